@@ -58,8 +58,10 @@ seeds_run(struct seeds *s, int argc, char **argv)
 	old = s->failed;
 	if (all && s->kepts > 0)
 		is_int(old, 0, "seeds that failed once: every rule held");
-	for (unsigned long i = 0; i < s->n && s->failed < s->most; i++)
+	for (unsigned long i = 0; i < s->n && s->failed < s->most; i++) {
 		s->failed += !s->play(s->from + i, s->sum, &digest, s->verbose);
+		fflush(stdout); /* a long run is read while it goes on */
+	}
 	is_int(s->failed - old, 0, "%lu seeds from %lu: every rule held", s->n,
 	    s->from);
 	diag("%.1f s of CPU", (double)(clock() - s->began) / CLOCKS_PER_SEC);

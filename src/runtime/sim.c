@@ -11,6 +11,7 @@
 
 #include <string.h>
 
+#include "base/digest.h"
 #include "base/mem.h"
 #include "runtime/core.h"
 
@@ -378,17 +379,6 @@ sim_port(struct sim *sim, const char *name)
 /* ---- running ---- */
 
 static void
-mix(struct sim *sim, const void *p, size_t n)
-{
-	const unsigned char *b = p;
-	uint64_t h = sim->digest;
-
-	for (size_t i = 0; i < n; i++)
-		h = (h ^ b[i]) * UINT64_C(0x100000001b3);
-	sim->digest = h ^ h >> 29;
-}
-
-static void
 mix_step(struct sim *sim, const struct actor *a)
 {
 	const struct cell *c = a->inbox.head;
@@ -396,9 +386,10 @@ mix_step(struct sim *sim, const struct actor *a)
 		(uint64_t)a->self.slot << 32 | a->self.gen,
 		c != NULL ? c->type : UINT64_MAX };
 
-	mix(sim, head, sizeof head);
+	sim->digest = digest_bytes(sim->digest, head, sizeof head);
 	if (c != NULL && c->body.len > 0)
-		mix(sim, c->body.data, c->body.len);
+		sim->digest = digest_bytes(sim->digest, c->body.data,
+		    c->body.len);
 }
 
 static void

@@ -52,7 +52,11 @@ status_set(struct status_row *row, size_t *n, const char *old_name,
 	if (fmt == NULL)
 		return;
 	va_start(ap, fmt);
-	vsnprintf(to->value, sizeof to->value, fmt, ap);
+	if (strcmp(fmt, "%s") == 0)
+		stmt_copy(to->value, sizeof to->value, va_arg(ap, const char *),
+		    SIZE_MAX);
+	else
+		vsnprintf(to->value, sizeof to->value, fmt, ap);
 	va_end(ap);
 }
 

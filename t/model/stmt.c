@@ -34,6 +34,15 @@ stmt_syntax(struct stmt *st)
 }
 
 void
+stmt_copy(char *out, size_t size, const char *text, size_t most)
+{
+	size_t n = strnlen(text, most < size ? most : size - 1);
+
+	memcpy(out, text, n);
+	out[n] = '\0';
+}
+
+void
 stmt_put(struct stmt *st, const char *v)
 {
 	rows_put_value(st->out, v, v != NULL ? strlen(v) : 0);

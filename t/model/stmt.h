@@ -27,6 +27,8 @@ struct stmt {
 void stmt_fail(struct stmt *st, unsigned errnum, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 void stmt_syntax(struct stmt *st); /* 1064 */
+/* As snprintf() of "%.*s", at a fraction of its cost: campaigns do little else. */
+void stmt_copy(char *out, size_t size, const char *text, size_t most);
 void stmt_put(struct stmt *st, const char *v);
 void stmt_ok(struct stmt *st);
 bool stmt_at_least(const struct stmt *st, unsigned major, unsigned minor,

@@ -141,6 +141,14 @@ on_off(bool v)
 	return v ? "ON" : "OFF";
 }
 
+/* Most differ in their first letter. */
+static bool
+is_name(const char *name, const char *lower_case)
+{
+	return (name[0] | 0x20) == lower_case[0] &&
+	    strcasecmp(name, lower_case) == 0;
+}
+
 enum from { BOTH, MARIADB, MYSQL };
 
 /* Names whose values are plain; version: the first that has it. */
@@ -172,10 +180,10 @@ plain_variable(const struct stmt *st, const char *name, char *out)
 	};
 
 	for (size_t i = 0; i < MEM_COUNT(row); i++)
-		if (strcasecmp(name, row[i].name) == 0 &&
+		if (is_name(name, row[i].name) &&
 		    (row[i].from == BOTH ||
 			s->mariadb == (row[i].from == MARIADB))) {
-			snprintf(out, VALUE_MAX, "%s", row[i].value);
+			stmt_copy(out, VALUE_MAX, row[i].value, SIZE_MAX);
 			return true;
 		}
 	return false;
@@ -200,7 +208,7 @@ number_variable(const struct stmt *st, const char *name, char *out)
 	};
 
 	for (size_t i = 0; i < MEM_COUNT(row); i++)
-		if (strcasecmp(name, row[i].name) == 0) {
+		if (is_name(name, row[i].name)) {
 			snprintf(out, VALUE_MAX, "%llu",
 			    (unsigned long long)row[i].value);
 			return true;
@@ -336,8 +344,8 @@ semi_sync_variable(const struct stmt *st, const char *name, char *out)
 	};
 
 	for (size_t i = 0; i < MEM_COUNT(row); i++) {
-		if (strcasecmp(name, fresh ? row[i].new_name :
-			row[i].old_name) != 0 || !row[i].there)
+		if (!is_name(name, fresh ? row[i].new_name : row[i].old_name) ||
+		    !row[i].there)
 			continue;
 		if (row[i].is_switch)
 			strcpy(out, on_off(row[i].value != 0));
@@ -428,8 +436,8 @@ quoted_names(const char *text, struct list *l)
 		end = strchr(p + 1, '\'');
 		if (end == NULL)
 			return;
-		snprintf(l->name[l->n++], sizeof l->name[0], "%.*s",
-		    (int)(end - p - 1), p + 1);
+		stmt_copy(l->name[l->n++], sizeof l->name[0], p + 1,
+		    (size_t)(end - p - 1));
 	}
 }
 
@@ -483,8 +491,7 @@ stmt_select_variables(struct stmt *st)
 	for (const char *p = strstr(st->text, "@@global."); p != NULL &&
 	    l.n < LIST_MAX; p = strstr(p, "@@global.")) {
 		p += strlen("@@global.");
-		snprintf(l.name[l.n], sizeof l.name[0], "%.*s",
-		    (int)strcspn(p, " ,\n"), p);
+		stmt_copy(l.name[l.n], sizeof l.name[0], p, strcspn(p, " ,\n"));
 		if (!stmt_variable(st, l.name[l.n], v[l.n])) {
 			stmt_fail(st, 1193, "Unknown system variable '%s'",
 			    l.name[l.n]);
