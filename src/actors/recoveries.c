@@ -216,6 +216,7 @@ trouble_begin(struct trouble *t, struct ctx *ctx, struct failure *f,
 	    .period = period_of(t, c),
 	    .node = app_of(ctx)->hostname,
 	    .token = acting_owner(ctx, t->term, owner),
+	    .apart = replaced_is_apart(f->control->control, f->m),
 	    .votes = votes_of(t, ctx, &f->arena));
 	t->state = BEGINNING;
 	t->serial = trouble_command(ctx, &b);

@@ -586,9 +586,10 @@ look_at(struct recoveries *rs, struct ctx *ctx, struct failure *f,
 	    &f->arena) : KEY_NONE;
 	struct back *b;
 
-	/* A replica that people write to is theirs. */
+	/* A replica that people write to is theirs, unless we made it writeable. */
 	if (key_valid(now) && !key_eq(now, f->key) &&
-	    (primary || in->read_only)) {
+	    (primary || in->read_only ||
+		replaced_lately(f->control->control, f->key, act_wall(ctx)))) {
 		b = find_or_add(rs, f->key, r);
 		if (b->serial == 0)
 			compare_with(b, now);

@@ -12,6 +12,7 @@
 #include "actors/recovery_state.h"
 #include "base/mem.h"
 #include "config/conf.h"
+#include "topology/replaced.h"
 
 /* ---- for whoever routes clients ---- */
 
@@ -135,6 +136,24 @@ untag(const struct recovery *r, struct ctx *ctx, const struct control *c)
 	}
 }
 
+/* Who handed over to the failed one, in vain, has waited for that until now. */
+static void
+lose_predecessor(const struct recovery *r, struct ctx *ctx,
+    const struct control *c)
+{
+	const struct control_recovery *before = control_promoted_in_vain(c,
+	    r->failed);
+	struct failure f;
+
+	if (before == NULL || key_eq(before->failed, r->chosen) ||
+	    control_is_lost(c, before->failed))
+		return;
+	if (failure_open(&f, ctx, before->failed) &&
+	    !instance_is_replica(f.m->in) && !replaced_is_apart(c, f.m))
+		failure_lose(ctx, f.key);
+	failure_close(&f);
+}
+
 /*
  * Only after a promotion, for a failed attempt is to be tried again; but then at
  * once: should the old primary come back, it is fenced because of it.
@@ -154,6 +173,7 @@ recovery_replaced(const struct recovery *r, struct ctx *ctx)
 	    !key_eq(key, r->chosen))
 		failure_lose(ctx, key);
 	arena_fini(&a);
+	lose_predecessor(r, ctx, c->control);
 	untag(r, ctx, c->control);
 	shared_unref(c);
 
@@ -219,7 +239,9 @@ add_other_half(const struct recovery *r, struct ctx *ctx, struct buf *b)
 	struct failure f;
 
 	if (before != NULL) {
-		if (failure_open(&f, ctx, before->failed)) {
+		if (failure_open(&f, ctx, before->failed) &&
+		    !key_eq(f.key, r->chosen) &&
+		    !replaced_is_apart(c->control, f.m)) {
 			for (size_t i = 0; i < f.snap->n; i++) {
 				const struct instance *in = f.snap->members[i].in;
 

@@ -7,6 +7,7 @@
 
 #include "plan/make_failover.h"
 #include "plan/reach.h"
+#include "topology/replaced.h"
 
 /*
  * Was anybody promised that no commit is lost, and is that to be kept?  A new primary
@@ -92,13 +93,14 @@ find_listener(const struct failover *f, const struct member *x)
 	return NULL;
 }
 
-/* Who took its place, and nobody has taken that since; NULL: nobody did. */
+/* Who has its place by now; NULL: nobody else. */
 static const struct member *
 successor(const struct failover *f)
 {
 	const struct control *c = f->m->w->control;
-	struct key k = c == NULL ? KEY_NONE : key_of_text(control_unseated(c,
-	    f->old->in->key, ""), &f->m->p->arena);
+	struct key k = c == NULL || replaced_is_apart(c, f->old) ? KEY_NONE :
+	    key_of_text(control_unseated(c, f->old->in->key, ""),
+		&f->m->p->arena);
 
 	return key_valid(k) ? world_find(f->m->w, k) : NULL;
 }

@@ -228,6 +228,9 @@ bool control_lists(const char *list, const char *key);
  */
 const struct control_recovery *control_lost_in(const struct control *c,
     struct key key, bool *primary);
+/* The one that last ended its time as a primary, whatever it was since; or NULL. */
+const struct control_recovery *control_deposed_in(const struct control *c,
+    struct key key);
 /*
  * The last recovery that made key the primary, running or not; NULL: none did.  Who took
  * the replicas of an intermediate source is what it was.
@@ -244,9 +247,8 @@ const struct control_recovery *control_promoted_in_vain(const struct control *c,
 bool control_handed_over(const struct control *c,
     const struct control_recovery *r);
 /*
- * Who took the place of failed before the recovery uid did, and was not replaced by
- * its own name since: it was gone before it was known as the primary.  "host:port",
- * or "": nobody.
+ * Who has the place that failed had, after however many others, before the recovery uid
+ * ("": now).  "host:port", or "": nobody else.
  */
 const char *control_unseated(const struct control *c, struct key failed,
     const char *uid);

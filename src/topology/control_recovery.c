@@ -50,116 +50,6 @@ control_lists(const char *list, const char *key)
 	return false;
 }
 
-/* It is the primary by that; whoever took the replicas of an intermediate source is
- * what it was. */
-static bool
-is_seated(const struct control_recovery *r, const char *text)
-{
-	enum recovery_kind kind = recovery_kind_named(r->kind);
-
-	return kind != RECOVERY_INTERMEDIATE && kind != RECOVERY_GROUP_MEMBER &&
-	    strcmp(r->successor, text) == 0;
-}
-
-/*
- * Whoever took the place of "place" is replaced when that is replaced once more:
- * it died, or was not seen, before it was known as the primary.
- */
-static bool
-replaces(const struct control_recovery *r, struct key key, struct key place)
-{
-	return recovery_kind_promotes(recovery_kind_named(r->kind)) &&
-	    r->successor[0] != '\0' && (key_eq(r->failed, key) ||
-		(!key_is_none(place) && key_eq(r->failed, place)));
-}
-
-/*
- * Its successor was promoted in vain, and is replaced in turn, or the same place is taken
- * once more: that names it as well, and it is an old primary all the same.
- */
-static bool
-is_left_again(const struct control_recovery *r,
-    const struct control_recovery *before)
-{
-	char failed[KEY_TEXT_MAX];
-
-	return before != NULL && before->ended.us != 0 && !before->successful &&
-	    (key_eq(r->failed, before->failed) ||
-		strcmp(key_text(r->failed, failed), before->successor) == 0);
-}
-
-const struct control_recovery *
-control_lost_in(const struct control *c, struct key key, bool *primary)
-{
-	const struct control_recovery *r, *last = NULL;
-	struct key place = KEY_NONE;
-	struct control_iter it;
-	char text[KEY_TEXT_MAX];
-
-	*primary = false;
-	key_text(key, text);
-	control_each(c, CONTROL_recovery, &it);
-	while ((r = control_next(&it)) != NULL) {
-		bool replaced = replaces(r, key, place);
-
-		if (is_seated(r, text)) {
-			last = NULL;
-			place = r->failed;
-		} else if (r->successor[0] != '\0' && (replaced ||
-			(control_lists(r->lost, text) &&
-			    !(*primary && is_left_again(r, last))))) {
-			last = r;
-			*primary = replaced;
-			place = KEY_NONE;
-		}
-	}
-	return last;
-}
-
-const char *
-control_unseated(const struct control *c, struct key failed, const char *uid)
-{
-	const struct control_recovery *r;
-	struct control_iter it;
-	const char *who = "";
-	char text[KEY_TEXT_MAX];
-
-	control_each(c, CONTROL_recovery, &it);
-	while ((r = control_next(&it)) != NULL && strcmp(r->uid, uid) != 0) {
-		key_text(r->failed, text);
-		if (!recovery_kind_promotes(recovery_kind_named(r->kind)) ||
-		    r->successor[0] == '\0')
-			continue;
-		if (key_eq(r->failed, failed))
-			who = r->successor;
-		else if (strcmp(who, text) == 0)
-			who = "";
-	}
-	return who;
-}
-
-struct key
-control_replaced_by(const struct control *c, struct key key, struct arena *a)
-{
-	const struct control_recovery *r;
-	struct key now = key, place = KEY_NONE;
-	struct control_iter it;
-	char text[KEY_TEXT_MAX];
-
-	control_each(c, CONTROL_recovery, &it);
-	while ((r = control_next(&it)) != NULL) {
-		key_text(now, text);
-		if (is_seated(r, text)) {
-			place = r->failed;
-		} else if (replaces(r, now, place) ||
-		    (r->successor[0] != '\0' && control_lists(r->lost, text))) {
-			now = key_of_text(r->successor, a);
-			place = r->failed;
-		}
-	}
-	return key_eq(now, key) ? KEY_NONE : now;
-}
-
 /* ---- which one may begin ---- */
 
 bool
@@ -176,59 +66,6 @@ is_about(const struct control_recovery *r, struct key key)
 
 	return key_eq(r->failed, key) ||
 	    strcmp(r->successor, key_text(key, text)) == 0;
-}
-
-const struct control_recovery *
-control_promotion_of(const struct control *c, struct key key)
-{
-	const struct control_recovery *r, *last = NULL;
-	struct control_iter it;
-	char text[KEY_TEXT_MAX];
-
-	key_text(key, text);
-	control_each(c, CONTROL_recovery, &it);
-	while ((r = control_next(&it)) != NULL)
-		if (is_seated(r, text))
-			last = r;
-	return last;
-}
-
-const struct control_recovery *
-control_promoted_in_vain(const struct control *c, struct key key)
-{
-	const struct control_recovery *r = control_promotion_of(c, key);
-
-	return r != NULL && r->ended.us != 0 && !r->successful ? r : NULL;
-}
-
-bool
-recovery_is_planned(const struct control_recovery *r)
-{
-	return strncmp(r->hint, "graceful-", strlen("graceful-")) == 0;
-}
-
-bool
-control_handed_over(const struct control *c, const struct control_recovery *r)
-{
-	const struct control_recovery *later;
-	struct control_iter it;
-	char old[KEY_TEXT_MAX], failed[KEY_TEXT_MAX];
-
-	if (r->ended.us == 0 || r->successor[0] == '\0' ||
-	    !recovery_is_planned(r))
-		return false;
-	key_text(r->failed, old);
-	control_each(c, CONTROL_recovery, &it);
-	while ((later = control_next(&it)) != NULL)
-		if (later->id > r->id && later->successor[0] != '\0' &&
-		    recovery_kind_promotes(recovery_kind_named(later->kind)) &&
-		    (key_eq(later->failed, r->failed) ||
-			strcmp(key_text(later->failed, failed),
-			    r->successor) == 0 ||
-			strcmp(later->successor, old) == 0 ||
-			strcmp(later->successor, r->successor) == 0))
-			return false;
-	return true;
 }
 
 /* Somebody was promoted in its place in vain: for most there is no such record. */
@@ -465,7 +302,8 @@ put_new(struct change *ch, const struct command_begin_recovery *c, uint64_t id,
 	    .forced = c->forced, .attempt = attempt_of(ch->c, c),
 	    .detection = latest_detection(ch->c, c->failed), .began = c->at,
 	    .renewed = c->at, .blocks_until = wall_add(c->at, c->period),
-	    .node = c->node, .token = c->token);
+	    .node = c->node, .token = c->token,
+	    .lineage = c->apart ? 0 : recovery_lineage(ch->c, c->failed));
 }
 
 static enum err_code

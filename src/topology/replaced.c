@@ -155,6 +155,30 @@ replaced_feeds(const struct control *c, const struct member *members, size_t n,
 	return false;
 }
 
+static bool
+is_watched(const struct control_recovery *r, wall_t at)
+{
+	return r->ended.us == 0 || wall_sub(at, r->ended).us <= WATCHED.us;
+}
+
+bool
+replaced_lately(const struct control *c, struct key key, wall_t now)
+{
+	const struct control_recovery *r = control_deposed_in(c, key);
+
+	return r != NULL && is_watched(r, now);
+}
+
+bool
+replaced_is_apart(const struct control *c, const struct member *m)
+{
+	const struct control_recovery *r = control_deposed_in(c, m->in->key);
+
+	return r != NULL && !is_watched(r, m->health.last_seen) &&
+	    !m->in->read_only && !instance_is_replica(m->in) &&
+	    m->health.uptime > JUST_STARTED_S && !control_is_lost(c, m->in->key);
+}
+
 bool
 replaced_listens(const struct control *c, struct key key,
     const struct member *m)
@@ -209,8 +233,7 @@ enum replaced
 replaced_state(const struct control *c, const struct control_recovery *r,
     const struct member *m, wall_t now)
 {
-	if (r->successor[0] == '\0' || (r->ended.us != 0 &&
-		wall_sub(now, r->ended).us > WATCHED.us))
+	if (r->successor[0] == '\0' || !is_watched(r, now))
 		return REPLACED_PAST;
 	if (m == NULL || !takes_writes(c, r, m))
 		return REPLACED_QUIET;

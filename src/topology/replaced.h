@@ -53,6 +53,13 @@ const struct member *replaced_untried(const struct control *c,
  */
 bool replaced_feeds(const struct control *c, const struct member *members,
     size_t n, const struct member *m);
+/* It was a primary less than an hour ago: clients may still look for it. */
+bool replaced_lately(const struct control *c, struct key key, wall_t now);
+/*
+ * It was replaced long before it was last seen, and people have made it a primary since:
+ * of a cluster that has nothing to do with who took its place then.
+ */
+bool replaced_is_apart(const struct control *c, const struct member *m);
 /* Would m acknowledge to the primary key, which was replaced?  Nobody sees to it. */
 bool replaced_listens(const struct control *c, struct key key,
     const struct member *m);

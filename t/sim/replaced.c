@@ -107,6 +107,30 @@ test_replica(void)
 	stage_free(st);
 }
 
+/* ---- as the primary of another cluster ---- */
+
+static void
+test_apart(void)
+{
+	struct stage *st = five(33, "{" ALL "}", "8.4.3");
+	struct model_server *a = the(st, "a"), *heir, *f;
+
+	kill_server(st, "a");
+	stage_run(st, DUR_S(30));
+	heir = the(st, the(st, "b")->read_only ? "c" : "b");
+	SAY(st, end_downtime, .key = { "a", 3306 });
+	stage_run(st, DUR_S(5));
+	model_restart(a, stage_now(st));
+	f = add_server(st, "f", "8.4.3", a);
+	stage_run(st, DUR_S(3700));
+	is_int(writable(st), 2, "an old primary is given a cluster of its own");
+	kill_server(st, "a");
+	stage_run(st, DUR_S(30));
+	ok(!f->read_only, "it dies there, and is replaced");
+	ok(!heir->read_only, "which is nothing to the cluster that it had before");
+	stage_free(st);
+}
+
 int
 main(void)
 {
@@ -115,5 +139,6 @@ main(void)
 	test_middle("10.11.6-MariaDB", 0);
 	test_middle("10.11.6-MariaDB", 2000);
 	test_replica();
+	test_apart();
 	return tap_done();
 }

@@ -122,9 +122,9 @@ test_votes(void)
 	pack_cstr(&last, "");
 	command_pack(&b, begin_recovery, .at = AT(0), .uid = "u1",
 	    .kind = "MasterRecovery", .failed = DB(1), .token = "t1");
-	ok(b.data[0] == (char)0xdc && b.data[2] == 17, "its fields are counted");
-	b.data[2]--;
-	b.len -= last.len;
+	ok(b.data[0] == (char)0xdc && b.data[2] == 18, "its fields are counted");
+	b.data[2] -= 2;
+	b.len -= last.len + 1; /* votes, apart */
 	buf_fini(&last);
 	is_int(apply(&b), ERR_NONE, "a log that does not know votes is read");
 	is_str(first_step(1), "none", "and has none");
@@ -427,8 +427,20 @@ test_replaced(void)
 	is_str(control_unseated(now_state, DB(3), "u4"), "db4:3306",
 	    "the latest is meant");
 	promoted("u4", DB(4), "db5:3306");
-	is_str(control_unseated(now_state, DB(3), "u5"), "",
-	    "not who was replaced by its own name");
+	is_str(control_unseated(now_state, DB(3), "u5"), "db5:3306",
+	    "who has the place, after however many others");
+	is_str(control_unseated(now_state, DB(5), ""), "", "but for itself");
+
+	reset();
+	promoted("u1", DB(1), "db2:3306");
+	promoted("u2", DB(2), "db3:3306");
+	promoted("u3", DB(1), "db2:3306");
+	ok(control_lost_in(now_state, DB(3), &primary) == of("u3") && primary,
+	    "the first one is replaced once more: the third is an old primary");
+	is_str(now_is(3), "db2:3306", "and is compared with who has the place");
+	BEGIN(0, "u4", .failed = DB(3), .forced = true, .apart = true);
+	is_str(control_unseated(now_state, DB(3), "u4"), "",
+	    "who heads a cluster of its own unseats nobody of the one before");
 }
 
 static void
