@@ -646,7 +646,7 @@ play(unsigned long seed, void *sum, uint64_t *digest, bool verbose)
 			fail_over(&p);
 		else if (p.why.len == 0)
 			take_over(&p);
-		if (p.why.len == 0 && !p.refused)
+		if (p.why.len == 0)
 			settle(&p);
 		if (p.why.len == 0 && !p.refused && i == WITHOUT_DISK)
 			check_store(&p);
