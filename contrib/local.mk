@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 EXTRA_DIST += %D%/quickstart %D%/run-tests %D%/install-packages %D%/screenshots \
-	%D%/debian-packages %D%/debian-packages-test \
+	%D%/run-seeds %D%/debian-packages %D%/debian-packages-test \
 	%D%/orchestrator.service.in
 dist_doc_DATA += %D%/orchestrator.conf.json
 
