@@ -239,6 +239,7 @@ is_risen(const struct failover *f, const struct member *r)
 /*
  * Who was connected when the old one was seen last, and follows somebody else by
  * now, or nobody, as an earlier attempt may have left it: what it has counts, too.
+ * So does whom that attempt promoted, connected then or not.
  */
 static void
 gather_gone(const struct failover *f, struct succession *s,
@@ -248,8 +249,9 @@ gather_gone(const struct failover *f, struct succession *s,
 	const struct keys *ks = &f->old->in->replicas;
 	struct making *m = f->m;
 
-	for (size_t i = 0; i < ks->n; i++) {
-		const struct member *r = world_find(m->w, ks->at[i]);
+	for (size_t i = 0; i <= ks->n; i++) {
+		const struct member *r = i < ks->n ?
+		    world_find(m->w, ks->at[i]) : promise_heir(f);
 		bool risen = r != NULL && is_risen(f, r);
 
 		if (r == NULL || !world_is_fresh(m->w, r) ||

@@ -330,6 +330,45 @@ check_inherited(const struct failover *f, const struct heirs *h)
 	    make_name(m, f->old->in->key), make_name(m, x->in->key));
 }
 
+/* It replicated from the old one, and was put below a server that had got less. */
+static bool
+is_ahead_of_source(const struct failover *f, const struct member *r)
+{
+	const struct world *w = f->m->w;
+	const struct member *up = world_find(w, r->in->source_key);
+
+	return up != NULL && !make_is_source(f->old, r) &&
+	    r->health.last_seen.us <= up->health.last_seen.us &&
+	    (w->control == NULL || !control_is_lost(w->control, r->in->key)) &&
+	    reach_has_more_of(r->in, up->in, f->old->in, &f->m->p->arena);
+}
+
+/* Those further down are not chosen from, and may have acknowledged all the same. */
+static enum err_code
+check_below(const struct failover *f, const struct heirs *h)
+{
+	const struct member *x = h->giver != NULL ? h->giver : h->chosen;
+	struct making *m = f->m;
+
+	for (size_t i = 0; promise_given(f) && i < m->w->n; i++) {
+		const struct member *r = m->w->at[i];
+
+		if (r->in->semi_sync_replica_enabled &&
+		    !key_eq(r->in->key, f->old->in->key) &&
+		    is_ahead_of_source(f, r) &&
+		    reach_has_more_of(r->in, x->in, f->old->in, &m->p->arena))
+			return err_set(m->err, ERR_INVALID, "%s, which replicates "
+			    "from %s now, has transactions of %s that %s lacks; "
+			    "they may have been acknowledged "
+			    "(FailoverMayLoseAcknowledged)",
+			    make_name(m, r->in->key),
+			    make_name(m, r->in->source_key),
+			    make_name(m, f->old->in->key),
+			    make_name(m, x->in->key));
+	}
+	return ERR_NONE;
+}
+
 /* What the old one had, and the successor lacks, may have been received by one who
  * died before it, or who could not give it. */
 enum err_code
@@ -369,5 +408,7 @@ promise_check_heirs(const struct failover *f, const struct heirs *h)
 {
 	enum err_code code = check_stuck(f, h);
 
+	if (code == ERR_NONE)
+		code = check_below(f, h);
 	return code == ERR_NONE ? check_inherited(f, h) : code;
 }

@@ -393,6 +393,44 @@ has_executed_pos(const struct instance *in)
 	return all;
 }
 
+static bool
+has_more_of_uuid(const struct instance *in, const struct instance *other,
+    struct gtid_uuid uuid)
+{
+	struct gtid_set more;
+	uint64_t all;
+	bool yes;
+
+	gtid_set_init(&more);
+	add_text(&more, in->executed_gtid_set);
+	take_text(&more, other->executed_gtid_set);
+	take_text(&more, other->retrieved_gtid_set);
+	all = gtid_set_count(&more);
+	gtid_set_remove_uuid(&more, uuid);
+	yes = gtid_set_count(&more) < all;
+	gtid_set_fini(&more);
+	return yes;
+}
+
+bool
+reach_has_more_of(const struct instance *in, const struct instance *other,
+    const struct instance *old, struct arena *a)
+{
+	struct mariadb_pos has, others = positions(other, a);
+	struct gtid_uuid uuid;
+
+	if (in->executed_gtid_set[0] != '\0')
+		return gtid_uuid_parse(&uuid, old->server_uuid, NULL) ==
+		    ERR_NONE && has_more_of_uuid(in, other, uuid);
+	if (mariadb_pos_parse(&has, in->mariadb_slave_pos, a, NULL) != ERR_NONE)
+		return false;
+	for (size_t i = 0; i < has.n; i++)
+		if (has.at[i].server == old->server_id &&
+		    !mariadb_pos_reached(others, has.at[i]))
+			return true;
+	return false;
+}
+
 bool
 reach_is_applied(const struct instance *in)
 {

@@ -58,6 +58,9 @@ bool reach_has_pos(const struct instance *in, const char *pos);
  */
 bool reach_has_inherited(const struct instance *in, const struct instance *old,
     bool wrote);
+/* Has in executed what old wrote, and other neither that nor received it?  By GTID only. */
+bool reach_has_more_of(const struct instance *in, const struct instance *other,
+    const struct instance *old, struct arena *a);
 /* Nothing that it received waits to be applied. */
 bool reach_is_applied(const struct instance *in);
 

@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "plan/reach.h"
 #include "topology/coord.h"
 #include "topology/gtid.h"
 
@@ -360,6 +361,23 @@ closes_ring(struct lane *l)
 }
 
 /*
+ * It has acknowledged to its new source, and its old one is gone: below that nobody would
+ * look for the only copy of a commit.
+ */
+static bool
+is_needed_there(struct lane *l)
+{
+	const struct before *b = l->undoing;
+	const struct instance *in = in_of(l);
+	const struct member *old = world_find(l->run->world, b->was.key);
+
+	return !l->run->plan->leaves_source && b->was.by != BY_FILE &&
+	    in->semi_sync_replica_enabled && old != NULL &&
+	    !world_is_fresh(l->run->world, old) &&
+	    (strcmp(b->executed, executed_of(in)) != 0 || !reach_is_applied(in));
+}
+
+/*
  * What it got from the new source its old one may lack, which stands still yet; then
  * MariaDB's receiver would end with an error.  NULL: it can go back.
  */
@@ -371,6 +389,9 @@ why_not_back(struct lane *l)
 	struct err err = ERR_INIT;
 	size_t i = 0;
 
+	if (is_needed_there(l))
+		return "it has acknowledged transactions there, and its old source "
+		       "cannot be reached";
 	while (i < r->servers && !key_eq(r->plan->server[i].key, b->was.key))
 		i++;
 	if (b->was.by == BY_FILE || i == r->servers || !r->server[i].read ||
