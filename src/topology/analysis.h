@@ -53,7 +53,7 @@ struct analysis_facts {
 	bool read_only;
 	bool pseudo_gtid;
 	bool semi_sync, semi_sync_on; /* wanted; in force */
-	bool stale; /* lacks acknowledgements, and stands still for long */
+	bool stale; /* lacks acknowledgements, for long */
 	/* how all valid replicas replicate; false when there is none */
 	bool oracle_gtid, mariadb_gtid, binlog_servers;
 	/* configuration */
@@ -102,12 +102,11 @@ struct analyses {
 };
 
 /*
- * Since when a primary that lacks acknowledgements stands at one place in its
- * binary log.  The caller keeps one for each server; zeroed at first.
+ * Since when a primary lacks acknowledgements, so that no commit
+ * ends.  The caller keeps one for each server; zeroed at first.
  */
 struct analysis_stand {
-	uint64_t coord; /* digest */
-	wall_t since;	/* unset: it does not lack any */
+	wall_t since; /* unset: it does not lack any */
 };
 
 struct analysis_rules {

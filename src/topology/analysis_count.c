@@ -261,24 +261,23 @@ change_at(struct analyses *out, wall_t t, wall_t now)
 		out->again = t;
 }
 
-/* A place that it has left says nothing. */
+/*
+ * That its log grows says nothing: each client that comes writes its commit there, and
+ * then waits with the others.
+ */
 static void
 watch_stand(struct counting *c, uint32_t i, struct analysis_stand *stand)
 {
 	struct analysis_facts *f = &c->out->at[i].facts;
-	const struct coord *at = &c->m[i].in->self_coord;
 	wall_t now = c->rules->now, until;
-	uint64_t coord;
 
 	if (!f->semi_sync || !f->semi_sync_on ||
 	    f->semi_sync_clients >= f->acks_wanted) {
 		*stand = (struct analysis_stand){ 0 };
 		return;
 	}
-	coord = digest_num(digest_str(DIGEST_START, at->file),
-	    (uint64_t)at->pos);
-	if (stand->since.us == 0 || stand->coord != coord)
-		*stand = (struct analysis_stand){ coord, now };
+	if (stand->since.us == 0)
+		stand->since = now;
 	until = wall_add(stand->since, c->rules->locked);
 	f->stale = now.us >= until.us;
 	change_at(c->out, until, now);

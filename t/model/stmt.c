@@ -156,6 +156,7 @@ static const struct {
 	{ "SHOW SLAVE STATUS", stmt_slave_status },
 	{ "SHOW ALL SLAVES STATUS", stmt_all_slaves_status },
 	{ "SHOW MASTER STATUS", stmt_own_position },
+	{ "EXECUTE IMMEDIATE IF(@@rpl_semi_sync", stmt_own_position },
 	{ "SHOW BINARY LOG STATUS", stmt_own_position },
 	{ "SHOW SLAVE HOSTS", stmt_list_replicas },
 	{ "SHOW REPLICAS", stmt_list_replicas },

@@ -449,7 +449,7 @@ test_connecting(void)
 	}
 }
 
-/* A primary that lacks acknowledgements is watched where it stands. */
+/* A primary that lacks acknowledgements is watched. */
 static void
 test_stand(void)
 {
@@ -471,16 +471,14 @@ test_stand(void)
 	is_int(all.again.us, wall_add(rules.now, rules.locked).us,
 	    "looked at again when it may be locked");
 	rules.now = wall_add(rules.now, DUR_S(9));
-	in.self_coord.pos = 101;
-	analyse(&all, &m, 1, &rules, &stand, &a);
-	rules.now = wall_add(rules.now, DUR_S(9));
+	in.self_coord.pos = 101; /* one more client waits */
 	analyse(&all, &m, 1, &rules, &stand, &a);
 	is_str(analysis_name(all.at[0].code), "LockedSemiSyncMasterHypothesis",
-	    "it moved nine seconds ago");
+	    "for nine seconds");
 	rules.now = wall_add(rules.now, DUR_S(1));
 	analyse(&all, &m, 1, &rules, &stand, &a);
 	is_str(analysis_name(all.at[0].code), "LockedSemiSyncMaster",
-	    "ten seconds ago");
+	    "for ten seconds, though its log grew");
 	is_int(all.again.us, 0, "and time changes nothing more");
 	rules.now = wall_add(rules.now, DUR_S(86400));
 	analyse(&all, &m, 1, &rules, &stand, &a);

@@ -22,7 +22,7 @@
  *	commits_hang	its clients' commits do not end
  *	unseen		it failed, as all did since the start
  *	unsettled	it was not probed since the start
- *	stands=N	its binary log stands still for N seconds
+ *	stands=N	it has lacked acknowledgements for N seconds
  *	lost		it cannot connect to its source
  *	stopped		its receiver was stopped
  *	deaf		it cannot be asked to connect anew; wanted is what is "witnessed"

@@ -33,7 +33,7 @@ static const struct {
 	{ "2.5.1-maxscale", WORD_REPLICA_STATUS, "SHOW SLAVE STATUS" },
 	{ "8.1.0", WORD_OWN_POSITION, "SHOW MASTER STATUS" },
 	{ "8.2.0", WORD_OWN_POSITION, "SHOW BINARY LOG STATUS" },
-	{ "11.8.3-MariaDB", WORD_OWN_POSITION, "SHOW MASTER STATUS" },
+	{ "10.3.2-MariaDB", WORD_OWN_POSITION, "SHOW MASTER STATUS" },
 	{ "8.0.36-28", WORD_LIST_REPLICAS, "SHOW REPLICAS" },
 	{ "5.7.39", WORD_LIST_REPLICAS, "SHOW SLAVE HOSTS" },
 	{ "8.0.14", WORD_PROCESS_LIST, "information_schema.processlist" },
@@ -63,6 +63,12 @@ test_other(void)
 	    "its own again");
 	is_str(dialect_word(&d, WORD_OWN_POSITION), "SHOW BINARY LOG STATUS",
 	    "other needs are not touched");
+	d = of("11.8.3-MariaDB", "");
+	ok(strstr(dialect_word(&d, WORD_OWN_POSITION), "BINLOG_SNAPSHOT") != NULL,
+	    "MariaDB is asked for its place without the log's lock");
+	dialect_other(&d, WORD_OWN_POSITION);
+	is_str(dialect_word(&d, WORD_OWN_POSITION), "SHOW MASTER STATUS",
+	    "and plainly where that is not understood");
 	ok(dialect_is_unknown(1193) && dialect_is_unknown(1064) &&
 	    dialect_is_unknown(1146), "unknown words");
 	ok(!dialect_is_unknown(1227) && !dialect_is_unknown(2013) &&
