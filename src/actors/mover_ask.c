@@ -424,6 +424,53 @@ is_greeting(struct mover *mv, const struct mover_ask *a,
 	return true;
 }
 
+static void
+send_aside(struct mover *mv, struct ctx *ctx, struct mover_ask *a,
+    uint32_t generation)
+{
+	dur_t limit = mono_sub(a->due, a->sent);
+
+	again(mv, a, act_request(ctx, mv->watcher[a->server].aside, session_run,
+	    limit, .generation = generation, .text = a->text,
+	    .limit_us = limit.us, .leads = true));
+}
+
+static void
+aside(struct mover *mv, struct ctx *ctx, const struct run_order *o)
+{
+	struct mover_ask *a;
+
+	add_pause(mv, ctx, ASK_PAUSE, o->ticket, DUR_MS(1));
+	if (!addr_is_none(mv->watcher[o->server].aside))
+		return;
+	mv->watcher[o->server].aside = mover_connect(mv, ctx, o->server);
+	a = mem_alloc(sizeof *a);
+	*a = (struct mover_ask){ .what = ASK_ASIDE, .server = o->server,
+		.sent = act_now(ctx), .due = mono_add(act_now(ctx), o->limit),
+		.text = mem_strdup(o->text) };
+	send_aside(mv, ctx, a, 0);
+}
+
+static void
+close_aside(struct mover *mv, struct ctx *ctx, size_t server)
+{
+	if (!addr_is_none(mv->watcher[server].aside))
+		act_send(ctx, mv->watcher[server].aside, session_close);
+	mv->watcher[server].aside = ADDR_NONE;
+}
+
+static void
+on_aside(struct mover *mv, struct ctx *ctx, struct mover_ask *a,
+    const struct msg_session_reply *r)
+{
+	if (r->stale && a->tries++ == 0 && mv->state == MOVER_RUNNING) {
+		send_aside(mv, ctx, a, r->generation);
+		return;
+	}
+	close_aside(mv, ctx, a->server);
+	mover_ask_free(a);
+}
+
 void
 mover_on_reply(struct mover *mv, struct ctx *ctx, const struct msg *m)
 {
@@ -432,6 +479,10 @@ mover_on_reply(struct mover *mv, struct ctx *ctx, const struct msg *m)
 
 	if (a == NULL)
 		return;
+	if (a->what == ASK_ASIDE) {
+		on_aside(mv, ctx, a, r);
+		return;
+	}
 	if (a->what == ASK_LIST) {
 		mover_listed(mv, ctx, a->server, r);
 		mover_ask_free(a);
@@ -614,6 +665,7 @@ mover_order(struct mover *mv, struct ctx *ctx, const struct run_order *o)
 	switch (o->want) {
 	case RUN_LOOK: look(mv, ctx, o); break;
 	case RUN_QUERY: query(mv, ctx, o); break;
+	case RUN_ASIDE: aside(mv, ctx, o); break;
 	case RUN_PAUSE: add_pause(mv, ctx, ASK_PAUSE, o->ticket,
 	    o->limit); break;
 	case RUN_KEEP: keep(mv, ctx, o); break;
@@ -639,6 +691,7 @@ mover_on_refused(struct mover *mv, struct ctx *ctx, const struct msg *m)
 	case ASK_RECORD:
 	case ASK_FORGET: mover_ended_one(mv, ctx); break;
 	case ASK_WATCH: break;
+	case ASK_ASIDE: close_aside(mv, ctx, a->server); break;
 	case ASK_LIST: mv->watcher[a->server].asked = false; break;
 	default:
 		feed_error(mv, ctx, a->ticket, ERR_BUSY,
@@ -682,5 +735,6 @@ mover_close(struct mover *mv, struct ctx *ctx)
 			act_send(ctx, mv->session[i].actor, session_close);
 		if (!addr_is_none(mv->watcher[i].actor))
 			act_send(ctx, mv->watcher[i].actor, session_close);
+		close_aside(mv, ctx, i);
 	}
 }

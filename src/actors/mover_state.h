@@ -40,7 +40,7 @@ struct mover_ask {
 	uint32_t serial; /* 0: a pause */
 	enum { ASK_LOOK, ASK_QUERY, ASK_PAUSE, ASK_KEEP, ASK_HOOK,
 		ASK_LOCK, ASK_UNLOCK, ASK_PROBE, ASK_RECORD, ASK_FORGET,
-		ASK_WATCH, ASK_LIST, ASK_HELD, ASK_SURE } what;
+		ASK_WATCH, ASK_LIST, ASK_HELD, ASK_SURE, ASK_ASIDE } what;
 	unsigned ticket, server;
 	wall_t asked_at; /* LOOK */
 	unsigned tries;	 /* LOOK */
@@ -67,6 +67,7 @@ struct mover_watcher {
 	addr_t actor; /* none: not spawned */
 	uint32_t generation;
 	bool asked;
+	addr_t aside; /* a third one, while a RUN_ASIDE is under way */
 };
 
 /* Worlds live until the plan's end: it points into them. */

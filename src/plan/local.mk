@@ -85,7 +85,7 @@ src_plan_libplan_a_SOURCES += \
 	%D%/journal_rest.c \
 	%D%/run.c \
 	%D%/run_channel.c \
-	%D%/run_clients.c \
+	%D%/run_clients.c %D%/run_release.c \
 	%D%/run_compare.c \
 	%D%/run_drain.c \
 	%D%/run_compare_log.c \

@@ -40,6 +40,8 @@ enum run_want {
 		    * host, where nobody else may answer */
 	RUN_QUERY, /* send text over server's own, pinned session, which begins
 		    * with SQL_GREETING */
+	RUN_ASIDE, /* send text over a new connection to server, unless another such text
+		    * is under way there; answer at once, whatever comes of it */
 	RUN_PAUSE, /* nothing but time: limit */
 	RUN_KEEP,  /* remember kept, then answer */
 	RUN_PLAN,  /* all known is read: call run_stage() with a fresh world */

@@ -4,9 +4,9 @@
  *
  * END_CLIENTS ends them, so that they find the server that is written to now.
  *
- * FENCE makes a server read-only with the same breath: that waits for commits
- * which wait for an acknowledgement, and who was sent away comes back at once and
- * waits, too.
+ * FENCE makes a server read-only with the same breath: that waits for writes, and who
+ * was sent away comes back at once.  On a semi-sync source nobody is sent away but as
+ * run_release.c does it.
  *
  * Left alone are the server's own threads, replicas that read its log, and
  * whoever uses our account: other nodes of ours.
@@ -22,20 +22,21 @@
 #include "base/mem.h"
 #include "mysql/rows.h"
 
-static const char *
-get(const struct rows *r, const char *column)
+const char *
+clients_get(const struct rows *r, const char *column)
 {
 	const char *v = rows_get(r, column);
 
 	return v != NULL ? v : "";
 }
 
-static bool
-is_client(const struct rows *r, const char *us)
+bool
+clients_is_one(const struct rows *r, const char *us)
 {
 	static const char *const own[] = { "system user", "event_scheduler",
 		"unauthenticated user", "mysql.session" };
-	const char *user = get(r, "User"), *command = get(r, "Command");
+	const char *user = clients_get(r, "User");
+	const char *command = clients_get(r, "Command");
 
 	for (size_t i = 0; i < MEM_COUNT(own); i++)
 		if (strcasecmp(user, own[i]) == 0)
@@ -52,10 +53,11 @@ static bool
 writes_long(const struct rows *r, int64_t seconds)
 {
 	static const char *const reads[] = { "select", "show", "set ", "with" };
-	const char *text = get(r, "Info");
+	const char *text = clients_get(r, "Info");
 
-	if (strtoll(get(r, "Time"), NULL, 10) < seconds || text[0] == '\0' ||
-	    strcasecmp(get(r, "Command"), "Sleep") == 0)
+	if (strtoll(clients_get(r, "Time"), NULL, 10) < seconds ||
+	    text[0] == '\0' ||
+	    strcasecmp(clients_get(r, "Command"), "Sleep") == 0)
 		return false;
 	for (size_t i = 0; i < MEM_COUNT(reads); i++)
 		if (strncasecmp(text, reads[i], strlen(reads[i])) == 0)
@@ -64,8 +66,8 @@ writes_long(const struct rows *r, int64_t seconds)
 }
 
 /* Our account is that of the connection whose number came first. */
-static const char *
-find_us(const struct lane *l)
+const char *
+clients_us(const struct lane *l)
 {
 	const char *me = "", *us = "";
 	struct rows rows;
@@ -74,32 +76,33 @@ find_us(const struct lane *l)
 	while (rows_next_result(&rows))
 		while (rows_next(&rows))
 			if (rows_has(&rows, "me"))
-				me = get(&rows, "me");
-			else if (us[0] == '\0' && strcmp(get(&rows, "Id"), me)
-			    == 0)
-				us = get(&rows, "User");
+				me = clients_get(&rows, "me");
+			else if (us[0] == '\0' &&
+			    strcmp(clients_get(&rows, "Id"), me) == 0)
+				us = clients_get(&rows, "User");
 	return us;
 }
 
+/* seconds: only who has been writing for so long; 0: all. */
 static void
-list_kills(struct lane *l)
+list_kills(struct lane *l, int64_t seconds)
 {
-	int64_t seconds = lane_step(l)->number;
-	const char *us = find_us(l);
+	const char *us = clients_us(l);
 	struct rows rows;
 
 	list_begin(l);
 	rows_init(&rows, l->reply->rows);
 	while (rows_next_result(&rows))
 		while (rows_next(&rows))
-			if (rows_has(&rows, "Command") && is_client(&rows, us) &&
+			if (rows_has(&rows, "Command") &&
+			    clients_is_one(&rows, us) &&
 			    (seconds == 0 || writes_long(&rows, seconds)))
 				list_add(l, arena_printf(&l->arena, "KILL %llu",
-				    strtoull(get(&rows, "Id"), NULL, 10)));
+				    strtoull(clients_get(&rows, "Id"), NULL, 10)));
 }
 
-static void
-ask_clients(struct lane *l, lane_fn *then)
+void
+clients_ask(struct lane *l, lane_fn *then)
 {
 	lane_query(l, l->server, "SELECT CONNECTION_ID() AS me\n;\n"
 	    "SHOW PROCESSLIST", lane_left(l), false, then);
@@ -118,9 +121,7 @@ on_killed(struct lane *l)
 	} else {
 		run_say(l->run, "%s: %s", run_name(l->run, l->server),
 		    l->trouble.text);
-		err_clear(&l->trouble);
-		l->list_at += strlen(l->list.data + l->list_at) + 1;
-		list_send_unkept(l, on_killed);
+		list_skip(l, on_killed);
 	}
 }
 
@@ -132,7 +133,7 @@ on_listed(struct lane *l)
 		    l->reply->error);
 		return;
 	}
-	list_kills(l);
+	list_kills(l, lane_step(l)->number);
 	if (l->list.len == 0)
 		lane_nothing(l);
 	else
@@ -142,17 +143,17 @@ on_listed(struct lane *l)
 void
 begin_end_clients(struct lane *l)
 {
-	ask_clients(l, on_listed);
+	clients_ask(l, on_listed);
 }
 
 /* ---- FENCE ---- */
 
-enum { ERROR_NO_THREAD = 1094, ERROR_LOCK_WAIT = 1205 };
+enum { ERROR_LOCK_WAIT = 1205 };
 /* For one breath, and to look again. */
 #define BREATH_LIMIT DUR_S(4)
 #define BREATH_PAUSE DUR_MS(20)
 
-static lane_fn look_fenced;
+static lane_fn breathe;
 
 static bool
 is_fenced(struct lane *l)
@@ -176,22 +177,33 @@ on_breath(struct lane *l)
 		look_until(l, seen_fenced, lane_done);
 		return;
 	}
+	/* Where clients come and go, one is always gone before it is ended. */
+	if (refused && r->errnum == ERROR_NO_THREAD) {
+		list_begin(l);
+		breathe(l);
+		return;
+	}
+	if (refused && r->errnum == ERROR_LOCK_WAIT)
+		l->phase = FENCE_HELD_UP;
 	err_set(&l->trouble, r->code, "%s", r->error != NULL ? r->error :
 	    err_name(r->code));
-	if (lane_left(l).us <= BREATH_PAUSE.us || (refused && r->errnum !=
-		ERROR_NO_THREAD && r->errnum != ERROR_LOCK_WAIT))
+	if (lane_left(l).us <= BREATH_PAUSE.us ||
+	    (refused && r->errnum != ERROR_LOCK_WAIT))
 		lane_fail(l, r->code, "it does not become read-only: %s",
 		    l->trouble.text);
 	else
 		lane_pause(l, BREATH_PAUSE, look_fenced);
 }
 
-/* All at once; a client that was gone before it was ended stops the rest. */
+/* What is on the list, and read-only, all at once. */
 static void
 breathe(struct lane *l)
 {
+	struct sql_ask ask = { .super = l->run->world->policy->super_read_only
+	    || lane_step(l)->number != 0 };
 	struct buf b;
 
+	list_step(l, &ask);
 	buf_init(&b);
 	buf_str(&b, "SET SESSION lock_wait_timeout = 1");
 	for (size_t at = 0; at < l->list.len;
@@ -207,14 +219,14 @@ breathe(struct lane *l)
 static void
 on_clients(struct lane *l)
 {
-	struct sql_ask ask = { .super = l->run->world->policy->super_read_only
-	    || lane_step(l)->number != 0 };
+	bool semi_sync = run_in(l->run, l->server)->semi_sync_source_enabled;
 
-	if (l->reply->code == ERR_NONE)
-		list_kills(l);
+	if (l->reply->code == ERR_NONE && semi_sync && release_stuck(l))
+		return;
+	if (l->reply->code == ERR_NONE && !semi_sync)
+		list_kills(l, 0);
 	else
 		list_begin(l);
-	list_step(l, &ask);
 	breathe(l);
 }
 
@@ -224,14 +236,14 @@ on_looked_fenced(struct lane *l)
 	if (l->reply->code == ERR_NONE && is_fenced(l))
 		lane_done(l);
 	else if (l->reply->code == ERR_NONE)
-		ask_clients(l, on_clients);
+		clients_ask(l, on_clients);
 	else if (lane_is_blind(l))
 		lane_fail(l, l->trouble.code, "%s", l->trouble.text);
 	else
 		lane_pause(l, DUR_MS(200), look_fenced);
 }
 
-static void
+void
 look_fenced(struct lane *l)
 {
 	lane_look(l, l->server, on_looked_fenced);
@@ -244,7 +256,7 @@ on_fence_kept(struct lane *l)
 		lane_fail(l, l->reply->code, "cannot be noted before it is"
 		    " done: %s", l->reply->error);
 	else
-		ask_clients(l, on_clients);
+		clients_ask(l, on_clients);
 }
 
 void
@@ -254,6 +266,7 @@ begin_fence(struct lane *l)
 		lane_nothing(l);
 		return;
 	}
+	l->phase = FENCE_NEW;
 	verb_ways[DO_FENCE].remember(l);
 	lane_keep(l, on_fence_kept);
 }

@@ -285,6 +285,8 @@ void list_step(struct lane *l, const struct sql_ask *more);
 /* Keep the journal, send the list, then go on in end. */
 void list_send(struct lane *l, lane_fn *end);
 void list_send_unkept(struct lane *l, lane_fn *end);
+/* Go on behind the statement that failed. */
+void list_skip(struct lane *l, lane_fn *end);
 /* Look at the server until it is as wanted, then after; or fail with words,
  * which are l->trouble when seen says no. */
 void look_until(struct lane *l, seen_fn *seen, lane_fn *after);
@@ -340,6 +342,21 @@ struct surplus;
 void run_compared(struct lane *l, const struct surplus *s);
 void run_compare_log(struct lane *l, const struct coord *from);
 void run_log_free(struct run_log *c); /* NULL is fine */
+
+/* run_clients.c, of the answer to SHOW PROCESSLIST */
+enum { ERROR_NO_THREAD = 1094 };
+struct rows;
+const char *clients_get(const struct rows *r, const char *column); /* NULL as "" */
+const char *clients_us(const struct lane *l); /* our account */
+bool clients_is_one(const struct rows *r, const char *us);
+void clients_ask(struct lane *l, lane_fn *then);
+lane_fn look_fenced; /* and go on until it is */
+
+/* run_release.c */
+enum { FENCE_NEW, FENCE_HELD_UP, FENCE_RELEASING }; /* lane.phase */
+/* false: by that answer nothing is in the way; else look_fenced() follows. */
+bool release_stuck(struct lane *l);
+lane_fn begin_release;
 
 lane_fn wait_on; /* for another slice */
 

@@ -307,7 +307,7 @@ const struct verb_way verb_ways[VERBS] = {
 	    .may_repeat = true },
 	[DO_FLUSH_LOGS] = { .begin = begin_flush },
 	[DO_PURGE_LOGS] = { .remember = run_remember_gone, .may_repeat = true },
-	[DO_RELEASE_COMMITS] = { .may_repeat = true },
+	[DO_RELEASE_COMMITS] = { .begin = begin_release, .may_repeat = true },
 	[DO_KILL_QUERY] = { .remember = run_remember_gone },
 	[DO_RESET_LOGS] = { .begin = begin_reset_logs },
 	[DO_INJECT_EMPTY] = { .begin = begin_inject },

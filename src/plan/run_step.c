@@ -194,6 +194,14 @@ send_next(struct lane *l)
 }
 
 void
+list_skip(struct lane *l, lane_fn *end)
+{
+	err_clear(&l->trouble);
+	l->list_at += strlen(l->list.data + l->list_at) + 1;
+	list_send_unkept(l, end);
+}
+
+void
 list_send_unkept(struct lane *l, lane_fn *end)
 {
 	l->list_end = end;

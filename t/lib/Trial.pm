@@ -26,6 +26,7 @@ use Time::HiRes qw(time sleep);
 use Topology;
 
 my ($USER, $PASSWORD) = ('app', 'app-password');
+my $CLIENTS = $ENV{ORCHESTRATOR_TEST_CLIENTS} || 1;	# of each server, up to 4
 my $PAUSE_US = 1000;	# of a client between two rows
 my $PATIENCE = 60;	# seconds for the first row on the new primary
 my $AFTER = 2;		# seconds that are still watched then
@@ -67,6 +68,7 @@ sub new {
 	    options($flavour, $option{semisync}), net => $option{net});
 	my $self = bless { t => $t, flavour => $flavour, name =>
 	    "$flavour, " . ($option{semisync} ? 'semi-sync' : 'asynchronous'),
+	    clients => $option{clients} || $CLIENTS,
 	    primary => ($t->names)[0] }, $class;
 	$t->sql($self->{primary}, "CREATE USER $USER IDENTIFIED BY "
 	    . "'$PASSWORD'; CREATE DATABASE trial; GRANT SELECT, INSERT ON "
@@ -89,7 +91,7 @@ sub daemon { return $_[0]{d} }
 # All are known and replicate, and nothing is wrong.
 sub await_well {
 	my ($self) = @_;
-	my $names = () = $self->{t}->names;
+	my $replicas = @{ $self->{t}{edge} };
 	my $wrong;
 	return if eval {
 		Topology::wait_for('all to be well', sub {
@@ -97,7 +99,7 @@ sub await_well {
 			$wrong = ($self->{d}->get('/api/replication-analysis')
 			    || {})->{Details} || [];
 			return ref $all eq 'ARRAY' && !@$wrong
-			    && $names - 1 == grep { $_->{Slave_SQL_Running}
+			    && $replicas == grep { $_->{Slave_SQL_Running}
 				&& $_->{Slave_IO_Running} } @$all;
 		});
 	};
@@ -111,6 +113,7 @@ sub begin_writing {
 	my ($self) = @_;
 	my $dir = $self->{t}->dir;
 	my @addr = map { $self->{t}->addr($_) } $self->{t}->names;
+	@addr = (@addr) x $self->{clients};
 	$self->{file} = "$dir/written-" . ++$self->{runs};
 	my $pid = fork // die "trial: fork: $!\n";
 	if ($pid == 0) {
@@ -143,7 +146,7 @@ sub read_rows {
 		$self->{read} += length $line;
 		my ($us, $server, $what, @rest) = split ' ', $line;
 		push @{ $self->{row} }, { at => $us / 1e6, what => $what,
-		    server => $name[$server], id => $rest[0], error =>
+		    server => $name[$server % @name], id => $rest[0], error =>
 		    $rest[-1] };
 	}
 }
@@ -184,6 +187,17 @@ sub failover {
 	my $old = $self->{primary};
 	return $self->watch($how, sub { $harm{$how}->($self, $old) },
 	    sub { $heal{$how}->($self, $old) });
+}
+
+# No replica hears the primary, its commits wait, and a person has it replaced.
+sub forced_failover {
+	my ($self) = @_;
+	my ($t, $old) = @$self{qw(t primary)};
+	return $self->watch('forced', sub {
+		$t->{net}->cut($old, from => $_) for grep { $_ ne $old } $t->names;
+		$self->{d}->get('/api/force-master-failover/'
+		    . $t->addr($old) =~ tr{:}{/}r);
+	}, sub { });
 }
 
 # Who was a source a moment ago still sends to replicas that have left, until it
@@ -332,6 +346,27 @@ sub result {
 	$r->{lost} = @lost;
 	$r->{rows} = () = $self->acked(sub { 1 });
 	return $r;
+}
+
+# What an old primary that is back was found to be.
+sub verdict_on {
+	my ($self, $name) = @_;
+	my $path = '/api/tags/' . $self->{t}->addr($name) =~ tr{:}{/}r;
+	my $tag;
+	Topology::wait_for("$name to be compared", sub {
+		($tag) = map { /^old-primary=(.*)/s }
+		    @{ $self->{d}->get($path) || [] };
+		return defined $tag;
+	}, $PATIENCE);
+	return $tag;
+}
+
+# How many there are on that server, and not on the other one.
+sub rows_only_on {
+	my ($self, $name, $other) = @_;
+	my $query = 'SELECT id FROM trial.written';
+	my %there = map { $_->[0] => 1 } $self->{t}->sql($other, $query);
+	return scalar grep { !$there{ $_->[0] } } $self->{t}->sql($name, $query);
 }
 
 # What the daemon said, and what the clients saw, in one order.

@@ -187,6 +187,9 @@ struct model_server {
 	uint64_t waiter;     /* the connection that waits now */
 	mono_t waits_since;  /* for an acknowledgement; 0: not */
 	bool degraded;	     /* semi-sync gave up waiting */
+	uint64_t locker;     /* the latest connection whose read_only began to wait */
+	mono_t locker_since;
+	char locker_text[MODEL_TEXT_MAX];
 	mono_t locked; /* until then no commit begins: read_only waits */
 	struct model_link *link;
 	uint32_t links, links_cap;

@@ -108,6 +108,7 @@ fence(struct hand *h)
 		snprintf(text, sizeof text, "KILL %llu",
 		    (unsigned long long)h->m->server[A]->waiter);
 		say(h, A, text);
+		say(h, A, "SET GLOBAL rpl_semi_sync_source_enabled = 0");
 		say(h, A, "SET GLOBAL super_read_only = 1");
 	}
 }

@@ -38,9 +38,14 @@ commits_wait(struct stmt *st, const char *value)
 
 	if (!is_on(value) || st->s->waits_since.us == 0)
 		return false;
-	if (ss->waits_until.us == 0)
+	if (ss->waits_until.us == 0) {
 		ss->waits_until = mono_add(st->now, DUR_S(ss->lock_wait > 0 ?
 		    (int64_t)ss->lock_wait : 31536000));
+		st->s->locker = ss->id;
+		st->s->locker_since = st->now;
+		stmt_copy(st->s->locker_text, sizeof st->s->locker_text,
+		    st->text, SIZE_MAX);
+	}
 	st->waits = st->now.us < ss->waits_until.us;
 	if (st->waits)
 		st->s->locked = mono_add(st->now, DUR_MS(50));
@@ -80,6 +85,10 @@ static void
 set_semi_sync_source(struct stmt *st, const char *value)
 {
 	st->s->semi_sync_source = is_on(value);
+	if (!is_on(value)) { /* whoever waits is told that all is well */
+		st->s->acked = st->s->written;
+		st->s->waits_since.us = 0;
+	}
 	st->s->degraded = false;
 }
 
@@ -353,6 +362,28 @@ take_patience(struct stmt *st, const char **value)
 	return true;
 }
 
+/* Does that connection's read_only wait no more, or has it for so many seconds? */
+static bool
+take_unlocked(struct stmt *st, const char **value)
+{
+	const struct model_server *s = st->s;
+	uint64_t one, id, seconds;
+	const char *state;
+
+	if (!lex_takes(&st->lex, "NOT EXISTS ( SELECT") ||
+	    !lex_number(&st->lex, &one) ||
+	    !lex_takes(&st->lex, "FROM information_schema.processlist WHERE ID =") ||
+	    !lex_number(&st->lex, &id) || !lex_takes(&st->lex, "AND TIME <") ||
+	    !lex_number(&st->lex, &seconds) ||
+	    !lex_takes(&st->lex, "AND STATE LIKE") ||
+	    !lex_text(&st->lex, &state) || !lex_take(&st->lex, ")"))
+		return false;
+	*value = id == s->locker && st->now.us < s->locked.us &&
+	    mono_sub(st->now, s->locker_since).us < DUR_S((int64_t)seconds).us ?
+	    "0" : "1";
+	return true;
+}
+
 static void
 keep_patience(struct stmt *st)
 {
@@ -393,7 +424,7 @@ stmt_set(struct stmt *st)
 			continue;
 		}
 		if (!take_time_limit(st, &value) &&
-		    !take_patience(st, &value) &&
+		    !take_patience(st, &value) && !take_unlocked(st, &value) &&
 		    !lex_value(&st->lex, &value)) {
 			stmt_syntax(st);
 			return;
@@ -476,9 +507,12 @@ stmt_kill(struct stmt *st)
 	}
 	st->s->killed = id;
 	if (id == st->s->waiter && st->s->waits_since.us != 0) {
-		/* It commits here, and its client is never told. */
-		st->s->dropped = st->s->acked = st->s->written;
-		st->s->waits_since.us = 0;
+		/* Its client is never told.  MariaDB commits; MySQL waits on. */
+		st->s->dropped = st->s->written;
+		if (st->s->mariadb) {
+			st->s->acked = st->s->written;
+			st->s->waits_since.us = 0;
+		}
 	}
 	stmt_ok(st);
 }

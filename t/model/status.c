@@ -272,7 +272,8 @@ stmt_own_position(struct stmt *st)
 	char pos[32], name[MODEL_TEXT_MAX + 16];
 
 	if ((new_text && (st->s->mariadb || !stmt_at_least(st, 8, 2, 0))) ||
-	    (!new_text && new_only)) {
+	    (!new_text && new_only) ||
+	    (!st->s->mariadb && strncasecmp(st->text, "EXECUTE", 7) == 0)) {
 		stmt_syntax(st);
 		return;
 	}
@@ -360,9 +361,10 @@ stmt_process_list(struct stmt *st)
 	}
 }
 
+/* since: when its statement began; info: that, or NULL. */
 static void
-put_connection(struct stmt *st, uint64_t id, const char *user,
-    const char *command)
+put_working(struct stmt *st, uint64_t id, const char *user, const char *command,
+    mono_t since, const char *state, const char *info)
 {
 	char text[32];
 
@@ -372,9 +374,24 @@ put_connection(struct stmt *st, uint64_t id, const char *user,
 	stmt_put(st, "host:1");
 	stmt_put(st, NULL);
 	stmt_put(st, command);
-	stmt_put(st, "0");
-	stmt_put(st, "");
-	stmt_put(st, NULL);
+	snprintf(text, sizeof text, "%lld",
+	    (long long)(mono_sub(st->now, since).us / 1000000));
+	stmt_put(st, text);
+	stmt_put(st, state);
+	stmt_put(st, info);
+}
+
+static void
+put_connection(struct stmt *st, uint64_t id, const char *user,
+    const char *command)
+{
+	const struct model_server *s = st->s;
+
+	if (id == s->locker && st->now.us < s->locked.us)
+		put_working(st, id, user, command, s->locker_since,
+		    "Waiting for global read lock", s->locker_text);
+	else
+		put_working(st, id, user, command, st->now, "", NULL);
 }
 
 /* Our own connection, others of ours that wait, replicas that read the log, and
@@ -397,7 +414,9 @@ stmt_show_process_list(struct stmt *st)
 		put_connection(st, 1000001 + i, at[i]->channel.user,
 		    "Binlog Dump");
 	if (waits)
-		put_connection(st, s->waiter, "app", "Query");
+		put_working(st, s->waiter, "app", s->dropped == s->written ?
+		    "Killed" : "Query", s->waits_since,
+		    "Waiting for semi-sync ACK from replica", "INSERT");
 }
 
 /* Those of the same group that are there. */

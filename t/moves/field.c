@@ -492,6 +492,19 @@ answer_query(struct field *f, struct field_order *fo)
 	return true;
 }
 
+static void
+say_aside(struct field *f, const struct run_order *o)
+{
+	struct model_server *s = server_of(f, o->server);
+	struct model_session session;
+
+	if (s == NULL || s->fault != MODEL_UP || s->deaf || s->mute)
+		return;
+	model_session_init(&session);
+	session.id = ++s->connects;
+	model_leave(f->m, s, &session, o->text);
+}
+
 static bool
 answer(struct field *f, struct field_order *fo)
 {
@@ -509,6 +522,7 @@ answer(struct field *f, struct field_order *fo)
 		field_look_all(f);
 		run_stage(f->run, o->ticket, field_world(f, &f->arena), f->now);
 		return true;
+	case RUN_ASIDE: say_aside(f, o); break;
 	case RUN_HOOK: f->hooks++; break;
 	case RUN_PAUSE: break;
 	}

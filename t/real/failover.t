@@ -7,8 +7,10 @@
 #
 #	t/real/failover.t [FLAVOUR [HOW [N]]]
 #
-# FLAVOUR is mariadb or mysql, HOW kill, hang or cut, with "-async" for one
-# without semi-sync; each trial's timeline is printed when N is given.
+# FLAVOUR is mariadb or mysql.  HOW is kill, hang, cut, or forced: only its replicas are
+# cut off, and a person has it replaced.  With "-async" there is no semi-sync, with "-co"
+# it is one of two co-primaries, with "-crowd" each server has four clients.  Each trial's
+# timeline is printed.
 use strict;
 use warnings;
 use lib "$ENV{top_srcdir}/t/lib";
@@ -21,18 +23,38 @@ my $no_net = Net->missing;
 Net->enter(@ARGV) if !$no_net;
 
 # Seconds without writes, at most; on a machine that does other things, too.
-my %limit = (kill => 10, hang => 15, cut => 15);
+my %limit = (kill => 10, hang => 15, cut => 15, forced => 15);
 my @trial = $how_only ? map { [ $_, $how_only, $n || 1 ] }
     $only || qw(mariadb mysql)
     : ([ 'mariadb', 'kill', 2 ], [ 'mariadb', 'kill-async', 1 ],
     [ 'mariadb', 'hang', 1 ], [ 'mariadb', 'cut', 1 ], [ 'mysql', 'kill', 1 ],
-    [ 'mysql', 'cut', 1 ]);
+    [ 'mysql', 'cut', 1 ], [ 'mariadb', 'cut-async', 1 ],
+    [ 'mariadb', 'kill-co', 1 ], [ 'mariadb', 'forced-crowd', 1 ],
+    [ 'mysql', 'forced-crowd', 1 ]);
+
+# It is back, and may have taken rows until it could be fenced.
+sub is_accounted_for {
+	my ($trial, $r) = @_;
+	my $tag = eval { $trial->verdict_on($r->{old}) } // $@;
+	my $named = $tag =~ /^diverged by (\d+) / ? $1
+	    : $tag eq 'rejoinable' ? 0 : $tag;
+
+	return is($trial->topology->sql($r->{old}, 'SELECT @@read_only'), 1,
+	    'the old primary is fenced')
+	    & is($named, $trial->rows_only_on($r->{old}, $r->{new}),
+	    'it is told to have as many transactions of its own as it has');
+}
 
 sub one {
-	my ($flavour, $how, $semisync) = @_;
+	my ($flavour, $how, $variant) = @_;
+	my $semisync = $variant ne 'async';
+	my $drawing = Trial::drawing($flavour, $semisync);
+	$drawing =~ s/^a > (\S+)/a = $1; a >/ if $variant eq 'co';
 	my $trial = Trial->new(flavour => $flavour, semisync => $semisync,
+	    drawing => $drawing, clients => $variant eq 'crowd' ? 4 : 1,
 	    net => $no_net ? undef : Net->new);
-	my $r = $trial->failover($how);
+	my $r = $how eq 'forced' ? $trial->forced_failover
+	    : $trial->failover($how);
 
 	ok($r->{new}, "$r->{what}: another server takes over") or do {
 		diag($r->{timeline});
@@ -43,6 +65,9 @@ sub one {
 	$good &= is($r->{lost}, 0, 'no acknowledged row is lost') if $semisync;
 	$good &= is($r->{twice}, 0, 'never two that take rows')
 	    if $semisync || $how eq 'kill';
+	$good &= is($r->{new}, 'b', 'it is the other co-primary')
+	    if $variant eq 'co';
+	$good &= is_accounted_for($trial, $r) if $how ne 'kill';
 	my $t = $trial->topology;
 	$good &= is(join(' ', map { ($t->sql($_, 'SELECT @@replica_net_timeout'))
 	    [0][0] } grep { $_ ne $r->{old} } $t->names), '10 10 10',
@@ -55,11 +80,12 @@ sub one {
 for (@trial) {
 	my ($flavour, $name, $count) = @$_;
 	next if $only && $flavour ne $only;
-	my ($how, $async) = split /-/, $name;
-	my $why = Trial->missing($flavour) || ($how eq 'cut' ? $no_net : undef);
+	my ($how, $variant) = split /-/, $name;
+	my $why = Trial->missing($flavour)
+	    || ($how =~ /cut|forced/ ? $no_net : undef);
 	subtest "$flavour, $name" => sub {
 		plan skip_all => $why if $why;
-		my @r = map { one($flavour, $how, !$async) } 1 .. $count;
+		my @r = map { one($flavour, $how, $variant // '') } 1 .. $count;
 		diag("$flavour, $name, $count trials: without writes ",
 		    Trial::spread(map { $_->{gap} } @r), '; lost ',
 		    join(' ', map { $_->{lost} // '-' } @r), '; twice ',

@@ -4,6 +4,8 @@
 # People's programs in a real failover: in order, with all that they are told,
 # under a hostile cluster alias, within their time limits; and the old primary
 # that comes back.
+#
+#	t/real/hooks.t [FLAVOUR]
 use strict;
 use warnings;
 use lib "$ENV{top_srcdir}/t/lib";
@@ -11,11 +13,12 @@ use Test::More;
 use Daemon;
 use Topology;
 
-my $absent = Daemon->missing || Topology->missing('mariadb');
+my $flavour = $ARGV[0] || 'mariadb';
+my $absent = Daemon->missing || Topology->missing($flavour);
 plan skip_all => $absent if $absent;
 
 my $t = Topology->new('a > b[read_only=1] c[read_only=1]',
-    flavour => 'mariadb');
+    flavour => $flavour);
 my $dir = Topology->folder;
 my $out = $dir->dir . '/out';
 my $alias = q{x'; touch TRAP; "$(touch TRAP)`touch TRAP`" & };

@@ -107,6 +107,29 @@ test_replica(void)
 	stage_free(st);
 }
 
+/* ---- with a commit that waits for replicas which have left ---- */
+
+static void
+test_waiting(const char *version)
+{
+	struct stage *st = five(34, "{" ALL "}", version);
+	struct model_server *a = the(st, "a");
+
+	a->semi_sync_plugin = a->semi_sync_source = true;
+	a->semi_sync_timeout_ms = 1000000000;
+	model_freeze(a);
+	stage_run(st, DUR_S(60));
+	is_int(writable(st), 1, "%s: a primary hangs, and is replaced", version);
+	model_thaw(a);
+	model_client_write(a, 1);
+	model_settle(st->world, stage_now(st));
+	ok(a->waits_since.us != 0, "it goes on, and a commit waits there");
+	stage_run(st, DUR_S(20));
+	ok(a->read_only, "it is fenced all the same");
+	ok(a->dropped == a->written, "and that client is told nothing");
+	stage_free(st);
+}
+
 /* ---- as the primary of another cluster ---- */
 
 static void
@@ -139,6 +162,8 @@ main(void)
 	test_middle("10.11.6-MariaDB", 0);
 	test_middle("10.11.6-MariaDB", 2000);
 	test_replica();
+	test_waiting("8.4.3");
+	test_waiting("10.11.6-MariaDB");
 	test_apart();
 	return tap_done();
 }
