@@ -28,8 +28,8 @@
 #include "mysql/rows.h"
 
 #define HOLD "SET /* no write begins */ GLOBAL"
-/* It waits so long, and is relied on while a second of that is left. */
-enum { HOLD_S = 3, HOLD_SURE_S = HOLD_S - 1 };
+/* It waits so long, and is relied on while time is left for 3, which took up to 1.1 s. */
+enum { HOLD_S = 4, HOLD_SURE_S = HOLD_S - 2 };
 #define HOLD_LIMIT DUR_S(HOLD_S + 1)
 /* Two attempts, however short the step is: the server answers. */
 #define RELEASE_LIMIT DUR_S(2 * (HOLD_S + 1))
