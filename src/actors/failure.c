@@ -117,8 +117,11 @@ failure_is_retried(const struct control *c, struct key key)
 {
 	const struct control_recovery *r, *last = NULL;
 	struct control_iter it;
+	bool primary;
 
-	if (!control_is_lost(c, key))
+	/* What failed before it was lost as a replica is not tried again. */
+	if (!control_is_lost(c, key) ||
+	    (control_lost_in(c, key, &primary) != NULL && !primary))
 		return false;
 	control_each(c, CONTROL_recovery, &it);
 	while ((r = control_next(&it)) != NULL)

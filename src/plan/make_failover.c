@@ -63,6 +63,18 @@ find_above(const struct failover *f)
 	return world_find(f->m->w, in->source_key);
 }
 
+/* A replica that could not follow, and was detached: it only looks like a primary. */
+static bool
+is_left_behind(const struct failover *f)
+{
+	const struct control *c = f->m->w->control;
+	const struct instance *in = f->old->in;
+	bool primary;
+
+	return c != NULL && in->read_only && key_is_detached(in->source_key) &&
+	    control_lost_in(c, in->key, &primary) != NULL;
+}
+
 static enum err_code
 check_old(const struct failover *f)
 {
@@ -77,6 +89,9 @@ check_old(const struct failover *f)
 		return err_set(m->err, ERR_INVALID, "%s is no primary: it "
 		    "replicates from %s", name,
 		    make_name(m, above->in->key));
+	if (!m->r->force && is_left_behind(f))
+		return err_set(m->err, ERR_INVALID, "%s is no primary: it was lost "
+		    "in a recovery, and there would be two", name);
 	if (!m->r->force && world_is_fresh(m->w, f->old))
 		return err_set(m->err, ERR_INVALID, "%s is not dead: it "
 		    "answers", name);
