@@ -352,11 +352,14 @@ static bool
 remembers(const struct control_recovery *r, const struct failure *successor)
 {
 	const struct instance *in = successor->m->in;
+	uint32_t up = successor->an->source;
+	bool sibling_stayed = !r->successful && up != ANALYSIS_NOBODY &&
+	    key_eq(successor->snap->members[up].in->source_key, r->failed);
 	char source[KEY_TEXT_MAX];
 
 	return key_eq(in->source_key, r->failed) ||
-	    (!instance_is_running(in) && control_lists(r->replicas,
-		key_text(in->source_key, source)));
+	    ((sibling_stayed || !instance_is_running(in)) &&
+		control_lists(r->replicas, key_text(in->source_key, source)));
 }
 
 /*
