@@ -104,8 +104,7 @@ list_kills(struct lane *l, int64_t seconds)
 void
 clients_ask(struct lane *l, lane_fn *then)
 {
-	lane_query(l, l->server, "SELECT CONNECTION_ID() AS me\n;\n"
-	    "SHOW PROCESSLIST", lane_left(l), false, then);
+	lane_query(l, l->server, CLIENTS_QUERY, lane_left(l), false, then);
 }
 
 /* ---- END_CLIENTS ---- */

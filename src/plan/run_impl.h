@@ -344,6 +344,7 @@ void run_compare_log(struct lane *l, const struct coord *from);
 void run_log_free(struct run_log *c); /* NULL is fine */
 
 /* run_clients.c, of the answer to SHOW PROCESSLIST */
+#define CLIENTS_QUERY "SELECT CONNECTION_ID() AS me\n;\nSHOW PROCESSLIST"
 enum { ERROR_NO_THREAD = 1094 };
 struct rows;
 const char *clients_get(const struct rows *r, const char *column); /* NULL as "" */
@@ -356,6 +357,8 @@ lane_fn look_fenced; /* and go on until it is */
 enum { FENCE_NEW, FENCE_HELD_UP, FENCE_RELEASING }; /* lane.phase */
 /* false: by that answer nothing is in the way; else look_fenced() follows. */
 bool release_stuck(struct lane *l);
+/* End any read_only of our account that waits behind a write, if that can be done. */
+void release_pending(struct lane *l, lane_fn *then);
 lane_fn begin_release;
 
 lane_fn wait_on; /* for another slice */

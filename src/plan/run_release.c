@@ -33,6 +33,7 @@ enum { HOLD_S = 4, HOLD_SURE_S = HOLD_S - 2 };
 #define HOLD_LIMIT DUR_S(HOLD_S + 1)
 /* Two attempts, however short the step is: the server answers. */
 #define RELEASE_LIMIT DUR_S(2 * (HOLD_S + 1))
+#define PENDING_LIMIT DUR_S(1)
 #define RELEASE_LOOK DUR_MS(20)
 
 /* ---- who is there ---- */
@@ -214,6 +215,37 @@ release_stuck(struct lane *l)
 	list_clients(l, true);
 	list_send_unkept(l, on_sent_away);
 	return true;
+}
+
+/* ---- taking read-only back ---- */
+
+static void
+on_pending(struct lane *l)
+{
+	struct rows r;
+	const char *us;
+
+	list_begin(l);
+	if (l->reply->code != ERR_NONE) {
+		l->wait_end(l);
+		return;
+	}
+	us = clients_us(l);
+	rows_init(&r, l->reply->rows);
+	while (rows_next_result(&r))
+		while (rows_next(&r))
+			if (is_held_back(&r) &&
+			    strcmp(clients_get(&r, "User"), us) == 0 &&
+			    strstr(clients_get(&r, "Info"), "read_only = 1") != NULL)
+				list_kill(l, number_of(&r, "Id"));
+	list_send_unkept(l, l->wait_end);
+}
+
+void
+release_pending(struct lane *l, lane_fn *then)
+{
+	l->wait_end = then;
+	lane_query(l, l->server, CLIENTS_QUERY, PENDING_LIMIT, false, on_pending);
 }
 
 /* ---- RELEASE_COMMITS ---- */

@@ -493,6 +493,16 @@ undo_switch(struct lane *l)
 	list_send_unkept(l, on_switch_sent);
 }
 
+/* What had no effect yet may wait behind a commit, and have it when we are gone. */
+static void
+undo_read_only(struct lane *l)
+{
+	if (l->undoing->number == 0 && !in_of(l)->read_only)
+		release_pending(l, undo_switch);
+	else
+		undo_switch(l);
+}
+
 static void
 delay_stopped(struct lane *l)
 {
@@ -543,7 +553,7 @@ static lane_fn *const undo_of[BEFORES] = {
 	[BEFORE_THREADS] = undo_threads,
 	[BEFORE_CHANNEL] = undo_channel,
 	[BEFORE_DELAY] = undo_delay,
-	[BEFORE_READ_ONLY] = undo_switch,
+	[BEFORE_READ_ONLY] = undo_read_only,
 	[BEFORE_SEMI_SOURCE] = undo_switch,
 	[BEFORE_SEMI_REPLICA] = undo_switch,
 	[BEFORE_LOGS] = undo_logs,

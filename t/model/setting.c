@@ -36,6 +36,10 @@ commits_wait(struct stmt *st, const char *value)
 {
 	struct model_session *ss = st->ss;
 
+	if (ss->waits_until.us != 0 && ss->id != 0 && st->s->killed == ss->id) {
+		stmt_fail(st, 1317, "Query execution was interrupted");
+		return true;
+	}
 	if (!is_on(value) || st->s->waits_since.us == 0)
 		return false;
 	if (ss->waits_until.us == 0) {
