@@ -53,11 +53,10 @@ Topology::wait_for('all to be found', sub {
 sleep 2;
 $t->kill('a');
 
-my $r;
 ok(eval { Topology::wait_for('the recovery to end', sub {
-	($r) = @{ $d->get('/api/audit-recovery') || [] };
 	return -e $out && Topology::read_file($out) =~ /^after/m;
 }, 60) }, 'a killed primary is replaced') or diag($d->log);
+my ($r) = @{ $d->get('/api/audit-recovery') || [] };
 ok($r->{IsSuccessful}, 'its record says so');
 my $new = $r->{SuccessorKey}{Port} // 0;
 my $old = $t->addr('a') =~ s/.*://r;
