@@ -262,11 +262,16 @@ gather_gone(const struct failover *f, struct succession *s,
     const char **barred)
 {
 	const struct keys *ks = &f->old->in->replicas;
+	const struct member *heir = promise_heir(f);
 	struct making *m = f->m;
 
+	/* One that is a primary already is not chosen: promise_check() refuses. */
+	if (heir != NULL && !heir->in->read_only &&
+	    !instance_is_replica(heir->in))
+		heir = NULL;
 	for (size_t i = 0; i <= ks->n; i++) {
 		const struct member *r = i < ks->n ?
-		    world_find(m->w, ks->at[i]) : promise_heir(f);
+		    world_find(m->w, ks->at[i]) : heir;
 		bool risen = r != NULL && is_risen(f, r);
 
 		if (r == NULL || !world_is_fresh(m->w, r) ||
