@@ -58,18 +58,6 @@ my @move = (
 	sub { "/api/take-master/{$_[0]}" },
 );
 
-# MySQL that is killed in the middle of a change of source may not find its relay logs
-# again.  That is left to a person (doc/refactoring.md), who was told where it happened.
-sub mend_torn {
-	my ($m, $name, $message) = @_;
-	my $addr = $m->topology->addr($name);
-	return if $message !~ /\Q$addr\E: CHANGE REPLICATION SOURCE/
-	    || !grep { ($_ // '') =~ /failed to initialize applier metadata/ }
-	    map { @$_ } $m->sql($name, 'SHOW REPLICA STATUS');
-	diag("$name was killed in a change of source, and is reset");
-	$m->sql($name, 'STOP REPLICA; RESET REPLICA; START REPLICA');
-}
-
 sub one_move {
 	my ($m, $count) = @_;
 	my ($x, $y) = (pick(@name), pick(@name));
@@ -91,7 +79,6 @@ sub one_move {
 	Topology::wait_for("$victim to end",
 	    sub { !$m->topology->pid($victim) });
 	$m->topology->start($victim);
-	mend_torn($m, $victim, ref $answer ? $answer->{Message} // '' : '');
 }
 
 sub everything {
