@@ -18,3 +18,10 @@ check-serverless:
 	$(MAKE) $(AM_MAKEFLAGS) check TESTS='$(filter-out t/real/%,$(TESTS))'
 dist_check_SCRIPTS += %D%/config_used.t
 TESTS += %D%/config_used.t
+
+# Unit tests and the simulator. Only the programs that they need are built.
+FAST_TESTS = $(filter t/unit/% t/moves/% t/sim/%,$(TESTS))
+.PHONY: check-fast
+check-fast:
+	$(MAKE) $(AM_MAKEFLAGS) check check_PROGRAMS='$(FAST_TESTS)' \
+	    TESTS='$(FAST_TESTS) t/tidy.t t/config_used.t'

@@ -48,13 +48,18 @@ sub bare {
 
 # ---- layers -------------------------------------------------------------
 
-my %rank = (base => 0, topology => 1, raft => 1, runtime => 1, config => 2,
-    store => 2, mysql => 2, plan => 3, recovery => 4, actors => 5, ops => 6,
-    http => 7, cli => 7);
+my %rank = (base => 0, topology => 1, raft => 1, runtime => 1, control => 2,
+    analysis => 3, config => 4, store => 4, mysql => 4, pgtid => 5, plan => 5,
+    recovery => 6, actors => 7, ops => 8, http => 9, cli => 9);
 my %apart = map { $_ => 1 } qw(topology raft runtime);    # from each other
-# Pure, though it lies higher: all that it may use.
-my %of_plan = map { $_ => 1 } qw(base topology mysql);
-my %of_recovery = map { $_ => 1 } qw(base topology plan);
+# Pure, though they lie higher: all that each may use.
+my %may_use = (
+	control => 'base topology',
+	analysis => 'base topology control',
+	pgtid => 'base topology control mysql plan',
+	plan => 'base topology control analysis mysql pgtid',
+	recovery => 'base topology control analysis plan',
+);
 
 sub layer_of {
 	my ($path) = @_;
@@ -83,8 +88,7 @@ for my $path (grep { m{^src/.*\.(c|h|def)$} } @file) {
 		push @upwards, "$path:$line: $layer includes $name"
 		    if $rank{$to} > $rank{$layer}
 		    || $apart{$to} && $apart{$layer}
-		    || $layer eq 'plan' && !$of_plan{$to}
-		    || $layer eq 'recovery' && !$of_recovery{$to};
+		    || $may_use{$layer} && $may_use{$layer} !~ /\b$to\b/;
 	}
 	push @first, $path if $path =~ /\.c$/
 	    && (!@inc || $inc[0][2] ne 'config.h');
@@ -131,7 +135,9 @@ sub symbols {
 }
 
 my $base = "$build/src/base/libbase.a";
-for my $name (grep { my @c = glob "$src/src/$_/*.c"; @c } qw(topology raft)) {
+my %below = (topology => [], raft => [], plan => [qw(topology mysql)],
+    recovery => [qw(topology plan)]);
+for my $name (sort keys %below) {
 	my $archive = "$build/src/$name/lib$name.a";
 	SKIP: {
 		skip("no lib$name.a here", 2) if !-e $archive || !-e $base;
@@ -139,10 +145,11 @@ for my $name (grep { my @c = glob "$src/src/$_/*.c"; @c } qw(topology raft)) {
 		skip('built with sanitizers', 2)
 		    if grep { $_->[0] =~ /^__(asan|ubsan|tsan|sanitizer)/ } @all;
 		my %defined = map { $_->[0] => 1 } grep { $_->[1] ne 'U' }
-		    @all, symbols($base);
+		    @all, map { symbols($_) } $base,
+		    map { glob "$build/src/$_/*.a" } @{ $below{$name} };
 		# Base's own log and clock are not for pure code either.
 		my $impure = qr/^(log_(line|vline|set\w*)|\w+_now|mem_stats)$/;
-		none("lib$name.a calls base and pure functions of libc only",
+		none("lib$name.a calls lower layers and pure functions of libc only",
 		    sort grep { !$defined{$_} && !/$pure_libc/
 			|| $_ =~ $impure }
 		    map { $_->[1] eq 'U' ? $_->[0] : () } @all);
@@ -157,8 +164,8 @@ for my $name (grep { my @c = glob "$src/src/$_/*.c"; @c } qw(topology raft)) {
 # Whoever sends or handles a message is named in its row, and nobody else.
 my (@graph, %speaks);
 my %role = (ops => 'http', http => 'http', cli => 'main');
-for my $path (grep { m{^src/(actors|ops|http|cli)/\w+\.c$} } @file) {
-	my ($folder, $actor) = $path =~ m{^src/(\w+)/([a-z]+)};
+for my $path (grep { m{^src/(actors|ops|http|cli)/[\w/]+\.c$} } @file) {
+	my ($folder, $actor) = $path =~ m{^src/(\w+)/(?:\w+/)?([a-z]+)};
 	my $text = bare(slurp("$src/$path"));
 	$speaks{$role{$folder} || $actor} .= $text if $path !~ /messages\.c$/;
 }
