@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 enum { RECENT = 4 }; /* samples that are never thinned out */
 

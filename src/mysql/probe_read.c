@@ -12,7 +12,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 /* ---- once for each connection ---- */
 

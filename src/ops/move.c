@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "actors/world_board.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 /* ---- arguments ---- */
 

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 /* What became of all of it. */
 struct sum {

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "topology/analysis_list.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 /* host:port by commas. */
 static struct keys

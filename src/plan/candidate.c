@@ -9,8 +9,8 @@
 #include <strings.h>
 
 #include "base/mem.h"
-#include "topology/coord.h"
-#include "topology/gtid.h"
+#include "topology/position/coord.h"
+#include "topology/position/gtid.h"
 #include "topology/note.h"
 #include "topology/version.h"
 

@@ -14,8 +14,8 @@
 #include "base/mem.h"
 #include "plan/make.h"
 #include "plan/sql.h"
-#include "topology/coord.h"
-#include "topology/gtid_mariadb.h"
+#include "topology/position/coord.h"
+#include "topology/position/gtid_mariadb.h"
 
 struct seer {
 	const struct plan *p;

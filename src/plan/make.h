@@ -12,7 +12,7 @@
 #define ORC_PLAN_MAKE_H
 
 #include "plan/plan.h"
-#include "topology/gtid.h"
+#include "topology/position/gtid.h"
 #include "topology/version.h"
 
 enum {

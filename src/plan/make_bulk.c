@@ -13,7 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 /* ---- parts ---- */
 

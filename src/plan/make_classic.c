@@ -10,7 +10,7 @@
 #include "plan/make.h"
 #include "plan/sql.h"
 
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 /* ---- up ---- */
 

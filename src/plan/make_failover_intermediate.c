@@ -15,7 +15,7 @@
 
 #include "plan/candidate.h"
 #include "plan/make.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 #include "topology/note.h"
 
 enum { WAY_PLACES, WAY_ONE_RISES };

@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "plan/make.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 #include "topology/replaced.h"
 
 #define NO(m, ...) err_set((m)->err, ERR_INVALID, __VA_ARGS__)

@@ -8,7 +8,7 @@
 
 #include "plan/make.h"
 #include "plan/reach.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 /* To be moved by file: what both have executed decides. */
 struct following {

@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "plan/make.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 #include "topology/recovery_kind.h"
 
 #define FOR_EVER ((wall_t){ INT64_MAX })

@@ -9,7 +9,7 @@
 
 #include "plan/make.h"
 #include "plan/reach.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 struct losing {
 	struct making *m;

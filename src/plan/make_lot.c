@@ -8,7 +8,7 @@
 
 #include "plan/make.h"
 
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 static bool
 may(struct making *m, const struct member *r, const struct member *b)

@@ -8,7 +8,7 @@
 
 #include "plan/make.h"
 
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 #include "topology/note.h"
 
 /* ---- one ---- */

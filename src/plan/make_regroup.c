@@ -13,7 +13,7 @@
 #include "plan/make.h"
 
 #include "plan/candidate.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 #include "topology/note.h"
 
 enum form { FORM_GTID, FORM_MARKERS, FORM_BINLOG_SERVERS };

@@ -24,7 +24,7 @@
 #include "plan/make.h"
 #include "plan/reach.h"
 #include "plan/surplus.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 enum { FENCE_ONLY = 1, COMPARE_TOO = 2, END_CLIENTS_S = 3 };
 

@@ -16,7 +16,7 @@
 #include "config.h"
 
 #include "plan/make.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 static bool
 uses_gtid(const struct instance *in)

@@ -6,7 +6,7 @@
 
 #include "plan/make.h"
 #include "plan/reach.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 enum { DELAY_MAX_S = 2147483647 }; /* as the servers have it */
 

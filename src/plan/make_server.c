@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "plan/make.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 enum { FLUSH_MAX = 1000 }; /* logs, until one has the name that is asked for */
 

@@ -23,7 +23,7 @@
 
 #include "plan/make.h"
 #include "plan/successor.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 enum {
 	START_OLD = 1, /* bit of the request's number */

@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 /* ---- parts ---- */
 

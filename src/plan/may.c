@@ -15,7 +15,7 @@
 #include <strings.h>
 
 #include "base/mem.h"
-#include "topology/gtid_mariadb.h"
+#include "topology/position/gtid_mariadb.h"
 
 struct pair {
 	const struct world *w;

@@ -10,8 +10,8 @@
 #include <strings.h>
 
 #include "base/mem.h"
-#include "topology/coord.h"
-#include "topology/gtid_mariadb.h"
+#include "topology/position/coord.h"
+#include "topology/position/gtid_mariadb.h"
 #include "topology/note.h"
 
 struct check {

@@ -26,7 +26,7 @@
 #ifndef ORC_PLAN_PGTID_H
 #define ORC_PLAN_PGTID_H
 
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 enum {
 	PGTID_FILES_MAX = 20000,  /* log files of one server in a search */

@@ -6,7 +6,7 @@
 #include "base/arena.h"
 #include "plan/binlog.h"
 #include "plan/pgtid_text.h"
-#include "topology/gtid.h"
+#include "topology/position/gtid.h"
 
 /*
  * A phase runs until it needs an answer (TURN_WAIT, with what it needs said by

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 /* ---- MySQL ---- */
 

@@ -10,8 +10,8 @@
 #ifndef ORC_PLAN_REACH_H
 #define ORC_PLAN_REACH_H
 
-#include "topology/gtid.h"
-#include "topology/gtid_mariadb.h"
+#include "topology/position/gtid.h"
+#include "topology/position/gtid_mariadb.h"
 #include "topology/instance.h"
 
 struct reach {

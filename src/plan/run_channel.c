@@ -15,7 +15,7 @@
 
 #include "base/mem.h"
 #include "mysql/rows.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 /* Its threads run. */
 static bool

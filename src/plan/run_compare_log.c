@@ -13,7 +13,7 @@
 #include "plan/binlog.h"
 #include "plan/pgtid_text.h"
 #include "plan/surplus.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 enum { CHUNK = 1000, LISTED_MAX = 20, INFO_MAX = 100 };
 

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "mysql/rows.h"
-#include "topology/coord.h"
-#include "topology/gtid.h"
+#include "topology/position/coord.h"
+#include "topology/position/gtid.h"
 
 /* Failures that a worker only reports because another one failed. */
 #define WORKER_FOLLOWS "3030"

@@ -13,7 +13,7 @@
 
 #include "base/mem.h"
 #include "mysql/rows.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 #define LOOK_PAUSE_MIN DUR_MS(10)
 #define LOOK_PAUSE_MAX DUR_MS(500)

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 #include "topology/version.h"
 
 /* ---- which words ---- */

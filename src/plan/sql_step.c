@@ -7,7 +7,7 @@
 #include <assert.h>
 #include <inttypes.h>
 
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 typedef void write_fn(struct buf *b, const struct sql_ask *a);
 

@@ -10,7 +10,7 @@
 #include "base/mem.h"
 #include "plan/make.h"
 #include "plan/reach.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 #include "topology/note.h"
 
 /*

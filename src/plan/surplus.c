@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "topology/gtid.h"
-#include "topology/gtid_mariadb.h"
+#include "topology/position/gtid.h"
+#include "topology/position/gtid_mariadb.h"
 
 enum err_code
 surplus_sets(struct surplus *out, const char *has, const char *other,

@@ -17,8 +17,8 @@
 
 #include "base/mem.h"
 #include "plan/reach.h"
-#include "topology/coord.h"
-#include "topology/gtid.h"
+#include "topology/position/coord.h"
+#include "topology/position/gtid.h"
 
 static void undo_next(struct lane *l);
 

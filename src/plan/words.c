@@ -10,7 +10,7 @@
 
 #include "base/mem.h"
 #include "plan/words.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 /*
  * What a step does, and what takes it back; "%" stands for the other server.

@@ -29,8 +29,8 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "topology/gtid_build.h"
-#include "topology/gtid_mariadb.h"
+#include "topology/position/gtid_build.h"
+#include "topology/position/gtid_mariadb.h"
 #include "topology/place.h"
 
 /* What may be done with a transaction that the head lacks. */

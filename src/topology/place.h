@@ -8,7 +8,7 @@
 #define ORC_TOPOLOGY_PLACE_H
 
 #include "topology/cluster.h"
-#include "topology/gtid.h"
+#include "topology/position/gtid.h"
 
 #define PLACE_NOBODY UINT32_MAX
 

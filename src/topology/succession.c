@@ -4,7 +4,7 @@
 
 #include "topology/succession.h"
 
-#include "topology/gtid.h"
+#include "topology/position/gtid.h"
 
 static bool
 is_news(const struct member *m, wall_t started)

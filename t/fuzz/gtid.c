@@ -10,8 +10,8 @@
 
 #include "base/mem.h"
 #include "fuzz/fuzz.h"
-#include "topology/gtid.h"
-#include "topology/gtid_mariadb.h"
+#include "topology/position/gtid.h"
+#include "topology/position/gtid_mariadb.h"
 
 static void
 survives_text(const struct gtid_set *set)

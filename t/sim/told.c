@@ -10,7 +10,7 @@
 
 #include "actors/control.h"
 #include "base/mem.h"
-#include "topology/gtid.h"
+#include "topology/position/gtid.h"
 #include "topology/recovery_kind.h"
 
 static const char *

@@ -4,7 +4,7 @@
 
 #include "base/mem.h"
 #include "tap.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 static struct arena arena;
 

@@ -6,7 +6,7 @@
 
 #include "base/mem.h"
 #include "tap.h"
-#include "topology/gtid.h"
+#include "topology/position/gtid.h"
 
 #define A "0a000000-0000-0000-0000-000000000001"
 #define B "0b000000-0000-0000-0000-000000000002"

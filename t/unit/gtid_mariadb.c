@@ -4,7 +4,7 @@
 
 #include "base/mem.h"
 #include "tap.h"
-#include "topology/gtid_mariadb.h"
+#include "topology/position/gtid_mariadb.h"
 
 static struct arena arena;
 

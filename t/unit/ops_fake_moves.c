@@ -10,7 +10,7 @@
 
 #include "actors/moves.h"
 #include "base/mem.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 struct fake_moves fake_moves;
 

@@ -15,7 +15,7 @@
 #include "base/mem.h"
 #include "runtime/rng.h"
 #include "tap.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 #include "unit/log_server.h"
 
 enum { TRX_MAX = 500, SEEDS = 2000 };

@@ -55,7 +55,7 @@
 #include "plan/candidate.h"
 #include "plan_scene.h"
 #include "tap.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 /* ---- ask ---- */
 

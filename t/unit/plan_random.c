@@ -19,7 +19,7 @@
 #include "base/mem.h"
 #include "plan/plan.h"
 #include "tap.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 enum { SERVERS_MAX = 14, COUNT = 6000, NOW_S = 1000000 };
 #define NOW ((wall_t){ INT64_C(1000000) * NOW_S })

@@ -11,7 +11,7 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 void
 scene_die(const struct scene *c, const char *what, const char *text)

@@ -8,8 +8,8 @@
  * equal when their memory looks the same, and every operation is one walk over
  * both.
  */
-#ifndef ORC_TOPOLOGY_GTID_H
-#define ORC_TOPOLOGY_GTID_H
+#ifndef ORC_TOPOLOGY_POSITION_GTID_H
+#define ORC_TOPOLOGY_POSITION_GTID_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -3,10 +3,10 @@
  * How gtid.c and gtid_parse.c put sets together: sources one after the other,
  * the ranges of each in order.  Not for others.
  */
-#ifndef ORC_TOPOLOGY_GTID_BUILD_H
-#define ORC_TOPOLOGY_GTID_BUILD_H
+#ifndef ORC_TOPOLOGY_POSITION_GTID_BUILD_H
+#define ORC_TOPOLOGY_POSITION_GTID_BUILD_H
 
-#include "topology/gtid.h"
+#include "topology/position/gtid.h"
 
 void gtid_build_clear(struct gtid_set *set); /* keeps the memory */
 

@@ -2,7 +2,7 @@
 /* Log files and positions; see coord.h. */
 #include "config.h"
 
-#include "topology/coord.h"
+#include "topology/position/coord.h"
 
 #include <inttypes.h>
 #include <stdio.h>

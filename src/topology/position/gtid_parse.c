@@ -5,14 +5,14 @@
  */
 #include "config.h"
 
-#include "topology/gtid.h"
+#include "topology/position/gtid.h"
 
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
-#include "topology/gtid_build.h"
+#include "topology/position/gtid_build.h"
 
 enum { EXCERPT_MAX = 60 };
 

@@ -2,14 +2,14 @@
 /* Sets and what can be asked of them; reading their text is gtid_parse.c. */
 #include "config.h"
 
-#include "topology/gtid.h"
+#include "topology/position/gtid.h"
 
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
-#include "topology/gtid_build.h"
+#include "topology/position/gtid_build.h"
 
 void
 gtid_set_init(struct gtid_set *set)

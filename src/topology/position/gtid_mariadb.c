@@ -2,7 +2,7 @@
 /* GTID positions of MariaDB; see gtid_mariadb.h. */
 #include "config.h"
 
-#include "topology/gtid_mariadb.h"
+#include "topology/position/gtid_mariadb.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -5,8 +5,8 @@
  * number; numbers are compared as such, so that binlog.1000000 comes after
  * binlog.999999.
  */
-#ifndef ORC_TOPOLOGY_COORD_H
-#define ORC_TOPOLOGY_COORD_H
+#ifndef ORC_TOPOLOGY_POSITION_COORD_H
+#define ORC_TOPOLOGY_POSITION_COORD_H
 
 #include "topology/instance.h"
 

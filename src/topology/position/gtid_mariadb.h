@@ -4,8 +4,8 @@
  * Within a domain the sequence tells the order: who is at n has all up to n.
  * From: MariaDB Knowledge Base, "Global Transaction ID".
  */
-#ifndef ORC_TOPOLOGY_GTID_MARIADB_H
-#define ORC_TOPOLOGY_GTID_MARIADB_H
+#ifndef ORC_TOPOLOGY_POSITION_GTID_MARIADB_H
+#define ORC_TOPOLOGY_POSITION_GTID_MARIADB_H
 
 #include <stdbool.h>
 #include <stddef.h>
