@@ -38,6 +38,7 @@ LIBS_RUNTIME = src/runtime/libruntime.a src/base/libbase.a $(CK_LIBS) \
 include src/base/local.mk
 include src/topology/local.mk
 include src/topology/position/local.mk
+include src/control/local.mk
 include src/raft/local.mk
 include src/runtime/local.mk
 include src/config/local.mk

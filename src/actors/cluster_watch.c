@@ -11,7 +11,7 @@
 #include "actors/failure.h"
 #include "base/mem.h"
 #include "config/conf.h"
-#include "topology/control.h"
+#include "control/control.h"
 
 /* A server is probed anew for its analysis at most this often. */
 #define REREAD_EVERY DUR_S(1)

@@ -12,7 +12,7 @@
 #include "actors/app.h"
 #include "actors/link.h"
 #include "raft/raft.h"
-#include "topology/owner.h"
+#include "control/owner.h"
 
 struct raft_shown { /* a member */
 	raft_id id;

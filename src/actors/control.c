@@ -3,7 +3,7 @@
  * What operators said: runs their commands, publishes each version, journals it
  * through the store, and ends what has ended.
  *
- * The state machine is topology/control.h.  A command is numbered and sent to
+ * The state machine is control/control.h.  A command is numbered and sent to
  * the store; until the store says that it is kept, it stays here, so that it can
  * be run again over what another process wrote to the same file.
  *

@@ -7,7 +7,7 @@
 #define ORC_ACTORS_CONTROL_H
 
 #include "actors/app.h"
-#include "topology/control.h"
+#include "control/control.h"
 
 struct control_shared {
 	struct shared shared;

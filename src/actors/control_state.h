@@ -4,7 +4,7 @@
 #define ORC_ACTORS_CONTROL_STATE_H
 
 #include "actors/control.h"
-#include "topology/owner.h"
+#include "control/owner.h"
 
 /* A command that the store has not confirmed. */
 struct entry {

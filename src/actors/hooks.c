@@ -23,7 +23,7 @@
 #include "base/mem.h"
 #include "config/conf.h"
 #include "recovery/hook.h"
-#include "topology/control.h"
+#include "control/control.h"
 
 extern char **environ;
 

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "plan/sql.h"
-#include "topology/control.h"
+#include "control/control.h"
 #include "topology/moving.h"
 
 /*

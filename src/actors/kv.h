@@ -11,14 +11,14 @@
  *
  * Every node of a group writes to its own stores, which may be other ones than
  * the leader's.  When they are the same, the others find that all is said
- * already; who is late finds a greater number there (topology/writer.h).  Other
+ * already; who is late finds a greater number there (control/writer.h).  Other
  * data centers are the leader's.
  */
 #ifndef ORC_ACTORS_KV_H
 #define ORC_ACTORS_KV_H
 
 #include "actors/app.h"
-#include "topology/writer.h"
+#include "control/writer.h"
 
 enum kv_which {
 	KV_CONSUL,

@@ -18,7 +18,7 @@
 #include "actors/sample.h"
 #include "base/mem.h"
 #include "config/conf.h"
-#include "topology/recovery_kind.h"
+#include "control/recovery_kind.h"
 
 /* Hosts of samples: one copy each, kept for the life of the process. */
 struct host {

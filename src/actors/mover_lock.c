@@ -2,7 +2,7 @@
 /*
  * A mover's locks: maintenance, one server after the other in key order, so that
  * two movers never wait for each other in a ring.  They are short, extended
- * while the operation runs, and named after their owner (topology/owner.h): those
+ * while the operation runs, and named after their owner (control/owner.h): those
  * of a process that died go at its next start, or when another node leads the
  * raft group.
  */

@@ -17,7 +17,7 @@
 #include "actors/classes.h"
 #include "actors/consensus.h"
 #include "base/mem.h"
-#include "topology/control.h"
+#include "control/control.h"
 
 enum { MOVES_MAX = 256, KEPT_MAX = 1000, LATER_MAX = 256 };
 

@@ -23,7 +23,7 @@
 #include "base/mem.h"
 #include "config/conf.h"
 #include "plan/plan.h"
-#include "topology/replaced.h"
+#include "control/replaced.h"
 
 #define TICK DUR_S(1)
 #define ASK_LIMIT DUR_S(20)

@@ -22,7 +22,7 @@
 #include "config/conf.h"
 #include "plan/plan.h"
 #include "plan/sql.h"
-#include "topology/replaced.h"
+#include "control/replaced.h"
 
 #define REJOINABLE "rejoinable"
 #define REJOIN_LIMIT DUR_S(3600)

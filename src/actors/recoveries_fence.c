@@ -11,7 +11,7 @@
 #include "actors/guard.h"
 #include "actors/recoveries_state.h"
 #include "base/mem.h"
-#include "topology/replaced.h"
+#include "control/replaced.h"
 
 #define FENCE_LOOK DUR_MS(250)
 #define FENCE_LOOK_CALMLY DUR_S(1)

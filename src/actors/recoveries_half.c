@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "actors/recoveries_state.h"
-#include "topology/replaced.h"
+#include "control/replaced.h"
 
 #define HALF_AGAIN DUR_S(10)
 #define HALF_LOOK DUR_S(1)

@@ -13,7 +13,7 @@
 #include "actors/recoveries_state.h"
 #include "actors/world_board.h"
 #include "recovery/vacancy.h"
-#include "topology/replaced.h"
+#include "control/replaced.h"
 
 #define VACANT_LOOK DUR_MS(500)
 /* Later nobody knows what became of the lost one: a person decides. */

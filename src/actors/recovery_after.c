@@ -12,7 +12,7 @@
 #include "actors/recovery_state.h"
 #include "base/mem.h"
 #include "config/conf.h"
-#include "topology/replaced.h"
+#include "control/replaced.h"
 
 /* ---- for whoever routes clients ---- */
 

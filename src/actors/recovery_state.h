@@ -4,7 +4,7 @@
 #define ORC_ACTORS_RECOVERY_STATE_H
 
 #include "actors/failure.h"
-#include "topology/owner.h"
+#include "control/owner.h"
 
 /* In this order; those that have nothing to do are passed. */
 enum phase {

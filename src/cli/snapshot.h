@@ -7,7 +7,7 @@
 #define ORC_CLI_SNAPSHOT_H
 
 #include "cli/command.h"
-#include "topology/control.h"
+#include "control/control.h"
 #include "topology/cluster.h"
 
 enum {

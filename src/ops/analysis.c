@@ -15,7 +15,7 @@
 #include "ops/view.h"
 #include "recovery/vacancy.h"
 #include "topology/analysis_list.h"
-#include "topology/replaced.h"
+#include "control/replaced.h"
 
 /* ---- what is asked for ---- */
 

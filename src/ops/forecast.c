@@ -15,7 +15,7 @@
 #include "base/mem.h"
 #include "ops/move.h"
 #include "recovery/forecast.h"
-#include "topology/replaced.h"
+#include "control/replaced.h"
 
 /*
  * From a broken connection until a recovery begins: the server and its replicas

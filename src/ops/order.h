@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Orders to the control actor: a command of topology/control.def on behalf of a
+ * Orders to the control actor: a command of control/control.def on behalf of a
  * call, and what comes back.
  */
 #ifndef ORC_OPS_ORDER_H

@@ -134,7 +134,7 @@ record_detection_json(struct op_call *c, struct json *w,
 
 /* ---- a recovery ---- */
 
-/* An owner (topology/owner.h) without its term. */
+/* An owner (control/owner.h) without its term. */
 static const char *
 process_of(struct op_call *c, const char *owner)
 {

@@ -12,7 +12,7 @@
 #include "ops/move.h"
 #include "ops/record.h"
 #include "recovery/judge.h"
-#include "topology/replaced.h"
+#include "control/replaced.h"
 
 /* The memo of a call. */
 struct recover {

@@ -15,7 +15,7 @@
 #include "config/conf.h"
 #include "mysql/rows.h"
 #include "ops/call.h"
-#include "topology/control.h"
+#include "control/control.h"
 
 /* A server and the version of its cluster it was found in. */
 struct found {

@@ -23,7 +23,7 @@
 #include "plan/reach.h"
 #include "plan/sql.h"
 #include "plan/successor.h"
-#include "topology/replaced.h"
+#include "control/replaced.h"
 
 /* A server that is dead says so at once, or not at all. */
 #define FENCE_LIMIT DUR_MS(500)

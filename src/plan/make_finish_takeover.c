@@ -13,7 +13,7 @@
 
 #include "plan/make.h"
 #include "topology/position/coord.h"
-#include "topology/replaced.h"
+#include "control/replaced.h"
 
 #define NO(m, ...) err_set((m)->err, ERR_INVALID, __VA_ARGS__)
 

@@ -14,7 +14,7 @@
 
 #include "plan/make.h"
 #include "topology/position/coord.h"
-#include "topology/recovery_kind.h"
+#include "control/recovery_kind.h"
 
 #define FOR_EVER ((wall_t){ INT64_MAX })
 

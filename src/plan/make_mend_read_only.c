@@ -20,7 +20,7 @@
 
 #include "plan/make.h"
 #include "topology/note.h"
-#include "topology/recovery_kind.h"
+#include "control/recovery_kind.h"
 
 #define NO(m, ...) err_set((m)->err, ERR_INVALID, __VA_ARGS__)
 

@@ -7,7 +7,7 @@
 
 #include "plan/make_failover.h"
 #include "plan/reach.h"
-#include "topology/replaced.h"
+#include "control/replaced.h"
 
 /*
  * Was anybody promised that no commit is lost, and is that to be kept?  A new primary

@@ -19,8 +19,8 @@
 #include <string.h>
 
 #include "plan/make.h"
-#include "topology/recovery_kind.h"
-#include "topology/replaced.h"
+#include "control/recovery_kind.h"
+#include "control/replaced.h"
 
 /* Then a source gives up to wait in practice never. */
 #define FOR_EVER_MS 3600000

@@ -29,7 +29,7 @@
 #include "base/pack.h"
 #include "plan/pgtid.h"
 #include "topology/cluster.h"
-#include "topology/control.h"
+#include "control/control.h"
 
 enum verb {
 #define STEP(VERB, wire, changes) DO_##VERB,

@@ -8,7 +8,7 @@
 
 #include "plan/run_impl.h"
 #include "topology/analysis.h"
-#include "topology/replaced.h"
+#include "control/replaced.h"
 
 /* Who is away for longer is for people. */
 #define EXPECTED DUR_S(24 * 3600)

@@ -13,8 +13,8 @@
 
 #include "base/arena.h"
 #include "topology/analysis.h"
-#include "topology/control.h"
-#include "topology/recovery_kind.h"
+#include "control/control.h"
+#include "control/recovery_kind.h"
 
 enum gate {
 #define GATE(symbol, name, forced, text) GATE_##symbol,

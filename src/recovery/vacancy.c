@@ -4,7 +4,7 @@
 
 #include "recovery/vacancy.h"
 
-#include "topology/replaced.h"
+#include "control/replaced.h"
 
 /* It is there, and could be written to. */
 static bool

@@ -11,7 +11,7 @@
 /* Room for a row of any table. */
 union any_row {
 #define TABLE(name, nkeys, cols) struct control_##name name;
-#include "topology/control.def"
+#include "control/control.def"
 #undef TABLE
 };
 

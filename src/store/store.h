@@ -21,7 +21,7 @@
 #define ORC_STORE_STORE_H
 
 #include "topology/cluster.h"
-#include "topology/control.h"
+#include "control/control.h"
 
 enum {
 	STORE_BUSY_MS = 5000,	/* patience with another process */

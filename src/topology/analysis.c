@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "topology/control.h"
+#include "control/control.h"
 #include "topology/note.h"
 
 /* ---- the table ---- */

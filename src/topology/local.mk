@@ -12,26 +12,6 @@ src_topology_libtopology_a_SOURCES = \
 	%D%/analysis_list.h \
 	%D%/cluster.c \
 	%D%/cluster.h \
-	%D%/control.c \
-	%D%/control.def \
-	%D%/control.h \
-	%D%/control_apply.c \
-	%D%/control_change.h \
-	%D%/control_expire.c \
-	%D%/control_labels.c \
-	%D%/control_lineage.c \
-	%D%/control_names.c \
-	%D%/control_owner.c \
-	%D%/control_recovery.c \
-	%D%/control_recovery.h \
-	%D%/control_row.c \
-	%D%/control_schema.c \
-	%D%/control_server.c \
-	%D%/control_snapshot.c \
-	%D%/control_step.c \
-	%D%/control_table.c \
-	%D%/control_table.h \
-	%D%/control_writer.c \
 	%D%/errant.c \
 	%D%/errant_doubt.c \
 	%D%/health.c \
@@ -48,17 +28,10 @@ src_topology_libtopology_a_SOURCES = \
 	%D%/moving.h \
 	%D%/note.c \
 	%D%/note.h \
-	%D%/owner.c \
-	%D%/owner.h \
 	%D%/place.c \
 	%D%/place.h \
 	%D%/promotion.c \
 	%D%/promotion.h \
-	%D%/recovery_kind.c \
-	%D%/recovery_kind.def \
-	%D%/recovery_kind.h \
-	%D%/replaced.c \
-	%D%/replaced.h \
 	%D%/schedule.c \
 	%D%/schedule.h \
 	%D%/search.c \
@@ -72,6 +45,4 @@ src_topology_libtopology_a_SOURCES = \
 	%D%/version.c \
 	%D%/version.h \
 	%D%/witness.c \
-	%D%/witness.h \
-	%D%/writer.c \
-	%D%/writer.h
+	%D%/witness.h

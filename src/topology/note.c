@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "topology/control.h"
+#include "control/control.h"
 
 enum { RECENT_POLLS = 5, PROBLEMS_MAX = 3 };
 

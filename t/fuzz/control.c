@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "fuzz/fuzz.h"
-#include "topology/control.h"
+#include "control/control.h"
 
 static void
 differs(void *arg, enum control_table table, const void *was, const void *is)

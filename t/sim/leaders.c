@@ -22,7 +22,7 @@
 #include "sim/order.h"
 #include "sim/several.h"
 #include "seeds.h"
-#include "topology/recovery_kind.h"
+#include "control/recovery_kind.h"
 
 enum {
 	SEEDS = 15,

@@ -8,7 +8,7 @@
 
 #include "base/buf.h"
 #include "model/model.h"
-#include "topology/control.h"
+#include "control/control.h"
 
 /*
  * The one server that takes writes; NULL: there is none.  many is given when

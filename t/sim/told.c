@@ -11,7 +11,7 @@
 #include "actors/control.h"
 #include "base/mem.h"
 #include "topology/position/gtid.h"
-#include "topology/recovery_kind.h"
+#include "control/recovery_kind.h"
 
 static const char *
 host_of(const struct model_server *s)

@@ -12,7 +12,7 @@
 #include "base/mem.h"
 #include "tap.h"
 #include "topology/analysis.h"
-#include "topology/control.h"
+#include "control/control.h"
 
 enum { MEMBERS = 12, WORLDS = 20000 };
 

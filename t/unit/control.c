@@ -2,7 +2,7 @@
 /* topology/control: each command, its boundary, and the whole state as bytes. */
 #include "config.h"
 
-#include "topology/control.h"
+#include "control/control.h"
 
 #include <stdlib.h>
 

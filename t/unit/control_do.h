@@ -3,7 +3,7 @@
 #ifndef ORC_T_UNIT_CONTROL_DO_H
 #define ORC_T_UNIT_CONTROL_DO_H
 
-#include "topology/control.h"
+#include "control/control.h"
 
 static struct control *now_state;
 static struct buf result;

@@ -5,13 +5,13 @@
  */
 #include "config.h"
 
-#include "topology/control.h"
+#include "control/control.h"
 
 #include <stdlib.h>
 
 #include "base/mem.h"
 #include "tap.h"
-#include "topology/recovery_kind.h"
+#include "control/recovery_kind.h"
 #include "unit/control_do.h"
 
 enum { PERIOD = 3600 };

@@ -18,7 +18,7 @@
 
 #include "ops/op.h"
 #include "runtime/sim.h"
-#include "topology/control.h"
+#include "control/control.h"
 #include "topology/instance.h"
 
 #define WORLD_START "2026-11-23T12:00:00Z"

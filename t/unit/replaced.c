@@ -2,7 +2,7 @@
 /* topology/replaced: may clients write to a primary that was replaced? */
 #include "config.h"
 
-#include "topology/replaced.h"
+#include "control/replaced.h"
 
 #include "base/mem.h"
 #include "tap.h"

@@ -2,7 +2,7 @@
 /* Where clients write: the entries, whose word counts, and who it is. */
 #include "config.h"
 
-#include "topology/writer.h"
+#include "control/writer.h"
 
 #include "base/mem.h"
 #include "tap.h"

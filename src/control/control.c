@@ -2,14 +2,14 @@
 /* Versions of the control state, and what can be read from one. */
 #include "config.h"
 
-#include "topology/control.h"
+#include "control/control.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
-#include "topology/control_table.h"
-#include "topology/owner.h"
+#include "control/control_table.h"
+#include "control/owner.h"
 
 struct control *
 control_new(void)

@@ -3,10 +3,10 @@
  * A version of the control state in the making; inside src/topology only.  What
  * is read is what was changed so far.
  */
-#ifndef ORC_TOPOLOGY_CONTROL_CHANGE_H
-#define ORC_TOPOLOGY_CONTROL_CHANGE_H
+#ifndef ORC_CONTROL_CONTROL_CHANGE_H
+#define ORC_CONTROL_CONTROL_CHANGE_H
 
-#include "topology/control_table.h"
+#include "control/control_table.h"
 
 struct change {
 	struct control *c;
@@ -61,7 +61,7 @@ void change_result_keys(struct change *ch, const struct key *at, size_t n);
 #define COMMAND(name, fields) \
 	enum err_code control_do_##name(struct change *ch, \
 	    const struct command_##name *c);
-#include "topology/control.def"
+#include "control/control.def"
 #undef COMMAND
 
 #endif

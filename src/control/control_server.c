@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "topology/control_change.h"
-#include "topology/owner.h"
+#include "control/control_change.h"
+#include "control/owner.h"
 
 /* When something of that length ends; 0 stands for the usual length. */
 static wall_t

@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-#include "topology/control_recovery.h"
+#include "control/control_recovery.h"
 
 /* ---- steps and room ---- */
 

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "topology/control_table.h"
+#include "control/control_table.h"
 
 enum { SNAPSHOT_VERSION = 1 };
 

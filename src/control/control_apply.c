@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "topology/control_recovery.h"
+#include "control/control_recovery.h"
 
 const void *
 change_find(const struct change *ch, enum control_table t, const void *probe)
@@ -185,12 +185,12 @@ control_do_expire(struct change *ch, const struct command_expire *c)
 	{ \
 		return control_do_##name(ch, c); \
 	}
-#include "topology/control.def"
+#include "control/control.def"
 #undef COMMAND
 
 static enum err_code (*const run[COMMANDS])(struct change *, const void *) = {
 #define COMMAND(name, fields) run_##name,
-#include "topology/control.def"
+#include "control/control.def"
 #undef COMMAND
 };
 

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Kinds of recovery, and which one gives way to which: recovery_kind.def. */
-#ifndef ORC_TOPOLOGY_RECOVERY_KIND_H
-#define ORC_TOPOLOGY_RECOVERY_KIND_H
+#ifndef ORC_CONTROL_RECOVERY_KIND_H
+#define ORC_CONTROL_RECOVERY_KIND_H
 
 #include <stdbool.h>
 
 enum recovery_kind {
 	RECOVERY_NONE, /* nothing is done about it */
 #define KIND(symbol, name, rank, whole) RECOVERY_##symbol,
-#include "topology/recovery_kind.def"
+#include "control/recovery_kind.def"
 #undef KIND
 	RECOVERY_KINDS,
 };

@@ -9,7 +9,7 @@
  */
 #include "config.h"
 
-#include "topology/control_recovery.h"
+#include "control/control_recovery.h"
 
 #include <string.h>
 

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "topology/control_change.h"
+#include "control/control_change.h"
 
 enum err_code
 control_do_set_alias_override(struct change *ch,

@@ -2,7 +2,7 @@
 /* Kinds of recovery as a table. */
 #include "config.h"
 
-#include "topology/recovery_kind.h"
+#include "control/recovery_kind.h"
 
 #include <assert.h>
 #include <string.h>
@@ -15,7 +15,7 @@ static const struct {
 	[RECOVERY_NONE] = { "", 0, false },
 #define KIND(symbol, name, rank, whole) \
 	[RECOVERY_##symbol] = { name, rank, whole },
-#include "topology/recovery_kind.def"
+#include "control/recovery_kind.def"
 #undef KIND
 };
 

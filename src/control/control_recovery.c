@@ -2,7 +2,7 @@
 /* Recoveries: which one may begin, and its registration. */
 #include "config.h"
 
-#include "topology/control_recovery.h"
+#include "control/control_recovery.h"
 
 /* Until then the other half of a cluster is left to people. */
 #define PLACE_TAKEN DUR_S(3600)

@@ -4,11 +4,11 @@
  * writable as its configuration says, also in the middle of a planned takeover, and as
  * a replica.
  */
-#ifndef ORC_TOPOLOGY_REPLACED_H
-#define ORC_TOPOLOGY_REPLACED_H
+#ifndef ORC_CONTROL_REPLACED_H
+#define ORC_CONTROL_REPLACED_H
 
 #include "topology/cluster.h"
-#include "topology/control.h"
+#include "control/control.h"
 
 enum replaced {
 	REPLACED_PAST,	/* nobody took its place; or it has that again, or may soon; or

@@ -2,11 +2,11 @@
 /* See replaced.h. */
 #include "config.h"
 
-#include "topology/replaced.h"
+#include "control/replaced.h"
 
 #include <string.h>
 
-#include "topology/recovery_kind.h"
+#include "control/recovery_kind.h"
 #include "topology/version.h"
 
 /* As long as one that is lost is expected; later it is whatever people want. */

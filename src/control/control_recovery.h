@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Shared by the commands about recoveries; inside src/topology only. */
-#ifndef ORC_TOPOLOGY_CONTROL_RECOVERY_H
-#define ORC_TOPOLOGY_CONTROL_RECOVERY_H
+#ifndef ORC_CONTROL_CONTROL_RECOVERY_H
+#define ORC_CONTROL_CONTROL_RECOVERY_H
 
-#include "topology/control_change.h"
-#include "topology/recovery_kind.h"
+#include "control/control_change.h"
+#include "control/recovery_kind.h"
 
 /* Of the place that key has, or had last (control_lineage.c); 0: no record tells. */
 uint64_t recovery_lineage(const struct control *c, struct key key);

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "topology/control_recovery.h"
+#include "control/control_recovery.h"
 
 /* ---- texts that fit ---- */
 

@@ -10,10 +10,10 @@
  *
  * NULL is the empty table.
  */
-#ifndef ORC_TOPOLOGY_CONTROL_TABLE_H
-#define ORC_TOPOLOGY_CONTROL_TABLE_H
+#ifndef ORC_CONTROL_CONTROL_TABLE_H
+#define ORC_CONTROL_CONTROL_TABLE_H
 
-#include "topology/control.h"
+#include "control/control.h"
 
 enum { CHUNK_MAX = 64, CHUNK_MIN = 16 };
 
@@ -49,7 +49,7 @@ void column_print(struct buf *b, enum control_column_kind kind, const void *p);
 /* Room for a row of any table. */
 union any_row {
 #define TABLE(name, nkeys, cols) struct control_##name name;
-#include "topology/control.def"
+#include "control/control.def"
 #undef TABLE
 };
 
@@ -97,7 +97,7 @@ void table_diff(const struct table *was, const struct table *is,
 
 enum command {
 #define COMMAND(name, fields) COMMAND_##name,
-#include "topology/control.def"
+#include "control/control.def"
 #undef COMMAND
 	COMMANDS,
 };
@@ -111,7 +111,7 @@ enum command command_open(struct bin bytes, struct pcur *c, size_t *fields);
 /* Room for any command. */
 union any_command {
 #define COMMAND(name, fields) struct command_##name name;
-#include "topology/control.def"
+#include "control/control.def"
 #undef COMMAND
 };
 

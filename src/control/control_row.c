@@ -2,7 +2,7 @@
 /* Rows and commands as their columns: compared, copied, checked, packed. */
 #include "config.h"
 
-#include "topology/control_table.h"
+#include "control/control_table.h"
 
 #include <assert.h>
 #include <inttypes.h>

@@ -2,7 +2,7 @@
 /* Where clients write; see writer.h. */
 #include "config.h"
 
-#include "topology/writer.h"
+#include "control/writer.h"
 
 #include <string.h>
 #include <strings.h>

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "topology/control_change.h"
+#include "control/control_change.h"
 
 struct turn {
 	const struct command_set_writer *c;

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "topology/control_table.h"
+#include "control/control_table.h"
 
 /* What begins each command's bytes. */
 enum { COMMAND_VERSION = 1 };
@@ -33,7 +33,7 @@ enum { COMMAND_VERSION = 1 };
 			c, MEM_COUNT(c), nkeys }; \
 		return &s; \
 	}
-#include "topology/control.def"
+#include "control/control.def"
 #undef TABLE
 
 #define COMMAND(name, fields) \
@@ -45,7 +45,7 @@ enum { COMMAND_VERSION = 1 };
 			c, MEM_COUNT(c), 0 }; \
 		return &s; \
 	}
-#include "topology/control.def"
+#include "control/control.def"
 #undef COMMAND
 
 typedef const struct control_schema *schema_fn(void);
@@ -55,7 +55,7 @@ control_schema(enum control_table table)
 {
 	static schema_fn *const of[] = {
 #define TABLE(name, nkeys, cols) table_##name,
-#include "topology/control.def"
+#include "control/control.def"
 #undef TABLE
 	};
 
@@ -68,7 +68,7 @@ command_schema(enum command command)
 {
 	static schema_fn *const of[] = {
 #define COMMAND(name, fields) command_##name,
-#include "topology/control.def"
+#include "control/control.def"
 #undef COMMAND
 	};
 
@@ -92,7 +92,7 @@ command_write(struct buf *b, enum command command, const void *row)
 	{ \
 		command_write(b, COMMAND_##name, c); \
 	}
-#include "topology/control.def"
+#include "control/control.def"
 #undef COMMAND
 
 enum command

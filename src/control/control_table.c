@@ -2,7 +2,7 @@
 /* Sorted, shared, immutable tables; see control_table.h. */
 #include "config.h"
 
-#include "topology/control_table.h"
+#include "control/control_table.h"
 
 #include <assert.h>
 

@@ -7,8 +7,8 @@
  * A process that led, did not for a moment, and leads again is another owner:
  * somebody else may have gone on with what it had begun.
  */
-#ifndef ORC_TOPOLOGY_OWNER_H
-#define ORC_TOPOLOGY_OWNER_H
+#ifndef ORC_CONTROL_OWNER_H
+#define ORC_CONTROL_OWNER_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "topology/control_change.h"
+#include "control/control_change.h"
 
 /* ---- tags and pools ---- */
 

@@ -16,8 +16,8 @@
  *
  * From: db/generate_base.go and the *_dao.go of inst, 3.2.6.
  */
-#ifndef ORC_TOPOLOGY_CONTROL_H
-#define ORC_TOPOLOGY_CONTROL_H
+#ifndef ORC_CONTROL_CONTROL_H
+#define ORC_CONTROL_CONTROL_H
 
 #include "base/arena.h"
 #include "base/clock.h"
@@ -76,7 +76,7 @@ enum {
 		fields \
 	}; \
 	void command_pack_##name(struct buf *b, const struct command_##name *c);
-#include "topology/control.def"
+#include "control/control.def"
 #undef TABLE
 #undef COMMAND
 #undef STR
@@ -95,7 +95,7 @@ enum {
 
 enum control_table {
 #define TABLE(name, nkeys, cols) CONTROL_##name,
-#include "topology/control.def"
+#include "control/control.def"
 #undef TABLE
 	CONTROL_TABLES,
 };

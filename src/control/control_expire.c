@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "topology/control_table.h"
+#include "control/control_table.h"
 
 /* A table whose rows end: at a time of theirs, plus a limit of the command. */
 static const struct rule {

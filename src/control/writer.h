@@ -10,11 +10,11 @@
  *
  * From: go/inst/cluster.go, 3.2.6, GetClusterMasterKVPairs().
  */
-#ifndef ORC_TOPOLOGY_WRITER_H
-#define ORC_TOPOLOGY_WRITER_H
+#ifndef ORC_CONTROL_WRITER_H
+#define ORC_CONTROL_WRITER_H
 
 #include "topology/cluster.h"
-#include "topology/control.h"
+#include "control/control.h"
 
 enum { WRITER_ENTRIES = 5 };
 

@@ -2,7 +2,7 @@
 /* Whose a lock, an operation or a recovery is; see owner.h. */
 #include "config.h"
 
-#include "topology/owner.h"
+#include "control/owner.h"
 
 #include <inttypes.h>
 #include <stdio.h>
