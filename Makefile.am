@@ -39,6 +39,7 @@ include src/base/local.mk
 include src/topology/local.mk
 include src/topology/position/local.mk
 include src/control/local.mk
+include src/analysis/local.mk
 include src/raft/local.mk
 include src/runtime/local.mk
 include src/config/local.mk

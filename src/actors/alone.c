@@ -2,7 +2,7 @@
 /*
  * RaftFenceWhenAlone: this node lost the others of its raft group, who may replace
  * primaries that only clients on this side still reach.  These are made read-only.
- * Which ones is topology/alone.h.
+ * Which ones is analysis/alone.h.
  *
  * Nothing of this is an operation: there is no group to agree to it, and nothing
  * is ever made writable here.  That is for the next leader, or for people.
@@ -19,7 +19,7 @@
 #include "actors/guard.h"
 #include "base/mem.h"
 #include "config/conf.h"
-#include "topology/alone.h"
+#include "analysis/alone.h"
 
 #define LOOK_EVERY DUR_MS(250)
 /* All servers are asked at once, so that it is known who is on this side. */

@@ -4,14 +4,14 @@
  * when something that matters changed, has servers probed anew to prove it or
  * not, and tells the store when a server's analysis is another one.
  *
- * Rules are topology/analysis.h; here are memory (since when, how long it stands
+ * Rules are analysis/analysis.h; here are memory (since when, how long it stands
  * still) and time.
  */
 #ifndef ORC_ACTORS_CLUSTER_WATCH_H
 #define ORC_ACTORS_CLUSTER_WATCH_H
 
 #include "actors/cluster.h"
-#include "topology/analysis.h"
+#include "analysis/analysis.h"
 
 /* How long one server's analysis has been what it is. */
 struct verdict {

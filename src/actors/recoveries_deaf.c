@@ -2,7 +2,7 @@
 /*
  * Replicas that are no witnesses that their source lives, which is missed: they were to
  * connect anew (recoveries_doubt.c), and their receivers could not even be stopped; or
- * they cannot be asked to, and got nothing since.  topology/witness.h says what follows.
+ * they cannot be asked to, and got nothing since.  analysis/witness.h says what follows.
  *
  * That one hangs is old news soon: as long as it is asked again and again, it counts
  * from the end of an attempt only until the next one may have begun.
@@ -15,7 +15,7 @@
 #include "actors/recoveries_state.h"
 #include "base/digest.h"
 #include "base/mem.h"
-#include "topology/witness.h"
+#include "analysis/witness.h"
 
 #define DEAF_FOR DUR_S(2)
 /* Clients write, or would notice it later than that. */

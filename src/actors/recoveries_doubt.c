@@ -17,7 +17,7 @@
 #include "actors/recoveries_state.h"
 #include "base/mem.h"
 #include "plan/plan.h"
-#include "topology/witness.h"
+#include "analysis/witness.h"
 
 #define WITNESS_TIME DUR_MS(500) /* to connect */
 #define WITNESS_AGAIN DUR_MS(100) /* it was not asked to yet */

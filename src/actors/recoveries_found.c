@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Promotions that no record tells of; what proves one is topology/succession.h.
+ * Promotions that no record tells of; what proves one is analysis/succession.h.
  *
  * When this process begins to act, it notes whose primary each replica had that it has
  * not looked at itself yet.  Who has the place of that primary now gets the record that
@@ -15,7 +15,7 @@
 #include "actors/consensus.h"
 #include "actors/recoveries_state.h"
 #include "base/mem.h"
-#include "topology/succession.h"
+#include "analysis/succession.h"
 
 #define FOUND_LOOK DUR_S(1)
 #define FOUND_FOR DUR_S(3600) /* as long as one that was replaced is expected */

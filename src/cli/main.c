@@ -18,7 +18,7 @@
 #include "cli/serve.h"
 #include "ops/op.h"
 #include "recovery/hook.h"
-#include "topology/analysis.h"
+#include "analysis/analysis.h"
 #include "topology/promotion.h"
 
 static int

@@ -10,7 +10,7 @@
 
 #include "base/log.h"
 #include "config/conf.h"
-#include "topology/analysis_list.h"
+#include "analysis/analysis_list.h"
 
 /* ---- the file ---- */
 

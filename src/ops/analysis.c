@@ -14,7 +14,7 @@
 #include "actors/world_board.h"
 #include "ops/view.h"
 #include "recovery/vacancy.h"
-#include "topology/analysis_list.h"
+#include "analysis/analysis_list.h"
 #include "control/replaced.h"
 
 /* ---- what is asked for ---- */

@@ -10,7 +10,7 @@
 
 #include "base/mem.h"
 #include "ops/view.h"
-#include "topology/note.h"
+#include "analysis/note.h"
 
 /* ---- aliases ---- */
 

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#include "topology/analysis_list.h"
+#include "analysis/analysis_list.h"
 #include "topology/position/coord.h"
 
 /* host:port by commas. */

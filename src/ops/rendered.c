@@ -3,7 +3,7 @@
  * The members of a cluster as JSON, remembered for the rest of the second.
  *
  * Everything in it follows from the cluster's snapshot, the operators' word, the
- * configuration and the time in whole seconds (see topology/note.h), so that
+ * configuration and the time in whole seconds (see analysis/note.h), so that
  * many who ask for the same cluster within a second get the same bytes; writing
  * them anew takes six microseconds a server.  Each port has its own: nothing
  * is shared between threads.

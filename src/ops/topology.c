@@ -10,7 +10,7 @@
 #include "actors/reader.h"
 #include "mysql/rows.h"
 #include "ops/view.h"
-#include "topology/tree.h"
+#include "analysis/tree.h"
 
 /* ---- as it is ---- */
 

@@ -11,7 +11,7 @@
 
 #include "actors/control.h"
 #include "base/mem.h"
-#include "topology/note.h"
+#include "analysis/note.h"
 #include "topology/search.h"
 
 /* Of the clusters a call has, so many are looked through for one of a name. */

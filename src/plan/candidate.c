@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "topology/position/coord.h"
 #include "topology/position/gtid.h"
-#include "topology/note.h"
+#include "analysis/note.h"
 #include "topology/version.h"
 
 /* What the order looks at, worked out once. */

@@ -9,7 +9,7 @@
 #include <strings.h>
 
 #include "base/mem.h"
-#include "topology/note.h"
+#include "analysis/note.h"
 
 static const struct {
 	const char *name;

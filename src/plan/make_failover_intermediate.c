@@ -16,7 +16,7 @@
 #include "plan/candidate.h"
 #include "plan/make.h"
 #include "topology/position/coord.h"
-#include "topology/note.h"
+#include "analysis/note.h"
 
 enum { WAY_PLACES, WAY_ONE_RISES };
 

@@ -9,7 +9,7 @@
 #include "plan/make.h"
 
 #include "topology/position/coord.h"
-#include "topology/note.h"
+#include "analysis/note.h"
 
 /* ---- one ---- */
 

@@ -19,7 +19,7 @@
 #include <string.h>
 
 #include "plan/make.h"
-#include "topology/note.h"
+#include "analysis/note.h"
 #include "control/recovery_kind.h"
 
 #define NO(m, ...) err_set((m)->err, ERR_INVALID, __VA_ARGS__)

@@ -14,7 +14,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "topology/note.h"
+#include "analysis/note.h"
 
 enum way { WAY_NONE, WAY_GTID, WAY_MARKERS, WAY_SAME_LOG };
 

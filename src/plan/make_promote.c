@@ -14,7 +14,7 @@
 #include "plan/make.h"
 #include "plan/reach.h"
 #include "plan/sql.h"
-#include "topology/note.h"
+#include "analysis/note.h"
 
 /* Two letters are added; a channel of MySQL 5.7 keeps 96 bytes, others more. */
 enum { USER_MAX = 94 };

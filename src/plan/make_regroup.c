@@ -14,7 +14,7 @@
 
 #include "plan/candidate.h"
 #include "topology/position/coord.h"
-#include "topology/note.h"
+#include "analysis/note.h"
 
 enum form { FORM_GTID, FORM_MARKERS, FORM_BINLOG_SERVERS };
 

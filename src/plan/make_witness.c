@@ -3,11 +3,11 @@
 #include "config.h"
 
 #include "plan/make.h"
-#include "topology/note.h"
+#include "analysis/note.h"
 
 /*
  * It replicated when this began, and was told to stop then; its disk may hang.  What
- * it says now is what was so before (topology/witness.h).
+ * it says now is what was so before (analysis/witness.h).
  */
 static bool
 is_deaf(struct making *m, const struct member *r)

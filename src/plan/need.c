@@ -12,7 +12,7 @@
 #include "base/mem.h"
 #include "topology/position/coord.h"
 #include "topology/position/gtid_mariadb.h"
-#include "topology/note.h"
+#include "analysis/note.h"
 
 struct check {
 	const struct member *server, *to, *was;

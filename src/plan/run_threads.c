@@ -12,7 +12,7 @@
 #include <stdlib.h>
 
 #include "topology/key.h"
-#include "topology/note.h"
+#include "analysis/note.h"
 
 /* A receiver that connects is stopped after so long, whether it gave up or not. */
 #define GIVES_UP DUR_MS(700)

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "plan/run_impl.h"
-#include "topology/analysis.h"
+#include "analysis/analysis.h"
 #include "control/replaced.h"
 
 /* Who is away for longer is for people. */

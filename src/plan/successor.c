@@ -11,7 +11,7 @@
 #include "plan/make.h"
 #include "plan/reach.h"
 #include "topology/position/coord.h"
-#include "topology/note.h"
+#include "analysis/note.h"
 
 /*
  * What is looked at, the most important first; smaller is better.  In words: why

@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "recovery/forecast.h"
 #include "recovery/vacancy.h"
-#include "topology/note.h"
+#include "analysis/note.h"
 
 /* A source that waits for longer than this does not give up in practice. */
 #define WAITS_FOR_EVER DUR_S(3600)

@@ -12,7 +12,7 @@
 #define ORC_RECOVERY_JUDGE_H
 
 #include "base/arena.h"
-#include "topology/analysis.h"
+#include "analysis/analysis.h"
 #include "control/control.h"
 #include "control/recovery_kind.h"
 

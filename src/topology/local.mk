@@ -2,14 +2,6 @@
 noinst_LIBRARIES += src/topology/libtopology.a
 src_topology_libtopology_a_CPPFLAGS = $(AM_CPPFLAGS) $(PCRE2_CFLAGS)
 src_topology_libtopology_a_SOURCES = \
-	%D%/alone.c \
-	%D%/alone.h \
-	%D%/analysis.c \
-	%D%/analysis.def \
-	%D%/analysis.h \
-	%D%/analysis_count.c \
-	%D%/analysis_list.c \
-	%D%/analysis_list.h \
 	%D%/cluster.c \
 	%D%/cluster.h \
 	%D%/errant.c \
@@ -26,8 +18,6 @@ src_topology_libtopology_a_SOURCES = \
 	%D%/moving.c \
 	%D%/moving.def \
 	%D%/moving.h \
-	%D%/note.c \
-	%D%/note.h \
 	%D%/place.c \
 	%D%/place.h \
 	%D%/promotion.c \
@@ -38,11 +28,5 @@ src_topology_libtopology_a_SOURCES = \
 	%D%/search.h \
 	%D%/share.c \
 	%D%/share.h \
-	%D%/succession.c \
-	%D%/succession.h \
-	%D%/tree.c \
-	%D%/tree.h \
 	%D%/version.c \
-	%D%/version.h \
-	%D%/witness.c \
-	%D%/witness.h
+	%D%/version.h

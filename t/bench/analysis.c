@@ -8,7 +8,7 @@
 #include "bench.h"
 
 #include "base/mem.h"
-#include "topology/analysis.h"
+#include "analysis/analysis.h"
 
 enum { BIGGEST = 1000, MEMBERS = 4000000 };
 

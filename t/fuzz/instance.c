@@ -11,8 +11,8 @@
 
 #include "base/mem.h"
 #include "fuzz/fuzz.h"
-#include "topology/note.h"
-#include "topology/tree.h"
+#include "analysis/note.h"
+#include "analysis/tree.h"
 
 enum { SERVERS_MAX = 32 };
 

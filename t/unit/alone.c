@@ -2,7 +2,7 @@
 /* alone_judge(): one row per answer, and what parts it from the next. */
 #include "config.h"
 
-#include "topology/alone.h"
+#include "analysis/alone.h"
 
 #include "tap.h"
 

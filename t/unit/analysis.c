@@ -11,7 +11,7 @@
 
 #include "base/mem.h"
 #include "tap.h"
-#include "topology/analysis.h"
+#include "analysis/analysis.h"
 #include "control/control.h"
 
 enum { MEMBERS = 12, WORLDS = 20000 };

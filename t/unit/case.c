@@ -39,10 +39,10 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "tap.h"
-#include "topology/analysis.h"
-#include "topology/note.h"
-#include "topology/tree.h"
-#include "topology/witness.h"
+#include "analysis/analysis.h"
+#include "analysis/note.h"
+#include "analysis/tree.h"
+#include "analysis/witness.h"
 
 enum { SERVERS_MAX = 64, WORDS_MAX = 64, NOW_S = 1000000, UP_S = 1000 };
 #define NOW ((wall_t){ INT64_C(1000000) * NOW_S })

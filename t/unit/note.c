@@ -4,7 +4,7 @@
 
 #include "base/mem.h"
 #include "tap.h"
-#include "topology/note.h"
+#include "analysis/note.h"
 
 #define T(s) ((wall_t){ (int64_t)(1000000 + (s)) * 1000000 })
 #define NEVER ((wall_t){ 0 })

@@ -2,7 +2,7 @@
 /* topology/succession: who has the place of its former primary? */
 #include "config.h"
 
-#include "topology/succession.h"
+#include "analysis/succession.h"
 
 #include "base/mem.h"
 #include "tap.h"

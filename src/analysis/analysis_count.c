@@ -8,7 +8,7 @@
 
 #include "base/digest.h"
 #include "base/mem.h"
-#include "topology/analysis.h"
+#include "analysis/analysis.h"
 #include "topology/version.h"
 
 /* Major versions told apart among the replicas of one server. */

@@ -9,8 +9,8 @@
  *
  * From: inst/instance_topology.go, 3.2.6.
  */
-#ifndef ORC_TOPOLOGY_TREE_H
-#define ORC_TOPOLOGY_TREE_H
+#ifndef ORC_ANALYSIS_TREE_H
+#define ORC_ANALYSIS_TREE_H
 
 #include "topology/cluster.h"
 

@@ -8,8 +8,8 @@
  * promoted.  When all are still reached, nobody else has anything to promote, and
  * only the daemons are cut off from each other.
  */
-#ifndef ORC_TOPOLOGY_ALONE_H
-#define ORC_TOPOLOGY_ALONE_H
+#ifndef ORC_ANALYSIS_ALONE_H
+#define ORC_ANALYSIS_ALONE_H
 
 #include "topology/cluster.h"
 

@@ -4,8 +4,8 @@
  * operator's word about it (the NOTE rows of instance.def).  Facts stay as they
  * are while these change with the clock, so they are computed when read.
  */
-#ifndef ORC_TOPOLOGY_NOTE_H
-#define ORC_TOPOLOGY_NOTE_H
+#ifndef ORC_ANALYSIS_NOTE_H
+#define ORC_ANALYSIS_NOTE_H
 
 #include "topology/cluster.h"
 #include "topology/promotion.h"

@@ -10,8 +10,8 @@
  * stopped, as a failover begins; or the sets of transactions: who has all that the other
  * has, and more, goes on where that ended.
  */
-#ifndef ORC_TOPOLOGY_SUCCESSION_H
-#define ORC_TOPOLOGY_SUCCESSION_H
+#ifndef ORC_ANALYSIS_SUCCESSION_H
+#define ORC_ANALYSIS_SUCCESSION_H
 
 #include "topology/cluster.h"
 

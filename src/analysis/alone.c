@@ -2,7 +2,7 @@
 /* Which primaries a lonely node makes read-only; see alone.h. */
 #include "config.h"
 
-#include "topology/alone.h"
+#include "analysis/alone.h"
 
 /* A replica that was away for longer before is no candidate of anybody's. */
 #define THERE_BEFORE DUR_S(60)

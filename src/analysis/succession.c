@@ -2,7 +2,7 @@
 /* See succession.h. */
 #include "config.h"
 
-#include "topology/succession.h"
+#include "analysis/succession.h"
 
 #include "topology/position/gtid.h"
 

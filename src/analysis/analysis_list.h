@@ -4,10 +4,10 @@
  * v1's order, as v1's JSON object and as a line.
  * From: inst/analysis.go, inst/analysis_dao.go, 3.2.6.
  */
-#ifndef ORC_TOPOLOGY_ANALYSIS_LIST_H
-#define ORC_TOPOLOGY_ANALYSIS_LIST_H
+#ifndef ORC_ANALYSIS_ANALYSIS_LIST_H
+#define ORC_ANALYSIS_ANALYSIS_LIST_H
 
-#include "topology/analysis.h"
+#include "analysis/analysis.h"
 
 struct analysis_entry {
 	const char *cluster; /* its name */

@@ -2,14 +2,14 @@
 /* The rules of analysis.def, applied; see analysis.h. */
 #include "config.h"
 
-#include "topology/analysis.h"
+#include "analysis/analysis.h"
 
 #include <assert.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "control/control.h"
-#include "topology/note.h"
+#include "analysis/note.h"
 
 /* ---- the table ---- */
 
@@ -29,7 +29,7 @@ static const struct code_row {
 	[ANALYSIS_NO_PROBLEM] = { "NoProblem", "nothing is wrong", 0, 0 },
 #define ANALYSIS(symbol, name, kind, condition, flags, reads, text) \
 	[ANALYSIS_##symbol] = { name, text, flags, reads },
-#include "topology/analysis.def"
+#include "analysis/analysis.def"
 #undef ANALYSIS
 };
 
@@ -39,7 +39,7 @@ static const struct {
 } structure_row[STRUCTURE_WARNINGS] = {
 #define STRUCTURE(symbol, name, condition, text) \
 	[STRUCTURE_##symbol] = { name, text },
-#include "topology/analysis.def"
+#include "analysis/analysis.def"
 #undef STRUCTURE
 };
 
@@ -158,7 +158,7 @@ analysis_judge(const struct analysis_facts *f)
 #define ANALYSIS(symbol, name, kind, condition, flags, reads, text) \
 	if (f->group_member == (kind == GROUP) && (condition)) \
 		return ANALYSIS_##symbol;
-#include "topology/analysis.def"
+#include "analysis/analysis.def"
 #undef ANALYSIS
 	return ANALYSIS_NO_PROBLEM;
 }
@@ -171,7 +171,7 @@ analysis_structure(const struct analysis_facts *f)
 #define STRUCTURE(symbol, name, condition, text) \
 	if (condition) \
 		all |= UINT32_C(1) << STRUCTURE_##symbol;
-#include "topology/analysis.def"
+#include "analysis/analysis.def"
 #undef STRUCTURE
 	return all;
 }

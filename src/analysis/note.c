@@ -2,7 +2,7 @@
 /* Age, problems and the operator's word; see note.h. */
 #include "config.h"
 
-#include "topology/note.h"
+#include "analysis/note.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 /* Entries of failure analysis for people; see analysis_list.h. */
 #include "config.h"
 
-#include "topology/analysis_list.h"
+#include "analysis/analysis_list.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -8,8 +8,8 @@
  * From: inst/analysis_dao.go, 3.2.6, and the Percona fork; what is judged
  * otherwise is in doc/differences.md, why in doc/analysis.md.
  */
-#ifndef ORC_TOPOLOGY_ANALYSIS_H
-#define ORC_TOPOLOGY_ANALYSIS_H
+#ifndef ORC_ANALYSIS_ANALYSIS_H
+#define ORC_ANALYSIS_ANALYSIS_H
 
 #include "topology/cluster.h"
 
@@ -17,14 +17,14 @@ enum analysis_code {
 	ANALYSIS_NO_PROBLEM,
 #define ANALYSIS(symbol, name, kind, condition, flags, reads, text) \
 	ANALYSIS_##symbol,
-#include "topology/analysis.def"
+#include "analysis/analysis.def"
 #undef ANALYSIS
 	ANALYSIS_CODES,
 };
 
 enum structure_warning {
 #define STRUCTURE(symbol, name, condition, text) STRUCTURE_##symbol,
-#include "topology/analysis.def"
+#include "analysis/analysis.def"
 #undef STRUCTURE
 	STRUCTURE_WARNINGS,
 };

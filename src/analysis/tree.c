@@ -2,7 +2,7 @@
 /* A cluster as a text tree; see tree.h. */
 #include "config.h"
 
-#include "topology/tree.h"
+#include "analysis/tree.h"
 
 #include <assert.h>
 #include <inttypes.h>

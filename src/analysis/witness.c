@@ -2,7 +2,7 @@
 /* See witness.h. */
 #include "config.h"
 
-#include "topology/witness.h"
+#include "analysis/witness.h"
 
 #include "topology/version.h"
 

@@ -8,10 +8,10 @@
  * that does not answer at all, and counts no more than that.  So does one that cannot be
  * asked, and gets nothing.
  */
-#ifndef ORC_TOPOLOGY_WITNESS_H
-#define ORC_TOPOLOGY_WITNESS_H
+#ifndef ORC_ANALYSIS_WITNESS_H
+#define ORC_ANALYSIS_WITNESS_H
 
-#include "topology/analysis.h"
+#include "analysis/analysis.h"
 
 /*
  * It can be asked to connect anew.  MariaDB drops what was not applied: there is always

@@ -1,0 +1,18 @@
+# SPDX-License-Identifier: Apache-2.0
+src_topology_libtopology_a_SOURCES += \
+	%D%/alone.c \
+	%D%/alone.h \
+	%D%/analysis.c \
+	%D%/analysis.def \
+	%D%/analysis.h \
+	%D%/analysis_count.c \
+	%D%/analysis_list.c \
+	%D%/analysis_list.h \
+	%D%/note.c \
+	%D%/note.h \
+	%D%/succession.c \
+	%D%/succession.h \
+	%D%/tree.c \
+	%D%/tree.h \
+	%D%/witness.c \
+	%D%/witness.h
