@@ -46,6 +46,7 @@ include src/config/local.mk
 include src/store/local.mk
 include src/mysql/local.mk
 include src/plan/local.mk
+include src/pgtid/local.mk
 include src/recovery/local.mk
 include src/actors/local.mk
 include src/ops/local.mk

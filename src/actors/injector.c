@@ -27,7 +27,7 @@
 #include "actors/logpos.h"
 #include "actors/markers.h"
 #include "base/mem.h"
-#include "plan/inject.h"
+#include "pgtid/inject.h"
 
 enum {
 	SLOTS = 50,

@@ -13,7 +13,7 @@
 
 #include "actors/app.h"
 #include "actors/cluster.h"
-#include "plan/pgtid.h"
+#include "pgtid/pgtid.h"
 
 struct logpos_row {
 	struct key key;

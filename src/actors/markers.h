@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * How Pseudo-GTID markers are known here (plan/pgtid.h), from the configuration.
+ * How Pseudo-GTID markers are known here (pgtid/pgtid.h), from the configuration.
  */
 #ifndef ORC_ACTORS_MARKERS_H
 #define ORC_ACTORS_MARKERS_H
 
 #include "actors/app.h"
-#include "plan/pgtid.h"
+#include "pgtid/pgtid.h"
 
 /* A rule's list, which points into the configuration. */
 struct markers {

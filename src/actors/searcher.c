@@ -5,7 +5,7 @@
  *	PROBING --server_probed, of each--> SEARCHING --the end--> answered, gone
  *
  * The servers are probed first: where their logs stand now is where the search
- * (plan/pgtid.h) begins.  It reads over sessions of its own, that close when it
+ * (pgtid/pgtid.h) begins.  It reads over sessions of its own, that close when it
  * ends.  All ends within the asker's limit.
  */
 #include "config.h"

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "ops/view.h"
-#include "plan/pgtid.h"
+#include "pgtid/pgtid.h"
 
 /* Our own patience with servers that take theirs. */
 #define SEARCH_LIMIT_MAX DUR_S(3600)

@@ -2,109 +2,90 @@
 noinst_LIBRARIES += src/plan/libplan.a
 src_plan_libplan_a_CPPFLAGS = $(AM_CPPFLAGS) $(PCRE2_CFLAGS)
 src_plan_libplan_a_SOURCES = \
-	%D%/binlog.c \
-	%D%/binlog.h \
-	%D%/inject.c \
-	%D%/inject.h \
-	%D%/needs.def \
-	%D%/pgtid.c \
-	%D%/pgtid.h \
-	%D%/pgtid_errant.c \
-	%D%/pgtid_impl.h \
-	%D%/pgtid_last.c \
-	%D%/pgtid_match.c \
-	%D%/pgtid_polite.c \
-	%D%/pgtid_relay.c \
-	%D%/pgtid_search.c \
-	%D%/pgtid_text.c \
-	%D%/pgtid_text.h \
-	%D%/plan.c \
-	%D%/plan.h \
-	%D%/plans.def \
-	%D%/run.h \
-	%D%/semi.c \
-	%D%/semi.h \
-	%D%/sql.h \
-	%D%/steps.def \
-	%D%/surplus.c \
-	%D%/surplus.h \
-	%D%/watch.c \
-	%D%/watch.h \
-	%D%/world.c
-
-# making
-src_plan_libplan_a_SOURCES += \
 	%D%/candidate.c \
 	%D%/candidate.h \
 	%D%/foresee.c \
+	%D%/journal.c \
+	%D%/journal.h \
+	%D%/journal_rest.c \
 	%D%/make.c \
 	%D%/make.h \
 	%D%/make_bulk.c \
 	%D%/make_classic.c \
+	%D%/make_complete.c \
+	%D%/make_failover.c \
+	%D%/make_failover.h \
+	%D%/make_failover_co.c \
 	%D%/make_failover_group.c \
 	%D%/make_failover_intermediate.c \
+	%D%/make_finish_takeover.c \
+	%D%/make_follow.c \
 	%D%/make_gtid.c \
 	%D%/make_level.c \
 	%D%/make_list.c \
+	%D%/make_loss.c \
 	%D%/make_lot.c \
 	%D%/make_match.c \
 	%D%/make_mend_read_only.c \
 	%D%/make_mend_semi.c \
 	%D%/make_orphans.c \
+	%D%/make_promise.c \
+	%D%/make_promote.c \
 	%D%/make_regroup.c \
-	%D%/make_relay.c \
 	%D%/make_rejoin.c \
+	%D%/make_relay.c \
 	%D%/make_replication.c \
 	%D%/make_request.c \
 	%D%/make_server.c \
 	%D%/make_smart.c \
 	%D%/make_swap.c \
+	%D%/make_take_back.c \
+	%D%/make_takeover.c \
 	%D%/make_way.c \
+	%D%/make_witness.c \
 	%D%/may.c \
-	%D%/need.c
-
-# recoveries
-src_plan_libplan_a_SOURCES += \
-	%D%/make_complete.c \
-	%D%/make_failover.c %D%/make_failover.h \
-	%D%/make_failover_co.c \
-	%D%/make_follow.c \
-	%D%/make_loss.c \
-	%D%/make_promise.c %D%/make_promote.c \
-	%D%/make_finish_takeover.c %D%/make_takeover.c \
-	%D%/make_take_back.c %D%/make_witness.c \
+	%D%/need.c \
+	%D%/needs.def \
+	%D%/plan.c \
+	%D%/plan.h \
+	%D%/plans.def \
 	%D%/reach.c \
 	%D%/reach.h \
-	%D%/successor.c \
-	%D%/successor.h
-
-# carrying out
-src_plan_libplan_a_SOURCES += \
-	%D%/journal.c \
-	%D%/journal.h \
-	%D%/journal_rest.c \
 	%D%/run.c \
+	%D%/run.h \
 	%D%/run_channel.c \
-	%D%/run_clients.c %D%/run_release.c \
+	%D%/run_clients.c \
 	%D%/run_compare.c \
-	%D%/run_drain.c \
 	%D%/run_compare_log.c \
+	%D%/run_drain.c \
 	%D%/run_impl.h \
 	%D%/run_lane.c \
 	%D%/run_logs.c \
+	%D%/run_release.c \
 	%D%/run_semi.c \
 	%D%/run_server.c \
 	%D%/run_show.c \
 	%D%/run_step.c \
 	%D%/run_threads.c \
 	%D%/run_wait.c \
+	%D%/semi.c \
+	%D%/semi.h \
 	%D%/sql.c \
+	%D%/sql.h \
 	%D%/sql_step.c \
+	%D%/steps.def \
 	%D%/stopped.c \
 	%D%/stopped.h \
+	%D%/successor.c \
+	%D%/successor.h \
+	%D%/surplus.c \
+	%D%/surplus.h \
 	%D%/undo.c \
+	%D%/watch.c \
+	%D%/watch.h \
 	%D%/words.c \
-	%D%/words.h
+	%D%/words.h \
+	%D%/world.c
 
 # Before libmysql_orc.a, whose dialect and rows it uses.
 LIBS_PLAN = src/plan/libplan.a $(LIBS_PROBE) $(PCRE2_LIBS)

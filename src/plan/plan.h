@@ -27,7 +27,7 @@
 #include "base/err.h"
 #include "base/json.h"
 #include "base/pack.h"
-#include "plan/pgtid.h"
+#include "pgtid/pgtid.h"
 #include "topology/cluster.h"
 #include "control/control.h"
 

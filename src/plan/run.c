@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "plan/pgtid.h"
+#include "pgtid/pgtid.h"
 #include "topology/version.h"
 
 enum { SIDE_BY_SIDE_MAX = 1000 };

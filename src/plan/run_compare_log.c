@@ -10,8 +10,8 @@
 #include <inttypes.h>
 
 #include "base/mem.h"
-#include "plan/binlog.h"
-#include "plan/pgtid_text.h"
+#include "pgtid/binlog.h"
+#include "pgtid/pgtid_text.h"
 #include "plan/surplus.h"
 #include "topology/position/coord.h"
 

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "plan/pgtid.h"
+#include "pgtid/pgtid.h"
 #include "topology/version.h"
 
 /* ---- looking things up ---- */

@@ -10,7 +10,7 @@
 #include <assert.h>
 
 #include "mysql/rows.h"
-#include "plan/pgtid.h"
+#include "pgtid/pgtid.h"
 
 static const struct instance *
 in_of(struct lane *l)

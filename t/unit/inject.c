@@ -4,7 +4,7 @@
 
 #include "base/mem.h"
 #include "mysql/rows.h"
-#include "plan/inject.h"
+#include "pgtid/inject.h"
 #include "tap.h"
 
 static const struct {

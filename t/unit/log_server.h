@@ -7,7 +7,7 @@
 #ifndef ORC_T_UNIT_LOG_SERVER_H
 #define ORC_T_UNIT_LOG_SERVER_H
 
-#include "plan/pgtid.h"
+#include "pgtid/pgtid.h"
 
 struct log_row {
 	int64_t pos, end;

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "plan/pgtid_text.h"
+#include "pgtid/pgtid_text.h"
 #include "tap.h"
 #include "unit/log_server.h"
 

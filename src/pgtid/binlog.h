@@ -14,12 +14,12 @@
  * begins at the last row once more, and passes over it.  So it does in a
  * compressed transaction (MySQL 8.0.20), whose rows have no place of their own.
  */
-#ifndef ORC_PLAN_BINLOG_H
-#define ORC_PLAN_BINLOG_H
+#ifndef ORC_PGTID_BINLOG_H
+#define ORC_PGTID_BINLOG_H
 
 #include "base/err.h"
 #include "mysql/rows.h"
-#include "plan/pgtid.h"
+#include "pgtid/pgtid.h"
 
 /* Before an event, exactly. */
 struct log_place {

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "mysql/dialect.h"
-#include "plan/pgtid_impl.h"
+#include "pgtid/pgtid_impl.h"
 
 #define POLITE_PAUSE DUR_S(1)
 

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What the parts of a search share; see pgtid.h.  Not for others. */
-#ifndef ORC_PLAN_PGTID_IMPL_H
-#define ORC_PLAN_PGTID_IMPL_H
+#ifndef ORC_PGTID_PGTID_IMPL_H
+#define ORC_PGTID_PGTID_IMPL_H
 
 #include "base/arena.h"
-#include "plan/binlog.h"
-#include "plan/pgtid_text.h"
+#include "pgtid/binlog.h"
+#include "pgtid/pgtid_text.h"
 #include "topology/position/gtid.h"
 
 /*

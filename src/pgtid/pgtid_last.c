@@ -15,7 +15,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "plan/pgtid_impl.h"
+#include "pgtid/pgtid_impl.h"
 
 enum { FIRST_POS = 4, STEP_FIRST = 1024 };
 

@@ -18,7 +18,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "plan/pgtid_impl.h"
+#include "pgtid/pgtid_impl.h"
 
 enum {
 	FIRST_POS = 4,

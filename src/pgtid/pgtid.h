@@ -23,8 +23,8 @@
  * From: inst/instance_binlog.go and inst/instance_binlog_dao.go, 3.2.6; what
  * differs is told in doc/pseudo-gtid.md.
  */
-#ifndef ORC_PLAN_PGTID_H
-#define ORC_PLAN_PGTID_H
+#ifndef ORC_PGTID_PGTID_H
+#define ORC_PGTID_PGTID_H
 
 #include "topology/position/coord.h"
 

@@ -13,7 +13,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "plan/pgtid_impl.h"
+#include "pgtid/pgtid_impl.h"
 
 /* ---- A ---- */
 

@@ -2,7 +2,7 @@
 /* Logs, chunk by chunk; see binlog.h. */
 #include "config.h"
 
-#include "plan/binlog.h"
+#include "pgtid/binlog.h"
 
 #include <assert.h>
 #include <inttypes.h>

@@ -3,11 +3,11 @@
  * Events as text: which are markers and what those are called, which count when
  * two logs are compared, and what of their text does.
  */
-#ifndef ORC_PLAN_PGTID_TEXT_H
-#define ORC_PLAN_PGTID_TEXT_H
+#ifndef ORC_PGTID_PGTID_TEXT_H
+#define ORC_PGTID_PGTID_TEXT_H
 
 #include "base/buf.h"
-#include "plan/binlog.h"
+#include "pgtid/binlog.h"
 
 /* Does it mark a place, by the configured pattern? */
 bool event_is_marker(const struct pgtid_rule *rule, const struct log_event *e);

@@ -2,7 +2,7 @@
 /* Markers of our own; see inject.h. */
 #include "config.h"
 
-#include "plan/inject.h"
+#include "pgtid/inject.h"
 
 #include <inttypes.h>
 #include <string.h>

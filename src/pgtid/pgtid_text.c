@@ -2,7 +2,7 @@
 /* Events as text; see pgtid_text.h. */
 #include "config.h"
 
-#include "plan/pgtid_text.h"
+#include "pgtid/pgtid_text.h"
 
 #include <string.h>
 

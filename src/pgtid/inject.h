@@ -3,8 +3,8 @@
  * Writing Pseudo-GTID markers by ourselves: where, whether we may, and what.
  * Pure.  From: inst/instance_topology_dao.go, 3.2.6, injectPseudoGTID.
  */
-#ifndef ORC_PLAN_INJECT_H
-#define ORC_PLAN_INJECT_H
+#ifndef ORC_PGTID_INJECT_H
+#define ORC_PGTID_INJECT_H
 
 #include "base/buf.h"
 #include "plan/plan.h"

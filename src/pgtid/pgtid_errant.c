@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "plan/pgtid_impl.h"
+#include "pgtid/pgtid_impl.h"
 
 enum { HEAD_ROWS = 5 }; /* in which Previous_gtids stands */
 

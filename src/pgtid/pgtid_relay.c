@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-#include "plan/pgtid_impl.h"
+#include "pgtid/pgtid_impl.h"
 
 /* The event of A at r.at; without that, the last one that it executed. */
 static enum turn

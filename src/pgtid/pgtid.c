@@ -2,7 +2,7 @@
 /* A search's frame: phases, questions and answers; see pgtid.h. */
 #include "config.h"
 
-#include "plan/pgtid.h"
+#include "pgtid/pgtid.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "plan/pgtid_impl.h"
+#include "pgtid/pgtid_impl.h"
 
 static const struct goal {
 	bool markers; /* needs a pattern */
