@@ -47,6 +47,7 @@ include src/store/local.mk
 include src/mysql/local.mk
 include src/plan/local.mk
 include src/pgtid/local.mk
+include src/plan/rules/local.mk
 include src/recovery/local.mk
 include src/actors/local.mk
 include src/ops/local.mk

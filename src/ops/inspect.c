@@ -10,7 +10,7 @@
 #include "actors/world_board.h"
 #include "base/mem.h"
 #include "ops/view.h"
-#include "plan/candidate.h"
+#include "plan/rules/candidate.h"
 #include "plan/sql.h"
 
 /* The known server that two arguments mean. false: the error was answered. */

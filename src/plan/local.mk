@@ -2,8 +2,6 @@
 noinst_LIBRARIES += src/plan/libplan.a
 src_plan_libplan_a_CPPFLAGS = $(AM_CPPFLAGS) $(PCRE2_CFLAGS)
 src_plan_libplan_a_SOURCES = \
-	%D%/candidate.c \
-	%D%/candidate.h \
 	%D%/foresee.c \
 	%D%/journal.c \
 	%D%/journal.h \
@@ -43,14 +41,9 @@ src_plan_libplan_a_SOURCES = \
 	%D%/make_takeover.c \
 	%D%/make_way.c \
 	%D%/make_witness.c \
-	%D%/may.c \
-	%D%/need.c \
-	%D%/needs.def \
 	%D%/plan.c \
 	%D%/plan.h \
 	%D%/plans.def \
-	%D%/reach.c \
-	%D%/reach.h \
 	%D%/run.c \
 	%D%/run.h \
 	%D%/run_channel.c \
@@ -68,18 +61,12 @@ src_plan_libplan_a_SOURCES = \
 	%D%/run_step.c \
 	%D%/run_threads.c \
 	%D%/run_wait.c \
-	%D%/semi.c \
-	%D%/semi.h \
 	%D%/sql.c \
 	%D%/sql.h \
 	%D%/sql_step.c \
 	%D%/steps.def \
 	%D%/stopped.c \
 	%D%/stopped.h \
-	%D%/successor.c \
-	%D%/successor.h \
-	%D%/surplus.c \
-	%D%/surplus.h \
 	%D%/undo.c \
 	%D%/watch.c \
 	%D%/watch.h \

@@ -6,7 +6,7 @@
 #include "config.h"
 
 #include "plan/make.h"
-#include "plan/successor.h"
+#include "plan/rules/successor.h"
 
 /* DelayMasterPromotionIfSQLThreadNotUpToDate: as long as it advances. */
 #define DRAIN_LIMIT DUR_S(86400)

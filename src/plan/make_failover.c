@@ -20,9 +20,9 @@
 #include <string.h>
 
 #include "plan/make_failover.h"
-#include "plan/reach.h"
+#include "plan/rules/reach.h"
 #include "plan/sql.h"
-#include "plan/successor.h"
+#include "plan/rules/successor.h"
 #include "control/replaced.h"
 
 /* A server that is dead says so at once, or not at all. */

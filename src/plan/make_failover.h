@@ -4,7 +4,7 @@
 #define ORC_PLAN_MAKE_FAILOVER_H
 
 #include "plan/make.h"
-#include "plan/successor.h"
+#include "plan/rules/successor.h"
 
 struct failover {
 	struct making *m;

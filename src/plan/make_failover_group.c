@@ -10,7 +10,7 @@
 
 #include <string.h>
 
-#include "plan/candidate.h"
+#include "plan/rules/candidate.h"
 #include "plan/make.h"
 
 static bool

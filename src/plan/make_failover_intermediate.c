@@ -13,7 +13,7 @@
 
 #include <string.h>
 
-#include "plan/candidate.h"
+#include "plan/rules/candidate.h"
 #include "plan/make.h"
 #include "topology/position/coord.h"
 #include "analysis/note.h"

@@ -7,7 +7,7 @@
 #include "config.h"
 
 #include "plan/make.h"
-#include "plan/reach.h"
+#include "plan/rules/reach.h"
 #include "topology/position/coord.h"
 
 /* To be moved by file: what both have executed decides. */

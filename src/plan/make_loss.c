@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "plan/make.h"
-#include "plan/reach.h"
+#include "plan/rules/reach.h"
 #include "topology/position/coord.h"
 
 struct losing {

@@ -13,7 +13,7 @@
 #include "config.h"
 
 #include "plan/make.h"
-#include "plan/semi.h"
+#include "plan/rules/semi.h"
 
 enum { WAIT_ACKS_S = 15 }; /* a receiver connects again, and is counted */
 

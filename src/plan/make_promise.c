@@ -6,7 +6,7 @@
 #include "config.h"
 
 #include "plan/make_failover.h"
-#include "plan/reach.h"
+#include "plan/rules/reach.h"
 #include "control/replaced.h"
 
 /*

@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "plan/make.h"
-#include "plan/reach.h"
+#include "plan/rules/reach.h"
 #include "plan/sql.h"
 #include "analysis/note.h"
 

@@ -12,7 +12,7 @@
 
 #include "plan/make.h"
 
-#include "plan/candidate.h"
+#include "plan/rules/candidate.h"
 #include "topology/position/coord.h"
 #include "analysis/note.h"
 

@@ -22,8 +22,8 @@
 #include <string.h>
 
 #include "plan/make.h"
-#include "plan/reach.h"
-#include "plan/surplus.h"
+#include "plan/rules/reach.h"
+#include "plan/rules/surplus.h"
 #include "topology/position/coord.h"
 
 enum { FENCE_ONLY = 1, COMPARE_TOO = 2, END_CLIENTS_S = 3 };

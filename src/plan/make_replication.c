@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "plan/make.h"
-#include "plan/reach.h"
+#include "plan/rules/reach.h"
 #include "topology/position/coord.h"
 
 enum { DELAY_MAX_S = 2147483647 }; /* as the servers have it */

@@ -22,7 +22,7 @@
 #include "config.h"
 
 #include "plan/make.h"
-#include "plan/successor.h"
+#include "plan/rules/successor.h"
 #include "topology/position/coord.h"
 
 enum {

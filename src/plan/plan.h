@@ -40,7 +40,7 @@ enum verb {
 
 enum need {
 #define NEED(NAME, wire, words) NEED_##NAME,
-#include "plan/needs.def"
+#include "plan/rules/needs.def"
 #undef NEED
 	NEEDS,
 };

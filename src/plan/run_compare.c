@@ -11,7 +11,7 @@
 
 #include "plan/run_impl.h"
 
-#include "plan/surplus.h"
+#include "plan/rules/surplus.h"
 
 void
 run_compared(struct lane *l, const struct surplus *s)

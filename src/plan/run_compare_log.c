@@ -12,7 +12,7 @@
 #include "base/mem.h"
 #include "pgtid/binlog.h"
 #include "pgtid/pgtid_text.h"
-#include "plan/surplus.h"
+#include "plan/rules/surplus.h"
 #include "topology/position/coord.h"
 
 enum { CHUNK = 1000, LISTED_MAX = 20, INFO_MAX = 100 };

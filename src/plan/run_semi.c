@@ -9,7 +9,7 @@
 
 #include "plan/run_impl.h"
 
-#include "plan/semi.h"
+#include "plan/rules/semi.h"
 
 static enum semi
 by_promotion_rule(const struct run *r, const struct instance *in)

@@ -16,7 +16,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "plan/reach.h"
+#include "plan/rules/reach.h"
 #include "topology/position/coord.h"
 #include "topology/position/gtid.h"
 

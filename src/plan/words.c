@@ -86,12 +86,12 @@ undo_of(const struct step *s)
 
 static const char *const need_wires[] = {
 #define NEED(NAME, wire, words) wire,
-#include "plan/needs.def"
+#include "plan/rules/needs.def"
 #undef NEED
 };
 static const char *const need_texts[] = {
 #define NEED(NAME, wire, words) words,
-#include "plan/needs.def"
+#include "plan/rules/needs.def"
 #undef NEED
 };
 

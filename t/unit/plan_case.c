@@ -52,7 +52,7 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
-#include "plan/candidate.h"
+#include "plan/rules/candidate.h"
 #include "plan_scene.h"
 #include "tap.h"
 #include "topology/position/coord.h"
@@ -96,7 +96,7 @@ parse_request(struct scene *c, char **word, size_t n, struct plan_request *r)
 
 static const char *const need_wire[] = {
 #define NEED(NAME, wire, words) wire,
-#include "plan/needs.def"
+#include "plan/rules/needs.def"
 #undef NEED
 };
 

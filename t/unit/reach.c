@@ -2,7 +2,7 @@
 /* Who has more: replicas of one source, of which one uses MariaDB's GTID. */
 #include "config.h"
 
-#include "plan/reach.h"
+#include "plan/rules/reach.h"
 #include "tap.h"
 
 static const struct {

@@ -2,7 +2,7 @@
 /* What an old primary has that the new one lacks. */
 #include "config.h"
 
-#include "plan/surplus.h"
+#include "plan/rules/surplus.h"
 
 #include <stddef.h>
 

@@ -2,7 +2,7 @@
 /* The order of semi-sync replicas; see semi.h. */
 #include "config.h"
 
-#include "plan/semi.h"
+#include "plan/rules/semi.h"
 
 static bool
 goes_before(const struct world *w, const struct instance *a,

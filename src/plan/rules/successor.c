@@ -2,14 +2,14 @@
 /* The choice of a primary's successor; see successor.h. */
 #include "config.h"
 
-#include "plan/successor.h"
+#include "plan/rules/successor.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "plan/make.h"
-#include "plan/reach.h"
+#include "plan/rules/reach.h"
 #include "topology/position/coord.h"
 #include "analysis/note.h"
 

@@ -4,8 +4,8 @@
  *
  * From: inst/instance_topology_dao.go, Percona fork.
  */
-#ifndef ORC_PLAN_SEMI_H
-#define ORC_PLAN_SEMI_H
+#ifndef ORC_PLAN_RULES_SEMI_H
+#define ORC_PLAN_RULES_SEMI_H
 
 #include "plan/plan.h"
 

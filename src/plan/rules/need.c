@@ -3,7 +3,7 @@
 #include "config.h"
 
 #include "plan/make.h"
-#include "plan/reach.h"
+#include "plan/rules/reach.h"
 
 #include <assert.h>
 #include <string.h>
@@ -417,7 +417,7 @@ static const struct {
 	const char *words;
 } needs[NEEDS] = {
 #define NEED(NAME, wire, words) [NEED_##NAME] = { check_##NAME, words },
-#include "plan/needs.def"
+#include "plan/rules/needs.def"
 #undef NEED
 };
 

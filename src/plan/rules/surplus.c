@@ -2,7 +2,7 @@
 /* Transactions that only one of two servers has; see surplus.h. */
 #include "config.h"
 
-#include "plan/surplus.h"
+#include "plan/rules/surplus.h"
 
 #include <inttypes.h>
 #include <stdio.h>

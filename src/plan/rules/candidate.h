@@ -8,8 +8,8 @@
  * delayed on purpose or has errant transactions is taken only when nobody else
  * will do.
  */
-#ifndef ORC_PLAN_CANDIDATE_H
-#define ORC_PLAN_CANDIDATE_H
+#ifndef ORC_PLAN_RULES_CANDIDATE_H
+#define ORC_PLAN_RULES_CANDIDATE_H
 
 #include "plan/plan.h"
 

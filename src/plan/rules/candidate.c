@@ -2,7 +2,7 @@
 /* The choice among the replicas of one source; see candidate.h. */
 #include "config.h"
 
-#include "plan/candidate.h"
+#include "plan/rules/candidate.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 /* What replicas have, and who has more; see reach.h. */
 #include "config.h"
 
-#include "plan/reach.h"
+#include "plan/rules/reach.h"
 
 #include <string.h>
 

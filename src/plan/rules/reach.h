@@ -7,8 +7,8 @@
  * GTID sets and positions tell it exactly, for a transaction counts when all of
  * it was received; else places in the log of the common source do.
  */
-#ifndef ORC_PLAN_REACH_H
-#define ORC_PLAN_REACH_H
+#ifndef ORC_PLAN_RULES_REACH_H
+#define ORC_PLAN_RULES_REACH_H
 
 #include "topology/position/gtid.h"
 #include "topology/position/gtid_mariadb.h"

@@ -3,8 +3,8 @@
  * What one server has executed and another lacks, by their GTIDs: how an old
  * primary that comes back has diverged.  Pure.
  */
-#ifndef ORC_PLAN_SURPLUS_H
-#define ORC_PLAN_SURPLUS_H
+#ifndef ORC_PLAN_RULES_SURPLUS_H
+#define ORC_PLAN_RULES_SURPLUS_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -11,8 +11,8 @@
  * who is wanted); the order there is no strict one, and knows only what was
  * applied.
  */
-#ifndef ORC_PLAN_SUCCESSOR_H
-#define ORC_PLAN_SUCCESSOR_H
+#ifndef ORC_PLAN_RULES_SUCCESSOR_H
+#define ORC_PLAN_RULES_SUCCESSOR_H
 
 #include "plan/plan.h"
 

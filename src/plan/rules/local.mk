@@ -1,0 +1,15 @@
+# SPDX-License-Identifier: Apache-2.0
+src_plan_libplan_a_SOURCES += \
+	%D%/candidate.c \
+	%D%/candidate.h \
+	%D%/may.c \
+	%D%/need.c \
+	%D%/needs.def \
+	%D%/reach.c \
+	%D%/reach.h \
+	%D%/semi.c \
+	%D%/semi.h \
+	%D%/successor.c \
+	%D%/successor.h \
+	%D%/surplus.c \
+	%D%/surplus.h
