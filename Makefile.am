@@ -48,6 +48,7 @@ include src/mysql/local.mk
 include src/plan/local.mk
 include src/pgtid/local.mk
 include src/plan/rules/local.mk
+include src/plan/relocate/local.mk
 include src/recovery/local.mk
 include src/actors/local.mk
 include src/ops/local.mk

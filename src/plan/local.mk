@@ -8,8 +8,6 @@ src_plan_libplan_a_SOURCES = \
 	%D%/journal_rest.c \
 	%D%/make.c \
 	%D%/make.h \
-	%D%/make_bulk.c \
-	%D%/make_classic.c \
 	%D%/make_complete.c \
 	%D%/make_failover.c \
 	%D%/make_failover.h \
@@ -18,28 +16,19 @@ src_plan_libplan_a_SOURCES = \
 	%D%/make_failover_intermediate.c \
 	%D%/make_finish_takeover.c \
 	%D%/make_follow.c \
-	%D%/make_gtid.c \
 	%D%/make_level.c \
 	%D%/make_list.c \
 	%D%/make_loss.c \
-	%D%/make_lot.c \
-	%D%/make_match.c \
 	%D%/make_mend_read_only.c \
 	%D%/make_mend_semi.c \
 	%D%/make_orphans.c \
 	%D%/make_promise.c \
 	%D%/make_promote.c \
-	%D%/make_regroup.c \
 	%D%/make_rejoin.c \
 	%D%/make_relay.c \
-	%D%/make_replication.c \
 	%D%/make_request.c \
-	%D%/make_server.c \
-	%D%/make_smart.c \
-	%D%/make_swap.c \
 	%D%/make_take_back.c \
 	%D%/make_takeover.c \
-	%D%/make_way.c \
 	%D%/make_witness.c \
 	%D%/plan.c \
 	%D%/plan.h \
