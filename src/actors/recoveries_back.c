@@ -187,7 +187,7 @@ is_read_only(struct ctx *ctx, struct key key)
 
 /* ---- the operation ---- */
 
-enum { FOLLOW, FENCE_ONLY, FENCE_AND_COMPARE = 3 }; /* plan/make_rejoin.c */
+enum { FOLLOW, FENCE_ONLY, FENCE_AND_COMPARE = 3 }; /* plan/failover/make_rejoin.c */
 
 static void
 rejoin(struct recoveries *rs, struct ctx *ctx, struct back *b, struct key key,

@@ -8,28 +8,8 @@ src_plan_libplan_a_SOURCES = \
 	%D%/journal_rest.c \
 	%D%/make.c \
 	%D%/make.h \
-	%D%/make_complete.c \
-	%D%/make_failover.c \
-	%D%/make_failover.h \
-	%D%/make_failover_co.c \
-	%D%/make_failover_group.c \
-	%D%/make_failover_intermediate.c \
-	%D%/make_finish_takeover.c \
-	%D%/make_follow.c \
-	%D%/make_level.c \
 	%D%/make_list.c \
-	%D%/make_loss.c \
-	%D%/make_mend_read_only.c \
-	%D%/make_mend_semi.c \
-	%D%/make_orphans.c \
-	%D%/make_promise.c \
-	%D%/make_promote.c \
-	%D%/make_rejoin.c \
-	%D%/make_relay.c \
 	%D%/make_request.c \
-	%D%/make_take_back.c \
-	%D%/make_takeover.c \
-	%D%/make_witness.c \
 	%D%/plan.c \
 	%D%/plan.h \
 	%D%/plans.def \

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What make_failover.c and make_promise.c share, and nobody else needs. */
-#ifndef ORC_PLAN_MAKE_FAILOVER_H
-#define ORC_PLAN_MAKE_FAILOVER_H
+#ifndef ORC_PLAN_FAILOVER_MAKE_FAILOVER_H
+#define ORC_PLAN_FAILOVER_MAKE_FAILOVER_H
 
 #include "plan/make.h"
 #include "plan/rules/successor.h"

@@ -5,7 +5,7 @@
  */
 #include "config.h"
 
-#include "plan/make_failover.h"
+#include "plan/failover/make_failover.h"
 #include "plan/rules/reach.h"
 #include "control/replaced.h"
 

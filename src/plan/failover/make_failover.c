@@ -19,7 +19,7 @@
 
 #include <string.h>
 
-#include "plan/make_failover.h"
+#include "plan/failover/make_failover.h"
 #include "plan/rules/reach.h"
 #include "plan/sql.h"
 #include "plan/rules/successor.h"
