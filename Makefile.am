@@ -50,6 +50,7 @@ include src/pgtid/local.mk
 include src/plan/rules/local.mk
 include src/plan/relocate/local.mk
 include src/plan/failover/local.mk
+include src/plan/exec/local.mk
 include src/recovery/local.mk
 include src/actors/local.mk
 include src/ops/local.mk

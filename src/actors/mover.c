@@ -7,7 +7,7 @@
  *
  * The plan is made from what is published, and made anew once its locks are
  * held: what was published may have been of before another operation.  All
- * decisions are the run's (plan/run.h); here its orders become messages.
+ * decisions are the run's (plan/exec/run.h); here its orders become messages.
  */
 #include "config.h"
 

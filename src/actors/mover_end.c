@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "plan/stopped.h"
+#include "plan/exec/stopped.h"
 
 /* v1's audit types, where they are not the operation's name. */
 #define EQUALS_LIMIT DUR_S(30)

@@ -8,8 +8,8 @@
 #include "actors/app.h"
 #include "actors/consensus.h"
 #include "actors/world_board.h"
-#include "plan/run.h"
-#include "plan/watch.h"
+#include "plan/exec/run.h"
+#include "plan/exec/watch.h"
 
 enum {
 	MOVER_PLANS_MAX = 3, /* made anew when the locks came late */
@@ -59,7 +59,7 @@ struct mover_session {
 	bool known; /* generation is of a connection that we were told of */
 	bool greeted; /* that connection */
 	bool asked; /* a statement is under way: one at a time */
-	uint64_t connection; /* plan/watch.h */
+	uint64_t connection; /* plan/exec/watch.h */
 };
 
 /* The second connection to a server, to ask what becomes of the first. */

@@ -3,7 +3,7 @@
  * Statements to which no answer comes, and nothing says so before their limit,
  * which may be minutes.  So a server that takes long is probed, and when that is
  * well, asked over a second connection whether it works on the first one's
- * statement.  plan/watch.h decides from that when the connection is given up; the
+ * statement.  plan/exec/watch.h decides from that when the connection is given up; the
  * run then looks how the server stands.
  */
 #include "config.h"

@@ -18,7 +18,7 @@
 #define ORC_ACTORS_MOVES_H
 
 #include "actors/app.h"
-#include "plan/run.h"
+#include "plan/exec/run.h"
 
 /* An operation under way (BOARD_MOVE): {"Id", "User", ..., "Run": run_json()}. */
 struct move_shown {

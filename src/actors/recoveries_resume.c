@@ -5,7 +5,7 @@
  * that they are over, and they are this process's as soon as it begins to act.
  *
  * Those whose operation is in the journal (moves.c) wait for its end.  It was
- * completed when there was a new primary already (plan/journal.c): then the rest
+ * completed when there was a new primary already (plan/exec/journal.c): then the rest
  * is done, hooks and names included.  Else it was undone.
  *
  * Those that name a successor, and have no operation any more, only lack that rest.

@@ -2,14 +2,14 @@
 /*
  * Replicas that an operation stopped, and could not reach any more to let them go on:
  * they are started once they are back.  Which ones these are is said by their tag; see
- * plan/stopped.h.
+ * plan/exec/stopped.h.
  */
 #include "config.h"
 
 #include <string.h>
 
 #include "actors/recoveries_state.h"
-#include "plan/stopped.h"
+#include "plan/exec/stopped.h"
 
 #define STOPPED_LOOK DUR_S(1)
 

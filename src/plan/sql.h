@@ -21,7 +21,7 @@ void sql_quote(struct buf *b, const char *text);
 
 /*
  * The first text on each new connection, before any that begins with
- * sql_session(); it gives the connection's number (plan/watch.h).
+ * sql_session(); it gives the connection's number (plan/exec/watch.h).
  */
 #define SQL_GREETING "SET @said = UNIX_TIMESTAMP()\n;\n" \
 	"SELECT CONNECTION_ID() AS me"

@@ -2,7 +2,7 @@
 /* Plans for people, and as JSON. */
 #include "config.h"
 
-#include "plan/run_impl.h"
+#include "plan/exec/run_impl.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -229,7 +229,7 @@ enum err_code store_purge_analysis(struct store *s, wall_t before,
 
 /* ---- operations on servers that run ---- */
 
-/* What undoing one needs (plan/run.h); no bytes: it is over. */
+/* What undoing one needs (plan/exec/run.h); no bytes: it is over. */
 enum err_code store_put_move(struct store *s, const char *id, struct bin kept,
     struct err *err);
 enum err_code store_load_moves(struct store *s,

@@ -10,7 +10,7 @@
 #include "bench.h"
 
 #include "base/mem.h"
-#include "plan/run_impl.h"
+#include "plan/exec/run_impl.h"
 
 enum { BIGGEST = 8000 };
 

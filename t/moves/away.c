@@ -10,7 +10,7 @@
 
 #include "base/mem.h"
 #include "moves/check.h"
-#include "plan/stopped.h"
+#include "plan/exec/stopped.h"
 #include "tap.h"
 
 enum fault { DIES_BEFORE, DIES_WITHIN, DIES_BEHIND, LOST_BEFORE, LOST_BEHIND,

@@ -16,7 +16,7 @@
 
 #include "model/model.h"
 #include "mysql/probe.h"
-#include "plan/run.h"
+#include "plan/exec/run.h"
 
 enum { FIELD_SERVERS_MAX = 16, FIELD_TRACKS_MAX = 32, FIELD_ORDERS_MAX = 64 };
 

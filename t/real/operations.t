@@ -167,7 +167,7 @@ sub meet {
 # ---- orders wait for each other -----------------------------------------
 
 # What is relied on when STOP gets no answer: a START that is sent behind it has its
-# effect afterwards (src/plan/undo.c).
+# effect afterwards (src/plan/exec/undo.c).
 sub queue {
 	my ($m, $flavour) = @_;
 	my ($word, $thread) = $flavour eq 'mysql' ? qw(REPLICA IO_THREAD) :

@@ -6,7 +6,7 @@
  */
 #include "config.h"
 
-#include "plan/run.h"
+#include "plan/exec/run.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 /* plan/stopped: what becomes of a replica that an operation left stopped. */
 #include "config.h"
 
-#include "plan/stopped.h"
+#include "plan/exec/stopped.h"
 
 #include "base/mem.h"
 #include "tap.h"

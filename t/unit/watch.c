@@ -2,7 +2,7 @@
 /* When a statement's answer is not waited for any more. */
 #include "config.h"
 
-#include "plan/watch.h"
+#include "plan/exec/watch.h"
 
 #include <stddef.h>
 #include <string.h>

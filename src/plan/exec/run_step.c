@@ -5,7 +5,7 @@
  */
 #include "config.h"
 
-#include "plan/run_impl.h"
+#include "plan/exec/run_impl.h"
 
 #include <assert.h>
 #include <stdio.h>

@@ -7,7 +7,7 @@
  */
 #include "config.h"
 
-#include "plan/run_impl.h"
+#include "plan/exec/run_impl.h"
 
 #include "plan/rules/semi.h"
 

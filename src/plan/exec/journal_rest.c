@@ -6,7 +6,7 @@
  */
 #include "config.h"
 
-#include "plan/journal.h"
+#include "plan/exec/journal.h"
 
 #include <string.h>
 

@@ -2,7 +2,7 @@
 /* Which steps run when, what is fed, and the life of a run; see run.h. */
 #include "config.h"
 
-#include "plan/run_impl.h"
+#include "plan/exec/run_impl.h"
 
 #include <assert.h>
 #include <stdarg.h>

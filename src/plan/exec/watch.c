@@ -2,7 +2,7 @@
 /* See watch.h. */
 #include "config.h"
 
-#include "plan/watch.h"
+#include "plan/exec/watch.h"
 
 #include <stdlib.h>
 #include <strings.h>

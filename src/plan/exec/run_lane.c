@@ -2,7 +2,7 @@
 /* A lane's orders, and how its steps end; see run_impl.h. */
 #include "config.h"
 
-#include "plan/run_impl.h"
+#include "plan/exec/run_impl.h"
 
 #include <assert.h>
 #include <stdarg.h>

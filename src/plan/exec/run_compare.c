@@ -9,7 +9,7 @@
  */
 #include "config.h"
 
-#include "plan/run_impl.h"
+#include "plan/exec/run_impl.h"
 
 #include "plan/rules/surplus.h"
 

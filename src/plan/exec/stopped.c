@@ -2,11 +2,11 @@
 /* See stopped.h. */
 #include "config.h"
 
-#include "plan/stopped.h"
+#include "plan/exec/stopped.h"
 
 #include <string.h>
 
-#include "plan/run_impl.h"
+#include "plan/exec/run_impl.h"
 #include "analysis/analysis.h"
 #include "control/replaced.h"
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What journal.c and journal_rest.c share, and nobody else needs. */
-#ifndef ORC_PLAN_JOURNAL_H
-#define ORC_PLAN_JOURNAL_H
+#ifndef ORC_PLAN_EXEC_JOURNAL_H
+#define ORC_PLAN_EXEC_JOURNAL_H
 
-#include "plan/run_impl.h"
+#include "plan/exec/run_impl.h"
 
 /* So long the new process tries to ask whether there is a new primary. */
 enum { JOURNAL_ASK_S = 60, JOURNAL_VERSION = 3, JOURNAL_FIELDS = 7 };

@@ -8,7 +8,7 @@
  */
 #include "config.h"
 
-#include "plan/run_impl.h"
+#include "plan/exec/run_impl.h"
 
 #include <assert.h>
 #include <inttypes.h>

@@ -4,10 +4,10 @@
  * A tag remembers each: since when, and whom it may follow.  Once it is back it is
  * started.  Who takes the tag away has the server to himself.
  */
-#ifndef ORC_PLAN_STOPPED_H
-#define ORC_PLAN_STOPPED_H
+#ifndef ORC_PLAN_EXEC_STOPPED_H
+#define ORC_PLAN_EXEC_STOPPED_H
 
-#include "plan/run.h"
+#include "plan/exec/run.h"
 
 #define STOPPED_TAG "stopped-in-move"
 

@@ -2,7 +2,7 @@
 /* What was done, for people and as JSON. */
 #include "config.h"
 
-#include "plan/run_impl.h"
+#include "plan/exec/run_impl.h"
 
 #include <string.h>
 

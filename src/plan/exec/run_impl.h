@@ -7,10 +7,10 @@
  * answered.  Whatever goes wrong ends in lane_fail(), which undoes what the
  * lane has in its list, newest first.
  */
-#ifndef ORC_PLAN_RUN_IMPL_H
-#define ORC_PLAN_RUN_IMPL_H
+#ifndef ORC_PLAN_EXEC_RUN_IMPL_H
+#define ORC_PLAN_EXEC_RUN_IMPL_H
 
-#include "plan/run.h"
+#include "plan/exec/run.h"
 #include "plan/sql.h"
 
 enum {

@@ -2,7 +2,7 @@
 /* Empty transactions, the one that is skipped, and a server's own logs. */
 #include "config.h"
 
-#include "plan/run_impl.h"
+#include "plan/exec/run_impl.h"
 
 #include <inttypes.h>
 #include <string.h>

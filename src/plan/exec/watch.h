@@ -10,8 +10,8 @@
  *	watch_listed():  ...
  *	WATCH_GIVE_UP:	 end the connection
  */
-#ifndef ORC_PLAN_WATCH_H
-#define ORC_PLAN_WATCH_H
+#ifndef ORC_PLAN_EXEC_WATCH_H
+#define ORC_PLAN_EXEC_WATCH_H
 
 #include <stdbool.h>
 #include <stdint.h>

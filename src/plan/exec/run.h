@@ -28,8 +28,8 @@
  *   - when it is not known whether a statement had its effect (the connection
  *     broke under it), the server is looked at before anything else is decided.
  */
-#ifndef ORC_PLAN_RUN_H
-#define ORC_PLAN_RUN_H
+#ifndef ORC_PLAN_EXEC_RUN_H
+#define ORC_PLAN_EXEC_RUN_H
 
 #include "plan/plan.h"
 

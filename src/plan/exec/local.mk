@@ -1,0 +1,27 @@
+# SPDX-License-Identifier: Apache-2.0
+src_plan_libplan_a_SOURCES += \
+	%D%/journal.c \
+	%D%/journal.h \
+	%D%/journal_rest.c \
+	%D%/run.c \
+	%D%/run.h \
+	%D%/run_channel.c \
+	%D%/run_clients.c \
+	%D%/run_compare.c \
+	%D%/run_compare_log.c \
+	%D%/run_drain.c \
+	%D%/run_impl.h \
+	%D%/run_lane.c \
+	%D%/run_logs.c \
+	%D%/run_release.c \
+	%D%/run_semi.c \
+	%D%/run_server.c \
+	%D%/run_show.c \
+	%D%/run_step.c \
+	%D%/run_threads.c \
+	%D%/run_wait.c \
+	%D%/stopped.c \
+	%D%/stopped.h \
+	%D%/undo.c \
+	%D%/watch.c \
+	%D%/watch.h
