@@ -14,7 +14,7 @@
 #include <uthash.h>
 
 #include "actors/classes.h"
-#include "actors/cluster.h"
+#include "actors/discovery/cluster.h"
 #include "actors/consensus.h"
 #include "actors/guard.h"
 #include "base/mem.h"

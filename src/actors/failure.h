@@ -6,8 +6,8 @@
 #ifndef ORC_ACTORS_FAILURE_H
 #define ORC_ACTORS_FAILURE_H
 
-#include "actors/cluster.h"
-#include "actors/cluster_watch.h"
+#include "actors/discovery/cluster.h"
+#include "actors/discovery/cluster_watch.h"
 #include "actors/control.h"
 #include "recovery/hook.h"
 #include "recovery/judge.h"

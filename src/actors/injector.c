@@ -22,7 +22,7 @@
 #include <uthash.h>
 
 #include "actors/classes.h"
-#include "actors/cluster.h"
+#include "actors/discovery/cluster.h"
 #include "actors/control.h"
 #include "actors/logpos.h"
 #include "actors/markers.h"

@@ -12,7 +12,7 @@
 #define ORC_ACTORS_LOGPOS_H
 
 #include "actors/app.h"
-#include "actors/cluster.h"
+#include "actors/discovery/cluster.h"
 #include "pgtid/pgtid.h"
 
 struct logpos_row {

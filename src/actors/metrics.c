@@ -12,9 +12,9 @@
 #include <uthash.h>
 
 #include "actors/classes.h"
-#include "actors/cluster_watch.h"
+#include "actors/discovery/cluster_watch.h"
 #include "actors/kv.h"
-#include "actors/progress.h"
+#include "actors/discovery/progress.h"
 #include "actors/sample.h"
 #include "base/mem.h"
 #include "config/conf.h"

@@ -16,7 +16,7 @@
 #include <uthash.h>
 
 #include "actors/classes.h"
-#include "actors/cluster_watch.h"
+#include "actors/discovery/cluster_watch.h"
 #include "actors/consensus.h"
 #include "actors/control.h"
 #include "base/digest.h"

@@ -15,7 +15,7 @@
 #include <string.h>
 
 #include "actors/classes.h"
-#include "actors/cluster.h"
+#include "actors/discovery/cluster.h"
 #include "actors/logpos.h"
 #include "actors/markers.h"
 

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "actors/cluster.h"
+#include "actors/discovery/cluster.h"
 #include "actors/store_shared.h"
 #include "actors/store_state.h"
 #include "base/mem.h"

@@ -14,7 +14,7 @@
 #ifndef ORC_ACTORS_WORLD_BOARD_H
 #define ORC_ACTORS_WORLD_BOARD_H
 
-#include "actors/cluster.h"
+#include "actors/discovery/cluster.h"
 #include "actors/control.h"
 #include "actors/logpos.h"
 #include "actors/markers.h"

@@ -10,7 +10,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "actors/progress.h"
+#include "actors/discovery/progress.h"
 #include "base/log.h"
 #include "runtime/actor.h"
 

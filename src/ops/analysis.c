@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "actors/cluster_watch.h"
+#include "actors/discovery/cluster_watch.h"
 #include "actors/failure.h"
 #include "actors/reader.h"
 #include "actors/world_board.h"

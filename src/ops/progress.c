@@ -5,7 +5,7 @@
  */
 #include "config.h"
 
-#include "actors/progress.h"
+#include "actors/discovery/progress.h"
 #include "ops/view.h"
 
 void

@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-#include "actors/cluster_watch.h"
+#include "actors/discovery/cluster_watch.h"
 #include "actors/recoveries.h"
 #include "ops/move.h"
 #include "ops/record.h"

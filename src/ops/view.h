@@ -9,9 +9,9 @@
 #ifndef ORC_OPS_VIEW_H
 #define ORC_OPS_VIEW_H
 
-#include "actors/cluster.h"
-#include "actors/directory.h"
-#include "actors/names.h"
+#include "actors/discovery/cluster.h"
+#include "actors/discovery/directory.h"
+#include "actors/discovery/names.h"
 #include "config/conf.h"
 #include "mysql/rows.h"
 #include "ops/call.h"

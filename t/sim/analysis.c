@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-#include "actors/cluster_watch.h"
+#include "actors/discovery/cluster_watch.h"
 #include "base/mem.h"
 #include "sim/stage.h"
 #include "tap.h"

@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-#include "actors/cluster.h"
+#include "actors/discovery/cluster.h"
 #include "base/mem.h"
 #include "tap.h"
 #include "topology/health.h"

@@ -21,9 +21,9 @@
 #ifndef ORC_T_SIM_STAGE_H
 #define ORC_T_SIM_STAGE_H
 
-#include "actors/cluster.h"
-#include "actors/directory.h"
-#include "actors/names.h"
+#include "actors/discovery/cluster.h"
+#include "actors/discovery/directory.h"
+#include "actors/discovery/names.h"
 #include "model/model.h"
 #include "plan/plan.h"
 #include "runtime/sim.h"

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "actors/cluster_watch.h"
+#include "actors/discovery/cluster_watch.h"
 #include "base/mem.h"
 
 const void *

@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "actors/classes.h"
-#include "actors/cluster.h"
+#include "actors/discovery/cluster.h"
 #include "base/mem.h"
 #include "mysql/rows.h"
 #include "topology/health.h"

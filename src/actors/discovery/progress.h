@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* How far the discovery is, from what directory and dialer publish. */
-#ifndef ORC_ACTORS_PROGRESS_H
-#define ORC_ACTORS_PROGRESS_H
+#ifndef ORC_ACTORS_DISCOVERY_PROGRESS_H
+#define ORC_ACTORS_DISCOVERY_PROGRESS_H
 
 #include <stdint.h>
 

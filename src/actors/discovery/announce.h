@@ -3,10 +3,10 @@
  * What an instance says about its last good probe: the facts as they are to be
  * published, and which other servers it named.  Plain data, no messages.
  */
-#ifndef ORC_ACTORS_ANNOUNCE_H
-#define ORC_ACTORS_ANNOUNCE_H
+#ifndef ORC_ACTORS_DISCOVERY_ANNOUNCE_H
+#define ORC_ACTORS_DISCOVERY_ANNOUNCE_H
 
-#include "actors/directory.h"
+#include "actors/discovery/directory.h"
 #include "config/conf.h"
 #include "mysql/probe.h"
 

@@ -2,10 +2,10 @@
 /* How far the discovery is; see progress.h. */
 #include "config.h"
 
-#include "actors/progress.h"
+#include "actors/discovery/progress.h"
 
 #include "actors/dialer.h"
-#include "actors/directory.h"
+#include "actors/discovery/directory.h"
 
 struct progress
 progress_now(struct ctx *ctx)

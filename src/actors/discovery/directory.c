@@ -16,8 +16,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "actors/cluster.h"
-#include "actors/directory_state.h"
+#include "actors/discovery/cluster.h"
+#include "actors/discovery/directory_state.h"
 #include "base/mem.h"
 
 /* The earlier of two ticks counts. */

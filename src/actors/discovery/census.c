@@ -11,7 +11,7 @@
 #include "actors/classes.h"
 #include "actors/consensus.h"
 #include "actors/control.h"
-#include "actors/directory.h"
+#include "actors/discovery/directory.h"
 #include "base/mem.h"
 
 #define LOOK_EVERY DUR_S(2)

@@ -9,13 +9,13 @@
  */
 #include "config.h"
 
-#include "actors/directory_state.h"
+#include "actors/discovery/directory_state.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "actors/names.h"
+#include "actors/discovery/names.h"
 #include "base/mem.h"
 
 static void

@@ -4,10 +4,10 @@
  * itself.  One that was published never changes; what moves since costs a new
  * record that shares all other texts with the one that has all facts.
  */
-#ifndef ORC_ACTORS_CLUSTER_REC_H
-#define ORC_ACTORS_CLUSTER_REC_H
+#ifndef ORC_ACTORS_DISCOVERY_CLUSTER_REC_H
+#define ORC_ACTORS_DISCOVERY_CLUSTER_REC_H
 
-#include "actors/cluster.h"
+#include "actors/discovery/cluster.h"
 
 /* Facts with everything they point at.  One reference, the caller's. */
 struct inst_rec *rec_new(const struct instance *in);

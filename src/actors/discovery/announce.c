@@ -2,7 +2,7 @@
 /* What an instance says about its last good probe; see announce.h. */
 #include "config.h"
 
-#include "actors/announce.h"
+#include "actors/discovery/announce.h"
 
 #include <string.h>
 

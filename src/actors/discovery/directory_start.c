@@ -2,12 +2,12 @@
 /* The directory: what the store knew is placed and published first. */
 #include "config.h"
 
-#include "actors/directory_state.h"
+#include "actors/discovery/directory_state.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "actors/announce.h"
+#include "actors/discovery/announce.h"
 #include "base/mem.h"
 #include "topology/health.h"
 

@@ -9,14 +9,14 @@
  *	instance_share.c  probes by other nodes of the group
  *	instance_commits.c do clients wait for their commits?
  */
-#ifndef ORC_ACTORS_INSTANCE_STATE_H
-#define ORC_ACTORS_INSTANCE_STATE_H
+#ifndef ORC_ACTORS_DISCOVERY_INSTANCE_STATE_H
+#define ORC_ACTORS_DISCOVERY_INSTANCE_STATE_H
 
 #include <stdio.h>
 
-#include "actors/announce.h"
+#include "actors/discovery/announce.h"
 #include "actors/classes.h"
-#include "actors/cluster.h"
+#include "actors/discovery/cluster.h"
 #include "topology/health.h"
 
 enum {

@@ -8,11 +8,11 @@
  *	directory_ask.c	  look-ups and probes that are under way for someone
  *	directory_start.c what the store knew, placed before the first probe
  */
-#ifndef ORC_ACTORS_DIRECTORY_STATE_H
-#define ORC_ACTORS_DIRECTORY_STATE_H
+#ifndef ORC_ACTORS_DISCOVERY_DIRECTORY_STATE_H
+#define ORC_ACTORS_DISCOVERY_DIRECTORY_STATE_H
 
 #include "actors/classes.h"
-#include "actors/roster.h"
+#include "actors/discovery/roster.h"
 
 enum {
 	REPLACE_US_EACH = 10, /* a walk waits that long for each server */

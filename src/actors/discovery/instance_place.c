@@ -2,7 +2,7 @@
 /* The instance actor: its place in a cluster, and who waits to see it there. */
 #include "config.h"
 
-#include "actors/instance_state.h"
+#include "actors/discovery/instance_state.h"
 
 #include <string.h>
 

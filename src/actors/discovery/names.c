@@ -9,7 +9,7 @@
  */
 #include "config.h"
 
-#include "actors/names.h"
+#include "actors/discovery/names.h"
 
 #include <stdlib.h>
 #include <string.h>

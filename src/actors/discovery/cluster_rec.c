@@ -2,7 +2,7 @@
 /* Records of servers that snapshots share; see cluster_rec.h. */
 #include "config.h"
 
-#include "actors/cluster_rec.h"
+#include "actors/discovery/cluster_rec.h"
 
 #include <string.h>
 

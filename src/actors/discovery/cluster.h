@@ -2,8 +2,8 @@
 /*
  * What a cluster actor publishes: its members at one moment.
  */
-#ifndef ORC_ACTORS_CLUSTER_H
-#define ORC_ACTORS_CLUSTER_H
+#ifndef ORC_ACTORS_DISCOVERY_CLUSTER_H
+#define ORC_ACTORS_DISCOVERY_CLUSTER_H
 
 #include "actors/app.h"
 #include "topology/cluster.h"

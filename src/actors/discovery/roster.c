@@ -2,7 +2,7 @@
 /* The directory's book of servers and their names; see roster.h. */
 #include "config.h"
 
-#include "actors/roster.h"
+#include "actors/discovery/roster.h"
 
 #include <stdlib.h>
 #include <string.h>

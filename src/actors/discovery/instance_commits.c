@@ -12,7 +12,7 @@
  */
 #include "config.h"
 
-#include "actors/instance_state.h"
+#include "actors/discovery/instance_state.h"
 
 #include <stdlib.h>
 

@@ -2,7 +2,7 @@
 /* Watching a cluster for failures; see cluster_watch.h. */
 #include "config.h"
 
-#include "actors/cluster_watch.h"
+#include "actors/discovery/cluster_watch.h"
 
 #include <string.h>
 #include <uthash.h>

@@ -2,8 +2,8 @@
 /*
  * What the names actor publishes: the resolve cache (BOARD_NAMES, "names").
  */
-#ifndef ORC_ACTORS_NAMES_H
-#define ORC_ACTORS_NAMES_H
+#ifndef ORC_ACTORS_DISCOVERY_NAMES_H
+#define ORC_ACTORS_DISCOVERY_NAMES_H
 
 #include "actors/app.h"
 #include "base/arena.h"

@@ -2,7 +2,7 @@
 /* The instance actor: what it tells its cluster, the directory, the store. */
 #include "config.h"
 
-#include "actors/instance_state.h"
+#include "actors/discovery/instance_state.h"
 
 #include <string.h>
 

@@ -4,12 +4,12 @@
  * which other names lead to it, who it is underneath (uuid, or MariaDB's server
  * id), and which cluster its sources put it in.  Plain data, no messages.
  */
-#ifndef ORC_ACTORS_ROSTER_H
-#define ORC_ACTORS_ROSTER_H
+#ifndef ORC_ACTORS_DISCOVERY_ROSTER_H
+#define ORC_ACTORS_DISCOVERY_ROSTER_H
 
 #include <uthash.h>
 
-#include "actors/directory.h"
+#include "actors/discovery/directory.h"
 #include "topology/cluster.h"
 
 enum {

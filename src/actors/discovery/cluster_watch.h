@@ -7,10 +7,10 @@
  * Rules are analysis/analysis.h; here are memory (since when, how long it stands
  * still) and time.
  */
-#ifndef ORC_ACTORS_CLUSTER_WATCH_H
-#define ORC_ACTORS_CLUSTER_WATCH_H
+#ifndef ORC_ACTORS_DISCOVERY_CLUSTER_WATCH_H
+#define ORC_ACTORS_DISCOVERY_CLUSTER_WATCH_H
 
-#include "actors/cluster.h"
+#include "actors/discovery/cluster.h"
 #include "analysis/analysis.h"
 
 /* How long one server's analysis has been what it is. */

@@ -2,7 +2,7 @@
 /* The directory: what is to be forgotten, and stays so for a while. */
 #include "config.h"
 
-#include "actors/directory_state.h"
+#include "actors/discovery/directory_state.h"
 
 #include <stdio.h>
 #include <string.h>

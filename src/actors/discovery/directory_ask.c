@@ -2,7 +2,7 @@
 /* The directory: look-ups and probes under way for someone who waits. */
 #include "config.h"
 
-#include "actors/directory_state.h"
+#include "actors/discovery/directory_state.h"
 
 #include <string.h>
 

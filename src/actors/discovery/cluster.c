@@ -19,7 +19,7 @@
  */
 #include "config.h"
 
-#include "actors/cluster.h"
+#include "actors/discovery/cluster.h"
 
 #include "actors/control.h"
 
@@ -29,8 +29,8 @@
 #include <string.h>
 #include <uthash.h>
 
-#include "actors/cluster_rec.h"
-#include "actors/cluster_watch.h"
+#include "actors/discovery/cluster_rec.h"
+#include "actors/discovery/cluster_watch.h"
 #include "base/mem.h"
 #include "config/conf.h"
 #include "topology/health.h"

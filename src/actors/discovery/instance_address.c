@@ -2,7 +2,7 @@
 /* The instance actor: the addresses that lead to its server. */
 #include "config.h"
 
-#include "actors/instance_state.h"
+#include "actors/discovery/instance_state.h"
 
 #include <string.h>
 

@@ -3,8 +3,8 @@
  * What the directory publishes (BOARD_DIRECTORY, "directory"): other names of
  * servers, and how far discovery is.
  */
-#ifndef ORC_ACTORS_DIRECTORY_H
-#define ORC_ACTORS_DIRECTORY_H
+#ifndef ORC_ACTORS_DISCOVERY_DIRECTORY_H
+#define ORC_ACTORS_DISCOVERY_DIRECTORY_H
 
 #include "actors/app.h"
 #include "base/arena.h"
