@@ -54,6 +54,7 @@ include src/plan/exec/local.mk
 include src/recovery/local.mk
 include src/actors/local.mk
 include src/actors/discovery/local.mk
+include src/actors/session/local.mk
 include src/ops/local.mk
 include share/web/local.mk
 include src/http/local.mk

@@ -16,7 +16,7 @@
 #include "actors/classes.h"
 #include "actors/discovery/cluster.h"
 #include "actors/consensus.h"
-#include "actors/guard.h"
+#include "actors/session/guard.h"
 #include "base/mem.h"
 #include "config/conf.h"
 #include "analysis/alone.h"

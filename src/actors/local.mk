@@ -12,8 +12,6 @@ src_actors_libactors_a_SOURCES = \
 	%D%/audit_text.c \
 	%D%/caller.c \
 	%D%/classes.h \
-	%D%/connector.c \
-	%D%/connector.h \
 	%D%/consensus.c \
 	%D%/consensus.h \
 	%D%/consensus_ask.c \
@@ -28,14 +26,10 @@ src_actors_libactors_a_SOURCES = \
 	%D%/control_pass.c \
 	%D%/control_raft.c \
 	%D%/control_state.h \
-	%D%/dialer.c \
-	%D%/dialer.h \
 	%D%/failure.c \
 	%D%/failure.h \
 	%D%/fetch.c \
 	%D%/fetch.h \
-	%D%/guard.c \
-	%D%/guard.h \
 	%D%/hooks.c \
 	%D%/injector.c \
 	%D%/kv.c \
@@ -100,7 +94,6 @@ src_actors_libactors_a_SOURCES = \
 	%D%/sample.h \
 	%D%/searcher.c \
 	%D%/searches.c \
-	%D%/session.c \
 	%D%/store.c \
 	%D%/store_epoch.c \
 	%D%/store_flush.c \

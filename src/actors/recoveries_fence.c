@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-#include "actors/guard.h"
+#include "actors/session/guard.h"
 #include "actors/recoveries_state.h"
 #include "base/mem.h"
 #include "control/replaced.h"

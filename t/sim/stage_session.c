@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The stage's sessions: the messages of actors/session.c over model servers.
+ * The stage's sessions: the messages of actors/session/session.c over model servers.
  * Each session_run is answered exactly once, at its limit at the latest.
  */
 #include "config.h"

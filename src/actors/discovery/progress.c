@@ -4,7 +4,7 @@
 
 #include "actors/discovery/progress.h"
 
-#include "actors/dialer.h"
+#include "actors/session/dialer.h"
 #include "actors/discovery/directory.h"
 
 struct progress

@@ -2,7 +2,7 @@
 /* A connection that only says: read-only; see guard.h. */
 #include "config.h"
 
-#include "actors/guard.h"
+#include "actors/session/guard.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -10,7 +10,7 @@
 
 #include "actors/app.h"
 #include "actors/classes.h"
-#include "actors/connector.h"
+#include "actors/session/connector.h"
 #include "config/conf.h"
 #include "mysql/connect.h"
 #include "mysql/handles.h"

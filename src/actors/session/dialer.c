@@ -21,8 +21,8 @@
 
 #include "actors/app.h"
 #include "actors/classes.h"
-#include "actors/connector.h"
-#include "actors/dialer.h"
+#include "actors/session/connector.h"
+#include "actors/session/dialer.h"
 #include "base/mem.h"
 #include "config/conf.h"
 #include "mysql/connect.h"

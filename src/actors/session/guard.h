@@ -4,8 +4,8 @@
  * an operation, and where a probe under way may hang.  First it asks who is there:
  * addresses may lead to another server by now.
  */
-#ifndef ORC_ACTORS_GUARD_H
-#define ORC_ACTORS_GUARD_H
+#ifndef ORC_ACTORS_SESSION_GUARD_H
+#define ORC_ACTORS_SESSION_GUARD_H
 
 #include "actors/app.h"
 #include "topology/instance.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What the dialer publishes (BOARD_DIALER, "dialer"): who waits for it. */
-#ifndef ORC_ACTORS_DIALER_H
-#define ORC_ACTORS_DIALER_H
+#ifndef ORC_ACTORS_SESSION_DIALER_H
+#define ORC_ACTORS_SESSION_DIALER_H
 
 #include "actors/app.h"
 

@@ -1,0 +1,9 @@
+# SPDX-License-Identifier: Apache-2.0
+src_actors_libactors_a_SOURCES += \
+	%D%/connector.c \
+	%D%/connector.h \
+	%D%/dialer.c \
+	%D%/dialer.h \
+	%D%/guard.c \
+	%D%/guard.h \
+	%D%/session.c
