@@ -4,7 +4,6 @@ src_actors_libactors_a_CPPFLAGS = $(AM_CPPFLAGS) $(CK_CFLAGS) $(SQLITE_CFLAGS) \
 	$(MARIADB_CFLAGS) $(PCRE2_CFLAGS) $(OPENSSL_CFLAGS) $(CURL_CFLAGS) \
 	$(JANSSON_CFLAGS)
 src_actors_libactors_a_SOURCES = \
-	%D%/alone.c \
 	%D%/app.c \
 	%D%/app.h \
 	%D%/audit.c \
@@ -70,23 +69,6 @@ src_actors_libactors_a_SOURCES = \
 	%D%/raftlog.c \
 	%D%/reader.c \
 	%D%/reader.h \
-	%D%/recoveries.c \
-	%D%/recoveries.h \
-	%D%/recoveries_back.c \
-	%D%/recoveries_deaf.c \
-	%D%/recoveries_doubt.c \
-	%D%/recoveries_fence.c \
-	%D%/recoveries_found.c \
-	%D%/recoveries_half.c \
-	%D%/recoveries_resume.c \
-	%D%/recoveries_state.h \
-	%D%/recoveries_stopped.c \
-	%D%/recoveries_vacant.c \
-	%D%/recoveries_wish.c \
-	%D%/recovery.c \
-	%D%/recovery_after.c \
-	%D%/recovery_chosen.c \
-	%D%/recovery_state.h \
 	%D%/reload.c \
 	%D%/reload.h \
 	%D%/root.c \

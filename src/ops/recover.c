@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "actors/discovery/cluster_watch.h"
-#include "actors/recoveries.h"
+#include "actors/recovery/recoveries.h"
 #include "ops/move.h"
 #include "ops/record.h"
 #include "recovery/judge.h"

@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-#include "actors/recoveries_state.h"
+#include "actors/recovery/recoveries_state.h"
 #include "plan/exec/stopped.h"
 
 #define STOPPED_LOOK DUR_S(1)

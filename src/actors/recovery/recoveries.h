@@ -21,8 +21,8 @@
  * a recovery exists for.  at: "file:pos" of the successor's own log when it was
  * promoted; json: run_json() of the plan, "{}" when none was begun.
  */
-#ifndef ORC_ACTORS_RECOVERIES_H
-#define ORC_ACTORS_RECOVERIES_H
+#ifndef ORC_ACTORS_RECOVERY_RECOVERIES_H
+#define ORC_ACTORS_RECOVERY_RECOVERIES_H
 
 #include "actors/app.h"
 

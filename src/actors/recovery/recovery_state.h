@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The inside of a recovery, shared by recovery*.c only. */
-#ifndef ORC_ACTORS_RECOVERY_STATE_H
-#define ORC_ACTORS_RECOVERY_STATE_H
+#ifndef ORC_ACTORS_RECOVERY_RECOVERY_STATE_H
+#define ORC_ACTORS_RECOVERY_RECOVERY_STATE_H
 
 #include "actors/failure.h"
 #include "control/owner.h"

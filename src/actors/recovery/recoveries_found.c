@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "actors/consensus.h"
-#include "actors/recoveries_state.h"
+#include "actors/recovery/recoveries_state.h"
 #include "base/mem.h"
 #include "analysis/succession.h"
 

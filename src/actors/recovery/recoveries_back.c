@@ -17,7 +17,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "actors/recoveries_state.h"
+#include "actors/recovery/recoveries_state.h"
 #include "base/mem.h"
 #include "config/conf.h"
 #include "plan/plan.h"

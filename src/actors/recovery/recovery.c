@@ -20,7 +20,7 @@
 
 #include "actors/classes.h"
 #include "actors/consensus.h"
-#include "actors/recovery_state.h"
+#include "actors/recovery/recovery_state.h"
 #include "base/mem.h"
 #include "config/conf.h"
 #include "plan/plan.h"

@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "actors/recoveries_state.h"
+#include "actors/recovery/recoveries_state.h"
 #include "actors/world_board.h"
 #include "recovery/vacancy.h"
 #include "control/replaced.h"

@@ -14,7 +14,7 @@
 
 #include <string.h>
 
-#include "actors/recoveries_state.h"
+#include "actors/recovery/recoveries_state.h"
 #include "base/mem.h"
 #include "plan/plan.h"
 #include "analysis/witness.h"

@@ -21,7 +21,7 @@
 
 #include "actors/classes.h"
 #include "actors/consensus.h"
-#include "actors/recoveries_state.h"
+#include "actors/recovery/recoveries_state.h"
 
 /* What is older than this is no news any more. */
 #define INHERITED_MAX DUR_S(600)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The inside of the actor "recoveries", shared by recoveries*.c only. */
-#ifndef ORC_ACTORS_RECOVERIES_STATE_H
-#define ORC_ACTORS_RECOVERIES_STATE_H
+#ifndef ORC_ACTORS_RECOVERY_RECOVERIES_STATE_H
+#define ORC_ACTORS_RECOVERY_RECOVERIES_STATE_H
 
 #include <uthash.h>
 

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "actors/moves.h"
-#include "actors/recoveries.h"
-#include "actors/recovery_state.h"
+#include "actors/recovery/recoveries.h"
+#include "actors/recovery/recovery_state.h"
 #include "base/mem.h"
 #include "config/conf.h"
 #include "control/replaced.h"

@@ -6,7 +6,7 @@
  */
 #include "config.h"
 
-#include "actors/recoveries_state.h"
+#include "actors/recovery/recoveries_state.h"
 #include "actors/world_board.h"
 
 #include <string.h>

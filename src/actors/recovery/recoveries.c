@@ -13,7 +13,7 @@
  */
 #include "config.h"
 
-#include "actors/recoveries_state.h"
+#include "actors/recovery/recoveries_state.h"
 
 #include <stdio.h>
 #include <string.h>

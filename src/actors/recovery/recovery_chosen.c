@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "actors/recovery_state.h"
+#include "actors/recovery/recovery_state.h"
 
 static const char *
 alias_of(struct ctx *ctx, struct key key, struct arena *a)

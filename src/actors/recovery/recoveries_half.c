@@ -12,7 +12,7 @@
 
 #include <string.h>
 
-#include "actors/recoveries_state.h"
+#include "actors/recovery/recoveries_state.h"
 #include "control/replaced.h"
 
 #define HALF_AGAIN DUR_S(10)

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "actors/session/guard.h"
-#include "actors/recoveries_state.h"
+#include "actors/recovery/recoveries_state.h"
 #include "base/mem.h"
 #include "control/replaced.h"
 

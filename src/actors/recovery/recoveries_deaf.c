@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "actors/moves.h"
-#include "actors/recoveries_state.h"
+#include "actors/recovery/recoveries_state.h"
 #include "base/digest.h"
 #include "base/mem.h"
 #include "analysis/witness.h"

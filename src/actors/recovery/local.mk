@@ -1,0 +1,20 @@
+# SPDX-License-Identifier: Apache-2.0
+src_actors_libactors_a_SOURCES += \
+	%D%/alone.c \
+	%D%/recoveries.c \
+	%D%/recoveries.h \
+	%D%/recoveries_back.c \
+	%D%/recoveries_deaf.c \
+	%D%/recoveries_doubt.c \
+	%D%/recoveries_fence.c \
+	%D%/recoveries_found.c \
+	%D%/recoveries_half.c \
+	%D%/recoveries_resume.c \
+	%D%/recoveries_state.h \
+	%D%/recoveries_stopped.c \
+	%D%/recoveries_vacant.c \
+	%D%/recoveries_wish.c \
+	%D%/recovery.c \
+	%D%/recovery_after.c \
+	%D%/recovery_chosen.c \
+	%D%/recovery_state.h
