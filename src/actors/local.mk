@@ -52,17 +52,6 @@ src_actors_libactors_a_SOURCES = \
 	%D%/messages.def \
 	%D%/messages.h \
 	%D%/metrics.c \
-	%D%/mover.c \
-	%D%/mover_ask.c \
-	%D%/mover_end.c \
-	%D%/mover_hook.c \
-	%D%/mover_lock.c \
-	%D%/mover_news.c \
-	%D%/mover_show.c \
-	%D%/mover_state.h \
-	%D%/mover_watch.c \
-	%D%/moves.c \
-	%D%/moves.h \
 	%D%/news.c \
 	%D%/news.h \
 	%D%/peer.c \

@@ -11,7 +11,7 @@
 #ifndef ORC_OPS_MOVE_H
 #define ORC_OPS_MOVE_H
 
-#include "actors/moves.h"
+#include "actors/operation/moves.h"
 #include "ops/view.h"
 
 enum move_details {

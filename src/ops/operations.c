@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "actors/moves.h"
+#include "actors/operation/moves.h"
 #include "ops/view.h"
 
 struct shown {

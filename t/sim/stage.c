@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "actors/classes.h"
-#include "actors/moves.h"
+#include "actors/operation/moves.h"
 #include "base/mem.h"
 #include "sim/several.h"
 #include "topology/schedule.h"

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "actors/moves.h"
+#include "actors/operation/moves.h"
 #include "base/mem.h"
 #include "topology/position/coord.h"
 

@@ -11,7 +11,7 @@
 
 #include <string.h>
 
-#include "actors/moves.h"
+#include "actors/operation/moves.h"
 #include "actors/recovery/recoveries_state.h"
 #include "base/digest.h"
 #include "base/mem.h"

@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-#include "actors/moves.h"
+#include "actors/operation/moves.h"
 #include "actors/recovery/recoveries.h"
 #include "actors/recovery/recovery_state.h"
 #include "base/mem.h"

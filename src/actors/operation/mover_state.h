@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The inside of a mover, shared by mover*.c only. */
-#ifndef ORC_ACTORS_MOVER_STATE_H
-#define ORC_ACTORS_MOVER_STATE_H
+#ifndef ORC_ACTORS_OPERATION_MOVER_STATE_H
+#define ORC_ACTORS_OPERATION_MOVER_STATE_H
 
 #include <uthash.h>
 

@@ -9,7 +9,7 @@
  */
 #include "config.h"
 
-#include "actors/moves.h"
+#include "actors/operation/moves.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -14,8 +14,8 @@
  *	while (move_track_next(&cur, &t))
  *		...
  */
-#ifndef ORC_ACTORS_MOVES_H
-#define ORC_ACTORS_MOVES_H
+#ifndef ORC_ACTORS_OPERATION_MOVES_H
+#define ORC_ACTORS_OPERATION_MOVES_H
 
 #include "actors/app.h"
 #include "plan/exec/run.h"

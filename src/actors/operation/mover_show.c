@@ -2,11 +2,11 @@
 /* An operation under way, for who wants to watch it (BOARD_MOVE). */
 #include "config.h"
 
-#include "actors/mover_state.h"
+#include "actors/operation/mover_state.h"
 
 #include <string.h>
 
-#include "actors/moves.h"
+#include "actors/operation/moves.h"
 #include "base/mem.h"
 
 /* To render a long plan costs something: not for each of its steps. */

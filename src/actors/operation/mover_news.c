@@ -6,7 +6,7 @@
  */
 #include "config.h"
 
-#include "actors/mover_state.h"
+#include "actors/operation/mover_state.h"
 #include "base/mem.h"
 
 void

@@ -11,7 +11,7 @@
  */
 #include "config.h"
 
-#include "actors/mover_state.h"
+#include "actors/operation/mover_state.h"
 
 #include <stdio.h>
 #include <string.h>

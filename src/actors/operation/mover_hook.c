@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "actors/failure.h"
-#include "actors/mover_state.h"
+#include "actors/operation/mover_state.h"
 
 /* As host:port, both: that is how these programs know it. */
 static void

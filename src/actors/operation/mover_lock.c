@@ -8,7 +8,7 @@
  */
 #include "config.h"
 
-#include "actors/mover_state.h"
+#include "actors/operation/mover_state.h"
 
 #include <stdlib.h>
 #include <string.h>

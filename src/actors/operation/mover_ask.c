@@ -12,7 +12,7 @@
  */
 #include "config.h"
 
-#include "actors/mover_state.h"
+#include "actors/operation/mover_state.h"
 
 #include <string.h>
 
