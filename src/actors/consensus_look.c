@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 
 const struct raft_shared *
 raft_shared_ref(struct ctx *ctx)

@@ -14,7 +14,7 @@
 #include <string.h>
 #include <uthash.h>
 
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 #include "base/mem.h"
 
 enum { PENDING_MAX = 10000 };

@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 #include "config/conf.h"
 
 static void

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "actors/classes.h"
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 #include "actors/failure.h"
 #include "actors/kv_state.h"
 #include "base/mem.h"

@@ -9,17 +9,8 @@ src_actors_libactors_a_SOURCES = \
 	%D%/audit.c \
 	%D%/audit.h \
 	%D%/audit_text.c \
-	%D%/caller.c \
 	%D%/classes.h \
-	%D%/consensus.c \
-	%D%/consensus.h \
-	%D%/consensus_ask.c \
-	%D%/consensus_group.c \
 	%D%/consensus_look.c \
-	%D%/consensus_node.c \
-	%D%/consensus_run.c \
-	%D%/consensus_state.h \
-	%D%/consensus_vote.c \
 	%D%/control.c \
 	%D%/control.h \
 	%D%/control_pass.c \
@@ -38,12 +29,6 @@ src_actors_libactors_a_SOURCES = \
 	%D%/kv_store.c \
 	%D%/kv_wish.c \
 	%D%/kv_zookeeper.c \
-	%D%/lease.c \
-	%D%/lease_run.c \
-	%D%/lease_show.c \
-	%D%/lease_state.h \
-	%D%/link.c \
-	%D%/link.h \
 	%D%/logpos.c \
 	%D%/logpos.h \
 	%D%/markers.c \
@@ -54,8 +39,6 @@ src_actors_libactors_a_SOURCES = \
 	%D%/metrics.c \
 	%D%/news.c \
 	%D%/news.h \
-	%D%/peer.c \
-	%D%/raftlog.c \
 	%D%/reader.c \
 	%D%/reader.h \
 	%D%/reload.c \
@@ -72,7 +55,5 @@ src_actors_libactors_a_SOURCES = \
 	%D%/store_shared.c \
 	%D%/store_shared.h \
 	%D%/store_state.h \
-	%D%/stream.c \
-	%D%/stream.h \
 	%D%/world_board.c \
 	%D%/world_board.h

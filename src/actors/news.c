@@ -17,7 +17,7 @@
 
 #include "actors/classes.h"
 #include "actors/discovery/cluster_watch.h"
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 #include "actors/control.h"
 #include "base/digest.h"
 #include "base/mem.h"

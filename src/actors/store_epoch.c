@@ -8,7 +8,7 @@
 #include "config.h"
 
 #include "actors/classes.h"
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 #include "actors/store_state.h"
 #include "base/mem.h"
 #include "store/lease.h"

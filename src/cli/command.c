@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 #include "actors/reload.h"
 #include "base/mem.h"
 #include "cli/bar.h"

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "actors/classes.h"
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 #include "base/mem.h"
 #include "mysql/connect.h"
 #include "mysql/handles.h"

@@ -20,9 +20,9 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 #include "actors/reload.h"
-#include "actors/stream.h"
+#include "actors/consensus/stream.h"
 #include "base/mem.h"
 #include "cli/bar.h"
 #include "cli/command.h"

@@ -12,7 +12,7 @@
 
 #include <string.h>
 
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 #include "http/reply.h"
 
 #define MARK "x-orchestrator-forwarded"

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 #include "actors/failure.h"
 #include "actors/kv.h"
 #include "actors/world_board.h"

@@ -9,7 +9,7 @@
 
 #include <stdio.h>
 
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 #include "base/digest.h"
 #include "ops/view.h"
 

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 #include "actors/store_shared.h"
 #include "ops/view.h"
 

@@ -8,7 +8,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "actors/link.h"
+#include "actors/consensus/link.h"
 #include "fuzz/fuzz.h"
 #include "raft/raft.h"
 

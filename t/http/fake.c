@@ -12,7 +12,7 @@
 #include <time.h>
 
 #include "actors/app.h"
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 #include "base/mem.h"
 #include "ops/op.h"
 #include "runtime/runtime.h"

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The bytes between two nodes (actors/link.h): both ends know who the other one
+ * The bytes between two nodes (actors/consensus/link.h): both ends know who the other one
  * is, and nothing that anybody else says gets through.
  */
 #include "config.h"
 
 #include <stdlib.h>
 
-#include "actors/link.h"
+#include "actors/consensus/link.h"
 #include "base/mem.h"
 #include "tap.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Between several daemons: connections as actors/peer.c and caller.c have them,
+ * Between several daemons: connections as actors/consensus/peer.c and caller.c have them,
  * frames that arrive in order or not at all; and each one's raft log.
  */
 #include "config.h"
@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "actors/classes.h"
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 #include "base/mem.h"
 
 #define LOOK_EVERY DUR_MS(50)

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 #include "base/mem.h"
 #include "mysql/intern.h"
 #include "mysql/rows.h"

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "actors/classes.h"
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 #include "actors/control.h"
 #include "actors/discovery/directory.h"
 #include "base/mem.h"

@@ -14,7 +14,7 @@
 
 #include <string.h>
 
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 #include "base/digest.h"
 #include "mysql/intern.h"
 #include "mysql/rows.h"

@@ -14,7 +14,7 @@
 #include <uthash.h>
 
 #include "actors/classes.h"
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 #include "base/mem.h"
 
 #define FLUSH_EVERY DUR_MS(20)

@@ -6,7 +6,7 @@
 #include <uthash.h>
 
 #include "actors/app.h"
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 #include "actors/world_board.h"
 #include "plan/exec/run.h"
 #include "plan/exec/watch.h"

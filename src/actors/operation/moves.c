@@ -15,7 +15,7 @@
 #include <string.h>
 
 #include "actors/classes.h"
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 #include "base/mem.h"
 #include "control/control.h"
 

@@ -15,7 +15,7 @@
 
 #include "actors/classes.h"
 #include "actors/discovery/cluster.h"
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 #include "actors/session/guard.h"
 #include "base/mem.h"
 #include "config/conf.h"

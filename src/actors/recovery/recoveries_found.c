@@ -12,7 +12,7 @@
 
 #include <string.h>
 
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 #include "actors/recovery/recoveries_state.h"
 #include "base/mem.h"
 #include "analysis/succession.h"

@@ -20,7 +20,7 @@
 #include <string.h>
 
 #include "actors/classes.h"
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 #include "actors/recovery/recoveries_state.h"
 
 /* What is older than this is no news any more. */

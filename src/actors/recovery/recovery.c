@@ -19,7 +19,7 @@
 #include <string.h>
 
 #include "actors/classes.h"
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 #include "actors/recovery/recovery_state.h"
 #include "base/mem.h"
 #include "config/conf.h"

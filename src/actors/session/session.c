@@ -27,7 +27,7 @@
 
 #include "actors/app.h"
 #include "actors/classes.h"
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 #include "base/mem.h"
 #include "config/conf.h"
 #include "mysql/conn.h"

@@ -13,7 +13,7 @@
  */
 #include "config.h"
 
-#include "actors/consensus_state.h"
+#include "actors/consensus/consensus_state.h"
 
 #include <string.h>
 #include <sys/epoll.h>

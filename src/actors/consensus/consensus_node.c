@@ -5,7 +5,7 @@
  */
 #include "config.h"
 
-#include "actors/consensus_state.h"
+#include "actors/consensus/consensus_state.h"
 
 #include <ctype.h>
 #include <stdio.h>

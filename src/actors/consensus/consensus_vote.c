@@ -6,7 +6,7 @@
  */
 #include "config.h"
 
-#include "actors/consensus_state.h"
+#include "actors/consensus/consensus_state.h"
 #include "actors/failure.h"
 
 #include <stdio.h>

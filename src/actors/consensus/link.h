@@ -16,8 +16,8 @@
  * A stranger gets nothing but an error, and can make this node keep no more
  * than LINK_HELLO_MAX bytes.
  */
-#ifndef ORC_ACTORS_LINK_H
-#define ORC_ACTORS_LINK_H
+#ifndef ORC_ACTORS_CONSENSUS_LINK_H
+#define ORC_ACTORS_CONSENSUS_LINK_H
 
 #include <stdbool.h>
 

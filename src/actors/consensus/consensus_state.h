@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What the parts of the consensus actor share; see consensus.c. */
-#ifndef ORC_ACTORS_CONSENSUS_STATE_H
-#define ORC_ACTORS_CONSENSUS_STATE_H
+#ifndef ORC_ACTORS_CONSENSUS_CONSENSUS_STATE_H
+#define ORC_ACTORS_CONSENSUS_CONSENSUS_STATE_H
 
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 
 enum {
 	NODES_MAX = 2 * RAFT_MEMBERS_MAX, /* others that are known or sought */

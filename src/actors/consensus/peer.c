@@ -20,8 +20,8 @@
 #include <unistd.h>
 
 #include "actors/classes.h"
-#include "actors/consensus.h"
-#include "actors/stream.h"
+#include "actors/consensus/consensus.h"
+#include "actors/consensus/stream.h"
 
 #define PAUSE_FIRST DUR_MS(50)
 #define PAUSE_LAST DUR_MS(1000)

@@ -6,11 +6,11 @@
  * The lease actor publishes the same of the daemons that share a database, and
  * stands in its place in struct app.
  */
-#ifndef ORC_ACTORS_CONSENSUS_H
-#define ORC_ACTORS_CONSENSUS_H
+#ifndef ORC_ACTORS_CONSENSUS_CONSENSUS_H
+#define ORC_ACTORS_CONSENSUS_CONSENSUS_H
 
 #include "actors/app.h"
-#include "actors/link.h"
+#include "actors/consensus/link.h"
 #include "raft/raft.h"
 #include "control/owner.h"
 

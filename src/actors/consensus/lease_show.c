@@ -2,7 +2,7 @@
 /* Who shares the database, who is active, and people's wishes about that. */
 #include "config.h"
 
-#include "actors/lease_state.h"
+#include "actors/consensus/lease_state.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 /* What people want of the group: another leader, more or fewer members. */
 #include "config.h"
 
-#include "actors/consensus_state.h"
+#include "actors/consensus/consensus_state.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 /* The bytes between two nodes; see link.h. */
 #include "config.h"
 
-#include "actors/link.h"
+#include "actors/consensus/link.h"
 
 #include <assert.h>
 #include <string.h>

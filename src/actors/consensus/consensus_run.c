@@ -8,7 +8,7 @@
  */
 #include "config.h"
 
-#include "actors/consensus_state.h"
+#include "actors/consensus/consensus_state.h"
 
 #include <string.h>
 

@@ -2,7 +2,7 @@
 /* A link over a socket; see stream.h. */
 #include "config.h"
 
-#include "actors/stream.h"
+#include "actors/consensus/stream.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -15,7 +15,7 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 #include "config/conf.h"
 
 enum { READ_SIZE = 64 << 10, READS_MAX = 64 };

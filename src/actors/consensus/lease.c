@@ -13,7 +13,7 @@
  */
 #include "config.h"
 
-#include "actors/lease_state.h"
+#include "actors/consensus/lease_state.h"
 
 #include <stdio.h>
 #include <string.h>

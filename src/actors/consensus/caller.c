@@ -10,8 +10,8 @@
 #include <sys/socket.h>
 
 #include "actors/classes.h"
-#include "actors/consensus.h"
-#include "actors/stream.h"
+#include "actors/consensus/consensus.h"
+#include "actors/consensus/stream.h"
 
 #define HELLO_LIMIT DUR_S(3)
 

@@ -14,7 +14,7 @@
  */
 #include "config.h"
 
-#include "actors/consensus_state.h"
+#include "actors/consensus/consensus_state.h"
 
 #include <string.h>
 

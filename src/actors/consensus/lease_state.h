@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What the parts of the lease actor share; see lease.c. */
-#ifndef ORC_ACTORS_LEASE_STATE_H
-#define ORC_ACTORS_LEASE_STATE_H
+#ifndef ORC_ACTORS_CONSENSUS_LEASE_STATE_H
+#define ORC_ACTORS_CONSENSUS_LEASE_STATE_H
 
-#include "actors/consensus.h"
+#include "actors/consensus/consensus.h"
 #include "store/lease.h"
 
 enum {

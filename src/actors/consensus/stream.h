@@ -4,10 +4,10 @@
  * and is watched with EPOLLET: whenever something happens, stream_work() does
  * all that can be done.
  */
-#ifndef ORC_ACTORS_STREAM_H
-#define ORC_ACTORS_STREAM_H
+#ifndef ORC_ACTORS_CONSENSUS_STREAM_H
+#define ORC_ACTORS_CONSENSUS_STREAM_H
 
-#include "actors/link.h"
+#include "actors/consensus/link.h"
 #include "runtime/actor.h"
 
 typedef struct ssl_st SSL;
