@@ -8,7 +8,7 @@
 
 #include "actors/discovery/cluster.h"
 #include "actors/discovery/cluster_watch.h"
-#include "actors/control.h"
+#include "actors/state/control.h"
 #include "recovery/hook.h"
 #include "recovery/judge.h"
 

@@ -23,7 +23,7 @@
 
 #include "actors/classes.h"
 #include "actors/discovery/cluster.h"
-#include "actors/control.h"
+#include "actors/state/control.h"
 #include "actors/logpos.h"
 #include "actors/markers.h"
 #include "base/mem.h"

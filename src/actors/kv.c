@@ -11,7 +11,7 @@
 
 #include "actors/classes.h"
 #include "actors/consensus/consensus.h"
-#include "actors/control.h"
+#include "actors/state/control.h"
 #include "actors/kv_state.h"
 #include "base/mem.h"
 #include "config/conf.h"

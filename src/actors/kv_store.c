@@ -7,7 +7,7 @@
 #include "config.h"
 
 #include "actors/classes.h"
-#include "actors/control.h"
+#include "actors/state/control.h"
 #include "actors/kv.h"
 #include "config/conf.h"
 

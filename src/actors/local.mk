@@ -11,11 +11,6 @@ src_actors_libactors_a_SOURCES = \
 	%D%/audit_text.c \
 	%D%/classes.h \
 	%D%/consensus_look.c \
-	%D%/control.c \
-	%D%/control.h \
-	%D%/control_pass.c \
-	%D%/control_raft.c \
-	%D%/control_state.h \
 	%D%/failure.c \
 	%D%/failure.h \
 	%D%/fetch.c \
@@ -39,8 +34,6 @@ src_actors_libactors_a_SOURCES = \
 	%D%/metrics.c \
 	%D%/news.c \
 	%D%/news.h \
-	%D%/reader.c \
-	%D%/reader.h \
 	%D%/reload.c \
 	%D%/reload.h \
 	%D%/root.c \
@@ -48,12 +41,5 @@ src_actors_libactors_a_SOURCES = \
 	%D%/sample.h \
 	%D%/searcher.c \
 	%D%/searches.c \
-	%D%/store.c \
-	%D%/store_epoch.c \
-	%D%/store_flush.c \
-	%D%/store_load.c \
-	%D%/store_shared.c \
-	%D%/store_shared.h \
-	%D%/store_state.h \
 	%D%/world_board.c \
 	%D%/world_board.h

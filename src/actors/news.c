@@ -18,7 +18,7 @@
 #include "actors/classes.h"
 #include "actors/discovery/cluster_watch.h"
 #include "actors/consensus/consensus.h"
-#include "actors/control.h"
+#include "actors/state/control.h"
 #include "base/digest.h"
 #include "base/mem.h"
 

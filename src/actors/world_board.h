@@ -15,7 +15,7 @@
 #define ORC_ACTORS_WORLD_BOARD_H
 
 #include "actors/discovery/cluster.h"
-#include "actors/control.h"
+#include "actors/state/control.h"
 #include "actors/logpos.h"
 #include "actors/markers.h"
 #include "plan/plan.h"

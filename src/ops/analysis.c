@@ -10,7 +10,7 @@
 
 #include "actors/discovery/cluster_watch.h"
 #include "actors/failure.h"
-#include "actors/reader.h"
+#include "actors/state/reader.h"
 #include "actors/world_board.h"
 #include "ops/view.h"
 #include "recovery/vacancy.h"

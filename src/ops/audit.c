@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-#include "actors/reader.h"
+#include "actors/state/reader.h"
 #include "mysql/rows.h"
 #include "ops/view.h"
 

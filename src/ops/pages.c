@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "actors/reader.h"
+#include "actors/state/reader.h"
 #include "actors/world_board.h"
 #include "ops/view.h"
 

@@ -12,7 +12,7 @@
 
 #include <string.h>
 
-#include "actors/control.h"
+#include "actors/state/control.h"
 #include "base/mem.h"
 #include "ops/view.h"
 

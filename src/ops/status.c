@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "actors/consensus/consensus.h"
-#include "actors/store_shared.h"
+#include "actors/state/store_shared.h"
 #include "ops/view.h"
 
 void

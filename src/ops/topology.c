@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "actors/reader.h"
+#include "actors/state/reader.h"
 #include "mysql/rows.h"
 #include "ops/view.h"
 #include "analysis/tree.h"

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "actors/control.h"
+#include "actors/state/control.h"
 #include "base/mem.h"
 #include "analysis/note.h"
 #include "topology/search.h"

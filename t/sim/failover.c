@@ -19,7 +19,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "actors/control.h"
+#include "actors/state/control.h"
 #include "base/mem.h"
 #include "model/nemesis.h"
 #include "sim/order.h"

@@ -16,7 +16,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "actors/control.h"
+#include "actors/state/control.h"
 #include "base/mem.h"
 #include "model/nemesis.h"
 #include "sim/order.h"

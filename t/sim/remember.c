@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "actors/classes.h"
-#include "actors/control.h"
-#include "actors/reader.h"
+#include "actors/state/control.h"
+#include "actors/state/reader.h"
 #include "base/mem.h"
 #include "config/conf.h"
 #include "mysql/rows.h"

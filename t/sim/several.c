@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "actors/consensus/consensus.h"
-#include "actors/control.h"
+#include "actors/state/control.h"
 #include "base/mem.h"
 
 /* splitmix64 */

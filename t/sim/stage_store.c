@@ -11,7 +11,7 @@
 #include <string.h>
 #include <uthash.h>
 
-#include "actors/control.h"
+#include "actors/state/control.h"
 #include "base/mem.h"
 #include "recovery/hook.h"
 #include "store/store.h"

@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "actors/control.h"
+#include "actors/state/control.h"
 #include "base/mem.h"
 #include "sim/stage.h"
 #include "seeds.h"

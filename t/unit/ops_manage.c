@@ -9,7 +9,7 @@
 
 #include <jansson.h>
 
-#include "actors/store_shared.h"
+#include "actors/state/store_shared.h"
 #include "base/mem.h"
 #include "tap.h"
 

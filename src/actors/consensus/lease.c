@@ -19,7 +19,7 @@
 #include <string.h>
 
 #include "actors/classes.h"
-#include "actors/store_shared.h"
+#include "actors/state/store_shared.h"
 #include "base/mem.h"
 #include "config/conf.h"
 

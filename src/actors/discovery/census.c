@@ -10,7 +10,7 @@
 
 #include "actors/classes.h"
 #include "actors/consensus/consensus.h"
-#include "actors/control.h"
+#include "actors/state/control.h"
 #include "actors/discovery/directory.h"
 #include "base/mem.h"
 

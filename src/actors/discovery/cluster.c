@@ -21,7 +21,7 @@
 
 #include "actors/discovery/cluster.h"
 
-#include "actors/control.h"
+#include "actors/state/control.h"
 
 #include <stddef.h>
 #include <stdio.h>

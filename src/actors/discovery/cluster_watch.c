@@ -7,7 +7,7 @@
 #include <string.h>
 #include <uthash.h>
 
-#include "actors/control.h"
+#include "actors/state/control.h"
 #include "actors/failure.h"
 #include "base/mem.h"
 #include "config/conf.h"

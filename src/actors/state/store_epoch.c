@@ -9,7 +9,7 @@
 
 #include "actors/classes.h"
 #include "actors/consensus/consensus.h"
-#include "actors/store_state.h"
+#include "actors/state/store_state.h"
 #include "base/mem.h"
 #include "store/lease.h"
 

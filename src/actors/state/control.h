@@ -3,8 +3,8 @@
  * What the control actor publishes under BOARD_CONTROL, "control": the present
  * version of what operators said.
  */
-#ifndef ORC_ACTORS_CONTROL_H
-#define ORC_ACTORS_CONTROL_H
+#ifndef ORC_ACTORS_STATE_CONTROL_H
+#define ORC_ACTORS_STATE_CONTROL_H
 
 #include "actors/app.h"
 #include "control/control.h"

@@ -5,14 +5,14 @@
  */
 #include "config.h"
 
-#include "actors/reader.h"
+#include "actors/state/reader.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "actors/classes.h"
-#include "actors/store_shared.h"
+#include "actors/state/store_shared.h"
 #include "base/mem.h"
 #include "config/conf.h"
 #include "config/pattern.h"

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "actors/store_shared.h"
-#include "actors/store_state.h"
+#include "actors/state/store_shared.h"
+#include "actors/state/store_state.h"
 #include "base/mem.h"
 #include "config/conf.h"
 #include "topology/health.h"

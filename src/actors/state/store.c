@@ -15,12 +15,12 @@
  */
 #include "config.h"
 
-#include "actors/store_state.h"
+#include "actors/state/store_state.h"
 
 #include <string.h>
 
 #include "actors/classes.h"
-#include "actors/store_shared.h"
+#include "actors/state/store_shared.h"
 #include "base/mem.h"
 #include "config/conf.h"
 

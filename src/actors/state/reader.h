@@ -19,8 +19,8 @@
  * Times are as wall_rfc3339() writes them.  INVALID: a bad pattern; NOT_FOUND:
  * nobody knows how to read that; IO and others: the store's.
  */
-#ifndef ORC_ACTORS_READER_H
-#define ORC_ACTORS_READER_H
+#ifndef ORC_ACTORS_STATE_READER_H
+#define ORC_ACTORS_STATE_READER_H
 
 #include "actors/app.h"
 #include "topology/key.h"

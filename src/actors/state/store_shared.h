@@ -2,8 +2,8 @@
 /*
  * What the store publishes (BOARD_STORE, "store"): whether it can be written.
  */
-#ifndef ORC_ACTORS_STORE_SHARED_H
-#define ORC_ACTORS_STORE_SHARED_H
+#ifndef ORC_ACTORS_STATE_STORE_SHARED_H
+#define ORC_ACTORS_STATE_STORE_SHARED_H
 
 #include "actors/app.h"
 #include "store/store.h"

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What the parts of the control actor share; see control.c. */
-#ifndef ORC_ACTORS_CONTROL_STATE_H
-#define ORC_ACTORS_CONTROL_STATE_H
+#ifndef ORC_ACTORS_STATE_CONTROL_STATE_H
+#define ORC_ACTORS_STATE_CONTROL_STATE_H
 
-#include "actors/control.h"
+#include "actors/state/control.h"
 #include "control/owner.h"
 
 /* A command that the store has not confirmed. */

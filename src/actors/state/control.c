@@ -12,7 +12,7 @@
  */
 #include "config.h"
 
-#include "actors/control_state.h"
+#include "actors/state/control_state.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What the parts of the store actor share; see store.c. */
-#ifndef ORC_ACTORS_STORE_STATE_H
-#define ORC_ACTORS_STORE_STATE_H
+#ifndef ORC_ACTORS_STATE_STORE_STATE_H
+#define ORC_ACTORS_STATE_STORE_STATE_H
 
 #include <uthash.h>
 

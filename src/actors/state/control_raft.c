@@ -9,7 +9,7 @@
  */
 #include "config.h"
 
-#include "actors/control_state.h"
+#include "actors/state/control_state.h"
 
 #include <string.h>
 #include <uthash.h>

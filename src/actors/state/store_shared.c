@@ -2,7 +2,7 @@
 /* Where the configuration keeps state; see store_shared.h. */
 #include "config.h"
 
-#include "actors/store_shared.h"
+#include "actors/state/store_shared.h"
 
 #include <stdio.h>
 

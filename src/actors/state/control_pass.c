@@ -8,7 +8,7 @@
 #include "config.h"
 
 #include "actors/classes.h"
-#include "actors/control_state.h"
+#include "actors/state/control_state.h"
 #include "base/mem.h"
 
 struct passed {
