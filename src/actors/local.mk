@@ -13,17 +13,8 @@ src_actors_libactors_a_SOURCES = \
 	%D%/consensus_look.c \
 	%D%/failure.c \
 	%D%/failure.h \
-	%D%/fetch.c \
-	%D%/fetch.h \
 	%D%/hooks.c \
 	%D%/injector.c \
-	%D%/kv.c \
-	%D%/kv.h \
-	%D%/kv_consul.c \
-	%D%/kv_state.h \
-	%D%/kv_store.c \
-	%D%/kv_wish.c \
-	%D%/kv_zookeeper.c \
 	%D%/logpos.c \
 	%D%/logpos.h \
 	%D%/markers.c \

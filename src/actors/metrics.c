@@ -13,7 +13,7 @@
 
 #include "actors/classes.h"
 #include "actors/discovery/cluster_watch.h"
-#include "actors/kv.h"
+#include "actors/kv/kv.h"
 #include "actors/discovery/progress.h"
 #include "actors/sample.h"
 #include "base/mem.h"

@@ -11,7 +11,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "actors/fetch.h"
+#include "actors/kv/fetch.h"
 #include "base/mem.h"
 
 enum { CONNECT_MS = 5000, ANSWER_MAX = 256 << 20 };

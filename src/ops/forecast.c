@@ -10,7 +10,7 @@
 
 #include "actors/consensus/consensus.h"
 #include "actors/failure.h"
-#include "actors/kv.h"
+#include "actors/kv/kv.h"
 #include "actors/world_board.h"
 #include "base/mem.h"
 #include "ops/move.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "actors/failure.h"
-#include "actors/kv.h"
+#include "actors/kv/kv.h"
 #include "ops/view.h"
 
 /* The stores are tried for so long; later they are still written to. */

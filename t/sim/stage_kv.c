@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "actors/state/control.h"
-#include "actors/kv.h"
+#include "actors/kv/kv.h"
 #include "sim/stage.h"
 
 static struct stage_kv_row *

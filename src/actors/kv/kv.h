@@ -14,8 +14,8 @@
  * already; who is late finds a greater number there (control/writer.h).  Other
  * data centers are the leader's.
  */
-#ifndef ORC_ACTORS_KV_H
-#define ORC_ACTORS_KV_H
+#ifndef ORC_ACTORS_KV_KV_H
+#define ORC_ACTORS_KV_KV_H
 
 #include "actors/app.h"
 #include "control/writer.h"

@@ -15,8 +15,8 @@
 #include <string.h>
 #include <uthash.h>
 
-#include "actors/fetch.h"
-#include "actors/kv.h"
+#include "actors/kv/fetch.h"
+#include "actors/kv/kv.h"
 #include "base/json.h"
 #include "base/mem.h"
 #include "config/conf.h"

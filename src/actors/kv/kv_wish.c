@@ -13,7 +13,7 @@
 #include "actors/classes.h"
 #include "actors/consensus/consensus.h"
 #include "actors/failure.h"
-#include "actors/kv_state.h"
+#include "actors/kv/kv_state.h"
 #include "base/mem.h"
 #include "config/conf.h"
 

@@ -4,7 +4,7 @@
  */
 #include "config.h"
 
-#include "actors/kv.h"
+#include "actors/kv/kv.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -12,7 +12,7 @@
 #include "actors/classes.h"
 #include "actors/consensus/consensus.h"
 #include "actors/state/control.h"
-#include "actors/kv_state.h"
+#include "actors/kv/kv_state.h"
 #include "base/mem.h"
 #include "config/conf.h"
 

@@ -8,7 +8,7 @@
  */
 #include "config.h"
 
-#include "actors/kv.h"
+#include "actors/kv/kv.h"
 #include "config/conf.h"
 
 #ifdef HAVE_ZOOKEEPER

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What all requests by libcurl have in common. */
-#ifndef ORC_ACTORS_FETCH_H
-#define ORC_ACTORS_FETCH_H
+#ifndef ORC_ACTORS_KV_FETCH_H
+#define ORC_ACTORS_KV_FETCH_H
 
 #include <curl/curl.h>
 

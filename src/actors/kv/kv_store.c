@@ -8,7 +8,7 @@
 
 #include "actors/classes.h"
 #include "actors/state/control.h"
-#include "actors/kv.h"
+#include "actors/kv/kv.h"
 #include "config/conf.h"
 
 static void

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The actor "kv": kv.c has the stores, kv_wish.c what they are to be told. */
-#ifndef ORC_ACTORS_KV_STATE_H
-#define ORC_ACTORS_KV_STATE_H
+#ifndef ORC_ACTORS_KV_KV_STATE_H
+#define ORC_ACTORS_KV_KV_STATE_H
 
 #include <uthash.h>
 
-#include "actors/kv.h"
+#include "actors/kv/kv.h"
 
 struct kv_store {
 	addr_t actor;

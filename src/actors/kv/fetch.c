@@ -2,7 +2,7 @@
 /* See fetch.h. */
 #include "config.h"
 
-#include "actors/fetch.h"
+#include "actors/kv/fetch.h"
 
 static size_t
 take(char *data, size_t size, size_t n, void *arg)
