@@ -14,11 +14,6 @@ src_actors_libactors_a_SOURCES = \
 	%D%/failure.c \
 	%D%/failure.h \
 	%D%/hooks.c \
-	%D%/injector.c \
-	%D%/logpos.c \
-	%D%/logpos.h \
-	%D%/markers.c \
-	%D%/markers.h \
 	%D%/messages.c \
 	%D%/messages.def \
 	%D%/messages.h \
@@ -30,7 +25,5 @@ src_actors_libactors_a_SOURCES = \
 	%D%/root.c \
 	%D%/sample.c \
 	%D%/sample.h \
-	%D%/searcher.c \
-	%D%/searches.c \
 	%D%/world_board.c \
 	%D%/world_board.h

@@ -16,8 +16,8 @@
 
 #include "actors/discovery/cluster.h"
 #include "actors/state/control.h"
-#include "actors/logpos.h"
-#include "actors/markers.h"
+#include "actors/pgtid/logpos.h"
+#include "actors/pgtid/markers.h"
 #include "plan/plan.h"
 
 struct world_board {

@@ -2,7 +2,7 @@
 /* logpos: where logs were, thinned out, and forgotten when they are others. */
 #include "config.h"
 
-#include "actors/logpos.h"
+#include "actors/pgtid/logpos.h"
 #include "base/mem.h"
 #include "tap.h"
 

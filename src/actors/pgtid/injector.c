@@ -24,8 +24,8 @@
 #include "actors/classes.h"
 #include "actors/discovery/cluster.h"
 #include "actors/state/control.h"
-#include "actors/logpos.h"
-#include "actors/markers.h"
+#include "actors/pgtid/logpos.h"
+#include "actors/pgtid/markers.h"
 #include "base/mem.h"
 #include "pgtid/inject.h"
 

@@ -2,8 +2,8 @@
 /*
  * How Pseudo-GTID markers are known here (pgtid/pgtid.h), from the configuration.
  */
-#ifndef ORC_ACTORS_MARKERS_H
-#define ORC_ACTORS_MARKERS_H
+#ifndef ORC_ACTORS_PGTID_MARKERS_H
+#define ORC_ACTORS_PGTID_MARKERS_H
 
 #include "actors/app.h"
 #include "pgtid/pgtid.h"

@@ -2,7 +2,7 @@
 /* Where logs were; see logpos.h. */
 #include "config.h"
 
-#include "actors/logpos.h"
+#include "actors/pgtid/logpos.h"
 
 #include <stdlib.h>
 #include <string.h>

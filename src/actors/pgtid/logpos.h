@@ -8,8 +8,8 @@
  * The newest samples are a minute apart, older ones ever further: of
  * PGTID_HISTORY_MAX the oldest is hours old.
  */
-#ifndef ORC_ACTORS_LOGPOS_H
-#define ORC_ACTORS_LOGPOS_H
+#ifndef ORC_ACTORS_PGTID_LOGPOS_H
+#define ORC_ACTORS_PGTID_LOGPOS_H
 
 #include "actors/app.h"
 #include "actors/discovery/cluster.h"

@@ -16,8 +16,8 @@
 
 #include "actors/classes.h"
 #include "actors/discovery/cluster.h"
-#include "actors/logpos.h"
-#include "actors/markers.h"
+#include "actors/pgtid/logpos.h"
+#include "actors/pgtid/markers.h"
 
 enum { SIDES = 2 };
 

@@ -2,7 +2,7 @@
 /* The rule by which markers are known; see markers.h. */
 #include "config.h"
 
-#include "actors/markers.h"
+#include "actors/pgtid/markers.h"
 
 #include "base/mem.h"
 #include "config/pattern.h"
