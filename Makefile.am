@@ -61,6 +61,7 @@ include src/actors/consensus/local.mk
 include src/actors/state/local.mk
 include src/actors/kv/local.mk
 include src/actors/pgtid/local.mk
+include src/actors/telemetry/local.mk
 include src/ops/local.mk
 include share/web/local.mk
 include src/http/local.mk

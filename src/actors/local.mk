@@ -6,9 +6,6 @@ src_actors_libactors_a_CPPFLAGS = $(AM_CPPFLAGS) $(CK_CFLAGS) $(SQLITE_CFLAGS) \
 src_actors_libactors_a_SOURCES = \
 	%D%/app.c \
 	%D%/app.h \
-	%D%/audit.c \
-	%D%/audit.h \
-	%D%/audit_text.c \
 	%D%/classes.h \
 	%D%/consensus_look.c \
 	%D%/failure.c \
@@ -17,13 +14,8 @@ src_actors_libactors_a_SOURCES = \
 	%D%/messages.c \
 	%D%/messages.def \
 	%D%/messages.h \
-	%D%/metrics.c \
-	%D%/news.c \
-	%D%/news.h \
 	%D%/reload.c \
 	%D%/reload.h \
 	%D%/root.c \
-	%D%/sample.c \
-	%D%/sample.h \
 	%D%/world_board.c \
 	%D%/world_board.h

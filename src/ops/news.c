@@ -2,7 +2,7 @@
 /* News as server-sent events; see op.h. */
 #include "config.h"
 
-#include "actors/news.h"
+#include "actors/telemetry/news.h"
 
 #include <inttypes.h>
 

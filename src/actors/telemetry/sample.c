@@ -2,7 +2,7 @@
 /* Samples of the last seconds, and their JSON; see sample.h. */
 #include "config.h"
 
-#include "actors/sample.h"
+#include "actors/telemetry/sample.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -8,8 +8,8 @@
  * what is above it.  A thousand changes of one cluster are one piece of news; a
  * slow reader costs nothing.
  */
-#ifndef ORC_ACTORS_NEWS_H
-#define ORC_ACTORS_NEWS_H
+#ifndef ORC_ACTORS_TELEMETRY_NEWS_H
+#define ORC_ACTORS_TELEMETRY_NEWS_H
 
 #include "actors/app.h"
 #include "topology/key.h"

@@ -9,7 +9,7 @@
  */
 #include "config.h"
 
-#include "actors/news.h"
+#include "actors/telemetry/news.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -3,8 +3,8 @@
  * Samples of the last seconds, and v1's JSON of them: how long probes and store
  * writes took, how many probes were under way.  Plain data, no messages.
  */
-#ifndef ORC_ACTORS_SAMPLE_H
-#define ORC_ACTORS_SAMPLE_H
+#ifndef ORC_ACTORS_TELEMETRY_SAMPLE_H
+#define ORC_ACTORS_TELEMETRY_SAMPLE_H
 
 #include "base/clock.h"
 #include "base/json.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Audit entries as text, and syslog, whose LOG_ names clash with ours. */
-#ifndef ORC_ACTORS_AUDIT_H
-#define ORC_ACTORS_AUDIT_H
+#ifndef ORC_ACTORS_TELEMETRY_AUDIT_H
+#define ORC_ACTORS_TELEMETRY_AUDIT_H
 
 #include "base/buf.h"
 #include "base/clock.h"

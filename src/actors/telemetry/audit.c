@@ -18,7 +18,7 @@
 #include <unistd.h>
 #include <uthash.h>
 
-#include "actors/audit.h"
+#include "actors/telemetry/audit.h"
 #include "actors/classes.h"
 #include "base/mem.h"
 #include "config/conf.h"

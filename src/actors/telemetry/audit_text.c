@@ -2,7 +2,7 @@
 /* Audit entries as text, and syslog; see audit.h. */
 #include "config.h"
 
-#include "actors/audit.h"
+#include "actors/telemetry/audit.h"
 
 #include <stdbool.h>
 #include <syslog.h>

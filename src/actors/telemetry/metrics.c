@@ -15,7 +15,7 @@
 #include "actors/discovery/cluster_watch.h"
 #include "actors/kv/kv.h"
 #include "actors/discovery/progress.h"
-#include "actors/sample.h"
+#include "actors/telemetry/sample.h"
 #include "base/mem.h"
 #include "config/conf.h"
 #include "control/recovery_kind.h"

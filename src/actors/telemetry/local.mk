@@ -1,0 +1,10 @@
+# SPDX-License-Identifier: Apache-2.0
+src_actors_libactors_a_SOURCES += \
+	%D%/audit.c \
+	%D%/audit.h \
+	%D%/audit_text.c \
+	%D%/metrics.c \
+	%D%/news.c \
+	%D%/news.h \
+	%D%/sample.c \
+	%D%/sample.h
