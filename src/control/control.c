@@ -237,8 +237,8 @@ control_each(const struct control *c, enum control_table table,
 }
 
 /* Rows whose first column is probe's. */
-static void
-seek_like(const struct control *c, enum control_table t, const void *probe,
+void
+control_seek_like(const struct control *c, enum control_table t, const void *probe,
     struct control_iter *it)
 {
 	const struct control_schema *s = control_schema(t);
@@ -257,14 +257,14 @@ seek_like(const struct control *c, enum control_table t, const void *probe,
 void
 control_tags(const struct control *c, struct key key, struct control_iter *it)
 {
-	seek_like(c, CONTROL_tag, &(struct control_tag){ .key = key, .name = "" },
+	control_seek_like(c, CONTROL_tag, &(struct control_tag){ .key = key, .name = "" },
 	    it);
 }
 
 void
 control_pool(const struct control *c, const char *pool, struct control_iter *it)
 {
-	seek_like(c, CONTROL_pool,
+	control_seek_like(c, CONTROL_pool,
 	    &(struct control_pool){ .pool = pool, .key = KEY_NONE }, it);
 }
 
@@ -272,7 +272,7 @@ void
 control_equivalences(const struct control *c, struct key key,
     struct control_iter *it)
 {
-	seek_like(c, CONTROL_equivalence,
+	control_seek_like(c, CONTROL_equivalence,
 	    &(struct control_equivalence){ .key = key, .file = "",
 		.target = "" }, it);
 }
@@ -281,7 +281,7 @@ void
 control_recovery_steps(const struct control *c, uint64_t id,
     struct control_iter *it)
 {
-	seek_like(c, CONTROL_recovery_step,
+	control_seek_like(c, CONTROL_recovery_step,
 	    &(struct control_recovery_step){ .recovery = id }, it);
 }
 

@@ -218,7 +218,7 @@ enum err_code
 control_apply(const struct control *old, struct bin command,
     struct control **new, struct buf *result, struct err *err)
 {
-	struct change ch = { NULL, result, err };
+	struct change ch = { NULL, result, err, NULL };
 	const struct control_schema *s;
 	union any_command args;
 	enum err_code code;
@@ -239,6 +239,7 @@ control_apply(const struct control *old, struct bin command,
 	    err_set(err, ERR_MALFORMED, "command %s is cut short", s->name);
 	if (code == ERR_NONE) {
 		ch.c = draft_of(old);
+		ch.arena = &a;
 		code = run[which](&ch, &args);
 		if (code == ERR_NONE)
 			*new = settle(old, ch.c);

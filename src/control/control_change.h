@@ -12,6 +12,7 @@ struct change {
 	struct control *c;
 	struct buf *result; /* may be NULL */
 	struct err *err;
+	struct arena *arena; /* freed when the command ends */
 };
 
 const void *change_find(const struct change *ch, enum control_table t,

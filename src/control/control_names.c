@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "control/control_change.h"
+#include "control/record_change.h"
 
 enum err_code
 control_do_set_alias_override(struct change *ch,
@@ -73,10 +74,10 @@ control_do_rename_cluster(struct change *ch, const struct command_rename_cluster
 	enum err_code code = ERR_NONE;
 
 	if (strcmp(c->from, c->to) == 0)
-		return ERR_NONE;
+		return record_renamed(ch, c->to);
 	for (size_t i = 0; i < MEM_COUNT(tables) && code == ERR_NONE; i++)
 		code = rename_row(ch, tables[i], c->from, c->to);
-	return code;
+	return code == ERR_NONE ? record_renamed(ch, c->to) : code;
 }
 
 enum err_code

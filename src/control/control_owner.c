@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "control/control_recovery.h"
+#include "control/record_change.h"
 
 /* ---- texts that fit ---- */
 
@@ -147,6 +148,8 @@ control_do_amend_recovery(struct change *ch,
 		r.loss = text_fit(c->loss, CONTROL_TEXT_MAX, &a);
 	}
 	code = change_put(ch, CONTROL_recovery, &r);
+	if (code == ERR_NONE)
+		code = record_recovery_promoted(ch, &r, c->at);
 	arena_fini(&a);
 	return code;
 }
@@ -205,7 +208,7 @@ control_do_end_recovery(struct change *ch,
 	r.errors = recovery_add_error(r.errors, c->error, &a);
 	code = change_put(ch, CONTROL_recovery, &r);
 	arena_fini(&a);
-	return code;
+	return code == ERR_NONE ? record_recoveries_ended(ch) : code;
 }
 
 /* ---- processes that died ---- */
@@ -253,7 +256,7 @@ crash_all(struct change *ch, struct crash *x, size_t *n)
 	arena_init(&x->a);
 	code = change_each(ch, CONTROL_recovery, crash, x, n);
 	arena_fini(&x->a);
-	return code;
+	return code == ERR_NONE && *n > 0 ? record_recoveries_ended(ch) : code;
 }
 
 enum err_code

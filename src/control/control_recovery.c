@@ -3,6 +3,7 @@
 #include "config.h"
 
 #include "control/control_recovery.h"
+#include "control/record_change.h"
 
 /* Until then the other half of a cluster is left to people. */
 #define PLACE_TAKEN DUR_S(3600)
@@ -333,6 +334,8 @@ register_new(struct change *ch, const struct command_begin_recovery *c,
 	size_t n;
 
 	code = change_each(ch, CONTROL_recovery, give_way, &b, &n);
+	if (code == ERR_NONE && n > 0)
+		code = record_recoveries_ended(ch);
 	if (code == ERR_NONE)
 		code = recovery_make_room(ch);
 	if (code != ERR_NONE)
@@ -342,6 +345,8 @@ register_new(struct change *ch, const struct command_begin_recovery *c,
 	    last != NULL ? last->id : 0, &id);
 	if (code == ERR_NONE)
 		code = put_new(ch, c, id, a);
+	if (code == ERR_NONE)
+		code = record_recovery_begun(ch, control_recovery(ch->c, id));
 	if (code == ERR_NONE && c->votes[0] != '\0')
 		code = recovery_add_step(ch, id, c->at, arena_printf(a,
 		    "other nodes were asked: %s", c->votes));

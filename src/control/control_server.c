@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "control/control_change.h"
 #include "control/owner.h"
+#include "control/record_change.h"
 
 /* When something of that length ends; 0 stands for the usual length. */
 static wall_t
@@ -34,6 +35,12 @@ control_do_begin_downtime(struct change *ch, const struct command_begin_downtime
 enum err_code
 control_do_end_downtime(struct change *ch, const struct command_end_downtime *c)
 {
+	enum err_code code = !control_is_lost(ch->c, c->key) ? ERR_NONE :
+	    control_do_release_member(ch, &(struct command_release_member){
+		.at = c->at, .key = c->key });
+
+	if (code != ERR_NONE)
+		return code;
 	return change_result_uint(ch, CHANGE_TAKE(ch, downtime, .key = c->key));
 }
 
@@ -236,6 +243,7 @@ control_do_forget(struct change *ch, const struct command_forget *c)
 	CHANGE_TAKE(ch, maintenance, .key = key);
 	CHANGE_TAKE(ch, candidate, .key = key);
 	CHANGE_TAKE(ch, server, .key = key);
+	record_remove_member(ch, key);
 	control_each(ch->c, CONTROL_pool, &it);
 	while ((row = control_next(&it)) != NULL && !pool_has(&key, row))
 		;

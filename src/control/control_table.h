@@ -122,6 +122,10 @@ struct control {
 	struct table *table[CONTROL_TABLES];
 };
 
+/* Iterates over the rows whose first column equals that of probe. */
+void control_seek_like(const struct control *c, enum control_table t,
+    const void *probe, struct control_iter *it);
+
 /* What an expire command does; c is still nobody else's. */
 void control_expire(struct control *c, const struct command_expire *limits,
     struct buf *result);
@@ -132,6 +136,8 @@ void control_expire(struct control *c, const struct command_expire *limits,
 #define SETTING_RECOVERY_ID "last_recovery_id"
 #define SETTING_DETECTION_ID "last_detection_id"
 #define SETTING_WRITER_NUMBER "last_writer"
+#define SETTING_CLUSTER_ID "last_cluster_id"
+#define SETTING_FEATURE_LEVEL "feature_level"
 #define SETTING_TERM "raft_term" /* of who leads the group */
 
 #endif

@@ -22,6 +22,11 @@ src_topology_libtopology_a_SOURCES += \
 	%D%/control_writer.c \
 	%D%/owner.c \
 	%D%/owner.h \
+	%D%/record.c \
+	%D%/record.h \
+	%D%/record_change.h \
+	%D%/record_epoch.c \
+	%D%/record_member.c \
 	%D%/recovery_kind.c \
 	%D%/recovery_kind.def \
 	%D%/recovery_kind.h \

@@ -19,13 +19,17 @@ void
 control_table_of(enum control_table which, struct db_table *t)
 {
 	const struct control_schema *cs = control_schema(which);
+	unsigned servers = 0;
 
 	t->name = cs->name;
 	t->nkeys = cs->nkeys;
 	for (unsigned i = 0; i < cs->n; i++) {
 		const struct control_column *c = &cs->columns[i];
 
-		if (c->kind == COLUMN_KEY) {
+		if (c->kind == COLUMN_KEY && servers++ > 0) {
+			db_column_add(t, DB_TEXT_GIVEN, "%s_host", c->name);
+			db_column_add(t, DB_NUMBER_GIVEN, "%s_port", c->name);
+		} else if (c->kind == COLUMN_KEY) {
 			db_column_add(t, DB_TEXT_GIVEN, "host");
 			db_column_add(t, DB_NUMBER_GIVEN, "port");
 			t->nkeys += i < cs->nkeys;

@@ -241,7 +241,7 @@ probe_all(struct mover *mv, struct ctx *ctx)
 
 /* The recovery that this belongs to; NULL: none that runs. */
 static const struct control_recovery *
-record_of(const struct mover *mv, const struct control *c)
+running_recovery(const struct mover *mv, const struct control *c)
 {
 	const struct control_recovery *r;
 	struct control_iter it;
@@ -262,7 +262,7 @@ name_successor(struct mover *mv, struct ctx *ctx)
 {
 	const struct control_shared *c = control_shared_ref(ctx);
 	const struct control_recovery *r = mv->run == NULL ||
-	    !run_is_promoted(mv->run) ? NULL : record_of(mv, c->control);
+	    !run_is_promoted(mv->run) ? NULL : running_recovery(mv, c->control);
 	char key[KEY_TEXT_MAX];
 	struct buf b = { 0 };
 

@@ -1,0 +1,281 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reading cluster records; see record.h. */
+#include "config.h"
+
+#include "control/record.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "control/control_table.h"
+
+/* Uptime has whole seconds, and a probe takes time. */
+#define BOOT_TOLERANCE DUR_S(2)
+
+#define FIND(c, name, ...)                                    \
+	((c) == NULL ? NULL                                   \
+		     : table_find((c)->table[CONTROL_##name], \
+			   control_schema(CONTROL_##name),    \
+			   &(struct control_##name){ __VA_ARGS__ }))
+
+const char *
+role_name(uint64_t role)
+{
+	static const char *const names[ROLES] = { "replica", "primary",
+		"former-primary", "lost", "released" };
+
+	return role < ROLES ? names[role] : "unknown";
+}
+
+const char *
+phase_name(enum cluster_phase phase)
+{
+	static const char *const names[] = { "stable", "preparing", "promoting",
+		"converging", "blocked", "conflict" };
+
+	return names[phase];
+}
+
+const char *
+cause_name(uint64_t cause)
+{
+	static const char *const names[CAUSES] = { "discovery", "failover",
+		"switchover", "adoption", "operator" };
+
+	return cause < CAUSES ? names[cause] : "unknown";
+}
+
+const char *
+divergence_name(uint64_t divergence)
+{
+	static const char *const names[DIVERGENCES] = { "unknown", "none",
+		"possible", "diverged" };
+
+	return divergence < DIVERGENCES ? names[divergence] : "unknown";
+}
+
+bool
+record_is_replicated(const struct control *c)
+{
+	const struct control_setting *level =
+	    FIND(c, setting, .name = SETTING_FEATURE_LEVEL);
+
+	return level != NULL && strtoull(level->value, NULL, 10) >= 2;
+}
+
+const struct control_cluster_record *
+record_by_id(const struct control *c, uint64_t id)
+{
+	return FIND(c, cluster_record, .id = id);
+}
+
+const struct control_cluster_record *
+record_of(const struct control *c, struct key key)
+{
+	const struct control_cluster_server *s =
+	    FIND(c, cluster_server, .key = key);
+
+	return s == NULL ? NULL : record_by_id(c, s->cluster);
+}
+
+const struct control_cluster_member *
+record_member(const struct control *c, struct key key)
+{
+	const struct control_cluster_record *r = record_of(c, key);
+
+	return r == NULL
+		   ? NULL
+		   : FIND(c, cluster_member, .cluster = r->id, .key = key);
+}
+
+void
+record_members(const struct control *c, uint64_t id, struct control_iter *it)
+{
+	control_seek_like(c, CONTROL_cluster_member,
+	    &(struct control_cluster_member){ .cluster = id, .key = KEY_NONE },
+	    it);
+}
+
+void
+record_tenures(const struct control *c, uint64_t id, struct control_iter *it)
+{
+	control_seek_like(c, CONTROL_cluster_tenure,
+	    &(struct control_cluster_tenure){ .cluster = id }, it);
+}
+
+const struct control_cluster_tenure *
+record_tenure(const struct control *c, const struct control_cluster_record *r)
+{
+	/* A damaged store can lack the row, which must not stop the daemon. */
+	static const struct control_cluster_tenure missing = { .primary.host =
+								   "",
+		.predecessor.host = "",
+		.position = "",
+		.undo_identity = "",
+		.completed = true };
+	const struct control_cluster_tenure *t =
+	    FIND(c, cluster_tenure, .cluster = r->id, .epoch = r->tenure);
+
+	return t != NULL ? t : &missing;
+}
+
+const struct control_cluster_tenure *
+record_promotion(const struct control *c, struct key key)
+{
+	const struct control_cluster_record *r = record_of(c, key);
+	const struct control_cluster_tenure *t, *last = NULL;
+	struct control_iter it;
+
+	if (r == NULL)
+		return NULL;
+	for (record_tenures(c, r->id, &it); (t = control_next(&it)) != NULL;)
+		if (key_eq(t->primary, key))
+			last = t;
+	return last != NULL && last->recovery != 0 ? last : NULL;
+}
+
+enum cluster_phase
+record_phase(const struct control *c, const struct control_cluster_record *r)
+{
+	if (r->conflict)
+		return PHASE_CONFLICT;
+	if (r->recovery != 0 && r->recovery != record_tenure(c, r)->recovery)
+		return PHASE_PREPARING;
+	if (r->blocked[0] != '\0')
+		return PHASE_BLOCKED;
+	if (r->progress == PROGRESS_PROMOTING)
+		return PHASE_PROMOTING;
+	return r->progress == PROGRESS_CONVERGING ? PHASE_CONVERGING
+						  : PHASE_STABLE;
+}
+
+bool
+record_is_paused(const struct control_cluster_record *r, wall_t now)
+{
+	return r != NULL && now.us < r->pause_end.us;
+}
+
+bool
+record_has_role(const struct control *c, struct key key, enum member_role role)
+{
+	const struct control_cluster_member *m = record_member(c, key);
+
+	return m != NULL && m->role == role;
+}
+
+bool
+record_is_left_behind(const struct control *c, struct key key)
+{
+	const struct control_cluster_member *m = record_member(c, key);
+
+	return m != NULL &&
+	       (m->role == ROLE_FORMER_PRIMARY || m->role == ROLE_LOST);
+}
+
+const struct control_cluster_tenure *
+record_successor(const struct control *c, struct key key)
+{
+	return record_has_role(c, key, ROLE_FORMER_PRIMARY)
+		   ? record_tenure(c, record_of(c, key))
+		   : NULL;
+}
+
+bool
+tenure_is_interrupted(const struct control_cluster_tenure *t)
+{
+	return t != NULL && t->ended.us != 0 && !t->completed;
+}
+
+bool
+record_promoted_unseen(const struct control *c, const struct member *m)
+{
+	const struct control_cluster_tenure *t =
+	    record_promotion(c, m->in->key);
+	const struct control_cluster_record *r = record_of(c, m->in->key);
+
+	if (t == NULL || t->co_primary || m->health.failures == 0)
+		return false;
+	if (t->epoch == r->tenure)
+		return r->progress == PROGRESS_PROMOTING;
+	return m->health.last_seen.us < t->ended.us;
+}
+
+/* ---- what a record stores about a probed server ---- */
+
+const char *
+server_identity(const struct instance *in, struct arena *a)
+{
+	if (in->server_uuid[0] != '\0')
+		return arena_printf(a, "%.64s", in->server_uuid);
+	return in->server_id == 0 ? ""
+				  : arena_printf(a, "%" PRIu64, in->server_id);
+}
+
+struct durability
+server_durability(const struct instance *in)
+{
+	if (!in->semi_sync_source_enabled)
+		return (struct durability){ 0 };
+	return (struct durability){
+		in->semi_sync_wait_count > 0 ? in->semi_sync_wait_count : 1,
+		in->semi_sync_source_timeout_ms, in->semi_sync_waits_alone
+	};
+}
+
+wall_t
+server_booted(const struct member *m)
+{
+	int64_t seen = m->health.last_seen.us;
+
+	if (m->health.uptime >= (uint64_t)seen / 1000000)
+		return (wall_t){ 0 };
+	return (wall_t){ seen - (int64_t)m->health.uptime * 1000000 };
+}
+
+bool
+server_restarted(const struct member *m, wall_t booted)
+{
+	return wall_sub(server_booted(m), booted).us > BOOT_TOLERANCE.us;
+}
+
+struct command_promote
+record_promote_command(const struct control_cluster_record *r,
+    const struct member *m, enum tenure_cause cause, wall_t now,
+    struct arena *a)
+{
+	struct durability d = server_durability(m->in);
+
+	return (struct command_promote){ .at = now,
+		.primary = m->in->key,
+		.epoch = r->epoch,
+		.cause = cause,
+		.fence = true,
+		.identity = server_identity(m->in, a),
+		.position = "",
+		.acks = d.acks,
+		.ack_timeout = d.timeout_ms,
+		.waits_alone = d.waits_alone,
+		.booted = server_booted(m),
+		.owner = "" };
+}
+
+struct command_create_cluster
+record_create_command(const struct member *root, const struct member *members,
+    size_t n, wall_t now, struct arena *a)
+{
+	struct key *keys = arena_alloc(a, (n + 1) * sizeof *keys);
+	struct durability d = server_durability(root->in);
+
+	for (size_t i = 0; i < n; i++)
+		keys[i] = members[i].in->key;
+	return (struct command_create_cluster){ .at = now,
+		.primary = root->in->key,
+		.identity = server_identity(root->in, a),
+		.name = root->in->cluster_name,
+		.members = { .at = keys, .n = n },
+		.acks = d.acks,
+		.ack_timeout = d.timeout_ms,
+		.waits_alone = d.waits_alone,
+		.booted = server_booted(root),
+		.owner = "" };
+}

@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The cluster record: which server is entitled to be the primary of a cluster,
+ * and the role of every other member. doc/cluster-state.md has the states, and
+ * control.def the rows and commands.
+ *
+ * All readers accept a NULL control state, and return NULL if there is no row.
+ */
+#ifndef ORC_CONTROL_RECORD_H
+#define ORC_CONTROL_RECORD_H
+
+#include "control/control.h"
+#include "topology/cluster.h"
+
+/* The values of the next four enums are stored. Add new ones at the end. */
+
+enum member_role {
+	ROLE_REPLICA,
+	ROLE_PRIMARY,
+	ROLE_FORMER_PRIMARY, /* fenced until it rejoins or is released */
+	ROLE_LOST,	     /* a replica that could not follow a promotion */
+	ROLE_RELEASED,	     /* an operator has taken it out of the topology */
+	ROLES,
+};
+
+enum cluster_progress {
+	PROGRESS_STABLE,
+	PROGRESS_PROMOTING,  /* not yet seen writable and without a source */
+	PROGRESS_CONVERGING, /* members are still to follow the new primary */
+	PROGRESSES,
+};
+
+enum tenure_cause {
+	CAUSE_DISCOVERY,
+	CAUSE_FAILOVER,
+	CAUSE_SWITCHOVER,
+	CAUSE_ADOPTION, /* the topology was changed outside the daemon */
+	CAUSE_OPERATOR, /* set-cluster-primary or make-master */
+	CAUSES,
+};
+
+enum divergence {
+	DIVERGENCE_UNKNOWN,
+	DIVERGENCE_NONE,
+	DIVERGENCE_POSSIBLE,
+	DIVERGENCE_DIVERGED,
+	DIVERGENCES,
+};
+
+/* The state that operators see; derived by record_phase(). */
+enum cluster_phase {
+	PHASE_STABLE,
+	PHASE_PREPARING,
+	PHASE_PROMOTING,
+	PHASE_CONVERGING,
+	PHASE_BLOCKED,
+	PHASE_CONFLICT,
+};
+
+/* The semi-sync settings of a source. */
+struct durability {
+	uint64_t
+	    acks; /* replicas that a commit waits for; 0: semi-sync is off */
+	uint64_t timeout_ms;
+	bool waits_alone; /* commits wait even when no replica is connected */
+};
+
+/* Names for the API: "former-primary", "stable", "failover", "diverged". */
+const char *role_name(uint64_t role);
+const char *phase_name(enum cluster_phase phase);
+const char *cause_name(uint64_t cause);
+const char *divergence_name(uint64_t divergence);
+
+/*
+ * Whether every daemon that shares this state supports cluster records. Until
+ * then the acting daemon keeps them in memory, and no command may change
+ * another table depending on them.
+ */
+bool record_is_replicated(const struct control *c);
+
+const struct control_cluster_record *
+record_by_id(const struct control *c, uint64_t id);
+/* The record of the cluster that the server is a member of. */
+const struct control_cluster_record *
+record_of(const struct control *c, struct key key);
+const struct control_cluster_member *
+record_member(const struct control *c, struct key key);
+/* Members come in key order, and tenures oldest first. */
+void
+record_members(const struct control *c, uint64_t id, struct control_iter *it);
+void
+record_tenures(const struct control *c, uint64_t id, struct control_iter *it);
+/* The tenure of the current primary; never NULL. */
+const struct control_cluster_tenure *
+record_tenure(const struct control *c, const struct control_cluster_record *r);
+/* The latest tenure of the server, if a failover or switchover began it. */
+const struct control_cluster_tenure *
+record_promotion(const struct control *c, struct key key);
+
+enum cluster_phase
+record_phase(const struct control *c, const struct control_cluster_record *r);
+bool record_is_paused(const struct control_cluster_record *r, wall_t now);
+bool
+record_has_role(const struct control *c, struct key key, enum member_role role);
+/* Whether the server is a former primary or a lost replica. */
+bool record_is_left_behind(const struct control *c, struct key key);
+/* The current tenure, if the server is a former primary. */
+const struct control_cluster_tenure *
+record_successor(const struct control *c, struct key key);
+/* Whether the recovery that began the tenure ended before it was completed. */
+bool tenure_is_interrupted(const struct control_cluster_tenure *t);
+/*
+ * Whether the server became unreachable during its promotion, so that its last
+ * known state may still be that of a replica.
+ */
+bool record_promoted_unseen(const struct control *c, const struct member *m);
+
+/* ---- what a record stores about a probed server ---- */
+
+const char *server_identity(const struct instance *in, struct arena *a);
+struct durability server_durability(const struct instance *in);
+/* The start time of the server process, to within about a second. */
+wall_t server_booted(const struct member *m);
+/* Whether the server started after "booted", an earlier server_booted(). */
+bool server_restarted(const struct member *m, wall_t booted);
+/* A promote command with everything that comes from the record and the probe.
+ */
+struct command_promote record_promote_command(
+    const struct control_cluster_record *r, const struct member *m,
+    enum tenure_cause cause, wall_t now, struct arena *a);
+/* Likewise a create_cluster command for a topology root and its members. */
+struct command_create_cluster record_create_command(const struct member *root,
+    const struct member *members, size_t n, wall_t now, struct arena *a);
+
+#endif
