@@ -55,6 +55,10 @@ status_set(struct status_row *row, size_t *n, const char *old_name,
 	if (strcmp(fmt, "%s") == 0)
 		stmt_copy(to->value, sizeof to->value, va_arg(ap, const char *),
 		    SIZE_MAX);
+	else if (strcmp(fmt, "%llu") == 0)
+		stmt_decimal(to->value, va_arg(ap, unsigned long long));
+	else if (strcmp(fmt, "%u") == 0)
+		stmt_decimal(to->value, va_arg(ap, unsigned));
 	else
 		vsnprintf(to->value, sizeof to->value, fmt, ap);
 	va_end(ap);
@@ -280,7 +284,7 @@ stmt_own_position(struct stmt *st)
 	rows_put_result(st->out, columns, 4, st->s->log_bin);
 	if (!st->s->log_bin)
 		return;
-	snprintf(pos, sizeof pos, "%llu", (unsigned long long)end.pos);
+	stmt_decimal(pos, end.pos);
 	stmt_put(st, model_file_name(st->s->log_base, end.file, name));
 	stmt_put(st, pos);
 	stmt_put(st, "");

@@ -43,6 +43,18 @@ stmt_copy(char *out, size_t size, const char *text, size_t most)
 }
 
 void
+stmt_decimal(char *out, uint64_t value)
+{
+	size_t digits = 1;
+
+	for (uint64_t rest = value / 10; rest > 0; rest /= 10)
+		digits++;
+	out[digits] = '\0';
+	for (; digits > 0; value /= 10)
+		out[--digits] = (char)('0' + value % 10);
+}
+
+void
 stmt_put(struct stmt *st, const char *v)
 {
 	rows_put_value(st->out, v, v != NULL ? strlen(v) : 0);
@@ -250,6 +262,9 @@ run_order(struct stmt *st)
 static void
 run_one(struct stmt *st)
 {
+	/* The second letter rules out most prefixes. */
+	int second = st->text[0] != '\0' ? st->text[1] | 0x20 : 0;
+
 	st->waits = false;
 	if (run_told(st))
 		return;
@@ -258,7 +273,8 @@ run_one(struct stmt *st)
 		return;
 	}
 	for (size_t i = 0; i < MEM_COUNT(asked); i++)
-		if (strncasecmp(st->text, asked[i].prefix,
+		if (second == (asked[i].prefix[1] | 0x20) &&
+		    strncasecmp(st->text, asked[i].prefix,
 			strlen(asked[i].prefix)) == 0) {
 			asked[i].run(st);
 			return;

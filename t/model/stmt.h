@@ -30,6 +30,8 @@ void stmt_syntax(struct stmt *st); /* 1064 */
 /* As snprintf() of "%.*s", at a fraction of its cost: campaigns do little else. */
 void stmt_copy(char *out, size_t size, const char *text, size_t most);
 void stmt_put(struct stmt *st, const char *v);
+/* Faster than snprintf("%llu"); out must hold 21 bytes. */
+void stmt_decimal(char *out, uint64_t value);
 void stmt_ok(struct stmt *st);
 bool stmt_at_least(const struct stmt *st, unsigned major, unsigned minor,
     unsigned patch);

@@ -141,11 +141,12 @@ on_off(bool v)
 	return v ? "ON" : "OFF";
 }
 
-/* Most differ in their first letter. */
+/* Most differ in their first two letters. */
 static bool
 is_name(const char *name, const char *lower_case)
 {
 	return (name[0] | 0x20) == lower_case[0] &&
+	    (name[1] | 0x20) == lower_case[1] &&
 	    strcasecmp(name, lower_case) == 0;
 }
 
@@ -209,8 +210,7 @@ number_variable(const struct stmt *st, const char *name, char *out)
 
 	for (size_t i = 0; i < MEM_COUNT(row); i++)
 		if (is_name(name, row[i].name)) {
-			snprintf(out, VALUE_MAX, "%llu",
-			    (unsigned long long)row[i].value);
+			stmt_decimal(out, row[i].value);
 			return true;
 		}
 	return false;
@@ -350,8 +350,7 @@ semi_sync_variable(const struct stmt *st, const char *name, char *out)
 		if (row[i].is_switch)
 			strcpy(out, on_off(row[i].value != 0));
 		else
-			snprintf(out, VALUE_MAX, "%llu",
-			    (unsigned long long)row[i].value);
+			stmt_decimal(out, row[i].value);
 		return true;
 	}
 	return false;
