@@ -228,6 +228,18 @@ model_join_group(struct model_server *s, const char *group, bool primary)
 	s->read_only = !primary;
 }
 
+static void
+read_option_file(struct model_server *s)
+{
+	const struct model_option_file *f = &s->option_file;
+
+	s->read_only = f->read_only;
+	s->semi_sync_source = f->semi_sync_source;
+	s->semi_sync_replica = f->semi_sync_replica;
+	s->semi_sync_wait = f->semi_sync_wait;
+	s->semi_sync_timeout_ms = f->semi_sync_timeout_ms;
+}
+
 void
 model_restart(struct model_server *s, mono_t now)
 {
@@ -244,6 +256,9 @@ model_restart(struct model_server *s, mono_t now)
 	s->degraded = false;
 	s->read_only = s->starts_read_only;
 	s->super_read_only = false;
+	s->applier_waits_since.us = 0;
+	if (s->option_file.present)
+		read_option_file(s);
 	s->until = (struct model_place){ 0 };
 	if (s->source.host[0] != '\0')
 		s->io_wanted = s->sql_wanted = !s->skips_start &&

@@ -114,6 +114,15 @@ struct model_mark {
 
 enum model_use_gtid { MODEL_GTID_NO, MODEL_SLAVE_POS, MODEL_CURRENT_POS };
 
+/* Settings in my.cnf. A restart discards the values set at run time. */
+struct model_option_file {
+	bool present; /* false: only read_only is reset, to starts_read_only */
+	bool read_only;
+	bool semi_sync_source, semi_sync_replica;
+	unsigned semi_sync_wait;
+	uint64_t semi_sync_timeout_ms;
+};
+
 struct model_server {
 	/* who it is */
 	struct model *world;
@@ -132,6 +141,7 @@ struct model_server {
 	uint32_t origin; /* its index in the world */
 
 	/* settings */
+	struct model_option_file option_file;
 	bool read_only, super_read_only;
 	bool starts_read_only; /* after a restart */
 	bool skips_start;      /* its replication does not start by itself */
@@ -215,6 +225,7 @@ struct model_server {
 	struct model_place until; /* of the source; file 0: none */
 	unsigned io_errno, sql_errno;
 	char io_error[MODEL_ERROR_MAX], sql_error[MODEL_ERROR_MAX];
+	mono_t applier_waits_since; /* for a semi-sync replica; 0: no wait */
 	int64_t lag_s; /* it applies nothing younger, and says so */
 
 	/* group replication, single-primary; MySQL from 8.0 */
@@ -255,6 +266,12 @@ struct model {
 	uint32_t n;
 	uint32_t capacity;
 	mono_t now;
+	/* Appliers wait for semi-sync acknowledgements, as clients do. */
+	bool appliers_wait;
+	/* Optional; called after each attempt of a statement to change a server. */
+	void (*on_change)(void *arg, const struct model_server *s,
+	    const char *statement, bool made_writable);
+	void *on_change_arg;
 	dur_t grain; /* of the times of rows */
 	char (*uuid)[MODEL_UUID_MAX]; /* of no server here */
 	uint32_t uuids;

@@ -397,6 +397,34 @@ binlog_server(void)
 	model_free(m);
 }
 
+static void
+option_file(void)
+{
+	begin("8.0.36", true);
+	m->appliers_wait = b->semi_sync_plugin = true;
+	b->option_file = (struct model_option_file){ .present = true,
+		.semi_sync_source = true, .semi_sync_wait = 1,
+		.semi_sync_timeout_ms = 5000 };
+	model_restart(b, m->now);
+	ok(!b->read_only && b->semi_sync_source, "a restart applies my.cnf");
+	model_write(a, 1);
+	ok(!has_all(b), "the applier waits for a semi-sync replica");
+	say(b, "SET GLOBAL rpl_semi_sync_source_enabled = 0");
+	ok(has_all(b), "disabling the source side releases the applier");
+	model_restart(b, m->now);
+	model_write(a, 1);
+	ok(!has_all(b), "the applier waits again after a restart");
+	now_us += 5000000;
+	ok(has_all(b), "the timeout releases the applier");
+	model_restart(b, m->now);
+	c->semi_sync_replica = true;
+	model_replicate(c, b);
+	has_all(c);
+	model_write(a, 1);
+	ok(has_all(c), "an applier with a semi-sync replica does not wait");
+	model_free(m);
+}
+
 int
 main(void)
 {
@@ -408,6 +436,7 @@ main(void)
 	channel();
 	read_only();
 	semi_sync();
+	option_file();
 	silence();
 	losses();
 	binlog_server();

@@ -386,6 +386,31 @@ acknowledge(struct model *m, struct model_server *s)
 	}
 }
 
+/*
+ * With the source side of semi-sync enabled, an applier's commit waits until
+ * enough of the server's own replicas acknowledge it or the timeout passes.
+ */
+static bool
+applier_is_blocked(const struct model *m, struct model_server *s)
+{
+	unsigned acks = 0;
+
+	if (!m->appliers_wait)
+		return false;
+	for (uint32_t i = 0; i < m->n; i++)
+		acks += model_acknowledges(m, m->server[i], s);
+	if (!s->semi_sync_source || !s->log_bin || !s->log_replica_updates ||
+	    s->degraded || acks >= s->semi_sync_wait || model_applied_all(s)) {
+		s->applier_waits_since.us = 0;
+		return false;
+	}
+	if (s->applier_waits_since.us == 0)
+		s->applier_waits_since = m->now;
+	s->degraded = mono_sub(m->now, s->applier_waits_since).us >=
+	    DUR_MS((int64_t)s->semi_sync_timeout_ms).us;
+	return !s->degraded;
+}
+
 /* ---- all of it ---- */
 
 static bool
@@ -399,7 +424,8 @@ replicate(struct model *m, struct model_server *s)
 		model_connect(m, s);
 	if (s->io_wanted && s->connected)
 		more = receive(m, s);
-	if (s->sql_wanted && !s->stalled && !s->binlog_server)
+	if (s->sql_wanted && !s->stalled && !s->binlog_server &&
+	    !applier_is_blocked(m, s))
 		more = apply(m, s) || more;
 	return more;
 }

@@ -509,6 +509,7 @@ stmt_kill(struct stmt *st)
 		    (unsigned long long)id);
 		return;
 	}
+	st->changes = true;
 	st->s->killed = id;
 	if (id == st->s->waiter && st->s->waits_since.us != 0) {
 		/* Its client is never told.  MariaDB commits; MySQL waits on. */

@@ -83,6 +83,7 @@ stmt_mysql(const struct stmt *st, unsigned major, unsigned minor,
 bool
 stmt_may_change(struct stmt *st)
 {
+	st->changes = true;
 	if (st->s->stalled) {
 		st->waits = true;
 		return false;
@@ -313,6 +314,7 @@ model_query(struct model *m, struct model_server *s,
 	static _Thread_local struct stmt st; /* large */
 	const char *end;
 	char *one;
+	bool was_read_only;
 
 	model_settle(m, now);
 	st = (struct stmt){ .m = m, .s = s, .ss = ss, .now = now, .out = out,
@@ -328,7 +330,12 @@ model_query(struct model *m, struct model_server *s,
 		if (ss->waits_until.us == 0)
 			s->statements++;
 		st.text = one;
+		st.changes = false;
+		was_read_only = s->read_only;
 		run_one(&st);
+		if (st.changes && m->on_change != NULL)
+			m->on_change(m->on_change_arg, s, one,
+			    was_read_only && !s->read_only);
 		mem_free(one);
 		if (ss->id != 0)
 			note_busy(s, ss->id, st.waits);

@@ -21,6 +21,7 @@ struct stmt {
 	struct arena *arena;
 	const char *text; /* as it was sent */
 	struct lex lex;	  /* behind the words that chose the handler */
+	bool changes; /* the statement tried to change the server */
 	bool waits;	  /* it is to be asked again */
 };
 
