@@ -97,7 +97,7 @@ struct place {
 static struct place
 place_of(const struct control *c, const struct command_begin_recovery *want)
 {
-	if (want->forced ||
+	if (want->forced || record_is_replicated(c) ||
 	    !recovery_kind_promotes(recovery_kind_named(want->kind)))
 		return (struct place){ NULL, false };
 	return (struct place){ control_promoted_in_vain(c, want->failed),
@@ -142,11 +142,25 @@ rank_of(const char *kind)
 }
 
 /*
+ * Whether r is the running recovery in the server's cluster record. Provisional
+ * records differ between nodes, and must not decide a replicated command.
+ */
+static bool
+runs_in_record(const struct control *c, const struct control_recovery *r,
+    struct key key)
+{
+	const struct control_cluster_record *record = record_of(c, key);
+
+	return record != NULL && record->recovery == r->id &&
+	    record_is_replicated(c);
+}
+
+/*
  * One that runs: nobody else changes that cluster, whatever was acknowledged.  Nor
  * what was below the failed one, and may for a moment look like a cluster of its own.
  */
 static bool
-is_in_the_way(const struct control_recovery *r,
+is_in_the_way(const struct control *c, const struct control_recovery *r,
     const struct command_begin_recovery *want)
 {
 	char failed[KEY_TEXT_MAX];
@@ -157,7 +171,7 @@ is_in_the_way(const struct control_recovery *r,
 	    recovery_is_silent(r, want->at))
 		return false;
 	return strcmp(r->cluster, want->cluster) == 0 ||
-	    is_about(r, want->failed) ||
+	    is_about(r, want->failed) || runs_in_record(c, r, want->failed) ||
 	    control_lists(r->replicas, key_text(want->failed, failed));
 }
 
@@ -209,7 +223,7 @@ control_recovery_blocker(const struct control *c,
 
 	control_each(c, CONTROL_recovery, &it);
 	while ((r = control_next(&it)) != NULL) {
-		if (is_in_the_way(r, want) || is_taken(c, &place, r, want)) {
+		if (is_in_the_way(c, r, want) || is_taken(c, &place, r, want)) {
 			found = r;
 			break;
 		}
@@ -224,6 +238,7 @@ control_recovery_blocker(const struct control *c,
 /* ---- registration ---- */
 
 struct beginning {
+	const struct control *control;
 	const struct command_begin_recovery *c;
 	const char *comment;
 	struct arena *a;
@@ -239,7 +254,8 @@ give_way(void *arg, void *row)
 
 	if (r->ended.us == 0) {
 		if (strcmp(r->cluster, c->cluster) != 0 &&
-		    !is_about(r, c->failed))
+		    !is_about(r, c->failed) &&
+		    !runs_in_record(b->control, r, c->failed))
 			return false;
 		if (strcmp(r->token, c->token) != 0 &&
 		    recovery_is_silent(r, c->at))
@@ -326,8 +342,8 @@ static enum err_code
 register_new(struct change *ch, const struct command_begin_recovery *c,
     struct arena *a)
 {
-	struct beginning b = { c, arena_printf(a, "gives way to recovery %s",
-	    c->uid), a };
+	struct beginning b = { ch->c, c,
+		arena_printf(a, "gives way to recovery %s", c->uid), a };
 	const struct control_recovery *last;
 	enum err_code code;
 	uint64_t id;

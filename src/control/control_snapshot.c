@@ -8,18 +8,20 @@
 
 #include "base/mem.h"
 #include "control/control_table.h"
+#include "control/feature.h"
 
 enum { SNAPSHOT_VERSION = 1 };
 
 void
 control_pack(struct buf *b, const struct control *c)
 {
+	unsigned tables = feature_shared_tables(c);
 	struct control_iter it;
 	const void *row;
 
-	pack_array(b, 1 + CONTROL_TABLES);
+	pack_array(b, 1 + tables);
 	pack_uint(b, SNAPSHOT_VERSION);
-	for (unsigned i = 0; i < CONTROL_TABLES; i++) {
+	for (unsigned i = 0; i < tables; i++) {
 		enum control_table t = (enum control_table)i;
 		const struct control_schema *s = control_schema(t);
 

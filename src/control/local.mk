@@ -20,12 +20,15 @@ src_topology_libtopology_a_SOURCES += \
 	%D%/control_table.c \
 	%D%/control_table.h \
 	%D%/control_writer.c \
+	%D%/feature.c \
+	%D%/feature.h \
 	%D%/owner.c \
 	%D%/owner.h \
 	%D%/record.c \
 	%D%/record.h \
 	%D%/record_change.h \
 	%D%/record_epoch.c \
+	%D%/record_import.c \
 	%D%/record_member.c \
 	%D%/recovery_kind.c \
 	%D%/recovery_kind.def \

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "control/record.h"
 #include "store/db.h"
 
 /* Room for a row of any table. */
@@ -135,6 +136,9 @@ store_put_control(struct store *s, const struct control *was,
 	struct put p = { s, ERR_NONE, err };
 
 	control_diff(was, is, put_row, &p);
+	if (p.code == ERR_NONE && record_is_replicated(is) &&
+	    !record_is_replicated(was))
+		return db_note_records(s, err);
 	return p.code;
 }
 

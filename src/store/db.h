@@ -168,6 +168,8 @@ enum err_code db_batch(struct store *s, const struct buf *sql,
 
 /* Check the version; with migrate bring it and the columns up to date. */
 enum err_code db_migrate(struct store *s, bool migrate, struct err *err);
+/* Raises the schema version, in the transaction that stores feature level 2. */
+enum err_code db_note_records(struct store *s, struct err *err);
 extern const char *const *const db_migrations_sqlite[];
 extern const char *const *const db_migrations_mysql[];
 

@@ -5,6 +5,7 @@
  */
 #include "config.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -35,6 +36,13 @@ MIGRATIONS(mysql);
 #undef SQL
 
 enum { SCHEMA = MEM_COUNT(db_migrations_sqlite) };
+
+/*
+ * This version has no migration. It is written with feature level 2, so that the
+ * previous release can use the store until then and refuses it afterwards.
+ */
+enum { SCHEMA_RECORDS = 9 };
+static_assert(SCHEMA + 1 == SCHEMA_RECORDS, "the next migration is number 10");
 
 static enum err_code
 count_tables(struct store *s, const char *like, int64_t *n, struct err *err)
@@ -93,6 +101,12 @@ note_version(struct store *s, int64_t version, struct err *err)
 		return db_fail(s, err, "noting the schema's version");
 	db_bind_int(stmt, 1, version);
 	return db_run(s, stmt, "noting the schema's version", err);
+}
+
+enum err_code
+db_note_records(struct store *s, struct err *err)
+{
+	return note_version(s, SCHEMA_RECORDS, err);
 }
 
 /* One step inside a transaction; done by another process meanwhile: nothing. */
@@ -212,23 +226,28 @@ update(struct store *s, int64_t version, struct err *err)
 enum err_code
 db_migrate(struct store *s, bool migrate, struct err *err)
 {
-	int64_t version;
+	int64_t version, last_table;
 	enum err_code code = read_version(s, &version, err);
 
 	if (code != ERR_NONE)
 		return code;
-	if (version > SCHEMA)
+	if (version > SCHEMA_RECORDS)
 		return err_set(err, ERR_UNSUPPORTED,
 		    "store %.200s: its schema is version %lld, this program "
 		    "knows %d: a newer orchestrator made it", s->path,
-		    (long long)version, SCHEMA);
+		    (long long)version, SCHEMA_RECORDS);
 	if (migrate)
 		return update(s, version, err);
-	if (version == SCHEMA)
+	if (version == SCHEMA_RECORDS)
 		return ERR_NONE;
+	/* During an upgrade, another process may have added the record tables. */
+	code = count_tables(s, control_schema(CONTROL_TABLES - 1)->name,
+	    &last_table, err);
+	if (code != ERR_NONE || (version == SCHEMA && last_table > 0))
+		return code;
 	return err_set(err, ERR_UNSUPPORTED,
 	    "store %.200s: its schema is version %lld and %d is needed; it may "
 	    "not be changed (SkipOrchestratorDatabaseUpdate, "
 	    "PanicIfDifferentDatabaseDeploy)", s->path,
-	    (long long)version, SCHEMA);
+	    (long long)version, SCHEMA_RECORDS);
 }

@@ -663,7 +663,7 @@ test_older(void)
 	sql("older", "CREATE TABLE schema_version (version INTEGER PRIMARY "
 	    "KEY, applied TEXT NOT NULL);"
 	    "INSERT INTO schema_version VALUES (1, ''), (2, ''), (3, ''), (4, ''), "
-	    "(5, ''), (6, ''), (7, ''), (8, '');"
+	    "(5, ''), (6, ''), (7, ''), (8, ''), (9, '');"
 	    "CREATE TABLE move (id TEXT PRIMARY KEY, kept BLOB);"
 	    "CREATE TABLE pulse (id INTEGER PRIMARY KEY, at TEXT);"
 	    "CREATE TABLE audit (id INTEGER PRIMARY KEY);"

@@ -239,12 +239,15 @@ control_run_command(struct control_actor *ca, struct ctx *ctx,
 	    err);
 
 	if (code == ERR_NONE && next != ca->now) {
-		journal(ca, ctx, command);
+		if (feature_scope(was, command) == SCOPE_SHARED)
+			journal(ca, ctx, command);
 		if (!quiet
 		    && !is_extension(was, next, command_name(command)))
 			audit(ctx, command);
 		control_become(ca, ctx, next);
 		move_timer(ca, ctx, was);
+		if (feature_level(next) > feature_level(was))
+			control_report_import(ca, ctx);
 		if (strcmp(command_name(command), "set_writer") == 0)
 			act_send(ctx, app_of(ctx)->kv, kv_changed);
 	} else if (code == ERR_NONE)
@@ -398,7 +401,15 @@ on_control_load(struct control_actor *ca, struct ctx *ctx,
 		control_take_load(ca, ctx, state);
 		return;
 	}
-	control_become(ca, ctx, run_journal(ca, ctx, state));
+	state = run_journal(ca, ctx, state);
+	if (ca->loaded) {
+		control_become(ca, ctx, feature_with_provisional(state, ca->now));
+		control_unref(state);
+	} else
+		control_become(ca, ctx, control_with_imported(ctx, state));
+	/* Other processes may run beside a daemon of the previous release. */
+	if (app_of(ctx)->daemon && !app_of(ctx)->noop)
+		control_upgrade_standalone(ca, ctx);
 	control_set_timer(ca, ctx);
 	if (!ca->loaded && app_of(ctx)->daemon)
 		end_old_locks(ca, ctx);

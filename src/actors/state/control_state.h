@@ -4,6 +4,7 @@
 #define ORC_ACTORS_STATE_CONTROL_STATE_H
 
 #include "actors/state/control.h"
+#include "control/feature.h"
 #include "control/owner.h"
 
 /* A command that the store has not confirmed. */
@@ -42,6 +43,15 @@ void control_become(struct control_actor *ca, struct ctx *ctx,
 void control_answer_wait(struct control_actor *ca, struct ctx *ctx);
 void control_set_timer(struct control_actor *ca, struct ctx *ctx);
 void control_audit_expired(struct ctx *ctx, struct bin result);
+
+/* ---- control_upgrade.c: feature levels ---- */
+
+/* Replaces a reference to a state by one with rebuilt provisional records. */
+struct control *control_with_imported(struct ctx *ctx, struct control *state);
+/* Raises the feature level of a store that no other daemon uses. */
+void control_upgrade_standalone(struct control_actor *ca, struct ctx *ctx);
+/* Logs the result of raising the level. */
+void control_report_import(const struct control_actor *ca, struct ctx *ctx);
 
 /* ---- control_pass.c: journals of operations ---- */
 

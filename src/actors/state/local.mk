@@ -5,6 +5,7 @@ src_actors_libactors_a_SOURCES += \
 	%D%/control_pass.c \
 	%D%/control_raft.c \
 	%D%/control_state.h \
+	%D%/control_upgrade.c \
 	%D%/reader.c \
 	%D%/reader.h \
 	%D%/store.c \

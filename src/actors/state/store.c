@@ -23,6 +23,7 @@
 #include "actors/state/store_shared.h"
 #include "base/mem.h"
 #include "config/conf.h"
+#include "control/feature.h"
 
 #define WATCH_EVERY DUR_S(1)
 /* Quiet for so long: move the WAL into the file. */
@@ -215,7 +216,8 @@ on_store_command(struct store_actor *s, struct ctx *ctx, const struct msg *m)
 	if (control_apply(s->control, c->command, &next, NULL, &err) ==
 	    ERR_NONE) {
 		control_unref(s->control);
-		s->control = next;
+		s->control = feature_with_provisional(next, NULL);
+		control_unref(next);
 	} else
 		act_log(ctx, LOG_WARNING, "%s: %s", command_name(c->command),
 		    err.text);

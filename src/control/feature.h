@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Feature levels: which commands and tables all daemons that share a control
+ * state understand. See doc/upgrade.md.
+ *
+ * Below FEATURE_RECORDS the cluster records are provisional. Each process
+ * derives its own with import_records, and neither stores nor replicates them.
+ */
+#ifndef ORC_CONTROL_FEATURE_H
+#define ORC_CONTROL_FEATURE_H
+
+#include "control/record.h"
+
+enum {
+	FEATURE_BASE = 1, /* also of a binary that announces no level */
+	FEATURE_RECORDS = 2,
+	FEATURE_SUPPORTED = FEATURE_RECORDS, /* by this binary */
+};
+
+enum command_scope {
+	SCOPE_SHARED,	   /* replicated and stored */
+	SCOPE_LOCAL,	   /* changes only the provisional records */
+	SCOPE_UNAVAILABLE, /* refused until the level is raised */
+};
+
+/* The level that is active in this state. */
+unsigned feature_level(const struct control *c);
+/* How a requested command is to be run at the level of this state. */
+enum command_scope feature_scope(const struct control *c, struct bin command);
+/* The number of leading tables that are stored and replicated. */
+unsigned feature_shared_tables(const struct control *c);
+/*
+ * A new reference to the state c with the provisional records of "from", or
+ * without any if "from" is NULL. Replicated records stay as they are.
+ */
+struct control *
+feature_with_provisional(const struct control *c, const struct control *from);
+
+#endif
