@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "analysis/primary_alert.h"
 #include "control/control.h"
 
 /* ---- which ones ---- */
@@ -46,6 +47,23 @@ replicas_of(const struct analyses *all, const struct analysis *an,
 	return keys_sorted(at, n, a);
 }
 
+/* A second entry for the server, so that it cannot hide a DeadMaster. */
+static void
+add_multiple_writers(struct analysis_list *l, struct analysis_entry e,
+    const struct control *c)
+{
+	struct analysis *an = arena_alloc(l->a, sizeof *an);
+
+	*an = *e.an;
+	an->code = ANALYSIS_MULTIPLE_WRITERS;
+	e.an = an;
+	e.note.structure = 0;
+	e.note.skippable = e.note.replicas_downtimed = false;
+	e.advice = alert_multiple_writers_text(c, record_of(c, e.m->in->key),
+	    l->a);
+	*grow(l) = e;
+}
+
 void
 analysis_list_add(struct analysis_list *l, const char *cluster,
     const struct analyses *all, const struct member *m,
@@ -53,24 +71,33 @@ analysis_list_add(struct analysis_list *l, const char *cluster,
 {
 	for (size_t i = 0; i < all->n; i++) {
 		const struct analysis *an = &all->at[i];
+		const char *advice = alert_read_only_text(c, &m[i], l->a);
+		bool writers = alert_has_multiple_writers(c, m[i].in);
+		bool hidden =
+		    (l->reduced && is_reduced(&an->facts) && advice == NULL) ||
+		    control_maintenance(c, m[i].in->key) != NULL;
 		const struct control_downtime *d;
-		struct analysis_entry *e;
-		struct analysis_note note;
+		struct analysis_entry e;
 
-		if ((l->reduced && is_reduced(&an->facts)) ||
-		    control_maintenance(c, m[i].in->key) != NULL)
+		if (hidden && !writers)
 			continue;
-		analysis_note(&note, all, i, m, c, now);
-		if ((an->code == ANALYSIS_NO_PROBLEM && note.structure == 0) ||
-		    (note.skippable && !l->downtimed))
+		e = (struct analysis_entry){ .cluster = cluster, .of = of,
+			.m = &m[i], .an = an, .advice = advice };
+		analysis_note(&e.note, all, i, m, c, now);
+		if (advice != NULL)
+			e.note.structure |= UINT32_C(1) << STRUCTURE_READ_ONLY;
+		hidden |= (e.note.skippable && !l->downtimed) ||
+		    (an->code == ANALYSIS_NO_PROBLEM && e.note.structure == 0);
+		if (hidden && !writers)
 			continue;
-		e = grow(l);
-		*e = (struct analysis_entry){ .cluster = cluster, .of = of,
-			.m = &m[i], .an = an, .note = note };
-		e->replicas = replicas_of(all, an, m, l->a);
+		e.replicas = replicas_of(all, an, m, l->a);
 		d = control_downtime(c, m[i].in->key);
-		if (note.downtimed && d != NULL)
-			e->downtime_end = d->end;
+		if (e.note.downtimed && d != NULL)
+			e.downtime_end = d->end;
+		if (!hidden)
+			*grow(l) = e;
+		if (writers)
+			add_multiple_writers(l, e, c);
 	}
 }
 
@@ -97,6 +124,8 @@ entry_cmp(const void *x, const void *y)
 		return named ? -1 : 1;
 	if (f->replicas != g->replicas)
 		return f->replicas > g->replicas ? -1 : 1;
+	if (a->m == b->m)
+		return (int)a->an->code - (int)b->an->code;
 	return key_cmp(a->m->in->key, b->m->in->key);
 }
 
@@ -128,6 +157,8 @@ analysis_line(struct buf *b, const struct analysis_entry *e)
 		    structure_name((enum structure_warning)k));
 		comma = ", ";
 	}
+	if (e->advice != NULL)
+		buf_printf(b, "; %s", e->advice);
 }
 
 static void
@@ -215,12 +246,19 @@ description_json(struct json *w, const struct analysis_entry *e,
 {
 	struct buf b;
 
+	if (e->advice != NULL && (e->an->code == ANALYSIS_NO_PROBLEM ||
+		e->an->code == ANALYSIS_MULTIPLE_WRITERS)) {
+		json_kstr(w, "Description", e->advice);
+		return;
+	}
 	buf_init(&b);
 	buf_printf(&b, "%s (", analysis_text(e->an->code));
 	analysis_evidence(&b, e, c->now);
 	buf_chr(&b, ')');
 	if (c->vacant != NULL)
 		buf_printf(&b, "; %s", c->vacant);
+	if (e->advice != NULL)
+		buf_printf(&b, ". %s", e->advice);
 	json_kstr(w, "Description", buf_text(&b));
 	buf_fini(&b);
 }
@@ -306,5 +344,7 @@ analysis_json(struct json *w, const struct analysis_entry *e,
 	json_kstr(w, "MaxReplicaGTIDErrant", e->note.gtid_errant);
 	json_kstr(w, "CommandHint", c->hint);
 	json_kbool(w, "IsReadOnly", f->read_only);
+	if (e->advice != NULL)
+		json_kstr(w, "Advice", e->advice);
 	json_end(w);
 }

@@ -17,6 +17,7 @@ struct analysis_entry {
 	struct analysis_note note;
 	struct keys replicas; /* sorted */
 	wall_t downtime_end;  /* unset: no downtime */
+	const char *advice;   /* from primary_alert.h, or NULL */
 };
 
 /* Grows in the arena; zeroed at first but for a. */
@@ -30,7 +31,8 @@ struct analysis_list {
 
 /*
  * Add what a cluster's members have to tell.  Members under maintenance are
- * left out.  Everything given must outlive the list; of is the caller's own.
+ * left out, except for MultipleWritableMasters.
+ * Everything given must outlive the list; of is the caller's own.
  */
 void analysis_list_add(struct analysis_list *l, const char *cluster,
     const struct analyses *all, const struct member *m,

@@ -10,6 +10,8 @@ src_topology_libtopology_a_SOURCES += \
 	%D%/analysis_list.h \
 	%D%/note.c \
 	%D%/note.h \
+	%D%/primary_alert.c \
+	%D%/primary_alert.h \
 	%D%/succession.c \
 	%D%/succession.h \
 	%D%/tree.c \

@@ -9,7 +9,7 @@
 
 #include "control/control.h"
 
-enum { RECENT_POLLS = 5, PROBLEMS_MAX = 3 };
+enum { RECENT_POLLS = 5, PROBLEMS_MAX = 4 };
 
 void
 note_input_init(struct note_input *n, wall_t now)
@@ -132,6 +132,8 @@ find_problems(const struct member *m, const struct note_input *n,
 
 	if (first != NULL)
 		at[count++] = first;
+	if (n->multiple_writers)
+		at[count++] = "multiple_writable_primaries";
 	if (m->in->gtid_errant[0] != '\0')
 		at[count++] = "errant_gtid";
 	if (is_offline(m->in))

@@ -23,6 +23,7 @@ struct note_input {
 	enum promotion_rule rule; /* as registered */
 	const char *virtual_name; /* registered for its host, or "" */
 	int64_t snapshots;	  /* as its agent counts them */
+	bool multiple_writers;	  /* alert_has_multiple_writers() */
 };
 
 /* Nothing said, and the reference's defaults: polls of 5 s, a lag of 10 s. */

@@ -7,6 +7,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "control/record.h"
+
 void
 writer_entries(const struct control_writer *w, const char *prefix,
     struct writer_entry out[WRITER_ENTRIES], struct arena *a)
@@ -36,6 +38,32 @@ writer_compare(const struct control_writer *w, bool same, uint64_t found)
 	return found > w->number ? WRITER_NEWER : WRITER_LATE;
 }
 
+/* Whether the cluster record lets clients write to the server. */
+static bool
+is_entitled(const struct instance *in, const struct control *c)
+{
+	const struct control_cluster_record *r = record_of(c, in->key);
+
+	if (r == NULL)
+		return !control_is_lost(c, in->key);
+	if (r->conflict)
+		return false;
+	if (key_eq(r->primary, in->key) ||
+	    strcasecmp(in->group_member_role, "PRIMARY") == 0)
+		return true;
+	return in->is_co_primary && key_eq(in->source_key, r->primary) &&
+	    !record_is_left_behind(c, in->key);
+}
+
+bool
+writer_is_frozen(const struct control_writer *w, const struct control *c)
+{
+	const struct control_cluster_record *r =
+	    w != NULL ? record_of(c, w->primary) : NULL;
+
+	return r != NULL && r->conflict;
+}
+
 bool
 writer_fits(const struct member *m, const struct control *c, wall_t since)
 {
@@ -46,7 +74,7 @@ writer_fits(const struct member *m, const struct control *c, wall_t since)
 	    (key_is_none(in->source_key) || in->is_co_primary) &&
 	    (in->group_member_role[0] == '\0' ||
 		strcasecmp(in->group_member_role, "PRIMARY") == 0) &&
-	    !control_is_lost(c, in->key);
+	    is_entitled(in, c);
 }
 
 const struct member *

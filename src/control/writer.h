@@ -48,11 +48,16 @@ enum writer_state writer_compare(const struct control_writer *w, bool same,
 
 /*
  * Clients can write to it and it replicates from nobody but a co-primary; it
- * was reached, and no recovery replaced it.
+ * was reached. With a cluster record it must be the recorded primary, its
+ * co-primary or a group primary, and the cluster must not be in conflict.
+ * Without one it must not have a lost-in-recovery downtime.
  *
  * since	what was seen before that does not count
  */
 bool writer_fits(const struct member *m, const struct control *c, wall_t since);
+
+/* Whether the published server's cluster is in conflict. w may be NULL. */
+bool writer_is_frozen(const struct control_writer *w, const struct control *c);
 
 /*
  * Who it is, of all that fit; NULL: that cannot be told, and what was published

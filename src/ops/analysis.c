@@ -47,7 +47,8 @@ drop_ignored(struct op_call *c, struct analysis_list *l)
 	size_t n = 0;
 
 	for (size_t i = 0; i < l->n; i++)
-		if (!pattern_list_match(ignore, l->at[i].m->in->key.host))
+		if (l->at[i].an->code == ANALYSIS_MULTIPLE_WRITERS ||
+		    !pattern_list_match(ignore, l->at[i].m->in->key.host))
 			l->at[n++] = l->at[i];
 	l->n = n;
 }
@@ -191,7 +192,8 @@ op_run_analysis_lines(struct op_call *c)
 	for (size_t i = 0; i < l.n; i++) {
 		const char *vacant = say_vacant(c, &l.at[i]);
 
-		if (l.at[i].note.skippable && vacant == NULL)
+		if (l.at[i].note.skippable && vacant == NULL &&
+		    l.at[i].advice == NULL)
 			continue;
 		buf_reset(&b);
 		analysis_line(&b, &l.at[i]);

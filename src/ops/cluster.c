@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "ops/order.h"
+#include "ops/record_view.h"
 
 void
 op_run_cluster(struct op_call *c)
@@ -81,6 +82,31 @@ head_of(const struct cluster_snap *snap, struct found *f)
 	return f->m != NULL;
 }
 
+/*
+ * Replaces the observed primary in f by the recorded one, if clients would
+ * otherwise be sent to a former primary or to the second of two writable
+ * co-primaries. false: the recorded primary is not known.
+ */
+static bool
+prefer_recorded(struct op_call *c, struct found *f)
+{
+	const struct control_cluster_record *r = view_record(c, f->snap);
+	const char *hint = op_arg(c, "clusterHint");
+	struct found recorded;
+
+	/* A hint that names a server asks about that server's own topology. */
+	if (r == NULL || hint == NULL || strcmp(hint, f->snap->name) == 0 ||
+	    (strcmp(hint, view_alias(c, f->snap)) != 0 &&
+		view_record_by_id(c, hint) == NULL))
+		return true;
+	if (record_is_left_behind(view_control(c), f->m->in->key))
+		return view_find(c, r->primary, f);
+	if (f->m->in->is_co_primary && view_find(c, r->primary, &recorded) &&
+	    recorded.m->in->is_co_primary && !recorded.m->in->read_only)
+		*f = recorded;
+	return true;
+}
+
 void
 op_run_primary(struct op_call *c)
 {
@@ -89,7 +115,7 @@ op_run_primary(struct op_call *c)
 
 	if (snap == NULL)
 		return;
-	if (!head_of(snap, &f)) {
+	if (!head_of(snap, &f) || !prefer_recorded(c, &f)) {
 		reply_error(c, "No masters found");
 		return;
 	}
@@ -219,6 +245,15 @@ on_alias_set(struct op_call *c, const struct msg *m)
 void
 op_run_set_cluster_alias(struct op_call *c)
 {
+	const char *name = op_arg(c, "clusterName");
+	const struct control_cluster_record *r = NULL;
+
+	if (name != NULL) {
+		const struct cluster_snap *snap = view_cluster(c, name);
+
+		r = snap != NULL ? view_primary_record(c, snap) :
+		    view_record_by_id(c, name);
+	}
 	op_order(c, on_alias_set, set_alias_override,
-	    .cluster = op_arg(c, "clusterName"), .alias = op_arg(c, "alias"));
+	    .cluster = r != NULL ? r->name : name, .alias = op_arg(c, "alias"));
 }

@@ -9,7 +9,7 @@
 #include <uthash.h>
 
 #include "base/mem.h"
-#include "ops/view.h"
+#include "ops/record_view.h"
 #include "analysis/note.h"
 
 /* ---- aliases ---- */
@@ -20,7 +20,7 @@
 struct alias_row {
 	char *alias;
 	char *cluster;
-	bool writable; /* its head is up and takes writes */
+	int claim; /* see alias_claim() */
 	size_t members;
 	UT_hash_handle hh;
 };
@@ -69,15 +69,21 @@ takes_writes(const struct cluster_snap *snap)
 	    note_is_valid(&head->health);
 }
 
+/* Containing a recorded primary counts for more than accepting writes. */
+static int
+alias_claim(struct op_call *c, const struct cluster_snap *snap)
+{
+	return 2 * (view_primary_record(c, snap) != NULL) + takes_writes(snap);
+}
+
 /*
- * Two clusters of one alias are normal after a failover: the one that takes
- * writes has it, then the larger one, then the first by name.
+ * Two clusters of one alias are normal after a failover: the one with the
+ * higher claim has it, then the larger one, then the first by name.
  */
 static void
 alias_add(struct op_aliases *a, const char *alias,
-    const struct cluster_snap *snap)
+    const struct cluster_snap *snap, int claim)
 {
-	bool writable = takes_writes(snap);
 	struct alias_row *r;
 
 	HASH_FIND_STR(a->rows, alias, r);
@@ -85,13 +91,13 @@ alias_add(struct op_aliases *a, const char *alias,
 		r = mem_zalloc(sizeof(*r));
 		r->alias = mem_strdup(alias);
 		HASH_ADD_KEYPTR(hh, a->rows, r->alias, strlen(r->alias), r);
-	} else if (r->writable > writable ||
-	    (r->writable == writable && r->members >= snap->n)) {
+	} else if (r->claim > claim ||
+	    (r->claim == claim && r->members >= snap->n)) {
 		return;
 	}
 	mem_free(r->cluster);
 	r->cluster = mem_strdup(snap->name);
-	r->writable = writable;
+	r->claim = claim;
 	r->members = snap->n;
 }
 
@@ -111,7 +117,7 @@ aliases_make(struct op_call *c, struct op_aliases *a)
 		const char *alias = view_alias(c, snap[i]);
 
 		if (strcmp(alias, snap[i]->name) != 0)
-			alias_add(a, alias, snap[i]);
+			alias_add(a, alias, snap[i], alias_claim(c, snap[i]));
 	}
 }
 
@@ -175,8 +181,12 @@ const struct cluster_snap *
 view_cluster_by_hint(struct op_call *c, const char *hint)
 {
 	const struct cluster_snap *snap = view_cluster(c, hint);
+	const struct control_cluster_record *r = view_record_by_id(c, hint);
+	struct found f;
 	struct key key;
 
+	if (snap == NULL && r != NULL)
+		return view_find(c, r->primary, &f) ? f.snap : NULL;
 	if (snap == NULL)
 		snap = view_cluster_by_alias(c, hint);
 	if (snap != NULL)
@@ -236,10 +246,23 @@ view_cluster_arg(struct op_call *c)
 
 /* ---- what is said of one ---- */
 
+/* After a promotion, alias and domain are at first under the previous name. */
+static const char *
+stored_value(struct op_call *c, const struct cluster_snap *snap,
+    const char *(*get)(const struct control *c, const char *cluster))
+{
+	const struct control_cluster_record *r = view_primary_record(c, snap);
+	const char *value = NULL;
+
+	if (r != NULL && strcmp(r->name, snap->name) != 0)
+		value = get(view_control(c), r->name);
+	return value != NULL ? value : get(view_control(c), snap->name);
+}
+
 const char *
 view_alias(struct op_call *c, const struct cluster_snap *snap)
 {
-	const char *alias = control_alias_override(view_control(c), snap->name);
+	const char *alias = stored_value(c, snap, control_alias_override);
 
 	if (alias == NULL && *snap->suggested != '\0')
 		alias = snap->suggested;
@@ -251,7 +274,7 @@ view_alias(struct op_call *c, const struct cluster_snap *snap)
 const char *
 view_domain(struct op_call *c, const struct cluster_snap *snap)
 {
-	const char *domain = control_domain(view_control(c), snap->name);
+	const char *domain = stored_value(c, snap, control_domain);
 
 	return domain != NULL ? domain : snap->domain;
 }
@@ -261,7 +284,9 @@ view_cluster_info(struct op_call *c, const struct cluster_snap *snap,
     struct cluster_info *info)
 {
 	const struct config_rules *rules = &view_config(c)->rules;
+	const struct control_cluster_record *r = view_record(c, snap);
 
+	info->id = r != NULL ? r->id : 0;
 	info->name = snap->name;
 	info->alias = view_alias(c, snap);
 	info->domain = view_domain(c, snap);

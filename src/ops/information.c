@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "analysis/primary_alert.h"
 #include "ops/view.h"
 #include "topology/search.h"
 
@@ -122,6 +123,9 @@ is_problem(struct op_call *c, const struct found *f, void *arg)
 	struct key key = f->m->in->key;
 
 	(void)arg;
+	/* Neither downtime nor a filter hides a split brain. */
+	if (alert_has_multiple_writers(view_control(c), f->m->in))
+		return true;
 	return view_is_problem(c, f->m) &&
 	    !host_filter_match(rules->problem_ignore, key.host, key.port);
 }

@@ -14,6 +14,8 @@ src_ops_libops_a_SOURCES = \
 	%D%/analysis.c \
 	%D%/audit.c \
 	%D%/cluster.c \
+	%D%/cluster_change.c \
+	%D%/cluster_state.c \
 	%D%/discovery.c \
 	%D%/forecast.c \
 	%D%/downtime.c \
@@ -33,6 +35,7 @@ src_ops_libops_a_SOURCES = \
 	%D%/progress.c \
 	%D%/raft.c \
 	%D%/record.h %D%/record.c \
+	%D%/record_view.h %D%/record_view.c \
 	%D%/recover.c \
 	%D%/recoveries.c \
 	%D%/rendered.c \

@@ -12,6 +12,7 @@
 #include "actors/state/control.h"
 #include "base/mem.h"
 #include "analysis/note.h"
+#include "analysis/primary_alert.h"
 #include "topology/search.h"
 
 /* Of the clusters a call has, so many are looked through for one of a name. */
@@ -269,6 +270,7 @@ view_notes(struct op_call *c, const struct member *m, struct instance *out)
 	struct note_input n;
 
 	input_of(c, m, &n);
+	n.multiple_writers = alert_has_multiple_writers(view_control(c), m->in);
 	note_fill(out, m, &n, &c->arena);
 }
 

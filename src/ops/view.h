@@ -97,7 +97,7 @@ void view_filter(struct op_call *c, struct founds *list,
 const struct cluster_snap *view_cluster(struct op_call *c, const char *name);
 const struct cluster_snap *view_cluster_by_alias(struct op_call *c,
     const char *alias);
-/* By name, alias or host:port of a member; NULL: none of these. */
+/* By name, id:N, alias or host:port of a member; NULL: none of these. */
 const struct cluster_snap *view_cluster_by_hint(struct op_call *c,
     const char *hint);
 /*

@@ -112,6 +112,7 @@ cluster_info_json(struct json *w, const struct cluster_info *info)
 	json_kbool(w, "HasAutomatedMasterRecovery", info->recovers_primary);
 	json_kbool(w, "HasAutomatedIntermediateMasterRecovery",
 	    info->recovers_intermediate);
+	json_kuint(w, "ClusterId", info->id);
 	json_end(w);
 }
 

@@ -95,6 +95,7 @@ struct cluster_info {
 	size_t instances;
 	bool recovers_primary;
 	bool recovers_intermediate;
+	uint64_t id; /* of the cluster record; 0: none */
 };
 void cluster_info_json(struct json *w, const struct cluster_info *info);
 

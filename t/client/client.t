@@ -308,6 +308,23 @@ my @row = (
 	(map { [ $_, $_, ok_env('enabled'), "enabled\n" ] }
 	    qw(disable-global-recoveries enable-global-recoveries
 	    check-global-recoveries)),
+	[ 'cluster-state -a id:7', 'cluster-state/id:7?format=words',
+	  [ 200, '"Cluster: main\nPhase: stable"' ],
+	  "Cluster: main\nPhase: stable\n" ],
+	[ 'cluster-states', 'cluster-states?format=words',
+	  [ 200, '["id:1","id:2"]' ], "id:1\nid:2\n" ],
+	(map { [ @$_, ok_env({ Summary => 'done' }), "done\n" ] }
+	    [ 'pause-cluster -a main -o ann -r x', 'pause-cluster/main/ann/x' ],
+	    [ 'pause-cluster -a main -o ann -r x -u 2h',
+	      'pause-cluster/main/ann/x/2h' ],
+	    [ 'resume-cluster -a main', 'resume-cluster/main' ],
+	    [ 'set-cluster-primary -i a', 'set-cluster-primary/a/3306' ],
+	    [ 'split-cluster -i a', 'split-cluster/a/3306' ]),
+	[ 'replication-analysis', 'replication-analysis', ok_env([
+	    { AnalyzedInstanceKey => key('a'), Advice => 'Run this',
+	      Analysis => 'MultipleWritableMasters',
+	      ClusterDetails => { ClusterName => 'a:3306' } } ]),
+	  "a:3306 (cluster a:3306): MultipleWritableMasters; Run this\n" ],
 	[ 'failover-verdict', 'failover-verdict?format=words',
 	  [ 200, '["yes main: a","NO  b: c"]' ], "yes main: a\nNO  b: c\n" ],
 	[ 'failover-verdict -a main', 'failover-verdict/main?format=words',

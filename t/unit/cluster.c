@@ -283,7 +283,7 @@ test_ghost(void)
 static void
 test_info(void)
 {
-	struct cluster_info info = { "a:3306", "", "", 3, true, false };
+	struct cluster_info info = { "a:3306", "", "", 3, true, false, 7 };
 	struct json w;
 	struct buf b;
 
@@ -294,7 +294,7 @@ test_info(void)
 	    "{\"ClusterName\":\"a:3306\",\"ClusterAlias\":\"a:3306\","
 	    "\"ClusterDomain\":\"\",\"CountInstances\":3,\"HeuristicLag\":0,"
 	    "\"HasAutomatedMasterRecovery\":true,"
-	    "\"HasAutomatedIntermediateMasterRecovery\":false}",
+	    "\"HasAutomatedIntermediateMasterRecovery\":false,\"ClusterId\":7}",
 	    "v1's ClusterInfo");
 	buf_fini(&b);
 }

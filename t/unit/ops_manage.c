@@ -122,7 +122,7 @@ static const struct {
 	    "{\"ClusterName\":\"10.0.0.1:3307\",\"ClusterAlias\":\"beta\","
 	    "\"ClusterDomain\":\"\",\"CountInstances\":2,\"HeuristicLag\":0,"
 	    "\"HasAutomatedMasterRecovery\":false,"
-	    "\"HasAutomatedIntermediateMasterRecovery\":false}" },
+	    "\"HasAutomatedIntermediateMasterRecovery\":false,\"ClusterId\":0}" },
 	{ "/api/set-cluster-alias/10.0.0.1:3307",
 	    OK("Alias of cluster 10.0.0.1:3307 is now its own again",
 		"null") },

@@ -18,12 +18,12 @@ static struct world w;
 #define ALPHA_INFO "{\"ClusterName\":\"db1:3306\",\"ClusterAlias\":\"alpha\"," \
 	"\"ClusterDomain\":\"\",\"CountInstances\":4,\"HeuristicLag\":0," \
 	"\"HasAutomatedMasterRecovery\":true," \
-	"\"HasAutomatedIntermediateMasterRecovery\":false}"
+	"\"HasAutomatedIntermediateMasterRecovery\":false,\"ClusterId\":0}"
 #define OTHER_INFO "{\"ClusterName\":\"10.0.0.1:3307\"," \
 	"\"ClusterAlias\":\"10.0.0.1:3307\",\"ClusterDomain\":\"\"," \
 	"\"CountInstances\":2,\"HeuristicLag\":0," \
 	"\"HasAutomatedMasterRecovery\":false," \
-	"\"HasAutomatedIntermediateMasterRecovery\":true}"
+	"\"HasAutomatedIntermediateMasterRecovery\":true,\"ClusterId\":0}"
 #define CONFIG "\"RecoverMasterClusterFilters\":[\"alias=alpha\"]," \
 	"\"RecoverIntermediateMasterClusterFilters\":[\"10[.]0\"]," \
 	"\"OSCIgnoreHostnameFilters\":[\"db2\"]"

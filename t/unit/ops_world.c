@@ -115,6 +115,14 @@ world_report(struct world *w, const char *cluster, const struct instance *in)
 	world_wait(w, DUR_MS(100));
 }
 
+void
+world_report_failure(struct world *w, const char *cluster,
+    const struct instance *in)
+{
+	report(w, cluster_actor(w, cluster), in, true);
+	world_wait(w, DUR_MS(100));
+}
+
 static void
 publish_config(struct world *w, const char *json)
 {
@@ -159,12 +167,23 @@ on_probe(struct ctx *ctx, const struct msg *m, const struct msg_server_probe *p)
 	instance_init(&in);
 	in.key = (struct key){ p->host, p->port };
 	in.version = "8.4.3";
+	if (w->probe_result != NULL)
+		in = *w->probe_result;
 	if (strcmp(p->host, "ignored") != 0)
 		instance_pack(&b, &in);
 	act_answer(ctx, ask_of(m), server_probed, .host = p->host,
 	    .port = p->port,
 	    .facts = { (const uint8_t *)b.data, b.len });
 	buf_fini(&b);
+}
+
+static void
+on_audit(struct ctx *ctx, const struct msg_audit_add *a)
+{
+	struct world *w = (struct world *)((char *)app_of(ctx) -
+	    offsetof(struct world, app));
+
+	snprintf(w->audited, sizeof w->audited, "%s: %s", a->type, a->message);
 }
 
 static void
@@ -268,7 +287,7 @@ fake_handle(void *self, struct ctx *ctx, struct msg *m)
 		on_forget(ctx, m, as_server_forget_cluster(m)->cluster);
 		break;
 	case MSG_server_found: break;
-	case MSG_audit_add: break;
+	case MSG_audit_add: on_audit(ctx, as_audit_add(m)); break;
 	case MSG_store_command: break;
 	case MSG_name_resolve:
 		on_resolve(ctx, m, as_name_resolve(m)->host);

@@ -35,6 +35,8 @@ struct world {
 	size_t clusters;
 	bool authorized; /* calls are; true at first */
 	char probed[256]; /* since it was emptied: "db1 db2 " */
+	const struct instance *probe_result; /* of any probe, if not NULL */
+	char audited[512];		     /* the last entry: "type: message" */
 	/* of the last call */
 	int status;
 	int retry_after_s;
@@ -72,6 +74,9 @@ void world_command(struct world *w, struct buf *b);
 void world_wait(struct world *w, dur_t d);
 /* A server reports with these facts, probed now. */
 void world_report(struct world *w, const char *cluster,
+    const struct instance *in);
+/* The same for a failed probe; the server was last seen 90 seconds ago. */
+void world_report_failure(struct world *w, const char *cluster,
     const struct instance *in);
 
 #endif

@@ -275,6 +275,8 @@ next_group(struct view *v, struct group *g)
 		if (v->head[i].m != NULL)
 			m[n++] = v->head[i].m;
 	g->was = control_writer(v->control->control, g->alias);
+	if (writer_is_frozen(g->was, v->control->control))
+		n = 0;
 	g->now = writer_choose(m, n, g->was != NULL ? g->was->primary :
 	    KEY_NONE);
 	return true;
