@@ -5,6 +5,7 @@
 #include "control/feature.h"
 
 #include "control/control_table.h"
+#include "control/recovery_kind.h"
 
 unsigned
 feature_level(const struct control *c)
@@ -49,4 +50,18 @@ feature_with_provisional(const struct control *c, const struct control *from)
 	for (unsigned i = shared; from != NULL && i < CONTROL_TABLES; i++)
 		next->table[i] = table_ref(from->table[i]);
 	return next;
+}
+
+const struct control_recovery *
+feature_blocking_recovery(const struct control *c)
+{
+	const struct control_recovery *r;
+	struct control_iter it;
+
+	control_each(c, CONTROL_recovery, &it);
+	while ((r = control_next(&it)) != NULL)
+		if (r->ended.us == 0 &&
+		    recovery_kind_promotes(recovery_kind_named(r->kind)))
+			return r;
+	return NULL;
 }

@@ -4,7 +4,7 @@
  * state understand. See doc/upgrade.md.
  *
  * Below FEATURE_RECORDS the cluster records are provisional. Each process
- * derives its own with import_records, and neither stores nor replicates them.
+ * derives its own with import_records; stores and snapshots leave them out.
  */
 #ifndef ORC_CONTROL_FEATURE_H
 #define ORC_CONTROL_FEATURE_H
@@ -35,5 +35,8 @@ unsigned feature_shared_tables(const struct control *c);
  */
 struct control *
 feature_with_provisional(const struct control *c, const struct control *from);
+/* A running failover or switchover: it relies on the provisional epochs. */
+const struct control_recovery *
+feature_blocking_recovery(const struct control *c);
 
 #endif

@@ -237,6 +237,11 @@ control_do_import_records(
 
 	if (code != ERR_NONE || record_is_replicated(ch->c))
 		return code;
+	if (!c->provisional && c->owner[0] != '\0' &&
+	    feature_blocking_recovery(ch->c) != NULL)
+		return err_set(ch->err, ERR_BUSY,
+		    "the feature level cannot be raised during a failover or "
+		    "switchover");
 	for (unsigned i = CONTROL_cluster_record; i < CONTROL_TABLES; i++)
 		change_replace(ch, (enum control_table)i, NULL);
 	if (!c->provisional)

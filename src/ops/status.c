@@ -10,7 +10,9 @@
 #include <string.h>
 
 #include "actors/consensus/consensus.h"
+#include "actors/state/control.h"
 #include "actors/state/store_shared.h"
+#include "control/feature.h"
 #include "ops/view.h"
 
 void
@@ -111,6 +113,28 @@ group_json(struct json *w, const struct raft_shared *raft)
 }
 
 static void
+feature_level_json(struct op_call *c, struct json *w)
+{
+	const struct control *control = view_control(c);
+
+	json_key(w, "FeatureLevel");
+	json_obj(w);
+	json_kint(w, "Active", feature_level(control));
+	json_kint(w, "Supported", FEATURE_SUPPORTED);
+	json_kstr(w, "BlockedBy",
+	    control_upgrade_blocker(op_ctx(c), control, &c->arena));
+	json_key(w, "Unavailable");
+	json_arr(w);
+	if (feature_level(control) < FEATURE_RECORDS) {
+		json_str(w, "pause-cluster");
+		json_str(w, "resume-cluster");
+		json_str(w, "persistent cluster records and ids");
+	}
+	json_end(w);
+	json_end(w);
+}
+
+static void
 health_json(struct op_call *c, struct json *w, const char *trouble)
 {
 	const struct raft_shared *raft = raft_shared_ref(op_ctx(c));
@@ -136,6 +160,7 @@ health_json(struct op_call *c, struct json *w, const char *trouble)
 	nodes_json(c, w, raft);
 	group_json(w, group);
 	kv_stores_json(c, w);
+	feature_level_json(c, w);
 	json_end(w);
 	shared_unref(raft);
 }

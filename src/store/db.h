@@ -94,6 +94,7 @@ struct store {
 	struct my *my;
 	char *path; /* for people */
 	int64_t data_version; /* 0: not looked at yet */
+	bool created;	      /* it was empty when it was opened */
 	bool lacks_room;      /* so the last failure said */
 	int64_t reserve_was;  /* bytes, before some were used; 0: none were */
 	struct db_stmt *stmt[DB_STATEMENTS];

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "control/feature.h"
 #include "store/db.h"
 #include "store/fill.h"
 
@@ -315,21 +316,17 @@ lease_hello(struct store *s, const struct lease_node *self, struct err *err)
 	db_bind_text(stmt, 4, self->version);
 	db_bind_text(stmt, 5, self->command);
 	db_bind_int(stmt, 6, self->began.us);
+	db_bind_int(stmt, 7, FEATURE_SUPPORTED);
 	return db_run(s, stmt, "registering this node", err);
 }
 
-enum err_code
-lease_nodes(struct store *s, void (*fn)(void *, const struct lease_node *),
-    void *arg, struct err *err)
+static enum err_code
+read_nodes(struct store *s, struct db_stmt *stmt,
+    void (*fn)(void *, const struct lease_node *), void *arg, struct err *err)
 {
-	struct db_stmt *stmt = db_stmt(s, DB_lease_nodes, err);
 	struct lease_node n;
 	enum err_code code;
 
-	if (stmt == NULL)
-		return db_fail(s, err, "reading who is there");
-	db_bind_int(stmt, 1, LEASE_S);
-	db_bind_int(stmt, 2, LEASE_NODES_MAX);
 	while (db_row(s, stmt, "reading who is there", &code, err)) {
 		n.token = db_text(stmt, 0);
 		n.host = db_text(stmt, 1);
@@ -341,4 +338,31 @@ lease_nodes(struct store *s, void (*fn)(void *, const struct lease_node *),
 		fn(arg, &n);
 	}
 	return code;
+}
+
+enum err_code
+lease_nodes(struct store *s, void (*fn)(void *, const struct lease_node *),
+    void *arg, struct err *err)
+{
+	struct db_stmt *stmt = db_stmt(s, DB_lease_nodes, err);
+
+	if (stmt == NULL)
+		return db_fail(s, err, "reading who is there");
+	db_bind_int(stmt, 1, LEASE_S);
+	db_bind_int(stmt, 2, LEASE_NODES_MAX);
+	return read_nodes(s, stmt, fn, arg, err);
+}
+
+enum err_code
+lease_outdated_nodes(struct store *s, dur_t within,
+    void (*fn)(void *, const struct lease_node *), void *arg, struct err *err)
+{
+	struct db_stmt *stmt = db_stmt(s, DB_lease_outdated_nodes, err);
+
+	if (stmt == NULL)
+		return db_fail(s, err, "reading the nodes' feature levels");
+	db_bind_int(stmt, 1, FEATURE_SUPPORTED);
+	db_bind_int(stmt, 2, within.us);
+	db_bind_int(stmt, 3, DUR_S(LEASE_S).us);
+	return read_nodes(s, stmt, fn, arg, err);
 }

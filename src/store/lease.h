@@ -118,5 +118,12 @@ enum err_code lease_hello(struct store *s, const struct lease_node *self,
 enum err_code lease_nodes(struct store *s,
     void (*fn)(void *arg, const struct lease_node *n), void *arg,
     struct err *err);
+/*
+ * Processes with a lower feature level than this binary: commands that are
+ * running, and daemons that were seen within that time and not restarted since.
+ */
+enum err_code lease_outdated_nodes(struct store *s, dur_t within,
+    void (*fn)(void *arg, const struct lease_node *n), void *arg,
+    struct err *err);
 
 #endif

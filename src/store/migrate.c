@@ -154,6 +154,15 @@ run_columns(struct store *s, struct err *err)
 
 	instance_table(t);
 	code = db_columns(s, t, err);
+	if (code == ERR_NONE && s->engine == &db_mysql) {
+		/* Not a migration: the previous release still uses the table. */
+		memset(t, 0, sizeof *t);
+		t->name = "lease_node";
+		t->nkeys = 1;
+		db_column_add(t, DB_TEXT_GIVEN, "token");
+		db_column_add(t, DB_NUMBER_GIVEN, "feature_level");
+		code = db_columns(s, t, err);
+	}
 	for (unsigned i = 0; i < CONTROL_TABLES && code == ERR_NONE; i++) {
 		memset(t, 0, sizeof *t);
 		control_table_of((enum control_table)i, t);
@@ -213,6 +222,7 @@ update(struct store *s, int64_t version, struct err *err)
 {
 	enum err_code code;
 
+	s->created = version == 0;
 	lock_schema(s, true);
 	code = run_steps(s, version, err);
 	if (code == ERR_NONE)
@@ -221,6 +231,12 @@ update(struct store *s, int64_t version, struct err *err)
 		code = import_neighbour(s, err);
 	lock_schema(s, false);
 	return code;
+}
+
+bool
+store_was_created(const struct store *s)
+{
+	return s->created;
 }
 
 enum err_code

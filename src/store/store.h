@@ -59,6 +59,8 @@ struct store_arg {
 enum err_code store_open(struct store **s, const struct store_arg *arg,
     struct err *err);
 void store_close(struct store *s); /* NULL is fine */
+/* Whether store_open() found it empty, so that no older daemon is using it. */
+bool store_was_created(const struct store *s);
 
 /* Connect like this from now on: other names, another password.  A file: no. */
 void store_move(struct store *s, const struct store_server *server);

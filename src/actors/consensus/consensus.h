@@ -42,6 +42,8 @@ struct raft_shared {
 	bool restored;			/* by_lease: what they agreed on is here */
 	char leader_token[65];		/* likewise */
 	char trouble[ERR_TEXT_MAX];	/* likewise, with the database; or "" */
+	/* Which node prevents raising the feature level; "": none. */
+	char upgrade_blocker[ERR_TEXT_MAX];
 	unsigned n;
 	struct raft_shown member[RAFT_MEMBERS_MAX];
 };
@@ -107,6 +109,9 @@ void consensus_uri(char out[LINK_TEXT_MAX], const struct config *config,
 /* "host" or "host:port" as "host:port"; INVALID names what is wrong. */
 enum err_code raft_address(char out[RAFT_ADDRESS_MAX], const char *text,
     int default_port, struct err *err);
+
+/* The feature level of this node's control state; see control/feature.h. */
+unsigned consensus_active_level(struct ctx *ctx);
 
 /* This node's own words about itself, as links begin with. */
 void consensus_hello(struct ctx *ctx, struct link_hello *h);

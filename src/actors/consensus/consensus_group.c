@@ -25,8 +25,6 @@
 #define FOUND_PATIENCE DUR_S(15)
 /* One that knows no other may have been of a group, which calls it then. */
 #define CALLED_WITHIN DUR_S(3)
-/* Who was not heard for so long does not seek any more. */
-#define SOUGHT_FOR DUR_S(1)
 /* A word given for a founder holds so long after it was heard last. */
 #define WORD_FOR DUR_S(5)
 
@@ -336,6 +334,7 @@ group_on_seek(struct consensus *c, struct ctx *ctx, raft_id from,
 void
 group_on_tick(struct consensus *c, struct ctx *ctx)
 {
+	upgrade_disconnect_outdated(c, ctx);
 	if (c->state == SEEKING) {
 		seek(c, ctx);
 	} else if (c->raft != NULL && c->state == MEMBER) {

@@ -15,6 +15,7 @@
 #include "actors/classes.h"
 #include "base/mem.h"
 #include "config/conf.h"
+#include "control/feature.h"
 
 /* Who seeks the group is listened to for so long. */
 #define STRANGER_FOR DUR_S(5)
@@ -234,6 +235,7 @@ node_on_state(struct consensus *c, struct ctx *ctx,
 	if (m->up) {
 		n->id = m->id;
 		n->group = m->group;
+		n->outdated = m->outdated;
 		snprintf(n->uri, sizeof n->uri, "%s", m->uri);
 		snprintf(n->host, sizeof n->host, "%s", m->host);
 	}
@@ -281,7 +283,9 @@ consensus_hello(struct ctx *ctx, struct link_hello *h)
 {
 	const struct raft_shared *r = raft_shared_ref(ctx);
 
-	*h = (struct link_hello){ .id = r->self, .group = r->group };
+	*h = (struct link_hello){ .id = r->self, .group = r->group,
+		.level = FEATURE_SUPPORTED,
+		.required = consensus_active_level(ctx) };
 	snprintf(h->address, sizeof h->address, "%s", r->address);
 	snprintf(h->uri, sizeof h->uri, "%s", r->uri);
 	snprintf(h->host, sizeof h->host, "%s", app_of(ctx)->hostname);
@@ -325,6 +329,7 @@ show_raft(struct consensus *c, struct raft_shared *r, mono_t now)
 	r->commit = raft_commit(c->raft);
 	r->applied = raft_applied(c->raft);
 	show_members(c, r, now);
+	upgrade_show(c, r, now);
 	r->healthy = role == RAFT_LEADER ? r->leads :
 	    role == RAFT_FOLLOWER && raft_leader(c->raft) != 0;
 }

@@ -23,6 +23,8 @@ enum {
  */
 #define MODEST DUR_S(20)
 #define GROUP_EVERY DUR_MS(250)
+/* Who was not heard for so long does not seek any more. */
+#define SOUGHT_FOR DUR_S(1)
 
 /* What two nodes tell each other: [kind, ...]. */
 enum frame {
@@ -43,6 +45,7 @@ struct node {
 	bool named;	 /* in RaftNodes */
 	bool invited;	 /* by raft-add-peer */
 	bool up;	 /* what follows is from its hello */
+	bool outdated;	 /* its feature level is lower than ours */
 	raft_id id;	 /* 0: never connected */
 	uint64_t group;
 	char uri[LINK_TEXT_MAX];
@@ -171,6 +174,11 @@ void run_on_entry(struct consensus *c, struct ctx *ctx, uint64_t index,
 
 /* Of probes, to all members. */
 void run_on_share(struct consensus *c, struct ctx *ctx, struct bin seen);
+
+/* consensus_upgrade.c: sets r->upgrade_blocker from the nodes and r->member. */
+void upgrade_show(const struct consensus *c, struct raft_shared *r, mono_t now);
+/* Closes links to outdated nodes that were opened before the level was raised. */
+void upgrade_disconnect_outdated(struct consensus *c, struct ctx *ctx);
 
 /* consensus_vote.c: is a server gone for the others, too? */
 void vote_on_wanted(struct consensus *c, struct ctx *ctx,

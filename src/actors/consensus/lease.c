@@ -258,7 +258,7 @@ decide(struct lease_actor *l, struct ctx *ctx, struct err *err)
 		.still = l->changed.us == 0 ? DUR_ZERO :
 		    mono_sub(now, l->changed),
 	};
-	enum lease_act act = l->grab ? LEASE_TAKE :
+	enum lease_act act = l->grab || lease_must_evict(l, ctx) ? LEASE_TAKE :
 	    lease_decide(&l->row, &self);
 
 	if (self.ran_out)

@@ -77,6 +77,8 @@ lease_meet(struct lease_actor *l, struct ctx *ctx, struct err *err)
 	l->n = 0;
 	if (code == ERR_NONE)
 		code = lease_nodes(l->store, add_node, l, err);
+	if (code == ERR_NONE)
+		code = lease_find_outdated(l, ctx, err);
 	l->met = code == ERR_NONE ? now : (mono_t){ 0 };
 	return code;
 }
@@ -126,6 +128,7 @@ lease_show(struct lease_actor *l, struct ctx *ctx)
 	r->applied = l->applied;
 	strcpy(r->uri, l->uri);
 	strcpy(r->trouble, l->trouble);
+	strcpy(r->upgrade_blocker, l->upgrade_blocker);
 	if (r->healthy) {
 		snprintf(r->leader, sizeof r->leader, "%s", l->row.host);
 		snprintf(r->leader_uri, sizeof r->leader_uri, "%s", l->row.uri);

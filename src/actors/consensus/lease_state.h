@@ -46,6 +46,11 @@ struct lease_actor {
 	char trouble[ERR_TEXT_MAX]; /* "": none */
 	timer_ref timer;
 
+	/* lease_upgrade.c */
+	mono_t connected;	 /* the database has answered since then */
+	uint64_t outdated_epoch; /* held by a daemon of the previous release */
+	char upgrade_blocker[ERR_TEXT_MAX];
+
 	/* as published last */
 	bool leads;
 	uint64_t led; /* in which epoch */
@@ -87,5 +92,11 @@ void lease_show(struct lease_actor *l, struct ctx *ctx);
 void lease_on_ask(struct lease_actor *l, struct ctx *ctx,
     const struct msg *m);
 void lease_answer_grab(struct lease_actor *l, struct ctx *ctx);
+
+/* lease_upgrade.c: looks for daemons of the previous release. */
+enum err_code lease_find_outdated(struct lease_actor *l, struct ctx *ctx,
+    struct err *err);
+/* Whether such a daemon holds the lease of an upgraded database; logs it. */
+bool lease_must_evict(const struct lease_actor *l, struct ctx *ctx);
 
 #endif

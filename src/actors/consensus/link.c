@@ -14,7 +14,12 @@
 #include "base/mem.h"
 
 #define MAGIC "ORC1"
-enum { TAG = 16, HELLO_VERSION = 1, KEEP_MAX = 1 << 20 };
+enum { TAG = 16, KEEP_MAX = 1 << 20 };
+/*
+ * A hello begins with the feature level that its sender requires. The release
+ * without feature levels reads that as a version, and accepts only 1.
+ */
+enum { FIRST_LEVEL = 1 };
 
 /* ---- keys ---- */
 
@@ -124,6 +129,12 @@ frame_take(struct link *l, struct bin *body, struct err *err)
 
 /* ---- hello ---- */
 
+static uint64_t
+level_or_first(uint64_t level)
+{
+	return level != 0 ? level : FIRST_LEVEL;
+}
+
 static void
 hello_put(struct link *l)
 {
@@ -131,8 +142,8 @@ hello_put(struct link *l)
 	struct buf b;
 
 	buf_init(&b);
-	pack_array(&b, 8);
-	pack_uint(&b, HELLO_VERSION);
+	pack_array(&b, 9);
+	pack_uint(&b, level_or_first(h->required));
 	pack_bin(&b, l->nonce, LINK_NONCE);
 	/* What it answers, so that an old answer is of no use. */
 	pack_bin(&b, l->other, LINK_NONCE);
@@ -141,6 +152,7 @@ hello_put(struct link *l)
 	pack_cstr(&b, h->address);
 	pack_cstr(&b, h->uri);
 	pack_cstr(&b, h->host);
+	pack_uint(&b, level_or_first(h->level));
 	frame_put(l, (struct bin){ (uint8_t *)b.data, b.len });
 	buf_fini(&b);
 }
@@ -162,9 +174,13 @@ hello_take(struct link *l, struct bin body, struct err *err)
 	struct link_hello *h = &l->peer;
 	struct bin nonce, answers;
 	struct pcur c;
+	size_t fields;
 
 	pcur_init(&c, body.data, body.len);
-	if (pcur_array(&c) < 8 || pcur_uint(&c) != HELLO_VERSION)
+	fields = pcur_array(&c);
+	h->required = pcur_uint(&c);
+	if (fields < 8 || h->required == 0 ||
+	    h->required > level_or_first(l->self.level))
 		return dead(l, err, "it is of another version");
 	nonce = pcur_bin(&c);
 	answers = pcur_bin(&c);
@@ -176,6 +192,15 @@ hello_take(struct link *l, struct bin body, struct err *err)
 		return dead(l, err, "its hello makes no sense");
 	if (l->caller && memcmp(answers.data, l->nonce, LINK_NONCE) != 0)
 		return dead(l, err, "its hello is an old one");
+	h->level = level_or_first(fields > 8 ? pcur_uint(&c) : 0);
+	if (h->level < l->self.required) {
+		l->state = LINK_DEAD;
+		err_set(err, ERR_DENIED, "%s supports feature level %llu, but "
+		    "the raft group requires level %llu. Upgrade that node",
+		    h->address, (unsigned long long)h->level,
+		    (unsigned long long)l->self.required);
+		return false;
+	}
 	memcpy(l->other, nonce.data, LINK_NONCE);
 	return true;
 }

@@ -41,6 +41,8 @@ struct link_hello {
 	char address[LINK_TEXT_MAX]; /* at which others reach it */
 	char uri[LINK_TEXT_MAX];     /* of its HTTP listener */
 	char host[LINK_TEXT_MAX];    /* its name */
+	uint64_t level;	   /* feature level of its binary; 1 if not announced */
+	uint64_t required; /* active feature level, which peers must support */
 };
 
 struct link {

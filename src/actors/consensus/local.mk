@@ -8,11 +8,13 @@ src_actors_libactors_a_SOURCES += \
 	%D%/consensus_node.c \
 	%D%/consensus_run.c \
 	%D%/consensus_state.h \
+	%D%/consensus_upgrade.c \
 	%D%/consensus_vote.c \
 	%D%/lease.c \
 	%D%/lease_run.c \
 	%D%/lease_show.c \
 	%D%/lease_state.h \
+	%D%/lease_upgrade.c \
 	%D%/link.c \
 	%D%/link.h \
 	%D%/peer.c \

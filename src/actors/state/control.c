@@ -263,6 +263,11 @@ on_control_run(struct control_actor *ca, struct ctx *ctx, const struct msg *m)
 	struct buf result;
 	enum err_code code;
 
+	if (feature_scope(ca->now, as_control_run(m)->command) ==
+	    SCOPE_UNAVAILABLE) {
+		control_refuse_unavailable(ca, ctx, m);
+		return;
+	}
 	if (control_is_replicated(ctx)) {
 		control_replicate(ca, ctx, m);
 		return;
@@ -408,7 +413,7 @@ on_control_load(struct control_actor *ca, struct ctx *ctx,
 	} else
 		control_become(ca, ctx, control_with_imported(ctx, state));
 	/* Other processes may run beside a daemon of the previous release. */
-	if (app_of(ctx)->daemon && !app_of(ctx)->noop)
+	if (l->created || (app_of(ctx)->daemon && !app_of(ctx)->noop))
 		control_upgrade_standalone(ca, ctx);
 	control_set_timer(ca, ctx);
 	if (!ca->loaded && app_of(ctx)->daemon)

@@ -20,4 +20,8 @@ struct command_expire control_limits(const struct config *config, wall_t now);
 /* A counted reference: shared_unref() it before the handler returns. */
 const struct control_shared *control_shared_ref(struct ctx *ctx);
 
+/* Why the feature level of c is not raised yet, and what to do; "" if it is. */
+const char *control_upgrade_blocker(struct ctx *ctx, const struct control *c,
+    struct arena *a);
+
 #endif

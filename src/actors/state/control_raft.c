@@ -22,6 +22,7 @@ enum { PENDING_MAX = 10000 };
 /* How often who waits too long is looked for. */
 #define LOOK_EVERY DUR_S(1)
 #define EXPIRE_AGAIN DUR_S(10)
+#define UPGRADE_EVERY DUR_S(1)
 
 struct pending {
 	uint64_t serial;
@@ -43,6 +44,8 @@ struct control_raft {
 	uint64_t index;	 /* of the log, applied */
 	bool restored;	 /* the state is the group's */
 	bool leads;	 /* this node does: it ends what has ended */
+	uint64_t term;	 /* in which it leads */
+	timer_ref upgrade;
 	bool looking;
 	struct pending *pending;
 	struct kept_move *moves; /* by id */
@@ -100,6 +103,25 @@ propose(const struct control_raft *r, struct ctx *ctx, struct bin command,
 	send_entry(r, ctx, &b, term);
 }
 
+/*
+ * A command for the provisional records: [life, serial, empty command, command].
+ * The previous release applies the empty command and ignores the rest. The log
+ * keeps it in order with other commands, and a deposed leader cannot commit it.
+ */
+static void
+propose_provisional(const struct control_raft *r, struct ctx *ctx,
+    struct bin command, uint64_t term)
+{
+	struct buf b, empty = { 0 };
+
+	command_pack(&empty, know_servers, .at = act_wall(ctx));
+	begin_entry(r, &b, 4);
+	pack_bin(&b, empty.data, empty.len);
+	pack_bin(&b, command.data, command.len);
+	send_entry(r, ctx, &b, term);
+	buf_fini(&empty);
+}
+
 static void
 look_later(struct control_raft *r, struct ctx *ctx)
 {
@@ -126,6 +148,7 @@ control_replicate(struct control_actor *ca, struct ctx *ctx,
     const struct msg *m)
 {
 	struct control_raft *r = raft_of(ca, ctx);
+	struct bin command = as_control_run(m)->command;
 
 	if (HASH_COUNT(r->pending) >= PENDING_MAX) {
 		act_answer(ctx, ask_of(m), control_ran, .code = ERR_BUSY,
@@ -133,7 +156,10 @@ control_replicate(struct control_actor *ca, struct ctx *ctx,
 		return;
 	}
 	wait_for(r, ctx, m);
-	propose(r, ctx, as_control_run(m)->command, 0);
+	if (feature_scope(ca->now, command) == SCOPE_LOCAL)
+		propose_provisional(r, ctx, command, 0);
+	else
+		propose(r, ctx, command, 0);
 }
 
 /* An operation must not act on a server before the group knows of it. */
@@ -295,6 +321,8 @@ apply_command(struct control_actor *ca, struct ctx *ctx, struct pcur *c,
 {
 	struct bin command = pcur_bin(c);
 
+	if (!pcur_done(c)) /* see propose_provisional() */
+		command = pcur_bin(c);
 	if (!pcur_ok(c) || command_name(command) == NULL)
 		return false;
 	control_run_command(ca, ctx, command, old, result, err);
@@ -405,7 +433,7 @@ on_restore(struct control_actor *ca, struct ctx *ctx,
 	}
 	r->restored = true;
 	r->index = m->index;
-	control_become(ca, ctx, state);
+	control_become(ca, ctx, control_with_imported(ctx, state));
 	store_all(ca, ctx);
 	if (r->leads)
 		control_set_timer(ca, ctx);
@@ -442,7 +470,7 @@ control_take_load(struct control_actor *ca, struct ctx *ctx,
 		control_unref(state);
 		store_all(ca, ctx);
 	} else {
-		control_become(ca, ctx, state);
+		control_become(ca, ctx, control_with_imported(ctx, state));
 	}
 	ca->loaded = true;
 	control_answer_wait(ca, ctx);
@@ -463,6 +491,38 @@ propose_lead(struct control_raft *r, struct ctx *ctx, const char *owner,
 	buf_fini(&b);
 }
 
+static void
+propose_import(struct control_actor *ca, struct ctx *ctx, bool provisional)
+{
+	struct control_raft *r = ca->raft;
+	struct buf b = { 0 };
+	struct bin command;
+
+	command_pack(&b, import_records, .at = act_wall(ctx),
+	    .provisional = provisional, .owner = ca->owner);
+	command = (struct bin){ (uint8_t *)b.data, b.len };
+	r->serial++;
+	if (provisional)
+		propose_provisional(r, ctx, command, r->term);
+	else
+		propose(r, ctx, command, r->term);
+	buf_fini(&b);
+}
+
+/* The leader raises the feature level as soon as all nodes support it. */
+static void
+on_upgrade(struct control_actor *ca, struct ctx *ctx)
+{
+	struct control_raft *r = ca->raft;
+
+	act_cancel(ctx, &r->upgrade);
+	if (!r->leads || feature_level(ca->now) == FEATURE_SUPPORTED)
+		return;
+	if (control_may_upgrade(ca, ctx))
+		propose_import(ca, ctx, false);
+	r->upgrade = act_after(ctx, UPGRADE_EVERY, control_upgrade);
+}
+
 /* What others had begun and did not end is this node's now. */
 static void
 on_lead(struct control_actor *ca, struct ctx *ctx,
@@ -476,6 +536,17 @@ on_lead(struct control_actor *ca, struct ctx *ctx,
 		return;
 	acting_owner(ctx, l->term, ca->owner);
 	propose_lead(r, ctx, ca->owner, l->term);
+	r->term = l->term;
+	if (feature_level(ca->now) < FEATURE_SUPPORTED) {
+		/*
+		 * A leader of the previous release keeps no records. They are
+		 * rebuilt here before anything acts, and then on all nodes.
+		 */
+		control_become(ca, ctx,
+		    control_with_imported(ctx, control_ref(ca->now)));
+		propose_import(ca, ctx, true);
+		on_upgrade(ca, ctx);
+	}
 	control_set_timer(ca, ctx);
 	for (k = r->moves; k != NULL; k = k->hh.next)
 		if (!owner_has(ca->owner, k->id))
@@ -510,6 +581,7 @@ control_handle_raft(struct control_actor *ca, struct ctx *ctx,
 	case MSG_raft_refused:
 		on_refused(r, ctx, as_raft_refused(m));
 		return true;
+	case MSG_control_upgrade: on_upgrade(ca, ctx); return true;
 	case MSG_control_look: on_look(r, ctx); return true;
 	default: return false;
 	}

@@ -50,6 +50,11 @@ void control_audit_expired(struct ctx *ctx, struct bin result);
 struct control *control_with_imported(struct ctx *ctx, struct control *state);
 /* Raises the feature level of a store that no other daemon uses. */
 void control_upgrade_standalone(struct control_actor *ca, struct ctx *ctx);
+/* Whether this leader may propose to raise the level now. */
+bool control_may_upgrade(const struct control_actor *ca, struct ctx *ctx);
+/* Answers a control_run whose command has SCOPE_UNAVAILABLE. */
+void control_refuse_unavailable(const struct control_actor *ca, struct ctx *ctx,
+    const struct msg *m);
 /* Logs the result of raising the level. */
 void control_report_import(const struct control_actor *ca, struct ctx *ctx);
 

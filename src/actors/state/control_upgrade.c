@@ -2,6 +2,7 @@
 /* The control actor's part in an upgrade; see control/feature.h. */
 #include "config.h"
 
+#include "actors/consensus/consensus.h"
 #include "actors/state/control_state.h"
 
 struct control *
@@ -62,4 +63,51 @@ control_report_import(const struct control_actor *ca, struct ctx *ctx)
 			    "server will not be fenced. Rejoin it, or set "
 			    "read_only in its option file",
 			    key_text(d->key, text));
+}
+
+bool
+control_may_upgrade(const struct control_actor *ca, struct ctx *ctx)
+{
+	const struct raft_shared *r = raft_shared_ref(ctx);
+	bool ready = r->healthy && r->upgrade_blocker[0] == '\0';
+
+	shared_unref(r);
+	return ready && app_of(ctx)->daemon && !app_of(ctx)->noop &&
+	       feature_blocking_recovery(ca->now) == NULL;
+}
+
+const char *
+control_upgrade_blocker(
+    struct ctx *ctx, const struct control *c, struct arena *a)
+{
+	const struct raft_shared *r = raft_shared_ref(ctx);
+	const char *why;
+
+	if (feature_level(c) == FEATURE_SUPPORTED)
+		why = "";
+	else if (r != NULL && r->upgrade_blocker[0] != '\0')
+		why = arena_strdup(a, r->upgrade_blocker);
+	else if (r != NULL && feature_blocking_recovery(c) != NULL)
+		why = "a failover or switchover is running. Wait until it has "
+		      "ended";
+	else
+		why = "no daemon of this release has been active yet. Start "
+		      "one without -noop";
+	shared_unref(r);
+	return why;
+}
+
+void
+control_refuse_unavailable(
+    const struct control_actor *ca, struct ctx *ctx, const struct msg *m)
+{
+	struct arena a;
+
+	arena_init(&a);
+	act_answer(ctx, ask_of(m), control_ran, .code = ERR_UNSUPPORTED,
+	    .error = arena_printf(&a,
+		"Clusters cannot be paused or resumed until the upgrade is "
+		"complete: %s",
+		control_upgrade_blocker(ctx, ca->now, &a)));
+	arena_fini(&a);
 }

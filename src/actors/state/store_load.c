@@ -73,6 +73,7 @@ become(struct store_actor *s, struct ctx *ctx, struct control *control)
 	buf_init(&b);
 	control_pack(&b, control);
 	act_send(ctx, app_of(ctx)->control, control_load, .serial = s->serial,
+	    .created = store_was_created(s->store),
 	    .snapshot = { (uint8_t *)b.data, b.len });
 	buf_fini(&b);
 }

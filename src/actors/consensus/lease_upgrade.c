@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The feature levels of the daemons that share a database. They have no list of
+ * members, so a daemon counts until it was restarted or has long been silent.
+ */
+#include "config.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "actors/consensus/lease_state.h"
+#include "control/feature.h"
+
+#define SILENCE DUR_S(60)
+/* Rows of lease_node are kept for this long. */
+#define ALL_ROWS DUR_S(86400)
+
+static void
+note_outdated(void *arg, const struct lease_node *n)
+{
+	struct lease_actor *l = arg;
+
+	snprintf(l->upgrade_blocker, sizeof l->upgrade_blocker,
+	    "%.255s runs the previous release. Upgrade it, or stop it for a "
+	    "minute",
+	    n->uri[0] != '\0' ? n->uri : n->host);
+	if (strcmp(n->token, l->row.holder) == 0)
+		l->outdated_epoch = l->row.epoch;
+}
+
+enum err_code
+lease_find_outdated(struct lease_actor *l, struct ctx *ctx, struct err *err)
+{
+	mono_t now = act_now(ctx);
+
+	/* During an outage of the database, all daemons are silent. */
+	if (l->met.us == 0 || mono_sub(now, l->met).us > DUR_S(LEASE_S).us)
+		l->connected = now;
+	l->upgrade_blocker[0] = '\0';
+	return lease_outdated_nodes(l->store,
+	    mono_sub(now, l->connected).us < SILENCE.us ? ALL_ROWS : SILENCE,
+	    note_outdated, l, err);
+}
+
+/* The previous release checks the schema version only when it starts. */
+bool
+lease_must_evict(const struct lease_actor *l, struct ctx *ctx)
+{
+	if (l->outdated_epoch == 0 || l->outdated_epoch != l->row.epoch ||
+	    !app_of(ctx)->daemon ||
+	    consensus_active_level(ctx) < FEATURE_SUPPORTED)
+		return false;
+	act_log(ctx, LOG_ERROR,
+	    "The active node %s runs the previous release, but feature level "
+	    "%d is active. Taking over. Stop that daemon and upgrade it",
+	    l->row.host, FEATURE_SUPPORTED);
+	return true;
+}
