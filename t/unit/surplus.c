@@ -109,6 +109,20 @@ test_recall(struct arena *a)
 	}
 }
 
+static void
+test_except(struct arena *a)
+{
+	struct surplus s;
+
+	surplus_sets_except(&s, U ":1-10," V ":1-9", U ":1-9," V ":1-3", V, a,
+	    NULL);
+	is_str(s.text, U ":10", "only the source's own GTIDs are excluded");
+	surplus_states_except(&s, &(struct surplus_state){ "0-1-10,0-2-46",
+	    "0-2-46" }, &(struct surplus_state){ "0-1-9,0-2-40", "0-1-9" }, 2,
+	    a, NULL);
+	is_str(s.text, "0-1-10", "likewise on MariaDB");
+}
+
 int
 main(void)
 {
@@ -134,6 +148,7 @@ main(void)
 	    &err) != ERR_NONE, "not a state");
 	test_unlogged(&a);
 	test_recall(&a);
+	test_except(&a);
 	arena_fini(&a);
 	return tap_done();
 }

@@ -35,6 +35,31 @@ run_compared(struct lane *l, const struct surplus *s)
 		lane_done(l);
 }
 
+/*
+ * Whether the server is receiving from the other one, directly or through
+ * intermediate sources. A source sends a transaction before it commits it, so
+ * the server can then be ahead by the source's own transactions. Without a
+ * connection these still count: the source may have lost them in a crash.
+ */
+static bool
+is_receiving(struct lane *l)
+{
+	const struct instance *in = run_in(l->run, l->server);
+	struct key other = run_in(l->run, lane_step(l)->to)->key;
+	const struct world *w = l->run->world;
+
+	for (size_t i = 0; i < w->n && in->io_state == THREAD_RUNNING; i++) {
+		const struct member *source = world_find(w, in->source_key);
+
+		if (key_eq(in->source_key, other))
+			return true;
+		if (source == NULL)
+			break;
+		in = source->in;
+	}
+	return false;
+}
+
 static void
 compare_sets(struct lane *l)
 {
@@ -42,8 +67,9 @@ compare_sets(struct lane *l)
 	struct err err = ERR_INIT;
 	struct surplus s;
 
-	if (surplus_sets(&s, run_in(l->run, l->server)->executed_gtid_set,
-		to->executed_gtid_set, &l->arena, &err) != ERR_NONE)
+	if (surplus_sets_except(&s, run_in(l->run, l->server)->executed_gtid_set,
+		to->executed_gtid_set, is_receiving(l) ? to->server_uuid : "",
+		&l->arena, &err) != ERR_NONE)
 		lane_fail(l, err.code, "%s", err.text);
 	else
 		run_compared(l, &s);
@@ -81,7 +107,9 @@ on_other_state(struct lane *l)
 
 	if (other.log == NULL)
 		return;
-	if (surplus_states(&more, &has, &other, &l->arena, &err) != ERR_NONE) {
+	if (surplus_states_except(&more, &has, &other,
+		is_receiving(l) ? run_in(l->run, s->to)->server_id : 0,
+		&l->arena, &err) != ERR_NONE) {
 		lane_fail(l, err.code, "%s", err.text);
 		return;
 	}

@@ -15,6 +15,14 @@ enum err_code
 surplus_sets(struct surplus *out, const char *has, const char *other,
     struct arena *a, struct err *err)
 {
+	return surplus_sets_except(out, has, other, "", a, err);
+}
+
+enum err_code
+surplus_sets_except(struct surplus *out, const char *has, const char *other,
+    const char *uuid, struct arena *a, struct err *err)
+{
+	struct gtid_uuid origin;
 	struct gtid_set x, y, more;
 	enum err_code code;
 	struct buf b;
@@ -29,6 +37,8 @@ surplus_sets(struct surplus *out, const char *has, const char *other,
 		code = gtid_set_parse(&y, other, err);
 	if (code == ERR_NONE) {
 		gtid_set_subtract(&more, &x, &y);
+		if (gtid_uuid_parse(&origin, uuid, NULL) == ERR_NONE)
+			gtid_set_remove_uuid(&more, origin);
 		gtid_set_text(&more, &b);
 		out->count = gtid_set_count(&more);
 		out->text = arena_strdup(a, buf_text(&b));
@@ -143,6 +153,14 @@ enum err_code
 surplus_states(struct surplus *out, const struct surplus_state *has,
     const struct surplus_state *other, struct arena *a, struct err *err)
 {
+	return surplus_states_except(out, has, other, 0, a, err);
+}
+
+enum err_code
+surplus_states_except(struct surplus *out, const struct surplus_state *has,
+    const struct surplus_state *other, uint64_t server_id, struct arena *a,
+    struct err *err)
+{
 	struct state x, y;
 	enum err_code code = read_state(&x, has, a, err);
 	struct buf b;
@@ -158,6 +176,8 @@ surplus_states(struct surplus *out, const struct surplus_state *has,
 		    *logged = find(x.log, g);
 		uint64_t last = last_of(g, y.log, y.replicated);
 
+		if (server_id != 0 && g->server == server_id)
+			continue;
 		doubt(out, g, x.all, y.log, y.replicated, &last);
 		out->at_most |= takes_turns(g, last, x.all) ||
 		    (g->seq > last + 1 &&

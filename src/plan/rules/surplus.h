@@ -40,6 +40,16 @@ enum err_code surplus_states(struct surplus *out,
     struct arena *a, struct err *err);
 
 /*
+ * The same two, without the transactions that originated on one server: uuid ""
+ * and server id 0 exclude nothing.
+ */
+enum err_code surplus_sets_except(struct surplus *out, const char *has,
+    const char *other, const char *uuid, struct arena *a, struct err *err);
+enum err_code surplus_states_except(struct surplus *out,
+    const struct surplus_state *has, const struct surplus_state *other,
+    uint64_t server_id, struct arena *a, struct err *err);
+
+/*
  * For people, in a: "it has diverged by 3 transactions that OTHER lacks: ...".  count is
  * not 0.
  */
