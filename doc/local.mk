@@ -5,6 +5,7 @@ EXTRA_DIST += %D%/images/clusters.png %D%/images/cluster.png \
 	%D%/images/large.png %D%/images/plan.png %D%/images/recovery.png
 dist_doc_DATA += %D%/design.md %D%/differences.md
 dist_doc_DATA += %D%/analysis.md
+dist_doc_DATA += %D%/automatic-actions.md
 dist_doc_DATA += %D%/verdict.md
 dist_doc_DATA += %D%/configuration.md
 dist_doc_DATA += %D%/install.md

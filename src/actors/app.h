@@ -88,6 +88,13 @@ app_of(const struct ctx *ctx)
 	return act_app(ctx);
 }
 
+/* Whether this process takes over what an earlier one left unfinished. */
+static inline bool
+app_resumes_work(const struct app *app)
+{
+	return app->daemon && !app->noop;
+}
+
 static inline int
 home_pinned(const struct app *app, enum pinned which)
 {

@@ -99,6 +99,8 @@ rules_of(const struct failure *f)
 		.read_only = c->recover_non_writeable_primary,
 		.semi_sync_exact = c->enforce_exact_semi_sync_replicas,
 		.semi_sync_enough = c->recover_locked_semi_sync_primary,
+		.brake = { c->failover_brake_limit,
+		    DUR_S(c->failover_brake_window_seconds), f->in_flight },
 	};
 }
 

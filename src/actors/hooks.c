@@ -303,6 +303,11 @@ on_hooks_run(struct hooks *h, struct ctx *ctx, const struct msg *m)
 		j->limit = DUR_US(r->limit_us);
 	j->next = h->jobs;
 	h->jobs = j;
+	if (app_of(ctx)->noop) {
+		act_log(ctx, LOG_NOTICE, "-noop: %s are not run", r->key);
+		answer(h, ctx, j);
+		return;
+	}
 	go_on(h, ctx, j);
 }
 

@@ -298,6 +298,9 @@ check_dead_instances(struct config *c, struct err *err)
 		    CFG_dead_instance_poll_seconds_multiply_factor, err,
 		    "must be 1 or more, is %g",
 		    c->dead_instance_poll_seconds_multiply_factor);
+	if (c->failover_brake_limit > 0 && c->failover_brake_window_seconds == 0)
+		return config_fail(c, CFG_failover_brake_window_seconds, err,
+		    "must be at least 1 when FailoverBrakeLimit is set");
 	if (c->dead_instance_poll_seconds_max < c->instance_poll_seconds)
 		return config_fail(c, CFG_dead_instance_poll_seconds_max, err,
 		    "is %u, less than InstancePollSeconds, which is %u",

@@ -79,6 +79,10 @@ op_run_submit_to_kv(struct op_call *c)
 	if (op_arg(c, "clusterHint") != NULL &&
 	    (snap = view_cluster_arg(c)) == NULL)
 		return;
+	if (op_app(c)->noop) {
+		reply_error(c, "noop: %s is not carried out", c->op->name);
+		return;
+	}
 	c->memo = snap != NULL ? arena_strdup(&c->arena,
 	    failure_alias(view_control(c), snap)) : NULL;
 	op_ask(c, op_app(c)->kv, kv_submit, SUBMIT_LIMIT, on_settled,

@@ -13,6 +13,7 @@ src_ops_libops_a_SOURCES = \
 	%D%/admin.c \
 	%D%/analysis.c \
 	%D%/audit.c \
+	%D%/brake.c \
 	%D%/cluster.c \
 	%D%/cluster_change.c \
 	%D%/cluster_state.c \

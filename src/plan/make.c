@@ -71,6 +71,7 @@ plan_make(struct plan *p, const struct plan_request *r, const struct world *w,
 	fill_in(&whole);
 	p->op = arena_strdup(&p->arena, r->op);
 	p->stage = 0;
+	p->no_key_request = w->policy->no_key_request;
 	code = make(&m);
 	if (code != ERR_NONE) {
 		/* Arrays that grew meanwhile stay in the arena. */

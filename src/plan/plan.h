@@ -75,6 +75,9 @@ enum {
 	COMPARE_OWN = 4,     /* only what the server wrote itself: it replicates */
 };
 
+/* In step.number of START_RECEIVER: leave replica_net_timeout unchanged. */
+enum { START_KEEPS_TIMEOUT = 1 };
+
 struct step {
 	enum verb verb;
 	unsigned server; /* index into plan.server */
@@ -145,6 +148,7 @@ struct plan {
 	bool leaves_source;
 	/* A primary is missed meanwhile: nobody waits for servers that hang. */
 	bool brief;
+	bool no_key_request; /* from the policy, to show the statements */
 	/* What can only be decided when these steps are done: plan_make() is
 	 * called again with stage and what was read meanwhile, and appends. */
 	unsigned stage; /* 0: complete */
@@ -246,6 +250,12 @@ struct plan_policy {
 	const struct pgtid_rule *markers;
 	bool semi_sync_exact;  /* EnforceExactSemiSyncReplicas */
 	bool semi_sync_enough; /* RecoverLockedSemiSyncMaster */
+	/* Each is true when the named key is false. */
+	bool keep_net_timeout; /* ReconnectCheckLowersNetTimeout */
+	bool keep_io_thread;   /* KillIOThreadBeforeStop */
+	bool keep_long_writes; /* TakeoverKillsLongWrites */
+	bool keep_clients;     /* TakeoverKillsClients */
+	bool no_key_request;   /* RequestSourcePublicKey */
 	/* ReplicationCredentialsQuery; NULL or "": none. */
 	const char *credentials_query;
 	struct recover_policy recover;

@@ -304,18 +304,18 @@ option(struct buf *b, const char *word, const char *name, const char *value)
 /* Without TLS a password is sent only to who has shown its public key. */
 static void
 public_key(struct buf *b, const struct instance *in, const char *word,
-    const struct instance *like)
+    const struct instance *like, bool request_key)
 {
 	if (!oracle_since(in, 8, 0, 4))
 		return;
 	option(b, word, "PUBLIC_KEY_PATH", like->public_key_path);
-	if (!like->allow_tls || like->get_public_key.v)
+	if ((request_key && !like->allow_tls) || like->get_public_key.v)
 		buf_printf(b, ", GET_%s_PUBLIC_KEY = 1", word);
 }
 
 static void
 channel_like(struct buf *b, const struct instance *in, const char *word,
-    const struct instance *like)
+    const struct instance *like, bool request_key)
 {
 	option(b, word, "SSL_CAPATH", like->ssl_capath);
 	option(b, word, "SSL_CIPHER", like->ssl_cipher);
@@ -328,7 +328,7 @@ channel_like(struct buf *b, const struct instance *in, const char *word,
 		option(b, word, "TLS_VERSION", like->tls_version);
 	if (oracle_since(in, 8, 0, 19))
 		option(b, word, "TLS_CIPHERSUITES", like->tls_ciphersuites);
-	public_key(b, in, word, like);
+	public_key(b, in, word, like, request_key);
 	if (like->connect_retry > 0)
 		buf_printf(b, ", %s_CONNECT_RETRY = %" PRIu64, word,
 		    like->connect_retry);
@@ -367,7 +367,7 @@ sql_credentials(struct buf *b, const struct instance *in,
 	    (like != NULL && like->allow_tls))
 		buf_printf(b, ", %s_SSL = 1", word);
 	if (like != NULL)
-		channel_like(b, in, word, like);
+		channel_like(b, in, word, like, !a->no_key_request);
 	for_channel(b, in);
 }
 

@@ -91,6 +91,7 @@ struct sql_account {
 	/* NULL, or a replica of the same source: the rest of the channel is to be
 	 * as its is: TLS, public key, how it connects again. */
 	const struct instance *like;
+	bool no_key_request; /* GET_SOURCE_PUBLIC_KEY only if "like" has it */
 };
 void sql_credentials(struct buf *b, const struct instance *in,
     const struct sql_account *a);

@@ -189,7 +189,8 @@ statements(const struct plan *p, const struct step *s, struct buf *out)
 	const struct instance *in = known(p, s->server);
 	struct sql_account hidden = { .user = s->text[0] != '\0' ? s->text :
 		"?", .password = "?", .like = s->verb == DO_SET_CREDENTIALS &&
-			s->number != 0 ? known(p, s->to) : NULL };
+			s->number != 0 ? known(p, s->to) : NULL,
+		.no_key_request = p->no_key_request };
 	struct sql_source to = { .heartbeat = "" };
 	struct sql_ask ask = { .step = s, .in = in, .to = &to,
 		.account = &hidden, .super = s->number != 0 };

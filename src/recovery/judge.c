@@ -7,6 +7,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "control/record.h"
+
 static const struct {
 	const char *name, *text;
 	bool forced;
@@ -139,6 +141,48 @@ of_switch(const struct judge_case *c)
 	    "recoveries are disabled globally: enable-global-recoveries" : NULL;
 }
 
+static const char *
+of_pause(const struct judge_case *c, struct arena *a)
+{
+	const struct control_cluster_record *r =
+	    record_of(c->control, c->failed);
+	char until[WALL_TEXT_MAX], primary[KEY_TEXT_MAX];
+
+	if (!record_is_paused(r, c->now))
+		return NULL;
+	wall_text(r->pause_end, until);
+	return arena_printf(a, "the cluster is paused by %s until %s (%.200s). "
+	    "To resume: orchestrator-client -c resume-cluster -i %s",
+	    r->pause_owner, until, r->pause_reason,
+	    key_text(r->primary, primary));
+}
+
+/* Applies to the recoveries that make a server writable. */
+static const char *
+of_conflict(const struct judge_case *c, enum recovery_kind kind,
+    struct arena *a)
+{
+	const struct control_cluster_record *r =
+	    record_of(c->control, c->failed);
+	char primary[KEY_TEXT_MAX];
+
+	if (r == NULL || !r->conflict ||
+	    (!recovery_kind_promotes(kind) && kind != RECOVERY_READ_ONLY))
+		return NULL;
+	return arena_printf(a, "the primary is ambiguous (recorded: %s; "
+	    "writable: %.200s). To choose one: orchestrator-client "
+	    "-c set-cluster-primary -i HOST:PORT",
+	    key_text(r->primary, primary), r->writers);
+}
+
+static const char *
+of_brake(const struct judge_case *c, enum recovery_kind kind, struct arena *a)
+{
+	if (c->control == NULL || !recovery_kind_promotes(kind))
+		return NULL;
+	return brake_check(&c->rules.brake, c->control, c->failed, c->now, a);
+}
+
 /* An operation's own lock is no matter: it gives way. */
 static const char *
 of_maintenance(const struct judge_case *c, struct arena *a)
@@ -217,6 +261,8 @@ recovery_judge(struct judgement *j, const struct judge_case *c,
 	    "it was not seen twice yet");
 	put(j, GATE_NODE, c->elsewhere);
 	put(j, GATE_SWITCH, of_switch(c));
+	put(j, GATE_PAUSE, of_pause(c, a));
+	put(j, GATE_CONFLICT, of_conflict(c, j->kind, a));
 	put(j, GATE_FILTER, of_filter(c, j->kind, a));
 	put(j, GATE_HOST, !c->rules.host_ignored ? NULL : arena_printf(a,
 	    "RecoveryIgnoreHostnameFilters names %s", c->failed.host));
@@ -226,6 +272,7 @@ recovery_judge(struct judgement *j, const struct judge_case *c,
 	put(j, GATE_MAINTENANCE, of_maintenance(c, a));
 	put(j, GATE_HOOK, of_hook(c, a));
 	put_blocker(j, c, a);
+	put(j, GATE_BRAKE, of_brake(c, j->kind, a));
 	for (unsigned g = 0; g < GATES; g++)
 		j->gate[g].counts = !(c->forced && gates[g].forced);
 	return find_closed(j);

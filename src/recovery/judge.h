@@ -15,6 +15,7 @@
 #include "analysis/analysis.h"
 #include "control/control.h"
 #include "control/recovery_kind.h"
+#include "recovery/brake.h"
 
 enum gate {
 #define GATE(symbol, name, forced, text) GATE_##symbol,
@@ -38,6 +39,7 @@ struct judge_rules {
 	bool read_only;		  /* RecoverNonWriteableMaster */
 	bool semi_sync_exact;	  /* EnforceExactSemiSyncReplicas */
 	bool semi_sync_enough;	  /* RecoverLockedSemiSyncMaster */
+	struct brake brake;
 };
 
 struct judge_case {

@@ -2,6 +2,7 @@
 noinst_LIBRARIES += src/recovery/librecovery.a
 src_recovery_librecovery_a_CPPFLAGS = $(AM_CPPFLAGS) $(PCRE2_CFLAGS)
 src_recovery_librecovery_a_SOURCES = \
+	%D%/brake.c %D%/brake.h \
 	%D%/concerns.def %D%/forecast.c %D%/forecast.h \
 	%D%/forecast_concern.c %D%/forecast_show.c \
 	%D%/gates.def %D%/vacancy.c %D%/vacancy.h %D%/judge.c %D%/judge.h \

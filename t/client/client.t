@@ -325,6 +325,8 @@ my @row = (
 	      Analysis => 'MultipleWritableMasters',
 	      ClusterDetails => { ClusterName => 'a:3306' } } ]),
 	  "a:3306 (cluster a:3306): MultipleWritableMasters; Run this\n" ],
+	[ 'release-failover-brake', 'release-failover-brake',
+	  ok_env('released'), "released\n" ],
 	[ 'failover-verdict', 'failover-verdict?format=words',
 	  [ 200, '["yes main: a","NO  b: c"]' ], "yes main: a\nNO  b: c\n" ],
 	[ 'failover-verdict -a main', 'failover-verdict/main?format=words',

@@ -96,6 +96,12 @@ t_sim_takeover_t_SOURCES = %D%/takeover.c %D%/recovery_stage.h
 t_sim_takeover_t_CPPFLAGS = $(SIM_CPPFLAGS)
 t_sim_takeover_t_LDADD = $(SIM_LDADD)
 
+check_PROGRAMS += %D%/switches.t
+TESTS += %D%/switches.t
+t_sim_switches_t_SOURCES = %D%/switches.c %D%/recovery_stage.h
+t_sim_switches_t_CPPFLAGS = $(SIM_CPPFLAGS)
+t_sim_switches_t_LDADD = $(SIM_LDADD)
+
 # what is remembered
 SIM_REMEMBER = %D%/remember.t
 check_PROGRAMS += $(SIM_REMEMBER)

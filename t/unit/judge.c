@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "control/record.h"
 #include "recovery/judge.h"
 #include "tap.h"
 #include "unit/control_do.h"
@@ -195,6 +196,96 @@ test_elsewhere(void)
 	    "unless something else is in the way");
 }
 
+static void
+test_record(void)
+{
+	const struct control_cluster_record *r;
+	struct judge_case c;
+
+	reset();
+	DO(create_cluster, .at = AT(0), .primary = DB(1), .name = "db1:3306");
+	DO(pause_cluster, .at = AT(0), .key = DB(1), .owner = "ann",
+	    .reason = "restore", .duration = DUR_S(200));
+	c = allowed();
+	both(c, GATE_PAUSE, "resume-cluster -i db1:3306", GATES, "paused");
+	c.code = ANALYSIS_LOCKED_SEMI_SYNC_PRIMARY;
+	c.rules.semi_sync_enough = true;
+	judged(&c, GATE_PAUSE, "by ann", "a pause also stops repairs");
+	c.now = AT(200);
+	judged(&c, GATES, "", "the pause has expired");
+	DO(resume_cluster, .at = AT(1), .key = DB(1));
+
+	r = record_of(now_state, DB(1));
+	DO(update_cluster, .at = AT(2), .cluster = r->id,
+	    .revision = r->revision, .writers = "db2:3306", .conflict = true);
+	c = allowed();
+	both(c, GATE_CONFLICT, "-c set-cluster-primary -i HOST:PORT",
+	    GATE_CONFLICT, "a conflict blocks promotions");
+	c.code = ANALYSIS_READ_ONLY_PRIMARY;
+	c.rules.read_only = c.rules.intermediate_filter = true;
+	both(c, GATE_CONFLICT, "db2:3306", GATE_CONFLICT, "and read-only repair");
+	c.code = ANALYSIS_DEAD_INTERMEDIATE;
+	judged(&c, GATES, "", "but not an intermediate recovery");
+}
+
+/* A finished primary failover in a cluster of its own. */
+static void
+add_failover(const char *uid, struct key failed, int at, bool forced,
+    bool successful)
+{
+	is_int(DO(begin_recovery, .at = AT(at), .uid = uid,
+	    .kind = "MasterRecovery", .failed = failed, .cluster = uid,
+	    .forced = forced, .token = "me"), ERR_NONE, "failover %s", uid);
+	DO(end_recovery, .at = AT(at), .uid = uid, .token = "me",
+	    .successful = successful);
+}
+
+static struct judge_case
+with_brake(int now)
+{
+	struct judge_case c = allowed();
+
+	c.rules.brake = (struct brake){ .limit = 2, .window = DUR_S(300) };
+	c.now = AT(now);
+	return c;
+}
+
+static void
+test_brake(void)
+{
+	struct key in_flight[] = { DB(2), DB(4) };
+	struct judge_case c;
+
+	reset();
+	add_failover("first", DB(2), 0, false, false);
+	add_failover("retry", DB(2), 50, false, false);
+	add_failover("manual", DB(3), 50, true, true);
+	c = with_brake(100);
+	c.rules.brake.in_flight = (struct keys){ .at = in_flight, .n = 1 };
+	judged(&c, GATES, "", "retries and manual failovers do not count");
+	c.rules.brake.in_flight.n = 2;
+	both(c, GATE_BRAKE, "release-failover-brake", GATES,
+	    "a registration in flight counts");
+	add_failover("second", DB(4), 60, false, true);
+	both(with_brake(100), GATE_BRAKE, "2 in 300 s", GATES, "limit reached");
+	both(with_brake(351), GATES, "", GATES, "the window has moved on");
+
+	DO(set_attribute, .at = AT(100), .host = BRAKE_HOST, .name = BRAKE_NAME,
+	    .value = BRAKE_ENGAGED);
+	both(allowed(), GATES, "", GATES, "no limit, no brake");
+	c = with_brake(200);
+	c.failed = DB(2);
+	judged(&c, GATES, "", "an admitted failover is retried");
+	c.now = AT(86400);
+	judged(&c, GATE_BRAKE, "blocked", "an engaged brake holds a day later");
+	c.code = ANALYSIS_DEAD_INTERMEDIATE;
+	c.rules.intermediate_filter = true;
+	judged(&c, GATES, "", "other recoveries are not limited");
+	DO(set_attribute, .at = AT(110), .host = BRAKE_HOST, .name = BRAKE_NAME,
+	    .value = BRAKE_RELEASED);
+	both(with_brake(120), GATES, "", GATES, "a release restarts the count");
+}
+
 int
 main(void)
 {
@@ -205,6 +296,8 @@ main(void)
 	test_control();
 	test_table();
 	test_elsewhere();
+	test_record();
+	test_brake();
 	arena_fini(&arena);
 	return tap_done();
 }

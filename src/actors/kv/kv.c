@@ -116,7 +116,7 @@ ask(struct kv *kv, struct ctx *ctx)
 
 		s->shown.used = kv_is_used(c->config, i) && (i != KV_FAR ||
 		    acts(ctx));
-		s->due &= s->shown.used;
+		s->due &= s->shown.used && !app_of(ctx)->noop;
 		if (!s->due || s->serial != 0 || comes_later(kv, i) ||
 		    act_now(ctx).us < s->not_before.us)
 			continue;

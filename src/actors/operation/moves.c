@@ -365,7 +365,7 @@ on_moves_begin(struct moves *mo, struct ctx *ctx, bool placed)
 	for (size_t i = 0; i < n; i++) {
 		struct kept *k = &mo->kept[i];
 
-		if (mo->n < MOVES_MAX && app_of(ctx)->daemon)
+		if (mo->n < MOVES_MAX && app_resumes_work(app_of(ctx)))
 			resume(mo, ctx, k);
 		mem_free(k->id);
 		mem_free(k->bytes);

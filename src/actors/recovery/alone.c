@@ -17,8 +17,10 @@
 #include "actors/discovery/cluster.h"
 #include "actors/consensus/consensus.h"
 #include "actors/session/guard.h"
+#include "actors/state/control.h"
 #include "base/mem.h"
 #include "config/conf.h"
+#include "control/record.h"
 #include "analysis/alone.h"
 
 #define LOOK_EVERY DUR_MS(250)
@@ -52,7 +54,7 @@ static bool
 is_wanted(struct ctx *ctx)
 {
 	const struct config_shared *c = config_ref(ctx);
-	bool yes = c->config->raft_fence_when_alone;
+	bool yes = c->config->raft_fence_when_alone && !app_of(ctx)->noop;
 
 	shared_unref(c);
 	return yes;
@@ -126,6 +128,16 @@ begin(struct lonely *al, struct ctx *ctx, const struct member *m,
 	guard_say(&f->guard, ctx);
 }
 
+static bool
+is_paused(struct ctx *ctx, struct key key)
+{
+	const struct control_shared *c = control_shared_ref(ctx);
+	bool yes = record_is_paused(record_of(c->control, key), act_wall(ctx));
+
+	shared_unref(c);
+	return yes;
+}
+
 struct looking {
 	struct lonely *al;
 	struct ctx *ctx;
@@ -141,7 +153,7 @@ look_at(void *arg, const char *name, void *snap)
 	(void)name;
 	for (size_t i = 0; i < s->n; i++)
 		if (alone_judge(s->members, s->n, i, l->al->lost_wall, &lost)
-		    == ALONE_FENCE)
+		    == ALONE_FENCE && !is_paused(l->ctx, s->members[i].in->key))
 			begin(l->al, l->ctx, &s->members[i], lost);
 }
 

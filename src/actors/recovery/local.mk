@@ -5,6 +5,7 @@ src_actors_libactors_a_SOURCES += \
 	%D%/recoveries.h \
 	%D%/recoveries_back.c \
 	%D%/recoveries_deaf.c \
+	%D%/recoveries_brake.c \
 	%D%/recoveries_doubt.c \
 	%D%/recoveries_fence.c \
 	%D%/recoveries_found.c \

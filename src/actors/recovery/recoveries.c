@@ -364,11 +364,13 @@ recover(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
 {
 	struct judgement j;
 
+	f->in_flight = brake_in_flight(rs, f);
 	if (rs->running >= AT_ONCE)
 		act_log(ctx, LOG_INFO, "%s waits: %u recoveries run", t->text,
 		    rs->running);
 	else if (!failure_judge(f, ctx, code, false, &j) && !vacant_may(t, &j)) {
 		tell_why(t, ctx, f, &j);
+		brake_engage(rs, ctx, f, &j);
 		write_blocked(t, ctx, f, &j);
 		leave_rest(rs, ctx, t, f, &j);
 	} else if (j.kind == RECOVERY_READ_ONLY &&
@@ -545,8 +547,10 @@ on_recovery_wanted(struct recoveries *rs, struct ctx *ctx,
 		    .cluster = f.cluster, .alias = f.alias,
 		    .replica_count = f.an->facts.replicas,
 		    .replicas = f.replicas, .node = app_of(ctx)->hostname,
-		    .token = app_of(ctx)->token, .period = DUR_S(60 * (int64_t)
-			f.config->config->
+		    .token = app_of(ctx)->token,
+		    /* With -noop, the hooks are left for the next daemon. */
+		    .period = app_of(ctx)->noop ? DUR_ZERO :
+			DUR_S(60 * (int64_t)f.config->config->
 			failure_detection_period_block_minutes));
 		t->state = DETECTING;
 		t->serial = trouble_command(ctx, &b);

@@ -16,6 +16,7 @@
 
 #include "actors/recovery/recoveries_state.h"
 #include "base/mem.h"
+#include "control/record.h"
 #include "plan/plan.h"
 #include "analysis/witness.h"
 
@@ -85,9 +86,17 @@ replica(const struct failure *f, uint32_t i)
 	    i]];
 }
 
+/* 0: not sent. The switches also stop a check that has already begun. */
 static uint32_t
-restart_receiver(struct ctx *ctx, const struct member *r)
+restart_receiver(struct ctx *ctx, const struct failure *f,
+    const struct member *r)
 {
+	const struct control *c = f->control->control;
+
+	if (!f->config->config->replica_reconnect_check ||
+	    control_recoveries_disabled(c) ||
+	    record_is_paused(record_of(c, f->key), act_wall(ctx)))
+		return 0;
 	return trouble_move(ctx, "restart-receiver", r->in->key, KEY_NONE);
 }
 
@@ -105,7 +114,7 @@ ask_one(struct ctx *ctx, const struct failure *f, const char *but,
 		    strcmp(key_text(r->in->key, key), but) == 0)
 			continue;
 		strcpy(witness, key);
-		return restart_receiver(ctx, r);
+		return restart_receiver(ctx, f, r);
 	}
 	return 0;
 }
@@ -144,8 +153,10 @@ doubt_raised(struct recoveries *rs, struct ctx *ctx, struct failure *f)
 		return;
 	d = find_or_add(rs, f->key);
 	f->verdict.confirmed = true;
+	/* The brake holds back failovers, not the detection of failures. */
 	if (act_now(ctx).us < d->again.us ||
-	    !failure_judge(f, ctx, dead_code(&f->an->facts), false, &j)) {
+	    (!failure_judge(f, ctx, dead_code(&f->an->facts), false, &j) &&
+		!judgement_open(&j, GATE_BRAKE))) {
 		owe(ctx, d);
 		return;
 	}
@@ -189,8 +200,7 @@ ask_others(struct ctx *ctx, struct doubt *d, const struct failure *f)
 		if (!can_tell(r) ||
 		    strcmp(key_text(r->in->key, key), d->witness) == 0)
 			continue;
-		*o = (struct other){ .asked = restart_receiver(ctx,
-		    r) };
+		*o = (struct other){ .asked = restart_receiver(ctx, f, r) };
 		strcpy(o->text, key);
 		d->others++;
 	}
@@ -218,7 +228,7 @@ insist_on(struct ctx *ctx, const struct failure *f, struct other *o)
 
 		if (can_tell(r) &&
 		    strcmp(key_text(r->in->key, key), o->text) == 0)
-			o->asked = restart_receiver(ctx, r);
+			o->asked = restart_receiver(ctx, f, r);
 	}
 	return o->asked != 0;
 }

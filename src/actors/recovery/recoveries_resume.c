@@ -129,7 +129,7 @@ resume_all(struct recoveries *rs, struct ctx *ctx,
 		    && strcmp(r->token, owner) == 0))
 			continue;
 		inherit(rs, ctx, r, resuming);
-		promoted = app_of(ctx)->daemon && !resuming &&
+		promoted = app_resumes_work(app_of(ctx)) && !resuming &&
 		    r->successor[0] != '\0';
 		if (resuming || promoted)
 			adopt(ctx, r, owner);
@@ -137,7 +137,7 @@ resume_all(struct recoveries *rs, struct ctx *ctx,
 			resume_complete(rs, ctx, r);
 	}
 	shared_unref(c);
-	if (!app_of(ctx)->daemon)
+	if (!app_resumes_work(app_of(ctx)))
 		return;
 	/* What was adopted is ours by then. */
 	command_pack(&b, crash_recoveries, .at = act_wall(ctx),

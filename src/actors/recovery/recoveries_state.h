@@ -88,6 +88,7 @@ struct recoveries {
 	mono_t found_until;
 	unsigned running;
 	timer_ref tick;
+	mono_t brake_retry; /* recoveries_brake.c */
 	mono_t due; /* when that comes; 0: it is not set */
 	uint32_t half; /* the rest of a takeover, of that old primary */
 	char half_old[KEY_TEXT_MAX];
@@ -172,6 +173,13 @@ void doubt_looked(struct recoveries *rs, struct ctx *ctx,
     const struct msg *m);
 void doubt_asked(struct recoveries *rs, struct ctx *ctx, const struct msg *m);
 void doubt_free(struct recoveries *rs);
+
+/* recoveries_brake.c */
+/* Primaries whose automatic failover is being registered; allocated in f. */
+struct keys brake_in_flight(const struct recoveries *rs, struct failure *f);
+/* Engages the brake if it is the only gate that blocks this failover. */
+void brake_engage(struct recoveries *rs, struct ctx *ctx,
+    const struct failure *f, const struct judgement *j);
 
 /* recoveries_deaf.c: a replica was to connect anew to its source, and that is over */
 void deaf_asked(struct recoveries *rs, struct ctx *ctx, const char *replica,

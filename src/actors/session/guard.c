@@ -47,6 +47,8 @@ guard_say(struct guard *g, struct ctx *ctx)
 					  "SELECT @@server_id";
 
 	assert(g->said == 0);
+	if (app_of(ctx)->noop)
+		return;
 	/* Behind a commit that hangs it would wait for a year, and take effect when the
 	 * server has long had another part. */
 	if (g->known)

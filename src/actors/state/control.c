@@ -87,8 +87,8 @@ limits_now(const struct control_actor *ca, struct ctx *ctx)
 	    control_limits(c->config, act_wall(ctx));
 
 	/* In a group who begins to lead sees to them, and goes on with some. */
-	limits.process = app_of(ctx)->daemon && !control_is_replicated(ctx) ?
-	    ca->owner : "";
+	limits.process = app_resumes_work(app_of(ctx)) &&
+	    !control_is_replicated(ctx) ? ca->owner : "";
 	shared_unref(c);
 	return limits;
 }
@@ -416,7 +416,7 @@ on_control_load(struct control_actor *ca, struct ctx *ctx,
 	if (l->created || (app_of(ctx)->daemon && !app_of(ctx)->noop))
 		control_upgrade_standalone(ca, ctx);
 	control_set_timer(ca, ctx);
-	if (!ca->loaded && app_of(ctx)->daemon)
+	if (!ca->loaded && app_resumes_work(app_of(ctx)))
 		end_old_locks(ca, ctx);
 	ca->loaded = true;
 	control_answer_wait(ca, ctx);

@@ -623,13 +623,15 @@ static void
 set_credentials(struct lane *l, const struct sql_account *account)
 {
 	struct before *b = run_before(l, BEFORE_GONE, l->server);
+	struct sql_account wanted = *account;
 	struct buf text;
 
 	b->text = "its replication user and password were changed";
 	list_begin(l);
 	l->list_secret = true;
 	buf_init(&text);
-	sql_credentials(&text, in_of(l), account);
+	wanted.no_key_request = l->run->world->policy->no_key_request;
+	sql_credentials(&text, in_of(l), &wanted);
 	list_add(l, buf_text(&text));
 	buf_fini(&text);
 	list_send(l, on_credentials_set);

@@ -196,7 +196,8 @@ add_threads(struct lane *l, const struct instance *in)
 	buf_init(&b);
 	if (start_io || start_sql)
 		run_prepare_semi_sync(l);
-	if (stop_io && says_goodbye(l, in))
+	if (stop_io && says_goodbye(l, in) &&
+	    !l->run->world->policy->keep_io_thread)
 		list_add(l, kill_receiver);
 #define ADD(word) \
 	(buf_reset(&b), sql_threads(&b, in, (word)), list_add(l, buf_text(&b)))
@@ -449,7 +450,8 @@ begin_start_receiver(struct lane *l)
 {
 	const struct instance *in = in_of(l);
 
-	if (sql_is_mariadb(in) || thread_is_on(in->io_state)) {
+	if (sql_is_mariadb(in) || thread_is_on(in->io_state) ||
+	    lane_step(l)->number == START_KEEPS_TIMEOUT) {
 		start_receiver(l);
 		return;
 	}

@@ -274,10 +274,11 @@ freeze(struct takeover *k)
 	send_ahead(k, acks);
 	catch_up(k, LEVEL_MS, make_patience(m, k->t), "so that little is left when writes "
 	    "stop");
-	make_step(m, (struct step){ .verb = DO_END_CLIENTS, .server = so,
-		.to = PLAN_NOBODY, .number = 1, .limit = FREEZE_LIMIT,
-		.why = "all others would have to wait for writes that take "
-		       "long" });
+	if (!m->w->policy->keep_long_writes)
+		make_step(m, (struct step){ .verb = DO_END_CLIENTS, .server = so,
+			.to = PLAN_NOBODY, .number = 1, .limit = FREEZE_LIMIT,
+			.why = "all others would have to wait for writes that take "
+			       "long" });
 	make_step(m, (struct step){ .verb = DO_READ_ONLY, .server = so,
 		.to = PLAN_NOBODY, .number = 1, .limit = FREEZE_LIMIT,
 		.why = "no more writes here" });
@@ -357,9 +358,10 @@ thaw(struct takeover *k)
 		make_step(m, (struct step){ .verb = DO_STOP, .server = st,
 			.to = PLAN_NOBODY, .limit = MAKE_HASTE,
 			.why = "it follows nobody any more" });
-	make_step(m, (struct step){ .verb = DO_END_CLIENTS, .server = so,
-		.to = PLAN_NOBODY, .limit = FREEZE_LIMIT,
-		.why = "they are to find the new primary" });
+	if (!m->w->policy->keep_clients)
+		make_step(m, (struct step){ .verb = DO_END_CLIENTS, .server = so,
+			.to = PLAN_NOBODY, .limit = FREEZE_LIMIT,
+			.why = "they are to find the new primary" });
 }
 
 static void

@@ -87,6 +87,7 @@ make_restart_receiver(struct making *m)
 	if (code != ERR_NONE)
 		return code;
 	make_step(m, (struct step){ .verb = DO_START_RECEIVER, .server = 0,
+		.number = m->w->policy->keep_net_timeout ? START_KEEPS_TIMEOUT : 0,
 		.to = PLAN_NOBODY, .limit = MAKE_HASTE,
 		.why = "can it still connect to its source?" });
 	m->p->brief = true;

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The actor's part of the mass-outage brake; recovery/brake.h has the rules. */
+#include "config.h"
+
+#include "actors/recovery/recoveries_state.h"
+
+/* The command is repeated at this interval until the state shows it. */
+#define ENGAGE_RETRY DUR_S(1)
+
+struct keys
+brake_in_flight(const struct recoveries *rs, struct failure *f)
+{
+	struct key *keys;
+	size_t n = 0;
+
+	if (f->config->config->failover_brake_limit == 0)
+		return (struct keys){ 0 };
+	keys = arena_alloc(&f->arena, HASH_COUNT(rs->all) * sizeof *keys);
+	for (const struct trouble *t = rs->all; t != NULL; t = t->hh.next)
+		if (t->state == BEGINNING && t->wish == NULL &&
+		    recovery_kind_promotes(t->kind))
+			keys[n++] = trouble_key(t);
+	return (struct keys){ .at = keys, .n = n };
+}
+
+void
+brake_engage(struct recoveries *rs, struct ctx *ctx, const struct failure *f,
+    const struct judgement *j)
+{
+	const char *why = j->gate[GATE_BRAKE].why;
+	struct buf b = { 0 };
+
+	if (j->first != GATE_BRAKE || brake_is_engaged(f->control->control) ||
+	    act_now(ctx).us < rs->brake_retry.us)
+		return;
+	rs->brake_retry = mono_add(act_now(ctx), ENGAGE_RETRY);
+	command_pack(&b, set_attribute, .at = act_wall(ctx), .host = BRAKE_HOST,
+	    .name = BRAKE_NAME, .value = BRAKE_ENGAGED);
+	trouble_command(ctx, &b);
+	act_log(ctx, LOG_ERROR, "%s", why);
+	act_send(ctx, app_of(ctx)->audit, audit_add,
+	    .type = "engage-failover-brake", .host = f->key.host,
+	    .port = f->key.port, .cluster = f->cluster, .message = why);
+}
