@@ -105,6 +105,32 @@ test_secret(void)
 	link_fini(&b);
 }
 
+/* Either end may be the node with the lower feature level. */
+static void
+test_levels(void)
+{
+	static const uint8_t nonce[LINK_NONCE];
+
+	for (unsigned i = 0; i < 8; i++) {
+		struct link_hello upgraded = alice, other = bob;
+		struct err err = ERR_INIT;
+		bool calls = i & 1;
+		struct link a, b;
+
+		upgraded.level = 2;
+		upgraded.required = i & 2 ? 2 : 1;
+		other.level = i & 4 ? 2 : 1;
+		link_init(&a, calls, "s", &upgraded, nonce);
+		link_init(&b, !calls, "s", &other, nonce);
+		is_int(shake(&a, &b, 100, &err) && a.peer.level == other.level,
+		    other.level >= upgraded.required,
+		    "level %d, required %d: %s", (int)other.level,
+		    (int)upgraded.required, err.text);
+		link_fini(&a);
+		link_fini(&b);
+	}
+}
+
 /* Everything that a caller said, said again by somebody who listened. */
 static void
 test_replay(void)
@@ -209,6 +235,7 @@ main(void)
 {
 	test_talk();
 	test_secret();
+	test_levels();
 	test_replay();
 	test_damage();
 	test_garbage();

@@ -96,6 +96,20 @@ t_unit_filter_t_SOURCES = %D%/filter.c
 t_unit_filter_t_CPPFLAGS = $(CONFIG_TEST_CPPFLAGS)
 t_unit_filter_t_LDADD = $(LIBS_CONFIG)
 
+# cluster records
+UNIT_RECORD = %D%/record.t %D%/record_import.t %D%/record_sequences.t
+check_PROGRAMS += $(UNIT_RECORD)
+TESTS += $(UNIT_RECORD)
+t_unit_record_t_SOURCES = %D%/record.c %D%/record_do.h
+t_unit_record_t_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/t
+t_unit_record_t_LDADD = $(LIBS_TOPOLOGY) $(MSGPACK_LIBS)
+t_unit_record_import_t_SOURCES = %D%/record_import.c %D%/record_do.h
+t_unit_record_import_t_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/t
+t_unit_record_import_t_LDADD = $(LIBS_TOPOLOGY) $(MSGPACK_LIBS)
+t_unit_record_sequences_t_SOURCES = %D%/record_sequences.c %D%/record_do.h
+t_unit_record_sequences_t_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/t
+t_unit_record_sequences_t_LDADD = $(LIBS_TOPOLOGY) $(MSGPACK_LIBS)
+
 # control
 UNIT_CONTROL = %D%/control.t %D%/control_recovery.t %D%/replaced.t \
 	%D%/succession.t
