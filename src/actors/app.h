@@ -24,7 +24,6 @@ enum board_kind {
 	BOARD_LOGPOS,	/* "logpos": struct logpos_snap */
 	BOARD_MOVE,	/* id of an operation: struct move_shown */
 	BOARD_RAFT,	/* "raft": struct raft_shared; none: raft is off */
-	BOARD_PRIMARY,	/* cluster name: struct primary_shown */
 	BOARD_KV,	/* "kv": struct kv_shared */
 	BOARD_NEWS,	/* "news": struct news_snap */
 	BOARD_KINDS,

@@ -10,6 +10,9 @@
 #include "actors/consensus/consensus.h"
 #include "config/conf.h"
 
+/* A server that a new process has not reached by then may be gone for good. */
+#define MEMBERS_PROBED DUR_S(60)
+
 static void
 find_server(struct failure *f, struct ctx *ctx)
 {
@@ -42,6 +45,19 @@ failure_alias(const struct control *c, const struct cluster_snap *snap)
 	return alias != NULL ? alias : snap->name;
 }
 
+/* During a promotion the observed cluster and the recorded one differ in name. */
+static const char *
+recorded_alias(const struct failure *f)
+{
+	const struct control *c = f->control->control;
+	const char *alias = NULL;
+
+	if (record_has_role(c, f->key, ROLE_PRIMARY) ||
+	    tenure_is_interrupted(record_successor(c, f->key)))
+		alias = control_alias_override(c, record_of(c, f->key)->name);
+	return alias != NULL ? alias : failure_alias(c, f->snap);
+}
+
 static const char *
 replicas_of(struct failure *f)
 {
@@ -70,7 +86,7 @@ failure_open(struct failure *f, struct ctx *ctx, struct key key)
 	if (f->an == NULL)
 		return false;
 	f->cluster = f->snap->name;
-	f->alias = failure_alias(f->control->control, f->snap);
+	f->alias = recorded_alias(f);
 	f->replicas = replicas_of(f);
 	return true;
 }
@@ -105,31 +121,50 @@ rules_of(const struct failure *f)
 }
 
 bool
-failure_is_ours(const struct failure *f, const struct ctx *ctx)
+failure_is_managed(const struct failure *f)
 {
 	struct judge_rules rules = rules_of(f);
 
-	return rules.primary_filter && !rules.host_ignored &&
-	    !app_of(ctx)->noop &&
-	    !control_recoveries_disabled(f->control->control);
+	return rules.primary_filter && !rules.host_ignored;
+}
+
+bool
+failure_members_probed(const struct failure *f, struct ctx *ctx)
+{
+	wall_t started = app_of(ctx)->started;
+
+	if (wall_sub(act_wall(ctx), started).us >= MEMBERS_PROBED.us)
+		return true;
+	for (size_t i = 0; i < f->snap->n; i++)
+		if (f->snap->members[i].health.last_seen.us <= started.us)
+			return false;
+	return true;
 }
 
 bool
 failure_is_retried(const struct control *c, struct key key)
 {
-	const struct control_recovery *r, *last = NULL;
-	struct control_iter it;
-	bool primary;
+	return control_is_lost(c, key) &&
+	    (tenure_is_interrupted(record_successor(c, key)) ||
+		record_has_role(c, key, ROLE_PRIMARY));
+}
 
-	/* What failed before it was lost as a replica is not tried again. */
-	if (!control_is_lost(c, key) ||
-	    (control_lost_in(c, key, &primary) != NULL && !primary))
+/* Whether the failed server's successor is reachable, and need not be promoted again. */
+static bool
+successor_serves(const struct failure *f, struct ctx *ctx)
+{
+	const struct control_cluster_tenure *t =
+	    record_successor(f->control->control, f->key);
+	struct failure s;
+	bool serves;
+
+	if (t == NULL)
 		return false;
-	control_each(c, CONTROL_recovery, &it);
-	while ((r = control_next(&it)) != NULL)
-		if (key_eq(r->failed, key))
-			last = r;
-	return last != NULL && last->ended.us != 0 && !last->successful;
+	serves = failure_open(&s, ctx, t->primary) &&
+	    s.m->health.failures == 0 &&
+	    (!s.m->in->read_only || !instance_is_replica(s.m->in));
+	failure_close(&s);
+	return serves;
 }
 
 bool
@@ -143,6 +178,7 @@ failure_judge(struct failure *f, struct ctx *ctx, enum analysis_code code,
 		.code = code,
 		.confirmed = f->verdict.confirmed,
 		.forced = forced,
+		.successor_serves = successor_serves(f, ctx),
 		.failed = f->key,
 		.cluster = f->cluster,
 		.alias = f->alias,
@@ -169,7 +205,17 @@ failure_judge(struct failure *f, struct ctx *ctx, enum analysis_code code,
 #define LOST_FOR DUR_S(INT64_C(365) * 86400)
 #define LOSE_LIMIT DUR_S(20)
 
-void
+static uint32_t
+run_command(struct ctx *ctx, struct buf *b)
+{
+	uint32_t serial = act_request(ctx, app_of(ctx)->control, control_run,
+	    LOSE_LIMIT, .command = { (uint8_t *)b->data, b->len });
+
+	buf_fini(b);
+	return serial;
+}
+
+uint32_t
 failure_lose(struct ctx *ctx, struct key key)
 {
 	const struct config_shared *c = config_ref(ctx);
@@ -181,9 +227,67 @@ failure_lose(struct ctx *ctx, struct key key)
 	command_pack(&b, begin_downtime, .at = act_wall(ctx), .key = key,
 	    .owner = "orchestrator", .reason = CONTROL_LOST_IN_RECOVERY,
 	    .duration = minutes > 0 ? DUR_S(60 * minutes) : LOST_FOR);
-	act_request(ctx, app_of(ctx)->control, control_run, LOSE_LIMIT,
-	    .command = { (uint8_t *)b.data, b.len });
-	buf_fini(&b);
+	run_command(ctx, &b);
+	command_pack(&b, mark_lost, .at = act_wall(ctx), .key = key);
+	return run_command(ctx, &b);
+}
+
+/* ---- names ---- */
+
+/* Whether the configuration or the servers give the alias under the new name too. */
+static bool
+is_suggested(const struct failure *f, const char *alias, const char *name)
+{
+	const char *derived = config_cluster_alias(f->config->config, name);
+	bool found = derived != NULL && strcmp(derived, alias) == 0;
+
+	for (size_t i = 0; f->snap != NULL && i < f->snap->n; i++)
+		found |= f->snap->members[i].in->suggested_cluster_alias[0] !=
+		    '\0';
+	return found;
+}
+
+/* From: go/logic/topology_recovery.go, 3.2.6, checkAndRecoverDeadMaster(). */
+uint32_t
+failure_rename(const struct failure *f, struct ctx *ctx, const char *name,
+    const char *alias)
+{
+	const struct control *c = f->control->control;
+	const struct control_cluster_record *r = record_of(c, f->key);
+	const char *from = r != NULL ? r->name : f->cluster;
+	const char *domain = control_domain(c, from);
+	char primary[KEY_TEXT_MAX];
+	struct buf b = { 0 };
+
+	if (domain != NULL && domain[0] != '\0') {
+		command_pack(&b, set_attribute, .at = act_wall(ctx), .host = "*",
+		    .name = domain, .value = key_text(f->key, primary));
+		run_command(ctx, &b);
+	}
+	if (alias != NULL && control_alias_override(c, from) == NULL &&
+	    !is_suggested(f, alias, name)) {
+		command_pack(&b, set_alias_override, .at = act_wall(ctx),
+		    .cluster = name, .alias = alias);
+		run_command(ctx, &b);
+	}
+	command_pack(&b, rename_cluster, .at = act_wall(ctx), .from = from,
+	    .to = name);
+	return run_command(ctx, &b);
+}
+
+uint32_t
+failure_publish_name(const struct failure *f, struct ctx *ctx)
+{
+	const struct control *c = f->control->control;
+	const struct control_cluster_record *r = record_of(c, f->key);
+	struct key old = r != NULL ? record_tenure(c, r)->predecessor : f->key;
+
+	if (!f->m->in->read_only && !key_eq(old, f->key))
+		act_send(ctx, app_of(ctx)->kv, kv_promoted, .alias = f->alias,
+		    .host = f->key.host, .port = f->key.port,
+		    .old_host = old.host, .old_port = old.port);
+	return failure_rename(f, ctx, f->cluster, r == NULL ? NULL :
+	    config_cluster_alias(f->config->config, r->name));
 }
 
 /* ---- for hooks ---- */
@@ -232,7 +336,9 @@ failure_values(struct hook_values *v, struct ctx *ctx,
     const struct control *c, const struct control_recovery *r,
     const struct config *config, struct arena *a)
 {
-	const char *domain = control_domain(c, r->cluster);
+	const struct control_cluster_record *record = record_of(c, r->failed);
+	const char *domain = control_domain(c, record != NULL ? record->name :
+	    r->cluster);
 	enum recovery_kind kind = recovery_kind_named(r->kind);
 	const struct config_rules *rules = &config->rules;
 

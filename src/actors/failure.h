@@ -9,6 +9,7 @@
 #include "actors/discovery/cluster.h"
 #include "actors/discovery/cluster_watch.h"
 #include "actors/state/control.h"
+#include "control/record.h"
 #include "recovery/hook.h"
 #include "recovery/judge.h"
 
@@ -43,8 +44,14 @@ const char *failure_alias(const struct control *c,
 bool failure_judge(struct failure *f, struct ctx *ctx, enum analysis_code code,
     bool forced, struct judgement *j);
 
-/* Whoever replaces it, were it dead: is that for us to do, or for people? */
-bool failure_is_ours(const struct failure *f, const struct ctx *ctx);
+/* Whether the filters allow its automatic failover as a primary. */
+bool failure_is_managed(const struct failure *f);
+
+/*
+ * False while a new process has not yet reached all servers of the cluster: one of
+ * them may have been promoted without a record.
+ */
+bool failure_members_probed(const struct failure *f, struct ctx *ctx);
 
 /*
  * It is in downtime because of a recovery that failed in the end: the next attempt
@@ -57,8 +64,17 @@ void failure_values(struct hook_values *v, struct ctx *ctx,
     const struct control *c, const struct control_recovery *r,
     const struct config *config, struct arena *a);
 
-/* It has the downtime of one that a recovery lost. */
-void failure_lose(struct ctx *ctx, struct key key);
+/* The next three return the serial of their last control command. */
+/* Begins the server's lost-in-recovery downtime; a replica becomes LOST. */
+uint32_t failure_lose(struct ctx *ctx, struct key key);
+/*
+ * Moves alias and domain to the new name of the cluster whose primary is f.
+ * alias: what the cluster was called so far; NULL: it had no alias.
+ */
+uint32_t failure_rename(const struct failure *f, struct ctx *ctx,
+    const char *name, const char *alias);
+/* The same outside a recovery, to the observed name; KV stores are updated. */
+uint32_t failure_publish_name(const struct failure *f, struct ctx *ctx);
 
 /* "unix nanoseconds:64 hex". */
 const char *failure_uid(struct ctx *ctx, struct arena *a);

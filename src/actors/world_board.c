@@ -153,14 +153,13 @@ add_cluster_of(struct world_board *b, struct ctx *ctx, struct key key)
 static void
 add_followers(struct world_board *b, struct ctx *ctx, const struct member *m)
 {
-	struct arena a;
+	const struct control_cluster_tenure *t =
+	    record_successor(b->control->control, m->in->key);
 
 	for (size_t i = 0; m->health.failures > 0 && i < m->in->replicas.n; i++)
 		add_cluster_of(b, ctx, m->in->replicas.at[i]);
-	arena_init(&a);
-	add_cluster_of(b, ctx, key_of_text(control_unseated(b->control->control,
-	    m->in->key, ""), &a));
-	arena_fini(&a);
+	if (t != NULL)
+		add_cluster_of(b, ctx, t->primary);
 }
 
 /* What a server replicates from, or did before it was detached. */
@@ -202,6 +201,9 @@ sort(struct world_board *b)
 	for (size_t i = 0; i < b->world.n; i++)
 		if (n == 0 || by_key(&b->at[n - 1], &b->at[i]) != 0)
 			b->at[n++] = b->at[i];
+		else if (b->at[i]->health.last_checked.us >
+		    b->at[n - 1]->health.last_checked.us)
+			b->at[n - 1] = b->at[i];
 	b->world.n = n;
 	b->world.at = b->at;
 }
@@ -240,6 +242,26 @@ world_board_open(struct world_board *b, struct ctx *ctx,
 	b->world.policy = &b->policy;
 	b->world.now = act_wall(ctx);
 	b->world.started = app_of(ctx)->started;
+	b->world.gated = true;
+}
+
+const struct control_cluster_record *
+world_board_open_record(struct world_board *b, struct ctx *ctx, uint64_t id)
+{
+	const struct control_cluster_record *r;
+	const struct control_cluster_member *m;
+	struct control_iter it;
+
+	world_board_open(b, ctx, NULL, 0);
+	r = record_by_id(b->world.control, id);
+	if (r == NULL)
+		return NULL;
+	add_cluster_of(b, ctx, r->primary);
+	record_members(b->world.control, id, &it);
+	while ((m = control_next(&it)) != NULL)
+		add_cluster_of(b, ctx, m->key);
+	sort(b);
+	return r;
 }
 
 void

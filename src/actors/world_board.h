@@ -40,6 +40,9 @@ struct world_board {
  */
 void world_board_open(struct world_board *b, struct ctx *ctx,
     const struct key *key, size_t n);
+/* Every cluster that has a member of the record. NULL: there is no such record. */
+const struct control_cluster_record *world_board_open_record(
+    struct world_board *b, struct ctx *ctx, uint64_t id);
 void world_board_close(struct world_board *b);
 
 #endif

@@ -44,3 +44,32 @@ witness_judge(const struct analyses *all, size_t i, const struct member *m,
 	code = analysis_judge(&f);
 	return analysis_acts(code) ? code : ANALYSIS_NO_PROBLEM;
 }
+
+/* After a switchover, replicas may not have been started yet for this long. */
+#define JUST_OVER DUR_S(60)
+
+const struct member *
+witness_untried(const struct control *c, const struct member *heir,
+    const struct member *members, const uint32_t *replica, size_t n,
+    wall_t now)
+{
+	const struct control_cluster_tenure *r = record_promotion(c,
+	    heir->in->key);
+	const struct member *who = NULL;
+
+	if (r == NULL || heir->health.error_code == ERR_UNREACHABLE ||
+	    r->cause != CAUSE_SWITCHOVER ||
+	    (r->ended.us != 0 && wall_sub(now, r->ended).us >= JUST_OVER.us))
+		return NULL;
+	for (size_t i = 0; i < n; i++) {
+		const struct member *m = &members[replica[i]];
+
+		if (m->health.failures > 0)
+			continue;
+		if (m->in->io_state == THREAD_RUNNING ||
+		    m->in->io_state == THREAD_OTHER)
+			return NULL;
+		who = m;
+	}
+	return who;
+}

@@ -12,6 +12,7 @@
 #define ORC_ANALYSIS_WITNESS_H
 
 #include "analysis/analysis.h"
+#include "control/record.h"
 
 /*
  * It can be asked to connect anew.  MariaDB drops what was not applied: there is always
@@ -27,5 +28,14 @@ bool witness_can_be_asked(const struct instance *in);
  */
 enum analysis_code witness_judge(const struct analyses *all, size_t i,
     const struct member *m, const bool *deaf);
+
+/*
+ * A stopped replica that could show whether "heir" is alive, if that went silent during
+ * or just after its switchover and no replica has tried to connect to it; else NULL.
+ * replica: n indexes into members.
+ */
+const struct member *witness_untried(const struct control *c,
+    const struct member *heir, const struct member *members,
+    const uint32_t *replica, size_t n, wall_t now);
 
 #endif

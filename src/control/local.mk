@@ -33,7 +33,5 @@ src_topology_libtopology_a_SOURCES += \
 	%D%/recovery_kind.c \
 	%D%/recovery_kind.def \
 	%D%/recovery_kind.h \
-	%D%/replaced.c \
-	%D%/replaced.h \
 	%D%/writer.c \
 	%D%/writer.h

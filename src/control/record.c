@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "control/control_table.h"
+#include "topology/version.h"
 
 /* Uptime has whole seconds, and a probe takes time. */
 #define BOOT_TOLERANCE DUR_S(2)
@@ -187,6 +188,28 @@ tenure_is_interrupted(const struct control_cluster_tenure *t)
 }
 
 bool
+record_may_fence(const struct control *c, struct key key, wall_t now)
+{
+	const struct control_cluster_member *m = record_member(c, key);
+
+	return m != NULL && m->role != ROLE_PRIMARY &&
+	       m->role != ROLE_RELEASED &&
+	       !record_is_paused(record_by_id(c, m->cluster), now);
+}
+
+bool
+tenure_can_verify(
+    const struct control_cluster_tenure *t, const struct member *predecessor)
+{
+	const struct instance *in = predecessor->in;
+
+	return in->supports_oracle_gtid ||
+	       version_flavour(in->version, in->version_comment) ==
+		   FLAVOUR_MARIADB ||
+	       server_booted(predecessor).us <= t->began.us;
+}
+
+bool
 record_promoted_unseen(const struct control *c, const struct member *m)
 {
 	const struct control_cluster_tenure *t =
@@ -195,9 +218,8 @@ record_promoted_unseen(const struct control *c, const struct member *m)
 
 	if (t == NULL || t->co_primary || m->health.failures == 0)
 		return false;
-	if (t->epoch == r->tenure)
-		return r->progress == PROGRESS_PROMOTING;
-	return m->health.last_seen.us < t->ended.us;
+	return (t->epoch == r->tenure && r->progress == PROGRESS_PROMOTING) ||
+	       m->health.last_seen.us < t->ended.us;
 }
 
 /* ---- what a record stores about a probed server ---- */

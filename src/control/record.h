@@ -104,11 +104,17 @@ bool
 record_has_role(const struct control *c, struct key key, enum member_role role);
 /* Whether the server is a former primary or a lost replica. */
 bool record_is_left_behind(const struct control *c, struct key key);
+/* Whether the daemon may set read_only on the server without being asked. */
+bool record_may_fence(const struct control *c, struct key key, wall_t now);
 /* The current tenure, if the server is a former primary. */
 const struct control_cluster_tenure *
 record_successor(const struct control *c, struct key key);
 /* Whether the recovery that began the tenure ended before it was completed. */
 bool tenure_is_interrupted(const struct control_cluster_tenure *t);
+/* False if the predecessor has no GTID and has restarted: it may have been
+ * written to. */
+bool tenure_can_verify(
+    const struct control_cluster_tenure *t, const struct member *predecessor);
 /*
  * Whether the server became unreachable during its promotion, so that its last
  * known state may still be that of a replica.

@@ -294,7 +294,8 @@ enum err_code
 control_do_release_member(
     struct change *ch, const struct command_release_member *c)
 {
-	if (!record_is_left_behind(ch->c, c->key))
+	if (record_member(ch->c, c->key) == NULL ||
+	    record_has_role(ch->c, c->key, ROLE_PRIMARY))
 		return ERR_NONE;
 	return record_set_role(ch,
 	    RECORD_COPY(ch, record, record_of(ch->c, c->key)), c->key,

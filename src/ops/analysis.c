@@ -15,7 +15,7 @@
 #include "ops/view.h"
 #include "recovery/vacancy.h"
 #include "analysis/analysis_list.h"
-#include "control/replaced.h"
+#include "control/record.h"
 
 /* ---- what is asked for ---- */
 
@@ -96,20 +96,21 @@ static const char *
 say_vacant(struct op_call *c, const struct analysis_entry *e)
 {
 	struct key key[2] = { e->m->in->key };
-	const struct control_recovery *r = !e->an->facts.primary ||
+	const struct control_cluster_tenure *r = !e->an->facts.primary ||
 		!e->m->in->read_only ? NULL :
-	    replaced_in_vain(view_control(c), key[0]);
+	    record_successor(view_control(c), key[0]);
 	const char *text = NULL;
 	struct world_board b;
+	char name[KEY_TEXT_MAX];
 	struct vacancy v;
 
 	if (r == NULL)
 		return NULL;
-	key[1] = key_of_text(r->successor, &c->arena);
+	key[1] = r->primary;
 	world_board_open(&b, op_ctx(c), key, 2);
 	if (vacancy_find(&v, &b.world, key[0], &c->arena))
 		text = arena_printf(&c->arena, "%s took its place, and is lost: "
-		    "%s; should that never come back: %s", r->successor,
+		    "%s; should that never come back: %s", key_text(key[1], name),
 		    v.code == ERR_NONE ? "it takes its place again in a moment" :
 					 v.why, v.cure);
 	world_board_close(&b);

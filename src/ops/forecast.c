@@ -15,7 +15,7 @@
 #include "base/mem.h"
 #include "ops/move.h"
 #include "recovery/forecast.h"
-#include "control/replaced.h"
+#include "control/record.h"
 
 /*
  * From a broken connection until a recovery begins: the server and its replicas
@@ -133,17 +133,13 @@ outlook_open(struct outlook *o, struct op_call *c,
     const struct cluster_snap *snap)
 {
 	const struct member *head = cluster_primary(snap->members, snap->n);
-	struct key key[2] = { head != NULL ? head->in->key :
+	struct key key[1] = { head != NULL ? head->in->key :
 		snap->members[0].in->key };
-	const struct control_recovery *lost = replaced_in_vain(view_control(c),
-	    key[0]);
 	const struct config *config = view_config(c);
 	struct world *w = &o->board.world;
 
 	o->call = c;
-	if (lost != NULL)
-		key[1] = key_of_text(lost->successor, &c->arena);
-	world_board_open(&o->board, op_ctx(c), key, lost != NULL ? 2 : 1);
+	world_board_open(&o->board, op_ctx(c), key, 1);
 	failure_open(&o->failure, op_ctx(c), key[0]);
 	o->failure.verdict.confirmed = true; /* as it would be */
 	o->member = arena_alloc(&c->arena, (w->n + 1) * sizeof *o->member);

@@ -12,7 +12,7 @@
 #include "ops/move.h"
 #include "ops/record.h"
 #include "recovery/judge.h"
-#include "control/replaced.h"
+#include "control/record.h"
 
 /* The memo of a call. */
 struct recover {
@@ -161,15 +161,15 @@ dry_run(struct op_call *c, const struct recover *v)
 		.text = "", .user = "", .password = "", .at = { .file = "" },
 		.force = true };
 	enum analysis_code code = ANALYSIS_NO_PROBLEM;
-	const struct control_recovery *was;
+	const struct control_cluster_tenure *was;
 
 	if (v->cluster[0] == '\0') {
 		code = code_of(c, v->failed);
 		r.op = recovery_op(recovery_kind_of(code));
-		was = replaced_by_heir(view_control(c), v->failed);
+		was = record_promotion(view_control(c), v->failed);
 		if (r.op[0] == '\0' && was != NULL) {
 			r.op = "take-back";
-			r.target = key_dup(was->failed, &c->arena);
+			r.target = key_dup(was->predecessor, &c->arena);
 		}
 	} else if (strncmp(c->op->name, "graceful", 8) == 0) {
 		r.op = "graceful-takeover";
@@ -302,12 +302,14 @@ op_run_rejoin(struct op_call *c)
 {
 	static const struct move_form form = { "rejoin", DETAILS_SERVER,
 		"{i} follows {d}" };
-	struct key key, now;
+	const struct control_cluster_record *r;
+	struct key key, now = KEY_NONE;
 
 	if (!view_key_arg(c, "host", "port", &key))
 		return;
-	now = control_replaced_by(view_control(c), view_key_known(c, key),
-	    &c->arena);
+	r = record_of(view_control(c), view_key_known(c, key));
+	if (r != NULL && !key_eq(r->primary, view_key_known(c, key)))
+		now = key_dup(r->primary, &c->arena);
 	if (op_arg(c, "belowHost") != NULL || !key_is_none(now))
 		op_move_begin(c, &form, now);
 	else

@@ -77,6 +77,8 @@ plan_make(struct plan *p, const struct plan_request *r, const struct world *w,
 		/* Arrays that grew meanwhile stay in the arena. */
 		was.arena = p->arena;
 		was.seats = 0;
+		was.divergence = p->divergence;
+		was.divergence_detail = p->divergence_detail;
 		*p = was;
 	}
 	return code;

@@ -376,4 +376,7 @@ bool may_is_mariadb(const struct instance *in);
 /* GTID tells what one has that the other lacks. */
 bool may_compare(const struct instance *a, const struct instance *b);
 
+/* Disables the source side of semi-sync on a read-only replica, if it is on. */
+void make_source_side_off(struct making *m, const struct member *r);
+
 #endif

@@ -29,7 +29,7 @@
 #include "base/pack.h"
 #include "pgtid/pgtid.h"
 #include "topology/cluster.h"
-#include "control/control.h"
+#include "control/record.h"
 
 enum verb {
 #define STEP(VERB, wire, changes) DO_##VERB,
@@ -175,9 +175,16 @@ struct plan {
 	/* Index of the promotion: when that step has begun nothing is undone any
 	 * more, and what fails after it is only reported.  PLAN_NOBODY: none. */
 	unsigned no_return;
+	uint64_t acks; /* semi-sync replicas that the chosen server is to wait for */
+	/* What a comparison found, also when it made the plan fail. */
+	enum divergence divergence;
+	const char *divergence_detail;
 };
 
 /* ---- what is asked ---- */
+
+/* "number" of the operation rejoin: stop after fencing, or after comparing. */
+enum { REJOIN_FENCE = 1, REJOIN_COMPARE = 3 };
 
 /* The fields that an operation does not use are unset. */
 struct plan_request {
@@ -274,6 +281,7 @@ struct world {
 	/* Facts of who was seen last before that are as old as the store's; may be
 	 * unset. */
 	wall_t started;
+	bool gated; /* a run asks the write gate: RUN_AUTHORIZE */
 	/* Where a server's logs were in the past, to begin reading there; the
 	 * value may be NULL, and so may the function. */
 	const struct pgtid_history *(*history)(const void *arg,

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "control/record.h"
+#include "recovery/mutant.h"
 
 static const struct {
 	const char *name, *text;
@@ -208,6 +209,34 @@ of_hook(const struct judge_case *c, struct arena *a)
 	    d->veto);
 }
 
+/*
+ * The analysis takes any topology root for a primary. Of the other members, only a
+ * former primary whose failover was interrupted may be failed over again.
+ */
+static const char *
+of_record(const struct judge_case *c, enum recovery_kind kind, struct arena *a)
+{
+	const struct control_cluster_member *m = record_member(c->control,
+	    c->failed);
+	const struct control_cluster_record *r = record_of(c->control, c->failed);
+
+	if (m == NULL || m->role == ROLE_RELEASED || kind == RECOVERY_NONE ||
+	    MUTATED("recover_recorded_primary"))
+		return NULL;
+	if (kind == RECOVERY_INTERMEDIATE || kind == RECOVERY_GROUP_MEMBER)
+		return m->role != ROLE_PRIMARY ||
+		    r->progress != PROGRESS_PROMOTING ? NULL : arena_printf(a,
+			"%s:%u is being promoted", c->failed.host, c->failed.port);
+	if (m->role == ROLE_PRIMARY || (m->role == ROLE_REPLICA &&
+		(kind == RECOVERY_CO_PRIMARY || kind == RECOVERY_SEMI_SYNC)) ||
+	    (recovery_kind_promotes(kind) && !c->successor_serves &&
+		tenure_is_interrupted(record_successor(c->control, c->failed))))
+		return NULL;
+	return arena_printf(a, "%s:%u has the role %s; the primary of its cluster "
+	    "is %s:%u. To change that, use set-cluster-primary", c->failed.host,
+	    c->failed.port, role_name(m->role), r->primary.host, r->primary.port);
+}
+
 static void
 put(struct judgement *j, enum gate g, const char *why)
 {
@@ -271,6 +300,7 @@ recovery_judge(struct judgement *j, const struct judge_case *c,
 	    c->failed.port));
 	put(j, GATE_MAINTENANCE, of_maintenance(c, a));
 	put(j, GATE_HOOK, of_hook(c, a));
+	put(j, GATE_RECORD, of_record(c, j->kind, a));
 	put_blocker(j, c, a);
 	put(j, GATE_BRAKE, of_brake(c, j->kind, a));
 	for (unsigned g = 0; g < GATES; g++)

@@ -46,6 +46,7 @@ struct judge_case {
 	enum analysis_code code;
 	bool confirmed; /* was so twice */
 	bool forced;	/* a person asks */
+	bool successor_serves; /* of a former primary: the primary is available */
 	bool downtimed; /* analysis_note.skippable */
 	struct key failed;
 	const char *cluster; /* its name */

@@ -8,3 +8,9 @@ src_recovery_librecovery_a_SOURCES = \
 	%D%/gates.def %D%/vacancy.c %D%/vacancy.h %D%/judge.c %D%/judge.h \
 	%D%/hook.def %D%/hook.h %D%/hook_impl.h %D%/hook_text.c \
 	%D%/hook_values.c
+src_recovery_librecovery_a_SOURCES += %D%/mutant.h \
+	%D%/reconcile.c %D%/reconcile.def %D%/reconcile.h \
+	%D%/reconcile_adopt.c %D%/reconcile_fence.c %D%/reconcile_member.c \
+	%D%/reconcile_pass.c %D%/reconcile_pass.h %D%/reconcile_primary.c \
+	%D%/reconcile_rejoin.c \
+	%D%/write_gate.c %D%/write_gate.def %D%/write_gate.h

@@ -4,7 +4,7 @@
 
 #include "recovery/vacancy.h"
 
-#include "control/replaced.h"
+#include "control/record.h"
 
 /* It is there, and could be written to. */
 static bool
@@ -36,6 +36,23 @@ is_followed(const struct world *w, struct key heir)
 }
 
 bool
+vacancy_is_recent(const struct control_cluster_tenure *t, wall_t now)
+{
+	return t->ended.us != 0 && wall_sub(now, t->ended).us <= DUR_S(600).us;
+}
+
+bool
+vacancy_exists(const struct world *w, struct key old)
+{
+	const struct control_cluster_tenure *t = record_successor(w->control,
+	    old);
+
+	return t != NULL && t->recovery != 0 && t->ended.us != 0 &&
+	    key_eq(t->predecessor, old) && is_waiting(w, old) &&
+	    is_missed(w, t->primary) && !is_followed(w, t->primary);
+}
+
+bool
 vacancy_find(struct vacancy *v, const struct world *w, struct key old,
     struct arena *a)
 {
@@ -47,13 +64,9 @@ vacancy_find(struct vacancy *v, const struct world *w, struct key old,
 	struct plan p;
 
 	*v = (struct vacancy){ .why = "", .cure = "" };
-	v->r = w->control != NULL && is_waiting(w, old) ?
-	    replaced_in_vain(w->control, old) : NULL;
-	if (v->r == NULL)
+	if (!vacancy_exists(w, old))
 		return false;
-	v->lost = q.server = key_of_text(v->r->successor, a);
-	if (!is_missed(w, v->lost) || is_followed(w, v->lost))
-		return false;
+	v->lost = q.server = key_dup(record_of(w->control, old)->primary, a);
 	plan_init(&p);
 	v->code = plan_make(&p, &q, w, &err);
 	plan_fini(&p);

@@ -11,13 +11,16 @@
 #include "plan/plan.h"
 
 struct vacancy {
-	const struct control_recovery *r; /* that put the other one there */
 	struct key lost;
 	enum err_code code; /* NONE: the old one may take its place again */
 	const char *why;    /* it may not; "" */
 	const char *cure;   /* what a person can type */
 };
 
+/* Whether an automatic failback is still considered; later an operator decides. */
+bool vacancy_is_recent(const struct control_cluster_tenure *t, wall_t now);
+/* Like vacancy_find(), without planning the failback. */
+bool vacancy_exists(const struct world *w, struct key old);
 /* false: old's place is not vacant.  w has both; texts are in a. */
 bool vacancy_find(struct vacancy *v, const struct world *w, struct key old,
     struct arena *a);

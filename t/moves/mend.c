@@ -598,7 +598,12 @@ note_recovery(struct field *f, const char *kind)
 	buf_init(&b);
 	command_pack(&b, begin_recovery, .at = now, .uid = "1:a", .kind = kind,
 	    .failed = { "a", 3306 }, .code = "DeadCoMaster",
-	    .cluster = "a:3306", .node = "n", .token = "t");
+	    .cluster = "a:3306", .replicas = "b:3306", .node = "n",
+	    .token = "t");
+	command(f, &b);
+	buf_init(&b);
+	command_pack(&b, promote, .at = now, .primary = { "b", 3306 }, .epoch = 1,
+	    .cause = CAUSE_FAILOVER, .fence = true);
 	command(f, &b);
 	buf_init(&b);
 	command_pack(&b, end_recovery, .at = { now.us + 1 }, .uid = "1:a",

@@ -398,18 +398,14 @@ static struct model_server *
 replaced_by(struct play *p, const struct model_server *s)
 {
 	struct model_server *now = NULL;
-	struct arena a;
-	struct key key;
+	const struct control_cluster_record *r;
 
 	if (s == NULL || is_well(s))
 		return NULL;
-	arena_init(&a);
-	key = control_replaced_by(control_of(p), (struct key){ host_of(s),
-	    3306 }, &a);
+	r = record_of(control_of(p), (struct key){ host_of(s), 3306 });
+	if (r != NULL && strcmp(r->primary.host, host_of(s)) != 0)
+		now = model_find(p->st->world, r->primary.host, r->primary.port);
 	stage_release(p->st);
-	if (key_valid(key))
-		now = model_find(p->st->world, key.host, key.port);
-	arena_fini(&a);
 	return now != NULL || s->fault == MODEL_UP ? now : head(p);
 }
 

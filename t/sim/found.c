@@ -34,7 +34,7 @@ test_cluster(const char *version)
 	struct stage *st = five(41, "{" ALL "}", version);
 
 	replace_unseen(st);
-	ok(stage_logged(st, "nobody had written that down") == 1,
+	ok(stage_logged(st, "a failover that was not recorded") == 1,
 	    "%s: its siblings tell it who took the place", version);
 	model_restart(the(st, "a"), stage_now(st));
 	is_int(writable(st), 2, "a is back, and takes writes");
@@ -109,7 +109,8 @@ test_pair(bool lost)
 	is_int(writable(st), lost ? 2 : 1, lost ?
 	    "a has what b lacks, and both take writes" :
 	    "b goes on where a ended: a is made read-only");
-	is_int(stage_logged(st, "both take writes"), lost, "people are told%s",
+	is_int(record_of(control(st), (struct key){ "a", 3306 })->conflict, lost,
+	    "people are told%s",
 	    lost ? "" : " when nothing tells which is newer");
 	stage_free(st);
 }
@@ -130,7 +131,7 @@ test_left_behind(void)
 	model_replicate(the(st, "c"), b);
 	stage_restart(st, DUR_S(3));
 	stage_run(st, DUR_S(10));
-	ok(stage_logged(st, "nobody had written that down") == 1,
+	ok(stage_logged(st, "a failover that was not recorded") == 1,
 	    "a failover that was interrupted is found, although one replica was "
 	    "left behind");
 	model_restart(the(st, "a"), stage_now(st));
@@ -151,7 +152,7 @@ test_parted(void)
 	stage_restart(st, DUR_S(600));
 	stage_run(st, DUR_S(90));
 	is_int(writable(st), 2, "who parts a cluster is left alone");
-	is_int(stage_logged(st, "both take writes"), 1, "but told once");
+	is_int(stage_logged(st, "Conflict: "), 1, "but told once");
 	stage_free(st);
 }
 

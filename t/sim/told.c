@@ -165,7 +165,7 @@ is_named(const struct loss *l, const struct model *m, const struct model_trx *t,
 
 /* now: NULL for whoever took its place. */
 static const struct control_recovery *
-record_of(const struct told *t, const struct control *c,
+recovery_of(const struct told *t, const struct control *c,
     const struct model_server *old, const struct model_server *now)
 {
 	const struct control_recovery *r, *last = NULL;
@@ -223,7 +223,7 @@ told_check_loss(const struct told *t, struct stage *st,
     const struct model_server *old, const struct model_server *now,
     struct buf *why)
 {
-	const struct control_recovery *r = record_of(t, control_of(st), old,
+	const struct control_recovery *r = recovery_of(t, control_of(st), old,
 	    now);
 	struct loss l;
 	uint64_t n = 0;
@@ -360,7 +360,7 @@ struct model_server *
 told_successor(const struct told *t, struct stage *st,
     const struct model_server *old)
 {
-	const struct control_recovery *r = record_of(t, control_of(st), old,
+	const struct control_recovery *r = recovery_of(t, control_of(st), old,
 	    NULL);
 	struct model_server *s = NULL;
 	char host[KEY_TEXT_MAX];

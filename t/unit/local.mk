@@ -111,7 +111,7 @@ t_unit_record_sequences_t_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/t
 t_unit_record_sequences_t_LDADD = $(LIBS_TOPOLOGY) $(MSGPACK_LIBS)
 
 # control
-UNIT_CONTROL = %D%/control.t %D%/control_recovery.t %D%/replaced.t \
+UNIT_CONTROL = %D%/control.t %D%/control_recovery.t \
 	%D%/succession.t
 check_PROGRAMS += $(UNIT_CONTROL)
 TESTS += $(UNIT_CONTROL)
@@ -124,9 +124,6 @@ t_unit_control_recovery_t_LDADD = $(LIBS_TOPOLOGY) $(MSGPACK_LIBS)
 t_unit_succession_t_SOURCES = %D%/succession.c
 t_unit_succession_t_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/t
 t_unit_succession_t_LDADD = $(LIBS_TOPOLOGY) $(MSGPACK_LIBS)
-t_unit_replaced_t_SOURCES = %D%/replaced.c %D%/control_do.h
-t_unit_replaced_t_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/t
-t_unit_replaced_t_LDADD = $(LIBS_TOPOLOGY) $(MSGPACK_LIBS)
 
 # schedule
 check_PROGRAMS += %D%/schedule.t

@@ -484,11 +484,18 @@ downtime(struct scene *c, const char *name)
 static void
 diverged(struct scene *c, const char *name)
 {
+	struct key key = scene_key(c, name);
 	struct buf b;
 
 	buf_init(&b);
-	command_pack(&b, put_tag, .at = NOW, .key = scene_key(c, name),
-	    .name = CONTROL_OLD_PRIMARY, .value = "diverged by 1 transactions");
+	command_pack(&b, create_cluster, .at = NOW, .primary = { "top", 3306 },
+	    .members = { .at = &key, .n = 1 });
+	apply(c, &b);
+	command_pack(&b, update_member, .at = NOW, .key = key,
+	    .epoch = record_of(c->control, key)->epoch,
+	    .old_role = record_member(c->control, key)->role,
+	    .role = ROLE_FORMER_PRIMARY, .divergence = DIVERGENCE_DIVERGED,
+	    .detail = "diverged by 1 transactions");
 	apply(c, &b);
 }
 

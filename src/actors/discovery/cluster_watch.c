@@ -53,6 +53,7 @@ struct watch {
 	struct watched *all;
 	uint32_t round;
 	bool news;
+	bool analysed; /* since the reconciler was last notified */
 	bool unsettled; /* some members are: the first probe of each is news */
 	uint64_t config; /* version that it was analysed with */
 	mono_t due;	 /* unset: nothing follows from the time */
@@ -574,6 +575,7 @@ watch_look(struct watch *w, struct ctx *ctx, struct cluster_snap *snap,
 		return;
 	}
 	w->round++;
+	w->analysed = true;
 	l.at = mem_alloc(snap->n * sizeof *l.at);
 	snap->analysis = run(&l, c->config);
 	for (size_t i = 0; i < snap->n; i++)
@@ -597,4 +599,8 @@ watch_tell(struct watch *w, struct ctx *ctx, const struct cluster_snap *snap)
 		    .host = key.host, .port = key.port);
 	}
 	w->tells = 0;
+	if (w->analysed && app_of(ctx)->daemon)
+		act_send(ctx, app_of(ctx)->recoveries, reconcile_cluster,
+		    .cluster = snap->name);
+	w->analysed = false;
 }

@@ -83,6 +83,9 @@ forget(struct directory *d, struct ctx *ctx, struct entry *e)
 	if (!addr_is_none(app_of(ctx)->census))
 		act_send(ctx, app_of(ctx)->census, census_forgotten,
 		    .host = e->edge.key.host, .port = e->edge.key.port);
+	else
+		act_send(ctx, app_of(ctx)->recoveries, reconcile_forgotten,
+		    .host = e->edge.key.host, .port = e->edge.key.port);
 	if (HASH_COUNT(d->forgotten) >= FORGOTTEN_MAX)
 		purge(d, ctx);
 	remember(&fg, e->key);

@@ -237,7 +237,6 @@ tell_all(struct inst *in, struct ctx *ctx, bool news, uint32_t moved)
 	if (news || in->told.edge == 0)
 		instance_report_edge(in, ctx);
 	instance_register_rule(in, ctx, in->config->config);
-	instance_tell_locked(in, ctx);
 	if (++in->since_announced >= ANNOUNCE_EVERY ||
 	    (news && in->told.near_digest != in->near_announced))
 		instance_announce(in, ctx);

@@ -6,7 +6,6 @@
 
 #include <string.h>
 
-#include "plan/sql.h"
 #include "control/control.h"
 #include "topology/moving.h"
 
@@ -19,8 +18,6 @@
 #define STORE_EVERY DUR_S(60)
 #define STORE_PERIODS 3
 #define RULE_LIMIT DUR_S(10)
-#define LOCKED_FIRST DUR_S(2)
-#define LOCKED_AGAIN DUR_S(10)
 
 enum { FACTS_USUAL = 2000 }; /* bytes, packed; it grows when there are more */
 
@@ -280,24 +277,6 @@ instance_report_edge(struct inst *in, struct ctx *ctx)
 	    .port = in->port, .facts = bytes(&b));
 	buf_fini(&b);
 	arena_fini(&a);
-}
-
-void
-instance_tell_locked(struct inst *in, struct ctx *ctx)
-{
-	bool first = in->locked.us == 0;
-
-	if (!sql_is_locked(in->told.raw) || moving(in)) {
-		in->locked = (mono_t){ 0 };
-		return;
-	}
-	if (act_now(ctx).us < in->locked.us)
-		return;
-	/* A failover that runs does it for a moment; and it is published by then. */
-	in->locked = mono_add(act_now(ctx), first ? LOCKED_FIRST : LOCKED_AGAIN);
-	if (!first)
-		act_send(ctx, app_of(ctx)->recoveries, recovery_wanted,
-		    .host = in->host, .port = in->port);
 }
 
 void

@@ -76,7 +76,6 @@ struct inst {
 	bool moved;	     /* since: positions are to be written, too */
 	struct address stored_as; /* its row in the store; "": none */
 	mono_t rule_until; /* the promotion rule is registered until then */
-	mono_t locked;	   /* that it is locked out is told again then */
 	char rule[32];
 	struct {
 		wall_t at;
@@ -146,8 +145,6 @@ bytes(const struct buf *b)
 
 /* Facts as others are filed now; what has no place yet keeps quiet. */
 void instance_report(struct inst *in, struct ctx *ctx, bool whole);
-/* Its replication user is still as a failover left it: it is to get it back. */
-void instance_tell_locked(struct inst *in, struct ctx *ctx);
 /* A server that was never reached, but that others stand on. */
 void instance_report_unreached(struct inst *in, struct ctx *ctx);
 /* Times, and facts unless NULL, to its cluster.  calm: these are no news. */

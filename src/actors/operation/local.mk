@@ -3,6 +3,7 @@ src_actors_libactors_a_SOURCES += \
 	%D%/mover.c \
 	%D%/mover_ask.c \
 	%D%/mover_end.c \
+	%D%/mover_epoch.c \
 	%D%/mover_hook.c \
 	%D%/mover_lock.c \
 	%D%/mover_news.c \

@@ -118,7 +118,7 @@ mover_drive(struct mover *mv, struct ctx *ctx)
 {
 	struct run_order order;
 
-	while (!run_ended(mv->run) &&
+	while (!mover_abort_epoch(mv, ctx) && !run_ended(mv->run) &&
 	    run_next(mv->run, act_now(ctx), &order)) {
 		if (order.want == RUN_PLAN)
 			next_stage(mv, ctx, &order);
@@ -127,7 +127,8 @@ mover_drive(struct mover *mv, struct ctx *ctx)
 	}
 	mover_news(mv, ctx);
 	mover_show(mv, ctx);
-	if (run_ended(mv->run) && mv->state == MOVER_RUNNING)
+	if (!mover_abort_epoch(mv, ctx) && run_ended(mv->run) &&
+	    mv->state == MOVER_RUNNING)
 		mover_end(mv, ctx);
 }
 
@@ -142,6 +143,7 @@ begin_run(struct mover *mv, struct ctx *ctx)
 	    mv->plan.steps);
 	act_after(ctx, MOVER_LOCK_AGAIN, mover_locks);
 	act_after(ctx, MOVER_WATCH_FIRST, mover_watch);
+	mover_enter_epoch(mv, ctx);
 	mover_stay_sure(mv, ctx);
 	mover_drive(mv, ctx);
 }
@@ -171,6 +173,7 @@ begin_undo(struct mover *mv, struct ctx *ctx)
 	mv->state = MOVER_RUNNING;
 	act_after(ctx, MOVER_LOCK_AGAIN, mover_locks);
 	act_after(ctx, MOVER_WATCH_FIRST, mover_watch);
+	mover_enter_epoch(mv, ctx);
 	mover_stay_sure(mv, ctx);
 	mover_drive(mv, ctx);
 }
@@ -313,6 +316,7 @@ init(void *self, struct ctx *ctx, const void *arg)
 	(void)arg;
 	arena_init(&mv->arena);
 	mv->began = act_wall(ctx);
+	mv->committed = KEY_NONE;
 	mv->shown_turns = UINT64_MAX;
 	mv->user = mv->client = "";
 	mv->term = raft_acting(ctx);

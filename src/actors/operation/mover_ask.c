@@ -670,6 +670,7 @@ mover_order(struct mover *mv, struct ctx *ctx, const struct run_order *o)
 	    o->limit); break;
 	case RUN_KEEP: keep(mv, ctx, o); break;
 	case RUN_HOOK: mover_hook(mv, ctx, o); break;
+	case RUN_AUTHORIZE: mover_authorize(mv, ctx, o); break;
 	case RUN_PLAN: assert(!"mover_drive() takes these");
 	}
 }
@@ -690,6 +691,7 @@ mover_on_refused(struct mover *mv, struct ctx *ctx, const struct msg *m)
 	case ASK_PROBE:
 	case ASK_RECORD:
 	case ASK_FORGET: mover_ended_one(mv, ctx); break;
+	case ASK_ABORT: mv->aborting = false; break;
 	case ASK_WATCH: break;
 	case ASK_ASIDE: close_aside(mv, ctx, a->server); break;
 	case ASK_LIST: mv->watcher[a->server].asked = false; break;

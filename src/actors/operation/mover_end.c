@@ -213,7 +213,8 @@ tell(struct mover *mv, struct ctx *ctx)
 	    .json = buf_text(&json),
 	    .tracks = { (const uint8_t *)tracks.data, tracks.len },
 	    .chosen_host = chosen.host, .chosen_port = chosen.port,
-	    .lost = buf_text(&lost));
+	    .lost = buf_text(&lost), .divergence = p->divergence,
+	    .divergence_detail = p->divergence_detail);
 	buf_fini(&lost);
 	buf_fini(&text);
 	buf_fini(&json);
@@ -357,6 +358,7 @@ mover_end(struct mover *mv, struct ctx *ctx)
 	mover_close(mv, ctx);
 	mv->ending = 1;
 	name_successor(mv, ctx);
+	mover_release_detached(mv, ctx);
 	remember_stopped(mv, ctx);
 	probe_all(mv, ctx);
 	mover_ended_one(mv, ctx);

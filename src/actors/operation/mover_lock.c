@@ -217,6 +217,8 @@ mover_on_control(struct mover *mv, struct ctx *ctx, const struct msg *m)
 	if (a->what == ASK_LOCK && r->code != ERR_NONE)
 		act_log(ctx, LOG_WARNING, "a lock cannot be extended: %s",
 		    r->error);
+	else if (a->what >= ASK_PROMOTE)
+		mover_on_epoch(mv, ctx, a, r);
 	else if (a->what == ASK_UNLOCK || a->what == ASK_RECORD)
 		mover_ended_one(mv, ctx);
 	mover_ask_free(a);

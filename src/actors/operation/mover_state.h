@@ -40,7 +40,8 @@ struct mover_ask {
 	uint32_t serial; /* 0: a pause */
 	enum { ASK_LOOK, ASK_QUERY, ASK_PAUSE, ASK_KEEP, ASK_HOOK,
 		ASK_LOCK, ASK_UNLOCK, ASK_PROBE, ASK_RECORD, ASK_FORGET,
-		ASK_WATCH, ASK_LIST, ASK_HELD, ASK_SURE, ASK_ASIDE } what;
+		ASK_WATCH, ASK_LIST, ASK_HELD, ASK_SURE, ASK_ASIDE,
+		ASK_PROMOTE, ASK_ABORT, ASK_RELEASE } what;
 	unsigned ticket, server;
 	wall_t asked_at; /* LOOK */
 	unsigned tries;	 /* LOOK */
@@ -105,6 +106,12 @@ struct mover {
 	uint64_t term; /* raft_acting() when it began */
 	timer_ref tick;
 
+	/* the cluster record */
+	uint64_t cluster, epoch;
+	struct key committed; /* the primary of its own epoch; or none */
+	bool aborting;	      /* that epoch; the run waits */
+	struct durability durability; /* for the pending RUN_AUTHORIZE */
+
 	/* locks, in key order */
 	struct key *lock;
 	size_t locks;
@@ -158,6 +165,18 @@ void mover_on_control(struct mover *mv, struct ctx *ctx, const struct msg *m);
 void mover_extend(struct mover *mv, struct ctx *ctx);
 /* Does the plan lock what is locked? */
 bool mover_locks_fit(const struct mover *mv);
+
+/* mover_epoch.c */
+/* Notes the cluster and epoch in which the run begins. */
+void mover_enter_epoch(struct mover *mv, struct ctx *ctx);
+void mover_authorize(struct mover *mv, struct ctx *ctx,
+    const struct run_order *order);
+/* Aborts an epoch that the run has given up. True: the run must wait for that. */
+bool mover_abort_epoch(struct mover *mv, struct ctx *ctx);
+void mover_on_epoch(struct mover *mv, struct ctx *ctx,
+    const struct mover_ask *a, const struct msg_control_ran *r);
+/* At the end: a replica that an operator has reset becomes RELEASED. */
+void mover_release_detached(struct mover *mv, struct ctx *ctx);
 
 /* mover_hook.c */
 void mover_hook(struct mover *mv, struct ctx *ctx,

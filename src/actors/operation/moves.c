@@ -262,7 +262,8 @@ on_mover_over(struct moves *mo, struct ctx *ctx, const struct msg *m)
 		act_answer(ctx, mo->at[i].ask, move_ran, .code = o->code,
 		    .error = o->error, .json = o->json, .tracks = o->tracks,
 		    .chosen_host = o->chosen_host,
-		    .chosen_port = o->chosen_port);
+		    .chosen_port = o->chosen_port, .divergence = o->divergence,
+		    .divergence_detail = o->divergence_detail);
 	if (mo->at[i].kept != NULL)
 		end_resumed(mo, ctx, &mo->at[i], o);
 	mem_free(mo->at[i].kept);

@@ -3,16 +3,13 @@ src_actors_libactors_a_SOURCES += \
 	%D%/alone.c \
 	%D%/recoveries.c \
 	%D%/recoveries.h \
-	%D%/recoveries_back.c \
 	%D%/recoveries_deaf.c \
 	%D%/recoveries_brake.c \
 	%D%/recoveries_doubt.c \
 	%D%/recoveries_fence.c \
-	%D%/recoveries_found.c \
-	%D%/recoveries_half.c \
+	%D%/recoveries_reconcile.c \
 	%D%/recoveries_resume.c \
 	%D%/recoveries_state.h \
-	%D%/recoveries_stopped.c \
 	%D%/recoveries_vacant.c \
 	%D%/recoveries_wish.c \
 	%D%/recovery.c \

@@ -20,10 +20,11 @@
 
 #include "actors/classes.h"
 #include "actors/consensus/consensus.h"
+#include "analysis/witness.h"
 #include "base/mem.h"
 #include "config/conf.h"
 #include "plan/plan.h"
-#include "control/replaced.h"
+#include "control/record.h"
 
 #define TICK DUR_S(1)
 #define ASK_LIMIT DUR_S(20)
@@ -103,19 +104,30 @@ trouble_command(struct ctx *ctx, struct buf *command)
 	return serial;
 }
 
-void
-trouble_untag(struct ctx *ctx, struct key key, const char *name)
+uint32_t
+trouble_create_record(struct ctx *ctx, const struct cluster_snap *snap,
+    const struct member *root, bool split)
 {
+	struct command_create_cluster c;
+	char owner[OWNER_MAX];
 	struct buf b = { 0 };
+	struct arena a;
 
-	command_pack(&b, untag, .at = act_wall(ctx), .key = key, .name = name);
-	trouble_command(ctx, &b);
+	arena_init(&a);
+	c = record_create_command(root, snap->members, snap->n, act_wall(ctx),
+	    &a);
+	c.split = split;
+	c.owner = acting_owner(ctx, raft_acting(ctx), owner);
+	command_pack_create_cluster(&b, &c);
+	arena_fini(&a);
+	return trouble_command(ctx, &b);
 }
 
 uint32_t
-trouble_move(struct ctx *ctx, const char *op, struct key key, struct key target)
+trouble_move(struct ctx *ctx, const char *op, struct key key, struct key target,
+    int64_t number)
 {
-	struct plan_request q = { .op = op, .server = key,
+	struct plan_request q = { .op = op, .server = key, .number = number,
 		.target = target, .at = { .file = "" }, .pattern = "",
 		.text = "", .user = "", .password = "" };
 	struct buf b = { 0 };
@@ -197,7 +209,12 @@ trouble_begin(struct trouble *t, struct ctx *ctx, struct failure *f,
 	const struct config *c = f->config->config;
 	struct buf b = { 0 };
 	char owner[OWNER_MAX];
+	/* A released server with replicas fails over as a cluster of its own. */
+	bool apart = record_has_role(f->control->control, f->key, ROLE_RELEASED);
 
+	if (recovery_kind_promotes(kind) &&
+	    (apart || record_of(f->control->control, f->key) == NULL))
+		trouble_create_record(ctx, f->snap, f->m, apart);
 	mem_free(t->uid);
 	mem_free(t->cluster);
 	t->uid = mem_strdup(failure_uid(ctx, &f->arena));
@@ -216,7 +233,7 @@ trouble_begin(struct trouble *t, struct ctx *ctx, struct failure *f,
 	    .period = period_of(t, c),
 	    .node = app_of(ctx)->hostname,
 	    .token = acting_owner(ctx, t->term, owner),
-	    .apart = replaced_is_apart(f->control->control, f->m),
+	    .apart = apart,
 	    .votes = votes_of(t, ctx, &f->arena));
 	t->state = BEGINNING;
 	t->serial = trouble_command(ctx, &b);
@@ -234,34 +251,21 @@ needs_votes(struct ctx *ctx, const struct failure *f, enum recovery_kind kind)
 	    kind != RECOVERY_READ_ONLY && kind != RECOVERY_SEMI_SYNC;
 }
 
-/*
- * Who was promoted by an earlier attempt that did not end well, because this node
- * missed it.  missed: it still does.  Else it can be written to, and replicates
- * no more: no plan sees it.  KEY_NONE: nobody, or the next attempt sees to it; or
- * the failed one has its place again, for its downtime is over.
- */
+/* The primary, if it is unreachable and the failed server is a former one. */
 static struct key
-find_heir(struct ctx *ctx, struct failure *f, bool *missed)
+missed_successor(struct ctx *ctx, const struct failure *f)
 {
-	const struct control *c = f->control->control;
-	const char *who = control_unseated(c, f->key, "");
-	struct key key = KEY_NONE;
-	struct failure heir;
-	bool lives = false;
+	const struct control_cluster_tenure *t =
+	    record_successor(f->control->control, f->key);
+	struct failure primary;
+	bool missed;
 
-	*missed = false;
-	if (who[0] == '\0' || !failure_is_retried(c, f->key) ||
-	    key_parse(&key, who, 3306, &f->arena, NULL) != ERR_NONE)
+	if (t == NULL)
 		return KEY_NONE;
-	if (failure_open(&heir, ctx, key)) {
-		*missed = heir.m->health.failures > 0 &&
-		    control_promoted_in_vain(c, key) != NULL;
-		/* It may not have forgotten its source yet. */
-		lives = heir.m->health.failures == 0 && !heir.m->in->read_only &&
-		    !instance_is_running(heir.m->in);
-	}
-	failure_close(&heir);
-	return *missed || lives ? key : KEY_NONE;
+	missed = failure_open(&primary, ctx, t->primary) &&
+	    primary.m->health.failures > 0;
+	failure_close(&primary);
+	return missed ? t->primary : KEY_NONE;
 }
 
 /*
@@ -273,12 +277,11 @@ ask_others(struct trouble *t, struct ctx *ctx, struct failure *f)
 {
 	struct key about = trouble_key(t);
 	char heir[KEY_TEXT_MAX];
-	bool missed;
 
 	t->of_heir = is_recent(ctx, &t->agreed);
 	if (t->of_heir) {
-		about = find_heir(ctx, f, &missed);
-		if (!missed || (is_recent(ctx, &t->heir_agreed) &&
+		about = missed_successor(ctx, f);
+		if (!key_valid(about) || (is_recent(ctx, &t->heir_agreed) &&
 			strcmp(key_text(about, heir), t->heir) == 0))
 			return false;
 		key_text(about, t->heir);
@@ -290,27 +293,6 @@ ask_others(struct trouble *t, struct ctx *ctx, struct failure *f)
 	return true;
 }
 
-/* There is a new primary already: whoever was left behind goes there. */
-static bool
-follow_heir(struct trouble *t, struct ctx *ctx, struct failure *f,
-    enum recovery_kind kind)
-{
-	bool missed = false;
-	struct key heir = recovery_kind_promotes(kind) ?
-	    find_heir(ctx, f, &missed) : KEY_NONE;
-	char text[KEY_TEXT_MAX];
-
-	if (!key_valid(heir) || missed)
-		return false;
-	if (act_now(ctx).us < t->follow_again.us)
-		return true;
-	t->follow_again = mono_add(act_now(ctx), FOLLOW_AGAIN);
-	act_log(ctx, LOG_NOTICE, "%s took the place of %s, and is reached again: "
-	    "the replicas go there", key_text(heir, text), t->text);
-	trouble_move(ctx, "relocate-replicas", f->key, heir);
-	return true;
-}
-
 /*
  * It may be out of our sight and no one else's.  Who was to follow is told to, and shows
  * it.
@@ -319,16 +301,16 @@ static bool
 is_untried(struct trouble *t, struct ctx *ctx, const struct failure *f)
 {
 	const struct control *c = f->control->control;
-	const struct member *who = replaced_untried(c, f->m, f->snap->members,
+	const struct member *who = witness_untried(c, f->m, f->snap->members,
 	    f->snap->analysis->all.replica + f->an->first,
 	    f->an->facts.replicas, act_wall(ctx));
 
-	if (who != NULL && control_promotion_of(c, f->key)->ended.us != 0 &&
+	if (who != NULL && record_promotion(c, f->key)->ended.us != 0 &&
 	    act_now(ctx).us >= t->follow_again.us) {
 		t->follow_again = mono_add(act_now(ctx), FOLLOW_AGAIN);
 		act_log(ctx, LOG_NOTICE, "%s is not reached, and nobody has "
 		    "tried to follow it yet: does it live?", t->text);
-		trouble_move(ctx, "start-replica", who->in->key, KEY_NONE);
+		trouble_move(ctx, "start-replica", who->in->key, KEY_NONE, 0);
 	}
 	return who != NULL;
 }
@@ -374,11 +356,10 @@ recover(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
 		write_blocked(t, ctx, f, &j);
 		leave_rest(rs, ctx, t, f, &j);
 	} else if (j.kind == RECOVERY_READ_ONLY &&
-	    found_apart(rs, ctx, f->key)) {
+	    !failure_members_probed(f, ctx)) {
 		act_log(ctx, LOG_DEBUG, "%s waits: who replicated from it may "
 		    "have its place", t->text);
-	} else if (!follow_heir(t, ctx, f, j.kind) &&
-	    !(recovery_kind_promotes(j.kind) && is_untried(t, ctx, f)) &&
+	} else if (!(recovery_kind_promotes(j.kind) && is_untried(t, ctx, f)) &&
 	    (!needs_votes(ctx, f, j.kind) || !ask_others(t, ctx, f))) {
 		trouble_begin(t, ctx, f, code, j.kind);
 	}
@@ -392,7 +373,7 @@ static enum analysis_code
 code_of(const struct failure *f)
 {
 	return recovery_kind_of(f->an->code) == RECOVERY_INTERMEDIATE &&
-		replaced_unseen(f->control->control, f->m) ?
+		record_promoted_unseen(f->control->control, f->m) ?
 	    ANALYSIS_DEAD_PRIMARY :
 	    f->an->code;
 }
@@ -458,35 +439,11 @@ stand_by(struct recoveries *rs, struct ctx *ctx)
 		tick_within(rs, ctx, TICK);
 }
 
-/* Of two times to look again, of which 0 is none. */
-static dur_t
-sooner(dur_t a, dur_t b)
-{
-	return b.us == 0 || (a.us != 0 && a.us < b.us) ? a : b;
-}
-
-dur_t
-trouble_rows(struct recoveries *rs, struct ctx *ctx, enum control_table table,
-    trouble_row_fn *look)
-{
-	const struct control_shared *c = control_shared_ref(ctx);
-	struct control_iter it;
-	dur_t again = DUR_ZERO;
-	const void *row;
-
-	control_each(c->control, table, &it);
-	while ((row = control_next(&it)) != NULL)
-		again = sooner(again, look(rs, ctx, c->control, row));
-	shared_unref(c);
-	return again;
-}
-
 static void
 on_recoveries_tick(struct recoveries *rs, struct ctx *ctx)
 {
 	struct trouble *t, *next;
 	bool waits = false;
-	dur_t again;
 
 	rs->due = (mono_t){ 0 };
 	if (raft_acting(ctx) == RAFT_NOT_ACTING) {
@@ -496,15 +453,7 @@ on_recoveries_tick(struct recoveries *rs, struct ctx *ctx)
 	HASH_ITER (hh, rs->all, t, next)
 		if (t->state == WAITING)
 			waits |= consider(rs, ctx, t);
-	/* Who is replaced may be back before the others have moved. */
-	again = back_look(rs, ctx);
-	again = sooner(again, half_look(rs, ctx));
-	again = sooner(again, vacant_look(rs, ctx));
-	again = sooner(again, fence_look(rs, ctx));
-	again = sooner(again, stopped_look(rs, ctx));
-	again = sooner(again, found_look(rs, ctx));
-	if (again.us > 0)
-		tick_within(rs, ctx, again);
+	reconciler_run(rs, ctx);
 	if (waits || rs->running > 0)
 		tick_within(rs, ctx, TICK);
 }
@@ -533,7 +482,6 @@ on_recovery_wanted(struct recoveries *rs, struct ctx *ctx,
 		failure_close(&f);
 		return;
 	}
-	back_unlock(ctx, &f);
 	if (!analysis_acts(f.an->code))
 		doubt_raised(rs, ctx, &f);
 	if (needs_votes(ctx, &f, RECOVERY_PRIMARY))
@@ -758,10 +706,9 @@ on_recovery_over(struct recoveries *rs, struct ctx *ctx, const struct msg *m)
 	HASH_ITER (hh, rs->all, t, next)
 		if (t->state == RUNNING && addr_eq(t->actor, m->from))
 			break;
-	if (t == NULL) { /* a dead process had begun it */
-		tick_within(rs, ctx, TICK); /* who is replaced may come */
+	reconciler_run(rs, ctx);
+	if (t == NULL) /* a dead process had begun it */
 		return;
-	}
 	rs->running--;
 	wish_done(t, ctx, o);
 	trouble_wait(rs, ctx, t);
@@ -787,6 +734,16 @@ on_refused(struct recoveries *rs, struct ctx *ctx, uint32_t serial)
 	}
 }
 
+static void
+on_forgotten(struct ctx *ctx, const struct msg_reconcile_forgotten *f)
+{
+	struct buf b = { 0 };
+
+	command_pack(&b, leave_cluster, .at = act_wall(ctx),
+	    .key = { f->host, f->port });
+	trouble_command(ctx, &b);
+}
+
 /* ---- the frame ---- */
 
 static void
@@ -798,7 +755,21 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 		break;
 	case MSG_recover_run: wish_made(self, ctx, m); break;
 	case MSG_recoveries_tick: on_recoveries_tick(self, ctx); break;
-	case MSG_control_ran: on_control_ran(self, ctx, m); break;
+	case MSG_reconcile_tick:
+		((struct recoveries *)self)->reconciler.due = (mono_t){ 0 };
+		reconciler_run(self, ctx);
+		break;
+	case MSG_reconcile_cluster:
+		reconciler_cluster_changed(self, ctx,
+		    as_reconcile_cluster(m)->cluster);
+		break;
+	case MSG_reconcile_forgotten:
+		on_forgotten(ctx, as_reconcile_forgotten(m));
+		break;
+	case MSG_control_ran:
+		on_control_ran(self, ctx, m);
+		reconciler_answered(self, ctx, m);
+		break;
 	case MSG_hooks_ran: on_hooks_ran(self, ctx, m); break;
 	case MSG_raft_voted:
 		on_voted(self, ctx, m->serial, as_raft_voted(m));
@@ -810,10 +781,10 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 	case MSG_session_lost: break; /* the next word connects anew */
 	case MSG_move_ran:
 		doubt_asked(self, ctx, m);
-		half_done(self, ctx, m);
-		back_rejoined(self, ctx, m);
+		reconciler_answered(self, ctx, m);
 		break;
 	case MSG_moves_taken:
+		reconciler_start(self, ctx);
 		resume_all(self, ctx, as_moves_taken(m));
 		on_recoveries_tick(self, ctx);
 		break;
@@ -823,6 +794,7 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 		break;
 	case SYS_REFUSED:
 		fence_said(self, ctx, m);
+		reconciler_answered(self, ctx, m);
 		on_refused(self, ctx, m->serial);
 		break;
 	default: act_unexpected(ctx, m);
@@ -839,11 +811,10 @@ fini(void *self, struct ctx *ctx)
 		wish_refused(t, ctx, ERR_CLOSED, "shutting down");
 		trouble_drop(rs, t);
 	}
-	back_free(rs);
+	reconciler_free(rs);
 	fence_free(rs);
 	doubt_free(rs);
 	deaf_free(rs);
-	found_free(rs);
 }
 
 const struct actor_class recoveries_class = {

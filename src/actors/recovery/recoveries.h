@@ -26,16 +26,4 @@
 
 #include "actors/app.h"
 
-/* Who is the primary of a cluster since a recovery (BOARD_PRIMARY, cluster's
- * name before it): for whoever routes clients. */
-struct primary_shown {
-	struct shared shared;
-	wall_t since;
-	uint32_t port;
-	const char *uid;   /* of the recovery */
-	const char *alias; /* the cluster's, or its name */
-	const char *host;
-	char text[];
-};
-
 #endif

@@ -97,7 +97,7 @@ restart_receiver(struct ctx *ctx, const struct failure *f,
 	    control_recoveries_disabled(c) ||
 	    record_is_paused(record_of(c, f->key), act_wall(ctx)))
 		return 0;
-	return trouble_move(ctx, "restart-receiver", r->in->key, KEY_NONE);
+	return trouble_move(ctx, "restart-receiver", r->in->key, KEY_NONE, 0);
 }
 
 /* The first replica that replicates from it, but for one. */

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Replaced primaries that take writes, or may any moment: they are made read-only at
- * once, over a connection of their own.  What is to become of them is seen to
- * elsewhere: by the takeover that runs, or by recoveries_back.c.
+ * Dedicated connections that set read_only on former primaries, without a lock and
+ * regardless of probes that hang. The reconciler decides which servers need one.
  */
 #include "config.h"
 
@@ -11,10 +10,10 @@
 #include "actors/session/guard.h"
 #include "actors/recovery/recoveries_state.h"
 #include "base/mem.h"
-#include "control/replaced.h"
+#include "control/record.h"
 
-#define FENCE_LOOK DUR_MS(250)
-#define FENCE_LOOK_CALMLY DUR_S(1)
+/* The reconciler repeats its request more often than this. */
+#define FENCE_WANTED DUR_S(1)
 /* So long our own probe may take to see that it is read-only. */
 #define FENCE_AGAIN DUR_S(5)
 #define FENCE_PROBE DUR_S(20)
@@ -24,7 +23,7 @@ struct fence {
 	char text[KEY_TEXT_MAX];
 	struct guard guard;
 	mono_t done;   /* it was made read-only; 0: not yet */
-	bool expected; /* as of the latest look */
+	mono_t wanted; /* when it was last requested */
 };
 
 static struct fence *
@@ -48,7 +47,7 @@ fence_expect(struct recoveries *rs, struct ctx *ctx, const struct failure *f)
 {
 	struct fence *e = find_or_add(rs, f->key);
 
-	e->expected = true;
+	e->wanted = act_now(ctx);
 	if (e->done.us != 0 &&
 	    mono_sub(act_now(ctx), e->done).us < FENCE_AGAIN.us)
 		return;
@@ -82,8 +81,11 @@ is_fenced(struct ctx *ctx, struct fence *e)
 void
 fence_said(struct recoveries *rs, struct ctx *ctx, const struct msg *m)
 {
+	const struct control_shared *c = control_shared_ref(ctx);
 	struct fence *e, *next;
 
+	fence_drop_unwanted(rs, ctx, c->control);
+	shared_unref(c);
 	HASH_ITER (hh, rs->fences, e, next)
 		if (e->guard.said == m->serial && m->serial != 0)
 			break;
@@ -91,50 +93,24 @@ fence_said(struct recoveries *rs, struct ctx *ctx, const struct msg *m)
 		is_fenced(ctx, e);
 }
 
-/* Nobody has expected them since the last look. */
-static void
-drop_idle(struct recoveries *rs, struct ctx *ctx)
+/* A statement that is still on its way must not reach a promoted server. */
+void
+fence_drop_unwanted(struct recoveries *rs, struct ctx *ctx,
+    const struct control *c)
 {
 	struct fence *e, *next;
+	struct arena a;
 
+	arena_init(&a);
 	HASH_ITER (hh, rs->fences, e, next) {
-		if (!e->expected && e->guard.said == 0) {
-			guard_close(&e->guard, ctx);
-			HASH_DEL(rs->fences, e);
-			mem_free(e);
+		if (mono_sub(act_now(ctx), e->wanted).us < FENCE_WANTED.us &&
+		    record_may_fence(c, key_of_text(e->text, &a), act_wall(ctx)))
 			continue;
-		}
-		e->expected = false;
+		guard_close(&e->guard, ctx);
+		HASH_DEL(rs->fences, e);
+		mem_free(e);
 	}
-}
-
-/* When to look again; 0: it is past. */
-static dur_t
-see_to(struct recoveries *rs, struct ctx *ctx, const struct control *c,
-    const void *row)
-{
-	const struct control_recovery *r = row;
-	struct failure f;
-	bool known = failure_open(&f, ctx, r->failed);
-	enum replaced is = replaced_state(c, r, known ? f.m : NULL,
-	    act_wall(ctx));
-
-	if (is == REPLACED_LOOSE && !found_is_open(rs, ctx, r->failed))
-		fence_expect(rs, ctx, &f);
-	failure_close(&f);
-	if (is == REPLACED_PAST)
-		return DUR_ZERO;
-	return is == REPLACED_LOOSE || r->ended.us == 0 ? FENCE_LOOK :
-							  FENCE_LOOK_CALMLY;
-}
-
-dur_t
-fence_look(struct recoveries *rs, struct ctx *ctx)
-{
-	dur_t again = trouble_rows(rs, ctx, CONTROL_recovery, see_to);
-
-	drop_idle(rs, ctx);
-	return again;
+	arena_fini(&a);
 }
 
 void

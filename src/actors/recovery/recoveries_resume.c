@@ -85,17 +85,42 @@ go_on(struct ctx *ctx, struct trouble *t, const struct control_recovery *r,
 
 void
 resume_complete(struct recoveries *rs, struct ctx *ctx,
-    const struct control_recovery *r)
+    const struct control_recovery *r, struct key successor)
 {
-	struct key key = KEY_NONE;
-	struct arena a;
+	go_on(ctx, trouble_find(rs, r->failed), r,
+	    &(struct msg_recovery_resume){ .host = successor.host,
+		.port = successor.port, .json = "{}", .lost = r->lost });
+}
 
-	arena_init(&a);
-	if (key_parse(&key, r->successor, 3306, &a, NULL) == ERR_NONE)
-		go_on(ctx, trouble_find(rs, r->failed), r,
-		    &(struct msg_recovery_resume){ .host = key.host,
-			.port = key.port, .json = "{}", .lost = r->lost });
-	arena_fini(&a);
+uint32_t
+resume_unrecorded(struct ctx *ctx, struct failure *failed, struct key successor)
+{
+	const char *uid = failure_uid(ctx, &failed->arena);
+	char owner[OWNER_MAX], name[KEY_TEXT_MAX];
+	struct buf b = { 0 };
+
+	acting_owner(ctx, raft_acting(ctx), owner);
+	command_pack(&b, begin_recovery, .at = act_wall(ctx), .uid = uid,
+	    .kind = recovery_kind_name(RECOVERY_PRIMARY), .failed = failed->key,
+	    .code = analysis_name(ANALYSIS_DEAD_PRIMARY),
+	    .cluster = failed->cluster, .alias = failed->alias, .hint = "found",
+	    .forced = true, .node = app_of(ctx)->hostname, .token = owner);
+	trouble_command(ctx, &b);
+	command_pack(&b, amend_recovery, .at = act_wall(ctx), .uid = uid,
+	    .token = owner, .successor = key_text(successor, name));
+	return trouble_command(ctx, &b);
+}
+
+/* The epoch is committed before the recovery names its successor. */
+static struct key
+successor_of(const struct control *c, const struct control_recovery *r,
+    struct arena *a)
+{
+	const struct control_cluster_record *record = record_of(c, r->failed);
+
+	if (record != NULL && record_tenure(c, record)->recovery == r->id)
+		return record->primary;
+	return key_of_text(r->successor, a);
 }
 
 static void
@@ -116,11 +141,12 @@ resume_all(struct recoveries *rs, struct ctx *ctx,
 	struct control_iter it;
 	struct buf b = { 0 };
 	char owner[OWNER_MAX];
+	struct arena a;
 	bool promoted;
 
 	acting_owner(ctx, raft_acting(ctx), owner);
 	forget_resuming(rs);
-	found_begin(rs, ctx);
+	arena_init(&a);
 	control_each(c->control, CONTROL_recovery, &it);
 	while ((r = control_next(&it)) != NULL) {
 		bool resuming = is_among(m->servers, r->failed);
@@ -130,12 +156,13 @@ resume_all(struct recoveries *rs, struct ctx *ctx,
 			continue;
 		inherit(rs, ctx, r, resuming);
 		promoted = app_resumes_work(app_of(ctx)) && !resuming &&
-		    r->successor[0] != '\0';
+		    key_valid(successor_of(c->control, r, &a));
 		if (resuming || promoted)
 			adopt(ctx, r, owner);
 		if (promoted)
-			resume_complete(rs, ctx, r);
+			resume_complete(rs, ctx, r, successor_of(c->control, r, &a));
 	}
+	arena_fini(&a);
 	shared_unref(c);
 	if (!app_resumes_work(app_of(ctx)))
 		return;

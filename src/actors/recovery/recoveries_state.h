@@ -72,27 +72,33 @@ struct trouble {
 	bool unregistered; /* seen while another node led the raft group */
 };
 
-struct back;
 struct fence;
 struct doubt;
 struct deaf;
-struct found;
+
+/* recoveries_reconcile.c */
+struct reconciler {
+	const struct control *control; /* as of the last run; NULL: not started */
+	uint64_t term;		       /* raft_acting() at the start */
+	struct tracked *clusters;      /* by id */
+	struct tracked *scheduled;
+	struct changed *changed;
+	struct request *requests; /* by serial */
+	unsigned commands;	  /* of these, control commands */
+	timer_ref timer;
+	mono_t due; /* of the timer; 0: it is not set */
+};
 
 struct recoveries {
 	struct trouble *all; /* by text */
-	struct back *backs;  /* recoveries_back.c */
+	struct reconciler reconciler;
 	struct fence *fences; /* recoveries_fence.c */
 	struct doubt *doubts; /* recoveries_doubt.c */
 	struct deaf *deafs;   /* recoveries_deaf.c */
-	struct found *founds; /* recoveries_found.c */
-	mono_t found_until;
 	unsigned running;
 	timer_ref tick;
 	mono_t brake_retry; /* recoveries_brake.c */
 	mono_t due; /* when that comes; 0: it is not set */
-	uint32_t half; /* the rest of a takeover, of that old primary */
-	char half_old[KEY_TEXT_MAX];
-	mono_t half_again; /* recoveries_half.c: not before */
 };
 
 static inline struct key
@@ -108,47 +114,41 @@ void trouble_drop(struct recoveries *rs, struct trouble *t);
 /* Until the next tick, or news. */
 void trouble_wait(struct recoveries *rs, struct ctx *ctx, struct trouble *t);
 uint32_t trouble_command(struct ctx *ctx, struct buf *command);
-void trouble_untag(struct ctx *ctx, struct key key, const char *name);
 /* target: KEY_NONE for an operation that needs no more than its server. */
 uint32_t trouble_move(struct ctx *ctx, const char *op, struct key key,
-    struct key target);
-/* Look at one row: when it is to be looked at again; 0: not. */
-typedef dur_t trouble_row_fn(struct recoveries *rs, struct ctx *ctx,
-    const struct control *c, const void *row);
-/* At all of a table: the soonest of these. */
-dur_t trouble_rows(struct recoveries *rs, struct ctx *ctx,
-    enum control_table table, trouble_row_fn *look);
+    struct key target, int64_t number);
+/* Sends the command create_cluster for an observed cluster. */
+uint32_t trouble_create_record(struct ctx *ctx, const struct cluster_snap *snap,
+    const struct member *root, bool split);
 /* Register a recovery of it as code; f is open. */
 void trouble_begin(struct trouble *t, struct ctx *ctx, struct failure *f,
     enum analysis_code code, enum recovery_kind kind);
 
-/* recoveries_back.c */
-/* When to look again; 0: nobody is lost. */
-dur_t back_look(struct recoveries *rs, struct ctx *ctx);
-void back_rejoined(struct recoveries *rs, struct ctx *ctx,
+/* recoveries_reconcile.c */
+/* This process begins to act; journals of earlier ones have been taken over. */
+void reconciler_start(struct recoveries *rs, struct ctx *ctx);
+/* Runs the passes that are due. */
+void reconciler_run(struct recoveries *rs, struct ctx *ctx);
+void reconciler_cluster_changed(struct recoveries *rs, struct ctx *ctx,
+    const char *name);
+/* Takes an answer or refusal, if it belongs to one of its requests. */
+void reconciler_answered(struct recoveries *rs, struct ctx *ctx,
     const struct msg *m);
-/* Who was locked out, and whose source is still the primary, gets its user back. */
-void back_unlock(struct ctx *ctx, const struct failure *f);
-void back_free(struct recoveries *rs);
+void reconciler_free(struct recoveries *rs);
 
 /* recoveries_fence.c */
-/* When to look again; 0: nobody was replaced lately. */
-dur_t fence_look(struct recoveries *rs, struct ctx *ctx);
+/* Closes the connections that the reconciler no longer asks for. */
+void fence_drop_unwanted(struct recoveries *rs, struct ctx *ctx,
+    const struct control *c);
 /* It takes writes, or may any moment, and is not the primary any more. */
 void fence_expect(struct recoveries *rs, struct ctx *ctx,
     const struct failure *f);
 void fence_said(struct recoveries *rs, struct ctx *ctx, const struct msg *m);
 void fence_free(struct recoveries *rs);
 
-/* recoveries_half.c: when to look again; 0: no takeover is half done. */
-dur_t half_look(struct recoveries *rs, struct ctx *ctx);
-void half_done(struct recoveries *rs, struct ctx *ctx, const struct msg *m);
-
-/* recoveries_stopped.c: likewise; 0: nobody was left stopped. */
-dur_t stopped_look(struct recoveries *rs, struct ctx *ctx);
-
-/* recoveries_vacant.c: when to look again; 0: no place is vacant. */
-dur_t vacant_look(struct recoveries *rs, struct ctx *ctx);
+/* recoveries_vacant.c: the reconciler requests a failback to the former primary. */
+void vacant_found(struct recoveries *rs, struct ctx *ctx, struct key primary,
+    struct key former);
 /* As resume_waits(): is t about one?  code: it is given back now. */
 bool vacant_waits(struct trouble *t, struct ctx *ctx, struct failure *f,
     enum analysis_code *code);
@@ -156,15 +156,6 @@ bool vacant_waits(struct trouble *t, struct ctx *ctx, struct failure *f,
 bool vacant_asked(struct trouble *t, struct ctx *ctx, struct failure *f);
 /* Gates that are closed do not count for it. */
 bool vacant_may(const struct trouble *t, struct judgement *j);
-
-/* recoveries_found.c: promotions without a record; 0: all are as the store had them. */
-void found_begin(struct recoveries *rs, struct ctx *ctx);
-dur_t found_look(struct recoveries *rs, struct ctx *ctx);
-void found_free(struct recoveries *rs);
-/* A former replica of key's may have its place: key is not to be made writable. */
-bool found_apart(const struct recoveries *rs, struct ctx *ctx, struct key key);
-/* It is not known yet whether key has taken the place of its primary, which is gone. */
-bool found_is_open(const struct recoveries *rs, struct ctx *ctx, struct key key);
 
 /* recoveries_doubt.c */
 void doubt_raised(struct recoveries *rs, struct ctx *ctx, struct failure *f);
@@ -196,7 +187,10 @@ void resume_one(struct recoveries *rs, struct ctx *ctx,
     const struct msg_move_resumed *m);
 /* One that is ours, and names a successor: all that is left to do. */
 void resume_complete(struct recoveries *rs, struct ctx *ctx,
-    const struct control_recovery *r);
+    const struct control_recovery *r, struct key successor);
+/* Registers a failover that has happened already; the last command's serial. */
+uint32_t resume_unrecorded(struct ctx *ctx, struct failure *failed,
+    struct key successor);
 /*
  * A primary that this process never reached is dead for others of the raft group, who
  * had: that is inherited from them.

@@ -13,11 +13,8 @@
 #include "actors/recovery/recoveries_state.h"
 #include "actors/world_board.h"
 #include "recovery/vacancy.h"
-#include "control/replaced.h"
+#include "control/record.h"
 
-#define VACANT_LOOK DUR_MS(500)
-/* Later nobody knows what became of the lost one: a person decides. */
-#define VACANT_SOON DUR_S(600)
 enum { LOOKS = 2 };
 
 /* Texts are in a. */
@@ -32,61 +29,19 @@ is_vacant(struct vacancy *v, struct ctx *ctx, struct key old, struct key heir,
 	world_board_open(&b, ctx, both, 2);
 	yes = vacancy_find(v, &b.world, old, a) && key_eq(v->lost, heir);
 	world_board_close(&b);
-	v->r = NULL; /* it went with the world */
 	return yes;
 }
 
-static bool
-is_recent(struct ctx *ctx, const struct control_recovery *r)
+void
+vacant_found(struct recoveries *rs, struct ctx *ctx, struct key primary,
+    struct key former)
 {
-	return r->ended.us != 0 && r->successor[0] != '\0' &&
-	    wall_sub(act_wall(ctx), r->ended).us <= VACANT_SOON.us;
-}
+	struct trouble *t = trouble_find(rs, primary);
 
-/* What is asked of every record comes first: most successors are well. */
-static bool
-is_missed(struct ctx *ctx, struct key key)
-{
-	struct failure f;
-	bool yes = failure_open(&f, ctx, key) && f.m->health.failures > 0;
-
-	failure_close(&f);
-	return yes;
-}
-
-static dur_t
-see_to(struct recoveries *rs, struct ctx *ctx, const struct control *c,
-    const void *row)
-{
-	const struct control_recovery *r = row;
-	dur_t again = DUR_ZERO;
-	struct vacancy v;
-	struct trouble *t;
-	struct key heir;
-	struct arena a;
-
-	(void)c;
-	if (!is_recent(ctx, r))
-		return DUR_ZERO;
-	arena_init(&a);
-	heir = key_of_text(r->successor, &a);
-	if (key_valid(heir) && is_missed(ctx, heir) &&
-	    is_vacant(&v, ctx, r->failed, heir, &a)) {
-		again = VACANT_LOOK;
-		t = trouble_find(rs, heir);
-		if (t == NULL)
-			trouble_wait(rs, ctx, t = trouble_add(rs, heir));
-		key_text(r->failed, t->vacant);
-		t->was_planned = r->hint[0] != '\0';
-	}
-	arena_fini(&a);
-	return again;
-}
-
-dur_t
-vacant_look(struct recoveries *rs, struct ctx *ctx)
-{
-	return trouble_rows(rs, ctx, CONTROL_recovery, see_to);
+	if (t == NULL)
+		trouble_wait(rs, ctx, t = trouble_add(rs, primary));
+	if (t->state == WAITING && t->wish == NULL)
+		key_text(former, t->vacant);
 }
 
 /* Once, until it is for another reason; also in the record of who was put there. */
@@ -113,19 +68,23 @@ bool
 vacant_waits(struct trouble *t, struct ctx *ctx, struct failure *f,
     enum analysis_code *code)
 {
-	const struct control_recovery *r = t->vacant[0] == '\0' ? NULL :
-	    replaced_by_heir(f->control->control, f->key);
+	const struct control *c = f->control->control;
+	const struct control_cluster_tenure *tenure = t->vacant[0] == '\0' ?
+	    NULL : record_promotion(c, f->key);
+	const struct control_recovery *r;
 	struct vacancy v;
 
-	if (r == NULL || !is_recent(ctx, r) ||
-	    !is_vacant(&v, ctx, r->failed, f->key, &f->arena)) {
+	if (tenure == NULL || !vacancy_is_recent(tenure, act_wall(ctx)) ||
+	    !is_vacant(&v, ctx, tenure->predecessor, f->key, &f->arena)) {
 		t->vacant[0] = '\0';
 		return false;
 	}
+	r = control_recovery(c, tenure->recovery);
+	t->was_planned = r != NULL && r->forced;
 	if (v.code != ERR_NONE) {
 		t->looks = 0;
 		if (v.code != ERR_BUSY)
-			tell_why(t, ctx, &v, r->uid);
+			tell_why(t, ctx, &v, r != NULL ? r->uid : "");
 	} else if (++t->looks >= LOOKS) {
 		*code = ANALYSIS_DEAD_PRIMARY;
 		f->verdict.confirmed = true;
@@ -147,12 +106,13 @@ vacant_may(const struct trouble *t, struct judgement *j)
 bool
 vacant_asked(struct trouble *t, struct ctx *ctx, struct failure *f)
 {
-	const struct control_recovery *r = replaced_by_heir(f->control->control,
-	    f->key);
+	const struct control_cluster_tenure *tenure =
+	    record_promotion(f->control->control, f->key);
 	struct vacancy v;
 
-	if (r == NULL || !is_vacant(&v, ctx, r->failed, f->key, &f->arena))
+	if (tenure == NULL ||
+	    !is_vacant(&v, ctx, tenure->predecessor, f->key, &f->arena))
 		return false;
-	key_text(r->failed, t->vacant);
+	key_text(tenure->predecessor, t->vacant);
 	return true;
 }

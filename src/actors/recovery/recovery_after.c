@@ -10,36 +10,12 @@
 #include "actors/operation/moves.h"
 #include "actors/recovery/recoveries.h"
 #include "actors/recovery/recovery_state.h"
+#include "actors/world_board.h"
 #include "base/mem.h"
 #include "config/conf.h"
-#include "control/replaced.h"
+#include "control/record.h"
 
 /* ---- for whoever routes clients ---- */
-
-static const char *
-put(char **at, const char *text)
-{
-	const char *begin = *at;
-
-	*at = stpcpy(*at, text) + 1;
-	return begin;
-}
-
-void
-recovery_publish(const struct recovery *r, struct ctx *ctx)
-{
-	struct primary_shown *p = mem_zalloc(sizeof *p + strlen(r->uid) +
-	    strlen(r->alias) + strlen(r->chosen.host) + 3);
-	char *at = p->text;
-
-	shared_init(&p->shared, (void (*)(struct shared *))mem_free);
-	p->since = act_wall(ctx);
-	p->port = r->chosen.port;
-	p->uid = put(&at, r->uid);
-	p->alias = put(&at, r->alias);
-	p->host = put(&at, r->chosen.host);
-	board_put(ctx, BOARD_PRIMARY, r->cluster, p);
-}
 
 /* KV stores, and by them proxies; nobody waits for that. */
 void
@@ -52,69 +28,18 @@ recovery_route(const struct recovery *r, struct ctx *ctx)
 
 /* ---- names ---- */
 
-/* Somebody tells the alias anew, under whatever name the cluster has. */
-static bool
-is_suggested(struct ctx *ctx, const struct recovery *r, const char *name)
-{
-	const struct config_shared *c = config_ref(ctx);
-	const char *derived = config_cluster_alias(c->config, name);
-	bool found = derived != NULL && strcmp(derived, r->alias) == 0;
-	struct failure f;
-
-	shared_unref(c);
-	if (failure_open(&f, ctx, r->chosen))
-		for (size_t i = 0; i < f.snap->n; i++)
-			found |= f.snap->members[i].in->
-			    suggested_cluster_alias[0] != '\0';
-	failure_close(&f);
-	return found;
-}
-
-static void
-set_domain(const struct recovery *r, struct ctx *ctx, const char *name)
-{
-	const struct control_shared *c = control_shared_ref(ctx);
-	const char *domain = control_domain(c->control, r->cluster);
-	struct buf b = { 0 };
-
-	if (domain != NULL && domain[0] != '\0') {
-		command_pack(&b, set_attribute, .at = act_wall(ctx),
-		    .host = "*", .name = domain, .value = name);
-		recovery_command(ctx, &b);
-	}
-	shared_unref(c);
-}
-
-/*
- * A cluster is named after its primary: alias and domain go along.
- * From: go/logic/topology_recovery.go, 3.2.6, checkAndRecoverDeadMaster().
- */
+/* A cluster is named after its primary; co-primaries that go on keep their name. */
 void
 recovery_rename(const struct recovery *r, struct ctx *ctx)
 {
-	const struct control_shared *c = control_shared_ref(ctx);
-	bool overridden = control_alias_override(c->control, r->cluster) !=
-	    NULL;
+	bool pair = recovery_is_graceful(r) && r->kind == RECOVERY_CO_PRIMARY;
 	char name[KEY_TEXT_MAX];
-	struct buf b = { 0 };
+	struct failure f;
 
-	shared_unref(c);
-	key_text(r->chosen, name);
-	set_domain(r, ctx, name);
-	if (strcmp(name, r->cluster) == 0)
-		return; /* of a pair: it is named after the other one */
-	/* They go on as a pair, whose name stays. */
-	if (recovery_is_graceful(r) && r->kind == RECOVERY_CO_PRIMARY)
-		return;
-	command_pack(&b, rename_cluster, .at = act_wall(ctx),
-	    .from = r->cluster, .to = name);
-	recovery_command(ctx, &b);
-	if (overridden || strcmp(r->alias, r->cluster) == 0 ||
-	    is_suggested(ctx, r, name))
-		return;
-	command_pack(&b, set_alias_override, .at = act_wall(ctx),
-	    .cluster = name, .alias = r->alias);
-	recovery_command(ctx, &b);
+	failure_open(&f, ctx, r->chosen);
+	failure_rename(&f, ctx, pair ? r->cluster : key_text(r->chosen, name),
+	    strcmp(r->alias, r->cluster) != 0 ? r->alias : NULL);
+	failure_close(&f);
 }
 
 /* ---- downtime ---- */
@@ -136,44 +61,22 @@ untag(const struct recovery *r, struct ctx *ctx, const struct control *c)
 	}
 }
 
-/* Who handed over to the failed one, in vain, has waited for that until now. */
-static void
-lose_predecessor(const struct recovery *r, struct ctx *ctx,
-    const struct control *c)
-{
-	const struct control_recovery *before = control_promoted_in_vain(c,
-	    r->failed);
-	struct failure f;
-
-	if (before == NULL || key_eq(before->failed, r->chosen) ||
-	    control_is_lost(c, before->failed))
-		return;
-	if (failure_open(&f, ctx, before->failed) &&
-	    !instance_is_replica(f.m->in) && !replaced_is_apart(c, f.m))
-		failure_lose(ctx, f.key);
-	failure_close(&f);
-}
-
-/*
- * Only after a promotion, for a failed attempt is to be tried again; but then at
- * once: should the old primary come back, it is fenced because of it.
- */
+/* Former primaries get their downtime at once, before any hook runs. */
 void
 recovery_replaced(const struct recovery *r, struct ctx *ctx)
 {
 	const struct control_shared *c = control_shared_ref(ctx);
-	const char *unseated = control_unseated(c->control, r->failed, r->uid);
+	const struct control_cluster_record *record = record_of(c->control,
+	    r->failed);
+	const struct control_cluster_member *m;
+	struct control_iter it;
 	struct buf b = { 0 };
-	struct arena a;
-	struct key key;
 
-	arena_init(&a);
-	if (unseated[0] != '\0' &&
-	    key_parse(&key, unseated, 3306, &a, NULL) == ERR_NONE &&
-	    !key_eq(key, r->chosen))
-		failure_lose(ctx, key);
-	arena_fini(&a);
-	lose_predecessor(r, ctx, c->control);
+	record_members(c->control, record != NULL ? record->id : 0, &it);
+	while ((m = control_next(&it)) != NULL)
+		if (m->role == ROLE_FORMER_PRIMARY && !m->marked &&
+		    !key_eq(m->key, r->failed) && !key_eq(m->key, r->chosen))
+			failure_lose(ctx, m->key);
 	untag(r, ctx, c->control);
 	shared_unref(c);
 
@@ -183,146 +86,53 @@ recovery_replaced(const struct recovery *r, struct ctx *ctx)
 	recovery_command(ctx, &b);
 }
 
-/* Who handed over may follow, and feed others on. */
+/* Whether its sources lead to a former primary, rather than to the new one. */
 static bool
-is_fed_on(const struct recovery *r, const struct cluster_snap *snap)
+is_behind(const struct recovery *r, const struct world *w,
+    const struct member *m)
 {
-	for (size_t i = 0; recovery_is_graceful(r) && i < snap->n; i++)
-		if (key_eq(snap->members[i].in->key, r->failed))
-			return instance_is_running(snap->members[i].in) &&
-			    key_eq(snap->members[i].in->source_key, r->chosen);
-	return false;
-}
+	for (size_t hops = 0; m != NULL && hops < w->n; hops++) {
+		struct key source = m->in->source_key;
 
-/* Does it, or whoever it replicates from, still replicate from the failed one? */
-static bool
-is_behind(const struct recovery *r, const struct cluster_snap *snap,
-    const struct instance *in)
-{
-	for (size_t hops = 0; hops < snap->n; hops++) {
-		const struct instance *above = NULL;
-
-		if (key_eq(in->key, r->chosen))
+		if (key_eq(m->in->key, r->chosen))
 			return false;
-		if (key_eq(in->source_key, r->failed))
-			return !is_fed_on(r, snap);
-		for (size_t i = 0; above == NULL && i < snap->n; i++)
-			if (key_eq(snap->members[i].in->key, in->source_key))
-				above = snap->members[i].in;
-		if (above == NULL)
-			return false;
-		in = above;
-	}
-	return false;
-}
-
-static void
-add_lost(const struct recovery *r, struct buf *b, struct key key)
-{
-	char text[KEY_TEXT_MAX];
-
-	key_text(key, text);
-	if (!key_eq(key, r->chosen) && !control_lists(buf_text(b), text))
-		buf_printf(b, "%s%s", b->len > 0 ? "," : "", text);
-}
-
-/*
- * It had taken somebody's place in vain, whose replicas are below that still.  And
- * that one stands alone, or waits for who is gone.
- */
-static void
-add_other_half(const struct recovery *r, struct ctx *ctx, struct buf *b)
-{
-	const struct control_shared *c = control_shared_ref(ctx);
-	const struct control_recovery *before =
-	    control_promoted_in_vain(c->control, r->failed);
-	struct failure f;
-
-	if (before != NULL) {
-		if (failure_open(&f, ctx, before->failed) &&
-		    !key_eq(f.key, r->chosen) &&
-		    !replaced_is_apart(c->control, f.m)) {
-			for (size_t i = 0; i < f.snap->n; i++) {
-				const struct instance *in = f.snap->members[i].in;
-
-				if (key_eq(in->source_key, before->failed))
-					add_lost(r, b, in->key);
-			}
-			if (!key_eq(f.m->in->source_key, r->chosen))
-				add_lost(r, b, f.key);
-		}
-		failure_close(&f);
-	}
-	shared_unref(c);
-}
-
-/* Its plan detached it, and its process died before that was told. */
-static bool
-is_detached_from(struct ctx *ctx, struct key key, struct key failed)
-{
-	struct failure f;
-	bool yes = false;
-
-	if (failure_open(&f, ctx, key)) {
-		struct key source = f.m->in->source_key;
-
-		yes = key_is_detached(source);
 		source.host += strspn(source.host, "/");
-		yes = yes && key_eq(source, failed);
+		m = world_find(w, source);
+		if (m != NULL &&
+		    record_has_role(w->control, source, ROLE_FORMER_PRIMARY) &&
+		    !(world_is_fresh(w, m) && instance_is_running(m->in)))
+			return true;
 	}
-	failure_close(&f);
-	return yes;
+	return false;
 }
 
-static void
-add_detached(struct recovery *r, struct ctx *ctx, struct buf *b)
-{
-	const struct control_shared *c = control_shared_ref(ctx);
-	const struct control_recovery *row = control_recovery_uid(c->control,
-	    r->uid);
-	const char *at = row != NULL ? row->replicas : "";
-	struct key key;
-
-	while (*at != '\0') {
-		size_t n = strcspn(at, ",");
-		const char *text = arena_strndup(&r->arena, at, n);
-
-		if (key_parse(&key, text, 3306, &r->arena, NULL) == ERR_NONE &&
-		    !key_eq(key, r->chosen) &&
-		    !control_lists(buf_text(b), text) &&
-		    is_detached_from(ctx, key, r->failed))
-			buf_printf(b, "%s%s", b->len > 0 ? "," : "", text);
-		at += n + (at[n] != '\0');
-	}
-	shared_unref(c);
-}
-
-/* Those, as they are published now. */
+/* The plan's lost replicas, and all others that the promotion has left behind. */
 static const char *
 left_behind(struct recovery *r, struct ctx *ctx)
 {
-	char key[KEY_TEXT_MAX];
-	const char *list;
-	struct failure f;
+	const struct control_shared *c = control_shared_ref(ctx);
+	const struct control_cluster_record *record = record_of(c->control,
+	    r->failed);
+	struct world_board board;
+	const struct world *w = &board.world;
+	char name[KEY_TEXT_MAX];
 	struct buf b = { 0 };
+	const char *list;
 
+	world_board_open_record(&board, ctx, record != NULL ? record->id : 0);
 	buf_str(&b, r->lost);
-	if (failure_open(&f, ctx, r->failed))
-		for (size_t i = 0; i < f.snap->n; i++) {
-			const struct instance *in = f.snap->members[i].in;
+	for (size_t i = 0; i < w->n; i++) {
+		struct key key = w->at[i]->in->key;
 
-			key_text(in->key, key);
-			if (!key_eq(in->key, r->failed) &&
-			    is_behind(r, f.snap, in) &&
-			    !control_lists(r->lost, key))
-				buf_printf(&b, "%s%s", b.len > 0 ? "," : "",
-				    key);
-		}
-	failure_close(&f);
-	add_other_half(r, ctx, &b);
-	add_detached(r, ctx, &b);
+		if (record_has_role(w->control, key, ROLE_REPLICA) &&
+		    is_behind(r, w, w->at[i]) &&
+		    !control_lists(r->lost, key_text(key, name)))
+			buf_printf(&b, "%s%s", b.len > 0 ? "," : "", name);
+	}
 	list = arena_strdup(&r->arena, buf_text(&b));
 	buf_fini(&b);
+	world_board_close(&board);
+	shared_unref(c);
 	return list;
 }
 
@@ -354,7 +164,7 @@ recovery_take_tracks(struct recovery *r, struct bin tracks)
  * Who handed over was to follow: unless it does it is like one that failed.  Should
  * it have died, it may start writable, and clients may find it: whoever is lost is
  * fenced when it comes back.  And while the new primary has not forgotten it, that is
- * seen to likewise (recoveries_back.c).
+ * seen to likewise (recovery/reconcile.def).
  */
 static bool
 old_is_left(const struct recovery *r, struct ctx *ctx)

@@ -44,7 +44,6 @@ on_promoted(struct recovery *r, struct ctx *ctx, struct key chosen)
 
 	r->promoted = true;
 	r->chosen = key_dup(chosen, &r->arena);
-	recovery_publish(r, ctx);
 	recovery_route(r, ctx);
 	recovery_replaced(r, ctx);
 	recovery_say(r, ctx, "%s is the primary of %s now",

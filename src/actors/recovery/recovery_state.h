@@ -96,7 +96,6 @@ void recovery_drop_in_vain(struct recovery *r, struct ctx *ctx);
 void recovery_compare_wish(struct recovery *r, struct ctx *ctx);
 
 /* recovery_after.c: what follows from a promotion */
-void recovery_publish(const struct recovery *r, struct ctx *ctx);
 void recovery_route(const struct recovery *r, struct ctx *ctx);
 void recovery_rename(const struct recovery *r, struct ctx *ctx);
 void recovery_replaced(const struct recovery *r, struct ctx *ctx);

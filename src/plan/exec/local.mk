@@ -5,6 +5,7 @@ src_plan_libplan_a_SOURCES += \
 	%D%/journal_rest.c \
 	%D%/run.c \
 	%D%/run.h \
+	%D%/run_authorize.c \
 	%D%/run_channel.c \
 	%D%/run_clients.c \
 	%D%/run_compare.c \

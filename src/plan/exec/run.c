@@ -589,7 +589,8 @@ cancel_lane(struct lane *l)
 {
 	bool waits = l->ordered && l->handed &&
 	    (l->order.want == RUN_QUERY || l->order.want == RUN_LOOK ||
-	    l->order.want == RUN_KEEP || l->order.want == RUN_HOOK);
+	    l->order.want == RUN_KEEP || l->order.want == RUN_HOOK ||
+	    l->order.want == RUN_AUTHORIZE);
 
 	/* What brings a server back is let finish. */
 	if (l->state != LANE_STEP || (l->order.want != RUN_PLAN &&

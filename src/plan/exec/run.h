@@ -46,6 +46,8 @@ enum run_want {
 	RUN_KEEP,  /* remember kept, then answer */
 	RUN_PLAN,  /* all known is read: call run_stage() with a fresh world */
 	RUN_HOOK,  /* run the programs of the configuration key text */
+	RUN_AUTHORIZE, /* ask the write gate whether server may become writable;
+			* for a promotion, commit its epoch, then answer */
 };
 
 struct run_order {
@@ -56,6 +58,7 @@ struct run_order {
 	const char *text; /* until the ticket is answered */
 	dur_t limit;
 	struct bin kept;
+	bool rollback; /* RUN_AUTHORIZE: the run itself had set read_only */
 	bool secret; /* text holds a password: not for logs */
 };
 
@@ -66,6 +69,7 @@ struct run_reply {
 	struct bin rows;		/* RUN_QUERY */
 	const struct instance *facts;	/* RUN_LOOK; copied */
 	const struct health *health;	/* likewise */
+	struct durability durability;	/* RUN_AUTHORIZE: to be restored first */
 };
 
 enum track_end {
@@ -112,6 +116,8 @@ uint64_t run_turns(const struct run *r);
 /* The plan has passed its point of no return: there is a new primary, whatever
  * becomes of the rest. */
 bool run_is_promoted(const struct run *r);
+/* False when the chosen server has certainly not been made writable. */
+bool run_may_have_promoted(const struct run *r);
 /* Ended, and not as the plan says; err: the first failure. */
 bool run_failed(const struct run *r, struct err *err);
 const struct track_result *run_track(const struct run *r, unsigned track);

@@ -24,6 +24,11 @@ run_compared(struct lane *l, const struct surplus *s)
 	p->loss = arena_strdup(&p->arena, s->text);
 	l->run->result[l->track].count = s->count;
 	found.or_none |= (step->number & COMPARE_AT_MOST) != 0;
+	if (s->count > 0) {
+		p->divergence = found.or_none ? DIVERGENCE_POSSIBLE :
+						DIVERGENCE_DIVERGED;
+		p->divergence_detail = surplus_detail(&found, to, &p->arena);
+	}
 	if (s->count > 0)
 		lane_fail(l, ERR_INVALID, "%s", surplus_tell(&found, to,
 		    &l->arena));

@@ -141,6 +141,7 @@ struct lane {
 	bool lenient; /* a receiver that connects is one that runs */
 	lane_fn *threads_end;
 	lane_fn *wait_end;
+	lane_fn *authorized;
 	unsigned dry; /* slices in a row; see run_wait.c */
 	unsigned errnum; /* of l->trouble */
 	const char *wanted_set; /* of GTIDs */
@@ -223,6 +224,7 @@ struct run {
 	bool another;
 	unsigned out; /* who failed; PLAN_NOBODY: it was chosen too early */
 	unsigned anew; /* how often that happened */
+	bool gate_closed; /* it would refuse any other candidate too */
 	bool recovering;
 	bool over;
 	struct err first; /* failure */
@@ -253,6 +255,9 @@ void lane_query(struct lane *l, unsigned server, const char *text, dur_t limit,
 void lane_pause(struct lane *l, dur_t d, lane_fn *then);
 void lane_keep(struct lane *l, lane_fn *then);
 void lane_order(struct lane *l, enum run_want want, dur_t limit, lane_fn *then);
+
+/* Goes on in "then" if the lane's server may be made writable; else fails. */
+void lane_authorize(struct lane *l, lane_fn *then);
 
 /* The step is over. */
 void lane_done(struct lane *l);

@@ -314,7 +314,7 @@ try_another(struct lane *l, enum err_code code)
 						     p->server[l->server].key;
 
 	if (!p->leaves_source || l->track != 0 || r->cancelled ||
-	    r->recovered != NULL ||
+	    r->recovered != NULL || r->gate_closed ||
 	    r->back != RETURN_OPEN || key_is_none(p->chosen) ||
 	    !key_is_none(r->request.target))
 		return false;

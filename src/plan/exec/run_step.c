@@ -448,6 +448,32 @@ asks_for_primary(const struct lane *l)
 	    l->step == l->run->plan->no_return;
 }
 
+/* After a restart, read_only does not prove that the server never accepted writes. */
+static bool
+restarted_as_primary(struct lane *l)
+{
+	const struct control *c = l->run->world->control;
+	const struct member *m = facts_of(l, l->server);
+	const struct control_cluster_tenure *t = record_promotion(c, m->in->key);
+
+	return t != NULL && t->ended.us == 0 && server_restarted(m, t->booted);
+}
+
+static void
+begin_verb(struct lane *l)
+{
+	enum verb verb = lane_step(l)->verb;
+
+	if (is_promotion(l))
+		run_note_successor(l);
+	if (verb_ways[verb].begin != NULL)
+		verb_ways[verb].begin(l);
+	else if (verb_changes(verb))
+		step_plain(l);
+	else
+		lane_done(l);
+}
+
 static void
 check_needs(struct lane *l)
 {
@@ -467,6 +493,8 @@ check_needs(struct lane *l)
 		if (need_check((enum need)n, facts_of(l, s->server),
 			facts_of(l, s->to), rs->was_read ? &rs->was : NULL,
 			l->run->world, &err) != ERR_NONE) {
+			if (asks_for_primary(l) && restarted_as_primary(l))
+				continue;
 			/* An earlier process did not get that far. */
 			if (asks_for_primary(l))
 				l->run->back = RETURN_OPEN;
@@ -474,14 +502,10 @@ check_needs(struct lane *l)
 			return;
 		}
 	}
-	if (is_promotion(l))
-		run_note_successor(l);
-	if (verb_ways[s->verb].begin != NULL)
-		verb_ways[s->verb].begin(l);
-	else if (verb_changes(s->verb))
-		step_plain(l);
+	if (is_promotion(l) || s->verb == DO_WRITABLE)
+		lane_authorize(l, begin_verb);
 	else
-		lane_done(l);
+		begin_verb(l);
 }
 
 /* The servers whose facts the step needs, each once. */

@@ -8,7 +8,7 @@
 
 #include "plan/exec/run_impl.h"
 #include "analysis/analysis.h"
-#include "control/replaced.h"
+#include "control/record.h"
 
 /* Who is away for longer is for people. */
 #define EXPECTED DUR_S(24 * 3600)
@@ -92,9 +92,9 @@ stopped_state(const struct control *c, const struct control_tag *t,
 		memcpy(at, t->value, n);
 	if (wall_parse(&since, at, NULL) != ERR_NONE ||
 	    wall_sub(now, since).us > EXPECTED.us ||
-	    control_is_lost(c, t->key) ||
+	    record_is_left_behind(c, t->key) ||
 	    /* Who listens to such a one could acknowledge to it. */
-	    (m != NULL && control_is_lost(c, m->in->source_key)))
+	    (m != NULL && record_is_left_behind(c, m->in->source_key)))
 		return STOPPED_OVER;
 	if (has_failed(m) || m->health.last_seen.us <= since.us)
 		return STOPPED_AWAY;
@@ -102,7 +102,7 @@ stopped_state(const struct control *c, const struct control_tag *t,
 	    (!m->in->read_only && control_lists(t->value, READ_ONLY)) ||
 	    !control_lists(t->value, key_text(m->in->source_key, text)))
 		return STOPPED_OVER;
-	return has_failed(source) || replaced_is_candidate(c, t->key) ||
+	return has_failed(source) ||
 	    control_maintenance(c, t->key) != NULL ||
 	    control_downtime(c, t->key) != NULL ?
 	    STOPPED_AWAY : STOPPED_START;

@@ -493,12 +493,20 @@ undo_switch(struct lane *l)
 	list_send_unkept(l, on_switch_sent);
 }
 
+static void
+undo_writable(struct lane *l)
+{
+	lane_authorize(l, undo_switch);
+}
+
 /* What had no effect yet may wait behind a commit, and have it when we are gone. */
 static void
 undo_read_only(struct lane *l)
 {
 	if (l->undoing->number == 0 && !in_of(l)->read_only)
-		release_pending(l, undo_switch);
+		release_pending(l, undo_writable);
+	else if (l->undoing->number == 0)
+		undo_writable(l);
 	else
 		undo_switch(l);
 }

@@ -6,6 +6,8 @@
 #include "config.h"
 
 #include "plan/make.h"
+#include "plan/rules/reach.h"
+#include "plan/rules/semi.h"
 #include "plan/rules/successor.h"
 
 /* DelayMasterPromotionIfSQLThreadNotUpToDate: as long as it advances. */
@@ -16,6 +18,9 @@ drain(struct making *m, const struct member *t, const char *why)
 {
 	bool patient = m->w->policy->recover.wait_unapplied;
 
+	if (t->in->read_only && semi_blocks_applier(t->in) &&
+	    !reach_is_applied(t->in))
+		make_source_side_off(m, t);
 	make_step(m, (struct step){ .verb = DO_STOP_NICELY,
 		.server = make_server(m, t), .to = PLAN_NOBODY, .number = 1,
 		.limit = patient ? DRAIN_LIMIT : make_patience(m, t),

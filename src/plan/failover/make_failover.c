@@ -23,7 +23,7 @@
 #include "plan/rules/reach.h"
 #include "plan/sql.h"
 #include "plan/rules/successor.h"
-#include "control/replaced.h"
+#include "control/record.h"
 
 /* A server that is dead says so at once, or not at all. */
 #define FENCE_LIMIT DUR_MS(500)
@@ -43,9 +43,7 @@ is_fed(const struct failover *f, const struct member *r)
 bool
 failover_unseen(const struct failover *f)
 {
-	const struct control *c = f->m->w->control;
-
-	return c != NULL && replaced_unseen(c, f->old);
+	return record_promoted_unseen(f->m->w->control, f->old);
 }
 
 /*
@@ -69,10 +67,9 @@ is_left_behind(const struct failover *f)
 {
 	const struct control *c = f->m->w->control;
 	const struct instance *in = f->old->in;
-	bool primary;
 
-	return c != NULL && in->read_only && key_is_detached(in->source_key) &&
-	    control_lost_in(c, in->key, &primary) != NULL;
+	return in->read_only && key_is_detached(in->source_key) &&
+	    record_is_left_behind(c, in->key);
 }
 
 static enum err_code
@@ -215,40 +212,14 @@ failover_find(const struct succession *s, struct key k)
 	return i;
 }
 
-/* An old primary that comes back is made read-only by then. */
-#define FENCED_BY DUR_S(60)
-
-/*
- * An earlier attempt promoted it, and did not end well: it may have been written to.
- * Unless the old one had its place again since: it was put there, or was seen to take
- * writes for long.
- */
+/* Whether k is the recorded primary, and the failed server a former one. */
 bool
 failover_was_promoted(const struct failover *f, struct key k)
 {
-	const struct control *c = f->m->w->control;
-	const struct instance *old = f->old->in;
-	const struct control_recovery *last, *was = c == NULL ? NULL :
-	    control_promoted_in_vain(c, k);
+	const struct control_cluster_tenure *t =
+	    record_successor(f->m->w->control, f->old->in->key);
 
-	if (was == NULL || !key_eq(was->failed, old->key))
-		return false;
-	last = control_promotion_of(c, old->key);
-	return (last == NULL || last->id < was->id) && (old->read_only ||
-		wall_sub(f->old->health.last_seen, was->ended).us <=
-		    FENCED_BY.us);
-}
-
-/*
- * And it follows nobody since.  Or it was lost before it had forgotten its source, and
- * the old one was not seen again.
- */
-static bool
-is_risen(const struct failover *f, const struct member *r)
-{
-	return failover_was_promoted(f, r->in->key) && (!instance_is_replica(r->in) ||
-		f->old->health.last_seen.us <= control_promoted_in_vain(
-		    f->m->w->control, r->in->key)->began.us);
+	return t != NULL && key_eq(t->primary, k);
 }
 
 /*
@@ -272,7 +243,7 @@ gather_gone(const struct failover *f, struct succession *s,
 	for (size_t i = 0; i <= ks->n; i++) {
 		const struct member *r = i < ks->n ?
 		    world_find(m->w, ks->at[i]) : heir;
-		bool risen = r != NULL && is_risen(f, r);
+		bool risen = r != NULL && failover_was_promoted(f, r->in->key);
 
 		if (r == NULL || !world_is_fresh(m->w, r) ||
 		    (!risen && !instance_is_replica(r->in)) ||
@@ -614,19 +585,20 @@ list_replicas(struct failover *f)
 }
 
 /*
- * One that had handed over, to somebody who was lost, may have ceased to be a semi-sync
- * source already.  What clients were promised holds for both all the same.
+ * A switchover or a restart may have disabled semi-sync on the failed server. The
+ * cluster's durability guarantee still applies.
  */
 static const struct member *
 as_it_reigned(struct making *m, const struct member *old)
 {
-	const struct control_recovery *r = m->w->control == NULL ||
-		old->in->semi_sync_source_enabled ? NULL :
-	    replaced_in_vain(m->w->control, old->in->key);
+	const struct control *c = m->w->control;
+	const struct control_cluster_record *record = record_of(c, old->in->key);
+	const struct control_cluster_tenure *r = record == NULL ? NULL :
+	    record_tenure(c, record);
 	struct member *was;
 	struct instance *in;
 
-	if (r == NULL || r->acks == 0)
+	if (r == NULL || r->acks == 0 || old->in->semi_sync_source_enabled)
 		return old;
 	was = arena_alloc(&m->p->arena, sizeof *was);
 	in = arena_alloc(&m->p->arena, sizeof *in);

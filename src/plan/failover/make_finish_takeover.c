@@ -13,38 +13,32 @@
 
 #include "plan/make.h"
 #include "topology/position/coord.h"
-#include "control/replaced.h"
+#include "control/record.h"
 
 #define NO(m, ...) err_set((m)->err, ERR_INVALID, __VA_ARGS__)
 
 /* own: where the successor's log went on then. */
 static enum err_code
 take_record(struct making *m, const struct member *old,
-    const struct control_recovery *r, struct coord *own)
+    const struct control_cluster_tenure *r, struct coord *own)
 {
-	if (replaced_is_dubious(r, old))
+	if (!tenure_can_verify(r, old))
 		return NO(m, "%s has restarted since it handed over, and without "
 		    "GTID nothing tells whether anybody wrote there: build it, "
 		    "and those below it, anew", make_name(m, old->in->key));
-	return coord_parse(own, r->coordinates, &m->p->arena, m->err);
+	return coord_parse(own, r->position, &m->p->arena, m->err);
 }
 
 static enum err_code
 find_record(struct making *m, const struct member *old, struct coord *own)
 {
-	const struct control *c = m->w->control;
-	const struct control_recovery *r;
-	struct control_iter it;
-	char heir[KEY_TEXT_MAX];
+	const struct control_cluster_tenure *t = record_successor(m->w->control,
+	    m->r->server);
 
-	key_text(m->r->target, heir);
-	if (c != NULL)
-		for (control_each(c, CONTROL_recovery, &it);
-		     (r = control_next(&it)) != NULL;)
-			if (key_eq(r->failed, m->r->server) &&
-			    strcmp(r->successor, heir) == 0 &&
-			    control_handed_over(c, r))
-				return take_record(m, old, r, own);
+	if (t != NULL && t->cause == CAUSE_SWITCHOVER &&
+	    key_eq(t->predecessor, m->r->server) &&
+	    key_eq(t->primary, m->r->target))
+		return take_record(m, old, t, own);
 	return NO(m, "%s did not take over from %s", make_name(m, m->r->target),
 	    make_name(m, m->r->server));
 }
@@ -58,14 +52,10 @@ static bool
 is_mere_replica(const struct making *m, const struct member *b,
     const struct member *old, const struct member *heir)
 {
-	const struct control *c = m->w->control;
-	bool primary;
-
 	if (!instance_is_replica(b->in) || (!make_is_below(m->w, b, old) &&
 		!make_is_below(m->w, b, heir)))
 		return false;
-	return control_promoted_in_vain(c, b->in->key) == NULL &&
-	    (control_lost_in(c, b->in->key, &primary) == NULL || !primary);
+	return !record_has_role(m->w->control, b->in->key, ROLE_FORMER_PRIMARY);
 }
 
 enum err_code

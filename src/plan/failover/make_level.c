@@ -14,7 +14,6 @@
 
 #include "plan/make.h"
 #include "topology/position/coord.h"
-#include "control/recovery_kind.h"
 
 #define FOR_EVER ((wall_t){ INT64_MAX })
 
@@ -67,50 +66,48 @@ last_note(const struct control *c, const struct notes *n,
 
 /* ---- who took whose place ---- */
 
+static void
+tenures_of(const struct control *c, struct key key, struct control_iter *it)
+{
+	const struct control_cluster_record *r = record_of(c, key);
+
+	record_tenures(c, r != NULL ? r->id : 0, it);
+}
+
 /* Its log was another one before: it was built anew since, or replicated. */
 static wall_t
-primary_since(const struct control *c, const char *key)
+primary_since(const struct control *c, struct key key)
 {
-	const struct control_recovery *r;
-	struct control_iter it;
-	wall_t since = { 0 };
+	const struct control_cluster_tenure *t = record_promotion(c, key);
 
-	for (control_each(c, CONTROL_recovery, &it);
-	     (r = control_next(&it)) != NULL;)
-		if (strcmp(r->successor, key) == 0 && r->began.us > since.us)
-			since = r->began;
-	return since;
+	return t != NULL ? t->began : (wall_t){ 0 };
 }
 
 /* How the reign of a server ended. */
 struct end {
-	const struct control_recovery *by; /* NULL: it did not */
+	const struct control_cluster_tenure *by; /* NULL: it did not */
 	wall_t again;			   /* it was promoted once more */
 };
 
 /* after: NULL for its latest reign; else that in which it replaced somebody. */
 static struct end
 end_of(const struct control *c, struct key key,
-    const struct control_recovery *after)
+    const struct control_cluster_tenure *after)
 {
 	struct end end = { NULL, FOR_EVER };
-	const struct control_recovery *r;
+	const struct control_cluster_tenure *r;
 	struct control_iter it;
-	char text[KEY_TEXT_MAX];
 
-	key_text(key, text);
-	for (control_each(c, CONTROL_recovery, &it);
-	     (r = control_next(&it)) != NULL;) {
-		if (after != NULL && r->id <= after->id)
+	for (tenures_of(c, key, &it); (r = control_next(&it)) != NULL;) {
+		if (after != NULL && r->epoch <= after->epoch)
 			continue;
-		if (strcmp(r->successor, text) == 0) {
+		if (key_eq(r->primary, key)) {
 			if (after != NULL) {
 				end.again = r->began;
 				break;
 			}
 			end.by = NULL;
-		} else if (r->successor[0] != '\0' && key_eq(r->failed, key) &&
-		    recovery_kind_promotes(recovery_kind_named(r->kind)))
+		} else if (key_eq(r->predecessor, key))
 			end.by = r;
 	}
 	return end;
@@ -131,8 +128,9 @@ by_successors(struct making *m, const struct member *old, const char *now,
 	struct coord at = { "", 0, false };
 
 	for (bool first = true; end.by != NULL; first = false) {
-		bool is_last = strcmp(end.by->successor, now) == 0;
-		struct notes n = { log, end.by->successor, end.by->began,
+		const char *successor = make_name(m, end.by->primary);
+		bool is_last = strcmp(successor, now) == 0;
+		struct notes n = { log, successor, end.by->began,
 			end.again, false };
 		const struct control_equivalence *all = last_note(c, &n, like),
 		    *e = all;
@@ -153,7 +151,7 @@ by_successors(struct making *m, const struct member *old, const char *now,
 			return true;
 		at = own_place(e);
 		like = &at;
-		log = key_of_text(end.by->successor, &m->p->arena);
+		log = end.by->primary;
 		end = end_of(c, log, end.by);
 	}
 	return false;
@@ -167,12 +165,12 @@ make_last_spot(const struct making *m, struct key log, struct key now,
 {
 	const struct control *c = m->w->control;
 	const struct control_equivalence *e;
-	char who[KEY_TEXT_MAX], text[KEY_TEXT_MAX];
+	char who[KEY_TEXT_MAX];
 
 	if (c == NULL)
 		return false;
 	e = last_note(c, &(struct notes){ log, key_text(now, who),
-		primary_since(c, key_text(log, text)), FOR_EVER, true },
+		primary_since(c, log), FOR_EVER, true },
 	    like);
 	if (e == NULL)
 		return false;
@@ -188,7 +186,7 @@ make_level(struct making *m, const struct member *old,
 	const struct coord *like = &old->in->self_coord;
 	const struct control *c = m->w->control;
 	const struct control_equivalence *e;
-	char who[KEY_TEXT_MAX], text[KEY_TEXT_MAX];
+	char who[KEY_TEXT_MAX];
 	struct notes n;
 
 	*out = (struct make_level){ .until.file = "", .own.file = "" };
@@ -197,7 +195,7 @@ make_level(struct making *m, const struct member *old,
 	key_text(now->in->key, who);
 	if (!by_successors(m, old, who, out)) {
 		n = (struct notes){ old->in->key, who, primary_since(c,
-		    key_text(old->in->key, text)), FOR_EVER, false };
+		    old->in->key), FOR_EVER, false };
 		e = last_note(c, &n, like);
 		out->sure = false;
 		out->until = e != NULL ? place(e) : (struct coord){ .file = "" };
@@ -205,7 +203,7 @@ make_level(struct making *m, const struct member *old,
 	if (coord_is_none(&out->until))
 		return;
 	/* What the old one wrote after that it leaves out when that comes back. */
-	n = (struct notes){ old->in->key, who, primary_since(c, who),
+	n = (struct notes){ old->in->key, who, primary_since(c, now->in->key),
 		FOR_EVER, true };
 	e = last_note(c, &n, like);
 	if (e != NULL && coord_cmp(&(struct coord){ e->file, (int64_t)e->pos,

@@ -20,7 +20,6 @@
 
 #include "plan/make.h"
 #include "analysis/note.h"
-#include "control/recovery_kind.h"
 
 #define NO(m, ...) err_set((m)->err, ERR_INVALID, __VA_ARGS__)
 
@@ -46,14 +45,6 @@ is_head(struct making *m, const struct member *a)
 	return ERR_NONE;
 }
 
-static bool
-is_about_primary(const struct control_recovery *r)
-{
-	enum recovery_kind kind = recovery_kind_named(r->kind);
-
-	return kind == RECOVERY_PRIMARY || kind == RECOVERY_CO_PRIMARY;
-}
-
 /* It took the target's place, and nobody has done that since. */
 static enum err_code
 is_successor(struct making *m, const struct member *a)
@@ -61,60 +52,11 @@ is_successor(struct making *m, const struct member *a)
 	const struct control *c = m->w->control;
 	const char *name = make_name(m, a->in->key);
 
-	if (key_is_none(m->r->target) || (c != NULL && strcmp(name,
-		control_unseated(c, m->r->target, "")) == 0))
+	if (key_is_none(m->r->target) || record_has_role(c, a->in->key,
+		ROLE_PRIMARY))
 		return ERR_NONE;
 	return NO(m, "%s has not taken the place of %s", name,
 	    make_name(m, m->r->target));
-}
-
-/*
- * A recovery or takeover that runs there, or the latest one that has put
- * somebody in its place; NULL: neither.
- */
-static const struct control_recovery *
-recovery_against(const struct making *m, const struct member *a)
-{
-	const struct control_recovery *r, *last = NULL;
-	struct control_iter it;
-	char name[KEY_TEXT_MAX];
-
-	key_text(a->in->key, name);
-	for (control_each(m->w->control, CONTROL_recovery, &it);
-	     (r = control_next(&it)) != NULL;) {
-		if (!is_about_primary(r))
-			continue;
-		if (r->ended.us == 0 && (key_eq(r->failed, a->in->key) ||
-			key_eq(r->failed, m->r->target) ||
-			strcmp(r->cluster, a->in->cluster_name) == 0))
-			return r;
-		if (strcmp(r->successor, name) == 0)
-			last = NULL;
-		else if (r->successor[0] != '\0' &&
-		    key_eq(r->failed, a->in->key))
-			last = r;
-	}
-	return last;
-}
-
-/*
- * When the latest attempt to put somebody in its place ended without a successor;
- * unset: there was none.
- */
-static wall_t
-failed_attempt(const struct making *m, const struct member *a)
-{
-	const struct control_recovery *r;
-	struct control_iter it;
-	wall_t at = { 0 };
-
-	if (m->w->control == NULL)
-		return at;
-	for (control_each(m->w->control, CONTROL_recovery, &it);
-	     (r = control_next(&it)) != NULL;)
-		if (is_about_primary(r) && key_eq(r->failed, a->in->key))
-			at = r->successor[0] == '\0' ? r->ended : (wall_t){ 0 };
-	return at;
 }
 
 /* Kept read-only on purpose. */
@@ -122,7 +64,8 @@ static enum err_code
 is_held(struct making *m, const struct member *a)
 {
 	const char *name = make_name(m, a->in->key);
-	const struct control_recovery *r;
+	const struct control_cluster_record *r = record_of(m->w->control,
+	    a->in->key);
 	const struct control_downtime *d;
 
 	if (m->w->control == NULL)
@@ -130,12 +73,12 @@ is_held(struct making *m, const struct member *a)
 	d = control_downtime(m->w->control, a->in->key);
 	if (d != NULL && wall_sub(d->end, m->w->now).us > 0)
 		return NO(m, "%s is in downtime: %.200s", name, d->reason);
-	r = recovery_against(m, a);
-	if (r != NULL && r->ended.us == 0)
+	if (r != NULL && r->recovery != 0)
 		return NO(m, "the primary %s is being replaced",
-		    make_name(m, r->failed));
-	if (r != NULL)
-		return NO(m, "%s was replaced by %.200s", name, r->successor);
+		    make_name(m, r->primary));
+	if (record_is_left_behind(m->w->control, a->in->key))
+		return NO(m, "%s was replaced by %.200s", name,
+		    make_name(m, r->primary));
 	return ERR_NONE;
 }
 
@@ -158,32 +101,24 @@ is_related(const struct making *m, const struct member *a,
 		strcmp(alias, b->in->suggested_cluster_alias) == 0));
 }
 
-/*
- * It was replaced, and neither is written to now nor will be: by a, or by one whose place
- * that took in turn.
- */
+/* A former primary that is fenced, or will be when it returns. */
 static bool
-is_past(const struct making *m, const struct member *a, const struct member *b)
+is_past(const struct making *m, const struct member *b)
 {
-	if (key_is_none(m->r->target) ||
-	    (!b->in->read_only && note_is_valid(&b->health)))
-		return false;
-	return key_eq(b->in->key, m->r->target) || (m->w->control != NULL &&
-		key_eq(control_replaced_by(m->w->control, b->in->key,
-			&m->p->arena), a->in->key));
+	return record_is_left_behind(m->w->control, b->in->key) &&
+	    (b->in->read_only || !note_is_valid(&b->health));
 }
 
 static enum err_code
 is_alone(struct making *m, const struct member *a)
 {
 	const char *name = make_name(m, a->in->key);
-	wall_t attempt = failed_attempt(m, a);
 
 	for (size_t i = 0; i < m->w->n; i++) {
 		const struct member *b = m->w->at[i];
 		const char *other;
 
-		if (!is_related(m, a, b) || is_past(m, a, b))
+		if (!is_related(m, a, b) || is_past(m, b))
 			continue;
 		other = make_name(m, b->in->key);
 		if (!b->in->read_only && !make_is_bls(b))
@@ -193,11 +128,6 @@ is_alone(struct making *m, const struct member *a)
 		if (!instance_is_replica(b->in))
 			return NO(m, "%s stays read-only: %s replicates from "
 			    "nobody either", name, other);
-		/* Its first write may have been on the way when it was lost. */
-		if (m->stage > 0 && b->health.last_seen.us < attempt.us)
-			return NO(m, "%s stays read-only: %s was not reached "
-			    "since it was last to be replaced, and may be "
-			    "writeable", name, other);
 	}
 	return ERR_NONE;
 }
@@ -222,12 +152,6 @@ is_followed(struct making *m, const struct member *a)
 static void
 look(struct making *m, const struct member *a)
 {
-	const struct member *old = key_is_none(m->r->target) ? NULL :
-	    world_find(m->w, m->r->target);
-
-	/* Another attempt to replace that one would promote somebody else. */
-	if (old != NULL)
-		make_held(m, old);
 	make_step(m, (struct step){ .verb = DO_READ,
 		.server = make_held(m, a), .to = PLAN_NOBODY,
 		.needs = MUST(NO_REPLICA),
@@ -272,4 +196,22 @@ make_mend_read_only(struct making *m)
 	m->p->title = plan_text(m->p, "make the read-only primary %s writeable",
 	    make_name(m, m->r->server));
 	return code;
+}
+
+/* The executor restores the recorded settings before every DO_WRITABLE. */
+enum err_code
+make_restore_semi_sync(struct making *m)
+{
+	const struct member *a;
+	enum err_code code = make_fresh(m, m->r->server, &a);
+
+	if (code != ERR_NONE)
+		return code;
+	m->p->title = plan_text(m->p, "restore semi-sync on the primary %s",
+	    make_name(m, m->r->server));
+	make_step(m, (struct step){ .verb = DO_WRITABLE,
+		.server = make_server(m, a), .to = PLAN_NOBODY,
+		.needs = MUST(WRITABLE),
+		.why = "it lost its semi-sync settings in a restart" });
+	return ERR_NONE;
 }

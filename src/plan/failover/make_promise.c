@@ -7,7 +7,7 @@
 
 #include "plan/failover/make_failover.h"
 #include "plan/rules/reach.h"
-#include "control/replaced.h"
+#include "control/record.h"
 
 /*
  * Was anybody promised that no commit is lost, and is that to be kept?  A new primary
@@ -93,32 +93,21 @@ find_listener(const struct failover *f, const struct member *x)
 	return NULL;
 }
 
-/* Who has its place by now; NULL: nobody else. */
-static const struct member *
-successor(const struct failover *f)
-{
-	const struct control *c = f->m->w->control;
-	struct key k = c == NULL || replaced_is_apart(c, f->old) ? KEY_NONE :
-	    key_of_text(control_unseated(c, f->old->in->key, ""),
-		&f->m->p->arena);
-
-	return key_valid(k) ? world_find(f->m->w, k) : NULL;
-}
-
-/* Whom an earlier attempt promoted; NULL: nobody. */
+/* The recorded primary, if the failed server is a former one; or NULL. */
 const struct member *
 promise_heir(const struct failover *f)
 {
-	const struct member *x = successor(f);
+	const struct control_cluster_tenure *t =
+	    record_successor(f->m->w->control, f->old->in->key);
 
-	return x != NULL && failover_was_promoted(f, x->in->key) ? x : NULL;
+	return t != NULL ? world_find(f->m->w, t->primary) : NULL;
 }
 
 /* Whoever took its place is back, has forgotten it since, and is written to. */
 static const struct member *
 find_primary(const struct failover *f, const struct succession *s)
 {
-	const struct member *x = successor(f);
+	const struct member *x = promise_heir(f);
 
 	return x != NULL && world_is_fresh(f->m->w, x) && !x->in->read_only &&
 	    !instance_is_replica(x->in) &&
@@ -300,13 +289,13 @@ static bool
 inherits_promise(const struct failover *f)
 {
 	const struct control *c = f->m->w->control;
-	const struct control_recovery *r;
+	const struct control_cluster_tenure *r;
 	const struct member *before;
 
 	if (f->m->r->force || f->m->w->policy->recover.may_lose || c == NULL)
 		return false;
-	r = control_promotion_of(c, f->old->in->key);
-	before = r == NULL ? NULL : world_find(f->m->w, r->failed);
+	r = record_promotion(c, f->old->in->key);
+	before = r == NULL ? NULL : world_find(f->m->w, r->predecessor);
 	return before != NULL && before->in->semi_sync_source_enabled;
 }
 
@@ -316,8 +305,8 @@ check_inherited(const struct failover *f, const struct heirs *h)
 {
 	const struct member *x = h->giver != NULL ? h->giver : h->chosen;
 	struct making *m = f->m;
-	const struct control_recovery *r = m->w->control == NULL ? NULL :
-	    control_promotion_of(m->w->control, f->old->in->key);
+	const struct control_cluster_tenure *r =
+	    record_promotion(m->w->control, f->old->in->key);
 	bool wrote = r == NULL || (r->ended.us != 0 &&
 		f->old->health.last_seen.us >= r->ended.us);
 
@@ -339,7 +328,7 @@ is_ahead_of_source(const struct failover *f, const struct member *r)
 
 	return up != NULL && !make_is_source(f->old, r) &&
 	    r->health.last_seen.us <= up->health.last_seen.us &&
-	    (w->control == NULL || !control_is_lost(w->control, r->in->key)) &&
+	    !record_is_left_behind(w->control, r->in->key) &&
 	    reach_has_more_of(r->in, up->in, f->old->in, &f->m->p->arena);
 }
 

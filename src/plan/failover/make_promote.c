@@ -150,6 +150,7 @@ make_semi_sync(struct making *m, const struct member *old,
 			.server = st, .to = PLAN_NOBODY,
 			.number = (int64_t)acks.wanted, .limit = MAKE_HASTE,
 			.why = "as many as on the old primary" });
+	m->p->acks = acks.wanted;
 	return acks;
 }
 

@@ -74,6 +74,16 @@ fence(struct rejoin *j)
 
 /* ---- 1: it follows ---- */
 
+void
+make_source_side_off(struct making *m, const struct member *r)
+{
+	if (r->in->semi_sync_source_enabled)
+		make_step(m, (struct step){ .verb = DO_SEMI_SYNC_SOURCE,
+			.server = make_server(m, r), .to = PLAN_NOBODY,
+			.stays = true, .needs = MUST(READ_ONLY),
+			.why = "its applier would wait for semi-sync replicas" });
+}
+
 static bool
 has_query(const struct rejoin *j)
 {
@@ -151,15 +161,14 @@ accept(struct rejoin *j)
 		.text = more.text, .why = "they are accepted as they are" });
 }
 
-/* What it had too much when it was compared with an earlier primary, or another one. */
+/* The extra transactions that an earlier comparison found. */
 static const char *
 found_before(const struct rejoin *j)
 {
-	const struct control *c = j->m->w->control;
-	const char *told = c == NULL ? NULL :
-	    control_found_back(c, j->old->in->key);
+	const struct control_cluster_member *row = record_member(j->m->w->control,
+	    j->old->in->key);
 
-	return told == NULL ? "" : arena_strdup(&j->m->p->arena, told);
+	return row == NULL ? "" : arena_strdup(&j->m->p->arena, row->detail);
 }
 
 static void
@@ -246,9 +255,12 @@ check_received(const struct rejoin *j, const struct make_spot *spot)
 	    coord_is_none(&spot->in_old) || !coord_comparable(got,
 		&spot->in_old) || coord_cmp(got, &spot->in_old) <= 0)
 		return ERR_NONE;
-	return err_set(j->m->err, ERR_INVALID, "%s has diverged: it has "
+	j->m->p->divergence = DIVERGENCE_DIVERGED;
+	j->m->p->divergence_detail = plan_text(j->m->p, "diverged: it has "
 	    "received, and not applied, transactions that %s lacks; look at its "
-	    "relay log, and build it anew", old, now);
+	    "relay log, and build it anew", now);
+	return err_set(j->m->err, ERR_INVALID, "%s has %s", old,
+	    j->m->p->divergence_detail);
 }
 
 /* By place or markers, as any replica of the old primary does. */
@@ -257,8 +269,10 @@ by_its_place(struct rejoin *j, const struct make_spot *spot, bool only)
 {
 	struct making *m = j->m;
 	size_t first = m->p->steps;
-	enum err_code code = make_follow(m, j->old, j->now, spot);
+	enum err_code code;
 
+	make_source_side_off(m, j->old);
+	code = make_follow(m, j->old, j->now, spot);
 	if (code != ERR_NONE)
 		return code;
 	m->p->method = "by file and position";
@@ -336,6 +350,7 @@ let_follow(struct rejoin *j)
 			.why = "it is to have a channel like other replicas "
 			       "before it has a source: it may restart" });
 	make_step(m, j->change);
+	make_source_side_off(m, j->old);
 	make_step(m, (struct step){ .verb = DO_START, .server = so,
 		.to = PLAN_NOBODY, .why = "only when it follows is it known "
 		    "that it can" });
@@ -349,16 +364,15 @@ static enum err_code
 find(struct rejoin *j)
 {
 	struct making *m = j->m;
-	bool primary = false;
+	const struct control *c = m->w->control;
+	bool primary = record_has_role(c, m->r->server, ROLE_FORMER_PRIMARY);
 	enum err_code code = make_seen(m, m->r->server, &j->old);
 
 	if (code == ERR_NONE)
 		code = make_known(m, m->r->target, &j->now);
 	if (code != ERR_NONE)
 		return code;
-	if (m->w->control != NULL)
-		j->another_log = control_lost_in(m->w->control, m->r->server,
-		    &primary) != NULL && !primary;
+	j->another_log = record_has_role(c, m->r->server, ROLE_LOST);
 	j->replica = instance_is_replica(j->old->in) && !primary &&
 	    j->old->in->read_only;
 	m->p->title = plan_text(m->p, (m->r->number & COMPARE_TOO) != 0 ?
@@ -370,14 +384,15 @@ find(struct rejoin *j)
 		return err_set(m->err, ERR_INVALID, "%s cannot be its own "
 		    "successor", make_name(m, m->r->server));
 	/* That was asked for before, and waited for the very failover. */
-	if (m->w->control != NULL && key_eq(control_replaced_by(m->w->control,
-		m->r->target, &m->p->arena), m->r->server))
+	if (record_has_role(c, m->r->server, ROLE_PRIMARY) &&
+	    (m->r->number != 0 || record_is_left_behind(c, m->r->target)) &&
+	    record_of(c, m->r->server) == record_of(c, m->r->target))
 		return err_set(m->err, ERR_INVALID, "%s has taken the place of "
 		    "%s since", make_name(m, m->r->server),
 		    make_name(m, m->r->target));
 	/* Seen before it was promoted, and lost since: the old one is fenced. */
 	if (make_is_below(m->w, j->now, j->old) && (!primary ||
-		m->r->number != FENCE_ONLY || world_is_fresh(m->w, j->now)))
+		m->r->number != FENCE_ONLY))
 		return err_set(m->err, ERR_INVALID, "%s is no old primary: %s "
 		    "replicates from it", make_name(m, m->r->server),
 		    make_name(m, m->r->target));

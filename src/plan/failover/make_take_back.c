@@ -20,7 +20,7 @@
 
 #include "plan/make.h"
 #include "control/recovery_kind.h"
-#include "control/replaced.h"
+#include "control/record.h"
 
 /* Then a source gives up to wait in practice never. */
 #define FOR_EVER_MS 3600000
@@ -31,7 +31,7 @@
 struct taking_back {
 	struct making *m;
 	const struct member *old, *heir;
-	const struct control_recovery *r; /* that put the heir there */
+	const struct control_cluster_tenure *r; /* of the lost primary */
 	const char *name, *lost; /* of the old one, and of the heir */
 };
 
@@ -63,7 +63,7 @@ check_waited(const struct taking_back *k)
 	int64_t timeout = (int64_t)k->heir->in->semi_sync_source_timeout_ms;
 	dur_t away = wall_sub(k->m->w->now, k->r->began);
 
-	if (k->r->acks == 0)
+	if (!k->r->waits_alone)
 		return NO(k, "what clients wrote to %s no other server had to "
 		    "have", k->lost);
 	if (timeout < FOR_EVER_MS && (!is_dead(k) ||
@@ -144,14 +144,14 @@ check_acknowledged(const struct taking_back *k)
 
 /* ---- who is what ---- */
 
-static const struct control_recovery *
+static const struct control_cluster_tenure *
 find_record(const struct taking_back *k)
 {
-	const struct control *c = k->m->w->control;
-	const struct control_recovery *r = c == NULL ? NULL :
-	    replaced_in_vain(c, k->old->in->key);
+	const struct control_cluster_tenure *t =
+	    record_successor(k->m->w->control, k->old->in->key);
 
-	return r != NULL && strcmp(r->successor, k->lost) == 0 ? r : NULL;
+	return t != NULL && key_eq(t->primary, k->heir->in->key) &&
+	    key_eq(t->predecessor, k->old->in->key) ? t : NULL;
 }
 
 static enum err_code
@@ -204,7 +204,7 @@ check(struct taking_back *k)
 		return code;
 	if (!m->w->policy->recover.may_lose)
 		return check_acknowledged(k);
-	return is_dead(k) || k->r->acks > 0 ? ERR_NONE : NO(k, "%s may only be "
+	return is_dead(k) || k->r->waits_alone ? ERR_NONE : NO(k, "%s may only be "
 	    "cut off from here, and clients may write to it", k->lost);
 }
 
@@ -260,7 +260,7 @@ write_here(const struct taking_back *k)
 			.server = so, .to = PLAN_NOBODY, .limit = MAKE_HASTE,
 			.why = "a primary acknowledges nothing" });
 	m->p->chosen = key_dup(k->old->in->key, &m->p->arena);
-	if (make_loss(m, k->heir, k->old) && k->r->acks == 0) {
+	if (make_loss(m, k->heir, k->old) && !k->r->waits_alone) {
 		m->p->loss = NULL;
 		m->p->loss_why = plan_text(m->p, "clients may have written to %s "
 		    "after it was seen last", k->lost);

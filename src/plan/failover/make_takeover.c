@@ -510,22 +510,6 @@ finish(struct takeover *k, const struct making_list *list)
 	return ERR_NONE;
 }
 
-/*
- * Did its commits wait for somebody when it was written to first?  What this plan had
- * decided is gone with the process that made it; the old one ceases to be a semi-sync
- * source only after that, and the record may tell.
- */
-static bool
-waited(const struct takeover *k)
-{
-	const struct control *c = k->m->w->control;
-	const struct control_recovery *r = c == NULL ? NULL :
-	    control_recovery_uid(c, k->m->r->text);
-
-	return k->m->p->way != 0 || k->old->in->semi_sync_source_enabled ||
-	    (r != NULL && r->acks > 0);
-}
-
 /* Servers that wait for who leads start read-only. */
 static void
 write_again(struct takeover *k)
@@ -535,7 +519,7 @@ write_again(struct takeover *k)
 
 	if (!k->t->in->read_only)
 		return;
-	if (waited(k))
+	if (m->p->way != 0 || k->old->in->semi_sync_source_enabled)
 		make_semi_source(m, k->t, true);
 	make_step(m, (struct step){ .verb = DO_WRITABLE,
 		.server = make_server(m, k->t),

@@ -344,16 +344,10 @@ static bool
 has_replaced(const struct world *w, const struct member *heir,
     const struct member *old)
 {
-	struct arena a;
-	bool yes;
+	const struct control_cluster_record *r = record_of(w->control,
+	    old->in->key);
 
-	if (w->control == NULL)
-		return false;
-	arena_init(&a);
-	yes = key_eq(control_replaced_by(w->control, old->in->key, &a),
-	    heir->in->key);
-	arena_fini(&a);
-	return yes;
+	return r != NULL && key_eq(r->primary, heir->in->key);
 }
 
 /* Both are known to belong to trees that have nothing in common. */

@@ -32,3 +32,10 @@ semi_place(const struct world *w, const struct instance *in)
 	}
 	return before;
 }
+
+bool
+semi_blocks_applier(const struct instance *in)
+{
+	return in->log_replica_updates && in->semi_sync_source_status &&
+	    in->semi_sync_source_clients < server_durability(in).acks;
+}

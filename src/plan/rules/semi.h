@@ -15,4 +15,7 @@
  */
 int64_t semi_place(const struct world *w, const struct instance *in);
 
+/* Whether what it applies waits for more semi-sync replicas than it has. */
+bool semi_blocks_applier(const struct instance *in);
+
 #endif

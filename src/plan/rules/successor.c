@@ -199,12 +199,12 @@ static const char *
 errant_of(const struct choosing *c, const struct instance *in)
 {
 	const char *errant = reach_errant(in, c->s->old->in, c->s->heir, c->a);
-	const struct control *control = c->s->w->control;
-	const char *told = control == NULL ? NULL :
-	    control_found_back(control, in->key);
+	const struct control_cluster_member *row = record_member(c->s->w->control,
+	    in->key);
 
-	return errant[0] == '\0' && told != NULL &&
-	    strncmp(told, "diverged", 8) == 0 ? arena_strdup(c->a, told) : errant;
+	return errant[0] == '\0' && row != NULL && row->role != ROLE_PRIMARY &&
+	    row->divergence == DIVERGENCE_DIVERGED ?
+	    arena_strdup(c->a, row->detail) : errant;
 }
 
 static void

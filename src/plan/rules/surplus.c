@@ -194,17 +194,24 @@ surplus_states_except(struct surplus *out, const struct surplus_state *has,
 #define LISTED "build it anew: "
 
 const char *
-surplus_tell(const struct surplus *s, const char *other, struct arena *a)
+surplus_detail(const struct surplus *s, const char *other, struct arena *a)
 {
 	if (s->or_none)
-		return arena_printf(a, "it may have diverged by at most %llu "
+		return arena_printf(a, "may have diverged by at most %llu "
 		    "transactions: up to which of them %s has all is not known; "
 		    "apply by hand what it lacks, and " LISTED "%.250s",
 		    (unsigned long long)s->count, other, s->text);
-	return arena_printf(a, "it has diverged by %s%llu transactions that %s "
+	return arena_printf(a, "diverged by %s%llu transactions that %s "
 	    "lacks: apply by hand what is needed of them, and " LISTED "%.250s",
 	    s->at_most ? "at most " : "", (unsigned long long)s->count, other,
 	    s->text);
+}
+
+const char *
+surplus_tell(const struct surplus *s, const char *other, struct arena *a)
+{
+	return arena_printf(a, "it %s%s", s->or_none ? "" : "has ",
+	    surplus_detail(s, other, a));
 }
 
 /* One of what is listed: "0-1-23 to 0-1-202", or "0-1-202". */

@@ -55,6 +55,9 @@ enum err_code surplus_states_except(struct surplus *out,
  */
 const char *surplus_tell(const struct surplus *s, const char *other,
     struct arena *a);
+/* The same without its subject, for the record and the tag: "diverged by ...". */
+const char *surplus_detail(const struct surplus *s, const char *other,
+    struct arena *a);
 /*
  * Adds to out what was found when it was compared with an earlier primary (told:
  * surplus_tell(), or a text that has it), and not now: a log that began later, or another

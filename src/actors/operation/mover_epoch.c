@@ -1,0 +1,214 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * An operation and the cluster record: asks the write gate, commits the epoch
+ * of a promotion before the server is made writable, and aborts that epoch if
+ * the server certainly was not.
+ */
+#include "config.h"
+
+#include <string.h>
+
+#include "actors/operation/mover_state.h"
+#include "base/mem.h"
+#include "recovery/write_gate.h"
+
+static bool
+is_op(const struct mover *mv, const char *op)
+{
+	return strcmp(run_plan(mv->run)->op, op) == 0;
+}
+
+/* CAUSES: the operation promotes no server. */
+static enum tenure_cause
+cause_of(const struct mover *mv)
+{
+	if (is_op(mv, "failover-primary") || is_op(mv, "failover-co-primary") ||
+	    is_op(mv, "take-back"))
+		return CAUSE_FAILOVER;
+	if (is_op(mv, "graceful-takeover"))
+		return CAUSE_SWITCHOVER;
+	return is_op(mv, "make-master") ? CAUSE_OPERATOR : CAUSES;
+}
+
+void
+mover_enter_epoch(struct mover *mv, struct ctx *ctx)
+{
+	const struct control_shared *c = control_shared_ref(ctx);
+	const struct plan *p = run_plan(mv->run);
+	const struct control_cluster_record *r =
+	    mv->request.op != NULL ? record_of(c->control, mv->request.server)
+	    : p->servers > 0	   ? record_of(c->control, p->server[0].key)
+				   : NULL;
+
+	if (r != NULL) {
+		mv->cluster = r->id;
+		mv->epoch = r->epoch;
+		/* An earlier process may have committed it. */
+		if (mv->kept.len > 0 && cause_of(mv) != CAUSES &&
+		    r->recovery != 0 &&
+		    record_tenure(c->control, r)->recovery == r->recovery)
+			mv->committed = key_dup(r->primary, &mv->arena);
+	}
+	shared_unref(c);
+}
+
+static uint32_t
+send_command(struct ctx *ctx, struct buf *b)
+{
+	uint32_t serial = act_request(ctx, app_of(ctx)->control, control_run,
+	    MOVER_ASK, .command = { (uint8_t *)b->data, b->len });
+
+	buf_fini(b);
+	return serial;
+}
+
+static void
+commit(struct mover *mv, struct ctx *ctx, const struct run_order *o,
+    const struct write_request *q)
+{
+	const struct plan *p = run_plan(mv->run);
+	const struct instance *in = q->server->in;
+	struct command_promote c = record_promote_command(q->record, q->server,
+	    q->record->recovery != 0 ? cause_of(mv) : CAUSE_OPERATOR,
+	    act_wall(ctx), &mv->arena);
+	char position[COORD_TEXT_MAX];
+	struct key key = in->key;
+	struct buf b = { 0 };
+
+	if (record_of(q->world->control, key) != q->record) {
+		command_pack(&b, join_cluster, .at = c.at,
+		    .cluster = q->record->id, .members = { .at = &key, .n = 1 },
+		    .owner = mv->owner);
+		send_command(ctx, &b);
+	}
+	mv->durability = promotion_durability(q, p->acks);
+	c.acks = mv->durability.acks;
+	c.ack_timeout = mv->durability.timeout_ms;
+	c.waits_alone = mv->durability.waits_alone;
+	c.position = coord_text(
+	    coord_is_none(&p->own) ? &in->self_coord : &p->own, position);
+	c.owner = mv->owner;
+	command_pack_promote(&b, &c);
+	mover_ask(mv, send_command(ctx, &b), ASK_PROMOTE, o->ticket, o->server);
+}
+
+/* Returns true if the answer waits for a control command. */
+static bool
+decide(struct mover *mv, struct ctx *ctx, const struct run_order *o,
+    struct write_request *q, struct err *err)
+{
+	const struct control_cluster_tenure *t =
+	    record_tenure(q->world->control, q->record);
+	bool primary = key_eq(q->server->in->key, q->record->primary);
+	struct buf b = { 0 };
+
+	if (primary)
+		mv->durability = (struct durability){ t->acks, t->ack_timeout,
+			t->waits_alone };
+	/* An operator's set-writeable overrides the gate, and releases a fence.
+	 */
+	if (is_op(mv, "set-writeable")) {
+		if (!q->server->in->semi_sync_available ||
+		    (t->cause != CAUSE_ADOPTION && t->cause != CAUSE_OPERATOR &&
+			!server_restarted(q->server, t->booted)))
+			mv->durability = (struct durability){ 0 };
+		if (!record_is_left_behind(
+			q->world->control, q->server->in->key))
+			return false;
+		command_pack(&b, release_member, .at = act_wall(ctx),
+		    .key = q->server->in->key);
+		mover_ask(mv, send_command(ctx, &b), ASK_RELEASE, o->ticket,
+		    o->server);
+		return true;
+	}
+	q->kind = o->rollback ? WRITE_ROLLBACK
+		  : cause_of(mv) != CAUSES && key_is_none(mv->committed)
+		      ? WRITE_PROMOTE
+		      : WRITE_REOPEN;
+	if (q->kind == WRITE_REOPEN && primary && !q->server->in->read_only)
+		return false;
+	if (may_make_writable(q, err) != ERR_NONE || q->kind != WRITE_PROMOTE)
+		return false;
+	commit(mv, ctx, o, q);
+	return true;
+}
+
+void
+mover_authorize(struct mover *mv, struct ctx *ctx, const struct run_order *o)
+{
+	struct write_request q = { .server = run_facts(mv->run, o->server) };
+	struct err err = ERR_INIT;
+	struct world_board b;
+	bool waits;
+
+	q.record = world_board_open_record(&b, ctx, mv->cluster);
+	/* The record was created or replaced after the operation began. */
+	if (q.record == NULL) {
+		world_board_close(&b);
+		mover_enter_epoch(mv, ctx);
+		q.record = world_board_open_record(&b, ctx, mv->cluster);
+	}
+	q.world = &b.world;
+	q.epoch = mv->epoch;
+	mv->durability = (struct durability){ 0 };
+	waits = q.record != NULL && decide(mv, ctx, o, &q, &err);
+	world_board_close(&b);
+	if (!waits)
+		run_feed(mv->run, o->ticket,
+		    &(struct run_reply){ .code = err.code,
+			.error = err.text,
+			.durability = mv->durability },
+		    act_now(ctx));
+}
+
+bool
+mover_abort_epoch(struct mover *mv, struct ctx *ctx)
+{
+	struct buf b = { 0 };
+
+	if (key_is_none(mv->committed) || cause_of(mv) == CAUSE_OPERATOR ||
+	    run_may_have_promoted(mv->run))
+		return mv->aborting;
+	command_pack(&b, abort_promotion, .at = act_wall(ctx),
+	    .primary = mv->committed, .epoch = mv->epoch, .owner = mv->owner);
+	mover_ask(mv, send_command(ctx, &b), ASK_ABORT, 0, 0);
+	mv->committed = KEY_NONE;
+	mv->aborting = true;
+	return true;
+}
+
+void
+mover_on_epoch(struct mover *mv, struct ctx *ctx, const struct mover_ask *a,
+    const struct msg_control_ran *r)
+{
+	if (a->what == ASK_PROMOTE && r->code == ERR_NONE) {
+		control_result_id(r->result, &mv->epoch);
+		mv->committed = key_dup(
+		    run_plan(mv->run)->server[a->server].key, &mv->arena);
+	}
+	if (a->what == ASK_ABORT)
+		mv->aborting = false;
+	else
+		run_feed(mv->run, a->ticket,
+		    &(struct run_reply){ .code = (enum err_code)r->code,
+			.error = r->error,
+			.durability = mv->durability },
+		    act_now(ctx));
+	mover_drive(mv, ctx);
+}
+
+void
+mover_release_detached(struct mover *mv, struct ctx *ctx)
+{
+	struct buf b = { 0 };
+
+	if (mv->run == NULL || mv->request.op == NULL ||
+	    !is_op(mv, "reset-replica") || run_failed(mv->run, NULL) ||
+	    !record_has_role(mv->world->board.world.control, mv->request.server,
+		ROLE_REPLICA))
+		return;
+	command_pack(
+	    &b, release_member, .at = act_wall(ctx), .key = mv->request.server);
+	mover_ask(mv, send_command(ctx, &b), ASK_RECORD, 0, 0);
+	mv->ending++;
+}

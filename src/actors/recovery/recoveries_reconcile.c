@@ -1,0 +1,457 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Drives the reconciler (recovery/reconcile.h): runs a pass over a cluster when
+ * its record or one of its servers changes, or when the last pass asked for
+ * one, and turns the actions into messages. A quiet cluster costs nothing.
+ */
+#include "config.h"
+
+#include <string.h>
+#include <utlist.h>
+
+#include "actors/consensus/consensus.h"
+#include "actors/recovery/recoveries_state.h"
+#include "actors/world_board.h"
+#include "base/mem.h"
+#include "recovery/reconcile.h"
+
+/* The control state is checked for changes at this interval. */
+#define TICK DUR_S(1)
+#define PROBE_LIMIT DUR_S(5)
+/* Leaves room in the control actor's mailbox while a fleet is discovered. */
+enum { COMMANDS_MAX = 16 };
+
+struct tracked {
+	UT_hash_handle hh;
+	uint64_t id;
+	struct tracked *prev,
+	    *next; /* in "scheduled"; prev is NULL otherwise */
+	mono_t due;
+	unsigned commands; /* unanswered; the next pass waits for them */
+	struct reconcile_memory memory;
+};
+
+/* An observed cluster that has changed. */
+struct changed {
+	UT_hash_handle hh;
+	char name[];
+};
+
+struct request {
+	UT_hash_handle hh;
+	uint32_t serial;
+	uint64_t cluster;
+	enum action_kind kind;
+	char server[KEY_TEXT_MAX];
+};
+
+/* ---- scheduling ---- */
+
+static struct tracked *
+find_tracked(const struct reconciler *rc, uint64_t id)
+{
+	struct tracked *t;
+
+	HASH_FIND(hh, rc->clusters, &id, sizeof id, t);
+	return t;
+}
+
+static void
+schedule(struct reconciler *rc, uint64_t id, mono_t due)
+{
+	struct tracked *t = find_tracked(rc, id);
+
+	if (t == NULL) {
+		t = mem_zalloc(sizeof *t);
+		t->id = id;
+		HASH_ADD(hh, rc->clusters, id, sizeof t->id, t);
+	}
+	if (t->prev == NULL || due.us < t->due.us)
+		t->due = due;
+	if (t->prev == NULL)
+		DL_APPEND(rc->scheduled, t);
+}
+
+static void
+schedule_server(struct reconciler *rc, struct key key)
+{
+	const struct control_cluster_record *r = record_of(rc->control, key);
+
+	if (r != NULL)
+		schedule(rc, r->id, (mono_t){ 0 });
+}
+
+static void
+note_row(void *arg, enum control_table table, const void *was, const void *is)
+{
+	const void *row = is != NULL ? is : was;
+
+	if (table == CONTROL_cluster_record)
+		schedule(arg, ((const struct control_cluster_record *)row)->id,
+		    (mono_t){ 0 });
+	else if (table == CONTROL_cluster_member)
+		schedule(arg,
+		    ((const struct control_cluster_member *)row)->cluster,
+		    (mono_t){ 0 });
+	else if (table == CONTROL_tag)
+		schedule_server(arg, ((const struct control_tag *)row)->key);
+	else if (table == CONTROL_downtime)
+		schedule_server(
+		    arg, ((const struct control_downtime *)row)->key);
+}
+
+static void
+note_cluster(void *arg, const char *name, void *snapshot)
+{
+	struct reconciler *rc = arg;
+	size_t size = strlen(name) + 1;
+	struct changed *c;
+
+	(void)snapshot;
+	HASH_FIND_STR(rc->changed, name, c);
+	if (c != NULL)
+		return;
+	c = mem_zalloc(sizeof *c + size);
+	memcpy(c->name, name, size);
+	HASH_ADD_STR(rc->changed, name, c);
+}
+
+static void
+note_control(struct reconciler *rc, struct ctx *ctx)
+{
+	const struct control_shared *shared = control_shared_ref(ctx);
+	const struct control *old = rc->control;
+
+	rc->control = control_ref(shared->control);
+	shared_unref(shared);
+	if (old != rc->control) {
+		control_diff(old, rc->control, note_row, rc);
+		if (control_recoveries_disabled(old) !=
+			control_recoveries_disabled(rc->control) ||
+		    record_is_replicated(old) !=
+			record_is_replicated(rc->control))
+			board_each(ctx, BOARD_CLUSTER, note_cluster, rc);
+	}
+	control_unref(old);
+}
+
+/* ---- actions ---- */
+
+static void
+await(struct reconciler *rc, struct tracked *t, const struct action *a,
+    uint32_t serial)
+{
+	struct request *q = mem_zalloc(sizeof *q);
+
+	q->serial = serial;
+	q->cluster = t != NULL ? t->id : 0;
+	q->kind = a->kind;
+	key_text(a->server, q->server);
+	HASH_ADD(hh, rc->requests, serial, sizeof q->serial, q);
+	if (a->kind == ACTION_OPERATION)
+		return;
+	rc->commands++;
+	if (t != NULL)
+		t->commands++;
+}
+
+/* Actions that need the published state of their server. */
+static void
+perform_on_server(struct recoveries *rs, struct ctx *ctx, struct tracked *t,
+    const struct action *a)
+{
+	struct failure f;
+
+	if (failure_open(&f, ctx, a->server)) {
+		if (a->kind == ACTION_FENCE)
+			fence_expect(rs, ctx, &f);
+		else if (a->kind == ACTION_RENAME)
+			await(&rs->reconciler, t, a,
+			    failure_publish_name(&f, ctx));
+		else
+			await(&rs->reconciler, t, a,
+			    resume_unrecorded(ctx, &f, a->target));
+	}
+	failure_close(&f);
+}
+
+static void
+perform(struct recoveries *rs, struct ctx *ctx, struct tracked *t,
+    const char *cluster, const struct action *a)
+{
+	struct reconciler *rc = &rs->reconciler;
+	struct buf b = { 0 };
+
+	switch (a->kind) {
+	case ACTION_COMMAND:
+		buf_add(&b, a->command.data, a->command.len);
+		await(rc, t, a, trouble_command(ctx, &b));
+		break;
+	case ACTION_LOG:
+		act_log(ctx, a->level, "%s", a->text);
+		if (a->audit_type != NULL)
+			act_send(ctx, app_of(ctx)->audit, audit_add,
+			    .type = a->audit_type, .host = a->server.host,
+			    .port = a->server.port, .cluster = cluster,
+			    .message = a->text);
+		break;
+	case ACTION_PROBE:
+		act_request(ctx, app_of(ctx)->directory, server_probe,
+		    PROBE_LIMIT, .host = a->server.host,
+		    .port = a->server.port);
+		break;
+	case ACTION_OPERATION:
+		await(rc, t, a,
+		    trouble_move(ctx, a->op, a->server, a->target, a->number));
+		break;
+	case ACTION_MARK_LOST:
+		await(rc, t, a, failure_lose(ctx, a->server));
+		break;
+	case ACTION_FAIL_BACK:
+		vacant_found(rs, ctx, a->server, a->target);
+		break;
+	case ACTION_FENCE:
+	case ACTION_RENAME:
+	case ACTION_REPORT: perform_on_server(rs, ctx, t, a); break;
+	}
+}
+
+/* ---- passes ---- */
+
+static struct reconcile_policy
+policy_of(struct ctx *ctx, const struct config *c, struct key primary)
+{
+	struct failure f;
+	bool managed = failure_open(&f, ctx, primary) && failure_is_managed(&f);
+
+	failure_close(&f);
+	return (struct reconcile_policy){ .noop = app_of(ctx)->noop,
+		.managed = managed,
+		.reopen = c->recover_non_writeable_primary,
+		.rejoin = c->auto_rejoin_old_primary,
+		.rejoin_for_semi_sync = c->rejoin_for_semi_sync,
+		.restart_replicas = c->restart_interrupted_replicas,
+		.repair_semi_sync = c->repair_semi_sync_settings };
+}
+
+/* Runs the rules, or reports a result to them. False: the record is gone. */
+static bool
+run_pass(struct recoveries *rs, struct ctx *ctx, struct tracked *t,
+    const struct operation_result *result)
+{
+	struct reconcile_input in = { .memory = &t->memory };
+	char owner[OWNER_MAX];
+	struct world_board b;
+	struct actions out;
+
+	in.record = world_board_open_record(&b, ctx, t->id);
+	if (in.record == NULL) {
+		world_board_close(&b);
+		return false;
+	}
+	in.world = &b.world;
+	in.policy = policy_of(ctx, b.config->config, in.record->primary);
+	in.owner = acting_owner(ctx, rs->reconciler.term, owner);
+	if (result != NULL)
+		reconcile_result(&in, result, &out);
+	else
+		reconcile(&in, &out);
+	for (const struct action *a = out.first; a != NULL; a = a->next)
+		perform(rs, ctx, t, in.record->name, a);
+	if (out.wake.us > 0 || result != NULL)
+		schedule(
+		    &rs->reconciler, t->id, mono_add(act_now(ctx), out.wake));
+	arena_fini(&out.arena);
+	world_board_close(&b);
+	return true;
+}
+
+/* Schedules the records of an observed cluster's servers, or creates one. */
+static void
+examine(struct reconciler *rc, struct ctx *ctx, const struct cluster_snap *snap)
+{
+	const struct member *root =
+	    reconcile_unrecorded_root(rc->control, snap->members, snap->n);
+
+	for (size_t i = 0; i < snap->n; i++)
+		schedule_server(rc, snap->members[i].in->key);
+	if (root != NULL)
+		await(rc, NULL, &(struct action){ .server = root->in->key },
+		    trouble_create_record(ctx, snap, root, false));
+}
+
+static void
+drop_tracked(struct reconciler *rc, struct tracked *t)
+{
+	HASH_DEL(rc->clusters, t);
+	reconcile_memory_fini(&t->memory);
+	mem_free(t);
+}
+
+static void
+arm(struct reconciler *rc, struct ctx *ctx, mono_t due)
+{
+	if (rc->due.us != 0 && rc->due.us <= due.us)
+		return;
+	act_cancel(ctx, &rc->timer);
+	rc->timer = act_after(ctx, mono_sub(due, act_now(ctx)), reconcile_tick);
+	rc->due = due;
+}
+
+void
+reconciler_run(struct recoveries *rs, struct ctx *ctx)
+{
+	struct reconciler *rc = &rs->reconciler;
+	mono_t now = act_now(ctx), due = mono_add(now, TICK);
+	struct tracked *t, *next;
+	struct changed *c;
+
+	if (rc->control == NULL || raft_acting(ctx) != rc->term)
+		return;
+	note_control(rc, ctx);
+	while ((c = rc->changed) != NULL && rc->commands < COMMANDS_MAX / 2) {
+		const struct cluster_snap *snap =
+		    board_get(ctx, BOARD_CLUSTER, c->name);
+
+		if (snap != NULL)
+			examine(rc, ctx, snap);
+		shared_unref(snap);
+		HASH_DEL(rc->changed, c);
+		mem_free(c);
+	}
+	DL_FOREACH_SAFE(rc->scheduled, t, next)
+	{
+		if (t->due.us > now.us || t->commands > 0 ||
+		    rc->commands >= COMMANDS_MAX)
+			continue;
+		DL_DELETE(rc->scheduled, t);
+		t->prev = NULL;
+		if (!run_pass(rs, ctx, t, NULL))
+			drop_tracked(rc, t);
+	}
+	DL_FOREACH(rc->scheduled, t)
+	if (t->due.us > now.us && t->due.us < due.us)
+		due = t->due;
+	fence_drop_unwanted(rs, ctx, rc->control);
+	arm(rc, ctx, due);
+}
+
+/* ---- messages ---- */
+
+void
+reconciler_cluster_changed(
+    struct recoveries *rs, struct ctx *ctx, const char *name)
+{
+	struct reconciler *rc = &rs->reconciler;
+
+	if (rc->control == NULL || raft_acting(ctx) != rc->term)
+		return;
+	note_cluster(rc, name, NULL);
+	/* The probes of one cluster tend to arrive together. */
+	arm(rc, ctx, mono_add(act_now(ctx), DUR_MS(20)));
+}
+
+static void
+operation_ended(struct recoveries *rs, struct ctx *ctx, struct tracked *t,
+    const char *server, const struct msg *m)
+{
+	struct operation_result result = { .code = ERR_BUSY,
+		.error = "too many operations are running" };
+	struct arena a;
+
+	if (m->type == MSG_move_ran) {
+		const struct msg_move_ran *ran = as_move_ran(m);
+
+		result =
+		    (struct operation_result){ .code = (enum err_code)ran->code,
+			    .error = ran->error,
+			    .divergence = (enum divergence)ran->divergence,
+			    .detail = ran->divergence_detail };
+	}
+	arena_init(&a);
+	result.server = key_of_text(server, &a);
+	run_pass(rs, ctx, t, &result);
+	arena_fini(&a);
+}
+
+static void
+complete_report(struct recoveries *rs, struct ctx *ctx, uint64_t cluster)
+{
+	const struct control_shared *c = control_shared_ref(ctx);
+	const struct control_cluster_record *r =
+	    record_by_id(c->control, cluster);
+	const struct control_recovery *recovery =
+	    r == NULL ? NULL : control_recovery(c->control, r->recovery);
+
+	if (recovery != NULL)
+		resume_complete(rs, ctx, recovery, r->primary);
+	shared_unref(c);
+}
+
+void
+reconciler_answered(struct recoveries *rs, struct ctx *ctx, const struct msg *m)
+{
+	struct reconciler *rc = &rs->reconciler;
+	struct tracked *t;
+	struct request *q;
+	bool done;
+
+	HASH_FIND(hh, rc->requests, &m->serial, sizeof m->serial, q);
+	if (q == NULL)
+		return;
+	HASH_DEL(rc->requests, q);
+	t = find_tracked(rc, q->cluster);
+	done =
+	    m->type == MSG_control_ran && as_control_ran(m)->code == ERR_NONE;
+	rc->commands -= q->kind != ACTION_OPERATION;
+	if (t != NULL && q->kind == ACTION_OPERATION) {
+		if (raft_acting(ctx) == rc->term)
+			operation_ended(rs, ctx, t, q->server, m);
+	} else if (t != NULL) {
+		t->commands--;
+		schedule(rc, t->id, mono_add(act_now(ctx), TICK));
+		if (q->kind == ACTION_REPORT && done)
+			complete_report(rs, ctx, t->id);
+	} else if (!done)
+		note_cluster(rc, q->server, NULL);
+	mem_free(q);
+	if (done || m->type == MSG_move_ran)
+		reconciler_run(rs, ctx);
+}
+
+void
+reconciler_start(struct recoveries *rs, struct ctx *ctx)
+{
+	struct reconciler *rc = &rs->reconciler;
+
+	if (!app_of(ctx)->daemon || !app_of(ctx)->probe ||
+	    raft_acting(ctx) == RAFT_NOT_ACTING ||
+	    (rc->control != NULL && rc->term == raft_acting(ctx)))
+		return;
+	act_cancel(ctx, &rc->timer);
+	reconciler_free(rs);
+	rc->term = raft_acting(ctx);
+	rc->control = control_new();
+	board_each(ctx, BOARD_CLUSTER, note_cluster, rc);
+}
+
+void
+reconciler_free(struct recoveries *rs)
+{
+	struct reconciler *rc = &rs->reconciler;
+	struct changed *c;
+	struct request *q;
+
+	while (rc->clusters != NULL)
+		drop_tracked(rc, rc->clusters);
+	while ((c = rc->changed) != NULL) {
+		HASH_DEL(rc->changed, c);
+		mem_free(c);
+	}
+	while ((q = rc->requests) != NULL) {
+		HASH_DEL(rc->requests, q);
+		mem_free(q);
+	}
+	control_unref(rc->control);
+	*rc = (struct reconciler){ 0 };
+}

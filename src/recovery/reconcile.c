@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Runs the rules of reconcile.def; see reconcile.h. */
+#include "config.h"
+
+#include "base/mem.h"
+#include "recovery/mutant.h"
+#include "recovery/reconcile_pass.h"
+
+#define BACKOFF_FIRST DUR_S(2)
+/* Doublings of the backoff: up to 8 s where writes are at stake, else 256 s. */
+enum { DOUBLINGS_URGENT = 2, DOUBLINGS = 7 };
+
+enum rule_class { CLASS_RECORD, CLASS_FENCE, CLASS_COMPLETE, CLASS_REPAIR };
+
+static const struct rule {
+	const char *name;
+	enum rule_class class;
+	bool (*cluster)(struct pass *p);
+	bool (*member)(struct pass *p, const struct subject *s);
+} rules[] = {
+#define CLUSTER_RULE(name, class, text) \
+	{ #name, CLASS_##class, rule_##name, NULL },
+#define MEMBER_RULE(name, class, text) \
+	{ #name, CLASS_##class, NULL, rule_##name },
+#include "recovery/reconcile.def"
+#undef CLUSTER_RULE
+#undef MEMBER_RULE
+};
+
+/* The last class of rules that applies now. */
+static enum rule_class
+allowed_class(const struct pass *p)
+{
+	if (p->in->policy.noop ||
+	    (record_is_paused(p->record, p->w->now) && !MUTATED("obey_pause")))
+		return CLASS_RECORD;
+	if (p->record->recovery != 0 ||
+	    (p->record->conflict && !MUTATED("obey_conflict")))
+		return CLASS_FENCE;
+	if (control_recoveries_disabled(p->c) && !MUTATED("obey_switch"))
+		return CLASS_COMPLETE;
+	return CLASS_REPAIR;
+}
+
+/* Returns true if the pass ends here. */
+static bool
+apply(struct pass *p, const struct rule *rule)
+{
+	if (rule->cluster != NULL)
+		return rule->cluster(p);
+	for (size_t i = 0; i < p->others; i++) {
+		struct subject *s = &p->other[i];
+
+		if (s->m != NULL && !s->done)
+			s->done = rule->member(p, s);
+	}
+	return false;
+}
+
+void
+reconcile(const struct reconcile_input *in, struct actions *out)
+{
+	enum rule_class allowed;
+	struct pass p;
+
+	pass_open(&p, in, out);
+	allowed = allowed_class(&p);
+	if (record_is_paused(p.record, p.w->now))
+		pass_wake(&p, wall_sub(p.record->pause_end, p.w->now));
+	if (p.record->progress != PROGRESS_STABLE)
+		pass_wake(&p, WAKE_LATER);
+	for (size_t i = 0; i < MEM_COUNT(rules); i++)
+		if (rules[i].class <= allowed && !MUTATED(rules[i].name) &&
+		    apply(&p, &rules[i]))
+			return;
+	if (!p.confirming)
+		in->memory->shape_since = (wall_t){ 0 };
+}
+
+static void
+back_off(struct attempt *a, bool failed, wall_t now)
+{
+	unsigned most = a->purpose <= FOR_WRITES ? DOUBLINGS_URGENT : DOUBLINGS;
+	struct backoff *b = &a->backoff[a->purpose];
+
+	b->failures = failed ? b->failures + 1 : 0;
+	b->until =
+	    wall_add(now, DUR_US(BACKOFF_FIRST.us
+				 << (b->failures < most ? b->failures : most)));
+}
+
+void
+reconcile_result(const struct reconcile_input *in,
+    const struct operation_result *result, struct actions *out)
+{
+	const struct subject *s;
+	char name[KEY_TEXT_MAX];
+	struct attempt *a;
+	struct pass p;
+
+	pass_open(&p, in, out);
+	a = pass_attempt(
+	    &p, &(struct subject){ .name = key_text(result->server, name) });
+	a->running = false;
+	if (a->obsolete)
+		return;
+	back_off(a, result->code != ERR_NONE, p.w->now);
+	s = pass_find(&p, result->server);
+	if (s == NULL || !subject_left_behind(s))
+		return;
+	if (a->purpose == FOR_FENCE && s->seen && !s->in->read_only)
+		pass_log(&p, LOG_ERROR,
+		    "Former primary %s is writable and could not be fenced: "
+		    "%s. Set read_only=1 on it",
+		    s->name,
+		    result->code != ERR_NONE ? result->error
+					     : "read_only was cleared again");
+	else if (a->purpose == FOR_REJOIN || a->purpose == FOR_COMPARISON ||
+		 result->divergence != DIVERGENCE_UNKNOWN)
+		rejoin_finished(&p, s, a, result);
+}
+
+void
+reconcile_memory_fini(struct reconcile_memory *memory)
+{
+	struct attempt *a;
+
+	while ((a = memory->attempts) != NULL) {
+		memory->attempts = a->next;
+		mem_free(a);
+	}
+}

@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The reconciler compares a cluster's record with its servers, and returns what
+ * is to be done. It is pure. reconcile.def lists the rules.
+ */
+#ifndef ORC_RECOVERY_RECONCILE_H
+#define ORC_RECOVERY_RECONCILE_H
+
+#include "base/log.h"
+#include "control/record.h"
+#include "control/recovery_kind.h"
+#include "plan/plan.h"
+
+struct reconcile_policy {
+	bool noop;		   /* -noop */
+	bool managed;		   /* RecoverMasterClusterFilters matches */
+	bool reopen;		   /* RecoverNonWriteableMaster */
+	bool rejoin;		   /* AutoRejoinOldPrimary */
+	bool rejoin_for_semi_sync; /* RejoinForSemiSync */
+	bool restart_replicas;	   /* RestartInterruptedReplicas */
+	bool repair_semi_sync;	   /* RepairSemiSyncSettings */
+};
+
+/*
+ * What one pass over a cluster leaves for the next: backoff and confirmation.
+ * It starts as zeros, and losing it only repeats work.
+ */
+struct reconcile_memory {
+	struct attempt *attempts;
+	uint64_t shape;	    /* digest of the topology that is being confirmed */
+	wall_t shape_since; /* unset: none is */
+	wall_t missing_since; /* a member is not known; unset: all are */
+	bool verified;	 /* the servers have matched the record at least once */
+	bool both_wrote; /* the primary was writable during this conflict */
+};
+void reconcile_memory_fini(struct reconcile_memory *memory);
+
+struct reconcile_input {
+	const struct control_cluster_record *record;
+	const struct world *world; /* every topology that contains a member */
+	struct reconcile_policy policy;
+	const char *owner; /* for control commands */
+	struct reconcile_memory *memory;
+};
+
+enum action_kind {
+	ACTION_COMMAND,	  /* run a control command */
+	ACTION_LOG,	  /* log the text, and audit it if there is a type */
+	ACTION_PROBE,	  /* probe the server now */
+	ACTION_FENCE,	  /* set read_only at once, without a lock */
+	ACTION_OPERATION, /* run a plan, and report to reconcile_result() */
+	ACTION_MARK_LOST, /* begin its lost-in-recovery downtime */
+	ACTION_RENAME,	  /* the cluster is now named after the server */
+	ACTION_FAIL_BACK, /* recover the server by promoting the target again */
+	ACTION_REPORT,	  /* register that the target has replaced the server */
+};
+
+struct action {
+	struct action *next;
+	enum action_kind kind;
+	struct key server, target;
+	struct bin command;
+	const char *op; /* a row of plans.def, with "number" */
+	int64_t number;
+	enum log_level level;
+	const char *text, *audit_type;
+};
+
+/* Keys point into the input. Free the rest with arena_fini(). */
+struct actions {
+	struct arena arena;
+	struct action *first, **last;
+	dur_t wake; /* until the next pass; 0: only when something changes */
+};
+
+void reconcile(const struct reconcile_input *in, struct actions *out);
+
+/* The root of an observed cluster, if a record is to be created for it; or
+ * NULL. */
+const struct member *reconcile_unrecorded_root(
+    const struct control *c, const struct member *members, size_t n);
+
+/* How an ACTION_OPERATION ended. */
+struct operation_result {
+	struct key server;
+	enum err_code code;
+	const char *error;
+	enum divergence divergence; /* UNKNOWN unless it was found to diverge */
+	const char *detail;	    /* the extra transactions */
+};
+void reconcile_result(const struct reconcile_input *in,
+    const struct operation_result *result, struct actions *out);
+
+#endif

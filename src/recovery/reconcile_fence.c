@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Rules that keep former primaries from accepting or acknowledging writes. */
+#include "config.h"
+
+#include "plan/sql.h"
+#include "recovery/reconcile_pass.h"
+
+/*
+ * For this long, a dedicated connection waits for an unreachable former
+ * primary. Later it is fenced when a regular probe finds it.
+ */
+#define WATCH_CLOSELY DUR_S(3600)
+/* The fencing operation gets this long before the dedicated connection helps.
+ */
+#define OPERATION_FIRST DUR_S(2)
+/* From this uptime on, a restart changes the start time detectably. */
+enum { UPTIME_MIN_S = 4 };
+
+bool
+rule_note_read_only(struct pass *p, const struct subject *s)
+{
+	struct control_cluster_member row = *s->row;
+
+	if (!row.demoted || !s->seen || !s->in->read_only ||
+	    !server_restarted(s->m, row.booted))
+		return false;
+	row.booted = server_booted(s->m);
+	pass_attempt(p, s)->read_only_boot = row.booted;
+	if (s->m->health.uptime >= UPTIME_MIN_S)
+		return pass_update_member(p, s, &row);
+	pass_wake(p, WAKE_LATER);
+	return false;
+}
+
+/* Whether fencing must wait, because the writable server may yet be adopted. */
+static bool
+may_be_adopted(struct pass *p, const struct subject *s)
+{
+	wall_t boot = pass_attempt(p, s)->read_only_boot;
+	bool by_hand = subject_opened_by_hand(s) ||
+		       (boot.us != 0 && !server_restarted(s->m, boot));
+
+	if (p->record->recovery != 0)
+		return false;
+	if (by_hand && p->primary.seen && p->primary.in->read_only &&
+	    p->record->progress == PROGRESS_STABLE)
+		return true;
+	return (by_hand || p->confirming || !p->in->memory->verified) &&
+	       !pass_confirmed(p);
+}
+
+/*
+ * The operation also disconnects clients and releases commits that wait for
+ * semi-sync, but it needs the server's lock. The dedicated connection does not.
+ */
+static bool
+fence(struct pass *p, const struct subject *s)
+{
+	const struct attempt *a = pass_attempt(p, s);
+	struct action *action =
+	    p->record->recovery != 0
+		? NULL
+		: pass_operate(p, s, FOR_FENCE, "rejoin", p->primary.key);
+
+	pass_wake(p, WAKE_SOON);
+	if (action != NULL) {
+		action->number = REJOIN_FENCE;
+		pass_log(p, LOG_NOTICE,
+		    "Fencing former primary %s: it is writable, and the "
+		    "primary is %s",
+		    s->name, p->primary.name);
+	} else if (!a->running || a->purpose != FOR_FENCE ||
+		   wall_sub(p->w->now, a->began).us >= OPERATION_FIRST.us)
+		pass_add(p, ACTION_FENCE, s->key);
+	return true;
+}
+
+bool
+rule_fence(struct pass *p, const struct subject *s)
+{
+	if (s->row->role != ROLE_FORMER_PRIMARY ||
+	    instance_is_group_member(s->in))
+		return false;
+	if (s->seen)
+		return !s->in->read_only &&
+		       (may_be_adopted(p, s) || fence(p, s));
+	if (wall_sub(p->w->now, s->row->since).us > WATCH_CLOSELY.us)
+		return false;
+	pass_wake(p, WAKE_SOON);
+	/* A daemon that has just started probes first: its record may be old.
+	 */
+	if (s->m->health.last_checked.us > p->w->started.us ||
+	    world_hangs(p->w, s->m))
+		pass_add(p, ACTION_FENCE, s->key);
+	return false;
+}
+
+bool
+rule_fence_restarted(struct pass *p, const struct subject *s)
+{
+	if (!s->row->demoted || s->row->role == ROLE_RELEASED ||
+	    s->row->role == ROLE_FORMER_PRIMARY || !s->seen ||
+	    s->in->read_only || !instance_is_replica(s->in) ||
+	    subject_opened_by_hand(s))
+		return false;
+	return may_be_adopted(p, s) || fence(p, s);
+}
+
+/*
+ * A former primary may be running where only its clients reach it, with commits
+ * that wait for a replica. A replica that missed the failover would acknowledge
+ * them. After a switchover no such commit exists.
+ */
+bool
+rule_disconnect(struct pass *p, const struct subject *s)
+{
+	const struct subject *source = pass_find(p, s->in->source_key);
+
+	if (source == NULL || source->row->role != ROLE_FORMER_PRIMARY ||
+	    source->seen || !source->in->semi_sync_source_enabled ||
+	    source->m->health.last_checked.us <= p->w->started.us ||
+	    p->record->recovery != 0 ||
+	    (p->tenure->cause == CAUSE_SWITCHOVER &&
+		key_eq(p->tenure->predecessor, source->key)))
+		return false;
+	if (!s->seen || !s->in->semi_sync_replica_enabled ||
+	    sql_is_locked(s->in) ||
+	    (s->in->io_state != THREAD_RUNNING &&
+		s->in->io_state != THREAD_OTHER))
+		return false;
+	if (pass_operate(p, s, FOR_USER, "lock-replica", KEY_NONE) == NULL)
+		return false;
+	pass_log(p, LOG_NOTICE,
+	    "Disabling the replication user of %s, so that it cannot "
+	    "acknowledge commits of former primary %s",
+	    s->name, source->name);
+	return true;
+}
+
+bool
+rule_reconnect(struct pass *p, const struct subject *s)
+{
+	const struct subject *source = key_eq(s->in->source_key, p->primary.key)
+					   ? &p->primary
+					   : pass_find(p, s->in->source_key);
+
+	if (!s->seen || !sql_is_locked(s->in) || source == NULL ||
+	    source->row == NULL || !source->seen ||
+	    subject_left_behind(source) || p->record->recovery != 0 ||
+	    p->record->conflict ||
+	    (!s->in->read_only && !p->in->memory->verified) ||
+	    pass_operate(p, s, FOR_USER, "unlock-replica", KEY_NONE) == NULL)
+		return false;
+	pass_log(p, LOG_NOTICE,
+	    "Restoring the replication user of %s, which was disabled during a "
+	    "failover",
+	    s->name);
+	return true;
+}

@@ -1,0 +1,208 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Rules for cluster membership, and for the repair of ordinary replicas. */
+#include "config.h"
+
+#include <string.h>
+
+#include "plan/exec/stopped.h"
+#include "plan/rules/reach.h"
+#include "plan/rules/semi.h"
+#include "recovery/reconcile_pass.h"
+
+/* By then a daemon has loaded or discovered every server that it will know. */
+#define DISCOVERY_DONE DUR_S(600)
+/* An applier that has a backlog and stands still for this long is blocked. */
+#define APPLIER_BLOCKED DUR_S(1)
+
+const struct member *
+reconcile_unrecorded_root(
+    const struct control *c, const struct member *members, size_t n)
+{
+	const struct member *root = cluster_primary(members, n);
+	struct arena a;
+
+	/* A read-only root with a source is waiting for that to be discovered.
+	 */
+	if (root == NULL || root->health.last_seen.us == 0 ||
+	    record_of(c, root->in->key) != NULL ||
+	    (root->in->read_only && !root->in->is_co_primary &&
+		key_valid(cluster_parent(root->in))))
+		return NULL;
+	arena_init(&a);
+	for (size_t i = 0; i < n && root != NULL; i++) {
+		const struct control_cluster_record *r =
+		    record_of(c, members[i].in->key);
+
+		/* It joins the existing record instead. */
+		if (r != NULL &&
+		    (key_eq(r->primary, members[i].in->key) ||
+			key_eq(r->primary, root->in->key) ||
+			(root->in->server_uuid[0] != '\0' &&
+			    strcmp(r->identity,
+				server_identity(root->in, &a)) == 0)))
+			root = NULL;
+	}
+	arena_fini(&a);
+	return root;
+}
+
+static bool
+is_member(const struct pass *p, struct key key)
+{
+	return record_of(p->c, key) == p->record;
+}
+
+static bool
+should_join(struct pass *p, const struct member *m)
+{
+	const struct control_cluster_record *other =
+	    record_of(p->c, m->in->key);
+	const struct member *top;
+
+	if (other == p->record)
+		return false;
+	top = pass_top(p, m);
+	if (other == NULL)
+		return m == p->primary.m ||
+		       (top != NULL && is_member(p, top->in->key)) ||
+		       (p->primary.m != NULL
+			       ? strcmp(m->in->cluster_name,
+				     p->primary.in->cluster_name) == 0
+			       : strcmp(server_identity(m->in, p->arena),
+				     p->record->identity) == 0);
+	/* Of two clusters that were joined in a ring, the older one remains. */
+	return top != NULL && top == p->primary.m && p->primary.row != NULL &&
+	       world_is_fresh(p->w, m) && other->recovery == 0 &&
+	       other->progress != PROGRESS_PROMOTING &&
+	       !(top->in->is_co_primary && m->in->is_co_primary &&
+		   other->id < p->record->id);
+}
+
+bool
+rule_join(struct pass *p)
+{
+	struct key *keys = arena_alloc(p->arena, (p->w->n + 1) * sizeof *keys);
+	size_t n = 0;
+
+	for (size_t i = 0; i < p->w->n; i++)
+		if (should_join(p, p->w->at[i]))
+			keys[n++] = p->w->at[i]->in->key;
+	if (n > 0)
+		PASS_COMMAND(p, join_cluster, .cluster = p->record->id,
+		    .members = { .at = keys, .n = n }, .owner = p->in->owner);
+	return n > 0;
+}
+
+/* A former primary keeps its row, so that it is fenced if it is rediscovered.
+ */
+bool
+rule_prune(struct pass *p)
+{
+	struct reconcile_memory *memory = p->in->memory;
+	bool missing = false;
+
+	for (size_t i = 0; i <= p->others; i++) {
+		const struct subject *s =
+		    i < p->others ? &p->other[i] : &p->primary;
+
+		if (s->m != NULL || s->row == NULL ||
+		    (s->row->role == ROLE_FORMER_PRIMARY && p->w->n > 0))
+			continue;
+		missing = true;
+		if (memory->missing_since.us == 0)
+			memory->missing_since = p->w->now;
+		if (wall_sub(p->w->now, memory->missing_since).us >=
+		    DISCOVERY_DONE.us)
+			PASS_COMMAND(p, leave_cluster, .key = s->key,
+			    .owner = p->in->owner);
+		pass_wake(p, DISCOVERY_DONE);
+	}
+	if (!missing)
+		memory->missing_since = (wall_t){ 0 };
+	return false;
+}
+
+bool
+rule_release(struct pass *p, const struct subject *s)
+{
+	struct control_cluster_member row = *s->row;
+
+	if (row.role != ROLE_REPLICA || !s->seen ||
+	    key_valid(cluster_parent(s->in)) ||
+	    (!s->in->read_only && !instance_is_replica(s->in)) ||
+	    instance_is_group_member(s->in) ||
+	    record_phase(p->c, p->record) != PHASE_STABLE ||
+	    !pass_primary_writable(p) || pass_locked(p, s) ||
+	    !pass_confirmed(p))
+		return false;
+	row.role = ROLE_RELEASED;
+	return pass_update_member(p, s, &row);
+}
+
+bool
+rule_note_topology(struct pass *p, const struct subject *s)
+{
+	struct control_cluster_member row = *s->row;
+	char source[KEY_TEXT_MAX];
+
+	if (!s->seen || !p->in->memory->verified || !pass_primary_writable(p) ||
+	    p->record->recovery != 0 || pass_top(p, s->m) != p->primary.m)
+		return false;
+	row.source = key_text(s->in->source_key, source);
+	row.read_only = s->in->read_only;
+	row.receiving = s->in->io_state != THREAD_STOPPED;
+	return (strcmp(row.source, s->row->source) != 0 ||
+		   row.read_only != s->row->read_only ||
+		   row.receiving != s->row->receiving) &&
+	       !pass_locked(p, s) && pass_update_member(p, s, &row);
+}
+
+bool
+rule_restart_replication(struct pass *p, const struct subject *s)
+{
+	const struct control_tag tag = { s->key, STOPPED_TAG,
+		control_tag(p->c, s->key, STOPPED_TAG) };
+	enum stopped state;
+
+	if (tag.value == NULL)
+		return false;
+	state = stopped_state(
+	    p->c, &tag, s->m, world_find(p->w, s->in->source_key), p->w->now);
+	pass_wake(p, WAKE_LATER);
+	if (state == STOPPED_OVER)
+		PASS_COMMAND(p, untag, .key = s->key, .name = STOPPED_TAG);
+	if (state != STOPPED_START || !p->in->policy.restart_replicas ||
+	    pass_operate(p, s, FOR_START, "start-replica", KEY_NONE) == NULL)
+		return false;
+	pass_log(p, LOG_NOTICE,
+	    "Starting replication on %s, which an interrupted operation left "
+	    "stopped",
+	    s->name);
+	return true;
+}
+
+/*
+ * With the source side of semi-sync enabled, as it is after a restart if my.cnf
+ * says so, each applied transaction waits for a replica of this replica.
+ */
+bool
+rule_unblock_applier(struct pass *p, const struct subject *s)
+{
+	const struct instance *in = s->in;
+
+	if (!p->in->policy.repair_semi_sync || !p->in->policy.managed ||
+	    !s->seen || !in->read_only || in->sql_state != THREAD_RUNNING ||
+	    !semi_blocks_applier(in) || s->row->role == ROLE_RELEASED)
+		return false;
+	pass_wake(p, p->w->policy->poll);
+	if (reach_is_applied(in) || in->sql_delay > 0 ||
+	    pass_still_for(p, s).us < APPLIER_BLOCKED.us ||
+	    pass_operate(p, s, FOR_SEMI_SYNC, "disable-semi-sync-master",
+		KEY_NONE) == NULL)
+		return false;
+	pass_log(p, LOG_WARNING,
+	    "The applier of %s is waiting for a semi-sync replica that it does "
+	    "not have. Disabling the source side of semi-sync there",
+	    s->name);
+	return true;
+}

@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One pass of the reconciler; for reconcile*.c only. */
+#ifndef ORC_RECOVERY_RECONCILE_PASS_H
+#define ORC_RECOVERY_RECONCILE_PASS_H
+
+#include "recovery/reconcile.h"
+
+#define WAKE_SOON DUR_MS(250)
+#define WAKE_LATER DUR_S(1)
+
+/* Each purpose has its own backoff, so that none delays a fence. */
+enum purpose {
+	FOR_FENCE,
+	FOR_USER,
+	FOR_SWITCHOVER,
+	FOR_RESET,
+	FOR_WRITES,
+	FOR_REPOINT,
+	FOR_REJOIN,
+	FOR_COMPARISON,
+	FOR_START,
+	FOR_SEMI_SYNC,
+	PURPOSES,
+};
+
+/* The operations on one server in one epoch. */
+struct attempt {
+	struct attempt *next;
+	char key[KEY_TEXT_MAX];
+	uint64_t epoch;
+	bool running;
+	bool obsolete; /* the running operation began in an earlier epoch */
+	enum purpose purpose;
+	wall_t began;
+	struct backoff {
+		unsigned failures;
+		wall_t until;
+		bool done; /* repeating it would give the same result */
+	} backoff[PURPOSES];
+	uint64_t state;	      /* digest of the state that was compared */
+	wall_t compared_boot; /* its start time then */
+	uint64_t
+	    position; /* digest of its log positions, since "still_since" */
+	wall_t still_since;
+	wall_t back_since;     /* of the primary: reachable again since */
+	wall_t read_only_boot; /* like "booted" of its row, but set at once */
+};
+
+/* A member with what is known about the server. */
+struct subject {
+	const struct control_cluster_member *row;
+	const struct member *m; /* NULL: the server is not known */
+	const struct instance *in;
+	struct key key;
+	const char *name;
+	bool seen; /* it answers, and this process has probed it */
+	bool done; /* a member rule has ended its pass */
+};
+
+struct pass {
+	const struct reconcile_input *in;
+	struct actions *out;
+	struct arena *arena;
+	const struct world *w;
+	const struct control *c;
+	const struct control_cluster_record *record;
+	const struct control_cluster_tenure *tenure;
+	struct subject primary; /* its row is NULL if it was forgotten */
+	struct subject *other;	/* in key order */
+	size_t others;
+	bool confirming; /* a rule has called pass_confirmed() */
+};
+
+#define CLUSTER_RULE(name, class, text) bool rule_##name(struct pass *p);
+#define MEMBER_RULE(name, class, text) \
+	bool rule_##name(struct pass *p, const struct subject *s);
+#include "recovery/reconcile.def"
+#undef CLUSTER_RULE
+#undef MEMBER_RULE
+
+void pass_open(
+    struct pass *p, const struct reconcile_input *in, struct actions *out);
+
+/* ---- observations ---- */
+
+/* A member other than the primary, if the server is known; or NULL. */
+const struct subject *pass_find(const struct pass *p, struct key key);
+/* Follows sources up to the primary or a root; NULL in a ring without it. */
+const struct member *pass_top(const struct pass *p, const struct member *m);
+bool pass_primary_writable(const struct pass *p);
+/* Whether an operation holds the server's lock. */
+bool pass_locked(struct pass *p, const struct subject *s);
+/*
+ * Whether all members were probed after the topology took its present shape.
+ * If not, requests the probes. Members are probed at different times, so a
+ * single snapshot can show a topology that never existed.
+ */
+bool pass_confirmed(struct pass *p);
+/* For how long probes have shown its applier at the same position. */
+dur_t pass_still_for(struct pass *p, const struct subject *s);
+bool subject_left_behind(const struct subject *s);
+/* Whether it was made writable without a restart since it was seen read-only.
+ */
+bool subject_opened_by_hand(const struct subject *s);
+/* Whether it is a replica that a promotion has left below a former primary. */
+bool subject_stranded(const struct pass *p, const struct subject *s);
+
+/* ---- actions ---- */
+
+struct action *
+pass_add(struct pass *p, enum action_kind kind, struct key server);
+struct action *pass_log(struct pass *p, enum log_level level, const char *fmt,
+    ...) __attribute__((format(printf, 3, 4)));
+void pass_wake(struct pass *p, dur_t within);
+/* Takes the buffer's memory. */
+void pass_command(struct pass *p, struct buf *command);
+#define PASS_COMMAND(p, name, ...)                                       \
+	do {                                                             \
+		struct buf b_ = { 0 };                                   \
+		command_pack(&b_, name, .at = (p)->w->now, __VA_ARGS__); \
+		pass_command((p), &b_);                                  \
+	} while (0)
+/* Store changed copies of rows. Both return true, to end the pass. */
+bool pass_update_cluster(struct pass *p, const struct control_cluster_record *r,
+    const struct control_cluster_tenure *t);
+bool pass_update_member(struct pass *p, const struct subject *s,
+    const struct control_cluster_member *row);
+
+struct attempt *pass_attempt(struct pass *p, const struct subject *s);
+/* Starts an operation; NULL while another one runs there, or during backoff. */
+struct action *pass_operate(struct pass *p, const struct subject *s,
+    enum purpose purpose, const char *op, struct key target);
+/* Stores and reports the result of an operation that compared the member. */
+void rejoin_finished(struct pass *p, const struct subject *s, struct attempt *a,
+    const struct operation_result *result);
+
+#endif

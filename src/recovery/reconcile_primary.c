@@ -1,0 +1,243 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Rules that complete a promotion, and keep the primary writable and durable.
+ */
+#include "config.h"
+
+#include <string.h>
+
+#include "recovery/reconcile_pass.h"
+#include "recovery/vacancy.h"
+
+/* A failover that is due to be retried gets this long to begin. */
+#define RETRY_FIRST DUR_S(10)
+enum { SWITCHOVER_ATTEMPTS = 3 };
+
+/* The former primary, if the rest of its switchover can be run now; or NULL. */
+static const struct subject *
+unfinished_switchover(struct pass *p)
+{
+	const struct subject *old = pass_find(p, p->tenure->predecessor);
+	const struct instance *in = p->primary.in;
+
+	if (p->tenure->cause != CAUSE_SWITCHOVER || p->tenure->co_primary ||
+	    p->record->progress == PROGRESS_STABLE || !p->primary.seen ||
+	    old == NULL || !old->seen ||
+	    old->row->role != ROLE_FORMER_PRIMARY ||
+	    old->row->divergence > DIVERGENCE_NONE ||
+	    !tenure_can_verify(p->tenure, old->m) ||
+	    pass_attempt(p, old)->backoff[FOR_SWITCHOVER].failures >=
+		SWITCHOVER_ATTEMPTS)
+		return NULL;
+	if (instance_is_replica(in) && !key_eq(in->source_key, old->key))
+		return NULL;
+	if (!instance_is_replica(old->in))
+		return old;
+	return key_eq(old->in->source_key, in->key) &&
+		       instance_is_replica(in) && in->read_only
+		   ? old
+		   : NULL;
+}
+
+static bool
+has_converged(struct pass *p)
+{
+	for (size_t i = 0; i < p->others; i++)
+		if (subject_stranded(p, &p->other[i]))
+			return false;
+	return p->record->recovery == 0 && unfinished_switchover(p) == NULL;
+}
+
+bool
+rule_advance(struct pass *p)
+{
+	struct control_cluster_record r = *p->record;
+
+	if (!p->primary.seen)
+		return false;
+	if (r.progress == PROGRESS_PROMOTING && !p->primary.in->read_only &&
+	    (!key_valid(p->primary.in->source_key) ||
+		(p->tenure->co_primary && r.recovery == 0)))
+		r.progress = PROGRESS_CONVERGING;
+	if (r.progress == PROGRESS_CONVERGING && has_converged(p))
+		r.progress = PROGRESS_STABLE;
+	r.blocked = "";
+	return (r.progress != p->record->progress ||
+		   p->record->blocked[0] != '\0') &&
+	       pass_update_cluster(p, &r, p->tenure);
+}
+
+bool
+rule_fail_back(struct pass *p)
+{
+	if (p->record->recovery == 0 &&
+	    vacancy_is_recent(p->tenure, p->w->now) &&
+	    vacancy_exists(p->w, p->tenure->predecessor)) {
+		pass_add(p, ACTION_FAIL_BACK, p->primary.key)->target =
+		    p->tenure->predecessor;
+		pass_wake(p, WAKE_LATER);
+	}
+	return false;
+}
+
+bool
+rule_finish_switchover(struct pass *p)
+{
+	const struct subject *old = unfinished_switchover(p);
+
+	if (old == NULL)
+		return false;
+	if (old->in->read_only && !pass_locked(p, &p->primary) &&
+	    pass_operate(p, old, FOR_SWITCHOVER, "finish-takeover",
+		p->primary.key) != NULL)
+		pass_log(p, LOG_NOTICE,
+		    "Finishing the interrupted switchover from %s to %s",
+		    old->name, p->primary.name);
+	return true;
+}
+
+/* Another attempt of the failover also runs the hooks and moves the replicas.
+ */
+static bool
+expects_retry(struct pass *p)
+{
+	const struct subject *old = pass_find(p, p->tenure->predecessor);
+	struct attempt *a = pass_attempt(p, &p->primary);
+
+	if (a->back_since.us == 0)
+		a->back_since = p->w->now;
+	return tenure_is_interrupted(p->tenure) && p->in->policy.managed &&
+	       !control_recoveries_disabled(p->c) && p->primary.in->read_only &&
+	       old != NULL && !old->seen &&
+	       wall_sub(p->w->now, a->back_since).us < RETRY_FIRST.us;
+}
+
+static void
+make_writable(struct pass *p, const char *why)
+{
+	if (pass_operate(p, &p->primary, FOR_WRITES, "mend-read-only",
+		p->tenure->predecessor) != NULL)
+		pass_log(p, LOG_NOTICE, "Making the primary %s writable: %s",
+		    p->primary.name, why);
+}
+
+bool
+rule_finish_promotion(struct pass *p)
+{
+	if (p->record->progress != PROGRESS_PROMOTING || !p->primary.seen ||
+	    p->tenure->co_primary ||
+	    (!p->w->policy->recover.promote &&
+		p->tenure->cause != CAUSE_SWITCHOVER) ||
+	    !pass_confirmed(p))
+		return false;
+	if (key_is_none(p->primary.in->source_key))
+		make_writable(p, "its promotion was interrupted");
+	else if (!expects_retry(p) && pass_operate(p, &p->primary, FOR_RESET,
+					  "reset-replica", KEY_NONE) != NULL)
+		pass_log(p, LOG_NOTICE,
+		    "Removing the replication source of the primary %s: its "
+		    "promotion was interrupted",
+		    p->primary.name);
+	return false;
+}
+
+static uint64_t
+count_replicas(const struct pass *p, bool semi_sync)
+{
+	uint64_t n = 0;
+
+	for (size_t i = 0; i < p->others; i++) {
+		const struct subject *s = &p->other[i];
+
+		n += s->seen && key_eq(s->in->source_key, p->primary.key) &&
+		     instance_is_running(s->in) &&
+		     (!semi_sync || s->in->semi_sync_replica_enabled);
+	}
+	return n;
+}
+
+/* With running replicas, the analysis starts a recovery that does this. */
+bool
+rule_reopen(struct pass *p)
+{
+	const struct subject *s = &p->primary;
+
+	if (p->in->policy.reopen && p->tenure->cause != CAUSE_DISCOVERY &&
+	    p->record->progress != PROGRESS_PROMOTING && s->seen &&
+	    s->in->read_only && !instance_is_replica(s->in) &&
+	    count_replicas(p, false) == 0 &&
+	    control_downtime(p->c, s->key) == NULL &&
+	    (p->tenure->recovery == 0 ||
+		server_restarted(s->m, p->tenure->booted)) &&
+	    pass_confirmed(p))
+		make_writable(p, "it is read-only (RecoverNonWriteableMaster)");
+	return false;
+}
+
+/* ---- semi-sync ---- */
+
+static bool
+lost_durability_in_restart(const struct pass *p)
+{
+	struct durability d = server_durability(p->primary.in);
+
+	return server_restarted(p->primary.m, p->tenure->booted) &&
+	       p->primary.in->semi_sync_available &&
+	       (d.acks < p->tenure->acks ||
+		   d.timeout_ms < p->tenure->ack_timeout);
+}
+
+bool
+rule_track_durability(struct pass *p)
+{
+	struct control_cluster_tenure t = *p->tenure;
+	struct durability d;
+
+	if (!pass_primary_writable(p) || p->record->recovery != 0 ||
+	    lost_durability_in_restart(p))
+		return false;
+	d = server_durability(p->primary.in);
+	if ((d.acks == t.acks && d.timeout_ms == t.ack_timeout &&
+		d.waits_alone == t.waits_alone &&
+		!server_restarted(p->primary.m, t.booted)) ||
+	    pass_locked(p, &p->primary))
+		return false;
+	t.acks = d.acks;
+	t.ack_timeout = d.timeout_ms;
+	t.waits_alone = d.waits_alone;
+	t.booted = server_booted(p->primary.m);
+	return pass_update_cluster(p, p->record, &t);
+}
+
+/* Waits for enough replicas, so that it does not block a working primary. */
+bool
+rule_restore_durability(struct pass *p)
+{
+	if (p->in->policy.repair_semi_sync && p->in->policy.managed &&
+	    pass_primary_writable(p) && lost_durability_in_restart(p) &&
+	    count_replicas(p, true) >= p->tenure->acks &&
+	    pass_operate(p, &p->primary, FOR_SEMI_SYNC, "restore-semi-sync",
+		KEY_NONE) != NULL)
+		pass_log(p, LOG_WARNING,
+		    "The primary %s has restarted writable and without its "
+		    "semi-sync settings. Restoring them",
+		    p->primary.name);
+	return false;
+}
+
+/* ---- names ---- */
+
+bool
+rule_rename(struct pass *p)
+{
+	const struct instance *in = p->primary.in;
+
+	if (!p->primary.seen || p->record->recovery != 0 ||
+	    p->record->progress == PROGRESS_PROMOTING ||
+	    strcmp(in->cluster_name, p->record->name) == 0 ||
+	    (!in->is_co_primary &&
+		strcmp(in->cluster_name, p->primary.name) != 0))
+		return false;
+	pass_add(p, ACTION_RENAME, p->primary.key);
+	pass_wake(p, WAKE_LATER);
+	return false;
+}

@@ -1,0 +1,199 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The conditions of write_gate.def; see write_gate.h. */
+#include "config.h"
+
+#include "recovery/write_gate.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "recovery/mutant.h"
+
+bool
+is_writable_root(const struct instance *in)
+{
+	return !in->read_only && !key_valid(in->source_key) &&
+	       !instance_is_group_member(in) && !in->wsrep_on &&
+	       !instance_is_binlog_server(in);
+}
+
+static enum err_code
+check_current_epoch(const struct write_request *q, struct err *err)
+{
+	if (q->epoch == q->record->epoch)
+		return ERR_NONE;
+	return err_set(err, ERR_DENIED,
+	    "the operation began in epoch %" PRIu64
+	    ", and the cluster is now in epoch %" PRIu64,
+	    q->epoch, q->record->epoch);
+}
+
+static enum err_code
+check_recorded_primary(const struct write_request *q, struct err *err)
+{
+	char primary[KEY_TEXT_MAX];
+
+	if (q->kind == WRITE_PROMOTE ||
+	    key_eq(q->server->in->key, q->record->primary))
+		return ERR_NONE;
+	return err_set(err, ERR_DENIED,
+	    "the primary of its cluster is %s. To change that, use "
+	    "set-cluster-primary",
+	    key_text(q->record->primary, primary));
+}
+
+static enum err_code
+check_same_identity(const struct write_request *q, struct err *err)
+{
+	struct arena a;
+	bool same;
+
+	if (q->kind != WRITE_REOPEN || q->record->identity[0] == '\0' ||
+	    !key_eq(q->server->in->key, q->record->primary))
+		return ERR_NONE;
+	arena_init(&a);
+	same = strcmp(server_identity(q->server->in, &a),
+		   q->record->identity) == 0;
+	arena_fini(&a);
+	if (same)
+		return ERR_NONE;
+	return err_set(err, ERR_DENIED,
+	    "its server UUID or server id is not the recorded %s. If it has "
+	    "the cluster's data, use set-writeable",
+	    q->record->identity);
+}
+
+static enum err_code
+check_no_conflict(const struct write_request *q, struct err *err)
+{
+	if (!q->record->conflict)
+		return ERR_NONE;
+	return err_set(err, ERR_DENIED,
+	    "the cluster is in conflict with the writable server %.200s. "
+	    "Choose the primary with set-cluster-primary",
+	    q->record->writers);
+}
+
+/* The first other member that is reachable, writable and accepted by "counts".
+ */
+static const struct member *
+find_writer(const struct write_request *q,
+    bool (*counts)(const struct write_request *q, uint64_t role,
+	const struct instance *in))
+{
+	const struct control_cluster_member *row;
+	struct control_iter it;
+
+	for (record_members(q->world->control, q->record->id, &it);
+	     (row = control_next(&it)) != NULL;) {
+		const struct member *m = world_find(q->world, row->key);
+
+		if (m != NULL && !key_eq(row->key, q->server->in->key) &&
+		    world_is_fresh(q->world, m) && !m->in->read_only &&
+		    counts(q, row->role, m->in))
+			return m;
+	}
+	return NULL;
+}
+
+/* A promotion is about to make the recorded primary a former one. */
+static bool
+is_former(
+    const struct write_request *q, uint64_t role, const struct instance *in)
+{
+	return !instance_is_group_member(in) &&
+	       (role == ROLE_FORMER_PRIMARY ||
+		   (role == ROLE_PRIMARY && q->kind == WRITE_PROMOTE));
+}
+
+static enum err_code
+check_former_fenced(const struct write_request *q, struct err *err)
+{
+	const struct member *m = find_writer(q, is_former);
+	char name[KEY_TEXT_MAX];
+
+	if (m == NULL)
+		return ERR_NONE;
+	return err_set(err, ERR_BUSY,
+	    "%s was the primary and is still writable. Set read_only=1 on it",
+	    key_text(m->in->key, name));
+}
+
+/*
+ * A released server does not prevent a failover. It does prevent reopening the
+ * primary, which an operator may have closed in order to switch to that server.
+ */
+static bool
+is_rival(
+    const struct write_request *q, uint64_t role, const struct instance *in)
+{
+	return is_writable_root(in) && !instance_is_replica(in) &&
+	       (role == ROLE_REPLICA ||
+		   (role == ROLE_RELEASED && q->kind == WRITE_REOPEN &&
+		       q->record->progress == PROGRESS_STABLE));
+}
+
+static enum err_code
+check_no_other_writer(const struct write_request *q, struct err *err)
+{
+	const struct member *m = find_writer(q, is_rival);
+	char name[KEY_TEXT_MAX];
+
+	if (m == NULL)
+		return ERR_NONE;
+	return err_set(err, ERR_DENIED,
+	    "%s is a writable root of the same cluster. Use "
+	    "set-cluster-primary or split-cluster",
+	    key_text(m->in->key, name));
+}
+
+/* A rollback may restore any member that was not a primary to what it was. */
+static bool
+is_exempt(const struct write_request *q)
+{
+	const struct control *c = q->world->control;
+	struct key key = q->server->in->key;
+
+	return q->kind == WRITE_ROLLBACK &&
+	       !record_has_role(c, key, ROLE_PRIMARY) &&
+	       !record_has_role(c, key, ROLE_FORMER_PRIMARY);
+}
+
+enum err_code
+may_make_writable(const struct write_request *q, struct err *err)
+{
+	char server[KEY_TEXT_MAX];
+
+	if (is_exempt(q))
+		return ERR_NONE;
+#define CONDITION(name, text)                                    \
+	if (!MUTATED(#name) && check_##name(q, err) != ERR_NONE) \
+		return err_wrap(err, "%s stays read-only",       \
+		    key_text(q->server->in->key, server));
+#include "recovery/write_gate.def"
+#undef CONDITION
+	return ERR_NONE;
+}
+
+struct durability
+promotion_durability(const struct write_request *q, uint64_t acks)
+{
+	const struct instance *in = q->server->in;
+	struct durability d = server_durability(in);
+	const struct control_cluster_tenure *t;
+	struct control_iter it;
+
+	if (d.acks < acks)
+		d = (struct durability){ acks, in->semi_sync_source_timeout_ms,
+			in->semi_sync_waits_alone };
+	/* A server that returns to its role gets the timeout that it had there.
+	 */
+	if (d.acks > 0 &&
+	    !record_has_role(q->world->control, in->key, ROLE_REPLICA))
+		for (record_tenures(q->world->control, q->record->id, &it);
+		     (t = control_next(&it)) != NULL;)
+			if (key_eq(t->primary, in->key) && t->acks > 0 &&
+			    server_restarted(q->server, t->booted))
+				d.timeout_ms = t->ack_timeout;
+	return d;
+}

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The write gate. The executor asks it right before it clears read_only, in a
+ * step or in a rollback, so that no planner can omit the check. It is pure.
+ */
+#ifndef ORC_RECOVERY_WRITE_GATE_H
+#define ORC_RECOVERY_WRITE_GATE_H
+
+#include "control/record.h"
+#include "plan/plan.h"
+
+struct write_request {
+	const struct world *world; /* every topology that contains a member */
+	const struct control_cluster_record *record;
+	const struct member *server; /* as the operation has just read it */
+	uint64_t epoch;		     /* in which the operation acts */
+	enum {
+		WRITE_PROMOTE, /* it becomes the primary of the next epoch first
+				*/
+		WRITE_REOPEN,
+		WRITE_ROLLBACK, /* the operation itself had set read_only */
+	} kind;
+};
+
+/* DENIED names the condition. BUSY: fencing may remove the obstacle shortly. */
+enum err_code may_make_writable(const struct write_request *q, struct err *err);
+
+/*
+ * The semi-sync settings of a server's new tenure. "acks" is what the plan
+ * intended, which the server loses if it restarts.
+ */
+struct durability
+promotion_durability(const struct write_request *q, uint64_t acks);
+
+/* Whether it accepts writes, and neither replicates nor belongs to a group. */
+bool is_writable_root(const struct instance *in);
+
+#endif
