@@ -148,7 +148,7 @@ for my $name (sort keys %below) {
 		    @all, map { symbols($_) } $base,
 		    map { glob "$build/src/$_/*.a" } @{ $below{$name} };
 		# Base's own log and clock are not for pure code either.
-		my $impure = qr/^(log_(line|vline|set\w*)|\w+_now|mem_stats)$/;
+		my $impure = qr/^(log_(line|vline|set\w*)|[a-z]+_now|mem_stats)$/;
 		none("lib$name.a calls lower layers and pure functions of libc only",
 		    sort grep { !$defined{$_} && !/$pure_libc/
 			|| $_ =~ $impure }

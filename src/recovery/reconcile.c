@@ -67,7 +67,7 @@ reconcile(const struct reconcile_input *in, struct actions *out)
 	allowed = allowed_class(&p);
 	if (record_is_paused(p.record, p.w->now))
 		pass_wake(&p, wall_sub(p.record->pause_end, p.w->now));
-	if (p.record->progress != PROGRESS_STABLE)
+	if (p.record->progress != PROGRESS_STABLE || p.record->conflict)
 		pass_wake(&p, WAKE_LATER);
 	for (size_t i = 0; i < MEM_COUNT(rules); i++)
 		if (rules[i].class <= allowed && !MUTATED(rules[i].name) &&

@@ -588,7 +588,7 @@ command(struct field *f, struct buf *b)
 /* There was a recovery of a, which stopped who replicated from it, and ended.
  */
 static void
-note_recovery(struct field *f, const char *kind)
+note_recovery(struct field *f, const char *kind, bool promoted)
 {
 	wall_t now = f->server[A].health.last_checked;
 	struct buf b;
@@ -601,10 +601,12 @@ note_recovery(struct field *f, const char *kind)
 	    .cluster = "a:3306", .replicas = "b:3306", .node = "n",
 	    .token = "t");
 	command(f, &b);
-	buf_init(&b);
-	command_pack(&b, promote, .at = now, .primary = { "b", 3306 }, .epoch = 1,
-	    .cause = CAUSE_FAILOVER, .fence = true);
-	command(f, &b);
+	if (promoted) {
+		buf_init(&b);
+		command_pack(&b, promote, .at = now, .primary = { "b", 3306 },
+		    .epoch = 1, .cause = CAUSE_FAILOVER, .fence = true);
+		command(f, &b);
+	}
 	buf_init(&b);
 	command_pack(&b, end_recovery, .at = { now.us + 1 }, .uid = "1:a",
 	    .token = "t", .error = "it failed");
@@ -622,7 +624,7 @@ is_in_doubt(struct trial *t)
 	f->m->server[A]->read_only = true;
 	f->m->server[B]->read_only = false;
 	f->m->server[B]->deaf = true;
-	note_recovery(f, "MasterRecovery");
+	note_recovery(f, "MasterRecovery", true);
 	pass(t, 500);
 	field_look_all(f);
 }
@@ -703,7 +705,7 @@ carry_out(struct trial *t)
 		if (!t->hit || (well && code != ERR_NONE))
 			break;
 		if (r->is_done != NULL)
-			note_recovery(f, "CoMasterRecovery");
+			note_recovery(f, "CoMasterRecovery", false);
 		heal(t);
 	}
 	return code == ERR_NONE ? NULL : f->err.text;

@@ -505,7 +505,7 @@ test_locked(void)
 	ok(stage_until(st, DUR_S(5), has_user, st), "who was locked out by a "
 	    "failover that failed gets its user back, and replicates");
 	stage_run(st, DUR_S(30));
-	is_int(stage_logged(st, "gets its replication user back"), 1,
+	is_int(stage_logged(st, "Restoring the replication user"), 1,
 	    "that is done once");
 	stage_free(st);
 }
