@@ -31,7 +31,7 @@ static const struct rule {
 static enum rule_class
 allowed_class(const struct pass *p)
 {
-	if (p->in->policy.noop ||
+	if ((p->in->policy.noop && !MUTATED("obey_noop")) ||
 	    (record_is_paused(p->record, p->w->now) && !MUTATED("obey_pause")))
 		return CLASS_RECORD;
 	if (p->record->recovery != 0 ||
@@ -66,7 +66,7 @@ reconcile(const struct reconcile_input *in, struct actions *out)
 	pass_open(&p, in, out);
 	allowed = allowed_class(&p);
 	if (record_is_paused(p.record, p.w->now))
-		pass_wake(&p, wall_sub(p.record->pause_end, p.w->now));
+		pass_wake(&p, WAKE_LATER);
 	if (p.record->progress != PROGRESS_STABLE || p.record->conflict)
 		pass_wake(&p, WAKE_LATER);
 	for (size_t i = 0; i < MEM_COUNT(rules); i++)

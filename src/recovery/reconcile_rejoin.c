@@ -138,6 +138,27 @@ remove_tag(struct pass *p, const struct subject *s, const char *name)
 		PASS_COMMAND(p, untag, .key = s->key, .name = name);
 }
 
+static void
+remove_marks(struct pass *p, const struct subject *s)
+{
+	if (control_is_lost(p->c, s->key)) {
+		pass_log(p, LOG_NOTICE,
+		    "%s is back in service. Ending its downtime", s->name);
+		PASS_COMMAND(p, end_downtime, .key = s->key);
+	}
+	remove_tag(p, s, CONTROL_OLD_PRIMARY);
+	remove_tag(p, s, CONTROL_LOST_REPLICA);
+}
+
+bool
+rule_unmark_primary(struct pass *p)
+{
+	if (p->record->recovery == 0 && p->primary.seen &&
+	    p->tenure->cause != CAUSE_DISCOVERY)
+		remove_marks(p, &p->primary);
+	return false;
+}
+
 bool
 rule_mark(struct pass *p, const struct subject *s)
 {
@@ -151,20 +172,14 @@ rule_mark(struct pass *p, const struct subject *s)
 		pass_add(p, ACTION_MARK_LOST, s->key);
 		return true;
 	}
-	if (row.role != ROLE_REPLICA || !row.marked)
+	if (row.role != ROLE_REPLICA ||
+	    !(row.marked || control_is_lost(p->c, s->key)))
 		return false;
 	if (left.us > 0) {
 		pass_wake(p, left);
 		return false;
 	}
-	if (control_is_lost(p->c, s->key)) {
-		pass_log(p, LOG_NOTICE,
-		    "%s replicates from the primary again. Ending its downtime",
-		    s->name);
-		PASS_COMMAND(p, end_downtime, .key = s->key);
-	}
-	remove_tag(p, s, CONTROL_OLD_PRIMARY);
-	remove_tag(p, s, CONTROL_LOST_REPLICA);
+	remove_marks(p, s);
 	row.marked = false;
 	return pass_update_member(p, s, &row);
 }
@@ -258,7 +273,13 @@ rejoin_finished(struct pass *p, const struct subject *s, struct attempt *a,
 	a->backoff[a->purpose].done = a->backoff[FOR_COMPARISON].done = final;
 	row.compared = p->w->now;
 	row.compared_epoch = p->record->epoch;
-	if (result->divergence != DIVERGENCE_UNKNOWN) {
+	/* An operator has rebuilt or repointed it, and no position compares. */
+	if (replicating && (result->code == ERR_NOT_FOUND ||
+			       (result->divergence == DIVERGENCE_POSSIBLE &&
+				   p->tenure->recovery == 0))) {
+		row.divergence = DIVERGENCE_UNKNOWN;
+		row.detail = "";
+	} else if (result->divergence != DIVERGENCE_UNKNOWN) {
 		row.divergence = result->divergence;
 		row.detail = result->detail;
 		report(p, s, row.detail, false);

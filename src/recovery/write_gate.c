@@ -180,20 +180,14 @@ promotion_durability(const struct write_request *q, uint64_t acks)
 {
 	const struct instance *in = q->server->in;
 	struct durability d = server_durability(in);
-	const struct control_cluster_tenure *t;
-	struct control_iter it;
+	uint64_t timeout_ms =
+	    record_tenure(q->world->control, q->record)->ack_timeout;
 
 	if (d.acks < acks)
 		d = (struct durability){ acks, in->semi_sync_source_timeout_ms,
 			in->semi_sync_waits_alone };
-	/* A server that returns to its role gets the timeout that it had there.
-	 */
-	if (d.acks > 0 &&
-	    !record_has_role(q->world->control, in->key, ROLE_REPLICA))
-		for (record_tenures(q->world->control, q->record->id, &it);
-		     (t = control_next(&it)) != NULL;)
-			if (key_eq(t->primary, in->key) && t->acks > 0 &&
-			    server_restarted(q->server, t->booted))
-				d.timeout_ms = t->ack_timeout;
+	/* A shorter timeout than before would weaken the guarantee. */
+	if (d.acks > 0 && d.timeout_ms < timeout_ms)
+		d.timeout_ms = timeout_ms;
 	return d;
 }
