@@ -16,6 +16,7 @@
 static bool
 is_settled(struct pass *p, const struct subject *s)
 {
+	p->adopting = true;
 	return p->record->recovery == 0 && !pass_locked(p, &p->primary) &&
 	       !pass_locked(p, s) && pass_confirmed(p);
 }

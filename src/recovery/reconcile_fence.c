@@ -45,7 +45,7 @@ may_be_adopted(struct pass *p, const struct subject *s)
 	if (by_hand && p->primary.seen && p->primary.in->read_only &&
 	    p->record->progress == PROGRESS_STABLE)
 		return true;
-	return (by_hand || p->confirming || !p->in->memory->verified) &&
+	return (by_hand || p->adopting || !p->in->memory->verified) &&
 	       !pass_confirmed(p);
 }
 

@@ -68,6 +68,7 @@ struct pass {
 	struct subject primary; /* its row is NULL if it was forgotten */
 	struct subject *other;	/* in key order */
 	size_t others;
+	bool adopting;	 /* an adoption waits for confirmation */
 	bool confirming; /* a rule has called pass_confirmed() */
 };
 

@@ -130,6 +130,15 @@ t_sim_handover_t_SOURCES = %D%/handover.c
 t_sim_handover_t_CPPFLAGS = $(SIM_CPPFLAGS)
 t_sim_handover_t_LDADD = $(SIM_LDADD)
 
+# Scripted scenarios, and a mutant for each rule about the primary
+check_PROGRAMS += %D%/mutants.t
+TESTS += %D%/mutants.t
+t_sim_mutants_t_SOURCES = %D%/mutants.c %D%/scenario.c %D%/scenario.h \
+	%D%/scenario_gate.c %D%/scenario_operator.c %D%/scenario_repair.c \
+	src/recovery/judge.c src/recovery/reconcile.c src/recovery/write_gate.c
+t_sim_mutants_t_CPPFLAGS = $(SIM_CPPFLAGS) -DRECOVERY_MUTANTS
+t_sim_mutants_t_LDADD = $(SIM_LDADD)
+
 # KV stores
 check_PROGRAMS += %D%/proxies.t
 TESTS += %D%/proxies.t

@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Scenarios for the write gate and the commit of an epoch. */
+#include "config.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "actors/world_board.h"
+#include "recovery/write_gate.h"
+#include "sim/scenario.h"
+
+static enum err_code
+ask_gate(struct scene *s, const struct model_server *server, uint64_t epoch)
+{
+	struct write_request q = { .kind = WRITE_REOPEN, .epoch = epoch };
+	struct err err = ERR_INIT;
+	struct world_board b;
+
+	q.record = world_board_open_record(&b, port_ctx(s->st->port), 1);
+	q.world = &b.world;
+	q.server = world_find(q.world, key_of(server));
+	may_make_writable(&q, &err);
+	world_board_close(&b);
+	return err.code;
+}
+
+static void
+check_stored(struct stage *st, unsigned n, struct model_server *server)
+{
+	struct scene *s = st->arg;
+
+	(void)n;
+	if (server != s->b || server->read_only)
+		return;
+	EXPECT(s,
+	    record_has_role(st->store.control, key_of(server), ROLE_PRIMARY));
+	st->after_order = NULL;
+}
+
+static void
+refuse_promotion(struct stage *st, unsigned n, struct model_server *server)
+{
+	struct scene *s = st->arg;
+
+	(void)n;
+	if (server == s->b)
+		server->change_denied = record_has_role(st->store.control,
+					    key_of(server), ROLE_PRIMARY)
+					    ? 1227
+					    : 0;
+}
+
+static void
+only_primary(struct scene *s)
+{
+	scene_fail_over(s);
+	EXPECT(s, ask_gate(s, s->b, 2) == ERR_NONE);
+	EXPECT(s, ask_gate(s, s->b, 1) == ERR_DENIED);
+	EXPECT(s, ask_gate(s, s->c, 2) == ERR_DENIED);
+}
+
+static void
+other_identity(struct scene *s)
+{
+	scene_restart(s, s->a, true);
+	s->a->server_id += 100;
+	s->a->uuid[0] = 'f';
+	scene_run(s, 20);
+	EXPECT(s, s->a->read_only);
+	stage_ask_move(s->st, "set-writeable", "a", "", "dba");
+	scene_run(s, 5);
+	EXPECT(s, scene_is_primary(s, s->a) && scene_record(s)->epoch == 2);
+}
+
+static void
+in_conflict(struct scene *s)
+{
+	model_detach(s->c);
+	scene_set_writable(s->c);
+	scene_run(s, 5);
+	s->c->deaf = true;
+	scene_run(s, 10);
+	EXPECT(s, ask_gate(s, s->a, 1) == ERR_DENIED);
+}
+
+static void
+unfenced(struct scene *s)
+{
+	scene_fail_over(s);
+	s->a->change_denied = 1227;
+	scene_restart(s, s->a, false);
+	scene_run(s, 5);
+	scene_kill(s->b);
+	scene_run(s, 15);
+	EXPECT(s, s->c->read_only);
+	s->a->change_denied = 0;
+	scene_run(s, 60);
+	EXPECT(s, scene_is_primary(s, s->c));
+}
+
+static void
+other_writer(struct scene *s)
+{
+	model_detach(s->c);
+	scene_run(s, 5);
+	s->a->read_only = true;
+	scene_set_writable(s->c);
+	scene_run(s, 20);
+	EXPECT(s, s->a->read_only);
+}
+
+static void
+epoch_first(struct scene *s)
+{
+	s->st->after_order = check_stored;
+	scene_fail_over(s);
+	EXPECT(s, s->st->after_order == NULL);
+}
+
+static void
+refused(struct scene *s)
+{
+	s->st->before_order = refuse_promotion;
+	stage_wait(s->st, stage_ask_takeover(s->st, "a", "b", true), DUR_S(60));
+	scene_run(s, 5);
+	EXPECT(s,
+	    scene_is_primary(s, s->a) && scene_has_role(s, s->b, ROLE_REPLICA));
+	EXPECT(
+	    s, scene_record(s)->epoch == 2 && scene_phase(s) == PHASE_STABLE);
+}
+
+const struct scenario gate_scenarios[] = {
+	{ "only the recorded primary may be opened, in the current epoch",
+	    only_primary, "current_epoch,recorded_primary", "", false },
+	{ "a different server at the address of the primary stays read-only",
+	    other_identity, "same_identity",
+	    "\"RecoverNonWriteableMaster\": true,", false },
+	{ "a conflict closes the gate even when the other writer is out of "
+	  "sight",
+	    in_conflict, "no_conflict", "", false },
+	{ "no promotion while a former primary cannot be fenced", unfenced,
+	    "former_fenced", "", false },
+	{ "the primary is not reopened beside another writable root",
+	    other_writer, "no_other_writer",
+	    "\"RecoverNonWriteableMaster\": true,", false },
+	{ "the epoch is stored before the candidate becomes writable",
+	    epoch_first, "", "", false },
+	{ "a promotion that the candidate refuses is aborted and rolled back",
+	    refused, "", "", false },
+	{ 0 },
+};
