@@ -70,6 +70,7 @@ include src/client/local.mk
 include t/local.mk
 include t/raft/local.mk
 include t/group/local.mk
+include t/upgrade/local.mk
 include t/runtime/local.mk
 include t/model/local.mk
 include t/moves/local.mk

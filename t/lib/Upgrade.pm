@@ -1,0 +1,165 @@
+# SPDX-License-Identifier: Apache-2.0
+#
+# Upgrade: what the upgrade tests and the generator of their fixtures share.
+#
+# Stored state contains addresses, so servers and raft nodes have fixed ports on
+# the loopback interface of a private network namespace.
+package Upgrade;
+
+use strict;
+use warnings;
+
+use Carp qw(croak);
+use Cwd qw(abs_path);
+use Exporter qw(import);
+use Group;
+use JSON::PP ();
+use Net;
+use Test::More;
+
+our @EXPORT_OK = qw(add_raft_node config fail_over feature_level fixture
+    is_fenced_after_restart previous_release raft_group reaches_level_2 servers
+    shared_group wait_discovered wait_until known_fields);
+
+my $YEARS = 50;    # that the fixtures' downtimes and history last
+
+# Restarts the program in its network namespace, or skips the test.
+sub enter {
+	my $missing = Daemon::missing() || Topology->missing('mariadb')
+	    || Net->missing;
+	plan skip_all => $missing if $missing;
+	Net->enter(@ARGV);
+	Net::run(qw(ip link set lo up));
+	return;
+}
+
+sub fixture {
+	my ($name) = @_;
+	return ($ENV{top_srcdir} || q{.}) . "/t/upgrade/fixtures/$name";
+}
+
+# Runs code in which daemons are started from ORCHESTRATOR_PREVIOUS.
+sub previous_release {
+	my ($code) = @_;
+	my $folder = Topology->folder;
+	symlink abs_path($ENV{ORCHESTRATOR_PREVIOUS}),
+	    $folder->dir . '/orchestrator' or croak "symlink: $!";
+	local $ENV{top_builddir} = $folder->dir;
+	return $code->();
+}
+
+# Servers a to d. All of them are writable after a restart.
+sub servers {
+	my ($drawing, @read_only) = @_;
+	my $t = Topology->new('a[port=3301]; b[port=3302]; c[port=3303]; '
+		. "d[port=3304]; $drawing", flavour => 'mariadb');
+	$t->sql($_, 'SET GLOBAL read_only = 1') for @read_only;
+	return $t;
+}
+
+sub config {
+	return (
+		RecoverMasterClusterFilters => [q{*}],
+		RecoveryPeriodBlockSeconds => 1,
+		AutoRejoinOldPrimary => JSON::PP::false,
+		AuditPurgeDays => $YEARS * 365,
+		UnseenInstanceForgetHours => $YEARS * 365 * 24,
+		MasterFailoverLostInstancesDowntimeMinutes =>
+		    $YEARS * 365 * 24 * 60,
+	);
+}
+
+# A group that is configured for three nodes, none of which is started.
+sub raft_group {
+	my $g = Group->new(0, config());
+	$g->{nodes} = [ map {"127.0.0.1:1000$_"} 1 .. 3 ];
+	return $g;
+}
+
+# Starts node n with the files in the folder dir/nodeN.
+sub add_raft_node {
+	my ($g, $n, $dir) = @_;
+	mkdir "$dir/node$n";
+	return $g->add(
+		{ name => "node$n", at => [], raft => $g->{nodes}[ $n - 1 ] },
+		RaftDataDir => "$dir/node$n",
+		SQLite3DataFile => "$dir/node$n/store.sqlite3");
+}
+
+# n daemons on the database of db's server "s".
+sub shared_group {
+	my ($n, $db) = @_;
+	return Group->sharing($n, $db->host('s'), $db->port('s'), config());
+}
+
+# A test that passes as soon as the condition holds.
+sub wait_until {
+	my ($what, $condition) = @_;
+	my $passed = eval { Topology::wait_for($what, $condition, 45); 1 };
+	return ok($passed, $what) || diag($@);
+}
+
+sub wait_discovered {
+	my ($t, $names, @daemons) = @_;
+	for my $d (@daemons) {
+		for my $port (map { $t->port($_) } @{$names}) {
+			$d->get("/api/discover/127.0.0.1/$port");
+			Topology::wait_for("port $port to be probed", sub {
+				return $d->get("/api/instance/127.0.0.1/$port")
+				    ->{IsLastCheckValid};
+			});
+		}
+	}
+	return;
+}
+
+# A response without the fields that the previous release did not have.
+sub known_fields {
+	my ($got, $old) = @_;
+	return $got if !ref $got || ref $got ne ref $old;
+	return [ map { known_fields($got->[$_], $old->[$_]) } keys @{$got} ]
+	    if ref $got eq 'ARRAY';
+	return { map { $_ => known_fields($got->{$_}, $old->{$_}) } keys %{$old} }
+	    if ref $got eq 'HASH';
+	return $got;
+}
+
+sub feature_level {
+	my ($d) = @_;
+	return $d->get('/api/health')->{Details}{FeatureLevel};
+}
+
+sub reaches_level_2 {
+	my (@daemons) = @_;
+	return wait_until('feature level 2 is active', sub {
+		return !grep { feature_level($_)->{Active} != 2 } @daemons;
+	});
+}
+
+# Kills the primary, and waits until the daemon has promoted the candidate.
+sub fail_over {
+	my ($t, $d, $primary, $candidate) = @_;
+	my $port = $t->port($candidate);
+	$d->get("/api/register-candidate/127.0.0.1/$port/prefer");
+	$t->kill($primary);
+	wait_until("$primary fails over to $candidate", sub {
+		return scalar grep {
+			$_->{IsSuccessful} && $_->{SuccessorKey}{Port} == $port
+		} @{ $d->get('/api/audit-recovery') || [] };
+	}) or diag($d->log);
+	is(scalar $t->sql($candidate, 'SELECT @@read_only'), 0,
+	    "$candidate is writable");
+	return;
+}
+
+sub is_fenced_after_restart {
+	my ($t, $name) = @_;
+	$t->kill($name) if $t->pid($name);
+	$t->start($name);
+	return wait_until("$name is fenced after a restart", sub {
+		# Fencing disconnects clients, including this one.
+		return scalar eval { $t->sql($name, 'SELECT @@read_only') eq '1' };
+	});
+}
+
+1;

@@ -1,0 +1,122 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# Upgrades from the binary that ORCHESTRATOR_PREVIOUS names, node by node, with
+# failovers under leaders of both releases.
+use strict;
+use warnings;
+use lib ($ENV{top_srcdir} || q{.}) . '/t/lib';
+use Test::More;
+use Upgrade qw(config fail_over feature_level is_fenced_after_restart
+    previous_release reaches_level_2 servers shared_group wait_discovered
+    wait_until known_fields);
+
+plan skip_all => 'ORCHESTRATOR_PREVIOUS does not name a binary of commit 5657a06'
+    if !$ENV{ORCHESTRATOR_PREVIOUS};
+Upgrade::enter();
+
+sub restart {
+	my ($d) = @_;
+	$d->stop;
+	$d->start;
+	Topology::wait_for('the node to know its leader',
+	    sub { return ($d->get('/api/routed-leader-check'))[0] == 200 });
+	return;
+}
+
+sub make_leader {
+	my ($d) = @_;
+	$d->get($d->{raft} ? "/api/raft-yield/$d->{raft}" : '/api/grab-election');
+	Topology::wait_for('the leader to change',
+	    sub { return ($d->get('/api/leader-check'))[0] == 200 });
+	return;
+}
+
+sub refuses_previous_release {
+	my ($d) = @_;
+	$d->stop;
+	my $started = eval { previous_release(sub { $d->start }); 1 };
+	ok(!$started, 'the previous release does not start');
+	like($d->log, qr/\Qschema is version 9, this program knows 8\E/xms,
+	    'its log gives the reason');
+	return;
+}
+
+sub roll {
+	my ($g) = @_;
+	my $t = servers('a > b c d', qw(b c d));
+	my ($new, @old) = $g->nodes;
+	restart($new);
+	wait_discovered($t, [qw(a b c d)], $g->nodes);
+	make_leader($new);
+	fail_over($t, $new, 'a', 'b');
+	is_fenced_after_restart($t, 'a');
+	like(feature_level($new)->{BlockedBy}, qr/\Qruns the previous release\E/xms,
+	    'the upgrade waits');
+
+	make_leader($old[0]);
+	is_fenced_after_restart($t, 'a');
+	fail_over($t, $old[0], 'b', 'c');
+
+	make_leader($new);
+	is_fenced_after_restart($t, 'b');
+	ok($g->same, 'both releases have the same digest') if $new->{raft};
+	my $history = $old[0]->get('/api/audit-recovery');
+	is_deeply(known_fields(scalar $new->get('/api/audit-recovery'), $history),
+	    $history, 'both releases have the same recovery history');
+	unlike($_->log, qr/\Qmakes no sense\E/xms,
+	    'the previous release understood every log entry') for @old;
+
+	restart($_) for @old;
+	reaches_level_2($g->nodes);
+	is_fenced_after_restart($t, $_) for qw(a b);
+	is(scalar $t->sql('c', 'SELECT @@read_only'), 0, 'c is still writable');
+	ok($g->same, 'all nodes have the same state');
+	refuses_previous_release($old[-1]);
+	return $old[-1];
+}
+
+subtest 'SQLite' => sub {
+	my $d = previous_release(sub { Daemon->new });
+	$d->command(qw(-c disable-global-recoveries));
+	previous_release(sub { restart($d) });
+	is($d->get('/api/check-global-recoveries')->{Details}, 'disabled',
+	    'the previous release still opens a store that a new command changed');
+	restart($d);
+	refuses_previous_release($d);
+};
+
+subtest 'raft' => sub {
+	my $g = previous_release(sub { Group->new(3, config()) });
+	$g->whole(3);
+	my $d = roll($g);
+	$g->wipe($d);
+	previous_release(sub { $d->start });
+	wait_until('the group refuses the previous release with an empty disk', sub {
+		return $g->leader->log =~ /\Q$d->{raft} supports feature level 1\E/xms;
+	});
+	isnt(($d->get('/api/raft-health'))[0], 200, 'that node is not healthy');
+};
+
+subtest 'shared MySQL backend' => sub {
+	my $db = Topology->new('s', flavour => 'mariadb');
+	roll(previous_release(sub { shared_group(2, $db) }));
+};
+
+subtest 'a suspended daemon misses the upgrade of a shared backend' => sub {
+	my $db = Topology->new('s', flavour => 'mariadb');
+	my $g = previous_release(sub { shared_group(2, $db) });
+	my ($new, $old) = $g->both;
+	$old->signal('STOP');
+	$db->sql('s', 'UPDATE orchestrator.lease_node SET seen_us = 0');
+	restart($new);
+	reaches_level_2($new);
+	$old->signal('CONT');
+	$old->get('/api/grab-election');
+	wait_until('the upgraded daemon takes the lease back', sub {
+		return $new->log =~ /\QTaking over\E/xms
+		    && ($new->get('/api/leader-check'))[0] == 200;
+	});
+};
+
+done_testing;
