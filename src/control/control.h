@@ -222,43 +222,6 @@ const struct control_recovery *control_recovery_blocker(
     struct err *err);
 /* Is key one of a recovery's servers, "host:port" by commas? */
 bool control_lists(const char *list, const char *key);
-/*
- * The recovery that a server did not come out of, or NULL: as a primary that was
- * replaced (primary), or as a replica that could not follow.
- */
-const struct control_recovery *control_lost_in(const struct control *c,
-    struct key key, bool *primary);
-/* The one that last ended its time as a primary, whatever it was since; or NULL. */
-const struct control_recovery *control_deposed_in(const struct control *c,
-    struct key key);
-/*
- * The last recovery that made key the primary, running or not; NULL: none did.  Who took
- * the replicas of an intermediate source is what it was.
- */
-const struct control_recovery *control_promotion_of(const struct control *c,
-    struct key key);
-/* The recovery that promoted key, which was gone before others followed it; or NULL. */
-const struct control_recovery *control_promoted_in_vain(const struct control *c,
-    struct key key);
-/*
- * A planned takeover that came to a promotion, whether or not it ended well, and
- * neither server had a part in a later one.
- */
-bool control_handed_over(const struct control *c,
-    const struct control_recovery *r);
-/*
- * Who has the place that failed had, after however many others, before the recovery uid
- * ("": now).  "host:port", or "": nobody else.
- */
-const char *control_unseated(const struct control *c, struct key failed,
-    const char *uid);
-/*
- * Who took the place of a primary, and of that one since; of a replica that a
- * recovery lost, the place of its source.  KEY_NONE: nobody, or it is the primary
- * again.  In a.
- */
-struct key control_replaced_by(const struct control *c, struct key key,
-    struct arena *a);
 /* The server's detection that is active, or NULL. */
 const struct control_detection *control_detection_active(
     const struct control *c, struct key key, bool actionable, wall_t now);

@@ -3,10 +3,8 @@
 #include "config.h"
 
 #include "control/control_recovery.h"
+#include "control/level1_compat.h"
 #include "control/record_change.h"
-
-/* Until then the other half of a cluster is left to people. */
-#define PLACE_TAKEN DUR_S(3600)
 
 #include <inttypes.h>
 #include <string.h>
@@ -41,6 +39,12 @@ control_recovery_active(const struct control_recovery *r, wall_t now)
 }
 
 bool
+recovery_is_planned(const struct control_recovery *r)
+{
+	return strncmp(r->hint, "graceful-", strlen("graceful-")) == 0;
+}
+
+bool
 control_lists(const char *list, const char *key)
 {
 	size_t n = strlen(key);
@@ -67,72 +71,6 @@ is_about(const struct control_recovery *r, struct key key)
 
 	return key_eq(r->failed, key) ||
 	    strcmp(r->successor, key_text(key, text)) == 0;
-}
-
-/* Somebody was promoted in its place in vain: for most there is no such record. */
-static bool
-was_replaced_in_vain(const struct control *c, struct key failed)
-{
-	const struct control_recovery *r;
-	struct control_iter it;
-
-	control_each(c, CONTROL_recovery, &it);
-	while ((r = control_next(&it)) != NULL)
-		if (r->successor[0] != '\0' && r->ended.us != 0 &&
-		    !r->successful && key_eq(r->failed, failed))
-			return true;
-	return false;
-}
-
-/*
- * A successor that died at once may leave two halves, below it and below the one that
- * it replaced.  There is one place to take: who takes it for one half has it for both.
- * What was before that promotion took another place.
- */
-struct place {
-	const struct control_recovery *vain; /* that promoted who failed now */
-	bool replaced_in_vain;
-};
-
-static struct place
-place_of(const struct control *c, const struct command_begin_recovery *want)
-{
-	if (want->forced || record_is_replicated(c) ||
-	    !recovery_kind_promotes(recovery_kind_named(want->kind)))
-		return (struct place){ NULL, false };
-	return (struct place){ control_promoted_in_vain(c, want->failed),
-		was_replaced_in_vain(c, want->failed) };
-}
-
-static bool
-is_same_place(const struct control *c, const struct place *p,
-    const struct control_recovery *r, struct key failed)
-{
-	const struct control_recovery *x = p->vain, *y = p->replaced_in_vain ?
-	    control_promoted_in_vain(c, r->failed) : NULL;
-
-	return (x != NULL && x->id < r->id && key_eq(x->failed, r->failed)) ||
-	    (y != NULL && y->id < r->id && key_eq(y->failed, failed));
-}
-
-/* Who took it, and fails now, has it no more; or the failed one has had it since. */
-static bool
-is_taken(const struct control *c, const struct place *p,
-    const struct control_recovery *r, const struct command_begin_recovery *want)
-{
-	const struct control_recovery *last;
-	char failed[KEY_TEXT_MAX];
-
-	if ((p->vain == NULL && !p->replaced_in_vain) ||
-	    strcmp(r->successor, key_text(want->failed, failed)) == 0)
-		return false;
-	last = control_promotion_of(c, want->failed);
-	if (last != NULL && last->id > r->id)
-		return false;
-	return (r->ended.us == 0 || (r->successful && !r->acknowledged &&
-		wall_sub(want->at, r->ended).us < PLACE_TAKEN.us)) &&
-	    recovery_kind_promotes(recovery_kind_named(r->kind)) &&
-	    is_same_place(c, p, r, want->failed);
 }
 
 static int
@@ -218,12 +156,12 @@ control_recovery_blocker(const struct control *c,
     const struct command_begin_recovery *want, struct err *err)
 {
 	const struct control_recovery *r, *found = NULL;
-	struct place place = place_of(c, want);
+	const struct control_recovery *legacy = level1_blocker(c, want);
 	struct control_iter it;
 
 	control_each(c, CONTROL_recovery, &it);
 	while ((r = control_next(&it)) != NULL) {
-		if (is_in_the_way(c, r, want) || is_taken(c, &place, r, want)) {
+		if (is_in_the_way(c, r, want) || r == legacy) {
 			found = r;
 			break;
 		}
@@ -320,7 +258,7 @@ put_new(struct change *ch, const struct command_begin_recovery *c, uint64_t id,
 	    .detection = latest_detection(ch->c, c->failed), .began = c->at,
 	    .renewed = c->at, .blocks_until = wall_add(c->at, c->period),
 	    .node = c->node, .token = c->token,
-	    .lineage = c->apart ? 0 : recovery_lineage(ch->c, c->failed));
+	    .lineage = level1_lineage(ch->c, c));
 }
 
 static enum err_code

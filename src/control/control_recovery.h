@@ -6,8 +6,6 @@
 #include "control/control_change.h"
 #include "control/recovery_kind.h"
 
-/* Of the place that key has, or had last (control_lineage.c); 0: no record tells. */
-uint64_t recovery_lineage(const struct control *c, struct key key);
 /* A primary that was well was to hand over. */
 bool recovery_is_planned(const struct control_recovery *r);
 /* Its owner said nothing for so long that it is taken for dead. */

@@ -7,7 +7,6 @@ src_topology_libtopology_a_SOURCES += \
 	%D%/control_change.h \
 	%D%/control_expire.c \
 	%D%/control_labels.c \
-	%D%/control_lineage.c \
 	%D%/control_names.c \
 	%D%/control_owner.c \
 	%D%/control_recovery.c \
@@ -22,6 +21,8 @@ src_topology_libtopology_a_SOURCES += \
 	%D%/control_writer.c \
 	%D%/feature.c \
 	%D%/feature.h \
+	%D%/level1_compat.c \
+	%D%/level1_compat.h \
 	%D%/owner.c \
 	%D%/owner.h \
 	%D%/record.c \

@@ -277,19 +277,6 @@ test_owner(void)
 	    "in words");
 }
 
-static const char *
-now_is(int n)
-{
-	static char text[KEY_TEXT_MAX];
-	const struct key keys[] = { DB(0), DB(1), DB(2), DB(3) };
-	struct arena a;
-
-	arena_init(&a);
-	key_text(control_replaced_by(now_state, keys[n], &a), text);
-	arena_fini(&a);
-	return text;
-}
-
 static void
 promoted(const char *uid, struct key failed, const char *successor)
 {
@@ -337,31 +324,6 @@ test_place(void)
 	    "db1 got it back from db3, later: it is free, too");
 }
 
-static void
-test_handed_over(void)
-{
-	bool primary = false;
-
-	reset();
-	BEGIN(0, "u1", .hint = "graceful-master-takeover", .forced = true);
-	DO(amend_recovery, .at = AT(1), .uid = "u1", .token = "t1",
-	    .successor = "db2:3306");
-	END(2, "u1", false);
-	ok(control_handed_over(now_state, of("u1")),
-	    "db1 handed over to db2, which was lost: the rest may be done");
-	BEGIN(3, "u2", .failed = DB(2), .kind = "CoMasterRecovery");
-	ok(control_handed_over(now_state, of("u1")),
-	    "db2 fails: nobody took its place yet");
-	DO(amend_recovery, .at = AT(4), .uid = "u2", .token = "t1",
-	    .successor = "db3:3306");
-	ok(!control_handed_over(now_state, of("u1")),
-	    "db3 did: nobody makes db2 the primary again");
-	DO(amend_recovery, .at = AT(4), .uid = "u2", .token = "t1",
-	    .lost = "db1:3306");
-	ok(control_lost_in(now_state, DB(1), &primary) == of("u1") && primary,
-	    "db1, which is lost with it, is an old primary as before");
-}
-
 /* That says nothing of a failover. */
 static void
 test_not_handed_over(void)
@@ -376,71 +338,22 @@ test_not_handed_over(void)
 	is_int(BEGIN(4, "u3"), ERR_EXISTS, "the next one waits");
 }
 
+/* Nodes of the previous release read this column. */
 static void
-test_lost_twice(void)
+test_lineage(void)
 {
-	bool primary = false;
-
 	reset();
-	for (int i = 2; i < 5; i++) {
-		const char *uid = i == 2 ? "u2" : i == 3 ? "u3" : "u4";
-
-		BEGIN(i * 100, uid, .forced = true);
-		DO(amend_recovery, .at = AT(i * 100 + 1), .uid = uid,
-		    .token = "t1", .successor = i == 2 ? "db2:3306" : i == 3 ?
-			"db3:3306" : "db4:3306",
-		    .lost = i == 4 ? "db2:3306,db5:3306" : "");
-		END(i * 100 + 2, uid, i == 4);
-	}
-	ok(control_lost_in(now_state, DB(2), &primary) != NULL && primary,
-	    "who was promoted in vain stays an old primary when the same place is "
-	    "taken once more");
-	ok(control_lost_in(now_state, DB(5), &primary) == of("u4") && !primary,
-	    "a replica that is lost then is none");
-}
-
-static void
-test_replaced(void)
-{
-	bool primary;
-
-	reset();
-	is_str(now_is(1), ":0", "nobody has replaced it");
 	promoted("u1", DB(1), "db2:3306");
-	is_str(now_is(1), "db2:3306", "somebody has");
 	promoted("u2", DB(2), "db3:3306");
-	is_str(now_is(1), "db3:3306", "and another one that one");
-	is_str(now_is(2), "db3:3306", "which is true of it as well");
-	promoted("u3", DB(3), "db1:3306");
-	is_str(now_is(1), ":0", "it is the primary again");
-
-	reset();
-	promoted("u1", DB(1), "db2:3306");
-	is_str(control_unseated(now_state, DB(1), "u2"), "db2:3306",
-	    "who takes its place again unseats who had it");
-	promoted("u2", DB(1), "db3:3306");
-	is_str(now_is(1), "db3:3306", "its place was taken twice");
-	is_str(now_is(2), "db3:3306", "and so is that of the first");
-	ok(control_lost_in(now_state, DB(2), &primary) == of("u2") && primary,
-	    "who is an old primary");
 	promoted("u3", DB(3), "db4:3306");
-	is_str(control_unseated(now_state, DB(3), "u4"), "db4:3306",
-	    "the latest is meant");
-	promoted("u4", DB(4), "db5:3306");
-	is_str(control_unseated(now_state, DB(3), "u5"), "db5:3306",
-	    "who has the place, after however many others");
-	is_str(control_unseated(now_state, DB(5), ""), "", "but for itself");
-
-	reset();
-	promoted("u1", DB(1), "db2:3306");
-	promoted("u2", DB(2), "db3:3306");
-	promoted("u3", DB(1), "db2:3306");
-	ok(control_lost_in(now_state, DB(3), &primary) == of("u3") && primary,
-	    "the first one is replaced once more: the third is an old primary");
-	is_str(now_is(3), "db2:3306", "and is compared with who has the place");
+	ok(of("u1")->lineage == 0 && of("u2")->lineage == 1 &&
+	    of("u3")->lineage == 1, "later recoveries name the first one");
 	BEGIN(0, "u4", .failed = DB(3), .forced = true, .apart = true);
-	is_str(control_unseated(now_state, DB(3), "u4"), "",
-	    "who heads a cluster of its own unseats nobody of the one before");
+	END(2, "u4", false);
+	ok(of("u4")->lineage == 0, "a separate cluster starts a new lineage");
+	DO(import_records, .at = AT(3));
+	promoted("u5", DB(4), "db5:3306");
+	ok(of("u5")->lineage == 0, "feature level 2 keeps no lineage");
 }
 
 static void
@@ -763,11 +676,9 @@ main(void)
 	test_rules();
 	test_words();
 	test_owner();
-	test_replaced();
+	test_lineage();
 	test_place();
-	test_handed_over();
 	test_not_handed_over();
-	test_lost_twice();
 	test_preempt();
 	test_crash();
 	test_terms();
