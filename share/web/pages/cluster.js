@@ -6,7 +6,8 @@ import {el, plural, show} from "../base/dom.js";
 import {keyText, sameKey, shownCluster} from "../base/names.js";
 import {choose, session, setting} from "../base/settings.js";
 import {age, clock, time} from "../base/time.js";
-import {bySeverity, entryLine} from "../recovery/analysis.js";
+import {bySeverity, entryLine, isSplitBrain} from "../recovery/analysis.js";
+import {recordNotes, recordSummary} from "../recovery/record.js";
 import {verdictLine, verdictOf} from "../recovery/verdict.js";
 import {ask, tell} from "../server/ask.js";
 import {Panel} from "../server/panel.js";
@@ -34,7 +35,9 @@ async function poolsOf(name) {
 // None: nobody knows that cluster, which is an error of the API's.
 async function members(args) {
 	try {
-		return await get(["cluster", ...wordsOf(args)]);
+		const followed =
+			args.followed && await maybe(["cluster", args.followed.hint]);
+		return followed ?? await get(["cluster", ...wordsOf(args)]);
 	} catch (error) {
 		if (error.status !== 500)
 			throw error;
@@ -55,9 +58,13 @@ async function load(args) {
 			maybe(["blocked-recoveries", "cluster", name]), poolsOf(name),
 			successorOf(servers)
 		]);
+	const state = info.ClusterId ?
+		await maybe(["cluster-state", `id:${info.ClusterId}`]) :
+		null;
 	return {
 		servers,
 		info,
+		state,
 		entries: entries.sort(bySeverity),
 		verdict,
 		pools,
@@ -68,16 +75,18 @@ async function load(args) {
 	};
 }
 
-function alerts({ active, blocked, entries, verdict, successor }) {
+function alerts(data, changed) {
+	const { active, blocked, entries, verdict, successor, info, state } = data;
 	return [
-		successorNote(successor),
+		state ? recordNotes(state, info.ClusterName, changed) :
+				successorNote(successor),
 		active.map((r) => el("div", { class: "note warn" },
 					   el("b", null, "A recovery is under way"),
 					   ` of ${r.AnalysisEntry.Analysis} since `,
 					   time(r.RecoveryStartTimestamp), " ",
 					   el("a", { href: place("audit-recovery", "uid", r.UID) },
 						   "Watch it"))),
-		entries.map(entryLine),
+		entries.filter((e) => !state || !isSplitBrain(e)).map(entryLine),
 		blocked.map(
 			(b) => el("div", { class: "note bad" },
 				`${b.Analysis} of ${
@@ -206,11 +215,12 @@ class Page {
 			}
 		});
 		this.heading = el("h1");
+		this.record = el("span", { class: "record" });
 		this.alerts = el("div", { class: "alerts", "aria-live": "polite" });
 		this.legend = el("span", { class: "legend" });
 		this.other = new Other(this);
-		root.append(el("div", { class: "bar" }, this.heading, this.tools(),
-						this.legend),
+		root.append(el("div", { class: "bar" }, this.heading, this.record,
+						this.tools(), this.legend),
 			this.alerts, this.other.node,
 			el("div", { class: "stage" }, this.topology.node, this.panel.node));
 	}
@@ -288,6 +298,14 @@ class Page {
 		this.panel.open(server, this.see());
 	}
 
+	// Redrawn only on a change, so that its button keeps the keyboard focus.
+	drawRecord(state) {
+		const text = JSON.stringify(state);
+		if (text !== this.recordText)
+			show(this.record, state && recordSummary(state, this.again));
+		this.recordText = text;
+	}
+
 	drawLegend() {
 		show(this.legend, this.topology.legend().map(([name,
 			look]) => el("span", { class: `dc ${look}` }, name)));
@@ -325,7 +343,8 @@ class Page {
 			el("small", null, plural(servers.length, "server"),
 				info.HasAutomatedMasterRecovery && " · ♥"));
 		const unfolded = this.alerts.querySelector("details")?.open;
-		show(this.alerts, setting("anonymous") ? null : alerts(data));
+		show(this.alerts, setting("anonymous") ? null : alerts(data, this.again));
+		this.drawRecord(data.state);
 		this.alerts.querySelector("details")?.toggleAttribute(
 			"open", Boolean(unfolded));
 		this.drawMenu(info);
@@ -365,9 +384,7 @@ export const cluster = {
 	wide: true,
 	load,
 	draw(root, data, args, again) {
-		const before = root.page?.data.servers ?? [];
-		follow(before, data.servers, args)
-			.then((went) => went && again(), () => {});
+		follow(data, args);
 		if (data.info === null) {
 			delete root.page;
 			show(root,

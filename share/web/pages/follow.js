@@ -2,29 +2,19 @@
 // A cluster is named after its primary.  After a failover the old name leads to a
 // dead server that stands alone: whoever watched goes along with the others.
 
-import {get, maybe, place} from "../base/api.js";
+import {get, place} from "../base/api.js";
 import {el} from "../base/dom.js";
 import {keyText} from "../base/names.js";
 
-const idsOf = (servers) => new Set(servers.map((s) => keyText(s.Key)));
-
-// Most of those who were there are gone: args are made to lead to them, and the
-// address, too.  true: they did.
-export async function follow(before, now, args) {
-	const here = idsOf(now);
-	const gone = before.filter((s) => !here.has(keyText(s.Key)));
-	if (gone.length * 2 <= before.length)
-		return false;
-	const { Hostname, Port } = gone[0].Key;
-	const others = await maybe(["cluster", "instance", Hostname, Port]);
-	const name = others?.[0]?.ClusterName;
-	if (!name || name === now[0]?.ClusterName)
-		return false;
-	for (const word of Object.keys(args))
-		delete args[word];
-	args.name = name;
-	history.replaceState(null, "", place("cluster", name));
-	return true;
+// Once a page has shown the recorded primary, it is loaded by cluster id, and its
+// address follows the cluster's name. A page opened on a former primary stays.
+export function follow({ info, state }, args) {
+	if (!state || state.ClusterName !== info.ClusterName)
+		return;
+	const renamed = args.followed && args.followed.name !== info.ClusterName;
+	args.followed = { hint: `id:${state.ClusterId}`, name: info.ClusterName };
+	if (renamed && !args.alias && args.name !== args.followed.hint)
+		history.replaceState(null, "", place("cluster", info.ClusterName));
 }
 
 // For who comes later, by an old bookmark: where the others went.

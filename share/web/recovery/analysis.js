@@ -32,7 +32,13 @@ export function isFailure(entry) {
 	return entry.Analysis !== "NoProblem";
 }
 
+export function isSplitBrain(entry) {
+	return entry.Analysis === "MultipleWritableMasters";
+}
+
 export function levelOf(entry) {
+	if (isSplitBrain(entry))
+		return "dead";
 	if (entry.IsDowntimed || entry.SkippableDueToDowntime)
 		return "off";
 	return isFailure(entry) ? "dead" : "warn";
@@ -49,6 +55,7 @@ export function entryLine(entry) {
 		serverLink(entry.AnalyzedInstanceKey), ": ",
 		isFailure(entry) && entry.Description,
 		isFailure(entry) && structure && "; ", structure,
+		!isFailure(entry) && entry.Advice && `. ${entry.Advice}`,
 		entry.IsDowntimed &&
 			el("span", { class: "quiet" },
 				` (downtime for ${
@@ -62,7 +69,7 @@ export function entryShort([entry, ...others]) {
 			[
 				el("b", null, entry.Analysis), " ",
 				serverLink(entry.AnalyzedInstanceKey), el("br"),
-				(entry.Description ?? "").replace(/ \(.*/s, "")
+				(entry.Description ?? "").replace(/( \(|\. ).*/s, "")
 			] :
 			structureOf(entry),
 		others.length > 0 &&

@@ -25,7 +25,7 @@ const replicas = (server) => server.Replicas?.length ?? 0;
 const sourceIn = (server, see) =>
 	see.servers.find((s) => sameKey(s.Key, server.MasterKey));
 
-const DURATIONS = [
+export const DURATIONS = [
 	["10m", "10 minutes"], ["30m", "30 minutes"], ["1h", "1 hour"],
 	["4h", "4 hours"], ["24h", "a day"], ["2d", "2 days"], ["7d", "a week"]
 ];

@@ -9,6 +9,7 @@ export const LEVELS = ["dead", "bad", "warn", "unknown", "off", "good"];
 
 // Code of a problem: level, and what several of them are.
 const PROBLEMS = {
+	multiple_writable_primaries: ["dead", "in a split brain"],
 	last_check_invalid: ["dead", "not answering"],
 	not_recently_checked: ["unknown", "not looked at lately"],
 	not_replicating: ["bad", "not replicating"],
@@ -77,7 +78,8 @@ export function stateOf(server) {
 	const problems = server.Problems ?? [];
 	const levels = problems.map((p) => PROBLEMS[p]?.[0] ?? "warn");
 	let level = LEVELS.find((l) => levels.includes(l)) ?? "good";
-	if (level !== "good" && server.IsDowntimed)
+	if (level !== "good" && server.IsDowntimed &&
+		!problems.includes("multiple_writable_primaries"))
 		level = "off";
 	return { level, words: problems.map((p) => sentence(p, server)) };
 }

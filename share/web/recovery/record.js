@@ -1,0 +1,167 @@
+// SPDX-License-Identifier: Apache-2.0
+// The cluster record on the cluster page: id, phase, pause and conflict.
+
+import {el} from "../base/dom.js";
+import {keyText, sameKey, serverLink} from "../base/names.js";
+import {note} from "../base/parts.js";
+import {session} from "../base/settings.js";
+import {time} from "../base/time.js";
+import {DURATIONS} from "../server/actions.js";
+import {ask} from "../server/ask.js";
+
+/**
+ * @typedef {{Hostname: string, Port: number}} Key
+ *
+ * @typedef {object} State An answer of /api/cluster-state.
+ * @property {number} ClusterId
+ * @property {string} ClusterName
+ * @property {string} ClusterAlias
+ * @property {number} Epoch
+ * @property {string} Phase
+ * @property {Key} Primary
+ * @property {string} Blocked
+ * @property {boolean} Conflict
+ * @property {Key[]} OtherWriters
+ * @property {?{Owner: string, Reason: string, Until: string}} Pause
+ */
+
+/**
+ * A button that opens a confirmation dialog; nothing for read-only users.
+ * @param {string} label
+ * @param {object} dialog The argument of ask().
+ * @param {() => void} changed
+ */
+function action(label, dialog, changed) {
+	const click = async () => {
+		if (await ask(/** @type {Parameters<typeof ask>[0]} */ (dialog)))
+			changed();
+	};
+	return session.Authorized &&
+		[" ", el("button", { type: "button", click }, label)];
+}
+
+/** @param {State} state */
+function pauseDialog(state) {
+	return {
+		heading: `Pause cluster ${state.ClusterAlias}`,
+		text:
+			"Automatic failover, repairs and fencing stop until the pause ends.",
+		fields: [
+			{
+				name: "owner",
+				label: "Owner",
+				value: session.User,
+				required: true
+			},
+			{ name: "reason", label: "Reason", required: true },
+			{
+				name: "duration",
+				label: "Duration",
+				options: DURATIONS,
+				value: "1h"
+			},
+		],
+		go: "Pause",
+		/** @param {Record<string, string>} v */
+		request: (v) => [[
+			"pause-cluster", `id:${state.ClusterId}`, v.owner, v.reason,
+			v.duration
+		]]
+	};
+}
+
+/** @param {State} state */
+function resumeDialog(state) {
+	return {
+		heading: `Resume cluster ${state.ClusterAlias}`,
+		text: "Automatic failover, repairs and fencing start again.",
+		go: "Resume",
+		request: () => [["resume-cluster", `id:${state.ClusterId}`]]
+	};
+}
+
+/**
+ * @param {State} state
+ * @param {Key} key
+ */
+function primaryDialog(state, key) {
+	const others =
+		[state.Primary, ...state.OtherWriters].filter((k) => !sameKey(k, key));
+	const names = others.map(keyText).join(", ");
+	return {
+		heading: `Set ${keyText(key)} as the primary`,
+		text: `${names} will be fenced (set read-only)` +
+			(state.Pause ? " when the pause ends. " : ". ") +
+			"Transactions that exist only there are not copied.",
+		typed: keyText(key),
+		go: "Set as primary",
+		request: () => [["set-cluster-primary", key.Hostname, key.Port]]
+	};
+}
+
+/** @param {Key} key */
+function splitDialog(key) {
+	return {
+		heading: `Split ${keyText(key)} from this cluster`,
+		text: "The server and its replicas become a separate cluster, " +
+			"and it stays writable. Give that cluster its own alias.",
+		typed: keyText(key),
+		go: "Split",
+		request: () => [["split-cluster", key.Hostname, key.Port]]
+	};
+}
+
+/**
+ * @param {State} state
+ * @param {() => void} changed
+ */
+function writersNote(state, changed) {
+	const rows = [state.Primary, ...state.OtherWriters].map(
+		(key, i) => el("li", null, serverLink(key),
+			i === 0 ? " (recorded primary)" : " (writable)",
+			action("Set as primary…", primaryDialog(state, key), changed),
+			i > 0 && action("Split off…", splitDialog(key), changed)));
+	return note("dead writers", el("b", null, "MultipleWritableMasters"),
+		": a server other than the recorded primary accepts writes. ",
+		state.Conflict && "orchestrator cannot determine the correct primary. ",
+		"To resolve: ",
+		el("code", null,
+			"orchestrator-client -c set-cluster-primary -i HOST:PORT"),
+		el("ul", null, rows));
+}
+
+/**
+ * Id, epoch and phase, and the pause button, for the title bar.
+ * @param {State} state
+ * @param {() => void} changed
+ */
+export function recordSummary(state, changed) {
+	return [
+		el("span", { class: "quiet" },
+			`id:${state.ClusterId} · epoch ${state.Epoch} · ${state.Phase}`),
+		state.Pause ? action("Resume…", resumeDialog(state), changed) :
+					  action("Pause…", pauseDialog(state), changed)
+	];
+}
+
+/**
+ * @param {State} state
+ * @param {string} shown The name of the observed cluster on the page.
+ * @param {() => void} changed
+ */
+export function recordNotes(state, shown, changed) {
+	const pause = state.Pause;
+	return [
+		state.OtherWriters.length > 0 && writersNote(state, changed),
+		pause &&
+			note("warn paused", el("b", null, "Paused"), " until ",
+				time(pause.Until), ` by ${pause.Owner}: ${pause.Reason}. `,
+				"Automatic failover, repairs and fencing are off."),
+		state.Blocked !== "" &&
+			note("bad", el("b", null, "Failover is blocked: "), state.Blocked),
+		state.ClusterName !== shown &&
+			note("warn detached",
+				"These servers do not replicate from the cluster's primary, ",
+				serverLink(state.Primary), "."),
+	];
+}
