@@ -75,17 +75,26 @@ result_number(const struct msg *m)
 									   : 0;
 }
 
-/* A daemon on the same store would act on the record, despite our -noop. */
+/* Refuses the call if this process must not change a record. */
 static bool
-refused_by_noop(struct op_call *c)
+change_refused(struct op_call *c)
 {
-	if (!op_app(c)->noop)
-		return false;
-	reply_error(c,
-	    "%s is refused with -noop, because it changes which servers are "
-	    "fenced",
-	    c->op->name);
-	return true;
+	/* A daemon on the same store would act on it, despite our -noop. */
+	if (op_app(c)->noop) {
+		reply_error(c,
+		    "%s is refused with -noop, because it changes which "
+		    "servers are fenced",
+		    c->op->name);
+		return true;
+	}
+	if (!op_app(c)->daemon && !record_is_replicated(view_control(c))) {
+		reply_error(c,
+		    "Cluster records are not stored yet. Start a daemon of "
+		    "this release and use orchestrator-client -c %s",
+		    c->op->name);
+		return true;
+	}
+	return false;
 }
 
 /* ---- pause-cluster and resume-cluster ---- */
@@ -116,7 +125,7 @@ op_run_pause_cluster(struct op_call *c)
 	struct err err = ERR_INIT;
 	struct outcome *o;
 
-	if (r == NULL || refused_by_noop(c))
+	if (r == NULL || change_refused(c))
 		return;
 	if (reason == NULL) {
 		reply_error(c, "No reason given");
@@ -164,7 +173,7 @@ op_run_resume_cluster(struct op_call *c)
 {
 	const struct control_cluster_record *r = view_record_arg(c);
 
-	if (r == NULL || refused_by_noop(c))
+	if (r == NULL || change_refused(c))
 		return;
 	outcome_new(c, r);
 	op_order(c, on_resumed, resume_cluster, .key = any_member(c, r));
@@ -314,7 +323,7 @@ op_run_set_cluster_primary(struct op_call *c)
 {
 	struct found f;
 
-	if (!refused_by_noop(c) && view_server_arg(c, &f))
+	if (!change_refused(c) && view_server_arg(c, &f))
 		op_ask(c, op_app(c)->directory, server_probe, OP_PROBE_LIMIT,
 		    on_candidate_probed, .host = f.m->in->key.host,
 		    .port = f.m->in->key.port);
@@ -370,7 +379,7 @@ op_run_split_cluster(struct op_call *c)
 	const char *refusal;
 	struct found f;
 
-	if (refused_by_noop(c) || !view_server_arg(c, &f))
+	if (change_refused(c) || !view_server_arg(c, &f))
 		return;
 	r = view_record_required(c, f.m->in->key);
 	if (r == NULL)

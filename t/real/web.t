@@ -73,6 +73,9 @@ ok($browser->until("decodeURIComponent(location.pathname) === '/web/cluster/$b'"
     'the address went along with the cluster')
     or diag $browser->value('location.href'), " $a $b $c\n",
     explain $d->get('/api/clusters');
+is($browser->value('new Promise((done) => { let n = 0; history.replaceState = ' .
+    '() => n++; setTimeout(() => done(n), 3000); })'), 0,
+    'and does not change again');
 
 $browser->open($d->url . '/web/audit-recovery');
 ok($browser->until('document.querySelector("td a[href^=audit-recovery]")'),

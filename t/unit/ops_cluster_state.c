@@ -92,6 +92,7 @@ start(void)
 
 	world_start_empty(&w, "\"RecoveryIgnoreHostnameFilters\":[\"b\"],"
 			      "\"ProblemIgnoreHostnameFilters\":[\"b\"]");
+	RUN(import_records, .owner = "");
 	a = server("a", NULL);
 	b = server("b", NULL);
 	c = server("c", "b");
@@ -380,6 +381,16 @@ test_kv_writer(void)
 	ok(fits(&a) && !fits(&b), "a former primary does not fit");
 }
 
+static void
+test_before_upgrade(void)
+{
+	world_start(&w, "");
+	RUN(create_cluster, .primary = SERVER("db1"), .name = "db1:3306");
+	contains(get("set-cluster-primary/db1/3306"), "not stored yet",
+	    "a command refuses a change that would be lost when it exits");
+	world_end(&w);
+}
+
 int
 main(void)
 {
@@ -393,6 +404,7 @@ main(void)
 		tests[i]();
 		world_end(&w);
 	}
+	test_before_upgrade();
 	arena_fini(&arena);
 	return tap_done();
 }
