@@ -83,7 +83,8 @@ stmt_mysql(const struct stmt *st, unsigned major, unsigned minor,
 bool
 stmt_may_change(struct stmt *st)
 {
-	st->changes = true;
+	/* SHOW BINLOG EVENTS needs the disk and privileges too. */
+	st->changes = strncasecmp(st->text, "SHOW", 4) != 0;
 	if (st->s->stalled) {
 		st->waits = true;
 		return false;

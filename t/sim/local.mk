@@ -139,6 +139,14 @@ t_sim_mutants_t_SOURCES = %D%/mutants.c %D%/scenario.c %D%/scenario.h \
 t_sim_mutants_t_CPPFLAGS = $(SIM_CPPFLAGS) -DRECOVERY_MUTANTS
 t_sim_mutants_t_LDADD = $(SIM_LDADD)
 
+check_PROGRAMS += %D%/operators.t
+TESTS += %D%/operators.t
+t_sim_operators_t_SOURCES = %D%/operators.c %D%/operators.h \
+	%D%/operators_check.c %D%/operators_daemon.c %D%/operators_scenario.c \
+	%D%/operators_server.c
+t_sim_operators_t_CPPFLAGS = $(SIM_CPPFLAGS)
+t_sim_operators_t_LDADD = $(SIM_LDADD)
+
 # KV stores
 check_PROGRAMS += %D%/proxies.t
 TESTS += %D%/proxies.t
