@@ -89,7 +89,12 @@ sub one {
 	    . ($before[-1] || 'none') . ')';
 	my $new;
 	eval { Topology::wait_for('one primary', sub {
-		return $new = primary($t, @alive) }, 60) };
+		# A takeover disconnects the old primary's clients, this one too.
+		$new = eval { primary($t, @alive) };
+		die $@ if $@ && !($asker && $@ =~ /^topology: a: /
+		    && $@ =~ /^ERROR (?:1317|1927|2006|2013) /m);
+		return $new;
+	}, 60) };
 	my $trouble = $@;
 	ok($new, "$what: " . ($new || 'none') . ' is the one primary')
 	    or diag($trouble, map { Topology::tail($_->dir . '/log', 25) }
