@@ -1,0 +1,144 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# The controls of doc/automatic-actions.md, checked in the general query log.
+use strict;
+use warnings;
+use lib "$ENV{top_srcdir}/t/lib";
+use Scenario;
+use Test::More;
+
+use Consul;
+
+# A writable former primary is waiting to be fenced throughout.
+sub noop_and_listing {
+	my ($s) = @_;
+	$s->begin;
+	my $d = $s->daemon;
+	$s->fail_over;
+	$d->stop;
+	$s->start('a');
+	my $consul = Consul->new;
+	my $hook = $d->dir . '/hook-ran';
+	$d->configure(AutoPseudoGTID => \1, ConsulAddress => $consul->address,
+	    OnFailureDetectionProcesses => ["touch $hook"]);
+	# The dry run accepts stored data only within a few poll intervals.
+	$d->configure(InstancePollSeconds => 60);
+	$s->changes;
+	my @takeover = ('graceful-master-takeover', '-i', $s->addr('b'));
+	for my $args ([ 'discover', '-i', $s->addr('a') ], ['clusters'],
+	    [ 'clusters', '-noop' ], ['replication-analysis'],
+	    [ 'topology', '-i', $s->addr('b') ], [ @takeover, '-n' ]) {
+		my $output = $d->command('-c', @$args);
+		is($?, 0, $s->named("@$args")) or diag($output);
+		is($s->changes, '', 'changes no server');
+	}
+	like($d->command('-noop', '-c', @$_), qr/noop/, "-noop refuses $_->[0]")
+	    for \@takeover, ['submit-masters-to-kv-stores'];
+
+	$d->configure(InstancePollSeconds => 1);
+	$d->start('-noop');
+	$s->await_probes(4);
+	$s->topology->kill('b');
+	$s->soon('a -noop daemon detects a failure',
+	    sub { $d->log =~ /is not recovered: noop/ });
+	is($s->changes, '', 'and changes no server');
+	is($consul->transactions, 0, 'writes nothing to Consul');
+	ok(!-e $hook, 'and runs no hook');
+	$d->stop;
+	$s->start('b');
+	$d->start;
+	$s->await_fenced('a');
+	like($s->changes, qr/^a: .*read_only = 1/m, 'a normal daemon fences a');
+}
+
+sub pause {
+	my ($s) = @_;
+	$s->begin;
+	my $cluster = $s->addr('c');
+	$s->api("pause-cluster/$cluster/ann/restore/1h");
+	like($s->client('failover-verdict'), qr/paused by ann/,
+	    'the verdict names the pause');
+	$s->changes;
+	$s->topology->kill('a');
+	$s->soon('the failover is blocked',
+	    sub { $s->daemon->log =~ /is not recovered: the cluster is paused/ });
+	is($s->changes, '', 'no server is changed');
+
+	$s->api('recover/{a}');
+	$s->await_promotion('b');
+	$s->changes;
+	$s->start('a');
+	$s->await_probes(4);
+	is($s->changes, '', 'a is not fenced during the pause');
+	like($s->client('replication-analysis'), qr/MultipleWritableMasters/,
+	    'the analysis reports two writable servers');
+	$s->api("resume-cluster/$cluster");
+	$s->await_fenced('a');
+	is($s->writable, 'b', 'only b is writable');
+}
+
+sub takeover_keys {
+	my ($s, $on) = @_;
+	my $check = $on ? \&like : \&unlike;
+	$s->begin(map { $_ => \$on } qw(TakeoverKillsLongWrites
+	    TakeoverKillsClients RequestSourcePublicKey));
+	$s->sql('b', 'STOP REPLICA; CHANGE REPLICATION SOURCE TO SOURCE_SSL = 0, '
+	    . 'GET_SOURCE_PUBLIC_KEY = 0; START REPLICA') if $s->is_mysql;
+	# DO is not recognized as a read.
+	my @clients = map { $s->background('a', "$_ SLEEP(60)") } qw(DO SELECT);
+	$s->await_probes(3);
+	my ($write, $read) = map { $_->[0] } $s->sql('a', 'SELECT id FROM '
+	    . "information_schema.processlist WHERE state = 'User sleep' "
+	    . 'ORDER BY info');
+	ok($write && $read, 'two clients are connected');
+	$s->changes;
+	$s->api('graceful-master-takeover/{a}/{b}');
+	my $changes = $s->changes;
+	$check->($changes, qr/^a: KILL $write\b.*^a: \N*read_only = 1/ms,
+	    'KILL before read_only');
+	$check->($changes, qr/^a: \N*read_only = 1.*^a: KILL $read\b/ms,
+	    'KILL after read_only');
+	is($s->topology->status('a')->{Get_Source_public_key}, $on,
+	    'GET_SOURCE_PUBLIC_KEY') if $s->is_mysql;
+	$s->sql('a', "KILL $write; KILL $read") if !$on;
+}
+
+sub reconnect_keys {
+	my ($s, $on) = @_;
+	my $check = $on ? \&like : \&unlike;
+	$s->begin(map { $_ => \$on }
+	    qw(ReconnectCheckLowersNetTimeout KillIOThreadBeforeStop));
+	$s->changes;
+	$s->topology->freeze('a');
+	my $promoted = eval { $s->await_promotion('b') };
+	my $changes = $s->changes;
+	$s->topology->thaw('a');
+	ok($promoted, 'a hung primary is replaced');
+	like($changes, qr/START \w+ IO_THREAD/, 'after a reconnect check');
+	$check->($changes, $s->is_mysql ? qr/net_timeout = 1/ : qr/KILL i;/,
+	    'the optional statement');
+}
+
+sub brake {
+	my ($s) = @_;
+	$s->begin(FailoverBrakeLimit => 1, RecoveryPeriodBlockSeconds => 1);
+	$s->fail_over;
+	$s->soon('the verdict names the brake',
+	    sub { $s->client('failover-verdict') =~ /release-failover-brake/ });
+	$s->topology->kill('b');
+	$s->is_audited('engage-failover-brake');
+	is($s->writable, '', 'the second failover waits');
+	is($s->client('release-failover-brake'), "released\n", 'release');
+	$s->await_promotion('c');
+}
+
+Scenario->run(
+	'noop and listing commands' => \&noop_and_listing,
+	'pause' => \&pause,
+	'takeover keys on' => sub { takeover_keys(@_, 1) },
+	'takeover keys off' => sub { takeover_keys(@_, 0) },
+	'reconnect keys on' => sub { reconnect_keys(@_, 1) },
+	'reconnect keys off' => sub { reconnect_keys(@_, 0) },
+	'brake' => \&brake,
+);
