@@ -41,6 +41,18 @@ is_deeply([ writable('a') ], ['a'],
 $g->mend;
 $g->whole(3);
 
+# A paused cluster is not fenced, although this daemon has lost its replicas.
+my $cluster = $t->addr('a');
+($status) = $g->leader->get("/api/pause-cluster/$cluster/ann/test/1h");
+ok($status == 200 && $g->same, 'the cluster is paused');
+$net->cut($one->{name}, from => $_) for 'b', 'c', map { $_->{name} } @rest;
+sleep 6;
+is_deeply([ writable('a') ], ['a'], 'a paused primary stays writable');
+$net->mend($one->{name});
+$g->whole(3);
+($status) = $g->leader->get("/api/resume-cluster/$cluster");
+ok($status == 200 && $g->same, 'the cluster is resumed');
+
 # One daemon and the primary on this side, all others on that side.
 my @there = ('b', 'c', map { $_->{name} } @rest);
 my $begun = time;
