@@ -194,6 +194,11 @@ for my $path (grep { m{^src/.*\.(c|h|def)$} } @file) {
 }
 none('master and slave are only quoted wire names', @legacy);
 
+# make_orphans.c asks only whether a recovery may have stopped a replica.
+none('planners take roles from the cluster record, not from history or tags',
+    grep { m{^src/plan/} && !/make_orphans/ && bare(slurp("$src/$_")) =~
+	/CONTROL_recovery|control_(?:recovery|is_lost|found_back)/ } @code);
+
 none('every source begins with what it is', grep {
 	slurp("$src/$_") !~ m{\A/\* SPDX[^\n]*\n/\*}
     } grep { m{^(src|t)/.*\.(c|h|def)$} } @file);

@@ -282,7 +282,7 @@ failure_publish_name(const struct failure *f, struct ctx *ctx)
 	const struct control_cluster_record *r = record_of(c, f->key);
 	struct key old = r != NULL ? record_tenure(c, r)->predecessor : f->key;
 
-	if (!f->m->in->read_only && !key_eq(old, f->key))
+	if (!key_eq(old, f->key))
 		act_send(ctx, app_of(ctx)->kv, kv_promoted, .alias = f->alias,
 		    .host = f->key.host, .port = f->key.port,
 		    .old_host = old.host, .old_port = old.port);

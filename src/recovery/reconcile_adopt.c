@@ -291,9 +291,9 @@ log_writers(struct pass *p, const struct control_cluster_record *r)
 		    ->audit_type = "cluster-conflict";
 	else if (r->writers[0] != '\0')
 		pass_log(p, LOG_WARNING,
-		    "The primary %s and %s are both writable. Set read_only=1 "
-		    "on the latter, or separate it with: orchestrator-client "
-		    "-c split-cluster -i HOST:PORT",
+		    "The primary %s and %s are both writable. Choose the "
+		    "primary with set-cluster-primary, or separate the servers "
+		    "with split-cluster",
 		    p->primary.name, r->writers);
 	else if (p->record->conflict)
 		pass_log(p, LOG_NOTICE,

@@ -52,17 +52,21 @@ rule_advance(struct pass *p)
 {
 	struct control_cluster_record r = *p->record;
 
-	if (!p->primary.seen)
+	/* The last probe counts even if the primary has died since. */
+	if (p->primary.m == NULL ||
+	    p->primary.m->health.last_seen.us <= p->w->started.us)
 		return false;
 	if (r.progress == PROGRESS_PROMOTING && !p->primary.in->read_only &&
 	    (!key_valid(p->primary.in->source_key) ||
 		(p->tenure->co_primary && r.recovery == 0)))
 		r.progress = PROGRESS_CONVERGING;
-	if (r.progress == PROGRESS_CONVERGING && has_converged(p))
+	if (p->primary.seen && r.progress == PROGRESS_CONVERGING &&
+	    has_converged(p))
 		r.progress = PROGRESS_STABLE;
-	r.blocked = "";
+	if (p->primary.seen)
+		r.blocked = "";
 	return (r.progress != p->record->progress ||
-		   p->record->blocked[0] != '\0') &&
+		   strcmp(r.blocked, p->record->blocked) != 0) &&
 	       pass_update_cluster(p, &r, p->tenure);
 }
 

@@ -97,6 +97,21 @@ rule_repoint(struct pass *p, const struct subject *s)
 }
 
 bool
+rule_suspect(struct pass *p, const struct subject *s)
+{
+	const struct subject *source = pass_find(p, s->in->source_key);
+
+	if (s->row->role != ROLE_REPLICA || !s->in->read_only ||
+	    p->record->recovery != 0 || !subject_left_behind(source) ||
+	    source->row->divergence <= DIVERGENCE_NONE ||
+	    s->row->compared_epoch == p->record->epoch ||
+	    pass_top(p, s->m) != p->primary.m)
+		return false;
+	pass_add(p, ACTION_MARK_LOST, s->key);
+	return true;
+}
+
+bool
 rule_readmit(struct pass *p, const struct subject *s)
 {
 	struct control_cluster_member row = *s->row;

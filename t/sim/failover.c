@@ -556,6 +556,23 @@ print_servers(const struct model *m)
 	}
 }
 
+static void
+print_record(struct play *p)
+{
+	const struct control *c = control_of(p);
+	const struct control_cluster_member *m;
+	struct control_iter it;
+
+	control_each(c, CONTROL_cluster_member, &it);
+	while ((m = control_next(&it)) != NULL)
+		printf("# %s: %s since epoch %llu, divergence %s; cluster %s\n",
+		    m->key.host, role_name(m->role),
+		    (unsigned long long)m->since_epoch,
+		    divergence_name(m->divergence),
+		    phase_name(record_phase(c, record_by_id(c, m->cluster))));
+	stage_release(p->st);
+}
+
 #define CREDENTIALS "select replication user"
 static const char config[] = "{" STAGE_HASTY
     "\"ReplicationCredentialsQuery\": \"" CREDENTIALS "\", "
@@ -654,6 +671,7 @@ play(unsigned long seed, void *sum, uint64_t *digest, bool verbose)
 		printf("# seed %lu\n%s", seed, buf_text(&p.trace));
 		stage_print_log(p.st, 60);
 		print_servers(p.st->world);
+		print_record(&p);
 		printf("%s", buf_text(&p.why));
 	}
 	*digest = sim_digest(p.st->sim);

@@ -185,6 +185,19 @@ diverged(struct scene *s)
 }
 
 static void
+below_diverged(struct scene *s)
+{
+	scene_fail_over(s);
+	scene_restart(s, s->a, true);
+	model_replicate(s->a, s->b);
+	model_replicate(s->c, s->a);
+	model_write(s->a, 2);
+	scene_run(s, 10);
+	EXPECT(s, record_member(scene_control(s), key_of(s->c))->divergence ==
+		      DIVERGENCE_DIVERGED);
+}
+
+static void
 left_stopped(struct scene *s)
 {
 	char at[WALL_TEXT_MAX], tag[100];
@@ -275,5 +288,7 @@ const struct scenario repair_scenarios[] = {
 	    "", "", true },
 	{ "RejoinForSemiSync switches that off", stays_out, "",
 	    "\"RejoinForSemiSync\": false,", true },
+	{ "a replica of a diverged server is reported too", below_diverged,
+	    "suspect", "", false },
 	{ 0 },
 };

@@ -67,7 +67,7 @@ is_fenced(struct ctx *ctx, struct fence *e)
 	struct arena a;
 	struct key key;
 
-	act_log(ctx, LOG_NOTICE, "%s is back: it was made read-only at once",
+	act_log(ctx, LOG_NOTICE, "Fenced former primary %s: read_only is set",
 	    e->text);
 	guard_close(&e->guard, ctx);
 	e->done = act_now(ctx);
