@@ -20,3 +20,4 @@ dist_doc_DATA += %D%/pseudo-gtid.md
 dist_doc_DATA += %D%/recovery.md
 dist_doc_DATA += %D%/refactoring.md
 dist_doc_DATA += %D%/contributing.md
+dist_doc_DATA += %D%/cluster-state.md
