@@ -218,6 +218,9 @@ record_promoted_unseen(const struct control *c, const struct member *m)
 
 	if (t == NULL || t->co_primary || m->health.failures == 0)
 		return false;
+	/* A server that is merely silent may yet complete its promotion. */
+	if (t->ended.us == 0 && m->health.error_code != ERR_UNREACHABLE)
+		return false;
 	return (t->epoch == r->tenure && r->progress == PROGRESS_PROMOTING) ||
 	       m->health.last_seen.us < t->ended.us;
 }
