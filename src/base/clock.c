@@ -168,6 +168,9 @@ dur_parse(dur_t *d, const char *text, struct err *err)
 		return err_set(err, ERR_INVALID,
 		    "Invalid duration: \"%.64s\" (a number and one of s m h d "
 		    "w, for example 10m)", text);
+	if (strtoll(text, NULL, 10) > INT64_MAX / 2000000 / unit)
+		return err_set(err, ERR_INVALID, "Invalid duration: \"%s\" is "
+		    "too long", text);
 	*d = DUR_S(strtoll(text, NULL, 10) * unit);
 	return ERR_NONE;
 }

@@ -129,6 +129,7 @@ test_time(void)
 	    "1w");
 	ok(dur_parse(&d, "10", &err) == ERR_INVALID, "a unit is needed");
 	ok(dur_parse(&d, "1h30m", &err) == ERR_INVALID, "no sums");
+	ok(dur_parse(&d, "999999999w", &err) == ERR_INVALID, "no overflow");
 }
 
 int
