@@ -97,9 +97,13 @@ t_unit_filter_t_CPPFLAGS = $(CONFIG_TEST_CPPFLAGS)
 t_unit_filter_t_LDADD = $(LIBS_CONFIG)
 
 # cluster records
-UNIT_RECORD = %D%/record.t %D%/record_import.t %D%/record_sequences.t
+UNIT_RECORD = %D%/record.t %D%/record_import.t %D%/record_sequences.t \
+	%D%/replaced.t
 check_PROGRAMS += $(UNIT_RECORD)
 TESTS += $(UNIT_RECORD)
+t_unit_replaced_t_SOURCES = %D%/replaced.c %D%/control_do.h
+t_unit_replaced_t_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/t
+t_unit_replaced_t_LDADD = $(LIBS_TOPOLOGY) $(MSGPACK_LIBS)
 t_unit_record_t_SOURCES = %D%/record.c %D%/record_do.h
 t_unit_record_t_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/t
 t_unit_record_t_LDADD = $(LIBS_TOPOLOGY) $(MSGPACK_LIBS)
