@@ -400,12 +400,15 @@ replaced_by(struct play *p, const struct model_server *s)
 	struct model_server *now = NULL;
 	const struct control_cluster_record *r;
 
-	if (s == NULL || is_well(s))
+	if (s == NULL)
 		return NULL;
 	r = record_of(control_of(p), (struct key){ host_of(s), 3306 });
 	if (r != NULL && strcmp(r->primary.host, host_of(s)) != 0)
 		now = model_find(p->st->world, r->primary.host, r->primary.port);
 	stage_release(p->st);
+	/* A server can be replaced and rejoin within one time slice. */
+	if (is_well(s))
+		return now != NULL && s->read_only && !now->read_only ? now : NULL;
 	return now != NULL || s->fault == MODEL_UP ? now : head(p);
 }
 
@@ -733,7 +736,7 @@ static const unsigned long heirs[] = { 17100059, 17100077, 17100140, 17100249,
 	31100526, 31101557, 32008453, 32008933, 31103787, 32011406, 32011496,
 	31107425, 31108018, 31109411, 32019555, 32016100, 41002278,
 	81000229, 81002288, 81002424, 81004873, 86004291, 86005012,
-	1063, 10110, 10384 };
+	1063, 10110, 10384, 300009982 };
 
 static void
 play_heirs(struct sum *sum)
