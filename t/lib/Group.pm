@@ -60,7 +60,7 @@ sub sharing {
 	    BackendDB => 'mysql', MySQLOrchestratorHost => $host,
 	    MySQLOrchestratorPort => $port + 0,
 	    MySQLOrchestratorDatabase => 'orchestrator',
-	    MySQLOrchestratorUser => $Topology::USER,
+	    MySQLOrchestratorUser => $Topology::ADMIN,
 	    MySQLOrchestratorPassword => $Topology::PASSWORD, %key) } 1 .. $n ];
 	return $self;
 }

@@ -9,6 +9,7 @@
 #	my $t = Topology->new('a > b c', net => $net);
 #	$net->cut('a');			# packets vanish, both ways
 #	$net->cut('a', from => 'b');	# only between these two
+#	$net->cut('a', from => 'test');	# the test, its daemon and its clients
 #	$net->mend('a');
 #
 # The program runs in a network namespace with a bridge, 10.77.0.1; each server
@@ -29,12 +30,13 @@ sub quietly {
 	return system("@_ >/dev/null 2>&1") == 0;
 }
 
-my @unshare = $> == 0 ? qw(unshare --net) : qw(unshare --map-root-user --net);
+my @unshare = $> == 0 ? qw(unshare --net --mount)
+    : qw(unshare --map-root-user --net --mount);
 
 # Why there can be none; undef when there can.
 sub missing {
 	return undef if $ENV{$INSIDE};
-	for my $program (qw(unshare nsenter ip nft)) {
+	for my $program (qw(unshare nsenter mount ip nft)) {
 		return "no $program (Debian: util-linux, iproute2, nftables)"
 		    if !Topology::find_program($program, "../sbin/$program");
 	}
@@ -70,6 +72,11 @@ sub new {
 		run(qw(ip link add orc type bridge));
 		run(qw(ip addr add 10.77.0.1/16 dev orc));
 		run(qw(ip link set orc up));
+		# Servers resolve their clients' names; this file is private.
+		my $hosts = $self->{home}->dir . '/hosts';
+		Topology::write_file($hosts, join '', "127.0.0.1 localhost\n",
+		    map { "10.77.0.$_ host$_.test\n" } 1 .. 254);
+		run(qw(mount --bind), $hosts, '/etc/hosts');
 	}
 	return $self;
 }
@@ -119,8 +126,8 @@ sub within {
 sub cut {
 	my ($self, $name, %option) = @_;
 	my $n = $self->{of}{$name} or die "net: no $name\n";
-	my $other = defined $option{from} ? $self->{of}{ $option{from} }{host}
-					  : '10.77.0.0/16';
+	my $other = !defined $option{from} ? '10.77.0.0/16'
+	    : $option{from} eq 'test' ? '10.77.0.1' : $self->{of}{ $option{from} }{host};
 	my $rules = "add table inet cut\n"
 	    . "add chain inet cut in { type filter hook input priority 0; }\n"
 	    . "add chain inet cut out { type filter hook output priority 0; }\n"

@@ -6,6 +6,7 @@
 #
 # begin() resets the servers to "a > b c" and starts a daemon with an empty
 # store. The test's arguments, FLAVOUR and NAME, are patterns that select what runs.
+# A name that begins with "mysql: " or "mariadb: " is for that flavour only.
 package Scenario;
 
 use strict;
@@ -29,6 +30,7 @@ sub run {
 		my $self = $class->new($flavour);
 		for my $pair (grep { $_->[0] =~ /$names/ } pairs @scenarios) {
 			my ($name, $test) = @$pair;
+			next if $name =~ s/^(\w+): // && $1 ne $flavour;
 			Test::More::subtest("$flavour: $name", sub {
 				eval { $test->($self); 1 } or Test::More::fail($@);
 			}) or Test::More::diag($self->named($self->{d}->log));
@@ -40,14 +42,15 @@ sub run {
 sub new {
 	my ($class, $flavour) = @_;
 	my $mysql = $flavour eq 'mysql';
-	my $source = 'rpl_semi_sync_' . ($mysql ? 'source' : 'master');
+	my $new_names = $mysql && Topology::version('mysql') ne '5.7';
+	my $source = 'rpl_semi_sync_' . ($new_names ? 'source' : 'master');
 	my $t = Topology->new("@SERVERS", flavour => $flavour, semisync => 1,
 	    "${source}_enabled" => 0, "${source}_timeout" => 1_000_000_000,
-	    "${source}_wait_point" => 'AFTER_SYNC', general_log => 1,
+	    "${source}_wait_point" => 'AFTER_SYNC', connect_retry => 1, general_log => 1,
 	    general_log_file => 'general.log');
 	return bless { t => $t, mysql => $mysql,
 	    source_side => "${source}_enabled",
-	    replica_side => 'rpl_semi_sync_' . ($mysql ? 'replica' : 'slave')
+	    replica_side => 'rpl_semi_sync_' . ($new_names ? 'replica' : 'slave')
 		. '_enabled' }, $class;
 }
 
@@ -62,6 +65,7 @@ sub begin {
 	    qw(semi_sync boot_semi_sync boot_read_only);
 
 	delete $self->{d};
+	$self->end_sessions;
 	@{ $t->node($_) }{ $self->{source_side}, 'read_only' } = @boot
 	    for @SERVERS;
 	$self->start(@SERVERS);
@@ -85,11 +89,11 @@ sub begin {
 	return;
 }
 
-# Leaves an empty table, no GTID history, and the daemon's full privileges.
+# Leaves an empty table, no GTID history, and the daemon's documented privileges.
 sub erase {
 	my ($self, $name) = @_;
 	my $reset = !$self->{mysql} ? "RESET MASTER; SET GLOBAL gtid_slave_pos = ''"
-	    : $self->variable($name, 'version') =~ /^8\.[01]\./ ? 'RESET MASTER'
+	    : $self->variable($name, 'version') =~ /^(?:5|8\.[01])\./ ? 'RESET MASTER'
 	    : 'RESET BINARY LOGS AND GTIDS';
 	# MariaDB refuses RESET MASTER while a binlog dump thread exists.
 	Topology::wait_for("the dump threads of $name to end", sub {
@@ -100,7 +104,7 @@ sub erase {
 	});
 	$self->sql($name, <<"SQL");
 SET GLOBAL read_only = 0;
-GRANT ALL ON *.* TO $Topology::USER;
+GRANT RELOAD ON *.* TO $Topology::USER;
 CREATE DATABASE IF NOT EXISTS shop;
 CREATE TABLE IF NOT EXISTS shop.orders (id INT PRIMARY KEY, what VARCHAR(20));
 DELETE FROM shop.orders;
@@ -147,12 +151,30 @@ sub follow {
 
 # Runs SQL without waiting. Closing the returned handle waits for the client.
 sub background {
-	my ($self, $name, $sql) = @_;
+	my ($self, $name, $sql, $user) = @_;
 	open my $client, '-|', 'sh', '-c', 'exec "$@" 2>&1', 'sh', 'timeout',
 	    2 * $TIMEOUT, Topology::find_program('mariadb', 'mysql'),
 	    '--no-defaults', '--socket=' . $self->{t}->socket($name),
-	    '--user=root', '-e', $sql or die "scenario: client: $!\n";
+	    '--user=' . ($user // 'root'), '-e', $sql or die "scenario: client: $!\n";
 	return $client;
+}
+
+# A root session that keeps its locks until end_sessions() or the next scenario.
+sub session {
+	my ($self, $name, $sql) = @_;
+	push @{ $self->{sessions} }, $self->{t}->session($name, $sql);
+	return;
+}
+
+sub end_sessions {
+	my ($self) = @_;
+	$self->{sessions} = [];
+	return;
+}
+
+sub verdict {
+	my ($self) = @_;
+	return $self->api('failover-verdict/' . $self->addr($self->primary))->[0];
 }
 
 # Commits a row on the primary, and waits for it on the named replicas.

@@ -12,6 +12,7 @@
 #	a		a server alone
 # A name may be followed by options in brackets, a comma between them:
 #	mariadb, mysql	flavour
+#	version=8.0	of that flavour
 #	nogtid		replicates by file and position (MySQL's gtid_mode
 #			stays on; gtid_mode=OFF is an option of the server)
 #	semisync	semi-sync on, both ends
@@ -20,8 +21,13 @@
 #	host=127.0.0.2	address to listen on; default 127.0.0.1
 #	port=N		default: a free one
 #	disk=DIR	its data are in there (Disk.pm)
+#	connect_retry=N	seconds between a replica's attempts to connect; default 60
 #	anything=value	given to the server as --anything=value
 #	report_host=	(empty) leaves report_host and report_port out
+#
+# Servers have stock settings, except for small buffers and what replication by
+# GTID needs.  ORCHESTRATOR_TEST_MYSQL and ORCHESTRATOR_TEST_MARIADB select a
+# version that t/lib/server-root has fetched, such as 5.7 or 11.8.
 #
 # Every server is ended, by its process id, when the object goes, and also
 # when the test is killed: a guard waits for the end of the owner.
@@ -36,32 +42,32 @@ use Fcntl qw(:flock);
 use File::Basename qw(dirname);
 use File::Path qw(make_path remove_tree);
 use File::Temp qw(tempdir);
+use Grants;
 use IO::Socket::INET;
 use IO::Socket::UNIX;
 use JSON::PP ();
 use POSIX qw(:sys_wait_h setsid);
 use Time::HiRes qw(time sleep);
 
-our $USER = 'orchestrator';      # may do everything, from anywhere
+our $USER = 'orchestrator';      # has the privileges of doc/install.md
+our $ADMIN = 'admin';            # may do everything; the same password
 our $PASSWORD = 'orc-topology';
 our $REPL_USER = 'repl';
 our $REPL_PASSWORD = 'repl-password';
 our $DEADLINE = $ENV{ORCHESTRATOR_TEST_DEADLINE} || 120;    # seconds
-my $RECIPE = 1;                  # of templates: another one makes them anew
+my $RECIPE = 2;                  # of templates: another one makes them anew
 my $TEMPLATE_DAYS = 7;           # unused for so long they go
 my $TICK = 0.02;                 # seconds between two looks at a condition
 my $lib = dirname(abs_path(__FILE__));
 
-my @SMALL = qw(--skip-name-resolve --innodb-buffer-pool-size=16M
-    --innodb-flush-log-at-trx-commit=2 --sync-binlog=0
-    --innodb-use-native-aio=0 --key-buffer-size=1M --max-connections=100
+my @SMALL = qw(--innodb-buffer-pool-size=16M
+    --innodb-use-native-aio=0 --key-buffer-size=1M
     --table-open-cache=200 --innodb-buffer-pool-load-at-startup=0
     --innodb-buffer-pool-dump-at-shutdown=0);
 
 # What differs between the two.  "options" and "change" get the node.
 my %FLAVOUR = (
 	mariadb => {
-		binary => \&mariadb_binary,
 		template => \&mariadb_template,
 		options => \&mariadb_options,
 		change => \&mariadb_change,
@@ -72,7 +78,6 @@ my %FLAVOUR = (
 		running => [ 'Slave_IO_Running', 'Slave_SQL_Running' ],
 	},
 	mysql => {
-		binary => \&mysql_binary,
 		template => \&mysql_template,
 		options => \&mysql_options,
 		change => \&mysql_change,
@@ -83,6 +88,10 @@ my %FLAVOUR = (
 		running => [ 'Replica_IO_Running', 'Replica_SQL_Running' ],
 	},
 );
+
+$FLAVOUR{'mysql-5.7'} = { %{ $FLAVOUR{mysql} },
+	%{ $FLAVOUR{mariadb} }{qw(stop reset start running)},
+	status => 'SHOW SLAVE STATUS' };
 
 # ---- drawings -----------------------------------------------------------
 
@@ -151,28 +160,60 @@ sub find_program {
 	return undef;
 }
 
-sub mariadb_binary {
-	return $ENV{ORCHESTRATOR_TEST_MARIADBD} || find_program('mariadbd');
+# The directory of a fetched version; undef when there is none.
+my %root;
+sub root {
+	my ($flavour, $version) = @_;
+	my $name = "$flavour-$version";
+	$root{$name} //= qx{"$lib/server-root" --present $name 2>/dev/null}
+	    =~ s/\n//r;
+	return $root{$name} || undef;
 }
 
-sub mysql_binary {
-	return $ENV{ORCHESTRATOR_TEST_MYSQLD} if $ENV{ORCHESTRATOR_TEST_MYSQLD};
-	my $root = qx{"$lib/mysql-root" --present 2>/dev/null};
-	chomp $root;
-	return $root ne '' ? "$root/bin/mysqld" : undef;
+my $installed;
+sub installed_mariadb {
+	my $program = find_program('mariadbd') or return '';
+	($installed) = output($program, '--no-defaults', '--version')
+	    =~ /Ver (\d+\.\d+)/ if !$installed;
+	return $installed;
+}
+
+# The version that tests use unless they name one.
+sub version {
+	my ($flavour) = @_;
+	return $ENV{ 'ORCHESTRATOR_TEST_' . uc $flavour }
+	    || ($flavour eq 'mariadb' ? installed_mariadb()
+	    : (grep { root('mysql', $_) } qw(8.4 9.7))[0] || '8.4');
+}
+
+sub binary {
+	my ($flavour, $version) = @_;
+	return find_program('mariadbd')
+	    if $flavour eq 'mariadb' && $version eq installed_mariadb();
+	my $root = root($flavour, $version);
+	return $root && "$root/bin/mysqld";
 }
 
 # Why servers of this flavour cannot be had here; undef when they can.
 sub missing {
-	my ($class, $flavour) = @_;
+	my ($class, $flavour, $version) = @_;
 	return 'switched off by ORCHESTRATOR_TEST_NO_SERVERS'
 	    if $ENV{ORCHESTRATOR_TEST_NO_SERVERS};
 	return "no client program (Debian: mariadb-client-core)"
 	    if !find_program('mariadb', 'mysql');
-	return undef if $FLAVOUR{$flavour}{binary}->();
-	return $flavour eq 'mysql'
-	    ? 'no MySQL server (t/lib/mysql-root fetches one)'
+	$version ||= version($flavour);
+	return undef if binary($flavour, $version);
+	return $version ? "no $flavour-$version (t/lib/server-root fetches it)"
 	    : 'no mariadbd (Debian: mariadb-server-core)';
+}
+
+# An option or statement of MySQL 8.0, in the terms that MySQL 5.7 has for it.
+sub name_for {
+	my ($n, $text) = @_;
+	return $text if "$n->{flavour}-$n->{version}" ne 'mysql-5.7';
+	my %old = (source => 'master', replica => 'slave', SOURCE => 'MASTER');
+	return $text =~ s/REPLICATION SOURCE/MASTER/r
+	    =~ s/(source|replica|SOURCE)(?=[-_.])/$old{$1}/gr;
 }
 
 sub as_user {
@@ -181,11 +222,12 @@ sub as_user {
 
 # Accounts made in the template, so that no server has them in its binary log.
 sub accounts {
-	my ($with) = @_;
-	return join '', map { "$_;\n" }
-	    "CREATE USER '$USER'\@'%' IDENTIFIED $with BY '$PASSWORD'",
-	    "GRANT ALL PRIVILEGES ON *.* TO '$USER'\@'%' WITH GRANT OPTION",
-	    "CREATE USER '$REPL_USER'\@'%' IDENTIFIED $with BY '$REPL_PASSWORD'",
+	my ($flavour, $version) = @_;
+	return Grants::statements($flavour, $version, $PASSWORD)
+	    . join '', map { "$_;\n" }
+	    "CREATE USER '$ADMIN'\@'%' IDENTIFIED BY '$PASSWORD'",
+	    "GRANT ALL PRIVILEGES ON *.* TO '$ADMIN'\@'%' WITH GRANT OPTION",
+	    "CREATE USER '$REPL_USER'\@'%' IDENTIFIED BY '$REPL_PASSWORD'",
 	    "GRANT REPLICATION SLAVE ON *.* TO '$REPL_USER'\@'%'";
 }
 
@@ -205,30 +247,48 @@ sub read_file {
 }
 
 sub mariadb_template {
-	my ($dir, $log) = @_;
-	my $install = find_program('mariadb-install-db', 'mysql_install_db')
-	    or die "topology: no mariadb-install-db (mariadb-server-core)\n";
-	my $sql = "USE mysql;\nFLUSH PRIVILEGES;\n" . accounts('');
-	$sql =~ s/IDENTIFIED  BY/IDENTIFIED BY/g;
+	my ($dir, $log, $version) = @_;
+	my $root = $version ne installed_mariadb() && root('mariadb', $version);
+	my @server = (binary('mariadb', $version), '--no-defaults', '--bootstrap',
+	    "--datadir=$dir", '--innodb-log-file-size=8M', as_user());
+	my $sql = "USE mysql;\nFLUSH PRIVILEGES;\n" . accounts('mariadb', $version);
+	my $ok;
+	if ($root) {
+		# Its mariadb-install-db cannot start the unpacked programs.
+		make_path($dir);
+		write_file("$dir.sql", "CREATE DATABASE mysql;\nUSE mysql;\n"
+		    . "SET \@auth_root_socket = NULL;\n" . join '', map {
+			read_file("$root/usr/share/mariadb/mariadb_$_.sql")
+		    } qw(system_tables performance_tables system_tables_data));
+		$ok = run_quiet($log, 'sh', '-c', 'exec "$@" < "$0"', "$dir.sql",
+		    @server);
+	} else {
+		my $install = find_program('mariadb-install-db', 'mysql_install_db')
+		    or die "topology: no mariadb-install-db (mariadb-server-core)\n";
+		$ok = run_quiet($log, $install, '--no-defaults',
+		    "--datadir=$dir", '--auth-root-authentication-method=normal',
+		    '--skip-test-db', '--skip-name-resolve', '--force',
+		    '--innodb-log-file-size=8M', as_user());
+	}
 	write_file("$dir.sql", $sql);
-	my $ok = run_quiet($log, $install, '--no-defaults',
-	    "--datadir=$dir", '--auth-root-authentication-method=normal',
-	    '--skip-test-db', '--skip-name-resolve', '--force',
-	    '--innodb-log-file-size=8M', as_user())
-	    && run_quiet($log, 'sh', '-c', 'exec "$@" < "$0"', "$dir.sql",
-		mariadb_binary(), '--no-defaults', '--bootstrap',
-		"--datadir=$dir", '--innodb-log-file-size=8M', as_user());
+	$ok &&= run_quiet($log, 'sh', '-c', 'exec "$@" < "$0"', "$dir.sql", @server);
 	unlink "$dir.sql";
 	unlink "$dir/ibtmp1";
 	return $ok;
 }
 
+sub mysql_redo_log {
+	my ($version) = @_;
+	return $version eq '5.7' ? '--innodb-log-file-size=8M'
+	    : '--innodb-redo-log-capacity=8M';
+}
+
 sub mysql_template {
-	my ($dir, $log) = @_;
-	write_file("$dir.sql", accounts('WITH caching_sha2_password'));
-	my $ok = run_quiet($log, mysql_binary(), '--no-defaults',
+	my ($dir, $log, $version) = @_;
+	write_file("$dir.sql", "FLUSH PRIVILEGES;\n" . accounts('mysql', $version));
+	my $ok = run_quiet($log, binary('mysql', $version), '--no-defaults',
 	    '--initialize-insecure', "--datadir=$dir",
-	    "--init-file=$dir.sql", '--innodb-redo-log-capacity=8M',
+	    "--init-file=$dir.sql", mysql_redo_log($version),
 	    '--skip-log-bin', as_user());
 	unlink "$dir.sql";
 	unlink "$dir/auto.cnf";    # each copy makes a server_uuid of its own
@@ -237,10 +297,9 @@ sub mysql_template {
 
 sub mariadb_options {
 	my ($n) = @_;
-	my @o = ('--performance-schema=OFF', '--innodb-log-file-size=8M',
+	my @o = ('--innodb-log-file-size=8M',
 	    '--aria-pagecache-buffer-size=1M', '--innodb-doublewrite=0',
-	    '--log-slave-updates=ON', '--slave-net-timeout=10',
-	    '--binlog-format=ROW');
+	    '--log-slave-updates=ON', '--binlog-format=ROW');
 	push @o, '--rpl-semi-sync-master-enabled=ON',
 	    '--rpl-semi-sync-slave-enabled=ON' if $n->{semisync};
 	return @o;
@@ -248,15 +307,19 @@ sub mariadb_options {
 
 sub mysql_options {
 	my ($n) = @_;
-	my @o = ('--mysqlx=OFF', '--secure-file-priv=NULL', '--innodb-redo-log-capacity=8M',
+	my @o = ('--loose-mysqlx=OFF', '--secure-file-priv=NULL',
+	    mysql_redo_log($n->{version}),
 	    '--table-definition-cache=400', '--log-replica-updates=ON',
-	    '--innodb-doublewrite=OFF', '--replica-net-timeout=10',
+	    '--innodb-doublewrite=OFF',
 	    '--gtid-mode=ON', '--enforce-gtid-consistency=ON');
+	my $root = root('mysql', $n->{version});
+	push @o, "--lc-messages-dir=$root/share/mysql", "--plugin-dir=$root/lib/plugin"
+	    if $n->{version} eq '5.7';
 	push @o, '--plugin-load-add=semisync_source.so',
 	    '--plugin-load-add=semisync_replica.so',
 	    '--rpl-semi-sync-source-enabled=ON',
 	    '--rpl-semi-sync-replica-enabled=ON' if $n->{semisync};
-	return @o;
+	return map { name_for($n, $_) } @o;
 }
 
 sub mariadb_change {
@@ -264,7 +327,8 @@ sub mariadb_change {
 	my $gtid = $n->{nogtid} ? 'no' : 'slave_pos';
 	return "CHANGE MASTER TO MASTER_HOST='$source->{host}', "
 	    . "MASTER_PORT=$source->{port}, MASTER_USER='$REPL_USER', "
-	    . "MASTER_PASSWORD='$REPL_PASSWORD', MASTER_CONNECT_RETRY=1, "
+	    . "MASTER_PASSWORD='$REPL_PASSWORD', "
+	    . ($n->{connect_retry} ? "MASTER_CONNECT_RETRY=$n->{connect_retry}, " : '')
 	    . ($ca ? "MASTER_SSL=1, MASTER_SSL_CA='$ca', " : '')
 	    . "MASTER_USE_GTID=$gtid";
 }
@@ -272,12 +336,15 @@ sub mariadb_change {
 sub mysql_change {
 	my ($n, $source, $ca) = @_;
 	my $auto = $n->{nogtid} ? 0 : 1;
-	return "CHANGE REPLICATION SOURCE TO SOURCE_HOST='$source->{host}', "
+	return name_for($n, "CHANGE REPLICATION SOURCE TO SOURCE_HOST='$source->{host}', "
 	    . "SOURCE_PORT=$source->{port}, SOURCE_USER='$REPL_USER', "
-	    . "SOURCE_PASSWORD='$REPL_PASSWORD', SOURCE_CONNECT_RETRY=1, "
-	    . 'SOURCE_RETRY_COUNT=86400, ' # MySQL 9 gives up after ten
+	    . "SOURCE_PASSWORD='$REPL_PASSWORD', "
+	    # MySQL 8.1 and later give up after ten attempts.
+	    . ($n->{connect_retry} ? "SOURCE_CONNECT_RETRY=$n->{connect_retry}, "
+		. 'SOURCE_RETRY_COUNT=86400, ' : '')
 	    . ($ca ? "SOURCE_SSL=1, SOURCE_SSL_CA='$ca', " : '')
-	    . "GET_SOURCE_PUBLIC_KEY=1, SOURCE_AUTO_POSITION=$auto";
+	    . ($n->{version} eq '5.7' ? '' : 'GET_SOURCE_PUBLIC_KEY=1, ')
+	    . "SOURCE_AUTO_POSITION=$auto");
 }
 
 # ---- templates ----------------------------------------------------------
@@ -289,11 +356,11 @@ sub cache_dir {
 
 # An initialised data directory, made once for each binary and recipe.
 sub template {
-	my ($flavour) = @_;
+	my ($flavour, $version) = @_;
 	my $f = $FLAVOUR{$flavour};
-	my $binary = $f->{binary}->();
+	my $binary = binary($flavour, $version);
 	my $recipe = md5_hex(join "\n", $binary, (stat $binary)[7, 9],
-	    $RECIPE, accounts(''), $>);
+	    $RECIPE, accounts($flavour, $version), $>);
 	my $cache = cache_dir();
 	my $dir = "$cache/template-$flavour-" . substr($recipe, 0, 12);
 	return $dir if utime undef, undef, "$dir/.complete";
@@ -311,7 +378,7 @@ sub template {
 	# MariaDB deletes others' temporary tables when it starts.
 	local $ENV{TMPDIR} = "$dir.tmp";
 	make_path("$dir.tmp");
-	if (!$f->{template}->($dir, "$dir.log")) {
+	if (!$f->{template}->($dir, "$dir.log", $version)) {
 		my $log = read_file("$dir.log");
 		remove_tree($dir);
 		die "topology: cannot initialise $flavour:\n$log\n";
@@ -394,7 +461,8 @@ sub prepare {
 		$n->{name} = $name;
 		$n->{flavour} = delete $n->{mysql} ? 'mysql'
 		    : delete $n->{mariadb} ? 'mariadb' : $flavour;
-		my $why = Topology->missing($n->{flavour});
+		$n->{version} ||= version($n->{flavour});
+		my $why = Topology->missing($n->{flavour}, $n->{version});
 		die "topology: $why\n" if $why;
 		@$n{qw(host port netns)} = $net->place($name) if $net;
 		$n->{host} ||= '127.0.0.1';
@@ -408,7 +476,7 @@ sub prepare {
 			$data = "$n->{disk}/$name";
 			symlink $data, "$self->{dir}/$name" or die "topology: $!\n";
 		}
-		copy_tree(template($n->{flavour}), $data);
+		copy_tree(template(@$n{qw(flavour version)}), $data);
 	}
 }
 
@@ -459,12 +527,12 @@ sub certificates {
 
 # Everything in the node that is not ours is the server's option.
 my %OURS = map { $_ => 1 } qw(name flavour host port server_id socket log
-    netns semisync tls nogtid report_host report_port disk);
+    netns semisync version connect_retry tls nogtid report_host report_port disk);
 
 sub server_command {
 	my ($self, $n) = @_;
 	my $data = "$self->{dir}/$n->{name}";
-	my @c = ($FLAVOUR{ $n->{flavour} }{binary}->(), '--no-defaults',
+	my @c = (binary($n->{flavour}, $n->{version}), '--no-defaults',
 	    as_user(), @SMALL, "--datadir=$data", "--socket=$n->{socket}",
 	    "--pid-file=$data.server-pid", "--port=$n->{port}",
 	    "--tmpdir=$data.tmp",
@@ -477,7 +545,8 @@ sub server_command {
 	    [ 'ca', 'ca.pem' ], [ 'cert', 'server.pem' ], [ 'key', 'server.key' ]
 	    if $n->{tls};
 	push @c, $FLAVOUR{ $n->{flavour} }{options}->($n);
-	push @c, map { "--$_=$n->{$_}" } sort grep { !$OURS{$_} } keys %$n;
+	push @c, map { '--' . name_for($n, $_) . "=$n->{$_}" }
+	    sort grep { !$OURS{$_} } keys %$n;
 	unshift @c, 'nsenter', "--net=/proc/$n->{netns}/ns/net" if $n->{netns};
 	return @c;
 }
@@ -491,9 +560,13 @@ sub proc_state {
 	return ($field[0], $field[19]);
 }
 
+# The main thread of a killed process is a zombie before the other threads have
+# ended, and until then the process keeps its ports and file locks.
 sub running {
-	my ($state) = proc_state($_[0]);
-	return $state ne '' && $state ne 'Z';
+	my ($pid) = @_;
+	my ($state) = proc_state($pid);
+	my @threads = $state eq 'Z' ? glob "/proc/$pid/task/*" : ();
+	return $state ne '' && ($state ne 'Z' || @threads > 1);
 }
 
 sub record_pid {
@@ -507,9 +580,8 @@ sub recorded_pid {
 	my ($path) = @_;
 	my ($pid, $start) = split ' ', read_file($path);
 	return 0 if !$pid;
-	my ($state, $now) = proc_state($pid);
-	return 0 if $state eq '' || $state eq 'Z' || $now ne $start;
-	return $pid;
+	my (undef, $now) = proc_state($pid);
+	return $now eq $start && running($pid) ? $pid : 0;
 }
 
 sub detach_stdio {
@@ -679,6 +751,12 @@ sub host { return $_[0]->node($_[1])->{host} }
 sub port { return $_[0]->node($_[1])->{port} }
 sub socket { return $_[0]->node($_[1])->{socket} }
 sub flavour { return $_[0]->node($_[1])->{flavour} }
+# The replication statements of a server's version.
+sub words {
+	my $n = $_[0]->node($_[1]);
+	return $FLAVOUR{"$n->{flavour}-$n->{version}"} || $FLAVOUR{ $n->{flavour} };
+}
+
 sub ca { return "$_[0]{dir}/tls/ca.pem" }
 
 sub addr {
@@ -731,10 +809,35 @@ sub sql {
 	return wantarray ? @row : @row ? $row[0][0] : undef;
 }
 
+# A root session that runs the statements and stays open, with the locks that they
+# took, until the returned handle is closed or the test ends.
+sub session {
+	my ($self, $name, $sql) = @_;
+	my $marker = "$self->{dir}/session-" . ++$self->{sessions};
+	pipe my $read, my $write or die "topology: pipe: $!\n";
+	my $pid = fork // die "topology: fork: $!\n";
+	if ($pid == 0) {
+		open STDIN, '<&', $read;
+		open STDOUT, '>', $marker;
+		open STDERR, '>&', \*STDOUT;
+		record_pid("$marker.pid", $$);
+		exec find_program('mariadb', 'mysql'), '--no-defaults', '--user=root',
+		    '--unbuffered', '--skip-reconnect', '--socket='
+		    . $self->socket($name) or POSIX::_exit(127);
+	}
+	syswrite $write, ($sql // 'DO 0') . "; SELECT 'session ready';\n";
+	wait_for("a session on $name", sub {
+		my $text = read_file($marker);
+		die "topology: $name: $text" if $text =~ /^ERROR/m;
+		return $text =~ /session ready/;
+	});
+	return $write;
+}
+
 # Replication state: name => value, of the first channel; empty for none.
 sub status {
 	my ($self, $name) = @_;
-	my $f = $FLAVOUR{ $self->flavour($name) };
+	my $f = $self->words($name);
 	my $text = $self->client_output($name, $f->{status}, '-E');
 	my %h;
 	for (split /\n/, $text) {
@@ -746,7 +849,7 @@ sub status {
 sub is_replicating {
 	my ($self, $name) = @_;
 	my $s = $self->status($name);
-	my $want = $FLAVOUR{ $self->flavour($name) }{running};
+	my $want = $self->words($name)->{running};
 	return !grep { ($s->{$_} || '') ne 'Yes' } @$want;
 }
 
@@ -766,7 +869,7 @@ sub wait_replicating {
 sub replicate {
 	my ($self, $name, $source) = @_;
 	my ($n, $s) = ($self->node($name), $self->node($source));
-	my $f = $FLAVOUR{ $n->{flavour} };
+	my $f = $self->words($name);
 	my $ca = $n->{tls} && $s->{tls} ? $self->ca : undef;
 	$self->sql($name, "$f->{stop}; " . $f->{change}->($n, $s, $ca)
 	    . "; $f->{start}");
@@ -775,7 +878,7 @@ sub replicate {
 # Make a server forget its source.
 sub isolate {
 	my ($self, $name) = @_;
-	my $f = $FLAVOUR{ $self->flavour($name) };
+	my $f = $self->words($name);
 	$self->sql($name, "$f->{stop}; $f->{reset}");
 }
 

@@ -40,14 +40,14 @@ sub missing {
 	return Daemon->missing || Topology->missing($flavour);
 }
 
-# What is committed survives the end of the process; semi-sync never gives up.
+# Semi-sync never gives up.
 sub options {
 	my ($flavour, $semisync) = @_;
 	my $source = 'rpl_semi_sync_' . ($flavour eq 'mysql' ? 'source'
 							   : 'master');
-	return (innodb_flush_log_at_trx_commit => 2, !$semisync ? () : (
+	return !$semisync ? () : (
 	    semisync => 1, "${source}_timeout" => 1000000000,
-	    "${source}_wait_point" => 'AFTER_SYNC'));
+	    "${source}_wait_point" => 'AFTER_SYNC');
 }
 
 # a with three replicas.  Those are no sources yet: the applier of one that is
@@ -65,7 +65,8 @@ sub new {
 	my $flavour = $option{flavour} || 'mariadb';
 	my $drawing = $option{drawing} || drawing($flavour, $option{semisync});
 	my $t = Topology->new($drawing, flavour => $flavour,
-	    options($flavour, $option{semisync}), net => $option{net});
+	    options($flavour, $option{semisync}), net => $option{net},
+	    %{ $option{servers} || {} });
 	my $self = bless { t => $t, flavour => $flavour, name =>
 	    "$flavour, " . ($option{semisync} ? 'semi-sync' : 'asynchronous'),
 	    clients => $option{clients} || $CLIENTS,
@@ -81,8 +82,16 @@ sub new {
 	    ReplicationCredentialsQuery => "SELECT '$Topology::REPL_USER', "
 		. "'$Topology::REPL_PASSWORD'",
 	    %{ $option{config} || {} });
+	$self->{idle_root} = [ map { $t->session($_) } $t->names ];
 	$self->await_well;
 	return $self;
+}
+
+# What failover-verdict says of the cluster now.
+sub verdict {
+	my ($self) = @_;
+	return $self->{d}->get('/api/failover-verdict/'
+	    . $self->{t}->addr($self->{primary}))->[0];
 }
 
 sub topology { return $_[0]{t} }
@@ -185,8 +194,11 @@ my %heal = (
 sub failover {
 	my ($self, $how) = @_;
 	my $old = $self->{primary};
-	return $self->watch($how, sub { $harm{$how}->($self, $old) },
+	my $verdict = $self->verdict;
+	my $r = $self->watch($how, sub { $harm{$how}->($self, $old) },
 	    sub { $heal{$how}->($self, $old) });
+	$r->{verdict} = $verdict;
+	return $r;
 }
 
 # No replica hears the primary, its commits wait, and a person has it replaced.

@@ -62,6 +62,8 @@ sub one {
 	};
 	my $good = cmp_ok($r->{gap}, '<', $limit{$how}, sprintf
 	    '%.3f s without writes, %d rows', $r->{gap}, $r->{rows});
+	$good &= ok($r->{verdict}{FailsOver}, 'as the verdict said beforehand')
+	    if $r->{verdict};
 	$good &= is($r->{lost}, 0, 'no acknowledged row is lost') if $semisync;
 	$good &= is($r->{twice}, 0, 'never two that take rows')
 	    if $semisync || $how eq 'kill';
@@ -69,10 +71,9 @@ sub one {
 	    if $variant eq 'co';
 	$good &= is_accounted_for($trial, $r) if $how ne 'kill';
 	my $t = $trial->topology;
-	$good &= is(join(' ', map { ($t->sql($_, 'SELECT @@replica_net_timeout'))
-	    [0][0] } grep { $_ ne $r->{old} } $t->names), '10 10 10',
-	    'what was set to ask the replicas is as it was')
-	    if $flavour eq 'mysql';
+	$good &= is(join(' ', map { ($t->sql($_, 'SELECT @@slave_net_timeout'))
+	    [0][0] } grep { $_ ne $r->{old} } $t->names), '60 60 60',
+	    'what was set to ask the replicas is as it was');
 	$good ? note($r->{timeline}) : diag($r->{timeline});
 	return $r;
 }

@@ -13,24 +13,16 @@ use Topology;
 my $absent = Daemon->missing;
 plan skip_all => $absent if $absent;
 
-my ($block) = Topology::read_file("$ENV{top_srcdir}/doc/install.md")
-    =~ /^## Accounts.*?^```sql\n(.*?)^```/ms;
-my ($acts) = Topology::read_file("$ENV{top_srcdir}/doc/install.md")
-    =~ /^That is enough to watch\..*?^```sql\n(.*?)^```/ms;
-my %acts;
-(undef, undef, $acts{mysql}, $acts{mariadb}) = split /^--.*\n/m, $acts || '';
 my $password = 'pass-word';
-my ($all, %more);
-($all, $more{mysql}, $more{mariadb}) = split /^--.*\n/m, $block || '';
-ok($more{mariadb}, 'the page has statements for all, MySQL and MariaDB');
-$all =~ s/IDENTIFIED BY '[^']*'/IDENTIFIED BY '$password'/;
 
 sub run {
 	my ($flavour) = @_;
 	my $why = Topology->missing($flavour);
 	skip("$flavour: $why", 1) if $why;
 	my $t = Topology->new('a > b c; c > d', flavour => $flavour);
-	$t->sql('a', "DROP USER '$Topology::USER'\@'%'; $all $more{$flavour}");
+	my @account = ($flavour, Topology::version($flavour), $password);
+	$t->sql('a', "DROP USER '$Topology::USER'\@'%'; "
+	    . Grants::statements(@account, 'Monitoring'));
 	Topology::wait_for('the account everywhere', sub {
 		!grep { !$t->sql($_, "SELECT 1 FROM mysql.user "
 			. "WHERE user = 'orchestrator'") } $t->names
@@ -51,8 +43,7 @@ sub run {
 	    "$flavour: replication is seen");
 	unlike($d->log, qr/denied|\b(?:ERROR|WARNING)\b/,
 	    "$flavour: nothing is denied");
-	ok($acts{$flavour}, 'the page says what is needed to act');
-	$t->sql('a', $acts{$flavour});
+	$t->sql('a', Grants::statements(@account, 'Failover and topology changes'));
 	Topology::wait_for('the rights everywhere', sub {
 		!grep { $t->sql($_, "SHOW GRANTS FOR 'orchestrator'") !~ /RELOAD/ }
 		    $t->names

@@ -198,6 +198,9 @@ sub replication {
 		    . 'DELETE FROM shop.orders WHERE id=9000');
 		$m->ok('started again', '/api/start-replica/{b}');
 	} else {
+		if ($t->flavour('b') eq 'mariadb') {
+			$m->sql('b', "SET sql_log_bin=0; GRANT SUPER ON *.* TO $Topology::USER");
+		}
 		$m->ok('skip-query', '/api/skip-query/{b}');
 		$t->wait_replicating('b');
 		$m->sql('b', 'SET sql_log_bin=0; UPDATE shop.orders '

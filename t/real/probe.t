@@ -101,7 +101,7 @@ sub unchanged {
 
 sub queries {
 	my ($t, $f) = @_;
-	my $r = ask($t, 'a', data_center => "select 'ams' -- here",
+	my $r = ask($t, 'a', user => $Topology::ADMIN, data_center => "select 'ams' -- here",
 	    region => 'select x from no.such_table', alias => 'select 1+1;',
 	    environment => 'select 1; select 2', promotion_rule =>
 	    "select 'prefer' from dual where 1=0", lag => 'select -5',

@@ -25,6 +25,7 @@
 #include "mysql/conn.h"
 #include "mysql/connect.h"
 #include "mysql/probe.h"
+#include "topology/server_error.h"
 
 static struct connect_options to = {
 	.user = "orchestrator",
@@ -192,7 +193,7 @@ print_error(enum err_code code, unsigned errnum, const char *text)
 	json_kstr(&w, "code", err_name(code));
 	json_kuint(&w, "errno", errnum);
 	json_kstr(&w, "error", text);
-	json_kbool(&w, "alive", connect_proves_life(errnum));
+	json_kbool(&w, "alive", server_error_proves_life(errnum));
 	json_end(&w);
 	puts(buf_text(&b));
 	buf_fini(&b);

@@ -19,7 +19,7 @@ for my $flavour (qw(mariadb mysql)) {
 		my $t = Topology->new('a', flavour => $flavour);
 		my ($host, $port) = split /:/, $t->addr('a');
 		local $ENV{ORCHESTRATOR_TEST_STORE} =
-		    "$host $port $Topology::USER $Topology::PASSWORD";
+		    "$host $port $Topology::ADMIN $Topology::PASSWORD";
 		my @line = split /\n/, qx{$test 2>&1};
 		ok($? == 0 && grep(/^ok /, @line) > 50, "$flavour keeps it all")
 		    or diag(join "\n", grep { !/^ok / } @line);
