@@ -146,6 +146,32 @@ add_cluster_of(struct world_board *b, struct ctx *ctx, struct key key)
 	shared_unref(place);
 }
 
+static const struct member *
+find(const struct world_board *b, struct key key)
+{
+	for (size_t i = 0; i < b->world.n; i++)
+		if (key_eq(b->at[i]->in->key, key))
+			return b->at[i];
+	return NULL;
+}
+
+/* It is shown in the cluster of another of its sources. */
+static bool
+is_multi_source_replica(struct ctx *ctx, struct key key, struct key source)
+{
+	char text[KEY_TEXT_MAX];
+	struct place *place = board_get(ctx, BOARD_PLACE, key_text(key, text));
+	const struct cluster_snap *snap = place == NULL ? NULL :
+	    board_get(ctx, BOARD_CLUSTER, place->cluster);
+	bool yes = false;
+
+	for (size_t i = 0; snap != NULL && i < snap->n; i++)
+		yes |= instance_has_other_source(snap->members[i].in, source);
+	shared_unref(snap);
+	shared_unref(place);
+	return yes;
+}
+
 /*
  * Who took its place, and follows nobody, is a cluster of its own: it followed when
  * this one was seen last, or a recovery promoted it.
@@ -158,6 +184,10 @@ add_followers(struct world_board *b, struct ctx *ctx, const struct member *m)
 
 	for (size_t i = 0; m->health.failures > 0 && i < m->in->replicas.n; i++)
 		add_cluster_of(b, ctx, m->in->replicas.at[i]);
+	for (size_t i = 0; m->health.failures == 0 && i < m->in->replicas.n; i++)
+		if (find(b, m->in->replicas.at[i]) == NULL &&
+		    is_multi_source_replica(ctx, m->in->replicas.at[i], m->in->key))
+			add_cluster_of(b, ctx, m->in->replicas.at[i]);
 	if (t != NULL)
 		add_cluster_of(b, ctx, t->primary);
 }
@@ -171,15 +201,6 @@ source_of(const struct instance *in)
 	if (key_is_detached(k))
 		k.host += strspn(k.host, "/");
 	return k;
-}
-
-static const struct member *
-find(const struct world_board *b, struct key key)
-{
-	for (size_t i = 0; i < b->world.n; i++)
-		if (key_eq(b->at[i]->in->key, key))
-			return b->at[i];
-	return NULL;
 }
 
 static int

@@ -140,6 +140,12 @@ is_gone(const struct analysis_facts *f)
 	return f->sight == SIGHT_GONE;
 }
 
+bool
+analysis_is_heard(const struct analysis_facts *f)
+{
+	return f->replicating > 0 || f->refused > 0;
+}
+
 /* Semi-sync is in force, and waits for more than there are. */
 static bool
 lacks_acks(const struct analysis_facts *f)

@@ -69,6 +69,7 @@ struct analysis_facts {
 	uint32_t valid;	      /* SIGHT_SEEN */
 	uint32_t replicating; /* and valid: both threads run */
 	uint32_t listening;   /* and valid: their receivers run */
+	uint32_t refused;     /* and valid: it refuses their connection */
 	uint32_t failing;     /* and valid: cannot connect to it */
 	uint32_t lagging;     /* beyond ReasonableReplicationLagSeconds */
 	uint32_t delayed;     /* on purpose */
@@ -142,6 +143,10 @@ bool analysis_proves_life(const struct health *h);
 bool analysis_failed_to_connect(const struct instance *in);
 /* Its receiver is not connected, and its last error says that it cannot. */
 bool analysis_fails_to_connect(const struct instance *in);
+/* Its I/O thread retries after an error that the source sent: the source lives. */
+bool analysis_is_refused(const struct instance *in);
+/* A replica of the server replicates from it, or is refused by it. */
+bool analysis_is_heard(const struct analysis_facts *f);
 /* The first row that holds. */
 enum analysis_code analysis_judge(const struct analysis_facts *f);
 uint32_t analysis_structure(const struct analysis_facts *f);

@@ -9,6 +9,7 @@
 #include "base/digest.h"
 #include "base/mem.h"
 #include "analysis/analysis.h"
+#include "topology/server_error.h"
 #include "topology/version.h"
 
 /* Major versions told apart among the replicas of one server. */
@@ -142,6 +143,16 @@ analysis_fails_to_connect(const struct instance *in)
 	    analysis_failed_to_connect(in);
 }
 
+bool
+analysis_is_refused(const struct instance *in)
+{
+	/* A user that a failover has disabled is refused on purpose. */
+	return in->io_state == THREAD_OTHER && analysis_failed_to_connect(in) &&
+	    strncmp(in->replication_user, "//", 2) != 0 &&
+	    server_error_proves_life(server_error_unwrap(
+		(unsigned)in->last_io_errno, in->last_io_error));
+}
+
 static bool
 is_primary(const struct instance *in)
 {
@@ -209,6 +220,7 @@ count_valid(struct analysis_facts *f, const struct instance *in, bool binlog,
 
 	f->replicating += in->io_running && in->sql_running;
 	f->listening += in->io_running;
+	f->refused += analysis_is_refused(in);
 	f->failing += failing;
 	f->oracle_gtid = (first || f->oracle_gtid) && in->using_oracle_gtid;
 	f->mariadb_gtid = (first || f->mariadb_gtid) && in->using_mariadb_gtid;

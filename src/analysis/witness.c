@@ -9,8 +9,9 @@
 bool
 witness_can_be_asked(const struct instance *in)
 {
-	return in->sql_delay == 0 || version_flavour(in->version,
-	    in->version_comment) != FLAVOUR_MARIADB;
+	return in->channels <= 1 && !in->user_not_stored &&
+	    (in->sql_delay == 0 || version_flavour(in->version,
+		in->version_comment) != FLAVOUR_MARIADB);
 }
 
 /* Its receiver is on, and has no connection. */

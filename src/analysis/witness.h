@@ -16,7 +16,8 @@
 
 /*
  * It can be asked to connect anew.  MariaDB drops what was not applied: there is always
- * some where that is delayed on purpose.
+ * some where that is delayed on purpose.  Credentials from START REPLICA USER= are not
+ * stored, so that I/O thread could not be started again.
  */
 bool witness_can_be_asked(const struct instance *in);
 /*

@@ -16,6 +16,7 @@
 
 #include "base/mem.h"
 #include "mysql/intern.h"
+#include "topology/server_error.h"
 
 enum { REPLY_USUAL = 4000 }; /* bytes; it grows when there are more */
 
@@ -112,12 +113,12 @@ is_fatal(unsigned errnum)
 	    errnum == 1927;	 /* connection was killed */
 }
 
-/* What the library says; its own errors (2000-2999) end the connection. */
+/* What the library says; its own errors end the connection. */
 static int
 fail(struct conn *c)
 {
 	unsigned errnum = mysql_errno(c->m);
-	bool own = errnum == 0 || (errnum >= CR_MIN_ERROR && errnum < 3000);
+	bool own = errnum == 0 || server_error_is_local(errnum);
 	struct conn_outcome *o = &c->outcome;
 
 	drop_partial(c);

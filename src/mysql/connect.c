@@ -22,11 +22,11 @@
 #include "base/mem.h"
 #include "mysql/handles.h"
 #include "mysql/trust.h"
+#include "topology/server_error.h"
 
 /* Errors of servers, by the numbers that MySQL and MariaDB share. */
 enum {
 	SRV_TOO_MANY_CONNECTIONS = 1040,
-	SRV_SHUTDOWN = 1053,
 	SRV_DB_DENIED = 1044,
 	SRV_ACCESS_DENIED = 1045,
 	SRV_HOST_BLOCKED = 1129,
@@ -48,6 +48,16 @@ enum { NET_BUFFER_BYTES = 4096 };
  * and below what malloc() maps by itself, whose pages are not shared.
  */
 enum { STACK_BYTES = 120 << 10 };
+
+/* None that sends the password in clear text, which any server could ask for. */
+#define AUTH_PLUGINS "mysql_native_password,caching_sha2_password," \
+	"sha256_password,client_ed25519,parsec"
+
+/* Each flavour skips the other's conditional comment. */
+#define OWN_SESSION "SET SESSION autocommit = 1, sql_big_selects = 1, " \
+	"sql_select_limit = 18446744073709551615" \
+	" /*!50708 , max_execution_time = 0 */" \
+	" /*M!100101 , max_statement_time = 0 */"
 
 /* ---- limits ---- */
 
@@ -110,6 +120,20 @@ refuse(struct attempt *at, int fd)
 	return -1;
 }
 
+/*
+ * Resets a connection that a hung server has not accepted yet. When the server
+ * resumes, it counts each connection that was closed normally as a handshake
+ * error, and blocks our host after max_connect_errors. It cannot attribute a
+ * connection that was reset to any host.
+ */
+static void
+reset_connection(int fd)
+{
+	static const struct sockaddr nowhere = { .sa_family = AF_UNSPEC };
+
+	(void)connect(fd, &nowhere, sizeof nowhere);
+}
+
 /* The library's wait: 1 ready, 0 time over, -1 error. */
 static int
 wait_io(my_socket fd, my_bool is_read, int timeout_ms)
@@ -129,6 +153,7 @@ wait_io(my_socket fd, my_bool is_read, int timeout_ms)
 		return refuse(at, fd);
 	if (n == 0) {
 		at->expired = true;
+		reset_connection(fd);
 		errno = ETIMEDOUT;
 	}
 	return n;
@@ -148,18 +173,6 @@ connect_stop(void)
 
 /* ---- errors ---- */
 
-bool
-connect_proves_life(unsigned errnum)
-{
-	if (errnum == CR_SSL_CONNECTION_ERROR ||
-	    errnum == CR_AUTH_PLUGIN_CANNOT_LOAD ||
-	    errnum == CR_AUTH_PLUGIN_ERR)
-		return true; /* the handshake had begun */
-	if (errnum == SRV_SHUTDOWN)
-		return false;
-	return (errnum >= 1000 && errnum < CR_MIN_ERROR) || errnum >= 3000;
-}
-
 static enum err_code
 classify(unsigned errnum)
 {
@@ -176,8 +189,8 @@ classify(unsigned errnum)
 	case SRV_HOST_BLOCKED:
 		return ERR_SERVER;
 	default:
-		return connect_proves_life(errnum) ? ERR_SERVER :
-						     ERR_UNREACHABLE;
+		return server_error_proves_life(errnum) ? ERR_SERVER :
+							  ERR_UNREACHABLE;
 	}
 }
 
@@ -187,17 +200,20 @@ set_outcome(struct connect_outcome *out, MYSQL *m,
 {
 	const char *keys = o->keys != NULL ? o->keys : "MySQLTopology";
 
-	out->errnum = mysql_errno(m);
+	out->errnum = server_error_unwrap(mysql_errno(m), mysql_error(m));
 	out->code = classify(out->errnum);
 	/* Where our wait was not asked, the clock tells. */
-	if (now_us() >= attempt.until_us &&
-	    (out->errnum >= CR_MIN_ERROR && out->errnum < 3000))
+	if (now_us() >= attempt.until_us && server_error_is_local(out->errnum))
 		attempt.expired = true;
 	if (attempt.expired)
 		out->code = ERR_TIMEOUT;
 	if (attempt.refused != 0)
 		snprintf(out->text, sizeof out->text, "cannot connect: %s",
 		    strerror(attempt.refused));
+	else if (out->errnum == CR_PLUGIN_NOT_ALLOWED)
+		snprintf(out->text, sizeof out->text, "The account uses an "
+		    "unsupported authentication plugin. Use one of: %s",
+		    AUTH_PLUGINS);
 	else
 		snprintf(out->text, sizeof out->text, "%s%.300s",
 		    out->code == ERR_TIMEOUT ? "time over: " : "",
@@ -206,8 +222,8 @@ set_outcome(struct connect_outcome *out, MYSQL *m,
 	    strstr(out->text, "certificate") != NULL)
 		snprintf(out->text + strlen(out->text),
 		    sizeof out->text - strlen(out->text),
-		    " (%sSSLCAFile names the authorities, %sSSLSkipVerify does "
-		    "without)", keys, keys);
+		    " (set %sSSLCAFile to your CA certificate, or "
+		    "%sSSLSkipVerify to skip verification)", keys, keys);
 }
 
 /* ---- options ---- */
@@ -271,9 +287,7 @@ set_options(MYSQL *m, const struct connect_options *o, bool tls)
 	mysql_options(m, MYSQL_SET_CHARSET_NAME, "utf8mb4");
 	mysql_options(m, MYSQL_OPT_LOCAL_INFILE, &(unsigned){ 0 });
 	set_bool(m, MYSQL_OPT_RECONNECT, false);
-	/* Else a hostile server could ask for the password in clear. */
-	mysql_options(m, MARIADB_OPT_RESTRICTED_AUTH,
-	    "mysql_native_password,caching_sha2_password,client_ed25519");
+	mysql_options(m, MARIADB_OPT_RESTRICTED_AUTH, AUTH_PLUGINS);
 	mysql_options4(m, MYSQL_OPT_CONNECT_ATTR_ADD, "program_name",
 	    "orchestrator");
 	if (tls) {
@@ -315,6 +329,11 @@ try_once(const struct connect_options *o, bool tls,
 	    o->port, NULL, CLIENT_MULTI_STATEMENTS) != NULL;
 	trust_set(TRUST_AS_EVER);
 	*offers_tls = (m->server_capabilities & CLIENT_SSL) != 0;
+	/* A proxy or binlog server may reject the statement. */
+	if (good && o->own_session && mysql_query(m, OWN_SESSION) != 0)
+		good = !server_error_is_local(mysql_errno(m));
+	if (good)
+		mysql_free_result(mysql_store_result(m));
 	end_watch(&attempt);
 	if (good && tls && mysql_get_ssl_cipher(m) == NULL) {
 		out->code = ERR_DENIED;
@@ -372,8 +391,14 @@ connect_server(const struct connect_options *o, unsigned place,
 		memset(&second, 0, sizeof second);
 		attempt.connect_until_us = attempt.until_us;
 		m = try_once(o, true, &second, &offers_tls);
+		if (m == NULL && out->errnum == SRV_ACCESS_DENIED &&
+		    second.errnum == CR_SSL_CONNECTION_ERROR)
+			snprintf(out->text + strlen(out->text),
+			    sizeof out->text - strlen(out->text), ". Check the "
+			    "password. A retry with TLS also failed: %.250s",
+			    second.text);
 		/* Denied both times: the first answer is the plainer one. */
-		if (m != NULL || second.errnum != out->errnum)
+		else if (m != NULL || second.errnum != out->errnum)
 			*out = second;
 	}
 	out->took = DUR_US(now_us() - start);

@@ -35,6 +35,7 @@ struct connect_options {
 	const char *ca_file;  /* "": the system's authorities */
 	const char *cert_file, *key_file; /* our own, or "" */
 	size_t packet_max;    /* bytes of one packet; 0: PACKET_MAX */
+	bool own_session;     /* override inherited session variables */
 	const char *keys;     /* how its settings begin; NULL: MySQLTopology */
 };
 
@@ -82,11 +83,5 @@ void connect_interrupt(unsigned place, uint32_t watch);
  * handles_close() of handles.h.
  */
 void connect_stop(void);
-
-/*
- * Does this error prove that a database server runs there?  It answered, if
- * only to refuse us (too many connections, host blocked, access denied).
- */
-bool connect_proves_life(unsigned errnum);
 
 #endif

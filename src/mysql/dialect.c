@@ -175,11 +175,12 @@ dialect_grant(const struct dialect *d, enum grant g)
 static const struct {
 	const char *name;
 	const char *enough;
+	bool essential;
 	unsigned flavours;
 	struct version from, to;
 } rights[] = {
-#define RIGHT(name, enough, flavours, from, to) \
-	{ name, enough, IS_##flavours, from, to },
+#define RIGHT(name, enough, essential, flavours, from, to) \
+	{ name, enough, essential, IS_##flavours, from, to },
 #include "mysql/rights.def"
 #undef RIGHT
 };
@@ -196,16 +197,26 @@ names(const char *has, const char *name)
 	return false;
 }
 
-void
+bool
+dialect_is_granted(const char *has, const char *privilege)
+{
+	return names(has, privilege) || names(has, "ALL PRIVILEGES");
+}
+
+bool
 dialect_missing(const struct dialect *d, const char *has, struct buf *out)
 {
 	const char *comma = "";
+	bool essential = false;
 
 	for (size_t i = 0; i < MEM_COUNT(rights); i++) {
 		if (!fits(rights[i].flavours, rights[i].from, rights[i].to, d) ||
-		    names(has, rights[i].name) || names(has, rights[i].enough))
+		    dialect_is_granted(has, rights[i].name) ||
+		    names(has, rights[i].enough))
 			continue;
 		buf_printf(out, "%s%s", comma, rights[i].name);
 		comma = ", ";
+		essential |= rights[i].essential;
 	}
+	return essential;
 }

@@ -66,7 +66,10 @@ const char *dialect_grant(const struct dialect *d, enum grant g);
  * lacks: "RELOAD, SUPER", as GRANT writes it; "" for nothing.
  *
  * has	names, each with a comma behind it: "PROCESS,RELOAD,"
+ *
+ * Returns whether the server cannot be stopped, repointed or promoted without them.
  */
-void dialect_missing(const struct dialect *d, const char *has, struct buf *out);
+bool dialect_missing(const struct dialect *d, const char *has, struct buf *out);
+bool dialect_is_granted(const char *has, const char *privilege);
 
 #endif

@@ -58,6 +58,12 @@ probe_memory_distrust(struct probe_memory *m)
 	m->quick.ready = false;
 }
 
+void
+probe_memory_expire(struct probe_memory *m)
+{
+	m->fixed_known = false;
+}
+
 /* The answers to come are of another connection, maybe of another server. */
 void
 probe_memory_restart(struct probe_memory *m)

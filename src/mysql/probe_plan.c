@@ -199,7 +199,8 @@ find_missing(struct probe_memory *m)
 	if (m->rights == NULL || m->dialect.flavour == FLAVOUR_MAXSCALE)
 		return;
 	buf_init(&b);
-	dialect_missing(&m->dialect, m->rights, &b);
+	m->fixed.in.lacks_failover_rights = dialect_missing(&m->dialect,
+	    m->rights, &b);
 	m->fixed.in.missing_rights = arena_strdup(&m->arena, buf_text(&b));
 	buf_fini(&b);
 }

@@ -51,6 +51,22 @@ read_fixed(struct probe *p, struct rows *r)
 	}
 }
 
+/* Appends "A,B," for a row "GRANT A, B ON *.* TO ...". */
+static void
+add_global_privileges(struct buf *b, const char *row)
+{
+	static const char grant[] = "GRANT ", global[] = " ON *.* TO ";
+	const char *end = strstr(row, " ON ");
+
+	if (end == NULL || strncmp(row, grant, strlen(grant)) != 0 ||
+	    strncmp(end, global, strlen(global)) != 0)
+		return;
+	for (const char *at = row + strlen(grant); at < end; at++)
+		if (*at != ' ' || at[-1] != ',')
+			buf_chr(b, *at);
+	buf_chr(b, ',');
+}
+
 void
 read_rights(struct probe *p, struct rows *r)
 {
@@ -58,14 +74,20 @@ read_rights(struct probe *p, struct rows *r)
 	struct buf b;
 
 	buf_init(&b);
-	while (rows_next(r)) {
-		if (r->value[0] == NULL)
-			continue;
-		buf_printf(&b, "%s,", r->value[0]);
-		m->process_right |= strcmp(r->value[0], "PROCESS") == 0;
-	}
+	while (rows_next(r))
+		if (r->columns > 0 && r->value[0] != NULL)
+			add_global_privileges(&b, r->value[0]);
 	m->rights = arena_strdup(&m->arena, buf_text(&b));
+	m->process_right = dialect_is_granted(m->rights, "PROCESS");
 	buf_fini(&b);
+}
+
+void
+read_events(struct probe *p, struct rows *r)
+{
+	if (rows_next(r) && r->columns > 0 && r->value[0] != NULL)
+		p->memory->fixed.in.disabled_events = strtoull(r->value[0], NULL,
+		    10);
 }
 
 /* ---- settings and status ---- */
@@ -200,6 +222,39 @@ is_group_channel(const char *name)
 	    strcmp(name, "group_replication_recovery") == 0;
 }
 
+static struct key
+source_of(struct probe *p, const struct rows *r)
+{
+	const char *host = rows_get(r, "Source_Host");
+	const char *port = rows_get(r, "Source_Port");
+
+	host = host != NULL ? host : rows_get(r, "Master_Host");
+	port = port != NULL ? port : rows_get(r, "Master_Port");
+	if (host == NULL || port == NULL)
+		return KEY_NONE;
+	return (struct key){ arena_strdup(p->arena, host),
+		(uint32_t)strtoul(port, NULL, 10) };
+}
+
+/* Reads all rows; "shown" is the index of the channel that the facts describe. */
+static void
+read_other_sources(struct probe *p, struct rows *r, size_t shown)
+{
+	struct key *other = arena_alloc(p->arena, r->rows_left * sizeof *other);
+	size_t n = 0;
+
+	for (size_t i = 0; rows_next(r); i++) {
+		struct key source = source_of(p, r);
+
+		if (i == shown || is_group_channel(channel_of(r)) ||
+		    !key_valid(source))
+			continue;
+		other[n++] = source;
+		probe_found(p, FOUND_SOURCE, source.host, source.port, "");
+	}
+	p->seen.in.other_sources = keys_sorted(other, n, p->arena);
+}
+
 /*
  * Move to the row to show: the default channel, else the first.  Counts the
  * channels; false when there is none.
@@ -223,6 +278,11 @@ choose_channel(struct probe *p, struct rows *r)
 	p->memory->channel = chosen;
 	if (!rows_ok(r) || chosen == rows)
 		return false;
+	if (n > 1) {
+		r->cur = start;
+		r->rows_left = rows;
+		read_other_sources(p, r, chosen);
+	}
 	r->cur = start;
 	r->rows_left = rows;
 	for (size_t i = 0; i <= chosen; i++)
@@ -321,7 +381,7 @@ read_process_list(struct probe *p, struct rows *r)
 	}
 	if (n == 0 && !p->memory->process_right && !p->memory->lists_replicas)
 		probe_note(p, "the process list shows no replica, and %s is not "
-		    "granted directly to this user",
+		    "granted to this user",
 		    dialect_grant(&p->memory->dialect, GRANT_PROCESS_LIST));
 }
 
@@ -393,6 +453,8 @@ read_credentials(struct probe *p, struct rows *r)
 		return;
 	p->seen.in.replication_credentials_available =
 	    strtol(text_of(r, "users"), NULL, 10) > 0;
+	p->seen.in.user_not_stored = p->seen.in.has_replication_credentials &&
+	    !p->seen.in.replication_credentials_available;
 	beat = text_of(r, "heartbeat");
 	if (beat[0] != '\0')
 		p->seen.in.heartbeat_period = arena_strdup(p->arena, beat);

@@ -47,14 +47,20 @@ text_fixed(const struct probe *p, struct buf *b)
 	buf_chr(b, ')');
 }
 
-/* Granted directly; rights that come with a role are not seen here. */
+/* Unlike information_schema.USER_PRIVILEGES, this includes active roles. */
 static void
 text_rights(const struct probe *p, struct buf *b)
 {
 	(void)p;
-	buf_str(b, "SELECT PRIVILEGE_TYPE FROM information_schema."
-	    "USER_PRIVILEGES WHERE GRANTEE = "
-	    "CONCAT('''', REPLACE(CURRENT_USER(), '@', '''@'''), '''')");
+	buf_str(b, "SHOW GRANTS");
+}
+
+static void
+text_events(const struct probe *p, struct buf *b)
+{
+	(void)p;
+	buf_str(b, "SELECT COUNT(*) FROM information_schema.EVENTS "
+	    "WHERE STATUS LIKE '%SIDE_DISABLED'");
 }
 
 /* ---- every time ---- */
@@ -192,7 +198,6 @@ want_credentials(struct probe *p)
 	const char *kept = p->memory->fixed.credentials_repository;
 
 	return dialect_is_oracle(&p->memory->dialect) &&
-	    !p->options->credentials_query &&
 	    (kept[0] == '\0' || strcasecmp(kept, "TABLE") == 0);
 }
 
@@ -224,6 +229,8 @@ const struct statement_info statement_info[STATEMENTS] = {
 	    want_maxscale_check, text_maxscale, read_maxscale },
 	[ASK_FIXED] = { "variables", NEEDED, -1, -1,
 	    want_always, text_fixed, read_fixed },
+	[ASK_EVENTS] = { "scheduled events", QUIET, -1, -1,
+	    want_always, text_events, read_events },
 	[ASK_RIGHTS] = { "rights", QUIET, -1, -1,
 	    want_always, text_rights, read_rights },
 	[ASK_MAXSCALE_ID] = { "server id", QUIET, -1, -1,

@@ -93,7 +93,7 @@ op_run_discover(struct op_call *c)
 	if (view_key_arg(c, "host", "port", &key))
 		op_ask(c, op_app(c)->directory, server_probe, OP_PROBE_LIMIT,
 		    on_discovered, .host = key.host, .port = key.port,
-		    .follow = true);
+		    .follow = true, .thorough = true);
 }
 
 void
@@ -130,7 +130,7 @@ op_run_refresh(struct op_call *c)
 		return;
 	key = view_key_known(c, key);
 	op_ask(c, op_app(c)->directory, server_probe, OP_PROBE_LIMIT,
-	    on_refreshed, .host = key.host, .port = key.port, .follow = false);
+	    on_refreshed, .host = key.host, .port = key.port, .thorough = true);
 }
 
 /* ---- forgetting ---- */

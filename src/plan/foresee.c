@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "plan/make.h"
 #include "plan/sql.h"
+#include "plan/rules/relay_log.h"
 #include "topology/position/coord.h"
 #include "topology/position/gtid_mariadb.h"
 
@@ -78,7 +79,8 @@ static void
 see_STOP_RECEIVER(struct seer *v, const struct step *s, struct instance *in)
 {
 	note_threads(v, s, in);
-	set_threads(in, stopped(in->io_state), in->sql_state);
+	set_threads(in, stopped(in->io_state), v->p->leaves_source &&
+	    relay_log_needs_applier(v->w, in) ? THREAD_RUNNING : in->sql_state);
 }
 
 static void
@@ -513,7 +515,9 @@ plan_foresee(const struct plan *p, const struct world *w, struct arena *a)
 	for (size_t i = 0; i < p->steps; i++) {
 		const struct step *s = &p->step[i];
 
-		if (v.in[s->server] != NULL)
+		/* The facts do not describe the other channels of a replica. */
+		if (v.in[s->server] != NULL && (s->verb != DO_CHANGE_SOURCE ||
+			s->number != CHANGE_OTHER_CHANNEL))
 			effects[s->verb](&v, s, v.in[s->server]);
 	}
 	list_all_replicas(&v);

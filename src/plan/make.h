@@ -229,6 +229,11 @@ enum err_code make_takeover_seen(struct making *m);
 enum err_code make_no_second(struct making *m, const struct member *old,
     const struct member *heir);
 
+/* Repoints the channels from old that multi-source replicas have besides the one
+ * that is shown. */
+void make_other_channels_follow(struct making *m, const struct member *old,
+    const struct member *t);
+
 /* A replica that does not answer is not waited for. */
 #define MAKE_HASTE DUR_S(3)
 /* For a replica to be connected to its new source. */

@@ -78,6 +78,12 @@ enum {
 /* In step.number of START_RECEIVER: leave replica_net_timeout unchanged. */
 enum { START_KEEPS_TIMEOUT = 1 };
 
+/*
+ * In step.number of CHANGE_SOURCE: the channel of a multi-source replica that
+ * replicates from step.text.  Otherwise step.text names the channel, if it is new.
+ */
+enum { CHANGE_OTHER_CHANNEL = 1 };
+
 struct step {
 	enum verb verb;
 	unsigned server; /* index into plan.server */
@@ -282,6 +288,8 @@ struct world {
 	 * unset. */
 	wall_t started;
 	bool gated; /* a run asks the write gate: RUN_AUTHORIZE */
+	/* The primary is only assumed dead: its facts may be newer than its replicas'. */
+	bool failure_assumed;
 	/* Where a server's logs were in the past, to begin reading there; the
 	 * value may be NULL, and so may the function. */
 	const struct pgtid_history *(*history)(const void *arg,

@@ -83,6 +83,14 @@ sql_has_super(const struct instance *in)
 	return oracle_since(in, 5, 7, 8);
 }
 
+/* MariaDB 10.11 interrupts the attempt; 11.8 does not. */
+bool
+sql_stop_waits_for_connect(const struct instance *in)
+{
+	return !sql_is_mariadb(in) ||
+	    version_at_least(version_parse(in->version), 11, 0, 0);
+}
+
 const char *
 sql_skip_counter(const struct instance *in)
 {
@@ -141,11 +149,12 @@ sql_session(struct buf *b, dur_t lock_wait, dur_t within)
 	    s < 1 ? (int64_t)1 : s);
 }
 
-/* The channel's name, where one is used: behind the statement on MySQL. */
+/* Behind the statement on MySQL. Without a name it applies to every channel. */
 static void
 for_channel(struct buf *b, const struct instance *in)
 {
-	if (in->channel_name[0] == '\0' || sql_is_mariadb(in))
+	if ((in->channel_name[0] == '\0' && in->channels <= 1) ||
+	    sql_is_mariadb(in))
 		return;
 	buf_str(b, " FOR CHANNEL ");
 	sql_quote(b, in->channel_name);
@@ -190,12 +199,29 @@ sql_start_briefly(struct buf *b, const struct instance *in)
 	buf_printf(b, "\n;\nDO SLEEP(0.05)\n;\nSET GLOBAL %s = @patience", name);
 }
 
+void
+sql_stop_briefly(struct buf *b, const struct instance *in)
+{
+	const char *name = "rpl_semi_sync_slave_kill_conn_timeout";
+
+	buf_printf(b, "SET @patience = @@global.%s, GLOBAL %s = 1\n;\n", name,
+	    name);
+	sql_threads(b, in, SQL_STOP_RECEIVER);
+	buf_printf(b, "\n;\nSET GLOBAL %s = @patience", name);
+}
+
 /* ---- the channel ---- */
 
 static bool
 says_source(const struct instance *in)
 {
 	return oracle_since(in, 8, 0, 23);
+}
+
+const char *
+sql_option_prefix(const struct instance *in)
+{
+	return says_source(in) ? "SOURCE" : "MASTER";
 }
 
 /* Begins the statement; the value is what options begin with. */
@@ -206,7 +232,7 @@ change(struct buf *b, const struct instance *in)
 	    "CHANGE MASTER");
 	named_connection(b, in);
 	buf_str(b, " TO ");
-	return says_source(in) ? "SOURCE" : "MASTER";
+	return sql_option_prefix(in);
 }
 
 enum sql_by
@@ -235,7 +261,7 @@ how(struct buf *b, const struct instance *in, const char *word,
 		    to->by == BY_CURRENT_POS ? "current_pos" : "slave_pos");
 		return;
 	}
-	if (flavour_of(in) == FLAVOUR_MAXSCALE)
+	if (flavour_of(in) == FLAVOUR_MAXSCALE || to->applier_runs)
 		return;
 	buf_printf(b, ", %s_AUTO_POSITION = %d", word, to->by != BY_FILE);
 	if (to->gtid_only)
@@ -368,6 +394,8 @@ sql_credentials(struct buf *b, const struct instance *in,
 		buf_printf(b, ", %s_SSL = 1", word);
 	if (like != NULL)
 		channel_like(b, in, word, like, !a->no_key_request);
+	if (a->options != NULL)
+		buf_str(b, a->options);
 	for_channel(b, in);
 }
 

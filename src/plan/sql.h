@@ -43,6 +43,7 @@ struct sql_source {
 		BY_FILE, BY_AUTO_POSITION, BY_REPLICA_POS, BY_CURRENT_POS,
 	} by;
 	bool locked;	       /* by a user that does not exist there */
+	bool applier_runs;     /* MySQL then refuses to restate auto-positioning */
 	const char *heartbeat; /* seconds, as the server says; "": unknown */
 	bool gtid_only;	       /* MySQL: it was, so BY_FILE takes that away and
 				* BY_AUTO_POSITION brings it back */
@@ -91,6 +92,7 @@ struct sql_account {
 	/* NULL, or a replica of the same source: the rest of the channel is to be
 	 * as its is: TLS, public key, how it connects again. */
 	const struct instance *like;
+	const char *options; /* more of them, each behind a comma */
 	bool no_key_request; /* GET_SOURCE_PUBLIC_KEY only if "like" has it */
 };
 void sql_credentials(struct buf *b, const struct instance *in,
@@ -104,13 +106,22 @@ const char *sql_semi_sync_count(const struct instance *in); /* of acks */
 const char *sql_skip_counter(const struct instance *in);
 const char *sql_net_timeout(const struct instance *in);
 /*
- * Start the receiver; its attempt to connect gives up after a second (MySQL).  How
+ * Start the receiver; its attempt to connect gives up after a second.  How
  * long one may take is a setting of the server, which is the user's: the text that
  * changes it puts it back, and a server carries a text out also when who sent it is
  * gone.  A connection that came to be waits for its source no longer than that
  * either: if nothing arrives for a second, it is made anew once, as set.
  */
 void sql_start_briefly(struct buf *b, const struct instance *in);
+/*
+ * Stops the I/O thread of a MariaDB 11 semi-sync replica, which first connects
+ * to its source to end the dump thread: that attempt gets 1 s instead of 5 s.
+ */
+void sql_stop_briefly(struct buf *b, const struct instance *in);
+/* Whether stopping the I/O thread waits for an attempt to connect. */
+bool sql_stop_waits_for_connect(const struct instance *in);
+/* "SOURCE" or "MASTER", as options of the channel begin. */
+const char *sql_option_prefix(const struct instance *in);
 /* Has super_read_only. */
 bool sql_has_super(const struct instance *in);
 bool sql_is_mariadb(const struct instance *in);

@@ -41,7 +41,8 @@ THREADS(start_applier, SQL_START_APPLIER)
 static void
 start_receiver(struct buf *b, const struct sql_ask *a)
 {
-	if (sql_is_mariadb(a->in) || a->step->number == START_KEEPS_TIMEOUT)
+	if (!sql_stop_waits_for_connect(a->in) ||
+	    a->step->number == START_KEEPS_TIMEOUT)
 		sql_threads(b, a->in, SQL_START_RECEIVER);
 	else
 		sql_start_briefly(b, a->in);

@@ -198,7 +198,8 @@ statements(const struct plan *p, const struct step *s, struct buf *out)
 	struct arena sets;
 	size_t n;
 
-	if (in == NULL)
+	if (in == NULL ||
+	    (s->verb == DO_CHANGE_SOURCE && s->number == CHANGE_OTHER_CHANNEL))
 		return 0;
 	ask.at = to.at = place(p, s);
 	to.heartbeat = in->heartbeat_period;

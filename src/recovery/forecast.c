@@ -49,7 +49,24 @@ dead(const struct member *m, struct arena *a)
 
 	out->health.failures = 1;
 	out->health.error_code = ERR_UNREACHABLE;
-	out->health.error = "imagined";
+	if (m->health.failures == 0)
+		out->health.error = "assumed to have failed";
+	else
+		out->health.error = m->health.error;
+	return out;
+}
+
+/* A replica that cannot be stopped is as useless to a failover as a dead one. */
+static const struct member *
+uncontrollable(const struct member *m, struct arena *a)
+{
+	struct instance *in;
+	struct member *out = imagine(m, a, &in);
+
+	out->health.failures = 1;
+	out->health.error_code = ERR_DENIED;
+	out->health.error = arena_printf(a, "the topology account lacks %s",
+	    in->missing_rights);
 	return out;
 }
 
@@ -73,19 +90,44 @@ without_primary(const struct world *w, struct key primary, struct arena *a)
 	const struct member **at = arena_alloc(a, (w->n + 1) * sizeof *at);
 	struct world *out = arena_alloc(a, sizeof *out);
 
-	for (size_t i = 0; i < w->n; i++) {
-		at[i] = w->at[i];
-		if (key_eq(at[i]->in->key, primary))
-			at[i] = dead(at[i], a);
-		else if (key_eq(at[i]->in->source_key, primary))
-			at[i] = bereft(at[i], a);
-	}
 	*out = *w;
 	out->at = at;
+	for (size_t i = 0; i < w->n; i++) {
+		at[i] = w->at[i];
+		if (key_eq(at[i]->in->key, primary)) {
+			out->failure_assumed = at[i]->health.failures == 0;
+			at[i] = dead(at[i], a);
+		} else if (at[i]->in->lacks_failover_rights) {
+			at[i] = uncontrollable(at[i], a);
+		} else if (key_eq(at[i]->in->source_key, primary)) {
+			at[i] = bereft(at[i], a);
+		}
+	}
 	return out;
 }
 
 /* ---- who, and how soon ---- */
+
+/* Why no replica at all can be controlled; NULL if one can. */
+static const char *
+why_denied(struct forecast *f, const struct world *w)
+{
+	const struct instance *denied = NULL;
+	char name[KEY_TEXT_MAX];
+
+	for (size_t i = 0; i < w->n; i++) {
+		const struct instance *in = w->at[i]->in;
+
+		if (!key_eq(in->source_key, f->primary))
+			continue;
+		if (!in->lacks_failover_rights)
+			return NULL;
+		denied = in;
+	}
+	return denied == NULL ? NULL : arena_printf(&f->arena, "the topology "
+	    "account lacks %s on %s", denied->missing_rights,
+	    key_text(denied->key, name));
+}
 
 static void
 make_plan(struct forecast *f, const struct forecast_case *c)
@@ -98,7 +140,9 @@ make_plan(struct forecast *f, const struct forecast_case *c)
 
 	f->planned = plan_make_whole(&f->plan, &r, w, &err) == ERR_NONE &&
 	    !key_is_none(f->plan.chosen);
-	if (!f->planned)
+	if (!f->planned && why_denied(f, w) != NULL)
+		f->refusal = why_denied(f, w);
+	else if (!f->planned)
 		f->refusal = arena_strdup(&f->arena, err.text[0] != '\0' ?
 		    err.text : "nobody is fit to take its place");
 }

@@ -96,8 +96,8 @@ look_reach(struct view *v)
 	if (v->in->missing_rights[0] != '\0')
 		ADD(v, PRIVILEGE, arena_printf(&v->f->arena,
 		    "GRANT %s ON *.* TO %s", v->in->missing_rights,
-		    v->c->account), "our account lacks %s, unless a role gives "
-		    "it", v->in->missing_rights);
+		    v->c->account), "the topology account lacks %s",
+		    v->in->missing_rights);
 }
 
 static void
@@ -173,9 +173,19 @@ look_replica(struct view *v)
 		ADD(v, NO_LOG, in->log_bin ? "log_replica_updates = ON" :
 		    "log_bin", "%s is off", in->log_bin ?
 		    "log_replica_updates" : "log_bin");
-	if (in->gtid_errant[0] != '\0')
+	/* Transactions from another channel only look errant. */
+	if (in->gtid_errant[0] != '\0' && in->channels <= 1)
 		ADD(v, ERRANT, "gtid-errant-inject-empty, or "
 		    "gtid-errant-reset-master", "%.400s", in->gtid_errant);
+	if (in->offline_mode)
+		ADD(v, OFFLINE, "SET GLOBAL offline_mode = OFF",
+		    "offline_mode is ON");
+	if (in->disabled_events > 0)
+		ADD(v, EVENTS, "ALTER EVENT ... ENABLE in PostMasterFailoverProcesses",
+		    "replication has disabled %" PRIu64 " scheduled events",
+		    in->disabled_events);
+	if (in->has_filters)
+		ADD(v, FILTERS, "", "it has replication filters");
 	if (!in->read_only)
 		ADD(v, WRITABLE, "SET GLOBAL read_only = 1", "read_only is "
 		    "off");
@@ -187,6 +197,10 @@ look_acknowledger(struct view *v)
 	if (v->in->relay_log_recovery)
 		ADD(v, RELAY_RECOVERY, "relay_log_recovery = OFF",
 		    "relay_log_recovery is on");
+	else if (v->in->using_mariadb_gtid)
+		ADD(v, RELAY_RECOVERY, "", "MariaDB with GTID discards the relay "
+		    "log at a restart; if the primary is down then, automatic "
+		    "failover is refused");
 	if (v->in->sync_relay_log != 1)
 		ADD(v, RELAY_SYNC, "SET GLOBAL sync_relay_log = 1",
 		    "sync_relay_log is %" PRIu64, v->in->sync_relay_log);

@@ -263,6 +263,15 @@ instance_digest(const struct instance *in)
 }
 
 bool
+instance_has_other_source(const struct instance *in, struct key source)
+{
+	for (size_t i = 0; i < in->other_sources.n; i++)
+		if (key_eq(in->other_sources.at[i], source))
+			return true;
+	return false;
+}
+
+bool
 instance_is_replica(const struct instance *in)
 {
 	return !key_is_none(in->source_key) &&

@@ -132,6 +132,8 @@ void keys_json(struct json *w, struct keys ks);
 void coord_json(struct json *w, const struct coord *c);
 
 /* What follows from the facts alone (inst/instance.go, 3.2.6). */
+/* Whether a channel other than the one that is shown replicates from source. */
+bool instance_has_other_source(const struct instance *in, struct key source);
 bool instance_is_replica(const struct instance *in);
 bool instance_is_running(const struct instance *in); /* both threads run */
 bool instance_is_group_member(const struct instance *in);

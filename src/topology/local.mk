@@ -26,6 +26,7 @@ src_topology_libtopology_a_SOURCES = \
 	%D%/schedule.h \
 	%D%/search.c \
 	%D%/search.h \
+	%D%/server_error.c %D%/server_error.h \
 	%D%/share.c \
 	%D%/share.h \
 	%D%/version.c \

@@ -184,6 +184,8 @@ stmt_start(struct stmt *st)
 	}
 	if (is_torn(st))
 		return;
+	if (s->use_gtid != MODEL_GTID_NO && !s->io_wanted && !s->sql_wanted)
+		model_discard_relay(s);
 	if (io)
 		start_receiver(s);
 	if (sql)
@@ -199,10 +201,13 @@ stmt_start(struct stmt *st)
 static bool
 is_deaf_to_stop(struct stmt *st)
 {
-	if (st->s->mariadb || !model_dials(st->m, st->s))
+	if ((st->s->mariadb && !stmt_at_least(st, 11, 0, 0)) ||
+	    !model_dials(st->m, st->s))
 		return false;
+	/* MariaDB 11.8 waits until the attempt ends. */
 	if (st->ss->waits_until.us == 0)
-		st->ss->waits_until = mono_add(st->now, DUR_S(2));
+		st->ss->waits_until = mono_add(st->now,
+		    DUR_S(st->s->mariadb ? 60 : 2));
 	st->waits = st->now.us < st->ss->waits_until.us;
 	return st->waits;
 }
@@ -219,6 +224,11 @@ stmt_stop(struct stmt *st)
 	if (!take_channel(st) || !may_change_channel(st) ||
 	    (io && is_deaf_to_stop(st)))
 		return;
+	if (sql && s->sql_wanted && s->backup_lock) {
+		stmt_fail(st, 3857, "Cannot stop the replica SQL thread while the "
+		    "instance is locked for backup.");
+		return;
+	}
 	if (io)
 		s->io_wanted = s->connected = false;
 	if (sql) {

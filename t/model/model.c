@@ -268,6 +268,9 @@ model_restart(struct model_server *s, mono_t now)
 	if (s->log_bin && !s->binlog_server)
 		model_log_rotate(&s->binlog);
 	model_log_rotate(&s->relay);
+	s->source_id = 0;
+	if (s->use_gtid != MODEL_GTID_NO)
+		model_discard_relay(s);
 }
 
 void

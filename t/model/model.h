@@ -159,6 +159,7 @@ struct model_server {
 	bool gtid_strict; /* MariaDB */
 	uint32_t domain;  /* likewise */
 	const char *binlog_format;
+	bool backup_lock; /* LOCK INSTANCE FOR BACKUP */
 	bool filters; /* of replication: it has some */
 	bool semi_sync_plugin; /* MySQL: its variables are there */
 	bool semi_sync_source;
@@ -213,6 +214,7 @@ struct model_server {
 	enum model_use_gtid use_gtid; /* MariaDB */
 	bool io_wanted, sql_wanted;  /* started */
 	bool connected;		     /* its receiver, to feed */
+	uint64_t source_id; /* of the last source connected to; 0 after a restart */
 	bool acks;		     /* and as a semi-sync replica */
 	uint64_t dials_for; /* net_timeout when its receiver was started */
 	mono_t dials;	    /* to a source that says nothing, since; 0: no */
@@ -363,6 +365,8 @@ enum model_thread { MODEL_RECEIVER, MODEL_APPLIER };
 void model_fail(struct model_server *s, enum model_thread who, unsigned errnum,
     const char *fmt, ...) __attribute__((format(printf, 4, 5)));
 void model_forget_relay(struct model_server *s);
+/* Drops unapplied transactions; the receiver will fetch them again. */
+void model_discard_relay(struct model_server *s);
 void model_forget_left(struct model *m);
 /* A binlog server begins to copy the log of a source, or goes on; true: there
  * was more. */

@@ -53,6 +53,15 @@ model_forget_relay(struct model_server *s)
 }
 
 void
+model_discard_relay(struct model_server *s)
+{
+	model_log_rotate(&s->relay);
+	model_log_purge(&s->relay, s->relay.file[s->relay.files - 1].number);
+	s->relay_next = s->relay.next;
+	s->read_at = s->exec_at;
+}
+
+void
 model_fail(struct model_server *s, enum model_thread who, unsigned errnum,
     const char *fmt, ...)
 {
@@ -361,6 +370,7 @@ model_connect(struct model *m, struct model_server *s)
 	} else if (begin(s, source)) {
 		s->connected = true;
 		s->feed = source;
+		s->source_id = source->server_id;
 		s->feed_incarnation = source->incarnation;
 		s->feed_log_life = source->log_life;
 		s->acks = s->semi_sync_replica;

@@ -192,6 +192,14 @@ set_net_timeout(struct stmt *st, const char *value)
 	st->s->net_timeout = number(value);
 }
 
+/* The model's I/O thread stops without a connection to its source. */
+static void
+set_kill_timeout(struct stmt *st, const char *value)
+{
+	(void)st;
+	(void)value;
+}
+
 /* ---- of the session ---- */
 
 static void
@@ -261,6 +269,8 @@ static const struct setting {
 	{ "sync_relay_log", BOTH, true, set_sync_relay_log },
 	{ "slave_net_timeout", BOTH, true, set_net_timeout },
 	{ "replica_net_timeout", MYSQL, true, set_net_timeout },
+	{ "rpl_semi_sync_slave_kill_conn_timeout", MARIADB, true,
+	    set_kill_timeout },
 	{ "gtid_next", MYSQL, false, set_gtid_next },
 	{ "sql_mode", BOTH, false, set_sql_mode },
 	{ "lock_wait_timeout", BOTH, false, set_lock_wait },

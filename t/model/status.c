@@ -143,6 +143,8 @@ fill_threads(const struct stmt *st, struct status_row *row, size_t *n)
 	    s->sql_wanted ? "Yes" : "No");
 	ROW("Last_IO_Errno", "Last_IO_Errno", "%u", io ? 0 : s->io_errno);
 	ROW("Last_IO_Error", "Last_IO_Error", "%s", io ? "" : s->io_error);
+	ROW("Master_Server_Id", "Source_Server_Id", "%llu",
+	    (unsigned long long)s->source_id);
 	ROW("Last_SQL_Errno", "Last_SQL_Errno", "%u", s->sql_errno);
 	ROW("Last_SQL_Error", "Last_SQL_Error", "%s", s->sql_error);
 	ROW("Replicate_Ignore_DB", "Replicate_Ignore_DB", "%s",

@@ -141,19 +141,6 @@ no_rows(struct stmt *st)
 	rows_put_result(st->out, columns, 2, 0);
 }
 
-static void
-rights(struct stmt *st)
-{
-	static const char *const columns[] = { "PRIVILEGE_TYPE" };
-	static const char *const granted[] = { "PROCESS", "RELOAD", "SUPER",
-		"READ_ONLY ADMIN", "REPLICATION SLAVE ADMIN",
-		"REPLICATION MASTER ADMIN", "CONNECTION ADMIN" };
-
-	rows_put_result(st->out, columns, 1, MEM_COUNT(granted));
-	for (size_t i = 0; i < MEM_COUNT(granted); i++)
-		stmt_put(st, granted[i]);
-}
-
 /* What probes ask, found by how it begins: no need to read it word by word. */
 static const struct {
 	const char *prefix;
@@ -164,7 +151,8 @@ static const struct {
 	{ "SHOW GLOBAL STATUS WHERE", stmt_show_status },
 	{ "SELECT VARIABLE_NAME, VARIABLE_VALUE FROM "
 	    "performance_schema.global_status WHERE", stmt_show_status },
-	{ "SELECT PRIVILEGE_TYPE", rights },
+	{ "SHOW GRANTS", stmt_grants },
+	{ "SELECT COUNT(*) FROM information_schema.EVENTS", no_rows },
 	{ "SELECT @@global.", stmt_select_variables },
 	{ "SHOW REPLICA STATUS", stmt_replica_status },
 	{ "SHOW SLAVE STATUS", stmt_slave_status },
@@ -212,10 +200,11 @@ static const struct {
 	{ "SHOW MASTER LOGS", old_words, stmt_binary_logs },
 	{ "SHOW BINLOG EVENTS", any, stmt_binlog_events },
 	{ "SHOW RELAYLOG EVENTS", any, stmt_relaylog_events },
-	{ "SHOW GRANTS", any, stmt_grants },
 	{ "SELECT * FROM performance_schema."
 	    "replication_connection_configuration", any,
 	    stmt_connection_configuration },
+	{ "SELECT * FROM performance_schema.replication_applier_configuration",
+	    any, no_rows },
 	{ "SELECT", any, stmt_select },
 };
 

@@ -281,6 +281,7 @@ static enum err_code
 carry_out(struct trial *t, struct field *f)
 {
 	enum err_code code = ERR_INVALID;
+	bool force = false;
 
 	for (int i = 0; i < 2 * TRIES && code != ERR_NONE; i++) {
 		struct model_server *now = writable(f);
@@ -289,7 +290,12 @@ carry_out(struct trial *t, struct field *f)
 			return ERR_NONE;
 		field_look_all(f);
 		now = dead_primary(f);
-		code = field_do(f, t->op, now->address[0].host, NULL);
+		/* Only an operator can accept that; the rows are still checked. */
+		force |= strstr(f->err.text, "discarded its relay log") != NULL;
+		code = field_do_request(f, &(struct plan_request){ .op = t->op,
+		    .server = { now->address[0].host, 3306 }, .target = KEY_NONE,
+		    .pattern = "", .text = "", .user = "", .password = "",
+		    .at = { .file = "" }, .force = force });
 		t->replaced[now->origin] = t->death != MODEL_UP &&
 		    f->run != NULL && run_is_promoted(f->run);
 		if (i == 0 && f->statements > t->reached)

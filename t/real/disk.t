@@ -23,19 +23,33 @@ sub codes {
 	    @{ $trial->daemon->get('/api/replication-analysis')->{Details} };
 }
 
-for my $flavour (qw(mariadb mysql)) {
+# The insert must extend the tablespace, so it hangs before it reaches its commit.
+sub hang_before_commit {
+	my ($disk, $trial) = @_;
+	my $t = $trial->topology;
+	$t->sql('a', 'CREATE TABLE trial.large (b LONGBLOB)');
+	$disk->hang;
+	return $t->session('a', "SELECT 'session ready'; "
+	    . "INSERT INTO trial.large VALUES (REPEAT('x', 1 << 20))");
+}
+
+for my $case ('mariadb', 'mariadb before the commit', 'mysql') {
+	my ($flavour, $before_commit) = split ' ', $case;
 	my $why = Trial->missing($flavour);
-	subtest $flavour => sub {
+	subtest $case => sub {
 		plan skip_all => $why if $why;
 		my $disk = Disk->new;
 		my $trial = Trial->new(flavour => $flavour, semisync => 1,
 		    drawing => Trial::drawing($flavour, 1) =~ s/^a/'a[disk='
 			. $disk->dir . ']'/er);
-		my $began = time;
 		my $told;
 
-		$trial->begin_writing;
-		$disk->hang;
+		my $client = $before_commit && hang_before_commit($disk, $trial);
+		if (!$client) {
+			$trial->begin_writing;
+			$disk->hang;
+		}
+		my $began = time;
 		while (!$told && time < $began + $WITHIN) {
 			select undef, undef, undef, 0.2;
 			$told = codes($trial) =~ /StalledMaster/ && time - $began;
@@ -44,6 +58,7 @@ for my $flavour (qw(mariadb mysql)) {
 		note(sprintf '%.1f s after the disk', $told) if $told;
 		$disk->go_on;
 		my $since = time;
+		$trial->begin_writing if $client;
 		$trial->await_row(sub { $trial->acked(sub { $_[0]{at} > $since }) },
 		    'a row after that');
 		$trial->end_writing;

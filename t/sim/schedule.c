@@ -100,7 +100,8 @@ test_period(void)
 	ok(g.n >= FLEET * 198 && g.n <= FLEET * 200, "200 probes in 1000 s");
 	if (g.n < FLEET * 198 || g.n > FLEET * 200)
 		diag("%zu probes of %d servers", g.n, FLEET);
-	ok(after >= 199 * before && after <= 201 * before,
+	/* Variables, events and privileges are read again every minute or 65 s. */
+	ok(after >= 199 * before + 15 * 3 && after <= 201 * before + 17 * 3,
 	    "and as many times the statements of one probe");
 	ok(g.us[g.n * 99 / 100] <= 5500000, "99%% of the gaps are at most 5.5 s");
 	ok(g.us[0] >= 4500000, "none is below 4.5 s");

@@ -32,9 +32,19 @@ static const struct row rows[] = {
 	{ "who lags has to apply first", "a > b", "a gtid=@a:1-9\n"
 	    "b gtid=@a:1-9 lag=7 read_only=1\n", true, "in about 7.5 s", NULL, NULL },
 	{ "a right that is missing, with the statement", "a > b c", GTID SAFE
-	    "b missing_rights=RELOAD\n", true, "    privilege: b:3306: our "
-	    "account lacks RELOAD, unless a role gives it; GRANT RELOAD ON *.* "
+	    "b missing_rights=RELOAD\n", true, "    privilege: b:3306: the "
+	    "topology account lacks RELOAD; GRANT RELOAD ON *.* "
 	    "TO 'orc'@'%'\n", "privilege: c", NULL },
+	{ "no replica can be controlled", "a > b", "a gtid=@a:1-9\n"
+	    "b gtid=@a:1-9 missing_rights=SUPER lacks_failover_rights=1\n", true,
+	    "NO  shop: the topology account lacks SUPER on b:3306\n", NULL, NULL },
+	{ "one replica cannot be controlled", "a > b c", GTID SAFE
+	    "b missing_rights=SUPER lacks_failover_rights=1\n", true,
+	    "yes shop: a:3306 -> c:3306", NULL, NULL },
+	{ "offline_mode", "a > b c", GTID SAFE "b offline_mode=1\n", true,
+	    "    offline-mode: b:3306", "-> b", NULL },
+	{ "replication filters", "a > b c", GTID SAFE "b has_filters=1\n", true,
+	    "    replication-filters: b:3306", "-> b", NULL },
 	{ "a replica that clients can write to", "a > b c", GTID SAFE
 	    "c read_only=0\n", true, "    writable-replica: c:3306: read_only "
 	    "is off; SET GLOBAL read_only = 1\n", "writable-replica: b", NULL },

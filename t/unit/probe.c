@@ -191,7 +191,9 @@ has_note(const char *part)
 	"/ca.pem|No|1|app|" channel "\n"
 #define MYSQL_UPTIME "SELECT VARIABLE_NAME, VARIABLE_VALUE FROM performance"
 #define MYSQL_COMMON { "SHOW GLOBAL VARIABLES", MYSQL_FIXED, 0 }, \
-	{ "SELECT PRIVILEGE_TYPE", "PRIVILEGE_TYPE\nPROCESS\n", 0 }, \
+	{ "SELECT COUNT(*) FROM information_schema.EVENTS", "n\n2\n", 0 }, \
+	{ "SHOW GRANTS", "Grants\nGRANT USAGE, PROCESS ON *.* TO o\n" \
+	    "GRANT ALL PRIVILEGES ON `shop`.* TO o\nGRANT `role` TO o\n", 0 }, \
 	{ "SELECT @@global", MYSQL_SETTINGS, 0 }, \
 	{ MYSQL_UPTIME, "VARIABLE_NAME|VARIABLE_VALUE\nUptime|77\n" \
 	    "Rpl_semi_sync_source_status|ON\n" \
@@ -220,8 +222,9 @@ test_mysql(void)
 	is_str(in->flavor_name, "MySQL", "flavour");
 	is_str(in->server_uuid, "uuid-1", "uuid");
 	is_str(in->missing_rights, "REPLICATION_SLAVE_ADMIN, RELOAD, "
-	    "SYSTEM_VARIABLES_ADMIN, CONNECTION_ADMIN",
+	    "SYSTEM_VARIABLES_ADMIN, CONNECTION_ADMIN, SYSTEM_USER",
 	    "what a recovery would need besides PROCESS");
+	is_int((int64_t)in->disabled_events, 2, "disabled events");
 	is_int((int64_t)in->server_id, 11, "server id of the main batch");
 	ok(in->read_only && in->super_read_only && in->log_bin &&
 	    in->log_replica_updates, "switches");
@@ -488,7 +491,8 @@ test_group(void)
 	"gtid_current_pos|\ngtid_strict_mode|ON\ngtid_domain_id|0\n" \
 	"rpl_semi_sync_master_enabled|OFF\nrpl_semi_sync_slave_enabled|OFF\n", \
 	    0 }, \
-	{ "SELECT PRIVILEGE_TYPE", "PRIVILEGE_TYPE\n", 0 }, \
+	{ "SELECT COUNT(*) FROM information_schema.EVENTS", "n\n0\n", 0 }, \
+	{ "SHOW GRANTS", "Grants\n", 0 }, \
 	{ "SELECT @@global", "read_only|server_id|gtid_binlog_pos|" \
 	    "gtid_current_pos|gtid_strict_mode|gtid_domain_id|" \
 	    "rpl_semi_sync_master_enabled\nNO_LOCK|7|0-7-9|0-7-9|1|4|1\n", 0 }, \

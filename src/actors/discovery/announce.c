@@ -207,6 +207,7 @@ told_resolve(const struct told *t, const struct directory_snap *snap,
 	in->source_key = resolve(snap, in->source_key);
 	in->group_primary = resolve(snap, in->group_primary);
 	in->replicas = resolve_all(snap, in->replicas, a);
+	in->other_sources = resolve_all(snap, in->other_sources, a);
 	in->group_members = resolve_all(snap, in->group_members, a);
 	return in;
 }

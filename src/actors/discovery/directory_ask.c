@@ -39,7 +39,7 @@ answer_probe(struct ctx *ctx, struct ask ask, struct key key,
 
 static void
 probe_entry(struct directory *d, struct ctx *ctx, struct entry *e, bool added,
-    bool follow, struct ask ask)
+    struct msg_probe_now how, struct ask ask)
 {
 	struct passed *p = mem_zalloc(sizeof *p);
 
@@ -47,13 +47,13 @@ probe_entry(struct directory *d, struct ctx *ctx, struct entry *e, bool added,
 	p->added = added;
 	strcpy(p->key, e->key);
 	p->serial = act_request(ctx, e->actor, probe_now, PROBE_LIMIT,
-	    .follow = follow);
+	    .follow = how.follow, .thorough = how.thorough);
 	HASH_ADD(hh, d->probes, serial, sizeof p->serial, p);
 }
 
 static void
-probe_key(struct directory *d, struct ctx *ctx, struct key key, bool follow,
-    struct ask ask)
+probe_key(struct directory *d, struct ctx *ctx, struct key key,
+    struct msg_probe_now how, struct ask ask)
 {
 	struct entry *e = roster_find(&d->roster, key);
 	bool added;
@@ -71,7 +71,7 @@ probe_key(struct directory *d, struct ctx *ctx, struct key key, bool follow,
 		e = directory_add(d, ctx, key, BY_API);
 	else
 		directory_suggest(ctx, e, key);
-	probe_entry(d, ctx, e, added, follow, ask);
+	probe_entry(d, ctx, e, added, how, ask);
 }
 
 /* Ask e, which has the identity of one that was just reached. */
@@ -99,7 +99,8 @@ directory_on_probe(struct directory *d, struct ctx *ctx, const struct msg *m)
 	const struct msg_server_probe *s = as_server_probe(m);
 	struct key key = { s->host, s->port };
 	struct lookup l = { .port = s->port, .by = BY_API, .asked = true,
-		.follow = s->follow, .ask = ask_of(m) };
+		.how = { .follow = s->follow, .thorough = s->thorough },
+		.ask = ask_of(m) };
 
 	if (!key_valid(key) || strlen(s->host) > KEY_HOST_MAX) {
 		answer_probe(ctx, ask_of(m), key, ERR_INVALID,
@@ -113,7 +114,7 @@ directory_on_probe(struct directory *d, struct ctx *ctx, const struct msg *m)
 	strcpy(l.host, s->host);
 	if (roster_find_filed(&d->roster, key) != NULL ||
 	    !directory_look_up(d, ctx, &l))
-		probe_key(d, ctx, key, s->follow, ask_of(m));
+		probe_key(d, ctx, key, l.how, ask_of(m));
 }
 
 void
@@ -136,7 +137,7 @@ directory_on_resolved(struct directory *d, struct ctx *ctx, const struct msg *m)
 		directory_names_changed(d, ctx,
 		    (struct key){ l->host, l->port }, key);
 	if (l->asked)
-		probe_key(d, ctx, key, l->follow, l->ask);
+		probe_key(d, ctx, key, l->how, l->ask);
 	else if (!directory_filtered(ctx, key, l->by))
 		directory_found(d, ctx, key, l->by);
 	mem_free(l);

@@ -62,7 +62,7 @@ struct lookup { /* a name that must be resolved first */
 	uint32_t port;
 	enum found_by by;
 	bool asked; /* ask is set: a server_probe waits */
-	bool follow;
+	struct msg_probe_now how;
 	struct ask ask;
 	char host[KEY_HOST_MAX + 1];
 };

@@ -28,6 +28,8 @@
 #include "base/mem.h"
 #include "topology/schedule.h"
 
+/* Privileges and rarely changed settings are read again after this time. */
+#define MEMORY_LIFETIME DUR_S(60)
 #define SLOW_AFTER DUR_S(1) /* a probe under way this long is reported */
 #define LOST_AFTER DUR_MS(200)
 #define FORGET_LIMIT DUR_S(10)
@@ -461,6 +463,10 @@ begin_probe(struct inst *in, struct ctx *ctx)
 		c->mysql_discovery_read_timeout_seconds));
 	in->attempted = act_wall(ctx);
 	in->slow = act_after(ctx, SLOW_AFTER, probe_slow);
+	if (in->began.us >= in->memory_expires.us) {
+		probe_memory_expire(&in->memory);
+		in->memory_expires = mono_add(in->began, MEMORY_LIFETIME);
+	}
 	if (can_be_quick(in)) {
 		run_quickly(in, ctx);
 	} else {
@@ -698,6 +704,8 @@ on_probe_now(struct inst *in, struct ctx *ctx, const struct msg *m)
 	}
 	in->ask = mem_resize(in->ask, in->asks + 1, sizeof *in->ask);
 	in->ask[in->asks++] = ask_of(m);
+	if (as_probe_now(m)->thorough)
+		in->memory_expires = (mono_t){ 0 };
 	if (as_probe_now(m)->follow)
 		in->since_announced = ANNOUNCE_EVERY;
 	if (in->state == IDLE)

@@ -18,7 +18,7 @@
 
 #include "mysql/rows.h"
 
-enum { HANGS_AFTER_S = 5 };
+enum { HANGS_AFTER_S = 5, SMALL_INSERT_ROWS = 100 };
 #define STILL_AFTER DUR_S(2)
 /* One that was written to a moment ago, and one that nobody writes to. */
 #define BUSY_FOR DUR_S(60)
@@ -72,9 +72,18 @@ write_question(const struct inst *in, struct buf *b)
 {
 	const char *list = dialect_word(&in->memory.dialect, WORD_PROCESS_LIST);
 
-	buf_printf(b, "SELECT COALESCE(MAX(TIME), 0) FROM %s WHERE STATE IN "
-	    "('Commit', 'waiting for handler commit') AND NOT EXISTS (SELECT 1 "
-	    "FROM %s WHERE STATE LIKE '%%semi-sync ACK%%')", list, list);
+	/*
+	 * MySQL 5.7 commits in the state "query end". A write can also hang before
+	 * its commit, on a page that is being flushed: an INSERT that is small and
+	 * waits for no row lock has no other reason to take seconds.
+	 */
+	buf_printf(b, "SELECT COALESCE(MAX(TIME), 0) FROM %s WHERE (STATE IN "
+	    "('Commit', 'waiting for handler commit', 'query end') OR (STATE = "
+	    "'update' AND TIME >= %d AND ID NOT IN (SELECT trx_mysql_thread_id "
+	    "FROM information_schema.innodb_trx WHERE trx_state = 'LOCK WAIT' "
+	    "OR trx_rows_modified > %d))) AND NOT EXISTS (SELECT 1 "
+	    "FROM %s WHERE STATE LIKE '%%semi-sync ACK%%')", list, HANGS_AFTER_S,
+	    SMALL_INSERT_ROWS, list);
 }
 
 static void

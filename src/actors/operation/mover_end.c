@@ -76,6 +76,9 @@ outcome(const struct mover *mv, struct buf *text)
 
 	if (mv->run != NULL)
 		run_failed(mv->run, &err);
+	/* Steps that failed after a promotion do not fail the operation. */
+	if (err.code == ERR_NONE && mv->run != NULL && run_is_promoted(mv->run))
+		buf_str(text, run_track(mv->run, 0)->left);
 	if (err.code == ERR_NONE)
 		return ERR_NONE;
 	buf_str(text, is_undoing(mv) ? "its process ended" : err.text);
@@ -209,8 +212,8 @@ tell(struct mover *mv, struct ctx *ctx)
 	keep_equals(mv, ctx);
 	audit(mv, ctx, code, buf_text(&text));
 	act_send(ctx, app_of(ctx)->moves, mover_over, .number = mv->number,
-	    .code = code, .error = code != ERR_NONE ? buf_text(&text) : NULL,
-	    .json = buf_text(&json),
+	    .code = code, .error = code != ERR_NONE || text.len > 0 ?
+	    buf_text(&text) : NULL, .json = buf_text(&json),
 	    .tracks = { (const uint8_t *)tracks.data, tracks.len },
 	    .chosen_host = chosen.host, .chosen_port = chosen.port,
 	    .lost = buf_text(&lost), .divergence = p->divergence,

@@ -4,7 +4,9 @@
  * it dead?  Connections that were open before it hung, or before the network was
  * cut, look well for a minute.  So one replica, the witness, is asked to connect
  * anew: when it can, the source lives, and nothing more is done for a while.
- * When it cannot, the others are asked, too, and the analysis says what follows.
+ * The same holds when the source refuses it.  When it cannot, the others are asked,
+ * too, and the analysis says what follows.  A witness that is silent or locked is
+ * replaced by the next replica.
  *
  * That changes replicas, so it is done only where a recovery would be allowed.
  * From: go/logic/topology_recovery.go, 3.2.6, emergency operations, which restart
@@ -22,7 +24,11 @@
 
 #define WITNESS_TIME DUR_MS(500) /* to connect */
 #define WITNESS_AGAIN DUR_MS(100) /* it was not asked to yet */
+#define WITNESS_ANSWERS DUR_MS(500) /* a probe of it */
+/* After the end of DOUBT_AGAIN; by then a replica has tried again by itself. */
+#define RECONNECT_FOR DUR_S(40)
 #define DOUBT_AGAIN DUR_S(30)
+#define REFUSAL_AGAIN DUR_S(5) /* the source has refused the witness */
 #define OWED_AGAIN DUR_S(1)
 /* It could not be asked to: it was locked, or there is something to lose. */
 #define REFUSED_AGAIN DUR_S(1)
@@ -45,6 +51,9 @@ struct doubt {
 	unsigned refusals;
 	uint32_t serial; /* of the look at the witness */
 	mono_t look;	 /* at the witness; unset: not yet */
+	mono_t silent;	 /* the witness is replaced if that look is not answered */
+	uint32_t next;	 /* index of the replica that is tried next as the witness */
+	mono_t reconnect; /* when reconnect() is due; unset: no receiver waits */
 	struct other *other;
 	size_t others;
 	unsigned rounds; /* in which these were asked */
@@ -71,12 +80,12 @@ dead_code(const struct analysis_facts *f)
 	    f->primary ? ANALYSIS_DEAD_PRIMARY : ANALYSIS_DEAD_INTERMEDIATE;
 }
 
-/* It says that it replicates, and can be asked to connect anew. */
+/* It says that its source lives, and can be asked to connect anew. */
 static bool
 can_tell(const struct member *r)
 {
-	return r->health.failures == 0 && instance_is_running(r->in) &&
-	    witness_can_be_asked(r->in);
+	return r->health.failures == 0 && (analysis_is_refused(r->in) ||
+	    (instance_is_running(r->in) && witness_can_be_asked(r->in)));
 }
 
 static const struct member *
@@ -100,23 +109,37 @@ restart_receiver(struct ctx *ctx, const struct failure *f,
 	return trouble_move(ctx, "restart-receiver", r->in->key, KEY_NONE, 0);
 }
 
-/* The first replica that replicates from it, but for one. */
-static uint32_t
-ask_one(struct ctx *ctx, const struct failure *f, const char *but,
-    char witness[KEY_TEXT_MAX])
+/*
+ * Asks the next replica, in turn, to be the witness.  One that the source refuses
+ * already comes first: restarting its receiver breaks nothing.
+ */
+static void
+ask_witness(struct ctx *ctx, struct doubt *d, const struct failure *f)
 {
-	char key[KEY_TEXT_MAX];
+	uint32_t n = f->an->facts.replicas;
 
-	for (uint32_t i = 0; i < f->an->facts.replicas; i++) {
-		const struct member *r = replica(f, i);
+	for (uint32_t i = 0; d->refusals == 0 && i < n; i++)
+		if (can_tell(replica(f, i)) &&
+		    analysis_is_refused(replica(f, i)->in))
+			d->next = i;
+	d->refused = false;
+	d->asked = d->serial = 0;
+	for (uint32_t i = 0; i < n; i++) {
+		const struct member *r = replica(f, d->next++ % n);
 
-		if (!can_tell(r) ||
-		    strcmp(key_text(r->in->key, key), but) == 0)
+		if (!can_tell(r))
 			continue;
-		strcpy(witness, key);
-		return restart_receiver(ctx, f, r);
+		key_text(r->in->key, d->witness);
+		d->asked = restart_receiver(ctx, f, r);
+		break;
 	}
-	return 0;
+	if (d->asked == 0)
+		return;
+	act_log(ctx, d->refusals == 0 ? LOG_NOTICE : LOG_INFO, "%s does not "
+	    "answer, and its replicas say that they replicate: can %s connect "
+	    "to it?", d->text, d->witness);
+	d->look = mono_add(act_now(ctx), WITNESS_TIME);
+	act_after(ctx, WITNESS_TIME, recoveries_doubt);
 }
 
 static struct doubt *
@@ -161,15 +184,8 @@ doubt_raised(struct recoveries *rs, struct ctx *ctx, struct failure *f)
 		return;
 	}
 	d->again = mono_add(act_now(ctx), DOUBT_AGAIN);
-	d->refused = false;
-	d->refusals = 0;
-	d->asked = ask_one(ctx, f, "", d->witness);
-	if (d->asked == 0)
-		return;
-	act_log(ctx, LOG_NOTICE, "%s does not answer, and its replicas say that "
-	    "they replicate: can %s connect to it?", d->text, d->witness);
-	d->look = mono_add(act_now(ctx), WITNESS_TIME);
-	act_after(ctx, WITNESS_TIME, recoveries_doubt);
+	d->refusals = d->next = 0;
+	ask_witness(ctx, d, f);
 }
 
 static struct doubt *
@@ -270,9 +286,91 @@ raise_again(struct recoveries *rs, struct ctx *ctx, struct doubt *d,
 	d->owed = (mono_t){ 0 };
 	if (key_parse(&key, d->text, 3306, a, NULL) != ERR_NONE)
 		return;
-	if (failure_open(&f, ctx, key) && f.an->facts.replicating > 0 &&
+	if (failure_open(&f, ctx, key) && analysis_is_heard(&f.an->facts) &&
 	    !analysis_acts(f.an->code))
 		doubt_raised(rs, ctx, &f);
+	failure_close(&f);
+}
+
+/* A round without a result is followed by another without the usual pause. */
+static void
+replace_witness(struct ctx *ctx, struct doubt *d)
+{
+	struct failure f;
+	struct arena a;
+
+	d->asked = d->serial = 0;
+	arena_init(&a);
+	if (failure_open(&f, ctx, key_of_text(d->text, &a)) && is_missed(&f)) {
+		if (d->refusals++ < REFUSED_MAX)
+			ask_witness(ctx, d, &f);
+		if (d->asked == 0) {
+			d->again = act_now(ctx);
+			owe(ctx, d);
+		}
+	}
+	failure_close(&f);
+	arena_fini(&a);
+}
+
+static bool
+was_asked(const struct doubt *d, const struct member *r)
+{
+	char key[KEY_TEXT_MAX];
+
+	key_text(r->in->key, key);
+	for (size_t i = 0; i < d->others; i++)
+		if (strcmp(d->other[i].text, key) == 0)
+			return true;
+	return strcmp(d->witness, key) == 0;
+}
+
+/* false: the check has not released one of them yet. */
+static bool
+restart_waiting(struct ctx *ctx, const struct doubt *d, const struct failure *f)
+{
+	for (uint32_t i = 0; i < f->an->facts.replicas; i++)
+		if (was_asked(d, replica(f, i)) && control_maintenance(
+			f->control->control, replica(f, i)->in->key) != NULL)
+			return false;
+	for (uint32_t i = 0; i < f->an->facts.replicas; i++) {
+		const struct member *r = replica(f, i);
+
+		if (was_asked(d, r) && r->health.failures == 0 &&
+		    r->in->io_state == THREAD_OTHER)
+			restart_receiver(ctx, f, r);
+	}
+	return true;
+}
+
+static void
+reconnect_later(struct ctx *ctx, struct doubt *d)
+{
+	d->reconnect = mono_add(act_now(ctx), REFUSED_AGAIN);
+	act_after(ctx, REFUSED_AGAIN, recoveries_doubt);
+}
+
+/*
+ * A receiver that could not connect tries again only after SOURCE_CONNECT_RETRY, a
+ * minute by default.  Those that the check has disconnected are restarted as soon as
+ * their source answers again, unless it has been replaced.
+ */
+static void
+reconnect(struct recoveries *rs, struct ctx *ctx, struct doubt *d,
+    struct arena *a)
+{
+	struct key key = key_of_text(d->text, a);
+	const struct trouble *t = trouble_find(rs, key);
+	struct failure f;
+
+	d->reconnect = (mono_t){ 0 };
+	if (failure_open(&f, ctx, key) &&
+	    mono_sub(act_now(ctx), d->again).us < RECONNECT_FOR.us &&
+	    !record_is_left_behind(f.control->control, key) &&
+	    (f.an->facts.sight != SIGHT_SEEN || is_missed(&f) ||
+		(t != NULL && t->state >= BEGINNING) ||
+		!restart_waiting(ctx, d, &f)))
+		reconnect_later(ctx, d);
 	failure_close(&f);
 }
 
@@ -289,6 +387,10 @@ on_recoveries_doubt(struct recoveries *rs, struct ctx *ctx)
 			insist(rs, ctx, d, &a);
 		if (d->owed.us != 0 && act_now(ctx).us >= d->owed.us)
 			raise_again(rs, ctx, d, &a);
+		if (d->reconnect.us != 0 && act_now(ctx).us >= d->reconnect.us)
+			reconnect(rs, ctx, d, &a);
+		if (d->serial != 0 && act_now(ctx).us >= d->silent.us)
+			replace_witness(ctx, d);
 		if (d->look.us == 0)
 			continue;
 		if (act_now(ctx).us < d->look.us) {
@@ -297,6 +399,8 @@ on_recoveries_doubt(struct recoveries *rs, struct ctx *ctx)
 			continue;
 		}
 		d->look = (mono_t){ 0 };
+		d->silent = mono_add(act_now(ctx), WITNESS_ANSWERS);
+		act_after(ctx, WITNESS_ANSWERS, recoveries_doubt);
 		if (key_parse(&key, d->witness, 3306, &a, NULL) == ERR_NONE)
 			d->serial = act_request(ctx, app_of(ctx)->directory,
 			    server_probe, ASK_LIMIT, .host = key.host,
@@ -331,48 +435,63 @@ doubt_asked(struct recoveries *rs, struct ctx *ctx, const struct msg *m)
 	}
 }
 
-/* Another one, if there is one; false: nobody any more. */
-static bool
-ask_another(struct ctx *ctx, struct doubt *d)
-{
-	char last[KEY_TEXT_MAX];
-	struct failure f;
-	struct arena a;
-	struct key key;
-
-	strcpy(last, d->witness);
-	d->refused = false;
-	d->asked = 0;
-	arena_init(&a);
-	if (d->refusals++ < REFUSED_MAX &&
-	    key_parse(&key, d->text, 3306, &a, NULL) == ERR_NONE) {
-		if (failure_open(&f, ctx, key) && is_missed(&f)) {
-			d->asked = ask_one(ctx, &f, last, d->witness);
-			if (d->asked == 0)
-				d->asked = ask_one(ctx, &f, "", d->witness);
-		}
-		failure_close(&f);
-	}
-	arena_fini(&a);
-	return d->asked != 0;
-}
-
 /*
  * Its receiver may not even be stopped yet, where that takes time: what runs
  * still says nothing before the operation is over.
  */
 static bool
-is_undecided(struct ctx *ctx, struct doubt *d, bool runs)
+is_undecided(struct ctx *ctx, struct doubt *d, bool alive)
 {
-	dur_t pause = d->refused ? REFUSED_AGAIN : WITNESS_AGAIN;
-
-	if (!runs || d->asked == 0)
+	if (!alive || d->asked == 0)
 		return false;
-	if (d->refused && !ask_another(ctx, d))
-		return true; /* nobody can tell now */
-	d->look = mono_add(act_now(ctx), pause);
-	act_after(ctx, pause, recoveries_doubt);
+	if (d->refused) {
+		replace_witness(ctx, d);
+		return true;
+	}
+	d->look = mono_add(act_now(ctx), WITNESS_AGAIN);
+	act_after(ctx, WITNESS_AGAIN, recoveries_doubt);
 	return true;
+}
+
+static void
+take_testimony(struct ctx *ctx, struct doubt *d, const struct instance *witness,
+    struct arena *a)
+{
+	bool connected = witness->io_state == THREAD_RUNNING;
+	struct failure f;
+
+	/* Restarting the other replicas could break them in the same way. */
+	if (d->refused && witness->io_state == THREAD_STOPPED &&
+	    witness->last_io_error[0] != '\0' &&
+	    !analysis_failed_to_connect(witness)) {
+		act_log(ctx, LOG_WARNING, "The I/O thread of %s did not restart, "
+		    "so it is not known whether %s is running: %s", d->witness,
+		    d->text, witness->last_io_error);
+		return;
+	}
+	if (analysis_is_refused(witness)) {
+		act_log(ctx, LOG_WARNING, "%s refuses the connection of its "
+		    "replica %s, so it is running and is not failed over. Fix "
+		    "the cause, or that replica stays disconnected: %s", d->text,
+		    d->witness, witness->last_io_error);
+	} else if (is_undecided(ctx, d, connected)) {
+		return;
+	} else
+		act_log(ctx, LOG_NOTICE, "%s %s connect to %s%s", d->witness,
+		    connected ? "can" : "cannot", d->text, connected ?
+		    ": it lives, and is left alone" : "");
+	if (connected)
+		return;
+	/* The error stays until its next attempt, even if the source dies. */
+	if (analysis_is_refused(witness)) {
+		d->again = mono_add(act_now(ctx), REFUSAL_AGAIN);
+		owe(ctx, d);
+		return;
+	}
+	reconnect_later(ctx, d);
+	if (failure_open(&f, ctx, key_of_text(d->text, a)))
+		ask_others(ctx, d, &f);
+	failure_close(&f);
 }
 
 /* What the witness says is published now. */
@@ -380,32 +499,16 @@ void
 doubt_looked(struct recoveries *rs, struct ctx *ctx, const struct msg *m)
 {
 	struct doubt *d = find(rs, m->serial);
-	struct failure f, w;
-	struct key key;
+	struct failure w;
 	struct arena a;
-	bool lives = true;
 
 	if (d == NULL || as_server_probed(m)->code != ERR_NONE)
 		return;
 	d->serial = 0;
 	arena_init(&a);
-	if (key_parse(&key, d->witness, 3306, &a, NULL) == ERR_NONE) {
-		if (failure_open(&w, ctx, key))
-			lives = w.m->in->io_state == THREAD_RUNNING;
-		failure_close(&w);
-	}
-	if (is_undecided(ctx, d, lives)) {
-		arena_fini(&a);
-		return;
-	}
-	act_log(ctx, LOG_NOTICE, "%s %s connect to %s%s", d->witness,
-	    lives ? "can" : "cannot", d->text, lives ?
-	    ": it lives, and is left alone" : "");
-	if (!lives && key_parse(&key, d->text, 3306, &a, NULL) == ERR_NONE) {
-		if (failure_open(&f, ctx, key))
-			ask_others(ctx, d, &f);
-		failure_close(&f);
-	}
+	if (failure_open(&w, ctx, key_of_text(d->witness, &a)))
+		take_testimony(ctx, d, w.m->in, &a);
+	failure_close(&w);
 	arena_fini(&a);
 }
 

@@ -11,6 +11,7 @@
 #include "actors/recovery/recoveries_state.h"
 #include "base/mem.h"
 #include "control/record.h"
+#include "topology/server_error.h"
 
 /* The reconciler repeats its request more often than this. */
 #define FENCE_WANTED DUR_S(1)
@@ -24,6 +25,7 @@ struct fence {
 	struct guard guard;
 	mono_t done;   /* it was made read-only; 0: not yet */
 	mono_t wanted; /* when it was last requested */
+	unsigned reported; /* the error number that was last logged */
 };
 
 static struct fence *
@@ -78,6 +80,23 @@ is_fenced(struct ctx *ctx, struct fence *e)
 	arena_fini(&a);
 }
 
+/* The server is running, so it may be accepting writes. */
+static void
+report_refusal(struct ctx *ctx, struct fence *e,
+    const struct msg_session_reply *r)
+{
+	/* The fencing operation ends the writes that read_only waits for. */
+	enum { ERROR_LOCK_WAIT = 1205 };
+
+	if (!server_error_proves_life(r->errnum) || r->errnum == e->reported ||
+	    r->errnum == ERROR_LOCK_WAIT)
+		return;
+	e->reported = r->errnum;
+	act_log(ctx, LOG_ERROR, "Cannot fence former primary %s, which is running "
+	    "and may accept writes: %s. Set read_only on it, or stop it", e->text,
+	    r->error);
+}
+
 void
 fence_said(struct recoveries *rs, struct ctx *ctx, const struct msg *m)
 {
@@ -89,6 +108,8 @@ fence_said(struct recoveries *rs, struct ctx *ctx, const struct msg *m)
 	HASH_ITER (hh, rs->fences, e, next)
 		if (e->guard.said == m->serial && m->serial != 0)
 			break;
+	if (e != NULL && m->type == MSG_session_reply)
+		report_refusal(ctx, e, as_session_reply(m));
 	if (e != NULL && guard_take(&e->guard, ctx, m))
 		is_fenced(ctx, e);
 }

@@ -228,7 +228,7 @@ is_still_gone(const struct failure *f)
 
 	return a != NULL && (a->sight == SIGHT_UNSEEN ||
 	    a->sight == SIGHT_GONE) && a->unsettled == 0 && a->valid > 0 &&
-	    a->replicating == 0;
+	    !analysis_is_heard(a);
 }
 
 void

@@ -239,8 +239,10 @@ begin_detect(struct recovery *r, struct ctx *ctx)
 		    .cluster = r->cluster, .alias = r->alias,
 		    .replica_count = f.an->facts.replicas,
 		    .replicas = f.replicas, .node = app_of(ctx)->hostname,
-		    .token = app_of(ctx)->token, .period = DUR_S(60 * (int64_t)
-			c->config->failure_detection_period_block_minutes));
+		    .token = app_of(ctx)->token,
+		    /* A switchover must not hide a real failure that follows. */
+		    .period = recovery_is_graceful(r) ? DUR_ZERO : DUR_S(60 *
+			(int64_t)c->config->failure_detection_period_block_minutes));
 		r->serial = recovery_command(ctx, &b);
 	}
 	if (r->forced)
@@ -301,8 +303,10 @@ begin_settle(struct recovery *r, struct ctx *ctx)
 	char chosen[KEY_TEXT_MAX];
 	struct buf b = { 0 };
 
-	if (r->promoted)
+	if (r->promoted) {
 		recovery_lost(r, ctx);
+		recovery_report_events(r, ctx);
+	}
 	/* Some were lost only after the promotion. */
 	command_pack(&b, amend_recovery, .at = act_wall(ctx), .uid = r->uid,
 	    .token = r->owner, .lost = r->lost,
@@ -311,6 +315,8 @@ begin_settle(struct recovery *r, struct ctx *ctx)
 	buf_init(&b);
 	if (!good && r->err.code == ERR_NONE)
 		err_set(&r->err, ERR_NOT_FOUND, "nobody took its place");
+	if (r->err.code == ERR_NONE && r->failed_steps[0] != '\0')
+		err_set(&r->err, ERR_SERVER, "%s", r->failed_steps);
 	recovery_say(r, ctx, "%s: %s%s%s", good ? "recovered" : "failed", good ?
 	    key_text(r->chosen, chosen) : r->err.text, good &&
 	    r->err.code != ERR_NONE ? "; " : "", good ? r->err.text : "");
@@ -472,6 +478,8 @@ on_move_ran(struct recovery *r, struct ctx *ctx, const struct msg *m)
 		return;
 	r->moving = false;
 	r->json = arena_strdup(&r->arena, ran->json);
+	if (ran->code == ERR_NONE && ran->error != NULL)
+		r->failed_steps = arena_strdup(&r->arena, ran->error);
 	recovery_take_tracks(r, ran->tracks);
 	if (ran->code != ERR_NONE)
 		recovery_fail(r, ctx, (enum err_code)ran->code, ran->error);
@@ -624,7 +632,7 @@ init(void *self, struct ctx *ctx, const void *arg)
 
 	(void)arg;
 	arena_init(&r->arena);
-	r->uid = r->op = r->at = r->lost = r->took = "";
+	r->uid = r->op = r->at = r->lost = r->took = r->failed_steps = "";
 	r->json = "{}";
 	r->chosen = r->target = KEY_NONE;
 	r->term = raft_acting(ctx);

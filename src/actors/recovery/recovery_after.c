@@ -42,6 +42,22 @@ recovery_rename(const struct recovery *r, struct ctx *ctx)
 	failure_close(&f);
 }
 
+/* ---- scheduled events ---- */
+
+void
+recovery_report_events(struct recovery *r, struct ctx *ctx)
+{
+	char name[KEY_TEXT_MAX];
+	struct failure f;
+
+	if (failure_open(&f, ctx, r->chosen) && f.m->in->disabled_events > 0)
+		recovery_say(r, ctx, "%llu scheduled events stay disabled on the new "
+		    "primary %s. Enable them with ALTER EVENT ... ENABLE",
+		    (unsigned long long)f.m->in->disabled_events,
+		    key_text(r->chosen, name));
+	failure_close(&f);
+}
+
 /* ---- downtime ---- */
 
 /* What was said of it when it had been replaced, or lost, is past. */
@@ -155,9 +171,16 @@ recovery_take_tracks(struct recovery *r, struct bin tracks)
 	struct pcur cur = move_tracks(tracks);
 	struct move_track t;
 
-	while (move_track_next(&cur, &t))
+	while (move_track_next(&cur, &t)) {
+		const char *why = t.end == TRACK_FAILED ? t.why : t.left;
+
 		r->not_turned |= t.end == TRACK_FAILED &&
 		    key_eq(t.key, r->failed);
+		if (why[0] != '\0' && strstr(r->failed_steps, why) == NULL)
+			r->failed_steps = arena_printf(&r->arena, "%s%s%s",
+			    r->failed_steps, r->failed_steps[0] != '\0' ? "; " : "",
+			    why);
+	}
 }
 
 /*

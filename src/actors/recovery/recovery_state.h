@@ -59,6 +59,7 @@ struct recovery {
 	uint32_t acks; /* that its first commits wait for */
 	const char *took; /* others: host:port, by commas */
 	bool not_turned;  /* who failed, or handed over, to the new primary */
+	const char *failed_steps; /* of a plan that succeeded as a whole; or "" */
 	struct err err;
 };
 
@@ -99,6 +100,7 @@ void recovery_compare_wish(struct recovery *r, struct ctx *ctx);
 void recovery_route(const struct recovery *r, struct ctx *ctx);
 void recovery_rename(const struct recovery *r, struct ctx *ctx);
 void recovery_replaced(const struct recovery *r, struct ctx *ctx);
+void recovery_report_events(struct recovery *r, struct ctx *ctx);
 void recovery_lost(struct recovery *r, struct ctx *ctx);
 /* Of move_ran. */
 void recovery_take_tracks(struct recovery *r, struct bin tracks);

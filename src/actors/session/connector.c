@@ -60,6 +60,7 @@ options_of(const struct config *c, const struct msg_dial_run *r)
 		.cert_file = mutual ? c->mysql_topology_ssl_cert_file : "",
 		.key_file = mutual ? c->mysql_topology_ssl_private_key_file :
 				     "",
+		.own_session = true,
 		.packet_max = packet > 0 ? (size_t)packet : 0,
 	};
 }

@@ -5,6 +5,7 @@ src_plan_libplan_a_SOURCES += \
 	%D%/journal_rest.c \
 	%D%/run.c \
 	%D%/run.h \
+	%D%/run_applier.c \
 	%D%/run_authorize.c \
 	%D%/run_channel.c \
 	%D%/run_clients.c \
@@ -14,6 +15,7 @@ src_plan_libplan_a_SOURCES += \
 	%D%/run_impl.h \
 	%D%/run_lane.c \
 	%D%/run_logs.c \
+	%D%/run_other_channel.c \
 	%D%/run_release.c \
 	%D%/run_semi.c \
 	%D%/run_server.c \

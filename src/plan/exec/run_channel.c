@@ -15,6 +15,7 @@
 
 #include "base/mem.h"
 #include "mysql/rows.h"
+#include "plan/channel_options.h"
 #include "topology/position/coord.h"
 
 /* Its threads run. */
@@ -211,13 +212,27 @@ seen_target(struct lane *l)
 	return SEEN_NO;
 }
 
+/* A server without a channel gets one of that name. */
+static const struct instance *
+with_channel(struct lane *l, const char *name)
+{
+	struct instance *in;
+
+	if (in_of(l)->channels > 0 || name[0] == '\0')
+		return in_of(l);
+	in = arena_alloc(&l->arena, sizeof *in);
+	*in = *in_of(l);
+	in->channel_name = name;
+	return in;
+}
+
 static void
 add_change(struct lane *l)
 {
 	struct buf b;
 
 	buf_init(&b);
-	sql_change_source(&b, in_of(l), &l->target);
+	sql_change_source(&b, with_channel(l, lane_step(l)->text), &l->target);
 	list_add(l, buf_text(&b));
 	buf_fini(&b);
 }
@@ -404,6 +419,7 @@ on_channel_read(struct lane *l)
 		return;
 	}
 	l->elsewhere = !channel_is(in_of(l), &l->target);
+	l->target.applier_runs = thread_is_on(in_of(l)->sql_state);
 	l->target.heartbeat = was.heartbeat;
 	l->target.gtid_only = was.gtid_only;
 	remember_channel(l, &was);
@@ -504,7 +520,11 @@ begin_change(struct lane *l)
 	const struct instance *in = in_of(l);
 	struct plan_at at = s->at;
 
-	if (!both_stopped(in)) {
+	if (s->verb == DO_CHANGE_SOURCE && s->number == CHANGE_OTHER_CHANNEL) {
+		begin_other_channel(l);
+		return;
+	}
+	if (!lane_is_stopped(l)) {
 		if (may_stop_again(l))
 			threads_set(l, false, false, false, step_begin);
 		else
@@ -631,7 +651,8 @@ set_credentials(struct lane *l, const struct sql_account *account)
 	l->list_secret = true;
 	buf_init(&text);
 	wanted.no_key_request = l->run->world->policy->no_key_request;
-	sql_credentials(&text, in_of(l), &wanted);
+	sql_credentials(&text, with_channel(l, wanted.like != NULL ?
+	    wanted.like->channel_name : ""), &wanted);
 	list_add(l, buf_text(&text));
 	buf_fini(&text);
 	list_send(l, on_credentials_set);
@@ -640,7 +661,7 @@ set_credentials(struct lane *l, const struct sql_account *account)
 static void
 on_credentials_read(struct lane *l)
 {
-	struct sql_account got = { .user = "" };
+	struct sql_account got = { .user = "", .options = l->options };
 	const char **to[] = { &got.user, &got.password, &got.ca, &got.cert,
 		&got.key };
 	struct rows rows;
@@ -693,13 +714,43 @@ read_credentials(struct lane *l, unsigned from)
 	buf_fini(&b);
 }
 
+static void
+on_options_read(struct lane *l)
+{
+	struct buf b = { 0 };
+
+	if (l->reply->code != ERR_NONE)
+		plan_warn(l->run->plan, "Compression, GTID_ONLY and applier options "
+		    "were not copied from %s: %s", run_name(l->run,
+			lane_step(l)->to), l->reply->error);
+	else
+		channel_options_text(&b, l->reply->rows, in_of(l));
+	l->options = arena_strdup(&l->arena, buf_text(&b));
+	buf_fini(&b);
+	read_credentials(l, lane_step(l)->to);
+}
+
+static void
+read_options(struct lane *l, unsigned from)
+{
+	struct buf b = { 0 };
+
+	channel_options_query(&b, run_in(l->run, from));
+	lane_query(l, from, buf_text(&b), lane_left(l), false, on_options_read);
+	buf_fini(&b);
+}
+
 void
 begin_credentials(struct lane *l)
 {
 	const struct step *s = lane_step(l);
 
+	l->options = NULL;
 	if (!both_stopped(in_of(l))) {
 		lane_fail(l, ERR_INVALID, "its replication threads run");
+	} else if (s->to != PLAN_NOBODY && s->number != 0 &&
+	    !sql_is_mariadb(in_of(l))) {
+		read_options(l, s->to);
 	} else if (s->to != PLAN_NOBODY) {
 		read_credentials(l, s->to);
 	} else

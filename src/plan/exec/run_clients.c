@@ -45,24 +45,47 @@ clients_is_one(const struct rows *r, const char *us)
 	    strncasecmp(command, "Binlog Dump", strlen("Binlog Dump")) != 0;
 }
 
+/* Behind leading blanks, parentheses and comments. */
+static const char *
+first_word(const char *text)
+{
+	for (;;) {
+		const char *end;
+
+		text += strspn(text, " \t\r\n(");
+		if (text[0] == '#' || strncmp(text, "-- ", 3) == 0)
+			text += strcspn(text, "\n");
+		else if (strncmp(text, "/*", 2) == 0 && text[2] != '!' &&
+		    (end = strstr(text + 2, "*/")) != NULL)
+			text = end + 2;
+		else
+			return text;
+	}
+}
+
 /*
  * Statements that read hold nobody up.  What a statement does is told by its
  * first word; who reads for update writes.
  */
+bool
+clients_only_reads(const struct rows *r)
+{
+	static const char *const reads[] = { "select", "show", "set ", "with" };
+	const char *text = first_word(clients_get(r, "Info"));
+
+	for (size_t i = 0; i < MEM_COUNT(reads); i++)
+		if (strncasecmp(text, reads[i], strlen(reads[i])) == 0)
+			return strcasestr(text, "for update") == NULL;
+	return false;
+}
+
 static bool
 writes_long(const struct rows *r, int64_t seconds)
 {
-	static const char *const reads[] = { "select", "show", "set ", "with" };
-	const char *text = clients_get(r, "Info");
-
-	if (strtoll(clients_get(r, "Time"), NULL, 10) < seconds ||
-	    text[0] == '\0' ||
-	    strcasecmp(clients_get(r, "Command"), "Sleep") == 0)
-		return false;
-	for (size_t i = 0; i < MEM_COUNT(reads); i++)
-		if (strncasecmp(text, reads[i], strlen(reads[i])) == 0)
-			return strcasestr(text, "for update") != NULL;
-	return true;
+	return strtoll(clients_get(r, "Time"), NULL, 10) >= seconds &&
+	    clients_get(r, "Info")[0] != '\0' &&
+	    strcasecmp(clients_get(r, "Command"), "Sleep") != 0 &&
+	    !clients_only_reads(r);
 }
 
 /* Our account is that of the connection whose number came first. */
@@ -166,6 +189,25 @@ seen_fenced(struct lane *l)
 	return is_fenced(l) ? SEEN_YES : SEEN_NOT_YET;
 }
 
+/*
+ * A KILL fails if the client has left, or if it is a system account and ours is
+ * not. Drops it and the statements before it; false if another statement failed.
+ */
+static bool
+skip_refused_kill(struct lane *l)
+{
+	enum { SESSION_SETTINGS = 2 }; /* statements before the list */
+	size_t done = rows_results(l->reply->rows);
+
+	if (l->reply->errnum != ERROR_NO_THREAD &&
+	    l->reply->errnum != ERROR_NOT_OWNER)
+		return false;
+	for (size_t i = SESSION_SETTINGS; i <= done &&
+	     l->list_at < l->list_optional; i++)
+		l->list_at += strlen(l->list.data + l->list_at) + 1;
+	return done >= SESSION_SETTINGS;
+}
+
 static void
 on_breath(struct lane *l)
 {
@@ -176,9 +218,7 @@ on_breath(struct lane *l)
 		look_until(l, seen_fenced, lane_done);
 		return;
 	}
-	/* Where clients come and go, one is always gone before it is ended. */
-	if (refused && r->errnum == ERROR_NO_THREAD) {
-		list_begin(l);
+	if (refused && skip_refused_kill(l)) {
 		breathe(l);
 		return;
 	}
@@ -198,14 +238,11 @@ on_breath(struct lane *l)
 static void
 breathe(struct lane *l)
 {
-	struct sql_ask ask = { .super = l->run->world->policy->super_read_only
-	    || lane_step(l)->number != 0 };
 	struct buf b;
 
-	list_step(l, &ask);
 	buf_init(&b);
 	buf_str(&b, "SET SESSION lock_wait_timeout = 1");
-	for (size_t at = 0; at < l->list.len;
+	for (size_t at = l->list_at; at < l->list.len;
 	     at += strlen(l->list.data + at) + 1) {
 		run_said(l, l->list.data + at);
 		buf_printf(&b, "\n;\n%s", l->list.data + at);
@@ -219,6 +256,8 @@ static void
 on_clients(struct lane *l)
 {
 	bool semi_sync = run_in(l->run, l->server)->semi_sync_source_enabled;
+	struct sql_ask ask = { .super = l->run->world->policy->super_read_only
+	    || lane_step(l)->number != 0 };
 
 	if (l->reply->code == ERR_NONE && semi_sync && release_stuck(l))
 		return;
@@ -226,6 +265,8 @@ on_clients(struct lane *l)
 		list_kills(l, 0);
 	else
 		list_begin(l);
+	list_mark_optional(l);
+	list_step(l, &ask);
 	breathe(l);
 }
 

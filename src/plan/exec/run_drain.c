@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * While a server applies what it has received, to become the primary: does it get
- * on?  One that does not for as long as lag is reasonable is given up.
+ * on?  One that does not for as long as lag is reasonable is given up, unless it
+ * is executing a long transaction.
  *
  * When a source dies under a transaction, replicas have received a part of it: by
  * file and position the applier never gets to where the receiver was.  When it
@@ -12,6 +13,7 @@
 #include "plan/exec/run_impl.h"
 
 #include <string.h>
+#include <strings.h>
 
 #include "base/mem.h"
 #include "mysql/rows.h"
@@ -51,25 +53,37 @@ is_idle(const char *state)
 	return false;
 }
 
-/* All threads that apply wait for more. */
+/* Waits for locks, for acknowledgements and for the disk do not count. */
 static bool
-waits_for_more(const struct lane *l)
+is_working(const char *state)
 {
-	size_t threads = 0, waiting = 0;
+	return state[0] != '\0' && !is_idle(state) &&
+	    strcasestr(state, "wait") == NULL && strcasecmp(state, "Commit") != 0;
+}
+
+struct appliers {
+	size_t all, idle, working;
+};
+
+static struct appliers
+count_appliers(const struct lane *l)
+{
+	struct appliers n = { 0 };
 	struct rows rows;
 
 	rows_init(&rows, l->reply->rows);
 	while (rows_next_result(&rows))
 		while (rows_next(&rows)) {
-			const char *user = rows_get(&rows, "User");
-			const char *state = rows_get(&rows, "State");
+			const char *state = clients_get(&rows, "State");
 
-			if (user == NULL || strcmp(user, "system user") != 0)
+			if (strcmp(clients_get(&rows, "User"), "system user") != 0 ||
+			    strcmp(clients_get(&rows, "Command"), "Daemon") == 0)
 				continue;
-			threads++;
-			waiting += state != NULL && is_idle(state);
+			n.all++;
+			n.idle += is_idle(state);
+			n.working += is_working(state);
 		}
-	return threads > 0 && waiting == threads;
+	return n;
 }
 
 static void
@@ -77,15 +91,14 @@ on_threads_told(struct lane *l)
 {
 	dur_t stood = mono_sub(l->run->now, l->stood_since);
 	dur_t most = l->run->world->policy->lag;
+	struct appliers n = count_appliers(l);
 
 	if (most.us < STALL_MIN.us)
 		most = STALL_MIN;
-	if (l->reply->code == ERR_NONE && l->wait_gtid == NULL &&
-	    waits_for_more(l)) {
-		run_say(l->run, "%s: it was sent a part of a transaction last, "
-		    "which does not count", run_name(l->run, l->server));
-		l->wait_end(l);
-	} else if (stood.us >= most.us)
+	if (l->reply->code == ERR_NONE && l->wait_gtid == NULL && n.all > 0 &&
+	    n.idle == n.all)
+		applier_drop_partial(l);
+	else if (stood.us >= most.us && n.working == 0)
 		lane_fail(l, ERR_TIMEOUT, "its applier has not advanced for %lld "
 		    "s", (long long)(stood.us / 1000000));
 	else

@@ -24,12 +24,16 @@ enum {
 };
 /* "Could not initialize master info structure" */
 enum { ERROR_INFO_STRUCTURE = 1201 };
+/* "Access denied; you need (at least one of) the ... privilege(s)" */
+enum { ERROR_NO_PRIVILEGE = 1227 };
 /* A statement may take so much longer than the wait that it holds. */
 #define RUN_SLACK DUR_S(10)
 /* A server that gets to a text later than this leaves it. */
 #define RUN_ARRIVES DUR_S(5)
 /* To wait for a moment in which a replica is close behind. */
 #define RUN_LEVEL DUR_S(8)
+/* A switchover that would block writes for longer is refused. */
+#define RUN_LEVEL_ENOUGH DUR_S(1)
 /* For a receiver to connect. */
 #define RUN_PATIENCE DUR_S(12)
 /* A receiver that names an error gets this long to get over it. */
@@ -107,6 +111,8 @@ struct run_server {
 	bool found; /* its threads were remembered: */
 	bool found_io, found_sql;
 	bool found_connecting; /* its receiver was on, but not connected */
+	bool denied; /* the last statement was refused for lack of a privilege */
+	bool keeps_applier; /* the run leaves it running: run_applier.c */
 	bool until; /* START UNTIL was sent: its applier may stop by itself */
 	mono_t said; /* when the last text was sent; 0: none was */
 	struct coord matched; /* by MATCH; file "" */
@@ -154,6 +160,7 @@ struct lane {
 	/* statements to send */
 	struct buf list;
 	size_t list_at;
+	size_t list_optional; /* a refused statement before this offset is skipped */
 	lane_fn *list_end;
 	bool list_secret;
 	unsigned again;
@@ -163,6 +170,7 @@ struct lane {
 	unsigned restarts; /* of a step that must not fail */
 	unsigned stops;	 /* of threads that a restart had started */
 	bool late;	 /* the time to decide was given */
+	bool patient;	 /* the step may take its full time, even in a failover */
 	bool unseen;	 /* the step's server did not answer, and need not */
 	struct err trouble; /* the last one */
 	mono_t trouble_since; /* a receiver's error was first seen */
@@ -172,6 +180,7 @@ struct lane {
 	unsigned phase;
 	struct coord at;
 	struct sql_source target;
+	const char *options; /* that are copied with the credentials */
 	bool domains; /* MariaDB: the channel has lists of them */
 	bool elsewhere; /* it led to another source before, or otherwise */
 	struct run_equal equal; /* shown when that succeeds; no file: nothing */
@@ -286,6 +295,8 @@ void step_plain(struct lane *l);
 /* Put a statement on the lane's list (empty after list_begin()). */
 void list_begin(struct lane *l);
 void list_add(struct lane *l, const char *text);
+/* A refusal of any statement added so far does not end the list. */
+void list_mark_optional(struct lane *l);
 void list_step(struct lane *l, const struct sql_ask *more);
 /* Keep the journal, send the list, then go on in end. */
 void list_send(struct lane *l, lane_fn *end);
@@ -326,6 +337,16 @@ lane_fn begin_stop, begin_stop_receiver, begin_stop_applier, begin_start,
 void threads_set(struct lane *l, bool io, bool sql, bool lenient,
     lane_fn *after);
 
+/* run_applier.c */
+/* After a refused stop: whether the run goes on with the applier running. */
+bool applier_keep_if_locked(struct lane *l);
+/* Before a replica is stopped to follow the new primary. */
+void applier_keep_if_busy(struct lane *l);
+/* Whether the lane's server is stopped enough to change its source. */
+bool lane_is_stopped(struct lane *l);
+/* Each stops an applier that has nothing more to apply, and ends the step. */
+lane_fn applier_stop_drained, applier_drop_partial;
+
 /* run_semi.c: what a replica's own side of semi-sync should be. */
 enum semi { SEMI_ASIS, SEMI_ON, SEMI_OFF };
 enum semi run_semi_sync(struct run *r, unsigned server);
@@ -350,11 +371,12 @@ void run_log_free(struct run_log *c); /* NULL is fine */
 
 /* run_clients.c, of the answer to SHOW PROCESSLIST */
 #define CLIENTS_QUERY "SELECT CONNECTION_ID() AS me\n;\nSHOW PROCESSLIST"
-enum { ERROR_NO_THREAD = 1094 };
+enum { ERROR_NO_THREAD = 1094, ERROR_NOT_OWNER = 1095 };
 struct rows;
 const char *clients_get(const struct rows *r, const char *column); /* NULL as "" */
 const char *clients_us(const struct lane *l); /* our account */
 bool clients_is_one(const struct rows *r, const char *us);
+bool clients_only_reads(const struct rows *r); /* its present statement */
 void clients_ask(struct lane *l, lane_fn *then);
 lane_fn look_fenced; /* and go on until it is */
 
@@ -387,6 +409,9 @@ bool channel_is(const struct instance *in, const struct sql_source *s);
 /* How a change of source reads afterwards; false: it cannot be forced. */
 bool channel_choose(const struct step *s, const struct instance *in,
     enum sql_by *by);
+
+/* run_other_channel.c */
+lane_fn begin_other_channel;
 
 /* run_server.c, run_logs.c */
 void run_remember_gone(struct lane *l); /* it cannot be taken back */

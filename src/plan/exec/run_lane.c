@@ -74,7 +74,7 @@ static bool
 has_time_to_decide(const struct lane *l)
 {
 	return !run_is_in_haste(l->run) || (l->state == LANE_STEP &&
-		l->step == l->run->plan->no_return);
+		(l->patient || l->step == l->run->plan->no_return));
 }
 
 void

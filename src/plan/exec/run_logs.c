@@ -76,6 +76,8 @@ on_injected(struct lane *l)
 	if (r->code == ERR_SERVER || r->code == ERR_DENIED) {
 		err_set(&l->trouble, r->code, "an empty transaction: %s",
 		    r->error);
+		if (l->count == 0)
+			run_forget_before(l->run, BEFORE_GONE, l->server);
 		lane_query(l, l->server, "ROLLBACK\n;\n"
 		    "SET SESSION GTID_NEXT = 'AUTOMATIC'", lane_left(l), false,
 		    on_reset_next);
@@ -226,6 +228,8 @@ on_workers_read(struct lane *l)
 static void
 on_counter_set(struct lane *l)
 {
+	if (l->trouble.code != ERR_NONE && !l->unknown)
+		run_forget_before(l->run, BEFORE_GONE, l->server);
 	if (l->trouble.code != ERR_NONE)
 		lane_fail(l, l->trouble.code, "%s", l->trouble.text);
 	else

@@ -107,8 +107,20 @@ list_kill(struct lane *l, int64_t id)
 	list_add(l, arena_printf(&l->arena, "KILL %lld", (long long)id));
 }
 
+enum activity { IDLE, ACTIVE, WAITS_FOR_ACK };
+
+/* A session that only reads has no commit that could be acknowledged. */
+static enum activity
+activity_of(const struct rows *r)
+{
+	if (is_waiting(r))
+		return WAITS_FOR_ACK;
+	return strcmp(clients_get(r, "Command"), "Sleep") == 0 ||
+	    clients_only_reads(r) ? IDLE : ACTIVE;
+}
+
 static void
-list_clients(struct lane *l, bool waiting)
+list_clients(struct lane *l, enum activity activity)
 {
 	const char *us = clients_us(l);
 	struct rows r;
@@ -117,7 +129,7 @@ list_clients(struct lane *l, bool waiting)
 	while (rows_next_result(&r))
 		while (rows_next(&r))
 			if (rows_has(&r, "Command") && may_be_told(&r, us) &&
-			    is_waiting(&r) == waiting)
+			    activity_of(&r) == activity)
 				list_kill(l, number_of(&r, "Id"));
 }
 
@@ -189,8 +201,8 @@ on_sent_away(struct lane *l)
 	} else if (l->errnum == ERROR_NO_THREAD) {
 		list_skip(l, on_sent_away);
 	} else {
-		lane_fail(l, l->trouble.code, "a client would be told that a "
-		    "replica has its commit: %s", l->trouble.text);
+		lane_fail(l, l->trouble.code, "cannot disconnect a client whose "
+		    "commit no replica has received (grant SYSTEM_USER): %s", l->trouble.text);
 	}
 }
 
@@ -211,8 +223,10 @@ release_stuck(struct lane *l)
 		return true;
 	}
 	l->count = waits && !is_mariadb(l) ? holder : 0;
-	list_clients(l, false);
-	list_clients(l, true);
+	list_clients(l, IDLE);
+	list_mark_optional(l);
+	list_clients(l, ACTIVE);
+	list_clients(l, WAITS_FOR_ACK);
 	list_send_unkept(l, on_sent_away);
 	return true;
 }
@@ -238,6 +252,7 @@ on_pending(struct lane *l)
 			    strcmp(clients_get(&r, "User"), us) == 0 &&
 			    strstr(clients_get(&r, "Info"), "read_only = 1") != NULL)
 				list_kill(l, number_of(&r, "Id"));
+	list_mark_optional(l);
 	list_send_unkept(l, l->wait_end);
 }
 

@@ -77,7 +77,7 @@ void
 list_begin(struct lane *l)
 {
 	buf_reset(&l->list);
-	l->list_at = 0;
+	l->list_at = l->list_optional = 0;
 	l->list_secret = false;
 	l->again = 0;
 	l->unknown = l->begun_anew = false;
@@ -89,6 +89,12 @@ list_add(struct lane *l, const char *text)
 {
 	buf_str(&l->list, text);
 	buf_chr(&l->list, '\0');
+}
+
+void
+list_mark_optional(struct lane *l)
+{
+	l->list_optional = l->list.len;
 }
 
 /* What is shown of it. */
@@ -153,6 +159,7 @@ on_sent(struct lane *l)
 	const char *text = l->list.data + l->list_at;
 	const struct run_reply *r = l->reply;
 
+	run_server(l->run, l->server)->denied = r->errnum == ERROR_NO_PRIVILEGE;
 	if (is_for_channel(text))
 		run_server(l->run, l->server)->unanswered = leaves_open(r) &&
 		    !was_not_sent(r) && r->code != ERR_SERVER;
@@ -160,7 +167,8 @@ on_sent(struct lane *l)
 		send_next(l);
 		return;
 	}
-	if (r->code != ERR_NONE) {
+	if (r->code != ERR_NONE &&
+	    (leaves_open(r) || l->list_at >= l->list_optional)) {
 		bool open = leaves_open(r) && !(is_promotion(l) &&
 		    was_not_sent(r));
 
@@ -484,7 +492,8 @@ check_needs(struct lane *l)
 	for (unsigned n = 0; n < NEEDS; n++) {
 		/* What is known of who does not answer is from before. */
 		if ((s->needs & (UINT64_C(1) << n)) == 0 ||
-		    (n == NEED_UNREACHABLE && l->unseen))
+		    (n == NEED_UNREACHABLE && l->unseen) ||
+		    (n == NEED_STOPPED && rs->keeps_applier && lane_is_stopped(l)))
 			continue;
 		if (facts_of(l, s->server) == NULL) {
 			lane_fail(l, ERR_NOT_FOUND, "nothing is known of it");
@@ -585,7 +594,7 @@ step_begin(struct lane *l)
 	l->looked = 0;
 	l->phase = 0;
 	l->count = 0;
-	l->late = l->unseen = false;
+	l->late = l->unseen = l->patient = false;
 	list_begin(l);
 	look_next(l);
 }

@@ -11,15 +11,15 @@
 
 #include <stdlib.h>
 
+#include "plan/rules/relay_log.h"
 #include "topology/key.h"
 #include "analysis/note.h"
 
 /* A receiver that connects is stopped after so long, whether it gave up or not. */
 #define GIVES_UP DUR_MS(700)
 #define GIVES_UP_LOOK DUR_MS(20)
-
-/* One of them: SYSTEM_VARIABLES_ADMIN */
-enum { ERROR_NO_PRIVILEGE = 1227 };
+/* The default of slave_net_timeout. */
+#define CONNECT_ENDS DUR_S(60)
 
 bool
 both_stopped(const struct instance *in)
@@ -181,9 +181,35 @@ says_goodbye(const struct lane *l, const struct instance *in)
 {
 	return l->state == LANE_STEP &&
 	    lane_step(l)->verb == DO_STOP_RECEIVER && sql_is_mariadb(in) &&
-	    in->semi_sync_replica_enabled && in->io_state == THREAD_RUNNING;
+	    in->semi_sync_replica_enabled && in->io_state == THREAD_RUNNING &&
+	    in->channels <= 1;
 }
 
+static void
+add_word(struct lane *l, const struct instance *in, enum sql_word word)
+{
+	struct buf b = { 0 };
+
+	sql_threads(&b, in, word);
+	list_add(l, buf_text(&b));
+	buf_fini(&b);
+}
+
+static void
+add_quick_stop(struct lane *l, const struct instance *in)
+{
+	struct buf b = { 0 };
+
+	if (sql_stop_waits_for_connect(in))
+		sql_stop_briefly(&b, in);
+	else
+		buf_str(&b, kill_receiver);
+	list_add(l, buf_text(&b));
+	list_mark_optional(l);
+	buf_fini(&b);
+}
+
+/* A start comes before a stop: MariaDB keeps its relay log while a thread runs. */
 static void
 add_threads(struct lane *l, const struct instance *in)
 {
@@ -191,30 +217,18 @@ add_threads(struct lane *l, const struct instance *in)
 	bool start_io = l->want_io && !io_on, stop_io = !l->want_io && io_on;
 	bool start_sql = l->want_sql && !sql_on;
 	bool stop_sql = !l->want_sql && sql_on;
-	struct buf b;
 
-	buf_init(&b);
-	if (start_io || start_sql)
-		run_prepare_semi_sync(l);
-	if (stop_io && says_goodbye(l, in) &&
+	if (stop_io && !start_sql && says_goodbye(l, in) &&
 	    !l->run->world->policy->keep_io_thread)
-		list_add(l, kill_receiver);
-#define ADD(word) \
-	(buf_reset(&b), sql_threads(&b, in, (word)), list_add(l, buf_text(&b)))
-	if (stop_io && stop_sql)
-		ADD(SQL_STOP);
-	else if (stop_io)
-		ADD(SQL_STOP_RECEIVER);
-	else if (stop_sql)
-		ADD(SQL_STOP_APPLIER);
-	if (start_io && start_sql)
-		ADD(SQL_START);
-	else if (start_io)
-		ADD(SQL_START_RECEIVER);
-	else if (start_sql)
-		ADD(SQL_START_APPLIER);
-#undef ADD
-	buf_fini(&b);
+		add_quick_stop(l, in);
+	if (start_io || start_sql) {
+		run_prepare_semi_sync(l);
+		add_word(l, in, !start_sql ? SQL_START_RECEIVER :
+		    start_io ? SQL_START : SQL_START_APPLIER);
+	}
+	if (stop_io || stop_sql)
+		add_word(l, in, !stop_sql ? SQL_STOP_RECEIVER :
+		    stop_io ? SQL_STOP : SQL_STOP_APPLIER);
 }
 
 /*
@@ -250,6 +264,10 @@ on_threads_sent(struct lane *l)
 		look_until(l, seen_threads, on_threads_seen);
 		return;
 	}
+	if (applier_keep_if_locked(l)) {
+		threads_set(l, l->want_io, true, l->lenient, l->threads_end);
+		return;
+	}
 	lane_time_to_decide(l);
 	look_after_trouble(l);
 }
@@ -269,7 +287,8 @@ void
 threads_set(struct lane *l, bool io, bool sql, bool lenient, lane_fn *after)
 {
 	l->want_io = io;
-	l->want_sql = sql;
+	l->want_sql = sql || (run_server(l->run, l->server)->keeps_applier &&
+	    thread_is_on(run_in(l->run, l->server)->sql_state));
 	l->lenient = lenient;
 	l->threads_end = after;
 	l->again = 0;
@@ -307,17 +326,19 @@ in_of(struct lane *l)
 void
 begin_stop(struct lane *l)
 {
+	applier_keep_if_busy(l);
 	begin_threads(l, false, false);
 }
 
 /*
- * MySQL's STOP waits two seconds for a receiver that is connecting.  One that was
+ * MySQL's STOP waits two seconds for a receiver that is connecting, and that of
+ * MariaDB 11.8 until the attempt ends.  One that was
  * asked to connect anew gives up sooner by itself (sql_start_briefly()), and says so.
  */
 static bool
 is_connecting(const struct instance *in)
 {
-	return !sql_is_mariadb(in) && in->io_state == THREAD_OTHER &&
+	return sql_stop_waits_for_connect(in) && in->io_state == THREAD_OTHER &&
 	    in->last_io_error[0] == '\0';
 }
 
@@ -370,12 +391,27 @@ stop_receiver(struct lane *l)
 		stop_surely(l);
 		return;
 	}
-	begin_threads(l, false, thread_is_on(in_of(l)->sql_state));
+	begin_threads(l, false, thread_is_on(in_of(l)->sql_state) ||
+	    (l->run->plan->leaves_source &&
+		relay_log_needs_applier(l->run->world, in_of(l))));
 }
 
 void
 begin_stop_receiver(struct lane *l)
 {
+	const struct instance *in = in_of(l);
+
+	/*
+	 * On MariaDB 11 the stop waits for a connection to the source: the I/O
+	 * thread's own, or the one that ends a semi-sync dump thread.  Giving up
+	 * would not end the stop, and the next attempt would wait too.
+	 */
+	if (l->run->plan->leaves_source && sql_is_mariadb(in) &&
+	    sql_stop_waits_for_connect(in) &&
+	    (in->io_state == THREAD_OTHER || says_goodbye(l, in))) {
+		l->patient = true;
+		l->deadline = mono_add(l->deadline, CONNECT_ENDS);
+	}
 	if (!run_is_in_haste(l->run) || !is_connecting(in_of(l))) {
 		stop_receiver(l);
 		return;
@@ -450,7 +486,7 @@ begin_start_receiver(struct lane *l)
 {
 	const struct instance *in = in_of(l);
 
-	if (sql_is_mariadb(in) || thread_is_on(in->io_state) ||
+	if (!sql_stop_waits_for_connect(in) || thread_is_on(in->io_state) ||
 	    lane_step(l)->number == START_KEEPS_TIMEOUT) {
 		start_receiver(l);
 		return;

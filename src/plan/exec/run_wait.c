@@ -303,18 +303,27 @@ on_goal_looked(struct lane *l)
 
 /*
  * Writes went on meanwhile.  With a number, the server is to be so close behind
- * that it comes up within so many ms; that is tried for a while.
+ * that it comes up within so many ms; that is tried for a while.  After that,
+ * RUN_LEVEL_ENOUGH will do.
  */
 static void
 on_level(struct lane *l)
 {
 	int64_t near = lane_step(l)->number * 1000;
+	int64_t took = mono_sub(l->run->now, l->wait_since).us;
+	bool late = mono_sub(l->run->now, l->began).us >= RUN_LEVEL.us;
 
-	if (near == 0 || mono_sub(l->run->now, l->wait_since).us <= near ||
-	    mono_sub(l->run->now, l->began).us >= RUN_LEVEL.us)
+	if (near == 0 || took <= near || (late &&
+		(took <= RUN_LEVEL_ENOUGH.us || l->run->request.force)))
 		lane_done(l);
-	else
+	else if (late && l->count != 0 && took >= l->count)
+		lane_fail(l, ERR_BUSY, "it does not catch up: writes would be "
+		    "blocked for about %.1f s. Reduce the write load, or add "
+		    "force=true", (double)took / 1e6);
+	else {
+		l->count = took;
 		lane_look(l, lane_step(l)->at.server, on_goal_looked);
+	}
 }
 
 void
@@ -359,15 +368,9 @@ begin_wait_acks(struct lane *l)
 /* ---- STOP_NICELY ---- */
 
 static void
-stop_applier(struct lane *l)
-{
-	threads_set(l, false, false, true, lane_done);
-}
-
-static void
 on_all_applied(struct lane *l)
 {
-	lane_look(l, l->server, stop_applier);
+	lane_look(l, l->server, applier_stop_drained);
 }
 
 /* Transactions that were received whole; places may lie within one. */
@@ -386,7 +389,7 @@ apply_all(struct lane *l)
 
 	if ((in->sql_delay > 0 && lane_step(l)->number == 0) ||
 	    reach_is_applied(in))
-		stop_applier(l);
+		applier_stop_drained(l);
 	else if (set[0] != '\0')
 		wait_for_gtid(l, set, on_all_applied);
 	else

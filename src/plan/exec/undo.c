@@ -17,6 +17,7 @@
 
 #include "base/mem.h"
 #include "plan/rules/reach.h"
+#include "plan/rules/relay_log.h"
 #include "topology/position/coord.h"
 #include "topology/position/gtid.h"
 
@@ -195,8 +196,13 @@ static void
 undo_threads(struct lane *l)
 {
 	const struct before *b = l->undoing;
+	const struct instance *in = run_in(l->run, b->server);
 
-	if (run_server(l->run, b->server)->until)
+	if (l->run->plan->leaves_source && (b->io || b->sql) &&
+	    relay_log_is_stranded(in) && !relay_log_has_copy(l->run->world, in))
+		undo_failed(l, "replication stays stopped, because START SLAVE "
+		    "would discard transactions that are only in its relay log");
+	else if (run_server(l->run, b->server)->until)
 		threads_set(l, b->io, false, true, undo_threads_on);
 	else
 		undo_threads_on(l);
@@ -291,9 +297,12 @@ static void
 send_channel(struct lane *l)
 {
 	const struct before *b = l->undoing;
+	struct sql_source was = b->was;
 	unsigned again = l->again;
 	struct buf text;
 
+	was.applier_runs = run_server(l->run, l->server)->keeps_applier &&
+	    thread_is_on(in_of(l)->sql_state);
 	if (l->reply != NULL && l->reply->code != ERR_NONE &&
 	    lane_left(l).us <= 0) {
 		undo_failed(l, l->reply->error);
@@ -305,7 +314,7 @@ send_channel(struct lane *l)
 	if (key_is_none(b->was.key) && b->was.key.host[0] == '\0')
 		sql_threads(&text, in_of(l), SQL_RESET_ALL);
 	else
-		sql_change_source(&text, in_of(l), &b->was);
+		sql_change_source(&text, in_of(l), &was);
 	list_add(l, buf_text(&text));
 	buf_fini(&text);
 	list_send_unkept(l, on_channel_sent);
@@ -503,7 +512,11 @@ undo_writable(struct lane *l)
 static void
 undo_read_only(struct lane *l)
 {
-	if (l->undoing->number == 0 && !in_of(l)->read_only)
+	/* The server refused the statement, so there is nothing to restore. */
+	if (l->undoing->number == 0 && !in_of(l)->read_only &&
+	    run_server(l->run, l->server)->denied)
+		lane_undone(l);
+	else if (l->undoing->number == 0 && !in_of(l)->read_only)
 		release_pending(l, undo_writable);
 	else if (l->undoing->number == 0)
 		undo_writable(l);

@@ -14,6 +14,7 @@ src_plan_libplan_a_SOURCES += \
 	%D%/make_mend_semi.c \
 	%D%/make_orphans.c \
 	%D%/make_promise.c \
+	%D%/make_promise_relay.c \
 	%D%/make_promote.c \
 	%D%/make_rejoin.c \
 	%D%/make_relay.c \

@@ -422,6 +422,10 @@ choose(struct failover *f)
 		code = choose_heir(f, &s, &h);
 	if (code == ERR_NONE)
 		code = promise_check_heirs(f, &h);
+	if (code == ERR_NONE)
+		code = promise_check_stranded(f, &s, &h);
+	if (code == ERR_NONE)
+		code = promise_check_commits(f, &s);
 	if (code != ERR_NONE)
 		return code;
 	m->p->chosen = key_dup(h.chosen->in->key, &m->p->arena);

@@ -43,4 +43,13 @@ enum err_code promise_check_heirs(const struct failover *f,
 enum err_code promise_check_loss(const struct failover *f,
     const struct member *t);
 
+/* ---- make_promise_relay.c ---- */
+
+/* INVALID: no replica has a commit that the primary is known to have made. */
+enum err_code promise_check_commits(const struct failover *f,
+    const struct succession *s);
+/* INVALID: the only copy of a commit is in a relay log that cannot be applied. */
+enum err_code promise_check_stranded(const struct failover *f,
+    const struct succession *s, const struct heirs *h);
+
 #endif

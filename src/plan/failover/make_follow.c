@@ -259,6 +259,25 @@ make_turn(struct making *m, const struct member *r, const struct member *t,
 	return ERR_NONE;
 }
 
+void
+make_other_channels_follow(struct making *m, const struct member *old,
+    const struct member *t)
+{
+	for (size_t i = 0; i < m->w->n; i++) {
+		const struct member *r = m->w->at[i];
+
+		if (!instance_has_other_source(r->in, old->in->key))
+			continue;
+		make_track(m, r);
+		make_step(m, (struct step){ .verb = DO_CHANGE_SOURCE,
+			.server = make_server(m, r), .to = make_server(m, t),
+			.number = CHANGE_OTHER_CHANNEL,
+			.text = make_name(m, old->in->key), .limit = MAKE_ATTACH,
+			.why = "only its channel from the former primary changes" });
+	}
+	make_trunk(m);
+}
+
 enum err_code
 make_follow(struct making *m, const struct member *r, const struct member *t,
     const struct make_spot *spot)

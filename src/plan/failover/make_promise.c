@@ -7,6 +7,7 @@
 
 #include "plan/failover/make_failover.h"
 #include "plan/rules/reach.h"
+#include "plan/rules/relay_log.h"
 #include "control/record.h"
 
 /*
@@ -37,10 +38,30 @@ promise_said_all(const struct failover *f, const struct member *r)
 	    wall_sub(r->health.last_seen, f->old->health.last_seen).us > 0;
 }
 
+static bool is_had(const struct failover *f, const struct succession *s,
+    const struct member *x);
+
+/*
+ * It restarted and discarded its relay log. That does no harm if it was probed
+ * between the primary's death and the restart, and had nothing that others lack.
+ */
+static bool
+forgot_acknowledged(const struct failover *f, const struct succession *s, size_t i)
+{
+	const struct member *before = s->before[i];
+
+	return s->replica[i]->in->semi_sync_replica_enabled &&
+	    relay_log_lost_at_restart(s->replica[i], f->old) &&
+	    (relay_log_lost_at_restart(before, f->old) ||
+		!promise_said_all(f, before) || !is_had(f, s, before));
+}
+
 /* What it has of the old one's is known, and does not grow. */
 static bool
 is_asked(const struct failover *f, const struct succession *s, size_t i)
 {
+	if (forgot_acknowledged(f, s, i))
+		return false;
 	return s->barred[i] == NULL || promise_said_all(f, s->replica[i]) ||
 	    (world_is_fresh(f->m->w, s->replica[i]) &&
 		!make_is_source(f->old, s->replica[i]));
@@ -161,7 +182,8 @@ may_have_connected(const struct failover *f, const struct succession *s, size_t 
 	for (size_t k = 0; k < f->old->in->replicas.n; k++)
 		if (key_eq(f->old->in->replicas.at[k], r->in->key))
 			return false;
-	return !is_asked(f, s, i) && make_is_source(f->old, r) &&
+	return !is_asked(f, s, i) && !forgot_acknowledged(f, s, i) &&
+	    make_is_source(f->old, r) &&
 	    r->in->semi_sync_replica_enabled &&
 	    r->in->io_state != THREAD_STOPPED &&
 	    r->health.error_code != ERR_UNREACHABLE &&
@@ -198,7 +220,9 @@ check_ackers(const struct failover *f, const struct succession *s)
 		away += k < s->n || gone;
 		strange += k == s->n && !gone;
 		who = make_name(m, old->replicas.at[i]);
-		why = k < s->n ? s->barred[k] : gone ?
+		why = k < s->n && forgot_acknowledged(f, s, k) ?
+		    "it has restarted, which discarded its relay log" :
+		    k < s->n ? s->barred[k] : gone ?
 		    "it followed nobody, or another one, when it was lost" :
 		    "nothing is known of it";
 	}

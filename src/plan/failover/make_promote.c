@@ -470,6 +470,7 @@ make_leave_behind(struct making *m, const struct member *old,
 		    make_name(m, t->in->key), make_name(m, old->in->key),
 		    t->health.error);
 	write_again(m, old, t);
+	make_other_channels_follow(m, old, t);
 	for (size_t i = 0; i < list.n; i++) {
 		const struct member *r = list.at[i];
 

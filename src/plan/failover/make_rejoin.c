@@ -349,6 +349,8 @@ let_follow(struct rejoin *j)
 			.number = 1, .needs = MUST(STOPPED),
 			.why = "it is to have a channel like other replicas "
 			       "before it has a source: it may restart" });
+	if (can_tell_credentials(j, pattern))
+		j->change.text = pattern->in->channel_name;
 	make_step(m, j->change);
 	make_source_side_off(m, j->old);
 	make_step(m, (struct step){ .verb = DO_START, .server = so,
@@ -439,6 +441,8 @@ make_rejoin(struct making *m)
 	}
 	if (!only && !j.follows)
 		return let_follow(&j);
+	/* If the primary goes silent, the liveness check needs this server's lock. */
+	m->p->brief = only && may_compare(j.old->in, j.now->in);
 	code = make_fresh(m, j.now->in->key, &j.now);
 	return code != ERR_NONE ? code : choose_way(&j);
 }

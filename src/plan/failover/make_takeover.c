@@ -188,13 +188,29 @@ can_tell_credentials(const struct takeover *k)
 	    k->t->in->replication_credentials_available;
 }
 
+/*
+ * In a rolling upgrade the former primary cannot replicate from its successor
+ * until it is upgraded too. Unless it is to start replicating, that is no obstacle.
+ */
+static bool
+leaves_old_behind(const struct takeover *k, struct err *why)
+{
+	return k->twin == NULL && (!k->start_old || k->m->r->force) &&
+	    may_replicate(k->m->w, k->old, k->t, NULL, why) != ERR_NONE;
+}
+
 static enum err_code
 check(struct takeover *k)
 {
 	struct making *m = k->m;
 	enum err_code code = make_can_move(m, k->t);
+	struct err why = ERR_INIT;
 
-	if (code == ERR_NONE)
+	if (leaves_old_behind(k, &why))
+		plan_warn(m->p, "%s stays read-only and without a source: %s. "
+		    "Run rejoin on it when that is fixed", name(k, k->old),
+		    why.text);
+	else if (code == ERR_NONE)
 		code = make_may_replicate(m, k->old, k->t);
 	for (size_t i = 0; code == ERR_NONE && i < k->others.n; i++)
 		code = check_other(k, k->others.at[i]);
@@ -389,6 +405,7 @@ turn_old(struct takeover *k, const struct make_spot *spot)
 		.to = st, .needs = MUST(STOPPED) | MUST(MAY_REPLICATE) |
 		    MUST(READ_ONLY),
 		.gtid = gtid ? GTID_FORCE : GTID_DENY,
+		.text = k->t->in->channel_name,
 		.why = "the new primary has all that it has" };
 
 	if (gtid)
@@ -473,9 +490,10 @@ hand_over(struct takeover *k, struct coord own)
 	    own.file), .pos = own.pos, .relay = own.relay };
 	thaw(k);
 	others_follow(k, &spot);
+	make_other_channels_follow(m, k->old, k->t);
 	make_track(m, k->old);
 	change_roles(k);
-	if (k->twin == NULL)
+	if (k->twin == NULL && !leaves_old_behind(k, NULL))
 		follow(k, &spot);
 	make_trunk(m);
 	make_bulk(m, m->w->policy->side_by_side);

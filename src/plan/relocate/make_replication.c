@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "plan/make.h"
-#include "plan/rules/reach.h"
+#include "plan/rules/relay_log.h"
 #include "topology/position/coord.h"
 
 enum { DELAY_MAX_S = 2147483647 }; /* as the servers have it */
@@ -67,8 +67,7 @@ make_restart(struct making *m)
 
 /*
  * Can it still connect to its source?  An old connection may look well while the
- * source hangs.  MariaDB drops what it has received and not applied when it
- * replicates by GTID.
+ * source hangs.
  */
 enum err_code
 make_restart_receiver(struct making *m)
@@ -76,8 +75,8 @@ make_restart_receiver(struct making *m)
 	const struct member *r;
 	enum err_code code = make_fresh(m, m->r->server, &r);
 
-	if (code == ERR_NONE && r->in->using_mariadb_gtid &&
-	    !reach_is_applied(r->in))
+	if (code == ERR_NONE && r->in->sql_state != THREAD_RUNNING &&
+	    relay_log_is_volatile(r->in))
 		code = err_set(m->err, ERR_INVALID, "%s would lose what it has "
 		    "received and not applied", make_name(m, r->in->key));
 	if (code == ERR_NONE)

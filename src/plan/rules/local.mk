@@ -7,6 +7,8 @@ src_plan_libplan_a_SOURCES += \
 	%D%/needs.def \
 	%D%/reach.c \
 	%D%/reach.h \
+	%D%/relay_log.c \
+	%D%/relay_log.h \
 	%D%/semi.c \
 	%D%/semi.h \
 	%D%/successor.c \

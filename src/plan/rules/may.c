@@ -469,6 +469,9 @@ check_domain(const struct pair *p, const struct mariadb_gtid *g,
 
 	if (was != NULL && was->seq == g->seq && was->server == g->server)
 		return ERR_NONE;
+	/* It comes from another source, and this one ignores it. */
+	if (at == NULL && p->a->channels > 1)
+		return ERR_NONE;
 	if (are_strangers(p) && (at == NULL || at->server != g->server ||
 	    at->seq < g->seq))
 		return REFUSE(p, "it is of another cluster, at %u-%u-%llu, "

@@ -257,7 +257,9 @@ static bool
 has_restarted(const struct check *c)
 {
 	return c->was != NULL && c->server->health.uptime > 0 &&
-	    c->server->health.uptime < c->was->health.uptime;
+	    (c->server->health.uptime < c->was->health.uptime ||
+		(c->was->health.uptime > 0 &&
+		    server_restarted(c->server, server_booted(c->was))));
 }
 
 static bool
@@ -308,7 +310,9 @@ check_NOTHING_MORE(const struct check *c)
 	case REACH_MORE:
 	case REACH_APART: more = true; break;
 	case REACH_UNTOLD: more = has_restarted(c); break;
-	default: more = false; break;
+	default:
+		more = old != NULL && reach_passes_successor(in, to, old->in, &a);
+		break;
 	}
 	reach_fini(&x);
 	reach_fini(&y);

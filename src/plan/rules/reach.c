@@ -140,6 +140,21 @@ positions(const struct instance *in, struct arena *a)
 	return (struct mariadb_pos){ at, n };
 }
 
+/* A multi-source replica has further domains, from its other sources. */
+static struct mariadb_pos
+in_domains_of(struct mariadb_pos pos, const struct instance *source,
+    struct arena *a)
+{
+	struct mariadb_pos own = positions(source, a);
+	struct mariadb_gtid *at = arena_alloc(a, (pos.n + 1) * sizeof *at);
+	size_t n = 0;
+
+	for (size_t i = 0; i < pos.n; i++)
+		if (mariadb_pos_find(own, pos.at[i].domain) != NULL)
+			at[n++] = pos.at[i];
+	return (struct mariadb_pos){ at, n };
+}
+
 /* The last of what it wrote itself since it replicated, in each domain. */
 static struct mariadb_pos
 written(const struct instance *in, struct arena *a)
@@ -205,7 +220,8 @@ reach_init(struct reach *r, const struct instance *in,
 		r->own = written(in, a);
 	r->old = old->server_id;
 	r->waits = !reach_is_applied(in);
-	*(in->using_mariadb_gtid ? &r->pos : &r->has) = positions(in, a);
+	*(in->using_mariadb_gtid ? &r->pos : &r->has) = in->channels > 1 ?
+	    in_domains_of(positions(in, a), old, a) : positions(in, a);
 	r->at = furthest(in);
 }
 
@@ -429,6 +445,67 @@ reach_has_more_of(const struct instance *in, const struct instance *other,
 		    !mariadb_pos_reached(others, has.at[i]))
 			return true;
 	return false;
+}
+
+bool
+reach_has_received(const struct instance *in, const char *pos)
+{
+	struct mariadb_pos want, has;
+	struct arena a;
+	bool all;
+
+	arena_init(&a);
+	has = positions(in, &a);
+	all = mariadb_pos_parse(&want, pos, &a, NULL) == ERR_NONE;
+	for (size_t i = 0; all && i < want.n; i++)
+		all = mariadb_pos_reached(has, want.at[i]);
+	arena_fini(&a);
+	return all;
+}
+
+bool
+reach_passes_successor(const struct instance *in,
+    const struct instance *successor, const struct instance *old, struct arena *a)
+{
+	struct mariadb_pos has = positions(in, a), replicated;
+
+	if (mariadb_pos_parse(&replicated, successor->mariadb_slave_pos, a,
+		NULL) != ERR_NONE)
+		return false;
+	for (size_t i = 0; i < has.n; i++) {
+		const struct mariadb_gtid *last = mariadb_pos_find(replicated,
+		    has.at[i].domain);
+
+		if (last != NULL && last->server == old->server_id &&
+		    has.at[i].server == old->server_id && has.at[i].seq > last->seq)
+			return true;
+	}
+	return false;
+}
+
+bool
+reach_has_set_of(const struct instance *in, const struct instance *old)
+{
+	struct gtid_set lacks;
+	bool all;
+
+	gtid_set_init(&lacks);
+	add_text(&lacks, old->executed_gtid_set);
+	take_text(&lacks, in->executed_gtid_set);
+	take_text(&lacks, in->retrieved_gtid_set);
+	all = gtid_set_is_empty(&lacks);
+	gtid_set_fini(&lacks);
+	return all;
+}
+
+bool
+reach_has_position_of(const struct instance *in, const struct instance *old)
+{
+	const struct coord at = furthest(in), *end = &old->self_coord;
+
+	return reach_has_received(in, old->mariadb_binlog_pos) ||
+	    (key_eq(in->source_key, old->key) && !coord_is_none(&at) &&
+		coord_comparable(&at, end) && coord_cmp(&at, end) >= 0);
 }
 
 bool

@@ -61,6 +61,18 @@ bool reach_has_inherited(const struct instance *in, const struct instance *old,
 /* Has in executed what old wrote, and other neither that nor received it?  By GTID only. */
 bool reach_has_more_of(const struct instance *in, const struct instance *other,
     const struct instance *old, struct arena *a);
+/* Whether it has executed or received the MariaDB GTID position. */
+bool reach_has_received(const struct instance *in, const char *pos);
+/*
+ * MariaDB: whether "in" has a transaction of old beyond what old's successor had
+ * replicated.  The successor's own transactions reuse those sequence numbers.
+ */
+bool reach_passes_successor(const struct instance *in,
+    const struct instance *successor, const struct instance *old, struct arena *a);
+/* Whether it has executed or received old's gtid_executed (MySQL). */
+bool reach_has_set_of(const struct instance *in, const struct instance *old);
+/* Whether it has received old's binary log up to old's last known position. */
+bool reach_has_position_of(const struct instance *in, const struct instance *old);
 /* Nothing that it received waits to be applied. */
 bool reach_is_applied(const struct instance *in);
 

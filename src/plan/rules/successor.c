@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "plan/make.h"
 #include "plan/rules/reach.h"
+#include "plan/rules/relay_log.h"
 #include "topology/position/coord.h"
 #include "analysis/note.h"
 
@@ -18,6 +19,8 @@
  * one is taken for that, and why another is not.
  */
 #define RANKS(RANK) \
+	RANK(FILTERED, "the others have replication filters", \
+	    "it has replication filters") \
 	RANK(ERRANT, "the others have errant transactions", \
 	    "it has errant transactions") \
 	RANK(LACKS, "it can get all that was received", \
@@ -93,6 +96,8 @@ why_stuck(const struct choosing *c, const struct rated *r)
 		    "would come along: %.200s", r->errant);
 	if (!in->log_bin || !in->log_replica_updates)
 		return "it does not log what it replicates";
+	if (in->offline_mode)
+		return "offline_mode is ON, which refuses replicas";
 	return NULL;
 }
 
@@ -111,6 +116,8 @@ why_never(const struct choosing *c, const struct rated *r)
 		       "(log_replica_updates is off)";
 	if (instance_is_group_secondary(in))
 		return "it is a secondary of a replication group";
+	if (in->offline_mode)
+		return "offline_mode is ON, which refuses clients and replicas";
 	if (in->channels > 1)
 		return "it has several replication channels";
 	if (is_broken(in))
@@ -220,7 +227,8 @@ rate(const struct choosing *c, struct rated *r, size_t i)
 	    control_rule(c->s->w->control, in->key) : RULE_NEUTRAL;
 	r->barred = c->s->barred[i] != NULL;
 	r->errant = errant_of(c, in);
-	reach_init(&r->reach, in, old, c->s->heir, c->a);
+	reach_init(&r->reach, !r->barred && relay_log_is_stranded(in) ?
+	    relay_log_discarded(in, c->a) : in, old, c->s->heir, c->a);
 	/* Places in another log tell nothing. */
 	if (r->barred && !key_eq(in->source_key, old->key))
 		r->reach.at.file = "";
@@ -235,6 +243,7 @@ rate(const struct choosing *c, struct rated *r, size_t i)
 	 * acknowledged transactions would be lost without it. */
 	r->rank[RANK_ERRANT] = r->errant[0] != '\0' &&
 	    !old->semi_sync_source_enabled;
+	r->rank[RANK_FILTERED] = in->has_filters;
 	r->rank[RANK_ODD] = r->errant[0] != '\0';
 	r->rank[RANK_DOWNTIMED] = is_downtimed(c, in->key);
 	r->rank[RANK_LATE] = note_lags((struct nullint){ lag_of(r), true },
@@ -300,6 +309,11 @@ successor_can_get(const struct world *w, const struct member *t,
 
 	if (code != ERR_NONE)
 		return false;
+	if (r->in->has_filters && !t->in->has_filters) {
+		err_set(err, ERR_INVALID, "it has replication filters, so its "
+		    "binary log is incomplete");
+		return false;
+	}
 	if (may_speak(t->in, r->in) != MAY_NO_GTID)
 		return may_replicate_gtid(w, t, r, NULL, err) == ERR_NONE;
 	if (w->policy->pseudo_gtid && t->in->using_pseudo_gtid &&

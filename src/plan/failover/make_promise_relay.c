@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The semi-sync guarantee when replicas discard relay logs (relay_log.h): a
+ * replica that answers does not always still have what it acknowledged.
+ */
+#include "config.h"
+
+#include <strings.h>
+
+#include "plan/failover/make_failover.h"
+#include "plan/rules/reach.h"
+#include "plan/rules/relay_log.h"
+#include "topology/position/coord.h"
+
+#define OVERRIDE                                                \
+	"To accept the loss, run force-master-failover or set " \
+	"FailoverMayLoseAcknowledged"
+
+/* Whether "in" has received all that the primary had committed at its last
+ * probe. */
+static bool
+has_all_commits(const struct instance *in, const struct instance *old)
+{
+	/* On MariaDB, only this position excludes commits that still wait. */
+	if (old->executed_gtid_set[0] == '\0')
+		return reach_has_position_of(in, old);
+	return reach_has_set_of(in, old);
+}
+
+enum err_code
+promise_check_commits(const struct failover *f, const struct succession *s)
+{
+	const struct instance *old = f->old->in;
+
+	if (f->m->w->failure_assumed)
+		return ERR_NONE;
+	/* With AFTER_COMMIT, a commit is visible before it is acknowledged. */
+	if (!promise_given(f) || !old->semi_sync_source_status ||
+	    strcasecmp(old->semi_sync_wait_point, "AFTER_SYNC") != 0 ||
+	    (old->executed_gtid_set[0] == '\0' &&
+		old->mariadb_binlog_pos[0] == '\0'))
+		return ERR_NONE;
+	for (size_t i = 0; i < s->n; i++)
+		if (has_all_commits(s->replica[i]->in, old))
+			return ERR_NONE;
+	return err_set(f->m->err, ERR_INVALID,
+	    "%s committed transactions with semi-sync that no replica has; a "
+	    "replica may have discarded its relay log. Restart %s. " OVERRIDE,
+	    make_name(f->m, old->key), make_name(f->m, old->key));
+}
+
+enum err_code
+promise_check_stranded(
+    const struct failover *f, const struct succession *s, const struct heirs *h)
+{
+	const struct instance *best =
+	    (h->giver != NULL ? h->giver : h->chosen)->in;
+	struct making *m = f->m;
+
+	if (relay_log_is_stranded(best))
+		best = relay_log_discarded(best, &m->p->arena);
+	for (size_t i = 0; i < s->n; i++) {
+		const struct instance *in = s->replica[i]->in;
+		const char *name = make_name(m, in->key);
+
+		if (!relay_log_is_stranded(in) ||
+		    !make_is_source(f->old, s->replica[i]) ||
+		    reach_has_received(best, in->mariadb_io_pos))
+			continue;
+		if (promise_given(f) && in->semi_sync_replica_enabled)
+			return err_set(m->err, ERR_INVALID,
+			    "The relay log of %s has the only copy of "
+			    "transactions up to %.100s, and START SLAVE would "
+			    "discard it. Apply it with MASTER_USE_GTID=no, "
+			    "RELAY_LOG_FILE and RELAY_LOG_POS. " OVERRIDE,
+			    name, in->mariadb_io_pos);
+		plan_warn(m->p,
+		    "Transactions up to %.100s are lost: they are only in the "
+		    "relay log of %s, whose replication threads are stopped",
+		    in->mariadb_io_pos, name);
+	}
+	return ERR_NONE;
+}

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * When a replica discards transactions that it has received and not applied.
+ *
+ * MariaDB with GTID deletes its relay log when either replication thread starts
+ * while both are stopped, which includes every restart of the server. Other
+ * servers delete it at a restart if relay_log_recovery is on. A semi-sync
+ * replica may have acknowledged those transactions.
+ */
+#ifndef ORC_PLAN_RULES_RELAY_LOG_H
+#define ORC_PLAN_RULES_RELAY_LOG_H
+
+#include "plan/plan.h"
+
+/* It has unapplied transactions, and keeps them only while a thread runs. */
+bool relay_log_is_volatile(const struct instance *in);
+
+/* It has unapplied transactions, and starting a thread would discard them. */
+bool relay_log_is_stranded(const struct instance *in);
+
+/*
+ * Whether another reachable server has applied, or is applying, all that "in"
+ * has received. For MariaDB with GTID only.
+ */
+bool relay_log_has_copy(const struct world *w, const struct instance *in);
+
+/*
+ * Whether a failover must have the applier running before it stops the
+ * receiver, because the relay log has the only copy of some transactions.
+ */
+bool relay_log_needs_applier(const struct world *w, const struct instance *in);
+
+/* "in" as it is after it has discarded its relay log; allocated in a. */
+const struct instance *
+relay_log_discarded(const struct instance *in, struct arena *a);
+
+/*
+ * Whether the replica restarted after its source was last seen, discarded its
+ * relay log, and has not connected to the source since.
+ */
+bool relay_log_lost_at_restart(
+    const struct member *replica, const struct member *source);
+
+#endif

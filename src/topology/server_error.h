@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the error number of a connection attempt says about the server. */
+#ifndef ORC_TOPOLOGY_SERVER_ERROR_H
+#define ORC_TOPOLOGY_SERVER_ERROR_H
+
+#include <stdbool.h>
+
+/* Whether the client library raised the error, rather than the server. */
+bool server_error_is_local(unsigned errnum);
+
+/*
+ * Whether a server answered, if only to refuse the connection: access denied,
+ * too many connections, host blocked, a failed TLS or authentication handshake.
+ */
+bool server_error_proves_life(unsigned errnum);
+
+/*
+ * The number that the server sent. When TLS was requested, MariaDB's client
+ * library reports an error that replaces the greeting as its own error, and
+ * quotes the server's number in the message.
+ */
+unsigned server_error_unwrap(unsigned errnum, const char *message);
+
+#endif
