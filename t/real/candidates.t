@@ -1,0 +1,127 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# Replicas that are not fit for clients are not promoted.
+use strict;
+use warnings;
+use lib "$ENV{top_srcdir}/t/lib";
+use Scenario;
+use Test::More;
+
+# b is the preferred candidate.
+sub c_is_promoted {
+	my ($s, $concern) = @_;
+	$s->await_probes(2);
+	my $verdict = $s->verdict;
+	is($s->named($verdict->{Successor}), 'c', 'the verdict names c');
+	ok((grep { $_->{Concern} eq $concern } @{ $verdict->{Concerns} }),
+	    "and the concern $concern");
+	$s->topology->kill('a');
+	return $s->await_promotion('c');
+}
+
+sub offline_mode {
+	my ($s) = @_;
+	$s->begin;
+	$s->set('b', offline_mode => 1);
+	$s->await_probes(2);
+	$s->changes;
+	$s->refused('a switchover to b', '/api/graceful-master-takeover/{a}/{b}',
+	    qr/offline_mode is ON/);
+	is($s->changes, '', 'before any change');
+	c_is_promoted($s, 'offline-mode');
+	return $s->set('b', offline_mode => 0);
+}
+
+sub filter {
+	my ($s, $table) = @_;
+	return $s->sql('b', $s->is_mysql
+	    ? 'STOP REPLICA; CHANGE REPLICATION FILTER REPLICATE_IGNORE_TABLE = '
+		. "($table); START REPLICA"
+	    : "STOP SLAVE; SET GLOBAL replicate_ignore_table = '$table'; START SLAVE");
+}
+
+sub filters {
+	my ($s) = @_;
+	$s->begin;
+	filter($s, 'shop.orders');
+	$s->write_row('c');
+	my $rows = $s->rows('a');
+	c_is_promoted($s, 'replication-filters');
+	is($s->rows('c'), $rows, 'the new primary has every row');
+	return filter($s, '');
+}
+
+# The first attempt must wait for it: 12 s exceed the limit for a stuck applier.
+sub long_transaction {
+	my ($s) = @_;
+	$s->begin;
+	$s->sql('a', 'SET binlog_format = STATEMENT; INSERT INTO shop.orders '
+	    . 'VALUES (1000, SLEEP(IF(@@read_only, 13, 0)))');
+	$s->topology->kill('a');
+	$s->await_promotion('b');
+	return is(scalar @{ $s->api('audit-recovery') }, 1, 'at the first attempt');
+}
+
+sub failed_switchover {
+	my ($s) = @_;
+	my $privilege = $s->is_mysql ? 'SYSTEM_VARIABLES_ADMIN' : 'READ_ONLY ADMIN';
+	$s->begin;
+	my $hook = $s->daemon->dir . '/detected';
+	$s->daemon->configure(OnFailureDetectionProcesses => ["touch $hook"]);
+	$s->api('reload-configuration');
+	$s->sql('a', "SET sql_log_bin = 0; REVOKE $privilege ON *.* FROM $Topology::USER");
+	my $answer = $s->refused('the switchover',
+	    '/api/graceful-master-takeover/{a}/{b}', qr/Access denied/);
+	unlike($answer->{Message}, qr/left:/, 'nothing is reported as left changed');
+	$s->sql('a', "SET sql_log_bin = 0; GRANT $privilege ON *.* TO $Topology::USER");
+	unlink $hook;
+	$s->fail_over;
+	return ok(-e $hook, 'a crash after it still runs the detection hook');
+}
+
+sub scheduled_events {
+	my ($s) = @_;
+	$s->begin;
+	$s->sql('a', 'CREATE EVENT shop.nightly ON SCHEDULE EVERY 1 DAY DO DO 1');
+	$s->write_row(qw(b c));
+	$s->api('refresh/{b}');
+	ok((grep { $_->{Concern} eq 'disabled-events' } @{ $s->verdict->{Concerns} }),
+	    'the verdict names the event');
+	$s->fail_over;
+	like($s->daemon->log, qr/1 scheduled events stay disabled/, 'so does the recovery');
+	return;
+}
+
+sub named_channel {
+	my ($s) = @_;
+	my $t = $s->topology;
+	$s->begin;
+	$t->isolate('b');
+	$s->sql('b', "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', "
+	    . "SOURCE_PORT = @{[ $t->port('a') ]}, SOURCE_USER = '$Topology::REPL_USER', "
+	    . "SOURCE_PASSWORD = '$Topology::REPL_PASSWORD', GET_SOURCE_PUBLIC_KEY = 1, "
+	    . "SOURCE_AUTO_POSITION = 1, SOURCE_COMPRESSION_ALGORITHMS = 'zstd', "
+	    . "REQUIRE_ROW_FORMAT = 1, GTID_ONLY = 1, PRIVILEGE_CHECKS_USER = "
+	    . "'$Topology::ADMIN'\@'%' FOR CHANNEL 'shop'; START REPLICA");
+	my $query = 'SELECT channel_name, compression_algorithm, gtid_only, '
+	    . 'require_row_format, privilege_checks_user FROM performance_schema.'
+	    . 'replication_connection_configuration JOIN performance_schema.'
+	    . 'replication_applier_configuration USING (channel_name)';
+	my @channel = $s->sql('b', $query);
+	$s->await_probes(2);
+	$s->ok('switchover', '/api/graceful-master-takeover-auto/{a}/{b}');
+	is_deeply([ $s->sql('a', $query) ], \@channel,
+	    'the former primary has the channel that b had');
+	$s->primary('b');
+	return $s->write_row(qw(a c));
+}
+
+Scenario->run(
+	'mysql: offline_mode' => \&offline_mode,
+	'replication filters' => \&filters,
+	'mariadb: a long transaction' => \&long_transaction,
+	'a failed switchover' => \&failed_switchover,
+	'scheduled events' => \&scheduled_events,
+	'mysql: channel name and options' => \&named_channel,
+);

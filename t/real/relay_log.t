@@ -1,0 +1,147 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# Failovers with transactions that replicas have received and not applied.
+use strict;
+use warnings;
+use lib "$ENV{top_srcdir}/t/lib";
+use Scenario;
+use Test::More;
+
+sub replica_keyword { return $_[0]->is_mysql ? 'REPLICA' : 'SLAVE' }
+
+# Commits with semi-sync, and returns all rows of the primary.
+sub commit_rows {
+	my ($s) = @_;
+	$s->sql('a', "INSERT INTO shop.orders VALUES ($_, 'acknowledged')")
+	    for 1001 .. 1020;
+	return $s->rows('a');
+}
+
+sub await_refusal {
+	my ($s, $reason) = @_;
+	$s->soon("the failover is refused: $reason",
+	    sub { $s->daemon->log =~ /failed: .*$reason/ });
+	is($s->writable, '', 'no server is promoted');
+	return ok(!$s->verdict->{FailsOver}, 'and the verdict says no');
+}
+
+sub stopped_applier {
+	my ($s) = @_;
+	my $replica = replica_keyword($s);
+	$s->begin(semi_sync => 1);
+	$s->sql('b', "STOP $replica SQL_THREAD");
+	$s->sql('c', "STOP $replica IO_THREAD");
+	my $rows = commit_rows($s);
+	$s->await_probes(2);
+	ok($s->verdict->{FailsOver}, 'the verdict says yes');
+	$s->topology->kill('a');
+	$s->await_promotion('b');
+	return is($s->rows('b'), $rows, 'b has every acknowledged row');
+}
+
+# Both threads are stopped, so no START SLAVE may be sent.
+sub stranded {
+	my ($s) = @_;
+	$s->begin(semi_sync => 1);
+	$s->sql('b', 'STOP SLAVE SQL_THREAD');
+	$s->sql('c', 'STOP SLAVE IO_THREAD');
+	my $rows = commit_rows($s);
+	$s->sql('b', 'STOP SLAVE IO_THREAD');
+	$s->await_probes(2);
+	$s->topology->kill('a');
+	await_refusal($s, 'has the only copy');
+
+	# The procedure of doc/recovery.md.
+	my $status = $s->topology->status('b');
+	$s->sql('b', 'CHANGE MASTER TO MASTER_USE_GTID = no, '
+	    . "RELAY_LOG_FILE = '$status->{Relay_Log_File}', "
+	    . "RELAY_LOG_POS = $status->{Relay_Log_Pos}; START SLAVE SQL_THREAD");
+	$s->soon('the relay log is applied', sub { $s->rows('b') eq $rows });
+	$s->sql('b', 'STOP SLAVE; CHANGE MASTER TO MASTER_USE_GTID = slave_pos');
+	$s->await_promotion('b');
+	return is($s->rows('b'), $rows, 'b has every acknowledged row');
+}
+
+sub backlog {
+	my ($s) = @_;
+	$s->begin(semi_sync => 1, boot_read_only => 1);
+	$s->session($_, 'LOCK TABLES shop.orders READ') for qw(b c);
+	return commit_rows($s);
+}
+
+sub restart_with_backlog {
+	my ($s) = @_;
+	backlog($s);
+	$s->topology->freeze($_) for qw(b c);
+	$s->topology->kill($_) for qw(a b c);
+	$s->start(qw(b c));
+	await_refusal($s, 'discarded its relay log');
+	$s->api('force-master-failover/{a}');
+	return is($s->writable, 'b', 'force-master-failover accepts the loss');
+}
+
+sub restarted_threads {
+	my ($s) = @_;
+	backlog($s);
+	$s->api('disable-global-recoveries');
+	$s->sql($_, 'KILL ' . $s->sql($_, 'SELECT id FROM information_schema.'
+	    . "processlist WHERE command = 'Slave_SQL'")) for qw(b c);
+	$s->await_probes(2);
+	$s->topology->kill('a');
+	$s->sql($_, 'STOP SLAVE; START SLAVE') for qw(b c);
+	$s->end_sessions;
+	$s->api('enable-global-recoveries');
+	return await_refusal($s, 'that no replica has');
+}
+
+sub partial_transaction {
+	my ($s) = @_;
+	my $t = $s->topology;
+	$s->begin(AutoRejoinOldPrimary => \0);
+	$s->sql('a', 'CREATE TABLE IF NOT EXISTS shop.big (data LONGBLOB)');
+	$s->write_row(qw(b c));
+	$s->changes;
+	$t->freeze($_) for qw(b c);
+	$s->sql('a', 'INSERT INTO shop.big WITH RECURSIVE n (i) AS (SELECT 1 UNION '
+	    . "SELECT i + 1 FROM n WHERE i < 300) SELECT REPEAT('x', 100000) FROM n");
+	$t->kill('a');
+	$t->thaw($_) for qw(b c);
+	$s->await_promotion('b');
+	like($s->changes, qr/^b: KILL \d+/m,
+	    'the workers that held the partial transaction were ended');
+	$s->write_row('c');
+	return is($s->sql("b", "SELECT COUNT(*) FROM shop.big"), 0,
+	    "b has none of it");
+}
+
+sub backup_on_follower {
+	my ($s) = @_;
+	$s->begin(semi_sync => 1);
+	$s->session('c', 'LOCK INSTANCE FOR BACKUP');
+	$s->fail_over;
+	return is_deeply($s->api('audit-recovery')->[0]{LostReplicas}, [],
+	    'no replica is lost');
+}
+
+sub backup_on_successor {
+	my ($s) = @_;
+	$s->begin(semi_sync => 1);
+	$s->session('b', 'LOCK INSTANCE FOR BACKUP');
+	$s->fail_over;
+	like("@{ $s->api('audit-recovery')->[0]{AllErrors} }", qr/locked for backup/,
+	    'the step that failed after the promotion is reported');
+	$s->end_sessions;
+	return $s->soon('b is reset after the backup',
+	    sub { !%{ $s->topology->status('b') } });
+}
+
+Scenario->run(
+	'a replica with a stopped SQL thread has the only copy' => \&stopped_applier,
+	'mariadb: both threads of that replica are stopped' => \&stranded,
+	'mariadb: replicas restart with a backlog' => \&restart_with_backlog,
+	'mariadb: an operator restarts replication' => \&restarted_threads,
+	'mysql: the primary dies within a transaction' => \&partial_transaction,
+	'mysql: a backup runs on a replica' => \&backup_on_follower,
+	'mysql: a backup runs on the successor' => \&backup_on_successor,
+);
