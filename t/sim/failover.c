@@ -216,6 +216,9 @@ take_note(struct play *p, struct model_server *old, struct model_server *now)
 {
 	nemesis_say(&p->n, "%s is primary", host_of(now));
 	p->w.at[old->origin].retired = true;
+	/* A successor that was replaced within this round is a former primary too. */
+	if (p->heir != NULL)
+		p->w.at[p->heir->origin].retired = true;
 	p->w.at[now->origin].retired = false;
 	p->primary = now;
 	writers_check_primary(&p->w, now, &p->why);
@@ -462,6 +465,7 @@ take_over(struct play *p)
 static void
 settle(struct play *p)
 {
+	uint64_t struck = p->struck;
 	struct buf b;
 
 	nemesis_heal_all(&p->n);
@@ -472,6 +476,9 @@ settle(struct play *p)
 	buf_init(&b);
 	for (int s = 0; s < SETTLE_S && p->why.len == 0; s++) {
 		run(p, 1000);
+		/* A successor that was struck since the faults were healed. */
+		if (s == SETTLE_S / 4 && p->struck != struck)
+			nemesis_heal_all(&p->n);
 		buf_reset(&b);
 		order_list(p->st->world, p->primary, control_of(p), &b);
 		stage_release(p->st);
@@ -736,7 +743,8 @@ static const unsigned long heirs[] = { 17100059, 17100077, 17100140, 17100249,
 	31100526, 31101557, 32008453, 32008933, 31103787, 32011406, 32011496,
 	31107425, 31108018, 31109411, 32019555, 32016100, 41002278,
 	81000229, 81002288, 81002424, 81004873, 86004291, 86005012,
-	1063, 10110, 10384, 300009982 };
+	1063, 10110, 10384, 300009982, 520006028, 520008547, 520010104,
+	520011527 };
 
 static void
 play_heirs(struct sum *sum)

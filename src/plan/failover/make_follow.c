@@ -6,6 +6,7 @@
  */
 #include "config.h"
 
+#include "control/record.h"
 #include "plan/make.h"
 #include "plan/rules/reach.h"
 #include "topology/position/coord.h"
@@ -130,6 +131,26 @@ by_markers(struct following *f)
 	return true;
 }
 
+/*
+ * An earlier attempt promoted it, and it failed before it was detached.  Its
+ * position in the source's log does not cover what clients wrote to it.
+ */
+static bool
+was_promoted(const struct following *f)
+{
+	const struct control *c = f->m->w->control;
+
+	return f->m->p->leaves_source &&
+	    (record_has_role(c, f->r->in->key, ROLE_FORMER_PRIMARY) ||
+		record_has_role(c, f->r->in->key, ROLE_PRIMARY));
+}
+
+static bool
+by_position(struct following *f)
+{
+	return !was_promoted(f) && (by_spot(f) || by_equal(f));
+}
+
 /* The successor's log begins where that of binlog servers ends: who is there
  * goes on with it, and others get the rest from the one that has most. */
 static void
@@ -168,6 +189,11 @@ refuse(const struct following *f)
 
 	if (f->m->err->code != ERR_NONE)
 		return f->m->err->code;
+	if (was_promoted(f))
+		return err_set(f->m->err, ERR_UNSUPPORTED, "it was promoted "
+		    "earlier and may have accepted writes; without GTID it cannot "
+		    "be compared with %s. Reprovision it",
+		    make_name(f->m, f->t->in->key));
 	if (f->r->in->sql_delay > 0)
 		return err_set(f->m->err, ERR_UNSUPPORTED, "it is delayed by "
 		    "%llu s on purpose, and without GTID it can only follow %s "
@@ -250,7 +276,7 @@ make_turn(struct making *m, const struct member *r, const struct member *t,
 	if (spot->relay != NULL)
 		by_next_file(&f);
 	else if (!by_gtid(&f) && (m->err->code != ERR_NONE ||
-		(!by_spot(&f) && !by_equal(&f) && !by_markers(&f))))
+		(!by_position(&f) && !by_markers(&f))))
 		return refuse(&f);
 	/* It may have restarted, and listened to the old one again. */
 	if (m->p->leaves_source && spot->relay == NULL)

@@ -172,7 +172,8 @@ check_heir(const struct failover *f, const struct succession *s)
 /*
  * It was not connected when the old one was seen last; but it lived, and was about to be.
  * Whose host says that nothing listens there is dead, and one that is away for long is not
- * waited for.
+ * waited for.  If the primary was not probed since its promotion, its list of replicas
+ * proves nothing, and the promotion may have started any unresponsive replica.
  */
 static bool
 may_have_connected(const struct failover *f, const struct succession *s, size_t i)
@@ -185,10 +186,10 @@ may_have_connected(const struct failover *f, const struct succession *s, size_t 
 	return !is_asked(f, s, i) && !forgot_acknowledged(f, s, i) &&
 	    make_is_source(f->old, r) &&
 	    r->in->semi_sync_replica_enabled &&
-	    r->in->io_state != THREAD_STOPPED &&
 	    r->health.error_code != ERR_UNREACHABLE &&
-	    wall_sub(f->old->health.last_seen, r->health.last_seen).us <
-		JUST_NOW.us;
+	    (failover_unseen(f) || (r->in->io_state != THREAD_STOPPED &&
+		wall_sub(f->old->health.last_seen, r->health.last_seen).us <
+		    JUST_NOW.us));
 }
 
 /*
