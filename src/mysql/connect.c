@@ -210,6 +210,9 @@ set_outcome(struct connect_outcome *out, MYSQL *m,
 	if (attempt.refused != 0)
 		snprintf(out->text, sizeof out->text, "cannot connect: %s",
 		    strerror(attempt.refused));
+	else if (out->errnum == 0 && !attempt.expired)
+		snprintf(out->text, sizeof out->text, "The server sent an "
+		    "invalid reply to SET SESSION");
 	else if (out->errnum == CR_PLUGIN_NOT_ALLOWED)
 		snprintf(out->text, sizeof out->text, "The account uses an "
 		    "unsupported authentication plugin. Use one of: %s",
@@ -311,13 +314,26 @@ init_library(void)
 	assert(!failed);
 }
 
+/*
+ * False if the connection is unusable afterwards.  A proxy or binlog server may
+ * reject the statement; no server answers it with rows.
+ */
+static bool
+set_session(MYSQL *m)
+{
+	if (mysql_query(m, OWN_SESSION) != 0)
+		return !server_error_is_local(mysql_errno(m)) &&
+		    mysql_get_socket(m) >= 0;
+	return mysql_field_count(m) == 0 && !mysql_more_results(m);
+}
+
 /* One attempt.  *offers_tls says whether the server could. */
 static MYSQL *
 try_once(const struct connect_options *o, bool tls,
     struct connect_outcome *out, bool *offers_tls)
 {
 	MYSQL *m = mysql_init(NULL);
-	bool good;
+	bool good, lacks_tls;
 	int fd;
 
 	if (m == NULL)
@@ -329,13 +345,11 @@ try_once(const struct connect_options *o, bool tls,
 	    o->port, NULL, CLIENT_MULTI_STATEMENTS) != NULL;
 	trust_set(TRUST_AS_EVER);
 	*offers_tls = (m->server_capabilities & CLIENT_SSL) != 0;
-	/* A proxy or binlog server may reject the statement. */
-	if (good && o->own_session && mysql_query(m, OWN_SESSION) != 0)
-		good = !server_error_is_local(mysql_errno(m));
-	if (good)
-		mysql_free_result(mysql_store_result(m));
+	lacks_tls = good && tls && mysql_get_ssl_cipher(m) == NULL;
+	if (good && !lacks_tls && o->own_session)
+		good = set_session(m);
 	end_watch(&attempt);
-	if (good && tls && mysql_get_ssl_cipher(m) == NULL) {
+	if (lacks_tls) {
 		out->code = ERR_DENIED;
 		snprintf(out->text, sizeof out->text,
 		    "the server does not offer TLS, which it needed before "

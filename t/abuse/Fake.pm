@@ -147,12 +147,21 @@ sub result {
 }
 
 # The whole of a good handshake.
-sub login {
+sub authenticate {
 	my ($self) = @_;
 	$self->say_bytes(greeting());
 	my $login = $self->read_packet;
 	die 'gone' if !defined $login;
 	$self->say_bytes(ok(2));
+	return $login;
+}
+
+# Also answers the SET SESSION statement that follows authentication.
+sub login {
+	my ($self) = @_;
+	my $login = $self->authenticate;
+	$self->query;
+	$self->say_bytes(ok(1));
 	return $login;
 }
 

@@ -96,6 +96,22 @@ hostile('access denied', 'denied', qr/go away/, sub {
 	$c->say_bytes(Fake::error(2, 1045, 'go away'));
 });
 
+hostile('rows in reply to SET SESSION', 'unreachable', qr/./, sub {
+	my ($c, $n) = @_;
+	$c->authenticate;
+	$c->query;
+	$c->say_bytes(substr $rows, 0, length($rows) - $n);
+}, 'runs=' . length $rows);
+hostile('SET SESSION is rejected', 'none', qr/^/, sub {
+	my ($c) = @_;
+	$c->authenticate;
+	$c->query;
+	$c->say_bytes(Fake::error(1, 1193, 'unknown variable'));
+	$c->query;
+	$c->say_bytes($rows);
+	$c->stall;
+});
+
 # ---- it dies with a question ----
 
 # The new connection is refused; that does not tell whether the text had arrived.
