@@ -240,8 +240,9 @@ make_file(const char *path, struct err *err)
 	return ERR_NONE;
 }
 
+/* FULL: a recorded promotion must survive a power failure of this host. */
 static const char pragmas[] =
-    "PRAGMA synchronous=NORMAL;"
+    "PRAGMA synchronous=FULL;"
     "PRAGMA cache_size=-16384;"
     "PRAGMA temp_store=MEMORY;"
     "PRAGMA wal_autocheckpoint=1000;"
