@@ -77,6 +77,8 @@ enum {
 
 /* In step.number of START_RECEIVER: leave replica_net_timeout unchanged. */
 enum { START_KEEPS_TIMEOUT = 1 };
+/* In step.number of STOP_NICELY: apply the relay log even on a delayed replica. */
+enum { DRAIN_NEEDS_RELAY_LOG = 1, DRAIN_MAY_DISCARD = 2 };
 
 /*
  * In step.number of CHANGE_SOURCE: the channel of a multi-source replica that
@@ -106,8 +108,8 @@ struct step {
 	bool last_resort; /* runs also after a failure (RESTORE at the end); its
 			   * own failure is reported and undoes nothing */
 	bool spare;	  /* the plan goes on when its track fails */
-	bool stays;	  /* FENCE, READ_ONLY, SEMI_SYNC_SOURCE: nothing takes it
-			   * back */
+	bool stays;	  /* FENCE, READ_ONLY, WRITABLE, SEMI_SYNC_SOURCE,
+			   * STOP_RECEIVER: nothing takes it back */
 	bool unresolved;  /* CHANGE_SOURCE: name the host as it is given, not by
 			   * its registered virtual name */
 	const char *why; /* one phrase, for people; never NULL */

@@ -133,6 +133,7 @@ start_receiver(struct model_server *s)
 	if (s->io_wanted)
 		return;
 	s->io_wanted = true;
+	s->io_stopping = false;
 	s->dials_for = s->net_timeout;
 	s->dials.us = 0;
 	s->io_errno = 0;
@@ -204,7 +205,8 @@ is_deaf_to_stop(struct stmt *st)
 	if ((st->s->mariadb && !stmt_at_least(st, 11, 0, 0)) ||
 	    !model_dials(st->m, st->s))
 		return false;
-	/* MariaDB 11.8 waits until the attempt ends. */
+	/* MariaDB 11.8 waits until the attempt ends, even if the client does not. */
+	st->s->io_stopping = st->s->mariadb;
 	if (st->ss->waits_until.us == 0)
 		st->ss->waits_until = mono_add(st->now,
 		    DUR_S(st->s->mariadb ? 60 : 2));

@@ -249,6 +249,7 @@ model_restart(struct model_server *s, mono_t now)
 	s->frozen.us = 0;
 	s->connected = false;
 	s->dials.us = 0;
+	s->io_stopping = false;
 	s->net_timeout = s->dials_for = 60;
 	s->dropped = s->acked = s->written;
 	s->waits_since.us = 0;

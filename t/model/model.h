@@ -213,6 +213,7 @@ struct model_server {
 	bool auto_position;	     /* MySQL */
 	enum model_use_gtid use_gtid; /* MariaDB */
 	bool io_wanted, sql_wanted;  /* started */
+	bool io_stopping;	     /* STOP waits for its attempt to connect */
 	bool connected;		     /* its receiver, to feed */
 	uint64_t source_id; /* of the last source connected to; 0 after a restart */
 	bool acks;		     /* and as a semi-sync replica */

@@ -420,6 +420,8 @@ replicate(struct model *m, struct model_server *s)
 
 	if (s->source.host[0] == '\0' || !model_is_there(s) || s->frozen.us != 0)
 		return false;
+	if (s->io_stopping && !model_dials(m, s))
+		s->io_wanted = s->io_stopping = false;
 	if (s->io_wanted && !model_is_connected(m, s))
 		model_connect(m, s);
 	if (s->io_wanted && s->connected)

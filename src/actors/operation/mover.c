@@ -271,7 +271,8 @@ on_mover_undo(struct mover *mv, struct ctx *ctx, const struct msg_mover_undo *u)
 		return;
 	act_log(ctx, LOG_WARNING, "\"%s\" was under way when its process"
 	    " ended: it is %s", run_plan(mv->run)->title,
-	    run_plan(mv->run)->method);
+	    run_plan(mv->run)->method[0] != '\0' ? run_plan(mv->run)->method :
+	    "rolled back");
 	mover_lock_all(mv, ctx);
 }
 

@@ -112,6 +112,7 @@ struct run_server {
 	bool found_io, found_sql;
 	bool found_connecting; /* its receiver was on, but not connected */
 	bool denied; /* the last statement was refused for lack of a privilege */
+	bool io_stays_stopped; /* also in a rollback */
 	bool keeps_applier; /* the run leaves it running: run_applier.c */
 	bool until; /* START UNTIL was sent: its applier may stop by itself */
 	mono_t said; /* when the last text was sent; 0: none was */

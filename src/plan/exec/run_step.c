@@ -60,8 +60,9 @@ run_note_threads(struct lane *l, unsigned server)
 	if (s->found)
 		return;
 	s->found = true;
-	s->found_io = in->io_state == THREAD_RUNNING ||
-	    in->io_state == THREAD_OTHER;
+	s->io_stays_stopped = lane_step(l)->verb == DO_STOP_RECEIVER &&
+	    lane_step(l)->stays;
+	s->found_io = thread_is_on(in->io_state) && !s->io_stays_stopped;
 	s->found_sql = in->sql_state == THREAD_RUNNING ||
 	    in->sql_state == THREAD_OTHER;
 	s->found_connecting = in->io_state == THREAD_OTHER;

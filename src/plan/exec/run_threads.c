@@ -404,10 +404,11 @@ begin_stop_receiver(struct lane *l)
 	/*
 	 * On MariaDB 11 the stop waits for a connection to the source: the I/O
 	 * thread's own, or the one that ends a semi-sync dump thread.  Giving up
-	 * would not end the stop, and the next attempt would wait too.
+	 * would not end the stop, and after a rollback the next attempt would
+	 * wait too.
 	 */
-	if (l->run->plan->leaves_source && sql_is_mariadb(in) &&
-	    sql_stop_waits_for_connect(in) &&
+	if (l->run->plan->leaves_source && !lane_step(l)->stays &&
+	    sql_is_mariadb(in) && sql_stop_waits_for_connect(in) &&
 	    (in->io_state == THREAD_OTHER || says_goodbye(l, in))) {
 		l->patient = true;
 		l->deadline = mono_add(l->deadline, CONNECT_ENDS);

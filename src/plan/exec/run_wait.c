@@ -17,6 +17,7 @@
 
 #include "base/mem.h"
 #include "plan/rules/reach.h"
+#include "plan/rules/relay_log.h"
 #include "topology/position/coord.h"
 #include "topology/position/gtid.h"
 
@@ -404,6 +405,12 @@ begin_stop_nicely(struct lane *l)
 
 	if (in->io_state == THREAD_NONE && in->sql_state == THREAD_NONE) {
 		lane_nothing(l);
+		return;
+	}
+	if (lane_step(l)->number == DRAIN_NEEDS_RELAY_LOG &&
+	    relay_log_is_stranded(in)) {
+		lane_fail(l, ERR_INVALID, "its SQL thread was stopped during the "
+		    "failover, and START SLAVE would discard its relay log");
 		return;
 	}
 	run_note_threads(l, l->server);

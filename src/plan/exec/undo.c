@@ -645,7 +645,9 @@ await_channel(struct lane *l)
 	const struct instance *in = in_of(l);
 	bool off = is_off_for_good(l->run, l);
 
-	send_word(l, !off && thread_is_on(in->io_state),
+	/* An I/O thread that is to stay stopped may be about to stop. */
+	send_word(l, !off && thread_is_on(in->io_state) &&
+	    !run_server(l->run, l->server)->io_stays_stopped,
 	    !off && thread_is_on(in->sql_state));
 }
 

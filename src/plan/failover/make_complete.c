@@ -7,6 +7,7 @@
 
 #include "plan/make.h"
 #include "plan/rules/reach.h"
+#include "plan/rules/relay_log.h"
 #include "plan/rules/semi.h"
 #include "plan/rules/successor.h"
 
@@ -22,7 +23,9 @@ drain(struct making *m, const struct member *t, const char *why)
 	    !reach_is_applied(t->in))
 		make_source_side_off(m, t);
 	make_step(m, (struct step){ .verb = DO_STOP_NICELY,
-		.server = make_server(m, t), .to = PLAN_NOBODY, .number = 1,
+		.server = make_server(m, t), .to = PLAN_NOBODY,
+		.number = relay_log_is_stranded(t->in) ? DRAIN_MAY_DISCARD :
+		    DRAIN_NEEDS_RELAY_LOG,
 		.limit = patient ? DRAIN_LIMIT : make_patience(m, t),
 		.why = why });
 }

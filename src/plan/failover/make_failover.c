@@ -138,6 +138,9 @@ stop_receiver(struct failover *f, const struct member *r, unsigned so)
 		.server = make_server(m, r), .to = direct ? so : PLAN_NOBODY,
 		.needs = MUST(REPLICA) | (direct ? MUST(SOURCE) : 0),
 		.limit = MAKE_HASTE,
+		/* After a rollback it would acknowledge to a former primary. */
+		.stays = direct && promise_heir(f) != NULL && promise_given(f) &&
+		    r->in->semi_sync_replica_enabled,
 		.why = "what it has received stays as it is, and it "
 		       "acknowledges nothing any more" });
 }
@@ -394,6 +397,28 @@ choose_heir(const struct failover *f, struct succession *s, struct heirs *h)
 	return successor_choose(h, s, &m->p->arena, m->err);
 }
 
+/*
+ * Stopping the I/O threads can take a minute.  A replica that has come back since
+ * was not stopped, and may be the most advanced one: the next attempt includes it.
+ */
+static enum err_code
+check_none_returned(const struct failover *f)
+{
+	struct making *m = f->m;
+
+	for (size_t i = 0; i < f->list.n && !m->r->force; i++) {
+		const struct member *r = f->list.at[i];
+
+		if (world_is_fresh(m->w, r) &&
+		    failover_lost_why(m->p, r->in->key) != NULL &&
+		    plan_found(m->p, m->w, r->in->key)->track == 0)
+			return err_set(m->err, ERR_BUSY, "%s became reachable "
+			    "during the failover, which must start again",
+			    make_name(m, r->in->key));
+	}
+	return ERR_NONE;
+}
+
 static enum err_code
 choose(struct failover *f)
 {
@@ -414,6 +439,9 @@ choose(struct failover *f)
 	m->p->stage = 1;
 	if (m->p->way == MAKE_RELAYED && stop_loose(f) > 0)
 		return ERR_NONE;
+	code = check_none_returned(f);
+	if (code != ERR_NONE)
+		return code;
 	gather(f, &s);
 	code = promise_check(f, &s);
 	if (code == ERR_NONE && must_leave_relays(f, &s, &h))
@@ -491,6 +519,19 @@ lose_ahead(const struct failover *f, const struct member *t)
 	}
 }
 
+/*
+ * If t restarts between its first write and RESET SLAVE ALL, it fetches more from the
+ * old primary and logs that after its own write with the same sequence number.  A
+ * replica that connects at that position would skip the write.
+ */
+static bool
+may_log_out_of_order(const struct failover *f, const struct member *t)
+{
+	return sql_is_mariadb(t->in) && !t->in->mariadb_strict_mode &&
+	    f->m->w->policy->recover.promote && f->m->p->way != MAKE_RELAYED &&
+	    make_is_source(f->old, t);
+}
+
 static enum err_code
 prepare(struct failover *f, const struct member *t)
 {
@@ -500,6 +541,8 @@ prepare(struct failover *f, const struct member *t)
 
 	if (code == ERR_NONE)
 		code = promise_check_loss(f, t);
+	if (code == ERR_NONE && !promised && may_log_out_of_order(f, t))
+		lock_out(f, t);
 	if (code == ERR_NONE)
 		code = make_promote(f->m, f->old, t, &f->list,
 		    promised ? MAKE_ACKERS : MAKE_ALL);

@@ -178,6 +178,21 @@ check(struct making *m, const struct member *a)
 	return code == ERR_NONE ? is_followed(m, a) : code;
 }
 
+/*
+ * Never rolled back: read_only = 1 would wait for commits that wait for a semi-sync
+ * replica, and the operation's lock would keep replicas from being attached.
+ */
+static enum err_code
+reopen(struct making *m)
+{
+	size_t first = m->p->steps;
+	enum err_code code = make_writable(m);
+
+	for (size_t i = first; i < m->p->steps; i++)
+		m->p->step[i].stays = true;
+	return code;
+}
+
 enum err_code
 make_mend_read_only(struct making *m)
 {
@@ -189,7 +204,7 @@ make_mend_read_only(struct making *m)
 	if (code == ERR_NONE && a->in->read_only) {
 		code = check(m, a);
 		if (code == ERR_NONE && m->stage > 0)
-			code = make_writable(m);
+			code = reopen(m);
 		else if (code == ERR_NONE)
 			look(m, a);
 	}
