@@ -28,6 +28,10 @@ use Topology;
 my ($USER, $PASSWORD) = ('app', 'app-password');
 my $CLIENTS = $ENV{ORCHESTRATOR_TEST_CLIENTS} || 1;	# of each server, up to 4
 my $PAUSE_US = 1000;	# of a client between two rows
+
+# With the option "paced".  A takeover is refused when the target cannot catch up, and
+# on a busy machine a replica is slower than a client that writes without a break.
+my $PACED_US = 40_000;
 my $PATIENCE = 60;	# seconds for the first row on the new primary
 my $AFTER = 2;		# seconds that are still watched then
 
@@ -70,6 +74,7 @@ sub new {
 	my $self = bless { t => $t, flavour => $flavour, name =>
 	    "$flavour, " . ($option{semisync} ? 'semi-sync' : 'asynchronous'),
 	    clients => $option{clients} || $CLIENTS,
+	    pause => $option{paced} ? $PACED_US : $PAUSE_US,
 	    primary => ($t->names)[0] }, $class;
 	$t->sql($self->{primary}, "CREATE USER $USER IDENTIFIED BY "
 	    . "'$PASSWORD'; CREATE DATABASE trial; GRANT SELECT, INSERT ON "
@@ -128,7 +133,7 @@ sub begin_writing {
 	if ($pid == 0) {
 		Topology::detach_stdio("$dir/writer.log");
 		Topology::record_pid("$dir/writer.pid", $$);
-		exec writer(), $self->{file}, $USER, $PASSWORD, $PAUSE_US, @addr
+		exec writer(), $self->{file}, $USER, $PASSWORD, $self->{pause}, @addr
 		    or POSIX::_exit(127);
 	}
 	$self->{writer} = $pid;

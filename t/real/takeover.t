@@ -5,6 +5,8 @@
 # could write, that no row is lost, and that never two servers take rows.
 #
 #	t/real/takeover.t [FLAVOUR [N]]
+#
+# With N, the client writes each millisecond, for a precise measurement.
 use strict;
 use warnings;
 use lib "$ENV{top_srcdir}/t/lib";
@@ -37,7 +39,7 @@ for ([ 'mariadb', 0 ], [ 'mariadb', 1 ], [ 'mysql', 0 ], [ 'mysql', 1 ]) {
 	subtest $flavour . ($semisync ? ', semi-sync' : '') => sub {
 		plan skip_all => $why if $why;
 		my $trial = Trial->new(flavour => $flavour,
-		    semisync => $semisync);
+		    semisync => $semisync, paced => !$n);
 		my @r = map { one($trial, $_ % 2 ? 'b' : 'a') } 1 .. ($n || 2);
 		diag($flavour, $semisync ? ', semi-sync, ' : ', ', scalar @r,
 		    ' takeovers: without writes ',

@@ -27,7 +27,7 @@ sub is_safe {
 sub run_version {
 	my ($flavour, $version) = @_;
 	local $ENV{ 'ORCHESTRATOR_TEST_' . uc $flavour } = $version;
-	my $trial = Trial->new(flavour => $flavour, semisync => 1,
+	my $trial = Trial->new(flavour => $flavour, semisync => 1, paced => 1,
 	    config => { RecoveryPeriodBlockSeconds => 1 });
 	is_safe($trial->takeover('b'));
 	$trial->await_well;
