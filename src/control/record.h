@@ -127,6 +127,8 @@ const char *server_identity(const struct instance *in, struct arena *a);
 struct durability server_durability(const struct instance *in);
 /* The start time of the server process, to within about a second. */
 wall_t server_booted(const struct member *m);
+/* From this uptime on, a restart changes the start time detectably. */
+enum { UPTIME_MIN_S = 4 };
 /* Whether the server started after "booted", an earlier server_booted(). */
 bool server_restarted(const struct member *m, wall_t booted);
 /* A promote command with everything that comes from the record and the probe.

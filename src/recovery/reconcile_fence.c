@@ -13,8 +13,6 @@
 /* The fencing operation gets this long before the dedicated connection helps.
  */
 #define OPERATION_FIRST DUR_S(2)
-/* From this uptime on, a restart changes the start time detectably. */
-enum { UPTIME_MIN_S = 4 };
 
 bool
 rule_note_read_only(struct pass *p, const struct subject *s)
@@ -106,6 +104,16 @@ rule_fence_restarted(struct pass *p, const struct subject *s)
 	return may_be_adopted(p, s) || fence(p, s);
 }
 
+/* A recovery handles the replicas of its failed server, and no others. */
+static bool
+is_being_recovered(const struct pass *p, const struct subject *s)
+{
+	const struct control_recovery *r =
+	    control_recovery(p->c, p->record->recovery);
+
+	return r != NULL && key_eq(r->failed, s->key);
+}
+
 /*
  * A former primary may be running where only its clients reach it, with commits
  * that wait for a replica. A replica that missed the failover would acknowledge
@@ -119,7 +127,7 @@ rule_disconnect(struct pass *p, const struct subject *s)
 	if (source == NULL || source->row->role != ROLE_FORMER_PRIMARY ||
 	    source->seen || !source->in->semi_sync_source_enabled ||
 	    source->m->health.last_checked.us <= p->w->started.us ||
-	    p->record->recovery != 0 ||
+	    is_being_recovered(p, source) ||
 	    (p->tenure->cause == CAUSE_SWITCHOVER &&
 		key_eq(p->tenure->predecessor, source->key)))
 		return false;

@@ -159,6 +159,16 @@ count_replicas(const struct pass *p, bool semi_sync)
 	return n;
 }
 
+/* A second restart cannot be detected if it follows the first one closely. */
+static bool
+may_have_restarted(const struct pass *p)
+{
+	dur_t uptime = wall_sub(p->tenure->began, p->tenure->booted);
+
+	return server_restarted(p->primary.m, p->tenure->booted) ||
+	       (uptime.us >= 0 && uptime.us < DUR_S(UPTIME_MIN_S).us);
+}
+
 /* With running replicas, the analysis starts a recovery that does this. */
 bool
 rule_reopen(struct pass *p)
@@ -170,8 +180,7 @@ rule_reopen(struct pass *p)
 	    s->in->read_only && !instance_is_replica(s->in) &&
 	    count_replicas(p, false) == 0 &&
 	    control_downtime(p->c, s->key) == NULL &&
-	    (p->tenure->recovery == 0 ||
-		server_restarted(s->m, p->tenure->booted)) &&
+	    (p->tenure->recovery == 0 || may_have_restarted(p)) &&
 	    pass_confirmed(p))
 		make_writable(p, "it is read-only (RecoverNonWriteableMaster)");
 	return false;
@@ -199,6 +208,11 @@ rule_track_durability(struct pass *p)
 	if (!pass_primary_writable(p) || p->record->recovery != 0 ||
 	    lost_durability_in_restart(p))
 		return false;
+	if (server_restarted(p->primary.m, t.booted) &&
+	    p->primary.m->health.uptime < UPTIME_MIN_S) {
+		pass_wake(p, WAKE_LATER);
+		return false;
+	}
 	d = server_durability(p->primary.in);
 	if ((d.acks == t.acks && d.timeout_ms == t.ack_timeout &&
 		d.waits_alone == t.waits_alone &&

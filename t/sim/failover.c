@@ -42,6 +42,7 @@ enum {
 /* Over all seeds. */
 struct sum {
 	uint64_t trials, void_trials, failovers, refused, deaths;
+	uint64_t refused_relay_log; /* of "refused" */
 	uint64_t takeovers, taken_back;
 	uint64_t acked, confirmed, orders, handlers;
 	uint64_t told; /* rows that records name as lost */
@@ -71,6 +72,7 @@ struct play {
 	struct was was[WRITERS_MAX];
 	struct model_server *heir; /* it was written to first; NULL: nobody */
 	uint32_t heir_life;	   /* its incarnation then */
+	uint64_t missed;	   /* unreachable at that time, a bit each */
 	unsigned failovers;
 	bool refused; /* it may cost acknowledged rows: a person decides */
 	struct sum *sum;
@@ -89,6 +91,30 @@ host_of(const struct model_server *s)
 
 /* ---- time, clients, trouble ---- */
 
+static bool is_well(const struct model_server *s);
+
+/*
+ * The documented limit of the guarantee, while the recovery still runs: a replica
+ * that was unreachable at the promotion has just restarted, and is the only one
+ * that acknowledges to the former primary.
+ */
+static bool
+only_restarted_replicas_acknowledge(const struct play *p)
+{
+	const struct model *m = p->st->world;
+	bool any = false;
+
+	for (uint32_t i = 0; i < m->n; i++) {
+		if (!model_acknowledges(m, m->server[i], p->primary))
+			continue;
+		if ((p->missed >> i & 1) == 0 ||
+		    p->w.at[i].incarnation == m->server[i]->incarnation)
+			return false;
+		any = true;
+	}
+	return any;
+}
+
 static void
 tick(struct stage *st)
 {
@@ -96,6 +122,9 @@ tick(struct stage *st)
 
 	model_settle(st->world, stage_now(st));
 	model_catch_up(st->world, stage_now(st));
+	if (p->heir != NULL && p->heir != p->primary &&
+	    only_restarted_replicas_acknowledge(p))
+		p->w.at[p->primary->origin].retired = true;
 	writers_go(&p->w);
 	writers_check(&p->w, &p->why);
 	if (st->world->superseded > 0 && p->why.len == 0)
@@ -106,6 +135,10 @@ tick(struct stage *st)
 		    !st->world->server[i]->read_only) {
 			p->heir = st->world->server[i];
 			p->heir_life = p->heir->incarnation;
+			p->missed = 0;
+			for (uint32_t k = 0; k < st->world->n; k++)
+				p->missed |= (uint64_t)!is_well(
+				    st->world->server[k]) << k;
 		}
 }
 
@@ -639,6 +672,8 @@ add_up(struct play *p, unsigned long seed)
 	sum->void_trials += p->failovers == 0;
 	sum->failovers += p->failovers;
 	sum->refused += p->refused;
+	sum->refused_relay_log += p->refused &&
+	    stage_logged(p->st, "relay log") > 0;
 	sum->acked += model_set_count(&p->w.acked);
 	sum->confirmed += model_set_count(&p->w.confirmed);
 	sum->handlers += sim_steps(p->st->sim);
@@ -710,6 +745,8 @@ report(const struct sum *s)
 	    (unsigned long long)s->acked, (unsigned long long)s->confirmed,
 	    (unsigned long long)s->told,
 	    (double)s->worst_gap.us / 1e6, s->worst_seed);
+	diag("%llu of the refusals are due to a discarded relay log",
+	    (unsigned long long)s->refused_relay_log);
 	nemesis_report(s->happened);
 }
 
@@ -735,7 +772,7 @@ static const unsigned long kept[] = { 174, 327, 440, 1027, 1469, 1693, 1700, 173
 	50007559, 50008993, 50015471, 51004887, 51009282, 51012265, 51015912,
 	52001706, 52006042, 55001950, 62012896, 62023535, 66002110, 68005437,
 	68007966, 72016705, 72034796, 73033783, 74017833, 100032060,
-	100048033, 100088328 };
+	100048033, 100088328, 590005095 };
 
 /* Likewise, with --heirs. */
 static const unsigned long heirs[] = { 17100059, 17100077, 17100140, 17100249,
@@ -745,7 +782,8 @@ static const unsigned long heirs[] = { 17100059, 17100077, 17100140, 17100249,
 	81000229, 81002288, 81002424, 81004873, 86004291, 86005012,
 	1063, 10110, 10384, 300009982, 520006028, 520008547, 520010104,
 	520011527, 540000130, 540000479, 540000684, 540001337, 540001647,
-	540002961, 540004044, 540004475, 540004799 };
+	540002961, 540004044, 540004475, 540004799, 580001048, 580002456,
+	580003729 };
 
 static void
 play_heirs(struct sum *sum)

@@ -21,6 +21,8 @@
 #define CONFIRM_AFTER DUR_MS(100)
 /* ... and looked at this often until the answers came, for a while. */
 #define CONFIRM_EVERY DUR_MS(20)
+/* On a local network the answers arrive within the first interval. */
+#define CONFIRM_FIRST DUR_MS(4)
 #define CONFIRM_FOR DUR_S(3)
 /*
  * A detection is told again after so long (it counts once while it is active),
@@ -358,6 +360,8 @@ confirm(struct look *l, size_t i)
 	}
 	if (!d->asked)
 		look_within(l, DUR_US(CONFIRM_AFTER.us - age.us));
+	else if (age.us < CONFIRM_AFTER.us + CONFIRM_EVERY.us)
+		look_within(l, CONFIRM_FIRST);
 	else if (age.us < CONFIRM_FOR.us)
 		look_within(l, CONFIRM_EVERY);
 	else

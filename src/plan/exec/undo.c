@@ -369,6 +369,17 @@ closes_ring(struct lane *l)
 	return false;
 }
 
+/* Whether the rollback will also undo an earlier change of this server's source. */
+static bool
+has_earlier_source(const struct lane *l)
+{
+	for (const struct before *b = l->run->before; b != NULL; b = b->older)
+		if (b->kind == BEFORE_CHANNEL && b->server == l->server &&
+		    (l->track == 0 || b->track == l->track))
+			return true;
+	return false;
+}
+
 /*
  * It has acknowledged to its new source, and its old one is gone: below that nobody would
  * look for the only copy of a commit.
@@ -422,7 +433,10 @@ undo_channel(struct lane *l)
 		return;
 	}
 	if (closes_ring(l)) {
-		stay_or_fail(l, "its old source may follow it by now");
+		if (has_earlier_source(l))
+			lane_undone(l);
+		else
+			stay_or_fail(l, "its old source may follow it by now");
 		return;
 	}
 	why = may_stay(l) ? why_not_back(l) : NULL;
