@@ -8,6 +8,7 @@ use FindBin;
 use lib "$FindBin::Bin/../lib";
 use Daemon;
 use Fleet;
+use IO::Socket::INET;
 use Test::More;
 
 my $jar = '/usr/share/java/zookeeper.jar';
@@ -70,4 +71,13 @@ Topology::wait_for('ZooKeeper to be written to again', sub {
 	return $d->get('/api/health')->{Details}{KVStores}[0]{Healthy};
 });
 pass('and tried again');
+
+# The client picks a member at random for each write.
+my $silent = IO::Socket::INET->new(LocalAddr => '127.0.0.1', Listen => 50);
+$d->stop;
+$d->configure(ZkAddress => '127.0.0.1:' . $silent->sockport . ",127.0.0.1:$port");
+$d->start;
+Topology::wait_for('a write after the restart', sub { submit() =~ /^Submitted 1/ });
+is_deeply([ map { submit() } 1 .. 5 ], [ ('Submitted 1 masters') x 5 ],
+    'a member that accepts connections and is silent is passed over');
 done_testing();

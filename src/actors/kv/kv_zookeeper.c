@@ -26,6 +26,7 @@
 enum {
 	SESSION_MS = 6000, /* a call ends by then, whatever happens */
 	CONNECT_MS = 3000,
+	CONNECT_MAX_MS = 11000, /* past two silent members */
 	WAIT_MS = 5,
 	VALUE_MAX = 512,
 	LOOKS_MAX = 4, /* the last one finds all as it should be */
@@ -60,10 +61,23 @@ servers(struct kv_job *j)
 	return list;
 }
 
+/* The client gives a silent member two thirds of the session timeout. */
+static int
+connect_limit_ms(const struct kv_job *j)
+{
+	int ms = CONNECT_MS;
+
+	for (const char *at = j->config->zk_address; *at != '\0'; at++)
+		if (*at == ',' && ms < CONNECT_MAX_MS)
+			ms += SESSION_MS * 2 / 3;
+	return ms;
+}
+
 static enum err_code
 connect_to(struct kv_job *j, zhandle_t **out, struct err *err)
 {
 	const struct timespec wait = { .tv_nsec = WAIT_MS * 1000000 };
+	int limit = connect_limit_ms(j);
 	zhandle_t *z;
 
 	zoo_set_debug_level(0); /* what goes wrong is told here */
@@ -71,7 +85,7 @@ connect_to(struct kv_job *j, zhandle_t **out, struct err *err)
 	if (z == NULL)
 		return err_set(err, ERR_UNREACHABLE, "ZkAddress: %s",
 		    strerror(errno));
-	for (int ms = 0; ms < CONNECT_MS && zoo_state(z) != ZOO_CONNECTED_STATE;
+	for (int ms = 0; ms < limit && zoo_state(z) != ZOO_CONNECTED_STATE;
 	    ms += WAIT_MS)
 		nanosleep(&wait, NULL);
 	*out = z;
