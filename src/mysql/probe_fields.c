@@ -12,6 +12,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "topology/channel.h"
+
 #include "base/mem.h"
 
 #define IN(m) offsetof(struct probe_seen, in.m)
@@ -244,14 +246,6 @@ text_is_false(const char *s)
 	    strcasecmp(s, "FALSE") == 0;
 }
 
-static int64_t
-thread_state(const char *s)
-{
-	if (strcasecmp(s, "Yes") == 0)
-		return THREAD_RUNNING;
-	return strcasecmp(s, "No") == 0 ? THREAD_STOPPED : THREAD_OTHER;
-}
-
 struct nullint
 seconds_of(const char *s)
 {
@@ -276,7 +270,7 @@ field_set(struct probe_seen *to, const struct field *f, const char *value,
 	case V_UINT: *(uint64_t *)p = strtoull(v, NULL, 10); break;
 	case V_BOOL: *(bool *)p = text_is_true(v); break;
 	case V_NOT_OFF: *(bool *)p = !text_is_false(v); break;
-	case V_STATE: *(int64_t *)p = thread_state(v); break;
+	case V_STATE: *(int64_t *)p = channel_thread_state(v); break;
 	case V_NULLBOOL:
 		*(struct nullbool *)p =
 		    (struct nullbool){ text_is_true(v), v[0] != '\0' };

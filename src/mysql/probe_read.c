@@ -12,6 +12,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "topology/channel.h"
 #include "topology/position/coord.h"
 
 /* ---- once for each connection ---- */
@@ -222,37 +223,56 @@ is_group_channel(const char *name)
 	    strcmp(name, "group_replication_recovery") == 0;
 }
 
-static struct key
-source_of(struct probe *p, const struct rows *r)
-{
-	const char *host = rows_get(r, "Source_Host");
-	const char *port = rows_get(r, "Source_Port");
+/* The columns of enum channel_column, in MySQL 8 and in other servers. */
+static const char *const channel_columns[CHANNEL_COLUMNS][2] = {
+	[CHANNEL_NAME] = { "Channel_Name", "Connection_name" },
+	[CHANNEL_HOST] = { "Source_Host", "Master_Host" },
+	[CHANNEL_PORT] = { "Source_Port", "Master_Port" },
+	[CHANNEL_IO_RUNNING] = { "Replica_IO_Running", "Slave_IO_Running" },
+	[CHANNEL_SQL_RUNNING] = { "Replica_SQL_Running", "Slave_SQL_Running" },
+	[CHANNEL_LAG] = { "Seconds_Behind_Source", "Seconds_Behind_Master" },
+	[CHANNEL_IO_ERROR] = { "Last_IO_Error", "Last_IO_Error" },
+	[CHANNEL_SQL_ERROR] = { "Last_SQL_Error", "Last_SQL_Error" },
+};
 
-	host = host != NULL ? host : rows_get(r, "Master_Host");
-	port = port != NULL ? port : rows_get(r, "Master_Port");
-	if (host == NULL || port == NULL)
-		return KEY_NONE;
-	return (struct key){ arena_strdup(p->arena, host),
-		(uint32_t)strtoul(port, NULL, 10) };
+static void
+read_channel(struct probe *p, const struct rows *r, const char **text)
+{
+	for (size_t i = 0; i < CHANNEL_COLUMNS; i++) {
+		const char *value = rows_get(r, channel_columns[i][0]);
+
+		if (value == NULL)
+			value = rows_get(r, channel_columns[i][1]);
+		text[i] = arena_strdup(p->arena, value != NULL ? value : "");
+	}
 }
 
 /* Reads all rows; "shown" is the index of the channel that the facts describe. */
 static void
-read_other_sources(struct probe *p, struct rows *r, size_t shown)
+read_other_channels(struct probe *p, struct rows *r, size_t shown)
 {
 	struct key *other = arena_alloc(p->arena, r->rows_left * sizeof *other);
-	size_t n = 0;
+	const char **all = arena_alloc(p->arena,
+	    r->rows_left * CHANNEL_COLUMNS * sizeof *all);
+	size_t n = 0, texts = 0;
 
 	for (size_t i = 0; rows_next(r); i++) {
-		struct key source = source_of(p, r);
+		const char **text = &all[texts];
+		struct key source;
 
-		if (i == shown || is_group_channel(channel_of(r)) ||
-		    !key_valid(source))
+		if (i == shown || is_group_channel(channel_of(r)))
+			continue;
+		read_channel(p, r, text);
+		texts += CHANNEL_COLUMNS;
+		source = (struct key){ text[CHANNEL_HOST],
+			(uint32_t)strtoul(text[CHANNEL_PORT], NULL, 10) };
+		if (!key_valid(source))
 			continue;
 		other[n++] = source;
 		probe_found(p, FOUND_SOURCE, source.host, source.port, "");
 	}
 	p->seen.in.other_sources = keys_sorted(other, n, p->arena);
+	p->seen.in.other_channels = (struct strs){ all, texts };
 }
 
 /*
@@ -281,7 +301,7 @@ choose_channel(struct probe *p, struct rows *r)
 	if (n > 1) {
 		r->cur = start;
 		r->rows_left = rows;
-		read_other_sources(p, r, chosen);
+		read_other_channels(p, r, chosen);
 	}
 	r->cur = start;
 	r->rows_left = rows;

@@ -14,7 +14,7 @@ src_ops_libops_a_SOURCES = \
 	%D%/analysis.c \
 	%D%/audit.c \
 	%D%/brake.c \
-	%D%/cluster.c \
+	%D%/channels.c %D%/cluster.c \
 	%D%/cluster_change.c \
 	%D%/cluster_state.c \
 	%D%/discovery.c \

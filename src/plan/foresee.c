@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "plan/make.h"
 #include "plan/sql.h"
+#include "plan/rules/reach.h"
 #include "plan/rules/relay_log.h"
 #include "topology/position/coord.h"
 #include "topology/position/gtid_mariadb.h"
@@ -148,6 +149,16 @@ add_set(struct seer *v, struct instance *in, const char *other)
 	gtid_set_fini(&sum);
 }
 
+/* MariaDB: the three positions of a probe are read at different moments. */
+static void
+apply_received(struct seer *v, struct instance *in)
+{
+	in->mariadb_slave_pos = in->mariadb_current_pos = in->mariadb_io_pos =
+	    reach_position_text(in, v->a);
+	if (in->log_bin && in->log_replica_updates)
+		in->mariadb_binlog_pos = in->mariadb_slave_pos;
+}
+
 static void
 execute_as(struct seer *v, struct instance *in, const struct instance *other)
 {
@@ -157,6 +168,8 @@ execute_as(struct seer *v, struct instance *in, const struct instance *other)
 	if (in->mariadb_slave_pos[0] != '\0')
 		in->mariadb_slave_pos = other->mariadb_slave_pos[0] != '\0' ?
 		    other->mariadb_slave_pos : other->mariadb_binlog_pos;
+	if (in->using_mariadb_gtid && v->p->leaves_source)
+		apply_received(v, in);
 }
 
 static struct coord
@@ -182,7 +195,7 @@ see_STOP_NICELY(struct seer *v, const struct step *s, struct instance *in)
 		return;
 	add_set(v, in, in->retrieved_gtid_set);
 	if (in->using_mariadb_gtid && in->mariadb_io_pos[0] != '\0')
-		in->mariadb_slave_pos = in->mariadb_io_pos;
+		apply_received(v, in);
 	if (coord_comparable(&in->read_coord, &in->exec_coord) &&
 	    coord_cmp(&in->read_coord, &in->exec_coord) > 0)
 		in->exec_coord = in->read_coord;

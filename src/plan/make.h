@@ -264,6 +264,9 @@ struct make_spot {
 	struct coord own;    /* in its own */
 	bool old_serves;     /* who is behind still gets it from there */
 };
+/* The position of "to" that matches r's was noted before r's source was replaced. */
+bool make_is_note_stale(const struct making *m, const struct instance *r,
+    struct key to);
 /* The last one that is known of a log and the present primary; false: none is. */
 bool make_last_spot(const struct making *m, struct key log, struct key now,
     const struct coord *like, struct make_spot *spot);

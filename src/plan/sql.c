@@ -83,6 +83,18 @@ sql_has_super(const struct instance *in)
 	return oracle_since(in, 5, 7, 8);
 }
 
+const char *
+sql_strict_read_only(const struct instance *in)
+{
+	if (sql_has_super(in))
+		return "super_read_only = 1";
+	/* MDEV-36425 */
+	if (sql_is_mariadb(in) &&
+	    version_at_least(version_parse(in->version), 12, 0, 1))
+		return "read_only = NO_LOCK_NO_ADMIN";
+	return "read_only = 1";
+}
+
 /* MariaDB 10.11 interrupts the attempt; 11.8 does not. */
 bool
 sql_stop_waits_for_connect(const struct instance *in)

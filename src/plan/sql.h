@@ -124,6 +124,8 @@ bool sql_stop_waits_for_connect(const struct instance *in);
 const char *sql_option_prefix(const struct instance *in);
 /* Has super_read_only. */
 bool sql_has_super(const struct instance *in);
+/* The assignment that also blocks privileged users, where the server has one. */
+const char *sql_strict_read_only(const struct instance *in);
 bool sql_is_mariadb(const struct instance *in);
 
 /*

@@ -134,8 +134,8 @@ static void
 set_read_only(struct buf *b, const struct sql_ask *a)
 {
 	/* What switches that on switches read_only on. */
-	buf_str(b, a->super && sql_has_super(a->in) ?
-	    "SET GLOBAL super_read_only = 1" : "SET GLOBAL read_only = 1");
+	buf_printf(b, "SET GLOBAL %s", a->super ? sql_strict_read_only(a->in) :
+	    "read_only = 1");
 	end(b);
 }
 

@@ -174,7 +174,7 @@ look_replica(struct view *v)
 		    "log_bin", "%s is off", in->log_bin ?
 		    "log_replica_updates" : "log_bin");
 	/* Transactions from another channel only look errant. */
-	if (in->gtid_errant[0] != '\0' && in->channels <= 1)
+	if (in->gtid_errant[0] != '\0')
 		ADD(v, ERRANT, "gtid-errant-inject-empty, or "
 		    "gtid-errant-reset-master", "%.400s", in->gtid_errant);
 	if (in->offline_mode)

@@ -12,7 +12,8 @@
  *   - another member's uuid, beyond what that member's own facts show: it may
  *     have been made primary since.  That is settled later (errant_doubt.c);
  *   - uuids of strangers, when the head itself follows a server that is not
- *     known: they may come from above.
+ *     known: they may come from above.  Likewise at and below a multi-source
+ *     replica.
  * What is left was written where it should not have been: by the server itself,
  * by a server between it and the head, or by a former primary that the present
  * one did not get everything from.  The reference sees only a server's own
@@ -41,12 +42,26 @@ enum verdict {
 	COUNT_IF_SHOWN, /* by the facts of the member who made it */
 };
 
+/* Whether i, or a server above it, also receives from another topology. */
+static bool
+has_other_source(const struct placing *pl, uint32_t i)
+{
+	for (uint32_t hops = 0; i != PLACE_NOBODY && hops < pl->n; hops++) {
+		if (pl->at[i].in->channels > 1)
+			return true;
+		i = pl->at[i].source;
+	}
+	return false;
+}
+
 /* Who made it: a member, or PLACE_NOBODY for a stranger. */
 static enum verdict
 judge(const struct placing *pl, uint32_t i, uint32_t maker)
 {
 	const struct place *head = &pl->at[pl->at[i].head];
 
+	if (maker == PLACE_NOBODY && has_other_source(pl, i))
+		return LEAVE_OUT;
 	if (maker == PLACE_NOBODY)
 		return head->ring == PLACE_NOBODY &&
 			!key_is_none(head->in->source_key) ?

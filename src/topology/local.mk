@@ -2,6 +2,8 @@
 noinst_LIBRARIES += src/topology/libtopology.a
 src_topology_libtopology_a_CPPFLAGS = $(AM_CPPFLAGS) $(PCRE2_CFLAGS)
 src_topology_libtopology_a_SOURCES = \
+	%D%/channel.c \
+	%D%/channel.h \
 	%D%/cluster.c \
 	%D%/cluster.h \
 	%D%/errant.c \

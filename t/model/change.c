@@ -443,7 +443,11 @@ change_position(struct model_server *s, const struct change *c)
 		at.pos = c->pos;
 	s->read_at = at;
 	if (!running) {
+		struct model_gtid received[MODEL_DOMAINS_MAX];
+
+		model_io_pos(s, received);
 		model_forget_relay(s);
+		memcpy(s->stale_io_pos, received, sizeof received);
 		s->exec_at = at;
 	}
 	if (c->has_auto)
@@ -512,10 +516,9 @@ stmt_reset_replica(struct stmt *st)
 		s->read_at = s->exec_at = (struct model_coord){ .pos = 4 };
 	}
 	s->relay_info = MODEL_WHOLE;
-	if (s->mariadb) {
-		s->channel.delay_s = 0;
+	s->channel.delay_s = 0;
+	if (s->mariadb)
 		strcpy(s->channel.heartbeat, "30.000");
-	}
 	stmt_ok(st);
 }
 

@@ -8,6 +8,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/mem.h"
 
@@ -65,7 +66,8 @@ last_of(const char *text)
 static bool
 only_asks(const char *text)
 {
-	return strncmp(text, "SELECT", 6) == 0 || strncmp(text, "SHOW", 4) == 0;
+	return strncasecmp(text, "SELECT", 6) == 0 ||
+	    strncasecmp(text, "SHOW", 4) == 0;
 }
 
 /* It only hurries what the next order says. */

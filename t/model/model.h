@@ -225,6 +225,8 @@ struct model_server {
 	struct model_log relay;
 	uint64_t relay_next; /* ordinal of what is to be applied */
 	struct model_coord read_at, exec_at;
+	/* MariaDB: Gtid_IO_Pos keeps its value when CHANGE MASTER drops the relay log. */
+	struct model_gtid stale_io_pos[MODEL_DOMAINS_MAX];
 	struct model_place until; /* of the source; file 0: none */
 	unsigned io_errno, sql_errno;
 	char io_error[MODEL_ERROR_MAX], sql_error[MODEL_ERROR_MAX];
@@ -355,6 +357,8 @@ bool model_acknowledges(const struct model *m,
     const struct model_server *replica, const struct model_server *s);
 const struct model_server *model_source(const struct model *m,
     const struct model_server *s);
+/* MariaDB's Gtid_IO_Pos; pos has MODEL_DOMAINS_MAX elements. */
+void model_io_pos(const struct model_server *s, struct model_gtid *pos);
 /* Nothing received waits to be applied. */
 bool model_applied_all(const struct model_server *s);
 /* The age of the oldest that waits; 0: nothing does. */

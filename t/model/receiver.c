@@ -45,6 +45,7 @@ model_forget_relay(struct model_server *s)
 	model_log_purge(&s->relay, s->relay.file[s->relay.files - 1].number);
 	s->relay_next = s->relay.next;
 	model_set_clear(&s->retrieved);
+	memset(s->stale_io_pos, 0, sizeof s->stale_io_pos);
 	s->connected = false;
 	s->feed = NULL;
 	s->until = (struct model_place){ 0 };
@@ -59,6 +60,7 @@ model_discard_relay(struct model_server *s)
 	model_log_purge(&s->relay, s->relay.file[s->relay.files - 1].number);
 	s->relay_next = s->relay.next;
 	s->read_at = s->exec_at;
+	memset(s->stale_io_pos, 0, sizeof s->stale_io_pos);
 }
 
 void

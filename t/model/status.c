@@ -157,12 +157,13 @@ fill_threads(const struct stmt *st, struct status_row *row, size_t *n)
 }
 
 /* What the receiver has, or would begin behind. */
-static void
-io_pos(const struct model_server *s, char *text)
+void
+model_io_pos(const struct model_server *s, struct model_gtid *pos)
 {
-	struct model_gtid pos[MODEL_DOMAINS_MAX];
-
-	memcpy(pos, s->replica_pos, sizeof pos);
+	memcpy(pos, s->replica_pos, sizeof s->replica_pos);
+	for (uint32_t i = 0; i < MODEL_DOMAINS_MAX; i++)
+		if (s->stale_io_pos[i].seq > 0)
+			model_gtid_reach(pos, s->stale_io_pos[i]);
 	for (uint32_t i = 0; i < s->relay.n; i++) {
 		const struct model_run *r = &s->relay.run[i];
 
@@ -170,6 +171,14 @@ io_pos(const struct model_server *s, char *text)
 			r->first.server_id,
 			r->first.seq > 0 ? r->first.seq + r->n - 1 : 0 });
 	}
+}
+
+static void
+io_pos(const struct model_server *s, char *text)
+{
+	struct model_gtid pos[MODEL_DOMAINS_MAX];
+
+	model_io_pos(s, pos);
 	stmt_pos_text(pos, text, VALUE_MAX);
 }
 

@@ -496,6 +496,10 @@ stmt_select_variables(struct stmt *st)
 			    l.name[l.n]);
 			return;
 		}
+		/* Unlike SHOW VARIABLES, SELECT returns a switch as a number. */
+		if (strcmp(l.name[l.n], "gtid_mode") != 0 &&
+		    (strcmp(v[l.n], "ON") == 0 || strcmp(v[l.n], "OFF") == 0))
+			strcpy(v[l.n], v[l.n][1] == 'N' ? "1" : "0");
 		columns[l.n] = l.name[l.n];
 		l.n++;
 	}

@@ -64,7 +64,8 @@ no_receiver(struct tree *t)
 	    "initialize applier metadata structure", 1872);
 	t->left = "e:3306 replicated from b:3306 when it was last seen (receiver "
 	    "stopped, applier running): START REPLICA IO_THREAD: Replica failed "
-	    "to initialize applier metadata structure";
+	    "to initialize applier metadata structure. Note its executed position, "
+	    "run RESET REPLICA on it, and point it at that position";
 }
 
 static void

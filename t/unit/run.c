@@ -770,7 +770,7 @@ test_relay_logs(void)
 		stand_fini(&st);
 	}
 	is_int(bad, 0, "error 1201, wherever: complete, undone or said");
-	is_int(mended, 1, "under the change it is mended");
+	is_int(mended, 2, "it is repaired at the change, and at the start");
 }
 
 /* ---- the journal ---- */

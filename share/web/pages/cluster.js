@@ -6,7 +6,7 @@ import {el, plural, show} from "../base/dom.js";
 import {keyText, sameKey, shownCluster} from "../base/names.js";
 import {choose, session, setting} from "../base/settings.js";
 import {age, clock, time} from "../base/time.js";
-import {bySeverity, entryLine, isSplitBrain} from "../recovery/analysis.js";
+import {bySeverity, causeOf, entryLine, isSplitBrain} from "../recovery/analysis.js";
 import {recordNotes, recordSummary} from "../recovery/record.js";
 import {verdictLine, verdictOf} from "../recovery/verdict.js";
 import {ask, tell} from "../server/ask.js";
@@ -82,7 +82,7 @@ function alerts(data, changed) {
 				successorNote(successor),
 		active.map((r) => el("div", { class: "note warn" },
 					   el("b", null, "A recovery is under way"),
-					   ` of ${r.AnalysisEntry.Analysis} since `,
+					   ` (${causeOf(r.AnalysisEntry)}) since `,
 					   time(r.RecoveryStartTimestamp), " ",
 					   el("a", { href: place("audit-recovery", "uid", r.UID) },
 						   "Watch it"))),

@@ -8,6 +8,7 @@ import {keyText, serverLink} from "../base/names.js";
 import {copyButton, light, pager, printButton, table} from "../base/parts.js";
 import {session} from "../base/settings.js";
 import {clock, parse, span, time} from "../base/time.js";
+import {causeOf} from "../recovery/analysis.js";
 import {ask} from "../server/ask.js";
 
 const href = (r) => r.UID ? place("audit-recovery", "uid", r.UID) :
@@ -91,7 +92,7 @@ export const recoveries = {
 					[
 						"Failure",
 						(r) =>
-							el("a", { href: href(r) }, r.AnalysisEntry.Analysis)
+							el("a", { href: href(r) }, causeOf(r.AnalysisEntry))
 					],
 					[
 						"Server",
@@ -160,7 +161,7 @@ function exactly(steps) {
 
 function rows(r, steps, again) {
 	return [
-		["Failure", r.AnalysisEntry.Analysis],
+		["Failure", causeOf(r.AnalysisEntry)],
 		["Failed server", serverLink(r.AnalysisEntry.AnalyzedInstanceKey)],
 		["Successor", r.SuccessorKey?.Hostname && serverLink(r.SuccessorKey)],
 		["Cluster", clusterCell(r)],
@@ -267,7 +268,7 @@ export const detections = {
 					[
 						"Failure",
 						(r) => el("details", { open: Boolean(args.id) },
-							el("summary", null, r.AnalysisEntry.Analysis),
+							el("summary", null, causeOf(r.AnalysisEntry)),
 							el("p", null,
 								"Replicas: ", keys(r.AnalysisEntry.Replicas)),
 							log(r).length > 0 &&

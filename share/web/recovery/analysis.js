@@ -28,6 +28,12 @@ export function structureWords(code) {
 	return STRUCTURE[code] ?? code;
 }
 
+// A planned switchover is recorded as DeadMaster, as in orchestrator 3.
+export function causeOf(entry) {
+	return entry.CommandHint?.startsWith("graceful") ? "Planned switchover" :
+													   entry.Analysis;
+}
+
 export function isFailure(entry) {
 	return entry.Analysis !== "NoProblem";
 }

@@ -16,8 +16,21 @@ function thread(state, running) {
 	return running ? "runs" : state === 2 ? "connecting" : "stopped";
 }
 
+// One row for each channel of a multi-source replica.
+function channelRows(channels) {
+	return channels?.length > 1 ? channels.map((c) => [
+		`Channel '${c.Name}'`,
+		[
+			serverLink(c.SourceKey),
+			`: I/O thread ${c.IOThread}, SQL thread ${c.SQLThread}`,
+			c.LagSeconds !== null && `, lag ${span(c.LagSeconds)}`,
+			[c.LastIOError, c.LastSQLError].filter(Boolean).map((e) => `. ${e}`)
+		]
+	]) : [];
+}
+
 // [heading, value]; empty values are left out.
-function facts(s) {
+function facts(s, channels) {
 	const replica = Boolean(s.MasterKey?.Hostname);
 	return [
 		["Alias", s.InstanceAlias],
@@ -40,6 +53,7 @@ function facts(s) {
 		["Receiver's error", s.LastIOError],
 		["Applier's error", s.LastSQLError],
 		["Lag", replica && (lagOf(s) === null ? "unknown" : span(lagOf(s)))],
+		...channelRows(channels),
 		["Delay", s.SQLDelay > 0 && span(s.SQLDelay)],
 		[
 			"Replicas",
@@ -168,17 +182,19 @@ export class Panel {
 		const id = keyText(server.Key), fresh = this.id !== id;
 		this.id = id;
 		if (fresh)
-			this.tags = [];
+			this.tags = this.channels = [];
 		this.node.hidden = false;
 		this.draw(server, see);
 		if (fresh)
 			this.node.focus();
-		const tags = await maybe([
-			"tags", server.Key.Hostname, server.Key.Port
-		]).catch(() => null);
-		if (this.id === id &&
-			JSON.stringify(tags) !== JSON.stringify(this.tags)) {
+		const [tags, channels] = await Promise.all(
+			["tags", "replication-channels"].map((route) => maybe([
+				route, server.Key.Hostname, server.Key.Port
+			]).catch(() => null)));
+		if (this.id === id && JSON.stringify([tags, channels]) !==
+				JSON.stringify([this.tags, this.channels])) {
 			this.tags = tags;
+			this.channels = channels;
 			this.draw(server, see);
 		}
 	}
@@ -238,7 +254,7 @@ export class Panel {
 		this.see = see;
 		this.drawHead(server, see);
 		show(this.table,
-			facts(server).map(
+			facts(server, this.channels).map(
 				([name, value]) => el("tr", null,
 					el("th", { scope: "row" }, name), el("td", null, value))));
 		this.audit.setAttribute("href",

@@ -80,7 +80,7 @@ dead_code(const struct analysis_facts *f)
 	    f->primary ? ANALYSIS_DEAD_PRIMARY : ANALYSIS_DEAD_INTERMEDIATE;
 }
 
-/* It says that its source lives, and can be asked to connect anew. */
+/* The replica reports a connection to its source, and can be made to reconnect. */
 static bool
 can_tell(const struct member *r)
 {

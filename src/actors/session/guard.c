@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "mysql/rows.h"
+#include "plan/sql.h"
 
 #define LIMIT DUR_S(1)
 
@@ -21,7 +22,7 @@ guard_open(struct guard *g, struct ctx *ctx, const struct instance *in,
 
 	snprintf(arg.host, sizeof arg.host, "%s", at.host);
 	*g = (struct guard){ .uses_uuid = in->server_uuid[0] != '\0',
-		.leads = leads,
+		.setting = sql_strict_read_only(in), .leads = leads,
 		.session = act_spawn(ctx, app_of(ctx)->session_class, &arg,
 		    HOME_SELF) };
 	if (g->uses_uuid)
@@ -45,17 +46,17 @@ guard_say(struct guard *g, struct ctx *ctx)
 {
 	const char *text = g->uses_uuid ? "SELECT @@server_uuid" :
 					  "SELECT @@server_id";
+	char set[100];
 
 	assert(g->said == 0);
 	if (app_of(ctx)->noop)
 		return;
 	/* Behind a commit that hangs it would wait for a year, and take effect when the
 	 * server has long had another part. */
+	snprintf(set, sizeof set, "SET SESSION lock_wait_timeout = 1, GLOBAL %s",
+	    g->setting);
 	if (g->known)
-		text = g->uses_uuid ? "SET SESSION lock_wait_timeout = 1, "
-				      "GLOBAL super_read_only = 1" :
-				      "SET SESSION lock_wait_timeout = 1, "
-				      "GLOBAL read_only = 1";
+		text = set;
 	g->said = act_request(ctx, g->session, session_run, LIMIT,
 	    .generation = g->generation, .text = text, .limit_us = LIMIT.us,
 	    .leads = g->leads);

@@ -14,6 +14,7 @@ struct guard {
 	addr_t session; /* none: closed */
 	uint32_t said, generation; /* said 0: nothing is under way */
 	char who[64];	/* must be there */
+	const char *setting; /* the assignment that makes it read-only */
 	bool uses_uuid; /* who is its uuid; else its server id */
 	bool known;	/* over this connection it is */
 	bool leads;	/* it speaks only for the leader */

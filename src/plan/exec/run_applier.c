@@ -19,7 +19,6 @@
 #include "mysql/rows.h"
 #include "topology/position/coord.h"
 
-enum { ERROR_LOCKED_FOR_BACKUP = 3857 };
 /* The server's own wait for the rest of a transaction, and a margin. */
 #define PARTIAL_STOP_LIMIT DUR_S(70)
 
@@ -37,7 +36,7 @@ applier_keep_if_locked(struct lane *l)
 {
 	struct run_server *s = run_server(l->run, l->server);
 
-	if (l->errnum != ERROR_LOCKED_FOR_BACKUP || s->keeps_applier ||
+	if (lane_remedy(l) != REMEDY_KEEP_APPLIER || s->keeps_applier ||
 	    !may_keep_running(l))
 		return false;
 	s->keeps_applier = true;

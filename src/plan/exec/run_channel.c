@@ -18,14 +18,6 @@
 #include "plan/channel_options.h"
 #include "topology/position/coord.h"
 
-/* Its threads run. */
-static bool
-is_to_stop(unsigned errnum)
-{
-	return errnum == 1198 || errnum == 3017 || errnum == 3021 ||
-	    errnum == 3081 || errnum == 3085;
-}
-
 /*
  * A server that restarted in a failover listens to the old primary again.  It is
  * stopped once more, a few times, and what it has received by then is looked at.
@@ -135,6 +127,23 @@ channel_of(struct lane *l)
 	};
 }
 
+/*
+ * MariaDB discards the relay log at every start, and so does a change of source.
+ * Otherwise the source must be able to send the relay log's transactions again.
+ */
+static bool
+may_discard_relay_log(struct lane *l)
+{
+	const struct member *source = world_find(l->run->world,
+	    in_of(l)->source_key);
+
+	return sql_is_mariadb(in_of(l)) ||
+	    strncmp(l->list.data + l->list_at, "CHANGE ", 7) == 0 ||
+	    (source != NULL && world_is_fresh(l->run->world, source) &&
+		need_check(NEED_GTID_AVAILABLE, &run_server(l->run,
+		    l->server)->now, source, NULL, l->run->world, NULL) == ERR_NONE);
+}
+
 /* The heartbeat goes with the rest, and a delay would: that is not ours to forget. */
 bool
 channel_begin_anew(struct lane *l)
@@ -143,8 +152,8 @@ channel_begin_anew(struct lane *l)
 	const struct sql_source same = channel_of(l);
 	struct buf b = { 0 };
 
-	if (l->begun_anew || !sql_is_mariadb(in) || same.by == BY_FILE ||
-	    in->sql_delay != 0)
+	if (l->begun_anew || same.by == BY_FILE || in->sql_delay != 0 ||
+	    !both_stopped(in) || !may_discard_relay_log(l))
 		return false;
 	l->begun_anew = true;
 	sql_threads(&b, in, SQL_RESET);
@@ -347,28 +356,6 @@ change_again(struct lane *l)
 	list_send_unkept(l, on_changed);
 }
 
-/* Its own bookkeeping of relay logs is broken: begin it anew, by GTID (MySQL's bug
- * 83713). */
-static void
-repair(struct lane *l)
-{
-	static const enum sql_word words[] = { SQL_RESET, SQL_START_RECEIVER,
-		SQL_STOP_RECEIVER, SQL_RESET };
-	struct buf b;
-
-	if (l->phase == MEM_COUNT(words)) {
-		change_again(l);
-		return;
-	}
-	list_begin(l);
-	l->again = 1;
-	buf_init(&b);
-	sql_threads(&b, in_of(l), words[l->phase++]);
-	list_add(l, buf_text(&b));
-	buf_fini(&b);
-	list_send_unkept(l, repair); /* whether it worked or not */
-}
-
 static void
 on_looked_changed(struct lane *l)
 {
@@ -391,10 +378,7 @@ on_changed(struct lane *l)
 	} else if (l->unknown) {
 		lane_time_to_decide(l);
 		lane_look(l, l->server, on_looked_changed);
-	} else if (l->errnum == ERROR_INFO_STRUCTURE && l->again == 0 &&
-	    in_of(l)->supports_oracle_gtid && l->target.by != BY_FILE) {
-		repair(l);
-	} else if (is_to_stop(l->errnum) && may_stop_again(l)) {
+	} else if (lane_remedy(l) == REMEDY_STOP_THREADS && may_stop_again(l)) {
 		step_begin(l); /* which looks at it, and stops it */
 	} else
 		lane_fail(l, l->trouble.code, "%s", l->trouble.text);

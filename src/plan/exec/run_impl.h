@@ -11,6 +11,7 @@
 #define ORC_PLAN_EXEC_RUN_IMPL_H
 
 #include "plan/exec/run.h"
+#include "plan/rules/replication_error.h"
 #include "plan/sql.h"
 
 enum {
@@ -22,8 +23,6 @@ enum {
 	RUN_ANEW_MAX = 3,   /* a successor is chosen, for others received more */
 	RUN_RESETS_MAX = 5, /* tries of RESET BINARY LOGS, and of gtid_purged */
 };
-/* "Could not initialize master info structure" */
-enum { ERROR_INFO_STRUCTURE = 1201 };
 /* "Access denied; you need (at least one of) the ... privilege(s)" */
 enum { ERROR_NO_PRIVILEGE = 1227 };
 /* A statement may take so much longer than the wait that it holds. */
@@ -166,6 +165,8 @@ struct lane {
 	bool list_secret;
 	unsigned again;
 	bool begun_anew; /* channel_begin_anew() */
+	int64_t received; /* its position after the previous slice of a wait */
+	unsigned repeats; /* after transient errors */
 	bool unknown;	 /* the outcome of the last statement */
 	mono_t blind_since; /* it could not be looked at; 0: it could */
 	unsigned restarts; /* of a step that must not fail */
@@ -410,6 +411,12 @@ bool channel_is(const struct instance *in, const struct sql_source *s);
 /* How a change of source reads afterwards; false: it cannot be forced. */
 bool channel_choose(const struct step *s, const struct instance *in,
     enum sql_by *by);
+
+/* run_step.c: for the error of the last statement. */
+enum remedy lane_remedy(struct lane *l);
+
+/* undo.c: a primary was made read-only, and no other server is writable yet. */
+bool run_blocks_writes(struct run *r);
 
 /* run_other_channel.c */
 lane_fn begin_other_channel;

@@ -73,6 +73,12 @@ run_is_in_haste(const struct run *r)
 static bool
 has_time_to_decide(const struct lane *l)
 {
+	const struct plan *p = l->run->plan;
+
+	/* Writes are not blocked for a switchover target that does not answer. */
+	if (l->state == LANE_STEP && l->step != p->no_return &&
+	    run_blocks_writes(l->run) && key_eq(p->server[l->server].key, p->chosen))
+		return false;
 	return !run_is_in_haste(l->run) || (l->state == LANE_STEP &&
 		(l->patient || l->step == l->run->plan->no_return));
 }

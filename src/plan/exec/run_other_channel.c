@@ -16,6 +16,7 @@
 
 #include "mysql/rows.h"
 #include "plan/rules/reach.h"
+#include "topology/channel.h"
 
 #define CONNECT_POLL DUR_MS(50)
 
@@ -24,14 +25,6 @@ column(struct lane *l, const struct rows *r, const char *name, const char *old)
 {
 	return arena_strdup(
 	    &l->arena, clients_get(r, rows_has(r, name) ? name : old));
-}
-
-static int64_t
-thread_state(const char *text)
-{
-	if (strcmp(text, "Yes") == 0)
-		return THREAD_RUNNING;
-	return strcmp(text, "No") == 0 ? THREAD_STOPPED : THREAD_OTHER;
 }
 
 /* The server's facts, with those of the row's channel; in the step's arena. */
@@ -48,9 +41,9 @@ read_channel(struct lane *l, const struct rows *r)
 			column(l, r, "Source_Port", "Master_Port"), NULL, 10) };
 	in->source_server_id = strtoull(
 	    column(l, r, "Source_Server_Id", "Master_Server_Id"), NULL, 10);
-	in->io_state = thread_state(
+	in->io_state = channel_thread_state(
 	    column(l, r, "Replica_IO_Running", "Slave_IO_Running"));
-	in->sql_state = thread_state(
+	in->sql_state = channel_thread_state(
 	    column(l, r, "Replica_SQL_Running", "Slave_SQL_Running"));
 	in->using_oracle_gtid =
 	    strcmp(clients_get(r, "Auto_Position"), "1") == 0;
@@ -61,6 +54,8 @@ read_channel(struct lane *l, const struct rows *r)
 	    column(l, r, "Retrieved_Gtid_Set", "Retrieved_Gtid_Set");
 	in->last_io_error = column(l, r, "Last_IO_Error", "Last_IO_Error");
 	in->replication_user = column(l, r, "Source_User", "Master_User");
+	in->heartbeat_period =
+	    column(l, r, "Slave_heartbeat_period", "Slave_heartbeat_period");
 	return in;
 }
 
@@ -84,14 +79,37 @@ find_channel(struct lane *l, struct key source)
 	return NULL;
 }
 
-static void
-ask_status(struct lane *l, lane_fn *then)
+/* A change of source resets the heartbeat period unless the statement has it.
+ */
+static const char *
+find_heartbeat(struct lane *l, const struct instance *in)
 {
+	struct rows rows;
+
+	rows_init(&rows, l->reply->rows);
+	while (rows_next_result(&rows))
+		while (rows_next(&rows))
+			if (rows_has(&rows, "HEARTBEAT_INTERVAL") &&
+			    strcmp(clients_get(&rows, "CHANNEL_NAME"),
+				in->channel_name) == 0)
+				return arena_strdup(&l->arena,
+				    clients_get(&rows, "HEARTBEAT_INTERVAL"));
+	return in->heartbeat_period;
+}
+
+static void
+ask_status(struct lane *l, bool with_heartbeat, lane_fn *then)
+{
+	static const char heartbeats[] =
+	    "\n;\nSELECT CHANNEL_NAME, HEARTBEAT_INTERVAL FROM "
+	    "performance_schema.replication_connection_configuration";
 	const struct instance *in = run_in(l->run, l->server);
 
 	lane_query(l, l->server,
-	    sql_is_mariadb(in) ? "SHOW ALL SLAVES STATUS"
-			       : sql_word(in, SQL_STATUS),
+	    sql_is_mariadb(in)
+		? "SHOW ALL SLAVES STATUS"
+		: arena_printf(&l->arena, "%s%s", sql_word(in, SQL_STATUS),
+		      with_heartbeat ? heartbeats : ""),
 	    lane_left(l), false, then);
 }
 
@@ -124,7 +142,7 @@ on_polled(struct lane *l)
 static void
 poll_connected(struct lane *l)
 {
-	ask_status(l, on_polled);
+	ask_status(l, false, on_polled);
 }
 
 static void
@@ -145,6 +163,7 @@ repoint(struct lane *l, const struct instance *in)
 	bool mariadb = sql_is_mariadb(in), sql = thread_is_on(in->sql_state);
 	struct sql_source to = { .key = new_source(l),
 		.by = sql_by_now(in),
+		.heartbeat = find_heartbeat(l, in),
 		.applier_runs = !mariadb && sql };
 	struct buf b = { 0 };
 
@@ -182,12 +201,13 @@ on_status(struct lane *l)
 	const char *former = lane_step(l)->text;
 	const struct instance *in;
 
-	if (l->reply->code != ERR_NONE) {
+	/* The account may lack SELECT on the table with the heartbeats. */
+	in = find_channel(l, key_of_text(former, &l->arena));
+	if (in == NULL && l->reply->code != ERR_NONE) {
 		lane_fail(l, l->reply->code, "cannot read its channels: %s",
 		    l->reply->error);
 		return;
 	}
-	in = find_channel(l, key_of_text(former, &l->arena));
 	if (in == NULL)
 		lane_nothing(l);
 	else if (sql_by_now(in) == BY_FILE)
@@ -208,5 +228,5 @@ on_status(struct lane *l)
 void
 begin_other_channel(struct lane *l)
 {
-	ask_status(l, on_status);
+	ask_status(l, true, on_status);
 }

@@ -151,8 +151,8 @@ look_soon(struct lane *l)
 static void
 hold(struct lane *l)
 {
-	const char *text = is_mariadb(l) ? HOLD " read_only = 1" :
-					   HOLD " super_read_only = 1";
+	const char *text = arena_printf(&l->arena, HOLD " %s",
+	    sql_strict_read_only(run_in(l->run, l->server)));
 
 	if (lane_left(l).us < HOLD_LIMIT.us) {
 		lane_fail(l, ERR_TIMEOUT, "it does not become read-only: "

@@ -17,6 +17,9 @@
 
 #define LOOK_PAUSE_MIN DUR_MS(10)
 #define LOOK_PAUSE_MAX DUR_MS(500)
+/* After a transient error. */
+#define REPEAT_PAUSE DUR_MS(200)
+enum { REPEATS_MAX = 3 };
 
 /* ---- what is remembered ---- */
 
@@ -80,7 +83,7 @@ list_begin(struct lane *l)
 	buf_reset(&l->list);
 	l->list_at = l->list_optional = 0;
 	l->list_secret = false;
-	l->again = 0;
+	l->again = l->repeats = 0;
 	l->unknown = l->begun_anew = false;
 	err_clear(&l->trouble);
 }
@@ -154,20 +157,42 @@ is_promotion(const struct lane *l)
 	return l->state == LANE_STEP && l->step == l->run->plan->no_return;
 }
 
+enum remedy
+lane_remedy(struct lane *l)
+{
+	return replication_error(run_in(l->run, l->server), l->errnum).remedy;
+}
+
+/* Returns true if the failed statement is sent again. */
+static bool
+apply_remedy(struct lane *l, const char *text, enum remedy remedy)
+{
+	if (remedy == REMEDY_RESET && channel_begin_anew(l)) {
+		send_next(l);
+		return true;
+	}
+	/* The statements before the failed one in a batch must not run twice. */
+	if (remedy != REMEDY_REPEAT || strstr(text, "\n;\n") != NULL ||
+	    lane_left(l).us <= REPEAT_PAUSE.us || l->repeats++ >= REPEATS_MAX)
+		return false;
+	lane_pause(l, REPEAT_PAUSE, send_next);
+	return true;
+}
+
 static void
 on_sent(struct lane *l)
 {
 	const char *text = l->list.data + l->list_at;
 	const struct run_reply *r = l->reply;
+	struct replication_error error = replication_error(run_in(l->run,
+	    l->server), is_for_channel(text) ? r->errnum : 0);
 
 	run_server(l->run, l->server)->denied = r->errnum == ERROR_NO_PRIVILEGE;
 	if (is_for_channel(text))
 		run_server(l->run, l->server)->unanswered = leaves_open(r) &&
 		    !was_not_sent(r) && r->code != ERR_SERVER;
-	if (r->errnum == ERROR_INFO_STRUCTURE && channel_begin_anew(l)) {
-		send_next(l);
+	if (apply_remedy(l, text, error.remedy))
 		return;
-	}
 	if (r->code != ERR_NONE &&
 	    (leaves_open(r) || l->list_at >= l->list_optional)) {
 		bool open = leaves_open(r) && !(is_promotion(l) &&
@@ -175,9 +200,10 @@ on_sent(struct lane *l)
 
 		if (is_promotion(l) && l->list_at == 0 && !open)
 			l->run->back = RETURN_OPEN;
-		err_set(&l->trouble, r->code, "%s: %s",
+		err_set(&l->trouble, r->code, "%s: %s%s%s",
 		    l->list_secret ? "the statement" : text,
-		    r->error != NULL ? r->error : err_name(r->code));
+		    r->error != NULL ? r->error : err_name(r->code),
+		    error.advice[0] != '\0' ? ". " : "", error.advice);
 		l->errnum = r->errnum;
 		l->unknown = open;
 		l->list_end(l);

@@ -21,6 +21,9 @@
 #include "topology/position/coord.h"
 #include "topology/position/gtid.h"
 
+/* While a switchover blocks writes, the target must make progress. */
+enum { BLOCKED_IDLE_SLICES = 3 };
+
 static lane_fn wait_slice;
 
 static const struct instance *
@@ -95,6 +98,16 @@ is_dry(const struct instance *in)
 	    coord_eq(&in->read_coord, &in->exec_coord);
 }
 
+/* It has applied all, and has received nothing since the previous call. */
+static bool
+is_starved(struct lane *l, const struct instance *in)
+{
+	bool same = l->received == in->read_coord.pos;
+
+	l->received = in->read_coord.pos;
+	return same && coord_eq(&in->read_coord, &in->exec_coord);
+}
+
 static void
 fail_dry(struct lane *l)
 {
@@ -135,9 +148,13 @@ on_looked_between(struct lane *l)
 		on_looked_why(l);
 		return;
 	}
-	l->dry = is_dry(in) ? l->dry + 1 : 0;
+	l->dry = is_dry(in) || (run_blocks_writes(l->run) &&
+	    is_starved(l, in)) ? l->dry + 1 : 0;
 	if (has_reached(l))
 		l->wait_end(l);
+	else if (l->dry >= BLOCKED_IDLE_SLICES && run_blocks_writes(l->run))
+		lane_fail(l, ERR_TIMEOUT, "it receives nothing from its source, "
+		    "and lacks %.200s", goal_text(l));
 	else if (in->sql_state == THREAD_STOPPED && l->wait_gtid != NULL)
 		on_looked_why(l);
 	else if (must_drain(l) && drain_stands_still(l))
@@ -161,6 +178,11 @@ on_waited(struct lane *l)
 	if (l->reply->code != ERR_NONE && !lost) {
 		lane_fail(l, l->reply->code, "it cannot wait for %.200s: %s",
 		    goal_text(l), l->reply->error);
+		return;
+	}
+	if (l->reply->code == ERR_TIMEOUT && run_blocks_writes(l->run)) {
+		lane_fail(l, ERR_TIMEOUT, "it does not answer while writes are "
+		    "blocked");
 		return;
 	}
 	if (value == NULL) {

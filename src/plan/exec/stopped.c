@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "plan/exec/run_impl.h"
+#include "plan/rules/reach.h"
+#include "plan/rules/relay_log.h"
 #include "analysis/analysis.h"
 #include "control/record.h"
 
@@ -17,7 +19,7 @@
 
 /* ---- what is left ---- */
 
-/* It was found running, and its last answer was not its last word. */
+/* It was found running, and the rollback could not or must not start it. */
 static bool
 is_left(const struct run *r, unsigned server)
 {
@@ -25,7 +27,8 @@ is_left(const struct run *r, unsigned server)
 
 	return r->over && r->back == RETURN_OPEN &&
 	    s->found_io && s->found_sql && s->trouble[0] != '\0' &&
-	    r->plan->server[server].silent;
+	    (r->plan->server[server].silent ||
+		(s->read && relay_log_is_stranded(s->now.in)));
 }
 
 static void
@@ -102,7 +105,9 @@ stopped_state(const struct control *c, const struct control_tag *t,
 	    (!m->in->read_only && control_lists(t->value, READ_ONLY)) ||
 	    !control_lists(t->value, key_text(m->in->source_key, text)))
 		return STOPPED_OVER;
-	return has_failed(source) ||
+	/* START SLAVE discards the relay log: the source must have it all. */
+	return has_failed(source) || (relay_log_is_stranded(m->in) &&
+		!reach_has_pos(source->in, m->in->mariadb_io_pos)) ||
 	    control_maintenance(c, t->key) != NULL ||
 	    control_downtime(c, t->key) != NULL ?
 	    STOPPED_AWAY : STOPPED_START;

@@ -45,6 +45,13 @@ find_writable(struct run *r)
 	return at;
 }
 
+bool
+run_blocks_writes(struct run *r)
+{
+	return !key_is_none(r->plan->chosen) && !r->plan->leaves_source &&
+	    r->back == RETURN_OPEN && *find_writable(r) != NULL;
+}
+
 /* The newest one of the lane's; the trunk undoes everybody's, and who could be
  * written to is first of all. */
 static struct before *

@@ -108,6 +108,7 @@ by_equal(struct following *f)
 
 	if (w->equivalent == NULL || coord_is_none(&f->r->in->exec_coord) ||
 	    f->r->in->sql_state == THREAD_RUNNING ||
+	    make_is_note_stale(f->m, f->r->in, f->t->in->key) ||
 	    !w->equivalent(w->equivalent_arg, f->r->in->source_key,
 		&f->r->in->exec_coord, f->t->in->key, &own))
 		return false;

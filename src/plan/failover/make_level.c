@@ -74,6 +74,30 @@ tenures_of(const struct control *c, struct key key, struct control_iter *it)
 	record_tenures(c, r != NULL ? r->id : 0, it);
 }
 
+/*
+ * When the server's latest term as primary ended, or else began. Notes from its own
+ * promotion name positions on servers that may have been rebuilt since.
+ */
+static wall_t
+replaced_since(const struct control *c, struct key key)
+{
+	const struct control_cluster_tenure *t;
+	struct control_iter it;
+	wall_t since = { 0 };
+	bool ended = false;
+
+	for (tenures_of(c, key, &it); (t = control_next(&it)) != NULL;) {
+		if (key_eq(t->primary, key)) {
+			since = t->began;
+			ended = false;
+		} else if (!ended && key_eq(t->predecessor, key)) {
+			since = t->began;
+			ended = true;
+		}
+	}
+	return since;
+}
+
 /* Its log was another one before: it was built anew since, or replicated. */
 static wall_t
 primary_since(const struct control *c, struct key key)
@@ -160,6 +184,17 @@ by_successors(struct making *m, const struct member *old, const char *now,
 /* ---- for others ---- */
 
 bool
+make_is_note_stale(const struct making *m, const struct instance *r, struct key to)
+{
+	const struct control *c = m->w->control;
+	const struct control_equivalence *e = c == NULL ? NULL :
+	    control_equivalent(c, r->source_key, r->exec_coord.file,
+		(uint64_t)r->exec_coord.pos, to);
+
+	return e != NULL && e->registered.us < replaced_since(c, r->source_key).us;
+}
+
+bool
 make_last_spot(const struct making *m, struct key log, struct key now,
     const struct coord *like, struct make_spot *spot)
 {
@@ -170,7 +205,7 @@ make_last_spot(const struct making *m, struct key log, struct key now,
 	if (c == NULL)
 		return false;
 	e = last_note(c, &(struct notes){ log, key_text(now, who),
-		primary_since(c, log), FOR_EVER, true },
+		replaced_since(c, log), FOR_EVER, true },
 	    like);
 	if (e == NULL)
 		return false;
@@ -194,7 +229,7 @@ make_level(struct making *m, const struct member *old,
 		return;
 	key_text(now->in->key, who);
 	if (!by_successors(m, old, who, out)) {
-		n = (struct notes){ old->in->key, who, primary_since(c,
+		n = (struct notes){ old->in->key, who, replaced_since(c,
 		    old->in->key), FOR_EVER, false };
 		e = last_note(c, &n, like);
 		out->sure = false;

@@ -292,6 +292,12 @@ leave_to_others(const struct promoting *pr)
 			.to = PLAN_NOBODY,
 			.why = "it must not follow the old one again "
 			       "(MasterFailoverDetachReplicaMasterHost)" });
+	/* Any later change of source ends a detachment, but keeps the user. */
+	else if (sql_is_locked(pr->t->in))
+		make_step(m, (struct step){ .verb = DO_DETACH, .server = st,
+			.to = PLAN_NOBODY,
+			.why = "restore its replication user, and keep it from "
+			       "acknowledging to the former primary" });
 }
 
 static void

@@ -24,6 +24,7 @@
 #include "plan/make.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/surplus.h"
+#include "plan/sql.h"
 #include "topology/position/coord.h"
 
 enum { FENCE_ONLY = 1, COMPARE_TOO = 2, END_CLIENTS_S = 3 };
@@ -93,23 +94,29 @@ has_query(const struct rejoin *j)
 }
 
 /*
- * Whose channel it is to have: a replica that runs.  Where there is none, the new
- * primary can answer the query for the credentials; NULL: nobody can.
+ * The server whose channel settings are copied: a running replica of the primary,
+ * else any replica.  Without one, the primary can answer the query for the
+ * credentials; NULL: no server can.
  */
 static const struct member *
 find_pattern(const struct rejoin *j)
 {
+	const struct member *pattern = has_query(j) ? j->now : NULL;
 	const struct world *w = j->m->w;
 
 	for (size_t i = 0; i < w->n; i++) {
 		const struct member *r = w->at[i];
 
-		if (make_is_source(j->now, r) && r != j->old &&
-		    world_is_fresh(w, r) && instance_is_running(r->in) &&
-		    may_is_mariadb(r->in) == may_is_mariadb(j->old->in))
+		if (r == j->old || !world_is_fresh(w, r) ||
+		    !instance_is_replica(r->in) || sql_is_locked(r->in) ||
+		    may_is_mariadb(r->in) != may_is_mariadb(j->old->in) ||
+		    !make_is_below(w, r, j->now))
+			continue;
+		if (make_is_source(j->now, r) && instance_is_running(r->in))
 			return r;
+		pattern = r;
 	}
-	return has_query(j) ? j->now : NULL;
+	return pattern;
 }
 
 static bool

@@ -188,6 +188,20 @@ can_tell_credentials(const struct takeover *k)
 	    k->t->in->replication_credentials_available;
 }
 
+/* As a primary, the target need not log what it has replicated until now. */
+static const struct member *
+as_promoted(const struct takeover *k)
+{
+	struct member *t = arena_alloc(&k->m->p->arena, sizeof *t);
+	struct instance *in = arena_alloc(&k->m->p->arena, sizeof *in);
+
+	*in = *k->t->in;
+	in->log_replica_updates |= k->twin == NULL;
+	*t = *k->t;
+	t->in = in;
+	return t;
+}
+
 /*
  * In a rolling upgrade the former primary cannot replicate from its successor
  * until it is upgraded too. Unless it is to start replicating, that is no obstacle.
@@ -196,7 +210,7 @@ static bool
 leaves_old_behind(const struct takeover *k, struct err *why)
 {
 	return k->twin == NULL && (!k->start_old || k->m->r->force) &&
-	    may_replicate(k->m->w, k->old, k->t, NULL, why) != ERR_NONE;
+	    may_replicate(k->m->w, k->old, as_promoted(k), NULL, why) != ERR_NONE;
 }
 
 static enum err_code
@@ -211,7 +225,7 @@ check(struct takeover *k)
 		    "Run rejoin on it when that is fixed", name(k, k->old),
 		    why.text);
 	else if (code == ERR_NONE)
-		code = make_may_replicate(m, k->old, k->t);
+		code = make_may_replicate(m, k->old, as_promoted(k));
 	for (size_t i = 0; code == ERR_NONE && i < k->others.n; i++)
 		code = check_other(k, k->others.at[i]);
 	if (code != ERR_NONE || can_tell_credentials(k) ||

@@ -9,6 +9,9 @@ src_plan_libplan_a_SOURCES += \
 	%D%/reach.h \
 	%D%/relay_log.c \
 	%D%/relay_log.h \
+	%D%/replication_error.c \
+	%D%/replication_error.def \
+	%D%/replication_error.h \
 	%D%/semi.c \
 	%D%/semi.h \
 	%D%/successor.c \

@@ -77,12 +77,22 @@ check_known(const struct pair *p)
 	return ERR_NONE;
 }
 
+/* b has taken over from a, and only has not forgotten its source yet. */
+static bool
+has_taken_over(const struct pair *p)
+{
+	return key_eq(p->b->source_key, p->a->key) && p->a->read_only &&
+	    !p->b->read_only && p->b->io_state == THREAD_STOPPED &&
+	    !instance_is_replica(p->a);
+}
+
 static enum err_code
 check_log(const struct pair *p)
 {
 	if (!p->b->log_bin)
 		return REFUSE(p, "%s has no binary log", p->b_name);
-	if (instance_is_replica(p->b) && !p->b->log_replica_updates)
+	if (instance_is_replica(p->b) && !p->b->log_replica_updates &&
+	    !has_taken_over(p))
 		return REFUSE(p, "%s is a replica and does not log what it "
 		    "replicates (log_replica_updates is off)", p->b_name);
 	return ERR_NONE;

@@ -140,6 +140,18 @@ positions(const struct instance *in, struct arena *a)
 	return (struct mariadb_pos){ at, n };
 }
 
+const char *
+reach_position_text(const struct instance *in, struct arena *a)
+{
+	struct buf b = { 0 };
+	const char *text;
+
+	mariadb_pos_text(positions(in, a), &b);
+	text = arena_strdup(a, buf_text(&b));
+	buf_fini(&b);
+	return text;
+}
+
 /* A multi-source replica has further domains, from its other sources. */
 static struct mariadb_pos
 in_domains_of(struct mariadb_pos pos, const struct instance *source,

@@ -79,4 +79,7 @@ bool reach_is_applied(const struct instance *in);
 /* For people: "aaa:1-90", "0-1-90", "bin.000003:120". */
 const char *reach_text(const struct reach *r, struct arena *a);
 
+/* MariaDB: the position that it has once it has applied its relay log. */
+const char *reach_position_text(const struct instance *in, struct arena *a);
+
 #endif

@@ -101,6 +101,18 @@ why_stuck(const struct choosing *c, const struct rated *r)
 	return NULL;
 }
 
+/* Whether a candidate exists that can be the source of the others. */
+static bool
+any_logs(const struct succession *s)
+{
+	for (size_t i = 0; i < s->n; i++)
+		if ((s->barred == NULL || s->barred[i] == NULL) &&
+		    s->replica[i]->in->log_bin &&
+		    s->replica[i]->in->log_replica_updates)
+			return true;
+	return false;
+}
+
 /* Nothing that a person says changes it. */
 static const char *
 why_never(const struct choosing *c, const struct rated *r)
@@ -111,7 +123,7 @@ why_never(const struct choosing *c, const struct rated *r)
 		return "it is a binlog server";
 	if (!in->log_bin)
 		return "it has no binary log";
-	if (c->s->relay == NULL && !in->log_replica_updates && c->n > 1)
+	if (c->s->relay == NULL && !in->log_replica_updates && any_logs(c->s))
 		return "it does not log what it replicates "
 		       "(log_replica_updates is off)";
 	if (instance_is_group_secondary(in))

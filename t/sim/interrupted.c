@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A second fault strikes while a failover or a switchover runs. */
+#include "config.h"
+
+#include "sim/recovery_stage.h"
+
+#define MYSQL "8.4.3"
+#define MARIADB "10.11.6-MariaDB"
+
+/* The primary a, with semi-sync, and replicas from b on. */
+static struct stage *
+start_cluster(const char *version, unsigned replicas)
+{
+	struct stage *st = stage_new_in_memory(43,
+	    "{" ALL ", \"RecoveryPeriodBlockSeconds\": 1, "
+	    "\"RecoverNonWriteableMaster\": true, "
+	    "\"PreFailoverProcesses\": [\"hook\"]}");
+	struct model_server *a = add_server(st, "a", version, NULL);
+
+	for (unsigned i = 0; i < replicas; i++)
+		add_server(st, (char[]){ (char)('b' + i), '\0' }, version, a);
+	for (uint32_t i = 0; i < st->world->n; i++) {
+		struct model_server *s = st->world->server[i];
+
+		s->starts_read_only = true;
+		s->semi_sync_plugin = s->semi_sync_replica = true;
+		s->semi_sync_wait = 1;
+		s->semi_sync_timeout_ms = INT32_MAX;
+	}
+	a->semi_sync_source = true;
+	model_write(a, 20);
+	ok(stage_start(st), "the daemon starts");
+	stage_discover(st, "a", 3306);
+	ok(stage_until_valid(st, st->world->n, DUR_S(30)),
+	    "it discovers the cluster");
+	stage_run(st, DUR_S(3));
+	return st;
+}
+
+static void
+finish(struct stage *st, bool passed)
+{
+	if (!passed)
+		stage_print_log(st, 40);
+	stage_free(st);
+}
+
+static void
+restart(struct stage *st, const char *host)
+{
+	model_restart(the(st, host), stage_now(st));
+}
+
+static void
+test_replica_of_earlier_primary(void)
+{
+	struct stage *st = start_cluster(MYSQL, 3);
+	struct model_server *d = the(st, "d");
+
+	kill_server(st, "d");
+	stage_run(st, DUR_S(20));
+	kill_server(st, "a");
+	stage_run(st, DUR_S(20));
+	ok(!the(st, "b")->read_only, "b replaces a while d is down");
+	st->hook_takes = DUR_S(25);
+	kill_server(st, "b");
+	stage_run(st, DUR_S(3));
+	restart(st, "d");
+	stage_run(st, DUR_S(15));
+	ok(!is_over(st), "the failover of b is still running");
+	finish(st, ok(strcmp(d->channel.user, "//repl") == 0,
+		       "d, which has returned, cannot acknowledge to a"));
+}
+
+static void
+test_two_quick_restarts(void)
+{
+	struct stage *st = start_cluster(MYSQL, 1);
+	struct model_server *b = the(st, "b");
+
+	restart(st, "b");
+	stage_run(st, DUR_MS(1100));
+	kill_server(st, "a");
+	for (int i = 0; i < 100 && !is_over(st); i++)
+		stage_run(st, DUR_MS(20));
+	stage_run(st, DUR_MS(100));
+	ok(!b->read_only, "b is promoted right after a restart");
+	restart(st, "b");
+	stage_run(st, DUR_S(20));
+	finish(st, ok(!b->read_only, "it restarts again, and is reopened"));
+}
+
+static void
+test_stranded_relay_log(void)
+{
+	struct stage *st = start_cluster(MARIADB, 1);
+	struct model_server *b = the(st, "b");
+
+	b->lag_s = 8;
+	model_write(the(st, "a"), 5);
+	stage_run(st, DUR_S(1));
+	kill_server(st, "a");
+	stage_run(st, DUR_S(2));
+	b->sql_wanted = false;
+	stage_run(st, DUR_S(30));
+	ok(b->read_only && !b->io_wanted && !b->sql_wanted,
+	    "b keeps the only copy of five transactions in its relay log");
+	restart(st, "a");
+	stage_run(st, DUR_S(30));
+	finish(st, ok(b->io_wanted && b->sql_wanted && !the(st, "a")->read_only,
+		       "a returns: b replicates again, and a is writable"));
+}
+
+/* The last write on a does not reach the target. */
+static void
+isolate_target(struct stage *st, unsigned n, struct model_server *s)
+{
+	struct model_server *a = the(st, "a"), *b = the(st, "b");
+
+	(void)n;
+	if (s != a || !a->read_only)
+		return;
+	model_cut(st->world, b, a, true);
+	model_write(a, 1);
+	b->deaf = *(const bool *)st->arg;
+	st->after_order = NULL;
+}
+
+static void
+test_isolated_target(bool unreachable)
+{
+	struct stage *st = start_cluster(MYSQL, 2);
+	int blocked_ms = 0;
+
+	st->arg = &unreachable;
+	st->after_order = isolate_target;
+	the(st, "a")->semi_sync_source = false;
+	stage_run(st, DUR_S(2));
+	stage_ask_takeover(st, "a", "b", false);
+	for (int ms = 0; ms < 40000; ms += 100) {
+		stage_run(st, DUR_MS(100));
+		blocked_ms += writable(st) == 0 ? 100 : 0;
+	}
+	ok(!the(st, "a")->read_only && writable(st) == 1,
+	    "a switchover to a target that is cut off from %s is rolled back",
+	    unreachable ? "all hosts" : "the primary");
+	finish(st, ok(blocked_ms > 0 && blocked_ms <= 5000,
+		       "after %d ms without writes", blocked_ms));
+}
+
+int
+main(void)
+{
+	test_replica_of_earlier_primary();
+	test_two_quick_restarts();
+	test_stranded_relay_log();
+	test_isolated_target(false);
+	test_isolated_target(true);
+	return tap_done();
+}
