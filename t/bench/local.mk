@@ -69,6 +69,12 @@ bench-fleet: orchestrator t/fleet/fleet %D%/probe_bare %D%/paced
 	top_srcdir=$(srcdir) top_builddir=. $(srcdir)/%D%/fleet --servers 10000
 .PHONY: bench-fleet
 
+# Failovers and switchovers on real servers of each version.
+EXTRA_DIST += %D%/failover
+bench-failover: orchestrator t/real/writer
+	top_srcdir=$(srcdir) top_builddir=. $(srcdir)/%D%/failover
+.PHONY: bench-failover
+
 # Places in the logs of a real MariaDB.
 EXTRA_DIST += %D%/pgtid
 bench: bench-pgtid

@@ -12,8 +12,10 @@ use strict;
 use warnings;
 
 use Daemon;
+use Scalar::Util qw(weaken);
 use Test::More ();
 use Topology;
+use Verdict;
 
 # Why there can be none; undef when there can.
 sub missing {
@@ -35,6 +37,13 @@ sub new {
 		my $all = $self->{d}->get('/api/all-instances') || [];
 		return $t->names == grep { $_->{IsLastCheckValid} } @$all;
 	});
+	return $self->watch_verdict;
+}
+
+sub watch_verdict {
+	my ($self) = @_;
+	weaken(my $weak = $self);
+	Verdict::watch($self->{t}, sub { $weak && $weak->{d} });
 	return $self;
 }
 

@@ -48,10 +48,11 @@ sub new {
 	    "${source}_enabled" => 0, "${source}_timeout" => 1_000_000_000,
 	    "${source}_wait_point" => 'AFTER_SYNC', connect_retry => 1, general_log => 1,
 	    general_log_file => 'general.log');
-	return bless { t => $t, mysql => $mysql,
+	my $self = bless { t => $t, mysql => $mysql,
 	    source_side => "${source}_enabled",
 	    replica_side => 'rpl_semi_sync_' . ($new_names ? 'replica' : 'slave')
 		. '_enabled' }, $class;
+	return $self->watch_verdict;
 }
 
 sub is_mysql { return $_[0]{mysql} }
@@ -65,6 +66,7 @@ sub begin {
 	    qw(semi_sync boot_semi_sync boot_read_only);
 
 	delete $self->{d};
+	delete $t->{verdict};
 	$self->end_sessions;
 	@{ $t->node($_) }{ $self->{source_side}, 'read_only' } = @boot
 	    for @SERVERS;
@@ -296,11 +298,12 @@ sub await_probes {
 sub await_promotion {
 	my ($self, $name) = @_;
 	$self->primary($name);
-	return $self->soon("$name is promoted", sub {
+	$self->soon("$name is promoted", sub {
 		my $r = $self->api('audit-recovery')->[0];
 		$r && $r->{IsSuccessful} && $r->{RecoveryEndTimestamp}
 		    && $self->name_of($r->{SuccessorKey}) eq $name;
 	});
+	return Verdict::was_yes($self->{t}) // 1;
 }
 
 # Kills a, and waits until b has replaced it.

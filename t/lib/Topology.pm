@@ -186,6 +186,12 @@ sub version {
 	    : (grep { root('mysql', $_) } qw(8.4 9.7))[0] || '8.4');
 }
 
+# As "flavour-version": the installed MariaDB, and those that can be fetched.
+sub all_versions {
+	return ((map { "mariadb-$_" } installed_mariadb() || ()),
+	    split ' ', output("$lib/server-root", '--list'));
+}
+
 sub binary {
 	my ($flavour, $version) = @_;
 	return find_program('mariadbd')
@@ -214,6 +220,21 @@ sub name_for {
 	my %old = (source => 'master', replica => 'slave', SOURCE => 'MASTER');
 	return $text =~ s/REPLICATION SOURCE/MASTER/r
 	    =~ s/(source|replica|SOURCE)(?=[-_.])/$old{$1}/gr;
+}
+
+# Tests write statements as MySQL 8.4 has them.
+sub statement_for {
+	my ($n, $sql) = @_;
+	return $sql if $n->{flavour} ne 'mysql' || $n->{version} !~ /^(?:5\.7|8\.0)$/;
+	$sql =~ s/RESET BINARY LOGS AND GTIDS/RESET MASTER/g;
+	$sql =~ s/SHOW BINARY LOG STATUS/SHOW MASTER STATUS/g;
+	return $sql if $n->{version} eq '8.0';
+	$sql =~ s/GET_SOURCE_PUBLIC_KEY ?= ?1, ?|, ?GET_SOURCE_PUBLIC_KEY ?= ?1//g;
+	$sql =~ s/\b(START|STOP|RESET|SHOW) REPLICA\b/$1 SLAVE/g;
+	$sql =~ s/\bSOURCE_/MASTER_/g;
+	$sql =~ s/(?<=[ .])replica_(?=\w+ ?=)/slave_/g;
+	$sql =~ s/(?<=rpl_semi_sync_)(\w+)/$1 =~ s{source}{master}r =~ s{replica}{slave}r/ge;
+	return $sql =~ s/REPLICATION SOURCE/MASTER/gr;
 }
 
 sub as_user {
@@ -780,7 +801,7 @@ sub client_output {
 	my $n = $self->node($name);
 	my $text = output(find_program('mariadb', 'mysql'), '--no-defaults',
 	    "--socket=$n->{socket}", '--user=root', '--connect-timeout=10',
-	    @option, '-e', $sql);
+	    @option, '-e', statement_for($n, $sql));
 	die "topology: $name: $sql:\n$text" if $? != 0;
 	return $text;
 }
@@ -843,6 +864,9 @@ sub status {
 	for (split /\n/, $text) {
 		$h{$1} = $2 if /^\s*(\w+): (.*)$/ && !exists $h{$1};
 	}
+	if ($self->node($name)->{version} eq '5.7') {
+		$h{ s/Master/Source/r =~ s/Slave/Replica/r } = $h{$_} for keys %h;
+	}
 	return \%h;
 }
 
@@ -885,6 +909,7 @@ sub isolate {
 sub end_with {
 	my ($self, $name, $signal) = @_;
 	my $pid = $self->pid($name) or return;
+	$self->{before_fault}->($self, $name) if $self->{before_fault};
 	CORE::kill('CONT', $pid);
 	CORE::kill($signal, $pid);
 	wait_for("$name to end", sub { !$self->pid($name) });
@@ -904,6 +929,7 @@ sub start {
 sub freeze {
 	my ($self, $name) = @_;
 	my $pid = $self->pid($name) or die "topology: $name does not run\n";
+	$self->{before_fault}->($self, $name) if $self->{before_fault};
 	CORE::kill('STOP', $pid);
 	wait_for("$name to stop", sub { (proc_state($pid))[0] =~ /^[Tt]$/ });
 }

@@ -22,16 +22,19 @@ use strict;
 use warnings;
 
 use Daemon;
+use Scalar::Util qw(weaken);
 use Time::HiRes qw(time sleep);
 use Topology;
+use Verdict;
 
 my ($USER, $PASSWORD) = ('app', 'app-password');
-my $CLIENTS = $ENV{ORCHESTRATOR_TEST_CLIENTS} || 1;	# of each server, up to 4
-my $PAUSE_US = 1000;	# of a client between two rows
+my $CLIENTS = $ENV{ORCHESTRATOR_TEST_CLIENTS} || 3;	# of each server, up to 4
+my $PAUSE_US = 1000;	# between two rows of a server's clients together
 
 # With the option "paced".  A takeover is refused when the target cannot catch up, and
 # on a busy machine a replica is slower than a client that writes without a break.
 my $PACED_US = 40_000;
+my $BENCHMARK_US = 5000;	# with the option "benchmark", which only measures the gap
 my $PATIENCE = 60;	# seconds for the first row on the new primary
 my $AFTER = 2;		# seconds that are still watched then
 
@@ -74,8 +77,10 @@ sub new {
 	my $self = bless { t => $t, flavour => $flavour, name =>
 	    "$flavour, " . ($option{semisync} ? 'semi-sync' : 'asynchronous'),
 	    clients => $option{clients} || $CLIENTS,
-	    pause => $option{paced} ? $PACED_US : $PAUSE_US,
 	    primary => ($t->names)[0] }, $class;
+	$self->{pause} = $self->{clients} * ($option{paced} ? $PACED_US
+	    : $option{benchmark} ? $BENCHMARK_US : $PAUSE_US);
+	$self->{after} = $option{benchmark} ? 0 : $AFTER;
 	$t->sql($self->{primary}, "CREATE USER $USER IDENTIFIED BY "
 	    . "'$PASSWORD'; CREATE DATABASE trial; GRANT SELECT, INSERT ON "
 	    . "trial.* TO $USER; CREATE TABLE trial.written (id BIGINT PRIMARY "
@@ -87,6 +92,8 @@ sub new {
 	    ReplicationCredentialsQuery => "SELECT '$Topology::REPL_USER', "
 		. "'$Topology::REPL_PASSWORD'",
 	    %{ $option{config} || {} });
+	weaken(my $daemon = $self->{d});
+	Verdict::watch($t, sub { $daemon });
 	$self->{idle_root} = [ map { $t->session($_) } $t->names ];
 	$self->await_well;
 	return $self;
@@ -329,9 +336,9 @@ sub watch {
 	my $done = eval {
 		$self->await_row($elsewhere, 'a row on a new primary'); 1;
 	};
-	sleep $AFTER;
-	$after->();
-	sleep $AFTER;
+	sleep $self->{after};
+	$after->() if $self->{after};
+	sleep $self->{after};
 	$self->end_writing;
 	my $r = $self->result($began);
 	$r->{what} = "$self->{name}, $what";

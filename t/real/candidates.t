@@ -117,7 +117,100 @@ sub named_channel {
 	return $s->write_row(qw(a c));
 }
 
+# Each transaction takes 0.2 s on a, and 0.3 s on b.
+sub lagging_target {
+	my ($s) = @_;
+	$s->begin;
+	my $client = $s->background('a', 'SET binlog_format = STATEMENT;' . join '', map {
+		"INSERT INTO shop.orders VALUES (2000 + $_, SLEEP(IF(\@\@read_only, 0.3, 0.2)));"
+	} 1 .. 90);
+	$s->soon('b lags', sub { $s->api('refresh/{b}');
+	    $s->api('instance/{b}')->{SecondsBehindMaster}{Int64} >= 2 });
+	$s->changes;
+	$s->refused('a switchover to b', '/api/graceful-master-takeover/{a}/{b}',
+	    qr/does not catch up/);
+	unlike($s->changes, qr/read_only = 1/, 'writes were never blocked');
+	return close $client;
+}
+
+sub busy_verdict {
+	my ($s) = @_;
+	$s->begin;
+	my $client = $s->background('a', 'INSERT INTO shop.orders VALUES (3000, 0);'
+	    . 'UPDATE shop.orders SET what = what + 1 WHERE id = 3000;' x 2000);
+	my @lost = map {
+		$s->api('refresh/{' . qw(a b c)[ $_ % 3 ] . '}');
+		@{ $s->verdict->{LostReplicas} // die "no LostReplicas\n" };
+	} 1 .. 60;
+	close $client;
+	return is_deeply(\@lost, [], 'no healthy replica is said to be left behind');
+}
+
+sub promotion_left_to_hook {
+	my ($s) = @_;
+	$s->begin(semi_sync => 1, ApplyMySQLPromotionAfterMasterFailover => \0);
+	$s->topology->kill('a');
+	$s->await_promotion('b');
+	my $status = $s->topology->status('b');
+	is($status->{Source_User} // $status->{Master_User}, $Topology::REPL_USER,
+	    'b has its replication user');
+	return like($status->{Source_Host} // $status->{Master_Host}, qr{^//},
+	    'and is detached from the former primary');
+}
+
+sub commented_select {
+	my ($s) = @_;
+	$s->begin;
+	my $client = $s->background('a',
+	    "PREPARE report FROM '/* report */ SELECT SLEEP(20)'; EXECUTE report");
+	$s->soon('a report has run for two seconds', sub { $s->sql('a', 'SELECT COUNT(*) '
+	    . "FROM information_schema.processlist WHERE state = 'User sleep' AND time > 1") });
+	$s->changes;
+	$s->ok('switchover', '/api/graceful-master-takeover-auto/{a}/{b}');
+	unlike($s->changes, qr/\Aa: KILL.*^a: SET GLOBAL super_read_only/ms,
+	    'it is not killed as a long write');
+	return close $client;
+}
+
+# The table lock holds the switchover at the moment when it blocks writes.
+sub target_hangs {
+	my ($s) = @_;
+	$s->begin;
+	my $session = $s->topology->session('a', 'LOCK TABLES shop.orders WRITE');
+	$s->changes;
+	open my $request, '-|', 'curl', '-s', $s->daemon->url
+	    . $s->fill('/api/graceful-master-takeover/{a}/{b}') or die "curl: $!\n";
+	Topology::wait_for('writes to be blocked', sub { $s->changes =~ /read_only = 1/ }, 20);
+	CORE::kill('STOP', $s->topology->pid('b'));
+	syswrite $session, "INSERT INTO shop.orders VALUES (4000, 'last'); UNLOCK TABLES;\n";
+	my $answer = readline $request;
+	close $request;
+	$s->topology->thaw('b');
+	like($answer, qr/"Code":"ERROR"/, 'the switchover fails');
+	is($s->writable, 'a', 'and is rolled back');
+	return unlike($s->daemon->log, qr/graceful-takeover: .*, \d\d\.\d s: failed/,
+	    'without waiting out the limits of an ordinary operation');
+}
+
+sub rejoin_beside_stopped_replica {
+	my ($s) = @_;
+	$s->begin;
+	$s->fail_over;
+	$s->api('stop-replica/{c}');
+	$s->start('a');
+	$s->await_fenced('a');
+	$s->ok('rejoin', '/api/rejoin/{a}');
+	return is($s->topology->status('a')->{Connect_Retry}, 1,
+	    'a has the retry interval of the other replica');
+}
+
 Scenario->run(
+	'mysql: a SELECT behind a comment' => \&commented_select,
+	'mariadb: the target hangs while writes are blocked' => \&target_hangs,
+	'mysql: rejoin beside a stopped replica' => \&rejoin_beside_stopped_replica,
+	'mariadb: a target that does not catch up' => \&lagging_target,
+	'mariadb: the verdict on a busy cluster' => \&busy_verdict,
+	'a promotion that a hook completes' => \&promotion_left_to_hook,
 	'mysql: offline_mode' => \&offline_mode,
 	'replication filters' => \&filters,
 	'mariadb: a long transaction' => \&long_transaction,

@@ -51,7 +51,7 @@ sub one {
 	my $drawing = Trial::drawing($flavour, $semisync);
 	$drawing =~ s/^a > (\S+)/a = $1; a >/ if $variant eq 'co';
 	my $trial = Trial->new(flavour => $flavour, semisync => $semisync,
-	    drawing => $drawing, clients => $variant eq 'crowd' ? 4 : 1,
+	    drawing => $drawing, clients => $variant eq 'crowd' ? 4 : undef,
 	    net => $no_net ? undef : Net->new);
 	my $r = $how eq 'forced' ? $trial->forced_failover
 	    : $trial->failover($how);

@@ -12,6 +12,7 @@ use lib "$ENV{top_srcdir}/t/lib";
 use Test::More;
 use Daemon;
 use Topology;
+use Verdict;
 
 my $flavour = $ARGV[0] || 'mariadb';
 my $absent = Daemon->missing || Topology->missing($flavour);
@@ -51,6 +52,7 @@ Topology::wait_for('all to be found', sub {
 	    @{ $d->get('/api/all-instances') || [] };
 });
 sleep 2;
+Verdict::take($t, $d, 'a');
 $t->kill('a');
 
 ok(eval { Topology::wait_for('the recovery to end', sub {
@@ -58,6 +60,7 @@ ok(eval { Topology::wait_for('the recovery to end', sub {
 }, 60) }, 'a killed primary is replaced') or diag($d->log);
 my ($r) = @{ $d->get('/api/audit-recovery') || [] };
 ok($r->{IsSuccessful}, 'its record says so');
+Verdict::was_yes($t);
 my $new = $r->{SuccessorKey}{Port} // 0;
 my $old = $t->addr('a') =~ s/.*://r;
 is(-e $out ? Topology::read_file($out) : '', join('',

@@ -66,6 +66,7 @@ sub co_primary {
 	prefer('c');
 	$m->topology->kill('a');
 	is_recovered("DeadCoMaster a $new");
+	Verdict::was_yes($m->topology);
 	$m->primary($new);
 	$m->flows(qw(b c d));
 	is($m->sql($new, 'SELECT @@read_only'), 0, "$new is writeable");
@@ -180,6 +181,7 @@ sub position {
 	prefer('b');
 	$m->topology->kill('a');
 	is_recovered('DeadMaster a b');
+	Verdict::was_yes($m->topology);
 	$m->primary('b');
 	$m->flows(@replicas);
 	come_back('b');
@@ -201,6 +203,7 @@ sub markers {
 	$m->flows(qw(b d));
 	$m->topology->kill('a');
 	is_recovered('DeadMaster a b');
+	Verdict::was_yes($m->topology);
 	$m->primary('b');
 	$m->is_shape('b>c b>d', 'c and d are below b');
 	replication('START', 'c');

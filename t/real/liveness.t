@@ -51,6 +51,7 @@ sub changed_password {
 	$t->kill('a');
 	$t->{net}->mend('a');
 	await_log($d, qr/recovered/);
+	Verdict::was_yes($t);
 	return pass('when it then dies, the old refusal does not prevent a failover');
 }
 
@@ -81,6 +82,7 @@ sub host_is_not_blocked {
 	my ($trial, $t, $d) = start_trial(@_, servers => { max_connect_errors => 3 });
 	$t->freeze('a');
 	await_log($d, qr/recovered/);
+	Verdict::was_yes($t);
 	my $probe = '/api/refresh/' . $t->addr('a') =~ tr{:}{/}r;
 	$d->get($probe);
 	$t->thaw('a');
@@ -112,12 +114,38 @@ sub short_stall {
 sub silent_witness {
 	my ($trial, $t, $d) = start_trial(@_);
 	my $began = time;
+	Verdict::take($t, $d, 'a');
 	$t->{net}->cut($_) for qw(a b);
 	await_log($d, qr/recovered/);
+	Verdict::was_yes($t);
 	return cmp_ok(time - $began, '<', 25, 'the next replica is asked instead');
 }
 
+sub hang_is_noticed {
+	my ($t, $d) = @_;
+	$d->get('/api/refresh/' . $t->addr($_) =~ tr{:}{/}r) for qw(b c);
+	$t->freeze('a');
+	return ok(await_log($d, qr/DeadMaster\w* of .* begins/),
+	    'the failover begins before replica_net_timeout');
+}
+
+sub multi_source_witness {
+	my ($trial, $t, $d) = start_trial(@_);
+	$t->sql('b', "CHANGE MASTER 'other' TO MASTER_HOST = '127.0.0.1', MASTER_PORT = 1");
+	return hang_is_noticed($t, $d);
+}
+
+sub lagging_witnesses {
+	my ($trial, $t, $d) = start_trial(@_);
+	$t->sql('a', 'INSERT INTO trial.written VALUES (1, 0)');
+	my @locks = map { $t->session($_, 'LOCK TABLES trial.written READ') } qw(b c);
+	$t->sql('a', 'INSERT INTO trial.written VALUES (2, 0)');
+	return hang_is_noticed($t, $d);
+}
+
 my @cases = (
+	'mariadb: a replica has two channels' => \&multi_source_witness,
+	'mariadb: all replicas have a backlog' => \&lagging_witnesses,
 	'the replication password was changed' => \&changed_password,
 	'mysql: START REPLICA USER' => \&credentials_not_stored,
 	'mysql: too many connections with TLS' => \&too_many_connections,

@@ -12,7 +12,7 @@ REAL_TESTS += %D%/web.t %D%/channel.t
 REAL_TESTS += %D%/web_cluster_state.t
 REAL_TESTS += %D%/cluster_state.t %D%/durability.t %D%/switches.t
 REAL_TESTS += %D%/relay_log.t %D%/candidates.t %D%/accounts.t %D%/liveness.t \
-	%D%/multi_source.t %D%/versions.t
+	%D%/multi_source.t %D%/versions.t %D%/reports.t %D%/conformance.t
 REAL_TESTS += %D%/failover.t %D%/takeover.t %D%/heirs.t %D%/intermediate.t \
 	%D%/disk.t %D%/locked.t %D%/kinds.t
 dist_check_SCRIPTS += $(REAL_TESTS)

@@ -10,6 +10,7 @@ use Daemon;
 use Test::More;
 use Time::HiRes qw(time);
 use Topology;
+use Verdict;
 
 my $absent = Daemon->missing || Topology->missing('mariadb');
 plan skip_all => $absent if $absent;
@@ -48,11 +49,13 @@ Topology::wait_for('the old one to follow', sub {
 	return 3 == grep { $_->{ClusterName} eq $t->addr('b')
 	    && $_->{IsLastCheckValid} } @{ $d->get('/api/all-instances') };
 });
+Verdict::take($t, $d, 'b');
 my $began = time;
 $t->kill('b');
 my $new = told($t->addr('b'));
 note sprintf 'after %.0f ms', 1000 * (time - $began);
 my ($name) = grep { $t->addr($_) eq $new } qw(a c);
 ok(defined $name, 'a failover') or diag($new);
+Verdict::was_yes($t);
 is($t->sql($name, 'SELECT @@read_only'), 0, 'to one that takes writes');
 done_testing();

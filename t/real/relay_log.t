@@ -23,6 +23,7 @@ sub await_refusal {
 	$s->soon("the failover is refused: $reason",
 	    sub { $s->daemon->log =~ /failed: .*$reason/ });
 	is($s->writable, '', 'no server is promoted');
+	Verdict::warned($s->topology);
 	return ok(!$s->verdict->{FailsOver}, 'and the verdict says no');
 }
 

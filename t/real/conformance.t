@@ -1,0 +1,147 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# Sends the same statements to t/model (through t/fleet) and to real servers.
+# After each one, the error number and the state of replica b must be the same.
+#
+#	t/real/conformance.t [FLAVOUR [SEED [STATEMENTS]]]
+use strict;
+use warnings;
+use lib "$ENV{top_srcdir}/t/lib";
+use Fleet;
+use Test::More;
+use Time::HiRes qw(time sleep);
+use Topology;
+
+my ($only, $seed, $count) = @ARGV;
+my $SETTLE = 10;    # seconds for a real replica to reach the model's state
+my @SERVERS = qw(a b c);
+
+# In the terms of MySQL 8.4. {a} is the host and port of a; {gtid} enables GTID.
+my $CHANGE = 'CHANGE REPLICATION SOURCE TO';
+my $ATTACH = "$CHANGE {a}, SOURCE_USER = '$Topology::REPL_USER', SOURCE_PASSWORD = "
+    . "'$Topology::REPL_PASSWORD', SOURCE_CONNECT_RETRY = 1, {gtid}{key}";
+my @VOCABULARY = (
+	(map { ("STOP REPLICA $_", "START REPLICA $_") } '', 'IO_THREAD', 'SQL_THREAD'),
+	'STOP REPLICA', 'write', 'write', "$CHANGE {a}", "$CHANGE {c}",
+	"$CHANGE {c}, {gtid}", "$CHANGE SOURCE_CONNECT_RETRY = 2",
+	"$CHANGE SOURCE_DELAY = 0", 'RESET REPLICA', 'SET GLOBAL read_only = 0',
+	'SET GLOBAL read_only = 1', 'SET GLOBAL super_read_only = 1',
+);
+my @SCRIPT = (
+	'write',
+	# Which starts keep the relay log?
+	'STOP REPLICA SQL_THREAD', 'write', 'STOP REPLICA IO_THREAD',
+	'START REPLICA SQL_THREAD', 'START REPLICA',
+	'STOP REPLICA SQL_THREAD', 'write', 'START REPLICA SQL_THREAD',
+	# A change of source with each thread running.
+	"$CHANGE {c}", 'STOP REPLICA IO_THREAD', "$CHANGE {c}", "$CHANGE {c}, {gtid}",
+	'STOP REPLICA', "$CHANGE {c}, {gtid}", 'START REPLICA', 'write',
+	# A disabled replication user, a delay, and a removed source.
+	'STOP REPLICA', "$CHANGE SOURCE_USER = '//repl'", 'START REPLICA', 'write',
+	'STOP REPLICA', $ATTACH, "$CHANGE SOURCE_DELAY = 3600", 'START REPLICA',
+	'RESET REPLICA ALL', 'STOP REPLICA', 'RESET REPLICA', "$CHANGE SOURCE_DELAY = 0",
+	'RESET REPLICA ALL', 'START REPLICA', $ATTACH, 'START REPLICA',
+);
+
+# A side is the model or the real servers: { flavour, version, a => [host, port] }.
+sub query {
+	my ($side, $name, $sql) = @_;
+	my ($host, $port) = @{ $side->{$name} };
+	return Topology::output(Topology::find_program('mariadb', 'mysql'),
+	    '--no-defaults', "--host=$host", "--port=$port", "--user=$Topology::ADMIN",
+	    "--password=$Topology::PASSWORD", '--vertical', '-e', $sql);
+}
+
+sub in_dialect {
+	my ($side, $sql) = @_;
+	my $mariadb = $side->{flavour} eq 'mariadb';
+	my $old = $mariadb || $side->{version} eq '5.7';
+	my %part = (key => $old ? '' : ', GET_SOURCE_PUBLIC_KEY = 1',
+	    gtid => $mariadb ? 'SOURCE_USE_GTID = slave_pos' : 'SOURCE_AUTO_POSITION = 1',
+	    map { $_ => "SOURCE_HOST = '$side->{$_}[0]', SOURCE_PORT = $side->{$_}[1]" }
+	    @SERVERS);
+	$sql =~ s/\{(\w+)\}/$part{$1}/g;
+	return $old ? $sql =~ s/REPLICATION SOURCE|SOURCE(?=_)/MASTER/gr =~ s/REPLICA\b/SLAVE/r
+	    : $sql;
+}
+
+# The error number, or 0.
+sub send_statement {
+	my ($side, $sql) = @_;
+	my $text = $sql eq 'write'
+	    ? query($side, 'a', 'DROP VIEW IF EXISTS `conformance`.`none`')
+	    : query($side, 'b', in_dialect($side, $sql));
+	return $text =~ /^ERROR (\d+)/m ? $1 : 0;
+}
+
+sub last_number {
+	my ($position) = @_;
+	return ($position // '') =~ /(\d+)$/ ? $1 : 0;
+}
+
+sub fields {
+	my ($side, $name, $sql) = @_;
+	return map { s/Source/Master/r =~ s/^Replica_/Slave_/r }
+	    query($side, $name, in_dialect($side, $sql)) =~ /^ *(\S+): (.*)$/mg;
+}
+
+sub state_of {
+	my ($side) = @_;
+	my $variable = $side->{flavour} eq 'mariadb' ? 'gtid_binlog_pos' : 'gtid_executed';
+	my $settings = "SELECT \@\@global.$variable AS $variable, \@\@global.read_only AS read_only";
+	my %b = fields($side, 'b', "SHOW REPLICA STATUS; $settings");
+	my %a = fields($side, 'a', $settings);
+	my ($source) = grep { "@{ $side->{$_} }" eq join ' ', map { $_ // '' }
+	    @b{qw(Master_Host Master_Port)} } @SERVERS;
+	my $applied = last_number($b{$variable});
+	my $received = last_number($b{Gtid_IO_Pos} // $b{Retrieved_Gtid_Set});
+
+	return join ', ', 'source ' . ($source // 'none'),
+	    'behind ' . (last_number($a{$variable}) - $applied),
+	    'in relay log ' . ($received > $applied ? $received - $applied : 0),
+	    map { "$_ " . ($b{$_} // '-') } qw(Slave_IO_Running Slave_SQL_Running
+		Master_User Connect_Retry SQL_Delay Auto_Position Using_Gtid read_only);
+}
+
+# Two equal readings in a row, so that a passing state does not count.
+sub conforms {
+	my ($model, $real, $sql) = @_;
+	my @error = map { send_statement($_, $sql) } $model, $real;
+	my ($end, $equal, @state) = (time + $SETTLE, 0);
+	while ($equal < 2 && time < $end) {
+		@state = map { state_of($_) } $model, $real;
+		$equal = $state[0] eq $state[1] ? $equal + 1 : 0;
+	}
+	return is("error $error[0], $state[0]", "error $error[1], $state[1]", $sql);
+}
+
+sub run {
+	my ($flavour) = @_;
+	my $t = Topology->new('a > b[read_only=1] c[read_only=1]', flavour => $flavour);
+	my ($number) = $t->sql('a', 'SELECT @@version') =~ /^([\d.]+)/;
+	my $fleet = Fleet->new(clusters => 1, size => 3, depth => 1,
+	    version => $number . ($flavour eq 'mariadb' ? '-MariaDB' : ''));
+	my %kind = (flavour => $flavour, version => Topology::version($flavour));
+	my $real = { %kind, map { $_ => [ $t->host($_), $t->port($_) ] } @SERVERS };
+	my $model = { %kind,
+	    map { $SERVERS[$_] => [ $fleet->address($_), $fleet->port ] } 0 .. $#SERVERS };
+
+	for my $side ($model, $real) {
+		send_statement($side, $_) for 'STOP REPLICA', $ATTACH, 'START REPLICA';
+	}
+	srand($seed // 1);
+	for my $sql (@SCRIPT, map { $VOCABULARY[ rand @VOCABULARY ] } 1 .. $count // 20) {
+		conforms($model, $real, $sql) or last;
+	}
+	return;
+}
+
+for my $flavour (grep { !$only || $_ eq $only } qw(mariadb mysql)) {
+	subtest $flavour => sub {
+		my $why = Topology->missing($flavour);
+		plan skip_all => $why if $why;
+		run($flavour);
+	};
+}
+done_testing();
