@@ -119,7 +119,8 @@ sub flows {
 	for my $name (@names) {
 		my $same = eval {
 			Topology::wait_for("row $n on $name", sub {
-				return $self->rows($name) eq $want;
+				# The table may not have arrived yet.
+				return (eval { $self->rows($name) } // '') eq $want;
 			}, 30);
 		};
 		Test::More::ok($same, "row $n is on $name, as all others") or

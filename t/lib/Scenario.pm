@@ -6,7 +6,8 @@
 #
 # begin() resets the servers to "a > b c" and starts a daemon with an empty
 # store. The test's arguments, FLAVOUR and NAME, are patterns that select what runs.
-# A name that begins with "mysql: " or "mariadb: " is for that flavour only.
+# A name that begins with "mysql: " or "mariadb: " is for that flavour only;
+# "mysql 8.0: " is skipped on older versions.
 package Scenario;
 
 use strict;
@@ -29,11 +30,12 @@ sub run {
 		}
 		my $self = $class->new($flavour);
 		for my $pair (grep { $_->[0] =~ /$names/ } pairs @scenarios) {
-			my ($name, $test) = @$pair;
-			next if $name =~ s/^(\w+): // && $1 ne $flavour;
+			my ($name, $skip) = Topology::select_test($flavour, $pair->[0]) or next;
+			my $test = $pair->[1];
 			Test::More::subtest("$flavour: $name", sub {
+				Test::More::plan(skip_all => $skip) if $skip;
 				eval { $test->($self); 1 } or Test::More::fail($@);
-			}) or Test::More::diag($self->named($self->{d}->log));
+			}) or Test::More::diag($self->{d} ? $self->named($self->{d}->log) : ());
 		}
 	}
 	return Test::More::done_testing();
@@ -56,6 +58,7 @@ sub new {
 }
 
 sub is_mysql { return $_[0]{mysql} }
+sub is_mysql_8 { return $_[0]{mysql} && !Topology::is_mysql_57('mysql') }
 
 # Options: semi_sync (on the primary, at run time), boot_semi_sync and
 # boot_read_only (as in my.cnf, for later restarts), and configuration keys.

@@ -192,6 +192,19 @@ sub all_versions {
 	    split ' ', output("$lib/server-root", '--list'));
 }
 
+# Test names may begin with "mariadb: ", "mysql: " or, for a feature that older
+# versions lack, "mysql 8.0: ". Returns the name without that prefix and why the
+# test is skipped, or nothing if the test is for the other flavour.
+sub select_test {
+	my ($flavour, $text) = @_;
+	my ($for, $since, $name) = $text =~ /^(?:(\w+)(?: ([\d.]+))?: )?(.*)/s;
+	return if $for && $for ne $flavour;
+	return ($name, $since && version($flavour) < $since ? "needs $flavour $since" : undef);
+}
+
+# MySQL 5.7 lacks dynamic privileges, caching_sha2_password and more.
+sub is_mysql_57 { return $_[0] eq 'mysql' && version('mysql') eq '5.7' }
+
 sub binary {
 	my ($flavour, $version) = @_;
 	return find_program('mariadbd')

@@ -94,16 +94,18 @@ sub authentication {
 	$s->begin;
 	like(discover_as($s, $USER, 'wrong'), qr/^(?:(?!TLS).)*Access denied/,
 	    'a wrong password is reported as one');
-	return if !$s->is_mysql;
+	# Without TLS, sha256_password needs RSA, which 5.7 builds may lack.
+	return if !$s->is_mysql_8;
 	$s->sql('a', "CREATE USER sha IDENTIFIED WITH sha256_password BY 'secret'; "
 	    . 'GRANT PROCESS, REPLICATION CLIENT ON *.* TO sha');
 	return is(discover_as($s, 'sha', 'secret'), "a\n", 'sha256_password works');
 }
 
 Scenario->run(
-	'a missing privilege' => \&missing_privilege,
-	'mysql: fencing without SYSTEM_USER' => sub { fence_without_system_user(@_, 0) },
-	'mysql: the same with a commit that waits' =>
+	'mariadb: a missing privilege' => \&missing_privilege,
+	'mysql 8.0: a missing privilege' => \&missing_privilege,
+	'mysql 8.0: fencing without SYSTEM_USER' => sub { fence_without_system_user(@_, 0) },
+	'mysql 8.0: the same with a commit that waits' =>
 	    sub { fence_without_system_user(@_, 1) },
 	'global session settings' => \&inherited_settings,
 	'authentication' => \&authentication,

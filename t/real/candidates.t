@@ -65,7 +65,8 @@ sub long_transaction {
 
 sub failed_switchover {
 	my ($s) = @_;
-	my $privilege = $s->is_mysql ? 'SYSTEM_VARIABLES_ADMIN' : 'READ_ONLY ADMIN';
+	my $privilege = $s->is_mysql_8 ? 'SYSTEM_VARIABLES_ADMIN'
+	    : $s->is_mysql ? 'SUPER' : 'READ_ONLY ADMIN';
 	$s->begin;
 	my $hook = $s->daemon->dir . '/detected';
 	$s->daemon->configure(OnFailureDetectionProcesses => ["touch $hook"]);
@@ -183,13 +184,15 @@ sub target_hangs {
 	Topology::wait_for('writes to be blocked', sub { $s->changes =~ /read_only = 1/ }, 20);
 	CORE::kill('STOP', $s->topology->pid('b'));
 	syswrite $session, "INSERT INTO shop.orders VALUES (4000, 'last'); UNLOCK TABLES;\n";
+	my $reopened = eval {
+		Topology::wait_for('the rollback', sub { $s->changes =~ /read_only = 0/ }, 10);
+	};
+	$s->topology->thaw('b');
 	my $answer = readline $request;
 	close $request;
-	$s->topology->thaw('b');
+	ok($reopened, 'writes resume while the target still hangs');
 	like($answer, qr/"Code":"ERROR"/, 'the switchover fails');
-	is($s->writable, 'a', 'and is rolled back');
-	return unlike($s->daemon->log, qr/graceful-takeover: .*, \d\d\.\d s: failed/,
-	    'without waiting out the limits of an ordinary operation');
+	return is($s->writable, 'a', 'and is rolled back');
 }
 
 sub rejoin_beside_stopped_replica {
@@ -216,5 +219,5 @@ Scenario->run(
 	'mariadb: a long transaction' => \&long_transaction,
 	'a failed switchover' => \&failed_switchover,
 	'scheduled events' => \&scheduled_events,
-	'mysql: channel name and options' => \&named_channel,
+	'mysql 8.0: channel name and options' => \&named_channel,
 );

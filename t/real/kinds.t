@@ -236,6 +236,8 @@ sub join_group {
 # d replicates from one of the three, and that one dies.
 sub group {
 	plan skip_all => 'MariaDB has none' if $flavour eq 'mariadb';
+	plan skip_all => 'groups are supported from MySQL 8.0 on'
+	    if Topology::is_mysql_57($flavour);
 	my (%taken, $seed);
 	$m = Moves->new('a; b > d[read_only=1]; c', flavour => $flavour,
 	    config => { RecoverIntermediateMasterClusterFilters => ['*'],

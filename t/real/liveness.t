@@ -103,12 +103,13 @@ sub short_stall {
 	    . 'INSERT INTO trial.written VALUES (UNIX_TIMESTAMP(), 0)');
 	$t->{net}->cut('a', from => $_) for qw(test b);
 	await_log($d, qr/cannot connect to/);
-	await_log($d, qr/restart the receiver of \Q@{[ $t->addr('b') ]}\E, .*failed/);
+	Topology::wait_for('the attempt of b to fail', sub { $t->status('b')->{Last_IO_Errno} });
 	$t->{net}->mend('a');
-	my $began = time;
-	$t->wait_replicating('b');
-	return cmp_ok(time - $began, '<', 30,
-	    'the witness does not wait for its retry interval');
+	my $reconnected = sub {
+		$t->is_replicating('b') && $t->status('b')->{Source_Host} eq $t->host('a');
+	};
+	return ok(eval { Topology::wait_for('b to reconnect', $reconnected, 20) },
+	    'the witness does not wait for its retry interval of 60 s');
 }
 
 sub silent_witness {
@@ -147,22 +148,22 @@ my @cases = (
 	'mariadb: a replica has two channels' => \&multi_source_witness,
 	'mariadb: all replicas have a backlog' => \&lagging_witnesses,
 	'the replication password was changed' => \&changed_password,
-	'mysql: START REPLICA USER' => \&credentials_not_stored,
-	'mysql: too many connections with TLS' => \&too_many_connections,
+	'mysql 8.0: START REPLICA USER' => \&credentials_not_stored,
+	'mysql 8.0: too many connections with TLS' => \&too_many_connections,
 	'mysql: a hung primary resumes' => \&host_is_not_blocked,
-	'mysql: a short interruption' => \&short_stall,
+	'mysql 8.0: a short interruption' => \&short_stall,
 	'mariadb: the witness fails with the primary' => \&silent_witness,
 );
 my ($flavours, $names) = map { $_ || '.' } @ARGV[ 0, 1 ];
 for my $flavour (grep { /$flavours/ } qw(mariadb mysql)) {
 	for my $case (grep { $_->[0] =~ /$names/ } pairs @cases) {
-		my ($name, $test) = @$case;
-		next if $name =~ s/^(\w+): // && $1 ne $flavour;
+		my ($name, $skip) = Topology::select_test($flavour, $case->[0]) or next;
+		my $test = $case->[1];
 		subtest "$flavour: $name" => sub {
-			my $why = Trial->missing($flavour);
+			my $why = $skip || Trial->missing($flavour);
 			plan skip_all => $why if $why;
 			eval { $test->($flavour); 1 } or fail($@);
-		} or diag($daemon->log =~ s/^.* DEBUG .*\n//mgr);
+		} or $daemon && diag($daemon->log =~ s/^.* DEBUG .*\n//mgr);
 		undef $daemon;
 	}
 }

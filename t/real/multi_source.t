@@ -52,7 +52,9 @@ sub run {
 	my $domain = $flavour eq 'mariadb' ? ',gtid_domain_id=1' : '';
 	my $m = Moves->new("a > b[read_only=1]; d[read_only=0$domain] > c[read_only=1] "
 	    . "e[read_only=1$domain]",
-	    flavour => $flavour, config => { RecoverMasterClusterFilters => ['*'],
+	    flavour => $flavour, Topology::is_mysql_57($flavour)
+	    ? (master_info_repository => 'TABLE', relay_log_info_repository => 'TABLE') : (),
+	    config => { RecoverMasterClusterFilters => ['*'],
 		ReplicationCredentialsQuery =>
 		    "SELECT '$Topology::REPL_USER', '$Topology::REPL_PASSWORD'" });
 	my ($t, $d) = ($m->topology, $m->daemon);

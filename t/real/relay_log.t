@@ -142,7 +142,7 @@ Scenario->run(
 	'mariadb: both threads of that replica are stopped' => \&stranded,
 	'mariadb: replicas restart with a backlog' => \&restart_with_backlog,
 	'mariadb: an operator restarts replication' => \&restarted_threads,
-	'mysql: the primary dies within a transaction' => \&partial_transaction,
-	'mysql: a backup runs on a replica' => \&backup_on_follower,
-	'mysql: a backup runs on the successor' => \&backup_on_successor,
+	'mysql 8.0: the primary dies within a transaction' => \&partial_transaction,
+	'mysql 8.0: a backup runs on a replica' => \&backup_on_follower,
+	'mysql 8.0: a backup runs on the successor' => \&backup_on_successor,
 );

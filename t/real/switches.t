@@ -84,7 +84,7 @@ sub takeover_keys {
 	$s->begin(map { $_ => \$on } qw(TakeoverKillsLongWrites
 	    TakeoverKillsClients RequestSourcePublicKey));
 	$s->sql('b', 'STOP REPLICA; CHANGE REPLICATION SOURCE TO SOURCE_SSL = 0, '
-	    . 'GET_SOURCE_PUBLIC_KEY = 0; START REPLICA') if $s->is_mysql;
+	    . 'GET_SOURCE_PUBLIC_KEY = 0; START REPLICA') if $s->is_mysql_8;
 	# DO is not recognized as a read.
 	my @clients = map { $s->background('a', "$_ SLEEP(60)") } qw(DO SELECT);
 	$s->await_probes(3);
@@ -100,7 +100,7 @@ sub takeover_keys {
 	$check->($changes, qr/^a: \N*read_only = 1.*^a: KILL $read\b/ms,
 	    'KILL after read_only');
 	is($s->topology->status('a')->{Get_Source_public_key}, $on,
-	    'GET_SOURCE_PUBLIC_KEY') if $s->is_mysql;
+	    'GET_SOURCE_PUBLIC_KEY') if $s->is_mysql_8;
 	$s->sql('a', "KILL $write; KILL $read") if !$on;
 }
 
