@@ -243,7 +243,7 @@ sub statement_for {
 	$sql =~ s/SHOW BINARY LOG STATUS/SHOW MASTER STATUS/g;
 	return $sql if $n->{version} eq '8.0';
 	$sql =~ s/GET_SOURCE_PUBLIC_KEY ?= ?1, ?|, ?GET_SOURCE_PUBLIC_KEY ?= ?1//g;
-	$sql =~ s/\b(START|STOP|RESET|SHOW) REPLICA\b/$1 SLAVE/g;
+	$sql =~ s/\b(START|STOP|RESET|SHOW) REPLICA\b/$1 SLAVE/gi;
 	$sql =~ s/\bSOURCE_/MASTER_/g;
 	$sql =~ s/(?<=[ .])replica_(?=\w+ ?=)/slave_/g;
 	$sql =~ s/(?<=rpl_semi_sync_)(\w+)/$1 =~ s{source}{master}r =~ s{replica}{slave}r/ge;

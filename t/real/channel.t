@@ -35,7 +35,8 @@ sub settings {
 }
 
 for my $flavour (qw(mariadb mysql)) {
-	my $why = Moves->missing($flavour);
+	my $why = Topology::is_mysql_57($flavour) ? 'needs TLS 1.3'
+	    : Moves->missing($flavour);
 	subtest $flavour => sub {
 		plan skip_all => $why if $why;
 		my $m = Moves->new('a > b[read_only=1] c[read_only=1]',
