@@ -174,6 +174,8 @@ sub queue {
 	    qw(SLAVE SQL_THREAD);
 	my $lock;
 
+	return Test::More->builder->skip('STOP does not wait for a connection attempt')
+	    if Topology::is_mysql_57($flavour);
 	if ($flavour eq 'mysql') { # a receiver that connects
 		$m->sql('b', 'STOP REPLICA IO_THREAD');
 		$m->topology->freeze('a');
