@@ -591,16 +591,16 @@ sub proc_state {
 	my $stat = read_file("/proc/$pid/stat");
 	$stat =~ s/^.*\)\s+// or return ('', '');
 	my @field = split / /, $stat;
-	return ($field[0], $field[19]);
+	return @field[ 0, 19, 17 ];
 }
 
 # The main thread of a killed process is a zombie before the other threads have
-# ended, and until then the process keeps its ports and file locks.
+# ended, and until then the process keeps its ports and file locks.  A listing of
+# /proc/PID/task cannot count them: it can end early while threads exit.
 sub running {
 	my ($pid) = @_;
-	my ($state) = proc_state($pid);
-	my @threads = $state eq 'Z' ? glob "/proc/$pid/task/*" : ();
-	return $state ne '' && ($state ne 'Z' || @threads > 1);
+	my ($state, undef, $threads) = proc_state($pid);
+	return $state ne '' && ($state ne 'Z' || $threads > 1);
 }
 
 sub record_pid {
