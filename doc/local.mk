@@ -9,6 +9,7 @@ dist_doc_DATA += %D%/automatic-actions.md
 dist_doc_DATA += %D%/verdict.md
 dist_doc_DATA += %D%/configuration.md
 dist_doc_DATA += %D%/install.md
+dist_doc_DATA += %D%/backup.md %D%/security.md
 dist_doc_DATA += %D%/kv.md
 dist_doc_DATA += %D%/fleet.md
 dist_doc_DATA += %D%/store.md

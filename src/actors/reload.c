@@ -15,6 +15,21 @@ log_config_notes(const struct config *c, enum log_level most)
 			    c->note[i].text);
 }
 
+void
+log_config_review(const struct config *c)
+{
+	struct buf lines = { 0 };
+
+	config_review(c, &lines);
+	for (const char *s = buf_text(&lines); *s != '\0';) {
+		size_t n = strcspn(s, "\n");
+
+		log_line(LOG_WARNING, "configuration: %.*s", (int)n, s);
+		s += n + 1;
+	}
+	buf_fini(&lines);
+}
+
 enum err_code
 reload_config(struct ctx *ctx, const char *extra, struct err *err)
 {
@@ -30,6 +45,7 @@ reload_config(struct ctx *ctx, const char *extra, struct err *err)
 	if (fresh == NULL)
 		return err->code;
 	log_config_notes(fresh, LOG_DEBUG);
+	log_config_review(fresh);
 	for (size_t i = 0; i < restart.count; i++)
 		act_log(ctx, LOG_NOTICE, "%s was changed: it takes effect at "
 		    "the next start", config_info(restart.key[i])->name);

@@ -21,5 +21,7 @@ enum err_code reload_config(struct ctx *ctx, const char *extra,
  * acted on (NOTICE).  most: the least severe level that is wanted.
  */
 void log_config_notes(const struct config *c, enum log_level most);
+/* The findings of config_review(), which concern only a daemon. */
+void log_config_review(const struct config *c);
 
 #endif

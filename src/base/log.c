@@ -90,10 +90,14 @@ log_vline(enum log_level level, const char *prefix, const char *fmt,
 	if (n < 0 || (size_t)n >= sizeof line)
 		n = 0;
 	vsnprintf(line + n, sizeof line - (size_t)n, fmt, ap);
-	/* Text from outside must not forge lines. */
-	for (char *p = line; *p != '\0'; p++)
+	/* Text from outside must not forge lines or control a terminal. */
+	for (unsigned char *p = (unsigned char *)line; *p != '\0'; p++)
 		if (*p == '\n' || *p == '\r')
 			*p = ' ';
+		else if ((*p < 0x20 && *p != '\t') || *p == 0x7f)
+			*p = '?';
+		else if (*p == 0xc2 && p[1] >= 0x80 && p[1] <= 0x9f)
+			p[0] = p[1] = '?';
 	if (sink != NULL)
 		sink(sink_arg, level, line);
 	else

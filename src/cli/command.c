@@ -80,6 +80,24 @@ find(const char *name)
 	return NULL;
 }
 
+/* NULL if more than a third of the letters differ from every command. */
+static const char *
+most_similar(const char *name)
+{
+	unsigned best = (unsigned)strlen(name) / 3 + 1;
+	const char *found = NULL;
+
+	for (size_t i = 0; i < MEM_COUNT(table); i++) {
+		unsigned distance = config_distance(name, table[i].name);
+
+		if (distance < best) {
+			best = distance;
+			found = table[i].name;
+		}
+	}
+	return found;
+}
+
 static bool
 comes_later(const char *name)
 {
@@ -607,6 +625,7 @@ own_dump_config(const struct flags *f, const struct config_source *source)
 	(void)f;
 	if (config == NULL)
 		return 1;
+	log_config_notes(config, LOG_WARNING);
 	config_dump(config, &text);
 	puts(buf_text(&text));
 	buf_fini(&text);
@@ -618,7 +637,7 @@ int
 command_run(const struct flags *f, const struct config_source *source)
 {
 	const struct command *cmd = find(f->command);
-	struct buf list = { 0 };
+	const char *similar;
 
 	if (*f->snapshot != '\0')
 		return snapshot_command(f, source);
@@ -630,9 +649,10 @@ command_run(const struct flags *f, const struct config_source *source)
 		    f->command);
 		return 1;
 	}
-	log_line(LOG_ERROR, "Unknown command: \"%s\"", f->command);
-	command_list(&list);
-	fputs(buf_text(&list), stderr);
-	buf_fini(&list);
+	similar = most_similar(f->command);
+	log_line(LOG_ERROR, "Unknown command: \"%s\". %s%s%s\"orchestrator "
+	    "help\" lists the commands", f->command,
+	    similar != NULL ? "Did you mean " : "",
+	    similar != NULL ? similar : "", similar != NULL ? "? " : "");
 	return 1;
 }

@@ -21,8 +21,10 @@ void command_list(struct buf *out);
 bool command_help(struct buf *out, const char *name);
 
 /* Commands that are no operation: exit status. */
+int own_check_config(const struct flags *f, const struct config_source *source);
 int own_continuous(const struct flags *f, const struct config_source *source);
 int own_dump_config(const struct flags *f, const struct config_source *source);
+int own_raft_recover(const struct flags *f, const struct config_source *source);
 int own_redeploy(const struct flags *f, const struct config_source *source);
 
 /* Load, or say on stderr why not and give NULL. */

@@ -5,11 +5,13 @@ orchestrator_CPPFLAGS = $(AM_CPPFLAGS) $(CK_CFLAGS) $(JANSSON_CFLAGS) \
 orchestrator_SOURCES = \
 	%D%/cli.def \
 	%D%/bar.c %D%/bar.h \
+	%D%/check_config.c \
 	%D%/command.c %D%/command.h \
 	%D%/daemon.c %D%/daemon.h \
 	%D%/flags.c %D%/flags.def %D%/flags.h \
 	%D%/main.c \
 	%D%/print.c %D%/print.h \
+	%D%/raft_recover.c \
 	%D%/remote.c %D%/remote.h \
 	%D%/serve.c %D%/serve.h \
 	%D%/snapshot.c %D%/snapshot.h %D%/snapshot_read.c \

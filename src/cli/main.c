@@ -136,6 +136,11 @@ run_word(const struct flags *f, const struct config_source *source)
 		return command_run(f, source);
 	if (strcmp(word, "http") == 0 && f->words == 1 && *f->command == '\0')
 		return serve(f, source, true);
+	if (*word == '\0' && *f->config != '\0') {
+		fputs("orchestrator: nothing to do. Add \"http\" to start the "
+		    "daemon, or \"-c COMMAND\"\n", stderr);
+		return 1;
+	}
 	if (*word == '\0') {
 		puts("orchestrator watches MySQL replication topologies.\n"
 		    "\"orchestrator -h\" shows how to use it.");

@@ -121,6 +121,7 @@ log_start(const struct config *config)
 		syslog_start();
 	log_line(LOG_NOTICE, "orchestrator %s starts", PACKAGE_VERSION);
 	log_config_notes(config, LOG_DEBUG);
+	log_config_review(config);
 }
 
 /* Each HTTP thread asks with its own operations. */

@@ -11,7 +11,9 @@
 #include "topology/cluster.h"
 
 enum {
-	SNAPSHOT_BYTES_MAX = 1 << 30,
+	SNAPSHOT_BYTES_MAX = 128 << 20,
+	SNAPSHOT_OBJECTS_MAX = 1000000, /* JSON objects and lists */
+	SNAPSHOT_VALUES_MAX = 6000000,
 	SNAPSHOT_ROWS_MAX = 200000,
 };
 

@@ -304,6 +304,29 @@ read_list(struct snapshot *s, const char *name, const json_t *list,
 	return ERR_NONE;
 }
 
+/* The parser needs some hundred bytes for each value, however short. */
+static enum err_code
+check_size(const char *name, const char *text, size_t len, struct err *err)
+{
+	size_t objects = 0, values = 0;
+	bool quoted = false;
+
+	for (size_t i = 0; i < len; i++) {
+		if (quoted && text[i] == '\\')
+			i++;
+		else if (text[i] == '"')
+			quoted = !quoted;
+		else if (!quoted && (text[i] == '{' || text[i] == '['))
+			objects++;
+		else if (!quoted && text[i] == ',')
+			values++;
+	}
+	if (objects <= SNAPSHOT_OBJECTS_MAX && values <= SNAPSHOT_VALUES_MAX)
+		return ERR_NONE;
+	return err_set(err, ERR_INVALID, "%s: more than %d JSON objects or %d "
+	    "values", name, SNAPSHOT_OBJECTS_MAX, SNAPSHOT_VALUES_MAX);
+}
+
 enum err_code
 snapshot_read(struct snapshot *s, const char *name, const char *text,
     size_t len, struct err *err)
@@ -314,7 +337,11 @@ snapshot_read(struct snapshot *s, const char *name, const char *text,
 
 	*s = (struct snapshot){ .now = TAKEN, .control = control_new() };
 	arena_init(&s->arena);
+	if (check_size(name, text, len, err) != ERR_NONE)
+		return err->code;
 	all = json_loadb(text, len, 0, &where);
+	if (all == NULL && where.line < 0)
+		return err_set(err, ERR_IO, "%s: out of memory", name);
 	if (all == NULL)
 		return err_set(err, ERR_MALFORMED, "%s: line %d, column %d: "
 		    "%s", name, where.line, where.column, where.text);

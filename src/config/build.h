@@ -58,18 +58,6 @@ enum err_code config_compile(struct config *c, struct err *err);
 void config_rules_fini(struct config_rules *r);
 
 /*
- * Credentials: [client] with user and password, in the form of option files.
- * Names other than these are an error.  What is absent stays NULL.
- */
-struct credentials {
-	const char *user; /* in the arena */
-	const char *password;
-};
-
-enum err_code credentials_parse(struct credentials *cr, struct arena *a,
-    const char *text, struct err *err);
-
-/*
  * Replace each ${NAME} by the variable's value.  NULL when one is not set:
  * NOT_FOUND names it.
  */

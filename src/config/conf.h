@@ -170,6 +170,15 @@ enum config_key config_key_find(const char *name);
 /* The known name most like this one; NULL when none is like it. */
 const char *config_key_suggest(const char *name);
 
+/* The edit distance, letter case aside. b has at most 64 bytes. */
+unsigned config_distance(const char *a, const char *b);
+
+/*
+ * Appends a line for each setting that has no effect in combination with others,
+ * or that leaves the API or the raft port of a daemon unprotected.
+ */
+void config_review(const struct config *c, struct buf *out);
+
 /* Where the configuration comes from, and what the command line says. */
 struct config_source {
 	/* --config FILE: it alone, and it must be there.  NULL: the defaults. */

@@ -10,9 +10,12 @@ src_config_libconfig_a_SOURCES = \
 	%D%/compile.c \
 	%D%/conf.c %D%/conf.h \
 	%D%/config.def \
+	%D%/file.c %D%/file.h \
 	%D%/filter.c %D%/filter.h \
+	%D%/option_file.c %D%/option_file.h \
 	%D%/pattern.c %D%/pattern.h \
 	%D%/read.c \
+	%D%/review.c \
 	%D%/secrets.c \
 	%D%/show.c \
 	%D%/suggest.c \

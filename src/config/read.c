@@ -6,73 +6,25 @@
 #include "config.h"
 
 #include <assert.h>
-#include <errno.h>
-#include <fcntl.h>
+#include <ctype.h>
 #include <jansson.h>
 #include <limits.h>
 #include <string.h>
 #include <strings.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "base/mem.h"
 #include "config/build.h"
+#include "config/file.h"
 
 static const char *const removed[] = {
 #define REMOVED(name) name,
 #include "config/config.def"
 };
 
-/* Opens what can be read to an end: no device, no directory. */
-static int
-open_plain(const char *path, struct err *err)
-{
-	struct stat st;
-	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
-
-	if (fd < 0) {
-		err_set(err,
-		    errno == ENOENT || errno == ENOTDIR ? ERR_NOT_FOUND : ERR_IO,
-		    "%s: %s", path, strerror(errno));
-		return -1;
-	}
-	if (fstat(fd, &st) == 0 && (S_ISREG(st.st_mode) ||
-	    S_ISFIFO(st.st_mode)))
-		return fd;
-	close(fd);
-	err_set(err, ERR_IO, "%s: not a regular file", path);
-	return -1;
-}
-
 char *
 config_slurp(const char *path, size_t *len, struct err *err)
 {
-	int fd = open_plain(path, err);
-	struct buf b;
-	ssize_t n;
-
-	if (fd < 0)
-		return NULL;
-	buf_init(&b);
-	do {
-		n = read(fd, buf_room(&b, 4096), 4096);
-		if (n > 0)
-			b.len += (size_t)n;
-	} while ((n > 0 && b.len <= CONFIG_FILE_MAX) ||
-	    (n < 0 && errno == EINTR));
-	if (n < 0)
-		err_set(err, ERR_IO, "%s: %s", path, strerror(errno));
-	else if (n > 0)
-		err_set(err, ERR_IO, "%s: longer than %d bytes", path,
-		    CONFIG_FILE_MAX);
-	close(fd);
-	if (n != 0) {
-		buf_fini(&b);
-		return NULL;
-	}
-	*len = b.len;
-	buf_add(&b, "", 1);
-	return buf_steal(&b);
+	return file_read(path, CONFIG_FILE_MAX, true, len, err);
 }
 
 static bool
@@ -314,6 +266,34 @@ set_all(struct config *c, const char *name, const json_t *root,
 	return code;
 }
 
+static bool
+is_trailing_comma(const char *text, int end)
+{
+	if (end < 1 || (text[end - 1] != '}' && text[end - 1] != ']'))
+		return false;
+	for (end--; end > 0 && isspace((unsigned char)text[end - 1]); end--)
+		;
+	return end > 0 && text[end - 1] == ',';
+}
+
+/* The parser's message quotes the input, which may be part of a password. */
+static enum err_code
+syntax_error(const char *name, const char *text, json_error_t *why,
+    struct err *err)
+{
+	enum json_error_code code = json_error_code(why);
+	char *quote = strstr(why->text, " near '");
+
+	if (quote != NULL && code != json_error_duplicate_key)
+		*quote = '\0';
+	return err_set(err, ERR_MALFORMED, "%s: line %d, column %d: %s", name,
+	    why->line, why->column, code == json_error_invalid_syntax &&
+	    is_trailing_comma(text, why->position) ?
+	    "remove the comma before this closing bracket" :
+	    strncmp(why->text, "invalid Unicode", 15) == 0 ?
+	    "invalid Unicode escape" : why->text);
+}
+
 enum err_code
 config_read_text(struct config *c, const char *name, const char *text,
     size_t n, struct err *err)
@@ -329,9 +309,7 @@ config_read_text(struct config *c, const char *name, const char *text,
 	c->file[c->files++] = arena_strdup(&c->arena, name);
 	root = json_loadb(text, n, JSON_REJECT_DUPLICATES, &why);
 	if (root == NULL)
-		return err_set(err, ERR_MALFORMED,
-		    "%s: line %d, column %d: %s", name, why.line, why.column,
-		    why.text);
+		return syntax_error(name, text, &why, err);
 	code = set_all(c, name, root, err);
 	json_decref(root);
 	return code;

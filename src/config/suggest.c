@@ -2,6 +2,7 @@
 /* Which key was meant? */
 #include "config.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <string.h>
 
@@ -27,12 +28,13 @@ least(unsigned a, unsigned b, unsigned c)
  * Levenshtein's distance, letter case aside, in one row: row[j] is the
  * distance of a's first i letters from b's first j.
  */
-static unsigned
-distance(const char *a, const char *b)
+unsigned
+config_distance(const char *a, const char *b)
 {
 	unsigned row[NAME_MAX_COMPARED + 1], diagonal, up;
 	size_t n = strlen(b);
 
+	assert(n <= NAME_MAX_COMPARED);
 	for (size_t j = 0; j <= n; j++)
 		row[j] = (unsigned)j;
 	for (size_t i = 1; a[i - 1] != '\0'; i++) {
@@ -59,7 +61,7 @@ config_key_suggest(const char *name)
 	/* A third of the letters may be wrong, not more. */
 	best = (unsigned)strlen(name) / 3 + 1;
 	for (unsigned k = 0; k < CONFIG_KEYS; k++) {
-		d = distance(name, config_info(k)->name);
+		d = config_distance(name, config_info(k)->name);
 		if (d < best) {
 			best = d;
 			found = config_info(k)->name;

@@ -64,6 +64,7 @@ enum {
 #define TIME(f) wall_t f;
 #define KEY(f) struct key f;
 #define KEYS(f) struct keys f;
+#define BYTES(f) struct bin f;
 #define RULE(f) enum promotion_rule f;
 #define DUR(f) dur_t f;
 #define TABLE(name, nkeys, cols) \
@@ -87,6 +88,7 @@ enum {
 #undef TIME
 #undef KEY
 #undef KEYS
+#undef BYTES
 #undef RULE
 #undef DUR
 
@@ -265,6 +267,12 @@ size_t control_count(const struct control *c, enum control_table table);
 
 /* ---- all of it ---- */
 
+/*
+ * Orders the states of nodes that are about to found a raft group: the most
+ * recent member of a group is highest, then the largest state. 0: empty.
+ */
+uint64_t control_state_rank(const struct control *c);
+
 /* A snapshot: msgpack, the same bytes for the same state. */
 void control_pack(struct buf *b, const struct control *c);
 /* NULL and err when the bytes are not a snapshot. */
@@ -274,7 +282,7 @@ struct control *control_unpack(struct bin snapshot, struct err *err);
 enum control_column_kind {
 	COLUMN_STR, COLUMN_TEXT, COLUMN_LONG, COLUMN_U64, COLUMN_BOOL, COLUMN_TIME,
 	COLUMN_KEY, COLUMN_RULE,
-	COLUMN_DUR, COLUMN_KEYS, /* in commands only */
+	COLUMN_DUR, COLUMN_KEYS, COLUMN_BYTES, /* in commands only */
 };
 struct control_column {
 	const char *name;

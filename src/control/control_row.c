@@ -219,6 +219,10 @@ column_pack(struct buf *b, enum control_column_kind kind, const void *p)
 	case COLUMN_RULE:
 		pack_uint(b, (uint64_t)*(const enum promotion_rule *)p);
 		break;
+	case COLUMN_BYTES:
+		pack_bin(b, ((const struct bin *)p)->data,
+		    ((const struct bin *)p)->len);
+		break;
 	case COLUMN_KEYS:
 		ks = p;
 		pack_array(b, ks->n);
@@ -290,6 +294,7 @@ column_unpack(struct pcur *c, enum control_column_kind kind, void *p,
 	case COLUMN_DUR: ((dur_t *)p)->us = pcur_int(c); break;
 	case COLUMN_KEY: *(struct key *)p = key_unpack(c); break;
 	case COLUMN_KEYS: *(struct keys *)p = keys_unpack(c, a); break;
+	case COLUMN_BYTES: *(struct bin *)p = pcur_bin(c); break;
 	case COLUMN_RULE:
 		v = pcur_uint(c);
 		*(enum promotion_rule *)p =
@@ -344,6 +349,9 @@ column_print(struct buf *b, enum control_column_kind kind, const void *p)
 		break;
 	case COLUMN_KEY: buf_str(b, key_text(key_at(p), text)); break;
 	case COLUMN_KEYS: keys_print(b, *(const struct keys *)p); break;
+	case COLUMN_BYTES:
+		buf_printf(b, "%zu bytes", ((const struct bin *)p)->len);
+		break;
 	case COLUMN_RULE:
 		if (*(const enum promotion_rule *)p < RULE_COUNT)
 			buf_str(b, promotion_rule_name(

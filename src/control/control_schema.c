@@ -23,6 +23,7 @@ enum { COMMAND_VERSION = 1 };
 #define RULE(f) { #f, offsetof(ROW, f), COLUMN_RULE },
 #define DUR(f) { #f, offsetof(ROW, f), COLUMN_DUR },
 #define KEYS(f) { #f, offsetof(ROW, f), COLUMN_KEYS },
+#define BYTES(f) { #f, offsetof(ROW, f), COLUMN_BYTES },
 
 #define TABLE(name, nkeys, cols) \
 	static const struct control_schema *table_##name(void) \

@@ -10,7 +10,7 @@
 #include "control/control_table.h"
 #include "control/feature.h"
 
-enum { SNAPSHOT_VERSION = 1 };
+enum { SNAPSHOT_VERSION = 1, RANK_ROW_BITS = 24 };
 
 void
 control_pack(struct buf *b, const struct control *c)
@@ -33,6 +33,25 @@ control_pack(struct buf *b, const struct control *c)
 			row_pack(b, s, row);
 		}
 	}
+}
+
+uint64_t
+control_state_rank(const struct control *c)
+{
+	const struct control_setting *term = table_find(
+	    c->table[CONTROL_setting], control_schema(CONTROL_setting),
+	    &(struct control_setting){ .name = SETTING_TERM });
+	const uint64_t most = (UINT64_C(1) << RANK_ROW_BITS) - 1;
+	uint64_t rows = control_recoveries_disabled(c);
+	uint64_t elected =
+	    term != NULL ? (uint64_t)term->changed.us / 1000000 : 0;
+
+	for (unsigned i = 0; i < feature_shared_tables(c); i++)
+		if (i != CONTROL_setting)
+			rows += table_count(c->table[i]);
+	if (rows == 0)
+		return 0;
+	return elected << RANK_ROW_BITS | (rows < most ? rows : most);
 }
 
 /* ---- from rows ---- */

@@ -24,7 +24,8 @@ feature_scope(const struct control *c, struct bin command)
 	    which == COMMANDS || record_is_replicated(c))
 		return SCOPE_SHARED;
 	/* The next leader would not know of the pause, and would act. */
-	if (which == COMMAND_pause_cluster || which == COMMAND_resume_cluster)
+	if (which == COMMAND_pause_cluster || which == COMMAND_resume_cluster ||
+	    which == COMMAND_restore)
 		return SCOPE_UNAVAILABLE;
 	return SCOPE_LOCAL;
 }

@@ -34,5 +34,6 @@ src_topology_libtopology_a_SOURCES += \
 	%D%/recovery_kind.c \
 	%D%/recovery_kind.def \
 	%D%/recovery_kind.h \
+	%D%/restore.c \
 	%D%/writer.c \
 	%D%/writer.h

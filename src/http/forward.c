@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "actors/consensus/consensus.h"
+#include "http/origin.h"
 #include "http/reply.h"
 
 #define MARK "x-orchestrator-forwarded"
@@ -46,6 +47,9 @@ pass_on(h2o_req_t *req, const char *uri)
 	memset(to, 0, sizeof *to);
 	h2o_add_header_by_str(&req->pool, &req->headers, MARK, strlen(MARK), 0,
 	    MARK, "1", 1);
+	/* The origin was checked here, and the leader has another Host. */
+	h2o_add_header_by_str(&req->pool, &req->headers, ORIGIN_PROOF_HEADER,
+	    strlen(ORIGIN_PROOF_HEADER), 0, ORIGIN_PROOF_HEADER, "1", 1);
 	h2o_reprocess_request(req, req->method, url.scheme, url.authority,
 	    req->path, to, 0);
 #endif

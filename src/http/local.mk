@@ -11,6 +11,7 @@ src_http_libhttp_a_SOURCES = \
 	%D%/forward.c \
 	%D%/h2o_compat.h \
 	%D%/listen.c %D%/listen.h \
+	%D%/origin.c %D%/origin.h \
 	%D%/reply.c %D%/reply.h \
 	%D%/request.c \
 	%D%/server.c %D%/server.h \

@@ -7,10 +7,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "http/origin.h"
 #include "http/reply.h"
 #include "http/target.h"
 
 #define NOT_FOUND "404 page not found\n"
+#define CROSS_SITE "403 Forbidden: a browser can make changes only through " \
+	"the pages of orchestrator. Use those, orchestrator-client or curl\n"
 
 enum method { METHOD_GET, METHOD_HEAD, METHOD_OTHER };
 
@@ -65,8 +68,7 @@ client_text(h2o_req_t *req, char out[NI_MAXHOST])
 }
 
 static void
-run(struct conn *c, h2o_req_t *req, struct op_call *op,
-    const struct op_who *who, bool makes_cookie)
+fill_call(h2o_req_t *req, struct op_call *op, const struct op_who *who)
 {
 	char client[NI_MAXHOST];
 	struct op_who full = *who;
@@ -84,17 +86,19 @@ run(struct conn *c, h2o_req_t *req, struct op_call *op,
 			op_header_add(op, h->name->base, h->name->len,
 			    h->value.base, h->value.len);
 		}
-	http_call_run(c, req, op, makes_cookie);
 }
 
 /* A page of another site made the browser ask. */
 static bool
 is_cross_site(h2o_req_t *req)
 {
-	struct strv site = http_header_value(req, "sec-fetch-site");
-
-	return h2o_memis(site.data, site.len, H2O_STRLIT("cross-site")) ||
-	    h2o_memis(site.data, site.len, H2O_STRLIT("same-site"));
+	return origin_may_be_foreign(&(struct origin_headers){
+	    .host = { req->authority.base, req->authority.len },
+	    .origin = http_header_value(req, "origin"),
+	    .referer = http_header_value(req, "referer"),
+	    .user_agent = http_header_value(req, "user-agent"),
+	    .fetch_site = http_header_value(req, "sec-fetch-site"),
+	    .proof = http_header_value(req, ORIGIN_PROOF_HEADER) });
 }
 
 static void
@@ -140,23 +144,26 @@ handle_op(struct conn *c, h2o_req_t *req, const struct target *target,
 	struct auth_out who;
 
 	authorize(t, req, (flags & OP_WRITE) != 0, &who);
+	if (op != NULL)
+		fill_call(req, op, &(struct op_who){ who.authorized, who.user,
+		    "" });
 	if (who.challenge)
 		http_send_challenge(req);
 	else if (op == NULL)
 		http_send_text(req, 404, NOT_FOUND);
-	else if (op_is_forwarded(op_of(op)) && http_forward(c, req))
-		; /* the leader looks at the rest */
 	else if (method == METHOD_OTHER)
 		http_send_not_allowed(req, "GET, HEAD", "405 method not allowed\n");
 	else if (method == METHOD_HEAD && !(flags & OP_SAFE))
 		http_send_not_allowed(req, "GET", "");
 	else if (!(flags & OP_SAFE) && is_cross_site(req))
-		http_send_text(req, 403, "403 asked for by another site\n");
+		http_send_text(req, 403, CROSS_SITE);
+	else if (op_is_forwarded(op_of(op)) && op_admit(op, NULL) == ERR_NONE &&
+	    http_forward(c, req))
+		; /* the leader checks it again, by its own configuration */
 	else if (why != NULL)
 		http_send_busy(c, req, why);
 	else {
-		run(c, req, op, &(struct op_who){ who.authorized, who.user,
-		    "" }, false);
+		http_call_run(c, req, op, false);
 		return;
 	}
 	if (op != NULL)
@@ -181,9 +188,12 @@ handle_token(struct conn *c, h2o_req_t *req, enum method method)
 		http_send_not_allowed(req, "GET", "");
 	else if (why != NULL)
 		http_send_busy(c, req, why);
-	else
-		run(c, req, ops_open(t->ops, "acquire-token"),
-		    &(struct op_who){ false, who.user, "" }, true);
+	else {
+		struct op_call *op = ops_open(t->ops, "acquire-token");
+
+		fill_call(req, op, &(struct op_who){ false, who.user, "" });
+		http_call_run(c, req, op, true);
+	}
 }
 
 static void

@@ -62,8 +62,9 @@ arg_put(struct op_call *c, const char *name, const char *value)
 			return;
 		}
 	}
+	c->args_lost |= c->args == OP_ARGS_MAX;
 	if (c->args == OP_ARGS_MAX)
-		return; /* nothing takes that many: the rest is noise */
+		return;
 	c->arg[c->args].name = name;
 	c->arg[c->args++].value = value;
 }
@@ -104,6 +105,7 @@ op_query_set(struct op_call *c, const char *query, size_t len)
 		char *text = route_decode(value, (size_t)(stop - value), true,
 		    &c->arena);
 
+		c->args_lost |= name == NULL || text == NULL;
 		if (name != NULL && text != NULL && *name != '\0' &&
 		    !is_path_arg(c, of_path, name))
 			arg_put(c, name, text);
@@ -177,24 +179,70 @@ op_dry_run(const struct op_call *c)
 	    !is_one_of(value, no);
 }
 
+/* Also true for a prefix or suffix, as in "?dry-run" or "is_dryrun". */
+static bool
+resembles_dry_run(const char *name)
+{
+	return strcasestr(name, "dry") != NULL ||
+	    config_distance(name, "dry-run") <= 2 ||
+	    config_distance(name, "dryrun") <= 2 ||
+	    config_distance(name, "noop") == 0;
+}
+
+/* A parameter that was probably meant to request a dry run; NULL: none. */
+static const char *
+misspelt_dry_run(const struct op_call *c)
+{
+	for (size_t i = 0; i < c->args; i++) {
+		const struct op_arg *a = &c->arg[i];
+
+		if (strcmp(a->name, "dry-run") != 0 && resembles_dry_run(a->name))
+			return a->name;
+		/* A wrong separator leaves it inside another value. */
+		if (strchr(a->value, '=') != NULL &&
+		    (strcasestr(a->value, "?dry") != NULL ||
+			strcasestr(a->value, "&dry") != NULL))
+			return a->value;
+	}
+	return NULL;
+}
+
 /* Who asks for a dry run must not get a real one. */
-bool
-op_dry_run_fits(struct op_call *c)
+static enum err_code
+check_dry_run(const struct op_call *c, struct err *err)
 {
 	static const char *const known[] = { "", "true", "1", "words", "false",
 		"0", NULL };
+	const bool changes = !(c->op->flags & OP_SAFE);
 	const char *value = dry_run_arg(c);
+	const char *misspelt = changes ? misspelt_dry_run(c) : NULL;
 
-	if (value == NULL)
-		return true;
-	if (!is_one_of(value, known)) {
-		reply_error(c, "Invalid dry-run: %s", value);
-		return false;
-	}
-	if (c->op->flags & OP_PLAN)
-		return true;
-	reply_error(c, "%s has no dry run", c->op->name);
-	return false;
+	if (changes && c->args_lost)
+		return err_set(err, ERR_INVALID, "The request has more than %d "
+		    "parameters, or a parameter with invalid percent-encoding. "
+		    "Nothing was changed", OP_ARGS_MAX);
+	if (misspelt != NULL)
+		return err_set(err, ERR_INVALID, "Unknown parameter \"%.80s\". "
+		    "Nothing was changed. %s", misspelt, c->op->flags & OP_PLAN ?
+		    "For a dry run, use dry-run=true" :
+		    "This operation has no dry run");
+	if (value != NULL && !is_one_of(value, known))
+		return err_set(err, ERR_INVALID, "Invalid dry-run: %s", value);
+	if (value != NULL && !(c->op->flags & OP_PLAN))
+		return err_set(err, ERR_INVALID, "%s has no dry run",
+		    c->op->name);
+	return ERR_NONE;
+}
+
+enum err_code
+op_admit(const struct op_call *c, struct err *err)
+{
+	enum err_code code = check_dry_run(c, err);
+
+	if (code == ERR_NONE && (c->op->flags & OP_WRITE) && !c->authorized &&
+	    !op_dry_run(c))
+		return err_set(err, ERR_DENIED, "Unauthorized");
+	return code;
 }
 
 /* ---- what goes out ---- */

@@ -43,6 +43,7 @@ struct op_call {
 	struct arena arena; /* lives as long as the call */
 	struct op_arg arg[OP_ARGS_MAX];
 	size_t args;
+	bool args_lost; /* too many, or wrongly percent-encoded */
 	bool authorized;
 	const char *user;
 	const char *client;
@@ -84,8 +85,6 @@ const struct app *op_app(const struct op_call *c);
 const char *op_arg(const struct op_call *c, const char *name);
 /* ?dry-run of an operation that is a plan, so that nothing is to be changed. */
 bool op_dry_run(const struct op_call *c);
-/* It has one, or no such argument.  false: the error was answered. */
-bool op_dry_run_fits(struct op_call *c);
 /* A call without operation; dispatch.c keeps unused ones. */
 struct op_call *call_new(struct ops *ops);
 void call_free(struct op_call *c);

@@ -206,14 +206,14 @@ ops_start(struct op_call *c,
     void (*done)(void *arg, struct op_call *call, const struct op_reply *reply),
     void *arg)
 {
+	struct err err = ERR_INIT;
+
 	assert(c->state == CALL_OPEN);
 	c->state = CALL_RUNNING;
 	c->done = done;
 	c->done_arg = arg;
-	if (!op_dry_run_fits(c))
-		return;
-	if ((c->op->flags & OP_WRITE) && !c->authorized && !op_dry_run(c))
-		reply_error(c, "Unauthorized");
+	if (op_admit(c, &err) != ERR_NONE)
+		reply_error(c, "%s", err.text);
 	else
 		c->op->run(c);
 }

@@ -13,6 +13,7 @@ src_ops_libops_a_SOURCES = \
 	%D%/admin.c \
 	%D%/analysis.c \
 	%D%/audit.c \
+	%D%/backup.c \
 	%D%/brake.c \
 	%D%/channels.c %D%/cluster.c \
 	%D%/cluster_change.c \

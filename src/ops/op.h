@@ -89,6 +89,12 @@ void op_who_set(struct op_call *call, const struct op_who *who);
 void op_header_add(struct op_call *call, const char *name, size_t name_len,
     const char *value, size_t value_len);
 
+/*
+ * The one check of a call's authorization and of its dry-run parameter.
+ * ops_start() applies it; a node that forwards the call must apply it first.
+ */
+enum err_code op_admit(const struct op_call *call, struct err *err);
+
 struct op_reply {
 	int status;		  /* HTTP */
 	const char *content_type; /* static */

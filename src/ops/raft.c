@@ -62,8 +62,12 @@ op_run_raft_health(struct op_call *c)
 
 	if (r != NULL && r->healthy)
 		reply_text(c, "healthy");
-	else if (r != NULL)
+	else if (r != NULL && r->problem[0] == '\0')
 		reply_error(c, "unhealthy");
+	else if (r != NULL) {
+		json_str(reply_bad(c, "unhealthy"), r->problem);
+		reply_end(c);
+	}
 	shared_unref(r);
 }
 
@@ -127,6 +131,7 @@ op_run_raft_status(struct op_call *c)
 {
 	const struct raft_shared *r = group(c, "raft-state");
 	struct json *w;
+	char id[20];
 
 	if (r == NULL)
 		return;
@@ -143,6 +148,9 @@ op_run_raft_status(struct op_call *c)
 	peers_json(w, r);
 	json_kint(w, "Term", (int64_t)r->term);
 	json_kint(w, "CommitIndex", (int64_t)r->commit);
+	snprintf(id, sizeof id, "%016llx", (unsigned long long)r->group);
+	json_kstr(w, "Group", r->group != 0 ? id : "");
+	json_kstr(w, "Problem", r->problem);
 	json_key(w, "Members");
 	json_arr(w);
 	for (unsigned i = 0; i < r->n; i++)

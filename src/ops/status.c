@@ -100,6 +100,7 @@ group_json(struct json *w, const struct raft_shared *raft)
 	json_kbool(w, "IsRaftLeader", leads);
 	json_kstr(w, "RaftLeaderURI", raft != NULL ? raft->leader_uri : "");
 	json_kstr(w, "RaftAdvertise", raft != NULL ? raft->address : "");
+	json_kstr(w, "RaftProblem", raft != NULL ? raft->problem : "");
 	if (!leads) {
 		json_knull(w, "RaftHealthyMembers");
 		return;
@@ -128,6 +129,7 @@ feature_level_json(struct op_call *c, struct json *w)
 	if (feature_level(control) < FEATURE_RECORDS) {
 		json_str(w, "pause-cluster");
 		json_str(w, "resume-cluster");
+		json_str(w, "restore");
 		json_str(w, "persistent cluster records and ids");
 	}
 	json_end(w);
@@ -176,6 +178,8 @@ trouble_of(struct op_call *c)
 	/* Who shares a database writes there each second. */
 	if (r != NULL && r->by_lease)
 		text = arena_strdup(&c->arena, r->trouble);
+	else if (r != NULL && r->broken)
+		text = arena_strdup(&c->arena, r->problem);
 	else if (store != NULL)
 		text = arena_strdup(&c->arena, store->trouble);
 	shared_unref(r);
@@ -274,6 +278,14 @@ headers_sort(struct op_arg *h, size_t n)
 	}
 }
 
+static bool
+is_credential(const char *name)
+{
+	return strcmp(name, "Authorization") == 0 ||
+	    strcmp(name, "Proxy-Authorization") == 0 ||
+	    strcmp(name, "Cookie") == 0;
+}
+
 void
 op_run_headers(struct op_call *c)
 {
@@ -291,7 +303,8 @@ op_run_headers(struct op_call *c)
 			json_key(w, c->header[i].name);
 			json_arr(w);
 		}
-		json_str(w, c->header[i].value);
+		json_str(w, is_credential(c->header[i].name) ? "********" :
+		    c->header[i].value);
 		if (i + 1 == c->headers ||
 		    strcmp(c->header[i].name, c->header[i + 1].name) != 0)
 			json_end(w);

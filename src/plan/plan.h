@@ -119,6 +119,7 @@ struct step {
 struct plan_server {
 	struct key key;
 	const struct member *known; /* in the world; NULL: not known */
+	const char *virtual_host; /* register-hostname-unresolve; NULL: none */
 	bool locked;  /* changed by a step, or must not change meanwhile */
 	bool reached; /* must answer; else what is known of it will do */
 	unsigned track; /* the one that is about moving it; 0: none */

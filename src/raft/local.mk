@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 RAFT_SOURCES = \
-	%D%/core.c %D%/core.h %D%/elect.c %D%/keep.c %D%/lead.c %D%/log.c %D%/look.c \
+	%D%/core.c %D%/core.h %D%/elect.c %D%/formation.c %D%/formation.h \
+	%D%/keep.c %D%/lead.c %D%/log.c %D%/look.c \
 	%D%/members.c %D%/raft.h %D%/replicate.c %D%/rules.def \
 	%D%/snapshot.c %D%/wire.c
 

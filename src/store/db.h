@@ -147,6 +147,8 @@ int db_columns_of(struct db_stmt *stmt);
 
 /* ---- db_sqlite.c ---- */
 
+/* Whether the file has 0 bytes although it was in use before. */
+bool db_was_truncated(const char *path);
 /* An empty file, and the directories above it, unless they are there. */
 enum err_code db_make_file(const char *path, struct err *err);
 enum err_code db_open_file(struct store *s, const struct store_arg *arg,

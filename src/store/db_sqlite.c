@@ -262,6 +262,23 @@ use_wal(struct store *s, struct err *err)
 	return code;
 }
 
+bool
+db_was_truncated(const char *path)
+{
+	/* These files are created only after the database has content. */
+	static const char *const suffixes[] = { "-reserve", "-daemon", "-wal" };
+	struct stat st;
+	bool used = false;
+
+	for (size_t i = 0; i < MEM_COUNT(suffixes) && !used; i++) {
+		char *other = mem_printf("%s%s", path, suffixes[i]);
+
+		used = access(other, F_OK) == 0;
+		mem_free(other);
+	}
+	return used && stat(path, &st) == 0 && st.st_size == 0;
+}
+
 enum err_code
 db_open_file(struct store *s, const struct store_arg *arg, struct err *err)
 {
@@ -273,6 +290,11 @@ db_open_file(struct store *s, const struct store_arg *arg, struct err *err)
 	assert(sqlite3_threadsafe() != 0);
 	s->engine = &db_sqlite;
 	s->path = mem_strdup(arg->path);
+	if (!memory && db_was_truncated(arg->path))
+		return err_set(err, ERR_MALFORMED, "store %.200s: the file was "
+		    "in use, but has been truncated to 0 bytes. Put back a copy, "
+		    "or remove the file to start with an empty store",
+		    arg->path);
 	if (arg->migrate && !arg->readonly && !memory) {
 		code = db_make_file(arg->path, err);
 		if (code != ERR_NONE)

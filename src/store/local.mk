@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 noinst_LIBRARIES += src/store/libstore.a
 src_store_libstore_a_CPPFLAGS = $(AM_CPPFLAGS) $(SQLITE_CFLAGS) \
-	$(MARIADB_CFLAGS)
+	$(MARIADB_CFLAGS) $(JANSSON_CFLAGS)
 src_store_libstore_a_SOURCES = \
 	%D%/analysis.c \
+	%D%/backup.c %D%/backup.h \
 	%D%/columns.c \
 	%D%/control_rows.c \
 	%D%/db.c %D%/db.h \
@@ -15,7 +16,7 @@ src_store_libstore_a_SOURCES = \
 	%D%/lease.c %D%/lease.h \
 	%D%/migrate.c \
 	%D%/my.c %D%/my.h \
-	%D%/raftlog.c %D%/raftlog.h \
+	%D%/raftlog.c %D%/raftlog.h %D%/raftlog_recover.c \
 	%D%/reserve.c \
 	%D%/statements.def \
 	%D%/store.h \

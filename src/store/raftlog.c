@@ -6,10 +6,12 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <sqlite3.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/digest.h"
 #include "base/mem.h"
@@ -135,7 +137,9 @@ raftlog_open(struct raftlog **out, const char *dir, struct err *err)
 {
 	struct raftlog *l;
 	char *path = file_in(dir);
-	enum err_code code = db_make_file(path, err);
+	enum err_code code = db_was_truncated(path) ? err_set(err,
+	    ERR_MALFORMED, "store %.200s: the file was truncated to 0 bytes",
+	    path) : db_make_file(path, err);
 
 	*out = NULL;
 	if (code != ERR_NONE) {
@@ -146,10 +150,12 @@ raftlog_open(struct raftlog **out, const char *dir, struct err *err)
 	l->s.engine = &db_sqlite;
 	l->s.path = path;
 	code = connect(&l->s, err);
-	if (code == ERR_NONE)
-		*out = l;
-	else
+	if (code != ERR_NONE) {
 		raftlog_close(l);
+		return code;
+	}
+	store_reserve(&l->s);
+	*out = l;
 	return code;
 }
 
@@ -454,26 +460,85 @@ end(struct raftlog *l, enum err_code code, struct err *err)
 enum err_code
 raftlog_write(struct raftlog *l, const struct raft_write *w, struct err *err)
 {
-	enum err_code code = store_begin(&l->s, err);
-
-	return code != ERR_NONE ? code : end(l, write_parts(l, w, err), err);
+	return raftlog_change(l, NULL, w, err);
 }
 
 enum err_code
 raftlog_name(struct raftlog *l, const struct raftlog_node *node,
     struct err *err)
 {
+	return raftlog_change(l, node, NULL, err);
+}
+
+static enum err_code
+write_node(struct raftlog *l, const struct raftlog_node *node, struct err *err)
+{
 	struct raftlog_node was;
 	enum err_code code = load_node(l, &was, err);
 
-	if (code == ERR_NONE)
-		code = store_begin(&l->s, err);
-	if (code != ERR_NONE)
-		return code;
-	if (was.self != node->self)
+	if (code == ERR_NONE && was.self != node->self)
 		code = db_exec(&l->s, "DELETE FROM state; DELETE FROM entry;"
 		    "DELETE FROM snapshot", "writing", err);
-	if (code == ERR_NONE)
-		code = put_node(l, node, err);
+	return code != ERR_NONE ? code : put_node(l, node, err);
+}
+
+static enum err_code
+transact(struct raftlog *l, const struct raftlog_node *node,
+    const struct raft_write *w, struct err *err)
+{
+	enum err_code code = store_begin(&l->s, err);
+
+	if (code != ERR_NONE)
+		return code;
+	if (node != NULL)
+		code = write_node(l, node, err);
+	if (code == ERR_NONE && w != NULL)
+		code = write_parts(l, w, err);
 	return end(l, code, err);
+}
+
+enum err_code
+raftlog_change(struct raftlog *l, const struct raftlog_node *node,
+    const struct raft_write *w, struct err *err)
+{
+	enum err_code code;
+
+	store_has_room(&l->s); /* refills the reserve */
+	while ((code = transact(l, node, w, err)) == ERR_IO &&
+	    store_use_reserve(&l->s))
+		err_clear(err);
+	return code;
+}
+
+bool
+raftlog_lacks_room(const struct raftlog *l)
+{
+	return store_lacks_room(&l->s);
+}
+
+bool
+raftlog_regain_room(struct raftlog *l)
+{
+	return store_regain_reserve(&l->s);
+}
+
+char *
+raftlog_save_replaced(struct raftlog *l, const char *text, wall_t now,
+    struct err *err)
+{
+	char *path = mem_printf("%s-replaced-%" PRId64 ".json", l->s.path,
+	    now.us / 1000000);
+	int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	bool saved = fd >= 0 && dprintf(fd, "%s\n", text) > 0 && fsync(fd) == 0;
+	int no = errno;
+
+	if (fd >= 0)
+		close(fd);
+	if (saved)
+		return path;
+	l->s.lacks_room = no == ENOSPC || no == EDQUOT;
+	err_set(err, ERR_IO, "cannot write %.200s: %s", path, strerror(no));
+	unlink(path);
+	mem_free(path);
+	return NULL;
 }

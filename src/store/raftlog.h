@@ -47,6 +47,30 @@ enum err_code raftlog_name(struct raftlog *l, const struct raftlog_node *node,
 enum err_code raftlog_write(struct raftlog *l, const struct raft_write *w,
     struct err *err);
 
+/* Both in one transaction; either may be NULL. */
+enum err_code raftlog_change(struct raftlog *l, const struct raftlog_node *node,
+    const struct raft_write *w, struct err *err);
+
+/*
+ * Writes fall back on the reserve of store.h, which is "raft.db-reserve" here.
+ * raftlog_lacks_room(): the last write failed because that was used up, too.
+ * raftlog_regain_room(): whether the disk has enough space to continue.
+ */
+bool raftlog_lacks_room(const struct raftlog *l);
+bool raftlog_regain_room(struct raftlog *l);
+
+/* Writes the text durably beside raft.db. Returns its path; NULL on error. */
+char *raftlog_save_replaced(struct raftlog *l, const char *text, wall_t now,
+    struct err *err);
+
+/*
+ * After the permanent loss of a majority: makes this node the only member of a new
+ * group that has the complete log. "last" is set to the last index before that.
+ * NOT_FOUND: the directory has no log of a group. BUSY: the daemon is running.
+ */
+enum err_code raftlog_recover(const char *dir, const char *address,
+    uint64_t group, uint64_t *last, struct err *err);
+
 /* Keep a damaged file under another name, so that a new one can be made. */
 enum err_code raftlog_set_aside(const char *dir, struct err *err);
 

@@ -87,6 +87,20 @@ store_has_room(struct store *s)
 }
 
 bool
+store_regain_reserve(struct store *s)
+{
+	off_t size;
+	int fd = open_reserve(s, O_CREAT, &size);
+	bool regained = fd >= 0 && grow(fd, size, size + PIECE, PIECE);
+
+	if (fd >= 0)
+		close(fd);
+	if (regained)
+		s->reserve_was = RESERVE;
+	return regained;
+}
+
+bool
 store_lacks_room(const struct store *s)
 {
 	return s->lacks_room;

@@ -88,6 +88,8 @@ bool store_changed_outside(struct store *s);
 void store_reserve(struct store *s);
 bool store_use_reserve(struct store *s);
 bool store_has_room(struct store *s);
+/* Whether one piece of the reserve is allocated again, and another one is free. */
+bool store_regain_reserve(struct store *s);
 /* That is what the last failure was about. */
 bool store_lacks_room(const struct store *s);
 

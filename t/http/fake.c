@@ -714,6 +714,14 @@ op_is_forwarded(const struct op *op)
 	return false;
 }
 
+enum err_code
+op_admit(const struct op_call *call, struct err *err)
+{
+	(void)call;
+	(void)err;
+	return ERR_NONE;
+}
+
 const struct raft_shared *
 raft_shared_ref(struct ctx *ctx)
 {

@@ -48,6 +48,7 @@ sub arguments {
 	    '--disable-dev-shm-usage', '--hide-scrollbars', '--lang=en-GB',
 	    '--no-default-browser-check', '--password-store=basic',
 	    '--window-size=' . join(',', @{ $arg{size} || [ 1440, 900 ] }),
+	    @{ $arg{flags} || [] },
 	    $> == 0 ? '--no-sandbox' : (), 'about:blank');
 }
 
@@ -68,7 +69,7 @@ sub run {
 	exec $program, @arg or POSIX::_exit(127);
 }
 
-# size => [ width, height ], dark => 1
+# size => [ width, height ], dark => 1, flags => [ of Chromium ]
 sub start {
 	my ($class, %arg) = @_;
 	my $program = program() or return;

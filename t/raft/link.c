@@ -100,7 +100,7 @@ test_secret(void)
 	begin(&a, true, "one");
 	begin(&b, false, "other");
 	ok(!shake(&a, &b, 100, &err), "without the secret: %s", err.text);
-	is_str(err.text, "it has another RaftSecret", "which is told");
+	is_str(err.text, "RaftSecret does not match", "which is told");
 	link_fini(&a);
 	link_fini(&b);
 }

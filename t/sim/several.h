@@ -58,6 +58,7 @@ struct several {
 	enum several_life life[SEVERAL_MAX];
 	struct several_disk disk[SEVERAL_MAX];
 	struct several_way way[SEVERAL_MAX][SEVERAL_MAX];
+	unsigned saved[SEVERAL_MAX]; /* backups of a state that was replaced */
 	dur_t slow; /* the longest way of a frame */
 	mono_t now;
 	uint64_t rng;

@@ -385,7 +385,13 @@ log_handle(void *self, struct ctx *ctx, struct msg *m)
 	switch (m->type) {
 	case MSG_raftlog_open: on_open(ctx, m); break;
 	case MSG_raftlog_name:
+		if (disk_of(ctx)->self != as_raftlog_name(m)->self)
+			several_clear_disk(disk_of(ctx));
+		disk_of(ctx)->self = as_raftlog_name(m)->self;
 		disk_of(ctx)->group = as_raftlog_name(m)->group;
+		break;
+	case MSG_raftlog_save:
+		stage_of(ctx)->group->saved[stage_of(ctx)->number]++;
 		break;
 	case MSG_raftlog_write: on_write(self, ctx, m); break;
 	case MSG_session_idle: on_written(self, ctx); break;

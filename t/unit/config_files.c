@@ -195,26 +195,27 @@ static const struct {
 	{ "[client]\nuser=u\npassword=p\n", "u", "p", NULL },
 	{ "# c\n\n [client] ; c\r\n USER = u \r\n\tPassword\t=\tp q\t\r\n",
 	    "u", "p q", NULL },
-	{ "[client]\nuser=u # c\npassword=\"a#b;c\" ; c", "u", "a#b;c", NULL },
-	{ "[client]\nuser=u\npassword=\" a\\\"\\\\\\n \"b", "u",
-	    " a\"\\\n b", NULL },
-	{ "[client]\nuser=u\npassword=a\\b", "u", "a\\b", NULL },
+	{ "[client]\nuser=u # c\npassword=\"a#b;c\" # c", "u", "a#b;c", NULL },
+	{ "[client]\nuser=u\npassword=\" a\\\"\\\\\\n \"", "u",
+	    " a\"\\\n ", NULL },
+	{ "[client]\nuser=u\npassword=a\\x\\s\\", "u", "a\\x \\", NULL },
+	{ "[client]\nuser='u'\npassword='a#b'", "u", "a#b", NULL },
+	{ "[client]\nuser=u;v\npassword=a;b", "u;v", "a;b", NULL },
+	{ "[client]\nhost=h\nssl\nuser=u\n[mysql]\nuser=x\n?\n[Client]\n"
+	    "loose-password=p", "u", "p", NULL },
 	{ "[client]\nuser=u\npassword=", "u", "", NULL },
 	{ "[client]\nuser=u\n", "u", "json", NULL },
 	{ "[client]\nuser=u\npassword=${ORC_T_SECRET}", "u", "s3", NULL },
 	{ "[client]\nuser=${ORC_T_SECRET}\n", "${ORC_T_SECRET}", "json",
 	    NULL },
-	{ "[client]\nuser=u\npassword=\"a", NULL, NULL,
-	    "line 3: a quote is not closed" },
-	{ "[client]\nport=3\n", NULL, NULL,
-	    "line 2: neither user nor password: port" },
+	{ "[client]\nuser=u\npassword=\"a", "u", "\"a", NULL },
+	{ "[client]\npassword:secret\n", NULL, NULL,
+	    "line 2: expected NAME=VALUE" },
 	{ "[client]\nuser\n", NULL, NULL, "line 2: user without a value" },
-	{ "user=u\n", NULL, NULL, "line 1: no [client] before this" },
-	{ "[client]\n[mysqld]\n", NULL, NULL,
-	    "line 2: no section but [client] is known" },
-	{ "[clientele]\n", NULL, NULL,
-	    "line 1: no section but [client] is known" },
-	{ "[client", NULL, NULL, "line 1: no section but [client] is known" },
+	{ "user=u\n", NULL, NULL,
+	    "line 1: option without a preceding group such as [client]" },
+	{ "[clientele]\nuser=u", "json", "json", NULL },
+	{ "[client", NULL, NULL, "line 1: a group name must end with ]" },
 };
 
 static void
@@ -245,7 +246,7 @@ test_credentials(void)
 		config_free(c);
 	}
 	is_str(plain(&err), "a: MySQLTopologyCredentialsConfigFile: my.cnf: "
-	    "line 1: no section but [client] is known",
+	    "line 1: a group name must end with ]",
 	    "file, key and credentials file are named");
 	drop("my.cnf");
 	ok(load("a", &err) == NULL && err.code == ERR_NOT_FOUND,

@@ -52,7 +52,11 @@ async function ask(words, query, limit) {
 	const url = address(words, query);
 	let reply;
 	try {
-		reply = await fetch(url, { signal: AbortSignal.timeout(limit) });
+		reply = await fetch(url, {
+			// Proves that no other site sent the request.
+			headers: { "X-Requested-With": "orchestrator" },
+			signal: AbortSignal.timeout(limit),
+		});
 	} catch (error) {
 		live.silent();
 		throw new Failure(error.name === "TimeoutError" ?

@@ -6,6 +6,7 @@
 #include "config.h"
 
 #include <errno.h>
+#include <netdb.h>
 #include <string.h>
 #include <sys/socket.h>
 
@@ -19,6 +20,7 @@ struct caller {
 	struct stream stream;
 	bool begun; /* its first bytes told whether it is TLS */
 	bool told;  /* consensus knows who it is */
+	char address[64]; /* IP address of the other end */
 };
 
 static void
@@ -26,7 +28,13 @@ init(void *self, struct ctx *ctx, const void *arg)
 {
 	const struct caller_arg *a = arg;
 	struct caller *ca = self;
+	struct sockaddr_storage from;
+	socklen_t len = sizeof from;
 
+	if (getpeername(a->fd, (struct sockaddr *)&from, &len) != 0 ||
+	    getnameinfo((struct sockaddr *)&from, len, ca->address,
+		sizeof ca->address, NULL, 0, NI_NUMERICHOST) != 0)
+		strcpy(ca->address, "an unknown address");
 	stream_open(&ca->stream, ctx, a->fd, false, NULL);
 	act_after(ctx, HELLO_LIMIT, caller_tick);
 }
@@ -69,7 +77,7 @@ begin(struct caller *ca, struct ctx *ctx, struct err *err)
 	if (first == 22 && app->raft_tls != NULL)
 		stream_secure(&ca->stream, app->raft_tls);
 	else if (app->raft_tls_only)
-		err_set(err, ERR_DENIED, "it does not use TLS");
+		stream_reject(&ca->stream, LINK_NO_TLS, err);
 	ca->begun = true;
 	return err->code == ERR_NONE;
 }
@@ -88,7 +96,8 @@ on_io(struct caller *ca, struct ctx *ctx)
 	if (err.code == ERR_NONE)
 		return;
 	if (err.code == ERR_DENIED)
-		act_log(ctx, LOG_WARNING, "refused: %s", err.text);
+		act_send(ctx, app_of(ctx)->consensus, raft_rejected,
+		    .address = ca->address, .reason = err.text);
 	act_exit(ctx);
 }
 

@@ -5,7 +5,7 @@
  *
  *	OPENING --raftlog_opened--> SEEKING --found or invited--> MEMBER
  *	     '----- it is of a group already ------------------------^
- *	any --its file cannot be written--> HALTED
+ *	any --its file cannot be written--> HALTED --the disk has space--> OPENING
  *
  * One write is under way at a time, with all that came meanwhile in the next
  * one, so that a slow disk sees few large transactions.  Heartbeats do not wait
@@ -15,6 +15,7 @@
 
 #include "actors/consensus/consensus_state.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
@@ -27,6 +28,7 @@
 #define STORE_LIMIT DUR_S(3600) /* a slow disk is no reason to write twice */
 /* How far the log is applied is written by itself after so long. */
 #define NOTE_AFTER DUR_S(1)
+#define REOPEN_EVERY DUR_S(1)
 enum { CALLERS_MAX = 256, ACCEPTS_MAX = 16 };
 
 /* ---- what is committed goes to control ---- */
@@ -175,8 +177,8 @@ on_copied(struct consensus *c, struct ctx *ctx,
 	struct raft_blob *data;
 
 	c->copying = false;
-	if (c->state == FOUNDING) {
-		group_found(c, ctx, m);
+	if (c->state == SEEKING || c->state == FOUNDING) {
+		form_on_copied(c, ctx, m);
 		return;
 	}
 	/* After a start control may be further than the leader has confirmed. */
@@ -191,15 +193,22 @@ on_copied(struct consensus *c, struct ctx *ctx,
 
 /* ---- the file ---- */
 
-void
-consensus_halt(struct consensus *c, struct ctx *ctx, const char *why)
+static void
+halt(struct consensus *c, struct ctx *ctx, const char *why, bool disk_full)
 {
-	act_log(ctx, LOG_ERROR, "this node leaves its raft group alone until "
-	    "it is started again: %s", why);
+	if (disk_full)
+		act_after(ctx, REOPEN_EVERY, raft_reopen);
+	if (disk_full && c->state == HALTED)
+		return;
+	snprintf(c->refusal, sizeof c->refusal, "This node has stopped taking "
+	    "part in the raft group: %.350s. %s", why, disk_full ?
+	    "Free some disk space; the node then resumes automatically" :
+	    "Correct the cause and restart the node");
 	c->state = HALTED;
 	act_cancel(ctx, &c->timer);
 	raft_free(c->raft);
 	c->raft = NULL;
+	report_on_tick(c, ctx);
 	consensus_show(c, ctx);
 }
 
@@ -207,7 +216,8 @@ consensus_halt(struct consensus *c, struct ctx *ctx, const char *why)
 static void
 replay(struct consensus *c, struct ctx *ctx, const struct raft_kept *k)
 {
-	restore(c, ctx);
+	if (c->given < k->snapshot.index)
+		restore(c, ctx);
 	for (size_t i = 0; i < k->write.n; i++)
 		if (k->entries[i].index <= k->write.commit)
 			give(c, ctx, &k->entries[i], true);
@@ -232,6 +242,27 @@ hurry_alone(struct consensus *c, struct ctx *ctx)
 }
 
 void
+consensus_reset(struct consensus *c, struct ctx *ctx)
+{
+	struct raft_options o;
+	enum err_code code;
+
+	while ((c->self = act_random(ctx)) == 0)
+		;
+	o = options(c, ctx);
+	raft_free(c->raft);
+	code = raft_new(&c->raft, &o, &(struct raft_stored){ 0 }, act_now(ctx),
+	    NULL);
+	assert(code == ERR_NONE);
+	c->group = c->given = c->kept_commit = 0;
+	act_send(ctx, app_of(ctx)->raftlog, raftlog_name, .self = c->self);
+	form_seek(c, ctx);
+	consensus_show(c, ctx);
+	node_connect_again(c, ctx);
+	consensus_pump(c, ctx);
+}
+
+void
 consensus_begin(struct consensus *c, struct ctx *ctx,
     const struct raft_snapshot *s)
 {
@@ -253,7 +284,7 @@ consensus_begin(struct consensus *c, struct ctx *ctx,
 	act_request(ctx, app_of(ctx)->raftlog, raftlog_write, STORE_LIMIT,
 	    .write = { (uint8_t *)b.data, b.len });
 	buf_fini(&b);
-	hurry_alone(c, ctx);
+	raft_hurry(c->raft, act_now(ctx));
 	consensus_pump(c, ctx);
 }
 
@@ -285,24 +316,35 @@ on_opened(struct consensus *c, struct ctx *ctx,
     const struct msg_raftlog_opened *m)
 {
 	struct err err = ERR_INIT;
+	raft_id was = c->self;
 
 	if (m->code != ERR_NONE) {
-		consensus_halt(c, ctx, m->error);
+		halt(c, ctx, m->error, m->disk_full);
 		return;
 	}
+	if (c->state == HALTED)
+		act_log(ctx, LOG_NOTICE, "The disk has free space again. This "
+		    "node resumes its part in the raft group");
 	c->self = m->self;
 	c->group = m->group;
 	if (begin(c, ctx, m->kept, &err) != ERR_NONE) {
-		consensus_halt(c, ctx, err.text);
+		halt(c, ctx, err.text, false);
 		return;
 	}
-	c->began = act_now(ctx);
-	c->state = c->group != 0 ? MEMBER : SEEKING;
+	c->began = c->led = act_now(ctx);
+	c->state = MEMBER;
+	if (c->group == 0)
+		form_seek(c, ctx);
 	act_log(ctx, LOG_INFO, "node %016llx %s", (unsigned long long)c->self,
 	    c->group != 0 ? "is of a group" : "looks for its group");
 	consensus_show(c, ctx);
-	node_configure(c, ctx);
-	act_after(ctx, DUR_ZERO, raft_group);
+	if (was == 0) {
+		node_configure(c, ctx);
+		node_follow_members(c, ctx);
+		act_after(ctx, DUR_ZERO, raft_group);
+	} else if (was != c->self) {
+		node_connect_again(c, ctx);
+	}
 	consensus_pump(c, ctx);
 }
 
@@ -312,7 +354,7 @@ on_wrote(struct consensus *c, struct ctx *ctx,
 {
 	c->writing = false;
 	if (m->code != ERR_NONE) {
-		consensus_halt(c, ctx, m->error);
+		halt(c, ctx, m->error, m->disk_full);
 		return;
 	}
 	if (c->raft != NULL)
@@ -333,17 +375,19 @@ on_message(struct consensus *c, struct ctx *ctx, raft_id from,
 
 	if (!pcur_ok(frame) || c->raft == NULL || group == 0)
 		return;
-	if (c->group == 0 && c->state == SEEKING)
-		group_join(c, ctx, group);
-	if (group != c->group)
+	if (group != c->group && c->state != SEEKING)
 		return;
 	if (raft_message_unpack(&m, bytes, &err) != ERR_NONE) {
 		act_log(ctx, LOG_WARNING, "from %016llx: %s",
 		    (unsigned long long)from, err.text);
 		return;
 	}
-	if (m.from == from)
+	if (c->state == SEEKING && m.to == c->self && c->ranked)
+		form_join(c, ctx, group);
+	if (m.from == from && group == c->group)
 		raft_receive(c->raft, act_now(ctx), &m);
+	if (from == raft_leader(c->raft))
+		c->led = act_now(ctx);
 	raft_message_fini(&m);
 	consensus_pump(c, ctx);
 }
@@ -426,8 +470,16 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 	case MSG_raft_tick: on_tick(c, ctx); break;
 	case MSG_raft_heard: on_heard(c, ctx, as_raft_heard(m)); break;
 	case MSG_raft_called:
-		group_on_called(c, ctx, as_raft_called(m));
+		form_on_called(c, ctx, as_raft_called(m));
 		break;
+	case MSG_raft_rejected:
+		report_rejection(c, ctx, "connection from",
+		    as_raft_rejected(m)->address, as_raft_rejected(m)->reason);
+		break;
+	case MSG_raft_reopen:
+		act_request(ctx, app_of(ctx)->raftlog, raftlog_open, STORE_LIMIT);
+		break;
+	case MSG_resolve_ran: ask_on_resolved(c, ctx, m); break;
 	case MSG_raftlog_wrote: on_wrote(c, ctx, as_raftlog_wrote(m)); break;
 	case MSG_raft_propose:
 		run_on_propose(c, ctx, as_raft_propose(m));
@@ -453,7 +505,7 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 		vote_on_probed(c, ctx, m->serial,
 		    as_server_probed(m)->code != ERR_NONE);
 		break;
-	case SYS_REFUSED: break; /* the process ends */
+	case SYS_REFUSED: ask_on_resolved(c, ctx, m); break;
 	default: act_unexpected(ctx, m);
 	}
 }

@@ -42,6 +42,9 @@ struct raft_shared {
 	bool restored;			/* by_lease: what they agreed on is here */
 	char leader_token[65];		/* likewise */
 	char trouble[ERR_TEXT_MAX];	/* likewise, with the database; or "" */
+	/* What an operator must know about the raft group; "": nothing. */
+	char problem[ERR_TEXT_MAX];
+	bool broken; /* because of that, this node cannot serve its group */
 	/* Which node prevents raising the feature level; "": none. */
 	char upgrade_blocker[ERR_TEXT_MAX];
 	unsigned n;

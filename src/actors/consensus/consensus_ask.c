@@ -9,6 +9,9 @@
 
 #include "config/conf.h"
 
+/* A node that is not running yet is admitted when it starts. */
+#define INVITE_WAIT DUR_S(2)
+
 static void
 answer(struct ctx *ctx, struct ask ask, const struct err *err,
     const char *text)
@@ -112,57 +115,46 @@ ask_leader_to_yield(struct consensus *c, struct ctx *ctx, const char *to,
 }
 
 static void
-on_yield(struct consensus *c, struct ctx *ctx, const struct msg *m, bool hint)
+on_yield(struct consensus *c, struct ctx *ctx, struct ask ask, const char *to,
+    bool hint)
 {
-	const char *text = as_raft_ask(m)->text;
-	char to[RAFT_ADDRESS_MAX] = "";
 	struct err err = ERR_INIT;
 
-	if (hint)
-		snprintf(to, sizeof to, "%s", text);
-	else if (text[0] != '\0')
-		address_of(ctx, to, text, &err);
-	if (err.code == ERR_NONE && raft_role(c->raft) == RAFT_LEADER)
+	if (raft_role(c->raft) == RAFT_LEADER)
 		yield(c, ctx, to, hint, &err);
-	else if (err.code == ERR_NONE)
+	else
 		ask_leader_to_yield(c, ctx, to, hint, &err);
-	answer(ctx, ask_of(m), &err, to);
+	answer(ctx, ask, &err, to);
 }
 
 /* ---- members ---- */
 
 static void
-on_remove(struct consensus *c, struct ctx *ctx, const struct msg *m)
+on_remove(struct consensus *c, struct ctx *ctx, struct ask ask,
+    const char *address, const char *given)
 {
-	char address[RAFT_ADDRESS_MAX] = "";
+	struct node *n = node_at(c, address);
+	raft_id id = member_with(c, address);
 	struct err err = ERR_INIT;
-	struct node *n;
-	raft_id id;
 
-	if (address_of(ctx, address, as_raft_ask(m)->text, &err) == ERR_NONE) {
-		id = member_with(c, address);
-		n = node_at(c, address);
-		if (id == 0)
-			err_set(&err, ERR_NOT_FOUND, "%s is no member",
-			    address);
-		else if (raft_remove(c->raft, act_now(ctx), id, &err)
-		    == ERR_NONE && n != NULL)
-			n->invited = false;
-	}
-	answer(ctx, ask_of(m), &err, address);
+	if (id == 0)
+		err_set(&err, ERR_NOT_FOUND, "%s is no member", given);
+	else if (raft_remove(c->raft, act_now(ctx), id, &err) == ERR_NONE
+	    && n != NULL)
+		n->invited = false;
+	answer(ctx, ask, &err, given);
 }
 
-/* It is answered when the node is a member. */
+/* It is answered when the node is a member, or after INVITE_WAIT. */
 static void
-on_add(struct consensus *c, struct ctx *ctx, const struct msg *m)
+on_add(struct consensus *c, struct ctx *ctx, struct ask ask,
+    const char *address, const char *given)
 {
-	char address[RAFT_ADDRESS_MAX] = "";
 	struct err err = ERR_INIT;
 	struct node *n;
 
-	if (address_of(ctx, address, as_raft_ask(m)->text, &err) != ERR_NONE
-	    || member_with(c, address) != 0) {
-		answer(ctx, ask_of(m), &err, address);
+	if (member_with(c, address) != 0) {
+		answer(ctx, ask, &err, given);
 		return;
 	}
 	n = node_add(c, ctx, address);
@@ -171,12 +163,79 @@ on_add(struct consensus *c, struct ctx *ctx, const struct msg *m)
 	else if (n == NULL || c->invites == INVITES_MAX)
 		err_set(&err, ERR_BUSY, "too many nodes are sought already");
 	if (err.code != ERR_NONE) {
-		answer(ctx, ask_of(m), &err, address);
+		answer(ctx, ask, &err, given);
 		return;
 	}
 	n->invited = true;
-	c->invite[c->invites].ask = ask_of(m);
-	strcpy(c->invite[c->invites++].address, address);
+	c->invite[c->invites].ask = ask;
+	c->invite[c->invites].until = mono_add(act_now(ctx), INVITE_WAIT);
+	strcpy(c->invite[c->invites++].address, given);
+}
+
+/* The node that was configured or invited under that address; NULL: none. */
+static const struct node *
+node_known_as(const struct consensus *c, const char *address)
+{
+	for (unsigned i = 0; i < c->nodes; i++)
+		if (strcmp(c->node[i].address, address) == 0
+		    || strcmp(c->node[i].alias, address) == 0)
+			return &c->node[i];
+	return NULL;
+}
+
+static void
+on_address(struct consensus *c, struct ctx *ctx, struct ask ask, int purpose,
+    const char *address, const char *given)
+{
+	const struct node *n = node_known_as(c, address);
+
+	if (n != NULL)
+		address = n->address;
+	if (purpose == LOOKUP_ADD)
+		on_add(c, ctx, ask, address, given);
+	else if (purpose == LOOKUP_REMOVE)
+		on_remove(c, ctx, ask, address, given);
+	else
+		on_yield(c, ctx, ask, address, false);
+}
+
+/* A request about one node, which may be given by another name of its host. */
+static void
+on_node(struct consensus *c, struct ctx *ctx, const struct msg *m, int purpose)
+{
+	char address[RAFT_ADDRESS_MAX] = "";
+	struct err err = ERR_INIT;
+
+	if (address_of(ctx, address, as_raft_ask(m)->text, &err) != ERR_NONE) {
+		answer(ctx, ask_of(m), &err, address);
+	} else if (member_with(c, address) != 0) {
+		on_address(c, ctx, ask_of(m), purpose, address, address);
+	} else if (lookup_begin(c, ctx, address)) {
+		c->lookup.ask = ask_of(m);
+		c->lookup.purpose = purpose;
+	} else {
+		err_set(&err, ERR_BUSY, "the address of another raft node is "
+		    "being resolved; repeat the request");
+		answer(ctx, ask_of(m), &err, address);
+	}
+}
+
+void
+ask_on_resolved(struct consensus *c, struct ctx *ctx, const struct msg *m)
+{
+	const char *address = lookup_on_answer(&c->lookup, m);
+	struct err err = ERR_INIT;
+
+	if (address == NULL)
+		return;
+	if (c->raft == NULL || c->state != MEMBER) {
+		err_set(&err, ERR_BUSY, "this node has no raft group now");
+		answer(ctx, c->lookup.ask, &err, "");
+		return;
+	}
+	on_address(c, ctx, c->lookup.ask, (int)c->lookup.purpose, address,
+	    c->lookup.name[0].address);
+	consensus_pump(c, ctx);
 }
 
 /* This process ends: somebody else is to lead. */
@@ -203,18 +262,20 @@ ask_look(struct consensus *c, struct ctx *ctx)
 	}
 	for (unsigned i = 0; i < c->invites; i++) {
 		struct invite *in = &c->invite[i];
+		const struct node *n = node_known_as(c, in->address);
 		struct err err = ERR_INIT;
 
-		if (c->raft == NULL) {
-			err_set(&err, ERR_BUSY, "this node has left its raft "
-			    "group alone");
-		} else if (member_with(c, in->address) == 0) {
-			if (act_now(ctx).us < in->ask.deadline.us)
-				continue;
-			err_set(&err, ERR_TIMEOUT, "%s is expected, but does "
-			    "not answer yet, or is of another group",
-			    in->address);
-		}
+		if (c->raft == NULL)
+			err_set(&err, ERR_BUSY, "this node cannot write its "
+			    "raft log");
+		else if (n != NULL && n->up && n->group != 0
+		    && n->group != c->group)
+			err_set(&err, ERR_EXISTS, "%s belongs to another raft "
+			    "group. Stop it, remove its RaftDataDir and start "
+			    "it again", in->address);
+		else if (act_now(ctx).us < in->until.us
+		    && (n == NULL || node_member(c, n) == 0))
+			continue;
 		answer(ctx, in->ask, &err, in->address);
 		c->invite[i--] = c->invite[--c->invites];
 	}
@@ -223,7 +284,7 @@ ask_look(struct consensus *c, struct ctx *ctx)
 void
 ask_on_ask(struct consensus *c, struct ctx *ctx, const struct msg *m)
 {
-	const char *what = as_raft_ask(m)->what;
+	const char *what = as_raft_ask(m)->what, *text = as_raft_ask(m)->text;
 	struct err err = ERR_INIT;
 
 	if (c->raft == NULL || c->state != MEMBER) {
@@ -231,14 +292,16 @@ ask_on_ask(struct consensus *c, struct ctx *ctx, const struct msg *m)
 		answer(ctx, ask_of(m), &err, "");
 		return;
 	}
-	if (strcmp(what, "yield") == 0)
-		on_yield(c, ctx, m, false);
+	if (strcmp(what, "yield") == 0 && text[0] == '\0')
+		on_yield(c, ctx, ask_of(m), "", false);
+	else if (strcmp(what, "yield") == 0)
+		on_node(c, ctx, m, LOOKUP_YIELD);
 	else if (strcmp(what, "hint") == 0)
-		on_yield(c, ctx, m, true);
+		on_yield(c, ctx, ask_of(m), text, true);
 	else if (strcmp(what, "add") == 0)
-		on_add(c, ctx, m);
+		on_node(c, ctx, m, LOOKUP_ADD);
 	else if (strcmp(what, "remove") == 0)
-		on_remove(c, ctx, m);
+		on_node(c, ctx, m, LOOKUP_REMOVE);
 	else if (strcmp(what, "leave") == 0)
 		on_leave(c, ctx, m);
 	else {

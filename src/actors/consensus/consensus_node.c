@@ -128,15 +128,43 @@ drop(struct consensus *c, struct ctx *ctx, struct node *n)
 	memmove(n, n + 1, (size_t)(&c->node[c->nodes] - n) * sizeof *n);
 }
 
-static bool
-is_member(const struct consensus *c, const struct node *n)
+bool
+node_seeks(const struct node *n, mono_t now)
+{
+	return n->sought.us != 0 && mono_sub(now, n->sought).us < SOUGHT_FOR.us;
+}
+
+static void
+set_group(struct node *n, uint64_t group)
+{
+	if (group != n->group)
+		n->stage = GROUP_UNKNOWN;
+	if (group != 0)
+		n->sought = (mono_t){ 0 };
+	n->group = group;
+}
+
+/* A new id is accepted only from the hello of a connection to that address. */
+void
+node_identify(struct ctx *ctx, struct node *n, raft_id id, uint64_t group)
+{
+	if (n->up && n->id != id) {
+		n->up = false;
+		act_send(ctx, n->peer, peer_again);
+	} else {
+		set_group(n, group);
+	}
+}
+
+raft_id
+node_member(const struct consensus *c, const struct node *n)
 {
 	const struct raft_members *m = raft_members(c->raft);
 
 	for (unsigned i = 0; i < m->n; i++)
 		if (strcmp(m->at[i].address, n->address) == 0)
-			return true;
-	return false;
+			return m->at[i].id;
+	return 0;
 }
 
 /* Members are sought; who is no member, nor named, nor invited, no longer. */
@@ -151,7 +179,9 @@ node_follow_members(struct consensus *c, struct ctx *ctx)
 	for (unsigned i = 0; i < c->nodes; i++) {
 		struct node *n = &c->node[i];
 
-		if (!n->named && !n->invited && !is_member(c, n)
+		if (node_member(c, n) != 0)
+			n->member_id = node_member(c, n);
+		if (!n->named && !n->invited && node_member(c, n) == 0
 		    && mono_sub(act_now(ctx), n->sought).us > STRANGER_FOR.us)
 			drop(c, ctx, &c->node[i--]);
 	}
@@ -181,6 +211,7 @@ node_configure(struct consensus *c, struct ctx *ctx)
 		if (n != NULL)
 			n->named = true;
 	}
+	c->listed = (unsigned)cf->raft_nodes.count;
 	c->named++; /* this one belongs to them in any case */
 	if (!self && cf->raft_nodes.count > 0)
 		act_log(ctx, LOG_INFO, "RaftNodes does not name %s, this node: "
@@ -210,6 +241,7 @@ call_by_own_name(struct consensus *c, struct ctx *ctx, struct node *n,
 		c->named--; /* the list has it twice */
 	n->named |= was.named;
 	n->invited |= was.invited;
+	strcpy(n->alias, was.address);
 	return NULL; /* it is told again by its new peer */
 }
 
@@ -234,7 +266,7 @@ node_on_state(struct consensus *c, struct ctx *ctx,
 	n->up = m->up;
 	if (m->up) {
 		n->id = m->id;
-		n->group = m->group;
+		set_group(n, m->group);
 		n->outdated = m->outdated;
 		snprintf(n->uri, sizeof n->uri, "%s", m->uri);
 		snprintf(n->host, sizeof n->host, "%s", m->host);
@@ -329,6 +361,14 @@ show_raft(struct consensus *c, struct raft_shared *r, mono_t now)
 	r->commit = raft_commit(c->raft);
 	r->applied = raft_applied(c->raft);
 	show_members(c, r, now);
+	if (raft_leader(c->raft) != 0 && !form_has_majority(c, now)) {
+		/* Outside this actor, such a group has no leader. */
+		r->state = raft_role_name(RAFT_CANDIDATE);
+		r->leads = false;
+		r->until = (mono_t){ 0 };
+		r->leader[0] = r->leader_uri[0] = '\0';
+		role = RAFT_CANDIDATE;
+	}
 	upgrade_show(c, r, now);
 	r->healthy = role == RAFT_LEADER ? r->leads :
 	    role == RAFT_FOLLOWER && raft_leader(c->raft) != 0;
@@ -346,6 +386,8 @@ consensus_show(struct consensus *c, struct ctx *ctx)
 	r->group = c->group;
 	strcpy(r->address, c->address);
 	strcpy(r->uri, c->uri);
+	strcpy(r->problem, c->problem);
+	r->broken = c->broken;
 	if (c->raft != NULL)
 		show_raft(c, r, act_now(ctx));
 	if (strcmp(r->leader, c->leader) != 0) {

@@ -74,6 +74,17 @@ hand_on(struct consensus *c, struct ctx *ctx, uint64_t serial,
 		    : "the leader is not connected now");
 }
 
+static enum err_code
+propose(struct consensus *c, struct ctx *ctx, struct bin entry,
+    uint64_t *index, uint64_t *term, struct err *err)
+{
+	if (!form_has_majority(c, act_now(ctx)))
+		return err_set(err, ERR_BUSY, "the raft group lacks a majority "
+		    "of the nodes in RaftNodes");
+	return raft_propose(c->raft, act_now(ctx), entry.data, entry.len, index,
+	    term, err);
+}
+
 void
 run_on_propose(struct consensus *c, struct ctx *ctx,
     const struct msg_raft_propose *m)
@@ -83,7 +94,7 @@ run_on_propose(struct consensus *c, struct ctx *ctx,
 
 	if (c->raft == NULL || c->state != MEMBER) {
 		refuse(ctx, m->serial, ERR_BUSY, c->state == HALTED
-		    ? "this node has left its raft group alone"
+		    ? "this node cannot write its raft log"
 		    : "this node has no raft group yet");
 		return;
 	}
@@ -95,8 +106,7 @@ run_on_propose(struct consensus *c, struct ctx *ctx,
 		hand_on(c, ctx, m->serial, m->entry);
 		return;
 	}
-	if (raft_propose(c->raft, act_now(ctx), m->entry.data, m->entry.len,
-		&index, &term, &err) != ERR_NONE)
+	if (propose(c, ctx, m->entry, &index, &term, &err) != ERR_NONE)
 		refuse(ctx, m->serial, err.code, err.text);
 	else
 		wait_for(c, ctx, m->serial, index, term);
@@ -116,8 +126,7 @@ on_run(struct consensus *c, struct ctx *ctx, raft_id from, struct pcur *frame)
 	if (!pcur_ok(frame) || c->raft == NULL
 	    || raft_members_find(raft_members(c->raft), from) == NULL)
 		return;
-	raft_propose(c->raft, act_now(ctx), entry.data, entry.len, &index,
-	    &term, &err);
+	propose(c, ctx, entry, &index, &term, &err);
 	buf_init(&b);
 	pack_array(&b, 6);
 	pack_uint(&b, FRAME_RAN);
@@ -190,4 +199,8 @@ run_on_frame(struct consensus *c, struct ctx *ctx, raft_id from,
 		vote_on_said(c, ctx, from, frame);
 	else if (kind == FRAME_SEEN)
 		on_seen(c, ctx, from, frame);
+	else if (kind == FRAME_GROUP)
+		form_on_group(c, ctx, from, frame);
+	else if (kind == FRAME_REJECTED)
+		report_on_rejected(c, ctx, frame);
 }

@@ -4,11 +4,13 @@
 #define ORC_ACTORS_CONSENSUS_CONSENSUS_STATE_H
 
 #include "actors/consensus/consensus.h"
+#include "raft/formation.h"
 
 enum {
-	NODES_MAX = 2 * RAFT_MEMBERS_MAX, /* others that are known or sought */
+	NODES_MAX = FORMATION_PEERS_MAX,  /* others that are known or sought */
 	WAITING_MAX = 4096,		  /* commands on their way */
 	INVITES_MAX = 8,		  /* raft-add-peer at one time */
+	REJECTIONS_MAX = 16,		  /* logged per minute */
 	VOTES_MAX = 64,			  /* on failures, at one time */
 	LOOKS_MAX = 64,			  /* for another node */
 	SNAPSHOT_AFTER = 4096,		  /* entries */
@@ -29,18 +31,21 @@ enum {
 /* What two nodes tell each other: [kind, ...]. */
 enum frame {
 	FRAME_RAFT,  /* group, message */
-	FRAME_SEEK,  /* id, address, founder: this node is of no group */
+	FRAME_SEEK,  /* id, address, founder, rank: this node is of no group */
 	FRAME_RUN,   /* serial, entry: propose that */
 	FRAME_RAN,   /* serial, code, error, index, term */
 	FRAME_YIELD, /* address or hint, is a hint: lead no longer */
 	FRAME_VOTE,  /* serial, host, port: is that server gone? */
 	FRAME_VOTED, /* serial, gone, it was reached since this node's start */
 	FRAME_SEEN,  /* answers to probes: sharing.c */
+	FRAME_GROUP, /* address, group, whether the sender's log has data */
+	FRAME_REJECTED, /* why the leader does not admit the receiver */
 };
 
 /* Another node: a member, one that the configuration names, or both. */
 struct node {
 	char address[RAFT_ADDRESS_MAX];
+	char alias[RAFT_ADDRESS_MAX]; /* another address that led to it */
 	addr_t peer;	 /* its actor */
 	bool named;	 /* in RaftNodes */
 	bool invited;	 /* by raft-add-peer */
@@ -52,6 +57,9 @@ struct node {
 	char host[LINK_TEXT_MAX];
 	mono_t sought;	 /* its last FRAME_SEEK; unset: none */
 	raft_id founder; /* whom it would let found a group */
+	uint64_t rank;	 /* of its state, from FRAME_SEEK */
+	enum group_stage stage;
+	raft_id member_id; /* of the latest member at this address; 0: none */
 };
 
 /* A command of this node, until its place in the log is filled. */
@@ -64,6 +72,25 @@ struct waiting {
 struct invite {
 	struct ask ask;
 	char address[RAFT_ADDRESS_MAX];
+	mono_t until;
+};
+
+/* A request names a member by an unknown address, which is being resolved. */
+struct lookup {
+	struct ask ask;
+	enum { LOOKUP_ADD, LOOKUP_REMOVE, LOOKUP_YIELD } purpose;
+	unsigned n, answers; /* n is 0 when no lookup is running */
+	struct lookup_name {
+		char address[RAFT_ADDRESS_MAX];
+		uint32_t serial;
+		char ipv4[16], ipv6[46];
+	} name[1 + RAFT_MEMBERS_MAX]; /* the given address, then the members */
+};
+
+/* A rejection that was logged recently. */
+struct rejection {
+	uint64_t digest;
+	mono_t at;
 };
 
 /* The leader asks whether a server is gone. */
@@ -95,6 +122,7 @@ struct consensus {
 	struct node node[NODES_MAX];
 	unsigned nodes;
 	unsigned named; /* members by configuration, this one included */
+	unsigned listed; /* entries of RaftNodes */
 
 	struct raft *raft;	/* in MEMBER and SEEKING */
 	bool writing;		/* a write is under way */
@@ -105,6 +133,8 @@ struct consensus {
 	size_t waits;
 	struct invite invite[INVITES_MAX];
 	unsigned invites;
+	struct lookup lookup;
+	struct rejection rejection[REJECTIONS_MAX];
 	struct vote vote[VOTES_MAX];
 	size_t votes;
 	uint64_t vote_serial;
@@ -116,20 +146,27 @@ struct consensus {
 	timer_ref timer;
 
 	/* seeking */
-	mono_t began;
-	bool called;		/* by a member of a group */
-	raft_id founder;	/* whom this node would let found */
-	mono_t founder_since;
+	mono_t began;	/* in a group: when it last had a leader and a majority */
+	mono_t led;	/* when it last led, or heard from the raft leader */
+	bool ranked;	/* the store is loaded, and "rank" is valid */
+	uint64_t rank;	/* of this node's state */
+	bool has_data;	/* see formation_has_data() */
+	/* Why this node was not admitted, or why its raft log is closed. */
+	char refusal[ERR_TEXT_MAX];
+	mono_t refused;
 
 	/* as published last */
 	char leader[RAFT_ADDRESS_MAX];
 	uint64_t leads; /* in that term; 0: it does not */
 	bool warned;
+	char problem[ERR_TEXT_MAX];
+	bool broken;
 };
 
 /* consensus.c: send what follows from an event, write, apply, tell. */
 void consensus_pump(struct consensus *c, struct ctx *ctx);
-void consensus_halt(struct consensus *c, struct ctx *ctx, const char *why);
+/* Discards the raft log, and continues under a new node id without a group. */
+void consensus_reset(struct consensus *c, struct ctx *ctx);
 void consensus_snapshot(struct consensus *c, struct ctx *ctx);
 /* The first of a group, with that state. */
 void consensus_begin(struct consensus *c, struct ctx *ctx,
@@ -142,6 +179,11 @@ struct node *node_of(struct consensus *c, raft_id id); /* one that is up */
 /* Find it or add it, with an actor; NULL: too many, or this node itself. */
 struct node *node_add(struct consensus *c, struct ctx *ctx,
     const char *address);
+/* The id of the member at the address of the node; 0: none. */
+raft_id node_member(const struct consensus *c, const struct node *n);
+bool node_seeks(const struct node *n, mono_t now);
+/* Records the id and group that the node has announced on its own connection. */
+void node_identify(struct ctx *ctx, struct node *n, raft_id id, uint64_t group);
 void node_follow_members(struct consensus *c, struct ctx *ctx);
 void node_connect_again(struct consensus *c, struct ctx *ctx);
 void node_on_state(struct consensus *c, struct ctx *ctx,
@@ -156,12 +198,35 @@ void consensus_show(struct consensus *c, struct ctx *ctx);
 void group_on_tick(struct consensus *c, struct ctx *ctx);
 void group_on_seek(struct consensus *c, struct ctx *ctx, raft_id id,
     struct pcur *frame);
-void group_found(struct consensus *c, struct ctx *ctx,
+
+/* consensus_form.c: founding, joining and abandoning a group. */
+void form_view(const struct consensus *c, mono_t now, struct formation *f);
+/* Whether the group has a majority of the configured nodes. */
+bool form_has_majority(const struct consensus *c, mono_t now);
+unsigned form_configured(const struct consensus *c);
+void form_seek(struct consensus *c, struct ctx *ctx);
+void form_on_tick(struct consensus *c, struct ctx *ctx);
+void form_on_copied(struct consensus *c, struct ctx *ctx,
     const struct msg_control_copied *m);
-/* Another node called. */
-void group_on_called(struct consensus *c, struct ctx *ctx,
+void form_on_called(struct consensus *c, struct ctx *ctx,
     const struct msg_raft_called *m);
-void group_join(struct consensus *c, struct ctx *ctx, uint64_t group);
+void form_on_group(struct consensus *c, struct ctx *ctx, raft_id from,
+    struct pcur *frame);
+void form_join(struct consensus *c, struct ctx *ctx, uint64_t group);
+
+/* consensus_report.c: problems for the log and the health checks. */
+void report_on_tick(struct consensus *c, struct ctx *ctx);
+/* Logs the same address and reason at most once per minute. */
+void report_rejection(struct consensus *c, struct ctx *ctx, const char *what,
+    const char *address, const char *reason);
+void report_on_rejected(struct consensus *c, struct ctx *ctx,
+    struct pcur *frame);
+
+/* consensus_lookup.c: finding a member by any name of its host. */
+/* Resolves the address and those of all members; false: a lookup is running. */
+bool lookup_begin(struct consensus *c, struct ctx *ctx, const char *address);
+/* After the last answer: the member's address, else the given one. NULL before. */
+const char *lookup_on_answer(struct lookup *l, const struct msg *m);
 
 /* consensus_run.c: commands, from here and from other nodes. */
 void run_on_propose(struct consensus *c, struct ctx *ctx,
@@ -195,6 +260,7 @@ void vote_on_tick(struct consensus *c, struct ctx *ctx);
 /* consensus_ask.c: what people want of the group. */
 void ask_on_ask(struct consensus *c, struct ctx *ctx, const struct msg *m);
 void ask_on_yield(struct consensus *c, struct ctx *ctx, struct pcur *frame);
+void ask_on_resolved(struct consensus *c, struct ctx *ctx, const struct msg *m);
 /* Answer those whose node has joined, or whose time is over. */
 void ask_look(struct consensus *c, struct ctx *ctx);
 

@@ -21,6 +21,18 @@ enum { TAG = 16, KEEP_MAX = 1 << 20 };
  */
 enum { FIRST_LEVEL = 1 };
 
+/*
+ * Instead of its hello, the called node may send REJECTION and one digit, which
+ * is the index of the reason. No text is taken from an unauthenticated peer.
+ */
+#define REJECTION "ORX"
+static const char *const reasons[LINK_REASONS] = {
+	[LINK_BAD_SECRET] = "RaftSecret does not match",
+	[LINK_BAD_VERSION] = "the versions of orchestrator are incompatible. "
+	    "Upgrade the older node",
+	[LINK_NO_TLS] = "RaftUseTLS is set, but the connection does not use TLS",
+};
+
 /* ---- keys ---- */
 
 static void
@@ -99,6 +111,25 @@ dead(struct link *l, struct err *err, const char *why)
 	return false;
 }
 
+bool
+link_reject(struct link *l, enum link_reason reason, struct err *err)
+{
+	if (!l->caller)
+		buf_printf(&l->out, REJECTION "%d", (int)reason);
+	return dead(l, err, reasons[reason]);
+}
+
+static bool
+is_rejected(struct link *l, const uint8_t *p, struct err *err)
+{
+	if (!l->caller || l->state != LINK_HELLO ||
+	    memcmp(p, REJECTION, 3) != 0 || p[3] < '0' ||
+	    p[3] >= '0' + LINK_REASONS)
+		return false;
+	dead(l, err, reasons[p[3] - '0']);
+	return true;
+}
+
 /* false: not all of it is there, or err is set. */
 static bool
 frame_take(struct link *l, struct bin *body, struct err *err)
@@ -110,6 +141,8 @@ frame_take(struct link *l, struct bin *body, struct err *err)
 	if (have < 4)
 		return false;
 	p = (uint8_t *)l->in.data + l->taken;
+	if (is_rejected(l, p, err))
+		return false;
 	len = get_number(p, 4);
 	if (len > (l->state == LINK_OPEN ? LINK_FRAME_MAX : LINK_HELLO_MAX))
 		return dead(l, err, "a frame is too long");
@@ -117,8 +150,9 @@ frame_take(struct link *l, struct bin *body, struct err *err)
 		return false;
 	hmac(l->in_key, LINK_KEY, p + 4 + TAG, 8 + len, tag);
 	if (CRYPTO_memcmp(tag, p + 4, TAG) != 0)
-		return dead(l, err, l->state == LINK_HELLO
-		    ? "it has another RaftSecret" : "a frame is damaged");
+		return l->state == LINK_HELLO ?
+		    link_reject(l, LINK_BAD_SECRET, err) :
+		    dead(l, err, "a frame is damaged");
 	if (get_number(p + 4 + TAG, 8) != l->in_number)
 		return dead(l, err, "a frame is out of order");
 	l->in_number++;
@@ -181,7 +215,7 @@ hello_take(struct link *l, struct bin body, struct err *err)
 	h->required = pcur_uint(&c);
 	if (fields < 8 || h->required == 0 ||
 	    h->required > level_or_first(l->self.level))
-		return dead(l, err, "it is of another version");
+		return link_reject(l, LINK_BAD_VERSION, err);
 	nonce = pcur_bin(&c);
 	answers = pcur_bin(&c);
 	h->id = pcur_uint(&c);
@@ -194,7 +228,7 @@ hello_take(struct link *l, struct bin body, struct err *err)
 		return dead(l, err, "its hello is an old one");
 	h->level = level_or_first(fields > 8 ? pcur_uint(&c) : 0);
 	if (h->level < l->self.required) {
-		l->state = LINK_DEAD;
+		link_reject(l, LINK_BAD_VERSION, err);
 		err_set(err, ERR_DENIED, "%s supports feature level %llu, but "
 		    "the raft group requires level %llu. Upgrade that node",
 		    h->address, (unsigned long long)h->level,

@@ -75,6 +75,10 @@ bool link_next(struct link *l, struct bin *body, struct err *err);
 /* The other end has shown who it is. */
 bool link_is_open(const struct link *l);
 
+enum link_reason { LINK_BAD_SECRET, LINK_BAD_VERSION, LINK_NO_TLS, LINK_REASONS };
+/* Ends the handshake, and queues the reason for a caller. Returns false. */
+bool link_reject(struct link *l, enum link_reason reason, struct err *err);
+
 /* Only on one that is open. */
 void link_send(struct link *l, struct bin body);
 /* What is to go out now; then link_sent(). */

@@ -4,8 +4,11 @@ src_actors_libactors_a_SOURCES += \
 	%D%/consensus.c \
 	%D%/consensus.h \
 	%D%/consensus_ask.c \
+	%D%/consensus_form.c \
 	%D%/consensus_group.c \
+	%D%/consensus_lookup.c \
 	%D%/consensus_node.c \
+	%D%/consensus_report.c \
 	%D%/consensus_run.c \
 	%D%/consensus_state.h \
 	%D%/consensus_upgrade.c \

@@ -190,6 +190,10 @@ on_io(struct peer *p, struct ctx *ctx)
 	struct err err = ERR_INIT;
 
 	if (!stream_work(&p->stream, ctx, on_frame, p, &err)) {
+		if (err.code == ERR_DENIED && p->state == CONNECTING &&
+		    strncmp(err.text, p->error, sizeof p->error - 1) != 0)
+			act_log(ctx, LOG_WARNING, "Raft connection to %s was "
+			    "rejected: %s", p->arg.address, err.text);
 		give_up(p, ctx, err.text);
 		return;
 	}

@@ -14,7 +14,7 @@
 
 struct raftlog_actor {
 	struct raftlog *log;
-	bool broken; /* a write failed: nothing more is written */
+	struct err broken; /* a write failed: nothing more is written */
 };
 
 static void
@@ -29,7 +29,8 @@ static enum err_code
 load(struct raftlog_actor *r, const char *dir, struct raftlog_node *node,
     struct raft_kept *k, struct err *err)
 {
-	enum err_code code = raftlog_open(&r->log, dir, err);
+	enum err_code code = r->log != NULL ? ERR_NONE :
+	    raftlog_open(&r->log, dir, err);
 
 	if (code == ERR_NONE)
 		code = raftlog_load(r->log, node, k, err);
@@ -52,6 +53,13 @@ name(struct raftlog_actor *r, struct ctx *ctx, struct raftlog_node *node,
 	return raftlog_name(r->log, node, err);
 }
 
+/* Whether the last failure ends when the disk has free space. */
+static bool
+is_full(const struct raftlog_actor *r, enum err_code code)
+{
+	return code == ERR_IO && r->log != NULL && raftlog_lacks_room(r->log);
+}
+
 static void
 on_open(struct raftlog_actor *r, struct ctx *ctx, const struct msg *m)
 {
@@ -60,7 +68,9 @@ on_open(struct raftlog_actor *r, struct ctx *ctx, const struct msg *m)
 	struct raft_kept k = { 0 };
 	struct raftlog_node node = { 0 };
 	struct err err = ERR_INIT;
-	enum err_code code = load(r, dir, &node, &k, &err);
+	enum err_code code = r->log != NULL && !raftlog_regain_room(r->log) ?
+	    err_set(&err, ERR_IO, "the disk is full") :
+	    load(r, dir, &node, &k, &err);
 	struct buf b;
 
 	if (code == ERR_MALFORMED) {
@@ -74,11 +84,13 @@ on_open(struct raftlog_actor *r, struct ctx *ctx, const struct msg *m)
 	}
 	if (code == ERR_NONE)
 		code = name(r, ctx, &node, &err);
+	r->broken = err;
 	buf_init(&b);
 	raft_write_pack(&b, &k.write);
 	act_answer(ctx, ask_of(m), raftlog_opened, .code = code,
 	    .error = code != ERR_NONE ? err.text : NULL, .self = node.self,
-	    .group = node.group, .kept = { (uint8_t *)b.data, b.len });
+	    .group = node.group, .kept = { (uint8_t *)b.data, b.len },
+	    .disk_full = is_full(r, code));
 	buf_fini(&b);
 	raft_kept_fini(&k);
 	shared_unref(c);
@@ -88,16 +100,26 @@ static void
 on_name(struct raftlog_actor *r, struct ctx *ctx,
     const struct msg_raftlog_name *n)
 {
-	struct err err = ERR_INIT;
+	/* After a failure the next write is not confirmed either. */
+	if (r->broken.code == ERR_NONE &&
+	    raftlog_name(r->log, &(struct raftlog_node){ n->self, n->group },
+		&r->broken) != ERR_NONE)
+		act_log(ctx, LOG_ERROR, "%s", r->broken.text);
+}
 
-	if (r->log == NULL || r->broken)
+static void
+on_save(struct raftlog_actor *r, struct ctx *ctx, const char *backup)
+{
+	char *path;
+
+	if (r->broken.code != ERR_NONE)
 		return;
-	if (raftlog_name(r->log, &(struct raftlog_node){ n->self, n->group },
-		&err) == ERR_NONE)
-		return;
-	/* The next write is not to be confirmed either. */
-	r->broken = true;
-	act_log(ctx, LOG_ERROR, "%s", err.text);
+	path = raftlog_save_replaced(r->log, backup, act_wall(ctx), &r->broken);
+	if (path != NULL)
+		act_log(ctx, LOG_NOTICE, "The state of the raft group replaces "
+		    "the state of this node. The previous state is saved in %s",
+		    path);
+	mem_free(path);
 }
 
 static void
@@ -109,13 +131,11 @@ on_write(struct raftlog_actor *r, struct ctx *ctx, const struct msg *m)
 	    &err);
 
 	assert(code == ERR_NONE);
-	if (r->log == NULL || r->broken)
-		code = err_set(&err, ERR_CLOSED, "the raft log is not open");
-	else
-		code = raftlog_write(r->log, &k.write, &err);
-	r->broken |= code != ERR_NONE;
+	code = r->broken.code != ERR_NONE ? r->broken.code :
+	    raftlog_write(r->log, &k.write, &r->broken);
 	act_answer(ctx, ask_of(m), raftlog_wrote, .serial = k.write.serial,
-	    .code = code, .error = code != ERR_NONE ? err.text : NULL);
+	    .code = code, .error = code != ERR_NONE ? r->broken.text : NULL,
+	    .disk_full = is_full(r, code));
 	raft_kept_fini(&k);
 }
 
@@ -127,6 +147,9 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 	switch (m->type) {
 	case MSG_raftlog_write: on_write(r, ctx, m); break;
 	case MSG_raftlog_name: on_name(r, ctx, as_raftlog_name(m)); break;
+	case MSG_raftlog_save:
+		on_save(r, ctx, as_raftlog_save(m)->backup);
+		break;
 	case MSG_raftlog_open: on_open(r, ctx, m); break;
 	default: act_unexpected(ctx, m);
 	}

@@ -162,11 +162,22 @@ stream_work(struct stream *s, struct ctx *ctx,
 		link_got(&s->link, (size_t)n);
 		while (link_next(&s->link, &frame, err))
 			fn(arg, ctx, frame);
-		if (err->code != ERR_NONE)
+		if (err->code != ERR_NONE) {
+			flush(s, NULL); /* the reason for a rejection */
 			return false;
+		}
 	}
 	watch(s, ctx); /* there may be more; others have their turn first */
 	return true;
+}
+
+void
+stream_reject(struct stream *s, enum link_reason reason, struct err *err)
+{
+	/* Closing a socket with unread data would discard the answer. */
+	do_read(s, link_room(&s->link, READ_SIZE), READ_SIZE, NULL);
+	link_reject(&s->link, reason, err);
+	flush(s, NULL);
 }
 
 bool

@@ -43,6 +43,8 @@ void stream_close(struct stream *s, struct ctx *ctx);
 bool stream_work(struct stream *s, struct ctx *ctx,
     void (*fn)(void *arg, struct ctx *ctx, struct bin frame), void *arg,
     struct err *err);
+/* Sends the reason to the caller, and sets err. The stream is to be closed. */
+void stream_reject(struct stream *s, enum link_reason reason, struct err *err);
 /* false: too much waits already; it is dropped. */
 bool stream_send(struct stream *s, struct bin frame);
 

@@ -201,6 +201,7 @@ audit(struct ctx *ctx, struct bin command)
 		{ "disable_recoveries", "disable-global-recoveries" },
 		{ "enable_recoveries", "enable-global-recoveries" },
 		{ "ack_recoveries", "ack-recovery" },
+		{ "restore", "restore" },
 	};
 	const char *name = command_name(command), *cluster;
 	struct buf text;

@@ -2,6 +2,8 @@
 /* The control actor's part in an upgrade; see control/feature.h. */
 #include "config.h"
 
+#include <string.h>
+
 #include "actors/consensus/consensus.h"
 #include "actors/state/control_state.h"
 
@@ -105,9 +107,10 @@ control_refuse_unavailable(
 
 	arena_init(&a);
 	act_answer(ctx, ask_of(m), control_ran, .code = ERR_UNSUPPORTED,
-	    .error = arena_printf(&a,
-		"Clusters cannot be paused or resumed until the upgrade is "
-		"complete: %s",
+	    .error = arena_printf(&a, "%s until the upgrade is complete: %s",
+		strcmp(command_name(as_control_run(m)->command), "restore") == 0
+		    ? "A backup cannot be restored"
+		    : "Clusters cannot be paused or resumed",
 		control_upgrade_blocker(ctx, ca->now, &a)));
 	arena_fini(&a);
 }

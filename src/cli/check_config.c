@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* orchestrator -c check-config: what the daemon would report at startup. */
+#include "config.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "actors/consensus/consensus.h"
+#include "cli/command.h"
+
+static unsigned
+print_warnings(const struct config *config)
+{
+	struct buf lines = { 0 };
+	unsigned warnings = 0;
+
+	for (size_t i = 0; i < config->notes; i++) {
+		bool serious = config->note[i].level <= LOG_WARNING;
+
+		printf("%s: %s\n", serious ? "Warning" : "Note",
+		    config->note[i].text);
+		warnings += serious;
+	}
+	config_review(config, &lines);
+	for (const char *s = buf_text(&lines); *s != '\0'; warnings++) {
+		size_t n = strcspn(s, "\n");
+
+		printf("Warning: %.*s\n", (int)n, s);
+		s += n + 1;
+	}
+	buf_fini(&lines);
+	if (config->recover_primary_cluster_filters.count == 0)
+		puts("Note: automatic failover of primaries is off, because "
+		     "RecoverMasterClusterFilters is empty");
+	return warnings;
+}
+
+static enum err_code
+check_raft_addresses(const struct config *c, struct err *err)
+{
+	char address[RAFT_ADDRESS_MAX];
+	int port = (int)c->default_raft_port;
+
+	if (!c->raft_enabled)
+		return ERR_NONE;
+	if (raft_address(address, c->raft_bind, port, err) != ERR_NONE)
+		return err_wrap(err, "RaftBind");
+	if (raft_address(address, c->raft_advertise, port, err) != ERR_NONE)
+		return err_wrap(err, "RaftAdvertise");
+	for (size_t i = 0; i < c->raft_nodes.count; i++)
+		if (raft_address(address, c->raft_nodes.item[i], port, err) !=
+		    ERR_NONE)
+			return err_wrap(err, "RaftNodes");
+	return ERR_NONE;
+}
+
+int
+own_check_config(const struct flags *f, const struct config_source *source)
+{
+	struct config *config = command_config(source);
+	struct err err = ERR_INIT;
+	unsigned warnings = 0;
+
+	if (config == NULL)
+		return 1;
+	if (check_raft_addresses(config, &err) != ERR_NONE) {
+		log_line(LOG_ERROR, "%s", err.text);
+	} else {
+		warnings = print_warnings(config);
+		printf("The configuration is valid. Warnings: %u\n", warnings);
+	}
+	config_free(config);
+	return err.code != ERR_NONE || (f->strict && warnings > 0);
+}

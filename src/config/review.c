@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Valid settings that have no effect, conflict, or leave a port unprotected. */
+#include "config.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "config/build.h"
+
+static bool
+is_loopback(const char *address)
+{
+	return strncmp(address, "127.", 4) == 0 ||
+	       strncmp(address, "[::1]", 5) == 0 ||
+	       strcmp(address, "::1") == 0 ||
+	       strncmp(address, "localhost:", 10) == 0 ||
+	       strcmp(address, "localhost") == 0;
+}
+
+static bool
+has_password_auth(const struct config *c)
+{
+	return c->rules.auth == AUTH_BASIC || c->rules.auth == AUTH_MULTI;
+}
+
+static bool
+has_proxy_auth(const struct config *c)
+{
+	return c->rules.auth == AUTH_PROXY;
+}
+
+static bool
+has_raft(const struct config *c)
+{
+	return c->raft_enabled;
+}
+
+static bool
+has_tcp(const struct config *c)
+{
+	return c->listen_socket[0] == '\0';
+}
+
+static bool
+has_https(const struct config *c)
+{
+	return c->use_ssl && has_tcp(c);
+}
+
+static bool
+has_client_certificates(const struct config *c)
+{
+	return has_https(c) && c->use_mutual_tls;
+}
+
+static bool
+has_mysql_store(const struct config *c)
+{
+	return c->rules.on_server;
+}
+
+static bool
+has_sqlite_store(const struct config *c)
+{
+	return !c->rules.on_server;
+}
+
+static bool
+has_consul(const struct config *c)
+{
+	return c->consul_address[0] != '\0';
+}
+
+#define NO_PASSWORD_AUTH "AuthenticationMethod is neither basic nor multi"
+#define NO_PROXY_AUTH "AuthenticationMethod is not proxy"
+#define NO_RAFT "RaftEnabled is false"
+
+/* Keys that take effect only under a condition. */
+static const struct {
+	enum config_key key;
+	bool (*applies)(const struct config *c);
+	const char *otherwise;
+} conditional[] = {
+	{ CFG_http_auth_user, has_password_auth, NO_PASSWORD_AUTH },
+	{ CFG_http_auth_password, has_password_auth, NO_PASSWORD_AUTH },
+	{ CFG_auth_user_header, has_proxy_auth, NO_PROXY_AUTH },
+	{ CFG_power_auth_users, has_proxy_auth, NO_PROXY_AUTH },
+	{ CFG_power_auth_groups, has_proxy_auth, NO_PROXY_AUTH },
+	{ CFG_raft_nodes, has_raft, NO_RAFT },
+	{ CFG_raft_secret, has_raft, NO_RAFT },
+	{ CFG_raft_use_tls, has_raft, NO_RAFT },
+	{ CFG_raft_fence_when_alone, has_raft, NO_RAFT },
+	{ CFG_raft_probes_per_server, has_raft, NO_RAFT },
+	{ CFG_use_ssl, has_tcp, "ListenSocket is set" },
+	{ CFG_use_mutual_tls, has_https,
+	    "the listener does not use TLS (UseSSL)" },
+	{ CFG_ssl_valid_ous, has_client_certificates,
+	    "client certificates are not required (UseSSL, UseMutualTLS)" },
+	{ CFG_mysql_orchestrator_host, has_mysql_store, "BackendDB is sqlite" },
+	{ CFG_sqlite3_data_file, has_sqlite_store, "BackendDB is mysql" },
+	{ CFG_consul_acl_token, has_consul, "ConsulAddress is empty" },
+};
+
+static void
+review_conditional(const struct config *c, struct buf *out)
+{
+	struct config *defaults = config_new();
+
+	for (size_t i = 0; i < MEM_COUNT(conditional); i++) {
+		enum config_key key = conditional[i].key;
+		const struct config_info *info = config_info(key);
+
+		if (config_given(c, key) && config_is_set(c, key) &&
+		    !conditional[i].applies(c) &&
+		    !config_equal(info->type, config_value(c, key),
+			config_value(defaults, key)))
+			buf_printf(out, "%s has no effect, because %s\n",
+			    info->name, conditional[i].otherwise);
+	}
+	config_free(defaults);
+}
+
+static bool
+allows_every_user(const struct config *c)
+{
+	for (size_t i = 0; i < c->power_auth_users.count; i++)
+		if (strcmp(c->power_auth_users.item[i], "*") == 0)
+			return true;
+	return false;
+}
+
+static void
+review_api(const struct config *c, struct buf *out)
+{
+	bool exposed = has_tcp(c) && !is_loopback(c->listen_address) &&
+		       !has_client_certificates(c);
+
+	if (c->read_only)
+		return;
+	if (c->rules.auth == AUTH_NONE && exposed)
+		buf_printf(out,
+		    "Authentication is off: anyone who can reach %s can change "
+		    "servers. Set AuthenticationMethod, or set ListenAddress "
+		    "to "
+		    "a loopback address\n",
+		    c->listen_address);
+	if (has_password_auth(c) && c->http_auth_password[0] == '\0')
+		buf_str(out, "HTTPAuthPassword is empty: anyone who knows "
+			     "HTTPAuthUser can change servers\n");
+	if (has_proxy_auth(c) && allows_every_user(c))
+		buf_printf(out,
+		    "PowerAuthUsers contains \"*\" (the default): every "
+		    "request "
+		    "can change servers, even without a user name%s. List the "
+		    "users, or set it to []\n",
+		    c->power_auth_groups.count > 0
+			? ", and PowerAuthGroups has no effect"
+			: "");
+	if (has_proxy_auth(c) && exposed)
+		buf_printf(out,
+		    "AuthenticationMethod is proxy: anyone who can reach %s "
+		    "directly can claim any user name. Allow connections only "
+		    "from the proxy and from other orchestrator nodes\n",
+		    c->listen_address);
+}
+
+static void
+review_raft(const struct config *c, struct buf *out)
+{
+	if (!c->raft_enabled)
+		return;
+	if (c->raft_secret[0] == '\0' && !c->raft_use_tls)
+		buf_printf(out,
+		    "RaftSecret is empty: anyone who can reach %s can act as a "
+		    "member of the raft group. Set RaftSecret or RaftUseTLS on "
+		    "all nodes\n",
+		    c->raft_bind);
+	if (!config_given(c, CFG_raft_bind) && c->raft_nodes.count > 1)
+		buf_printf(out,
+		    "RaftBind is not set, so nodes on other hosts cannot "
+		    "connect: the default is %s\n",
+		    c->raft_bind);
+}
+
+void
+config_review(const struct config *c, struct buf *out)
+{
+	review_conditional(c, out);
+	review_api(c, out);
+	review_raft(c, out);
+}

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Backups of the control state; doc/backup.md has the format. */
+#ifndef ORC_STORE_BACKUP_H
+#define ORC_STORE_BACKUP_H
+
+#include "base/buf.h"
+#include "control/control.h"
+
+enum {
+	BACKUP_FILE_MAX = 64 << 20,
+	/* A restore is one entry of the replicated log. */
+	BACKUP_RESTORE_MAX = 4000000,
+};
+
+/* Appends the backup as one JSON object. Access tokens are left out. */
+void backup_write(struct buf *out, const struct control *c, wall_t now);
+
+/*
+ * Appends the restore command for the text of a backup.
+ * "trimmed" is set if failure detections and recovery steps were left out to
+ * keep the command within BACKUP_RESTORE_MAX.
+ */
+enum err_code backup_restore_command(struct buf *command, const char *text,
+    size_t len, wall_t now, bool *trimmed, struct err *err);
+
+#endif

@@ -1,0 +1,107 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# check-config, secrets in the configuration, and mistakes on the command line.
+use strict;
+use warnings;
+use lib ($ENV{top_srcdir} || '.') . '/t/lib';
+use Daemon;
+use HTTP::Tiny;
+use JSON::PP qw(encode_json);
+use MIME::Base64 qw(encode_base64);
+use Test::More;
+
+plan skip_all => Daemon::missing() if Daemon::missing();
+my $home = Topology->folder;
+my $dir = $home->dir;
+
+# The output of the binary, followed by its exit status.
+sub run {
+	my ($config, @args) = @_;
+	Topology::write_file("$dir/c.json", ref $config
+	    ? encode_json({ ListenAddress => '127.0.0.1:3000', %$config }) : $config);
+	my $output = Topology::output(Daemon::binary(), '-config', "$dir/c.json", @args);
+	return $output . 'status ' . ($? >> 8);
+}
+
+sub check { my ($config, @flags) = @_; return run($config, qw(-c check-config), @flags) }
+
+my %raft = (RaftEnabled => \1, RaftDataDir => $dir);
+like(check({}, '-strict'), qr/failover of primaries is off.*Warnings: 0\nstatus 0/s, 'no warning');
+like(check({ Nonsense => 1 }, '-strict'), qr/Warnings: 1\nstatus 1/, '-strict fails on a warning');
+for ([ { ListenAddress => ':3000' }, 'Authentication is off: anyone who can reach :3000' ],
+    [ { RecoverMasterClusterFilter => ['*'] }, 'did you mean RecoverMasterClusterFilters' ],
+    [ { HTTPAuthPassword => 'x' }, 'HTTPAuthPassword has no effect' ],
+    [ { AuthenticationMethod => 'basic', HTTPAuthUser => 'u' }, 'HTTPAuthPassword is empty' ],
+    [ { AuthenticationMethod => 'proxy', PowerAuthGroups => ['dba'] }, 'PowerAuthGroups has no effect' ],
+    [ { UseMutualTLS => \1 }, 'UseMutualTLS has no effect' ],
+    [ { RaftNodes => ['a'] }, 'RaftNodes has no effect' ],
+    [ \%raft, 'RaftSecret is empty' ],
+    [ { %raft, RaftSecret => 's', RaftNodes => [qw(a b c)] }, 'RaftBind is not set' ]) {
+	my ($config, $warning) = @$_;
+	like(check($config), qr/^Warning: [^\n]*\Q$warning\E.*Warnings: 1\nstatus 0/ms, $warning);
+}
+like(check({ %raft, RaftNodes => ['a:0'] }), qr/RaftNodes: .*port.*status 1/s, 'a bad address');
+like(run({ Nonsense => 1 }, qw(-c dump-config)), qr/unknown key Nonsense/, 'dump-config warns too');
+
+local $ENV{ORC_T_EMPTY} = '';
+like(check({ $_ => '${ORC_T_UNSET}' }), qr/$_: environment variable ORC_T_UNSET is not set/,
+    "$_ is expanded") for qw(MySQLTopologyPassword MySQLOrchestratorPassword HTTPAuthPassword
+    RaftSecret ConsulAclToken);
+like(check({ $_ => '${ORC_T_EMPTY}' }), qr/$_: .*is empty\nstatus 1/, "$_ from an empty variable")
+    for qw(HTTPAuthPassword RaftSecret);
+
+like(check(qq({"InstancePollSeconds": 5,\n})), qr/line 2, column 1: remove the comma/, 'a trailing comma');
+for my $text ('{"RaftSecret": hunter}', '{"RaftSecret": "hunter\q"}', qq({"RaftSecret": "hunter\n"}),
+    '{"RaftSecret" "hunter"}') {
+	like(check($text), qr/\A(?!.*hunter).*line \d.*status 1/s, 'a syntax error quotes no secret');
+}
+
+subtest 'option files are read as my_print_defaults reads them' => sub {
+	my $reference = Topology::find_program('my_print_defaults') or plan skip_all => 'no MariaDB';
+	mkdir "$dir/conf.d";
+	Topology::write_file("$dir/conf.d/$_", "[client]\nuser=$_\n") for qw(a.cnf b.cnf c.txt);
+	for my $line (q(user='a b'), 'user=a;b', 'user = a # c', q(user="a#b" # c), q(user=a\sb\\\\c\q),
+	    q(user="a'b"), q(user=a"b#c"d), q(user="a), "user=a\r", "host=h\nuser=a\n[mysql]\nuser=b",
+	    "user=x\n!include $dir/conf.d/a.cnf", "user=x\n!includedir $dir/conf.d") {
+		Topology::write_file("$dir/my.cnf", "[client]\n$line\n");
+		my ($expected) = reverse Topology::output($reference, "--defaults-file=$dir/my.cnf",
+		    'client') =~ /^--user=(.*)$/mg;
+		my ($json) = run({ MySQLTopologyCredentialsConfigFile => "$dir/my.cnf" },
+		    qw(-c dump-config)) =~ /^(\{.*\})$/m;
+		is(JSON::PP::decode_json($json)->{MySQLTopologyUser}, $expected, "user is $expected");
+	}
+	Topology::write_file("$dir/my.cnf", "!include $dir/my.cnf\n");
+	like(check({ MySQLTopologyCredentialsConfigFile => "$dir/my.cnf" }), qr/!include loop/, 'a loop');
+};
+
+like(run({}, qw(-c topolgy)), qr/\A[^\n]*Did you mean topology\?[^\n]*\nstatus 1/, 'a misspelt command');
+like(run({}), qr/Add "http".*status 1/s, 'no command');
+like(run({}, qw(-c replication-analysis -snapshot /dev/zero)), qr/larger than.*status 1/s, 'an endless snapshot');
+Topology::write_file("$dir/objects.json", '[' . '{},' x 1_000_000 . '{}]');
+like(run({}, qw(-c replication-analysis -snapshot), "$dir/objects.json"),
+    qr/more than 1000000 JSON objects.*status 1/s, 'a snapshot with too many objects');
+
+subtest 'the daemon' => sub {
+	local $ENV{ORC_T_PASSWORD} = 'real';
+	my $d = Daemon->new(RaftNodes => ['a']);
+	like($d->log, qr/WARNING configuration: RaftNodes has no effect/, 'logs the warnings');
+	like($d->client(qw(-c topolgy)), qr/Did you mean topology\?/, 'the client suggests a command');
+	for my $query (qw(dryrun=true DRY-RUN=1 dri-run dry-rnu=true noop=true a=b?dry-run=true
+	    dry-run=%zz), join('&', 1 .. 30) . '&dry-run=true') {
+		like(scalar($d->get("/api/disable-global-recoveries?$query"))->{Message},
+		    qr/Nothing was changed/, substr $query, 0, 30);
+	}
+	$d->stop;
+	$d->configure(AuthenticationMethod => 'basic', HTTPAuthUser => 'dba',
+	    HTTPAuthPassword => '${ORC_T_PASSWORD}');
+	$d->{url} =~ s{//}{//dba:real@};
+	$d->start;
+	is_deeply(scalar($d->get('/api/headers'))->{Authorization}, ['********'], 'headers masks the login');
+	is(HTTP::Tiny->new->get("http://127.0.0.1:$d->{port}/api/clusters", { headers => {
+	    Authorization => 'Basic ' . encode_base64('dba:${ORC_T_PASSWORD}', '') } })->{status},
+	    401, 'the name of the variable is no password');
+};
+like(run({ "a\e[2Jb" => 1 }, qw(-c dump-config)), qr/unknown key a\?\[2Jb/, 'the log has no escape bytes');
+
+done_testing;
