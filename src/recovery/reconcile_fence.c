@@ -104,16 +104,6 @@ rule_fence_restarted(struct pass *p, const struct subject *s)
 	return may_be_adopted(p, s) || fence(p, s);
 }
 
-/* A recovery handles the replicas of its failed server, and no others. */
-static bool
-is_being_recovered(const struct pass *p, const struct subject *s)
-{
-	const struct control_recovery *r =
-	    control_recovery(p->c, p->record->recovery);
-
-	return r != NULL && key_eq(r->failed, s->key);
-}
-
 /*
  * A former primary may be running where only its clients reach it, with commits
  * that wait for a replica. A replica that missed the failover would acknowledge
@@ -127,7 +117,6 @@ rule_disconnect(struct pass *p, const struct subject *s)
 	if (source == NULL || source->row->role != ROLE_FORMER_PRIMARY ||
 	    source->seen || !source->in->semi_sync_source_enabled ||
 	    source->m->health.last_checked.us <= p->w->started.us ||
-	    is_being_recovered(p, source) ||
 	    (p->tenure->cause == CAUSE_SWITCHOVER &&
 		key_eq(p->tenure->predecessor, source->key)))
 		return false;

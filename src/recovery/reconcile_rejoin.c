@@ -130,7 +130,8 @@ rule_readmit(struct pass *p, const struct subject *s)
 	else if (!row.marked && p->tenure->cause == CAUSE_SWITCHOVER &&
 		 key_eq(p->tenure->predecessor, s->key))
 		admit = key_eq(s->in->source_key, p->primary.key) &&
-			p->record->progress == PROGRESS_STABLE;
+			p->record->progress == PROGRESS_STABLE &&
+			!pass_locked(p, s);
 	else
 		admit = follows(p, s) && row.divergence <= DIVERGENCE_NONE &&
 			current_attempt(p, s)->backoff[FOR_COMPARISON].done;

@@ -117,7 +117,7 @@ is("$status $out", '1 ', 'a command of a later version');
 like($err, qr/custom-command is not available in this version yet/, 'says so');
 ($status, $out, $err) = command('dance');
 is("$status $out", '1 ', 'an unknown command');
-like($err, qr/Unknown command.*^Information:/ms, 'shows the list');
+like($err, qr/Unknown command.*orchestrator help/, 'points to the list');
 ($status, $out, $err) = command('which-cluster', '-i', 'nobody:3306');
 is("$status $out", '0 ', 'the cluster of an unknown server is no failure');
 like($err, qr/nobody/, 'but it is mentioned');

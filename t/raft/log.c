@@ -21,7 +21,8 @@ static void
 clean(void)
 {
 	static const char *const names[] = { "raft.db", "raft.db-wal",
-		"raft.db-journal", "raft.db.damaged", "raft.db.damaged-wal" };
+		"raft.db-journal", "raft.db.damaged", "raft.db.damaged-wal",
+		"raft.db-reserve" };
 
 	for (size_t i = 0; i < MEM_COUNT(names); i++) {
 		char path[200];

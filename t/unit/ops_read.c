@@ -138,11 +138,13 @@ static const struct {
 	    "\"Command\":\"http\",\"DBBackend\":\"/x/orc.db\","
 	    "\"LastReported\":\"0001-01-01T00:00:00Z\"}],\"RaftLeader\":\"\","
 	    "\"IsRaftLeader\":false,\"RaftLeaderURI\":\"\","
-	    "\"RaftAdvertise\":\"\",\"RaftHealthyMembers\":null,"
+	    "\"RaftAdvertise\":\"\",\"RaftProblem\":\"\","
+	    "\"RaftHealthyMembers\":null,"
 	    "\"FeatureLevel\":{\"Active\":1,\"Supported\":2,\"BlockedBy\":"
 	    "\"no daemon of this release has been active yet. Start one "
 	    "without -noop\",\"Unavailable\":[\"pause-cluster\","
-	    "\"resume-cluster\",\"persistent cluster records and ids\"]}}}" },
+	    "\"resume-cluster\",\"restore\","
+	    "\"persistent cluster records and ids\"]}}}" },
 };
 
 static void

@@ -111,6 +111,7 @@ next_stage(struct mover *mv, struct ctx *ctx, const struct run_order *order)
 	run_stage(mv->run, order->ticket, &mv->world->board.world,
 	    act_now(ctx));
 	make_sessions(mv);
+	mover_lock_added(mv, ctx);
 }
 
 void

@@ -367,8 +367,14 @@ session_is_free(struct mover *mv, struct ctx *ctx, unsigned server, addr_t from)
 static void
 query(struct mover *mv, struct ctx *ctx, const struct run_order *o)
 {
-	struct mover_ask *a = mem_zalloc(sizeof *a);
+	struct mover_ask *a;
 
+	if (mover_lacks_lock(mv, ctx, o->server)) {
+		feed_error(mv, ctx, o->ticket, ERR_BUSY,
+		    "another operation is changing the server");
+		return;
+	}
+	a = mem_zalloc(sizeof *a);
 	a->what = ASK_QUERY;
 	a->ticket = o->ticket;
 	a->server = o->server;

@@ -115,6 +115,45 @@ mover_lock_all(struct mover *mv, struct ctx *ctx)
 		send_lock(mv, ctx, 0, 0);
 }
 
+/*
+ * A later stage may change servers that the first stage did not name. They are
+ * locked without waiting, because writes may be blocked in the meantime.
+ */
+void
+mover_lock_added(struct mover *mv, struct ctx *ctx)
+{
+	const struct control_shared *c = control_shared_ref(ctx);
+	struct key *want;
+	size_t n = wanted(mv, &want), held = mv->locked;
+
+	mv->lock = mem_resize(mv->lock, held + n + 1, sizeof *mv->lock);
+	for (size_t i = 0; i < n; i++) {
+		if (bsearch(&want[i], mv->lock, held, sizeof *want, by_key) != NULL ||
+		    control_maintenance(c->control, want[i]) != NULL)
+			continue;
+		mv->lock[mv->locked] = key_dup(want[i], &mv->arena);
+		send_lock(mv, ctx, mv->locked++, 1);
+	}
+	mv->locks = mv->locked;
+	qsort(mv->lock, mv->locked, sizeof *mv->lock, by_key);
+	mem_free(want);
+	shared_unref(c);
+}
+
+bool
+mover_lacks_lock(const struct mover *mv, struct ctx *ctx, unsigned server)
+{
+	const struct plan_server *s = &plan_of(mv)->server[server];
+	const struct control_shared *c = control_shared_ref(ctx);
+	const struct control_maintenance *m = control_maintenance(c->control,
+	    s->key);
+	bool lacks = s->locked && m != NULL && m->holder[0] != '\0' &&
+	    strcmp(m->holder, mv->holder) != 0;
+
+	shared_unref(c);
+	return lacks;
+}
+
 /* The same holder's lock is made longer. */
 void
 mover_extend(struct mover *mv, struct ctx *ctx)

@@ -162,6 +162,9 @@ addr_t mover_connect(struct mover *mv, struct ctx *ctx, unsigned server);
 void mover_lock_all(struct mover *mv, struct ctx *ctx);
 void mover_unlock_all(struct mover *mv, struct ctx *ctx);
 void mover_on_control(struct mover *mv, struct ctx *ctx, const struct msg *m);
+void mover_lock_added(struct mover *mv, struct ctx *ctx);
+/* Whether the plan changes the server, but another operation has its lock. */
+bool mover_lacks_lock(const struct mover *mv, struct ctx *ctx, unsigned server);
 void mover_extend(struct mover *mv, struct ctx *ctx);
 /* Does the plan lock what is locked? */
 bool mover_locks_fit(const struct mover *mv);

@@ -150,9 +150,16 @@ channel_begin_anew(struct lane *l)
 {
 	const struct instance *in = in_of(l);
 	const struct sql_source same = channel_of(l);
+	const struct step *s = lane_step(l);
+	const bool changes = s->verb == DO_CHANGE_SOURCE;
 	struct buf b = { 0 };
 
-	if (l->begun_anew || same.by == BY_FILE || in->sql_delay != 0 ||
+	/* The error is about a channel that these statements do not address. */
+	if (changes && s->number == CHANGE_OTHER_CHANNEL)
+		return false;
+	if (same.by == BY_FILE && !(changes && l->target.by == BY_AUTO_POSITION))
+		return false;
+	if (l->begun_anew || in->sql_delay != 0 ||
 	    !both_stopped(in) || !may_discard_relay_log(l))
 		return false;
 	l->begun_anew = true;

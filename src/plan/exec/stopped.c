@@ -27,7 +27,7 @@ is_left(const struct run *r, unsigned server)
 
 	return r->over && r->back == RETURN_OPEN &&
 	    s->found_io && s->found_sql && s->trouble[0] != '\0' &&
-	    (r->plan->server[server].silent ||
+	    (r->plan->server[server].silent || s->denied ||
 		(s->read && relay_log_is_stranded(s->now.in)));
 }
 

@@ -138,6 +138,24 @@ end_of(const struct control *c, struct key key,
 }
 
 /*
+ * A failback notes no position, because the predecessor never replicated from the
+ * promoted server. The position from the incomplete promotion then still applies.
+ */
+static wall_t
+noted_since(const struct control *c, const struct control_cluster_tenure *by)
+{
+	const struct control_cluster_tenure *t, *before = NULL;
+	struct control_iter it;
+
+	for (record_tenures(c, by->cluster, &it);
+	     (t = control_next(&it)) != NULL && t->epoch < by->epoch;)
+		before = t;
+	return before != NULL && !before->completed &&
+	    key_eq(before->primary, by->predecessor) &&
+	    key_eq(before->predecessor, by->primary) ? before->began : by->began;
+}
+
+/*
  * From the old one to its successor, and on to now.  false: something on the way is
  * not known, or somebody had less than the one before.
  */
@@ -154,7 +172,7 @@ by_successors(struct making *m, const struct member *old, const char *now,
 	for (bool first = true; end.by != NULL; first = false) {
 		const char *successor = make_name(m, end.by->primary);
 		bool is_last = strcmp(successor, now) == 0;
-		struct notes n = { log, successor, end.by->began,
+		struct notes n = { log, successor, noted_since(c, end.by),
 			end.again, false };
 		const struct control_equivalence *all = last_note(c, &n, like),
 		    *e = all;

@@ -307,6 +307,26 @@ by_markers(struct rejoin *j)
 	j->change.gtid = GTID_DENY;
 }
 
+/* Without a comparison, a replica is as suspect as its source. */
+static enum err_code
+check_source(struct rejoin *j)
+{
+	struct making *m = j->m;
+	struct key source = j->old->in->source_key;
+	const struct control_cluster_member *row = record_member(m->w->control,
+	    source);
+
+	if (row == NULL || row->divergence <= DIVERGENCE_NONE ||
+	    !record_is_left_behind(m->w->control, source))
+		return ERR_NONE;
+	m->p->divergence = DIVERGENCE_POSSIBLE;
+	m->p->divergence_detail = plan_text(m->p, "may have diverged: its source "
+	    "%s has diverged, and without GTID the two cannot be compared. "
+	    "Rebuild both", make_name(m, source));
+	return err_set(m->err, ERR_INVALID, "%s %s",
+	    make_name(m, j->old->in->key), m->p->divergence_detail);
+}
+
 static enum err_code
 choose_way(struct rejoin *j)
 {
@@ -328,6 +348,8 @@ choose_way(struct rejoin *j)
 		    "%s has anything that %s lacks: no GTID, no known place, no "
 		    "Pseudo-GTID; build it anew", make_name(m,
 			j->old->in->key), make_name(m, j->now->in->key));
+	else
+		return check_source(j);
 	return ERR_NONE;
 }
 

@@ -244,35 +244,6 @@ check(struct takeover *k)
 
 /* ---- 0: the last write ---- */
 
-/* Some who acknowledge can be spared: the first of the others go below t. */
-static void
-send_ahead(struct takeover *k, struct make_acks acks)
-{
-	struct making *m = k->m;
-	size_t have = acks.can + k->t->in->semi_sync_replica_enabled;
-	size_t spared = have > acks.wanted ? have - acks.wanted : 0;
-	size_t from = m->p->steps;
-
-	for (size_t i = 0; i < acks.can && i < acks.wanted && i < spared; i++) {
-		const struct member *r = k->others.at[i];
-
-		if (may_speak(r->in, k->t->in) == MAY_NO_GTID ||
-		    may_replicate_gtid(m->w, r, k->t, NULL, NULL) != ERR_NONE)
-			continue;
-		make_track(m, r);
-		make_by_gtid(m, r, k->t, GTID_NEUTRAL);
-	}
-	make_trunk(m);
-	/* Nobody waits for one that hangs: the primary could die meanwhile. */
-	for (; from < m->p->steps; from++) {
-		struct step *s = &m->p->step[from];
-
-		s->spare = true;
-		if (s->limit.us > MAKE_ATTACH.us)
-			s->limit = MAKE_ATTACH;
-	}
-}
-
 static void
 catch_up(struct takeover *k, int64_t near_ms, dur_t limit, const char *why)
 {
@@ -291,6 +262,43 @@ catch_up(struct takeover *k, int64_t near_ms, dur_t limit, const char *why)
 	make_step(k->m, s);
 }
 
+/* Some who acknowledge can be spared: the first of the others go below t. */
+static void
+send_ahead(struct takeover *k, struct make_acks acks)
+{
+	struct making *m = k->m;
+	size_t have = acks.can + k->t->in->semi_sync_replica_enabled;
+	size_t spared = have > acks.wanted ? have - acks.wanted : 0;
+	size_t from = m->p->steps;
+
+	for (size_t i = 0; i < acks.can && i < acks.wanted && i < spared; i++) {
+		const struct member *r = k->others.at[i];
+
+		if (may_speak(r->in, k->t->in) == MAY_NO_GTID ||
+		    may_replicate_gtid(m->w, r, k->t, NULL, NULL) != ERR_NONE)
+			continue;
+		make_track(m, r);
+		make_step(m, (struct step){ .verb = DO_STOP_RECEIVER,
+			.server = make_server(m, r), .to = PLAN_NOBODY,
+			.why = "it is to acknowledge no further transactions" });
+		make_step(m, (struct step){ .verb = DO_WAIT_FOR,
+			.server = make_server(m, k->t), .to = PLAN_NOBODY,
+			.at = { .kind = AT_OWN_OF, .server = make_server(m, k->old) },
+			.why = "repointing discards a relay log, which may have the "
+			       "only copy of acknowledged transactions" });
+		make_by_gtid(m, r, k->t, GTID_NEUTRAL);
+	}
+	make_trunk(m);
+	/* Nobody waits for one that hangs: the primary could die meanwhile. */
+	for (; from < m->p->steps; from++) {
+		struct step *s = &m->p->step[from];
+
+		s->spare = true;
+		if (s->limit.us > MAKE_ATTACH.us)
+			s->limit = MAKE_ATTACH;
+	}
+}
+
 static void
 freeze(struct takeover *k)
 {
@@ -301,9 +309,9 @@ freeze(struct takeover *k)
 	m->p->way = acks.wanted > 0;
 	if (acks.wanted == 0)
 		make_semi_source(m, k->t, false);
-	send_ahead(k, acks);
 	catch_up(k, LEVEL_MS, make_patience(m, k->t), "so that little is left when writes "
 	    "stop");
+	send_ahead(k, acks);
 	if (!m->w->policy->keep_long_writes)
 		make_step(m, (struct step){ .verb = DO_END_CLIENTS, .server = so,
 			.to = PLAN_NOBODY, .number = 1, .limit = FREEZE_LIMIT,
