@@ -155,6 +155,29 @@ subtest 'backup and restore' => sub {
 	has_state($d, 'and keeps it');
 };
 
+sub restore_large {
+	my ($g) = @_;
+	my ($leader, $other) = $g->both;
+	my $value = 'x' x 4000;
+	$leader->get("/api/tag/127.0.0.1/1/t$_/$value") for 1 .. 950;
+	backup($leader);
+	$leader->get("/api/untag-all?tag=t1=$value");
+	is(restore($leader), "Backup restored\n", 'a state near the size limit is restored');
+	ok(Topology::wait_for('all tags', sub { @{ scalar $other->get($TAGS) // [] } == 950 }),
+	    'on the other node too');
+	$leader->get("/api/tag/127.0.0.1/1/u$_/$value") for 1 .. 60;
+	backup($leader);
+	return like(restore($leader), qr/the limit for a restore is 4000000/, 'a larger one is refused');
+}
+
+subtest 'a large backup in a raft group' => sub { restore_large(Group->new(2)) };
+
+subtest 'a large backup on a shared backend' => sub {
+	plan skip_all => Topology->missing('mariadb') if Topology->missing('mariadb');
+	my $backend = Topology->new('s', flavour => 'mariadb');
+	restore_large(Group->sharing(2, $backend->host('s'), $backend->port('s')));
+};
+
 subtest 'truncated files' => sub {
 	my $g = group_with_state();
 	my ($d) = grep { $_ != $g->leader } $g->nodes;

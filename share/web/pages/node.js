@@ -133,7 +133,7 @@ function addition(again) {
 				if (await ask({
 						heading: "Add a node",
 						text:
-							"It must run already, and name one of these in RaftNodes.",
+							"The node must list a member of this group in RaftNodes.",
 						fields: [{
 							name: "address",
 							label: "Host, or host:port",
@@ -190,6 +190,7 @@ export const raft = {
 				state.Healthy ?
 					`The group has a leader, ${state.Leader}, and a majority.` :
 					"This node sees no leader with a majority: it does not act."),
+			state.Problem ? note("bad", state.Problem) : null,
 			table(members(state, again), state.Members),
 			el("p", null, addition(again)),
 			el("p", { class: "quiet" },

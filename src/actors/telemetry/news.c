@@ -302,6 +302,7 @@ raft_digest(const struct raft_shared *r)
 
 	d = digest_bytes(d, r->leader, strlen(r->leader));
 	d = digest_bytes(d, &r->healthy, sizeof r->healthy);
+	d = digest_str(d, r->problem);
 	for (unsigned i = 0; i < r->n; i++) {
 		const struct raft_shown *m = &r->member[i];
 
