@@ -115,9 +115,25 @@ mover_lock_all(struct mover *mv, struct ctx *ctx)
 		send_lock(mv, ctx, 0, 0);
 }
 
+/* Of a running operation: its locks are sorted, and the first n are searched. */
+static bool
+has_lock(const struct mover *mv, size_t n, struct key key)
+{
+	return n > 0 && bsearch(&key, mv->lock, n, sizeof key, by_key) != NULL;
+}
+
+static bool
+is_of_other_operation(const struct mover *mv,
+    const struct control_maintenance *m)
+{
+	return m != NULL && m->holder[0] != '\0' &&
+	    strcmp(m->holder, mv->holder) != 0;
+}
+
 /*
  * A later stage may change servers that the first stage did not name. They are
- * locked without waiting, because writes may be blocked in the meantime.
+ * locked without waiting, because writes may be blocked in the meantime. The stage
+ * leaves out a server that another operation has locked.
  */
 void
 mover_lock_added(struct mover *mv, struct ctx *ctx)
@@ -128,11 +144,14 @@ mover_lock_added(struct mover *mv, struct ctx *ctx)
 
 	mv->lock = mem_resize(mv->lock, held + n + 1, sizeof *mv->lock);
 	for (size_t i = 0; i < n; i++) {
-		if (bsearch(&want[i], mv->lock, held, sizeof *want, by_key) != NULL ||
-		    control_maintenance(c->control, want[i]) != NULL)
+		const struct control_maintenance *m =
+		    control_maintenance(c->control, want[i]);
+
+		if (has_lock(mv, held, want[i]) || is_of_other_operation(mv, m))
 			continue;
-		mv->lock[mv->locked] = key_dup(want[i], &mv->arena);
-		send_lock(mv, ctx, mv->locked++, 1);
+		mv->lock[mv->locked++] = key_dup(want[i], &mv->arena);
+		if (m == NULL)
+			send_lock(mv, ctx, mv->locked - 1, 1);
 	}
 	mv->locks = mv->locked;
 	qsort(mv->lock, mv->locked, sizeof *mv->lock, by_key);
@@ -145,10 +164,8 @@ mover_lacks_lock(const struct mover *mv, struct ctx *ctx, unsigned server)
 {
 	const struct plan_server *s = &plan_of(mv)->server[server];
 	const struct control_shared *c = control_shared_ref(ctx);
-	const struct control_maintenance *m = control_maintenance(c->control,
-	    s->key);
-	bool lacks = s->locked && m != NULL && m->holder[0] != '\0' &&
-	    strcmp(m->holder, mv->holder) != 0;
+	bool lacks = s->locked && (!has_lock(mv, mv->locked, s->key) ||
+	    is_of_other_operation(mv, control_maintenance(c->control, s->key)));
 
 	shared_unref(c);
 	return lacks;
