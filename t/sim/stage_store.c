@@ -266,6 +266,7 @@ load_control(struct store_actor *sa, struct ctx *ctx)
 
 	if (s->control == NULL)
 		s->control = control_new();
+	control_unref(sa->control);
 	sa->control = control_ref(s->control);
 	buf_init(&b);
 	control_pack(&b, s->control);

@@ -387,9 +387,9 @@ consensus_show(struct consensus *c, struct ctx *ctx)
 	strcpy(r->address, c->address);
 	strcpy(r->uri, c->uri);
 	strcpy(r->problem, c->problem);
-	r->broken = c->broken;
 	if (c->raft != NULL)
 		show_raft(c, r, act_now(ctx));
+	r->broken = c->broken && !r->healthy;
 	if (strcmp(r->leader, c->leader) != 0) {
 		strcpy(c->leader, r->leader);
 		act_log(ctx, LOG_NOTICE, "%s%s, term %llu",

@@ -90,6 +90,8 @@ static bool
 find_member_problem(struct consensus *c, mono_t now, struct err *problem)
 {
 	bool working = raft_leader(c->raft) != 0 && form_has_majority(c, now);
+	bool stalled =
+	    !working && mono_sub(now, c->began).us >= REPORT_AFTER.us;
 	unsigned members = raft_members(c->raft)->n;
 	const struct formation_peer *foreign;
 	struct formation f;
@@ -99,12 +101,16 @@ find_member_problem(struct consensus *c, mono_t now, struct err *problem)
 	if (working)
 		c->began = now;
 	if (foreign != NULL && foreign->stage == GROUP_ESTABLISHED) {
-		describe_foreign(c, foreign, working, problem);
-		return !working;
+		/* An election in a group with a majority does not count. */
+		bool minority =
+		    !working && (raft_leader(c->raft) != 0 || stalled);
+
+		describe_foreign(c, foreign, !minority, problem);
+		return minority;
 	}
 	if (members == 0)
 		return false; /* it is still joining */
-	if (mono_sub(now, c->began).us >= REPORT_AFTER.us)
+	if (stalled)
 		describe_leaderless(c, problem);
 	else if (working && members / 2 < form_configured(c) / 2)
 		err_set(problem, ERR_BUSY,
