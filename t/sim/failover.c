@@ -663,11 +663,28 @@ trouble_before(struct play *p)
 	}
 }
 
+/* For a breakdown of the refusals of a campaign by their cause. */
+static void
+print_refusal(const struct stage *st, unsigned long seed)
+{
+	for (size_t i = 1; i <= st->lines && i <= STAGE_LINES_MAX; i++) {
+		const char *line = st->line[(st->lines - i) % STAGE_LINES_MAX];
+		const char *cause = strstr(line, "failed: ");
+
+		if (cause != NULL && strstr(cause, "FailoverMayLose") != NULL) {
+			diag("refusal in seed %lu: %.200s", seed, cause + 8);
+			return;
+		}
+	}
+}
+
 static void
 add_up(struct play *p, unsigned long seed)
 {
 	struct sum *sum = p->sum;
 
+	if (p->refused)
+		print_refusal(p->st, seed);
 	sum->trials++;
 	sum->void_trials += p->failovers == 0;
 	sum->failovers += p->failovers;
