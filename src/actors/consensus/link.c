@@ -28,8 +28,7 @@ enum { FIRST_LEVEL = 1 };
 #define REJECTION "ORX"
 static const char *const reasons[LINK_REASONS] = {
 	[LINK_BAD_SECRET] = "RaftSecret does not match",
-	[LINK_BAD_VERSION] = "the versions of orchestrator are incompatible. "
-	    "Upgrade the older node",
+	[LINK_BAD_VERSION] = "incompatible versions. Upgrade the older node",
 	[LINK_NO_TLS] = "RaftUseTLS is set, but the connection does not use TLS",
 };
 
