@@ -103,6 +103,9 @@ sub partial_transaction {
 	$s->sql('a', 'CREATE TABLE IF NOT EXISTS shop.big (data LONGBLOB)');
 	$s->write_row(qw(b c));
 	$s->changes;
+	# The replicas are frozen only to cut the transaction; they thaw for the failover.
+	Verdict::take($t, $s->daemon, 'a');
+	local $t->{before_fault} = undef;
 	$t->freeze($_) for qw(b c);
 	$s->sql('a', 'INSERT INTO shop.big WITH RECURSIVE n (i) AS (SELECT 1 UNION '
 	    . "SELECT i + 1 FROM n WHERE i < 300) SELECT REPEAT('x', 100000) FROM n");
