@@ -514,13 +514,23 @@ sub prepare {
 	}
 }
 
+# Tests run in parallel, and a server that a test has stopped must get its port
+# back. The reservation is an abstract socket, which ends with the process.
+my @reservations;
+sub reserve_port {
+	my ($port) = @_;
+	my $socket = IO::Socket::UNIX->new(Local => "\0orchestrator-test-port-$port",
+	    Listen => 1) or return 0;
+	return push @reservations, $socket;
+}
+
 # A port nobody listens on.  Below the range that the kernel takes outgoing
 # ports from, so that it stays free until the server binds it.
 sub free_port {
 	my ($host, $taken) = @_;
 	for (1 .. 1000) {
 		my $port = 11000 + int rand 20000;
-		next if $taken->{$port}++;
+		next if $taken->{$port}++ || !reserve_port($port);
 		return $port if IO::Socket::INET->new(LocalAddr => $host,
 		    LocalPort => $port, Listen => 1, ReuseAddr => 1);
 	}

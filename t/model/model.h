@@ -174,6 +174,7 @@ struct model_server {
 	unsigned queries;
 	unsigned denied_errnum; /* of replica status: a missing privilege */
 	unsigned change_denied; /* errnum of whatever changes; 0: allowed */
+	unsigned denials_left;	/* change_denied ends after so many; 0: never */
 	char replication_password[MODEL_TEXT_MAX]; /* replicas need; "": any */
 
 	/* its data and logs */

@@ -94,6 +94,8 @@ stmt_may_change(struct stmt *st)
 	stmt_fail(st, st->s->change_denied, "Access denied; you need (at "
 	    "least one of) the SUPER, REPLICATION_SLAVE_ADMIN privilege(s) "
 	    "for this operation");
+	if (st->s->denials_left > 0 && --st->s->denials_left == 0)
+		st->s->change_denied = 0;
 	return false;
 }
 

@@ -113,6 +113,19 @@ denied(struct tree *t)
 }
 
 static void
+interrupted_twice(struct tree *t)
+{
+	t->e->change_denied = 1317;
+	t->e->denials_left = 2;
+}
+
+static void
+always_interrupted(struct tree *t)
+{
+	t->e->change_denied = 1317;
+}
+
+static void
 denied_and_stopped(struct tree *t)
 {
 	t->e->change_denied = 1227;
@@ -183,6 +196,10 @@ static const struct {
 	    "c", "gtid_mode" },
 	{ "a missing privilege", "8.4.3", true, denied, "relocate", "e", "c",
 	    "denied" },
+	{ "a statement is repeated after a transient error", "8.4.3", true,
+	    interrupted_twice, "relocate", "e", "c", "" },
+	{ "a transient error that persists", "8.4.3", true, always_interrupted,
+	    "relocate", "e", "c", "query killers" },
 	{ "likewise, and it is as it was", "8.4.3", true, denied_and_stopped,
 	    "reset-replica", "e", NULL, "denied" },
 	{ "the new source is gone", "8.4.3", true, gone, "relocate", "e", "c",

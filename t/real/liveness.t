@@ -130,6 +130,14 @@ sub hang_is_noticed {
 	    'the failover begins before replica_net_timeout');
 }
 
+sub locked_witness {
+	my ($trial, $t, $d) = start_trial(@_);
+	$d->get('/api/begin-maintenance/' . $t->addr('b') =~ tr{:}{/}r . '/dba/backup');
+	$t->freeze('a');
+	my $other = $t->addr('c');
+	return ok(await_log($d, qr/\Q$other\E cannot connect to/), 'the next replica is asked');
+}
+
 sub multi_source_witness {
 	my ($trial, $t, $d) = start_trial(@_);
 	$t->sql('b', "CHANGE MASTER 'other' TO MASTER_HOST = '127.0.0.1', MASTER_PORT = 1");
@@ -146,6 +154,7 @@ sub lagging_witnesses {
 
 my @cases = (
 	'mariadb: a replica has two channels' => \&multi_source_witness,
+	'mariadb: the first witness is locked' => \&locked_witness,
 	'mariadb: all replicas have a backlog' => \&lagging_witnesses,
 	'the replication password was changed' => \&changed_password,
 	'mysql 8.0: START REPLICA USER' => \&credentials_not_stored,

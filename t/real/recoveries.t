@@ -79,6 +79,7 @@ sub asked_for {
 	    qr/not attempted/);
 	client('disable-global-recoveries');
 	dies('a');
+	Verdict::warned($m->topology);
 	my $new = client('recover', '-i', $m->addr('a'), '-d', $m->addr('b'));
 	is($new, "b\n", 'one that is dead is, if somebody says so');
 	client('enable-global-recoveries');
@@ -94,6 +95,7 @@ sub held_off {
 		return client('blocked-recoveries') =~ /\Ab DeadMaster \d+\n\z/;
 	});
 	is($m->shape =~ tr/>//, 2, 'and nothing is done');
+	Verdict::warned($m->topology);
 	like(client('ack-cluster-recoveries', '-i', $m->addr('b'), '-r',
 	    'it was the disk'), qr/\S/, 'until somebody has looked');
 	my $r;

@@ -176,7 +176,6 @@ struct lane {
 	bool unseen;	 /* the step's server did not answer, and need not */
 	struct err trouble; /* the last one */
 	mono_t trouble_since; /* a receiver's error was first seen */
-	dur_t pause;
 
 	/* of a verb */
 	unsigned phase;

@@ -290,10 +290,13 @@ on_pause_over(struct lane *l)
 static void
 wait_more(struct lane *l)
 {
-	l->pause.us = l->pause.us == 0 ? LOOK_PAUSE_MIN.us : l->pause.us * 2;
-	if (l->pause.us > LOOK_PAUSE_MAX.us)
-		l->pause = LOOK_PAUSE_MAX;
-	lane_pause(l, l->pause, on_pause_over);
+	/* Polling adds at most a quarter to the time that the server needs. */
+	dur_t pause = { mono_sub(l->run->now, l->looked_since).us / 4 };
+
+	if (pause.us < LOOK_PAUSE_MIN.us)
+		pause = LOOK_PAUSE_MIN;
+	lane_pause(l, pause.us < LOOK_PAUSE_MAX.us ? pause : LOOK_PAUSE_MAX,
+	    on_pause_over);
 }
 
 static void
@@ -335,7 +338,6 @@ look_until(struct lane *l, seen_fn *seen, lane_fn *after)
 {
 	l->seen = seen;
 	l->after = after;
-	l->pause = DUR_ZERO;
 	l->trouble_since = (mono_t){ 0 };
 	l->looked_since = l->run->now;
 	/* What was done must be looked at, even when time is up. */

@@ -17,7 +17,6 @@
 
 /* A receiver that connects is stopped after so long, whether it gave up or not. */
 #define GIVES_UP DUR_MS(700)
-#define GIVES_UP_LOOK DUR_MS(20)
 /* The default of slave_net_timeout. */
 #define CONNECT_ENDS DUR_S(60)
 
@@ -345,7 +344,6 @@ is_connecting(const struct instance *in)
 static enum seen
 seen_given_up(struct lane *l)
 {
-	l->pause = GIVES_UP_LOOK;
 	return is_connecting(in_of(l)) && mono_sub(l->run->now,
 	    l->looked_since).us < GIVES_UP.us ? SEEN_NOT_YET : SEEN_YES;
 }
