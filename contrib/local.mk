@@ -2,6 +2,7 @@
 EXTRA_DIST += %D%/quickstart %D%/run-tests %D%/install-packages %D%/screenshots \
 	%D%/run-seeds %D%/debian-packages %D%/debian-packages-test \
 	%D%/orchestrator.service.in
+EXTRA_DIST += %D%/make-reference
 EXTRA_DIST += %D%/lint %D%/lint-exempt .clang-tidy .eslintrc.json
 dist_doc_DATA += %D%/orchestrator.conf.json
 

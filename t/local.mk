@@ -17,8 +17,8 @@ include t/abuse/local.mk
 .PHONY: check-serverless
 check-serverless:
 	$(MAKE) $(AM_MAKEFLAGS) check TESTS='$(filter-out t/real/%,$(TESTS))'
-dist_check_SCRIPTS += %D%/config_used.t
-TESTS += %D%/config_used.t
+dist_check_SCRIPTS += %D%/config_used.t %D%/manual.t
+TESTS += %D%/config_used.t %D%/manual.t
 
 # Unit tests and the simulator. Only the programs that they need are built.
 FAST_TESTS = $(filter t/unit/% t/moves/% t/sim/%,$(TESTS))

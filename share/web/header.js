@@ -12,7 +12,7 @@ const MENU = [
 	["clusters-analysis", "Analysis"],
 	["audit-recovery", "Recoveries"],
 	["audit-failure-detection", "Detections"],
-	["operations", "Under way"],
+	["operations", "Operations"],
 	["audit", "Audit"],
 	["discover", "Discover"],
 	["status", "Status"],
@@ -37,7 +37,7 @@ function theme() {
 
 export function header() {
 	const pick = el("select", {
-		"aria-label": "Colours of the page",
+		"aria-label": "Color theme",
 		change: () => choose("theme", pick.value)
 	},
 		[["auto", "Auto"], ["light", "Light"], ["dark", "Dark"]].map(
@@ -45,7 +45,7 @@ export function header() {
 				{ value, selected: value === setting("theme") }, text)));
 	return el("header", { class: "top" },
 		el("a", { class: "skip", href: `${location.pathname}#main` },
-			"To the content"),
+			"Skip to content"),
 		el("a", { class: "logo", href: "clusters" },
 			el("img", { src: "icon.svg", alt: "" }), "orchestrator"),
 		menu,
@@ -53,8 +53,8 @@ export function header() {
 			el("input", {
 				type: "search",
 				name: "s",
-				placeholder: "Any server",
-				"aria-label": "Find a server anywhere"
+				placeholder: "Find server",
+				"aria-label": "Find a server in any cluster"
 			})),
 		pick, who);
 }
@@ -76,7 +76,7 @@ async function showMessages() {
 		recoveries === "disabled" &&
 			el("div", { class: "note bad" },
 				el("b", null,
-					"Automated recoveries are disabled for all clusters. "),
+					"Automatic recovery is disabled globally. "),
 				el("a", { href: "status" }, "Status")),
 		session.WebMessage &&
 			el("div", { class: "note warn message" }, session.WebMessage));
@@ -87,8 +87,8 @@ async function countOperations() {
 	const link =
 		[...menu.children].find((a) => a.getAttribute("href") === "operations");
 	link.textContent = list?.length > 0 ?
-		`${plural(list.length, "change")} under way` :
-		"Under way";
+		`Operations (${list.length})` :
+		"Operations";
 }
 
 function onNews({ kind }) {

@@ -19,6 +19,7 @@ WEB_MODULES = \
 	share/web/pages/node.js \
 	share/web/pages/recoveries.js \
 	share/web/recovery/analysis.js \
+	share/web/recovery/former.js \
 	share/web/recovery/record.js \
 	share/web/recovery/verdict.js \
 	share/web/routes.js \

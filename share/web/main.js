@@ -134,7 +134,7 @@ function tellLost() {
 	document.body.classList.toggle("stale", ms > 0);
 	if (ms > 0)
 		show(lost, el("b", null, "No connection to orchestrator. "),
-			`What you see is ${span(ms / 1000)} old.`);
+			`The data shown is ${span(ms / 1000)} old.`);
 }
 
 document.body.replaceChildren(header(), lost, messages, main);

@@ -55,10 +55,10 @@ const ROUTES = [
 ];
 
 const nothing = {
-	title: () => "No such page",
+	title: () => "Page not found",
 	load: () => null,
 	draw: (root) => show(root,
-		el("p", { class: "empty" }, "There is no such page. ",
+		el("p", { class: "empty" }, "This page does not exist. ",
 			el("a", { href: "clusters" }, "All clusters"))),
 	wants: () => false,
 };

@@ -185,9 +185,9 @@ failure_judge(struct failure *f, struct ctx *ctx, enum analysis_code code,
 		.rules = rules_of(f),
 		.control = f->control->control,
 		.token = acting_owner(ctx, raft_acting(ctx), owner),
-		.elsewhere = app->noop ? "noop: nothing is changed" :
+		.elsewhere = app->noop ? "this node runs with -noop" :
 		    raft_acting(ctx) == RAFT_NOT_ACTING ?
-		    "another node leads the raft group, and acts" : NULL,
+		    "another node is the leader" : NULL,
 		.now = act_wall(ctx),
 	};
 

@@ -153,14 +153,14 @@ add_end(struct buf *b, const struct sys_child *ch, dur_t took)
 	double s = (double)took.us / 1e6;
 
 	if (ch->timed_out)
-		buf_printf(b, "was killed after %.1f s: its time was over", s);
+		buf_printf(b, "timed out and was killed after %.1f s", s);
 	else if (ch->status == -1)
 		buf_str(b, "could not be started");
 	else if (WIFSIGNALED(ch->status))
-		buf_printf(b, "ended by signal %d after %.1f s",
+		buf_printf(b, "was terminated by signal %d after %.1f s",
 		    WTERMSIG(ch->status), s);
 	else
-		buf_printf(b, "ended with exit code %d after %.1f s",
+		buf_printf(b, "exited with status %d after %.1f s",
 		    WEXITSTATUS(ch->status), s);
 	add_output(b, ch->output);
 }
@@ -304,7 +304,7 @@ on_hooks_run(struct hooks *h, struct ctx *ctx, const struct msg *m)
 	j->next = h->jobs;
 	h->jobs = j;
 	if (app_of(ctx)->noop) {
-		act_log(ctx, LOG_NOTICE, "-noop: %s are not run", r->key);
+		act_log(ctx, LOG_NOTICE, "%s are skipped because of -noop", r->key);
 		answer(h, ctx, j);
 		return;
 	}
@@ -325,7 +325,7 @@ on_loose(struct hooks *h, struct ctx *ctx, const struct sys_child *ch)
 	buf_init(&b);
 	buf_printf(&b, "%s, in the background, ", l->name);
 	if (ch->status == 0 && !ch->timed_out) {
-		buf_str(&b, "ended well");
+		buf_str(&b, "succeeded");
 		add_output(&b, ch->output);
 	} else
 		add_end(&b, ch, DUR_ZERO);

@@ -47,8 +47,8 @@ reload_config(struct ctx *ctx, const char *extra, struct err *err)
 	log_config_notes(fresh, LOG_DEBUG);
 	log_config_review(fresh);
 	for (size_t i = 0; i < restart.count; i++)
-		act_log(ctx, LOG_NOTICE, "%s was changed: it takes effect at "
-		    "the next start", config_info(restart.key[i])->name);
+		act_log(ctx, LOG_NOTICE, "%s has changed. Restart orchestrator "
+		    "to apply it", config_info(restart.key[i])->name);
 	board_put(ctx, BOARD_CONFIG, "config", config_share(fresh));
 	return ERR_NONE;
 }

@@ -66,7 +66,7 @@ on_root_wait(struct root *r, struct ctx *ctx, const struct msg *m)
 		answer_wait(r, ctx, ask_of(m));
 	else if (r->waiting == WAITING_MAX)
 		act_answer(ctx, ask_of(m), root_up, .code = ERR_BUSY,
-		    .error = "too many wait for the start");
+		    .error = "too many requests are waiting for startup to finish");
 	else
 		r->wait[r->waiting++] = ask_of(m);
 }
@@ -143,7 +143,8 @@ on_directory_started(struct root *r, struct ctx *ctx,
     const struct msg_directory_started *d)
 {
 	r->servers = d->servers;
-	act_log(ctx, LOG_INFO, "%u servers in %u clusters known from the store",
+	act_log(ctx, LOG_INFO, "Loaded %u servers in %u clusters from the "
+	    "backend database",
 	    d->servers, d->clusters);
 	placed_one(r, ctx);
 }
@@ -156,10 +157,10 @@ reload(struct ctx *ctx, const char *extra, struct err *err)
 	enum err_code code = reload_config(ctx, extra, err);
 
 	if (code != ERR_NONE)
-		act_log(ctx, LOG_ERROR, "reload refused, the old configuration "
-		    "stays in force: %s", err->text);
+		act_log(ctx, LOG_ERROR, "Configuration reload failed, and the "
+		    "previous configuration stays in effect: %s", err->text);
 	else
-		act_log(ctx, LOG_NOTICE, "configuration reloaded");
+		act_log(ctx, LOG_NOTICE, "Configuration reloaded");
 	act_send(ctx, app_of(ctx)->audit, audit_add,
 	    .type = "reload-configuration", .host = "", .cluster = "",
 	    .message = code == ERR_NONE ? "Triggered" : err->text);
@@ -211,7 +212,8 @@ static void
 on_refused(struct root *r, struct ctx *ctx)
 {
 	if (r->state == LOADING || r->state == PLACING)
-		fail(r, ctx, ERR_CLOSED, "an actor of the start is gone");
+		fail(r, ctx, ERR_CLOSED,
+		    "an internal component stopped during startup");
 }
 
 static void
@@ -248,6 +250,7 @@ fini(void *self, struct ctx *ctx)
 
 const struct actor_class root_class = {
 	.name = "root",
+	.label = "daemon",
 	.size = sizeof(struct root),
 	.init = init,
 	.handle = handle,

@@ -26,7 +26,7 @@ static const struct code_row {
 	unsigned flags;
 	unsigned reads;
 } code_row[ANALYSIS_CODES] = {
-	[ANALYSIS_NO_PROBLEM] = { "NoProblem", "nothing is wrong", 0, 0 },
+	[ANALYSIS_NO_PROBLEM] = { "NoProblem", "no problem detected", 0, 0 },
 #define ANALYSIS(symbol, name, kind, condition, flags, reads, text) \
 	[ANALYSIS_##symbol] = { name, text, flags, reads },
 #include "analysis/analysis.def"

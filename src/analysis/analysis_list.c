@@ -168,15 +168,15 @@ sight_text(struct buf *b, const struct analysis_entry *e, wall_t now)
 	int64_t s = wall_seconds(now) - wall_seconds(h->last_seen);
 
 	if (e->an->facts.sight == SIGHT_SEEN) {
-		buf_str(b, "seen");
+		buf_str(b, "reachable");
 		return;
 	}
 	if (h->last_seen.us == 0)
-		buf_str(b, "never seen");
+		buf_str(b, "never reachable");
 	else
-		buf_printf(b, "not seen for %lld s", (long long)(s > 0 ? s : 0));
+		buf_printf(b, "unreachable for %lld s", (long long)(s > 0 ? s : 0));
 	if (e->an->facts.hangs)
-		buf_str(b, ", and a probe hangs");
+		buf_str(b, ", and a health check is hanging");
 	else if (h->error != NULL && h->error[0] != '\0')
 		buf_printf(b, ": %s", h->error);
 }
@@ -189,8 +189,8 @@ analysis_evidence(struct buf *b, const struct analysis_entry *e, wall_t now)
 	sight_text(b, e, now);
 	if (f->replicas == 0)
 		return;
-	buf_printf(b, "; %u replica%s, %u seen, %u of these replicating, "
-	    "%u failing to connect", f->replicas, f->replicas > 1 ? "s" : "",
+	buf_printf(b, "; %u replica%s: %u reachable, %u replicating, %u failing "
+	    "to connect", f->replicas, f->replicas > 1 ? "s" : "",
 	    f->valid, f->replicating, f->failing);
 }
 

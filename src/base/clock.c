@@ -136,7 +136,7 @@ wall_parse(wall_t *t, const char *text, struct err *err)
 		return ERR_NONE;
 	end = read_time(text, &tm, &us);
 	if (end == NULL || (strcmp(end, "") != 0 && strcmp(end, "Z") != 0))
-		return err_set(err, ERR_MALFORMED, "not a time: \"%.64s\"",
+		return err_set(err, ERR_MALFORMED, "invalid time: \"%.64s\"",
 		    text);
 	tm.tm_year -= 1900;
 	tm.tm_mon -= 1;

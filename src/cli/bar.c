@@ -117,7 +117,7 @@ show(const struct progress *p)
 	if (p->failing > 0)
 		buf_printf(&more, ", %u failing", p->failing);
 	if (p->waiting > 0)
-		buf_printf(&more, ", %u wait to connect", p->waiting);
+		buf_printf(&more, ", %u waiting to connect", p->waiting);
 	bar_show(p->probed, p->known, "servers probed", buf_text(&more));
 	buf_fini(&more);
 }
@@ -145,8 +145,8 @@ finish(struct bar *b, const struct progress *p)
 
 	bar_end(b);
 	if (shown)
-		log_line(LOG_NOTICE, "%u servers in %u clusters were probed, "
-		    "%u of them fail, after %.1f s", p->probed, p->clusters,
+		log_line(LOG_NOTICE, "Probed %u servers in %u clusters (%u "
+		    "failing) in %.1f s", p->probed, p->clusters,
 		    p->failing, (double)(b->calm - b->began) / 1e6);
 }
 

@@ -276,7 +276,7 @@ set_argument(struct run *run, struct op_call *call, const char *pair, size_t n)
 	if (*value == '\0' && strcmp(flag, "d") == 0)
 		value = run->f->sibling;
 	if (*value == '\0' && must)
-		err_set(&run->err, ERR_INVALID, "%s: -%s must be given",
+		err_set(&run->err, ERR_INVALID, "%s requires -%s",
 		    run->cmd->name, flag);
 	else if (*value != '\0' && strcmp(name, "below") == 0)
 		set_below(run, call, value);
@@ -337,7 +337,7 @@ ask_daemon(struct run *run, struct op_call *call, const char *node)
 
 	if (!remote_listens(run->daemon.config) || !op_path(call, &path))
 		err_set(&run->err, ERR_UNREACHABLE,
-		    "the daemon cannot be asked by a command");
+		    "cannot send the command to the daemon");
 	else if (remote_get(run->daemon.config, node, buf_text(&path),
 		&answer, &run->err) == ERR_NONE)
 		print_remote(run, &answer);
@@ -387,12 +387,13 @@ left_to_daemon(struct run *run, struct op_call *call)
 	if (ask_daemon(run, call, NULL))
 		return true;
 	if (flags & OP_ALONE) {
-		err_wrap(&run->err, "%s is not done beside a daemon",
+		err_wrap(&run->err, "%s must be run by the running daemon",
 		    run->cmd->name);
 		return true;
 	}
 	if (remote_listens(run->daemon.config))
-		log_line(LOG_WARNING, "%s; done without it", run->err.text);
+		log_line(LOG_WARNING, "%s. Running the command without the daemon",
+		    run->err.text);
 	err_clear(&run->err);
 	return false;
 }
@@ -506,7 +507,7 @@ call_list(struct run *run)
 	struct op_call *call;
 
 	if (*run->f->instance == '\0')
-		return err_set(&run->err, ERR_INVALID, "%s: -i must be given",
+		return err_set(&run->err, ERR_INVALID, "%s requires -i",
 		    run->cmd->name);
 	call = open_call(run);
 	op_arg_set(call, "instances", run->f->instance);
@@ -523,7 +524,7 @@ call_for_all(struct run *run)
 	case NAMED:
 		if (*who == '\0')
 			return err_set(&run->err, ERR_INVALID,
-			    "%s: -i must be given", run->cmd->name);
+			    "%s requires -i", run->cmd->name);
 		return call_servers(run, who);
 	case SERVER:
 		return call_servers(run, *who != '\0' ? who
@@ -562,9 +563,9 @@ start(struct run *run, const struct config_source *source)
 		return ERR_INVALID;
 	log_config_notes(config, LOG_WARNING); /* misspelt keys, above all */
 	if (config->raft_enabled && !run->f->ignore_raft_setup) {
-		log_line(LOG_ERROR, "RaftEnabled: ask the group's leader "
-		    "(orchestrator-client), or add -ignore-raft-setup to work "
-		    "on this node's own store");
+		log_line(LOG_ERROR, "RaftEnabled is set: use "
+		    "orchestrator-client, or add -ignore-raft-setup to work on "
+		    "the local backend database only");
 		config_free(config);
 		return ERR_DENIED;
 	}
@@ -592,7 +593,7 @@ run_op(const struct flags *f, const struct command *cmd,
 	if (code != ERR_NONE)
 		log_line(LOG_ERROR, "%s", run.err.text);
 	if (daemon_sync(&run.daemon, &run.err) != ERR_NONE) {
-		log_line(LOG_ERROR, "not kept: %s", run.err.text);
+		log_line(LOG_ERROR, "The change was not saved: %s", run.err.text);
 		code = ERR_IO;
 	}
 	daemon_stop(&run.daemon);
@@ -645,7 +646,7 @@ command_run(const struct flags *f, const struct config_source *source)
 		return cmd->own != NULL ? cmd->own(f, source)
 					: run_op(f, cmd, source);
 	if (comes_later(f->command)) {
-		log_line(LOG_ERROR, "%s is not available in this version yet",
+		log_line(LOG_ERROR, "%s is not supported",
 		    f->command);
 		return 1;
 	}

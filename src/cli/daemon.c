@@ -220,7 +220,7 @@ on_message(void *arg, struct msg *m)
 	else if (m->type == MSG_store_done)
 		take_answer(w, as_store_done(m)->code, as_store_done(m)->error);
 	else if (m->type == SYS_REFUSED)
-		take_answer(w, ERR_CLOSED, "the process is stopping");
+		take_answer(w, ERR_CLOSED, "orchestrator is shutting down");
 }
 
 static enum err_code
@@ -230,7 +230,7 @@ wait_for(struct daemon *d, bool (*stop)(void), struct err *err)
 
 	while (!w.answered) {
 		if (stop != NULL && stop())
-			return err_set(err, ERR_CLOSED, "asked to stop");
+			return err_set(err, ERR_CLOSED, "shutdown was requested");
 		port_wait(d->port, DUR_MS(200));
 		port_poll(d->port, on_message, &w);
 	}
@@ -271,15 +271,15 @@ daemon_wait_shared(struct daemon *d, bool active, struct err *err)
 		port_wait(d->port, DUR_MS(20));
 		spent = mono_sub(act_now(port_ctx(d->port)), began);
 		if (active && !told && spent.us > DUR_S(2).us)
-			log_line(LOG_NOTICE, "waiting: no node is active on "
-			    "the shared database");
+			log_line(LOG_NOTICE, "Waiting for a node to become "
+			    "active on the shared backend database");
 		told |= spent.us > DUR_S(2).us;
 	}
 	if (knows_enough(d, active))
 		return ERR_NONE;
 	return err_set(err, ERR_BUSY, active ? "no node is active on the shared "
-	    "database, and this one cannot be" : "the shared database does not "
-	    "say what its nodes agreed on");
+	    "backend database, and this process cannot become active" :
+	    "cannot read the shared state from the backend database");
 }
 
 enum err_code
@@ -314,7 +314,7 @@ on_written(void *arg, struct msg *m)
 		/* One that was never open has been complained of. */
 		if (as_store_done(m)->code != ERR_NONE &&
 		    as_store_done(m)->code != ERR_CLOSED)
-			log_line(LOG_ERROR, "not everything was written: %s",
+			log_line(LOG_ERROR, "Some changes were not saved: %s",
 			    as_store_done(m)->error);
 		break;
 	default: break;

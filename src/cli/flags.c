@@ -96,7 +96,7 @@ set_switch(struct flags *f, const struct flag *flag, const char *value,
 			return ERR_NONE;
 		}
 	}
-	return err_set(err, ERR_INVALID, "-%s is true or false, not \"%s\"",
+	return err_set(err, ERR_INVALID, "-%s must be true or false, not \"%s\"",
 	    flag->name, value);
 }
 
@@ -115,7 +115,7 @@ take(struct flags *f, int argc, char **argv, int *i, struct err *err)
 		return ERR_NONE;
 	}
 	if (flag == NULL)
-		return err_set(err, ERR_INVALID, "no such flag: -%.*s",
+		return err_set(err, ERR_INVALID, "unknown flag: -%.*s",
 		    (int)len, name);
 	if (flag->kind == SWITCH)
 		return set_switch(f, flag, eq != NULL ? eq + 1 : NULL, err);
@@ -144,7 +144,7 @@ flags_parse(struct flags *f, int argc, char **argv, struct err *err)
 		} else if (f->words < FLAGS_WORDS_MAX) {
 			f->word[f->words++] = argv[i];
 		} else {
-			return err_set(err, ERR_INVALID, "too many words: %s",
+			return err_set(err, ERR_INVALID, "unexpected argument: %s",
 			    argv[i]);
 		}
 	}
@@ -175,7 +175,8 @@ flags_without_effect(const struct flags *f, struct buf *out)
 {
 	for (size_t i = 0; i < MEM_COUNT(table); i++)
 		if (table[i].when == LATER && was_given(f, &table[i]))
-			buf_printf(out, "-%s has no effect in this version\n",
+			buf_printf(out, "-%s is accepted for compatibility and "
+			    "has no effect\n",
 			    table[i].name);
 }
 
@@ -187,6 +188,6 @@ flags_help(struct buf *out)
 
 		buf_printf(out, "  -%s%s\n        %s%s\n", flag->name,
 		    flag->kind == TEXT ? " VALUE" : "", flag->help,
-		    flag->when == LATER ? " (no effect in this version)" : "");
+		    flag->when == LATER ? " (no effect)" : "");
 	}
 }

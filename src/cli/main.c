@@ -38,7 +38,7 @@ usage(FILE *to, int status)
 	    "  orchestrator [-config FILE] http\n"
 	    "  orchestrator [-config FILE] -c COMMAND [-i HOST:PORT] ...\n"
 	    "  orchestrator help [COMMAND]\n"
-	    "  orchestrator -x messages|ops|config|commands|analysis\n"
+	    "  orchestrator -x ops|config|commands|analysis|hooks|messages\n"
 	    "Flags:\n");
 	flags_help(&b);
 	return put(to, &b, status);
@@ -83,8 +83,8 @@ manual(const char *what)
 		page[i].print(&b);
 		return put(stdout, &b, 0);
 	}
-	fprintf(stderr, "-x: messages, ops, config, commands, analysis or hooks, "
-	    "not \"%s\"\n", what);
+	fprintf(stderr, "-x must be ops, config, commands, analysis, hooks or "
+	    "messages, not \"%s\"\n", what);
 	return 2;
 }
 
@@ -108,7 +108,8 @@ check(const struct flags *f)
 	struct buf odd = { 0 };
 
 	if (*f->sibling != '\0' && *f->destination != '\0') {
-		log_line(LOG_ERROR, "-s and -d are the same: give one of them");
+		log_line(LOG_ERROR, "-s and -d are synonyms: give only one of "
+		    "them");
 		return false;
 	}
 	if (promotion_rule_parse(&rule, f->promotion_rule, &err) != ERR_NONE) {
@@ -142,13 +143,15 @@ run_word(const struct flags *f, const struct config_source *source)
 		return 1;
 	}
 	if (*word == '\0') {
-		puts("orchestrator watches MySQL replication topologies.\n"
-		    "\"orchestrator -h\" shows how to use it.");
+		puts("orchestrator manages MySQL and MariaDB replication "
+		    "topologies.\n"
+		    "Run \"orchestrator -h\" for usage.");
 		return 0;
 	}
 	if (strcmp(word, "http") == 0)
 		word = f->words > 1 ? f->word[1] : "-c";
-	fprintf(stderr, "orchestrator: what is \"%s\"?\n", word);
+	fprintf(stderr, "orchestrator: unknown argument \"%s\". Run "
+	    "\"orchestrator -h\" for usage\n", word);
 	return usage(stderr, 1);
 }
 

@@ -144,7 +144,8 @@ print_answer(struct buf *out, const char *template, const char *body,
 	const char *said;
 
 	if (root == NULL)
-		return err_set(err, ERR_MALFORMED, "the answer is no JSON: %s",
+		return err_set(err, ERR_MALFORMED,
+		    "the response is not valid JSON: %s",
 		    why.text);
 	said = json_string_value(json_object_get(root, "Code"));
 	if (said == NULL)

@@ -106,7 +106,7 @@ remote_get(const struct config *c, const char *node, const char *path,
 	CURLcode code;
 
 	if (curl == NULL)
-		return err_set(err, ERR_UNREACHABLE, "no HTTP client");
+		return err_set(err, ERR_UNREACHABLE, "cannot initialize libcurl");
 	if (node != NULL)
 		buf_printf(&url, "%s%s/api/%s", node, c->url_prefix, path);
 	else
@@ -114,7 +114,7 @@ remote_get(const struct config *c, const char *node, const char *path,
 	code = perform(curl, c, node == NULL, buf_text(&url), out);
 	if (code != CURLE_OK)
 		err_set(err, was_not_sent(code) ? ERR_UNREACHABLE : ERR_IO,
-		    "the daemon at %s: %s", node != NULL ? node :
+		    "cannot connect to the daemon at %s: %s", node != NULL ? node :
 		    *c->listen_socket != '\0' ? c->listen_socket :
 		    c->listen_address,
 		    curl_easy_strerror(code));

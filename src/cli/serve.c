@@ -119,7 +119,7 @@ log_start(const struct config *config)
 		log_set_level(LOG_DEBUG);
 	if (config->enable_syslog)
 		syslog_start();
-	log_line(LOG_NOTICE, "orchestrator %s starts", PACKAGE_VERSION);
+	log_line(LOG_NOTICE, "Starting orchestrator %s", PACKAGE_VERSION);
 	log_config_notes(config, LOG_DEBUG);
 	log_config_review(config);
 }
@@ -146,13 +146,14 @@ serve_until_stopped(struct daemon *d, bool http)
 		return 1;
 	}
 	notify("READY=1");
-	log_line(LOG_NOTICE, "%s: stopping", wait_for_signal(port_ctx(d->port)));
+	log_line(LOG_NOTICE, "Received %s, shutting down",
+	    wait_for_signal(port_ctx(d->port)));
 	notify("STOPPING=1");
 	if (http)
 		http_stop(listener);
 	daemon_audit(d, "shutdown", "Triggered via SIGTERM or SIGINT");
 	if (daemon_sync(d, &err) != ERR_NONE)
-		log_line(LOG_ERROR, "not kept: %s", err.text);
+		log_line(LOG_ERROR, "The change was not saved: %s", err.text);
 	daemon_stop(d);
 	if (http)
 		http_free(listener);
@@ -177,8 +178,8 @@ claim_store(const struct config *config, struct err *err)
 	if (fd < 0)
 		err_set(err, ERR_IO, "%s: %s", name, strerror(errno));
 	else if (flock(fd, LOCK_EX | LOCK_NB) != 0)
-		err_set(err, ERR_EXISTS, "another daemon serves %s: stop it, or"
-		    " give this one an SQLite3DataFile of its own", file);
+		err_set(err, ERR_EXISTS, "another daemon is using %s. Stop it, "
+		    "or set a different SQLite3DataFile", file);
 	mem_free(name);
 	return err->code;
 }
@@ -201,7 +202,7 @@ prepare_raft(struct daemon_arg *arg, struct err *err)
 		return err->code;
 	if (listen_tcp(address, 1, &arg->raft_fd, shown, err) != ERR_NONE)
 		return err_wrap(err, "RaftBind");
-	log_line(LOG_INFO, "members of the raft group are heard at %s", shown);
+	log_line(LOG_INFO, "Listening for raft connections on %s", shown);
 	return ERR_NONE;
 }
 

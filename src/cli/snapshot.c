@@ -142,8 +142,8 @@ snapshot_command(const struct flags *f, const struct config_source *source)
 	enum err_code code;
 
 	if (strcmp(f->command, "replication-analysis") != 0) {
-		log_line(LOG_ERROR, "-snapshot is for -c replication-analysis, "
-		    "not for %s", f->command);
+		log_line(LOG_ERROR, "-snapshot applies only to -c "
+		    "replication-analysis, not to %s", f->command);
 		return 1;
 	}
 	c = command_config(source);

@@ -24,8 +24,8 @@ struct row {
 static const char *
 kind_of(const json_t *v)
 {
-	static const char *const name[] = { "an object", "a list", "a text",
-		"a whole number", "a number", "true", "false", "null" };
+	static const char *const name[] = { "an object", "a list", "a string",
+		"an integer", "a number", "true", "false", "null" };
 
 	return name[json_typeof(v)];
 }
@@ -33,8 +33,8 @@ kind_of(const json_t *v)
 static bool
 bad(const struct row *r, const char *want, const json_t *v)
 {
-	err_set(r->err, ERR_INVALID, "%s: row %zu%s%s: %s: %s is expected, "
-	    "not %s", r->name, r->i, r->server[0] != '\0' ? ", " : "",
+	err_set(r->err, ERR_INVALID, "%s: row %zu%s%s: %s: expected %s, found %s",
+	    r->name, r->i, r->server[0] != '\0' ? ", " : "",
 	    r->server, r->member, want, v != NULL ? kind_of(v) : "nothing");
 	return false;
 }
@@ -47,7 +47,7 @@ read_text(const struct row *r, const json_t *v, const char **out)
 	const char *s = json_string_value(v);
 
 	if (s == NULL || strlen(s) != json_string_length(v))
-		return bad(r, "a text", v);
+		return bad(r, "a string", v);
 	*out = arena_strdup(r->a, s);
 	return true;
 }
@@ -56,7 +56,7 @@ static bool
 read_int(const struct row *r, const json_t *v, int64_t *out)
 {
 	if (!json_is_integer(v))
-		return bad(r, "a whole number", v);
+		return bad(r, "an integer", v);
 	*out = json_integer_value(v);
 	return true;
 }
@@ -69,7 +69,7 @@ read_uint(const struct row *r, const json_t *v, uint64_t *out)
 	if (!read_int(r, v, &n))
 		return false;
 	if (n < 0)
-		return bad(r, "a number that is not negative", v);
+		return bad(r, "a non-negative integer", v);
 	*out = (uint64_t)n;
 	return true;
 }
@@ -125,7 +125,7 @@ read_strs(const struct row *r, const json_t *v, struct strs *out)
 	if (json_is_null(v))
 		return true;
 	if (!json_is_array(v))
-		return bad(r, "a list of texts", v);
+		return bad(r, "a list of strings", v);
 	for (size_t i = 0; i < n; i++)
 		if (!read_text(r, json_array_get(v, i), &at[i]))
 			return false;
@@ -280,9 +280,9 @@ read_list(struct snapshot *s, const char *name, const json_t *list,
 	size_t n = json_array_size(list);
 
 	if (!json_is_array(list) || n > SNAPSHOT_ROWS_MAX)
-		return err_set(err, ERR_INVALID, "%s: a list of servers, as "
-		    "/api/all-instances gives it, is expected%s", name,
-		    n > SNAPSHOT_ROWS_MAX ? ", and a shorter one" : "");
+		return err_set(err, ERR_INVALID, "%s: expected a list of servers "
+		    "as returned by /api/all-instances%s", name,
+		    n > SNAPSHOT_ROWS_MAX ? ", with fewer entries" : "");
 	s->in = arena_alloc(&s->arena, n * sizeof *s->in);
 	s->m = arena_alloc(&s->arena, n * sizeof *s->m);
 	for (; s->n < n; s->n++) {
@@ -298,7 +298,7 @@ read_list(struct snapshot *s, const char *name, const json_t *list,
 		qsort(s->m, n, sizeof *s->m, by_cluster);
 	for (size_t i = 1; i < n; i++)
 		if (key_eq(s->m[i].in->key, s->m[i - 1].in->key))
-			return err_set(err, ERR_INVALID, "%s: %s:%u is there "
+			return err_set(err, ERR_INVALID, "%s: %s:%u is listed "
 			    "twice", name, s->m[i].in->key.host,
 			    s->m[i].in->key.port);
 	return ERR_NONE;

@@ -57,17 +57,17 @@ take_synonym(struct config *c, const struct synonym *s, struct err *err)
 
 	if (!config_given(c, s->old))
 		return ERR_NONE;
-	config_note(c, LOG_INFO, "%s is an old name of %s",
+	config_note(c, LOG_INFO, "%s is a deprecated name for %s",
 	    config_info(s->old)->name, new);
 	if (s->agree && !config_is_set(c, s->old))
 		return ERR_NONE;
 	if (s->agree && conflict && config_is_set(c, s->new))
 		return config_fail(c, s->old, err,
-		    "differs from %s, which is its new name", new);
+		    "conflicts with its new name %s", new);
 	if (!conflict || s->agree)
 		copy_value(c, s->new, s->old);
 	else
-		config_note(c, LOG_NOTICE, "%s has no effect beside %s",
+		config_note(c, LOG_NOTICE, "%s is ignored because %s is set",
 		    config_info(s->old)->name, new);
 	return ERR_NONE;
 }
@@ -92,8 +92,8 @@ adjust_period(struct config *c, struct err *err)
 		return ERR_NONE;
 	if (config_given(c, CFG_recovery_period_block_seconds)) {
 		config_note(c, LOG_NOTICE,
-		    "RecoveryPeriodBlockMinutes has no effect beside "
-		    "RecoveryPeriodBlockSeconds");
+		    "RecoveryPeriodBlockMinutes is ignored because "
+		    "RecoveryPeriodBlockSeconds is set");
 		return ERR_NONE;
 	}
 	if (minutes < 0 || minutes > INT_MAX / 60)
@@ -120,7 +120,7 @@ note_status(struct config *c, struct err *err)
 			continue;
 		if (in->status == CONFIG_LATER)
 			config_note(c, LOG_NOTICE,
-			    "%s: this version does not act on it yet",
+			    "%s is not supported and has no effect",
 			    in->name);
 		else if (in->status == CONFIG_IGNORED)
 			config_note(c, LOG_NOTICE, "%s has no effect",

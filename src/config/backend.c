@@ -55,8 +55,8 @@ check_server(struct config *c, struct err *err)
 	if (most > 0 && most < CONFIG_STORE_CONNECTIONS)
 		return config_fail(c,
 		    CFG_mysql_orchestrator_max_pool_connections, err,
-		    "is %d, but one process needs %d: for writing, reading "
-		    "and who is active", most, CONFIG_STORE_CONNECTIONS);
+		    "is %d, but each process needs %d connections",
+		    most, CONFIG_STORE_CONNECTIONS);
 	return ERR_NONE;
 }
 
@@ -74,8 +74,8 @@ config_backend(struct config *c, struct err *err)
 {
 	if (means_server(c)) {
 		c->backend_db = "mysql";
-		config_note(c, LOG_NOTICE, "MySQLOrchestratorHost is given, "
-		    "and BackendDB is not: state is kept in MySQL");
+		config_note(c, LOG_NOTICE, "MySQLOrchestratorHost is set and "
+		    "BackendDB is not: using the MySQL backend");
 	}
 	c->rules.on_server = c->backend_db[0] == '\0' ||
 	    strcmp(c->backend_db, "mysql") == 0;

@@ -121,7 +121,7 @@ check_range(struct config *c, const struct range *r, struct err *err)
 		    "must be from %lld to %lld, is %lld", (long long)r->min,
 		    (long long)r->max, (long long)v);
 	to = v < r->min ? r->min : r->max;
-	config_note(c, LOG_WARNING, "%s: %lld is taken as %lld",
+	config_note(c, LOG_WARNING, "%s: %lld is out of range; using %lld",
 	    config_info(r->key)->name, (long long)v, (long long)to);
 	set_number(c, r->key, to);
 	return ERR_NONE;
@@ -211,7 +211,7 @@ check_word(struct config *c, enum config_key key, const struct word *words,
 		    buf_text(&known), text);
 	else
 		config_note(c, LOG_WARNING,
-		    "%s: \"%.80s\" is none of%s; \"%s\" is taken",
+		    "%s: \"%.80s\" is not one of%s; using \"%s\"",
 		    config_info(key)->name, text, buf_text(&known),
 		    config_info(key)->default_text);
 	buf_fini(&known);
@@ -270,7 +270,7 @@ check_needs(struct config *c, struct err *err)
 
 		if (config_is_set(c, n->key) && !config_is_set(c, n->other) &&
 		    (n->unless == CONFIG_KEYS || !config_is_set(c, n->unless)))
-			return config_fail(c, n->key, err, "needs %s as well",
+			return config_fail(c, n->key, err, "requires %s",
 			    config_info(n->other)->name);
 	}
 	return ERR_NONE;
@@ -285,7 +285,7 @@ check_promotion(struct config *c, struct err *err)
 	    CFG_delay_primary_promotion_if_sql_thread_not_up_to_date;
 
 	if (config_is_set(c, fail) && config_is_set(c, delay))
-		return config_fail(c, fail, err, "excludes %s",
+		return config_fail(c, fail, err, "cannot be combined with %s",
 		    config_info(delay)->name);
 	return ERR_NONE;
 }

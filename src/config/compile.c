@@ -56,7 +56,8 @@ make_group(const void *value, struct err *err)
 	if (p == NULL || pattern_groups(p) > 0)
 		return p;
 	pattern_free(p);
-	err_set(err, ERR_INVALID, "must have a group, as in \"db-(.*)\"");
+	err_set(err, ERR_INVALID, "must contain a capture group, as in "
+	    "\"db-(.*)\"");
 	return NULL;
 }
 

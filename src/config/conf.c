@@ -195,7 +195,7 @@ read_defaults(struct config *c, const char *const *path, struct err *err)
 	}
 	if (c->files == 0)
 		config_note(c, LOG_NOTICE,
-		    "no configuration file found: defaults are in force");
+		    "no configuration file found; using the defaults");
 	return ERR_NONE;
 }
 

@@ -53,7 +53,7 @@ pattern_new(const char *regex, struct err *err)
 	if (re == NULL) {
 		pcre2_get_error_message(code, (PCRE2_UCHAR *)why, sizeof why);
 		err_set(err, ERR_MALFORMED,
-		    "bad regular expression at character %zu: %s", at + 1,
+		    "invalid regular expression at character %zu: %s", at + 1,
 		    why);
 		return NULL;
 	}

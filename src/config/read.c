@@ -137,9 +137,9 @@ static const struct {
 	bool (*set)(struct config *, void *field, const json_t *);
 } kind[] = {
 	[CONFIG_BOOL] = { "true or false", set_bool },
-	[CONFIG_INT] = { "a whole number of 32 bits", set_int },
-	[CONFIG_UINT] = { "a whole number of 32 bits, 0 or more", set_uint },
-	[CONFIG_INT64] = { "a whole number", set_int64 },
+	[CONFIG_INT] = { "a 32-bit integer", set_int },
+	[CONFIG_UINT] = { "a non-negative 32-bit integer", set_uint },
+	[CONFIG_INT64] = { "an integer", set_int64 },
 	[CONFIG_FLOAT] = { "a number", set_float },
 	[CONFIG_STR] = { "a string", set_str },
 	[CONFIG_SECRET] = { "a string", set_str },
@@ -214,12 +214,12 @@ note_unknown(struct config *c, const char *name)
 	for (size_t i = 0; i < MEM_COUNT(removed); i++)
 		if (strcasecmp(removed[i], name) == 0) {
 			config_note(c, LOG_NOTICE,
-			    "%s: %s is no longer a key and has no effect",
+			    "%s: %s is obsolete and has no effect",
 			    file, removed[i]);
 			return;
 		}
 	if (c->unknown++ == CONFIG_UNKNOWN_MAX)
-		config_note(c, LOG_WARNING, "more keys are unknown");
+		config_note(c, LOG_WARNING, "further unknown keys are not listed");
 	if (c->unknown > CONFIG_UNKNOWN_MAX)
 		return;
 	config_note(c, LOG_WARNING, "%s: unknown key %.80s%s%s%s", file, name,
@@ -257,7 +257,7 @@ set_all(struct config *c, const char *name, const json_t *root,
 
 	if (!json_is_object(root))
 		return err_set(err, ERR_MALFORMED,
-		    "%s: a configuration is one JSON object", name);
+		    "%s: the configuration must be one JSON object", name);
 	json_object_foreach((json_t *)(uintptr_t)root, key, value) {
 		code = set_key(c, key, value, err);
 		if (code != ERR_NONE)

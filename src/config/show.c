@@ -118,7 +118,7 @@ static const char *const type_name[] = {
 
 static const char *const status_name[] = {
 	[CONFIG_USED] = "used",
-	[CONFIG_LATER] = "later",
+	[CONFIG_LATER] = "unsupported",
 	[CONFIG_SYNONYM] = "old name",
 	[CONFIG_IGNORED] = "ignored",
 };
@@ -138,7 +138,7 @@ manual_heading(struct buf *out, const char *group)
 		    *group == '_' ? '-' :
 				    (char)tolower((unsigned char)*group));
 	buf_str(out,
-	    "\n\n| key | type | default | change | status | meaning |\n"
+	    "\n\n| Key | Type | Default | Change | Status | Meaning |\n"
 	    "|---|---|---|---|---|---|\n");
 }
 

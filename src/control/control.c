@@ -359,7 +359,7 @@ control_tags_match(const struct control *c, struct key key, const char *terms,
 		len = strcspn(text, ",");
 		if (!term_parse(&t, text, len))
 			return err_set(err, ERR_INVALID,
-			    "\"%.128s\" has a tag without a name", terms);
+			    "\"%.128s\" contains a tag without a name", terms);
 		if (*match && !term_holds(&t, c, key))
 			*match = false;
 		if (text[len] == '\0')

@@ -35,7 +35,7 @@ edit(struct change *ch, enum control_table t, const void *row, bool gone)
 enum err_code
 change_full(struct change *ch, enum control_table t)
 {
-	return err_set(ch->err, ERR_BUSY, "there are %d %s rows already",
+	return err_set(ch->err, ERR_BUSY, "the limit of %d %s rows is reached",
 	    CONTROL_ROWS_MAX, control_schema(t)->name);
 }
 
@@ -133,7 +133,7 @@ change_check_span(struct change *ch, dur_t d)
 	if (d.us >= 0 && d.us <= CONTROL_SPAN_MAX.us)
 		return ERR_NONE;
 	return err_set(ch->err, ERR_INVALID,
-	    "%" PRId64 " seconds is no usable duration", d.us / 1000000);
+	    "invalid duration: %" PRId64 " seconds", d.us / 1000000);
 }
 
 enum err_code
@@ -141,8 +141,7 @@ change_check_owner(struct change *ch, const char *owner)
 {
 	if (!control_is_over(ch->c, owner))
 		return ERR_NONE;
-	return err_set(ch->err, ERR_DENIED, "another node leads the raft group "
-	    "now, and acts");
+	return err_set(ch->err, ERR_DENIED, "another node is the leader");
 }
 
 enum err_code
@@ -236,7 +235,7 @@ control_apply(const struct control *old, struct bin command,
 	row_init(s, &args);
 	row_unpack(&c, s, fields, &args, &a);
 	code = pcur_done(&c) ? row_check_times(s, &args, err) :
-	    err_set(err, ERR_MALFORMED, "command %s is cut short", s->name);
+	    err_set(err, ERR_MALFORMED, "command %s is truncated", s->name);
 	if (code == ERR_NONE) {
 		ch.c = draft_of(old);
 		ch.arena = &a;

@@ -16,7 +16,7 @@ check_tag_name(struct change *ch, const char *name)
 	    strpbrk(name, ",=") == NULL)
 		return ERR_NONE;
 	return err_set(ch->err, ERR_INVALID,
-	    "\"%.64s\" cannot be the name of a tag", name);
+	    "invalid tag name: \"%.64s\"", name);
 }
 
 enum err_code
@@ -124,7 +124,7 @@ control_do_submit_pool(struct change *ch, const struct command_submit_pool *c)
 	size_t n;
 
 	if (c->pool[0] == '\0')
-		return err_set(ch->err, ERR_INVALID, "the pool has no name");
+		return err_set(ch->err, ERR_INVALID, "the pool name is empty");
 	arena_init(&a);
 	code = pool_rows(ch, c, &a, &edits, &n);
 	if (code == ERR_NONE) {

@@ -133,10 +133,10 @@ control_do_register_equivalence(struct change *ch,
 	if (!key_valid(c->key) || !key_valid(c->target)
 	    || key_eq(c->key, c->target))
 		return err_set(ch->err, ERR_INVALID,
-		    "an equivalence takes two servers");
+		    "equivalent coordinates require two servers");
 	if (c->file[0] == '\0')
 		return err_set(ch->err, ERR_INVALID,
-		    "an equivalence takes a log file");
+		    "equivalent coordinates require a binary log file");
 	if (c->target_file[0] == '\0')
 		return control_equivalent(ch->c, c->key, c->file, c->pos,
 		    c->target) != NULL ? ERR_NONE : put_equal(ch, c->at, c->key,

@@ -66,8 +66,8 @@ find_own(struct change *ch, const char *uid, const char *token,
 
 	if (code != ERR_NONE || strcmp(r->token, token) == 0)
 		return code;
-	return err_set(ch->err, ERR_DENIED, "another process runs recovery "
-	    "%.128s: %.64s", uid, r->node);
+	return err_set(ch->err, ERR_DENIED,
+	    "recovery %.128s is run by another process, on %.64s", uid, r->node);
 }
 
 enum err_code
@@ -80,11 +80,11 @@ control_do_renew_recovery(struct change *ch,
 	if (code != ERR_NONE)
 		return code;
 	if (r.ended.us != 0)
-		return err_set(ch->err, ERR_DENIED, "recovery %.128s ended",
+		return err_set(ch->err, ERR_DENIED, "recovery %.128s has ended",
 		    c->uid);
 	if (r.preempted[0] != '\0')
-		return err_set(ch->err, ERR_DENIED, "recovery %.128s gives way "
-		    "to %.128s", c->uid, r.preempted);
+		return err_set(ch->err, ERR_DENIED, "recovery %.128s is "
+		    "preempted by recovery %.128s", c->uid, r.preempted);
 	r.renewed = c->at;
 	return change_put(ch, CONTROL_recovery, &r);
 }
@@ -102,12 +102,12 @@ control_do_adopt_recovery(struct change *ch,
 	if (code != ERR_NONE)
 		return code;
 	if (r.ended.us != 0)
-		return err_set(ch->err, ERR_DENIED, "recovery %.128s ended",
+		return err_set(ch->err, ERR_DENIED, "recovery %.128s has ended",
 		    c->uid);
 	if (strcmp(r.token, c->was) != 0 && strcmp(r.token, c->token) != 0 &&
 	    !recovery_is_silent(&r, c->at))
-		return err_set(ch->err, ERR_DENIED, "%.64s runs recovery "
-		    "%.128s, and is alive", r.node, c->uid);
+		return err_set(ch->err, ERR_DENIED,
+		    "%.64s is still running recovery %.128s", r.node, c->uid);
 	r.node = c->node;
 	r.token = c->token;
 	r.renewed = c->at;
@@ -221,7 +221,7 @@ recovery_crash(struct control_recovery *r, wall_t at, struct arena *a)
 	if (!r->successful)
 		r->blocks_until = at;
 	r->errors = recovery_add_error(r->errors, arena_printf(a,
-	    "the orchestrator on %s died before the end", r->node), a);
+	    "orchestrator on %s stopped before the recovery ended", r->node), a);
 }
 
 struct crash {

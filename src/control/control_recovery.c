@@ -137,18 +137,16 @@ name_blocker(const struct control_recovery *r, struct err *err)
 	wall_text(r->blocks_until, until);
 	if (r->ended.us == 0)
 		err_set(err, ERR_EXISTS, "recovery %" PRIu64 " (%s of %.128s) "
-		    "runs on %.64s since %s", r->id, r->code, failed, r->node,
+		    "has been running on %.64s since %s",
+		    r->id, r->code, failed, r->node,
 		    since);
-	else if (!r->successful)
-		err_set(err, ERR_EXISTS, "recovery %" PRIu64 " (%s of %.128s) "
-		    "failed; the next attempt is at %s, or once it is "
-		    "acknowledged: ack-recovery/%" PRIu64, r->id, r->code,
-		    failed, until, r->id);
 	else
-		err_set(err, ERR_EXISTS, "recovery %" PRIu64 " (%s of %.128s) "
-		    "at %s holds off the next one until %s, or until it is "
-		    "acknowledged: ack-recovery/%" PRIu64, r->id, r->code,
-		    failed, since, until, r->id);
+		err_set(err, ERR_EXISTS, "automatic recovery is blocked until %s, "
+		    "because recovery %" PRIu64 " (%s of %.128s) %s. To unblock: "
+		    "orchestrator-client -c ack-cluster-recoveries -i %.128s -r "
+		    "REASON, or /api/ack-recovery/%" PRIu64, until, r->id, r->code,
+		    failed, r->successful ? "ran within RecoveryPeriodBlockSeconds" :
+		    "failed", failed, r->id);
 }
 
 const struct control_recovery *
@@ -268,10 +266,10 @@ check_new(struct change *ch, const struct command_begin_recovery *c)
 
 	if (c->uid[0] == '\0' || c->token[0] == '\0')
 		return err_set(ch->err, ERR_INVALID,
-		    "a recovery needs a uid and its process's token");
+		    "a recovery requires a uid and a process token");
 	if (recovery_kind_named(c->kind) == RECOVERY_NONE)
 		return err_set(ch->err, ERR_INVALID,
-		    "\"%.64s\" is no kind of recovery", c->kind);
+		    "unknown recovery type \"%.64s\"", c->kind);
 	code = change_check_owner(ch, c->token);
 	return code == ERR_NONE ? change_check_span(ch, c->period) : code;
 }
@@ -281,7 +279,7 @@ register_new(struct change *ch, const struct command_begin_recovery *c,
     struct arena *a)
 {
 	struct beginning b = { ch->c, c,
-		arena_printf(a, "gives way to recovery %s", c->uid), a };
+		arena_printf(a, "preempted by recovery %s", c->uid), a };
 	const struct control_recovery *last;
 	enum err_code code;
 	uint64_t id;
@@ -303,7 +301,7 @@ register_new(struct change *ch, const struct command_begin_recovery *c,
 		code = record_recovery_begun(ch, control_recovery(ch->c, id));
 	if (code == ERR_NONE && c->votes[0] != '\0')
 		code = recovery_add_step(ch, id, c->at, arena_printf(a,
-		    "other nodes were asked: %s", c->votes));
+		    "Failure confirmed by raft nodes: %s", c->votes));
 	if (code != ERR_NONE)
 		return code;
 	CHANGE_TAKE(ch, blocked_recovery, .key = c->failed);

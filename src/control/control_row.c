@@ -131,7 +131,7 @@ check_key(struct key k, struct err *err)
 	if (key_valid(k) && strlen(k.host) <= KEY_HOST_MAX)
 		return ERR_NONE;
 	return err_set(err, ERR_INVALID,
-	    "\"%.64s:%" PRIu32 "\" does not name a server", k.host, k.port);
+	    "invalid server address \"%.64s:%" PRIu32 "\"", k.host, k.port);
 }
 
 static enum err_code
@@ -140,7 +140,7 @@ check_rule(enum promotion_rule rule, struct err *err)
 	if (rule > RULE_MUST && rule < RULE_COUNT)
 		return ERR_NONE;
 	return err_set(err, ERR_INVALID, "promotion rule %s",
-	    rule == RULE_MUST ? "\"must\" is not supported yet" : "is unknown");
+	    rule == RULE_MUST ? "\"must\" is not supported" : "is unknown");
 }
 
 enum err_code

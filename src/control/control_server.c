@@ -177,8 +177,8 @@ control_do_lead(struct change *ch, const struct command_lead *c)
 	uint64_t n;
 
 	if (!owner_term(text_of(c->owner), &n))
-		return err_set(ch->err, ERR_INVALID, "an owner without a term "
-		    "leads no raft group");
+		return err_set(ch->err, ERR_INVALID,
+		    "a leader requires a raft term");
 	snprintf(term, sizeof term, "%" PRIu64, n);
 	end_others(ch, text_of(c->owner));
 	if (was != NULL && strcmp(was->value, term) == 0)
@@ -263,7 +263,8 @@ control_do_token_add(struct change *ch, const struct command_token_add *c)
 	if (c->secret[0] == '\0')
 		return err_set(ch->err, ERR_INVALID, "the secret is empty");
 	if (CHANGE_FIND(ch, token, .public = c->public) != NULL)
-		return err_set(ch->err, ERR_EXISTS, "that token exists");
+		return err_set(ch->err, ERR_EXISTS,
+		    "the access token already exists");
 	return CHANGE_PUT(ch, token, .public = c->public, .secret = c->secret,
 	    .by = c->by, .generated = c->at, .reentrant = c->reentrant);
 }
@@ -278,7 +279,7 @@ control_do_token_acquire(struct change *ch, const struct command_token_acquire *
 	if (was == NULL || (was->acquired && !was->reentrant) ||
 	    wall_sub(c->at, was->generated).us >= c->within.us)
 		return err_set(ch->err, ERR_DENIED,
-		    "no such access token, or it was used, or is too old");
+		    "the access token is unknown, already used or expired");
 	is = *was;
 	if (!is.acquired) {
 		is.acquired = true;

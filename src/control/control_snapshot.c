@@ -217,7 +217,7 @@ control_unpack(struct bin snapshot, struct err *err)
 	while (code == ERR_NONE && --n > 0)
 		code = read_table(&c, b, err);
 	if (code == ERR_NONE && !pcur_done(&c))
-		code = err_set(err, ERR_MALFORMED, "the snapshot is cut short");
+		code = err_set(err, ERR_MALFORMED, "the snapshot is truncated");
 	control = control_build_end(b);
 	if (code == ERR_NONE)
 		return control;

@@ -42,7 +42,8 @@ recovery_make_room(struct change *ch)
 	while (control_count(ch->c, CONTROL_recovery) >= CONTROL_RECOVERIES_MAX)
 		if (!drop_oldest(ch))
 			return err_set(ch->err, ERR_BUSY,
-			    "%d recoveries run already", CONTROL_RECOVERIES_MAX);
+			    "the limit of %d running recoveries is reached",
+			    CONTROL_RECOVERIES_MAX);
 	return ERR_NONE;
 }
 
@@ -74,7 +75,7 @@ recovery_add_step(struct change *ch, uint64_t id, wall_t at, const char *text)
 	code = CHANGE_PUT(ch, recovery_step, .recovery = id, .n = n,
 	    .at = at, .text = n < CONTROL_STEPS_MAX ?
 		text_fit(text, CONTROL_TEXT_MAX, &a) :
-		"(further steps are not kept)");
+		"(further steps are not recorded)");
 	arena_fini(&a);
 	return code;
 }
@@ -248,7 +249,7 @@ control_do_ack_recoveries(struct change *ch,
 
 	if (c->comment[0] == '\0')
 		return err_set(ch->err, ERR_INVALID,
-		    "an acknowledgement needs a comment");
+		    "an acknowledgement requires a comment");
 	code = change_each(ch, CONTROL_recovery, acknowledge, &want, &n);
 	if (code == ERR_NONE)
 		code = change_each(ch, CONTROL_detection, end_detection, &want,

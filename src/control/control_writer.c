@@ -53,7 +53,7 @@ control_do_set_writer(struct change *ch, const struct command_set_writer *c)
 		return code;
 	if (c->alias[0] == '\0' || !key_valid(c->primary))
 		return err_set(ch->err, ERR_INVALID,
-		    "a writer takes a cluster and a server");
+		    "a writer record requires a cluster and a server");
 	if (!c->again && says_so(control_writer(ch->c, c->alias), c))
 		return change_result_uint(ch, 0);
 	code = change_next_id(ch, SETTING_WRITER_NUMBER, c->at,

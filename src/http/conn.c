@@ -163,7 +163,8 @@ refuse(struct thread *t, h2o_socket_t *sock)
 	t->refused++;
 	if (may_tell(t, &t->refused_told))
 		log_line(LOG_WARNING,
-		    "http: %u connections, more are refused (%llu so far)",
+		    "http: HTTPMaxConnections is reached with %u connections; "
+		    "%llu connections refused so far",
 		    t->conn_count, (unsigned long long)t->refused);
 	if (t->http->tls == NULL)
 		send(h2o_socket_get_fd(sock), text, sizeof text - 1,

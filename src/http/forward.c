@@ -27,8 +27,8 @@ pass_on(h2o_req_t *req, const char *uri)
 
 	memcpy(text, uri, len + 1);
 	if (h2o_url_parse(text, len, &url) != 0) {
-		http_send_text(req, 502, "502 the leader's address makes no "
-		    "sense\n");
+		http_send_text(req, 502,
+		    "502 the HTTP address of the leader is invalid\n");
 		return;
 	}
 #if H2O_IS_MASTER
@@ -68,8 +68,8 @@ http_forward(struct conn *c, h2o_req_t *req)
 		return false;
 	}
 	if (r->leader_uri[0] == '\0' || http_header_value(req, MARK).len > 0)
-		http_send_busy(c, req, r->by_lease ? "no node is "
-		    "active now" : "the raft group has no leader now");
+		http_send_busy(c, req, r->by_lease ?
+		    "no node is active" : "the raft group has no leader");
 	else
 		pass_on(req, r->leader_uri);
 	shared_unref(r);

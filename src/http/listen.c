@@ -68,7 +68,7 @@ split(const char *address, char host[HOST_MAX], char port[PORT_MAX],
 	if (strspn(port, "0123456789") != strlen(port) ||
 	    strtol(port, NULL, 10) > UINT16_MAX)
 		return err_set(err, ERR_INVALID,
-		    "listen address \"%s\": no such port", address);
+		    "listen address \"%s\": invalid port", address);
 	return ERR_NONE;
 }
 
@@ -220,7 +220,7 @@ unix_clear(const char *path, const struct sockaddr_un *un, struct err *err)
 					 fail(err, ERR_IO, "socket", path);
 	if (!S_ISSOCK(st.st_mode))
 		return err_set(err, ERR_EXISTS,
-		    "%s is there and not a socket", path);
+		    "%s exists and is not a socket", path);
 	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (fd < 0)
 		return fail(err, ERR_IO, "socket", path);
@@ -229,7 +229,7 @@ unix_clear(const char *path, const struct sockaddr_un *un, struct err *err)
 	close(fd);
 	if (rc == 0 || why != ECONNREFUSED)
 		return err_set(err, ERR_EXISTS,
-		    "somebody listens on socket %s", path);
+		    "another process is listening on socket %s", path);
 	if (unlink(path) != 0)
 		return fail(err, ERR_IO, "remove stale socket", path);
 	return ERR_NONE;
@@ -244,7 +244,7 @@ listen_unix(const char *path, unsigned mode, int count, int *fd,
 
 	if (strlen(path) >= sizeof a.un.sun_path)
 		return err_set(err, ERR_INVALID,
-		    "path of socket is longer than %zu bytes: %s",
+		    "the socket path is longer than %zu bytes: %s",
 		    sizeof a.un.sun_path - 1, path);
 	strcpy(a.un.sun_path, path);
 	code = unix_clear(path, &a.un, err);

@@ -40,14 +40,14 @@ busy(const struct conn *c)
 	const struct http_tuning *most = &t->http->tuning;
 
 	if (c->calls >= most->conn_calls_max)
-		return "too many requests of this connection are under way";
+		return "too many concurrent requests on this connection";
 	if (c->held >= most->conn_held_max)
-		return "this connection does not take its replies";
+		return "this connection is not reading its responses";
 	if (t->call_count >= most->calls_max ||
 	    ops_pending(t->ops) >= OPS_CALLS_MAX)
-		return "too many requests are under way";
+		return "too many concurrent requests (HTTPMaxRequests)";
 	if (t->held >= most->held_max)
-		return "too many replies wait for their clients";
+		return "too many responses are waiting for their clients";
 	return NULL;
 }
 

@@ -151,7 +151,7 @@ http_stream_run(struct conn *c, h2o_req_t *req)
 	struct stream *s;
 
 	if (t->stream_count >= STREAMS_MAX || c->streams >= CONN_STREAMS_MAX) {
-		http_send_busy(c, req, "too many listen to events");
+		http_send_busy(c, req, "too many event stream clients");
 		return;
 	}
 	s = stream_new(c, req);

@@ -84,7 +84,8 @@ use_files(SSL_CTX *ctx, const struct config *c, struct err *err)
 	if (code != ERR_NONE)
 		return code;
 	if (SSL_CTX_check_private_key(ctx) != 1)
-		return fail(err, "SSLPrivateKeyFile does not fit",
+		return fail(err, "SSLPrivateKeyFile does not match the "
+		    "certificate",
 		    c->ssl_cert_file);
 	return ERR_NONE;
 }

@@ -129,7 +129,7 @@ fail(struct conn *c)
 	    errnum == CR_NET_PACKET_TOO_LARGE || errnum == 1153)
 		o->code = ERR_MALFORMED;
 	snprintf(o->text, sizeof o->text, "%.400s",
-	    errnum != 0 ? mysql_error(c->m) : "the connection broke");
+	    errnum != 0 ? mysql_error(c->m) : "the connection was lost");
 	return finish(c);
 }
 
@@ -273,7 +273,7 @@ take_answer(struct conn *c)
 		return fail(c);
 	if (++c->results > CONN_RESULTS_MAX)
 		return give_up(c, ERR_MALFORMED,
-		    "the server sends more results than there are statements");
+		    "the server sent more result sets than expected");
 	if (mysql_field_count(c->m) == 0) {
 		rows_put_ok(&c->rows);
 		return next_result(c);
@@ -283,7 +283,7 @@ take_answer(struct conn *c)
 		return fail(c);
 	if (!begin_result(c))
 		return give_up(c, ERR_MALFORMED,
-		    "the server sends too many columns");
+		    "the server sent too many columns");
 	return fetch(c);
 }
 
@@ -294,7 +294,7 @@ take_row(struct conn *c)
 		return fetch(c);
 	if (c->row != NULL)
 		return give_up(c, ERR_MALFORMED,
-		    "the server sends more than a reply may hold");
+		    "the result from the server is too large");
 	if (mysql_errno(c->m) != 0)
 		return fail(c);
 	rows_end(&c->rows, c->mark, c->row_count);

@@ -219,7 +219,7 @@ set_outcome(struct connect_outcome *out, MYSQL *m,
 		    AUTH_PLUGINS);
 	else
 		snprintf(out->text, sizeof out->text, "%s%.300s",
-		    out->code == ERR_TIMEOUT ? "time over: " : "",
+		    out->code == ERR_TIMEOUT ? "i/o timeout: " : "",
 		    mysql_error(m));
 	if (out->errnum == CR_SSL_CONNECTION_ERROR && o->verify &&
 	    strstr(out->text, "certificate") != NULL)
@@ -352,8 +352,8 @@ try_once(const struct connect_options *o, bool tls,
 	if (lacks_tls) {
 		out->code = ERR_DENIED;
 		snprintf(out->text, sizeof out->text,
-		    "the server does not offer TLS, which it needed before "
-		    "or the configuration asks for");
+		    "the server does not support TLS, which is configured or was "
+		    "required earlier");
 		mysql_close(m);
 		return NULL;
 	}

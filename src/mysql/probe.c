@@ -115,7 +115,7 @@ take_results(struct probe *p, struct bin reply)
 		done++;
 	}
 	if (!rows_ok(&r))
-		probe_fail(p, ERR_MALFORMED, "the reply cannot be read");
+		probe_fail(p, ERR_MALFORMED, "the response is malformed");
 	return done;
 }
 
@@ -140,7 +140,8 @@ describe(const struct probe *p, unsigned s, const struct probe_reply *r,
 
 	if (is_denied(r->errnum) && info->grant >= 0)
 		snprintf(out, ERR_TEXT_MAX,
-		    "%s: denied (error %u), %s %u.%u needs GRANT %s", info->name,
+		    "%s: access denied (error %u). On %s %u.%u, run GRANT %s",
+		    info->name,
 		    r->errnum, flavour_name(p->memory->dialect.flavour),
 		    p->memory->dialect.version.major,
 		    p->memory->dialect.version.minor,
@@ -295,7 +296,7 @@ probe_take(struct probe *p, const struct probe_reply *r)
 	if (r->stale) {
 		p->memory->generation = r->generation;
 		restart(p, ERR_UNREACHABLE,
-		    "the connection was lost again and again");
+		    "the connection was lost repeatedly");
 		return;
 	}
 	if (r->code != ERR_NONE && r->code != ERR_SERVER) {
@@ -323,7 +324,8 @@ probe_take(struct probe *p, const struct probe_reply *r)
 	if (r->code == ERR_SERVER && p->batch > 0)
 		take_error(p, r);
 	else if (p->batch > 0)
-		probe_fail(p, ERR_MALFORMED, "fewer results than statements");
+		probe_fail(p, ERR_MALFORMED,
+		    "the server sent fewer result sets than expected");
 	if (p->phase != PROBE_OVER && p->err.code == ERR_NONE && p->sent)
 		next_step(p);
 	if (whole)

@@ -400,8 +400,8 @@ read_process_list(struct probe *p, struct rows *r)
 		probe_found(p, FOUND_REPLICA, host, p->asked.port, user);
 	}
 	if (n == 0 && !p->memory->process_right && !p->memory->lists_replicas)
-		probe_note(p, "the process list shows no replica, and %s is not "
-		    "granted to this user",
+		probe_note(p, "the process list shows no replicas, because the "
+		    "topology account lacks %s",
 		    dialect_grant(&p->memory->dialect, GRANT_PROCESS_LIST));
 }
 
@@ -455,8 +455,8 @@ read_group(struct probe *p, struct rows *r)
 			return;
 		}
 		if (!text_is_true(p->seen.single_primary)) {
-			probe_note(p, "group replication with several "
-			    "primaries is not supported");
+			probe_note(p, "Group Replication in multi-primary mode "
+			    "is not supported");
 			return;
 		}
 		if (m.host[0] != '\0' && m.port > 0)
@@ -539,7 +539,7 @@ take_priority(struct probe *p, const char *value)
 
 	if (value != NULL && (!whole_number(value, &v) || v < 0)) {
 		probe_note(p, "DetectSemiSyncEnforcedQuery: \"%.40s\" is not a "
-		    "number from 0 on", value);
+		    "non-negative number", value);
 		return;
 	}
 	p->seen.in.semi_sync_priority = (uint64_t)v;

@@ -244,7 +244,7 @@ const struct statement_info statement_info[STATEMENTS] = {
 	    want_always, text_replica_status, read_replica_status },
 	[ASK_STATUS] = { "status", 0, WORD_STATUS, -1,
 	    want_of_server, text_status, read_status },
-	[ASK_OWN_POSITION] = { "own binary log position", 0,
+	[ASK_OWN_POSITION] = { "binary log position", 0,
 	    WORD_OWN_POSITION, GRANT_OWN_POSITION,
 	    want_own_position, text_own_position, read_own_position },
 	[ASK_LIST_REPLICAS] = { "list of replicas", 0,

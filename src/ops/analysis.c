@@ -109,9 +109,10 @@ say_vacant(struct op_call *c, const struct analysis_entry *e)
 	key[1] = r->primary;
 	world_board_open(&b, op_ctx(c), key, 2);
 	if (vacancy_find(&v, &b.world, key[0], &c->arena))
-		text = arena_printf(&c->arena, "%s took its place, and is lost: "
-		    "%s; should that never come back: %s", key_text(key[1], name),
-		    v.code == ERR_NONE ? "it takes its place again in a moment" :
+		text = arena_printf(&c->arena, "its successor %s is unreachable: "
+		    "%s. If the successor is permanently lost, run %s",
+		    key_text(key[1], name),
+		    v.code == ERR_NONE ? "failback is about to start" :
 					 v.why, v.cure);
 	world_board_close(&b);
 	return text;

@@ -217,7 +217,8 @@ op_run_cluster_lag(struct op_call *c)
 		return;
 	n = choose_osc(c, snap, chosen);
 	if (n == 0) {
-		reply_error(c, "No replicas to tell the lag of %s", snap->name);
+		reply_error(c, "Cluster %s has no replicas that report their lag",
+		    snap->name);
 		return;
 	}
 	for (size_t i = 0; i < n; i++) {
@@ -239,7 +240,7 @@ on_alias_set(struct op_call *c, const struct msg *m)
 		return;
 	reply_done(c, "Alias of cluster %s is now %s",
 	    op_arg(c, "clusterName"),
-	    op_arg(c, "alias") != NULL ? op_arg(c, "alias") : "its own again");
+	    op_arg(c, "alias") != NULL ? op_arg(c, "alias") : "the default alias");
 }
 
 void

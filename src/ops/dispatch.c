@@ -263,7 +263,7 @@ on_refused(struct op_call *c, uint16_t type, const struct msg *m)
 	if (sys_why(m) == REFUSED_BUSY)
 		reply_busy(c, msg_name(type));
 	else
-		reply_error(c, "%s: this node is stopping", msg_name(type));
+		reply_error(c, "%s: this node is shutting down", msg_name(type));
 }
 
 void

@@ -121,7 +121,7 @@ judge(void *arg, enum analysis_code code, struct judgement *j)
 	if (o->failure.an == NULL) {
 		*j = (struct judgement){ .first = GATE_CONFIRMED };
 		j->gate[GATE_CONFIRMED] = (struct gate_state){ .counts = true,
-			.why = "the cluster was not analysed yet" };
+			.why = "the cluster has not been analyzed yet" };
 		return false;
 	}
 	open = failure_judge(&o->failure, op_ctx(o->call), code, false, j);

@@ -84,7 +84,7 @@ on_unresolve(struct op_call *c, const struct msg *m)
 	struct key key = order_key(c);
 
 	if (!order_failed(c, m, NULL))
-		order_key_done(c, "Virtual name of %s:%u noted", key.host,
+		order_key_done(c, "Virtual host name of %s:%u registered", key.host,
 		    key.port);
 }
 

@@ -56,7 +56,7 @@ raw(struct op_call *c, const char *what, int64_t least)
 
 	if (seconds < least)
 		reply_error(c, "Unable to determine the time span: %s is not a "
-		    "number of seconds, from %d on", op_arg(c, "seconds"),
+		    "number of seconds of at least %d", op_arg(c, "seconds"),
 		    (int)least);
 	else
 		ask(c, what, seconds);

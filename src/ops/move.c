@@ -148,7 +148,7 @@ go_on(struct op_call *c)
 	if (op_dry_run(c))
 		op_plan_show(c, &v->r);
 	else if (op_app(c)->noop)
-		reply_error(c, "noop: %s is not carried out", c->op->name);
+		reply_error(c, "%s is refused because of -noop", c->op->name);
 	else
 		carry_out(c, v);
 }

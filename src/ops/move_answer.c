@@ -57,7 +57,8 @@ add_error(struct sum *s, const struct move_track *t)
 	if (strncmp(t->why, name, len) != 0 ||
 	    strchr(": ", t->why[len]) == NULL)
 		buf_printf(&s->errors, "%s: ", name);
-	buf_printf(&s->errors, "%s%s%s", t->why, *t->left != '\0' ? ", and "
+	buf_printf(&s->errors, "%s%s%s", t->why, *t->left != '\0' ?
+	    ". Not rolled back: "
 	    : "", t->left);
 }
 
@@ -104,7 +105,7 @@ add_key(struct buf *b, struct key key)
 {
 	char text[KEY_TEXT_MAX];
 
-	buf_str(b, key_is_none(key) ? "nobody" : key_text(key, text));
+	buf_str(b, key_is_none(key) ? "(none)" : key_text(key, text));
 }
 
 static void

@@ -50,14 +50,14 @@ manual_row(struct buf *b, const struct op *op)
 	}
 	buf_printf(b, "        %s.\n", op->help);
 	if (op->flags & OP_WRITE)
-		buf_str(b, "        Needs authorisation.\n");
+		buf_str(b, "        Requires write access.\n");
 	if (op->flags & OP_PLAN)
-		buf_str(b, "        ?dry-run=true shows its plan, and does "
-		    "nothing.\n");
+		buf_str(b, "        ?dry-run=true returns the plan without "
+		    "running it.\n");
 	if (!(op->flags & OP_SAFE))
-		buf_str(b, "        Changes something: not by HEAD.\n");
+		buf_str(b, "        Makes changes; HEAD is refused.\n");
 	if (op_is_forwarded(op))
-		buf_str(b, "        Answered by the leader.\n");
+		buf_str(b, "        Forwarded to the leader.\n");
 }
 
 void

@@ -83,7 +83,7 @@ op_run_cancel_operation(struct op_call *c)
 	n = id != NULL ? strtoul(id, &end, 10) : 0;
 	if (id == NULL || *id < '0' || *id > '9' || *end != '\0' ||
 	    errno != 0 || n > UINT32_MAX) {
-		reply_error(c, "Not an operation: %s", id != NULL ? id : "");
+		reply_error(c, "Invalid operation id: %s", id != NULL ? id : "");
 		return;
 	}
 	op_ask(c, op_app(c)->moves, move_cancel, OP_LIMIT, on_cancelled,

@@ -76,7 +76,7 @@ not_attempted(struct op_call *c, const struct recover *v,
 		return;
 	}
 	view_key_json(reply_bad(c, "Recovery not attempted: %s",
-	    error_of(ran, "nothing is wrong")), v->failed);
+	    error_of(ran, "no failure is detected")), v->failed);
 	reply_end(c);
 }
 
@@ -121,7 +121,7 @@ on_replaced(struct op_call *c, const struct msg *m)
 	else if (!key_is_none(v->target) && !key_eq(v->target, chosen))
 		w = reply_bad(c, "%s:%u was promoted instead of %s:%u: %s",
 		    chosen.host, chosen.port, v->target.host, v->target.port,
-		    error_of(ran, "it was fitter"));
+		    error_of(ran, "it was the better candidate"));
 	else
 		w = begin_fine(c, ran, graceful ?
 		    "graceful-master-takeover: successor promoted" :
@@ -195,7 +195,7 @@ go_on(struct op_call *c, const struct recover *v, op_answer_fn *fn)
 	if (op_dry_run(c))
 		dry_run(c, v);
 	else if (op_app(c)->noop)
-		reply_error(c, "noop: %s is not carried out", c->op->name);
+		reply_error(c, "%s is refused because of -noop", c->op->name);
 	else
 		op_ask(c, op_app(c)->recoveries, recover_run, MOVE_LIMIT, fn,
 		    .command = c->op->name, .cluster = v->cluster,
@@ -301,7 +301,7 @@ void
 op_run_rejoin(struct op_call *c)
 {
 	static const struct move_form form = { "rejoin", DETAILS_SERVER,
-		"{i} follows {d}" };
+		"{i} replicates from {d}" };
 	const struct control_cluster_record *r;
 	struct key key, now = KEY_NONE;
 
@@ -313,6 +313,7 @@ op_run_rejoin(struct op_call *c)
 	if (op_arg(c, "belowHost") != NULL || !key_is_none(now))
 		op_move_begin(c, &form, now);
 	else
-		reply_error(c, "No recovery has replaced or lost %s:%u: "
-		    "name the primary that it is to follow", key.host, key.port);
+		reply_error(c, "%s:%u was not replaced or lost in a recovery. "
+		    "Name the primary that it should replicate from",
+		    key.host, key.port);
 }

@@ -231,17 +231,17 @@ on_grab(struct op_call *c, const struct msg *m)
 		reply_error(c, "%s", a->error);
 	else
 		reply_done(c, "%s", *a->text != '\0' ? a->text :
-		    "This node is the active one");
+		    "This is the active node");
 }
 
 void
 op_run_grab_election(struct op_call *c)
 {
 	if (addr_is_none(op_app(c)->consensus))
-		reply_done(c, "This node is the active one");
+		reply_done(c, "This is the active node");
 	else if (in_raft_group(op_app(c)))
-		reply_error(c, "grab-election is not supported in a raft "
-		    "group: see raft-yield");
+		reply_error(c, "grab-election is not supported in a raft group. "
+		    "Use raft-yield");
 	else
 		op_ask(c, op_app(c)->consensus, raft_ask, DUR_S(10), on_grab,
 		    .what = "grab", .text = "");

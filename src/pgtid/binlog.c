@@ -135,7 +135,7 @@ next_list(struct log_reader *r)
 static void
 fail(struct log_reader *r, enum err_code code, const char *why)
 {
-	err_set(&r->err, code, "%s: reading %.200s: %.200s", r->name,
+	err_set(&r->err, code, "%s: cannot read %.200s: %.200s", r->name,
 	    r->next.at.file, why);
 	stop(r, LOG_FAILED);
 }
@@ -186,7 +186,8 @@ log_feed(struct log_reader *r, const struct pgtid_reply *reply)
 	    r->reply.len });
 	if (!next_list(r) || !find_columns(r)
 	    || r->rows.rows_left > r->asked) {
-		fail(r, ERR_MALFORMED, "the answer is not a list of events");
+		fail(r, ERR_MALFORMED, "the response is not a list of binary log "
+		    "events");
 		return;
 	}
 	r->got = (unsigned)r->rows.rows_left;
@@ -256,12 +257,12 @@ log_next(struct log_reader *r, struct log_event *e)
 	if (r->state == LOG_UNREAD) {
 		if (is_plain(r->next.at.file) && is_plain(r->channel))
 			return LOG_ASK;
-		fail(r, ERR_INVALID, "the name has a quote in it");
+		fail(r, ERR_INVALID, "the file name contains a quote");
 		return LOG_FAILED;
 	}
 	if (r->rows.rows_left > 0) {
 		if (!rows_next(&r->rows) || !read_event(r, e)) {
-			fail(r, ERR_MALFORMED, "a row that is no event");
+			fail(r, ERR_MALFORMED, "the response has a malformed row");
 			return LOG_FAILED;
 		}
 		r->before = r->next;

@@ -229,11 +229,11 @@ in_bounds(struct pgtid *s)
 {
 	if (mono_sub(s->now, s->began).us >= s->r.limit.us)
 		search_fail(s, ERR_TIMEOUT,
-		    "no end after %" PRId64 " seconds: %s",
+		    "the search timed out after %" PRId64 " seconds: %s",
 		    s->r.limit.us / 1000000, pgtid_progress(s));
 	else if (s->cost.bytes > PGTID_BYTES_MAX
 	    || s->cost.files > PGTID_FILES_MAX)
-		search_fail(s, ERR_BUSY, "more than a search may read: %s",
+		search_fail(s, ERR_BUSY, "the search exceeded its read limit: %s",
 		    pgtid_progress(s));
 	return !s->ended;
 }
@@ -335,8 +335,8 @@ pgtid_progress(struct pgtid *s)
 	if (r->next.at.file == NULL)
 		return "nothing read yet";
 	snprintf(s->progress, sizeof s->progress,
-	    "reading %.100s's %.60s: %" PRIu64 " events of %" PRIu64
-	    " logs in %" PRIu64 " answers", r->name, r->next.at.file,
+	    "on %.100s in %.60s, after %" PRIu64 " events in %" PRIu64 " files "
+	    "and %" PRIu64 " queries", r->name, r->next.at.file,
 	    s->cost.events, s->cost.files, s->cost.queries);
 	return s->progress;
 }

@@ -57,9 +57,10 @@ begin(struct pgtid *s)
 
 	x->begun = true;
 	if (!a->log_bin || coord_is_none(&a->self_coord))
-		return search_fail(s, ERR_INVALID, "%s has no binary log", name);
+		return search_fail(s, ERR_INVALID,
+		    "binary logging is disabled on %s", name);
 	if (gtid_set_parse(&x->left, s->r.text, &s->err) != ERR_NONE)
-		return search_fail(s, ERR_INVALID, "%s: not a GTID set: %.300s",
+		return search_fail(s, ERR_INVALID, "%s: invalid GTID set: %.300s",
 		    name, s->r.text);
 	if (gtid_set_is_empty(&x->left))
 		return search_fail(s, ERR_NOT_FOUND,
@@ -73,7 +74,7 @@ begin(struct pgtid *s)
 	gtid_set_fini(&gone);
 	if (some)
 		return search_fail(s, ERR_NOT_FOUND,
-		    "%s: some of the errant transactions are purged", name);
+		    "%s: some of the errant transactions have been purged", name);
 	x->file = a->self_coord;
 	x->file.pos = 0;
 	open_file(s);
@@ -106,7 +107,8 @@ saw_set(struct pgtid *s, const char *text)
 	if (coord_previous_file(&x->file, &x->file, &s->arena, NULL)
 	    != ERR_NONE)
 		return search_fail(s, ERR_NOT_FOUND,
-		    "%s: not all of the errant transactions are in its logs",
+		    "%s: some of the errant transactions are not in its binary "
+		    "logs",
 		    s->log[PGTID_A].name);
 	open_file(s);
 	return TURN_WAIT;

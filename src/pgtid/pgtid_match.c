@@ -125,7 +125,7 @@ more_advanced(struct pgtid *s)
 
 	at.pos = s->a_event.pos;
 	return search_fail(s, ERR_INVALID,
-	    "%s is more advanced than %s: its event at %.150s is not there",
+	    "%s is more advanced than %s, which lacks the event at %.150s",
 	    s->log[PGTID_A].name, s->log[PGTID_B].name,
 	    coord_text(&at, text));
 }
@@ -206,15 +206,15 @@ a_ended(struct pgtid *s)
 {
 	if (s->result.matched == 0)
 		return search_fail(s, ERR_INVALID,
-		    "%s: nothing to compare behind %.300s",
+		    "%s: no events to compare after %.300s",
 		    s->log[PGTID_A].name, s->marker.name);
 	if (s->trx != TRX_NONE && s->r.goal == PGTID_MATCH)
 		return search_fail(s, ERR_INVALID,
-		    "%s: its log ends inside of a transaction",
+		    "%s: the log ends inside a transaction",
 		    s->log[PGTID_A].name);
 	if (s->result.found.pos <= 0)
 		return search_fail(s, ERR_INVALID,
-		    "%s does not say where its last event ends",
+		    "%s does not report the end position of its last event",
 		    s->log[PGTID_B].name);
 	return TURN_OVER;
 }

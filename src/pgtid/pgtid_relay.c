@@ -56,7 +56,7 @@ not_there(struct pgtid *s)
 	char text[COORD_TEXT_MAX];
 
 	return search_fail(s, ERR_NOT_FOUND,
-	    "%s has no event in its relay logs that is %s's at %.200s",
+	    "the relay logs of %s do not contain the event of %s at %.200s",
 	    s->log[PGTID_B].name, s->log[PGTID_A].name,
 	    coord_text(&s->result.at, text));
 }

@@ -93,7 +93,8 @@ place_of_past(struct pgtid *s, struct coord *out)
 static enum turn
 not_there(struct pgtid *s, const char *why)
 {
-	return search_fail(s, ERR_NOT_FOUND, "%s: %.200s is not in its logs: %s",
+	return search_fail(s, ERR_NOT_FOUND,
+	    "%s: %.200s was not found in its logs: %s",
 	    s->log[side_of(s)].name, s->find.want, why);
 }
 
@@ -108,10 +109,10 @@ among_oldest(struct pgtid *s)
 	if (f->hi.pos > FIRST_POS)
 		at.pos = FIRST_POS;
 	else if (apart <= 1)
-		return not_there(s, "they begin after it");
+		return not_there(s, "the oldest log begins after that entry");
 	else if (coord_earlier_file(&at, &f->hi, apart / 2, &s->arena, NULL)
 	    != ERR_NONE)
-		return not_there(s, "there is none before");
+		return not_there(s, "there is no earlier entry");
 	open_place(s, FIND_LOOK, &at, 0);
 	return TURN_WAIT;
 }
@@ -149,7 +150,7 @@ look_elsewhere(struct pgtid *s)
 		return between(s);
 	if (!place_of_past(s, &at) && !file_before(s, f->back, &at)) {
 		if (f->back == 1)
-			return not_there(s, "there is no file before");
+			return not_there(s, "there is no earlier file");
 		f->back = 1;
 		return look_elsewhere(s);
 	}
@@ -287,7 +288,8 @@ at_end(struct pgtid *s)
 	/* On in the next file, for a little: see above. */
 	if (coord_next_file(&f->at, &s->log[side_of(s)].next.at, &s->arena,
 	    NULL) != ERR_NONE)
-		return not_there(s, "nor behind its place");
+		return not_there(s, "the entry does not follow its expected "
+		    "position either");
 	log_open(&s->log[side_of(s)], &f->at, 0);
 	return TURN_WAIT;
 }
@@ -309,7 +311,8 @@ no_file(struct pgtid *s)
 	struct find_search *f = &s->find;
 
 	if (f->state == FIND_SCAN)
-		return not_there(s, "nor behind its place");
+		return not_there(s, "the entry does not follow its expected "
+		    "position either");
 	if (f->at.pos != FIRST_POS)
 		return look_elsewhere(s); /* a place of the past, purged */
 	if (f->state != FIND_LOOK || same_file(&f->at, &f->hi))
@@ -331,7 +334,8 @@ saw_event(struct pgtid *s, const struct log_event *e)
 	    && e->pos >= f->hi.pos)
 		return at_end(s);
 	if (f->state == FIND_SCAN && f->looked > DISORDER_EVENTS)
-		return not_there(s, "nor behind its place");
+		return not_there(s, "the entry does not follow its expected "
+		    "position either");
 	if (is_wanted(s, e, marker))
 		return found(s, e);
 	return marker ? saw_marker(s) : TURN_WAIT;
@@ -378,7 +382,8 @@ begin(struct pgtid *s, const char *want)
 	const struct coord *end = &s->in[side_of(s)].self_coord;
 
 	if (!s->in[side_of(s)].log_bin || coord_is_none(end))
-		return search_fail(s, ERR_INVALID, "%s has no binary log",
+		return search_fail(s, ERR_INVALID,
+		    "binary logging is disabled on %s",
 		    s->log[side_of(s)].name);
 	f->want = want;
 	f->ordered = s->rule.hint[0] != '\0'
@@ -410,7 +415,8 @@ find_text(struct pgtid *s)
 		struct buf *b = &s->text[PGTID_A];
 
 		if (s->r.text[0] == '\0')
-			return search_fail(s, ERR_INVALID, "no text to find");
+			return search_fail(s, ERR_INVALID,
+			    "the search text is empty");
 		buf_reset(b);
 		event_normalise(s->r.text, b);
 		f->text = arena_strdup(&s->arena, buf_text(b));

@@ -102,7 +102,8 @@ make_known(struct making *m, struct key k, const struct member **out)
 	*out = world_find(m->w, k);
 	if (*out != NULL)
 		return ERR_NONE;
-	return err_set(m->err, ERR_NOT_FOUND, "%s is not known",
+	return err_set(m->err, ERR_NOT_FOUND,
+	    "%s is not in the inventory. Run discover first",
 	    key_text(k, text));
 }
 
@@ -115,7 +116,8 @@ make_seen(struct making *m, struct key k, const struct member **out)
 	if (code != ERR_NONE || (*out)->health.last_seen.us != 0)
 		return code;
 	why = (*out)->health.error;
-	return err_set(m->err, ERR_UNREACHABLE, "%s was never reached%s%.300s",
+	return err_set(m->err, ERR_UNREACHABLE,
+	    "orchestrator has never connected to %s%s%.300s",
 	    make_name(m, k), why != NULL && *why != '\0' ? ": " : "",
 	    why != NULL ? why : "");
 }
@@ -131,15 +133,15 @@ make_fresh(struct making *m, struct key k, const struct member **out)
 	h = &(*out)->health;
 	if (!note_is_valid(h))
 		return err_set(m->err, ERR_UNREACHABLE,
-		    "%s cannot be reached%s%.300s", make_name(m, k),
+		    "%s is unreachable%s%.300s", make_name(m, k),
 		    h->error != NULL && *h->error != '\0' ? ": " : "",
 		    h->error != NULL ? h->error : "");
 	if (world_hangs(m->w, *out))
-		return err_set(m->err, ERR_BUSY, "%s has not answered for "
-		    "%lld s", make_name(m, k), (long long)(wall_sub(m->w->now,
+		return err_set(m->err, ERR_BUSY, "%s has not responded for %lld s",
+		    make_name(m, k), (long long)(wall_sub(m->w->now,
 			h->last_attempted).us / 1000000));
-	return err_set(m->err, ERR_BUSY, "%s was last looked at %lld s ago: "
-	    "too long to decide by", make_name(m, k),
+	return err_set(m->err, ERR_BUSY, "the status of %s is out of date: it "
+	    "was last checked %lld s ago", make_name(m, k),
 	    (long long)(wall_sub(m->w->now, h->last_checked).us / 1000000));
 }
 
@@ -150,7 +152,7 @@ one_channel(struct making *m, const struct member *a)
 	if (a->in->channels <= 1)
 		return ERR_NONE;
 	return err_set(m->err, ERR_UNSUPPORTED, "%s has %llu replication "
-	    "channels: only servers with one can be changed",
+	    "channels, and this operation supports only one",
 	    make_name(m, a->in->key), (unsigned long long)a->in->channels);
 }
 
@@ -165,7 +167,7 @@ make_replica(struct making *m, struct key k, const struct member **out)
 	in = (*out)->in;
 	if (!instance_is_replica(in))
 		return err_set(m->err, ERR_INVALID,
-		    "%s replicates from nobody", make_name(m, k));
+		    "%s is not a replica", make_name(m, k));
 	return one_channel(m, *out);
 }
 
@@ -187,13 +189,14 @@ make_source_of(struct making *m, const struct member *a,
 
 	if (key_is_detached(k))
 		return err_set(m->err, ERR_INVALID, "%s is detached from its "
-		    "source (%s): reattach it first", make_name(m, a->in->key),
+		    "source (%s). Run reattach-replica first",
+		    make_name(m, a->in->key),
 		    make_name(m, k));
 	*out = world_find(m->w, k);
 	if (*out != NULL)
 		return ERR_NONE;
-	return err_set(m->err, ERR_NOT_FOUND, "%s, the source of %s, is not "
-	    "known", make_name(m, k), make_name(m, a->in->key));
+	return err_set(m->err, ERR_NOT_FOUND, "%s, the source of %s, is not in "
+	    "the inventory", make_name(m, k), make_name(m, a->in->key));
 }
 
 enum err_code
@@ -251,8 +254,8 @@ make_no_ring(struct making *m, const struct member *a, const struct member *b)
 		return err_set(m->err, ERR_INVALID,
 		    "%s cannot replicate from itself",
 		    make_name(m, a->in->key));
-	return err_set(m->err, ERR_INVALID, "%s stands below %s: they would "
-	    "replicate from each other", make_name(m, b->in->key),
+	return err_set(m->err, ERR_INVALID, "%s is downstream of %s: the move "
+	    "would create circular replication", make_name(m, b->in->key),
 	    make_name(m, a->in->key));
 }
 
@@ -364,6 +367,6 @@ make_restore(struct making *m, unsigned server, bool moved)
 {
 	make_step(m, (struct step){ .verb = DO_RESTORE, .server = server,
 		.to = PLAN_NOBODY, .last_resort = !moved,
-		.why = moved ? "only when it follows is it known that it can" :
-			       "nothing else of it was changed" });
+		.why = moved ? "check that it connects to the new source" :
+			       "nothing else was changed" });
 }

@@ -35,7 +35,7 @@ compile(struct regex *re, const char *pattern, struct err *err)
 	if (re->code == NULL) {
 		pcre2_get_error_message(num, why, sizeof why);
 		return err_set(err, ERR_INVALID,
-		    "the pattern %.100s: %s at character %zu", pattern,
+		    "invalid pattern %.100s: %s at character %zu", pattern,
 		    (const char *)why, (size_t)where);
 	}
 	re->limits = pcre2_match_context_create(NULL);

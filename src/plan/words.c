@@ -19,62 +19,64 @@ static const struct {
 	const char *does;
 	const char *undo; /* NULL: nothing to undo */
 } phrases[VERBS] = {
-	[DO_READ] = { "look at it", NULL },
-	[DO_STOP] = { "stop replication", "its threads as they were" },
-	[DO_STOP_RECEIVER] = { "stop its receiver",
-	    "its threads as they were" },
-	[DO_STOP_APPLIER] = { "stop its applier", "its threads as they were" },
-	[DO_STOP_NICELY] = { "stop replication when all that was received is"
-	    " applied", "its threads as they were" },
-	[DO_START] = { "start replication", "its threads as they were" },
-	[DO_START_RECEIVER] = { "start its receiver",
-	    "its threads as they were" },
-	[DO_START_APPLIER] = { "start its applier",
-	    "its threads as they were" },
-	[DO_RESTORE] = { "its replication threads as they were found", NULL },
-	[DO_START_UNTIL] = { "apply until a place, and stop there",
-	    "its threads as they were; what was applied stays" },
-	[DO_WAIT_FOR] = { "wait until it has executed what % has", NULL },
-	[DO_WAIT_ACKS] = { "wait until it has enough semi-sync replicas", NULL },
+	[DO_READ] = { "read the server status", NULL },
+	[DO_STOP] = { "stop replication", "restore the replication threads" },
+	[DO_STOP_RECEIVER] = { "stop the I/O thread",
+	    "restore the replication threads" },
+	[DO_STOP_APPLIER] = { "stop the SQL thread",
+	    "restore the replication threads" },
+	[DO_STOP_NICELY] = { "apply the relay log and stop replication",
+	    "restore the replication threads" },
+	[DO_START] = { "start replication", "restore the replication threads" },
+	[DO_START_RECEIVER] = { "start the I/O thread",
+	    "restore the replication threads" },
+	[DO_START_APPLIER] = { "start the SQL thread",
+	    "restore the replication threads" },
+	[DO_RESTORE] = { "restart replication if it was running", NULL },
+	[DO_START_UNTIL] = { "replicate until a position and stop",
+	    "restore the replication threads; applied transactions remain" },
+	[DO_WAIT_FOR] = { "wait until it has caught up with %", NULL },
+	[DO_WAIT_ACKS] = { "wait for semi-sync replicas", NULL },
 	[DO_CHANGE_SOURCE] = { "replicate from %",
-	    "the source that it had, at the place that it had" },
-	[DO_RESET_REPLICA] = { "forget its source",
-	    "none: the password is gone with it" },
-	[DO_DETACH] = { "make its source's name impossible",
-	    "the source's name" },
-	[DO_LOCK_OUT] = { "make its replication user impossible",
-	    "the user that it had" },
-	[DO_ATTACH] = { "give its source its name back",
-	    "the impossible name" },
-	[DO_DELAY] = { "delay replication", "the delay that it had" },
+	    "restore the previous source and position" },
+	[DO_RESET_REPLICA] = { "remove the replication configuration",
+	    "not possible, because the password is removed" },
+	[DO_DETACH] = { "detach from the source",
+	    "restore the source host name" },
+	[DO_LOCK_OUT] = { "disable the replication user",
+	    "restore the replication user" },
+	[DO_ATTACH] = { "reattach to the source",
+	    "detach again" },
+	[DO_DELAY] = { "delay replication", "restore the previous delay" },
 	[DO_SET_CREDENTIALS] = { "set the replication user and password",
-	    "none: the old password cannot be read" },
-	[DO_SKIP_QUERY] = { "skip the transaction that its applier fails on",
+	    "not possible, because the previous password cannot be read" },
+	[DO_SKIP_QUERY] = { "skip the transaction on which the SQL thread failed",
 	    "none" },
-	[DO_READ_ONLY] = { "make it read-only", "read_only as it was" },
-	[DO_FENCE] = { "end its clients and make it read-only, if it answers",
-	    "read_only as it was" },
-	[DO_SEMI_SYNC_COUNT] = { "change how many replicas a commit waits for",
-	    "the number that it had" },
-	[DO_WRITABLE] = { "make it writeable", "read_only as it was" },
-	[DO_SEMI_SYNC_SOURCE] = { "semi-sync as a source",
-	    "the switch as it was" },
-	[DO_SEMI_SYNC_REPLICA] = { "semi-sync as a replica",
-	    "the switch as it was" },
-	[DO_FLUSH_LOGS] = { "begin a new binary log", "none" },
+	[DO_READ_ONLY] = { "set read-only", "restore read_only" },
+	[DO_FENCE] = { "fence: disconnect clients and set read-only, if reachable",
+	    "restore read_only" },
+	[DO_SEMI_SYNC_COUNT] = { "set the semi-sync wait count",
+	    "restore the wait count" },
+	[DO_WRITABLE] = { "set writable", "restore read_only" },
+	[DO_SEMI_SYNC_SOURCE] = { "set semi-sync on the source side",
+	    "restore the setting" },
+	[DO_SEMI_SYNC_REPLICA] = { "set semi-sync on the replica side",
+	    "restore the setting" },
+	[DO_FLUSH_LOGS] = { "rotate the binary log", "none" },
 	[DO_PURGE_LOGS] = { "purge binary logs", "none" },
-	[DO_COMPARE] = { "has it transactions that % lacks?", NULL },
-	[DO_END_CLIENTS] = { "end the connections of clients",
-	    "none: they connect again" },
-	[DO_RELEASE_COMMITS] = { "log an event without effect, which is "
-	    "acknowledged with all before it", "none" },
-	[DO_KILL_QUERY] = { "end a query", "none" },
-	[DO_RESET_LOGS] = { "begin its binary logs and GTIDs anew",
-	    "none: what was begun is completed" },
-	[DO_INJECT_EMPTY] = { "empty transactions in place of missing ones",
+	[DO_COMPARE] = { "check for transactions that % lacks", NULL },
+	[DO_END_CLIENTS] = { "disconnect clients",
+	    "not needed, because clients reconnect" },
+	[DO_RELEASE_COMMITS] = { "log an empty event, whose acknowledgement "
+	    "releases the waiting commits", "none" },
+	[DO_KILL_QUERY] = { "kill a query", "none" },
+	[DO_RESET_LOGS] = { "reset the binary logs and GTID state",
+	    "not possible; the reset is completed instead" },
+	[DO_INJECT_EMPTY] = { "inject empty transactions",
 	    "none" },
-	[DO_MATCH] = { "find its place in the log of %, by Pseudo-GTID", NULL },
-	[DO_RUN_HOOK] = { "run the programs that are configured", "none" },
+	[DO_MATCH] = { "find its position in the binary log of % by Pseudo-GTID",
+	    NULL },
+	[DO_RUN_HOOK] = { "run hooks", "none" },
 };
 
 /* NULL: nothing is taken back. */
@@ -98,7 +100,7 @@ static const char *const need_texts[] = {
 static const char *
 name_of(const struct plan *p, unsigned server, char text[KEY_TEXT_MAX])
 {
-	return server == PLAN_NOBODY ? "nobody" :
+	return server == PLAN_NOBODY ? "(none)" :
 	    key_text(p->server[server].key, text);
 }
 
@@ -142,7 +144,7 @@ words_step(const struct plan *p, const struct step *s, struct buf *b)
 	if (s->verb == DO_SEMI_SYNC_SOURCE || s->verb == DO_SEMI_SYNC_REPLICA)
 		buf_str(b, s->number != 0 ? ": on" : ": off");
 	if (s->verb == DO_END_CLIENTS && s->number > 0)
-		buf_printf(b, " that write for more than %" PRId64 " s",
+		buf_printf(b, " with a write running for more than %" PRId64 " s",
 		    s->number);
 	if (s->verb == DO_SEMI_SYNC_COUNT)
 		buf_printf(b, ": %" PRId64, s->number);
@@ -232,15 +234,15 @@ add_place(const struct plan *p, const struct step *s, struct buf *b)
 {
 	char name[KEY_TEXT_MAX];
 	static const char *const text[] = {
-		[AT_OWN_OF] = "where the log of %s ends then",
-		[AT_EXECUTED_OF] = "where %s has executed to by then",
-		[AT_MATCHED_OF] = "where the search for %s ended",
+		[AT_OWN_OF] = "the end of the binary log of %s at that time",
+		[AT_EXECUTED_OF] = "the executed position of %s at that time",
+		[AT_MATCHED_OF] = "the position found for %s",
 	};
 
 	if (s->at.kind == AT_NONE || s->at.kind == AT_GIVEN ||
 	    s->verb == DO_WAIT_FOR)
 		return;
-	buf_str(b, "      place: ");
+	buf_str(b, "      position: ");
 	add_with(b, text[s->at.kind], "%s", name_of(p, s->at.server, name));
 	buf_chr(b, '\n');
 }
@@ -249,14 +251,14 @@ static void
 add_needs(const struct plan *p, const struct step *s, struct buf *b)
 {
 	char name[KEY_TEXT_MAX];
-	const char *before = "      only if ";
+	const char *before = "      requires: ";
 
 	for (unsigned n = 0; n < NEEDS; n++) {
 		if ((s->needs & (UINT64_C(1) << n)) == 0)
 			continue;
 		buf_str(b, before);
 		add_with(b, need_texts[n], "%s", name_of(p, s->to, name));
-		before = ", and ";
+		before = ", ";
 	}
 	if (before[0] == ',')
 		buf_chr(b, '\n');
@@ -282,10 +284,10 @@ add_step(const struct plan *p, size_t i, struct buf *b)
 	buf_fini(&sql);
 	add_place(p, s, b);
 	if (s->track == 0 && i >= p->no_return)
-		buf_str(b, i == p->no_return ? "      from here on nothing is "
-		    "taken back\n" : "");
+		buf_str(b, i == p->no_return ? "      point of no return: later "
+		    "steps are not rolled back\n" : "");
 	else if (undo_of(s) != NULL)
-		buf_printf(b, "      undo: %s\n", undo_of(s));
+		buf_printf(b, "      rollback: %s\n", undo_of(s));
 }
 
 void
@@ -295,7 +297,7 @@ plan_words(const struct plan *p, struct buf *out)
 
 	buf_printf(out, "%s\n", p->title);
 	if (p->method[0] != '\0')
-		buf_printf(out, "how: %s\n", p->method);
+		buf_printf(out, "method: %s\n", p->method);
 	for (size_t i = 0; i < p->warnings; i++)
 		buf_printf(out, "warning: %s\n", p->warning[i]);
 	for (size_t i = 0; i < p->steps; i++) {
@@ -303,25 +305,26 @@ plan_words(const struct plan *p, struct buf *out)
 		    (i == 0 || p->step[i - 1].track == 0);
 
 		if (first && p->side_by_side > 1)
-			buf_printf(out, "   up to %u servers side by side:\n",
+			buf_printf(out, "   on up to %u servers in parallel:\n",
 			    p->side_by_side);
 		add_step(p, i, out);
 	}
 	if (p->steps == 0)
-		buf_str(out, "   there is nothing to do\n");
+		buf_str(out, "   nothing to do\n");
 	if (p->stage != 0)
-		buf_str(out, "   the rest is decided when this is done\n");
+		buf_str(out, "   the remaining steps are planned after these "
+		    "have run\n");
 	for (size_t i = 0; i < p->left_outs; i++)
-		buf_printf(out, "left out: %s: %s\n",
+		buf_printf(out, "skipped: %s: %s\n",
 		    key_text(p->left_out[i].key, name), p->left_out[i].why);
 	for (size_t i = 0; i < p->losts; i++)
-		buf_printf(out, "lost: %s: %s\n",
+		buf_printf(out, "lost replica: %s: %s\n",
 		    key_text(p->lost[i].key, name), p->lost[i].why);
 	if (p->loss != NULL)
 		buf_printf(out, "lost transactions: %s\n",
 		    p->loss[0] != '\0' ? p->loss : "none known");
 	else if (p->loss_why[0] != '\0')
-		buf_printf(out, "lost transactions: not known: %s\n",
+		buf_printf(out, "lost transactions: unknown: %s\n",
 		    p->loss_why);
 }
 

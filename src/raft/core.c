@@ -285,17 +285,20 @@ raft_propose(struct raft *r, mono_t now, const void *data, size_t len,
 {
 	r->now = now;
 	if (r->role != RAFT_LEADER)
-		return err_set(err, ERR_UNSUPPORTED, "this node does not lead");
+		return err_set(err, ERR_UNSUPPORTED,
+		    "this node is not the raft leader");
 	if (len > RAFT_ENTRY_MAX)
 		return err_set(err, ERR_INVALID,
-		    "an entry has %d bytes at most, not %zu", RAFT_ENTRY_MAX,
+		    "a raft entry is limited to %d bytes, but has %zu",
+		    RAFT_ENTRY_MAX,
 		    len);
 	if (r->transfer_to != 0)
 		return err_set(err, ERR_BUSY,
-		    "leadership is being handed over");
+		    "a leadership transfer is in progress");
 	if (r->uncommitted + len > RAFT_UNCOMMITTED_MAX)
 		return err_set(err, ERR_BUSY,
-		    "%llu bytes wait for other nodes already",
+		    "%llu bytes are already waiting for replication to other "
+		    "raft nodes",
 		    (unsigned long long)r->uncommitted);
 	*index = raft_append_own(r, RAFT_DATA, data, len);
 	*term = r->term;
@@ -422,12 +425,13 @@ load_entries(struct raft *r, const struct raft_stored *s, struct err *err)
 			continue;
 		if (e->index != raft_log_last(&r->log) + 1)
 			return err_set(err, ERR_MALFORMED,
-			    "the log goes on at %llu after %llu",
+			    "the raft log has a gap: entry %llu follows entry %llu",
 			    (unsigned long long)e->index,
 			    (unsigned long long)raft_log_last(&r->log));
 		if (e->term < raft_log_last_term(&r->log) || e->term > s->term)
 			return err_set(err, ERR_MALFORMED,
-			    "entry %llu is of term %llu, between %llu and %llu",
+			    "raft entry %llu has term %llu, which is not between "
+			    "%llu and %llu",
 			    (unsigned long long)e->index,
 			    (unsigned long long)e->term,
 			    (unsigned long long)raft_log_last_term(&r->log),

@@ -152,7 +152,7 @@ raft_kept_unpack(struct raft_kept *k, struct bin bytes, struct err *err)
 	if (read_all(&c, k))
 		return ERR_NONE;
 	raft_kept_fini(k);
-	return err_set(err, ERR_MALFORMED, "not a write of the raft log");
+	return err_set(err, ERR_MALFORMED, "invalid raft log record");
 }
 
 void

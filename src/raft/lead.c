@@ -132,14 +132,15 @@ raft_read(struct raft *r, mono_t now, uint64_t serial, struct err *err)
 
 	r->now = now;
 	if (r->role != RAFT_LEADER)
-		return err_set(err, ERR_UNSUPPORTED, "this node does not lead");
+		return err_set(err, ERR_UNSUPPORTED,
+		    "this node is not the raft leader");
 	if (r->reads == RAFT_READS_MAX)
-		return err_set(err, ERR_BUSY, "%d reads wait already",
+		return err_set(err, ERR_BUSY, "%d reads are already waiting",
 		    RAFT_READS_MAX);
 	if (!RULE_HOLDS(READ_OWN_TERM,
 		raft_log_term(&r->log, r->commit, &term) && term == r->term))
 		return err_set(err, ERR_BUSY,
-		    "nothing of this term is committed yet");
+		    "the new leader has not committed an entry yet");
 	if (r->reads == r->reads_cap) {
 		r->reads_cap = r->reads_cap == 0 ? 16 : r->reads_cap * 2;
 		r->read = mem_resize(r->read, r->reads_cap, sizeof *r->read);
@@ -253,13 +254,14 @@ raft_transfer(struct raft *r, mono_t now, raft_id to, struct err *err)
 
 	r->now = now;
 	if (r->role != RAFT_LEADER)
-		return err_set(err, ERR_UNSUPPORTED, "this node does not lead");
+		return err_set(err, ERR_UNSUPPORTED,
+		    "this node is not the raft leader");
 	p = to == 0 ? furthest(r) : raft_peer_of(r, to);
 	if (p == NULL && to == 0)
 		return err_set(err, ERR_NOT_FOUND,
-		    "no other voter answers this leader");
+		    "no other voter is connected to the leader");
 	if (p == NULL || !raft_is_voter(r, p->id))
-		return err_set(err, ERR_NOT_FOUND, "no voter %016llx",
+		return err_set(err, ERR_NOT_FOUND, "node %016llx is not a voter",
 		    (unsigned long long)to);
 	r->transfer_to = p->id;
 	r->transfer_told = false;

@@ -147,17 +147,18 @@ may_change(const struct raft *r, struct err *err)
 	uint64_t term;
 
 	if (r->role != RAFT_LEADER)
-		return err_set(err, ERR_UNSUPPORTED, "this node does not lead");
+		return err_set(err, ERR_UNSUPPORTED,
+		    "this node is not the raft leader");
 	if (r->transfer_to != 0)
 		return err_set(err, ERR_BUSY,
-		    "leadership is being handed over");
+		    "a leadership transfer is in progress");
 	if (!RULE_HOLDS(ONE_CHANGE, r->members_index <= r->commit))
 		return err_set(err, ERR_BUSY,
-		    "the change of members before is not committed yet");
+		    "the previous membership change is not committed yet");
 	if (!RULE_HOLDS(CHANGE_AFTER_NOOP,
 		raft_log_term(&r->log, r->commit, &term) && term == r->term))
 		return err_set(err, ERR_BUSY,
-		    "nothing of this term is committed yet");
+		    "the new leader has not committed an entry yet");
 	return ERR_NONE;
 }
 
@@ -184,7 +185,7 @@ check_address(const char *address, struct err *err)
 	if (n > 0 && n < RAFT_ADDRESS_MAX)
 		return ERR_NONE;
 	return err_set(err, ERR_INVALID,
-	    "a member's address has 1 to %d bytes, not %zu",
+	    "a raft address must have 1 to %d bytes, not %zu",
 	    RAFT_ADDRESS_MAX - 1, n);
 }
 
@@ -203,10 +204,11 @@ raft_add(struct raft *r, mono_t now, raft_id id, const char *address,
 	if (code != ERR_NONE)
 		return code;
 	if (id == 0 || raft_members_find(&m, id) != NULL)
-		return err_set(err, ERR_EXISTS, "%s is a member already",
+		return err_set(err, ERR_EXISTS, "%s is already a member",
 		    address);
 	if (m.n == RAFT_MEMBERS_MAX)
-		return err_set(err, ERR_BUSY, "a group has %d members at most",
+		return err_set(err, ERR_BUSY,
+		    "a raft group is limited to %d members",
 		    RAFT_MEMBERS_MAX);
 	for (i = m.n; i > 0 && m.at[i - 1].id > id; i--)
 		m.at[i] = m.at[i - 1];
@@ -225,7 +227,7 @@ member_of(struct raft_members *m, raft_id id, struct err *err)
 	for (i = 0; i < m->n; i++)
 		if (m->at[i].id == id)
 			return &m->at[i];
-	err_set(err, ERR_NOT_FOUND, "no member %016llx",
+	err_set(err, ERR_NOT_FOUND, "node %016llx is not a member",
 	    (unsigned long long)id);
 	return NULL;
 }
@@ -278,7 +280,7 @@ raft_set_voter(struct raft *r, mono_t now, raft_id id, bool voter,
 	if (code != ERR_NONE)
 		return code;
 	if (at->voter == voter)
-		return err_set(err, ERR_EXISTS, "%s is a %s already",
+		return err_set(err, ERR_EXISTS, "%s is already a %s",
 		    at->address, voter ? "voter" : "learner");
 	if (voter && !is_near(r, id))
 		return err_set(err, ERR_BUSY, "%s has not caught up yet",
@@ -322,7 +324,8 @@ raft_move(struct raft *r, mono_t now, raft_id id, const char *address,
 	if (code != ERR_NONE)
 		return code;
 	if (strcmp(at->address, address) == 0)
-		return err_set(err, ERR_EXISTS, "%s is its address already",
+		return err_set(err, ERR_EXISTS,
+		    "the member already has the address %s",
 		    address);
 	memset(at->address, 0, sizeof at->address);
 	strcpy(at->address, address);

@@ -68,7 +68,7 @@ raft_members_unpack(struct raft_members *m, struct bin bytes, struct err *err)
 	if (raft_members_read(&c, m) && pcur_done(&c))
 		return ERR_NONE;
 	memset(m, 0, sizeof *m);
-	return err_set(err, ERR_MALFORMED, "not a list of raft members");
+	return err_set(err, ERR_MALFORMED, "invalid raft member list");
 }
 
 /* ---- messages ---- */
@@ -241,7 +241,7 @@ raft_message_unpack(struct raft_message *m, struct bin bytes, struct err *err)
 	if (message_read(&c, m))
 		return ERR_NONE;
 	raft_message_fini(m);
-	return err_set(err, ERR_MALFORMED, "not a raft message");
+	return err_set(err, ERR_MALFORMED, "invalid raft message");
 }
 
 void

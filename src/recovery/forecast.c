@@ -65,7 +65,8 @@ uncontrollable(const struct member *m, struct arena *a)
 
 	out->health.failures = 1;
 	out->health.error_code = ERR_DENIED;
-	out->health.error = arena_printf(a, "the topology account lacks %s",
+	out->health.error = arena_printf(a,
+	    "the topology account lacks %s",
 	    in->missing_rights);
 	return out;
 }
@@ -144,7 +145,7 @@ make_plan(struct forecast *f, const struct forecast_case *c)
 		f->refusal = why_denied(f, w);
 	else if (!f->planned)
 		f->refusal = arena_strdup(&f->arena, err.text[0] != '\0' ?
-		    err.text : "nobody is fit to take its place");
+		    err.text : "no replica is eligible for promotion");
 }
 
 /*
@@ -178,17 +179,17 @@ static const char *
 promise(const struct forecast *f, const struct instance *p)
 {
 	if (!p->semi_sync_source_enabled)
-		return "replication is asynchronous: what no replica received "
-		       "yet is lost";
+		return "asynchronous replication: transactions that no replica "
+		    "has received are lost in a failover";
 	if (!p->semi_sync_source_status ||
 	    p->semi_sync_source_clients < p->semi_sync_wait_count)
-		return "semi-sync is wanted but not in force: what no replica "
-		       "received yet is lost";
+		return "semi-sync is enabled but inactive: transactions that no "
+		    "replica has received are lost in a failover";
 	for (size_t i = 0; i < f->concerns; i++)
 		if (concern_breaks_promise(f->concern[i].what))
-			return "semi-sync: what was acknowledged is kept, but "
-			       "for the settings below";
-	return "semi-sync: what was acknowledged is kept";
+			return "semi-sync: acknowledged transactions are "
+			    "preserved, except for the risks below";
+	return "semi-sync: acknowledged transactions are preserved";
 }
 
 /* ---- the whole ---- */
@@ -218,8 +219,7 @@ forecast_make(struct forecast *f, const struct forecast_case *c)
 	open = c->judge(c->judge_arg, f->code, &f->judgement);
 	f->promise = promise(f, c->primary->in);
 	if (c->primary->in->group_name[0] != '\0') {
-		f->refusal = "the replication group replaces its primary by "
-			     "itself";
+		f->refusal = "Group Replication elects a new primary itself";
 		return;
 	}
 	make_plan(f, c);

@@ -90,13 +90,13 @@ look_reach(struct view *v)
 	const char *error = v->m->health.error;
 
 	if (!world_is_fresh(v->c->w, v->m))
-		ADD(v, UNREACHABLE, "", "it does not answer%s%s",
+		ADD(v, UNREACHABLE, "", "is unreachable%s%s",
 		    error != NULL && error[0] != '\0' ? ": " : "",
 		    error != NULL ? error : "");
 	if (v->in->missing_rights[0] != '\0')
 		ADD(v, PRIVILEGE, arena_printf(&v->f->arena,
 		    "GRANT %s ON *.* TO %s", v->in->missing_rights,
-		    v->c->account), "the topology account lacks %s",
+		    v->c->account), "does not grant %s to the topology account",
 		    v->in->missing_rights);
 }
 
@@ -112,7 +112,7 @@ look_ids(struct view *v)
 		    key_cmp(v->in->key, other->key) <= 0)
 			continue;
 		ADD(v, SERVER_ID, "SET GLOBAL server_id = ...",
-		    "it has server id %" PRIu64 ", as %s", v->in->server_id,
+		    "has server_id=%" PRIu64 ", like %s", v->in->server_id,
 		    key_text(other->key, text));
 		return;
 	}
@@ -125,9 +125,11 @@ look_place(struct view *v)
 	char lost[KEY_TEXT_MAX];
 
 	if (vacancy_find(&place, v->c->w, v->in->key, &v->f->arena))
-		ADD(v, VACANT, place.cure, "%s took its place, and is lost: %s",
+		ADD(v, VACANT, arena_printf(&v->f->arena, "if the successor is "
+		    "permanently lost, run %s", place.cure),
+		    "stays read-only, and its successor %s is unreachable: %s",
 		    key_text(place.lost, lost), place.code == ERR_NONE ?
-			"it takes its place again in a moment" : place.why);
+			"failback is about to start" : place.why);
 }
 
 static void
@@ -138,25 +140,29 @@ look_primary(struct view *v)
 
 	look_place(v);
 	if (in->log_bin && in->sync_binlog != 1)
-		ADD(v, LOG_SYNC, "sync_binlog = 1", "sync_binlog is %" PRIu64,
+		ADD(v, LOG_SYNC, "SET GLOBAL sync_binlog = 1", "has sync_binlog=%"
+		    PRIu64 " and can lose binlog events in a crash",
 		    in->sync_binlog);
 	if (!in->semi_sync_source_enabled)
 		return;
 	if (in->semi_sync_source_timeout_ms < (uint64_t)WAITS_FOR_EVER.us / 1000)
-		ADD(v, FALL_BACK, "a much longer timeout", "after %" PRIu64
-		    " ms without an acknowledgement it goes on without",
+		ADD(v, FALL_BACK, "set rpl_semi_sync_source_timeout to at least "
+		    "3600000",
+		    "falls back to asynchronous replication after %" PRIu64 " ms "
+		    "without an acknowledgement",
 		    in->semi_sync_source_timeout_ms);
 	if (!in->semi_sync_waits_alone)
-		ADD(v, FALL_BACK, "rpl_semi_sync_source_wait_no_replica = ON",
-		    "it goes on without when too few replicas are connected");
+		ADD(v, FALL_BACK, "set rpl_semi_sync_source_wait_no_replica=ON",
+		    "falls back to asynchronous replication when too few "
+		    "semi-sync replicas are connected");
 	for (size_t i = 0; i < v->c->members; i++)
 		left += v->c->member[i]->in->semi_sync_replica_enabled &&
 		    world_is_fresh(v->c->w, v->c->member[i]) &&
 		    !key_eq(v->c->member[i]->in->key, in->key);
 	if (left < in->semi_sync_wait_count + 1)
-		ADD(v, FEW_ACKS, "one more semi-sync replica", "its successor "
-		    "would wait for %" PRIu64 " of %" PRIu64 " semi-sync "
-		    "replicas", in->semi_sync_wait_count,
+		ADD(v, FEW_ACKS, "add a semi-sync replica",
+		    "has a wait count of %" PRIu64 ", and its successor would "
+		    "have %" PRIu64 " semi-sync replicas", in->semi_sync_wait_count,
 		    left > 0 ? left - 1 : 0);
 }
 
@@ -166,44 +172,48 @@ look_replica(struct view *v)
 	const struct instance *in = v->in;
 
 	if (!in->io_running || !in->sql_running)
-		ADD(v, STOPPED, "", "its %s does not run%s%s", in->io_running ?
-		    "applier" : "receiver", in->last_sql_error[0] != '\0' ?
+		ADD(v, STOPPED, "", "has a stopped %s thread%s%s", in->io_running ?
+		    "SQL" : "I/O", in->last_sql_error[0] != '\0' ?
 		    ": " : "", in->last_sql_error);
 	if (!in->log_bin || !in->log_replica_updates)
-		ADD(v, NO_LOG, in->log_bin ? "log_replica_updates = ON" :
-		    "log_bin", "%s is off", in->log_bin ?
+		ADD(v, NO_LOG, in->log_bin ? "set log_replica_updates=ON" :
+		    "enable log_bin", "has %s=OFF", in->log_bin ?
 		    "log_replica_updates" : "log_bin");
 	/* Transactions from another channel only look errant. */
 	if (in->gtid_errant[0] != '\0')
-		ADD(v, ERRANT, "gtid-errant-inject-empty, or "
-		    "gtid-errant-reset-master", "%.400s", in->gtid_errant);
+		ADD(v, ERRANT, "run gtid-errant-inject-empty or "
+		    "gtid-errant-reset-master",
+		    "has errant transactions: %.400s", in->gtid_errant);
 	if (in->offline_mode)
 		ADD(v, OFFLINE, "SET GLOBAL offline_mode = OFF",
-		    "offline_mode is ON");
+		    "has offline_mode=ON");
 	if (in->disabled_events > 0)
 		ADD(v, EVENTS, "ALTER EVENT ... ENABLE in PostMasterFailoverProcesses",
-		    "replication has disabled %" PRIu64 " scheduled events",
+		    "has %" PRIu64 " scheduled events that replication has "
+		    "disabled",
 		    in->disabled_events);
 	if (in->has_filters)
-		ADD(v, FILTERS, "", "it has replication filters");
+		ADD(v, FILTERS, "", "has replication filters");
 	if (!in->read_only)
-		ADD(v, WRITABLE, "SET GLOBAL read_only = 1", "read_only is "
-		    "off");
+		ADD(v, WRITABLE, "SET GLOBAL read_only = 1",
+		    "is a writable replica (read_only=OFF)");
 }
 
 static void
 look_acknowledger(struct view *v)
 {
 	if (v->in->relay_log_recovery)
-		ADD(v, RELAY_RECOVERY, "relay_log_recovery = OFF",
-		    "relay_log_recovery is on");
+		ADD(v, RELAY_RECOVERY, "set relay_log_recovery=OFF",
+		    "has relay_log_recovery=ON and discards its relay log at a "
+		    "restart");
 	else if (v->in->using_mariadb_gtid)
-		ADD(v, RELAY_RECOVERY, "", "MariaDB with GTID discards the relay "
-		    "log at a restart; if the primary is down then, automatic "
+		ADD(v, RELAY_RECOVERY, "", "discards its relay log at a restart "
+		    "(MariaDB with GTID); if the primary is down then, automatic "
 		    "failover is refused");
 	if (v->in->sync_relay_log != 1)
 		ADD(v, RELAY_SYNC, "SET GLOBAL sync_relay_log = 1",
-		    "sync_relay_log is %" PRIu64, v->in->sync_relay_log);
+		    "has sync_relay_log=%" PRIu64 " and can lose acknowledged "
+		    "transactions in a crash", v->in->sync_relay_log);
 }
 
 void

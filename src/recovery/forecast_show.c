@@ -131,8 +131,9 @@ forecast_words(const struct forecast *f, struct buf *out)
 		key_text(f->plan.chosen, to);
 	buf_printf(out, "%s %s: ", f->fails_over ? "yes" : "NO ", f->alias);
 	if (f->fails_over)
-		buf_printf(out, "%s -> %s in about %.1f s (%.1f s when it "
-		    "hangs)\n", key_text(f->primary, from), to,
+		buf_printf(out, "would fail over from %s to %s in about %.1f s "
+		    "(%.1f s if the primary hangs)\n",
+		    key_text(f->primary, from), to,
 		    (double)f->within.us / 1e6, (double)f->within_hung.us / 1e6);
 	else
 		buf_printf(out, "%s\n", why_not(f));
@@ -146,14 +147,14 @@ forecast_words(const struct forecast *f, struct buf *out)
 			    s->why);
 	}
 	for (size_t i = 0; f->planned && i < f->plan.losts; i++)
-		buf_printf(out, "    left behind: %s: %s\n",
+		buf_printf(out, "    would lose replica %s: %s\n",
 		    key_text(f->plan.lost[i].key, from), f->plan.lost[i].why);
 	for (size_t i = 0; i < f->concerns; i++) {
 		const struct forecast_concern *c = &f->concern[i];
 
 		buf_printf(out, "    %s: %s%s%s%s%s\n", concern_name(c->what),
 		    key_is_none(c->server) ? "" : key_text(c->server, from),
-		    key_is_none(c->server) ? "" : ": ", c->why,
-		    c->cure[0] != '\0' ? "; " : "", c->cure);
+		    key_is_none(c->server) ? "" : " ", c->why,
+		    c->cure[0] != '\0' ? ". Fix: " : "", c->cure);
 	}
 }

@@ -19,7 +19,7 @@
 #include "base/pack.h"
 
 enum hook_value {
-#define VALUE(symbol, name, old_name, variable) HOOK_##symbol,
+#define VALUE(symbol, name, old_name, variable, text) HOOK_##symbol,
 #include "recovery/hook.def"
 #undef VALUE
 	HOOK_VALUES,

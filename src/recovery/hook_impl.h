@@ -9,6 +9,7 @@ struct hook_name {
 	const char *name;     /* of the placeholder, without braces */
 	const char *old_name; /* "" */
 	const char *variable;
+	const char *text;
 };
 
 extern const struct hook_name hook_names[HOOK_VALUES];

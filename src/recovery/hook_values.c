@@ -8,8 +8,8 @@
 #include "recovery/hook_impl.h"
 
 const struct hook_name hook_names[HOOK_VALUES] = {
-#define VALUE(symbol, name, old_name, variable) \
-	[HOOK_##symbol] = { name, old_name, variable },
+#define VALUE(symbol, name, old_name, variable, text) \
+	[HOOK_##symbol] = { name, old_name, variable, text },
 #include "recovery/hook.def"
 #undef VALUE
 };
@@ -84,8 +84,8 @@ hook_manual(struct buf *b)
 	for (unsigned i = 0; i < HOOK_VALUES; i++) {
 		const struct hook_name *h = &hook_names[i];
 
-		buf_printf(b, "| `{%s}`%s%s%s | `%s` |\n", h->name,
+		buf_printf(b, "| `{%s}`%s%s%s | `%s` | %s |\n", h->name,
 		    h->old_name[0] != '\0' ? ", `{" : "", h->old_name,
-		    h->old_name[0] != '\0' ? "}`" : "", h->variable);
+		    h->old_name[0] != '\0' ? "}`" : "", h->variable, h->text);
 	}
 }

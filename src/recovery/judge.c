@@ -128,7 +128,8 @@ of_filter(const struct judge_case *c, enum recovery_kind kind, struct arena *a)
 	}
 	if (match)
 		return NULL;
-	return arena_printf(a, "no entry of %s matches the cluster %s%s%s%s",
+	return arena_printf(a, "automatic recovery is not configured: no entry "
+	    "of %s matches the cluster %s%s%s%s",
 	    key, c->cluster, c->alias[0] != '\0' ? " (alias " : "", c->alias,
 	    c->alias[0] != '\0' ? ")" : "");
 }
@@ -137,9 +138,10 @@ static const char *
 of_switch(const struct judge_case *c)
 {
 	if (c->control == NULL)
-		return "whether recoveries are enabled cannot be read";
+		return "the global recovery switch cannot be read";
 	return control_recoveries_disabled(c->control) ?
-	    "recoveries are disabled globally: enable-global-recoveries" : NULL;
+	    "recoveries are disabled globally. To enable them: "
+	    "orchestrator-client -c enable-global-recoveries" : NULL;
 }
 
 static const char *
@@ -193,7 +195,8 @@ of_maintenance(const struct judge_case *c, struct arena *a)
 
 	if (m == NULL || m->holder[0] != '\0')
 		return NULL;
-	return arena_printf(a, "%s:%u is in maintenance by %s: %s",
+	return arena_printf(a, "%s:%u is in maintenance (owner %s: %s). Run "
+	    "end-maintenance to allow the recovery",
 	    c->failed.host, c->failed.port, m->owner, m->reason);
 }
 
@@ -205,7 +208,7 @@ of_hook(const struct judge_case *c, struct arena *a)
 
 	if (d == NULL || d->veto[0] == '\0')
 		return NULL;
-	return arena_printf(a, "OnFailureDetectionProcesses forbid it: %s",
+	return arena_printf(a, "vetoed by OnFailureDetectionProcesses: %s",
 	    d->veto);
 }
 
@@ -287,16 +290,17 @@ recovery_judge(struct judgement *j, const struct judge_case *c,
 		analysis_name(c->code)));
 	put(j, GATE_OPTION, of_option(c, j->kind));
 	put(j, GATE_CONFIRMED, c->confirmed ? NULL :
-	    "it was not seen twice yet");
+	    "the failure is not confirmed yet");
 	put(j, GATE_NODE, c->elsewhere);
 	put(j, GATE_SWITCH, of_switch(c));
 	put(j, GATE_PAUSE, of_pause(c, a));
 	put(j, GATE_CONFLICT, of_conflict(c, j->kind, a));
 	put(j, GATE_FILTER, of_filter(c, j->kind, a));
 	put(j, GATE_HOST, !c->rules.host_ignored ? NULL : arena_printf(a,
-	    "RecoveryIgnoreHostnameFilters names %s", c->failed.host));
+	    "%s matches RecoveryIgnoreHostnameFilters", c->failed.host));
 	put(j, GATE_DOWNTIME, !c->downtimed ? NULL : arena_printf(a,
-	    "%s:%u, or all of its replicas, are in downtime", c->failed.host,
+	    "%s:%u or all its replicas are in downtime. Run end-downtime to "
+	    "allow the recovery", c->failed.host,
 	    c->failed.port));
 	put(j, GATE_MAINTENANCE, of_maintenance(c, a));
 	put(j, GATE_HOOK, of_hook(c, a));

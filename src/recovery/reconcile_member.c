@@ -201,8 +201,8 @@ rule_unblock_applier(struct pass *p, const struct subject *s)
 		KEY_NONE) == NULL)
 		return false;
 	pass_log(p, LOG_WARNING,
-	    "The applier of %s is waiting for a semi-sync replica that it does "
-	    "not have. Disabling the source side of semi-sync there",
+	    "The SQL thread of %s is waiting for a semi-sync replica that it "
+	    "does not have. Disabling the source side of semi-sync there",
 	    s->name);
 	return true;
 }

@@ -278,7 +278,8 @@ act_log(struct ctx *ctx, enum log_level level, const char *fmt, ...)
 	if (a != NULL && a->class->key != NULL)
 		key = a->class->key(a->state);
 	if (a != NULL)
-		snprintf(prefix, sizeof prefix, "%s%s%s", a->class->name,
+		snprintf(prefix, sizeof prefix, "%s%s%s",
+		    a->class->label != NULL ? a->class->label : a->class->name,
 		    key != NULL ? " " : "", key != NULL ? key : "");
 	va_start(ap, fmt);
 	log_vline(level, prefix, fmt, ap);

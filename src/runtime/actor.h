@@ -80,6 +80,7 @@ struct msg {
 
 struct actor_class {
 	const char *name; /* "instance": log prefix, metrics, actor graph */
+	const char *label; /* replaces name in the log; may be NULL */
 	size_t size;	  /* of the state; zeroed before init */
 	size_t arg_size;  /* of what act_spawn() copies; 0: arg is ignored */
 	void (*init)(void *self, struct ctx *ctx, const void *arg);

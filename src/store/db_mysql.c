@@ -33,7 +33,8 @@ of(struct db_stmt *stmt)
 static enum err_code
 fail(struct store *s, struct err *err, const char *what)
 {
-	return err_set(err, s->my->code, "store %.200s: %s: %s", s->path, what,
+	return err_set(err, s->my->code,
+	    "backend database %.200s: %s: %s", s->path, what,
 	    s->my->why);
 }
 

@@ -32,19 +32,19 @@ static const struct {
 	enum err_code code;
 	const char *hint;
 } codes[] = {
-	{ SQLITE_BUSY, ERR_BUSY, "another process keeps it locked" },
-	{ SQLITE_LOCKED, ERR_BUSY, "it is locked" },
+	{ SQLITE_BUSY, ERR_BUSY, "the file is locked by another process" },
+	{ SQLITE_LOCKED, ERR_BUSY, "the database is locked" },
 	{ SQLITE_FULL, ERR_IO, "the disk is full" },
-	{ SQLITE_READONLY, ERR_IO, "it cannot be written" },
+	{ SQLITE_READONLY, ERR_IO, "the file is not writable" },
 	{ SQLITE_PERM, ERR_IO, "permission denied" },
-	{ SQLITE_CANTOPEN, ERR_IO, "it cannot be opened" },
-	{ SQLITE_IOERR, ERR_IO, "reading or writing failed" },
-	{ SQLITE_CORRUPT, ERR_MALFORMED, "the file is damaged: move it away, "
-	    "or repair it with sqlite3's .recover" },
+	{ SQLITE_CANTOPEN, ERR_IO, "the file cannot be opened" },
+	{ SQLITE_IOERR, ERR_IO, "I/O error" },
+	{ SQLITE_CORRUPT, ERR_MALFORMED, "the file is corrupt. Move it away, or "
+	    "repair it with the sqlite3 command .recover" },
 	{ SQLITE_NOTADB, ERR_MALFORMED, "the file is not a database" },
 	{ SQLITE_TOOBIG, ERR_INVALID, "a value is too long" },
-	{ SQLITE_CONSTRAINT, ERR_INVALID, "a value is not allowed" },
-	{ SQLITE_MISMATCH, ERR_INVALID, "a value is not allowed" },
+	{ SQLITE_CONSTRAINT, ERR_INVALID, "a value violates a constraint" },
+	{ SQLITE_MISMATCH, ERR_INVALID, "a value violates a constraint" },
 };
 
 /* errno is only of use when SQLite says that the system call failed. */
@@ -66,12 +66,14 @@ fail(struct store *s, struct err *err, const char *what)
 	for (size_t i = 0; i < MEM_COUNT(codes); i++) {
 		if (codes[i].sqlite != rc)
 			continue;
-		return err_set(err, codes[i].code, "store %.200s: %s: %s%s%s",
+		return err_set(err, codes[i].code,
+		    "backend database %.200s: %s: %s%s%s",
 		    s->path, what, codes[i].hint, no != 0 ? ": " : "",
 		    no != 0 ? strerror(no) : "");
 	}
-	return err_set(err, ERR_IO, "store %.200s: %s: %.120s", s->path, what,
-	    s->db != NULL ? sqlite3_errmsg(s->db) : "no memory");
+	return err_set(err, ERR_IO, "backend database %.200s: %s: %.120s",
+	    s->path, what,
+	    s->db != NULL ? sqlite3_errmsg(s->db) : "out of memory");
 }
 
 /* ---- statements ---- */
@@ -201,7 +203,7 @@ is_null(struct db_stmt *stmt, int at)
 static enum err_code
 no_directory(const char *dir, int no, struct err *err)
 {
-	return err_set(err, ERR_IO, "store directory %.200s: %s", dir,
+	return err_set(err, ERR_IO, "backend database directory %.200s: %s", dir,
 	    strerror(no));
 }
 
@@ -235,7 +237,8 @@ make_file(const char *path, struct err *err)
 	if (fd >= 0)
 		close(fd);
 	else if (errno != EEXIST)
-		return err_set(err, ERR_IO, "store %.200s: cannot be made: %s",
+		return err_set(err, ERR_IO,
+		    "backend database %.200s: cannot create the file: %s",
 		    path, strerror(errno));
 	return ERR_NONE;
 }
@@ -291,9 +294,9 @@ db_open_file(struct store *s, const struct store_arg *arg, struct err *err)
 	s->engine = &db_sqlite;
 	s->path = mem_strdup(arg->path);
 	if (!memory && db_was_truncated(arg->path))
-		return err_set(err, ERR_MALFORMED, "store %.200s: the file was "
-		    "in use, but has been truncated to 0 bytes. Put back a copy, "
-		    "or remove the file to start with an empty store",
+		return err_set(err, ERR_MALFORMED, "backend database %.200s: the "
+		    "file was in use, but has been truncated to 0 bytes. Restore "
+		    "a copy, or remove the file to start with an empty database",
 		    arg->path);
 	if (arg->migrate && !arg->readonly && !memory) {
 		code = db_make_file(arg->path, err);

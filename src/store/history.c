@@ -127,11 +127,11 @@ store_put_move(struct store *s, const char *id, struct bin kept,
 	struct db_stmt *stmt = db_stmt(s, over ? DB_drop_move : DB_put_move, err);
 
 	if (stmt == NULL)
-		return db_fail(s, err, "preparing to keep an operation");
+		return db_fail(s, err, "preparing to write the operation journal");
 	db_bind_text(stmt, 1, id);
 	if (!over)
 		db_bind_bytes(stmt, 2, kept);
-	return db_run(s, stmt, "keeping an operation", err);
+	return db_run(s, stmt, "writing the operation journal", err);
 }
 
 enum err_code

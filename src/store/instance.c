@@ -502,7 +502,8 @@ store_load_instance(struct store *s, struct key key, store_instance_fn *fn,
 	db_bind_key(stmt, 1, key);
 	if (!db_row(s, stmt, "reading a server", &code, err))
 		return code != ERR_NONE ? code : err_set(err, ERR_NOT_FOUND,
-		    "%s:%u is not in the store", key.host, (unsigned)key.port);
+		    "%s:%u is not in the backend database",
+		    key.host, (unsigned)key.port);
 	arena_init(&a);
 	read_row(stmt, pulse, &a, fn, arg);
 	arena_fini(&a);

@@ -54,7 +54,8 @@ lease_read(struct store *s, struct lease_row *row, struct err *err)
 		return db_fail(s, err, "reading the lease");
 	if (!db_row(s, stmt, "reading the lease", &code, err))
 		return code != ERR_NONE ? code : err_set(err, ERR_MALFORMED,
-		    "store %.200s: the row of table lease is gone", s->path);
+		    "backend database %.200s: the row in table lease is missing",
+		    s->path);
 	row->epoch = (uint64_t)db_int(stmt, 0);
 	copy_text(row->holder, sizeof row->holder, stmt, 1);
 	copy_text(row->host, sizeof row->host, stmt, 2);
@@ -121,10 +122,10 @@ lease_give_back(struct store *s, uint64_t epoch, const char *token,
 	struct db_stmt *stmt = db_stmt(s, DB_lease_give_back, err);
 
 	if (stmt == NULL)
-		return db_fail(s, err, "giving the lease back");
+		return db_fail(s, err, "releasing the lease");
 	db_bind_int(stmt, 1, (int64_t)epoch);
 	db_bind_text(stmt, 2, token);
-	return db_run(s, stmt, "giving the lease back", err);
+	return db_run(s, stmt, "releasing the lease", err);
 }
 
 /* ---- the list ---- */
@@ -150,8 +151,8 @@ lease_commit(struct store *s, uint64_t epoch, struct err *err)
 	if (code != ERR_EXISTS)
 		return code;
 	err_clear(err);
-	return err_set(err, ERR_DENIED, "store %.200s: another node is active "
-	    "by now", s->path);
+	return err_set(err, ERR_DENIED, "backend database %.200s: another node "
+	    "has become active", s->path);
 }
 
 /*
@@ -296,8 +297,8 @@ lease_get_copy(struct store *s, uint64_t id, struct buf *out, struct err *err)
 		buf_add(out, part.data, part.len);
 	}
 	if (code == ERR_NONE && out->len == before)
-		code = err_set(err, ERR_NOT_FOUND, "store %.200s: copy %" PRIu64
-		    " of the shared state is gone", s->path, id);
+		code = err_set(err, ERR_NOT_FOUND, "backend database %.200s: "
+		    "copy %" PRIu64 " of the shared state is missing", s->path, id);
 	return code;
 }
 
@@ -327,7 +328,7 @@ read_nodes(struct store *s, struct db_stmt *stmt,
 	struct lease_node n;
 	enum err_code code;
 
-	while (db_row(s, stmt, "reading who is there", &code, err)) {
+	while (db_row(s, stmt, "reading the node list", &code, err)) {
 		n.token = db_text(stmt, 0);
 		n.host = db_text(stmt, 1);
 		n.uri = db_text(stmt, 2);
@@ -347,7 +348,7 @@ lease_nodes(struct store *s, void (*fn)(void *, const struct lease_node *),
 	struct db_stmt *stmt = db_stmt(s, DB_lease_nodes, err);
 
 	if (stmt == NULL)
-		return db_fail(s, err, "reading who is there");
+		return db_fail(s, err, "reading the node list");
 	db_bind_int(stmt, 1, LEASE_S);
 	db_bind_int(stmt, 2, LEASE_NODES_MAX);
 	return read_nodes(s, stmt, fn, arg, err);

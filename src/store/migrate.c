@@ -79,13 +79,14 @@ read_version(struct store *s, int64_t *version, struct err *err)
 		return code;
 	if (mine == 0)
 		return err_set(err, ERR_UNSUPPORTED,
-		    "store %.200s: it holds another program's tables%s: name "
-		    "another one in %s", s->path, s->engine == &db_sqlite
+		    "backend database %.200s: it contains tables of another "
+		    "program%s. Choose a different database with %s",
+		    s->path, s->engine == &db_sqlite
 		    ? " (an older orchestrator's?)" : "", s->engine->place);
 	stmt = db_stmt(s, DB_schema_version, err);
 	if (stmt == NULL)
-		return db_fail(s, err, "reading the schema's version");
-	if (db_row(s, stmt, "reading the schema's version", &code, err)) {
+		return db_fail(s, err, "reading the schema version");
+	if (db_row(s, stmt, "reading the schema version", &code, err)) {
 		*version = db_int(stmt, 0);
 		db_reset(stmt);
 	}
@@ -98,9 +99,9 @@ note_version(struct store *s, int64_t version, struct err *err)
 	struct db_stmt *stmt = db_stmt(s, DB_put_schema_version, err);
 
 	if (stmt == NULL)
-		return db_fail(s, err, "noting the schema's version");
+		return db_fail(s, err, "writing the schema version");
 	db_bind_int(stmt, 1, version);
-	return db_run(s, stmt, "noting the schema's version", err);
+	return db_run(s, stmt, "writing the schema version", err);
 }
 
 enum err_code
@@ -249,8 +250,8 @@ db_migrate(struct store *s, bool migrate, struct err *err)
 		return code;
 	if (version > SCHEMA_RECORDS)
 		return err_set(err, ERR_UNSUPPORTED,
-		    "store %.200s: its schema is version %lld, this program "
-		    "knows %d: a newer orchestrator made it", s->path,
+		    "backend database %.200s: the schema has version %lld, but "
+		    "this program supports up to %d. Upgrade orchestrator", s->path,
 		    (long long)version, SCHEMA_RECORDS);
 	if (migrate)
 		return update(s, version, err);
@@ -262,8 +263,8 @@ db_migrate(struct store *s, bool migrate, struct err *err)
 	if (code != ERR_NONE || (version == SCHEMA && last_table > 0))
 		return code;
 	return err_set(err, ERR_UNSUPPORTED,
-	    "store %.200s: its schema is version %lld and %d is needed; it may "
-	    "not be changed (SkipOrchestratorDatabaseUpdate, "
-	    "PanicIfDifferentDatabaseDeploy)", s->path,
+	    "backend database %.200s: the schema has version %lld and must be "
+	    "upgraded to %d, but SkipOrchestratorDatabaseUpdate or "
+	    "PanicIfDifferentDatabaseDeploy forbids that", s->path,
 	    (long long)version, SCHEMA_RECORDS);
 }

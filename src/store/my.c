@@ -72,7 +72,7 @@ my_failed(struct my *my)
 	bool own = errnum == 0 || (errnum >= CR_MIN_ERROR && errnum < 3000);
 
 	my_set_why(my, ERR_IO, errnum, errnum != 0 ? mysql_error(my->m)
-						: "the connection broke");
+						: "the connection was lost");
 	for (size_t i = 0; i < MEM_COUNT(codes); i++)
 		if (codes[i].errnum == errnum)
 			my->code = codes[i].code;
@@ -144,8 +144,8 @@ check_version(struct my *my)
 
 	if (version >= (maria ? OLDEST_MARIADB : OLDEST_MYSQL))
 		return true;
-	snprintf(why, sizeof why, "its version is %.60s; MySQL 8.0.13 or "
-	    "MariaDB 10.3 is needed", mysql_get_server_info(my->m));
+	snprintf(why, sizeof why, "the server version is %.60s; MySQL 8.0.13 or "
+	    "MariaDB 10.3 or later is required", mysql_get_server_info(my->m));
 	my_set_why(my, ERR_UNSUPPORTED, 0, why);
 	lose(my);
 	return false;
@@ -233,7 +233,7 @@ ready(struct my *my)
 {
 	if (my->broken)
 		return my_set_why(my, ERR_IO, 0,
-		    "the connection was lost in the middle");
+		    "the connection was lost during a transaction");
 	if (my->m != NULL &&
 	    (my->m->server_status & SERVER_STATUS_IN_TRANS) == 0 &&
 	    seconds() - my->used > IDLE_S) {

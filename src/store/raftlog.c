@@ -105,14 +105,14 @@ check_format(struct store *s, struct err *err)
 	int64_t version = 0;
 
 	if (stmt == NULL)
-		return db_fail(s, err, "reading its version");
-	if (db_row(s, stmt, "reading its version", &code, err)) {
+		return db_fail(s, err, "reading the format version");
+	if (db_row(s, stmt, "reading the format version", &code, err)) {
 		version = db_int(stmt, 0);
 		db_reset(stmt);
 	}
 	if (code == ERR_NONE && version > FORMAT)
-		return err_set(err, ERR_UNSUPPORTED, "store %.200s: it is of a "
-		    "newer version of orchestrator", s->path);
+		return err_set(err, ERR_UNSUPPORTED, "raft log %.200s: it was "
+		    "written by a newer version of orchestrator", s->path);
 	if (code == ERR_NONE && version == 0)
 		code = db_exec(s, schema, "opening", err);
 	return code;
@@ -138,7 +138,7 @@ raftlog_open(struct raftlog **out, const char *dir, struct err *err)
 	struct raftlog *l;
 	char *path = file_in(dir);
 	enum err_code code = db_was_truncated(path) ? err_set(err,
-	    ERR_MALFORMED, "store %.200s: the file was truncated to 0 bytes",
+	    ERR_MALFORMED, "raft log %.200s: the file was truncated to 0 bytes",
 	    path) : db_make_file(path, err);
 
 	*out = NULL;
@@ -191,8 +191,8 @@ raftlog_set_aside(const char *dir, struct err *err)
 static enum err_code
 damaged(struct raftlog *l, struct err *err, const char *what, uint64_t which)
 {
-	return err_set(err, ERR_MALFORMED, "store %.200s: %s %" PRIu64
-	    " is damaged", l->s.path, what, which);
+	return err_set(err, ERR_MALFORMED,
+	    "raft log %.200s: %s %" PRIu64 " is damaged", l->s.path, what, which);
 }
 
 static enum err_code

@@ -86,11 +86,11 @@ key_parse(struct key *key, const char *text, unsigned default_port,
 	size_t n = split(&host, &port);
 
 	if (!host_chars_ok(host, n))
-		return err_set(err, ERR_INVALID, "not a host: \"%.300s\"",
+		return err_set(err, ERR_INVALID, "invalid host: \"%.300s\"",
 		    text);
 	key->port = port != NULL ? parse_port(port) : default_port;
 	if (key->port == 0 || key->port > PORT_MAX)
-		return err_set(err, ERR_INVALID, "no valid port: \"%.300s\"",
+		return err_set(err, ERR_INVALID, "invalid port: \"%.300s\"",
 		    text);
 	key->host = arena_strndup(a, host, n);
 	return ERR_NONE;

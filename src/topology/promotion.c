@@ -34,7 +34,7 @@ promotion_rule_parse(enum promotion_rule *rule, const char *text,
 	}
 	if (strcmp(text, names[RULE_MUST]) == 0)
 		return err_set(err, ERR_INVALID,
-		    "promotion rule \"must\" is not supported yet");
+		    "promotion rule \"must\" is not supported");
 	return err_set(err, ERR_INVALID,
 	    "\"%.64s\" is not a promotion rule: prefer, neutral, prefer_not or "
 	    "must_not", text);

@@ -74,9 +74,9 @@ hostile('a greeting with any byte changed', 'unreachable|server error|denied|non
 	$c->{s}->shutdown(1);
 	$c->read_packet;
 }, 'runs=' . length $hello);
-hostile('nothing is ever sent', 'timeout', qr/time over/,
+hostile('nothing is ever sent', 'timeout', qr/timeout/,
     sub { $_[0]->stall }, 'limit_ms=700');
-hostile('a greeting that drips', 'timeout', qr/time over/,
+hostile('a greeting that drips', 'timeout', qr/timeout/,
     sub { $_[0]->drip($hello, 0.1) }, 'limit_ms=700');
 hostile('too many connections', 'server error', qr/many/, sub {
 	$_[0]->say_bytes(Fake::packet(0, "\xff" . pack('v', 1040) .
@@ -164,11 +164,11 @@ sub tls_begins {
 	$c->say_bytes(Fake::greeting(tls => 1));
 	$c->read_packet; # the request for TLS
 }
-hostile('stalls in TLS', 'timeout', qr/time over/, sub {
+hostile('stalls in TLS', 'timeout', qr/timeout/, sub {
 	tls_begins($_[0]);
 	$_[0]->stall;
 }, 'tls=2', 'limit_ms=1000');
-hostile('drips into TLS', 'timeout', qr/time over/, sub {
+hostile('drips into TLS', 'timeout', qr/timeout/, sub {
 	tls_begins($_[0]);
 	$_[0]->drip("\x16\x03\x03\x40\x00\x02" . "\0" x 16000, 0.05);
 }, 'tls=2', 'limit_ms=1000');
@@ -216,9 +216,9 @@ hostile('a reply with any byte changed',
 	substr($bent, $n % length $rows, 1) ^= "\x81";
 	$c->say_bytes($bent);
 }), 'runs=' . length($rows), 'limit_ms=400');
-hostile('a reply that drips', 'timeout', qr/does not answer/, answering(
+hostile('a reply that drips', 'timeout', qr/did not respond/, answering(
     sub { $_[0]->drip($rows, 0.1) }), 'limit_ms=700');
-hostile('no reply', 'timeout', qr/does not answer/, answering(
+hostile('no reply', 'timeout', qr/did not respond/, answering(
     sub { $_[0]->stall }), 'limit_ms=500', 'runs=2');
 hostile('a huge packet is announced', 'timeout|malformed', qr/./,
     answering(sub {
@@ -241,7 +241,7 @@ hostile('packets without end', 'malformed|stale|timeout', qr/^/,
 		last if !$c->say_bytes("\xff\xff\xff" . chr($seq) . $piece);
 	}
     }), 'limit_ms=6000');
-hostile('rows without end', 'malformed', qr/more than a reply may hold/,
+hostile('rows without end', 'malformed', qr/too large/,
     answering(sub {
 	my ($c) = @_;
 	my $seq = 4;
@@ -252,7 +252,7 @@ hostile('rows without end', 'malformed', qr/more than a reply may hold/,
 		last if !$c->say_bytes($some);
 	}
     }), 'limit_ms=20000');
-hostile('results without end', 'malformed', qr/more results/, answering(sub {
+hostile('results without end', 'malformed', qr/more result sets/, answering(sub {
 	my ($c) = @_;
 	my $more = Fake::result('a', [], 1);
 	1 while $c->say_bytes($more);

@@ -82,9 +82,9 @@ unlike $daemon->log, qr/\e/, 'no bar where stderr is a file';
 my @command = (Daemon::binary(), '--config', $daemon->dir . '/config.json');
 $daemon->configure(DiscoverySeeds => \@seed);
 my $pid = run_on($tty, @command, 'http');
-my $text = appears($master, qr/servers in \d+ clusters were probed.*\n/);
+my $text = appears($master, qr/Probed \d+ servers in \d+ clusters \(.*\n/);
 like $text, qr/${clear}\d+ of \d+ servers probed .*\d+%/, 'a bar is drawn';
-like $text, qr/${clear}[\d: -]+NOTICE 40 servers in 10 clusters were probed, /,
+like $text, qr/${clear}[\d: -]+NOTICE Probed 40 servers in 10 clusters /,
     'and makes room for a line when it is over';
 my @drawn = grep { /^\d+ of / } split /[\r\n]|$clear/, $text;
 is scalar(grep { length >= 70 } @drawn), 0,

@@ -83,7 +83,7 @@ for (['messages', qr/^probe_tick|server_probe/m],
     ['ops', qr{^    /api/clusters-info$}m],
     ['config', qr/InstancePollSeconds/],
     ['commands', qr/^    which-cluster /m],
-    ['analysis', qr/^DeadMaster acts recorded\n    the primary/m]) {
+    ['analysis', qr/^DeadMaster acts recorded\n    The primary/m]) {
 	($status, $out) = run('-x', $_->[0]);
 	is($status, 0, "-x $_->[0]");
 	like($out, $_->[1], 'prints its manual');
@@ -125,9 +125,9 @@ like($err, qr/nobody/, 'but it is mentioned');
 is("$status $out", '1 ', 'an unknown server');
 ($status, $out, $err) = command('find');
 is($status, 1, 'a command that lacks its argument');
-like($err, qr/-pattern must be given/, 'names it');
+like($err, qr/requires -pattern/, 'names it');
 ($status, $out, $err) = command('forget');
-like("$status $err", qr/\A1 .*-i must be given/s, 'forget wants a name');
+like("$status $err", qr/\A1 .*requires -i/s, 'forget wants a name');
 ($status, $out, $err) = command('clusters', '-stack');
 like("$status $err", qr/\A0 .*-stack has no effect/s,
     'a flag without effect is named');
@@ -139,7 +139,7 @@ my @to = ('-i', '127.0.0.1:1', '-d', '127.0.0.1:2');
 is("$status $out", '1 ', 'a server that is not there does not move');
 like($err, qr/Cannot read instance: 127\.0\.0\.1:1: /, 'it is named');
 ($status, $out, $err) = command('relocate', '-i', '127.0.0.1:1');
-like("$status $err", qr/\A1 .*relocate: -d must be given/s,
+like("$status $err", qr/\A1 .*relocate requires -d/s,
     'nor without a destination');
 ($status, $out, $err) = command('relocate', '-i', '127.0.0.1:1', '-s', 'b:x');
 is($status, 1, 'nor to one that is no server');
@@ -159,7 +159,7 @@ for (qw(relocate-below enslave-siblings enslave-master regroup-slaves
 }
 gives('and nothing is kept of them', '0 ', 'all-instances');
 
-like((run('-config', $config, 'http', 'extra'))[2], qr/what is "extra"\?/,
+like((run('-config', $config, 'http', 'extra'))[2], qr/unknown argument "extra"/,
     'the word that is too many is named');
 write_config(SQLite3DataFile => $dir);
 is(() = (run('-config', $config, 'http'))[2] =~ /is a directory/gi, 1,
@@ -287,13 +287,13 @@ is("$status $out", "0 b:2\n", 'to whom');
 like($asked, qr{\AGET /api/recover/a/1\?lenient=1 HTTP}, 'a recovery');
 is("$status $out", '0 ', 'for which there is no cause');
 ($status, $out, $err) = command('force-master-takeover', '-i', 'a:1');
-like("$status $err", qr/\A1 .*-d must be given/s, 'a takeover is by somebody');
+like("$status $err", qr/\A1 .*requires -d/s, 'a takeover is by somebody');
 close $fake;
 ($status, $out, $err) = command('stop-replica', '-i', '127.0.0.1:1');
-like("$status $err", qr/\A1 .*done without it.*Cannot read instance/s,
+like("$status $err", qr/\A1 .*without the daemon.*Cannot read instance/s,
     'one that cannot be reached is done without');
 ($status, $out, $err) = command('force-master-failover', '-i', 'a:1');
-like("$status $err", qr/\A1 .*is not done beside a daemon/s, 'but for recoveries');
+like("$status $err", qr/\A1 .*must be run by the running daemon/s, 'but for recoveries');
 close $lock;
 write_config();
 
@@ -326,7 +326,7 @@ if ($pid == 0) {
 is(rung(), 'READY=1', 'continuous: systemd hears that it is ready');
 my ($second, undef, $refusal) = command('continuous');
 is($second, 1, 'a second daemon on the same store is refused');
-like($refusal, qr/another daemon serves .*: stop it/, 'and told why');
+like($refusal, qr/another daemon is using .*\. Stop it/, 'and told why');
 kill 'TERM', $pid;
 is(rung(), 'STOPPING=1', 'and that it stops');
 waitpid $pid, 0;

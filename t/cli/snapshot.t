@@ -159,7 +159,7 @@ fails('no JSON', broken("[\n{]"), qr/broken\.json: line 2, column \d+: /);
 fails('cut off', broken(substr $dead, 0, 3000), qr/line 1, column 3000: /);
 fails('no list', broken('{"Code":"OK"}'), qr/a list of servers/);
 fails('no servers', broken('[1]'),
-    qr/broken\.json: row 1: Key: a server is expected, not a whole number/);
+    qr/broken\.json: row 1: Key: expected a server, found an integer/);
 fails('no key', broken('[{"Port":1}]'),
     qr/row 1: Key: an object with Hostname and Port is expected, not nothing/);
 for (
@@ -185,12 +185,12 @@ for (
 fails('the same server twice', changed('mysql-dead', sub {
 	my ($at, $list) = @_;
 	push @$list, $list->[0];
-}), qr/db\d:3306 is there twice/);
+}), qr/db\d:3306 is listed twice/);
 fails('nested without end', broken('[' x 100_000), qr/broken\.json: line 1/);
 
 ($status, $out, $err) = run('', 'topology', '-snapshot', "$saved/mysql-dead.json");
 is($status, 1, 'another command has no use for it');
-like($err, qr/-snapshot is for -c replication-analysis, not for topology/,
+like($err, qr/-snapshot applies only to -c replication-analysis, not to topology/,
     'which is said');
 
 done_testing();

@@ -59,8 +59,8 @@ for my $c (0 .. $#version) {
 
 my @fault = (
 	[ 'gone', 'unreachable', qr/refused/ ],
-	[ 'hang', 'timeout', qr/time over/ ],
-	[ 'cut', 'timeout', qr/time over/ ],
+	[ 'hang', 'timeout', qr/timeout/ ],
+	[ 'cut', 'timeout', qr/timeout/ ],
 	[ 'deny', 'denied', qr/Access denied/ ],
 	[ 'full', 'server', qr/Too many connections/ ],
 	[ 'garbage', 'unreachable|malformed', qr/./ ],

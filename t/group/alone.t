@@ -79,7 +79,7 @@ if ($off) {
 ok($at{fenced}, 'the primary on this side is made read-only');
 ok($at{promoted}, 'another one takes its place');
 like(Topology::read_file($one->dir . '/log'),
-    qr/which the others may promote: its primary \S+ is made read-only/,
+    qr/other nodes may promote\. Setting the primary \S+ read-only/,
     'it says so, and why');
 $net->mend($_) for 'a', $one->{name};
 ok($g->same, 'together again, all have the same');

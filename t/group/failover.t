@@ -84,7 +84,7 @@ sub one {
 	ok($g->same, "$what: all nodes have that record");
 	return if !$done || $shared; # nobody else was asked
 	my $steps = $g->leader->get("/api/audit-recovery-steps/$done->{UID}");
-	ok((grep { $_->{Message} =~ /other nodes were asked: .*gone/ }
+	ok((grep { $_->{Message} =~ /confirmed by raft nodes: .*unreachable/ }
 	    @{ $steps || [] }), "$what: with what the others saw")
 	    or diag(explain($steps));
 }

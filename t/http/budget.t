@@ -122,8 +122,8 @@ ok $s->wait_for(sub {
 	return $r->{status} == 503;
 }), 'a connection too many';
 is Served::header($r, 'retry-after'), 1, 'is told to come again';
-like $s->log, qr/WARNING http: [45] connections, more are refused/, 'logged';
-is scalar(() = $s->log =~ /are refused/g), 1, 'once';
+like $s->log, qr/WARNING http: HTTPMaxConnections is reached with [45]/, 'logged';
+is scalar(() = $s->log =~ /connections refused/g), 1, 'once';
 @conn = ();
 is $s->stop, 0, 'stops cleanly' or diag $s->log;
 

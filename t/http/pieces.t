@@ -83,7 +83,7 @@ print $deaf "GET /api/pieces/1000000000 HTTP/1.1\r\nHost: h\r\n\r\n";
 Served::until_text($deaf, qr/,9999/);
 $r = $s->curl('/api/text');
 is $r->{status}, 503, 'above the limit of what is held: busy';
-like $r->{body}, qr/too many replies wait/, 'and told why';
+like $r->{body}, qr/too many responses are waiting/, 'and told why';
 close $deaf;
 ok $s->wait_for(sub { $s->curl('/api/text')->{status} == 200 }),
     'served again when it is gone';

@@ -144,7 +144,7 @@ for (
 	[ { SSLPrivateKeyFile => "$dir/junk" },
 		qr/SSLPrivateKeyFile .*junk/, 'a key that is none' ],
 	[ { SSLPrivateKeyFile => "$dir/good.key" },
-		qr/SSLPrivateKeyFile|does not fit/, 'the key of another' ],
+		qr/SSLPrivateKeyFile|does not match/, 'the key of another' ],
 	[ { SSLCertFile => "$dir/junk" }, qr/SSLCertFile .*junk/,
 		'a certificate that is none' ],
 	[ { SSLCertFile => '' }, qr/SSLCertFile/, 'no certificate named' ],

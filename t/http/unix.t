@@ -25,7 +25,7 @@ like $s->curl(@curl, '/api/write')->{body}, qr/"client":"unix"/,
     'the client has no address';
 ok !eval { Served->new(config => { ListenSocket => $path }) },
     'a socket that is in use';
-like $@, qr/somebody listens on socket \Q$path\E/, 'is named';
+like $@, qr/another process is listening on socket \Q$path\E/, 'is named';
 is $s->curl(@curl, '/api/text')->{status}, 200, 'and goes on working';
 is $s->stop, 0, 'stops cleanly' or diag $s->log;
 ok !-e $path, 'takes its socket away';
@@ -45,7 +45,7 @@ print $file "precious\n";
 close $file;
 ok !eval { Served->new(config => { ListenSocket => $path }) },
     'a file in the way';
-like $@, qr/is there and not a socket/, 'is named';
+like $@, qr/exists and is not a socket/, 'is named';
 ok -s $path, 'and left alone';
 ok !eval { Served->new(config => { ListenSocket => "$dir/no/such/dir" }) },
     'no such folder';

@@ -80,7 +80,7 @@ $consul->set('well');
 # ---- who is late
 
 $consul->set('race my/sql/shop');
-like(submit('/shop'), qr/somebody else wrote later/, 'somebody was quicker');
+like(submit('/shop'), qr/another writer has published a newer/, 'somebody was quicker');
 is($consul->value('my/sql/shop'), 'newer:1', 'and knows better');
 $consul->put('my/sql/shop', 'by:hand');
 is(submit('/shop'), 'Submitted 1 masters', 'who writes by hand does not');
@@ -88,10 +88,10 @@ is(submit('/shop'), 'Submitted 1 masters', 'who writes by hand does not');
 # ---- what goes wrong is told, soon, and harms nobody
 
 my @fault = ([ hang => qr/timed? ?out/i ], [ endless => qr/consul: \w+/ ],
-	[ text => qr/its answer is not Consul's/ ],
-	[ wrong => qr/its answer is not Consul's/ ],
-	[ broken => qr/it answers 500: it is broken$/ ],
-	[ forgets => qr/does not have it then/ ]);
+	[ text => qr/not valid Consul JSON/ ],
+	[ wrong => qr/not valid Consul JSON/ ],
+	[ broken => qr/HTTP status 500: it is broken$/ ],
+	[ forgets => qr/returned a different value/ ]);
 $d->configure(ConsulCrossDataCenterDistribution => JSON::PP::false);
 $d->get('/api/reload-configuration');
 for (@fault) {
@@ -124,7 +124,7 @@ sub submit_with {
 }
 
 like(submit_with(ConsulAclToken => 'another'),
-    qr/it answers 403: Permission denied/, 'a wrong token');
+    qr/HTTP status 403: Permission denied/, 'a wrong token');
 unlike($d->log, qr/to ken/, 'no token is in the log');
 
 # ---- whose certificate is taken

@@ -312,8 +312,11 @@ sub await_promotion {
 # Kills a, and waits until b has replaced it.
 sub fail_over {
 	my ($self) = @_;
+	my $replica_side = $self->variable('b', 'replica_side');
 	$self->{t}->kill('a');
 	$self->await_promotion('b');
+	Test::More::is($self->variable('b', 'replica_side'), $replica_side,
+	    'b can still acknowledge if it becomes a replica again');
 	return $self->write_row('c');
 }
 

@@ -264,7 +264,7 @@ sub lost_heir {
 	$killer = fork // die "trial: fork: $!\n";
 	if ($killer == 0) {
 		sleep 0.001 while $promoted && time < $self->{began} + 5
-		    && $self->{d}->log !~ / is the primary of /;
+		    && $self->{d}->log !~ / to primary of cluster /;
 		sleep $after;
 		CORE::kill('KILL', $pid);
 		POSIX::_exit(0);

@@ -411,7 +411,7 @@ recover(struct play *p)
 static void
 follow_hint(struct play *p, struct model_server *s)
 {
-	static const char hint[] = "gtid_purged must be ";
+	static const char hint[] = "Set gtid_purged ";
 	const char *at = strstr(p->f->err.text, hint);
 	struct model_session session;
 	struct model_result res;
@@ -421,7 +421,7 @@ follow_hint(struct play *p, struct model_server *s)
 	if (at == NULL || s->executed.n > 0)
 		return;
 	heal(p);
-	at = strstr(at, "set to ") + strlen("set to ");
+	at = strstr(at, "purged to ") + strlen("purged to ");
 	text = mem_printf("SET GLOBAL gtid_purged = %.*s",
 	    (int)(strcspn(at + 1, "'") + 2), at);
 	buf_init(&out);

@@ -106,7 +106,7 @@ check_as_before(const struct check *c, const struct field *f,
 {
 	/* Only the threads of one server were not brought back. */
 	if (f->tracks > 0 && f->track[0].left != NULL &&
-	    strstr(f->track[0].left, "what was done before stays") != NULL)
+	    strstr(f->track[0].left, "earlier steps were not rolled back") != NULL)
 		return;
 	for (uint32_t i = 0; i < f->m->n; i++) {
 		const struct model_server *s = f->m->server[i];

@@ -238,6 +238,8 @@ try(struct play *p)
 			WRONG(p, "it is done, and nobody was promoted");
 		p->sum->refused++;
 		p->may_lose |= strstr(f->err.text, "may have acknowledged") ||
+		    strstr(f->err.text, "possibly acknowledged") ||
+		    strstr(f->err.text, "may have the only copy") ||
 		    strstr(f->err.text, "may have been acknowledged");
 		return false;
 	}

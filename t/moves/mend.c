@@ -359,7 +359,7 @@ check_diverged(struct trial *t, const char *refused)
 	if (refused == NULL ||
 	    (strstr(refused, "diverged by") == NULL &&
 		strstr(refused, "the logs differ") == NULL &&
-		strstr(refused, "is not in its logs") == NULL))
+		strstr(refused, "was not found in its logs") == NULL))
 		WRONG(t, "it has diverged, and that is not said: %s",
 		    refused != NULL ? refused : "done");
 	if (a->source.host[0] != '\0')
@@ -413,7 +413,7 @@ is_told(const struct trial *t, const struct model_server *s)
 {
 	char left[80], failed[80];
 
-	snprintf(left, sizeof left, "left: %.40s", s->hostname);
+	snprintf(left, sizeof left, "Not rolled back: %.40s", s->hostname);
 	snprintf(failed, sizeof failed, "failed: %.40s:", s->hostname);
 	return strstr(buf_text(&t->story), left) != NULL ||
 	       strstr(buf_text(&t->story), failed) != NULL;
@@ -542,7 +542,7 @@ check_exact(struct trial *t, const char *refused)
 		const struct model_server *s = m->server[order[i]];
 
 		if (!model_io_running(m, s) &&
-		    strstr(buf_text(&t->story), "left: ") == NULL)
+		    strstr(buf_text(&t->story), "Not rolled back: ") == NULL)
 			WRONG(t, "%s stands still", s->hostname);
 		if (!model_io_running(m, s))
 			continue;
@@ -672,7 +672,7 @@ static void
 tell(struct trial *t, enum err_code code)
 {
 	for (size_t i = 0; i < t->f->plan.losts; i++)
-		buf_printf(&t->story, "left: %s: %s\n",
+		buf_printf(&t->story, "Not rolled back: %s: %s\n",
 		    t->f->plan.lost[i].key.host, t->f->plan.lost[i].why);
 	buf_printf(&t->story, "%s: %s\n%s", t->repair->op,
 	    code == ERR_NONE ? "done" : t->f->err.text, buf_text(&t->f->words));

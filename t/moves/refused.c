@@ -62,10 +62,10 @@ no_receiver(struct tree *t)
 {
 	model_set_query(t->e, "START REPLICA IO_THREAD", "Replica failed to "
 	    "initialize applier metadata structure", 1872);
-	t->left = "e:3306 replicated from b:3306 when it was last seen (receiver "
-	    "stopped, applier running): START REPLICA IO_THREAD: Replica failed "
-	    "to initialize applier metadata structure. Note its executed position, "
-	    "run RESET REPLICA on it, and point it at that position";
+	t->left = "e:3306 was last seen replicating from b:3306 (I/O thread "
+	    "stopped, SQL thread running): START REPLICA IO_THREAD: Replica "
+	    "failed to initialize applier metadata structure. Note its executed "
+	    "position, run RESET REPLICA on it, and point it at that position";
 }
 
 static void
@@ -173,7 +173,7 @@ static const struct {
 	{ "a lagging replica, by GTID: that does not matter", "8.4.3", true,
 	    lagging, "relocate", "e", "c", "" },
 	{ "a stopped applier, by position", "5.7.44", false, applier_stopped,
-	    "move-up", "e", NULL, "applier of e:3306" },
+	    "move-up", "e", NULL, "SQL thread of e:3306" },
 	{ "a stopped applier, by GTID: it stays stopped", "8.4.3", true,
 	    applier_stopped, "relocate", "e", "c", "" },
 	{ "a smaller binlog format", "8.4.3", true, format, "relocate", "e",
@@ -185,7 +185,7 @@ static const struct {
 	{ "an older version", "8.4.3", true, older, "relocate", "e", "c",
 	    "5.7.44" },
 	{ "the same server id", "8.4.3", true, same_id, "relocate", "e", "c",
-	    "server id" },
+	    "server_id" },
 	{ "filters there and none here", "8.4.3", true, filters, "relocate",
 	    "e", "c", "filter" },
 	{ "another flavour", "8.4.3", true, other_flavour, "relocate", "e",
@@ -205,7 +205,7 @@ static const struct {
 	{ "the new source is gone", "8.4.3", true, gone, "relocate", "e", "c",
 	    "c:3306" },
 	{ "a ring", "8.4.3", true, nothing, "relocate", "b", "e",
-	    "from each other" },
+	    "circular" },
 	{ "the primary", "8.4.3", true, nothing, "relocate", "a", "c",
 	    "a:3306" },
 	{ "below itself", "8.4.3", true, nothing, "relocate", "e", "e",

@@ -354,9 +354,9 @@ check_end(struct trial *t, struct field *f, enum err_code code)
 	/* The new one died at once, or the old one before it could be made
 	 * writeable again: it is for people to say who may write. */
 	if (primary == NULL && t->death == MODEL_UP && (strstr(f->err.text,
-		"cannot be reached since") != NULL ||
-		strstr(buf_text(&t->story), "it may be writeable") != NULL ||
-		strstr(buf_text(&t->story), "left: a:3306") != NULL))
+		"is now unreachable") != NULL ||
+		strstr(buf_text(&t->story), "it may be writable") != NULL ||
+		strstr(buf_text(&t->story), "Not rolled back: a:3306") != NULL))
 		return;
 	if (primary == NULL || (t->death != MODEL_UP &&
 		primary == f->m->server[0])) {

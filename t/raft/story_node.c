@@ -209,7 +209,7 @@ story_hole(struct group *g)
 	struct err err = ERR_INIT;
 
 	EXPECT(raft_new(&r, &o, &s, now, &err) == ERR_MALFORMED);
-	EXPECT(strcmp(err.text, "the log goes on at 3 after 1") == 0);
+	EXPECT(strcmp(err.text, "the raft log has a gap: entry 3 follows entry 1") == 0);
 	entry[1].index = 2;
 	entry[1].term = 2;
 	EXPECT(raft_new(&r, &o, &s, now, &err) == ERR_MALFORMED);

@@ -129,7 +129,7 @@ sub lagging_target {
 	    $s->api('instance/{b}')->{SecondsBehindMaster}{Int64} >= 2 });
 	$s->changes;
 	$s->refused('a switchover to b', '/api/graceful-master-takeover/{a}/{b}',
-	    qr/does not catch up/);
+	    qr/is not catching up/);
 	unlike($s->changes, qr/read_only = 1/, 'writes were never blocked');
 	return close $client;
 }
@@ -211,7 +211,7 @@ Scenario->run(
 	'mysql: a SELECT behind a comment' => \&commented_select,
 	'mariadb: the target hangs while writes are blocked' => \&target_hangs,
 	'mysql: rejoin beside a stopped replica' => \&rejoin_beside_stopped_replica,
-	'mariadb: a target that does not catch up' => \&lagging_target,
+	'mariadb: a target that is not catching up' => \&lagging_target,
 	'mariadb: the verdict on a busy cluster' => \&busy_verdict,
 	'a promotion that a hook completes' => \&promotion_left_to_hook,
 	'mysql: offline_mode' => \&offline_mode,

@@ -74,7 +74,7 @@ my $steps = join "\n", map { $_->{Message} }
     @{ $d->get("/api/audit-recovery-steps/$r->{UID}") || [] };
 like($steps, qr/SalvageProcesses 1 was killed after 1\.\d s/,
     'one that hangs is ended, and the failover goes on');
-like($steps, qr/PostMasterFailoverProcesses 1 ended with exit code 3/,
+like($steps, qr/PostMasterFailoverProcesses 1 exited with status 3/,
     'one that fails is told');
 like($steps, qr/make it writeable: done/, "the plan's steps are there");
 

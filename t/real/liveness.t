@@ -33,7 +33,7 @@ sub await_log {
 
 sub is_not_failed_over {
 	my ($t, $d) = @_;
-	await_log($d, qr/probe failed|Unreachable|Refusing/);
+	await_log($d, qr/Health check failed|Unreachable|Refusing/);
 	# Three failed probes outlast a failover several times over.
 	$d->get('/api/refresh/' . $t->addr('a') =~ tr{:}{/}r) for 1 .. 3;
 	return is(join(' ', map { scalar $t->sql($_, 'SELECT @@read_only') } qw(b c)), '1 1',
@@ -126,7 +126,7 @@ sub hang_is_noticed {
 	my ($t, $d) = @_;
 	$d->get('/api/refresh/' . $t->addr($_) =~ tr{:}{/}r) for qw(b c);
 	$t->freeze('a');
-	return ok(await_log($d, qr/DeadMaster\w* of .* begins/),
+	return ok(await_log($d, qr/DeadMaster\w* on .* starting recovery/),
 	    'the failover begins before replica_net_timeout');
 }
 

@@ -76,7 +76,7 @@ sub run {
 		my ($dead, $successor) = @$failure;
 		$t->kill($dead);
 		Topology::wait_for("the failover of $dead", sub {
-			$d->log =~ /recovered: \Q@{[ $t->addr($successor) ]}/ }, 30);
+			$d->log =~ /recovered\. Successor: \Q@{[ $t->addr($successor) ]}/ }, 30);
 		Verdict::was_yes($t);
 		reaches_c($t, $successor, "after_$dead") or diag($d->log);
 	}

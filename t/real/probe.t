@@ -37,7 +37,7 @@ my %least = (
 		all => [ 'SLAVE MONITOR', 'BINLOG MONITOR', 'PROCESS',
 		    'REPLICATION MASTER ADMIN' ],
 		status => qr/needs GRANT SLAVE MONITOR ON \*\.\*/,
-		own => qr/own binary log position: .*BINLOG MONITOR ON/,
+		own => qr/binary log position: .*BINLOG MONITOR ON/,
 		list => qr/list of replicas: .*REPLICATION MASTER ADMIN ON/,
 	},
 	mysql => {

@@ -37,7 +37,7 @@ sub quickstart {
 	eval {
 		Topology::wait_for('quickstart', sub {
 			my $text = Topology::read_file($out);
-			return 1 if $text =~ /^Ctrl-C ends it/m;
+			return 1 if $text =~ /^Ctrl-C stops it/m;
 			die "it ended:\n$text" if waitpid $pid, POSIX::WNOHANG();
 			return 0;
 		}, 300);
@@ -69,7 +69,7 @@ my ($source) = $line[0] =~ /^(\S+)/ if @line;
 is(scalar @{ JSON::PP::decode_json(HTTP::Tiny->new
 	->get("$url/api/cluster/$source")->{content}) }, 4,
     'which answers') if $url && $source;
-my ($primary) = $text =~ /^  kill -9 (\d+) +ends the source/m;
+my ($primary) = $text =~ /^  kill -9 (\d+) +# kills the primary/m;
 ok($primary && kill(9, $primary), 'the source dies as the text says');
 ok(eval {
 	Topology::wait_for('a new primary', sub {

@@ -1,7 +1,7 @@
 #!/usr/bin/env perl
 # SPDX-License-Identifier: Apache-2.0
 #
-# The controls of doc/automatic-actions.md, checked in the general query log.
+# The controls of doc/guarantees.md, checked in the general query log.
 use strict;
 use warnings;
 use lib "$ENV{top_srcdir}/t/lib";
@@ -41,7 +41,7 @@ sub noop_and_listing {
 	$s->await_probes(4);
 	$s->topology->kill('b');
 	$s->soon('a -noop daemon detects a failure',
-	    sub { $d->log =~ /is not recovered: noop/ });
+	    sub { $d->log =~ /No recovery of .*-noop/ });
 	is($s->changes, '', 'and changes no server');
 	is($consul->transactions, 0, 'writes nothing to Consul');
 	ok(!-e $hook, 'and runs no hook');
@@ -62,7 +62,7 @@ sub pause {
 	$s->changes;
 	$s->topology->kill('a');
 	$s->soon('the failover is blocked',
-	    sub { $s->daemon->log =~ /is not recovered: the cluster is paused/ });
+	    sub { $s->daemon->log =~ /No recovery of .*: the cluster is paused/ });
 	is($s->changes, '', 'no server is changed');
 
 	$s->api('recover/{a}');

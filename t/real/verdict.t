@@ -48,9 +48,9 @@ like(concern('hook')->{Why}, qr{^PreFailoverProcesses: /nowhere/hook },
     'a program that is not there is told');
 
 like($d->client('-c', 'failover-verdict', '-i', $t->addr('a')),
-    qr/^yes \S+: \Q@{[$t->addr('a')]} -> /, 'in words');
+    qr/^yes \S+: would fail over from \Q@{[$t->addr('a')]} to /, 'in words');
 like($d->client('-c', 'recovery-plan', '-i', $t->addr('a')),
-    qr/replace the dead primary.*it is the primary now/s,
+    qr/fail over the primary.*\(promotion\)/s,
     'every step that would be taken');
 
 $t->sql('b', 'SET GLOBAL read_only = 1');

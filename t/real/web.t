@@ -77,6 +77,33 @@ is($browser->value('new Promise((done) => { let n = 0; history.replaceState = ' 
     '() => n++; setTimeout(() => done(n), 3000); })'), 0,
     'and does not change again');
 
+# ---- the former primary ----
+
+sub shows {
+	my ($selector, $text, $what) = @_;
+	return ok($browser->until("document.querySelector('$selector')?.textContent"
+	    . ".includes('$text')"), $what) || diag $browser->value('document.body.innerText');
+}
+
+shows('.former', "$a: unreachable", 'the former primary is shown in its cluster');
+is($browser->value('document.querySelectorAll(".box.server").length'), 3,
+    'and in the topology');
+$browser->open($d->url . '/web/clusters');
+shows('.sum', '1 cluster with problems',
+    'the front page does not report that there are no problems');
+shows('.card', 'Unacknowledged recovery', 'it names the recovery');
+shows('.card', "Former primary $a", 'and the former primary');
+is($browser->value('document.querySelectorAll(".card").length'), 1,
+    'which has no card of its own');
+$m->topology->start('a');
+$browser->open($d->url . "/web/cluster/$b");
+shows('.former', 'fenced, rejoinable', 'when it is back, it is fenced and compared');
+$browser->click('.former button');
+$browser->until('document.querySelector("dialog .steps li")');
+$browser->click('dialog .primary');
+shows('dialog .note.good', 'replicates from', 'its button rejoins it');
+ok($browser->until('!document.querySelector(".former")'), 'and the alert disappears');
+
 $browser->open($d->url . '/web/audit-recovery');
 ok($browser->until('document.querySelector("td a[href^=audit-recovery]")'),
     'the recovery is listed');
@@ -84,7 +111,7 @@ $browser->click('td a[href^=audit-recovery]');
 ok($browser->until('document.querySelectorAll(".timeline li").length > 3'),
     'and told step by step');
 like($browser->value('document.querySelector(".report h2").textContent'),
-    qr/\Q$a\E failed, \Q$b\E took over/, 'with what became of it');
+    qr/\Q$a\E failed; \Q$b\E was promoted/, 'with what became of it');
 
 is_deeply([ grep { !/status of (404|500)/ } $browser->errors ], [],
     'no page complained about anything');

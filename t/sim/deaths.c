@@ -253,8 +253,8 @@ one_death(const char *version, bool gtid, const char *op, const char *server,
 			n += (size_t)snprintf(wrong + n, sizeof wrong - n,
 			    "it does not start\n");
 		stage_run(st, DUR_S(90));
-		if (stage_logged(st, "its process ended: undoing it") > 0 &&
-		    stage_logged(st, " s: its process ended; ") == 0)
+		if (stage_logged(st, "and is now rolled back") > 0 &&
+		    stage_logged(st, " s: interrupted when") == 0)
 			n += (size_t)snprintf(wrong + n, sizeof wrong - n,
 			    "what was undone is not told\n");
 	} else if (a == NULL) {

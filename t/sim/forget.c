@@ -196,7 +196,7 @@ test_unseen(void)
 	stage_run(st, DUR_S(400));
 	is_int((int64_t)stage_count(st, false), 3,
 	    "not seen for two hours it is forgotten");
-	is_int(stage_logged(st, "not seen for 2 hours"), 1, "it is logged");
+	is_int(stage_logged(st, "unreachable for 2 hours"), 1, "it is logged");
 	is_int(stage_stored(st, "d:3306"), false, "by the store too");
 	stage_free(st);
 }

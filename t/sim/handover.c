@@ -258,7 +258,7 @@ test_minority(void)
 	run(&t, 60);
 	is_int(t.opened[1] + t.opened[2] + t.opened[3], 0,
 	    "a primary that the leader alone misses is not replaced");
-	ok(stage_logged(t.g->at[l], "it answers") > 0, "and it says why");
+	ok(stage_logged(t.g->at[l], ": reachable") > 0, "and it says why");
 	stage_cut(t.g->at[(l + 1) % 3], "a", true);
 	t.w.at[0].excused = mono_add(t.g->now, DUR_S(3600));
 	run(&t, 60);

@@ -67,7 +67,7 @@ test_replica_moves(const char *version)
 	is_str(stage_tree(st), "a:3306\n a:3306\n  b2:3306\n  c:3306\n",
 	    "%s: a replica at another address is the same server", version);
 	is_int(stage_logged(st, "b:3306 moved to b2:3306"), 1, "it is logged");
-	ok(strstr(st->audit, "server-moved b:3306 now at b2:3306") != NULL,
+	ok(strstr(st->audit, "server-moved b:3306 new address: b2:3306") != NULL,
 	    "and audited");
 	is_int(stage_stored(st, "b:3306"), false, "the store forgets the old");
 	is_int(stage_stored(st, "b2:3306"), true, "and knows the new");
@@ -128,7 +128,7 @@ test_found_first(void)
 	stage_run(st, DUR_MS(500));
 	is_str(stage_tree(st), "a:3306\n a:3306\n  b2:3306\n  c:3306\n",
 	    "the old address is asked, does not answer: a move");
-	is_int(stage_logged(st, "are alive and have one identity"), 0,
+	is_int(stage_logged(st, "running with the same identity"), 0,
 	    "no clone");
 	stage_free(st);
 }
@@ -179,7 +179,7 @@ test_clones(void)
 	stage_run(st, DUR_S(20));
 	is_int((int64_t)stage_count(st, true), 4,
 	    "two live servers with one uuid are two");
-	is_int(stage_logged(st, "are alive and have one identity"), 1,
+	is_int(stage_logged(st, "running with the same identity"), 1,
 	    "with one warning");
 	d->fault = MODEL_REFUSES;
 	stage_run(st, DUR_S(60));

@@ -119,8 +119,8 @@ static bool
 is_agreed(const char *votes, unsigned nodes)
 {
 	size_t len = strcspn(votes, ";");
-	unsigned gone = count_words(votes, len, ": gone"),
-		 said = gone + count_words(votes, len, ": it answers");
+	unsigned gone = count_words(votes, len, ": unreachable"),
+		 said = gone + count_words(votes, len, ": reachable");
 
 	return gone * 2 > said && said * 2 > nodes;
 }
@@ -384,7 +384,7 @@ static bool
 is_left_to_people(struct play *p)
 {
 	static const char *const words[] = { "FailoverMayLoseAcknowledged",
-		"cannot be reached since", "it may be writeable, so" };
+		"is now unreachable", "it may be writeable, so" };
 
 	for (unsigned i = 0; i < p->g->n; i++)
 		for (size_t k = 0; k < MEM_COUNT(words); k++)

@@ -105,7 +105,7 @@ test_relocate(const char *version, bool gtid)
 	is_str(st->world->server[1]->channel.heartbeat, "7.5",
 	    "the heartbeat period is what it was");
 	ok(everyone_has_everything(st), "and replicates");
-	is_int((int64_t)stage_logged(st, "mover relocate: relocate b"), 2,
+	is_int((int64_t)stage_logged(st, "operation relocate: relocate b"), 2,
 	    "its begin and its end are logged");
 	stage_free(st);
 }
@@ -154,9 +154,9 @@ test_death(void)
 			;
 		else if (a->code == ERR_NONE)
 			done++;
-		else if (strstr(a->error, "undone") != NULL)
+		else if (strstr(a->error, "All changes were rolled back") != NULL)
 			undone++;
-		else if (strstr(a->error, "left") != NULL)
+		else if (strstr(a->error, "Not rolled back") != NULL)
 			left++;
 		else
 			refused++;
@@ -171,7 +171,8 @@ test_death(void)
 	}
 	is_int(none, 0, "every time an answer, and no lock");
 	ok(undone + left + done + refused == 15 && left > 0,
-	    "%u done, %u undone, %u left as said, %u refused", done, undone,
+	    "%u done, %u All changes were rolled back, %u left as said, %u "
+	    "refused", done, undone,
 	    left, refused);
 }
 

@@ -111,11 +111,11 @@ test_no_room(void)
 		stage_run(st, DUR_S(5));
 	}
 	limit_files(false);
-	ok(stage_logged(st, "ERROR store") > 0, "the store cannot write");
+	ok(stage_logged(st, "ERROR backend") > 0, "the store cannot write");
 	ok(a->statements - before >= 19 * 8, "probes do not wait for it");
 	is_int((int64_t)stage_count(st, true), 4, "all are well");
 	stage_run(st, DUR_S(60));
-	ok(stage_logged(st, "the store can be written again") > 0,
+	ok(stage_logged(st, "backend database is writable again") > 0,
 	    "then it can");
 	stage_crash(st);
 	ok(stage_restart(st, DUR_S(1)), "and was");

@@ -94,7 +94,7 @@ test_unseen_semi_sync_replica(void)
 	ok(the(st, "b")->deaf && the(st, "c")->deaf,
 	    "the new primary and one replica are unreachable");
 	is_int(writable(st), 1, "no other server is promoted");
-	if (!ok(stage_logged(st, "it may have connected since") > 0,
+	if (!ok(stage_logged(st, "it may have connected after") > 0,
 		"because that replica can acknowledge commits"))
 		stage_print_log(st, 40);
 	stage_free(st);

@@ -242,8 +242,8 @@ test_filters(void)
 	is_int((int64_t)records(st), 0, "no filter: nothing is done");
 	is_str(st->hooks, "OnFailureDetectionProcesses DeadMaster a \n",
 	    "but it is told, once");
-	is_int(stage_logged(st, "is not recovered: no entry of "
-	    "RecoverMasterClusterFilters"), 1, "and why");
+	is_int(stage_logged(st, "automatic recovery is not configured: no entry "
+	    "of RecoverMasterClusterFilters"), 1, "and why");
 	stage_reload(st, "{" ALL "}");
 	ok(stage_until(st, DUR_S(5), is_over, st), "a filter is added: it is "
 	    "recovered");

@@ -109,7 +109,7 @@ read_loss(struct loss *l, const char *text, bool mariadb)
 
 	*l = (struct loss){ .text = text };
 	gtid_set_init(&l->set);
-	l->places = strstr(text, " in the log of ") != NULL;
+	l->places = strstr(text, " in the binary log of ") != NULL;
 	l->domains = !l->places && mariadb;
 	if (l->places && to != NULL) {
 		l->from = place_of(text);
@@ -291,7 +291,7 @@ find_wrong(const char *tag, uint64_t least, uint64_t most)
 	uint64_t told = 0;
 
 	if (strcmp(tag, "rejoinable") == 0 ||
-	    strstr(tag, "it has nothing that") != NULL)
+	    strstr(tag, "it has no transactions that") != NULL)
 		return least > 0 ? tag : NULL;
 	if (by == NULL)
 		return NULL;

@@ -73,7 +73,7 @@ static const struct {
 	{ "it hangs", MODEL_HANGS, 14, ERR_TIMEOUT, "no answer" },
 	{ "its host is gone", MODEL_SILENT, 14, ERR_TIMEOUT, "no answer" },
 	{ "it answers what nobody can read", MODEL_GARBAGE, 5.6,
-	    ERR_MALFORMED, "cannot be read" },
+	    ERR_MALFORMED, "is malformed" },
 };
 
 static void
@@ -110,9 +110,9 @@ test_fault(size_t i)
 	m = stage_member(st, "b:3306");
 	is_int(m->health.failures, 0, "no failure is left");
 	is_str(m->health.error, "", "nor a text");
-	is_int(stage_logged(st, "WARNING instance b:3306: probe failed"), 1,
+	is_int(stage_logged(st, "WARNING instance b:3306: Health check failed"), 1,
 	    "what failed is said once, where nobody asked for details");
-	is_int(stage_logged(st, "NOTICE instance b:3306: reached again"), 1,
+	is_int(stage_logged(st, "NOTICE instance b:3306: Reachable again"), 1,
 	    "and its end too");
 	stage_free(st);
 	ok(others > 0, "others were asked meanwhile");

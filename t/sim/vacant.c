@@ -167,7 +167,7 @@ test_told(struct way w, const char *why)
 		"orchestrator-client -c recover -i b:3306") > 0,
 		"for \"%s\", and what can be done is told", why))
 		stage_print_log(st, 30);
-	is_int(stage_logged(st, "and is lost; that stays read-only"), 1,
+	is_int(stage_logged(st, "is unreachable, and the former primary"), 1,
 	    "once");
 	stage_run(st, DUR_S(900));
 	recover(st);
@@ -186,10 +186,10 @@ main(void)
 	test_back((struct way){ "8.4.3", 60000, dies, true });
 	test_back((struct way){ "8.4.3", NEVER, dies, false });
 	test_told((struct way){ "8.4.3", 0, dies, true },
-	    "no other server had to have");
+	    "without waiting for semi-sync");
 	test_told((struct way){ "8.4.3", 1000, dies, true },
-	    "waited for nobody any more");
+	    "may have fallen back");
 	test_told((struct way){ "10.11.6-MariaDB", 60000, is_cut_off, true },
-	    "waited for nobody any more");
+	    "may have fallen back");
 	return tap_done();
 }

@@ -29,30 +29,30 @@ static const struct row {
 	    NULL },
 	{ "'debug':true", "Debug", "true", NULL, NULL },
 	{ "'InstancePollSeconds':'5s'", NULL, NULL,
-	    "InstancePollSeconds: expected a whole number of 32 bits, 0 or "
-	    "more, found a string", NULL },
+	    "InstancePollSeconds: expected a non-negative 32-bit integer, found "
+	    "a string", NULL },
 	{ "'InstancePollSeconds':7", "InstancePollSeconds", "7", NULL, NULL },
 	{ "'InstancePollSeconds':7.0", NULL, NULL,
-	    "InstancePollSeconds: expected a whole number of 32 bits, 0 or "
-	    "more, found 7", NULL },
+	    "InstancePollSeconds: expected a non-negative 32-bit integer, found 7",
+	    NULL },
 	{ "'AuditPurgeDays':-1", NULL, NULL,
-	    "AuditPurgeDays: expected a whole number of 32 bits, 0 or more, "
-	    "found -1", NULL },
+	    "AuditPurgeDays: expected a non-negative 32-bit integer, found -1",
+	    NULL },
 	{ "'AgentPollMinutes':4294967295", "AgentPollMinutes", "4294967295",
-	    NULL, "AgentPollMinutes: this version does not act on it yet" },
+	    NULL, "AgentPollMinutes is not supported and has no effect" },
 	{ "'AgentPollMinutes':4294967296", NULL, NULL,
-	    "AgentPollMinutes: expected a whole number of 32 bits, 0 or more, "
-	    "found 4294967296", NULL },
+	    "AgentPollMinutes: expected a non-negative 32-bit integer, found "
+	    "4294967296", NULL },
 	{ "'GraphitePollSeconds':-2147483648", "GraphitePollSeconds",
 	    "-2147483648", NULL, NULL },
 	{ "'GraphitePollSeconds':2147483648", NULL, NULL,
-	    "GraphitePollSeconds: expected a whole number of 32 bits, found "
-	    "2147483648", NULL },
+	    "GraphitePollSeconds: expected a 32-bit integer, found 2147483648",
+	    NULL },
 	{ "'SeedAcceptableBytesDiff':9223372036854775807",
 	    "SeedAcceptableBytesDiff", "9223372036854775807", NULL,
 	    "SeedAcceptableBytesDiff has no effect" },
 	{ "'SeedAcceptableBytesDiff':true", NULL, NULL,
-	    "SeedAcceptableBytesDiff: expected a whole number, found true",
+	    "SeedAcceptableBytesDiff: expected an integer, found true",
 	    NULL },
 	{ "'DeadInstancePollSecondsMultiplyFactor':1.5",
 	    "DeadInstancePollSecondsMultiplyFactor", "1.5", NULL, NULL },
@@ -93,38 +93,38 @@ static const struct row {
 	    "InstancePollSeconds?)" },
 	{ "'xyzzy':7", "Debug", "false", NULL, "F: unknown key xyzzy" },
 	{ "'bufferbinlogevents':7", "Debug", "false", NULL,
-	    "F: BufferBinlogEvents is no longer a key and has no effect" },
+	    "F: BufferBinlogEvents is obsolete and has no effect" },
 	{ "'StatusSimpleHealth':true", "Debug", "false", NULL,
-	    "F: StatusSimpleHealth is no longer a key" },
+	    "F: StatusSimpleHealth is obsolete" },
 
 	/* status */
 	{ "'ServeAgentsHttp':true", "ServeAgentsHttp",
 	    "true", NULL,
-	    "ServeAgentsHttp: this version does not act on it yet" },
+	    "ServeAgentsHttp is not supported and has no effect" },
 	{ "'OAuthScopes':['x']", "OAuthScopes", "[\"x\"]", NULL,
 	    "OAuthScopes has no effect" },
 
 	/* old names */
 	{ "'SlaveLagQuery':'a'", "ReplicationLagQuery", "\"a\"", NULL,
-	    "SlaveLagQuery is an old name of ReplicationLagQuery" },
+	    "SlaveLagQuery is a deprecated name for ReplicationLagQuery" },
 	{ "'SlaveLagQuery':'a','ReplicationLagQuery':'a'",
 	    "ReplicationLagQuery", "\"a\"", NULL, NULL },
 	{ "'SlaveLagQuery':'','ReplicationLagQuery':'a'",
 	    "ReplicationLagQuery", "\"a\"", NULL, NULL },
 	{ "'SlaveLagQuery':'a','ReplicationLagQuery':'b'", NULL, NULL,
-	    "SlaveLagQuery: differs from ReplicationLagQuery, which is its "
-	    "new name", NULL },
+	    "SlaveLagQuery: conflicts with its new name ReplicationLagQuery",
+	    NULL },
 	{ "'PostponeSlaveRecoveryOnLagMinutes':3",
 	    "PostponeReplicaRecoveryOnLagMinutes", "3", NULL,
-	    "PostponeSlaveRecoveryOnLagMinutes is an old name of "
+	    "PostponeSlaveRecoveryOnLagMinutes is a deprecated name for "
 	    "PostponeReplicaRecoveryOnLagMinutes" },
 	{ "'PostponeSlaveRecoveryOnLagMinutes':3,"
 	  "'PostponeReplicaRecoveryOnLagMinutes':0",
 	    "PostponeReplicaRecoveryOnLagMinutes", "3", NULL, NULL },
 	{ "'PostponeSlaveRecoveryOnLagMinutes':3,"
 	  "'PostponeReplicaRecoveryOnLagMinutes':4", NULL, NULL,
-	    "PostponeSlaveRecoveryOnLagMinutes: differs from "
-	    "PostponeReplicaRecoveryOnLagMinutes, which is its new name",
+	    "PostponeSlaveRecoveryOnLagMinutes: conflicts with its new name "
+	    "PostponeReplicaRecoveryOnLagMinutes",
 	    NULL },
 	{ "", "DetachLostReplicasAfterMasterFailover", "true", NULL, NULL },
 	{ "'DetachLostReplicasAfterMasterFailover':false",
@@ -134,7 +134,7 @@ static const struct row {
 	{ "'DetachLostSlavesAfterMasterFailover':true,"
 	  "'DetachLostReplicasAfterMasterFailover':false",
 	    "DetachLostReplicasAfterMasterFailover", "false", NULL,
-	    "DetachLostSlavesAfterMasterFailover has no effect beside" },
+	    "DetachLostSlavesAfterMasterFailover is ignored because" },
 	{ "'MasterFailoverDetachSlaveMasterHost':true",
 	    "MasterFailoverDetachReplicaMasterHost", "true", NULL, NULL },
 	{ "", "MasterFailoverDetachReplicaMasterHost", "false", NULL, NULL },
@@ -145,7 +145,7 @@ static const struct row {
 	    "300", NULL, NULL },
 	{ "'RecoveryPeriodBlockMinutes':5,'RecoveryPeriodBlockSeconds':3600",
 	    "RecoveryPeriodBlockSeconds", "3600", NULL,
-	    "RecoveryPeriodBlockMinutes has no effect beside" },
+	    "RecoveryPeriodBlockMinutes is ignored because" },
 	{ "'RecoveryPeriodBlockMinutes':35791394",
 	    "RecoveryPeriodBlockSeconds", "2147483640", NULL, NULL },
 	{ "'RecoveryPeriodBlockMinutes':35791395", NULL, NULL,
@@ -158,14 +158,13 @@ static const struct row {
 	/* promotion */
 	{ "'FailMasterPromotionIfSQLThreadNotUpToDate':true,"
 	  "'DelayMasterPromotionIfSQLThreadNotUpToDate':true", NULL, NULL,
-	    "FailMasterPromotionIfSQLThreadNotUpToDate: excludes "
+	    "FailMasterPromotionIfSQLThreadNotUpToDate: cannot be combined with "
 	    "DelayMasterPromotionIfSQLThreadNotUpToDate", NULL },
 	{ "'FailMasterPromotionIfSQLThreadNotUpToDate':true,"
 	  "'DelayMasterPromotionIfSQLThreadNotUpToDate':false",
 	    "FailMasterPromotionIfSQLThreadNotUpToDate", "true", NULL, NULL },
 	{ "'FailMasterPromotionOnLagMinutes':1", NULL, NULL,
-	    "FailMasterPromotionOnLagMinutes: needs ReplicationLagQuery as "
-	    "well", NULL },
+	    "FailMasterPromotionOnLagMinutes: requires ReplicationLagQuery", NULL },
 	{ "'FailMasterPromotionOnLagMinutes':1,'SlaveLagQuery':'q'",
 	    "FailMasterPromotionOnLagMinutes", "1", NULL, NULL },
 
@@ -204,7 +203,7 @@ static const struct row {
 	{ "", "BackendDB", "\"sqlite\"", NULL, NULL },
 	{ "'MySQLOrchestratorHost':'h','MySQLOrchestratorDatabase':'d',"
 	    "'MySQLOrchestratorUser':'u'", "BackendDB", "\"mysql\"", NULL,
-	    "MySQLOrchestratorHost is given, and BackendDB is not" },
+	    "MySQLOrchestratorHost is set and BackendDB is not" },
 	{ "'MySQLOrchestratorHost':'h','SQLite3DataFile':'/x'", "BackendDB",
 	    "\"sqlite\"", NULL, NULL },
 	{ "'BackendDB':'sqlite3','SQLite3DataFile':':memory:'", "BackendDB",
@@ -218,8 +217,8 @@ static const struct row {
 	{ "'BackendDB':'mysql','MySQLOrchestratorHost':'h',"
 	    "'MySQLOrchestratorDatabase':'d','MySQLOrchestratorUser':'u',"
 	    "'MySQLOrchestratorMaxPoolConnections':2", NULL, NULL,
-	    "MySQLOrchestratorMaxPoolConnections: is 2, but one process needs "
-	    "3: for writing, reading and who is active", NULL },
+	    "MySQLOrchestratorMaxPoolConnections: is 2, but each process needs 3 "
+	    "connections", NULL },
 	{ "'BackendDB':'oracle'", NULL, NULL,
 	    "BackendDB: must be \"sqlite\" or \"mysql\", is \"oracle\"", NULL },
 	{ "'SQLite3DataFile':''", NULL, NULL,
@@ -228,13 +227,13 @@ static const struct row {
 
 	/* raft and its address */
 	{ "'RaftEnabled':true", NULL, NULL,
-	    "RaftEnabled: needs RaftDataDir as well", NULL },
+	    "RaftEnabled: requires RaftDataDir", NULL },
 	{ "'RaftEnabled':true,'RaftDataDir':'/d','RaftBind':''", NULL, NULL,
-	    "RaftEnabled: needs RaftBind as well", NULL },
+	    "RaftEnabled: requires RaftBind", NULL },
 	{ "'RaftEnabled':true,'RaftDataDir':'/d'", "RaftEnabled", "true",
 	    NULL, NULL },
 	{ "'RaftUseTLS':true", NULL, NULL,
-	    "RaftUseTLS: needs SSLCertFile as well", NULL },
+	    "RaftUseTLS: requires SSLCertFile", NULL },
 	{ "'RaftEnabled':true,'RaftDataDir':'/d','ListenAddress':'a'", NULL,
 	    NULL,
 	    "ListenAddress: must name a port when RaftEnabled is true and "
@@ -259,18 +258,18 @@ static const struct row {
 
 	/* keys that need each other */
 	{ "'GraphiteAddr':'a:1'", NULL, NULL,
-	    "GraphiteAddr: needs GraphitePath as well", NULL },
+	    "GraphiteAddr: requires GraphitePath", NULL },
 	{ "'GraphiteAddr':'a:1','GraphitePath':'p'", "GraphiteAddr",
 	    "\"a:1\"", NULL, NULL },
 	{ "'ConsulCrossDataCenterDistribution':true", NULL, NULL,
-	    "ConsulCrossDataCenterDistribution: needs ConsulAddress as well",
+	    "ConsulCrossDataCenterDistribution: requires ConsulAddress",
 	    NULL },
 	{ "'ConsulCrossDataCenterDistribution':true,'ConsulAddress':'a:1'",
 	    "ConsulCrossDataCenterDistribution", "true", NULL, NULL },
 	{ "'UseSSL':true,'SSLPrivateKeyFile':'k'", NULL, NULL,
-	    "UseSSL: needs SSLCertFile as well", NULL },
+	    "UseSSL: requires SSLCertFile", NULL },
 	{ "'UseSSL':true,'SSLCertFile':'c'", NULL, NULL,
-	    "UseSSL: needs SSLPrivateKeyFile as well", NULL },
+	    "UseSSL: requires SSLPrivateKeyFile", NULL },
 	{ "'UseSSL':true,'SSLCertFile':'c','SSLPrivateKeyFile':'k'", "UseSSL",
 	    "true", NULL, NULL },
 	{ "'UseSSL':true,'ListenSocket':'/s'", "UseSSL", "true", NULL, NULL },
@@ -290,8 +289,8 @@ static const struct row {
 	    "HTTPAuthUser: empty, though AuthenticationMethod is basic" },
 	{ "'HostnameResolveMethod':'dns'", "HostnameResolveMethod", "\"dns\"",
 	    NULL,
-	    "HostnameResolveMethod: \"dns\" is none of \"none\" \"default\" "
-	    "\"\" \"cname\" \"ip\"; \"default\" is taken" },
+	    "HostnameResolveMethod: \"dns\" is not one of \"none\" \"default\" "
+	    "\"\" \"cname\" \"ip\"; using \"default\"" },
 	{ "'ConsulScheme':'https'", "ConsulScheme", "\"https\"", NULL, NULL },
 	{ "'ConsulScheme':'ftp'", NULL, NULL,
 	    "ConsulScheme: must be one of \"http\" \"https\", is \"ftp\"",
@@ -314,34 +313,35 @@ static const struct row {
 	{ "'DataCenterPattern':'db-(.*)'", "DataCenterPattern",
 	    "\"db-(.*)\"", NULL, NULL },
 	{ "'DataCenterPattern':'db-.*'", NULL, NULL,
-	    "DataCenterPattern: must have a group, as in \"db-(.*)\"", NULL },
+	    "DataCenterPattern: must contain a capture group, as in \"db-(.*)\"",
+	    NULL },
 	{ "'RegionPattern':'('", NULL, NULL,
-	    "RegionPattern: bad regular expression at character 2: missing "
+	    "RegionPattern: invalid regular expression at character 2: missing "
 	    "closing parenthesis", NULL },
 	{ "'PhysicalEnvironmentPattern':'x'", NULL, NULL,
-	    "PhysicalEnvironmentPattern: must have a group, as in "
+	    "PhysicalEnvironmentPattern: must contain a capture group, as in "
 	    "\"db-(.*)\"", NULL },
 	{ "'RejectHostnameResolvePattern':'x'",
 	    "RejectHostnameResolvePattern", "\"x\"", NULL, NULL },
 	{ "'RejectHostnameResolvePattern':'['", NULL, NULL,
-	    "RejectHostnameResolvePattern: bad regular expression at "
+	    "RejectHostnameResolvePattern: invalid regular expression at "
 	    "character 2: missing terminating ] for character class", NULL },
 	{ "'PseudoGTIDPattern':'['", NULL, NULL,
-	    "PseudoGTIDPattern: bad regular expression at character 2: "
+	    "PseudoGTIDPattern: invalid regular expression at character 2: "
 	    "missing terminating ] for character class", NULL },
 	{ "'PseudoGTIDPattern':'[','PseudoGTIDPatternIsFixedSubstring':true",
 	    "PseudoGTIDPattern", "\"[\"", NULL, NULL },
 	{ "'ClusterNameToAlias':{'a':'x','(':'y'}", NULL, NULL,
-	    "ClusterNameToAlias: entry 2: bad regular expression at character "
-	    "2: missing closing parenthesis", NULL },
-	{ "'ProblemIgnoreHostnameFilters':['(']", NULL, NULL,
-	    "ProblemIgnoreHostnameFilters: entry 1: bad regular expression at "
+	    "ClusterNameToAlias: entry 2: invalid regular expression at "
 	    "character 2: missing closing parenthesis", NULL },
+	{ "'ProblemIgnoreHostnameFilters':['(']", NULL, NULL,
+	    "ProblemIgnoreHostnameFilters: entry 1: invalid regular expression "
+	    "at character 2: missing closing parenthesis", NULL },
 	{ "'RecoverMasterClusterFilters':['alias~=(']", NULL, NULL,
-	    "RecoverMasterClusterFilters: entry 1: bad regular expression at "
+	    "RecoverMasterClusterFilters: entry 1: invalid regular expression at "
 	    "character 2: missing closing parenthesis", NULL },
 	{ "'DiscoveryIgnoreReplicationUsernameFilters':['(']", NULL, NULL,
-	    "DiscoveryIgnoreReplicationUsernameFilters: entry 1: bad regular "
+	    "DiscoveryIgnoreReplicationUsernameFilters: entry 1: invalid regular "
 	    "expression at character 2: missing closing parenthesis", NULL },
 
 	/* secrets */
@@ -682,7 +682,7 @@ test_many_unknown(void)
 	    "unknown keys are counted");
 	is_int((int64_t)c->notes, CONFIG_UNKNOWN_MAX + 1,
 	    "not all are noted");
-	is_str(c->note[c->notes - 1].text, "more keys are unknown",
+	is_str(c->note[c->notes - 1].text, "further unknown keys are not listed",
 	    "the last note says so");
 	config_free(c);
 	buf_fini(&b);
@@ -702,7 +702,7 @@ test_manual(void)
 	}
 	is_int((int64_t)(rows - heads), CONFIG_KEYS, "all keys in the manual");
 	ok(strstr(buf_text(&b), "| InstancePollSeconds | uint | `5` | live | "
-				"used | time between two probes") != NULL,
+	    "used | Interval between health checks") != NULL,
 	    "as rows of tables");
 	buf_fini(&b);
 }

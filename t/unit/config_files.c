@@ -113,7 +113,7 @@ test_defaults(void)
 	c = config_load(&src, &err);
 	ok(c != NULL && c->files == 0, "no file: the defaults");
 	is_str(c->note[0].text,
-	    "no configuration file found: defaults are in force",
+	    "no configuration file found; using the defaults",
 	    "... and a note");
 	config_free(c);
 	for (int i = 0; i < 3; i++)

@@ -112,7 +112,7 @@ test_terms(void)
 	    "the locks of the one before go at once, people's stay");
 	is_int(DO(begin_maintenance, .at = AT(2), .key = DB(2),
 	    .holder = "p1.4-1"), ERR_DENIED, "it gets no new ones");
-	is_str(err.text, "another node leads the raft group now, and acts",
+	is_str(err.text, "another node is the leader",
 	    "and is told why");
 	is_int(DO(begin_maintenance, .at = AT(2), .key = DB(2),
 	    .holder = "p2.5-1"), ERR_NONE, "who leads does");

@@ -111,7 +111,7 @@ test_votes(void)
 
 	reset();
 	BEGIN(0, "u1", .votes = "n1: gone, n2: gone");
-	is_str(first_step(1), "other nodes were asked: n1: gone, n2: gone",
+	is_str(first_step(1), "Failure confirmed by raft nodes: n1: gone, n2: gone",
 	    "votes are the first step");
 	BEGIN(1, "u2", .failed = DB(2), .cluster = "db2:3306");
 	is_str(first_step(2), "none", "where nobody was asked there is none");
@@ -225,22 +225,24 @@ test_words(void)
 	reset();
 	BEGIN(0, "u1", .token = "t1");
 	BEGIN(1, "u2", .token = "t2");
-	is_str(err.text, "recovery 1 (DeadMaster of db1:3306) runs on orc1 "
-	    "since 2026-11-23T01:02:03Z", "which one runs");
+	is_str(err.text, "recovery 1 (DeadMaster of db1:3306) has been running "
+	    "on orc1 since 2026-11-23T01:02:03Z", "which one runs");
 	END(2, "u1", true);
 	BEGIN(3, "u2");
-	is_str(err.text, "recovery 1 (DeadMaster of db1:3306) at "
-	    "2026-11-23T01:02:03Z holds off the next one until "
-	    "2026-11-23T02:02:03Z, or until it is acknowledged: "
-	    "ack-recovery/1", "which one holds it off");
+	is_str(err.text, "automatic recovery is blocked until "
+	    "2026-11-23T02:02:03Z, because recovery 1 (DeadMaster of db1:3306) "
+	    "ran within RecoveryPeriodBlockSeconds. To unblock: "
+	    "orchestrator-client -c ack-cluster-recoveries -i db1:3306 -r "
+	    "REASON, or /api/ack-recovery/1", "which one holds it off");
 	DO(ack_recoveries, .at = AT(3), .id = 1, .by = "ann",
 	    .comment = "seen");
 	BEGIN(4, "u2");
 	END(5, "u2", false);
 	BEGIN(6, "u3");
-	is_str(err.text, "recovery 2 (DeadMaster of db1:3306) failed; the next "
-	    "attempt is at 2026-11-23T01:02:18Z, or once it is acknowledged: "
-	    "ack-recovery/2", "which one failed");
+	is_str(err.text, "automatic recovery is blocked until "
+	    "2026-11-23T01:02:18Z, because recovery 2 (DeadMaster of db1:3306) "
+	    "failed. To unblock: orchestrator-client -c ack-cluster-recoveries "
+	    "-i db1:3306 -r REASON, or /api/ack-recovery/2", "which one failed");
 }
 
 /* ---- owners ---- */
@@ -273,7 +275,8 @@ test_owner(void)
 	    "a new one instead of a silent one");
 	ok(of("u1")->ended.us == AT(90).us && !of("u1")->successful,
 	    "which is marked as crashed");
-	is_str(of("u1")->errors, "the orchestrator on orc3 died before the end",
+	is_str(of("u1")->errors, "orchestrator on orc3 stopped before the "
+	    "recovery ended",
 	    "in words");
 }
 
@@ -364,7 +367,8 @@ test_preempt(void)
 	BEGIN(1, "u2");
 	is_int(DO(renew_recovery, .at = AT(2), .uid = "u1", .token = "t1"),
 	    ERR_DENIED, "a repair stops for a failover");
-	is_str(err.text, "recovery u1 gives way to u2", "and learns which");
+	is_str(err.text, "recovery u1 is preempted by recovery u2",
+	    "and learns which");
 	is_int(END(3, "u1", false), ERR_NONE, "it says that it did");
 	is_int(DO(renew_recovery, .at = AT(3), .uid = "u1", .token = "t1"),
 	    ERR_DENIED, "what ended is not renewed");

@@ -112,7 +112,7 @@ test_lists(void)
 
 	ok(host_filter_new(&(struct str_list){ bad, 2 }, &err) == NULL,
 	    "a bad entry is an error");
-	is_str(err.text, "entry 2: bad regular expression at character 3: "
+	is_str(err.text, "entry 2: invalid regular expression at character 3: "
 	    "missing closing parenthesis", "entry and place are named");
 	ok(pattern_list_new(&(struct str_list){ bad, 2 }, &err) == NULL,
 	    "so in a list of patterns");

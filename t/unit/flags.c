@@ -65,11 +65,12 @@ mistakes(void)
 		const char *args[ARGS_MAX];
 		const char *text;
 	} row[] = {
-		{ { "-nosuch" }, "no such flag: -nosuch" },
-		{ { "--nosuch=1" }, "no such flag: -nosuch" },
+		{ { "-nosuch" }, "unknown flag: -nosuch" },
+		{ { "--nosuch=1" }, "unknown flag: -nosuch" },
 		{ { "-i" }, "-i needs a value" },
-		{ { "-debug=maybe" }, "-debug is true or false, not \"maybe\"" },
-		{ { "---debug" }, "no such flag: --debug" },
+		{ { "-debug=maybe" }, "-debug must be true or false, not "
+		    "\"maybe\"" },
+		{ { "---debug" }, "unknown flag: --debug" },
 	};
 
 	for (size_t i = 0; i < sizeof(row) / sizeof(row[0]); i++) {
@@ -97,8 +98,9 @@ effects(void)
 	is_str(flags_text(&f, "noop"), "true", "a switch that is on");
 	is_str(flags_text(&f, "debug"), "", "one that is off");
 	flags_without_effect(&f, &b);
-	is_str(buf_text(&b), "-stack has no effect in this version\n"
-	    "-grab-election has no effect in this version\n",
+	is_str(buf_text(&b), "-stack is accepted for compatibility and has no "
+	    "effect\n"
+	    "-grab-election is accepted for compatibility and has no effect\n",
 	    "what this version does not act on is named");
 	buf_fini(&b);
 }

@@ -22,71 +22,81 @@ struct row {
 
 static const struct row rows[] = {
 	{ "two good replicas", "a > b c", GTID SAFE, true,
-	    "yes shop: a:3306 -> b:3306 in about 0.5 s (4.5 s when it hangs)\n"
-	    "    replication is asynchronous: what no replica received yet is "
-	    "lost\n", NULL, NULL },
+	    "yes shop: would fail over from a:3306 to b:3306 in about 0.5 s (4.5 "
+	    "s if the primary hangs)\n"
+	    "    asynchronous replication: transactions that no replica has "
+	    "received are lost in a failover\n", NULL, NULL },
 	{ "the operator did not ask for it", "a > b c", GTID SAFE, false,
-	    "NO  shop: no entry of RecoverMasterClusterFilters matches the "
-	    "cluster a:3306 (alias shop)\n", "cluster-filter: ", NULL },
+	    "NO  shop: automatic recovery is not configured: no entry of "
+	    "RecoverMasterClusterFilters matches the cluster a:3306 (alias "
+	    "shop)\n", "cluster-filter: ", NULL },
 	{ "nobody below it", "a", "", true, "NO  shop: ", "in about", NULL },
 	{ "who lags has to apply first", "a > b", "a gtid=@a:1-9\n"
 	    "b gtid=@a:1-9 lag=7 read_only=1\n", true, "in about 7.5 s", NULL, NULL },
 	{ "a right that is missing, with the statement", "a > b c", GTID SAFE
-	    "b missing_rights=RELOAD\n", true, "    privilege: b:3306: the "
-	    "topology account lacks RELOAD; GRANT RELOAD ON *.* "
-	    "TO 'orc'@'%'\n", "privilege: c", NULL },
+	    "b missing_rights=RELOAD\n", true, "    privilege: b:3306 does not "
+	    "grant RELOAD to the topology account. Fix: GRANT RELOAD ON *.* TO "
+	    "'orc'@'%'\n", "privilege: c", NULL },
 	{ "no replica can be controlled", "a > b", "a gtid=@a:1-9\n"
 	    "b gtid=@a:1-9 missing_rights=SUPER lacks_failover_rights=1\n", true,
-	    "NO  shop: the topology account lacks SUPER on b:3306\n", NULL, NULL },
+	    "NO  shop: the topology account lacks SUPER on b:3306\n",
+	    NULL, NULL },
 	{ "one replica cannot be controlled", "a > b c", GTID SAFE
 	    "b missing_rights=SUPER lacks_failover_rights=1\n", true,
-	    "yes shop: a:3306 -> c:3306", NULL, NULL },
+	    "yes shop: would fail over from a:3306 to c:3306", NULL, NULL },
 	{ "offline_mode", "a > b c", GTID SAFE "b offline_mode=1\n", true,
-	    "    offline-mode: b:3306", "-> b", NULL },
+	    "    offline-mode: b:3306", "to b:3306 in", NULL },
 	{ "replication filters", "a > b c", GTID SAFE "b has_filters=1\n", true,
-	    "    replication-filters: b:3306", "-> b", NULL },
+	    "    replication-filters: b:3306", "to b:3306 in", NULL },
 	{ "a replica that clients can write to", "a > b c", GTID SAFE
-	    "c read_only=0\n", true, "    writable-replica: c:3306: read_only "
-	    "is off; SET GLOBAL read_only = 1\n", "writable-replica: b", NULL },
+	    "c read_only=0\n", true, "    writable-replica: c:3306 is a writable "
+	    "replica (read_only=OFF). Fix: SET GLOBAL read_only = 1\n",
+	    "writable-replica: b", NULL },
 	{ "two of one server id", "a > b c", GTID SAFE
 	    "b server_id=7\nc server_id=7\n", true,
-	    "    server-id: c:3306: it has server id 7, as b:3306", NULL, NULL },
+	    "    server-id: c:3306 has server_id=7, like b:3306", NULL, NULL },
 	{ "acknowledged is kept", "a > b c", GTID SAFE
 	    "a semi_sync_source_enabled=1 semi_sync_source_status=1 "
 	    "semi_sync_wait_count=1 semi_sync_source_clients=2 "
 	    "semi_sync_source_timeout_ms=99999999 semi_sync_waits_alone=1\n"
 	    "b semi_sync_replica_enabled=1 sync_relay_log=1\n"
 	    "c semi_sync_replica_enabled=1 sync_relay_log=1\n", true,
-	    "    semi-sync: what was acknowledged is kept\n", "semi-sync-", NULL },
+	    "    semi-sync: acknowledged transactions are preserved\n",
+	    "semi-sync-", NULL },
 	{ "but not by who forgets it", "a > b c", GTID SAFE
 	    "a semi_sync_source_enabled=1 semi_sync_source_status=1 "
 	    "semi_sync_wait_count=1 semi_sync_source_clients=2 "
 	    "semi_sync_source_timeout_ms=10000 semi_sync_waits_alone=1\n"
 	    "b semi_sync_replica_enabled=1 relay_log_recovery=1\n", true,
-	    "    semi-sync: what was acknowledged is kept, but for the settings "
-	    "below\n"
-	    "    semi-sync-timeout: a:3306: after 10000 ms without an "
-	    "acknowledgement it goes on without; a much longer timeout\n"
-	    "    semi-sync-replicas: a:3306: its successor would wait for 1 of 0 "
-	    "semi-sync replicas; one more semi-sync replica\n"
-	    "    relay-log-recovery: b:3306: relay_log_recovery is on; "
-	    "relay_log_recovery = OFF\n"
-	    "    relay-log-sync: b:3306: sync_relay_log is 0; SET GLOBAL "
+	    "    semi-sync: acknowledged transactions are preserved, except for "
+	    "the risks below\n"
+	    "    semi-sync-timeout: a:3306 falls back to asynchronous "
+	    "replication after 10000 ms without an acknowledgement. Fix: set "
+	    "rpl_semi_sync_source_timeout to at least 3600000\n"
+	    "    semi-sync-replicas: a:3306 has a wait count of 1, and its "
+	    "successor would have 0 semi-sync replicas. Fix: add a semi-sync "
+	    "replica\n"
+	    "    relay-log-recovery: b:3306 has relay_log_recovery=ON and "
+	    "discards its relay log at a restart. Fix: set "
+	    "relay_log_recovery=OFF\n"
+	    "    relay-log-sync: b:3306 has sync_relay_log=0 and can lose "
+	    "acknowledged transactions in a crash. Fix: SET GLOBAL "
 	    "sync_relay_log = 1\n", NULL, NULL },
 	{ "wanted is not in force", "a > b c", GTID SAFE
 	    "a semi_sync_source_enabled=1 semi_sync_wait_count=1\n", true,
-	    "    semi-sync is wanted but not in force", NULL, NULL },
+	    "    semi-sync is enabled but inactive", NULL, NULL },
 	{ "it does not wait when nobody is there", "a > b c", GTID SAFE
 	    "a semi_sync_source_enabled=1 semi_sync_source_status=1 "
 	    "semi_sync_wait_count=1 semi_sync_source_clients=2 "
 	    "semi_sync_source_timeout_ms=99999999\n", true,
-	    "    semi-sync-timeout: a:3306: it goes on without when too few "
-	    "replicas are connected; rpl_semi_sync_source_wait_no_replica = "
-	    "ON\n", NULL, NULL },
+	    "    semi-sync-timeout: a:3306 falls back to asynchronous "
+	    "replication when too few semi-sync replicas are connected. Fix: set "
+	    "rpl_semi_sync_source_wait_no_replica=ON\n", NULL, NULL },
 	{ "who took its place is lost", "a > b c", GTID SAFE
 	    "a read_only=1 up=3600\nb read_only=0 fail\n", true,
-	    "    vacant: a:3306: b:3306 took its place, and is lost: what "
-	    "clients wrote to b:3306 no other server had to have; "
+	    "    vacant: a:3306 stays read-only, and its successor b:3306 is "
+	    "unreachable: b:3306 accepted writes without waiting for semi-sync "
+	    "replicas. Fix: if the successor is permanently lost, run "
 	    "orchestrator-client -c recover -i b:3306\n", NULL,
 	    "took_over=a>b" },
 };

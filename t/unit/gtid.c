@@ -116,7 +116,7 @@ test_parse(void)
 		    "%s: equal to its own text", parse_row[i].what);
 	}
 	gtid_set_parse(&set, A ":1-x," B ":1", &err);
-	is_str(err.text, "GTID set: a bad number at \"x," B ":1\"",
+	is_str(err.text, "GTID set: invalid number at \"x," B ":1\"",
 	    "the error names the place");
 	gtid_set_fini(&set);
 	gtid_set_fini(&again);

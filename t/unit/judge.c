@@ -65,7 +65,7 @@ test_rules(void)
 	    "no recovery for it");
 	c = allowed();
 	c.confirmed = false;
-	both(c, GATE_CONFIRMED, "twice", GATES, "seen once");
+	both(c, GATE_CONFIRMED, "not confirmed", GATES, "seen once");
 	c = allowed();
 	c.elsewhere = "db9 is the leader";
 	both(c, GATE_NODE, "db9", GATE_NODE, "another node acts");
@@ -151,7 +151,7 @@ test_control(void)
 	both(allowed(), GATE_HOOK, "not now", GATES, "a hook forbids it");
 	reset();
 	begin("1:a", DB(1), "MasterRecovery");
-	both(allowed(), GATE_RUNNING, "runs", GATE_RUNNING, "one runs");
+	both(allowed(), GATE_RUNNING, "running", GATE_RUNNING, "one runs");
 	DO(end_recovery, .at = AT(10), .uid = "1:a", .token = "me",
 	    .successful = true);
 	both(allowed(), GATE_EARLIER, "ack-recovery", GATES, "one was");

@@ -78,7 +78,7 @@ on_move_cancel(struct ctx *ctx, const struct msg *m)
 {
 	char error[64];
 
-	snprintf(error, sizeof error, "no operation %u is under way",
+	snprintf(error, sizeof error, "operation %u is not running",
 	    as_move_cancel(m)->number);
 	act_answer(ctx, ask_of(m), move_cancelled, .code = ERR_NOT_FOUND,
 	    .error = error);

@@ -108,9 +108,9 @@ static const struct {
 	    "\"LastSuggestedString\":\"2026-11-23T12:00:02Z\","
 	    "\"PromotionRuleExpiry\":\"2026-11-23T13:00:02Z\"}]" },
 	{ "/api/register-hostname-unresolve/db1/3306/vip1",
-	    OK("Virtual name of db1:3306 noted", KEY("db1", "3306")) },
+	    OK("Virtual host name of db1:3306 registered", KEY("db1", "3306")) },
 	{ "/api/deregister-hostname-unresolve/db1/3306",
-	    OK("Virtual name of db1:3306 noted", KEY("db1", "3306")) },
+	    OK("Virtual host name of db1:3306 registered", KEY("db1", "3306")) },
 	/* recoveries */
 	{ "/api/disable-global-recoveries", OK(DISABLED, "\"disabled\"") },
 	{ "/api/check-global-recoveries", OK(DISABLED, "\"disabled\"") },
@@ -124,7 +124,7 @@ static const struct {
 	    "\"HasAutomatedMasterRecovery\":false,"
 	    "\"HasAutomatedIntermediateMasterRecovery\":false,\"ClusterId\":0}" },
 	{ "/api/set-cluster-alias/10.0.0.1:3307",
-	    OK("Alias of cluster 10.0.0.1:3307 is now its own again",
+	    OK("Alias of cluster 10.0.0.1:3307 is now the default alias",
 		"null") },
 	{ "/api/cluster-info/alias/beta",
 	    ERROR("No cluster found for alias beta") },
@@ -402,8 +402,9 @@ by_name(void)
 	is_str(world_call(&w, "cluster-heuristic-lag", "clusterHint=alpha"),
 	    "3", "a lag for a cluster");
 	is_str(world_call(&w, "find", "pattern=("),
-	    "{\"Code\":\"ERROR\",\"Message\":\"bad regular expression at "
-	    "character 2: missing closing parenthesis\",\"Details\":null}", "a bad pattern");
+	    "{\"Code\":\"ERROR\",\"Message\":\"invalid regular expression at "
+	    "character 2: missing closing parenthesis\",\"Details\":null}",
+	    "a bad pattern");
 	is_str(world_call(&w, "topology",
 		   "clusterHint=alpha&pattern=2026"),
 	    OK("Topology for cluster", "\"db2:3306\\n- db1:3306\""),

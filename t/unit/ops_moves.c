@@ -197,8 +197,8 @@ static const struct fake_track matched[] = {
 #define ERROR(text) "{\"Code\":\"ERROR\",\"Message\":\"" text "\",\"Details\":"
 #define KEY(host) "{\"Hostname\":\"" host "\",\"Port\":3306}"
 #define INSTANCE(host) "{\"Key\":" KEY(host) ","
-#define LOST "; 2 errors: [db3:3306: its lag is 900 s, and its replication " \
-	"is stopped; db4:3306 is ahead]"
+#define LOST "; 2 errors: [db3:3306: its lag is 900 s. Not rolled back: its "
+    "replication is stopped; db4:3306 is ahead]"
 #define BOTH "1 replicas of db1:3306 relocated below db2:3306" LOST
 
 static const struct {
@@ -253,8 +253,7 @@ static const struct {
 		LOST)
 	    KEY("db1") "}" },
 	{ "regroup-replicas/db4/3306", { 0 },
-	    OK("promoted replica: nobody, lost: 0, trivial: 0, "
-		"pseudo-gtid: 0") "null}" },
+	    OK("promoted replica: (none), lost: 0, trivial: 0, pseudo-gtid: 0") "null}" },
 	{ "regroup-replicas/db1/3306?details=report",
 	    { TRACKS(some), .chosen = "db1" },
 	    OK("promoted replica: db1:3306, lost: 2, trivial: 1, "
@@ -353,7 +352,7 @@ permissions(void)
 	w.authorized = true;
 	w.app.noop = true;
 	ok(strstr(world_get(&w, "/api/relocate/db2/3306/db3/3306"),
-	    "noop: relocate is not carried out") != NULL, "-noop refuses");
+	    "relocate is refused because of -noop") != NULL, "-noop refuses");
 	w.app.noop = false;
 	ok(fake_moves.asked == 0, "nothing was asked of anybody");
 }
@@ -395,9 +394,9 @@ under_way(void)
 	ok(strcmp(world_get(&w, "/api/operations"), "[]") == 0,
 	    "no operation is under way");
 	ok(strstr(world_get(&w, "/api/cancel-operation/7"),
-	    "no operation 7 is under way") != NULL, "none can be ended");
+	    "operation 7 is not running") != NULL, "none can be ended");
 	ok(strstr(world_get(&w, "/api/cancel-operation/7x"),
-	    "Not an operation: 7x") != NULL, "a number is a number");
+	    "Invalid operation id: 7x") != NULL, "a number is a number");
 	w.authorized = false;
 	ok(strstr(world_get(&w, "/api/cancel-operation/7"), "Unauthorized") !=
 	    NULL, "and not by anybody");

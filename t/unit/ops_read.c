@@ -118,10 +118,10 @@ static const struct {
 	    ERROR("raft-nodes: not running with raft setup") },
 	{ "/api/discovery-metrics-raw/0", 500,
 	    ERROR("Unable to determine the time span: 0 is not a number of "
-		  "seconds, from 1 on") },
+	    "seconds of at least 1") },
 	{ "/api/discovery-queue-metrics-raw/-5", 500,
 	    ERROR("Unable to determine the time span: -5 is not a number of "
-		  "seconds, from 0 on") },
+	    "seconds of at least 0") },
 	{ "/api/health", 200,
 	    "{\"Code\":\"OK\",\"Message\":\"Application node is healthy\","
 	    "\"Details\":{\"Healthy\":true,\"Hostname\":\"node1\","

@@ -132,7 +132,7 @@ test_recover(void)
 	answers("/api/recover/db1/3306", "{\"Code\":\"ERROR\","
 	    "\"Message\":\"Recovery not attempted: db1:3306 is well\","
 	    "\"Details\":{\"Hostname\":\"db1\",\"Port\":3306}}",
-	    "nothing is wrong");
+	    "no problem detected");
 	is_str(world_call(&w, "recover", "host=db1&port=3306&lenient=1"),
 	    "{\"Code\":\"OK\",\"Message\":\"Recovery not attempted\","
 	    "\"Details\":null}", "which is fine for the command line");
@@ -181,7 +181,8 @@ test_replace(void)
 	    strstr(s, "\"AllErrors\":[]") != NULL, "in the direct form");
 	s = world_get(&w, "/api/graceful-master-takeover/alpha/db3/3306");
 	begins(s, "{\"Code\":\"ERROR\",\"Message\":\"db2:3306 was promoted "
-	    "instead of db3:3306: it was fitter\",\"Details\":{\"Id\":1,",
+	    "instead of db3:3306: it was the better "
+	    "candidate\",\"Details\":{\"Id\":1,",
 	    "another one than the wished one is an error");
 	fake.uid = NULL;
 	fake.chosen = NULL;
@@ -202,13 +203,14 @@ test_rejoin(void)
 	wall_t at;
 
 	wall_parse(&at, WORLD_START, NULL);
-	answers("/api/rejoin/db1/3306", "{\"Code\":\"ERROR\","
-	    "\"Message\":\"No recovery has replaced or lost db1:3306: name the "
-	    "primary that it is to follow\",\"Details\":null}", "whom to follow?");
+	answers("/api/rejoin/db1/3306", "{\"Code\":\"ERROR\",\"Message\":\"db1:3306 "
+	    "was not replaced or lost in a recovery. Name the primary that it "
+	    "should replicate from\",\"Details\":null}", "whom to follow?");
 	WORLD_DO(&w, amend_recovery, .at = at, .uid = "1:aa",
 	    .token = "00ff", .successor = "new:3306");
 	begins(world_get(&w, "/api/rejoin/db1/3306?dry-run=true"),
-	    "{\"Code\":\"ERROR\",\"Message\":\"new:3306 is not known\"",
+	    "{\"Code\":\"ERROR\",\"Message\":\"new:3306 is not in the inventory. "
+	    "Run discover first\"",
 	    "who took its place is asked");
 }
 
@@ -221,9 +223,8 @@ test_forbidden(void)
 	    "Unauthorized") != NULL, "not by everybody");
 	w.authorized = true;
 	w.app.noop = true;
-	answers("/api/recover/db1/3306", "{\"Code\":\"ERROR\","
-	    "\"Message\":\"noop: recover is not carried out\","
-	    "\"Details\":null}", "not with -noop");
+	answers("/api/recover/db1/3306", "{\"Code\":\"ERROR\",\"Message\":\"recover "
+	    "is refused because of -noop\",\"Details\":null}", "not with -noop");
 	w.app.noop = false;
 	answers("/api/recover/db1/3306?dry-run=true", "{\"Code\":\"ERROR\","
 	    "\"Message\":\"Recovery not attempted: db1:3306 is analysed as "

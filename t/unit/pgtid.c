@@ -287,7 +287,7 @@ test_mariadb(void)
 	b.file[1]->size = 763;
 	set_own(&b, "binlog.000002", 763);
 	fails(search(PGTID_MATCH, &b, &a, nowhere, ""), ERR_INVALID,
-	    "inside of a transaction", "half a transaction is no place");
+	    "inside a transaction", "half a transaction is no place");
 	b.file[1]->rows++;
 	log_server_fini(&a);
 	log_server_fini(&b);
@@ -319,9 +319,9 @@ test_last_and_find(void)
 	    " /* xid=1 */") == ERR_NONE, "a marker, by its name");
 	is_at(res.found, "binlog.000001:490", "there");
 	fails(search(PGTID_FIND, &a, NULL, nowhere, "never said"),
-	    ERR_NOT_FOUND, "not in its logs", "a text that is not there");
+	    ERR_NOT_FOUND, "not found in its logs", "a text that is not there");
 	fails(search(PGTID_FIND, &a, NULL, nowhere, ""), ERR_INVALID,
-	    "no text", "no text at all");
+	    "text is empty", "no text at all");
 	rule.fixed = "";
 	fails(search(PGTID_LAST, &a, NULL, nowhere, NULL), ERR_INVALID,
 	    "PseudoGTIDPattern", "no pattern");
@@ -450,7 +450,7 @@ test_relay_pair(void)
 	is_at(res.next, "relay.000003:4", "the next one is in the next file");
 	r->end = 701;
 	fails(search(PGTID_RELAY, &a, &b, nowhere, ""), ERR_NOT_FOUND,
-	    "has no event", "the same text at another place");
+	    "do not contain the event", "the same text at another place");
 	log_server_fini(&a);
 	log_server_fini(&b);
 }
@@ -502,7 +502,7 @@ test_many_files(void)
 	    "%" PRIu64 " of %u events read", cost.events, 3000 * EACH);
 	log_server_purge(&b, 1300);
 	fails(search(PGTID_MATCH, &a, &b, nowhere, ""), ERR_NOT_FOUND,
-	    "begin after it", "the file was purged");
+	    "begins after", "the file was purged");
 	ok(cost.events < 20000, "%" PRIu64 " events read", cost.events);
 	rule.hint = "";
 	log_server_purge(&b, 1600);
@@ -642,7 +642,7 @@ test_errant(void)
 	fails(search(PGTID_ERRANT, &a, NULL, nowhere, ""), ERR_NOT_FOUND,
 	    "no errant", "there are none");
 	fails(search(PGTID_ERRANT, &a, NULL, nowhere, "x"), ERR_INVALID,
-	    "not a GTID set", "nonsense");
+	    "invalid GTID set", "nonsense");
 	log_server_fini(&a);
 }
 

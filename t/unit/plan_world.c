@@ -95,8 +95,8 @@ test_source(void)
 	is_int(still_below(&now, 0, &err), ERR_NONE,
 	    "the name that it has for its source did not change");
 	is_int(still_below(&now, 2, &err), ERR_INVALID, "c was never it");
-	is_str(err.text, "b:3306 replicates from a-by-another-name:3306 now, "
-	    "no longer from c:3306", "and is named");
+	is_str(err.text, "b:3306 now replicates from a-by-another-name:3306 "
+	    "instead of c:3306", "and is named");
 	facts.source_host_raw = "x";
 	is_int(still_below(&now, 0, &err), ERR_INVALID, "it changed");
 	in[0].server_uuid = facts.source_uuid =

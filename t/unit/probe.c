@@ -395,8 +395,8 @@ test_refusals(void)
 	fresh();
 	run(&denied);
 	is_int(probe.err.code, ERR_DENIED, "no replica status: it fails");
-	is_str(probe.err.text, "replica status: denied (error 1227), "
-	    "MySQL 8.0 needs GRANT REPLICATION CLIENT ON *.*",
+	is_str(probe.err.text, "replica status: access denied (error 1227). On "
+	    "MySQL 8.0, run GRANT REPLICATION CLIENT ON *.*",
 	    "and the text says what to grant");
 	ok(probe.partial, "the server did answer");
 	buf_fini(&s.log);
@@ -476,7 +476,7 @@ test_group(void)
 	ok(in->group_is_single_primary, "one primary");
 	say[2].rows = "read_only|group_replication_single_primary_mode\n1|0\n";
 	run(&s);
-	ok(has_note("several primaries") &&
+	ok(has_note("multi-primary") &&
 	    probe_facts(&probe)->group_name[0] == '\0',
 	    "several primaries: noted, not followed");
 	buf_fini(&s.log);

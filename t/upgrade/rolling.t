@@ -64,7 +64,7 @@ sub roll {
 	my $history = $old[0]->get('/api/audit-recovery');
 	is_deeply(known_fields(scalar $new->get('/api/audit-recovery'), $history),
 	    $history, 'both releases have the same recovery history');
-	unlike($_->log, qr/\Qmakes no sense\E/xms,
+	unlike($_->log, qr/makes\ no\ sense|Cannot\ decode/xms,
 	    'the previous release understood every log entry') for @old;
 
 	restart($_) for @old;

@@ -100,6 +100,18 @@ ok($browser->until('document.querySelector(".card.dead")'),
 like($browser->value('document.querySelector(".card").textContent'),
     qr/\Q$second\E/, 'and comes first');
 ok($browser->value('window.same'), 'without a reload');
+$browser->open("${web}cluster/$second");
+ok($browser->until('document.querySelector(".alerts .note.dead") && ' .
+    'document.querySelector(".alerts").firstChild.matches(".verdict")'),
+    'the verdict comes before the failure');
+ok($browser->until('/\\d replicas cannot connect/.test(' .
+    'document.querySelector(".alerts").textContent)'), 'the replicas share one line');
+$browser->open("${web}status");
+ok($browser->until('document.querySelector(".switch.warn")?.textContent' .
+    '.includes("configured for 0 of 2 clusters")'),
+    'the status page says that no cluster fails over');
+$browser->open("${web}clusters");
+$browser->until('document.querySelector(".card.dead")');
 $fleet->send('heal', 'all');
 ok($browser->until('!document.querySelector(".card.dead")'),
     'it is back: the card says so');
@@ -108,7 +120,7 @@ $d->stop;
 ok($browser->until('!document.querySelector(".lost").hidden'),
     'nobody answers: that is plainly said');
 like($browser->value('document.querySelector(".lost").textContent'),
-    qr/What you see is \d+s old/, 'with the age of what stands there');
+    qr/The data shown is \d+s old/, 'with the age of what stands there');
 $d->start;
 ok($browser->until('document.querySelector(".lost").hidden'),
     'and taken back when somebody does');

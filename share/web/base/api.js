@@ -20,7 +20,7 @@ export class Failure extends Error {
 function segment(word) {
 	const text = String(word);
 	if (text === "" || text === "." || text === "..")
-		throw new Failure(`"${text}" cannot stand in an address`);
+		throw new Failure(`"${text}" cannot be used in a URL`);
 	return encodeURIComponent(text);
 }
 
@@ -60,8 +60,8 @@ async function ask(words, query, limit) {
 	} catch (error) {
 		live.silent();
 		throw new Failure(error.name === "TimeoutError" ?
-				"no answer in time" :
-				"orchestrator cannot be reached",
+				"the request timed out" :
+				"cannot connect to orchestrator",
 			0);
 	}
 	live.heard();

@@ -4,7 +4,7 @@
 import {el, plural} from "./dom.js";
 
 // columns: [[heading, (row) => content], ...]
-export function table(columns, rows, {empty = "Nothing here.", name} = {}) {
+export function table(columns, rows, {empty = "No entries.", name} = {}) {
 	if (rows.length === 0)
 		return el("p", { class: "empty" }, empty);
 	return el("div", { class: "scroll" },
@@ -51,7 +51,7 @@ export function printButton() {
 		"Print");
 }
 
-export function copyButton(text, label = "Copy the link") {
+export function copyButton(text, label = "Copy link") {
 	const button = el("button", {
 		type: "button",
 		class: "noprint",

@@ -6,7 +6,8 @@ import {el, plural, show} from "../base/dom.js";
 import {keyText, sameKey, shownCluster} from "../base/names.js";
 import {choose, session, setting} from "../base/settings.js";
 import {age, clock, time} from "../base/time.js";
-import {bySeverity, causeOf, entryLine, isSplitBrain} from "../recovery/analysis.js";
+import {bySeverity, causeOf, entryLines, isSplitBrain} from "../recovery/analysis.js";
+import {formerNote, loadFormer} from "../recovery/former.js";
 import {recordNotes, recordSummary} from "../recovery/record.js";
 import {verdictLine, verdictOf} from "../recovery/verdict.js";
 import {ask, tell} from "../server/ask.js";
@@ -61,8 +62,11 @@ async function load(args) {
 	const state = info.ClusterId ?
 		await maybe(["cluster-state", `id:${info.ClusterId}`]) :
 		null;
+	const former = state?.ClusterName === name ? await loadFormer(state) : [];
+	const isFormer = (s) => former.some((f) => sameKey(f.Key, s.Key));
 	return {
-		servers,
+		servers: [...servers.filter((s) => !isFormer(s)), ...former],
+		former,
 		info,
 		state,
 		entries: entries.sort(bySeverity),
@@ -78,25 +82,26 @@ async function load(args) {
 function alerts(data, changed) {
 	const { active, blocked, entries, verdict, successor, info, state } = data;
 	return [
+		verdict && successor === null && verdictLine(verdict),
 		state ? recordNotes(state, info.ClusterName, changed) :
 				successorNote(successor),
 		active.map((r) => el("div", { class: "note warn" },
-					   el("b", null, "A recovery is under way"),
+					   el("b", null, "A recovery is running"),
 					   ` (${causeOf(r.AnalysisEntry)}) since `,
 					   time(r.RecoveryStartTimestamp), " ",
 					   el("a", { href: place("audit-recovery", "uid", r.UID) },
-						   "Watch it"))),
-		entries.filter((e) => !state || !isSplitBrain(e)).map(entryLine),
+						   "Show progress"))),
+		entryLines(entries.filter((e) => !state || !isSplitBrain(e))),
 		blocked.map(
 			(b) => el("div", { class: "note bad" },
 				`${b.Analysis} of ${
-					keyText(b.FailedInstanceKey)} is not recovered: `,
+					keyText(b.FailedInstanceKey)} is not recovered, because `,
 				el("a", {
 					href: place("audit-recovery", "id", b.BlockingRecoveryId)
 				},
 					"an earlier recovery"),
-				" was not acknowledged")),
-		verdict && successor === null && verdictLine(verdict),
+				" has not been acknowledged")),
+		data.former.map((server) => formerNote(server, info, changed)),
 	];
 }
 
@@ -114,11 +119,11 @@ function toggle(name, off, on, label, changed) {
 
 function rename(info) {
 	return ask({
-		heading: `Name of ${info.ClusterName}`,
-		fields: [{ name: "alias", label: "Name", value: info.ClusterAlias }],
+		heading: `Alias of ${info.ClusterName}`,
+		fields: [{ name: "alias", label: "Alias", value: info.ClusterAlias }],
 		text:
-			"It stays with the cluster, whoever is its primary. Empty: as the " +
-			"configuration has it.",
+			"The alias stays with the cluster after a failover. Leave it empty " +
+			"to use the configured alias.",
 		request:
 			(v) => [["set-cluster-alias", info.ClusterName], { alias: v.alias }]
 	});
@@ -142,7 +147,7 @@ class Other {
 		show(this.node,
 			el("button",
 				{ type: "button", class: "primary", click: () => this.close() },
-				"Back to now"),
+				"Back to current topology"),
 			" ", text);
 	}
 
@@ -164,7 +169,7 @@ class Other {
 			"aria-label": "Time",
 			input: () => {
 				const ms = when[slider.value];
-				said.replaceChildren(`As it was from ${clock(ms)}`,
+				said.replaceChildren(`Topology as of ${clock(ms)}`,
 					el("small", null, ` (${age(ms)})`));
 				this.page.topology.update(asItWas(changes, servers, ms), {});
 			}
@@ -185,12 +190,12 @@ class Other {
 			plan = await details(["force-master-failover", Hostname, Port],
 				{ "dry-run": "true" });
 		} catch (error) {
-			tell(`If ${dead} died`, `Nobody could take over: ${error.message}`);
+			tell(`Simulated failure of ${dead}`, `No failover possible: ${error.message}`);
 			return;
 		}
 		this.show(asItWouldBe(plan, servers, dead),
-			el("b", null, `If ${dead} died now, this is what would be left.`),
-			el("details", null, el("summary", null, "The plan"),
+			el("b", null, `Topology after a simulated failure of ${dead}`),
+			el("details", null, el("summary", null, "Failover plan"),
 				planBody(plan)));
 	}
 }
@@ -242,7 +247,7 @@ class Page {
 		const field = el("input", {
 			type: "search",
 			placeholder: "Find  /",
-			"aria-label": "Find a server in the picture",
+			"aria-label": "Find a server in the topology",
 			"data-search": true,
 			input: () => find(false),
 			keydown: (event) => {
@@ -259,8 +264,8 @@ class Page {
 			}
 		},
 			[
-				["auto", "Group when many"], ["compact", "Group leaves"],
-				["expanded", "Each server"]
+				["auto", "Group automatically"], ["compact", "Group replicas"],
+				["expanded", "Show all servers"]
 			].map(([value, text]) => el("option",
 					  { value, selected: value === setting("density") },
 					  text)));
@@ -269,10 +274,10 @@ class Page {
 			field, hits, density,
 			el("details", { class: "more" }, el("summary", null, "View"),
 				el("div", { class: "menu" },
-					toggle("colors", "off", "dc", "Colours of data centres",
+					toggle("colors", "off", "dc", "Data center colors",
 						drawn),
 					toggle(
-						"names", "host", "alias", "Aliases of servers", drawn),
+						"names", "host", "alias", "Server aliases", drawn),
 					toggle("pools", false, true, "Pools", this.again),
 					toggle("anonymous", false, true, "Hide names",
 						() => {
@@ -314,17 +319,17 @@ class Page {
 	drawMenu(info) {
 		show(this.menu,
 			el("button", { type: "button", click: () => this.other.past() },
-				"As it was…"),
+				"Topology history…"),
 			el("a", { href: place("cluster-pools", info.ClusterName) },
-				"Pools of this cluster"),
+				"Pools"),
 			el("a",
 				{ href: place("audit-recovery", "cluster", info.ClusterName) },
-				"Its recoveries"),
+				"Recoveries"),
 			el("a", {
 				href:
 					place("audit-failure-detection", "alias", info.ClusterAlias)
 			},
-				"Failures that were detected"),
+				"Failure detections"),
 			session.Authorized &&
 				el("button", {
 					type: "button",
@@ -333,7 +338,7 @@ class Page {
 							this.again();
 					}
 				},
-					"Rename…"));
+					"Set alias…"));
 	}
 
 	draw(data, args) {
@@ -341,7 +346,7 @@ class Page {
 		const { info, servers } = data;
 		show(this.heading, shownCluster(info), " ",
 			el("small", null, plural(servers.length, "server"),
-				info.HasAutomatedMasterRecovery && " · ♥"));
+				info.HasAutomatedMasterRecovery && " · automatic failover"));
 		const unfolded = this.alerts.querySelector("details")?.open;
 		show(this.alerts, setting("anonymous") ? null : alerts(data, this.again));
 		this.drawRecord(data.state);
@@ -388,8 +393,8 @@ export const cluster = {
 		if (data.info === null) {
 			delete root.page;
 			show(root,
-				el("p", { class: "empty" }, "No such cluster is known. ",
-					el("a", { href: "clusters" }, "Those that are"), "."));
+				el("p", { class: "empty" }, "Cluster not found. ",
+					el("a", { href: "clusters" }, "Show all clusters"), "."));
 			return;
 		}
 		if (root.page === undefined)

@@ -3,15 +3,18 @@
 
 import {details, get, maybe, place} from "../base/api.js";
 import {el, plural, show, showEach} from "../base/dom.js";
-import {keyText, shownCluster} from "../base/names.js";
+import {keyText, sameKey, shownCluster, shownKey} from "../base/names.js";
 import {choose, setting} from "../base/settings.js";
 import {
 	bySeverity,
-	entryLine,
+	causeOf,
+	entryLines,
 	entryShort,
 	isFailure,
+	isSwitchover,
 	levelOf
 } from "../recovery/analysis.js";
+import {formerMembers, formerRole} from "../recovery/former.js";
 import {
 	allVerdicts,
 	isByHand,
@@ -21,15 +24,35 @@ import {
 import {countProblems} from "../server/state.js";
 
 const SORTS = [
-	["trouble", "Trouble first"], ["count", "Largest first"],
+	["trouble", "Problems first"], ["count", "Largest first"],
 	["alias", "By name"]
 ];
 
+// From the cluster record: [level, text, link].
+function remarksOf(state, recoveries) {
+	if (state === undefined)
+		return [];
+	const isMember = (key) => state.Members.some((m) => sameKey(m.Key, key));
+	const open = recoveries.filter((r) => !isSwitchover(r.AnalysisEntry) &&
+			isMember(r.AnalysisEntry.AnalyzedInstanceKey));
+	return [
+		...state.Conflict ? [["dead", "Conflict: the primary is ambiguous"]] : [],
+		...state.Pause ? [["warn", "Paused: no automatic failover"]] : [],
+		...formerMembers(state).map(
+			(m) => ["warn", `${formerRole(m)} ${shownKey(m.Key)} has not rejoined`]),
+		...open.slice(0, 1).map((r) => ["warn",
+			`Unacknowledged recovery (${causeOf(r.AnalysisEntry)})`,
+			place("audit-recovery", "uid", r.UID)]),
+	];
+}
+
 async function load() {
-	const [infos, analysis, problems, verdicts] = await Promise.all([
-		get(["clusters-info"]), details(["replication-analysis"]),
-		get(["problems"]), allVerdicts()
-	]);
+	const [infos, analysis, problems, verdicts, states, recoveries] =
+		await Promise.all([
+			get(["clusters-info"]), details(["replication-analysis"]),
+			get(["problems"]), allVerdicts(), maybe(["cluster-states"]),
+			maybe(["audit-recovery"], { unacknowledged: "true" })
+		]);
 	const of = (list, nameOf) => {
 		const map = new Map();
 		for (const item of list ?? [])
@@ -38,8 +61,18 @@ async function load() {
 	};
 	const entries = of(analysis, (a) => a.ClusterDetails.ClusterName);
 	const ill = of(problems, (s) => s.ClusterName);
-	return infos.map((info) => ({
+	const records = new Map((states ?? []).map((s) => [s.ClusterName, s]));
+	const known = new Set(infos.map((info) => info.ClusterName));
+	// A former primary without replicas is listed on the card of its cluster.
+	const former = new Set((states ?? [])
+			.filter((s) => known.has(s.ClusterName))
+			.flatMap(formerMembers)
+			.map((m) => keyText(m.Key)));
+	const listed = infos.filter(
+		(info) => info.CountInstances > 1 || !former.has(info.ClusterName));
+	return listed.map((info) => ({
 		info,
+		remarks: remarksOf(records.get(info.ClusterName), recoveries ?? []),
 		entries: (entries.get(info.ClusterName) ?? []).sort(bySeverity),
 		problems: countProblems(ill.get(info.ClusterName) ?? []),
 		verdict: verdicts.get(info.ClusterName)
@@ -54,13 +87,19 @@ const WEIGHT = {
 	off: 0
 };
 
+function cannotFailOver(info, verdict) {
+	return info.HasAutomatedMasterRecovery && verdict !== undefined &&
+		verdictLevel(verdict) === "bad";
+}
+
 // A failure counts for more than any number of servers with problems.
-function trouble({ entries, problems }) {
+function trouble({ entries, problems, remarks, info, verdict }) {
 	const failures = entries.map((e) => levelOf(e) === "off" ? 0 :
 			isFailure(e)									 ? 1e6 :
 															   10);
 	const servers = problems.map(([level, , n]) => n * WEIGHT[level]);
-	return [...failures, ...servers].reduce((a, b) => a + b, 0);
+	const others = remarks.length + (cannotFailOver(info, verdict) ? 30 : 0);
+	return [...failures, ...servers].reduce((a, b) => a + b, others);
 }
 
 const byName = (a, b) => shownCluster(a.info).localeCompare(
@@ -73,26 +112,27 @@ const ORDER = {
 };
 
 // Ages and lags go on by themselves: that is no news.
-function newsOf({ info, entries, problems, verdict }) {
+function newsOf({ info, entries, problems, remarks, verdict }) {
 	return [
 		info, entries.map((e) => [e.Analysis, e.StructureAnalysis]), problems,
-		verdict?.FailsOver, verdict?.Successor
+		remarks, verdict && verdictText({...verdict, Seconds: 0 })
 	];
 }
 
 // What happens when its primary dies.
 function readiness(info, verdict) {
 	if (!info.HasAutomatedMasterRecovery || (verdict && isByHand(verdict)))
-		return el("p", { class: "verdict" }, "Recovers by hand");
+		return el("p", { class: "verdict" }, "Manual failover only");
 	return el("p", { class: `verdict ${verdict ? verdictLevel(verdict) : ""}` },
-		"♥ ", verdict ? verdictText(verdict) : "Recovers by itself");
+		verdict ? verdictText(verdict) : "Automatic failover is configured");
 }
 
-function card({ info, entries, problems, verdict }) {
+function card({ info, entries, problems, remarks, verdict }) {
 	const name = shownCluster(info);
 	const level = entries.some((e) => levelOf(e) === "dead") ? "dead" :
 		problems.some(([l]) => l === "dead" || l === "bad")	 ? "bad" :
-		entries.length + problems.length > 0				 ? "warn" :
+		cannotFailOver(info, verdict)						 ? "bad" :
+		entries.length + problems.length + remarks.length > 0 ? "warn" :
 															   "good";
 	return el("article", { class: `card ${level}` },
 		el("h2", null, el("i", { class: `light ${level}` }),
@@ -104,6 +144,9 @@ function card({ info, entries, problems, verdict }) {
 		entries.length > 0 && entryShort(entries),
 		problems.map(([l, what, n]) => el("p", { class: `problem ${l}` },
 						 el("i", { class: `light ${l}` }), `${n} ${what}`)),
+		remarks.map(([l, text, href]) => el("p", { class: `problem ${l}` },
+						el("i", { class: `light ${l}` }),
+						href ? el("a", { href }, text) : text)),
 		readiness(info, verdict));
 }
 
@@ -142,15 +185,16 @@ function draw(root, cards) {
 	const servers = cards.reduce((n, c) => n + c.info.CountInstances, 0);
 	show(root.sum,
 		el("b", null,
-			ill === 0 ? "All is well" : `${plural(ill, "cluster")} in trouble`),
+			ill === 0 ? "No problems detected" :
+						`${plural(ill, "cluster")} with problems`),
 		` · ${plural(cards.length, "cluster")}, ${plural(servers, "server")}`);
 	showEach(root.list, shown.sort(ORDER[setting("sort")] ?? ORDER.trouble),
 		(c) => c.info.ClusterName, newsOf, card);
 	if (cards.length === 0)
 		show(root.list,
-			el("p", { class: "empty" }, "No cluster is known yet. ",
+			el("p", { class: "empty" }, "No clusters have been discovered. ",
 				el("a", { href: "discover" }, "Discover a server"),
-				" and the others are found."));
+				" to find its topology."));
 }
 
 export const clusters = {
@@ -178,24 +222,24 @@ export const analysis = {
 				(b) => el("div", { class: "note bad" },
 					`${b.Analysis} of ${
 						keyText(
-							b.FailedInstanceKey)}: recovery is held off by `,
+							b.FailedInstanceKey)}: recovery is blocked by `,
 					el("a", {
 						href:
 							place("audit-recovery", "id", b.BlockingRecoveryId)
 					},
-						"an earlier one"),
-					", which somebody should acknowledge")),
+						"an earlier recovery"),
+					". Acknowledge it to unblock.")),
 			[...clustersOf].map(
 				([name, list]) => el("section", { class: "card wide" },
 					el("h2", null,
 						el("a", { href: place("cluster", name) },
 							shownCluster(list[0].ClusterDetails))),
-					list.map(entryLine))),
+					entryLines(list))),
 			entries.length === 0 &&
 				el("div", { class: "note good" },
 					el("b", null,
-						"No failure and no odd structure in any cluster. "),
-					"What would be found: ",
+						"No failures or structure warnings. "),
+					"For what is detected, ",
 					el("a", { href: "faq" }, "see the help"), "."));
 	},
 	wants: (news) => news.kind !== "operation",

@@ -30,7 +30,7 @@ export async function successorOf(servers) {
 export function successorNote(key) {
 	return key &&
 		el("div", { class: "note warn" },
-			"This server was replaced. Its cluster goes on ",
+			"This server was replaced in a failover. The cluster continues ",
 			el("a",
 				{ href: place("cluster", "instance", key.Hostname, key.Port) },
 				`with ${keyText(key)}`),

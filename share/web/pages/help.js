@@ -5,65 +5,64 @@ import {el, show} from "../base/dom.js";
 
 const ANSWERS = [
 	[
-		"A primary is down. What do I do?",
+		"A primary is down. What should I do?",
 		[
-			"Open its cluster. The line above the picture says whether a replica takes " +
-				"over by itself, which one, and if not, why not.",
-			"Nothing happens by itself? Open the dead server (click it) and choose " +
-				"\"Recover\", or \"Fail over from it\": you see the plan before anything is " +
-				"done.",
+			"Open its cluster. The first line shows whether automatic failover is " +
+				"possible, which replica would be promoted, or what prevents it.",
+			"To fail over manually, click the failed server and choose \"Recover\" or " +
+				"\"Force failover\". The plan is shown before anything is changed.",
 		]
 	],
 	[
-		"Why did it not fail over?",
+		"Why was there no automatic failover?",
 		[
-			"The usual reasons, each named on the cluster's page: recoveries are disabled " +
-				"for all clusters (see Status); no filter of the configuration names the " +
-				"cluster; an earlier recovery was not acknowledged; the server is in " +
-				"downtime; replicas still hear their source, so it is we who are cut off.",
+			"The cluster page names the reason. Common reasons: recovery is disabled " +
+				"globally (see Status); the cluster does not match " +
+				"RecoverMasterClusterFilters; an earlier recovery has not been " +
+				"acknowledged; the server is in downtime; the replicas are still connected " +
+				"to the primary; a failover could lose acknowledged transactions.",
 		]
 	],
 	[
-		"How do I move a replica?",
+		"How do I relocate a replica?",
 		[
-			"Drag it onto its new source. Servers that cannot take it are greyed, and say " +
-				"why. You see the plan, and nothing happens before you agree to it.",
-			"With the keyboard: choose the server with the arrow keys, press Enter, then " +
-				"\"Move below\".",
+			"Drag it onto its new source. Servers that cannot be its source are dimmed " +
+				"and show the reason. Nothing is changed until you confirm the plan.",
+			"With the keyboard: select the server with the arrow keys, press Enter, and " +
+				"choose \"Relocate\".",
 		]
 	],
 	[
-		"What do the colours mean?",
+		"What do the colors mean?",
 		[
-			"The dot is the server's state: green is well; yellow lags or has errant " +
-				"transactions; orange does not replicate; red does not answer; grey was not " +
-				"looked at lately, or is in downtime. The edge at the left is its data " +
-				"centre. A dashed line leads from one data centre to another.",
+			"The dot shows the state of a server. Green: healthy. Yellow: lagging, or has " +
+				"errant transactions. Orange: not replicating. Red: unreachable. Gray: not " +
+				"checked recently, or in downtime. The left edge shows the data center, " +
+				"and a dashed line is replication between data centers.",
 		]
 	],
 	[
-		"What does orchestrator find?",
+		"Which failures does orchestrator detect?",
 		[
-			"Dead and unreachable primaries, co-primaries, intermediate sources and group " +
-				"members; replicas that all stopped or all lag; primaries that wait for " +
-				"semi-sync replicas in vain; and structures that will not survive a failure: " +
-				"no replica that logs, mixed versions, formats or GTID modes, errant " +
-				"transactions. \"orchestrator -x analysis\" lists them all.",
+			"Failed and unreachable primaries, co-primaries, intermediate sources and " +
+				"Group Replication members; stopped or lagging replicas; primaries that " +
+				"lack semi-sync replicas; split brain. It also warns about topologies that " +
+				"cannot fail over. \"orchestrator -x analysis\" lists all codes.",
 		]
 	],
 	[
-		"Keys",
+		"Keyboard shortcuts",
 		[
-			"/ finds a server in the picture; arrow keys go from one to the next; Enter " +
-				"opens it; Space folds what is below it; + and − zoom, 0 shows all; Escape " +
-				"closes what is open.",
+			"/ searches the topology; the arrow keys select a server; Enter opens it; " +
+				"Space collapses its replicas; + and − zoom; 0 fits the topology to the " +
+				"window; Escape closes a panel or dialog.",
 		]
 	],
 	[
-		"What are the names in the API and on the command line?",
+		"Which API and commands are available?",
 		[
-			"Those of orchestrator 3: scripts go on working. orchestrator-client -h " +
-				"lists the commands.",
+			"The API and the commands are compatible with orchestrator 3. " +
+				"\"orchestrator-client -h\" lists the commands.",
 		]
 	],
 ];

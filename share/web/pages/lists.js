@@ -22,9 +22,9 @@ const COLUMNS = [
 	],
 	["State", (s) => stateOf(s).words.join("; ") || roleOf(s)],
 	["Version", (s) => `${s.FlavorName} ${s.Version}`],
-	["Data centre", (s) => s.DataCenter],
+	["Data center", (s) => s.DataCenter],
 	[
-		"",
+		"Flags",
 		(s) => badgesOf(s).map(
 			(b) => el("span",
 				{ class: `badge ${b.level ?? ""}`, title: b.title }, b.text))
@@ -50,7 +50,7 @@ export const problems = {
 					`${
 						plural(servers.length,
 							"server")} with problems, worst first. ` +
-						"Those in downtime are left out."),
+						"Servers in downtime are not listed."),
 			table(COLUMNS, servers.sort(bySeverity).slice(0, 1000),
 				{ empty: "No server has a problem." }));
 	},
@@ -77,7 +77,7 @@ export const search = {
 		show(root.lastChild, text && [
 			el("p", { class: "sum" }, plural(servers.length, "server")),
 			table(COLUMNS, servers.slice(0, 1000), {
-				empty: "No server has that in its name, version or cluster."
+				empty: "No server matches by name, version or cluster."
 			})
 		]);
 	},
@@ -97,14 +97,14 @@ export const discover = {
 				event.preventDefault();
 				const { host, port } = Object.fromEntries(new FormData(form));
 				show(answer,
-					el("p", { class: "quiet" }, `Looking at ${host}:${port}…`));
+					el("p", { class: "quiet" }, `Connecting to ${host}:${port}…`));
 				try {
 					const { Details: found } =
 						await change(["discover", host.trim(), port.trim()]);
 					show(answer,
 						el("div", { class: "note good" }, "Found: ",
 							found ? serverLink(found.Key) : `${host}:${port}`,
-							". Its sources and replicas are being looked for."));
+							". Discovering its source and replicas."));
 				} catch (error) {
 					show(answer,
 						el("div", { class: "note bad" }, error.message));
@@ -112,7 +112,7 @@ export const discover = {
 			}
 		},
 			el("p", null,
-				"Name one server of a topology; the others are found from it."),
+				"Enter one server. The rest of its topology is discovered automatically."),
 			el("p", null,
 				el("label", null, el("span", null, "Host"), el("input", {
 					name: "host",
@@ -141,8 +141,8 @@ export const audit = {
 		show(root,
 			table(
 				[
-					["When", (r) => time(r.AuditTimestamp)],
-					["What", (r) => r.AuditType],
+					["Time", (r) => time(r.AuditTimestamp)],
+					["Type", (r) => r.AuditType],
 					[
 						"Server",
 						(r) => r.AuditInstanceKey?.Hostname ?
@@ -154,10 +154,10 @@ export const audit = {
 								shownKey(r.AuditInstanceKey)) :
 							""
 					],
-					["", (r) => r.Message],
+					["Message", (r) => r.Message],
 				],
 				rows,
-				{ empty: "Nothing was done, or AuditToBackendDB is off." }),
+				{ empty: "No audit entries. They are stored only with AuditToBackendDB." }),
 			pager(page, rows.length,
 				(p) => host ? place("audit", "instance", host, port, p) :
 							  place("audit", p)));
@@ -206,9 +206,7 @@ export const agents = {
 	draw(root) {
 		show(root,
 			el("div", { class: "note" },
-				"orchestrator-agent, which took snapshots and copied data between hosts, " +
-					"is not served by this version. Its pages are here so that old links " +
-					"lead somewhere."));
+				"orchestrator-agent is not supported."));
 	},
 	wants: () => false,
 };

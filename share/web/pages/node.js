@@ -34,23 +34,32 @@ async function health() {
 export const status = {
 	title: () => "Status",
 	async load() {
-		const [state, progress, recoveries] = await Promise.all([
+		const [state, progress, recoveries, infos] = await Promise.all([
 			health(), maybe(["discovery-progress"]),
-			details(["check-global-recoveries"])
+			details(["check-global-recoveries"]), maybe(["clusters-info"])
 		]);
-		return { state, progress: progress?.Details ?? progress, recoveries };
+		return {
+			state,
+			progress: progress?.Details ?? progress,
+			recoveries,
+			infos: infos ?? []
+		};
 	},
-	draw(root, {state, progress, recoveries}, args, again) {
+	draw(root, {state, progress, recoveries, infos}, args, again) {
 		const { Details: h, Message } = state, on = recoveries === "enabled";
+		const configured = infos.filter((i) => i.HasAutomatedMasterRecovery).length;
+		const level = !on ? "bad" :
+			configured > 0 && configured === infos.length ? "good" : "warn";
 		show(root, note(h.Healthy ? "good" : "bad", Message),
-			note(on ? "good" : "bad", "Automated recoveries are ",
-				el("b", null, on ? "enabled" : "disabled"),
-				" for all clusters. ",
+			note(`${level} switch`, "The global recovery switch is ",
+				el("b", null, on ? "on" : "off"),
+				`. Automatic failover is configured for ${configured} of ` +
+					`${plural(infos.length, "cluster")} (RecoverMasterClusterFilters). `,
 				on ?
-					button("Disable them…", "No automated recoveries",
-						"Whatever fails from now on is left as it is, in every cluster.",
+					button("Disable…", "Disable automatic recovery",
+						"No failure in any cluster is recovered automatically.",
 						["disable-global-recoveries"], again) :
-					button("Enable them…", "Automated recoveries again",
+					button("Enable…", "Enable automatic recovery",
 						undefined, ["enable-global-recoveries"], again)),
 			el("h2", null, "Nodes"),
 			table(
@@ -59,13 +68,13 @@ export const status = {
 						"Node",
 						(n) => [light("good"), n.Hostname,
 							n.Token === h.Token &&
-								el("span", { class: "badge good" }, "this one"),
+								el("span", { class: "badge good" }, "this node"),
 							n.Hostname === h.ActiveNode?.Hostname &&
-								el("span", { class: "badge good" }, "acts")]
+								el("span", { class: "badge good" }, "active")]
 					],
 					["Since", (n) => time(n.FirstSeenActive)],
 					["Version", (n) => n.AppVersion],
-					["Store", (n) => n.DBBackend],
+					["Backend", (n) => n.DBBackend],
 				],
 				h.AvailableNodes ?? []),
 			progress &&
@@ -79,31 +88,32 @@ export const status = {
 								el("td", null, String(value)))))
 				],
 			el("p", null,
-				`You are ${session.User || "nobody in particular"} and may ` +
-					(session.Authorized ? "change things." : "only look.")),
+				!session.Authorized ? "You have read-only access." :
+				session.User ? `You are logged in as ${session.User}, with write access.` :
+				"No login is required: anyone who can reach this port can make changes."),
 			el("p", { class: "actions" },
-				button("Reload the configuration",
-					"Read the configuration files again", undefined,
+				button("Reload configuration",
+					"Reload the configuration files", undefined,
 					["reload-configuration"], again),
-				button("Forget resolved names", "Forget resolved host names",
+				button("Clear host name cache", "Clear the host name cache",
 					undefined, ["reset-hostname-resolve-cache"], again),
-				button("Elect anew", "Choose the active node anew", undefined,
+				button("Re-elect", "Start a new leader election", undefined,
 					["reelect"], again)));
 	},
 	wants: (news) => news.kind !== "operation",
 };
 
-// How far a member's log is behind the leader's; only the leader knows.
+// How far a member's log is behind the leader's; only shown on the leader.
 function behind(m, { State, CommitIndex }) {
 	if (State !== "Leader")
-		return "the leader knows";
+		return "shown on the leader";
 	const entries = Math.max(0, CommitIndex - m.LogIndex);
-	return entries === 0 ? "no" : plural(entries, "entry", "entries");
+	return entries === 0 ? "none" : plural(entries, "entry", "entries");
 }
 
 function yieldTo(m, again) {
-	return button("Make it lead", `${m.Address} leads`,
-		"The others follow it from then on.", ["raft-yield", m.Address], again);
+	return button("Make leader", `Transfer leadership to ${m.Address}`,
+		"This node then runs all recoveries.", ["raft-yield", m.Address], again);
 }
 
 function removal(m, again) {
@@ -116,7 +126,7 @@ function removal(m, again) {
 						heading: `Remove ${m.Address}`,
 						typed: m.Address,
 						text:
-							"The others go on without it; a majority is one of fewer.",
+							"The quorum is then computed from the remaining nodes.",
 						request: () => [["raft-remove-peer", m.Address]]
 					}))
 					again();
@@ -154,17 +164,17 @@ const members = (state, again) => [[
 		m.URI ? el("a", { href: m.URI }, m.Address) : m.Address]
 ],
 	[
-		"",
+		"Role",
 		(m) => [m.Address === state.Leader &&
 				el("span", { class: "badge good" }, "leader"),
 			m.Address === state.RaftAdvertise &&
-				el("span", { class: "badge" }, "this one"),
+				el("span", { class: "badge" }, "this node"),
 			!m.Votes &&
-				el("span", { class: "badge warn" }, "learns, has no vote")]
+				el("span", { class: "badge warn" }, "non-voting")]
 	],
-	["Behind", (m) => behind(m, state)],
+	["Log lag", (m) => behind(m, state)],
 	[
-		"",
+		"Actions",
 		(m) => [m.Address !== state.Leader && yieldTo(m, again), " ",
 			removal(m, again)]
 	],
@@ -180,40 +190,39 @@ export const raft = {
 		if (state === null) {
 			show(root,
 				note("",
-					"This node is no member of a raft group: it acts by " +
-						"itself. Several nodes in a group agree on what is done, and one goes " +
-						"on when another fails."));
+					"Raft is not enabled (RaftEnabled). In a raft group, " +
+						"another node takes over when the leader fails."));
 			return;
 		}
 		show(root,
 			note(state.Healthy ? "good" : "dead",
 				state.Healthy ?
-					`The group has a leader, ${state.Leader}, and a majority.` :
-					"This node sees no leader with a majority: it does not act."),
+					`The raft group has quorum. The leader is ${state.Leader}.` :
+					"This node has no quorum and runs no recoveries."),
 			state.Problem ? note("bad", state.Problem) : null,
 			table(members(state, again), state.Members),
 			el("p", null, addition(again)),
 			el("p", { class: "quiet" },
-				`Term ${state.Term}, entry ${state.CommitIndex}`));
+				`Term ${state.Term}, commit index ${state.CommitIndex}`));
 	},
 	wants: (news) => news.kind === "raft",
 };
 
 export const operations = {
-	title: () => "Under way",
+	title: () => "Running operations",
 	load: () => get(["operations"]),
 	draw(root, list, args, again) {
 		show(root,
 			list.length === 0 &&
 				el("p", { class: "empty" },
-					"No server is being changed by orchestrator now."),
+					"No operations are running."),
 			list.map((o) => el("section", { class: "card wide" },
 						 el("h2", null, o.Title),
 						 el("p", { class: "quiet" }, o.User && `by ${o.User}, `,
 							 "since ", time(o.BeganAt)),
 						 runBody(o.Run),
-						 button("Cancel it…", `Cancel: ${o.Title}`,
-							 "What was done is undone, as far as it can be.",
+						 button("Cancel…", `Cancel: ${o.Title}`,
+							 "Completed steps are rolled back where possible.",
 							 ["cancel-operation", o.Id], again))));
 	},
 	wants: (news) => news.kind === "operation",
@@ -225,14 +234,12 @@ export const about = {
 	draw(root) {
 		show(root, el("h2", null, `orchestrator ${session.Version}`),
 			el("p", null,
-				"Finds out which MySQL and MariaDB servers replicate from " +
-					"which, keeps watching them, moves them, and lets a replica take over " +
-					"when a primary fails."),
+				"Discovers MySQL and MariaDB replication topologies, relocates " +
+					"replicas, and fails over when a primary fails."),
 			el("p", null,
-				"The same commands and the same API as orchestrator 3, " +
-					"written anew in C. Apache License 2.0. The picture is laid out by " +
-					"d3-hierarchy."),
-			el("p", null, `This page comes from ${session.Hostname}.`));
+				"Compatible with the commands and API of orchestrator 3. " +
+					"Apache License 2.0. The topology layout uses d3-hierarchy."),
+			el("p", null, `Served by ${session.Hostname}.`));
 	},
 	wants: () => false,
 };

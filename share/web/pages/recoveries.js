@@ -8,7 +8,7 @@ import {keyText, serverLink} from "../base/names.js";
 import {copyButton, light, pager, printButton, table} from "../base/parts.js";
 import {session} from "../base/settings.js";
 import {clock, parse, span, time} from "../base/time.js";
-import {causeOf} from "../recovery/analysis.js";
+import {causeOf, isSwitchover} from "../recovery/analysis.js";
 import {ask} from "../server/ask.js";
 
 const href = (r) => r.UID ? place("audit-recovery", "uid", r.UID) :
@@ -27,7 +27,7 @@ function outcome(r) {
 	if (r.IsSuccessful)
 		return [light("good"), "promoted ", serverLink(r.SuccessorKey)];
 	return parse(r.RecoveryEndTimestamp) === null ?
-		[light("warn"), "under way"] :
+		[light("warn"), "running"] :
 		[light("dead"), "failed"];
 }
 
@@ -45,8 +45,8 @@ function acknowledge(r, after) {
 			if (await ask({
 					heading: "Acknowledge this recovery",
 					text:
-						"Somebody has seen it. What failed again there may be recovered " +
-						"at once.",
+						"The recovery then no longer blocks automatic failover in " +
+						"its cluster.",
 					fields:
 						[{ name: "comment", label: "Comment", required: true }],
 					go: "Acknowledge",
@@ -66,7 +66,7 @@ function acknowledged(r, after) {
 			r.AcknowledgedBy,
 			r.AcknowledgedComment && `: ${r.AcknowledgedComment}`
 		];
-	return session.Authorized ? acknowledge(r, after) : "not yet";
+	return session.Authorized ? acknowledge(r, after) : "no";
 }
 
 function listPath({ cluster: name, alias, page }) {
@@ -82,13 +82,13 @@ export const recoveries = {
 		if (list === null) {
 			show(root,
 				el("p", { class: "empty" },
-					"This orchestrator does not recover anything yet."));
+					"Cannot read the recovery history."));
 			return;
 		}
 		show(root,
 			table(
 				[
-					["When", (r) => time(r.RecoveryStartTimestamp)],
+					["Time", (r) => time(r.RecoveryStartTimestamp)],
 					[
 						"Failure",
 						(r) =>
@@ -100,10 +100,10 @@ export const recoveries = {
 					],
 					["Cluster", clusterCell],
 					["Outcome", outcome],
-					["Took", duration],
+					["Duration", duration],
 					["Acknowledged", (r) => acknowledged(r, again)],
 				],
-				list, { empty: "No recovery was ever needed here." }),
+				list, { empty: "No recoveries." }),
 			pager(args.page, list.length,
 				(p) => place(...listPath({...args, page: p }))));
 	},
@@ -143,7 +143,7 @@ function loss(r) {
 		return el("div", { class: "note good" },
 			"No transaction is known to be lost.");
 	return el("div", { class: "note bad" },
-		r.Loss === null ? `What was lost cannot be told${
+		r.Loss === null ? `Data loss is unknown${
 							  r.LossUnknown && `: ${r.LossUnknown}`}` :
 						  ["Lost transactions: ", el("b", null, r.Loss)]);
 }
@@ -162,16 +162,16 @@ function exactly(steps) {
 function rows(r, steps, again) {
 	return [
 		["Failure", causeOf(r.AnalysisEntry)],
-		["Failed server", serverLink(r.AnalysisEntry.AnalyzedInstanceKey)],
+		[isSwitchover(r.AnalysisEntry) ? "Former primary" : "Failed server", serverLink(r.AnalysisEntry.AnalyzedInstanceKey)],
 		["Successor", r.SuccessorKey?.Hostname && serverLink(r.SuccessorKey)],
 		["Cluster", clusterCell(r)],
-		["Replicas then", plural(r.AnalysisEntry.CountReplicas, "replica")],
-		["Began", time(r.RecoveryStartTimestamp)],
+		["Replicas at the time", plural(r.AnalysisEntry.CountReplicas, "replica")],
+		["Started", time(r.RecoveryStartTimestamp)],
 		["Ended", time(r.RecoveryEndTimestamp)],
-		["Took", exactly(steps) || duration(r)],
+		["Duration", exactly(steps) || duration(r)],
 		["Lost replicas", r.LostReplicas?.length > 0 && keys(r.LostReplicas)],
-		["Servers acted on", keys(r.ParticipatingInstanceKeys)],
-		["Done by", r.ProcessingNodeHostname],
+		["Servers changed", keys(r.ParticipatingInstanceKeys)],
+		["orchestrator node", r.ProcessingNodeHostname],
 		[
 			"Detection",
 			r.LastDetectionId > 0 &&
@@ -179,7 +179,7 @@ function rows(r, steps, again) {
 					href: place(
 						"audit-failure-detection", "id", r.LastDetectionId)
 				},
-					`number ${r.LastDetectionId}`)
+					`#${r.LastDetectionId}`)
 		],
 		["Acknowledged", acknowledged(r, again)],
 	].filter(([, value]) => value && value.length !== 0);
@@ -188,12 +188,12 @@ function rows(r, steps, again) {
 function headline(r) {
 	const failed = keyText(r.AnalysisEntry.AnalyzedInstanceKey);
 	const successor = keyText(r.SuccessorKey);
-	if (r.AnalysisEntry.CommandHint?.startsWith("graceful"))
+	if (isSwitchover(r.AnalysisEntry))
 		return r.IsSuccessful ?
-			`${successor} took over from ${failed}, as planned` :
-			`${failed} was to be replaced`;
+			`Planned switchover from ${failed} to ${successor}` :
+			`Planned switchover from ${failed}`;
 	return r.IsSuccessful && successor ?
-		`${failed} failed, ${successor} took over` :
+		`${failed} failed; ${successor} was promoted` :
 		`${failed} failed`;
 }
 
@@ -213,7 +213,7 @@ export const recovery = {
 	draw(root, {one, steps}, args, again) {
 		if (one === null) {
 			show(root,
-				el("p", { class: "empty" }, "There is no such recovery."));
+				el("p", { class: "empty" }, "Recovery not found."));
 			return;
 		}
 		show(root,
@@ -230,7 +230,7 @@ export const recovery = {
 								 el("th", { scope: "row" }, name),
 								 el("td", null, value)))),
 				steps.length > 0 && [
-					el("h3", null, "What happened, step by step"),
+					el("h3", null, "Steps"),
 					timeline(steps)
 				]));
 	},
@@ -264,7 +264,7 @@ export const detections = {
 		show(root,
 			table(
 				[
-					["When", (r) => time(r.RecoveryStartTimestamp)],
+					["Time", (r) => time(r.RecoveryStartTimestamp)],
 					[
 						"Failure",
 						(r) => el("details", { open: Boolean(args.id) },
@@ -272,7 +272,7 @@ export const detections = {
 							el("p", null,
 								"Replicas: ", keys(r.AnalysisEntry.Replicas)),
 							log(r).length > 0 &&
-								el("p", null, "How it came to that:"),
+								el("p", null, "Analysis history:"),
 							el("ul", { class: "plain" },
 								log(r).slice(-12).map(
 									([at, codes]) => el("li", null, time(at),
@@ -292,7 +292,7 @@ export const detections = {
 									href: place("audit-recovery", "id",
 										r.RelatedRecoveryId)
 								},
-								"shown here")
+								"Show")
 					],
 				],
 				list, { empty: "No failure was detected." }),

@@ -7,21 +7,21 @@ import {span} from "../base/time.js";
 
 const STRUCTURE = {
 	StatementAndMixedLoggingReplicasStructureWarning:
-		"replicas log in STATEMENT and MIXED format",
+		"replicas mix binlog_format STATEMENT and MIXED",
 	StatementAndRowLoggingReplicasStructureWarning:
-		"replicas log in STATEMENT and ROW format",
+		"replicas mix binlog_format STATEMENT and ROW",
 	MixedAndRowLoggingReplicasStructureWarning:
-		"replicas log in MIXED and ROW format",
+		"replicas mix binlog_format MIXED and ROW",
 	MultipleMajorVersionsLoggingReplicasStructureWarning:
-		"replicas that could take over have several versions",
-	NoLoggingReplicasStructureWarning: "no replica logs what it replicates",
+		"candidate replicas run different major versions",
+	NoLoggingReplicasStructureWarning: "no replica has log_replica_updates=ON",
 	DifferentGTIDModesStructureWarning: "GTID modes differ",
 	ErrantGTIDStructureWarning: "replicas have errant transactions",
 	NoFailoverSupportStructureWarning:
-		"replicas can only be moved by hand: neither GTID nor Pseudo-GTID",
+		"no failover support: neither GTID nor Pseudo-GTID is in use",
 	NoWriteableMasterStructureWarning: "no primary is writable",
 	NotEnoughValidSemiSyncReplicasStructureWarning:
-		"too few semi-sync replicas are well",
+		"too few healthy semi-sync replicas",
 };
 
 export function structureWords(code) {
@@ -29,9 +29,12 @@ export function structureWords(code) {
 }
 
 // A planned switchover is recorded as DeadMaster, as in orchestrator 3.
+export function isSwitchover(entry) {
+	return Boolean(entry.CommandHint?.startsWith("graceful"));
+}
+
 export function causeOf(entry) {
-	return entry.CommandHint?.startsWith("graceful") ? "Planned switchover" :
-													   entry.Analysis;
+	return isSwitchover(entry) ? "Planned switchover" : entry.Analysis;
 }
 
 export function isFailure(entry) {
@@ -53,11 +56,11 @@ export function levelOf(entry) {
 const structureOf = (entry) =>
 	(entry.StructureAnalysis ?? []).map(structureWords).join("; ");
 
-export function entryLine(entry) {
+function entryLine(entry) {
 	const structure = structureOf(entry);
 	return el("div", { class: `note ${levelOf(entry)}` },
 		isFailure(entry) && el("b", null, entry.Analysis),
-		isFailure(entry) && " at ", !isFailure(entry) && "Structure below ",
+		isFailure(entry) && " at ", !isFailure(entry) && "Structure warning for ",
 		serverLink(entry.AnalyzedInstanceKey), ": ",
 		isFailure(entry) && entry.Description,
 		isFailure(entry) && structure && "; ", structure,
@@ -66,6 +69,20 @@ export function entryLine(entry) {
 			el("span", { class: "quiet" },
 				` (downtime for ${
 					span(entry.DowntimeRemainingSeconds)} more)`));
+}
+
+// Replicas that cannot connect to their primary share one line.
+export function entryLines(entries) {
+	const isCutOff = (e) => e.Analysis === "FirstTierReplicaFailingToConnectToMaster";
+	const replicas = entries.filter(isCutOff);
+	if (replicas.length < 2)
+		return entries.map(entryLine);
+	return [
+		entries.filter((e) => !isCutOff(e)).map(entryLine),
+		el("div", { class: "note bad" },
+			`${replicas.length} replicas cannot connect to the primary: `,
+			replicas.map((e, i) => [i > 0 && ", ", serverLink(e.AnalyzedInstanceKey)]))
+	];
 }
 
 // Of the worst one, what and where; how it is known stands on the cluster's page.

@@ -45,9 +45,9 @@ export function verdictText(v) {
 		return `Would fail over to ${v.Successor}` +
 			(v.Seconds > 0 ? ` in about ${seconds(v.Seconds)}` : "");
 	if (isByHand(v))
-		return "Recovers by hand: RecoverMasterClusterFilters does not name it";
-	return `Would not fail over: ${
-		v.Refusal || closed(v)[0]?.Why || "no reason is given"}`;
+		return "Manual failover only: the cluster does not match RecoverMasterClusterFilters";
+	return `No automatic failover: ${
+		v.Refusal || closed(v)[0]?.Why || "reason unknown"}`;
 }
 
 // The same of many servers is one concern.
@@ -67,10 +67,10 @@ function concern(c) {
 			[
 				el("b", { title: c.servers.join(", ") },
 					c.servers.length === 1 ? c.Server :
-											 `${c.servers.length} servers`),
-				": "
+											 `Each of ${c.servers.length} servers`),
+				" "
 			],
-		c.Why, c.Cure && el("pre", null, c.Cure));
+		c.Why, c.Cure && el("pre", null, `Fix: ${c.Cure}`));
 }
 
 function gate(g) {
@@ -85,24 +85,24 @@ export function verdictLine(v) {
 		(v.FailsOver || v.Refusal ? 0 : 1);
 	return el("details", { class: `note verdict ${verdictLevel(v)}` },
 		el("summary", null, el("b", null, verdictText(v)),
-			remarks > 0 && ` · ${plural(remarks, "remark")}`),
+			remarks > 0 && ` · ${plural(remarks, "warning")}`),
 		v.Promise && el("p", null, v.Promise),
 		v.SecondsWhenHung > v.Seconds &&
 			el("p", { class: "quiet" },
-				`When the primary hangs instead: about ${
+				`If the primary hangs: about ${
 					seconds(v.SecondsWhenHung)}`),
 		lost.length > 0 &&
 			[
-				el("h3", null, "Left behind"),
+				el("h3", null, "Replicas that would be lost"),
 				el("ul", null,
 					lost.map((l) => el("li", null, el("b", null, l.Server),
 								 `: ${l.Why}`)))
 			],
 		mend.length > 0 &&
 			[
-				el("h3", null, "To be mended before it fails"),
+				el("h3", null, "Warnings"),
 				el("ul", null, mend.map(concern))
 			],
-		el("h3", null, "What must hold"),
+		el("h3", null, "Conditions for automatic failover"),
 		el("ul", { class: "gates" }, (v.Gates ?? []).map(gate)));
 }

@@ -27,13 +27,13 @@ const sourceIn = (server, see) =>
 
 export const DURATIONS = [
 	["10m", "10 minutes"], ["30m", "30 minutes"], ["1h", "1 hour"],
-	["4h", "4 hours"], ["24h", "a day"], ["2d", "2 days"], ["7d", "a week"]
+	["4h", "4 hours"], ["24h", "1 day"], ["2d", "2 days"], ["7d", "1 week"]
 ];
 
 function downtime(server) {
 	return ask({
 		heading: `Downtime of ${shownKey(server.Key)}`,
-		text: "It is left out of alarms, and no recovery is begun for it.",
+		text: "The server is excluded from problem lists and automatic recovery.",
 		fields: [
 			{
 				name: "owner",
@@ -42,7 +42,7 @@ function downtime(server) {
 				required: true
 			},
 			{ name: "reason", label: "Reason", required: true },
-			{ name: "duration", label: "For", options: DURATIONS, value: "1h" },
+			{ name: "duration", label: "Duration", options: DURATIONS, value: "1h" },
 		],
 		go: "Begin downtime",
 		request: (v) => [[
@@ -53,17 +53,17 @@ function downtime(server) {
 
 function candidate(server) {
 	return ask({
-		heading: `Promotion of ${shownKey(server.Key)}`,
+		heading: `Promotion rule of ${shownKey(server.Key)}`,
 		text:
-			"How much it is wanted as primary. It is forgotten after a while, " +
-			"unless it is said again.",
+			"The rule expires after CandidateInstanceExpireMinutes unless it " +
+			"is registered again.",
 		fields: [{
 			name: "rule",
 			label: "Rule",
 			value: server.PromotionRule,
 			options: [
-				["prefer", "preferred"], ["neutral"],
-				["prefer_not", "rather not"], ["must_not", "never"]
+				["prefer"], ["neutral"],
+				["prefer_not"], ["must_not"]
 			]
 		}],
 		request: (v) => [["register-candidate", ...address(server), v.rule]],
@@ -74,7 +74,7 @@ function tag(server) {
 	return ask({
 		heading: `Tag of ${shownKey(server.Key)}`,
 		fields: [{ name: "tag", label: "Name, or name=value", required: true }],
-		go: "Set it",
+		go: "Set tag",
 		request: (v) => [["tag", ...address(server)], { tag: v.tag }],
 	});
 }
@@ -84,7 +84,7 @@ function delay(server) {
 		heading: `Delay of ${shownKey(server.Key)}`,
 		fields: [{
 			name: "seconds",
-			label: "Seconds behind its source",
+			label: "SOURCE_DELAY in seconds",
 			value: String(server.SQLDelay),
 			required: true
 		}],
@@ -100,13 +100,13 @@ function plain(heading, word, text) {
 	});
 }
 
-function forget(server, see) {
+export function forget(server, see) {
 	return ask({
-		heading: `Forget ${shownKey(server.Key)}`,
+		heading: `Remove ${shownKey(server.Key)} from orchestrator`,
 		danger: true,
 		text:
-			"What is known about it is dropped. Nothing is done to the server; " +
-			"it comes back when something that is known replicates from it or to it.",
+			"The server is removed from the inventory, but is not changed. It is " +
+			"discovered again if it replicates from or to a known server.",
 		typed: see.cluster.ClusterAlias || see.cluster.ClusterName,
 		request: () => [["forget", ...address(server)]],
 	});
@@ -116,9 +116,9 @@ function forget(server, see) {
 async function move(server, see) {
 	const targets = await get(["v2", "targets", ...address(server)]);
 	const can = targets.filter((t) => t.Can);
-	const heading = `Move ${shownKey(server.Key)} below…`;
+	const heading = `Relocate ${shownKey(server.Key)}`;
 	if (can.length === 0)
-		return tell(heading, "No server of this cluster can take it:",
+		return tell(heading, "No server of this cluster can be its source:",
 			targets.map((t) => `${t.Server}: ${t.Why}`));
 	let chosen;
 	const done = await ask({
@@ -128,7 +128,7 @@ async function move(server, see) {
 			label: "New source",
 			options: can.map((t) => [t.Server, `${t.Server} (${t.How})`])
 		}],
-		go: "Show the plan",
+		go: "Show plan",
 		request: (v) => {
 			chosen = see.servers.find((s) => keyText(s.Key) === v.to);
 			return null;
@@ -146,13 +146,13 @@ async function moveBack(server) {
 		at.LogFile, at.LogPos
 	]) ??
 		[];
-	const heading = `${shownKey(server.Key)} back to an equal place`;
+	const heading = `Move ${shownKey(server.Key)} to an equivalent position`;
 	if (places.length === 0)
-		return tell(heading, "No equal place on another server is known.");
+		return tell(heading, "No equivalent position on another server is recorded.");
 	return propose({
 		heading,
 		choices: places.map((p) => ({
-			label: `below ${keyText(p.Key)}`,
+			label: `Replicate from ${keyText(p.Key)}`,
 			words: [
 				"move-equivalent", ...address(server), p.Key.Hostname,
 				p.Key.Port
@@ -169,19 +169,19 @@ function takeover(server, see) {
 	const to = address(server);
 	return propose({
 		heading:
-			`${shownKey(server.Key)} takes over from ${shownKey(primary.Key)}`,
+			`Switch over from ${shownKey(primary.Key)} to ${shownKey(server.Key)}`,
 		danger: true,
 		cluster: see.cluster.ClusterAlias || see.cluster.ClusterName,
-		text: "Writes stop for a moment; then this one is the primary.",
+		text: "Writes are blocked briefly, and then this replica is promoted.",
 		choices: [
 			{
-				label: "and the old primary replicates from it",
+				label: "Start replication on the former primary",
 				words: [
 					"graceful-master-takeover-auto", ...address(primary), ...to
 				]
 			},
 			{
-				label: "and the old primary stays below it, stopped",
+				label: "Leave replication stopped on the former primary",
 				words: ["graceful-master-takeover", ...address(primary), ...to]
 			},
 		],
@@ -200,14 +200,14 @@ function failover(server, see) {
 		heading: `Fail over from ${shownKey(server.Key)} now`,
 		danger: true,
 		cluster: see.cluster.ClusterAlias || see.cluster.ClusterName,
-		text: "It is taken for dead, however it is, and a replica is promoted.",
+		text: "The primary is treated as failed, even if it is running.",
 		choices: [
 			{
-				label: "to the fittest replica",
+				label: "Promote the best replica",
 				words: ["force-master-failover", ...address(server)]
 			},
 			...heirs(server, see).map((s) => ({
-				label: `to ${shownKey(s.Key)}`,
+				label: `Promote ${shownKey(s.Key)}`,
 				words:
 					["force-master-takeover", ...address(server), ...address(s)]
 			})),
@@ -227,20 +227,20 @@ export const ACTIONS = [
 	},
 	{
 		group: "Recovery",
-		label: "Let it follow the new primary",
+		label: "Rejoin as a replica",
 		fits: (s) => isWell(s) && s.IsDowntimed &&
 			s.DowntimeReason === "lost-in-recovery",
 		words: plan("rejoin")
 	},
 	{
 		group: "Recovery",
-		label: "What if it died?",
+		label: "Simulate failure",
 		fits: isPrimaryOf,
 		run: (server, see) => see.whatIf(server)
 	},
 	{
 		group: "Recovery",
-		label: "Make it the primary…",
+		label: "Switch over to this replica…",
 		danger: true,
 		run: takeover,
 		fits: (s, see) => isWell(s) && isReplica(s) &&
@@ -249,7 +249,7 @@ export const ACTIONS = [
 	},
 	{
 		group: "Recovery",
-		label: "Fail over from it…",
+		label: "Force failover…",
 		danger: true,
 		run: failover,
 		fits: isPrimaryOf
@@ -274,53 +274,53 @@ export const ACTIONS = [
 	},
 	{
 		group: "Recovery",
-		label: "End the lock",
+		label: "End maintenance",
 		fits: (s, see) => see.maintenance(s) !== undefined,
-		run: plain("End the lock", "end-maintenance",
-			"Whoever holds it may be at work on this server.")
+		run: plain("End maintenance", "end-maintenance",
+			"The owner of the lock may still be working on this server.")
 	},
 
-	{group: "Place", label: "Move below…", run: move, fits: isReplica},
+	{group: "Topology", label: "Relocate…", run: move, fits: isReplica},
 	{
-		group: "Place",
-		label: "Take its siblings",
+		group: "Topology",
+		label: "Become source of siblings",
 		fits: (s) => isReplica(s) && s.LogReplicationUpdatesEnabled,
 		words: plan("take-siblings")
 	},
 	{
-		group: "Place",
-		label: "Change places with its source",
+		group: "Topology",
+		label: "Swap with source",
 		fits: (s, see) => isReplica(s) && sourceIn(s, see) !== undefined &&
 			isReplica(sourceIn(s, see)),
 		words: plan("take-master")
 	},
 	{
-		group: "Place",
-		label: "Regroup its replicas",
+		group: "Topology",
+		label: "Regroup replicas",
 		fits: (s) => replicas(s) > 1,
 		words: plan("regroup-replicas")
 	},
 	{
-		group: "Place",
-		label: "Back to an equal place…",
+		group: "Topology",
+		label: "Move to equivalent position…",
 		run: moveBack,
 		fits: (s) => isReplica(s) && !runs(s)
 	},
 	{
-		group: "Place",
+		group: "Topology",
 		label: "Detach",
 		fits: isReplica,
 		words: plan("detach-replica")
 	},
 	{
-		group: "Place",
-		label: "Attach again",
+		group: "Topology",
+		label: "Reattach",
 		fits: (s) => s.IsDetachedMaster || s.IsDetached,
 		words: plan("reattach-replica")
 	},
 	{
-		group: "Place",
-		label: "Forget its source",
+		group: "Topology",
+		label: "Reset replica (RESET REPLICA ALL)",
 		danger: true,
 		fits: isReplica,
 		words: plan("reset-replica")
@@ -346,7 +346,7 @@ export const ACTIONS = [
 	},
 	{
 		group: "Replication",
-		label: "Skip the failing query",
+		label: "Skip failed transaction",
 		danger: true,
 		fits: (s) => Boolean(s.LastSQLError),
 		words: plan("skip-query")
@@ -368,13 +368,13 @@ export const ACTIONS = [
 	},
 	{
 		group: "Replication",
-		label: "Errant transactions: inject empty ones",
+		label: "Errant transactions: inject empty transactions",
 		fits: (s) => Boolean(s.GtidErrant),
 		words: plan("gtid-errant-inject-empty")
 	},
 	{
 		group: "Replication",
-		label: "Errant transactions: reset its log",
+		label: "Errant transactions: reset binary logs",
 		danger: true,
 		fits: (s) => Boolean(s.GtidErrant),
 		words: plan("gtid-errant-reset-master")
@@ -396,14 +396,14 @@ export const ACTIONS = [
 	},
 	{
 		group: "Server",
-		label: "Probe now",
-		run: plain("Probe now", "refresh"),
+		label: "Refresh",
+		run: plain("Refresh", "refresh"),
 		fits: () => true
 	},
-	{group: "Server", label: "New tag…", run: tag, fits: () => true},
+	{group: "Server", label: "Add tag…", run: tag, fits: () => true},
 	{
 		group: "Server",
-		label: "Forget it…",
+		label: "Remove from orchestrator…",
 		danger: true,
 		run: forget,
 		fits: () => true

@@ -19,7 +19,7 @@ function field({ name, label, value, options, hint, required }) {
 // gives [words, query], or null when the answers are all that is wanted.  typed: a name that must be repeated.  Resolves to true
 // when it was done.
 export function ask(
-	{heading, text, fields = [], go = "Do it", typed, danger, request}) {
+	{heading, text, fields = [], go = "Confirm", typed, danger, request}) {
 	return new Promise((resolve) => {
 		let done = false;
 		const note = el("div", { "aria-live": "polite" });
@@ -28,7 +28,7 @@ export function ask(
 				...fields, {
 					name: "typed",
 					required: true,
-					label: `Type ${typed} to go on`
+					label: `Type ${typed} to confirm`
 				}
 			] :
 			fields;
@@ -41,11 +41,11 @@ export function ask(
 				const values = Object.fromEntries(new FormData(form));
 				if (typed && values.typed.trim() !== typed) {
 					show(note,
-						el("p", { class: "note bad" }, `That is not ${typed}`));
+						el("p", { class: "note bad" }, `The text must be ${typed}`));
 					return;
 				}
 				button.disabled = true;
-				show(note, el("p", { class: "quiet" }, "Under way…"));
+				show(note, el("p", { class: "quiet" }, "Running…"));
 				try {
 					const asked = request(values);
 					if (asked !== null)

@@ -13,7 +13,7 @@ const coordinates = (c) => c?.LogFile ? `${c.LogFile}:${c.LogPos}` : "";
 const yes = (value, text) => value ? text : "";
 
 function thread(state, running) {
-	return running ? "runs" : state === 2 ? "connecting" : "stopped";
+	return running ? "running" : state === 2 ? "connecting" : "stopped";
 }
 
 // One row for each channel of a multi-source replica.
@@ -28,6 +28,10 @@ function channelRows(channels) {
 		]
 	]) : [];
 }
+
+// Shown above the buttons.
+const STATUS = new Set(["Role", "Source", "Replication", "Last_IO_Error",
+	"Last_SQL_Error", "Lag", "Binlog position", "Received", "Applied"]);
 
 // [heading, value]; empty values are left out.
 function facts(s, channels) {
@@ -44,14 +48,14 @@ function facts(s, channels) {
 		[
 			"Replication",
 			replica &&
-				`receiver ${
+				`I/O thread ${
 					thread(s.ReplicationIOThreadState,
-						s.ReplicationIOThreadRuning)}, applier ${
+						s.ReplicationIOThreadRuning)}, SQL thread ${
 					thread(s.ReplicationSQLThreadState,
 						s.ReplicationSQLThreadRuning)}`
 		],
-		["Receiver's error", s.LastIOError],
-		["Applier's error", s.LastSQLError],
+		["Last_IO_Error", s.LastIOError],
+		["Last_SQL_Error", s.LastSQLError],
 		["Lag", replica && (lagOf(s) === null ? "unknown" : span(lagOf(s)))],
 		...channelRows(channels),
 		["Delay", s.SQLDelay > 0 && span(s.SQLDelay)],
@@ -61,7 +65,7 @@ function facts(s, channels) {
 				s.Replicas.map((key, i) => [i > 0 && ", ", serverLink(key)])
 		],
 		["Last seen", time(s.LastSeenTimestamp)],
-		["Up since", s.Uptime > 0 && `${span(s.Uptime)} ago`],
+		["Uptime", s.Uptime > 0 && span(s.Uptime)],
 		[
 			"Version",
 			[
@@ -71,12 +75,12 @@ function facts(s, channels) {
 				.join(" ")
 		],
 		[
-			"Data centre",
+			"Data center",
 			[s.DataCenter, s.Region, s.PhysicalEnvironment]
 				.filter(Boolean)
 				.join(" / ")
 		],
-		["Promotion", s.PromotionRule],
+		["Promotion rule", s.PromotionRule],
 		[
 			"Downtime",
 			s.IsDowntimed &&
@@ -92,27 +96,27 @@ function facts(s, channels) {
 				[
 					s.Binlog_format, s.BinlogRowImage,
 					yes(s.LogReplicationUpdatesEnabled,
-						"logs what it replicates")
+						"log_replica_updates=ON")
 				].filter(Boolean)
 					.join(", ") :
 				"off"
 		],
-		["Own place", coordinates(s.SelfBinlogCoordinates)],
+		["Binlog position", coordinates(s.SelfBinlogCoordinates)],
 		["Received", replica && coordinates(s.ReadBinlogCoordinates)],
 		["Applied", replica && coordinates(s.ExecBinlogCoordinates)],
 		[
 			"Semi-sync source",
 			s.SemiSyncMasterEnabled &&
-				`waits for ` +
-					`${s.SemiSyncMasterWaitForReplicaCount}, has ${
+				`wait count ` +
+					`${s.SemiSyncMasterWaitForReplicaCount}, connected replicas ${
 						s.SemiSyncMasterClients}, ` +
-					`gives up after ${s.SemiSyncMasterTimeout} ms, ` +
-					(s.SemiSyncMasterStatus ? "in force" : "not in force")
+					`timeout ${s.SemiSyncMasterTimeout} ms, ` +
+					(s.SemiSyncMasterStatus ? "active" : "inactive")
 		],
 		[
 			"Semi-sync replica",
 			s.SemiSyncReplicaEnabled &&
-				(s.SemiSyncReplicaStatus ? "in force" : "not in force")
+				(s.SemiSyncReplicaStatus ? "active" : "inactive")
 		],
 		[
 			"Group",
@@ -122,9 +126,9 @@ function facts(s, channels) {
 						s.ReplicationGroupMemberState}`
 		],
 		["GTID mode", s.GTIDMode],
-		["Errant", s.GtidErrant],
-		["Executed", s.ExecutedGtidSet],
-		["Purged", s.GtidPurged],
+		["Errant GTIDs", s.GtidErrant],
+		["gtid_executed", s.ExecutedGtidSet],
+		["gtid_purged", s.GtidPurged],
 		["TLS", yes(s.AllowTLS, "replicates over TLS")],
 		["Server id", s.ServerID],
 		["UUID", s.ServerUUID],
@@ -147,7 +151,7 @@ function tagList(server, tags, after) {
 				session.Authorized &&
 					el("button", {
 						type: "button",
-						"aria-label": `Take away the tag ${tag}`,
+						"aria-label": `Remove the tag ${tag}`,
 						click: async () => {
 							await change(
 								["untag", server.Key.Hostname, server.Key.Port],
@@ -173,9 +177,12 @@ export class Panel {
 			}
 		});
 		this.head = el("div");
+		this.status = el("table", { class: "facts" });
+		this.actions = el("div");
 		this.table = el("table", { class: "facts" });
-		this.audit = el("a", null, "What was done to it");
-		this.node.append(this.head, this.table, el("p", null, this.audit));
+		this.audit = el("a", null, "Audit log of this server");
+		this.node.append(this.head, this.status, this.actions, this.table,
+			el("p", null, this.audit));
 	}
 
 	async open(server, see) {
@@ -202,7 +209,7 @@ export class Panel {
 	buttons(groups) {
 		if (!session.Authorized)
 			return el("p", { class: "quiet" },
-				"You may look, but not change anything.");
+				"You have read-only access.");
 		return groups.map(
 			([name, actions]) =>
 				el("div", { class: "actions" }, el("h3", null, name),
@@ -246,17 +253,21 @@ export class Panel {
 					(b) => el("span",
 						{ class: `badge ${b.level ?? ""}`, title: b.title },
 						b.text))),
-			tagList(server, this.tags, this.changed), this.buttons(groups));
+			tagList(server, this.tags, this.changed));
+		show(this.actions, this.buttons(groups));
 	}
 
 	draw(server, see) {
 		this.server = server;
 		this.see = see;
 		this.drawHead(server, see);
-		show(this.table,
-			facts(server, this.channels).map(
+		const all = facts(server, this.channels);
+		const rows = (status) =>
+			all.filter(([name]) => STATUS.has(name) === status).map(
 				([name, value]) => el("tr", null,
-					el("th", { scope: "row" }, name), el("td", null, value))));
+					el("th", { scope: "row" }, name), el("td", null, value)));
+		show(this.status, rows(true));
+		show(this.table, rows(false));
 		this.audit.setAttribute("href",
 			place("audit", "instance", server.Key.Hostname, server.Key.Port));
 	}

@@ -13,10 +13,10 @@ function step(s) {
 	return el("li", null, el("b", null, s.Server), ": ", s.Does,
 		s.Why && el("span", { class: "why" }, ` — ${s.Why}`),
 		(s.Statements?.length > 0 || s.Undo) &&
-			el("details", null, el("summary", null, "statements"),
+			el("details", null, el("summary", null, "Statements"),
 				s.Statements?.length > 0 &&
 					el("pre", null, s.Statements.join(";\n")),
-				s.Undo && el("p", null, `If a later step fails: ${s.Undo}`)));
+				s.Undo && el("p", null, `Rollback: ${s.Undo}`)));
 }
 
 // Used for recoveries, too: those say what would be lost.
@@ -27,14 +27,14 @@ export function planBody(plan) {
 		el("p", null, el("b", null, plan.Title),
 			plan.Method && `, ${plan.Method}`,
 			`; ${plural(steps.length, "step")}`),
-		plan.Chosen && el("p", null, "Chosen: ", el("b", null, plan.Chosen)),
-		reasons("Mind", plan.Warnings, "warn"),
+		plan.Chosen && el("p", null, "Candidate: ", el("b", null, plan.Chosen)),
+		reasons("Warnings", plan.Warnings, "warn"),
 		reasons("Not moved", left.map((l) => `${l.Server}: ${l.Why}`), "warn"),
 		plan.Loss ?
-			el("p", { class: "note bad" }, `Would be lost: ${plan.Loss}`) :
+			el("p", { class: "note bad" }, `Transactions that would be lost: ${plan.Loss}`) :
 			plan.LossUnknown &&
 				el("p", { class: "note warn" },
-					`What would be lost cannot be told: ${plan.LossUnknown}`),
+					`Data loss is unknown: ${plan.LossUnknown}`),
 		el("ol", { class: "steps" }, steps.map(step)),
 	];
 }

@@ -22,7 +22,7 @@ class Proposal {
 			disabled: true,
 			click: () => this.run()
 		},
-			"Carry it out");
+			"Execute");
 		this.stop = el("button",
 			{ type: "button", click: () => this.dialog.close() }, "Cancel");
 		this.name = this.nameField();
@@ -38,7 +38,7 @@ class Proposal {
 
 	chooser() {
 		const select = el("select", {
-			"aria-label": "What",
+			"aria-label": "Method",
 			change: () => this.choose(this.choices[select.selectedIndex])
 		},
 			this.choices.map((c) => el("option", null, c.label)));
@@ -54,8 +54,8 @@ class Proposal {
 			"aria-label": "Name of the cluster"
 		});
 		return el("p", { class: "note bad", hidden: true },
-			el("label", null, "This can harm the cluster. Type its name, ",
-				el("b", null, this.cluster), ", to go on: ", this.typed));
+			el("label", null, "This operation is risky. Type the cluster name, ",
+				el("b", null, this.cluster), ", to confirm: ", this.typed));
 	}
 
 	allow() {
@@ -69,7 +69,7 @@ class Proposal {
 		this.name.hidden = !choice.danger;
 		this.go.className = choice.danger ? "danger" : "primary";
 		this.allow();
-		show(this.body, el("p", { class: "quiet" }, "Making the plan…"));
+		show(this.body, el("p", { class: "quiet" }, "Planning…"));
 		let shown;
 		try {
 			const { Details: plan } =
@@ -100,8 +100,8 @@ class Proposal {
 		this.running = true;
 		this.go.disabled = true;
 		this.name.hidden = true;
-		this.stop.textContent = "Close, let it go on";
-		show(this.body, el("p", null, "Under way…"));
+		this.stop.textContent = "Close (keeps running)";
+		show(this.body, el("p", null, "Running…"));
 		const timer = setInterval(() => this.look(), LOOK_MS);
 		let note, report;
 		try {
@@ -146,11 +146,11 @@ function crosswise(server, target) {
 	const to = [target.Key.Hostname, target.Key.Port];
 	return [
 		{
-			label: "as co-primaries: each replicates from the other",
+			label: "Make co-primaries (circular replication)",
 			words: ["make-co-master", ...to]
 		},
 		{
-			label: `${shownKey(target.Key)} takes over as the primary`,
+			label: `Switch over to ${shownKey(target.Key)}`,
 			danger: true,
 			words: ["graceful-master-takeover-auto", ...from, ...to]
 		},
@@ -161,29 +161,29 @@ function ways(server, target) {
 	const from = [server.Key.Hostname, server.Key.Port];
 	const to = [target.Key.Hostname, target.Key.Port];
 	const choices = [
-		{ label: "by the way that fits", words: ["relocate", ...from, ...to] },
-		{ label: "by GTID", words: ["move-below-gtid", ...from, ...to] },
-		{ label: "by Pseudo-GTID", words: ["match", ...from, ...to] },
+		{ label: "Automatic", words: ["relocate", ...from, ...to] },
+		{ label: "GTID", words: ["move-below-gtid", ...from, ...to] },
+		{ label: "Pseudo-GTID", words: ["match", ...from, ...to] },
 		{
-			label: "by file and position, as a sibling",
+			label: "Binlog position (siblings only)",
 			words: ["move-below", ...from, ...to]
 		},
 	];
 	if (server.Replicas?.length > 0)
 		choices.push({
-			label: `not itself, but its ${
+			label: `Relocate only its ${
 				plural(server.Replicas.length, "replica")}`,
 			words: ["relocate-replicas", ...from, ...to]
 		});
 	if (sameKey(server.MasterKey, target.Key))
 		choices.push(hasSource(target) ?
 				{
-					label: "change places with it",
+					label: "Swap with source",
 					words: ["take-master", ...from]
 				} :
 				{
 					danger: true,
-					label: "take over from it as the primary",
+					label: "Switch over to this replica",
 					words: ["graceful-master-takeover-auto", ...to, ...from]
 				});
 	return choices;
@@ -199,7 +199,7 @@ export function proposeMove(server, target, cluster) {
 		cluster,
 		choices: isCrosswise(server, target) ? crosswise(server, target) :
 											   ways(server, target),
-		heading: `${shownKey(server.Key)} below ${shownKey(target.Key)}`
+		heading: `Relocate ${shownKey(server.Key)} to ${shownKey(target.Key)}`
 	});
 }
 
@@ -219,6 +219,6 @@ export function proposeLot(servers, target, cluster) {
 			query: { pattern: `^(${names.join("|")})$` }
 		}],
 		heading:
-			`${plural(servers.length, "replica")} below ${shownKey(target.Key)}`
+			`Relocate ${plural(servers.length, "replica")} to ${shownKey(target.Key)}`
 	});
 }

@@ -10,8 +10,8 @@ export const LEVELS = ["dead", "bad", "warn", "unknown", "off", "good"];
 // Code of a problem: level, and what several of them are.
 const PROBLEMS = {
 	multiple_writable_primaries: ["dead", "in a split brain"],
-	last_check_invalid: ["dead", "not answering"],
-	not_recently_checked: ["unknown", "not looked at lately"],
+	last_check_invalid: ["dead", "unreachable"],
+	not_recently_checked: ["unknown", "not checked recently"],
 	not_replicating: ["bad", "not replicating"],
 	replication_lag: ["warn", "lagging"],
 	errant_gtid: ["warn", "with errant transactions"],
@@ -36,11 +36,11 @@ const unquoted = (text) => text.replace(/^"+|"+$/g, "");
 
 function whyStopped(server) {
 	if (server.LastSQLError)
-		return `applier failed: ${unquoted(server.LastSQLError)}`;
+		return `SQL thread error: ${unquoted(server.LastSQLError)}`;
 	if (/connecting to (master|source)/.test(server.LastIOError))
 		return "cannot connect to its source";
 	return server.LastIOError ?
-		`receiver failed: ${unquoted(server.LastIOError)}` :
+		`I/O thread error: ${unquoted(server.LastIOError)}` :
 		"replication is stopped";
 }
 
@@ -50,7 +50,7 @@ function sentence(code, server) {
 	case "replication_lag":
 		return lag === null ? "lags" : `lags ${span(lag)}`;
 	case "last_check_invalid":
-		return seen?.Valid ? `no answer for ${span(seen.Int64)}` : "no answer";
+		return seen?.Valid ? `unreachable for ${span(seen.Int64)}` : "unreachable";
 	case "not_replicating":
 		return whyStopped(server);
 	case "group_replication_member_not_online":
@@ -84,8 +84,16 @@ export function stateOf(server) {
 	return { level, words: problems.map((p) => sentence(p, server)) };
 }
 
+function wasNeverReached(server) {
+	return server.IsLastCheckValid === false && !server.Version;
+}
+
 // What it is for its cluster.
 export function roleOf(server, replicas = server.Replicas?.length ?? 0) {
+	if (server.Member)
+		return server.Member.Role === "lost" ? "lost replica" : "former primary";
+	if (wasNeverReached(server))
+		return "unknown";
 	if (server.ReplicationGroupName)
 		return server.ReplicationGroupMemberRole === "PRIMARY" ?
 			"group primary" :
@@ -109,15 +117,15 @@ function semiSync(server) {
 		return {
 			text: "semi",
 			level: server.SemiSyncMasterStatus ? "" : "warn",
-			title: `Semi-sync source: ${server.SemiSyncMasterClients} of ` +
-				`${server.SemiSyncMasterWaitForReplicaCount} replicas needed` +
-				(server.SemiSyncMasterStatus ? "" : "; not in force now")
+			title: `Semi-sync source: ${server.SemiSyncMasterClients} replicas, ` +
+				`${server.SemiSyncMasterWaitForReplicaCount} needed` +
+				(server.SemiSyncMasterStatus ? "" : "; inactive")
 		};
 	if (server.SemiSyncReplicaEnabled)
 		return {
 			text: "semi",
 			title: "Semi-sync replica" +
-				(server.SemiSyncReplicaStatus ? "" : "; not in force now")
+				(server.SemiSyncReplicaStatus ? "" : "; inactive")
 		};
 	return null;
 }
@@ -135,33 +143,33 @@ function gtid(server) {
 		return {
 			text: "gtid off",
 			level: "off",
-			title: "GTID is possible, and not used"
+			title: "GTID is enabled, but auto-positioning is off"
 		};
 	return server.UsingPseudoGTID ?
-		{ text: "pGTID", title: "Has Pseudo-GTID markers" } :
+		{ text: "pGTID", title: "Has Pseudo-GTID entries" } :
 		null;
 }
-
-const RULES = {
-	must: "must be promoted",
-	prefer: "preferred for promotion",
-	prefer_not: "rather not to be promoted",
-	must_not: "never to be promoted",
-};
 
 // Short marks, the most urgent first: { text, title, level }.
 export function badgesOf(server, more = {}) {
 	const rule = server.PromotionRule;
+	if (wasNeverReached(server))
+		return [];
 	return [
 		server.ReadOnly ? { text: "RO", title: "Read-only" } : {
 			text: "RW",
 			title: "Writable",
 			level: hasSource(server) && !server.IsCoMaster ? "warn" : "good"
 		},
+		server.Member && {
+			text: roleOf(server),
+			level: "warn",
+			title: "Does not replicate from the current primary"
+		},
 		more.next && {
-			text: "next",
+			text: "candidate",
 			level: "good",
-			title: "Would take over if the primary died now"
+			title: "Would be promoted if the primary failed now"
 		},
 		server.IsDowntimed && {
 			text: "downtime",
@@ -170,9 +178,9 @@ export function badgesOf(server, more = {}) {
 				`${server.DowntimeReason} (${server.DowntimeOwner})`
 		},
 		more.maintenance && {
-			text: "locked",
+			text: "maintenance",
 			level: "warn",
-			title: `Locked: ${more.maintenance.Reason} ` +
+			title: `Maintenance: ${more.maintenance.Reason} ` +
 				`(${more.maintenance.Owner})`
 		},
 		gtid(server),
@@ -180,7 +188,7 @@ export function badgesOf(server, more = {}) {
 		server.SQLDelay > 0 && {
 			text: `delay ${span(server.SQLDelay)}`,
 			level: "off",
-			title: "Delayed on purpose"
+			title: "Delayed replica (SOURCE_DELAY)"
 		},
 		server.HasReplicationFilters && {
 			text: "filters",
@@ -190,18 +198,18 @@ export function badgesOf(server, more = {}) {
 		!server.LogBinEnabled && {
 			text: "no binlog",
 			level: "warn",
-			title: "Has no binary log: nothing can replicate from it"
+			title: "log_bin=OFF: cannot be a source"
 		},
 		server.LogBinEnabled && hasSource(server) &&
 			!server.LogReplicationUpdatesEnabled && {
 				text: "no updates",
 				level: "off",
-				title: "Does not log what it replicates"
+				title: "log_replica_updates=OFF"
 			},
-		RULES[rule] && {
+		rule && rule !== "neutral" && {
 			text: rule.replace("_", " "),
 			level: rule.endsWith("not") ? "off" : "good",
-			title: `Is ${RULES[rule]}`
+			title: `Promotion rule: ${rule}`
 		},
 		more.pools?.length > 0 && {
 			text: more.pools.join(","),

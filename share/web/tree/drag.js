@@ -71,15 +71,15 @@ export class Dragging {
 			return {
 				can: false,
 				why: box.kind === "group" ?
-					"Open the group to choose one of them" :
-					"This source is not known here"
+					"Expand the group to choose a server" :
+					"This source has not been discovered"
 			};
 		if (box.server === this.server)
 			return { can: false, why: "" };
 		if (isCrosswise(this.server, box.server))
 			return {
 				can: true,
-				why: "as co-primaries, or to let it take over"
+				why: "Make co-primaries, or switch over"
 			};
 		const target = this.targets?.get(keyText(box.server.Key));
 		if (target === undefined)
@@ -145,11 +145,11 @@ export class Dragging {
 		const box = this.under?.placed.box;
 		if (box === undefined) {
 			show(this.hint,
-				"Drop it on the server that it shall replicate from");
+				"Drop the replica on its new source");
 		} else {
 			const { can, why } = this.verdict(box);
 			const name = box.server && shownKey(box.server.Key);
-			show(this.hint, el("b", null, can ? `Below ${name}` : "Not here"),
+			show(this.hint, el("b", null, can ? `Replicate from ${name}` : "Not possible"),
 				" ", why);
 		}
 		this.hint.hidden = false;

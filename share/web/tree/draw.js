@@ -88,7 +88,7 @@ function missingBody({ box, height }) {
 	return [
 		svg("rect", { class: "back", width: SIZE.width, height, rx: 7 }),
 		label(14, 23, "name", shownKey(keyOf(box.id)), 13, ROOM, 600),
-		label(14, 40, "facts", "a source that is not known here", 11),
+		label(14, 40, "facts", "undiscovered source", 11),
 	];
 }
 
@@ -113,7 +113,7 @@ function cells(box, servers, see) {
 
 function groupBody({ box, height }, see) {
 	const how = box.level === "good" ?
-		"all well" :
+		"all healthy" :
 		countProblems(box.servers).map(([, what]) => what).join(", ");
 	return [
 		svg("rect", { class: "back", width: SIZE.width, height, rx: 7 }),
@@ -140,7 +140,7 @@ function fold(placed) {
 	return svg("g",
 		{ class: "fold", transform: `translate(${SIZE.width}, ${height / 2})` },
 		svg("title", null,
-			box.hidden ? "Show what is below" : "Fold what is below"),
+			box.hidden ? "Expand replicas" : "Collapse replicas"),
 		svg("circle", { r: box.hidden ? 13 : 8 }),
 		svg("text", { y: 3.5 }, text));
 }
@@ -148,7 +148,7 @@ function fold(placed) {
 function spoken(placed) {
 	const { box } = placed;
 	if (box.kind === "missing")
-		return `${box.id}, a source that is not known here`;
+		return `${box.id}, undiscovered source`;
 	if (box.kind === "group")
 		return `${plural(box.servers.length, "replica")}, ${
 				   box.level}; Enter ` +
@@ -159,7 +159,7 @@ function spoken(placed) {
 		roleOf(server, server.Replicas?.length),
 		server.ReadOnly ? "read-only" : "writable", ...stateOf(server).words,
 		server.IsDowntimed && "in downtime", server.DataCenter,
-		box.hidden && `${box.hidden.length} more are folded below`
+		box.hidden && `${box.hidden.length} more are collapsed`
 	].filter(Boolean)
 		.join(", ");
 }

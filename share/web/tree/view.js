@@ -10,6 +10,7 @@ import {eventOf} from "./event.js";
 import {SIZE} from "./place.js";
 
 const MARGIN = 48;
+const NARROW = 600;
 const MAP = {
 	width: 180,
 	height: 130,
@@ -58,9 +59,9 @@ export class View {
 			{ type: "button", title: label, "aria-label": label, click: act },
 			text);
 		return el("div", { class: "zoom" },
-			button("+", "Larger", () => this.larger(1.3)),
-			button("−", "Smaller", () => this.larger(1 / 1.3)),
-			button("⤢", "All of it", () => this.fit(0)));
+			button("+", "Zoom in", () => this.larger(1.3)),
+			button("−", "Zoom out", () => this.larger(1 / 1.3)),
+			button("⤢", "Fit to window", () => this.fit(0)));
 	}
 
 	larger(times) {
@@ -127,10 +128,11 @@ export class View {
 	fit(least = READABLE) {
 		const { clientWidth: w, clientHeight: h } = this.svg;
 		const { width, height } = this.size;
+		const margin = w < NARROW ? MARGIN / 6 : MARGIN;
 		const whole =
-			Math.min((w - 2 * MARGIN) / width, (h - 2 * MARGIN) / height);
+			Math.min((w - 2 * margin) / width, (h - 2 * margin) / height);
 		const k = Math.min(1, Math.max(whole, least, 0.05));
-		const x = Math.max(MARGIN, (w - width * k) / 2);
+		const x = Math.max(margin, (w - width * k) / 2);
 		const first = this.boxes.firstChild?.placed;
 		const y = k > whole && first ?
 			h / 2 - (first.y + first.height / 2) * k :

@@ -70,7 +70,8 @@ begin(struct caller *ca, struct ctx *ctx, struct err *err)
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return false;
 	if (n <= 0) {
-		err_set(err, ERR_CLOSED, "%s", n == 0 ? "it hung up"
+		err_set(err, ERR_CLOSED, "%s", n == 0 ?
+		    "the peer closed the connection"
 		    : strerror(errno));
 		return false;
 	}
@@ -126,6 +127,7 @@ fini(void *self, struct ctx *ctx)
 
 const struct actor_class caller_class = {
 	.name = "caller",
+	.label = "raft",
 	.size = sizeof(struct caller),
 	.arg_size = sizeof(struct caller_arg),
 	.init = init,

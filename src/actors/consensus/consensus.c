@@ -335,8 +335,8 @@ on_opened(struct consensus *c, struct ctx *ctx,
 	c->state = MEMBER;
 	if (c->group == 0)
 		form_seek(c, ctx);
-	act_log(ctx, LOG_INFO, "node %016llx %s", (unsigned long long)c->self,
-	    c->group != 0 ? "is of a group" : "looks for its group");
+	act_log(ctx, LOG_INFO, "Raft node %016llx %s", (unsigned long long)c->self,
+	    c->group != 0 ? "is a member of a raft group" : "is looking for its raft group");
 	consensus_show(c, ctx);
 	if (was == 0) {
 		node_configure(c, ctx);
@@ -378,7 +378,8 @@ on_message(struct consensus *c, struct ctx *ctx, raft_id from,
 	if (group != c->group && c->state != SEEKING)
 		return;
 	if (raft_message_unpack(&m, bytes, &err) != ERR_NONE) {
-		act_log(ctx, LOG_WARNING, "from %016llx: %s",
+		act_log(ctx, LOG_WARNING,
+		    "Invalid raft message from node %016llx: %s",
 		    (unsigned long long)from, err.text);
 		return;
 	}
@@ -526,6 +527,7 @@ fini(void *self, struct ctx *ctx)
 
 const struct actor_class consensus_class = {
 	.name = "consensus",
+	.label = "raft",
 	.size = sizeof(struct consensus),
 	.arg_size = sizeof(struct consensus_arg),
 	.init = init,

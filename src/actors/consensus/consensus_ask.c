@@ -78,7 +78,8 @@ yield(struct consensus *c, struct ctx *ctx, const char *to, bool hint,
 	if (!hint && id == c->self)
 		return ERR_NONE;
 	if (!hint && id == 0 && to[0] != '\0')
-		return err_set(err, ERR_NOT_FOUND, "%s is no member", to);
+		return err_set(err, ERR_NOT_FOUND,
+		    "%s is not a member of the raft group", to);
 	return raft_transfer(c->raft, act_now(ctx), id, err);
 }
 
@@ -92,7 +93,8 @@ ask_on_yield(struct consensus *c, struct ctx *ctx, struct pcur *frame)
 	if (!pcur_ok(frame) || to == NULL || c->raft == NULL)
 		return;
 	if (yield(c, ctx, to, hint, &err) != ERR_NONE)
-		act_log(ctx, LOG_WARNING, "cannot yield: %s", err.text);
+		act_log(ctx, LOG_WARNING,
+		    "Cannot transfer leadership: %s", err.text);
 	consensus_pump(c, ctx);
 }
 
@@ -111,7 +113,7 @@ ask_leader_to_yield(struct consensus *c, struct ctx *ctx, const char *to,
 	sent = node_send(c, ctx, raft_leader(c->raft), &b);
 	buf_fini(&b);
 	return sent ? ERR_NONE : err_set(err, ERR_BUSY,
-	    "the raft group has no leader now");
+	    "the raft group has no leader");
 }
 
 static void
@@ -138,7 +140,8 @@ on_remove(struct consensus *c, struct ctx *ctx, struct ask ask,
 	struct err err = ERR_INIT;
 
 	if (id == 0)
-		err_set(&err, ERR_NOT_FOUND, "%s is no member", given);
+		err_set(&err, ERR_NOT_FOUND,
+		    "%s is not a member of the raft group", given);
 	else if (raft_remove(c->raft, act_now(ctx), id, &err) == ERR_NONE
 	    && n != NULL)
 		n->invited = false;
@@ -159,9 +162,10 @@ on_add(struct consensus *c, struct ctx *ctx, struct ask ask,
 	}
 	n = node_add(c, ctx, address);
 	if (raft_role(c->raft) != RAFT_LEADER)
-		err_set(&err, ERR_BUSY, "this node does not lead");
+		err_set(&err, ERR_BUSY, "this node is not the raft leader");
 	else if (n == NULL || c->invites == INVITES_MAX)
-		err_set(&err, ERR_BUSY, "too many nodes are sought already");
+		err_set(&err, ERR_BUSY, "too many raft-add-peer requests are "
+		    "pending");
 	if (err.code != ERR_NONE) {
 		answer(ctx, ask, &err, given);
 		return;
@@ -229,7 +233,8 @@ ask_on_resolved(struct consensus *c, struct ctx *ctx, const struct msg *m)
 	if (address == NULL)
 		return;
 	if (c->raft == NULL || c->state != MEMBER) {
-		err_set(&err, ERR_BUSY, "this node has no raft group now");
+		err_set(&err, ERR_BUSY, "this node is not a member of a raft "
+		    "group");
 		answer(ctx, c->lookup.ask, &err, "");
 		return;
 	}
@@ -288,7 +293,8 @@ ask_on_ask(struct consensus *c, struct ctx *ctx, const struct msg *m)
 	struct err err = ERR_INIT;
 
 	if (c->raft == NULL || c->state != MEMBER) {
-		err_set(&err, ERR_BUSY, "this node has no raft group now");
+		err_set(&err, ERR_BUSY, "this node is not a member of a raft "
+		    "group");
 		answer(ctx, ask_of(m), &err, "");
 		return;
 	}

@@ -192,7 +192,7 @@ form_join(struct consensus *c, struct ctx *ctx, uint64_t group)
 	}
 	buf_fini(&backup);
 	shared_unref(state);
-	enter(c, ctx, group, "joins");
+	enter(c, ctx, group, "Joining");
 }
 
 /* The group begins with the state of its founder. */
@@ -208,7 +208,7 @@ found(struct consensus *c, struct ctx *ctx, struct bin state)
 		return;
 	s.data = raft_blob_new(state.data, state.len);
 	enter(c, ctx, formation_group_id(act_random(ctx), c->rank == 0),
-	    "founds");
+	    "Founding");
 	consensus_begin(c, ctx, &s);
 	raft_blob_unref(s.data);
 }

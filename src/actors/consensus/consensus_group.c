@@ -81,13 +81,13 @@ take_in(struct consensus *c, struct ctx *ctx, const struct node *n)
 	if (was != NULL) {
 		code = raft_remove(c->raft, act_now(ctx), was->id, &err);
 		if (code == ERR_NONE)
-			act_log(ctx, LOG_NOTICE, "%s has lost what it had, and "
-			    "begins anew", n->address);
+			act_log(ctx, LOG_NOTICE, "%s has lost its raft log and "
+			    "rejoins as a new member", n->address);
 		return;
 	}
 	code = raft_add(c->raft, act_now(ctx), n->id, n->address, &err);
 	if (code == ERR_NONE)
-		act_log(ctx, LOG_NOTICE, "%s joins", n->address);
+		act_log(ctx, LOG_NOTICE, "%s joins the raft group", n->address);
 	else if (code != ERR_BUSY)
 		reject(c, ctx, n, err.text);
 }
@@ -103,7 +103,8 @@ look_after(struct consensus *c, struct ctx *ctx)
 
 		if (!m.at[i].voter && raft_set_voter(c->raft, act_now(ctx),
 			m.at[i].id, true, NULL) == ERR_NONE)
-			act_log(ctx, LOG_NOTICE, "%s has caught up: it votes",
+			act_log(ctx, LOG_NOTICE,
+			    "%s has caught up and is now a voter",
 			    m.at[i].address);
 		if (n != NULL && strcmp(n->address, m.at[i].address) != 0)
 			raft_move(c->raft, act_now(ctx), m.at[i].id,
@@ -120,8 +121,9 @@ warn_unnamed(struct consensus *c, struct ctx *ctx)
 	if (members <= 1 || c->named > 1 || c->warned)
 		return;
 	c->warned = true;
-	act_log(ctx, LOG_WARNING, "RaftNodes names no other member: name them, "
-	    "so that this node finds the group should it lose its disk");
+	act_log(ctx, LOG_WARNING, "RaftNodes lists no other member. Add the "
+	    "other nodes, so that this node can find the raft group if it loses "
+	    "RaftDataDir");
 }
 
 static void

@@ -46,8 +46,8 @@ raft_address(char out[RAFT_ADDRESS_MAX], const char *text, int default_port,
 	size_t host = colon != NULL ? (size_t)(colon - text) : strlen(text);
 
 	if (host == 0 || strcspn(text, " /\t") < strlen(text))
-		return err_set(err, ERR_INVALID, "\"%.100s\" is no address "
-		    "(host:port)", text);
+		return err_set(err, ERR_INVALID,
+		    "\"%.100s\" is not an address of the form host:port", text);
 	if (port < 1 || port > 65535)
 		return err_set(err, ERR_INVALID, "\"%.100s\" needs a port "
 		    "from 1 to 65535", text);
@@ -214,8 +214,8 @@ node_configure(struct consensus *c, struct ctx *ctx)
 	c->listed = (unsigned)cf->raft_nodes.count;
 	c->named++; /* this one belongs to them in any case */
 	if (!self && cf->raft_nodes.count > 0)
-		act_log(ctx, LOG_INFO, "RaftNodes does not name %s, this node: "
-		    "it is sought by what it says of itself", c->address);
+		act_log(ctx, LOG_INFO, "RaftNodes does not list this node (%s). "
+		    "Other nodes find it by its RaftAdvertise address", c->address);
 	shared_unref(cs);
 }
 

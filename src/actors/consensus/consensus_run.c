@@ -29,7 +29,8 @@ wait_for(struct consensus *c, struct ctx *ctx, uint64_t serial, uint64_t index,
 		return; /* it is done already */
 	if (c->waits == WAITING_MAX) {
 		/* Its outcome will be told all the same, unless it is lost. */
-		act_log(ctx, LOG_DEBUG, "%d commands wait", WAITING_MAX);
+		act_log(ctx, LOG_DEBUG, "%d commands are already waiting for the "
+		    "raft group", WAITING_MAX);
 		return;
 	}
 	if (c->waiting == NULL)
@@ -47,8 +48,9 @@ run_on_entry(struct consensus *c, struct ctx *ctx, uint64_t index,
 		if (w.index > index)
 			continue;
 		if (w.index == index && w.term != term)
-			refuse(ctx, w.serial, ERR_BUSY, "the leader changed "
-			    "before it was done: it was not; ask again");
+			refuse(ctx, w.serial, ERR_BUSY, "the raft leader "
+			    "changed, and the change was not applied. Repeat the "
+			    "request");
 		c->waiting[i--] = c->waiting[--c->waits];
 	}
 }
@@ -70,8 +72,8 @@ hand_on(struct consensus *c, struct ctx *ctx, uint64_t serial,
 	buf_fini(&b);
 	if (!sent)
 		refuse(ctx, serial, ERR_BUSY, leader == 0
-		    ? "the raft group has no leader now"
-		    : "the leader is not connected now");
+		    ? "the raft group has no leader"
+		    : "this node is not connected to the raft leader");
 }
 
 static enum err_code
@@ -95,11 +97,11 @@ run_on_propose(struct consensus *c, struct ctx *ctx,
 	if (c->raft == NULL || c->state != MEMBER) {
 		refuse(ctx, m->serial, ERR_BUSY, c->state == HALTED
 		    ? "this node cannot write its raft log"
-		    : "this node has no raft group yet");
+		    : "this node has not joined a raft group yet");
 		return;
 	}
 	if (m->term != 0 && m->term != c->leads) {
-		refuse(ctx, m->serial, ERR_BUSY, "the leader changed");
+		refuse(ctx, m->serial, ERR_BUSY, "the raft leader changed");
 		return;
 	}
 	if (raft_role(c->raft) != RAFT_LEADER) {

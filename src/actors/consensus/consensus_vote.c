@@ -137,13 +137,13 @@ vote_on_wanted(struct consensus *c, struct ctx *ctx, const struct msg *m)
 
 	if (c->raft == NULL || c->votes == VOTES_MAX) {
 		act_answer(ctx, ask_of(m), raft_voted, .agreed = false,
-		    .text = "no vote can be held now");
+		    .text = "the other raft nodes cannot be asked now");
 		return;
 	}
 	v = &c->vote[c->votes++];
 	*v = (struct vote){ .ask = ask_of(m), .serial = ++c->vote_serial,
 		.gone = 1, .until = mono_add(act_now(ctx), VOTE_LIMIT) };
-	buf_printf(&v->text, "%s: gone", c->address);
+	buf_printf(&v->text, "%s: unreachable", c->address);
 	buf_init(&b);
 	pack_array(&b, 4);
 	pack_uint(&b, FRAME_VOTE);
@@ -179,7 +179,7 @@ vote_on_said(struct consensus *c, struct ctx *ctx, raft_id from,
 		v->known |= gone && known;
 		v->alive += !gone;
 		buf_printf(&v->text, ", %s: %s", name_of(c, from),
-		    gone ? "gone" : "it answers");
+		    gone ? "unreachable" : "reachable");
 		if (is_decided(v, voters(c)))
 			end(c, ctx, i);
 		return;

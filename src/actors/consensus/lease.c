@@ -44,7 +44,7 @@ static void
 note_well(struct lease_actor *l, struct ctx *ctx)
 {
 	if (l->trouble[0] != '\0' && l->restored)
-		act_log(ctx, LOG_NOTICE, "the shared database answers again");
+		act_log(ctx, LOG_NOTICE, "The backend database is available again");
 	l->trouble[0] = '\0';
 }
 
@@ -126,8 +126,9 @@ restore(struct lease_actor *l, struct ctx *ctx, struct err *err)
 static void
 begin_anew(struct lease_actor *l, struct ctx *ctx)
 {
-	act_log(ctx, LOG_WARNING, "the database does not go on from entry %llu: "
-	    "what it has counts", (unsigned long long)l->applied);
+	act_log(ctx, LOG_WARNING, "The backend database does not continue from "
+	    "entry %llu. Reloading the state from it",
+	    (unsigned long long)l->applied);
 	l->restored = false;
 }
 
@@ -190,8 +191,8 @@ static void
 lose(struct lease_actor *l, struct ctx *ctx, const char *why)
 {
 	if (l->epoch != 0)
-		act_log(ctx, LOG_WARNING, "this node is not active any more: "
-		    "%s", why);
+		act_log(ctx, LOG_WARNING,
+		    "This node is no longer the active node: %s", why);
 	l->epoch = 0;
 	l->until.us = 0;
 	l->claimed.us = 0;
@@ -228,7 +229,7 @@ renew(struct lease_actor *l, struct ctx *ctx, struct err *err)
 	if (done)
 		l->claimed = act_now(ctx);
 	else if (code == ERR_NONE)
-		lose(l, ctx, "another one took over");
+		lose(l, ctx, "another node has taken the lease");
 	return code;
 }
 
@@ -262,11 +263,11 @@ decide(struct lease_actor *l, struct ctx *ctx, struct err *err)
 	    lease_decide(&l->row, &self);
 
 	if (self.ran_out)
-		lose(l, ctx, "the lease ran out");
+		lose(l, ctx, "the lease has expired");
 	if (act == LEASE_KEEP)
 		return renew(l, ctx, err);
 	if (l->epoch != 0)
-		lose(l, ctx, "another one took over");
+		lose(l, ctx, "another node has taken the lease");
 	return act == LEASE_TAKE ? take(l, ctx, err) : ERR_NONE;
 }
 
@@ -308,7 +309,7 @@ on_told(struct lease_actor *l, struct ctx *ctx)
 	bool in_time = l->until.us == 0 || now.us < l->until.us;
 
 	if (l->epoch != 0 && !in_time)
-		lose(l, ctx, "the lease ran out");
+		lose(l, ctx, "the lease has expired");
 	else if (l->epoch != 0)
 		l->until = mono_add(l->claimed, LEASE);
 	want_copy(l, ctx);
@@ -369,6 +370,7 @@ fini(void *self, struct ctx *ctx)
 
 const struct actor_class lease_class = {
 	.name = "lease",
+	.label = "election",
 	.size = sizeof(struct lease_actor),
 	.init = init,
 	.handle = handle,

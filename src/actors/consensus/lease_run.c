@@ -65,8 +65,8 @@ static void
 refuse_all(struct lease_actor *l, struct ctx *ctx)
 {
 	while (l->first != NULL) {
-		refuse(ctx, l->first->serial, "another node is active by "
-		    "now, and this was not done: ask again");
+		refuse(ctx, l->first->serial, "another node has become active, "
+		    "and the change was not applied. Repeat the request");
 		lease_drop(l, l->first->life, l->first->serial);
 	}
 }
@@ -138,12 +138,12 @@ lease_on_propose(struct lease_actor *l, struct ctx *ctx,
 	struct err err = ERR_INIT;
 
 	if (m->term != 0 && m->term != l->epoch) {
-		refuse(ctx, m->serial, "another node is active by now");
+		refuse(ctx, m->serial, "another node has become active");
 		return;
 	}
 	if (l->waits == WAITING_MAX) {
-		refuse(ctx, m->serial, "too many changes wait for the shared "
-		    "database");
+		refuse(ctx, m->serial, "too many changes are waiting for the "
+		    "backend database");
 		return;
 	}
 	enqueue(l, ctx, m);
@@ -160,9 +160,10 @@ lease_refuse_old(struct lease_actor *l, struct ctx *ctx)
 	while (l->first != NULL && mono_sub(act_now(ctx), l->first->since).us
 	    >= PATIENCE.us) {
 		snprintf(why, sizeof why, "%s: %s", l->first->sent
-		    ? "not confirmed, it may still be done" : "not done",
+		    ? "the change is unconfirmed and may still be applied" :
+		    "the change was not applied",
 		    l->trouble[0] != '\0' ? l->trouble
-					  : "no node is active now");
+					  : "no node is active");
 		refuse(ctx, l->first->serial, why);
 		lease_drop(l, l->first->life, l->first->serial);
 	}

@@ -100,7 +100,7 @@ tell_who(struct lease_actor *l, struct ctx *ctx)
 	l->shown = l->row.epoch;
 	act_log(ctx, app_of(ctx)->daemon ? LOG_NOTICE : LOG_DEBUG,
 	    "the active node is %s%s, epoch %llu",
-	    l->row.host, l->epoch != 0 ? " (this one)" : "",
+	    l->row.host, l->epoch != 0 ? " (this node)" : "",
 	    (unsigned long long)l->row.epoch);
 }
 
@@ -189,7 +189,7 @@ lease_on_ask(struct lease_actor *l, struct ctx *ctx, const struct msg *m)
 	else if (strcmp(what, "yield") == 0 && l->epoch != 0)
 		give_back(l, ctx, ABSTAIN, &err);
 	else if (strcmp(what, "yield") == 0)
-		err_set(&err, ERR_BUSY, "this node is not the active one");
+		err_set(&err, ERR_BUSY, "this is not the active node");
 	answer(ctx, ask_of(m), &err, "");
 }
 
@@ -203,8 +203,8 @@ lease_answer_grab(struct lease_actor *l, struct ctx *ctx)
 	l->grab = false;
 	if (l->epoch == 0)
 		err_set(&err, ERR_BUSY, "%s", l->trouble[0] != '\0'
-		    ? l->trouble : "another node was faster");
-	answer(ctx, l->grabber, &err, acts(l, act_now(ctx)) ? "This node is the "
-	    "active one" : "This node takes over, as soon as the one before "
-	    "cannot act any more");
+		    ? l->trouble : "another node took the lease first");
+	answer(ctx, l->grabber, &err, acts(l, act_now(ctx)) ?
+	    "This is the active node" : "This node becomes active when the lease of the "
+	    "previous active node has expired");
 }

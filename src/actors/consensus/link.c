@@ -144,16 +144,16 @@ frame_take(struct link *l, struct bin *body, struct err *err)
 		return false;
 	len = get_number(p, 4);
 	if (len > (l->state == LINK_OPEN ? LINK_FRAME_MAX : LINK_HELLO_MAX))
-		return dead(l, err, "a frame is too long");
+		return dead(l, err, "received an oversized raft frame");
 	if (have < LINK_HEAD + len)
 		return false;
 	hmac(l->in_key, LINK_KEY, p + 4 + TAG, 8 + len, tag);
 	if (CRYPTO_memcmp(tag, p + 4, TAG) != 0)
 		return l->state == LINK_HELLO ?
 		    link_reject(l, LINK_BAD_SECRET, err) :
-		    dead(l, err, "a frame is damaged");
+		    dead(l, err, "received a corrupt raft frame");
 	if (get_number(p + 4 + TAG, 8) != l->in_number)
-		return dead(l, err, "a frame is out of order");
+		return dead(l, err, "received a raft frame out of order");
 	l->in_number++;
 	l->taken += LINK_HEAD + len;
 	*body = (struct bin){ p + LINK_HEAD, len };
@@ -222,9 +222,9 @@ hello_take(struct link *l, struct bin body, struct err *err)
 	if (!take_text(&c, h->address) || !take_text(&c, h->uri)
 	    || !take_text(&c, h->host) || !pcur_ok(&c) || h->id == 0
 	    || nonce.len != LINK_NONCE || answers.len != LINK_NONCE)
-		return dead(l, err, "its hello makes no sense");
+		return dead(l, err, "invalid raft handshake");
 	if (l->caller && memcmp(answers.data, l->nonce, LINK_NONCE) != 0)
-		return dead(l, err, "its hello is an old one");
+		return dead(l, err, "replayed raft handshake");
 	h->level = level_or_first(fields > 8 ? pcur_uint(&c) : 0);
 	if (h->level < l->self.required) {
 		link_reject(l, LINK_BAD_VERSION, err);
@@ -264,7 +264,7 @@ take_magic(struct link *l, struct err *err)
 
 	if (have > 0 && memcmp(l->in.data + l->taken, MAGIC,
 	    have < n ? have : n) != 0)
-		return dead(l, err, "not a node of orchestrator");
+		return dead(l, err, "the peer is not an orchestrator raft node");
 	if (have < n)
 		return false;
 	l->taken += n;

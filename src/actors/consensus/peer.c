@@ -86,7 +86,7 @@ give_up(struct peer *p, struct ctx *ctx, const char *why)
 		tell(p, ctx, false);
 	if (strcmp(why, p->error) != 0) {
 		snprintf(p->error, sizeof p->error, "%s", why);
-		act_log(ctx, LOG_INFO, "not connected: %s", why);
+		act_log(ctx, LOG_INFO, "Cannot connect to raft node: %s", why);
 	}
 	stream_close(&p->stream, ctx);
 	p->state = IDLE;
@@ -171,7 +171,8 @@ on_resolve_ran(struct peer *p, struct ctx *ctx,
 	    || make_address(&to, &len, r->ipv6, p->port))
 		connect_to(p, ctx, &to, len);
 	else
-		give_up(p, ctx, r->error != NULL ? r->error : "no address");
+		give_up(p, ctx, r->error != NULL ? r->error :
+		    "the host name has no address");
 }
 
 /* ---- connected ---- */
@@ -221,7 +222,7 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 		if (p->state == IDLE)
 			begin(p, ctx);
 		else if (p->state == CONNECTING)
-			give_up(p, ctx, "it does not answer");
+			give_up(p, ctx, "connection timed out");
 		break;
 	case MSG_peer_again: /* what this node says of itself has changed */
 		if (p->state != IDLE && p->state != RESOLVING)
@@ -230,7 +231,7 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 	case MSG_resolve_ran:
 		on_resolve_ran(p, ctx, as_resolve_ran(m));
 		break;
-	case SYS_REFUSED: give_up(p, ctx, "the resolver is busy"); break;
+	case SYS_REFUSED: give_up(p, ctx, "the DNS resolver is busy"); break;
 	case MSG_peer_end: act_exit(ctx); break;
 	default: act_unexpected(ctx, m);
 	}
@@ -252,6 +253,7 @@ key(const void *self)
 
 const struct actor_class peer_class = {
 	.name = "peer",
+	.label = "raft",
 	.size = sizeof(struct peer),
 	.arg_size = sizeof(struct peer_arg),
 	.init = init,

@@ -74,8 +74,9 @@ on_open(struct raftlog_actor *r, struct ctx *ctx, const struct msg *m)
 	struct buf b;
 
 	if (code == ERR_MALFORMED) {
-		act_log(ctx, LOG_ERROR, "%s: it is kept as raft.db.damaged; "
-		    "this node begins anew and gets all from the group",
+		act_log(ctx, LOG_ERROR, "%s. The file was renamed to "
+		    "raft.db.damaged. This node starts empty and copies the "
+		    "state from the raft group",
 		    err.text);
 		err = (struct err)ERR_INIT;
 		code = raftlog_set_aside(dir, &err);
@@ -166,6 +167,7 @@ fini(void *self, struct ctx *ctx)
 
 const struct actor_class raftlog_class = {
 	.name = "raftlog",
+	.label = "raft",
 	.size = sizeof(struct raftlog_actor),
 	.init = init,
 	.handle = handle,

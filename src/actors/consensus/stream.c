@@ -30,7 +30,7 @@ tls_fail(SSL_CTX *tls, struct err *err, const char *file)
 {
 	const char *why = ERR_reason_error_string(ERR_peek_last_error());
 
-	err_set(err, ERR_IO, "TLS of the raft group: %.200s: %s", file,
+	err_set(err, ERR_IO, "Raft TLS: %.200s: %s", file,
 	    why != NULL ? why : "cannot be used");
 	ERR_clear_error();
 	SSL_CTX_free(tls);
@@ -82,14 +82,14 @@ tls_result(SSL *ssl, int n, struct err *err)
 	case SSL_ERROR_WANT_READ:
 	case SSL_ERROR_WANT_WRITE: return 0;
 	case SSL_ERROR_ZERO_RETURN:
-		err_set(err, ERR_CLOSED, "closed by the other end");
+		err_set(err, ERR_CLOSED, "connection closed by the peer");
 		return -1;
 	default: break;
 	}
 	code = ERR_peek_last_error();
 	why = code != 0 ? ERR_reason_error_string(code) : NULL;
 	err_set(err, ERR_DENIED, "TLS: %s", why != NULL ? why :
-	    "closed by the other end");
+	    "connection closed by the peer");
 	ERR_clear_error();
 	return -1;
 }
@@ -101,7 +101,7 @@ plain_result(ssize_t n, struct err *err)
 		return n;
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return 0;
-	err_set(err, ERR_CLOSED, "%s", n == 0 ? "closed by the other end" :
+	err_set(err, ERR_CLOSED, "%s", n == 0 ? "connection closed by the peer" :
 	    strerror(errno));
 	return -1;
 }

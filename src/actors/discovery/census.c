@@ -174,6 +174,7 @@ fini(void *self, struct ctx *ctx)
 
 const struct actor_class census_class = {
 	.name = "census",
+	.label = "discovery",
 	.size = sizeof(struct census),
 	.init = init,
 	.handle = handle,

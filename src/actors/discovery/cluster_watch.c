@@ -407,7 +407,7 @@ tell_change(struct look *l, size_t i, enum analysis_code was)
 		act_log(l->ctx, level, "%s: %s: %s", d->key,
 		    analysis_name(d->code), analysis_text(d->code));
 	else if (was != ANALYSIS_NO_PROBLEM)
-		act_log(l->ctx, level, "%s: no more %s", d->key,
+		act_log(l->ctx, level, "%s: %s has cleared", d->key,
 		    analysis_name(was));
 }
 

@@ -89,8 +89,8 @@ tell_progress(struct directory *d, struct ctx *ctx)
 	    PROGRESS_EVERY.us)
 		return;
 	if (!over || d->progress_shown)
-		act_log(ctx, LOG_INFO, "%u of %u known servers were probed, "
-		    "%u reached, in %u clusters", d->answered, servers,
+		act_log(ctx, LOG_INFO, "Probed %u of %u known servers; %u are "
+		    "reachable, in %u clusters", d->answered, servers,
 		    d->reached, (unsigned)HASH_COUNT(d->groups));
 	d->progress_told = act_now(ctx);
 	d->progress_shown = d->discovering = !over;
@@ -369,7 +369,7 @@ by_name(const char *text)
 	for (size_t i = 0; i < MEM_COUNT(row); i++)
 		if (strcmp(text, row[i].text) == 0)
 			return row[i].by;
-	assert(!"unknown finder");
+	assert(!"unknown origin");
 	return BY_API;
 }
 
@@ -420,8 +420,8 @@ directory_found(struct directory *d, struct ctx *ctx, struct key key, enum found
 	if (by != BY_SEED && directory_is_forgotten(d, ctx, key))
 		return;
 	if (HASH_COUNT(d->roster.by_key) >= ROSTER_SERVERS_MAX) {
-		act_log(ctx, LOG_WARNING, "%s:%u not taken in: %d servers are "
-		    "known, which is the limit", key.host, key.port,
+		act_log(ctx, LOG_WARNING, "%s:%u was not discovered: the limit "
+		    "of %d servers is reached", key.host, key.port,
 		    ROSTER_SERVERS_MAX);
 		return;
 	}
@@ -595,6 +595,7 @@ fini(void *self, struct ctx *ctx)
 
 const struct actor_class directory_class = {
 	.name = "directory",
+	.label = "discovery",
 	.size = sizeof(struct directory),
 	.init = init,
 	.handle = handle,

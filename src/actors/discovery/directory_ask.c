@@ -64,7 +64,7 @@ probe_key(struct directory *d, struct ctx *ctx, struct key key,
 	added = e == NULL;
 	if (HASH_COUNT(d->probes) >= PROBES_MAX) {
 		answer_probe(ctx, ask, key, ERR_BUSY,
-		    "too many probes are under way");
+		    "too many probes are running");
 		return;
 	}
 	if (added)
@@ -104,7 +104,7 @@ directory_on_probe(struct directory *d, struct ctx *ctx, const struct msg *m)
 
 	if (!key_valid(key) || strlen(s->host) > KEY_HOST_MAX) {
 		answer_probe(ctx, ask_of(m), key, ERR_INVALID,
-		    "not a server's address");
+		    "invalid server address");
 		return;
 	}
 	if (!d->started) {
@@ -191,7 +191,8 @@ directory_on_refused(struct directory *d, struct ctx *ctx, const struct msg *m)
 	}
 	finish_probe(d, ctx, m->serial,
 	    &(struct msg_server_probed){ .host = "", .code = ERR_BUSY,
-		.error = "the server's actor is busy or gone" });
+		.error = "too many requests are pending for this server, or it "
+		    "was forgotten" });
 }
 
 void

@@ -23,7 +23,7 @@ tell_moved(struct ctx *ctx, const struct entry *e, const char *to)
 {
 	char text[KEY_TEXT_MAX + 64];
 
-	snprintf(text, sizeof text, "now at %s", to);
+	snprintf(text, sizeof text, "new address: %s", to);
 	act_log(ctx, LOG_NOTICE, "%s moved to %s (%s)", e->key, to,
 	    e->identity);
 	directory_audit(ctx, "server-moved", e, text);
@@ -83,8 +83,9 @@ directory_on_verified(struct directory *d, struct ctx *ctx,
 		join_moved(d, ctx, e, clone);
 	} else if (code == ERR_NONE) {
 		e->cloned = clone->cloned = true;
-		act_log(ctx, LOG_WARNING, "%s and %s are alive and have one "
-		    "identity (%s): kept apart", e->key, clone->key,
+		act_log(ctx, LOG_WARNING, "%s and %s are both running with the "
+		    "same identity (%s) and are treated as two servers. Check "
+		    "for a cloned server_uuid or server_id", e->key, clone->key,
 		    e->identity);
 	}
 }

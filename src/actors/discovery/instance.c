@@ -121,10 +121,11 @@ note_failure(struct inst *in, struct ctx *ctx, const struct err *err)
 	in->health.partial = in->probe->partial;
 	set_error(in, err->text);
 	if (first || news)
-		act_log(ctx, first ? LOG_WARNING : LOG_INFO, "probe failed: %s",
+		act_log(ctx, first ? LOG_WARNING : LOG_INFO,
+		    "Health check failed: %s",
 		    err->text);
 	else if (in->config->config->dead_instance_discovery_logs_enabled)
-		act_log(ctx, LOG_DEBUG, "probe failed %u times in a row: %s",
+		act_log(ctx, LOG_DEBUG, "Health check failed %u times in a row: %s",
 		    in->health.failures, err->text);
 }
 
@@ -132,7 +133,8 @@ static void
 note_success(struct inst *in, struct ctx *ctx, uint64_t uptime)
 {
 	if (in->health.failures > 0)
-		act_log(ctx, LOG_NOTICE, "reached again after %u failures",
+		act_log(ctx, LOG_NOTICE,
+		    "Reachable again after %u failed health checks",
 		    in->health.failures);
 	in->health.failures = 0;
 	in->health.last_seen = act_wall(ctx);
@@ -186,7 +188,7 @@ log_left_out(const struct inst *in, struct ctx *ctx, unsigned before)
 	if (in->told.left_out == before ||
 	    !in->config->config->enable_discovery_filters_logs)
 		return;
-	act_log(ctx, LOG_INFO, "%u replicas left out by "
+	act_log(ctx, LOG_INFO, "%u replicas are ignored because of "
 	    "DiscoveryIgnoreReplicationUsernameFilters", in->told.left_out);
 }
 
@@ -214,16 +216,16 @@ check_facts(struct inst *in, struct ctx *ctx, struct err *err)
 	if (probe_filed_key(in->probe, &filed, err) != ERR_NONE)
 		return err->code;
 	if (told_ignored(facts, in->config->config))
-		return err_set(err, ERR_DENIED, "left out: its replication user"
-		    " is one of DiscoveryIgnoreReplicationUsernameFilters");
+		return err_set(err, ERR_DENIED, "ignored: the replication user "
+		    "matches DiscoveryIgnoreReplicationUsernameFilters");
 	if (strayed(in, facts, filed)) {
 		in->strayed = true;
 		instance_add_address(in, in->told.raw->key);
 		act_send(ctx, app_of(ctx)->directory, server_strayed,
 		    .asked_host = in->arg.host, .asked_port = in->arg.port,
 		    .host = in->host, .port = in->port);
-		return err_set(err, ERR_UNREACHABLE, "%s:%u is another server "
-		    "now: %s", in->arg.host, in->arg.port,
+		return err_set(err, ERR_UNREACHABLE, "%s:%u now reports a "
+		    "different name: %s", in->arg.host, in->arg.port,
 		    key_text(filed, text));
 	}
 	take_facts(in, ctx, filed);
@@ -289,7 +291,8 @@ forget_unseen(struct inst *in, struct ctx *ctx)
 	if (hours == 0 || in->health.failures == 0 ||
 	    wall_sub(act_wall(ctx), since).us < DUR_S(hours * 3600).us)
 		return;
-	act_log(ctx, LOG_NOTICE, "not seen for %lld hours: forgotten",
+	act_log(ctx, LOG_NOTICE, "Forgotten after being unreachable for %lld "
+	    "hours (UnseenInstanceForgetHours)",
 	    (long long)hours);
 	act_request(ctx, app_of(ctx)->directory, server_forget, FORGET_LIMIT,
 	    .host = in->host, .port = in->port);
@@ -352,7 +355,7 @@ finish_probe(struct inst *in, struct ctx *ctx)
 	log_notes(in, ctx);
 	if (err.code == ERR_BUSY) {
 		/* No connector was free: of the server it says nothing. */
-		act_log(ctx, LOG_DEBUG, "put off: %s", err.text);
+		act_log(ctx, LOG_DEBUG, "Health check postponed: %s", err.text);
 		instance_send_report(in, ctx, NULL, true);
 	} else if (err.code != ERR_NONE) {
 		if (in->health.failures == 0)
@@ -626,7 +629,7 @@ on_refused(struct inst *in, struct ctx *ctx, const struct msg *m)
 	take_reply(in, ctx, &(struct probe_reply){
 		.generation = in->memory.generation,
 		.code = ERR_BUSY,
-		.error = "the server's session is busy or gone",
+		.error = "the connection to the server is busy or closed",
 	});
 }
 
@@ -699,7 +702,8 @@ on_probe_now(struct inst *in, struct ctx *ctx, const struct msg *m)
 	if (in->asks == ASKS_MAX) {
 		act_answer(ctx, ask_of(m), server_probed, .host = in->host,
 		    .port = in->port, .code = ERR_BUSY,
-		    .error = "too many wait for this server's probe");
+		    .error = "too many requests are waiting for a probe of this "
+		    "server");
 		return;
 	}
 	in->ask = mem_resize(in->ask, in->asks + 1, sizeof *in->ask);

@@ -35,10 +35,10 @@ set_hang(struct inst *in, struct ctx *ctx, bool hang, long waited_s)
 		return;
 	in->health.commits_hang = hang;
 	if (hang)
-		act_log(ctx, LOG_WARNING, "a commit has waited for %ld s: its disk "
-		    "may hang, or be full", waited_s);
+		act_log(ctx, LOG_WARNING, "A commit has been waiting for %ld s. "
+		    "Check whether the disk is stalled or full", waited_s);
 	else
-		act_log(ctx, LOG_NOTICE, "no commit hangs any more");
+		act_log(ctx, LOG_NOTICE, "Commits are completing again");
 	instance_send_report(in, ctx, NULL, false);
 }
 

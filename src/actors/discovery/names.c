@@ -220,7 +220,7 @@ refusal(const char *host)
 	if (host == NULL || host[0] == '\0')
 		return "empty host name";
 	if (strchr(host, ',') != NULL)
-		return "a host name cannot have a comma";
+		return "a host name cannot contain a comma";
 	return NULL;
 }
 
@@ -258,7 +258,7 @@ on_name_resolve(struct names *ns, struct ctx *ctx, const struct msg *m)
 	n = find_or_add(ns, host);
 	if (n->waiting == WAITING_MAX) {
 		answer(ctx, ask_of(m), n, ERR_BUSY,
-		    "too many look-ups of this name");
+		    "too many lookups of this host name are pending");
 		return;
 	}
 	n->ask[n->waiting++] = ask_of(m);
@@ -354,7 +354,7 @@ on_refused(struct names *ns, struct ctx *ctx, const struct msg *m)
 	struct name *n = under_way(ns, m->serial);
 
 	if (n != NULL)
-		answer_all(n, ctx, ERR_BUSY, "the resolver is busy");
+		answer_all(n, ctx, ERR_BUSY, "the DNS resolver is busy");
 }
 
 /* A probe, or the store, tells under which name a host is filed. */

@@ -29,7 +29,7 @@ const char *
 kv_name(enum kv_which which)
 {
 	static const char *const names[KV_STORES] = { "consul",
-		"consul, other data centers", "zookeeper" };
+		"consul (other data centers)", "zookeeper" };
 
 	return names[which];
 }
@@ -71,7 +71,7 @@ tell(struct ctx *ctx, enum kv_which which, const char *was, const char *is)
 	if (strcmp(was, is) == 0)
 		return;
 	snprintf(text, sizeof text, "%s: %s", kv_name(which), is[0] != '\0' ?
-	    is : "it has what it should again");
+	    is : "The KV store is up to date again");
 	act_log(ctx, is[0] != '\0' ? LOG_WARNING : LOG_NOTICE, "%s", text);
 	act_send(ctx, app_of(ctx)->audit, audit_add, .type = "kv-store",
 	    .host = "", .cluster = "", .message = text);
@@ -227,7 +227,7 @@ answer_waiting(struct kv *kv, struct ctx *ctx)
 
 	add_error(&error, "", kv->refused);
 	if (busy)
-		add_error(&error, "", "it is still being written");
+		add_error(&error, "", "the write is still in progress");
 	for (unsigned i = 0; i < KV_STORES; i++)
 		if (kv->store[i].shown.used)
 			add_error(&error, kv_name(i), kv->store[i].shown.error);
@@ -266,8 +266,7 @@ on_kv_submit(struct kv *kv, struct ctx *ctx, const struct msg *m)
 		wait_for_all(kv, ctx, m);
 	else
 		act_answer(ctx, ask_of(m), kv_settled, .code = ERR_NOT_FOUND,
-		    .error = "it cannot be told which server clients are to "
-			"write to");
+		    .error = "the primary of the cluster is not known");
 }
 
 /* ---- each minute ---- */
@@ -328,7 +327,7 @@ on_refused(struct kv *kv, struct ctx *ctx, const struct msg *m)
 	enum kv_which which = asked_by(kv, m);
 
 	if (which < KV_STORES)
-		take_end(kv, ctx, which, "it has too much to do");
+		take_end(kv, ctx, which, "too many KV updates are pending");
 	else
 		kv_on_refused(kv, ctx, m);
 }

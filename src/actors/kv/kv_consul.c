@@ -87,7 +87,7 @@ refusal(long status, const struct buf *text, struct err *err)
 {
 	int n = (int)strcspn(buf_text(text), "\r\n");
 
-	return err_set(err, ERR_DENIED, "it answers %ld: %.*s", status,
+	return err_set(err, ERR_DENIED, "HTTP status %ld: %.*s", status,
 	    n < 200 ? n : 200, buf_text(text));
 }
 
@@ -116,14 +116,14 @@ call(struct client *c, const char *path, const char *body, struct err *err)
 		code = err_set(err, ERR_UNREACHABLE, "%s",
 		    curl_easy_strerror(result));
 	else if (status == 409)
-		code = err_set(err, ERR_BUSY, "somebody else writes at the same "
-		    "time");
+		code = err_set(err, ERR_BUSY,
+		    "another client changed the keys concurrently");
 	else if (status != 200)
 		code = refusal(status, &text, err);
 	else if ((c->answer = json_loadb(buf_text(&text), text.len, 0,
 	    &wrong)) == NULL)
-		code = err_set(err, ERR_MALFORMED, "its answer is not Consul's: "
-		    "%.100s", wrong.text);
+		code = err_set(err, ERR_MALFORMED,
+		    "the response is not valid Consul JSON: %.100s", wrong.text);
 	buf_fini(&text);
 	return code;
 }
@@ -182,7 +182,8 @@ read_entries(struct client *c, struct err *err)
 		return code;
 	results = json_object_get(c->answer, "Results");
 	if (!json_is_array(results))
-		return err_set(err, ERR_MALFORMED, "its answer is not Consul's");
+		return err_set(err, ERR_MALFORMED,
+		    "the response is not valid Consul JSON");
 	json_array_foreach(results, i, one)
 		keep_entry(c, one);
 	return ERR_NONE;
@@ -302,8 +303,8 @@ look(struct client *c, struct err *err)
 			code = ERR_NONE;
 	}
 	if (err->code == ERR_NONE && all > 0)
-		return err_set(err, ERR_BUSY, "it takes what is written, and does "
-		    "not have it then");
+		return err_set(err, ERR_BUSY, "the write succeeded, but reading "
+		    "it back returned a different value");
 	return err->code;
 }
 
@@ -314,7 +315,7 @@ open_client(struct client *c, struct kv_job *j, struct err *err)
 {
 	*c = (struct client){ .job = j, .curl = curl_easy_init(), .center = "" };
 	if (c->curl == NULL)
-		return err_set(err, ERR_UNREACHABLE, "no HTTP client");
+		return err_set(err, ERR_UNREACHABLE, "cannot initialize libcurl");
 	set_options(c);
 	return ERR_NONE;
 }
@@ -381,7 +382,8 @@ kv_consul_far(struct kv_job *j, struct err *err)
 	if (code == ERR_NONE)
 		code = call(&c, "catalog/datacenters", NULL, err);
 	if (code == ERR_NONE && !json_is_array(c.answer))
-		code = err_set(err, ERR_MALFORMED, "its answer is not Consul's");
+		code = err_set(err, ERR_MALFORMED,
+		    "the response is not valid Consul JSON");
 	if (code == ERR_NONE) {
 		names = json_incref(c.answer);
 		code = write_centers(&c, names, err);

@@ -42,9 +42,9 @@ write_all(const struct kv_store_arg *s, struct kv_job *j, struct err *err)
 	enum err_code code = write_to[s->which](j, err);
 
 	if (code == ERR_NONE && j->newer.len > 0)
-		code = err_set(err, ERR_EXISTS, "somebody else wrote later where "
-		    "clients of %.200s write; submit-masters-to-kv-stores writes "
-		    "it anew", buf_text(&j->newer));
+		code = err_set(err, ERR_EXISTS, "another writer has published a "
+		    "newer primary for %.200s. Run submit-masters-to-kv-stores "
+		    "to overwrite it", buf_text(&j->newer));
 	return code;
 }
 

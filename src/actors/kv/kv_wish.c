@@ -97,8 +97,8 @@ end(struct kv *kv, struct ctx *ctx, struct kv_wish *w, const char *error)
 	if (error != NULL) {
 		snprintf(kv->refused, sizeof kv->refused, "%s: %s", w->alias,
 		    error);
-		act_log(ctx, LOG_WARNING, "that %s:%u is the primary of %s is "
-		    "not told yet: %s", w->host, w->port, w->alias, error);
+		act_log(ctx, LOG_WARNING, "%s:%u is not yet published as the "
+		    "primary of %s: %s", w->host, w->port, w->alias, error);
 	}
 	HASH_DEL(kv->wishes, w);
 	mem_free(w);
@@ -126,7 +126,7 @@ kv_on_ordered(struct kv *kv, struct ctx *ctx, const struct msg *m)
 	    control_result_id(c->result, &number) && number > 0)
 		act_send(ctx, app_of(ctx)->audit, audit_add, .type = "kv-writer",
 		    .host = w->host, .port = w->port, .cluster = w->alias,
-		    .message = "KV stores are told that clients write to it");
+		    .message = "published as the primary in the KV stores");
 	if (w != NULL)
 		end(kv, ctx, w, c->code != ERR_NONE ? c->error : NULL);
 }
@@ -137,7 +137,7 @@ kv_on_refused(struct kv *kv, struct ctx *ctx, const struct msg *m)
 	struct kv_wish *w = wish_of(kv, m);
 
 	if (w != NULL && w->ordered)
-		end(kv, ctx, w, "too much is to be done at once");
+		end(kv, ctx, w, "too many requests are pending");
 	else if (w != NULL)
 		order(kv, ctx, w, "", "");
 }

@@ -91,7 +91,8 @@ connect_to(struct kv_job *j, zhandle_t **out, struct err *err)
 	*out = z;
 	if (zoo_state(z) == ZOO_CONNECTED_STATE)
 		return ERR_NONE;
-	return err_set(err, ERR_UNREACHABLE, "none of %.200s answers",
+	return err_set(err, ERR_UNREACHABLE,
+	    "cannot connect to any ZooKeeper server in %.200s",
 	    j->config->zk_address);
 }
 
@@ -208,8 +209,8 @@ write_one(struct kv_job *j, zhandle_t *z, const struct control_writer *w,
 		else if (rc != ZBADVERSION && rc != ZNODEEXISTS)
 			return failed(rc, node[0].path, err);
 	}
-	return err_set(err, ERR_BUSY, "somebody else writes where clients of "
-	    "%.100s write at the same time", w->alias);
+	return err_set(err, ERR_BUSY, "another client changed the keys of %.100s "
+	    "concurrently", w->alias);
 }
 
 /* One that fails does not keep the others from being written. */
@@ -236,9 +237,9 @@ enum err_code
 kv_zookeeper(struct kv_job *j, struct err *err)
 {
 	(void)j;
-	return err_set(err, ERR_UNSUPPORTED, "ZkAddress has no effect: this "
-	    "program was built without ZooKeeper's client (Debian: "
-	    "libzookeeper-mt-dev)");
+	return err_set(err, ERR_UNSUPPORTED, "ZkAddress has no effect: "
+	    "orchestrator was built without the ZooKeeper client library "
+	    "(Debian: libzookeeper-mt-dev)");
 }
 
 #endif

@@ -201,8 +201,8 @@ mover_locks_held(struct mover *mv, struct ctx *ctx)
 	else if (mover_locks_fit(mv))
 		begin_run(mv, ctx);
 	else if (mv->plans >= MOVER_PLANS_MAX)
-		mover_refuse(mv, ctx, ERR_BUSY, "the topology changes while"
-		    " this is prepared: try again");
+		mover_refuse(mv, ctx, ERR_BUSY, "the topology changed while the "
+		    "operation was being planned. Try again");
 	else
 		mover_lock_all(mv, ctx);
 }
@@ -243,7 +243,7 @@ on_mover_begin(struct mover *mv, struct ctx *ctx,
 	copy_request(mv, b);
 	mv->state = MOVER_LOCKING;
 	if (app_of(ctx)->noop)
-		mover_refuse(mv, ctx, ERR_DENIED, "noop: nothing is changed");
+		mover_refuse(mv, ctx, ERR_DENIED, "this node runs with -noop");
 	else if (mv->term == RAFT_NOT_ACTING)
 		mover_refuse(mv, ctx, ERR_DENIED, "this node does not lead the "
 		    "raft group");
@@ -270,8 +270,8 @@ on_mover_undo(struct mover *mv, struct ctx *ctx, const struct msg_mover_undo *u)
 	open_world(mv, ctx);
 	if (!recover(mv, ctx))
 		return;
-	act_log(ctx, LOG_WARNING, "\"%s\" was under way when its process"
-	    " ended: it is %s", run_plan(mv->run)->title,
+	act_log(ctx, LOG_WARNING, "\"%s\" was interrupted when orchestrator "
+	    "stopped, and is now %s", run_plan(mv->run)->title,
 	    run_plan(mv->run)->method[0] != '\0' ? run_plan(mv->run)->method :
 	    "rolled back");
 	mover_lock_all(mv, ctx);
@@ -393,11 +393,12 @@ key_of(const void *self)
 {
 	const struct mover *mv = self;
 
-	return mv->request.op != NULL ? mv->request.op : "undo";
+	return mv->request.op != NULL ? mv->request.op : "rollback";
 }
 
 const struct actor_class mover_class = {
 	.name = "mover",
+	.label = "operation",
 	.size = sizeof(struct mover),
 	.init = init,
 	.handle = handle,

@@ -172,7 +172,7 @@ take_member(struct mover *mv, struct ctx *ctx, struct mover_ask *a,
 	}
 	if (is_old(a, m))
 		feed_error(mv, ctx, a->ticket, ERR_BUSY,
-		    "no fresh probe of it can be had");
+		    "the server could not be probed");
 	else
 		feed(mv, ctx, a->ticket, &(struct run_reply){ .facts = m->in,
 		    .health = &m->health });
@@ -204,7 +204,7 @@ on_looked(struct mover *mv, struct ctx *ctx, struct mover_ask *a,
 	const struct member *m = NULL;
 	struct key key = { p->host, p->port };
 
-	log_time(mv, ctx, a, "a look");
+	log_time(mv, ctx, a, "status check");
 	if (p->code != ERR_NONE) {
 		feed_error(mv, ctx, a->ticket, (enum err_code)p->code,
 		    p->error);
@@ -216,13 +216,13 @@ on_looked(struct mover *mv, struct ctx *ctx, struct mover_ask *a,
 		m = member_of(snap, key);
 	if (m != NULL && a->text != NULL && !is_same(mv, a->server, m->in)) {
 		feed_error(mv, ctx, a->ticket, ERR_INVALID,
-		    "another server answers there");
+		    "a different server responds at this address");
 		mover_ask_free(a);
 	} else if (m != NULL) {
 		take_member(mv, ctx, a, m);
 	} else {
 		feed_error(mv, ctx, a->ticket, ERR_NOT_FOUND,
-		    "it is not shown");
+		    "the server is not in the inventory");
 		mover_ask_free(a);
 	}
 	shared_unref(snap);
@@ -411,7 +411,7 @@ log_query(struct mover *mv, struct ctx *ctx, const struct mover_ask *a)
 {
 	const char *text = strstr(a->text, "\n;\n");
 
-	log_time(mv, ctx, a, a->secret ? "a statement with a password" :
+	log_time(mv, ctx, a, a->secret ? "(statement with a password)" :
 	    text != NULL ? text + 3 : a->text);
 }
 
@@ -595,7 +595,8 @@ look_is_late(struct mover *mv, struct ctx *ctx, unsigned ticket)
 			continue;
 		HASH_DEL(mv->asks, a);
 		mover_ask_free(a);
-		feed_error(mv, ctx, ticket, ERR_TIMEOUT, "it does not answer");
+		feed_error(mv, ctx, ticket, ERR_TIMEOUT,
+		    "the server does not respond");
 	}
 }
 
@@ -654,8 +655,9 @@ mover_on_kept(struct mover *mv, struct ctx *ctx, const struct msg *m)
 			return;
 		}
 		if (d->code != ERR_NONE)
-			act_log(ctx, LOG_WARNING, "another process could not"
-			    " undo this: %s", d->error);
+			act_log(ctx, LOG_WARNING, "Cannot write the operation "
+			    "journal, so this step cannot be rolled back after a "
+			    "crash: %s", d->error);
 		feed_error(mv, ctx, a->ticket, ERR_NONE, NULL);
 	}
 	mover_ask_free(a);
@@ -691,7 +693,7 @@ mover_on_refused(struct mover *mv, struct ctx *ctx, const struct msg *m)
 		return;
 	switch (a->what) {
 	case ASK_LOCK:
-		mover_refuse(mv, ctx, ERR_BUSY, "locks cannot be had now");
+		mover_refuse(mv, ctx, ERR_BUSY, "cannot acquire maintenance locks");
 		break;
 	case ASK_UNLOCK:
 	case ASK_PROBE:
@@ -703,8 +705,9 @@ mover_on_refused(struct mover *mv, struct ctx *ctx, const struct msg *m)
 	case ASK_LIST: mv->watcher[a->server].asked = false; break;
 	default:
 		feed_error(mv, ctx, a->ticket, ERR_BUSY,
-		    sys_why(m) == REFUSED_BUSY ? "too much is asked of it" :
-		    "its actor is gone");
+		    sys_why(m) == REFUSED_BUSY ?
+		    "too many requests are pending for this server" :
+		    "the server was forgotten");
 		if (a->what == ASK_QUERY)
 			session_is_free(mv, ctx, a->server,
 			    mv->session[a->server].actor);

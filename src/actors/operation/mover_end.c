@@ -81,18 +81,18 @@ outcome(const struct mover *mv, struct buf *text)
 		buf_str(text, run_track(mv->run, 0)->left);
 	if (err.code == ERR_NONE)
 		return ERR_NONE;
-	buf_str(text, is_undoing(mv) ? "its process ended" : err.text);
+	buf_str(text, is_undoing(mv) ? "interrupted when orchestrator stopped" : err.text);
 	if (mv->run == NULL)
 		return err.code;
 	for (size_t i = 0; i < plan_of(mv)->tracks; i++) {
 		t = run_track(mv->run, (unsigned)i);
 		if (t->end == TRACK_FAILED && t->left[0] != '\0' &&
 		    strstr(buf_text(text), t->left) == NULL)
-			buf_printf(text, "; left: %s", t->left);
+			buf_printf(text, ". Not rolled back: %s", t->left);
 	}
 	t = run_track(mv->run, 0);
 	if (t->end == TRACK_FAILED && t->undone)
-		buf_str(text, "; undone: all is as it was");
+		buf_str(text, ". All changes were rolled back");
 	return err.code;
 }
 
@@ -145,11 +145,11 @@ audit(struct mover *mv, struct ctx *ctx, enum err_code code, const char *text)
 	if (mv->run != NULL || (mv->planned && p->title[0] != '\0'))
 		buf_str(&b, p->title);
 	else
-		buf_str(&b, mv->request.op != NULL ? mv->request.op : "undo");
+		buf_str(&b, mv->request.op != NULL ? mv->request.op : "rollback");
 	if (mv->run != NULL && p->method[0] != '\0')
 		buf_printf(&b, " (%s)", p->method);
 	if (mv->user[0] != '\0')
-		buf_printf(&b, ", by %s", mv->user);
+		buf_printf(&b, ", requested by %s", mv->user);
 	if (mv->client[0] != '\0')
 		buf_printf(&b, " from %s", mv->client);
 	buf_printf(&b, ", %.1f s: ",
@@ -298,8 +298,9 @@ remember_stopped(struct mover *mv, struct ctx *ctx)
 		buf_reset(&b);
 		if (!stopped_left(mv->run, (unsigned)i, act_wall(ctx), &b))
 			continue;
-		act_log(ctx, LOG_NOTICE, "%s may stand still: it is started once "
-		    "it is back", key_text(run_plan(mv->run)->server[i].key, key));
+		act_log(ctx, LOG_NOTICE, "Replication on %s may be stopped. It "
+		    "is restarted when the server is reachable",
+		    key_text(run_plan(mv->run)->server[i].key, key));
 		mover_ask(mv, act_request(ctx, app_of(ctx)->control,
 		    control_run, MOVER_ASK, .command = { (uint8_t *)b.data,
 		    b.len }), ASK_RECORD, 0, 0);
@@ -323,12 +324,12 @@ forget_journal(struct mover *mv, struct ctx *ctx)
 void
 mover_depose(struct mover *mv, struct ctx *ctx)
 {
-	act_log(ctx, LOG_WARNING, "this node does not lead the raft group any "
-	    "more: the one that does goes on with it");
+	act_log(ctx, LOG_WARNING, "This node is no longer the leader. The new "
+	    "leader continues the operation");
 	mover_close(mv, ctx);
 	act_send(ctx, app_of(ctx)->moves, mover_over, .number = mv->number,
-	    .code = ERR_CLOSED, .error = "another node leads the raft group now,"
-	    " and goes on with it", .json = "{}", .chosen_host = "");
+	    .code = ERR_CLOSED, .error = "another node has become the leader and "
+	    "continues the operation", .json = "{}", .chosen_host = "");
 	mv->state = MOVER_OVER;
 	act_exit(ctx);
 }

@@ -204,7 +204,7 @@ mover_unlock_all(struct mover *mv, struct ctx *ctx)
 static void
 mover_lock_later(struct mover *mv, struct ctx *ctx, const char *why)
 {
-	act_log(ctx, LOG_INFO, "waits: %s", why);
+	act_log(ctx, LOG_INFO, "Waiting for a maintenance lock: %s", why);
 	act_send(ctx, app_of(ctx)->moves, mover_settled, .number = mv->number);
 	for (size_t i = 0; i < mv->locked; i++)
 		send_unlock(mv, ctx, i);
@@ -271,7 +271,7 @@ mover_on_control(struct mover *mv, struct ctx *ctx, const struct msg *m)
 		return;
 	}
 	if (a->what == ASK_LOCK && r->code != ERR_NONE)
-		act_log(ctx, LOG_WARNING, "a lock cannot be extended: %s",
+		act_log(ctx, LOG_WARNING, "Cannot extend a maintenance lock: %s",
 		    r->error);
 	else if (a->what >= ASK_PROMOTE)
 		mover_on_epoch(mv, ctx, a, r);

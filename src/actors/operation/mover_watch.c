@@ -47,8 +47,8 @@ give_up(struct mover *mv, struct ctx *ctx, unsigned server, const char *why)
 {
 	struct mover_session *s = &mv->session[server];
 
-	act_log(ctx, LOG_WARNING, "%s does not answer a statement, %s: the "
-	    "connection is given up", run_plan(mv->run)->server[server].key.host,
+	act_log(ctx, LOG_WARNING, "%s does not respond to a statement %s. "
+	    "Closing the connection", run_plan(mv->run)->server[server].key.host,
 	    why);
 	act_send(ctx, s->actor, session_close);
 	*s = (struct mover_session){ 0 };
@@ -91,7 +91,7 @@ mover_watched(struct mover *mv, struct ctx *ctx, unsigned server, bool reached)
 	switch (watch_probed(&a->watch, reached)) {
 	case WATCH_ON: break;
 	case WATCH_ASK: ask_list(mv, ctx, server); break;
-	case WATCH_GIVE_UP: give_up(mv, ctx, server, "nor a probe"); break;
+	case WATCH_GIVE_UP: give_up(mv, ctx, server, "or to health checks"); break;
 	}
 }
 
@@ -110,5 +110,5 @@ mover_listed(struct mover *mv, struct ctx *ctx, unsigned server,
 	} else if (a != NULL && mono_sub(act_now(ctx), a->sent).us >=
 	    WATCH_EVERY.us && watch_listed(&a->watch,
 	    mv->session[server].connection, r->rows) == WATCH_GIVE_UP)
-		give_up(mv, ctx, server, "which it does not work on");
+		give_up(mv, ctx, server, "that is no longer in its process list");
 }

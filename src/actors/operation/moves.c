@@ -128,7 +128,7 @@ begin(struct moves *mo, struct ctx *ctx, struct ask ask, struct bin request,
 		return;
 	}
 	if (mo->n == MOVES_MAX) {
-		refuse(ctx, ask, ERR_BUSY, "too many operations run");
+		refuse(ctx, ask, ERR_BUSY, "too many operations are running");
 		return;
 	}
 	r = start_mover(mo, ctx);
@@ -199,7 +199,7 @@ on_move_cancel(struct moves *mo, struct ctx *ctx, const struct msg *m)
 	char why[300];
 
 	snprintf(why, sizeof why, "canceled by %.255s", c->user != NULL &&
-	    *c->user != '\0' ? c->user : "somebody");
+	    *c->user != '\0' ? c->user : "anonymous");
 	for (size_t i = 0; i < mo->n; i++) {
 		if (mo->at[i].number != c->number)
 			continue;
@@ -207,7 +207,7 @@ on_move_cancel(struct moves *mo, struct ctx *ctx, const struct msg *m)
 		act_answer(ctx, ask_of(m), move_cancelled, .error = "");
 		return;
 	}
-	err_set(&err, ERR_NOT_FOUND, "no operation %u is under way", c->number);
+	err_set(&err, ERR_NOT_FOUND, "operation %u is not running", c->number);
 	act_answer(ctx, ask_of(m), move_cancelled, .code = err.code,
 	    .error = err.text);
 }
@@ -393,7 +393,7 @@ on_moves_stop(struct moves *mo, struct ctx *ctx, const struct msg *m)
 	}
 	for (size_t i = 0; i < mo->n; i++)
 		act_send(ctx, mo->at[i].actor, mover_cancel,
-		    .why = "the process is shutting down");
+		    .why = "orchestrator is shutting down");
 	act_after(ctx, STOP_LIMIT, moves_limit);
 }
 
@@ -445,6 +445,7 @@ fini(void *self, struct ctx *ctx)
 
 const struct actor_class moves_class = {
 	.name = "moves",
+	.label = "operation",
 	.size = sizeof(struct moves),
 	.handle = handle,
 	.fini = fini,

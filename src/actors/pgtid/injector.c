@@ -246,7 +246,7 @@ warn(struct site *s, struct ctx *ctx, const char *why)
 	if (!is_due(ctx, s->warned, WARN_EVERY))
 		return;
 	s->warned = act_now(ctx);
-	act_log(ctx, LOG_WARNING, "no Pseudo-GTID is written on %s: %s",
+	act_log(ctx, LOG_WARNING, "Cannot inject Pseudo-GTID on %s: %s",
 	    s->target, why);
 }
 
@@ -335,7 +335,8 @@ on_grants(struct injector *j, struct ctx *ctx, struct site *s,
 	if (s->granted)
 		ask_marker(j, ctx, s);
 	else if (r->code == ERR_NONE)
-		warn(s, ctx, "it takes DROP on `_pseudo_gtid_`.*");
+		warn(s, ctx, "the topology account lacks DROP on "
+		    "`_pseudo_gtid_`.*");
 	else
 		warn(s, ctx, r->error);
 }
@@ -441,6 +442,7 @@ fini(void *self, struct ctx *ctx)
 
 const struct actor_class injector_class = {
 	.name = "injector",
+	.label = "pseudo-gtid",
 	.size = sizeof(struct injector),
 	.init = init,
 	.handle = handle,

@@ -73,8 +73,8 @@ answer(struct searcher *s, struct ctx *ctx, const struct pgtid_result *r)
 
 	buf_init(&files);
 	pack_files(&files, &r->files);
-	act_log(ctx, LOG_INFO, "search ended: %" PRIu64 " events, %" PRIu64
-	    " bytes, %" PRIu64 " answers, %" PRIu64 " places, %.3f s",
+	act_log(ctx, LOG_INFO, "Binary log search finished: %" PRIu64 " events, "
+	    "%" PRIu64 " bytes, %" PRIu64 " queries, %" PRIu64 " files, %.3f s",
 	    cost.events, cost.bytes, cost.queries, cost.files,
 	    (double)mono_sub(act_now(ctx), s->began).us / 1e6);
 	act_answer(ctx, s->ask, searched, .at_file = r->at.file,
@@ -253,7 +253,7 @@ on_server_probed(struct searcher *s, struct ctx *ctx, const struct msg *m)
 	if (p->code != ERR_NONE || p->facts.len == 0) {
 		fail(s, ctx, p->code != ERR_NONE ? (enum err_code)p->code
 		    : ERR_NOT_FOUND, p->code != ERR_NONE ? p->error
-		    : "the server is ignored");
+		    : "the server is excluded from discovery");
 		return;
 	}
 	facts = arena_alloc(&s->arena, p->facts.len);
@@ -304,7 +304,8 @@ static void
 on_refused(struct searcher *s, struct ctx *ctx, const struct msg *m)
 {
 	if (s->search == NULL || m->serial == s->serial)
-		fail(s, ctx, ERR_BUSY, "too much is asked of a server already");
+		fail(s, ctx, ERR_BUSY, "too many requests are pending for one of "
+		    "the servers");
 }
 
 static void
@@ -335,6 +336,7 @@ fini(void *self, struct ctx *ctx)
 
 const struct actor_class searcher_class = {
 	.name = "searcher",
+	.label = "pseudo-gtid",
 	.size = sizeof(struct searcher),
 	.init = init,
 	.handle = handle,

@@ -21,7 +21,7 @@ on_search_run(struct searches *s, struct ctx *ctx, const struct msg *m)
 
 	if (s->running == SEARCHES_MAX) {
 		act_answer(ctx, ask_of(m), searched, .code = ERR_BUSY,
-		    .error = "too many searches in logs run already");
+		    .error = "too many binary log searches are running");
 		return;
 	}
 	s->running++;

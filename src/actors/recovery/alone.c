@@ -117,9 +117,10 @@ begin(struct lonely *al, struct ctx *ctx, const struct member *m,
 		f = mem_zalloc(sizeof *f);
 		strcpy(f->text, text);
 		HASH_ADD_STR(al->fences, text, f);
-		act_log(ctx, LOG_ERROR, "this node lost its raft group and %s, "
-		    "which the others may promote: its primary %s is made "
-		    "read-only", key_text(lost->in->key, away), text);
+		act_log(ctx, LOG_ERROR, "This node has lost contact with the "
+		    "raft group and with %s, which the other nodes may promote. "
+		    "Setting the primary %s read-only (RaftFenceWhenAlone)",
+		    key_text(lost->in->key, away), text);
 	}
 	if (f->done || f->guard.said != 0)
 		return;
@@ -165,14 +166,14 @@ is_fenced(struct ctx *ctx, struct fence *f)
 
 	f->done = true;
 	guard_close(&f->guard, ctx);
-	act_log(ctx, LOG_ERROR, "%s is read-only now: whoever leads the raft "
-	    "group next, or you, makes it writable again", f->text);
+	act_log(ctx, LOG_ERROR, "%s is now read-only. The next raft leader makes "
+	    "it writable again; you can also use set-writeable", f->text);
 	arena_init(&a);
 	if (key_parse(&key, f->text, 3306, &a, NULL) == ERR_NONE) {
 		act_send(ctx, app_of(ctx)->audit, audit_add,
 		    .type = "fence-when-alone", .host = key.host,
 		    .port = key.port, .cluster = "",
-		    .message = "made read-only by a node without its group");
+		    .message = "set read-only by a node without raft quorum");
 		act_request(ctx, app_of(ctx)->directory, server_probe,
 		    PROBE_LIMIT, .host = key.host, .port = key.port);
 	}
@@ -256,6 +257,7 @@ fini(void *self, struct ctx *ctx)
 
 const struct actor_class alone_class = {
 	.name = "alone",
+	.label = "raft",
 	.size = sizeof(struct lonely),
 	.init = init,
 	.handle = handle,

@@ -153,7 +153,7 @@ tell_why(struct trouble *t, struct ctx *ctx, const struct failure *f,
 	if (strncmp(t->why, why, sizeof t->why - 1) == 0)
 		return;
 	snprintf(t->why, sizeof t->why, "%s", why);
-	act_log(ctx, LOG_NOTICE, "%s (%s) is not recovered: %s", t->text,
+	act_log(ctx, LOG_NOTICE, "No recovery of %s (%s): %s", t->text,
 	    analysis_name(f->an->code), why);
 }
 
@@ -198,7 +198,7 @@ votes_of(const struct trouble *t, struct ctx *ctx, struct arena *a)
 	if (!is_recent(ctx, &t->agreed))
 		return "";
 	return !is_recent(ctx, &t->heir_agreed) ? t->agreed.votes :
-	    arena_printf(a, "%s; of %s, which took its place: %s",
+	    arena_printf(a, "%s; votes on its successor %s: %s",
 		t->agreed.votes, t->heir, t->heir_agreed.votes);
 }
 
@@ -308,8 +308,9 @@ is_untried(struct trouble *t, struct ctx *ctx, const struct failure *f)
 	if (who != NULL && record_promotion(c, f->key)->ended.us != 0 &&
 	    act_now(ctx).us >= t->follow_again.us) {
 		t->follow_again = mono_add(act_now(ctx), FOLLOW_AGAIN);
-		act_log(ctx, LOG_NOTICE, "%s is not reached, and nobody has "
-		    "tried to follow it yet: does it live?", t->text);
+		act_log(ctx, LOG_NOTICE, "%s is unreachable, and no replica has "
+		    "tried to connect to it yet. Checking whether it is running",
+		    t->text);
 		trouble_move(ctx, "start-replica", who->in->key, KEY_NONE, 0);
 	}
 	return who != NULL;
@@ -336,7 +337,7 @@ leave_rest(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
 			continue;
 		t->is_next = true;
 		act_send(ctx, by->actor, recovery_stop, .lost = true,
-		    .why = "the new primary is lost, and is to be replaced");
+		    .why = "the new primary has failed and must be replaced");
 	}
 }
 
@@ -348,7 +349,8 @@ recover(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
 
 	f->in_flight = brake_in_flight(rs, f);
 	if (rs->running >= AT_ONCE)
-		act_log(ctx, LOG_INFO, "%s waits: %u recoveries run", t->text,
+		act_log(ctx, LOG_INFO, "Recovery of %s is queued: %u recoveries "
+		    "are running", t->text,
 		    rs->running);
 	else if (!failure_judge(f, ctx, code, false, &j) && !vacant_may(t, &j)) {
 		tell_why(t, ctx, f, &j);
@@ -357,8 +359,8 @@ recover(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
 		leave_rest(rs, ctx, t, f, &j);
 	} else if (j.kind == RECOVERY_READ_ONLY &&
 	    !failure_members_probed(f, ctx)) {
-		act_log(ctx, LOG_DEBUG, "%s waits: who replicated from it may "
-		    "have its place", t->text);
+		act_log(ctx, LOG_DEBUG, "Recovery of %s is delayed: checking "
+		    "whether one of its replicas was already promoted", t->text);
 	} else if (!(recovery_kind_promotes(j.kind) && is_untried(t, ctx, f)) &&
 	    (!needs_votes(ctx, f, j.kind) || !ask_others(t, ctx, f))) {
 		trouble_begin(t, ctx, f, code, j.kind);
@@ -539,8 +541,8 @@ on_detected(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
 	bool ask = false;
 
 	if (r->code != ERR_NONE)
-		act_log(ctx, LOG_WARNING, "%s: its failure is not registered: "
-		    "%s", t->text, r->error);
+		act_log(ctx, LOG_WARNING,
+		    "Cannot record the failure of %s: %s", t->text, r->error);
 	else
 		control_result_id(r->result, &id);
 	if (id != 0 && failure_open(&f, ctx, trouble_key(t))) {
@@ -593,7 +595,7 @@ stop_lesser(struct recoveries *rs, struct ctx *ctx, const struct trouble *by)
 		if (t != by && t->state == RUNNING &&
 		    strcmp(t->cluster, by->cluster) == 0)
 			act_send(ctx, t->actor, recovery_stop,
-			    .why = "a more important recovery begins");
+			    .why = "a recovery with higher priority is starting");
 }
 
 static void
@@ -653,9 +655,9 @@ on_voted(struct recoveries *rs, struct ctx *ctx, uint32_t serial,
 	/* Once: who answers first differs each time. */
 	if (strcmp(t->why, whom) != 0) {
 		snprintf(t->why, sizeof t->why, "%s", whom);
-		act_log(ctx, LOG_NOTICE, "%s is not recovered: %s %s (%s)",
-		    t->text, v->agreed ? "no node of the raft group ever "
-			"reached" : "most nodes of the raft group do not miss",
+		act_log(ctx, LOG_NOTICE, "No recovery of %s: %s %s (%s)",
+		    t->text, v->agreed ? "no raft node has ever connected to" : "a majority of the raft nodes does not "
+			    "confirm the failure of",
 		    whom, v->text);
 	}
 	trouble_wait(rs, ctx, t);
@@ -674,8 +676,8 @@ on_begun(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
 	}
 	code = r->code != ERR_NONE ? (enum err_code)r->code : ERR_CLOSED;
 	error = r->code != ERR_NONE ? r->error :
-	    "another node leads the raft group now, and goes on with it";
-	act_log(ctx, LOG_WARNING, "%s is not recovered: %s", t->text, error);
+	    "another node has become the leader and continues the recovery";
+	act_log(ctx, LOG_WARNING, "No recovery of %s: %s", t->text, error);
 	wish_refused(t, ctx, code, error);
 	trouble_wait(rs, ctx, t);
 }
@@ -729,7 +731,7 @@ on_refused(struct recoveries *rs, struct ctx *ctx, uint32_t serial)
 	HASH_ITER (hh, rs->all, t, next) {
 		if (t->serial != serial || serial == 0)
 			continue;
-		wish_refused(t, ctx, ERR_BUSY, "too much is to be done");
+		wish_refused(t, ctx, ERR_BUSY, "too many requests are pending");
 		trouble_wait(rs, ctx, t);
 	}
 }
@@ -819,6 +821,7 @@ fini(void *self, struct ctx *ctx)
 
 const struct actor_class recoveries_class = {
 	.name = "recoveries",
+	.label = "recovery",
 	.size = sizeof(struct recoveries),
 	.handle = handle,
 	.fini = fini,

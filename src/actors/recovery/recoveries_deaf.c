@@ -70,8 +70,8 @@ deaf_asked(struct recoveries *rs, struct ctx *ctx, const char *replica,
 		return;
 	}
 	if (d->found.us == 0)
-		act_log(ctx, LOG_NOTICE, "%s hangs, and cannot tell whether %s "
-		    "lives", replica, source);
+		act_log(ctx, LOG_NOTICE, "%s does not respond, so it cannot "
+		    "confirm the failure of %s", replica, source);
 	strcpy(d->source, source);
 	d->found = act_now(ctx);
 	arena_init(&a);

@@ -135,9 +135,9 @@ ask_witness(struct ctx *ctx, struct doubt *d, const struct failure *f)
 	}
 	if (d->asked == 0)
 		return;
-	act_log(ctx, d->refusals == 0 ? LOG_NOTICE : LOG_INFO, "%s does not "
-	    "answer, and its replicas say that they replicate: can %s connect "
-	    "to it?", d->text, d->witness);
+	act_log(ctx, d->refusals == 0 ? LOG_NOTICE : LOG_INFO,
+	    "%s does not respond, but its replicas still report a connection. "
+	    "Restarting the I/O thread of %s to test it", d->text, d->witness);
 	d->look = mono_add(act_now(ctx), WITNESS_TIME);
 	act_after(ctx, WITNESS_TIME, recoveries_doubt);
 }
@@ -479,7 +479,7 @@ take_testimony(struct ctx *ctx, struct doubt *d, const struct instance *witness,
 	} else
 		act_log(ctx, LOG_NOTICE, "%s %s connect to %s%s", d->witness,
 		    connected ? "can" : "cannot", d->text, connected ?
-		    ": it lives, and is left alone" : "");
+		    ". The source is running, so there is no failover" : "");
 	if (connected)
 		return;
 	/* The error stays until its next attempt, even if the source dies. */

@@ -54,9 +54,10 @@ tell_why(struct trouble *t, struct ctx *ctx, const struct vacancy *v,
 	if (strncmp(t->why, v->why, sizeof t->why - 1) == 0)
 		return;
 	snprintf(t->why, sizeof t->why, "%s", v->why);
-	buf_printf(&text, "%s took the place of %s, and is lost; that stays "
-	    "read-only: %s; should the other one never come back: %s, which gives "
-	    "up what only that one has", t->text, t->vacant, v->why, v->cure);
+	buf_printf(&text, "The new primary %s is unreachable, and the former "
+	    "primary %s stays read-only: %s. If the new primary is permanently "
+	    "lost, run %s (this gives up transactions that only it has)",
+	    t->text, t->vacant, v->why, v->cure);
 	act_log(ctx, LOG_ERROR, "%s", buf_text(&text));
 	command_pack(&b, recovery_step, .at = act_wall(ctx), .uid = uid,
 	    .text = buf_text(&text));

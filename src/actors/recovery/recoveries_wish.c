@@ -90,7 +90,7 @@ primary_of(struct ctx *ctx, const char *cluster, struct key *key,
 		*key = key_dup(m->in->key, a);
 	shared_unref(snap);
 	return m != NULL ? ERR_NONE : err_set(err, ERR_NOT_FOUND,
-	    "no cluster %.255s with a primary is known", cluster);
+	    "cluster %.255s is unknown or has no primary", cluster);
 }
 
 /* A living primary is recovered as if it were dead: that is what is asked. */
@@ -196,7 +196,7 @@ wish_go(struct recoveries *rs, struct ctx *ctx, struct trouble *t)
 
 	if (!failure_open(&f, ctx, trouble_key(t))) {
 		wish_refused(t, ctx, ERR_INVALID, arena_printf(&f.arena,
-		    "%s is not known, or not analysed yet", t->text));
+		    "%s has not been discovered or analyzed yet", t->text));
 	} else {
 		code = code_of(&f, t->wish->command);
 		if (analysis_acts(code) || !vacant_asked(t, ctx, &f))
@@ -233,7 +233,7 @@ wish_made(struct recoveries *rs, struct ctx *ctx, const struct msg *m)
 		primary_of(ctx, r->cluster, &key, &a, &err);
 	t = err.code == ERR_NONE ? trouble_find(rs, key) : NULL;
 	if (t != NULL && (t->state >= BEGINNING || t->wish != NULL))
-		err_set(&err, ERR_EXISTS, "%s is being recovered already%s%s",
+		err_set(&err, ERR_EXISTS, "a recovery of %s is already running%s%s",
 		    t->text, t->uid != NULL ? ": " : "",
 		    t->uid != NULL ? t->uid : "");
 	if (err.code != ERR_NONE)

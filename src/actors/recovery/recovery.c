@@ -206,8 +206,8 @@ begin_clear(struct recovery *r, struct ctx *ctx)
 
 	if (n == 0)
 		return false;
-	recovery_say(r, ctx, "operations on %zu servers of the cluster are "
-	    "ended first", n);
+	recovery_say(r, ctx, "Canceling running operations on %zu servers of the "
+	    "cluster", n);
 	r->clear_until = mono_add(act_now(ctx), CLEAR_LIMIT);
 	act_after(ctx, CLEAR_LOOK, recovery_tick);
 	return true;
@@ -314,10 +314,11 @@ begin_settle(struct recovery *r, struct ctx *ctx)
 	recovery_command(ctx, &b);
 	buf_init(&b);
 	if (!good && r->err.code == ERR_NONE)
-		err_set(&r->err, ERR_NOT_FOUND, "nobody took its place");
+		err_set(&r->err, ERR_NOT_FOUND, "no server was promoted");
 	if (r->err.code == ERR_NONE && r->failed_steps[0] != '\0')
 		err_set(&r->err, ERR_SERVER, "%s", r->failed_steps);
-	recovery_say(r, ctx, "%s: %s%s%s", good ? "recovered" : "failed", good ?
+	recovery_say(r, ctx, "%s: %s%s%s", good ? "Successfully recovered. "
+	    "Successor" : "Recovery failed", good ?
 	    key_text(r->chosen, chosen) : r->err.text, good &&
 	    r->err.code != ERR_NONE ? "; " : "", good ? r->err.text : "");
 	audit(r, ctx, good ? chosen : r->err.text);
@@ -463,8 +464,8 @@ on_control_ran(struct recovery *r, struct ctx *ctx, const struct msg *m)
 			r->new_detection = control_result_id(c->result, &id) &&
 			    id != 0;
 		if (r->phase == SETTLE && c->code != ERR_NONE)
-			act_log(ctx, LOG_ERROR, "the record of %s stays open: "
-			    "%s", r->uid, c->error);
+			act_log(ctx, LOG_ERROR, "Cannot record the end of "
+			    "recovery %s: %s", r->uid, c->error);
 		next_phase(r, ctx);
 	}
 }
@@ -528,9 +529,11 @@ on_recovery_begin(struct recovery *r, struct ctx *ctx,
 	r->force = b->force;
 	r->hooks = b->hooks;
 	count(r, ctx, 0);
-	recovery_say(r, ctx, "%s of %s, cluster %s, attempt %u%s%s: begins",
+	recovery_say(r, ctx, "%s on %s (cluster %s): starting recovery, attempt "
+	    "%u%s%s",
 	    row->code, key_text(row->failed, key), row->alias,
-	    (unsigned)row->attempt, b->command[0] != '\0' ? ", by " : "",
+	    (unsigned)row->attempt, b->command[0] != '\0' ?
+	    ", requested with " : "",
 	    b->command);
 	shared_unref(c);
 	act_after(ctx, RENEW_EVERY, recovery_renew);
@@ -569,8 +572,8 @@ on_recovery_resume(struct recovery *r, struct ctx *ctx,
 	r->json = arena_strdup(&r->arena, m->json);
 	r->lost = arena_strdup(&r->arena, m->lost);
 	count(r, ctx, 0);
-	recovery_say(r, ctx, "the orchestrator that had begun it died; the rest "
-	    "is done now");
+	recovery_say(r, ctx, "Resuming the recovery, which was interrupted when "
+	    "orchestrator stopped");
 	if (m->code != ERR_NONE)
 		recovery_fail(r, ctx, (enum err_code)m->code, m->error);
 	recovery_take_chosen(r, ctx, (struct key){ m->host, m->port });
@@ -618,7 +621,7 @@ on_refused(struct recovery *r, struct ctx *ctx, const struct msg *m)
 		end_plan(r, ctx);
 	} else if (m->serial == r->serial && r->serial != 0) {
 		r->moving = false;
-		recovery_fail(r, ctx, ERR_BUSY, "too much is to be done at once");
+		recovery_fail(r, ctx, ERR_BUSY, "too many requests are pending");
 		next_phase(r, ctx);
 	}
 }
@@ -643,10 +646,10 @@ init(void *self, struct ctx *ctx, const void *arg)
 static void
 depose(struct recovery *r, struct ctx *ctx)
 {
-	act_log(ctx, LOG_WARNING, "this node does not lead the raft group any "
-	    "more: the one that does goes on with it");
-	err_set(&r->err, ERR_CLOSED, "another node leads the raft group now, and "
-	    "goes on with it");
+	act_log(ctx, LOG_WARNING, "This node is no longer the leader. The new "
+	    "leader continues the recovery");
+	err_set(&r->err, ERR_CLOSED, "another node has become the leader and "
+	    "continues the recovery");
 	r->chosen = KEY_NONE;
 	r->phase = OVER;
 	begin_over(r, ctx);

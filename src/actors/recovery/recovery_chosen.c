@@ -46,7 +46,7 @@ on_promoted(struct recovery *r, struct ctx *ctx, struct key chosen)
 	r->chosen = key_dup(chosen, &r->arena);
 	recovery_route(r, ctx);
 	recovery_replaced(r, ctx);
-	recovery_say(r, ctx, "%s is the primary of %s now",
+	recovery_say(r, ctx, "Promoted %s to primary of cluster %s",
 	    key_text(r->chosen, key), r->alias);
 	recovery_rename(r, ctx);
 }
@@ -87,7 +87,7 @@ recovery_compare_wish(struct recovery *r, struct ctx *ctx)
 	if (!key_valid(r->target) || !key_valid(r->chosen) ||
 	    key_eq(r->target, r->chosen))
 		return;
-	snprintf(text, sizeof text, "%s was promoted, not %s",
+	snprintf(text, sizeof text, "%s was promoted instead of the requested %s",
 	    key_text(r->chosen, chosen), key_text(r->target, wished));
 	recovery_fail(r, ctx, ERR_INVALID, text);
 }
@@ -105,7 +105,7 @@ recovery_take_chosen(struct recovery *r, struct ctx *ctx, struct key chosen)
 	if (r->kind == RECOVERY_READ_ONLY)
 		recovery_route(r, ctx); /* it takes writes now */
 	keep_chosen(r, ctx, !promotes, promotes && !r->loss_written ?
-	    "the process that promoted it ended before it could tell" : "");
+	    "orchestrator stopped before it recorded the result of the promotion" : "");
 }
 
 /*

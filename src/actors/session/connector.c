@@ -83,7 +83,7 @@ on_dial_run(struct connector *co, struct ctx *ctx, const struct msg *m)
 			connect_drop(my);
 			out.code = ERR_BUSY;
 			snprintf(out.text, sizeof out.text,
-			    "too many new connections at a time");
+			    "too many connections are being opened");
 		}
 	}
 	act_answer(ctx, ask_of(m), dial_ran, .handle = handle,

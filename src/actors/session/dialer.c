@@ -124,7 +124,8 @@ drop_expired(struct dialer *d, struct ctx *ctx, int queue)
 		d->waiting--;
 		/* Not TIMEOUT: that would be said of the server. */
 		answer_error(ctx, w, ERR_BUSY,
-		    "time over: no connector was free");
+		    "i/o timeout: too many connections are being opened "
+		    "(DiscoveryMaxConcurrency)");
 	}
 }
 
@@ -294,7 +295,7 @@ on_refused(struct dialer *d, struct ctx *ctx, const struct msg *m)
 
 	if (l->wish != NULL)
 		answer_error(ctx, l->wish, ERR_CLOSED,
-		    "the connector is gone");
+		    "the connection pool has stopped");
 	release(d, l);
 	pump(d, ctx);
 }
@@ -309,7 +310,7 @@ on_dial_next(struct dialer *d, struct ctx *ctx)
 		if (l->wish == NULL || l->until.us > act_now(ctx).us)
 			continue;
 		answer_error(ctx, l->wish, ERR_TIMEOUT,
-		    "time over: the server does not finish the handshake");
+		    "i/o timeout: the server did not complete the handshake");
 		l->wish = NULL;
 		connect_interrupt(i, l->serial);
 	}

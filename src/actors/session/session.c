@@ -342,7 +342,7 @@ on_session_run(struct session *s, struct ctx *ctx, const struct msg *m)
 	if (s->asked || s->closing) {
 		act_answer(ctx, ask_of(m), session_reply,
 		    .generation = s->generation, .code = ERR_BUSY,
-		    .error = "the session is busy");
+		    .error = "the connection is busy");
 		return;
 	}
 	s->asked = true;
@@ -358,7 +358,8 @@ on_session_run(struct session *s, struct ctx *ctx, const struct msg *m)
 	} else if (r->generation != s->generation) {
 		answer_stale(s, ctx);
 	} else if (r->leads && !raft_is_certain(ctx)) {
-		answer_error(s, ctx, ERR_BUSY, 0, "another node may lead now");
+		answer_error(s, ctx, ERR_BUSY, 0,
+		    "this node may no longer be the leader");
 	} else {
 		s->running = true;
 		go_on(s, ctx, r->known != 0 ?
@@ -381,10 +382,10 @@ on_session_limit(struct session *s, struct ctx *ctx)
 		s->hung++;
 		drop_connection(s, ctx);
 		answer_error(s, ctx, ERR_TIMEOUT, 0,
-		    "time over: the server does not answer");
+		    "i/o timeout: the server did not respond");
 	} else {
 		answer_error(s, ctx, ERR_TIMEOUT, 0,
-		    "time over: no connection to the server yet");
+		    "i/o timeout: could not connect to the server");
 	}
 }
 
@@ -413,7 +414,7 @@ close_session(struct session *s, struct ctx *ctx)
 	s->closing = true;
 	drop_connection(s, ctx);
 	if (s->asked)
-		answer_error(s, ctx, ERR_CLOSED, 0, "the session was closed");
+		answer_error(s, ctx, ERR_CLOSED, 0, "the connection was closed");
 	if (s->dial == 0)
 		act_exit(ctx);
 }
@@ -426,7 +427,7 @@ on_refused(struct session *s, struct ctx *ctx)
 		act_exit(ctx);
 	else if (s->asked)
 		answer_error(s, ctx, ERR_BUSY, 0,
-		    "too many connections wait to be opened");
+		    "too many connections are waiting to be opened");
 }
 
 static void

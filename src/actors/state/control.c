@@ -347,8 +347,8 @@ run_journal(const struct control_actor *ca, struct ctx *ctx,
 
 		if (control_apply(state, command, &next, NULL, &err) !=
 		    ERR_NONE) {
-			act_log(ctx, LOG_WARNING, "%s was undone, since "
-			    "another process wrote meanwhile: %s",
+			act_log(ctx, LOG_WARNING, "%s was reverted because it "
+			    "conflicts with a change by another process: %s",
 			    command_name(command), err.text);
 			continue;
 		}

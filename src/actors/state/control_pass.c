@@ -48,7 +48,7 @@ control_pass_answer(struct control_actor *ca, struct ctx *ctx,
 		    .error = as_store_done(m)->error);
 	else
 		act_answer(ctx, p->ask, store_done, .code = ERR_BUSY,
-		    .error = "the store has too much to do");
+		    .error = "the backend database is overloaded");
 	*at = p->next;
 	mem_free(p);
 }

@@ -152,7 +152,7 @@ control_replicate(struct control_actor *ca, struct ctx *ctx,
 
 	if (HASH_COUNT(r->pending) >= PENDING_MAX) {
 		act_answer(ctx, ask_of(m), control_ran, .code = ERR_BUSY,
-		    .error = "too many commands wait for the raft group");
+		    .error = "too many commands are waiting for the raft group");
 		return;
 	}
 	wait_for(r, ctx, m);
@@ -240,8 +240,8 @@ on_look(struct control_raft *r, struct ctx *ctx)
 	struct err err = ERR_INIT;
 
 	r->looking = false;
-	err_set(&err, ERR_TIMEOUT, "the raft group did not confirm it in time; "
-	    "it may still be done");
+	err_set(&err, ERR_TIMEOUT, "the raft group did not confirm the change in "
+	    "time. It may still be applied");
 	HASH_ITER(hh, r->pending, p, next)
 		if (act_now(ctx).us >= p->ask.deadline.us)
 			end(r, ctx, p, &err, (struct bin){ NULL, 0 });
@@ -308,8 +308,8 @@ apply_move(const struct control_actor *ca, struct pcur *c, struct err *err)
 	if (!pcur_ok(c) || id == NULL || owner == NULL)
 		return false;
 	if (control_is_over(ca->now, owner))
-		err_set(err, ERR_DENIED, "another node leads the raft group "
-		    "now, and goes on with it");
+		err_set(err, ERR_DENIED, "another node has become the leader and "
+		    "continues the operation");
 	else
 		keep_move(ca->raft, id, kept);
 	return true;
@@ -351,8 +351,8 @@ on_commit(struct control_actor *ca, struct ctx *ctx,
 	good = pcur_is_nil(&c) ? apply_move(ca, &c, &err) :
 	    apply_command(ca, ctx, &c, m->old, &result, &err);
 	if (!good)
-		act_log(ctx, LOG_ERROR, "entry %llu of the raft log makes no "
-		    "sense to this version", (unsigned long long)m->index);
+		act_log(ctx, LOG_ERROR, "Cannot decode raft log entry %llu. "
+		    "Upgrade this node", (unsigned long long)m->index);
 	p = life == r->life ? pending_of(r, serial) : NULL;
 	if (p != NULL)
 		end(r, ctx, p, &err, (struct bin){ (uint8_t *)result.data,
@@ -427,8 +427,8 @@ on_restore(struct control_actor *ca, struct ctx *ctx,
 	struct control *state = snapshot_unpack(r, m->snapshot, &err);
 
 	if (state == NULL) {
-		act_log(ctx, LOG_ERROR, "the raft group's snapshot makes no "
-		    "sense to this version: %s", err.text);
+		act_log(ctx, LOG_ERROR, "Cannot decode the raft snapshot. "
+		    "Upgrade this node: %s", err.text);
 		return;
 	}
 	r->restored = true;
@@ -465,8 +465,9 @@ control_take_load(struct control_actor *ca, struct ctx *ctx,
 
 	if (r->restored) {
 		if (ca->loaded)
-			act_log(ctx, LOG_WARNING, "another process wrote to "
-			    "this node's store: the raft group's word counts");
+			act_log(ctx, LOG_WARNING, "Another process changed the "
+			    "backend database of this node. Restoring the state "
+			    "of the raft group");
 		control_unref(state);
 		store_all(ca, ctx);
 	} else {

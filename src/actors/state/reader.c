@@ -277,7 +277,7 @@ answer(struct reader *r, struct ctx *ctx, const struct msg_read_run *run,
 		i++;
 	if (i == MEM_COUNT(questions))
 		return err_set(err, ERR_NOT_FOUND,
-		    "nobody knows how to read \"%.40s\"", run->what);
+		    "unknown backend query \"%.40s\"", run->what);
 	code = open_store(r, ctx, err);
 	if (code != ERR_NONE)
 		return code;
@@ -301,7 +301,8 @@ on_read_run(struct reader *r, struct ctx *ctx, const struct msg *m)
 
 	buf_init(&rows);
 	if (m->deadline.us != 0 && act_now(ctx).us > m->deadline.us)
-		code = err_set(&err, ERR_TIMEOUT, "the store is too busy");
+		code = err_set(&err, ERR_TIMEOUT,
+		    "the backend database is overloaded");
 	else
 		code = answer(r, ctx, as_read_run(m), &rows, &err);
 	act_answer(ctx, ask_of(m), read_ran, .code = code,

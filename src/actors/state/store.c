@@ -262,7 +262,8 @@ on_store_history(struct store_actor *s, struct ctx *ctx, const struct msg *m)
 	enum err_code code;
 
 	if (s->store == NULL)
-		code = err_set(&err, ERR_CLOSED, "the store is not open");
+		code = err_set(&err, ERR_CLOSED,
+		    "the backend database is not open");
 	else
 		code = store_write_history(s, ctx, &count, &err);
 	act_answer(ctx, ask_of(m), store_done, .code = code,
@@ -280,7 +281,7 @@ on_store_move(struct store_actor *s, struct ctx *ctx, const struct msg *m)
 	const struct msg_store_move *k = as_store_move(m);
 	struct err err = ERR_INIT;
 	enum err_code code = s->store == NULL ? err_set(&err, ERR_CLOSED,
-	    "the store is not open") : store_write_move(s, k, &err);
+	    "the backend database is not open") : store_write_move(s, k, &err);
 
 	if (code != ERR_NONE && k->kept.len == 0)
 		on_op(s, ctx, m);
@@ -314,8 +315,8 @@ on_store_sync(struct store_actor *s, struct ctx *ctx, const struct msg *m)
 	if (s->store == NULL || s->syncs == SYNCS_MAX) {
 		act_answer(ctx, ask_of(m), store_done,
 		    .code = s->store == NULL ? ERR_CLOSED : ERR_BUSY,
-		    .error = s->store == NULL ? "the store is not open" :
-			"the store is busy");
+		    .error = s->store == NULL ? "the backend database is not open" :
+			"the backend database is busy");
 		return;
 	}
 	s->sync[s->syncs++] = ask_of(m);
@@ -491,6 +492,7 @@ fini(void *self, struct ctx *ctx)
 
 const struct actor_class store_class = {
 	.name = "store",
+	.label = "backend",
 	.size = sizeof(struct store_actor),
 	.init = init,
 	.handle = handle,

@@ -46,8 +46,8 @@ store_trouble(struct store_actor *s, struct ctx *ctx, const struct err *err)
 
 	if (strcmp(s->trouble, err->text) != 0) {
 		snprintf(s->trouble, sizeof s->trouble, "%s", err->text);
-		act_log(ctx, LOG_ERROR, "%s; nothing is lost while this runs, "
-		    "and it is tried again", err->text);
+		act_log(ctx, LOG_ERROR, "%s. Changes are kept in memory and the "
+		    "write is retried", err->text);
 		publish_state(s, ctx);
 	}
 	s->retry.us = s->retry.us == 0 ? RETRY_FIRST.us : s->retry.us * 2;
@@ -64,10 +64,10 @@ store_well(struct store_actor *s, struct ctx *ctx)
 	s->retry.us = 0;
 	s->trouble[0] = '\0';
 	publish_state(s, ctx);
-	act_log(ctx, LOG_NOTICE, "the store can be written again");
+	act_log(ctx, LOG_NOTICE, "The backend database is writable again");
 	if (s->lost_ops > 0)
-		act_log(ctx, LOG_WARNING, "%zu names, analyses and audit "
-		    "entries were dropped meanwhile", s->lost_ops);
+		act_log(ctx, LOG_WARNING, "%zu host names, analysis changes and "
+		    "audit entries were dropped during the outage", s->lost_ops);
 	s->lost_ops = 0;
 }
 
@@ -77,7 +77,7 @@ skip_invalid(struct ctx *ctx, enum err_code code, const struct err *err)
 {
 	if (code != ERR_INVALID)
 		return code;
-	act_log(ctx, LOG_WARNING, "left out: %s", err->text);
+	act_log(ctx, LOG_WARNING, "Skipped an invalid row: %s", err->text);
 	return ERR_NONE;
 }
 
@@ -473,8 +473,9 @@ store_write_all(struct store_actor *s, struct ctx *ctx)
 	if (!store_has_work(s) && !s->outside)
 		s->retry.us = 0; /* nothing is left to try */
 	if (!store_has_room(s->store)) {
-		err_set(&err, ERR_IO, "the store's disk is full: only what "
-		    "recoveries and people say is written");
+		err_set(&err, ERR_IO, "The disk of the backend database is full. "
+		    "Only recoveries and operator changes are written, using "
+		    "reserved space");
 		store_trouble(s, ctx, &err);
 		return;
 	}

@@ -87,8 +87,8 @@ load_control(struct store_actor *s, struct ctx *ctx, struct control **control,
 	    err);
 
 	if (code == ERR_NONE && skipped > 0)
-		act_log(ctx, LOG_WARNING, "%u rows were left out, the last "
-		    "one because %s", skipped, err->text);
+		act_log(ctx, LOG_WARNING, "Skipped %u invalid rows in the "
+		    "backend database. Last error: %s", skipped, err->text);
 	return code;
 }
 

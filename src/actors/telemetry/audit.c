@@ -120,7 +120,8 @@ end_window(struct audit *a, struct ctx *ctx, struct window *w)
 	HASH_DEL(a->windows, w);
 	if (w->more > 0) {
 		snprintf(message, sizeof message,
-		    "%u more entries within a minute", (unsigned)w->more);
+		    "%u more entries of this type in the last minute",
+		    (unsigned)w->more);
 		colon = strrchr(w->key, ':');
 		assert(colon != NULL);
 		*colon = '\0';

@@ -485,7 +485,7 @@ unknown_queue(const char *queue)
 {
 	if (queue == NULL || queue[0] == '\0' || strcmp(queue, "DEFAULT") == 0)
 		return NULL;
-	return "unknown queue: there is one, DEFAULT";
+	return "unknown queue: the only queue is DEFAULT";
 }
 
 static void

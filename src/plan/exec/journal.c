@@ -245,7 +245,7 @@ take_back(struct run *r)
 {
 	for (struct before *b = r->before; b != NULL; b = b->older)
 		b->track = 0;
-	err_set(&r->first, ERR_CLOSED, "the process that carried it out ended");
+	err_set(&r->first, ERR_CLOSED, "orchestrator stopped during the operation");
 	r->result[0].end = TRACK_FAILED;
 	r->result[0].why = arena_strdup(&r->arena, r->first.text);
 	undo_begin(&r->lane[0]);
@@ -291,7 +291,7 @@ run_recover(struct bin kept, const struct world *w, mono_t now,
 		take_equals(&c, r);
 	if (!pcur_done(&c) || !pcur_ok(&records)) {
 		run_free(r);
-		err_set(err, ERR_MALFORMED, "these bytes are of no run");
+		err_set(err, ERR_MALFORMED, "invalid operation journal entry");
 		return NULL;
 	}
 	take_threads(r);

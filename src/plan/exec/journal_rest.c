@@ -176,8 +176,8 @@ ask_first(struct plan *p, unsigned chosen)
 	plan_step(p, &(struct step){ .verb = DO_READ, .server = chosen,
 		.to = PLAN_NOBODY, .needs = UINT64_C(1) << NEED_WRITABLE,
 		.limit = DUR_S(JOURNAL_ASK_S),
-		.why = "if it is writeable, the others follow it; if not, all "
-		       "is taken back" });
+		.why = "if it is writable, repoint the other replicas; otherwise "
+		    "roll back" });
 }
 
 bool
@@ -203,7 +203,7 @@ journal_take_rest(struct pcur *c, struct plan *p, struct plan_request *request,
 		return false;
 	p->chosen = p->server[chosen].key;
 	p->any_track_is_enough = true;
-	p->method = "gone on with after its process ended";
+	p->method = "resumed";
 	n = pcur_array(c);
 	for (size_t i = 0; i < n && i < p->servers; i++)
 		p->server[i].reached = pcur_bool(c);

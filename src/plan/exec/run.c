@@ -319,7 +319,7 @@ finish(struct run *r)
 static void
 on_plan_late(struct lane *l)
 {
-	lane_fail(l, ERR_TIMEOUT, "the rest of the plan was not made");
+	lane_fail(l, ERR_TIMEOUT, "the next stage could not be planned");
 }
 
 static void
@@ -384,8 +384,8 @@ choose_another(struct run *r)
 	undo_again(r);
 	if (r->out != PLAN_NOBODY)
 		plan_lose(p, p->server[r->out].key, "%s", trunk->why);
-	run_say(r, r->out != PLAN_NOBODY ? "another one is chosen" :
-	    "it is chosen again");
+	run_say(r, r->out != PLAN_NOBODY ? "Choosing another candidate" :
+	    "Repeating the candidate selection");
 	for (size_t t = 1; t < r->tracks; t++)
 		if (r->result[t].why == trunk->why ||
 		    (r->result[t].end == TRACK_FAILED &&
@@ -644,7 +644,7 @@ run_leave_rest(struct run *r, const char *why, mono_t now)
 	r->now = now;
 	r->rest_left = true;
 	r->cancel_why = arena_strdup(&r->arena, why);
-	run_say(r, "the rest is left: %s", why);
+	run_say(r, "Skipping the remaining steps: %s", why);
 	for (unsigned i = 0; i < r->lanes; i++)
 		leave_lane(&r->lane[i]);
 	go_on(r);

@@ -222,8 +222,8 @@ seen_target(struct lane *l)
 {
 	if (is_put(l))
 		return SEEN_YES;
-	err_set(&l->trouble, ERR_SERVER, "it took the new source, and still"
-	    " names %s:%u", in_of(l)->source_host_raw,
+	err_set(&l->trouble, ERR_SERVER, "the source is still %s:%u after CHANGE "
+	    "REPLICATION SOURCE", in_of(l)->source_host_raw,
 	    (unsigned)in_of(l)->source_key.port);
 	return SEEN_NO;
 }
@@ -405,8 +405,8 @@ on_channel_read(struct lane *l)
 	l->domains = false;
 	take_channel(l, &was);
 	if (l->domains && l->target.by == BY_FILE) {
-		lane_fail(l, ERR_UNSUPPORTED, "it replicates only some domains"
-		    " (DO_DOMAIN_IDS, IGNORE_DOMAIN_IDS), which needs GTID");
+		lane_fail(l, ERR_UNSUPPORTED, "DO_DOMAIN_IDS or "
+		    "IGNORE_DOMAIN_IDS is set, which requires GTID replication");
 		return;
 	}
 	l->elsewhere = !channel_is(in_of(l), &l->target);
@@ -477,8 +477,8 @@ static void
 on_virtual_looked(struct lane *l)
 {
 	if (l->reply->code != ERR_NONE)
-		lane_fail(l, l->reply->code, "the name registered for %s, %s,"
-		    " is not usable: %s", run_name(l->run, lane_step(l)->to),
+		lane_fail(l, l->reply->code, "the virtual host name of %s, %s, "
+		    "cannot be used: %s", run_name(l->run, lane_step(l)->to),
 		    l->target.key.host, l->reply->error);
 	else
 		read_channel(l, on_channel_read);
@@ -519,20 +519,20 @@ begin_change(struct lane *l)
 		if (may_stop_again(l))
 			threads_set(l, false, false, false, step_begin);
 		else
-			lane_fail(l, ERR_INVALID, "its replication threads run");
+			lane_fail(l, ERR_INVALID, "replication is still running");
 		return;
 	}
 	if (s->verb != DO_CHANGE_SOURCE && s->verb != DO_LOCK_OUT &&
 	    key_is_detached(in->source_key) ==
 	    (s->verb == DO_DETACH)) {
 		lane_fail(l, ERR_INVALID, s->verb == DO_DETACH ?
-		    "it is detached already" : "it is not detached");
+		    "the replica is already detached" : "the replica is not detached");
 		return;
 	}
 	l->target = (struct sql_source){ .heartbeat = "" };
 	choose_key(l, s);
 	if (!channel_choose(s, in, &l->target.by)) {
-		lane_fail(l, ERR_UNSUPPORTED, "it cannot use GTID");
+		lane_fail(l, ERR_UNSUPPORTED, "the server cannot use GTID");
 		return;
 	}
 	if (at.kind == AT_NONE)
@@ -540,7 +540,7 @@ begin_change(struct lane *l)
 			.server = s->server };
 	l->target.at = (struct coord){ .file = "" };
 	if (l->target.by == BY_FILE && !run_place(l, &at, &l->target.at)) {
-		lane_fail(l, ERR_INVALID, "no place in %s's log is known",
+		lane_fail(l, ERR_INVALID, "the binlog position on %s is unknown",
 		    l->target.key.host);
 		return;
 	}
@@ -637,7 +637,7 @@ set_credentials(struct lane *l, const struct sql_account *account)
 	struct sql_account wanted = *account;
 	struct buf text;
 
-	b->text = "its replication user and password were changed";
+	b->text = "the replication user and password were changed";
 	list_begin(l);
 	l->list_secret = true;
 	buf_init(&text);
@@ -658,8 +658,8 @@ on_credentials_read(struct lane *l)
 	struct rows rows;
 
 	if (l->reply->code != ERR_NONE) {
-		lane_fail(l, l->reply->code, "its replication user and"
-		    " password cannot be read: %s", l->reply->error);
+		lane_fail(l, l->reply->code, "cannot read the replication user "
+		    "and password: %s", l->reply->error);
 		return;
 	}
 	rows_init(&rows, l->reply->rows);
@@ -672,7 +672,7 @@ on_credentials_read(struct lane *l)
 	if (lane_step(l)->number != 0)
 		got.like = run_in(l->run, lane_step(l)->to);
 	if (got.user == NULL || got.user[0] == '\0')
-		lane_fail(l, ERR_NOT_FOUND, "%s tells no replication user",
+		lane_fail(l, ERR_NOT_FOUND, "%s did not return a replication user",
 		    run_name(l->run, lane_step(l)->to));
 	else
 		set_credentials(l, &got);
@@ -692,8 +692,8 @@ read_credentials(struct lane *l, unsigned from)
 		return;
 	}
 	if (sql_is_mariadb(in)) {
-		lane_fail(l, ERR_UNSUPPORTED, "MariaDB tells nobody a"
-		    " replication password: set ReplicationCredentialsQuery");
+		lane_fail(l, ERR_UNSUPPORTED, "MariaDB does not expose the "
+		    "replication password. Set ReplicationCredentialsQuery");
 		return;
 	}
 	buf_init(&b);
@@ -738,7 +738,7 @@ begin_credentials(struct lane *l)
 
 	l->options = NULL;
 	if (!both_stopped(in_of(l))) {
-		lane_fail(l, ERR_INVALID, "its replication threads run");
+		lane_fail(l, ERR_INVALID, "replication is still running");
 	} else if (s->to != PLAN_NOBODY && s->number != 0 &&
 	    !sql_is_mariadb(in_of(l))) {
 		read_options(l, s->to);

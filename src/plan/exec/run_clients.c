@@ -151,7 +151,7 @@ static void
 on_listed(struct lane *l)
 {
 	if (l->reply->code != ERR_NONE) {
-		lane_fail(l, l->reply->code, "its connections are not told: %s",
+		lane_fail(l, l->reply->code, "cannot read the process list: %s",
 		    l->reply->error);
 		return;
 	}
@@ -228,7 +228,7 @@ on_breath(struct lane *l)
 	    err_name(r->code));
 	if (lane_left(l).us <= BREATH_PAUSE.us ||
 	    (refused && r->errnum != ERROR_LOCK_WAIT))
-		lane_fail(l, r->code, "it does not become read-only: %s",
+		lane_fail(l, r->code, "cannot set read_only: %s",
 		    l->trouble.text);
 	else
 		lane_pause(l, BREATH_PAUSE, look_fenced);
@@ -293,8 +293,8 @@ static void
 on_fence_kept(struct lane *l)
 {
 	if (l->reply->code != ERR_NONE)
-		lane_fail(l, l->reply->code, "cannot be noted before it is"
-		    " done: %s", l->reply->error);
+		lane_fail(l, l->reply->code,
+		    "cannot write the operation journal: %s", l->reply->error);
 	else
 		clients_ask(l, on_clients);
 }

@@ -33,9 +33,9 @@ run_compared(struct lane *l, const struct surplus *s)
 		lane_fail(l, ERR_INVALID, "%s", surplus_tell(&found, to,
 		    &l->arena));
 	else if ((step->number & COMPARE_NO_WAY) != 0)
-		lane_fail(l, ERR_UNSUPPORTED, "it has nothing that %s lacks, and "
-		    "nothing tells where in the log of that it would go on: build "
-		    "it anew", to);
+		lane_fail(l, ERR_UNSUPPORTED, "it has no transactions that %s "
+		    "lacks, but its position in the binary log of that server is "
+		    "unknown. Reprovision it", to);
 	else
 		lane_done(l);
 }
@@ -93,7 +93,7 @@ state_of(struct lane *l, unsigned server)
 		value = reply_value(l, &any);
 	if (value == NULL)
 		lane_fail(l, l->reply->code != ERR_NONE ? l->reply->code :
-		    ERR_UNSUPPORTED, "%s does not tell what is in its log%s%s",
+		    ERR_UNSUPPORTED, "cannot read gtid_binlog_state on %s%s%s",
 		    run_name(l->run, server), l->reply->error != NULL ? ": " :
 		    "", l->reply->error != NULL ? l->reply->error : "");
 	return value;
@@ -138,7 +138,7 @@ static void
 on_other_looked(struct lane *l)
 {
 	if (l->reply->code != ERR_NONE)
-		lane_fail(l, l->reply->code, "%s cannot be looked at: %s",
+		lane_fail(l, l->reply->code, "cannot read the status of %s: %s",
 		    run_name(l->run, lane_step(l)->to), l->reply->error);
 	else
 		compare_sets(l);

@@ -105,8 +105,8 @@ read_on(struct lane *l)
 		c->found.text = buf_text(&c->text);
 		run_compared(l, &c->found);
 	} else
-		lane_fail(l, ERR_NOT_FOUND, "its log cannot be read from "
-		    "%s:%" PRId64 " on%s%s", c->r.next.at.file,
+		lane_fail(l, ERR_NOT_FOUND, "cannot read the binary log from "
+		    "%s:%" PRId64 "%s%s", c->r.next.at.file,
 		    c->r.next.at.pos, c->r.err.text[0] != '\0' ? ": " : "",
 		    c->r.err.text);
 }

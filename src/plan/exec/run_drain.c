@@ -99,8 +99,8 @@ on_threads_told(struct lane *l)
 	    n.idle == n.all)
 		applier_drop_partial(l);
 	else if (stood.us >= most.us && n.working == 0)
-		lane_fail(l, ERR_TIMEOUT, "its applier has not advanced for %lld "
-		    "s", (long long)(stood.us / 1000000));
+		lane_fail(l, ERR_TIMEOUT, "the SQL thread has made no progress "
+		    "for %lld s", (long long)(stood.us / 1000000));
 	else
 		wait_on(l);
 }

@@ -151,7 +151,7 @@ static void
 answer_late(struct lane *l, lane_fn *then)
 {
 	static const struct run_reply late = { .code = ERR_TIMEOUT,
-		.error = "the step's time is over" };
+		.error = "the step timed out" };
 
 	l->reply = &late;
 	then(l);
@@ -364,7 +364,7 @@ lane_fail(struct lane *l, enum err_code code, const char *fmt, ...)
 		close_return(l->run);
 		l->run->unsure = full;
 	}
-	run_say(l->run, "%s: failed: %s", l->order.want == RUN_PLAN ? "plan" :
+	run_say(l->run, "Step %s failed: %s", l->order.want == RUN_PLAN ? "plan" :
 	    verb_wire(lane_step(l)->verb), full);
 	if (only_told(l) && !l->run->rest_left && !is_dead_primary(l) &&
 	    l->restarts++ < RUN_AGAIN_MAX &&
@@ -380,7 +380,8 @@ lane_fail(struct lane *l, enum err_code code, const char *fmt, ...)
 	/* Nothing is undone for a last resort, so it must be said. */
 	if (only_told(l))
 		undo_leave(l, l->track, l->server, alone ? arena_printf(
-		    &l->run->arena, "%s; what was done before stays", text) :
+		    &l->run->arena, "%s; earlier steps were not rolled back",
+		    text) :
 		    text);
 	end_step(l);
 	if (only_told(l))
@@ -400,7 +401,7 @@ lane_refused(struct lane *l, enum err_code code, const char *text)
 		lane_fail(l, code, "%s", text);
 		return;
 	}
-	run_say(r, "failed: %s", text);
+	run_say(r, "Failed: %s", text);
 	err_clear(&r->first); /* this says more than what a step met */
 	note_failure(l, code, arena_strdup(&r->arena, text));
 	l->state = LANE_IDLE;

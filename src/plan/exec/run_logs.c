@@ -74,7 +74,8 @@ on_injected(struct lane *l)
 	const struct run_reply *r = l->reply;
 
 	if (r->code == ERR_SERVER || r->code == ERR_DENIED) {
-		err_set(&l->trouble, r->code, "an empty transaction: %s",
+		err_set(&l->trouble, r->code,
+		    "cannot inject an empty transaction: %s",
 		    r->error);
 		if (l->count == 0)
 			run_forget_before(l->run, BEFORE_GONE, l->server);
@@ -84,7 +85,8 @@ on_injected(struct lane *l)
 		return;
 	}
 	if (r->code != ERR_NONE && lane_left(l).us <= 0) {
-		lane_fail(l, r->code, "an empty transaction: %s", r->error);
+		lane_fail(l, r->code, "cannot inject an empty transaction: %s",
+		    r->error);
 		return;
 	}
 	/* Whether it arrived or not: the server knows. */
@@ -115,8 +117,8 @@ inject_next(struct lane *l)
 
 	if (l->reply != NULL && l->reply->code != ERR_NONE) {
 		if (lane_is_blind(l))
-			lane_fail(l, l->reply->code, "it cannot be looked at:"
-			    " %s", l->reply->error);
+			lane_fail(l, l->reply->code,
+			    "cannot read the server status: %s", l->reply->error);
 		else
 			lane_pause(l, LOOK_PAUSE, look_inject);
 		return;
@@ -136,7 +138,7 @@ begin_inject_set(struct lane *l, const char *set)
 {
 	struct before *b = run_before(l, BEFORE_GONE, l->server);
 
-	b->text = "it has empty transactions more";
+	b->text = "empty transactions were injected";
 	l->wanted_set = arena_strdup(&l->arena, set);
 	lane_keep(l, inject_next);
 }
@@ -219,8 +221,8 @@ on_workers_read(struct lane *l)
 	if (gtid == NULL || !is_one_gtid(gtid))
 		gtid = gtid_of_error(l);
 	if (gtid == NULL || !is_one_gtid(gtid))
-		lane_fail(l, ERR_NOT_FOUND, "the applier does not tell which"
-		    " transaction it fails on");
+		lane_fail(l, ERR_NOT_FOUND, "cannot determine the transaction on "
+		    "which the SQL thread failed");
 	else
 		begin_inject_set(l, gtid);
 }
@@ -243,8 +245,8 @@ begin_skip(struct lane *l)
 	struct sql_ask ask = { 0 };
 
 	if (in->sql_state == THREAD_RUNNING || in->last_sql_error[0] == '\0') {
-		lane_fail(l, ERR_INVALID, "its applier did not stop with an"
-		    " error");
+		lane_fail(l, ERR_INVALID,
+		    "the SQL thread did not stop with an error");
 		return;
 	}
 	if (in->using_oracle_gtid) {
@@ -293,8 +295,8 @@ logs_on(struct lane *l)
 	if ((l->reply != NULL && l->reply->code != ERR_NONE) ||
 	    (l->trouble.code != ERR_NONE && l->again >= RUN_RESETS_MAX)) {
 		if (lane_is_blind(l) || l->again >= RUN_RESETS_MAX)
-			lane_fail(l, ERR_SERVER, "%s; gtid_purged must be set"
-			    " to '%.300s'", l->trouble.text, want);
+			lane_fail(l, ERR_SERVER, "%s. Set gtid_purged to '%.300s'",
+			    l->trouble.text, want);
 		else
 			lane_pause(l, LOOK_PAUSE, look_logs);
 		return;
@@ -324,7 +326,7 @@ logs_look(struct lane *l)
 	err_clear(&l->trouble);
 	if (l->reply->code != ERR_NONE)
 		err_set(&l->trouble, l->reply->code, "%s",
-		    l->reply->error != NULL ? l->reply->error : "no answer");
+		    l->reply->error != NULL ? l->reply->error : "no response");
 	lane_look(l, l->server, logs_on);
 }
 
@@ -332,7 +334,8 @@ static void
 on_reset_kept(struct lane *l)
 {
 	if (l->reply->code != ERR_NONE) {
-		lane_fail(l, l->reply->code, "cannot be noted: %s",
+		lane_fail(l, l->reply->code,
+		    "cannot write the operation journal: %s",
 		    l->reply->error);
 		return;
 	}
@@ -400,7 +403,8 @@ begin_flush(struct lane *l)
 	is.pos = 0;
 	if (s->text[0] != '\0' && (!coord_comparable(&is, &want) ||
 		coord_cmp(&is, &want) > 0)) {
-		lane_fail(l, ERR_INVALID, "its log %s is beyond %s",
+		lane_fail(l, ERR_INVALID,
+		    "the current binary log %s is already past %s",
 		    is.file, s->text);
 		return;
 	}

@@ -212,8 +212,9 @@ on_status(struct lane *l)
 		lane_nothing(l);
 	else if (sql_by_now(in) == BY_FILE)
 		lane_fail(l, ERR_UNSUPPORTED,
-		    "channel '%s' still replicates from %s: it does not use "
-		    "GTID. Repoint it by hand",
+		    "channel '%s' still replicates from %s, because it does "
+		    "not "
+		    "use GTID. Repoint it manually",
 		    in->channel_name, former);
 	else if (has_received_more(l, in))
 		lane_fail(l, ERR_INVALID,

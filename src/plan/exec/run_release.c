@@ -155,8 +155,8 @@ hold(struct lane *l)
 	    sql_strict_read_only(run_in(l->run, l->server)));
 
 	if (lane_left(l).us < HOLD_LIMIT.us) {
-		lane_fail(l, ERR_TIMEOUT, "it does not become read-only: "
-		    "writes that have begun do not end");
+		lane_fail(l, ERR_TIMEOUT,
+		    "cannot set read_only: running writes do not finish");
 		return;
 	}
 	run_said(l, text);

@@ -137,11 +137,11 @@ void
 run_remember_gone(struct lane *l)
 {
 	static const char *const text[VERBS] = {
-		[DO_RESET_REPLICA] = "it has forgotten its source",
+		[DO_RESET_REPLICA] = "the replication configuration was removed",
 		[DO_PURGE_LOGS] = "binary logs were purged",
 		[DO_KILL_QUERY] = "a query was killed",
-		[DO_FLUSH_LOGS] = "a new binary log was begun",
-		[DO_SKIP_QUERY] = "a transaction is skipped",
+		[DO_FLUSH_LOGS] = "the binary log was rotated",
+		[DO_SKIP_QUERY] = "a transaction was skipped",
 	};
 	const char *what = text[lane_step(l)->verb];
 
@@ -205,7 +205,8 @@ search_on(struct lane *l)
 	if (pgtid_ended(l->search)) {
 		end_search(l);
 	} else if (!pgtid_next(l->search, l->run->now, &order)) {
-		lane_fail(l, ERR_INVALID, "the search does not go on");
+		lane_fail(l, ERR_INVALID,
+		    "the binary log search is not making progress");
 	} else if (order.text == NULL) {
 		lane_pause(l, order.limit, on_search_answer);
 	} else

@@ -109,10 +109,10 @@ run_said(struct lane *l, const char *text)
 	const char *shown = text;
 
 	if (l->list_secret)
-		shown = "(a statement with a password)";
+		shown = "(statement with a password)";
 	if (l->state == LANE_STEP)
 		buf_printf(&r->log[l->step].said, "%s\n", shown);
-	run_say(r, "%s%s: %s", l->state == LANE_UNDO ? "undo " : "",
+	run_say(r, "%s%s: %s", l->state == LANE_UNDO ? "Rollback on " : "",
 	    run_name(r, l->server), shown);
 }
 
@@ -247,8 +247,8 @@ static void
 on_kept(struct lane *l)
 {
 	if (l->reply->code != ERR_NONE) {
-		lane_fail(l, l->reply->code, "cannot be noted before it is"
-		    " done: %s", l->reply->error);
+		lane_fail(l, l->reply->code,
+		    "cannot write the operation journal: %s", l->reply->error);
 		return;
 	}
 	send_next(l);
@@ -305,8 +305,8 @@ on_looked_again(struct lane *l)
 	enum seen seen;
 
 	if (l->reply->code != ERR_NONE && lane_is_blind(l)) {
-		lane_fail(l, ERR_TIMEOUT, "%s%sit is not known how it stands:"
-		    " %s", l->trouble.text,
+		lane_fail(l, ERR_TIMEOUT,
+		    "%s%sthe state of the server is unknown: %s", l->trouble.text,
 		    l->trouble.text[0] != '\0' ? "; " : "",
 		    l->reply->error != NULL ? l->reply->error :
 		    err_name(l->reply->code));
@@ -324,7 +324,7 @@ on_looked_again(struct lane *l)
 	else
 		lane_fail(l, l->trouble.code != ERR_NONE ? l->trouble.code :
 		    ERR_TIMEOUT, "%s", l->trouble.text[0] != '\0' ?
-		    l->trouble.text : "the step's time is over");
+		    l->trouble.text : "the step timed out");
 }
 
 static void
@@ -525,7 +525,8 @@ check_needs(struct lane *l)
 		    (n == NEED_STOPPED && rs->keeps_applier && lane_is_stopped(l)))
 			continue;
 		if (facts_of(l, s->server) == NULL) {
-			lane_fail(l, ERR_NOT_FOUND, "nothing is known of it");
+			lane_fail(l, ERR_NOT_FOUND,
+			    "the server has not been probed");
 			return;
 		}
 		if (need_check((enum need)n, facts_of(l, s->server),
@@ -593,7 +594,7 @@ on_looked(struct lane *l)
 		l->unseen = true;
 	} else if (l->reply->code != ERR_NONE) {
 		l->server = server;
-		lane_fail(l, l->reply->code, "it cannot be looked at: %s",
+		lane_fail(l, l->reply->code, "cannot read the server status: %s",
 		    l->reply->error != NULL ? l->reply->error :
 		    err_name(l->reply->code));
 		return;

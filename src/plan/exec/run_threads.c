@@ -51,7 +51,7 @@ not_running(struct lane *l, const char *who, const char *error, dur_t patience)
 
 	if (waited.us < patience.us)
 		return SEEN_NOT_YET;
-	err_set(&l->trouble, ERR_SERVER, "%s does not run: %s", who, error);
+	err_set(&l->trouble, ERR_SERVER, "%s is not running: %s", who, error);
 	return SEEN_NO;
 }
 
@@ -67,12 +67,12 @@ seen_receiver(struct lane *l, const struct instance *in)
 		return named || mono_sub(l->run->now, l->looked_since).us >=
 		    RUN_ERROR_PATIENCE.us ? SEEN_YES : SEEN_NOT_YET;
 	if (named)
-		return not_running(l, "its receiver", in->last_io_error,
+		return not_running(l, "the I/O thread", in->last_io_error,
 		    in->io_state == THREAD_STOPPED ? DUR_ZERO :
 		    RUN_ERROR_PATIENCE);
-	return not_running(l, "its receiver", in->io_state == THREAD_OTHER ?
-	    arena_printf(&l->run->arena, "it still connects to %s",
-		source_name(l, in)) : "it stopped without an error",
+	return not_running(l, "the I/O thread", in->io_state == THREAD_OTHER ?
+	    arena_printf(&l->run->arena, "still connecting to %s",
+		source_name(l, in)) : "stopped without an error",
 	    RUN_PATIENCE);
 }
 
@@ -90,13 +90,18 @@ seen_threads(struct lane *l)
 	const struct instance *in = run_in(l->run, l->server);
 	enum seen seen = SEEN_YES;
 
-	if (runs_on(l, in)) /* it is told again, a few times */
-		return l->again < RUN_AGAIN_MAX ? SEEN_YES : not_running(l,
-		    "who was stopped", "somebody starts it again", RUN_PATIENCE);
+	if (runs_on(l, in) && l->again < RUN_AGAIN_MAX)
+		return SEEN_YES; /* it is told again, a few times */
+	if (runs_on(l, in)) {
+		err_set(&l->trouble, ERR_SERVER, "another client keeps starting "
+		    "the replication threads");
+		return mono_sub(l->run->now, l->looked_since).us <
+		    RUN_PATIENCE.us ? SEEN_NOT_YET : SEEN_NO;
+	}
 	if (l->want_sql && in->sql_state != THREAD_RUNNING)
-		seen = not_running(l, "its applier",
+		seen = not_running(l, "the SQL thread",
 		    in->last_sql_error[0] != '\0' ? in->last_sql_error :
-		    "it stopped without an error",
+		    "stopped without an error",
 		    in->last_sql_error[0] != '\0' ? DUR_ZERO : RUN_PATIENCE);
 	if (seen == SEEN_YES && l->want_io)
 		seen = seen_receiver(l, in);
@@ -352,8 +357,8 @@ static void
 on_surely_stopped(struct lane *l)
 {
 	if (l->unknown) {
-		lane_fail(l, ERR_TIMEOUT, "its receiver may start again: it "
-		    "works yet on what it was told before");
+		lane_fail(l, ERR_TIMEOUT, "the I/O thread may start again, "
+		    "because an earlier statement is still running");
 		return;
 	}
 	list_begin(l);

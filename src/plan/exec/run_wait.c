@@ -58,8 +58,8 @@ fail_late(struct lane *l)
 {
 	char at[COORD_TEXT_MAX];
 
-	lane_fail(l, ERR_TIMEOUT, "%.200s was not executed in time; it is at"
-	    " %.200s", goal_text(l), l->wait_gtid != NULL ?
+	lane_fail(l, ERR_TIMEOUT, "timed out waiting for %.200s; executed so "
+	    "far: %.200s", goal_text(l), l->wait_gtid != NULL ?
 	    in_of(l)->executed_gtid_set : coord_text(&in_of(l)->exec_coord, at));
 }
 
@@ -74,14 +74,14 @@ on_looked_why(struct lane *l)
 	else if (lane_left(l).us <= 0)
 		fail_late(l);
 	else if (l->reply->code != ERR_NONE && lane_is_blind(l))
-		lane_fail(l, l->reply->code, "it cannot be looked at: %s",
+		lane_fail(l, l->reply->code, "cannot read the server status: %s",
 		    l->reply->error);
 	else if (l->reply->code != ERR_NONE || in->sql_state == THREAD_RUNNING)
 		lane_pause(l, DUR_MS(200), wait_slice);
 	else
-		lane_fail(l, ERR_SERVER, "its applier stopped before %.200s:"
-		    " %s", goal_text(l), in->last_sql_error[0] != '\0' ?
-		    in->last_sql_error : "without an error");
+		lane_fail(l, ERR_SERVER, "the SQL thread stopped before %.200s: "
+		    "%s", goal_text(l), in->last_sql_error[0] != '\0' ?
+		    in->last_sql_error : "no error reported");
 }
 
 static void
@@ -113,10 +113,10 @@ fail_dry(struct lane *l)
 {
 	const struct instance *in = in_of(l);
 
-	lane_fail(l, ERR_UNREACHABLE, "its receiver does not run, and"
-	    " %.200s has not come: %s", goal_text(l),
+	lane_fail(l, ERR_UNREACHABLE, "the I/O thread is not running and has not "
+	    "received %.200s: %s", goal_text(l),
 	    in->last_io_error[0] != '\0' ? in->last_io_error :
-	    "without an error");
+	    "no error reported");
 }
 
 /* Whoever has what is waited for. */
@@ -153,8 +153,8 @@ on_looked_between(struct lane *l)
 	if (has_reached(l))
 		l->wait_end(l);
 	else if (l->dry >= BLOCKED_IDLE_SLICES && run_blocks_writes(l->run))
-		lane_fail(l, ERR_TIMEOUT, "it receives nothing from its source, "
-		    "and lacks %.200s", goal_text(l));
+		lane_fail(l, ERR_TIMEOUT, "the replica receives nothing from its "
+		    "source and lacks %.200s", goal_text(l));
 	else if (in->sql_state == THREAD_STOPPED && l->wait_gtid != NULL)
 		on_looked_why(l);
 	else if (must_drain(l) && drain_stands_still(l))
@@ -176,13 +176,13 @@ on_waited(struct lane *l)
 	bool over;
 
 	if (l->reply->code != ERR_NONE && !lost) {
-		lane_fail(l, l->reply->code, "it cannot wait for %.200s: %s",
+		lane_fail(l, l->reply->code, "cannot wait for %.200s: %s",
 		    goal_text(l), l->reply->error);
 		return;
 	}
 	if (l->reply->code == ERR_TIMEOUT && run_blocks_writes(l->run)) {
-		lane_fail(l, ERR_TIMEOUT, "it does not answer while writes are "
-		    "blocked");
+		lane_fail(l, ERR_TIMEOUT,
+		    "the server does not respond while writes are blocked");
 		return;
 	}
 	if (value == NULL) {
@@ -318,7 +318,7 @@ on_goal_looked(struct lane *l)
 	if (l->reply->code == ERR_NONE)
 		begin_wait_for(l);
 	else
-		lane_fail(l, l->reply->code, "%s cannot be looked at: %s",
+		lane_fail(l, l->reply->code, "cannot read the status of %s: %s",
 		    run_name(l->run, lane_step(l)->at.server),
 		    l->reply->error != NULL ? l->reply->error :
 					      err_name(l->reply->code));
@@ -340,9 +340,9 @@ on_level(struct lane *l)
 		(took <= RUN_LEVEL_ENOUGH.us || l->run->request.force)))
 		lane_done(l);
 	else if (late && l->count != 0 && took >= l->count)
-		lane_fail(l, ERR_BUSY, "it does not catch up: writes would be "
-		    "blocked for about %.1f s. Reduce the write load, or add "
-		    "force=true", (double)took / 1e6);
+		lane_fail(l, ERR_BUSY, "the replica is not catching up: writes "
+		    "would be blocked for about %.1f s. Reduce the write load, "
+		    "or add force=true", (double)took / 1e6);
 	else {
 		l->count = took;
 		lane_look(l, lane_step(l)->at.server, on_goal_looked);
@@ -365,7 +365,7 @@ begin_wait_for(struct lane *l)
 	else if (run_place(l, &s->at, &at))
 		wait_for_coord(l, &at, on_level);
 	else
-		lane_fail(l, ERR_INVALID, "there is no place to wait for");
+		lane_fail(l, ERR_INVALID, "the position to wait for is unknown");
 }
 
 /* ---- WAIT_ACKS ---- */
@@ -377,8 +377,8 @@ seen_acks(struct lane *l)
 
 	if (has >= lane_step(l)->number)
 		return SEEN_YES;
-	err_set(&l->trouble, ERR_TIMEOUT, "it has %" PRId64 " semi-sync"
-	    " replicas, not %" PRId64, has, lane_step(l)->number);
+	err_set(&l->trouble, ERR_TIMEOUT, "%" PRId64 " of %" PRId64
+	    " semi-sync replicas are connected", has, lane_step(l)->number);
 	return SEEN_NOT_YET;
 }
 
@@ -431,8 +431,8 @@ begin_stop_nicely(struct lane *l)
 	}
 	if (lane_step(l)->number == DRAIN_NEEDS_RELAY_LOG &&
 	    relay_log_is_stranded(in)) {
-		lane_fail(l, ERR_INVALID, "its SQL thread was stopped during the "
-		    "failover, and START SLAVE would discard its relay log");
+		lane_fail(l, ERR_INVALID, "the SQL thread was stopped during the "
+		    "failover, and START SLAVE would discard the relay log");
 		return;
 	}
 	run_note_threads(l, l->server);
@@ -451,8 +451,8 @@ on_until_stopped(struct lane *l)
 	if (coord_eq(&in->exec_coord, &l->at))
 		lane_done(l);
 	else
-		lane_fail(l, ERR_INVALID, "it was to apply until %.200s"
-		    " and is at %.200s", coord_text(&l->at, at),
+		lane_fail(l, ERR_INVALID, "the SQL thread should have stopped at "
+		    "%.200s, but is at %.200s", coord_text(&l->at, at),
 		    coord_text(&in->exec_coord, is));
 }
 
@@ -500,15 +500,16 @@ begin_start_until(struct lane *l)
 	struct coord at;
 
 	if (!run_place(l, &lane_step(l)->at, &at))
-		lane_fail(l, ERR_INVALID, "there is no place to apply until");
+		lane_fail(l, ERR_INVALID,
+		    "the position for START REPLICA UNTIL is unknown");
 	else if (!both_stopped(in))
-		lane_fail(l, ERR_INVALID, "its replication threads run");
+		lane_fail(l, ERR_INVALID, "replication is still running");
 	else if (coord_eq(&in->exec_coord, &at))
 		lane_nothing(l);
 	else if (coord_comparable(&in->exec_coord, &at) &&
 	    coord_cmp(&in->exec_coord, &at) > 0)
-		lane_fail(l, ERR_INVALID, "it executed until %.200s, beyond"
-		    " %.200s", coord_text(&in->exec_coord, is),
+		lane_fail(l, ERR_INVALID, "the SQL thread is at %.200s, past "
+		    "%.200s", coord_text(&in->exec_coord, is),
 		    coord_text(&at, text));
 	else
 		start_until(l, &at);

@@ -108,14 +108,14 @@ undo_leave(struct lane *l, unsigned track, unsigned server, const char *why)
 	const struct instance *in = run_in(r, server);
 	const char *name = run_name(r, server), *text;
 
-	text = arena_printf(&r->arena, "%s replicated from %s:%u when it was"
-	    " last seen (receiver %s, applier %s): %s", name,
+	text = arena_printf(&r->arena, "%s was last seen replicating from %s:%u "
+	    "(I/O thread %s, SQL thread %s): %s", name,
 	    in->source_host_raw, (unsigned)in->source_key.port,
 	    thread[in->io_state + 1], thread[in->sql_state + 1], why);
 	if (in->source_host_raw[0] == '\0')
 		text = arena_printf(&r->arena, "%s: %s", name, why);
 	run_server(r, server)->trouble = text;
-	run_say(r, "left: %s", text);
+	run_say(r, "Not rolled back: %s", text);
 	mark(l, track, text);
 }
 
@@ -129,13 +129,13 @@ undo_stays(struct lane *l, const char *why)
 	struct run *r = l->run;
 	const struct before *b = l->undoing;
 	char now[KEY_TEXT_MAX], was[KEY_TEXT_MAX];
-	const char *text = arena_printf(&r->arena, "%s replicates from %s now, "
-	    "and no more from %s: %s", run_name(r, l->server),
+	const char *text = arena_printf(&r->arena,
+	    "%s now replicates from %s instead of %s: %s", run_name(r, l->server),
 	    key_text(b->put.key, now), key_text(b->was.key, was), why);
 
 	run_server(r, l->server)->adrift = b;
 	run_server(r, l->server)->stays = true;
-	run_say(r, "left: %s", text);
+	run_say(r, "Not rolled back: %s", text);
 	mark(l, b->track, text);
 	undo_next(l);
 }
@@ -270,8 +270,8 @@ seen_before(struct lane *l)
 {
 	if (channel_is(in_of(l), &l->undoing->was))
 		return SEEN_YES;
-	err_set(&l->trouble, ERR_SERVER, "it took its old source back, and"
-	    " names another");
+	err_set(&l->trouble, ERR_SERVER,
+	    "the source is not the previous one after CHANGE REPLICATION SOURCE");
 	return SEEN_NO;
 }
 
@@ -350,8 +350,8 @@ static void
 undo_channel_stopped(struct lane *l)
 {
 	if (applied_since(l))
-		stay_or_fail(l, "it has applied transactions there, and cannot"
-		    " go back without GTID");
+		stay_or_fail(l, "it has applied transactions from the new "
+		    "source, and cannot be moved back without GTID");
 	else
 		send_channel(l);
 }
@@ -417,8 +417,8 @@ why_not_back(struct lane *l)
 	size_t i = 0;
 
 	if (is_needed_there(l))
-		return "it has acknowledged transactions there, and its old source "
-		       "cannot be reached";
+		return "it has acknowledged transactions of the new source, and "
+		    "the previous source is unreachable";
 	while (i < r->servers && !key_eq(r->plan->server[i].key, b->was.key))
 		i++;
 	if (b->was.by == BY_FILE || i == r->servers || !r->server[i].read ||
@@ -443,7 +443,8 @@ undo_channel(struct lane *l)
 		if (has_earlier_source(l))
 			lane_undone(l);
 		else
-			stay_or_fail(l, "its old source may follow it by now");
+			stay_or_fail(l, "the previous source may now replicate "
+			    "from it");
 		return;
 	}
 	why = may_stay(l) ? why_not_back(l) : NULL;
@@ -456,7 +457,7 @@ undo_channel(struct lane *l)
 	    in->source_host_raw[0] != '\0' &&
 	    strcmp(in->source_host_raw, b->put.key.host) != 0 &&
 	    strcmp(in->source_host_raw, b->was.key.host) != 0) {
-		undo_failed(l, "somebody else changed its source meanwhile");
+		undo_failed(l, "another client changed its source in the meantime");
 		return;
 	}
 	threads_set(l, false, false, true, undo_channel_stopped);
@@ -584,7 +585,7 @@ undo_gone(struct lane *l)
 	const char *text = arena_printf(&r->arena, "%s: %s",
 	    run_name(r, l->server), l->undoing->text);
 
-	run_say(r, "left: %s", text);
+	run_say(r, "Not rolled back: %s", text);
 	mark(l, l->undoing->track, text);
 	undo_next(l);
 }
@@ -652,8 +653,8 @@ on_word(struct lane *l)
 	else if (has_last_word(l))
 		send_word(l, s->found_io, s->found_sql);
 	else
-		undo_failed(l, "it may work yet on what it was told last, and"
-		    " did not answer");
+		undo_failed(l, "the last statement did not return and may still "
+		    "be running");
 }
 
 /*
@@ -701,7 +702,7 @@ on_looked_first(struct lane *l)
 	} else if (is_given_up(l)) {
 		l->undo_waited = waited(l);
 		undo_failed(l, arena_printf(&l->run->arena,
-		    "it cannot be looked at: %s", l->reply->error != NULL ?
+		    "cannot read the server status: %s", l->reply->error != NULL ?
 		    l->reply->error : err_name(l->reply->code)));
 	} else
 		lane_pause(l, DUR_MS(500), look_first);

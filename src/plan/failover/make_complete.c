@@ -38,16 +38,15 @@ fetch(struct making *m, const struct member *t, const struct member *giver)
 	const char *name = make_name(m, giver->in->key);
 	struct step change = { .verb = DO_CHANGE_SOURCE, .server = st,
 		.to = sg, .needs = MUST(STOPPED) | MUST(MAY_REPLICATE),
-		.why = plan_text(m->p, "%s has more", name) };
+		.why = plan_text(m->p, "%s has received more transactions", name) };
 
-	drain(m, giver, "it has received most: others get it from its log");
+	drain(m, giver, "this replica has received the most, and will pass it on");
 	make_step(m, (struct step){ .verb = DO_STOP, .server = st,
-		.to = PLAN_NOBODY, .why = "so that its source can be "
-		    "changed" });
+		.to = PLAN_NOBODY, .why = "required to change the source" });
 	if (!gtid) {
 		make_step(m, (struct step){ .verb = DO_MATCH, .server = st,
 			.to = sg, .needs = MUST(STOPPED),
-			.why = "markers tell where it goes on" });
+			.why = "find the position from the Pseudo-GTID entries" });
 		change.gtid = GTID_DENY;
 		change.at = (struct plan_at){ .kind = AT_MATCHED_OF,
 			.server = st };
@@ -55,13 +54,13 @@ fetch(struct making *m, const struct member *t, const struct member *giver)
 	make_step(m, change);
 	make_step(m, (struct step){ .verb = DO_START, .server = st,
 		.to = PLAN_NOBODY, .limit = MAKE_ATTACH,
-		.why = "it gets what it lacks" });
+		.why = "fetch the missing transactions" });
 	make_step(m, (struct step){ .verb = DO_WAIT_FOR, .server = st,
 		.to = PLAN_NOBODY, .at = { .kind = AT_OWN_OF, .server = sg },
 		.limit = make_patience(m, t),
-		.why = plan_text(m->p, "until it has all that %s has", name) });
+		.why = plan_text(m->p, "catch up with %s", name) });
 	make_step(m, (struct step){ .verb = DO_STOP, .server = st,
-		.to = PLAN_NOBODY, .why = "it follows nobody any more" });
+		.to = PLAN_NOBODY, .why = "a primary has no source" });
 }
 
 /* They know ways to the old primary that we do not. */
@@ -77,12 +76,12 @@ run_programs(struct making *m, const struct member *old, const struct member *t)
 			.server = st, .to = so, .text = "FenceProcesses",
 			.number = policy->fence_must,
 			.limit = policy->fence_hooks,
-			.why = "nobody may write to it any more" });
+			.why = "isolate the failed primary from its clients" });
 	if (policy->salvage_hooks.us > 0)
 		make_step(m, (struct step){ .verb = DO_RUN_HOOK,
 			.server = st, .to = so, .text = "SalvageProcesses",
 			.limit = policy->salvage_hooks,
-			.why = "its last transactions may still be had" });
+			.why = "fetch the last transactions of the failed primary" });
 }
 
 /*
@@ -104,7 +103,7 @@ fence_others(struct making *m, const struct succession *s,
 		make_step(m, (struct step){ .verb = DO_READ_ONLY,
 			.server = make_server(m, r), .to = PLAN_NOBODY,
 			.number = 1, .limit = MAKE_HASTE,
-			.why = "it follows nobody: there would be two" });
+			.why = "this server has no source; prevent split brain" });
 	}
 }
 
@@ -112,11 +111,12 @@ static void
 complete(struct making *m, const struct succession *s, const struct heirs *h)
 {
 	if (h->giver == NULL && instance_is_replica(h->chosen->in))
-		drain(m, h->chosen, "what was received is not lost");
+		drain(m, h->chosen, "apply the relay log");
 	else if (h->giver == NULL)
 		make_step(m, (struct step){ .verb = DO_READ,
 			.server = make_server(m, h->chosen), .to = PLAN_NOBODY,
-			.why = "it has all there is, and follows nobody" });
+			.why = "check that it has all transactions and is not "
+			    "replicating" });
 	else if (s->relay != NULL)
 		make_from_relay(m, h->chosen, s->relay);
 	else

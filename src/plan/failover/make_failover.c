@@ -80,18 +80,19 @@ check_old(const struct failover *f)
 	const struct member *above = find_above(f);
 
 	if (f->co == NULL && f->old->in->is_co_primary)
-		return err_set(m->err, ERR_INVALID, "%s is a co-primary: the "
-		    "other one takes its place (failover-co-primary)", name);
+		return err_set(m->err, ERR_INVALID, "%s is a co-primary and must "
+		    "be recovered as one (failover-co-primary)", name);
 	if (f->co == NULL && above != NULL)
-		return err_set(m->err, ERR_INVALID, "%s is no primary: it "
-		    "replicates from %s", name,
+		return err_set(m->err, ERR_INVALID,
+		    "%s is not a primary: it replicates from %s", name,
 		    make_name(m, above->in->key));
 	if (!m->r->force && is_left_behind(f))
-		return err_set(m->err, ERR_INVALID, "%s is no primary: it was lost "
-		    "in a recovery, and there would be two", name);
+		return err_set(m->err, ERR_INVALID, "%s is not a primary: it was "
+		    "lost in an earlier recovery. A failover would cause split "
+		    "brain", name);
 	if (!m->r->force && world_is_fresh(m->w, f->old))
-		return err_set(m->err, ERR_INVALID, "%s is not dead: it "
-		    "answers", name);
+		return err_set(m->err, ERR_INVALID,
+		    "%s has not failed: it is reachable", name);
 	return ERR_NONE;
 }
 
@@ -103,8 +104,8 @@ check_silent(const struct failover *f)
 
 	if (!world_is_fresh(m->w, f->old) || f->old->in->read_only)
 		return ERR_NONE;
-	return err_set(m->err, ERR_INVALID, "%s answers, and is writeable: "
-	    "there would be two", make_name(m, f->old->in->key));
+	return err_set(m->err, ERR_INVALID, "%s is reachable and writable. A "
+	    "failover would cause split brain", make_name(m, f->old->in->key));
 }
 
 static void
@@ -117,14 +118,13 @@ fence(struct failover *f, unsigned so)
 	if (m->r->force)
 		make_step(m, (struct step){ .verb = DO_FENCE, .server = so,
 			.to = PLAN_NOBODY, .number = 1, .limit = MAKE_HASTE, .spare = true,
-			.why = "if it lives, nobody may write to it any "
-			       "more" });
+			.why = "in case it is still running" });
 	else
 		make_step(m, (struct step){ .verb = DO_READ, .server = so,
 			.to = PLAN_NOBODY, .limit =
 			    world_hangs(m->w, f->old) ? HANGS_LIMIT : FENCE_LIMIT,
 			.needs = MUST(UNREACHABLE), .spare = true,
-			.why = "if it lives, nothing is done" });
+			.why = "abort if it is running" });
 }
 
 static void
@@ -141,8 +141,8 @@ stop_receiver(struct failover *f, const struct member *r, unsigned so)
 		/* After a rollback it would acknowledge to a former primary. */
 		.stays = direct && promise_heir(f) != NULL && promise_given(f) &&
 		    r->in->semi_sync_replica_enabled,
-		.why = "what it has received stays as it is, and it "
-		       "acknowledges nothing any more" });
+		.why = "stop receiving and acknowledging transactions of the "
+		    "failed primary" });
 }
 
 static enum err_code
@@ -159,7 +159,7 @@ stop_all(struct failover *f)
 		if (is_fed(f, r))
 			continue;
 		if (!world_is_fresh(m->w, r)) {
-			plan_lose(m->p, r->in->key, "it cannot be reached%s%s",
+			plan_lose(m->p, r->in->key, "unreachable%s%s",
 			    r->health.error[0] != '\0' ? ": " : "",
 			    r->health.error);
 			continue;
@@ -172,8 +172,8 @@ stop_all(struct failover *f)
 	m->p->leaves_source = true;
 	m->p->stage = 1;
 	if (n == 0)
-		return err_set(m->err, ERR_NOT_FOUND, "%s has no replica that "
-		    "can be reached", make_name(m, f->old->in->key));
+		return err_set(m->err, ERR_NOT_FOUND,
+		    "%s has no reachable replica", make_name(m, f->old->in->key));
 	return ERR_NONE;
 }
 
@@ -198,10 +198,10 @@ why_barred(const struct failover *f, const struct member *r)
 	if (lost != NULL)
 		return lost;
 	if (!world_is_fresh(m->w, r))
-		return "it cannot be reached";
+		return "unreachable";
 	if (r->in->io_state != THREAD_STOPPED &&
 	    r->in->io_state != THREAD_NONE && !is_fed(f, r))
-		return "its receiver was not stopped";
+		return "the I/O thread could not be stopped";
 	return NULL;
 }
 
@@ -255,7 +255,7 @@ gather_gone(const struct failover *f, struct succession *s,
 			continue;
 		who[s->n] = before[s->n] = r;
 		barred[s->n++] = risen ? NULL : plan_text(m->p,
-		    "it replicates from %s", make_name(m, r->in->source_key));
+		    "replicates from %s", make_name(m, r->in->source_key));
 	}
 }
 
@@ -345,8 +345,8 @@ must_leave_relays(struct failover *f, struct succession *s, struct heirs *h)
 	if (m->p->way != MAKE_RELAYED || can_relay(f, s, h) ||
 	    (s->relay != NULL && !key_is_none(s->wanted) && !s->force))
 		return false;
-	plan_warn(m->p, "binlog servers cannot go on with the log of any "
-	    "successor: their replicas leave them");
+	plan_warn(m->p, "the binlog servers cannot continue with the binary log "
+	    "of any candidate, so their replicas are repointed to the new primary");
 	m->p->way = 0;
 	s->relay = NULL;
 	return stop_loose(f) > 0;
@@ -381,16 +381,17 @@ choose_heir(const struct failover *f, struct succession *s, struct heirs *h)
 		return successor_choose(h, s, &m->p->arena, m->err);
 	s->wanted = x->in->key;
 	if (successor_choose(h, s, &m->p->arena, m->err) == ERR_NONE) {
-		h->why = "an earlier attempt had chosen it";
+		h->why = "chosen by an earlier attempt";
 		return ERR_NONE;
 	}
 	err_clear(m->err);
 	if (promise_given(f) && (!world_is_fresh(m->w, x) ||
 		failover_was_promoted(f, x->in->key) ||
 		failover_lost_why(m->p, x->in->key) != NULL))
-		return err_set(m->err, ERR_INVALID, "%s may have taken the "
-		    "place of %s already, cannot take it now, and may have "
-		    "acknowledged what nobody else has "
+		return err_set(m->err, ERR_INVALID, "%s may already have "
+		    "replaced %s and may have acknowledged transactions that no "
+		    "other server has, but cannot be promoted now. Bring it "
+		    "back, or accept the loss with force-master-failover "
 		    "(FailoverMayLoseAcknowledged)", make_name(m, x->in->key),
 		    make_name(m, f->old->in->key));
 	s->wanted = KEY_NONE;
@@ -457,12 +458,13 @@ choose(struct failover *f)
 	if (code != ERR_NONE)
 		return code;
 	m->p->chosen = key_dup(h.chosen->in->key, &m->p->arena);
-	m->p->method = plan_text(m->p, "%s takes its place: %s",
+	m->p->method = plan_text(m->p, "promote %s: %s",
 	    make_name(m, h.chosen->in->key), f->co != NULL &&
-		h.chosen == f->co->m ? "it is the other co-primary" : h.why);
+		h.chosen == f->co->m ? "the other co-primary" : h.why);
 	if (h.errant[0] != '\0' && !h.reigns)
-		plan_warn(m->p, "%s has errant transactions, which go to all who "
-		    "follow it: %.300s", make_name(m, h.chosen->in->key),
+		plan_warn(m->p, "%s has errant transactions, which will "
+		    "replicate to all its replicas: %.300s",
+		    make_name(m, h.chosen->in->key),
 		    h.errant);
 	make_complete(m, &s, &h);
 	m->p->stage = 2;
@@ -477,7 +479,7 @@ find_chosen(const struct failover *f, const struct member **t)
 	*t = world_find(f->m->w, f->m->p->chosen);
 	if (*t != NULL)
 		return ERR_NONE;
-	return err_set(f->m->err, ERR_NOT_FOUND, "%s is not known any more",
+	return err_set(f->m->err, ERR_NOT_FOUND, "%s is no longer in the inventory",
 	    make_name(f->m, f->m->p->chosen));
 }
 
@@ -513,8 +515,8 @@ lose_ahead(const struct failover *f, const struct member *t)
 		    make_ahead(m, r, t, f->old);
 
 		if (has != NULL)
-			plan_lose(m->p, r->in->key, "it has received "
-			    "transactions that %s lacks: it has %.300s",
+			plan_lose(m->p, r->in->key,
+			    "has received transactions that %s lacks: %.300s",
 			    make_name(m, t->in->key), has);
 	}
 }
@@ -573,8 +575,8 @@ check_turned(const struct failover *f, const struct member *t)
 	struct making *m = f->m;
 
 	if (make_can_connect(t))
-		return err_set(m->err, ERR_BUSY, "%s could not be cut off from "
-		    "%s", make_name(m, t->in->key), make_name(m,
+		return err_set(m->err, ERR_BUSY, "%s could not be disconnected "
+		    "from %s", make_name(m, t->in->key), make_name(m,
 			f->old->in->key));
 	for (size_t i = 0; i < f->list.n; i++) {
 		const struct member *r = f->list.at[i];
@@ -586,16 +588,17 @@ check_turned(const struct failover *f, const struct member *t)
 			away += was_connected(f, r) && !promise_said_all(f, r);
 		else if (r->in->io_state == THREAD_RUNNING ||
 		    make_ahead(m, r, t, f->old) != NULL)
-			return err_set(m->err, ERR_BUSY, "%s went on replicating "
-			    "from %s meanwhile, and may have acknowledged what "
-			    "%s does not have", make_name(m, r->in->key),
+			return err_set(m->err, ERR_BUSY, "%s kept replicating "
+			    "from %s during the failover, and may have "
+			    "acknowledged transactions that %s lacks",
+			    make_name(m, r->in->key),
 			    make_name(m, f->old->in->key),
 			    make_name(m, t->in->key));
 	}
 	if (away < (wanted > 0 ? wanted : 1))
 		return ERR_NONE;
-	return err_set(m->err, ERR_BUSY, "%llu replicas of %s cannot be asked "
-	    "any more, and may have acknowledged what %s does not have",
+	return err_set(m->err, ERR_BUSY, "%llu replicas of %s became "
+	    "unreachable, and may have acknowledged transactions that %s lacks",
 	    (unsigned long long)away, make_name(m, f->old->in->key),
 	    make_name(m, t->in->key));
 }
@@ -677,7 +680,7 @@ make_replace(struct making *m, const struct make_other *co)
 		return code;
 	switch (m->stage) {
 	case 0:
-		m->p->title = plan_text(m->p, "replace the dead %s %s",
+		m->p->title = plan_text(m->p, "fail over the %s %s",
 		    co != NULL ? "co-primary" : "primary",
 		    make_name(m, m->r->server));
 		code = check_old(&f);

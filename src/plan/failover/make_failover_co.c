@@ -24,7 +24,7 @@ find_other(struct making *m, const struct member **other)
 	    world_find(m->w, old->in->source_key) : NULL;
 	if (*other != NULL && (m->stage > 0 || make_is_source(old, *other)))
 		return ERR_NONE;
-	return err_set(m->err, ERR_INVALID, "%s is no co-primary",
+	return err_set(m->err, ERR_INVALID, "%s is not a co-primary",
 	    make_name(m, m->r->server));
 }
 
@@ -34,15 +34,15 @@ check(struct making *m, const struct make_other *co)
 	const char *name = make_name(m, co->m->in->key);
 
 	if (!world_is_fresh(m->w, co->m) && co->only && !m->r->force)
-		return err_set(m->err, ERR_UNREACHABLE, "%s, the other "
-		    "co-primary, cannot be reached, and nobody else may take the "
-		    "place: %s", name, !co->m->in->read_only ?
-		    "it was written to" :
+		return err_set(m->err, ERR_UNREACHABLE, "the other co-primary %s "
+		    "is unreachable, and no other server may be promoted: %s",
+		    name, !co->m->in->read_only ?
+		    "it was writable" :
 		    "CoMasterRecoveryMustPromoteOtherCoMaster");
 	if (co->only && !key_is_none(m->r->target) &&
 	    !key_eq(m->r->target, co->m->in->key))
-		return err_set(m->err, ERR_INVALID, "%s cannot take the place: "
-		    "only %s, the other co-primary, may",
+		return err_set(m->err, ERR_INVALID,
+		    "%s cannot be promoted: only the other co-primary %s can",
 		    make_name(m, m->r->target), name);
 	return ERR_NONE;
 }

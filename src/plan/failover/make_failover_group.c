@@ -72,15 +72,16 @@ make_failover_group(struct making *m)
 
 	if (code != ERR_NONE)
 		return code;
-	m->p->title = plan_text(m->p, "replace the group member %s",
+	m->p->title = plan_text(m->p, "recover the replicas of the Group "
+	    "Replication member %s",
 	    make_name(m, m->r->server));
 	if (dead->in->group_name[0] == '\0')
-		return err_set(m->err, ERR_INVALID, "%s is in no replication "
-		    "group", make_name(m, m->r->server));
+		return err_set(m->err, ERR_INVALID, "%s is not a Group "
+		    "Replication member", make_name(m, m->r->server));
 	at = find_members(m, dead, &n);
 	if (n == 0 && m->stage == 0)
 		return err_set(m->err, ERR_NOT_FOUND, "no other member of the "
-		    "group %s is online and fit to take replicas",
+		    "group %s is online and suitable as a source",
 		    dead->in->group_name);
 	if (m->stage == 0)
 		make_gone(m, dead);

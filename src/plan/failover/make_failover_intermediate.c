@@ -139,8 +139,8 @@ one_rises(struct failover *f, const struct member *r)
 		return false;
 	f->m->p->chosen = key_dup(r->in->key, &f->m->p->arena);
 	f->m->p->way = WAY_ONE_RISES;
-	f->m->p->method = plan_text(f->m->p, "%s, one of its replicas, takes "
-	    "its place", make_name(f->m, r->in->key));
+	f->m->p->method = plan_text(f->m->p,
+	    "its replica %s replaces it", make_name(f->m, r->in->key));
 	f->m->p->stage = f->m->stage + 1;
 	return true;
 }
@@ -173,11 +173,12 @@ find(struct failover *f)
 
 	if (code != ERR_NONE)
 		return code;
-	m->p->title = plan_text(m->p, "replace the intermediate source %s",
+	m->p->title = plan_text(m->p, "recover the replicas of the intermediate "
+	    "source %s",
 	    make_name(m, m->r->server));
 	if (!instance_is_replica(f->dead->in))
-		return err_set(m->err, ERR_INVALID, "%s replicates from nobody:"
-		    " it is no intermediate source",
+		return err_set(m->err, ERR_INVALID,
+		    "%s is not an intermediate source: it has no source",
 		    make_name(m, m->r->server));
 	quiet.err = NULL;
 	if (make_source_of(&quiet, f->dead, &f->above) != ERR_NONE ||
@@ -201,8 +202,8 @@ go_to_target(struct failover *f)
 		return make_orphans(m, f->dead, &to, 1);
 	if (m->stage == 0 && one_rises(f, to))
 		return ERR_NONE;
-	return err_set(m->err, ERR_INVALID, "%s cannot take the place of %s: "
-	    "there is no source that it can follow", make_name(m, to->in->key),
+	return err_set(m->err, ERR_INVALID, "%s cannot replace %s: it cannot "
+	    "replicate from any available source", make_name(m, to->in->key),
 	    make_name(m, f->dead->in->key));
 }
 

@@ -23,9 +23,9 @@ take_record(struct making *m, const struct member *old,
     const struct control_cluster_tenure *r, struct coord *own)
 {
 	if (!tenure_can_verify(r, old))
-		return NO(m, "%s has restarted since it handed over, and without "
-		    "GTID nothing tells whether anybody wrote there: build it, "
-		    "and those below it, anew", make_name(m, old->in->key));
+		return NO(m, "%s has restarted since the switchover, and without "
+		    "GTID writes on it cannot be ruled out. Reprovision it and "
+		    "its replicas", make_name(m, old->in->key));
 	return coord_parse(own, r->position, &m->p->arena, m->err);
 }
 
@@ -39,7 +39,8 @@ find_record(struct making *m, const struct member *old, struct coord *own)
 	    key_eq(t->predecessor, m->r->server) &&
 	    key_eq(t->primary, m->r->target))
 		return take_record(m, old, t, own);
-	return NO(m, "%s did not take over from %s", make_name(m, m->r->target),
+	return NO(m, "there was no switchover to %s from %s",
+	    make_name(m, m->r->target),
 	    make_name(m, m->r->server));
 }
 
@@ -69,11 +70,11 @@ make_no_second(struct making *m, const struct member *old,
 		if (b == heir || b->in->read_only || make_is_bls(b))
 			continue;
 		if (!is_mere_replica(m, b, old, heir))
-			return NO(m, "%s may be writeable, and clients may take "
-			    "it for the primary: orchestrator-client -c "
-			    "set-read-only -i %s", name, name);
+			return NO(m, "%s may be writable and receive writes from "
+			    "clients. Run orchestrator-client -c set-read-only "
+			    "-i %s", name, name);
 		if (m->stage == 0)
-			plan_warn(m->p, "%s is a replica, and writeable", name);
+			plan_warn(m->p, "the replica %s is writable", name);
 	}
 	return ERR_NONE;
 }
@@ -85,7 +86,7 @@ check_servers(struct making *m, const struct member *old,
 	const char *name = make_name(m, old->in->key);
 
 	if (!old->in->read_only)
-		return NO(m, "%s is written to", name);
+		return NO(m, "%s is writable", name);
 	if (instance_is_replica(old->in) && !make_is_source(heir, old))
 		return NO(m, "%s replicates from %s", name,
 		    make_name(m, old->in->source_key));
@@ -108,12 +109,12 @@ look(struct making *m, const struct member *old, const struct member *heir)
 	for (size_t i = 0; i < m->w->n; i++)
 		if (world_is_fresh(m->w, m->w->at[i]))
 			make_look_at(m, m->w->at[i],
-			    "nobody else may be writeable");
+			    "no other server may be writable");
 	make_bulk(m, MAKE_BULK_MAX);
 	if (may_compare(old->in, heir->in))
 		make_step(m, (struct step){ .verb = DO_COMPARE, .server = so,
 			.to = st, .needs = MUST(READ_ONLY),
-			.why = "who is below it has that as well" });
+			.why = "its replicas would have the same transactions" });
 	m->p->stage = 1;
 }
 
@@ -126,7 +127,7 @@ make_finish_takeover(struct making *m)
 
 	if (m->stage > 1)
 		return make_takeover_seen(m);
-	m->p->title = plan_text(m->p, "finish the takeover from %s by %s",
+	m->p->title = plan_text(m->p, "finish the switchover from %s to %s",
 	    make_name(m, m->r->server), make_name(m, m->r->target));
 	code = make_fresh(m, m->r->server, &old);
 	if (code == ERR_NONE)

@@ -49,8 +49,8 @@ is_ahead(const struct following *f)
 	    make_ahead(f->m, f->r, f->t, f->spot->old);
 
 	if (has != NULL)
-		err_set(f->m->err, ERR_INVALID, "it has received transactions "
-		    "that %s lacks: it has %.300s", make_name(f->m,
+		err_set(f->m->err, ERR_INVALID, "has received transactions that "
+		    "%s lacks: %.300s", make_name(f->m,
 			f->t->in->key), has);
 	return has != NULL;
 }
@@ -66,7 +66,7 @@ by_gtid(struct following *f)
 		return false;
 	f->change.gtid = GTID_NEUTRAL;
 	f->change.needs |= MUST(GTID_AVAILABLE);
-	f->change.why = "GTID tells what it lacks";
+	f->change.why = "GTID auto-positioning";
 	return true;
 }
 
@@ -96,7 +96,8 @@ by_spot(struct following *f)
 	f->change.gtid = GTID_DENY;
 	f->change.at = (struct plan_at){ .kind = AT_GIVEN,
 		.coord = f->spot->own };
-	f->change.why = "both had executed the same there";
+	f->change.why = "both servers had executed the same transactions at this "
+	    "position";
 	return true;
 }
 
@@ -114,7 +115,8 @@ by_equal(struct following *f)
 		return false;
 	f->change.gtid = GTID_DENY;
 	f->change.at = (struct plan_at){ .kind = AT_GIVEN, .coord = own };
-	f->change.why = "an earlier move showed that both places are the same";
+	f->change.why = "an earlier operation recorded these positions as "
+	    "equivalent";
 	return true;
 }
 
@@ -128,7 +130,7 @@ by_markers(struct following *f)
 	f->change.gtid = GTID_DENY;
 	f->change.at = (struct plan_at){ .kind = AT_MATCHED_OF,
 		.server = f->change.server };
-	f->change.why = "it goes on after what it executed last";
+	f->change.why = "continue after the last executed event";
 	return true;
 }
 
@@ -172,14 +174,14 @@ by_next_file(struct following *f)
 		f->change.to = make_held(m, relay);
 		f->change.at = (struct plan_at){ .kind = AT_EXECUTED_OF,
 			.server = f->change.server };
-		f->change.why = plan_text(m->p, "%s has what it lacks, at the "
-		    "same places", make_name(m, relay->in->key));
+		f->change.why = plan_text(m->p, "%s has the missing events at "
+		    "the same positions", make_name(m, relay->in->key));
 		return;
 	}
 	if (stand == MAKE_NEARLY)
 		f->until = &relay->in->self_coord;
 	f->change.at = (struct plan_at){ .kind = AT_GIVEN, .coord = next };
-	f->change.why = "the successor's log begins there";
+	f->change.why = "the binary log of the new primary begins here";
 }
 
 static enum err_code
@@ -191,25 +193,25 @@ refuse(const struct following *f)
 	if (f->m->err->code != ERR_NONE)
 		return f->m->err->code;
 	if (was_promoted(f))
-		return err_set(f->m->err, ERR_UNSUPPORTED, "it was promoted "
-		    "earlier and may have accepted writes; without GTID it cannot "
-		    "be compared with %s. Reprovision it",
+		return err_set(f->m->err, ERR_UNSUPPORTED,
+		    "was promoted earlier and may have accepted writes; without "
+		    "GTID it cannot be compared with %s. Reprovision it",
 		    make_name(f->m, f->t->in->key));
 	if (f->r->in->sql_delay > 0)
-		return err_set(f->m->err, ERR_UNSUPPORTED, "it is delayed by "
-		    "%llu s on purpose, and without GTID it can only follow %s "
-		    "when it has applied all",
+		return err_set(f->m->err, ERR_UNSUPPORTED,
+		    "has SOURCE_DELAY=%llu, and without GTID it can replicate "
+		    "from %s only after applying its relay log",
 		    (unsigned long long)f->r->in->sql_delay,
 		    make_name(f->m, f->t->in->key));
 	if (!coord_is_none(at) && coord_comparable(at, &f->spot->in_old) &&
 	    coord_cmp(at, &f->spot->in_old) > 0)
-		return err_set(f->m->err, ERR_INVALID, "it is ahead of %s: it "
-		    "executed up to %.150s, the other to %.150s",
+		return err_set(f->m->err, ERR_INVALID,
+		    "is ahead of %s: executed up to %.150s, compared with %.150s",
 		    make_name(f->m, f->t->in->key), coord_text(at, is),
 		    coord_text(&f->spot->in_old, was));
-	return err_set(f->m->err, ERR_UNSUPPORTED, "it has no GTID in common "
-	    "with %s, and neither Pseudo-GTID nor a known place tells where it "
-	    "would go on", make_name(f->m, f->t->in->key));
+	return err_set(f->m->err, ERR_UNSUPPORTED, "cannot be repointed to %s: "
+	    "no common GTID, Pseudo-GTID or known binlog position",
+	    make_name(f->m, f->t->in->key));
 }
 
 /* Who was found stopped stays so. */
@@ -225,8 +227,7 @@ make_go_on(struct making *m, const struct member *r)
 	else
 		make_step(m, (struct step){ .verb = DO_START, .server = sr,
 			.to = PLAN_NOBODY, .limit = MAKE_ATTACH,
-			.why = "only when it follows is it known that it "
-			       "can" });
+			.why = "check that it connects to the new source" });
 }
 
 static void
@@ -235,8 +236,7 @@ append(struct following *f)
 	struct making *m = f->m;
 	unsigned sr = f->change.server, st = f->change.to;
 
-	make_stop(m, f->r, MUST(NOT_IN_GROUP), "so that its source can be "
-	    "changed");
+	make_stop(m, f->r, MUST(NOT_IN_GROUP), "required to change the source");
 	if (f->until != NULL)
 		make_step(m, (struct step){ .verb = DO_START_UNTIL,
 			.server = sr, .to = PLAN_NOBODY,
@@ -244,12 +244,11 @@ append(struct following *f)
 			/* The old source may live, and count on it. */
 			.number = m->p->leaves_source,
 			.needs = MUST(STOPPED), .limit = make_patience(m, f->r),
-			.why = "it is to stand where the successor stood" });
+			.why = "reach the position of the new primary" });
 	if (f->match)
 		make_step(m, (struct step){ .verb = DO_MATCH, .server = sr,
 			.to = st, .needs = MUST(STOPPED),
-			.why = "markers tell where in the log of the successor "
-			       "it stands" });
+			.why = "find its position on the new primary" });
 	make_step(m, f->change);
 }
 
@@ -261,8 +260,8 @@ make_turn(struct making *m, const struct member *r, const struct member *t,
 
 	err_clear(m->err);
 	if (spot->relay == NULL && make_is_bls(r))
-		return err_set(m->err, ERR_UNSUPPORTED, "it is a binlog server, "
-		    "and the log of %s does not begin where its own ends",
+		return err_set(m->err, ERR_UNSUPPORTED, "is a binlog server, and "
+		    "the binary log of %s does not continue its own",
 		    make_name(m, t->in->key));
 	/* Else who does not log what it replicates may be promoted. */
 	if (spot->relay == NULL && make_may_replicate(m, r, t) != ERR_NONE)
@@ -300,7 +299,8 @@ make_other_channels_follow(struct making *m, const struct member *old,
 			.server = make_server(m, r), .to = make_server(m, t),
 			.number = CHANGE_OTHER_CHANNEL,
 			.text = make_name(m, old->in->key), .limit = MAKE_ATTACH,
-			.why = "only its channel from the former primary changes" });
+			.why = "only the channel from the former primary is "
+			    "repointed" });
 	}
 	make_trunk(m);
 }

@@ -160,7 +160,7 @@ by_place(const struct losing *l)
 	}
 	if (coord_cmp(&had, is) <= 0)
 		return "";
-	return plan_text(l->m->p, "%.200s to %.200s in the log of %s",
+	return plan_text(l->m->p, "%.200s to %.200s in the binary log of %s",
 	    coord_text(is, from), coord_text(&had, to),
 	    make_name(l->m, l->old->in->key));
 }
@@ -178,8 +178,8 @@ doubt(struct making *m, const struct member *old)
 	    wall_sub(old->health.last_seen, m->w->started).us >= 0)
 		return;
 	m->p->loss = NULL;
-	m->p->loss_why = plan_text(m->p, "%s was not reached since orchestrator "
-	    "started", make_name(m, old->in->key));
+	m->p->loss_why = plan_text(m->p, "%s has not been reachable since "
+	    "orchestrator started", make_name(m, old->in->key));
 }
 
 bool
@@ -193,7 +193,7 @@ make_loss(struct making *m, const struct member *old,
 	l.replica = arena_alloc(&p->arena, (m->w->n + 1) * sizeof *l.replica);
 	l.n = world_replicas(m->w, old->in->key, true, l.replica);
 	if (old->health.last_seen.us == 0) {
-		p->loss_why = plan_text(p, "%s was never reached",
+		p->loss_why = plan_text(p, "orchestrator has never connected to %s",
 		    make_name(m, old->in->key));
 		return false;
 	}
@@ -206,8 +206,8 @@ make_loss(struct making *m, const struct member *old,
 	else
 		p->loss = by_place(&l);
 	if (p->loss == NULL)
-		p->loss_why = plan_text(p, "where %s stands in the log of %s "
-		    "is not known", make_name(m, successor->in->key),
+		p->loss_why = plan_text(p, "the position of %s in the binary log "
+		    "of %s is unknown", make_name(m, successor->in->key),
 		    make_name(m, old->in->key));
 	none = p->loss != NULL && p->loss[0] == '\0';
 	doubt(m, old);

@@ -31,14 +31,13 @@ is_head(struct making *m, const struct member *a)
 	const char *name = make_name(m, a->in->key);
 
 	if (a->in->is_detached_source || key_is_detached(a->in->source_key))
-		return NO(m, "%s is no primary: it was detached from its "
-		    "source", name);
+		return NO(m, "%s is not a primary: it is a detached replica", name);
 	if (instance_is_replica(a->in))
 		return NO(m, "%s replicates from %s", name,
 		    make_name(m, a->in->source_key));
 	if (instance_is_group_member(a->in))
-		return NO(m, "%s is a member of the replication group %s, "
-		    "which decides who is written to", name,
+		return NO(m, "%s is a member of the Group Replication group %s, "
+		    "which controls read_only", name,
 		    a->in->group_name);
 	if (make_is_bls(a))
 		return NO(m, "%s is a binlog server", name);
@@ -55,7 +54,7 @@ is_successor(struct making *m, const struct member *a)
 	if (key_is_none(m->r->target) || record_has_role(c, a->in->key,
 		ROLE_PRIMARY))
 		return ERR_NONE;
-	return NO(m, "%s has not taken the place of %s", name,
+	return NO(m, "%s has not replaced %s", name,
 	    make_name(m, m->r->target));
 }
 
@@ -74,7 +73,7 @@ is_held(struct making *m, const struct member *a)
 	if (d != NULL && wall_sub(d->end, m->w->now).us > 0)
 		return NO(m, "%s is in downtime: %.200s", name, d->reason);
 	if (r != NULL && r->recovery != 0)
-		return NO(m, "the primary %s is being replaced",
+		return NO(m, "a failover of the primary %s is running",
 		    make_name(m, r->primary));
 	if (record_is_left_behind(m->w->control, a->in->key))
 		return NO(m, "%s was replaced by %.200s", name,
@@ -122,12 +121,12 @@ is_alone(struct making *m, const struct member *a)
 			continue;
 		other = make_name(m, b->in->key);
 		if (!b->in->read_only && !make_is_bls(b))
-			return NO(m, "%s stays read-only: %s %s writeable",
+			return NO(m, "%s stays read-only: %s %s writable",
 			    name, other, note_is_valid(&b->health) ? "is" :
-			    "cannot be reached, and was");
+			    "is unreachable and was");
 		if (!instance_is_replica(b->in))
-			return NO(m, "%s stays read-only: %s replicates from "
-			    "nobody either", name, other);
+			return NO(m, "%s stays read-only: %s has no source "
+			    "either and may be the primary", name, other);
 	}
 	return ERR_NONE;
 }
@@ -143,7 +142,7 @@ is_followed(struct making *m, const struct member *a)
 		    world_is_fresh(m->w, m->w->at[i]) &&
 		    m->w->at[i]->in->io_running)
 			return ERR_NONE;
-	return NO(m, "%s stays read-only: nobody replicates from it",
+	return NO(m, "%s stays read-only: it has no replicas",
 	    make_name(m, a->in->key));
 }
 
@@ -155,12 +154,12 @@ look(struct making *m, const struct member *a)
 	make_step(m, (struct step){ .verb = DO_READ,
 		.server = make_held(m, a), .to = PLAN_NOBODY,
 		.needs = MUST(NO_REPLICA),
-		.why = "it may be writeable by now" });
+		.why = "check whether it is still read-only" });
 	for (size_t i = 0; i < m->w->n; i++) {
 		const struct member *b = m->w->at[i];
 
 		if (is_related(m, a, b) && note_is_valid(&b->health))
-			make_look_at(m, b, "nobody else may be writeable");
+			make_look_at(m, b, "no other server may be writable");
 	}
 	make_bulk(m, MAKE_BULK_MAX);
 	m->p->stage = 1;
@@ -208,7 +207,7 @@ make_mend_read_only(struct making *m)
 		else if (code == ERR_NONE)
 			look(m, a);
 	}
-	m->p->title = plan_text(m->p, "make the read-only primary %s writeable",
+	m->p->title = plan_text(m->p, "make the read-only primary %s writable",
 	    make_name(m, m->r->server));
 	return code;
 }
@@ -227,6 +226,6 @@ make_restore_semi_sync(struct making *m)
 	make_step(m, (struct step){ .verb = DO_WRITABLE,
 		.server = make_server(m, a), .to = PLAN_NOBODY,
 		.needs = MUST(WRITABLE),
-		.why = "it lost its semi-sync settings in a restart" });
+		.why = "its semi-sync settings were lost in a restart" });
 	return ERR_NONE;
 }

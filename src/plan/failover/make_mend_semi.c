@@ -38,13 +38,13 @@ static const char *
 unfit(const struct mending *d, const struct member *r)
 {
 	if (!world_is_fresh(d->m->w, r))
-		return "it cannot be reached";
+		return "unreachable";
 	if (!instance_is_running(r->in))
-		return "it does not replicate";
+		return "not replicating";
 	if (!r->in->semi_sync_available)
-		return "it has no semi-sync replication";
+		return "semi-sync is not available";
 	if (r->in->semi_sync_priority == 0)
-		return "its semi-sync priority is 0";
+		return "semi-sync priority is 0";
 	return NULL;
 }
 
@@ -71,11 +71,11 @@ switch_on(struct mending *d, const struct member *r)
 	make_track(d->m, r);
 	if (r->in->semi_sync_source_enabled)
 		step(d, r, (struct step){ .verb = DO_SEMI_SYNC_SOURCE,
-			.why = "it is no source that waits" });
+			.why = "a replica must not wait for acknowledgements" });
 	step(d, r, (struct step){ .verb = DO_SEMI_SYNC_REPLICA, .number = 1,
 		.why = r->in->semi_sync_replica_enabled ?
-		    "it was switched on after it had connected" :
-		    "it is to acknowledge" });
+		    "semi-sync was enabled after the I/O thread connected" :
+		    "it becomes a semi-sync replica" });
 	make_restore(d->m, make_server(d->m, r), true);
 	make_trunk(d->m);
 }
@@ -86,8 +86,8 @@ switch_off(struct mending *d, const struct member *r)
 	make_track(d->m, r);
 	step(d, r, (struct step){ .verb = DO_SEMI_SYNC_REPLICA,
 		.why = r->in->semi_sync_priority == 0 ?
-		    "its semi-sync priority is 0" :
-		    "others go before it, and they are enough" });
+		    "semi-sync priority is 0" :
+		    "enough replicas have a higher priority" });
 	make_restore(d->m, make_server(d->m, r), true);
 	make_trunk(d->m);
 }
@@ -121,7 +121,7 @@ wait_for_acks(struct mending *d, int64_t n)
 	make_step(d->m, (struct step){ .verb = DO_WAIT_ACKS,
 		.server = make_server(d->m, d->a), .to = PLAN_NOBODY,
 		.number = n, .limit = DUR_S(WAIT_ACKS_S), .last_resort = true,
-		.why = "only what the primary sees counts" });
+		.why = "verify on the primary" });
 }
 
 /*
@@ -134,8 +134,8 @@ release(struct mending *d)
 	make_step(d->m, (struct step){ .verb = DO_RELEASE_COMMITS,
 		.server = make_server(d->m, d->a), .to = PLAN_NOBODY,
 		.limit = DUR_S(WAIT_ACKS_S), .last_resort = true,
-		.why = "what waits was received before it could be "
-		       "acknowledged" });
+		.why = "the waiting commits were received before semi-sync was "
+		    "enabled" });
 }
 
 /* In the exact mode: who is one too many. */
@@ -171,7 +171,7 @@ refuse(const struct mending *d)
 			    make_name(m, d->list.at[i]->in->key), it);
 	}
 	return err_set(m->err, ERR_INVALID, "%s waits for %lld semi-sync "
-	    "replicas and has %lld, and nobody else can acknowledge%.300s",
+	    "replicas but has %lld, and no other replica is eligible%.300s",
 	    make_name(m, d->a->in->key), (long long)d->wanted,
 	    (long long)d->clients, why);
 }
@@ -194,9 +194,9 @@ decide(struct mending *d, bool exact)
 	if (on > 0 && d->clients < d->wanted)
 		release(d);
 	if (surplus > 0 && !enough)
-		plan_warn(d->m->p, "%s has more semi-sync replicas than it "
-		    "should, but fewer that may be one than it waits for: "
-		    "nobody is switched off", make_name(d->m, d->a->in->key));
+		plan_warn(d->m->p, "%s has too many semi-sync replicas, but too "
+		    "few eligible ones, so none is disabled",
+		    make_name(d->m, d->a->in->key));
 	for (size_t i = 0; surplus > 0 && enough && i < d->list.n; i++)
 		if (is_surplus(d, d->list.at[i]))
 			switch_off(d, d->list.at[i]);
@@ -213,14 +213,15 @@ look(struct mending *d)
 
 	make_step(m, (struct step){ .verb = DO_READ,
 		.server = make_held(m, d->a), .to = PLAN_NOBODY,
-		.why = "it may have what it waits for by now" });
+		.why = "check whether it still lacks semi-sync replicas" });
 	for (size_t i = 0; i < d->list.n; i++) {
 		if (!world_is_fresh(m->w, d->list.at[i]))
 			continue;
 		make_track(m, d->list.at[i]);
 		make_step(m, (struct step){ .verb = DO_READ,
 			.server = make_server(m, d->list.at[i]),
-			.to = PLAN_NOBODY, .why = "can it acknowledge?" });
+			.to = PLAN_NOBODY, .why =
+			    "check whether it is eligible for semi-sync" });
 	}
 	make_trunk(m);
 	make_bulk(m, MAKE_BULK_MAX);
@@ -241,8 +242,8 @@ check(struct mending *d)
 		    "EnforceExactSemiSyncReplicas nor "
 		    "RecoverLockedSemiSyncMaster is set");
 	if (!d->a->in->semi_sync_source_enabled)
-		return err_set(m->err, ERR_INVALID, "%s does not wait for "
-		    "semi-sync replicas", make_name(m, m->r->server));
+		return err_set(m->err, ERR_INVALID,
+		    "semi-sync is not enabled on %s", make_name(m, m->r->server));
 	return make_replicas(m, d->a, NULL, false, &d->list);
 }
 
@@ -254,10 +255,11 @@ make_mend_semi(struct making *m)
 
 	if (code != ERR_NONE)
 		return code;
-	m->p->title = plan_text(m->p, "mend the semi-sync replicas of %s",
+	m->p->title = plan_text(m->p, "repair the semi-sync replicas of %s",
 	    make_name(m, m->r->server));
 	m->p->method = m->w->policy->semi_sync_exact ?
-	    "just as many as it waits for" : "as many as are missing";
+	    "match the wait count exactly" :
+	    "enable semi-sync on the missing number of replicas";
 	if (m->stage == 0) {
 		look(&d);
 		return ERR_NONE;

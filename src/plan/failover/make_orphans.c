@@ -41,7 +41,7 @@ make_gone(struct making *m, const struct member *gone)
 	make_step(m, (struct step){ .verb = DO_READ, .server = server,
 		.to = PLAN_NOBODY, .needs = MUST(UNREACHABLE),
 		.limit = DUR_S(MAKE_GONE_S),
-		.why = "nothing is done when it is back" });
+		.why = "abort if it is reachable again" });
 }
 
 /* ---- may it go there ---- */
@@ -143,7 +143,7 @@ move(struct orphans *o, const struct member *r, const struct member *to,
 	make_step(m, (struct step){ .verb = DO_READ, .server = server,
 		.to = make_named(m, o->gone->in->key),
 		.needs = MUST(SOURCE) | (m->r->force ? 0 : MUST(CUT_OFF)),
-		.why = "who can still replicate from it is left alone" });
+		.why = "replicas that still replicate are not moved" });
 	if (way == WAY_GTID)
 		make_by_gtid(m, r, to, GTID_FORCE);
 	else if (way == WAY_MARKERS)
@@ -169,7 +169,7 @@ add_reason(struct orphans *o, const char **why, const struct member *to,
 {
 	struct making *m = o->m;
 
-	*why = plan_text(m->p, "%s%sbelow %s: %s", *why, **why != '\0' ? "; " :
+	*why = plan_text(m->p, "%s%sto %s: %s", *why, **why != '\0' ? "; " :
 	    "", make_name(m, to->in->key), text);
 }
 
@@ -190,7 +190,7 @@ place(struct orphans *o, const struct member *r)
 		if (to == r)
 			continue;
 		if (was_tried(m->p, r, to))
-			err_set(&o->err, ERR_INVALID, "it was tried");
+			err_set(&o->err, ERR_INVALID, "already tried");
 		else
 			way = way_to(o, r, to);
 		if (way != WAY_NONE) {
@@ -200,7 +200,7 @@ place(struct orphans *o, const struct member *r)
 		}
 		add_reason(o, &why, to, o->err.text);
 	}
-	return *why != '\0' ? why : "there is no place for it";
+	return *why != '\0' ? why : "no suitable source";
 }
 
 /* Who is delayed on purpose takes longest: the others need not wait. */
@@ -259,7 +259,7 @@ nobody_goes(struct orphans *o, const struct making_list *list,
 		return ERR_NONE;
 	return err_set(m->err, ERR_INVALID, "no replica of %s can be moved%s: "
 	    "%s: %.350s", make_name(m, o->gone->in->key), list->n > 1 ?
-	    ", of several" : "", make_name(m, list->at[0]->in->key), why[0]);
+	    " (first error shown)" : "", make_name(m, list->at[0]->in->key), why[0]);
 }
 
 static void

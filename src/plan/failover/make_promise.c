@@ -148,22 +148,25 @@ check_heir(const struct failover *f, const struct succession *s)
 	if (m->r->force)
 		return ERR_NONE;
 	if (now != NULL)
-		return err_set(m->err, ERR_INVALID, "%s took the place of %s, and "
-		    "can be written to: there would be two",
+		return err_set(m->err, ERR_INVALID, "%s has already replaced %s "
+		    "and is writable. A failover would cause split brain",
 		    make_name(m, now->in->key), make_name(m, f->old->in->key));
 	if (x == NULL || world_is_fresh(m->w, x))
 		return ERR_NONE;
 	k = x->in->key;
 	by = find_listener(f, x);
 	if (by != NULL)
-		return err_set(m->err, ERR_INVALID, "%s took the place of %s, "
-		    "and lives: %s hears it, and we do not", make_name(m, k),
+		return err_set(m->err, ERR_INVALID, "%s has already replaced %s "
+		    "and is running: %s is connected to it, although "
+		    "orchestrator cannot connect. Repair the network, or use "
+		    "force-master-takeover", make_name(m, k),
 		    make_name(m, f->old->in->key), make_name(m, by->in->key));
 	if (!promise_given(f) || is_waived(f, s, x))
 		return ERR_NONE;
-	return err_set(m->err, ERR_INVALID, "%s took the place of %s, cannot be "
-	    "reached, and may have acknowledged transactions that nobody else "
-	    "has (FailoverMayLoseAcknowledged)", make_name(m, k),
+	return err_set(m->err, ERR_INVALID, "%s has already replaced %s, is "
+	    "unreachable, and may have acknowledged transactions that no other "
+	    "server has. Bring it back, or accept the loss with "
+	    "force-master-failover (FailoverMayLoseAcknowledged)", make_name(m, k),
 	    make_name(m, f->old->in->key));
 }
 
@@ -222,10 +225,10 @@ check_ackers(const struct failover *f, const struct succession *s)
 		strange += k == s->n && !gone;
 		who = make_name(m, old->replicas.at[i]);
 		why = k < s->n && forgot_acknowledged(f, s, k) ?
-		    "it has restarted, which discarded its relay log" :
+		    "it restarted and discarded its relay log" :
 		    k < s->n ? s->barred[k] : gone ?
-		    "it followed nobody, or another one, when it was lost" :
-		    "nothing is known of it";
+		    "it had another source, or none, when it became unreachable" :
+		    "its state is unknown";
 	}
 	/* Who is connected may go by another name: clients are counted. */
 	others = old->semi_sync_source_clients > asked + away ?
@@ -235,12 +238,13 @@ check_ackers(const struct failover *f, const struct succession *s)
 		if (may_have_connected(f, s, i)) {
 			away++;
 			who = make_name(m, s->replica[i]->in->key);
-			why = "it may have connected since that was seen";
+			why = "it may have connected after the last health check";
 		}
 	if (away < (wanted > 0 ? wanted : 1))
 		return ERR_NONE;
-	return err_set(m->err, ERR_INVALID, "%s may have acknowledged "
-	    "transactions that nobody else has, and may go on doing so: %.300s "
+	return err_set(m->err, ERR_INVALID, "%s may have the only copy of "
+	    "acknowledged transactions, and may acknowledge more: %.200s. Bring "
+	    "it back, or accept the loss with force-master-failover "
 	    "(FailoverMayLoseAcknowledged)", who, why);
 }
 
@@ -282,9 +286,11 @@ check_past(const struct failover *f, const struct succession *s)
 		if (!is_asked(f, s, i) &&
 		    s->replica[i]->in->semi_sync_replica_enabled &&
 		    !is_had(f, s, s->replica[i]))
-			return err_set(m->err, ERR_INVALID, "%s cannot be "
-			    "asked, and has acknowledged transactions that "
-			    "nobody else has (FailoverMayLoseAcknowledged)",
+			return err_set(m->err, ERR_INVALID,
+			    "%s is unreachable and has the only copy of "
+			    "acknowledged transactions. Bring it back, or accept "
+			    "the loss with force-master-failover "
+			    "(FailoverMayLoseAcknowledged)",
 			    make_name(m, s->replica[i]->in->key));
 	return ERR_NONE;
 }
@@ -300,12 +306,13 @@ check_stuck(const struct failover *f, const struct heirs *h)
 		return ERR_NONE;
 	who = make_name(m, h->stuck->in->key);
 	if (promise_given(f))
-		return err_set(m->err, ERR_INVALID, "%s has received "
-		    "transactions that nobody else has, they may have been "
-		    "acknowledged, and they cannot be had from it: %.250s "
-		    "(FailoverMayLoseAcknowledged)", who, h->stuck_why);
-	plan_warn(m->p, "%s has received transactions that nobody else has, and "
-	    "they cannot be had from it: %s", who, h->stuck_why);
+		return err_set(m->err, ERR_INVALID, "%s has the only copy of "
+		    "transactions that may have been acknowledged, and cannot "
+		    "pass them on: %.200s. Fix that, or accept the loss with "
+		    "force-master-failover (FailoverMayLoseAcknowledged)",
+		    who, h->stuck_why);
+	plan_warn(m->p, "%s has the only copy of some transactions and cannot "
+	    "pass them on: %s", who, h->stuck_why);
 	return ERR_NONE;
 }
 
@@ -338,9 +345,10 @@ check_inherited(const struct failover *f, const struct heirs *h)
 	if (reach_has_inherited(x->in, f->old->in, wrote) ||
 	    (!promise_given(f) && !inherits_promise(f)))
 		return ERR_NONE;
-	return err_set(m->err, ERR_INVALID, "%s had received transactions that "
-	    "%s lacks, before it became the primary; they may have been "
-	    "acknowledged (FailoverMayLoseAcknowledged)",
+	return err_set(m->err, ERR_INVALID, "before its promotion, %s received "
+	    "possibly acknowledged transactions that %s lacks. Restart it, or "
+	    "accept the loss with force-master-failover "
+	    "(FailoverMayLoseAcknowledged)",
 	    make_name(m, f->old->in->key), make_name(m, x->in->key));
 }
 
@@ -371,9 +379,10 @@ check_below(const struct failover *f, const struct heirs *h)
 		    !key_eq(r->in->key, f->old->in->key) &&
 		    is_ahead_of_source(f, r) &&
 		    reach_has_more_of(r->in, x->in, f->old->in, &m->p->arena))
-			return err_set(m->err, ERR_INVALID, "%s, which replicates "
-			    "from %s now, has transactions of %s that %s lacks; "
-			    "they may have been acknowledged "
+			return err_set(m->err, ERR_INVALID,
+			    "%s, now a replica of %s, has possibly acknowledged "
+			    "transactions of %s that %s lacks. To accept the "
+			    "loss, run force-master-failover "
 			    "(FailoverMayLoseAcknowledged)",
 			    make_name(m, r->in->key),
 			    make_name(m, r->in->source_key),
@@ -398,9 +407,11 @@ promise_check_loss(const struct failover *f, const struct member *t)
 		if ((!world_is_fresh(m->w, r) ||
 			failover_lost_why(m->p, r->in->key) != NULL) &&
 		    r->in->semi_sync_replica_enabled)
-			return err_set(m->err, ERR_INVALID, "%s may have "
-			    "acknowledged what %s does not have, and cannot "
-			    "give it: %.200s (FailoverMayLoseAcknowledged)",
+			return err_set(m->err, ERR_INVALID,
+			    "%s may have acknowledged transactions that %s "
+			    "lacks, and cannot pass them on: %.200s. To accept "
+			    "the loss, run force-master-failover "
+			    "(FailoverMayLoseAcknowledged)",
 			    make_name(m, r->in->key), make_name(m, t->in->key),
 			    m->p->loss != NULL ? m->p->loss : m->p->loss_why);
 	}

@@ -102,8 +102,8 @@ acks_wanted(struct making *m, const struct instance *old,
 	if (!old->semi_sync_source_enabled && t->semi_sync_priority == 0)
 		return 0;
 	if (!t->semi_sync_available) {
-		plan_warn(m->p, "%s has no semi-sync: its commits will wait for "
-		    "nobody", make_name(m, t->key));
+		plan_warn(m->p, "semi-sync is not available on %s: its commits "
+		    "will not wait for replicas", make_name(m, t->key));
 		return 0;
 	}
 	if (old->semi_sync_source_enabled && old->semi_sync_wait_count > 0)
@@ -120,15 +120,15 @@ fit_acks(struct making *m, const struct instance *t, struct make_acks *acks)
 	if (acks->can >= acks->wanted)
 		return;
 	if (!m->w->policy->recover.fewer_acks) {
-		plan_warn(m->p, "commits on %s wait for %llu replicas, and only "
-		    "%zu can acknowledge: until there are more, each waits for "
-		    "up to %llu ms", name, (unsigned long long)acks->wanted,
+		plan_warn(m->p, "commits on %s wait for %llu semi-sync replicas, "
+		    "but only %zu are available: each commit waits up to %llu ms "
+		    "until there are more", name, (unsigned long long)acks->wanted,
 		    acks->can,
 		    (unsigned long long)t->semi_sync_source_timeout_ms);
 		return;
 	}
-	plan_warn(m->p, "only %zu replicas can acknowledge: commits on %s wait "
-	    "for no more than that, not for %llu (LowerSemiSyncWaitCount)",
+	plan_warn(m->p, "only %zu semi-sync replicas are available: the wait "
+	    "count on %s is lowered from %llu (LowerSemiSyncWaitCount)",
 	    acks->can, name, (unsigned long long)acks->wanted);
 	acks->wanted = acks->can;
 }
@@ -149,7 +149,7 @@ make_semi_sync(struct making *m, const struct member *old,
 		make_step(m, (struct step){ .verb = DO_SEMI_SYNC_COUNT,
 			.server = st, .to = PLAN_NOBODY,
 			.number = (int64_t)acks.wanted, .limit = MAKE_HASTE,
-			.why = "as many as on the old primary" });
+			.why = "same wait count as on the former primary" });
 	m->p->acks = acks.wanted;
 	return acks;
 }
@@ -161,8 +161,8 @@ make_semi_source(struct making *m, const struct member *t, bool on)
 		return;
 	make_step(m, (struct step){ .verb = DO_SEMI_SYNC_SOURCE,
 		.server = make_server(m, t), .to = PLAN_NOBODY, .number = on,
-		.limit = MAKE_HASTE, .why = on ? "its first commit is to be "
-		    "acknowledged, too" : "nobody can acknowledge" });
+		.limit = MAKE_HASTE, .why = on ? "its first commit must already "
+		    "wait for a replica" : "no semi-sync replica is available" });
 }
 
 /* ---- who follows ---- */
@@ -181,8 +181,8 @@ make_lock_out(struct making *m, const struct member *r)
 		make_step(m, (struct step){ .verb = DO_LOCK_OUT,
 			.server = make_server(m, r), .to = PLAN_NOBODY,
 			.needs = MUST(ALL_APPLIED), .limit = MAKE_HASTE,
-			.spare = true, .why = "had it restarted, it would "
-			    "acknowledge to the old primary again" });
+			.spare = true, .why = "after a restart it must not "
+			    "acknowledge commits of the former primary" });
 }
 
 /*
@@ -264,15 +264,11 @@ write_here(const struct promoting *pr)
 	m->p->no_return = (unsigned)m->p->steps;
 	make_step(m, (struct step){ .verb = DO_WRITABLE, .server = st,
 		.to = PLAN_NOBODY, .needs = MUST(STOPPED), .limit = MAKE_HASTE,
-		.why = "it is the primary now" });
+		.why = "promotion" });
 	/* It may have restarted, and begun again. */
 	make_step(m, (struct step){ .verb = DO_RESET_REPLICA, .server = st,
 		.to = PLAN_NOBODY, .limit = MAKE_HASTE, .number = 1,
-		.why = "it must never follow the old one again" });
-	if (pr->t->in->semi_sync_replica_enabled)
-		make_step(m, (struct step){ .verb = DO_SEMI_SYNC_REPLICA,
-			.server = st, .to = PLAN_NOBODY, .limit = MAKE_HASTE,
-			.why = "a primary acknowledges nothing" });
+		.why = "it must not reconnect to the former primary" });
 }
 
 /* Somebody else makes it writable: a hook, or a person. */
@@ -285,13 +281,13 @@ leave_to_others(const struct promoting *pr)
 	m->p->no_return = (unsigned)m->p->steps;
 	make_step(m, (struct step){ .verb = DO_READ, .server = st,
 		.to = PLAN_NOBODY, .needs = MUST(STOPPED), .limit = MAKE_HASTE,
-		.why = "it takes the others; it stays read-only "
-		       "(ApplyMySQLPromotionAfterMasterFailover)" });
+		.why = "it becomes the source of the other replicas, but stays "
+		    "read-only (ApplyMySQLPromotionAfterMasterFailover)" });
 	if (m->w->policy->recover.detach_promoted)
 		make_step(m, (struct step){ .verb = DO_DETACH, .server = st,
 			.to = PLAN_NOBODY,
-			.why = "it must not follow the old one again "
-			       "(MasterFailoverDetachReplicaMasterHost)" });
+			.why = "it must not reconnect to the former primary "
+			    "(MasterFailoverDetachReplicaMasterHost)" });
 	/* Any later change of source ends a detachment, but keeps the user. */
 	else if (sql_is_locked(pr->t->in))
 		make_step(m, (struct step){ .verb = DO_DETACH, .server = st,
@@ -406,8 +402,7 @@ promote(struct promoting *pr, size_t first)
 	if (soon < pr->other.n)
 		make_step(m, (struct step){ .verb = DO_READ,
 			.server = make_server(m, pr->t), .to = PLAN_NOBODY,
-			.why = "those who lag follow when "
-			    "all others do "
+			.why = "lagging replicas are repointed last "
 			    "(PostponeReplicaRecoveryOnLagMinutes)" });
 	follow(pr, soon, pr->other.n, make_follow, false);
 	make_bulk(m, m->w->policy->side_by_side);
@@ -424,12 +419,12 @@ make_promote(struct making *m, const struct member *old,
 
 	if (m->p->way == MAKE_RELAYED && pr.spot.relay == NULL)
 		return err_set(m->err, ERR_UNREACHABLE, "no binlog server of %s "
-		    "can be reached any more", make_name(m, old->in->key));
+		    "is reachable", make_name(m, old->in->key));
 	/* By file and position the last step has seen to it. */
 	if ((t->in->using_oracle_gtid || t->in->using_mariadb_gtid) &&
 	    !reach_is_applied(t->in))
-		return err_set(m->err, ERR_INVALID, "%s has not applied all "
-		    "that it received: it would be lost",
+		return err_set(m->err, ERR_INVALID,
+		    "%s has not applied its relay log, which would be lost",
 		    make_name(m, t->in->key));
 	make_loss(m, old, t);
 	list_others(&pr, others);
@@ -458,7 +453,7 @@ write_again(struct making *m, const struct member *old,
 	make_step(m, (struct step){ .verb = DO_WRITABLE,
 		.server = make_server(m, t), .to = PLAN_NOBODY,
 		.needs = MUST(STOPPED), .limit = MAKE_HASTE,
-		.why = "it is the primary, and has restarted since" });
+		.why = "the new primary has restarted since its promotion" });
 }
 
 enum err_code
@@ -471,8 +466,8 @@ make_leave_behind(struct making *m, const struct member *old,
 	if (code != ERR_NONE)
 		return code;
 	if (!world_is_fresh(m->w, t))
-		return err_set(m->err, ERR_UNREACHABLE, "%s took the place of "
-		    "%s, and cannot be reached since: %.200s",
+		return err_set(m->err, ERR_UNREACHABLE,
+		    "%s has replaced %s, but is now unreachable: %.200s",
 		    make_name(m, t->in->key), make_name(m, old->in->key),
 		    t->health.error);
 	write_again(m, old, t);
@@ -480,23 +475,22 @@ make_leave_behind(struct making *m, const struct member *old,
 	for (size_t i = 0; i < list.n; i++) {
 		const struct member *r = list.at[i];
 
-		plan_lose(m->p, r->in->key, "it still replicates from %s",
+		plan_lose(m->p, r->in->key, "still replicates from %s",
 		    make_name(m, old->in->key));
 		if (!m->w->policy->recover.detach_lost ||
 		    !world_is_fresh(m->w, r))
 			continue;
 		make_track(m, r);
 		if (make_ahead(m, r, t, old) != NULL) {
-			make_stop(m, r, 0, "what it has received may be nowhere "
-			    "else, and is kept");
+			make_stop(m, r, 0, "its relay log may have the only copy "
+			    "of transactions, and is kept");
 			continue;
 		}
-		make_stop(m, r, 0, "so that its source can be changed");
+		make_stop(m, r, 0, "required to change the source");
 		make_step(m, (struct step){ .verb = DO_DETACH,
 			.server = make_server(m, r), .to = PLAN_NOBODY,
 			.needs = MUST(STOPPED),
-			.why = "it must not follow the old primary when that "
-			       "comes back" });
+			.why = "it must not reconnect to the former primary" });
 	}
 	make_trunk(m);
 	return ERR_NONE;

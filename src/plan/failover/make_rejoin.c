@@ -58,19 +58,19 @@ fence(struct rejoin *j)
 
 	make_step(m, (struct step){ .verb = DO_FENCE, .server = so,
 		.to = PLAN_NOBODY, .stays = true, .last_resort = true,
-		.why = plan_text(m->p, "%s is the primary now",
+		.why = plan_text(m->p, "%s is the primary",
 		    make_name(m, j->now->in->key)) });
 	make_step(m, (struct step){ .verb = DO_END_CLIENTS, .server = so,
 		.to = PLAN_NOBODY, .limit = DUR_S(END_CLIENTS_S),
 		.last_resort = true,
-		.why = "who may write all the same finds the new primary" });
+		.why = "privileged clients can write despite read_only" });
 	/* Whoever waits for an acknowledgement would be told that it came. */
 	if (j->old->in->semi_sync_source_enabled)
 		make_step(m, (struct step){ .verb = DO_SEMI_SYNC_SOURCE,
 			.server = so, .to = PLAN_NOBODY, .stays = true,
 			.last_resort = true,
 			.needs = MUST(READ_ONLY),
-			.why = "nobody writes here" });
+			.why = "it no longer accepts writes" });
 }
 
 /* ---- 1: it follows ---- */
@@ -82,7 +82,7 @@ make_source_side_off(struct making *m, const struct member *r)
 		make_step(m, (struct step){ .verb = DO_SEMI_SYNC_SOURCE,
 			.server = make_server(m, r), .to = PLAN_NOBODY,
 			.stays = true, .needs = MUST(READ_ONLY),
-			.why = "its applier would wait for semi-sync replicas" });
+			.why = "its SQL thread would wait for semi-sync replicas" });
 }
 
 static bool
@@ -136,11 +136,13 @@ check_credentials(const struct rejoin *j, const struct member *pattern)
 		return ERR_NONE;
 	if (pattern == NULL)
 		return err_set(m->err, ERR_UNSUPPORTED, "%s has no replication "
-		    "user, and %s no replica that could tell one",
+		    "credentials, and %s has no replica to copy them from. Set "
+		    "ReplicationCredentialsQuery",
 		    make_name(m, j->old->in->key),
 		    make_name(m, j->now->in->key));
-	return err_set(m->err, ERR_UNSUPPORTED, "%s has no replication user, "
-	    "and %s does not tell its own: set ReplicationCredentialsQuery",
+	return err_set(m->err, ERR_UNSUPPORTED, "%s has no replication "
+	    "credentials, and those of %s cannot be read. Set "
+	    "ReplicationCredentialsQuery",
 	    make_name(m, j->old->in->key), make_name(m, pattern->in->key));
 }
 
@@ -160,12 +162,13 @@ accept(struct rejoin *j)
 		ERR_NONE ||
 	    more.count == 0 || more.count > MAKE_INJECT_MAX)
 		return;
-	plan_warn(m->p, "%s keeps what %llu transactions did that nobody else "
-	    "has: %.300s", make_name(m, j->old->in->key),
+	plan_warn(m->p, "%s keeps the changes of %llu transactions that no other "
+	    "server has: %.300s", make_name(m, j->old->in->key),
 	    (unsigned long long)more.count, more.text);
 	make_step(m, (struct step){ .verb = DO_INJECT_EMPTY,
 		.server = make_held(m, j->now), .to = PLAN_NOBODY,
-		.text = more.text, .why = "they are accepted as they are" });
+		.text = more.text, .why =
+		    "the divergence was accepted with force" });
 }
 
 /* The extra transactions that an earlier comparison found. */
@@ -186,7 +189,7 @@ by_gtid(struct rejoin *j)
 	make_step(j->m, (struct step){ .verb = DO_COMPARE,
 		.server = j->change.server, .to = j->change.to,
 		.text = found_before(j), .needs = MUST(READ_ONLY),
-		.why = "what only it has would be lost, or break replication" });
+		.why = "extra transactions would be lost or break replication" });
 	j->change.gtid = GTID_FORCE;
 	if (may_speak(j->old->in, j->now->in) == MAY_NO_GTID)
 		return;
@@ -195,7 +198,7 @@ by_gtid(struct rejoin *j)
 		make_step(j->m, (struct step){ .verb = DO_READ,
 			.server = j->change.server, .to = j->change.to,
 			.needs = MUST(GTID_AVAILABLE),
-			.why = "its logs may have been purged" });
+			.why = "check that it still has the required binary logs" });
 }
 
 /*
@@ -213,7 +216,7 @@ by_place(struct rejoin *j)
 		return false;
 	has_place = make_is_source(j->now, j->old);
 	j->nowhere = !j->follows && !has_place && coord_is_none(&l.own);
-	j->m->p->method = "by file and position";
+	j->m->p->method = "by binlog position";
 	make_step(j->m, (struct step){ .verb = DO_COMPARE,
 		.server = j->change.server, .to = j->change.to,
 		.needs = MUST(READ_ONLY),
@@ -222,12 +225,12 @@ by_place(struct rejoin *j)
 		    (j->nowhere ? COMPARE_NO_WAY : 0) |
 		    (j->follows || has_place ? COMPARE_OWN : 0),
 		.limit = make_patience(j->m, j->old),
-		.why = "until there the new primary has all of its log" });
+		.why = "the new primary has its binary log up to this position" });
 	if (!has_place)
 		j->change.at = (struct plan_at){ .kind = AT_GIVEN,
 			.coord = l.own };
 	j->change.gtid = GTID_DENY;
-	j->change.why = "the new primary was written to from there on";
+	j->change.why = "the new primary accepted writes from this position";
 	return true;
 }
 
@@ -282,7 +285,7 @@ by_its_place(struct rejoin *j, const struct make_spot *spot, bool only)
 	code = make_follow(m, j->old, j->now, spot);
 	if (code != ERR_NONE)
 		return code;
-	m->p->method = "by file and position";
+	m->p->method = "by binlog position";
 	if (only) {
 		m->p->steps = first;
 		return ERR_NONE;
@@ -301,7 +304,8 @@ by_markers(struct rejoin *j)
 	make_step(j->m, (struct step){ .verb = DO_MATCH,
 		.server = j->change.server, .to = j->change.to,
 		.needs = MUST(STOPPED) | MUST(READ_ONLY),
-		.why = "all that follows its last marker must be there, too" });
+		.why = "all events after its last Pseudo-GTID entry must exist "
+		    "there" });
 	j->change.at = (struct plan_at){ .kind = AT_MATCHED_OF,
 		.server = j->change.server };
 	j->change.gtid = GTID_DENY;
@@ -335,7 +339,7 @@ choose_way(struct rejoin *j)
 	j->change = (struct step){ .verb = DO_CHANGE_SOURCE,
 		.server = make_held(m, j->old), .to = make_held(m, j->now),
 		.needs = MUST(STOPPED) | MUST(MAY_REPLICATE) | MUST(READ_ONLY),
-		.why = "the new primary has all that it has" };
+		.why = "the new primary has all its transactions" };
 	if (may_compare(j->old->in, j->now->in))
 		by_gtid(j);
 	else if (!j->another_log && by_place(j))
@@ -344,9 +348,9 @@ choose_way(struct rejoin *j)
 	    j->old->in->using_pseudo_gtid && j->now->in->using_pseudo_gtid)
 		by_markers(j);
 	else if (!j->follows)
-		return err_set(m->err, ERR_UNSUPPORTED, "nothing tells whether "
-		    "%s has anything that %s lacks: no GTID, no known place, no "
-		    "Pseudo-GTID; build it anew", make_name(m,
+		return err_set(m->err, ERR_UNSUPPORTED, "%s cannot be compared "
+		    "with %s: no GTID, Pseudo-GTID or known binlog position. "
+		    "Reprovision it", make_name(m,
 			j->old->in->key), make_name(m, j->now->in->key));
 	else
 		return check_source(j);
@@ -368,7 +372,7 @@ let_follow(struct rejoin *j)
 	if (code != ERR_NONE)
 		return code;
 	if (instance_is_replica(j->old->in))
-		make_stop(m, j->old, 0, "it is to follow the new primary");
+		make_stop(m, j->old, 0, "required to change the source");
 	code = choose_way(j);
 	if (code != ERR_NONE || j->nowhere)
 		return code;
@@ -376,15 +380,14 @@ let_follow(struct rejoin *j)
 		make_step(m, (struct step){ .verb = DO_SET_CREDENTIALS,
 			.server = so, .to = make_server(m, pattern),
 			.number = 1, .needs = MUST(STOPPED),
-			.why = "it is to have a channel like other replicas "
-			       "before it has a source: it may restart" });
+			.why = "first, in case the server restarts" });
 	if (can_tell_credentials(j, pattern))
 		j->change.text = pattern->in->channel_name;
 	make_step(m, j->change);
 	make_source_side_off(m, j->old);
 	make_step(m, (struct step){ .verb = DO_START, .server = so,
-		.to = PLAN_NOBODY, .why = "only when it follows is it known "
-		    "that it can" });
+		.to = PLAN_NOBODY, .why =
+		    "check that it connects to the new source" });
 	m->p->chosen = key_dup(j->now->in->key, &m->p->arena);
 	return ERR_NONE;
 }
@@ -408,28 +411,29 @@ find(struct rejoin *j)
 	    j->old->in->read_only;
 	m->p->title = plan_text(m->p, (m->r->number & COMPARE_TOO) != 0 ?
 	    "compare %s with %s" : (m->r->number & FENCE_ONLY) != 0 ?
-	    "fence the old primary %s" : j->replica ? "bring %s back below %s" :
-	    "bring the old primary %s back below %s",
+	    "fence the former primary %s" : j->replica ?
+	    "rejoin %s as a replica of %s" :
+	    "rejoin the former primary %s as a replica of %s",
 	    make_name(m, m->r->server), make_name(m, m->r->target));
 	if (j->old == j->now)
-		return err_set(m->err, ERR_INVALID, "%s cannot be its own "
-		    "successor", make_name(m, m->r->server));
+		return err_set(m->err, ERR_INVALID, "%s cannot replicate from "
+		    "itself", make_name(m, m->r->server));
 	/* That was asked for before, and waited for the very failover. */
 	if (record_has_role(c, m->r->server, ROLE_PRIMARY) &&
 	    (m->r->number != 0 || record_is_left_behind(c, m->r->target)) &&
 	    record_of(c, m->r->server) == record_of(c, m->r->target))
-		return err_set(m->err, ERR_INVALID, "%s has taken the place of "
-		    "%s since", make_name(m, m->r->server),
+		return err_set(m->err, ERR_INVALID,
+		    "%s has since replaced %s", make_name(m, m->r->server),
 		    make_name(m, m->r->target));
 	/* Seen before it was promoted, and lost since: the old one is fenced. */
 	if (make_is_below(m->w, j->now, j->old) && (!primary ||
 		m->r->number != FENCE_ONLY))
-		return err_set(m->err, ERR_INVALID, "%s is no old primary: %s "
-		    "replicates from it", make_name(m, m->r->server),
+		return err_set(m->err, ERR_INVALID, "%s is not a former primary: "
+		    "%s replicates from it", make_name(m, m->r->server),
 		    make_name(m, m->r->target));
 	if (instance_is_group_member(j->old->in))
-		return err_set(m->err, ERR_INVALID, "%s is a member of the "
-		    "replication group %s, which it joins by itself",
+		return err_set(m->err, ERR_INVALID, "%s is a member of the Group "
+		    "Replication group %s, and rejoins through the group",
 		    make_name(m, m->r->server), j->old->in->group_name);
 	return ERR_NONE;
 }

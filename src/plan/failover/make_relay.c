@@ -108,20 +108,21 @@ make_cannot_go_on(const struct member *t, const struct member *relay,
 
 	if (coord_next_file(&next, &relay->in->self_coord, a, NULL) !=
 		ERR_NONE || !coord_comparable(&is, &next))
-		return arena_printf(a, "its binary log is %.200s: binlog "
-		    "servers cannot go on with that", is.file);
+		return arena_printf(a, "the binlog servers cannot continue with "
+		    "its binary log name %.200s", is.file);
 	is.pos = next.pos;
 	if (coord_cmp(&is, &next) > 0 || (t->in->log_replica_updates &&
 		coord_eq(&is, &next)))
-		return arena_printf(a, "its binary log is at %.200s already, "
-		    "and binlog servers go on with %.200s", is.file, next.file);
+		return arena_printf(a, "its binary log %.200s is already past "
+		    "%.200s, with which the binlog servers continue",
+		    is.file, next.file);
 	if (coord_files_apart(&is, &next) > MAKE_FLUSHES_MAX)
-		return arena_printf(a, "its binary log is at %.200s, too far "
-		    "from %.200s, with which binlog servers go on", is.file,
+		return arena_printf(a, "its binary log %.200s is too far behind "
+		    "%.200s, with which the binlog servers continue", is.file,
 		    next.file);
 	if (t->in->replicas.n > 0)
-		return "its own replicas read its binary log, which is to begin "
-		       "anew for binlog servers";
+		return "it has replicas, and its binary logs would have to be "
+		    "purged for the binlog servers";
 	return NULL;
 }
 
@@ -134,24 +135,24 @@ make_from_relay(struct making *m, const struct member *t,
 
 	if (!make_is_source(relay, t)) {
 		make_step(m, (struct step){ .verb = DO_STOP, .server = st,
-			.to = PLAN_NOBODY, .why = "so that its source can be "
-			    "changed" });
+			.to = PLAN_NOBODY, .why =
+			    "required to change the source" });
 		make_step(m, (struct step){ .verb = DO_CHANGE_SOURCE,
 			.server = st, .to = sr, .gtid = GTID_DENY,
 			.at = { .kind = AT_EXECUTED_OF, .server = st },
 			.needs = MUST(STOPPED) | MUST(MAY_REPLICATE),
-			.why = plan_text(m->p, "%s has most, at the same "
-			    "places", name) });
+			.why = plan_text(m->p,
+			    "%s is the most advanced binlog server", name) });
 	}
 	make_step(m, (struct step){ .verb = DO_START, .server = st,
 		.to = PLAN_NOBODY, .limit = MAKE_ATTACH,
-		.why = "it gets what it lacks" });
+		.why = "fetch the missing transactions" });
 	make_step(m, (struct step){ .verb = DO_WAIT_FOR, .server = st,
 		.to = PLAN_NOBODY, .at = { .kind = AT_OWN_OF, .server = sr },
 		.limit = make_patience(m, t),
-		.why = plan_text(m->p, "until it has all that %s has", name) });
+		.why = plan_text(m->p, "catch up with %s", name) });
 	make_step(m, (struct step){ .verb = DO_STOP, .server = st,
-		.to = PLAN_NOBODY, .why = "it follows nobody any more" });
+		.to = PLAN_NOBODY, .why = "a primary has no source" });
 }
 
 void
@@ -166,11 +167,11 @@ make_next_log(struct making *m, const struct member *t,
 		return; /* make_cannot_go_on() */
 	make_step(m, (struct step){ .verb = DO_FLUSH_LOGS, .server = st,
 		.to = PLAN_NOBODY, .text = next.file,
-		.why = "binlog servers go on with this file" });
+		.why = "the binlog servers continue with this file" });
 	make_step(m, (struct step){ .verb = DO_PURGE_LOGS, .server = st,
 		.to = PLAN_NOBODY, .text = next.file,
-		.why = "older ones have the names of others, which binlog "
-		       "servers keep" });
+		.why = "older files have the same names as files on the binlog "
+		    "servers" });
 }
 
 /* ---- who follows ---- */

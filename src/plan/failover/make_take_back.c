@@ -64,15 +64,16 @@ check_waited(const struct taking_back *k)
 	dur_t away = wall_sub(k->m->w->now, k->r->began);
 
 	if (!k->r->waits_alone)
-		return NO(k, "what clients wrote to %s no other server had to "
-		    "have", k->lost);
+		return NO(k, "%s accepted writes without waiting for semi-sync "
+		    "replicas", k->lost);
 	if (timeout < FOR_EVER_MS && (!is_dead(k) ||
 		away.us >= timeout * 1000))
-		return NO(k, "after %lld ms %s waited for nobody any more",
+		return NO(k, "after %lld ms, %s may have fallen back to "
+		    "asynchronous replication",
 		    (long long)timeout, k->lost);
 	if (away.us >= SOON.us)
-		return NO(k, "%s has been away for long, and may have restarted "
-		    "and been written to", k->lost);
+		return NO(k, "%s has been unreachable for long enough to restart "
+		    "and accept writes", k->lost);
 	return ERR_NONE;
 }
 
@@ -100,8 +101,8 @@ check_witnesses(const struct taking_back *k)
 	}
 	if (away < k->r->acks)
 		return ERR_NONE;
-	return NO(k, "%s cannot be reached either, and may have acknowledged "
-	    "what clients wrote to %s", who, k->lost);
+	return NO(k, "%s is also unreachable, and may have acknowledged writes "
+	    "on %s", who, k->lost);
 }
 
 /* What r has of either's transactions. */
@@ -112,13 +113,13 @@ check_has_all(const struct taking_back *k, const struct member *r)
 	const char *name = make_name(m, r->in->key), *more;
 
 	if (!may_compare(r->in, k->old->in))
-		return NO(k, "without GTID nothing tells whether %s has anything "
-		    "that %s lacks", name, k->name);
+		return NO(k, "without GTID, it is unknown whether %s has "
+		    "transactions that %s lacks", name, k->name);
 	more = make_ahead(m, r, k->old, k->heir);
 	if (more == NULL)
 		more = make_ahead(m, r, k->old, k->old);
-	return more == NULL ? ERR_NONE : NO(k, "%s has what %s lacks: it has "
-	    "%.150s", name, k->name, more);
+	return more == NULL ? ERR_NONE : NO(k,
+	    "%s has transactions that %s lacks: %.150s", name, k->name, more);
 }
 
 static enum err_code
@@ -137,8 +138,8 @@ check_acknowledged(const struct taking_back *k)
 		return code;
 	/* Seen when it had all that it ever got from there? */
 	if (instance_is_replica(heir) && heir->io_state == THREAD_RUNNING)
-		return NO(k, "%s has restarted since, and nothing tells whether it "
-		    "kept all that it had", k->name);
+		return NO(k, "%s has restarted, and without GTID it is unknown "
+		    "whether it lost transactions", k->name);
 	return check_has_all(k, k->heir);
 }
 
@@ -160,12 +161,13 @@ check_old(const struct taking_back *k)
 	const struct instance *in = k->old->in;
 
 	if (!in->read_only)
-		return NO(k, "%s is written to", k->name);
+		return NO(k, "%s is writable", k->name);
 	if (instance_is_replica(in))
 		return NO(k, "%s replicates from %s", k->name,
 		    make_name(k->m, in->source_key));
 	if (instance_is_group_member(in) || make_is_bls(k->old))
-		return NO(k, "%s is no primary of replicas alone", k->name);
+		return NO(k, "%s is a co-primary, group member or binlog server",
+		    k->name);
 	return ERR_NONE;
 }
 
@@ -175,12 +177,12 @@ check_heir(const struct taking_back *k)
 	const struct world *w = k->m->w;
 
 	if (world_is_fresh(w, k->heir))
-		return NO(k, "%s answers", k->lost);
+		return NO(k, "%s is reachable", k->lost);
 	for (size_t i = 0; i < w->n; i++)
 		if (make_is_source(k->heir, w->at[i]) &&
 		    world_is_fresh(w, w->at[i]))
-			return NO(k, "%s replicates from %s, and can take its "
-			    "place", make_name(k->m, w->at[i]->in->key),
+			return NO(k, "%s replicates from %s and can be promoted "
+			    "instead", make_name(k->m, w->at[i]->in->key),
 			    k->lost);
 	return ERR_NONE;
 }
@@ -193,8 +195,8 @@ check(struct taking_back *k)
 
 	k->r = find_record(k);
 	if (k->r == NULL)
-		return NO(k, "%s did not take the place of %s, or another one has "
-		    "it since", k->lost, k->name);
+		return NO(k, "%s did not replace %s, or was itself replaced",
+		    k->lost, k->name);
 	code = check_old(k);
 	if (code == ERR_NONE)
 		code = check_heir(k);
@@ -204,8 +206,9 @@ check(struct taking_back *k)
 		return code;
 	if (!m->w->policy->recover.may_lose)
 		return check_acknowledged(k);
-	return is_dead(k) || k->r->waits_alone ? ERR_NONE : NO(k, "%s may only be "
-	    "cut off from here, and clients may write to it", k->lost);
+	return is_dead(k) || k->r->waits_alone ? ERR_NONE : NO(k,
+	    "%s may be running behind a network partition and accepting writes",
+	    k->lost);
 }
 
 /* ---- the operation ---- */
@@ -221,13 +224,13 @@ look(const struct taking_back *k)
 	make_step(m, (struct step){ .verb = DO_READ, .server = sh,
 		.to = PLAN_NOBODY, .limit = ASK_LIMIT,
 		.needs = MUST(UNREACHABLE), .spare = true,
-		.why = "if it lives, it is the primary" });
+		.why = "abort if the new primary is running" });
 	for (size_t i = 0; i < m->w->n; i++) {
 		const struct member *r = m->w->at[i];
 
 		if (r != k->heir && world_is_fresh(m->w, r))
-			make_look_at(m, r, "it may have what was written to the "
-			    "other one");
+			make_look_at(m, r,
+			    "it may have transactions of the lost primary");
 	}
 	make_trunk(m);
 	make_bulk(m, MAKE_BULK_MAX);
@@ -254,16 +257,12 @@ write_here(const struct taking_back *k)
 	m->p->no_return = (unsigned)m->p->steps;
 	make_step(m, (struct step){ .verb = DO_WRITABLE, .server = so,
 		.to = PLAN_NOBODY, .needs = MUST(NO_REPLICA),
-		.limit = MAKE_HASTE, .why = "it is the primary again" });
-	if (k->old->in->semi_sync_replica_enabled)
-		make_step(m, (struct step){ .verb = DO_SEMI_SYNC_REPLICA,
-			.server = so, .to = PLAN_NOBODY, .limit = MAKE_HASTE,
-			.why = "a primary acknowledges nothing" });
+		.limit = MAKE_HASTE, .why = "failback" });
 	m->p->chosen = key_dup(k->old->in->key, &m->p->arena);
 	if (make_loss(m, k->heir, k->old) && !k->r->waits_alone) {
 		m->p->loss = NULL;
-		m->p->loss_why = plan_text(m->p, "clients may have written to %s "
-		    "after it was seen last", k->lost);
+		m->p->loss_why = plan_text(m->p, "%s may have accepted writes "
+		    "after its last health check", k->lost);
 	}
 	return ERR_NONE;
 }
@@ -282,7 +281,7 @@ make_take_back(struct making *m)
 		code = check(&k);
 	if (code != ERR_NONE)
 		return code;
-	m->p->title = plan_text(m->p, "%s takes its place again, for %s is lost",
+	m->p->title = plan_text(m->p, "fail back to %s, because %s is lost",
 	    k.name, k.lost);
 	if (m->stage > 0)
 		return write_here(&k);

@@ -67,17 +67,18 @@ check_twin(struct takeover *k)
 	struct key target = k->m->r->target;
 
 	if (!k->twin->in->read_only)
-		return NO(k, "%s and %s are co-primaries, and both are written "
-		    "to: make one of them read-only first", name(k, k->old),
+		return NO(k, "the co-primaries %s and %s are both writable. Make "
+		    "one of them read-only first", name(k, k->old),
 		    name(k, k->twin));
 	if (!key_is_none(target) && !key_eq(target, k->twin->in->key))
-		return NO(k, "%s cannot take over from %s: its co-primary %s "
-		    "can, or break their ring first (reset-replica)",
+		return NO(k, "%s cannot replace %s, which has the co-primary %s. "
+		    "Switch over to the co-primary, or end circular replication "
+		    "with reset-replica",
 		    make_name(k->m, target), name(k, k->old),
 		    name(k, k->twin));
 	if (!instance_is_running(k->old->in))
-		return NO(k, "%s does not replicate from its co-primary %s now, "
-		    "and would not follow it", name(k, k->old),
+		return NO(k, "%s is not replicating from its co-primary %s. "
+		    "Start replication first", name(k, k->old),
 		    name(k, k->twin));
 	return ERR_NONE;
 }
@@ -89,11 +90,12 @@ check_primary(struct takeover *k)
 	    world_find(k->m->w, k->old->in->source_key) : NULL;
 
 	if (above != NULL && k->twin == NULL)
-		return NO(k, "%s is no primary: it replicates from %s (see "
-		    "take-master)", name(k, k->old), name(k, above));
+		return NO(k, "%s is not a primary: it replicates from %s. To "
+		    "swap a replica with an intermediate source, use take-master",
+		    name(k, k->old), name(k, above));
 	if (k->old->in->read_only)
-		return NO(k, "%s is read-only: nobody writes there that could "
-		    "be taken over", name(k, k->old));
+		return NO(k, "%s is read-only, and a switchover requires a "
+		    "writable primary", name(k, k->old));
 	return k->twin == NULL ? ERR_NONE : check_twin(k);
 }
 
@@ -107,14 +109,15 @@ check_errant(struct takeover *k, const char *errant)
 	struct making *m = k->m;
 
 	if (errant[0] != '\0' && m->r->force)
-		plan_warn(m->p, "%s has errant transactions, which go to all who "
-		    "follow it: %.300s", name(k, k->t), errant);
+		plan_warn(m->p, "%s has errant transactions, which will "
+		    "replicate to all its replicas: %.300s", name(k, k->t), errant);
 	if (errant[0] == '\0' || m->r->force)
 		return ERR_NONE;
 	return err_set(m->err, k->t->health.last_seen.us >
 	    k->old->health.last_seen.us ? ERR_BUSY : ERR_INVALID,
-	    "%s has transactions that %s lacks (errant), and all who follow it "
-	    "would get them: %.300s; see to them first, or say ?force=true",
+	    "%s has errant transactions that %s lacks, which would replicate to "
+	    "all servers: %.250s. Use gtid-errant-inject-empty or "
+	    "gtid-errant-reset-master first, or add force=true",
 	    name(k, k->t), name(k, k->old), errant);
 }
 
@@ -132,15 +135,16 @@ choose(struct takeover *k, const struct making_list *list)
 	struct heirs h;
 
 	if (key_is_none(s.wanted) && list->n > 1 && !k->start_old)
-		return NO(k, "%s has %zu replicas: name the one that is to take "
-		    "over", name(k, k->old), list->n);
+		return NO(k, "%s has %zu replicas. Name the replica to promote, "
+		    "or use graceful-master-takeover-auto",
+		    name(k, k->old), list->n);
 	for (size_t i = 0; i < list->n; i++)
 		barred[i] = !make_is_source(k->old, list->at[i]) ?
-		    "it replicates from a binlog server" :
+		    "replicates from a binlog server" :
 		    !world_is_fresh(m->w, list->at[i]) ?
-		    "it cannot be reached" :
+		    "unreachable" :
 		    !instance_is_running(list->at[i]->in) ?
-		    "its replication does not run (start-replica)" : NULL;
+		    "replication is not running. Use start-replica" : NULL;
 	s.barred = barred;
 	code = successor_choose(&h, &s, &m->p->arena, m->err);
 	k->t = h.chosen;
@@ -166,14 +170,14 @@ check_other(struct takeover *k, const struct member *r)
 	struct err err = ERR_INIT;
 
 	if (!world_is_fresh(k->m->w, r))
-		err_set(&err, ERR_UNREACHABLE, "it cannot be reached");
+		err_set(&err, ERR_UNREACHABLE, "unreachable");
 	else
 		may_replicate(k->m->w, r, k->t, NULL, &err);
 	if (err.code == ERR_NONE)
 		return ERR_NONE;
 	if (!is_downtimed(k, r) && !k->m->r->force)
-		return NO(k, "%s could not follow %s: %.300s; when that does not "
-		    "matter, begin a downtime for it", name(k, r),
+		return NO(k, "%s could not replicate from %s: %.300s. To proceed "
+		    "without it, use begin-downtime", name(k, r),
 		    name(k, k->t), err.text);
 	plan_leave_out(k->m->p, r->in->key, "%s", err.text);
 	return ERR_NONE;
@@ -233,12 +237,12 @@ check(struct takeover *k)
 		return code;
 	if (k->start_old && !m->r->force)
 		return err_set(m->err, ERR_UNSUPPORTED, "%s has no replication "
-		    "user to follow %s with, and that does not tell its own: set "
+		    "credentials, and those of %s cannot be read. Set "
 		    "ReplicationCredentialsQuery", name(k, k->old),
 		    name(k, k->t));
-	plan_warn(m->p, "%s has no replication user, and that of %s cannot be "
-	    "read (ReplicationCredentialsQuery): it will need one before it can "
-	    "follow", name(k, k->old), name(k, k->t));
+	plan_warn(m->p, "%s has no replication credentials, and those of %s "
+	    "cannot be read (ReplicationCredentialsQuery). Set them before you "
+	    "start replication", name(k, k->old), name(k, k->t));
 	return ERR_NONE;
 }
 
@@ -280,7 +284,8 @@ send_ahead(struct takeover *k, struct make_acks acks)
 		make_track(m, r);
 		make_step(m, (struct step){ .verb = DO_STOP_RECEIVER,
 			.server = make_server(m, r), .to = PLAN_NOBODY,
-			.why = "it is to acknowledge no further transactions" });
+			.why = "stop acknowledging transactions of the current "
+			    "primary" });
 		make_step(m, (struct step){ .verb = DO_WAIT_FOR,
 			.server = make_server(m, k->t), .to = PLAN_NOBODY,
 			.at = { .kind = AT_OWN_OF, .server = make_server(m, k->old) },
@@ -309,23 +314,24 @@ freeze(struct takeover *k)
 	m->p->way = acks.wanted > 0;
 	if (acks.wanted == 0)
 		make_semi_source(m, k->t, false);
-	catch_up(k, LEVEL_MS, make_patience(m, k->t), "so that little is left when writes "
-	    "stop");
+	catch_up(k, LEVEL_MS, make_patience(m, k->t),
+	    "catch up before writes are blocked");
 	send_ahead(k, acks);
 	if (!m->w->policy->keep_long_writes)
 		make_step(m, (struct step){ .verb = DO_END_CLIENTS, .server = so,
 			.to = PLAN_NOBODY, .number = 1, .limit = FREEZE_LIMIT,
-			.why = "all others would have to wait for writes that take "
-			       "long" });
+			.why = "long writes would delay read_only and block all "
+			    "other writes" });
 	make_step(m, (struct step){ .verb = DO_READ_ONLY, .server = so,
 		.to = PLAN_NOBODY, .number = 1, .limit = FREEZE_LIMIT,
-		.why = "no more writes here" });
-	catch_up(k, 0, m->w->policy->maintenance_lag, "nothing is lost");
+		.why = "block writes" });
+	catch_up(k, 0, m->w->policy->maintenance_lag,
+	    "apply all transactions of the former primary");
 	/* Only places need to be known as they are now. */
 	if (!may_compare(k->old->in, k->t->in))
 		make_step(m, (struct step){ .verb = DO_READ, .server = st,
-			.to = PLAN_NOBODY, .why = "from here on the old primary "
-			    "goes on in its log" });
+			.to = PLAN_NOBODY, .why = "record the position from "
+			    "which the former primary will replicate" });
 	m->p->stage = 1;
 }
 
@@ -346,10 +352,10 @@ begin(struct takeover *k, const struct making_list *list)
 	if (code != ERR_NONE)
 		return code;
 	m->p->chosen = key_dup(k->t->in->key, &m->p->arena);
-	m->p->title = plan_text(m->p, "%s takes over from the primary %s",
+	m->p->title = plan_text(m->p, "switch over to %s from the primary %s",
 	    name(k, k->t), name(k, k->old));
 	m->p->method = may_compare(k->old->in, k->t->in) ? "by GTID" :
-	    "by file and position";
+	    "by binlog position";
 	make_bulk(m, MAKE_BULK_MAX);
 	freeze(k);
 	return ERR_NONE;
@@ -386,20 +392,20 @@ thaw(struct takeover *k)
 	if (must_stand_still(k))
 		make_step(m, (struct step){ .verb = DO_STOP, .server = so,
 			.to = PLAN_NOBODY, .limit = MAKE_HASTE,
-			.why = "its log is not to go on before its replicas have "
-			       "left" });
+			.why = "its binary log must not advance until its "
+			    "replicas have moved" });
 	m->p->no_return = (unsigned)m->p->steps;
 	make_step(m, (struct step){ .verb = DO_WRITABLE, .server = st,
 		.to = so, .needs = MUST(FENCED), .limit = MAKE_HASTE,
-		.why = "it is the primary now" });
+		.why = "promotion" });
 	if (k->twin == NULL && instance_is_replica(k->t->in))
 		make_step(m, (struct step){ .verb = DO_STOP, .server = st,
 			.to = PLAN_NOBODY, .limit = MAKE_HASTE,
-			.why = "it follows nobody any more" });
+			.why = "a primary has no source" });
 	if (!m->w->policy->keep_clients)
 		make_step(m, (struct step){ .verb = DO_END_CLIENTS, .server = so,
 			.to = PLAN_NOBODY, .limit = FREEZE_LIMIT,
-			.why = "they are to find the new primary" });
+			.why = "clients must reconnect to the new primary" });
 }
 
 static void
@@ -410,11 +416,12 @@ change_roles(struct takeover *k)
 	if (k->old->in->semi_sync_source_enabled)
 		make_step(k->m, (struct step){ .verb = DO_SEMI_SYNC_SOURCE,
 			.server = so, .to = PLAN_NOBODY,
-			.why = "nobody writes here" });
+			.why = "it no longer accepts writes" });
 	if (k->t->in->semi_sync_replica_enabled)
 		make_step(k->m, (struct step){ .verb = DO_SEMI_SYNC_REPLICA,
 			.server = so, .to = PLAN_NOBODY, .number = 1,
-			.why = "it acknowledges, as the new primary did" });
+			.why = "it takes over the semi-sync role of the promoted "
+			    "replica" });
 }
 
 static void
@@ -428,12 +435,12 @@ turn_old(struct takeover *k, const struct make_spot *spot)
 		    MUST(READ_ONLY),
 		.gtid = gtid ? GTID_FORCE : GTID_DENY,
 		.text = k->t->in->channel_name,
-		.why = "the new primary has all that it has" };
+		.why = "the new primary has all its transactions" };
 
 	if (gtid)
 		make_step(m, (struct step){ .verb = DO_COMPARE, .server = so,
 			.to = st, .needs = MUST(READ_ONLY),
-			.why = "who may write all the same must not have" });
+			.why = "privileged users can write despite read_only" });
 	else
 		change.at = (struct plan_at){ .kind = AT_GIVEN,
 			.coord = spot->own };
@@ -455,20 +462,19 @@ follow(struct takeover *k, const struct make_spot *spot)
 		make_step(m, (struct step){ .verb = DO_SET_CREDENTIALS,
 			.server = so, .to = st, .number = 1,
 			.needs = MUST(STOPPED),
-			.why = "its channel is to be like that of the new "
-			       "primary" });
+			.why = "copy the channel settings of the promoted replica" });
 	if (k->start_old) {
 		/* There is nothing to do where it did not. */
 		make_step(m, (struct step){ .verb = DO_READ_ONLY, .server = so,
 			.to = PLAN_NOBODY, .number = 1, .stays = true,
 			.limit = FREEZE_LIMIT,
-			.why = "it may have restarted, and be writable" });
+			.why = "it may have restarted writable" });
 		make_step(m, (struct step){ .verb = DO_START, .server = so,
 			.to = PLAN_NOBODY, .limit = MAKE_ATTACH,
-			.why = "it was asked for" });
+			.why = "requested" });
 	} else
-		plan_warn(m->p, "%s does not replicate until that is started "
-		    "there", name(k, k->old));
+		plan_warn(m->p, "replication is configured on %s, but not started",
+		    name(k, k->old));
 }
 
 static void
@@ -523,17 +529,12 @@ hand_over(struct takeover *k, struct coord own)
 		make_step(m, (struct step){ .verb = DO_START,
 			.server = make_server(m, k->old), .to = PLAN_NOBODY,
 			.limit = MAKE_ATTACH, .last_resort = true,
-			.why = "it follows the new primary again" });
+			.why = "replicate from the new co-primary" });
 	if (k->twin == NULL && instance_is_replica(k->t->in))
 		make_step(m, (struct step){ .verb = DO_RESET_REPLICA,
 			.server = make_server(m, k->t), .to = PLAN_NOBODY,
 			.limit = MAKE_HASTE, .number = 1,
-			.why = "it must never follow the old one again" });
-	if (k->t->in->semi_sync_replica_enabled)
-		make_step(m, (struct step){ .verb = DO_SEMI_SYNC_REPLICA,
-			.server = make_server(m, k->t), .to = PLAN_NOBODY,
-		.limit = MAKE_HASTE,
-			.why = "a primary acknowledges nothing" });
+			.why = "it must not reconnect to the former primary" });
 	m->p->loss = "";
 	m->p->stage = 2;
 }
@@ -566,7 +567,7 @@ write_again(struct takeover *k)
 		.to = both ? make_server(m, k->old) : PLAN_NOBODY,
 		.needs = both ? MUST(FENCED) : MUST(STOPPED),
 		.limit = MAKE_HASTE,
-		.why = "it is the primary, and has restarted since" });
+		.why = "the new primary has restarted since its promotion" });
 }
 
 /* It may have died as soon as it was written to, or restarted. */
@@ -579,11 +580,11 @@ look_back(struct takeover *k)
 		write_again(k);
 	if (code != ERR_NONE || world_is_fresh(k->m->w, k->t))
 		return code;
-	return err_set(k->m->err, ERR_UNREACHABLE, "%s took over from %s, and "
-	    "cannot be reached since: %.200s; %s stays read-only, for there may "
-	    "be clients who reach the other one; should that not come back: "
-	    "orchestrator-client -c recover -i %s, which gives up what only that "
-	    "one has", name(k, k->t), name(k, k->old), k->t->health.error,
+	return err_set(k->m->err, ERR_UNREACHABLE, "the new primary %s, which "
+	    "replaced %s, is now unreachable: %.120s. %s stays read-only to "
+	    "prevent split brain. If the new primary is permanently lost, run "
+	    "orchestrator-client -c recover -i %s (this gives up transactions "
+	    "that only it has)", name(k, k->t), name(k, k->old), k->t->health.error,
 	    name(k, k->old), name(k, k->t));
 }
 
@@ -623,8 +624,8 @@ make_takeover_rest(struct making *m, const struct member *old,
 	k.start_old = can_tell_credentials(&k) ||
 	    old->in->has_replication_credentials;
 	m->p->chosen = key_dup(t->in->key, &m->p->arena);
-	m->p->title = plan_text(m->p, "%s took over from %s, and was lost then: "
-	    "the rest is done", name(&k, t), name(&k, old));
+	m->p->title = plan_text(m->p, "finish the interrupted switchover to %s "
+	    "from %s", name(&k, t), name(&k, old));
 	m->p->way = prepare_acks(&k) > 0;
 	hand_over(&k, own);
 	return ERR_NONE;

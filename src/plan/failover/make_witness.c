@@ -28,8 +28,9 @@ make_no_witness(struct making *m, const struct member *old,
 
 		if (world_is_fresh(m->w, r) && make_is_source(old, r) &&
 		    r->in->io_state == THREAD_RUNNING && !is_deaf(m, r))
-			return err_set(m->err, ERR_INVALID, "%s replicates "
-			    "from %s, which lives", make_name(m, r->in->key),
+			return err_set(m->err, ERR_INVALID,
+			    "%s is connected to %s, which is therefore running",
+			    make_name(m, r->in->key),
 			    make_name(m, old->in->key));
 	}
 	return ERR_NONE;

@@ -42,7 +42,8 @@ check_any(struct making *m, size_t wanted)
 	if (p->steps > 0 || wanted == 0)
 		return ERR_NONE;
 	return err_set(m->err, ERR_INVALID,
-	    "no replica can be moved%s: %.350s", wanted > 1 ? ", of several" :
+	    "no replica can be moved%s: %.350s", wanted > 1 ?
+	    " (first error shown)" :
 	    "", p->left_outs > 0 ? p->left_out[0].why : "");
 }
 
@@ -90,7 +91,7 @@ repoint_all(struct making *m, const struct making_list *list,
 		make_repoint_hinted(&quiet, a, b, hint);
 		gtid |= uses_gtid(a);
 	}
-	m->p->method = "at the same place";
+	m->p->method = "at the same binlog position";
 	make_bulk(m, gtid_or_more(m, gtid));
 	return check_any(m, list->n);
 }
@@ -174,17 +175,16 @@ rise(struct making *m, const struct member *r, unsigned sa, unsigned sg)
 	unsigned sr = make_server(m, r);
 
 	make_track(m, r);
-	make_stop(m, r, MUST(NOT_IN_GROUP), "so that it can be brought to that "
-	    "place");
+	make_stop(m, r, MUST(NOT_IN_GROUP), "required for START REPLICA UNTIL");
 	make_step(m, (struct step){ .verb = DO_START_UNTIL, .server = sr,
 		.to = PLAN_NOBODY, .at = { .kind = AT_OWN_OF, .server = sa },
 		.needs = MUST(STOPPED), .limit = make_patience(m, r),
-		.why = "then it has executed what its source has" });
+		.why = "catch up with its source" });
 	make_step(m, (struct step){ .verb = DO_CHANGE_SOURCE, .server = sr,
 		.to = sg, .at = { .kind = AT_EXECUTED_OF, .server = sa },
 		.gtid = GTID_DENY, .unresolved = true,
 		.needs = MUST(STOPPED) | MUST(MAY_REPLICATE),
-		.why = "it goes on where its source stands" });
+		.why = "continue from the position of its former source" });
 	make_restore(m, sr, true);
 	make_trunk(m);
 }
@@ -205,7 +205,7 @@ rise_all(struct making *m, const struct member *a, const struct member *above,
 		return;
 	sa = make_held(m, a);
 	sg = make_held(m, above);
-	make_stop(m, a, MUST(LAG_OK), "so that its log stands still");
+	make_stop(m, a, MUST(LAG_OK), "keep its binary log from advancing");
 	for (size_t i = 0; i < n; i++)
 		rise(m, list->at[i], sa, sg);
 	make_restore(m, sa, false);
@@ -242,8 +242,8 @@ move_all_up(struct making *m, const struct member *a,
 		(code = make_no_pair(m, a)) != ERR_NONE))
 		return code;
 	rise_all(m, a, above, &rest);
-	m->p->method = rest.n > 0 ? "by file and position" :
-	    "by GTID, which they use";
+	m->p->method = rest.n > 0 ? "by binlog position" :
+	    "by GTID, which the replicas use";
 	make_bulk(m, gtid_or_more(m, rest.n < list->n));
 	return check_any(m, list->n);
 }
@@ -288,11 +288,11 @@ then_below(struct lot *l, const struct member *r, const struct member *bls)
 	sb = make_held(l->m, bls);
 	make_step(l->m, (struct step){ .verb = DO_STOP, .server = s,
 		.to = PLAN_NOBODY, .needs = MUST(REPLICA),
-		.why = "so that its source can be changed again" });
+		.why = "required to change the source again" });
 	make_step(l->m, (struct step){ .verb = DO_CHANGE_SOURCE, .server = s,
 		.to = sb, .at = { .kind = AT_EXECUTED_OF, .server = s },
 		.gtid = GTID_DENY, .needs = MUST(STOPPED) | MUST(NOT_AHEAD),
-		.why = "a binlog server's log has the same places" });
+		.why = "a binlog server has the same positions as its source" });
 	make_restore(l->m, s, true);
 }
 
@@ -321,7 +321,7 @@ move_one(struct lot *l, const struct member *r, const struct member *bls,
 		return true;
 	}
 	if (code == ERR_NOT_FOUND)
-		plan_warn(m->p, "%s: not by GTID: %.300s",
+		plan_warn(m->p, "%s: GTID is not possible: %.300s",
 		    make_name(m, r->in->key), err->text);
 	*gtid = *err;
 	if (make_may_marked(m, r, l->b) != ERR_NONE)
@@ -347,8 +347,8 @@ sort_out(struct lot *l, const struct making_list *list,
 		make_trunk(m);
 		if (!fits(m, r, l->b) || move_one(l, r, bls, &gtid, &err))
 			continue;
-		l->why[l->rest.n] = plan_text(m->p, "not by GTID: %s; not by "
-		    "Pseudo-GTID: %s", gtid.text, err.text);
+		l->why[l->rest.n] = plan_text(m->p, "GTID is not possible: %s; "
+		    "Pseudo-GTID is not possible: %s", gtid.text, err.text);
 		l->rest.at[l->rest.n++] = r;
 	}
 	make_trunk(m);
@@ -359,7 +359,7 @@ static const char *
 method_of(const struct lot *l)
 {
 	if (l->matched == 0)
-		return l->gtid > 0 ? "by GTID" : "by file and position";
+		return l->gtid > 0 ? "by GTID" : "by binlog position";
 	return l->gtid > 0 ? "by GTID and by Pseudo-GTID" : "by Pseudo-GTID";
 }
 
@@ -383,7 +383,8 @@ rest_by_position(struct lot *l, const struct member *bls)
 		return make_below_lot(l->m, &l->rest, l->b);
 	for (size_t i = 0; i < l->rest.n; i++)
 		plan_leave_out(l->m->p, l->rest.at[i]->in->key, "%s%s%s",
-		    l->why[i], err.text[0] != '\0' ? "; not by position: " : "",
+		    l->why[i], err.text[0] != '\0' ?
+		    "; binlog position is not possible: " : "",
 		    err.text);
 	return ERR_NONE;
 }

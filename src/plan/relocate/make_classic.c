@@ -28,11 +28,10 @@ by_own_gtid(struct making *m, const struct member *a, const struct member *b)
 	if (code == ERR_NONE)
 		code = make_may_gtid(m, a, b);
 	if (code != ERR_NONE) {
-		err_wrap(m->err, "it uses GTID (relocate finds another way, if "
-		    "there is one)");
+		err_wrap(m->err, "the replica uses GTID; try relocate");
 		return code;
 	}
-	m->p->method = "by GTID, which it uses";
+	m->p->method = "by GTID, which the replica uses";
 	make_by_gtid(m, a, b, GTID_NEUTRAL);
 	return ERR_NONE;
 }
@@ -46,7 +45,7 @@ by_same_place(struct making *m, const struct member *a,
 
 	if (code != ERR_NONE)
 		return code;
-	m->p->method = "at the same place";
+	m->p->method = "at the same binlog position";
 	make_by_repoint(m, a, b, hint);
 	return ERR_NONE;
 }
@@ -66,7 +65,7 @@ make_move_up(struct making *m)
 	    (code = make_no_ring(m, a, above)) != ERR_NONE ||
 	    (code = make_fresh(m, above->in->key, &above)) != ERR_NONE)
 		return code;
-	m->p->title = plan_text(m->p, "move %s up, from below %s to below %s",
+	m->p->title = plan_text(m->p, "move %s up, from %s to %s",
 	    make_name(m, a->in->key), make_name(m, source->in->key),
 	    make_name(m, above->in->key));
 	if (make_is_bls(source))
@@ -75,7 +74,7 @@ make_move_up(struct making *m)
 		return by_own_gtid(m, a, above);
 	if ((code = make_may_up(m, a, source, above)) != ERR_NONE)
 		return code;
-	m->p->method = "by file and position";
+	m->p->method = "by binlog position";
 	make_by_up(m, a, source, above);
 	return ERR_NONE;
 }
@@ -106,7 +105,7 @@ make_move_below(struct making *m)
 		return by_own_gtid(m, a, b);
 	if ((code = make_may_below(m, a, b)) != ERR_NONE)
 		return code;
-	m->p->method = "by file and position";
+	m->p->method = "by binlog position";
 	make_by_below(m, a, b);
 	m->p->stage = 1;
 	return ERR_NONE;
@@ -125,8 +124,8 @@ find_equivalent(struct making *m, const struct member *a,
 	    m->w->equivalent(m->w->equivalent_arg, in->source_key,
 		&in->exec_coord, b->in->key, at))
 		return ERR_NONE;
-	return err_set(m->err, ERR_NOT_FOUND, "nothing is known to be "
-	    "equivalent on %s to %.200s of %s", make_name(m, b->in->key),
+	return err_set(m->err, ERR_NOT_FOUND, "no position on %s is recorded as "
+	    "equivalent to %.200s on %s", make_name(m, b->in->key),
 	    coord_text(&in->exec_coord, text), make_name(m, in->source_key));
 }
 
@@ -142,8 +141,7 @@ make_may_equivalent(struct making *m, const struct member *a,
 void
 make_by_equivalent(struct making *m, const struct member *a)
 {
-	make_stop(m, a, MUST(NOT_IN_GROUP), "so that it is known where it "
-	    "stands");
+	make_stop(m, a, MUST(NOT_IN_GROUP), "read a stable position");
 	m->p->stage = 1;
 }
 
@@ -161,8 +159,8 @@ make_equivalent_rest(struct making *m, const struct member *a,
 		.to = sb, .at = { .kind = AT_GIVEN, .coord = at },
 		.gtid = GTID_NEUTRAL,
 		.needs = MUST(STOPPED) | MUST(MAY_REPLICATE),
-		.why = "an earlier move showed that both places are the "
-		       "same" });
+		.why = "an earlier operation recorded these positions as "
+		    "equivalent" });
 	make_restore(m, sa, true);
 	return ERR_NONE;
 }
@@ -184,7 +182,7 @@ make_move_equivalent(struct making *m)
 	    (code = make_may_equivalent(m, a, b)) != ERR_NONE ||
 	    (code = make_may_replicate(m, a, b)) != ERR_NONE)
 		return code;
-	m->p->method = "at an equivalent place";
+	m->p->method = "at an equivalent binlog position";
 	make_held(m, b);
 	make_by_equivalent(m, a);
 	return ERR_NONE;
@@ -220,8 +218,9 @@ warn_of_place(struct making *m, const struct member *a,
 	if (world_find(m->w, a->in->source_key) != NULL &&
 	    make_is_bls(world_find(m->w, a->in->source_key)))
 		return;
-	plan_warn(m->p, "%s keeps its place, file and position, although %s "
-	    "has a log of its own: right only when that has the same places",
+	plan_warn(m->p, "%s keeps its binlog file and position. That is correct "
+	    "only if the binary logs of %s are identical to those of the "
+	    "previous source",
 	    make_name(m, a->in->key), make_name(m, b->in->key));
 }
 
@@ -234,8 +233,8 @@ make_repoint_hinted(struct making *m, const struct member *a,
 	if (code != ERR_NONE)
 		return code;
 	if (!world_is_fresh(m->w, b))
-		plan_warn(m->p, "%s cannot be reached: %s will follow it when "
-		    "it is back", make_name(m, b->in->key),
+		plan_warn(m->p, "%s is unreachable; %s connects to it when it is "
+		    "back", make_name(m, b->in->key),
 		    make_name(m, a->in->key));
 	warn_of_place(m, a, b, hint);
 	make_by_repoint(m, a, b, hint);
@@ -253,7 +252,7 @@ make_repoint(struct making *m)
 		return code;
 	m->p->title = plan_text(m->p, "repoint %s to %s",
 	    make_name(m, a->in->key), make_name(m, b->in->key));
-	m->p->method = "at the same place";
+	m->p->method = "at the same binlog position";
 	return make_repoint_hinted(m, a, b, GTID_NEUTRAL);
 }
 
@@ -268,11 +267,11 @@ make_lock_replica(struct making *m)
 	enum err_code code = make_movable(m, m->r->server, &a);
 
 	if (code == ERR_NONE && !make_can_connect(a))
-		code = err_set(m->err, ERR_INVALID, "%s cannot connect to its "
-		    "source as it is", make_name(m, a->in->key));
+		code = err_set(m->err, ERR_INVALID, "%s already cannot connect "
+		    "to its source", make_name(m, a->in->key));
 	if (code != ERR_NONE)
 		return code;
-	m->p->title = plan_text(m->p, "turn %s away from its old source",
+	m->p->title = plan_text(m->p, "disable the replication user of %s",
 	    make_name(m, a->in->key));
 	make_step(m, (struct step){ .verb = DO_STOP_RECEIVER,
 		.server = make_held(m, a), .to = PLAN_NOBODY,
@@ -294,17 +293,17 @@ make_unlock_replica(struct making *m)
 	enum err_code code = make_movable(m, m->r->server, &a);
 
 	if (code == ERR_NONE && !sql_is_locked(a->in))
-		code = err_set(m->err, ERR_INVALID, "%s has its replication "
-		    "user", make_name(m, a->in->key));
+		code = err_set(m->err, ERR_INVALID, "the replication user of %s "
+		    "is not disabled", make_name(m, a->in->key));
 	if (code == ERR_NONE)
 		code = make_repoint(m);
 	if (code != ERR_NONE)
 		return code;
-	m->p->title = plan_text(m->p, "give %s its replication user back",
+	m->p->title = plan_text(m->p, "restore the replication user of %s",
 	    make_name(m, a->in->key));
 	make_step(m, (struct step){ .verb = DO_START,
 		.server = make_server(m, a), .to = PLAN_NOBODY,
-		.why = "the failover had stopped it" });
+		.why = "the failover had stopped replication" });
 	return ERR_NONE;
 }
 
@@ -320,14 +319,14 @@ make_reset_replica(struct making *m)
 		code = make_replica(m, m->r->server, &a);
 	if (code != ERR_NONE)
 		return code;
-	m->p->title = plan_text(m->p, "make %s forget its source",
+	m->p->title = plan_text(m->p, "remove the replication configuration of %s",
 	    make_name(m, a->in->key));
 	if (instance_is_replica(a->in))
 		make_stop(m, a, MUST(NOT_IN_GROUP),
-		    "so that its source can be forgotten");
+		    "required for RESET REPLICA ALL");
 	make_step(m, (struct step){ .verb = DO_RESET_REPLICA,
 		.server = make_server(m, a), .to = PLAN_NOBODY,
-		.needs = MUST(STOPPED), .why = "it is asked for" });
+		.needs = MUST(STOPPED), .why = "requested" });
 	return ERR_NONE;
 }
 
@@ -337,7 +336,7 @@ rename_source(struct making *m, const struct member *a, enum verb verb,
 {
 	unsigned sa = make_server(m, a);
 
-	make_stop(m, a, 0, "so that its source can be changed");
+	make_stop(m, a, 0, "required to change the source");
 	make_step(m, (struct step){ .verb = verb, .server = sa,
 		.to = PLAN_NOBODY, .needs = MUST(STOPPED),
 		.at = { .kind = AT_EXECUTED_OF, .server = sa },
@@ -355,13 +354,13 @@ make_detach(struct making *m)
 		return code;
 	if (key_is_detached(a->in->source_key))
 		return err_set(m->err, ERR_INVALID,
-		    "%s is detached already: its source reads %s",
+		    "%s is already detached: its source is %s",
 		    make_name(m, a->in->key),
 		    make_name(m, a->in->source_key));
 	m->p->title = plan_text(m->p, "detach %s from %s",
 	    make_name(m, a->in->key), make_name(m, a->in->source_key));
-	rename_source(m, a, DO_DETACH, "it cannot connect to that name, and "
-	    "the place that it has is kept");
+	rename_source(m, a, DO_DETACH, "the replica cannot connect, and keeps "
+	    "its position");
 	return ERR_NONE;
 }
 
@@ -380,6 +379,7 @@ make_attach(struct making *m)
 		    make_name(m, a->in->source_key));
 	m->p->title = plan_text(m->p, "reattach %s",
 	    make_name(m, a->in->key));
-	rename_source(m, a, DO_ATTACH, "it goes on where it was detached");
+	rename_source(m, a, DO_ATTACH, "continue from the position at which it "
+	    "was detached");
 	return ERR_NONE;
 }

@@ -39,7 +39,7 @@ turn(struct making *m, enum gtid_hint hint, const char *title,
 	if ((code = make_movable(m, m->r->server, a)) != ERR_NONE ||
 	    (code = make_source_of(m, *a, source)) != ERR_NONE)
 		return code;
-	m->p->method = hint == GTID_FORCE ? "by GTID" : "by file and position";
+	m->p->method = hint == GTID_FORCE ? "by GTID" : "by binlog position";
 	return make_fresh(m, (*source)->in->key, source);
 }
 
@@ -49,8 +49,7 @@ change(struct making *m, const struct member *a, const struct member *source,
 {
 	unsigned sa = make_server(m, a), sn = make_held(m, source);
 
-	make_stop(m, a, MUST(NOT_IN_GROUP), "so that its source can be "
-	    "changed");
+	make_stop(m, a, MUST(NOT_IN_GROUP), "required to change the source");
 	make_step(m, (struct step){ .verb = DO_CHANGE_SOURCE, .server = sa,
 		.to = sn, .at = { .kind = AT_EXECUTED_OF, .server = sa },
 		.gtid = hint, .needs = MUST(STOPPED), .why = why });
@@ -74,11 +73,11 @@ make_enable_gtid(struct making *m)
 	if (code != ERR_NONE)
 		return code;
 	if (uses(a))
-		return err_set(m->err, ERR_INVALID, "%s uses GTID already",
+		return err_set(m->err, ERR_INVALID, "%s already uses GTID",
 		    make_name(m, a->in->key));
 	if (!may_is_mariadb(a->in) && !a->in->supports_oracle_gtid)
-		return err_set(m->err, ERR_UNSUPPORTED, "%s has no GTID "
-		    "(gtid_mode is %s)", make_name(m, a->in->key),
+		return err_set(m->err, ERR_UNSUPPORTED, "GTID is not enabled on "
+		    "%s (gtid_mode is %s)", make_name(m, a->in->key),
 		    a->in->gtid_mode[0] != '\0' ? a->in->gtid_mode : "unset");
 	as_if = *a->in;
 	as_if.using_mariadb_gtid = may_is_mariadb(a->in);
@@ -86,8 +85,7 @@ make_enable_gtid(struct making *m)
 	moved = (struct member){ .in = &as_if, .health = a->health };
 	if ((code = make_may_gtid(m, &moved, source)) != ERR_NONE)
 		return code;
-	change(m, a, source, GTID_FORCE, "it says what it has, no longer "
-	    "where it stands");
+	change(m, a, source, GTID_FORCE, "switch to GTID auto-positioning");
 	return ERR_NONE;
 }
 
@@ -104,8 +102,7 @@ make_disable_gtid(struct making *m)
 		    make_name(m, a->in->key));
 	if ((code = make_has_place(m, a)) != ERR_NONE)
 		return code;
-	change(m, a, source, GTID_DENY, "it says where it stands, no longer "
-	    "what it has");
+	change(m, a, source, GTID_DENY, "switch to binlog file and position");
 	return ERR_NONE;
 }
 
@@ -128,8 +125,8 @@ errant_of(struct making *m, const struct member *a, struct gtid_set *set)
 		    make_name(m, a->in->key));
 	if (!a->in->supports_oracle_gtid)
 		return err_set(m->err, ERR_UNSUPPORTED,
-		    "%s has not the GTID of MySQL: what is errant on MariaDB "
-		    "must be mended by hand", make_name(m, a->in->key));
+		    "%s does not use MySQL GTIDs. Errant transactions on MariaDB "
+		    "must be repaired manually", make_name(m, a->in->key));
 	return gtid_set_parse(set, text, m->err);
 }
 
@@ -162,8 +159,8 @@ reset_logs(struct making *m, const struct member *a,
 			.server = make_server(m, a), .to = PLAN_NOBODY,
 			.text = text_of(m, &rest),
 			.needs = MUST(STOPPED) | MUST(NO_REPLICAS),
-			.why = plan_text(m->p, "it forgets its logs, and is "
-			    "told what it has, without %.300s",
+			.why = plan_text(m->p,
+			    "set gtid_purged to the executed set without %.300s",
 			    text_of(m, errant)) });
 		if (instance_is_replica(a->in))
 			make_restore(m, make_server(m, a), true);
@@ -183,12 +180,12 @@ begin_reset(struct making *m, const struct member *a)
 		return code;
 	if (instance_is_replica(a->in))
 		make_stop(m, a, MUST(ERRANT) | MUST(NO_REPLICAS),
-		    "so that what it has executed stands still");
+		    "keep gtid_executed from changing");
 	else
 		make_step(m, (struct step){ .verb = DO_READ,
 			.server = make_held(m, a), .to = PLAN_NOBODY,
 			.needs = MUST(ERRANT) | MUST(NO_REPLICAS),
-			.why = "what it has executed" });
+			.why = "read gtid_executed" });
 	m->p->stage = 1;
 	return ERR_NONE;
 }
@@ -213,8 +210,8 @@ not_from_source(struct making *m, const struct member *a,
 		gtid_set_intersect(&both, errant, &theirs);
 	gtid_set_text(&both, &text);
 	if (!gtid_set_is_empty(&both))
-		code = err_set(m->err, ERR_INVALID, "%s, the source of %s, has "
-		    "these, too, and would send them again: %.200s",
+		code = err_set(m->err, ERR_INVALID, "%s, the source of %s, also "
+		    "has these transactions and would send them again: %.200s",
 		    make_name(m, source->in->key), make_name(m, a->in->key),
 		    buf_text(&text));
 	buf_fini(&text);
@@ -240,9 +237,10 @@ warn_of_others(struct making *m, const struct member *a,
 		    ERR_NONE)
 			gtid_set_intersect(&both, errant, &theirs);
 		if (!gtid_set_is_empty(&both))
-			plan_warn(m->p, "%s has executed them, too: below it "
-			    "%s would apply them once more; inject them "
-			    "empty instead", make_name(m, b->in->key),
+			plan_warn(m->p, "%s has also executed these "
+			    "transactions, and as its replica %s would apply "
+			    "them again. Consider gtid-errant-inject-empty "
+			    "instead", make_name(m, b->in->key),
 			    make_name(m, a->in->key));
 		gtid_set_fini(&both);
 		gtid_set_fini(&theirs);
@@ -261,8 +259,8 @@ make_errant_reset(struct making *m)
 	if (code != ERR_NONE)
 		return code;
 	gtid_set_init(&errant);
-	m->p->title = plan_text(m->p, "reset the binary logs of %s without its "
-	    "errant transactions", make_name(m, a->in->key));
+	m->p->title = plan_text(m->p, "reset the binary logs of %s to remove its "
+	    "errant GTIDs", make_name(m, a->in->key));
 	code = errant_of(m, a, &errant);
 	if (code == ERR_NONE)
 		code = not_from_source(m, a, &errant);
@@ -296,12 +294,12 @@ find_primary(struct making *m, const struct member *a,
 	if (code != ERR_NONE)
 		return code;
 	if (head->in->read_only)
-		return err_set(m->err, ERR_INVALID, "%s, the head of the "
-		    "cluster of %s, is read-only",
+		return err_set(m->err, ERR_INVALID,
+		    "%s, the primary of the cluster of %s, is read-only",
 		    make_name(m, head->in->key), make_name(m, a->in->key));
 	if (!head->in->supports_oracle_gtid)
 		return err_set(m->err, ERR_UNSUPPORTED,
-		    "%s has not the GTID of MySQL",
+		    "%s does not use MySQL GTIDs",
 		    make_name(m, head->in->key));
 	return ERR_NONE;
 }
@@ -314,8 +312,8 @@ inject(struct making *m, const struct member *a, const struct gtid_set *errant)
 	enum err_code code;
 
 	if (n > MAKE_INJECT_MAX)
-		return err_set(m->err, ERR_INVALID, "%s has %llu errant "
-		    "transactions: more than %d are not injected one by one",
+		return err_set(m->err, ERR_INVALID,
+		    "%s has %llu errant transactions; at most %d can be injected",
 		    make_name(m, a->in->key), (unsigned long long)n,
 		    MAKE_INJECT_MAX);
 	code = find_primary(m, a, &head);
@@ -324,12 +322,12 @@ inject(struct making *m, const struct member *a, const struct gtid_set *errant)
 	make_step(m, (struct step){ .verb = DO_READ,
 		.server = make_server(m, a), .to = PLAN_NOBODY,
 		.needs = MUST(ERRANT),
-		.why = "they must be there still" });
+		.why = "check that the errant GTIDs still exist" });
 	make_step(m, (struct step){ .verb = DO_INJECT_EMPTY,
 		.server = make_server(m, head), .to = PLAN_NOBODY,
 		.text = text_of(m, errant),
-		.why = plan_text(m->p, "as %llu empty transactions they go to "
-		    "everybody, and are errant no longer",
+		.why = plan_text(m->p, "%llu empty transactions replicate to all "
+		    "servers, so the GTIDs are no longer errant",
 		    (unsigned long long)n) });
 	return ERR_NONE;
 }
@@ -344,8 +342,8 @@ make_errant_inject(struct making *m)
 	if (code != ERR_NONE)
 		return code;
 	gtid_set_init(&errant);
-	m->p->title = plan_text(m->p, "inject the errant transactions of %s "
-	    "as empty ones", make_name(m, a->in->key));
+	m->p->title = plan_text(m->p, "inject empty transactions for the errant "
+	    "GTIDs of %s", make_name(m, a->in->key));
 	code = errant_of(m, a, &errant);
 	if (code == ERR_NONE)
 		code = inject(m, a, &errant);

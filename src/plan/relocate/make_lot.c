@@ -37,7 +37,7 @@ make_below_lot(struct making *m, const struct making_list *list,
 	if (!any)
 		return ERR_NONE;
 	make_held(m, b);
-	make_stop(m, b, MUST(LAG_OK), "so that it can be seen how far it is");
+	make_stop(m, b, MUST(LAG_OK), "read a stable position");
 	for (size_t i = 0; i < list->n; i++) {
 		struct making quiet = *m;
 
@@ -46,7 +46,7 @@ make_below_lot(struct making *m, const struct making_list *list,
 			continue;
 		make_track(m, list->at[i]);
 		make_stop(m, list->at[i], MUST(LAG_OK) | MUST(NOT_IN_GROUP),
-		    "so that it can be seen how far it is");
+		    "read a stable position");
 	}
 	make_trunk(m);
 	m->p->stage = 1;
@@ -89,8 +89,8 @@ come_up(struct making *m, const struct member *r, const struct member *to)
 		.at = { .kind = AT_EXECUTED_OF,
 			.server = make_server(m, to) },
 		.needs = MUST(STOPPED), .limit = make_patience(m, r),
-		.why = plan_text(m->p, "all are to stand where %s does, at "
-		    "%.200s", make_name(m, to->in->key),
+		.why = plan_text(m->p, "catch up with %s at %.200s",
+		    make_name(m, to->in->key),
 		    coord_text(&to->in->exec_coord, text)) });
 }
 
@@ -108,7 +108,7 @@ go_below(struct making *m, const struct member *r, const struct member *b,
 		.to = sb, .gtid = GTID_DENY,
 		.at = { .kind = AT_OWN_OF, .server = sb },
 		.needs = MUST(STOPPED) | MUST(MAY_REPLICATE),
-		.why = "both have executed the same" });
+		.why = "both servers have executed the same transactions" });
 	make_restore(m, sr, true);
 }
 
@@ -129,8 +129,8 @@ make_below_lot_rest(struct making *m, const struct member *b)
 			first = r;
 	}
 	if (!any)
-		return err_set(m->err, ERR_INVALID, "nobody stands where it "
-		    "can be moved from: what was stopped goes on");
+		return err_set(m->err, ERR_INVALID,
+		    "no replica is at a usable position; restarting replication");
 	if (first != b)
 		come_up(m, b, first);
 	for (unsigned t = 1; t < tracks; t++) {
@@ -140,8 +140,8 @@ make_below_lot_rest(struct making *m, const struct member *b)
 		if (stands_with(r, b)) {
 			go_below(m, r, b, first);
 		} else if (r != NULL) {
-			plan_leave_out(m->p, r->in->key, "it no longer stands "
-			    "in the same log as %s", make_name(m, b->in->key));
+			plan_leave_out(m->p, r->in->key, "no longer replicates "
+			    "from the same source as %s", make_name(m, b->in->key));
 			make_restore(m, make_server(m, r), false);
 		}
 	}

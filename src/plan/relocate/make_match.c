@@ -63,8 +63,8 @@ above_source(struct making *m, const struct member *a,
 	if (code != ERR_NONE)
 		return code;
 	if (!instance_is_replica((*source)->in))
-		return err_set(m->err, ERR_INVALID, "%s, the source of %s, "
-		    "replicates from nobody", make_name(m, (*source)->in->key),
+		return err_set(m->err, ERR_INVALID, "%s, the source of %s, is "
+		    "not a replica", make_name(m, (*source)->in->key),
 		    make_name(m, a->in->key));
 	return make_source_of(m, *source, above);
 }
@@ -110,7 +110,7 @@ match_list(struct making *m, const struct making_list *list,
 	for (size_t i = 0; i < list->n; i++)
 		if (make_is_bls(list->at[i]))
 			plan_leave_out(m->p, list->at[i]->in->key,
-			    "a binlog server has no log of its own to match");
+			    "a binlog server cannot be matched by Pseudo-GTID");
 		else
 			match_one(m, list->at[i], b);
 	m->p->method = "by Pseudo-GTID";
@@ -191,8 +191,8 @@ nobody_ahead(struct making *m, const struct member *a,
 
 		if (!coord_comparable(at, reach) || coord_cmp(at, reach) <= 0)
 			continue;
-		return err_set(m->err, ERR_INVALID, "%s is ahead: it executed "
-		    "up to %.150s, and %s has only up to %.150s",
+		return err_set(m->err, ERR_INVALID, "%s is ahead: it has "
+		    "executed up to %.150s, but %s only up to %.150s",
 		    make_name(m, list->at[i]->in->key), coord_text(at, its),
 		    make_name(m, a->in->key), coord_text(reach, mine));
 	}
@@ -269,8 +269,8 @@ make_make_local_primary(struct making *m)
 		return code;
 	if (m->stage == 1)
 		return local_rest(m, a, above, &list);
-	m->p->title = plan_text(m->p, "make %s the local primary of the "
-	    "replicas of %s, below %s", make_name(m, a->in->key),
+	m->p->title = plan_text(m->p, "make %s the source of the other replicas "
+	    "of %s, and a replica of %s", make_name(m, a->in->key),
 	    make_name(m, source->in->key), make_name(m, above->in->key));
 	if ((code = nobody_ahead(m, a, &list)) != ERR_NONE)
 		return code;
@@ -285,7 +285,7 @@ make_make_local_primary(struct making *m)
 		.to = make_named(m, source->in->key),
 		.needs = MUST(SOURCE) | MUST(NOT_IN_GROUP),
 		.limit = make_patience(m, a),
-		.why = "it applies all that it received, and stands still" });
+		.why = "apply the relay log and stop" });
 	m->p->stage = 1;
 	return ERR_NONE;
 }
@@ -297,13 +297,13 @@ check_gone(struct making *m, const struct member *source)
 	enum err_code code;
 
 	if (instance_is_replica(source->in))
-		return err_set(m->err, ERR_INVALID, "%s is no primary: it "
+		return err_set(m->err, ERR_INVALID, "%s is not a primary: it "
 		    "replicates from %s", make_name(m, source->in->key),
 		    make_name(m, source->in->source_key));
 	code = need_check(NEED_UNREACHABLE, source, NULL, NULL, m->w, m->err);
 	if (code != ERR_NONE)
-		return err_wrap(m->err, "only a primary that is gone is "
-		    "replaced like that (see graceful-master-takeover)");
+		return err_wrap(m->err, "make-master requires a failed primary. "
+		    "For a running primary, use graceful-master-takeover");
 	return ERR_NONE;
 }
 
@@ -318,7 +318,7 @@ primary_rest(struct making *m, const struct member *a,
 		return code;
 	siblings_below(m, a, list);
 	make_step(m, (struct step){ .verb = DO_WRITABLE, .server = sa,
-		.to = PLAN_NOBODY, .why = "it is the primary now" });
+		.to = PLAN_NOBODY, .why = "promotion" });
 	make_restore(m, sa, false);
 	return ERR_NONE;
 }
@@ -337,9 +337,9 @@ make_make_primary(struct making *m)
 		return code;
 	if (m->stage == 1)
 		return primary_rest(m, a, &list);
-	m->p->title = plan_text(m->p, "make %s the primary in place of %s",
+	m->p->title = plan_text(m->p, "promote %s to replace %s",
 	    make_name(m, a->in->key), make_name(m, source->in->key));
-	m->p->method = "its siblings by GTID or Pseudo-GTID";
+	m->p->method = "repoint its siblings by GTID or Pseudo-GTID";
 	if ((code = check_gone(m, source)) != ERR_NONE ||
 	    (code = nobody_ahead(m, a, &list)) != ERR_NONE)
 		return code;
@@ -348,12 +348,12 @@ make_make_primary(struct making *m)
 	gone = make_named(m, source->in->key);
 	make_step(m, (struct step){ .verb = DO_READ, .server = gone,
 		.to = PLAN_NOBODY, .needs = MUST(UNREACHABLE),
-		.why = "it must be gone" });
+		.why = "check that it is unreachable" });
 	make_step(m, (struct step){ .verb = DO_STOP_NICELY,
 		.server = make_server(m, a), .to = gone,
 		.needs = MUST(SOURCE) | MUST(NOT_IN_GROUP),
 		.limit = make_patience(m, a),
-		.why = "it applies all that it received" });
+		.why = "apply the relay log" });
 	m->p->stage = 1;
 	return ERR_NONE;
 }

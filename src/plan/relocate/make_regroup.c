@@ -65,8 +65,8 @@ stop_all(struct group *g)
 		const struct member *r = g->list.at[i];
 
 		if (make_is_bls(r)) {
-			plan_leave_out(m->p, r->in->key, "a binlog server "
-			    "keeps the log of its source");
+			plan_leave_out(m->p, r->in->key,
+			    "a binlog server has the binary log of its source");
 			continue;
 		}
 		if (g->form == FORM_GTID && !uses_gtid(r)) {
@@ -80,8 +80,7 @@ stop_all(struct group *g)
 			continue;
 		}
 		make_track(m, r);
-		make_stop(m, r, MUST(NOT_IN_GROUP), "so that it can be seen "
-		    "how far it is");
+		make_stop(m, r, MUST(NOT_IN_GROUP), "read a stable position");
 		if (m->w->policy->bulk_wait.us > 0)
 			m->p->step[m->p->steps - 1].limit =
 			    m->w->policy->bulk_wait;
@@ -169,16 +168,16 @@ fetch(struct group *g, const struct member *chosen, const struct member *s)
 	struct step change = { .verb = DO_CHANGE_SOURCE, .server = sc,
 		.to = ss, .at = { .kind = AT_EXECUTED_OF, .server = sc },
 		.gtid = GTID_DENY, .needs = MUST(STOPPED),
-		.why = "that binlog server has more of the same log" };
+		.why = "that binlog server has more of the same binary log" };
 
 	make_step(m, change);
 	make_step(m, (struct step){ .verb = DO_START_UNTIL, .server = sc,
 		.to = PLAN_NOBODY, .at = { .kind = AT_OWN_OF, .server = ss },
 		.needs = MUST(STOPPED), .limit = make_patience(m, chosen),
-		.why = "what was sent to anybody is not lost" });
+		.why = "apply all events that any server received" });
 	change.to = make_named(m, g->source->in->key);
 	change.unresolved = true;
-	change.why = "back to its place";
+	change.why = "return to the previous source";
 	make_step(m, change);
 }
 
@@ -195,8 +194,7 @@ bring_up(struct group *g, const struct member *chosen)
 		make_step(m, (struct step){ .verb = DO_STOP_NICELY,
 			.server = make_server(m, chosen), .to = PLAN_NOBODY,
 			.limit = make_patience(m, chosen),
-			.why = "the chosen one applies all that it "
-			       "received" });
+			.why = "the candidate applies its relay log" });
 	if (s == NULL || !coord_comparable(&s->in->self_coord, &reach) ||
 	    coord_cmp(&s->in->self_coord, &reach) <= 0)
 		return reach;
@@ -236,7 +234,7 @@ by_gtid(struct group *g, const struct member *r, const struct member *chosen)
 	}
 	change(g, r, chosen, (struct step){ .gtid = GTID_FORCE,
 		.needs = MUST(GTID_AVAILABLE),
-		.why = "GTID tells what it lacks" });
+		.why = "GTID auto-positioning" });
 }
 
 static void
@@ -247,7 +245,7 @@ same_place(struct group *g, const struct member *r,
 	change(g, r, chosen, (struct step){ .gtid = GTID_DENY,
 		.at = { .kind = AT_OWN_OF,
 			.server = make_server(g->m, chosen) },
-		.why = "both have executed the same" });
+		.why = "both servers have executed the same transactions" });
 }
 
 /* Can it apply up to there: from its source, or from what it has? */
@@ -271,23 +269,22 @@ behind(struct group *g, const struct member *r, const struct member *chosen,
 	if (m->w->policy->pseudo_gtid) {
 		make_step(m, (struct step){ .verb = DO_MATCH, .server = sr,
 			.to = sc, .needs = MUST(STOPPED),
-			.why = "markers tell where in the log of the chosen "
-			       "one it stands" });
+			.why = "find its position on the candidate" });
 		change(g, r, chosen, (struct step){ .gtid = GTID_DENY,
 			.at = { .kind = AT_MATCHED_OF, .server = sr },
-			.why = "it goes on after what it executed last" });
+			.why = "continue after the last executed event" });
 		return;
 	}
 	if (!can_apply(g, r, to)) {
-		goes_on(g, r, "it lacks what the chosen one has, and no "
-		    "Pseudo-GTID is configured (PseudoGTIDPattern)");
+		goes_on(g, r, "is behind the candidate, and Pseudo-GTID is not "
+		    "configured (PseudoGTIDPattern)");
 		return;
 	}
 	make_step(m, (struct step){ .verb = DO_START_UNTIL, .server = sr,
 		.to = PLAN_NOBODY,
 		.at = { .kind = AT_EXECUTED_OF, .server = sc },
 		.needs = MUST(STOPPED), .limit = make_patience(m, r),
-		.why = "it comes up to where the chosen one stands" });
+		.why = "catch up with the candidate" });
 	same_place(g, r, chosen);
 }
 
@@ -304,13 +301,13 @@ place(struct group *g, const struct member *r, const struct member *chosen,
 	if (may_replicate(m->w, r, chosen, NULL, &err) != ERR_NONE)
 		goes_on(g, r, arena_strdup(&m->p->arena, err.text));
 	else if (cmp > 0)
-		goes_on(g, r, plan_text(m->p, "it is ahead of %s, the chosen "
-		    "one", make_name(m, chosen->in->key)));
+		goes_on(g, r, plan_text(m->p, "is ahead of the candidate %s",
+		    make_name(m, chosen->in->key)));
 	else if (g->form == FORM_GTID)
 		by_gtid(g, r, chosen);
 	else if (!placed)
-		goes_on(g, r, "its place cannot be compared with that of the "
-		    "chosen one");
+		goes_on(g, r, "its position cannot be compared with that of the "
+		    "candidate");
 	else if (cmp == 0)
 		same_place(g, r, chosen);
 	else
@@ -330,8 +327,8 @@ gather(struct group *g)
 
 	if (code != ERR_NONE)
 		return code;
-	m->p->method = plan_text(m->p, "%s, %s takes the others: of those that "
-	    "are fit it has most", m->p->method,
+	m->p->method = plan_text(m->p, "%s; %s becomes the source of its "
+	    "siblings, as the most advanced eligible replica", m->p->method,
 	    make_name(m, c.chosen->in->key));
 	to = bring_up(g, c.chosen);
 	for (size_t i = 0; i < n; i++) {
@@ -369,7 +366,7 @@ regroup(struct group *g, enum form form)
 	g->form = form;
 	g->m->p->method = form == FORM_GTID ? "by GTID" :
 	    g->m->w->policy->pseudo_gtid ? "by Pseudo-GTID" :
-	    "by file and position";
+	    "by binlog position";
 	if (g->m->stage == 1)
 		return gather(g);
 	if (g->list.n == 0)
@@ -404,7 +401,7 @@ make_regroup_pgtid(struct making *m)
 		return code;
 	if (!m->w->policy->pseudo_gtid)
 		return err_set(m->err, ERR_UNSUPPORTED,
-		    "no Pseudo-GTID is configured (PseudoGTIDPattern)");
+		    "Pseudo-GTID is not configured (PseudoGTIDPattern)");
 	return regroup(&g, FORM_MARKERS);
 }
 
@@ -418,10 +415,10 @@ regroup_binlog_servers(struct group *g)
 	struct err err = ERR_INIT;
 
 	if (best == NULL)
-		return err_set(m->err, ERR_NOT_FOUND, "%s has no binlog server "
-		    "that can be reached", make_name(m, g->source->in->key));
+		return err_set(m->err, ERR_NOT_FOUND, "%s has no reachable "
+		    "binlog server", make_name(m, g->source->in->key));
 	m->p->chosen = key_dup(best->in->key, &m->p->arena);
-	m->p->method = "at the same places";
+	m->p->method = "at the same binlog positions";
 	quiet.err = &err;
 	for (size_t i = 0; i < g->list.n; i++) {
 		const struct member *s = g->list.at[i], *found;

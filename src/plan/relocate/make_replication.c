@@ -32,14 +32,14 @@ enum err_code
 make_start(struct making *m)
 {
 	return only(m, (struct step){ .verb = DO_START,
-		.why = "it is asked for" }, "start replication of");
+		.why = "requested" }, "start replication on");
 }
 
 enum err_code
 make_stop_replica(struct making *m)
 {
 	return only(m, (struct step){ .verb = DO_STOP,
-		.why = "it is asked for" }, "stop replication of");
+		.why = "requested" }, "stop replication on");
 }
 
 /* number: seconds that it may take; 0: as long as a read may. */
@@ -48,20 +48,20 @@ make_stop_nicely(struct making *m)
 {
 	return only(m, (struct step){ .verb = DO_STOP_NICELY,
 		.limit = m->r->number > 0 ? DUR_S(m->r->number) : DUR_ZERO,
-		.why = "what was received is applied first" },
-	    "stop replication nicely of");
+		.why = "apply the relay log first" },
+	    "apply the relay log and stop replication on");
 }
 
 enum err_code
 make_restart(struct making *m)
 {
 	enum err_code code = only(m, (struct step){ .verb = DO_STOP,
-		.why = "to start it again" }, "restart replication of");
+		.why = "restart" }, "restart replication on");
 
 	if (code != ERR_NONE)
 		return code;
 	make_step(m, (struct step){ .verb = DO_START, .server = 0,
-		.to = PLAN_NOBODY, .why = "it is asked for" });
+		.to = PLAN_NOBODY, .why = "requested" });
 	return ERR_NONE;
 }
 
@@ -77,18 +77,18 @@ make_restart_receiver(struct making *m)
 
 	if (code == ERR_NONE && r->in->sql_state != THREAD_RUNNING &&
 	    relay_log_is_volatile(r->in))
-		code = err_set(m->err, ERR_INVALID, "%s would lose what it has "
-		    "received and not applied", make_name(m, r->in->key));
+		code = err_set(m->err, ERR_INVALID, "%s would discard its "
+		    "unapplied relay log", make_name(m, r->in->key));
 	if (code == ERR_NONE)
 		code = only(m, (struct step){ .verb = DO_STOP_RECEIVER,
-			.limit = MAKE_HASTE, .why = "to connect anew" },
-		    "restart the receiver of");
+			.limit = MAKE_HASTE, .why = "force a new connection" },
+		    "restart the I/O thread of");
 	if (code != ERR_NONE)
 		return code;
 	make_step(m, (struct step){ .verb = DO_START_RECEIVER, .server = 0,
 		.number = m->w->policy->keep_net_timeout ? START_KEEPS_TIMEOUT : 0,
 		.to = PLAN_NOBODY, .limit = MAKE_HASTE,
-		.why = "can it still connect to its source?" });
+		.why = "test the connection to the source" });
 	m->p->brief = true;
 	return ERR_NONE;
 }
@@ -99,18 +99,18 @@ make_delay(struct making *m)
 	enum err_code code;
 
 	if (m->r->number < 0 || m->r->number > DELAY_MAX_S)
-		return err_set(m->err, ERR_INVALID, "%lld: a delay is 0 to %d "
-		    "seconds", (long long)m->r->number, DELAY_MAX_S);
+		return err_set(m->err, ERR_INVALID, "invalid delay %lld: must be "
+		    "from 0 to %d seconds", (long long)m->r->number, DELAY_MAX_S);
 	code = only(m, (struct step){ .verb = DO_STOP,
-		.why = "a delay can only be changed while it stands" },
-	    "delay replication of");
+		.why = "required to change the delay" },
+	    "delay replication on");
 	if (code != ERR_NONE)
 		return code;
 	m->p->title = plan_text(m->p, "%s by %lld s", m->p->title,
 	    (long long)m->r->number);
 	make_step(m, (struct step){ .verb = DO_DELAY, .server = 0,
 		.to = PLAN_NOBODY, .number = m->r->number,
-		.needs = MUST(STOPPED), .why = "it is asked for" });
+		.needs = MUST(STOPPED), .why = "requested" });
 	make_restore(m, 0, true);
 	return ERR_NONE;
 }
@@ -127,17 +127,18 @@ make_skip_query(struct making *m)
 	if (code != ERR_NONE)
 		return code;
 	if (a->in->using_mariadb_gtid)
-		return err_set(m->err, ERR_UNSUPPORTED, "%s replicates by "
-		    "MariaDB's GTID: set gtid_slave_pos by hand to skip",
+		return err_set(m->err, ERR_UNSUPPORTED, "%s uses MariaDB GTID. "
+		    "To skip a transaction, set gtid_slave_pos manually",
 		    make_name(m, a->in->key));
 	code = only(m, (struct step){ .verb = DO_SKIP_QUERY,
 		.needs = MUST(SQL_ERROR),
-		.why = plan_text(m->p, "its applier failed: %.200s",
+		.why = plan_text(m->p, "the SQL thread failed: %.200s",
 		    a->in->last_sql_error) }, "skip a query on");
 	if (code != ERR_NONE)
 		return code;
 	make_step(m, (struct step){ .verb = DO_START, .server = 0,
-		.to = PLAN_NOBODY, .why = "it goes on after what is skipped" });
+		.to = PLAN_NOBODY, .why =
+		    "continue after the skipped transaction" });
 	return ERR_NONE;
 }
 
@@ -146,7 +147,7 @@ enum err_code
 make_credentials(struct making *m)
 {
 	enum err_code code = only(m, (struct step){ .verb = DO_STOP,
-		.why = "credentials can only be changed while it stands" },
+		.why = "required to change the credentials" },
 	    "change the replication credentials of");
 
 	if (code != ERR_NONE)
@@ -154,7 +155,7 @@ make_credentials(struct making *m)
 	make_step(m, (struct step){ .verb = DO_SET_CREDENTIALS, .server = 0,
 		.to = m->r->user[0] != '\0' ? PLAN_NOBODY : 0,
 		.text = m->r->user, .needs = MUST(STOPPED),
-		.why = "it is asked for" });
+		.why = "requested" });
 	make_restore(m, 0, true);
 	return ERR_NONE;
 }
@@ -167,11 +168,11 @@ make_pos_wait(struct making *m)
 
 	if (coord_is_none(&m->r->at))
 		return err_set(m->err, ERR_INVALID,
-		    "a place to wait for is missing (file:position)");
+		    "the position to wait for is missing (FILE:POSITION)");
 	return only(m, (struct step){ .verb = DO_WAIT_FOR,
 		.at = { .kind = AT_GIVEN, .coord = m->r->at },
 		.limit = m->r->number > 0 ? DUR_S(m->r->number) : DUR_ZERO,
-		.why = "it is asked for" },
-	    plan_text(m->p, "wait for %.200s to be executed by",
+		.why = "requested" },
+	    plan_text(m->p, "wait for %.200s to be executed on",
 		coord_text(&m->r->at, text)));
 }

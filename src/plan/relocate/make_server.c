@@ -38,10 +38,8 @@ semi_source(struct making *m, const struct member *a, bool on)
 	    a->in->semi_sync_source_enabled == on)
 		return;
 	step(m, a, (struct step){ .verb = DO_SEMI_SYNC_SOURCE, .number = on,
-		.why = on ? "it has a semi-sync priority, and will be written "
-			    "to" :
-			    "it has a semi-sync priority, and is no longer "
-			    "written to" });
+		.why = on ? "it has a semi-sync priority and becomes writable" :
+			    "it has a semi-sync priority and becomes read-only" });
 }
 
 enum err_code
@@ -53,7 +51,7 @@ make_read_only(struct making *m)
 	if (code != ERR_NONE)
 		return code;
 	step(m, a, (struct step){ .verb = DO_READ_ONLY,
-		.why = "it is asked for" });
+		.why = "requested" });
 	semi_source(m, a, false);
 	return ERR_NONE;
 }
@@ -62,13 +60,13 @@ enum err_code
 make_writable(struct making *m)
 {
 	const struct member *a;
-	enum err_code code = find(m, "set writeable", &a);
+	enum err_code code = find(m, "set writable", &a);
 
 	if (code != ERR_NONE)
 		return code;
 	semi_source(m, a, true);
 	step(m, a, (struct step){ .verb = DO_WRITABLE,
-		.why = "it is asked for" });
+		.why = "requested" });
 	return ERR_NONE;
 }
 
@@ -84,10 +82,10 @@ semi(struct making *m, enum verb verb, bool on, const char *title)
 		return code;
 	if (!a->in->semi_sync_available)
 		return err_set(m->err, ERR_UNSUPPORTED,
-		    "%s has no semi-sync replication",
+		    "semi-sync is not available on %s",
 		    make_name(m, a->in->key));
 	step(m, a, (struct step){ .verb = verb, .number = on,
-		.why = "it is asked for" });
+		.why = "requested" });
 	return ERR_NONE;
 }
 
@@ -125,7 +123,7 @@ has_log(struct making *m, const struct member *a)
 {
 	if (a->in->log_bin)
 		return ERR_NONE;
-	return err_set(m->err, ERR_INVALID, "%s has no binary log",
+	return err_set(m->err, ERR_INVALID, "binary logging is disabled on %s",
 	    make_name(m, a->in->key));
 }
 
@@ -135,8 +133,8 @@ is_own_log(struct making *m, const struct member *a, const struct coord *file)
 {
 	if (coord_comparable(file, &a->in->self_coord))
 		return ERR_NONE;
-	return err_set(m->err, ERR_INVALID, "%.200s is no binary log of %s, "
-	    "which writes %.200s now", file->file, make_name(m, a->in->key),
+	return err_set(m->err, ERR_INVALID, "%.200s is not a binary log of %s, "
+	    "whose current log is %.200s", file->file, make_name(m, a->in->key),
 	    a->in->self_coord.file);
 }
 
@@ -156,12 +154,12 @@ make_flush_logs(struct making *m)
 		return code;
 	now = (struct coord){ a->in->self_coord.file, 0, false };
 	if (until.file[0] != '\0' && coord_cmp(&until, &now) < 0)
-		return err_set(m->err, ERR_INVALID, "%s writes %.200s already, "
-		    "beyond %.200s", make_name(m, a->in->key), now.file,
+		return err_set(m->err, ERR_INVALID, "%s is already writing "
+		    "%.200s, past %.200s", make_name(m, a->in->key), now.file,
 		    until.file);
 	step(m, a, (struct step){ .verb = DO_FLUSH_LOGS,
 		.number = until.file[0] != '\0' ? FLUSH_MAX : 1,
-		.text = until.file, .why = "it is asked for" });
+		.text = until.file, .why = "requested" });
 	return ERR_NONE;
 }
 
@@ -191,9 +189,9 @@ nobody_needs(struct making *m, const struct member *a,
 		if (!follows(in, a->in->key) ||
 		    (coord_comparable(at, until) && coord_cmp(at, until) > 0))
 			continue;
-		return err_set(m->err, ERR_INVALID, "%s has executed only up "
-		    "to %.150s of %s: purging up to %.150s would take away "
-		    "what it lacks", make_name(m, in->key),
+		return err_set(m->err, ERR_INVALID, "%s has executed only up to "
+		    "%.150s of %s, so purging up to %.150s would remove events "
+		    "that it needs", make_name(m, in->key),
 		    coord_text(at, text), make_name(m, a->in->key),
 		    until->file);
 	}
@@ -214,7 +212,7 @@ make_purge_logs(struct making *m)
 		return code;
 	if (until.file[0] == '\0')
 		return err_set(m->err, ERR_INVALID,
-		    "up to which binary log is not said");
+		    "the binary log to purge up to is missing");
 	if (strcmp(until.file, "latest") == 0)
 		until.file = a->in->self_coord.file;
 	code = is_own_log(m, a, &until);
@@ -225,7 +223,7 @@ make_purge_logs(struct making *m)
 	m->p->title = plan_text(m->p, "%s up to %.200s", m->p->title,
 	    until.file);
 	step(m, a, (struct step){ .verb = DO_PURGE_LOGS, .text = until.file,
-		.why = "it is asked for" });
+		.why = "requested" });
 	return ERR_NONE;
 }
 
@@ -239,8 +237,8 @@ make_kill_query(struct making *m)
 		return code;
 	if (m->r->number <= 0)
 		return err_set(m->err, ERR_INVALID,
-		    "%lld is not the id of a query", (long long)m->r->number);
+		    "invalid connection id %lld", (long long)m->r->number);
 	step(m, a, (struct step){ .verb = DO_KILL_QUERY,
-		.number = m->r->number, .why = "it is asked for" });
+		.number = m->r->number, .why = "requested" });
 	return ERR_NONE;
 }

@@ -105,7 +105,7 @@ below_binlog_server(struct way *w)
 
 	if (!world_is_fresh(w->m->w, b))
 		return err_set(w->m->err, ERR_UNREACHABLE,
-		    "the binlog server %s cannot be reached",
+		    "the binlog server %s is unreachable",
 		    make_name(w->m, b->in->key));
 	code = make_source_of(w->m, b, &above);
 	if (code != ERR_NONE)
@@ -115,8 +115,9 @@ below_binlog_server(struct way *w)
 	if (code != ERR_NONE)
 		return code;
 	if (w->m->p->stage != 0)
-		return err_set(w->m->err, ERR_UNSUPPORTED, "%s can be moved "
-		    "below %s by position only: do that first",
+		return err_set(w->m->err, ERR_UNSUPPORTED,
+		    "%s can be moved below %s only by binlog position. Move it "
+		    "there first",
 		    make_name(w->m, w->a->in->key),
 		    make_name(w->m, above->in->key));
 	move_on_paper(w, above);
@@ -140,8 +141,8 @@ binlog_servers(struct way *w, enum err_code *code)
 		*code = below_binlog_server(w);
 	else if (make_is_bls(w->a))
 		*code = err_set(w->m->err, ERR_UNSUPPORTED,
-		    "%s is a binlog server: it can only go where the log is "
-		    "the one that it has", make_name(w->m, w->a->in->key));
+		    "%s is a binlog server and can only be moved to a source "
+		    "with the same binary log", make_name(w->m, w->a->in->key));
 	else
 		return false;
 	return true;
@@ -162,7 +163,7 @@ by_gtid(struct way *w, enum err_code *code)
 		return true;
 	}
 	w->fell = *code == ERR_NOT_FOUND;
-	note(w, "not by GTID");
+	note(w, "GTID is not possible");
 	return false;
 }
 
@@ -170,7 +171,7 @@ static bool
 by_match(struct way *w)
 {
 	if (make_may_marked(w->m, w->a, w->b) != ERR_NONE) {
-		note(w, "not by Pseudo-GTID");
+		note(w, "Pseudo-GTID is not possible");
 		return false;
 	}
 	warn_of_others(w);
@@ -187,7 +188,7 @@ may_below(struct way *w)
 	if (code == ERR_NONE && w->b->in->is_co_primary &&
 	    !w->b->in->read_only)
 		return err_set(w->m->err, ERR_INVALID,
-		    "%s is a co-primary that is written to",
+		    "%s is a writable co-primary",
 		    make_name(w->m, w->b->in->key));
 	return code;
 }
@@ -199,22 +200,22 @@ by_position(struct way *w)
 
 	if (may_below(w) == ERR_NONE) {
 		warn_of_others(w);
-		m->p->method = "by file and position, as siblings";
+		m->p->method = "by binlog position, as siblings";
 		make_by_below(m, w->a, w->b);
 		m->p->way = WAY_BELOW;
 		m->p->stage = 1;
 		return true;
 	}
 	if (w->source == NULL || !make_is_source(w->b, w->source)) {
-		note(w, "not by position");
+		note(w, "binlog position is not possible");
 		return false;
 	}
 	if (make_may_up(m, w->a, w->source, w->b) != ERR_NONE) {
-		note(w, "not by position");
+		note(w, "binlog position is not possible");
 		return false;
 	}
 	warn_of_others(w);
-	m->p->method = "by file and position, one level up";
+	m->p->method = "by binlog position, one level up";
 	make_by_up(m, w->a, w->source, w->b);
 	return true;
 }
@@ -230,7 +231,7 @@ by_equivalent(struct way *w)
 	    make_may_equivalent(&quiet, w->a, w->b) != ERR_NONE)
 		return false;
 	make_held(w->m, w->b);
-	w->m->p->method = "at an equivalent place";
+	w->m->p->method = "at an equivalent binlog position";
 	make_by_equivalent(w->m, w->a);
 	w->m->p->way = WAY_EQUIVALENT;
 	return true;
@@ -248,9 +249,9 @@ go(struct way *w)
 		return code;
 	if (w->depth++ > WAY_DEPTH_MAX)
 		return err_set(err, ERR_UNSUPPORTED,
-		    "too many binlog servers in a row");
+		    "too many chained binlog servers");
 	if (make_is_source(w->b, w->a))
-		return repoint(w, GTID_NEUTRAL, "to its present source");
+		return repoint(w, GTID_NEUTRAL, "to its current source");
 	if (by_equivalent(w))
 		return ERR_NONE;
 	if (binlog_servers(w, &code))
@@ -281,8 +282,8 @@ not_below_own_group(struct making *m, const struct member *a,
 	if (!instance_is_group_primary(a->in) ||
 	    strcmp(a->in->group_name, b->in->group_name) != 0)
 		return ERR_NONE;
-	return err_set(m->err, ERR_INVALID, "%s is the primary of the "
-	    "replication group %s, of which %s is a member",
+	return err_set(m->err, ERR_INVALID, "%s is the primary of the Group "
+	    "Replication group %s, of which %s is a member",
 	    make_name(m, a->in->key), a->in->group_name,
 	    make_name(m, b->in->key));
 }

@@ -15,8 +15,8 @@ no_errant(struct making *m, const struct member *a)
 {
 	if (a->in->gtid_errant[0] == '\0' || m->r->force)
 		return ERR_NONE;
-	return err_set(m->err, ERR_INVALID, "%s has transactions of its own "
-	    "(errant), which would go to who replicates from it: %.200s",
+	return err_set(m->err, ERR_INVALID, "%s has errant transactions, which "
+	    "would replicate to its new replicas: %.200s",
 	    make_name(m, a->in->key), a->in->gtid_errant);
 }
 
@@ -77,15 +77,14 @@ come_up(struct making *m, const struct member *a, const struct member *n)
 	struct step up = { .server = make_server(m, a), .to = PLAN_NOBODY,
 		.at = { .kind = AT_OWN_OF, .server = make_server(m, n) },
 		.limit = make_patience(m, a),
-		.why = plan_text(m->p, "then it has executed what %s has",
+		.why = plan_text(m->p, "catch up with %s",
 		    nn) };
 
 	if (uses_gtid(a) && instance_is_running(a->in)) {
 		up.verb = DO_WAIT_FOR;
 		make_step(m, up);
 	}
-	make_stop(m, a, MUST(NOT_IN_GROUP), "so that its source can be "
-	    "changed");
+	make_stop(m, a, MUST(NOT_IN_GROUP), "required to change the source");
 	if ((uses_gtid(a) && instance_is_running(a->in)) || sets)
 		return;
 	up.verb = DO_START_UNTIL;
@@ -102,33 +101,34 @@ take(struct making *m, const struct member *a, const struct member *n,
 	const char *an = make_name(m, a->in->key);
 	const char *nn = make_name(m, n->in->key);
 
-	make_stop(m, n, 0, "so that its log stands still");
+	make_stop(m, n, 0, "keep its binary log from advancing");
 	come_up(m, a, n);
 	/* Its position below n does not count what GTID passed over. */
 	if (!n->in->using_oracle_gtid && !n->in->using_mariadb_gtid)
 		make_step(m, (struct step){ .verb = DO_READ, .server = sa,
 			.to = sn, .needs = MUST(NO_ERRANT),
-			.why = plan_text(m->p, "%s, which cannot tell by GTID, "
-			    "would miss what it lacks now", nn) });
+			.why = plan_text(m->p, "%s does not use GTID and would "
+			    "miss transactions", nn) });
 	make_step(m, (struct step){ .verb = DO_CHANGE_SOURCE, .server = sa,
 		.to = sg, .at = { .kind = AT_EXECUTED_OF, .server = sn },
 		.needs = follow_needs(a),
 		.unresolved = true,
-		.why = plan_text(m->p, "it goes on where %s stands", nn) });
+		.why = plan_text(m->p, "continue from the position of %s", nn) });
 	if (!uses_gtid(n))
 		make_step(m, (struct step){ .verb = DO_READ, .server = sa,
 			.to = PLAN_NOBODY, .needs = MUST(STOPPED),
-			.why = plan_text(m->p, "its log ends where %s stands",
+			.why = plan_text(m->p,
+			    "read the position from which %s will replicate",
 			    nn) });
 	make_step(m, (struct step){ .verb = DO_CHANGE_SOURCE, .server = sn,
 		.to = sa, .at = { .kind = AT_OWN_OF, .server = sa },
 		.needs = follow_needs(n),
-		.why = plan_text(m->p, "from now on it follows %s", an) });
+		.why = plan_text(m->p, "replicate from %s", an) });
 	make_restore(m, sa, true);
 	make_restore(m, sn, true);
 	make_step(m, (struct step){ .verb = DO_RUN_HOOK, .server = sa,
 		.to = sn, .text = "PostTakeMasterProcesses",
-		.last_resort = true, .why = "they are told of it" });
+		.last_resort = true, .why = "notify the hooks" });
 }
 
 enum err_code
@@ -137,25 +137,25 @@ make_take_primary(struct making *m)
 	const struct member *a, *n, *above;
 	enum err_code code;
 
-	m->p->title = plan_text(m->p, "let %s take its source's place",
+	m->p->title = plan_text(m->p, "swap %s with its source",
 	    make_name(m, m->r->server));
 	if ((code = make_movable(m, m->r->server, &a)) != ERR_NONE ||
 	    (code = make_source_of(m, a, &n)) != ERR_NONE ||
 	    (code = make_fresh(m, n->in->key, &n)) != ERR_NONE)
 		return code;
 	if (!instance_is_replica(n->in))
-		return err_set(m->err, ERR_INVALID, "%s is the primary: only "
-		    "an intermediate gives its place away like that (see "
-		    "graceful-master-takeover)", make_name(m, n->in->key));
+		return err_set(m->err, ERR_INVALID, "%s is the primary, and "
+		    "take-master applies only to intermediate sources. Use "
+		    "graceful-master-takeover", make_name(m, n->in->key));
 	if ((code = make_replica(m, n->in->key, &n)) != ERR_NONE ||
 	    (code = make_source_of(m, n, &above)) != ERR_NONE ||
 	    (code = make_fresh(m, above->in->key, &above)) != ERR_NONE ||
 	    (code = check_take(m, a, n, above)) != ERR_NONE)
 		return code;
-	m->p->title = plan_text(m->p, "let %s take the place of its source %s "
-	    "below %s", make_name(m, a->in->key), make_name(m, n->in->key),
+	m->p->title = plan_text(m->p, "swap %s with its source %s, below %s",
+	    make_name(m, a->in->key), make_name(m, n->in->key),
 	    make_name(m, above->in->key));
-	m->p->method = "both stand still at the same place";
+	m->p->method = "both servers are stopped at the same position";
 	take(m, a, n, above);
 	return ERR_NONE;
 }
@@ -171,24 +171,24 @@ check_above(struct making *m, const struct member *a, const struct member *n)
 	if (!instance_is_replica(n->in))
 		return ERR_NONE;
 	if (key_is_detached(n->in->source_key))
-		return err_set(m->err, ERR_INVALID, "%s is no primary: it is "
-		    "detached from its source (%s); reattach it first",
+		return err_set(m->err, ERR_INVALID, "%s is not a primary: it is "
+		    "detached from its source (%s). Run reattach-replica first",
 		    make_name(m, n->in->key), n->in->source_key.host);
 	if (make_is_source(a, n))
 		return err_set(m->err, ERR_INVALID,
-		    "%s follows %s already", make_name(m, n->in->key),
+		    "%s already replicates from %s", make_name(m, n->in->key),
 		    make_name(m, a->in->key));
 	other = world_find(m->w, n->in->source_key);
 	if (other == NULL)
 		return ERR_NONE;
 	if (!n->in->is_co_primary)
-		return err_set(m->err, ERR_INVALID, "%s is no primary: it "
+		return err_set(m->err, ERR_INVALID, "%s is not a primary: it "
 		    "replicates from %s", make_name(m, n->in->key),
 		    make_name(m, other->in->key));
 	if (!world_is_fresh(m->w, other) || other->in->read_only)
 		return ERR_NONE;
-	return err_set(m->err, ERR_INVALID, "%s has a co-primary already, %s, "
-	    "which is written to", make_name(m, n->in->key),
+	return err_set(m->err, ERR_INVALID,
+	    "%s already has the writable co-primary %s", make_name(m, n->in->key),
 	    make_name(m, other->in->key));
 }
 
@@ -220,16 +220,17 @@ credentials(struct making *m, const struct member *a, const struct member *n)
 		return;
 	if (!a->in->replication_credentials_available &&
 	    (query == NULL || *query == '\0')) {
-		plan_warn(m->p, "%s has no replication user, and that of %s "
-		    "cannot be read", make_name(m, n->in->key),
+		plan_warn(m->p, "%s has no replication credentials, and those of "
+		    "%s cannot be read. Set ReplicationCredentialsQuery",
+		    make_name(m, n->in->key),
 		    make_name(m, a->in->key));
 		return;
 	}
 	make_step(m, (struct step){ .verb = DO_SET_CREDENTIALS,
 		.server = make_server(m, n), .to = make_server(m, a),
 		.needs = MUST(STOPPED),
-		.why = plan_text(m->p, "it has no replication user: it takes "
-		    "that of %s", make_name(m, a->in->key)) });
+		.why = plan_text(m->p, "copy the replication credentials of %s",
+		    make_name(m, a->in->key)) });
 }
 
 static void
@@ -240,9 +241,9 @@ co(struct making *m, const struct member *a, const struct member *n)
 	make_step(m, (struct step){ .verb = DO_READ, .server = sa, .to = sn,
 		.needs = MUST(SOURCE) | MUST(LAG_OK) | MUST(READ_ONLY) |
 		    (m->r->force ? 0 : MUST(NO_ERRANT)),
-		.why = "it is going to be a source of its own source" });
+		.why = "it becomes the source of its own source" });
 	if (instance_is_replica(n->in))
-		make_stop(m, n, 0, "so that its source can be changed");
+		make_stop(m, n, 0, "required to change the source");
 	credentials(m, a, n);
 	/* What n did not write itself would come back to it. */
 	if (n->in->read_only && !a->in->using_oracle_gtid)
@@ -250,7 +251,7 @@ co(struct making *m, const struct member *a, const struct member *n)
 			.to = PLAN_NOBODY,
 			.at = { .kind = AT_OWN_OF, .server = sn },
 			.limit = make_patience(m, a),
-			.why = plan_text(m->p, "then it has all that %s has",
+			.why = plan_text(m->p, "catch up with %s",
 			    make_name(m, n->in->key)) });
 	make_step(m, (struct step){ .verb = DO_CHANGE_SOURCE, .server = sn,
 		.to = sa, .at = a->in->using_oracle_gtid ?
@@ -258,10 +259,11 @@ co(struct making *m, const struct member *a, const struct member *n)
 		    (struct plan_at){ .kind = AT_OWN_OF, .server = sa },
 		.gtid = a->in->using_oracle_gtid ? GTID_FORCE : GTID_NEUTRAL,
 		.needs = MUST(STOPPED) | MUST(MAY_REPLICATE),
-		.why = plan_text(m->p, "all that %s logged until now came from "
-		    "here", make_name(m, a->in->key)) });
+		.why = plan_text(m->p, "all events in the binary log of %s came "
+		    "from this server", make_name(m, a->in->key)) });
 	make_step(m, (struct step){ .verb = DO_START, .server = sn,
-		.to = PLAN_NOBODY, .why = "co-primaries follow each other" });
+		.to = PLAN_NOBODY, .why =
+		    "co-primaries replicate from each other" });
 }
 
 enum err_code
@@ -284,7 +286,7 @@ make_make_co_primary(struct making *m)
 	m->p->title = plan_text(m->p, "make %s and its source %s co-primaries",
 	    make_name(m, a->in->key), make_name(m, n->in->key));
 	m->p->method = a->in->using_oracle_gtid ? "by GTID" :
-	    "at the end of its log";
+	    "at the end of its binary log";
 	co(m, a, n);
 	return ERR_NONE;
 }

@@ -60,8 +60,8 @@ static void
 warn_leaves_gtid(struct making *m, const struct member *a)
 {
 	if (uses_gtid(a))
-		plan_warn(m->p, "%s replicates by GTID now, and by file and "
-		    "position afterwards", make_name(m, a->in->key));
+		plan_warn(m->p, "%s will replicate by binlog position instead of "
+		    "GTID", make_name(m, a->in->key));
 }
 
 /* ---- by GTID ---- */
@@ -92,8 +92,8 @@ wait_for_behind(struct making *m, const struct member *a,
 		.server = make_held(m, b), .to = PLAN_NOBODY,
 		.at = { .kind = AT_EXECUTED_OF, .server = make_server(m, a) },
 		.limit = make_patience(m, b),
-		.why = plan_text(m->p, "a source must have executed all that "
-		    "its replica %s has", make_name(m, a->in->key)) });
+		.why = plan_text(m->p, "a source must have all transactions of "
+		    "its replica %s", make_name(m, a->in->key)) });
 }
 
 void
@@ -102,13 +102,12 @@ make_by_gtid(struct making *m, const struct member *a, const struct member *b,
 {
 	unsigned sa = make_server(m, a), sb = make_held(m, b);
 
-	make_stop(m, a, MUST(NOT_IN_GROUP), "so that its source can be "
-	    "changed");
+	make_stop(m, a, MUST(NOT_IN_GROUP), "required to change the source");
 	wait_for_behind(m, a, b);
 	change(m, (struct step){ .server = sa, .to = sb, .gtid = hint,
 		.needs = MUST(MAY_REPLICATE) | MUST(GTID_AVAILABLE),
-		.why = plan_text(m->p, "GTID tells what it lacks, and %s has "
-		    "it", make_name(m, b->in->key)) });
+		.why = plan_text(m->p, "GTID auto-positioning; %s has the "
+		    "missing transactions", make_name(m, b->in->key)) });
 	make_restore(m, sa, true);
 }
 
@@ -119,8 +118,8 @@ make_has_place(struct making *m, const struct member *a)
 {
 	if (!coord_is_none(&a->in->exec_coord))
 		return ERR_NONE;
-	return err_set(m->err, ERR_INVALID, "no place in the log of %s is "
-	    "known where %s stands: it executed nothing since it follows it",
+	return err_set(m->err, ERR_INVALID, "no position in the binary log of %s "
+	    "is known for %s, which has not executed an event from it yet",
 	    make_name(m, a->in->source_key), make_name(m, a->in->key));
 }
 
@@ -166,12 +165,11 @@ make_by_repoint(struct making *m, const struct member *a,
 	if (hint == GTID_DENY)
 		warn_leaves_gtid(m, a);
 	why = hint != GTID_DENY && uses_gtid(a) ?
-	    "GTID tells what it lacks" :
-	    make_is_source(b, a) ? "it goes on where it stopped" :
-	    plan_text(m->p, "the log of %s has the same places",
+	    "GTID auto-positioning" :
+	    make_is_source(b, a) ? "continue from the same position" :
+	    plan_text(m->p, "the binary log of %s has the same positions",
 		make_name(m, b->in->key));
-	make_stop(m, a, MUST(NOT_IN_GROUP), "so that its source can be "
-	    "changed");
+	make_stop(m, a, MUST(NOT_IN_GROUP), "required to change the source");
 	change(m, (struct step){ .server = sa, .to = sb, .gtid = hint,
 		.at = { .kind = AT_EXECUTED_OF, .server = sa },
 		.needs = repoint_needs(m, a, b, hint), .unresolved = !there,
@@ -187,10 +185,10 @@ make_may_match(struct making *m, const struct member *a,
 {
 	if (!m->w->policy->pseudo_gtid)
 		return err_set(m->err, ERR_UNSUPPORTED,
-		    "no Pseudo-GTID is configured (PseudoGTIDPattern)");
+		    "Pseudo-GTID is not configured (PseudoGTIDPattern)");
 	if (make_is_bls(b))
 		return err_set(m->err, ERR_UNSUPPORTED,
-		    "%s is a binlog server: its log cannot be searched",
+		    "%s is a binlog server, whose binary log cannot be searched",
 		    make_name(m, b->in->key));
 	return make_may_replicate(m, a, b);
 }
@@ -203,7 +201,7 @@ make_may_marked(struct making *m, const struct member *a,
 
 	if (!who->in->using_pseudo_gtid)
 		return err_set(m->err, ERR_UNSUPPORTED,
-		    "%s has no markers", make_name(m, who->in->key));
+		    "%s has no Pseudo-GTID entries", make_name(m, who->in->key));
 	return make_may_match(m, a, b);
 }
 
@@ -213,15 +211,15 @@ make_by_match(struct making *m, const struct member *a, const struct member *b)
 	unsigned sa = make_server(m, a), sb = make_held(m, b);
 
 	warn_leaves_gtid(m, a);
-	make_stop(m, a, MUST(NOT_IN_GROUP), "so that it stands still while its "
-	    "place is looked for");
+	make_stop(m, a, MUST(NOT_IN_GROUP),
+	    "keep its position stable during the search");
 	make_step(m, (struct step){ .verb = DO_MATCH, .server = sa, .to = sb,
 		.needs = MUST(STOPPED) | MUST(MAY_REPLICATE),
-		.why = plan_text(m->p, "markers tell where in the log of %s it "
-		    "stands", make_name(m, b->in->key)) });
+		.why = plan_text(m->p, "find its position on %s",
+		    make_name(m, b->in->key)) });
 	change(m, (struct step){ .server = sa, .to = sb, .gtid = GTID_DENY,
 		.at = { .kind = AT_MATCHED_OF, .server = sa },
-		.why = "it goes on after what it executed last" });
+		.why = "continue after the last executed event" });
 	make_restore(m, sa, true);
 }
 
@@ -250,9 +248,9 @@ make_no_pair(struct making *m, const struct member *x)
 {
 	if (x->in->read_only || !in_ring(m, x))
 		return ERR_NONE;
-	return err_set(m->err, ERR_INVALID, "%s is written to, and %s, which it "
-	    "replicates from, has that from it: where it stands there tells "
-	    "nothing about others", make_name(m, x->in->key),
+	return err_set(m->err, ERR_INVALID, "%s is writable and in circular "
+	    "replication with %s, so its position cannot be compared with other "
+	    "servers", make_name(m, x->in->key),
 	    make_name(m, x->in->source_key));
 }
 
@@ -265,7 +263,7 @@ make_may_below(struct making *m, const struct member *a,
 	enum err_code code;
 
 	if (!make_siblings(a, b))
-		return err_set(m->err, ERR_INVALID, "%s and %s are no siblings",
+		return err_set(m->err, ERR_INVALID, "%s and %s are not siblings",
 		    make_name(m, a->in->key), make_name(m, b->in->key));
 	code = make_may_replicate(m, a, b);
 	if (code == ERR_NONE)
@@ -282,8 +280,8 @@ make_by_below(struct making *m, const struct member *a, const struct member *b)
 {
 	warn_leaves_gtid(m, a);
 	make_stop(m, a, MUST(NOT_IN_GROUP) | MUST(LAG_OK),
-	    "so that it can be seen how far it is");
-	make_stop(m, b, MUST(LAG_OK), "so that it can be seen how far it is");
+	    "read a stable position");
+	make_stop(m, b, MUST(LAG_OK), "read a stable position");
 }
 
 /* Who is behind comes up to where the other one stands. */
@@ -298,7 +296,7 @@ level(struct making *m, const struct member *a, const struct member *b)
 
 	if (coord_is_none(at_a) || coord_is_none(at_b) ||
 	    !coord_comparable(at_a, at_b))
-		return err_set(m->err, ERR_INVALID, "the places of %s and %s "
+		return err_set(m->err, ERR_INVALID, "the positions of %s and %s "
 		    "cannot be compared", make_name(m, a->in->key),
 		    make_name(m, b->in->key));
 	if (cmp == 0)
@@ -312,8 +310,8 @@ level(struct making *m, const struct member *a, const struct member *b)
 		.at = { .kind = AT_EXECUTED_OF,
 			.server = make_server(m, ahead) },
 		.needs = MUST(STOPPED), .limit = make_patience(m, behind),
-		.why = plan_text(m->p, "%s is ahead: both are to stand at "
-		    "%.200s", make_name(m, ahead->in->key),
+		.why = plan_text(m->p, "%s is ahead; both must reach %.200s",
+		    make_name(m, ahead->in->key),
 		    coord_text(&ahead->in->exec_coord, text)) });
 	return ERR_NONE;
 }
@@ -338,14 +336,14 @@ make_same_sets(struct making *m, const struct member *a,
 	make_step(m, (struct step){ .verb = DO_READ,
 		.server = make_held(m, b), .to = make_server(m, a),
 		.needs = MUST(NO_ERRANT),
-		.why = plan_text(m->p, "%s would miss it",
+		.why = plan_text(m->p, "%s would miss transactions",
 		    make_name(m, a->in->key)) });
 	/* MySQL passes over what it has already. */
 	if (may_is_mariadb(a->in))
 		make_step(m, (struct step){ .verb = DO_READ,
 			.server = make_server(m, a), .to = make_held(m, b),
 			.needs = MUST(NO_ERRANT),
-			.why = "it would get it twice" });
+			.why = "it would apply transactions twice" });
 }
 
 enum err_code
@@ -361,8 +359,8 @@ make_below_rest(struct making *m, const struct member *a,
 	change(m, (struct step){ .server = sa, .to = sb, .gtid = GTID_DENY,
 		.at = { .kind = AT_OWN_OF, .server = sb },
 		.needs = MUST(MAY_REPLICATE),
-		.why = plan_text(m->p, "both have executed the same, so it "
-		    "goes on at the end of %s's log",
+		.why = plan_text(m->p, "both servers have executed the same "
+		    "transactions, so continue at the end of the binary log of %s",
 		    make_name(m, b->in->key)) });
 	make_restore(m, sa, true);
 	make_restore(m, sb, false);
@@ -395,19 +393,18 @@ make_by_up(struct making *m, const struct member *a,
 	const char *n = make_name(m, source->in->key);
 
 	warn_leaves_gtid(m, a);
-	make_stop(m, source, MUST(LAG_OK), "so that its log stands still");
-	make_stop(m, a, MUST(NOT_IN_GROUP), "so that it can be brought to that "
-	    "place");
+	make_stop(m, source, MUST(LAG_OK), "keep its binary log from advancing");
+	make_stop(m, a, MUST(NOT_IN_GROUP), "required for START REPLICA UNTIL");
 	make_step(m, (struct step){ .verb = DO_START_UNTIL, .server = sa,
 		.to = PLAN_NOBODY, .at = { .kind = AT_OWN_OF, .server = sn },
 		.needs = MUST(STOPPED), .limit = make_patience(m, a),
-		.why = plan_text(m->p, "then it has executed what %s has",
+		.why = plan_text(m->p, "catch up with %s",
 		    n) });
 	change(m, (struct step){ .server = sa, .to = sb, .gtid = GTID_DENY,
 		.at = { .kind = AT_EXECUTED_OF, .server = sn },
 		.needs = MUST(MAY_REPLICATE), .unresolved = true,
-		.why = plan_text(m->p, "it goes on where %s stands in the log "
-		    "of %s", n, make_name(m, above->in->key)) });
+		.why = plan_text(m->p, "continue from the position of %s in the "
+		    "binary log of %s", n, make_name(m, above->in->key)) });
 	make_restore(m, sa, true);
 	make_restore(m, sn, false);
 }

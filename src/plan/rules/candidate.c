@@ -234,17 +234,17 @@ candidate_unfit(const struct world *w, const struct member *m)
 	const struct instance *in = m->in;
 
 	if (!note_is_valid(&m->health))
-		return "it cannot be reached";
+		return "unreachable";
 	if (!in->log_bin)
-		return "it has no binary log";
+		return "binary logging is disabled";
 	if (!in->log_replica_updates)
-		return "it does not log what it replicates";
+		return "log_replica_updates is OFF";
 	if (w->control != NULL &&
 	    control_rule(w->control, in->key) == RULE_MUST_NOT)
-		return "its promotion rule is must_not";
+		return "promotion rule is must_not";
 	if (w->policy->banned != NULL &&
 	    w->policy->banned(w->policy->banned_arg, in->key))
-		return "PromotionIgnoreHostnameFilters names it";
+		return "matches PromotionIgnoreHostnameFilters";
 	return NULL;
 }
 
@@ -255,17 +255,18 @@ unfit(const struct choosing *c, const struct rated *r)
 	const struct instance *in = r->m->in;
 	char series[VERSION_MAJOR_TEXT_MAX];
 	const char *why = instance_is_binlog_server(in) &&
-		note_is_valid(&r->m->health) ? "it is a binlog server" :
+		note_is_valid(&r->m->health) ? "is a binlog server" :
 	    candidate_unfit(c->w, r->m);
 
 	if (why != NULL)
 		return why;
 	if (version_cmp(r->series, c->version) > 0)
-		return arena_printf(c->a, "most are %s, and it is newer: %s",
+		return arena_printf(c->a,
+		    "most replicas run %s, and it runs the newer %s",
 		    version_major_text(c->version, series), in->version);
 	if (r->format > c->format)
-		return arena_printf(c->a, "most have a narrower binlog format "
-		    "than its %s", in->binlog_format);
+		return arena_printf(c->a, "most replicas cannot replicate from "
+		    "its binlog_format %s", in->binlog_format);
 	return NULL;
 }
 
@@ -276,12 +277,12 @@ candidate_unwanted(const struct world *w, const struct member *m,
 	const struct instance *in = m->in;
 
 	if (is_downtimed(w, in->key))
-		return "it is downtimed";
+		return "is in downtime";
 	if (in->sql_delay > 0)
-		return arena_printf(a, "it is delayed by %llu s on purpose",
+		return arena_printf(a, "is a delayed replica (SOURCE_DELAY=%llu)",
 		    (unsigned long long)in->sql_delay);
 	if (in->gtid_errant[0] != '\0')
-		return arena_printf(a, "it has errant transactions: %.200s",
+		return arena_printf(a, "has errant transactions: %.200s",
 		    in->gtid_errant);
 	return NULL;
 }
@@ -322,22 +323,23 @@ why_not(const struct choosing *c, const struct rated *best,
 	if (why != NULL)
 		return why;
 	if (cmp_places(best, r) < 0 && !coord_is_none(&r->reach))
-		return arena_printf(c->a, "it has only up to %.200s, not to "
+		return arena_printf(c->a, "has received only up to %.200s, not "
 		    "%.200s", coord_text(&r->reach, mine),
 		    coord_text(&best->reach, its));
 	if (cmp_places(best, r) < 0)
-		return "it has fewer transactions";
+		return "has fewer transactions";
 	if (version_cmp(best->series, r->series) != 0)
-		return arena_printf(c->a, "the other one is older: %s, and it "
-		    "is %s", best->m->in->version, r->m->in->version);
+		return arena_printf(c->a, "the candidate runs the older version "
+		    "%s, compared with %s",
+		    best->m->in->version, r->m->in->version);
 	if (best->format != r->format)
-		return "the other one has the narrower binlog format";
+		return "more replicas can use the binlog_format of the candidate";
 	if (best->near != r->near)
-		return "the other one is in the data centre of the source";
+		return "the candidate is in the data center of the source";
 	if (best->rule != r->rule)
-		return arena_printf(c->a, "its promotion rule is %s",
+		return arena_printf(c->a, "promotion rule is %s",
 		    promotion_rule_name(r->rule));
-	return "by name only";
+	return "equally suitable; the name decided";
 }
 
 /* Where r stands when the chosen one has applied all that it has. */
@@ -381,7 +383,7 @@ tell(const struct choosing *c, size_t chosen, struct candidates *out)
 		}
 		o->stand = r == best ? CANDIDATE_CHOSEN :
 		    stand_of(c, best, r);
-		o->why = r == best ? "of those that are fit it has most" :
+		o->why = r == best ? "the most advanced eligible replica" :
 		    why_not(c, best, r);
 		if (o->stand == CANDIDATE_CANNOT &&
 		    may_replicate(c->w, r->m, best->m, NULL, &err) != ERR_NONE)
@@ -406,8 +408,8 @@ candidate_choose(struct candidates *out, const struct world *w,
 	chosen = choose(&c);
 	tell(&c, chosen, out);
 	if (chosen == n && n > 0)
-		err_set(err, ERR_NOT_FOUND, "no replica is fit to take the "
-		    "others; %s, the most advanced: %s",
+		err_set(err, ERR_NOT_FOUND, "no replica is eligible as the new "
+		    "source. The most advanced, %s: %s",
 		    key_text(out->at[0].m->in->key, name), out->at[0].why);
 	else if (n == 0)
 		err_set(err, ERR_NOT_FOUND, "there are no replicas");

@@ -72,7 +72,7 @@ check_known(const struct pair *p)
 		return err_set(p->err, ERR_INVALID,
 		    "%s cannot replicate from itself", p->a_name);
 	if (p->b->version[0] == '\0' || p->a->version[0] == '\0')
-		return REFUSE(p, "nothing is known of %s yet",
+		return REFUSE(p, "%s has not been probed yet",
 		    p->b->version[0] == '\0' ? p->b_name : p->a_name);
 	return ERR_NONE;
 }
@@ -90,11 +90,11 @@ static enum err_code
 check_log(const struct pair *p)
 {
 	if (!p->b->log_bin)
-		return REFUSE(p, "%s has no binary log", p->b_name);
+		return REFUSE(p, "binary logging is disabled on %s", p->b_name);
 	if (instance_is_replica(p->b) && !p->b->log_replica_updates &&
 	    !has_taken_over(p))
-		return REFUSE(p, "%s is a replica and does not log what it "
-		    "replicates (log_replica_updates is off)", p->b_name);
+		return REFUSE(p, "%s is a replica with log_replica_updates=OFF",
+		    p->b_name);
 	return ERR_NONE;
 }
 
@@ -106,12 +106,12 @@ check_flavour(const struct pair *p)
 	if (instance_is_binlog_server(p->a) || instance_is_binlog_server(p->b))
 		return ERR_NONE;
 	if (b && !a)
-		return REFUSE(p, "%s is MySQL (%s), and %s MariaDB (%s)",
+		return REFUSE(p, "%s is MySQL (%s) and %s is MariaDB (%s)",
 		    p->a_name, p->a->version, p->b_name, p->b->version);
 	if (a && !b)
-		err_set(p->warn, ERR_INVALID, "%s is MariaDB and %s MySQL: "
-		    "only by file and position, and not everything that "
-		    "MySQL logs is understood", p->a_name, p->b_name);
+		err_set(p->warn, ERR_INVALID, "%s is MariaDB and %s is MySQL: "
+		    "replication works only by binlog position, and some MySQL "
+		    "events are not supported", p->a_name, p->b_name);
 	return ERR_NONE;
 }
 
@@ -128,10 +128,11 @@ check_version(const struct pair *p)
 	    || version_cmp(a, b) >= 0)
 		return ERR_NONE;
 	if (!p->w->policy->lower_version_allowed)
-		return REFUSE(p, "it is %s, older than %s, and "
+		return REFUSE(p, "version %s is older than %s, and "
 		    "LowerReplicaVersionAllowed is off",
 		    p->a->version, p->b->version);
-	err_set(p->warn, ERR_INVALID, "%s is %s, older than %s's %s",
+	err_set(p->warn, ERR_INVALID, "%s runs %s, which is older than the "
+	    "version of %s, %s",
 	    p->a_name, p->a->version, p->b_name, p->b->version);
 	return ERR_NONE;
 }
@@ -157,7 +158,7 @@ check_format(const struct pair *p)
 	if (!p->a->log_bin || !p->a->log_replica_updates || a < 0 || b < 0 ||
 	    a >= b)
 		return ERR_NONE;
-	return REFUSE(p, "it logs in the format %s, %s in %s",
+	return REFUSE(p, "the replica has binlog_format=%s, and %s has %s",
 	    p->a->binlog_format, p->b_name, p->b->binlog_format);
 }
 
@@ -174,8 +175,8 @@ check_row_image(const struct pair *p)
 	    is_full(p->a->binlog_row_image) &&
 	    p->b->binlog_row_image[0] != '\0' &&
 	    !is_full(p->b->binlog_row_image))
-		err_set(p->warn, ERR_INVALID, "%s logs rows in full and %s "
-		    "does not (binlog_row_image is %s)", p->a_name, p->b_name,
+		err_set(p->warn, ERR_INVALID, "%s has binlog_row_image=FULL, and "
+		    "%s has %s", p->a_name, p->b_name,
 		    p->b->binlog_row_image);
 	return ERR_NONE;
 }
@@ -196,11 +197,11 @@ check_identity(const struct pair *p)
 	if (instance_is_binlog_server(p->a))
 		return ERR_NONE;
 	if (p->a->server_id == p->b->server_id)
-		return REFUSE(p, "both have the server id %llu",
+		return REFUSE(p, "both have server_id %llu",
 		    (unsigned long long)p->a->server_id);
 	if (p->a->server_uuid[0] != '\0' &&
 	    strcasecmp(p->a->server_uuid, p->b->server_uuid) == 0)
-		return REFUSE(p, "both have the server uuid %s",
+		return REFUSE(p, "both have server_uuid %s",
 		    p->a->server_uuid);
 	return ERR_NONE;
 }
@@ -212,7 +213,7 @@ check_delay(const struct pair *p)
 	    (int64_t)p->b->sql_delay <=
 		p->w->policy->maintenance_lag.us / 1000000)
 		return ERR_NONE;
-	return REFUSE(p, "%s is delayed by %llu s on purpose, and %s by %llu",
+	return REFUSE(p, "%s has SOURCE_DELAY=%llu, and %s has %llu",
 	    p->b_name, (unsigned long long)p->b->sql_delay, p->a_name,
 	    (unsigned long long)p->a->sql_delay);
 }
@@ -244,7 +245,7 @@ check_gtid_mode(const struct pair *p)
 	if (a < 0 || b < 0 || may_is_mariadb(p->a) || may_is_mariadb(p->b))
 		return ERR_NONE;
 	if ((a == 0 && b >= 2) || (a == 3 && b <= 1))
-		return REFUSE(p, "its gtid_mode is %s, and %s's %s",
+		return REFUSE(p, "the replica has gtid_mode=%s, and %s has %s",
 		    p->a->gtid_mode, p->b_name, p->b->gtid_mode);
 	return ERR_NONE;
 }
@@ -330,8 +331,8 @@ check_own_uuid(const struct pair *p, struct gtid_set *extra)
 	gtid_set_keep_uuid(extra, uuid);
 	if (gtid_set_is_empty(extra))
 		return ERR_NONE;
-	return refuse_set(p, ERR_INVALID, extra, "it has transactions of "
-	    "that server's own uuid which that server lacks");
+	return refuse_set(p, ERR_INVALID, extra, "the replica has transactions "
+	    "with the server_uuid of the new source, which the new source lacks");
 }
 
 /* The head of its tree; NULL: that follows somebody who is not known. */
@@ -377,8 +378,8 @@ check_cluster(const struct pair *p, const struct gtid_set *extra)
 {
 	if (gtid_set_is_empty(extra) || !are_strangers(p))
 		return ERR_NONE;
-	return refuse_set(p, ERR_INVALID, extra, "it is of another cluster, "
-	    "and has transactions that are not known here");
+	return refuse_set(p, ERR_INVALID, extra, "the replica belongs to another "
+	    "cluster and has transactions that the new source lacks");
 }
 
 static enum err_code
@@ -389,10 +390,10 @@ check_oracle(const struct pair *p)
 
 	gtid_set_init(&set);
 	if (!lacks(&set, p->b->gtid_purged, p->a->executed_gtid_set))
-		code = REFUSE(p, "%s", "a GTID set of theirs is not readable");
+		code = REFUSE(p, "%s", "one of their GTID sets is invalid");
 	else if (!gtid_set_is_empty(&set))
-		code = refuse_set(p, ERR_NOT_FOUND, &set, "it lacks "
-		    "transactions which that server has purged");
+		code = refuse_set(p, ERR_NOT_FOUND, &set, "the new source has "
+		    "purged binary logs that the replica needs");
 	else if (lacks(&set, p->a->executed_gtid_set,
 	    p->b->executed_gtid_set)) {
 		code = check_cluster(p, &set);
@@ -461,12 +462,12 @@ check_behind(const struct pair *p, const struct mariadb_gtid *g,
 	if (who == NULL)
 		return ERR_NONE;
 	return REFUSE_AS(p, instance_is_replica(who) ? ERR_NOT_FOUND :
-	    ERR_INVALID, "in domain %u it is at %u-%u-%llu, %s only at "
-	    "%u-%u-%llu, and %s %s", g->domain, g->domain, g->server,
+	    ERR_INVALID, "in domain %u the replica is at %u-%u-%llu, %s is only "
+	    "at %u-%u-%llu, and %s %s", g->domain, g->domain, g->server,
 	    (unsigned long long)g->seq, p->b_name, at->domain, at->server,
 	    (unsigned long long)at->seq, key_text(who->key, name),
-	    instance_is_replica(who) ? "does not replicate" :
-				       "follows nobody");
+	    instance_is_replica(who) ? "is not replicating" :
+				       "has no source");
 }
 
 static enum err_code
@@ -484,17 +485,18 @@ check_domain(const struct pair *p, const struct mariadb_gtid *g,
 		return ERR_NONE;
 	if (are_strangers(p) && (at == NULL || at->server != g->server ||
 	    at->seq < g->seq))
-		return REFUSE(p, "it is of another cluster, at %u-%u-%llu, "
-		    "which is not known here", g->domain, g->server,
+		return REFUSE(p, "the replica belongs to another cluster, and "
+		    "the new source lacks its position %u-%u-%llu",
+		    g->domain, g->server,
 		    (unsigned long long)g->seq);
 	if (at == NULL)
 		return REFUSE_AS(p, ERR_NOT_FOUND,
-		    "it is at %u-%u-%llu, and %s's binary log "
-		    "knows nothing of domain %u", g->domain, g->server,
+		    "the replica is at %u-%u-%llu, and the binary log of %s has "
+		    "no transactions of domain %u", g->domain, g->server,
 		    (unsigned long long)g->seq, p->b_name, g->domain);
 	if (at->seq == g->seq && at->server != g->server)
-		return REFUSE(p, "in domain %u it is at %u-%u-%llu and %s at "
-		    "%u-%u-%llu: they have diverged", g->domain, g->domain,
+		return REFUSE(p, "in domain %u the replica is at %u-%u-%llu and "
+		    "%s is at %u-%u-%llu: they have diverged", g->domain, g->domain,
 		    g->server, (unsigned long long)g->seq, p->b_name,
 		    at->domain, at->server, (unsigned long long)at->seq);
 	if (at->seq < g->seq)
@@ -519,8 +521,7 @@ check_mariadb(const struct pair *p)
 		ERR_NONE ||
 	    mariadb_pos_parse(&replicated, p->b->mariadb_slave_pos, &arena,
 		NULL) != ERR_NONE)
-		code = REFUSE(p, "%s", "a GTID position of theirs is not "
-		    "readable");
+		code = REFUSE(p, "%s", "one of their GTID positions is invalid");
 	/* Who stands above it has what it was given, only was read earlier. */
 	for (size_t i = 0; code == ERR_NONE && !p->below && i < a.n; i++)
 		code = check_domain(p, &a.at[i], log, replicated);
@@ -532,11 +533,11 @@ static void
 warn_errant(const struct pair *p)
 {
 	if (p->a->gtid_errant[0] != '\0')
-		err_set(p->warn, ERR_INVALID, "%s has transactions of its own "
-		    "(errant): %.200s", p->a_name, p->a->gtid_errant);
+		err_set(p->warn, ERR_INVALID, "%s has errant transactions: %.200s",
+		    p->a_name, p->a->gtid_errant);
 	else if (p->b->gtid_errant[0] != '\0' && !p->below)
-		err_set(p->warn, ERR_INVALID, "%s has transactions of its own "
-		    "(errant), which %s will get: %.200s", p->b_name,
+		err_set(p->warn, ERR_INVALID, "%s has errant transactions, which "
+		    "will replicate to %s: %.200s", p->b_name,
 		    p->a_name, p->b->gtid_errant);
 }
 
@@ -556,7 +557,7 @@ may_replicate_gtid(const struct world *w, const struct member *a,
 			return err_set(err, ERR_UNSUPPORTED,
 			    "%s does not use GTID", p.a_name);
 		return err_set(err, ERR_UNSUPPORTED,
-		    "%s has not the kind of GTID that %s uses", p.b_name,
+		    "%s does not have the GTID type that %s uses", p.b_name,
 		    p.a_name);
 	}
 	if (code == ERR_NONE && warn != NULL)

@@ -30,7 +30,7 @@ check_REPLICA(const struct check *c)
 {
 	if (instance_is_replica(c->server->in))
 		return ERR_NONE;
-	return NO(c, "%s replicates from nobody", c->name);
+	return NO(c, "%s is not a replica", c->name);
 }
 
 static enum err_code
@@ -67,11 +67,11 @@ check_SOURCE(const struct check *c)
 	char text[KEY_TEXT_MAX];
 
 	if (!instance_is_replica(c->server->in))
-		return NO(c, "%s replicates from nobody, no longer from %s",
+		return NO(c, "%s has no source and no longer replicates from %s",
 		    c->name, c->to_name);
 	if (is_source(c))
 		return ERR_NONE;
-	return NO(c, "%s replicates from %s now, no longer from %s", c->name,
+	return NO(c, "%s now replicates from %s instead of %s", c->name,
 	    key_text(c->server->in->source_key, text), c->to_name);
 }
 
@@ -86,7 +86,7 @@ check_APPLIER_STOPPED(const struct check *c)
 {
 	if (is_stopped(c->server->in->sql_state))
 		return ERR_NONE;
-	return NO(c, "the applier of %s is not stopped", c->name);
+	return NO(c, "the SQL thread of %s is not stopped", c->name);
 }
 
 static enum err_code
@@ -94,7 +94,7 @@ check_STOPPED(const struct check *c)
 {
 	if (is_stopped(c->server->in->io_state))
 		return check_APPLIER_STOPPED(c);
-	return NO(c, "the receiver of %s is not stopped", c->name);
+	return NO(c, "the I/O thread of %s is not stopped", c->name);
 }
 
 static enum err_code
@@ -105,18 +105,18 @@ check_LAG_OK(const struct check *c)
 	if (!instance_is_replica(in))
 		return check_REPLICA(c);
 	if (in->sql_state != THREAD_RUNNING)
-		return NO(c, "the applier of %s does not run%s%.300s", c->name,
+		return NO(c, "the SQL thread of %s is not running%s%.300s", c->name,
 		    in->last_sql_error[0] != '\0' ? ": " : "",
 		    in->last_sql_error);
 	if (in->io_state != THREAD_RUNNING)
-		return NO(c, "the receiver of %s does not run%s%.300s", c->name,
+		return NO(c, "the I/O thread of %s is not running%s%.300s", c->name,
 		    in->last_io_error[0] != '\0' ? ": " : "",
 		    in->last_io_error);
 	if (!in->seconds_behind.valid)
-		return NO(c, "%s does not say how far it lags", c->name);
+		return NO(c, "the replication lag of %s is unknown", c->name);
 	if (note_lags(in->seconds_behind, in->sql_delay,
 		c->w->policy->maintenance_lag))
-		return NO(c, "%s lags by %lld s, and %lld are reasonable "
+		return NO(c, "%s lags by %lld s, and the limit is %lld s "
 		    "(ReasonableMaintenanceReplicationLagSeconds)", c->name,
 		    (long long)in->seconds_behind.v,
 		    (long long)(c->w->policy->maintenance_lag.us / 1000000));
@@ -129,9 +129,9 @@ check_SQL_ERROR(const struct check *c)
 	if (!instance_is_replica(c->server->in))
 		return check_REPLICA(c);
 	if (!is_stopped(c->server->in->sql_state))
-		return NO(c, "the applier of %s runs", c->name);
+		return NO(c, "the SQL thread of %s is running", c->name);
 	if (c->server->in->last_sql_error[0] == '\0')
-		return NO(c, "the applier of %s did not stop for an error",
+		return NO(c, "the SQL thread of %s did not stop with an error",
 		    c->name);
 	return ERR_NONE;
 }
@@ -165,7 +165,7 @@ check_errant_mysql(const struct check *c)
 		ERR_NONE ||
 	    gtid_set_parse(&theirs, c->to->in->executed_gtid_set, NULL) !=
 		ERR_NONE)
-		code = NO(c, "the GTID set of %s or %s is not readable",
+		code = NO(c, "the GTID set of %s or %s is invalid",
 		    c->name, c->to_name);
 	else
 		gtid_set_subtract(&extra, &mine, &theirs);
@@ -193,11 +193,11 @@ check_errant_mariadb(const struct check *c)
 	arena_init(&arena);
 	if (mariadb_pos_parse(&a, mine, &arena, NULL) != ERR_NONE ||
 	    mariadb_pos_parse(&b, theirs, &arena, NULL) != ERR_NONE)
-		code = NO(c, "the GTID position of %s or %s is not readable",
+		code = NO(c, "the GTID position of %s or %s is invalid",
 		    c->name, c->to_name);
 	else if ((mariadb_pos_cmp(a, b) & MARIADB_AHEAD) != 0)
-		code = NO(c, "%s has transactions that %s lacks: it is at "
-		    "%.150s, the other at %.150s", c->name, c->to_name, mine,
+		code = NO(c, "%s has transactions that %s lacks: GTID position "
+		    "%.150s, compared with %.150s", c->name, c->to_name, mine,
 		    theirs);
 	arena_fini(&arena);
 	return code;
@@ -225,8 +225,8 @@ check_SAME_POSITION(const struct check *c)
 	if (c->was == NULL ||
 	    coord_eq(&c->server->in->exec_coord, &c->was->in->exec_coord))
 		return ERR_NONE;
-	return NO(c, "%s went on meanwhile: it executed up to %.100s, and now "
-	    "to %.100s", c->name, coord_text(&c->was->in->exec_coord, was),
+	return NO(c, "%s has advanced in the meantime, from %.100s to %.100s",
+	    c->name, coord_text(&c->was->in->exec_coord, was),
 	    coord_text(&c->server->in->exec_coord, is));
 }
 
@@ -240,12 +240,12 @@ check_NOT_AHEAD(const struct check *c)
 	if (coord_is_none(is) || coord_is_none(end))
 		return ERR_NONE;
 	if (!coord_comparable(is, end))
-		return NO(c, "%s executed up to %.100s, and the log of %s is "
-		    "another one, now at %.100s", c->name,
+		return NO(c, "%s has executed up to %.100s, but %s has a "
+		    "different binary log, now at %.100s", c->name,
 		    coord_text(is, mine), c->to_name, coord_text(end, theirs));
 	if (coord_cmp(is, end) <= 0)
 		return ERR_NONE;
-	return NO(c, "%s executed up to %.100s, and %s has only up to %.100s",
+	return NO(c, "%s has executed up to %.100s, but %s has only up to %.100s",
 	    c->name, coord_text(is, mine), c->to_name,
 	    coord_text(end, theirs));
 }
@@ -276,8 +276,8 @@ check_ALL_APPLIED(const struct check *c)
 
 	if (reach_is_applied(in) || (!uses_gtid(in) && !has_restarted(c)))
 		return ERR_NONE;
-	return err_set(c->err, ERR_BUSY, "%s went on receiving meanwhile, and "
-	    "has not applied all of it", c->name);
+	return err_set(c->err, ERR_BUSY, "%s has received more transactions in "
+	    "the meantime, and has not applied them all", c->name);
 }
 
 /* Both places are in the log of the same server, whom they left perhaps. */
@@ -319,8 +319,8 @@ check_NOTHING_MORE(const struct check *c)
 	arena_fini(&a);
 	if (!more)
 		return ERR_NONE;
-	return err_set(c->err, ERR_BUSY, "%s went on receiving meanwhile, and "
-	    "may have what %s lacks", c->name, c->to_name);
+	return err_set(c->err, ERR_BUSY, "%s has received more transactions in "
+	    "the meantime, which %s may lack", c->name, c->to_name);
 }
 
 /* ---- the server ---- */
@@ -338,7 +338,8 @@ check_FENCED(const struct check *c)
 {
 	if (c->to->in->read_only)
 		return ERR_NONE;
-	return NO(c, "%s is written to: there would be two", c->to_name);
+	return NO(c, "%s is writable. Continuing would cause split brain",
+	    c->to_name);
 }
 
 static enum err_code
@@ -393,7 +394,7 @@ check_UNREACHABLE(const struct check *c)
 {
 	if (!note_is_valid(&c->server->health))
 		return ERR_NONE;
-	return NO(c, "%s can be reached", c->name);
+	return NO(c, "%s is reachable", c->name);
 }
 
 static enum err_code
@@ -412,7 +413,7 @@ check_NOT_IN_GROUP(const struct check *c)
 {
 	if (!instance_is_group_secondary(c->server->in))
 		return ERR_NONE;
-	return NO(c, "%s is a secondary of the replication group %s", c->name,
+	return NO(c, "%s is a secondary of the Group Replication group %s", c->name,
 	    c->server->in->group_name);
 }
 
@@ -439,6 +440,6 @@ need_check(enum need need, const struct member *server,
 		key_text(to->in->key, to_name);
 	else if (strstr(needs[need].words, "%s") != NULL)
 		return err_set(err, ERR_NOT_FOUND,
-		    "nothing is known of the other server of %s", name);
+		    "the source or target of %s is not in the inventory", name);
 	return needs[need].check(&c);
 }

@@ -19,29 +19,30 @@
  * one is taken for that, and why another is not.
  */
 #define RANKS(RANK) \
-	RANK(FILTERED, "the others have replication filters", \
-	    "it has replication filters") \
-	RANK(ERRANT, "the others have errant transactions", \
-	    "it has errant transactions") \
-	RANK(LACKS, "it can get all that was received", \
-	    "another one can get more of what was received") \
-	RANK(ODD, "the others have errant transactions", \
-	    "it has errant transactions") \
-	RANK(CUTS_OFF, "more of the others can replicate from it", \
-	    "fewer of the others could replicate from it") \
-	RANK(DOWNTIMED, "the others are downtimed", "it is downtimed") \
-	RANK(LATE, "the others lag", "it lags too much to be promoted soon") \
-	RANK(CLASS, "its promotion rule is the best", \
-	    "the promotion rule of another one is better") \
-	RANK(FAR, "it is in the data center and environment of the old primary", \
-	    "another one is in the data center and environment of the old " \
+	RANK(FILTERED, "the other replicas have replication filters", \
+	    "has replication filters") \
+	RANK(ERRANT, "the other replicas have errant transactions", \
+	    "has errant transactions") \
+	RANK(LACKS, "it can obtain all transactions that any replica received", \
+	    "another replica can obtain more of the received transactions") \
+	RANK(ODD, "the other replicas have errant transactions", \
+	    "has errant transactions") \
+	RANK(CUTS_OFF, "the most replicas can replicate from it", \
+	    "fewer replicas could replicate from it") \
+	RANK(DOWNTIMED, "the other replicas are in downtime", "is in downtime") \
+	RANK(LATE, "the other replicas lag", "lags too much for a quick promotion") \
+	RANK(CLASS, "it has the best promotion rule", \
+	    "another replica has a better promotion rule") \
+	RANK(FAR, "it is in the data center and environment of the former primary", \
+	    "another replica is in the data center and environment of the former " \
 	    "primary") \
-	RANK(ABROAD, "it is in the region of the old primary", \
-	    "another one is in the region of the old primary") \
-	RANK(BEHIND, "it has received most", "another one has received more") \
-	RANK(RULE, "its promotion rule is the best", \
-	    "the promotion rule of another one is better") \
-	RANK(BUSY, "it has least to apply", "it has more to apply")
+	RANK(ABROAD, "it is in the region of the former primary", \
+	    "another replica is in the region of the former primary") \
+	RANK(BEHIND, "it has received the most transactions", \
+	    "another replica has received more transactions") \
+	RANK(RULE, "it has the best promotion rule", \
+	    "another replica has a better promotion rule") \
+	RANK(BUSY, "it has the least relay log to apply", "has more relay log to apply")
 enum rank {
 #define RANK(NAME, taken, left) RANK_##NAME,
 	RANKS(RANK)
@@ -89,13 +90,13 @@ why_stuck(const struct choosing *c, const struct rated *r)
 	const struct instance *in = r->m->in;
 
 	if (is_broken(in) && !reach_is_applied(in))
-		return arena_printf(c->a, "its applier stopped: %.300s",
+		return arena_printf(c->a, "the SQL thread has stopped: %.300s",
 		    in->last_sql_error);
 	if (r->errant[0] != '\0')
-		return arena_printf(c->a, "it has errant transactions, which "
-		    "would come along: %.200s", r->errant);
+		return arena_printf(c->a, "has errant transactions, which would "
+		    "be replicated too: %.200s", r->errant);
 	if (!in->log_bin || !in->log_replica_updates)
-		return "it does not log what it replicates";
+		return "log_replica_updates is OFF";
 	if (in->offline_mode)
 		return "offline_mode is ON, which refuses replicas";
 	return NULL;
@@ -120,20 +121,19 @@ why_never(const struct choosing *c, const struct rated *r)
 	const struct instance *in = r->m->in;
 
 	if (instance_is_binlog_server(in))
-		return "it is a binlog server";
+		return "is a binlog server";
 	if (!in->log_bin)
-		return "it has no binary log";
+		return "binary logging is disabled";
 	if (c->s->relay == NULL && !in->log_replica_updates && any_logs(c->s))
-		return "it does not log what it replicates "
-		       "(log_replica_updates is off)";
+		return "log_replica_updates is OFF";
 	if (instance_is_group_secondary(in))
-		return "it is a secondary of a replication group";
+		return "is a Group Replication secondary";
 	if (in->offline_mode)
 		return "offline_mode is ON, which refuses clients and replicas";
 	if (in->channels > 1)
-		return "it has several replication channels";
+		return "has several replication channels";
 	if (is_broken(in))
-		return arena_printf(c->a, "its applier stopped: %.300s",
+		return arena_printf(c->a, "the SQL thread has stopped: %.300s",
 		    in->last_sql_error);
 	return c->s->relay == NULL ? NULL :
 	    make_cannot_go_on(r->m, c->s->relay, c->a);
@@ -147,12 +147,12 @@ why_elsewhere(const struct choosing *c, const struct instance *in)
 
 	if (p->same_data_center && strcmp(in->data_center, old->data_center) !=
 		0)
-		return arena_printf(c->a, "it is in the data center %.60s, not "
-		    "in %.60s (PreventCrossDataCenterMasterFailover)",
+		return arena_printf(c->a, "is in data center %.60s, not %.60s "
+		    "(PreventCrossDataCenterMasterFailover)",
 		    in->data_center, old->data_center);
 	if (p->same_region && strcmp(in->region, old->region) != 0)
-		return arena_printf(c->a, "it is in the region %.60s, not in "
-		    "%.60s (PreventCrossRegionMasterFailover)", in->region,
+		return arena_printf(c->a, "is in region %.60s, not %.60s "
+		    "(PreventCrossRegionMasterFailover)", in->region,
 		    old->region);
 	return NULL;
 }
@@ -172,12 +172,12 @@ why_late(const struct choosing *c, const struct rated *r)
 	int64_t max = p->lag_max.us / 1000000, lag = lag_of(r);
 
 	if (max > 0 && lag >= max)
-		return arena_printf(c->a, "it lags by %lld s, and less than "
-		    "%lld are wanted (FailMasterPromotionOnLagMinutes)",
+		return arena_printf(c->a, "lags by %lld s, and the limit is %lld "
+		    "s (FailMasterPromotionOnLagMinutes)",
 		    (long long)lag, (long long)max);
 	if (p->fail_unapplied && !reach_is_applied(r->m->in))
-		return "it has not applied all that it received "
-		       "(FailMasterPromotionIfSQLThreadNotUpToDate)";
+		return "has not applied its relay log "
+		    "(FailMasterPromotionIfSQLThreadNotUpToDate)";
 	return NULL;
 }
 
@@ -189,14 +189,15 @@ why_unfit(const struct choosing *c, const struct rated *r)
 	const char *why;
 
 	if (r->rule == RULE_MUST_NOT)
-		return "its promotion rule is must_not";
+		return "promotion rule is must_not";
 	if (p->banned != NULL && p->banned(p->banned_arg, in->key))
-		return "PromotionIgnoreHostnameFilters names it";
+		return "matches PromotionIgnoreHostnameFilters";
 	if ((why = why_elsewhere(c, in)) != NULL ||
 	    (why = why_late(c, r)) != NULL)
 		return why;
 	if (in->sql_delay > 0)
-		return arena_printf(c->a, "it is delayed by %llu s on purpose",
+		return arena_printf(c->a,
+		    "is a delayed replica (SOURCE_DELAY=%llu)",
 		    (unsigned long long)in->sql_delay);
 	return NULL;
 }
@@ -322,8 +323,8 @@ successor_can_get(const struct world *w, const struct member *t,
 	if (code != ERR_NONE)
 		return false;
 	if (r->in->has_filters && !t->in->has_filters) {
-		err_set(err, ERR_INVALID, "it has replication filters, so its "
-		    "binary log is incomplete");
+		err_set(err, ERR_INVALID,
+		    "has replication filters, so its binary log is incomplete");
 		return false;
 	}
 	if (may_speak(t->in, r->in) != MAY_NO_GTID)
@@ -331,8 +332,8 @@ successor_can_get(const struct world *w, const struct member *t,
 	if (w->policy->pseudo_gtid && t->in->using_pseudo_gtid &&
 	    r->in->using_pseudo_gtid)
 		return true;
-	err_set(err, ERR_UNSUPPORTED, "they have neither GTID nor Pseudo-GTID "
-	    "in common");
+	err_set(err, ERR_UNSUPPORTED, "the replicas have neither GTID nor "
+	    "Pseudo-GTID in common");
 	return false;
 }
 
@@ -450,13 +451,15 @@ why_taken(const struct choosing *c, const struct rated *best)
 	enum rank i;
 
 	if (!key_is_none(c->s->wanted))
-		return "it was asked for";
+		return "it was requested";
 	if (reigns(c, best))
-		return "it has taken it before";
+		return "it was promoted by an earlier attempt";
 	if (next == &c->at[c->n] || next->unfit != NULL)
-		return c->n == 1 ? "there is no other" : "no other one can";
+		return c->n == 1 ? "it is the only replica" :
+		    "it is the only eligible replica";
 	i = differ(best, next);
-	return i < RANK_COUNT ? rank_words[i][0] : "the others are as good";
+	return i < RANK_COUNT ? rank_words[i][0] :
+	    "all eligible replicas are equally suitable";
 }
 
 static const char *
@@ -470,9 +473,10 @@ why_not(const struct choosing *c, const struct rated *best,
 	if (r->unfit != NULL)
 		return r->unfit;
 	if (best == NULL || !key_is_none(c->s->wanted))
-		return "another one was asked for";
+		return "another replica was requested";
 	i = differ(best, r);
-	return i < RANK_COUNT ? rank_words[i][1] : "by name only";
+	return i < RANK_COUNT ? rank_words[i][1] :
+	    "equally suitable; the name decided";
 }
 
 /* Who has more than the chosen one will have, and why that stays there. */
@@ -534,14 +538,14 @@ refuse(const struct choosing *c, struct err *err)
 		return err_set(err, ERR_NOT_FOUND, "%s has no replicas", old);
 	for (size_t i = 0; i < c->n; i++)
 		if (key_eq(c->at[i].m->in->key, c->s->wanted))
-			return err_set(err, ERR_INVALID, "%s cannot take the "
-			    "place of %s: %s", key_text(c->s->wanted, name), old,
+			return err_set(err, ERR_INVALID, "%s cannot replace %s: "
+			    "%s", key_text(c->s->wanted, name), old,
 			    c->at[i].unfit);
 	if (!key_is_none(c->s->wanted))
-		return err_set(err, ERR_INVALID, "%s is no replica of %s",
+		return err_set(err, ERR_INVALID, "%s is not a replica of %s",
 		    key_text(c->s->wanted, name), old);
-	return err_set(err, ERR_NOT_FOUND, "no replica can take the place of "
-	    "%s; %s: %s", old, key_text(c->at[0].m->in->key, name),
+	return err_set(err, ERR_NOT_FOUND, "no replica can replace %s. %s: %s",
+	    old, key_text(c->at[0].m->in->key, name),
 	    c->at[0].unfit);
 }
 
@@ -552,8 +556,8 @@ refuse_apart(const struct choosing *c, const struct rated *const who[2],
 	char a[KEY_TEXT_MAX], b[KEY_TEXT_MAX];
 
 	return err_set(err, ERR_INVALID, "%s and %s have diverged: each has "
-	    "transactions that the other lacks (%.150s; %.150s); a person has "
-	    "to choose", key_text(who[0]->m->in->key, a),
+	    "transactions that the other lacks (%.120s; %.120s). Choose one with "
+	    "force-master-takeover", key_text(who[0]->m->in->key, a),
 	    key_text(who[1]->m->in->key, b), reach_text(&who[0]->reach, c->a),
 	    reach_text(&who[1]->reach, c->a));
 }

@@ -191,6 +191,7 @@ surplus_states_except(struct surplus *out, const struct surplus_state *has,
 
 /* ---- in words, and back ---- */
 
+/* Part of the stored tag value, which earlier releases also parse. */
 #define LISTED "build it anew: "
 
 const char *

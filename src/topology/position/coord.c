@@ -124,7 +124,7 @@ coord_parse(struct coord *c, const char *text, struct arena *a,
 	return ERR_NONE;
 malformed:
 	return err_set(err, ERR_MALFORMED,
-	    "not a log position (file:pos): \"%.300s\"", text);
+	    "invalid binlog position (expected FILE:POSITION): \"%.300s\"", text);
 }
 
 /* Servers pad to six digits; more than that without a zero is no padding. */

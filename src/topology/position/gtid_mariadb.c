@@ -119,7 +119,7 @@ mariadb_pos_parse(struct mariadb_pos *pos, const char *text, struct arena *a,
 		if (n == max || !take_gtid(&p, &at[n++]) ||
 		    (*p != '\0' && *p != ',' && !is_blank(*p)))
 			return err_set(err, ERR_MALFORMED,
-			    "not a MariaDB GTID position: \"%.60s\"", text);
+			    "invalid MariaDB GTID position: \"%.60s\"", text);
 	}
 	*pos = (struct mariadb_pos){ at, normalise(at, n) };
 	return ERR_NONE;

@@ -146,14 +146,14 @@ parse_interval(struct parser *ps)
 	int64_t lo, hi;
 
 	if (!take_number(ps, &lo) || lo == 0)
-		return malformed(ps, "a bad number");
+		return malformed(ps, "invalid number");
 	hi = lo;
 	blanks(ps);
 	if (*ps->p == '-') {
 		ps->p++;
 		blanks(ps);
 		if (!take_number(ps, &hi))
-			return malformed(ps, "a bad number");
+			return malformed(ps, "invalid number");
 		blanks(ps);
 	}
 	return lo <= hi ? add(ps, lo, hi) : ERR_NONE;
@@ -167,7 +167,7 @@ parse_source(struct parser *ps)
 	bool need = true; /* an interval must follow */
 
 	if (!take_uuid(&ps->p, &ps->at.uuid))
-		return malformed(ps, "a bad UUID");
+		return malformed(ps, "invalid UUID");
 	ps->at.tag[0] = '\0';
 	for (blanks(ps); code == ERR_NONE && *ps->p == ':'; blanks(ps)) {
 		ps->p++;
@@ -185,7 +185,7 @@ parse_source(struct parser *ps)
 	if (code == ERR_NONE && need)
 		code = malformed(ps, "an interval is missing");
 	if (code == ERR_NONE && *ps->p != '\0' && *ps->p != ',')
-		code = malformed(ps, "something unexpected");
+		code = malformed(ps, "unexpected text");
 	return code;
 }
 
@@ -268,7 +268,7 @@ gtid_uuid_parse(struct gtid_uuid *uuid, const char *text, struct err *err)
 	const char *p = text;
 
 	if (!take_uuid(&p, uuid) || *p != '\0')
-		return err_set(err, ERR_MALFORMED, "not a UUID: \"%.*s\"",
+		return err_set(err, ERR_MALFORMED, "invalid UUID: \"%.*s\"",
 		    EXCERPT_MAX, text);
 	return ERR_NONE;
 }
