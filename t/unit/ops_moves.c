@@ -197,7 +197,7 @@ static const struct fake_track matched[] = {
 #define ERROR(text) "{\"Code\":\"ERROR\",\"Message\":\"" text "\",\"Details\":"
 #define KEY(host) "{\"Hostname\":\"" host "\",\"Port\":3306}"
 #define INSTANCE(host) "{\"Key\":" KEY(host) ","
-#define LOST "; 2 errors: [db3:3306: its lag is 900 s. Not rolled back: its "
+#define LOST "; 2 errors: [db3:3306: its lag is 900 s. Not rolled back: its " \
     "replication is stopped; db4:3306 is ahead]"
 #define BOTH "1 replicas of db1:3306 relocated below db2:3306" LOST
 
