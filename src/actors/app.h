@@ -79,6 +79,7 @@ struct app {
 	bool daemon;		/* not the process of one command */
 	bool noop;		/* -noop: no server is to be changed */
 	bool skip_binlog_search; /* -skip-binlog-search */
+	bool skip_unresolve, skip_unresolve_check; /* the flags */
 };
 
 static inline const struct app *

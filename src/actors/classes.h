@@ -15,6 +15,7 @@ extern const struct actor_class instance_class;
 extern const struct actor_class names_class;
 extern const struct actor_class resolver_class;
 extern const struct actor_class metrics_class;
+extern const struct actor_class graphite_class;
 extern const struct actor_class control_class;
 extern const struct actor_class audit_class;
 extern const struct actor_class store_class;

@@ -234,6 +234,16 @@ failure_lose(struct ctx *ctx, struct key key)
 
 /* ---- names ---- */
 
+/* The domain that DetectClusterDomainQuery returned; NULL: none. */
+static const char *
+detected_domain(const struct failure *f)
+{
+	if (f->m != NULL && f->m->in->cluster_domain[0] != '\0')
+		return f->m->in->cluster_domain;
+	return f->snap != NULL && f->snap->domain[0] != '\0' ? f->snap->domain :
+	    NULL;
+}
+
 /* Whether the configuration or the servers give the alias under the new name too. */
 static bool
 is_suggested(const struct failure *f, const char *alias, const char *name)
@@ -259,6 +269,8 @@ failure_rename(const struct failure *f, struct ctx *ctx, const char *name,
 	char primary[KEY_TEXT_MAX];
 	struct buf b = { 0 };
 
+	if (detected_domain(f) != NULL)
+		domain = detected_domain(f);
 	if (domain != NULL && domain[0] != '\0') {
 		command_pack(&b, set_attribute, .at = act_wall(ctx), .host = "*",
 		    .name = domain, .value = key_text(f->key, primary));
@@ -330,15 +342,42 @@ successor_values(struct hook_values *v, const struct control_recovery *r,
 		v->at[HOOK_SUCCESSOR_COORDINATES] = r->coordinates;
 }
 
+static const char *
+failed_domain(struct ctx *ctx, const struct control *c,
+    const struct control_recovery *r, struct arena *a)
+{
+	const struct control_cluster_record *record = record_of(c, r->failed);
+	struct failure f = { .key = r->failed };
+	const char *domain;
+
+	find_server(&f, ctx);
+	domain = detected_domain(&f);
+	if (domain == NULL)
+		domain = control_domain(c, record != NULL ? record->name :
+		    r->cluster);
+	if (domain == NULL)
+		domain = r->forced ? "" : r->cluster;
+	domain = arena_strdup(a, domain);
+	shared_unref(f.snap);
+	return domain;
+}
+
+/* The downtime that the recovery itself began does not count. */
+static bool
+was_downtimed(const struct control *c, const struct control_recovery *r)
+{
+	const struct control_downtime *d = control_downtime(c, r->failed);
+
+	return d != NULL && (!control_is_lost(c, r->failed) ||
+	    r->began.us == 0 || d->begin.us < r->began.us);
+}
+
 /* From: go/logic/topology_recovery.go, 3.2.6, applyEnvironmentVariables(). */
 void
 failure_values(struct hook_values *v, struct ctx *ctx,
     const struct control *c, const struct control_recovery *r,
     const struct config *config, struct arena *a)
 {
-	const struct control_cluster_record *record = record_of(c, r->failed);
-	const char *domain = control_domain(c, record != NULL ? record->name :
-	    r->cluster);
 	enum recovery_kind kind = recovery_kind_named(r->kind);
 	const struct config_rules *rules = &config->rules;
 
@@ -348,19 +387,19 @@ failure_values(struct hook_values *v, struct ctx *ctx,
 		[HOOK_IS_PRIMARY] = yes(kind == RECOVERY_PRIMARY ||
 		    kind == RECOVERY_READ_ONLY || kind == RECOVERY_SEMI_SYNC),
 		[HOOK_IS_CO_PRIMARY] = yes(kind == RECOVERY_CO_PRIMARY),
-		[HOOK_FAILURE_DESCRIPTION] =
+		[HOOK_FAILURE_DESCRIPTION] = r->hint[0] != '\0' ? "" :
 		    analysis_text(analysis_code(r->code)),
-		[HOOK_COMMAND] = r->hint,
+		[HOOK_COMMAND] =
+		    strcmp(r->hint, "graceful-master-takeover-auto") == 0 ?
+		    "graceful-master-takeover" : r->hint,
 		[HOOK_FAILED_HOST] = r->failed.host,
 		[HOOK_FAILED_PORT] = number(a, r->failed.port),
 		[HOOK_FAILURE_CLUSTER] = r->cluster,
 		[HOOK_FAILURE_CLUSTER_ALIAS] = r->alias[0] != '\0' ?
 		    r->alias : r->cluster,
-		[HOOK_FAILURE_CLUSTER_DOMAIN] = domain != NULL ? domain :
-		    r->forced ? "" : r->cluster,
+		[HOOK_FAILURE_CLUSTER_DOMAIN] = failed_domain(ctx, c, r, a),
 		[HOOK_COUNT_REPLICAS] = number(a, r->replica_count),
-		[HOOK_IS_DOWNTIMED] = yes(control_downtime(c, r->failed) !=
-		    NULL),
+		[HOOK_IS_DOWNTIMED] = yes(was_downtimed(c, r)),
 		[HOOK_AUTO_PRIMARY_RECOVERY] = yes(cluster_filter_match(
 		    rules->recover_primary, r->cluster, r->alias)),
 		[HOOK_AUTO_INTERMEDIATE_RECOVERY] = yes(cluster_filter_match(

@@ -20,6 +20,7 @@
 #include <uthash.h>
 
 #include "actors/classes.h"
+#include "actors/state/control.h"
 #include "base/mem.h"
 #include "config/conf.h"
 #include "recovery/hook.h"
@@ -33,6 +34,7 @@ enum {
 };
 
 #define ASK_LIMIT DUR_S(20)
+#define DRAIN_CHECK DUR_MS(250)
 
 static const struct list {
 	const char *key;
@@ -66,6 +68,7 @@ struct job {
 	mono_t began;
 	uint32_t step; /* the last step's request; 0: answered */
 	bool over;
+	bool recorded; /* its uid is that of a recovery */
 	struct err err; /* the first failure */
 };
 
@@ -79,6 +82,8 @@ struct loose {
 struct hooks {
 	struct job *jobs;
 	struct loose *loose;
+	struct ask drain; /* of the shutdown */
+	bool was_busy;	  /* at the last check of a shutdown */
 };
 
 /* In the order of lists[]. */
@@ -122,7 +127,7 @@ tell(struct job *j, struct ctx *ctx, enum log_level level, const char *text)
 	struct buf b;
 
 	act_log(ctx, level, "%s", text);
-	if (uid == NULL || uid[0] == '\0')
+	if (!j->recorded)
 		return;
 	buf_init(&b);
 	command_pack(&b, recovery_step, .at = act_wall(ctx), .uid = uid,
@@ -281,6 +286,17 @@ find_list(const char *key)
 	return NULL;
 }
 
+static bool
+is_recorded(struct ctx *ctx, const char *uid)
+{
+	const struct control_shared *c = control_shared_ref(ctx);
+	bool recorded = uid != NULL &&
+	    control_recovery_uid(c->control, uid) != NULL;
+
+	shared_unref(c);
+	return recorded;
+}
+
 static void
 on_hooks_run(struct hooks *h, struct ctx *ctx, const struct msg *m)
 {
@@ -298,6 +314,7 @@ on_hooks_run(struct hooks *h, struct ctx *ctx, const struct msg *m)
 	pcur_init(&c, j->bytes.data, j->bytes.len);
 	good = hook_values_unpack(&c, &j->values);
 	assert(good);
+	j->recorded = is_recorded(ctx, j->values.at[HOOK_UID]);
 	j->limit = limit_of(j->list, j->config->config);
 	if (r->limit_us > 0 && r->limit_us < j->limit.us)
 		j->limit = DUR_US(r->limit_us);
@@ -377,11 +394,35 @@ on_step(struct hooks *h, struct ctx *ctx, uint32_t serial)
 		answer(h, ctx, j);
 }
 
+/* A recovery starts its next list of hooks within one check of the last. */
+static void
+check_drain(struct hooks *h, struct ctx *ctx)
+{
+	bool busy = h->jobs != NULL || h->loose != NULL;
+
+	if (busy && !h->was_busy)
+		act_log(ctx, LOG_NOTICE, "Waiting for running hooks to finish");
+	if (busy || h->was_busy)
+		act_after(ctx, DRAIN_CHECK, hooks_drain_check);
+	else
+		act_answer(ctx, h->drain, hooks_drained);
+	h->was_busy = busy;
+}
+
+static void
+on_hooks_drain(struct hooks *h, struct ctx *ctx, const struct msg *m)
+{
+	h->drain = ask_of(m);
+	check_drain(h, ctx);
+}
+
 static void
 handle(void *self, struct ctx *ctx, struct msg *m)
 {
 	switch (m->type) {
 	case MSG_hooks_run: on_hooks_run(self, ctx, m); break;
+	case MSG_hooks_drain: on_hooks_drain(self, ctx, m); break;
+	case MSG_hooks_drain_check: check_drain(self, ctx); break;
 	case MSG_control_ran:
 	case SYS_REFUSED: on_step(self, ctx, m->serial); break;
 	case SYS_CHILD: on_child(self, ctx, m); break;

@@ -239,6 +239,8 @@ world_board_open(struct world_board *b, struct ctx *ctx,
 		.control = control_shared_ref(ctx) };
 	assert(b->config != NULL && b->control != NULL);
 	fill_policy(&b->policy, b->config->config);
+	b->policy.skip_unresolve = app_of(ctx)->skip_unresolve;
+	b->policy.skip_unresolve_check = app_of(ctx)->skip_unresolve_check;
 	b->policy.pseudo_gtid = markers_rule(&b->markers, b->config,
 	    app_of(ctx)->skip_binlog_search);
 	if (b->policy.pseudo_gtid)

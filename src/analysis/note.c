@@ -153,6 +153,7 @@ static void
 fill_age(struct instance *out, const struct health *h,
     const struct note_input *n, struct arena *a)
 {
+	out->gtid_errant_own = out->gtid_errant;
 	out->last_seen_text = time_text(h->last_seen, a);
 	out->is_last_check_valid = note_is_valid(h);
 	out->is_up_to_date = is_younger(h->last_checked, n->now, n->poll);

@@ -325,12 +325,12 @@ add_tabulated(const struct tree *t, uint32_t i, uint32_t level,
 		size_t n = end[k] - from;
 		size_t blank = c->width[k] - width(tmp->data + from, n);
 
-		if (k > 0) {
+		if (k > 0)
 			buf_chr(out, '|');
+		if (k == 1) /* the lag */
 			buf_pad(out, ' ', blank);
-		}
 		buf_add(out, tmp->data + from, n);
-		if (k == 0)
+		if (k != 1 && k != PARTS)
 			buf_pad(out, ' ', blank);
 		from = end[k];
 	}

@@ -3,6 +3,7 @@
 #include "config.h"
 
 #include "base/clock.h"
+#include "base/wire.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -166,7 +167,7 @@ dur_parse(dur_t *d, const char *text, struct err *err)
 	if (digits == 0 || digits > 9 || unit == 0 ||
 	    text[digits + 1] != '\0')
 		return err_set(err, ERR_INVALID,
-		    "Invalid duration: \"%.64s\" (a number and one of s m h d "
+		    WIRE_BAD_DURATION " (use a number and one of s m h d "
 		    "w, for example 10m)", text);
 	if (strtoll(text, NULL, 10) > INT64_MAX / 2000000 / unit)
 		return err_set(err, ERR_INVALID, "Invalid duration: \"%s\" is "

@@ -10,4 +10,5 @@ src_base_libbase_a_SOURCES = \
 	%D%/json.c %D%/json.h \
 	%D%/log.c %D%/log.h \
 	%D%/mem.c %D%/mem.h \
-	%D%/pack.c %D%/pack.h
+	%D%/pack.c %D%/pack.h \
+	%D%/wire.h

@@ -335,7 +335,13 @@ ask_daemon(struct run *run, struct op_call *call, const char *node)
 {
 	struct buf path = { 0 }, answer = { 0 };
 
-	if (!remote_listens(run->daemon.config) || !op_path(call, &path))
+	/* The route needs the owner, which defaults to the user of this process. */
+	if ((op_flags(op_of(call)) & OP_LOCKS) && run->f->owner[0] == '\0')
+		op_arg_set(call, "owner", user_name());
+	if (run->f->skip_unresolve || run->f->skip_unresolve_check)
+		err_set(&run->err, ERR_UNREACHABLE, "-skip-unresolve and "
+		    "-skip-unresolve-check cannot be passed to the daemon");
+	else if (!remote_listens(run->daemon.config) || !op_path(call, &path))
 		err_set(&run->err, ERR_UNREACHABLE,
 		    "cannot send the command to the daemon");
 	else if (remote_get(run->daemon.config, node, buf_text(&path),
@@ -381,7 +387,7 @@ left_to_daemon(struct run *run, struct op_call *call)
 
 	if (left_to_active(run, call))
 		return true;
-	if (!(flags & OP_PLAN) || run->daemon.app.noop ||
+	if (!(flags & (OP_PLAN | OP_LOCKS)) || run->daemon.app.noop ||
 	    !remote_runs(run->daemon.config))
 		return false;
 	if (ask_daemon(run, call, NULL))
@@ -557,7 +563,9 @@ start(struct run *run, const struct config_source *source)
 	struct daemon_arg arg = { .config = config, .source = *source,
 		.command = run->f->command, .workers = 1,
 		.noop = run->f->noop,
-		.skip_binlog_search = run->f->skip_binlog_search };
+		.skip_binlog_search = run->f->skip_binlog_search,
+		.skip_unresolve = run->f->skip_unresolve,
+		.skip_unresolve_check = run->f->skip_unresolve_check };
 
 	if (config == NULL)
 		return ERR_INVALID;

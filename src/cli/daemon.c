@@ -41,6 +41,8 @@ fill_token(char token[65])
 		snprintf(token + 2 * i, 3, "%02x", bytes[i]);
 }
 
+#define HOOKS_LIMIT DUR_S(3600)
+
 static void
 fill_hostname(struct daemon *d)
 {
@@ -85,6 +87,8 @@ fill_app(struct daemon *d, const struct daemon_arg *arg)
 	app->daemon = arg->daemon;
 	app->noop = arg->noop;
 	app->skip_binlog_search = arg->skip_binlog_search;
+	app->skip_unresolve = arg->skip_unresolve;
+	app->skip_unresolve_check = arg->skip_unresolve_check;
 }
 
 /*
@@ -167,10 +171,13 @@ daemon_start(struct daemon *d, struct daemon_arg *arg)
 	/* A member of a raft group has a database for itself. */
 	bool shared = arg->config->rules.on_server &&
 	    !arg->config->raft_enabled;
+	bool graphite = arg->daemon && arg->config->graphite_addr[0] != '\0' &&
+	    arg->config->graphite_path[0] != '\0' &&
+	    arg->config->graphite_poll_seconds > 0;
 	struct rt_arg rt = {
 		.workers = arg->workers,
 		.pinned = PINNED_FIXED + connectors(arg->config) +
-		    (arg->raft || shared),
+		    (arg->raft || shared) + graphite,
 		.ports = arg->ports + 1,
 		.kinds = msg_kinds,
 		.types = MSG_TYPES,
@@ -190,6 +197,10 @@ daemon_start(struct daemon *d, struct daemon_arg *arg)
 	else if (shared)
 		spawn_lease(d);
 	spawn_all(d);
+	if (graphite)
+		rt_spawn(d->rt, &graphite_class, NULL,
+		    home_pinned(&d->app, PINNED_FIXED) + d->app.connectors +
+		    (arg->raft || shared));
 	rt_start(d->rt);
 }
 
@@ -305,6 +316,7 @@ on_written(void *arg, struct msg *m)
 
 	switch (m->type) {
 	case MSG_audit_synced:
+	case MSG_hooks_drained:
 	case MSG_moves_stopped:
 	case MSG_raft_asked:
 	case MSG_kv_settled:
@@ -332,8 +344,35 @@ wait_written(struct daemon *d)
 }
 
 void
+daemon_grab_election(struct daemon *d)
+{
+	if (addr_is_none(d->app.consensus))
+		return;
+	if (d->config->raft_enabled) {
+		log_line(LOG_WARNING, "-grab-election has no effect in a raft "
+		    "group. Use raft-elect-leader");
+		return;
+	}
+	act_request(port_ctx(d->port), d->app.consensus, raft_ask, DUR_S(10),
+	    .what = "grab", .text = "");
+	wait_written(d);
+}
+
+/* Every hook has its own timeout; this limits a series of them. */
+static void
+wait_for_hooks(struct daemon *d)
+{
+	bool answered = false;
+
+	act_request(port_ctx(d->port), d->app.hooks, hooks_drain, HOOKS_LIMIT);
+	while (!answered && port_wait(d->port, HOOKS_LIMIT))
+		port_poll(d->port, on_written, &answered);
+}
+
+void
 daemon_stop(struct daemon *d)
 {
+	wait_for_hooks(d);
 	act_request(port_ctx(d->port), d->app.moves, moves_stop, DUR_S(30));
 	wait_written(d);
 	if (!addr_is_none(d->app.consensus)) {

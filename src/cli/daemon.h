@@ -27,6 +27,7 @@ struct daemon_arg {
 	bool noop; /* the flag */
 	bool daemon;		     /* goes on until it is stopped */
 	bool skip_binlog_search;     /* as in struct app */
+	bool skip_unresolve, skip_unresolve_check; /* likewise */
 	int workers;
 	int ports; /* besides main's */
 	bool raft; /* a member of a group; with it: */
@@ -36,6 +37,9 @@ struct daemon_arg {
 
 /* Build everything, wire the addresses, start the threads. */
 void daemon_start(struct daemon *d, struct daemon_arg *arg);
+
+/* Takes the lease of a shared backend database from the active node. */
+void daemon_grab_election(struct daemon *d);
 
 /*
  * Wait until what the store knew is published; IO and such when it cannot be

@@ -214,6 +214,8 @@ serve(const struct flags *f, const struct config_source *source, bool http)
 	struct daemon_arg arg = { .config = config, .source = *source,
 		.daemon = true, .noop = f->noop,
 		.skip_binlog_search = f->skip_binlog_search,
+		.skip_unresolve = f->skip_unresolve,
+		.skip_unresolve_check = f->skip_unresolve_check,
 		.command = http ? "http" : "continuous", .probe = f->discovery,
 		.workers = worker_count(), .ports = HTTP_THREADS_MAX };
 	struct err err = ERR_INIT;
@@ -231,6 +233,8 @@ serve(const struct flags *f, const struct config_source *source, bool http)
 	daemon_start(&d, &arg);
 	if (daemon_wait_up(&d, asked_to_stop, &err) == ERR_NONE &&
 	    claim_store(config, &err) == ERR_NONE) {
+		if (f->grab_election)
+			daemon_grab_election(&d);
 		status = serve_until_stopped(&d, http);
 	} else {
 		log_line(LOG_ERROR, "%s", err.text);

@@ -118,7 +118,12 @@ note_status(struct config *c, struct err *err)
 		    config_equal(in->type, config_value(c, k),
 			config_value(plain, k)))
 			continue;
-		if (in->status == CONFIG_LATER)
+		if (k == CFG_serve_agents_http)
+			config_note(c, LOG_WARNING, "ServeAgentsHttp: "
+			    "orchestrator-agent is not supported. No agent "
+			    "listener is started, and the agent routes answer "
+			    "\"Agents not served\"");
+		else if (in->status == CONFIG_LATER)
 			config_note(c, LOG_NOTICE,
 			    "%s is not supported and has no effect",
 			    in->name);

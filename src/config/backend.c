@@ -31,11 +31,15 @@ static enum err_code
 adjust_file(struct config *c, struct err *err)
 {
 	enum config_key key = CFG_sqlite3_data_file;
+	const char *file = c->sqlite3_data_file;
 
 	if (!config_given(c, key))
 		c->sqlite3_data_file = default_data_file(&c->arena);
-	else if (c->sqlite3_data_file[0] == '\0')
+	else if (file[0] == '\0')
 		return config_fail(c, key, err, "must not be empty");
+	else if (strncmp(file, "file:", 5) == 0 && (strstr(file, ":memory:") !=
+	    NULL || strstr(file, "mode=memory") != NULL))
+		c->sqlite3_data_file = ":memory:";
 	return ERR_NONE;
 }
 
@@ -60,27 +64,43 @@ check_server(struct config *c, struct err *err)
 	return ERR_NONE;
 }
 
-/* A file written for the reference, whose default store is MySQL. */
-static bool
-means_server(const struct config *c)
+/*
+ * The default backend of orchestrator 3 is MySQL, whatever SQLite3DataFile says.
+ * A file that exists stays in use: the previous release preferred it.
+ */
+static void
+choose_default(struct config *c)
 {
-	return !config_given(c, CFG_backend_db) &&
-	    !config_given(c, CFG_sqlite3_data_file) &&
-	    c->mysql_orchestrator_host[0] != '\0';
+	const char *file = c->sqlite3_data_file;
+
+	if (config_given(c, CFG_backend_db) || c->import_mysql_backend ||
+	    c->mysql_orchestrator_host[0] == '\0')
+		return;
+	if (strcmp(file, ":memory:") == 0 || access(file, F_OK) == 0) {
+		c->rules.backend_ambiguous = true;
+		config_note(c, LOG_WARNING, "MySQLOrchestratorHost is set and "
+		    "BackendDB is not: using SQLite3DataFile %s. Set BackendDB "
+		    "to mysql or sqlite", file);
+		return;
+	}
+	c->backend_db = "mysql";
+	config_note(c, LOG_NOTICE, "MySQLOrchestratorHost is set and "
+	    "BackendDB is not: using the MySQL backend");
 }
 
 enum err_code
 config_backend(struct config *c, struct err *err)
 {
-	if (means_server(c)) {
-		c->backend_db = "mysql";
-		config_note(c, LOG_NOTICE, "MySQLOrchestratorHost is set and "
-		    "BackendDB is not: using the MySQL backend");
-	}
+	choose_default(c);
 	c->rules.on_server = c->backend_db[0] == '\0' ||
 	    strcmp(c->backend_db, "mysql") == 0;
+	if (c->rules.on_server && c->import_mysql_backend)
+		return config_fail(c, CFG_import_mysql_backend, err,
+		    "needs BackendDB sqlite; a MySQL backend is imported in place");
 	if (c->rules.on_server)
 		return check_server(c, err);
+	if (c->import_mysql_backend && check_server(c, err) != ERR_NONE)
+		return err->code;
 	if (strstr(c->backend_db, "sqlite") == NULL)
 		return config_fail(c, CFG_backend_db, err, "must be \"sqlite\" "
 		    "or \"mysql\", is \"%.80s\"", c->backend_db);

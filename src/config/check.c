@@ -171,6 +171,7 @@ static const struct word identity_word[] = {
 /* Whoever may not be let in by a misspelling: no value for other words. */
 static const struct word auth_word[] = {
 	{ "", AUTH_NONE },
+	{ "none", AUTH_NONE },
 	{ "basic", AUTH_BASIC },
 	{ "multi", AUTH_MULTI },
 	{ "proxy", AUTH_PROXY },

@@ -158,16 +158,51 @@ wanted(const struct config *c, const struct rule *r)
 	return !kind[r->kind].optional || config_is_set(c, r->key);
 }
 
+/*
+ * As in orchestrator 3, a filter entry that is not a regular expression selects
+ * nothing. The list is returned with such entries emptied.
+ */
+static struct str_list
+valid_entries(struct config *c, const struct rule *r)
+{
+	const struct str_list *list = config_value(c, r->key);
+	const char **item = arena_alloc(&c->arena,
+	    (list->count + 1) * sizeof *item);
+
+	for (size_t i = 0; i < list->count; i++) {
+		struct err err = ERR_INIT;
+		void *made;
+
+		item[i] = list->item[i];
+		made = kind[r->kind].make(&(struct str_list){ &item[i], 1 }, &err);
+		if (made != NULL) {
+			kind[r->kind].free(made);
+			continue;
+		}
+		config_note(c, LOG_WARNING, "%s: \"%.80s\" is not a valid regular "
+		    "expression and matches nothing: %s", config_info(r->key)->name,
+		    item[i], err.text + strlen("entry 1: "));
+		item[i] = "";
+	}
+	return (struct str_list){ item, list->count };
+}
+
 enum err_code
 config_compile(struct config *c, struct err *err)
 {
 	for (size_t i = 0; i < MEM_COUNT(rule); i++) {
 		const struct rule *r = &rule[i];
+		const void *value = config_value(c, r->key);
+		struct str_list list;
 		void *made;
 
 		if (!wanted(c, r))
 			continue;
-		made = kind[r->kind].make(config_value(c, r->key), err);
+		if (config_info(r->key)->type == CONFIG_LIST) {
+			list = valid_entries(c, r);
+			value = &list;
+		}
+		made = kind[r->kind].make(value, err);
 		if (made == NULL)
 			return config_blame(c, r->key, err);
 		object_set(&c->rules, r->offset, made);

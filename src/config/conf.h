@@ -110,6 +110,7 @@ struct config_rules {
 	enum auth_method auth;
 	enum orc_identity identity;
 	bool on_server; /* state is kept in MySQL, not in a file */
+	bool backend_ambiguous; /* both backends are configured, neither chosen */
 
 	struct host_filter *problem_ignore;
 	struct host_filter *promotion_ignore;

@@ -236,9 +236,6 @@ set_key(struct config *c, const char *name, const json_t *v, struct err *err)
 		note_unknown(c, name);
 		return ERR_NONE;
 	}
-	if (c->from[key] == c->files)
-		return config_fail(c, key, err,
-		    "given twice, in different letter case");
 	if (json_is_null(v))
 		return ERR_NONE;
 	c->from[key] = (uint8_t)c->files;
@@ -266,6 +263,44 @@ set_all(struct config *c, const char *name, const json_t *root,
 	return code;
 }
 
+/* The length of the JSON string at text, with its quotes. */
+static size_t
+string_length(const char *text)
+{
+	size_t n = 1;
+
+	while (text[n] != '"')
+		n += text[n] == '\\' ? 2 : 1;
+	return n + 1;
+}
+
+/* The parser keeps the last of repeated keys. The text is valid JSON. */
+static void
+note_repeated(struct config *c, const char *file, const char *text, size_t n)
+{
+	bool seen[CONFIG_KEYS + 1] = { false }, is_key = false;
+	int depth = 0;
+
+	for (size_t at = 0, len; at < n; at += len) {
+		enum config_key key;
+
+		len = text[at] == '"' ? string_length(text + at) : 1;
+		depth += text[at] == '{' || text[at] == '[';
+		depth -= text[at] == '}' || text[at] == ']';
+		is_key |= depth == 1 && (text[at] == '{' || text[at] == ',');
+		if (text[at] != '"' || !is_key)
+			continue;
+		is_key = false;
+		key = config_key_find(arena_strndup(&c->arena, text + at + 1,
+		    len - 2));
+		if (key != CONFIG_KEYS && seen[key])
+			config_note(c, LOG_WARNING, "%s: %s is given more than "
+			    "once. The last value is used", file,
+			    config_info(key)->name);
+		seen[key] = true;
+	}
+}
+
 static bool
 is_trailing_comma(const char *text, int end)
 {
@@ -284,7 +319,7 @@ syntax_error(const char *name, const char *text, json_error_t *why,
 	enum json_error_code code = json_error_code(why);
 	char *quote = strstr(why->text, " near '");
 
-	if (quote != NULL && code != json_error_duplicate_key)
+	if (quote != NULL)
 		*quote = '\0';
 	return err_set(err, ERR_MALFORMED, "%s: line %d, column %d: %s", name,
 	    why->line, why->column, code == json_error_invalid_syntax &&
@@ -307,9 +342,10 @@ config_read_text(struct config *c, const char *name, const char *text,
 		    "%s: more than %d configuration files", name,
 		    CONFIG_FILES_MAX);
 	c->file[c->files++] = arena_strdup(&c->arena, name);
-	root = json_loadb(text, n, JSON_REJECT_DUPLICATES, &why);
+	root = json_loadb(text, n, 0, &why);
 	if (root == NULL)
 		return syntax_error(name, text, &why, err);
+	note_repeated(c, name, text, n);
 	code = set_all(c, name, root, err);
 	json_decref(root);
 	return code;

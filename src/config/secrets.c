@@ -99,6 +99,12 @@ expand_secret(struct config *c, enum config_key key, struct err *err)
 	const char **field = config_field(c, key);
 	const char *value = env_expand(&c->arena, *field, err);
 
+	if (value == NULL && key == CFG_mysql_orchestrator_password &&
+	    strstr(c->backend_db, "sqlite") != NULL &&
+	    config_given(c, CFG_backend_db) && !c->import_mysql_backend) {
+		err_clear(err); /* the password is not used */
+		return ERR_NONE;
+	}
 	if (value == NULL)
 		return config_blame(c, key, err);
 	/* An empty variable must not switch off the protection of a port. */

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/wire.h"
 #include "control/control_change.h"
 #include "control/owner.h"
 #include "control/record_change.h"
@@ -50,7 +51,8 @@ locked(struct change *ch, const struct control_maintenance *m)
 {
 	char key[KEY_TEXT_MAX], begin[WALL_TEXT_MAX], end[WALL_TEXT_MAX];
 
-	return err_set(ch->err, ERR_EXISTS, "%s is locked for maintenance by"
+	return err_set(ch->err, ERR_EXISTS, WIRE_IN_MAINTENANCE
+	    ". It is locked for maintenance by"
 	    " %.64s (%.128s) since %s until %s", key_text(m->key, key),
 	    m->owner, m->reason, wall_text(m->begin, begin),
 	    wall_text(m->end, end));

@@ -21,7 +21,7 @@ feature_scope(const struct control *c, struct bin command)
 	enum command which = command_open(command, &cursor, &fields);
 
 	if (which < COMMAND_create_cluster || which == COMMAND_import_records ||
-	    which == COMMANDS || record_is_replicated(c))
+	    which >= COMMAND_import_legacy || record_is_replicated(c))
 		return SCOPE_SHARED;
 	/* The next leader would not know of the pause, and would act. */
 	if (which == COMMAND_pause_cluster || which == COMMAND_resume_cluster ||

@@ -21,6 +21,8 @@ src_topology_libtopology_a_SOURCES += \
 	%D%/control_writer.c \
 	%D%/feature.c \
 	%D%/feature.h \
+	%D%/legacy.c \
+	%D%/legacy.h \
 	%D%/level1_compat.c \
 	%D%/level1_compat.h \
 	%D%/owner.c \

@@ -56,7 +56,7 @@ pass_on(h2o_req_t *req, const char *uri)
 }
 
 bool
-http_forward(struct conn *c, h2o_req_t *req)
+http_forward(struct conn *c, h2o_req_t *req, const char *op)
 {
 	struct ctx *ctx = port_ctx(c->thread->port);
 	const struct raft_shared *r = raft_shared_ref(ctx);
@@ -67,9 +67,14 @@ http_forward(struct conn *c, h2o_req_t *req)
 		shared_unref(r);
 		return false;
 	}
-	if (r->leader_uri[0] == '\0' || http_header_value(req, MARK).len > 0)
-		http_send_busy(c, req, r->by_lease ?
-		    "no node is active" : "the raft group has no leader");
+	/* Percona's operator waits for a leader only after this message. */
+	if (r->leader_uri[0] == '\0' && !r->by_lease && strcmp(op, "discover") == 0)
+		http_send_unavailable(c, req, "Unauthorized",
+		    "\"the raft group has no leader\"");
+	else if (r->leader_uri[0] == '\0' || http_header_value(req, MARK).len > 0)
+		http_send_busy(c, req, !r->by_lease ? "the raft group has no leader" :
+		    r->leader[0] != '\0' && r->leader_token[0] == '\0' ?
+		    "orchestrator 3 is still the active node" : "no node is active");
 	else
 		pass_on(req, r->leader_uri);
 	shared_unref(r);

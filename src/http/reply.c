@@ -124,14 +124,24 @@ http_send_text(h2o_req_t *req, int status, const char *text)
 void
 http_send_busy(struct conn *c, h2o_req_t *req, const char *why)
 {
+	char message[140];
+
+	snprintf(message, sizeof message, "Busy: %s", why);
+	http_send_unavailable(c, req, message, "null");
+}
+
+void
+http_send_unavailable(struct conn *c, h2o_req_t *req, const char *message,
+    const char *details)
+{
 	char *body = h2oc_pool_alloc(&req->pool, 200);
 
 	/* Nobody honest goes on like that. */
 	if (++c->refused == REFUSED_MAX)
 		shutdown(h2o_socket_get_fd(c->sock), SHUT_RDWR);
 	snprintf(body, 200,
-	    "{\"Code\":\"ERROR\",\"Message\":\"Busy: %s\",\"Details\":null}",
-	    why);
+	    "{\"Code\":\"ERROR\",\"Message\":\"%s\",\"Details\":%s}",
+	    message, details);
 	http_headers_data(req, JSON_TYPE);
 	http_header_add_int(req, "retry-after", RETRY_AFTER_S);
 	send_static(req, 503, body, strlen(body));

@@ -26,6 +26,9 @@ void http_set_status(h2o_req_t *req, int status, size_t len);
 /* Whole replies. */
 void http_send_text(h2o_req_t *req, int status, const char *text);
 void http_send_busy(struct conn *c, h2o_req_t *req, const char *why);
+/* 503 with that message, which needs no escaping; details is JSON. */
+void http_send_unavailable(struct conn *c, h2o_req_t *req, const char *message,
+    const char *details);
 void http_send_challenge(h2o_req_t *req);
 void http_send_not_allowed(h2o_req_t *req, const char *allow,
     const char *text);

@@ -158,7 +158,7 @@ handle_op(struct conn *c, h2o_req_t *req, const struct target *target,
 	else if (!(flags & OP_SAFE) && is_cross_site(req))
 		http_send_text(req, 403, CROSS_SITE);
 	else if (op_is_forwarded(op_of(op)) && op_admit(op, NULL) == ERR_NONE &&
-	    http_forward(c, req))
+	    http_forward(c, req, op_name(op_of(op))))
 		; /* the leader checks it again, by its own configuration */
 	else if (why != NULL)
 		http_send_busy(c, req, why);

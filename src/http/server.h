@@ -128,7 +128,7 @@ struct http {
 int http_request(h2o_handler_t *self, h2o_req_t *req);
 
 /* forward.c: to the leader of the raft group.  false: this node does it. */
-bool http_forward(struct conn *c, h2o_req_t *req);
+bool http_forward(struct conn *c, h2o_req_t *req, const char *op);
 
 /* ---- call.c ---- */
 

@@ -219,7 +219,8 @@ set_outcome(struct connect_outcome *out, MYSQL *m,
 		    AUTH_PLUGINS);
 	else
 		snprintf(out->text, sizeof out->text, "%s%.300s",
-		    out->code == ERR_TIMEOUT ? "i/o timeout: " : "",
+		    out->code == ERR_TIMEOUT ? "i/o timeout: " :
+		    out->errnum == CR_UNKNOWN_HOST ? "no such host: " : "",
 		    mysql_error(m));
 	if (out->errnum == CR_SSL_CONNECTION_ERROR && o->verify &&
 	    strstr(out->text, "certificate") != NULL)

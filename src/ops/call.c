@@ -141,6 +141,21 @@ op_header_add(struct op_call *c, const char *name, size_t name_len,
 }
 
 const char *
+op_arg_trimmed(struct op_call *c, const char *name)
+{
+	static const char blanks[] = " \t\r\n";
+	const char *text = op_arg(c, name);
+	size_t len;
+
+	if (text == NULL)
+		return NULL;
+	text += strspn(text, blanks);
+	for (len = strlen(text); len > 0 && strchr(blanks, text[len - 1]); len--)
+		;
+	return len > 0 ? arena_strndup(&c->arena, text, len) : NULL;
+}
+
+const char *
 op_arg(const struct op_call *c, const char *name)
 {
 	for (size_t i = 0; i < c->args; i++)
@@ -262,6 +277,8 @@ reply_sent(struct op_call *c, int status)
 	c->state = CALL_DONE;
 	c->reply.status = status;
 	c->reply.content_type = "application/json; charset=UTF-8";
+	if (view_config(c)->mysql_timestamp_format)
+		legacy_times(&c->body);
 	c->reply.body = buf_text(&c->body);
 	c->reply.len = c->body.len;
 	if (!c->reply.more)
@@ -286,6 +303,8 @@ ops_more(struct op_call *c)
 	assert(c->state == CALL_DONE && r->more);
 	buf_reset(&c->body);
 	r->more = c->more(c);
+	if (view_config(c)->mysql_timestamp_format)
+		legacy_times(&c->body);
 	r->body = buf_text(&c->body);
 	r->len = c->body.len;
 	return r;

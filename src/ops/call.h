@@ -83,6 +83,8 @@ struct op_rendered **op_rendered(const struct op_call *c); /* likewise */
 const struct app *op_app(const struct op_call *c);
 /* NULL when not given, or given empty. */
 const char *op_arg(const struct op_call *c, const char *name);
+/* Without white space around it: the client of orchestrator 3 appends a newline. */
+const char *op_arg_trimmed(struct op_call *c, const char *name);
 /* ?dry-run of an operation that is a plan, so that nothing is to be changed. */
 bool op_dry_run(const struct op_call *c);
 /* A call without operation; dispatch.c keeps unused ones. */

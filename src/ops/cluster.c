@@ -184,10 +184,12 @@ void
 op_run_cluster_osc_replicas(struct op_call *c)
 {
 	const struct cluster_snap *snap = view_cluster_arg(c);
-	const struct member *chosen[CLUSTER_OSC_MAX];
+	const struct member **chosen;
 
-	if (snap != NULL)
-		answer_chosen(c, snap, chosen, choose_osc(c, snap, chosen));
+	if (snap == NULL)
+		return;
+	chosen = arena_alloc(&c->arena, snap->n * sizeof(*chosen));
+	answer_chosen(c, snap, chosen, choose_osc(c, snap, chosen));
 }
 
 /* Command line only. */
@@ -209,12 +211,13 @@ void
 op_run_cluster_lag(struct op_call *c)
 {
 	const struct cluster_snap *snap = view_cluster_arg(c);
-	const struct member *chosen[CLUSTER_OSC_MAX];
+	const struct member **chosen;
 	int64_t most = 0;
 	size_t n;
 
 	if (snap == NULL)
 		return;
+	chosen = arena_alloc(&c->arena, snap->n * sizeof(*chosen));
 	n = choose_osc(c, snap, chosen);
 	if (n == 0) {
 		reply_error(c, "Cluster %s has no replicas that report their lag",
@@ -238,9 +241,9 @@ on_alias_set(struct op_call *c, const struct msg *m)
 {
 	if (order_failed(c, m, NULL))
 		return;
-	reply_done(c, "Alias of cluster %s is now %s",
+	reply_done(c, "Cluster %s now has alias '%s'",
 	    op_arg(c, "clusterName"),
-	    op_arg(c, "alias") != NULL ? op_arg(c, "alias") : "the default alias");
+	    op_arg(c, "alias") != NULL ? op_arg(c, "alias") : "");
 }
 
 void

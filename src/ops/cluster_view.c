@@ -9,6 +9,7 @@
 #include <uthash.h>
 
 #include "base/mem.h"
+#include "base/wire.h"
 #include "ops/record_view.h"
 #include "analysis/note.h"
 
@@ -203,8 +204,8 @@ arg_by_hint(struct op_call *c, const char *hint)
 	const struct cluster_snap *snap = view_cluster_by_hint(c, hint);
 
 	if (snap == NULL)
-		reply_error(c, "Unable to determine cluster name: "
-		    "no cluster or instance is known as %s", hint);
+		reply_error(c, WIRE_NO_CLUSTER ": no cluster, alias or server "
+		    "has this name", hint);
 	return snap;
 }
 

@@ -5,8 +5,25 @@
 #include "config.h"
 
 #include <assert.h>
+#include <ctype.h>
+#include <string.h>
 
 #include "ops/view.h"
+
+/*
+ * A known server may be named without its domain. Other partial names are not
+ * expanded: forgetting db1 a second time must not forget db10.
+ */
+static struct key
+with_domain(struct op_call *c, struct key key)
+{
+	struct key known = view_key_known(c, key);
+	size_t len = strlen(key.host);
+
+	return len > 0 && strncmp(known.host, key.host, len) == 0 &&
+	    known.host[len] == '.' && !isdigit((unsigned char)key.host[0]) ?
+	    key_dup(known, &c->arena) : key;
+}
 
 /* ---- probing now ---- */
 
@@ -90,10 +107,12 @@ op_run_discover(struct op_call *c)
 {
 	struct key key;
 
-	if (view_key_arg(c, "host", "port", &key))
-		op_ask(c, op_app(c)->directory, server_probe, OP_PROBE_LIMIT,
-		    on_discovered, .host = key.host, .port = key.port,
-		    .follow = true, .thorough = true);
+	if (!view_key_arg(c, "host", "port", &key))
+		return;
+	key = with_domain(c, key);
+	op_ask(c, op_app(c)->directory, server_probe, OP_PROBE_LIMIT,
+	    on_discovered, .host = key.host, .port = key.port, .follow = true,
+	    .thorough = true);
 }
 
 void
@@ -158,15 +177,16 @@ on_forgotten(struct op_call *c, const struct msg *m)
 	reply_end(c);
 }
 
-/* The name is taken as it stands: who forgets must name it exactly. */
 void
 op_run_forget(struct op_call *c)
 {
 	struct key key;
 
-	if (view_key_arg(c, "host", "port", &key))
-		op_ask(c, op_app(c)->directory, server_forget, OP_LIMIT,
-		    on_forgotten, .host = key.host, .port = key.port);
+	if (!view_key_arg(c, "host", "port", &key))
+		return;
+	key = with_domain(c, key);
+	op_ask(c, op_app(c)->directory, server_forget, OP_LIMIT, on_forgotten,
+	    .host = key.host, .port = key.port);
 }
 
 static void

@@ -71,11 +71,11 @@ found_by_text(struct op_call *c, const struct found *f, void *arg)
 void
 op_run_search(struct op_call *c)
 {
-	const char *text = op_arg(c, "searchString");
+	const char *text = op_arg_trimmed(c, "searchString");
 	struct founds list;
 
 	if (text == NULL)
-		text = op_arg(c, "s");
+		text = op_arg_trimmed(c, "s");
 	if (text != NULL)
 		list = view_all_where(c, found_by_text,
 		    arena_strdup(&c->arena, text));

@@ -181,7 +181,7 @@ on_probed(struct op_call *c, const struct msg *m)
 		reply_error(c, "%s:%u is ignored", p->host, p->port);
 		return;
 	}
-	statements_json(reply_ok(c, "Statements for %s:%u", p->host, p->port),
+	statements_json(reply_ok(c, "statements for: %s:%u", p->host, p->port),
 	    &in, query != NULL ? query : "");
 	reply_end(c);
 }

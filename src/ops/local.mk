@@ -24,6 +24,7 @@ src_ops_libops_a_SOURCES = \
 	%D%/information.c \
 	%D%/kv.c \
 	%D%/inspect.c \
+	%D%/legacy_times.c \
 	%D%/list.c \
 	%D%/meta.c \
 	%D%/metrics.c \

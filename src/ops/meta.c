@@ -81,11 +81,9 @@ op_run_bulk_promotion_rules(struct op_call *c)
 static void
 on_unresolve(struct op_call *c, const struct msg *m)
 {
-	struct key key = order_key(c);
-
 	if (!order_failed(c, m, NULL))
-		order_key_done(c, "Virtual host name of %s:%u registered", key.host,
-		    key.port);
+		order_key_done(c, "Hostname %s unresolve completed",
+		    op_arg(c, "virtualname") != NULL ? "register" : "deregister");
 }
 
 static void
@@ -212,15 +210,18 @@ op_run_set_domain_instance(struct op_call *c)
 static void
 answer_switch(struct op_call *c, const char *state)
 {
-	json_str(reply_ok(c, "Global recoveries are %s", state), state);
+	json_str(reply_ok(c, "Globally %s recoveries", state), state);
 	reply_end(c);
 }
 
 void
 op_run_check_global_recoveries(struct op_call *c)
 {
-	answer_switch(c, control_recoveries_disabled(view_control(c))
-		? "disabled" : "enabled");
+	const char *state = control_recoveries_disabled(view_control(c))
+	    ? "disabled" : "enabled";
+
+	json_str(reply_ok(c, "Global recoveries %s", state), state);
+	reply_end(c);
 }
 
 /* Command line only. */
@@ -282,4 +283,10 @@ op_run_automated_recovery_filters(struct op_call *c)
 	    &f->recovery_ignore_hostname_filters);
 	json_end(w);
 	reply_end(c);
+}
+
+void
+op_run_agents(struct op_call *c)
+{
+	reply_error(c, "Agents not served");
 }

@@ -4,6 +4,8 @@
 
 #include "ops/move.h"
 
+#include "base/wire.h"
+
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -42,7 +44,7 @@ number_arg(struct op_call *c, const char *name, int64_t *number)
 	*number = strtoll(text, &end, 10);
 	if (*text >= '0' && *text <= '9' && *end == '\0' && errno == 0)
 		return true;
-	reply_error(c, "Invalid %s: %s", name, text);
+	reply_error(c, WIRE_BAD_VALUE ": %s", name, text);
 	return false;
 }
 

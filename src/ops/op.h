@@ -32,6 +32,7 @@ enum op_flags {
 	OP_LEADER = 1 << 4,  /* they pass it on in any case */
 	OP_PLAN = 1 << 3,    /* carries out a plan: ?dry-run=true shows it */
 	OP_ALONE = 1 << 4,   /* never by a command beside a daemon that runs */
+	OP_LOCKS = 1 << 5,   /* a running daemon must know of it at once */
 	OP_RECOVERS = OP_WRITE | OP_PROXIED | OP_PLAN | OP_ALONE,
 };
 

@@ -49,14 +49,14 @@ on_submitted(struct op_call *c, const struct msg *m)
 
 	if (order_failed(c, m, NULL))
 		return;
-	json_str(reply_ok(c, "Pool %s submitted", pool), pool);
+	json_str(reply_ok(c, "Applied %s pool instances", pool), pool);
 	reply_end(c);
 }
 
 void
 op_run_submit_pool_instances(struct op_call *c)
 {
-	const char *text = op_arg(c, "instances");
+	const char *text = op_arg_trimmed(c, "instances");
 	struct key *key;
 	size_t n, most = 1;
 
@@ -113,7 +113,8 @@ op_run_cluster_pool_instances(struct op_call *c)
 	const char *last = NULL;
 	struct control_iter it;
 	struct found f;
-	struct json *w = reply_ok(c, "Cluster pool instances");
+	struct json *w = reply_ok(c, "Read pool instances for cluster %s",
+	    op_arg(c, "clusterName"));
 
 	json_obj(w);
 	control_each(view_control(c), CONTROL_pool, &it);
@@ -168,7 +169,8 @@ op_run_heuristic_pool_instances(struct op_call *c)
 	if (snap == NULL)
 		return;
 	list = usable_members(c, snap);
-	view_instances_json(c, reply_ok(c, "Heuristic pool instances"), &list);
+	view_instances_json(c, reply_ok(c,
+	    "Heuristic pool instances for cluster %s", snap->name), &list);
 	reply_end(c);
 }
 
@@ -202,7 +204,8 @@ op_run_heuristic_pool_lag(struct op_call *c)
 		reply_error(c, "No pool instances found for %s", snap->name);
 		return;
 	}
-	json_int(reply_ok(c, "Heuristic pool lag"), lag > 0 ? lag : 0);
+	json_int(reply_ok(c, "Heuristic pool lag for cluster %s", snap->name),
+	    lag > 0 ? lag : 0);
 	reply_end(c);
 }
 

@@ -282,7 +282,8 @@ void
 op_run_reelect(struct op_call *c)
 {
 	if (addr_is_none(op_app(c)->consensus))
-		reply_done(c, "This is the only node, and it remains active");
+		reply_done(c, "Set re-elections. This is the only node, and it "
+		    "remains active");
 	else
 		op_ask(c, op_app(c)->consensus, raft_ask, MEMBERS_LIMIT,
 		    on_reelect, .what = "yield", .text = "");

@@ -6,6 +6,8 @@
 
 #include <string.h>
 
+#include "control/recovery_kind.h"
+
 #include "analysis/analysis_list.h"
 #include "topology/position/coord.h"
 
@@ -42,7 +44,27 @@ struct failure {
 	const char *code, *cluster, *alias, *replicas, *hint;
 	uint64_t replica_count;
 	wall_t started; /* of a detection */
+	/* In the response to the request that ran the recovery; else NULL. */
+	const struct control_recovery *direct;
 };
+
+/* Adds what is known of the failed server and does not change in a recovery. */
+static void
+describe_server(struct op_call *c, const struct control_recovery *r,
+    struct instance *in, struct analysis *an, struct cluster_info *info)
+{
+	enum recovery_kind kind = recovery_kind_named(r->kind);
+	struct found f;
+
+	an->facts.primary = recovery_kind_whole(kind) &&
+	    kind != RECOVERY_CO_PRIMARY;
+	if (!view_find(c, r->failed, &f))
+		return;
+	in->data_center = f.m->in->data_center;
+	in->region = f.m->in->region;
+	in->physical_environment = f.m->in->physical_environment;
+	info->domain = f.m->in->cluster_domain;
+}
 
 /* Its analysis as it is kept: v1 shows zeros for the rest, and so do we. */
 static void
@@ -65,6 +87,8 @@ failure_json(struct op_call *c, struct json *w, const struct failure *f)
 	in.key = f->key;
 	an.facts.sight = SIGHT_UNSEEN;
 	an.facts.replicas = (uint32_t)f->replica_count;
+	if (f->direct != NULL)
+		describe_server(c, f->direct, &in, &an, &info);
 	e.note.gtid_errant = "";
 	e.replicas = keys_of(c, f->replicas);
 	json_key(w, "AnalysisEntry");
@@ -108,7 +132,7 @@ record_detection_json(struct op_call *c, struct json *w,
 	json_kuint(w, "Id", d->id);
 	json_kstr(w, "UID", "");
 	failure_json(c, w, &(struct failure){ d->key, d->code, d->cluster,
-		d->alias, d->replicas, "", d->replica_count, d->at });
+		d->alias, d->replicas, "", d->replica_count, d->at, NULL });
 	json_knull(w, "SuccessorKey");
 	json_kstr(w, "SuccessorAlias", "");
 	json_knull(w, "SuccessorBinlogCoordinates");
@@ -199,7 +223,8 @@ record_recovery_json(struct op_call *c, struct json *w,
 	json_kuint(w, "Id", r->id);
 	json_kstr(w, "UID", r->uid);
 	failure_json(c, w, &(struct failure){ r->failed, r->code, r->cluster,
-		r->alias, r->replicas, r->hint, r->replica_count, { 0 } });
+		r->alias, r->replicas, r->hint, r->replica_count, { 0 },
+		direct ? r : NULL });
 	successor_json(c, w, r, direct);
 	json_kbool(w, "IsActive", control_recovery_active(r, view_now(c)));
 	json_kbool(w, "IsSuccessful", r->successful);

@@ -229,9 +229,16 @@ recover_server(struct op_call *c)
 {
 	struct recover *v = recover_new(c);
 	struct found f;
+	struct key key;
 
-	if (v == NULL || !view_server_arg(c, &f))
+	if (v == NULL || !view_key_arg(c, "host", "port", &key))
 		return;
+	if (!view_find(c, view_key_known(c, key), &f)) {
+		view_key_json(reply_bad(c, "Recovery not attempted. Cannot read "
+		    "instance: %s:%u", key.host, key.port), key);
+		reply_end(c);
+		return;
+	}
 	v->failed = key_dup(f.m->in->key, &c->arena);
 	go_on(c, v, on_recovered);
 }

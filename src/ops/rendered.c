@@ -10,6 +10,7 @@
  */
 #include "config.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "actors/state/control.h"
@@ -106,6 +107,23 @@ remember(struct op_call *c, struct op_rendered *all,
 	buf_add(&r->text, text, len);
 }
 
+static int
+by_key(const void *a, const void *b)
+{
+	return key_cmp(((const struct found *)a)->m->in->key,
+	    ((const struct found *)b)->m->in->key);
+}
+
+static struct founds
+members_by_key(struct op_call *c, const struct cluster_snap *snap)
+{
+	struct founds list = view_members(c, snap);
+
+	if (list.n > 1)
+		qsort(list.at, list.n, sizeof *list.at, by_key);
+	return list;
+}
+
 /* At most MEMBERS_MAX members. */
 static void
 write_members(struct op_call *c, struct json *w,
@@ -124,7 +142,7 @@ write_members(struct op_call *c, struct json *w,
 		json_raw(w, r->text.data, r->text.len);
 		return;
 	}
-	list = view_members(c, snap);
+	list = members_by_key(c, snap);
 	view_instances_json(c, w, &list);
 	remember(c, *all, snap, w->out->data, w->out->len);
 }
@@ -135,7 +153,7 @@ reply_members(struct op_call *c, const struct cluster_snap *snap)
 	struct founds list;
 
 	if (snap->n > MEMBERS_MAX) {
-		list = view_members(c, snap);
+		list = members_by_key(c, snap);
 		reply_instances(c, &list);
 	} else {
 		write_members(c, reply_raw(c), snap);

@@ -230,15 +230,15 @@ on_grab(struct op_call *c, const struct msg *m)
 	if (a->code != ERR_NONE)
 		reply_error(c, "%s", a->error);
 	else
-		reply_done(c, "%s", *a->text != '\0' ? a->text :
-		    "This is the active node");
+		reply_done(c, "Node elected as leader%s%s",
+		    *a->text != '\0' ? ". " : "", a->text);
 }
 
 void
 op_run_grab_election(struct op_call *c)
 {
 	if (addr_is_none(op_app(c)->consensus))
-		reply_done(c, "This is the active node");
+		reply_done(c, "Node elected as leader");
 	else if (in_raft_group(op_app(c)))
 		reply_error(c, "grab-election is not supported in a raft group. "
 		    "Use raft-yield");

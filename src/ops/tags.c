@@ -36,7 +36,7 @@ tag_arg(struct op_call *c, struct tag *tag)
 			tag->value = op_arg(c, "tagValue");
 		return true;
 	}
-	text = op_arg(c, "tag");
+	text = op_arg_trimmed(c, "tag");
 	eq = text != NULL ? strchr(text, '=') : NULL;
 	if (text == NULL || eq == text) {
 		reply_error(c, "No tag given: name or name=value");
@@ -147,7 +147,7 @@ candidates(struct op_call *c)
 void
 op_run_tagged(struct op_call *c)
 {
-	const char *terms = op_arg(c, "tag");
+	const char *terms = op_arg_trimmed(c, "tag");
 	struct err err = ERR_INIT;
 	struct candidates l;
 	struct json *w;
@@ -179,9 +179,11 @@ static void
 on_tagged(struct op_call *c, const struct msg *m)
 {
 	struct key key = order_key(c);
+	struct tag tag;
 
-	if (!order_failed(c, m, NULL))
-		order_key_done(c, "%s:%u tagged", key.host, key.port);
+	if (!order_failed(c, m, NULL) && tag_arg(c, &tag))
+		order_key_done(c, "%s:%u tagged with %s=%s", key.host, key.port,
+		    tag.name, tag.value);
 }
 
 static void
@@ -206,12 +208,13 @@ on_untagged(struct op_call *c, const struct msg *m)
 	struct bin result;
 	struct keys keys;
 	struct json *w;
+	struct tag tag;
 
-	if (order_failed(c, m, &result))
+	if (order_failed(c, m, &result) || !tag_arg(c, &tag))
 		return;
 	if (!control_result_keys(result, &keys, &c->arena))
 		assert(!"untag gives keys");
-	w = reply_ok(c, "Tag removed from %zu instances", keys.n);
+	w = reply_ok(c, "%s removed from %zu instances", tag.name, keys.n);
 	json_arr(w);
 	for (size_t i = 0; i < keys.n; i++)
 		view_key_json(w, keys.at[i]);

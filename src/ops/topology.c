@@ -44,9 +44,9 @@ tags_of(struct op_call *c, struct key key)
 }
 
 static void
-answer_tree(struct op_call *c, const char *text)
+answer_tree(struct op_call *c, const char *cluster, const char *text)
 {
-	json_str(reply_ok(c, "Topology for cluster"), text);
+	json_str(reply_ok(c, "Topology for cluster %s", cluster), text);
 	reply_end(c);
 }
 
@@ -71,7 +71,7 @@ present_tree(struct op_call *c, const struct cluster_snap *snap,
 			tag[i] = tags_of(c, in[i].key);
 	}
 	tree_text(m, snap->n, &o, &text);
-	answer_tree(c, buf_text(&text));
+	answer_tree(c, snap->name, buf_text(&text));
 	buf_fini(&text);
 }
 
@@ -159,7 +159,7 @@ on_history(struct op_call *c, const struct msg *m)
 		past_add(c, &p, r);
 	past_place(c, &p);
 	tree_text(p.m, p.n, &o, &text);
-	answer_tree(c, buf_text(&text));
+	answer_tree(c, p.n > 0 ? p.m[0].in->cluster_name : "", buf_text(&text));
 	buf_fini(&text);
 }
 

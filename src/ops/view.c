@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "analysis/note.h"
 #include "analysis/primary_alert.h"
+#include "topology/position/gtid.h"
 #include "topology/search.h"
 
 /* Of the clusters a call has, so many are looked through for one of a name. */
@@ -283,6 +284,38 @@ view_is_problem(struct op_call *c, const struct member *m)
 	return note_is_problem(m, &n);
 }
 
+/* GtidErrant of v1 leaves out what the server received from its source. */
+static const char *
+own_errant(struct op_call *c, const struct found *f)
+{
+	const struct instance *in = f->m->in, *source = NULL;
+	struct gtid_set total, inherited, own;
+	struct buf text = { 0 };
+	const char *result = in->gtid_errant;
+
+	for (size_t i = 0; i < f->snap->n && source == NULL; i++)
+		if (key_eq(f->snap->members[i].in->key, in->source_key))
+			source = f->snap->members[i].in;
+	if (source == NULL || in->is_co_primary)
+		return result;
+	if (strcmp(source->gtid_errant, in->gtid_errant) == 0)
+		return "";
+	gtid_set_init(&total);
+	gtid_set_init(&inherited);
+	gtid_set_init(&own);
+	if (gtid_set_parse(&total, in->gtid_errant, NULL) == ERR_NONE &&
+	    gtid_set_parse(&inherited, source->gtid_errant, NULL) == ERR_NONE) {
+		gtid_set_subtract(&own, &total, &inherited);
+		gtid_set_text(&own, &text);
+		result = arena_strdup(&c->arena, buf_text(&text));
+	}
+	gtid_set_fini(&total);
+	gtid_set_fini(&inherited);
+	gtid_set_fini(&own);
+	buf_fini(&text);
+	return result;
+}
+
 void
 view_instance(struct op_call *c, const struct found *f, struct instance *out)
 {
@@ -291,6 +324,8 @@ view_instance(struct op_call *c, const struct found *f, struct instance *out)
 	const char *alias;
 
 	view_notes(c, f->m, out);
+	if (out->gtid_errant[0] != '\0')
+		out->gtid_errant_own = own_errant(c, f);
 	alias = control_alias_override(control, f->snap->name);
 	if (alias == NULL && *out->suggested_cluster_alias == '\0')
 		alias = config_cluster_alias(config, f->snap->name);

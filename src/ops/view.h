@@ -134,4 +134,7 @@ void view_drop(struct op_call *c); /* all references of the call */
 void view_aliases_free(struct op_aliases *aliases);
 void view_rendered_free(struct op_rendered *all);
 
+/* legacy_times.c: rewrites the times in a response for MySQLTimestampFormat. */
+void legacy_times(struct buf *json);
+
 #endif

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/wire.h"
 #include "pgtid/pgtid_impl.h"
 
 static const struct goal {
@@ -116,7 +117,7 @@ pgtid_new(const struct pgtid_request *r, mono_t now)
 	s->result = (struct pgtid_result){ .text = "", .type = "", .at.file = "",
 		.found.file = "", .next.file = "" };
 	if (goal->markers && s->rule.fixed[0] == '\0' && s->rule.match == NULL)
-		search_fail(s, ERR_INVALID, "PseudoGTIDPattern is not configured");
+		search_fail(s, ERR_INVALID, WIRE_NO_PSEUDO_GTID);
 	return s;
 }
 

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/wire.h"
 #include "pgtid/pgtid_impl.h"
 
 enum { HEAD_ROWS = 5 }; /* in which Previous_gtids stands */
@@ -64,7 +65,7 @@ begin(struct pgtid *s)
 		    name, s->r.text);
 	if (gtid_set_is_empty(&x->left))
 		return search_fail(s, ERR_NOT_FOUND,
-		    "%s has no errant transactions", name);
+		    WIRE_NO_ERRANT_TO_LOCATE, name);
 	gtid_set_init(&purged);
 	gtid_set_init(&gone);
 	if (gtid_set_parse(&purged, a->gtid_purged, NULL) == ERR_NONE)

@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "base/mem.h"
+#include "base/wire.h"
 #include "analysis/note.h"
 
 static const struct {
@@ -167,7 +168,7 @@ make_replica(struct making *m, struct key k, const struct member **out)
 	in = (*out)->in;
 	if (!instance_is_replica(in))
 		return err_set(m->err, ERR_INVALID,
-		    "%s is not a replica", make_name(m, k));
+		    WIRE_NOT_A_REPLICA, make_name(m, k));
 	return one_channel(m, *out);
 }
 
@@ -252,9 +253,9 @@ make_no_ring(struct making *m, const struct member *a, const struct member *b)
 		return ERR_NONE;
 	if (key_eq(a->in->key, b->in->key))
 		return err_set(m->err, ERR_INVALID,
-		    "%s cannot replicate from itself",
+		    WIRE_SELF,
 		    make_name(m, a->in->key));
-	return err_set(m->err, ERR_INVALID, "%s is downstream of %s: the move "
+	return err_set(m->err, ERR_INVALID, WIRE_DESCENDANT ": the move "
 	    "would create circular replication", make_name(m, b->in->key),
 	    make_name(m, a->in->key));
 }

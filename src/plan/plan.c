@@ -122,7 +122,8 @@ plan_server(struct plan *p, const struct world *w, struct key key)
 	s = GROW(p, server, servers);
 	s->key = (struct key){ arena_strdup(&p->arena, key.host), key.port };
 	s->known = world_find(w, key);
-	if (w->control != NULL && control_unresolve(w->control, key.host) != NULL)
+	if (w->control != NULL && !w->policy->skip_unresolve &&
+	    control_unresolve(w->control, key.host) != NULL)
 		s->virtual_host = arena_strdup(&p->arena,
 		    control_unresolve(w->control, key.host));
 	s->reached = true;

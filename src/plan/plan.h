@@ -272,6 +272,7 @@ struct plan_policy {
 	bool keep_long_writes; /* TakeoverKillsLongWrites */
 	bool keep_clients;     /* TakeoverKillsClients */
 	bool no_key_request;   /* RequestSourcePublicKey */
+	bool skip_unresolve, skip_unresolve_check; /* the flags */
 	/* ReplicationCredentialsQuery; NULL or "": none. */
 	const char *credentials_query;
 	struct recover_policy recover;

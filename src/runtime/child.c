@@ -207,6 +207,34 @@ on_limit(struct child *ch)
 }
 
 /*
+ * A process that the child left in the background would die of SIGPIPE at its
+ * next output. An orphaned cat reads the pipe instead, also after we have exited.
+ */
+static void
+discard_output(int out)
+{
+	static const char *const argv[] = { "sh", "-c",
+		"exec 3<&0; cat <&3 >/dev/null 2>&1 &", NULL };
+	posix_spawn_file_actions_t fa;
+	posix_spawnattr_t attr;
+	pid_t pid;
+
+	fcntl(out, F_SETFL, 0);
+	set_attributes(&attr);
+	posix_spawn_file_actions_init(&fa);
+	posix_spawn_file_actions_adddup2(&fa, out, 0);
+#ifdef HAVE_POSIX_SPAWN_FILE_ACTIONS_ADDCLOSEFROM_NP
+	posix_spawn_file_actions_addclosefrom_np(&fa, 3);
+#endif
+	if (posix_spawn(&pid, "/bin/sh", &fa, &attr,
+	    (char *const *)(uintptr_t)argv, environ) == 0)
+		while (waitpid(pid, NULL, 0) < 0 && errno == EINTR)
+			;
+	posix_spawn_file_actions_destroy(&fa);
+	posix_spawnattr_destroy(&attr);
+}
+
+/*
  * Some child ended.  What a grandchild in the background still writes is not
  * waited for.
  */
@@ -218,8 +246,8 @@ on_ended(struct child *ch, struct ctx *ctx)
 	if (ch->pid == 0 || waitpid(ch->pid, &status, WNOHANG) != ch->pid)
 		return;
 	ch->pid = 0;
-	if (ch->out >= 0)
-		read_some(ch);
+	if (ch->out >= 0 && read_some(ch))
+		discard_output(ch->out);
 	close_output(ch, ctx);
 	report(ch, ctx, status);
 }

@@ -240,6 +240,19 @@ store_changed_outside(struct store *s)
 
 /* ---- opening ---- */
 
+static enum err_code
+open_own_file(struct store *s, const struct store_arg *arg, struct err *err)
+{
+	struct store_arg own = *arg;
+	char *path = db_own_file(arg->path);
+	enum err_code code;
+
+	own.path = path;
+	code = db_open_file(s, &own, err);
+	mem_free(path);
+	return code;
+}
+
 enum err_code
 store_open(struct store **out, const struct store_arg *arg, struct err *err)
 {
@@ -251,7 +264,7 @@ store_open(struct store **out, const struct store_arg *arg, struct err *err)
 	do {
 		s = mem_zalloc(sizeof *s);
 		code = arg->server != NULL ? db_open_server(s, arg, err)
-					   : db_open_file(s, arg, err);
+					   : open_own_file(s, arg, err);
 		if (code == ERR_NONE)
 			code = db_migrate(s, arg->migrate && !arg->readonly,
 			    err);

@@ -76,7 +76,6 @@ struct db_engine {
 
 	/* columns.c, migrate.c */
 	const char *place; /* key of the configuration: where the tables are */
-	const char *neighbour; /* a table of a program that may use it as well */
 	const char *count_tables; /* whose name is LIKE ?1 */
 	const char *column_names; /* of the table ?1 */
 	const char *type[2][4];	 /* as a key column or not; by enum db_type */
@@ -95,6 +94,7 @@ struct store {
 	char *path; /* for people */
 	int64_t data_version; /* 0: not looked at yet */
 	bool created;	      /* it was empty when it was opened */
+	bool has_legacy_tables; /* of orchestrator 3, in the same database */
 	bool lacks_room;      /* so the last failure said */
 	int64_t reserve_was;  /* bytes, before some were used; 0: none were */
 	struct db_stmt *stmt[DB_STATEMENTS];
@@ -167,7 +167,21 @@ uint64_t db_changed(const struct store *s); /* rows, by the last statement */
 enum err_code db_batch(struct store *s, const struct buf *sql,
     uint64_t *changed, const char *what, struct err *err);
 
+/* ---- legacy_source.c ---- */
+
+/* Every backend database of orchestrator 3 has this table. */
+#define DB_LEGACY_TABLE "orchestrator_db_deployments"
+
+/* The path, or that of the file beside it if it belongs to orchestrator 3. */
+char *db_own_file(const char *path);
+
 /* ---- migrate.c ---- */
+
+enum err_code db_count_tables(struct store *s, const char *like, int64_t *n,
+    struct err *err);
+/* One process at a time imports into a database on a server. */
+enum err_code db_lock_import(struct store *s, struct err *err);
+void db_unlock_import(struct store *s);
 
 /* Check the version; with migrate bring it and the columns up to date. */
 enum err_code db_migrate(struct store *s, bool migrate, struct err *err);
@@ -192,6 +206,9 @@ db_sql_fn db_select_sql;
 /* ---- the tables made from .def tables ---- */
 
 void instance_table(struct db_table *t);	/* instance.c */
+/* Reads one field of a server from the columns at "at"; returns the next. */
+int instance_read_field(struct db_stmt *stmt, int at,
+    const struct instance_field *f, struct instance *in, struct arena *a);
 void control_table_of(enum control_table which, struct db_table *t);
 
 #endif

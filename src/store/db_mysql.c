@@ -38,10 +38,7 @@ fail(struct store *s, struct err *err, const char *what)
 	    s->my->why);
 }
 
-/*
- * Errors of what exec() runs that are none: it is done already, or an older
- * orchestrator has nothing of that kind.
- */
+/* Errors of what exec() runs that are none: it is done already. */
 static bool
 is_done(unsigned errnum)
 {
@@ -49,7 +46,6 @@ is_done(unsigned errnum)
 	    errnum == 1051 ||	 /* it is not there to be dropped */
 	    errnum == 1060 ||	 /* the column is there */
 	    errnum == 1061 ||	 /* the index */
-	    errnum == 1054 ||	 /* its table has no such column */
 	    errnum == 1146;	 /* a table was moved, and dropped */
 }
 
@@ -347,7 +343,6 @@ const struct db_engine db_mysql = {
 	.columns = columns,
 	.in_transaction = in_transaction,
 	.close = close_server,
-	.neighbour = "orchestrator_db_deployments",
 	.place = "MySQLOrchestratorDatabase",
 	.count_tables = "SELECT count(*) FROM information_schema.tables WHERE "
 	    "table_schema = DATABASE() AND table_name LIKE ?1",

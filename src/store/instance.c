@@ -436,6 +436,13 @@ store_take_pulse(struct health *h, wall_t pulse)
 }
 
 /* A row that does not name a server is not shown. */
+int
+instance_read_field(struct db_stmt *stmt, int at,
+    const struct instance_field *f, struct instance *in, struct arena *a)
+{
+	return field_read(stmt, at, f, (char *)in + f->offset, a);
+}
+
 static void
 read_row(struct db_stmt *stmt, wall_t pulse, struct arena *a,
     store_instance_fn *fn, void *arg)
@@ -455,8 +462,7 @@ read_row(struct db_stmt *stmt, wall_t pulse, struct arena *a,
 		const struct instance_field *f = &instance_fields[i];
 
 		if (is_stored(f))
-			at = field_read(stmt, at, f, (char *)&in + f->offset,
-			    a);
+			at = instance_read_field(stmt, at, f, &in, a);
 	}
 	assert(at == db_columns_of(stmt));
 	fn(arg, &in, &h);

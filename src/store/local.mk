@@ -11,9 +11,11 @@ src_store_libstore_a_SOURCES = \
 	%D%/db_mysql.c %D%/db_sqlite.c \
 	%D%/fill.c %D%/fill.h \
 	%D%/history.c \
-	%D%/import.def \
 	%D%/instance.c \
 	%D%/lease.c %D%/lease.h \
+	%D%/legacy.h %D%/legacy_audit.c %D%/legacy_import.c \
+	%D%/legacy_servers.c %D%/legacy_source.c %D%/legacy_source.h \
+	%D%/legacy_state.c \
 	%D%/migrate.c \
 	%D%/my.c %D%/my.h \
 	%D%/raftlog.c %D%/raftlog.h %D%/raftlog_recover.c \

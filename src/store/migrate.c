@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "store/db.h"
+#include "store/my.h"
 
 /* Version n is the nth one of them. */
 #define SQL(text) text,
@@ -44,8 +45,8 @@ enum { SCHEMA = MEM_COUNT(db_migrations_sqlite) };
 enum { SCHEMA_RECORDS = 9 };
 static_assert(SCHEMA + 1 == SCHEMA_RECORDS, "the next migration is number 10");
 
-static enum err_code
-count_tables(struct store *s, const char *like, int64_t *n, struct err *err)
+enum err_code
+db_count_tables(struct store *s, const char *like, int64_t *n, struct err *err)
 {
 	struct db_stmt *stmt = NULL;
 	enum err_code code = ERR_IO;
@@ -70,19 +71,19 @@ read_version(struct store *s, int64_t *version, struct err *err)
 
 	*version = 0;
 	/* In this order: another process may be making them, that one first. */
-	code = count_tables(s, "%", &all, err);
+	code = db_count_tables(s, "%", &all, err);
 	if (code == ERR_NONE)
-		code = count_tables(s, "schema_version", &mine, err);
-	if (code == ERR_NONE && s->engine->neighbour != NULL)
-		code = count_tables(s, s->engine->neighbour, &beside, err);
+		code = db_count_tables(s, "schema_version", &mine, err);
+	if (code == ERR_NONE && s->engine == &db_mysql)
+		code = db_count_tables(s, DB_LEGACY_TABLE, &beside, err);
+	s->has_legacy_tables = beside > 0;
 	if (code != ERR_NONE || all == 0 || (mine == 0 && beside > 0))
 		return code;
 	if (mine == 0)
 		return err_set(err, ERR_UNSUPPORTED,
 		    "backend database %.200s: it contains tables of another "
-		    "program%s. Choose a different database with %s",
-		    s->path, s->engine == &db_sqlite
-		    ? " (an older orchestrator's?)" : "", s->engine->place);
+		    "program. Choose a different database with %s",
+		    s->path, s->engine->place);
 	stmt = db_stmt(s, DB_schema_version, err);
 	if (stmt == NULL)
 		return db_fail(s, err, "reading the schema version");
@@ -173,37 +174,6 @@ run_columns(struct store *s, struct err *err)
 	return code;
 }
 
-static const char *const imports[] = {
-#define SQL(text) text,
-#include "store/import.def"
-#undef SQL
-};
-
-/* Once: version 0 says that it was done. */
-static enum err_code
-import_neighbour(struct store *s, struct err *err)
-{
-	struct db_stmt *stmt;
-	int64_t beside = 0, done = 0;
-	enum err_code code;
-
-	if (s->engine->neighbour == NULL)
-		return ERR_NONE;
-	code = count_tables(s, s->engine->neighbour, &beside, err);
-	if (code != ERR_NONE || beside == 0)
-		return code;
-	stmt = db_stmt(s, DB_was_imported, err);
-	if (db_row(s, stmt, "reading the schema", &code, err)) {
-		done = db_int(stmt, 0);
-		db_reset(stmt);
-	}
-	for (size_t i = 0; code == ERR_NONE && done == 0 &&
-	    i < MEM_COUNT(imports); i++)
-		code = db_exec(s, imports[i], "taking over an older "
-		    "orchestrator's state", err);
-	return code != ERR_NONE || done > 0 ? code : note_version(s, 0, err);
-}
-
 /*
  * One process at a time.  Where such locks are not to be had, all is done in steps
  * that may be repeated.
@@ -218,6 +188,36 @@ lock_schema(struct store *s, bool lock)
 		    "locking", NULL);
 }
 
+enum err_code
+db_lock_import(struct store *s, struct err *err)
+{
+	enum err_code code = ERR_NONE;
+	struct db_stmt *stmt;
+	bool locked = s->engine != &db_mysql;
+
+	/* Another node may be copying a long audit log. */
+	while (code == ERR_NONE && !locked) {
+		stmt = db_stmt(s, DB_lock_import, err);
+		while (db_row(s, stmt, "waiting for an import", &code, err))
+			locked = db_int(stmt, 0) != 0 || db_is_null(stmt, 0);
+	}
+	/* Galera has no named locks. */
+	return code != ERR_NONE && s->my->errnum == 1235 ? ERR_NONE : code;
+}
+
+void
+db_unlock_import(struct store *s)
+{
+	if (s->engine == &db_mysql)
+		db_exec(s, s->engine->text[DB_unlock_import], "unlocking", NULL);
+}
+
+bool
+store_has_legacy_tables(const struct store *s)
+{
+	return s->has_legacy_tables;
+}
+
 static enum err_code
 update(struct store *s, int64_t version, struct err *err)
 {
@@ -228,8 +228,6 @@ update(struct store *s, int64_t version, struct err *err)
 	code = run_steps(s, version, err);
 	if (code == ERR_NONE)
 		code = run_columns(s, err);
-	if (code == ERR_NONE)
-		code = import_neighbour(s, err);
 	lock_schema(s, false);
 	return code;
 }
@@ -258,7 +256,7 @@ db_migrate(struct store *s, bool migrate, struct err *err)
 	if (version == SCHEMA_RECORDS)
 		return ERR_NONE;
 	/* During an upgrade, another process may have added the record tables. */
-	code = count_tables(s, control_schema(CONTROL_TABLES - 1)->name,
+	code = db_count_tables(s, control_schema(CONTROL_TABLES - 1)->name,
 	    &last_table, err);
 	if (code != ERR_NONE || (version == SCHEMA && last_table > 0))
 		return code;

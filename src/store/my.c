@@ -140,12 +140,15 @@ check_version(struct my *my)
 {
 	bool maria = mariadb_connection(my->m);
 	unsigned long version = mysql_get_server_version(my->m);
-	char why[200];
+	char why[300];
 
-	if (version >= (maria ? OLDEST_MARIADB : OLDEST_MYSQL))
+	if (my->to.any_version ||
+	    version >= (maria ? OLDEST_MARIADB : OLDEST_MYSQL))
 		return true;
 	snprintf(why, sizeof why, "the server version is %.60s; MySQL 8.0.13 or "
-	    "MariaDB 10.3 or later is required", mysql_get_server_info(my->m));
+	    "MariaDB 10.3 or later is required. To import a database of "
+	    "orchestrator 3 from it, set BackendDB to sqlite and "
+	    "ImportMySQLBackend to true", mysql_get_server_info(my->m));
 	my_set_why(my, ERR_UNSUPPORTED, 0, why);
 	lose(my);
 	return false;

@@ -43,6 +43,7 @@ struct store_server {
 	dur_t connect_limit;
 	dur_t limit;	      /* for each statement */
 	int packet_max;	      /* bytes; 0: as the server; less: ours */
+	bool any_version;     /* it is only read, by an import */
 	bool leave_read_only; /* connect anew to who can only be read */
 };
 
@@ -61,6 +62,8 @@ enum err_code store_open(struct store **s, const struct store_arg *arg,
 void store_close(struct store *s); /* NULL is fine */
 /* Whether store_open() found it empty, so that no older daemon is using it. */
 bool store_was_created(const struct store *s);
+/* Whether its database on a server had tables of orchestrator 3 then. */
+bool store_has_legacy_tables(const struct store *s);
 
 /* Connect like this from now on: other names, another password.  A file: no. */
 void store_move(struct store *s, const struct store_server *server);

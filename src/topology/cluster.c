@@ -223,46 +223,45 @@ pick_busiest(struct pick *p, size_t max,
 }
 
 static bool
-is_intermediate(const struct member *m, const struct member *arg)
-{
-	(void)arg;
-	return m->in->replication_depth == 1 && m->in->replicas.n > 0;
-}
-
-static bool
 is_replica_of(const struct member *m, const struct member *source)
 {
 	return key_eq(m->in->source_key, source->in->key);
 }
 
 static bool
-is_third_tier(const struct member *m, const struct member *arg)
+is_peer_of(const struct member *m, const struct member *peer)
 {
-	(void)arg;
-	return m->in->replication_depth == 3;
+	return m->in->replication_depth == peer->in->replication_depth &&
+	    strcmp(m->in->data_center, peer->in->data_center) == 0;
 }
 
-static bool
-is_first_tier_leaf(const struct member *m, const struct member *arg)
+static void
+pick_per_data_center(struct pick *p, uint64_t depth)
 {
-	(void)arg;
-	return m->in->replication_depth == 1 && m->in->replicas.n == 0;
+	size_t first = p->have;
+
+	for (size_t i = 0; i < p->n; i++) {
+		bool done = p->m[i].in->replication_depth != depth;
+
+		for (size_t k = first; k < p->have && !done; k++)
+			done = is_peer_of(p->out[k], &p->m[i]);
+		if (!done)
+			pick_busiest(p, 2, is_peer_of, &p->m[i]);
+	}
 }
 
 size_t
 cluster_osc_replicas(const struct member *m, size_t n,
-    const struct member *out[CLUSTER_OSC_MAX])
+    const struct member **out)
 {
 	struct pick p = { m, n, out, 0 };
 	size_t above;
 
-	pick_busiest(&p, 2, is_intermediate, NULL);
+	pick_per_data_center(&p, 1);
 	above = p.have;
 	for (size_t i = 0; i < above; i++)
-		pick_busiest(&p, above == 1 ? 2 : 1, is_replica_of, out[i]);
-	pick_busiest(&p, 2, is_third_tier, NULL);
-	pick_busiest(&p, 2, is_first_tier_leaf, NULL);
-	assert(p.have <= CLUSTER_OSC_MAX);
+		pick_busiest(&p, 2, is_replica_of, out[i]);
+	pick_per_data_center(&p, 3);
 	return p.have;
 }
 

@@ -109,15 +109,13 @@ const struct member *cluster_primary(const struct member *m, size_t n);
 int member_cmp(const struct member *a, const struct member *b);
 
 /*
- * Replicas to watch during an online schema change (which-cluster-osc-...): up
- * to two first-tier replicas that have most replicas themselves, two replicas
- * of those, two of the third tier, two first-tier leaves.  out has room for
- * CLUSTER_OSC_MAX; members that OSCIgnoreHostnameFilters names are taken out
- * by the caller before.  From: inst/instance_dao.go, 3.2.6, GetClusterOSCReplicas.
+ * Replicas to watch during an online schema change: in each data center the two
+ * first-tier replicas with the most replicas, two replicas of each of those, and
+ * two of the third tier. out has room for n. The caller has removed members that
+ * OSCIgnoreHostnameFilters names.
  */
-enum { CLUSTER_OSC_MAX = 8 };
 size_t cluster_osc_replicas(const struct member *m, size_t n,
-    const struct member *out[CLUSTER_OSC_MAX]);
+    const struct member **out);
 
 /*
  * Replicas fit to serve gh-ost, fewest replicas first: checked well, row-based,

@@ -7,6 +7,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/wire.h"
+
 static const char *const names[RULE_COUNT] = {
 	[RULE_MUST] = "must",
 	[RULE_PREFER] = "prefer",
@@ -36,6 +38,6 @@ promotion_rule_parse(enum promotion_rule *rule, const char *text,
 		return err_set(err, ERR_INVALID,
 		    "promotion rule \"must\" is not supported");
 	return err_set(err, ERR_INVALID,
-	    "\"%.64s\" is not a promotion rule: prefer, neutral, prefer_not or "
+	    WIRE_BAD_RULE ". Use prefer, neutral, prefer_not or "
 	    "must_not", text);
 }

@@ -46,6 +46,7 @@ use Grants;
 use IO::Socket::INET;
 use IO::Socket::UNIX;
 use JSON::PP ();
+use Query;
 use POSIX qw(:sys_wait_h setsid);
 use Time::HiRes qw(time sleep);
 
@@ -57,7 +58,7 @@ our $REPL_PASSWORD = 'repl-password';
 our $DEADLINE = $ENV{ORCHESTRATOR_TEST_DEADLINE} || 120;    # seconds
 my $RECIPE = 2;                  # of templates: another one makes them anew
 my $TEMPLATE_DAYS = 7;           # unused for so long they go
-my $TICK = 0.02;                 # seconds between two looks at a condition
+my $TICK = 0.03;                 # seconds between two looks at a condition
 my $lib = dirname(abs_path(__FILE__));
 
 my @SMALL = qw(--innodb-buffer-pool-size=16M
@@ -819,6 +820,16 @@ sub pid {
 	return recorded_pid($file);
 }
 
+sub query {
+	my ($self, $name, $sql) = @_;
+	my $n = $self->node($name);
+	my @rows;
+	local $@;
+	eval { @rows = Query::rows($n->{socket}, statement_for($n, $sql)); 1 }
+	    or die "topology: $name: $sql:\n$@";
+	return @rows;
+}
+
 sub client_output {
 	my ($self, $name, $sql, @option) = @_;
 	my $n = $self->node($name);
@@ -848,7 +859,8 @@ sub output {
 # Dies with the server's words.  NULL comes as the text NULL.
 sub sql {
 	my ($self, $name, $sql) = @_;
-	my $text = $self->client_output($name, $sql, '-N', '-B', '-r');
+	my $text = join '', map { join("\t", @{ $_->{values} }) . "\n" }
+	    $self->query($name, $sql);
 	my @row = map { [ split /\t/, $_, -1 ] } split /\n/, $text;
 	return wantarray ? @row : @row ? $row[0][0] : undef;
 }
@@ -882,11 +894,9 @@ sub session {
 sub status {
 	my ($self, $name) = @_;
 	my $f = $self->words($name);
-	my $text = $self->client_output($name, $f->{status}, '-E');
+	my ($row) = $self->query($name, $f->{status});
 	my %h;
-	for (split /\n/, $text) {
-		$h{$1} = $2 if /^\s*(\w+): (.*)$/ && !exists $h{$1};
-	}
+	@h{ @{ $row->{names} } } = map { s/\n.*//sr } @{ $row->{values} } if $row;
 	if ($self->node($name)->{version} eq '5.7') {
 		$h{ s/Master/Source/r =~ s/Slave/Replica/r } = $h{$_} for keys %h;
 	}

@@ -68,7 +68,7 @@ sub discover {
 	    "$flavour: the command line prints the same");
 
 	my $c = $d->get("/api/instance/127.0.0.1/" . $t->port('c'));
-	is(scalar keys %$c, 102, "$flavour: 102 fields");
+	is(scalar keys %$c, 103, "$flavour: 103 fields");
 	is("$c->{MasterKey}{Hostname}:$c->{MasterKey}{Port}", $at{a},
 	    "$flavour: its source");
 	is(join(' ', map { "$_->{Hostname}:$_->{Port}" }

@@ -43,7 +43,7 @@ is($d->get("/api/instance/$path{a}")->{Key}{Port}, $t->port('a'),
 
 my ($status, $answer) = $d->get("/api/discover/$path{a}");
 is("$status $answer->{Code}", '200 OK', 'discover by the API');
-is(scalar keys %{ $answer->{Details} }, 102, 'gives the instance whole');
+is(scalar keys %{ $answer->{Details} }, 103, 'gives the instance whole');
 seen('all four are found', sub {
 	my $all = $d->get('/api/all-instances');
 	return @$all == 4 && !grep { !$_->{IsLastCheckValid} } @$all;

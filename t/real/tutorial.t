@@ -26,7 +26,8 @@ sub stop_demo {
 	return if !$demo;
 	kill 'TERM', $demo;
 	waitpid $demo, 0;
-	return undef $demo;
+	undef $demo;
+	return;
 }
 
 sub start_demo {

@@ -182,7 +182,7 @@ test_errant(bool before, const char *what)
 	serial = stage_ask_takeover(st, "a", "c", true);
 	a = stage_wait(st, serial, DUR_S(30));
 	ok(a != NULL && strstr(a->error,
-	    "has transactions that a:3306 lacks") !=
+	    "transactions that a:3306 lacks") !=
 		NULL && strstr(a->error, the(st, "c")->uuid) != NULL,
 	    "%s: %s", what, a != NULL ? a->error : "no answer");
 	ok(!the(st, "a")->read_only && writable(st) == 1, "nobody took over");

@@ -227,11 +227,11 @@ static const struct {
 	{ "one intermediate: two of its replicas", { { "a", 0, 2, "", "" },
 		{ "b", 1, 3, "", "a" }, { "c", 1, 0, "", "a" },
 		{ "d", 2, 0, "", "b" }, { "e", 2, 1, "", "b" },
-		{ "f", 2, 0, "", "b" } }, 6, "bedc" },
-	{ "two intermediates: one replica of each", { { "a", 0, 3, "", "" },
+		{ "f", 2, 0, "", "b" } }, 6, "bced" },
+	{ "two intermediates: two replicas of each", { { "a", 0, 3, "", "" },
 		{ "b", 1, 1, "", "a" }, { "c", 1, 2, "", "a" },
 		{ "g", 1, 1, "", "a" }, { "d", 2, 0, "", "b" },
-		{ "e", 2, 0, "", "c" }, { "f", 2, 1, "", "c" } }, 7, "cbfd" },
+		{ "e", 2, 0, "", "c" }, { "f", 2, 1, "", "c" } }, 7, "cbfed" },
 	{ "the third tier", { { "a", 0, 1, "", "" }, { "b", 1, 1, "", "a" },
 		{ "c", 2, 3, "", "b" }, { "d", 3, 0, "", "c" },
 		{ "e", 3, 1, "", "c" }, { "f", 3, 0, "", "c" } }, 6, "bced" },
@@ -240,12 +240,12 @@ static const struct {
 static void
 test_osc(void)
 {
-	const struct member *out[CLUSTER_OSC_MAX];
+	const struct member *out[10];
 	struct instance in[10];
 	struct member m[10];
 
 	for (size_t i = 0; i < MEM_COUNT(osc_row); i++) {
-		char got[CLUSTER_OSC_MAX + 1] = "";
+		char got[MEM_COUNT(out) + 1] = "";
 		size_t n = cluster_osc_replicas(m,
 		    members(m, in, osc_row[i].r, osc_row[i].n), out);
 
@@ -254,6 +254,10 @@ test_osc(void)
 		is_str(got, osc_row[i].want, "online schema change: %s",
 		    osc_row[i].what);
 	}
+	members(m, in, osc_row[1].r, osc_row[1].n);
+	in[3].data_center = "west";
+	is_int(cluster_osc_replicas(m, osc_row[1].n, out), 3,
+	    "online schema change: up to two from each data center");
 }
 
 static void

@@ -84,10 +84,16 @@ static const struct row {
 	    "a map, in which b is null", NULL },
 
 	/* names */
-	{ "'Debug':true,'Debug':false", NULL, NULL,
-	    "line 1, column 21: duplicate object key near '\"Debug\"'", NULL },
-	{ "'Debug':true,'debug':true", NULL, NULL,
-	    "Debug: given twice, in different letter case", NULL },
+	{ "'Debug':true,'Debug':false", "Debug", "false", NULL,
+	    "Debug is given more than once" },
+	{ "'#':'a','Debug':false,'#':'b','debug':true", "Debug", "true", NULL,
+	    "Debug is given more than once" },
+	{ "'AuthenticationMethod':'none'", "AuthenticationMethod", "\"none\"",
+	    NULL, NULL },
+	{ "'SQLite3DataFile':'file::memory:?mode=memory&cache=shared'",
+	    "SQLite3DataFile", "\":memory:\"", NULL, NULL },
+	{ "'BackendDB':'sqlite','MySQLOrchestratorPassword':'${NOT_SET_HERE}'",
+	    "BackendDB", "\"sqlite\"", NULL, NULL },
 	{ "'InstancePolSeconds':7", "InstancePollSeconds", "5", NULL,
 	    "F: unknown key InstancePolSeconds (did you mean "
 	    "InstancePollSeconds?)" },
@@ -100,7 +106,7 @@ static const struct row {
 	/* status */
 	{ "'ServeAgentsHttp':true", "ServeAgentsHttp",
 	    "true", NULL,
-	    "ServeAgentsHttp is not supported and has no effect" },
+	    "orchestrator-agent is not supported" },
 	{ "'OAuthScopes':['x']", "OAuthScopes", "[\"x\"]", NULL,
 	    "OAuthScopes has no effect" },
 
@@ -204,8 +210,11 @@ static const struct row {
 	{ "'MySQLOrchestratorHost':'h','MySQLOrchestratorDatabase':'d',"
 	    "'MySQLOrchestratorUser':'u'", "BackendDB", "\"mysql\"", NULL,
 	    "MySQLOrchestratorHost is set and BackendDB is not" },
-	{ "'MySQLOrchestratorHost':'h','SQLite3DataFile':'/x'", "BackendDB",
-	    "\"sqlite\"", NULL, NULL },
+	{ "'MySQLOrchestratorHost':'h','SQLite3DataFile':'/dev/null'",
+	    "BackendDB", "\"sqlite\"", NULL, "Set BackendDB to mysql or sqlite" },
+	{ "'MySQLOrchestratorHost':'h','MySQLOrchestratorDatabase':'d',"
+	  "'MySQLOrchestratorUser':'u','SQLite3DataFile':'/absent'",
+	    "BackendDB", "\"mysql\"", NULL, "using the MySQL backend" },
 	{ "'BackendDB':'sqlite3','SQLite3DataFile':':memory:'", "BackendDB",
 	    "\"sqlite3\"", NULL, NULL },
 	{ "'BackendDB':'mysql'", NULL, NULL,
@@ -276,8 +285,8 @@ static const struct row {
 
 	/* words */
 	{ "'AuthenticationMethod':'oauth'", NULL, NULL,
-	    "AuthenticationMethod: must be one of \"\" \"basic\" \"multi\" "
-	    "\"proxy\" \"token\", is \"oauth\"", NULL },
+	    "AuthenticationMethod: must be one of \"\" \"none\" \"basic\" "
+	    "\"multi\" \"proxy\" \"token\", is \"oauth\"", NULL },
 	{ "'AuthenticationMethod':'Proxy'", "AuthenticationMethod",
 	    "\"Proxy\"", NULL, NULL },
 	{ "'AuthenticationMethod':'multi'", NULL, NULL,
@@ -334,15 +343,15 @@ static const struct row {
 	{ "'ClusterNameToAlias':{'a':'x','(':'y'}", NULL, NULL,
 	    "ClusterNameToAlias: entry 2: invalid regular expression at "
 	    "character 2: missing closing parenthesis", NULL },
-	{ "'ProblemIgnoreHostnameFilters':['(']", NULL, NULL,
-	    "ProblemIgnoreHostnameFilters: entry 1: invalid regular expression "
-	    "at character 2: missing closing parenthesis", NULL },
-	{ "'RecoverMasterClusterFilters':['alias~=(']", NULL, NULL,
-	    "RecoverMasterClusterFilters: entry 1: invalid regular expression at "
-	    "character 2: missing closing parenthesis", NULL },
-	{ "'DiscoveryIgnoreReplicationUsernameFilters':['(']", NULL, NULL,
-	    "DiscoveryIgnoreReplicationUsernameFilters: entry 1: invalid regular "
-	    "expression at character 2: missing closing parenthesis", NULL },
+	{ "'ProblemIgnoreHostnameFilters':['(']", "ProblemIgnoreHostnameFilters",
+	    "[\"(\"]", NULL, "matches nothing: invalid regular expression "
+	    "at character 2: missing closing parenthesis" },
+	{ "'RecoverMasterClusterFilters':['alias~=(']",
+	    "RecoverMasterClusterFilters", "[\"alias~=(\"]", NULL,
+	    "\"alias~=(\" is not a valid regular expression" },
+	{ "'DiscoveryIgnoreReplicationUsernameFilters':['(']",
+	    "DiscoveryIgnoreReplicationUsernameFilters", "[\"(\"]", NULL,
+	    "is not a valid regular expression and matches nothing" },
 
 	/* secrets */
 	{ "'HTTPAuthPassword':'s'", "HTTPAuthPassword", "\"********\"", NULL,
@@ -543,7 +552,8 @@ test_words(void)
 		    HOSTNAME_RESOLVE_NONE, SERVER_NAME_NONE, AUTH_BASIC,
 		    ORC_IDENTITY_NONE },
 		{ "'HostnameResolveMethod':'cname',"
-		  "'MySQLHostnameResolveMethod':'@@report_host',"
+		  "'MySQLHostnameResolveMethod':'	    "is not a valid regular expression and matches nothing" },
+report_host',"
 		  "'AuthenticationMethod':'MULTI','HTTPAuthUser':'u',"
 		  "'PrependMessagesWithOrcIdentity':'FQDN'",
 		    HOSTNAME_RESOLVE_CNAME, SERVER_NAME_REPORT_HOST,

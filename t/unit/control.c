@@ -56,7 +56,8 @@ test_maintenance(void)
 	is_int((int64_t)res_id(), 1, "its id");
 	is_int(DO(begin_maintenance, .at = AT(599), .key = DB(1),
 	    .owner = "bob"), ERR_EXISTS, "locked for ten minutes");
-	is_str(err.text, "db1:3306 is locked for maintenance by ann (move) "
+	is_str(err.text, "Cannot begin maintenance for instance: db1:3306. "
+	    "It is locked for maintenance by ann (move) "
 	    "since 2026-11-23T01:02:03Z until 2026-11-23T01:12:03Z",
 	    "by whom, why, since and until when");
 	is_int(DO(begin_maintenance, .at = AT(599), .key = DB(2),

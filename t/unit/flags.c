@@ -99,8 +99,7 @@ effects(void)
 	is_str(flags_text(&f, "debug"), "", "one that is off");
 	flags_without_effect(&f, &b);
 	is_str(buf_text(&b), "-stack is accepted for compatibility and has no "
-	    "effect\n"
-	    "-grab-election is accepted for compatibility and has no effect\n",
+	    "effect\n",
 	    "what this version does not act on is named");
 	buf_fini(&b);
 }

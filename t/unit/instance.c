@@ -114,7 +114,7 @@ static const char *const wire[] = {
 	"s ReplicationGroupMemberRole",
 	"K ReplicationGroupMembers",
 	"k ReplicationGroupPrimaryInstanceKey",
-	"o QSP",
+	"o QSP", "s GtidErrantTotal",
 };
 
 /* Every member gets a value of its own, so that a mix-up shows. */
@@ -216,7 +216,7 @@ test_json_shape(void)
 		}
 		i++;
 	}
-	ok(good && i == 102, "102 members, in order, each of its type");
+	ok(good && i == 103, "103 members, in order, each of its type");
 	json_decref(root);
 	mem_free(text);
 }

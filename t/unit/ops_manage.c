@@ -20,8 +20,6 @@ static struct world w;
 	"\",\"Details\":" details "}"
 #define ERROR(text) "{\"Code\":\"ERROR\",\"Message\":\"" text \
 	"\",\"Details\":null}"
-#define ENABLED "Global recoveries are enabled"
-#define DISABLED "Global recoveries are disabled"
 #define IN_USE "db1:3306 is in maintenance by ann (upgrade) until " \
 	"2026-11-23T12:10:02Z"
 
@@ -62,11 +60,11 @@ static const struct {
 	    OK("Maintenance ended: db1:3306", KEY("db1", "3306")) },
 	/* tags */
 	{ "/api/tag/db1/3306?tag=role=main",
-	    OK("db1:3306 tagged", KEY("db1", "3306")) },
+	    OK("db1:3306 tagged with role=main", KEY("db1", "3306")) },
 	{ "/api/tag/db2/3306/role/spare",
-	    OK("db2:3306 tagged", KEY("db2", "3306")) },
+	    OK("db2:3306 tagged with role=spare", KEY("db2", "3306")) },
 	{ "/api/tag/db2/3306?tag=old",
-	    OK("db2:3306 tagged", KEY("db2", "3306")) },
+	    OK("db2:3306 tagged with old=", KEY("db2", "3306")) },
 	{ "/api/tag/db2/3306?tag==x",
 	    ERROR("No tag given: name or name=value") },
 	{ "/api/tags/db2/3306", "[\"old=\",\"role=spare\"]" },
@@ -76,30 +74,30 @@ static const struct {
 	{ "/api/tagged?tag=role", "[" KEY("db1", "3306") ","
 	    KEY("db2", "3306") "]" },
 	{ "/api/untag/db2/3306?tag=role=main",
-	    OK("Tag removed from 0 instances", "[]") },
+	    OK("role removed from 0 instances", "[]") },
 	{ "/api/untag/db2/3306/role",
-	    OK("Tag removed from 1 instances", "[" KEY("db2", "3306") "]") },
+	    OK("role removed from 1 instances", "[" KEY("db2", "3306") "]") },
 	{ "/api/untag-all?tag=role",
 	    ERROR("tag must indicate a value: name=value") },
 	{ "/api/untag-all/role/main",
-	    OK("Tag removed from 1 instances", "[" KEY("db1", "3306") "]") },
+	    OK("role removed from 1 instances", "[" KEY("db1", "3306") "]") },
 	/* pools */
 	{ "/api/submit-pool-instances/reads?instances=db2:3306,db3,10.0.0.2:3307",
-	    OK("Pool reads submitted", "\"reads\"") },
+	    OK("Applied reads pool instances", "\"reads\"") },
 	{ "/api/cluster-pool-instances/alpha",
-	    OK("Cluster pool instances", "{\"reads\":[" KEY("db2", "3306") ","
+	    OK("Read pool instances for cluster alpha", "{\"reads\":[" KEY("db2", "3306") ","
 		KEY("db3", "3306") "]}") },
 	{ "/api/cluster-pool-instances/10.0.0.1:3307/reads",
-	    OK("Cluster pool instances",
+	    OK("Read pool instances for cluster 10.0.0.1:3307",
 		"{\"reads\":[" KEY("10.0.0.2", "3307") "]}") },
 	{ "/api/cluster-pool-instances/alpha/writes",
-	    OK("Cluster pool instances", "{}") },
+	    OK("Read pool instances for cluster alpha", "{}") },
 	{ "/api/heuristic-cluster-pool-lag/alpha",
-	    OK("Heuristic pool lag", "3") },
+	    OK("Heuristic pool lag for cluster db1:3306", "3") },
 	{ "/api/submit-pool-instances/reads?instances=",
-	    OK("Pool reads submitted", "\"reads\"") },
+	    OK("Applied reads pool instances", "\"reads\"") },
 	{ "/api/cluster-pool-instances/alpha",
-	    OK("Cluster pool instances", "{}") },
+	    OK("Read pool instances for cluster alpha", "{}") },
 	/* rules */
 	{ "/api/register-candidate/db3/3306/prefer",
 	    OK("Registered candidate db3:3306", KEY("db3", "3306")) },
@@ -108,23 +106,26 @@ static const struct {
 	    "\"LastSuggestedString\":\"2026-11-23T12:00:02Z\","
 	    "\"PromotionRuleExpiry\":\"2026-11-23T13:00:02Z\"}]" },
 	{ "/api/register-hostname-unresolve/db1/3306/vip1",
-	    OK("Virtual host name of db1:3306 registered", KEY("db1", "3306")) },
+	    OK("Hostname register unresolve completed", KEY("db1", "3306")) },
 	{ "/api/deregister-hostname-unresolve/db1/3306",
-	    OK("Virtual host name of db1:3306 registered", KEY("db1", "3306")) },
+	    OK("Hostname deregister unresolve completed", KEY("db1", "3306")) },
 	/* recoveries */
-	{ "/api/disable-global-recoveries", OK(DISABLED, "\"disabled\"") },
-	{ "/api/check-global-recoveries", OK(DISABLED, "\"disabled\"") },
-	{ "/api/enable-global-recoveries", OK(ENABLED, "\"enabled\"") },
+	{ "/api/disable-global-recoveries", OK("Globally disabled recoveries",
+	    "\"disabled\"") },
+	{ "/api/check-global-recoveries", OK("Global recoveries disabled",
+	    "\"disabled\"") },
+	{ "/api/enable-global-recoveries", OK("Globally enabled recoveries",
+	    "\"enabled\"") },
 	/* aliases: found at once */
 	{ "/api/set-cluster-alias/10.0.0.1:3307?alias=beta",
-	    OK("Alias of cluster 10.0.0.1:3307 is now beta", "null") },
+	    OK("Cluster 10.0.0.1:3307 now has alias 'beta'", "null") },
 	{ "/api/cluster-info/beta",
 	    "{\"ClusterName\":\"10.0.0.1:3307\",\"ClusterAlias\":\"beta\","
 	    "\"ClusterDomain\":\"\",\"CountInstances\":2,\"HeuristicLag\":0,"
 	    "\"HasAutomatedMasterRecovery\":false,"
 	    "\"HasAutomatedIntermediateMasterRecovery\":false,\"ClusterId\":0}" },
 	{ "/api/set-cluster-alias/10.0.0.1:3307",
-	    OK("Alias of cluster 10.0.0.1:3307 is now the default alias",
+	    OK("Cluster 10.0.0.1:3307 now has alias ''",
 		"null") },
 	{ "/api/cluster-info/alias/beta",
 	    ERROR("No cluster found for alias beta") },
@@ -279,7 +280,7 @@ discovered(void)
 	    NULL);
 	json_t *in = json_object_get(answer, "Details");
 
-	is_int((int64_t)json_object_size(in), 102, "a discovered server whole");
+	is_int((int64_t)json_object_size(in), 103, "a discovered server whole");
 	is_str(json_string_value(json_object_get(in, "Version")), "8.4.3",
 	    "as it was read");
 	ok(json_is_true(json_object_get(in, "IsLastCheckValid")),
@@ -407,7 +408,7 @@ by_name(void)
 	    "a bad pattern");
 	is_str(world_call(&w, "topology",
 		   "clusterHint=alpha&pattern=2026"),
-	    OK("Topology for cluster", "\"db2:3306\\n- db1:3306\""),
+	    OK("Topology for cluster db1:3306", "\"db2:3306\\n- db1:3306\""),
 	    "a topology of the past");
 }
 

@@ -199,7 +199,7 @@ static const struct fake_track matched[] = {
 #define INSTANCE(host) "{\"Key\":" KEY(host) ","
 #define LOST "; 2 errors: [db3:3306: its lag is 900 s. Not rolled back: its " \
     "replication is stopped; db4:3306 is ahead]"
-#define BOTH "1 replicas of db1:3306 relocated below db2:3306" LOST
+#define BOTH "Relocated 1 replicas of db1:3306 below db2:3306" LOST
 
 static const struct {
 	const char *path;
@@ -207,13 +207,13 @@ static const struct {
 	const char *body; /* its beginning */
 } answer[] = {
 	{ "relocate/db2/3306/db3/3306", { 0 },
-	    OK("db2:3306 relocated below db3:3306") INSTANCE("db2") },
+	    OK("Instance db2:3306 relocated below db3:3306") INSTANCE("db2") },
 	{ "relocate/db2/3306/db3/3306",
 	    { .code = ERR_BUSY,
 		.error = "db3:3306 is in maintenance by <ann>" },
 	    ERROR("db3:3306 is in maintenance by \\u003cann\\u003e") "null}" },
 	{ "relocate-replicas/db1/3306/db2/3306", { TRACKS(moved) },
-	    OK("2 replicas of db1:3306 relocated below db2:3306; 0 errors: []")
+	    OK("Relocated 2 replicas of db1:3306 below db2:3306; 0 errors: []")
 	    "[" INSTANCE("db2") },
 	{ "relocate-replicas/db1/3306/db2/3306", { TRACKS(some) },
 	    OK(BOTH) "[" INSTANCE("db2") },
@@ -227,20 +227,20 @@ static const struct {
 		"2 errors: [db2:3306: access denied; db3:3306: gone])")
 	    "null}" },
 	{ "relocate-replicas/db1/3306/db2/3306", { 0 },
-	    OK("0 replicas of db1:3306 relocated below db2:3306; 0 errors: []")
+	    OK("Relocated 0 replicas of db1:3306 below db2:3306; 0 errors: []")
 	    "[]}" },
 	{ "relocate-replicas/db1/3306/db2/3306", { TRACKS(itself) },
-	    OK("0 replicas of db1:3306 relocated below db2:3306; 0 errors: []")
+	    OK("Relocated 0 replicas of db1:3306 below db2:3306; 0 errors: []")
 	    "[]}" },
 	{ "move-replicas-gtid/db1/3306/db2/3306", { TRACKS(moved) },
-	    OK("2 replicas of db1:3306 moved below db2:3306 via GTID; "
+	    OK("Moved 2 replicas of db1:3306 below db2:3306 via GTID; "
 		"0 errors: []") KEY("db2") "}" },
 	{ "move-replicas-gtid/db1/3306/db2/3306?details=moved",
 	    { TRACKS(moved) },
-	    OK("2 replicas of db1:3306 moved below db2:3306 via GTID; "
+	    OK("Moved 2 replicas of db1:3306 below db2:3306 via GTID; "
 		"0 errors: []") "[" INSTANCE("db2") },
 	{ "match-up-replicas/db3/3306", { TRACKS(moved) },
-	    OK("2 replicas of db3:3306 matched up below db1:3306; "
+	    OK("Matched up 2 replicas of db3:3306 below db1:3306; "
 		"0 errors: []") KEY("db1") "}" },
 	{ "regroup-replicas/db1/3306", { TRACKS(moved), .chosen = "db3" },
 	    OK("promoted replica: db3:3306, lost: 0, trivial: 1, "
@@ -265,15 +265,15 @@ static const struct {
 	    ",\"Why\":\"db4:3306 is ahead\","
 	    "\"Left\":\"\",\"Undone\":false}],\"Run\":{\"Steps\":[]}}}" },
 	{ "take-siblings/db3/3306", { TRACKS(moved) },
-	    OK("db3:3306 took 2 siblings; 0 errors: []") INSTANCE("db3") },
+	    OK("Took 2 siblings of db3:3306; 0 errors: []") INSTANCE("db3") },
 	{ "match/db2/3306/db3/3306", { TRACKS(matched) },
-	    OK("db2:3306 matched below db3:3306 at bin.000009:120")
+	    OK("Instance db2:3306 matched below db3:3306 at bin.000009:120")
 	    INSTANCE("db2") },
 	{ "gtid-errant-inject-empty/db2/3306", { TRACKS(matched) },
-	    OK("3 empty transactions injected for the errant GTID of db2:3306")
+	    OK("Have injected 3 transactions on cluster master for the errant GTID of db2:3306")
 	    INSTANCE("db2") },
 	{ "delay-replication/db2/3306/90", { 0 },
-	    OK("Replication delay set on db2:3306") "90}" },
+	    OK("Replication delayed: db2:3306") "90}" },
 };
 
 static void
@@ -425,7 +425,7 @@ questions(void)
 	    buf_text(&w.body));
 	ok(strcmp(world_get(&w,
 	    "/api/restart-replica-statements/db2/3306?q=select%201;%20"),
-	    OK("Statements for db2:3306") "[\"select 1;\"]}") == 0,
+	    OK("statements for: db2:3306") "[\"select 1;\"]}") == 0,
 	    "statements around one: %.200s", buf_text(&w.body));
 }
 

@@ -50,8 +50,8 @@ static const struct {
 	{ "/api/cluster-info/alias/beta", 500,
 	    ERROR("No cluster found for alias beta") },
 	{ "/api/cluster-info/beta", 500,
-	    ERROR("Unable to determine cluster name: no cluster or instance is "
-		  "known as beta") },
+	    ERROR("Unable to determine cluster name. clusterHint=beta: no "
+	    "cluster, alias or server has this name") },
 	{ "/api/cluster/instance/nobody/3306", 500,
 	    ERROR("Unable to determine cluster name: no instance is known as "
 		  "nobody:3306") },
@@ -62,7 +62,7 @@ static const struct {
 	{ "/api/instance/db1/-1", 500, ERROR("Invalid port: -1") },
 	{ "/api/problems/alpha/x", 0, NULL },
 	{ "/api/topology/alpha", 200,
-	    "{\"Code\":\"OK\",\"Message\":\"Topology for cluster\","
+	    "{\"Code\":\"OK\",\"Message\":\"Topology for cluster db1:3306\","
 	    "\"Details\":\""
 	    "db1:3306     [0s,ok,10.11.6-MariaDB-log,rw,ROW,\\u003e\\u003e]"
 	    "\\n+ db3:3306   [3s,ok,10.11.6-MariaDB-log,ro,ROW,\\u003e\\u003e]"
@@ -90,12 +90,12 @@ static const struct {
 	    "," KEY("db4", "3306") "]" },
 	{ "/api/bulk-promotion-rules", 200, "null" },
 	{ "/api/cluster-pool-instances/alpha", 200,
-	    "{\"Code\":\"OK\",\"Message\":\"Cluster pool instances\","
+	    "{\"Code\":\"OK\",\"Message\":\"Read pool instances for cluster alpha\","
 	    "\"Details\":{}}" },
 	{ "/api/heuristic-cluster-pool-lag/alpha", 500,
 	    ERROR("No pool instances found for db1:3306") },
 	{ "/api/check-global-recoveries", 200,
-	    "{\"Code\":\"OK\",\"Message\":\"Global recoveries are enabled\","
+	    "{\"Code\":\"OK\",\"Message\":\"Global recoveries enabled\","
 	    "\"Details\":\"enabled\"}" },
 	{ "/api/automated-recovery-filters", 200,
 	    "{\"Code\":\"OK\","
@@ -165,10 +165,10 @@ static const struct {
 	const char *path;
 	const char *hosts;
 } lists[] = {
-	{ "/api/cluster/alpha", "db1 db3 db2 db4" },
-	{ "/api/cluster/alias/alpha", "db1 db3 db2 db4" },
-	{ "/api/cluster/db2:3306", "db1 db3 db2 db4" },
-	{ "/api/cluster/instance/db2/3306", "db1 db3 db2 db4" },
+	{ "/api/cluster/alpha", "db1 db2 db3 db4" },
+	{ "/api/cluster/alias/alpha", "db1 db2 db3 db4" },
+	{ "/api/cluster/db2:3306", "db1 db2 db3 db4" },
+	{ "/api/cluster/instance/db2/3306", "db1 db2 db3 db4" },
 	{ "/api/cluster/10.0.0.2:3307", "10.0.0.1 10.0.0.2" },
 	{ "/api/all-instances", "db1 10.0.0.1 db3 10.0.0.2 db2 db4" },
 	{ "/api/instance-replicas/db1/3306", "db3 db2" },
@@ -316,7 +316,7 @@ one_instance(void)
 	    "\"ReplicationGroupMemberRole\":\"\","
 	    "\"ReplicationGroupMembers\":[],"
 	    "\"ReplicationGroupPrimaryInstanceKey\":" KEY("", "0") ","
-	    "\"QSP\":{}}", "a server, all members in order");
+	    "\"QSP\":{},\"GtidErrantTotal\":\"\"}", "a server, all members in order");
 }
 
 /* For the command line: operations without a path. */
@@ -364,7 +364,7 @@ identity(void)
 	    "\"PrependMessagesWithOrcIdentity\":\"hostname\"");
 	is_str(world_get(&named, "/api/check-global-recoveries"),
 	    "{\"Code\":\"OK\",\"Message\":\"Orchestrator node1 says: "
-	    "Global recoveries are enabled\",\"Details\":\"enabled\"}",
+	    "Global recoveries enabled\",\"Details\":\"enabled\"}",
 	    "messages may begin with who speaks");
 	world_end(&named);
 }

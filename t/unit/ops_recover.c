@@ -137,8 +137,8 @@ test_recover(void)
 	    "{\"Code\":\"OK\",\"Message\":\"Recovery not attempted\","
 	    "\"Details\":null}", "which is fine for the command line");
 	answers("/api/recover/nobody/3306", "{\"Code\":\"ERROR\","
-	    "\"Message\":\"Cannot read instance: nobody:3306\","
-	    "\"Details\":null}", "nobody knows it");
+	    "\"Message\":\"Recovery not attempted. Cannot read instance: "
+	    "nobody:3306\",\"Details\":{\"Hostname\":\"nobody\",\"Port\":3306}}", "nobody knows it");
 }
 
 static void

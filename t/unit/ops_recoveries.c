@@ -220,8 +220,9 @@ test_ack(void)
 	    "\"Message\":\"Acknowledged recovery\",\"Details\":\"77\"}",
 	    "one that is not there");
 	is_str(world_get(&w, "/api/ack-recovery/cluster/nobody" ACK),
-	    "{\"Code\":\"ERROR\",\"Message\":\"Unable to determine cluster name:"
-	    " no cluster or instance is known as nobody\",\"Details\":null}", "no such cluster");
+	    "{\"Code\":\"ERROR\",\"Message\":\"Unable to determine cluster name. "
+	    "clusterHint=nobody: no cluster, alias or server has this "
+	    "name\",\"Details\":null}", "no such cluster");
 	is_str(world_get(&w, "/api/ack-recovery/uid/2:bb" ACK),
 	    "{\"Code\":\"OK\",\"Message\":\"Acknowledged recovery\","
 	    "\"Details\":\"2:bb\"}", "by uid");

@@ -262,13 +262,21 @@ decide(struct lease_actor *l, struct ctx *ctx, struct err *err)
 	enum lease_act act = l->grab || lease_must_evict(l, ctx) ? LEASE_TAKE :
 	    lease_decide(&l->row, &self);
 
+	if (l->legacy_host[0] != '\0') {
+		lose(l, ctx, "orchestrator 3 is running");
+		return ERR_NONE;
+	}
 	if (self.ran_out)
 		lose(l, ctx, "the lease has expired");
 	if (act == LEASE_KEEP)
 		return renew(l, ctx, err);
 	if (l->epoch != 0)
 		lose(l, ctx, "another node has taken the lease");
-	return act == LEASE_TAKE ? take(l, ctx, err) : ERR_NONE;
+	if (act != LEASE_TAKE)
+		return ERR_NONE;
+	/* An import takes time, and the lease counts from the handler's start. */
+	return l->legacy_imported || !store_has_legacy_tables(l->store) ?
+	    take(l, ctx, err) : lease_import_legacy(l, ctx, err);
 }
 
 static enum err_code
@@ -277,6 +285,8 @@ turn(struct lease_actor *l, struct ctx *ctx, struct err *err)
 	enum err_code code = is_open(l, ctx, err) ? look(l, ctx, err) :
 						    err->code;
 
+	if (code == ERR_NONE)
+		code = lease_watch_legacy(l, ctx, err);
 	if (code == ERR_NONE)
 		code = decide(l, ctx, err);
 	if (code == ERR_NONE)

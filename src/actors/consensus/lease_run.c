@@ -141,6 +141,11 @@ lease_on_propose(struct lease_actor *l, struct ctx *ctx,
 		refuse(ctx, m->serial, "another node has become active");
 		return;
 	}
+	if (l->legacy_host[0] != '\0') {
+		refuse(ctx, m->serial, "orchestrator 3 is running with this "
+		    "backend database. Send the request to it, or stop it");
+		return;
+	}
 	if (l->waits == WAITING_MAX) {
 		refuse(ctx, m->serial, "too many changes are waiting for the "
 		    "backend database");

@@ -134,6 +134,12 @@ lease_show(struct lease_actor *l, struct ctx *ctx)
 		snprintf(r->leader_uri, sizeof r->leader_uri, "%s", l->row.uri);
 		strcpy(r->leader_token, l->row.holder);
 	}
+	if (l->legacy_host[0] != '\0') {
+		r->healthy = l->trouble[0] == '\0';
+		r->state = "Follower";
+		snprintf(r->leader, sizeof r->leader, "%s", l->legacy_host);
+		r->leader_uri[0] = r->leader_token[0] = '\0';
+	}
 	r->n = l->n;
 	memcpy(r->member, l->node, l->n * sizeof l->node[0]);
 	board_put(ctx, BOARD_RAFT, "raft", r);

@@ -51,6 +51,10 @@ struct lease_actor {
 	uint64_t outdated_epoch; /* held by a daemon of the previous release */
 	char upgrade_blocker[ERR_TEXT_MAX];
 
+	/* lease_legacy.c */
+	char legacy_host[LEASE_TEXT_MAX]; /* orchestrator 3 runs there; or "" */
+	bool legacy_imported;		  /* since it ran last */
+
 	/* as published last */
 	bool leads;
 	uint64_t led; /* in which epoch */
@@ -92,6 +96,12 @@ void lease_show(struct lease_actor *l, struct ctx *ctx);
 void lease_on_ask(struct lease_actor *l, struct ctx *ctx,
     const struct msg *m);
 void lease_answer_grab(struct lease_actor *l, struct ctx *ctx);
+
+/* lease_legacy.c */
+enum err_code lease_watch_legacy(struct lease_actor *l, struct ctx *ctx,
+    struct err *err);
+enum err_code lease_import_legacy(struct lease_actor *l, struct ctx *ctx,
+    struct err *err);
 
 /* lease_upgrade.c: looks for daemons of the previous release. */
 enum err_code lease_find_outdated(struct lease_actor *l, struct ctx *ctx,

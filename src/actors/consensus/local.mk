@@ -14,6 +14,7 @@ src_actors_libactors_a_SOURCES += \
 	%D%/consensus_upgrade.c \
 	%D%/consensus_vote.c \
 	%D%/lease.c \
+	%D%/lease_legacy.c \
 	%D%/lease_run.c \
 	%D%/lease_show.c \
 	%D%/lease_state.h \

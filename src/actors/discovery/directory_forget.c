@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/wire.h"
 
 struct forgetting {
 	struct directory *d;
@@ -107,7 +108,7 @@ directory_on_forget(struct directory *d, struct ctx *ctx, const struct msg *m)
 		return;
 	}
 	if (e == NULL) {
-		snprintf(text, sizeof text, "unknown instance: %s",
+		snprintf(text, sizeof text, WIRE_NOT_FOUND,
 		    key_text(key, name));
 		act_answer(ctx, ask_of(m), server_forgotten,
 		    .code = ERR_NOT_FOUND, .error = text);

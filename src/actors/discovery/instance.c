@@ -25,6 +25,7 @@
 
 #include "mysql/intern.h"
 #include "mysql/rows.h"
+#include "actors/telemetry/events.h"
 #include "base/mem.h"
 #include "topology/schedule.h"
 
@@ -118,6 +119,8 @@ note_failure(struct inst *in, struct ctx *ctx, const struct err *err)
 
 	in->health.failures++;
 	in->health.error_code = err->code;
+	if (err->code == ERR_DENIED)
+		event_count(EVENT_ACCESS_DENIED);
 	in->health.partial = in->probe->partial;
 	set_error(in, err->text);
 	if (first || news)

@@ -12,6 +12,7 @@
 #include <curl/curl.h>
 #include <jansson.h>
 #include <openssl/evp.h>
+#include <stdlib.h>
 #include <string.h>
 #include <uthash.h>
 
@@ -28,6 +29,8 @@ enum {
 	LOOKS_MAX = 8, /* the last one finds all as it should be */
 	CENTERS_MAX = 64,
 };
+
+#define UNIX_PREFIX "unix://"
 
 /* An entry that Consul has. */
 struct entry {
@@ -53,12 +56,17 @@ set_options(struct client *c)
 {
 	const struct config *config = c->job->config;
 	const char *ca = config->consul_ssl_ca_file;
+	const char *token = config->consul_acl_token[0] != '\0' ?
+	    config->consul_acl_token : getenv("CONSUL_HTTP_TOKEN");
 	bool verify = !config->consul_ssl_skip_verify;
 
-	if (config->consul_acl_token[0] != '\0')
+	if (token != NULL && token[0] != '\0')
 		c->headers = curl_slist_append(NULL,
-		    arena_printf(c->job->arena, "X-Consul-Token: %s",
-			config->consul_acl_token));
+		    arena_printf(c->job->arena, "X-Consul-Token: %.*s",
+			(int)strcspn(token, "\r\n"), token));
+	if (strncmp(config->consul_address, UNIX_PREFIX, strlen(UNIX_PREFIX)) == 0)
+		curl_easy_setopt(c->curl, CURLOPT_UNIX_SOCKET_PATH,
+		    config->consul_address + strlen(UNIX_PREFIX));
 	/* Or a large transaction waits a second for a word that does not come. */
 	c->headers = curl_slist_append(c->headers, "Expect:");
 	curl_easy_setopt(c->curl, CURLOPT_HTTPHEADER, c->headers);
@@ -69,6 +77,20 @@ set_options(struct client *c)
 		curl_easy_setopt(c->curl, CURLOPT_CAINFO, ca);
 }
 
+/* ConsulAddress is host:port, a URL, or unix://PATH. */
+static const char *
+base_url(const struct config *config, struct arena *a)
+{
+	const char *address = config->consul_address;
+
+	if (strncmp(address, UNIX_PREFIX, strlen(UNIX_PREFIX)) == 0)
+		return "http://localhost";
+	if (strstr(address, "://") == NULL)
+		return arena_printf(a, "%s://%s", config->consul_scheme, address);
+	return arena_strndup(a, address,
+	    strlen(address) - (address[strlen(address) - 1] == '/'));
+}
+
 static void
 set_url(struct client *c, const char *path)
 {
@@ -76,7 +98,7 @@ set_url(struct client *c, const char *path)
 	char *center = curl_easy_escape(c->curl, c->center, 0);
 
 	curl_easy_setopt(c->curl, CURLOPT_URL, arena_printf(c->job->arena,
-	    "%s://%s/v1/%s%s%s", config->consul_scheme, config->consul_address,
+	    "%s/v1/%s%s%s", base_url(config, c->job->arena),
 	    path, c->center[0] != '\0' ? "?dc=" : "", center));
 	curl_free(center);
 }
@@ -115,6 +137,11 @@ call(struct client *c, const char *path, const char *body, struct err *err)
 	if (result != CURLE_OK)
 		code = err_set(err, ERR_UNREACHABLE, "%s",
 		    curl_easy_strerror(result));
+	else if (status == 409 && strcasestr(buf_text(&text),
+	    "permission denied") != NULL)
+		code = err_set(err, ERR_DENIED, "permission denied. Set "
+		    "ConsulAclToken to a token that may write below "
+		    "KVClusterMasterPrefix");
 	else if (status == 409)
 		code = err_set(err, ERR_BUSY,
 		    "another client changed the keys concurrently");

@@ -231,21 +231,49 @@ is_soon_free(const struct mover *mv, struct ctx *ctx)
 	    wall_sub(act_wall(ctx), mv->began).us < MOVER_LOCK_WAIT.us;
 }
 
+/* An operator takes a lock in order to do this kind of work on the server. */
+static bool
+is_maintenance_work(const struct mover *mv, struct ctx *ctx, unsigned i)
+{
+	static const char *const work[] = { "start-replica", "stop-replica",
+		"stop-replica-nice", "restart-replica", "delay-replication",
+		"skip-query", "change-master-credentials", "master-pos-wait",
+		"set-read-only", "set-writeable", "enable-semi-sync-master",
+		"disable-semi-sync-master", "enable-semi-sync-replica",
+		"disable-semi-sync-replica", "flush-binary-logs",
+		"purge-binary-logs", "kill-query" };
+	const struct control_shared *c = control_shared_ref(ctx);
+	const struct control_maintenance *m = i < mv->locks ?
+	    control_maintenance(c->control, mv->lock[i]) : NULL;
+	bool by_operator = m != NULL && m->holder[0] == '\0' &&
+	    mv->client[0] != '\0'; /* automatic actions have no client */
+
+	shared_unref(c);
+	for (size_t k = 0; by_operator && k < MEM_COUNT(work); k++)
+		if (strcmp(plan_of(mv)->op, work[k]) == 0)
+			return true;
+	return false;
+}
+
 static void
 on_locked(struct mover *mv, struct ctx *ctx, unsigned i,
     const struct msg_control_ran *r)
 {
+	bool refused;
+
 	if (mv->state != MOVER_LOCKING || i != mv->locked)
 		return;
-	if (r->code != ERR_NONE && mv->kept.len > 0) {
+	refused = r->code != ERR_NONE &&
+	    !(r->code == ERR_EXISTS && is_maintenance_work(mv, ctx, i));
+	if (refused && mv->kept.len > 0) {
 		mover_lock_later(mv, ctx, r->error);
 		return;
 	}
-	if (r->code != ERR_NONE && is_soon_free(mv, ctx)) {
+	if (refused && is_soon_free(mv, ctx)) {
 		act_after(ctx, MOVER_LOCK_LOOK, mover_locks);
 		return;
 	}
-	if (r->code != ERR_NONE) {
+	if (refused) {
 		mover_refuse(mv, ctx, (enum err_code)r->code, r->error);
 		return;
 	}
@@ -270,7 +298,8 @@ mover_on_control(struct mover *mv, struct ctx *ctx, const struct msg *m)
 		on_locked(mv, ctx, i, r);
 		return;
 	}
-	if (a->what == ASK_LOCK && r->code != ERR_NONE)
+	if (a->what == ASK_LOCK && r->code != ERR_NONE &&
+	    !is_maintenance_work(mv, ctx, i))
 		act_log(ctx, LOG_WARNING, "Cannot extend a maintenance lock: %s",
 		    r->error);
 	else if (a->what >= ASK_PROMOTE)

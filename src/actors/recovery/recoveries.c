@@ -512,7 +512,7 @@ on_recovery_wanted(struct recoveries *rs, struct ctx *ctx,
 static void
 ask_hooks(struct trouble *t, struct ctx *ctx, struct failure *f)
 {
-	const struct control_recovery r = { .uid = "",
+	const struct control_recovery r = { .uid = failure_uid(ctx, &f->arena),
 		.kind = recovery_kind_name(recovery_kind_of(f->an->code)),
 		.failed = f->key, .code = analysis_name(f->an->code),
 		.cluster = f->cluster, .alias = f->alias,

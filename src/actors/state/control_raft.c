@@ -51,6 +51,7 @@ struct control_raft {
 	struct kept_move *moves; /* by id */
 	struct ask copy; /* consensus waits for one */
 	bool copy_wanted;
+	struct buf import; /* an import_legacy command that is not applied yet */
 };
 
 bool
@@ -315,6 +316,17 @@ apply_move(const struct control_actor *ca, struct pcur *c, struct err *err)
 	return true;
 }
 
+static void
+end_import(struct control_actor *ca, struct ctx *ctx, const struct err *err)
+{
+	buf_reset(&ca->raft->import);
+	if (err->code == ERR_NONE)
+		act_send(ctx, app_of(ctx)->store, store_imported);
+	else
+		act_log(ctx, LOG_ERROR, "Cannot import the changes made with "
+		    "orchestrator 3: %s", err->text);
+}
+
 static bool
 apply_command(struct control_actor *ca, struct ctx *ctx, struct pcur *c,
     bool old, struct buf *result, struct err *err)
@@ -326,8 +338,14 @@ apply_command(struct control_actor *ca, struct ctx *ctx, struct pcur *c,
 	if (!pcur_ok(c) || command_name(command) == NULL)
 		return false;
 	control_run_command(ca, ctx, command, old, result, err);
+	if (strcmp(command_name(command), "import_legacy") == 0)
+		control_become(ca, ctx,
+		    control_with_imported(ctx, control_ref(ca->now)));
 	if (strcmp(command_name(command), "expire") == 0)
 		after_expire(ca, ctx, old, result);
+	if (ca->raft->import.len == command.len &&
+	    memcmp(ca->raft->import.data, command.data, command.len) == 0)
+		end_import(ca, ctx, err);
 	return true;
 }
 
@@ -524,6 +542,43 @@ on_upgrade(struct control_actor *ca, struct ctx *ctx)
 	r->upgrade = act_after(ctx, UPGRADE_EVERY, control_upgrade);
 }
 
+static void
+propose_legacy(struct control_raft *r, struct ctx *ctx)
+{
+	if (!r->leads || r->import.len == 0)
+		return;
+	r->serial++;
+	propose(r, ctx, (struct bin){ (uint8_t *)r->import.data, r->import.len },
+	    r->term);
+}
+
+/*
+ * Each raft node has its own copy of the old database, and the leader imports
+ * from its copy. A follower must not apply the same changes months later.
+ */
+static void
+on_import_check(struct control_actor *ca, struct ctx *ctx)
+{
+	const struct raft_shared *group = raft_shared_ref(ctx);
+	bool follows = group != NULL && group->healthy && !group->leads &&
+	    !group->by_lease && strcmp(group->state, "Follower") == 0;
+
+	shared_unref(group);
+	if (ca->raft->import.len > 0 && follows)
+		end_import(ca, ctx, &(struct err)ERR_INIT);
+	if (ca->raft->import.len > 0)
+		act_after(ctx, LOOK_EVERY, control_import_check);
+}
+
+static void
+on_import(struct control_actor *ca, struct ctx *ctx, struct bin command)
+{
+	buf_reset(&ca->raft->import);
+	buf_add(&ca->raft->import, command.data, command.len);
+	propose_legacy(ca->raft, ctx);
+	on_import_check(ca, ctx);
+}
+
 /* What others had begun and did not end is this node's now. */
 static void
 on_lead(struct control_actor *ca, struct ctx *ctx,
@@ -538,6 +593,7 @@ on_lead(struct control_actor *ca, struct ctx *ctx,
 	acting_owner(ctx, l->term, ca->owner);
 	propose_lead(r, ctx, ca->owner, l->term);
 	r->term = l->term;
+	propose_legacy(r, ctx);
 	if (feature_level(ca->now) < FEATURE_SUPPORTED) {
 		/*
 		 * A leader of the previous release keeps no records. They are
@@ -582,6 +638,10 @@ control_handle_raft(struct control_actor *ca, struct ctx *ctx,
 	case MSG_raft_refused:
 		on_refused(r, ctx, as_raft_refused(m));
 		return true;
+	case MSG_control_import:
+		on_import(ca, ctx, as_control_import(m)->command);
+		return true;
+	case MSG_control_import_check: on_import_check(ca, ctx); return true;
 	case MSG_control_upgrade: on_upgrade(ca, ctx); return true;
 	case MSG_control_look: on_look(r, ctx); return true;
 	default: return false;
@@ -601,5 +661,6 @@ control_fini_raft(struct control_actor *ca, struct ctx *ctx)
 		mem_free(p);
 	}
 	drop_moves(ca->raft);
+	buf_fini(&ca->raft->import);
 	mem_free(ca->raft);
 }

@@ -6,6 +6,8 @@ src_actors_libactors_a_SOURCES += \
 	%D%/control_raft.c \
 	%D%/control_state.h \
 	%D%/control_upgrade.c \
+	%D%/import.c \
+	%D%/import.h \
 	%D%/reader.c \
 	%D%/reader.h \
 	%D%/store.c \

@@ -21,7 +21,9 @@
 
 #include "actors/classes.h"
 #include "actors/state/store_shared.h"
+#include "actors/telemetry/events.h"
 #include "base/mem.h"
+#include "store/legacy.h"
 #include "config/conf.h"
 #include "control/feature.h"
 
@@ -420,6 +422,15 @@ on_store_load(struct store_actor *s, struct ctx *ctx, const struct msg *m)
 }
 
 static void
+on_store_imported(struct store_actor *s, struct ctx *ctx)
+{
+	struct err err = ERR_INIT;
+
+	if (s->store != NULL && legacy_confirm(s->store, &err) != ERR_NONE)
+		act_log(ctx, LOG_ERROR, "%s", err.text);
+}
+
+static void
 init(void *self, struct ctx *ctx, const void *arg)
 {
 	struct store_actor *s = self;
@@ -448,10 +459,13 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 		break;
 	case MSG_store_forget: on_store_forget(s, ctx, m); break;
 	case MSG_store_purge: sweep_gone(s, ctx); /* fall through */
-	case MSG_store_name:
 	case MSG_store_names_reset:
 	case MSG_store_analysis:
 	case MSG_store_audit: on_op(s, ctx, m); break;
+	case MSG_store_name:
+		event_count(EVENT_NAME_WRITE);
+		on_op(s, ctx, m);
+		break;
 	case MSG_store_history: on_store_history(s, ctx, m); break;
 	case MSG_store_move: on_store_move(s, ctx, m); break;
 	case MSG_store_sync: on_store_sync(s, ctx, m); break;
@@ -459,6 +473,7 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 	case MSG_store_flush: on_store_flush(s, ctx); break;
 	case MSG_store_watch: on_store_watch(s, ctx); break;
 	case MSG_store_wrote: on_store_wrote(ctx, as_store_wrote(m)); break;
+	case MSG_store_imported: on_store_imported(s, ctx); break;
 	case MSG_store_load: on_store_load(s, ctx, m); break;
 	case MSG_server_forgotten: break; /* it sent store_forget as well */
 	case SYS_REFUSED: break; /* asked again when it changes again */

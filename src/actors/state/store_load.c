@@ -5,8 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "actors/state/import.h"
 #include "actors/state/store_shared.h"
 #include "actors/state/store_state.h"
+#include "actors/telemetry/events.h"
 #include "base/mem.h"
 #include "config/conf.h"
 #include "topology/health.h"
@@ -104,6 +106,11 @@ open_store(struct store_actor *s, struct ctx *ctx, struct err *err)
 	arg.migrate = !cf->skip_orchestrator_database_update &&
 	    !cf->panic_if_different_database_deploy;
 	code = store_open(&s->store, &arg, err);
+	if (code == ERR_IO && !arg.migrate && arg.server == NULL)
+		err_wrap(err, "%s forbids creating the database",
+		    cf->skip_orchestrator_database_update ?
+		    "SkipOrchestratorDatabaseUpdate" :
+		    "PanicIfDifferentDatabaseDeploy");
 	shared_unref(c);
 	return code;
 }
@@ -136,6 +143,7 @@ load(struct store_actor *s, struct loading *l, struct err *err)
 	struct control *control;
 	enum err_code code = store_load_names(s->store, on_name, l, err);
 
+	event_count(EVENT_NAMES_LOAD);
 	if (code == ERR_NONE)
 		code = load_control(s, l->ctx, &control, err);
 	if (code != ERR_NONE)
@@ -156,7 +164,9 @@ store_load_all(struct store_actor *s, struct ctx *ctx, uint32_t *servers,
 
 	if (code != ERR_NONE)
 		return code;
-	code = load(s, &l, err);
+	code = import_at_start(s->store, ctx, err);
+	if (code == ERR_NONE)
+		code = load(s, &l, err);
 	*servers = l.servers;
 	if (code == ERR_NONE) {
 		if (app_of(ctx)->daemon)

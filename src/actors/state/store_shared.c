@@ -8,13 +8,11 @@
 
 #include "config/conf.h"
 
-struct store_arg
-store_place(const struct config *c, struct store_server *server)
+void
+store_server_of(const struct config *c, struct store_server *server)
 {
 	bool mutual = c->mysql_orchestrator_use_mutual_tls;
 
-	if (!c->rules.on_server)
-		return (struct store_arg){ .path = c->sqlite3_data_file };
 	*server = (struct store_server){
 		.host = c->mysql_orchestrator_host,
 		.port = c->mysql_orchestrator_port,
@@ -32,6 +30,14 @@ store_place(const struct config *c, struct store_server *server)
 		.packet_max = c->mysql_orchestrator_max_allowed_packet,
 		.leave_read_only = c->mysql_orchestrator_reject_read_only,
 	};
+}
+
+struct store_arg
+store_place(const struct config *c, struct store_server *server)
+{
+	if (!c->rules.on_server)
+		return (struct store_arg){ .path = c->sqlite3_data_file };
+	store_server_of(c, server);
 	return (struct store_arg){ .server = server };
 }
 

@@ -27,4 +27,7 @@ enum { STORE_PLACE_MAX = 4096 };
 const char *store_place_text(const struct config *c,
     char out[STORE_PLACE_MAX]);
 
+/* The MySQLOrchestrator* settings, whatever BackendDB is. */
+void store_server_of(const struct config *c, struct store_server *server);
+
 #endif

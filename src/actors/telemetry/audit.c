@@ -20,6 +20,7 @@
 
 #include "actors/telemetry/audit.h"
 #include "actors/classes.h"
+#include "actors/telemetry/events.h"
 #include "base/mem.h"
 #include "config/conf.h"
 
@@ -184,6 +185,7 @@ on_audit_add(struct audit *a, struct ctx *ctx, const struct msg_audit_add *m)
 	struct window *w = NULL;
 	char key[KEY_TEXT_MAX];
 
+	event_count(EVENT_AUDIT_WRITE);
 	if (e.host[0] != '\0')
 		w = window_of(a, ctx,
 		    key_text((struct key){ e.host, e.port }, key));

@@ -12,9 +12,11 @@
 #include <uthash.h>
 
 #include "actors/classes.h"
+#include "actors/consensus/consensus.h"
 #include "actors/discovery/cluster_watch.h"
 #include "actors/kv/kv.h"
 #include "actors/discovery/progress.h"
+#include "actors/telemetry/events.h"
 #include "actors/telemetry/sample.h"
 #include "base/mem.h"
 #include "config/conf.h"
@@ -414,6 +416,45 @@ json_stores(struct ctx *ctx, struct json *w)
 }
 
 static void
+json_node(struct ctx *ctx, struct json *w)
+{
+	const struct raft_shared *r = raft_shared_ref(ctx);
+	bool raft = r != NULL && !r->by_lease;
+
+	json_kuint(w, "elect.is_elected", raft_acting(ctx) != RAFT_NOT_ACTING);
+	json_kuint(w, "health.is_healthy", r == NULL || r->healthy);
+	json_kuint(w, "raft.is_healthy", raft && r->healthy);
+	json_kuint(w, "raft.is_leader",
+	    raft && raft_acting(ctx) != RAFT_NOT_ACTING);
+	shared_unref(r);
+}
+
+/* Other names that dashboards for orchestrator 3 use. */
+static void
+json_v3_counters(const struct metrics *mt, const struct progress *p,
+    struct json *w)
+{
+	/* Backend queries and queues that this program does not have. */
+	static const char *const absent[] = {
+		"discoveries.dead_instances_queue_length", "instance.read",
+		"instance_tls.read", "instance_tls.read_cache",
+		"instance_tls.write", "instance_tls.write_cache",
+		"resolve.read_resolved", "resolve.read_unresolved",
+		"resolve.write_unresolved" };
+
+	json_kuint(w, "analysis.change.write", mt->analysis_changes);
+	json_kuint(w, "analysis.change.write.attempt", mt->analysis_changes);
+	json_kuint(w, "audit.write", event_total(EVENT_AUDIT_WRITE));
+	json_kuint(w, "discoveries.dead_instances", p->failing);
+	json_kuint(w, "instance.access_denied", event_total(EVENT_ACCESS_DENIED));
+	json_kuint(w, "instance.read_topology", mt->attempts);
+	json_kuint(w, "resolve.read_resolved_all", event_total(EVENT_NAMES_LOAD));
+	json_kuint(w, "resolve.write_resolved", event_total(EVENT_NAME_WRITE));
+	for (size_t i = 0; i < MEM_COUNT(absent); i++)
+		json_kuint(w, absent[i], 0);
+}
+
+static void
 json_counters(const struct metrics *mt, const struct window *win,
     struct ctx *ctx, struct json *w)
 {
@@ -441,6 +482,8 @@ json_counters(const struct metrics *mt, const struct window *win,
 	json_analyses(mt, ctx, w);
 	for (size_t i = 0; i < MEM_COUNT(row); i++)
 		json_kuint(w, row[i].name, row[i].v);
+	json_node(ctx, w);
+	json_v3_counters(mt, &p, w);
 	json_stores(ctx, w);
 	json_recoveries(mt, w);
 	json_end(w);

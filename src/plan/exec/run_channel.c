@@ -425,7 +425,8 @@ static const char *
 host_for(struct lane *l, const struct step *s, struct key key)
 {
 	const struct control *c = l->run->world->control;
-	const char *name = c == NULL || s->unresolved ? NULL :
+	const char *name = c == NULL || s->unresolved ||
+	    l->run->world->policy->skip_unresolve ? NULL :
 	    control_unresolve(c, key.host);
 
 	return name != NULL ? name : key.host;
@@ -476,7 +477,12 @@ choose_key(struct lane *l, const struct step *s)
 static void
 on_virtual_looked(struct lane *l)
 {
-	if (l->reply->code != ERR_NONE)
+	bool skip = l->run->world->policy->skip_unresolve_check;
+
+	if (l->reply->code != ERR_NONE && skip)
+		l->target.key.host = arena_strdup(&l->run->arena,
+		    l->run->plan->server[lane_step(l)->to].key.host);
+	if (l->reply->code != ERR_NONE && !skip)
 		lane_fail(l, l->reply->code, "the virtual host name of %s, %s, "
 		    "cannot be used: %s", run_name(l->run, lane_step(l)->to),
 		    l->target.key.host, l->reply->error);

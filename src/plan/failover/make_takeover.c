@@ -24,6 +24,7 @@
 #include "plan/make.h"
 #include "plan/rules/successor.h"
 #include "topology/position/coord.h"
+#include "base/wire.h"
 
 enum {
 	START_OLD = 1, /* bit of the request's number */
@@ -135,7 +136,7 @@ choose(struct takeover *k, const struct making_list *list)
 	struct heirs h;
 
 	if (key_is_none(s.wanted) && list->n > 1 && !k->start_old)
-		return NO(k, "%s has %zu replicas. Name the replica to promote, "
+		return NO(k, WIRE_NO_TARGET ". Name the replica to promote, "
 		    "or use graceful-master-takeover-auto",
 		    name(k, k->old), list->n);
 	for (size_t i = 0; i < list->n; i++)

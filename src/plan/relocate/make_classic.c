@@ -11,6 +11,7 @@
 #include "plan/sql.h"
 
 #include "topology/position/coord.h"
+#include "base/wire.h"
 
 /* ---- up ---- */
 
@@ -354,7 +355,7 @@ make_detach(struct making *m)
 		return code;
 	if (key_is_detached(a->in->source_key))
 		return err_set(m->err, ERR_INVALID,
-		    "%s is already detached: its source is %s",
+		    WIRE_ALREADY_DETACHED ". Its source is %s",
 		    make_name(m, a->in->key),
 		    make_name(m, a->in->source_key));
 	m->p->title = plan_text(m->p, "detach %s from %s",
@@ -374,7 +375,7 @@ make_attach(struct making *m)
 		return code;
 	if (!key_is_detached(a->in->source_key))
 		return err_set(m->err, ERR_INVALID,
-		    "%s is not detached: its source is %s",
+		    WIRE_NOT_DETACHED ". Its source is %s",
 		    make_name(m, a->in->key),
 		    make_name(m, a->in->source_key));
 	m->p->title = plan_text(m->p, "reattach %s",

@@ -6,6 +6,7 @@
 #include "config.h"
 
 #include "plan/make.h"
+#include "base/wire.h"
 
 enum err_code
 make_move_gtid(struct making *m)
@@ -73,7 +74,7 @@ make_enable_gtid(struct making *m)
 	if (code != ERR_NONE)
 		return code;
 	if (uses(a))
-		return err_set(m->err, ERR_INVALID, "%s already uses GTID",
+		return err_set(m->err, ERR_INVALID, WIRE_ALREADY_GTID,
 		    make_name(m, a->in->key));
 	if (!may_is_mariadb(a->in) && !a->in->supports_oracle_gtid)
 		return err_set(m->err, ERR_UNSUPPORTED, "GTID is not enabled on "
@@ -98,7 +99,7 @@ make_disable_gtid(struct making *m)
 	if (code != ERR_NONE)
 		return code;
 	if (!uses(a))
-		return err_set(m->err, ERR_INVALID, "%s does not use GTID",
+		return err_set(m->err, ERR_INVALID, WIRE_NOT_USING_GTID,
 		    make_name(m, a->in->key));
 	if ((code = make_has_place(m, a)) != ERR_NONE)
 		return code;
@@ -121,7 +122,7 @@ errant_of(struct making *m, const struct member *a, struct gtid_set *set)
 		text = known->in->gtid_errant;
 	if (text[0] == '\0')
 		return err_set(m->err, ERR_INVALID,
-		    "%s has no errant transactions",
+		    WIRE_NO_ERRANT,
 		    make_name(m, a->in->key));
 	if (!a->in->supports_oracle_gtid)
 		return err_set(m->err, ERR_UNSUPPORTED,

@@ -15,6 +15,7 @@
 #include "plan/rules/candidate.h"
 #include "topology/position/coord.h"
 #include "analysis/note.h"
+#include "base/wire.h"
 
 enum form { FORM_GTID, FORM_MARKERS, FORM_BINLOG_SERVERS };
 
@@ -401,7 +402,7 @@ make_regroup_pgtid(struct making *m)
 		return code;
 	if (!m->w->policy->pseudo_gtid)
 		return err_set(m->err, ERR_UNSUPPORTED,
-		    "Pseudo-GTID is not configured (PseudoGTIDPattern)");
+		    WIRE_NO_PSEUDO_GTID);
 	return regroup(&g, FORM_MARKERS);
 }
 

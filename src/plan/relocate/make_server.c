@@ -80,6 +80,8 @@ semi(struct making *m, enum verb verb, bool on, const char *title)
 
 	if (code != ERR_NONE)
 		return code;
+	if (!a->in->semi_sync_available && !on && verb == DO_SEMI_SYNC_REPLICA)
+		return ERR_NONE;
 	if (!a->in->semi_sync_available)
 		return err_set(m->err, ERR_UNSUPPORTED,
 		    "semi-sync is not available on %s",

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "plan/make.h"
+#include "base/wire.h"
 
 /* Its own transactions would go to whoever follows it. */
 static enum err_code
@@ -144,7 +145,7 @@ make_take_primary(struct making *m)
 	    (code = make_fresh(m, n->in->key, &n)) != ERR_NONE)
 		return code;
 	if (!instance_is_replica(n->in))
-		return err_set(m->err, ERR_INVALID, "%s is the primary, and "
+		return err_set(m->err, ERR_INVALID, WIRE_NOT_A_REPLICA ". "
 		    "take-master applies only to intermediate sources. Use "
 		    "graceful-master-takeover", make_name(m, n->in->key));
 	if ((code = make_replica(m, n->in->key, &n)) != ERR_NONE ||
@@ -171,24 +172,24 @@ check_above(struct making *m, const struct member *a, const struct member *n)
 	if (!instance_is_replica(n->in))
 		return ERR_NONE;
 	if (key_is_detached(n->in->source_key))
-		return err_set(m->err, ERR_INVALID, "%s is not a primary: it is "
+		return err_set(m->err, ERR_INVALID, WIRE_NOT_REAL_PRIMARY ": it is "
 		    "detached from its source (%s). Run reattach-replica first",
 		    make_name(m, n->in->key), n->in->source_key.host);
 	if (make_is_source(a, n))
 		return err_set(m->err, ERR_INVALID,
-		    "%s already replicates from %s", make_name(m, n->in->key),
-		    make_name(m, a->in->key));
+		    WIRE_ALREADY_CO_PRIMARY, make_name(m, a->in->key),
+		    make_name(m, n->in->key));
 	other = world_find(m->w, n->in->source_key);
 	if (other == NULL)
 		return ERR_NONE;
 	if (!n->in->is_co_primary)
-		return err_set(m->err, ERR_INVALID, "%s is not a primary: it "
+		return err_set(m->err, ERR_INVALID, WIRE_NOT_REAL_PRIMARY ": it "
 		    "replicates from %s", make_name(m, n->in->key),
 		    make_name(m, other->in->key));
 	if (!world_is_fresh(m->w, other) || other->in->read_only)
 		return ERR_NONE;
 	return err_set(m->err, ERR_INVALID,
-	    "%s already has the writable co-primary %s", make_name(m, n->in->key),
+	    WIRE_OTHER_CO_PRIMARY ", which is writable", make_name(m, n->in->key),
 	    make_name(m, other->in->key));
 }
 

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "topology/position/coord.h"
+#include "base/wire.h"
 
 /* ---- parts ---- */
 
@@ -185,7 +186,7 @@ make_may_match(struct making *m, const struct member *a,
 {
 	if (!m->w->policy->pseudo_gtid)
 		return err_set(m->err, ERR_UNSUPPORTED,
-		    "Pseudo-GTID is not configured (PseudoGTIDPattern)");
+		    WIRE_NO_PSEUDO_GTID);
 	if (make_is_bls(b))
 		return err_set(m->err, ERR_UNSUPPORTED,
 		    "%s is a binlog server, whose binary log cannot be searched",
@@ -263,7 +264,7 @@ make_may_below(struct making *m, const struct member *a,
 	enum err_code code;
 
 	if (!make_siblings(a, b))
-		return err_set(m->err, ERR_INVALID, "%s and %s are not siblings",
+		return err_set(m->err, ERR_INVALID, WIRE_NOT_SIBLINGS,
 		    make_name(m, a->in->key), make_name(m, b->in->key));
 	code = make_may_replicate(m, a, b);
 	if (code == ERR_NONE)

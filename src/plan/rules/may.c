@@ -15,6 +15,7 @@
 #include <strings.h>
 
 #include "base/mem.h"
+#include "base/wire.h"
 #include "topology/position/gtid_mariadb.h"
 
 struct pair {
@@ -70,7 +71,7 @@ check_known(const struct pair *p)
 {
 	if (key_eq(p->a->key, p->b->key))
 		return err_set(p->err, ERR_INVALID,
-		    "%s cannot replicate from itself", p->a_name);
+		    WIRE_SELF, p->a_name);
 	if (p->b->version[0] == '\0' || p->a->version[0] == '\0')
 		return REFUSE(p, "%s has not been probed yet",
 		    p->b->version[0] == '\0' ? p->b_name : p->a_name);
@@ -90,10 +91,10 @@ static enum err_code
 check_log(const struct pair *p)
 {
 	if (!p->b->log_bin)
-		return REFUSE(p, "binary logging is disabled on %s", p->b_name);
+		return REFUSE(p, WIRE_NO_BINLOG, p->b_name);
 	if (instance_is_replica(p->b) && !p->b->log_replica_updates &&
 	    !has_taken_over(p))
-		return REFUSE(p, "%s is a replica with log_replica_updates=OFF",
+		return REFUSE(p, WIRE_NO_LOG_UPDATES,
 		    p->b_name);
 	return ERR_NONE;
 }
@@ -197,11 +198,11 @@ check_identity(const struct pair *p)
 	if (instance_is_binlog_server(p->a))
 		return ERR_NONE;
 	if (p->a->server_id == p->b->server_id)
-		return REFUSE(p, "both have server_id %llu",
+		return REFUSE(p, WIRE_SAME_ID ": both have %llu",
 		    (unsigned long long)p->a->server_id);
 	if (p->a->server_uuid[0] != '\0' &&
 	    strcasecmp(p->a->server_uuid, p->b->server_uuid) == 0)
-		return REFUSE(p, "both have server_uuid %s",
+		return REFUSE(p, WIRE_SAME_UUID ": both have %s",
 		    p->a->server_uuid);
 	return ERR_NONE;
 }
@@ -555,7 +556,7 @@ may_replicate_gtid(const struct world *w, const struct member *a,
 	default:
 		if (!a->in->using_oracle_gtid && !a->in->using_mariadb_gtid)
 			return err_set(err, ERR_UNSUPPORTED,
-			    "%s does not use GTID", p.a_name);
+			    WIRE_NOT_USING_GTID, p.a_name);
 		return err_set(err, ERR_UNSUPPORTED,
 		    "%s does not have the GTID type that %s uses", p.b_name,
 		    p.a_name);

@@ -10,6 +10,7 @@
 #include <strings.h>
 
 #include "base/mem.h"
+#include "base/wire.h"
 #include "topology/position/coord.h"
 #include "topology/position/gtid_mariadb.h"
 #include "analysis/note.h"
@@ -30,7 +31,7 @@ check_REPLICA(const struct check *c)
 {
 	if (instance_is_replica(c->server->in))
 		return ERR_NONE;
-	return NO(c, "%s is not a replica", c->name);
+	return NO(c, WIRE_NOT_A_REPLICA, c->name);
 }
 
 static enum err_code
@@ -129,7 +130,7 @@ check_SQL_ERROR(const struct check *c)
 	if (!instance_is_replica(c->server->in))
 		return check_REPLICA(c);
 	if (!is_stopped(c->server->in->sql_state))
-		return NO(c, "the SQL thread of %s is running", c->name);
+		return NO(c, WIRE_SQL_THREAD_RUNS, c->name);
 	if (c->server->in->last_sql_error[0] == '\0')
 		return NO(c, "the SQL thread of %s did not stop with an error",
 		    c->name);
@@ -374,7 +375,7 @@ check_ERRANT(const struct check *c)
 	if (errant[0] == '\0' && was != NULL)
 		errant = was->gtid_errant;
 	if (errant[0] == '\0')
-		return NO(c, "%s has no errant transactions", c->name);
+		return NO(c, WIRE_NO_ERRANT, c->name);
 	gtid_set_init(&part);
 	gtid_set_init(&whole);
 	there = gtid_set_parse(&part, errant, NULL) == ERR_NONE &&

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/wire.h"
 #include "plan/make.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/relay_log.h"
@@ -542,7 +543,7 @@ refuse(const struct choosing *c, struct err *err)
 			    "%s", key_text(c->s->wanted, name), old,
 			    c->at[i].unfit);
 	if (!key_is_none(c->s->wanted))
-		return err_set(err, ERR_INVALID, "%s is not a replica of %s",
+		return err_set(err, ERR_INVALID, WIRE_NOT_DIRECT,
 		    key_text(c->s->wanted, name), old);
 	return err_set(err, ERR_NOT_FOUND, "no replica can replace %s. %s: %s",
 	    old, key_text(c->at[0].m->in->key, name),

@@ -1,0 +1,225 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# What scripts, hooks and Kubernetes operators written for orchestrator 3 expect.
+use strict;
+use warnings;
+use lib ($ENV{top_srcdir} || q{.}) . '/t/lib';
+use Daemon;
+use Group;
+use IO::Socket::INET;
+use JSON::PP ();
+use Test::More;
+use Topology;
+
+my $absent = Daemon->missing || Topology->missing('mariadb');
+plan skip_all => $absent if $absent;
+
+my %CLUSTER = (
+	DetectClusterAliasQuery => q{SELECT 'shop'},
+	DetectClusterDomainQuery => q{SELECT 'shop.example'},
+	RecoverMasterClusterFilters => [ '*prod*', 'alias=shop' ],
+	ReplicationCredentialsQuery =>
+	    "SELECT '$Topology::REPL_USER', '$Topology::REPL_PASSWORD'",
+);
+my $t;
+
+# Capital letters in a path stand for servers. Returns the decoded response.
+sub call {
+	my ($d, $path) = @_;
+	$path =~ s{\b([A-D])\b}{$t->host(lc $1) . q{/} . $t->port(lc $1)}ge;
+	return scalar $d->get("/api/$path");
+}
+
+sub message {
+	my ($d, $path) = @_;
+	my $response = call($d, $path);
+	for my $name ($t->names) {
+		my $address = quotemeta $t->addr($name);
+		$response->{Message} =~ s/$address\b/\U$name/g;
+	}
+	return "$response->{Code} $response->{Message}";
+}
+
+sub wait_for_servers {
+	my ($d, $count) = @_;
+	return Topology::wait_for("$count servers", sub {
+		my $all = call($d, 'cluster/alias/shop');
+		return ref $all eq 'ARRAY' && $count == grep { $_->{IsLastCheckValid} } @{$all};
+	});
+}
+
+sub begins {
+	my ($d, %expected) = @_;
+	for my $path (sort keys %expected) {
+		my $text = message($d, $path);
+		is(substr($text, 0, length $expected{$path}), $expected{$path}, $path);
+	}
+	return;
+}
+
+sub file_text {
+	my ($file) = @_;
+	return -e $file ? Topology::read_file($file) : q{};
+}
+
+subtest 'scripts' => sub {
+	$t = Topology->new('a > b c', flavour => 'mariadb');
+	my $d = Daemon->new(%CLUSTER, DiscoverySeeds => [ $t->addr('a') ]);
+	wait_for_servers($d, 3);
+	like($d->log, qr/"[*]prod[*]" is not a valid regular expression/, 'a bad filter warns');
+
+	is(message($d, 'tag/B?tag=role%3Dbackup%0A'), 'OK B tagged with role=backup',
+	    'the old client appends a newline');
+	is(call($d, 'tagged?tag=role%0A')->[0]{Port}, $t->port('b'), 'tagged');
+	is(call($d, 'tag-value/B?tag=role%0A'), 'backup', 'tag-value');
+	is(call($d, 'search?s=' . $t->addr('c') . '%0A')->[0]{Key}{Port}, $t->port('c'), 'search');
+	begins($d,
+		'submit-pool-instances/p?instances=' . $t->addr('b') . '%0A' =>
+		    'OK Applied p pool instances',
+		'untag-all?tag=role=backup' => 'OK role removed from 1 instances',
+		'check-global-recoveries' => 'OK Global recoveries enabled',
+		'topology/shop' => 'OK Topology for cluster A',
+		'disable-semi-sync-replica/B' => 'OK replica semi-sync set to false',
+		'move-up/A' => 'ERROR instance is not a replica: A',
+		'graceful-master-takeover/shop' => 'ERROR target instance not indicated',
+		'recover/127.0.0.1/1' => 'ERROR Recovery not attempted',
+		'agents' => 'ERROR Agents not served');
+	my @ports = map { $_->{Key}{Port} } @{ call($d, 'cluster/shop') };
+	is_deeply(\@ports, [ sort { $a <=> $b } @ports ], 'servers are listed by host and port');
+
+	$d->command('-c', 'begin-maintenance', '-i', $t->addr('b'), '-reason', 'upgrade');
+	begins($d, 'relocate/B/C' => 'ERROR Cannot begin maintenance for instance: B');
+	is(call($d, "$_/B")->{Code}, 'OK', "$_ works during maintenance")
+	    for qw(stop-replica start-replica set-read-only flush-binary-logs);
+	is(call($d, 'maintenance')->[0]{Reason}, 'upgrade', 'and the lock stays');
+
+	$d->configure(MySQLTimestampFormat => JSON::PP::true);
+	call($d, 'reload-configuration');
+	like(call($d, 'maintenance')->[0]{BeginTimestamp}, qr/^[\d-]{10} [\d:]{8}$/,
+	    'MySQLTimestampFormat');
+	call($d, 'end-maintenance/B');
+
+	$t->sql('a', 'CREATE DATABASE shop');
+	call($d, 'relocate/C/B');
+	$t->sql('b', 'SET gtid_domain_id = 9; CREATE DATABASE errant');
+	Topology::wait_for('the errant transaction',
+	    sub { call($d, 'instance/C')->{GtidErrantTotal} });
+	is(call($d, 'instance/C')->{GtidErrant}, q{}, 'GtidErrant is relative to the source');
+	like(call($d, 'instance/B')->{GtidErrant}, qr/^9-/, 'and names the server that wrote');
+};
+
+subtest 'virtual host names' => sub {
+	$t = Topology->new('a > b c', flavour => 'mariadb');
+	my $d = Daemon->new(%CLUSTER, DiscoverySeeds => [ $t->addr('a') ]);
+	wait_for_servers($d, 3);
+	call($d, 'register-hostname-unresolve/C/127.0.0.9');
+	$d->stop;
+	my $relocate = sub {
+		my ($below, @flags) = @_;
+		return $d->command(@flags, '-c', 'relocate', '-i', $t->addr('b'),
+		    '-d', $t->addr($below));
+	};
+	like($relocate->('c'), qr/virtual host name .* cannot be used/, 'a wrong one is refused');
+	my $port = $t->port('c');
+	like($relocate->('c', '-skip-unresolve'), qr/<127.0.0.1:$port$/, '-skip-unresolve');
+	$port = $t->port('a');
+	like($relocate->('a', '-skip-unresolve-check'), qr/<127.0.0.1:$port$/,
+	    '-skip-unresolve-check');
+};
+
+subtest 'hooks' => sub {
+	$t = Topology->new('a > b c', flavour => 'mariadb');
+	my $dir = $t->dir;
+	my $values = '{command}/{failureClusterDomain}/{isDowntimed}/{failureDescription}';
+	my $d = Daemon->new(%CLUSTER, DiscoverySeeds => [ $t->addr('a') ],
+		OnFailureDetectionProcesses => ["echo {recoveryUID} >> $dir/uids"],
+		PostGracefulTakeoverProcesses => ["echo $values > $dir/takeover"],
+		PostFailoverProcesses => [
+			"echo $values > $dir/failover",
+			"(until [ -e $dir/go ]; do sleep 0.1; done; echo x; touch $dir/child) & true",
+			"[ x{command} != x ] || { touch $dir/slow; sleep 2; touch $dir/finished; }" ]);
+	wait_for_servers($d, 3);
+	my $entry = call($d, 'graceful-master-takeover-auto/shop/B')->{Details}{AnalysisEntry};
+	ok($entry->{IsMaster}, 'the response describes the former primary');
+	is(file_text("$dir/takeover"), "graceful-master-takeover/shop.example/false/\n",
+	    'values in a takeover');
+
+	wait_for_servers($d, 3);
+	unlink "$dir/uids";
+	$t->kill('b');
+	Topology::wait_for('the last hook', sub { -e "$dir/slow" });
+	like(file_text("$dir/failover"), qr{^/shop.example/false/\S}, 'values in a failover');
+	like(file_text("$dir/uids"), qr/^\d+:[[:xdigit:]]{64}$/m, 'a detection has a UID');
+	$d->stop;
+	ok(-e "$dir/finished", 'a shutdown waits for the running hook');
+	Topology::write_file("$dir/go", q{});
+	ok(Topology::wait_for('the child', sub { -e "$dir/child" }),
+	    'a background process survives its hook and the daemon');
+	my $former = $t->addr('b');
+	like($d->command('-c', 'which-heuristic-domain-instance', '-i', $t->addr('c')),
+	    qr/^(?!\Q$former\E)127.0.0.1:\d+$/m, 'the domain names the new primary');
+};
+
+subtest 'Graphite' => sub {
+	my $listener = IO::Socket::INET->new(LocalAddr => '127.0.0.1', Listen => 1, Timeout => 60);
+	my $d = Daemon->new(GraphiteAddr => '127.0.0.1:' . $listener->sockport,
+	    GraphitePath => 'db.{hostname}.orc', GraphitePollSeconds => 1);
+	my $lines = join q{}, $listener->accept->getlines;
+	like($lines, qr/^db[.][^.]+[.]orc[.]elect[.]is_elected[.]value 1 \d{10}$/m, 'a gauge');
+	like($lines, qr/[.]orc[.]recover[.]dead_master[.]start[.]count 0 \d{10}$/m, 'a counter');
+};
+
+subtest q{the calls of bitpoke's operator} => sub {
+	$t = Topology->new('a > b c', flavour => 'mariadb');
+	my $d = Daemon->new(%CLUSTER);
+	is(call($d, "discover/$_")->{Code}, 'OK', "discover $_") for qw(A B C);
+	wait_for_servers($d, 3);
+	is(call($d, 'master/shop')->{Key}{Port}, $t->port('a'), 'master');
+	begins($d, 'set-read-only/B' => 'OK Server set as read-only',
+	    'set-writeable/A' => 'OK Server set as writeable');
+
+	$t->kill('a');
+	my $recovery = Topology::wait_for('the failover', sub {
+		my $all = call($d, 'audit-recovery/alias/shop');
+		return $all && $all->[0] && $all->[0]{RecoveryEndTimestamp} && $all->[0];
+	});
+	ok($recovery->{IsSuccessful} && !$recovery->{Acknowledged}, 'audit-recovery');
+	is(call($d, "ack-recovery/$recovery->{Id}?comment=healthy")->{Code}, 'OK', 'ack-recovery');
+	is(message($d, 'forget/A'), 'OK Instance forgotten: A', 'scaling down');
+	like(message($d, 'forget/A'), qr/^ERROR instance A not found/, 'and once more');
+};
+
+subtest q{the calls of Percona's operator} => sub {
+	$t = Topology->new('a > b; c[report_host=db-2.svc.invalid]', flavour => 'mariadb');
+	my $g = Group->new(3, %CLUSTER, MySQLHostnameResolveMethod => 'report_host');
+	my $d = $g->leader;
+	like(message($d, 'discover/db-9.invalid/3306'), qr/no such host/, 'a pod without a name');
+	call($d, 'discover/A');
+	wait_for_servers($d, 2);
+	is(call($d, "$_/B")->{Code}, 'OK', $_) for qw(stop-replica start-replica);
+	is(call($d, 'graceful-master-takeover-auto/shop/B')->{Code}, 'OK', 'switchover');
+	my $port = call($d, 'discover/C')->{Details}{Key}{Port};
+	is(call($d, "forget/db-/$port")->{Code}, 'ERROR', 'part of a name forgets nothing');
+	is(call($d, "forget/db-2/$port")->{Code}, 'OK', 'a pod is forgotten by its short name');
+
+	my @places = map { $g->place } 1 .. 2;
+	is(call($d, "raft-add-peer/$_->{raft}"), $_->{raft}, 'a peer is added before it runs')
+	    for @places;
+	my @added = map { $g->add($_) } @places;
+	$g->whole(5);
+	for my $node (@added) {
+		$node->stop;
+		is(call($g->leader, "raft-remove-peer/$node->{raft}"), $node->{raft}, 'and removed');
+		Topology::wait_for('the removal', sub {
+			!grep { $_ eq $node->{raft} } @{ call($g->leader, 'raft-peers') } });
+	}
+	my ($first, $second, $third) = $g->nodes;
+	$first->stop;
+	ok($g->leader, 'two of the remaining three have a leader');
+	$second->stop;
+	ok(Topology::wait_for('the message', sub { message($third, 'discover/B') eq 'ERROR Unauthorized' }),
+	    'without a leader, discover has the message that the operator waits on');
+};
+
+done_testing;
