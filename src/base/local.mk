@@ -7,6 +7,7 @@ src_base_libbase_a_SOURCES = \
 	%D%/clock.c %D%/clock.h \
 	%D%/digest.h \
 	%D%/err.c %D%/err.h \
+	%D%/events.c %D%/events.h \
 	%D%/json.c %D%/json.h \
 	%D%/log.c %D%/log.h \
 	%D%/mem.c %D%/mem.h \

@@ -56,7 +56,7 @@ has_client_certificates(const struct config *c)
 static bool
 has_mysql_store(const struct config *c)
 {
-	return c->rules.on_server;
+	return c->rules.on_server || c->import_mysql_backend;
 }
 
 static bool

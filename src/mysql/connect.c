@@ -222,6 +222,10 @@ set_outcome(struct connect_outcome *out, MYSQL *m,
 		    out->code == ERR_TIMEOUT ? "i/o timeout: " :
 		    out->errnum == CR_UNKNOWN_HOST ? "no such host: " : "",
 		    mysql_error(m));
+	if (out->errnum == SRV_ACCESS_DENIED)
+		snprintf(out->text + strlen(out->text),
+		    sizeof out->text - strlen(out->text),
+		    ". Check %sUser and %sPassword", keys, keys);
 	if (out->errnum == CR_SSL_CONNECTION_ERROR && o->verify &&
 	    strstr(out->text, "certificate") != NULL)
 		snprintf(out->text + strlen(out->text),

@@ -250,7 +250,9 @@ is_to_be_looked_at(struct op_call *c, const struct world *w,
 {
 	const struct plan_request *r = &((const struct move *)c->memo)->r;
 
-	if (!op_app(c)->probe && !world_is_fresh(w, m))
+	/* Stored facts that are still fresh may not be by the time of the plan. */
+	if (!op_app(c)->probe && (!world_is_fresh(w, m) ||
+	    m->health.last_checked.us < op_app(c)->started.us))
 		return matters(w, r, m->in);
 	if (op_dry_run(c))
 		return false;

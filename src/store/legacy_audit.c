@@ -116,12 +116,8 @@ prepare_insert(struct batch *b, struct err *err)
 	struct buf sql = { 0 };
 
 	buf_str(&sql, b->store->engine->text[DB_put_audit]);
-	for (int i = 1; i < INSERT_ROWS; i++) {
-		for (int column = 1; column <= COLUMNS; column++)
-			buf_printf(&sql, "%s?%d", column == 1 ? ", (" : ", ",
-			    i * COLUMNS + column);
-		buf_chr(&sql, ')');
-	}
+	for (int i = 1; i < INSERT_ROWS; i++)
+		buf_str(&sql, ", (?, ?, ?, ?, ?, ?)");
 	db_prepare(b->store, &b->insert, buf_text(&sql), err);
 	buf_fini(&sql);
 	return b->insert != NULL ? ERR_NONE : db_fail(b->store, err, COPYING);

@@ -157,6 +157,8 @@ check_version(struct my *my)
 const char *
 my_collation(const struct my *my)
 {
+	if (my->to.any_version)
+		return "utf8mb4_bin";
 	return mariadb_connection(my->m) ? "utf8mb4_nopad_bin"
 					 : "utf8mb4_0900_bin";
 }

@@ -63,7 +63,7 @@ is("$status $out", '0 ', 'help goes to stderr');
 like($err, qr/-promotion-rule VALUE/, 'and shows the flags');
 ($status, $out, $err) = run('-nosuchflag');
 is($status, 2, 'an unknown flag');
-like($err, qr/no such flag: -nosuchflag/, 'is named');
+like($err, qr/unknown flag: -nosuchflag/, 'is named');
 ($status, $out, $err) = run('bananas');
 is($status, 1, 'an unknown word');
 ($status, $out, $err) = run();
@@ -114,7 +114,7 @@ like("$status $out", qr/\A0 \S+ [0-9a-f]{64} \S+ \S+Z \S+Z active-nodes \S+\n\z/
     'who uses the store: this one');
 ($status, $out, $err) = command('custom-command');
 is("$status $out", '1 ', 'a command of a later version');
-like($err, qr/custom-command is not available in this version yet/, 'says so');
+like($err, qr/custom-command is not supported/, 'says so');
 ($status, $out, $err) = command('dance');
 is("$status $out", '1 ', 'an unknown command');
 like($err, qr/Unknown command.*orchestrator help/, 'points to the list');
@@ -129,7 +129,7 @@ like($err, qr/requires -pattern/, 'names it');
 ($status, $out, $err) = command('forget');
 like("$status $err", qr/\A1 .*requires -i/s, 'forget wants a name');
 ($status, $out, $err) = command('clusters', '-stack');
-like("$status $err", qr/\A0 .*-stack has no effect/s,
+like("$status $err", qr/\A0 .*-stack is accepted .* has no effect/s,
     'a flag without effect is named');
 
 # ---- commands that change servers, when there is none --------------------
@@ -205,7 +205,7 @@ gives('ack-instance-recoveries', "0 0 recoveries acknowledged\n",
     'ack-instance-recoveries', '-i', 'db1:3306', '-reason', 'seen');
 ($status, $out, $err) = command('ack-all-recoveries');
 is("$status $out", '1 ', 'ack-all-recoveries without a reason');
-like($err, qr/-reason must be given/, 'which is named');
+like($err, qr/requires -reason/, 'which is named');
 ($status, $out, $err) = command('ack-cluster-recoveries', '-alias', 'none',
     '-reason', 'seen');
 is("$status $out", '1 ', 'ack-cluster-recoveries of no cluster');

@@ -161,19 +161,19 @@ fails('no list', broken('{"Code":"OK"}'), qr/a list of servers/);
 fails('no servers', broken('[1]'),
     qr/broken\.json: row 1: Key: expected a server, found an integer/);
 fails('no key', broken('[{"Port":1}]'),
-    qr/row 1: Key: an object with Hostname and Port is expected, not nothing/);
+    qr/row 1: Key: expected an object with Hostname and Port, found nothing/);
 for (
-	[ ReadOnly => 'yes', 'true or false is expected, not a text' ],
-	[ ReplicationDepth => '1', 'a whole number is expected, not a text' ],
-	[ ServerID => -1, 'a number that is not negative is expected' ],
-	[ MasterKey => 'db1:3306', 'an object with Hostname and Port' ],
-	[ Replicas => { }, 'a list of servers is expected, not an object' ],
-	[ SecondsBehindMaster => 3, 'an object with Int64 and Valid' ],
+	[ ReadOnly => 'yes', 'expected true or false, found a string' ],
+	[ ReplicationDepth => '1', 'expected an integer, found a string' ],
+	[ ServerID => -1, 'expected a non-negative integer' ],
+	[ MasterKey => 'db1:3306', 'expected an object with Hostname and Port' ],
+	[ Replicas => { }, 'expected a list of servers, found an object' ],
+	[ SecondsBehindMaster => 3, 'expected an object with Int64 and Valid' ],
 	[ SelfBinlogCoordinates => { LogFile => 1 },
-	    'a text is expected, not a whole number' ],
+	    'expected a string, found an integer' ],
 	[ Key => { Hostname => 'db3', Port => 70000 },
-	    'a host name and a port' ],
-	[ Version => undef, 'a text is expected, not null' ],
+	    'expected a host name and a port' ],
+	[ Version => undef, 'expected a string, found null' ],
     ) {
 	my ($name, $value, $why) = @$_;
 	my $file = changed('mysql-dead', sub {

@@ -63,7 +63,7 @@ for (1 .. 2) {
 	is join(' ', map { $_->[2] } grep { $_->[0] == H2::HEADERS } @frame),
 	    '11 13', 'the ones above the limit are answered';
 	like join('', map { $_->[3] } grep { $_->[0] == H2::DATA } @frame),
-	    qr/Busy: too many requests of this connection/, 'and told why';
+	    qr/Busy: too many concurrent requests on this connection/, 'and told why';
 }
 is pending($s), 10, 'the others wait';
 my @held;

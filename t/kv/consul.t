@@ -73,7 +73,7 @@ is($consul->value('my/sql/shop', 'dc2'), $heads[0], 'then they have it');
 
 $consul->set("deny my/sql/$heads[1]");
 $consul->put('my/sql/shop', 'somebody:2');
-like(submit(), qr/403/, 'one cluster may not be written');
+like(submit(), qr/permission denied. Set ConsulAclToken/, 'one cluster may not be written');
 is($consul->value('my/sql/shop'), $heads[0], 'others are');
 $consul->set('well');
 
@@ -125,6 +125,15 @@ sub submit_with {
 
 like(submit_with(ConsulAclToken => 'another'),
     qr/HTTP status 403: Permission denied/, 'a wrong token');
+$d->stop;
+$d->configure(ConsulAclToken => '', ConsulAddress => 'http://' . $consul->address);
+{
+	local $ENV{CONSUL_HTTP_TOKEN} = 'to ken';
+	$d->start;
+}
+Topology::wait_for('the cluster', sub { submit('/shop') !~ /Unable to determine/ });
+like(submit('/shop'), qr/^Submitted/, 'a URL as the address, and CONSUL_HTTP_TOKEN');
+$d->configure(ConsulAddress => $consul->address);
 unlike($d->log, qr/to ken/, 'no token is in the log');
 
 # ---- whose certificate is taken

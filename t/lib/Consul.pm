@@ -130,7 +130,7 @@ sub answer {
 	    if !grep { $_ eq $center } @{ $self->{centers} };
 	return (404, 'no such path') if $path !~ m{^/v1/txn};
 	my ($denied) = ($self->{fault} // '') =~ /^deny (.*)/;
-	return (403, 'Permission denied')
+	return (409, '{"Errors":[{"OpIndex":0,"What":"Permission denied"}]}')
 	    if defined $denied && $body =~ /"cas","Key":"\Q$denied\E"/;
 	my ($status, $value) = $self->transaction($self->{kv}{$center} ||= {},
 	    @{ $json->decode($body) });

@@ -81,7 +81,7 @@ sub stamp {
 		open STDERR, '>&', $write;
 		return;
 	}
-	close $write;
+	POSIX::close(fileno $write); # Perl may count other handles on this number
 	STDOUT->autoflush(1);
 	printf '%.6f %s', Time::HiRes::time(), $_ while <$read>;
 	POSIX::_exit(0);

@@ -179,13 +179,13 @@ static const struct {
 	{ "a smaller binlog format", "8.4.3", true, format, "relocate", "e",
 	    "c", "format" },
 	{ "log_replica_updates off on the new source", "8.4.3", true,
-	    no_log_updates, "relocate", "e", "c", "log_replica_updates" },
+	    no_log_updates, "relocate", "e", "c", "log_slave_updates" },
 	{ "no binary log there", "8.4.3", true, no_log, "relocate", "e", "c",
 	    "binary log" },
 	{ "an older version", "8.4.3", true, older, "relocate", "e", "c",
 	    "5.7.44" },
 	{ "the same server id", "8.4.3", true, same_id, "relocate", "e", "c",
-	    "server_id" },
+	    "Identical server id" },
 	{ "filters there and none here", "8.4.3", true, filters, "relocate",
 	    "e", "c", "filter" },
 	{ "another flavour", "8.4.3", true, other_flavour, "relocate", "e",
@@ -217,7 +217,7 @@ static const struct {
 	{ "siblings by position without siblings", "5.7.44", false, nothing,
 	    "move-below", "e", "c", "sibling" },
 	{ "log_slave_updates off, MariaDB", "10.11.6-MariaDB", true,
-	    no_log_updates, "relocate", "e", "c", "log_replica_updates" },
+	    no_log_updates, "relocate", "e", "c", "log_slave_updates" },
 };
 
 /* a; b, c and d below it; e below b. */

@@ -137,7 +137,7 @@ subtest 'hooks' => sub {
 		PostGracefulTakeoverProcesses => ["echo $values > $dir/takeover"],
 		PostFailoverProcesses => [
 			"echo $values > $dir/failover",
-			"(until [ -e $dir/go ]; do sleep 0.1; done; echo x; touch $dir/child) & true",
+			"(until [ -e $dir/go -o ! -d $dir ]; do sleep 0.1; done; echo x; touch $dir/child) & true",
 			"[ x{command} != x ] || { touch $dir/slow; sleep 2; touch $dir/finished; }" ]);
 	wait_for_servers($d, 3);
 	my $entry = call($d, 'graceful-master-takeover-auto/shop/B')->{Details}{AnalysisEntry};

@@ -72,11 +72,11 @@ ok(!-e 'TRAP' && !-e "$ENV{HOME}/TRAP", 'no name became a command');
 
 my $steps = join "\n", map { $_->{Message} }
     @{ $d->get("/api/audit-recovery-steps/$r->{UID}") || [] };
-like($steps, qr/SalvageProcesses 1 was killed after 1\.\d s/,
+like($steps, qr/SalvageProcesses 1 timed out and was killed after 1\.\d s/,
     'one that hangs is ended, and the failover goes on');
 like($steps, qr/PostMasterFailoverProcesses 1 exited with status 3/,
     'one that fails is told');
-like($steps, qr/make it writeable: done/, "the plan's steps are there");
+like($steps, qr/set writable: done/, "the plan's steps are there");
 
 $t->start('a');
 ok(eval { Topology::wait_for('the old primary to be read-only', sub {

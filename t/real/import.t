@@ -23,6 +23,9 @@ sub old_backend {
 	my $t = Topology->new("s[$options, default_time_zone=+02:00]");
 	$t->sql('s', 'CREATE DATABASE orchestrator CHARACTER SET latin1');
 	sql($t, Legacy::schema() . Legacy::rows());
+	sql($t, 'INSERT INTO audit VALUES ' . join q{,},
+	    map {"(100 + $_, NULL, 'filler', '', 0, '', 'it''s row $_')"} 1 .. 120);
+	sql($t, 'UPDATE audit SET audit_id = 300 WHERE audit_id = 9');
 	return $t;
 }
 
@@ -53,6 +56,8 @@ sub switch_node_by_node {
 	my ($status, undef, $text) = $d->get('/api/tag/127.0.0.1/2/lost/1');
 	like("$status $text", qr/^50[03] .*orchestrator 3/, 'it refuses changes');
 	Legacy::check($d);
+	is(sql($t, q{SELECT count(DISTINCT message) FROM audit_entry WHERE type = 'filler'}),
+	    120, 'all audit rows');
 	is((scalar $d->get('/api/instance/127.0.0.1/2'))->{DowntimeEndTimestamp} =~ tr/TZ/ /dr,
 	    $end, q{times do not depend on the server's time zone});
 

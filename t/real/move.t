@@ -293,7 +293,7 @@ sub alone {
 	    "$c<$b\n", 'a command without a daemon');
 	$m->is_shape('a>b a>d a>e b>c');
 	like($d->command('-c', 'move-up', '-i', $c, '-noop'),
-	    qr/noop: move-up is not carried out/, '-noop refuses');
+	    qr/move-up is refused because of -noop/, '-noop refuses');
 	like($d->command('-c', 'move-up', '-i', $c, '-n'),
 	    qr/\A\S.*^ +1\. /ms, '-n shows a plan');
 	$m->is_shape('a>b a>d a>e b>c', 'and nothing is done');

@@ -97,7 +97,7 @@ sub errant {
 	$m->refused('c has none', '/api/gtid-errant-reset-master/{c}', qr/\S/);
 	like($m->ok('gtid-errant-inject-empty',
 	    '/api/gtid-errant-inject-empty/{b}')->{Message},
-	    qr/^1 empty transactions/, 'answers how many');
+	    qr/^Have injected 1 transactions/, 'answers how many');
 	$m->flows;
 	$m->seen('nothing is errant any more', 'b',
 	    sub { $_[0]{GtidErrant} eq '' });

@@ -132,7 +132,7 @@ ok((grep { $_ eq 'forget' } @audit), 'the audit has it') or diag("@audit");
 # ---- a restart ----------------------------------------------------------
 
 $d->stop;
-like($d->log, qr/SIGTERM: stopping/, 'it ends when asked to');
+like($d->log, qr/Received SIGTERM, shutting down/, 'it ends when asked to');
 $d->start;
 is(scalar @{ $d->get('/api/cluster/shop') }, 3, 'servers and alias are back');
 ok($d->get("/api/instance/$path{b}")->{IsDowntimed}, 'downtime too');

@@ -36,13 +36,13 @@ my %least = (
 	mariadb => {
 		all => [ 'SLAVE MONITOR', 'BINLOG MONITOR', 'PROCESS',
 		    'REPLICATION MASTER ADMIN' ],
-		status => qr/needs GRANT SLAVE MONITOR ON \*\.\*/,
+		status => qr/run GRANT SLAVE MONITOR ON \*\.\*/,
 		own => qr/binary log position: .*BINLOG MONITOR ON/,
 		list => qr/list of replicas: .*REPLICATION MASTER ADMIN ON/,
 	},
 	mysql => {
 		all => [ 'REPLICATION CLIENT', 'REPLICATION SLAVE', 'PROCESS' ],
-		status => qr/needs GRANT REPLICATION CLIENT ON \*\.\*/,
+		status => qr/run GRANT REPLICATION CLIENT ON \*\.\*/,
 		own => undef, # the same privilege
 		list => qr/list of replicas: .*REPLICATION SLAVE ON/,
 		members => qr/SELECT ON performance_schema.replication_group_me/,

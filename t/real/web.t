@@ -15,7 +15,9 @@ my $absent = Browser::missing() || Topology->missing('mariadb');
 plan skip_all => $absent if $absent;
 
 my $m = Moves->new('a > b[read_only=1] c[read_only=1]',
-    config => { RecoverMasterClusterFilters => ['*'] });
+    config => { RecoverMasterClusterFilters => ['*'],
+	ReplicationCredentialsQuery =>
+	    "SELECT '$Topology::REPL_USER', '$Topology::REPL_PASSWORD'" });
 my $d = $m->daemon;
 my ($a, $b, $c) = map { $m->addr($_) } qw(a b c);
 my $browser = Browser->start;

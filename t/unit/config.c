@@ -552,8 +552,7 @@ test_words(void)
 		    HOSTNAME_RESOLVE_NONE, SERVER_NAME_NONE, AUTH_BASIC,
 		    ORC_IDENTITY_NONE },
 		{ "'HostnameResolveMethod':'cname',"
-		  "'MySQLHostnameResolveMethod':'	    "is not a valid regular expression and matches nothing" },
-report_host',"
+		  "'MySQLHostnameResolveMethod':'@@report_host',"
 		  "'AuthenticationMethod':'MULTI','HTTPAuthUser':'u',"
 		  "'PrependMessagesWithOrcIdentity':'FQDN'",
 		    HOSTNAME_RESOLVE_CNAME, SERVER_NAME_REPORT_HOST,

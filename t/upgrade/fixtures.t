@@ -82,7 +82,7 @@ subtest 'shared MySQL backend' => sub {
 	my ($t, $dir) = set_up('mysql');
 	my $db = Topology->new('s', flavour => 'mariadb');
 	my $schema = 'SELECT MAX(version) FROM orchestrator.schema_version';
-	$db->sql('s', "source $dir/dump.sql");
+	$db->client_output('s', "source $dir/dump.sql");
 
 	# The daemon that wrote the fixture appears to be running.
 	$db->sql('s', 'UPDATE orchestrator.lease_node SET uri = "", '

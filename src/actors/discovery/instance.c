@@ -25,7 +25,7 @@
 
 #include "mysql/intern.h"
 #include "mysql/rows.h"
-#include "actors/telemetry/events.h"
+#include "base/events.h"
 #include "base/mem.h"
 #include "topology/schedule.h"
 

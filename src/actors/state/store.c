@@ -21,7 +21,7 @@
 
 #include "actors/classes.h"
 #include "actors/state/store_shared.h"
-#include "actors/telemetry/events.h"
+#include "base/events.h"
 #include "base/mem.h"
 #include "store/legacy.h"
 #include "config/conf.h"

@@ -8,7 +8,7 @@
 #include "actors/state/import.h"
 #include "actors/state/store_shared.h"
 #include "actors/state/store_state.h"
-#include "actors/telemetry/events.h"
+#include "base/events.h"
 #include "base/mem.h"
 #include "config/conf.h"
 #include "topology/health.h"

@@ -20,7 +20,7 @@
 
 #include "actors/telemetry/audit.h"
 #include "actors/classes.h"
-#include "actors/telemetry/events.h"
+#include "base/events.h"
 #include "base/mem.h"
 #include "config/conf.h"
 

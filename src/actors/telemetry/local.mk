@@ -3,8 +3,6 @@ src_actors_libactors_a_SOURCES += \
 	%D%/audit.c \
 	%D%/audit.h \
 	%D%/audit_text.c \
-	%D%/events.c \
-	%D%/events.h \
 	%D%/graphite.c \
 	%D%/metrics.c \
 	%D%/news.c \

@@ -16,7 +16,7 @@
 #include "actors/discovery/cluster_watch.h"
 #include "actors/kv/kv.h"
 #include "actors/discovery/progress.h"
-#include "actors/telemetry/events.h"
+#include "base/events.h"
 #include "actors/telemetry/sample.h"
 #include "base/mem.h"
 #include "config/conf.h"

@@ -2,7 +2,7 @@
 /* See events.h. */
 #include "config.h"
 
-#include "actors/telemetry/events.h"
+#include "base/events.h"
 
 #include <stdatomic.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Counters that any thread may increase, for /debug/metrics. */
-#ifndef ORC_ACTORS_TELEMETRY_EVENTS_H
-#define ORC_ACTORS_TELEMETRY_EVENTS_H
+#ifndef ORC_BASE_EVENTS_H
+#define ORC_BASE_EVENTS_H
 
 #include <stdint.h>
 
