@@ -60,8 +60,14 @@ seen_receiver(struct lane *l, const struct instance *in)
 {
 	bool named = in->last_io_error[0] != '\0';
 
+	/*
+	 * The thread counts as running before the source has accepted its
+	 * position. After a change of source, the first event sets the file name.
+	 */
 	if (in->io_state == THREAD_RUNNING)
-		return SEEN_YES;
+		return in->read_coord.file[0] != '\0' || mono_sub(l->run->now,
+		    l->looked_since).us >= RUN_ERROR_PATIENCE.us ? SEEN_YES :
+		    SEEN_NOT_YET;
 	/* It was found like that, perhaps by chance: give it a moment. */
 	if (l->lenient && in->io_state == THREAD_OTHER)
 		return named || mono_sub(l->run->now, l->looked_since).us >=
