@@ -57,7 +57,8 @@ sub in_dialect {
 	my ($side, $sql) = @_;
 	my $mariadb = $side->{flavour} eq 'mariadb';
 	my $old = $mariadb || $side->{version} eq '5.7';
-	my %part = (key => $old ? '' : ', GET_SOURCE_PUBLIC_KEY = 1',
+	# From 8.1 on, the default ends connection attempts after ten tries.
+	my %part = (key => $old ? '' : ', GET_SOURCE_PUBLIC_KEY = 1, SOURCE_RETRY_COUNT = 86400',
 	    gtid => $mariadb ? 'SOURCE_USE_GTID = slave_pos' : 'SOURCE_AUTO_POSITION = 1',
 	    map { $_ => "SOURCE_HOST = '$side->{$_}[0]', SOURCE_PORT = $side->{$_}[1]" }
 	    @SERVERS);
