@@ -191,7 +191,11 @@ sub replication {
 	    . "INSERT INTO shop.orders VALUES (9000, 'mine')");
 	$m->sql('a', "INSERT INTO shop.orders VALUES (9000, 'yours')");
 	Topology::wait_for('a duplicate key', sub {
-		($t->status('b')->{Last_SQL_Errno} || 0) == 1062 });
+		my $s = $t->status('b');
+		# A parallel applier reports the error before it has stopped.
+		return ($s->{Last_SQL_Errno} || 0) == 1062 &&
+		    ($s->{Replica_SQL_Running} // $s->{Slave_SQL_Running}) eq 'No';
+	});
 	if ($gtid && $t->flavour('b') eq 'mariadb') {
 		$m->refused('skip-query', '/api/skip-query/{b}', qr/GTID/);
 		$m->sql('b', 'SET sql_log_bin=0; '

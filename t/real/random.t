@@ -11,7 +11,7 @@ use warnings;
 use lib "$ENV{top_srcdir}/t/lib";
 use POSIX ();
 use Test::More;
-use Time::HiRes qw(time);
+use Time::HiRes qw(sleep time);
 use Moves;
 
 my ($only, $moves, $seed) = (@ARGV, ('', 40, 7)[@ARGV .. 2]);
@@ -30,6 +30,8 @@ sub begin_writing {
 	while ($on) {
 		eval { $m->sql('a', 'INSERT INTO shop.sold (at) VALUES '
 		    . '(now(6)), (now(6))'); };
+		# Seven replicas on the same cores must be able to keep up.
+		sleep 0.02;
 	}
 	POSIX::_exit(0); # the servers are the parent's
 }
