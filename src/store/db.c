@@ -199,6 +199,7 @@ store_commit(struct store *s, struct err *err)
 {
 	enum err_code code = run(s, DB_commit, "committing", err);
 
+	db_join_inserts(s, false);
 	if (code != ERR_NONE)
 		store_rollback(s);
 	return code;
@@ -207,6 +208,7 @@ store_commit(struct store *s, struct err *err)
 void
 store_rollback(struct store *s)
 {
+	db_join_inserts(s, false);
 	/* It may have ended by itself: full disk, lost connection. */
 	if (s->engine->in_transaction(s))
 		run(s, DB_rollback, "rolling back", NULL);

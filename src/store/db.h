@@ -158,6 +158,11 @@ enum err_code db_open_file(struct store *s, const struct store_arg *arg,
 
 enum err_code db_open_server(struct store *s, const struct store_arg *arg,
     struct err *err);
+/*
+ * Until the transaction ends, a server receives INSERTs as multi-row statements,
+ * so a later statement may report their errors. Disabling drops unsent rows.
+ */
+void db_join_inserts(struct store *s, bool enabled);
 uint64_t db_changed(const struct store *s); /* rows, by the last statement */
 /*
  * Several statements in one text, which the server carries out by itself, so that

@@ -73,9 +73,19 @@ exec(struct store *s, const char *sql)
 		my->broken = false;
 	buf_str(&text, sql);
 	add_options(my, &text);
-	good = my_run(my, text.data, text.len) || is_done(my->errnum);
+	good = my_bulk_flush(my) &&
+	    (my_run(my, text.data, text.len) || is_done(my->errnum));
 	buf_fini(&text);
 	return good;
+}
+
+void
+db_join_inserts(struct store *s, bool enabled)
+{
+	if (s->engine != &db_mysql)
+		return;
+	my_bulk_end(s->my);
+	s->my->bulk.enabled = enabled;
 }
 
 uint64_t
@@ -180,6 +190,10 @@ begin(struct store *s, struct my_stmt *st)
 		my->broken = false; /* the server did, when it lost us */
 		return true;
 	}
+	if (my_bulk_accepts(my, st->sql))
+		return my_bulk_add(my, st->sql, st->value);
+	if (!my_bulk_flush(my))
+		return false;
 	fill(&sql, st->sql, st->value);
 	good = my_run(my, buf_text(&sql), sql.len);
 	buf_fini(&sql);

@@ -11,57 +11,29 @@
 
 #include "store/legacy_source.h"
 
-#define COPYING "importing the audit log"
 #define PROGRESS "audit"
 
-enum {
-	BATCH_ROWS = 10000,
-	REPORT_ROWS = 100000,
-	/* One INSERT has this many rows, to save round trips to a server. */
-	INSERT_ROWS = 50,
-	COLUMNS = 6,
-};
+enum { BATCH_ROWS = 10000, REPORT_ROWS = 100000 };
 
 struct batch {
 	struct store *store;
-	struct db_stmt *insert;
 	int64_t last_id;
-	unsigned rows;	  /* read so far */
-	unsigned grouped; /* leading rows that fill complete INSERTs */
-	struct arena arena;
-	struct audit_row waiting[INSERT_ROWS];
+	unsigned rows;
 };
-
-static enum err_code
-insert_waiting(struct batch *b, struct err *err)
-{
-	for (int i = 0, at = 1; i < INSERT_ROWS; i++, at += COLUMNS) {
-		const struct audit_row *row = &b->waiting[i];
-
-		db_bind_time(b->insert, at, row->at);
-		db_bind_text(b->insert, at + 1, row->type);
-		db_bind_key(b->insert, at + 2, row->key);
-		db_bind_text(b->insert, at + 4, row->cluster);
-		db_bind_text(b->insert, at + 5, row->message);
-	}
-	b->grouped = b->rows;
-	return db_run(b->store, b->insert, COPYING, err);
-}
 
 static enum err_code
 copy_row(void *arg, struct db_stmt *from, struct err *err)
 {
 	struct batch *b = arg;
-	struct audit_row *row = &b->waiting[b->rows++ % INSERT_ROWS];
+	const struct audit_row row = { .at = legacy_time(from, 1),
+		.type = db_text(from, 2),
+		.key = db_key(from, 3),
+		.cluster = db_text(from, 5),
+		.message = db_text(from, 6) };
 
+	b->rows++;
 	b->last_id = db_int(from, 0);
-	row->at = legacy_time(from, 1);
-	row->type = arena_strdup(&b->arena, db_text(from, 2));
-	row->key = db_key(from, 3);
-	row->key.host = arena_strdup(&b->arena, row->key.host);
-	row->cluster = arena_strdup(&b->arena, db_text(from, 5));
-	row->message = arena_strdup(&b->arena, db_text(from, 6));
-	return b->rows % INSERT_ROWS == 0 ? insert_waiting(b, err) : ERR_NONE;
+	return store_put_audit(b->store, &row, err);
 }
 
 static enum err_code
@@ -79,8 +51,6 @@ copy_rows(struct batch *b, struct store *old, struct err *err)
 	    "WHERE audit_id > %" PRId64 " ORDER BY audit_id LIMIT %d",
 	    b->last_id, BATCH_ROWS);
 	code = legacy_select(old, &query, copy_row, b, err);
-	for (unsigned i = 0; code == ERR_NONE && i < b->rows - b->grouped; i++)
-		code = store_put_audit(b->store, &b->waiting[i], err);
 	buf_printf(&id, "%" PRId64, b->last_id);
 	if (code == ERR_NONE && b->rows > 0)
 		code = legacy_put(b->store, PROGRESS, &id, err);
@@ -94,15 +64,14 @@ copy_batch(struct batch *b, struct store *old, struct err *err)
 	struct buf id = { 0 };
 	enum err_code code = store_begin(b->store, err);
 
-	b->rows = b->grouped = 0;
+	b->rows = 0;
 	if (code != ERR_NONE)
 		return code;
-	arena_init(&b->arena);
+	db_join_inserts(b->store, true);
 	code = legacy_get(b->store, PROGRESS, &id, err);
 	b->last_id = strtoll(buf_text(&id), NULL, 10);
 	if (code == ERR_NONE)
 		code = copy_rows(b, old, err);
-	arena_fini(&b->arena);
 	buf_fini(&id);
 	if (code == ERR_NONE)
 		return store_commit(b->store, err);
@@ -110,25 +79,12 @@ copy_batch(struct batch *b, struct store *old, struct err *err)
 	return code;
 }
 
-static enum err_code
-prepare_insert(struct batch *b, struct err *err)
-{
-	struct buf sql = { 0 };
-
-	buf_str(&sql, b->store->engine->text[DB_put_audit]);
-	for (int i = 1; i < INSERT_ROWS; i++)
-		buf_str(&sql, ", (?, ?, ?, ?, ?, ?)");
-	db_prepare(b->store, &b->insert, buf_text(&sql), err);
-	buf_fini(&sql);
-	return b->insert != NULL ? ERR_NONE : db_fail(b->store, err, COPYING);
-}
-
 enum err_code
 legacy_copy_audit(struct store *s, struct store *old,
     const struct legacy_options *options, struct err *err)
 {
 	struct batch b = { .store = s, .rows = BATCH_ROWS };
-	enum err_code code = prepare_insert(&b, err);
+	enum err_code code = ERR_NONE;
 	uint64_t copied = 0;
 
 	while (code == ERR_NONE && b.rows == BATCH_ROWS) {
@@ -140,7 +96,6 @@ legacy_copy_audit(struct store *s, struct store *old,
 			    "Importing the audit log: %" PRIu64 " rows so far",
 			    copied);
 	}
-	db_finalize(b.insert);
 	if (code == ERR_NONE && copied > 0)
 		legacy_report(options,
 		    "Imported the audit log of orchestrator 3: %" PRIu64

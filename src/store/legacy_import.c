@@ -155,9 +155,10 @@ write_changes(
     const struct import *im, const struct control *before, struct err *err)
 {
 	bool here = im->before == NULL || !im->options->replicated;
-	enum err_code code =
-	    legacy_copy_servers(im->store, im->old, before, im->after, err);
+	enum err_code code;
 
+	db_join_inserts(im->store, true);
+	code = legacy_copy_servers(im->store, im->old, before, im->after, err);
 	if (code == ERR_NONE && here && im->command->len > 0)
 		code = apply_here(im, err);
 	return code == ERR_NONE

@@ -17,7 +17,7 @@ src_store_libstore_a_SOURCES = \
 	%D%/legacy_servers.c %D%/legacy_source.c %D%/legacy_source.h \
 	%D%/legacy_state.c \
 	%D%/migrate.c \
-	%D%/my.c %D%/my.h \
+	%D%/my.c %D%/my.h %D%/my_bulk.c %D%/my_bulk.h \
 	%D%/raftlog.c %D%/raftlog.h %D%/raftlog_recover.c \
 	%D%/reserve.c \
 	%D%/statements.def \

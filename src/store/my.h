@@ -10,6 +10,7 @@
 #include <mysql.h>
 #include <time.h>
 
+#include "store/my_bulk.h"
 #include "store/store.h"
 
 struct my {
@@ -22,6 +23,7 @@ struct my {
 	enum err_code code; /* of the last failure, and its words */
 	unsigned errnum;
 	char why[ERR_TEXT_MAX];
+	struct my_bulk bulk;
 };
 
 /* Copies the texts; not connected yet. */
