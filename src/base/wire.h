@@ -13,8 +13,19 @@
 #define WIRE_BAD_DURATION "Cannot parse simple time: %.64s"
 #define WIRE_BAD_RULE "Invalid CandidatePromotionRule: %.64s"
 #define WIRE_BAD_VALUE "Invalid value provided for %s"
+#define WIRE_DELAYED \
+	"%s has higher SQL_Delay (%llu seconds) than %s does (%llu seconds)"
 #define WIRE_DESCENDANT "%s is a descendant of %s"
+#define WIRE_ERRANT_HAS_REPLICAS \
+	"will not operate on %s because it has %zu replicas"
+#define WIRE_FORMAT "Cannot replicate from %s binlog format on %s to %s on %s"
+#define WIRE_IN_GROUP "%s is a secondary replication group member"
 #define WIRE_IN_MAINTENANCE "Cannot begin maintenance for instance: %s"
+#define WIRE_LAGS "%s: lags too much"
+#define WIRE_LOWER_VERSION \
+	"instance %s has version %s, which is lower than %s on %s"
+#define WIRE_MORE_ADVANCED "instance %s has more advanced sibling: %s"
+#define WIRE_NOT_A_CHILD "You may only promote a direct child of the master %s"
 #define WIRE_NOT_A_REPLICA "instance is not a replica: %s"
 #define WIRE_NOT_DETACHED "instance does not seem to be detached: %s"
 #define WIRE_NOT_DIRECT                                      \
@@ -22,16 +33,20 @@
 	"replicating from the master %s"
 #define WIRE_NOT_FOUND "instance %s not found"
 #define WIRE_NOT_REAL_PRIMARY "%s is not a real master"
+#define WIRE_NOT_REPLICATING "%s: instance is not replicating"
 #define WIRE_NOT_SIBLINGS "instances are not siblings: %s, %s"
 #define WIRE_NOT_USING_GTID "%s is not using GTID"
 #define WIRE_NO_BINLOG "instance does not have binary logs enabled: %s"
 #define WIRE_NO_CLUSTER "Unable to determine cluster name. clusterHint=%s"
-#define WIRE_NO_ERRANT "no errant GTID is found on %s"
+#define WIRE_NO_ERRANT "will not operate on %s because no errant GTID is found"
 #define WIRE_NO_ERRANT_TO_LOCATE "no errant-gtid on %s"
+#define WIRE_NO_LAG "%s: cannot determine replication lag"
 #define WIRE_NO_LOG_UPDATES \
 	"instance does not have log_slave_updates enabled: %s"
+#define WIRE_NO_POOL_MEMBERS "No instances found in GetInstancesMaxLag"
 #define WIRE_NO_PSEUDO_GTID \
 	"PseudoGTIDPattern not configured; cannot use Pseudo-GTID"
+#define WIRE_NO_REPLICAS "%s doesn't seem to have replicas"
 #define WIRE_NO_TARGET                                                      \
 	"target instance not indicated, auto=false, and master %s has %zu " \
 	"replicas"
@@ -39,6 +54,10 @@
 #define WIRE_SAME_ID "Identical server id"
 #define WIRE_SAME_UUID "Identical server UUID"
 #define WIRE_SELF "instance cannot replicate from itself: %s"
+#define WIRE_SOURCE_ACCESSIBLE "instance's master %s seems to be accessible"
+#define WIRE_SOURCE_NOT_A_REPLICA "master is not a replica itself: %s"
+#define WIRE_SOURCE_REPLICATES "instance's master %s seems to be replicating"
 #define WIRE_SQL_THREAD_RUNS "Replication SQL thread is running on %s"
+#define WIRE_UNREADABLE "Error reading %s"
 
 #endif

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/wire.h"
 #include "ops/order.h"
 
 /* ---- submitting ---- */
@@ -201,7 +202,8 @@ op_run_heuristic_pool_lag(struct op_call *c)
 	list = usable_members(c, snap);
 	lag = greatest_lag(&list);
 	if (list.n == 0) {
-		reply_error(c, "No pool instances found for %s", snap->name);
+		reply_error(c, "No pool instances found for %s ("
+		    WIRE_NO_POOL_MEMBERS ")", snap->name);
 		return;
 	}
 	json_int(reply_ok(c, "Heuristic pool lag for cluster %s", snap->name),

@@ -104,7 +104,7 @@ make_known(struct making *m, struct key k, const struct member **out)
 	if (*out != NULL)
 		return ERR_NONE;
 	return err_set(m->err, ERR_NOT_FOUND,
-	    "%s is not in the inventory. Run discover first",
+	    WIRE_UNREADABLE ": it is not in the inventory. Run discover first",
 	    key_text(k, text));
 }
 
@@ -252,8 +252,7 @@ make_no_ring(struct making *m, const struct member *a, const struct member *b)
 	if (!make_is_below(m->w, b, a))
 		return ERR_NONE;
 	if (key_eq(a->in->key, b->in->key))
-		return err_set(m->err, ERR_INVALID,
-		    WIRE_SELF,
+		return err_set(m->err, ERR_INVALID, WIRE_SELF,
 		    make_name(m, a->in->key));
 	return err_set(m->err, ERR_INVALID, WIRE_DESCENDANT ": the move "
 	    "would create circular replication", make_name(m, b->in->key),

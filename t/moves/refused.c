@@ -173,7 +173,7 @@ static const struct {
 	{ "a lagging replica, by GTID: that does not matter", "8.4.3", true,
 	    lagging, "relocate", "e", "c", "" },
 	{ "a stopped applier, by position", "5.7.44", false, applier_stopped,
-	    "move-up", "e", NULL, "SQL thread of e:3306" },
+	    "move-up", "e", NULL, "e:3306: instance is not replicating" },
 	{ "a stopped applier, by GTID: it stays stopped", "8.4.3", true,
 	    applier_stopped, "relocate", "e", "c", "" },
 	{ "a smaller binlog format", "8.4.3", true, format, "relocate", "e",

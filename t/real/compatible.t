@@ -82,6 +82,8 @@ subtest 'scripts' => sub {
 		'topology/shop' => 'OK Topology for cluster A',
 		'disable-semi-sync-replica/B' => 'OK replica semi-sync set to false',
 		'move-up/A' => 'ERROR instance is not a replica: A',
+		'move-up/B' => 'ERROR master is not a replica itself: A',
+		'relocate/127.0.0.1/1/B' => 'ERROR Error reading 127.0.0.1:1',
 		'graceful-master-takeover/shop' => 'ERROR target instance not indicated',
 		'recover/127.0.0.1/1' => 'ERROR Recovery not attempted',
 		'agents' => 'ERROR Agents not served');
@@ -102,6 +104,9 @@ subtest 'scripts' => sub {
 
 	$t->sql('a', 'CREATE DATABASE shop');
 	call($d, 'relocate/C/B');
+	like(message($d, 'force-master-takeover/shop/C'),
+	    qr/You may only promote a direct child of the master A/, 'an indirect replica');
+	is_deeply(call($d, 'audit-recovery'), [], 'is refused before a recovery starts');
 	$t->sql('b', 'SET gtid_domain_id = 9; CREATE DATABASE errant');
 	Topology::wait_for('the errant transaction',
 	    sub { call($d, 'instance/C')->{GtidErrantTotal} });

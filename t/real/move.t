@@ -164,7 +164,7 @@ sub replication {
 		$m->is_shape('a>c a>d a>e c>b');
 	} else {
 		$m->refused('a stopped replica, by position',
-		    '/api/relocate/{b}/{c}', qr/the SQL thread of \S+ is not running/);
+		    '/api/relocate/{b}/{c}', qr/instance is not replicating. The SQL thread/);
 		$m->is_shape('a>b a>c a>d a>e');
 	}
 	ok(!$t->is_replicating('b'), 'and stays stopped');

@@ -78,7 +78,7 @@ static const struct {
 	    "," KEY("db4", "3306") "]" },
 	{ "/api/tagged", 500, ERROR("No tag given") },
 	{ "/api/tag-value/db1/3306/role", 500,
-	    ERROR("tag role not found for db1:3306") },
+	    ERROR("tag role not found for db1:3306 (No instances found in GetInstancesMaxLag)") },
 	{ "/api/downtimed", 200, "[]" },
 	{ "/api/downtimed/alpha", 200, "[]" },
 	{ "/api/maintenance", 200, "[]" },
@@ -93,7 +93,7 @@ static const struct {
 	    "{\"Code\":\"OK\",\"Message\":\"Read pool instances for cluster alpha\","
 	    "\"Details\":{}}" },
 	{ "/api/heuristic-cluster-pool-lag/alpha", 500,
-	    ERROR("No pool instances found for db1:3306") },
+	    ERROR("No pool instances found for db1:3306 (No instances found in GetInstancesMaxLag)") },
 	{ "/api/check-global-recoveries", 200,
 	    "{\"Code\":\"OK\",\"Message\":\"Global recoveries enabled\","
 	    "\"Details\":\"enabled\"}" },

@@ -209,8 +209,8 @@ test_rejoin(void)
 	WORLD_DO(&w, amend_recovery, .at = at, .uid = "1:aa",
 	    .token = "00ff", .successor = "new:3306");
 	begins(world_get(&w, "/api/rejoin/db1/3306?dry-run=true"),
-	    "{\"Code\":\"ERROR\",\"Message\":\"new:3306 is not in the inventory. "
-	    "Run discover first\"",
+	    "{\"Code\":\"ERROR\",\"Message\":\"Error reading new:3306: it is not "
+	    "in the inventory. Run discover first\"",
 	    "who took its place is asked");
 }
 

@@ -11,7 +11,9 @@
 
 #include <string.h>
 
+#include "analysis/note.h"
 #include "base/mem.h"
+#include "base/wire.h"
 
 #define NEWS_WITHIN DUR_S(5)
 
@@ -131,13 +133,17 @@ check_target(const struct world *w, struct key failed, struct key target,
 	const struct member *m = world_find(w, target);
 	char a[KEY_TEXT_MAX], b[KEY_TEXT_MAX];
 
+	/* Replicas of a binlog server or of a failed source are candidates too. */
 	for (size_t hops = 0; m != NULL && hops < w->n; hops++) {
 		if (key_eq(m->in->source_key, failed))
 			return ERR_NONE;
 		m = world_find(w, m->in->source_key);
+		if (m != NULL && note_is_valid(&m->health) &&
+		    !instance_is_binlog_server(m->in))
+			break;
 	}
-	return err_set(err, ERR_INVALID, "%s does not replicate from %s",
-	    key_text(target, a), key_text(failed, b));
+	return err_set(err, ERR_INVALID, WIRE_NOT_A_CHILD ". %s does not "
+	    "replicate from it", key_text(failed, b), key_text(target, a));
 }
 
 /*

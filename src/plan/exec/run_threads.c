@@ -97,7 +97,7 @@ seen_threads(struct lane *l)
 	enum seen seen = SEEN_YES;
 
 	if (runs_on(l, in) && l->again < RUN_AGAIN_MAX)
-		return SEEN_YES; /* it is told again, a few times */
+		return SEEN_YES; /* on_threads_seen() repeats the STOP */
 	if (runs_on(l, in)) {
 		err_set(&l->trouble, ERR_SERVER, "another client keeps starting "
 		    "the replication threads");

@@ -61,7 +61,12 @@ make_move_up(struct making *m)
 	    make_name(m, m->r->server));
 	if ((code = make_movable(m, m->r->server, &a)) != ERR_NONE ||
 	    (code = make_source_of(m, a, &source)) != ERR_NONE ||
-	    (code = make_replica(m, source->in->key, &source)) != ERR_NONE ||
+	    (code = make_fresh(m, source->in->key, &source)) != ERR_NONE)
+		return code;
+	if (!instance_is_replica(source->in))
+		return err_set(m->err, ERR_INVALID, WIRE_SOURCE_NOT_A_REPLICA,
+		    make_name(m, source->in->key));
+	if ((code = make_replica(m, source->in->key, &source)) != ERR_NONE ||
 	    (code = make_source_of(m, source, &above)) != ERR_NONE ||
 	    (code = make_no_ring(m, a, above)) != ERR_NONE ||
 	    (code = make_fresh(m, above->in->key, &above)) != ERR_NONE)

@@ -122,7 +122,7 @@ errant_of(struct making *m, const struct member *a, struct gtid_set *set)
 		text = known->in->gtid_errant;
 	if (text[0] == '\0')
 		return err_set(m->err, ERR_INVALID,
-		    WIRE_NO_ERRANT,
+		    "orchestrator " WIRE_NO_ERRANT,
 		    make_name(m, a->in->key));
 	if (!a->in->supports_oracle_gtid)
 		return err_set(m->err, ERR_UNSUPPORTED,

@@ -8,6 +8,7 @@
 
 #include "plan/make.h"
 
+#include "base/wire.h"
 #include "topology/position/coord.h"
 #include "analysis/note.h"
 
@@ -63,9 +64,8 @@ above_source(struct making *m, const struct member *a,
 	if (code != ERR_NONE)
 		return code;
 	if (!instance_is_replica((*source)->in))
-		return err_set(m->err, ERR_INVALID, "%s, the source of %s, is "
-		    "not a replica", make_name(m, (*source)->in->key),
-		    make_name(m, a->in->key));
+		return err_set(m->err, ERR_INVALID, WIRE_SOURCE_NOT_A_REPLICA,
+		    make_name(m, (*source)->in->key));
 	return make_source_of(m, *source, above);
 }
 
@@ -191,10 +191,10 @@ nobody_ahead(struct making *m, const struct member *a,
 
 		if (!coord_comparable(at, reach) || coord_cmp(at, reach) <= 0)
 			continue;
-		return err_set(m->err, ERR_INVALID, "%s is ahead: it has "
-		    "executed up to %.150s, but %s only up to %.150s",
+		return err_set(m->err, ERR_INVALID, WIRE_MORE_ADVANCED
+		    ", at %.150s instead of %.150s", make_name(m, a->in->key),
 		    make_name(m, list->at[i]->in->key), coord_text(at, its),
-		    make_name(m, a->in->key), coord_text(reach, mine));
+		    coord_text(reach, mine));
 	}
 	return ERR_NONE;
 }
@@ -297,8 +297,8 @@ check_gone(struct making *m, const struct member *source)
 	enum err_code code;
 
 	if (instance_is_replica(source->in))
-		return err_set(m->err, ERR_INVALID, "%s is not a primary: it "
-		    "replicates from %s", make_name(m, source->in->key),
+		return err_set(m->err, ERR_INVALID, WIRE_SOURCE_REPLICATES
+		    " from %s", make_name(m, source->in->key),
 		    make_name(m, source->in->source_key));
 	code = need_check(NEED_UNREACHABLE, source, NULL, NULL, m->w, m->err);
 	if (code != ERR_NONE)

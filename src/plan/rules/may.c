@@ -129,9 +129,9 @@ check_version(const struct pair *p)
 	    || version_cmp(a, b) >= 0)
 		return ERR_NONE;
 	if (!p->w->policy->lower_version_allowed)
-		return REFUSE(p, "version %s is older than %s, and "
+		return REFUSE(p, WIRE_LOWER_VERSION ", and "
 		    "LowerReplicaVersionAllowed is off",
-		    p->a->version, p->b->version);
+		    p->a_name, p->a->version, p->b->version, p->b_name);
 	err_set(p->warn, ERR_INVALID, "%s runs %s, which is older than the "
 	    "version of %s, %s",
 	    p->a_name, p->a->version, p->b_name, p->b->version);
@@ -159,8 +159,8 @@ check_format(const struct pair *p)
 	if (!p->a->log_bin || !p->a->log_replica_updates || a < 0 || b < 0 ||
 	    a >= b)
 		return ERR_NONE;
-	return REFUSE(p, "the replica has binlog_format=%s, and %s has %s",
-	    p->a->binlog_format, p->b_name, p->b->binlog_format);
+	return REFUSE(p, WIRE_FORMAT, p->b->binlog_format, p->b_name,
+	    p->a->binlog_format, p->a_name);
 }
 
 static bool
@@ -214,7 +214,7 @@ check_delay(const struct pair *p)
 	    (int64_t)p->b->sql_delay <=
 		p->w->policy->maintenance_lag.us / 1000000)
 		return ERR_NONE;
-	return REFUSE(p, "%s has SOURCE_DELAY=%llu, and %s has %llu",
+	return REFUSE(p, WIRE_DELAYED,
 	    p->b_name, (unsigned long long)p->b->sql_delay, p->a_name,
 	    (unsigned long long)p->a->sql_delay);
 }

@@ -106,18 +106,20 @@ check_LAG_OK(const struct check *c)
 	if (!instance_is_replica(in))
 		return check_REPLICA(c);
 	if (in->sql_state != THREAD_RUNNING)
-		return NO(c, "the SQL thread of %s is not running%s%.300s", c->name,
+		return NO(c, WIRE_NOT_REPLICATING ". The SQL thread is not "
+		    "running%s%.300s", c->name,
 		    in->last_sql_error[0] != '\0' ? ": " : "",
 		    in->last_sql_error);
 	if (in->io_state != THREAD_RUNNING)
-		return NO(c, "the I/O thread of %s is not running%s%.300s", c->name,
+		return NO(c, WIRE_NOT_REPLICATING ". The I/O thread is not "
+		    "running%s%.300s", c->name,
 		    in->last_io_error[0] != '\0' ? ": " : "",
 		    in->last_io_error);
 	if (!in->seconds_behind.valid)
-		return NO(c, "the replication lag of %s is unknown", c->name);
+		return NO(c, WIRE_NO_LAG, c->name);
 	if (note_lags(in->seconds_behind, in->sql_delay,
 		c->w->policy->maintenance_lag))
-		return NO(c, "%s lags by %lld s, and the limit is %lld s "
+		return NO(c, WIRE_LAGS ": %lld s, and the limit is %lld s "
 		    "(ReasonableMaintenanceReplicationLagSeconds)", c->name,
 		    (long long)in->seconds_behind.v,
 		    (long long)(c->w->policy->maintenance_lag.us / 1000000));
@@ -359,8 +361,8 @@ check_NO_REPLICAS(const struct check *c)
 
 	if (ks.n == 0)
 		return ERR_NONE;
-	return NO(c, "%s has replicas: %s%s", c->name,
-	    key_text(ks.at[0], text), ks.n > 1 ? " and others" : "");
+	return NO(c, "orchestrator " WIRE_ERRANT_HAS_REPLICAS ": %s%s", c->name,
+	    (size_t)ks.n, key_text(ks.at[0], text), ks.n > 1 ? " and others" : "");
 }
 
 /* What was found errant at the first look must still be in its set. */
@@ -375,7 +377,7 @@ check_ERRANT(const struct check *c)
 	if (errant[0] == '\0' && was != NULL)
 		errant = was->gtid_errant;
 	if (errant[0] == '\0')
-		return NO(c, WIRE_NO_ERRANT, c->name);
+		return NO(c, "orchestrator " WIRE_NO_ERRANT, c->name);
 	gtid_set_init(&part);
 	gtid_set_init(&whole);
 	there = gtid_set_parse(&part, errant, NULL) == ERR_NONE &&
@@ -395,7 +397,7 @@ check_UNREACHABLE(const struct check *c)
 {
 	if (!note_is_valid(&c->server->health))
 		return ERR_NONE;
-	return NO(c, "%s is reachable", c->name);
+	return NO(c, WIRE_SOURCE_ACCESSIBLE, c->name);
 }
 
 static enum err_code
@@ -414,7 +416,7 @@ check_NOT_IN_GROUP(const struct check *c)
 {
 	if (!instance_is_group_secondary(c->server->in))
 		return ERR_NONE;
-	return NO(c, "%s is a secondary of the Group Replication group %s", c->name,
+	return NO(c, WIRE_IN_GROUP " (group %s)", c->name,
 	    c->server->in->group_name);
 }
 

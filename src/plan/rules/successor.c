@@ -536,7 +536,7 @@ refuse(const struct choosing *c, struct err *err)
 
 	key_text(c->s->old->in->key, old);
 	if (c->n == 0)
-		return err_set(err, ERR_NOT_FOUND, "%s has no replicas", old);
+		return err_set(err, ERR_NOT_FOUND, WIRE_NO_REPLICAS, old);
 	for (size_t i = 0; i < c->n; i++)
 		if (key_eq(c->at[i].m->in->key, c->s->wanted))
 			return err_set(err, ERR_INVALID, "%s cannot replace %s: "
