@@ -60,6 +60,7 @@ include src/actors/operation/local.mk
 include src/actors/consensus/local.mk
 include src/actors/state/local.mk
 include src/actors/kv/local.mk
+include src/actors/routing/local.mk
 include src/actors/pgtid/local.mk
 include src/actors/telemetry/local.mk
 include src/ops/local.mk

@@ -26,6 +26,8 @@ enum board_kind {
 	BOARD_RAFT,	/* "raft": struct raft_shared; none: raft is off */
 	BOARD_KV,	/* "kv": struct kv_shared */
 	BOARD_NEWS,	/* "news": struct news_snap */
+	BOARD_CURRENT,	/* "current": see consensus/current.h */
+	BOARD_PROXY,	/* admin address: struct proxysql_shared */
 	BOARD_KINDS,
 };
 

@@ -421,3 +421,17 @@ failure_uid(struct ctx *ctx, struct arena *a)
 	    "%016" PRIx64 "%016" PRIx64, act_wall(ctx).us, act_random(ctx),
 	    act_random(ctx), act_random(ctx), act_random(ctx));
 }
+
+struct log_ids
+failure_log_ids(struct ctx *ctx, struct key key)
+{
+	const struct control_shared *c = board_get(ctx, BOARD_CONTROL, "control");
+	const struct control_cluster_record *r = c != NULL && key.host != NULL ?
+	    record_of(c->control, key) : NULL;
+	struct log_ids ids = { 0 };
+
+	if (r != NULL)
+		ids = (struct log_ids){ r->id, r->recovery };
+	shared_unref(c);
+	return ids;
+}

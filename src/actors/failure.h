@@ -76,6 +76,9 @@ uint32_t failure_rename(const struct failure *f, struct ctx *ctx,
 /* The same outside a recovery, to the observed name; KV stores are updated. */
 uint32_t failure_publish_name(const struct failure *f, struct ctx *ctx);
 
+/* The cluster of a server and its running recovery, for JSON log lines. */
+struct log_ids failure_log_ids(struct ctx *ctx, struct key key);
+
 /* "unix nanoseconds:64 hex". */
 const char *failure_uid(struct ctx *ctx, struct arena *a);
 

@@ -14,6 +14,8 @@ src_actors_libactors_a_SOURCES = \
 	%D%/messages.c \
 	%D%/messages.def \
 	%D%/messages.h \
+	%D%/outlook.c \
+	%D%/outlook.h \
 	%D%/reload.c \
 	%D%/reload.h \
 	%D%/root.c \

@@ -12,6 +12,8 @@ src_topology_libtopology_a_SOURCES += \
 	%D%/note.h \
 	%D%/primary_alert.c \
 	%D%/primary_alert.h \
+	%D%/routing.c \
+	%D%/routing.h \
 	%D%/succession.c \
 	%D%/succession.h \
 	%D%/tree.c \

@@ -12,4 +12,5 @@ src_base_libbase_a_SOURCES = \
 	%D%/log.c %D%/log.h \
 	%D%/mem.c %D%/mem.h \
 	%D%/pack.c %D%/pack.h \
+	%D%/prometheus.c %D%/prometheus.h \
 	%D%/wire.h

@@ -9,12 +9,15 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/json.h"
+
 enum { LINE_MAX_BYTES = 2048 };
 
 /* Set once before threads start; read by all afterwards. */
 static enum log_level level_max = LOG_NOTICE;
 static log_sink_fn *sink;
 static void *sink_arg;
+static bool as_json;
 /* Guarded by the lock of stderr. */
 static char status[LOG_STATUS_MAX];
 
@@ -57,6 +60,10 @@ log_to_stderr(void *arg, enum log_level level, const char *line)
 	struct tm tm;
 
 	(void)arg;
+	if (as_json) {
+		fprintf(stderr, "%s\n", line);
+		return;
+	}
 	localtime_r(&now, &tm);
 	strftime(when, sizeof when, "%Y-%m-%d %H:%M:%S", &tm);
 	flockfile(stderr);
@@ -77,10 +84,57 @@ log_status(const char *text)
 }
 
 void
+log_use_json(void)
+{
+	as_json = true;
+}
+
+bool
+log_is_json(void)
+{
+	return as_json;
+}
+
+static void
+format_json(struct buf *out, enum log_level level, struct log_ids ids,
+    const char *component, const char *message)
+{
+	struct timespec now;
+	char second[32], time[64];
+	struct json w;
+	struct tm tm;
+
+	clock_gettime(CLOCK_REALTIME, &now);
+	strftime(second, sizeof second, "%Y-%m-%dT%H:%M:%S",
+	    gmtime_r(&now.tv_sec, &tm));
+	snprintf(time, sizeof time, "%s.%03ldZ", second, now.tv_nsec / 1000000);
+	json_init(&w, out);
+	json_obj(&w);
+	json_kstr(&w, "time", time);
+	json_kstr(&w, "level", log_level_name(level));
+	if (component != NULL && component[0] != '\0')
+		json_kstr(&w, "component", component);
+	if (ids.cluster != 0)
+		json_kuint(&w, "cluster_id", ids.cluster);
+	if (ids.recovery != 0)
+		json_kuint(&w, "recovery_id", ids.recovery);
+	json_kstr(&w, "message", message);
+	json_end(&w);
+}
+
+void
 log_vline(enum log_level level, const char *prefix, const char *fmt,
     va_list ap)
 {
+	log_vline_about(level, (struct log_ids){ 0 }, prefix, fmt, ap);
+}
+
+void
+log_vline_about(enum log_level level, struct log_ids ids, const char *prefix,
+    const char *fmt, va_list ap)
+{
 	char line[LINE_MAX_BYTES];
+	struct buf json = { 0 };
 	int n = 0;
 
 	if (!log_enabled(level))
@@ -98,10 +152,11 @@ log_vline(enum log_level level, const char *prefix, const char *fmt,
 			*p = '?';
 		else if (*p == 0xc2 && p[1] >= 0x80 && p[1] <= 0x9f)
 			p[0] = p[1] = '?';
-	if (sink != NULL)
-		sink(sink_arg, level, line);
-	else
-		log_to_stderr(NULL, level, line);
+	if (as_json)
+		format_json(&json, level, ids, prefix, line + n);
+	(sink != NULL ? sink : log_to_stderr)(sink_arg, level,
+	    as_json ? buf_text(&json) : line);
+	buf_fini(&json);
 }
 
 void

@@ -7,6 +7,8 @@
 #define ORC_BASE_LOG_H
 
 #include <stdarg.h>
+#include <stdbool.h>
+#include <stdint.h>
 
 enum log_level {
 	LOG_ERROR,   /* someone must act */
@@ -35,6 +37,18 @@ void log_line(enum log_level level, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 void log_vline(enum log_level level, const char *prefix, const char *fmt,
     va_list ap) __attribute__((format(printf, 3, 0)));
+
+/* The cluster and the recovery that a line is about; 0: none. */
+struct log_ids {
+	uint64_t cluster, recovery;
+};
+void log_vline_about(enum log_level level, struct log_ids ids,
+    const char *prefix, const char *fmt, va_list ap)
+    __attribute__((format(printf, 4, 0)));
+/* From now on, each line is a JSON object. Call it before threads start. */
+void log_use_json(void);
+bool log_is_json(void);
+
 const char *log_level_name(enum log_level level); /* "ERROR" ... */
 
 #endif

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "actors/classes.h"
+#include "actors/routing/proxysql.h"
 #include "actors/consensus/consensus.h"
 #include "base/mem.h"
 #include "mysql/connect.h"
@@ -174,10 +175,12 @@ daemon_start(struct daemon *d, struct daemon_arg *arg)
 	bool graphite = arg->daemon && arg->config->graphite_addr[0] != '\0' &&
 	    arg->config->graphite_path[0] != '\0' &&
 	    arg->config->graphite_poll_seconds > 0;
+	size_t proxies = arg->daemon ?
+	    arg->config->proxysql_admin_addresses.count : 0;
 	struct rt_arg rt = {
 		.workers = arg->workers,
 		.pinned = PINNED_FIXED + connectors(arg->config) +
-		    (arg->raft || shared) + graphite,
+		    (arg->raft || shared) + graphite + (int)proxies,
 		.ports = arg->ports + 1,
 		.kinds = msg_kinds,
 		.types = MSG_TYPES,
@@ -201,6 +204,9 @@ daemon_start(struct daemon *d, struct daemon_arg *arg)
 		rt_spawn(d->rt, &graphite_class, NULL,
 		    home_pinned(&d->app, PINNED_FIXED) + d->app.connectors +
 		    (arg->raft || shared));
+	for (size_t i = 0; i < proxies; i++)
+		rt_spawn(d->rt, &proxysql_class, &(struct proxysql_arg){ i },
+		    rt.workers + rt.pinned - 1 - (int)i);
 	rt_start(d->rt);
 }
 

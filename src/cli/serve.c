@@ -117,6 +117,8 @@ log_start(const struct config *config)
 {
 	if (config->debug && !log_enabled(LOG_DEBUG))
 		log_set_level(LOG_DEBUG);
+	if (config->log_json)
+		log_use_json();
 	if (config->enable_syslog)
 		syslog_start();
 	log_line(LOG_NOTICE, "Starting orchestrator %s", PACKAGE_VERSION);

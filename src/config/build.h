@@ -63,4 +63,7 @@ void config_rules_fini(struct config_rules *r);
  */
 const char *env_expand(struct arena *a, const char *text, struct err *err);
 
+/* proxysql.c */
+enum err_code config_check_proxysql(struct config *c, struct err *err);
+
 #endif

@@ -91,6 +91,7 @@ static const struct range {
 	{ CFG_failure_detection_period_block_minutes, 0, INT_MAX, false },
 	{ CFG_recovery_period_block_seconds, 0, INT_MAX, false },
 	{ CFG_consul_max_kvs_per_transaction, 5, 64, true },
+	{ CFG_proxysql_drain_milliseconds, 0, 600000, false },
 	{ CFG_http_threads, 1, 16, false },
 	{ CFG_http_max_connections, 1, 1000000, false },
 	{ CFG_http_max_requests, 1, 1000000, false },
@@ -259,6 +260,11 @@ static const struct need {
 	{ CFG_graphite_addr, CFG_graphite_path, CONFIG_KEYS },
 	{ CFG_consul_cross_data_center_distribution, CFG_consul_address,
 	    CONFIG_KEYS },
+	{ CFG_consul_ssl_cert_file, CFG_consul_ssl_private_key_file, CONFIG_KEYS },
+	{ CFG_consul_ssl_private_key_file, CFG_consul_ssl_cert_file, CONFIG_KEYS },
+	{ CFG_proxysql_admin_addresses, CFG_proxysql_admin_user, CONFIG_KEYS },
+	{ CFG_proxysql_admin_addresses, CFG_proxysql_hostgroups, CONFIG_KEYS },
+	{ CFG_proxysql_hostgroups, CFG_proxysql_admin_addresses, CONFIG_KEYS },
 	{ CFG_use_ssl, CFG_ssl_cert_file, CFG_listen_socket },
 	{ CFG_use_ssl, CFG_ssl_private_key_file, CFG_listen_socket },
 };
@@ -371,6 +377,7 @@ config_check(struct config *c, struct err *err)
 		check_words,
 		check_auth,
 		check_dead_instances,
+		config_check_proxysql,
 	};
 
 	for (size_t i = 0; i < MEM_COUNT(step); i++)

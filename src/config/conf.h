@@ -61,6 +61,11 @@ enum config_status {
 /* What a process opens to a MySQL store. */
 enum { CONFIG_STORE_CONNECTIONS = 3 };
 
+enum { PROXYSQL_ADMIN_PORT = 6032 };
+/* A value of ProxySQLHostgroups; false: it is not "WRITER,READER". */
+bool config_parse_hostgroups(const char *text, uint32_t *writer,
+    uint32_t *reader);
+
 enum config_reload { CONFIG_LIVE, CONFIG_STARTUP };
 
 #define CONFIG_C_BOOL bool

@@ -14,6 +14,7 @@ src_config_libconfig_a_SOURCES = \
 	%D%/filter.c %D%/filter.h \
 	%D%/option_file.c %D%/option_file.h \
 	%D%/pattern.c %D%/pattern.h \
+	%D%/proxysql.c \
 	%D%/read.c \
 	%D%/review.c \
 	%D%/secrets.c \
@@ -21,5 +22,5 @@ src_config_libconfig_a_SOURCES = \
 	%D%/suggest.c \
 	%D%/values.h
 
-LIBS_CONFIG = src/config/libconfig.a src/base/libbase.a $(JANSSON_LIBS) \
+LIBS_CONFIG = src/config/libconfig.a $(LIBS_TOPOLOGY) $(JANSSON_LIBS) \
 	$(PCRE2_LIBS) $(MSGPACK_LIBS)

@@ -6,16 +6,19 @@
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "http/origin.h"
 #include "http/reply.h"
 #include "http/target.h"
 
 #define NOT_FOUND "404 page not found\n"
+#define NOT_A_FORM "415 Unsupported Media Type: nothing was changed. Send " \
+	"parameters in the URL, or as application/x-www-form-urlencoded\n"
 #define CROSS_SITE "403 Forbidden: a browser can make changes only through " \
 	"the pages of orchestrator. Use those, orchestrator-client or curl\n"
 
-enum method { METHOD_GET, METHOD_HEAD, METHOD_OTHER };
+enum method { METHOD_GET, METHOD_HEAD, METHOD_POST, METHOD_OTHER };
 
 /* h2o keeps names in lower case; the setting may be in any. */
 static struct strv
@@ -67,6 +70,17 @@ client_text(h2o_req_t *req, char out[NI_MAXHOST])
 	return out;
 }
 
+static bool
+has_form(h2o_req_t *req)
+{
+	static const char form[] = "application/x-www-form-urlencoded";
+	struct strv type = http_header_value(req, "content-type");
+
+	return req->entity.len > 0 && type.len >= strlen(form) &&
+	    strncasecmp(type.data, form, strlen(form)) == 0 &&
+	    req->entity.base[0] != '{';
+}
+
 static void
 fill_call(h2o_req_t *req, struct op_call *op, const struct op_who *who)
 {
@@ -79,6 +93,8 @@ fill_call(h2o_req_t *req, struct op_call *op, const struct op_who *who)
 	if (req->query_at != SIZE_MAX)
 		op_query_set(op, req->path.base + req->query_at + 1,
 		    req->path.len - req->query_at - 1);
+	if (has_form(req))
+		op_query_set(op, req->entity.base, req->entity.len);
 	if (strcmp(op_name(op_of(op)), "headers") == 0)
 		for (size_t i = 0; i < req->headers.size; i++) {
 			const h2o_header_t *h = &req->headers.entries[i];
@@ -147,14 +163,16 @@ handle_op(struct conn *c, h2o_req_t *req, const struct target *target,
 	if (op != NULL)
 		fill_call(req, op, &(struct op_who){ who.authorized, who.user,
 		    "" });
-	if (who.challenge)
+	if (who.challenge && !(flags & OP_PUBLIC))
 		http_send_challenge(req);
 	else if (op == NULL)
 		http_send_text(req, 404, NOT_FOUND);
-	else if (method == METHOD_OTHER)
-		http_send_not_allowed(req, "GET, HEAD", "405 method not allowed\n");
-	else if (method == METHOD_HEAD && !(flags & OP_SAFE))
-		http_send_not_allowed(req, "GET", "");
+	else if (method != METHOD_GET &&
+	    method != (flags & OP_SAFE ? METHOD_HEAD : METHOD_POST))
+		http_send_not_allowed(req, flags & OP_SAFE ? "GET, HEAD" : "GET, POST",
+		    method == METHOD_HEAD ? "" : "405 method not allowed\n");
+	else if (method == METHOD_POST && req->entity.len > 0 && !has_form(req))
+		http_send_text(req, 415, NOT_A_FORM);
 	else if (!(flags & OP_SAFE) && is_cross_site(req))
 		http_send_text(req, 403, CROSS_SITE);
 	else if (op_is_forwarded(op_of(op)) && op_admit(op, NULL) == ERR_NONE &&
@@ -219,7 +237,7 @@ handle_file(struct thread *t, h2o_req_t *req, const struct target *target,
 	authorize(t, req, false, &who);
 	if (who.challenge)
 		http_send_challenge(req);
-	else if (method == METHOD_OTHER)
+	else if (method != METHOD_GET && method != METHOD_HEAD)
 		http_send_not_allowed(req, "GET, HEAD", "405 method not allowed\n");
 	else if (target->kind == TARGET_FILE)
 		http_send_file(req, custom_find(&t->http->custom, target->file));
@@ -238,6 +256,8 @@ method_of(h2o_req_t *req)
 		return METHOD_GET;
 	if (h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD")))
 		return METHOD_HEAD;
+	if (h2o_memis(req->method.base, req->method.len, H2O_STRLIT("POST")))
+		return METHOD_POST;
 	return METHOD_OTHER;
 }
 

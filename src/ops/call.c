@@ -273,12 +273,27 @@ reply_raw(struct op_call *c)
 void
 reply_sent(struct op_call *c, int status)
 {
+	if (view_config(c)->mysql_timestamp_format)
+		legacy_times(&c->body);
+	reply_sent_as(c, status, "application/json; charset=UTF-8");
+}
+
+void
+reply_line(struct op_call *c, int status, const char *text)
+{
+	buf_reset(&c->body);
+	buf_str(&c->body, text);
+	buf_chr(&c->body, '\n');
+	reply_sent_as(c, status, "text/plain; charset=utf-8");
+}
+
+void
+reply_sent_as(struct op_call *c, int status, const char *content_type)
+{
 	assert(c->state == CALL_RUNNING);
 	c->state = CALL_DONE;
 	c->reply.status = status;
-	c->reply.content_type = "application/json; charset=UTF-8";
-	if (view_config(c)->mysql_timestamp_format)
-		legacy_times(&c->body);
+	c->reply.content_type = content_type;
 	c->reply.body = buf_text(&c->body);
 	c->reply.len = c->body.len;
 	if (!c->reply.more)

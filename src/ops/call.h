@@ -115,6 +115,10 @@ void op_wait_for(struct op_call *c, addr_t to, uint16_t type, dur_t limit,
 /* A bare JSON value: write it to the result, then reply_sent(c, status). */
 struct json *reply_raw(struct op_call *c);
 void reply_sent(struct op_call *c, int status);
+/* Sends c->body as it is; content_type is static. */
+void reply_sent_as(struct op_call *c, int status, const char *content_type);
+/* One line of plain text. */
+void reply_line(struct op_call *c, int status, const char *text);
 
 /*
  * The same, status 200, in pieces: write() adds the next one to the result, and

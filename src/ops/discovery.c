@@ -8,7 +8,7 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "ops/view.h"
+#include "ops/order.h"
 
 /*
  * A known server may be named without its domain. Other partial names are not
@@ -85,10 +85,33 @@ fresh_json(struct op_call *c, struct json *w, struct bin facts)
 	instance_json(w, &out);
 }
 
+struct discovered {
+	struct key key;
+	struct bin facts;
+};
+
+static void
+reply_discovered(struct op_call *c)
+{
+	const struct discovered *d = c->memo;
+
+	fresh_json(c, reply_ok(c, "Instance discovered: %s:%u", d->key.host,
+			  d->key.port), d->facts);
+	reply_end(c);
+}
+
+static void
+on_replicated(struct op_call *c, const struct msg *m)
+{
+	if (!order_failed(c, m, NULL))
+		reply_discovered(c);
+}
+
 static void
 on_discovered(struct op_call *c, const struct msg *m)
 {
 	const struct msg_server_probed *p = as_server_probed(m);
+	struct discovered *d = arena_alloc(&c->arena, sizeof *d);
 
 	if (probe_failed(c, p))
 		return;
@@ -97,9 +120,16 @@ on_discovered(struct op_call *c, const struct msg *m)
 		    p->host, p->port);
 		return;
 	}
-	fresh_json(c, reply_ok(c, "Instance discovered: %s:%u", p->host,
-			  p->port), p->facts);
-	reply_end(c);
+	d->key = key_dup((struct key){ p->host, p->port }, &c->arena);
+	d->facts = (struct bin){ memcpy(arena_alloc(&c->arena, p->facts.len),
+	    p->facts.data, p->facts.len), p->facts.len };
+	c->memo = d;
+	/* The next leader must know a server whose discovery was acknowledged. */
+	if (!addr_is_none(op_app(c)->census) &&
+	    !control_knows(view_control(c), d->key))
+		op_order(c, on_replicated, know_servers, .keys = { &d->key, 1 });
+	else
+		reply_discovered(c);
 }
 
 void

@@ -21,6 +21,7 @@ src_ops_libops_a_SOURCES = \
 	%D%/discovery.c \
 	%D%/forecast.c \
 	%D%/downtime.c \
+	%D%/haproxy.c \
 	%D%/information.c \
 	%D%/kv.c \
 	%D%/inspect.c \
@@ -28,9 +29,11 @@ src_ops_libops_a_SOURCES = \
 	%D%/list.c \
 	%D%/meta.c \
 	%D%/metrics.c \
+	%D%/monitoring.c \
 	%D%/move.h %D%/move.c %D%/move_answer.c %D%/moves.def \
 	%D%/names.c \
 	%D%/news.c \
+	%D%/openapi.c %D%/schema.h %D%/schema.c %D%/schemas.def \
 	%D%/operations.c \
 	%D%/pages.c \
 	%D%/pgtid.c \
@@ -42,6 +45,7 @@ src_ops_libops_a_SOURCES = \
 	%D%/recover.c \
 	%D%/recoveries.c \
 	%D%/rendered.c \
+	%D%/routing.h %D%/routing.c \
 	%D%/status.c \
 	%D%/tags.c \
 	%D%/topology.c

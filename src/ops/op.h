@@ -33,6 +33,7 @@ enum op_flags {
 	OP_PLAN = 1 << 3,    /* carries out a plan: ?dry-run=true shows it */
 	OP_ALONE = 1 << 4,   /* never by a command beside a daemon that runs */
 	OP_LOCKS = 1 << 5,   /* a running daemon must know of it at once */
+	OP_PUBLIC = 1 << 6,  /* is answered without a password */
 	OP_RECOVERS = OP_WRITE | OP_PROXIED | OP_PLAN | OP_ALONE,
 };
 

@@ -55,7 +55,9 @@ split(struct pieces *p, const char *path, size_t len)
 		p->at[p->n++].len = (size_t)(stop - start);
 		path = stop;
 	}
-	return p->n >= 2;
+	if (p->n == 1) /* such as /metrics */
+		p->at[1] = (struct piece){ "", 0 };
+	return p->n >= 1;
 }
 
 static int

@@ -114,6 +114,7 @@ struct raft {
 	raft_id leader;
 	uint64_t commit, applied;
 	mono_t election_due;
+	mono_t caught_up;      /* when it last had all that the leader committed */
 	mono_t leader_heard;   /* a leader's last message; unset: none */
 	mono_t paused;	       /* does not stand before; unset: may */
 

@@ -34,6 +34,12 @@ raft_vote(const struct raft *r)
 	return r->vote;
 }
 
+mono_t
+raft_caught_up(const struct raft *r)
+{
+	return r->caught_up;
+}
+
 uint64_t
 raft_commit(const struct raft *r)
 {

@@ -323,6 +323,9 @@ bool raft_is_sure(const struct raft *r, mono_t now);
  */
 mono_t raft_sure_until(const struct raft *r, mono_t now);
 
+/* When this follower last had every entry that its leader had committed. */
+mono_t raft_caught_up(const struct raft *r);
+
 /* A peer as the leader sees it.  false: no such peer, or not the leader. */
 struct raft_peer_state {
 	uint64_t match;

@@ -334,6 +334,8 @@ raft_on_append(struct raft *r, const struct raft_message *m)
 	if (commit > raft_log_last(&r->log))
 		commit = raft_log_last(&r->log);
 	raft_set_commit(r, commit);
+	if (r->commit >= m->commit)
+		r->caught_up = r->now;
 	raft_send(r, &(struct raft_message){ .type = RAFT_APPENDED,
 	    .to = m->from, .term = r->term, .round = m->round,
 	    .stamp = m->stamp, .index = match }, true);

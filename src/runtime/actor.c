@@ -139,6 +139,12 @@ act_app(const struct ctx *ctx)
 	return ctx->core->arg.app;
 }
 
+void
+act_stats(const struct ctx *ctx, struct rt_stats *out)
+{
+	core_stats(ctx->core, out);
+}
+
 /* ---- time and chance ---- */
 
 /* Outside a handler (a port's thread) nothing says when a reading is old. */
@@ -271,6 +277,7 @@ act_log(struct ctx *ctx, enum log_level level, const char *fmt, ...)
 	const struct actor *a = ctx->self;
 	const char *key = NULL;
 	char prefix[256] = "";
+	struct log_ids ids = { 0 };
 	va_list ap;
 
 	if (!log_enabled(level))
@@ -281,8 +288,10 @@ act_log(struct ctx *ctx, enum log_level level, const char *fmt, ...)
 		snprintf(prefix, sizeof prefix, "%s%s%s",
 		    a->class->label != NULL ? a->class->label : a->class->name,
 		    key != NULL ? " " : "", key != NULL ? key : "");
+	if (a != NULL && a->class->log_ids != NULL && log_is_json())
+		ids = a->class->log_ids(a->state, ctx);
 	va_start(ap, fmt);
-	log_vline(level, prefix, fmt, ap);
+	log_vline_about(level, ids, prefix, fmt, ap);
 	va_end(ap);
 }
 

@@ -87,6 +87,8 @@ struct actor_class {
 	void (*handle)(void *self, struct ctx *ctx, struct msg *m);
 	void (*fini)(void *self, struct ctx *ctx);	/* may be NULL */
 	const char *(*key)(const void *self); /* "db1:3306"; may be NULL */
+	/* For JSON log lines; may be NULL. */
+	struct log_ids (*log_ids)(const void *self, struct ctx *ctx);
 	unsigned inbox_max; /* requests waiting before REFUSED; 0: 1024 */
 };
 

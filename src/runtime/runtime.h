@@ -88,5 +88,6 @@ struct rt_stats {
 	uint64_t wakeups;	/* of sleeping threads */
 };
 void rt_stats(const struct rt *rt, struct rt_stats *out);
+void act_stats(const struct ctx *ctx, struct rt_stats *out);
 
 #endif

@@ -81,4 +81,4 @@ bench: bench-pgtid
 bench-pgtid: orchestrator
 	top_srcdir=$(srcdir) top_builddir=. $(srcdir)/%D%/pgtid
 .PHONY: bench-pgtid
-EXTRA_DIST += %D%/import
+EXTRA_DIST += %D%/import %D%/routing %D%/scrape

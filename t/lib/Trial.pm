@@ -85,7 +85,7 @@ sub new {
 	    . "'$PASSWORD'; CREATE DATABASE trial; GRANT SELECT, INSERT ON "
 	    . "trial.* TO $USER; CREATE TABLE trial.written (id BIGINT PRIMARY "
 	    . 'KEY, server INT)');
-	$self->{d} = Daemon->new(stamped => 1, flags => [ '-debug' ],
+	$self->{d} = $self->start_daemon(
 	    DiscoverySeeds => [ map { $t->addr($_) } $t->names ],
 	    RecoverMasterClusterFilters => [ '*' ],
 	    RecoverIntermediateMasterClusterFilters => [ '*' ],
@@ -97,6 +97,17 @@ sub new {
 	$self->{idle_root} = [ map { $t->session($_) } $t->names ];
 	$self->await_well;
 	return $self;
+}
+
+sub start_daemon {
+	my ($self, %config) = @_;
+	return Daemon->new(stamped => 1, flags => [ '-debug' ], %config);
+}
+
+# The name and address of everything that clients write to.
+sub targets {
+	my ($self) = @_;
+	return map { [ $_, $self->{t}->addr($_) ] } $self->{t}->names;
 }
 
 # What failover-verdict says of the cluster now.
@@ -133,7 +144,7 @@ sub await_well {
 sub begin_writing {
 	my ($self) = @_;
 	my $dir = $self->{t}->dir;
-	my @addr = map { $self->{t}->addr($_) } $self->{t}->names;
+	my @addr = map { $_->[1] } $self->targets;
 	@addr = (@addr) x $self->{clients};
 	$self->{file} = "$dir/written-" . ++$self->{runs};
 	my $pid = fork // die "trial: fork: $!\n";
@@ -159,7 +170,7 @@ sub end_writing {
 # What was written down since: { at, server, what, id }.
 sub read_rows {
 	my ($self) = @_;
-	my @name = $self->{t}->names;
+	my @name = map { $_->[0] } $self->targets;
 	open my $f, '<', $self->{file} or return;
 	seek $f, $self->{read}, 0;
 	while (my $line = <$f>) {

@@ -8,6 +8,7 @@ use warnings;
 use lib "$ENV{top_srcdir}/t/lib";
 use Test::More;
 use Daemon;
+use Helper;
 use Topology;
 
 my $why = Daemon->missing || Topology->missing('mariadb');
@@ -56,7 +57,7 @@ sub end {
 	is_deeply(\@left, [], "$what: nothing is left");
 }
 
-my ($pid, $text) = quickstart('demo', {});
+my ($pid, $text) = quickstart('demo', {}, '--proxy');
 my ($tree) = $text =~ /\n\n(127\S+ +\[.*?)\n\n/s;
 $tree = '' if !defined $tree;
 my @line = split /\n/, $tree;
@@ -79,6 +80,10 @@ ok(eval {
 			&& !$_->{ReadOnly} } @$list;
 	}, 60);
 }, 'and a replica takes its place') or diag($@);
+my ($proxy) = $text =~ /^HAProxy sends port (\d+)/m;
+ok(eval { Topology::wait_for('the proxy', sub {
+	Helper::sql($proxy, $Topology::USER, $Topology::PASSWORD, 'SELECT @@read_only') eq '0';
+}) }, 'HAProxy follows it');
 end('demo', $pid, 'TERM', 143);
 ok(!HTTP::Tiny->new->get("$url/api/lb-check")->{success},
     'nothing answers any more') if $url;

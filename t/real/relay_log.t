@@ -109,6 +109,11 @@ sub partial_transaction {
 	$t->freeze($_) for qw(b c);
 	$s->sql('a', 'INSERT INTO shop.big WITH RECURSIVE n (i) AS (SELECT 1 UNION '
 	    . "SELECT i + 1 FROM n WHERE i < 300) SELECT REPEAT('x', 100000) FROM n");
+	Topology::wait_for('both dump threads to send a part of it', sub {
+		return 2 <= $s->sql('a', 'SELECT COUNT(*) FROM performance_schema.'
+		    . "status_by_thread WHERE variable_name = 'Bytes_sent' "
+		    . 'AND variable_value > 300000');
+	});
 	$t->kill('a');
 	$t->thaw($_) for qw(b c);
 	$s->await_promotion('b');

@@ -177,6 +177,7 @@ main(int argc, char **argv)
 {
 	static struct client client[SERVERS_MAX];
 	int n = argc - 5;
+	struct timespec now;
 
 	if (n < 1 || n > SERVERS_MAX) {
 		fputs(
@@ -189,6 +190,9 @@ main(int argc, char **argv)
 		fprintf(stderr, "writer: %s: %s\n", argv[1], strerror(errno));
 		return 1;
 	}
+	clock_gettime(CLOCK_REALTIME, &now);
+	/* Ids must not repeat those of an earlier run on the same servers. */
+	last_id = (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
 	user = argv[2];
 	password = argv[3];
 	pause_us = atol(argv[4]);

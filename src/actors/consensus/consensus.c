@@ -22,6 +22,7 @@
 #include <unistd.h>
 
 #include "actors/classes.h"
+#include "actors/consensus/current.h"
 #include "base/mem.h"
 #include "config/conf.h"
 
@@ -145,6 +146,11 @@ consensus_pump(struct consensus *c, struct ctx *ctx)
 	if (c->raft == NULL)
 		return;
 	show = take_out(c, ctx);
+	if (raft_caught_up(c->raft).us > c->caught_up.us &&
+	    raft_applied(c->raft) >= raft_commit(c->raft)) {
+		c->caught_up = raft_caught_up(c->raft);
+		state_publish_current(ctx, mono_add(c->caught_up, CURRENT_FOR));
+	}
 	write_next(c, ctx);
 	send_messages(c, ctx);
 	set_timer(c, ctx);

@@ -19,6 +19,8 @@ enum {
 
 #define HEARTBEAT DUR_MS(200)
 #define ELECTION DUR_MS(1000)
+/* A follower answers routing checks for three heartbeats after the last one. */
+#define CURRENT_FOR DUR_MS(700)
 /*
  * A process that has just started never saw a primary that was dead by then, and
  * concludes nothing of it: another one is to lead, if there is one.
@@ -157,6 +159,7 @@ struct consensus {
 
 	/* as published last */
 	char leader[RAFT_ADDRESS_MAX];
+	mono_t caught_up; /* as last published */
 	uint64_t leads; /* in that term; 0: it does not */
 	bool warned;
 	char problem[ERR_TEXT_MAX];

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "actors/consensus/current.h"
 #include "base/mem.h"
 #include "config/conf.h"
 
@@ -140,6 +141,9 @@ lease_show(struct lease_actor *l, struct ctx *ctx)
 		snprintf(r->leader, sizeof r->leader, "%s", l->legacy_host);
 		r->leader_uri[0] = r->leader_token[0] = '\0';
 	}
+	if (r->healthy && !leads && l->legacy_host[0] == '\0' &&
+	    l->applied >= l->row.entries)
+		state_publish_current(ctx, mono_add(act_now(ctx), DUR_S(2)));
 	r->n = l->n;
 	memcpy(r->member, l->node, l->n * sizeof l->node[0]);
 	board_put(ctx, BOARD_RAFT, "raft", r);

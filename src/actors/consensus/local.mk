@@ -13,6 +13,8 @@ src_actors_libactors_a_SOURCES += \
 	%D%/consensus_state.h \
 	%D%/consensus_upgrade.c \
 	%D%/consensus_vote.c \
+	%D%/current.c \
+	%D%/current.h \
 	%D%/lease.c \
 	%D%/lease_legacy.c \
 	%D%/lease_run.c \

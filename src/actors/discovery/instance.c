@@ -19,6 +19,7 @@
  */
 #include "config.h"
 
+#include "actors/failure.h"
 #include "actors/discovery/instance_state.h"
 
 #include <string.h>
@@ -837,12 +838,19 @@ fini(void *self, struct ctx *ctx)
 	mem_free(in->leaving);
 }
 
+static struct log_ids
+log_ids(const void *self, struct ctx *ctx)
+{
+	return failure_log_ids(ctx, instance_filed_key(self));
+}
+
 const struct actor_class instance_class = {
 	.name = "instance",
 	.size = sizeof(struct inst),
 	.arg_size = sizeof(struct instance_arg),
 	.init = init,
 	.handle = handle,
+	.log_ids = log_ids,
 	.fini = fini,
 	.key = key_of,
 };

@@ -75,6 +75,12 @@ set_options(struct client *c)
 	curl_easy_setopt(c->curl, CURLOPT_SSL_VERIFYHOST, verify ? 2L : 0L);
 	if (ca[0] != '\0')
 		curl_easy_setopt(c->curl, CURLOPT_CAINFO, ca);
+	if (config->consul_ssl_cert_file[0] != '\0') {
+		curl_easy_setopt(c->curl, CURLOPT_SSLCERT,
+		    config->consul_ssl_cert_file);
+		curl_easy_setopt(c->curl, CURLOPT_SSLKEY,
+		    config->consul_ssl_private_key_file);
+	}
 }
 
 /* ConsulAddress is host:port, a URL, or unix://PATH. */

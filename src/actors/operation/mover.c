@@ -17,6 +17,7 @@
 #include <string.h>
 
 #include "actors/classes.h"
+#include "actors/failure.h"
 #include "base/mem.h"
 
 /* ---- the plan ---- */
@@ -396,12 +397,21 @@ key_of(const void *self)
 	return mv->request.op != NULL ? mv->request.op : "rollback";
 }
 
+static struct log_ids
+log_ids(const void *self, struct ctx *ctx)
+{
+	const struct mover *mv = self;
+
+	return failure_log_ids(ctx, mv->request.server);
+}
+
 const struct actor_class mover_class = {
 	.name = "mover",
 	.label = "operation",
 	.size = sizeof(struct mover),
 	.init = init,
 	.handle = handle,
+	.log_ids = log_ids,
 	.fini = fini,
 	.key = key_of,
 };

@@ -91,7 +91,7 @@ static void
 count(const struct recovery *r, struct ctx *ctx, unsigned what)
 {
 	act_send(ctx, app_of(ctx)->metrics, metric_recovery, .kind = r->kind,
-	    .what = what);
+	    .what = what, .took_us = wall_sub(act_wall(ctx), r->began).us);
 }
 
 void
@@ -389,6 +389,7 @@ begin_phase(struct recovery *r, struct ctx *ctx)
 	switch (r->phase) {
 	case CLEAR: return begin_clear(r, ctx);
 	case DETECT: return begin_detect(r, ctx);
+	case DRAIN: return recovery_drain(r, ctx);
 	case PLAN: return begin_plan(r, ctx);
 	case SETTLE: return begin_settle(r, ctx);
 	case OVER: return begin_over(r, ctx);
@@ -501,6 +502,8 @@ take_row(struct recovery *r, const struct control_recovery *row)
 	struct arena *a = &r->arena;
 
 	assert(row != NULL);
+	r->id = row->id;
+	r->began = row->began;
 	r->uid = arena_strdup(a, row->uid);
 	r->kind = recovery_kind_named(row->kind);
 	r->failed = key_dup(row->failed, a);
@@ -678,6 +681,17 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 		break;
 	case MSG_recovery_tick: on_recovery_tick(r, ctx); break;
 	case MSG_recovery_renew: on_recovery_renew(r, ctx); break;
+	case MSG_proxysql_drained:
+		if (r->phase == DRAIN && --r->draining == 0)
+			next_phase(r, ctx);
+		break;
+	case MSG_recovery_drain_over:
+		if (r->phase != DRAIN)
+			break;
+		recovery_say(r, ctx, "ProxySQLDrainMilliseconds has passed; "
+		    "continuing the switchover");
+		next_phase(r, ctx);
+		break;
 	case MSG_hooks_ran: on_hooks_ran(r, ctx, m); break;
 	case MSG_control_ran: on_control_ran(r, ctx, m); break;
 	case MSG_move_news: recovery_news(r, ctx, as_move_news(m)); break;
@@ -706,11 +720,20 @@ key_of(const void *self)
 	    r->failed.host : "new";
 }
 
+static struct log_ids
+log_ids(const void *self, struct ctx *ctx)
+{
+	const struct recovery *r = self;
+
+	return (struct log_ids){ failure_log_ids(ctx, r->failed).cluster, r->id };
+}
+
 const struct actor_class recovery_class = {
 	.name = "recovery",
 	.size = sizeof(struct recovery),
 	.init = init,
 	.handle = handle,
+	.log_ids = log_ids,
 	.fini = fini,
 	.key = key_of,
 };

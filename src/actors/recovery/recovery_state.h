@@ -13,6 +13,7 @@ enum phase {
 	DETECT,		/* forced ones are registered as detected, too */
 	DETECTION_HOOKS,
 	HOOKS_BEFORE,
+	DRAIN,		/* of ProxySQL, before a switchover */
 	PLAN,
 	SETTLE,		/* downtime; the record is closed */
 	PRIMARY_HOOKS,
@@ -35,6 +36,8 @@ struct recovery {
 	bool hooks;
 
 	/* as registered */
+	uint64_t id;
+	wall_t began;
 	enum recovery_kind kind;
 	struct key failed;
 	const char *cluster, *alias;
@@ -45,6 +48,7 @@ struct recovery {
 	bool tried;  /* the plan was begun */
 	bool moving; /* and did not end yet */
 	mono_t clear_until;
+	unsigned draining; /* proxies that have not answered */
 
 	/* what came out */
 	struct key chosen; /* or none */
@@ -80,6 +84,9 @@ recovery_is_graceful(const struct recovery *r)
 {
 	return strcmp(r->op, "graceful-takeover") == 0;
 }
+
+/* recovery_drain.c; true if there is something to wait for */
+bool recovery_drain(struct recovery *r, struct ctx *ctx);
 
 /* recovery_chosen.c */
 /* What the plan has done since, and maybe a promotion. */

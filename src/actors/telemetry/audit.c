@@ -20,6 +20,7 @@
 
 #include "actors/telemetry/audit.h"
 #include "actors/classes.h"
+#include "actors/failure.h"
 #include "base/events.h"
 #include "base/mem.h"
 #include "config/conf.h"
@@ -42,6 +43,7 @@ struct audit {
 	struct window *windows;
 	bool sweeping;	  /* audit_tick is due */
 	mono_t complained; /* about the file, last */
+	struct key logged; /* server of the entry that is being logged */
 };
 
 /* ---- sinks ---- */
@@ -103,8 +105,10 @@ add(struct audit *a, struct ctx *ctx, const struct audit_entry *e)
 		    .message = e->message);
 	if (cf->audit_log_file[0] != '\0')
 		to_file(a, ctx, cf->audit_log_file, e);
+	a->logged = (struct key){ e->host, e->port };
 	if (cf->audit_to_syslog || cf->audit_log_file[0] == '\0')
 		to_log(ctx, e, cf->audit_to_syslog);
+	a->logged = KEY_NONE;
 	shared_unref(c);
 }
 
@@ -221,9 +225,16 @@ fini(void *self, struct ctx *ctx)
 		end_window(a, ctx, w);
 }
 
+static struct log_ids
+log_ids(const void *self, struct ctx *ctx)
+{
+	return failure_log_ids(ctx, ((const struct audit *)self)->logged);
+}
+
 const struct actor_class audit_class = {
 	.name = "audit",
 	.size = sizeof(struct audit),
 	.handle = handle,
+	.log_ids = log_ids,
 	.fini = fini,
 };

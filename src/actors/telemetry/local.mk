@@ -3,9 +3,13 @@ src_actors_libactors_a_SOURCES += \
 	%D%/audit.c \
 	%D%/audit.h \
 	%D%/audit_text.c \
+	%D%/exporter.c \
+	%D%/exporter.h \
+	%D%/exporter_clusters.c \
 	%D%/graphite.c \
 	%D%/metrics.c \
 	%D%/news.c \
 	%D%/news.h \
+	%D%/readiness.c \
 	%D%/sample.c \
 	%D%/sample.h

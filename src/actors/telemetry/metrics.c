@@ -17,6 +17,7 @@
 #include "actors/kv/kv.h"
 #include "actors/discovery/progress.h"
 #include "base/events.h"
+#include "actors/telemetry/exporter.h"
 #include "actors/telemetry/sample.h"
 #include "base/mem.h"
 #include "config/conf.h"
@@ -51,6 +52,7 @@ struct metrics {
 	uint64_t analyses, analysis_changes, analysis_probes;
 	uint64_t recoveries[RECOVERY_KINDS][3]; /* began, went well, failed */
 	wall_t started;
+	struct exporter exporter;
 };
 
 static void
@@ -204,11 +206,13 @@ on_metric_probes(struct metrics *mt, struct ctx *ctx,
 			.error = n == 1 ? copy_error(p->error) : NULL,
 		};
 		mt->attempts++;
+		histogram_add(&mt->exporter.probes, DUR_US(us));
 		mt->exceeded += us > poll.us;
 		count_active(mt, wall_add(at, DUR_US(-us)), at);
 	}
 	assert(pcur_done(&cur));
 	mt->failures += p->error != NULL && p->error[0] != '\0';
+	mt->exporter.probe_failures = mt->failures;
 	drop_probes(mt, (wall_t){ 0 });
 }
 
@@ -225,6 +229,11 @@ on_metric_recovery(struct metrics *mt, const struct msg_metric_recovery *r)
 {
 	assert(r->kind < RECOVERY_KINDS && r->what < 3);
 	mt->recoveries[r->kind][r->what]++;
+	if (r->what == 0)
+		mt->exporter.recoveries_started[r->kind]++;
+	else
+		histogram_add(&mt->exporter.recoveries[r->kind][r->what - 1],
+		    DUR_US(r->took_us));
 }
 
 static void
@@ -248,6 +257,8 @@ on_metric_write(struct metrics *mt, struct ctx *ctx,
 	};
 	mt->write_attempts++;
 	mt->writes += w->error == NULL || w->error[0] == '\0';
+	mt->exporter.store_failures = mt->write_attempts - mt->writes;
+	histogram_add(&mt->exporter.store_writes, DUR_US(w->write_us));
 }
 
 /* ---- answers ---- */
@@ -559,9 +570,24 @@ on_metrics_read(struct metrics *mt, struct ctx *ctx, const struct msg *m)
 }
 
 static void
+on_metrics_scrape(struct metrics *mt, struct ctx *ctx, const struct msg *m)
+{
+	struct buf b = { 0 };
+
+	exporter_write(&mt->exporter, ctx, &b);
+	act_answer(ctx, ask_of(m), metrics_text,
+	    .json = { (const uint8_t *)b.data, b.len });
+	buf_fini(&b);
+}
+
+static void
 handle(void *self, struct ctx *ctx, struct msg *m)
 {
+	struct metrics *mt = self;
+
 	switch (m->type) {
+	case MSG_metrics_scrape: on_metrics_scrape(mt, ctx, m); break;
+	case MSG_metrics_tick: readiness_continue(&mt->exporter, ctx); break;
 	case MSG_metric_probes:
 		on_metric_probes(self, ctx, as_metric_probes(m));
 		break;
@@ -592,6 +618,7 @@ fini(void *self, struct ctx *ctx)
 		HASH_DEL(mt->hosts, h);
 		mem_free(h);
 	}
+	readiness_free(&mt->exporter);
 	mem_free(mt->probe);
 	mem_free(mt->write);
 }

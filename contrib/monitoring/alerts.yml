@@ -1,0 +1,70 @@
+# SPDX-License-Identifier: Apache-2.0
+#
+# Alert rules for Prometheus; see doc/monitoring.md. They expect one job per raft
+# group, with every node as a target.
+groups:
+  - name: orchestrator
+    rules:
+      - alert: MySQLClusterWouldNotFailOver
+        expr: max by (job, cluster_id, alias) (orchestrator_cluster_failover_ready) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Cluster {{ $labels.alias }} would not fail over
+          description: Run orchestrator-client -c failover-verdict to see the cause.
+      - alert: MySQLSplitBrain
+        expr: max by (job, cluster_id, alias) (orchestrator_cluster_conflict) == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: Cluster {{ $labels.alias }} has more than one writable primary
+          description: Make one of them read-only, or run set-cluster-primary.
+      - alert: MySQLFormerPrimaryWritable
+        expr: max by (job, alias, server) (orchestrator_former_primary_unfenced{state="writable"}) == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: The former primary {{ $labels.server }} is writable
+          description: Set super_read_only on it, or stop it.
+      - alert: MySQLPrimaryDown
+        expr: max by (job, alias, server) (orchestrator_analysis{code=~"Dead(Co)?Master.*"})
+          unless on (job, server) orchestrator_former_primary_unfenced
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The primary {{ $labels.server }} is down and was not replaced
+          description: Run orchestrator-client -c failover-verdict to see the cause.
+      - alert: MySQLRecoveryFailed
+        expr: sum by (job) (increase(orchestrator_recovery_duration_seconds_count{result="failure"}[10m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: A recovery or switchover failed
+          description: Run orchestrator-client -c recoveries.
+      - alert: MySQLRoutingOutOfDate
+        expr: min by (job, target, address, alias) (orchestrator_routing_in_sync) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Routing in {{ $labels.target }} is out of date
+          description: Clients may use the wrong server. See /api/routing/CLUSTER.
+      - alert: OrchestratorHasNoLeader
+        expr: max by (job) (orchestrator_leader) == 0 or absent(orchestrator_leader)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: No orchestrator node can perform a failover
+          description: Start the missing nodes, or restore their network.
+      - alert: OrchestratorMemberDown
+        expr: min by (job, member) (orchestrator_raft_member_up) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The raft member {{ $labels.member }} is not connected
+          description: Start it, or remove it with raft-remove-peer.
+      - alert: OrchestratorStoreNotWritable
+        expr: orchestrator_store_writable == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write to its backend database"
+          description: See /api/health for the error.

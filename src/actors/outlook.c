@@ -1,0 +1,189 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Collects the inputs of a failover verdict; see outlook.h. */
+#include "config.h"
+
+#include "actors/outlook.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#include "actors/consensus/consensus.h"
+#include "actors/kv/kv.h"
+#include "actors/routing/proxysql.h"
+#include "base/mem.h"
+
+/*
+ * Detection takes two rounds of probes (cluster_watch.c). A hang takes
+ * ReasonableInstanceCheckSeconds and one second more.
+ */
+#define NOTICED DUR_MS(300)
+#define HANGS DUR_S(1)
+
+/* ---- programs of hooks ---- */
+
+/* The first word of a command when it is a path; "" otherwise. */
+static const char *
+program_of(const char *command, struct arena *a)
+{
+	size_t len;
+
+	command += strspn(command, " \t\n");
+	len = strcspn(command, " \t\n;&|<>()$`\"'\\*?{}");
+	return command[0] == '/' ? arena_strndup(a, command, len) : "";
+}
+
+static void
+look_hooks(struct outlook *o, const char *key, const struct str_list *list)
+{
+	struct arena *a = &o->f.arena;
+
+	for (size_t i = 0; i < list->count; i++) {
+		const char *program = program_of(list->item[i], a);
+
+		if (program[0] != '\0' && access(program, X_OK) != 0)
+			forecast_add(&o->f, CONCERN_HOOK, KEY_NONE,
+			    arena_printf(a,
+				"%s: %s does not exist or is not "
+				"executable",
+				key, program),
+			    "");
+	}
+}
+
+static void
+look_all_hooks(struct outlook *o)
+{
+	const struct config *c = o->board.config->config;
+	const struct {
+		const char *key;
+		const struct str_list *list;
+	} hooks[] = {
+		{ "OnFailureDetectionProcesses",
+		    &c->on_failure_detection_processes },
+		{ "PreFailoverProcesses", &c->pre_failover_processes },
+		{ "PostMasterFailoverProcesses",
+		    &c->post_primary_failover_processes },
+		{ "PostFailoverProcesses", &c->post_failover_processes },
+		{ "PostUnsuccessfulFailoverProcesses",
+		    &c->post_unsuccessful_failover_processes },
+	};
+
+	for (size_t i = 0; i < MEM_COUNT(hooks); i++)
+		look_hooks(o, hooks[i].key, hooks[i].list);
+}
+
+/* ---- routing ---- */
+
+static void
+look_stores(struct outlook *o)
+{
+	const struct kv_shared *s = board_get(o->ctx, BOARD_KV, "kv");
+
+	for (unsigned i = 0; s != NULL && i < KV_STORES; i++)
+		if (s->store[i].used && s->store[i].error[0] != '\0')
+			forecast_add(&o->f, CONCERN_KV_STORE, KEY_NONE,
+			    arena_printf(&o->f.arena, "%s: %s", kv_name(i),
+				s->store[i].error),
+			    "");
+	shared_unref(s);
+}
+
+static void
+look_proxies(struct outlook *o, const char *alias)
+{
+	const struct str_list *all =
+	    &o->board.config->config->proxysql_admin_addresses;
+
+	for (size_t i = 0; i < all->count; i++) {
+		const char *problem =
+		    proxysql_problem(o->ctx, all->item[i], alias, &o->f.arena);
+
+		if (problem != NULL && problem[0] != '\0')
+			forecast_add(&o->f, CONCERN_PROXYSQL, KEY_NONE,
+			    arena_printf(&o->f.arena,
+				"ProxySQL %s is out of date: %s", all->item[i],
+				problem),
+			    "");
+	}
+}
+
+/* ---- one cluster ---- */
+
+/* The verdict is the same on followers, because the leader would act. */
+static bool
+has_leader(struct ctx *ctx)
+{
+	const struct raft_shared *r = raft_shared_ref(ctx);
+	bool leads = r != NULL && r->healthy;
+
+	shared_unref(r);
+	return leads;
+}
+
+static bool
+judge(void *arg, enum analysis_code code, struct judgement *j)
+{
+	struct outlook *o = arg;
+	bool open;
+
+	if (o->failure.an == NULL) {
+		*j = (struct judgement){ .first = GATE_CONFIRMED };
+		j->gate[GATE_CONFIRMED] = (struct gate_state){ .counts = true,
+			.why = "the cluster has not been analyzed yet" };
+		return false;
+	}
+	open = failure_judge(&o->failure, o->ctx, code, false, j);
+	return open || (has_leader(o->ctx) && judgement_open(j, GATE_NODE));
+}
+
+void
+outlook_open(
+    struct outlook *o, struct ctx *ctx, const struct cluster_snap *snap)
+{
+	const struct member *head = cluster_primary(snap->members, snap->n);
+	struct key key[1] = { head != NULL ? head->in->key
+					   : snap->members[0].in->key };
+	const struct config *config;
+	const struct member **member;
+	const char *alias;
+	size_t members = 0;
+	struct world *w = &o->board.world;
+
+	o->ctx = ctx;
+	world_board_open(&o->board, ctx, key, 1);
+	failure_open(&o->failure, ctx, key[0]);
+	o->failure.verdict.confirmed = true;
+	config = o->board.config->config;
+	alias = failure_alias(o->board.control->control, snap);
+	forecast_init(&o->f);
+	member = arena_alloc(&o->f.arena, (w->n + 1) * sizeof *member);
+	for (size_t i = 0; i < w->n; i++)
+		if (strcmp(w->at[i]->in->cluster_name, snap->name) == 0)
+			member[members++] = w->at[i];
+	look_all_hooks(o);
+	look_stores(o);
+	look_proxies(o, alias);
+	forecast_make(&o->f,
+	    &(struct forecast_case){ .w = w,
+		.member = member,
+		.members = members,
+		.primary = head != NULL ? world_find(w, key[0]) : NULL,
+		.cluster = snap->name,
+		.alias = alias,
+		.account = arena_printf(
+		    &o->f.arena, "'%s'@'%%'", config->mysql_topology_user),
+		.noticed = NOTICED,
+		.patience =
+		    DUR_US(NOTICED.us + HANGS.us +
+			   DUR_S(config->reasonable_instance_check_seconds).us),
+		.judge = judge,
+		.judge_arg = o });
+}
+
+void
+outlook_close(struct outlook *o)
+{
+	forecast_fini(&o->f);
+	failure_close(&o->failure);
+	world_board_close(&o->board);
+}

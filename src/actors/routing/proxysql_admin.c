@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Queries of ProxySQL's admin interface; see proxysql_admin.h. */
+#include "config.h"
+
+#include "actors/routing/proxysql_admin.h"
+
+#include <stdlib.h>
+
+#define STATEMENT_LIMIT DUR_S(2)
+
+enum { SERVER_COLUMNS = 11, FIRST_SETTING = 5 };
+
+void
+admin_close(struct admin *a)
+{
+	connect_drop(a->connection);
+	a->connection = NULL;
+}
+
+void
+admin_begin(struct admin *a, const struct config *c, const char *address)
+{
+	struct connect_outcome outcome;
+	struct key key;
+
+	arena_reset(&a->arena);
+	err_clear(&a->err);
+	if (a->connection != NULL ||
+	    key_parse(&key, address, PROXYSQL_ADMIN_PORT, &a->arena, &a->err) !=
+		ERR_NONE)
+		return;
+	a->connection = connect_server(
+	    &(struct connect_options){ .host = key.host,
+		.port = key.port,
+		.user = c->proxysql_admin_user,
+		.password = c->proxysql_admin_password,
+		.connect_limit = DUR_S(1),
+		.limit = STATEMENT_LIMIT,
+		.tls = c->proxysql_admin_use_tls ? TLS_ALWAYS : TLS_NEVER,
+		.verify = !c->proxysql_admin_ssl_skip_verify,
+		.ca_file = c->proxysql_admin_ssl_ca_file,
+		.cert_file = "",
+		.key_file = "",
+		.keys = "ProxySQLAdmin" },
+	    0, 0, &outcome);
+	if (a->connection == NULL)
+		err_set(&a->err, outcome.code, "%s", outcome.text);
+}
+
+static struct text_table
+query(struct admin *a, const char *sql, size_t columns)
+{
+	struct text_table t = { 0 };
+
+	if (a->err.code != ERR_NONE)
+		return t;
+	if (blocking_query(a->connection, sql, STATEMENT_LIMIT, &t, &a->arena,
+		&a->err) == ERR_IO)
+		admin_close(a);
+	if (a->err.code == ERR_NONE && t.columns != columns) {
+		err_set(&a->err, ERR_MALFORMED,
+		    "expected %zu columns and received %zu. Check that this is "
+		    "the admin port of ProxySQL",
+		    columns, t.columns);
+		t.rows = 0;
+	}
+	return t;
+}
+
+void
+admin_run(struct admin *a, const char *sql)
+{
+	query(a, sql, 0);
+}
+
+static uint32_t
+number(const char *text)
+{
+	return (uint32_t)strtoul(text, NULL, 10);
+}
+
+struct proxy_rows
+admin_servers(struct admin *a, const char *table)
+{
+	struct text_table t = query(a,
+	    arena_printf(&a->arena,
+		"SELECT hostgroup_id, hostname, port, status, "
+		"comment, " PROXY_SETTINGS " FROM %s",
+		table),
+	    SERVER_COLUMNS);
+	struct proxy_rows rows = {
+		arena_alloc(&a->arena, (t.rows + 1) * sizeof *rows.at), t.rows
+	};
+
+	for (size_t i = 0; i < t.rows; i++) {
+		const char **c = t.cell + i * t.columns;
+		const char **s = c + FIRST_SETTING;
+
+		rows.at[i] = (struct proxy_row){ .hostgroup = number(c[0]),
+			.key = { c[1], number(c[2]) },
+			.status = proxy_status_parse(c[3]),
+			.comment = c[4],
+			.settings =
+			    arena_printf(&a->arena, "%u, %u, %u, %u, %u, %u",
+				number(s[0]), number(s[1]), number(s[2]),
+				number(s[3]), number(s[4]), number(s[5])) };
+	}
+	return rows;
+}
+
+struct text_table
+admin_monitored_hostgroups(struct admin *a)
+{
+	return query(a,
+	    "SELECT writer_hostgroup, reader_hostgroup "
+	    "FROM mysql_replication_hostgroups",
+	    2);
+}
+
+uint64_t
+admin_connections_used(struct admin *a, uint32_t hostgroup)
+{
+	struct text_table t = query(a,
+	    arena_printf(&a->arena,
+		"SELECT SUM(ConnUsed) FROM stats_mysql_connection_pool "
+		"WHERE hostgroup = %u",
+		hostgroup),
+	    1);
+
+	return t.rows > 0 ? number(t.cell[0]) : 0;
+}

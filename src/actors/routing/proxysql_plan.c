@@ -1,0 +1,272 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Statements for ProxySQL's admin interface; see proxysql_plan.h. */
+#include "config.h"
+
+#include "actors/routing/proxysql_plan.h"
+
+#include <ctype.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#define MARKER_WORD "orchestrator:"
+#define MARKER_FORMAT MARKER_WORD "%010" PRIu64 ":%010" PRIu64
+
+enum {
+	DIGITS = 10,
+	MARKER_LEN = sizeof MARKER_WORD - 1 + DIGITS + 1 + DIGITS,
+};
+
+struct planner {
+	const struct proxy_routing *routing;
+	struct proxy_rows configured, runtime;
+	struct arena *arena;
+	const char *marker, *guard;
+	struct proxy_plan plan;
+};
+
+const char *
+proxy_status_name(enum proxy_status status)
+{
+	static const char *const names[] = { "ONLINE", "OFFLINE_SOFT",
+		"OFFLINE_HARD", "unchanged" };
+
+	return names[status];
+}
+
+enum proxy_status
+proxy_status_parse(const char *name)
+{
+	if (strcasecmp(name, "OFFLINE_SOFT") == 0)
+		return PROXY_SOFT;
+	return strcasecmp(name, "OFFLINE_HARD") == 0 ? PROXY_HARD
+						     : PROXY_ONLINE;
+}
+
+/* NULL: the comment does not end with a marker. */
+static const char *
+marker_of(const struct proxy_row *row)
+{
+	size_t len = strlen(row->comment);
+	const char *marker;
+
+	if (len < MARKER_LEN)
+		return NULL;
+	marker = row->comment + len - MARKER_LEN;
+	return strncmp(marker, MARKER_WORD, strlen(MARKER_WORD)) == 0 ? marker
+								      : NULL;
+}
+
+static const struct proxy_row *
+find_row(struct proxy_rows rows, const struct proxy_row *like)
+{
+	for (size_t i = 0; i < rows.n; i++)
+		if (rows.at[i].hostgroup == like->hostgroup &&
+		    key_eq(rows.at[i].key, like->key))
+			return &rows.at[i];
+	return NULL;
+}
+
+static bool
+is_in_cluster(const struct planner *p, const struct proxy_row *row)
+{
+	return row->hostgroup == p->routing->writer_hostgroup ||
+	       row->hostgroup == p->routing->reader_hostgroup;
+}
+
+/* ProxySQL rewrites white space even inside quotes, so unusual text is hex. */
+static const char *
+literal(const char *text, struct arena *a)
+{
+	struct buf hex = { 0 };
+	const char *result;
+	bool plain = true;
+
+	for (const unsigned char *c = (const void *)text; *c != '\0'; c++) {
+		plain &= *c < 0x80 && (isalnum(*c) || strchr("._-:", *c));
+		buf_printf(&hex, "%02x", *c);
+	}
+	result = plain ? arena_printf(a, "'%s'", text)
+		       : arena_printf(a, "CAST(X'%s' AS TEXT)", buf_text(&hex));
+	buf_fini(&hex);
+	return result;
+}
+
+static const char *
+where_row(const struct planner *p, const struct proxy_row *row)
+{
+	return arena_printf(p->arena,
+	    "hostgroup_id = %u AND hostname = %s AND port = %u AND %s",
+	    row->hostgroup, literal(row->key.host, p->arena), row->key.port,
+	    p->guard);
+}
+
+static void
+add_statement(struct planner *p, const char *sql)
+{
+	p->plan.statement[p->plan.statements++] = sql;
+}
+
+static void
+insert_row(struct planner *p, const struct proxy_row *wanted)
+{
+	const struct proxy_row *model = NULL;
+
+	for (size_t i = 0; i < p->configured.n; i++) {
+		const struct proxy_row *row = &p->configured.at[i];
+
+		if (is_in_cluster(p, row) &&
+		    (model == NULL || (model->hostgroup != wanted->hostgroup &&
+					  row->hostgroup == wanted->hostgroup)))
+			model = row;
+	}
+	add_statement(
+	    p, arena_printf(p->arena,
+		   "INSERT INTO mysql_servers (hostgroup_id, hostname, port, "
+		   "comment%s) SELECT %u, %s, %u, '%s'%s%s WHERE %s",
+		   model != NULL ? ", " PROXY_SETTINGS : "", wanted->hostgroup,
+		   literal(wanted->key.host, p->arena), wanted->key.port,
+		   p->marker, model != NULL ? ", " : "",
+		   model != NULL ? model->settings : "", p->guard));
+}
+
+static void
+update_row(
+    struct planner *p, const struct proxy_row *row, enum proxy_status status)
+{
+	const char *marker = marker_of(row);
+	const char *kept = row->comment[0] == '\0' ? "" : "comment || ' ' || ";
+
+	if (row->status == status && marker != NULL &&
+	    strcmp(marker, p->marker) == 0)
+		return;
+	if (marker != NULL)
+		kept = arena_printf(p->arena,
+		    "substr(comment, 1, length(comment) - %d) || ", MARKER_LEN);
+	add_statement(p,
+	    arena_printf(p->arena,
+		"UPDATE mysql_servers SET status = '%s', comment = %s'%s' "
+		"WHERE %s",
+		proxy_status_name(status), kept, p->marker, where_row(p, row)));
+}
+
+static const char *
+describe(
+    const struct planner *p, const struct proxy_row *row, const char *state)
+{
+	char name[KEY_TEXT_MAX];
+
+	return arena_printf(p->arena, "%s is %s in hostgroup %u",
+	    key_text(row->key, name), state, row->hostgroup);
+}
+
+static void
+compare_runtime(
+    struct planner *p, const struct proxy_row *row, enum proxy_status wanted)
+{
+	const struct proxy_row *live = find_row(p->runtime, row);
+	enum proxy_status status = live != NULL ? live->status : PROXY_HARD;
+
+	/* A server that is not to be used needs no row. */
+	if (status == wanted || (live == NULL && wanted != PROXY_ONLINE) ||
+	    p->plan.difference[0] != '\0')
+		return;
+	p->plan.difference = arena_printf(p->arena, "%s, and should be %s",
+	    describe(
+		p, row, live != NULL ? proxy_status_name(status) : "missing"),
+	    proxy_status_name(wanted));
+}
+
+static void
+plan_member(struct planner *p, const struct proxy_row *wanted)
+{
+	const struct proxy_row *row = find_row(p->configured, wanted);
+
+	if (wanted->status == PROXY_KEEP)
+		return;
+	compare_runtime(p, wanted, wanted->status);
+	if (row != NULL)
+		update_row(p, row, wanted->status);
+	else if (wanted->status == PROXY_ONLINE)
+		insert_row(p, wanted);
+}
+
+static void
+plan_stranger(struct planner *p, const struct proxy_row *row)
+{
+	if (marker_of(row) != NULL) {
+		compare_runtime(p, row, PROXY_HARD);
+		add_statement(p,
+		    arena_printf(p->arena, "DELETE FROM mysql_servers WHERE %s",
+			where_row(p, row)));
+	} else if (row->hostgroup == p->routing->writer_hostgroup &&
+		   row->status == PROXY_ONLINE)
+		p->plan.obstacle = arena_printf(p->arena,
+		    "%s, but is not a member of the cluster and can receive "
+		    "writes. Remove the row, or use the host name that "
+		    "orchestrator shows",
+		    describe(p, row, "ONLINE"));
+}
+
+static const struct proxy_row *
+find_later_epoch(const struct planner *p)
+{
+	for (size_t i = 0; i < p->configured.n; i++) {
+		const struct proxy_row *row = &p->configured.at[i];
+		const char *marker = marker_of(row);
+
+		if (is_in_cluster(p, row) && marker != NULL &&
+		    strncmp(marker, p->marker, MARKER_LEN - DIGITS) == 0 &&
+		    strcmp(marker, p->marker) > 0)
+			return row;
+	}
+	return NULL;
+}
+
+static const char *
+epoch_guard(const struct planner *p)
+{
+	return arena_printf(p->arena,
+	    "NOT EXISTS (SELECT 1 FROM mysql_servers WHERE hostgroup_id IN "
+	    "(%u, %u) AND substr(comment, -%d, %d) = '%.*s' AND "
+	    "substr(comment, -%d) > '%s')",
+	    p->routing->writer_hostgroup, p->routing->reader_hostgroup,
+	    MARKER_LEN, MARKER_LEN - DIGITS, MARKER_LEN - DIGITS, p->marker,
+	    MARKER_LEN, p->marker);
+}
+
+struct proxy_plan
+proxy_plan(const struct proxy_routing *routing, struct proxy_rows configured,
+    struct proxy_rows runtime, struct arena *a)
+{
+	struct planner p = { routing, configured, runtime, a,
+		.plan = { .difference = "", .obstacle = "" } };
+	const struct proxy_row *later;
+
+	p.marker =
+	    arena_printf(a, MARKER_FORMAT, routing->cluster, routing->epoch);
+	p.guard = epoch_guard(&p);
+	later = find_later_epoch(&p);
+	if (later != NULL) {
+		p.plan.obstacle = arena_printf(a,
+		    "%s. If the state of orchestrator was reset, clear the "
+		    "comments in that hostgroup",
+		    describe(&p, later, "marked with a later epoch"));
+		return p.plan;
+	}
+	p.plan.statement = arena_alloc(
+	    a, (routing->wanted.n + configured.n + 1) * sizeof(const char *));
+	/* Whichever statements are loaded, there is at most one writer. */
+	for (size_t i = 0; i < routing->wanted.n; i++)
+		if (routing->wanted.at[i].status != PROXY_ONLINE)
+			plan_member(&p, &routing->wanted.at[i]);
+	for (size_t i = 0; i < configured.n; i++)
+		if (is_in_cluster(&p, &configured.at[i]) &&
+		    find_row(routing->wanted, &configured.at[i]) == NULL)
+			plan_stranger(&p, &configured.at[i]);
+	for (size_t i = 0; i < routing->wanted.n; i++)
+		if (routing->wanted.at[i].status == PROXY_ONLINE)
+			plan_member(&p, &routing->wanted.at[i]);
+	return p.plan;
+}

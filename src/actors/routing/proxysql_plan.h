@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The statements that make the two hostgroups of a cluster in ProxySQL match
+ * its routing. Pure.
+ *
+ * orchestrator owns the rows of cluster members, and rows whose comment ends
+ * with its marker. The marker holds the cluster id and the epoch. Every
+ * statement has no effect once a row has a later epoch, so a former leader
+ * cannot restore a stale primary.
+ */
+#ifndef ORC_ACTORS_ROUTING_PROXYSQL_PLAN_H
+#define ORC_ACTORS_ROUTING_PROXYSQL_PLAN_H
+
+#include "base/arena.h"
+#include "base/buf.h"
+#include "topology/key.h"
+
+enum proxy_status { PROXY_ONLINE, PROXY_SOFT, PROXY_HARD, PROXY_KEEP };
+
+/* A row of mysql_servers or runtime_mysql_servers. */
+struct proxy_row {
+	uint32_t hostgroup;
+	struct key key;
+	enum proxy_status status;
+	const char *comment;
+	const char *settings; /* the values of PROXY_SETTINGS, as SQL */
+};
+
+/* A new row inherits these from an existing row of its hostgroup. */
+#define PROXY_SETTINGS                                                         \
+	"weight, compression, max_connections, max_replication_lag, use_ssl, " \
+	"max_latency_ms"
+
+struct proxy_rows {
+	struct proxy_row *at;
+	size_t n;
+};
+
+struct proxy_routing {
+	uint64_t cluster, epoch;
+	uint32_t writer_hostgroup, reader_hostgroup;
+	struct proxy_rows wanted; /* each member in both hostgroups */
+};
+
+struct proxy_plan {
+	const char **statement;
+	size_t statements;
+	const char *difference; /* the first one at runtime; "": none */
+	const char *obstacle;	/* needs an operator; "": none */
+};
+
+const char *proxy_status_name(enum proxy_status status);
+/* SHUNNED is ProxySQL's own temporary state of an ONLINE server. */
+enum proxy_status proxy_status_parse(const char *name);
+
+struct proxy_plan proxy_plan(const struct proxy_routing *routing,
+    struct proxy_rows configured, struct proxy_rows runtime, struct arena *a);
+
+#endif

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The text of /metrics. The metrics actor owns the state. */
+#ifndef ORC_ACTORS_TELEMETRY_EXPORTER_H
+#define ORC_ACTORS_TELEMETRY_EXPORTER_H
+
+#include "actors/app.h"
+#include "base/prometheus.h"
+#include "control/recovery_kind.h"
+
+struct readiness;
+
+struct exporter {
+	struct histogram probes, store_writes;
+	uint64_t probe_failures, store_failures;
+	uint64_t recoveries_started[RECOVERY_KINDS];
+	struct histogram recoveries[RECOVERY_KINDS][2]; /* succeeded, failed */
+	struct readiness *readiness; /* hash table by cluster name */
+};
+
+void exporter_write(struct exporter *e, struct ctx *ctx, struct buf *out);
+
+/* ---- exporter_clusters.c ---- */
+
+void
+exporter_write_clusters(struct exporter *e, struct ctx *ctx, struct prom *p);
+
+/* ---- readiness.c ---- */
+
+/*
+ * A failover verdict plans a whole failover, which takes too long for all
+ * clusters of a large fleet in one scrape. A scrape evaluates some, and
+ * schedules the rest with metrics_tick for the next scrape.
+ */
+struct readiness_verdict {
+	bool fails_over;
+	unsigned durability_warnings;
+};
+
+struct cluster_snap;
+
+/* NULL: the cluster has not been evaluated recently. */
+const struct readiness_verdict *readiness_get(
+    struct exporter *e, struct ctx *ctx, const struct cluster_snap *snap);
+void readiness_begin_scrape(struct exporter *e, struct ctx *ctx);
+void readiness_continue(struct exporter *e, struct ctx *ctx);
+void readiness_free(struct exporter *e);
+
+#endif

@@ -1,0 +1,225 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The metrics of clusters and servers; see exporter.h. */
+#include "config.h"
+
+#include <string.h>
+
+#include "actors/failure.h"
+#include "actors/telemetry/exporter.h"
+#include "analysis/note.h"
+#include "base/mem.h"
+
+/* One replication tree. A cluster has several while it has a former primary. */
+struct tree {
+	const struct cluster_snap *snap;
+	const struct control_cluster_record *record; /* or NULL */
+	const char *alias;
+	bool stands_for_cluster; /* it has the primary, or there is no record */
+};
+
+struct fleet {
+	const struct control *control;
+	struct tree *tree;
+	size_t n, capacity;
+};
+
+static void
+add_tree(void *arg, const char *name, void *shared)
+{
+	const struct cluster_snap *snap = shared;
+	struct fleet *f = arg;
+	struct tree *t;
+
+	(void)name;
+	if (snap->n == 0)
+		return;
+	if (f->n == f->capacity) {
+		f->capacity = 2 * f->capacity + 64;
+		f->tree = mem_resize(f->tree, f->capacity, sizeof *f->tree);
+	}
+	t = &f->tree[f->n++];
+	t->snap = shared_ref(snap);
+	t->record = record_of(f->control, snap->members[0].in->key);
+	t->alias = failure_alias(f->control, snap);
+	t->stands_for_cluster = t->record == NULL;
+	for (size_t i = 0; !t->stands_for_cluster && i < snap->n; i++)
+		t->stands_for_cluster =
+		    key_eq(snap->members[i].in->key, t->record->primary);
+}
+
+static void
+label_cluster(struct prom *p, const struct tree *t)
+{
+	if (t->record != NULL)
+		prom_label_number(p, "cluster_id", t->record->id);
+	else
+		prom_label(p, "cluster_id", t->snap->name);
+	prom_label(p, "alias", t->alias);
+}
+
+static void
+label_server(struct prom *p, const struct tree *t, size_t i)
+{
+	char name[KEY_TEXT_MAX];
+
+	label_cluster(p, t);
+	prom_label(p, "server", key_text(t->snap->members[i].in->key, name));
+}
+
+static void
+write_readiness(struct exporter *e, struct ctx *ctx, struct prom *p,
+    const struct fleet *f, bool warnings)
+{
+	for (const struct tree *t = f->tree; t < f->tree + f->n; t++) {
+		const struct readiness_verdict *v =
+		    readiness_get(e, ctx, t->snap);
+
+		if (v == NULL || !t->stands_for_cluster)
+			continue;
+		label_cluster(p, t);
+		prom_value(
+		    p, warnings ? v->durability_warnings : v->fails_over);
+	}
+}
+
+static uint64_t
+epoch_of(const struct control_cluster_record *r)
+{
+	return r->epoch;
+}
+
+static uint64_t
+is_in_conflict(const struct control_cluster_record *r)
+{
+	return r->conflict || r->writers[0] != '\0';
+}
+
+static void
+write_records(struct prom *p, const struct fleet *f,
+    uint64_t (*value)(const struct control_cluster_record *r))
+{
+	for (const struct tree *t = f->tree; t < f->tree + f->n; t++) {
+		if (t->record == NULL || !t->stands_for_cluster)
+			continue;
+		label_cluster(p, t);
+		prom_value(p, value(t->record));
+	}
+}
+
+static void
+write_former_primaries(struct prom *p, const struct fleet *f)
+{
+	prom_gauge(p, "former_primary_unfenced",
+	    "1 for each former primary that is writable or unreachable.");
+	for (const struct tree *t = f->tree; t < f->tree + f->n; t++)
+		for (size_t i = 0; i < t->snap->n; i++) {
+			const struct member *m = &t->snap->members[i];
+			bool reachable = note_is_valid(&m->health);
+
+			if ((reachable && m->in->read_only) ||
+			    !record_has_role(
+				f->control, m->in->key, ROLE_FORMER_PRIMARY))
+				continue;
+			label_server(p, t, i);
+			prom_label(
+			    p, "state", reachable ? "writable" : "unreachable");
+			prom_value(p, 1);
+		}
+}
+
+static void
+write_analyses(struct prom *p, const struct fleet *f)
+{
+	prom_gauge(
+	    p, "analysis", "1 for each server that has a failure analysis.");
+	for (const struct tree *t = f->tree; t < f->tree + f->n; t++) {
+		const struct analyses *all = &t->snap->analysis->all;
+
+		for (size_t i = 0; i < all->n; i++) {
+			if (all->at[i].code == ANALYSIS_NO_PROBLEM)
+				continue;
+			label_server(p, t, i);
+			prom_label(p, "code", analysis_name(all->at[i].code));
+			prom_value(p, 1);
+		}
+	}
+}
+
+/* A server's value, or a negative number if it has none. */
+static int64_t
+server_up(const struct member *m)
+{
+	return note_is_valid(&m->health);
+}
+
+static int64_t
+server_read_only(const struct member *m)
+{
+	return server_up(m) ? m->in->read_only : -1;
+}
+
+static int64_t
+server_lag(const struct member *m)
+{
+	return server_up(m) && m->in->lag_seconds.valid ? m->in->lag_seconds.v
+							: -1;
+}
+
+static void
+write_server_values(struct prom *p, const struct fleet *f,
+    int64_t (*value)(const struct member *m))
+{
+	for (const struct tree *t = f->tree; t < f->tree + f->n; t++)
+		for (size_t i = 0; i < t->snap->n; i++) {
+			int64_t v = value(&t->snap->members[i]);
+
+			if (v < 0)
+				continue;
+			label_server(p, t, i);
+			prom_value(p, (uint64_t)v);
+		}
+}
+
+static void
+write_servers(struct prom *p, const struct fleet *f)
+{
+	prom_gauge(p, "server_up", "1 if the last probe succeeded.");
+	write_server_values(p, f, server_up);
+	prom_gauge(p, "server_read_only", "The value of read_only.");
+	write_server_values(p, f, server_read_only);
+	prom_gauge(p, "server_replication_lag_seconds", "Replication lag.");
+	write_server_values(p, f, server_lag);
+}
+
+void
+exporter_write_clusters(struct exporter *e, struct ctx *ctx, struct prom *p)
+{
+	const struct control_shared *control = control_shared_ref(ctx);
+	const struct config_shared *config = config_ref(ctx);
+	struct fleet f = { .control = control->control };
+
+	readiness_begin_scrape(e, ctx);
+	f.capacity = 1;
+	f.tree = mem_alloc(sizeof *f.tree);
+	board_each(ctx, BOARD_CLUSTER, add_tree, &f);
+	prom_gauge(p, "cluster_failover_ready",
+	    "1 if the cluster would fail over automatically.");
+	write_readiness(e, ctx, p, &f, false);
+	prom_gauge(p, "cluster_durability_warnings",
+	    "Conditions under which a failover can lose acknowledged writes.");
+	write_readiness(e, ctx, p, &f, true);
+	prom_gauge(p, "cluster_epoch", "Increases with every promotion.");
+	write_records(p, &f, epoch_of);
+	prom_gauge(p, "cluster_conflict",
+	    "1 if the cluster has more than one writable primary.");
+	write_records(p, &f, is_in_conflict);
+	write_former_primaries(p, &f);
+	write_analyses(p, &f);
+	if (config->config->prometheus_per_server_metrics)
+		write_servers(p, &f);
+	for (size_t i = 0; i < f.n; i++)
+		shared_unref(f.tree[i].snap);
+	mem_free(f.tree);
+	shared_unref(config);
+	shared_unref(control);
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Which servers of a cluster may receive client connections. Pure.
+ *
+ * The writer follows from the cluster record alone, so that neither a failed
+ * probe nor a restart of the daemon takes it out of service.
+ */
+#ifndef ORC_ANALYSIS_ROUTING_H
+#define ORC_ANALYSIS_ROUTING_H
+
+#include "control/record.h"
+
+enum route_answer { ROUTE_YES, ROUTE_NO, ROUTE_UNKNOWN };
+
+struct route_verdict {
+	enum route_answer answer;
+	const char *reason; /* static; completes a sentence about the server */
+};
+
+struct reader_case {
+	const struct control *control;
+	const struct control_cluster_record *record;
+	struct key key;
+	const struct member *server, *primary; /* NULL: not in the inventory */
+	wall_t now;
+	wall_t started; /* of the daemon; older probes do not count */
+	dur_t max_lag;
+};
+
+/* KEY_NONE from the start of an epoch until its primary is promoted. */
+struct key
+routing_writer(const struct control *c, const struct control_cluster_record *r);
+struct route_verdict routing_check_writer(const struct control *c,
+    const struct control_cluster_record *r, struct key key);
+struct route_verdict routing_check_reader(const struct reader_case *c);
+
+#endif

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the routing operations share. */
+#ifndef ORC_OPS_ROUTING_H
+#define ORC_OPS_ROUTING_H
+
+#include "ops/call.h"
+
+/*
+ * ?lag=SECONDS, or ReasonableReplicationLagSeconds. false: the error was
+ * answered.
+ */
+bool routing_lag_arg(struct op_call *c, dur_t *lag);
+
+#endif

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Translates the type notation of schemas.def into OpenAPI 3.0 schemas. */
+#ifndef ORC_OPS_SCHEMA_H
+#define ORC_OPS_SCHEMA_H
+
+#include "base/arena.h"
+#include "base/json.h"
+
+void schema_json(struct json *w, const char *type, struct arena *a);
+/* The members of components.schemas. */
+void schema_components_json(struct json *w, struct arena *a);
+
+#endif

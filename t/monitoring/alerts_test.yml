@@ -1,0 +1,138 @@
+# SPDX-License-Identifier: Apache-2.0
+# For each alert: a time at which it is silent, and one at which it fires.
+rule_files: [../../contrib/monitoring/alerts.yml]
+evaluation_interval: 15s
+tests:
+  - interval: 15s
+    input_series:
+      - series: 'orchestrator_cluster_failover_ready{instance="1",cluster_id="1",alias="shop"}'
+        values: 0x40
+      - series: 'orchestrator_cluster_failover_ready{instance="2",cluster_id="1",alias="shop"}'
+        values: 0x40
+      - series: 'orchestrator_cluster_failover_ready{instance="1",cluster_id="2",alias="mail"}'
+        values: 0x40
+      - series: 'orchestrator_cluster_failover_ready{instance="2",cluster_id="2",alias="mail"}'
+        values: 1x40
+    alert_rule_test:
+      - {eval_time: 4m, alertname: MySQLClusterWouldNotFailOver}
+      - eval_time: 6m
+        alertname: MySQLClusterWouldNotFailOver
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_id: "1", alias: shop}
+            exp_annotations:
+              summary: Cluster shop would not fail over
+              description: Run orchestrator-client -c failover-verdict to see the cause.
+  - interval: 15s
+    input_series:
+      - series: 'orchestrator_cluster_conflict{cluster_id="1",alias="shop"}'
+        values: 0x4 1x8
+    alert_rule_test:
+      - {eval_time: 1m, alertname: MySQLSplitBrain}
+      - eval_time: 2m
+        alertname: MySQLSplitBrain
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster_id: "1", alias: shop}
+            exp_annotations:
+              summary: Cluster shop has more than one writable primary
+              description: Make one of them read-only, or run set-cluster-primary.
+  - interval: 15s
+    input_series:
+      - series: 'orchestrator_former_primary_unfenced{server="db1",state="writable"}'
+        values: 1x8
+      - series: 'orchestrator_former_primary_unfenced{server="db2",state="unreachable"}'
+        values: 1x8
+    alert_rule_test:
+      - {eval_time: 15s, alertname: MySQLFormerPrimaryWritable}
+      - eval_time: 1m
+        alertname: MySQLFormerPrimaryWritable
+        exp_alerts:
+          - exp_labels: {severity: critical, server: db1}
+            exp_annotations:
+              summary: The former primary db1 is writable
+              description: Set super_read_only on it, or stop it.
+  - interval: 15s
+    input_series:
+      - series: 'orchestrator_analysis{server="db1",code="DeadMaster"}'
+        values: 1x8
+      - series: 'orchestrator_analysis{server="db2",code="DeadMasterWithoutReplicas"}'
+        values: 1x8
+      - series: 'orchestrator_former_primary_unfenced{server="db2",state="unreachable"}'
+        values: 1x8
+    alert_rule_test:
+      - {eval_time: 30s, alertname: MySQLPrimaryDown}
+      - eval_time: 2m
+        alertname: MySQLPrimaryDown
+        exp_alerts:
+          - exp_labels: {severity: critical, server: db1}
+            exp_annotations:
+              summary: The primary db1 is down and was not replaced
+              description: Run orchestrator-client -c failover-verdict to see the cause.
+  - interval: 15s
+    input_series:
+      - series: 'orchestrator_recovery_duration_seconds_count{result="failure"}'
+        values: 0x8 1x8
+      - series: 'orchestrator_recovery_duration_seconds_count{result="success"}'
+        values: 0+1x16
+    alert_rule_test:
+      - {eval_time: 1m, alertname: MySQLRecoveryFailed}
+      - eval_time: 3m
+        alertname: MySQLRecoveryFailed
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: A recovery or switchover failed
+              description: Run orchestrator-client -c recoveries.
+  - interval: 15s
+    input_series:
+      - series: 'orchestrator_routing_in_sync{target="consul"}'
+        values: 0x8
+    alert_rule_test:
+      - {eval_time: 30s, alertname: MySQLRoutingOutOfDate}
+      - eval_time: 2m
+        alertname: MySQLRoutingOutOfDate
+        exp_alerts:
+          - exp_labels: {severity: critical, target: consul}
+            exp_annotations:
+              summary: Routing in consul is out of date
+              description: Clients may use the wrong server. See /api/routing/CLUSTER.
+  - interval: 15s
+    input_series:
+      - series: 'orchestrator_leader{instance="1"}'
+        values: 1x8 0x12
+      - series: 'orchestrator_leader{instance="2"}'
+        values: 0x20
+    alert_rule_test:
+      - {eval_time: 2m, alertname: OrchestratorHasNoLeader}
+      - eval_time: 4m
+        alertname: OrchestratorHasNoLeader
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: No orchestrator node can perform a failover
+              description: Start the missing nodes, or restore their network.
+  - interval: 15s
+    input_series:
+      - series: 'orchestrator_raft_member_up{member="orc3"}'
+        values: 0x40
+    alert_rule_test:
+      - {eval_time: 4m, alertname: OrchestratorMemberDown}
+      - eval_time: 6m
+        alertname: OrchestratorMemberDown
+        exp_alerts:
+          - exp_labels: {severity: warning, member: orc3}
+            exp_annotations:
+              summary: The raft member orc3 is not connected
+              description: Start it, or remove it with raft-remove-peer.
+  - interval: 15s
+    input_series:
+      - series: 'orchestrator_store_writable{instance="orc1"}'
+        values: 0x8
+    alert_rule_test:
+      - {eval_time: 30s, alertname: OrchestratorStoreNotWritable}
+      - eval_time: 2m
+        alertname: OrchestratorStoreNotWritable
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: orc1}
+            exp_annotations:
+              summary: orc1 cannot write to its backend database
+              description: See /api/health for the error.
