@@ -21,6 +21,7 @@ nobase_dist_doc_DATA = \
 	%D%/install.md \
 	%D%/kv.md \
 	%D%/migration.md \
+	%D%/monitoring.md \
 	%D%/operations.md \
 	%D%/probing.md \
 	%D%/pseudo-gtid.md \
@@ -31,6 +32,7 @@ nobase_dist_doc_DATA = \
 	%D%/reference/api.md \
 	%D%/reference/configuration.md \
 	%D%/reference/hooks.md \
+	%D%/routing.md \
 	%D%/runtime.md \
 	%D%/security.md \
 	%D%/shared.md \
