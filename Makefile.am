@@ -20,7 +20,7 @@ CLEANFILES =
 BUILT_SOURCES =
 TESTS =
 dist_man_MANS =
-dist_doc_DATA = README.md COPYING
+dist_doc_DATA = README.md COPYING NEWS
 
 # All tests speak TAP and end in .t: programs, shell and Perl alike.
 TEST_EXTENSIONS = .t

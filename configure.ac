@@ -30,7 +30,6 @@ dnl Libraries: every message names Debian's package.
 ORC_PKG([CK], [ck >= 0.7.0], [libck-dev])
 ORC_PKG([SQLITE], [sqlite3 >= 3.37], [libsqlite3-dev])
 ORC_PKG([MARIADB], [libmariadb >= 3.3], [libmariadb-dev])
-ORC_PKG([H2O], [libh2o-evloop], [libh2o-evloop-dev])
 ORC_PKG([OPENSSL], [openssl >= 1.1.1], [libssl-dev])
 ORC_PKG([PCRE2], [libpcre2-8], [libpcre2-dev])
 ORC_PKG([JANSSON], [jansson >= 2.10], [libjansson-dev])
@@ -39,7 +38,12 @@ dnl msgpack-c was renamed with version 6: the new name first.
 PKG_CHECK_MODULES([MSGPACK], [msgpack-c >= 4], [],
   [ORC_PKG([MSGPACK], [msgpack >= 3], [libmsgpack-dev])])
 AC_CHECK_HEADER([uthash.h], [],
-  [AC_MSG_ERROR([uthash.h is missing (Debian: uthash-dev)])])
+  [orc_missing="$orc_missing
+  uthash.h (Debian: uthash-dev)"])
+ORC_PKG([H2O], [libh2o-evloop], [libh2o-evloop-dev; for others see doc/install.md])
+AS_IF([test -n "$orc_missing"],
+  [AC_MSG_ERROR([these libraries are missing or too old:$orc_missing])])
+ORC_H2O
 
 dnl ZooKeeper has no pkg-config file, and most do without it.
 AC_ARG_WITH([zookeeper], [AS_HELP_STRING([--without-zookeeper],
@@ -56,6 +60,9 @@ AC_SUBST([ZOOKEEPER_LIBS])
 
 AC_SEARCH_LIBS([pthread_create], [pthread])
 AC_CHECK_FUNCS([pthread_setname_np accept4 posix_spawn_file_actions_addclosefrom_np])
+
+dnl State stays in /var/lib unless --localstatedir is given.
+AS_IF([test "$localstatedir" = '${prefix}/var'], [localstatedir=/var])
 
 dnl What -version shows; "release" outside a repository.
 ORC_COMMIT=`git -C "$srcdir" rev-parse --verify HEAD 2>/dev/null || echo release`

@@ -9,7 +9,17 @@ EXTRA_DIST += %D%/lint %D%/lint-exempt .clang-tidy .eslintrc.json
 dist_doc_DATA += %D%/orchestrator.conf.json
 
 bashcompdir = $(datadir)/bash-completion/completions
-dist_bashcomp_DATA = %D%/bash-completion/orchestrator-client
+dist_bashcomp_DATA = %D%/bash-completion/orchestrator \
+	%D%/bash-completion/orchestrator-client
+
+dist_pkgdata_DATA = %D%/hardening.conf
+sysusersdir = $(prefix)/lib/sysusers.d
+dist_sysusers_DATA = %D%/sysusers/orchestrator.conf
+
+EXTRA_DIST += %D%/packaging %D%/fetch-debian %D%/debian-packages-packaging
+deb rpm: dist
+	$(srcdir)/contrib/packaging/make-package $@ $(distdir).tar.xz
+.PHONY: deb rpm
 
 # Below the prefix, so that "make distcheck" and DESTDIR find it there.
 unitdir = $(prefix)/lib/systemd/system

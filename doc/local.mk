@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-dist_man_MANS += %D%/orchestrator.1 %D%/orchestrator-client.1
+dist_man_MANS += %D%/orchestrator.1 %D%/orchestrator-client.1 \
+	%D%/orchestrator.conf.5
 nobase_dist_doc_DATA = \
 	%D%/analysis.md \
 	%D%/backup.md \

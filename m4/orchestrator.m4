@@ -1,8 +1,10 @@
 dnl SPDX-License-Identifier: Apache-2.0
-dnl ORC_PKG(NAME, MODULE, DEBIAN-PACKAGE): a required library.
+dnl ORC_PKG(NAME, MODULE, DEBIAN-PACKAGE): a required library. configure.ac
+dnl reports all missing ones together, from $orc_missing.
 AC_DEFUN([ORC_PKG], [
 PKG_CHECK_MODULES([$1], [$2], [],
-  [AC_MSG_ERROR([$2 is missing (Debian: $3)])])])
+  [orc_missing="$orc_missing
+  $2 (Debian: $3)"])])
 
 dnl The warnings the code is kept clean of; --enable-werror for CI.
 AC_DEFUN([ORC_WARNINGS], [

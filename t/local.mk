@@ -22,6 +22,15 @@ check-serverless:
 dist_check_SCRIPTS += %D%/config_used.t %D%/manual.t
 TESTS += %D%/config_used.t %D%/manual.t
 
+# These build packages; "contrib/run-tests --full" runs them.
+EXTRA_DIST += %D%/packaging/roots.t %D%/packaging/rpm.t
+
+UNIT_TESTS = $(filter t/unit/%,$(TESTS))
+.PHONY: check-unit
+check-unit:
+	$(MAKE) $(AM_MAKEFLAGS) check check_PROGRAMS='$(UNIT_TESTS)' \
+	    TESTS='$(UNIT_TESTS)'
+
 # Unit tests and the simulator. Only the programs that they need are built.
 FAST_TESTS = $(filter t/unit/% t/moves/% t/sim/%,$(TESTS))
 .PHONY: check-fast

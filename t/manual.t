@@ -32,7 +32,7 @@ sub is_broken {
 
 is(system('perl', "$top/contrib/make-reference", "$ENV{top_builddir}/orchestrator",
     $fresh), 0, 'the reference is generated');
-for my $name (map { s{^\Q$fresh\E/}{}r } glob "$fresh/*.1 $fresh/reference/*") {
+for my $name (map { s{^\Q$fresh\E/}{}r } glob "$fresh/*.[15] $fresh/reference/*") {
 	is(compare("$fresh/$name", "$top/doc/$name"), 0, "doc/$name is current")
 	    or diag('Run contrib/make-reference');
 }

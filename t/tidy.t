@@ -188,7 +188,7 @@ my @legacy;
 for my $path (grep { m{^src/.*\.(c|h|def)$} } @file) {
 	my @bare = split /\n/, bare(slurp("$src/$path"));
 	# Names of others: a variable of MariaDB, a branch of h2o.
-	s/\b((gtid|mariadb)_slave_pos|H2O_IS_MASTER)\b//g for @bare;
+	s/\b(gtid|mariadb)_slave_pos\b//g for @bare;
 	push @legacy, map { $bare[$_] =~ /(\w*(?:master|slave)\w*)/i
 	    ? sprintf('%s:%d: %s', $path, $_ + 1, $1) : () } 0 .. $#bare;
 }

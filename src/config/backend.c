@@ -8,7 +8,10 @@
 
 #include "config/build.h"
 
-#define SYSTEM_DATA_FILE "/var/lib/orchestrator/orchestrator.db"
+#define DATA_FILE "/lib/orchestrator/orchestrator.db"
+/* Earlier releases ignored --localstatedir. */
+#define SYSTEM_DATA_FILE \
+	(access("/var" DATA_FILE, F_OK) == 0 ? "/var" DATA_FILE : LOCALSTATEDIR DATA_FILE)
 
 /* Root keeps state where packages do, a user in his home. */
 static const char *

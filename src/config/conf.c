@@ -22,6 +22,7 @@ static const struct config_info info[CONFIG_KEYS] = {
 
 static const char *const default_file[] = {
 	"/etc/orchestrator.conf.json",
+	SYSCONFDIR "/orchestrator.conf.json",
 	"conf/orchestrator.conf.json",
 	"orchestrator.conf.json",
 	NULL,
@@ -207,8 +208,8 @@ read_all(struct config *c, const struct config_source *src, struct err *err)
 	if (src->file != NULL)
 		code = config_read(c, src->file, err);
 	else
-		code = read_defaults(c,
-		    src->defaults != NULL ? src->defaults : default_file, err);
+		code = read_defaults(c, src->defaults != NULL ? src->defaults :
+		    default_file + (strcmp(SYSCONFDIR, "/etc") == 0), err);
 	if (code == ERR_NONE && src->extra != NULL)
 		code = config_read(c, src->extra, err);
 	return code;

@@ -22,36 +22,10 @@ http_thread_of(h2o_req_t *req)
 	return H2O_STRUCT_FROM_MEMBER(struct thread, ctx, req->conn->ctx);
 }
 
-#if H2O_IS_MASTER
-/* Both addresses name a TCP connection; those of a unix socket share one. */
-static bool
-conn_is(struct conn *c, h2o_conn_t *conn)
-{
-	struct sockaddr_storage mine, theirs;
-
-	if (c->sock == NULL ||
-	    h2o_socket_getpeername(c->sock, (struct sockaddr *)&mine) == 0 ||
-	    conn->callbacks->get_peername(conn,
-		(struct sockaddr *)&theirs) == 0)
-		return false;
-	return mine.ss_family == AF_UNIX ||
-	    h2o_socket_compare_address((struct sockaddr *)&mine,
-		(struct sockaddr *)&theirs, 1) == 0;
-}
-#endif
-
 struct conn *
 http_conn_of(h2o_req_t *req)
 {
-	struct conn *c = h2oc_conn_data(req->conn);
-
-#if H2O_IS_MASTER
-	for (c = http_thread_of(req)->conns; c != NULL; c = c->next)
-		if (conn_is(c, req->conn))
-			break;
-#endif
-	assert(c != NULL);
-	return c;
+	return H2O_STRUCT_FROM_MEMBER(struct conn, hosts, req->conn->hosts);
 }
 
 void
@@ -121,7 +95,10 @@ conn_new(struct thread *t, h2o_socket_t *sock)
 	t->conn_count++;
 	sock->on_close.cb = on_close;
 	sock->on_close.data = c;
-	h2o_accept(&t->accept, sock);
+	c->hosts[0] = t->accept.hosts[0];
+	c->accept = t->accept;
+	c->accept.hosts = c->hosts;
+	h2o_accept(&c->accept, sock);
 }
 
 static bool

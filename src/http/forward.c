@@ -23,25 +23,15 @@ pass_on(h2o_req_t *req, const char *uri)
 {
 	size_t len = strlen(uri);
 	char *text = h2oc_pool_alloc(&req->pool, len + 1);
+	h2o_req_overrides_t *to = h2oc_pool_alloc(&req->pool, sizeof *to);
 	h2o_url_t url;
 
 	memcpy(text, uri, len + 1);
-	if (h2o_url_parse(text, len, &url) != 0) {
+	if (h2oc_url_parse(req, text, len, &url) != 0) {
 		http_send_text(req, 502,
 		    "502 the HTTP address of the leader is invalid\n");
 		return;
 	}
-#if H2O_IS_MASTER
-	/* Its proxy is another one: the client goes there by itself. */
-	text = h2oc_pool_alloc(&req->pool, len + req->path.len + 1);
-	memcpy(text, uri, len);
-	memcpy(text + len, req->path.base, req->path.len);
-	text[len + req->path.len] = '\0';
-	http_header_add(req, "location", text);
-	http_send_text(req, 307, "");
-#else
-	h2o_req_overrides_t *to = h2oc_pool_alloc(&req->pool, sizeof *to);
-
 	/* Their being there keeps it from our own handlers; where it goes is
 	 * in the authority, and TLS follows from the scheme. */
 	memset(to, 0, sizeof *to);
@@ -52,7 +42,6 @@ pass_on(h2o_req_t *req, const char *uri)
 	    strlen(ORIGIN_PROOF_HEADER), 0, ORIGIN_PROOF_HEADER, "1", 1);
 	h2o_reprocess_request(req, req->method, url.scheme, url.authority,
 	    req->path, to, 0);
-#endif
 }
 
 bool

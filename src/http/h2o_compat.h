@@ -3,9 +3,7 @@
  * The only place that includes h2o, and the few names that differ between its
  * last release (2.2.5, which is libh2o-evloop 0.13) and its master branch.
  *
- * Compiled and run: 2.2.5 as Debian 12 packages it.  The branches for 0.14 and
- * later are written from what master declares, and were compiled against those
- * declarations only: no distribution packages it.
+ * configure tests for each of them (m4/h2o.m4).
  */
 #ifndef ORC_HTTP_H2O_COMPAT_H
 #define ORC_HTTP_H2O_COMPAT_H
@@ -21,17 +19,11 @@
 #include <h2o.h>
 #pragma GCC diagnostic pop
 
-#if H2O_LIBRARY_VERSION_MAJOR > 0 || H2O_LIBRARY_VERSION_MINOR >= 14
-#define H2O_IS_MASTER 1
-#else
-#define H2O_IS_MASTER 0
-#endif
-
 /*
  * Timers.  A clock is one duration; the release keeps a list per duration, so
  * clocks live as long as the loop does.
  */
-#if H2O_IS_MASTER
+#if H2O_HAS_TIMER
 typedef h2o_timer_t h2oc_timer;
 typedef struct {
 	h2o_loop_t *loop;
@@ -49,7 +41,7 @@ static inline void
 h2oc_clock_init(h2oc_clock *clock, h2o_loop_t *loop, uint64_t ms)
 {
 	clock->loop = loop;
-#if H2O_IS_MASTER
+#if H2O_HAS_TIMER
 	clock->ms = ms;
 #else
 	h2o_timeout_init(loop, &clock->list, ms);
@@ -59,7 +51,7 @@ h2oc_clock_init(h2oc_clock *clock, h2o_loop_t *loop, uint64_t ms)
 static inline void
 h2oc_clock_fini(h2oc_clock *clock)
 {
-#if H2O_IS_MASTER
+#if H2O_HAS_TIMER
 	(void)clock;
 #else
 	h2o_timeout_dispose(clock->loop, &clock->list);
@@ -71,7 +63,7 @@ static inline void
 h2oc_timer_link(h2oc_clock *clock, h2oc_timer *timer, void (*cb)(h2oc_timer *))
 {
 	timer->cb = cb;
-#if H2O_IS_MASTER
+#if H2O_HAS_TIMER
 	h2o_timer_link(clock->loop, clock->ms, timer);
 #else
 	h2o_timeout_link(clock->loop, &clock->list, timer);
@@ -81,7 +73,7 @@ h2oc_timer_link(h2oc_clock *clock, h2oc_timer *timer, void (*cb)(h2oc_timer *))
 static inline void
 h2oc_timer_unlink(h2oc_timer *timer)
 {
-#if H2O_IS_MASTER
+#if H2O_HAS_TIMER
 	h2o_timer_unlink(timer);
 #else
 	h2o_timeout_unlink(timer);
@@ -98,29 +90,36 @@ h2oc_timer_is_linked(h2oc_timer *timer)
 static inline void *
 h2oc_pool_alloc(h2o_mem_pool_t *pool, size_t n)
 {
-#if H2O_IS_MASTER
+#if H2O_HAS_TYPED_POOL
 	return h2o_mem_alloc_pool(pool, char, n);
 #else
 	return h2o_mem_alloc_pool(pool, n);
 #endif
 }
 
-/*
- * What was put into socket->on_close.data at accept, found again from a
- * request.  Master keeps the socket to itself and gives the connection object
- * (h2o_conn_t) no room for us, but tells both addresses: there the caller looks
- * it up by them.  NULL means: look it up.
- */
-static inline void *
-h2oc_conn_data(h2o_conn_t *conn)
+static inline int
+h2oc_url_parse(h2o_req_t *req, const char *text, size_t len, h2o_url_t *url)
 {
-#if H2O_IS_MASTER
-	(void)conn;
-	return NULL;
+#if H2O_HAS_URL_POOL
+	return h2o_url_parse(&req->pool, text, len, url);
 #else
-	h2o_socket_t *sock = conn->callbacks->get_socket(conn);
+	(void)req;
+	return h2o_url_parse(text, len, url);
+#endif
+}
 
-	return sock != NULL ? sock->on_close.data : NULL;
+/* Sets up the connections that forward requests. The caller keeps tls. */
+static inline void
+h2oc_proxy_configure(h2o_globalconf_t *conf, uint64_t timeout_ms, SSL_CTX *tls)
+{
+	conf->proxy.io_timeout = timeout_ms;
+#if H2O_HAS_SOCKET_POOL
+	conf->proxy.first_byte_timeout = timeout_ms;
+	conf->proxy.keepalive_timeout = 0; /* a retry could repeat a change */
+	h2o_socketpool_set_timeout(&conf->proxy.global_socketpool, 0);
+	h2o_socketpool_set_ssl_ctx(&conf->proxy.global_socketpool, tls);
+#else
+	conf->proxy.ssl_ctx = tls;
 #endif
 }
 

@@ -353,12 +353,11 @@ conf_init(struct http *h)
 static enum err_code
 member_open(struct http *h, struct err *err)
 {
-	h->conf.proxy.io_timeout = FORWARD_MS;
 	h->conf.proxy.emit_x_forwarded_headers = 1;
 	if (!h->arg.config->raft_enabled && !h->arg.config->rules.on_server)
 		return ERR_NONE;
 	h->member_tls = tls_member_new(h->arg.config, err);
-	h->conf.proxy.ssl_ctx = h->member_tls;
+	h2oc_proxy_configure(&h->conf, FORWARD_MS, h->member_tls);
 	return err != NULL ? err->code : ERR_NONE;
 }
 

@@ -29,6 +29,9 @@
 struct conn {
 	struct thread *thread;
 	h2o_socket_t *sock; /* NULL: closed */
+	/* h2o has no user pointer in a connection, but it keeps this one. */
+	h2o_hostconf_t *hosts[2];
+	h2o_accept_ctx_t accept;
 	struct conn *prev, *next; /* of the thread, the latest used first */
 	uint64_t used;	    /* h2o_now() of its last request, or its start */
 	unsigned calls;	    /* see struct call */
