@@ -28,6 +28,7 @@ enum board_kind {
 	BOARD_NEWS,	/* "news": struct news_snap */
 	BOARD_CURRENT,	/* "current": see consensus/current.h */
 	BOARD_PROXY,	/* admin address: struct proxysql_shared */
+	BOARD_PACING,	/* "": see discovery/pacer.h */
 	BOARD_KINDS,
 };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Counters that any thread may increase, for /debug/metrics. */
+/* Counters that any thread may increase. */
 #ifndef ORC_BASE_EVENTS_H
 #define ORC_BASE_EVENTS_H
 
@@ -10,6 +10,11 @@ enum counted_event {
 	EVENT_ACCESS_DENIED,
 	EVENT_NAME_WRITE,
 	EVENT_NAMES_LOAD,
+	EVENT_POLL_BEGIN, /* these four count probes on an open connection */
+	EVENT_POLL_END,
+	EVENT_FAST_PROBE,
+	EVENT_SLOW_PROBE,
+	EVENT_CLUSTER_NEWS, /* a change in more than positions was published */
 	COUNTED_EVENTS,
 };
 

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "actors/classes.h"
+#include "actors/discovery/pacer.h"
 #include "actors/routing/proxysql.h"
 #include "actors/consensus/consensus.h"
 #include "base/mem.h"
@@ -204,6 +205,8 @@ daemon_start(struct daemon *d, struct daemon_arg *arg)
 		rt_spawn(d->rt, &graphite_class, NULL,
 		    home_pinned(&d->app, PINNED_FIXED) + d->app.connectors +
 		    (arg->raft || shared));
+	if (arg->daemon && arg->probe)
+		rt_spawn(d->rt, &pacer_class, NULL, HOME_ANY);
 	for (size_t i = 0; i < proxies; i++)
 		rt_spawn(d->rt, &proxysql_class, &(struct proxysql_arg){ i },
 		    rt.workers + rt.pinned - 1 - (int)i);

@@ -4,6 +4,7 @@ src_mysql_libmysql_orc_a_CPPFLAGS = $(AM_CPPFLAGS) $(MARIADB_CFLAGS) \
 	$(OPENSSL_CFLAGS)
 src_mysql_libmysql_orc_a_SOURCES = \
 	%D%/blocking.c %D%/blocking.h \
+	%D%/partial.c %D%/partial.h \
 	%D%/conn.c %D%/conn.h \
 	%D%/connect.c %D%/connect.h \
 	%D%/dialect.c %D%/dialect.h %D%/dialect.def %D%/rights.def \

@@ -23,11 +23,9 @@ quick_fini(struct quick *q)
 }
 
 bool
-quick_ready(struct quick *q, uint64_t version)
+quick_ready(const struct quick *q, uint64_t version)
 {
-	if (!q->ready || q->version != version)
-		return false;
-	return !q->retry || ++q->taken < QUICK_RETRY_EVERY;
+	return q->ready && q->version == version;
 }
 
 /* ---- comparing ---- */
@@ -383,6 +381,8 @@ quick_keep(struct probe *p, struct bin answer)
 	struct finder f = { .p = p, .begin = answer.data };
 
 	q->ready = false;
+	if (!p->unchanged)
+		q->partial.results = 0;
 	if (answer.len > QUICK_BYTES_MAX || p->memory->one_by_one ||
 	    !all_plain(p) || !find_spots(&f, answer) || !keep_text(q, p))
 		return;
@@ -392,7 +392,8 @@ quick_keep(struct probe *p, struct bin answer)
 	q->spots = f.spots;
 	q->has_lag = (f.seen & UINT64_C(1) << SPOT_LAG) != 0;
 	q->version = p->options->version;
-	q->retry = p->memory->refused != 0;
-	q->taken = 0;
+	/* An unchanged probe has no facts, and needs no other statements. */
+	if (!p->unchanged)
+		partial_prepare(&q->partial, p, &p->seen.in);
 	q->ready = true;
 }

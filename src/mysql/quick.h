@@ -18,12 +18,12 @@
 #define ORC_MYSQL_QUICK_H
 
 #include "base/pack.h"
+#include "mysql/partial.h"
 #include "topology/moving.h"
 
 enum {
 	QUICK_BYTES_MAX = 64 << 10, /* of an answer that is kept */
 	QUICK_SPOTS_MAX = 96,	    /* values in it that move, or are not read */
-	QUICK_RETRY_EVERY = 4, /* probes: a refused statement is tried again */
 };
 
 /* What the value at a spot is, beside the rows of moving.def. */
@@ -41,15 +41,14 @@ struct quick_spot {
 
 struct quick {
 	bool ready;
-	bool retry;	  /* some statement is refused: to be tried again */
 	bool has_lag;	  /* lag comes from a query, not from the status */
-	unsigned taken;	  /* since a statement was tried again */
 	uint64_t version; /* of the options that the text was made with */
 	uint32_t text;	  /* number of it: interned() */
 	uint32_t len, cap;
 	uint8_t *answer;
 	unsigned spots;
 	struct quick_spot *spot; /* in the order of their places */
+	struct partial partial;
 };
 
 /* What moved.  Texts point into the answer; NULL is SQL NULL. */
@@ -70,7 +69,7 @@ enum quick_found {
 void quick_fini(struct quick *q);
 
 /* May the next probe be such a one?  version: of the options. */
-bool quick_ready(struct quick *q, uint64_t version);
+bool quick_ready(const struct quick *q, uint64_t version);
 
 /* The answer is kept instead of the last one, unless it is QUICK_OTHER. */
 enum quick_found quick_take(struct quick *q, struct bin answer,

@@ -239,6 +239,15 @@ rows_next_result(struct rows *r)
 	return next_head(r, read_name);
 }
 
+bool
+rows_skip_result(struct rows *r)
+{
+	if (!next_head(r, skip_name))
+		return false;
+	skip_rows(r);
+	return rows_ok(r);
+}
+
 struct bin
 rows_next_names(struct rows *r)
 {

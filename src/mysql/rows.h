@@ -51,6 +51,8 @@ void rows_init(struct rows *r, struct bin reply);
 /* The next result (what is left of the present one is skipped). */
 bool rows_next_result(struct rows *r);
 bool rows_next(struct rows *r);
+/* Moves behind the last row of the next result; false: there is none. */
+bool rows_skip_result(struct rows *r);
 bool rows_ok(const struct rows *r); /* nothing malformed so far */
 /*
  * Likewise, and gives the names of its columns as they stand in the reply, an

@@ -166,13 +166,17 @@ op_run_replication_analysis(struct op_call *c)
 {
 	const struct cluster_snap *snap;
 	struct analysis_list l = { 0 };
+	struct quiet_state state;
 
 	if (op_arg(c, "host") != NULL) {
 		reply_of_server(c);
 		return;
 	}
-	if (cluster_wanted(c, &snap))
+	if (!quiet_still(c, QUIET_ANALYSIS, &state) && cluster_wanted(c, &snap)) {
 		l = collect(c, snap, true);
+		if (snap == NULL && l.n == 0)
+			quiet_remember(c, QUIET_ANALYSIS, &state);
+	}
 	reply_list(c, &l);
 }
 

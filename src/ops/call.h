@@ -76,6 +76,19 @@ struct op_call {
 struct op_aliases;  /* cluster_view.c: which cluster has which alias */
 struct op_rendered; /* rendered.c: answers of the present second */
 
+/* quiet.c: the state in which a scan of all servers found nothing */
+enum quiet_scan { QUIET_PROBLEMS, QUIET_ANALYSIS, QUIET_SCANS };
+struct quiet_state {
+	int64_t second;
+	uint64_t analyses, config, control;
+};
+struct quiet_state *op_quiet(const struct op_call *c); /* one array per port */
+/* Whether the scan would find nothing again; now is for quiet_remember(). */
+bool quiet_still(struct op_call *c, enum quiet_scan scan,
+    struct quiet_state *now);
+void quiet_remember(struct op_call *c, enum quiet_scan scan,
+    const struct quiet_state *before);
+
 struct ctx *ops_ctx(const struct ops *ops);
 struct ctx *op_ctx(const struct op_call *c);
 struct op_aliases **op_aliases(const struct op_call *c); /* one per port */

@@ -42,6 +42,7 @@ struct ops {
 	size_t unused_count;
 	struct op_aliases *aliases;
 	struct op_rendered *rendered;
+	struct quiet_state quiet[QUIET_SCANS];
 };
 
 struct ops *
@@ -97,6 +98,12 @@ struct op_aliases **
 op_aliases(const struct op_call *c)
 {
 	return &c->ops->aliases;
+}
+
+struct quiet_state *
+op_quiet(const struct op_call *c)
+{
+	return c->ops->quiet;
 }
 
 struct op_rendered **

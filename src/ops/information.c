@@ -136,14 +136,17 @@ op_run_problems(struct op_call *c)
 	const char *hint = op_arg(c, "clusterName");
 	const struct cluster_snap *snap = NULL;
 	struct founds list = { 0 };
+	struct quiet_state state;
 
 	if (hint != NULL)
 		snap = view_cluster_by_hint(c, hint);
 	if (snap != NULL) {
 		list = view_members(c, snap);
 		view_filter(c, &list, is_problem, NULL);
-	} else if (hint == NULL) {
+	} else if (hint == NULL && !quiet_still(c, QUIET_PROBLEMS, &state)) {
 		list = view_all_where(c, is_problem, NULL);
+		if (list.n == 0)
+			quiet_remember(c, QUIET_PROBLEMS, &state);
 	}
 	reply_instances_or_null(c, &list);
 }

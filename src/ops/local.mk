@@ -39,6 +39,7 @@ src_ops_libops_a_SOURCES = \
 	%D%/pgtid.c \
 	%D%/pools.c \
 	%D%/progress.c \
+	%D%/quiet.c \
 	%D%/raft.c \
 	%D%/record.h %D%/record.c \
 	%D%/record_view.h %D%/record_view.c \

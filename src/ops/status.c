@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "actors/consensus/consensus.h"
+#include "actors/discovery/pacer.h"
 #include "actors/state/control.h"
 #include "actors/state/store_shared.h"
 #include "control/feature.h"
@@ -163,6 +164,7 @@ health_json(struct op_call *c, struct json *w, const char *trouble)
 	group_json(w, group);
 	kv_stores_json(c, w);
 	feature_level_json(c, w);
+	json_kbool(w, "Overloaded", pace_now(op_ctx(c)).overloaded);
 	json_end(w);
 	shared_unref(raft);
 }

@@ -22,6 +22,7 @@ src_topology_libtopology_a_SOURCES = \
 	%D%/moving.h \
 	%D%/place.c \
 	%D%/place.h \
+	%D%/pacing.c %D%/pacing.h \
 	%D%/promotion.c \
 	%D%/promotion.h \
 	%D%/schedule.c \

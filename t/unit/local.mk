@@ -129,6 +129,13 @@ t_unit_succession_t_SOURCES = %D%/succession.c
 t_unit_succession_t_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/t
 t_unit_succession_t_LDADD = $(LIBS_TOPOLOGY) $(MSGPACK_LIBS)
 
+# pacing
+check_PROGRAMS += %D%/pacing.t
+TESTS += %D%/pacing.t
+t_unit_pacing_t_SOURCES = %D%/pacing.c
+t_unit_pacing_t_CPPFLAGS = $(TOPOLOGY_TEST_CPPFLAGS)
+t_unit_pacing_t_LDADD = $(TOPOLOGY_TEST_LDADD)
+
 # schedule
 check_PROGRAMS += %D%/schedule.t
 TESTS += %D%/schedule.t

@@ -31,6 +31,7 @@
 
 #include "actors/discovery/cluster_rec.h"
 #include "actors/discovery/cluster_watch.h"
+#include "base/events.h"
 #include "base/mem.h"
 #include "config/conf.h"
 #include "topology/health.h"
@@ -414,6 +415,8 @@ publish_in(struct cluster *cl, struct ctx *ctx, int due, dur_t wait)
 static void
 answer_syncs(struct cluster *cl, struct ctx *ctx)
 {
+	if (cl->syncs > 0)
+		event_count(EVENT_CLUSTER_NEWS);
 	for (size_t i = 0; i < cl->syncs; i++)
 		act_answer(ctx, cl->sync[i], cluster_synced,
 		    .members = (uint32_t)cl->n);

@@ -9,6 +9,7 @@
 
 #include "actors/state/control.h"
 #include "actors/failure.h"
+#include "base/events.h"
 #include "base/mem.h"
 #include "config/conf.h"
 #include "control/control.h"
@@ -603,6 +604,8 @@ watch_tell(struct watch *w, struct ctx *ctx, const struct cluster_snap *snap)
 		    .host = key.host, .port = key.port);
 	}
 	w->tells = 0;
+	if (w->analysed)
+		event_count(EVENT_CLUSTER_NEWS);
 	if (w->analysed && app_of(ctx)->daemon)
 		act_send(ctx, app_of(ctx)->recoveries, reconcile_cluster,
 		    .cluster = snap->name);

@@ -19,11 +19,12 @@
  */
 #include "config.h"
 
-#include "actors/failure.h"
 #include "actors/discovery/instance_state.h"
 
 #include <string.h>
 
+#include "actors/discovery/pacer.h"
+#include "actors/failure.h"
 #include "mysql/intern.h"
 #include "mysql/rows.h"
 #include "base/events.h"
@@ -313,7 +314,10 @@ release_probe(struct inst *in, struct ctx *ctx)
 		arena_fini(&in->arena);
 	}
 	in->serial = 0;
-	in->shares_not = false;
+	if (in->counted)
+		event_count(EVENT_POLL_END);
+	in->shares_not = in->needs_full = in->counted = false;
+	in->depth = DEPTH_FULL;
 	in->state = IDLE;
 }
 
@@ -329,6 +333,10 @@ finish_quickly(struct inst *in, struct ctx *ctx, const struct quick_news *news)
 	told_moved(&in->told, news);
 	in->moved |= news->rows != 0;
 	note_success(in, ctx, news->uptime);
+	if (own)
+		pace_count(in->health.latency);
+	if (own && in->depth == DEPTH_FULL)
+		instance_note_full_probe(in, ctx, news->uptime);
 	tell_all(in, ctx, false, news->rows);
 	instance_report_state(in, ctx);
 	if (own) /* else another node did */
@@ -346,6 +354,8 @@ finish_probe(struct inst *in, struct ctx *ctx)
 	struct err err = in->probe->err;
 	bool news = !in->probe->unchanged;
 
+	if (err.code == ERR_TIMEOUT && instance_excuses_silence(in, ctx))
+		err.code = ERR_BUSY;
 	if (err.code != ERR_BUSY) {
 		in->health.last_attempted = in->attempted;
 		in->health.last_checked = act_wall(ctx);
@@ -371,6 +381,7 @@ finish_probe(struct inst *in, struct ctx *ctx)
 		forget_unseen(in, ctx);
 	} else {
 		note_success(in, ctx, in->probe->uptime);
+		instance_note_full_probe(in, ctx, in->probe->uptime);
 		tell_all(in, ctx, news, 0);
 		instance_report_state(in, ctx);
 	}
@@ -401,6 +412,7 @@ run_next(struct inst *in, struct ctx *ctx)
 	}
 	if (left.us < 1000)
 		left = DUR_MS(1); /* the session says that it is too late */
+	in->names_by_number = false;
 	in->serial = act_request(ctx, in->session, session_run, left,
 	    .generation = probe_generation(in->probe), .text = text,
 	    .limit_us = left.us);
@@ -410,6 +422,7 @@ run_next(struct inst *in, struct ctx *ctx)
 static void
 start_probe(struct inst *in)
 {
+	in->depth = DEPTH_FULL;
 	in->options = told_options(in->config->config);
 	in->options.version = in->config_version;
 	arena_init(&in->arena);
@@ -422,11 +435,19 @@ start_probe(struct inst *in)
 static void
 run_quickly(struct inst *in, struct ctx *ctx)
 {
-	dur_t limit = mono_sub(in->deadline, in->began);
+	dur_t limit = mono_sub(in->deadline, act_now(ctx));
 
+	if (limit.us < 1000)
+		limit = DUR_MS(1);
+	if (!in->counted)
+		event_count(EVENT_POLL_BEGIN);
+	in->counted = true;
+	if (in->depth == DEPTH_FULL)
+		in->names_by_number = true;
 	in->serial = act_request(ctx, in->session, session_run, limit,
 	    .generation = in->memory.generation, .limit_us = limit.us,
-	    .known = in->memory.quick.text);
+	    .known = in->depth == DEPTH_FULL ? in->memory.quick.text :
+	    in->memory.quick.partial.text[in->depth]);
 }
 
 /* Facts that the memory speaks of were taken, and it is the same server. */
@@ -451,8 +472,9 @@ hold_config(struct inst *in, struct ctx *ctx)
 	in->config_version = version;
 }
 
+/* Only a scheduled poll may be partial. */
 static void
-begin_probe(struct inst *in, struct ctx *ctx)
+begin_probe_or_poll(struct inst *in, struct ctx *ctx, bool scheduled)
 {
 	const struct config *c;
 
@@ -475,25 +497,45 @@ begin_probe(struct inst *in, struct ctx *ctx)
 		in->memory_expires = mono_add(in->began, MEMORY_LIFETIME);
 	}
 	if (can_be_quick(in)) {
-		run_quickly(in, ctx);
-	} else {
-		start_probe(in);
-		run_next(in, ctx);
+		in->depth = scheduled ? instance_poll_depth(in) : DEPTH_FULL;
+		/* A requested probe retries a statement that was refused. */
+		if (scheduled || in->memory.refused == 0) {
+			run_quickly(in, ctx);
+			return;
+		}
 	}
+	start_probe(in);
+	run_next(in, ctx);
+}
+
+static void
+begin_probe(struct inst *in, struct ctx *ctx)
+{
+	begin_probe_or_poll(in, ctx, false);
 }
 
 static bool
 taken_quickly(struct inst *in, struct ctx *ctx, const struct probe_reply *r)
 {
+	struct buf complete = { 0 };
+	struct bin rows = r->rows;
 	struct quick_news news;
+	bool taken = !r->stale && r->code == ERR_NONE && in->memory.quick.ready;
 
-	if (r->stale || r->code != ERR_NONE || !in->memory.quick.ready)
-		return false;
-	instance_share(in, ctx, r->rows);
-	if (quick_take(&in->memory.quick, r->rows, &news) == QUICK_OTHER)
-		return false;
-	finish_quickly(in, ctx, &news);
-	return true;
+	if (taken && in->depth != DEPTH_FULL) {
+		buf_room(&complete, in->memory.quick.cap);
+		taken = !in->needs_full && partial_complete(&in->memory.quick,
+		    in->depth, rows, instance_uptime(in, ctx), &complete);
+		rows = bytes(&complete);
+	}
+	if (taken) {
+		instance_share(in, ctx, rows);
+		taken = quick_take(&in->memory.quick, rows, &news) != QUICK_OTHER;
+	}
+	if (taken)
+		finish_quickly(in, ctx, &news);
+	buf_fini(&complete);
+	return taken;
 }
 
 /* They know already: nobody is told what comes of it. */
@@ -563,10 +605,18 @@ static void
 take_reply(struct inst *in, struct ctx *ctx, const struct probe_reply *r)
 {
 	if (in->probe == NULL) {
+		bool failed = r->stale ||
+		    (r->code != ERR_NONE && r->code != ERR_SERVER);
+
 		if (taken_quickly(in, ctx, r))
 			return;
+		if (in->depth != DEPTH_FULL && !failed) {
+			in->depth = DEPTH_FULL; /* something has changed */
+			run_quickly(in, ctx);
+			return;
+		}
 		start_probe(in);
-		if (asked_already(in))
+		if (asked_already(in) || failed)
 			probe_take(in->probe, r);
 	} else {
 		probe_take(in->probe, r);
@@ -642,10 +692,11 @@ on_probe_tick(struct inst *in, struct ctx *ctx)
 {
 	if (in->state != IDLE)
 		return;
-	if (instance_leaves_probe(in, ctx))
+	if (in->config != NULL &&
+	    (instance_leaves_probe(in, ctx) || instance_omits_poll(in, ctx)))
 		next_tick(in, ctx, in->config->config);
 	else
-		begin_probe(in, ctx);
+		begin_probe_or_poll(in, ctx, true);
 }
 
 /*
@@ -668,6 +719,8 @@ on_session_mute(struct inst *in, struct ctx *ctx,
 {
 	if (in->state != PROBING || is_mute(in))
 		return; /* it was told, or ended meanwhile */
+	if (instance_excuses_silence(in, ctx))
+		return;
 	in->health.last_attempted = (wall_t){ act_wall(ctx).us - m->for_us };
 	instance_send_report(in, ctx, NULL, true);
 }
@@ -676,6 +729,7 @@ on_session_mute(struct inst *in, struct ctx *ctx,
 static void
 on_probe_again(struct inst *in, struct ctx *ctx)
 {
+	in->needs_full = in->state == PROBING;
 	if (in->state == IDLE && in->arg.probe)
 		begin_probe(in, ctx);
 }
@@ -716,6 +770,7 @@ on_probe_now(struct inst *in, struct ctx *ctx, const struct msg *m)
 		in->memory_expires = (mono_t){ 0 };
 	if (as_probe_now(m)->follow)
 		in->since_announced = ANNOUNCE_EVERY;
+	in->needs_full = in->state == PROBING;
 	if (in->state == IDLE)
 		begin_probe(in, ctx);
 }

@@ -7,6 +7,7 @@
  *	instance_place.c  its place in a cluster, and who waits to see it there
  *	instance_address.c where it is reached
  *	instance_share.c  probes by other nodes of the group
+ *	instance_pace.c   partial polls, and overload
  *	instance_commits.c do clients wait for their commits?
  */
 #ifndef ORC_ACTORS_DISCOVERY_INSTANCE_STATE_H
@@ -59,6 +60,13 @@ struct inst {
 	struct arena arena;		    /* of the probe */
 	mono_t began, deadline;
 	mono_t memory_expires; /* privileges are read again then */
+	enum probe_depth depth; /* of the probe that is running */
+	bool needs_full;	/* it was requested during a partial one */
+	bool counted;		/* as EVENT_POLL_BEGIN */
+	unsigned partial_polls;
+	bool names_by_number; /* in the kept response, as in a partial one */
+	int64_t server_started_us; /* on the monotonic clock; may be negative */
+	double poll_credit;	   /* under overload; otherwise negative */
 	wall_t attempted; /* when it began, for health once it is asked */
 
 	mono_t base; /* of the schedule */
@@ -187,6 +195,17 @@ void instance_share(struct inst *in, struct ctx *ctx, struct bin answer);
 bool instance_leaves_probe(const struct inst *in, struct ctx *ctx);
 /* They asked the same as this node does. */
 bool instance_knows_text(struct inst *in, struct ctx *ctx, uint64_t text);
+
+/* instance_pace.c */
+
+enum probe_depth instance_poll_depth(struct inst *in);
+void instance_note_full_probe(struct inst *in, struct ctx *ctx, uint64_t uptime);
+/* Extrapolated: a restart would have closed the connection. */
+uint64_t instance_uptime(const struct inst *in, struct ctx *ctx);
+/* Whether an overload leaves out this scheduled poll. */
+bool instance_omits_poll(struct inst *in, struct ctx *ctx);
+/* Whether an overload may be the reason that the server has not responded. */
+bool instance_excuses_silence(const struct inst *in, struct ctx *ctx);
 
 /* instance_commits.c */
 

@@ -19,12 +19,15 @@ src_actors_libactors_a_SOURCES += \
 	%D%/instance.c \
 	%D%/instance_address.c \
 	%D%/instance_commits.c \
+	%D%/instance_pace.c \
 	%D%/instance_place.c \
 	%D%/instance_report.c \
 	%D%/instance_share.c \
 	%D%/instance_state.h \
 	%D%/names.c \
 	%D%/names.h \
+	%D%/pacer.c \
+	%D%/pacer.h \
 	%D%/progress.c \
 	%D%/progress.h \
 	%D%/resolver.c \

@@ -39,6 +39,7 @@ struct wish {
 	char host[KEY_HOST_MAX + 1];
 	uint32_t port;
 	mono_t until;
+	mono_t start_by; /* a later attempt could time out through our delay */
 	bool tls, hung, quick;
 	struct wish *prev, *next;
 };
@@ -119,7 +120,7 @@ drop_expired(struct dialer *d, struct ctx *ctx, int queue)
 {
 	struct wish *w;
 
-	while ((w = d->queue[queue]) != NULL && w->until.us <= act_now(ctx).us) {
+	while ((w = d->queue[queue]) != NULL && w->start_by.us <= act_now(ctx).us) {
 		DL_DELETE(d->queue[queue], w);
 		d->waiting--;
 		/* Not TIMEOUT: that would be said of the server. */
@@ -206,7 +207,7 @@ set_timer(struct dialer *d, struct ctx *ctx)
 			sooner(&at, d->line[i].until);
 	for (int q = 0; q < 2; q++)
 		if (d->queue[q] != NULL)
-			sooner(&at, d->queue[q]->until);
+			sooner(&at, d->queue[q]->start_by);
 	if (at.us == d->timer_at.us)
 		return;
 	act_cancel(ctx, &d->timer);
@@ -240,6 +241,7 @@ on_dial(struct dialer *d, struct ctx *ctx, const struct msg *m)
 	snprintf(w->host, sizeof w->host, "%s", r->host);
 	w->port = r->port;
 	w->until = mono_add(act_now(ctx), DUR_US(r->limit_us));
+	w->start_by = mono_add(act_now(ctx), DUR_US(r->limit_us / 2));
 	w->tls = r->tls;
 	w->hung = r->hung;
 	w->quick = r->quick;

@@ -6,6 +6,7 @@
 
 #include "actors/consensus/consensus.h"
 #include "actors/consensus/current.h"
+#include "actors/discovery/pacer.h"
 #include "actors/discovery/progress.h"
 #include "actors/kv/kv.h"
 #include "actors/routing/proxysql.h"
@@ -82,6 +83,8 @@ write_probes(const struct exporter *e, struct prom *p, struct ctx *ctx)
 	    "Servers whose last probe failed.");
 	gauge(p, "connections_waiting", now.waiting,
 	    "Connection attempts that wait for DiscoveryMaxConcurrency.");
+	gauge(p, "overloaded", pace_now(ctx).overloaded,
+	    "1 while this node cannot poll all servers in time.");
 	counter(p, "probe_failures_total", e->probe_failures, "Failed probes.");
 	prom_histogram(p, "probe_duration_seconds", "Duration of probes.");
 	prom_buckets(p, &e->probes);
@@ -92,13 +95,13 @@ write_recoveries(const struct exporter *e, struct prom *p)
 {
 	prom_counter(p, "recoveries_started_total",
 	    "Recoveries and switchovers that this node started or resumed.");
-	for (unsigned kind = 0; kind < RECOVERY_KINDS; kind++) {
+	for (unsigned kind = RECOVERY_PRIMARY; kind < RECOVERY_KINDS; kind++) {
 		prom_label(p, "kind", recovery_kind_name(kind));
 		prom_value(p, e->recoveries_started[kind]);
 	}
 	prom_histogram(p, "recovery_duration_seconds",
 	    "Duration of recoveries, including pre-failover hooks.");
-	for (unsigned i = 0; i < 2 * RECOVERY_KINDS; i++) {
+	for (unsigned i = 2 * RECOVERY_PRIMARY; i < 2 * RECOVERY_KINDS; i++) {
 		prom_label(p, "kind", recovery_kind_name(i / 2));
 		prom_label(p, "result", i % 2 == 0 ? "success" : "failure");
 		prom_buckets(p, &e->recoveries[i / 2][i % 2]);

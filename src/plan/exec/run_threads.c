@@ -10,6 +10,7 @@
 #include "plan/exec/run_impl.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "plan/rules/relay_log.h"
 #include "topology/key.h"
@@ -55,6 +56,17 @@ not_running(struct lane *l, const char *who, const char *error, dur_t patience)
 	return SEEN_NO;
 }
 
+/*
+ * A semi-sync source on MySQL 5.7 sends nothing to its second replica for a
+ * second. It refuses a position before that wait.
+ */
+static dur_t
+first_event_patience(const struct instance *in)
+{
+	return in->semi_sync_replica_enabled && strncmp(in->version, "5.", 2) == 0 ?
+	    DUR_MS(100) : RUN_ERROR_PATIENCE;
+}
+
 static enum seen
 seen_receiver(struct lane *l, const struct instance *in)
 {
@@ -66,7 +78,7 @@ seen_receiver(struct lane *l, const struct instance *in)
 	 */
 	if (in->io_state == THREAD_RUNNING)
 		return in->read_coord.file[0] != '\0' || mono_sub(l->run->now,
-		    l->looked_since).us >= RUN_ERROR_PATIENCE.us ? SEEN_YES :
+		    l->looked_since).us >= first_event_patience(in).us ? SEEN_YES :
 		    SEEN_NOT_YET;
 	/* It was found like that, perhaps by chance: give it a moment. */
 	if (l->lenient && in->io_state == THREAD_OTHER)

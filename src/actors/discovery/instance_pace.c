@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The instance actor: how much a scheduled poll asks, and when it is omitted.
+ */
+#include "config.h"
+
+#include "actors/discovery/instance_state.h"
+#include "actors/discovery/pacer.h"
+
+/* No overload explains a silence of this length. */
+#define SILENCE_MAX DUR_S(60)
+/* A start time that differs by more is a restart, or a change of the clock. */
+#define START_TOLERANCE DUR_S(2)
+
+enum { NEIGHBOURS_EVERY = 4 }; /* polls */
+
+enum probe_depth
+instance_poll_depth(struct inst *in)
+{
+	const struct instance *facts = in->told.raw;
+
+	if (in->memory.quick.partial.results == 0 || !in->names_by_number ||
+	    (instance_is_replica(facts) && !instance_is_running(facts)))
+		return DEPTH_FULL;
+	return ++in->partial_polls % NEIGHBOURS_EVERY == 0 ? DEPTH_NEIGHBOURS
+							   : DEPTH_LIVENESS;
+}
+
+/* Uptime is rounded down, so the earliest start time is the most exact. */
+void
+instance_note_full_probe(struct inst *in, struct ctx *ctx, uint64_t uptime)
+{
+	int64_t started = act_now(ctx).us - DUR_S(uptime).us;
+
+	if (started < in->server_started_us || in->server_started_us == 0 ||
+	    started - in->server_started_us > START_TOLERANCE.us)
+		in->server_started_us = started;
+}
+
+uint64_t
+instance_uptime(const struct inst *in, struct ctx *ctx)
+{
+	return (uint64_t)(act_now(ctx).us - in->server_started_us) / 1000000;
+}
+
+/* Each tick earns a share of a poll, which spreads them evenly over the fleet.
+ */
+bool
+instance_omits_poll(struct inst *in, struct ctx *ctx)
+{
+	double factor = pace_now(ctx).factor;
+
+	if (factor <= 1 || in->told.raw == NULL || in->health.failures > 0) {
+		in->poll_credit = -1;
+		return false;
+	}
+	if (in->poll_credit < 0)
+		in->poll_credit = (double)act_random_below(ctx, 1000) / 1000;
+	in->poll_credit += 1 / factor;
+	if (in->poll_credit < 1)
+		return true;
+	in->poll_credit -= 1;
+	return false;
+}
+
+bool
+instance_excuses_silence(const struct inst *in, struct ctx *ctx)
+{
+	wall_t since = in->health.last_seen.us > app_of(ctx)->started.us
+			   ? in->health.last_seen
+			   : app_of(ctx)->started;
+
+	return in->health.failures == 0 && pace_now(ctx).saturated &&
+	       (in->told.raw == NULL ||
+		   wall_sub(act_wall(ctx), since).us < SILENCE_MAX.us);
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The actor that measures the load of probing, and publishes topology/pacing.h.
+ */
+#ifndef ORC_ACTORS_DISCOVERY_PACER_H
+#define ORC_ACTORS_DISCOVERY_PACER_H
+
+#include "actors/app.h"
+
+extern const struct actor_class pacer_class;
+
+struct pace {
+	double factor;	 /* of the poll interval */
+	bool saturated;	 /* a timeout says nothing about the server */
+	bool overloaded; /* either of them applies */
+};
+
+/* Without the actor, there is never an overload. */
+struct pace pace_now(struct ctx *ctx);
+
+/* Counts a successful probe on an open connection. */
+void pace_count(dur_t latency);
+
+#endif

@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Partial probes; see partial.h. doc/probing.md lists how stale facts can be.
+ */
+#include "config.h"
+
+#include "mysql/partial.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "mysql/intern.h"
+#include "mysql/probe_impl.h"
+
+/* After a crash, the last semi-sync status decides whether writes were lost. */
+static bool
+may_wait_for_replicas(const struct instance *in)
+{
+	return in->semi_sync_source_enabled &&
+	       (!in->read_only || in->semi_sync_source_clients > 0 ||
+		   in->replicas.n > 0 || !instance_is_replica(in));
+}
+
+static bool
+is_asked(const struct probe *p, unsigned statement)
+{
+	for (unsigned i = 0; i < p->regular; i++)
+		if (p->todo[i] == statement)
+			return true;
+	return false;
+}
+
+static enum probe_depth
+depth_of(const struct probe *p, const struct instance *in, unsigned statement)
+{
+	switch (statement) {
+	case ASK_STATUS:
+		/* A changed replica setting takes effect at a later reconnect.
+		 */
+		return may_wait_for_replicas(in) ||
+			       (instance_is_replica(in) &&
+				   in->semi_sync_replica_enabled !=
+				       in->semi_sync_replica_status)
+			   ? DEPTH_LIVENESS
+			   : DEPTH_FULL;
+	case ASK_GROUP:
+		return in->group_name[0] != '\0' ? DEPTH_LIVENESS : DEPTH_FULL;
+	case ASK_PROCESS_LIST:
+		/* SHOW REPLICAS has a row even for a replica without a name. */
+		return is_asked(p, ASK_LIST_REPLICAS) ? DEPTH_FULL
+						      : DEPTH_NEIGHBOURS;
+	case ASK_CREDENTIALS: return DEPTH_FULL;
+	case ASK_LIST_REPLICAS:
+	case ASK_NDB: return DEPTH_NEIGHBOURS;
+	case ASK_QUERY + QUERY_LAG: return DEPTH_LIVENESS;
+	default:
+		return statement >= ASK_QUERY ? DEPTH_NEIGHBOURS
+					      : DEPTH_LIVENESS;
+	}
+}
+
+void
+partial_prepare(struct partial *partial, const struct probe *full,
+    const struct instance *facts)
+{
+	struct buf text = { 0 };
+	struct probe part = *full;
+
+	partial->results = full->regular;
+	for (unsigned depth = 0; depth < DEPTH_FULL; depth++) {
+		part.at = part.batch = 0;
+		partial->included[depth] = 0;
+		for (unsigned i = 0; i < full->regular; i++) {
+			if (depth_of(full, facts, full->todo[i]) > depth)
+				continue;
+			part.todo[part.batch++] = full->todo[i];
+			partial->included[depth] |= UINT32_C(1) << i;
+		}
+		probe_write_batch(&part, &text);
+		partial->text[depth] = intern(buf_text(&text), text.len);
+		if (partial->text[depth] == 0)
+			partial->results = 0;
+	}
+	buf_fini(&text);
+}
+
+/* The bytes of the next result; empty at the end, or if they are malformed. */
+static struct bin
+next_result(struct rows *r)
+{
+	const uint8_t *begin = r->cur.p;
+
+	if (!rows_skip_result(r))
+		return (struct bin){ begin, 0 };
+	return (struct bin){ begin, (size_t)(r->cur.p - begin) };
+}
+
+static void
+add_kept(
+    struct buf *out, const struct quick *q, struct bin kept, uint64_t uptime)
+{
+	const uint8_t *end = kept.data + kept.len;
+
+	for (unsigned i = 0; i < q->spots; i++) {
+		const uint8_t *at = q->answer + q->spot[i].at;
+		char text[24];
+		struct pcur old;
+
+		if (q->spot[i].what != SPOT_UPTIME || at < kept.data ||
+		    at >= end)
+			continue;
+		buf_add(out, kept.data, (size_t)(at - kept.data));
+		rows_put_value(out, text,
+		    (size_t)snprintf(text, sizeof text, "%" PRIu64, uptime));
+		pcur_init(&old, at, (size_t)(end - at));
+		pcur_skip(&old);
+		kept.data = old.p;
+	}
+	buf_add(out, kept.data, (size_t)(end - kept.data));
+}
+
+bool
+partial_complete(const struct quick *q, enum probe_depth depth,
+    struct bin response, uint64_t uptime, struct buf *out)
+{
+	struct rows old, fresh;
+
+	rows_init(&old, (struct bin){ q->answer, q->len });
+	rows_init(&fresh, response);
+	for (unsigned i = 0; i < q->partial.results; i++) {
+		struct bin result = next_result(&old);
+
+		if ((q->partial.included[depth] & UINT32_C(1) << i) == 0) {
+			add_kept(out, q, result, uptime);
+			continue;
+		}
+		result = next_result(&fresh);
+		if (result.len == 0)
+			return false;
+		buf_add(out, result.data, result.len);
+	}
+	return pcur_done(&fresh.cur);
+}

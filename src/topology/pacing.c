@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Overload control for probes; see pacing.h. */
+#include "config.h"
+
+#include "topology/pacing.h"
+
+#define ADJUST_EVERY DUR_S(1)
+#define SATURATED_FOR DUR_S(3)
+#define FACTOR_MAX 16.0
+#define INCREASE 1.5
+/* Slowly while there are slow probes, to find the rate that can be sustained.
+ */
+#define DECREASE_NEAR_LIMIT 0.9
+#define DECREASE 0.6
+
+/* A few slow servers are no overload. */
+enum { SLOW_PROBES_MIN = 50 };
+
+void
+pacing_init(struct pacing *p, mono_t now)
+{
+	*p = (struct pacing){
+		.factor = 1, .ticked = now, .adjusted = now, .last_fast = now
+	};
+}
+
+static bool
+is_overdue(const struct pacing *p, mono_t now)
+{
+	return mono_sub(now, p->ticked).us > PACING_TICK.us + PACING_SLOW.us;
+}
+
+bool
+pacing_is_saturated(const struct pacing *p, mono_t now)
+{
+	return now.us < p->saturated_until.us || is_overdue(p, now);
+}
+
+void
+pacing_tick(struct pacing *p, mono_t now, uint64_t fast, uint64_t slow,
+    uint64_t pending)
+{
+	bool congested;
+
+	p->fast += fast;
+	p->slow += slow;
+	if (fast > 0 || pending == 0)
+		p->last_fast = now;
+	congested = (p->slow >= SLOW_PROBES_MIN && p->slow > p->fast) ||
+		    (pending >= SLOW_PROBES_MIN &&
+			mono_sub(now, p->last_fast).us >= PACING_SLOW.us);
+	if (congested || is_overdue(p, now))
+		p->saturated_until = mono_add(now, SATURATED_FOR);
+	p->ticked = now;
+	if (mono_sub(now, p->adjusted).us < ADJUST_EVERY.us)
+		return;
+	if (congested)
+		p->factor *= INCREASE;
+	else
+		p->factor *=
+		    p->slow >= SLOW_PROBES_MIN ? DECREASE_NEAR_LIMIT : DECREASE;
+	if (p->factor > FACTOR_MAX)
+		p->factor = FACTOR_MAX;
+	if (p->factor < 1)
+		p->factor = 1;
+	p->adjusted = now;
+	p->fast = p->slow = 0;
+}

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Overload control: what counts as an overload, and how soon it ends. */
+#include "config.h"
+
+#include "tap.h"
+#include "topology/pacing.h"
+
+static struct pacing pacing;
+static mono_t now = { 1 };
+
+/* The counts are per tick. Returns whether silence is excused afterwards. */
+static bool
+run(int seconds, uint64_t fast, uint64_t slow, uint64_t pending)
+{
+	for (int64_t us = 0; us < DUR_S(seconds).us; us += PACING_TICK.us) {
+		now = mono_add(now, PACING_TICK);
+		pacing_tick(&pacing, now, fast, slow, pending);
+	}
+	return pacing_is_saturated(&pacing, now);
+}
+
+int
+main(void)
+{
+	pacing_init(&pacing, now);
+	ok(!run(5, 0, 0, 0), "an idle daemon is not overloaded");
+	ok(!run(5, 2500, 0, 10), "nor one with a healthy fleet");
+	ok(!run(30, 25, 0, 9900), "nor when 99%% of the servers hang");
+	ok(!run(30, 0, 5, 20), "nor when a few servers are slow");
+	ok(pacing.factor == 1, "the poll interval has stayed the same");
+
+	ok(pacing_is_saturated(&pacing, mono_add(now, DUR_S(1))),
+	    "a stall of the process counts before the next tick");
+	ok(run(1, 0, 0, 5000), "so does a fleet without any response");
+	ok(run(60, 10, 600, 9000), "and one whose responses are mostly slow");
+	ok(pacing.factor > 4, "servers are then polled less often");
+	ok(!run(7, 2500, 0, 10) && pacing.factor == 1,
+	    "polling is normal 7 s after the longest overload");
+	return tap_done();
+}
