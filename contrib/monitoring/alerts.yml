@@ -61,6 +61,13 @@ groups:
         annotations:
           summary: The raft member {{ $labels.member }} is not connected
           description: Start it, or remove it with raft-remove-peer.
+      - alert: OrchestratorOverloaded
+        expr: avg_over_time(orchestrator_overloaded[5m]) > 0.5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot poll all servers in time"
+          description: Check its CPU and network, or raise InstancePollSeconds.
       - alert: OrchestratorStoreNotWritable
         expr: orchestrator_store_writable == 0
         for: 1m

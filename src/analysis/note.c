@@ -197,6 +197,8 @@ note_fill(struct instance *out, const struct member *m,
     const struct note_input *n, struct arena *a)
 {
 	*out = *m->in;
+	if (m->health.uptime > 0)
+		out->uptime = m->health.uptime;
 	fill_age(out, &m->health, n, a);
 	fill_rule(out, n->rule);
 	fill_downtime(out, n, a);

@@ -69,6 +69,13 @@ bench-fleet: orchestrator t/fleet/fleet %D%/probe_bare %D%/paced
 	top_srcdir=$(srcdir) top_builddir=. $(srcdir)/%D%/fleet --servers 10000
 .PHONY: bench-fleet
 
+# What a poll costs real servers and the daemon.
+EXTRA_DIST += %D%/probe_cost
+bench: bench-probe-cost
+bench-probe-cost: orchestrator t/fleet/fleet
+	top_srcdir=$(srcdir) top_builddir=. $(srcdir)/%D%/probe_cost
+.PHONY: bench-probe-cost
+
 # Failovers and switchovers on real servers of each version.
 EXTRA_DIST += %D%/failover
 bench-failover: orchestrator t/real/writer

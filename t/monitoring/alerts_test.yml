@@ -136,3 +136,16 @@ tests:
             exp_annotations:
               summary: orc1 cannot write to its backend database
               description: See /api/health for the error.
+  - interval: 15s
+    input_series:
+      - series: 'orchestrator_overloaded{instance="orc1"}'
+        values: 1x40
+    alert_rule_test:
+      - {eval_time: 4m, alertname: OrchestratorOverloaded}
+      - eval_time: 6m
+        alertname: OrchestratorOverloaded
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: orc1}
+            exp_annotations:
+              summary: orc1 cannot poll all servers in time
+              description: Check its CPU and network, or raise InstancePollSeconds.

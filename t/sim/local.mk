@@ -109,8 +109,8 @@ TESTS += $(SIM_REMEMBER)
 t_sim_remember_t_SOURCES = %D%/remember.c
 t_sim_remember_t_CPPFLAGS = $(AM_CPPFLAGS) $(SQLITE_CFLAGS) \
 	-I$(top_srcdir)/t
-t_sim_remember_t_LDADD = src/actors/libactors.a $(LIBS_RUNTIME) $(LIBS_STORE) \
-	$(LIBS_PROBE) $(LIBS_CONFIG)
+t_sim_remember_t_LDADD = src/actors/libactors.a src/recovery/librecovery.a \
+	src/plan/libplan.a $(LIBS_RUNTIME) $(LIBS_STORE) $(LIBS_PROBE) $(LIBS_CONFIG)
 
 # 118 seeds, 2 s; many more by hand: --seeds N --from K
 check_PROGRAMS += %D%/failover.t
