@@ -130,13 +130,11 @@ static void
 test_dead(uint64_t seed)
 {
 	struct stage *st = running(seed);
-	uint64_t asked, usual;
+	uint64_t asked;
 	int64_t dead, sure;
 
 	is_str(said(st, "a:3306"), "NoProblem", "all is well");
-	usual = server(st, B)->statements;
 	stage_run(st, DUR_S(20));
-	usual = (server(st, B)->statements - usual) / 20 + 1;
 	kill_server(server(st, A), MODEL_REFUSES);
 	dead = until_said(st, "DeadMaster", false, DUR_S(5));
 	ok(dead >= 0 && dead <= 2000, "a dead primary: %lld ms",
@@ -152,7 +150,8 @@ test_dead(uint64_t seed)
 	asked = server(st, B)->statements;
 	stage_run(st, DUR_S(20));
 	asked = server(st, B)->statements - asked;
-	ok(asked <= 21 * usual, "what is sure is left to the schedule: %llu "
+	/* One full probe at each poll, of at most eight statements. */
+	ok(asked <= 21 * 8, "what is sure is left to the schedule: %llu "
 	    "statements of a replica in 20 s", (unsigned long long)asked);
 	server(st, A)->fault = MODEL_UP;
 	ok(until_said(st, "NoProblem", false, DUR_S(10)) >= 0, "until it is "

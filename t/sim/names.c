@@ -111,7 +111,7 @@ test_slow(void)
 	for (int i = 0; i < 5; i++)
 		ask[i] = stage_ask_probe(st, "bb", 3306);
 	stage_run(st, DUR_S(19));
-	ok(st->world->server[1]->statements > before + 20,
+	ok(st->world->server[1]->statements >= before + 3 * 3,
 	    "a slow look-up delays no probe");
 	is_int(stage_answers_to(st, ask[0]), 0, "who asked waits");
 	stage_run(st, DUR_S(10));

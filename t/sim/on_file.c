@@ -112,7 +112,7 @@ test_no_room(void)
 	}
 	limit_files(false);
 	ok(stage_logged(st, "ERROR backend") > 0, "the store cannot write");
-	ok(a->statements - before >= 19 * 8, "probes do not wait for it");
+	ok(a->statements - before >= 19 * 3, "probes do not wait for it");
 	is_int((int64_t)stage_count(st, true), 4, "all are well");
 	stage_run(st, DUR_S(60));
 	ok(stage_logged(st, "backend database is writable again") > 0,

@@ -91,7 +91,6 @@ test_period(void)
 	do {
 		stage_run(st, DUR_MS(10));
 	} while (st->world->server[7]->statements == before);
-	before = st->world->server[7]->statements - before;
 	stage_run(st, DUR_S(2)); /* between two probes */
 	after = st->world->server[7]->statements;
 	watch_gaps(st, &g, 1000);
@@ -100,9 +99,9 @@ test_period(void)
 	ok(g.n >= FLEET * 198 && g.n <= FLEET * 200, "200 probes in 1000 s");
 	if (g.n < FLEET * 198 || g.n > FLEET * 200)
 		diag("%zu probes of %d servers", g.n, FLEET);
-	/* Variables, events and privileges are read again every minute or 65 s. */
-	ok(after >= 199 * before + 15 * 3 && after <= 201 * before + 17 * 3,
-	    "and as many times the statements of one probe");
+	/* A poll has three; every fourth has four; each minute has full probes. */
+	ok(after >= 199 * 3 + 40 + 15 * 3 && after <= 201 * 3 + 51 + 17 * 16,
+	    "and few statements: %llu", (unsigned long long)after);
 	ok(g.us[g.n * 99 / 100] <= 5500000, "99%% of the gaps are at most 5.5 s");
 	ok(g.us[0] >= 4500000, "none is below 4.5 s");
 	ok(g.us[g.n * 9 / 10] - g.us[g.n / 10] > 100000,

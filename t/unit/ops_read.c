@@ -78,7 +78,7 @@ static const struct {
 	    "," KEY("db4", "3306") "]" },
 	{ "/api/tagged", 500, ERROR("No tag given") },
 	{ "/api/tag-value/db1/3306/role", 500,
-	    ERROR("tag role not found for db1:3306 (No instances found in GetInstancesMaxLag)") },
+	    ERROR("tag role not found for db1:3306") },
 	{ "/api/downtimed", 200, "[]" },
 	{ "/api/downtimed/alpha", 200, "[]" },
 	{ "/api/maintenance", 200, "[]" },
@@ -144,7 +144,8 @@ static const struct {
 	    "\"no daemon of this release has been active yet. Start one "
 	    "without -noop\",\"Unavailable\":[\"pause-cluster\","
 	    "\"resume-cluster\",\"restore\","
-	    "\"persistent cluster records and ids\"]}}}" },
+	    "\"persistent cluster records and ids\"]},"
+	    "\"Overloaded\":false}}" },
 };
 
 static void
