@@ -335,6 +335,8 @@ my @row = (
 	  [ 200, '["yes main: a","NO  b: c"]' ], "yes main: a\nNO  b: c\n" ],
 	[ 'failover-verdict -a main', 'failover-verdict/main?format=words',
 	  [ 200, '["yes main: a"]' ], "yes main: a\n" ],
+	[ 'haproxy-config -a main', 'haproxy-config/main',
+	  [ 200, '"listen writer\\n  bind :3306"' ], "listen writer\n  bind :3306\n" ],
 	[ 'recovery-plan -a main', 'recovery-plan/main?format=words',
 	  ok_env('1. stop'), "1. stop\n" ],
 	[ 'replication-analysis', 'replication-analysis', ok_env([

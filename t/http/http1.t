@@ -94,7 +94,7 @@ my $late = $s->curl('--head', '/api/later/5');
 is $late->{status} . $late->{body}, 200, 'HEAD of a late answer';
 my $unsafe = $s->curl('--head', '/api/write');
 is $unsafe->{status}, 405, 'HEAD of what changes things';
-is Served::header($unsafe, 'allow'), 'GET', 'which allows GET';
+is Served::header($unsafe, 'allow'), 'GET, POST', 'which allows GET and POST';
 is $s->curl('/api/count')->{body} =~ /"runs":(\d+)/ && $1, 1,
     'and did not run it';
 for my $method (qw(POST PUT DELETE OPTIONS)) {

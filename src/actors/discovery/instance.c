@@ -29,7 +29,6 @@
 #include "mysql/rows.h"
 #include "base/events.h"
 #include "base/mem.h"
-#include "topology/schedule.h"
 
 /* Privileges and rarely changed settings are read again after this time. */
 #define MEMORY_LIFETIME DUR_S(60)
@@ -44,61 +43,6 @@ key_of(const void *self)
 	static _Thread_local char text[KEY_TEXT_MAX];
 
 	return key_text(instance_filed_key(self), text);
-}
-
-/* ---- the schedule ---- */
-
-static struct schedule
-schedule_of(const struct config *c)
-{
-	return (struct schedule){
-		.period = DUR_S(c->instance_poll_seconds),
-		.growth = c->dead_instance_poll_seconds_multiply_factor,
-		.dead_max = DUR_S(c->dead_instance_poll_seconds_max),
-	};
-}
-
-static void
-first_tick(struct inst *in, struct ctx *ctx)
-{
-	const struct config_shared *c = config_ref(ctx);
-	struct schedule s = schedule_of(c->config);
-	/* What is new is looked at now; what was known, over a period. */
-	dur_t d = in->told.raw == NULL ? DUR_ZERO :
-	    schedule_first(&s, act_random(ctx));
-
-	shared_unref(c);
-	in->base = mono_add(act_now(ctx), d);
-	in->tick = act_after(ctx, d, probe_tick);
-}
-
-/* Somebody asked in between: the schedule stays what it was. */
-static bool
-keeps_plan(const struct inst *in, mono_t now, dur_t period)
-{
-	return in->health.failures == 0 && in->base.us > now.us &&
-	    in->base.us - now.us <= period.us;
-}
-
-static void
-next_tick(struct inst *in, struct ctx *ctx, const struct config *c)
-{
-	struct schedule s = schedule_of(c);
-	mono_t now = act_now(ctx), at;
-	bool pending;
-
-	if (!in->arg.probe)
-		return;
-	pending = act_cancel(ctx, &in->tick);
-	if (!pending || !keeps_plan(in, now, s.period)) {
-		/* What waited longer, having failed, begins anew. */
-		if (in->base.us > now.us)
-			in->base = now;
-		in->base = schedule_next(&s, in->base, now,
-		    in->health.failures);
-	}
-	at = mono_add(in->base, schedule_jitter(&s, act_random(ctx)));
-	in->tick = act_after(ctx, mono_sub(at, now), probe_tick);
 }
 
 /* ---- the end of a probe ---- */
@@ -342,7 +286,7 @@ finish_quickly(struct inst *in, struct ctx *ctx, const struct quick_news *news)
 	if (own) /* else another node did */
 		send_metric(in, ctx);
 	instance_sync_asks(in, ctx);
-	next_tick(in, ctx, in->config->config);
+	instance_next_tick(in, ctx, in->config->config);
 	release_probe(in, ctx);
 	if (own)
 		instance_watch_commits(in, ctx);
@@ -390,7 +334,7 @@ finish_probe(struct inst *in, struct ctx *ctx)
 		instance_answer_asks(in, ctx, err.code, err.text);
 	else
 		instance_sync_asks(in, ctx);
-	next_tick(in, ctx, in->config->config);
+	instance_next_tick(in, ctx, in->config->config);
 	release_probe(in, ctx);
 	if (err.code == ERR_UNREACHABLE || err.code == ERR_TIMEOUT)
 		instance_next_address(in, ctx);
@@ -694,7 +638,7 @@ on_probe_tick(struct inst *in, struct ctx *ctx)
 		return;
 	if (in->config != NULL &&
 	    (instance_leaves_probe(in, ctx) || instance_omits_poll(in, ctx)))
-		next_tick(in, ctx, in->config->config);
+		instance_next_tick(in, ctx, in->config->config);
 	else
 		begin_probe_or_poll(in, ctx, true);
 }
@@ -819,7 +763,7 @@ init(void *self, struct ctx *ctx, const void *arg)
 	in->health.first_known = act_wall(ctx);
 	in->health.error = "";
 	if (in->arg.probe && !in->arg.known)
-		first_tick(in, ctx);
+		instance_first_tick(in, ctx);
 }
 
 static void
@@ -828,7 +772,7 @@ on_known(struct inst *in, struct ctx *ctx, const struct msg_inst_known *k)
 	assert(in->arg.known);
 	on_inst_known(in, k);
 	if (in->arg.probe)
-		first_tick(in, ctx);
+		instance_first_tick(in, ctx);
 }
 
 /* Its cluster has other facts than those that it told the changes of. */

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The instance actor: how much a scheduled poll asks, and when it is omitted.
- */
+/* The instance actor: when a server is polled, and how much the poll asks. */
 #include "config.h"
 
 #include "actors/discovery/instance_state.h"
 #include "actors/discovery/pacer.h"
+#include "topology/schedule.h"
 
 /* No overload explains a silence of this length. */
 #define SILENCE_MAX DUR_S(60)
@@ -12,6 +12,59 @@
 #define START_TOLERANCE DUR_S(2)
 
 enum { NEIGHBOURS_EVERY = 4 }; /* polls */
+
+static struct schedule
+schedule_of(const struct config *c)
+{
+	return (struct schedule){
+		.period = DUR_S(c->instance_poll_seconds),
+		.growth = c->dead_instance_poll_seconds_multiply_factor,
+		.dead_max = DUR_S(c->dead_instance_poll_seconds_max),
+	};
+}
+
+void
+instance_first_tick(struct inst *in, struct ctx *ctx)
+{
+	const struct config_shared *c = config_ref(ctx);
+	struct schedule s = schedule_of(c->config);
+	/* Probe a new server now; spread stored servers over a period. */
+	dur_t d = in->told.raw == NULL ? DUR_ZERO
+				       : schedule_first(&s, act_random(ctx));
+
+	shared_unref(c);
+	in->base = mono_add(act_now(ctx), d);
+	in->tick = act_after(ctx, d, probe_tick);
+}
+
+/* A probe on request does not move the next scheduled poll. */
+static bool
+keeps_plan(const struct inst *in, mono_t now, dur_t period)
+{
+	return in->health.failures == 0 && in->base.us > now.us &&
+	       in->base.us - now.us <= period.us;
+}
+
+void
+instance_next_tick(struct inst *in, struct ctx *ctx, const struct config *c)
+{
+	struct schedule s = schedule_of(c);
+	mono_t now = act_now(ctx), at;
+	bool pending;
+
+	if (!in->arg.probe)
+		return;
+	pending = act_cancel(ctx, &in->tick);
+	if (!pending || !keeps_plan(in, now, s.period)) {
+		/* Discard the longer interval of a server that had failed. */
+		if (in->base.us > now.us)
+			in->base = now;
+		in->base =
+		    schedule_next(&s, in->base, now, in->health.failures);
+	}
+	at = mono_add(in->base, schedule_jitter(&s, act_random(ctx)));
+	in->tick = act_after(ctx, mono_sub(at, now), probe_tick);
+}
 
 enum probe_depth
 instance_poll_depth(struct inst *in)

@@ -198,6 +198,9 @@ bool instance_knows_text(struct inst *in, struct ctx *ctx, uint64_t text);
 
 /* instance_pace.c */
 
+void instance_first_tick(struct inst *in, struct ctx *ctx);
+void instance_next_tick(struct inst *in, struct ctx *ctx,
+    const struct config *c);
 enum probe_depth instance_poll_depth(struct inst *in);
 void instance_note_full_probe(struct inst *in, struct ctx *ctx, uint64_t uptime);
 /* Extrapolated: a restart would have closed the connection. */

@@ -1,3 +1,4 @@
+/* SPDX-License-Identifier: Apache-2.0 */
 /* Measures the load of probing; see pacer.h. */
 #include "config.h"
 

@@ -24,7 +24,7 @@ void exporter_write(struct exporter *e, struct ctx *ctx, struct buf *out);
 void
 exporter_write_clusters(struct exporter *e, struct ctx *ctx, struct prom *p);
 
-/* ---- readiness.c ---- */
+/* ---- metrics_readiness.c ---- */
 
 /*
  * A failover verdict plans a whole failover, which takes too long for all

@@ -8,8 +8,8 @@ src_actors_libactors_a_SOURCES += \
 	%D%/exporter_clusters.c \
 	%D%/graphite.c \
 	%D%/metrics.c \
+	%D%/metrics_readiness.c \
 	%D%/news.c \
 	%D%/news.h \
-	%D%/readiness.c \
 	%D%/sample.c \
 	%D%/sample.h
