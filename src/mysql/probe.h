@@ -166,6 +166,9 @@ void probe_start(struct probe *p, const struct probe_options *o,
     struct probe_memory *m, struct key asked, struct arena *a);
 void probe_fini(struct probe *p);
 
+/* Right after probe_start(): do not retry a statement that was refused. */
+void probe_omit_retry(struct probe *p);
+
 /* The next text to send, the same until its reply is taken; NULL: finished. */
 const char *probe_text(struct probe *p);
 uint32_t probe_generation(const struct probe *p);

@@ -122,6 +122,15 @@ probe_next_batch(struct probe *p)
 }
 
 void
+probe_omit_retry(struct probe *p)
+{
+	if (p->phase != PROBE_MAIN || p->todo_count == p->regular)
+		return;
+	p->todo_count = p->regular;
+	probe_next_batch(p);
+}
+
+void
 probe_begin_fixed(struct probe *p)
 {
 	p->phase = PROBE_FIXED;

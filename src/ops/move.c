@@ -4,7 +4,6 @@
 
 #include "ops/move.h"
 
-#include "base/wire.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -12,6 +11,7 @@
 #include <string.h>
 
 #include "actors/world_board.h"
+#include "base/wire.h"
 #include "topology/position/coord.h"
 
 /* ---- arguments ---- */
@@ -180,8 +180,10 @@ on_looked(struct op_call *c, const struct msg *m)
 
 	view_drop(c); /* it has changed */
 	if (p->code != ERR_NONE && !is_known(c, asked)) {
-		reply_error(c, "Cannot read instance: %s:%u: %s", asked.host,
-		    asked.port, p->error);
+		char text[KEY_TEXT_MAX];
+
+		reply_error(c, WIRE_UNREADABLE ": %s", key_text(asked, text),
+		    p->error);
 		return;
 	}
 	got = p->code == ERR_NONE

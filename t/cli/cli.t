@@ -137,7 +137,7 @@ like("$status $err", qr/\A0 .*-stack is accepted .* has no effect/s,
 my @to = ('-i', '127.0.0.1:1', '-d', '127.0.0.1:2');
 ($status, $out, $err) = command('relocate', @to);
 is("$status $out", '1 ', 'a server that is not there does not move');
-like($err, qr/Cannot read instance: 127\.0\.0\.1:1: /, 'it is named');
+like($err, qr/Error reading 127\.0\.0\.1:1: /, 'it is named');
 ($status, $out, $err) = command('relocate', '-i', '127.0.0.1:1');
 like("$status $err", qr/\A1 .*relocate requires -d/s,
     'nor without a destination');
@@ -154,7 +154,7 @@ for (qw(relocate-below enslave-siblings enslave-master regroup-slaves
     reattach-slave-master-host start-slave stop-slave restart-slave
     reset-slave relocate-slaves stop-slave-nice move-below-gtid)) {
 	($status, $out, $err) = command($_, @to);
-	like("$status $err", qr/\A1 .*Cannot read instance/s,
+	like("$status $err", qr/\A1 .*Error reading/s,
 	    "$_ is known");
 }
 gives('and nothing is kept of them', '0 ', 'all-instances');
@@ -290,7 +290,7 @@ is("$status $out", '0 ', 'for which there is no cause');
 like("$status $err", qr/\A1 .*requires -d/s, 'a takeover is by somebody');
 close $fake;
 ($status, $out, $err) = command('stop-replica', '-i', '127.0.0.1:1');
-like("$status $err", qr/\A1 .*without the daemon.*Cannot read instance/s,
+like("$status $err", qr/\A1 .*without the daemon.*Error reading/s,
     'one that cannot be reached is done without');
 ($status, $out, $err) = command('force-master-failover', '-i', 'a:1');
 like("$status $err", qr/\A1 .*must be run by the running daemon/s, 'but for recoveries');

@@ -65,6 +65,6 @@ survives('slow fleet', $fleet->pid, 0.9, $servers / 200_000);
 survives('starved daemon', $d->pid, 2.5, 0.02);
 
 $fleet->send('fault', 'primary', 0, 'hang');
-ok(eval { Topology::wait_for('the analysis', sub { $d->log =~ /UnreachableMaster/ }) } // 0,
-    'a server that hangs afterwards is detected');
+ok(eval { Topology::wait_for('the failover', sub { $d->log =~ /Successfully recovered/ }) } // 0,
+    'a primary that hangs afterwards is failed over');
 done_testing();

@@ -560,6 +560,7 @@ take_reply(struct inst *in, struct ctx *ctx, const struct probe_reply *r)
 			return;
 		}
 		start_probe(in);
+		probe_omit_retry(in->probe);
 		if (asked_already(in) || failed)
 			probe_take(in->probe, r);
 	} else {
