@@ -490,6 +490,10 @@ check_domain(const struct pair *p, const struct mariadb_gtid *g,
 		    "the new source lacks its position %u-%u-%llu",
 		    g->domain, g->server,
 		    (unsigned long long)g->seq);
+	/* The first transaction of the domain is still on its way. */
+	if (at == NULL && (was == NULL || was->seq < g->seq) &&
+	    who_stops(p->w, p->b, g) == NULL)
+		return ERR_NONE;
 	if (at == NULL)
 		return REFUSE_AS(p, ERR_NOT_FOUND,
 		    "the replica is at %u-%u-%llu, and the binary log of %s has "
