@@ -435,17 +435,22 @@ has_gtid(const struct instance *in, const struct mariadb_gtid *g)
  * if everybody between replicates; a source that is not known may have it.
  */
 static const struct instance *
-who_stops(const struct world *w, const struct instance *b,
-    const struct mariadb_gtid *g)
+who_stops(const struct pair *p, const struct mariadb_gtid *g)
 {
+	const struct instance *b = p->b;
+
 	for (unsigned hops = 0; hops < MAKE_HOPS_MAX; hops++) {
 		const struct member *up;
 
 		if (has_gtid(b, g))
 			return NULL;
+		/* The primary that wrote it was probed before it did. */
+		if (hops > 0 && b->server_id == g->server && !b->read_only &&
+		    instance_is_running(p->a))
+			return NULL;
 		if (!instance_is_running(b))
 			return b;
-		up = world_find(w, b->source_key);
+		up = world_find(p->w, b->source_key);
 		if (up == NULL)
 			return NULL;
 		b = up->in;
@@ -457,7 +462,7 @@ static enum err_code
 check_behind(const struct pair *p, const struct mariadb_gtid *g,
     const struct mariadb_gtid *at)
 {
-	const struct instance *who = who_stops(p->w, p->b, g);
+	const struct instance *who = who_stops(p, g);
 	char name[KEY_TEXT_MAX];
 
 	if (who == NULL)
@@ -492,7 +497,7 @@ check_domain(const struct pair *p, const struct mariadb_gtid *g,
 		    (unsigned long long)g->seq);
 	/* The first transaction of the domain is still on its way. */
 	if (at == NULL && (was == NULL || was->seq < g->seq) &&
-	    who_stops(p->w, p->b, g) == NULL)
+	    who_stops(p, g) == NULL)
 		return ERR_NONE;
 	if (at == NULL)
 		return REFUSE_AS(p, ERR_NOT_FOUND,
