@@ -20,4 +20,6 @@ ORC_H2O_TRY([H2O_HAS_URL_POOL], [h2o_url_parse takes a pool],
   [h2o_url_parse(0, "", 0, 0);])
 ORC_H2O_TRY([H2O_HAS_SOCKET_POOL], [h2o has a global socket pool],
   [h2o_globalconf_t c; (void)c.proxy.global_socketpool;])
+ORC_H2O_TRY([H2O_HAS_IO_TIMEOUT], [h2o has a timeout for each read and write],
+  [h2o_globalconf_t c; (void)c.http1.req_io_timeout;])
 CPPFLAGS="$orc_save"])

@@ -108,6 +108,18 @@ h2oc_url_parse(h2o_req_t *req, const char *text, size_t len, h2o_url_t *url)
 #endif
 }
 
+/* The default would close an event stream between two keepalive events. */
+static inline void
+h2oc_set_io_timeout(h2o_globalconf_t *conf, uint64_t timeout_ms)
+{
+#if H2O_HAS_IO_TIMEOUT
+	conf->http1.req_io_timeout = timeout_ms;
+#else
+	(void)conf;
+	(void)timeout_ms;
+#endif
+}
+
 /* Sets up the connections that forward requests. The caller keeps tls. */
 static inline void
 h2oc_proxy_configure(h2o_globalconf_t *conf, uint64_t timeout_ms, SSL_CTX *tls)

@@ -339,6 +339,7 @@ conf_init(struct http *h)
 	h->conf.max_request_entity_size = h->tuning.body_max;
 	h->conf.handshake_timeout = HANDSHAKE_MS;
 	h->conf.http1.req_timeout = h->tuning.request_ms;
+	h2oc_set_io_timeout(&h->conf, FORWARD_MS);
 	h->conf.http1.upgrade_to_http2 = h->tuning.http2;
 	h->conf.http2.idle_timeout = h->tuning.request_ms;
 	h->host = h2o_config_register_host(&h->conf,

@@ -86,6 +86,13 @@ sub sanitized {
 	return <$file> =~ /__[at]san_init/ ? 1 : 0;
 }
 
+# The result of a feature test of configure.
+sub h2o_has {
+	my $build = $ENV{top_builddir} // '.';
+	open my $file, '<', "$build/config.h" or die "config.h: $!";
+	return scalar grep { /^#define H2O_HAS_$_[0] 1$/ } <$file>;
+}
+
 # Resident memory in kB.
 sub rss {
 	my ($self) = @_;

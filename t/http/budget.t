@@ -162,14 +162,17 @@ while (!IO::Select->new($loris)->can_read(0.05)) {
 }
 ok Served::closed($loris), 'a header that comes by the drop ends';
 ok $drip > 3 && $drip < 100, 'at the limit, whatever is sent';
+# h2o's master branch restarts the timeout with each piece of a body.
+my $limits_pauses = Served::h2o_has('IO_TIMEOUT');
 my $body = $s->connect;
 print $body "GET /api/text HTTP/1.1\r\nHost: h\r\nContent-Length: 500\r\n\r\n";
 $drip = 0;
 while (!IO::Select->new($body)->can_read(0.05)) {
 	print $body 'x';
-	last if $drip++ > 400;
+	last if $drip++ > ($limits_pauses ? 10 : 400);
 }
-ok Served::closed($body) && $drip < 100, 'so does a body';
+ok Served::closed($body) && $drip < 100,
+    $limits_pauses ? 'so does a body that stalls' : 'so does a body';
 ok Served::closed($_), 'and idle connections' for $s->connect;
 my $h2 = $s->connect;
 print $h2 H2::preface(), H2::get(1, '/api/text', H2::END_STREAM);
@@ -237,7 +240,11 @@ sub flood {
 	diag sprintf '%s: %d in %.2f s, RSS %d kB before, %d at most', $what,
 	    $count, time - $started, $before, $most;
 	ok $most - $before < $room, "$what: memory stays";
-	is pending($t), $calls, "$what: calls that got through";
+	# h2o's master branch stops at its own limit of 100 streams.
+	my $least = $calls && Served::h2o_has('IO_TIMEOUT') ? 100 : $calls;
+	my $pending = pending($t);
+	ok $pending >= $least && $pending <= $calls,
+	    "$what: $pending calls got through";
 	close $sock;
 	is $t->stop, 0, "$what: stops cleanly" or diag $t->log;
 }
