@@ -205,6 +205,11 @@ read_known_names(struct rows *r, name_fn *name)
 	struct pcur c;
 
 	pcur_init(&c, names.data, names.len);
+	if (names.data != NULL && name == skip_name) {
+		r->columns = pcur_array(&c);
+		r->cur.bad |= !pcur_ok(&c) || r->columns > ROWS_COLUMNS_MAX;
+		return;
+	}
 	if (names.data != NULL)
 		read_names(r, &c, name);
 	if (names.data == NULL || !pcur_done(&c))

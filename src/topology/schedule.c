@@ -13,12 +13,15 @@ schedule_first(const struct schedule *s, uint64_t random)
 	return DUR_US(random % (uint64_t)s->period.us);
 }
 
-dur_t
-schedule_jitter(const struct schedule *s, uint64_t random)
+mono_t
+schedule_poll_time(const struct schedule *s, mono_t base, uint64_t random)
 {
-	uint64_t tenth = (uint64_t)s->period.us / 10;
+	int64_t jitter = s->period.us / 10 - SCHEDULE_SLOT.us;
+	int64_t at = base.us + SCHEDULE_SLOT.us - 1;
 
-	return DUR_US(random % (tenth > 0 ? tenth : 1));
+	if (jitter > 0)
+		at += (int64_t)(random % (uint64_t)jitter);
+	return (mono_t){ at - at % SCHEDULE_SLOT.us };
 }
 
 /* From: Percona's fork, go/inst/dead_instance_filter.go. */

@@ -29,7 +29,11 @@ dur_t schedule_first(const struct schedule *s, uint64_t random);
 mono_t schedule_next(const struct schedule *s, mono_t base, mono_t now,
     uint32_t failures);
 
-/* Up to a tenth of the period, added to a base so that fleets do not beat. */
-dur_t schedule_jitter(const struct schedule *s, uint64_t random);
+/* Polls start together, because waking a thread costs as much as a poll. */
+#define SCHEDULE_SLOT DUR_MS(50)
+
+/* The start of a random slot, up to a tenth of the period after the base. */
+mono_t schedule_poll_time(const struct schedule *s, mono_t base,
+    uint64_t random);
 
 #endif

@@ -44,8 +44,17 @@ main(void)
 
 		ok(schedule_first(&s, 12345678901).us < 5000000,
 		    "the first probe is within the period");
-		ok(schedule_jitter(&s, 999999999).us < 500000,
-		    "jitter is below a tenth");
+		bool good = true;
+
+		for (int64_t base = 1; base < 9000000; base += 7919) {
+			int64_t at = schedule_poll_time(&s, (mono_t){ base },
+			    (uint64_t)base * 104729).us;
+
+			good &= at >= base && at < base + 500000 &&
+			    at % SCHEDULE_SLOT.us == 0;
+		}
+		ok(good, "a poll starts in a slot, up to a tenth of the "
+		    "period after its base");
 	}
 	return tap_done();
 }

@@ -62,7 +62,7 @@ instance_next_tick(struct inst *in, struct ctx *ctx, const struct config *c)
 		in->base =
 		    schedule_next(&s, in->base, now, in->health.failures);
 	}
-	at = mono_add(in->base, schedule_jitter(&s, act_random(ctx)));
+	at = schedule_poll_time(&s, in->base, act_random(ctx));
 	in->tick = act_after(ctx, mono_sub(at, now), probe_tick);
 }
 
