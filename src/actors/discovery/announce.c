@@ -101,10 +101,13 @@ digest_key(uint64_t h, struct key k)
 static void
 keep_neighbours(struct told *t, const struct probe *p, const struct config *c)
 {
-	size_t n = 0;
+	size_t n = 0, names = 0;
 
-	for (const struct found *f = p->found; f != NULL; f = f->next)
+	for (const struct found *f = p->found; f != NULL; f = f->next) {
 		n++;
+		names += arena_bytes(strlen(f->key.host) + 1);
+	}
+	arena_reserve(&t->arena, arena_bytes(n * sizeof *t->near) + names);
 	t->near = arena_alloc(&t->arena, n * sizeof *t->near);
 	t->near_n = 0;
 	t->near_digest = DIGEST_START;

@@ -16,6 +16,7 @@
  * every three periods.
  */
 #define STORE_EVERY DUR_S(60)
+#define STORE_SLOT DUR_S(10) /* rows that are due together share a commit */
 #define STORE_PERIODS 3
 #define RULE_LIMIT DUR_S(10)
 
@@ -105,6 +106,8 @@ note_stored(struct inst *in, struct ctx *ctx)
 	if (in->store_due.us == 0)
 		d = DUR_US((int64_t)act_random_below(ctx, (uint64_t)d.us));
 	in->store_due = mono_add(act_now(ctx), d);
+	if (!in->stored_failing)
+		in->store_due.us -= in->store_due.us % STORE_SLOT.us;
 }
 
 static void
