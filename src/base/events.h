@@ -14,6 +14,7 @@ enum counted_event {
 	EVENT_POLL_END,
 	EVENT_FAST_PROBE,
 	EVENT_SLOW_PROBE,
+	EVENT_DELAYED_PROBE,
 	EVENT_CLUSTER_NEWS, /* a change in more than positions was published */
 	COUNTED_EVENTS,
 };

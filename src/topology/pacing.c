@@ -14,7 +14,7 @@
 #define DECREASE 0.6
 
 /* A few slow servers are no overload. */
-enum { SLOW_PROBES_MIN = 50 };
+enum { SLOW_PROBES_MIN = 50, DELAYED_ONE_IN = 10 };
 
 void
 pacing_init(struct pacing *p, mono_t now)
@@ -36,17 +36,27 @@ pacing_is_saturated(const struct pacing *p, mono_t now)
 	return now.us < p->saturated_until.us || is_overdue(p, now);
 }
 
+/* An overload is rarely fair: it can starve a minority of the connections. */
+static bool
+many_are_late(const struct pacing_counts *c)
+{
+	return (c->slow >= SLOW_PROBES_MIN && c->slow > c->fast) ||
+	       (c->delayed >= SLOW_PROBES_MIN &&
+		   c->delayed * DELAYED_ONE_IN > c->fast + c->slow);
+}
+
 void
-pacing_tick(struct pacing *p, mono_t now, uint64_t fast, uint64_t slow,
-    uint64_t pending)
+pacing_tick(
+    struct pacing *p, mono_t now, struct pacing_counts counts, uint64_t pending)
 {
 	bool congested;
 
-	p->fast += fast;
-	p->slow += slow;
-	if (fast > 0 || pending == 0)
+	p->counts.fast += counts.fast;
+	p->counts.slow += counts.slow;
+	p->counts.delayed += counts.delayed;
+	if (counts.fast > 0 || pending == 0)
 		p->last_fast = now;
-	congested = (p->slow >= SLOW_PROBES_MIN && p->slow > p->fast) ||
+	congested = many_are_late(&p->counts) ||
 		    (pending >= SLOW_PROBES_MIN &&
 			mono_sub(now, p->last_fast).us >= PACING_SLOW.us);
 	if (congested || is_overdue(p, now))
@@ -57,12 +67,13 @@ pacing_tick(struct pacing *p, mono_t now, uint64_t fast, uint64_t slow,
 	if (congested)
 		p->factor *= INCREASE;
 	else
-		p->factor *=
-		    p->slow >= SLOW_PROBES_MIN ? DECREASE_NEAR_LIMIT : DECREASE;
+		p->factor *= p->counts.delayed >= SLOW_PROBES_MIN
+				 ? DECREASE_NEAR_LIMIT
+				 : DECREASE;
 	if (p->factor > FACTOR_MAX)
 		p->factor = FACTOR_MAX;
 	if (p->factor < 1)
 		p->factor = 1;
 	p->adjusted = now;
-	p->fast = p->slow = 0;
+	p->counts = (struct pacing_counts){ 0 };
 }

@@ -7,6 +7,7 @@
 
 static struct pacing pacing;
 static mono_t now = { 1 };
+static bool always_slow;
 
 /* The counts are per tick. Returns whether silence is excused afterwards. */
 static bool
@@ -14,7 +15,10 @@ run(int seconds, uint64_t fast, uint64_t slow, uint64_t pending)
 {
 	for (int64_t us = 0; us < DUR_S(seconds).us; us += PACING_TICK.us) {
 		now = mono_add(now, PACING_TICK);
-		pacing_tick(&pacing, now, fast, slow, pending);
+		pacing_tick(&pacing, now,
+		    (struct pacing_counts){
+			fast, slow, always_slow ? 0 : slow },
+		    pending);
 	}
 	return pacing_is_saturated(&pacing, now);
 }
@@ -27,6 +31,9 @@ main(void)
 	ok(!run(5, 2500, 0, 10), "nor one with a healthy fleet");
 	ok(!run(30, 25, 0, 9900), "nor when 99%% of the servers hang");
 	ok(!run(30, 0, 5, 20), "nor when a few servers are slow");
+	always_slow = true;
+	ok(!run(30, 1500, 1000, 2000), "nor when a minority is always slow");
+	always_slow = false;
 	ok(pacing.factor == 1, "the poll interval has stayed the same");
 
 	ok(pacing_is_saturated(&pacing, mono_add(now, DUR_S(1))),
@@ -36,5 +43,7 @@ main(void)
 	ok(pacing.factor > 4, "servers are then polled less often");
 	ok(!run(7, 2500, 0, 10) && pacing.factor == 1,
 	    "polling is normal 7 s after the longest overload");
+	ok(run(1, 1600, 300, 3000),
+	    "a minority that becomes slow is an overload");
 	return tap_done();
 }

@@ -278,7 +278,7 @@ finish_quickly(struct inst *in, struct ctx *ctx, const struct quick_news *news)
 	in->moved |= news->rows != 0;
 	note_success(in, ctx, news->uptime);
 	if (own)
-		pace_count(in->health.latency);
+		pace_count(&in->fast_until, act_now(ctx), in->health.latency);
 	if (own && in->depth == DEPTH_FULL)
 		instance_note_full_probe(in, ctx, news->uptime);
 	tell_all(in, ctx, false, news->rows);

@@ -4,6 +4,7 @@
 
 #include "actors/discovery/instance_state.h"
 #include "actors/discovery/pacer.h"
+#include "topology/pacing.h"
 #include "topology/schedule.h"
 
 /* No overload explains a silence of this length. */
@@ -34,6 +35,7 @@ instance_first_tick(struct inst *in, struct ctx *ctx)
 
 	shared_unref(c);
 	in->base = mono_add(act_now(ctx), d);
+	in->fast_until = mono_add(in->base, PACING_MEMORY);
 	in->tick = act_after(ctx, d, probe_tick);
 }
 

@@ -67,6 +67,7 @@ struct inst {
 	bool names_by_number; /* in the kept response, as in a partial one */
 	int64_t server_started_us; /* on the monotonic clock; may be negative */
 	double poll_credit;	   /* under overload; otherwise negative */
+	mono_t fast_until;	   /* for pace_count() */
 	wall_t attempted; /* when it began, for health once it is asked */
 
 	mono_t base; /* of the schedule */

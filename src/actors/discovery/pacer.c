@@ -17,7 +17,7 @@ struct pacing_shared {
 
 struct pacer {
 	struct pacing pacing;
-	uint64_t fast, slow; /* totals at the last tick */
+	struct pacing_counts totals; /* at the last tick */
 	mono_t warn_after;
 };
 
@@ -37,10 +37,16 @@ pace_now(struct ctx *ctx)
 }
 
 void
-pace_count(dur_t latency)
+pace_count(mono_t *fast_until, mono_t now, dur_t latency)
 {
-	event_count(
-	    latency.us < PACING_SLOW.us ? EVENT_FAST_PROBE : EVENT_SLOW_PROBE);
+	if (latency.us < PACING_SLOW.us) {
+		*fast_until = mono_add(now, PACING_MEMORY);
+		event_count(EVENT_FAST_PROBE);
+		return;
+	}
+	event_count(EVENT_SLOW_PROBE);
+	if (now.us < fast_until->us)
+		event_count(EVENT_DELAYED_PROBE);
 }
 
 static void
@@ -52,8 +58,9 @@ free_shared(struct shared *s)
 static void
 handle(void *self, struct ctx *ctx, struct msg *m)
 {
-	uint64_t fast = event_total(EVENT_FAST_PROBE);
-	uint64_t slow = event_total(EVENT_SLOW_PROBE);
+	struct pacing_counts totals = { .fast = event_total(EVENT_FAST_PROBE),
+		.slow = event_total(EVENT_SLOW_PROBE),
+		.delayed = event_total(EVENT_DELAYED_PROBE) };
 	uint64_t ended = event_total(EVENT_POLL_END);
 	uint64_t begun = event_total(EVENT_POLL_BEGIN);
 	struct pacer *p = self;
@@ -63,14 +70,16 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 		act_unexpected(ctx, m);
 		return;
 	}
-	pacing_tick(&p->pacing, act_now(ctx), fast - p->fast, slow - p->slow,
+	pacing_tick(&p->pacing, act_now(ctx),
+	    (struct pacing_counts){ .fast = totals.fast - p->totals.fast,
+		.slow = totals.slow - p->totals.slow,
+		.delayed = totals.delayed - p->totals.delayed },
 	    begun > ended ? begun - ended : 0);
-	p->fast = fast;
-	p->slow = slow;
+	p->totals = totals;
 	if (p->pacing.factor > 1 && act_now(ctx).us >= p->warn_after.us) {
 		p->warn_after = mono_add(act_now(ctx), WARN_EVERY);
 		act_log(ctx, LOG_WARNING,
-		    "Most health checks are slow, so servers are polled less "
+		    "Many health checks are slow, so servers are polled less "
 		    "often. Check the CPU and the network of this host, or "
 		    "raise InstancePollSeconds");
 	}

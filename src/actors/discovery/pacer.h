@@ -17,7 +17,11 @@ struct pace {
 /* Without the actor, there is never an overload. */
 struct pace pace_now(struct ctx *ctx);
 
-/* Counts a successful probe on an open connection. */
-void pace_count(dur_t latency);
+/*
+ * Counts a successful probe on an open connection. The caller keeps fast_until
+ * for each server: how long the server still counts as one that is usually
+ * fast.
+ */
+void pace_count(mono_t *fast_until, mono_t now, dur_t latency);
 
 #endif
