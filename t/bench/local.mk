@@ -89,3 +89,10 @@ bench-pgtid: orchestrator
 	top_srcdir=$(srcdir) top_builddir=. $(srcdir)/%D%/pgtid
 .PHONY: bench-pgtid
 EXTRA_DIST += %D%/import %D%/routing %D%/scrape
+
+# Writes through HAProxy after a crash; scrapes and routing checks.
+bench: bench-routing
+bench-routing: orchestrator t/fleet/fleet t/real/writer %D%/paced
+	top_srcdir=$(srcdir) top_builddir=. $(srcdir)/%D%/routing 20
+	top_srcdir=$(srcdir) top_builddir=. $(srcdir)/%D%/scrape
+.PHONY: bench-routing

@@ -30,8 +30,12 @@
 #include "base/events.h"
 #include "base/mem.h"
 
-/* Privileges and rarely changed settings are read again after this time. */
-#define MEMORY_LIFETIME DUR_S(60)
+/*
+ * Privileges and rarely changed settings are read again after a random time, so
+ * that servers discovered together do not get their full probes together.
+ */
+#define MEMORY_LIFETIME_MIN DUR_S(45)
+#define MEMORY_LIFETIME_SPREAD DUR_S(30)
 #define SLOW_AFTER DUR_S(1) /* a probe under way this long is reported */
 #define LOST_AFTER DUR_MS(200)
 #define FORGET_LIMIT DUR_S(10)
@@ -438,7 +442,9 @@ begin_probe_or_poll(struct inst *in, struct ctx *ctx, bool scheduled)
 	in->slow = act_after(ctx, SLOW_AFTER, probe_slow);
 	if (in->began.us >= in->memory_expires.us) {
 		probe_memory_expire(&in->memory);
-		in->memory_expires = mono_add(in->began, MEMORY_LIFETIME);
+		in->memory_expires.us = in->began.us + MEMORY_LIFETIME_MIN.us +
+		    (int64_t)act_random_below(ctx,
+			(uint64_t)MEMORY_LIFETIME_SPREAD.us);
 	}
 	if (can_be_quick(in)) {
 		in->depth = scheduled ? instance_poll_depth(in) : DEPTH_FULL;
