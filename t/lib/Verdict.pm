@@ -13,6 +13,7 @@ use strict;
 use warnings;
 
 use Test::More ();
+use Topology;
 
 sub watch {
 	my ($t, $daemon) = @_;
@@ -30,6 +31,15 @@ sub take {
 	$t->{verdict} = $answer->[0]
 	    if ref $answer eq 'ARRAY' && ($answer->[0]{Primary} // '') eq $t->addr($name);
 	return;
+}
+
+# For a test that goes on to wait for the failover.
+sub await_yes {
+	my ($t, $d, $name) = @_;
+	return Topology::wait_for("the verdict that $name would be failed over", sub {
+		take($t, $d, $name);
+		return (delete $t->{verdict} // {})->{FailsOver};
+	});
 }
 
 # A test may open a closed gate after the fault, for example by ending a pause.

@@ -11,6 +11,7 @@ use IO::Socket::INET;
 use JSON::PP ();
 use Test::More;
 use Topology;
+use Verdict;
 
 my $absent = Daemon->missing || Topology->missing('mariadb');
 plan skip_all => $absent if $absent;
@@ -152,6 +153,7 @@ subtest 'hooks' => sub {
 
 	wait_for_servers($d, 3);
 	unlink "$dir/uids";
+	Verdict::await_yes($t, $d, 'b');
 	$t->kill('b');
 	Topology::wait_for('the last hook', sub { -e "$dir/slow" });
 	like(file_text("$dir/failover"), qr{^/shop.example/false/\S}, 'values in a failover');
@@ -184,6 +186,7 @@ subtest q{the calls of bitpoke's operator} => sub {
 	begins($d, 'set-read-only/B' => 'OK Server set as read-only',
 	    'set-writeable/A' => 'OK Server set as writeable');
 
+	Verdict::await_yes($t, $d, 'a');
 	$t->kill('a');
 	my $recovery = Topology::wait_for('the failover', sub {
 		my $all = call($d, 'audit-recovery/alias/shop');

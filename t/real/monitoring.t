@@ -9,6 +9,7 @@ use Daemon;
 use JSON::PP qw(decode_json);
 use Test::More;
 use Topology;
+use Verdict;
 
 my $why = Daemon->missing || Topology->missing('mariadb')
     || (Topology::find_program('promtool') ? undef : 'no promtool (Debian: prometheus)')
@@ -56,6 +57,7 @@ is(($d->get($check))[0], 200, 'and its check finds the cluster');
 like($d->get('/api/haproxy-config/id:1?writer=a%0Ab:1')->{Message}, qr/^Invalid writer address/,
     'an address cannot add a line');
 
+Verdict::await_yes($t, $d, 'a');
 $t->kill('a');
 shows('a recovery is timed', 'recovery_duration_seconds_count\{kind="\w+",result="success"\} 1');
 shows('the epoch', "cluster_epoch\\{$CLUSTER\\} 2");

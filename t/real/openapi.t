@@ -9,6 +9,7 @@ use lib "$ENV{top_srcdir}/t/lib";
 use Group;
 use Test::More;
 use Topology;
+use Verdict;
 
 my $why = Daemon->missing || Topology->missing('mysql')
     || (eval { require JSON::Validator::Schema::OpenAPIv3 } ? undef : 'no libjson-validator-perl');
@@ -97,6 +98,7 @@ is($http->post($url, { content => '{"dry-run":true}' })->{status}, 415, 'a JSON 
 is($http->post($url, { headers => { Origin => 'http://other.example' } })->{status}, 403,
     'a form on another site is refused');
 
+Verdict::await_yes($t, $d, 'b');
 $t->kill('b');
 Topology::wait_for('a failover', sub { ($d->get('/api/audit-recovery'))[2] =~ /"Id":2,/ });
 check($_) for qw(audit-recovery audit-failure-detection replication-analysis operations forget/D);

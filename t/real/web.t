@@ -10,6 +10,7 @@ use Test::More;
 use Browser;
 use Daemon;
 use Moves;
+use Verdict;
 
 my $absent = Browser::missing() || Topology->missing('mariadb');
 plan skip_all => $absent if $absent;
@@ -63,6 +64,7 @@ ok($browser->until('[...document.querySelectorAll(".box.server")].find((n) => ' 
 # ---- a failover, watched ----
 
 $browser->value('window.same = true');
+Verdict::await_yes($m->topology, $m->daemon, 'a');
 $m->topology->kill('a');
 ok($browser->until('(() => { const top = document.querySelector(".box.server")' .
     '?.placed.box; return top && top.id !== "' . $a . '" && !top.server.ReadOnly ' .
