@@ -263,6 +263,7 @@ struct make_spot {
 	struct coord in_old; /* in the log of the old primary */
 	struct coord own;    /* in its own */
 	bool old_serves;     /* who is behind still gets it from there */
+	bool old_follows;    /* the old primary is repointed at the same time */
 };
 /* The position of "to" that matches r's was noted before r's source was replaced. */
 bool make_is_note_stale(const struct making *m, const struct instance *r,

@@ -77,6 +77,7 @@ sub new {
 	my $self = bless { t => $t, flavour => $flavour, name =>
 	    "$flavour, " . ($option{semisync} ? 'semi-sync' : 'asynchronous'),
 	    clients => $option{clients} || $CLIENTS,
+	    ignore_warnings => $option{ignore_warnings},
 	    primary => ($t->names)[0] }, $class;
 	$self->{pause} = $self->{clients} * ($option{paced} ? $PACED_US
 	    : $option{benchmark} ? $BENCHMARK_US : $PAUSE_US);
@@ -130,6 +131,8 @@ sub await_well {
 			my $all = $self->{d}->get('/api/all-instances');
 			$wrong = ($self->{d}->get('/api/replication-analysis')
 			    || {})->{Details} || [];
+			$wrong = [ grep { $_->{Analysis} ne 'NoProblem' } @$wrong ]
+			    if $self->{ignore_warnings};
 			return ref $all eq 'ARRAY' && !@$wrong
 			    && $replicas == grep { $_->{Slave_SQL_Running}
 				&& $_->{Slave_IO_Running} } @$all;

@@ -48,4 +48,21 @@ for ([ 'mariadb', 0 ], [ 'mariadb', 1 ], [ 'mysql', 0 ], [ 'mysql', 1 ]) {
 	};
 }
 
+# Its position on the new primary must be exact, under constant writes.
+subtest 'replicas without GTID' => sub {
+	my $why = $only ? 'one flavour was requested' : Trial->missing('mariadb');
+	plan skip_all => $why if $why;
+	my $trial = Trial->new(flavour => 'mariadb', benchmark => 1,
+	    ignore_warnings => 1);
+	my $t = $trial->topology;
+	$t->sql($_, 'STOP SLAVE; CHANGE MASTER TO MASTER_USE_GTID = no; START SLAVE')
+	    for qw(c d);
+	for my $to (qw(b a b a)) {
+		one($trial, $to);
+		is($t->status($_)->{Master_Port}, $t->port($to), "$_ replicates from $to")
+		    for qw(c d);
+	}
+	done_testing();
+};
+
 done_testing();

@@ -189,7 +189,14 @@ int
 main(int argc, char **argv)
 {
 	struct totals totals = { 0 };
-	struct seeds seeds = { .n = SEEDS, .play = play, .sum = &totals };
+	/* Switchovers that left a replica below the former primary. */
+	static const unsigned long kept[] = { 127000117, 127000392, 127000463,
+		127000574 };
+	struct seeds seeds = { .n = SEEDS,
+		.play = play,
+		.sum = &totals,
+		.kept = kept,
+		.kepts = sizeof kept / sizeof kept[0] };
 
 	seeds_run(&seeds, argc, argv);
 	diag("%" PRIu64 " changing statements, %" PRIu64 " acknowledged rows",

@@ -65,7 +65,9 @@ by_gtid(struct following *f)
 	if (may_replicate_gtid(m->w, f->r, f->t, NULL, m->err) != ERR_NONE)
 		return false;
 	f->change.gtid = GTID_NEUTRAL;
-	f->change.needs |= MUST(GTID_AVAILABLE);
+	/* The old source may pass on newer transactions than we know of. */
+	if (!f->spot->old_follows)
+		f->change.needs |= MUST(GTID_AVAILABLE);
 	f->change.why = "GTID auto-positioning";
 	return true;
 }

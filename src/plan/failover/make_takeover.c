@@ -328,11 +328,9 @@ freeze(struct takeover *k)
 		.why = "block writes" });
 	catch_up(k, 0, m->w->policy->maintenance_lag,
 	    "apply all transactions of the former primary");
-	/* Only places need to be known as they are now. */
-	if (!may_compare(k->old->in, k->t->in))
-		make_step(m, (struct step){ .verb = DO_READ, .server = st,
-			.to = PLAN_NOBODY, .why = "record the position from "
-			    "which the former primary will replicate" });
+	make_step(m, (struct step){ .verb = DO_READ, .server = st,
+		.to = PLAN_NOBODY, .why = "record the position at which servers "
+		    "without GTID continue" });
 	m->p->stage = 1;
 }
 
@@ -507,19 +505,51 @@ list_others(struct takeover *k, const struct making_list *list)
 			k->others.at[k->others.n++] = list->at[i];
 }
 
+/*
+ * Once the former primary replicates, its binary log advances, and a replica
+ * without GTID can pass the only position at which it can be repointed. With
+ * semi-sync, writes must not wait for such a replica if it lags.
+ */
+static bool
+old_follows_last(const struct takeover *k)
+{
+	bool by_position = false;
+
+	for (size_t i = 0; i < k->others.n; i++) {
+		const struct instance *in = k->others.at[i]->in;
+
+		if (!world_is_fresh(k->m->w, k->others.at[i]) ||
+		    may_speak(in, k->t->in) != MAY_NO_GTID)
+			continue;
+		if (k->m->p->way != 0 && in->seconds_behind.v > 1)
+			return false;
+		by_position = true;
+	}
+	return by_position && k->start_old && k->twin == NULL;
+}
+
 /* own: where its log goes on behind all that the old one has. */
 static void
 hand_over(struct takeover *k, struct coord own)
 {
 	struct making *m = k->m;
 	struct make_spot spot = { .old = k->old, .old_serves = true,
-		.in_old = k->old->in->self_coord, .own = own };
+		.old_follows = true, .in_old = k->old->in->self_coord,
+		.own = own };
 
 	m->p->own = (struct coord){ .file = arena_strdup(&m->p->arena,
 	    own.file), .pos = own.pos, .relay = own.relay };
 	thaw(k);
 	others_follow(k, &spot);
 	make_other_channels_follow(m, k->old, k->t);
+	if (old_follows_last(k)) {
+		make_trunk(m);
+		make_step(m, (struct step){ .verb = DO_READ,
+			.server = make_server(m, k->t), .to = PLAN_NOBODY,
+			.limit = MAKE_HASTE,
+			.why = "the former primary is repointed after its "
+			    "replicas" });
+	}
 	make_track(m, k->old);
 	change_roles(k);
 	if (k->twin == NULL && !leaves_old_behind(k, NULL))
