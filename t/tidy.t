@@ -23,7 +23,8 @@ sub files {
 	my @f = -e "$src/.git" ? split /\n/, qx{git -C "$src" ls-files} : ();
 	return grep { -f "$src/$_" } @f if @f;
 	find({ no_chdir => 1, wanted => sub {
-		push @f, substr $_, 1 + length $src if -f && !/\.(o|a|trs|log)$/;
+		push @f, substr $_, 1 + length $src
+		    if -f && !/\.(o|a|trs|log)$|\/\.deps\/|web_files\.c$/;
 	} }, grep { -d } map { "$src/$_" } qw(src t doc contrib));
 	return @f;
 }

@@ -132,6 +132,8 @@ for my $flavour (@flavour) {
 if ($second) {
 	my @line = <$beside>;
 	close $beside;
-	ok($? == 0, "$second: all of it") or diag(@line);
+	# Topology may have reaped the process, so its exit status is unknown.
+	ok((grep { /^1\.\.[1-9]/ } @line) && !(grep { /^not ok/ } @line),
+	    "$second: all of it") or diag(@line);
 }
 done_testing;
