@@ -157,6 +157,28 @@ rule_note_topology(struct pass *p, const struct subject *s)
 	       !pass_locked(p, s) && pass_update_member(p, s, &row);
 }
 
+/* The operation announced a restart of replication, which will not happen. */
+static void
+warn_not_restarted(struct pass *p, const struct subject *s)
+{
+	if (!s->seen || s == &p->primary)
+		return;
+	if (!instance_is_replica(s->in))
+		pass_log(p, LOG_WARNING,
+		    "%s has no replication source after an interrupted "
+		    "operation. MySQL can lose the channel in a crash during "
+		    "CHANGE REPLICATION SOURCE. To restore it: "
+		    "orchestrator-client -c rejoin -i %s",
+		    s->name, s->name);
+	else if (s->in->io_state == THREAD_STOPPED ||
+		 s->in->sql_state == THREAD_STOPPED)
+		pass_log(p, LOG_WARNING,
+		    "Replication on %s is stopped after an interrupted "
+		    "operation, and cannot be started automatically. Check "
+		    "SHOW REPLICA STATUS",
+		    s->name);
+}
+
 bool
 rule_restart_replication(struct pass *p, const struct subject *s)
 {
@@ -169,8 +191,10 @@ rule_restart_replication(struct pass *p, const struct subject *s)
 	state = stopped_state(
 	    p->c, &tag, s->m, world_find(p->w, s->in->source_key), p->w->now);
 	pass_wake(p, WAKE_LATER);
-	if (state == STOPPED_OVER)
+	if (state == STOPPED_OVER) {
 		PASS_COMMAND(p, untag, .key = s->key, .name = STOPPED_TAG);
+		warn_not_restarted(p, s);
+	}
 	if (state != STOPPED_START || !p->in->policy.restart_replicas ||
 	    pass_operate(p, s, FOR_START, "start-replica", KEY_NONE) == NULL)
 		return false;

@@ -60,6 +60,18 @@ my @move = (
 	sub { "/api/take-master/{$_[0]}" },
 );
 
+# The daemon restarts a replica that crashed in a move, unless MySQL has lost the
+# channel (doc/refactoring.md). A move before that would keep the replica stopped.
+sub await_repair {
+	my ($m, $name) = @_;
+	my $t = $m->topology;
+	return $m->ok("$name rejoins", "/api/rejoin/{$name}") if !%{ $t->status($name) };
+	return Topology::wait_for("$name to be started", sub {
+		my $s = $t->status($name);
+		return grep { /_SQL_Running$/ && $s->{$_} eq 'Yes' } keys %$s;
+	});
+}
+
 sub one_move {
 	my ($m, $count) = @_;
 	my ($x, $y) = (pick(@name), pick(@name));
@@ -81,6 +93,7 @@ sub one_move {
 	Topology::wait_for("$victim to end",
 	    sub { !$m->topology->pid($victim) });
 	$m->topology->start($victim);
+	await_repair($m, $victim) if $status != 200;
 }
 
 sub everything {

@@ -6,6 +6,7 @@
 use strict;
 use warnings;
 use lib "$ENV{top_srcdir}/t/lib";
+use POSIX qw(strftime);
 use Scenario;
 use Test::More;
 
@@ -53,6 +54,20 @@ sub lost_applier_metadata {
 	$s->is_shape('b>c');
 	$s->ok('start-replica', '/api/start-replica/{c}');
 	return $s->write_row('c');
+}
+
+# The state in which MySQL 8.4 restarts after a crash early in CHANGE REPLICATION SOURCE.
+sub lost_channel {
+	my ($s) = @_;
+	$s->begin;
+	my ($c, $since) = ($s->addr('c'), strftime('%FT%TZ', gmtime));
+	$s->topology->isolate('c');
+	$s->api('refresh/{c}');
+	$s->api("tag/{c}/stopped-in-move/$since," . $s->addr('a'));
+	$s->soon('the log names the remedy',
+	    sub { $s->daemon->log =~ /\Q$c\E has no replication source.* -c rejoin -i \Q$c\E/ });
+	$s->ok('rejoin', '/api/rejoin/{c}');
+	return $s->write_row(qw(b c));
 }
 
 # cybozu-go/moco 322: error 1802.
@@ -257,6 +272,7 @@ subtest 'mariadb: without log_slave_updates' => sub {
 
 Scenario->run(
 	'lost applier metadata' => \&lost_applier_metadata,
+	'mysql: a lost channel' => \&lost_channel,
 	'mysql: gaps of a parallel applier' => \&applier_gaps,
 	'a replica without GTID' => \&replica_without_gtid,
 	'a replica with an errant transaction' => \&errant_replica,
