@@ -134,6 +134,15 @@ rule_disconnect(struct pass *p, const struct subject *s)
 	return true;
 }
 
+/* A former primary or lost replica is compared with the primary first. */
+static bool
+is_cleared_to_replicate(const struct pass *p, const struct subject *s)
+{
+	return !subject_left_behind(s) ||
+	       (s->row->divergence == DIVERGENCE_NONE &&
+		   s->row->compared_epoch == p->record->epoch);
+}
+
 bool
 rule_reconnect(struct pass *p, const struct subject *s)
 {
@@ -143,8 +152,8 @@ rule_reconnect(struct pass *p, const struct subject *s)
 
 	if (!s->seen || !sql_is_locked(s->in) || source == NULL ||
 	    source->row == NULL || !source->seen ||
-	    subject_left_behind(source) || p->record->recovery != 0 ||
-	    p->record->conflict ||
+	    subject_left_behind(source) || !is_cleared_to_replicate(p, s) ||
+	    p->record->recovery != 0 || p->record->conflict ||
 	    (!s->in->read_only && !p->in->memory->verified) ||
 	    pass_operate(p, s, FOR_USER, "unlock-replica", KEY_NONE) == NULL)
 		return false;

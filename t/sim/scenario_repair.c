@@ -92,6 +92,20 @@ keep_alias(struct scene *s)
 	EXPECT(s, scene_is_primary(s, s->c) && scene_has_alias(s, s->c));
 }
 
+/* b dies before its channel to a, with the disabled user, is removed. */
+static void
+diverged_successor(struct scene *s)
+{
+	keep_alias(s);
+	scene_restart(s, s->b, true);
+	model_write(s->b, 1);
+	scene_restart(s, s->a, true);
+	scene_run(s, 20);
+	EXPECT(s, scene_follows(s->a, s->c) && !scene_follows(s->b, s->a));
+	EXPECT(s, record_member(scene_control(s), key_of(s->b))->divergence ==
+		      DIVERGENCE_DIVERGED);
+}
+
 static void
 former_dies(struct scene *s)
 {
@@ -263,6 +277,8 @@ const struct scenario repair_scenarios[] = {
 	    finish_promotion, "finish_promotion,repoint", "", false },
 	{ "the alias survives a successor that dies at once", keep_alias, "",
 	    "", true },
+	{ "a diverged successor is not reconnected to its former source",
+	    diverged_successor, "", "", true },
 	{ "a former primary with a stale replica is not failed over",
 	    former_dies, "recover_recorded_primary", "", false },
 	{ "a promoted server without replicas is reopened after a restart",
