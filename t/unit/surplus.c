@@ -73,13 +73,13 @@ static const struct {
 	{ "a log that began later does not show it", "diverged by at most 180 "
 	    "transactions that b:1 lacks: apply by hand what is needed of them, "
 	    "and build it anew: 0-1-23 to 0-1-202", "0-1-202,0-2-260",
-	    "0-3-281", "0-2-260", "it may have diverged by at most 180 "
+	    "0-3-281", "0-2-260", "may have diverged by at most 180 "
 	    "transactions: up to which of them c:1 has all is not known; apply by "
 	    "hand what it lacks, and build it anew: 0-1-23 to 0-1-202",
 	    "" },
 	{ "something else has been found since", "may have diverged by at most 1 "
 	    "transactions: build it anew: 0-1-99", "0-1-99,0-2-117", "0-2-116", "",
-	    "it has diverged by at most 2 transactions that c:1 lacks: apply by "
+	    "diverged by at most 2 transactions that c:1 lacks: apply by "
 	    "hand what is needed of them, and build it anew: 0-2-117,0-1-99",
 	    "0-2-117" },
 	{ "the same is found now", "diverged by 1 transactions: build it anew: "
@@ -104,7 +104,7 @@ test_recall(struct arena *a)
 		    &(struct surplus_state){ earlier[i].other,
 			earlier[i].replicated }, a);
 
-		is_str(yes ? surplus_tell(&s, "c:1", a) : "", earlier[i].want,
+		is_str(yes ? surplus_detail(&s, "c:1", a) : "", earlier[i].want,
 		    "found earlier: %s", earlier[i].what);
 	}
 }

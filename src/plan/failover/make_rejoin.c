@@ -269,8 +269,9 @@ check_received(const struct rejoin *j, const struct make_spot *spot)
 	j->m->p->divergence_detail = plan_text(j->m->p, "diverged: it has "
 	    "received, and not applied, transactions that %s lacks; look at its "
 	    "relay log, and build it anew", now);
-	return err_set(j->m->err, ERR_INVALID, "%s has %s", old,
-	    j->m->p->divergence_detail);
+	return err_set(j->m->err, ERR_INVALID, "%s has diverged: its relay log "
+	    "has unapplied transactions that %s lacks. Copy any changes that you "
+	    "need, then rebuild the server", old, now);
 }
 
 /* By place or markers, as any replica of the old primary does. */

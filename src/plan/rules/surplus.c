@@ -211,8 +211,12 @@ surplus_detail(const struct surplus *s, const char *other, struct arena *a)
 const char *
 surplus_tell(const struct surplus *s, const char *other, struct arena *a)
 {
-	return arena_printf(a, "it %s%s", s->or_none ? "" : "has ",
-	    surplus_detail(s, other, a));
+	return arena_printf(a, "it %s diverged by %s%llu transactions that %s "
+	    "%s: %.250s. Copy any changes that you need, then rebuild the server",
+	    s->or_none ? "may have" : "has",
+	    s->or_none || s->at_most ? "at most " : "",
+	    (unsigned long long)s->count, other,
+	    s->or_none ? "may lack" : "lacks", s->text);
 }
 
 /* One of what is listed: "0-1-23 to 0-1-202", or "0-1-202". */

@@ -60,7 +60,7 @@ const char *surplus_detail(const struct surplus *s, const char *other,
     struct arena *a);
 /*
  * Adds to out what was found when it was compared with an earlier primary (told:
- * surplus_tell(), or a text that has it), and not now: a log that began later, or another
+ * surplus_detail(), or a text that has it), and not now: a log that began later, or another
  * server's numbers, hide it.  Left out is what the other one's log shows, or has has no
  * more.  false: there is nothing.
  */
