@@ -269,7 +269,7 @@ take_answer(struct conn *c)
 	/* Of the next result -1 says that there is none, of a query it fails. */
 	if (c->ret < 0 && c->state == CONN_NEXT)
 		return finish(c);
-	if (c->ret != 0)
+	if (c->state == CONN_QUERY ? c->read_failed : c->ret != 0)
 		return fail(c);
 	if (++c->results > CONN_RESULTS_MAX)
 		return give_up(c, ERR_MALFORMED,
@@ -303,12 +303,23 @@ take_row(struct conn *c)
 	return next_result(c);
 }
 
+/* Reading at once would only cost a system call that finds no response. */
+static int
+take_sent(struct conn *c)
+{
+	if (c->ret != 0)
+		return fail(c);
+	c->state = CONN_SENT;
+	return MYSQL_WAIT_READ;
+}
+
 /* Goes on until the library has to wait. */
 static uint32_t
 run(struct conn *c, int wait)
 {
 	while (wait == 0 && c->state != CONN_IDLE)
-		wait = c->state == CONN_FETCH ? take_row(c) : take_answer(c);
+		wait = c->state == CONN_SEND ? take_sent(c) :
+		    c->state == CONN_FETCH ? take_row(c) : take_answer(c);
 	return c->state == CONN_IDLE ? 0 : to_epoll(wait);
 }
 
@@ -321,8 +332,8 @@ start(struct conn *c, const char *text, size_t len)
 	c->outcome.errnum = 0;
 	c->outcome.text[0] = '\0';
 	c->results = 0;
-	c->state = CONN_QUERY;
-	return run(c, mysql_real_query_start(&c->ret, c->m, text, len));
+	c->state = CONN_SEND;
+	return run(c, mysql_send_query_start(&c->ret, c->m, text, len));
 }
 
 uint32_t
@@ -349,8 +360,13 @@ static int
 resume(struct conn *c, int ready)
 {
 	switch (c->state) {
+	case CONN_SEND:
+		return mysql_send_query_cont(&c->ret, c->m, ready);
+	case CONN_SENT:
+		c->state = CONN_QUERY;
+		return mysql_read_query_result_start(&c->read_failed, c->m);
 	case CONN_QUERY:
-		return mysql_real_query_cont(&c->ret, c->m, ready);
+		return mysql_read_query_result_cont(&c->read_failed, c->m, ready);
 	case CONN_NEXT:
 		return mysql_next_result_cont(&c->ret, c->m, ready);
 	case CONN_FETCH:

@@ -47,13 +47,16 @@ struct conn {
 
 	enum {
 		CONN_IDLE,
-		CONN_QUERY,	/* mysql_real_query */
+		CONN_SEND,	/* mysql_send_query */
+		CONN_SENT,	/* no call is suspended */
+		CONN_QUERY,	/* mysql_read_query_result */
 		CONN_FETCH,	/* mysql_fetch_row */
 		CONN_NEXT,	/* mysql_next_result */
 	} state;
 	struct st_mysql_res *result;
 	char **row;
 	int ret;
+	char read_failed; /* my_bool of mysql_read_query_result */
 	size_t begin, mark; /* of the result being written, in rows */
 	size_t row_count, results;
 	char *text; /* the library points at it while it sends; NULL: interned */

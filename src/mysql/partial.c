@@ -20,6 +20,13 @@ may_wait_for_replicas(const struct instance *in)
 		   in->replicas.n > 0 || !instance_is_replica(in));
 }
 
+/* No server replicates from it, and no client writes to it. */
+static bool
+is_leaf_replica(const struct instance *in)
+{
+	return instance_is_replica(in) && in->read_only && in->replicas.n == 0;
+}
+
 static bool
 is_asked(const struct probe *p, unsigned statement)
 {
@@ -42,6 +49,8 @@ depth_of(const struct probe *p, const struct instance *in, unsigned statement)
 				       in->semi_sync_replica_status)
 			   ? DEPTH_LIVENESS
 			   : DEPTH_FULL;
+	case ASK_OWN_POSITION:
+		return is_leaf_replica(in) ? DEPTH_NEIGHBOURS : DEPTH_LIVENESS;
 	case ASK_GROUP:
 		return in->group_name[0] != '\0' ? DEPTH_LIVENESS : DEPTH_FULL;
 	case ASK_PROCESS_LIST:

@@ -101,18 +101,20 @@ test_slow(void)
 {
 	struct stage *st = named(93, "\"HostnameResolveMethod\": \"cname\"");
 	uint32_t ask[5];
-	unsigned answers = 0;
+	unsigned answers = 0, polled = 0;
 	uint64_t before;
 
 	is_int(stage_discover(st, "b1", 3306), ERR_NONE, "b is found");
 	stage_run(st, DUR_S(6));
 	stage_add_name(st, "bb", "b1", "10.0.0.2")->delay = DUR_S(20);
-	before = st->world->server[1]->statements;
 	for (int i = 0; i < 5; i++)
 		ask[i] = stage_ask_probe(st, "bb", 3306);
-	stage_run(st, DUR_S(19));
-	ok(st->world->server[1]->statements >= before + 3 * 3,
-	    "a slow look-up delays no probe");
+	for (int i = 0; i < 3; i++) {
+		before = st->world->server[1]->statements;
+		stage_run(st, DUR_S(6));
+		polled += st->world->server[1]->statements > before;
+	}
+	is_int(polled, 3, "a slow look-up delays no probe");
 	is_int(stage_answers_to(st, ask[0]), 0, "who asked waits");
 	stage_run(st, DUR_S(10));
 	for (int i = 0; i < 5; i++)
