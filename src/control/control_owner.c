@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "control/control_recovery.h"
+#include "control/feature.h"
 #include "control/record_change.h"
 
 /* ---- texts that fit ---- */
@@ -215,16 +216,20 @@ control_do_end_recovery(struct change *ch,
 
 /* What it promoted stays promoted. */
 void
-recovery_crash(struct control_recovery *r, wall_t at, struct arena *a)
+recovery_crash(const struct control *c, struct control_recovery *r, wall_t at,
+    struct arena *a)
 {
 	end(r, at, r->successor[0] != '\0');
 	if (!r->successful)
 		r->blocks_until = at;
 	r->errors = recovery_add_error(r->errors, arena_printf(a,
-	    "orchestrator on %s stopped before the recovery ended", r->node), a);
+	    FEATURE_TEXT(c, "the orchestrator on %s died before the end",
+		"orchestrator on %s stopped before the recovery ended"),
+	    r->node), a);
 }
 
 struct crash {
+	const struct control *control;
 	wall_t at;
 	const char *token;
 	bool others; /* than that one's */
@@ -244,7 +249,7 @@ crash(void *arg, void *row)
 	    (x->uid != NULL && x->uid[0] != '\0' &&
 		strcmp(r->uid, x->uid) != 0))
 		return false;
-	recovery_crash(r, x->at, &x->a);
+	recovery_crash(x->control, r, x->at, &x->a);
 	return true;
 }
 
@@ -253,6 +258,7 @@ crash_all(struct change *ch, struct crash *x, size_t *n)
 {
 	enum err_code code;
 
+	x->control = ch->c;
 	arena_init(&x->a);
 	code = change_each(ch, CONTROL_recovery, crash, x, n);
 	arena_fini(&x->a);

@@ -3,6 +3,7 @@
 #include "config.h"
 
 #include "control/control_recovery.h"
+#include "control/feature.h"
 #include "control/level1_compat.h"
 #include "control/record_change.h"
 
@@ -195,7 +196,7 @@ give_way(void *arg, void *row)
 			return false;
 		if (strcmp(r->token, c->token) != 0 &&
 		    recovery_is_silent(r, c->at))
-			recovery_crash(r, c->at, b->a);
+			recovery_crash(b->control, r, c->at, b->a);
 		else
 			r->preempted = c->uid;
 		return true;
@@ -279,7 +280,8 @@ register_new(struct change *ch, const struct command_begin_recovery *c,
     struct arena *a)
 {
 	struct beginning b = { ch->c, c,
-		arena_printf(a, "preempted by recovery %s", c->uid), a };
+		arena_printf(a, FEATURE_TEXT(ch->c, "gives way to recovery %s",
+		    "preempted by recovery %s"), c->uid), a };
 	const struct control_recovery *last;
 	enum err_code code;
 	uint64_t id;
@@ -301,7 +303,8 @@ register_new(struct change *ch, const struct command_begin_recovery *c,
 		code = record_recovery_begun(ch, control_recovery(ch->c, id));
 	if (code == ERR_NONE && c->votes[0] != '\0')
 		code = recovery_add_step(ch, id, c->at, arena_printf(a,
-		    "Failure confirmed by raft nodes: %s", c->votes));
+		    FEATURE_TEXT(ch->c, "other nodes were asked: %s",
+			"Failure confirmed by raft nodes: %s"), c->votes));
 	if (code != ERR_NONE)
 		return code;
 	CHANGE_TAKE(ch, blocked_recovery, .key = c->failed);

@@ -11,7 +11,8 @@ bool recovery_is_planned(const struct control_recovery *r);
 /* Its owner said nothing for so long that it is taken for dead. */
 bool recovery_is_silent(const struct control_recovery *r, wall_t at);
 /* A row of a recovery that ended since its process did.  error: in a. */
-void recovery_crash(struct control_recovery *r, wall_t at, struct arena *a);
+void recovery_crash(const struct control *c, struct control_recovery *r,
+    wall_t at, struct arena *a);
 /* Those of silent processes, but for the one with that token. */
 enum err_code recovery_crash_silent(struct change *ch, wall_t at,
     const char *token);

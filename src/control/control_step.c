@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "control/control_recovery.h"
+#include "control/feature.h"
 
 /* ---- steps and room ---- */
 
@@ -75,7 +76,8 @@ recovery_add_step(struct change *ch, uint64_t id, wall_t at, const char *text)
 	code = CHANGE_PUT(ch, recovery_step, .recovery = id, .n = n,
 	    .at = at, .text = n < CONTROL_STEPS_MAX ?
 		text_fit(text, CONTROL_TEXT_MAX, &a) :
-		"(further steps are not recorded)");
+		FEATURE_TEXT(ch->c, "(further steps are not kept)",
+		    "(further steps are not recorded)"));
 	arena_fini(&a);
 	return code;
 }

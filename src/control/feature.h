@@ -25,6 +25,12 @@ enum command_scope {
 
 /* The level that is active in this state. */
 unsigned feature_level(const struct control *c);
+/*
+ * A text that a command writes into the state. Every node must write the same
+ * bytes, so the wording of a level is fixed.
+ */
+#define FEATURE_TEXT(c, at_level_1, later) \
+	(feature_level(c) == FEATURE_BASE ? (at_level_1) : (later))
 /* How a requested command is to be run at the level of this state. */
 enum command_scope feature_scope(const struct control *c, struct bin command);
 /* The number of leading tables that are stored and replicated. */

@@ -110,9 +110,14 @@ test_votes(void)
 	struct buf b, last;
 
 	reset();
-	BEGIN(0, "u1", .votes = "n1: gone, n2: gone");
-	is_str(first_step(1), "Failure confirmed by raft nodes: n1: gone, n2: gone",
+	DO(import_records, .at = AT(0));
+	BEGIN(0, "u1", .votes = "n1: gone");
+	is_str(first_step(1), "Failure confirmed by raft nodes: n1: gone",
 	    "votes are the first step");
+	reset();
+	BEGIN(0, "u1", .votes = "n1: gone, n2: gone");
+	is_str(first_step(1), "other nodes were asked: n1: gone, n2: gone",
+	    "at level 1, in the words of the previous release");
 	BEGIN(1, "u2", .failed = DB(2), .cluster = "db2:3306");
 	is_str(first_step(2), "none", "where nobody was asked there is none");
 
@@ -275,8 +280,7 @@ test_owner(void)
 	    "a new one instead of a silent one");
 	ok(of("u1")->ended.us == AT(90).us && !of("u1")->successful,
 	    "which is marked as crashed");
-	is_str(of("u1")->errors, "orchestrator on orc3 stopped before the "
-	    "recovery ended",
+	is_str(of("u1")->errors, "the orchestrator on orc3 died before the end",
 	    "in words");
 }
 
