@@ -10,7 +10,7 @@
  * its facts or its place change; a report without facts costs new times only,
  * one of positions a record that shares all else (cluster_rec.h).  Places are
  * worked out when facts or members changed; while only positions move, which
- * is for errant transactions, at errant_interval().
+ * is for errant transactions, once a second.
  *
  * A member's place on the board comes after the snapshot that has it, and goes
  * after the one that has it no more: who looks a server up by its place finds
@@ -45,7 +45,6 @@ enum {
 /* At a poll of a second, two snapshots instead of one for each member. */
 #define CALM DUR_MS(500)
 #define ERRANT_EVERY DUR_S(1)
-#define ERRANT_EVERY_CALM DUR_S(4)
 
 struct mem {
 	UT_hash_handle hh;
@@ -228,17 +227,9 @@ place_members(struct cluster *cl, bool told)
 	qsort(cl->order, n, sizeof cl->order[0], by_rank);
 }
 
-/* Snapshots that report a change or answer a request are used for decisions. */
-static dur_t
-errant_interval(const struct cluster *cl)
-{
-	return cl->due >= DUE_SOON || cl->doubts ? ERRANT_EVERY :
-	    ERRANT_EVERY_CALM;
-}
-
 /* When their turn has come. */
 static void
-refresh_places(struct cluster *cl, struct ctx *ctx, dur_t interval)
+refresh_places(struct cluster *cl, struct ctx *ctx)
 {
 	dur_t since = mono_sub(act_now(ctx), cl->placed);
 	bool told, marked = was_marked(cl, ctx, &told);
@@ -246,7 +237,7 @@ refresh_places(struct cluster *cl, struct ctx *ctx, dur_t interval)
 	if (cl->stale_places)
 		list_members(cl);
 	else if (marked == cl->marked && (!cl->stale_errant ||
-	    since.us < interval.us))
+	    since.us < ERRANT_EVERY.us))
 		return;
 	cl->marked = marked;
 	place_members(cl, told);
@@ -436,7 +427,6 @@ static void
 publish(struct cluster *cl, struct ctx *ctx)
 {
 	bool any = cl->members != NULL;
-	dur_t interval = errant_interval(cl);
 
 	act_cancel(ctx, &cl->timer);
 	cl->due = NOT_DUE;
@@ -444,7 +434,7 @@ publish(struct cluster *cl, struct ctx *ctx)
 		board_remove(ctx, BOARD_CLUSTER, cl->arg.name);
 		cl->stale_errant = false;
 	} else {
-		refresh_places(cl, ctx, interval);
+		refresh_places(cl, ctx);
 		publish_snap(cl, ctx);
 	}
 	if (cl->stale_places)
@@ -452,8 +442,7 @@ publish(struct cluster *cl, struct ctx *ctx)
 	cl->stale_places = false;
 	if (cl->stale_errant)
 		publish_in(cl, ctx, DUE_FOR_ERRANT,
-		    mono_sub(mono_add(cl->placed, errant_interval(cl)),
-			act_now(ctx)));
+		    mono_sub(mono_add(cl->placed, ERRANT_EVERY), act_now(ctx)));
 	answer_syncs(cl, ctx);
 	if (any && cl->n == 0)
 		act_send(ctx, app_of(ctx)->directory, cluster_empty,
