@@ -24,13 +24,44 @@ sub offline_mode {
 	my ($s) = @_;
 	$s->begin;
 	$s->set('b', offline_mode => 1);
-	$s->await_probes(2);
 	$s->changes;
 	$s->refused('a switchover to b', '/api/graceful-master-takeover/{a}/{b}',
 	    qr/offline_mode is ON/);
 	is($s->changes, '', 'before any change');
 	c_is_promoted($s, 'offline-mode');
 	return $s->set('b', offline_mode => 0);
+}
+
+# Scheduled polls are too rare to notice these changes.
+sub changes_between_polls {
+	my ($s) = @_;
+	my $switchover = '/api/graceful-master-takeover/{a}/{b}';
+	$s->begin;
+	my $dir = $s->daemon->dir;
+	$s->daemon->configure(InstancePollSeconds => 60, PreGracefulTakeoverProcesses =>
+	    ["touch $dir/began; until test -e $dir/changed; do sleep 0.05; done"]);
+	$s->api('reload-configuration');
+
+	open my $request, '-|', 'curl', '-s', $s->daemon->url . $s->fill($switchover) or die "curl: $!\n";
+	Topology::wait_for('the hook', sub { -e "$dir/began" });
+	$s->sql('b', 'STOP REPLICA');
+	Topology::write_file("$dir/changed", '');
+	like(scalar readline $request, qr/replication is not running/, 'a change during the hook is noticed');
+	close $request;
+
+	$s->sql('b', 'START REPLICA');
+	$s->write_row('b');
+	$s->sql('b', 'SET GLOBAL read_only = 0; CREATE DATABASE errant; SET GLOBAL read_only = 1');
+	$s->changes;
+	$s->refused('a switchover just after an errant write', $switchover, qr/errant transactions/);
+	is($s->changes, '', 'before any change');
+
+	$s->sql('c', 'STOP REPLICA');
+	$s->api('refresh/{c}');
+	$s->sql('c', 'START REPLICA');
+	$s->write_row('c');
+	$s->ok('a switchover just after START REPLICA', '/api/graceful-master-takeover/{a}/{c}');
+	return is($s->writable, 'c', 'promotes the replica');
 }
 
 sub filter {
@@ -215,6 +246,7 @@ Scenario->run(
 	'mariadb: the verdict on a busy cluster' => \&busy_verdict,
 	'a promotion that a hook completes' => \&promotion_left_to_hook,
 	'mysql: offline_mode' => \&offline_mode,
+	'changes between polls' => \&changes_between_polls,
 	'replication filters' => \&filters,
 	'mariadb: a long transaction' => \&long_transaction,
 	'a failed switchover' => \&failed_switchover,

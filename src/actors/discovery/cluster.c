@@ -227,7 +227,7 @@ place_members(struct cluster *cl, bool told)
 	qsort(cl->order, n, sizeof cl->order[0], by_rank);
 }
 
-/* When their turn has come. */
+/* When their turn has come, or a requested probe waits for its result. */
 static void
 refresh_places(struct cluster *cl, struct ctx *ctx)
 {
@@ -237,7 +237,7 @@ refresh_places(struct cluster *cl, struct ctx *ctx)
 	if (cl->stale_places)
 		list_members(cl);
 	else if (marked == cl->marked && (!cl->stale_errant ||
-	    since.us < ERRANT_EVERY.us))
+	    (since.us < ERRANT_EVERY.us && cl->syncs == 0)))
 		return;
 	cl->marked = marked;
 	place_members(cl, told);

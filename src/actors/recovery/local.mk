@@ -16,4 +16,6 @@ src_actors_libactors_a_SOURCES += \
 	%D%/recovery_after.c \
 	%D%/recovery_chosen.c \
 	%D%/recovery_drain.c \
-	%D%/recovery_state.h
+	%D%/recovery_state.h \
+	%D%/refresh.c \
+	%D%/refresh.h

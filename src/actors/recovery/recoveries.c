@@ -778,7 +778,10 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 		break;
 	case MSG_recovery_over: on_recovery_over(self, ctx, m); break;
 	case MSG_recoveries_doubt: on_recoveries_doubt(self, ctx); break;
-	case MSG_server_probed: doubt_looked(self, ctx, m); break;
+	case MSG_server_probed:
+		doubt_looked(self, ctx, m);
+		wish_probed(self, ctx);
+		break;
 	case MSG_session_reply: fence_said(self, ctx, m); break;
 	case MSG_session_lost: break; /* the next word connects anew */
 	case MSG_move_ran:

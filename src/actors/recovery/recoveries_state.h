@@ -6,6 +6,7 @@
 #include <uthash.h>
 
 #include "actors/failure.h"
+#include "actors/recovery/refresh.h"
 
 enum {
 	AT_ONCE = 200, /* recoveries that run; the others wait */
@@ -22,6 +23,7 @@ struct wish {
 	bool force; /* of a planned takeover */
 	bool hooks;
 	mono_t until; /* it waits for news of the servers; 0: not yet */
+	struct refresh refresh; /* of a switchover */
 };
 
 /* Most nodes of the raft group missed a server, and what each of them said. */
@@ -205,6 +207,8 @@ bool resume_waits(struct trouble *t, struct ctx *ctx, struct failure *f,
     enum analysis_code *code);
 
 /* recoveries_wish.c */
+/* A probe has ended: a switchover may have waited for it. */
+void wish_probed(struct recoveries *rs, struct ctx *ctx);
 void wish_made(struct recoveries *rs, struct ctx *ctx, const struct msg *m);
 /* Its trouble is free for it. */
 void wish_go(struct recoveries *rs, struct ctx *ctx, struct trouble *t);

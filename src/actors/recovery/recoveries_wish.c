@@ -192,6 +192,18 @@ waits_for_news(struct wish *w, struct ctx *ctx, enum err_code code)
 
 /* ---- asking ---- */
 
+static bool
+waits_for_probes(struct trouble *t, struct ctx *ctx)
+{
+	struct refresh *r = &t->wish->refresh;
+
+	if (!is_graceful(t->wish->command))
+		return false;
+	if (r->until.us == 0)
+		refresh_begin(r, ctx, trouble_key(t));
+	return refresh_is_pending(r, ctx, trouble_key(t));
+}
+
 void
 wish_go(struct recoveries *rs, struct ctx *ctx, struct trouble *t)
 {
@@ -200,6 +212,10 @@ wish_go(struct recoveries *rs, struct ctx *ctx, struct trouble *t)
 	enum analysis_code code;
 	struct failure f;
 
+	if (waits_for_probes(t, ctx)) {
+		trouble_wait(rs, ctx, t);
+		return;
+	}
 	if (!failure_open(&f, ctx, trouble_key(t))) {
 		wish_refused(t, ctx, ERR_INVALID, arena_printf(&f.arena,
 		    "%s has not been discovered or analyzed yet", t->text));
@@ -223,6 +239,17 @@ wish_go(struct recoveries *rs, struct ctx *ctx, struct trouble *t)
 	failure_close(&f);
 	if (t->wish == NULL)
 		trouble_wait(rs, ctx, t);
+}
+
+void
+wish_probed(struct recoveries *rs, struct ctx *ctx)
+{
+	struct trouble *t, *next;
+
+	HASH_ITER (hh, rs->all, t, next)
+		if (t->state == WAITING && t->wish != NULL &&
+		    t->wish->refresh.until.us != 0)
+			wish_go(rs, ctx, t);
 }
 
 void

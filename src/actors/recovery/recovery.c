@@ -213,9 +213,28 @@ begin_clear(struct recovery *r, struct ctx *ctx)
 	return true;
 }
 
+static bool
+begin_refresh(struct recovery *r, struct ctx *ctx)
+{
+	if (!recovery_is_graceful(r))
+		return false;
+	refresh_begin(&r->refresh, ctx, r->failed);
+	act_after(ctx, REFRESH_LIMIT, recovery_tick);
+	return refresh_is_pending(&r->refresh, ctx, r->failed);
+}
+
+static void
+end_refresh(struct recovery *r, struct ctx *ctx)
+{
+	if (r->phase == REFRESH &&
+	    !refresh_is_pending(&r->refresh, ctx, r->failed))
+		next_phase(r, ctx);
+}
+
 static void
 on_recovery_tick(struct recovery *r, struct ctx *ctx)
 {
+	end_refresh(r, ctx);
 	if (r->phase != CLEAR)
 		return;
 	if (act_now(ctx).us < r->clear_until.us &&
@@ -389,6 +408,7 @@ begin_phase(struct recovery *r, struct ctx *ctx)
 	switch (r->phase) {
 	case CLEAR: return begin_clear(r, ctx);
 	case DETECT: return begin_detect(r, ctx);
+	case REFRESH: return begin_refresh(r, ctx);
 	case DRAIN: return recovery_drain(r, ctx);
 	case PLAN: return begin_plan(r, ctx);
 	case SETTLE: return begin_settle(r, ctx);
@@ -680,6 +700,7 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 		on_recovery_stop(r, ctx, as_recovery_stop(m));
 		break;
 	case MSG_recovery_tick: on_recovery_tick(r, ctx); break;
+	case MSG_server_probed: end_refresh(r, ctx); break;
 	case MSG_recovery_renew: on_recovery_renew(r, ctx); break;
 	case MSG_proxysql_drained:
 		if (r->phase == DRAIN && --r->draining == 0)

@@ -4,6 +4,7 @@
 #define ORC_ACTORS_RECOVERY_RECOVERY_STATE_H
 
 #include "actors/failure.h"
+#include "actors/recovery/refresh.h"
 #include "control/owner.h"
 
 /* In this order; those that have nothing to do are passed. */
@@ -13,6 +14,7 @@ enum phase {
 	DETECT,		/* forced ones are registered as detected, too */
 	DETECTION_HOOKS,
 	HOOKS_BEFORE,
+	REFRESH,	/* hooks of a switchover may have changed the servers */
 	DRAIN,		/* of ProxySQL, before a switchover */
 	PLAN,
 	SETTLE,		/* downtime; the record is closed */
@@ -48,6 +50,7 @@ struct recovery {
 	bool tried;  /* the plan was begun */
 	bool moving; /* and did not end yet */
 	mono_t clear_until;
+	struct refresh refresh;
 	unsigned draining; /* proxies that have not answered */
 
 	/* what came out */

@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Probes before a switchover is decided; see refresh.h. */
+#include "config.h"
+
+#include "actors/recovery/refresh.h"
+
+#include "actors/failure.h"
+
+/* A server that is known to be down or hung is not waited for. */
+static bool
+needs_probe(const struct refresh *r, const struct member *m, struct key primary)
+{
+	const struct health *h = &m->health;
+
+	return (key_eq(m->in->key, primary) ||
+		   key_eq(m->in->source_key, primary)) &&
+	       h->failures == 0 && h->last_attempted.us <= h->last_checked.us &&
+	       h->last_attempted.us < r->since.us;
+}
+
+void
+refresh_begin(struct refresh *r, struct ctx *ctx, struct key primary)
+{
+	struct failure f;
+	size_t count = failure_open(&f, ctx, primary) ? f.snap->n : 0;
+
+	r->since = act_wall(ctx);
+	r->until = mono_add(act_now(ctx), REFRESH_LIMIT);
+	for (size_t i = 0; i < count; i++) {
+		const struct member *m = &f.snap->members[i];
+
+		if (needs_probe(r, m, primary))
+			act_request(ctx, app_of(ctx)->directory, server_probe,
+			    REFRESH_LIMIT, .host = m->in->key.host,
+			    .port = m->in->key.port);
+	}
+	failure_close(&f);
+}
+
+bool
+refresh_is_pending(const struct refresh *r, struct ctx *ctx, struct key primary)
+{
+	struct failure f;
+	bool pending = false;
+
+	if (act_now(ctx).us >= r->until.us)
+		return false;
+	if (failure_open(&f, ctx, primary))
+		for (size_t i = 0; i < f.snap->n && !pending; i++)
+			pending = needs_probe(r, &f.snap->members[i], primary);
+	failure_close(&f);
+	return pending;
+}

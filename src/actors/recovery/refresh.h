@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Full probes of a primary and its direct replicas, so that a switchover is
+ * decided on facts that are newer than its request and its hooks.
+ */
+#ifndef ORC_ACTORS_RECOVERY_REFRESH_H
+#define ORC_ACTORS_RECOVERY_REFRESH_H
+
+#include "actors/app.h"
+#include "topology/key.h"
+
+/* A server that takes longer is judged on its previous probe. */
+#define REFRESH_LIMIT DUR_S(1)
+
+struct refresh {
+	wall_t since;
+	mono_t until; /* 0: not begun */
+};
+
+/* The calling actor receives a server_probed for each probe. */
+void refresh_begin(struct refresh *r, struct ctx *ctx, struct key primary);
+
+/* True until all results are published, or REFRESH_LIMIT has passed. */
+bool refresh_is_pending(
+    const struct refresh *r, struct ctx *ctx, struct key primary);
+
+#endif
