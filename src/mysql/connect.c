@@ -413,9 +413,8 @@ connect_server(const struct connect_options *o, unsigned place,
 		if (m == NULL && out->errnum == SRV_ACCESS_DENIED &&
 		    second.errnum == CR_SSL_CONNECTION_ERROR)
 			snprintf(out->text + strlen(out->text),
-			    sizeof out->text - strlen(out->text), ". Check the "
-			    "password. A retry with TLS also failed: %.250s",
-			    second.text);
+			    sizeof out->text - strlen(out->text),
+			    ". A retry with TLS also failed: %.250s", second.text);
 		/* Denied both times: the first answer is the plainer one. */
 		else if (m != NULL || second.errnum != out->errnum)
 			*out = second;

@@ -123,6 +123,20 @@ test_except(struct arena *a)
 	is_str(s.text, "0-1-10", "likewise on MariaDB");
 }
 
+static void
+test_message(struct arena *a)
+{
+	struct surplus s = { .text = "0-1-10 to 0-1-12", .count = 3 };
+
+	is_str(surplus_tell(&s, "b:1", a), "it has diverged by 3 transactions "
+	    "that b:1 lacks: 0-1-10 to 0-1-12. Copy any changes that you need, "
+	    "then rebuild the server", "the error of a certain divergence");
+	s.or_none = true;
+	is_str(surplus_tell(&s, "b:1", a), "it may have diverged by at most 3 "
+	    "transactions that b:1 may lack: 0-1-10 to 0-1-12. Copy any changes "
+	    "that you need, then rebuild the server", "and of a possible one");
+}
+
 int
 main(void)
 {
@@ -149,6 +163,7 @@ main(void)
 	test_unlogged(&a);
 	test_recall(&a);
 	test_except(&a);
+	test_message(&a);
 	arena_fini(&a);
 	return tap_done();
 }

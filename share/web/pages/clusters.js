@@ -185,6 +185,7 @@ function draw(root, cards) {
 	const servers = cards.reduce((n, c) => n + c.info.CountInstances, 0);
 	show(root.sum,
 		el("b", null,
+			servers === 0 ? "No servers are monitored" :
 			ill === 0 ? "No problems detected" :
 						`${plural(ill, "cluster")} with problems`),
 		` · ${plural(cards.length, "cluster")}, ${plural(servers, "server")}`);

@@ -552,12 +552,15 @@ on_recovery_begin(struct recovery *r, struct ctx *ctx,
 	r->force = b->force;
 	r->hooks = b->hooks;
 	count(r, ctx, 0);
-	recovery_say(r, ctx, "%s on %s (cluster %s): starting recovery, attempt "
-	    "%u%s%s",
-	    row->code, key_text(row->failed, key), row->alias,
-	    (unsigned)row->attempt, b->command[0] != '\0' ?
-	    ", requested with " : "",
-	    b->command);
+	if (recovery_is_graceful(r))
+		recovery_say(r, ctx, "Starting a switchover from %s (cluster %s), "
+		    "requested with %s", key_text(row->failed, key), row->alias,
+		    b->command);
+	else
+		recovery_say(r, ctx, "%s on %s (cluster %s): starting recovery, "
+		    "attempt %u%s%s", row->code, key_text(row->failed, key),
+		    row->alias, (unsigned)row->attempt, b->command[0] != '\0' ?
+		    ", requested with " : "", b->command);
 	shared_unref(c);
 	act_after(ctx, RENEW_EVERY, recovery_renew);
 	if (!begin_phase(r, ctx))
