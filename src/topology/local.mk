@@ -8,6 +8,8 @@ src_topology_libtopology_a_SOURCES = \
 	%D%/cluster.h \
 	%D%/errant.c \
 	%D%/errant_doubt.c \
+	%D%/gtid_origin.c \
+	%D%/gtid_origin.h \
 	%D%/health.c \
 	%D%/health.h \
 	%D%/instance.c \

@@ -168,13 +168,13 @@ own_text(struct instance *in, const struct instance *base, size_t offset,
 	const char **text = text_at(in, offset);
 	size_t n;
 
+	if (base != NULL && *text == *(const char *const *)(const void *)(
+	    (const char *)base + offset))
+		return 0;
 	if ((*text)[0] == '\0') {
 		*text = "";
 		return 0;
 	}
-	if (base != NULL && *text == *(const char *const *)(const void *)(
-	    (const char *)base + offset))
-		return 0;
 	n = arena_bytes(strlen(*text) + 1);
 	if (a != NULL)
 		*text = arena_strdup(a, *text);

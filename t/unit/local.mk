@@ -31,6 +31,7 @@ t_unit_rows_t_LDADD = $(LIBS_PROBE)
 
 # topology
 UNIT_TOPOLOGY = %D%/alone.t %D%/analysis.t %D%/case.t %D%/cluster.t %D%/coord.t %D%/gtid.t %D%/gtid_mariadb.t \
+	%D%/gtid_origin.t \
 	%D%/instance.t %D%/key.t %D%/note.t %D%/search.t %D%/share.t \
 	%D%/version.t %D%/writer.t
 check_PROGRAMS += $(UNIT_TOPOLOGY)
@@ -62,6 +63,9 @@ t_unit_coord_t_LDADD = $(TOPOLOGY_TEST_LDADD)
 t_unit_gtid_t_SOURCES = %D%/gtid.c
 t_unit_gtid_t_CPPFLAGS = $(TOPOLOGY_TEST_CPPFLAGS)
 t_unit_gtid_t_LDADD = $(TOPOLOGY_TEST_LDADD)
+t_unit_gtid_origin_t_SOURCES = %D%/gtid_origin.c
+t_unit_gtid_origin_t_CPPFLAGS = $(TOPOLOGY_TEST_CPPFLAGS)
+t_unit_gtid_origin_t_LDADD = $(TOPOLOGY_TEST_LDADD)
 t_unit_gtid_mariadb_t_SOURCES = %D%/gtid_mariadb.c
 t_unit_gtid_mariadb_t_CPPFLAGS = $(TOPOLOGY_TEST_CPPFLAGS)
 t_unit_gtid_mariadb_t_LDADD = $(TOPOLOGY_TEST_LDADD)

@@ -9,8 +9,9 @@
  * of its kind.  A member's record is shared by successive snapshots until
  * its facts or its place change; a report without facts costs new times only,
  * one of positions a record that shares all else (cluster_rec.h).  Places are
- * worked out when facts or members changed; while only positions move, which
- * is for errant transactions, once a second.
+ * worked out when facts or members changed.  While only positions move, they
+ * are recomputed to find errant transactions: once a second if a transaction of
+ * any server but the primary appears, and otherwise rarely.
  *
  * A member's place on the board comes after the snapshot that has it, and goes
  * after the one that has it no more: who looks a server up by its place finds
@@ -34,8 +35,8 @@
 #include "base/events.h"
 #include "base/mem.h"
 #include "config/conf.h"
+#include "topology/gtid_origin.h"
 #include "topology/health.h"
-#include "topology/moving.h"
 
 enum {
 	SYNC_MAX = 64, /* askers of cluster_sync waiting at once */
@@ -45,6 +46,7 @@ enum {
 /* At a poll of a second, two snapshots instead of one for each member. */
 #define CALM DUR_MS(500)
 #define ERRANT_EVERY DUR_S(1)
+#define ERRANT_EVERY_ORDINARY DUR_S(15)
 
 struct mem {
 	UT_hash_handle hh;
@@ -71,6 +73,8 @@ struct cluster {
 	bool marked; /* with Pseudo-GTID, lately, by ourselves */
 	bool stale_places; /* facts or members changed since place_members() */
 	bool stale_errant; /* sets of transactions moved since */
+	bool advanced;	   /* only by transactions of origin */
+	struct gtid_origin origin; /* the primary; unset with errant ones */
 	bool doubts;	   /* some may be errant: each look counts */
 	mono_t placed;	   /* when it was */
 	char *alias;	   /* that the configuration derives; NULL: not asked yet */
@@ -227,22 +231,41 @@ place_members(struct cluster *cl, bool told)
 	qsort(cl->order, n, sizeof cl->order[0], by_rank);
 }
 
-/* When their turn has come, or a requested probe waits for its result. */
+/* Progress of the primary can resolve errant transactions, so then it counts. */
+static struct gtid_origin
+ordinary_origin(const struct cluster *cl)
+{
+	for (size_t i = 0; i < cl->n; i++)
+		if (latest(cl->order[i])->gtid_errant[0] != '\0')
+			return (struct gtid_origin){ "", "" };
+	return gtid_origin_of(latest(cl->order[0]));
+}
+
+/* A requested probe always waits for current errant transactions. */
+static bool
+is_errant_check_due(const struct cluster *cl, struct ctx *ctx)
+{
+	dur_t every = cl->stale_errant ? ERRANT_EVERY : ERRANT_EVERY_ORDINARY;
+
+	return (cl->stale_errant || cl->advanced) && (cl->syncs > 0 ||
+	    mono_sub(act_now(ctx), cl->placed).us >= every.us);
+}
+
+/* When their turn has come. */
 static void
 refresh_places(struct cluster *cl, struct ctx *ctx)
 {
-	dur_t since = mono_sub(act_now(ctx), cl->placed);
 	bool told, marked = was_marked(cl, ctx, &told);
 
 	if (cl->stale_places)
 		list_members(cl);
-	else if (marked == cl->marked && (!cl->stale_errant ||
-	    (since.us < ERRANT_EVERY.us && cl->syncs == 0)))
+	else if (marked == cl->marked && !is_errant_check_due(cl, ctx))
 		return;
 	cl->marked = marked;
 	place_members(cl, told);
+	cl->origin = ordinary_origin(cl);
 	cl->placed = act_now(ctx);
-	cl->stale_errant = false;
+	cl->stale_errant = cl->advanced = false;
 }
 
 /* What the configuration derives from the name; "" for nothing. */
@@ -570,27 +593,17 @@ take_times(struct mem *m, const struct msg_inst_moved *r)
 	set_error(m, "");
 }
 
-/* Those that errant.c reads. */
-static uint32_t
-errant_rows(void)
-{
-	return UINT32_C(1) << moving_find(
-	    offsetof(struct instance, executed_gtid_set)) |
-	    UINT32_C(1) << moving_find(
-	    offsetof(struct instance, mariadb_binlog_pos)) |
-	    UINT32_C(1) << moving_find(
-	    offsetof(struct instance, mariadb_current_pos));
-}
-
 static void
 take_moved(struct cluster *cl, struct mem *m, struct bin values)
 {
-	struct inst_rec *was = m->next;
-	uint32_t rows;
+	struct inst_rec *next = rec_moved(m->next != NULL ? m->next : m->rec,
+	    values);
 
-	m->next = rec_moved(was != NULL ? was : m->rec, values, &rows);
-	shared_unref(was);
-	cl->stale_errant |= (rows & errant_rows()) != 0;
+	cl->advanced = true;
+	cl->stale_errant |= !gtid_origin_explains(&cl->origin, latest(m),
+	    &next->in);
+	shared_unref(m->next);
+	m->next = next;
 }
 
 static void

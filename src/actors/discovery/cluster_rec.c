@@ -57,14 +57,15 @@ rec_copy(const struct inst_rec *rec)
 }
 
 struct inst_rec *
-rec_moved(const struct inst_rec *rec, struct bin values, uint32_t *rows)
+rec_moved(const struct inst_rec *rec, struct bin values)
 {
 	struct inst_rec *to = make(&rec->in, base_of(rec));
 	struct pcur c;
+	uint32_t rows;
 	bool good;
 
 	pcur_init(&c, values.data, values.len);
-	good = moving_unpack(&c, &to->in, rows);
+	good = moving_unpack(&c, &to->in, &rows);
 	assert(good);
 	moving_own(&to->in, &to->base->in, &to->arena);
 	return to;

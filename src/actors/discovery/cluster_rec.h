@@ -15,11 +15,8 @@ struct inst_rec *rec_new(const struct instance *in);
 /* The same, to be changed. */
 struct inst_rec *rec_copy(const struct inst_rec *rec);
 
-/*
- * A copy with what a moving_pack() says instead; *rows: which of them it said.
- */
-struct inst_rec *rec_moved(const struct inst_rec *rec, struct bin values,
-    uint32_t *rows);
+/* A copy with what a moving_pack() says instead. */
+struct inst_rec *rec_moved(const struct inst_rec *rec, struct bin values);
 
 /* PLACE rows, those of in; nobody has seen rec yet. */
 void rec_set_place(struct inst_rec *rec, const struct instance *in);
