@@ -28,6 +28,16 @@ char *mem_printf(const char *fmt, ...)
 
 void mem_free(void *p);
 
+/* Starts loading memory that is about to be used and is unlikely to be cached. */
+static inline void
+mem_prefetch(const void *p, size_t n)
+{
+	enum { CACHE_LINE = 64, PREFETCH_MAX = 4096 };
+
+	for (size_t i = 0; i < n && i < PREFETCH_MAX; i += CACHE_LINE)
+		__builtin_prefetch((const char *)p + i);
+}
+
 #define MEM_COUNT(a) (sizeof(a) / sizeof((a)[0]))
 
 #endif

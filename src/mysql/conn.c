@@ -188,9 +188,11 @@ number_of_names(struct conn *c, const MYSQL_FIELD *f, unsigned n)
 
 	if (!c->known || c->results > CONN_KNOWN_MAX)
 		return 0;
-	last = &c->names[c->results - 1];
-	if (*last != 0 && are_names(*last, f, n))
-		return *last;
+	last = c->names[c->results - 1];
+	for (size_t i = 0; i < MEM_COUNT(c->names[0]); i++)
+		if (last[i] != 0 && are_names(last[i], f, n))
+			return last[i];
+	last[1] = last[0];
 	buf_init(&b);
 	pack_names(&b, f, n);
 	*last = (uint16_t)intern(b.data, b.len);

@@ -61,7 +61,7 @@ struct conn {
 	size_t row_count, results;
 	char *text; /* the library points at it while it sends; NULL: interned */
 	bool known; /* column names go by number where they can */
-	uint16_t names[CONN_KNOWN_MAX]; /* of each result, the last time */
+	uint16_t names[CONN_KNOWN_MAX][2]; /* of each result, the last two */
 };
 
 /* Takes m over. */

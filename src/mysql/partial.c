@@ -5,9 +5,6 @@
 
 #include "mysql/partial.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
 #include "mysql/intern.h"
 #include "mysql/probe_impl.h"
 
@@ -67,6 +64,22 @@ depth_of(const struct probe *p, const struct instance *in, unsigned statement)
 	}
 }
 
+/* As struct partial.settings. Parsing column definitions dominates a poll. */
+static uint64_t
+liveness_settings(const struct probe *p, const struct instance *in)
+{
+	uint64_t columns = 0;
+	unsigned column = 0;
+
+	if (!is_leaf_replica(in) || p->todo[0] != ASK_SETTINGS)
+		return 0;
+	for (size_t i = 0; i < variable_field_count; i++)
+		if (probe_selects(p, i))
+			columns |= (uint64_t)(variable_fields[i].when == URGENT)
+				   << column++;
+	return columns;
+}
+
 void
 partial_prepare(struct partial *partial, const struct probe *full,
     const struct instance *facts)
@@ -74,9 +87,15 @@ partial_prepare(struct partial *partial, const struct probe *full,
 	struct buf text = { 0 };
 	struct probe part = *full;
 
-	partial->results = full->regular;
+	partial->results =
+	    instance_is_replica(facts) && !instance_is_running(facts)
+		? 0
+		: full->regular;
+	partial->settings = liveness_settings(full, facts);
 	for (unsigned depth = 0; depth < DEPTH_FULL; depth++) {
 		part.at = part.batch = 0;
+		part.urgent_only =
+		    depth == DEPTH_LIVENESS && partial->settings != 0;
 		partial->included[depth] = 0;
 		for (unsigned i = 0; i < full->regular; i++) {
 			if (depth_of(full, facts, full->todo[i]) > depth)
@@ -103,6 +122,20 @@ next_result(struct rows *r)
 	return (struct bin){ begin, (size_t)(r->cur.p - begin) };
 }
 
+/* snprintf() would take a hundredth of the time of a poll. */
+static void
+put_number(struct buf *out, uint64_t number)
+{
+	char text[20];
+	size_t at = sizeof text;
+
+	do {
+		text[--at] = (char)('0' + number % 10);
+		number /= 10;
+	} while (number > 0);
+	rows_put_value(out, text + at, sizeof text - at);
+}
+
 static void
 add_kept(
     struct buf *out, const struct quick *q, struct bin kept, uint64_t uptime)
@@ -111,15 +144,13 @@ add_kept(
 
 	for (unsigned i = 0; i < q->spots; i++) {
 		const uint8_t *at = q->answer + q->spot[i].at;
-		char text[24];
 		struct pcur old;
 
 		if (q->spot[i].what != SPOT_UPTIME || at < kept.data ||
 		    at >= end)
 			continue;
 		buf_add(out, kept.data, (size_t)(at - kept.data));
-		rows_put_value(out, text,
-		    (size_t)snprintf(text, sizeof text, "%" PRIu64, uptime));
+		put_number(out, uptime);
 		pcur_init(&old, at, (size_t)(end - at));
 		pcur_skip(&old);
 		kept.data = old.p;
@@ -127,15 +158,41 @@ add_kept(
 	buf_add(out, kept.data, (size_t)(end - kept.data));
 }
 
+/* Copies the kept row of settings, with the given columns from the response. */
+static bool
+merge_settings(
+    struct buf *out, struct rows *old, struct rows *fresh, uint64_t columns)
+{
+	const uint8_t *head = old->cur.p;
+
+	if (!rows_enter_result(old) || !rows_enter_result(fresh) ||
+	    old->rows_left != 1 || fresh->rows_left != 1 ||
+	    fresh->columns != (size_t)__builtin_popcountll(columns))
+		return false;
+	buf_add(out, head, (size_t)(old->cur.p - head));
+	for (size_t i = 0; i < old->columns; i++, columns >>= 1) {
+		struct bin value = rows_skip_value(old);
+
+		if ((columns & 1) != 0)
+			value = rows_skip_value(fresh);
+		buf_add(out, value.data, value.len);
+	}
+	old->rows_left = fresh->rows_left = 0;
+	return rows_ok(fresh);
+}
+
 bool
 partial_complete(const struct quick *q, enum probe_depth depth,
     struct bin response, uint64_t uptime, struct buf *out)
 {
+	bool merges = depth == DEPTH_LIVENESS && q->partial.settings != 0;
 	struct rows old, fresh;
 
 	rows_init(&old, (struct bin){ q->answer, q->len });
 	rows_init(&fresh, response);
-	for (unsigned i = 0; i < q->partial.results; i++) {
+	if (merges && !merge_settings(out, &old, &fresh, q->partial.settings))
+		return false;
+	for (unsigned i = merges ? 1 : 0; i < q->partial.results; i++) {
 		struct bin result = next_result(&old);
 
 		if ((q->partial.included[depth] & UINT32_C(1) << i) == 0) {

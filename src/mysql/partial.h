@@ -20,7 +20,9 @@ struct partial {
 	uint32_t text[DEPTH_FULL]; /* for interned() */
 	uint32_t
 	    included[DEPTH_FULL]; /* results of the full response, as bits */
-	unsigned results;	  /* 0: partial probes are not possible */
+	/* Columns of the first result that DEPTH_LIVENESS reads; 0: all. */
+	uint64_t settings;
+	unsigned results; /* 0: partial probes are not possible */
 };
 
 struct instance;

@@ -159,6 +159,7 @@ struct probe {
 	uint64_t text_digest;
 	bool written; /* text is that of the batch */
 	bool sent;
+	bool urgent_only; /* ASK_SETTINGS is written for a liveness poll */
 };
 
 /* asked, options and memory must live until probe_fini(); a takes the facts. */

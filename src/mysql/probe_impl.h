@@ -58,6 +58,8 @@ statement_bit(unsigned s)
 
 /* ---- probe_text.c ---- */
 
+/* Whether ASK_SETTINGS of a full probe has this entry of variable_fields. */
+bool probe_selects(const struct probe *p, size_t variable);
 /* All statements of the batch, in one text. */
 void probe_write_batch(const struct probe *p, struct buf *b);
 /* A query that is not a plain SELECT may answer several times (CALL). */
@@ -134,7 +136,8 @@ struct field {
 	uint8_t kind;
 	uint8_t when; /* FIXED: does not change while a connection lasts */
 };
-enum { CHANGING, FIXED };
+/* URGENT: read at every poll, even on a replica without clients that write. */
+enum { CHANGING, FIXED, URGENT };
 
 /* Sorted by name, letter case aside. */
 extern const struct field variable_fields[];

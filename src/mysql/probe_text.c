@@ -97,6 +97,13 @@ text_maxscale_uuid(const struct probe *p, struct buf *b)
 	buf_str(b, "SELECT @@global.server_uuid");
 }
 
+bool
+probe_selects(const struct probe *p, size_t variable)
+{
+	return variable_fields[variable].when != FIXED &&
+	    (p->memory->variables & UINT64_C(1) << variable) != 0;
+}
+
 static void
 text_settings(const struct probe *p, struct buf *b)
 {
@@ -104,8 +111,8 @@ text_settings(const struct probe *p, struct buf *b)
 
 	buf_str(b, "SELECT ");
 	for (size_t i = 0; i < variable_field_count; i++) {
-		if (variable_fields[i].when == FIXED ||
-		    (p->memory->variables & UINT64_C(1) << i) == 0)
+		if (!probe_selects(p, i) ||
+		    (p->urgent_only && variable_fields[i].when != URGENT))
 			continue;
 		buf_str(b, comma);
 		buf_str(b, "@@global.");

@@ -28,6 +28,13 @@ quick_ready(const struct quick *q, uint64_t version)
 	return q->ready && q->version == version;
 }
 
+void
+quick_prefetch(const struct quick *q)
+{
+	mem_prefetch(q->answer, q->len);
+	mem_prefetch(q->spot, q->spots * sizeof q->spot[0]);
+}
+
 /* ---- comparing ---- */
 
 /* Bytes that the value at p takes, head and all; 0: it is none of rows.h's. */

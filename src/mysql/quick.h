@@ -71,6 +71,9 @@ void quick_fini(struct quick *q);
 /* May the next probe be such a one?  version: of the options. */
 bool quick_ready(const struct quick *q, uint64_t version);
 
+/* Call it before quick_take(): the kept response is rarely in the CPU cache. */
+void quick_prefetch(const struct quick *q);
+
 /* The answer is kept instead of the last one, unless it is QUICK_OTHER. */
 enum quick_found quick_take(struct quick *q, struct bin answer,
     struct quick_news *news);

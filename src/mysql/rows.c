@@ -137,7 +137,7 @@ rows_next(struct rows *r)
 }
 
 /* Nearly everything here is a string of less than 256 bytes. */
-static void
+static inline void
 skip_string(struct pcur *c)
 {
 	const uint8_t *p = c->p;
@@ -155,9 +155,18 @@ skip_string(struct pcur *c)
 static void
 skip_rows(struct rows *r)
 {
-	for (; r->rows_left > 0 && rows_ok(r); r->rows_left--)
-		for (size_t i = 0; i < r->columns && rows_ok(r); i++)
+	for (; r->rows_left > 0 && !r->cur.bad; r->rows_left--)
+		for (size_t i = 0; i < r->columns && !r->cur.bad; i++)
 			skip_string(&r->cur);
+}
+
+struct bin
+rows_skip_value(struct rows *r)
+{
+	const uint8_t *begin = r->cur.p;
+
+	skip_string(&r->cur);
+	return (struct bin){ begin, (size_t)(r->cur.p - begin) };
 }
 
 static void
@@ -242,6 +251,12 @@ bool
 rows_next_result(struct rows *r)
 {
 	return next_head(r, read_name);
+}
+
+bool
+rows_enter_result(struct rows *r)
+{
+	return next_head(r, skip_name);
 }
 
 bool

@@ -51,6 +51,10 @@ void rows_init(struct rows *r, struct bin reply);
 /* The next result (what is left of the present one is skipped). */
 bool rows_next_result(struct rows *r);
 bool rows_next(struct rows *r);
+/* As rows_next_result(), but without reading the column names. */
+bool rows_enter_result(struct rows *r);
+/* The next value as it is encoded. The caller maintains rows_left. */
+struct bin rows_skip_value(struct rows *r);
 /* Moves behind the last row of the next result; false: there is none. */
 bool rows_skip_result(struct rows *r);
 bool rows_ok(const struct rows *r); /* nothing malformed so far */

@@ -270,6 +270,20 @@ on_event(struct thread *t, int fd, uint32_t events)
 	core_push(&t->ctx, w->owner, c);
 }
 
+/* Lets the cache misses of a batch of events overlap. */
+static void
+prefetch_watches(const struct io *io, const struct epoll_event *ev, int n)
+{
+	for (int i = 0; i < n; i++)
+		__builtin_prefetch(watch_get(io, ev[i].data.fd));
+	for (int i = 0; i < n; i++) {
+		const struct io_watch *w = watch_get(io, ev[i].data.fd);
+
+		if (w != NULL)
+			mem_prefetch(w->owner, sizeof *w->owner);
+	}
+}
+
 int
 io_poll(struct thread *t, int timeout_ms)
 {
@@ -278,6 +292,7 @@ io_poll(struct thread *t, int timeout_ms)
 	uint64_t count;
 
 	assert(n >= 0 || errno == EINTR);
+	prefetch_watches(t->io, ev, n);
 	for (int i = 0; i < n; i++) {
 		if (ev[i].data.fd != t->io->event)
 			on_event(t, ev[i].data.fd, ev[i].events);

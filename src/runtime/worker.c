@@ -19,6 +19,7 @@
 
 #include <time.h>
 
+#include "base/mem.h"
 #include "runtime/rt.h"
 #include "runtime/tsan.h"
 
@@ -286,6 +287,9 @@ run_ready(struct thread *t)
 	for (unsigned n = t->ready.count; n > 0; n--) {
 		struct actor *a = pop_ready(t);
 
+		if (t->ready.head != NULL)
+			mem_prefetch(t->ready.head->state,
+			    t->ready.head->class->size);
 		if (core_run(&t->ctx, a, BATCH_MAX) == RUN_MORE)
 			thread_ready(&t->ctx, a);
 		/* Soon; for certain when all had their turn. */

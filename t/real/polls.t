@@ -21,6 +21,7 @@ sub check {
 	$t->sql('b', "SET sql_log_bin = 0; REVOKE SELECT ON mysql.slave_master_info FROM $Topology::USER")
 	    if $flavour eq 'mysql';
 	$t->sql('b', 'SET GLOBAL read_only = 1');
+	$t->sql('a', 'CREATE DATABASE shop');
 	my $d = Daemon->new(DiscoverySeeds => [ $t->addr('a') ]);
 	my $path = sub { $t->addr($_[0]) =~ tr{:}{/}r };
 	my $shown = sub { $d->get('/api/instance/' . $path->($_[0])) };
@@ -39,9 +40,26 @@ sub check {
 	my $real = ($t->sql('b', q{SHOW GLOBAL STATUS LIKE 'Uptime'}))[0][1];
 	cmp_ok($shown->('b')->{Uptime}, '>=', $uptime + 6, 'the uptime advances');
 	cmp_ok($shown->('b')->{Uptime}, '<=', $real + 2, 'and not beyond the real one');
+	cmp_ok($count->('@@global.sync_binlog'), '<=', $count->('@@global.read_only') / 2,
+	    'most polls of a replica leave out rarely changed settings');
 
+	my $polls_until = sub {
+		my ($sql, $condition) = @_;
+		$d->get('/api/refresh/' . $path->('b'));
+		$t->sql('b', $sql);
+		my $before = $count->('@@global.read_only');
+		Topology::wait_for($sql, sub { $condition->(scalar $shown->('b')) }, 30);
+		return $count->('@@global.read_only') - $before;
+	};
+	cmp_ok($polls_until->('CREATE DATABASE errant', sub { $_[0]{GtidErrant} }), '<=', 4,
+	    'an errant transaction is shown within a few polls');
+	# The poll that finds a change is followed by a full probe.
+	cmp_ok($polls_until->(q{SET GLOBAL binlog_row_image = 'MINIMAL'},
+	    sub { $_[0]{BinlogRowImage} eq 'MINIMAL' }), '<=', 7, 'so is a rarely changed setting');
+
+	my $full_probes = $count->('Uptime');
 	$t->sql('b', 'SET GLOBAL read_only = 0');
-	soon('a change causes a full probe', sub { $count->('Uptime') > 0 });
+	soon('a change causes a full probe', sub { $count->('Uptime') > $full_probes });
 	$t->replicate('c', 'b');
 	soon('a new replica of a replica is found', sub { $shown->('c')->{IsLastCheckValid} });
 	$t->sql('b', 'STOP REPLICA');

@@ -472,6 +472,10 @@ taken_quickly(struct inst *in, struct ctx *ctx, const struct probe_reply *r)
 	struct quick_news news;
 	bool taken = !r->stale && r->code == ERR_NONE && in->memory.quick.ready;
 
+	if (taken) {
+		quick_prefetch(&in->memory.quick);
+		mem_prefetch(in->told.raw, sizeof *in->told.raw);
+	}
 	if (taken && in->depth != DEPTH_FULL) {
 		buf_room(&complete, in->memory.quick.cap);
 		taken = !in->needs_full && partial_complete(&in->memory.quick,

@@ -71,10 +71,7 @@ instance_next_tick(struct inst *in, struct ctx *ctx, const struct config *c)
 enum probe_depth
 instance_poll_depth(struct inst *in)
 {
-	const struct instance *facts = in->told.raw;
-
-	if (in->memory.quick.partial.results == 0 || !in->names_by_number ||
-	    (instance_is_replica(facts) && !instance_is_running(facts)))
+	if (in->memory.quick.partial.results == 0 || !in->names_by_number)
 		return DEPTH_FULL;
 	return ++in->partial_polls % NEIGHBOURS_EVERY == 0 ? DEPTH_NEIGHBOURS
 							   : DEPTH_LIVENESS;
