@@ -31,6 +31,9 @@ probe_start(struct probe *p, const struct probe_options *o,
 	p->arena = a;
 	p->asked = asked;
 	p->found_end = &p->found;
+	p->was_quick = !m->fixed_known && m->refused == 0 &&
+	    quick_ready(&m->quick, o->version);
+	p->fixed_digest = m->fixed_digest;
 	m->quick.ready = false; /* until this one is kept instead */
 	buf_init(&p->text);
 	if (m->fixed_known) {
@@ -219,6 +222,26 @@ is_first_main(const struct probe *p)
 {
 	return p->phase == PROBE_MAIN && p->at == 0 &&
 	    p->batch == p->todo_count;
+}
+
+bool
+probe_is_regular(const struct probe *p)
+{
+	return is_first_main(p) && !p->memory->one_by_one;
+}
+
+bool
+probe_resume_quick(struct probe *p)
+{
+	struct probe_memory *m = p->memory;
+	bool same = p->was_quick && p->restarts == 0 && m->refused == 0 &&
+	    m->fixed_digest == p->fixed_digest;
+
+	if (p->phase != PROBE_MAIN)
+		return false;
+	p->was_quick = false;
+	m->quick.ready |= same;
+	return same;
 }
 
 static uint64_t

@@ -87,6 +87,7 @@ struct probe_memory {
 	bool fixed_known;
 	struct probe_seen fixed;
 	struct arena arena;  /* its texts */
+	uint64_t fixed_digest; /* of what "fixed" was read from */
 	uint64_t variables;  /* which of the table the server has, as bits */
 	struct dialect dialect;
 	bool one_by_one;     /* it takes no batches */
@@ -159,6 +160,8 @@ struct probe {
 	uint64_t text_digest;
 	bool written; /* text is that of the batch */
 	bool sent;
+	bool was_quick; /* quick.h was usable until the memory expired */
+	uint64_t fixed_digest; /* of the memory then */
 	bool urgent_only; /* ASK_SETTINGS is written for a liveness poll */
 };
 
@@ -169,6 +172,15 @@ void probe_fini(struct probe *p);
 
 /* Right after probe_start(): do not retry a statement that was refused. */
 void probe_omit_retry(struct probe *p);
+
+/*
+ * After probe_take(). True: the expired memory has been read again and is
+ * unchanged, so the caller drops this probe and sends the text of quick.h.
+ */
+bool probe_resume_quick(struct probe *p);
+
+/* Whether probe_text() is one that later probes repeat, and so worth interning. */
+bool probe_is_regular(const struct probe *p);
 
 /* The next text to send, the same until its reply is taken; NULL: finished. */
 const char *probe_text(struct probe *p);

@@ -72,6 +72,7 @@ probe_memory_restart(struct probe_memory *m)
 	arena_reserve(&m->arena, FIXED_BYTES);
 	seen_init(&m->fixed);
 	m->fixed_known = false;
+	m->fixed_digest = 0;
 	m->variables = 0;
 	m->digest_valid = false;
 	m->quick.ready = false;

@@ -12,10 +12,18 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/digest.h"
 #include "topology/channel.h"
 #include "topology/position/coord.h"
 
 /* ---- once for each connection ---- */
+
+/* For probe_resume_quick(): call it for every fact that the memory keeps. */
+static void
+digest_fixed(struct probe_memory *m, const char *text)
+{
+	m->fixed_digest = digest_str(m->fixed_digest, text != NULL ? text : "");
+}
 
 void
 read_maxscale(struct probe *p, struct rows *r)
@@ -30,6 +38,7 @@ read_maxscale(struct probe *p, struct rows *r)
 			continue;
 		m->fixed.maxscale = arena_printf(&m->arena, "%s-maxscale",
 		    v != NULL && v[0] != '\0' ? v : "0.0.0");
+		digest_fixed(m, m->fixed.maxscale);
 	}
 }
 
@@ -47,8 +56,11 @@ read_fixed(struct probe *p, struct rows *r)
 		if (f == NULL)
 			continue;
 		m->variables |= UINT64_C(1) << (f - variable_fields);
-		if (f->when == FIXED)
-			field_set(&m->fixed, f, r->value[1], &m->arena);
+		digest_fixed(m, f->name);
+		if (f->when != FIXED)
+			continue;
+		field_set(&m->fixed, f, r->value[1], &m->arena);
+		digest_fixed(m, r->value[1]);
 	}
 }
 
@@ -79,6 +91,7 @@ read_rights(struct probe *p, struct rows *r)
 		if (r->columns > 0 && r->value[0] != NULL)
 			add_global_privileges(&b, r->value[0]);
 	m->rights = arena_strdup(&m->arena, buf_text(&b));
+	digest_fixed(m, m->rights);
 	m->process_right = dialect_is_granted(m->rights, "PROCESS");
 	buf_fini(&b);
 }
@@ -86,9 +99,10 @@ read_rights(struct probe *p, struct rows *r)
 void
 read_events(struct probe *p, struct rows *r)
 {
-	if (rows_next(r) && r->columns > 0 && r->value[0] != NULL)
-		p->memory->fixed.in.disabled_events = strtoull(r->value[0], NULL,
-		    10);
+	if (!rows_next(r) || r->columns == 0 || r->value[0] == NULL)
+		return;
+	p->memory->fixed.in.disabled_events = strtoull(r->value[0], NULL, 10);
+	digest_fixed(p->memory, r->value[0]);
 }
 
 /* ---- settings and status ---- */

@@ -99,8 +99,8 @@ test_period(void)
 	ok(g.n >= FLEET * 198 && g.n <= FLEET * 200, "200 probes in 1000 s");
 	if (g.n < FLEET * 198 || g.n > FLEET * 200)
 		diag("%zu probes of %d servers", g.n, FLEET);
-	/* A poll has three; every fourth has four; each minute has full probes. */
-	ok(after >= 199 * 3 + 40 + 15 * 3 && after <= 201 * 3 + 51 + 17 * 16,
+	/* A poll has two; every fourth has four; each minute has a full probe. */
+	ok(after >= 199 * 2 + 45 * 2 + 13 * 8 && after <= 201 * 2 + 51 * 2 + 20 * 10,
 	    "and few statements: %llu", (unsigned long long)after);
 	ok(g.us[g.n * 99 / 100] <= 5500000, "99%% of the gaps are at most 5.5 s");
 	ok(g.us[0] >= 4500000, "none is below 4.5 s");

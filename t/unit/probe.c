@@ -691,6 +691,61 @@ test_resolve(void)
 	buf_fini(&s.log);
 }
 
+/* Whether the probe after an expiry may go on as a usual one. */
+static bool
+resumes(struct server *s)
+{
+	const char *text;
+
+	probe_memory_expire(&memory);
+	probe_fini(&probe);
+	probe_start(&probe, &options, &memory, (struct key){ "db1", 3306 },
+	    &arena);
+	while ((text = probe_text(&probe)) != NULL) {
+		serve(s, text);
+		if (probe_resume_quick(&probe))
+			return quick_ready(&memory.quick, options.version);
+	}
+	return false;
+}
+
+static void
+test_expiry(void)
+{
+	static const struct {
+		const char *what;
+		size_t statement; /* of MYSQL_COMMON */
+		const char *rows;
+	} changes[] = {
+		{ "a new plugin", 0, MYSQL_FIXED "wsrep_on|OFF\n" },
+		{ "a rarely changed setting", 0, MYSQL_FIXED "wsrep_on|OFF\n"
+		    "rpl_semi_sync_source_wait_point|AFTER_SYNC\n" },
+		{ "its value", 0, MYSQL_FIXED "wsrep_on|OFF\n"
+		    "rpl_semi_sync_source_wait_point|AFTER_COMMIT\n" },
+		{ "a disabled event", 1, "n\n3\n" },
+		{ "a revoked privilege", 2, "Grants\nGRANT USAGE ON *.* TO o\n" },
+	};
+	struct say say[] = { MYSQL_COMMON, { "SHOW REPLICA STATUS",
+	    MYSQL_STATUS MYSQL_ROW("db0", ""), 0 } };
+	struct server s = { say, MEM_COUNT(say), 5, 0, { NULL, 0, 0 } };
+
+	fresh();
+	run(&s);
+	ok(resumes(&s), "an expired memory that is unchanged is kept");
+	for (size_t i = 0; i < MEM_COUNT(changes); i++) {
+		say[changes[i].statement].rows = changes[i].rows;
+		ok(!resumes(&s) && !probe.unchanged, "%s is reported",
+		    changes[i].what);
+		ok(resumes(&s), "but only once");
+	}
+	s.generation++;
+	ok(!resumes(&s), "nothing is kept for a new connection");
+	say[MEM_COUNT(say) - 2] = (struct say){ "SELECT COUNT(NULLIF", NULL, 1142 };
+	run(&s);
+	ok(!resumes(&s), "a refused statement is tried again");
+	buf_fini(&s.log);
+}
+
 static void
 test_tables(void)
 {
@@ -704,6 +759,7 @@ main(void)
 	probe_memory_init(&memory);
 	test_mysql();
 	test_unchanged();
+	test_expiry();
 	test_channels();
 	test_refusals();
 	test_dialects();

@@ -252,15 +252,21 @@ forget_unseen(struct inst *in, struct ctx *ctx)
 }
 
 static void
+free_probe(struct inst *in)
+{
+	if (in->probe == NULL)
+		return;
+	probe_fini(in->probe);
+	mem_free(in->probe);
+	in->probe = NULL;
+	arena_fini(&in->arena);
+}
+
+static void
 release_probe(struct inst *in, struct ctx *ctx)
 {
 	act_cancel(ctx, &in->slow);
-	if (in->probe != NULL) {
-		probe_fini(in->probe);
-		mem_free(in->probe);
-		in->probe = NULL;
-		arena_fini(&in->arena);
-	}
+	free_probe(in);
 	in->serial = 0;
 	if (in->counted)
 		event_count(EVENT_POLL_END);
@@ -353,6 +359,7 @@ run_next(struct inst *in, struct ctx *ctx)
 {
 	const char *text = probe_text(in->probe);
 	dur_t left = mono_sub(in->deadline, act_now(ctx));
+	uint32_t known;
 
 	if (text == NULL) {
 		finish_probe(in, ctx);
@@ -360,10 +367,11 @@ run_next(struct inst *in, struct ctx *ctx)
 	}
 	if (left.us < 1000)
 		left = DUR_MS(1); /* the session says that it is too late */
-	in->names_by_number = false;
+	/* Its response then has the form that the next poll compares with. */
+	known = probe_is_regular(in->probe) ? intern(text, strlen(text)) : 0;
 	in->serial = act_request(ctx, in->session, session_run, left,
-	    .generation = probe_generation(in->probe), .text = text,
-	    .limit_us = left.us);
+	    .generation = probe_generation(in->probe), .known = known,
+	    .text = known == 0 ? text : NULL, .limit_us = left.us);
 }
 
 /* With all the care that it takes. */
@@ -390,8 +398,6 @@ run_quickly(struct inst *in, struct ctx *ctx)
 	if (!in->counted)
 		event_count(EVENT_POLL_BEGIN);
 	in->counted = true;
-	if (in->depth == DEPTH_FULL)
-		in->names_by_number = true;
 	in->serial = act_request(ctx, in->session, session_run, limit,
 	    .generation = in->memory.generation, .limit_us = limit.us,
 	    .known = in->depth == DEPTH_FULL ? in->memory.quick.text :
@@ -575,6 +581,11 @@ take_reply(struct inst *in, struct ctx *ctx, const struct probe_reply *r)
 			probe_take(in->probe, r);
 	} else {
 		probe_take(in->probe, r);
+	}
+	if (probe_resume_quick(in->probe)) {
+		free_probe(in);
+		run_quickly(in, ctx);
+		return;
 	}
 	run_next(in, ctx);
 }

@@ -71,7 +71,7 @@ instance_next_tick(struct inst *in, struct ctx *ctx, const struct config *c)
 enum probe_depth
 instance_poll_depth(struct inst *in)
 {
-	if (in->memory.quick.partial.results == 0 || !in->names_by_number)
+	if (in->memory.quick.partial.results == 0)
 		return DEPTH_FULL;
 	return ++in->partial_polls % NEIGHBOURS_EVERY == 0 ? DEPTH_NEIGHBOURS
 							   : DEPTH_LIVENESS;

@@ -64,7 +64,6 @@ struct inst {
 	bool needs_full;	/* it was requested during a partial one */
 	bool counted;		/* as EVENT_POLL_BEGIN */
 	unsigned partial_polls;
-	bool names_by_number; /* in the kept response, as in a partial one */
 	int64_t server_started_us; /* on the monotonic clock; may be negative */
 	double poll_credit;	   /* under overload; otherwise negative */
 	mono_t fast_until;	   /* for pace_count() */
