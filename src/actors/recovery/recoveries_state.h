@@ -6,7 +6,7 @@
 #include <uthash.h>
 
 #include "actors/failure.h"
-#include "actors/recovery/refresh.h"
+#include "actors/recovery/recovery_refresh.h"
 
 enum {
 	AT_ONCE = 200, /* recoveries that run; the others wait */

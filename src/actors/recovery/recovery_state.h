@@ -4,7 +4,7 @@
 #define ORC_ACTORS_RECOVERY_RECOVERY_STATE_H
 
 #include "actors/failure.h"
-#include "actors/recovery/refresh.h"
+#include "actors/recovery/recovery_refresh.h"
 #include "control/owner.h"
 
 /* In this order; those that have nothing to do are passed. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Probes before a switchover is decided; see refresh.h. */
+/* Probes before a switchover is decided; see recovery_refresh.h. */
 #include "config.h"
 
-#include "actors/recovery/refresh.h"
+#include "actors/recovery/recovery_refresh.h"
 
 #include "actors/failure.h"
 

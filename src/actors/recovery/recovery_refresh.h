@@ -3,8 +3,8 @@
  * Full probes of a primary and its direct replicas, so that a switchover is
  * decided on facts that are newer than its request and its hooks.
  */
-#ifndef ORC_ACTORS_RECOVERY_REFRESH_H
-#define ORC_ACTORS_RECOVERY_REFRESH_H
+#ifndef ORC_ACTORS_RECOVERY_RECOVERY_REFRESH_H
+#define ORC_ACTORS_RECOVERY_RECOVERY_REFRESH_H
 
 #include "actors/app.h"
 #include "topology/key.h"
