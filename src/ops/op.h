@@ -29,13 +29,18 @@ enum op_flags {
 	OP_PROXIED = 1 << 1, /* raft followers pass it to the leader, unless it
 			      * is OP_SAFE: they know the answer themselves */
 	OP_SAFE = 1 << 2,    /* changes nothing: HEAD may run it */
-	OP_LEADER = 1 << 4,  /* they pass it on in any case */
 	OP_PLAN = 1 << 3,    /* carries out a plan: ?dry-run=true shows it */
 	OP_ALONE = 1 << 4,   /* never by a command beside a daemon that runs */
 	OP_LOCKS = 1 << 5,   /* a running daemon must know of it at once */
 	OP_PUBLIC = 1 << 6,  /* is answered without a password */
+	OP_LEADER = 1 << 7,  /* raft followers always pass it to the leader */
 	OP_RECOVERS = OP_WRITE | OP_PROXIED | OP_PLAN | OP_ALONE,
 };
+
+_Static_assert(OP_WRITE + OP_PROXIED + OP_SAFE + OP_PLAN + OP_ALONE + OP_LOCKS +
+    OP_PUBLIC + OP_LEADER == (OP_WRITE | OP_PROXIED | OP_SAFE | OP_PLAN |
+    OP_ALONE | OP_LOCKS | OP_PUBLIC | OP_LEADER),
+    "two operation flags share a bit");
 
 /* Most calls one port has under way; more are answered "busy". */
 enum { OPS_CALLS_MAX = 4096, OP_ARGS_MAX = 24 };
