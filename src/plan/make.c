@@ -15,8 +15,9 @@
 static const struct {
 	const char *name;
 	enum err_code (*make)(struct making *m);
+	unsigned flags;
 } plans[] = {
-#define PLAN(symbol, name, make) { name, make },
+#define PLAN(symbol, name, make, flags) { name, make, flags },
 #include "plan/plans.def"
 #undef PLAN
 };
@@ -33,6 +34,15 @@ bool
 plan_knows(const char *op)
 {
 	return find_maker(op) != NULL;
+}
+
+bool
+plan_has_flag(const char *op, enum plan_flags flag)
+{
+	for (size_t i = 0; op != NULL && i < MEM_COUNT(plans); i++)
+		if (strcmp(plans[i].name, op) == 0)
+			return (plans[i].flags & flag) != 0;
+	return false;
 }
 
 static void

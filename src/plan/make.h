@@ -38,7 +38,7 @@ struct making {
 	unsigned track; /* of the steps that are appended */
 };
 
-#define PLAN(symbol, name, make) enum err_code make(struct making *m);
+#define PLAN(symbol, name, make, flags) enum err_code make(struct making *m);
 #include "plan/plans.def"
 #undef PLAN
 

@@ -192,8 +192,27 @@ struct plan {
 
 /* ---- what is asked ---- */
 
-/* "number" of the operation rejoin: stop after fencing, or after comparing. */
-enum { REJOIN_FENCE = 1, REJOIN_COMPARE = 3 };
+/* Properties of an operation: the last column of plans.def. */
+enum plan_flags {
+	PLAN_FAILOVER = 1 << 0,	  /* promotes a server after a failure */
+	PLAN_SWITCHOVER = 1 << 1, /* promotes a replica of a live primary */
+	PLAN_PROMOTES = 1 << 2,	  /* any other promotion by an operator */
+	/* Waits for a lock that another operation holds, instead of failing. */
+	PLAN_WAITS_FOR_LOCK = 1 << 3,
+	/* An operator may run it on a server in maintenance. */
+	PLAN_MAINTENANCE = 1 << 4,
+	/* Makes a server writable regardless of the write gate. */
+	PLAN_OVERRIDES_GATE = 1 << 5,
+	/* Removes the server from the cluster record. */
+	PLAN_LEAVES_CLUSTER = 1 << 6,
+};
+
+/* "number" of the operation rejoin. The values are stored in journals. */
+enum rejoin_mode {
+	REJOIN_FULL = 0,    /* fence, compare and start replication */
+	REJOIN_FENCE = 1,   /* stop after fencing */
+	REJOIN_COMPARE = 3, /* stop after comparing */
+};
 
 /* The fields that an operation does not use are unset. */
 struct plan_request {
@@ -355,6 +374,8 @@ enum err_code plan_make_whole(struct plan *p, const struct plan_request *r,
     const struct world *w, struct err *err);
 /* Is there such an operation? */
 bool plan_knows(const char *op);
+/* False if op is NULL or not a row of plans.def. */
+bool plan_has_flag(const char *op, enum plan_flags flag);
 
 /* For those who make plans (everything is copied to the plan's arena). */
 unsigned plan_server(struct plan *p, const struct world *w, struct key key);

@@ -183,7 +183,7 @@ static void
 test_operations(void)
 {
 	static const char *const names[] = {
-#define PLAN(symbol, name, make) name,
+#define PLAN(symbol, name, make, flags) name,
 #include "plan/plans.def"
 #undef PLAN
 	};

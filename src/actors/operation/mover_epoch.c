@@ -6,28 +6,25 @@
  */
 #include "config.h"
 
-#include <string.h>
-
 #include "actors/operation/mover_state.h"
 #include "base/mem.h"
 #include "recovery/write_gate.h"
 
 static bool
-is_op(const struct mover *mv, const char *op)
+has_flag(const struct mover *mv, enum plan_flags flag)
 {
-	return strcmp(run_plan(mv->run)->op, op) == 0;
+	return plan_has_flag(run_plan(mv->run)->op, flag);
 }
 
 /* CAUSES: the operation promotes no server. */
 static enum tenure_cause
 cause_of(const struct mover *mv)
 {
-	if (is_op(mv, "failover-primary") || is_op(mv, "failover-co-primary") ||
-	    is_op(mv, "take-back"))
+	if (has_flag(mv, PLAN_FAILOVER))
 		return CAUSE_FAILOVER;
-	if (is_op(mv, "graceful-takeover"))
+	if (has_flag(mv, PLAN_SWITCHOVER))
 		return CAUSE_SWITCHOVER;
-	return is_op(mv, "make-master") ? CAUSE_OPERATOR : CAUSES;
+	return has_flag(mv, PLAN_PROMOTES) ? CAUSE_OPERATOR : CAUSES;
 }
 
 void
@@ -107,7 +104,7 @@ decide(struct mover *mv, struct ctx *ctx, const struct run_order *o,
 			t->waits_alone };
 	/* An operator's set-writeable overrides the gate, and releases a fence.
 	 */
-	if (is_op(mv, "set-writeable")) {
+	if (has_flag(mv, PLAN_OVERRIDES_GATE)) {
 		if (!q->server->in->semi_sync_available ||
 		    (t->cause != CAUSE_ADOPTION && t->cause != CAUSE_OPERATOR &&
 			!server_restarted(q->server, t->booted)))
@@ -203,7 +200,7 @@ mover_release_detached(struct mover *mv, struct ctx *ctx)
 	struct buf b = { 0 };
 
 	if (mv->run == NULL || mv->request.op == NULL ||
-	    !is_op(mv, "reset-replica") || run_failed(mv->run, NULL) ||
+	    !has_flag(mv, PLAN_LEAVES_CLUSTER) || run_failed(mv->run, NULL) ||
 	    !record_has_role(mv->world->board.world.control, mv->request.server,
 		ROLE_REPLICA))
 		return;

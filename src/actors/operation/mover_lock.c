@@ -226,8 +226,7 @@ is_soon_free(const struct mover *mv, struct ctx *ctx)
 	bool free = m == NULL || m->holder[0] != '\0';
 
 	shared_unref(c);
-	return free && mv->request.op != NULL &&
-	    strcmp(mv->request.op, "rejoin") == 0 &&
+	return free && plan_has_flag(mv->request.op, PLAN_WAITS_FOR_LOCK) &&
 	    wall_sub(act_wall(ctx), mv->began).us < MOVER_LOCK_WAIT.us;
 }
 
@@ -235,13 +234,6 @@ is_soon_free(const struct mover *mv, struct ctx *ctx)
 static bool
 is_maintenance_work(const struct mover *mv, struct ctx *ctx, unsigned i)
 {
-	static const char *const work[] = { "start-replica", "stop-replica",
-		"stop-replica-nice", "restart-replica", "delay-replication",
-		"skip-query", "change-master-credentials", "master-pos-wait",
-		"set-read-only", "set-writeable", "enable-semi-sync-master",
-		"disable-semi-sync-master", "enable-semi-sync-replica",
-		"disable-semi-sync-replica", "flush-binary-logs",
-		"purge-binary-logs", "kill-query" };
 	const struct control_shared *c = control_shared_ref(ctx);
 	const struct control_maintenance *m = i < mv->locks ?
 	    control_maintenance(c->control, mv->lock[i]) : NULL;
@@ -249,10 +241,7 @@ is_maintenance_work(const struct mover *mv, struct ctx *ctx, unsigned i)
 	    mv->client[0] != '\0'; /* automatic actions have no client */
 
 	shared_unref(c);
-	for (size_t k = 0; by_operator && k < MEM_COUNT(work); k++)
-		if (strcmp(plan_of(mv)->op, work[k]) == 0)
-			return true;
-	return false;
+	return by_operator && plan_has_flag(plan_of(mv)->op, PLAN_MAINTENANCE);
 }
 
 static void

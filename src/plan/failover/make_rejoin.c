@@ -14,8 +14,7 @@
  * One that replicates from the new primary already, as one of two co-primaries does
  * when it comes back, is compared, and no more.
  *
- * number, bit 0: fence it, and no more; bit 1: but compare it, too.  force: it may
- * keep what only it has.
+ * number: an enum rejoin_mode.  force: it may keep what only it has.
  */
 #include "config.h"
 
@@ -27,7 +26,7 @@
 #include "plan/sql.h"
 #include "topology/position/coord.h"
 
-enum { FENCE_ONLY = 1, COMPARE_TOO = 2, END_CLIENTS_S = 3 };
+enum { END_CLIENTS_S = 3 };
 
 struct rejoin {
 	struct making *m;
@@ -194,7 +193,7 @@ by_gtid(struct rejoin *j)
 	if (may_speak(j->old->in, j->now->in) == MAY_NO_GTID)
 		return;
 	j->change.needs |= MUST(GTID_AVAILABLE);
-	if ((j->m->r->number & COMPARE_TOO) != 0 && !j->follows)
+	if (j->m->r->number == REJOIN_COMPARE && !j->follows)
 		make_step(j->m, (struct step){ .verb = DO_READ,
 			.server = j->change.server, .to = j->change.to,
 			.needs = MUST(GTID_AVAILABLE),
@@ -410,8 +409,8 @@ find(struct rejoin *j)
 	j->another_log = record_has_role(c, m->r->server, ROLE_LOST);
 	j->replica = instance_is_replica(j->old->in) && !primary &&
 	    j->old->in->read_only;
-	m->p->title = plan_text(m->p, (m->r->number & COMPARE_TOO) != 0 ?
-	    "compare %s with %s" : (m->r->number & FENCE_ONLY) != 0 ?
+	m->p->title = plan_text(m->p, m->r->number == REJOIN_COMPARE ?
+	    "compare %s with %s" : m->r->number == REJOIN_FENCE ?
 	    "fence the former primary %s" : j->replica ?
 	    "rejoin %s as a replica of %s" :
 	    "rejoin the former primary %s as a replica of %s",
@@ -421,14 +420,15 @@ find(struct rejoin *j)
 		    "itself", make_name(m, m->r->server));
 	/* That was asked for before, and waited for the very failover. */
 	if (record_has_role(c, m->r->server, ROLE_PRIMARY) &&
-	    (m->r->number != 0 || record_is_left_behind(c, m->r->target)) &&
+	    (m->r->number != REJOIN_FULL ||
+		record_is_left_behind(c, m->r->target)) &&
 	    record_of(c, m->r->server) == record_of(c, m->r->target))
 		return err_set(m->err, ERR_INVALID,
 		    "%s has since replaced %s", make_name(m, m->r->server),
 		    make_name(m, m->r->target));
 	/* Seen before it was promoted, and lost since: the old one is fenced. */
 	if (make_is_below(m->w, j->now, j->old) && (!primary ||
-		m->r->number != FENCE_ONLY))
+		m->r->number != REJOIN_FENCE))
 		return err_set(m->err, ERR_INVALID, "%s is not a former primary: "
 		    "%s replicates from it", make_name(m, m->r->server),
 		    make_name(m, m->r->target));
@@ -444,8 +444,8 @@ make_rejoin(struct making *m)
 {
 	struct make_spot spot = { .in_old.file = "", .own.file = "" };
 	struct rejoin j = { .m = m };
-	bool only = (m->r->number & FENCE_ONLY) != 0;
-	bool compare = (m->r->number & COMPARE_TOO) != 0;
+	bool only = m->r->number != REJOIN_FULL;
+	bool compare = m->r->number == REJOIN_COMPARE;
 	enum err_code code = find(&j);
 
 	if (code != ERR_NONE)
