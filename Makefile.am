@@ -26,6 +26,7 @@ dist_doc_DATA = README.md COPYING NEWS
 TEST_EXTENSIONS = .t
 T_LOG_DRIVER = env AM_TAP_AWK='$(AWK)' $(SHELL) \
 	$(top_srcdir)/build-aux/tap-driver.sh --comments
+T_LOG_COMPILER = $(top_srcdir)/t/lib/supervise
 AM_TESTS_ENVIRONMENT = \
 	top_srcdir='$(abs_top_srcdir)'; export top_srcdir; \
 	top_builddir='$(abs_top_builddir)'; export top_builddir;
@@ -69,6 +70,7 @@ include src/http/local.mk
 include src/cli/local.mk
 include src/client/local.mk
 include t/local.mk
+include t/lib/local.mk
 include t/raft/local.mk
 include t/group/local.mk
 include t/upgrade/local.mk

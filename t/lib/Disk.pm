@@ -74,6 +74,8 @@ sub hang {
 	my $pid = fork // die "disk: fork: $!\n";
 	if ($pid == 0) {
 		Topology::detach_stdio('/dev/null');
+		# A signal ends the sleep early, and the disk is still thawed.
+		local @SIG{qw(HUP INT QUIT TERM)} = (sub { }) x 4;
 		sleep $LONGEST;
 		quietly('fsfreeze', '-u', $self->{dir});
 		POSIX::_exit(0);
