@@ -28,6 +28,7 @@
 # Servers have stock settings, except for small buffers and what replication by
 # GTID needs.  ORCHESTRATOR_TEST_MYSQL and ORCHESTRATOR_TEST_MARIADB select a
 # version that t/lib/server-root has fetched, such as 5.7 or 11.8.
+# ORCHESTRATOR_TEST_FLAVOUR skips the tests that need the other flavour.
 #
 # Every server is ended, by its process id, when the object goes, and also
 # when the test is killed: a guard waits for the end of the owner.
@@ -219,6 +220,8 @@ sub missing {
 	my ($class, $flavour, $version) = @_;
 	return 'switched off by ORCHESTRATOR_TEST_NO_SERVERS'
 	    if $ENV{ORCHESTRATOR_TEST_NO_SERVERS};
+	return 'ORCHESTRATOR_TEST_FLAVOUR selects the other flavour'
+	    if ($ENV{ORCHESTRATOR_TEST_FLAVOUR} || $flavour) ne $flavour;
 	return "no client program (Debian: mariadb-client-core)"
 	    if !find_program('mariadb', 'mysql');
 	$version ||= version($flavour);
