@@ -67,11 +67,11 @@ enum {
 #define BYTES(f) struct bin f;
 #define RULE(f) enum promotion_rule f;
 #define DUR(f) dur_t f;
-#define TABLE(name, nkeys, cols) \
+#define TABLE(name, level, nkeys, cols) \
 	struct control_##name { \
 		cols \
 	};
-#define COMMAND(name, fields) \
+#define COMMAND(name, level, fields) \
 	struct command_##name { \
 		wall_t at; \
 		fields \
@@ -96,7 +96,7 @@ enum {
 	command_pack_##name((b), &(struct command_##name){ __VA_ARGS__ })
 
 enum control_table {
-#define TABLE(name, nkeys, cols) CONTROL_##name,
+#define TABLE(name, level, nkeys, cols) CONTROL_##name,
 #include "control/control.def"
 #undef TABLE
 	CONTROL_TABLES,
@@ -118,6 +118,7 @@ void control_unref(const struct control *c); /* NULL is fine */
  *	command changed nothing; NULL on error.
  * result	gets the command's result (see control.def), msgpack; may be NULL
  *
+ * UNSUPPORTED: the feature level of the command is not active.
  * MALFORMED: not a command of this version; INVALID, EXISTS, NOT_FOUND, DENIED,
  * BUSY (a table is full): as the command says.  Cost: O(log rows) and a copy of
  * a few dozen rows; untag_all, expire and submit_pool look at a whole table.
@@ -295,6 +296,7 @@ struct control_schema {
 	const struct control_column *columns;
 	unsigned n;
 	unsigned nkeys; /* leading ones that identify a row */
+	unsigned level; /* see feature.h */
 };
 const struct control_schema *control_schema(enum control_table table);
 

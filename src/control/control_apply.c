@@ -2,6 +2,7 @@
 /* Commands are decoded, carried out on a draft, and give the next version. */
 #include "config.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,6 +10,7 @@
 
 #include "base/mem.h"
 #include "control/control_recovery.h"
+#include "control/feature.h"
 
 const void *
 change_find(const struct change *ch, enum control_table t, const void *probe)
@@ -179,7 +181,7 @@ control_do_expire(struct change *ch, const struct command_expire *c)
 }
 
 /* One function type for all: each gets its own command behind the pointer. */
-#define COMMAND(name, fields) \
+#define COMMAND(name, level, fields) \
 	static enum err_code run_##name(struct change *ch, const void *c) \
 	{ \
 		return control_do_##name(ch, c); \
@@ -188,7 +190,7 @@ control_do_expire(struct change *ch, const struct command_expire *c)
 #undef COMMAND
 
 static enum err_code (*const run[COMMANDS])(struct change *, const void *) = {
-#define COMMAND(name, fields) run_##name,
+#define COMMAND(name, level, fields) run_##name,
 #include "control/control.def"
 #undef COMMAND
 };
@@ -207,6 +209,10 @@ draft_of(const struct control *old)
 static struct control *
 settle(const struct control *old, struct control *draft)
 {
+	/* Snapshots would lose rows in a table whose level is not active. */
+	for (unsigned i = 0; i < CONTROL_TABLES; i++)
+		assert(draft->table[i] == old->table[i] || feature_is_usable(
+		    draft, control_schema((enum control_table)i)->level));
 	if (memcmp(old->table, draft->table, sizeof draft->table) != 0)
 		return draft;
 	control_unref(draft);
@@ -231,6 +237,9 @@ control_apply(const struct control *old, struct bin command,
 	if (which == COMMANDS)
 		return err_set(err, ERR_MALFORMED, "not a control command");
 	s = command_schema(which);
+	if (!feature_is_usable(old, s->level))
+		return err_set(err, ERR_UNSUPPORTED,
+		    "command %s needs feature level %u", s->name, s->level);
 	arena_init(&a);
 	row_init(s, &args);
 	row_unpack(&c, s, fields, &args, &a);

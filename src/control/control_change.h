@@ -59,7 +59,7 @@ void change_result_keys(struct change *ch, const struct key *at, size_t n);
 	    &(struct control_##name){ __VA_ARGS__ })
 
 /* What each command does. */
-#define COMMAND(name, fields) \
+#define COMMAND(name, level, fields) \
 	enum err_code control_do_##name(struct change *ch, \
 	    const struct command_##name *c);
 #include "control/control.def"

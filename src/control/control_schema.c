@@ -25,25 +25,25 @@ enum { COMMAND_VERSION = 1 };
 #define KEYS(f) { #f, offsetof(ROW, f), COLUMN_KEYS },
 #define BYTES(f) { #f, offsetof(ROW, f), COLUMN_BYTES },
 
-#define TABLE(name, nkeys, cols) \
+#define TABLE(name, level, nkeys, cols) \
 	static const struct control_schema *table_##name(void) \
 	{ \
 		typedef struct control_##name ROW; \
 		static const struct control_column c[] = { cols }; \
 		static const struct control_schema s = { #name, sizeof(ROW), \
-			c, MEM_COUNT(c), nkeys }; \
+			c, MEM_COUNT(c), nkeys, level }; \
 		return &s; \
 	}
 #include "control/control.def"
 #undef TABLE
 
-#define COMMAND(name, fields) \
+#define COMMAND(name, level, fields) \
 	static const struct control_schema *command_##name(void) \
 	{ \
 		typedef struct command_##name ROW; \
 		static const struct control_column c[] = { TIME(at) fields }; \
 		static const struct control_schema s = { #name, sizeof(ROW), \
-			c, MEM_COUNT(c), 0 }; \
+			c, MEM_COUNT(c), 0, level }; \
 		return &s; \
 	}
 #include "control/control.def"
@@ -55,7 +55,7 @@ const struct control_schema *
 control_schema(enum control_table table)
 {
 	static schema_fn *const of[] = {
-#define TABLE(name, nkeys, cols) table_##name,
+#define TABLE(name, level, nkeys, cols) table_##name,
 #include "control/control.def"
 #undef TABLE
 	};
@@ -68,7 +68,7 @@ const struct control_schema *
 command_schema(enum command command)
 {
 	static schema_fn *const of[] = {
-#define COMMAND(name, fields) command_##name,
+#define COMMAND(name, level, fields) command_##name,
 #include "control/control.def"
 #undef COMMAND
 	};
@@ -88,7 +88,7 @@ command_write(struct buf *b, enum command command, const void *row)
 	row_pack(b, s, row);
 }
 
-#define COMMAND(name, fields) \
+#define COMMAND(name, level, fields) \
 	void command_pack_##name(struct buf *b, const struct command_##name *c) \
 	{ \
 		command_write(b, COMMAND_##name, c); \

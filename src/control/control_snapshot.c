@@ -15,16 +15,20 @@ enum { SNAPSHOT_VERSION = 1, RANK_ROW_BITS = 24 };
 void
 control_pack(struct buf *b, const struct control *c)
 {
-	unsigned tables = feature_shared_tables(c);
+	unsigned tables = 0;
 	struct control_iter it;
 	const void *row;
 
+	for (unsigned i = 0; i < CONTROL_TABLES; i++)
+		tables += feature_shares(c, (enum control_table)i);
 	pack_array(b, 1 + tables);
 	pack_uint(b, SNAPSHOT_VERSION);
-	for (unsigned i = 0; i < tables; i++) {
+	for (unsigned i = 0; i < CONTROL_TABLES; i++) {
 		enum control_table t = (enum control_table)i;
 		const struct control_schema *s = control_schema(t);
 
+		if (!feature_shares(c, t))
+			continue;
 		pack_array(b, 1 + control_count(c, t));
 		pack_cstr(b, s->name);
 		control_each(c, t, &it);
@@ -46,8 +50,9 @@ control_state_rank(const struct control *c)
 	uint64_t elected =
 	    term != NULL ? (uint64_t)term->changed.us / 1000000 : 0;
 
-	for (unsigned i = 0; i < feature_shared_tables(c); i++)
-		if (i != CONTROL_setting)
+	for (unsigned i = 0; i < CONTROL_TABLES; i++)
+		if (i != CONTROL_setting &&
+		    feature_shares(c, (enum control_table)i))
 			rows += table_count(c->table[i]);
 	if (rows == 0)
 		return 0;
@@ -186,17 +191,17 @@ static enum err_code
 read_table(struct pcur *c, struct control_build *b, struct err *err)
 {
 	size_t n = pcur_array(c);
-	enum control_table t = table_named(pcur_cstr(c));
+	const char *name = pcur_cstr(c);
+	enum control_table t = table_named(name);
 	enum err_code code = ERR_NONE;
 
-	if (n == 0 || !pcur_ok(c))
+	if (n == 0 || name == NULL || !pcur_ok(c))
 		return err_set(err, ERR_MALFORMED, "a table is malformed");
-	while (--n > 0 && code == ERR_NONE) {
-		if (t < CONTROL_TABLES)
-			code = read_row(c, t, b, err);
-		else
-			pcur_skip(c);
-	}
+	if (t == CONTROL_TABLES && n > 1)
+		return err_set(err, ERR_UNSUPPORTED, "the table %.64s was written "
+		    "by a later release. Upgrade orchestrator", name);
+	while (--n > 0 && code == ERR_NONE)
+		code = read_row(c, t, b, err);
 	return code;
 }
 

@@ -48,7 +48,7 @@ void column_print(struct buf *b, enum control_column_kind kind, const void *p);
 
 /* Room for a row of any table. */
 union any_row {
-#define TABLE(name, nkeys, cols) struct control_##name name;
+#define TABLE(name, level, nkeys, cols) struct control_##name name;
 #include "control/control.def"
 #undef TABLE
 };
@@ -96,7 +96,7 @@ void table_diff(const struct table *was, const struct table *is,
 /* ---- commands ---- */
 
 enum command {
-#define COMMAND(name, fields) COMMAND_##name,
+#define COMMAND(name, level, fields) COMMAND_##name,
 #include "control/control.def"
 #undef COMMAND
 	COMMANDS,
@@ -110,7 +110,7 @@ enum command command_open(struct bin bytes, struct pcur *c, size_t *fields);
 
 /* Room for any command. */
 union any_command {
-#define COMMAND(name, fields) struct command_##name name;
+#define COMMAND(name, level, fields) struct command_##name name;
 #include "control/control.def"
 #undef COMMAND
 };

@@ -4,13 +4,71 @@
 
 #include "control/feature.h"
 
-#include "control/control_table.h"
+#include <inttypes.h>
+#include <limits.h>
+#include <stdlib.h>
+
+#include "control/control_change.h"
 #include "control/recovery_kind.h"
 
 unsigned
 feature_level(const struct control *c)
 {
-	return record_is_replicated(c) ? FEATURE_RECORDS : FEATURE_BASE;
+	const struct control_setting *row = table_find(
+	    c->table[CONTROL_setting], control_schema(CONTROL_setting),
+	    &(struct control_setting){ .name = SETTING_FEATURE_LEVEL });
+	uint64_t level = row != NULL ? strtoull(row->value, NULL, 10) : 0;
+
+	if (level < FEATURE_BASE)
+		return FEATURE_BASE;
+	return level < UINT_MAX ? (unsigned)level : UINT_MAX;
+}
+
+bool
+feature_is_usable(const struct control *c, unsigned level)
+{
+	return level <= FEATURE_RECORDS || level <= feature_level(c);
+}
+
+bool
+feature_shares(const struct control *c, enum control_table table)
+{
+	return control_schema(table)->level <= feature_level(c);
+}
+
+unsigned
+feature_level_of_rows(const struct control *c)
+{
+	unsigned highest = FEATURE_BASE;
+
+	for (unsigned i = 0; i < CONTROL_TABLES; i++) {
+		unsigned level = control_schema((enum control_table)i)->level;
+
+		if (level > highest && table_count(c->table[i]) > 0)
+			highest = level;
+	}
+	return highest;
+}
+
+/* Whether a restore command has rows that some node would not know. */
+static bool
+restores_inactive_table(
+    const struct control *c, struct pcur *cursor, size_t fields)
+{
+	const struct control_schema *s = command_schema(COMMAND_restore);
+	struct command_restore command;
+	struct control *backup;
+	struct arena a = { 0 };
+	bool inactive;
+
+	row_init(s, &command);
+	row_unpack(cursor, s, fields, &command, &a);
+	backup = control_unpack(command.state, NULL);
+	inactive =
+	    backup != NULL && feature_level_of_rows(backup) > feature_level(c);
+	control_unref(backup);
+	arena_fini(&a);
+	return inactive;
 }
 
 enum command_scope
@@ -20,37 +78,63 @@ feature_scope(const struct control *c, struct bin command)
 	size_t fields;
 	enum command which = command_open(command, &cursor, &fields);
 
-	if (which < COMMAND_create_cluster || which == COMMAND_import_records ||
-	    which >= COMMAND_import_legacy || record_is_replicated(c))
+	if (which == COMMANDS) /* control_apply() reports it */
+		return SCOPE_SHARED;
+	if (which == COMMAND_restore &&
+	    restores_inactive_table(c, &cursor, fields))
+		return SCOPE_UNAVAILABLE;
+	if (command_schema(which)->level <= feature_level(c))
 		return SCOPE_SHARED;
 	/* The next leader would not know of the pause, and would act. */
-	if (which == COMMAND_pause_cluster || which == COMMAND_resume_cluster ||
-	    which == COMMAND_restore)
+	if (command_schema(which)->level > FEATURE_RECORDS ||
+	    which == COMMAND_pause_cluster || which == COMMAND_resume_cluster ||
+	    which == COMMAND_restore || which == COMMAND_raise_level)
 		return SCOPE_UNAVAILABLE;
 	return SCOPE_LOCAL;
-}
-
-unsigned
-feature_shared_tables(const struct control *c)
-{
-	return record_is_replicated(c) ? CONTROL_TABLES
-				       : CONTROL_cluster_record;
 }
 
 struct control *
 feature_with_provisional(const struct control *c, const struct control *from)
 {
-	unsigned shared = feature_shared_tables(c);
 	struct control *next;
 
-	if (shared == CONTROL_TABLES)
+	if (feature_level(c) >= FEATURE_RECORDS)
 		return control_ref(c);
 	next = control_new();
-	for (unsigned i = 0; i < shared; i++)
-		next->table[i] = table_ref(c->table[i]);
-	for (unsigned i = shared; from != NULL && i < CONTROL_TABLES; i++)
-		next->table[i] = table_ref(from->table[i]);
+	for (unsigned i = 0; i < CONTROL_TABLES; i++) {
+		unsigned level = control_schema((enum control_table)i)->level;
+
+		if (level == FEATURE_BASE)
+			next->table[i] = table_ref(c->table[i]);
+		else if (level == FEATURE_RECORDS && from != NULL)
+			next->table[i] = table_ref(from->table[i]);
+	}
 	return next;
+}
+
+enum err_code
+feature_set_level(struct change *ch, unsigned level, wall_t at)
+{
+	return CHANGE_PUT(ch, setting, .name = SETTING_FEATURE_LEVEL,
+	    .value = arena_printf(ch->arena, "%u", level), .changed = at);
+}
+
+enum err_code
+control_do_raise_level(struct change *ch, const struct command_raise_level *c)
+{
+	enum err_code code = change_check_owner(ch, c->owner);
+
+	if (code != ERR_NONE || c->level <= feature_level(ch->c))
+		return code;
+	if (c->level > FEATURE_SUPPORTED)
+		return err_set(ch->err, ERR_UNSUPPORTED,
+		    "feature level %" PRIu64 " is active, but this program "
+		    "supports up to %d. Upgrade orchestrator",
+		    c->level, FEATURE_SUPPORTED);
+	if (feature_level(ch->c) < FEATURE_RECORDS)
+		return err_set(ch->err, ERR_INVALID,
+		    "the cluster records must be imported first");
+	return feature_set_level(ch, (unsigned)c->level, c->at);
 }
 
 const struct control_recovery *

@@ -3,6 +3,9 @@
  * Feature levels: which commands and tables all daemons that share a control
  * state understand. See doc/upgrade.md.
  *
+ * Each table and command of control.def has a level. A table is stored and
+ * replicated, and a command is accepted, once its level is active.
+ *
  * Below FEATURE_RECORDS the cluster records are provisional. Each process
  * derives its own with import_records; stores and snapshots leave them out.
  */
@@ -14,8 +17,11 @@
 enum {
 	FEATURE_BASE = 1, /* also of a binary that announces no level */
 	FEATURE_RECORDS = 2,
-	FEATURE_SUPPORTED = FEATURE_RECORDS, /* by this binary */
+	FEATURE_4_1 = 3, /* the tables and commands of release 4.1 */
+	FEATURE_SUPPORTED = FEATURE_4_1, /* by this binary */
 };
+
+struct change;
 
 enum command_scope {
 	SCOPE_SHARED,	   /* replicated and stored */
@@ -33,8 +39,14 @@ unsigned feature_level(const struct control *c);
 	(feature_level(c) == FEATURE_BASE ? (at_level_1) : (later))
 /* How a requested command is to be run at the level of this state. */
 enum command_scope feature_scope(const struct control *c, struct bin command);
-/* The number of leading tables that are stored and replicated. */
-unsigned feature_shared_tables(const struct control *c);
+/* Whether tables and commands of a level work, if only provisionally. */
+bool feature_is_usable(const struct control *c, unsigned level);
+/* Whether the table is stored and replicated at the level of this state. */
+bool feature_shares(const struct control *c, enum control_table table);
+/* The highest level of a table that has rows. */
+unsigned feature_level_of_rows(const struct control *c);
+/* Writes the active level; only for the commands that change it. */
+enum err_code feature_set_level(struct change *ch, unsigned level, wall_t at);
 /*
  * A new reference to the state c with the provisional records of "from", or
  * without any if "from" is NULL. Replicated records stay as they are.

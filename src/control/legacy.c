@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "control/control_change.h"
 #include "control/feature.h"
+#include "control/record_change.h"
 
 /* ---- making the command ---- */
 
@@ -285,9 +286,7 @@ put_history(struct merge *m, wall_t at)
 		code = put_recovery(m, row, at);
 	if (code != ERR_NONE || !m->promotions || !replicated)
 		return code;
-	CHANGE_TAKE(m->ch, setting, .name = SETTING_FEATURE_LEVEL);
-	return control_do_import_records(
-	    m->ch, &(struct command_import_records){ .at = at, .owner = "" });
+	return record_import_again(m->ch, at);
 }
 
 static enum err_code

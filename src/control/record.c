@@ -5,9 +5,9 @@
 #include "control/record.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 
 #include "control/control_table.h"
+#include "control/feature.h"
 #include "topology/version.h"
 
 /* Uptime has whole seconds, and a probe takes time. */
@@ -58,10 +58,7 @@ divergence_name(uint64_t divergence)
 bool
 record_is_replicated(const struct control *c)
 {
-	const struct control_setting *level =
-	    FIND(c, setting, .name = SETTING_FEATURE_LEVEL);
-
-	return level != NULL && strtoull(level->value, NULL, 10) >= 2;
+	return feature_level(c) >= FEATURE_RECORDS;
 }
 
 const struct control_cluster_record *

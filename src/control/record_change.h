@@ -41,5 +41,7 @@ enum err_code record_recovery_promoted(
 enum err_code record_recoveries_ended(struct change *ch);
 /* Alias and domain are now stored under the name of that server. */
 enum err_code record_renamed(struct change *ch, const char *name);
+/* Replaces all records by those that follow from the recovery history. */
+enum err_code record_import_again(struct change *ch, wall_t at);
 
 #endif

@@ -242,12 +242,12 @@ control_do_import_records(
 		return err_set(ch->err, ERR_BUSY,
 		    "the feature level cannot be raised during a failover or "
 		    "switchover");
-	for (unsigned i = CONTROL_cluster_record; i < CONTROL_TABLES; i++)
-		change_replace(ch, (enum control_table)i, NULL);
+	for (unsigned i = 0; i < CONTROL_TABLES; i++)
+		if (control_schema((enum control_table)i)->level ==
+		    FEATURE_RECORDS)
+			change_replace(ch, (enum control_table)i, NULL);
 	if (!c->provisional)
-		code = CHANGE_PUT(ch, setting, .name = SETTING_FEATURE_LEVEL,
-		    .value = arena_printf(ch->arena, "%d", FEATURE_RECORDS),
-		    .changed = c->at);
+		code = feature_set_level(ch, FEATURE_RECORDS, c->at);
 	if (code == ERR_NONE)
 		code = replay_history(ch);
 	if (code == ERR_NONE)
@@ -260,4 +260,18 @@ control_do_import_records(
 		code = change_each(
 		    ch, CONTROL_cluster_member, settle_member, &im, &n);
 	return code;
+}
+
+enum err_code
+record_import_again(struct change *ch, wall_t at)
+{
+	unsigned level = feature_level(ch->c);
+	enum err_code code;
+
+	CHANGE_TAKE(ch, setting, .name = SETTING_FEATURE_LEVEL);
+	code = control_do_import_records(
+	    ch, &(struct command_import_records){ .at = at, .owner = "" });
+	if (code != ERR_NONE || level <= FEATURE_RECORDS)
+		return code;
+	return feature_set_level(ch, level, at);
 }

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "control/control_change.h"
 #include "control/feature.h"
+#include "control/record_change.h"
 
 /* Entered by operators, and independent of which server is the primary. */
 static const enum control_table operator_tables[] = { CONTROL_downtime,
@@ -154,11 +155,8 @@ restore_history(struct change *ch, const struct control *from, wall_t now)
 	code = control_do_crash_recoveries(
 	    ch, &(struct command_crash_recoveries){
 		    .at = now, .token = "restore", .others = true, .uid = "" });
-	if (code == ERR_NONE && !record_is_replicated(from)) {
-		CHANGE_TAKE(ch, setting, .name = SETTING_FEATURE_LEVEL);
-		code = control_do_import_records(ch,
-		    &(struct command_import_records){ .at = now, .owner = "" });
-	}
+	if (code == ERR_NONE && !record_is_replicated(from))
+		code = record_import_again(ch, now);
 	ch->result = result;
 	return code;
 }

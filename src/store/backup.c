@@ -4,6 +4,7 @@
 
 #include "store/backup.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <jansson.h>
 #include <limits.h>
@@ -14,20 +15,32 @@
 #include "base/digest.h"
 #include "base/mem.h"
 #include "control/control_table.h"
+#include "control/feature.h"
 
-enum { BACKUP_FORMAT = 1, CHECKSUM_TEXT = 17 };
+/*
+ * A reader of the first format skips unknown tables. A backup with rows above
+ * FEATURE_RECORDS therefore has the second, which differs only in its number.
+ */
+enum { BACKUP_FORMAT_FIRST = 1, BACKUP_FORMAT = 2, CHECKSUM_TEXT = 17 };
+static_assert(CONTROL_TABLES <= 64, "pack_without() has one bit per table");
 
-/* Packs the state without the tables whose bits are set in "omitted". */
-static void
+/*
+ * Packs the state without the tables whose bits are set in "omitted".
+ * Returns the feature level that a reader needs.
+ */
+static unsigned
 pack_without(struct buf *out, const struct control *c, uint64_t omitted)
 {
 	struct control *part = control_new();
+	unsigned level;
 
 	for (unsigned i = 0; i < CONTROL_TABLES; i++)
 		if ((omitted >> i & 1) == 0)
 			part->table[i] = table_ref(c->table[i]);
 	control_pack(out, part);
+	level = feature_level_of_rows(part);
 	control_unref(part);
+	return level;
 }
 
 static const char *
@@ -45,17 +58,17 @@ backup_write(struct buf *out, const struct control *c, wall_t now)
 {
 	char created[WALL_TEXT_MAX], sum[CHECKSUM_TEXT];
 	struct buf packed = { 0 };
-	char *state;
+	unsigned level = pack_without(&packed, c, UINT64_C(1) << CONTROL_token);
+	char *state = mem_alloc(packed.len / 3 * 4 + 5);
 
-	pack_without(&packed, c, UINT64_C(1) << CONTROL_token);
-	state = mem_alloc(packed.len / 3 * 4 + 5);
 	EVP_EncodeBlock((unsigned char *)state, (unsigned char *)packed.data,
 	    (int)packed.len);
 	wall_rfc3339(now, created);
 	buf_printf(out,
 	    "{\"OrchestratorBackup\":%d,\"Created\":\"%s\","
 	    "\"Checksum\":\"%s\",\"State\":\"%s\"}",
-	    BACKUP_FORMAT, created, checksum(sum, created, state), state);
+	    level > FEATURE_RECORDS ? BACKUP_FORMAT : BACKUP_FORMAT_FIRST,
+	    created, checksum(sum, created, state), state);
 	mem_free(state);
 	buf_fini(&packed);
 }
@@ -95,7 +108,7 @@ read_fields(json_t *root, wall_t *taken, struct err *err)
 		err_set(err, ERR_UNSUPPORTED,
 		    "the backup has format %d; upgrade orchestrator to read it",
 		    format);
-	else if (!complete || format != BACKUP_FORMAT)
+	else if (!complete || format < BACKUP_FORMAT_FIRST)
 		err_set(err, ERR_MALFORMED, "not an orchestrator backup");
 	else if (strcmp(sum, checksum(expected, created, state)) != 0)
 		err_set(err, ERR_MALFORMED,

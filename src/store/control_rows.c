@@ -6,12 +6,12 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "control/record.h"
+#include "control/feature.h"
 #include "store/db.h"
 
 /* Room for a row of any table. */
 union any_row {
-#define TABLE(name, nkeys, cols) struct control_##name name;
+#define TABLE(name, level, nkeys, cols) struct control_##name name;
 #include "control/control.def"
 #undef TABLE
 };
@@ -136,9 +136,8 @@ store_put_control(struct store *s, const struct control *was,
 	struct put p = { s, ERR_NONE, err };
 
 	control_diff(was, is, put_row, &p);
-	if (p.code == ERR_NONE && record_is_replicated(is) &&
-	    !record_is_replicated(was))
-		return db_note_records(s, err);
+	if (p.code == ERR_NONE && feature_level(is) > feature_level(was))
+		return db_note_level(s, feature_level(is), err);
 	return p.code;
 }
 

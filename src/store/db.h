@@ -190,8 +190,8 @@ void db_unlock_import(struct store *s);
 
 /* Check the version; with migrate bring it and the columns up to date. */
 enum err_code db_migrate(struct store *s, bool migrate, struct err *err);
-/* Raises the schema version, in the transaction that stores feature level 2. */
-enum err_code db_note_records(struct store *s, struct err *err);
+/* Raises the schema version, in the transaction that stores that feature level. */
+enum err_code db_note_level(struct store *s, unsigned level, struct err *err);
 extern const char *const *const db_migrations_sqlite[];
 extern const char *const *const db_migrations_mysql[];
 

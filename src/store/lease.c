@@ -336,6 +336,8 @@ read_nodes(struct store *s, struct db_stmt *stmt,
 		n.command = db_text(stmt, 4);
 		n.began.us = db_int(stmt, 5);
 		n.seen.us = db_int(stmt, 6);
+		n.level = db_int(stmt, 7) > 0 ? (unsigned)db_int(stmt, 7)
+					      : FEATURE_BASE;
 		fn(arg, &n);
 	}
 	return code;

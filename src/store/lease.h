@@ -63,6 +63,7 @@ struct lease_node {
 	const char *token, *host, *uri, *version, *command;
 	wall_t began;
 	wall_t seen; /* by the server's clock */
+	unsigned level; /* feature level of its binary; only when read */
 };
 
 enum err_code lease_read(struct store *s, struct lease_row *row,

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "control/feature.h"
 #include "store/db.h"
 #include "store/my.h"
 
@@ -39,11 +40,13 @@ MIGRATIONS(mysql);
 enum { SCHEMA = MEM_COUNT(db_migrations_sqlite) };
 
 /*
- * This version has no migration. It is written with feature level 2, so that the
- * previous release can use the store until then and refuses it afterwards.
+ * The later versions have no migration. Each is written with a feature level, so
+ * that an earlier release can use the store until then and refuses it afterwards.
+ * run_columns() creates the tables of all levels, which earlier releases ignore.
  */
-enum { SCHEMA_RECORDS = 9 };
-static_assert(SCHEMA + 1 == SCHEMA_RECORDS, "the next migration is number 10");
+#define SCHEMA_OF_LEVEL(level) (SCHEMA - FEATURE_BASE + (level))
+enum { SCHEMA_SUPPORTED = SCHEMA_OF_LEVEL(FEATURE_SUPPORTED) };
+static_assert(SCHEMA == 8, "the versions from 9 on belong to feature levels");
 
 enum err_code
 db_count_tables(struct store *s, const char *like, int64_t *n, struct err *err)
@@ -106,9 +109,9 @@ note_version(struct store *s, int64_t version, struct err *err)
 }
 
 enum err_code
-db_note_records(struct store *s, struct err *err)
+db_note_level(struct store *s, unsigned level, struct err *err)
 {
-	return note_version(s, SCHEMA_RECORDS, err);
+	return note_version(s, SCHEMA_OF_LEVEL((int64_t)level), err);
 }
 
 /* One step inside a transaction; done by another process meanwhile: nothing. */
@@ -238,31 +241,47 @@ store_was_created(const struct store *s)
 	return s->created;
 }
 
+/* The name of a table of control.def that the store lacks, or NULL. */
+static enum err_code
+find_missing_table(struct store *s, const char **missing, struct err *err)
+{
+	enum err_code code = ERR_NONE;
+	int64_t n = 1;
+
+	for (unsigned i = 0; i < CONTROL_TABLES && code == ERR_NONE && n > 0; i++) {
+		*missing = control_schema((enum control_table)i)->name;
+		code = db_count_tables(s, *missing, &n, err);
+	}
+	if (n > 0)
+		*missing = NULL;
+	return code;
+}
+
 enum err_code
 db_migrate(struct store *s, bool migrate, struct err *err)
 {
-	int64_t version, last_table;
+	const char *missing = NULL;
+	int64_t version;
 	enum err_code code = read_version(s, &version, err);
 
 	if (code != ERR_NONE)
 		return code;
-	if (version > SCHEMA_RECORDS)
+	if (version > SCHEMA_SUPPORTED)
 		return err_set(err, ERR_UNSUPPORTED,
 		    "backend database %.200s: the schema has version %lld, but "
 		    "this program supports up to %d. Upgrade orchestrator", s->path,
-		    (long long)version, SCHEMA_RECORDS);
+		    (long long)version, SCHEMA_SUPPORTED);
 	if (migrate)
 		return update(s, version, err);
-	if (version == SCHEMA_RECORDS)
-		return ERR_NONE;
-	/* During an upgrade, another process may have added the record tables. */
-	code = db_count_tables(s, control_schema(CONTROL_TABLES - 1)->name,
-	    &last_table, err);
-	if (code != ERR_NONE || (version == SCHEMA && last_table > 0))
+	/* During an upgrade, another process may have added the new tables. */
+	if (version >= SCHEMA)
+		code = find_missing_table(s, &missing, err);
+	if (code != ERR_NONE || (version >= SCHEMA && missing == NULL))
 		return code;
 	return err_set(err, ERR_UNSUPPORTED,
 	    "backend database %.200s: the schema has version %lld and must be "
-	    "upgraded to %d, but SkipOrchestratorDatabaseUpdate or "
+	    "upgraded%s%s, but SkipOrchestratorDatabaseUpdate or "
 	    "PanicIfDifferentDatabaseDeploy forbids that", s->path,
-	    (long long)version, SCHEMA_RECORDS);
+	    (long long)version, missing != NULL ? " with the table " : "",
+	    missing != NULL ? missing : "");
 }

@@ -11,6 +11,7 @@
 
 #include "base/mem.h"
 #include "mysql/connect.h"
+#include "topology/server_error.h"
 
 enum {
 	RECEIVE_MAX = 64 << 20, /* one packet, when the configuration is silent */
@@ -69,7 +70,7 @@ bool
 my_failed(struct my *my)
 {
 	unsigned errnum = mysql_errno(my->m);
-	bool own = errnum == 0 || (errnum >= CR_MIN_ERROR && errnum < 3000);
+	bool own = errnum == 0 || server_error_is_local(errnum);
 
 	my_set_why(my, ERR_IO, errnum, errnum != 0 ? mysql_error(my->m)
 						: "the connection was lost");

@@ -2,6 +2,8 @@
 /* import_records: from the state of feature level 1 to cluster records. */
 #include "config.h"
 
+#include "control/control_table.h"
+
 #include "tap.h"
 #include "unit/record_do.h"
 
@@ -182,6 +184,59 @@ test_level(void)
 	control_unref(before);
 }
 
+static void
+test_raise(void)
+{
+	struct buf b = { 0 }, backup = { 0 };
+
+	reset();
+	fail_over("");
+	control_pack(&backup, now_state);
+	is_int(DO(raise_level, .at = AT(1), .level = 3), ERR_INVALID,
+	    "level 3 needs the cluster records");
+	DO(import_records, .at = AT(2));
+	is_int(DO(raise_level, .at = AT(3), .level = FEATURE_SUPPORTED + 1),
+	    ERR_UNSUPPORTED, "a level of a later release is refused");
+	DO(raise_level, .at = AT(3), .level = 3);
+	DO(raise_level, .at = AT(4), .level = 2);
+	is_int(feature_level(now_state), 3, "the level only rises");
+	is_int(DO(restore, .at = AT(6), .taken = AT(5),
+		   .state = { (uint8_t *)backup.data, backup.len }),
+	    ERR_NONE, "a backup of level 1 is restored");
+	ok(feature_level(now_state) == 3 && records_in_snapshot() == 1,
+	    "with records, and the level stays");
+
+	pack_array(&b, 2);
+	pack_uint(&b, 1);
+	pack_array(&b, 2);
+	pack_cstr(&b, "unknown_table");
+	pack_array(&b, 0);
+	ok(control_unpack((struct bin){ (uint8_t *)b.data, b.len }, NULL) ==
+		NULL,
+	    "rows of an unknown table are not skipped");
+	buf_fini(&b);
+	buf_fini(&backup);
+}
+
+/* Nodes of a released level must agree on its tables and commands. */
+static void
+test_released_levels(void)
+{
+	unsigned columns[FEATURE_SUPPORTED + 1] = { 0 };
+	unsigned fields[FEATURE_SUPPORTED + 1] = { 0 };
+
+	for (unsigned i = 0; i < CONTROL_TABLES; i++)
+		columns[control_schema(i)->level] += control_schema(i)->n;
+	for (unsigned i = 0; i < COMMANDS; i++)
+		if (i != COMMAND_raise_level)
+			fields[command_schema(i)->level] +=
+			    command_schema(i)->n;
+	is_int(columns[1], 118, "columns of level 1");
+	is_int(columns[2], 50, "columns of level 2");
+	is_int(fields[1], 185, "command fields of level 1");
+	is_int(fields[2], 77, "command fields of level 2");
+}
+
 int
 main(void)
 {
@@ -192,6 +247,8 @@ main(void)
 	test_intermediate();
 	test_purged();
 	test_level();
+	test_raise();
+	test_released_levels();
 	control_unref(now_state);
 	buf_fini(&result);
 	return tap_done();

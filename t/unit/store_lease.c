@@ -84,7 +84,7 @@ test_fence(struct store *a, struct store *b)
 	lease_renew(a, 1, "a", &done, &err);
 	ok(done, "a renews it");
 	lease_take(b, &row, &(struct lease_node){ "b", "b", "", "", "",
-	    { 0 }, { 0 } }, &done, &err);
+	    { 0 }, { 0 }, 0 }, &done, &err);
 	ok(!done, "b was slower than that");
 	ok(take(b, "b"), "b takes it");
 	lease_renew(a, 1, "a", &done, &err);

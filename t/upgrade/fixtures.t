@@ -6,9 +6,10 @@
 use strict;
 use warnings;
 use lib ($ENV{top_srcdir} || q{.}) . '/t/lib';
+use Release qw(reaches_level);
 use Test::More;
 use Upgrade qw(add_raft_node config fail_over feature_level fixture
-    is_fenced_after_restart raft_group reaches_level_2 servers shared_group
+    is_fenced_after_restart raft_group servers shared_group
     wait_discovered wait_until known_fields);
 
 Upgrade::enter();
@@ -71,7 +72,7 @@ subtest 'SQLite' => sub {
 	$d->stop;
 	$d->{flags} = [];
 	$d->start;
-	is(feature_level($d)->{Active}, 2, 'a daemon raises the level at startup');
+	is(feature_level($d)->{Active}, 3, 'a daemon raises the level at startup');
 	is_whole($d, $dir);
 	is_fenced_after_restart($t, 'a');
 	is_fenced_by_record($t, $d);
@@ -96,9 +97,9 @@ subtest 'shared MySQL backend' => sub {
 	    0, 'provisional records are not stored');
 
 	$db->sql('s', 'DELETE FROM orchestrator.lease_node WHERE feature_level = 0');
-	reaches_level_2($g->nodes);
+	reaches_level(3, $g->nodes);
 	wait_until('the schema version is raised',
-	    sub { return scalar $db->sql('s', $schema) == 9 });
+	    sub { return scalar $db->sql('s', $schema) == 10 });
 	is_fenced_by_record($t, $g->leader);
 };
 
@@ -115,7 +116,7 @@ subtest 'raft group with one node down' => sub {
 	ok($g->same, 'both nodes have the same state');
 
 	add_raft_node($g, 3, $dir);
-	reaches_level_2($g->nodes);
+	reaches_level(3, $g->nodes);
 	ok($g->same, 'all nodes have the same state');
 	is_fenced_by_record($t, $g->leader);
 	is_fenced_after_restart($t, 'b');
@@ -125,7 +126,7 @@ subtest 'raft group with one node down' => sub {
 subtest 'new raft group' => sub {
 	my $g = Group->new(3);
 	$g->whole(3);
-	is(feature_level($g->leader)->{Active}, 2, 'the group starts at level 2');
+	is(feature_level($g->leader)->{Active}, 3, 'the group starts at level 3');
 };
 
 done_testing;

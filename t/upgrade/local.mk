@@ -3,6 +3,7 @@
 UPGRADE_TESTS = %D%/fixtures.t %D%/import.t %D%/rolling.t
 dist_check_SCRIPTS += $(UPGRADE_TESTS)
 TESTS += $(UPGRADE_TESTS)
-EXTRA_DIST += t/lib/Legacy.pm t/lib/Upgrade.pm %D%/make-fixtures %D%/fixtures/README \
+EXTRA_DIST += t/lib/Legacy.pm t/lib/Release.pm t/lib/Upgrade.pm \
+	%D%/make-fixtures %D%/fixtures/README \
 	%D%/fixtures/mysql.tar.gz %D%/fixtures/raft.tar.gz \
 	%D%/fixtures/sqlite.tar.gz

@@ -6,14 +6,18 @@
 use strict;
 use warnings;
 use lib ($ENV{top_srcdir} || q{.}) . '/t/lib';
+use Release qw(reaches_level schema_of_level supported_level);
 use Test::More;
 use Upgrade qw(config fail_over feature_level is_fenced_after_restart
-    previous_release reaches_level_2 servers shared_group wait_discovered
+    previous_release servers shared_group wait_discovered
     wait_until known_fields);
 
-plan skip_all => 'ORCHESTRATOR_PREVIOUS does not name a binary of commit 5657a06'
+plan skip_all => 'ORCHESTRATOR_PREVIOUS does not name the binary of an earlier release'
     if !$ENV{ORCHESTRATOR_PREVIOUS};
 Upgrade::enter();
+
+my $old_level = supported_level(previous_release(sub { Daemon->new }));
+my $old_schema = schema_of_level($old_level);
 
 sub restart {
 	my ($d) = @_;
@@ -37,7 +41,7 @@ sub refuses_previous_release {
 	$d->stop;
 	my $started = eval { previous_release(sub { $d->start }); 1 };
 	ok(!$started, 'the previous release does not start');
-	like($d->log, qr/\Qschema is version 9, this program knows 8\E/xms,
+	like($d->log, qr/version\ 10,\ [\w ]+\ $old_schema\b/xms,
 	    'its log gives the reason');
 	return;
 }
@@ -46,6 +50,7 @@ sub roll {
 	my ($g) = @_;
 	my $t = servers('a > b c d', qw(b c d));
 	my ($new, @old) = $g->nodes;
+	reaches_level($old_level, $g->nodes) if $old_level > 1;
 	restart($new);
 	wait_discovered($t, [qw(a b c d)], $g->nodes);
 	make_leader($new);
@@ -67,8 +72,13 @@ sub roll {
 	unlike($_->log, qr/makes\ no\ sense|Cannot\ decode/xms,
 	    'the previous release understood every log entry') for @old;
 
-	restart($_) for @old;
-	reaches_level_2($g->nodes);
+	is(feature_level($new)->{Active}, $old_level, 'the level is unchanged');
+	previous_release(sub { restart($new) });
+	is(supported_level($new), $old_level, 'the upgraded node is downgraded');
+	ok($g->same, 'and has the same state');
+
+	restart($_) for $new, @old;
+	reaches_level(3, $g->nodes);
 	is_fenced_after_restart($t, $_) for qw(a b);
 	is(scalar $t->sql('c', 'SELECT @@read_only'), 0, 'c is still writable');
 	ok($g->same, 'all nodes have the same state');
@@ -93,7 +103,7 @@ subtest 'raft' => sub {
 	$g->wipe($d);
 	previous_release(sub { $d->start });
 	wait_until('the group refuses the previous release with an empty disk', sub {
-		return $g->leader->log =~ /\Q$d->{raft} supports feature level 1\E/xms;
+		return $g->leader->log =~ /\Q$d->{raft} supports feature level $old_level\E/xms;
 	});
 	isnt(($d->get('/api/raft-health'))[0], 200, 'that node is not healthy');
 };
@@ -110,7 +120,7 @@ subtest 'a suspended daemon misses the upgrade of a shared backend' => sub {
 	$old->signal('STOP');
 	$db->sql('s', 'UPDATE orchestrator.lease_node SET seen_us = 0');
 	restart($new);
-	reaches_level_2($new);
+	reaches_level(3, $new);
 	$old->signal('CONT');
 	$old->get('/api/grab-election');
 	wait_until('the upgraded daemon takes the lease back', sub {

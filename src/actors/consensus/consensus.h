@@ -47,6 +47,7 @@ struct raft_shared {
 	bool broken; /* because of that, this node cannot serve its group */
 	/* Which node prevents raising the feature level; "": none. */
 	char upgrade_blocker[ERR_TEXT_MAX];
+	unsigned common_level; /* the feature level that all nodes support */
 	unsigned n;
 	struct raft_shown member[RAFT_MEMBERS_MAX];
 };

@@ -267,7 +267,7 @@ node_on_state(struct consensus *c, struct ctx *ctx,
 	if (m->up) {
 		n->id = m->id;
 		set_group(n, m->group);
-		n->outdated = m->outdated;
+		n->level = m->level;
 		snprintf(n->uri, sizeof n->uri, "%s", m->uri);
 		snprintf(n->host, sizeof n->host, "%s", m->host);
 	}

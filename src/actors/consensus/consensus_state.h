@@ -52,7 +52,7 @@ struct node {
 	bool named;	 /* in RaftNodes */
 	bool invited;	 /* by raft-add-peer */
 	bool up;	 /* what follows is from its hello */
-	bool outdated;	 /* its feature level is lower than ours */
+	uint64_t level;	 /* feature level of its binary; 0: never connected */
 	raft_id id;	 /* 0: never connected */
 	uint64_t group;
 	char uri[LINK_TEXT_MAX];

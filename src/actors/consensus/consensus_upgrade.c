@@ -26,26 +26,29 @@ consensus_active_level(struct ctx *ctx)
 void
 upgrade_show(const struct consensus *c, struct raft_shared *r, mono_t now)
 {
+	r->common_level = FEATURE_SUPPORTED;
 	for (unsigned i = 0; i < c->nodes; i++) {
 		const struct node *n = &c->node[i];
+		bool seeks = n->sought.us != 0 &&
+			     mono_sub(now, n->sought).us < SOUGHT_FOR.us;
 
-		if (n->outdated && (n->up || (n->sought.us != 0 &&
-						 mono_sub(now, n->sought).us <
-						     SOUGHT_FOR.us))) {
-			snprintf(r->upgrade_blocker, sizeof r->upgrade_blocker,
-			    "%s runs the previous release. Upgrade it",
-			    n->address);
-			return;
-		}
+		if (n->level == 0 || n->level >= r->common_level ||
+		    (!n->up && !seeks))
+			continue;
+		r->common_level = (unsigned)n->level;
+		snprintf(r->upgrade_blocker, sizeof r->upgrade_blocker,
+		    "%s runs the previous release. Upgrade it", n->address);
 	}
-	for (unsigned i = 0; i < r->n; i++)
-		if (!r->member[i].up) {
+	for (unsigned i = 0; i < r->n; i++) {
+		if (r->member[i].up)
+			continue;
+		if (r->common_level == FEATURE_SUPPORTED)
 			snprintf(r->upgrade_blocker, sizeof r->upgrade_blocker,
 			    "%s is not connected. Start it, or remove it with "
 			    "raft-remove-peer",
 			    r->member[i].address);
-			return;
-		}
+		r->common_level = FEATURE_BASE;
+	}
 }
 
 void
@@ -54,8 +57,8 @@ upgrade_disconnect_outdated(struct consensus *c, struct ctx *ctx)
 	for (unsigned i = 0; i < c->nodes; i++) {
 		struct node *n = &c->node[i];
 
-		if (n->up && n->outdated &&
-		    consensus_active_level(ctx) == FEATURE_SUPPORTED) {
+		if (n->up && n->level < FEATURE_SUPPORTED &&
+		    n->level < consensus_active_level(ctx)) {
 			n->up = false;
 			act_send(ctx, n->peer, peer_again);
 		}

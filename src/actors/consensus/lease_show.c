@@ -130,6 +130,7 @@ lease_show(struct lease_actor *l, struct ctx *ctx)
 	strcpy(r->uri, l->uri);
 	strcpy(r->trouble, l->trouble);
 	strcpy(r->upgrade_blocker, l->upgrade_blocker);
+	r->common_level = l->common_level;
 	if (r->healthy) {
 		snprintf(r->leader, sizeof r->leader, "%s", l->row.host);
 		snprintf(r->leader_uri, sizeof r->leader_uri, "%s", l->row.uri);

@@ -49,7 +49,9 @@ struct lease_actor {
 	/* lease_upgrade.c */
 	mono_t connected;	 /* the database has answered since then */
 	uint64_t outdated_epoch; /* held by a daemon of the previous release */
+	unsigned outdated_level; /* that its binary supports */
 	char upgrade_blocker[ERR_TEXT_MAX];
+	unsigned common_level; /* see struct raft_shared */
 
 	/* lease_legacy.c */
 	char legacy_host[LEASE_TEXT_MAX]; /* orchestrator 3 runs there; or "" */

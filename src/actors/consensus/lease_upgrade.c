@@ -24,22 +24,31 @@ note_outdated(void *arg, const struct lease_node *n)
 	    "%.255s runs the previous release. Upgrade it, or stop it for a "
 	    "minute",
 	    n->uri[0] != '\0' ? n->uri : n->host);
-	if (strcmp(n->token, l->row.holder) == 0)
+	if (n->level < l->common_level)
+		l->common_level = n->level;
+	if (strcmp(n->token, l->row.holder) == 0) {
 		l->outdated_epoch = l->row.epoch;
+		l->outdated_level = n->level;
+	}
 }
 
 enum err_code
 lease_find_outdated(struct lease_actor *l, struct ctx *ctx, struct err *err)
 {
 	mono_t now = act_now(ctx);
+	enum err_code code;
 
 	/* During an outage of the database, all daemons are silent. */
 	if (l->met.us == 0 || mono_sub(now, l->met).us > DUR_S(LEASE_S).us)
 		l->connected = now;
 	l->upgrade_blocker[0] = '\0';
-	return lease_outdated_nodes(l->store,
+	l->common_level = FEATURE_SUPPORTED;
+	code = lease_outdated_nodes(l->store,
 	    mono_sub(now, l->connected).us < SILENCE.us ? ALL_ROWS : SILENCE,
 	    note_outdated, l, err);
+	if (code != ERR_NONE)
+		l->common_level = FEATURE_BASE;
+	return code;
 }
 
 /* The previous release checks the schema version only when it starts. */
@@ -48,11 +57,11 @@ lease_must_evict(const struct lease_actor *l, struct ctx *ctx)
 {
 	if (l->outdated_epoch == 0 || l->outdated_epoch != l->row.epoch ||
 	    !app_of(ctx)->daemon ||
-	    consensus_active_level(ctx) < FEATURE_SUPPORTED)
+	    consensus_active_level(ctx) <= l->outdated_level)
 		return false;
 	act_log(ctx, LOG_ERROR,
 	    "The active node %s runs the previous release, but feature level "
-	    "%d is active. Taking over. Stop that daemon and upgrade it",
-	    l->row.host, FEATURE_SUPPORTED);
+	    "%u is active. Taking over. Stop that daemon and upgrade it",
+	    l->row.host, consensus_active_level(ctx));
 	return true;
 }

@@ -22,7 +22,6 @@
 #include "actors/classes.h"
 #include "actors/consensus/consensus.h"
 #include "actors/consensus/stream.h"
-#include "control/feature.h"
 
 #define PAUSE_FIRST DUR_MS(50)
 #define PAUSE_LAST DUR_MS(1000)
@@ -69,7 +68,7 @@ tell(const struct peer *p, struct ctx *ctx, bool up)
 	    .named = p->arg.address, .up = up, .id = up ? h->id : 0,
 	    .group = up ? h->group : 0, .address = up ? h->address : "",
 	    .uri = up ? h->uri : "", .host = up ? h->host : "",
-	    .outdated = up && h->level < FEATURE_SUPPORTED);
+	    .level = up ? h->level : 0);
 }
 
 static void

@@ -248,7 +248,7 @@ control_run_command(struct control_actor *ca, struct ctx *ctx,
 		control_become(ca, ctx, next);
 		move_timer(ca, ctx, was);
 		if (feature_level(next) > feature_level(was))
-			control_report_import(ca, ctx);
+			control_report_level(ca, ctx);
 		if (strcmp(command_name(command), "set_writer") == 0)
 			act_send(ctx, app_of(ctx)->kv, kv_changed);
 	} else if (code == ERR_NONE)

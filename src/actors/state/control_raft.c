@@ -327,17 +327,22 @@ end_import(struct control_actor *ca, struct ctx *ctx, const struct err *err)
 		    "orchestrator 3: %s", err->text);
 }
 
+static void on_upgrade(struct control_actor *ca, struct ctx *ctx);
+
 static bool
 apply_command(struct control_actor *ca, struct ctx *ctx, struct pcur *c,
     bool old, struct buf *result, struct err *err)
 {
 	struct bin command = pcur_bin(c);
+	unsigned level = feature_level(ca->now);
 
 	if (!pcur_done(c)) /* see propose_provisional() */
 		command = pcur_bin(c);
 	if (!pcur_ok(c) || command_name(command) == NULL)
 		return false;
 	control_run_command(ca, ctx, command, old, result, err);
+	if (feature_level(ca->now) > level)
+		on_upgrade(ca, ctx);
 	if (strcmp(command_name(command), "import_legacy") == 0)
 		control_become(ca, ctx,
 		    control_with_imported(ctx, control_ref(ca->now)));
@@ -511,34 +516,37 @@ propose_lead(struct control_raft *r, struct ctx *ctx, const char *owner,
 }
 
 static void
-propose_import(struct control_actor *ca, struct ctx *ctx, bool provisional)
+propose_provisional_import(struct control_actor *ca, struct ctx *ctx)
 {
 	struct control_raft *r = ca->raft;
 	struct buf b = { 0 };
-	struct bin command;
 
 	command_pack(&b, import_records, .at = act_wall(ctx),
-	    .provisional = provisional, .owner = ca->owner);
-	command = (struct bin){ (uint8_t *)b.data, b.len };
+	    .provisional = true, .owner = ca->owner);
 	r->serial++;
-	if (provisional)
-		propose_provisional(r, ctx, command, r->term);
-	else
-		propose(r, ctx, command, r->term);
+	propose_provisional(r, ctx, (struct bin){ (uint8_t *)b.data, b.len },
+	    r->term);
 	buf_fini(&b);
 }
 
-/* The leader raises the feature level as soon as all nodes support it. */
+/* The leader raises the feature level, one at a time, when all nodes support it. */
 static void
 on_upgrade(struct control_actor *ca, struct ctx *ctx)
 {
 	struct control_raft *r = ca->raft;
+	struct buf b = { 0 };
 
 	act_cancel(ctx, &r->upgrade);
-	if (!r->leads || feature_level(ca->now) == FEATURE_SUPPORTED)
+	if (!r->leads || feature_level(ca->now) >= FEATURE_SUPPORTED)
 		return;
-	if (control_may_upgrade(ca, ctx))
-		propose_import(ca, ctx, false);
+	if (control_may_upgrade(ca, ctx)) {
+		control_pack_raise(&b, ctx, feature_level(ca->now) + 1,
+		    ca->owner);
+		r->serial++;
+		propose(r, ctx, (struct bin){ (uint8_t *)b.data, b.len },
+		    r->term);
+		buf_fini(&b);
+	}
 	r->upgrade = act_after(ctx, UPGRADE_EVERY, control_upgrade);
 }
 
@@ -594,16 +602,16 @@ on_lead(struct control_actor *ca, struct ctx *ctx,
 	propose_lead(r, ctx, ca->owner, l->term);
 	r->term = l->term;
 	propose_legacy(r, ctx);
-	if (feature_level(ca->now) < FEATURE_SUPPORTED) {
+	if (feature_level(ca->now) < FEATURE_RECORDS) {
 		/*
-		 * A leader of the previous release keeps no records. They are
+		 * A leader of feature level 1 keeps no records. They are
 		 * rebuilt here before anything acts, and then on all nodes.
 		 */
 		control_become(ca, ctx,
 		    control_with_imported(ctx, control_ref(ca->now)));
-		propose_import(ca, ctx, true);
-		on_upgrade(ca, ctx);
+		propose_provisional_import(ca, ctx);
 	}
+	on_upgrade(ca, ctx);
 	control_set_timer(ca, ctx);
 	for (k = r->moves; k != NULL; k = k->hh.next)
 		if (!owner_has(ca->owner, k->id))

@@ -48,6 +48,9 @@ void control_audit_expired(struct ctx *ctx, struct bin result);
 
 /* Replaces a reference to a state by one with rebuilt provisional records. */
 struct control *control_with_imported(struct ctx *ctx, struct control *state);
+/* The command that raises the feature level to "level" from the one below. */
+void control_pack_raise(struct buf *b, struct ctx *ctx, unsigned level,
+    const char *owner);
 /* Raises the feature level of a store that no other daemon uses. */
 void control_upgrade_standalone(struct control_actor *ca, struct ctx *ctx);
 /* Whether this leader may propose to raise the level now. */
@@ -56,7 +59,7 @@ bool control_may_upgrade(const struct control_actor *ca, struct ctx *ctx);
 void control_refuse_unavailable(const struct control_actor *ca, struct ctx *ctx,
     const struct msg *m);
 /* Logs the result of raising the level. */
-void control_report_import(const struct control_actor *ca, struct ctx *ctx);
+void control_report_level(const struct control_actor *ca, struct ctx *ctx);
 
 /* ---- control_pass.c: journals of operations ---- */
 

@@ -29,29 +29,52 @@ control_with_imported(struct ctx *ctx, struct control *state)
 }
 
 void
-control_upgrade_standalone(struct control_actor *ca, struct ctx *ctx)
+control_pack_raise(struct buf *b, struct ctx *ctx, unsigned level,
+    const char *owner)
 {
-	struct err err = ERR_INIT;
-	struct buf b = { 0 };
-
-	command_pack(&b, import_records, .at = act_wall(ctx));
-	if (control_run_command(ca, ctx,
-		(struct bin){ (uint8_t *)b.data, b.len }, true, NULL,
-		&err) != ERR_NONE)
-		act_log(ctx, LOG_ERROR, "Cannot import the cluster records: %s",
-		    err.text);
-	buf_fini(&b);
+	if (level == FEATURE_RECORDS)
+		command_pack(
+		    b, import_records, .at = act_wall(ctx), .owner = owner);
+	else
+		command_pack(b, raise_level, .at = act_wall(ctx),
+		    .level = level, .owner = owner);
 }
 
 void
-control_report_import(const struct control_actor *ca, struct ctx *ctx)
+control_upgrade_standalone(struct control_actor *ca, struct ctx *ctx)
+{
+	struct err err = ERR_INIT;
+
+	for (unsigned level = feature_level(ca->now) + 1;
+	     level <= FEATURE_SUPPORTED && err.code == ERR_NONE; level++) {
+		struct buf b = { 0 };
+
+		control_pack_raise(&b, ctx, level, "");
+		if (control_run_command(ca, ctx,
+			(struct bin){ (uint8_t *)b.data, b.len }, true, NULL,
+			&err) != ERR_NONE)
+			act_log(ctx, LOG_ERROR,
+			    "Cannot raise the feature level to %u: %s", level,
+			    err.text);
+		buf_fini(&b);
+	}
+}
+
+void
+control_report_level(const struct control_actor *ca, struct ctx *ctx)
 {
 	size_t n = control_count(ca->now, CONTROL_cluster_record);
+	enum log_level severity = n > 0 ? LOG_NOTICE : LOG_DEBUG;
 	const struct control_downtime *d;
 	struct control_iter it;
 	char text[KEY_TEXT_MAX];
 
-	act_log(ctx, n > 0 ? LOG_NOTICE : LOG_DEBUG,
+	if (feature_level(ca->now) > FEATURE_RECORDS) {
+		act_log(ctx, severity, "Feature level %u is active",
+		    feature_level(ca->now));
+		return;
+	}
+	act_log(ctx, severity,
 	    "Feature level %u is active. Cluster records imported from the "
 	    "recovery history: %zu",
 	    feature_level(ca->now), n);
@@ -67,15 +90,23 @@ control_report_import(const struct control_actor *ca, struct ctx *ctx)
 			    key_text(d->key, text));
 }
 
+/* Only the import of the cluster records would disturb a promotion. */
+static bool
+waits_for_recovery(const struct control *c)
+{
+	return feature_level(c) < FEATURE_RECORDS &&
+	       feature_blocking_recovery(c) != NULL;
+}
+
 bool
 control_may_upgrade(const struct control_actor *ca, struct ctx *ctx)
 {
 	const struct raft_shared *r = raft_shared_ref(ctx);
-	bool ready = r->healthy && r->upgrade_blocker[0] == '\0';
+	bool ready = r->healthy && r->common_level > feature_level(ca->now);
 
 	shared_unref(r);
 	return ready && app_of(ctx)->daemon && !app_of(ctx)->noop &&
-	       feature_blocking_recovery(ca->now) == NULL;
+	       !waits_for_recovery(ca->now);
 }
 
 const char *
@@ -85,11 +116,11 @@ control_upgrade_blocker(
 	const struct raft_shared *r = raft_shared_ref(ctx);
 	const char *why;
 
-	if (feature_level(c) == FEATURE_SUPPORTED)
+	if (feature_level(c) >= FEATURE_SUPPORTED)
 		why = "";
 	else if (r != NULL && r->upgrade_blocker[0] != '\0')
 		why = arena_strdup(a, r->upgrade_blocker);
-	else if (r != NULL && feature_blocking_recovery(c) != NULL)
+	else if (r != NULL && waits_for_recovery(c))
 		why = "a failover or switchover is running. Wait until it has "
 		      "ended";
 	else
@@ -97,6 +128,17 @@ control_upgrade_blocker(
 		      "one without -noop";
 	shared_unref(r);
 	return why;
+}
+
+static const char *
+refusal_of(const char *command, struct arena *a)
+{
+	if (strcmp(command, "restore") == 0)
+		return "A backup cannot be restored";
+	if (strcmp(command, "pause_cluster") == 0 ||
+	    strcmp(command, "resume_cluster") == 0)
+		return "Clusters cannot be paused or resumed";
+	return arena_printf(a, "The command %s cannot be run", command);
 }
 
 void
@@ -108,9 +150,7 @@ control_refuse_unavailable(
 	arena_init(&a);
 	act_answer(ctx, ask_of(m), control_ran, .code = ERR_UNSUPPORTED,
 	    .error = arena_printf(&a, "%s until the upgrade is complete: %s",
-		strcmp(command_name(as_control_run(m)->command), "restore") == 0
-		    ? "A backup cannot be restored"
-		    : "Clusters cannot be paused or resumed",
+		refusal_of(command_name(as_control_run(m)->command), &a),
 		control_upgrade_blocker(ctx, ca->now, &a)));
 	arena_fini(&a);
 }
