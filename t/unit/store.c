@@ -676,11 +676,13 @@ test_older(void)
 	    "CREATE TABLE downtime (host TEXT NOT NULL, port INTEGER NOT NULL,"
 	    " owner TEXT NOT NULL, PRIMARY KEY (host, port));"
 	    "INSERT INTO downtime VALUES ('db1', 3306, 'ann');");
-	is_int(try_open("older", false, false), ERR_NONE,
-	    "a file with the present version may be left as it is");
+	is_int(try_open("older", false, false), ERR_UNSUPPORTED,
+	    "a file that lacks tables needs an update");
 	s = open_store("older");
 	if (!ok(s != NULL, "a file with fewer columns is opened"))
 		return;
+	is_int(try_open("older", false, false), ERR_NONE,
+	    "a file with all tables may be left as it is");
 	is_int(store_load_instances(s, see, &got, &err), ERR_NONE, "read");
 	is_int((int64_t)got.n, 1, "the row that names a server");
 	ok(got.in.sql_state == THREAD_NONE && got.in.io_state == THREAD_NONE,

@@ -11,7 +11,9 @@
 
 #include "actors/state/control_state.h"
 
+#include <signal.h>
 #include <string.h>
+#include <unistd.h>
 #include <uthash.h>
 
 #include "actors/consensus/consensus.h"
@@ -47,6 +49,7 @@ struct control_raft {
 	uint64_t term;	 /* in which it leads */
 	timer_ref upgrade;
 	bool looking;
+	bool unsupported; /* see stop_unsupported() */
 	struct pending *pending;
 	struct kept_move *moves; /* by id */
 	struct ask copy; /* consensus waits for one */
@@ -251,6 +254,20 @@ on_look(struct control_raft *r, struct ctx *ctx)
 
 /* ---- what the group agreed to ---- */
 
+/*
+ * The group has state of a later release. Going on would act on a part of it,
+ * and the next snapshot would lose the rest, so the process ends.
+ */
+static void
+stop_unsupported(struct control_raft *r, struct ctx *ctx)
+{
+	act_log(ctx, LOG_ERROR, "The replicated state needs a feature level "
+	    "above %d, which this program does not support. Stopping. Upgrade "
+	    "this node", FEATURE_SUPPORTED);
+	r->unsupported = true;
+	kill(getpid(), SIGTERM);
+}
+
 static void
 after_expire(struct control_actor *ca, struct ctx *ctx, bool old,
     const struct buf *result)
@@ -341,6 +358,9 @@ apply_command(struct control_actor *ca, struct ctx *ctx, struct pcur *c,
 	if (!pcur_ok(c) || command_name(command) == NULL)
 		return false;
 	control_run_command(ca, ctx, command, old, result, err);
+	if (err->code == ERR_UNSUPPORTED &&
+	    strcmp(command_name(command), "raise_level") == 0)
+		stop_unsupported(ca->raft, ctx);
 	if (feature_level(ca->now) > level)
 		on_upgrade(ca, ctx);
 	if (strcmp(command_name(command), "import_legacy") == 0)
@@ -366,6 +386,8 @@ on_commit(struct control_actor *ca, struct ctx *ctx,
 	struct pcur c;
 	bool good;
 
+	if (r->unsupported)
+		return;
 	pcur_init(&c, m->entry.data, m->entry.len);
 	pcur_array(&c);
 	life = pcur_uint(&c);
@@ -449,6 +471,12 @@ on_restore(struct control_actor *ca, struct ctx *ctx,
 	struct err err = ERR_INIT;
 	struct control *state = snapshot_unpack(r, m->snapshot, &err);
 
+	if (err.code == ERR_UNSUPPORTED ||
+	    (state != NULL && feature_level(state) > FEATURE_SUPPORTED)) {
+		control_unref(state);
+		stop_unsupported(r, ctx);
+		return;
+	}
 	if (state == NULL) {
 		act_log(ctx, LOG_ERROR, "Cannot decode the raft snapshot. "
 		    "Upgrade this node: %s", err.text);
@@ -470,7 +498,7 @@ give_copy(struct control_actor *ca, struct ctx *ctx)
 	struct control_raft *r = ca->raft;
 	struct buf b;
 
-	if (!r->copy_wanted || (!ca->loaded && !r->restored))
+	if (!r->copy_wanted || r->unsupported || (!ca->loaded && !r->restored))
 		return;
 	r->copy_wanted = false;
 	buf_init(&b);
