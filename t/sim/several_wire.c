@@ -150,7 +150,7 @@ tell(struct peer *p, struct ctx *ctx, const struct link_hello *h)
 	act_send(ctx, app_of(ctx)->consensus, peer_state,
 	    .named = p->arg.address, .up = p->up, .id = h->id,
 	    .group = h->group, .address = h->address, .uri = h->uri,
-	    .host = h->host);
+	    .host = h->host, .level = h->level);
 }
 
 /* false: it has only begun. */
