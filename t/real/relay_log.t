@@ -77,7 +77,7 @@ sub restart_with_backlog {
 	$s->topology->freeze($_) for qw(b c);
 	$s->topology->kill($_) for qw(a b c);
 	$s->start(qw(b c));
-	await_refusal($s, 'discarded its relay log');
+	await_refusal($s, 'discarded its relay log.*Start that primary again');
 	$s->api('force-master-failover/{a}');
 	return is($s->writable, 'b', 'force-master-failover accepts the loss');
 }

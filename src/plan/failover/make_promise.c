@@ -208,6 +208,7 @@ check_ackers(const struct failover *f, const struct succession *s)
 	uint64_t strange = 0, others;
 	struct making *m = f->m;
 	const char *who = "", *why = "";
+	bool discarded = false;
 
 	if (!promise_given(f) || !old->semi_sync_source_status)
 		return ERR_NONE;
@@ -224,9 +225,8 @@ check_ackers(const struct failover *f, const struct succession *s)
 		away += k < s->n || gone;
 		strange += k == s->n && !gone;
 		who = make_name(m, old->replicas.at[i]);
-		why = k < s->n && forgot_acknowledged(f, s, k) ?
-		    "it restarted and discarded its relay log" :
-		    k < s->n ? s->barred[k] : gone ?
+		discarded = k < s->n && forgot_acknowledged(f, s, k);
+		why = k < s->n ? s->barred[k] : gone ?
 		    "it had another source, or none, when it became unreachable" :
 		    "its state is unknown";
 	}
@@ -239,9 +239,16 @@ check_ackers(const struct failover *f, const struct succession *s)
 			away++;
 			who = make_name(m, s->replica[i]->in->key);
 			why = "it may have connected after the last health check";
+			discarded = false;
 		}
 	if (away < (wanted > 0 ? wanted : 1))
 		return ERR_NONE;
+	if (discarded)
+		return err_set(m->err, ERR_INVALID, "%s restarted and discarded "
+		    "its relay log, so %s may have the only copy of acknowledged "
+		    "transactions. Start that primary again, or accept the loss "
+		    "with force-master-failover (FailoverMayLoseAcknowledged)", who,
+		    make_name(m, old->key));
 	return err_set(m->err, ERR_INVALID, "%s may have the only copy of "
 	    "acknowledged transactions, and may acknowledge more: %.200s. Bring "
 	    "it back, or accept the loss with force-master-failover "
