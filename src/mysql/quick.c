@@ -234,13 +234,15 @@ row_of(const struct field *f)
 	return row < moving_count ? row : SPOTS;
 }
 
-/* What else the server says beside its position (its set, again) is not read. */
+/* The GTID set beside the position is not read: a variable has it too. */
 static uint32_t
 spot_in_position(const struct rows *r, size_t row, size_t column)
 {
 	const char *name = r->name[column];
 
-	if (row > 0 || strcasecmp(name, "File") == 0)
+	if (row > 0 || strcasecmp(name, "File") == 0 ||
+	    strcasecmp(name, "Binlog_Do_DB") == 0 ||
+	    strcasecmp(name, "Binlog_Ignore_DB") == 0)
 		return SPOTS;
 	if (strcasecmp(name, "Position") != 0)
 		return SPOT_IGNORE;

@@ -205,6 +205,7 @@ code_of(const struct instance *p)
 void
 forecast_make(struct forecast *f, const struct forecast_case *c)
 {
+	const struct member *successor;
 	bool open;
 
 	f->cluster = arena_strdup(&f->arena, c->cluster);
@@ -225,5 +226,9 @@ forecast_make(struct forecast *f, const struct forecast_case *c)
 	make_plan(f, c);
 	if (f->planned)
 		estimate(f, c);
+	successor = f->planned ? world_find(c->w, f->plan.chosen) : NULL;
+	if (successor != NULL && successor->in->has_filters)
+		f->promise = "the candidate has replication filters: "
+			     "transactions that it skipped are lost in a failover";
 	f->fails_over = open && f->planned;
 }
