@@ -1,0 +1,456 @@
+# SPDX-License-Identifier: Apache-2.0
+#
+# Explore::Actions: what operators, hosts and networks do to a cluster, as lines of
+# text such as "repoint c b". An action uses
+# only the backend's mechanisms, and dies if it does not apply or fails.
+package Explore::Actions;
+
+use strict;
+use warnings;
+
+use List::Util qw(all any);
+use Topology;
+
+my $CONNECT_RETRY = 1;    # seconds
+my $CATCH_UP = 5;         # seconds that an operator waits for a replica
+
+sub is_mariadb { my ($c) = @_; return $c->{setup}{flavor} eq 'mariadb' }
+
+# ---- SQL ----
+
+sub detach {
+	my ($c, $name) = @_;
+	$c->notify(on_withdrawal => $name);
+	$c->sql($name, 'STOP REPLICA; RESET REPLICA ALL');
+	return $c->observe_server($name);
+}
+
+# Without GTID, an operator has to look up coordinates. Here a short connection by
+# GTID finds them.
+sub repoint {
+	my ($c, $name, $source) = @_;
+	die "a replication cycle\n" if $name eq $source || $c->is_below($source, $name);
+	my ($host, $port) = split /:/, $c->{backend}->address($source);
+	my ($by_gtid, $by_position) = is_mariadb($c)
+	    ? ('SOURCE_USE_GTID = slave_pos', 'SOURCE_USE_GTID = no')
+	    : ('GET_SOURCE_PUBLIC_KEY = 1, SOURCE_RETRY_COUNT = 86400, SOURCE_AUTO_POSITION = 1',
+		'SOURCE_AUTO_POSITION = 0');
+	$c->notify(on_withdrawal => $name);
+	$c->sql($name, 'STOP REPLICA');
+	$c->sql($name, 'SET GLOBAL gtid_slave_pos = @@gtid_current_pos') if is_mariadb($c);
+	set_semi_sync($c, $name, 0);
+	$c->sql($name, "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '$host', SOURCE_PORT = $port, "
+	    . "SOURCE_USER = '$Topology::REPL_USER', SOURCE_PASSWORD = '$Topology::REPL_PASSWORD', "
+	    . "SOURCE_CONNECT_RETRY = $CONNECT_RETRY, $by_gtid; START REPLICA");
+	$c->observe_server($name);
+	return if $c->{setup}{replication} eq 'gtid';
+	await_caught_up($c, $name, $source);
+	return $c->sql($name, "STOP REPLICA; CHANGE REPLICATION SOURCE TO $by_position; START REPLICA");
+}
+
+sub set_semi_sync {
+	my ($c, $name, $enabled) = @_;
+	return if $c->{setup}{settings} ne 'recommended';
+	return $c->sql($name, "SET GLOBAL rpl_semi_sync_source_enabled = $enabled");
+}
+
+# A root with replicas gets semi-sync first, where the settings call for it.
+sub open_for_writes {
+	my ($c, $name) = @_;
+	$c->observe_server($_) for $c->names;
+	set_semi_sync($c, $name, 1) if !$c->seen($name)->{source} && $c->replicas_of($name);
+	$c->notify(on_manual_opening => $name);
+	return $c->sql($name, 'SET GLOBAL read_only = 0');
+}
+
+sub write_locally {
+	my ($c, $name) = @_;
+	return $c->sql($name, 'INSERT INTO shop.notes VALUES (' . ++$c->{notes} . ')');
+}
+
+# MariaDB refuses RESET MASTER while a replica is connected.
+sub reset_binary_logs {
+	my ($c, $name) = @_;
+	$c->notify(on_log_reset => $name);
+	return $c->await('the binary logs to be reset', sub {
+		eval { $c->sql($name, "KILL $_->{id}") } for $c->sql($name,
+		    q{SELECT id AS id FROM information_schema.processlist WHERE command LIKE 'Binlog%'});
+		return eval { $c->sql($name, 'RESET BINARY LOGS AND GTIDS'); 1 };
+	}, $CATCH_UP);
+}
+
+sub purge_binary_logs {
+	my ($c, $name) = @_;
+	my ($current) = $c->sql($name, 'FLUSH LOCAL BINARY LOGS; SHOW BINARY LOG STATUS');
+	return $c->sql($name, "PURGE BINARY LOGS TO '$current->{File}'");
+}
+
+# Each kind of filter makes the replica skip the production rows.
+sub add_filter {
+	my ($c, $name, $kind) = @_;
+	my ($source) = $c->sql($c->production, 'SELECT @@server_id AS id');
+	my %statement = (
+		table => is_mariadb($c) ? q{SET GLOBAL replicate_ignore_table = 'shop.orders'}
+		    : 'CHANGE REPLICATION FILTER REPLICATE_IGNORE_TABLE = (shop.orders)',
+		'server-id' => "CHANGE REPLICATION SOURCE TO IGNORE_SERVER_IDS = ($source->{id})",
+		domain => 'CHANGE REPLICATION SOURCE TO IGNORE_DOMAIN_IDS = (0)',
+		rewrite => 'CHANGE REPLICATION FILTER REPLICATE_REWRITE_DB = ((shop, archive))',
+	);
+	if ($kind eq 'rewrite') {
+		$c->sql($name, 'SET sql_log_bin = 0; CREATE DATABASE archive; '
+		    . 'CREATE TABLE archive.orders LIKE shop.orders');
+		$statement{rewrite} = q{SET GLOBAL replicate_rewrite_db = 'shop->archive'} if is_mariadb($c);
+	}
+	return reconfigure($c, $name, $statement{$kind} // die "unknown filter $kind\n");
+}
+
+sub reconfigure {
+	my ($c, $name, $statement) = @_;
+	$c->notify(on_relay_log_reset => $name);
+	$c->sql($name, 'STOP REPLICA');
+	my $changed = eval { $c->sql($name, $statement); 1 };
+	my $error = $@;
+	$c->sql($name, 'START REPLICA');
+	return $changed || die $error;
+}
+
+# ---- hosts ----
+
+sub set_host {
+	my ($c, $name, $state) = @_;
+	$c->{host}{$name} = $state;
+	$c->{stopped} = $name if $state ne 'up';
+	$c->seen($name)->{reachable} = 0;
+	return $c->notify(on_host => $name, $state);
+}
+
+sub end_server {
+	my ($c, $name, $method) = @_;
+	return if $c->{host}{$name} eq 'down';
+	$c->observe_server($name);
+	set_host($c, $name, 'down');
+	return $c->{backend}->$method($name);
+}
+
+# Starts or thaws those of the servers that need it.
+sub start_servers {
+	my ($c, @names) = @_;
+	@names = grep { !$c->is_up($_) } @names;
+	$c->{backend}->thaw_server($_) for grep { $c->{host}{$_} eq 'frozen' } @names;
+	$c->{backend}->start_servers(grep { $c->{host}{$_} eq 'down' } @names);
+	set_host($c, $_, 'up') for @names;
+	return;
+}
+
+sub restart_with {
+	my ($c, $name, $snapshot) = @_;
+	end_server($c, $name, 'kill_server');
+	$c->collect_commits;
+	$c->notify(on_data_replacement => $name);
+	delete $c->{seen}{$name};
+	$c->{backend}->replace_data($name, $snapshot);
+	return start_servers($c, $name);
+}
+
+# ---- daemon ----
+
+sub end_daemon {
+	my ($c, $signal) = @_;
+	$c->observe;
+	$c->{daemon_runs} = 0;
+	$c->notify('on_daemon_end');
+	return $c->{backend}->end_daemons($signal);
+}
+
+sub start_daemon {
+	my ($c) = @_;
+	die "the daemon is running\n" if $c->{daemon_runs};
+	$c->{backend}->start_daemons;
+	$c->{daemon_runs} = 1;
+	return $c->notify('on_daemon_start');
+}
+
+sub restart_daemon {
+	my ($c, $signal) = @_;
+	$c->notify('on_restart');
+	end_daemon($c, $signal);
+	return start_daemon($c);
+}
+
+sub change_leader {
+	my ($c) = @_;
+	return restart_daemon($c, 'TERM') if $c->{setup}{daemons} == 1;
+	$c->notify($_) for qw(on_restart on_daemon_end);
+	$c->{backend}->change_leader;
+	return $c->notify('on_daemon_start');
+}
+
+sub restore {
+	my ($c, $store) = @_;
+	die "there is no backup\n" if !$c->{has_backup};
+	if ($store) {
+		end_daemon($c, 'TERM');
+		$c->{backend}->erase_store;
+		start_daemon($c);
+	}
+	$c->{restored} = 1;
+	return checked($c->{backend}->restore_backup);
+}
+
+sub checked {
+	my ($ok, $answer) = @_;
+	return $ok || die 'refused: ', (ref $answer eq 'HASH' && $answer->{Message}) || 'no answer', "\n";
+}
+
+sub command { my ($c, $path) = @_; return checked($c->api($path)) }
+
+# A command that may stop commits. With "lossy", the operator also accepts data loss.
+sub operation {
+	my ($c, $kind, $path) = @_;
+	$c->notify(on_request => $kind);
+	my @result = $c->api($path);
+	$c->notify(on_request => $kind);
+	return checked(@result);
+}
+
+sub primary_hint { my ($c) = @_; return '{' . $c->recorded_primary . ':}' }
+
+# ---- clients and decisions ----
+
+sub set_idle {
+	my ($c, $idle) = @_;
+	$c->{idle} = $idle;
+	$c->{backend}->direct_clients($idle ? undef : $c->production);
+	return $c->collect_commits;
+}
+
+sub await_rows {
+	my ($c, $count) = @_;
+	$c->collect_commits;
+	my $goal = @{ $c->{commits} } + $count;
+	return $c->await("$count acknowledged rows", sub { @{ $c->{commits} } >= $goal });
+}
+
+# Waits until the daemon has polled each running server that it monitors $count times.
+sub await_polls {
+	my ($c, $count) = @_;
+	$c->observe;
+	my %before = %{ $c->{polls} };
+	my $earliest = $c->now + $count - 1;
+	return $c->await("$count polls", sub {
+		my @polls = grep { $_ } map { $c->{polls}{$_} - $before{$_} }
+		    grep { $c->is_up($_) } $c->names;
+		return $c->now >= $earliest && @polls && all { $_ >= $count } @polls;
+	});
+}
+
+sub await_caught_up {
+	my ($c, $name, $source) = @_;
+	$c->observe_server($source);
+	my @rows = keys %{ $c->seen($source)->{rows} };
+	return $c->await("$name to catch up with $source", sub {
+		my $replica = $c->seen($name);
+		return $replica->{receiving} && all { $replica->{rows}{$_} } @rows;
+	}, $CATCH_UP);
+}
+
+sub await_failover {
+	my ($c) = @_;
+	$c->await('a failover', sub { $c->is_up($c->production) && $c->{record}{Phase} eq 'stable' });
+	return;
+}
+
+# Makes $target the primary with SQL, moves the given servers below it, and then the clients.
+sub promote_by_hand {
+	my ($c, $target, @followers) = @_;
+	detach($c, $target);
+	for my $name (@followers) {
+		eval { repoint($c, $name, $target); 1 } or $c->note("  $name stays behind: $@");
+	}
+	open_for_writes($c, $target);
+	$c->notify(on_decision => $target);
+	return $c->move_clients($target);
+}
+
+# A careful operator promotes only a direct replica that has every row. $scope is
+# "all" for a switchover, and "none" for a cutover that leaves the other servers behind.
+sub switch_by_hand {
+	my ($c, $target, $scope) = @_;
+	my $old = $c->production;
+	my @replicas = grep { $c->is_up($_) } $c->replicas_of($old);
+	die "$target does not replicate from a writable $old\n"
+	    if !$c->is_writable($old) || !any { $_ eq $target } @replicas;
+	my $was_idle = $c->{idle};
+	set_idle($c, 1);
+	my $done = eval {
+		await_caught_up($c, $target, $old);
+		$c->sql($old, 'SET GLOBAL read_only = 1');
+		promote_by_hand($c, $target, $scope eq 'all' ? grep { $_ ne $target } @replicas, $old : ());
+		1;
+	};
+	my $error = $@;
+	set_idle($c, $was_idle);
+	return $done || die $error;
+}
+
+# Promotes the running replica with the most rows.
+sub fail_over_by_hand {
+	my ($c) = @_;
+	my $old = $c->production;
+	die "$old is running or already replaced\n" if $c->is_up($old) || $c->{announced};
+	my ($target, @others) = sort { keys %{ $c->seen($b)->{rows} } <=> keys %{ $c->seen($a)->{rows} } }
+	    grep { $c->is_up($_) } $c->replicas_of($old);
+	return promote_by_hand($c, $target // (die "$old has no running replica\n"), @others);
+}
+
+# ---- the table ----
+
+sub statement {
+	my ($sql) = @_;
+	return sub { my ($c, $name) = @_; $c->sql($name, $sql) };
+}
+
+sub server_command {
+	my ($path, $event) = @_;
+	return sub {
+		my ($c, $name) = @_;
+		$c->notify($event => $name) if $event;
+		command($c, $path =~ s/SERVER/{$name}/r);
+	};
+}
+
+sub cluster_command {
+	my ($path) = @_;
+	return sub { my ($c) = @_; command($c, $path =~ s/CLUSTER/primary_hint($c)/er) };
+}
+
+# NAME => [ PARAMETERS, CODE ]. A parameter is "server" (in any state), "up" (a running
+# server), "other" (a running server except the production server), "word", or "word?".
+# "daemon" is not a parameter: the action needs a running daemon.
+my %ACTION = (
+	'stop-replica' => [ 'other', statement('STOP REPLICA') ],
+	'stop-io' => [ 'other', statement('STOP REPLICA IO_THREAD') ],
+	'stop-sql' => [ 'other', statement('STOP REPLICA SQL_THREAD') ],
+	'start-replica' => [ 'other', statement('START REPLICA') ],
+	detach => [ 'other', \&detach ],
+	repoint => [ 'other up', \&repoint ],
+	open => [ 'up', \&open_for_writes ],
+	close => [ 'up', statement('SET GLOBAL read_only = 1') ],
+	write => [ 'other', \&write_locally ],
+	'reset-logs' => [ 'up', \&reset_binary_logs ],
+	'purge-logs' => [ 'up', \&purge_binary_logs ],
+	filter => [ 'other word', \&add_filter ],
+	delay => [ 'other word',
+	    sub { reconfigure(@_[ 0, 1 ], "CHANGE REPLICATION SOURCE TO SOURCE_DELAY = $_[2]") } ],
+
+	kill => [ 'server', sub { end_server(@_, 'kill_server') } ],
+	stop => [ 'up', sub { end_server(@_, 'stop_server') } ],
+	freeze => [ 'up', sub { set_host(@_, 'frozen'); $_[0]{backend}->freeze_server($_[1]) } ],
+	start => [ 'server', \&start_servers ],
+	'start-all' => [ q{}, sub { start_servers($_[0], $_[0]->names) } ],
+	restart => [ 'up', sub { end_server(@_, 'stop_server'); start_servers(@_) } ],
+	'power-loss' => [ q{}, sub {
+		my ($c) = @_;
+		end_server($c, $_, 'kill_server')
+		    for (grep { $_ ne $c->production } $c->names), $c->production;
+	} ],
+	snapshot => [ 'up', sub {
+		my ($c, $name) = @_;
+		$c->{backend}->save_snapshot($name, $name);
+		$c->{has_snapshot}{$name} = 1;
+	} ],
+	'restart-old' => [ 'server', sub {
+		my ($c, $name) = @_;
+		die "$name has no snapshot\n" if !$c->{has_snapshot}{$name};
+		restart_with($c, $name, $name);
+	} ],
+	'restart-empty' => [ 'server', \&restart_with ],
+	'restart-copy' => [ 'server up', sub {
+		my ($c, $name, $donor) = @_;
+		die "$name cannot be its own donor\n" if $name eq $donor;
+		$c->{backend}->save_snapshot($donor, 'donor');
+		restart_with($c, $name, 'donor');
+	} ],
+	reimage => [ 'server', sub { $_[0]{backend}->change_server_id($_[1]); restart_with(@_) } ],
+
+	'stop-daemon' => [ 'daemon', sub { end_daemon(@_, 'TERM') } ],
+	'kill-daemon' => [ 'daemon', sub { end_daemon(@_, 'KILL') } ],
+	'start-daemon' => [ q{}, \&start_daemon ],
+	'restart-daemon' => [ 'daemon', sub { restart_daemon(@_, 'TERM') } ],
+	'crash-daemon' => [ 'daemon', sub { restart_daemon(@_, 'KILL') } ],
+	'change-leader' => [ 'daemon', \&change_leader ],
+	reload => [ 'daemon', cluster_command('reload-configuration') ],
+	backup => [ 'daemon', sub { $_[0]{backend}->save_backup; $_[0]{has_backup} = 1 } ],
+	restore => [ 'daemon word?', \&restore ],
+
+	switchover => [ 'daemon other', sub {
+		my ($c, $name) = @_;
+		operation($c, 'planned', 'graceful-master-takeover-auto/' . primary_hint($c) . "/{$name}");
+	} ],
+	'force-failover' => [ 'daemon',
+	    sub { operation($_[0], 'lossy', 'force-master-failover/' . primary_hint($_[0])) } ],
+	relocate => [ 'daemon other up', sub { command($_[0], "relocate/{$_[1]}/{$_[2]}") } ],
+	rejoin => [ 'daemon other', server_command('rejoin/SERVER') ],
+	prefer => [ 'daemon other', server_command('register-candidate/SERVER/prefer') ],
+	discover => [ 'daemon up', server_command('discover/SERVER') ],
+	forget => [ 'daemon server', server_command('forget/SERVER', 'on_forget') ],
+	downtime => [ 'daemon server', server_command('begin-downtime/SERVER/dba/work/1h', 'on_downtime') ],
+	'end-downtime' => [ 'daemon server', server_command('end-downtime/SERVER') ],
+	pause => [ 'daemon', cluster_command('pause-cluster/CLUSTER/dba/work/1h') ],
+	resume => [ 'daemon', cluster_command('resume-cluster/CLUSTER') ],
+	acknowledge => [ 'daemon', cluster_command('ack-all-recoveries?comment=seen') ],
+
+	'manual-switchover' => [ 'other', sub { switch_by_hand(@_, 'all') } ],
+	'manual-cutover' => [ 'other', sub { switch_by_hand(@_, 'none') } ],
+	'manual-failover' => [ q{}, \&fail_over_by_hand ],
+	'move-clients' => [ 'up', sub { $_[0]->notify(on_decision => $_[1]); $_[0]->move_clients($_[1]) } ],
+	idle => [ q{}, sub { set_idle(@_, 1) } ],
+	busy => [ q{}, sub { set_idle(@_, 0) } ],
+
+	wait => [ 'word', sub { $_[0]->eventually(sub { 0 }, $_[1]) } ],
+	polls => [ 'daemon word', \&await_polls ],
+	rows => [ 'word', \&await_rows ],
+	'catch-up' => [ 'other', sub { await_caught_up(@_, $_[0]->production) } ],
+	'await-failover' => [ 'daemon', \&await_failover ],
+);
+
+sub parameters {
+	my ($verb) = @_;
+	my $action = $ACTION{$verb} or die "unknown action \"$verb\"\n";
+	return grep { $_ ne 'daemon' } split q{ }, $action->[0];
+}
+
+# Dies unless the line is a well-formed action.
+sub check_syntax {
+	my ($line) = @_;
+	my ($verb, @arguments) = split q{ }, $line;
+	my @parameters = parameters($verb);
+	die "\"$line\": expected \"$verb @parameters\"\n"
+	    if @arguments > @parameters || @arguments < grep { !/[?]/ } @parameters;
+	return;
+}
+
+sub resolve_server {
+	my ($c, $word, $parameter) = @_;
+	my $name = $word eq 'primary' ? $c->production : $word eq 'stopped' ? $c->{stopped} : $word;
+	die "there is no server \"$word\"\n" if !$name || !$c->{host}{$name};
+	die "$name is not running\n" if $parameter ne 'server' && !$c->is_up($name);
+	die "$name is the production server\n" if $parameter eq 'other' && $name eq $c->production;
+	return $name;
+}
+
+sub perform {
+	my ($c, $line) = @_;
+	check_syntax($line);
+	my ($verb, @arguments) = split q{ }, $line;
+	my @parameters = parameters($verb);
+	$c->note($line);
+	die "the daemon is not running\n" if $ACTION{$verb}[0] =~ /daemon/ && !$c->{daemon_runs};
+	for my $i (grep { $parameters[$_] !~ /word/ } 0 .. $#arguments) {
+		$arguments[$i] = resolve_server($c, $arguments[$i], $parameters[$i]);
+	}
+	$ACTION{$verb}[1]->($c, @arguments);
+	return;
+}
+
+1;

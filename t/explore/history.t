@@ -1,0 +1,227 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# Transaction history, not the shape of the topology, decides which server is the primary.
+# Usage: history.t [FLAVOR [NAME]]. Both are patterns; the default flavor is mariadb.
+use strict;
+use warnings;
+use lib map { "$ENV{top_srcdir}/t/$_" } qw(lib explore);
+use Explore::Cluster;
+use Explore::Real;
+use Test::More;
+
+local $SIG{PIPE} = 'IGNORE';
+my ($flavors, $names) = ($ARGV[0] || 'mariadb', $ARGV[1] || q{.});
+my @RECOMMENDED = (settings => 'recommended');
+
+sub scenario {
+	my ($name, $setup, $test) = @_;
+	my %setup = @{$setup};
+	my $only = delete $setup{only};
+	return if $name =~ s/:.*//r !~ /$names/;
+	for my $flavor (grep { /$flavors/ } $only // qw(mariadb mysql)) {
+		my $c;
+		subtest "$flavor: $name" => sub {
+			my $missing = Explore::Real->missing({ flavor => $flavor });
+			plan skip_all => $missing if $missing;
+			eval {
+				$c = Explore::Cluster->new('Explore::Real', flavor => $flavor, %setup);
+				$test->($c);
+				1;
+			} or fail($@);
+		} or diag($c ? $c->report : ());
+	}
+	return;
+}
+
+sub stays_primary {
+	my ($c, $name) = @_;
+	$c->run('polls 4');
+	is($c->recorded_primary, $name, "$name is the recorded primary");
+	ok($c->is_writable($name) && $c->commits_on($name), "$name serves the clients");
+	return;
+}
+
+sub fails_over_to {
+	my ($c, @names) = @_;
+	$c->eventually(sub { $c->is_writable($c->production) }, 20);
+	ok((grep { $_ eq $c->production && $c->is_writable($_) } @names),
+	    join(' or ', @names) . ' is the writable primary');
+	is($c->lacks($c->production), 0, 'the primary has every acknowledged row');
+	return;
+}
+
+# Asynchronous replication loses nothing once this has returned.
+sub drain {
+	my ($c, @replicas) = @_;
+	return $c->run(join q{;}, 'idle', map { "catch-up $_" } @replicas);
+}
+
+scenario 'rehearsal-pair: a daemon restart does not adopt a read-only pair', [], sub {
+	my ($c) = @_;
+	$c->run('detach b; repoint c b; polls 3; restart-daemon');
+	stays_primary($c, 'a');
+	is($c->writable, 'a', 'the pair stays read-only');
+};
+
+scenario 'staging-pair: a crash of production does not adopt a staging pair',
+    [ @RECOMMENDED, servers => 4, hook => 1 ], sub {
+	my ($c) = @_;
+	$c->run('detach c; polls 3; repoint d c; open c; polls 3; kill a');
+	fails_over_to($c, 'b');
+};
+
+scenario 'staging-copy: a writable copy does not stop the failover', [], sub {
+	my ($c) = @_;
+	$c->run('detach c; open c; polls 4');
+	drain($c, 'b');
+	$c->run('kill a; polls 3');
+	$c->run('stop-replica b') if $c->production eq 'a';
+	fails_over_to($c, 'b');
+};
+
+scenario 'blue-green: a crash of green does not reopen blue', [ @RECOMMENDED, servers => 4 ], sub {
+	my ($c) = @_;
+	$c->run('repoint d c; polls 2; pause; manual-cutover c; polls 2; resume; rows 5; polls 2');
+	is($c->recorded_primary, 'c', 'the cutover is adopted');
+	$c->run('kill c; polls 4');
+	ok(!$c->is_writable('a'), 'blue stays read-only');
+	fails_over_to($c, 'd');
+};
+
+scenario 'empty-read-only: an empty primary is not reopened', [@RECOMMENDED], sub {
+	my ($c) = @_;
+	$c->run('pause; restart-empty a; polls 2; resume');
+	$c->eventually(sub { $c->writable }, 20);
+	ok(!$c->is_writable('a'), 'the empty server stays read-only');
+	fails_over_to($c, qw(b c));
+};
+
+scenario 'empty-blocked: an empty primary is not reopened while failover is blocked',
+    [@RECOMMENDED], sub {
+	my ($c) = @_;
+	$c->run('prefer b');
+	drain($c, qw(b c));
+	$c->run('kill a; await-failover; start a; repoint a b; busy; rows 3; polls 2');
+	$c->run('restart-empty b; polls 5');
+	ok(!$c->is_writable('b'), 'the empty server stays read-only');
+	ok($c->writable || $c->analysis, 'it is replaced, or the outage is reported');
+};
+
+scenario 'empty-writable: an empty, writable primary is replaced', [], sub {
+	my ($c) = @_;
+	drain($c, qw(b c));
+	$c->run('stop-daemon; restart-empty a; start-daemon');
+	ok($c->eventually(sub { $c->writable =~ /^[bc]$/ }, 20), 'only a replica is writable');
+	fails_over_to($c, qw(b c));
+};
+
+scenario 'restore-failback: an old backup does not fence the only primary', [ servers => 2 ], sub {
+	my ($c) = @_;
+	drain($c, 'b');
+	$c->run('kill a; await-failover; backup; acknowledge; start a; polls 2; rejoin a; polls 2');
+	$c->run('kill b; await-failover; busy; rows 3; restore empty; polls 4');
+	ok($c->is_writable('a') && $c->commits_on('a'), 'a serves the clients');
+	$c->run('start b; polls 4');
+	ok($c->is_writable('a') && $c->commits_on('a'), 'also after the return of b');
+};
+
+scenario 'restore-failover: a failover after the backup is adopted', [], sub {
+	my ($c) = @_;
+	$c->run('prefer b; backup');
+	drain($c, qw(b c));
+	$c->run('kill a; await-failover; busy; rows 3; restore empty; discover b');
+	ok($c->eventually(sub { $c->recorded_primary eq 'b' }, 15), 'b is adopted');
+	$c->run('polls 2');
+	drain($c, 'c');
+	$c->run('kill b');
+	fails_over_to($c, 'c');
+};
+
+scenario 'unseen-death: a primary that died during a daemon restart is failed over', [], sub {
+	my ($c) = @_;
+	drain($c, qw(b c));
+	$c->run('stop-daemon; kill a; start-daemon');
+	fails_over_to($c, qw(b c));
+};
+
+scenario 'reused-address: another cluster at a former primary\'s address is not fenced',
+    [ servers => 2, spares => 1 ], sub {
+	my ($c) = @_;
+	$c->run('kill a; await-failover; stop-daemon');
+	$c->run('reimage a; close c; repoint c a; write a; start-daemon; polls 4');
+	is($c->writable, 'a b', 'each cluster has a writable primary');
+};
+
+scenario 'reopened-switchover: a slow manual switchover leaves no silent second writer',
+    [@RECOMMENDED], sub {
+	my ($c) = @_;
+	drain($c, qw(b c));
+	$c->run('close a');
+	$c->await('a to be reopened', sub { $c->is_writable('a') });
+	$c->run('detach b; move-clients b; repoint c b; repoint a b; open b');
+	ok($c->eventually(sub { $c->recorded_primary eq 'b' }, 20), 'b is adopted');
+	$c->run('polls 2');
+	ok($c->eventually(sub { $c->writable eq 'b' || $c->analysis }, 10),
+	    'a is read-only, or the analysis reports a problem');
+};
+
+scenario 'second-boot: the primary is reopened after each power loss', [@RECOMMENDED], sub {
+	my ($c) = @_;
+	for my $boot (qw(first second)) {
+		$c->run('polls 2; power-loss; start a; start-all');
+		ok($c->eventually(sub { $c->writable eq 'a' }, 20) && $c->commits_on('a'),
+		    "a serves the clients after the $boot boot");
+	}
+	is($c->lacks('a'), 0, 'with every acknowledged row');
+};
+
+scenario 'lost-commits: a primary that returns behind a replica is replaced', [@RECOMMENDED], sub {
+	my ($c) = @_;
+	$c->run('stop-io c; snapshot a; rows 5');
+	drain($c, 'b');
+	$c->run('kill-daemon; power-loss; restart-old a; start-all; start-daemon');
+	$c->eventually(sub { $c->writable }, 20);
+	ok(!$c->is_writable('a'), 'a stays read-only');
+	fails_over_to($c, qw(b c));
+};
+
+# MySQL does not allow IGNORE_SERVER_IDS with GTIDs.
+for my $filter ([ 'server-id', 'mariadb' ], [ 'domain', 'mariadb' ], ['rewrite']) {
+	my ($kind, $only) = @{$filter};
+	scenario "filter-$kind: a filtered replica is not promoted", [ only => $only ], sub {
+		my ($c) = @_;
+		$c->run("filter b $kind; prefer b; rows 5; polls 2");
+		drain($c, 'c');
+		$c->run('kill a');
+		fails_over_to($c, 'c');
+	};
+}
+
+scenario 'known-loss: a replica that stopped receiving is not promoted automatically',
+    [ servers => 2 ], sub {
+	my ($c) = @_;
+	$c->run('stop-io b; rows 5; purge-logs a; rows 5; purge-logs a; start-replica b; polls 3');
+	ok(!$c->seen('b')->{receiving}, 'b needs purged binary logs');
+	ok(!$c->verdict->{FailsOver}, 'the verdict is no');
+	$c->run('kill a; polls 5');
+	is($c->writable, q{}, 'b is not promoted');
+	$c->run('force-failover; await-failover') if !$c->writable;
+	ok($c->promotion_of('b')->{Loss}, 'a forced failover lists the loss');
+};
+
+scenario 'reset-logs: reused GTIDs do not hide a loss', [], sub {
+	my ($c) = @_;
+	$c->run('rows 15');
+	drain($c, qw(b c));
+	$c->run('polls 2; reset-logs a; busy; rows 3; idle; polls 3; kill a');
+	$c->eventually(sub { $c->writable }, 6) or $c->run('force-failover');
+	$c->run('await-failover');
+	ok($c->lacks($c->production), 'the successor lacks rows');
+	isnt($c->promotion_of($c->production)->{Loss}, q{}, 'the loss is not reported as none');
+	$c->run('start a; polls 3');
+	my ($rejoined) = $c->api('rejoin/{a}');
+	ok(!$rejoined, 'rejoin refuses the former primary');
+};
+
+done_testing();
