@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "topology/place.h"
 
 /* ---- status ---- */
@@ -101,11 +102,11 @@ add_parts(const struct instance *in, dur_t lag, struct buf *out,
 	end[0] = out->len;
 	buf_str(out, status(in, lag));
 	end[1] = out->len;
-	buf_str(out, in->version);
+	text_printf(out, "%s", in->version);
 	end[2] = out->len;
 	buf_str(out, in->read_only ? "ro" : "rw");
 	end[3] = out->len;
-	buf_str(out, in->log_bin ? in->binlog_format : "nobinlog");
+	text_printf(out, "%s", in->log_bin ? in->binlog_format : "nobinlog");
 	end[4] = out->len;
 	add_extras(in, out);
 	end[5] = out->len;
@@ -229,7 +230,7 @@ add_tags(const struct strs *tags, struct buf *out)
 	for (size_t i = 0; i < tags->n; i++) {
 		if (i > 0)
 			buf_chr(out, ',');
-		buf_str(out, tags->at[i]);
+		text_printf(out, "%s", tags->at[i]);
 	}
 	buf_chr(out, ']');
 }
@@ -254,10 +255,10 @@ add_name(const struct tree *t, uint32_t i, uint32_t level, struct buf *out)
 		buf_pad(out, ' ', 2 * (level - 1));
 		buf_str(out, mark(in));
 	}
-	buf_str(out, key_text(in->key, key));
+	text_printf(out, "%s", key_text(in->key, key));
 	if (in->instance_alias[0] != '\0') {
 		buf_str(out, " (");
-		buf_str(out, in->instance_alias);
+		text_printf(out, "%s", in->instance_alias);
 		buf_chr(out, ')');
 	}
 }

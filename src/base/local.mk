@@ -13,4 +13,5 @@ src_base_libbase_a_SOURCES = \
 	%D%/mem.c %D%/mem.h \
 	%D%/pack.c %D%/pack.h \
 	%D%/prometheus.c %D%/prometheus.h \
+	%D%/text.c %D%/text.h \
 	%D%/wire.h

@@ -10,6 +10,7 @@
 #include <time.h>
 
 #include "base/json.h"
+#include "base/text.h"
 
 enum { LINE_MAX_BYTES = 2048 };
 
@@ -145,13 +146,7 @@ log_vline_about(enum log_level level, struct log_ids ids, const char *prefix,
 		n = 0;
 	vsnprintf(line + n, sizeof line - (size_t)n, fmt, ap);
 	/* Text from outside must not forge lines or control a terminal. */
-	for (unsigned char *p = (unsigned char *)line; *p != '\0'; p++)
-		if (*p == '\n' || *p == '\r')
-			*p = ' ';
-		else if ((*p < 0x20 && *p != '\t') || *p == 0x7f)
-			*p = '?';
-		else if (*p == 0xc2 && p[1] >= 0x80 && p[1] <= 0x9f)
-			p[0] = p[1] = '?';
+	text_sanitize(line, "\t");
 	if (as_json)
 		format_json(&json, level, ids, prefix, line + n);
 	(sink != NULL ? sink : log_to_stderr)(sink_arg, level,

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/text.h"
 #include "config/conf.h"
 #include "analysis/analysis_list.h"
 
@@ -107,10 +108,11 @@ print_lines(struct snapshot *s, const struct config *c)
 		if (pattern_list_match(c->rules.recovery_ignore,
 			l.at[i].m->in->key.host))
 			continue;
+		buf_reset(&b);
 		analysis_line(&b, &l.at[i]);
-		buf_chr(&b, '\n');
+		text_sanitize(b.data, "\t");
+		puts(b.data);
 	}
-	fputs(buf_text(&b), stdout);
 	buf_fini(&b);
 }
 

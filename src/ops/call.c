@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "ops/route.h"
 
 struct op_call *
@@ -282,8 +283,7 @@ void
 reply_line(struct op_call *c, int status, const char *text)
 {
 	buf_reset(&c->body);
-	buf_str(&c->body, text);
-	buf_chr(&c->body, '\n');
+	text_line(&c->body, "%s", text);
 	reply_sent_as(c, status, "text/plain; charset=utf-8");
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "analysis/primary_alert.h"
+#include "base/text.h"
 #include "ops/record_view.h"
 
 static const char *
@@ -134,13 +135,14 @@ members_text(struct op_call *c, struct buf *b, uint64_t id)
 
 	record_members(view_control(c), id, &it);
 	while ((m = control_next(&it)) != NULL) {
-		buf_printf(b, "\nMember:    %s %s",
+		text_printf(b, "Member:    %s %s",
 		    alert_server_text(m->key, &c->arena), role_name(m->role));
 		if (m->divergence != DIVERGENCE_UNKNOWN)
 			buf_printf(b, ", divergence: %s",
 			    divergence_name(m->divergence));
 		if (m->detail[0] != '\0')
-			buf_printf(b, " (%s)", m->detail);
+			text_printf(b, " (%s)", m->detail);
+		buf_chr(b, '\n');
 	}
 }
 
@@ -153,7 +155,7 @@ tenures_text(struct op_call *c, struct buf *b, uint64_t id)
 
 	record_tenures(view_control(c), id, &it);
 	while ((t = control_next(&it)) != NULL)
-		buf_printf(b, "\nHistory:   epoch %" PRIu64 ", %s, %s, %s%s",
+		text_line(b, "History:   epoch %" PRIu64 ", %s, %s, %s%s",
 		    t->epoch, wall_text(t->began, time),
 		    alert_server_text(t->primary, &c->arena),
 		    cause_name(t->cause), t->completed ? "" : " (incomplete)");
@@ -171,29 +173,31 @@ state_text(
 	char time[WALL_TEXT_MAX];
 	struct buf b = { 0 };
 
-	buf_printf(&b, "Cluster:   %s (id:%" PRIu64 ")", info.alias, r->id);
+	text_line(&b, "Cluster:   %s (id:%" PRIu64 ")", info.alias, r->id);
 	if (info.domain[0] != '\0')
-		buf_printf(&b, "\nDomain:    %s", info.domain);
-	buf_printf(
-	    &b, "\nPrimary:   %s", alert_server_text(r->primary, &c->arena));
-	buf_printf(&b, "\nPhase:     %s", phase_name(record_phase(control, r)));
-	buf_printf(&b, "\nEpoch:     %" PRIu64, r->epoch);
-	buf_printf(&b, "\nMode:      %s", mode_name(c, r));
-	buf_printf(&b, "\nSemi-sync: %s", t->acks > 0 ? "on" : "off");
+		text_line(&b, "Domain:    %s", info.domain);
+	text_line(
+	    &b, "Primary:   %s", alert_server_text(r->primary, &c->arena));
+	text_line(&b, "Phase:     %s", phase_name(record_phase(control, r)));
+	text_line(&b, "Epoch:     %" PRIu64, r->epoch);
+	text_line(&b, "Mode:      %s", mode_name(c, r));
+	buf_printf(&b, "Semi-sync: %s", t->acks > 0 ? "on" : "off");
 	if (t->acks > 0)
 		buf_printf(&b,
 		    ", wait count %" PRIu64 ", timeout %" PRIu64 " ms", t->acks,
 		    t->ack_timeout);
+	buf_chr(&b, '\n');
 	if (record_is_paused(r, view_now(c)))
-		buf_printf(&b, "\nPaused:    until %s by %s: %s",
+		text_line(&b, "Paused:    until %s by %s: %s",
 		    wall_text(r->pause_end, time), r->pause_owner,
 		    r->pause_reason);
 	if (r->blocked[0] != '\0')
-		buf_printf(&b, "\nBlocked:   %s", r->blocked);
+		text_line(&b, "Blocked:   %s", r->blocked);
 	if (warning != NULL)
-		buf_printf(&b, "\nWarning:   %s", warning);
+		text_line(&b, "Warning:   %s", warning);
 	members_text(c, &b, r->id);
 	tenures_text(c, &b, r->id);
+	b.data[--b.len] = '\0'; /* the client ends the last line */
 	json_str(w, buf_text(&b));
 	buf_fini(&b);
 }
@@ -204,13 +208,17 @@ state_line(
 {
 	const struct control *control = view_control(c);
 	struct keys writers = alert_other_writers(control, r, &c->arena);
+	struct buf line = { 0 };
 
-	json_str(w, arena_printf(&c->arena, "id:%" PRIu64 "\t%s\t%s\t%s%s%s",
-			r->id, view_record_info(c, r).alias,
-			alert_server_text(r->primary, &c->arena),
-			phase_name(record_phase(control, r)),
-			record_is_paused(r, view_now(c)) ? ",paused" : "",
-			writers.n > 0 ? ",multiple-writers" : ""));
+	buf_printf(&line, "id:%" PRIu64 "\t", r->id);
+	text_printf(&line, "%s", view_record_info(c, r).alias);
+	buf_chr(&line, '\t');
+	text_printf(&line, "%s", alert_server_text(r->primary, &c->arena));
+	buf_printf(&line, "\t%s%s%s", phase_name(record_phase(control, r)),
+	    record_is_paused(r, view_now(c)) ? ",paused" : "",
+	    writers.n > 0 ? ",multiple-writers" : "");
+	json_str(w, buf_text(&line));
+	buf_fini(&line);
 }
 
 /* ---- operations ---- */

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "plan/words.h"
 #include "topology/position/coord.h"
 
@@ -111,11 +112,11 @@ add_with(struct buf *b, const char *text, const char *mark, const char *name)
 	const char *at = strstr(text, mark);
 
 	if (at == NULL) {
-		buf_str(b, text);
+		text_printf(b, "%s", text);
 		return;
 	}
 	buf_add(b, text, (size_t)(at - text));
-	buf_str(b, name);
+	text_printf(b, "%s", name);
 	buf_str(b, at + strlen(mark));
 }
 
@@ -271,23 +272,23 @@ add_step(const struct plan *p, size_t i, struct buf *b)
 	char name[KEY_TEXT_MAX];
 	struct buf sql;
 
-	buf_printf(b, "%4zu. %s: ", i + 1, name_of(p, s->server, name));
+	text_printf(b, "%4zu. %s: ", i + 1, name_of(p, s->server, name));
 	words_step(p, s, b);
 	if (s->why[0] != '\0')
-		buf_printf(b, " (%s)", s->why);
+		text_printf(b, " (%s)", s->why);
 	buf_chr(b, '\n');
 	add_needs(p, s, b);
 	buf_init(&sql);
 	statements(p, s, &sql);
 	for (size_t at = 0; at < sql.len; at += strlen(sql.data + at) + 1)
-		buf_printf(b, "      %s;\n", sql.data + at);
+		text_line(b, "      %s;", sql.data + at);
 	buf_fini(&sql);
 	add_place(p, s, b);
 	if (s->track == 0 && i >= p->no_return)
 		buf_str(b, i == p->no_return ? "      point of no return: later "
 		    "steps are not rolled back\n" : "");
 	else if (undo_of(s) != NULL)
-		buf_printf(b, "      rollback: %s\n", undo_of(s));
+		text_line(b, "      rollback: %s", undo_of(s));
 }
 
 void
@@ -295,11 +296,11 @@ plan_words(const struct plan *p, struct buf *out)
 {
 	char name[KEY_TEXT_MAX];
 
-	buf_printf(out, "%s\n", p->title);
+	text_line(out, "%s", p->title);
 	if (p->method[0] != '\0')
-		buf_printf(out, "method: %s\n", p->method);
+		text_line(out, "method: %s", p->method);
 	for (size_t i = 0; i < p->warnings; i++)
-		buf_printf(out, "warning: %s\n", p->warning[i]);
+		text_line(out, "warning: %s", p->warning[i]);
 	for (size_t i = 0; i < p->steps; i++) {
 		bool first = p->step[i].track != 0 &&
 		    (i == 0 || p->step[i - 1].track == 0);
@@ -315,16 +316,16 @@ plan_words(const struct plan *p, struct buf *out)
 		buf_str(out, "   the remaining steps are planned after these "
 		    "have run\n");
 	for (size_t i = 0; i < p->left_outs; i++)
-		buf_printf(out, "skipped: %s: %s\n",
+		text_line(out, "skipped: %s: %s",
 		    key_text(p->left_out[i].key, name), p->left_out[i].why);
 	for (size_t i = 0; i < p->losts; i++)
-		buf_printf(out, "lost replica: %s: %s\n",
+		text_line(out, "lost replica: %s: %s",
 		    key_text(p->lost[i].key, name), p->lost[i].why);
 	if (p->loss != NULL)
-		buf_printf(out, "lost transactions: %s\n",
+		text_line(out, "lost transactions: %s",
 		    p->loss[0] != '\0' ? p->loss : "none known");
 	else if (p->loss_why[0] != '\0')
-		buf_printf(out, "lost transactions: unknown: %s\n",
+		text_line(out, "lost transactions: unknown: %s",
 		    p->loss_why);
 }
 

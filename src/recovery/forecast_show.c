@@ -4,6 +4,8 @@
 
 #include "recovery/forecast.h"
 
+#include "base/text.h"
+
 /* ---- JSON ---- */
 
 static void
@@ -129,30 +131,30 @@ forecast_words(const struct forecast *f, struct buf *out)
 
 	if (f->planned)
 		key_text(f->plan.chosen, to);
-	buf_printf(out, "%s %s: ", f->fails_over ? "yes" : "NO ", f->alias);
+	text_printf(out, "%s %s: ", f->fails_over ? "yes" : "NO ", f->alias);
 	if (f->fails_over)
-		buf_printf(out, "would fail over from %s to %s in about %.1f s "
-		    "(%.1f s if the primary hangs)\n",
+		text_line(out, "would fail over from %s to %s in about %.1f s "
+		    "(%.1f s if the primary hangs)",
 		    key_text(f->primary, from), to,
 		    (double)f->within.us / 1e6, (double)f->within_hung.us / 1e6);
 	else
-		buf_printf(out, "%s\n", why_not(f));
+		text_line(out, "%s", why_not(f));
 	if (f->promise[0] != '\0')
-		buf_printf(out, "    %s\n", f->promise);
+		text_line(out, "    %s", f->promise);
 	for (int g = 0; !key_is_none(f->primary) && g < GATES; g++) {
 		const struct gate_state *s = &f->judgement.gate[g];
 
 		if (!s->open && s->counts && s->why != why_not(f))
-			buf_printf(out, "    %s: %s\n", gate_name((enum gate)g),
+			text_line(out, "    %s: %s", gate_name((enum gate)g),
 			    s->why);
 	}
 	for (size_t i = 0; f->planned && i < f->plan.losts; i++)
-		buf_printf(out, "    would lose replica %s: %s\n",
+		text_line(out, "    would lose replica %s: %s",
 		    key_text(f->plan.lost[i].key, from), f->plan.lost[i].why);
 	for (size_t i = 0; i < f->concerns; i++) {
 		const struct forecast_concern *c = &f->concern[i];
 
-		buf_printf(out, "    %s: %s%s%s%s%s\n", concern_name(c->what),
+		text_line(out, "    %s: %s%s%s%s%s", concern_name(c->what),
 		    key_is_none(c->server) ? "" : key_text(c->server, from),
 		    key_is_none(c->server) ? "" : " ", c->why,
 		    c->cure[0] != '\0' ? ". Fix: " : "", c->cure);

@@ -8,13 +8,7 @@
 #include <syslog.h>
 #include <time.h>
 
-/* A field's bytes; what would end a line or a field becomes a blank. */
-static void
-add_plain(struct buf *b, const char *text)
-{
-	for (const char *p = text; *p != '\0'; p++)
-		buf_chr(b, (unsigned char)*p < 0x20 || *p == 0x7f ? ' ' : *p);
-}
+#include "base/text.h"
 
 static void
 add_local_time(struct buf *b, wall_t at)
@@ -33,13 +27,13 @@ audit_line(struct buf *b, const struct audit_entry *e)
 {
 	add_local_time(b, e->at);
 	buf_chr(b, '\t');
-	add_plain(b, e->type);
+	text_printf(b, "%s", e->type);
 	buf_chr(b, '\t');
-	add_plain(b, e->host);
+	text_printf(b, "%s", e->host);
 	buf_printf(b, "\t%u\t[", e->port);
-	add_plain(b, e->cluster);
+	text_printf(b, "%s", e->cluster);
 	buf_str(b, "]\t");
-	add_plain(b, e->message);
+	text_printf(b, "%s", e->message);
 	buf_str(b, "\t\n");
 }
 
@@ -47,13 +41,13 @@ void
 audit_text(struct buf *b, const struct audit_entry *e)
 {
 	buf_str(b, "auditType:");
-	add_plain(b, e->type);
+	text_printf(b, "%s", e->type);
 	buf_str(b, " instance:");
-	add_plain(b, e->host);
+	text_printf(b, "%s", e->host);
 	buf_printf(b, ":%u cluster:", e->port);
-	add_plain(b, e->cluster);
+	text_printf(b, "%s", e->cluster);
 	buf_str(b, " message:");
-	add_plain(b, e->message);
+	text_printf(b, "%s", e->message);
 }
 
 void
