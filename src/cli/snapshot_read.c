@@ -218,7 +218,7 @@ read_server(struct row *r, const json_t *o, struct instance *in)
 		return bad(r, "a server", o);
 	if (!read_key(r, json_object_get(o, "Key"), &in->key))
 		return false;
-	if (!key_valid(in->key))
+	if (!key_valid(in->key) || key_check(in->key, NULL) != ERR_NONE)
 		return bad(r, "a host name and a port",
 		    json_object_get(o, "Key"));
 	r->server = arena_strdup(r->a, key_text(in->key, text));

@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "config/build.h"
+#include "topology/key.h"
 
 int64_t
 config_number(const struct config *c, enum config_key key)
@@ -365,6 +366,16 @@ check_raft_listen(struct config *c, struct err *err)
 	return ERR_NONE;
 }
 
+/* The client library would read "=" and ";" in it as connection options. */
+static enum err_code
+check_backend_host(struct config *c, struct err *err)
+{
+	if ((!c->rules.on_server && !c->import_mysql_backend) ||
+	    key_check_host_list(c->mysql_orchestrator_host, err) == ERR_NONE)
+		return ERR_NONE;
+	return config_blame(c, CFG_mysql_orchestrator_host, err);
+}
+
 enum err_code
 config_check(struct config *c, struct err *err)
 {
@@ -373,6 +384,7 @@ config_check(struct config *c, struct err *err)
 		check_needs,
 		check_raft_listen,
 		check_advertise,
+		check_backend_host,
 		check_ranges,
 		check_words,
 		check_auth,

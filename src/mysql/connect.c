@@ -22,6 +22,8 @@
 #include "base/mem.h"
 #include "mysql/handles.h"
 #include "mysql/trust.h"
+#include "topology/host.h"
+#include "topology/key.h"
 #include "topology/server_error.h"
 
 /* Errors of servers, by the numbers that MySQL and MariaDB share. */
@@ -338,6 +340,7 @@ try_once(const struct connect_options *o, bool tls,
     struct connect_outcome *out, bool *offers_tls)
 {
 	MYSQL *m = mysql_init(NULL);
+	char host[HOST_MAX + 1];
 	bool good, lacks_tls;
 	int fd;
 
@@ -346,8 +349,9 @@ try_once(const struct connect_options *o, bool tls,
 	set_options(m, o, tls);
 	out->tls = tls;
 	trust_set(o->verify ? TRUST_SYSTEM : TRUST_NOBODY);
-	good = mysql_real_connect(m, o->host, o->user, o->password, NULL,
-	    o->port, NULL, CLIENT_MULTI_STATEMENTS) != NULL;
+	good = mysql_real_connect(m, host_without_brackets(o->host, host),
+	    o->user, o->password, NULL, o->port, NULL,
+	    CLIENT_MULTI_STATEMENTS) != NULL;
 	trust_set(TRUST_AS_EVER);
 	*offers_tls = (m->server_capabilities & CLIENT_SSL) != 0;
 	lacks_tls = good && tls && mysql_get_ssl_cipher(m) == NULL;
@@ -384,6 +388,24 @@ may_need_tls(unsigned errnum)
 	    errnum == SRV_DENIED_NO_PASSWORD || errnum == CR_AUTH_PLUGIN_ERR;
 }
 
+/* The last check before the library interprets the host; see topology/host.h. */
+static bool
+is_safe_address(const struct connect_options *o, struct connect_outcome *out)
+{
+	struct err err = ERR_INIT;
+
+	if (o->host_list)
+		key_check_host_list(o->host, &err);
+	else
+		key_check((struct key){ o->host, o->port }, &err);
+	if (err.code == ERR_NONE)
+		return true;
+	out->code = ERR_UNREACHABLE;
+	out->errnum = CR_UNKNOWN_HOST;
+	snprintf(out->text, sizeof out->text, "%s", err.text);
+	return false;
+}
+
 struct st_mysql *
 connect_server(const struct connect_options *o, unsigned place,
     uint32_t watch, struct connect_outcome *out)
@@ -396,6 +418,8 @@ connect_server(const struct connect_options *o, unsigned place,
 
 	pthread_once(&once, init_library);
 	memset(out, 0, sizeof *out);
+	if (!is_safe_address(o, out))
+		return NULL;
 	attempt = (struct attempt){
 		.connect_until_us = start +
 		    (o->connect_limit.us < o->limit.us ? o->connect_limit.us :

@@ -25,6 +25,7 @@ enum tls_mode {
 
 struct connect_options {
 	const char *host; /* name or address */
+	bool host_list;	  /* host may be a list: the first that answers is used */
 	unsigned port;
 	const char *user;
 	const char *password; /* never in an error, a log or a message */

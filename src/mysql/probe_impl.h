@@ -112,8 +112,12 @@ void probe_fail(struct probe *p, enum err_code code, const char *text);
 /* Goes into notes; the text is copied. */
 void probe_note(struct probe *p, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
-void probe_found(struct probe *p, enum found_kind kind, const char *host,
+bool probe_found(struct probe *p, enum found_kind kind, const char *host,
     uint32_t port, const char *user);
+/* false: the address fails key_check(), and a note names it and its origin. */
+bool probe_accepts(struct probe *p, const char *origin, struct key key);
+/* Adds a note if probe_filed_key() rejects the server's name for itself. */
+void probe_note_own_name(struct probe *p);
 
 /* ---- probe_fields.c: named values to members ---- */
 

@@ -15,6 +15,7 @@
 #include "base/mem.h"
 
 enum { TEXT_USUAL = 1800 }; /* bytes; it grows when there are more */
+enum { NAME_NOTES_MAX = 8 }; /* leaves room for the other notes */
 
 /* ---- what is told ---- */
 
@@ -37,21 +38,41 @@ probe_note(struct probe *p, const char *fmt, ...)
 	add_note(p, arena_strdup(p->arena, text));
 }
 
-void
+bool
+probe_accepts(struct probe *p, const char *origin, struct key key)
+{
+	struct err err = ERR_INIT;
+
+	if (key_check(key, &err) == ERR_NONE)
+		return true;
+	if (p->notes_count < NAME_NOTES_MAX)
+		probe_note(p, "Ignored %s: %s", origin, err.text);
+	return false;
+}
+
+bool
 probe_found(struct probe *p, enum found_kind kind, const char *host,
     uint32_t port, const char *user)
 {
+	static const char *const origin[] = {
+		[FOUND_SOURCE] = "the source of this server (Source_Host)",
+		[FOUND_REPLICA] = "a replica of this server (report_host)",
+		[FOUND_MEMBER] = "a Group Replication member (MEMBER_HOST)",
+	};
 	struct key key = { host, port };
 	struct found *f;
 
+	if (!probe_accepts(p, origin[kind], key))
+		return false;
 	if (key_eq(key, p->asked))
-		return; /* another one on its host: its port was only assumed */
+		return true; /* another one on its host: the port was assumed */
 	f = arena_alloc(p->arena, sizeof *f);
 	f->kind = kind;
 	f->key = key_dup(key, p->arena);
 	f->user = arena_strdup(p->arena, user != NULL ? user : "");
 	*p->found_end = f;
 	p->found_end = &f->next;
+	return true;
 }
 
 void
@@ -282,6 +303,7 @@ collect(struct probe *p)
 	in->asked_key = key_dup(p->asked, p->arena);
 	in->key = in->asked_key;
 	probe_filed_key(p, &in->key, NULL);
+	probe_note_own_name(p);
 	if (p->options->credentials_query &&
 	    dialect_is_oracle(&p->memory->dialect))
 		in->replication_credentials_available = true;

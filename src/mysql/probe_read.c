@@ -383,8 +383,7 @@ read_list_replicas(struct probe *p, struct rows *r)
 			unusable++;
 			continue;
 		}
-		usable++;
-		probe_found(p, FOUND_REPLICA, host, (uint32_t)n, user);
+		usable += probe_found(p, FOUND_REPLICA, host, (uint32_t)n, user);
 	}
 	if (unusable > 0 && p->memory->fixed.maxscale[0] == '\0')
 		probe_note(p, "%u of %u replicas do not report host and port "

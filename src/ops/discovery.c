@@ -137,7 +137,8 @@ op_run_discover(struct op_call *c)
 {
 	struct key key;
 
-	if (!view_key_arg(c, "host", "port", &key))
+	if (!view_key_arg(c, "host", "port", &key) ||
+	    !view_check_host(c, key.host))
 		return;
 	key = with_domain(c, key);
 	op_ask(c, op_app(c)->directory, server_probe, OP_PROBE_LIMIT,
@@ -150,7 +151,8 @@ op_run_async_discover(struct op_call *c)
 {
 	struct key key;
 
-	if (!view_key_arg(c, "host", "port", &key))
+	if (!view_key_arg(c, "host", "port", &key) ||
+	    !view_check_host(c, key.host))
 		return;
 	act_send(op_ctx(c), op_app(c)->directory, server_found,
 	    .host = key.host, .port = key.port, .by = "api");
@@ -198,9 +200,9 @@ forget_failed(struct op_call *c, const struct msg *m)
 static void
 on_forgotten(struct op_call *c, const struct msg *m)
 {
-	struct key key;
+	struct key key = *(const struct key *)c->memo;
 
-	if (forget_failed(c, m) || !view_key_arg(c, "host", "port", &key))
+	if (forget_failed(c, m))
 		return;
 	view_key_json(reply_ok(c, "Instance forgotten: %s:%u", key.host,
 			  key.port), key);
@@ -210,11 +212,12 @@ on_forgotten(struct op_call *c, const struct msg *m)
 void
 op_run_forget(struct op_call *c)
 {
-	struct key key;
+	struct key key, *asked = arena_alloc(&c->arena, sizeof *asked);
 
-	if (!view_key_arg(c, "host", "port", &key))
+	if (!view_stored_key_arg(c, "host", "port", asked))
 		return;
-	key = with_domain(c, key);
+	c->memo = asked;
+	key = with_domain(c, *asked);
 	op_ask(c, op_app(c)->directory, server_forget, OP_LIMIT, on_forgotten,
 	    .host = key.host, .port = key.port);
 }

@@ -96,7 +96,10 @@ register_unresolve(struct op_call *c, struct key key)
 void
 op_run_register_hostname_unresolve(struct op_call *c)
 {
-	order_with_key(c, register_unresolve);
+	const char *name = op_arg(c, "virtualname");
+
+	if (name == NULL || view_check_host(c, name))
+		order_with_key(c, register_unresolve);
 }
 
 static void

@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "analysis/note.h"
 #include "analysis/primary_alert.h"
+#include "topology/host.h"
 #include "topology/position/gtid.h"
 #include "topology/search.h"
 
@@ -216,11 +217,11 @@ view_key_known(struct op_call *c, struct key asked)
 }
 
 bool
-view_key_arg(struct op_call *c, const char *host, const char *port,
+view_stored_key_arg(struct op_call *c, const char *host, const char *port,
     struct key *key)
 {
 	const char *text = op_arg(c, port);
-	char *end;
+	char *end, bare[HOST_MAX + 1];
 	unsigned long n;
 
 	key->host = op_arg(c, host) != NULL ? op_arg(c, host) : "";
@@ -236,7 +237,33 @@ view_key_arg(struct op_call *c, const char *host, const char *port,
 		return false;
 	}
 	key->port = (uint32_t)n;
+	if (key->host[0] == '[' && !is_known(c, *key))
+		key->host = arena_strdup(&c->arena,
+		    host_without_brackets(key->host, bare));
 	return true;
+}
+
+bool
+view_check_host(struct op_call *c, const char *host)
+{
+	struct err err = ERR_INIT;
+
+	if (host_check(host, &err) == ERR_NONE)
+		return true;
+	reply_error(c, "Invalid host: %s", err.text);
+	return false;
+}
+
+bool
+view_key_arg(struct op_call *c, const char *host, const char *port,
+    struct key *key)
+{
+	if (!view_stored_key_arg(c, host, port, key))
+		return false;
+	/* A part of a known name, such as "-02", need not be a name itself. */
+	if (host_valid(key->host) || is_known(c, view_key_known(c, *key)))
+		return true;
+	return view_check_host(c, key->host + (key_is_detached(*key) ? 2 : 0));
 }
 
 bool

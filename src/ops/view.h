@@ -48,11 +48,16 @@ bool view_find(struct op_call *c, struct key key, struct found *f);
 struct key view_key_known(struct op_call *c, struct key asked);
 
 /*
- * The call's host and port, as they stand.  false: the port is no number (the
- * error was answered).
+ * The call's host and port.  false: the port is no number, or the host is
+ * invalid and names no known server (the error was answered).
  */
 bool view_key_arg(struct op_call *c, const char *host, const char *port,
     struct key *key);
+/* Also accepts an invalid host name, which an earlier release may have stored. */
+bool view_stored_key_arg(struct op_call *c, const char *host, const char *port,
+    struct key *key);
+/* false: it is not a valid host name, and the error was answered. */
+bool view_check_host(struct op_call *c, const char *host);
 
 /* The server that host and port mean. false: the error was answered. */
 bool view_server_arg(struct op_call *c, struct found *f);

@@ -466,6 +466,9 @@ read_row(struct db_stmt *stmt, wall_t pulse, struct arena *a,
 			at = instance_read_field(stmt, at, f, &in, a);
 	}
 	assert(at == db_columns_of(stmt));
+	/* Earlier releases accepted any address: use the server's name instead. */
+	if (key_valid(in.asked_key) && key_check(in.asked_key, NULL) != ERR_NONE)
+		in.asked_key = in.key;
 	fn(arg, &in, &h);
 }
 

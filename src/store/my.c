@@ -90,6 +90,7 @@ options(const struct store_server *to)
 {
 	return (struct connect_options){
 		.host = to->host,
+		.host_list = true,
 		.port = to->port,
 		.user = to->user,
 		.password = to->password,

@@ -4,28 +4,17 @@
 
 #include "topology/key.h"
 
-#include <arpa/inet.h>
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "topology/host.h"
+
 enum { PORT_MAX = 65535 };
 
-/* Is s[0..n) an IPv6 address, brackets not included? */
-static bool
-is_ipv6(const char *s, size_t n)
-{
-	char text[INET6_ADDRSTRLEN];
-	struct in6_addr addr;
-
-	if (n >= sizeof text)
-		return false;
-	memcpy(text, s, n);
-	text[n] = '\0';
-	return inet_pton(AF_INET6, text, &addr) == 1;
-}
+_Static_assert((int)HOST_MAX == (int)KEY_HOST_MAX, "a key holds any host");
 
 /* A port, digits only and in 1..65535; 0 otherwise. */
 static uint32_t
@@ -54,46 +43,71 @@ split(const char **text, const char **port)
 	if (s[0] == '[') {
 		close = strchr(s, ']');
 		if (close == NULL || (close[1] != '\0' && close[1] != ':') ||
-		    !is_ipv6(s + 1, (size_t)(close - s - 1)))
+		    !host_is_ipv6(s + 1, (size_t)(close - s - 1)))
 			return 0;
 		*port = close[1] == ':' ? close + 2 : NULL;
 		*text = s + 1;
 		return (size_t)(close - s - 1);
 	}
-	if (colon == NULL || is_ipv6(s, n))
+	if (colon == NULL || host_is_ipv6(s, n))
 		return n;
 	*port = colon + 1;
 	n = (size_t)(colon - s);
 	/* More colons: only an address written out in full may stay. */
-	return memchr(s, ':', n) == NULL || is_ipv6(s, n) ? n : 0;
-}
-
-/* Names come from people and servers: no blanks, controls or commas. */
-static bool
-host_chars_ok(const char *s, size_t n)
-{
-	for (size_t i = 0; i < n; i++)
-		if ((unsigned char)s[i] <= ' ' || s[i] == ',' || s[i] == 0x7f)
-			return false;
-	return n > 0 && n <= KEY_HOST_MAX;
+	return memchr(s, ':', n) == NULL || host_is_ipv6(s, n) ? n : 0;
 }
 
 enum err_code
 key_parse(struct key *key, const char *text, unsigned default_port,
     struct arena *a, struct err *err)
 {
-	const char *host = text, *port;
-	size_t n = split(&host, &port);
+	const char *start = text, *port;
+	size_t n = split(&start, &port);
+	struct key k = { arena_strndup(a, start, n), default_port };
 
-	if (!host_chars_ok(host, n))
+	if (n == 0 || n > KEY_HOST_MAX)
 		return err_set(err, ERR_INVALID, "invalid host: \"%.300s\"",
 		    text);
-	key->port = port != NULL ? parse_port(port) : default_port;
-	if (key->port == 0 || key->port > PORT_MAX)
+	if (host_check(k.host + (key_is_detached(k) ? 2 : 0), err) != ERR_NONE)
+		return ERR_INVALID;
+	if (port != NULL)
+		k.port = parse_port(port);
+	if (k.port == 0 || k.port > PORT_MAX)
 		return err_set(err, ERR_INVALID, "invalid port: \"%.300s\"",
 		    text);
-	key->host = arena_strndup(a, host, n);
+	*key = k;
 	return ERR_NONE;
+}
+
+enum err_code
+key_check(struct key k, struct err *err)
+{
+	if (host_check(k.host, err) != ERR_NONE)
+		return ERR_INVALID;
+	if (k.port == 0 || k.port > PORT_MAX)
+		return err_set(err, ERR_INVALID, "invalid port %" PRIu32
+		    " of %s: it must be from 1 to 65535", k.port, k.host);
+	return ERR_NONE;
+}
+
+enum err_code
+key_check_host_list(const char *list, struct err *err)
+{
+	enum err_code code = ERR_NONE;
+	struct arena a;
+	struct key k;
+
+	if (strchr(list, ',') == NULL)
+		return host_check(list, err);
+	arena_init(&a);
+	while (code == ERR_NONE && *list != '\0') {
+		size_t n = strcspn(list, ",");
+
+		code = key_parse(&k, arena_strndup(&a, list, n), 1, &a, err);
+		list += n + (list[n] == ',');
+	}
+	arena_fini(&a);
+	return code;
 }
 
 bool

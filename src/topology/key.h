@@ -28,14 +28,22 @@ struct keys {
 
 /*
  * Reads "host", "host:port", "1.2.3.4:port", "[ipv6]:port" or a bare IPv6
- * address (default port).  INVALID names the text; the host is copied to a.
+ * address (default port).  The host must pass host_check(), apart from the "//"
+ * of a detached source.  INVALID names the text; the host is copied to a.
  */
 enum err_code key_parse(struct key *key, const char *text,
     unsigned default_port, struct arena *a, struct err *err);
 
+/* Whether we may connect to it: host_check(), and a port from 1 to 65535. */
+enum err_code key_check(struct key k, struct err *err);
+
+/* Checks "HOST[:PORT],HOST[:PORT]...", or a single host without a port. */
+enum err_code key_check_host_list(const char *list, struct err *err);
+
 /*
  * host not empty, not "_", not detached ("//..."), not longer than
  * KEY_HOST_MAX; port in 1..65535.  (What a server claims may be none of that.)
+ * Replicated commands depend on this test, so it must not become stricter.
  */
 bool key_valid(struct key k);
 bool key_is_none(struct key k);	    /* unset: "" or "_" or port 0 */

@@ -12,6 +12,7 @@ src_topology_libtopology_a_SOURCES = \
 	%D%/gtid_origin.h \
 	%D%/health.c \
 	%D%/health.h \
+	%D%/host.c %D%/host.h \
 	%D%/instance.c \
 	%D%/instance.def \
 	%D%/instance.h \

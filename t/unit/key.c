@@ -38,6 +38,18 @@ static const struct {
 	{ "a list", "db1,db2", "", 0 },
 	{ "a blank", "db 1", "", 0 },
 	{ "a newline", "db1\n", "", 0 },
+	{ "upper case, underscore, final dot", "DB_1.Example.", "DB_1.Example.",
+	    3306 },
+	{ "IPv6 with a zone", "fe80::1%eth0", "fe80::1%eth0", 3306 },
+	{ "IPv6 with a zone and port", "[fe80::1%br-0.5]:1", "fe80::1%br-0.5", 1 },
+	{ "an empty zone", "fe80::1%", "", 0 },
+	{ "options in the zone", "fe80::1%a;port=1", "", 0 },
+	{ "a connection option", "host=db1", "", 0 },
+	{ "a separator of options", "db1;db2:3306", "", 0 },
+	{ "options in a detached host", "//host=db1", "", 0 },
+	{ "an option of a program", "-v", "", 0 },
+	{ "an empty label", "db1..example", "", 0 },
+	{ "a no-break space", "db1\xc2\xa0", "", 0 },
 };
 
 static void

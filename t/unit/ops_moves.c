@@ -133,8 +133,7 @@ static const struct {
 	{ "move-up/db2/-1", "-" },
 	{ "move-up/" LONG "/3306", "-" },
 	{ "relocate/db2/3306/" LONG "/3306", "-" },
-	{ "move-up/x%27%3B%20stop%20slave%3B%20--/3306",
-	    "move-up x'; stop slave; --:3306" },
+	{ "move-up/x%27%3B%20stop%20slave%3B%20--/3306", "-" },
 };
 
 static void

@@ -65,7 +65,8 @@ knows_address(const struct inst *in, struct key k)
 bool
 instance_add_address(struct inst *in, struct key k)
 {
-	if (!key_valid(k) || knows_address(in, k))
+	if (!key_valid(k) || key_check(k, NULL) != ERR_NONE ||
+	    knows_address(in, k))
 		return false;
 	if (in->other == NULL)
 		in->other = mem_zalloc(ADDRESSES_MAX * sizeof in->other[0]);

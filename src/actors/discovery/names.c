@@ -18,6 +18,7 @@
 #include "actors/classes.h"
 #include "base/mem.h"
 #include "config/conf.h"
+#include "topology/host.h"
 
 enum {
 	WAITING_MAX = 64,   /* askers of one name under way */
@@ -214,16 +215,6 @@ ask_resolver(struct name *n, struct ctx *ctx, bool cname)
 	    LOOKUP_LIMIT, .host = n->host, .cname = cname);
 }
 
-static const char *
-refusal(const char *host)
-{
-	if (host == NULL || host[0] == '\0')
-		return "empty host name";
-	if (strchr(host, ',') != NULL)
-		return "a host name cannot contain a comma";
-	return NULL;
-}
-
 /* Without a look-up: by what probes told, else as it is written. */
 static void
 answer_known(struct ctx *ctx, struct ask ask, const char *host,
@@ -239,18 +230,19 @@ static void
 on_name_resolve(struct names *ns, struct ctx *ctx, const struct msg *m)
 {
 	const char *host = as_name_resolve(m)->host;
-	const char *why = refusal(host);
+	bool cname, detached = host != NULL && strncmp(host, "//", 2) == 0;
+	struct err err = ERR_INIT;
 	struct name *n;
-	bool cname;
 
-	if (why != NULL) {
+	if (host_check(host == NULL ? "" : detached ? host + 2 : host, &err) !=
+	    ERR_NONE) {
 		act_answer(ctx, ask_of(m), name_resolved, .host = host,
 		    .name = host, .ipv4 = "", .ipv6 = "", .code = ERR_INVALID,
-		    .error = why);
+		    .error = err.text);
 		return;
 	}
 	n = find(ns, host);
-	if (strncmp(host, "//", 2) == 0 || !looks_up(ctx, &cname) ||
+	if (detached || !looks_up(ctx, &cname) ||
 	    (n != NULL && n->serial == 0 && act_now(ctx).us < n->expires.us)) {
 		answer_known(ctx, ask_of(m), host, n);
 		return;
@@ -283,6 +275,7 @@ take_result(struct names *ns, struct name *n, struct ctx *ctx,
     const struct msg_resolve_ran *r)
 {
 	const char *name = n->host;
+	struct err err = ERR_INIT;
 	bool cname;
 
 	if (looks_up(ctx, &cname) && cname)
@@ -293,6 +286,11 @@ take_result(struct names *ns, struct name *n, struct ctx *ctx,
 		name = r->ipv6;
 	set_text(&n->ipv4, r->ipv4);
 	set_text(&n->ipv6, r->ipv6);
+	if (name[0] != '\0' && host_check(name, &err) != ERR_NONE) {
+		act_log(ctx, LOG_WARNING, "Ignored the DNS name of %s: %s",
+		    n->host, err.text);
+		name = n->host;
+	}
 	if (name[0] == '\0' || rejected(ctx, name)) {
 		set_text(&n->resolved, n->host);
 		n->expires = (mono_t){ 0 };
@@ -364,7 +362,8 @@ on_name_learn(struct names *ns, struct ctx *ctx, const struct msg_name_learn *l)
 	struct name *n;
 	bool news;
 
-	if (refusal(l->host) != NULL || refusal(l->name) != NULL)
+	if (l->host == NULL || l->name == NULL || !host_valid(l->host) ||
+	    !host_valid(l->name))
 		return;
 	n = find_or_add(ns, l->host);
 	if (n->serial != 0)
