@@ -45,11 +45,11 @@ static void
 on_place(void *arg, const char *text, void *place)
 {
 	struct missing *m = arg;
-	struct key key;
+	struct key key = key_of_text(text, &m->arena);
 
 	(void)place;
-	if (m->n < AT_ONCE && key_parse(&key, text, 0, &m->arena, NULL) ==
-	    ERR_NONE && !control_knows(m->control, key))
+	if (m->n < AT_ONCE && key_valid(key) && key_check(key, NULL) == ERR_NONE &&
+	    !control_knows(m->control, key))
 		m->at[m->n++] = key;
 }
 

@@ -169,7 +169,8 @@ is_fenced(struct ctx *ctx, struct fence *f)
 	act_log(ctx, LOG_ERROR, "%s is now read-only. The next raft leader makes "
 	    "it writable again; you can also use set-writeable", f->text);
 	arena_init(&a);
-	if (key_parse(&key, f->text, 3306, &a, NULL) == ERR_NONE) {
+	key = key_of_text(f->text, &a);
+	if (key_valid(key)) {
 		act_send(ctx, app_of(ctx)->audit, audit_add,
 		    .type = "fence-when-alone", .host = key.host,
 		    .port = key.port, .cluster = "",

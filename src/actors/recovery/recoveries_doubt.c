@@ -258,8 +258,8 @@ insist(struct recoveries *rs, struct ctx *ctx, struct doubt *d, struct arena *a)
 	bool again = false;
 
 	d->insist = (mono_t){ 0 };
-	if (d->rounds++ >= REFUSED_MAX ||
-	    key_parse(&key, d->text, 3306, a, NULL) != ERR_NONE)
+	key = key_of_text(d->text, a);
+	if (d->rounds++ >= REFUSED_MAX || !key_valid(key))
 		return;
 	t = trouble_find(rs, key);
 	if (t != NULL && t->state >= BEGINNING)
@@ -284,7 +284,8 @@ raise_again(struct recoveries *rs, struct ctx *ctx, struct doubt *d,
 	struct key key;
 
 	d->owed = (mono_t){ 0 };
-	if (key_parse(&key, d->text, 3306, a, NULL) != ERR_NONE)
+	key = key_of_text(d->text, a);
+	if (!key_valid(key))
 		return;
 	if (failure_open(&f, ctx, key) && analysis_is_heard(&f.an->facts) &&
 	    !analysis_acts(f.an->code))
@@ -401,7 +402,8 @@ on_recoveries_doubt(struct recoveries *rs, struct ctx *ctx)
 		d->look = (mono_t){ 0 };
 		d->silent = mono_add(act_now(ctx), WITNESS_ANSWERS);
 		act_after(ctx, WITNESS_ANSWERS, recoveries_doubt);
-		if (key_parse(&key, d->witness, 3306, &a, NULL) == ERR_NONE)
+		key = key_of_text(d->witness, &a);
+		if (key_valid(key))
 			d->serial = act_request(ctx, app_of(ctx)->directory,
 			    server_probe, ASK_LIMIT, .host = key.host,
 			    .port = key.port);

@@ -74,7 +74,8 @@ is_fenced(struct ctx *ctx, struct fence *e)
 	guard_close(&e->guard, ctx);
 	e->done = act_now(ctx);
 	arena_init(&a);
-	if (key_parse(&key, e->text, 3306, &a, NULL) == ERR_NONE)
+	key = key_of_text(e->text, &a);
+	if (key_valid(key))
 		act_request(ctx, app_of(ctx)->directory, server_probe,
 		    FENCE_PROBE, .host = key.host, .port = key.port);
 	arena_fini(&a);

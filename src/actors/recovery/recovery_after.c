@@ -215,8 +215,8 @@ recovery_lost(struct recovery *r, struct ctx *ctx)
 	while (*at != '\0') {
 		size_t n = strcspn(at, ",");
 
-		if (key_parse(&key, arena_strndup(&r->arena, at, n), 3306,
-		    &r->arena, NULL) == ERR_NONE)
+		key = key_of_text(arena_strndup(&r->arena, at, n), &r->arena);
+		if (key_valid(key))
 			failure_lose(ctx, key);
 		at += n + (at[n] != '\0');
 	}
