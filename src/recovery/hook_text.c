@@ -17,9 +17,12 @@
 enum {
 	DEPTH_MAX = 64,
 	HERE_MAX = 8,
-	WORD_MAX = 64,
+	WORD_MAX = 256,
 	PLAIN_MAX = 4096, /* longer values go by their variables */
 };
+
+/* Replaces a quoted delimiter; see unquote_here(). */
+#define NEW_DELIMITER "ORC=END"
 
 enum place {
 	CODE,	  /* commands: the text itself, $(...), (...) */
@@ -32,11 +35,13 @@ enum place {
 	GROUP,	  /* (...) within that */
 	HERE,	  /* the lines of <<WORD */
 	HERE_RAW, /* of <<'WORD' */
+	HERE_UNQUOTED, /* of <<'WORD', rewritten so that variables are expanded */
 };
 
 struct here {
 	char word[WORD_MAX];
 	bool raw, tabs;
+	size_t at, len; /* of the delimiter in the output, with its quotes */
 };
 
 struct scan {
@@ -67,6 +72,12 @@ place_of(const struct scan *s)
 	while (i > 0 && s->at[i] == PARAMETER)
 		i--;
 	return (enum place)s->at[i];
+}
+
+static bool
+is_within(const struct scan *s, enum place place)
+{
+	return memchr(s->at, (int)place, s->depth + 1) != NULL;
 }
 
 static void
@@ -152,12 +163,11 @@ is_evaluated(const struct scan *s)
 	    (innermost(s) == PARAMETER && (before == '[' || before == ':'));
 }
 
-/* Nothing is expanded there: the text, in one line. */
-static void
-put_raw(struct buf *out, const char *value)
+/* Such a value could end the here-document early. */
+static bool
+resembles_delimiter(const struct scan *s, const char *value)
 {
-	for (; *value != '\0'; value++)
-		buf_chr(out, *value == '\n' || *value == '\r' ? ' ' : *value);
+	return value[0] != '\0' && strstr(s->now.word, value) != NULL;
 }
 
 static void
@@ -172,16 +182,18 @@ put_value(struct scan *s, unsigned i)
 		buf_str(s->out, number ? value : "0");
 		return;
 	}
-	if (is_plain(value)) {
+	if (is_plain(value) && innermost(s) != HERE_UNQUOTED &&
+	    !(is_within(s, HERE) && resembles_delimiter(s, value))) {
 		buf_str(s->out, value);
 		return;
 	}
 	switch (place_of(s)) {
 	case DOUBLE:
+	case HERE_RAW:
+	case HERE_UNQUOTED:
 	case HERE: buf_printf(s->out, "${%s}", name); break;
 	case SINGLE: buf_printf(s->out, "'\"${%s}\"'", name); break;
 	case ANSI: buf_printf(s->out, "'\"${%s}\"$'", name); break;
-	case HERE_RAW: put_raw(s->out, value); break;
 	default: buf_printf(s->out, "\"${%s}\"", name); break;
 	}
 }
@@ -206,51 +218,139 @@ take_placeholder(struct scan *s)
 
 /* ---- here-documents ---- */
 
-/* After "<<": the word that ends it. */
+/* After "<<": reads the delimiter and removes its quotes, as a shell does. */
 static void
 read_here(struct scan *s)
 {
 	struct here h = { .tabs = *s->p == '-' };
+	char quote = '\0';
 	size_t n = 0;
 
 	if (h.tabs)
 		copy(s, 1);
 	copy(s, strspn(s->p, " \t"));
-	while (*s->p != '\0' && strchr(" \t\n;&|<>()", *s->p) == NULL) {
-		if (strchr("'\"\\", *s->p) != NULL)
+	h.at = s->out->len;
+	for (; *s->p != '\0' &&
+	    (quote != '\0' || strchr(" \t\n;&|<>()", *s->p) == NULL); copy(s, 1)) {
+		if (*s->p == quote) {
+			quote = '\0';
+			continue;
+		}
+		if (quote == '\0' && (*s->p == '\'' || *s->p == '"')) {
+			quote = *s->p;
 			h.raw = true;
-		else if (n + 1 < WORD_MAX)
+			continue;
+		}
+		if (*s->p == '\\' && s->p[1] != '\0' && (quote == '\0' ||
+		    (quote == '"' && strchr("\\\"$`", s->p[1]) != NULL))) {
+			h.raw = true;
+			copy(s, 1);
+		}
+		if (n + 1 < WORD_MAX)
 			h.word[n++] = *s->p;
-		copy(s, 1);
 	}
-	if (n > 0 && s->heres < HERE_MAX)
+	h.len = s->out->len - h.at;
+	if (h.len > 0 && s->heres < HERE_MAX)
 		s->here[s->heres++] = h;
+}
+
+/* Whether the line at p ends the here-document; *len excludes the line break. */
+static bool
+is_delimiter(const struct scan *s, const char *p, size_t *len)
+{
+	size_t tabs = s->now.tabs ? strspn(p, "\t") : 0;
+	size_t n = strcspn(p + tabs, is_within(s, TICKS) ? "\n`" : "\n");
+
+	*len = tabs + n;
+	return n == strlen(s->now.word) && memcmp(p + tabs, s->now.word, n) == 0;
+}
+
+/* Whether the here-document that begins here has a value that is unsafe in it. */
+static bool
+needs_variables(const struct scan *s)
+{
+	size_t len;
+
+	for (const char *p = s->p; *p != '\0'; p++) {
+		unsigned i = placeholder(p, &len);
+		const char *value = i < HOOK_VALUES ? s->v->at[i] : NULL;
+
+		if (p[-1] == '\n' && is_delimiter(s, p, &len))
+			return false;
+		if (value != NULL &&
+		    (!is_plain(value) || resembles_delimiter(s, value)))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * A shell expands no variable after <<'WORD'. The delimiter in the output is
+ * therefore replaced by one without quotes, and in_unquoted() escapes the lines.
+ */
+static void
+unquote_here(struct scan *s)
+{
+	size_t end = s->now.at + s->now.len;
+	struct buf rest = { 0 };
+
+	buf_add(&rest, s->out->data + end, s->out->len - end);
+	s->out->len = s->now.at;
+	buf_str(s->out, NEW_DELIMITER);
+	buf_add(s->out, buf_text(&rest), rest.len);
+	buf_fini(&rest);
+	for (size_t i = s->here_next; i < s->heres; i++)
+		s->here[i].at = s->here[i].at + strlen(NEW_DELIMITER) - s->now.len;
 }
 
 static void
 next_here(struct scan *s)
 {
-	if (s->here_next < s->heres) {
-		s->now = s->here[s->here_next++];
-		enter(s, s->now.raw ? HERE_RAW : HERE);
-	} else
+	if (s->here_next == s->heres) {
 		s->here_next = s->heres = 0;
+		return;
+	}
+	s->now = s->here[s->here_next++];
+	if (s->now.raw && needs_variables(s)) {
+		unquote_here(s);
+		enter(s, HERE_UNQUOTED);
+	} else
+		enter(s, s->now.raw ? HERE_RAW : HERE);
 }
 
 /* At the beginning of a line: is it the last one?  Then it is taken. */
 static bool
 end_here(struct scan *s)
 {
-	const char *line = s->p + (s->now.tabs ? strspn(s->p, "\t") : 0);
-	size_t n = strcspn(line, "\n");
+	size_t len;
 
-	if (s->p[-1] != '\n' || n != strlen(s->now.word) ||
-	    memcmp(line, s->now.word, n) != 0)
+	if (s->p[-1] != '\n' || !is_delimiter(s, s->p, &len))
 		return false;
-	copy(s, (size_t)(line - s->p) + n + 1);
+	if (innermost(s) == HERE_UNQUOTED) {
+		buf_str(s->out, NEW_DELIMITER);
+		s->p += len;
+	} else
+		copy(s, len);
 	leave(s);
-	next_here(s);
+	if (*s->p == '\n') {
+		copy(s, 1);
+		next_here(s);
+	}
 	return true;
+}
+
+/* Backquotes remove one more level of backslashes. */
+static void
+in_unquoted(struct scan *s)
+{
+	bool ticks = is_within(s, TICKS);
+
+	if (ticks && *s->p == '\\' && s->p[1] != '\0' &&
+	    strchr("\\$`", s->p[1]) != NULL)
+		s->p++;
+	if (strchr("\\$`", *s->p) != NULL)
+		buf_str(s->out, ticks ? "\\\\\\" : "\\");
+	copy(s, 1);
 }
 
 /* ---- reading ---- */
@@ -347,7 +447,7 @@ in_code(struct scan *s)
 		take_comment(s);
 	else if (sees(s, "<<<"))
 		copy(s, 3);
-	else if (sees(s, "<<")) {
+	else if (sees(s, "<<") && innermost(s) != PARAMETER) {
 		copy(s, 2);
 		read_here(s);
 	} else if (*s->p == '(' || *s->p == ')')
@@ -382,7 +482,11 @@ static void
 in_quotes(struct scan *s)
 {
 	if (*s->p == '\\' && innermost(s) == ANSI) {
-		copy(s, has_value(s, s->p + 1) ? 1 : 2);
+		if (has_value(s, s->p + 1)) {
+			buf_str(s->out, "\\\\");
+			s->p++;
+		} else
+			copy(s, 2);
 		return;
 	}
 	if (*s->p == '\'')
@@ -408,7 +512,8 @@ step(struct scan *s)
 {
 	enum place place = place_of(s);
 
-	if ((innermost(s) == HERE || innermost(s) == HERE_RAW) && end_here(s))
+	if ((innermost(s) == HERE || innermost(s) == HERE_RAW ||
+		innermost(s) == HERE_UNQUOTED) && end_here(s))
 		return;
 	if (take_placeholder(s))
 		return;
@@ -421,6 +526,8 @@ step(struct scan *s)
 		in_quotes(s);
 	else if (place == HERE_RAW)
 		copy(s, 1);
+	else if (place == HERE_UNQUOTED)
+		in_unquoted(s);
 	else if (take_expansion(s))
 		return;
 	else if (place == ARITHMETIC || place == GROUP)
