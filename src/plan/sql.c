@@ -304,6 +304,15 @@ user(struct buf *b, const struct instance *in, const char *word, bool locked)
 	buf_fini(&text);
 }
 
+/* The period comes from a server and cannot be quoted, so it must be a number. */
+static void
+heartbeat(struct buf *b, const char *word, const char *period)
+{
+	if (period != NULL && period[0] != '\0' &&
+	    period[strspn(period, "0123456789.")] == '\0')
+		buf_printf(b, ", %s_HEARTBEAT_PERIOD = %s", word, period);
+}
+
 void
 sql_change_source(struct buf *b, const struct instance *in,
     const struct sql_source *to)
@@ -315,9 +324,7 @@ sql_change_source(struct buf *b, const struct instance *in,
 	buf_printf(b, ", %s_PORT = %u", word, (unsigned)to->key.port);
 	user(b, in, word, to->locked);
 	how(b, in, word, to);
-	if (to->heartbeat != NULL && to->heartbeat[0] != '\0')
-		buf_printf(b, ", %s_HEARTBEAT_PERIOD = %s", word,
-		    to->heartbeat);
+	heartbeat(b, word, to->heartbeat);
 	for_channel(b, in);
 }
 
@@ -373,9 +380,7 @@ channel_like(struct buf *b, const struct instance *in, const char *word,
 	if (like->retry_count > 0 && !sql_is_mariadb(in))
 		buf_printf(b, ", %s_RETRY_COUNT = %" PRIu64, word,
 		    like->retry_count);
-	if (like->heartbeat_period[0] != '\0')
-		buf_printf(b, ", %s_HEARTBEAT_PERIOD = %s", word,
-		    like->heartbeat_period);
+	heartbeat(b, word, like->heartbeat_period);
 }
 
 /* The first that says something. */

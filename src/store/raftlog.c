@@ -93,7 +93,9 @@ sum_of(const uint64_t *numbers, size_t n, struct bin bytes)
 static char *
 file_in(const char *dir)
 {
-	return mem_printf("%s/raft.db", dir);
+	/* SQLite may read a name that begins with "file:" as a URI. */
+	return mem_printf("%s%s/raft.db", strncmp(dir, "file:", 5) == 0 ? "./" : "",
+	    dir);
 }
 
 /* Makes the tables in a new file; an old one is not written to. */

@@ -136,6 +136,12 @@ like(submit('/shop'), qr/^Submitted/, 'a URL as the address, and CONSUL_HTTP_TOK
 $d->configure(ConsulAddress => $consul->address);
 unlike($d->log, qr/to ken/, 'no token is in the log');
 
+$d->get('/api/reload-configuration');
+$d->get("/api/set-cluster-alias/$heads[1]?alias=shop%2Fport");
+submit();
+is($consul->value('my/sql/shop/port'), $port, 'an alias cannot overwrite a key of another cluster');
+like($d->log, qr{"shop/port" is not published}, 'the log names that alias');
+
 # ---- whose certificate is taken
 
 my $dir = $d->dir;

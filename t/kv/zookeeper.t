@@ -47,7 +47,7 @@ END { stop() }
 start();
 my $fleet = Fleet->new(clusters => 1, size => 3);
 my $head = $fleet->address(0) . ':' . $fleet->port;
-my $d = Daemon->new(ZkAddress => "127.0.0.1:$port",
+my $d = Daemon->new(ZkAddress => "127.0.0.1:$port, 127.0.0.1:$port",
     ClusterNameToAlias => { $head => 'shop' });
 $d->get('/api/discover/' . $head =~ s{:}{/}r);
 Topology::wait_for('all servers', sub {

@@ -56,6 +56,10 @@ static const struct {
 	    "CHANGE MASTER TO MASTER_HOST = 'h', MASTER_PORT = 3307,"
 	    " MASTER_LOG_FILE = 'bin.000009', MASTER_LOG_POS = 47,"
 	    " MASTER_AUTO_POSITION = 0, MASTER_HEARTBEAT_PERIOD = 30.000" },
+	{ "a heartbeat period that is not a number", "8.0.22", BY_AUTO_POSITION,
+	    "1; DO 1", false, "",
+	    "CHANGE MASTER TO MASTER_HOST = 'h', MASTER_PORT = 3307,"
+	    " MASTER_AUTO_POSITION = 1" },
 	{ "MySQL 8.0.22", "8.0.22", BY_AUTO_POSITION, "", false, "",
 	    "CHANGE MASTER TO MASTER_HOST = 'h', MASTER_PORT = 3307,"
 	    " MASTER_AUTO_POSITION = 1" },

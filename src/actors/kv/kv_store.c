@@ -6,9 +6,12 @@
  */
 #include "config.h"
 
+#include <string.h>
+
 #include "actors/classes.h"
 #include "actors/state/control.h"
 #include "actors/kv/kv.h"
+#include "base/mem.h"
 #include "config/conf.h"
 
 static void
@@ -20,18 +23,41 @@ init(void *self, struct ctx *ctx, const void *arg)
 	*s = *(const struct kv_store_arg *)arg;
 }
 
-static void
+/* Whether the alias names a key of another cluster, as "shop/port" does. */
+static bool
+collides(const struct control *c, const char *alias, struct arena *a)
+{
+	static const char *const keys[] = { "/hostname", "/port", "/ipv4",
+		"/ipv6", "/number" };
+	const char *last = strrchr(alias, '/');
+
+	for (size_t i = 0; last != NULL && i < MEM_COUNT(keys); i++)
+		if (strcmp(last, keys[i]) == 0)
+			return control_writer(c, arena_strndup(a, alias,
+			    (size_t)(last - alias))) != NULL;
+	return false;
+}
+
+/* Returns an alias that was left out because it collides, or NULL. */
+static const char *
 choose(struct kv_job *j, const struct control *c, uint64_t after)
 {
 	const struct control_writer *w;
+	const char *left_out = NULL;
 	struct control_iter it;
 
 	j->writer = arena_alloc(j->arena, (control_count(c, CONTROL_writer) + 1) *
 	    sizeof *j->writer);
 	control_each(c, CONTROL_writer, &it);
-	while ((w = control_next(&it)) != NULL)
-		if (w->number > after)
+	while ((w = control_next(&it)) != NULL) {
+		if (w->number <= after)
+			continue;
+		if (collides(c, w->alias, j->arena))
+			left_out = w->alias;
+		else
 			j->writer[j->n++] = w;
+	}
+	return left_out;
 }
 
 static enum err_code
@@ -54,12 +80,17 @@ on_kv_write(const struct kv_store_arg *s, struct ctx *ctx, const struct msg *m)
 	const struct control_shared *control = control_shared_ref(ctx);
 	const struct config_shared *config = config_ref(ctx);
 	struct err err = ERR_INIT;
+	const char *left_out;
 	enum err_code code;
 	struct arena a;
 	struct kv_job j = { .config = config->config, .arena = &a };
 
 	arena_init(&a);
-	choose(&j, control->control, as_kv_write(m)->after);
+	left_out = choose(&j, control->control, as_kv_write(m)->after);
+	if (left_out != NULL)
+		act_log(ctx, LOG_WARNING, "The primary of \"%s\" is not published "
+		    "in the KV store, because another cluster has a key of that "
+		    "name. Change the alias", left_out);
 	code = write_all(s, &j, &err);
 	act_answer(ctx, ask_of(m), kv_wrote, .code = code,
 	    .error = code != ERR_NONE ? err.text : NULL, .written = j.written);

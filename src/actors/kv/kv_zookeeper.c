@@ -41,24 +41,22 @@ struct node {
 
 /* ---- a session ---- */
 
-/* Its own port where there is none. */
+/* "HOST:PORT,HOST:PORT[/CHROOT]", with default ports and without spaces. */
 static const char *
 servers(struct kv_job *j)
 {
 	const char *at = j->config->zk_address;
 	const char *list = "";
 
-	while (*at != '\0') {
-		size_t n = strcspn(at, ",");
-		bool port = memchr(at, ':', n) != NULL;
+	while (*(at += strspn(at, ", \t")) != '\0' && *at != '/') {
+		size_t n = strcspn(at, ", \t/");
+		bool port = memchr(at, ':', n) != NULL && at[n - 1] != ']';
 
-		if (n > 0)
-			list = arena_printf(j->arena, "%s%s%.*s%s", list,
-			    list[0] != '\0' ? "," : "", (int)n, at,
-			    port ? "" : ":2181");
-		at += n + (at[n] != '\0');
+		list = arena_printf(j->arena, "%s%s%.*s%s", list,
+		    list[0] != '\0' ? "," : "", (int)n, at, port ? "" : ":2181");
+		at += n;
 	}
-	return list;
+	return arena_printf(j->arena, "%s%s", list, at);
 }
 
 /* The client gives a silent member two thirds of the session timeout. */

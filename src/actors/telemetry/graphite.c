@@ -42,6 +42,7 @@ static void
 add_prefix(struct buf *out, const struct config *c, const char *hostname)
 {
 	static const char placeholder[] = "{hostname}";
+	size_t start = out->len;
 
 	for (const char *p = c->graphite_path; *p != '\0';) {
 		if (strncmp(p, placeholder, strlen(placeholder)) != 0) {
@@ -57,6 +58,10 @@ add_prefix(struct buf *out, const struct config *c, const char *hostname)
 		}
 		p += strlen(placeholder);
 	}
+	/* White space separates the fields and lines of the protocol. */
+	for (size_t i = start; i < out->len; i++)
+		if ((unsigned char)out->data[i] <= ' ')
+			out->data[i] = '_';
 }
 
 static void
