@@ -6,6 +6,8 @@
 
 #include <string.h>
 
+#include "actors/hook_review.h"
+
 void
 log_config_notes(const struct config *c, enum log_level most)
 {
@@ -21,6 +23,7 @@ log_config_review(const struct config *c)
 	struct buf lines = { 0 };
 
 	config_review(c, &lines);
+	hook_review(c, &lines);
 	for (const char *s = buf_text(&lines); *s != '\0';) {
 		size_t n = strcspn(s, "\n");
 

@@ -101,18 +101,14 @@ add_seeds(struct ctx *ctx)
 {
 	const struct config_shared *c = config_ref(ctx);
 	const struct config *cf = c->config;
-	struct err err = ERR_INIT;
 	struct arena a;
 	struct key key;
 
 	arena_init(&a);
+	/* config_review() has reported the invalid ones. */
 	for (size_t i = 0; i < cf->discovery_seeds.count; i++) {
 		if (key_parse(&key, cf->discovery_seeds.item[i],
-			(unsigned)cf->default_instance_port, &a, &err) !=
-		    ERR_NONE)
-			act_log(ctx, LOG_WARNING, "DiscoverySeeds: %s",
-			    err.text);
-		else
+			(unsigned)cf->default_instance_port, &a, NULL) == ERR_NONE)
 			act_send(ctx, app_of(ctx)->directory, server_found,
 			    .host = key.host, .port = key.port, .by = "seed");
 	}

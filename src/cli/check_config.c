@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "actors/consensus/consensus.h"
+#include "actors/hook_review.h"
+#include "base/text.h"
 #include "cli/command.h"
 
 static unsigned
@@ -17,11 +19,14 @@ print_warnings(const struct config *config)
 	for (size_t i = 0; i < config->notes; i++) {
 		bool serious = config->note[i].level <= LOG_WARNING;
 
-		printf("%s: %s\n", serious ? "Warning" : "Note",
+		text_line(&lines, "%s: %s", serious ? "Warning" : "Note",
 		    config->note[i].text);
 		warnings += serious;
 	}
+	fputs(buf_text(&lines), stdout);
+	buf_reset(&lines);
 	config_review(config, &lines);
+	hook_review(config, &lines);
 	for (const char *s = buf_text(&lines); *s != '\0'; warnings++) {
 		size_t n = strcspn(s, "\n");
 

@@ -311,22 +311,73 @@ is_trailing_comma(const char *text, int end)
 	return end > 0 && text[end - 1] == ',';
 }
 
-/* The parser's message quotes the input, which may be part of a password. */
-static enum err_code
-syntax_error(const char *name, const char *text, json_error_t *why,
-    struct err *err)
+/* The parser stops after the first character of a comment. */
+static bool
+is_comment(const char *text, size_t n, size_t end)
+{
+	return end > 0 && end <= n && (text[end - 1] == '#' ||
+	    (text[end - 1] == '/' && end < n &&
+		(text[end] == '/' || text[end] == '*')));
+}
+
+static bool
+is_blank(const char *text, size_t n)
+{
+	while (n > 0 && isspace((unsigned char)text[n - 1]))
+		n--;
+	return n == 0;
+}
+
+/* The cause of a syntax error in plain words; NULL: use the parser's. */
+static const char *
+explain(const char *text, size_t n, const json_error_t *why)
 {
 	enum json_error_code code = json_error_code(why);
+	bool between_values = code == json_error_invalid_syntax ||
+	    code == json_error_end_of_input_expected;
+	size_t end = (size_t)why->position;
+
+	if (n >= 2 && (memcmp(text, "\xff\xfe", 2) == 0 ||
+	    memcmp(text, "\xfe\xff", 2) == 0))
+		return "the file is encoded in UTF-16. Save it as UTF-8";
+	if (memchr(text, '\0', end < n ? end + 1 : n) != NULL)
+		return "the file contains a NUL byte. Remove it, or save the "
+		    "file as UTF-8";
+	if (code == json_error_null_character ||
+	    code == json_error_null_byte_in_key)
+		return "a string must not contain a NUL character (\\u0000)";
+	if (code == json_error_invalid_utf8)
+		return "the text is not valid UTF-8. Save the file as UTF-8";
+	if (strncmp(why->text, "invalid Unicode", 15) == 0)
+		return "invalid Unicode escape";
+	if (strncmp(why->text, "invalid escape", 14) == 0)
+		return "invalid escape. Write a backslash as \\\\";
+	if (is_blank(text, n))
+		return "the file is empty. Use {} for the defaults";
+	if (between_values && is_comment(text, n, end))
+		return "comments are not allowed in JSON. Remove the comment";
+	if (code == json_error_invalid_syntax &&
+	    is_trailing_comma(text, why->position))
+		return "remove the comma before this closing bracket";
+	if (between_values && end > 0 && end <= n &&
+	    (text[end - 1] == '\'' || (unsigned char)text[end - 1] >= 0x80))
+		return "unexpected character. Use straight double quotes (\") "
+		    "and plain spaces";
+	return NULL;
+}
+
+/* The parser's message quotes the input, which may be part of a password. */
+static enum err_code
+syntax_error(const char *name, const char *text, size_t n, json_error_t *why,
+    struct err *err)
+{
+	const char *cause = explain(text, n, why);
 	char *quote = strstr(why->text, " near '");
 
 	if (quote != NULL)
 		*quote = '\0';
 	return err_set(err, ERR_MALFORMED, "%s: line %d, column %d: %s", name,
-	    why->line, why->column, code == json_error_invalid_syntax &&
-	    is_trailing_comma(text, why->position) ?
-	    "remove the comma before this closing bracket" :
-	    strncmp(why->text, "invalid Unicode", 15) == 0 ?
-	    "invalid Unicode escape" : why->text);
+	    why->line, why->column, cause != NULL ? cause : why->text);
 }
 
 enum err_code
@@ -342,9 +393,13 @@ config_read_text(struct config *c, const char *name, const char *text,
 		    "%s: more than %d configuration files", name,
 		    CONFIG_FILES_MAX);
 	c->file[c->files++] = arena_strdup(&c->arena, name);
+	if (n >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0) { /* byte order mark */
+		text += 3;
+		n -= 3;
+	}
 	root = json_loadb(text, n, 0, &why);
 	if (root == NULL)
-		return syntax_error(name, text, &why, err);
+		return syntax_error(name, text, n, &why, err);
 	note_repeated(c, name, text, n);
 	code = set_all(c, name, root, err);
 	json_decref(root);

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Valid settings that have no effect, conflict, or leave a port unprotected. */
+/* Settings that are missing, have no effect, or leave a port unprotected. */
 #include "config.h"
 
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "config/build.h"
+#include "topology/key.h"
 
 static bool
 is_loopback(const char *address)
@@ -114,7 +116,7 @@ review_conditional(const struct config *c, struct buf *out)
 		    !conditional[i].applies(c) &&
 		    !config_equal(info->type, config_value(c, key),
 			config_value(defaults, key)))
-			buf_printf(out, "%s has no effect, because %s\n",
+			text_line(out, "%s has no effect, because %s",
 			    info->name, conditional[i].otherwise);
 	}
 	config_free(defaults);
@@ -138,29 +140,29 @@ review_api(const struct config *c, struct buf *out)
 	if (c->read_only)
 		return;
 	if (c->rules.auth == AUTH_NONE && exposed)
-		buf_printf(out,
+		text_line(out,
 		    "Authentication is off: anyone who can reach %s can change "
 		    "servers. Set AuthenticationMethod, or set ListenAddress "
 		    "to "
-		    "a loopback address\n",
+		    "a loopback address",
 		    c->listen_address);
 	if (has_password_auth(c) && c->http_auth_password[0] == '\0')
 		buf_str(out, "HTTPAuthPassword is empty: anyone who knows "
 			     "HTTPAuthUser can change servers\n");
 	if (has_proxy_auth(c) && allows_every_user(c))
-		buf_printf(out,
+		text_line(out,
 		    "PowerAuthUsers contains \"*\" (the default): every "
 		    "request "
 		    "can change servers, even without a user name%s. List the "
-		    "users, or set it to []\n",
+		    "users, or set it to []",
 		    c->power_auth_groups.count > 0
 			? ", and PowerAuthGroups has no effect"
 			: "");
 	if (has_proxy_auth(c) && exposed)
-		buf_printf(out,
+		text_line(out,
 		    "AuthenticationMethod is proxy: anyone who can reach %s "
 		    "directly can claim any user name. Allow connections only "
-		    "from the proxy and from other orchestrator nodes\n",
+		    "from the proxy and from other orchestrator nodes",
 		    c->listen_address);
 }
 
@@ -170,22 +172,73 @@ review_raft(const struct config *c, struct buf *out)
 	if (!c->raft_enabled)
 		return;
 	if (c->raft_secret[0] == '\0' && !c->raft_use_tls)
-		buf_printf(out,
+		text_line(out,
 		    "RaftSecret is empty: anyone who can reach %s can act as a "
 		    "member of the raft group. Set RaftSecret or RaftUseTLS on "
-		    "all nodes\n",
+		    "all nodes",
 		    c->raft_bind);
 	if (!config_given(c, CFG_raft_bind) && c->raft_nodes.count > 1)
-		buf_printf(out,
+		text_line(out,
 		    "RaftBind is not set, so nodes on other hosts cannot "
-		    "connect: the default is %s\n",
+		    "connect: the default is %s",
 		    c->raft_bind);
+}
+
+static void
+review_account(const struct config *c, struct buf *out)
+{
+	if (c->mysql_topology_user[0] == '\0')
+		text_line(out,
+		    "MySQLTopologyUser is not set, so orchestrator has no "
+		    "account on the servers. Set it, or set user in "
+		    "MySQLTopologyCredentialsConfigFile");
+}
+
+static void
+review_seeds(const struct config *c, struct buf *out)
+{
+	struct arena arena;
+	struct key key;
+
+	arena_init(&arena);
+	for (size_t i = 0; i < c->discovery_seeds.count; i++) {
+		const char *seed = c->discovery_seeds.item[i];
+		struct err err = ERR_INIT;
+
+		if (key_parse(&key, seed, (unsigned)c->default_instance_port,
+			&arena, &err) != ERR_NONE ||
+		    key_check(key, &err) != ERR_NONE)
+			text_line(out,
+			    "DiscoverySeeds: \"%.100s\" is ignored: %s", seed,
+			    strchr(seed, ',') != NULL
+				? "give each server a string of its own, as in "
+				  "[\"db1:3306\", \"db2:3306\"]"
+				: err.text);
+	}
+	arena_fini(&arena);
+}
+
+static void
+review_graphite(const struct config *c, struct buf *out)
+{
+	struct err err = ERR_INIT;
+	struct arena arena;
+	struct key key;
+
+	arena_init(&arena);
+	if (c->graphite_addr[0] != '\0' &&
+	    key_parse(&key, c->graphite_addr, 0, &arena, &err) != ERR_NONE)
+		text_line(out, "GraphiteAddr must be HOST:PORT: %s", err.text);
+	arena_fini(&arena);
 }
 
 void
 config_review(const struct config *c, struct buf *out)
 {
 	review_conditional(c, out);
+	review_account(c, out);
+	review_seeds(c, out);
+	review_graphite(c, out);
 	review_api(c, out);
 	review_raft(c, out);
 }

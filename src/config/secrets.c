@@ -88,6 +88,9 @@ login_read(struct config *c, const struct login *l, struct err *err)
 		config_note(c, LOG_WARNING, "%s: %s sets neither user nor "
 		    "password in the group [client]", config_info(l->file)->name,
 		    path);
+	else if (cr.user == NULL && !config_is_set(c, l->user))
+		config_note(c, LOG_WARNING, "%s: %s does not set user in the "
+		    "group [client]", config_info(l->file)->name, path);
 	take(c, l->user, l->file, cr.user);
 	take(c, l->password, l->file, cr.password);
 	return ERR_NONE;

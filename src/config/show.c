@@ -52,56 +52,70 @@ config_equal(enum config_type type, const void *a, const void *b)
 }
 
 static void
-dump_list(struct json *w, const struct str_list *l)
+dump_string(struct buf *out, const char *text)
 {
-	json_arr(w);
-	for (size_t i = 0; i < l->count; i++)
-		json_str(w, l->item[i]);
-	json_end(w);
+	struct json w;
+
+	json_init(&w, out);
+	json_str(&w, text);
 }
 
 static void
-dump_map(struct json *w, const struct str_map *m)
+dump_list(struct buf *out, const struct str_list *l)
 {
-	json_obj(w);
-	for (size_t i = 0; i < m->count; i++)
-		json_kstr(w, m->item[i].key, m->item[i].value);
-	json_end(w);
+	buf_chr(out, '[');
+	for (size_t i = 0; i < l->count; i++) {
+		buf_str(out, i > 0 ? ",\n    " : "\n    ");
+		dump_string(out, l->item[i]);
+	}
+	buf_str(out, l->count > 0 ? "\n  ]" : "]");
 }
 
 static void
-dump_value(struct json *w, enum config_type type, const void *v)
+dump_map(struct buf *out, const struct str_map *m)
+{
+	buf_chr(out, '{');
+	for (size_t i = 0; i < m->count; i++) {
+		buf_str(out, i > 0 ? ",\n    " : "\n    ");
+		dump_string(out, m->item[i].key);
+		buf_str(out, ": ");
+		dump_string(out, m->item[i].value);
+	}
+	buf_str(out, m->count > 0 ? "\n  }" : "}");
+}
+
+static void
+dump_value(struct buf *out, enum config_type type, const void *v)
 {
 	const char *s;
+	struct json w;
 
+	json_init(&w, out);
 	switch (type) {
-	case CONFIG_BOOL: json_bool(w, *(const bool *)v); break;
-	case CONFIG_INT: json_int(w, *(const int *)v); break;
-	case CONFIG_UINT: json_uint(w, *(const unsigned *)v); break;
-	case CONFIG_INT64: json_int(w, *(const int64_t *)v); break;
-	case CONFIG_FLOAT: json_double(w, *(const double *)v); break;
-	case CONFIG_STR: json_str(w, *(const char *const *)v); break;
+	case CONFIG_BOOL: json_bool(&w, *(const bool *)v); break;
+	case CONFIG_INT: json_int(&w, *(const int *)v); break;
+	case CONFIG_UINT: json_uint(&w, *(const unsigned *)v); break;
+	case CONFIG_INT64: json_int(&w, *(const int64_t *)v); break;
+	case CONFIG_FLOAT: json_double(&w, *(const double *)v); break;
+	case CONFIG_STR: json_str(&w, *(const char *const *)v); break;
 	case CONFIG_SECRET:
 		s = *(const char *const *)v;
-		json_str(w, s[0] != '\0' ? CONFIG_MASK : "");
+		json_str(&w, s[0] != '\0' ? CONFIG_MASK : "");
 		break;
-	case CONFIG_LIST: dump_list(w, v); break;
-	case CONFIG_MAP: dump_map(w, v); break;
+	case CONFIG_LIST: dump_list(out, v); break;
+	case CONFIG_MAP: dump_map(out, v); break;
 	}
 }
 
 void
 config_dump(const struct config *c, struct buf *out)
 {
-	struct json w;
-
-	json_init(&w, out);
-	json_obj(&w);
 	for (unsigned k = 0; k < CONFIG_KEYS; k++) {
-		json_key(&w, config_info(k)->name);
-		dump_value(&w, config_info(k)->type, config_value(c, k));
+		buf_printf(out, "%s\n  \"%s\": ", k > 0 ? "," : "{",
+		    config_info(k)->name);
+		dump_value(out, config_info(k)->type, config_value(c, k));
 	}
-	json_end(&w);
+	buf_str(out, "\n}");
 }
 
 static const char *const type_name[] = {

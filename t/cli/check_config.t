@@ -19,7 +19,7 @@ my $dir = $home->dir;
 sub run {
 	my ($config, @args) = @_;
 	Topology::write_file("$dir/c.json", ref $config
-	    ? encode_json({ ListenAddress => '127.0.0.1:3000', %$config }) : $config);
+	    ? encode_json({ ListenAddress => '127.0.0.1:3000', MySQLTopologyUser => 'orc', %$config }) : $config);
 	my $output = Topology::output(Daemon::binary(), '-config', "$dir/c.json", @args);
 	return $output . 'status ' . ($? >> 8);
 }
@@ -31,6 +31,14 @@ like(check({}, '-strict'), qr/failover of primaries is off.*Warnings: 0\nstatus 
 like(check({ Nonsense => 1 }, '-strict'), qr/Warnings: 1\nstatus 1/, '-strict fails on a warning');
 for ([ { ListenAddress => ':3000' }, 'Authentication is off: anyone who can reach :3000' ],
     [ { RecoverMasterClusterFilter => ['*'] }, 'did you mean RecoverMasterClusterFilters' ],
+    [ { MySQLTopologyUser => undef }, 'MySQLTopologyUser is not set' ],
+    [ { DiscoverySeeds => ['db1:3306, db2:3306'] }, 'give each server a string of its own' ],
+    [ { DiscoverySeeds => [ 'db1', 'db2:0' ] }, '"db2:0" is ignored: invalid port' ],
+    [ { GraphiteAddr => 'tcp://g:2003', GraphitePath => 'p' }, 'GraphiteAddr must be HOST:PORT' ],
+    [ { PostFailoverProcesses => ['a {succesorHost}'] }, '{succesorHost} is not replaced (did you mean {successorHost}?)' ],
+    [ { FenceProcesses => ['a {failed_host}'] }, 'did you mean {failedHost}' ],
+    [ { PreFailoverProcesses => ['a {newMaster}'] }, 'unknown placeholder {newMaster}' ],
+    [ { "a\e[2J\nb" => 1 }, 'unknown key a?[2J b' ],
     [ { HTTPAuthPassword => 'x' }, 'HTTPAuthPassword has no effect' ],
     [ { AuthenticationMethod => 'basic', HTTPAuthUser => 'u' }, 'HTTPAuthPassword is empty' ],
     [ { AuthenticationMethod => 'proxy', PowerAuthGroups => ['dba'] }, 'PowerAuthGroups has no effect' ],
@@ -40,6 +48,25 @@ for ([ { ListenAddress => ':3000' }, 'Authentication is off: anyone who can reac
     [ { %raft, RaftSecret => 's', RaftNodes => [qw(a b c)] }, 'RaftBind is not set' ]) {
 	my ($config, $warning) = @$_;
 	like(check($config), qr/^Warning: [^\n]*\Q$warning\E.*Warnings: 1\nstatus 0/ms, $warning);
+}
+like(check({ PostFailoverProcesses => [q(awk '{print}' ${myFile} {a,b} {failedHost} {slaveHosts} | jq '{host}')] }),
+    qr/Warnings: 0/, 'other braces in a hook');
+like(check({ RecoveryPollSeconds => 1 }), qr/RecoveryPollSeconds is obsolete.*Warnings: 0/s, 'an obsolete key');
+Topology::write_file("$dir/my.cnf", "[client]\npassword=x\n");
+like(check({ MySQLTopologyUser => undef, MySQLTopologyCredentialsConfigFile => "$dir/my.cnf" }),
+    qr/my.cnf does not set user/, 'a credentials file without user');
+like(check({ MySQLTopologyCredentialsConfigFile => "$dir/my.cnf" }), qr/Warnings: 0/,
+    'the user from the configuration, the password from the file');
+like(run({ RaftNodes => [qw(a b)] }, qw(-c dump-config)), qr/^  "RaftNodes": \[\n    "a",\n    "b"\n  \],$/m,
+    'dump-config prints one value per line');
+like(check(qq(\xef\xbb\xbf{"InstancePollSeconds": 5})), qr/is valid/, 'a byte order mark');
+for ([ "{\n// a\n}", 'line 2, column 1: comments are not allowed' ], [ '# a', 'comments are not allowed' ],
+    [ '{"Debug": true /* a */}', 'comments are not allowed' ], [ '{} // a', 'comments are not allowed' ],
+    [ '{"URLPrefix": "\u0000"}', 'must not contain a NUL' ], [ qq({"URLPrefix": "a\0"}), 'contains a NUL byte' ],
+    [ "\xff\xfe{\0}\0", 'encoded in UTF-16' ], [ "{'Debug': true}", 'straight double quotes' ],
+    [ "\n", 'the file is empty' ]) {
+	my ($text, $error) = @$_;
+	like(check($text), qr/\Q$error\E.*status 1/s, $error);
 }
 like(check({ %raft, RaftNodes => ['a:0'] }), qr/RaftNodes: .*port.*status 1/s, 'a bad address');
 like(run({ Nonsense => 1 }, qw(-c dump-config)), qr/unknown key Nonsense/, 'dump-config warns too');
@@ -68,7 +95,7 @@ subtest 'option files are read as my_print_defaults reads them' => sub {
 		my ($expected) = reverse Topology::output($reference, "--defaults-file=$dir/my.cnf",
 		    'client') =~ /^--user=(.*)$/mg;
 		my ($json) = run({ MySQLTopologyCredentialsConfigFile => "$dir/my.cnf" },
-		    qw(-c dump-config)) =~ /^(\{.*\})$/m;
+		    qw(-c dump-config)) =~ /^(\{.*\})$/ms;
 		is(JSON::PP::decode_json($json)->{MySQLTopologyUser}, $expected, "user is $expected");
 	}
 	Topology::write_file("$dir/my.cnf", "!include $dir/my.cnf\n");
