@@ -6,7 +6,8 @@
 EXTRA_DIST += %D%/corpus %D%/fuzz.h
 FUZZ_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/t
 
-FUZZ_REPLAY = %D%/config.t %D%/control.t %D%/cursor.t %D%/gtid.t %D%/instance.t \
+FUZZ_REPLAY = %D%/config.t %D%/control.t %D%/cursor.t %D%/gtid.t \
+	%D%/hook.t %D%/host.t %D%/instance.t \
 	%D%/ops.t %D%/probe.t %D%/raft.t %D%/request.t %D%/rows.t
 check_PROGRAMS += $(FUZZ_REPLAY)
 TESTS += $(FUZZ_REPLAY)
@@ -35,6 +36,18 @@ FUZZ_GTID_LDADD = $(LIBS_TOPOLOGY) $(MSGPACK_LIBS)
 t_fuzz_gtid_t_SOURCES = %D%/replay.c $(FUZZ_GTID_SOURCES)
 t_fuzz_gtid_t_CPPFLAGS = $(FUZZ_CPPFLAGS) -DFUZZ_CORPUS='"gtid"'
 t_fuzz_gtid_t_LDADD = $(FUZZ_GTID_LDADD)
+
+FUZZ_HOOK_SOURCES = %D%/hook.c
+FUZZ_HOOK_LDADD = src/recovery/librecovery.a src/base/libbase.a $(MSGPACK_LIBS)
+t_fuzz_hook_t_SOURCES = %D%/replay.c $(FUZZ_HOOK_SOURCES)
+t_fuzz_hook_t_CPPFLAGS = $(FUZZ_CPPFLAGS) -DFUZZ_CORPUS='"hook"'
+t_fuzz_hook_t_LDADD = $(FUZZ_HOOK_LDADD)
+
+FUZZ_HOST_SOURCES = %D%/host.c
+FUZZ_HOST_LDADD = $(LIBS_TOPOLOGY) $(MSGPACK_LIBS)
+t_fuzz_host_t_SOURCES = %D%/replay.c $(FUZZ_HOST_SOURCES)
+t_fuzz_host_t_CPPFLAGS = $(FUZZ_CPPFLAGS) -DFUZZ_CORPUS='"host"'
+t_fuzz_host_t_LDADD = $(FUZZ_HOST_LDADD)
 
 FUZZ_INSTANCE_SOURCES = %D%/instance.c
 FUZZ_INSTANCE_LDADD = $(LIBS_TOPOLOGY) $(MSGPACK_LIBS)
@@ -78,6 +91,7 @@ t_fuzz_raft_t_LDADD = $(FUZZ_RAFT_LDADD)
 if FUZZ
 FUZZ_LINK = $(AM_LDFLAGS) -fsanitize=fuzzer
 noinst_PROGRAMS += %D%/fuzz_config %D%/fuzz_control %D%/fuzz_cursor %D%/fuzz_gtid \
+	%D%/fuzz_hook %D%/fuzz_host \
 	%D%/fuzz_instance %D%/fuzz_ops %D%/fuzz_probe %D%/fuzz_raft \
 	%D%/fuzz_request %D%/fuzz_rows
 t_fuzz_fuzz_config_SOURCES = $(FUZZ_CONFIG_SOURCES)
@@ -96,6 +110,14 @@ t_fuzz_fuzz_gtid_SOURCES = $(FUZZ_GTID_SOURCES)
 t_fuzz_fuzz_gtid_CPPFLAGS = $(FUZZ_CPPFLAGS)
 t_fuzz_fuzz_gtid_LDFLAGS = $(FUZZ_LINK)
 t_fuzz_fuzz_gtid_LDADD = $(FUZZ_GTID_LDADD)
+t_fuzz_fuzz_hook_SOURCES = $(FUZZ_HOOK_SOURCES)
+t_fuzz_fuzz_hook_CPPFLAGS = $(FUZZ_CPPFLAGS)
+t_fuzz_fuzz_hook_LDFLAGS = $(FUZZ_LINK)
+t_fuzz_fuzz_hook_LDADD = $(FUZZ_HOOK_LDADD)
+t_fuzz_fuzz_host_SOURCES = $(FUZZ_HOST_SOURCES)
+t_fuzz_fuzz_host_CPPFLAGS = $(FUZZ_CPPFLAGS)
+t_fuzz_fuzz_host_LDFLAGS = $(FUZZ_LINK)
+t_fuzz_fuzz_host_LDADD = $(FUZZ_HOST_LDADD)
 t_fuzz_fuzz_instance_SOURCES = $(FUZZ_INSTANCE_SOURCES)
 t_fuzz_fuzz_instance_CPPFLAGS = $(FUZZ_CPPFLAGS)
 t_fuzz_fuzz_instance_LDFLAGS = $(FUZZ_LINK)
