@@ -18,6 +18,7 @@
 #include "cli/print.h"
 #include "cli/remote.h"
 #include "cli/snapshot.h"
+#include "ops/call.h"
 #include "ops/op.h"
 #include "topology/key.h"
 
@@ -291,9 +292,6 @@ set_arguments(struct run *run, struct op_call *call)
 {
 	enum err_code code = ERR_NONE;
 
-	if (is_dry(run) && !(op_flags(op_of(call)) & OP_PLAN))
-		return err_set(&run->err, ERR_INVALID, "%s has no dry run",
-		    run->cmd->name);
 	if (is_dry(run))
 		op_arg_set(call, "dry-run", "words");
 	for (const char *s = run->cmd->arguments;
@@ -542,6 +540,98 @@ call_for_all(struct run *run)
 	return ERR_NONE;
 }
 
+/* ---- flags that a command would misread ---- */
+
+static unsigned
+flags_of_op(const struct command *cmd)
+{
+	for (size_t i = 0; cmd->op != NULL && i < op_table_count; i++)
+		if (strcmp(op_table[i].name, cmd->op) == 0)
+			return op_table[i].flags;
+	return 0;
+}
+
+/* Whether one of the arguments of the command comes from the flag. */
+static bool
+takes(const struct command *cmd, const char *flag)
+{
+	size_t len = strlen(flag);
+
+	for (const char *s = cmd->arguments; (s = strchr(s, '=')) != NULL;) {
+		s++;
+		if (strcspn(s, "! ") == len && strncmp(s, flag, len) == 0)
+			return true;
+		s += strcspn(s, " ");
+	}
+	return false;
+}
+
+static bool
+is_empty(const struct flags *f, const char *flag)
+{
+	const char *value = flags_text(f, flag);
+
+	return flags_given(f, flag) && value[strspn(value, " ,\t\r\n")] == '\0';
+}
+
+/* A flag whose empty value would select a default target; NULL: none. */
+static const char *
+empty_target(const struct command *cmd, const struct flags *f)
+{
+	const bool by_alias = cmd->whom == CLUSTER || cmd->whom == ANY;
+
+	if (is_empty(f, "config"))
+		return "config";
+	if (cmd->whom != NOBODY && is_empty(f, "i") &&
+	    !(by_alias && *f->alias != '\0'))
+		return "i";
+	if (by_alias && is_empty(f, "alias") && *f->instance == '\0')
+		return "alias";
+	if (takes(cmd, "d") && is_empty(f, "d") && *f->sibling == '\0')
+		return "d";
+	if (takes(cmd, "d") && is_empty(f, "s") && *f->destination == '\0')
+		return "s";
+	if (takes(cmd, "pool") && is_empty(f, "pool"))
+		return "pool";
+	if (takes(cmd, "pattern") && flags_given(f, "pattern") &&
+	    *f->pattern == '\0' && !(flags_of_op(cmd) & OP_SAFE))
+		return "pattern";
+	return NULL;
+}
+
+/*
+ * Refuses flags that the user believes to have an effect on the target or on
+ * whether anything is changed. Others are ignored where they mean nothing.
+ */
+static enum err_code
+check_flags(const struct command *cmd, const struct flags *f, struct err *err)
+{
+	const unsigned op = flags_of_op(cmd);
+	const bool changes = cmd->op != NULL && !(op & OP_SAFE);
+	const char *empty = empty_target(cmd, f);
+
+	if ((f->dry_run || f->dry_run_too) && !(op & OP_PLAN))
+		return err_set(err, ERR_INVALID, "%s has no dry run", cmd->name);
+	if (empty != NULL)
+		return err_set(err, ERR_INVALID, "%s requires -%s to have a "
+		    "value, but it is empty", cmd->name, empty);
+	if (!changes)
+		return ERR_NONE;
+	if ((*f->destination != '\0' || *f->sibling != '\0') && !takes(cmd, "d"))
+		return err_set(err, ERR_INVALID, "%s takes no destination (-d)",
+		    cmd->name);
+	if (*f->pattern != '\0' && !takes(cmd, "pattern") && (op & OP_PLAN))
+		return err_set(err, ERR_INVALID, "%s takes no -pattern",
+		    cmd->name);
+	if (cmd->whom == SERVER && *f->alias != '\0' && *f->instance == '\0')
+		return err_set(err, ERR_INVALID,
+		    "%s requires -i, and takes no -alias", cmd->name);
+	if (cmd->whom == NOBODY && (*f->alias != '\0' || *f->instance != '\0'))
+		return err_set(err, ERR_INVALID, "%s applies to all clusters, "
+		    "and takes neither -alias nor -i", cmd->name);
+	return ERR_NONE;
+}
+
 /* ---- the process around it ---- */
 
 struct config *
@@ -646,8 +736,13 @@ int
 command_run(const struct flags *f, const struct config_source *source)
 {
 	const struct command *cmd = find(f->command);
+	struct err err = ERR_INIT;
 	const char *similar;
 
+	if (cmd != NULL && check_flags(cmd, f, &err) != ERR_NONE) {
+		log_line(LOG_ERROR, "%s", err.text);
+		return 1;
+	}
 	if (*f->snapshot != '\0')
 		return snapshot_command(f, source);
 	if (cmd != NULL)

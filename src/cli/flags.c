@@ -5,6 +5,7 @@
 #include "cli/flags.h"
 
 #include <assert.h>
+#include <ctype.h>
 #include <stddef.h>
 #include <string.h>
 
@@ -26,6 +27,14 @@ static const struct flag {
 #include "cli/flags.def"
 #undef FLAG
 };
+
+_Static_assert(MEM_COUNT(table) <= 64, "flags.given has one bit per flag");
+
+static uint64_t
+bit_of(const struct flag *flag)
+{
+	return UINT64_C(1) << (flag - table);
+}
 
 static const char *
 text_of(const struct flags *f, const struct flag *flag)
@@ -100,10 +109,56 @@ set_switch(struct flags *f, const struct flag *flag, const char *value,
 	    flag->name, value);
 }
 
-/* One flag; *i moves on when the next word is its value. */
-static enum err_code
-take(struct flags *f, int argc, char **argv, int *i, struct err *err)
+/* The length of a leading "-", U+2010 to U+2015, or U+2212; otherwise 0. */
+static size_t
+dash_length(const char *text)
 {
+	if (text[0] == '-')
+		return 1;
+	if (strncmp(text, "\xe2\x80", 2) == 0 && text[2] != '\0' &&
+	    strchr("\x90\x91\x92\x93\x94\x95", text[2]) != NULL)
+		return 3;
+	return strncmp(text, "\xe2\x88\x92", 3) == 0 ? 3 : 0;
+}
+
+static bool
+starts_like_flag(const char *word)
+{
+	const char *name = word;
+
+	while (dash_length(name) > 0)
+		name += dash_length(name);
+	return name != word && isalpha((unsigned char)*name) &&
+	    strpbrk(name, " \t\n") == NULL;
+}
+
+/* Also a flag that a pasted no-break space has joined to the value. */
+static bool
+looks_like_flag(const char *word)
+{
+	for (const char *s = word; (s = strstr(s, "\xc2\xa0")) != NULL; s += 2)
+		if (starts_like_flag(s + 2))
+			return true;
+	return strcmp(word, "--") == 0 || starts_like_flag(word);
+}
+
+static const char *
+value_of(const struct flags *f, const struct flag *flag)
+{
+	if (flag->kind == SWITCH)
+		return switch_of(f, flag) ? "true" : "";
+	return text_of(f, flag);
+}
+
+/*
+ * One flag; *i moves on when the next word is its value. A flag that is valid
+ * but probably a mistake is described in "doubt".
+ */
+static enum err_code
+take(struct flags *f, int argc, char **argv, int *i, struct err *doubt,
+    struct err *err)
+{
+	const char *before;
 	const char *name = argv[*i] + (argv[*i][1] == '-' ? 2 : 1);
 	const char *eq = strchr(name, '=');
 	size_t len = eq != NULL ? (size_t)(eq - name) : strlen(name);
@@ -117,18 +172,34 @@ take(struct flags *f, int argc, char **argv, int *i, struct err *err)
 	if (flag == NULL)
 		return err_set(err, ERR_INVALID, "unknown flag: -%.*s",
 		    (int)len, name);
-	if (flag->kind == SWITCH)
-		return set_switch(f, flag, eq != NULL ? eq + 1 : NULL, err);
-	if (eq == NULL && *i + 1 == argc)
+	before = value_of(f, flag);
+	if (flag->kind == SWITCH) {
+		if (set_switch(f, flag, eq != NULL ? eq + 1 : NULL, err) !=
+		    ERR_NONE)
+			return ERR_INVALID;
+	} else if (eq != NULL) {
+		set_text(f, flag, eq + 1);
+	} else if (*i + 1 == argc) {
 		return err_set(err, ERR_INVALID, "-%s needs a value",
 		    flag->name);
-	set_text(f, flag, eq != NULL ? eq + 1 : argv[++*i]);
+	} else {
+		set_text(f, flag, argv[++*i]);
+		if (looks_like_flag(argv[*i]))
+			err_set(doubt, ERR_INVALID, "-%s needs a value, but is "
+			    "followed by a flag. If that is the value, write "
+			    "-%s=VALUE", flag->name, flag->name);
+	}
+	if ((f->given & bit_of(flag)) && strcmp(before, value_of(f, flag)) != 0)
+		err_set(doubt, ERR_INVALID,
+		    "-%s is given twice with different values", flag->name);
+	f->given |= bit_of(flag);
 	return ERR_NONE;
 }
 
 enum err_code
 flags_parse(struct flags *f, int argc, char **argv, struct err *err)
 {
+	struct err doubt = ERR_INIT;
 	bool only_words = false;
 	enum err_code code;
 
@@ -138,7 +209,7 @@ flags_parse(struct flags *f, int argc, char **argv, struct err *err)
 			only_words = true;
 		} else if (!only_words && argv[i][0] == '-' &&
 		    argv[i][1] != '\0') {
-			code = take(f, argc, argv, &i, err);
+			code = take(f, argc, argv, &i, &doubt, err);
 			if (code != ERR_NONE)
 				return code;
 		} else if (f->words < FLAGS_WORDS_MAX) {
@@ -148,6 +219,9 @@ flags_parse(struct flags *f, int argc, char **argv, struct err *err)
 			    argv[i]);
 		}
 	}
+	/* A service whose command line has always worked must still start. */
+	if (doubt.code != ERR_NONE && flags_given(f, "c"))
+		return err_set(err, doubt.code, "%s", doubt.text);
 	return ERR_NONE;
 }
 
@@ -157,9 +231,16 @@ flags_text(const struct flags *f, const char *name)
 	const struct flag *flag = flag_find(name, strlen(name));
 
 	assert(flag != NULL);
-	if (flag->kind == SWITCH)
-		return switch_of(f, flag) ? "true" : "";
-	return text_of(f, flag);
+	return value_of(f, flag);
+}
+
+bool
+flags_given(const struct flags *f, const char *name)
+{
+	const struct flag *flag = flag_find(name, strlen(name));
+
+	assert(flag != NULL);
+	return (f->given & bit_of(flag)) != 0;
 }
 
 static bool

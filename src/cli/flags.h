@@ -10,6 +10,7 @@
 #define ORC_CLI_FLAGS_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/buf.h"
 #include "base/err.h"
@@ -27,14 +28,21 @@ struct flags {
 	bool help; /* -h, --help */
 	const char *word[FLAGS_WORDS_MAX];
 	int words;
+	uint64_t given; /* see flags_given() */
 };
 
-/* INVALID names the flag that is unknown or lacks its value. */
+/*
+ * INVALID names the flag that is unknown or lacks its value. With -c, also a
+ * flag that is repeated with another value, or whose value looks like a flag.
+ */
 enum err_code flags_parse(struct flags *f, int argc, char **argv,
     struct err *err);
 
 /* The value of a text flag by its name, "" when it was not given. */
 const char *flags_text(const struct flags *f, const char *name);
+
+/* Whether the flag is on the command line, even with an empty value. */
+bool flags_given(const struct flags *f, const char *name);
 
 /* A line for each flag that was given and has no effect in this version. */
 void flags_without_effect(const struct flags *f, struct buf *out);

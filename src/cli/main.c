@@ -131,25 +131,32 @@ static int
 run_word(const struct flags *f, const struct config_source *source)
 {
 	const char *word = f->words > 0 ? f->word[0] : "";
+	const bool cli = strcmp(word, "cli") == 0;
 
-	if (*f->command != '\0' &&
-	    (*word == '\0' || strcmp(word, "cli") == 0))
+	if (*f->command != '\0' && f->words == (cli ? 1 : 0))
 		return command_run(f, source);
+	if (strcmp(word, "http") == 0 && (f->dry_run || f->dry_run_too)) {
+		fputs("orchestrator: http has no dry run. With -noop, the "
+		    "daemon modifies no server\n", stderr);
+		return 1;
+	}
 	if (strcmp(word, "http") == 0 && f->words == 1 && *f->command == '\0')
 		return serve(f, source, true);
-	if (*word == '\0' && *f->config != '\0') {
+	if (f->words == 0 && *f->config != '\0') {
 		fputs("orchestrator: nothing to do. Add \"http\" to start the "
 		    "daemon, or \"-c COMMAND\"\n", stderr);
 		return 1;
 	}
-	if (*word == '\0') {
+	if (f->words == 0) {
 		puts("orchestrator manages MySQL and MariaDB replication "
 		    "topologies.\n"
 		    "Run \"orchestrator -h\" for usage.");
 		return 0;
 	}
-	if (strcmp(word, "http") == 0)
-		word = f->words > 1 ? f->word[1] : "-c";
+	if ((cli || strcmp(word, "http") == 0) && f->words > 1)
+		word = f->word[1];
+	else if (strcmp(word, "http") == 0)
+		word = "-c";
 	fprintf(stderr, "orchestrator: unknown argument \"%s\". Run "
 	    "\"orchestrator -h\" for usage\n", word);
 	return usage(stderr, 1);

@@ -17,7 +17,7 @@ recover(const struct flags *f, const struct config *config, struct err *err)
 	char address[RAFT_ADDRESS_MAX];
 	uint64_t random = 0, last = 0;
 
-	if (f->noop || f->dry_run || f->dry_run_too)
+	if (f->noop)
 		return err_set(err, ERR_INVALID, "the command has no dry run");
 	if (!config->raft_enabled)
 		return err_set(err, ERR_INVALID, "RaftEnabled is not set");

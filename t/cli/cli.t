@@ -148,12 +148,28 @@ for my $flag (qw(-n -dry-run --dry-run)) {
 	like("$status $out$err", qr/\A1 .*clusters has no dry run/s,
 	    "$flag of a command that has none");
 }
+for ([ 'unknown argument "false"', qw(relocate cli -noop false), @to ],
+    [ 'unknown argument ""', 'relocate', @to, '', 'dry-run' ],
+    [ 'is followed by a flag', qw(force-master-failover -alias a -reason -n) ],
+    [ '-d is given twice', 'relocate', @to, '-d', '127.0.0.1:3' ],
+    [ '-i to have a value', 'stop-replica', '-i', '' ],
+    [ '-d to have a value', qw(graceful-master-takeover-auto -alias a -d), '' ],
+    [ '-pattern to have a value', 'relocate-replicas', @to, '-pattern=' ],
+    [ 'takes no destination', 'force-master-failover', @to ],
+    [ 'takes no -alias', qw(set-read-only -alias a) ],
+    [ 'applies to all clusters', qw(disable-global-recoveries -alias a) ],
+    [ 'has no dry run', qw(redeploy-internal-db -n) ]) {
+	my ($reason, @args) = @$_;
+	($status, $out, $err) = command(@args);
+	like("$status $out$err", qr/\A[12] [^\n]*\Q$reason/, "refused: @args");
+}
 for (qw(relocate-below enslave-siblings enslave-master regroup-slaves
     move-up-slaves repoint-slaves move-slaves-gtid regroup-slaves-gtid
     match-slaves match-up-slaves regroup-slaves-pgtid detach-slave
     reattach-slave-master-host start-slave stop-slave restart-slave
     reset-slave relocate-slaves stop-slave-nice move-below-gtid)) {
-	($status, $out, $err) = command($_, @to);
+	my $takes_d = /^(?:relocate|move-(?:slaves|below)-gtid|match-slaves)/;
+	($status, $out, $err) = command($_, $takes_d ? @to : @to[0, 1]);
 	like("$status $err", qr/\A1 .*Error reading/s,
 	    "$_ is known");
 }

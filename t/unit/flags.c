@@ -70,6 +70,13 @@ mistakes(void)
 		{ { "-i" }, "-i needs a value" },
 		{ { "-debug=maybe" }, "-debug must be true or false, not "
 		    "\"maybe\"" },
+		{ { "-c", "x", "-i", "a", "-i", "b" },
+		    "-i is given twice with different values" },
+		{ { "-c", "x", "-noop", "-noop=false" },
+		    "-noop is given twice with different values" },
+		{ { "-reason", "\xe2\x80\x93n", "-c", "x" }, "-reason needs a "
+		    "value, but is followed by a flag. If that is the value, "
+		    "write -reason=VALUE" },
 		{ { "---debug" }, "unknown flag: --debug" },
 	};
 
