@@ -37,6 +37,8 @@ call_free(struct call *call)
 	if (call->next != NULL)
 		call->next->prev = call->prev;
 	t->call_count--;
+	t->answered_count -= call->answered;
+	t->budget.running -= call->arguments;
 	c->calls--;
 	http_conn_unref(c);
 	mem_free(call);
@@ -56,6 +58,9 @@ call_new(struct conn *c, h2o_req_t *req, struct op_call *op)
 		t->calls->prev = call;
 	t->calls = call;
 	t->call_count++;
+	/* The operation keeps them even if the client goes away. */
+	call->arguments = req->path.len + req->entity.len;
+	t->budget.running += call->arguments;
 	c->calls++;
 	return call;
 }
@@ -167,6 +172,8 @@ on_proceed(h2o_generator_t *generator, h2o_req_t *req)
 
 	if (handle->call == NULL)
 		return; /* the thread ends */
+	budget_progress(req);
+	http_conn_used(handle->call->conn);
 	r = ops_more(handle->call->op);
 	piece = h2o_iovec_init(r->body, r->len);
 	h2o_send(req, &piece, r->len == 0 ? 0 : 1, r->more ?
@@ -196,6 +203,21 @@ send_reply(struct call *call, const struct op_reply *r)
 	    more ? H2O_SEND_STATE_IN_PROGRESS : H2O_SEND_STATE_FINAL);
 }
 
+/* The reply is dropped now, because the client may not read the 503 either. */
+static void
+refuse_reply(struct call *call)
+{
+	struct thread *t = call->conn->thread;
+	h2o_req_t *req = call->req;
+
+	call->handle->call = NULL;
+	call->handle = NULL;
+	call->req = NULL;
+	call->next_orphan = t->orphans;
+	t->orphans = call;
+	http_send_busy(call->conn, req, RESPONSES_FULL);
+}
+
 /* The operation was answered, perhaps from inside of ops_start(). */
 static void
 on_op_done(void *arg, struct op_call *op, const struct op_reply *reply)
@@ -205,9 +227,15 @@ on_op_done(void *arg, struct op_call *op, const struct op_reply *reply)
 
 	assert(call->op == op && !call->answered);
 	call->answered = true;
+	t->answered_count++;
 	if (call->req == NULL) {
 		call->next_orphan = t->orphans;
 		t->orphans = call;
+		return;
+	}
+	if ((op_flags(op_of(op)) & OP_SAFE) && !budget_admits_response(call->req,
+	    reply->more ? SIZE_MAX : reply->len)) {
+		refuse_reply(call);
 		return;
 	}
 	call_hold(call, reply->held);
@@ -241,6 +269,7 @@ void
 http_call_run(struct conn *c, h2o_req_t *req, struct op_call *op,
     bool makes_cookie)
 {
+	struct thread *t = c->thread;
 	struct call *call = call_new(c, req, op);
 
 	call->makes_cookie = makes_cookie;
@@ -248,6 +277,7 @@ http_call_run(struct conn *c, h2o_req_t *req, struct op_call *op,
 	    on_request_gone);
 	*call->handle = (struct handle){ .call = call };
 	c->refused = 0;
-	http_calls_watch(c->thread);
+	http_calls_watch(t);
 	ops_start(op, on_op_done, call);
+	http_calls_reap(t);
 }

@@ -31,8 +31,11 @@ http_conn_of(h2o_req_t *req)
 void
 http_conn_unref(struct conn *c)
 {
-	if (c->sock == NULL && c->calls == 0 && c->streams == 0)
+	if (c->sock == NULL && c->calls == 0 && c->streams == 0 &&
+	    c->budget.charges == NULL) {
+		http2_free(c);
 		mem_free(c);
+	}
 }
 
 static void
@@ -78,6 +81,8 @@ on_close(void *data)
 	struct conn *c = data;
 
 	c->sock = NULL;
+	h2oc_timer_unlink(&c->accept_timer);
+	c->thread->budget.waiting -= c->budget.buffers;
 	conn_unlink(c);
 	c->thread->conn_count--;
 	http_conn_unref(c);
@@ -98,7 +103,7 @@ conn_new(struct thread *t, h2o_socket_t *sock)
 	c->hosts[0] = t->accept.hosts[0];
 	c->accept = t->accept;
 	c->accept.hosts = c->hosts;
-	h2o_accept(&c->accept, sock);
+	http2_accept(c);
 }
 
 static bool
@@ -114,19 +119,19 @@ may_tell(struct thread *t, uint64_t *last)
 
 /*
  * End the connection that has asked for nothing for the longest time, so that
- * idle ones (and those that HTTP/2's pings keep up) lock nobody out.
+ * idle ones (and those that HTTP/2's pings keep up, or that do not read their
+ * responses) lock nobody out.
  */
 static bool
 make_room(struct thread *t)
 {
-	struct conn *c = t->conns_last;
-
-	if (c == NULL || c->calls > 0 || h2o_now(t->loop) - c->used < IDLE_MS)
-		return false;
-	shutdown(h2o_socket_get_fd(c->sock), SHUT_RDWR);
-	/* It is closed in this loop's next turn; not the same one again. */
-	http_conn_used(c);
-	return true;
+	for (struct conn *c = t->conns_last;
+	     c != NULL && h2o_now(t->loop) - c->used >= IDLE_MS; c = c->prev)
+		if (!c->budget.closing && !budget_is_running(c)) {
+			budget_close(c);
+			return true;
+		}
+	return false;
 }
 
 /* The client sees why, unless it speaks TLS. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The only place that includes h2o, and the few names that differ between its
+ * The public header of h2o, and the few names that differ between its
  * last release (2.2.5, which is libh2o-evloop 0.13) and its master branch.
  *
  * configure tests for each of them (m4/h2o.m4).
@@ -18,6 +18,9 @@
 #pragma GCC diagnostic ignored "-Wstrict-prototypes"
 #include <h2o.h>
 #pragma GCC diagnostic pop
+
+/* http2.c depends on the internals of the release. */
+#define H2OC_VERSION_2_2 (!H2O_HAS_TIMER)
 
 /*
  * Timers.  A clock is one duration; the release keeps a list per duration, so
@@ -84,6 +87,13 @@ static inline int
 h2oc_timer_is_linked(h2oc_timer *timer)
 {
 	return h2o_linklist_is_linked(&timer->_link);
+}
+
+/* The allocated bytes; an empty buffer is a shared prototype. */
+static inline size_t
+h2oc_buffer_size(const h2o_buffer_t *buffer)
+{
+	return buffer != NULL && buffer->bytes != NULL ? buffer->capacity : 0;
 }
 
 /* Memory that lives as long as the request. */

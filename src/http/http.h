@@ -37,8 +37,10 @@ struct http_tuning {
 	unsigned calls_max;	  /* operations outstanding; above: 503 */
 	unsigned conn_calls_max;  /* the same, of one connection */
 	size_t body_max;	  /* bytes of a request body; above: 413 */
-	size_t held_max;	  /* bytes of replies not yet taken; above: 503 */
+	size_t held_max;	  /* bytes of replies not yet taken, with the
+				   * snapshots that they keep; above: 503 */
 	size_t conn_held_max;	  /* the same, of one connection */
+	size_t waiting_max, running_max, responses_max; /* see budget.h */
 	unsigned request_ms;	  /* to send a request, header and body; idle */
 	unsigned reply_ms;	  /* to take a reply */
 	unsigned stop_ms;	  /* to finish what is under way, http_stop() */

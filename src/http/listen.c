@@ -118,6 +118,8 @@ bound(const union address *a, socklen_t len, int reuse_port)
 	if (fd < 0)
 		return -1;
 	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+	/* h2o reads all that has arrived before any limit is checked. */
+	setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &(int){ 32 << 10 }, sizeof(int));
 	if (reuse_port)
 		setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on);
 	if (a->sa.sa_family == AF_INET6)

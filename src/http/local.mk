@@ -1,15 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 noinst_LIBRARIES += src/http/libhttp.a
 src_http_libhttp_a_CPPFLAGS = $(AM_CPPFLAGS) $(H2O_CFLAGS) -DH2O_USE_LIBUV=0 \
-	$(OPENSSL_CFLAGS) $(PCRE2_CFLAGS) $(CK_CFLAGS)
+	$(OPENSSL_CFLAGS) $(PCRE2_CFLAGS) $(CK_CFLAGS) \
+	-idirafter $(srcdir)/%D%/h2o
 src_http_libhttp_a_SOURCES = \
 	%D%/http.h \
 	%D%/auth.c %D%/auth.h \
+	%D%/budget.c %D%/budget.h \
 	%D%/call.c \
 	%D%/conn.c \
 	%D%/custom.c %D%/custom.h \
 	%D%/forward.c \
-	%D%/h2o_compat.h \
+	%D%/h2o_compat.h %D%/h2o/khash.h \
+	%D%/http2.c \
 	%D%/listen.c %D%/listen.h \
 	%D%/origin.c %D%/origin.h \
 	%D%/reply.c %D%/reply.h \

@@ -167,7 +167,13 @@ send_page_data(h2o_req_t *req, const struct web_file *file, const void *data,
     size_t len)
 {
 	struct strv known = http_header_value(req, "if-none-match");
+	const bool cached = known.len == strlen(file->etag) &&
+	    memcmp(known.data, file->etag, known.len) == 0;
 
+	if (!cached && !budget_admits_response(req, len)) {
+		http_send_busy(http_conn_of(req), req, RESPONSES_FULL);
+		return;
+	}
 	headers_common(req, file->content_type);
 	http_header_add(req, "cache-control", "no-cache");
 	http_header_add(req, "etag", file->etag);
@@ -175,8 +181,7 @@ send_page_data(h2o_req_t *req, const struct web_file *file, const void *data,
 	    "default-src 'none'; script-src 'self'; style-src 'self'; "
 	    "img-src 'self'; connect-src 'self'; base-uri 'self'; "
 	    "form-action 'none'; frame-ancestors 'none'");
-	if (known.len == strlen(file->etag) &&
-	    memcmp(known.data, file->etag, known.len) == 0)
+	if (cached)
 		send_static(req, 304, "", 0);
 	else
 		send_static(req, 200, data, len);

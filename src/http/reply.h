@@ -7,6 +7,7 @@
 
 struct web_file;
 
+#define RESPONSES_FULL "too many responses are waiting for their clients"
 #define JSON_TYPE "application/json; charset=UTF-8"
 #define TEXT_TYPE "text/plain; charset=utf-8"
 

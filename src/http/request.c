@@ -15,8 +15,18 @@
 #define NOT_FOUND "404 page not found\n"
 #define NOT_A_FORM "415 Unsupported Media Type: nothing was changed. Send " \
 	"parameters in the URL, or as application/x-www-form-urlencoded\n"
-#define CROSS_SITE "403 Forbidden: a browser can make changes only through " \
-	"the pages of orchestrator. Use those, orchestrator-client or curl\n"
+#define CROSS_SITE "403 Forbidden: nothing was changed, because the request " \
+	"may come from another site (see its Sec-Fetch-Site, Origin, Referer " \
+	"and User-Agent headers). In a browser, use the pages of " \
+	"orchestrator. In a script or portal, send the header " \
+	"\"X-Requested-With: 1\" and no Sec-Fetch-Site, or use " \
+	"orchestrator-client\n"
+#define HEADERS_TOO_LARGE "400 Bad Request: a request can have at most 100 " \
+	"headers, of 408 KiB in total\n"
+#define REQUESTS_FULL "too much memory is used by running requests"
+
+/* No path that is served without a password is longer. */
+enum { PUBLIC_PATH_MAX = 2048 };
 
 enum method { METHOD_GET, METHOD_HEAD, METHOD_POST, METHOD_OTHER };
 
@@ -35,9 +45,50 @@ header_value_any_case(h2o_req_t *req, const char *name)
 	return http_header_value(req, lower);
 }
 
-/* NULL: there is room for one more. */
+/* HTTP/2 clients may send each cookie as a header of its own. */
+static bool
+is_cookie(const h2o_header_t *h)
+{
+	return h2o_memis(h->name->base, h->name->len, H2O_STRLIT("cookie"));
+}
+
+static bool
+exceeds_header_limits(const h2o_req_t *req)
+{
+	size_t cookies = 0;
+
+	for (size_t i = 0; i < req->headers.size; i++)
+		cookies += is_cookie(&req->headers.entries[i]);
+	return req->headers.size - cookies + (cookies > 0) > HTTP_HEADERS_MAX ||
+	    budget_header_size(req) > HTTP_HEADER_BYTES_MAX;
+}
+
+static struct strv
+token_cookie_header(const h2o_req_t *req)
+{
+	for (size_t i = 0; i < req->headers.size; i++) {
+		const h2o_header_t *h = &req->headers.entries[i];
+		const struct strv value = { h->value.base, h->value.len };
+
+		if (is_cookie(h) && auth_cookie(value, AUTH_TOKEN_COOKIE).len > 0)
+			return value;
+	}
+	return (struct strv){ "", 0 };
+}
+
+/* These are answered at once, so they need no place among HTTPMaxRequests. */
+static bool
+is_health_check(const struct op_call *op)
+{
+	const char *name = op_name(op_of(op));
+
+	return (op_flags(op_of(op)) & OP_PUBLIC) ||
+	    strcmp(name, "lb-check") == 0 || strcmp(name, "leader-check") == 0;
+}
+
+/* NULL: there is room for one more. op is NULL if it is not opened yet. */
 static const char *
-busy(const struct conn *c)
+busy(const struct conn *c, h2o_req_t *req, const struct op_call *op)
 {
 	const struct thread *t = c->thread;
 	const struct http_tuning *most = &t->http->tuning;
@@ -46,11 +97,13 @@ busy(const struct conn *c)
 		return "too many concurrent requests on this connection";
 	if (c->held >= most->conn_held_max)
 		return "this connection is not reading its responses";
-	if (t->call_count >= most->calls_max ||
-	    ops_pending(t->ops) >= OPS_CALLS_MAX)
+	if (!budget_admits_request(req, false))
+		return REQUESTS_FULL;
+	/* The memory budget bounds the calls that are answered already. */
+	if ((t->call_count - t->answered_count >= most->calls_max ||
+	    ops_pending(t->ops) >= OPS_CALLS_MAX + t->answered_count) &&
+	    (op == NULL || !is_health_check(op)))
 		return "too many concurrent requests (HTTPMaxRequests)";
-	if (t->held >= most->held_max)
-		return "too many responses are waiting for their clients";
 	return NULL;
 }
 
@@ -142,28 +195,37 @@ authorize(struct thread *t, h2o_req_t *req, bool writes, struct auth_out *out)
 		    config->auth_user_header);
 		break;
 	case AUTH_TOKEN:
-		in.cookie = http_header_value(req, "cookie");
+		in.cookie = token_cookie_header(req);
 		break;
 	case AUTH_NONE: break;
 	}
 	auth_check(&a, &in, out);
 }
 
+/* Anything is copied only from a request that has passed authentication. */
 static void
 handle_op(struct conn *c, h2o_req_t *req, const struct target *target,
     enum method method)
 {
 	struct thread *t = c->thread;
-	struct op_call *op = ops_open_path(t->ops, target->path, target->len);
-	const unsigned flags = op != NULL ? op_flags(op_of(op)) : 0;
-	const char *why = busy(c);
+	struct op_call *op = NULL;
 	struct auth_out who;
+	const char *why;
+	unsigned flags;
+	bool denied;
 
-	authorize(t, req, (flags & OP_WRITE) != 0, &who);
-	if (op != NULL)
+	authorize(t, req, false, &who);
+	if (!who.challenge || target->len <= PUBLIC_PATH_MAX)
+		op = ops_open_path(t->ops, target->path, target->len);
+	flags = op != NULL ? op_flags(op_of(op)) : 0;
+	if (flags & OP_WRITE)
+		authorize(t, req, true, &who);
+	denied = who.challenge && !(flags & OP_PUBLIC);
+	why = busy(c, req, op);
+	if (op != NULL && !denied)
 		fill_call(req, op, &(struct op_who){ who.authorized, who.user,
 		    "" });
-	if (who.challenge && !(flags & OP_PUBLIC))
+	if (denied)
 		http_send_challenge(req);
 	else if (op == NULL)
 		http_send_text(req, 404, NOT_FOUND);
@@ -175,6 +237,8 @@ handle_op(struct conn *c, h2o_req_t *req, const struct target *target,
 		http_send_text(req, 415, NOT_A_FORM);
 	else if (!(flags & OP_SAFE) && is_cross_site(req))
 		http_send_text(req, 403, CROSS_SITE);
+	else if (op_is_forwarded(op_of(op)) && !budget_admits_request(req, true))
+		http_send_busy(c, req, REQUESTS_FULL);
 	else if (op_is_forwarded(op_of(op)) && op_admit(op, NULL) == ERR_NONE &&
 	    http_forward(c, req, op_name(op_of(op))))
 		; /* the leader checks it again, by its own configuration */
@@ -196,7 +260,7 @@ static void
 handle_token(struct conn *c, h2o_req_t *req, enum method method)
 {
 	struct thread *t = c->thread;
-	const char *why = busy(c);
+	const char *why = busy(c, req, NULL);
 	struct auth_out who;
 
 	authorize(t, req, false, &who);
@@ -224,8 +288,12 @@ handle_events(struct conn *c, h2o_req_t *req, enum method method)
 		http_send_challenge(req);
 	else if (method != METHOD_GET)
 		http_send_not_allowed(req, "GET", "");
-	else
+	else if (!budget_admits_request(req, false))
+		http_send_busy(c, req, REQUESTS_FULL);
+	else {
+		budget_stream(req);
 		http_stream_run(c, req);
+	}
 }
 
 static void
@@ -286,6 +354,13 @@ http_request(h2o_handler_t *self, h2o_req_t *req)
 	(void)self;
 	c->http2 = req->version >= 0x200;
 	http_conn_used(c);
+	if (http2_upgrade(c, req))
+		return 0;
+	if (exceeds_header_limits(req)) {
+		http_send_text(req, 400, HEADERS_TOO_LARGE);
+		return 0;
+	}
+	budget_run(c, req);
 	target_find(&target, fixed->url_prefix, fixed->status_endpoint,
 	    req->path.base, len);
 	if (certificate_missing(c, &target)) {

@@ -42,6 +42,9 @@ http_tuning_from(struct http_tuning *tuning, const struct config *config)
 		.body_max = 64 << 10,
 		.held_max = 256 << 20,
 		.conn_held_max = 32 << 20,
+		.waiting_max = 64 << 20,
+		.running_max = 32 << 20,
+		.responses_max = 96 << 20,
 		.request_ms = 10000,
 		.reply_ms = 60000,
 		.stop_ms = 5000,
@@ -162,6 +165,7 @@ thread_init(struct thread *t)
 	h2o_multithread_register_receiver(t->ctx.queue, &t->on_stop, on_stop);
 	h2o_multithread_register_receiver(t->ctx.queue, &t->on_quit, on_quit);
 	h2oc_clock_init(&t->reply_clock, t->loop, h->tuning.reply_ms);
+	h2oc_clock_init(&t->accept_clock, t->loop, h->tuning.request_ms);
 	h2oc_clock_init(&t->pause_clock, t->loop, PAUSE_MS);
 	h2oc_clock_init(&t->expire_clock, t->loop, EXPIRE_MS);
 	h2oc_clock_init(&t->stream_clock, t->loop, HTTP_NEWS_MS);
@@ -184,6 +188,7 @@ thread_fini(struct thread *t)
 	h2oc_timer_unlink(&t->expire);
 	h2oc_timer_unlink(&t->stream_timer);
 	h2oc_clock_fini(&t->reply_clock);
+	h2oc_clock_fini(&t->accept_clock);
 	h2oc_clock_fini(&t->pause_clock);
 	h2oc_clock_fini(&t->expire_clock);
 	h2oc_clock_fini(&t->stream_clock);
@@ -300,8 +305,10 @@ thread_main(void *arg)
 	behind_probes();
 	thread_init(t);
 	sem_post(&t->http->ready);
-	while (t->state == SERVING)
+	while (t->state == SERVING) {
 		h2o_evloop_run(t->loop, INT32_MAX);
+		budget_enforce(t);
+	}
 	thread_stop(t);
 	sem_post(&t->http->ready);
 	/* The port may still wake us until the runtime has stopped. */
@@ -324,6 +331,9 @@ tuning_share(struct http_tuning *share, const struct http_tuning *all)
 	share->connections_max = (all->connections_max + n - 1) / n;
 	share->calls_max = (all->calls_max + n - 1) / n;
 	share->held_max = all->held_max / n;
+	share->waiting_max = all->waiting_max / n;
+	share->running_max = all->running_max / n;
+	share->responses_max = all->responses_max / n;
 }
 
 static void
@@ -340,12 +350,13 @@ conf_init(struct http *h)
 	h->conf.handshake_timeout = HANDSHAKE_MS;
 	h->conf.http1.req_timeout = h->tuning.request_ms;
 	h2oc_set_io_timeout(&h->conf, FORWARD_MS);
-	h->conf.http1.upgrade_to_http2 = h->tuning.http2;
+	h->conf.http1.upgrade_to_http2 = h->tuning.http2 && !H2OC_VERSION_2_2;
 	h->conf.http2.idle_timeout = h->tuning.request_ms;
 	h->host = h2o_config_register_host(&h->conf,
 	    h2o_iovec_init(H2O_STRLIT("default")), 65535);
 	h->path = h2o_config_register_path(h->host, "/", 0);
 	h2o_compress_register(h->path, &gzip);
+	budget_register(h->path);
 	handler = h2o_create_handler(h->path, sizeof *handler);
 	handler->on_req = http_request;
 }

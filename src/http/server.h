@@ -15,12 +15,16 @@
 
 #include "actors/app.h"
 #include "http/auth.h"
+#include "http/budget.h"
 #include "http/custom.h"
 #include "http/h2o_compat.h"
 #include "http/http.h"
 #include "http/listen.h"
 #include "ops/op.h"
 #include "runtime/runtime.h"
+
+/* Of a request. h2o has the same limits, for HTTP/1 only. */
+enum { HTTP_HEADERS_MAX = 100, HTTP_HEADER_BYTES_MAX = 408 << 10 };
 
 /*
  * A connection outlives its socket as long as calls of it are unanswered: it
@@ -38,6 +42,9 @@ struct conn {
 	unsigned streams;   /* stream.c */
 	unsigned refused;   /* requests in a row that were answered "busy" */
 	bool http2;
+	struct http2 *h2;	 /* http2.c; NULL: HTTP/1 */
+	h2oc_timer accept_timer; /* until the protocol is known */
+	struct conn_budget budget;
 	size_t held;	    /* bytes of replies not yet taken */
 	bool cert_ok;	    /* verified, with a valid OU */
 };
@@ -60,6 +67,7 @@ struct call {
 	bool answered;
 	bool makes_cookie; /* the reply is an access token */
 	size_t held;	  /* bytes kept for the reply */
+	size_t arguments; /* bytes copied from the request */
 	h2oc_timer timer; /* the client takes too long */
 	struct handle *handle;	  /* NULL: gone with the request */
 	struct call *prev, *next; /* of the thread */
@@ -78,6 +86,7 @@ struct thread {
 	h2o_socket_t *listener; /* NULL: closed */
 	int listen_fd;
 	h2oc_clock reply_clock; /* tuning.reply_ms */
+	h2oc_clock accept_clock; /* tuning.request_ms */
 	h2oc_clock pause_clock; /* no descriptors left: accept again later */
 	h2oc_timer pause;
 	h2oc_clock expire_clock; /* while there are calls */
@@ -97,6 +106,8 @@ struct thread {
 	uint64_t refused_told, accept_told; /* h2o_now() of the last line */
 	struct call *calls;
 	unsigned call_count;
+	unsigned answered_count; /* of those: waiting for their clients */
+	struct thread_budget budget;
 	size_t held;
 	struct call *orphans; /* answered, to be freed */
 
@@ -153,6 +164,16 @@ void http_stream_run(struct conn *c, h2o_req_t *req);
 void http_streams_end(struct thread *t);
 enum { HTTP_NEWS_MS = 250 }; /* between two looks for news */
 
+/* ---- http2.c ---- */
+
+/* Starts TLS, if configured, and then HTTP/1 or HTTP/2. */
+void http2_accept(struct conn *c);
+/* true: the request asked for HTTP/2, and comes again as its first stream. */
+bool http2_upgrade(struct conn *c, h2o_req_t *req);
+/* Adds the buffers of HTTP/2 to budget.buffers of each connection. */
+void http2_measure_buffers(struct thread *t);
+void http2_free(struct conn *c);
+
 /* ---- conn.c ---- */
 
 void http_on_accept(h2o_socket_t *listener, const char *err);
@@ -162,7 +183,7 @@ struct thread *http_thread_of(h2o_req_t *req);
 struct conn *http_conn_of(h2o_req_t *req);
 /* A request came. */
 void http_conn_used(struct conn *c);
-/* Frees a connection that has neither socket nor calls. */
+/* Frees a connection that has neither socket, calls nor requests. */
 void http_conn_unref(struct conn *c);
 
 /* ---- server.c ---- */
