@@ -14,12 +14,14 @@ struct response {
 	const char *type, *query;
 };
 
-#define RETURNS_SERVER "=Instance", "force"
-#define RETURNS_SECONDS "=int", ""
-#define RETURNS_MOVED "=[Instance]", "force pattern"
-#define RETURNS_TARGET "=Key", "force pattern"
-#define RETURNS_SOURCE "=Key", "force pattern"
-#define RETURNS_CHOSEN "=Key?", "force"
+/* ?details= replaces the usual result of every move. */
+#define OR_DETAILS "|[Instance]|MoveReport"
+#define RETURNS_SERVER "=Instance" OR_DETAILS, "details force"
+#define RETURNS_SECONDS "=int" OR_DETAILS, "details"
+#define RETURNS_MOVED "=[Instance]|MoveReport", "details force pattern"
+#define RETURNS_TARGET "=Key" OR_DETAILS, "details force pattern"
+#define RETURNS_SOURCE "=Key?" OR_DETAILS, "details force pattern"
+#define RETURNS_CHOSEN "=Key?" OR_DETAILS, "details force"
 
 static const struct response responses[] = {
 #define RESPONSE(symbol, type, query) { op_run_##symbol, type, query },

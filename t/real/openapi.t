@@ -69,6 +69,7 @@ check($_) for qw(discover/A async-discover/A refresh/A begin-maintenance/D/o/r m
     resume-cluster/shop set-cluster-primary/A disable-global-recoveries enable-global-recoveries
     release-failover-brake relocate/D/C?dry-run=true relocate/D/C?dry-run=words relocate/D/C
     move-replicas-gtid/C/B relocate-replicas/B/A regroup-replicas/A?dry-run=true
+    relocate/D/C?details=report move-replicas-gtid/C/A?details=moved ack-recovery/instance/A?comment=x
     delay-replication/D/0 graceful-master-takeover-auto/shop/B ack-recovery/1?comment=x
     ack-all-recoveries?comment=x reload-configuration reset-hostname-resolve-cache raft-snapshot
     submit-masters-to-kv-stores master-equivalent/A/binlog.000001/4 cluster-states?format=words
