@@ -261,6 +261,41 @@ set_below(struct run *run, struct op_call *call, const char *text)
 	return run->err.code;
 }
 
+/*
+ * How orchestrator 3 begins its complaint about a missing flag. Scripts match
+ * these words. The first row applies; "" stands for every command.
+ */
+static const char *
+v3_missing_flag(const char *command, const char *flag)
+{
+	static const struct {
+		const char *flag, *commands, *prefix;
+	} rows[] = {
+		{ "d", "move-below", "Cannot deduce destination/sibling: " },
+		{ "d", "force-master-takeover", "Cannot deduce destination, the "
+		    "instance to promote in place of the master. " },
+		{ "d", "can-replicate-from correlate-binlog-pos "
+		    "correlate-relaylog-pos", "Cannot deduce target instance: " },
+		{ "d", "", "Cannot deduce destination: " },
+		{ "reason", "ack-all-recoveries ack-cluster-recoveries "
+		    "ack-instance-recoveries",
+		    "--reason option required (comment your ack): " },
+		{ "reason", "", "--reason option required: " },
+		{ "pattern", "", "No pattern given: " },
+		{ "pool", "", "Please submit --pool: " },
+		{ "binlog", "purge-binary-logs", "expecting --binlog value: " },
+		{ "binlog", "", "Expecing --binlog argument as file:pos: " },
+		{ "tag", "", "Unable to parse tag: " },
+	};
+
+	for (size_t i = 0; i < MEM_COUNT(rows); i++)
+		if (strcmp(rows[i].flag, flag) == 0 &&
+		    (rows[i].commands[0] == '\0' ||
+			has_word(rows[i].commands, command)))
+			return rows[i].prefix;
+	return "";
+}
+
 /* "argument=flag", "argument=flag!" or "argument==text", of n bytes. */
 static enum err_code
 set_argument(struct run *run, struct op_call *call, const char *pair, size_t n)
@@ -277,8 +312,8 @@ set_argument(struct run *run, struct op_call *call, const char *pair, size_t n)
 	if (*value == '\0' && strcmp(flag, "d") == 0)
 		value = run->f->sibling;
 	if (*value == '\0' && must)
-		err_set(&run->err, ERR_INVALID, "%s requires -%s",
-		    run->cmd->name, flag);
+		err_set(&run->err, ERR_INVALID, "%s%s requires -%s",
+		    v3_missing_flag(run->cmd->name, flag), run->cmd->name, flag);
 	else if (*value != '\0' && strcmp(name, "below") == 0)
 		set_below(run, call, value);
 	else if (*value != '\0')
@@ -435,6 +470,26 @@ open_call(struct run *run)
 
 /* ---- whom it is about ---- */
 
+/* These commands of orchestrator 3 have their own words for an unknown server. */
+static void
+prefix_unknown_server(struct run *run, struct key key)
+{
+	static const char commands[] = "which-instance which-master "
+	    "instance-status is-replicating is-replication-stopped "
+	    "can-replicate-from regroup-replicas regroup-replicas-bls "
+	    "regroup-replicas-gtid regroup-replicas-pgtid";
+	char text[KEY_TEXT_MAX];
+	const void *place;
+
+	if (run->err.code == ERR_NONE || !has_word(commands, run->cmd->name))
+		return;
+	place = board_get(port_ctx(run->daemon.port), BOARD_PLACE,
+	    key_text(key, text));
+	if (place == NULL)
+		err_wrap(&run->err, "Instance not found: %s", text);
+	shared_unref(place);
+}
+
 static enum err_code
 call_server(struct run *run, const char *text)
 {
@@ -449,6 +504,7 @@ call_server(struct run *run, const char *text)
 		call = open_call(run);
 		set_key(call, "host", "port", key);
 		call_op(run, call);
+		prefix_unknown_server(run, key);
 	}
 	arena_fini(&a);
 	return run->err.code;
@@ -661,7 +717,8 @@ start(struct run *run, const struct config_source *source)
 		return ERR_INVALID;
 	log_config_notes(config, LOG_WARNING); /* misspelt keys, above all */
 	if (config->raft_enabled && !run->f->ignore_raft_setup) {
-		log_line(LOG_ERROR, "RaftEnabled is set: use "
+		log_line(LOG_ERROR, "Orchestrator configured to run raft "
+		    "(\"RaftEnabled\": true). RaftEnabled is set: use "
 		    "orchestrator-client, or add -ignore-raft-setup to work on "
 		    "the local backend database only");
 		config_free(config);

@@ -68,7 +68,7 @@ refused(@$_) for (
 	    qw(-dryrun -dry_run -dry-run=true --dry-run=false -noop -test -force -instance=db2 --=x --d)),
 	[ "$takeover -n true", 'a dry run is -n without a value' ],
 	[ "$takeover -explain", 'NAME:VALUE' ],
-	[ "$takeover -d ''", 'destination (-d) must be provided' ],
+	[ "$takeover -d ''", 'destination must be provided (-d)' ],
 	[ "$takeover -d db2:", 'Invalid destination' ],
 	[ '-c stop-replica -i :3306', 'Invalid instance' ],
 	[ '-c submit-masters-to-kv-stores -a ""', 'the value is empty' ],
