@@ -185,6 +185,11 @@ const char *control_tag(const struct control *c, struct key key,
     const char *name); /* its value */
 /* In the downtime that a recovery began for it. */
 bool control_is_lost(const struct control *c, struct key key);
+/*
+ * Whether ending the server's downtime releases it from its cluster. From feature
+ * level 3 on, this applies only to a lost replica that was never a primary.
+ */
+bool control_downtime_releases(const struct control *c, struct key key);
 /* By the tag of an old primary, or a lost replica. */
 const char *control_found_back(const struct control *c, struct key key);
 const char *control_unresolve(const struct control *c, const char *host);

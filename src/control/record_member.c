@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 
+#include "control/feature.h"
 #include "control/record_change.h"
 
 void *
@@ -288,6 +289,14 @@ control_do_mark_lost(struct change *ch, const struct command_mark_lost *c)
 	m = RECORD_COPY(ch, member, record_member(ch->c, c->key));
 	m->marked = true;
 	return change_put(ch, CONTROL_cluster_member, m);
+}
+
+bool
+control_downtime_releases(const struct control *c, struct key key)
+{
+	return control_is_lost(c, key) && record_is_left_behind(c, key) &&
+	       (feature_level(c) < FEATURE_4_1 ||
+		   !record_member(c, key)->demoted);
 }
 
 enum err_code

@@ -55,6 +55,8 @@ struct op_call {
 	enum { CALL_OPEN, CALL_RUNNING, CALL_WAITING, CALL_DONE } state;
 	struct op_wait *wait; /* while CALL_WAITING */
 	void *memo;	      /* a handler's own, between its parts */
+	/* Added to an OK answer, as Warning and to Message; NULL: none. */
+	const char *warning;
 	struct op_view {
 		const struct config_shared *config;
 		const struct control_shared *control;

@@ -391,6 +391,7 @@ op_run_split_cluster(struct op_call *c)
 		return;
 	}
 	outcome_new(c, r)->primary = f.m->in->key;
+	view_warn_of_release(c, f.m->in->key);
 	command = record_create_command(
 	    f.m, f.snap->members, f.snap->n, view_now(c), &c->arena);
 	command.split = true;

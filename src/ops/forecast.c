@@ -6,6 +6,7 @@
 
 #include "actors/outlook.h"
 #include "ops/move.h"
+#include "ops/record_view.h"
 
 static void
 add_one(struct op_call *c, const struct cluster_snap *snap, struct json *w,
@@ -28,6 +29,15 @@ add_one(struct op_call *c, const struct cluster_snap *snap, struct json *w,
 	outlook_close(&o);
 }
 
+/* A former primary is a topology root, but not a cluster that could fail over. */
+static bool
+is_left_behind(struct op_call *c, const struct cluster_snap *snap)
+{
+	return snap->n > 0 &&
+	    record_is_left_behind(view_control(c), snap->members[0].in->key) &&
+	    view_primary_record(c, snap) == NULL;
+}
+
 void
 op_run_failover_verdict(struct op_call *c)
 {
@@ -44,7 +54,8 @@ op_run_failover_verdict(struct op_call *c)
 	w = reply_raw(c);
 	json_arr(w);
 	for (size_t i = 0; i < n; i++)
-		add_one(c, all[i], w, words);
+		if (one != NULL || !is_left_behind(c, all[i]))
+			add_one(c, all[i], w, words);
 	json_end(w);
 	reply_sent(c, 200);
 }

@@ -99,3 +99,17 @@ view_record_info(struct op_call *c, const struct control_cluster_record *r)
 		.alias = view_alias(c, snap),
 		.domain = view_domain(c, snap) };
 }
+
+void
+view_warn_of_release(struct op_call *c, struct key key)
+{
+	char name[KEY_TEXT_MAX];
+
+	if (!record_has_role(view_control(c), key, ROLE_FORMER_PRIMARY))
+		return;
+	c->warning = arena_printf(&c->arena,
+	    "%s%sFormer primary %s is no longer fenced: orchestrator will not "
+	    "stop it from accepting writes",
+	    c->warning != NULL ? c->warning : "",
+	    c->warning != NULL ? ". " : "", key_text(key, name));
+}

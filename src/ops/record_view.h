@@ -32,4 +32,10 @@ view_record_required(struct op_call *c, struct key key);
 struct cluster_info
 view_record_info(struct op_call *c, const struct control_cluster_record *r);
 
+/*
+ * Call this before an operation that releases the server. If it is a former
+ * primary, a successful answer then warns that its fence has ended.
+ */
+void view_warn_of_release(struct op_call *c, struct key key);
+
 #endif

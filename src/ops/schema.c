@@ -99,8 +99,10 @@ members_json(struct json *w, const char *type, struct arena *a)
 
 	assert(len > 0);
 	if (type[0] == '=') {
-		fields_json(
-		    w, arena_printf(a, "Code Message Details:%s", type + 1), a);
+		fields_json(w,
+		    arena_printf(
+			a, "Code Message Warning~:str Details:%s", type + 1),
+		    a);
 	} else if (span(type, '|') < len) {
 		alternatives_json(w, type, a);
 	} else if (type[len - 1] == '?' && type[0] >= 'A' && type[0] <= 'Z') {

@@ -71,6 +71,37 @@ sub replaced_downtime {
 	is($s->role('a'), 'former-primary', 'a is a former primary');
 }
 
+sub releases {
+	my ($s, $command, $name) = @_;
+	my $warning = "Former primary $name is no longer fenced";
+	my $logged = sub { scalar(() = $s->named($s->daemon->log) =~ /WARNING.*$warning/g) };
+	my $before = $logged->();
+	like($s->client($command, '-i', $s->addr($name)), qr/^$warning/m,
+	    "$command says that it releases $name");
+	return $s->soon('so does the log', sub { $logged->() > $before });
+}
+
+sub deliberate_release {
+	my ($s) = @_;
+	$s->begin(RecoveryPeriodBlockSeconds => 1);
+	$s->fail_over;
+	is(scalar @{ $s->api('failover-verdict') }, 1, 'the verdict lists one cluster');
+	unlike($s->client('failover-verdict', '-i', $s->addr('a')) . $s->daemon->log,
+	    qr/Run end-downtime/, 'end-downtime is not advised for a');
+	$s->api('end-downtime/{a}');
+	is($s->role('a'), 'former-primary', 'end-downtime does not release a');
+	restart_is_fenced($s);
+
+	releases($s, 'set-writeable', 'a');
+	$s->soon('a is reported as a writer', sub { @{ $s->record('b')->{OtherWriters} } });
+	$s->api('set-cluster-primary/{b}');
+	$s->soon('a is fenced again', sub { $s->api('instance/{a}')->{ReadOnly} });
+	releases($s, 'split-cluster', 'a');
+	$s->topology->kill('b');
+	$s->await_promotion('c');
+	return releases($s, 'forget', 'b');
+}
+
 # Moves every timestamp of the failover into the past while the daemon is down.
 sub age_store {
 	my ($s, $days) = @_;
@@ -187,6 +218,7 @@ sub alias_survives {
 Scenario->run(
 	'manual switchover' => \&manual_switchover,
 	'replaced downtime' => \&replaced_downtime,
+	'mariadb: deliberate release' => \&deliberate_release,
 	'expired downtime' => \&expired_downtime,
 	'purged history' => \&purged_history,
 	'manual failback' => \&manual_failback,

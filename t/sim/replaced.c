@@ -142,6 +142,7 @@ test_apart(void)
 	stage_run(st, DUR_S(30));
 	heir = the(st, the(st, "b")->read_only ? "c" : "b");
 	SAY(st, end_downtime, .key = { "a", 3306 });
+	SAY(st, release_member, .key = { "a", 3306 });
 	stage_run(st, DUR_S(5));
 	model_restart(a, stage_now(st));
 	f = add_server(st, "f", "8.4.3", a);
@@ -151,6 +152,24 @@ test_apart(void)
 	stage_run(st, DUR_S(30));
 	ok(!f->read_only, "it dies there, and is replaced");
 	ok(!heir->read_only, "which is nothing to the cluster that it had before");
+	stage_free(st);
+}
+
+/* ---- after a long absence ---- */
+
+static void
+test_not_forgotten(void)
+{
+	struct stage *st = five(34, "{" ALL ", \"UnseenInstanceForgetHours\": 1}",
+	    "8.4.3");
+	struct model_server *a = the(st, "a");
+
+	kill_server(st, "a");
+	stage_run(st, DUR_S(4200));
+	model_restart(a, stage_now(st));
+	stage_run(st, DUR_S(400));
+	ok(a->read_only && writable(st) == 1,
+	    "a former primary is fenced after UnseenInstanceForgetHours");
 	stage_free(st);
 }
 
@@ -165,5 +184,6 @@ main(void)
 	test_waiting("8.4.3");
 	test_waiting("10.11.6-MariaDB");
 	test_apart();
+	test_not_forgotten();
 	return tap_done();
 }

@@ -102,7 +102,18 @@ test_release(void)
 	downtime_as_lost(DB(1));
 	DO(end_downtime, .at = AT(2), .key = DB(1));
 	is_str(roles(), "released primary replica",
-	    "ending a lost-in-recovery downtime releases the server");
+	    "at level 2, ending a lost-in-recovery downtime releases the "
+	    "server");
+
+	reset_to_cluster();
+	DO(raise_level, .at = AT(0), .level = FEATURE_4_1);
+	fail_over("db3:3306");
+	downtime_as_lost(DB(1));
+	downtime_as_lost(DB(3));
+	DO(end_downtime, .at = AT(2), .key = DB(1));
+	DO(end_downtime, .at = AT(2), .key = DB(3));
+	is_str(roles(), "former-primary primary released",
+	    "from level 3 on, it releases only a lost replica");
 }
 
 static void

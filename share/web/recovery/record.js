@@ -104,7 +104,8 @@ function splitDialog(key) {
 	return {
 		heading: `Split ${keyText(key)} from this cluster`,
 		text: "The server and its replicas become a separate cluster, " +
-			"and it stays writable. Give that cluster its own alias.",
+			"and it stays writable. A former primary is then no longer " +
+			"fenced. Give that cluster its own alias.",
 		typed: keyText(key),
 		go: "Split",
 		request: () => [["split-cluster", key.Hostname, key.Port]]

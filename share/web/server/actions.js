@@ -106,7 +106,10 @@ export function forget(server, see) {
 		danger: true,
 		text:
 			"The server is removed from the inventory, but is not changed. It is " +
-			"discovered again if it replicates from or to a known server.",
+			"discovered again if it replicates from or to a known server. " +
+			(server.Member?.Role === "former-primary" ? "This" : "A") +
+			" former primary is then no longer fenced: orchestrator will not " +
+			"stop it from accepting writes.",
 		typed: see.cluster.ClusterAlias || see.cluster.ClusterName,
 		request: () => [["forget", ...address(server)]],
 	});

@@ -17,8 +17,10 @@
 #include <string.h>
 
 #include "actors/classes.h"
+#include "actors/consensus/consensus.h"
 #include "base/mem.h"
 #include "config/conf.h"
+#include "control/record.h"
 
 enum { JOURNAL_MAX = 10000 };
 
@@ -221,10 +223,40 @@ audit(struct ctx *ctx, struct bin command)
 
 /* ---- commands ---- */
 
+struct transition {
+	struct ctx *ctx;
+	const struct control *next;
+};
+
+/* Logs the end of a fence, unless the server has rejoined or was promoted. */
+static void
+log_release(void *arg, enum control_table table, const void *was_row,
+    const void *is_row)
+{
+	const struct control_cluster_member *was = was_row, *is;
+	const struct transition *t = arg;
+	char name[KEY_TEXT_MAX];
+
+	(void)is_row;
+	if (table != CONTROL_cluster_member || was == NULL ||
+	    was->role != ROLE_FORMER_PRIMARY)
+		return;
+	is = record_member(t->next, was->key);
+	if (is == NULL || is->role == ROLE_RELEASED ||
+	    (is->cluster != was->cluster && is->role != ROLE_FORMER_PRIMARY))
+		act_log(t->ctx, LOG_WARNING, "Former primary %s is no longer "
+		    "fenced: orchestrator will not stop it from accepting writes",
+		    key_text(was->key, name));
+}
+
 /* Takes the new version over. */
 void
 control_become(struct control_actor *ca, struct ctx *ctx, struct control *next)
 {
+	if (ca->now != NULL && app_of(ctx)->daemon &&
+	    raft_acting(ctx) != RAFT_NOT_ACTING)
+		control_diff(ca->now, next, log_release,
+		    &(struct transition){ ctx, next });
 	control_unref(ca->now);
 	ca->now = next;
 	publish(ca, ctx);

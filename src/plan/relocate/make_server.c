@@ -64,6 +64,10 @@ make_writable(struct making *m)
 
 	if (code != ERR_NONE)
 		return code;
+	if (record_has_role(m->w->control, a->in->key, ROLE_FORMER_PRIMARY))
+		plan_warn(m->p, "%s is a former primary and will no longer be "
+		    "fenced. If clients write to it, the cluster has two primaries",
+		    make_name(m, a->in->key));
 	semi_source(m, a, true);
 	step(m, a, (struct step){ .verb = DO_WRITABLE,
 		.why = "requested" });
