@@ -104,6 +104,8 @@ key_check_host_list(const char *list, struct err *err)
 		size_t n = strcspn(list, ",");
 
 		code = key_parse(&k, arena_strndup(&a, list, n), 1, &a, err);
+		if (code == ERR_NONE)
+			code = key_check(k, err);
 		list += n + (list[n] == ',');
 	}
 	arena_fini(&a);
