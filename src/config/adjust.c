@@ -5,6 +5,7 @@
  */
 #include "config.h"
 
+#include <ctype.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -151,6 +152,46 @@ adjust_url_prefix(struct config *c, struct err *err)
 	return ERR_NONE;
 }
 
+/*
+ * Some builds of SQLite read "file:..." as a URI, whose parameters can switch
+ * off locking. Only its path is used, so that all code means the same file.
+ */
+static enum err_code
+adjust_sqlite_uri(struct config *c, struct err *err)
+{
+	const char *uri = c->sqlite3_data_file, *p;
+	struct buf path = { 0 };
+
+	(void)err;
+	if (strncmp(uri, "file:", 5) != 0 || strstr(uri, ":memory:") != NULL ||
+	    strstr(uri, "mode=memory") != NULL)
+		return ERR_NONE;
+	p = uri + 5;
+	if (strncmp(p, "//localhost/", 12) == 0)
+		p += 11;
+	else if (strncmp(p, "///", 3) == 0)
+		p += 2;
+	for (; *p != '\0' && *p != '?' && *p != '#'; p++) {
+		if (*p == '%' && isxdigit((unsigned char)p[1]) &&
+		    isxdigit((unsigned char)p[2])) {
+			char hex[] = { p[1], p[2], '\0' };
+
+			buf_chr(&path, (char)strtol(hex, NULL, 16));
+			p += 2;
+		} else {
+			buf_chr(&path, *p);
+		}
+	}
+	c->sqlite3_data_file = arena_printf(&c->arena, "%s%s",
+	    strncmp(buf_text(&path), "file:", 5) == 0 ? "./" : "",
+	    buf_text(&path));
+	buf_fini(&path);
+	if (*p == '?')
+		config_note(c, LOG_WARNING, "SQLite3DataFile: the parameters of "
+		    "the URI are ignored; using %s", c->sqlite3_data_file);
+	return ERR_NONE;
+}
+
 /* One slash at the end */
 static enum err_code
 adjust_kv_prefix(struct config *c, struct err *err)
@@ -204,6 +245,7 @@ config_adjust(struct config *c, struct err *err)
 		adjust_synonyms,
 		note_status,
 		adjust_url_prefix,
+		adjust_sqlite_uri,
 		config_backend,
 		adjust_kv_prefix,
 		adjust_pseudo_gtid,

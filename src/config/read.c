@@ -158,7 +158,10 @@ describe(struct buf *b, const json_t *v)
 	case JSON_INTEGER:
 		buf_printf(b, "%" JSON_INTEGER_FORMAT, json_integer_value(v));
 		break;
-	case JSON_REAL: buf_printf(b, "%g", json_real_value(v)); break;
+	case JSON_REAL:
+		buf_printf(b, "%g, written with a decimal point or exponent",
+		    json_real_value(v));
+		break;
 	case JSON_TRUE: buf_str(b, "true"); break;
 	case JSON_FALSE: buf_str(b, "false"); break;
 	case JSON_NULL: buf_str(b, "null"); break;
@@ -363,6 +366,9 @@ explain(const char *text, size_t n, const json_error_t *why)
 	    (text[end - 1] == '\'' || (unsigned char)text[end - 1] >= 0x80))
 		return "unexpected character. Use straight double quotes (\") "
 		    "and plain spaces";
+	if (strncmp(why->text, "invalid token", 13) == 0)
+		return "invalid value. Write a number, true, false, null, or a "
+		    "string in double quotes";
 	return NULL;
 }
 

@@ -187,7 +187,14 @@ review_raft(const struct config *c, struct buf *out)
 static void
 review_account(const struct config *c, struct buf *out)
 {
-	if (c->mysql_topology_user[0] == '\0')
+	const char *user = c->mysql_topology_user;
+	size_t n = strlen(user);
+
+	if (n > 0 && (user[0] == ' ' || user[n - 1] == ' '))
+		text_line(out,
+		    "MySQLTopologyUser \"%s\" begins or ends with a space",
+		    user);
+	if (n == 0)
 		text_line(out,
 		    "MySQLTopologyUser is not set, so orchestrator has no "
 		    "account on the servers. Set it, or set user in "

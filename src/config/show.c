@@ -4,6 +4,8 @@
 
 #include <assert.h>
 #include <ctype.h>
+#include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/json.h"
@@ -51,13 +53,21 @@ config_equal(enum config_type type, const void *a, const void *b)
 	return false;
 }
 
+/* json_str() writes the ">" and "&" of a hook as escapes; jansson does not. */
 static void
 dump_string(struct buf *out, const char *text)
 {
+	json_t *value = json_string(text); /* NULL: not UTF-8 */
+	char *quoted = json_dumps(value, JSON_ENCODE_ANY | JSON_ENSURE_ASCII);
 	struct json w;
 
 	json_init(&w, out);
-	json_str(&w, text);
+	if (quoted != NULL)
+		buf_str(out, quoted);
+	else
+		json_str(&w, text);
+	free(quoted);
+	json_decref(value);
 }
 
 static void
@@ -97,7 +107,7 @@ dump_value(struct buf *out, enum config_type type, const void *v)
 	case CONFIG_UINT: json_uint(&w, *(const unsigned *)v); break;
 	case CONFIG_INT64: json_int(&w, *(const int64_t *)v); break;
 	case CONFIG_FLOAT: json_double(&w, *(const double *)v); break;
-	case CONFIG_STR: json_str(&w, *(const char *const *)v); break;
+	case CONFIG_STR: dump_string(out, *(const char *const *)v); break;
 	case CONFIG_SECRET:
 		s = *(const char *const *)v;
 		json_str(&w, s[0] != '\0' ? CONFIG_MASK : "");

@@ -59,11 +59,17 @@ like(check({ MySQLTopologyCredentialsConfigFile => "$dir/my.cnf" }), qr/Warnings
     'the user from the configuration, the password from the file');
 like(run({ RaftNodes => [qw(a b)] }, qw(-c dump-config)), qr/^  "RaftNodes": \[\n    "a",\n    "b"\n  \],$/m,
     'dump-config prints one value per line');
+like(run({ FenceProcesses => ['a >> b &'] }, qw(-c dump-config)), qr/"a >> b &"/, 'and hooks as they were typed');
+like(run({ SQLite3DataFile => "file://$dir/a%20b.db?nolock=1" }, qw(-c disable-global-recoveries)),
+    qr/parameters of the URI are ignored.*status 0/s, 'a SQLite URI');
+ok(-s "$dir/a b.db", 'names the file of its path');
+like(check({ MySQLTopologyUser => 'orc ' }), qr/ends with a space/, 'a space in the user name');
 like(check(qq(\xef\xbb\xbf{"InstancePollSeconds": 5})), qr/is valid/, 'a byte order mark');
 for ([ "{\n// a\n}", 'line 2, column 1: comments are not allowed' ], [ '# a', 'comments are not allowed' ],
     [ '{"Debug": true /* a */}', 'comments are not allowed' ], [ '{} // a', 'comments are not allowed' ],
     [ '{"URLPrefix": "\u0000"}', 'must not contain a NUL' ], [ qq({"URLPrefix": "a\0"}), 'contains a NUL byte' ],
     [ "\xff\xfe{\0}\0", 'encoded in UTF-16' ], [ "{'Debug': true}", 'straight double quotes' ],
+    [ '{"Debug": True}', 'invalid value' ], [ '{"InstancePollSeconds": 5.0}', 'with a decimal point' ],
     [ "\n", 'the file is empty' ]) {
 	my ($text, $error) = @$_;
 	like(check($text), qr/\Q$error\E.*status 1/s, $error);

@@ -33,7 +33,8 @@ static const struct row {
 	    "a string", NULL },
 	{ "'InstancePollSeconds':7", "InstancePollSeconds", "7", NULL, NULL },
 	{ "'InstancePollSeconds':7.0", NULL, NULL,
-	    "InstancePollSeconds: expected a non-negative 32-bit integer, found 7",
+	    "InstancePollSeconds: expected a non-negative 32-bit integer, found 7, "
+	    "written with a decimal point or exponent",
 	    NULL },
 	{ "'AuditPurgeDays':-1", NULL, NULL,
 	    "AuditPurgeDays: expected a non-negative 32-bit integer, found -1",
