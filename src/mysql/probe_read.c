@@ -201,6 +201,14 @@ read_status(struct probe *p, struct rows *r)
 	p->uptime = p->seen.in.uptime;
 }
 
+static bool
+has_text(const struct rows *r, const char *column)
+{
+	const char *value = rows_get(r, column);
+
+	return value != NULL && value[0] != '\0';
+}
+
 void
 read_own_position(struct probe *p, struct rows *r)
 {
@@ -209,6 +217,10 @@ read_own_position(struct probe *p, struct rows *r)
 
 	if (!rows_next(r))
 		return;
+	/* Once promoted, it would withhold writes from the other replicas. */
+	if (instance_is_replica(in) &&
+	    (has_text(r, "Binlog_Do_DB") || has_text(r, "Binlog_Ignore_DB")))
+		in->has_filters = true;
 	file = rows_get(r, "File");
 	pos = rows_get(r, "Position");
 	if (file == NULL || pos == NULL)
@@ -350,6 +362,8 @@ void
 read_replica_status(struct probe *p, struct rows *r)
 {
 	if (!choose_channel(p, r)) {
+		/* Options such as replica_skip_errors need a channel to act. */
+		p->seen.in.has_filters = false;
 		if (p->memory->fixed.maxscale[0] != '\0')
 			err_set(&p->err, ERR_SERVER,
 			    "the binlog server has no replica status");
