@@ -230,6 +230,13 @@ sub missing {
 	    : 'no mariadbd (Debian: mariadb-server-core)';
 }
 
+# The same, for a server that is to be the daemon's backend database.
+sub missing_backend {
+	my ($class, $flavour) = @_;
+	return $class->missing($flavour)
+	    || (is_mysql_57($flavour) ? 'MySQL 5.7 is not a backend' : undef);
+}
+
 # An option or statement of MySQL 8.0, in the terms that MySQL 5.7 has for it.
 sub name_for {
 	my ($n, $text) = @_;
@@ -249,6 +256,7 @@ sub statement_for {
 	$sql =~ s/GET_SOURCE_PUBLIC_KEY ?= ?1, ?|, ?GET_SOURCE_PUBLIC_KEY ?= ?1//g;
 	$sql =~ s/\b(START|STOP|RESET|SHOW) REPLICA\b/$1 SLAVE/gi;
 	$sql =~ s/\bSOURCE_/MASTER_/g;
+	$sql =~ s/\blog_replica_updates\b/log_slave_updates/g;
 	$sql =~ s/(?<=[ .])replica_(?=\w+ ?=)/slave_/g;
 	$sql =~ s/(?<=rpl_semi_sync_)(\w+)/$1 =~ s{source}{master}r =~ s{replica}{slave}r/ge;
 	return $sql =~ s/REPLICATION SOURCE/MASTER/gr;

@@ -12,7 +12,7 @@ use Time::HiRes qw(time);
 use Daemon;
 use Topology;
 
-my $absent = Daemon->missing || Topology->missing('mariadb');
+my $absent = Daemon->missing;
 plan skip_all => $absent if $absent;
 my $binary = Daemon::binary();
 
@@ -54,7 +54,7 @@ sub of_snapshot {
 sub story {
 	my ($flavour) = @_;
 	my $t = Topology->new('a > b[read_only=1] c[read_only=1]',
-	    flavour => $flavour);
+	    flavour => $flavour, connect_retry => 1);
 	my $d = Daemon->new(DiscoverySeeds => [ $t->addr('a') ]);
 	my $addr = $t->addr('a');
 
@@ -126,10 +126,11 @@ sub story {
 	pass('it is back');
 }
 
-story('mariadb');
-SKIP: {
-	my $why = Topology->missing('mysql');
-	skip $why, 1 if $why;
-	story('mysql');
+for my $flavour (qw(mariadb mysql)) {
+	SKIP: {
+		my $why = Topology->missing($flavour);
+		skip $why, 1 if $why;
+		story($flavour);
+	}
 }
 done_testing();

@@ -51,7 +51,7 @@ sub against_variables {
 	if ($flavour eq 'mysql') {
 		@want{qw(ServerUUID GTIDMode ExecutedGtidSet)} =
 		    ('@@server_uuid', '@@gtid_mode',
-		    "replace(\@\@gtid_executed, '\\n', '')");
+		    "replace(\@\@global.gtid_executed, '\\n', '')");
 	}
 	for my $field (sort keys %want) {
 		my $server = $t->sql($name, "SELECT $want{$field}");
@@ -65,7 +65,9 @@ sub run {
 	($flavour) = @_;
 	my $why = Topology->missing($flavour);
 	skip("$flavour: $why", 1) if $why;
-	$t = Topology->new('a[semisync,tls] = b[semisync,tls,read_only=1];'
+	# The MySQL 5.7 of the tests is built with yaSSL, which cannot load their key.
+	my $tls = Topology::is_mysql_57($flavour) ? 0 : 1;
+	$t = Topology->new("a[semisync,tls=$tls] = b[semisync,tls=$tls,read_only=1];"
 	    . ' b > c[nogtid]', flavour => $flavour);
 	$t->sql('a', 'CREATE DATABASE f; CREATE TABLE f.t (a INT PRIMARY KEY)');
 	$d = Daemon->new;
@@ -80,7 +82,7 @@ sub run {
 	});
 	becomes('the present transactions', 'a', sub {
 		$_[0]{ExecutedGtidSet} eq ($flavour eq 'mysql' ? $t->sql('a',
-			"SELECT replace(\@\@gtid_executed, '\\n', '')") : '')
+			"SELECT replace(\@\@global.gtid_executed, '\\n', '')") : '')
 	});
 	against_variables($_) for qw(a b);
 
@@ -92,7 +94,7 @@ sub run {
 	    "$flavour: two of them in a ring");
 	is(scalar(keys %{ { map { $_->{ClusterName} => 1 } values %i } }), 1,
 	    "$flavour: one cluster");
-	ok($i{a}{AllowTLS}, "$flavour: over TLS");
+	is($i{a}{AllowTLS} ? 1 : 0, $tls, "$flavour: over TLS if the servers have it");
 	my $ssl = $t->status('c')->{ $flavour eq 'mysql'
 	    ? 'Source_SSL_Allowed' : 'Master_SSL_Allowed' };
 	is($i{c}{AllowTLS} ? 'Yes' : 'No', $ssl,

@@ -17,13 +17,13 @@ plan skip_all => $absent if $absent;
 my %off = (
 	mariadb => {},
 	mysql => { gtid_mode => 'OFF', enforce_gtid_consistency => 'OFF',
-		binlog_transaction_compression => 'ON' },
+		Topology::is_mysql_57('mysql') ? () : (binlog_transaction_compression => 'ON') },
 );
 my %change = (
 	mariadb => "change master to master_host='%s', master_port=%d,"
 	    . " master_log_file='%s', master_log_pos=%d",
-	mysql => "change replication source to source_host='%s',"
-	    . " source_port=%d, source_log_file='%s', source_log_pos=%d",
+	mysql => "CHANGE REPLICATION SOURCE TO SOURCE_HOST='%s',"
+	    . " SOURCE_PORT=%d, SOURCE_LOG_FILE='%s', SOURCE_LOG_POS=%d",
 );
 my %word = (mariadb => 'slave', mysql => 'replica');
 

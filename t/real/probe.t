@@ -136,7 +136,7 @@ sub privileges {
 	like(notes($few), $want->{list}, "$f: list of replicas");
 	like(notes($few), qr/PROCESS ON \*\.\*/, "$f: process list");
 	like(notes($few), $want->{members}, "$f: group members")
-	    if $want->{members};
+	    if $want->{members} && !Topology::is_mysql_57($f);
 	is($few->{instance}{Version}, ask($t, 'a')->{instance}{Version},
 	    "$f: the rest is read");
 	my @least = $user->('least', @{ $want->{all} });
@@ -168,6 +168,7 @@ sub several_sources {
 
 sub tls {
 	my ($t, $f) = @_;
+	return Test::More->builder->skip('needs TLS 1.2') if Topology::is_mysql_57($f);
 	$t->sql('a', "CREATE USER safe\@'%' IDENTIFIED BY 'p' REQUIRE SSL");
 	$t->sql('a', "GRANT ALL ON *.* TO safe\@'%'");
 	my @safe = (user => 'safe', password => 'p');
@@ -207,7 +208,8 @@ sub refusals {
 }
 
 sub group {
-	my ($t) = @_;
+	return Test::More->builder->skip('needs mysql 8.0') if Topology::is_mysql_57('mysql');
+	my $t = Topology->new('a', flavour => 'mysql');
 	$t->sql('a', $_) for "INSTALL PLUGIN group_replication SONAME"
 	    . " 'group_replication.so'",
 	    'SET GLOBAL group_replication_group_name='
@@ -235,11 +237,16 @@ for my $f (qw(mariadb mysql)) {
 		my $why = Topology->missing($f);
 		skip("$f: $why", 1) if $why;
 		my $t = Topology->new('a > b c', flavour => $f, semisync => 1,
-		    tls => 1);
+		    Topology::is_mysql_57($f) ? (master_info_repository => 'TABLE',
+			relay_log_info_repository => 'TABLE') : (tls => 1));
+		# MySQL 5.7 registers the second semi-sync replica a second late.
+		Topology::wait_for('two semi-sync replicas', sub {
+			grep { $_->[1] == 2 } $t->sql('a', "SHOW STATUS LIKE 'Rpl_semi_sync_%_clients'");
+		});
 		$_->($t, $f) for \&tree, \&unchanged, \&queries, \&privileges,
 		    \&several_sources, \&tls, \&refusals;
 		undef $t;
-		group(Topology->new('a', flavour => $f)) if $f eq 'mysql';
+		group() if $f eq 'mysql';
 	}
 }
 done_testing();

@@ -118,12 +118,13 @@ sub story {
 }
 
 # What waits most can wait beside the other.
-my $second = @flavour > 1 ? pop @flavour : undef;
+my $second = @flavour > 1 && !Topology->missing_backend($flavour[-1])
+    ? pop @flavour : undef;
 my $beside;
 open $beside, '-|', $^X, $0, '--kills', $kills, $second or die "fork: $!"
     if $second;
 for my $flavour (@flavour) {
-	my $absent = Topology->missing($flavour);
+	my $absent = Topology->missing_backend($flavour);
 	SKIP: {
 		skip "$flavour: $absent", 1 if $absent;
 		story($flavour);

@@ -13,7 +13,7 @@ my $test = ($ENV{top_builddir} || '.') . '/t/unit/store.t';
 
 for my $flavour (qw(mariadb mysql)) {
 	SKIP: {
-		my $why = Topology->missing($flavour)
+		my $why = Topology->missing_backend($flavour)
 		    || (-x $test ? undef : "$test is not built");
 		skip "$flavour: $why", 1 if $why;
 		my $t = Topology->new('a', flavour => $flavour);

@@ -37,7 +37,8 @@ sub shape {
 	my ($flavour) = @_;
 	my $why = Topology->missing($flavour);
 	skip("$flavour: $why", 7) if $why;
-	my $t = Topology->new('a > b[nogtid] c; c > d', flavour => $flavour);
+	my $t = Topology->new('a > b[nogtid] c; c > d', flavour => $flavour,
+	    connect_retry => 1);
 	$t->sql('a', 'CREATE DATABASE shape');
 	Topology::wait_for('the database everywhere', sub {
 		!grep { !$t->sql($_, "SHOW DATABASES LIKE 'shape'") } qw(b c d)
