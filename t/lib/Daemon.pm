@@ -23,6 +23,10 @@ use JSON::PP ();
 use Time::HiRes ();
 use Topology;
 
+# Tests poll the API many times a second, and JSON::PP took most of their CPU time.
+my $DECODER = (eval { require Cpanel::JSON::XS } ? 'Cpanel::JSON::XS' : 'JSON::PP')
+    ->new->allow_nonref;
+
 sub binary { return ($ENV{top_builddir} || '.') . '/orchestrator' }
 
 # Why there can be no daemon; undef when there can.
@@ -141,7 +145,7 @@ sub kill { $_[0]->ended_by('KILL') }
 sub get {
 	my ($self, $path) = @_;
 	my $r = $self->{http}->get("$self->{url}$path");
-	my $value = eval { JSON::PP->new->allow_nonref->decode($r->{content}) };
+	my $value = eval { $DECODER->decode($r->{content}) };
 	return wantarray ? ($r->{status}, $value, $r->{content}) : $value;
 }
 

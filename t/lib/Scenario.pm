@@ -17,7 +17,7 @@ use parent 'Moves';
 use List::Util qw(pairs);
 use Test::More ();
 
-my $TIMEOUT = 30;    # seconds
+our $TIMEOUT = 30;    # seconds
 my @SERVERS = qw(a b c);
 
 sub run {

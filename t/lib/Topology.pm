@@ -656,6 +656,9 @@ sub spawn {
 	# What a killed server leaves behind would stop the next one, as long as
 	# nobody has asked for the status of the dead process.
 	unlink "$self->{dir}/$name.pid", $n->{socket}, "$n->{socket}.lock";
+	# MySQL's SQL thread creates and deletes this file when it starts, and never
+	# starts again if the server was killed in between.
+	unlink glob "$self->{dir}/$name.tmp/SQL_LOAD-*";
 	my $pid = fork;
 	die "topology: fork: $!\n" if !defined $pid;
 	if ($pid == 0) {

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # The test driver, and its own tests.
-EXTRA_DIST += %D%/supervise
+EXTRA_DIST += %D%/supervise %D%/BusyMoves.pm
 dist_check_SCRIPTS += t/supervise.t
 TESTS += t/supervise.t
+
+# This takes too long for "make check"; "contrib/run-tests exhaustive" runs it.
+EXTRA_DIST += t/real/move_crash.t

@@ -107,16 +107,22 @@ sub takeover_keys {
 sub reconnect_keys {
 	my ($s, $on) = @_;
 	my $check = $on ? \&like : \&unlike;
+	my $mariadb_11 = !$s->is_mysql && Topology::version('mariadb') >= 11;
 	$s->begin(map { $_ => \$on }
 	    qw(ReconnectCheckLowersNetTimeout KillIOThreadBeforeStop));
+	# Without the optional statements, STOP SLAVE waits for slave_net_timeout.
+	my $slow = $mariadb_11 && !$on;
+	local $Scenario::TIMEOUT = $Scenario::TIMEOUT + ($slow ? 120 : 0);
 	$s->changes;
 	$s->topology->freeze('a');
 	my $promoted = eval { $s->await_promotion('b') };
 	my $changes = $s->changes;
 	$s->topology->thaw('a');
 	ok($promoted, 'a hung primary is replaced');
-	like($changes, qr/START \w+ IO_THREAD/, 'after a reconnect check');
-	$check->($changes, $s->is_mysql ? qr/net_timeout = 1/ : qr/KILL i;/,
+	like($changes, $slow ? qr/STOP SLAVE IO_THREAD\n\w: START/ : qr/START \w+ IO_THREAD/,
+	    'after a reconnect check');
+	$check->($changes, $s->is_mysql ? qr/net_timeout = 1/
+	    : $mariadb_11 ? qr/kill_conn_timeout = 1/ : qr/KILL i;/,
 	    'the optional statement');
 }
 
