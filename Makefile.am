@@ -25,7 +25,7 @@ dist_doc_DATA = README.md COPYING NEWS
 # All tests speak TAP and end in .t: programs, shell and Perl alike.
 TEST_EXTENSIONS = .t
 T_LOG_DRIVER = env AM_TAP_AWK='$(AWK)' $(SHELL) \
-	$(top_srcdir)/build-aux/tap-driver.sh --comments
+	$(top_srcdir)/build-aux/tap-driver.sh --comments --merge
 T_LOG_COMPILER = $(top_srcdir)/t/lib/supervise
 AM_TESTS_ENVIRONMENT = \
 	top_srcdir='$(abs_top_srcdir)'; export top_srcdir; \
@@ -82,6 +82,7 @@ include t/fleet/local.mk
 include t/kv/local.mk
 include t/http/local.mk
 include t/real/local.mk
+include t/explore/local.mk
 include t/web/local.mk
 include t/bench/local.mk
 include t/fuzz/local.mk
