@@ -1,6 +1,6 @@
 dnl SPDX-License-Identifier: Apache-2.0
 AC_PREREQ([2.69])
-AC_INIT([orchestrator], [4.0.0], [], [orchestrator])
+AC_INIT([orchestrator], [4.1.0], [], [orchestrator])
 AC_CONFIG_SRCDIR([src/runtime/actor.h])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_MACRO_DIRS([m4])
@@ -13,6 +13,7 @@ AC_PROG_CC
 AC_USE_SYSTEM_EXTENSIONS
 AC_PROG_AWK
 AC_PROG_INSTALL
+AC_PROG_LN_S
 AC_PROG_SED
 AM_PROG_AR
 AC_PROG_RANLIB

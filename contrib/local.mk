@@ -29,3 +29,19 @@ contrib/orchestrator.service: contrib/orchestrator.service.in Makefile
 	$(AM_V_GEN)$(MKDIR_P) contrib && sed -e 's|@bindir[@]|$(bindir)|' \
 	    -e 's|@sysconfdir[@]|$(sysconfdir)|' \
 	    $(srcdir)/contrib/orchestrator.service.in > $@
+
+# The commit for --version. The file is rewritten only when the commit changes.
+EXTRA_DIST += %D%/commit-id .git-commit .gitattributes
+nodist_orchestrator_SOURCES = src/cli/commit.c
+CLEANFILES += src/cli/commit.c
+src/cli/commit.c: FORCE
+	@id=$$($(SHELL) $(srcdir)/contrib/commit-id $(srcdir)) || \
+	    { test ! -e $@ || exit 0; id=release; }; \
+	text="extern const char build_commit[]; const char build_commit[] = \"$$id\";"; \
+	test "$$(cat $@ 2> /dev/null)" = "$$text" || \
+	    { $(MKDIR_P) src/cli && echo "$$text" > $@; }
+dist-hook:
+	if id=$$($(SHELL) $(srcdir)/contrib/commit-id $(srcdir)); then \
+	    rm -f $(distdir)/.git-commit && echo $$id > $(distdir)/.git-commit; fi
+FORCE:
+.PHONY: FORCE
