@@ -44,3 +44,14 @@ nobase_dist_doc_DATA = \
 	%D%/upgrade.md \
 	%D%/verdict.md \
 	%D%/web.md
+
+# An earlier release installed these pages directly in docdir.
+MOVED_PAGES = analysis configuration contributing design differences fleet install \
+	kv operations probing pseudo-gtid raft recovery refactoring runtime shared \
+	store verdict web
+install-data-hook:
+	cd '$(DESTDIR)$(docdir)' && rm -f README && $(LN_S) README.md README && \
+	    for page in $(MOVED_PAGES); do \
+	    rm -f $$page.md && $(LN_S) doc/$$page.md $$page.md || exit 1; done
+uninstall-hook:
+	for page in README $(MOVED_PAGES:=.md); do rm -f '$(DESTDIR)$(docdir)'/$$page; done

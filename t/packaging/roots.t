@@ -92,9 +92,10 @@ stop($daemon);
 
 my $kept = 'grep -q PostFailover /etc/orchestrator.conf.json; test -s /var/lib/orchestrator/orchestrator.db';
 run('an upgrade keeps data and configuration', inside('run', "dpkg -i /orchestrator_*.deb; $kept"));
-run('so does a removal', inside('run', "dpkg --purge orchestrator; $kept; test ! -e /usr/local/orchestrator"));
+run('so does a removal', inside('run', "dpkg --remove orchestrator; $kept; test ! -e /usr/local/orchestrator"));
+run('a purge removes the generated configuration, and keeps the data', inside('run', 'dpkg --purge orchestrator; '
+    . 'test ! -e /etc/orchestrator.conf.json; test -s /var/lib/orchestrator/orchestrator.db'));
 run('it replaces a package of orchestrator 3', inside('run', <<"SHELL"));
-rm /etc/orchestrator.conf.json
 mkdir -p /old/DEBIAN /old/usr/local/orchestrator
 echo old > /old/usr/local/orchestrator/orchestrator
 printf 'Package: orchestrator\\nVersion: 1:3.2.6\\nArchitecture: all\\nMaintainer: test\\nDescription: test\\n' > /old/DEBIAN/control
@@ -105,5 +106,9 @@ cd /usr/local/orchestrator
 ./orchestrator -c dump-config | grep -q :3001
 test ! -e /etc/orchestrator.conf.json
 grep -q User=root /etc/systemd/system/orchestrator.service.d/run-as-root.conf
+echo '{}' > /etc/orchestrator.conf.json
+dpkg --purge orchestrator
+test -e /etc/orchestrator.conf.json
+test ! -e /etc/systemd/system/orchestrator.service.d
 SHELL
 done_testing();
