@@ -16,6 +16,7 @@
 #define NAME_CHARACTERS \
 	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-."
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
+#define UNICODE_SPACE "a no-break or other Unicode space; replace it with a space"
 
 enum { FILES_MAX = 100 };
 
@@ -97,10 +98,87 @@ decode_value(char *value)
 	return value;
 }
 
+/* Text that is copied from a web page may have spaces that MySQL keeps. */
+static bool
+has_unicode_space(const char *text)
+{
+	for (const unsigned char *p = (const unsigned char *)text; *p != '\0';
+	     p++) {
+		bool latin1 = *p == 0xa0 && ((const char *)p == text || p[-1] < 0x80);
+		/* U+2000 to U+200B, and the narrow no-break space */
+		bool general = p[0] == 0xe2 && p[1] == 0x80 &&
+			       ((p[2] >= 0x80 && p[2] <= 0x8b) || p[2] == 0xaf);
+
+		if (latin1 || general ||
+		    strncmp((const char *)p, "\xc2\xa0", 2) == 0 ||
+		    strncmp((const char *)p, "\xe3\x80\x80", 3) == 0 ||
+		    strncmp((const char *)p, BYTE_ORDER_MARK, 3) == 0)
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Whether the first release read this text after "=" as another value. For it,
+ * ";" began a comment, double quotes could be anywhere, and a backslash escaped
+ * any character, but only within them.
+ */
+static bool
+was_read_differently(const char *text, const char *value, struct arena *a)
+{
+	char *old = arena_strdup(a, text), *to = old, *end = old;
+	bool quoted = false;
+
+	for (const char *p = text + strspn(text, SPACE);
+	     *p != '\0' && (quoted || (*p != '#' && *p != ';')); p++) {
+		if (*p == '"') {
+			quoted = !quoted;
+		} else if (quoted && *p == '\\' && p[1] != '\0') {
+			*to = *++p;
+			if (*p == 'n' || *p == 't')
+				*to = *p == 'n' ? '\n' : '\t';
+			to++;
+		} else {
+			*to++ = *p;
+		}
+		if (quoted || strchr(SPACE, *p) == NULL)
+			end = to;
+	}
+	*end = '\0';
+	return !quoted && strcmp(old, value) != 0; /* it refused an open quote */
+}
+
+/* text: what follows "=", with the comment. The warning never quotes it. */
+static const char *
+value_warning(const struct reader *r, const char *name, const char *text,
+    const char *value)
+{
+	const struct source *s = &r->stack[r->depth - 1];
+	char first = text[strspn(text, SPACE)];
+	/* Enclosing single quotes are too common for a warning. */
+	bool enclosed = first == '\'' && value[0] != first;
+	const char *why;
+
+	if (has_unicode_space(value) &&
+	    !enclosed && (first != '"' || value[0] == first))
+		why = "contains a no-break or other Unicode space, which is part "
+		      "of the value. Remove it, or enclose the value in quotes";
+	else if (!enclosed && was_read_differently(text, value, r->arena))
+		why = "is read as the mysql client reads it, but an earlier "
+		      "release treated its semicolon, quotes or backslash "
+		      "differently. Check the value, enclose it in double "
+		      "quotes, and write \\\\ and \\\" within them";
+	else
+		return NULL;
+	return arena_printf(
+	    r->arena, "%s: line %u: %s %s", s->path, s->line, name, why);
+}
+
 static enum err_code
 read_option(struct reader *r, char *line)
 {
-	const char **field = NULL;
+	const char *whole = arena_strdup(r->arena, line);
+	const char **field = NULL, **warning = NULL;
 	char *equals, *name;
 
 	cut_comment(line);
@@ -108,20 +186,27 @@ read_option(struct reader *r, char *line)
 	if (equals != NULL)
 		*equals = '\0';
 	name = trim(line);
+	if (has_unicode_space(name))
+		return err_set(r->err, ERR_MALFORMED, UNICODE_SPACE);
 	if (name[0] == '\0' || name[strspn(name, NAME_CHARACTERS)] != '\0')
 		return err_set(r->err, ERR_MALFORMED, "expected NAME=VALUE");
 	if (strncasecmp(name, "loose-", 6) == 0 ||
 	    strncasecmp(name, "loose_", 6) == 0)
 		name += 6;
-	if (strcasecmp(name, "user") == 0)
+	if (strcasecmp(name, "user") == 0) {
 		field = &r->credentials->user;
-	else if (strcasecmp(name, "password") == 0)
+		warning = &r->credentials->user_warning;
+	} else if (strcasecmp(name, "password") == 0) {
 		field = &r->credentials->password;
-	if (field != NULL && equals == NULL)
+		warning = &r->credentials->password_warning;
+	} else {
+		return ERR_NONE;
+	}
+	if (equals == NULL)
 		return err_set(
 		    r->err, ERR_MALFORMED, "%s without a value", name);
-	if (field != NULL)
-		*field = decode_value(trim(equals + 1));
+	*field = decode_value(trim(equals + 1));
+	*warning = value_warning(r, name, whole + (equals - line) + 1, *field);
 	return ERR_NONE;
 }
 
@@ -208,6 +293,8 @@ read_line(struct reader *r, struct source *s)
 		return read_directive(r, line);
 	if (*line == '[')
 		return read_group(r, s, line);
+	if (s->group == NO_GROUP && has_unicode_space(line))
+		return err_set(r->err, ERR_MALFORMED, UNICODE_SPACE);
 	if (s->group == NO_GROUP)
 		return err_set(r->err, ERR_MALFORMED,
 		    "option without a preceding group such as [client]");
@@ -240,7 +327,7 @@ option_file_read(
 {
 	struct reader r = { .credentials = cr, .arena = a, .err = err };
 
-	*cr = (struct credentials){ NULL, NULL };
+	*cr = (struct credentials){ 0 };
 	include(&r, path);
 	while (r.depth > 0) {
 		struct source *s = &r.stack[r.depth - 1];

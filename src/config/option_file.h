@@ -10,6 +10,9 @@
 struct credentials {
 	const char *user;
 	const char *password;
+	/* Why that value may not be what its author meant; NULL: no reason. */
+	const char *user_warning;
+	const char *password_warning;
 };
 
 /*

@@ -91,6 +91,10 @@ login_read(struct config *c, const struct login *l, struct err *err)
 	else if (cr.user == NULL && !config_is_set(c, l->user))
 		config_note(c, LOG_WARNING, "%s: %s does not set user in the "
 		    "group [client]", config_info(l->file)->name, path);
+	if (cr.user_warning != NULL)
+		config_note(c, LOG_WARNING, "%s", cr.user_warning);
+	if (cr.password_warning != NULL)
+		config_note(c, LOG_WARNING, "%s", cr.password_warning);
 	take(c, l->user, l->file, cr.user);
 	take(c, l->password, l->file, cr.password);
 	return ERR_NONE;

@@ -218,6 +218,59 @@ static const struct {
 	{ "[client", NULL, NULL, "line 1: a group name must end with ]" },
 };
 
+/* What follows "password", and a part of its warning; NULL: it has none. */
+static const struct {
+	const char *text, *warning;
+} doubtful[] = {
+	{ "=\xc2\xa0pw", "no-break" },
+	{ "= pw\xc2\xa0", "no-break" },
+	{ "=\xa0pw", "no-break" },
+	{ "=\xe2\x80\x8b\"pw\"", "no-break" },
+	{ "=\"pw\"\xc2\xa0", "no-break" },
+	{ "=\"p\xc2\xa0w\"", NULL },
+	{ "=voil\xc3\xa0", NULL },
+	{ "=a;b", "earlier release" },
+	{ "=\"pw\" ; comment", "earlier release" },
+	{ "=a\"b\"c", "earlier release" },
+	{ "=\"a\\qb\"", "earlier release" },
+	{ "=a\\sb", "earlier release" },
+	{ "=a\\qb", NULL },
+	{ "= \"a;\\\\\\\"#\" # comment", NULL },
+	{ "='a;b'", NULL },
+	{ "=", NULL },
+};
+
+static void
+test_credential_warnings(void)
+{
+	char *json = mem_printf(
+	    "{\"MySQLTopologyCredentialsConfigFile\":\"%s\"}", path("my.cnf"));
+	struct err err = ERR_INIT;
+
+	put("a", json);
+	for (size_t i = 0; i < MEM_COUNT(doubtful); i++) {
+		char *file = mem_printf("[client]\npassword%s\n", doubtful[i].text);
+		const char *want = doubtful[i].warning, *got = NULL;
+		struct config *c;
+
+		put("my.cnf", file);
+		c = load("a", &err);
+		for (size_t n = 0; c != NULL && n < c->notes; n++)
+			if (strstr(c->note[n].text, "line 2: password") != NULL)
+				got = c->note[n].text;
+		ok(c != NULL && (want == NULL ? got == NULL
+		    : got != NULL && strstr(got, want) != NULL),
+		    "password %zu has %s", i, want != NULL ? "a warning" : "none");
+		config_free(c);
+		mem_free(file);
+	}
+	put("my.cnf", "[client]\nuser\xc2\xa0= u\n");
+	ok(load("a", &err) == NULL && strstr(err.text, "no-break") != NULL,
+	    "a no-break space after a name is named as the cause");
+	drop("my.cnf");
+	mem_free(json);
+}
+
 static void
 test_credentials(void)
 {
@@ -398,6 +451,7 @@ main(void)
 	test_alone();
 	test_size();
 	test_credentials();
+	test_credential_warnings();
 	test_env();
 	test_data_file();
 	test_reload();
