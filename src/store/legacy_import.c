@@ -83,6 +83,8 @@ read_baseline(struct import *im, struct err *err)
 		    (struct bin){ (uint8_t *)bytes.data, bytes.len }, err);
 		if (im->before == NULL)
 			code = ERR_MALFORMED;
+		else /* an earlier release stored them where they were */
+			im->before = legacy_move_aliases(im->before);
 	}
 	buf_fini(&bytes);
 	return code;

@@ -336,5 +336,8 @@ legacy_read_state(struct store *old, const struct legacy_options *options,
 		    old, &mappings[i].query, convert_row, &c, err);
 	}
 	*state = control_build_end(c.build);
-	return code == ERR_NONE ? add_steps(old, &c, *state, err) : code;
+	if (code == ERR_NONE)
+		code = add_steps(old, &c, *state, err);
+	*state = legacy_move_aliases(*state);
+	return code;
 }

@@ -13,7 +13,7 @@ src_store_libstore_a_SOURCES = \
 	%D%/history.c \
 	%D%/instance.c \
 	%D%/lease.c %D%/lease.h \
-	%D%/legacy.h %D%/legacy_audit.c %D%/legacy_import.c \
+	%D%/legacy.h %D%/legacy_alias.c %D%/legacy_audit.c %D%/legacy_import.c \
 	%D%/legacy_servers.c %D%/legacy_source.c %D%/legacy_source.h \
 	%D%/legacy_state.c \
 	%D%/migrate.c \

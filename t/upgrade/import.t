@@ -74,6 +74,17 @@ subtest 'switch, rollback and second switch' => sub {
 	is(Legacy::tags($d), 'new=1', 'the old file may be removed afterwards');
 };
 
+subtest 'a manual alias that stayed on the failed primary' => sub {
+	my $file = old_file();
+	Legacy::sqlite($file, q{UPDATE cluster_alias_override SET cluster_name = '127.0.0.1:3';});
+	my $d = Daemon->new(SQLite3DataFile => $file);
+	is($d->get('/api/cluster-info/127.0.0.1:1')->{ClusterAlias}, 'shop',
+	    'belongs to the promoted server');
+	$d->stop;
+	is(Legacy::sqlite("$file.v4", 'SELECT cluster FROM alias_override;'),
+	    "127.0.0.1:1\n", 'and no longer to the former primary');
+};
+
 subtest 'an interrupted import continues' => sub {
 	my $file = old_file();
 	my $rows = 120_000;
