@@ -2,33 +2,10 @@
 /* Where state is kept: an SQLite file, or a database of a MySQL server. */
 #include "config.h"
 
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "config/build.h"
-
-#define DATA_FILE "/lib/orchestrator/orchestrator.db"
-/* Earlier releases ignored --localstatedir. */
-#define SYSTEM_DATA_FILE \
-	(access("/var" DATA_FILE, F_OK) == 0 ? "/var" DATA_FILE : LOCALSTATEDIR DATA_FILE)
-
-/* Root keeps state where packages do, a user in his home. */
-static const char *
-default_data_file(struct arena *a)
-{
-	const char *state = getenv("XDG_STATE_HOME"), *home = getenv("HOME");
-
-	if (geteuid() == 0)
-		return SYSTEM_DATA_FILE;
-	if (state != NULL && state[0] == '/')
-		return arena_printf(a, "%s/orchestrator/orchestrator.db",
-		    state);
-	if (home != NULL && home[0] == '/')
-		return arena_printf(a,
-		    "%s/.local/state/orchestrator/orchestrator.db", home);
-	return SYSTEM_DATA_FILE;
-}
 
 static enum err_code
 adjust_file(struct config *c, struct err *err)
@@ -37,12 +14,14 @@ adjust_file(struct config *c, struct err *err)
 	const char *file = c->sqlite3_data_file;
 
 	if (!config_given(c, key))
-		c->sqlite3_data_file = default_data_file(&c->arena);
+		c->sqlite3_data_file = config_default_data_file(c);
 	else if (file[0] == '\0')
 		return config_fail(c, key, err, "must not be empty");
 	else if (strncmp(file, "file:", 5) == 0 && (strstr(file, ":memory:") !=
 	    NULL || strstr(file, "mode=memory") != NULL))
 		c->sqlite3_data_file = ":memory:";
+	else
+		config_note_unused_data_file(c);
 	return ERR_NONE;
 }
 
@@ -69,7 +48,7 @@ check_server(struct config *c, struct err *err)
 
 /*
  * The default backend of orchestrator 3 is MySQL, whatever SQLite3DataFile says.
- * A file that exists stays in use: the previous release preferred it.
+ * A file that exists stays in use: an earlier release preferred it.
  */
 static void
 choose_default(struct config *c)
@@ -87,8 +66,14 @@ choose_default(struct config *c)
 		return;
 	}
 	c->backend_db = "mysql";
-	config_note(c, LOG_NOTICE, "MySQLOrchestratorHost is set and "
-	    "BackendDB is not: using the MySQL backend");
+	if (file[0] != '\0')
+		config_note(c, LOG_WARNING, "MySQLOrchestratorHost is set and "
+		    "BackendDB is not: using the MySQL backend, because "
+		    "SQLite3DataFile %s does not exist. Set BackendDB to mysql "
+		    "or sqlite", file);
+	else
+		config_note(c, LOG_NOTICE, "MySQLOrchestratorHost is set and "
+		    "BackendDB is not: using the MySQL backend");
 }
 
 enum err_code

@@ -116,6 +116,8 @@ struct config_rules {
 	enum orc_identity identity;
 	bool on_server; /* state is kept in MySQL, not in a file */
 	bool backend_ambiguous; /* both backends are configured, neither chosen */
+	/* Another default file that may be the current store; NULL: none. */
+	const char *data_file_conflict;
 
 	struct host_filter *problem_ignore;
 	struct host_filter *promotion_ignore;

@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <pwd.h>
 #include <sqlite3.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -225,6 +226,25 @@ make_directories(const char *path, struct err *err)
 	return code;
 }
 
+/* A command that root runs first must not lock the service out of its file. */
+static bool
+give_to_service(int fd, const char *path)
+{
+	char *dir = mem_strdup(path), *slash = strrchr(dir, '/'), bytes[4096];
+	struct passwd entry, *user = NULL;
+	struct stat st;
+	bool in_its_directory;
+
+	if (slash != NULL && geteuid() == 0) {
+		slash[1] = '\0';
+		getpwnam_r("orchestrator", &entry, bytes, sizeof bytes, &user);
+	}
+	in_its_directory = user != NULL && stat(dir, &st) == 0 &&
+	    st.st_uid == user->pw_uid;
+	mem_free(dir);
+	return !in_its_directory || fchown(fd, st.st_uid, st.st_gid) == 0;
+}
+
 /*
  * SQLite would use the umask.  Only ever a new file is opened here: closing one
  * that SQLite has open in this process would drop its locks.
@@ -233,14 +253,15 @@ static enum err_code
 make_file(const char *path, struct err *err)
 {
 	int fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	enum err_code code = ERR_NONE;
 
-	if (fd >= 0)
-		close(fd);
-	else if (errno != EEXIST)
-		return err_set(err, ERR_IO,
+	if (fd >= 0 ? !give_to_service(fd, path) : errno != EEXIST)
+		code = err_set(err, ERR_IO,
 		    "backend database %.200s: cannot create the file: %s",
 		    path, strerror(errno));
-	return ERR_NONE;
+	if (fd >= 0)
+		close(fd);
+	return code;
 }
 
 /* FULL: a recorded promotion must survive a power failure of this host. */

@@ -19,7 +19,7 @@ sub set_up {
 	my ($name) = @_;
 	my $t = servers('b > c d', qw(c d));
 	$t->kill('a');
-	Net::run('tar', '--no-same-owner', '-xzf', fixture("$name.tar.gz"),
+	Net::run('tar', '--no-same-owner', '-xzf', fixture("5657a06/$name.tar.gz"),
 	    '-C', $t->dir);
 	return ($t, $t->dir);
 }

@@ -1,9 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# Upgrades from the previous release.
-UPGRADE_TESTS = %D%/fixtures.t %D%/import.t %D%/rolling.t
+# Upgrades from earlier releases.
+UPGRADE_TESTS = %D%/fixtures.t %D%/import.t %D%/rolling.t %D%/store_path.t
 dist_check_SCRIPTS += $(UPGRADE_TESTS)
 TESTS += $(UPGRADE_TESTS)
 EXTRA_DIST += t/lib/Legacy.pm t/lib/Release.pm t/lib/Upgrade.pm \
-	%D%/make-fixtures %D%/fixtures/README \
-	%D%/fixtures/mysql.tar.gz %D%/fixtures/raft.tar.gz \
-	%D%/fixtures/sqlite.tar.gz
+	%D%/make-fixtures %D%/fixtures

@@ -105,7 +105,12 @@ open_store(struct store_actor *s, struct ctx *ctx, struct err *err)
 
 	arg.migrate = !cf->skip_orchestrator_database_update &&
 	    !cf->panic_if_different_database_deploy;
-	code = store_open(&s->store, &arg, err);
+	if (cf->rules.data_file_conflict != NULL)
+		code = err_set(err, ERR_INVALID, "cannot tell whether %.200s or "
+		    "%.200s is the current backend database. Set SQLite3DataFile",
+		    cf->sqlite3_data_file, cf->rules.data_file_conflict);
+	else
+		code = store_open(&s->store, &arg, err);
 	if (code == ERR_IO && !arg.migrate && arg.server == NULL)
 		err_wrap(err, "%s forbids creating the database",
 		    cf->skip_orchestrator_database_update ?
