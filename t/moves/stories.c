@@ -128,9 +128,18 @@ one_is_cut(struct field *f)
 
 /* ---- what happens meanwhile ---- */
 
-/* c dies when it is to take b's replicas. */
+/* d dies when it is to take b's replicas. */
 static void
 place_dies(struct field *f, unsigned n, struct model_server *s)
+{
+	(void)s;
+	if (n == 3)
+		die(f->m->server[D]);
+}
+
+/* Likewise the binlog server c. */
+static void
+binlog_server_dies(struct field *f, unsigned n, struct model_server *s)
 {
 	(void)s;
 	if (n == 3)
@@ -206,13 +215,13 @@ static const struct story stories[] = {
 	    .source = { NULL, "a", "a", "a", "b" } },
 	{ "an intermediate's replica goes to a sibling", MYSQL, true,
 	    intermediate_dies, "failover-intermediate", "b", NULL, ERR_NONE,
-	    .source = { NULL, "a", "a", "a", "c" } },
+	    .source = { NULL, "a", "a", "a", "d" } },
 	{ "and to the next when that one dies", MYSQL, true,
 	    intermediate_dies, "failover-intermediate", "b", NULL, ERR_NONE,
-	    .source = { NULL, "a", "a", "a", "d" }, .meanwhile = place_dies },
+	    .source = { NULL, "a", "a", "a", "c" }, .meanwhile = place_dies },
 	{ "likewise on MariaDB", MARIADB, true, intermediate_dies,
 	    "failover-intermediate", "b", NULL, ERR_NONE,
-	    .source = { NULL, "a", "a", "a", "d" }, .meanwhile = place_dies },
+	    .source = { NULL, "a", "a", "a", "c" }, .meanwhile = place_dies },
 	{ "by file nobody can tell where it would go on", MYSQL, false,
 	    intermediate_dies, "failover-intermediate", "b", NULL, ERR_INVALID,
 	    .source = { NULL, "a", "a", "a", "b" } },
@@ -224,7 +233,7 @@ static const struct story stories[] = {
 	    .relayed = true },
 	{ "likewise when the other one dies, too", "10.6.5-MariaDB", false,
 	    intermediate_dies, "failover-intermediate", "b", NULL, ERR_NONE,
-	    .source = { NULL, "a", "a", "a", "a" }, .meanwhile = place_dies,
+	    .source = { NULL, "a", "a", "a", "a" }, .meanwhile = binlog_server_dies,
 	    .relayed = true },
 	{ "a binlog server goes below another one", "5.7.44", false,
 	    all_is_well, "relocate", "c", "b", ERR_NONE,

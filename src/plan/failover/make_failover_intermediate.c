@@ -2,12 +2,13 @@
 /*
  * An intermediate source is dead: its replicas go elsewhere.
  *
- * The best place is a sibling of the dead one in its data centre.  Where there
- * is none, one of the replicas takes its place, so that a far data centre is
- * still fed over one link.  Then siblings elsewhere, and last the source above.
+ * They go to the same server as in orchestrator 3. If the preferred sibling of the
+ * dead server is in the same data center, they all go there. Otherwise one replica
+ * takes the others, so that one link still feeds them, and goes to that sibling or
+ * else to the source of the dead server. Other siblings are the last resort.
  *
- * From: logic/topology_recovery.go, 3.2.6, RecoverDeadIntermediateMaster; who is
- * preferred is one strict order here, and each replica may go where it can.
+ * From: logic/topology_recovery.go, 3.2.6, RecoverDeadIntermediateMaster; here each
+ * replica goes to the first of these servers that it can replicate from.
  */
 #include "config.h"
 
@@ -26,7 +27,8 @@ struct failover {
 	const struct member *above; /* NULL: it cannot be reached */
 	const struct member **place; /* best first */
 	size_t places;
-	size_t near; /* of them, siblings in its data centre */
+	const struct member *sibling; /* the preferred one; NULL: none */
+	struct making_list replicas;  /* of the dead server, that can be moved */
 };
 
 /* ---- siblings ---- */
@@ -49,37 +51,56 @@ can_replace(const struct failover *f, const struct member *s)
 	    make_is_bls(s) == make_is_bls(f->dead);
 }
 
-static int
-cmp_executed(const struct member *a, const struct member *b)
+/* It lags, or it was probed after the dead server and had executed less. */
+static bool
+is_behind(const struct failover *f, const struct member *s)
 {
-	return coord_comparable(&a->in->exec_coord, &b->in->exec_coord) ?
-	    coord_cmp(&b->in->exec_coord, &a->in->exec_coord) : 0;
+	const struct coord *own = &s->in->exec_coord;
+	const struct coord *dead = &f->dead->in->exec_coord;
+
+	return note_lags(s->in->lag_seconds, 0, f->m->w->policy->lag) ||
+	    (s->health.last_seen.us > f->dead->health.last_seen.us &&
+		coord_comparable(own, dead) && coord_cmp(own, dead) < 0);
 }
 
-/* Who goes before whom: < 0 when a does. */
+static bool
+is_preferred(const struct failover *f, const struct member *s)
+{
+	const struct control *control = f->m->w->control;
+
+	return control != NULL && control_rule(control, s->in->key) <= RULE_PREFER;
+}
+
+static bool
+has_same_location(const struct failover *f, const struct member *s)
+{
+	return is_near(f, s) && strcmp(s->in->physical_environment,
+	    f->dead->in->physical_environment) == 0;
+}
+
+/* Negative if a is the better source. */
 static int
 cmp_siblings(const struct failover *f, const struct member *a,
     const struct member *b)
 {
-	const struct world *w = f->m->w;
-	const char *env = f->dead->in->physical_environment;
-	int d = is_near(f, b) - is_near(f, a);
+	int d = is_behind(f, a) - is_behind(f, b);
 
 	if (d == 0)
-		d = note_lags(a->in->lag_seconds, 0, w->policy->lag) -
-		    note_lags(b->in->lag_seconds, 0, w->policy->lag);
-	if (d == 0 && w->control != NULL)
-		d = (int)control_rule(w->control, a->in->key) -
-		    (int)control_rule(w->control, b->in->key);
+		d = is_preferred(f, b) - is_preferred(f, a);
 	if (d == 0)
-		d = (strcmp(b->in->physical_environment, env) == 0) -
-		    (strcmp(a->in->physical_environment, env) == 0);
+		d = has_same_location(f, b) - has_same_location(f, a);
 	if (d == 0)
 		d = (b->in->replicas.n > a->in->replicas.n) -
 		    (b->in->replicas.n < a->in->replicas.n);
-	if (d == 0)
-		d = cmp_executed(a, b);
-	return d != 0 ? d : key_cmp(a->in->key, b->in->key);
+	return d != 0 ? d : key_cmp(b->in->key, a->in->key);
+}
+
+static void
+insert_place(struct failover *f, size_t at, const struct member *place)
+{
+	memmove(f->place + at + 1, f->place + at,
+	    (f->places++ - at) * sizeof *f->place);
+	f->place[at] = place;
 }
 
 static void
@@ -89,46 +110,64 @@ find_places(struct failover *f)
 
 	f->place = arena_alloc(&f->m->p->arena, (w->n + 2) * sizeof *f->place);
 	for (size_t i = 0; i < w->n; i++) {
-		const struct member *s = w->at[i];
 		size_t k = f->places;
 
-		if (!can_replace(f, s))
+		if (!can_replace(f, w->at[i]))
 			continue;
-		for (; k > 0 && cmp_siblings(f, s, f->place[k - 1]) < 0; k--)
-			f->place[k] = f->place[k - 1];
-		f->place[k] = s;
-		f->places++;
-		f->near += is_near(f, s);
+		while (k > 0 && cmp_siblings(f, w->at[i], f->place[k - 1]) < 0)
+			k--;
+		insert_place(f, k, w->at[i]);
 	}
+	if (f->places > 0 && !is_behind(f, f->place[0]))
+		f->sibling = f->place[0];
 	if (f->above != NULL)
-		f->place[f->places++] = f->above;
+		insert_place(f, f->sibling != NULL, f->above);
 }
 
 /* ---- one of the replicas takes its place ---- */
 
-/* Of those that can be moved at all, the best one; NULL: not worth it. */
-static const struct member *
-who_rises(struct failover *f)
+static void
+find_replicas(struct failover *f)
 {
 	struct making quiet = *f->m;
 	const struct member *found;
-	struct making_list list;
-	struct candidates c;
-	size_t n = 0;
+	struct making_list all;
 
 	quiet.err = NULL;
-	if (make_is_bls(f->dead) || make_replicas(&quiet, f->dead, NULL, false,
-		&list) != ERR_NONE)
+	if (make_replicas(&quiet, f->dead, NULL, false, &all) != ERR_NONE)
+		return;
+	f->replicas.at = all.at;
+	for (size_t i = 0; i < all.n; i++)
+		if (make_movable(&quiet, all.at[i]->in->key, &found) == ERR_NONE &&
+		    !make_is_bls(found))
+			f->replicas.at[f->replicas.n++] = found;
+}
+
+static bool
+near_sibling_takes_replicas(const struct failover *f)
+{
+	if (f->sibling == NULL || !is_near(f, f->sibling))
+		return false;
+	for (size_t i = 0; i < f->replicas.n; i++)
+		if (may_replicate(f->m->w, f->replicas.at[i], f->sibling, NULL,
+			NULL) == ERR_NONE)
+			return true;
+	return false;
+}
+
+/* The replica that takes the others; NULL: each is moved on its own. */
+static const struct member *
+who_rises(struct failover *f)
+{
+	struct candidates c;
+
+	find_replicas(f);
+	if (make_is_bls(f->dead) || near_sibling_takes_replicas(f))
 		return NULL;
-	for (size_t i = 0; i < list.n; i++)
-		if (make_movable(&quiet, list.at[i]->in->key, &found) ==
-			ERR_NONE &&
-		    is_near(f, list.at[i]) && !make_is_bls(list.at[i]))
-			list.at[n++] = list.at[i];
-	if (n < 2 || candidate_choose(&c, f->m->w, f->dead, list.at, n,
-		&f->m->p->arena, NULL) != ERR_NONE)
-		return NULL;
-	return c.chosen;
+	if (f->replicas.n == 1)
+		return f->sibling == NULL ? f->replicas.at[0] : NULL;
+	return candidate_choose(&c, f->m->w, f->dead, f->replicas.at,
+	    f->replicas.n, &f->m->p->arena, NULL) == ERR_NONE ? c.chosen : NULL;
 }
 
 /* false: nobody does. */
@@ -145,21 +184,27 @@ one_rises(struct failover *f, const struct member *r)
 	return true;
 }
 
-/* Who rose takes the others, if it did. */
+/*
+ * If the first replica was moved, it takes the others. The successor is the
+ * sibling that it went to, or else that replica.
+ */
 static void
 add_risen(struct failover *f)
 {
-	const struct member *r = world_find(f->m->w, f->m->p->chosen);
+	struct plan *p = f->m->p;
+	const struct member *r = world_find(f->m->w,
+	    p->server[p->track[1].server].key), *source;
 
 	if (r == NULL || !world_is_fresh(f->m->w, r) ||
 	    make_is_source(f->dead, r)) {
-		f->m->p->chosen = KEY_NONE;
-		f->m->p->way = WAY_PLACES;
+		p->chosen = KEY_NONE;
+		p->way = WAY_PLACES;
 		return;
 	}
-	memmove(f->place + 1, f->place, f->places * sizeof *f->place);
-	f->place[0] = r;
-	f->places++;
+	source = world_find(f->m->w, r->in->source_key);
+	if (source != NULL && make_siblings(f->dead, source))
+		p->chosen = key_dup(source->in->key, &p->arena);
+	insert_place(f, 0, r);
 }
 
 /* ---- the operation ---- */
@@ -219,7 +264,7 @@ make_failover_intermediate(struct making *m)
 		make_gone(m, f.dead);
 	if (!key_is_none(m->r->target))
 		return go_to_target(&f);
-	if (m->stage == 0 && f.near == 0 && one_rises(&f, who_rises(&f)))
+	if (m->stage == 0 && one_rises(&f, who_rises(&f)))
 		return ERR_NONE;
 	if (m->p->way == WAY_ONE_RISES)
 		add_risen(&f);
