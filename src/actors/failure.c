@@ -330,10 +330,9 @@ static void
 successor_values(struct hook_values *v, const struct control_recovery *r,
     struct arena *a)
 {
-	struct key key;
+	struct key key = key_of_text(r->successor, a);
 
-	if (r->successor[0] == '\0' ||
-	    key_parse(&key, r->successor, 3306, a, NULL) != ERR_NONE)
+	if (!key_valid(key))
 		return;
 	v->at[HOOK_SUCCESSOR_HOST] = key.host;
 	v->at[HOOK_SUCCESSOR_PORT] = number(a, key.port);
@@ -372,6 +371,21 @@ was_downtimed(const struct control *c, const struct control_recovery *r)
 	    r->began.us == 0 || d->begin.us < r->began.us);
 }
 
+/* A switchover, or a forced failover of a reachable primary: nothing has failed. */
+static bool
+is_planned(struct ctx *ctx, const struct control_recovery *r)
+{
+	struct failure f = { .key = r->failed };
+	bool reachable;
+
+	if (strncmp(r->hint, "force-", strlen("force-")) != 0)
+		return strncmp(r->hint, "graceful-", strlen("graceful-")) == 0;
+	find_server(&f, ctx);
+	reachable = f.m != NULL && f.m->health.failures == 0;
+	shared_unref(f.snap);
+	return reachable;
+}
+
 /* From: go/logic/topology_recovery.go, 3.2.6, applyEnvironmentVariables(). */
 void
 failure_values(struct hook_values *v, struct ctx *ctx,
@@ -380,6 +394,7 @@ failure_values(struct hook_values *v, struct ctx *ctx,
 {
 	enum recovery_kind kind = recovery_kind_named(r->kind);
 	const struct config_rules *rules = &config->rules;
+	const char *description = analysis_text(analysis_code(r->code));
 
 	*v = (struct hook_values){ .at = {
 		[HOOK_FAILURE_TYPE] = r->code,
@@ -387,8 +402,9 @@ failure_values(struct hook_values *v, struct ctx *ctx,
 		[HOOK_IS_PRIMARY] = yes(kind == RECOVERY_PRIMARY ||
 		    kind == RECOVERY_READ_ONLY || kind == RECOVERY_SEMI_SYNC),
 		[HOOK_IS_CO_PRIMARY] = yes(kind == RECOVERY_CO_PRIMARY),
-		[HOOK_FAILURE_DESCRIPTION] = r->hint[0] != '\0' ? "" :
-		    analysis_text(analysis_code(r->code)),
+		[HOOK_FAILURE_DESCRIPTION] = is_planned(ctx, r) ? "" : description,
+		[HOOK_ANALYSIS_DESCRIPTION] = description,
+		[HOOK_REQUESTED_COMMAND] = r->hint,
 		[HOOK_COMMAND] =
 		    strcmp(r->hint, "graceful-master-takeover-auto") == 0 ?
 		    "graceful-master-takeover" : r->hint,

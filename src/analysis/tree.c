@@ -325,13 +325,14 @@ add_tabulated(const struct tree *t, uint32_t i, uint32_t level,
 	for (size_t k = 0; k <= PARTS; k++) {
 		size_t n = end[k] - from;
 		size_t blank = c->width[k] - width(tmp->data + from, n);
+		bool right = k == 1 /* the lag */ || (k > 1 && t->o->align_right);
 
 		if (k > 0)
 			buf_chr(out, '|');
-		if (k == 1) /* the lag */
+		if (right)
 			buf_pad(out, ' ', blank);
 		buf_add(out, tmp->data + from, n);
-		if (k != 1 && k != PARTS)
+		if (!right && k != PARTS)
 			buf_pad(out, ' ', blank);
 		from = end[k];
 	}

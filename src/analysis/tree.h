@@ -24,6 +24,7 @@ enum tree_form {
 
 struct tree_options {
 	enum tree_form form;
+	bool align_right;	 /* TREE_TABULATED: all columns but the name */
 	dur_t lag;		 /* ReasonableMaintenanceReplicationLagSeconds */
 	const struct strs *tags; /* of each member, as they are to be shown, in
 				    the order of the members; NULL: none shown */

@@ -57,8 +57,10 @@ present_tree(struct op_call *c, const struct cluster_snap *snap,
 	struct member *m = arena_alloc(&c->arena, snap->n * sizeof(*m));
 	struct instance *in = arena_alloc(&c->arena, snap->n * sizeof(*in));
 	struct strs *tag = arena_alloc(&c->arena, snap->n * sizeof(*tag));
+	const char *align = op_arg(c, "align");
 	struct tree_options o = { .form = form, .lag = lag_limit(c),
-		.tags = tags ? tag : NULL };
+		.tags = tags ? tag : NULL,
+		.align_right = align != NULL && strcmp(align, "right") == 0 };
 	struct buf text = { 0 };
 
 	for (size_t i = 0; i < snap->n; i++) {
