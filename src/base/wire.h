@@ -2,7 +2,8 @@
 /*
  * The phrases by which scripts recognize the refusals of orchestrator 3. They
  * are wire format: never reword them. Our explanation follows the phrase.
- * Messages of successful operations are in ops/moves.def and at their routes.
+ * The prefixes that depend on the operation are in plan/v3_refusal.def. Messages
+ * of successful operations are in ops/moves.def and at their routes.
  */
 #ifndef ORC_BASE_WIRE_H
 #define ORC_BASE_WIRE_H
@@ -11,11 +12,16 @@
 #define WIRE_ALREADY_DETACHED "instance already detached: %s"
 #define WIRE_ALREADY_GTID "%s already uses GTID"
 #define WIRE_BAD_DURATION "Cannot parse simple time: %.64s"
+#define WIRE_BAD_DELAY "invalid seconds: %s, it should be greater or equal to 0"
+#define WIRE_BAD_NUMBER "strconv.ParseInt: parsing \"%s\": invalid syntax"
+#define WIRE_BAD_POSITION "Invalid logPos: %s"
 #define WIRE_BAD_RULE "Invalid CandidatePromotionRule: %.64s"
+#define WIRE_BAD_TAG "Unable to parse tag: %s"
 #define WIRE_BAD_VALUE "Invalid value provided for %s"
 #define WIRE_DELAYED \
 	"%s has higher SQL_Delay (%llu seconds) than %s does (%llu seconds)"
 #define WIRE_DESCENDANT "%s is a descendant of %s"
+#define WIRE_EMPTY_TAG "NewTag: empty tag name"
 #define WIRE_ERRANT_HAS_REPLICAS \
 	"will not operate on %s because it has %zu replicas"
 #define WIRE_FORMAT "Cannot replicate from %s binlog format on %s to %s on %s"
@@ -25,13 +31,15 @@
 #define WIRE_LOWER_VERSION \
 	"instance %s has version %s, which is lower than %s on %s"
 #define WIRE_MORE_ADVANCED "instance %s has more advanced sibling: %s"
+#define WIRE_MUST_RULE "CandidatePromotionRule: must not supported yet"
+#define WIRE_NEGATED_TAG "Untag: does not support negation"
 #define WIRE_NOT_A_CHILD "You may only promote a direct child of the master %s"
 #define WIRE_NOT_A_REPLICA "instance is not a replica: %s"
 #define WIRE_NOT_DETACHED "instance does not seem to be detached: %s"
 #define WIRE_NOT_DIRECT                                      \
 	"indicated designated instance %s must be directly " \
 	"replicating from the master %s"
-#define WIRE_NOT_FOUND "instance %s not found"
+#define WIRE_NOT_FOUND "ForgetInstance(): instance %s not found"
 #define WIRE_NOT_REAL_PRIMARY "%s is not a real master"
 #define WIRE_NOT_REPLICATING "%s: instance is not replicating"
 #define WIRE_NOT_SIBLINGS "instances are not siblings: %s, %s"
@@ -39,7 +47,7 @@
 #define WIRE_NO_BINLOG "instance does not have binary logs enabled: %s"
 #define WIRE_NO_CLUSTER "Unable to determine cluster name. clusterHint=%s"
 #define WIRE_NO_ERRANT "will not operate on %s because no errant GTID is found"
-#define WIRE_NO_ERRANT_TO_LOCATE "no errant-gtid on %s"
+#define WIRE_NO_ERRANT_TO_LOCATE "locate-errant-gtid: no errant-gtid on %s"
 #define WIRE_NO_LAG "%s: cannot determine replication lag"
 #define WIRE_NO_LOG_UPDATES \
 	"instance does not have log_slave_updates enabled: %s"
@@ -47,6 +55,8 @@
 #define WIRE_NO_PSEUDO_GTID \
 	"PseudoGTIDPattern not configured; cannot use Pseudo-GTID"
 #define WIRE_NO_REPLICAS "%s doesn't seem to have replicas"
+#define WIRE_NO_SUCH_HOST "no such host"
+#define WIRE_NO_TAG_VALUE "Untag: either indicate an instance or a tag value"
 #define WIRE_NO_TARGET                                                      \
 	"target instance not indicated, auto=false, and master %s has %zu " \
 	"replicas"
@@ -58,6 +68,9 @@
 #define WIRE_SOURCE_NOT_A_REPLICA "master is not a replica itself: %s"
 #define WIRE_SOURCE_REPLICATES "instance's master %s seems to be replicating"
 #define WIRE_SQL_THREAD_RUNS "Replication SQL thread is running on %s"
+#define WIRE_TAKEOVER_FAILED \
+	"GracefulMasterTakeover: Recovery attempted yet no replica promoted; err="
+#define WIRE_TAKEOVER_HOOK_FAILED "Failed running PreGracefulTakeoverProcesses: "
 #define WIRE_UNREADABLE "Error reading %s"
 
 #endif

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/wire.h"
 #include "ops/order.h"
 
 /* The memo of a call. */
@@ -88,7 +89,7 @@ id_arg(struct op_call *c, struct ack *a)
 	a->details = text;
 	if (*text >= '0' && *text <= '9' && *end == '\0' && errno == 0)
 		return true;
-	reply_error(c, "Invalid recovery id: %s", text);
+	reply_error(c, WIRE_BAD_NUMBER ". Invalid recovery id: %s", text, text);
 	return false;
 }
 

@@ -16,6 +16,7 @@
 #include "recovery/vacancy.h"
 #include "analysis/analysis_list.h"
 #include "control/record.h"
+#include "control/recovery_kind.h"
 
 /* ---- what is asked for ---- */
 
@@ -29,13 +30,58 @@ cluster_wanted(struct op_call *c, const struct cluster_snap **snap)
 	return hint == NULL || *snap != NULL;
 }
 
+/* Whether it failed as a co-primary, and has not been seen since its recovery began. */
+static bool
+is_recovered_co_primary(const struct control *control, const struct member *m)
+{
+	const struct control_recovery *r;
+	struct control_iter it;
+
+	control_each(control, CONTROL_recovery, &it);
+	while ((r = control_next(&it)) != NULL)
+		if (key_eq(r->failed, m->in->key) &&
+		    recovery_kind_named(r->kind) == RECOVERY_CO_PRIMARY &&
+		    m->health.last_seen.us <= r->began.us)
+			return true;
+	return false;
+}
+
+/*
+ * A recovery ends the circular replication, which leaves the dead co-primary a mere
+ * replica. It is still reported as DeadCoMaster, but not recovered again.
+ */
+static struct analyses
+reported_analyses(struct op_call *c, const struct cluster_snap *snap)
+{
+	const struct analysis *detected = snap->analysis->all.at;
+	struct analyses all = snap->analysis->all;
+	size_t size = all.n * sizeof *all.at;
+
+	for (size_t i = 0; i < all.n; i++) {
+		const struct analysis_facts *facts = &detected[i].facts;
+
+		if (detected[i].code != ANALYSIS_NO_PROBLEM ||
+		    (facts->sight != SIGHT_GONE && facts->sight != SIGHT_UNSEEN) ||
+		    !is_recovered_co_primary(view_control(c), &snap->members[i]))
+			continue;
+		if (all.at == detected)
+			all.at = memcpy(arena_alloc(&c->arena, size), detected, size);
+		all.at[i].code = ANALYSIS_DEAD_CO_PRIMARY;
+		all.at[i].facts.co_primary = true;
+	}
+	return all;
+}
+
 static void
 add_cluster(struct op_call *c, struct analysis_list *l,
     const struct cluster_snap *snap)
 {
+	struct analyses all;
+
 	assert(snap->analysis != NULL && snap->analysis->all.n == snap->n);
-	analysis_list_add(l, snap->name, &snap->analysis->all, snap->members,
-	    view_control(c), view_now(c), snap);
+	all = reported_analyses(c, snap);
+	analysis_list_add(l, snap->name, &all, snap->members, view_control(c),
+	    view_now(c), snap);
 }
 
 /* Those of hosts that are never recovered are never told of. */
@@ -145,11 +191,16 @@ reply_list(struct op_call *c, const struct analysis_list *l)
 static void
 reply_of_server(struct op_call *c)
 {
+	const char *port = op_arg(c, "port");
 	struct analysis_list l = { 0 };
 	struct found f = { 0 };
 	struct key key;
 	size_t n = 0;
 
+	if (port != NULL && port[strspn(port, "0123456789")] != '\0') {
+		reply_error(c, "Cannot get analysis: Invalid port: %s", port);
+		return;
+	}
 	if (!view_key_arg(c, "host", "port", &key))
 		return;
 	if (view_find(c, view_key_known(c, key), &f))

@@ -203,7 +203,9 @@ arg_by_hint(struct op_call *c, const char *hint)
 {
 	const struct cluster_snap *snap = view_cluster_by_hint(c, hint);
 
-	if (snap == NULL)
+	if (snap == NULL && strcmp(c->op->name, "heuristic-cluster-pool-lag") == 0)
+		reply_error(c, "No cluster found for alias %s", hint);
+	else if (snap == NULL)
 		reply_error(c, WIRE_NO_CLUSTER ": no cluster, alias or server "
 		    "has this name", hint);
 	return snap;
@@ -227,6 +229,7 @@ const struct cluster_snap *
 view_cluster_arg(struct op_call *c)
 {
 	const char *hint = op_arg(c, "clusterHint");
+	char text[KEY_TEXT_MAX];
 	struct key key;
 	const struct cluster_snap *snap;
 
@@ -239,9 +242,11 @@ view_cluster_arg(struct op_call *c)
 	if (!view_key_arg(c, "host", "port", &key))
 		return NULL;
 	snap = cluster_of_server(c, key);
-	if (snap == NULL)
-		reply_error(c, "Unable to determine cluster name: "
-		    "no instance is known as %s:%u", key.host, key.port);
+	if (snap == NULL && strcmp(c->op->name, "cluster") == 0)
+		reply_error(c, "Cannot read instance: %s:%u", key.host, key.port);
+	else if (snap == NULL)
+		reply_error(c, WIRE_NO_CLUSTER ": no instance is known by this name",
+		    key_text(key, text));
 	return snap;
 }
 

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "ops/order.h"
+#include "plan/v3_refusal.h"
 
 /*
  * A known server may be named without its domain. Other partial names are not
@@ -35,7 +36,8 @@ probe_failed(struct op_call *c, const struct msg_server_probed *p)
 	if (p->code == ERR_BUSY)
 		reply_busy(c, "discovery");
 	else
-		reply_error(c, "%s:%u: %s", p->host, p->port, p->error);
+		reply_error(c, "%s", v3_refusal_probe((struct key){ p->host,
+		    p->port }, p->error, &c->arena));
 	return true;
 }
 

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/wire.h"
 #include "ops/order.h"
 
 /* Nothing given, or zero: the default of the command. false: answered. */
@@ -172,7 +173,7 @@ op_run_end_maintenance(struct op_call *c)
 	n = strtoull(id, &end, 10);
 	if (*id < '0' || *id > '9' || *end != '\0' || errno != 0 ||
 	    n > INT64_MAX) {
-		reply_error(c, "Not a maintenance id: %s", id);
+		reply_error(c, WIRE_BAD_NUMBER ". Not a maintenance id: %s", id, id);
 		return;
 	}
 	op_order(c, on_lock_ended, end_maintenance, .key = KEY_NONE, .id = n);

@@ -12,6 +12,7 @@
 #include "ops/view.h"
 #include "plan/rules/candidate.h"
 #include "plan/sql.h"
+#include "plan/v3_refusal.h"
 
 /* The known server that two arguments mean. false: the error was answered. */
 static bool
@@ -69,7 +70,12 @@ ask_whether(struct op_call *c, may_fn *may)
 		reply_error(c, "Cannot read instance: %s:%u",
 		    key[a != NULL].host, key[a != NULL].port);
 	} else if (may(&world.world, a, b, &warn, &err) != ERR_NONE) {
-		answer_refusal(c, err.text);
+		struct plan_request r = { .op = c->op->name, .server = key[0],
+			.target = key[1], .pattern = "", .text = "" };
+		struct v3_request request = { &r, .unprobed = KEY_NONE };
+
+		answer_refusal(c, v3_refusal_message(v3_refusal_find(&request,
+		    &world.world, &c->arena), err.text, &c->arena));
 	} else {
 		view_key_json(reply_ok(c, "true"), key[1]);
 		reply_end(c);
@@ -112,7 +118,10 @@ op_run_candidate_replica(struct op_call *c)
 	    replica, n, &c->arena, &err);
 	candidates_json(&found, code == ERR_NONE
 	    ? reply_ok(c, "Candidate replica of %s:%u", key.host, key.port)
-	    : reply_bad(c, "%s", err.text));
+	    : n == 0 ? reply_bad(c, "No replicas found for %s:%u", key.host,
+		key.port)
+	    : reply_bad(c, "chooseCandidateReplica: no candidate replica found. "
+		"%s", err.text));
 	reply_end(c);
 	world_board_close(&b);
 }
@@ -172,7 +181,8 @@ on_probed(struct op_call *c, const struct msg *m)
 	struct pcur cur;
 
 	if (p->code != ERR_NONE) {
-		reply_error(c, "%s:%u: %s", p->host, p->port, p->error);
+		reply_error(c, "%s", v3_refusal_probe((struct key){ p->host,
+		    p->port }, p->error, &c->arena));
 		return;
 	}
 	instance_init(&in);

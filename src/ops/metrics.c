@@ -48,16 +48,18 @@ seconds_arg(struct op_call *c)
 	return *end == '\0' && errno == 0 && n < 1000000000 ? n : -1;
 }
 
-/* The last so many seconds, one by one; least: fewer are an error. */
+/*
+ * The last so many seconds, one by one; least: fewer are an error, which begins
+ * with v3_prefix.
+ */
 static void
-raw(struct op_call *c, const char *what, int64_t least)
+raw(struct op_call *c, const char *what, int64_t least, const char *v3_prefix)
 {
 	int64_t seconds = seconds_arg(c);
 
 	if (seconds < least)
-		reply_error(c, "Unable to determine the time span: %s is not a "
-		    "number of seconds of at least %d", op_arg(c, "seconds"),
-		    (int)least);
+		reply_error(c, "%s: %s is not a number of seconds of at least %d",
+		    v3_prefix, op_arg(c, "seconds"), (int)least);
 	else
 		ask(c, what, seconds);
 }
@@ -74,7 +76,7 @@ aggregated(struct op_call *c, const char *what)
 void
 op_run_discovery_metrics_raw(struct op_call *c)
 {
-	raw(c, "discovery-raw", 1);
+	raw(c, "discovery-raw", 1, "Invalid value provided for seconds");
 }
 
 void
@@ -86,19 +88,20 @@ op_run_discovery_metrics_aggregated(struct op_call *c)
 void
 op_run_queue_metrics_raw(struct op_call *c)
 {
-	raw(c, "queue-raw", 0);
+	raw(c, "queue-raw", 0, "Unable to generate discovery queue raw metrics");
 }
 
 void
 op_run_queue_metrics_aggregated(struct op_call *c)
 {
-	raw(c, "queue-aggregated", 0);
+	raw(c, "queue-aggregated", 0,
+	    "Unable to generate discovery queue aggregated metrics");
 }
 
 void
 op_run_backend_metrics_raw(struct op_call *c)
 {
-	raw(c, "backend-raw", 1);
+	raw(c, "backend-raw", 1, "Unable to generate raw backend query metrics");
 }
 
 void
@@ -110,7 +113,8 @@ op_run_backend_metrics_aggregated(struct op_call *c)
 void
 op_run_write_buffer_metrics_raw(struct op_call *c)
 {
-	raw(c, "write-buffer-raw", 1);
+	raw(c, "write-buffer-raw", 1,
+	    "Unable to generate raw instance write buffer metrics");
 }
 
 void

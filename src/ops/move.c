@@ -44,7 +44,13 @@ number_arg(struct op_call *c, const char *name, int64_t *number)
 	*number = strtoll(text, &end, 10);
 	if (*text >= '0' && *text <= '9' && *end == '\0' && errno == 0)
 		return true;
-	reply_error(c, WIRE_BAD_VALUE ": %s", name, text);
+	if (strcmp(name, "seconds") != 0)
+		reply_error(c, WIRE_BAD_NUMBER ". " WIRE_BAD_VALUE ": %s", text,
+		    name, text);
+	else if (*number < 0 && *end == '\0')
+		reply_error(c, WIRE_BAD_DELAY, text);
+	else
+		reply_error(c, WIRE_BAD_VALUE ": %s", name, text);
 	return false;
 }
 
@@ -96,6 +102,19 @@ open_world(struct op_call *c, const struct plan_request *r,
 	world_board_open(b, op_ctx(c), key, 2);
 }
 
+struct v3_refusal
+op_v3_refusal(struct op_call *c, struct v3_request request)
+{
+	struct v3_refusal refusal;
+	struct world_board b;
+
+	request.noop = op_app(c)->noop && !op_dry_run(c);
+	open_world(c, request.request, &b);
+	refusal = v3_refusal_find(&request, &b.world, &c->arena);
+	world_board_close(&b);
+	return refusal;
+}
+
 void
 op_show_plan(struct op_call *c, const struct plan *p, bool words)
 {
@@ -145,12 +164,16 @@ carry_out(struct op_call *c, const struct move *v)
 static void
 go_on(struct op_call *c)
 {
-	const struct move *v = c->memo;
+	struct move *v = c->memo;
 
+	v->refusal = op_v3_refusal(c, (struct v3_request){ .request = &v->r,
+	    .unprobed = KEY_NONE });
 	if (op_dry_run(c))
 		op_plan_show(c, &v->r);
 	else if (op_app(c)->noop)
-		reply_error(c, "%s is refused because of -noop", c->op->name);
+		reply_error(c, "%s", v3_refusal_message(v->refusal,
+		    arena_printf(&c->arena, "%s is refused because of -noop",
+			c->op->name), &c->arena));
 	else
 		carry_out(c, v);
 }
@@ -182,8 +205,12 @@ on_looked(struct op_call *c, const struct msg *m)
 	if (p->code != ERR_NONE && !is_known(c, asked)) {
 		char text[KEY_TEXT_MAX];
 
-		reply_error(c, WIRE_UNREADABLE ": %s", key_text(asked, text),
-		    p->error);
+		v->refusal = op_v3_refusal(c, (struct v3_request){
+		    .request = &v->r, .unprobed = asked,
+		    .probe_error = p->error });
+		reply_error(c, "%s", v3_refusal_message(v->refusal,
+		    arena_printf(&c->arena, WIRE_UNREADABLE ": %s",
+			key_text(asked, text), p->error), &c->arena));
 		return;
 	}
 	got = p->code == ERR_NONE

@@ -13,6 +13,7 @@
 
 #include "actors/operation/moves.h"
 #include "ops/view.h"
+#include "plan/v3_refusal.h"
 
 enum move_details {
 	DETAILS_SERVER, DETAILS_MOVED, DETAILS_TARGET, DETAILS_SOURCE,
@@ -32,6 +33,7 @@ struct move {
 	struct plan_request r;
 	struct key *look; /* to be probed before the plan is made */
 	size_t looks, looked;
+	struct v3_refusal refusal; /* precedes the error, if there is one */
 };
 
 /* An operation may take long; who asked may go away meanwhile. */
@@ -40,6 +42,8 @@ struct move {
 /* target: the destination when the call names none; or KEY_NONE. */
 void op_move_begin(struct op_call *c, const struct move_form *form,
     struct key target);
+/* The prefix of orchestrator 3 for the request, as the servers are now. */
+struct v3_refusal op_v3_refusal(struct op_call *c, struct v3_request request);
 /* Answer with the plan as it would be now, in words or as JSON: ?dry-run. */
 void op_plan_show(struct op_call *c, const struct plan_request *r);
 void op_move_answer(struct op_call *c, const struct msg *m);

@@ -334,7 +334,8 @@ answer_error(struct sum *s)
 	struct buf text = { 0 };
 	struct json *w;
 
-	buf_str(&text, s->ran->error);
+	buf_str(&text, v3_refusal_message(s->v->refusal, s->ran->error,
+	    &s->c->arena));
 	if (s->done + s->lost > 1) {
 		buf_printf(&text, " (moved %zu of %zu; ", s->done,
 		    s->done + s->lost);

@@ -5,6 +5,7 @@
 #include "config.h"
 
 #include "ops/view.h"
+#include "plan/v3_refusal.h"
 
 /* v1 counts in nanoseconds since 1970. */
 void
@@ -69,7 +70,7 @@ on_reached(struct op_call *c, const struct msg *m)
 	struct key *key = c->memo;
 
 	if (r->code != ERR_NONE) {
-		reply_error(c, "%s", r->error);
+		reply_error(c, "%s", v3_refusal_probe(*key, r->error, &c->arena));
 		return;
 	}
 	view_key_json(reply_ok(c, "Instance resolved and reachable"), *key);

@@ -9,7 +9,9 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/wire.h"
 #include "ops/view.h"
+#include "plan/v3_refusal.h"
 #include "pgtid/pgtid.h"
 
 /* Our own patience with servers that take theirs. */
@@ -80,6 +82,24 @@ search(struct op_call *c, const struct question *q, op_answer_fn *fn)
 	    .pos = q->at.pos, .text = q->text, .exhaustive = q->exhaustive);
 }
 
+/* With the prefix of orchestrator 3 if the only server is unreachable. */
+static const char *
+search_error(struct op_call *c, const struct msg_searched *s)
+{
+	struct found f;
+	struct key key;
+
+	if (s->code != ERR_UNREACHABLE || op_arg(c, "destination") != NULL ||
+	    !view_key_arg(c, "host", "port", &key))
+		return s->error;
+	key = view_key_known(c, key);
+	if (!view_find(c, key, &f) &&
+	    strcmp(c->op->name, "locate-gtid-errant") != 0)
+		return arena_printf(&c->arena, "Instance not found: %s:%u. %s",
+		    key.host, key.port, s->error);
+	return v3_refusal_probe(key, s->error, &c->arena);
+}
+
 /* NULL: the error was answered. */
 static const struct msg_searched *
 searched(struct op_call *c, const struct msg *m)
@@ -91,7 +111,7 @@ searched(struct op_call *c, const struct msg *m)
 	if (s->code == ERR_BUSY)
 		reply_busy(c, "log searches");
 	else
-		reply_error(c, "%s", s->error);
+		reply_error(c, "%s", search_error(c, s));
 	return NULL;
 }
 
@@ -283,6 +303,10 @@ op_run_equivalent(struct op_call *c)
 	struct key key;
 	unsigned n = 0;
 
+	if (pos != NULL && pos[strspn(pos, "0123456789")] != '\0') {
+		reply_error(c, WIRE_BAD_POSITION, pos);
+		return;
+	}
 	if (!view_key_arg(c, "host", "port", &key) || !read_place(c,
 	    arena_printf(&c->arena, "%s:%s", file != NULL ? file : "",
 	    pos != NULL ? pos : ""), &at))

@@ -33,7 +33,8 @@ members_arg(struct op_call *c, const char *text, struct key *key, size_t *n)
 			continue;
 		if (key_parse(&key[*n], one, config->default_instance_port,
 			&c->arena, &err) != ERR_NONE) {
-			reply_error(c, "%s", err.text);
+			reply_error(c, "Cannot parse address: %s. %s", one,
+			    err.text);
 			return false;
 		}
 		if (config->support_fuzzy_pool_hostnames)
@@ -202,8 +203,8 @@ op_run_heuristic_pool_lag(struct op_call *c)
 	list = usable_members(c, snap);
 	lag = greatest_lag(&list);
 	if (list.n == 0) {
-		reply_error(c, "No pool instances found for %s ("
-		    WIRE_NO_POOL_MEMBERS ")", snap->name);
+		reply_error(c, WIRE_NO_POOL_MEMBERS ". No pool instances found "
+		    "for %s", snap->name);
 		return;
 	}
 	json_int(reply_ok(c, "Heuristic pool lag for cluster %s", snap->name),

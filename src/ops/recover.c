@@ -20,6 +20,7 @@ struct recover {
 	struct key target; /* the wished successor; or KEY_NONE */
 	const char *cluster;
 	bool paired; /* failed is a co-primary */
+	struct v3_refusal refusal; /* precedes the error, if there is one */
 };
 
 /* ---- the answer ---- */
@@ -36,6 +37,12 @@ error_of(const struct msg_recover_ran *ran, const char *otherwise)
 {
 	return ran->error != NULL && ran->error[0] != '\0' ? ran->error
 							   : otherwise;
+}
+
+static bool
+was_attempted(const struct msg_recover_ran *ran)
+{
+	return ran->uid != NULL && ran->uid[0] != '\0';
 }
 
 /* A promotion that took place is no error, whatever failed besides. */
@@ -71,7 +78,7 @@ static void
 not_attempted(struct op_call *c, const struct recover *v,
     const struct msg_recover_ran *ran)
 {
-	if (op_arg(c, "lenient") != NULL) {
+	if (ran->code == ERR_NOT_FOUND && op_arg(c, "lenient") != NULL) {
 		reply_done(c, "Recovery not attempted");
 		return;
 	}
@@ -83,6 +90,8 @@ not_attempted(struct op_call *c, const struct recover *v,
 static void
 on_recovered(struct op_call *c, const struct msg *m)
 {
+	static const struct v3_refusal not_promoted = { "",
+		"Recovery attempted but no instance promoted" };
 	const struct msg_recover_ran *ran = as_recover_ran(m);
 	const struct recover *v = c->memo;
 	struct key chosen = chosen_of(ran);
@@ -92,13 +101,12 @@ on_recovered(struct op_call *c, const struct msg *m)
 		    "Recovery executed on %s:%u", v->failed.host,
 		    v->failed.port)), chosen);
 		reply_end(c);
-	} else if (ran->code == ERR_NOT_FOUND &&
-	    (ran->uid == NULL || ran->uid[0] == '\0')) {
+	} else if (!was_attempted(ran)) {
 		not_attempted(c, v, ran);
 	} else {
-		view_key_json(reply_bad(c, "%s", error_of(ran,
-		    "Recovery attempted but no instance promoted")),
-		    v->failed);
+		view_key_json(reply_bad(c, "%s", v3_refusal_message(
+		    v->refusal.phrase != NULL ? v->refusal : not_promoted,
+		    error_of(ran, not_promoted.phrase), &c->arena)), v->failed);
 		reply_end(c);
 	}
 }
@@ -112,12 +120,21 @@ on_replaced(struct op_call *c, const struct msg *m)
 	bool graceful = strncmp(c->op->name, "graceful", 8) == 0;
 	const struct recover *v = c->memo;
 	struct key chosen = chosen_of(ran);
+	struct v3_refusal refusal = v->refusal;
 	struct json *w;
 
+	if (refusal.phrase == NULL && ran->code == ERR_EXISTS && !was_attempted(ran))
+		refusal = (struct v3_refusal){ graceful ?
+		    "GracefulMasterTakeover: unexpected error: " :
+		    "Unexpected error: ", "recovery not attempted" };
+	else if (refusal.phrase == NULL && !graceful && was_attempted(ran))
+		refusal = (struct v3_refusal){ "",
+		    "Recovery attempted yet no replica promoted" };
 	if (key_is_none(chosen))
-		w = reply_bad(c, "%s", error_of(ran, graceful ?
+		w = reply_bad(c, "%s", v3_refusal_message(refusal,
+		    error_of(ran, graceful ?
 		    "graceful-master-takeover: no successor promoted" :
-		    "Master not failed over"));
+		    "Master not failed over"), &c->arena));
 	else if (!key_is_none(v->target) && !key_eq(v->target, chosen))
 		w = reply_bad(c, "%s:%u was promoted instead of %s:%u: %s",
 		    chosen.host, chosen.port, v->target.host, v->target.port,
@@ -185,17 +202,33 @@ dry_run(struct op_call *c, const struct recover *v)
 
 /* ---- the operations ---- */
 
+static struct v3_refusal
+find_refusal(struct op_call *c, const struct recover *v)
+{
+	struct plan_request r = { .op = c->op->name, .server = v->failed,
+		.target = v->target, .pattern = "", .text = "",
+		.number = strstr(c->op->name, "-auto") != NULL };
+
+	if (strncmp(c->op->name, "graceful", 8) == 0)
+		r.op = "graceful-takeover";
+	return op_v3_refusal(c, (struct v3_request){ .request = &r,
+	    .unprobed = KEY_NONE });
+}
+
 static void
-go_on(struct op_call *c, const struct recover *v, op_answer_fn *fn)
+go_on(struct op_call *c, struct recover *v, op_answer_fn *fn)
 {
 	const char *skip = op_arg(c, "skipProcesses");
 	bool hooks = strcmp(c->op->name, "recover-lite") != 0 &&
 	    (skip == NULL || strcmp(skip, "true") != 0);
 
+	v->refusal = find_refusal(c, v);
 	if (op_dry_run(c))
 		dry_run(c, v);
 	else if (op_app(c)->noop)
-		reply_error(c, "%s is refused because of -noop", c->op->name);
+		reply_error(c, "%s", v3_refusal_message(v->refusal,
+		    arena_printf(&c->arena, "%s is refused because of -noop",
+			c->op->name), &c->arena));
 	else
 		op_ask(c, op_app(c)->recoveries, recover_run, MOVE_LIMIT, fn,
 		    .command = c->op->name, .cluster = v->cluster,
@@ -214,7 +247,7 @@ recover_new(struct op_call *c)
 	struct recover *v = arena_alloc(&c->arena, sizeof *v);
 	struct key asked;
 
-	*v = (struct recover){ KEY_NONE, KEY_NONE, "", false };
+	*v = (struct recover){ KEY_NONE, KEY_NONE, .cluster = "" };
 	c->memo = v;
 	if (op_arg(c, "belowHost") == NULL)
 		return v;
@@ -254,7 +287,8 @@ replace_primary(struct op_call *c)
 		return;
 	head = cluster_primary(snap->members, snap->n);
 	if (head == NULL) {
-		reply_error(c, "%s has no primary", snap->name);
+		reply_error(c, "Cannot deduce cluster master for %s: the cluster "
+		    "has no primary", snap->name);
 		return;
 	}
 	v->failed = key_dup(head->in->key, &c->arena);

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/wire.h"
 #include "ops/order.h"
 
 /* One tag as the caller wrote it. */
@@ -38,8 +39,13 @@ tag_arg(struct op_call *c, struct tag *tag)
 	}
 	text = op_arg_trimmed(c, "tag");
 	eq = text != NULL ? strchr(text, '=') : NULL;
-	if (text == NULL || eq == text) {
-		reply_error(c, "No tag given: name or name=value");
+	if (text == NULL) {
+		reply_error(c, WIRE_EMPTY_TAG ". No tag given: name or name=value");
+		return false;
+	}
+	if (eq == text) {
+		reply_error(c, WIRE_BAD_TAG ". No tag given: name or name=value",
+		    text);
 		return false;
 	}
 	tag->name = text;
@@ -154,7 +160,7 @@ op_run_tagged(struct op_call *c)
 	bool match;
 
 	if (terms == NULL) {
-		reply_error(c, "No tag given");
+		reply_error(c, WIRE_BAD_TAG "No tag given", "");
 		return;
 	}
 	l = candidates(c);
@@ -222,12 +228,24 @@ on_untagged(struct op_call *c, const struct msg *m)
 	reply_end(c);
 }
 
+/* The tag to remove. false: answered. */
+static bool
+untag_arg(struct op_call *c, struct tag *tag)
+{
+	if (!tag_arg(c, tag))
+		return false;
+	if (tag->name[0] != '~')
+		return true;
+	reply_error(c, WIRE_NEGATED_TAG ": invalid tag name: \"%.64s\"", tag->name);
+	return false;
+}
+
 static void
 untag(struct op_call *c, struct key key)
 {
 	struct tag tag;
 
-	if (tag_arg(c, &tag))
+	if (untag_arg(c, &tag))
 		op_order(c, on_untagged, untag, .key = key, .name = tag.name,
 		    .has_value = tag.has_value, .value = tag.value);
 }
@@ -243,10 +261,11 @@ op_run_untag_all(struct op_call *c)
 {
 	struct tag tag;
 
-	if (!tag_arg(c, &tag))
+	if (!untag_arg(c, &tag))
 		return;
 	if (!tag.has_value) {
-		reply_error(c, "tag must indicate a value: name=value");
+		reply_error(c, WIRE_NO_TAG_VALUE ": tag must indicate a value: "
+		    "name=value");
 		return;
 	}
 	op_order(c, on_untagged, untag_all, .name = tag.name,

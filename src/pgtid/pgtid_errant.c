@@ -74,8 +74,8 @@ begin(struct pgtid *s)
 	gtid_set_fini(&purged);
 	gtid_set_fini(&gone);
 	if (some)
-		return search_fail(s, ERR_NOT_FOUND,
-		    "%s: some of the errant transactions have been purged", name);
+		return search_fail(s, ERR_NOT_FOUND, "locate-errant-gtid: %s: some of "
+		    "the errant transactions have been purged", name);
 	x->file = a->self_coord;
 	x->file.pos = 0;
 	open_file(s);

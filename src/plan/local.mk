@@ -15,6 +15,7 @@ src_plan_libplan_a_SOURCES = \
 	%D%/sql.h \
 	%D%/sql_step.c \
 	%D%/steps.def \
+	%D%/v3_refusal.c %D%/v3_refusal.def %D%/v3_refusal.h \
 	%D%/words.c \
 	%D%/words.h \
 	%D%/world.c

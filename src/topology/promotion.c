@@ -36,7 +36,7 @@ promotion_rule_parse(enum promotion_rule *rule, const char *text,
 	}
 	if (strcmp(text, names[RULE_MUST]) == 0)
 		return err_set(err, ERR_INVALID,
-		    "promotion rule \"must\" is not supported");
+		    WIRE_MUST_RULE ". Use prefer");
 	return err_set(err, ERR_INVALID,
 	    WIRE_BAD_RULE ". Use prefer, neutral, prefer_not or "
 	    "must_not", text);

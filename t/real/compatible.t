@@ -85,14 +85,38 @@ subtest 'scripts' => sub {
 		'move-up/A' => 'ERROR instance is not a replica: A',
 		'move-up/B' => 'ERROR master is not a replica itself: A',
 		'relocate/127.0.0.1/1/B' => 'ERROR Error reading 127.0.0.1:1',
-		'graceful-master-takeover/shop' => 'ERROR target instance not indicated',
+		'graceful-master-takeover/shop' =>
+		    'ERROR GracefulMasterTakeover: target instance not indicated, auto=false, '
+		    . 'and master A has 2 replicas. Name the replica',
+		'graceful-master-takeover/shop/A' => 'ERROR GracefulMasterTakeover: indicated '
+		    . 'designated instance A must be directly replicating from the master A',
+		'force-master-takeover/shop/127.0.0.1/1' => 'ERROR Instance not found',
+		'relocate/B/B' => 'ERROR B cannot replicate from B. Reason: instance cannot '
+		    . 'replicate from itself: B',
+		'move-below/A/B' => 'ERROR A: instance is not replicating. instance is not a replica',
+		'move-below-gtid/A/B' => 'ERROR Instances A, B not GTID compatible',
+		'can-replicate-from-gtid/A/B' => 'ERROR Instances A, B not GTID compatible',
+		'move-equivalent/B/B' =>
+		    'ERROR MoveEquivalent: attempt to move an instance below itself B',
+		'match-slaves/A/B' => 'ERROR MultiMatchReplicas: only matched 0 out of 2 replicas',
+		'take-siblings/A' => 'ERROR take-siblings: instance A is not a replica',
+		'make-master/B' => "ERROR MakeMaster: instance's master A seems to be accessible. ",
+		'gtid-errant-inject-empty/B' => 'ERROR gtid-errant-inject-empty will not operate on B',
+		'locate-gtid-errant/B' => 'ERROR locate-errant-gtid: no errant-gtid on B',
+		'stop-slave/127.0.0.1/1' => 'ERROR dial tcp 127.0.0.1:1: connect: connection refused',
+		'untag-all?tag=role' => 'ERROR Untag: either indicate an instance or a tag value',
+		'recover/A' => 'ERROR Recovery not attempted',
 		'recover/127.0.0.1/1' => 'ERROR Recovery not attempted',
 		'agents' => 'ERROR Agents not served');
+	like(call($d, 'topology-tabulated/shop')->{Details}, qr/[|]ok[|].*[|]>> +\n|[|]>>\n/,
+	    'columns are aligned left');
+	like(call($d, 'topology-tabulated/shop?align=right')->{Details}, qr/[|] +>>\n/, 'or right');
 	my @ports = map { $_->{Key}{Port} } @{ call($d, 'cluster/shop') };
 	is_deeply(\@ports, [ sort { $a <=> $b } @ports ], 'servers are listed by host and port');
 
 	$d->command('-c', 'begin-maintenance', '-i', $t->addr('b'), '-reason', 'upgrade');
-	begins($d, 'relocate/B/C' => 'ERROR Cannot begin maintenance for instance: B');
+	begins($d, 'relocate/B/C' => 'ERROR Cannot begin maintenance on B: '
+	    . 'Cannot begin maintenance for instance: B. It is locked');
 	is(call($d, "$_/B")->{Code}, 'OK', "$_ works during maintenance")
 	    for qw(stop-replica start-replica set-read-only flush-binary-logs);
 	is(call($d, 'maintenance')->[0]{Reason}, 'upgrade', 'and the lock stays');
@@ -113,6 +137,28 @@ subtest 'scripts' => sub {
 	    sub { call($d, 'instance/C')->{GtidErrantTotal} });
 	is(call($d, 'instance/C')->{GtidErrant}, q{}, 'GtidErrant is relative to the source');
 	like(call($d, 'instance/B')->{GtidErrant}, qr/^9-/, 'and names the server that wrote');
+	begins($d, 'relocate/B/C' => 'ERROR relocate: C is a descendant of B: the move');
+};
+
+subtest 'a dead co-primary' => sub {
+	$t = Topology->new('a = b', flavour => 'mariadb');
+	$t->sql('b', 'SET GLOBAL read_only = 1');
+	my $d = Daemon->new(%CLUSTER, DiscoverySeeds => [ $t->addr('a') ]);
+	my $entry = sub { call($d, 'replication-analysis/instance/A')->{Details}[0] // {} };
+	wait_for_servers($d, 2);
+	Verdict::await_yes($t, $d, 'a');
+	$t->kill('a');
+	Topology::wait_for('the recovery', sub {
+		my $all = call($d, 'audit-recovery');
+		return $all->[0] && $all->[0]{RecoveryEndTimestamp}
+		    && !call($d, 'instance/B')->{IsCoMaster};
+	});
+	is($entry->()->{Analysis}, 'DeadCoMaster', 'stays in the analysis after its recovery');
+	ok($entry->()->{$_}, $_) for qw(IsCoMaster IsDowntimed);
+	ok(!$entry->()->{IsActionableRecovery}, 'but is not recovered again');
+	$t->start('a');
+	Topology::wait_for('its return', sub { call($d, 'instance/A')->{IsLastCheckValid} });
+	isnt($entry->()->{Analysis}, 'DeadCoMaster', 'until it is reachable');
 };
 
 subtest 'virtual host names' => sub {
@@ -140,16 +186,23 @@ subtest 'hooks' => sub {
 	my $values = '{command}/{failureClusterDomain}/{isDowntimed}/{failureDescription}';
 	my $d = Daemon->new(%CLUSTER, DiscoverySeeds => [ $t->addr('a') ],
 		OnFailureDetectionProcesses => ["echo {recoveryUID} >> $dir/uids"],
-		PostGracefulTakeoverProcesses => ["echo $values > $dir/takeover"],
+		PreGracefulTakeoverProcesses => ["[ ! -e $dir/veto ]"],
+		PostGracefulTakeoverProcesses => [ "echo $values > $dir/takeover",
+			"echo {requestedCommand}/{analysisDescription} > $dir/requested" ],
 		PostFailoverProcesses => [
 			"echo $values > $dir/failover",
 			"(until [ -e $dir/go -o ! -d $dir ]; do sleep 0.1; done; echo x; touch $dir/child) & true",
 			"[ x{command} != x ] || { touch $dir/slow; sleep 2; touch $dir/finished; }" ]);
 	wait_for_servers($d, 3);
+	Topology::write_file("$dir/veto", q{});
+	begins($d, 'graceful-master-takeover/shop/B' =>
+	    'ERROR Failed running PreGracefulTakeoverProcesses: ');
+	unlink "$dir/veto";
 	my $entry = call($d, 'graceful-master-takeover-auto/shop/B')->{Details}{AnalysisEntry};
 	ok($entry->{IsMaster}, 'the response describes the former primary');
 	is(file_text("$dir/takeover"), "graceful-master-takeover/shop.example/false/\n",
 	    'values in a takeover');
+	like(file_text("$dir/requested"), qr{^graceful-master-takeover-auto/\w}, 'and their variants');
 
 	wait_for_servers($d, 3);
 	unlink "$dir/uids";
@@ -195,7 +248,7 @@ subtest q{the calls of bitpoke's operator} => sub {
 	ok($recovery->{IsSuccessful} && !$recovery->{Acknowledged}, 'audit-recovery');
 	is(call($d, "ack-recovery/$recovery->{Id}?comment=healthy")->{Code}, 'OK', 'ack-recovery');
 	is(message($d, 'forget/A'), 'OK Instance forgotten: A', 'scaling down');
-	like(message($d, 'forget/A'), qr/^ERROR instance A not found/, 'and once more');
+	like(message($d, 'forget/A'), qr/^ERROR ForgetInstance[(][)]: instance A not found/, 'and once more');
 };
 
 subtest q{the calls of Percona's operator} => sub {

@@ -53,7 +53,8 @@ static const struct {
 	    "\"Reason\":\"upgrade\"}]" },
 	{ "/api/end-maintenance/99",
 	    OK("Maintenance ended: 99", "99") },
-	{ "/api/end-maintenance/x", ERROR("Not a maintenance id: x") },
+	{ "/api/end-maintenance/x", ERROR("strconv.ParseInt: parsing \\\"x\\\": "
+	    "invalid syntax. Not a maintenance id: x") },
 	{ "/api/end-maintenance/1", OK("Maintenance ended: 1", "1") },
 	{ "/api/in-maintenance/db1/3306", OK("false", "\"\"") },
 	{ "/api/end-maintenance/db1/3306",
@@ -66,7 +67,7 @@ static const struct {
 	{ "/api/tag/db2/3306?tag=old",
 	    OK("db2:3306 tagged with old=", KEY("db2", "3306")) },
 	{ "/api/tag/db2/3306?tag==x",
-	    ERROR("No tag given: name or name=value") },
+	    ERROR("Unable to parse tag: =x. No tag given: name or name=value") },
 	{ "/api/tags/db2/3306", "[\"old=\",\"role=spare\"]" },
 	{ "/api/tag-value/db1/3306/role", "\"main\"" },
 	{ "/api/tag-value/db1/3306?tag=role", "\"main\"" },
@@ -78,7 +79,8 @@ static const struct {
 	{ "/api/untag/db2/3306/role",
 	    OK("role removed from 1 instances", "[" KEY("db2", "3306") "]") },
 	{ "/api/untag-all?tag=role",
-	    ERROR("tag must indicate a value: name=value") },
+	    ERROR("Untag: either indicate an instance or a tag value: "
+		"tag must indicate a value: name=value") },
 	{ "/api/untag-all/role/main",
 	    OK("role removed from 1 instances", "[" KEY("db1", "3306") "]") },
 	/* pools */
@@ -147,7 +149,7 @@ static const struct {
 	/* the rest */
 	{ "/api/resolve/db1/3306",
 	    OK("Instance resolved and reachable", KEY("db1", "3306")) },
-	{ "/api/resolve/db1/1", ERROR("connection refused") },
+	{ "/api/resolve/db1/1", ERROR("db1:1: connection refused") },
 	{ "/api/resolve/dead/3306", ERROR("dead: no such host") },
 	{ "/api/reset-hostname-resolve-cache",
 	    OK("Hostname cache cleared", "null") },

@@ -222,7 +222,9 @@ static const struct {
 	{ "relocate-replicas/db1/3306/db2/3306",
 	    { .code = ERR_SERVER, .error = "db2:3306: stop replication: access "
 		"denied", TRACKS(none) },
-	    ERROR("db2:3306: stop replication: access denied (moved 0 of 2; "
+	    ERROR("Relocating 1 replicas of db1:3306 below db2:3306 turns to be "
+		"too complex; please do it manually. "
+		"db2:3306: stop replication: access denied (moved 0 of 2; "
 		"2 errors: [db2:3306: access denied; db3:3306: gone])")
 	    "null}" },
 	{ "relocate-replicas/db1/3306/db2/3306", { 0 },

@@ -53,8 +53,7 @@ static const struct {
 	    ERROR("Unable to determine cluster name. clusterHint=beta: no "
 	    "cluster, alias or server has this name") },
 	{ "/api/cluster/instance/nobody/3306", 500,
-	    ERROR("Unable to determine cluster name: no instance is known as "
-		  "nobody:3306") },
+	    ERROR("Cannot read instance: nobody:3306") },
 	{ "/api/instance/nobody/3306", 500,
 	    ERROR("Cannot read instance: nobody:3306") },
 	{ "/api/instance/db1/x", 500, ERROR("Invalid port: x") },
@@ -76,7 +75,7 @@ static const struct {
 	    "[" KEY("10.0.0.1", "3307") "," KEY("10.0.0.2", "3307") ","
 	    KEY("db1", "3306") "," KEY("db2", "3306") "," KEY("db3", "3306")
 	    "," KEY("db4", "3306") "]" },
-	{ "/api/tagged", 500, ERROR("No tag given") },
+	{ "/api/tagged", 500, ERROR("Unable to parse tag: No tag given") },
 	{ "/api/tag-value/db1/3306/role", 500,
 	    ERROR("tag role not found for db1:3306") },
 	{ "/api/downtimed", 200, "[]" },
@@ -93,7 +92,8 @@ static const struct {
 	    "{\"Code\":\"OK\",\"Message\":\"Read pool instances for cluster alpha\","
 	    "\"Details\":{}}" },
 	{ "/api/heuristic-cluster-pool-lag/alpha", 500,
-	    ERROR("No pool instances found for db1:3306 (No instances found in GetInstancesMaxLag)") },
+	    ERROR("No instances found in GetInstancesMaxLag. No pool instances "
+		"found for db1:3306") },
 	{ "/api/check-global-recoveries", 200,
 	    "{\"Code\":\"OK\",\"Message\":\"Global recoveries enabled\","
 	    "\"Details\":\"enabled\"}" },
@@ -117,10 +117,11 @@ static const struct {
 	{ "/api/raft-peers", 500,
 	    ERROR("raft-nodes: not running with raft setup") },
 	{ "/api/discovery-metrics-raw/0", 500,
-	    ERROR("Unable to determine the time span: 0 is not a number of "
+	    ERROR("Invalid value provided for seconds: 0 is not a number of "
 	    "seconds of at least 1") },
 	{ "/api/discovery-queue-metrics-raw/-5", 500,
-	    ERROR("Unable to determine the time span: -5 is not a number of "
+	    ERROR("Unable to generate discovery queue raw metrics: "
+	    "-5 is not a number of "
 	    "seconds of at least 0") },
 	{ "/api/health", 200,
 	    "{\"Code\":\"OK\",\"Message\":\"Application node is healthy\","

@@ -122,7 +122,8 @@ test_recover(void)
 	fake.chosen = NULL;
 	fake.uid = "1:aa";
 	answers("/api/recover/db1/3306", "{\"Code\":\"ERROR\","
-	    "\"Message\":\"db3:3306 is lost\","
+	    "\"Message\":\"Recovery attempted but no instance promoted. "
+	    "db3:3306 is lost\","
 	    "\"Details\":{\"Hostname\":\"db1\",\"Port\":3306}}",
 	    "nobody was promoted");
 	is_int(w.status, 500, "which is an error");
@@ -186,7 +187,7 @@ test_replace(void)
 	    "another one than the wished one is an error");
 	fake.uid = NULL;
 	fake.chosen = NULL;
-	answers("/api/graceful-master-takeover/alpha", "{\"Code\":\"ERROR\","
+	answers("/api/graceful-master-takeover-auto/alpha", "{\"Code\":\"ERROR\","
 	    "\"Message\":\"graceful-master-takeover: no successor promoted\","
 	    "\"Details\":null}", "nobody was promoted");
 	answers("/api/force-master-failover/alpha", "{\"Code\":\"ERROR\","

@@ -22,6 +22,7 @@
 #include "actors/consensus/consensus.h"
 #include "actors/recovery/recovery_state.h"
 #include "base/mem.h"
+#include "base/wire.h"
 #include "config/conf.h"
 #include "plan/plan.h"
 
@@ -459,8 +460,15 @@ on_hooks_ran(struct recovery *r, struct ctx *ctx, const struct msg *m)
 		veto = c->config->detection_processes_must_succeed;
 		shared_unref(c);
 	}
-	if (h->code != ERR_NONE && veto)
-		recovery_fail(r, ctx, (enum err_code)h->code, h->error);
+	if (h->code != ERR_NONE && veto) {
+		struct err err = ERR_INIT;
+
+		err_set(&err, (enum err_code)h->code, "%s%s",
+		    !recovery_is_graceful(r) ? "" :
+		    r->phase == TAKEOVER_HOOKS ? WIRE_TAKEOVER_HOOK_FAILED :
+		    WIRE_TAKEOVER_FAILED, h->error);
+		recovery_fail(r, ctx, err.code, err.text);
+	}
 	next_phase(r, ctx);
 }
 

@@ -539,7 +539,8 @@ unknown_queue(const char *queue)
 {
 	if (queue == NULL || queue[0] == '\0' || strcmp(queue, "DEFAULT") == 0)
 		return NULL;
-	return "unknown queue: the only queue is DEFAULT";
+	return "Unable to generate discovery queue aggregated metrics for unknown "
+	    "queue: the only queue is DEFAULT";
 }
 
 static void

@@ -302,8 +302,9 @@ check_gone(struct making *m, const struct member *source)
 		    make_name(m, source->in->source_key));
 	code = need_check(NEED_UNREACHABLE, source, NULL, NULL, m->w, m->err);
 	if (code != ERR_NONE)
-		return err_wrap(m->err, "make-master requires a failed primary. "
-		    "For a running primary, use graceful-master-takeover");
+		return err_set(m->err, code, WIRE_SOURCE_ACCESSIBLE ". make-master "
+		    "requires a failed primary. For a running primary, use "
+		    "graceful-master-takeover", make_name(m, source->in->key));
 	return ERR_NONE;
 }
 
