@@ -199,7 +199,7 @@ is_dry(const struct run *run)
 static void
 print_whole(struct run *run, const struct buf *whole)
 {
-	print_answer(&run->out, is_dry(run) ? "{.}" : run->cmd->print,
+	print_answer(&run->out, is_dry(run) ? "*{.}" : run->cmd->print,
 	    whole->data, whole->len, &run->err);
 }
 
@@ -500,7 +500,11 @@ call_server(struct run *run, const char *text)
 	arena_init(&a);
 	if (key_parse(&key, text,
 		(unsigned)run->daemon.config->default_instance_port, &a,
-		&run->err) == ERR_NONE) {
+		&run->err) != ERR_NONE)
+		/* An earlier release may have stored an invalid name. */
+		key = strcmp(run->cmd->op, "forget") == 0 ?
+		    key_of_text(text, &a) : KEY_NONE;
+	if (key.port != 0) {
 		call = open_call(run);
 		set_key(call, "host", "port", key);
 		call_op(run, call);

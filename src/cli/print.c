@@ -9,6 +9,8 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "base/text.h"
+
 /* A key object as host:port; an unset one is empty. */
 static bool
 add_key(struct buf *out, const json_t *v)
@@ -53,7 +55,8 @@ add_value(struct buf *out, const json_t *v)
 		return;
 	if (json_is_object(v) && json_object_size(v) == 3 && add_place(out, v))
 		return;
-	text = json_dumps(v, JSON_COMPACT | JSON_ENCODE_ANY);
+	text = json_dumps(v, JSON_COMPACT | JSON_ENCODE_ANY |
+	    JSON_ENSURE_ASCII);
 	buf_str(out, text);
 	free(text);
 }
@@ -89,7 +92,7 @@ condition_holds(const char **t, const json_t *v)
 }
 
 static void
-add_line(struct buf *out, const char *t, const json_t *v)
+add_line(struct buf *out, const char *t, const char *keep, const json_t *v)
 {
 	size_t began = out->len;
 	bool keep_empty = *t != '?';
@@ -100,12 +103,15 @@ add_line(struct buf *out, const char *t, const json_t *v)
 			return;
 	while (*t != '\0') {
 		const char *end = *t == '{' ? strchr(t, '}') : NULL;
+		const size_t start = out->len;
 
 		if (end == NULL) {
 			buf_chr(out, *t++);
 			continue;
 		}
 		add_value(out, member(v, t + 1, (size_t)(end - t - 1)));
+		if (out->len > start)
+			text_sanitize(out->data + start, keep);
 		t = end + 1;
 	}
 	if (keep_empty || out->len > began)
@@ -115,9 +121,11 @@ add_line(struct buf *out, const char *t, const json_t *v)
 static void
 add_lines(struct buf *out, const char *template, const json_t *v)
 {
+	const char *keep = *template == '*' ? "\t\n" : "\t";
 	const json_t *element;
 	size_t i;
 
+	template += *template == '*';
 	if (*template == '(') {
 		i = strcspn(template, ")");
 		v = member(v, template + 1, i - 1);
@@ -128,9 +136,9 @@ add_lines(struct buf *out, const char *template, const json_t *v)
 			buf_printf(out, "%s\n", template);
 	} else if (json_is_array(v)) {
 		json_array_foreach(v, i, element)
-			add_line(out, template, element);
+			add_line(out, template, keep, element);
 	} else if (!json_is_null(v)) {
-		add_line(out, template, v);
+		add_line(out, template, keep, v);
 	}
 }
 

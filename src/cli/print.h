@@ -7,10 +7,12 @@
  *	"{.}"			the answer itself
  *	"[Member=1]..."		only if that member has that value
  *	"?..."			nothing rather than an empty line
- *	"(Member)..."		of that member of the answer, first of all
+ *	"*..."			text of several lines; first of all
+ *	"(Member)..."		of that member of the answer, before the rest
  *
  * Of an envelope the Details are meant.  A list gives one line for each element;
  * null gives none.  A template without braces is printed once as it stands.
+ * Control characters in values are replaced, and so are line breaks without "*".
  */
 #ifndef ORC_CLI_PRINT_H
 #define ORC_CLI_PRINT_H
