@@ -13,5 +13,6 @@ src_base_libbase_a_SOURCES = \
 	%D%/mem.c %D%/mem.h \
 	%D%/pack.c %D%/pack.h \
 	%D%/prometheus.c %D%/prometheus.h \
+	%D%/sha256.c %D%/sha256.h \
 	%D%/text.c %D%/text.h \
 	%D%/wire.h

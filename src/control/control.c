@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "control/control_table.h"
 #include "control/owner.h"
+#include "control/token.h"
 
 struct control *
 control_new(void)
@@ -218,8 +219,15 @@ bool
 control_token_valid(const struct control *c, const char *public,
     const char *secret, wall_t now, dur_t life)
 {
-	const struct control_token *row = FIND(c, token, .public = public);
+	const struct control_token *row;
+	struct arena a = { 0 };
 
+	if (token_is_hashing(c)) {
+		public = token_cookie_key(public, secret, &a);
+		secret = TOKEN_HASHED;
+	}
+	row = FIND(c, token, .public = public);
+	arena_fini(&a);
 	if (row == NULL || row->secret[0] == '\0')
 		return false;
 	if (!same_secret(row->secret, secret))

@@ -7,10 +7,13 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/sha256.h"
 #include "base/wire.h"
 #include "control/control_change.h"
+#include "control/feature.h"
 #include "control/owner.h"
 #include "control/record_change.h"
+#include "control/token.h"
 
 /* When something of that length ends; 0 stands for the usual length. */
 static wall_t
@@ -257,18 +260,93 @@ control_do_forget(struct change *ch, const struct command_forget *c)
 	return ERR_NONE;
 }
 
-/* ---- tokens ---- */
+/* ---- tokens; see token.h ---- */
+
+bool
+token_is_hashing(const struct control *c)
+{
+	return feature_level(c) >= FEATURE_4_1;
+}
+
+static const char *
+hashed_key(const char *kind, const char *text, struct arena *a)
+{
+	char hash[SHA256_HEX_SIZE];
+
+	return arena_printf(a, "%s:%s", kind,
+	    sha256_hex(hash, text, strlen(text)));
+}
+
+const char *
+token_public_key(const char *public, struct arena *a)
+{
+	return hashed_key("public", public, a);
+}
+
+const char *
+token_cookie_key(const char *public, const char *secret, struct arena *a)
+{
+	return hashed_key("cookie", arena_printf(a, "%s:%s", public, secret), a);
+}
+
+static enum err_code
+hash_row(struct change *ch, const struct control_token *plain)
+{
+	struct control_token row = *plain;
+	enum err_code code;
+
+	change_take(ch, CONTROL_token, plain);
+	row.secret = TOKEN_HASHED;
+	row.public = token_public_key(plain->public, ch->arena);
+	code = change_put(ch, CONTROL_token, &row);
+	if (code != ERR_NONE || plain->secret[0] == '\0')
+		return code;
+	row.public = token_cookie_key(plain->public, plain->secret, ch->arena);
+	return change_put(ch, CONTROL_token, &row);
+}
+
+enum err_code
+token_hash_rows(struct change *ch)
+{
+	const struct control_token *row;
+	enum err_code code = ERR_NONE;
+	struct control before = { 0 };
+	struct control_iter it;
+
+	if (!token_is_hashing(ch->c))
+		return ERR_NONE;
+	before.table[CONTROL_token] = table_ref(ch->c->table[CONTROL_token]);
+	control_each(&before, CONTROL_token, &it);
+	while (code == ERR_NONE && (row = control_next(&it)) != NULL)
+		if (strcmp(row->secret, TOKEN_HASHED) != 0)
+			code = hash_row(ch, row);
+	table_unref(before.table[CONTROL_token]);
+	return code;
+}
+
+void
+token_take_hashed(struct change *ch, const struct control_token *plain)
+{
+	CHANGE_TAKE(ch, token,
+	    .public = token_public_key(plain->public, ch->arena));
+	CHANGE_TAKE(ch, token,
+	    .public = token_cookie_key(plain->public, plain->secret, ch->arena));
+}
 
 enum err_code
 control_do_token_add(struct change *ch, const struct command_token_add *c)
 {
+	enum err_code code;
+
 	if (c->secret[0] == '\0')
 		return err_set(ch->err, ERR_INVALID, "the secret is empty");
 	if (CHANGE_FIND(ch, token, .public = c->public) != NULL)
 		return err_set(ch->err, ERR_EXISTS,
 		    "the access token already exists");
-	return CHANGE_PUT(ch, token, .public = c->public, .secret = c->secret,
+	code = CHANGE_PUT(ch, token, .public = c->public, .secret = c->secret,
 	    .by = c->by, .generated = c->at, .reentrant = c->reentrant);
+	/* The level may have risen since the command was sent. */
+	return code == ERR_NONE ? token_hash_rows(ch) : code;
 }
 
 enum err_code
@@ -293,6 +371,10 @@ control_do_token_acquire(struct change *ch, const struct command_token_acquire *
 	if (ch->result != NULL) {
 		was = CHANGE_FIND(ch, token, .public = c->public);
 		pack_cstr(ch->result, was->secret);
+		if (token_is_hashing(ch->c)) { /* for the row of the cookie */
+			pack_cstr(ch->result, was->by);
+			pack_bool(ch->result, was->reentrant);
+		}
 	}
 	return ERR_NONE;
 }

@@ -10,6 +10,7 @@
 
 #include "control/control_change.h"
 #include "control/recovery_kind.h"
+#include "control/token.h"
 
 unsigned
 feature_level(const struct control *c)
@@ -134,7 +135,8 @@ control_do_raise_level(struct change *ch, const struct command_raise_level *c)
 	if (feature_level(ch->c) < FEATURE_RECORDS)
 		return err_set(ch->err, ERR_INVALID,
 		    "the cluster records must be imported first");
-	return feature_set_level(ch, (unsigned)c->level, c->at);
+	code = feature_set_level(ch, (unsigned)c->level, c->at);
+	return code == ERR_NONE ? token_hash_rows(ch) : code;
 }
 
 const struct control_recovery *

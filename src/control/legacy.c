@@ -10,6 +10,7 @@
 #include "control/control_change.h"
 #include "control/feature.h"
 #include "control/record_change.h"
+#include "control/token.h"
 
 /* ---- making the command ---- */
 
@@ -140,6 +141,8 @@ remove_rows(
 
 		if (live != NULL && is_same(table, live, row))
 			change_take(ch, table, row);
+		if (table == CONTROL_token)
+			token_take_hashed(ch, row);
 	}
 }
 
@@ -307,6 +310,8 @@ merge(struct change *ch, const struct control *put,
 		remove_rows(ch, removed, plain_tables[i]);
 		code = put_rows(&m, plain_tables[i]);
 	}
+	if (code == ERR_NONE)
+		code = token_hash_rows(ch);
 	return code == ERR_NONE ? put_history(&m, at) : code;
 }
 

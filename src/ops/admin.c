@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <sys/random.h>
 
+#include "control/token.h"
 #include "ops/order.h"
 
 /* ---- configuration ---- */
@@ -113,11 +114,38 @@ op_run_access_token(struct op_call *c)
 {
 	const char *public = random_hex(c);
 	const char *owner = op_arg(c, "owner");
+	const bool hashing = token_is_hashing(view_control(c));
 
 	c->memo = arena_strdup(&c->arena, public);
-	op_order(c, on_token, token_add, .public = public,
-	    .secret = random_hex(c), .by = owner != NULL ? owner : c->user,
-	    .reentrant = false);
+	op_order(c, on_token, token_add,
+	    .public = hashing ? token_public_key(public, &c->arena) : public,
+	    .secret = hashing ? TOKEN_HASHED : random_hex(c),
+	    .by = owner != NULL ? owner : c->user, .reentrant = false);
+}
+
+/* The secret is made only now, so that nothing but its hash is ever stored. */
+static void
+on_hashed_token_acquired(struct op_call *c, const struct msg *m)
+{
+	const char *public = c->memo, *secret = random_hex(c), *by;
+	struct bin result;
+	struct pcur cur;
+	bool reentrant;
+
+	if (order_failed(c, m, &result))
+		return;
+	pcur_init(&cur, result.data, result.len);
+	pcur_cstr(&cur);
+	by = pcur_cstr(&cur);
+	reentrant = pcur_bool(&cur);
+	if (!pcur_ok(&cur) || by == NULL) {
+		reply_error(c, "the access token has no owner");
+		return;
+	}
+	c->memo = arena_printf(&c->arena, "%s:%s", public, secret);
+	op_order(c, on_token, token_add,
+	    .public = token_cookie_key(public, secret, &c->arena),
+	    .secret = TOKEN_HASHED, .by = by, .reentrant = reentrant);
 }
 
 static void
@@ -145,9 +173,12 @@ void
 op_run_acquire_token(struct op_call *c)
 {
 	const char *public = op_arg(c, "publicToken");
+	const bool hashing = token_is_hashing(view_control(c));
 
 	c->memo = arena_strdup(&c->arena, public != NULL ? public : "");
-	op_order(c, on_token_acquired, token_acquire, .public = c->memo,
+	op_order(c, hashing ? on_hashed_token_acquired : on_token_acquired,
+	    token_acquire,
+	    .public = hashing ? token_public_key(c->memo, &c->arena) : c->memo,
 	    .within = DUR_S((int64_t)view_config(c)
 				->access_token_use_expiry_seconds));
 }

@@ -7,6 +7,8 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/sha256.h"
+#include "control/token.h"
 #include "tap.h"
 #include "unit/control_do.h"
 
@@ -413,6 +415,58 @@ test_tokens(void)
 	    "and for ever");
 }
 
+static bool
+state_contains(const char *text)
+{
+	struct buf b = { 0 };
+	bool found;
+
+	control_pack(&b, now_state);
+	found = memmem(b.data, b.len, text, strlen(text)) != NULL;
+	buf_fini(&b);
+	return found;
+}
+
+static void
+test_hashed_tokens(void)
+{
+	static const char two_blocks[] =
+	    "abcdbcdecdefdefgefghfghighijhijkijkljklmklmnlmnomnopnopq";
+	const dur_t life = DUR_S(100);
+	char hash[SHA256_HEX_SIZE];
+	struct arena a = { 0 };
+
+	is_str(sha256_hex(hash, two_blocks, strlen(two_blocks)),
+	    "248d6a61d20638b8e5c026930c3e6039a33ce45964ff2167f6ecedd419db06c1",
+	    "the example of FIPS 180");
+	reset();
+	DO(token_add, .at = AT(0), .public = "Pub1", .secret = "Sec1");
+	DO(token_acquire, .at = AT(1), .public = "Pub1", .within = DUR_S(60));
+	DO(token_add, .at = AT(0), .public = "Pub2", .secret = "Sec2");
+	DO(import_records, .at = AT(2));
+	ok(state_contains("Sec1"), "older nodes need the plain text");
+	DO(raise_level, .at = AT(3), .level = 3);
+	DO(token_add, .at = AT(0), .public = "Pub3", .secret = "Sec3",
+	    .reentrant = true);
+	ok(!state_contains("Pub") && !state_contains("Sec"),
+	    "level 3 has only hashes, also after a late plain command");
+	ok(control_token_valid(now_state, "Pub1", "Sec1", AT(99), life) &&
+	    control_token_valid(now_state, "Pub3", "Sec3", AT(999), life),
+	    "the cookies stay valid");
+	ok(!control_token_valid(now_state, "Pub1", "Sec1", AT(100), life) &&
+	    !control_token_valid(now_state, "Pub1", "Sec2", AT(9), life),
+	    "but no longer, and no others");
+	ok(!control_token_valid(now_state, token_cookie_key("Pub1", "Sec1", &a),
+	    TOKEN_HASHED, AT(9), life), "a stored row is no cookie");
+	is_int(DO(token_acquire, .at = AT(9), .within = DUR_S(60),
+	    .public = token_public_key("Pub1", &a)), ERR_DENIED,
+	    "a used public part stays used");
+	is_int(DO(token_acquire, .at = AT(9), .within = DUR_S(60),
+	    .public = token_public_key("Pub2", &a)), ERR_NONE,
+	    "an unused one can be exchanged");
+	arena_fini(&a);
+}
+
 /* The same place in two logs. */
 static void
 test_equivalence(void)
@@ -750,6 +804,7 @@ main(void)
 	test_pools();
 	test_forget_and_switch();
 	test_tokens();
+	test_hashed_tokens();
 	test_expire();
 	test_equivalence();
 	test_hostile();

@@ -157,6 +157,11 @@ consensus_pump(struct consensus *c, struct ctx *ctx)
 	if (raft_applied(c->raft) >= raft_snapshot(c->raft)->index
 	    + SNAPSHOT_AFTER)
 		consensus_snapshot(c, ctx);
+	if (!c->copying &&
+	    consensus_plain_tokens(ctx, &c->plain_tokens) == PLAIN_TOKENS_IN_LOG) {
+		c->plain_tokens = PLAIN_TOKENS_GONE;
+		consensus_snapshot(c, ctx);
+	}
 	if (!c->writing && raft_commit(c->raft) > c->kept_commit)
 		act_after(ctx, NOTE_AFTER, raft_note);
 	if (show)

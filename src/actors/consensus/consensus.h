@@ -117,6 +117,17 @@ enum err_code raft_address(char out[RAFT_ADDRESS_MAX], const char *text,
 /* The feature level of this node's control state; see control/feature.h. */
 unsigned consensus_active_level(struct ctx *ctx);
 
+enum plain_tokens {
+	PLAIN_TOKENS_NONE,     /* so far */
+	PLAIN_TOKENS_IN_STATE, /* and therefore in the log */
+	PLAIN_TOKENS_IN_LOG,   /* the state is hashed: compact the log now */
+	PLAIN_TOKENS_GONE,     /* set by the caller once it has done that */
+};
+
+/* Follows the hashing of access tokens (control/token.h); returns *state. */
+enum plain_tokens consensus_plain_tokens(struct ctx *ctx,
+    enum plain_tokens *state);
+
 /* This node's own words about itself, as links begin with. */
 void consensus_hello(struct ctx *ctx, struct link_hello *h);
 

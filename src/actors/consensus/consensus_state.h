@@ -131,6 +131,7 @@ struct consensus {
 	uint64_t kept_commit;	/* as the file has it */
 	uint64_t given;		/* entries up to here went to control */
 	bool copying;		/* control makes a snapshot */
+	enum plain_tokens plain_tokens;
 	struct waiting *waiting;
 	size_t waits;
 	struct invite invite[INVITES_MAX];

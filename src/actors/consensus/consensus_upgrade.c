@@ -7,6 +7,7 @@
 #include "actors/consensus/consensus_state.h"
 #include "actors/state/control.h"
 #include "control/feature.h"
+#include "control/token.h"
 
 unsigned
 consensus_active_level(struct ctx *ctx)
@@ -17,6 +18,25 @@ consensus_active_level(struct ctx *ctx)
 
 	shared_unref(c);
 	return level;
+}
+
+enum plain_tokens
+consensus_plain_tokens(struct ctx *ctx, enum plain_tokens *state)
+{
+	const struct control_shared *c;
+
+	if (*state >= PLAIN_TOKENS_IN_LOG)
+		return *state;
+	c = board_get(ctx, BOARD_CONTROL, "control");
+	if (c == NULL)
+		return *state;
+	if (token_is_hashing(c->control))
+		*state = *state == PLAIN_TOKENS_IN_STATE ? PLAIN_TOKENS_IN_LOG
+							 : PLAIN_TOKENS_GONE;
+	else if (control_count(c->control, CONTROL_token) > 0)
+		*state = PLAIN_TOKENS_IN_STATE;
+	shared_unref(c);
+	return *state;
 }
 
 /*

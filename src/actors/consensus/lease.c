@@ -155,9 +155,11 @@ static void
 want_copy(struct lease_actor *l, struct ctx *ctx)
 {
 	bool first = l->row.copied < 0;
+	bool purge = !l->copying &&
+	    consensus_plain_tokens(ctx, &l->plain_tokens) == PLAIN_TOKENS_IN_LOG;
 
 	if (l->copying || l->epoch == 0 ||
-	    (!first && l->applied < (uint64_t)l->row.copied + COPY_AFTER))
+	    (!first && !purge && l->applied < (uint64_t)l->row.copied + COPY_AFTER))
 		return;
 	l->copying = true;
 	act_request(ctx, app_of(ctx)->control, control_copy, DUR_S(60));
@@ -168,14 +170,16 @@ on_copied(struct lease_actor *l, struct ctx *ctx,
     const struct msg_control_copied *m)
 {
 	struct err err = ERR_INIT;
-	bool done = false;
+	bool done = false, purge = l->plain_tokens == PLAIN_TOKENS_IN_LOG;
 
 	l->copying = false;
 	if (l->epoch == 0 || l->store == NULL)
 		return;
-	if (lease_put_copy(l->store, l->epoch, m->index, KEEP_ENTRIES,
+	if (lease_put_copy(l->store, l->epoch, m->index, purge ? 1 : KEEP_ENTRIES,
 		m->snapshot, &done, &err) != ERR_NONE)
 		note_trouble(l, ctx, &err);
+	else if (purge)
+		l->plain_tokens = PLAIN_TOKENS_GONE;
 	if (done && l->row.copied < 0) {
 		l->restored = true; /* it is what control has */
 		l->applied = m->index;

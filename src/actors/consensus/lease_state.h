@@ -37,6 +37,7 @@ struct lease_actor {
 	uint64_t life, serial; /* of that one; 0: it came with a copy */
 	bool restored;	  /* control has the shared state */
 	bool copying;	  /* control makes a copy */
+	enum plain_tokens plain_tokens;
 	struct waiting *first, **last;
 	size_t waits;
 

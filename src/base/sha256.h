@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* SHA-256 (FIPS 180-4), for the layers that do not link with OpenSSL. */
+#ifndef ORC_BASE_SHA256_H
+#define ORC_BASE_SHA256_H
+
+#include <stddef.h>
+
+enum { SHA256_HEX_SIZE = 65 };
+
+/* Writes 64 lower-case hexadecimal digits and a NUL, and returns out. */
+const char *sha256_hex(char out[SHA256_HEX_SIZE], const void *data, size_t len);
+
+#endif

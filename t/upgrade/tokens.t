@@ -1,0 +1,140 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# Access tokens are stored as hashes. With ORCHESTRATOR_PREVIOUS, those of an
+# earlier release work during and after a rolling upgrade, and get hashed.
+use strict;
+use warnings;
+use lib ($ENV{top_srcdir} || q{.}) . '/t/lib';
+use HTTP::Tiny;
+use Release qw(reaches_level);
+use Test::More;
+use Upgrade qw(previous_release shared_group wait_until);
+
+Upgrade::enter();
+my %method = (AuthenticationMethod => 'token', AccessTokenUseExpirySeconds => 600);
+
+sub public_token {
+	my ($d) = @_;
+	return $d->command(qw(-ignore-raft-setup -c access-token)) =~ /^(\w{64})$/m ? $1 : 'none';
+}
+
+sub exchange {
+	my ($d, $public) = @_;
+	my $response = HTTP::Tiny->new(max_redirect => 0)->get($d->url . "/web/access-token?publicToken=$public");
+	return ($response->{headers}{'set-cookie'} // q{}) =~ /^access-token=([\w:]+)/ ? $1 : q{};
+}
+
+sub is_accepted {
+	my ($d, $cookie) = @_;
+	return HTTP::Tiny->new->get($d->url . '/api/v2/session', { headers => { Cookie => "access-token=$cookie" } })
+	    ->{content} =~ /"Authorized":true/;
+}
+
+sub works_on {
+	my ($name, $cookie, @nodes) = @_;
+	return wait_until($name, sub { return !grep { !is_accepted($_, $cookie) } @nodes });
+}
+
+sub reveals {
+	my ($text, @cookies) = @_;
+	return grep { index($text, $_) >= 0 } map { split /:/ } @cookies;
+}
+
+# The store and the raft log of a stopped node.
+sub files_of {
+	my ($d) = @_;
+	return join q{}, map { Topology::read_file($_) } glob($d->dir . '/store.sqlite3*'),
+	    $d->{raft} ? glob("$d->{config}{RaftDataDir}/raft.db*") : ();
+}
+
+sub tables_of {
+	my ($db) = @_;
+	my @tables = map { $_->[0] } $db->sql('s', 'SHOW TABLES FROM orchestrator');
+	return join q{ }, map { @{$_} } map { $db->sql('s', "SELECT * FROM orchestrator.`$_`") } @tables;
+}
+
+sub restart {
+	my ($d) = @_;
+	$d->stop;
+	$d->start;
+	Topology::wait_for('a leader', sub { return ($d->get('/api/routed-leader-check'))[0] == 200 });
+	return;
+}
+
+subtest 'a new token' => sub {
+	my $d = Daemon->new(%method);
+	$d->stop;
+	my $public = public_token($d);
+	$d->start;
+	my $cookie = exchange($d, $public);
+	ok(is_accepted($d, $cookie), 'the cookie works');
+	is(exchange($d, $public), q{}, 'the public part works once');
+	ok(!is_accepted($d, "$public:sha256"), 'and is no cookie');
+	ok(!reveals(($d->get('/api/backup'))[2], $cookie), 'the backup has neither part');
+	$d->stop;
+	ok(!reveals(files_of($d), $cookie), 'nor has the store');
+	$d->start;
+	ok(is_accepted($d, $cookie), 'the cookie works after a restart');
+};
+
+# Returns the cookies. The first token is used before the upgrade, the second
+# during it, and the third after it.
+sub roll {
+	my ($g, @public) = @_;
+	my ($new, @old) = $g->nodes;
+	my @cookies = exchange($new, $public[0]);
+	restart($new);
+	push @cookies, exchange($new, $public[1]);
+	works_on('a cookie works on both releases', $_, $g->nodes) for @cookies;
+	ok($g->same, 'both releases have the same state');
+	restart($_) for @old;
+	reaches_level(3, $g->nodes);
+	push @cookies, exchange($old[0], $public[2]);
+	works_on('a cookie works after the upgrade', $_, $g->nodes) for @cookies;
+	is(exchange($new, $public[0]), q{}, 'a used token stays used');
+	ok($g->same, 'all nodes have the same state');
+	return @cookies;
+}
+
+sub use_tokens {
+	my ($g) = @_;
+	for my $d ($g->nodes) {
+		$d->configure(%method);
+		restart($d);
+	}
+	return;
+}
+
+if ($ENV{ORCHESTRATOR_PREVIOUS}) {
+	subtest 'raft' => sub {
+		my @public;
+		my $g = previous_release(sub {
+			my $group = Group->new(3, %method);
+			$group->whole(3);
+			$_->stop for $group->nodes;
+			# A group is formed from the store that has data.
+			@public = map { public_token(($group->nodes)[0]) } 1 .. 3;
+			unlink glob "$_->{config}{RaftDataDir}/raft.db*" for $group->nodes;
+			$_->start for $group->nodes;
+			$group->whole(3);
+			return $group;
+		});
+		my @cookies = roll($g, @public);
+		$_->stop for $g->nodes;
+		is(scalar reveals(files_of($_), @cookies), 0, 'no plain text in the store or the raft log') for $g->nodes;
+	};
+	subtest 'shared MySQL backend' => sub {
+		my $db = Topology->new('s', flavour => 'mariadb');
+		my $g = previous_release(sub { shared_group(2, $db) });
+		my @public = previous_release(sub {
+			use_tokens($g);
+			return map { public_token(($g->nodes)[0]) } 1 .. 3;
+		});
+		is(scalar reveals(tables_of($db), @public), 3, 'the earlier release stores plain text');
+		my @cookies = roll($g, @public);
+		wait_until('no plain text in any table', sub { return !reveals(tables_of($db), @cookies) });
+	};
+}
+
+done_testing;
