@@ -6,6 +6,7 @@
 use strict;
 use warnings;
 use lib ($ENV{top_srcdir} || q{.}) . '/t/lib';
+use File::Copy qw(copy);
 use HTTP::Tiny;
 use Release qw(reaches_level);
 use Test::More;
@@ -84,6 +85,10 @@ sub roll {
 	my ($g, @public) = @_;
 	my ($new, @old) = $g->nodes;
 	my @cookies = exchange($new, $public[0]);
+	if (!$cookies[0]) {
+		fail('the earlier release hands out a cookie');
+		return;
+	}
 	restart($new);
 	push @cookies, exchange($new, $public[1]);
 	works_on('a cookie works on both releases', $_, $g->nodes) for @cookies;
@@ -113,8 +118,10 @@ if ($ENV{ORCHESTRATOR_PREVIOUS}) {
 			my $group = Group->new(3, %method);
 			$group->whole(3);
 			$_->stop for $group->nodes;
-			# A group is formed from the store that has data.
-			@public = map { public_token(($group->nodes)[0]) } 1 .. 3;
+			# The group is formed again, from stores that have the tokens.
+			my ($first, @others) = $group->nodes;
+			@public = map { public_token($first) } 1 .. 3;
+			copy($first->dir . '/store.sqlite3', $_->dir) or BAIL_OUT("copy: $!") for @others;
 			unlink glob "$_->{config}{RaftDataDir}/raft.db*" for $group->nodes;
 			$_->start for $group->nodes;
 			$group->whole(3);
