@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 bin_PROGRAMS += orchestrator
 orchestrator_CPPFLAGS = $(AM_CPPFLAGS) $(CK_CFLAGS) $(JANSSON_CFLAGS) \
-	$(PCRE2_CFLAGS) $(CURL_CFLAGS) -DORC_COMMIT='"$(ORC_COMMIT)"'
+	$(PCRE2_CFLAGS) $(CURL_CFLAGS)
 orchestrator_SOURCES = \
 	%D%/cli.def \
 	%D%/bar.c %D%/bar.h \

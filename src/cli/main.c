@@ -21,6 +21,8 @@
 #include "analysis/analysis.h"
 #include "topology/promotion.h"
 
+extern const char build_commit[]; /* generated; see contrib/local.mk */
+
 static int
 put(FILE *to, struct buf *text, int status)
 {
@@ -177,7 +179,7 @@ main(int argc, char **argv)
 	if (f.help)
 		return usage(stderr, 0);
 	if (f.version)
-		return puts(PACKAGE_VERSION "\n" ORC_COMMIT) < 0;
+		return printf("%s\n%s\n", PACKAGE_VERSION, build_commit) < 0;
 	if (*f.manual != '\0')
 		return manual(f.manual);
 	if ((f.words > 0 && strcmp(f.word[0], "help") == 0) ||

@@ -178,5 +178,7 @@ print_errors(struct buf *out, const char *body, size_t len)
 	    strstr(text, " errors: [") != NULL &&
 	    strstr(text, "; 0 errors: []") == NULL)
 		buf_str(out, text);
+	else if (json_is_string(json_object_get(root, "Warning")))
+		buf_str(out, json_string_value(json_object_get(root, "Warning")));
 	json_decref(root);
 }

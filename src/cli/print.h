@@ -31,7 +31,7 @@ enum err_code print_answer(struct buf *out, const char *template,
 
 /*
  * The message of an answer OK in which some of several servers are counted as
- * errors is appended to out; of any other answer nothing.
+ * errors is appended to out; of any other answer its Warning, if it has one.
  */
 void print_errors(struct buf *out, const char *body, size_t len);
 

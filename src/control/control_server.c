@@ -39,8 +39,7 @@ control_do_begin_downtime(struct change *ch, const struct command_begin_downtime
 enum err_code
 control_do_end_downtime(struct change *ch, const struct command_end_downtime *c)
 {
-	enum err_code code = !control_is_lost(ch->c, c->key) ||
-		!record_is_left_behind(ch->c, c->key) ? ERR_NONE :
+	enum err_code code = !control_downtime_releases(ch->c, c->key) ? ERR_NONE :
 	    control_do_release_member(ch, &(struct command_release_member){
 		.at = c->at, .key = c->key });
 
