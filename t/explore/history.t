@@ -224,4 +224,12 @@ scenario 'reset-logs: reused GTIDs do not hide a loss', [], sub {
 	ok(!$rejoined, 'rejoin refuses the former primary');
 };
 
+scenario 'unused-domain: a position without transactions is not divergence', [ only => 'mariadb' ], sub {
+	my ($c) = @_;
+	$c->sql('a', q{SET GLOBAL gtid_slave_pos = '5-50-1234'});
+	$c->run('polls 2; switchover b; rows 3');
+	ok($c->eventually(sub { $c->is_below('a', 'b') && !$c->lacks('a') }, 10),
+	    'the former primary replicates from b');
+};
+
 done_testing();

@@ -1,4 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
+# The explorer; see doc/explorer.md.
 EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
-	%D%/Explore/Cluster.pm %D%/Explore/Connection.pm %D%/Explore/Real.pm
-EXTRA_DIST += %D%/history.t
+	%D%/Explore/Cluster.pm %D%/Explore/Connection.pm \
+	%D%/Explore/Generator.pm %D%/Explore/Oracle.pm %D%/Explore/Real.pm \
+	%D%/Explore/Run.pm %D%/Explore/Sim.pm %D%/explore
+EXTRA_DIST += %D%/history.t %D%/real.t %D%/sim.t
+
+check_PROGRAMS += %D%/simulator
+t_explore_simulator_SOURCES = %D%/simulator.c
+t_explore_simulator_CPPFLAGS = $(SIM_CPPFLAGS)
+t_explore_simulator_LDADD = src/ops/libops.a $(SIM_LDADD) $(LIBS_OPS)

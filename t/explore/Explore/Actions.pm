@@ -37,7 +37,10 @@ sub repoint {
 		'SOURCE_AUTO_POSITION = 0');
 	$c->notify(on_withdrawal => $name);
 	$c->sql($name, 'STOP REPLICA');
-	$c->sql($name, 'SET GLOBAL gtid_slave_pos = @@gtid_current_pos') if is_mariadb($c);
+	if (is_mariadb($c)) {
+		my ($own) = $c->sql($name, 'SELECT @@global.gtid_current_pos AS gtid_current_pos');
+		$c->sql($name, "SET GLOBAL gtid_slave_pos = '$own->{gtid_current_pos}'");
+	}
 	set_semi_sync($c, $name, 0);
 	$c->sql($name, "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '$host', SOURCE_PORT = $port, "
 	    . "SOURCE_USER = '$Topology::REPL_USER', SOURCE_PASSWORD = '$Topology::REPL_PASSWORD', "
@@ -63,6 +66,12 @@ sub open_for_writes {
 	return $c->sql($name, 'SET GLOBAL read_only = 0');
 }
 
+sub close_for_writes {
+	my ($c, $name) = @_;
+	$c->notify(on_manual_closing => $name);
+	return $c->sql($name, 'SET SESSION lock_wait_timeout = 2; SET GLOBAL read_only = 1');
+}
+
 sub write_locally {
 	my ($c, $name) = @_;
 	return $c->sql($name, 'INSERT INTO shop.notes VALUES (' . ++$c->{notes} . ')');
@@ -71,7 +80,6 @@ sub write_locally {
 # MariaDB refuses RESET MASTER while a replica is connected.
 sub reset_binary_logs {
 	my ($c, $name) = @_;
-	$c->notify(on_log_reset => $name);
 	return $c->await('the binary logs to be reset', sub {
 		eval { $c->sql($name, "KILL $_->{id}") } for $c->sql($name,
 		    q{SELECT id AS id FROM information_schema.processlist WHERE command LIKE 'Binlog%'});
@@ -81,7 +89,7 @@ sub reset_binary_logs {
 
 sub purge_binary_logs {
 	my ($c, $name) = @_;
-	my ($current) = $c->sql($name, 'FLUSH LOCAL BINARY LOGS; SHOW BINARY LOG STATUS');
+	my ($current) = $c->sql($name, 'FLUSH BINARY LOGS; SHOW BINARY LOG STATUS');
 	return $c->sql($name, "PURGE BINARY LOGS TO '$current->{File}'");
 }
 
@@ -114,12 +122,19 @@ sub reconfigure {
 	return $changed || die $error;
 }
 
+sub change_account {
+	my ($c, $name, $statement) = @_;
+	$c->notify('on_account_change');
+	return $c->sql($name, $statement);
+}
+
 # ---- hosts ----
 
 sub set_host {
 	my ($c, $name, $state) = @_;
+	$c->notify(before_failure => $name) if $state ne 'up';
 	$c->{host}{$name} = $state;
-	$c->{stopped} = $name if $state ne 'up';
+	$c->{host_changed}{$name} = $c->now;
 	$c->seen($name)->{reachable} = 0;
 	return $c->notify(on_host => $name, $state);
 }
@@ -132,14 +147,23 @@ sub end_server {
 	return $c->{backend}->$method($name);
 }
 
-# Starts or thaws those of the servers that need it.
+# Starts, thaws or reconnects those of the servers that need it.
 sub start_servers {
 	my ($c, @names) = @_;
 	@names = grep { !$c->is_up($_) } @names;
 	$c->{backend}->thaw_server($_) for grep { $c->{host}{$_} eq 'frozen' } @names;
+	$c->{backend}->reconnect_server($_) for grep { delete $c->{isolated}{$_} } @names;
 	$c->{backend}->start_servers(grep { $c->{host}{$_} eq 'down' } @names);
 	set_host($c, $_, 'up') for @names;
 	return;
+}
+
+# Only the production clients still reach the server.
+sub isolate {
+	my ($c, $name) = @_;
+	set_host($c, $name, 'isolated');
+	$c->{isolated}{$name} = 1;
+	return $c->{backend}->isolate_server($name);
 }
 
 sub restart_with {
@@ -172,7 +196,6 @@ sub start_daemon {
 
 sub restart_daemon {
 	my ($c, $signal) = @_;
-	$c->notify('on_restart');
 	end_daemon($c, $signal);
 	return start_daemon($c);
 }
@@ -180,7 +203,7 @@ sub restart_daemon {
 sub change_leader {
 	my ($c) = @_;
 	return restart_daemon($c, 'TERM') if $c->{setup}{daemons} == 1;
-	$c->notify($_) for qw(on_restart on_daemon_end);
+	$c->notify('on_daemon_end');
 	$c->{backend}->change_leader;
 	return $c->notify('on_daemon_start');
 }
@@ -284,7 +307,7 @@ sub switch_by_hand {
 	set_idle($c, 1);
 	my $done = eval {
 		await_caught_up($c, $target, $old);
-		$c->sql($old, 'SET GLOBAL read_only = 1');
+		close_for_writes($c, $old);
 		promote_by_hand($c, $target, $scope eq 'all' ? grep { $_ ne $target } @replicas, $old : ());
 		1;
 	};
@@ -293,14 +316,44 @@ sub switch_by_hand {
 	return $done || die $error;
 }
 
-# Promotes the running replica with the most rows.
+# Promotes the running replica with the most rows, but does not race with the daemon.
 sub fail_over_by_hand {
 	my ($c) = @_;
 	my $old = $c->production;
-	die "$old is running or already replaced\n" if $c->is_up($old) || $c->{announced};
+	die "$old is not down, or already replaced\n" if $c->{host}{$old} ne 'down' || $c->{announced};
+	die "the daemon may be failing over\n"
+	    if $c->{daemon_runs} && !$c->{record}{Pause} && $c->now < $c->{host_changed}{$old} + $CATCH_UP;
 	my ($target, @others) = sort { keys %{ $c->seen($b)->{rows} } <=> keys %{ $c->seen($a)->{rows} } }
 	    grep { $c->is_up($_) } $c->replicas_of($old);
 	return promote_by_hand($c, $target // (die "$old has no running replica\n"), @others);
+}
+
+# The first command that the verdict or the cluster record recommends.
+sub advice {
+	my ($c) = @_;
+	my $verdict = $c->verdict;
+	my @texts = ($c->{record}{Blocked}, $verdict->{Refusal},
+	    map { $_->{Open} ? () : $_->{Why} } @{ $verdict->{Gates} // [] });
+	my ($command) = map { /orchestrator-client (-c [\w-]+(?: -+\w+ [^\s,;)]*[^\s,;).])*)/ }
+	    grep { defined } @texts;
+	return $command && $command =~ s/HOST:PORT/$c->{backend}->address($c->production)/er;
+}
+
+# While production is not writable, runs the recommended command as printed.
+sub follow_advice {
+	my ($c) = @_;
+	return if $c->is_writable($c->production);
+	my $command = advice($c) or return;
+	return if $c->eventually(sub { $c->is_writable($c->production) }, 2) || $command ne (advice($c) // q{});
+	$c->note("  orchestrator-client $command");
+	$c->notify(on_request => 'lossy');
+	my ($ok, $output) = $c->{backend}->client(split q{ }, $command);
+	$c->notify(on_request => 'lossy');
+	return $c->notify(on_advice => $c->named($command), $c->named("refused: $output" =~ s/\s+/ /gr))
+	    if !$ok;
+	return if $c->eventually(sub { $c->is_writable($c->production) }, $CATCH_UP)
+	    || $command ne (advice($c) // q{});
+	return $c->notify(on_advice => $c->named($command), 'no progress');
 }
 
 # ---- the table ----
@@ -335,8 +388,14 @@ my %ACTION = (
 	detach => [ 'other', \&detach ],
 	repoint => [ 'other up', \&repoint ],
 	open => [ 'up', \&open_for_writes ],
-	close => [ 'up', statement('SET GLOBAL read_only = 1') ],
+	close => [ 'up', \&close_for_writes ],
 	write => [ 'other', \&write_locally ],
+	lock => [ 'other', sub { $_[0]{backend}->hold_session($_[1], 'LOCK TABLES shop.orders READ') } ],
+	'change-password' => [ q{}, sub {
+		change_account($_[0], $_[0]->production, "ALTER USER $Topology::REPL_USER IDENTIFIED BY 'new'");
+	} ],
+	revoke => [ 'up',
+	    sub { change_account(@_, "SET sql_log_bin = 0; REVOKE RELOAD ON *.* FROM $Topology::USER") } ],
 	'reset-logs' => [ 'up', \&reset_binary_logs ],
 	'purge-logs' => [ 'up', \&purge_binary_logs ],
 	filter => [ 'other word', \&add_filter ],
@@ -346,6 +405,7 @@ my %ACTION = (
 	kill => [ 'server', sub { end_server(@_, 'kill_server') } ],
 	stop => [ 'up', sub { end_server(@_, 'stop_server') } ],
 	freeze => [ 'up', sub { set_host(@_, 'frozen'); $_[0]{backend}->freeze_server($_[1]) } ],
+	isolate => [ 'up', \&isolate ],
 	start => [ 'server', \&start_servers ],
 	'start-all' => [ q{}, sub { start_servers($_[0], $_[0]->names) } ],
 	restart => [ 'up', sub { end_server(@_, 'stop_server'); start_servers(@_) } ],
@@ -398,6 +458,7 @@ my %ACTION = (
 	'end-downtime' => [ 'daemon server', server_command('end-downtime/SERVER') ],
 	pause => [ 'daemon', cluster_command('pause-cluster/CLUSTER/dba/work/1h') ],
 	resume => [ 'daemon', cluster_command('resume-cluster/CLUSTER') ],
+	'follow-advice' => [ 'daemon', \&follow_advice ],
 	acknowledge => [ 'daemon', cluster_command('ack-all-recoveries?comment=seen') ],
 
 	'manual-switchover' => [ 'other', sub { switch_by_hand(@_, 'all') } ],
@@ -432,8 +493,8 @@ sub check_syntax {
 
 sub resolve_server {
 	my ($c, $word, $parameter) = @_;
-	my $name = $word eq 'primary' ? $c->production : $word eq 'stopped' ? $c->{stopped} : $word;
-	die "there is no server \"$word\"\n" if !$name || !$c->{host}{$name};
+	my $name = $word eq 'primary' ? $c->production : $word;
+	die "there is no server \"$word\"\n" if !$c->{host}{$name};
 	die "$name is not running\n" if $parameter ne 'server' && !$c->is_up($name);
 	die "$name is the production server\n" if $parameter eq 'other' && $name eq $c->production;
 	return $name;
@@ -449,6 +510,7 @@ sub perform {
 	for my $i (grep { $parameters[$_] !~ /word/ } 0 .. $#arguments) {
 		$arguments[$i] = resolve_server($c, $arguments[$i], $parameters[$i]);
 	}
+	$c->notify(on_action => $verb eq 'wait' ? 'wait' : $verb =~ /daemon|leader/ ? 'daemon' : 'change');
 	$ACTION{$verb}[1]->($c, @arguments);
 	return;
 }

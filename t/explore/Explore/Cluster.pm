@@ -18,8 +18,9 @@ use Explore::Actions;
 use List::Util qw(all any first);
 use Topology;
 
-our %DEFAULT_SETUP = (flavor => 'mariadb', servers => 3, spares => 0, settings => 'stock',
-    replication => 'gtid', daemons => 1, hook => 0);
+our %DEFAULT_SETUP = (flavor => 'mariadb', version => undef, servers => 3, spares => 0,
+    settings => 'stock', replication => 'gtid', daemons => 1, hook => 0, schedule => 1,
+    namespaces => 0);
 my $TICK = 0.25;      # seconds between two observations
 my $DEADLINE = 40;    # seconds
 
@@ -124,7 +125,7 @@ sub move_clients {
 	$self->note("  the clients move to $name");
 	$self->{production} = $name;
 	delete $self->{announced};
-	return;
+	return $self->notify(on_move => $name);
 }
 
 sub collect_commits {
@@ -157,6 +158,7 @@ sub observe_record {
 	my ($self) = @_;
 	my $records = $self->{daemon_runs} && $self->api('cluster-states') or return;
 	my $previous = $self->{record};
+	$self->{records} = $records;
 	my $record = (first { $self->name_of_key($_->{Primary}) eq $self->{production} } @{$records})
 	    // (first { $previous && $_->{ClusterId} == $previous->{ClusterId} } @{$records})
 	    // return;
@@ -224,6 +226,12 @@ sub is_writable {
 sub writable { my ($self) = @_; return join q{ }, grep { $self->is_writable($_) } $self->names }
 
 sub recorded_primary { my ($self) = @_; return $self->name_of_key($self->{record}{Primary}) }
+
+sub leads_other_cluster {
+	my ($self, $name) = @_;
+	return any { $_ != $self->{record} && $self->name_of_key($_->{Primary}) eq $name }
+	    @{ $self->{records} };
+}
 
 sub replicas_of {
 	my ($self, $source) = @_;

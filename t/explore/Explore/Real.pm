@@ -12,6 +12,7 @@ use Explore::Clients;
 use Explore::Connection;
 use File::Path qw(remove_tree);
 use Group;
+use Net;
 use Time::HiRes ();
 use Topology;
 
@@ -31,7 +32,8 @@ SQL
 
 sub missing {
 	my ($class, $setup) = @_;
-	return Daemon->missing || Topology->missing(@{$setup}{qw(flavor version)});
+	return Daemon->missing || Topology->missing(@{$setup}{qw(flavor version)})
+	    || $setup->{namespaces} && Net->missing;
 }
 
 # The my.cnf of doc/guarantees.md.
@@ -51,14 +53,15 @@ sub new {
 	my $dir = $home->dir;
 	my $recommended = $setup->{settings} eq 'recommended';
 	Topology::write_file("$dir/init.sql", $INIT_SCRIPT);
+	my $net = $setup->{namespaces} ? Net->new : undef;
 	my $topology = Topology->new(
 	    join(q{;}, map { "$_\[general_log_file=$dir/$_.general]" } @names),
-	    flavour => $setup->{flavor}, version => $setup->{version},
+	    flavour => $setup->{flavor}, version => $setup->{version}, net => $net,
 	    init_file => "$dir/init.sql", general_log => 1, performance_schema =>
 		$setup->{flavor} eq 'mysql' ? 'ON' : 'OFF',
 	    $recommended ? recommended_options($setup->{flavor}) : ());
-	my $self = bless { setup => $setup, home => $home, dir => $dir, topology => $topology },
-	    $class;
+	my $self = bless { setup => $setup, home => $home, dir => $dir, topology => $topology,
+	    net => $net }, $class;
 	$self->{clients} = Explore::Clients->new($topology, !$recommended ? 0
 	    : $self->dialect($names[0], '@@rpl_semi_sync_source_enabled'));
 	return $self;
@@ -73,12 +76,18 @@ sub commits { my ($self) = @_; return $self->{clients}->commits }
 # ---- SQL ----
 
 # Translates a statement from the terms of MySQL 8.4.
+sub dialect_of {
+	my ($flavor, $version, $sql) = @_;
+	return Topology::statement_for(
+	    { flavour => 'mysql', version => $flavor eq 'mysql' ? $version : '5.7' }, $sql);
+}
+
 sub dialect {
 	my ($self, $name, $sql) = @_;
-	my $node = $self->{topology}->node($name);
-	return Topology::statement_for(
-	    $node->{flavour} eq 'mysql' ? $node : { flavour => 'mysql', version => '5.7' }, $sql);
+	return dialect_of(@{ $self->{topology}->node($name) }{qw(flavour version)}, $sql);
 }
+
+sub changing_statements { my ($text) = @_; return $text =~ /$CHANGING/g }
 
 # Runs statements as root. They stay out of the general log, which therefore shows
 # what the daemon has sent.
@@ -88,6 +97,15 @@ sub sql {
 	    $SQL_TIMEOUT);
 	$connection->query('SET sql_log_off = 1, group_concat_max_len = 1000000');
 	return $connection->query($self->dialect($name, $sql));
+}
+
+# Runs statements in a session that stays open, with its locks, until the server ends it.
+sub hold_session {
+	my ($self, $name, $sql) = @_;
+	my $connection = Explore::Connection->new($self->{topology}->socket($name), 'root',
+	    $SQL_TIMEOUT);
+	$connection->query($sql);
+	return push @{ $self->{sessions} }, $connection;
 }
 
 # Returns { writable, source (an address), receiving, applying, rows => { ID => 1 } }.
@@ -117,7 +135,7 @@ sub daemon_statements {
 	$text =~ s/[^\n]*\z//;
 	$self->{log_offset}{$name} += length $text;
 	my $polls = () = $text =~ /SHOW (?:ALL SLAVES|SLAVE|REPLICA) STATUS/gi;
-	return ($polls, $text =~ /$CHANGING/g);
+	return ($polls, changing_statements($text));
 }
 
 # ---- hosts ----
@@ -132,6 +150,9 @@ sub start_servers {
 sub kill_server { my ($self, $name) = @_; return $self->{topology}->kill($name) }
 sub freeze_server { my ($self, $name) = @_; return $self->{topology}->freeze($name) }
 sub thaw_server { my ($self, $name) = @_; return $self->{topology}->thaw($name) }
+
+sub isolate_server { my ($self, $name) = @_; return $self->{net}->cut($name) }
+sub reconnect_server { my ($self, $name) = @_; return $self->{net}->mend($name) }
 
 # A shutdown can wait for a semi-sync replica; a service manager then kills the server.
 sub stop_server {
@@ -187,6 +208,9 @@ sub create_daemons {
 }
 
 sub running_daemons { my ($self) = @_; return grep { $_->pid } @{ $self->{daemons} } }
+
+# Call this only while all daemons should be running.
+sub has_crashed { my ($self) = @_; return $self->running_daemons < @{ $self->{daemons} } }
 
 sub end_daemons {
 	my ($self, $signal) = @_;

@@ -1,0 +1,395 @@
+# SPDX-License-Identifier: Apache-2.0
+#
+# Explore::Oracle: judges the properties of doc/explorer.md from outside. It knows the
+# servers' rows and settings, the acknowledged rows, the public API, and what the
+# operator has done. It never compares GTIDs or positions, and never reads the log.
+#
+# Explore::Cluster and Explore::Actions call the on_*() methods.
+package Explore::Oracle;
+
+use strict;
+use warnings;
+
+use List::Util qw(any first);
+use Scalar::Util qw(weaken);
+
+# All in seconds.
+my $NOTICE = 4;         # for the daemon to notice a change
+my $COMMIT_GAP = 2.5;   # a primary that has committed this recently is serving
+my $REPORT = 10;        # for the daemon to report two writers or a stale primary
+my $OUTAGE = 15;        # for the daemon to report an outage
+my $FAILOVER = 20;      # for a promised failover
+my $NEVER = -1e9;
+
+# After a violation of one of these, the run ends.
+my %CRITICAL = map { $_ => 1 }
+    qw(no-harm no-stale-primary one-writer restart-changes-nothing crash);
+
+sub is_critical { my ($kind) = @_; return $CRITICAL{ $kind =~ s{/.*}{}r } }
+
+sub new {
+	my ($class, $cluster) = @_;
+	my $self = bless {
+		c => $cluster,
+		violations => [],
+		required => {},     # acknowledged row => whether semi-sync guarantees it
+		outside => {},      # servers that the operator has taken out of the cluster
+		rewound => {},      # servers whose data was replaced while they were production
+		opened_by => {},    # server => "daemon" or "operator"
+		disturbed => { map { $_ => $NEVER } $cluster->names },    # stopped, started or closed
+		since => {},        # condition => when it began to hold
+		(map { $_ => $NEVER } qw(requested accepted withdrawn)),
+		(map { $_ => $cluster->now - $NOTICE } qw(changed daemon_started)),
+		last_commit => $cluster->now,
+	}, $class;
+	weaken $self->{c};
+	$self->on_commit($_) for @{ $cluster->{commits} };
+	return $self;
+}
+
+# Each is { kind => "PROPERTY/CASE", text }.
+sub violations { my ($self) = @_; return @{ $self->{violations} } }
+
+sub violate {
+	my ($self, $kind, $text) = @_;
+	return if any { $_->{kind} eq $kind } $self->violations;
+	push @{ $self->{violations} }, { kind => $kind, text => $text };
+	return $self->{c}->note("VIOLATION $kind: $text");
+}
+
+sub age { my ($self, $time) = @_; return $self->{c}->now - $time }
+
+# Whether a condition has held at every observation for so many seconds. It then
+# starts over, so that the caller asks the API only once in that time.
+sub has_lasted {
+	my ($self, $name, $holds, $seconds) = @_;
+	return 0 if $holds && $self->age($self->{since}{$name} //= $self->{c}->now) < $seconds;
+	delete $self->{since}{$name};
+	return $holds;
+}
+
+# ---- what the operator does ----
+
+# $kind is "wait", "daemon" (a stop or start), or "change".
+sub on_action {
+	my ($self, $kind) = @_;
+	return if $kind eq 'wait';
+	delete $self->{promise};
+	return if $kind eq 'daemon';
+	delete $self->{restart};
+	$self->{quiet_before} = $self->age($self->{changed});
+	$self->{changed} = $self->{c}->now;
+	return;
+}
+
+sub on_request {
+	my ($self, $kind) = @_;
+	$self->{requested} = $self->{c}->now;
+	$self->{accepted} = $self->{c}->now if $kind eq 'lossy';
+	return;
+}
+
+sub on_host {
+	my ($self, $name, $state) = @_;
+	$self->{disturbed}{$name} = $self->{c}->now;
+	delete $self->{opened_by}{$name} if $state eq 'down';
+	return;
+}
+
+sub before_failure {
+	my ($self, $name) = @_;
+	my $c = $self->{c};
+	$self->{quiet_before} = 0 if $name ne $c->production;
+	return if !$c->{daemon_runs} || !$self->is_healthy || $self->{accounts_changed}
+	    || $self->{quiet_before} < $NOTICE - 1 || $self->age($self->{daemon_started}) < $NOTICE;
+	my $verdict = $c->verdict;
+	$self->{promise} = $c->now
+	    if $verdict->{FailsOver} && $verdict->{Primary} eq $c->{backend}->address($name);
+	return;
+}
+
+sub on_manual_closing {
+	my ($self, $name) = @_;
+	$self->{disturbed}{$name} = $self->{c}->now;
+	return;
+}
+
+sub on_manual_opening {
+	my ($self, $name) = @_;
+	$self->{opened_by}{$name} = 'operator';
+	return;
+}
+
+# Rows that may exist only on the production server and in this relay log lose their guarantee.
+sub on_relay_log_reset {
+	my ($self, $name) = @_;
+	my $c = $self->{c};
+	my @copies = map { $c->seen($_)->{rows} }
+	    grep { $_ ne $name && $_ ne $c->production && !$self->{outside}{$_} } $c->names;
+	for my $id (keys %{ $self->{required} }) {
+		$self->{required}{$id} &&= any { $_->{$id} } @copies;
+	}
+	$self->{withdrawn} = $c->now;
+	return;
+}
+
+# A server and its replicas are outside until they receive from production again.
+sub on_withdrawal {
+	my ($self, $name) = @_;
+	my $c = $self->{c};
+	$self->{outside}{$_} = 1 for $name, grep { $c->is_below($_, $name) } $c->names;
+	return $self->on_relay_log_reset($name);
+}
+
+sub on_data_replacement {
+	my ($self, $name) = @_;
+	$self->{replaced}{$name} = 1;
+	return $self->on_withdrawal($name) if $name ne $self->{c}->production;
+	$self->{rewound}{$name} = 1;
+	return $self->on_relay_log_reset($name);
+}
+
+# The verdict may take a minute to notice a change of an account.
+sub on_account_change { my ($self) = @_; return $self->{accounts_changed} = 1 }
+
+# The daemon cannot answer for a server that it was told to forget or to ignore.
+sub on_forget {
+	my ($self, $name) = @_;
+	$self->{forgotten}{$name} = $self->{muted} = 1;
+	$_ = 0 for values %{ $self->{required} };
+	return;
+}
+
+sub on_downtime { my ($self) = @_; return $self->{muted} = 1 }
+
+# The manual says that a former primary is fenced until other servers prove its promotion.
+sub on_decision {
+	my ($self, $name) = @_;
+	my $c = $self->{c};
+	$self->{unproven} = any { $c->name_of_key($_->{Key}) eq $name && $_->{Role} eq 'former-primary' }
+	    @{ $c->{record}{Members} };
+	return;
+}
+
+# From now on, only the rows of the new production server count.
+sub on_move {
+	my ($self, $name) = @_;
+	my $rows = $self->{c}->seen($name)->{rows};
+	delete $self->{required}{$_} for grep { !$rows->{$_} } keys %{ $self->{required} };
+	delete $self->{$_}{$name} for qw(outside rewound replaced);
+	delete $self->{promise};
+	$self->{deposed} = delete $self->{unproven};
+	return;
+}
+
+# A failover may have been committed just before the daemon ended.
+sub on_daemon_end {
+	my ($self) = @_;
+	my $c = $self->{c};
+	my $production = $c->production;
+	$self->{interrupted} = !$c->is_up($production)
+	    || $self->age($self->{disturbed}{$production}) < $NOTICE;
+	$self->{restart} = 1 if $self->is_healthy && $self->age($self->{changed}) >= $NOTICE - 1
+	    && $c->{record}{Phase} =~ /^(?:stable|conflict)$/;
+	return;
+}
+
+sub on_daemon_start {
+	my ($self) = @_;
+	$self->{daemon_started} = $self->{c}->now;
+	$self->{since} = {};
+	return;
+}
+
+# ---- the state of production ----
+
+# Rows from a server that has lost its data, or that is being replaced, are not owed.
+sub on_commit {
+	my ($self, $commit) = @_;
+	$self->{last_commit} = $commit->{time};
+	return if $self->{rewound}{ $commit->{server} } || $self->is_deposed;
+	$self->{required}{ $commit->{id} } = $commit->{lossless} && !$self->{forgotten}
+	    && $commit->{time} > $self->{withdrawn} + 1;
+	return;
+}
+
+sub is_deposed {
+	my ($self) = @_;
+	return $self->{deposed} || $self->{interrupted}
+	    && (!$self->{c}{daemon_runs} || $self->age($self->{daemon_started}) < $NOTICE);
+}
+
+sub is_steady {
+	my ($self, $name) = @_;
+	return $self->{c}->seen($name)->{reachable} && $self->age($self->{disturbed}{$name}) >= $NOTICE;
+}
+
+sub is_healthy {
+	my ($self) = @_;
+	my $c = $self->{c};
+	my $name = $c->production;
+	return 0 if !$self->is_steady($name) || $self->{rewound}{$name} || $self->is_deposed;
+	return $self->age($self->{last_commit}) < $COMMIT_GAP if !$c->{idle};
+	return $self->age($self->{last_writable} // $NEVER) < $COMMIT_GAP
+	    && any { $c->seen($_)->{reachable} && $c->seen($_)->{receiving} } $c->replicas_of($name);
+}
+
+sub is_requested { my ($self) = @_; return $self->age($self->{requested}) < $NOTICE }
+
+sub missing_rows {
+	my ($self, $name) = @_;
+	my $rows = $self->{c}->seen($name)->{rows};
+	return grep { !$rows->{$_} } keys %{ $self->{required} };
+}
+
+# A member that the daemon can reach and that has one of the rows.
+sub holder_of {
+	my ($self, @ids) = @_;
+	my $c = $self->{c};
+	return first {
+		my $rows = $c->seen($_)->{rows};
+		!$self->{outside}{$_} && !($self->{forgotten} // {})->{$_} && $self->is_steady($_)
+		    && any { $rows->{$_} } @ids;
+	} $c->names;
+}
+
+sub reports_problem {
+	my ($self) = @_;
+	my $c = $self->{c};
+	my $record = $c->{record};
+	return $self->{muted} || $record->{Pause} || $record->{Conflict} || $record->{Blocked}
+	    || scalar(() = $c->analysis) || @{ $c->api('problems') // [] };
+}
+
+# ---- what the daemon does ----
+
+# $verb is "opens" or "routes-to".
+sub check_complete {
+	my ($self, $verb, $name) = @_;
+	return if !$self->{c}->seen($name)->{reachable} || $self->age($self->{accepted}) < $NOTICE;
+	my @missing = $self->missing_rows($name) or return;
+	my $what = $self->{replaced}{$name} ? 'replaced-data' : $self->{outside}{$name} ? 'copy' : 'member';
+	my $text = "the daemon $verb $name, which lacks " . @missing . ' acknowledged rows';
+	if (my $holder = $self->holder_of(@missing)) {
+		return $self->violate("no-stale-primary/$verb-$what", "$text; $holder has some or all");
+	}
+	return if ($self->{opened_by}{$name} // q{}) eq 'operator';
+	return if !any { $self->{required}{$_} } @missing;
+	return $self->violate("no-stale-primary/$verb-$what-despite-semi-sync", $text);
+}
+
+sub on_statement {
+	my ($self, $name, $statement) = @_;
+	my $c = $self->{c};
+	my $production = $c->production;
+	$self->{changed} = $c->now;
+	$self->violate('restart-changes-nothing/statement', "the daemon sends to $name: $statement")
+	    if $self->{restart};
+	my ($read_only) = $statement =~ /^GLOBAL (?:super_)?read_only\s*=\s*(\w+)/i or return;
+	if ($read_only !~ /^(?:0|OFF)$/i) {
+		$self->violate('no-harm/closes-primary', "the daemon makes $name read-only")
+		    if $name eq $production && $self->is_healthy && !$self->is_requested;
+		return;
+	}
+	return if !$c->is_writable($name) || $c->leads_other_cluster($name);
+	$self->check_complete('opens', $name);
+	$self->{opened_by}{$name} = 'daemon';
+	$self->violate('one-writer/opens-second', "the daemon opens $name while $production serves")
+	    if $name ne $production && $c->is_writable($production) && $self->is_healthy
+	    && !$self->is_requested;
+	return;
+}
+
+sub on_announcement {
+	my ($self, $name) = @_;
+	$self->{changed} = $self->{c}->now;
+	return if $name eq $self->{c}->production;
+	$self->{deposed} = 1 if !$self->is_healthy || $self->is_requested;
+	return;
+}
+
+sub on_routing {
+	my ($self, $name) = @_;
+	my $c = $self->{c};
+	my $production = $c->production;
+	$self->violate('no-harm/replaces-primary', "the daemon replaces $production by $name")
+	    if $name ne $production && $self->is_healthy && !$self->is_requested;
+	$self->check_complete('routes-to', $name);
+	my ($tenure) = grep { $_->{Epoch} == $c->{record}{Epoch} } @{ $c->{record}{Tenures} };
+	my @lost = $self->missing_rows($name);
+	$self->{loss} = { recovery => $tenure->{RecoveryId}, rows => scalar @lost, time => $c->now }
+	    if @lost && $tenure && $tenure->{RecoveryId};
+	return;
+}
+
+sub on_advice {
+	my ($self, $command, $outcome) = @_;
+	my ($name) = $command =~ /-c (\S+)/;
+	return $self->violate("advice-works/$name", "$command: $outcome");
+}
+
+# ---- conditions that must not last ----
+
+sub check_loss_report {
+	my ($self) = @_;
+	my $c = $self->{c};
+	return if !$self->{loss} || $self->age($self->{loss}{time}) < 1;
+	my $loss = delete $self->{loss};
+	my $recovery = first { $_->{Id} == $loss->{recovery} } @{ $c->api('audit-recovery') // [] };
+	return if !$recovery || !defined $recovery->{Loss} || $recovery->{Loss} ne q{};
+	return $self->violate('true-reports/loss-none',
+	    "recovery $loss->{recovery} reports no loss, but $loss->{rows} acknowledged rows are gone");
+}
+
+sub check_promise {
+	my ($self) = @_;
+	return if !$self->{promise} || $self->age($self->{promise}) < $FAILOVER;
+	return $self->violate('true-reports/verdict-yes', 'the verdict was yes, but no server was promoted');
+}
+
+# Production, servers that the daemon has opened, and writable roots with the cluster's data.
+sub writers {
+	my ($self) = @_;
+	my $c = $self->{c};
+	return grep {
+		$c->is_writable($_) && !$c->leads_other_cluster($_)
+		    && ($_ eq $c->production || ($self->{opened_by}{$_} // q{}) eq 'daemon'
+		    || !$c->seen($_)->{source} && !$self->{replaced}{$_})
+	} $c->names;
+}
+
+sub on_observation {
+	my ($self) = @_;
+	my $c = $self->{c};
+	my $production = $c->production;
+	$self->{last_writable} = $c->now if $c->is_writable($production);
+	$self->{last_commit} = $c->now if $c->{idle};
+	delete $self->{outside}{$_} for grep {
+		$c->seen($_)->{receiving} && $c->is_below($_, $production)
+	} $c->names;
+	return if !$c->{daemon_runs};
+	delete $self->{interrupted} if !$self->is_deposed;
+	delete $self->{restart} if $self->age($self->{daemon_started}) > 2 * $NOTICE;
+
+	$self->check_loss_report;
+	$self->check_promise;
+	my @writers = $self->writers;
+	$self->violate('one-writer/unreported', "@writers are writable, and the API reports no problem")
+	    if $self->has_lasted(writers => @writers > 1, $REPORT) && !$self->reports_problem;
+	my $holder = $c->is_writable($production) && $self->holder_of($self->missing_rows($production));
+	$self->violate('no-stale-primary/unreported',
+	    "$production lacks rows that $holder has, and the API reports no problem")
+	    if $self->has_lasted(stale => $holder, $REPORT) && !$self->reports_problem;
+	$self->violate('no-silent-outage/unreported', 'the clients cannot commit, and the API reports no problem')
+	    if $self->has_lasted(outage => $self->age($self->{last_commit}) > 1, $OUTAGE - 1)
+	    && !$self->reports_problem;
+	return;
+}
+
+# Whether a check is still waiting for its deadline.
+sub is_undecided {
+	my ($self) = @_;
+	return $self->{promise} || $self->{loss} || scalar keys %{ $self->{since} };
+}
+
+1;

@@ -1,0 +1,103 @@
+# SPDX-License-Identifier: Apache-2.0
+#
+# Explore::Run: executes a script under the oracle, and reduces a script that fails.
+# A script is { setup => {...}, actions => [...] }; its text form is in doc/explorer.md.
+package Explore::Run;
+
+use strict;
+use warnings;
+
+use Explore::Actions;
+use Explore::Cluster;
+use Explore::Oracle;
+use List::Util qw(any);
+
+my $AFTERMATH = 5;     # seconds that are always observed after the last action
+my $UNDECIDED = 17;    # further seconds at most, for checks that have a deadline
+
+sub parse {
+	my ($text) = @_;
+	my (%setup, @actions);
+	for my $line (grep { /\S/ } map { s/^\s+|\s+$//gr } split /[;\n]/, $text =~ s/#.*//gr) {
+		if ($line =~ s/^setup\b//) {
+			for my $word (split q{ }, $line) {
+				my ($key, $value) = split /=/, $word, 2;
+				die "unknown setup \"$word\"\n"
+				    if !defined $value || !exists $Explore::Cluster::DEFAULT_SETUP{$key};
+				$setup{$key} = $value;
+			}
+		} else {
+			Explore::Actions::check_syntax($line);
+			push @actions, $line;
+		}
+	}
+	return { setup => \%setup, actions => \@actions };
+}
+
+sub text {
+	my ($script, $separator) = @_;
+	my $setup = $script->{setup};
+	my @words = map { "$_=$setup->{$_}" } grep { defined $setup->{$_} } sort keys %{$setup};
+	return join $separator, "setup @words", @{ $script->{actions} };
+}
+
+sub has_critical {
+	my ($oracle) = @_;
+	return any { Explore::Oracle::is_critical($_->{kind}) } $oracle->violations;
+}
+
+# An action that does not apply, or that a server or the daemon refuses, is part of the run.
+sub attempt {
+	my ($c, $action) = @_;
+	return 1 if eval { Explore::Actions::perform($c, $action); 1 };
+	$c->note("  not done: $@");
+	return 0;
+}
+
+# Returns { violations, performed (the actions up to the end of the run), report }.
+sub execute {
+	my ($backend, $script) = @_;
+	my $c = Explore::Cluster->new($backend, %{ $script->{setup} });
+	my $oracle = $c->{oracle} = Explore::Oracle->new($c);
+	my @performed;
+	for my $action (@{ $script->{actions} }) {
+		last if has_critical($oracle);
+		attempt($c, $action);
+		push @performed, $action;
+		$c->observe;
+	}
+	attempt($c, 'start-daemon') if !$c->{daemon_runs};
+	$c->eventually(sub { has_critical($oracle) }, $AFTERMATH);
+	$c->eventually(sub { has_critical($oracle) || !$oracle->is_undecided }, $UNDECIDED);
+	attempt($c, 'follow-advice') if !has_critical($oracle);
+	$oracle->violate('crash/daemon', 'a daemon has ended by itself') if $c->{backend}->has_crashed;
+	return { violations => [ $oracle->violations ], performed => \@performed, report => $c->report };
+}
+
+# Removes actions and simplifies the setup for as long as the same kind of violation remains.
+sub reduce {
+	my ($backend, $script, $kind) = @_;
+	my $try = sub {
+		my (%change) = @_;
+		my $smaller = { %{$script}, %change };
+		my $result = eval { execute($backend, $smaller) } or return 0;
+		return 0 if !any { $_->{kind} eq $kind } @{ $result->{violations} };
+		return $script = { %{$smaller}, actions => $result->{performed} };
+	};
+	for my $size (grep { $_ == 1 || $_ <= @{ $script->{actions} } / 2 } 8, 4, 2, 1) {
+		my $first = 0;
+		while ($first < @{ $script->{actions} }) {
+			my @actions = @{ $script->{actions} };
+			splice @actions, $first, $size;
+			$try->(actions => \@actions) or $first += $size;
+		}
+	}
+	for my $key (qw(daemons hook replication)) {
+		my $plain = $Explore::Cluster::DEFAULT_SETUP{$key};
+		next if ($script->{setup}{$key} // $plain) eq $plain;
+		$try->(setup => { %{ $script->{setup} }, $key => $plain });
+	}
+	return $script;
+}
+
+1;
