@@ -123,4 +123,29 @@ subtest 'the backend database' => sub {
 	like($run->('127.0.0.1,' . $t->addr('a')), qr/^Redeployed/m, 'a list of hosts is accepted');
 };
 
+# With four digits, "ADDRESS:PORT" is itself a valid IPv6 address.
+subtest 'an IPv6 address with a short port' => sub {
+	my $host = '::ffff:7f00:1';
+	my @port;
+	for my $candidate (9000 .. 9999) {
+		next if !Topology::reserve_port($candidate)
+		    || !IO::Socket::INET->new(LocalAddr => "127.0.0.1:$candidate", Listen => 1, ReuseAddr => 1);
+		last if push(@port, $candidate) == 2;
+	}
+	$t->down;
+	my $pair = Topology->new("a[port=$port[0]] > b[port=$port[1], read_only=1]",
+	    flavour => 'mariadb', report_host => $host);
+	my $file = $pair->dir . '/hook';
+	my $v6 = Daemon->new(MySQLHostnameResolveMethod => '@@report_host',
+	    PostFailoverProcesses => ["echo {successorHost} {successorPort} > $file"]);
+	is(message($v6, "discover/%5B$host%5D/$port[0]"), "Instance discovered: $host:$port[0]", 'in brackets');
+	Topology::wait_for('both servers', sub {
+		return @{ $v6->get("/api/instance-replicas/$host/$port[0]") || [] } == 1
+		    && reachable($v6) eq "$host:$port[0] $host:$port[1]";
+	});
+	message($v6, "force-master-failover/$host/$port[0]");
+	Topology::wait_for('the hook', sub { -s $file });
+	is(Topology::read_file($file), "$host $port[1]\n", 'a hook gets host and port separately');
+};
+
 done_testing();
