@@ -7,4 +7,6 @@ src_topology_libtopology_a_SOURCES += \
 	%D%/gtid_build.h \
 	%D%/gtid_mariadb.c \
 	%D%/gtid_mariadb.h \
-	%D%/gtid_parse.c
+	%D%/gtid_parse.c \
+	%D%/history.c \
+	%D%/history.h

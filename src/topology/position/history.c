@@ -1,0 +1,305 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* See history.h. */
+#include "config.h"
+
+#include "topology/position/history.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "topology/version.h"
+
+/* ---- construction ---- */
+
+static void *
+copy(const void *from, size_t size, struct arena *a)
+{
+	return size == 0 ? NULL : memcpy(arena_alloc(a, size), from, size);
+}
+
+/* Moves the set into the arena. */
+static struct history
+from_set(struct gtid_set *set, struct arena *a)
+{
+	struct history h = { .kind = HISTORY_MYSQL, .set = *set };
+
+	h.set.source =
+	    copy(set->source, set->nsources * sizeof *set->source, a);
+	h.set.range = copy(set->range, set->nranges * sizeof *set->range, a);
+	gtid_set_fini(set);
+	return h;
+}
+
+static struct history
+parse_mysql(const char *text, struct arena *a)
+{
+	struct gtid_set set;
+
+	gtid_set_init(&set);
+	if (gtid_set_parse(&set, text, NULL) == ERR_NONE)
+		return from_set(&set, a);
+	gtid_set_fini(&set);
+	return (struct history){ 0 };
+}
+
+static struct history
+parse_mariadb(const char *text, uint64_t server_id, struct arena *a)
+{
+	struct history h = { .kind = HISTORY_MARIADB, .server_id = server_id };
+
+	if (mariadb_pos_parse(&h.pos, text, a, NULL) != ERR_NONE)
+		return (struct history){ 0 };
+	return h;
+}
+
+/* "mysql" and "mariadb" are lists of GTIDs, in which commas may be repeated. */
+static struct history
+of_server(const struct instance *in, const char *mysql, const char *mariadb,
+    struct arena *a)
+{
+	if (mariadb[strspn(mariadb, ",")] != '\0' ||
+	    version_flavour(in->version, in->version_comment) ==
+		FLAVOUR_MARIADB)
+		return parse_mariadb(mariadb, in->server_id, a);
+	/* With OFF and OFF_PERMISSIVE, new transactions get no GTID. */
+	if (strncmp(in->gtid_mode, "OFF", 3) == 0 ||
+	    (!in->supports_oracle_gtid && in->executed_gtid_set[0] == '\0'))
+		return (struct history){ 0 };
+	return parse_mysql(mysql, a);
+}
+
+struct history
+history_committed(const struct instance *in, struct arena *a)
+{
+	return of_server(in, in->executed_gtid_set,
+	    in->mariadb_binlog_pos[0] != '\0' ? in->mariadb_binlog_pos
+					      : in->mariadb_slave_pos,
+	    a);
+}
+
+struct history
+history_executed(const struct instance *in, struct arena *a)
+{
+	return of_server(in, in->executed_gtid_set,
+	    arena_printf(
+		a, "%s,%s", in->mariadb_binlog_pos, in->mariadb_slave_pos),
+	    a);
+}
+
+struct history
+history_received(const struct instance *in, struct arena *a)
+{
+	return history_union(history_executed(in, a),
+	    of_server(in, in->retrieved_gtid_set, in->mariadb_io_pos, a), a);
+}
+
+struct history
+history_parse(const char *text, struct arena *a)
+{
+	if (text[0] == '\0')
+		return (struct history){ 0 };
+	return strchr(text, ':') != NULL ? parse_mysql(text, a)
+					 : parse_mariadb(text, 0, a);
+}
+
+const char *
+history_text(struct history h, struct arena *a)
+{
+	struct buf b = { 0 };
+	const char *text;
+
+	gtid_set_text(&h.set, &b);
+	mariadb_pos_text(h.pos, &b);
+	text = arena_strdup(a, buf_text(&b));
+	buf_fini(&b);
+	return text;
+}
+
+/* ---- algebra ---- */
+
+/* The last sequence number of g's domain and server that h contains. */
+static uint64_t
+last_sequence(struct history h, struct mariadb_gtid g)
+{
+	uint64_t last = 0;
+
+	for (size_t i = 0; i < h.pos.n; i++) {
+		const struct mariadb_gtid *own = &h.pos.at[i];
+
+		if (own->domain == g.domain && own->seq > last &&
+		    (own->server == g.server || own->server != h.server_id))
+			last = own->seq;
+	}
+	return last;
+}
+
+static bool
+is_comparable(struct history x, struct history y)
+{
+	return x.kind == y.kind && x.kind != HISTORY_WITHOUT_GTID;
+}
+
+bool
+history_is_empty(struct history h)
+{
+	return h.set.nsources == 0 && h.pos.n == 0;
+}
+
+struct history
+history_union(struct history x, struct history y, struct arena *a)
+{
+	struct gtid_set sum;
+
+	if (x.kind == HISTORY_WITHOUT_GTID)
+		return y;
+	if (x.kind != y.kind || history_is_empty(y))
+		return x;
+	if (x.kind == HISTORY_MARIADB)
+		return parse_mariadb(
+		    arena_printf(
+			a, "%s,%s", history_text(x, a), history_text(y, a)),
+		    x.server_id, a);
+	gtid_set_init(&sum);
+	gtid_set_union(&sum, &x.set, &y.set);
+	return from_set(&sum, a);
+}
+
+/* Replaces h->pos by an empty list with the same capacity. */
+static struct mariadb_gtid *
+new_positions(struct history *h, struct arena *a)
+{
+	struct mariadb_gtid *at = arena_alloc(a, (h->pos.n + 1) * sizeof *at);
+
+	h->pos = (struct mariadb_pos){ at, 0 };
+	return at;
+}
+
+struct history
+history_common(struct history wanted, struct history has, struct arena *a)
+{
+	struct history part = wanted;
+	struct mariadb_gtid *at;
+	struct gtid_set set;
+
+	if (!is_comparable(wanted, has))
+		return (struct history){ 0 };
+	if (wanted.kind == HISTORY_MYSQL) {
+		gtid_set_init(&set);
+		gtid_set_intersect(&set, &wanted.set, &has.set);
+		return from_set(&set, a);
+	}
+	at = new_positions(&part, a);
+	for (size_t i = 0; i < wanted.pos.n; i++) {
+		struct mariadb_gtid g = wanted.pos.at[i];
+		uint64_t last = last_sequence(has, g);
+
+		g.seq = last < g.seq ? last : g.seq;
+		if (g.seq > 0)
+			at[part.pos.n++] = g;
+	}
+	return part;
+}
+
+struct history
+history_of_origin(struct history h, const char *identity, struct arena *a)
+{
+	struct history part = h;
+	struct mariadb_gtid *at;
+	struct gtid_uuid uuid;
+	struct gtid_set set;
+
+	if (h.kind == HISTORY_MYSQL) {
+		gtid_set_init(&set);
+		if (gtid_uuid_parse(&uuid, identity, NULL) == ERR_NONE) {
+			gtid_set_copy(&set, &h.set);
+			gtid_set_keep_uuid(&set, uuid);
+		}
+		return from_set(&set, a);
+	}
+	at = new_positions(&part, a);
+	for (size_t i = 0; i < h.pos.n; i++)
+		if (h.pos.at[i].server == strtoull(identity, NULL, 10))
+			at[part.pos.n++] = h.pos.at[i];
+	return part;
+}
+
+struct history
+history_in_domains(struct history h, struct history other, struct arena *a)
+{
+	struct history part = h;
+	struct mariadb_gtid *at = new_positions(&part, a);
+
+	for (size_t i = 0; i < h.pos.n; i++)
+		if (mariadb_pos_find(other.pos, h.pos.at[i].domain) != NULL)
+			at[part.pos.n++] = h.pos.at[i];
+	return part;
+}
+
+/* ---- comparison ---- */
+
+struct history_gap
+history_missing(struct history wanted, struct history has, struct arena *a)
+{
+	struct history_gap gap = { .text = "" };
+	struct gtid_set missing;
+	struct buf b = { 0 };
+
+	if (!is_comparable(wanted, has))
+		return gap;
+	gtid_set_init(&missing);
+	gtid_set_subtract(&missing, &wanted.set, &has.set);
+	gtid_set_text(&missing, &b);
+	gap.count = gtid_set_count(&missing);
+	gtid_set_fini(&missing);
+	for (size_t i = 0; i < wanted.pos.n; i++) {
+		const struct mariadb_gtid g = wanted.pos.at[i];
+		uint64_t last = last_sequence(has, g);
+
+		if (last >= g.seq)
+			continue;
+		if (b.len > 0)
+			buf_str(&b, ", ");
+		if (g.seq > last + 1)
+			buf_printf(&b, "%u-%u-%" PRIu64 " to ", g.domain,
+			    g.server, last + 1);
+		buf_printf(&b, "%u-%u-%" PRIu64, g.domain, g.server, g.seq);
+		gap.count += g.seq - last;
+	}
+	gap.known = true;
+	gap.text = arena_strdup(a, buf_text(&b));
+	buf_fini(&b);
+	return gap;
+}
+
+bool
+history_contains(struct history has, struct history wanted)
+{
+	for (size_t i = 0; i < wanted.pos.n; i++)
+		if (last_sequence(has, wanted.pos.at[i]) < wanted.pos.at[i].seq)
+			return false;
+	return is_comparable(has, wanted) &&
+	       gtid_set_contains(&has.set, &wanted.set);
+}
+
+bool
+history_lacks(struct history has, struct history wanted)
+{
+	return is_comparable(has, wanted) && !history_contains(has, wanted);
+}
+
+enum history_order
+history_compare(
+    const struct instance *x, const struct instance *y, struct arena *a)
+{
+	struct history of_x = history_executed(x, a);
+	struct history of_y = history_executed(y, a);
+	bool ahead = history_lacks(of_y, history_committed(x, a));
+	bool behind = history_lacks(of_x, history_committed(y, a));
+
+	if (!is_comparable(of_x, of_y))
+		return HISTORY_UNKNOWN;
+	if (ahead)
+		return behind ? HISTORY_DIVERGED : HISTORY_AHEAD;
+	return behind ? HISTORY_BEHIND : HISTORY_EQUAL;
+}

@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Transaction histories, and whether one server has everything that another
+ * has. A history is a MySQL GTID set or a list of MariaDB GTIDs. It is an
+ * immutable value whose memory belongs to the arena that it was made with.
+ *
+ * A MariaDB GTID stands for all earlier transactions of its domain and server.
+ * A replicated one also stands for the lower sequence numbers of other servers
+ * in that domain, because the source had them. A server's own GTID does not:
+ * a server that leaves its source uses the same sequence numbers again.
+ */
+#ifndef ORC_TOPOLOGY_POSITION_HISTORY_H
+#define ORC_TOPOLOGY_POSITION_HISTORY_H
+
+#include "topology/instance.h"
+#include "topology/position/gtid.h"
+#include "topology/position/gtid_mariadb.h"
+
+struct history {
+	enum {
+		HISTORY_WITHOUT_GTID, /* or unreadable: nothing compares */
+		HISTORY_MYSQL,
+		HISTORY_MARIADB,
+	} kind;
+	struct gtid_set set;	/* MySQL; never passed to gtid_set_fini() */
+	struct mariadb_pos pos; /* MariaDB: one GTID per domain and server */
+	uint64_t server_id;	/* MariaDB: of the server that has it; or 0 */
+};
+
+enum history_order {
+	HISTORY_EQUAL,
+	HISTORY_AHEAD, /* the first server has everything of the second */
+	HISTORY_BEHIND,
+	HISTORY_DIVERGED,
+	HISTORY_UNKNOWN,
+};
+
+/* Transactions that a history lacks. */
+struct history_gap {
+	bool known; /* false: the histories cannot be compared */
+	uint64_t count;
+	const char *text; /* a GTID set, or "0-1-5 to 0-1-9"; "" for none */
+};
+
+/*
+ * What a replica needs in order to be complete. On MariaDB this leaves out
+ * gtid_slave_pos, which can be left over from another cluster, unless the
+ * binary log is empty.
+ */
+struct history history_committed(const struct instance *in, struct arena *a);
+/* Everything that the server has executed. */
+struct history history_executed(const struct instance *in, struct arena *a);
+/* The same, with the complete transactions of its relay log. */
+struct history history_received(const struct instance *in, struct arena *a);
+
+/* The text is that of GTIDs of either flavor; "" has no flavor. */
+struct history history_parse(const char *text, struct arena *a);
+const char *history_text(struct history h, struct arena *a);
+
+bool history_is_empty(struct history h);
+/* If the flavors differ, x; a history without GTID adds nothing. */
+struct history
+history_union(struct history x, struct history y, struct arena *a);
+/* The part of "wanted" that "has" contains. */
+struct history
+history_common(struct history wanted, struct history has, struct arena *a);
+/* The part that originated on one server, named by its UUID or server id. */
+struct history
+history_of_origin(struct history h, const char *identity, struct arena *a);
+/* MariaDB: the part in domains that "other" has too. MySQL: all of it. */
+struct history
+history_in_domains(struct history h, struct history other, struct arena *a);
+
+/* The transactions of "wanted" that "has" lacks. */
+struct history_gap
+history_missing(struct history wanted, struct history has, struct arena *a);
+/* Both are false if the histories cannot be compared. */
+bool history_contains(struct history has, struct history wanted);
+bool history_lacks(struct history has, struct history wanted);
+
+/* Compares what two servers have executed. */
+enum history_order history_compare(
+    const struct instance *x, const struct instance *y, struct arena *a);
+
+#endif
