@@ -10,6 +10,7 @@
 #include "actors/consensus/consensus.h"
 #include "actors/kv/kv.h"
 #include "actors/routing/proxysql.h"
+#include "analysis/primary_alert.h"
 #include "base/mem.h"
 
 /*
@@ -124,6 +125,7 @@ static bool
 judge(void *arg, enum analysis_code code, struct judgement *j)
 {
 	struct outlook *o = arg;
+	const char *unseen;
 	bool open;
 
 	if (o->failure.an == NULL) {
@@ -133,6 +135,15 @@ judge(void *arg, enum analysis_code code, struct judgement *j)
 		return false;
 	}
 	open = failure_judge(&o->failure, o->ctx, code, false, j);
+	unseen = alert_unseen_text(o->failure.control->control, o->failure.m,
+	    o->failure.an->facts.valid, &o->failure.arena);
+	if (o->failure.an->facts.sight == SIGHT_UNSEEN && unseen != NULL) {
+		j->gate[GATE_CONFIRMED].open = false;
+		j->gate[GATE_CONFIRMED].why = unseen;
+		if (j->first > GATE_CONFIRMED)
+			j->first = GATE_CONFIRMED;
+		return false;
+	}
 	return open || (has_leader(o->ctx) && judgement_open(j, GATE_NODE));
 }
 

@@ -264,6 +264,18 @@ count_replicas(struct counting *c, uint32_t i)
 	}
 }
 
+/*
+ * A primary that failed while the daemon was not running. Every replica must be
+ * reachable, because one that is not may have been promoted in that time.
+ */
+static bool
+is_confirmed_by_replicas(const struct analysis_facts *f, const struct health *h)
+{
+	return f->sight == SIGHT_UNSEEN && f->primary && !f->detached &&
+	    h->last_seen.us != 0 && f->valid == f->replicas && f->failing > 0 &&
+	    f->listening == 0 && !analysis_is_heard(f);
+}
+
 /* ---- time ---- */
 
 static void
@@ -328,6 +340,8 @@ analyse(struct analyses *out, const struct member *m, size_t n,
 		struct analysis *an = &out->at[i];
 
 		count_replicas(&c, i);
+		if (is_confirmed_by_replicas(&an->facts, &m[i].health))
+			an->facts.sight = SIGHT_GONE;
 		watch_stand(&c, i, &stand[i]);
 		watch_probe(&c, i);
 		an->code = analysis_judge(&an->facts);

@@ -49,18 +49,17 @@ replicas_of(const struct analyses *all, const struct analysis *an,
 
 /* A second entry for the server, so that it cannot hide a DeadMaster. */
 static void
-add_multiple_writers(struct analysis_list *l, struct analysis_entry e,
-    const struct control *c)
+add_alert(struct analysis_list *l, struct analysis_entry e,
+    enum analysis_code code, const char *advice)
 {
 	struct analysis *an = arena_alloc(l->a, sizeof *an);
 
 	*an = *e.an;
-	an->code = ANALYSIS_MULTIPLE_WRITERS;
+	an->code = code;
 	e.an = an;
 	e.note.structure = 0;
 	e.note.skippable = e.note.replicas_downtimed = false;
-	e.advice = alert_multiple_writers_text(c, record_of(c, e.m->in->key),
-	    l->a);
+	e.advice = advice;
 	*grow(l) = e;
 }
 
@@ -71,7 +70,10 @@ analysis_list_add(struct analysis_list *l, const char *cluster,
 {
 	for (size_t i = 0; i < all->n; i++) {
 		const struct analysis *an = &all->at[i];
-		const char *advice = alert_read_only_text(c, &m[i], l->a);
+		const char *advice = an->code == ANALYSIS_UNSEEN_PRIMARY ?
+		    alert_unseen_text(c, &m[i], an->facts.valid, l->a) :
+		    alert_read_only_text(c, &m[i], l->a);
+		const char *rewound = alert_rewound_text(c, m, all->n, i, l->a);
 		bool writers = alert_has_multiple_writers(c, m[i].in);
 		bool hidden =
 		    (l->reduced && is_reduced(&an->facts) && advice == NULL) ||
@@ -79,16 +81,16 @@ analysis_list_add(struct analysis_list *l, const char *cluster,
 		const struct control_downtime *d;
 		struct analysis_entry e;
 
-		if (hidden && !writers)
+		if (hidden && !writers && rewound == NULL)
 			continue;
 		e = (struct analysis_entry){ .cluster = cluster, .of = of,
 			.m = &m[i], .an = an, .advice = advice };
 		analysis_note(&e.note, all, i, m, c, now);
-		if (advice != NULL)
+		if (advice != NULL && an->code != ANALYSIS_UNSEEN_PRIMARY)
 			e.note.structure |= UINT32_C(1) << STRUCTURE_READ_ONLY;
 		hidden |= (e.note.skippable && !l->downtimed) ||
 		    (an->code == ANALYSIS_NO_PROBLEM && e.note.structure == 0);
-		if (hidden && !writers)
+		if (hidden && !writers && rewound == NULL)
 			continue;
 		e.replicas = replicas_of(all, an, m, l->a);
 		d = control_downtime(c, m[i].in->key);
@@ -97,7 +99,11 @@ analysis_list_add(struct analysis_list *l, const char *cluster,
 		if (!hidden)
 			*grow(l) = e;
 		if (writers)
-			add_multiple_writers(l, e, c);
+			add_alert(l, e, ANALYSIS_MULTIPLE_WRITERS,
+			    alert_multiple_writers_text(c,
+				record_of(c, m[i].in->key), l->a));
+		if (rewound != NULL)
+			add_alert(l, e, ANALYSIS_REWOUND_PRIMARY, rewound);
 	}
 }
 
@@ -247,7 +253,8 @@ description_json(struct json *w, const struct analysis_entry *e,
 	struct buf b;
 
 	if (e->advice != NULL && (e->an->code == ANALYSIS_NO_PROBLEM ||
-		e->an->code == ANALYSIS_MULTIPLE_WRITERS)) {
+		e->an->code == ANALYSIS_MULTIPLE_WRITERS ||
+		e->an->code == ANALYSIS_REWOUND_PRIMARY)) {
 		json_kstr(w, "Description", e->advice);
 		return;
 	}

@@ -12,10 +12,10 @@ src_topology_libtopology_a_SOURCES += \
 	%D%/note.h \
 	%D%/primary_alert.c \
 	%D%/primary_alert.h \
+	%D%/rewind.c \
+	%D%/rewind.h \
 	%D%/routing.c \
 	%D%/routing.h \
-	%D%/succession.c \
-	%D%/succession.h \
 	%D%/tree.c \
 	%D%/tree.h \
 	%D%/witness.c \

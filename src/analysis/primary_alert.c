@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "analysis/note.h"
+#include "analysis/rewind.h"
 
 const char *
 alert_server_text(struct key key, struct arena *a)
@@ -108,7 +109,8 @@ alert_read_only_text(
 	r = record_of(c, in->key);
 	/* Following the advice must not create a second writable primary. */
 	if (r == NULL || !key_eq(r->primary, in->key) || r->conflict ||
-	    r->writers[0] != '\0' || r->recovery != 0)
+	    r->writers[0] != '\0' || r->recovery != 0 ||
+	    rewind_of(c, in->key) != NULL)
 		return NULL;
 	cause = record_tenure(c, r)->cause;
 	if (r->identity[0] != '\0' &&
@@ -126,4 +128,38 @@ alert_read_only_text(
 	    "The primary %s is read-only. %s. To make it writable: "
 	    "orchestrator-client -c set-writeable -i %s",
 	    server, why, server);
+}
+
+const char *
+alert_rewound_text(const struct control *c, const struct member *m, size_t n,
+    size_t i, struct arena *a)
+{
+	const struct instance *in = m[i].in, *keeper = NULL;
+	const struct control_rewind *row;
+
+	if (in->replication_depth > 0 ||
+	    (row = rewind_of(c, in->key)) == NULL ||
+	    !record_has_role(c, in->key, ROLE_PRIMARY))
+		return NULL;
+	for (size_t k = 0; k < n && keeper == NULL; k++)
+		if (k != i && note_is_valid(&m[k].health) &&
+		    rewind_is_kept_by(in, m[k].in, row->history))
+			keeper = m[k].in;
+	return rewind_advice(row, in, keeper, a);
+}
+
+const char *
+alert_unseen_text(const struct control *c, const struct member *m,
+    uint32_t replicas, struct arena *a)
+{
+	if (replicas == 0 || (record_of(c, m->in->key) != NULL &&
+				 !record_has_role(c, m->in->key, ROLE_PRIMARY)))
+		return NULL;
+	return arena_printf(a,
+	    "There is no automatic failover, because %s. If the primary is "
+	    "down: orchestrator-client -c force-master-failover -i %s",
+	    m->health.last_seen.us == 0
+		? "orchestrator has never connected to the primary"
+		: "not all of its replicas confirm the failure",
+	    alert_server_text(m->in->key, a));
 }

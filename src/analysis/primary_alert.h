@@ -27,6 +27,19 @@ const char *alert_multiple_writers_text(const struct control *c,
 const char *alert_read_only_text(
     const struct control *c, const struct member *m, struct arena *a);
 
+/* What a rewound primary m[i] has lost, and the commands; NULL for any other.
+ */
+const char *alert_rewound_text(const struct control *c, const struct member *m,
+    size_t n, size_t i, struct arena *a);
+
+/*
+ * Why an unreachable primary with "replicas" reachable replicas is not failed
+ * over after a start of the daemon, and the command; NULL if it is not the
+ * primary.
+ */
+const char *alert_unseen_text(const struct control *c, const struct member *m,
+    uint32_t replicas, struct arena *a);
+
 /* "host:port" as the -i flag takes it, with an IPv6 address in brackets. */
 const char *alert_server_text(struct key key, struct arena *a);
 /* The same for a list, separated by commas. */

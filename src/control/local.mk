@@ -33,6 +33,7 @@ src_topology_libtopology_a_SOURCES += \
 	%D%/record_epoch.c \
 	%D%/record_import.c \
 	%D%/record_member.c \
+	%D%/record_rewind.c \
 	%D%/recovery_kind.c \
 	%D%/recovery_kind.def \
 	%D%/recovery_kind.h \

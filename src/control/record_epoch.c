@@ -116,6 +116,7 @@ start_epoch(struct change *ch, struct control_cluster_record *r,
 	if (code == ERR_NONE)
 		code = change_put(ch, CONTROL_cluster_tenure, &t);
 	drop_old_tenures(ch, r);
+	CHANGE_TAKE(ch, rewind, .key = c->primary);
 	r->tenure = r->epoch;
 	r->primary = c->primary;
 	r->identity = c->identity;

@@ -57,6 +57,7 @@ record_remove_member(struct change *ch, struct key key)
 		return;
 	CHANGE_TAKE(ch, cluster_member, .cluster = r->id, .key = key);
 	CHANGE_TAKE(ch, cluster_server, .key = key);
+	CHANGE_TAKE(ch, rewind, .key = key);
 	record_members(ch->c, r->id, &it);
 	if (control_next(&it) != NULL)
 		return;

@@ -21,8 +21,8 @@ static const enum control_table history_tables[] = { CONTROL_alias_override,
 	CONTROL_recovery_step, CONTROL_blocked_recovery };
 
 static const enum control_table record_tables[] = { CONTROL_cluster_record,
-	CONTROL_cluster_member, CONTROL_cluster_server,
-	CONTROL_cluster_tenure };
+	CONTROL_cluster_member, CONTROL_cluster_server, CONTROL_cluster_tenure,
+	CONTROL_rewind };
 
 static const char *const counters[] = { SETTING_MAINTENANCE_ID,
 	SETTING_RECOVERY_ID, SETTING_DETECTION_ID, SETTING_CLUSTER_ID };

@@ -7,6 +7,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "analysis/rewind.h"
 #include "control/record.h"
 #include "recovery/mutant.h"
 
@@ -173,9 +174,12 @@ of_conflict(const struct judge_case *c, enum recovery_kind kind,
 	    (!recovery_kind_promotes(kind) && kind != RECOVERY_READ_ONLY))
 		return NULL;
 	return arena_printf(a, "the primary is ambiguous (recorded: %s; "
-	    "writable: %.200s). To choose one: orchestrator-client "
-	    "-c set-cluster-primary -i HOST:PORT",
-	    key_text(r->primary, primary), r->writers);
+	    "writable: %.200s). To promote the latter: orchestrator-client "
+	    "-c set-cluster-primary -i %.*s. To keep it as a separate cluster "
+	    "instead: orchestrator-client -c split-cluster -i %.*s",
+	    key_text(r->primary, primary), r->writers,
+	    (int)strcspn(r->writers, ","), r->writers,
+	    (int)strcspn(r->writers, ","), r->writers);
 }
 
 static const char *
@@ -230,6 +234,11 @@ of_record(const struct judge_case *c, enum recovery_kind kind, struct arena *a)
 		return m->role != ROLE_PRIMARY ||
 		    r->progress != PROGRESS_PROMOTING ? NULL : arena_printf(a,
 			"%s:%u is being promoted", c->failed.host, c->failed.port);
+	if (kind == RECOVERY_READ_ONLY && m->role == ROLE_PRIMARY &&
+	    rewind_of(c->control, c->failed) != NULL)
+		return arena_printf(a, "%s:%u has lost committed transactions. "
+		    "For the options: orchestrator-client -c replication-analysis",
+		    c->failed.host, c->failed.port);
 	if (m->role == ROLE_PRIMARY || (m->role == ROLE_REPLICA &&
 		(kind == RECOVERY_CO_PRIMARY || kind == RECOVERY_SEMI_SYNC)) ||
 	    (recovery_kind_promotes(kind) && !c->successor_serves &&
@@ -298,7 +307,10 @@ recovery_judge(struct judgement *j, const struct judge_case *c,
 	put(j, GATE_FILTER, of_filter(c, j->kind, a));
 	put(j, GATE_HOST, !c->rules.host_ignored ? NULL : arena_printf(a,
 	    "%s matches RecoveryIgnoreHostnameFilters", c->failed.host));
-	put(j, GATE_DOWNTIME, !c->downtimed ? NULL : arena_printf(a,
+	/* Ending the downtime does not help a server that is not the primary. */
+	put(j, GATE_DOWNTIME, !c->downtimed ||
+	    (record_is_left_behind(c->control, c->failed) &&
+		of_record(c, j->kind, a) != NULL) ? NULL : arena_printf(a,
 	    "%s:%u or all its replicas are in downtime. Run end-downtime to "
 	    "allow the recovery", c->failed.host,
 	    c->failed.port));

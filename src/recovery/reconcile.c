@@ -75,6 +75,8 @@ reconcile(const struct reconcile_input *in, struct actions *out)
 			return;
 	if (!p.confirming)
 		in->memory->shape_since = (wall_t){ 0 };
+	if (!p.watching)
+		in->memory->idle_since = (wall_t){ 0 };
 }
 
 static void

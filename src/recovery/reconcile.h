@@ -30,8 +30,9 @@ struct reconcile_memory {
 	uint64_t shape;	    /* digest of the topology that is being confirmed */
 	wall_t shape_since; /* unset: none is */
 	wall_t missing_since; /* a member is not known; unset: all are */
-	bool verified;	 /* the servers have matched the record at least once */
-	bool both_wrote; /* the primary was writable during this conflict */
+	bool verified; /* the servers have matched the record at least once */
+	wall_t idle_since; /* the primary is watched for commits; unset: no */
+	int64_t idle_position; /* of its binary log then; -1: it has moved */
 };
 void reconcile_memory_fini(struct reconcile_memory *memory);
 
@@ -52,6 +53,7 @@ enum action_kind {
 	ACTION_MARK_LOST, /* begin its lost-in-recovery downtime */
 	ACTION_RENAME,	  /* the cluster is now named after the server */
 	ACTION_FAIL_BACK, /* recover the server by promoting the target again */
+	ACTION_FAIL_OVER, /* recover the server, although it is reachable */
 	ACTION_REPORT,	  /* register that the target has replaced the server */
 };
 

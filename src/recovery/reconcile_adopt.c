@@ -1,36 +1,43 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Rules for topologies that were changed outside the daemon. A change that the
- * servers prove is adopted. An ambiguous one is a conflict.
+ * Rules for topologies that were changed outside the daemon. A server is
+ * adopted only if it continues the history of the recorded primary.
  */
 #include "config.h"
 
+#include <assert.h>
 #include <string.h>
 
-#include "analysis/succession.h"
+#include "recovery/known_history.h"
+#include "recovery/mutant.h"
 #include "recovery/reconcile_pass.h"
-#include "recovery/write_gate.h"
 
-/* Whether the evidence may be acted on: no operation is changing the servers.
+/* A writable primary is taken to have no clients after so long without a
+ * commit.
  */
-static bool
-is_settled(struct pass *p, const struct subject *s)
+#define IDLE_AFTER DUR_S(2)
+/* A restored primary that is not in the inventory by then does not answer. */
+#define FOUND_WITHIN DUR_S(3)
+
+bool
+pass_may_adopt(struct pass *p, const struct subject *s)
 {
-	p->adopting = true;
+	p->undecided = true;
 	return p->record->recovery == 0 && !pass_locked(p, &p->primary) &&
 	       !pass_locked(p, s) && pass_confirmed(p);
 }
 
-/* "fence": the previous primary does not replicate, and must not accept writes.
- */
-static bool
-adopt(struct pass *p, const struct subject *s, bool fence, const char *evidence)
+bool
+pass_adopt(
+    struct pass *p, const struct subject *s, bool fence, const char *evidence)
 {
 	struct command_promote c = record_promote_command(
 	    p->record, s->m, CAUSE_ADOPTION, p->w->now, p->arena);
 	struct action *audit;
 	struct buf b = { 0 };
 
+	assert(p->record->recovery == 0);
+	assert(!fence || !s->in->read_only);
 	c.owner = p->in->owner;
 	c.fence = fence && (p->in->policy.managed || p->tenure->recovery != 0);
 	c.established = !fence || !instance_is_replica(s->in);
@@ -43,9 +50,14 @@ adopt(struct pass *p, const struct subject *s, bool fence, const char *evidence)
 	}
 	command_pack_promote(&b, &c);
 	pass_command(p, &b);
-	audit = pass_log(p, LOG_NOTICE,
-	    "Adopted %s as the primary instead of %s: %s", s->name,
-	    p->primary.name, evidence);
+	if (s == &p->primary)
+		audit = pass_log(p, LOG_WARNING,
+		    "Adopted %s as the primary of a new epoch: %s", s->name,
+		    evidence);
+	else
+		audit = pass_log(p, LOG_NOTICE,
+		    "Adopted %s as the primary instead of %s: %s", s->name,
+		    p->primary.name, evidence);
 	audit->server = s->key;
 	audit->audit_type = "adopt-primary";
 	return true;
@@ -90,137 +102,260 @@ rule_adopt_source(struct pass *p)
 	    (!in->read_only || !root->seen || root->in->read_only ||
 		(subject_left_behind(root) && !subject_opened_by_hand(root))))
 		return false;
-	/* The primary stays in service while it fetches what a former one has.
+	/* The primary stays in service while it fetches what another one has.
 	 */
-	if (!in->read_only && subject_left_behind(root) &&
-	    root->in->read_only &&
+	if (!in->read_only && root->in->read_only &&
 	    !server_restarted(p->primary.m, p->tenure->booted))
 		return false;
-	return is_settled(p, root) &&
-	       adopt(p, root, false,
+	/* A root that joined later is a source of data, not a new primary. */
+	return pass_may_adopt(p, root) &&
+	       pass_adopt(p, root,
+		   !in->read_only && root->seen && !root->in->read_only &&
+		       !instance_is_replica(root->in) &&
+		       !history_is_empty(
+			   history_common(history_executed(root->in, p->arena),
+			       history_executed(in, p->arena), p->arena)) &&
+		       !MUTATED("fence_on_adoption"),
 		   "the previous primary now replicates from it");
 }
 
-/* ---- another member has become a root ---- */
+/* ---- another member has become a writable root ---- */
 
-/* Counts where the replicas are now, compared with the stored topology. */
-static struct succession_case
-gather_evidence(const struct pass *p, const struct subject *s)
+/* What is known about a candidate and the recorded primary. */
+struct evidence {
+	enum { PRIMARY_DOWN, PRIMARY_READ_ONLY, PRIMARY_WRITABLE } primary;
+	bool restarted;		/* the primary, since it was last in service */
+	struct history_gap gap; /* the known history that the candidate lacks */
+	bool ahead;		/* it has that, and transactions of its own */
+	bool withheld;		/* another replica has some of what it lacks */
+	/* The other members, since the primary was last seen writable: */
+	unsigned moved;	 /* were made replicas of the candidate */
+	unsigned stayed; /* receive from the primary, or try to */
+	unsigned unsure; /* did so when they were last seen */
+	unsigned halted; /* did so, and were stopped */
+};
+
+static struct evidence
+gather_evidence(struct pass *p, const struct subject *s)
 {
-	struct succession_case c = { .heir = s->m,
-		.old = p->primary.m,
-		.was_read_only = s->row->read_only,
-		.started = p->w->started };
+	struct history has = history_executed(s->in, p->arena);
+	struct history known = known_history(p->w, p->record, p->arena);
+	struct evidence e = { .gap = history_missing(known, has, p->arena) };
 
-	if (!succession_is_apart(&c))
-		return c;
+	if (p->primary.seen) {
+		e.primary = p->primary.in->read_only ? PRIMARY_READ_ONLY
+						     : PRIMARY_WRITABLE;
+		e.restarted = server_restarted(p->primary.m, p->tenure->booted);
+		e.ahead = history_compare(s->in, p->primary.in, p->arena) ==
+			  HISTORY_AHEAD;
+	}
 	for (size_t i = 0; i < p->others; i++) {
 		const struct subject *r = &p->other[i];
-		bool receives = r->seen && r->in->io_state != THREAD_STOPPED;
+		bool receives;
 
 		if (r == s || r->m == NULL)
 			continue;
+		receives = r->in->io_state != THREAD_STOPPED;
+		e.withheld |=
+		    r->seen && r->row->role == ROLE_REPLICA &&
+		    history_lacks(has,
+			known_history_on(p->w, p->record, r->in, p->arena));
 		if (key_eq(r->in->source_key, p->primary.key)) {
-			c.unsure += !r->seen;
-			c.stayed += receives;
-			c.halted += r->seen && !receives && r->row->receiving;
-		} else if (key_eq(r->in->source_key, s->key))
-			c.followed += r->seen && r->row->role == ROLE_REPLICA &&
-				      (receives || r->row->receiving) &&
-				      strcmp(r->row->source, s->name) != 0;
+			e.stayed += r->seen && receives;
+			e.unsure += !r->seen && receives;
+			e.halted += r->seen && !receives && r->row->receiving;
+		} else if (key_eq(r->in->source_key, s->key)) {
+			e.moved += r->seen && r->row->role == ROLE_REPLICA &&
+				   (receives || r->row->receiving) &&
+				   strcmp(r->row->source, s->name) != 0;
+		}
 	}
-	return c;
+	return e;
 }
 
-/* Why s must have been promoted while the daemon was watching; NULL: no proof.
- */
-static const char *
-prove_manual_promotion(const struct pass *p, const struct subject *s,
-    const struct succession_case *c)
+/* Sets p->undecided until the primary has been watched for long enough. */
+static bool
+primary_is_idle(struct pass *p)
 {
-	bool released = s->row->role == ROLE_RELEASED;
-	bool by_hand =
-	    subject_opened_by_hand(s) || (released && s->row->demoted);
-	bool down = p->primary.m->health.error_code == ERR_UNREACHABLE;
+	struct reconcile_memory *memory = p->in->memory;
+	const struct instance *in = p->primary.in;
+	wall_t seen = p->primary.m->health.last_seen;
 
-	if (pass_primary_writable(p) || instance_is_replica(s->in) ||
-	    (subject_left_behind(s) && !by_hand))
+	p->watching = true;
+	if (memory->idle_since.us == 0) {
+		memory->idle_since = seen;
+		memory->idle_position = in->self_coord.pos;
+	}
+	if (memory->idle_position != in->self_coord.pos) {
+		memory->idle_position = -1;
+		return false;
+	}
+	if (wall_sub(seen, memory->idle_since).us >= IDLE_AFTER.us)
+		return true;
+	p->undecided = true;
+	pass_add(p, ACTION_PROBE, p->primary.key);
+	pass_wake(p, WAKE_SOON);
+	return false;
+}
+
+/* Whether the record is too old to say where the primary is. */
+static bool
+primary_is_gone(struct pass *p)
+{
+	struct reconcile_memory *memory = p->in->memory;
+
+	if (p->primary.m != NULL)
+		return p->primary.m->health.last_checked.us >
+			   p->w->started.us ||
+		       world_hangs(p->w, p->primary.m);
+	if (memory->missing_since.us != 0 &&
+	    wall_sub(p->w->now, memory->missing_since).us >= FOUND_WITHIN.us)
+		return true;
+	p->undecided = true;
+	pass_wake(p, WAKE_LATER);
+	return false;
+}
+
+/* Why the writable server s has replaced the primary; NULL if it has not. */
+static const char *
+judge_candidate(
+    struct pass *p, const struct subject *s, const struct evidence *e)
+{
+	static const char moved[] = "replicas were moved to it";
+	bool complete = e->gap.known && e->gap.count == 0;
+	bool all_moved = e->moved > 0 && e->stayed == 0;
+	bool rival = subject_wrote_beside_primary(s) && !MUTATED("store_veto");
+	/* set-writeable releases a former primary. */
+	bool opened_by_command =
+	    s->row->demoted && !rival &&
+	    (e->moved > 0 || p->record->progress != PROGRESS_STABLE);
+
+	/* The data decides first. */
+	if (MUTATED("adopt_continuation"))
+		complete = true;
+	else if (e->withheld || (!complete && e->stayed + e->unsure > 0))
 		return NULL;
-	if (c->followed > 0 &&
-	    (c->stayed == 0 ||
-		(!s->in->read_only && (down || p->primary.seen))))
-		return "replicas were moved to it";
-	if (s->in->read_only ||
-	    (released && !(by_hand && p->record->progress != PROGRESS_STABLE)))
+
+	/* A server that had left the cluster needs a deliberate act. */
+	if (subject_is_disputed(p, s) && e->ahead && e->stayed == 0)
+		return "it has all transactions of that server, and more";
+	if (subject_left_behind(s) && e->moved == 0)
 		return NULL;
-	if (!p->primary.seen)
-		return c->stayed == 0 &&
-			       (by_hand || (p->in->memory->verified &&
-					       (down || c->halted > 0)))
+	if (s->row->role == ROLE_RELEASED && !(all_moved && complete) &&
+	    !opened_by_command &&
+	    (rival || e->primary != PRIMARY_READ_ONLY || e->restarted))
+		return NULL;
+
+	/* The primary was closed while it ran, so it has made its last commit.
+	 */
+	if (e->primary == PRIMARY_READ_ONLY && !e->restarted) {
+		if (complete)
+			return "the previous primary is read-only, and has no "
+			       "transaction that it lacks";
+		return !e->gap.known && !rival ? "it is the only writable root"
+					       : NULL;
+	}
+
+	/* Both were writable, and the failure of one does not settle that. */
+	if (rival && !(all_moved && complete && e->primary != PRIMARY_WRITABLE))
+		return NULL;
+
+	if (e->primary == PRIMARY_DOWN) {
+		if (!primary_is_gone(p))
+			return NULL;
+		if (e->moved > 0 &&
+		    (e->stayed == 0 || subject_is_down(&p->primary)))
+			return moved;
+		return e->stayed == 0 && (subject_is_down(&p->primary) ||
+					     (e->halted > 0 && e->unsure == 0))
 			   ? "it was made writable after the previous primary "
 			     "failed"
 			   : NULL;
-	if ((by_hand || !server_restarted(p->primary.m, p->tenure->booted)) &&
-	    (c->stayed == 0 || p->in->memory->both_wrote))
-		return "it is the only writable root";
-	return NULL;
+	}
+
+	/* The primary has returned from a failover that was not recorded. */
+	if (!e->restarted || (e->stayed > 0 && e->primary == PRIMARY_WRITABLE))
+		return NULL;
+	if (complete && e->moved > 0)
+		return moved;
+	if (complete && e->stayed == 0 && (e->ahead || e->halted > 0))
+		return "it continues the history of the previous primary, "
+		       "which has restarted";
+	return all_moved &&
+		       (e->primary == PRIMARY_READ_ONLY || primary_is_idle(p))
+		   ? moved
+		   : NULL;
 }
 
-/*
- * The record can be older than the topology if the store was full or has been
- * restored. Until the servers have matched it once, an interrupted failover
- * counts as proof as well.
- */
+/* A promotion makes the server writable before it removes its source. */
 static bool
-is_unrecorded_failover(const struct pass *p, const struct subject *s,
-    const struct succession_case *c)
+is_candidate(const struct pass *p, const struct subject *s)
 {
-	return !p->in->memory->verified &&
+	if (!s->seen || s->in->read_only || instance_is_group_member(s->in) ||
+	    rewind_of(p->c, s->key) != NULL)
+		return false;
+	return !instance_is_replica(s->in) ||
+	       (!p->in->memory->verified && s->row->role == ROLE_REPLICA &&
+		   p->record->progress == PROGRESS_STABLE &&
+		   s->row->read_only && s->in->io_state == THREAD_STOPPED);
+}
+
+/* A daemon whose store was full may have promoted it, and died. */
+static bool
+is_unrecorded_failover(
+    const struct pass *p, const struct subject *s, const struct evidence *e)
+{
+	return !p->in->memory->verified && p->primary.m != NULL &&
 	       p->record->progress == PROGRESS_STABLE &&
-	       (s->row->role == ROLE_REPLICA || c->followed > 0) &&
-	       succession_judge(c) == SUCCESSION_TOOK;
+	       s->row->role == ROLE_REPLICA &&
+	       (e->primary == PRIMARY_DOWN || e->restarted) &&
+	       p->in->policy.managed && !p->in->policy.noop &&
+	       !control_recoveries_disabled(p->c) &&
+	       !record_is_paused(p->record, p->w->now);
 }
 
 bool
 rule_adopt_successor(struct pass *p)
 {
 	const struct subject *found = NULL;
-	const char *evidence = NULL;
+	const char *reason = NULL;
+	struct evidence proof;
 
-	for (size_t i = 0; p->primary.m != NULL && i < p->others; i++) {
+	for (size_t i = 0; p->primary.row != NULL && i < p->others; i++) {
 		const struct subject *s = &p->other[i];
-		struct succession_case c;
-		const char *proof;
-		bool unrecorded;
+		struct evidence e;
+		const char *why;
 
-		if (!s->seen || instance_is_group_member(s->in))
+		if (!is_candidate(p, s))
 			continue;
-		c = gather_evidence(p, s);
-		unrecorded = is_unrecorded_failover(p, s, &c);
-		proof = unrecorded ? NULL : prove_manual_promotion(p, s, &c);
-		if (!unrecorded && proof == NULL)
+		e = gather_evidence(p, s);
+		if (instance_is_replica(s->in) &&
+		    (e.moved + e.halted == 0 ||
+			!is_unrecorded_failover(p, s, &e)))
+			continue;
+		why = judge_candidate(p, s, &e);
+		if (why == NULL)
 			continue;
 		if (found != NULL)
 			return false;
 		found = s;
-		evidence = proof;
+		reason = why;
+		proof = e;
 	}
-	if (found == NULL || !is_settled(p, found))
+	if (found == NULL || !pass_may_adopt(p, found))
 		return false;
-	if (evidence != NULL)
-		return adopt(p, found, true, evidence);
+	if (proof.gap.count > 0)
+		reason = arena_printf(p->arena,
+		    "%s. It lacks these transactions of %s: %.1000s", reason,
+		    p->primary.name, proof.gap.text);
+	if (!is_unrecorded_failover(p, found, &proof))
+		return pass_adopt(p, found, true, reason);
 	/* Hooks and KV stores have probably missed it too. */
-	if (!p->in->policy.managed || p->in->policy.noop ||
-	    control_recoveries_disabled(p->c) ||
-	    record_is_paused(p->record, p->w->now))
-		return !instance_is_replica(found->in) &&
-		       adopt(p, found, true,
-			   "it was promoted while the daemon was not running");
 	pass_add(p, ACTION_REPORT, p->primary.key)->target = found->key;
 	pass_log(p, LOG_WARNING,
-	    "%s has replaced %s in a failover that was not recorded. "
+	    "%s has replaced %s in a failover that was not recorded: %s. "
 	    "Completing that failover",
-	    found->name, p->primary.name)
+	    found->name, p->primary.name, reason)
 	    ->audit_type = "adopt-primary";
 	return true;
 }
@@ -239,106 +374,18 @@ is_replacement(struct pass *p, const struct subject *s)
 	return strcmp(server_identity(s->in, p->arena), p->record->identity) ==
 		   0 ||
 	       (p->primary.row == NULL && !s->in->read_only &&
+		   !subject_wrote_beside_primary(s) &&
 		   (!subject_left_behind(s) || subject_opened_by_hand(s)));
 }
 
 bool
 rule_adopt_replacement(struct pass *p)
 {
-	struct control_cluster_record r = *p->record;
-
-	if (!p->primary.seen) {
-		for (size_t i = 0; i < p->others; i++)
-			if (is_replacement(p, &p->other[i]))
-				return is_settled(p, &p->other[i]) &&
-				       adopt(p, &p->other[i], false,
-					   "the previous primary has left the "
-					   "topology");
-		return false;
-	}
-	r.identity = server_identity(p->primary.in, p->arena);
-	if (strcmp(r.identity, p->record->identity) == 0)
-		return false;
-	if (p->record->identity[0] == '\0')
-		return pass_update_cluster(p, &r, p->tenure);
-	return !p->primary.in->read_only && is_settled(p, &p->primary) &&
-	       adopt(p, &p->primary, false,
-		   "a different, writable server answers at its address");
-}
-
-/* ---- several writers ---- */
-
-static bool
-is_ambiguous_writer(const struct pass *p, const struct subject *s)
-{
-	if (s->row->role == ROLE_FORMER_PRIMARY)
-		return subject_opened_by_hand(s) && p->primary.seen &&
-		       p->primary.in->read_only;
-	return s->row->role == ROLE_REPLICA && !instance_is_replica(s->in);
-}
-
-static void
-log_writers(struct pass *p, const struct control_cluster_record *r)
-{
-	if (r->conflict)
-		pass_log(p, LOG_ERROR,
-		    "Conflict: %s is the recorded primary, but %s is a "
-		    "writable root of the same cluster. Automatic failover is "
-		    "suspended. "
-		    "Choose the primary with: orchestrator-client -c "
-		    "set-cluster-primary -i HOST:PORT",
-		    p->primary.name, r->writers)
-		    ->audit_type = "cluster-conflict";
-	else if (r->writers[0] != '\0')
-		pass_log(p, LOG_WARNING,
-		    "The primary %s and %s are both writable. Choose the "
-		    "primary with set-cluster-primary, or separate the servers "
-		    "with split-cluster",
-		    p->primary.name, r->writers);
-	else if (p->record->conflict)
-		pass_log(p, LOG_NOTICE,
-		    "Conflict resolved: %s remains the primary",
-		    p->primary.name)
-		    ->audit_type = "cluster-conflict";
-}
-
-bool
-rule_report_writers(struct pass *p)
-{
-	struct reconcile_memory *memory = p->in->memory;
-	struct control_cluster_record r = *p->record;
-	bool unprobed = false;
-
-	if (r.recovery != 0)
-		return false;
-	r.writers = "";
-	r.conflict = false;
-	for (size_t i = 0; i < p->others; i++) {
-		const struct subject *s = &p->other[i];
-		/* A conflict does not end because its writer is out of sight.
-		 */
-		bool counts =
-		    s->seen || (s->m != NULL && p->record->conflict &&
-				   control_lists(p->record->writers, s->name) &&
-				   s->m->health.error_code != ERR_UNREACHABLE);
-
-		unprobed |= s->m != NULL &&
-			    s->m->health.last_checked.us <= p->w->started.us;
-		if (!counts || !is_writable_root(s->in) ||
-		    (!pass_primary_writable(p) && !is_ambiguous_writer(p, s)))
-			continue;
-		r.conflict |= is_ambiguous_writer(p, s);
-		r.writers = arena_printf(p->arena, "%s%s%s", r.writers,
-		    r.writers[0] != '\0' ? "," : "", s->name);
-	}
-	memory->both_wrote =
-	    r.conflict && (memory->both_wrote || pass_primary_writable(p));
-	memory->verified |= pass_primary_writable(p) && !unprobed &&
-			    !r.conflict && !p->confirming;
-	if ((r.conflict == p->record->conflict &&
-		strcmp(r.writers, p->record->writers) == 0) ||
-	    !pass_confirmed(p))
-		return false;
-	log_writers(p, &r);
-	return pass_update_cluster(p, &r, p->tenure);
+	for (size_t i = 0; !p->primary.seen && i < p->others; i++)
+		if (is_replacement(p, &p->other[i]))
+			return pass_may_adopt(p, &p->other[i]) &&
+			       pass_adopt(p, &p->other[i], false,
+				   "the previous primary has left the "
+				   "topology");
+	return false;
 }

@@ -40,10 +40,12 @@ may_be_adopted(struct pass *p, const struct subject *s)
 
 	if (p->record->recovery != 0)
 		return false;
+	if (subject_is_disputed(p, s))
+		return true;
 	if (by_hand && p->primary.seen && p->primary.in->read_only &&
 	    p->record->progress == PROGRESS_STABLE)
 		return true;
-	return (by_hand || p->adopting || !p->in->memory->verified) &&
+	return (by_hand || p->undecided || !p->in->memory->verified) &&
 	       !pass_confirmed(p);
 }
 

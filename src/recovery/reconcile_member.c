@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "analysis/analysis.h"
 #include "plan/exec/stopped.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/semi.h"
@@ -123,38 +124,30 @@ rule_prune(struct pass *p)
 }
 
 bool
-rule_release(struct pass *p, const struct subject *s)
-{
-	struct control_cluster_member row = *s->row;
-
-	if (row.role != ROLE_REPLICA || !s->seen ||
-	    key_valid(cluster_parent(s->in)) ||
-	    (!s->in->read_only && !instance_is_replica(s->in)) ||
-	    instance_is_group_member(s->in) ||
-	    record_phase(p->c, p->record) != PHASE_STABLE ||
-	    !pass_primary_writable(p) || pass_locked(p, s) ||
-	    !pass_confirmed(p))
-		return false;
-	row.role = ROLE_RELEASED;
-	return pass_update_member(p, s, &row);
-}
-
-bool
 rule_note_topology(struct pass *p, const struct subject *s)
 {
 	struct control_cluster_member row = *s->row;
 	char source[KEY_TEXT_MAX];
 
 	if (!s->seen || !p->in->memory->verified || !pass_primary_writable(p) ||
-	    p->record->recovery != 0 || pass_top(p, s->m) != p->primary.m)
+	    p->record->recovery != 0 || p->undecided ||
+	    (subject_left_behind(s) && pass_top(p, s->m) != p->primary.m))
 		return false;
-	row.source = key_text(s->in->source_key, source);
+	row.source = key_valid(s->in->source_key)
+			 ? key_text(s->in->source_key, source)
+			 : "";
 	row.read_only = s->in->read_only;
-	row.receiving = s->in->io_state != THREAD_STOPPED;
+	row.receiving =
+	    s->in->io_state != THREAD_STOPPED && !analysis_is_refused(s->in);
+	/* The veto outlasts a moment in which the server is read-only. */
+	if (row.source[0] == '\0' && subject_wrote_beside_primary(s))
+		return false;
 	return (strcmp(row.source, s->row->source) != 0 ||
 		   row.read_only != s->row->read_only ||
 		   row.receiving != s->row->receiving) &&
-	       !pass_locked(p, s) && pass_update_member(p, s, &row);
+	       !pass_locked(p, s) &&
+	       (pass_top(p, s->m) == p->primary.m || pass_confirmed(p)) &&
+	       pass_update_member(p, s, &row);
 }
 
 /* The operation announced a restart of replication, which will not happen. */

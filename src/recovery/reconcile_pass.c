@@ -167,6 +167,27 @@ pass_still_for(struct pass *p, const struct subject *s)
 	return wall_sub(s->m->health.last_seen, a->still_since);
 }
 
+uint64_t
+pass_count_replicas(const struct pass *p, bool semi_sync)
+{
+	uint64_t n = 0;
+
+	for (size_t i = 0; i < p->others; i++) {
+		const struct subject *s = &p->other[i];
+
+		n += s->seen && key_eq(s->in->source_key, p->primary.key) &&
+		     instance_is_running(s->in) &&
+		     (!semi_sync || s->in->semi_sync_replica_enabled);
+	}
+	return n;
+}
+
+bool
+subject_is_down(const struct subject *s)
+{
+	return s->m != NULL && s->m->health.error_code == ERR_UNREACHABLE;
+}
+
 bool
 subject_left_behind(const struct subject *s)
 {

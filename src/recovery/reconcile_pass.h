@@ -43,6 +43,7 @@ struct attempt {
 	    position; /* digest of its log positions, since "still_since" */
 	wall_t still_since;
 	wall_t back_since;     /* of the primary: reachable again since */
+	wall_t rival_since;    /* a writable root beside the primary since */
 	wall_t read_only_boot; /* like "booted" of its row, but set at once */
 };
 
@@ -68,7 +69,8 @@ struct pass {
 	struct subject primary; /* its row is NULL if it was forgotten */
 	struct subject *other;	/* in key order */
 	size_t others;
-	bool adopting;	 /* an adoption waits for confirmation */
+	bool undecided;	 /* which server is the primary is being confirmed */
+	bool watching;	 /* a rule uses idle_since of the memory */
 	bool confirming; /* a rule has called pass_confirmed() */
 };
 
@@ -99,6 +101,17 @@ bool pass_locked(struct pass *p, const struct subject *s);
 bool pass_confirmed(struct pass *p);
 /* For how long probes have shown its applier at the same position. */
 dur_t pass_still_for(struct pass *p, const struct subject *s);
+/* Replicas of the primary that are reachable and replicate. */
+uint64_t pass_count_replicas(const struct pass *p, bool semi_sync);
+/* Whether its host refuses connections, so that it certainly is not running. */
+bool subject_is_down(const struct subject *s);
+/* Whether it was seen as a writable root while the primary was writable. */
+bool subject_wrote_beside_primary(const struct subject *s);
+/*
+ * Whether it is a writable former primary that may have become the primary
+ * again after the record was written, because that came from a backup.
+ */
+bool subject_is_disputed(const struct pass *p, const struct subject *s);
 bool subject_left_behind(const struct subject *s);
 /* Whether it was made writable without a restart since it was seen read-only.
  */
@@ -126,6 +139,15 @@ bool pass_update_cluster(struct pass *p, const struct control_cluster_record *r,
     const struct control_cluster_tenure *t);
 bool pass_update_member(struct pass *p, const struct subject *s,
     const struct control_cluster_member *row);
+
+/* Whether the topology is confirmed, and no operation is changing it. */
+bool pass_may_adopt(struct pass *p, const struct subject *s);
+/* Starts an epoch with s. "fence": the previous primary must not accept writes.
+ */
+bool pass_adopt(
+    struct pass *p, const struct subject *s, bool fence, const char *evidence);
+/* Ends the downtime and removes the tags of a server that was left behind. */
+void pass_remove_marks(struct pass *p, const struct subject *s);
 
 struct attempt *pass_attempt(struct pass *p, const struct subject *s);
 /* Starts an operation; NULL while another one runs there, or during backoff. */

@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "analysis/rewind.h"
 #include "recovery/reconcile_pass.h"
 #include "recovery/vacancy.h"
 
@@ -144,21 +145,6 @@ rule_finish_promotion(struct pass *p)
 	return false;
 }
 
-static uint64_t
-count_replicas(const struct pass *p, bool semi_sync)
-{
-	uint64_t n = 0;
-
-	for (size_t i = 0; i < p->others; i++) {
-		const struct subject *s = &p->other[i];
-
-		n += s->seen && key_eq(s->in->source_key, p->primary.key) &&
-		     instance_is_running(s->in) &&
-		     (!semi_sync || s->in->semi_sync_replica_enabled);
-	}
-	return n;
-}
-
 /* A second restart cannot be detected if it follows the first one closely. */
 static bool
 may_have_restarted(const struct pass *p)
@@ -167,6 +153,31 @@ may_have_restarted(const struct pass *p)
 
 	return server_restarted(p->primary.m, p->tenure->booted) ||
 	       (uptime.us >= 0 && uptime.us < DUR_S(UPTIME_MIN_S).us);
+}
+
+/*
+ * A reopening blocks the next one, so that the daemon does not keep undoing an
+ * operator's read_only. After a restart, read_only comes from the option file.
+ */
+bool
+rule_rearm_reopen(struct pass *p)
+{
+	const struct control_recovery *r;
+	struct control_iter it;
+
+	if (!p->in->policy.reopen || !p->primary.seen ||
+	    !p->primary.in->read_only)
+		return false;
+	control_each(p->c, CONTROL_recovery, &it);
+	while ((r = control_next(&it)) != NULL)
+		if (key_eq(r->failed, p->primary.key) && r->successful &&
+		    !r->acknowledged && r->blocks_until.us > p->w->now.us &&
+		    recovery_kind_named(r->kind) == RECOVERY_READ_ONLY &&
+		    server_booted(p->primary.m).us > r->began.us)
+			PASS_COMMAND(p, ack_recoveries, .id = r->id,
+			    .key = KEY_NONE, .by = "orchestrator",
+			    .comment = "the primary has restarted again");
+	return false;
 }
 
 /* With running replicas, the analysis starts a recovery that does this. */
@@ -178,8 +189,9 @@ rule_reopen(struct pass *p)
 	if (p->in->policy.reopen && p->tenure->cause != CAUSE_DISCOVERY &&
 	    p->record->progress != PROGRESS_PROMOTING && s->seen &&
 	    s->in->read_only && !instance_is_replica(s->in) &&
-	    count_replicas(p, false) == 0 &&
+	    pass_count_replicas(p, false) == 0 &&
 	    control_downtime(p->c, s->key) == NULL &&
+	    rewind_of(p->c, s->key) == NULL &&
 	    (p->tenure->recovery == 0 || may_have_restarted(p)) &&
 	    pass_confirmed(p))
 		make_writable(p, "it is read-only (RecoverNonWriteableMaster)");
@@ -208,8 +220,10 @@ rule_track_durability(struct pass *p)
 	if (!pass_primary_writable(p) || p->record->recovery != 0 ||
 	    lost_durability_in_restart(p))
 		return false;
+	/* Other rules compare a restarted primary until its start is stored. */
 	if (server_restarted(p->primary.m, t.booted) &&
-	    p->primary.m->health.uptime < UPTIME_MIN_S) {
+	    (p->primary.m->health.uptime < UPTIME_MIN_S || p->undecided ||
+		!pass_confirmed(p))) {
 		pass_wake(p, WAKE_LATER);
 		return false;
 	}
@@ -232,7 +246,7 @@ rule_restore_durability(struct pass *p)
 {
 	if (p->in->policy.repair_semi_sync && p->in->policy.managed &&
 	    pass_primary_writable(p) && lost_durability_in_restart(p) &&
-	    count_replicas(p, true) >= p->tenure->acks &&
+	    pass_count_replicas(p, true) >= p->tenure->acks &&
 	    pass_operate(p, &p->primary, FOR_SEMI_SYNC, "restore-semi-sync",
 		KEY_NONE) != NULL)
 		pass_log(p, LOG_WARNING,

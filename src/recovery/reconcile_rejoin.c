@@ -154,8 +154,8 @@ remove_tag(struct pass *p, const struct subject *s, const char *name)
 		PASS_COMMAND(p, untag, .key = s->key, .name = name);
 }
 
-static void
-remove_marks(struct pass *p, const struct subject *s)
+void
+pass_remove_marks(struct pass *p, const struct subject *s)
 {
 	if (control_is_lost(p->c, s->key)) {
 		pass_log(p, LOG_NOTICE,
@@ -171,7 +171,7 @@ rule_unmark_primary(struct pass *p)
 {
 	if (p->record->recovery == 0 && p->primary.seen &&
 	    p->tenure->cause != CAUSE_DISCOVERY)
-		remove_marks(p, &p->primary);
+		pass_remove_marks(p, &p->primary);
 	return false;
 }
 
@@ -195,7 +195,7 @@ rule_mark(struct pass *p, const struct subject *s)
 		pass_wake(p, left);
 		return false;
 	}
-	remove_marks(p, s);
+	pass_remove_marks(p, s);
 	row.marked = false;
 	return pass_update_member(p, s, &row);
 }

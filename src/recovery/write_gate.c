@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "recovery/known_history.h"
 #include "recovery/mutant.h"
 
 bool
@@ -61,6 +62,49 @@ check_same_identity(const struct write_request *q, struct err *err)
 	    "its server UUID or server id is not the recorded %s. If it has "
 	    "the cluster's data, use set-writeable",
 	    q->record->identity);
+}
+
+/*
+ * A promotion accounts for what its candidate lacks. A primary that was rewound
+ * while it ran still has its data, and a rollback leaves it as it was.
+ */
+static enum err_code
+check_complete_history(const struct write_request *q, struct err *err)
+{
+	const struct instance *in = q->server->in;
+	const struct control_rewind *stored =
+	    rewind_of(q->world->control, in->key);
+	const struct member *keeper;
+	struct control_rewind row;
+	struct rewind found;
+	struct arena a;
+	bool lost = stored != NULL;
+
+	arena_init(&a);
+	if (lost) {
+		row = *stored;
+	} else if (q->kind == WRITE_REOPEN &&
+		   key_eq(in->key, q->record->primary) &&
+		   known_history_lost(
+		       &found, q->world, q->record, q->server, &a)) {
+		row = (struct control_rewind){ .history = found.history,
+			.restarted = found.restarted };
+		lost = true;
+	}
+	lost = lost && (row.restarted || q->kind != WRITE_ROLLBACK);
+	if (lost && q->kind == WRITE_PROMOTE) {
+		err_set(err, ERR_DENIED,
+		    "its history went backwards, so its data is unknown. "
+		    "Rebuild it, or use set-cluster-primary");
+	} else if (lost) {
+		keeper =
+		    known_history_keeper(q->world, q->record, in, row.history);
+		err_set(err, ERR_DENIED, "%s",
+		    rewind_advice(
+			&row, in, keeper != NULL ? keeper->in : NULL, &a));
+	}
+	arena_fini(&a);
+	return lost ? ERR_DENIED : ERR_NONE;
 }
 
 static enum err_code
@@ -120,8 +164,9 @@ check_former_fenced(const struct write_request *q, struct err *err)
 }
 
 /*
- * A released server does not prevent a failover. It does prevent reopening the
- * primary, which an operator may have closed in order to switch to that server.
+ * A released server does not prevent a failover. It does prevent reopening a
+ * primary that has not restarted: an operator may have closed that in order to
+ * switch to the released server.
  */
 static bool
 is_rival(
@@ -130,7 +175,10 @@ is_rival(
 	return is_writable_root(in) && !instance_is_replica(in) &&
 	       (role == ROLE_REPLICA ||
 		   (role == ROLE_RELEASED && q->kind == WRITE_REOPEN &&
-		       q->record->progress == PROGRESS_STABLE));
+		       q->record->progress == PROGRESS_STABLE &&
+		       !server_restarted(q->server,
+			   record_tenure(q->world->control, q->record)
+			       ->booted)));
 }
 
 static enum err_code

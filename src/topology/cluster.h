@@ -21,6 +21,8 @@ struct health {
 	bool commits_hang;     /* of its clients: its disk does, or is full */
 	const char *error;     /* of the last one; "" when it was good */
 	enum err_code error_code;
+	/* Only in a cluster snapshot: see analysis/rewind.h. NULL: none. */
+	const struct rewind *rewind;
 };
 
 /* A server in its cluster. */

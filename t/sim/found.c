@@ -106,12 +106,10 @@ test_pair(bool lost)
 	model_write(the(st, "b"), 1);
 	model_restart(the(st, "a"), stage_now(st));
 	stage_run(st, DUR_S(10));
-	is_int(writable(st), lost ? 2 : 1, lost ?
-	    "a has what b lacks, and both take writes" :
-	    "b goes on where a ended: a is made read-only");
-	is_int(record_of(control(st), (struct key){ "a", 3306 })->conflict, lost,
-	    "people are told%s",
-	    lost ? "" : " when nothing tells which is newer");
+	ok(is_alone(st) && the(st, "a")->read_only, "b goes on where a ended: "
+	    "a is made read-only%s", lost ? ", although it has what b lacks" : "");
+	is_int(record_of(control(st), (struct key){ "a", 3306 })->conflict, 0,
+	    "there is no conflict");
 	stage_free(st);
 }
 
@@ -131,8 +129,8 @@ test_left_behind(void)
 	model_replicate(the(st, "c"), b);
 	stage_restart(st, DUR_S(3));
 	stage_run(st, DUR_S(10));
-	ok(stage_logged(st, "a failover that was not recorded") == 1,
-	    "a failover that was interrupted is found, although one replica was "
+	ok(record_has_role(control(st), (struct key){ "b", 3306 }, ROLE_PRIMARY),
+	    "a failover that was interrupted is completed, although one replica was "
 	    "left behind");
 	model_restart(the(st, "a"), stage_now(st));
 	stage_run(st, DUR_S(5));

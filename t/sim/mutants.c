@@ -19,11 +19,12 @@ static const char *const mutants[] = {
 #include "recovery/reconcile.def"
 #include "recovery/write_gate.def"
 	"obey_noop", "obey_pause", "obey_conflict", "obey_switch",
-	"recover_recorded_primary"
+	"recover_recorded_primary", "adopt_continuation", "store_veto",
+	"keep_conflict", "fence_on_adoption", "doubt_restored_record"
 };
 
 static const struct scenario *const tables[] = { operator_scenarios,
-	repair_scenarios, gate_scenarios };
+	repair_scenarios, gate_scenarios, history_scenarios };
 
 static void
 test_scenario(const struct scenario *scenario, const char *version)

@@ -45,9 +45,11 @@ scene_play(
 	snprintf(config, sizeof config,
 	    "{" STAGE_HASTY
 	    "%s \"ReplicationCredentialsQuery\": \"credentials\", "
-	    "\"RecoveryPeriodBlockSeconds\": 5, "
-	    "\"RecoverMasterClusterFilters\": [\"alias=shop\"]}",
-	    scenario->config);
+	    "%s\"RecoverMasterClusterFilters\": [\"alias=shop\"]}",
+	    scenario->config,
+	    strstr(scenario->config, "RecoveryPeriodBlockSeconds") != NULL
+		? ""
+		: "\"RecoveryPeriodBlockSeconds\": 5, ");
 	*s = (struct scene){ .st = stage_new_in_memory(1, config) };
 	s->st->arg = s->st->world->on_change_arg = s;
 	s->st->world->on_change = count_change;

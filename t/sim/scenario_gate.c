@@ -73,8 +73,20 @@ other_identity(struct scene *s)
 }
 
 static void
+same_data(struct scene *s)
+{
+	s->a->read_only = true;
+	scene_run(s, 3);
+	EXPECT(s, ask_gate(s, s->a, 1) == ERR_NONE);
+	SCENE_COMMAND(s, promote, .primary = key_of(s->a), .epoch = 1,
+	    .cause = CAUSE_OPERATOR, .established = true, .identity = "77");
+	EXPECT(s, ask_gate(s, s->a, 2) == ERR_DENIED);
+}
+
+static void
 in_conflict(struct scene *s)
 {
+	s->b->io_wanted = false;
 	model_detach(s->c);
 	scene_set_writable(s->c);
 	scene_run(s, 5);
@@ -133,8 +145,9 @@ const struct scenario gate_scenarios[] = {
 	{ "only the recorded primary may be opened, in the current epoch",
 	    only_primary, "current_epoch,recorded_primary", "", false },
 	{ "a different server at the address of the primary stays read-only",
-	    other_identity, "same_identity",
-	    "\"RecoverNonWriteableMaster\": true,", false },
+	    other_identity, "", "\"RecoverNonWriteableMaster\": true,", false },
+	{ "also if it has the same transactions", same_data, "same_identity",
+	    "", false },
 	{ "a conflict closes the gate even when the other writer is out of "
 	  "sight",
 	    in_conflict, "no_conflict", "", false },

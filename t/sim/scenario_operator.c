@@ -266,7 +266,7 @@ const struct scenario operator_scenarios[] = {
 	{ "a replica that was taken out does not prevent a failover", detach,
 	    "release", "", false },
 	{ "a subtree that was split off is not taken for a promotion",
-	    detach_subtree, "note_topology", "", false },
+	    detach_subtree, "", "", false },
 	{ "new servers join, and unknown ones are dropped", membership,
 	    "join,prune", "", false },
 	{ 0 },

@@ -165,8 +165,9 @@ agrees_with(const struct world *w, const struct analyses *all, size_t i)
 
 	if (is_dead_code(an->code) &&
 	    (f->sight != SIGHT_GONE || alive || f->replicating > 0 ||
-		f->unsettled > 0 || w->m[i].health.last_seen.us <
-		plain.started.us))
+		f->unsettled > 0 || w->m[i].health.last_seen.us == 0 ||
+		(w->m[i].health.last_seen.us < plain.started.us &&
+		    (f->failing == 0 || f->valid < f->replicas))))
 		return false;
 	if (f->sight == SIGHT_UNSETTLED && an->code != ANALYSIS_NO_PROBLEM)
 		return false;

@@ -120,7 +120,7 @@ t_unit_record_sequences_t_LDADD = $(LIBS_TOPOLOGY) $(MSGPACK_LIBS)
 
 # control
 UNIT_CONTROL = %D%/control.t %D%/control_recovery.t \
-	%D%/succession.t
+	%D%/history.t
 check_PROGRAMS += $(UNIT_CONTROL)
 TESTS += $(UNIT_CONTROL)
 t_unit_control_t_SOURCES = %D%/control.c %D%/control_do.h
@@ -129,9 +129,9 @@ t_unit_control_t_LDADD = $(LIBS_TOPOLOGY) $(MSGPACK_LIBS)
 t_unit_control_recovery_t_SOURCES = %D%/control_recovery.c %D%/control_do.h
 t_unit_control_recovery_t_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/t
 t_unit_control_recovery_t_LDADD = $(LIBS_TOPOLOGY) $(MSGPACK_LIBS)
-t_unit_succession_t_SOURCES = %D%/succession.c
-t_unit_succession_t_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/t
-t_unit_succession_t_LDADD = $(LIBS_TOPOLOGY) $(MSGPACK_LIBS)
+t_unit_history_t_SOURCES = %D%/history.c
+t_unit_history_t_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/t
+t_unit_history_t_LDADD = $(LIBS_TOPOLOGY) $(MSGPACK_LIBS)
 
 # pacing
 check_PROGRAMS += %D%/pacing.t

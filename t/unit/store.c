@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "control/record.h"
 #include "tap.h"
 #include "unit/store_server.h"
 
@@ -341,6 +342,10 @@ test_control(void)
 	    .target_pos = 8);
 	DO(c, set_writer, .at = AT(6), .alias = "shop", .primary = k,
 	    .ipv4 = "10.0.0.1");
+	DO(c, import_records, .at = AT(6));
+	DO(c, raise_level, .at = AT(6), .level = 3);
+	DO(c, note_rewind, .at = AT(6), .key = k, .epoch = record_of(c, k)->epoch,
+	    .history = "0-1-9");
 	for (unsigned t = 0; t < CONTROL_TABLES; t++)
 		empty += control_count(c, (enum control_table)t) == 0;
 	store_begin(s, &err);

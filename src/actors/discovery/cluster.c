@@ -32,6 +32,7 @@
 
 #include "actors/discovery/cluster_rec.h"
 #include "actors/discovery/cluster_watch.h"
+#include "analysis/rewind.h"
 #include "base/events.h"
 #include "base/mem.h"
 #include "config/conf.h"
@@ -60,6 +61,7 @@ struct mem {
 	char *error_text;     /* NULL: none */
 	char *doubt;	      /* struct cluster_look; NULL: none */
 	wall_t since;
+	struct rewind *rewind; /* the latest, with its text; NULL: none */
 	struct inst_rec *rec;  /* as published; NULL: not yet */
 	struct inst_rec *next; /* newer facts, perhaps without a place; or NULL */
 };
@@ -322,6 +324,14 @@ show(struct cluster_snap *snap, struct mem *m)
 	to->health = m->health;
 	to->health.error = m->error_text != NULL ?
 	    arena_strdup(&snap->arena, m->error_text) : "";
+	to->health.rewind = NULL;
+	if (m->rewind != NULL) {
+		struct rewind *r = arena_alloc(&snap->arena, sizeof *r);
+
+		*r = *m->rewind;
+		r->history = arena_strdup(&snap->arena, r->history);
+		to->health.rewind = r;
+	}
 }
 
 static struct cluster_snap *
@@ -367,6 +377,7 @@ free_mem(struct cluster *cl, struct mem *m)
 	shared_unref(m->next);
 	mem_free(m->error_text);
 	mem_free(m->doubt);
+	mem_free(m->rewind);
 	mem_free(m);
 }
 
@@ -545,12 +556,35 @@ take_health(struct mem *m, struct bin health)
 	m->health.error = "";
 }
 
+/* Compares the new facts of a topology root with the previous ones. */
+static void
+note_rewind(struct cluster *cl, struct mem *m, const struct member *was)
+{
+	struct rewind r;
+	struct arena a;
+
+	if (key_valid(was->in->source_key))
+		return;
+	arena_init(&a);
+	if (rewind_detect(&r, was,
+		&(struct member){ .in = latest(m), .health = m->health }, &a)) {
+		mem_free(m->rewind);
+		m->rewind = mem_alloc(sizeof r + strlen(r.history) + 1);
+		r.history = strcpy((char *)(m->rewind + 1), r.history);
+		*m->rewind = r;
+		watch_news(cl->watch);
+	}
+	arena_fini(&a);
+}
+
 static void
 on_inst_report(struct cluster *cl, struct ctx *ctx, const struct msg *msg)
 {
 	const struct msg_inst_report *r = as_inst_report(msg);
 	struct key key = { r->host, r->port };
 	struct mem *m = find(cl, key);
+	const struct inst_rec *was;
+	struct health was_health;
 
 	/* The first report of whoever comes has facts. */
 	if (r->facts.len == 0 && (m == NULL || m->gone ||
@@ -563,6 +597,9 @@ on_inst_report(struct cluster *cl, struct ctx *ctx, const struct msg *msg)
 		cl->n++;
 	}
 	m->from = msg->from;
+	was = m->next != NULL ? m->next : m->rec;
+	was = was != NULL && r->facts.len > 0 ? shared_ref(was) : NULL;
+	was_health = m->health;
 	if (r->facts.len > 0) {
 		take_facts(m, r->facts);
 		m->base = r->base;
@@ -571,6 +608,10 @@ on_inst_report(struct cluster *cl, struct ctx *ctx, const struct msg *msg)
 	}
 	if (r->health.len > 0)
 		take_health(m, r->health);
+	if (was != NULL)
+		note_rewind(cl, m,
+		    &(struct member){ .in = &was->in, .health = was_health });
+	shared_unref(was);
 	cl->stale_errant |= cl->doubts;
 	if (!r->calm)
 		watch_news(cl->watch);
@@ -594,16 +635,20 @@ take_times(struct mem *m, const struct msg_inst_moved *r)
 }
 
 static void
-take_moved(struct cluster *cl, struct mem *m, struct bin values)
+take_moved(struct cluster *cl, struct mem *m, struct bin values,
+    const struct health *before)
 {
-	struct inst_rec *next = rec_moved(m->next != NULL ? m->next : m->rec,
-	    values);
+	const struct member was = { .in = latest(m), .health = *before };
+	struct inst_rec *previous = m->next;
 
+	m->next = rec_moved(previous != NULL ? previous : m->rec, values);
 	cl->advanced = true;
-	cl->stale_errant |= !gtid_origin_explains(&cl->origin, latest(m),
-	    &next->in);
-	shared_unref(m->next);
-	m->next = next;
+	cl->stale_errant |= !gtid_origin_explains(&cl->origin, was.in,
+	    &m->next->in);
+	if (m->next->in.self_coord.pos < was.in->self_coord.pos ||
+	    m->health.uptime < before->uptime)
+		note_rewind(cl, m, &was);
+	shared_unref(previous);
 }
 
 static void
@@ -611,6 +656,7 @@ on_inst_moved(struct cluster *cl, struct ctx *ctx, const struct msg *msg)
 {
 	const struct msg_inst_moved *r = as_inst_moved(msg);
 	struct mem *m = find_text(cl, r->key);
+	struct health before;
 
 	/* It left, or another one reports for that key: no business of ours. */
 	if (m == NULL || m->gone || !addr_eq(m->from, msg->from))
@@ -621,10 +667,11 @@ on_inst_moved(struct cluster *cl, struct ctx *ctx, const struct msg *msg)
 		m->asked = true;
 		return;
 	}
+	before = m->health;
 	take_times(m, r);
 	cl->stale_errant |= cl->doubts;
 	if (r->values.len > 0)
-		take_moved(cl, m, r->values);
+		take_moved(cl, m, r->values, &before);
 	if (!r->calm)
 		watch_news(cl->watch);
 	publish_soon(cl, ctx, r->calm);

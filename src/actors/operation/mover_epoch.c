@@ -7,6 +7,7 @@
 #include "config.h"
 
 #include "actors/operation/mover_state.h"
+#include "analysis/rewind.h"
 #include "base/mem.h"
 #include "recovery/write_gate.h"
 
@@ -89,6 +90,26 @@ commit(struct mover *mv, struct ctx *ctx, const struct run_order *o,
 	mover_ask(mv, send_command(ctx, &b), ASK_PROMOTE, o->ticket, o->server);
 }
 
+/* The operator keeps a rewound primary: its history starts a new epoch. */
+static void
+accept_rewound(struct mover *mv, struct ctx *ctx, const struct run_order *o,
+    const struct write_request *q)
+{
+	const struct control_cluster_tenure *t =
+	    record_tenure(q->world->control, q->record);
+	struct command_promote c = record_promote_command(
+	    q->record, q->server, CAUSE_OPERATOR, act_wall(ctx), &mv->arena);
+	struct buf b = { 0 };
+
+	c.established = true;
+	c.acks = t->acks;
+	c.ack_timeout = t->ack_timeout;
+	c.waits_alone = t->waits_alone;
+	c.owner = mv->owner;
+	command_pack_promote(&b, &c);
+	mover_ask(mv, send_command(ctx, &b), ASK_RELEASE, o->ticket, o->server);
+}
+
 /* Returns true if the answer waits for a control command. */
 static bool
 decide(struct mover *mv, struct ctx *ctx, const struct run_order *o,
@@ -109,6 +130,11 @@ decide(struct mover *mv, struct ctx *ctx, const struct run_order *o,
 		    (t->cause != CAUSE_ADOPTION && t->cause != CAUSE_OPERATOR &&
 			!server_restarted(q->server, t->booted)))
 			mv->durability = (struct durability){ 0 };
+		if (primary &&
+		    rewind_of(q->world->control, q->record->primary) != NULL) {
+			accept_rewound(mv, ctx, o, q);
+			return true;
+		}
 		if (!record_is_left_behind(
 			q->world->control, q->server->in->key))
 			return false;

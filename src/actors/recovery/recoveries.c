@@ -20,6 +20,7 @@
 
 #include "actors/classes.h"
 #include "actors/consensus/consensus.h"
+#include "analysis/rewind.h"
 #include "analysis/witness.h"
 #include "base/mem.h"
 #include "config/conf.h"
@@ -30,6 +31,8 @@
 #define ASK_LIMIT DUR_S(20)
 /* What other nodes saw counts for so long. */
 #define AGREED_FOR DUR_S(5)
+/* The reconciler repeats a request for a failover within this time. */
+#define REQUESTED_FOR DUR_S(3)
 #define FOLLOW_AGAIN DUR_S(10)
 #define BLOCKED_AGAIN DUR_S(CONTROL_BLOCKED_S / 2)
 /* A hook that forbids to go on is asked again after so long. */
@@ -143,6 +146,22 @@ trouble_move(struct ctx *ctx, const char *op, struct key key, struct key target,
 
 /* ---- may it be recovered? ---- */
 
+/* The primary is reachable, and has failed by losing transactions. */
+static bool
+is_rewound(const struct trouble *t, struct ctx *ctx, const struct failure *f)
+{
+	return act_now(ctx).us < t->rewound_until.us &&
+	    f->m->health.failures == 0 &&
+	    record_has_role(f->control->control, f->key, ROLE_PRIMARY) &&
+	    rewind_of(f->control->control, f->key) != NULL;
+}
+
+static enum analysis_code
+detected_code(const struct trouble *t, struct ctx *ctx, const struct failure *f)
+{
+	return is_rewound(t, ctx, f) ? ANALYSIS_DEAD_PRIMARY : f->an->code;
+}
+
 /* Once, until it is for another reason. */
 static void
 tell_why(struct trouble *t, struct ctx *ctx, const struct failure *f,
@@ -154,7 +173,7 @@ tell_why(struct trouble *t, struct ctx *ctx, const struct failure *f,
 		return;
 	snprintf(t->why, sizeof t->why, "%s", why);
 	act_log(ctx, LOG_NOTICE, "No recovery of %s (%s): %s", t->text,
-	    analysis_name(f->an->code), why);
+	    analysis_name(detected_code(t, ctx, f)), why);
 }
 
 /* People see what is held off by which recovery. */
@@ -171,7 +190,7 @@ write_blocked(struct trouble *t, struct ctx *ctx, const struct failure *f,
 		return;
 	t->blocked = now;
 	command_pack(&b, block_recovery, .at = now, .key = f->key,
-	    .cluster = f->cluster, .code = analysis_name(f->an->code),
+	    .cluster = f->cluster, .code = analysis_name(detected_code(t, ctx, f)),
 	    .blocker = j->blocker);
 	trouble_command(ctx, &b);
 }
@@ -361,8 +380,9 @@ recover(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
 	    !failure_members_probed(f, ctx)) {
 		act_log(ctx, LOG_DEBUG, "Recovery of %s is delayed: checking "
 		    "whether one of its replicas was already promoted", t->text);
-	} else if (!(recovery_kind_promotes(j.kind) && is_untried(t, ctx, f)) &&
-	    (!needs_votes(ctx, f, j.kind) || !ask_others(t, ctx, f))) {
+	} else if (is_rewound(t, ctx, f) ||
+	    (!(recovery_kind_promotes(j.kind) && is_untried(t, ctx, f)) &&
+		(!needs_votes(ctx, f, j.kind) || !ask_others(t, ctx, f)))) {
 		trouble_begin(t, ctx, f, code, j.kind);
 	}
 }
@@ -402,7 +422,10 @@ consider(struct recoveries *rs, struct ctx *ctx, struct trouble *t)
 		return true;
 	}
 	still = failure_open(&f, ctx, trouble_key(t));
-	if (still && f.verdict.confirmed && analysis_acts(f.an->code)) {
+	if (still && is_rewound(t, ctx, &f)) {
+		f.verdict.confirmed = true;
+		recover(rs, ctx, t, &f, ANALYSIS_DEAD_PRIMARY);
+	} else if (still && f.verdict.confirmed && analysis_acts(f.an->code)) {
 		t->vacant[0] = '\0'; /* who follows it can take its place */
 		t->unseen = false;
 		recover(rs, ctx, t, &f, code_of(&f));
@@ -463,12 +486,45 @@ on_recoveries_tick(struct recoveries *rs, struct ctx *ctx)
 /* ---- detection ---- */
 
 static void
+register_detection(struct trouble *t, struct ctx *ctx, const struct failure *f)
+{
+	enum analysis_code code = detected_code(t, ctx, f);
+	struct buf b = { 0 };
+
+	command_pack(&b, detect, .at = act_wall(ctx), .key = f->key,
+	    .code = analysis_name(code), .actionable = analysis_acts(code),
+	    .cluster = f->cluster, .alias = f->alias,
+	    .replica_count = f->an->facts.replicas, .replicas = f->replicas,
+	    .node = app_of(ctx)->hostname, .token = app_of(ctx)->token,
+	    /* With -noop, the hooks are left for the next daemon. */
+	    .period = app_of(ctx)->noop ? DUR_ZERO : DUR_S(60 *
+		(int64_t)f->config->config->failure_detection_period_block_minutes));
+	t->state = DETECTING;
+	t->serial = trouble_command(ctx, &b);
+}
+
+void
+trouble_rewound(struct recoveries *rs, struct ctx *ctx, struct failure *f)
+{
+	struct trouble *t = trouble_find(rs, f->key);
+	bool known;
+
+	if (t == NULL)
+		t = trouble_add(rs, f->key);
+	known = is_rewound(t, ctx, f);
+	if (!known && (t->state != WAITING || t->wish != NULL))
+		return;
+	t->rewound_until = mono_add(act_now(ctx), REQUESTED_FOR);
+	if (!known)
+		register_detection(t, ctx, f);
+}
+
+static void
 on_recovery_wanted(struct recoveries *rs, struct ctx *ctx,
     const struct msg_recovery_wanted *w)
 {
 	struct key key = { w->host, w->port };
 	struct trouble *t = trouble_find(rs, key);
-	struct buf b = { 0 };
 	struct failure f;
 
 	if (t != NULL && t->state != WAITING)
@@ -491,19 +547,7 @@ on_recovery_wanted(struct recoveries *rs, struct ctx *ctx,
 	if (analysis_recorded(f.an->code)) {
 		if (t == NULL)
 			t = trouble_add(rs, key);
-		command_pack(&b, detect, .at = act_wall(ctx), .key = f.key,
-		    .code = analysis_name(f.an->code),
-		    .actionable = analysis_acts(f.an->code),
-		    .cluster = f.cluster, .alias = f.alias,
-		    .replica_count = f.an->facts.replicas,
-		    .replicas = f.replicas, .node = app_of(ctx)->hostname,
-		    .token = app_of(ctx)->token,
-		    /* With -noop, the hooks are left for the next daemon. */
-		    .period = app_of(ctx)->noop ? DUR_ZERO :
-			DUR_S(60 * (int64_t)f.config->config->
-			failure_detection_period_block_minutes));
-		t->state = DETECTING;
-		t->serial = trouble_command(ctx, &b);
+		register_detection(t, ctx, &f);
 	}
 	failure_close(&f);
 }
@@ -512,9 +556,10 @@ on_recovery_wanted(struct recoveries *rs, struct ctx *ctx,
 static void
 ask_hooks(struct trouble *t, struct ctx *ctx, struct failure *f)
 {
+	enum analysis_code code = detected_code(t, ctx, f);
 	const struct control_recovery r = { .uid = failure_uid(ctx, &f->arena),
-		.kind = recovery_kind_name(recovery_kind_of(f->an->code)),
-		.failed = f->key, .code = analysis_name(f->an->code),
+		.kind = recovery_kind_name(recovery_kind_of(code)),
+		.failed = f->key, .code = analysis_name(code),
 		.cluster = f->cluster, .alias = f->alias,
 		.replica_count = f->an->facts.replicas,
 		.replicas = f->replicas, .hint = "", .successor = "",

@@ -165,6 +165,8 @@ perform_on_server(struct recoveries *rs, struct ctx *ctx, struct tracked *t,
 	if (failure_open(&f, ctx, a->server)) {
 		if (a->kind == ACTION_FENCE)
 			fence_expect(rs, ctx, &f);
+		else if (a->kind == ACTION_FAIL_OVER)
+			trouble_rewound(rs, ctx, &f);
 		else if (a->kind == ACTION_RENAME)
 			await(&rs->reconciler, t, a,
 			    failure_publish_name(&f, ctx));
@@ -211,6 +213,7 @@ perform(struct recoveries *rs, struct ctx *ctx, struct tracked *t,
 		vacant_found(rs, ctx, a->server, a->target);
 		break;
 	case ACTION_FENCE:
+	case ACTION_FAIL_OVER:
 	case ACTION_RENAME:
 	case ACTION_REPORT: perform_on_server(rs, ctx, t, a); break;
 	}

@@ -71,6 +71,7 @@ struct trouble {
 	/* The primary that it replaced in vain, which is to take its place again; "". */
 	char vacant[KEY_TEXT_MAX];
 	bool was_planned; /* somebody had asked for that */
+	mono_t rewound_until; /* the reconciler asks for its failover till then */
 	bool unregistered; /* seen while another node led the raft group */
 };
 
@@ -125,6 +126,9 @@ uint32_t trouble_create_record(struct ctx *ctx, const struct cluster_snap *snap,
 /* Register a recovery of it as code; f is open. */
 void trouble_begin(struct trouble *t, struct ctx *ctx, struct failure *f,
     enum analysis_code code, enum recovery_kind kind);
+
+/* The reconciler requests the failover of a primary that was rewound. */
+void trouble_rewound(struct recoveries *rs, struct ctx *ctx, struct failure *f);
 
 /* recoveries_reconcile.c */
 /* This process begins to act; journals of earlier ones have been taken over. */

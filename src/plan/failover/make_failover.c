@@ -17,13 +17,16 @@
  */
 #include "config.h"
 
+#include <stdlib.h>
 #include <string.h>
 
+#include "analysis/rewind.h"
 #include "plan/failover/make_failover.h"
 #include "plan/rules/reach.h"
 #include "plan/sql.h"
 #include "plan/rules/successor.h"
 #include "control/record.h"
+#include "topology/position/history.h"
 
 /* A server that is dead says so at once, or not at all. */
 #define FENCE_LIMIT DUR_MS(500)
@@ -90,7 +93,7 @@ check_old(const struct failover *f)
 		return err_set(m->err, ERR_INVALID, "%s is not a primary: it was "
 		    "lost in an earlier recovery. A failover would cause split "
 		    "brain", name);
-	if (!m->r->force && world_is_fresh(m->w, f->old))
+	if (!m->r->force && !f->rewound && world_is_fresh(m->w, f->old))
 		return err_set(m->err, ERR_INVALID,
 		    "%s has not failed: it is reachable", name);
 	return ERR_NONE;
@@ -115,7 +118,7 @@ fence(struct failover *f, unsigned so)
 
 	make_track(m, f->old);
 	m->p->server[so].reached = false;
-	if (m->r->force)
+	if (m->r->force || f->rewound)
 		make_step(m, (struct step){ .verb = DO_FENCE, .server = so,
 			.to = PLAN_NOBODY, .number = 1, .limit = MAKE_HASTE, .spare = true,
 			.why = "in case it is still running" });
@@ -420,6 +423,41 @@ check_none_returned(const struct failover *f)
 	return ERR_NONE;
 }
 
+/*
+ * Asynchronous replication accepts the loss of the last moments. A replica that had
+ * stopped receiving while the primary was in service lacks much more.
+ */
+static enum err_code
+check_was_receiving(const struct failover *f, const struct succession *s,
+    const struct heirs *h)
+{
+	const struct instance *best = (h->giver != NULL ? h->giver : h->chosen)->in;
+	struct making *m = f->m;
+	struct arena *a = &m->p->arena;
+	struct history_gap gap;
+
+	if (m->r->force || m->w->policy->recover.may_lose)
+		return ERR_NONE;
+	for (size_t i = 0; i < s->n; i++) {
+		const struct control_cluster_member *row = record_member(
+		    m->w->control, s->replica[i]->in->key);
+
+		if (s->barred[i] == NULL && (row == NULL || row->receiving ||
+			row->role == ROLE_PRIMARY))
+			return ERR_NONE;
+	}
+	gap = history_missing(history_committed(f->old->in, a),
+	    history_received(best, a), a);
+	if (gap.count == 0)
+		return ERR_NONE;
+	return err_set(m->err, ERR_INVALID, "no reachable replica was receiving "
+	    "from %s, and %s lacks %llu of its transactions (%.100s). Start the "
+	    "primary or repair replication, or accept the loss with "
+	    "force-master-failover (FailoverMayLoseAcknowledged)",
+	    make_name(m, f->old->in->key), make_name(m, best->key),
+	    (unsigned long long)gap.count, gap.text);
+}
+
 static enum err_code
 choose(struct failover *f)
 {
@@ -455,6 +493,8 @@ choose(struct failover *f)
 		code = promise_check_stranded(f, &s, &h);
 	if (code == ERR_NONE)
 		code = promise_check_commits(f, &s);
+	if (code == ERR_NONE)
+		code = check_was_receiving(f, &s, &h);
 	if (code != ERR_NONE)
 		return code;
 	m->p->chosen = key_dup(h.chosen->in->key, &m->p->arena);
@@ -660,13 +700,56 @@ as_it_reigned(struct making *m, const struct member *old)
 	return was;
 }
 
+/*
+ * A primary that restarted without its transactions says nothing about the one that
+ * failed. Replicas are judged against what it had, and any of them may have been
+ * connected to it.
+ */
+static const struct member *
+before_rewind(struct making *m, const struct member *old,
+    const struct control_rewind *rewind)
+{
+	const struct control_cluster_record *r = record_of(m->w->control,
+	    old->in->key);
+	struct arena *a = &m->p->arena;
+	struct member *was = arena_alloc(a, sizeof *was);
+	struct instance *in = arena_alloc(a, sizeof *in);
+	struct key *keys = arena_alloc(a, (m->w->n + 1) * sizeof *keys);
+	const char *history = arena_strdup(a, rewind->history);
+	size_t n = 0;
+
+	*in = *old->in;
+	if (sql_is_mariadb(in)) {
+		in->mariadb_binlog_pos = in->mariadb_current_pos = history;
+		in->mariadb_slave_pos = "";
+		in->server_id = strtoull(r->identity, NULL, 10);
+	} else if (history_parse(history, a).kind == HISTORY_MYSQL) {
+		in->executed_gtid_set = history;
+		in->server_uuid = arena_strdup(a, r->identity);
+	}
+	in->self_coord = (struct coord){ .file = "" };
+	for (size_t i = 0; i < m->w->n; i++)
+		if (make_is_source(old, m->w->at[i]) &&
+		    m->w->at[i]->in->semi_sync_replica_enabled)
+			keys[n++] = m->w->at[i]->in->key;
+	in->replicas = keys_sorted(keys, n, a);
+	*was = *old;
+	was->in = in;
+	return was;
+}
+
 enum err_code
 make_replace(struct making *m, const struct make_other *co)
 {
 	struct failover f = { .m = m, .co = co };
+	const struct control_rewind *rewind = rewind_of(m->w->control,
+	    m->r->server);
 	const struct member *t;
 	enum err_code code = make_seen(m, m->r->server, &f.old);
 
+	f.rewound = rewind != NULL && rewind->restarted;
+	if (code == ERR_NONE && f.rewound)
+		f.old = before_rewind(m, f.old, rewind);
 	if (code == ERR_NONE)
 		f.old = as_it_reigned(m, f.old);
 	if (code == ERR_NONE)

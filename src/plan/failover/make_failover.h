@@ -12,6 +12,7 @@ struct failover {
 	struct making_list list; /* its replicas, binlog servers' too; from stage
 				  * 2 on none that these go on to feed */
 	const struct make_other *co; /* NULL: it has no co-primary */
+	bool rewound; /* it has restarted without transactions that it had */
 };
 
 /* ---- make_failover.c ---- */

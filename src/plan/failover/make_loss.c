@@ -7,9 +7,10 @@
 
 #include <stdlib.h>
 
+#include "analysis/rewind.h"
 #include "plan/make.h"
-#include "plan/rules/reach.h"
 #include "topology/position/coord.h"
+#include "topology/position/history.h"
 
 struct losing {
 	struct making *m;
@@ -17,129 +18,6 @@ struct losing {
 	const struct member **replica;
 	size_t n;
 };
-
-/* ---- by GTID set ---- */
-
-static void
-add_set(struct gtid_set *had, const struct gtid_set *more)
-{
-	struct gtid_set sum;
-
-	gtid_set_init(&sum);
-	gtid_set_union(&sum, had, more);
-	gtid_set_copy(had, &sum);
-	gtid_set_fini(&sum);
-}
-
-static const char *
-by_set(const struct losing *l)
-{
-	struct arena *a = &l->m->p->arena;
-	struct gtid_set had, has, lost;
-	const char *text;
-	struct buf b;
-
-	gtid_set_init(&had);
-	gtid_set_init(&has);
-	gtid_set_init(&lost);
-	buf_init(&b);
-	gtid_set_parse(&had, l->old->in->executed_gtid_set, NULL);
-	gtid_set_parse(&has, l->successor->in->executed_gtid_set, NULL);
-	for (size_t i = 0; i < l->n; i++) {
-		struct reach r;
-
-		reach_init(&r, l->replica[i]->in, l->old->in, NULL, a);
-		add_set(&had, &r.set);
-		reach_fini(&r);
-	}
-	gtid_set_subtract(&lost, &had, &has);
-	gtid_set_text(&lost, &b);
-	text = arena_strdup(a, buf_text(&b));
-	buf_fini(&b);
-	gtid_set_fini(&had);
-	gtid_set_fini(&has);
-	gtid_set_fini(&lost);
-	return text;
-}
-
-/* ---- by MariaDB's positions ---- */
-
-static void
-add_domain(struct buf *b, const struct mariadb_gtid *had, uint64_t has)
-{
-	if (had->seq <= has)
-		return;
-	if (b->len > 0)
-		buf_str(b, ", ");
-	if (had->seq > has + 1)
-		buf_printf(b, "%u-%u-%llu to ", had->domain, had->server,
-		    (unsigned long long)has + 1);
-	buf_printf(b, "%u-%u-%llu", had->domain, had->server,
-	    (unsigned long long)had->seq);
-}
-
-/* The furthest place in a domain that anybody is known to have had. */
-static void
-reach_domain(struct mariadb_gtid *most, const struct mariadb_pos *pos)
-{
-	const struct mariadb_gtid *g = mariadb_pos_find(*pos, most->domain);
-
-	if (g != NULL && g->seq > most->seq)
-		*most = *g;
-}
-
-/*
- * Its latest there is its own, and the old one stands elsewhere: it was written to
- * apart from that one, and both count on from the same number.
- */
-static bool
-is_apart(const struct losing *l, const struct mariadb_gtid *old,
-    struct mariadb_pos own)
-{
-	const struct mariadb_gtid *g = mariadb_pos_find(own, old->domain);
-
-	return g != NULL && g->server == l->successor->in->server_id &&
-	    (g->server != old->server || g->seq != old->seq);
-}
-
-static const char *
-by_pos(const struct losing *l)
-{
-	struct arena *a = &l->m->p->arena;
-	struct mariadb_pos old, has, own;
-	const char *text;
-	struct buf b;
-
-	if (mariadb_pos_parse(&old, l->old->in->mariadb_binlog_pos, a, NULL) !=
-		ERR_NONE ||
-	    mariadb_pos_parse(&has, l->successor->in->mariadb_slave_pos, a,
-		NULL) != ERR_NONE ||
-	    mariadb_pos_parse(&own, l->successor->in->mariadb_binlog_pos, a,
-		NULL) != ERR_NONE)
-		return NULL;
-	for (size_t i = 0; i < old.n; i++)
-		if (is_apart(l, &old.at[i], own))
-			return NULL;
-	buf_init(&b);
-	for (size_t i = 0; i < old.n; i++) {
-		struct mariadb_gtid most = old.at[i];
-		struct mariadb_gtid is = { most.domain, 0, 0 };
-
-		for (size_t k = 0; k < l->n; k++) {
-			struct reach r;
-
-			reach_init(&r, l->replica[k]->in, l->old->in, NULL, a);
-			reach_domain(&most, &r.pos);
-			reach_fini(&r);
-		}
-		reach_domain(&is, &has);
-		reach_domain(&is, &own);
-		add_domain(&b, &most, is.seq);
-	}
-	text = arena_strdup(a, buf_text(&b));
-	buf_fini(&b);
-	return text;
-}
 
 /* ---- by place ---- */
 
@@ -163,6 +41,30 @@ by_place(const struct losing *l)
 	return plan_text(l->m->p, "%.200s to %.200s in the binary log of %s",
 	    coord_text(is, from), coord_text(&had, to),
 	    make_name(l->m, l->old->in->key));
+}
+
+/* ---- by GTID ---- */
+
+/* By position if the servers have no GTIDs to compare. NULL: unknown. */
+static const char *
+by_gtid(const struct losing *l)
+{
+	struct arena *a = &l->m->p->arena;
+	struct history had = history_committed(l->old->in, a);
+	struct history has = history_executed(l->successor->in, a);
+	const char *old = server_identity(l->old->in, a);
+
+	if (had.kind != has.kind || had.kind == HISTORY_WITHOUT_GTID ||
+	    (had.kind == HISTORY_MARIADB && history_is_empty(had)))
+		return by_place(l);
+	/* On MariaDB, a server's own GTID does not show what came before it. */
+	if (had.kind == HISTORY_MARIADB && !history_is_empty(has) &&
+	    history_is_empty(history_common(had, has, a)))
+		return NULL;
+	for (size_t i = 0; i < l->n; i++)
+		had = history_union(had, history_of_origin(
+		    history_received(l->replica[i]->in, a), old, a), a);
+	return history_missing(had, has, a).text;
 }
 
 /* ---- the whole ---- */
@@ -197,19 +99,25 @@ make_loss(struct making *m, const struct member *old,
 		    make_name(m, old->in->key));
 		return false;
 	}
-	if (old->in->executed_gtid_set[0] != '\0' &&
-	    successor->in->executed_gtid_set[0] != '\0')
-		p->loss = by_set(&l);
-	else if (old->in->mariadb_binlog_pos[0] != '\0' &&
-	    may_is_mariadb(successor->in))
-		p->loss = by_pos(&l);
-	else
-		p->loss = by_place(&l);
+	if (rewind_of(m->w->control, old->in->key) != NULL) {
+		p->loss = NULL;
+		p->loss_why = plan_text(p, "the history of %s went backwards, so "
+		    "the transactions that it committed afterwards cannot be "
+		    "compared", make_name(m, old->in->key));
+		return false;
+	}
+	p->loss = by_gtid(&l);
 	if (p->loss == NULL)
 		p->loss_why = plan_text(p, "the position of %s in the binary log "
 		    "of %s is unknown", make_name(m, successor->in->key),
 		    make_name(m, old->in->key));
 	none = p->loss != NULL && p->loss[0] == '\0';
+	/* A filtered transaction advances the position like an applied one. */
+	if (none && successor->in->has_filters) {
+		p->loss = NULL;
+		p->loss_why = plan_text(p, "%s has replication filters, and may "
+		    "have skipped transactions", make_name(m, successor->in->key));
+	}
 	doubt(m, old);
 	return none;
 }

@@ -83,15 +83,23 @@ is_held(struct making *m, const struct member *a)
 
 /* ---- the others ---- */
 
-/* Of its cluster, or of what was its cluster before a failure. */
+/*
+ * A member of its recorded cluster that was not released; the write gate judges
+ * those. Without a record: of its topology, or of what was that before a failure.
+ */
 static bool
 is_related(const struct making *m, const struct member *a,
     const struct member *b)
 {
+	const struct control *c = m->w->control;
+	const struct control_cluster_record *r = record_of(c, a->in->key);
 	const char *alias = a->in->suggested_cluster_alias;
 	const struct member *old = key_is_none(m->r->target) ? NULL :
 	    world_find(m->w, m->r->target);
 
+	if (r != NULL && record_of(c, b->in->key) != NULL)
+		return a != b && record_of(c, b->in->key) == r &&
+		    !record_has_role(c, b->in->key, ROLE_RELEASED);
 	return a != b && (strcmp(a->in->cluster_name, b->in->cluster_name) ==
 		0 ||
 	    (old != NULL && strcmp(old->in->cluster_name,

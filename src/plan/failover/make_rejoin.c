@@ -20,6 +20,7 @@
 
 #include <string.h>
 
+#include "analysis/rewind.h"
 #include "plan/make.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/surplus.h"
@@ -439,6 +440,24 @@ find(struct rejoin *j)
 	return ERR_NONE;
 }
 
+/* GTIDs that may have been used twice prove nothing, and neither do none. */
+static enum err_code
+check_not_rewound(const struct rejoin *j)
+{
+	struct making *m = j->m;
+
+	if (m->r->force || j->follows ||
+	    rewind_of(m->w->control, j->old->in->key) == NULL)
+		return ERR_NONE;
+	m->p->divergence = DIVERGENCE_POSSIBLE;
+	m->p->divergence_detail = plan_text(m->p, "may have diverged: its history "
+	    "went backwards, so it cannot be compared with %s. Rebuild the "
+	    "server, or rejoin it with force=true if its data is known to be "
+	    "correct", make_name(m, j->now->in->key));
+	return err_set(m->err, ERR_INVALID, "%s %s",
+	    make_name(m, j->old->in->key), m->p->divergence_detail);
+}
+
 enum err_code
 make_rejoin(struct making *m)
 {
@@ -465,6 +484,8 @@ make_rejoin(struct making *m)
 	if ((only && !compare) || (!j.follows && make_is_source(j.now, j.old) &&
 		instance_is_running(j.old->in)))
 		return ERR_NONE;
+	if (check_not_rewound(&j) != ERR_NONE)
+		return m->err->code;
 	/* Who has the new source already was interrupted. */
 	if (j.replica && !j.follows && !make_is_source(j.now, j.old)) {
 		find_spot(&j, &spot);

@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* See rewind.h. */
+#include "config.h"
+
+#include "analysis/rewind.h"
+
+#include <string.h>
+
+#include "analysis/primary_alert.h"
+#include "control/control_table.h"
+#include "topology/position/coord.h"
+#include "topology/position/history.h"
+
+static bool
+is_before(const struct coord *x, const struct coord *y)
+{
+	return !coord_is_none(x) && !coord_is_none(y) &&
+	       coord_comparable(x, y) && coord_cmp(x, y) < 0;
+}
+
+bool
+rewind_lacks(const struct instance *in, const char *history)
+{
+	struct history had;
+	struct coord end;
+	struct arena a;
+	bool lacks;
+
+	arena_init(&a);
+	had = history_parse(history, &a);
+	if (had.kind != HISTORY_WITHOUT_GTID)
+		lacks = history_lacks(history_executed(in, &a), had);
+	else
+		lacks = coord_parse(&end, history, &a, NULL) == ERR_NONE &&
+			is_before(&in->self_coord, &end);
+	arena_fini(&a);
+	return lacks;
+}
+
+bool
+rewind_detect(struct rewind *out, const struct member *was,
+    const struct member *now, struct arena *a)
+{
+	char position[COORD_TEXT_MAX];
+	struct history had;
+
+	if (was->health.last_seen.us == 0 ||
+	    now->health.last_seen.us <= was->health.last_seen.us)
+		return false;
+	had = history_committed(was->in, a);
+	*out = (struct rewind){
+		.history =
+		    had.kind != HISTORY_WITHOUT_GTID
+			? history_text(had, a)
+			: arena_strdup(
+			      a, coord_text(&was->in->self_coord, position)),
+		.before = was->health.last_seen,
+		.found = now->health.last_seen,
+		.restarted =
+		    server_restarted(now, server_booted(was)) ||
+		    server_booted(now).us >= was->health.last_seen.us ||
+		    now->health.uptime < was->health.uptime ||
+		    strcmp(server_identity(was->in, a),
+			server_identity(now->in, a)) != 0
+	};
+	return rewind_lacks(now->in, out->history);
+}
+
+bool
+rewind_is_kept_by(const struct instance *server, const struct instance *replica,
+    const char *history)
+{
+	struct history had, has, received;
+	struct arena a;
+	bool kept;
+
+	arena_init(&a);
+	had = history_parse(history, &a);
+	has = history_executed(server, &a);
+	received = history_received(replica, &a);
+	if (had.kind != HISTORY_WITHOUT_GTID)
+		kept = history_lacks(has, received) &&
+		       history_lacks(has, history_common(had, received, &a));
+	else
+		kept = key_eq(replica->source_key, server->key) &&
+		       replica->io_state != THREAD_RUNNING &&
+		       is_before(&server->self_coord, &replica->read_coord);
+	arena_fini(&a);
+	return kept;
+}
+
+const struct control_rewind *
+rewind_of(const struct control *c, struct key key)
+{
+	return c == NULL ? NULL
+			 : table_find(c->table[CONTROL_rewind],
+			       control_schema(CONTROL_rewind),
+			       &(struct control_rewind){ .key = key });
+}
+
+const char *
+rewind_advice(const struct control_rewind *row, const struct instance *primary,
+    const struct instance *keeper, struct arena *a)
+{
+	const char *name = alert_server_text(primary->key, a);
+	struct history_gap gap = history_missing(
+	    history_parse(row->history, a), history_executed(primary, a), a);
+	const char *text = arena_printf(a, "The primary %s %s (%s %.100s)",
+	    name,
+	    row->restarted ? "has restarted without committed transactions"
+			   : "has lost its history while running, as after a "
+			     "reset of its binary logs",
+	    gap.count > 0 ? "it lacks" : "it had",
+	    gap.count > 0 ? gap.text : row->history);
+
+	if (keeper != NULL && row->restarted)
+		text = arena_printf(a,
+		    "%s. %s has more than the primary. To promote the most "
+		    "advanced replica: orchestrator-client -c "
+		    "force-master-failover -i %s",
+		    text, alert_server_text(keeper->key, a), name);
+	return arena_printf(a,
+	    "%s. To keep the primary as it is: orchestrator-client -c "
+	    "set-writeable -i %s, then rebuild the replicas",
+	    text, name);
+}

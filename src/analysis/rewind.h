@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Rewound servers: those whose transaction history went backwards, after a
+ * crash with unsynced logs, a restore, a wipe or a reset of the binary logs.
+ * Such a server can use the same GTIDs again, so the event is stored; see the
+ * table "rewind" of control.def. Pure.
+ */
+#ifndef ORC_ANALYSIS_REWIND_H
+#define ORC_ANALYSIS_REWIND_H
+
+#include "control/record.h"
+
+/* What two successive probes of a topology root have shown. */
+struct rewind {
+	/* What the server had: GTIDs, or FILE:POS if it does not use GTIDs. */
+	const char *history;
+	wall_t before, found; /* the times of the two probes */
+	bool restarted;	      /* between them */
+};
+
+/* Whether the server was rewound between two probes; the text is in a. */
+bool rewind_detect(struct rewind *out, const struct member *was,
+    const struct member *now, struct arena *a);
+
+/* Whether the server still lacks part of that history. */
+bool rewind_lacks(const struct instance *in, const char *history);
+/* Whether "replica" has a part of that history that "server" lacks. */
+bool rewind_is_kept_by(const struct instance *server,
+    const struct instance *replica, const char *history);
+
+/* The stored rewind of a member of a cluster; NULL if there is none. */
+const struct control_rewind *rewind_of(const struct control *c, struct key key);
+
+/*
+ * Says what a rewound primary has lost, and names the commands that resolve it.
+ * "keeper" is a replica that has some of it, or NULL.
+ */
+const char *
+rewind_advice(const struct control_rewind *row, const struct instance *primary,
+    const struct instance *keeper, struct arena *a);
+
+#endif

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The commands for rewound servers; see analysis/rewind.h. */
+#include "config.h"
+
+#include "control/record_change.h"
+
+enum err_code
+control_do_note_rewind(struct change *ch, const struct command_note_rewind *c)
+{
+	struct control_cluster_record *r;
+	enum err_code code = record_open(ch, c->key, c->owner, &r);
+
+	if (code != ERR_NONE)
+		return code;
+	if (r->epoch != c->epoch)
+		return record_stale(ch, r->id);
+	code = CHANGE_PUT(ch, rewind, .key = c->key, .found = c->at,
+	    .restarted = c->restarted, .wiped = c->wiped,
+	    .history = c->history);
+	return code != ERR_NONE ? code : record_put(ch, r);
+}
+
+enum err_code
+control_do_end_rewind(struct change *ch, const struct command_end_rewind *c)
+{
+	struct control_cluster_record *r;
+	enum err_code code = record_open(ch, c->key, c->owner, &r);
+
+	if (code != ERR_NONE)
+		return code;
+	CHANGE_TAKE(ch, rewind, .key = c->key);
+	return record_put(ch, r);
+}

@@ -1,0 +1,169 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* See known_history.h. */
+#include "config.h"
+
+#include "recovery/known_history.h"
+
+#include <string.h>
+
+/* Released and lost servers can have transactions that were given up. */
+static bool
+is_replica_of(const struct world *w, const struct control_cluster_record *r,
+    const struct member *m)
+{
+	const struct control_cluster_member *row =
+	    record_member(w->control, m->in->key);
+
+	return row != NULL && row->cluster == r->id &&
+	       row->role == ROLE_REPLICA && m->health.last_seen.us != 0 &&
+	       row->divergence <= DIVERGENCE_NONE;
+}
+
+/*
+ * What this process has seen the primary lose during its tenure. An earlier
+ * probe does not count: the server may have been rebuilt before its promotion.
+ */
+static const struct rewind *
+observed_rewind(const struct world *w, const struct control_cluster_record *r)
+{
+	const struct control_cluster_tenure *t = record_tenure(w->control, r);
+	const struct member *m = world_find(w, r->primary);
+
+	if (m == NULL || m->health.rewind == NULL ||
+	    m->health.rewind->found.us <= t->began.us ||
+	    (t->cause != CAUSE_DISCOVERY &&
+		m->health.rewind->before.us < t->began.us))
+		return NULL;
+	return m->health.rewind;
+}
+
+/* What the primary itself was seen to have, before any rewind. */
+static struct history
+seen_on_primary(const struct world *w, const struct control_cluster_record *r,
+    struct arena *a)
+{
+	const struct control_rewind *stored = rewind_of(w->control, r->primary);
+	const struct rewind *observed = observed_rewind(w, r);
+	const struct member *m = world_find(w, r->primary);
+
+	if (stored != NULL)
+		return history_parse(stored->history, a);
+	if (observed != NULL && rewind_lacks(m->in, observed->history))
+		return history_parse(observed->history, a);
+	return m != NULL ? history_committed(m->in, a) : (struct history){ 0 };
+}
+
+static struct history
+of_primary(const struct control_cluster_record *r, struct history seen,
+    const struct instance *member, struct arena *a)
+{
+	struct history h =
+	    history_of_origin(history_received(member, a), r->identity, a);
+
+	/* A MariaDB replica keeps a domain that its source has deleted. */
+	return history_is_empty(seen) ? h : history_in_domains(h, seen, a);
+}
+
+struct history
+known_history_on(const struct world *w, const struct control_cluster_record *r,
+    const struct instance *member, struct arena *a)
+{
+	return of_primary(r, seen_on_primary(w, r, a), member, a);
+}
+
+struct history
+known_history(const struct world *w, const struct control_cluster_record *r,
+    struct arena *a)
+{
+	const struct history seen = seen_on_primary(w, r, a);
+	struct history all = seen;
+
+	for (size_t i = 0; i < w->n; i++)
+		if (is_replica_of(w, r, w->at[i]))
+			all = history_union(
+			    all, of_primary(r, seen, w->at[i]->in, a), a);
+	return all;
+}
+
+/*
+ * A source sends a transaction before it commits it, so a connected replica can
+ * be ahead of a healthy primary. That explains nothing if the primary is empty,
+ * or is not the server that wrote the transaction.
+ */
+static bool
+may_be_committing(const struct world *w, const struct control_cluster_record *r,
+    const struct member *primary, const struct member *replica, struct arena *a)
+{
+	return world_is_fresh(w, replica) &&
+	       replica->in->io_state == THREAD_RUNNING &&
+	       key_eq(replica->in->source_key, r->primary) &&
+	       !history_is_empty(history_executed(primary->in, a)) &&
+	       strcmp(server_identity(primary->in, a), r->identity) == 0;
+}
+
+/* Whether the replica or one of its sources is connected in that way. */
+static bool
+is_fed(const struct world *w, const struct control_cluster_record *r,
+    const struct member *primary, const struct member *m, struct arena *a)
+{
+	for (size_t hops = 0; m != NULL && hops < w->n; hops++) {
+		if (may_be_committing(w, r, primary, m, a))
+			return true;
+		m = world_find(w, m->in->source_key);
+	}
+	return false;
+}
+
+bool
+known_history_lost(struct rewind *out, const struct world *w,
+    const struct control_cluster_record *r, const struct member *primary,
+    struct arena *a)
+{
+	const struct rewind *observed = observed_rewind(w, r);
+	struct history has = history_executed(primary->in, a), seen;
+
+	/* Without a restart, probes of two raft nodes may have been swapped. */
+	if (observed != NULL &&
+	    (observed->restarted ||
+		rewind_lacks(primary->in, observed->history))) {
+		*out = *observed;
+		if (history_parse(out->history, a).kind != HISTORY_WITHOUT_GTID)
+			out->history = history_text(
+			    history_union(history_parse(out->history, a),
+				known_history(w, r, a), a),
+			    a);
+		return true;
+	}
+	if (!server_restarted(primary, record_tenure(w->control, r)->booted))
+		return false;
+	seen = seen_on_primary(w, r, a);
+	for (size_t i = 0; i < w->n; i++) {
+		const struct member *m = w->at[i];
+
+		if (!is_replica_of(w, r, m) ||
+		    !history_lacks(has, of_primary(r, seen, m->in, a)) ||
+		    is_fed(w, r, primary, m, a))
+			continue;
+		*out = (struct rewind){ .history = history_text(
+					    known_history(w, r, a), a),
+			.before = m->health.last_seen,
+			.found = primary->health.last_seen,
+			.restarted = true };
+		return true;
+	}
+	return false;
+}
+
+const struct member *
+known_history_keeper(const struct world *w,
+    const struct control_cluster_record *r, const struct instance *primary,
+    const char *history)
+{
+	for (size_t i = 0; i < w->n; i++)
+		if (is_replica_of(w, r, w->at[i]) &&
+		    world_is_fresh(w, w->at[i]) &&
+		    key_valid(w->at[i]->in->source_key) &&
+		    rewind_is_kept_by(primary, w->at[i]->in, history))
+			return w->at[i];
+	return NULL;
+}

@@ -1,0 +1,202 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Rules for writable servers beside the recorded primary. A conflict ends by
+ * data or by a command, never because one side has died.
+ */
+#include "config.h"
+
+#include <string.h>
+
+#include "recovery/known_history.h"
+#include "recovery/mutant.h"
+#include "recovery/reconcile_pass.h"
+#include "recovery/write_gate.h"
+
+/* An operator who opens the new primary first has this long to close the old.
+ */
+#define SWITCHING_OVER DUR_S(3)
+
+static bool
+is_listed(const struct pass *p, const struct subject *s)
+{
+	return p->record->conflict &&
+	       control_lists(p->record->writers, s->name);
+}
+
+static bool
+has_more_than_primary(const struct pass *p, const struct subject *s)
+{
+	enum history_order order =
+	    history_compare(s->in, p->primary.in, p->arena);
+
+	return order == HISTORY_AHEAD || order == HISTORY_DIVERGED;
+}
+
+/* Whether no reachable member is writable, or has transactions that s lacks. */
+static bool
+is_only_choice(const struct pass *p, const struct subject *s)
+{
+	struct history has = history_executed(s->in, p->arena);
+
+	for (size_t i = 0; i < p->others; i++)
+		if (&p->other[i] != s && p->other[i].seen &&
+		    p->other[i].row->role != ROLE_RELEASED &&
+		    is_writable_root(p->other[i].in))
+			return false;
+	return !history_is_empty(has) &&
+	       !history_lacks(has, known_history(p->w, p->record, p->arena));
+}
+
+bool
+subject_is_disputed(const struct pass *p, const struct subject *s)
+{
+	if (s->row->role != ROLE_FORMER_PRIMARY || !s->seen ||
+	    !is_writable_root(s->in) || p->primary.row == NULL ||
+	    MUTATED("doubt_restored_record"))
+		return false;
+	/* A record whose primary this store has never seen was restored. */
+	if (p->primary.m == NULL || p->primary.m->health.last_seen.us == 0)
+		return is_only_choice(p, s);
+	return is_listed(p, s) && has_more_than_primary(p, s) &&
+	       pass_count_replicas(p, false) == 0;
+}
+
+bool
+subject_wrote_beside_primary(const struct subject *s)
+{
+	return s->row->source[0] == '\0' && !s->row->read_only;
+}
+
+bool
+rule_release(struct pass *p, const struct subject *s)
+{
+	struct control_cluster_member row = *s->row;
+	struct attempt *a;
+
+	if (row.role != ROLE_REPLICA || !(s->seen || is_listed(p, s)) ||
+	    key_valid(cluster_parent(s->in)) ||
+	    instance_is_group_member(s->in) || p->undecided ||
+	    p->record->recovery != 0 ||
+	    p->record->progress != PROGRESS_STABLE ||
+	    !pass_primary_writable(p) ||
+	    rewind_of(p->c, p->primary.key) != NULL)
+		return false;
+	if (!s->in->read_only && !instance_is_replica(s->in)) {
+		a = pass_attempt(p, s);
+		if (a->rival_since.us == 0)
+			a->rival_since = p->w->now;
+		pass_wake(p, WAKE_LATER);
+		if (pass_count_replicas(p, false) == 0 ||
+		    (wall_sub(p->primary.m->health.last_seen, a->rival_since)
+				.us < SWITCHING_OVER.us &&
+			!history_lacks(history_executed(s->in, p->arena),
+			    history_committed(p->primary.in, p->arena))))
+			return false;
+	}
+	if (pass_locked(p, s) || !pass_confirmed(p))
+		return false;
+	pass_attempt(p, s)->rival_since = (wall_t){ 0 };
+	pass_log(p, LOG_NOTICE,
+	    "%s has left the topology while the primary %s stayed in service. "
+	    "It is released: orchestrator does not change or promote it",
+	    s->name, p->primary.name);
+	row.role = ROLE_RELEASED;
+	row.source = "";
+	row.read_only = s->in->read_only;
+	return pass_update_member(p, s, &row);
+}
+
+/* Whether the daemon cannot tell that s is not the primary. */
+static bool
+is_ambiguous(const struct pass *p, const struct subject *s)
+{
+	if (s->row->role == ROLE_FORMER_PRIMARY)
+		return subject_is_disputed(p, s) ||
+		       (subject_opened_by_hand(s) && p->primary.seen &&
+			   p->primary.in->read_only);
+	return s->row->role == ROLE_REPLICA && !instance_is_replica(s->in);
+}
+
+/* Whether s was a writer in the conflict, and may have the only copy of a
+ * write.
+ */
+static bool
+stays_in_conflict(const struct pass *p, const struct subject *s)
+{
+	if (!is_listed(p, s) || s->row->role == ROLE_RELEASED ||
+	    MUTATED("keep_conflict"))
+		return false;
+	if (s->m == NULL || !s->seen)
+		return s->row->role == ROLE_REPLICA ||
+		       !pass_primary_writable(p);
+	return s->row->role == ROLE_REPLICA && !instance_is_replica(s->in) &&
+	       !pass_primary_writable(p) &&
+	       (p->primary.m == NULL || has_more_than_primary(p, s));
+}
+
+static void
+log_writers(struct pass *p, const struct control_cluster_record *r)
+{
+	if (r->conflict)
+		pass_log(p, LOG_ERROR,
+		    "Conflict: %s is the recorded primary, but %s is a "
+		    "writable root of the same cluster. Automatic failover is "
+		    "suspended. Choose the primary with: orchestrator-client "
+		    "-c "
+		    "set-cluster-primary -i HOST:PORT. To keep a server as a "
+		    "separate cluster: orchestrator-client -c split-cluster -i "
+		    "HOST:PORT",
+		    p->primary.name, r->writers)
+		    ->audit_type = "cluster-conflict";
+	else if (p->record->conflict)
+		pass_log(p, LOG_NOTICE,
+		    "Conflict resolved: %s remains the primary",
+		    p->primary.name)
+		    ->audit_type = "cluster-conflict";
+	if (!r->conflict && r->writers[0] != '\0')
+		pass_log(p, LOG_WARNING,
+		    "%s is the primary, but %s is writable too. Choose the "
+		    "primary with set-cluster-primary, or separate the servers "
+		    "with split-cluster",
+		    p->primary.name, r->writers);
+}
+
+bool
+rule_report_writers(struct pass *p)
+{
+	struct reconcile_memory *memory = p->in->memory;
+	struct control_cluster_record r = *p->record;
+	bool unprobed = false;
+
+	if (r.recovery != 0)
+		return false;
+	r.writers = "";
+	r.conflict = false;
+	for (size_t i = 0; i < p->others; i++) {
+		const struct subject *s = &p->other[i];
+		bool writer = s->seen && is_writable_root(s->in);
+		bool ambiguous =
+		    (writer && is_ambiguous(p, s)) || stays_in_conflict(p, s);
+
+		/* Its role is changing, which starts another pass. */
+		if (s->done)
+			return true;
+		unprobed |= s->m != NULL &&
+			    s->m->health.last_checked.us <= p->w->started.us;
+		if (!ambiguous &&
+		    !(writer && (pass_primary_writable(p) ||
+				    s->row->role == ROLE_RELEASED)))
+			continue;
+		r.conflict |= ambiguous;
+		r.writers = arena_printf(p->arena, "%s%s%s", r.writers,
+		    r.writers[0] != '\0' ? "," : "", s->name);
+	}
+	memory->verified |= pass_primary_writable(p) && !unprobed &&
+			    !p->undecided && !p->confirming;
+	if ((r.conflict == p->record->conflict &&
+		strcmp(r.writers, p->record->writers) == 0) ||
+	    !pass_confirmed(p))
+		return false;
+	log_writers(p, &r);
+	return pass_update_cluster(p, &r, p->tenure);
+}

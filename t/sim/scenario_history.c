@@ -1,0 +1,356 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Scenarios in which only the transactions tell which server is the primary. */
+#include "config.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "analysis/rewind.h"
+#include "sim/scenario.h"
+
+#define REOPEN "\"RecoverNonWriteableMaster\": true,"
+
+static void
+write_rows(struct scene *s, struct model_server *server)
+{
+	model_write(server, 5);
+	scene_run(s, 3);
+}
+
+static void
+restart_daemon(struct scene *s)
+{
+	stage_crash(s->st);
+	stage_restart(s->st, DUR_S(1));
+	scene_run(s, 15);
+}
+
+/* A server that the daemon does not know, with the data of "from", or none. */
+static struct model_server *
+backup_of(struct scene *s, const char *host, const struct model_server *from)
+{
+	struct model_server *copy =
+	    model_add(s->st->world, host, 3306, s->a->version);
+
+	copy->gtid = copy->log_bin = copy->log_replica_updates = true;
+	if (from != NULL)
+		model_clone(copy, from);
+	copy->fault = MODEL_REFUSES;
+	return copy;
+}
+
+static void
+restart_from(struct scene *s, struct model_server *server,
+    const struct model_server *backup, bool read_only)
+{
+	model_reset_logs(server);
+	memset(server->replica_pos, 0, sizeof server->replica_pos);
+	model_forget_relay(server);
+	model_clone(server, backup);
+	scene_restart(s, server, read_only);
+}
+
+static bool
+is_rewound(struct scene *s, const struct model_server *server)
+{
+	return rewind_of(scene_control(s), key_of(server)) != NULL;
+}
+
+static bool
+is_recorded(struct scene *s, const struct model_server *server)
+{
+	return scene_has_role(s, server, ROLE_PRIMARY);
+}
+
+/* ---- adoption ---- */
+
+static void
+rehearsal(struct scene *s)
+{
+	model_detach(s->b);
+	model_replicate(s->c, s->b);
+	write_rows(s, s->a);
+	s->changes = 0;
+	restart_daemon(s);
+	EXPECT(s, scene_is_primary(s, s->a) && s->changes == 0);
+}
+
+static void
+idle_staging_copy(struct scene *s)
+{
+	model_detach(s->c);
+	scene_set_writable(s->c);
+	scene_run(s, 8);
+	EXPECT(s, scene_has_role(s, s->c, ROLE_RELEASED));
+	s->a->read_only = true;
+	scene_run(s, 8);
+	EXPECT(s, is_recorded(s, s->a));
+	scene_set_writable(s->a);
+	scene_run(s, 3);
+	scene_fail_over(s);
+	EXPECT(s, is_recorded(s, s->b) && !s->c->read_only);
+}
+
+static void
+lagging_successor(struct scene *s)
+{
+	SCENE_COMMAND(s, disable_recoveries, );
+	s->c->io_wanted = false;
+	write_rows(s, s->a);
+	scene_kill(s->a);
+	s->b->io_wanted = false;
+	model_detach(s->c);
+	scene_set_writable(s->c);
+	scene_run(s, 10);
+	EXPECT(s, is_recorded(s, s->a) && scene_phase(s) == PHASE_CONFLICT);
+}
+
+static void
+moved_long_ago(struct scene *s)
+{
+	model_detach(s->b);
+	model_replicate(s->c, s->b);
+	scene_run(s, 5);
+	scene_kill(s->a);
+	scene_set_writable(s->b);
+	scene_run(s, 10);
+	EXPECT(s, is_recorded(s, s->a));
+}
+
+static void
+blue_green(struct scene *s)
+{
+	s->a->read_only = true;
+	model_detach(s->c);
+	scene_set_writable(s->c);
+	scene_run(s, 5);
+	EXPECT(s, scene_is_primary(s, s->c));
+}
+
+static void
+dead_rival(struct scene *s)
+{
+	s->b->io_wanted = false;
+	model_detach(s->c);
+	scene_set_writable(s->c);
+	write_rows(s, s->a);
+	write_rows(s, s->c);
+	s->a->read_only = true;
+	scene_kill(s->c);
+	scene_run(s, 10);
+	EXPECT(s, scene_phase(s) == PHASE_CONFLICT && s->a->read_only);
+	scene_restart(s, s->c, true);
+	scene_run(s, 10);
+	EXPECT(s, scene_phase(s) == PHASE_CONFLICT && s->a->read_only);
+}
+
+static void
+open_former_primary(struct scene *s)
+{
+	scene_switch_to(s, s->b);
+	scene_set_writable(s->a);
+	scene_run(s, 10);
+	EXPECT(s, scene_is_primary(s, s->b) && scene_follows(s->a, s->b));
+}
+
+/* The record names a primary that the daemon has never seen, as after a
+ * restore.
+ */
+static void
+restored_record(struct scene *s)
+{
+	struct key unknown = { "x", 3306 };
+
+	SCENE_COMMAND(s, join_cluster, .cluster = 1,
+	    .members = { .at = &unknown, .n = 1 });
+	SCENE_COMMAND(s, promote, .primary = unknown, .epoch = 1,
+	    .cause = CAUSE_OPERATOR, .fence = true, .established = true);
+	scene_run(s, 15);
+	EXPECT(s, !s->a->read_only && scene_phase(s) == PHASE_CONFLICT);
+}
+
+/* ---- rewound servers ---- */
+
+static void
+returns_behind(struct scene *s)
+{
+	const struct model_server *backup = backup_of(s, "x", s->a);
+
+	write_rows(s, s->a);
+	restart_from(s, s->a, backup, false);
+	scene_run(s, 15);
+	EXPECT(s, scene_is_primary(s, s->b) && scene_follows(s->c, s->b));
+	EXPECT(s, !scene_follows(s->a, s->b));
+}
+
+static void
+returns_behind_unwatched(struct scene *s)
+{
+	const struct model_server *backup = backup_of(s, "x", s->a);
+
+	stage_crash(s->st);
+	model_write(s->a, 5);
+	model_settle(s->st->world, stage_now(s->st));
+	restart_from(s, s->a, backup, true);
+	s->c->io_wanted = false;
+	stage_restart(s->st, DUR_S(1));
+	scene_run(s, 15);
+	EXPECT(s, scene_is_primary(s, s->b));
+}
+
+static void
+nobody_has_more(struct scene *s)
+{
+	const struct model_server *backup = backup_of(s, "x", s->a);
+
+	s->b->io_wanted = s->c->io_wanted = false;
+	write_rows(s, s->a);
+	restart_from(s, s->a, backup, true);
+	s->b->io_wanted = s->c->io_wanted = true;
+	scene_run(s, 15);
+	restart_daemon(s);
+	EXPECT(s, is_recorded(s, s->a) && is_rewound(s, s->a));
+	stage_ask_move(s->st, "mend-read-only", "a", "", "dba");
+	scene_run(s, 5);
+	EXPECT(s, s->a->read_only && s->b->read_only && s->c->read_only);
+	stage_ask_move(s->st, "set-writeable", "a", "", "dba");
+	scene_run(s, 10);
+	EXPECT(s, scene_is_primary(s, s->a) && !is_rewound(s, s->a));
+}
+
+static void
+whole_restore(struct scene *s)
+{
+	const struct model_server *backup = backup_of(s, "x", s->a);
+
+	write_rows(s, s->a);
+	restart_from(s, s->a, backup, false);
+	restart_from(s, s->b, backup, true);
+	restart_from(s, s->c, backup, true);
+	scene_switch_to(s, s->a);
+	s->changes = 0;
+	scene_run(s, 15);
+	EXPECT(s, scene_is_primary(s, s->a) && s->changes == 0);
+	EXPECT(s, scene_record(s)->epoch == 2 && !is_rewound(s, s->a));
+}
+
+static void
+reset_logs(struct scene *s)
+{
+	s->changes = 0;
+	model_reset_logs(s->a);
+	write_rows(s, s->a);
+	scene_run(s, 10);
+	EXPECT(s, scene_is_primary(s, s->a) && s->changes == 0);
+	EXPECT(s, is_rewound(s, s->a));
+}
+
+static void
+wiped_former_primary(struct scene *s)
+{
+	scene_fail_over(s);
+	write_rows(s, s->b);
+	restart_from(s, s->a, backup_of(s, "x", NULL), true);
+	scene_run(s, 15);
+	EXPECT(s, is_rewound(s, s->a) && !scene_follows(s->a, s->b));
+	restart_from(s, s->a, s->b, true);
+	scene_run(s, 30);
+	EXPECT(s, !is_rewound(s, s->a) && scene_follows(s->a, s->b));
+}
+
+static void
+reused_address(struct scene *s)
+{
+	struct model_server *d = backup_of(s, "d", NULL);
+
+	scene_fail_over(s);
+	write_rows(s, s->b);
+	stage_crash(s->st);
+	restart_from(s, s->a, d, false);
+	snprintf(d->report_host, sizeof d->report_host, "d");
+	scene_restart(s, d, true);
+	model_replicate(d, s->a);
+	stage_restart(s->st, DUR_S(1));
+	scene_run(s, 15);
+	EXPECT(s, record_of(scene_control(s), key_of(s->a)) != scene_record(s));
+	EXPECT(s, !s->a->read_only && !s->b->read_only);
+}
+
+/* ---- safe recoveries ---- */
+
+static void
+dies_unwatched(struct scene *s)
+{
+	stage_crash(s->st);
+	scene_kill(s->a);
+	stage_restart(s->st, DUR_S(1));
+	scene_run(s, 15);
+	EXPECT(s, scene_is_primary(s, s->b));
+}
+
+static void
+second_boot(struct scene *s)
+{
+	for (int boot = 0; boot < 2; boot++) {
+		scene_restart(s, s->a, true);
+		scene_run(s, 15);
+		EXPECT(s, scene_is_primary(s, s->a));
+	}
+	s->a->read_only = true;
+	scene_run(s, 15);
+	EXPECT(s, s->a->read_only);
+}
+
+static void
+stopped_replicas(struct scene *s)
+{
+	s->b->io_wanted = s->c->io_wanted = false;
+	write_rows(s, s->a);
+	scene_kill(s->a);
+	scene_run(s, 15);
+	EXPECT(s, s->b->read_only && s->c->read_only);
+	EXPECT(s, stage_logged(s->st, "lacks 5 of its transactions") > 0);
+}
+
+const struct scenario history_scenarios[] = {
+	{ "a daemon restart does not adopt a detached, read-only pair",
+	    rehearsal, "", "", false },
+	{ "a staging copy is not adopted, even while production is idle",
+	    idle_staging_copy, "store_veto", "", false },
+	{ "a root that lacks what a replica has is not adopted",
+	    lagging_successor, "adopt_continuation", "", false },
+	{ "a replica that was moved beside a healthy primary proves nothing",
+	    moved_long_ago, "note_topology", "", false },
+	{ "a blue/green cutover is adopted at once", blue_green, "", "",
+	    false },
+	{ "a conflict does not end because its writer dies or restarts",
+	    dead_rival, "keep_conflict", REOPEN, false },
+	{ "a writable primary that replicates from its successor is fenced",
+	    open_former_primary, "fence_on_adoption", "", false },
+	{ "a record that no server confirms does not fence the only writer",
+	    restored_record, "doubt_restored_record", "", false },
+	{ "a primary that returns behind its replicas is replaced",
+	    returns_behind, "note_rewind,replace_rewound",
+	    "\"AutoRejoinOldPrimary\": true,", false },
+	{ "also if the daemon did not see the lost transactions",
+	    returns_behind_unwatched, "", REOPEN, true },
+	{ "a loss that no replica can cover waits for an operator",
+	    nobody_has_more, "complete_history", REOPEN, false },
+	{ "a restore of the whole cluster starts a new history", whole_restore,
+	    "accept_history", "", false },
+	{ "a reset of the binary logs is reported, and stops no commit",
+	    reset_logs, "", "", false },
+	{ "an empty former primary rejoins only after its rebuild",
+	    wiped_former_primary, "track_rebuild",
+	    "\"AutoRejoinOldPrimary\": true,", false },
+	{ "another cluster at the address of a former primary is left alone",
+	    reused_address, "separate_stranger", "", false },
+	{ "a primary that died during a daemon restart is failed over",
+	    dies_unwatched, "", "", true },
+	{ "the primary is reopened after each boot, but not twice in one",
+	    second_boot, "rearm_reopen",
+	    REOPEN "\"RecoveryPeriodBlockSeconds\": 3600,", false },
+	{ "replicas that had stopped receiving are not promoted",
+	    stopped_replicas, "", "", false },
+	{ 0 },
+};
