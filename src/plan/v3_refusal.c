@@ -6,7 +6,6 @@
 
 #include <assert.h>
 #include <ctype.h>
-#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
 #include <strings.h>
@@ -58,7 +57,8 @@ is_banned(const struct world *w, struct key key)
 static bool
 is_locked(const struct world *w, struct key key)
 {
-	return w->control != NULL && control_maintenance(w->control, key) != NULL;
+	return w->control != NULL &&
+	       control_maintenance(w->control, key) != NULL;
 }
 
 static struct key
@@ -119,11 +119,11 @@ requested_file(const struct facts *f)
 
 /* ---- conditions that fit in one expression ---- */
 
-#define CONDITION(name, expression) \
+#define CONDITION(name, expression)             \
 	static bool name(const struct facts *f) \
-	{ \
-		(void)f; \
-		return expression; \
+	{                                       \
+		(void)f;                        \
+		return expression;              \
 	}
 #define X (f->x->in)
 #define Y (f->y->in)
@@ -216,7 +216,8 @@ lower_format(const struct facts *f)
 	       strcasecmp(Y->binlog_format, "ROW") == 0;
 }
 
-/* Without server UUIDs, orchestrator 3 first refuses a move that has no method. */
+/* Without server UUIDs, orchestrator 3 first refuses a move that has no method.
+ */
 static bool
 ancestor(const struct facts *f)
 {
@@ -285,8 +286,8 @@ leaves_sibling(const struct facts *f)
 		const struct member *sibling = f->replicas.at[i];
 
 		if (sibling == f->x ||
-		    (f->w->control != NULL &&
-			control_downtime(f->w->control, sibling->in->key) != NULL))
+		    (f->w->control != NULL && control_downtime(f->w->control,
+						  sibling->in->key) != NULL))
 			continue;
 		if (!reachable(f) || !note_is_valid(&sibling->health) ||
 		    may_replicate(f->w, sibling, f->x, NULL, NULL) != ERR_NONE)
@@ -315,7 +316,8 @@ past_file(const struct facts *f)
 	struct coord file = requested_file(f);
 	struct coord current = { .file = X->self_coord.file };
 
-	return coord_comparable(&file, &current) && coord_cmp(&file, &current) < 0;
+	return coord_comparable(&file, &current) &&
+	       coord_cmp(&file, &current) < 0;
 }
 
 static bool
@@ -331,10 +333,16 @@ file_is_needed(const struct facts *f)
 
 /* ---- the table ---- */
 
-#define REFUSE(holds, x, y, lead, phrase) { holds, x, y, lead, phrase, NULL }
-#define CONTINUE(holds, x, y, next) { holds, x, y, NULL, NULL, next }
+#define REFUSE(holds, x, y, lead, phrase)       \
+	{                                       \
+		holds, x, y, lead, phrase, NULL \
+	}
+#define CONTINUE(holds, x, y, next)           \
+	{                                     \
+		holds, x, y, NULL, NULL, next \
+	}
 #define OPERATION(names, noop_name, ...) \
-	{ " " names " ", noop_name, \
+	{ " " names " ", noop_name,      \
 		(const struct row[]){ __VA_ARGS__, { .holds = NULL } } },
 
 static const struct operation {
@@ -361,7 +369,8 @@ find_operation(const char *name, struct arena *a)
 static const char *
 key_value(struct key key, struct arena *a)
 {
-	return arena_printf(a, "%s:%u", key.host != NULL ? key.host : "", key.port);
+	return arena_printf(
+	    a, "%s:%u", key.host != NULL ? key.host : "", key.port);
 }
 
 /* Go's text for a failed connection attempt; NULL for other errors. */
@@ -369,21 +378,20 @@ static const char *
 dial_error(struct key key, const char *error, struct arena *a)
 {
 	static const struct {
-		int number;
-		const char *text;
+		const char *libc, *go;
 	} causes[] = {
-		{ ECONNREFUSED, "connection refused" },
-		{ EHOSTUNREACH, "no route to host" },
-		{ ENETUNREACH, "network is unreachable" },
+		{ "Connection refused", "connection refused" },
+		{ "No route to host", "no route to host" },
+		{ "Network is unreachable", "network is unreachable" },
 	};
 
 	if (error == NULL)
 		return NULL;
 	/* A probe keeps only the text that the C library gave for the errno. */
 	for (size_t i = 0; i < MEM_COUNT(causes); i++)
-		if (strstr(error, strerror(causes[i].number)) != NULL)
+		if (strstr(error, causes[i].libc) != NULL)
 			return arena_printf(a, "dial tcp %s: connect: %s",
-			    key_value(key, a), causes[i].text);
+			    key_value(key, a), causes[i].go);
 	if (strstr(error, WIRE_NO_SUCH_HOST) != NULL)
 		return arena_printf(a, "dial tcp: lookup %s", key.host);
 	return NULL;
@@ -406,8 +414,8 @@ server_value(const struct facts *f, const struct instance *in, const char *name)
 		{ "delay", arena_printf(a, "%" PRIu64, in->sql_delay) },
 		{ "replicas", arena_printf(a, "%zu", f->replicas.n) },
 		{ "others", arena_printf(a, "%zu", count_reachable(f) - 1) },
-		{ "executed", arena_printf(a, "%s:%" PRId64, in->exec_coord.file,
-				  in->exec_coord.pos) },
+		{ "executed", arena_printf(a, "%s:%" PRId64,
+				  in->exec_coord.file, in->exec_coord.pos) },
 		{ "source", key_value(in->source_key, a) },
 		{ "ahead", key_value(sibling_ahead(f), a) },
 		{ "locked", key_value(locked_replica(f), a) },
@@ -430,8 +438,8 @@ placeholder_value(const struct facts *f, const char *name)
 				: NULL;
 
 	if (strcmp(name, "dial") == 0)
-		return dial_error(
-		    f->x_key, f->x != NULL ? f->x->health.error : error, f->arena);
+		return dial_error(f->x_key,
+		    f->x != NULL ? f->x->health.error : error, f->arena);
 	if (strcmp(name, "n") == 0)
 		return arena_printf(f->arena, "%zu", count_to_move(f));
 	if (strcmp(name, "file") == 0)
@@ -439,7 +447,8 @@ placeholder_value(const struct facts *f, const char *name)
 	if (strcmp(name, "target") == 0)
 		return key_value(f->target, f->arena);
 	if (name[1] == '\0')
-		return key_value(name[0] == 'x' ? f->x_key : f->y_key, f->arena);
+		return key_value(
+		    name[0] == 'x' ? f->x_key : f->y_key, f->arena);
 	return server_value(f, name[0] == 'x' ? X : Y, name + strlen("x."));
 }
 
@@ -506,7 +515,8 @@ role_key(const struct facts *f, enum role role)
 static bool
 row_applies(struct facts *f, const struct row *row)
 {
-	bool may_be_unknown = row->holds == unknown || row->holds == unreachable ||
+	bool may_be_unknown = row->holds == unknown ||
+			      row->holds == unreachable ||
 			      row->holds == no_replicas;
 
 	f->x_key = role_key(f, row->x);
@@ -520,8 +530,8 @@ row_applies(struct facts *f, const struct row *row)
 }
 
 static void
-set_servers(struct facts *f, struct plan *scratch, struct key server,
-    struct key target)
+set_servers(
+    struct facts *f, struct plan *scratch, struct key server, struct key target)
 {
 	struct making m = { .p = scratch, .r = f->request->request, .w = f->w };
 	const struct member *source = world_find(f->w, server);
@@ -566,7 +576,8 @@ v3_refusal_find(
 	set_servers(&f, &scratch, r->server, r->target);
 	refusal = first_refusal(&f, &scratch, operation->rows);
 	plan_fini(&scratch);
-	if (refusal.phrase == NULL && request->noop && operation->noop_name != NULL)
+	if (refusal.phrase == NULL && request->noop &&
+	    operation->noop_name != NULL)
 		refusal = (struct v3_refusal){ "noop: ",
 			arena_printf(a, "aborting %s operation on %s",
 			    operation->noop_name, key_value(r->server, a)) };

@@ -25,14 +25,16 @@ struct v3_request {
 };
 
 /*
- * The first check of orchestrator 3 that the request fails in this world. Call it
- * before the operation changes anything. The texts are allocated in the arena.
+ * The first check of orchestrator 3 that the request fails in this world. Call
+ * it before the operation changes anything. The texts are allocated in the
+ * arena.
  */
 struct v3_refusal v3_refusal_find(
     const struct v3_request *request, const struct world *w, struct arena *a);
 
 /* The whole message for a probe that failed with this error. */
-const char *v3_refusal_probe(struct key key, const char *error, struct arena *a);
+const char *
+v3_refusal_probe(struct key key, const char *error, struct arena *a);
 
 /* The prefix followed by the explanation, without repeating the phrase. */
 const char *v3_refusal_message(
