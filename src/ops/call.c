@@ -359,15 +359,22 @@ static struct json *
 envelope(struct op_call *c, const char *code, int status, const char *fmt,
     va_list ap)
 {
+	bool warns = status == 200 && c->warning != NULL;
 	struct json *w = reply_raw(c);
 	struct buf text;
 
 	buf_init(&text);
 	add_identity(c, &text);
 	buf_vprintf(&text, fmt, ap);
+	if (warns)
+		buf_printf(&text, ". %s", c->warning);
 	json_obj(w);
 	json_kstr(w, "Code", code);
 	json_kstr(w, "Message", buf_text(&text));
+	if (warns) {
+		json_kstr(w, "Warning", c->warning);
+		c->reply.warning = c->warning;
+	}
 	json_key(w, "Details");
 	buf_fini(&text);
 	c->reply.status = status;

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "ops/order.h"
+#include "ops/record_view.h"
 #include "plan/v3_refusal.h"
 
 /*
@@ -220,6 +221,7 @@ op_run_forget(struct op_call *c)
 		return;
 	c->memo = asked;
 	key = with_domain(c, *asked);
+	view_warn_of_release(c, view_key_known(c, key));
 	op_ask(c, op_app(c)->directory, server_forget, OP_LIMIT, on_forgotten,
 	    .host = key.host, .port = key.port);
 }
@@ -240,6 +242,8 @@ op_run_forget_cluster(struct op_call *c)
 	if (snap == NULL)
 		return;
 	c->memo = arena_strdup(&c->arena, snap->name);
+	for (size_t i = 0; i < snap->n; i++)
+		view_warn_of_release(c, snap->members[i].in->key);
 	op_ask(c, op_app(c)->directory, server_forget_cluster, OP_LIMIT,
 	    on_cluster_forgotten, .cluster = snap->name);
 }
