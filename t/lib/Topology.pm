@@ -26,7 +26,8 @@
 #	report_host=	(empty) leaves report_host and report_port out
 #
 # Servers have stock settings, except for small buffers and what replication by
-# GTID needs.  ORCHESTRATOR_TEST_MYSQL and ORCHESTRATOR_TEST_MARIADB select a
+# GTID needs.  The doublewrite buffer must stay on: SIGKILL can tear a page.
+# ORCHESTRATOR_TEST_MYSQL and ORCHESTRATOR_TEST_MARIADB select a
 # version that t/lib/server-root has fetched, such as 5.7 or 11.8.
 # ORCHESTRATOR_TEST_FLAVOUR skips the tests that need the other flavour.
 #
@@ -344,7 +345,7 @@ sub mysql_template {
 sub mariadb_options {
 	my ($n) = @_;
 	my @o = ('--innodb-log-file-size=8M',
-	    '--aria-pagecache-buffer-size=1M', '--innodb-doublewrite=0',
+	    '--aria-pagecache-buffer-size=1M',
 	    '--log-slave-updates=ON', '--binlog-format=ROW');
 	push @o, '--rpl-semi-sync-master-enabled=ON',
 	    '--rpl-semi-sync-slave-enabled=ON' if $n->{semisync};
@@ -356,7 +357,6 @@ sub mysql_options {
 	my @o = ('--loose-mysqlx=OFF', '--secure-file-priv=NULL',
 	    mysql_redo_log($n->{version}),
 	    '--table-definition-cache=400', '--log-replica-updates=ON',
-	    '--innodb-doublewrite=OFF',
 	    '--gtid-mode=ON', '--enforce-gtid-consistency=ON');
 	my $root = root('mysql', $n->{version});
 	push @o, "--lc-messages-dir=$root/share/mysql", "--plugin-dir=$root/lib/plugin"
