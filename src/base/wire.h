@@ -2,8 +2,8 @@
 /*
  * The phrases by which scripts recognize the refusals of orchestrator 3. They
  * are wire format: never reword them. Our explanation follows the phrase.
- * The prefixes that depend on the operation are in plan/v3_refusal.def. Messages
- * of successful operations are in ops/moves.def and at their routes.
+ * The prefixes that depend on the operation are in plan/v3_refusal.def.
+ * Messages of successful operations are in ops/moves.def and at their routes.
  */
 #ifndef ORC_BASE_WIRE_H
 #define ORC_BASE_WIRE_H
@@ -68,9 +68,11 @@
 #define WIRE_SOURCE_NOT_A_REPLICA "master is not a replica itself: %s"
 #define WIRE_SOURCE_REPLICATES "instance's master %s seems to be replicating"
 #define WIRE_SQL_THREAD_RUNS "Replication SQL thread is running on %s"
-#define WIRE_TAKEOVER_FAILED \
-	"GracefulMasterTakeover: Recovery attempted yet no replica promoted; err="
-#define WIRE_TAKEOVER_HOOK_FAILED "Failed running PreGracefulTakeoverProcesses: "
+#define WIRE_TAKEOVER_FAILED                                                   \
+	"GracefulMasterTakeover: Recovery attempted yet no replica promoted; " \
+	"err="
+#define WIRE_TAKEOVER_HOOK_FAILED \
+	"Failed running PreGracefulTakeoverProcesses: "
 #define WIRE_UNREADABLE "Error reading %s"
 
 #endif

@@ -47,8 +47,8 @@ is_recovered_co_primary(const struct control *control, const struct member *m)
 }
 
 /*
- * A recovery ends the circular replication, which leaves the dead co-primary a mere
- * replica. It is still reported as DeadCoMaster, but not recovered again.
+ * A recovery ends the circular replication, after which the dead co-primary looks
+ * like a replica. It is still reported as DeadCoMaster, and not recovered again.
  */
 static struct analyses
 reported_analyses(struct op_call *c, const struct cluster_snap *snap)
@@ -60,7 +60,7 @@ reported_analyses(struct op_call *c, const struct cluster_snap *snap)
 	for (size_t i = 0; i < all.n; i++) {
 		const struct analysis_facts *facts = &detected[i].facts;
 
-		if (detected[i].code != ANALYSIS_NO_PROBLEM ||
+		if (facts->co_primary ||
 		    (facts->sight != SIGHT_GONE && facts->sight != SIGHT_UNSEEN) ||
 		    !is_recovered_co_primary(view_control(c), &snap->members[i]))
 			continue;
