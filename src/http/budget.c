@@ -14,7 +14,8 @@ enum {
 	GZIP_BYTES = 384 << 10,	  /* zlib's state, and one piece of output */
 	CONN_REQUESTS_MAX = 12 << 20,
 	MODEST_BYTES = 128 << 10, /* a browser's concurrent requests */
-	STALLED_MS = 2000,
+	STALLED_MS = 2000,	  /* without reading BUDGET_SMALL bytes */
+	TURN_MS = 250,
 	LOG_MS = 60000,
 };
 
@@ -26,9 +27,9 @@ struct charge {
 	struct conn *conn;
 	const h2o_req_t *req;
 	enum phase phase;
-	size_t request;	   /* bytes, including a small response */
-	size_t response;   /* bytes of a large response */
-	uint64_t moved_ms; /* when the response last made progress */
+	size_t request;	 /* bytes, including a small response */
+	size_t response; /* bytes of a large response */
+	size_t sent;	 /* of those, as last seen */
 };
 
 /* ---- accounting ---- */
@@ -67,6 +68,15 @@ update(struct charge *charge, enum phase phase, size_t request, size_t response)
 }
 
 static void
+note_progress(struct charge *charge)
+{
+	if (charge->response == 0)
+		return;
+	charge->conn->budget.sent += charge->req->bytes_sent - charge->sent;
+	charge->sent = charge->req->bytes_sent;
+}
+
+static void
 on_request_freed(void *memory)
 {
 	struct charge *charge = memory;
@@ -75,6 +85,7 @@ on_request_freed(void *memory)
 	while (*link != charge)
 		link = &(*link)->next;
 	*link = charge->next;
+	note_progress(charge);
 	account(charge, false);
 	http_conn_unref(charge->conn);
 }
@@ -152,8 +163,10 @@ measure_buffers(struct thread *t)
 	for (struct conn *c = t->conns; c != NULL; c = c->next) {
 		c->budget.waiting -= c->budget.buffers;
 		c->budget.buffers = 0;
-		/* h2o copies the headers twice while it awaits a body. */
-		if (c->http2 || c->budget.charges == NULL)
+		if (c->http2)
+			c->budget.buffers = h2oc_buffer_size(c->sock->input);
+		else if (c->budget.charges ==
+			 NULL) /* h2o copies headers twice */
 			c->budget.buffers =
 			    3 * h2oc_buffer_size(c->sock->input);
 	}
@@ -166,8 +179,8 @@ measure_buffers(struct thread *t)
 	}
 }
 
-void
-budget_enforce(struct thread *t)
+static void
+enforce(struct thread *t)
 {
 	const size_t limit = t->http->tuning.waiting_max;
 
@@ -187,6 +200,33 @@ budget_enforce(struct thread *t)
 	}
 }
 
+static void
+watch_progress(struct conn_budget *conn, uint64_t elapsed_ms)
+{
+	for (struct charge *r = conn->charges; r != NULL; r = r->next)
+		note_progress(r);
+	conn->stalled_ms += elapsed_ms;
+	if (conn->sent >= BUDGET_SMALL)
+		conn->stalled_ms = conn->sent = 0;
+}
+
+int32_t
+budget_turn(struct thread *t)
+{
+	/* A longer turn means that the daemon was slow, not its clients. */
+	const uint64_t elapsed = h2o_now(t->loop) - t->budget.turn_ms;
+
+	t->budget.turn_ms += elapsed;
+	enforce(t);
+	if (t->budget.responses == 0)
+		return INT32_MAX;
+	for (struct conn *c = t->conns; c != NULL; c = c->next)
+		if (c->budget.responses > 0)
+			watch_progress(
+			    &c->budget, elapsed < TURN_MS ? elapsed : TURN_MS);
+	return TURN_MS;
+}
+
 bool
 budget_allows(struct conn *c)
 {
@@ -194,7 +234,7 @@ budget_allows(struct conn *c)
 	const size_t limit = t->http->tuning.waiting_max;
 
 	if (t->budget.waiting > t->budget.closing + limit)
-		budget_enforce(t);
+		enforce(t);
 	/* Closed connections are not freed yet, so their memory is no room. */
 	if (c->budget.requests > CONN_REQUESTS_MAX ||
 	    (t->budget.waiting > limit + limit / 4 &&
@@ -259,26 +299,25 @@ static size_t
 response_size(const struct conn *c, const h2o_req_t *req, size_t len)
 {
 	const bool gzip = h2o_get_compressible_types(&req->headers) != 0;
-	const bool tls = c->thread->http->tls != NULL;
+	/* HTTP/2 encrypts only what it is about to write. */
+	const bool tls = c->thread->http->tls != NULL && !c->http2;
 
 	if (len == SIZE_MAX)
 		return PIECE_BYTES * (size_t)(1 + tls) +
 		       (gzip ? GZIP_BYTES : 0);
-	return len * (size_t)(1 + gzip + tls);
+	return len * (size_t)(1 + tls) + (gzip ? len / 2 : 0);
 }
 
 /* Returns the bytes of responses that the closed connections will free. */
 static size_t
 evict_stalled(struct thread *t)
 {
-	const uint64_t now = h2o_now(t->loop);
 	size_t freed = 0;
 
 	for (struct conn *c = t->conns; c != NULL; c = c->next) {
-		for (const struct charge *r = c->budget.charges;
-		     r != NULL && !c->budget.closing; r = r->next)
-			if (r->response > 0 && now - r->moved_ms >= STALLED_MS)
-				evict(c, "unread responses");
+		if (c->budget.responses > 0 &&
+		    c->budget.stalled_ms >= STALLED_MS)
+			evict(c, "unread responses");
 		if (c->budget.closing)
 			freed += c->budget.responses;
 	}
@@ -313,14 +352,6 @@ budget_admits_response(h2o_req_t *req, size_t len)
 	return t->budget.responses - freed < limit && held < held_limit;
 }
 
-void
-budget_progress(h2o_req_t *req)
-{
-	struct conn *c = http_conn_of(req);
-
-	charge_of(c, req)->moved_ms = h2o_now(c->thread->loop);
-}
-
 /*
  * The result of a change, and the response of the leader, cannot be refused
  * afterwards. They may exceed the limit by half, and by one per connection.
@@ -335,7 +366,8 @@ on_response(h2o_filter_t *self, h2o_req_t *req, h2o_ostream_t **slot)
 	struct charge *charge = charge_of(c, req);
 
 	(void)self;
-	charge->moved_ms = h2o_now(t->loop);
+	if (c->budget.responses == 0)
+		c->budget.stalled_ms = 0;
 	if (len <= BUDGET_SMALL) {
 		update(charge, SENDING, response_size(c, req, len), 0);
 	} else if (charge->phase != STREAMING) {

@@ -29,11 +29,11 @@ struct thread;
 /* Bytes; a request or response above this size is large. */
 enum { BUDGET_SMALL = 16 << 10 };
 
-/* All in bytes. */
+/* Sizes are in bytes. */
 struct thread_budget {
 	size_t waiting, running, responses;
 	size_t closing; /* of waiting: will be freed in the next loop turn */
-	uint64_t logged_ms;
+	uint64_t logged_ms, turn_ms; /* h2o_now() of the last line, and turn */
 };
 
 struct conn_budget {
@@ -41,6 +41,8 @@ struct conn_budget {
 	size_t requests;	/* bytes of all charges, without responses */
 	size_t waiting, responses;
 	size_t buffers; /* of waiting: socket buffers, as last measured */
+	size_t sent;	/* of large responses, since stalled_ms was reset */
+	uint64_t stalled_ms;
 	bool closing;
 };
 
@@ -59,8 +61,6 @@ void budget_stream(h2o_req_t *req);
 bool budget_admits_request(h2o_req_t *req, bool forwarded);
 /* Whether a body of len bytes may be sent; SIZE_MAX: one in pieces. */
 bool budget_admits_response(h2o_req_t *req, size_t len);
-/* The client has read a piece of the response. */
-void budget_progress(h2o_req_t *req);
 /* Charges every response of the path. Call it after adding other filters. */
 void budget_register(h2o_pathconf_t *path);
 
@@ -68,7 +68,7 @@ void budget_register(h2o_pathconf_t *path);
 bool budget_is_running(const struct conn *c);
 /* Discards the connection; h2o frees it in the next loop turn. */
 void budget_close(struct conn *c);
-/* After each loop turn: measures the buffers, and enforces the limit. */
-void budget_enforce(struct thread *t);
+/* After each loop turn. Returns the longest wait for the next one, in ms. */
+int32_t budget_turn(struct thread *t);
 
 #endif

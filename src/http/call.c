@@ -172,7 +172,6 @@ on_proceed(h2o_generator_t *generator, h2o_req_t *req)
 
 	if (handle->call == NULL)
 		return; /* the thread ends */
-	budget_progress(req);
 	http_conn_used(handle->call->conn);
 	r = ops_more(handle->call->op);
 	piece = h2o_iovec_init(r->body, r->len);

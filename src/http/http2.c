@@ -255,9 +255,11 @@ http2_measure_buffers(struct thread *t)
 		h2o_http2_conn_t *h2 =
 		    H2O_STRUCT_FROM_MEMBER(h2o_http2_conn_t, _conns, link);
 		struct conn_budget *budget = &conn_of(h2)->budget;
-		const size_t output =
-		    h2oc_buffer_size(h2->_write.buf) +
-		    h2oc_buffer_size(h2->_write.buf_in_flight);
+		const h2o_buffer_t *in_flight = h2->_write.buf_in_flight;
+		/* Every connection that writes has the capacity, mostly unused.
+		 */
+		const size_t output = h2->_write.buf->size +
+				      (in_flight != NULL ? in_flight->size : 0);
 
 		budget->buffers += h2oc_buffer_size(h2->_headers_unparsed);
 		/* The charge of a large response covers what passes through. */

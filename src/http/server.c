@@ -305,10 +305,8 @@ thread_main(void *arg)
 	behind_probes();
 	thread_init(t);
 	sem_post(&t->http->ready);
-	while (t->state == SERVING) {
-		h2o_evloop_run(t->loop, INT32_MAX);
-		budget_enforce(t);
-	}
+	while (t->state == SERVING)
+		h2o_evloop_run(t->loop, budget_turn(t));
 	thread_stop(t);
 	sem_post(&t->http->ready);
 	/* The port may still wake us until the runtime has stopped. */

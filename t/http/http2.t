@@ -47,12 +47,14 @@ is $s->curl('--http2-prior-knowledge', '-X', 'GET', '-d', 'x' x 7000,
 	'/api/text')->{status}, 200, 'a body below it is not';
 
 SKIP: {
-	skip 'no h2load (Debian: nghttp2-client)', 3 if !have('h2load');
+	skip 'no h2load (Debian: nghttp2-client)', 4 if !have('h2load');
 	for my $path ('/api/echo/a', '/api/later/3', '/api/big/20000') {
 		my $text = qx(h2load -n 2000 -c 4 -m 50 $s->{url}$path 2>&1);
 		like $text, qr/2000 succeeded, 0 failed, 0 errored/,
 		    "200 streams at once: $path" or diag $text;
 	}
+	like qx(h2load -n 1500 -c 500 -m 3 $s->{url}/api/text 2>&1),
+	    qr/1500 succeeded/, '500 connections fit into the memory limits';
 }
 is $s->stop, 0, 'stops cleanly' or diag $s->log;
 
