@@ -219,13 +219,13 @@ sub flood {
 	$t->curl('--http2-prior-knowledge', '/api/later/1') for 1 .. 3;
 	my $before = $t->rss;
 	my $most = $before;
-	my $sock = $t->connect;
 	my $out = H2::preface();
 	my $stream = 1;
 	for (1 .. $count) {
 		$out .= $each->($stream);
 		$stream += 2;
 	}
+	my $sock = $t->connect;    # only now: an idle connection is closed
 	my $started = time;
 	exchange($sock, $out, sub {
 		my ($frame, $left) = @_;
