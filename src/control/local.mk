@@ -38,5 +38,6 @@ src_topology_libtopology_a_SOURCES += \
 	%D%/recovery_kind.def \
 	%D%/recovery_kind.h \
 	%D%/restore.c \
+	%D%/token.h \
 	%D%/writer.c \
 	%D%/writer.h
