@@ -76,7 +76,8 @@ analysis_list_add(struct analysis_list *l, const char *cluster,
 		const char *rewound = alert_rewound_text(c, m, all->n, i, l->a);
 		bool writers = alert_has_multiple_writers(c, m[i].in);
 		bool hidden =
-		    (l->reduced && is_reduced(&an->facts) && advice == NULL) ||
+		    (l->reduced && is_reduced(&an->facts) && advice == NULL &&
+			an->code == ANALYSIS_NO_PROBLEM) ||
 		    control_maintenance(c, m[i].in->key) != NULL;
 		const struct control_downtime *d;
 		struct analysis_entry e;

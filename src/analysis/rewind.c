@@ -47,7 +47,8 @@ rewind_detect(struct rewind *out, const struct member *was,
 	if (was->health.last_seen.us == 0 ||
 	    now->health.last_seen.us <= was->health.last_seen.us)
 		return false;
-	had = history_committed(was->in, a);
+	had = history_in_domains(
+	    history_executed(was->in, a), history_committed(was->in, a), a);
 	*out = (struct rewind){
 		.history =
 		    had.kind != HISTORY_WITHOUT_GTID
@@ -119,6 +120,11 @@ rewind_advice(const struct control_rewind *row, const struct instance *primary,
 		    "advanced replica: orchestrator-client -c "
 		    "force-master-failover -i %s",
 		    text, alert_server_text(keeper->key, a), name);
+	else if (row->kept && row->restarted)
+		text = arena_printf(a,
+		    "%s. Another member may have them; to make that the "
+		    "primary, use force-master-takeover or set-cluster-primary",
+		    text);
 	return arena_printf(a,
 	    "%s. To keep the primary as it is: orchestrator-client -c "
 	    "set-writeable -i %s, then rebuild the replicas",

@@ -15,7 +15,7 @@ control_do_note_rewind(struct change *ch, const struct command_note_rewind *c)
 	if (r->epoch != c->epoch)
 		return record_stale(ch, r->id);
 	code = CHANGE_PUT(ch, rewind, .key = c->key, .found = c->at,
-	    .restarted = c->restarted, .wiped = c->wiped,
+	    .restarted = c->restarted, .wiped = c->wiped, .kept = c->kept,
 	    .history = c->history);
 	return code != ERR_NONE ? code : record_put(ch, r);
 }

@@ -283,6 +283,25 @@ promote(struct op_call *c, const struct control_cluster_record *r,
 	order_send(c, &packed, on_changed);
 }
 
+/* A conflict must be resolvable while the server with the data is down. */
+static bool
+promote_dead_writer(struct op_call *c)
+{
+	const struct control_cluster_record *r;
+	char name[KEY_TEXT_MAX];
+	struct found f;
+
+	view_drop(c);
+	if (!view_server_arg(c, &f))
+		return true;
+	r = record_of(view_control(c), f.m->in->key);
+	if (r == NULL || !r->conflict ||
+	    !control_lists(r->writers, key_text(f.m->in->key, name)))
+		return false;
+	promote(c, r, f.m);
+	return true;
+}
+
 static void
 on_candidate_probed(struct op_call *c, const struct msg *m)
 {
@@ -296,6 +315,8 @@ on_candidate_probed(struct op_call *c, const struct msg *m)
 		reply_busy(c, "discovery");
 		return;
 	}
+	if (p->code != ERR_NONE && promote_dead_writer(c))
+		return;
 	instance_init(&in);
 	pcur_init(&cur, p->facts.data, p->facts.len);
 	if (p->code != ERR_NONE || !instance_unpack(&cur, &in, &c->arena)) {

@@ -107,6 +107,14 @@ rule_adopt_source(struct pass *p)
 	if (!in->read_only && root->in->read_only &&
 	    !server_restarted(p->primary.m, p->tenure->booted))
 		return false;
+	/* An operator must have opened a root that lacks transactions. */
+	if (history_lacks(history_executed(root->in, p->arena),
+		history_committed(in, p->arena)) &&
+	    (root->in->read_only || in->io_state != THREAD_RUNNING ||
+		subject_is_stranger(p, root) ||
+		(p->record->conflict &&
+		    strcmp(p->record->writers, root->name) != 0)))
+		return false;
 	/* A root that joined later is a source of data, not a new primary. */
 	return pass_may_adopt(p, root) &&
 	       pass_adopt(p, root,
@@ -266,6 +274,10 @@ judge_candidate(
 		if (e->moved > 0 &&
 		    (e->stayed == 0 || subject_is_down(&p->primary)))
 			return moved;
+		/* A server that boots from an old copy is writable too. */
+		if (!complete && e->gap.known && p->primary.m != NULL &&
+		    server_booted(s->m).us > p->primary.m->health.last_seen.us)
+			return NULL;
 		return e->stayed == 0 && (subject_is_down(&p->primary) ||
 					     (e->halted > 0 && e->unsure == 0))
 			   ? "it was made writable after the previous primary "
@@ -292,7 +304,8 @@ static bool
 is_candidate(const struct pass *p, const struct subject *s)
 {
 	if (!s->seen || s->in->read_only || instance_is_group_member(s->in) ||
-	    rewind_of(p->c, s->key) != NULL)
+	    rewind_of(p->c, s->key) != NULL ||
+	    (!instance_is_replica(s->in) && subject_is_stranger(p, s)))
 		return false;
 	return !instance_is_replica(s->in) ||
 	       (!p->in->memory->verified && s->row->role == ROLE_REPLICA &&
@@ -375,6 +388,7 @@ is_replacement(struct pass *p, const struct subject *s)
 		   0 ||
 	       (p->primary.row == NULL && !s->in->read_only &&
 		   !subject_wrote_beside_primary(s) &&
+		   !subject_is_stranger(p, s) &&
 		   (!subject_left_behind(s) || subject_opened_by_hand(s)));
 }
 

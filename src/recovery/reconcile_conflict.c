@@ -67,39 +67,51 @@ subject_wrote_beside_primary(const struct subject *s)
 	return s->row->source[0] == '\0' && !s->row->read_only;
 }
 
+/* Whether the primary has shown that it is in service without the root s. */
+static bool
+primary_goes_on(struct pass *p, const struct subject *s)
+{
+	struct attempt *a;
+
+	if (!pass_primary_writable(p) ||
+	    rewind_of(p->c, p->primary.key) != NULL)
+		return false;
+	if (s->in->read_only || instance_is_replica(s->in))
+		return true;
+	a = pass_attempt(p, s);
+	if (a->rival_since.us == 0)
+		a->rival_since = p->w->now;
+	pass_wake(p, WAKE_LATER);
+	return pass_count_replicas(p, false) > 0 &&
+	       (wall_sub(p->primary.m->health.last_seen, a->rival_since).us >=
+		       SWITCHING_OVER.us ||
+		   history_lacks(history_executed(s->in, p->arena),
+		       history_committed(p->primary.in, p->arena)));
+}
+
 bool
 rule_release(struct pass *p, const struct subject *s)
 {
 	struct control_cluster_member row = *s->row;
-	struct attempt *a;
+	bool stranger;
 
 	if (row.role != ROLE_REPLICA || !(s->seen || is_listed(p, s)) ||
 	    key_valid(cluster_parent(s->in)) ||
 	    instance_is_group_member(s->in) || p->undecided ||
-	    p->record->recovery != 0 ||
-	    p->record->progress != PROGRESS_STABLE ||
-	    !pass_primary_writable(p) ||
-	    rewind_of(p->c, p->primary.key) != NULL)
+	    p->record->recovery != 0 || p->record->progress != PROGRESS_STABLE)
 		return false;
-	if (!s->in->read_only && !instance_is_replica(s->in)) {
-		a = pass_attempt(p, s);
-		if (a->rival_since.us == 0)
-			a->rival_since = p->w->now;
-		pass_wake(p, WAKE_LATER);
-		if (pass_count_replicas(p, false) == 0 ||
-		    (wall_sub(p->primary.m->health.last_seen, a->rival_since)
-				.us < SWITCHING_OVER.us &&
-			!history_lacks(history_executed(s->in, p->arena),
-			    history_committed(p->primary.in, p->arena))))
-			return false;
-	}
+	stranger = !is_listed(p, s) && subject_is_stranger(p, s);
+	if (!stranger && !primary_goes_on(p, s))
+		return false;
 	if (pass_locked(p, s) || !pass_confirmed(p))
 		return false;
 	pass_attempt(p, s)->rival_since = (wall_t){ 0 };
 	pass_log(p, LOG_NOTICE,
-	    "%s has left the topology while the primary %s stayed in service. "
-	    "It is released: orchestrator does not change or promote it",
-	    s->name, p->primary.name);
+	    "%s has no replication source, and %s. It is released: "
+	    "orchestrator does not change or promote it",
+	    s->name,
+	    stranger ? "none of the transactions of its cluster"
+		     : "the primary has stayed in service");
 	row.role = ROLE_RELEASED;
 	row.source = "";
 	row.read_only = s->in->read_only;
@@ -114,7 +126,8 @@ is_ambiguous(const struct pass *p, const struct subject *s)
 		return subject_is_disputed(p, s) ||
 		       (subject_opened_by_hand(s) && p->primary.seen &&
 			   p->primary.in->read_only);
-	return s->row->role == ROLE_REPLICA && !instance_is_replica(s->in);
+	return s->row->role == ROLE_REPLICA && !instance_is_replica(s->in) &&
+	       !subject_is_stranger(p, s);
 }
 
 /* Whether s was a writer in the conflict, and may have the only copy of a

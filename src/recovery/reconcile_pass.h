@@ -105,6 +105,8 @@ dur_t pass_still_for(struct pass *p, const struct subject *s);
 uint64_t pass_count_replicas(const struct pass *p, bool semi_sync);
 /* Whether its host refuses connections, so that it certainly is not running. */
 bool subject_is_down(const struct subject *s);
+/* Whether it has none of the transactions of the cluster. */
+bool subject_is_stranger(const struct pass *p, const struct subject *s);
 /* Whether it was seen as a writable root while the primary was writable. */
 bool subject_wrote_beside_primary(const struct subject *s);
 /*

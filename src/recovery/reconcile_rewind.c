@@ -14,8 +14,29 @@
 /* A writable primary that has been up for longer is in service, whatever it
  * lacks. Only an operator replaces it. */
 enum { IN_SERVICE_AFTER_S = 600 };
-/* The failover fences the primary itself, if it starts within this time. */
-#define FAILOVER_FIRST DUR_S(1)
+
+/* Whether a reachable member, of any role, has a part of "history" that "in"
+ * lacks. */
+static bool
+is_kept(const struct pass *p, const struct instance *in, const char *history)
+{
+	for (size_t i = 0; i < p->others; i++)
+		if (p->other[i].seen &&
+		    rewind_is_kept_by(in, p->other[i].in, history))
+			return true;
+	return false;
+}
+
+/* Whether every member that was not released is reachable. */
+static bool
+all_reachable(const struct pass *p)
+{
+	for (size_t i = 0; i < p->others; i++)
+		if (p->other[i].m != NULL && !p->other[i].seen &&
+		    p->other[i].row->role != ROLE_RELEASED)
+			return false;
+	return true;
+}
 
 static bool
 store_rewind(struct pass *p, const struct subject *s, const struct rewind *r)
@@ -30,6 +51,7 @@ store_rewind(struct pass *p, const struct subject *s, const struct rewind *r)
 	    .wiped = had.kind != HISTORY_WITHOUT_GTID &&
 		     history_is_empty(history_common(
 			 had, history_executed(s->in, p->arena), p->arena)),
+	    .kept = !all_reachable(p) || is_kept(p, s->in, r->history),
 	    .history = r->history, .owner = p->in->owner);
 	return true;
 }
@@ -54,13 +76,21 @@ bool
 rule_note_rewind(struct pass *p)
 {
 	const struct subject *s = &p->primary;
+	const struct control_rewind *stored = rewind_of(p->c, s->key);
 	const struct member *keeper;
 	struct action *log;
 	struct rewind r;
 
-	if (!s->seen || s->row == NULL || rewind_of(p->c, s->key) != NULL ||
+	if (!s->seen || s->row == NULL ||
+	    (stored != NULL && stored->restarted) ||
 	    instance_is_group_member(s->in) || key_valid(s->in->source_key) ||
 	    !known_history_lost(&r, p->w, p->record, s->m, p->arena))
+		return false;
+	/* A later restart without its data is worse than a reset of its logs.
+	 */
+	if (stored != NULL &&
+	    (s->m->health.rewind == NULL || !s->m->health.rewind->restarted ||
+		s->m->health.rewind->found.us <= stored->found.us))
 		return false;
 	p->undecided = true;
 	/* A replica that was probed later than the primary proves nothing. */
@@ -74,25 +104,58 @@ rule_note_rewind(struct pass *p)
 	keeper = known_history_keeper(p->w, p->record, s->in, r.history);
 	log = pass_log(p, LOG_ERROR, "%s",
 	    rewind_advice(&(struct control_rewind){ .history = r.history,
+			      .kept = is_kept(p, s->in, r.history),
 			      .restarted = r.restarted },
 		s->in, keeper != NULL ? keeper->in : NULL, p->arena));
 	log->audit_type = "primary-lost-transactions";
 	return true;
 }
 
-/* Whether every replica is reachable and replicates. */
+/* Whether every member is reachable, and the primary's replicas are connected.
+ */
 static bool
-replicas_follow(const struct pass *p)
+members_agree(const struct pass *p)
+{
+	for (size_t i = 0; i < p->others; i++)
+		if (p->other[i].seen &&
+		    key_eq(p->other[i].in->source_key, p->primary.key) &&
+		    p->other[i].in->io_state != THREAD_RUNNING)
+			return false;
+	return all_reachable(p);
+}
+
+/*
+ * Whether no member has the lost transactions any more. Reused GTIDs hide them,
+ * so members that had them must also have restarted, as they do in a restore.
+ */
+static bool
+is_gone_everywhere(const struct pass *p, const struct control_rewind *rewind)
+{
+	wall_t since = { rewind->found.us - 2 * p->w->policy->poll.us };
+
+	for (size_t i = 0; rewind->kept && i < p->others; i++)
+		if (p->other[i].seen &&
+		    p->other[i].row->role != ROLE_RELEASED &&
+		    server_booted(p->other[i].m).us < since.us)
+			return false;
+	return members_agree(p) && !is_kept(p, p->primary.in, rewind->history);
+}
+
+/* Whether a replica has more than the primary, and no other member has more
+ * still. */
+static bool
+has_successor(const struct pass *p, const struct control_rewind *rewind)
 {
 	for (size_t i = 0; i < p->others; i++) {
 		const struct subject *s = &p->other[i];
 
-		if (s->row->role == ROLE_REPLICA && s->m != NULL &&
-		    (!s->seen || (key_eq(s->in->source_key, p->primary.key) &&
-				     s->in->io_state != THREAD_RUNNING)))
-			return false;
+		if (s->seen && s->row->role == ROLE_REPLICA &&
+		    pass_top(p, s->m) == p->primary.m &&
+		    rewind_is_kept_by(p->primary.in, s->in, rewind->history) &&
+		    !is_kept(p, s->in, rewind->history))
+			return true;
 	}
-	return true;
+	return false;
 }
 
 bool
@@ -116,7 +179,7 @@ rule_accept_history(struct pass *p)
 		/* Without GTIDs, only its replicas can vouch for its data. */
 		if (history_executed(s->in, p->arena).kind ==
 			HISTORY_WITHOUT_GTID &&
-		    !replicas_follow(p))
+		    !members_agree(p))
 			return false;
 		return pass_may_adopt(p, s) &&
 		       pass_adopt(p, s, false,
@@ -124,16 +187,13 @@ rule_accept_history(struct pass *p)
 			   "answers at its address");
 	}
 	pass_wake(p, WAKE_LATER);
-	if (!replicas_follow(p) ||
-	    known_history_keeper(p->w, p->record, s->in, rewind->history) !=
-		NULL ||
-	    !pass_may_adopt(p, s))
+	if (!is_gone_everywhere(p, rewind) || !pass_may_adopt(p, s))
 		return false;
 	gap = history_missing(history_parse(rewind->history, p->arena),
 	    history_executed(s->in, p->arena), p->arena);
 	return pass_adopt(p, s, false,
 	    arena_printf(p->arena,
-		"its history went backwards, it is writable, and no replica "
+		"its history went backwards, it is writable, and no member "
 		"has more. %s: %.1000s",
 		gap.count > 0 ? "Transactions that no server has any more"
 			      : "Its history before that",
@@ -145,26 +205,29 @@ rule_replace_rewound(struct pass *p)
 {
 	const struct subject *s = &p->primary;
 	const struct control_rewind *rewind = rewind_of(p->c, s->key);
+	bool replaceable;
 
 	if (rewind == NULL || !rewind->restarted || !s->seen ||
 	    (!s->in->read_only && s->m->health.uptime >= IN_SERVICE_AFTER_S) ||
-	    known_history_keeper(p->w, p->record, s->in, rewind->history) ==
-		NULL ||
 	    has_outside_replica(p, s, rewind->found))
 		return false;
-	pass_wake(p, WAKE_LATER);
+	replaceable = has_successor(p, rewind);
+	if (!replaceable && !is_kept(p, s->in, rewind->history))
+		return false;
+	pass_wake(p, WAKE_SOON);
 	if (!pass_confirmed(p))
 		return true;
-	pass_add(p, ACTION_FAIL_OVER, s->key);
 	/* Its new transactions would take the numbers of those it has lost. */
 	if (!s->in->read_only && p->in->policy.managed &&
+	    (replaceable || rewind->wiped) &&
 	    control_downtime(p->c, s->key) == NULL &&
-	    wall_sub(p->w->now, rewind->found).us >= FAILOVER_FIRST.us &&
 	    pass_operate(p, s, FOR_FENCE, "set-read-only", KEY_NONE) != NULL)
 		pass_log(p, LOG_WARNING,
-		    "Fencing the primary %s: it lacks transactions that its "
-		    "replicas have",
+		    "Fencing the primary %s: it lacks transactions that other "
+		    "members have",
 		    s->name);
+	if (replaceable && !pass_attempt(p, s)->running)
+		pass_add(p, ACTION_FAIL_OVER, s->key);
 	return false;
 }
 
@@ -216,10 +279,23 @@ rule_track_rebuild(struct pass *p, const struct subject *s)
 }
 
 bool
+subject_is_stranger(const struct pass *p, const struct subject *s)
+{
+	struct history known = known_history(p->w, p->record, p->arena), common;
+
+	if (p->primary.m != NULL && rewind_of(p->c, p->primary.key) == NULL)
+		known = history_union(
+		    known, history_executed(p->primary.in, p->arena), p->arena);
+	common =
+	    history_common(known, history_executed(s->in, p->arena), p->arena);
+	return !history_is_empty(known) &&
+	       common.kind != HISTORY_WITHOUT_GTID && history_is_empty(common);
+}
+
+bool
 rule_separate_stranger(struct pass *p, const struct subject *s)
 {
 	struct command_create_cluster c;
-	struct history known, common;
 	struct buf b = { 0 };
 	struct member *below;
 	struct action *log;
@@ -229,11 +305,7 @@ rule_separate_stranger(struct pass *p, const struct subject *s)
 	    p->record->recovery != 0 ||
 	    !has_outside_replica(p, s, s->row->since))
 		return false;
-	known = known_history(p->w, p->record, p->arena);
-	common =
-	    history_common(known, history_executed(s->in, p->arena), p->arena);
-	if (history_is_empty(known) || common.kind == HISTORY_WITHOUT_GTID ||
-	    !history_is_empty(common))
+	if (!subject_is_stranger(p, s))
 		return false;
 	below = arena_alloc(p->arena, (p->others + 1) * sizeof *below);
 	for (size_t i = 0; i < p->others; i++)

@@ -181,6 +181,33 @@ is_rival(
 			       ->booted)));
 }
 
+/*
+ * A primary that is read-only without a restart may have been fenced after the
+ * record was written, by the promotion of a replica that this store never saw.
+ */
+static enum err_code
+check_replicas_known(const struct write_request *q, struct err *err)
+{
+	const struct control *c = q->world->control;
+	const struct control_cluster_member *row;
+	char name[KEY_TEXT_MAX];
+	struct control_iter it;
+
+	if (q->kind != WRITE_REOPEN || q->record->progress != PROGRESS_STABLE ||
+	    server_restarted(q->server, record_tenure(c, q->record)->booted))
+		return ERR_NONE;
+	for (record_members(c, q->record->id, &it);
+	     (row = control_next(&it)) != NULL;)
+		if (row->role == ROLE_REPLICA &&
+		    world_find(q->world, row->key) == NULL)
+			return err_set(err, ERR_DENIED,
+			    "orchestrator has never connected to its replica "
+			    "%s, which may have been promoted. Start that "
+			    "server, or use set-writeable",
+			    key_text(row->key, name));
+	return ERR_NONE;
+}
+
 static enum err_code
 check_no_other_writer(const struct write_request *q, struct err *err)
 {

@@ -169,7 +169,48 @@ restored_record(struct scene *s)
 	EXPECT(s, !s->a->read_only && scene_phase(s) == PHASE_CONFLICT);
 }
 
+static void
+unseen_replica(struct scene *s)
+{
+	struct key unknown = { "x", 3306 };
+
+	SCENE_COMMAND(s, join_cluster, .cluster = 1,
+	    .members = { .at = &unknown, .n = 1 });
+	s->a->read_only = true;
+	scene_run(s, 15);
+	EXPECT(s, s->a->read_only);
+}
+
+static void
+stale_source(struct scene *s)
+{
+	model_detach(s->c);
+	write_rows(s, s->a);
+	model_replicate(s->a, s->c);
+	scene_run(s, 15);
+	EXPECT(s, is_recorded(s, s->a) && s->c->read_only);
+}
+
 /* ---- rewound servers ---- */
+
+static void
+empty_replica(struct scene *s)
+{
+	scene_kill(s->a);
+	model_detach(s->c);
+	restart_from(s, s->c, backup_of(s, "x", NULL), false);
+	scene_run(s, 20);
+	EXPECT(s, is_recorded(s, s->b) && !s->b->read_only);
+}
+
+static void
+empty_without_replicas(struct scene *s)
+{
+	blue_green(s);
+	restart_from(s, s->c, backup_of(s, "x", NULL), false);
+	scene_run(s, 15);
+	EXPECT(s, is_rewound(s, s->c) && s->c->read_only && s->a->read_only);
+}
 
 static void
 returns_behind(struct scene *s)
@@ -312,7 +353,28 @@ stopped_replicas(struct scene *s)
 	EXPECT(s, stage_logged(s->st, "lacks 5 of its transactions") > 0);
 }
 
+static void
+errant_but_current(struct scene *s)
+{
+	s->b->io_wanted = false;
+	model_write(s->c, 1);
+	write_rows(s, s->a);
+	scene_kill(s->a);
+	scene_run(s, 15);
+	EXPECT(s, s->b->read_only);
+}
+
 const struct scenario history_scenarios[] = {
+	{ "an empty replica is not adopted, and does not stop the failover",
+	    empty_replica, "", "", false },
+	{ "a stale replica is not preferred to one with an errant transaction",
+	    errant_but_current, "", "", false },
+	{ "a closed primary is not reopened while a replica was never seen",
+	    unseen_replica, "replicas_known", REOPEN, false },
+	{ "a stale, read-only source of the primary is not adopted",
+	    stale_source, "", REOPEN, false },
+	{ "an empty primary is fenced if only a former primary has the data",
+	    empty_without_replicas, "", "", false },
 	{ "a daemon restart does not adopt a detached, read-only pair",
 	    rehearsal, "", "", false },
 	{ "a staging copy is not adopted, even while production is idle",

@@ -442,7 +442,8 @@ check_was_receiving(const struct failover *f, const struct succession *s,
 		const struct control_cluster_member *row = record_member(
 		    m->w->control, s->replica[i]->in->key);
 
-		if (s->barred[i] == NULL && (row == NULL || row->receiving ||
+		if (s->barred[i] == NULL && s->replica[i] != h->stuck &&
+		    (row == NULL || row->receiving ||
 			row->role == ROLE_PRIMARY))
 			return ERR_NONE;
 	}
@@ -450,7 +451,7 @@ check_was_receiving(const struct failover *f, const struct succession *s,
 	    history_received(best, a), a);
 	if (gap.count == 0)
 		return ERR_NONE;
-	return err_set(m->err, ERR_INVALID, "no reachable replica was receiving "
+	return err_set(m->err, ERR_INVALID, "no eligible replica was receiving "
 	    "from %s, and %s lacks %llu of its transactions (%.100s). Start the "
 	    "primary or repair replication, or accept the loss with "
 	    "force-master-failover (FailoverMayLoseAcknowledged)",

@@ -228,6 +228,21 @@ errant_of(const struct choosing *c, const struct instance *in)
 	    arena_strdup(c->a, row->detail) : errant;
 }
 
+/* Whether a replica without errant transactions was receiving until the failure. */
+static bool
+any_current(const struct choosing *c)
+{
+	for (size_t i = 0; i < c->s->n; i++) {
+		const struct instance *in = c->s->replica[i]->in;
+		const struct control_cluster_member *row = record_member(
+		    c->s->w->control, in->key);
+
+		if ((row == NULL || row->receiving) && errant_of(c, in)[0] == '\0')
+			return true;
+	}
+	return false;
+}
+
 static void
 rate(const struct choosing *c, struct rated *r, size_t i)
 {
@@ -256,7 +271,7 @@ rate(const struct choosing *c, struct rated *r, size_t i)
 	/* They would go to all others: only when nobody else will do, or when
 	 * acknowledged transactions would be lost without it. */
 	r->rank[RANK_ERRANT] = r->errant[0] != '\0' &&
-	    !old->semi_sync_source_enabled;
+	    !old->semi_sync_source_enabled && any_current(c);
 	r->rank[RANK_FILTERED] = in->has_filters;
 	r->rank[RANK_ODD] = r->errant[0] != '\0';
 	r->rank[RANK_DOWNTIMED] = is_downtimed(c, in->key);
