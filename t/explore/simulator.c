@@ -9,6 +9,7 @@
  *
  *	commit ID SERVER LOSSLESS MICROSECONDS
  *	statement SERVER TEXT
+ *	state SERVER WRITABLE SOURCE RECEIVING APPLYING FIRST_ID-LAST_ID...
  */
 #include "config.h"
 
@@ -77,6 +78,22 @@ report_statement(void *arg, const struct model_server *s, const char *statement,
 		return;
 	printf("statement %s ", s->hostname);
 	print_on_one_line(statement, strlen(statement));
+	putchar('\n');
+}
+
+static void
+report_state(const struct model_server *s)
+{
+	printf("state %s %d %s %d %d", s->hostname, !s->read_only,
+	    s->source.host[0] != '\0' ? s->source.host : "-",
+	    model_io_running(s->world, s), s->sql_wanted);
+	for (uint32_t i = 0; i < s->rows.n; i++) {
+		const struct model_range *range = &s->rows.at[i];
+		uint64_t base = (uint64_t)range->maker * ROWS_PER_ORIGIN;
+
+		printf(" %" PRIu64 "-%" PRIu64, base + range->lo,
+		    base + range->hi);
+	}
 	putchar('\n');
 }
 
@@ -173,7 +190,7 @@ add_server(struct simulation *sim, const char *name)
 static void
 do_add(struct simulation *sim, const struct request *r)
 {
-	add_server(sim, r->name);
+	report_state(add_server(sim, r->name));
 }
 
 static void
@@ -310,25 +327,6 @@ do_replace(struct simulation *sim, const struct request *r)
 		copy_data(s, snapshot);
 	if (sim->clients.server == r->server)
 		sim->clients = (struct clients){ .server = s };
-}
-
-/* state WRITABLE SOURCE RECEIVING APPLYING FIRST_ID-LAST_ID... */
-static void
-do_inspect(struct simulation *sim, const struct request *r)
-{
-	const struct model_server *s = r->server;
-
-	printf("state %d %s %d %d", !s->read_only,
-	    s->source.host[0] != '\0' ? s->source.host : "-",
-	    model_io_running(sim->stage->world, s), s->sql_wanted);
-	for (uint32_t i = 0; i < s->rows.n; i++) {
-		const struct model_range *range = &s->rows.at[i];
-		uint64_t base = (uint64_t)range->maker * ROWS_PER_ORIGIN;
-
-		printf(" %" PRIu64 "-%" PRIu64, base + range->lo,
-		    base + range->hi);
-	}
-	putchar('\n');
 }
 
 /* row NAME<tab>VALUE<tab>... */
@@ -481,7 +479,6 @@ static const struct {
 	const char *name;
 	void (*run)(struct simulation *sim, const struct request *r);
 } commands[] = {
-	{ "inspect", do_inspect },
 	{ "wait", do_wait },
 	{ "api", do_api },
 	{ "sql", do_sql },
@@ -520,15 +517,21 @@ run_command(struct simulation *sim, char *line)
 {
 	const char *command = take_word(&line);
 	struct request r = { .name = take_word(&line) };
+	const struct model *world = sim->stage->world;
+	mono_t began = stage_now(sim->stage);
 	size_t i = 0;
 
-	r.server = model_find(sim->stage->world, r.name, PORT);
+	r.server = model_find(world, r.name, PORT);
 	r.text = line;
 	while (
 	    i < MEM_COUNT(commands) && strcmp(commands[i].name, command) != 0)
 		i++;
 	assert(i < MEM_COUNT(commands));
 	commands[i].run(sim, &r);
+	if (stage_now(sim->stage).us != began.us || r.server != NULL)
+		for (uint32_t k = 0; k < world->n; k++)
+			if (world->server[k]->fault == MODEL_UP)
+				report_state(world->server[k]);
 	printf("end %" PRId64 "\n", stage_now(sim->stage).us);
 }
 

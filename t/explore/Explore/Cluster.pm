@@ -15,13 +15,12 @@ use strict;
 use warnings;
 
 use Explore::Actions;
-use List::Util qw(all any first);
+use List::Util qw(all any first min);
 use Topology;
 
 our %DEFAULT_SETUP = (flavor => 'mariadb', version => undef, servers => 3, spares => 0,
     settings => 'stock', replication => 'gtid', daemons => 1, hook => 0, schedule => 1,
     namespaces => 0);
-my $TICK = 0.25;      # seconds between two observations
 my $DEADLINE = 40;    # seconds
 
 sub new {
@@ -199,7 +198,7 @@ sub eventually {
 		return 1 if $condition->();
 		my $remaining = $deadline - $self->now;
 		return 0 if $remaining <= 0;
-		$self->{backend}->pass_time($remaining < $TICK ? $remaining + 0.001 : $TICK);
+		$self->{backend}->pass_time(min($remaining + 0.001, $self->{backend}->observation_interval));
 	}
 	return;
 }

@@ -366,7 +366,7 @@ sub on_observation {
 	$self->{last_commit} = $c->now if $c->{idle};
 	delete $self->{outside}{$_} for grep {
 		$c->seen($_)->{receiving} && $c->is_below($_, $production)
-	} $c->names;
+	} keys %{ $self->{outside} };
 	return if !$c->{daemon_runs};
 	delete $self->{interrupted} if !$self->is_deposed;
 	delete $self->{restart} if $self->age($self->{daemon_started}) > 2 * $NOTICE;
@@ -376,7 +376,8 @@ sub on_observation {
 	my @writers = $self->writers;
 	$self->violate('one-writer/unreported', "@writers are writable, and the API reports no problem")
 	    if $self->has_lasted(writers => @writers > 1, $REPORT) && !$self->reports_problem;
-	my $holder = $c->is_writable($production) && $self->holder_of($self->missing_rows($production));
+	my $holder = $self->{rewound}{$production} && $c->is_writable($production)
+	    && $self->holder_of($self->missing_rows($production));
 	$self->violate('no-stale-primary/unreported',
 	    "$production lacks rows that $holder has, and the API reports no problem")
 	    if $self->has_lasted(stale => $holder, $REPORT) && !$self->reports_problem;

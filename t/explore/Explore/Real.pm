@@ -67,6 +67,7 @@ sub new {
 	return $self;
 }
 
+sub observation_interval { return 0.25 }
 sub now { return Time::HiRes::time() }
 sub pass_time { my ($self, $seconds) = @_; return Time::HiRes::sleep($seconds) }
 sub address { my ($self, $name) = @_; return $self->{topology}->addr($name) }

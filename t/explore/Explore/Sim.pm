@@ -53,7 +53,10 @@ sub call {
 			die "$error\n" if $error;
 			return @lines;
 		}
-		if ($keyword eq 'commit') {
+		if ($keyword eq 'state') {
+			my ($server, $state) = split / /, $rest, 2;
+			$self->{state}{$server} = $state;
+		} elsif ($keyword eq 'commit') {
 			my ($id, $server, $lossless, $time) = split / /, $rest;
 			push @{ $self->{commits} },
 			    { id => $id, server => $server, lossless => $lossless, time => $time / 1e6 };
@@ -69,6 +72,7 @@ sub call {
 	die "the simulator has crashed\n";
 }
 
+sub observation_interval { return 0.5 }
 sub now { my ($self) = @_; return $self->{now} }
 sub address { my ($self, $name) = @_; return "$name:3306" }
 sub commits { my ($self) = @_; return splice @{ $self->{commits} } }
@@ -95,9 +99,8 @@ sub hold_session { die "the simulator has no table locks\n" }
 # The row sets are extended, not rebuilt: that is most of the explorer's own work.
 sub inspect {
 	my ($self, $name) = @_;
-	my ($writable, $source, $receiving, $applying, @ranges) = split / /,
-	    ($self->call("inspect $name"))[0];
 	my $known = $self->{rows}{$name} //= { ids => {}, last => {} };
+	my ($writable, $source, $receiving, $applying, @ranges) = split / /, $self->{state}{$name};
 	for my $range (@ranges) {
 		my ($first, $last) = split /-/, $range;
 		$known->{ids}{$_} = 1 for $known->{last}{$first} // $first .. $last;
