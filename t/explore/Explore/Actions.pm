@@ -328,12 +328,13 @@ sub fail_over_by_hand {
 	return promote_by_hand($c, $target // (die "$old has no running replica\n"), @others);
 }
 
-# The first command that the verdict or the cluster record recommends.
+# The first command that the cluster record, the verdict or the analysis recommends.
 sub advice {
 	my ($c) = @_;
 	my $verdict = $c->verdict;
-	my @texts = ($c->{record}{Blocked}, $verdict->{Refusal},
-	    map { $_->{Open} ? () : $_->{Why} } @{ $verdict->{Gates} // [] });
+	my @texts = ($c->{record}{Blocked},
+	    $verdict->{Refusal} || map { $_->{Open} ? () : $_->{Why} } @{ $verdict->{Gates} // [] });
+	push @texts, map { $_->{Description} } @{ ($c->api('replication-analysis') // {})->{Details} // [] };
 	my ($command) = map { /orchestrator-client (-c [\w-]+(?: -+\w+ [^\s,;)]*[^\s,;).])*)/ }
 	    grep { defined } @texts;
 	return $command && $command =~ s/HOST:PORT/$c->{backend}->address($c->production)/er;
