@@ -191,6 +191,29 @@ failover_lost_why(const struct plan *p, struct key k)
 	return NULL;
 }
 
+/* False if its I/O thread was stopped while the primary was in service. */
+static bool
+was_receiving(const struct making *m, const struct member *r)
+{
+	const struct control_cluster_member *row = record_member(m->w->control,
+	    r->in->key);
+
+	return row == NULL || row->receiving || row->role == ROLE_PRIMARY;
+}
+
+/* After a reset of the primary's logs, higher GTIDs can be the older ones. */
+static bool
+has_obsolete_gtids(const struct failover *f, const struct member *r)
+{
+	if (f->rewound || rewind_of(f->m->w->control, f->old->in->key) == NULL ||
+	    was_receiving(f->m, r))
+		return false;
+	for (size_t i = 0; i < f->list.n; i++)
+		if (was_receiving(f->m, f->list.at[i]))
+			return true;
+	return false;
+}
+
 /* Who does not stand still is none of those who are chosen from. */
 static const char *
 why_barred(const struct failover *f, const struct member *r)
@@ -205,6 +228,9 @@ why_barred(const struct failover *f, const struct member *r)
 	if (r->in->io_state != THREAD_STOPPED &&
 	    r->in->io_state != THREAD_NONE && !is_fed(f, r))
 		return "the I/O thread could not be stopped";
+	if (has_obsolete_gtids(f, r))
+		return "has not received anything since the binary logs of the "
+		    "primary were reset";
 	return NULL;
 }
 
@@ -438,15 +464,10 @@ check_was_receiving(const struct failover *f, const struct succession *s,
 
 	if (m->r->force || m->w->policy->recover.may_lose)
 		return ERR_NONE;
-	for (size_t i = 0; i < s->n; i++) {
-		const struct control_cluster_member *row = record_member(
-		    m->w->control, s->replica[i]->in->key);
-
+	for (size_t i = 0; i < s->n; i++)
 		if (s->barred[i] == NULL && s->replica[i] != h->stuck &&
-		    (row == NULL || row->receiving ||
-			row->role == ROLE_PRIMARY))
+		    was_receiving(m, s->replica[i]))
 			return ERR_NONE;
-	}
 	gap = history_missing(history_committed(f->old->in, a),
 	    history_received(best, a), a);
 	if (gap.count == 0)
