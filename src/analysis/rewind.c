@@ -71,17 +71,17 @@ bool
 rewind_is_kept_by(const struct instance *server, const struct instance *replica,
     const char *history)
 {
-	struct history had, has, received;
+	struct history wanted, has, received;
 	struct arena a;
 	bool kept;
 
 	arena_init(&a);
-	had = history_parse(history, &a);
+	wanted = history_parse(history, &a);
 	has = history_executed(server, &a);
 	received = history_received(replica, &a);
-	if (had.kind != HISTORY_WITHOUT_GTID)
+	if (wanted.kind != HISTORY_WITHOUT_GTID)
 		kept = history_lacks(has, received) &&
-		       history_lacks(has, history_common(had, received, &a));
+		       history_lacks(has, history_common(wanted, received, &a));
 	else
 		kept = key_eq(replica->source_key, server->key) &&
 		       replica->io_state != THREAD_RUNNING &&
