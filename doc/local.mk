@@ -11,6 +11,7 @@ nobase_dist_doc_DATA = \
 	%D%/contributing.md \
 	%D%/design.md \
 	%D%/differences.md \
+	%D%/explorer.md \
 	%D%/fleet.md \
 	%D%/guarantees.md \
 	%D%/hooks.md \
