@@ -65,10 +65,6 @@ AC_CHECK_FUNCS([pthread_setname_np accept4 posix_spawn_file_actions_addclosefrom
 dnl State stays in /var/lib unless --localstatedir is given.
 AS_IF([test "$localstatedir" = '${prefix}/var'], [localstatedir=/var])
 
-dnl What -version shows; "release" outside a repository.
-ORC_COMMIT=`git -C "$srcdir" rev-parse --verify HEAD 2>/dev/null || echo release`
-AC_SUBST([ORC_COMMIT])
-
 AC_CONFIG_FILES([Makefile])
 AC_OUTPUT
 

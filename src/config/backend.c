@@ -7,6 +7,8 @@
 
 #include "config/build.h"
 
+const char config_state_directory[] = LOCALSTATEDIR "/lib/orchestrator";
+
 static enum err_code
 adjust_file(struct config *c, struct err *err)
 {

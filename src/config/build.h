@@ -53,6 +53,7 @@ enum err_code config_read_text(struct config *c, const char *name,
 enum err_code config_secrets(struct config *c, struct err *err);
 enum err_code config_adjust(struct config *c, struct err *err);
 enum err_code config_backend(struct config *c, struct err *err);
+extern const char config_state_directory[]; /* below --localstatedir */
 /* The SQLite file if SQLite3DataFile is not set; notes any other candidate. */
 const char *config_default_data_file(struct config *c);
 /* Notes a store at a default path while SQLite3DataFile does not exist yet. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The SQLite file of a configuration without SQLite3DataFile. Earlier releases
- * chose it by user and environment, so there are several candidates. An existing
- * file is always preferred to a new one; see doc/store.md.
+ * chose it by user and environment, so there are several candidates. An
+ * existing file is always preferred to a new one; see doc/store.md.
  */
 #include "config.h"
 
@@ -21,7 +21,6 @@
 #define BELOW_HOME "/.local/state/orchestrator" FILE_NAME
 /* The unit's StateDirectory, whatever --localstatedir was. */
 #define UNIT_DIRECTORY "/var/lib/orchestrator"
-#define SYSTEM_DIRECTORY LOCALSTATEDIR "/lib/orchestrator"
 
 enum { CANDIDATES_MAX = 8, PASSWD_BYTES = 4096 };
 
@@ -30,19 +29,22 @@ struct candidate {
 	dev_t device;
 	ino_t inode;
 	int64_t written_ns;
-	int64_t first_daemon_ns; /* of its lock file; 0: only commands used it */
+	int64_t
+	    first_daemon_ns; /* of its lock file; 0: only commands used it */
 };
 
 struct search {
 	struct arena *arena;
 	struct candidate found[CANDIDATES_MAX];
 	size_t n;
-	const char *denied; /* a file of the service that this user cannot use */
+	const char
+	    *denied; /* a file of the service that this user cannot use */
 };
 
 static const char *
 absolute_variable(const char *name)
 {
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe): no thread sets variables */
 	const char *value = getenv(name);
 
 	return value != NULL && value[0] == '/' ? value : NULL;
@@ -88,8 +90,8 @@ new_file(struct arena *a)
 	/* A command outside the unit would not find any other directory. */
 	if (state != NULL && strcmp(strrchr(state, '/'), "/orchestrator") == 0)
 		return arena_printf(a, "%s" FILE_NAME, state);
-	if (personal == NULL || is_own_directory(SYSTEM_DIRECTORY))
-		return SYSTEM_DIRECTORY FILE_NAME;
+	if (personal == NULL || is_own_directory(config_state_directory))
+		return arena_printf(a, "%s" FILE_NAME, config_state_directory);
 	return is_own_directory(UNIT_DIRECTORY) ? UNIT_DIRECTORY FILE_NAME
 						: personal;
 }
@@ -151,11 +153,11 @@ find_candidates(struct search *s)
 	if (state != NULL)
 		consider_directory(s, state);
 	consider_directory(s, UNIT_DIRECTORY);
-	consider_directory(s, SYSTEM_DIRECTORY);
+	consider_directory(s, config_state_directory);
 	getpwnam_r(SERVICE_USER, &entry, bytes, sizeof bytes, &user);
 	if (user != NULL)
-		consider(s,
-		    arena_printf(s->arena, "%s" BELOW_HOME, user->pw_dir));
+		consider(
+		    s, arena_printf(s->arena, "%s" BELOW_HOME, user->pw_dir));
 }
 
 /* A daemon's file comes before one that only commands have used. */
@@ -213,7 +215,8 @@ const char *
 config_default_data_file(struct config *c)
 {
 	struct search s = { .arena = &c->arena };
-	const char *path = new_file(s.arena), *personal = personal_file(s.arena);
+	const char *path = new_file(s.arena),
+		   *personal = personal_file(s.arena);
 	bool is_service = personal == NULL || strcmp(path, personal) != 0 ||
 			  state_directory(s.arena) != NULL;
 

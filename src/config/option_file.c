@@ -16,7 +16,8 @@
 #define NAME_CHARACTERS \
 	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-."
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
-#define UNICODE_SPACE "a no-break or other Unicode space; replace it with a space"
+#define UNICODE_SPACE \
+	"a no-break or other Unicode space; replace it with a space"
 
 enum { FILES_MAX = 100 };
 
@@ -104,7 +105,8 @@ has_unicode_space(const char *text)
 {
 	for (const unsigned char *p = (const unsigned char *)text; *p != '\0';
 	     p++) {
-		bool latin1 = *p == 0xa0 && ((const char *)p == text || p[-1] < 0x80);
+		bool latin1 =
+		    *p == 0xa0 && ((const char *)p == text || p[-1] < 0x80);
 		/* U+2000 to U+200B, and the narrow no-break space */
 		bool general = p[0] == 0xe2 && p[1] == 0x80 &&
 			       ((p[2] >= 0x80 && p[2] <= 0x8b) || p[2] == 0xaf);
@@ -145,7 +147,8 @@ was_read_differently(const char *text, const char *value, struct arena *a)
 			end = to;
 	}
 	*end = '\0';
-	return !quoted && strcmp(old, value) != 0; /* it refused an open quote */
+	return !quoted &&
+	       strcmp(old, value) != 0; /* it refused an open quote */
 }
 
 /* text: what follows "=", with the comment. The warning never quotes it. */
@@ -159,10 +162,11 @@ value_warning(const struct reader *r, const char *name, const char *text,
 	bool enclosed = first == '\'' && value[0] != first;
 	const char *why;
 
-	if (has_unicode_space(value) &&
-	    !enclosed && (first != '"' || value[0] == first))
-		why = "contains a no-break or other Unicode space, which is part "
-		      "of the value. Remove it, or enclose the value in quotes";
+	if (has_unicode_space(value) && !enclosed &&
+	    (first != '"' || value[0] == first))
+		why =
+		    "contains a no-break or other Unicode space, which is part "
+		    "of the value. Remove it, or enclose the value in quotes";
 	else if (!enclosed && was_read_differently(text, value, r->arena))
 		why = "is read as the mysql client reads it, but an earlier "
 		      "release treated its semicolon, quotes or backslash "

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Manual cluster aliases in the state of orchestrator 3; see legacy_source.h. */
+/* Manual cluster aliases in the state of orchestrator 3; see legacy_source.h.
+ */
 #include "config.h"
 
 #include <string.h>
@@ -47,8 +48,9 @@ legacy_move_aliases(struct control *state)
 			continue;
 		command_pack(&b, set_alias_override, .cluster = cluster,
 		    .alias = row->alias);
-		if (control_apply(moved, (struct bin){ (uint8_t *)b.data, b.len },
-			&next, NULL, NULL) == ERR_NONE) {
+		if (control_apply(moved,
+			(struct bin){ (uint8_t *)b.data, b.len }, &next, NULL,
+			NULL) == ERR_NONE) {
 			control_unref(moved);
 			moved = next;
 		}

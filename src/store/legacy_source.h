@@ -43,8 +43,9 @@ enum err_code legacy_put(struct store *s, const char *name,
 void legacy_report(const struct legacy_options *options, const char *format,
     ...) __attribute__((format(printf, 2, 3)));
 /*
- * orchestrator 3 can leave a manual alias on a failed primary. Takes a reference
- * to its state, and returns one in which each alias has followed the failovers.
+ * orchestrator 3 can leave a manual alias on a failed primary. Takes a
+ * reference to its state, and returns one in which each alias has followed the
+ * failovers.
  */
 struct control *legacy_move_aliases(struct control *state);
 

@@ -29,8 +29,8 @@ control_with_imported(struct ctx *ctx, struct control *state)
 }
 
 void
-control_pack_raise(struct buf *b, struct ctx *ctx, unsigned level,
-    const char *owner)
+control_pack_raise(
+    struct buf *b, struct ctx *ctx, unsigned level, const char *owner)
 {
 	if (level == FEATURE_RECORDS)
 		command_pack(
