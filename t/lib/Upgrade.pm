@@ -2,7 +2,7 @@
 #
 # Upgrade: what the upgrade tests and the generator of their fixtures share.
 #
-# Stored state contains addresses, so servers and raft nodes have fixed ports on
+# Stored state contains addresses and server ids, so both are fixed. They are on
 # the loopback interface of a private network namespace.
 package Upgrade;
 
@@ -10,7 +10,6 @@ use strict;
 use warnings;
 
 use Carp qw(croak);
-use Cwd qw(abs_path);
 use Exporter qw(import);
 use Group;
 use JSON::PP ();
@@ -18,8 +17,12 @@ use Net;
 use Test::More;
 
 our @EXPORT_OK = qw(add_raft_node config fail_over feature_level fixture
-    is_fenced_after_restart previous_release raft_group reaches_level_2 servers
-    shared_group wait_discovered wait_until known_fields);
+    is_fenced_after_restart previous_release raft_group reaches_level servers
+    schema_of_level shared_group supported_level wait_discovered wait_until known_fields);
+
+# The feature level of each earlier release.
+my %LEVELS = ('5657a06' => 1, '47eb638' => 2);
+my $previous;    # the directory of the release that use_release() chose
 
 my $YEARS = 50;    # that the fixtures' downtimes and history last
 
@@ -38,21 +41,44 @@ sub fixture {
 	return ($ENV{top_srcdir} || q{.}) . "/t/upgrade/fixtures/$name";
 }
 
-# Runs code in which daemons are started from ORCHESTRATOR_PREVIOUS.
+sub releases {
+	my @releases = sort { $LEVELS{$a} <=> $LEVELS{$b} } keys %LEVELS;
+	return @releases;
+}
+
+sub level_of {
+	my ($release) = @_;
+	return $LEVELS{$release} // croak "$release is not a release";
+}
+
+# Builds a release unless it is cached, and returns its directory. Without the
+# git history, the test is skipped.
+sub use_release {
+	my ($release) = @_;
+	my $no_history = 77;
+	level_of($release);
+	my $output = Topology::output(
+		($ENV{top_srcdir} || q{.}) . '/contrib/build-release', $release);
+	plan skip_all => 'the git history lacks the earlier releases'
+	    if $? >> 8 == $no_history;
+	croak $output if $?;
+	($previous) = $output =~ /([^\n]+)\n\z/xms;
+	return $previous;
+}
+
+# Runs code in which daemons are started from that release.
 sub previous_release {
 	my ($code) = @_;
-	my $folder = Topology->folder;
-	symlink abs_path($ENV{ORCHESTRATOR_PREVIOUS}),
-	    $folder->dir . '/orchestrator' or croak "symlink: $!";
-	local $ENV{top_builddir} = $folder->dir;
+	local $ENV{top_builddir} = $previous;
 	return $code->();
 }
 
 # Servers a to d. All of them are writable after a restart.
 sub servers {
 	my ($drawing, @read_only) = @_;
-	my $t = Topology->new('a[port=3301]; b[port=3302]; c[port=3303]; '
-		. "d[port=3304]; $drawing", flavour => 'mariadb');
+	my %ports = (a => 3301, b => 3302, c => 3303, d => 3304);
+	my @fixed = map {"${_}[port=$ports{$_},server_id=$ports{$_}]"} sort keys %ports;
+	my $t = Topology->new(join('; ', @fixed, $drawing), flavour => 'mariadb');
 	$t->sql($_, 'SET GLOBAL read_only = 1') for @read_only;
 	return $t;
 }
@@ -129,10 +155,21 @@ sub feature_level {
 	return $d->get('/api/health')->{Details}{FeatureLevel};
 }
 
-sub reaches_level_2 {
-	my (@daemons) = @_;
-	return wait_until('feature level 2 is active', sub {
-		return !grep { feature_level($_)->{Active} != 2 } @daemons;
+# The highest feature level of a running daemon's binary.
+sub supported_level {
+	my ($d) = @_;
+	return (feature_level($d) || {})->{Supported} || 1;
+}
+
+sub schema_of_level {
+	my ($level) = @_;
+	return $level + 7;
+}
+
+sub reaches_level {
+	my ($level, @daemons) = @_;
+	return wait_until("feature level $level is active", sub {
+		return !grep { feature_level($_)->{Active} != $level } @daemons;
 	});
 }
 

@@ -1,25 +1,24 @@
 #!/usr/bin/env perl
 # SPDX-License-Identifier: Apache-2.0
 #
-# State that the previous release wrote opens whole, and its former primary stays
+# State that an earlier release wrote opens whole, and its former primary stays
 # fenced, both before and after the feature level is raised.
 use strict;
 use warnings;
 use lib ($ENV{top_srcdir} || q{.}) . '/t/lib';
-use Release qw(reaches_level);
 use Test::More;
 use Upgrade qw(add_raft_node config fail_over feature_level fixture
-    is_fenced_after_restart raft_group servers shared_group
-    wait_discovered wait_until known_fields);
+    is_fenced_after_restart raft_group reaches_level schema_of_level servers
+    shared_group wait_discovered wait_until known_fields);
 
 Upgrade::enter();
 
 # The unpacked fixture, and the servers as it left them, except that a is down.
 sub set_up {
-	my ($name) = @_;
+	my ($release, $name) = @_;
 	my $t = servers('b > c d', qw(c d));
 	$t->kill('a');
-	Net::run('tar', '--no-same-owner', '-xzf', fixture("5657a06/$name.tar.gz"),
+	Net::run('tar', '--no-same-owner', '-xzf', fixture("$release/$name.tar.gz"),
 	    '-C', $t->dir);
 	return ($t, $t->dir);
 }
@@ -39,10 +38,11 @@ sub is_whole {
 }
 
 sub is_blocked_by {
-	my ($d, $reason) = @_;
+	my ($d, $level, $reason) = @_;
 	wait_until('health names the node that blocks the upgrade',
 	    sub { return index(feature_level($d)->{BlockedBy}, $reason) == 0 });
-	is(feature_level($d)->{Active}, 1, 'the feature level is still 1');
+	is(feature_level($d)->{Active}, $level, 'the feature level is unchanged');
+	return if $level > 1;
 	like($d->get('/api/pause-cluster/shop/ann/test')->{Message},
 	    qr/\Quntil the upgrade is complete: $reason\E/xms,
 	    'pause-cluster is refused');
@@ -60,15 +60,32 @@ sub is_fenced_by_record {
 	return;
 }
 
-subtest 'SQLite' => sub {
-	my ($t, $dir) = set_up('sqlite');
+# Rewrites the log entry that raised the level, as a later release would send it.
+sub stops_at_later_level {
+	my ($g, $db) = @_;
+	my ($d) = $g->nodes;
+	$_->stop for $g->nodes;
+	my $name = unpack 'H*', "raise_level\0";
+	my $time_bytes = 9;
+	my $level_at = "LOCATE(0x$name, entry) + LENGTH(0x$name) + $time_bytes";
+	$db->sql('s', 'UPDATE orchestrator.lease_entry SET entry = '
+		. "INSERT(entry, $level_at, 1, 0x04) WHERE LOCATE(0x$name, entry)");
+	note('the daemon has stopped before it answered') if !eval { $d->start; 1 };
+	wait_until('a daemon stops at state of a later release', sub { return !$d->pid });
+	like($d->log, qr/\Qneeds a feature level above 3\E/xms, 'and logs the cause');
+	return;
+}
+
+sub sqlite {
+	my ($release, $level) = @_;
+	my ($t, $dir) = set_up($release, 'sqlite');
 	my $d = Daemon->new(config(), SQLite3DataFile => "$dir/store.sqlite3",
 	    flags => ['-noop']);
-	is(feature_level($d)->{Active}, 1, '-noop does not raise the level');
+	is(feature_level($d)->{Active}, $level, '-noop does not raise the level');
 	$d->stop;
 	like($d->command(qw(-c clusters)), qr/:3302/xms, 'a command reads the store');
 	$d->start;
-	is(feature_level($d)->{Active}, 1, 'a command does not raise the level');
+	is(feature_level($d)->{Active}, $level, 'a command does not raise the level');
 	$d->stop;
 	$d->{flags} = [];
 	$d->start;
@@ -77,10 +94,12 @@ subtest 'SQLite' => sub {
 	is_fenced_after_restart($t, 'a');
 	is_fenced_by_record($t, $d);
 	is(scalar $t->sql('b', 'SELECT @@read_only'), 0, 'b is still writable');
-};
+	return;
+}
 
-subtest 'shared MySQL backend' => sub {
-	my ($t, $dir) = set_up('mysql');
+sub shared_backend {
+	my ($release, $level) = @_;
+	my ($t, $dir) = set_up($release, 'mysql');
 	my $db = Topology->new('s', flavour => 'mariadb');
 	my $schema = 'SELECT MAX(version) FROM orchestrator.schema_version';
 	$db->client_output('s', "source $dir/dump.sql");
@@ -91,20 +110,24 @@ subtest 'shared MySQL backend' => sub {
 	my $g = shared_group(2, $db);
 	is_whole($g->leader, $dir);
 	is_fenced_after_restart($t, 'a');
-	is_blocked_by($g->leader, 'orc runs the previous release');
-	is(scalar $db->sql('s', $schema), 8, 'the schema version is unchanged');
+	is_blocked_by($g->leader, $level, 'orc runs the previous release');
+	is(scalar $db->sql('s', $schema), schema_of_level($level),
+	    'the schema version is unchanged');
 	is(scalar $db->sql('s', 'SELECT COUNT(*) FROM orchestrator.cluster_record'),
-	    0, 'provisional records are not stored');
+	    $level > 1 ? 1 : 0, 'only replicated records are stored');
 
-	$db->sql('s', 'DELETE FROM orchestrator.lease_node WHERE feature_level = 0');
+	$db->sql('s', 'DELETE FROM orchestrator.lease_node WHERE feature_level < 3');
 	reaches_level(3, $g->nodes);
 	wait_until('the schema version is raised',
 	    sub { return scalar $db->sql('s', $schema) == 10 });
 	is_fenced_by_record($t, $g->leader);
-};
+	stops_at_later_level($g, $db) if $level > 1;
+	return;
+}
 
-subtest 'raft group with one node down' => sub {
-	my ($t, $dir) = set_up('raft');
+sub raft_with_one_node_down {
+	my ($release, $level) = @_;
+	my ($t, $dir) = set_up($release, 'raft');
 	my $g = raft_group();
 	add_raft_node($g, $_, $dir) for 1, 2;
 	is_whole($g->leader(60), $dir);
@@ -112,7 +135,7 @@ subtest 'raft group with one node down' => sub {
 	wait_discovered($t, [qw(b c d)], $g->nodes);
 	fail_over($t, $g->leader, 'b', 'c');
 	is_fenced_after_restart($t, 'b');
-	is_blocked_by($g->leader, '127.0.0.1:10003 is not connected');
+	is_blocked_by($g->leader, $level, '127.0.0.1:10003 is not connected');
 	ok($g->same, 'both nodes have the same state');
 
 	add_raft_node($g, 3, $dir);
@@ -121,7 +144,15 @@ subtest 'raft group with one node down' => sub {
 	is_fenced_by_record($t, $g->leader);
 	is_fenced_after_restart($t, 'b');
 	is(scalar $t->sql('c', 'SELECT @@read_only'), 0, 'c is still writable');
-};
+	return;
+}
+
+for my $release (Upgrade::releases()) {
+	my @from = ($release, Upgrade::level_of($release));
+	subtest "$release: SQLite", \&sqlite, @from;
+	subtest "$release: shared MySQL backend", \&shared_backend, @from;
+	subtest "$release: raft group", \&raft_with_one_node_down, @from;
+}
 
 subtest 'new raft group' => sub {
 	my $g = Group->new(3);

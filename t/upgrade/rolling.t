@@ -1,22 +1,20 @@
 #!/usr/bin/env perl
 # SPDX-License-Identifier: Apache-2.0
 #
-# Upgrades from the binary that ORCHESTRATOR_PREVIOUS names, node by node, with
-# failovers under leaders of both releases.
+# rolling.t [RELEASE]: upgrades from an earlier release, by default the latest,
+# node by node, with failovers under leaders of both releases.
 use strict;
 use warnings;
 use lib ($ENV{top_srcdir} || q{.}) . '/t/lib';
-use Release qw(reaches_level schema_of_level supported_level);
 use Test::More;
 use Upgrade qw(config fail_over feature_level is_fenced_after_restart
-    previous_release servers shared_group wait_discovered
-    wait_until known_fields);
+    known_fields previous_release reaches_level schema_of_level servers
+    shared_group supported_level wait_discovered wait_until);
 
-plan skip_all => 'ORCHESTRATOR_PREVIOUS does not name the binary of an earlier release'
-    if !$ENV{ORCHESTRATOR_PREVIOUS};
+my $release = $ARGV[0] // (Upgrade::releases())[-1];
 Upgrade::enter();
-
-my $old_level = supported_level(previous_release(sub { Daemon->new }));
+Upgrade::use_release($release);
+my $old_level = Upgrade::level_of($release);
 my $old_schema = schema_of_level($old_level);
 
 sub restart {

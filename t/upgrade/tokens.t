@@ -1,16 +1,15 @@
 #!/usr/bin/env perl
 # SPDX-License-Identifier: Apache-2.0
 #
-# Access tokens are stored as hashes. With ORCHESTRATOR_PREVIOUS, those of an
-# earlier release work during and after a rolling upgrade, and get hashed.
+# Access tokens are stored as hashes. Those of the latest earlier release work
+# during and after a rolling upgrade, and get hashed.
 use strict;
 use warnings;
 use lib ($ENV{top_srcdir} || q{.}) . '/t/lib';
 use File::Copy qw(copy);
 use HTTP::Tiny;
-use Release qw(reaches_level);
 use Test::More;
-use Upgrade qw(previous_release shared_group wait_until);
+use Upgrade qw(previous_release reaches_level shared_group wait_until);
 
 Upgrade::enter();
 my %method = (AuthenticationMethod => 'token', AccessTokenUseExpirySeconds => 600);
@@ -111,37 +110,38 @@ sub use_tokens {
 	return;
 }
 
-if ($ENV{ORCHESTRATOR_PREVIOUS}) {
-	subtest 'raft' => sub {
-		my @public;
-		my $g = previous_release(sub {
-			my $group = Group->new(3, %method);
-			$group->whole(3);
-			$_->stop for $group->nodes;
-			# The group is formed again, from stores that have the tokens.
-			my ($first, @others) = $group->nodes;
-			@public = map { public_token($first) } 1 .. 3;
-			copy($first->dir . '/store.sqlite3', $_->dir) or BAIL_OUT("copy: $!") for @others;
-			unlink glob "$_->{config}{RaftDataDir}/raft.db*" for $group->nodes;
-			$_->start for $group->nodes;
-			$group->whole(3);
-			return $group;
-		});
-		my @cookies = roll($g, @public);
-		$_->stop for $g->nodes;
-		is(scalar reveals(files_of($_), @cookies), 0, 'no plain text in the store or the raft log') for $g->nodes;
-	};
-	subtest 'shared MySQL backend' => sub {
-		my $db = Topology->new('s', flavour => 'mariadb');
-		my $g = previous_release(sub { shared_group(2, $db) });
-		my @public = previous_release(sub {
-			use_tokens($g);
-			return map { public_token(($g->nodes)[0]) } 1 .. 3;
-		});
-		is(scalar reveals(tables_of($db), @public), 3, 'the earlier release stores plain text');
-		my @cookies = roll($g, @public);
-		wait_until('no plain text in any table', sub { return !reveals(tables_of($db), @cookies) });
-	};
-}
+subtest 'raft' => sub {
+	Upgrade::use_release((Upgrade::releases())[-1]);
+	my @public;
+	my $g = previous_release(sub {
+		my $group = Group->new(3, %method);
+		$group->whole(3);
+		$_->stop for $group->nodes;
+		# The group is formed again, from stores that have the tokens.
+		my ($first, @others) = $group->nodes;
+		@public = map { public_token($first) } 1 .. 3;
+		copy($first->dir . '/store.sqlite3', $_->dir) or BAIL_OUT("copy: $!") for @others;
+		unlink glob "$_->{config}{RaftDataDir}/raft.db*" for $group->nodes;
+		$_->start for $group->nodes;
+		$group->whole(3);
+		return $group;
+	});
+	my @cookies = roll($g, @public);
+	$_->stop for $g->nodes;
+	is(scalar reveals(files_of($_), @cookies), 0, 'no plain text in the store or the raft log') for $g->nodes;
+};
+
+subtest 'shared MySQL backend' => sub {
+	Upgrade::use_release((Upgrade::releases())[-1]);
+	my $db = Topology->new('s', flavour => 'mariadb');
+	my $g = previous_release(sub { shared_group(2, $db) });
+	my @public = previous_release(sub {
+		use_tokens($g);
+		return map { public_token(($g->nodes)[0]) } 1 .. 3;
+	});
+	is(scalar reveals(tables_of($db), @public), 3, 'the earlier release stores plain text');
+	my @cookies = roll($g, @public);
+	wait_until('no plain text in any table', sub { return !reveals(tables_of($db), @cookies) });
+};
 
 done_testing;
