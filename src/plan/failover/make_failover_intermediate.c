@@ -159,15 +159,13 @@ near_sibling_takes_replicas(const struct failover *f)
 static const struct member *
 who_rises(struct failover *f)
 {
-	struct candidates c;
-
 	find_replicas(f);
 	if (make_is_bls(f->dead) || near_sibling_takes_replicas(f))
 		return NULL;
 	if (f->replicas.n == 1)
 		return f->sibling == NULL ? f->replicas.at[0] : NULL;
-	return candidate_choose(&c, f->m->w, f->dead, f->replicas.at,
-	    f->replicas.n, &f->m->p->arena, NULL) == ERR_NONE ? c.chosen : NULL;
+	return candidate_for_intermediate(f->m->w, f->dead, f->replicas.at,
+	    f->replicas.n, &f->m->p->arena);
 }
 
 /* false: nobody does. */

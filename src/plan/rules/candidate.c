@@ -24,6 +24,7 @@ struct rated {
 	int format;
 	bool near; /* in the source's data centre */
 	enum promotion_rule rule;
+	int name_order; /* in a tie: 1 prefers the first name, -1 the last */
 };
 
 struct choosing {
@@ -161,7 +162,7 @@ cmp_rated(const void *a, const void *b)
 		return d;
 	if ((d = (int)x->rule - (int)y->rule) != 0)
 		return d;
-	return key_cmp(x->m->in->key, y->m->in->key);
+	return x->name_order * key_cmp(x->m->in->key, y->m->in->key);
 }
 
 /* qsort() wants an order; sets alone are only a partial one. */
@@ -391,18 +392,20 @@ tell(const struct choosing *c, size_t chosen, struct candidates *out)
 	}
 }
 
-enum err_code
-candidate_choose(struct candidates *out, const struct world *w,
+static enum err_code
+rank_and_choose(struct candidates *out, const struct world *w,
     const struct member *source, const struct member *const *replica, size_t n,
-    struct arena *a, struct err *err)
+    int name_order, struct arena *a, struct err *err)
 {
 	struct choosing c = { .w = w, .source = source, .n = n, .a = a };
 	char name[KEY_TEXT_MAX];
 	size_t chosen;
 
 	c.at = mem_zalloc((n + 1) * sizeof *c.at);
-	for (size_t i = 0; i < n; i++)
+	for (size_t i = 0; i < n; i++) {
 		rate(&c, &c.at[i], replica[i]);
+		c.at[i].name_order = name_order;
+	}
 	sort(c.at, n);
 	find_majority(&c);
 	chosen = choose(&c);
@@ -417,6 +420,24 @@ candidate_choose(struct candidates *out, const struct world *w,
 		gtid_set_fini(&c.at[i].set);
 	mem_free(c.at);
 	return chosen < n ? ERR_NONE : ERR_NOT_FOUND;
+}
+
+enum err_code
+candidate_choose(struct candidates *out, const struct world *w,
+    const struct member *source, const struct member *const *replica, size_t n,
+    struct arena *a, struct err *err)
+{
+	return rank_and_choose(out, w, source, replica, n, 1, a, err);
+}
+
+const struct member *
+candidate_for_intermediate(const struct world *w, const struct member *source,
+    const struct member *const *replica, size_t n, struct arena *a)
+{
+	struct candidates c;
+
+	return rank_and_choose(&c, w, source, replica, n, -1, a, NULL) == ERR_NONE ?
+	    c.chosen : NULL;
 }
 
 void

@@ -43,6 +43,14 @@ enum err_code candidate_choose(struct candidates *out, const struct world *w,
     const struct member *source, const struct member *const *replica, size_t n,
     struct arena *a, struct err *err);
 
+/*
+ * The replica that replaces a dead intermediate source; NULL if none is fit. Of
+ * equal replicas it is the last by name, which orchestrator 3 usually takes.
+ */
+const struct member *candidate_for_intermediate(const struct world *w,
+    const struct member *source, const struct member *const *replica, size_t n,
+    struct arena *a);
+
 /* Why it cannot be a source of others at all; NULL: it can. */
 const char *candidate_unfit(const struct world *w, const struct member *m);
 /* Why another one is better, wherever that stands; NULL: nothing. */
