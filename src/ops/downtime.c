@@ -10,6 +10,7 @@
 
 #include "base/wire.h"
 #include "ops/order.h"
+#include "ops/record_view.h"
 
 /* Nothing given, or zero: the default of the command. false: answered. */
 static bool
@@ -84,6 +85,8 @@ on_downtime_ended(struct op_call *c, const struct msg *m)
 static void
 end_downtime(struct op_call *c, struct key key)
 {
+	if (control_downtime_releases(view_control(c), key))
+		view_warn_of_release(c, key);
 	op_order(c, on_downtime_ended, end_downtime, .key = key);
 }
 

@@ -12,6 +12,7 @@
 
 #include "actors/world_board.h"
 #include "base/wire.h"
+#include "ops/record_view.h"
 #include "topology/position/coord.h"
 
 /* ---- arguments ---- */
@@ -154,6 +155,8 @@ carry_out(struct op_call *c, const struct move *v)
 {
 	struct buf request = { 0 };
 
+	if (plan_has_flag(v->r.op, PLAN_OVERRIDES_GATE))
+		view_warn_of_release(c, v->r.server);
 	plan_request_pack(&request, &v->r);
 	op_ask(c, op_app(c)->moves, move_run, MOVE_LIMIT, op_move_answer,
 	    .request = { (const uint8_t *)request.data, request.len },
