@@ -221,9 +221,10 @@ lower_format(const struct facts *f)
 static bool
 ancestor(const struct facts *f)
 {
-	return f->x != f->y && make_is_below(f->w, f->y, f->x) &&
-	       (X->server_uuid[0] != '\0' || common_gtid(f) ||
-		   common_pseudo_gtid(f));
+	if (!make_is_below(f->w, f->y, f->x))
+		return false;
+	return X->server_uuid[0] != '\0' ||
+	       (f->x != f->y && (common_gtid(f) || common_pseudo_gtid(f)));
 }
 
 static bool

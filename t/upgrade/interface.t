@@ -18,7 +18,7 @@ my $srcdir = $ENV{top_srcdir} || q{.};
 open my $in, '-|', "$srcdir/contrib/record-interface", $ENV{top_builddir} || q{.}, $srcdir
     or die "contrib/record-interface: $!\n";
 my %current = map { s/\n//r => 1 } <$in>;
-ok(close $in, 'the interface of this build is recorded');
+close $in or die "contrib/record-interface failed\n";
 
 my @records = glob "$srcdir/t/upgrade/interface/*.tsv";
 cmp_ok(scalar @records, '>=', 2, 'releases are on record');
