@@ -33,6 +33,7 @@ const struct field variable_fields[] = {
 	{ "gtid_purged", IN(gtid_purged), V_STR, CHANGING },
 	{ "gtid_slave_pos", IN(mariadb_slave_pos), V_STR, URGENT },
 	{ "gtid_strict_mode", IN(mariadb_strict_mode), V_BOOL, CHANGING },
+	{ "have_ssl", IN(have_ssl), V_NULLBOOL, FIXED },
 	{ "hostname", AT(names.hostname), V_STR, FIXED },
 	{ "log_bin", IN(log_bin), V_BOOL, FIXED },
 	{ "log_replica_updates", IN(log_replica_updates), V_BOOL, FIXED },
@@ -74,6 +75,7 @@ const struct field variable_fields[] = {
 	{ "super_read_only", IN(super_read_only), V_BOOL, URGENT },
 	{ "sync_binlog", IN(sync_binlog), V_UINT, CHANGING },
 	{ "sync_relay_log", IN(sync_relay_log), V_UINT, CHANGING },
+	{ "tls_version", IN(has_tls_version), V_FILTER, FIXED },
 	{ "version", IN(version), V_STR, FIXED },
 	{ "version_comment", IN(version_comment), V_STR, FIXED },
 	{ "wsrep_on", IN(wsrep_on), V_BOOL, CHANGING },
@@ -246,6 +248,14 @@ text_is_false(const char *s)
 	    strcasecmp(s, "FALSE") == 0;
 }
 
+static void
+set_read_only(struct instance *in, const char *value)
+{
+	in->read_only = !text_is_false(value);
+	in->read_only_no_lock = strcasecmp(value, "NO_LOCK") == 0;
+	in->super_read_only |= strcasecmp(value, "NO_LOCK_NO_ADMIN") == 0;
+}
+
 struct nullint
 seconds_of(const char *s)
 {
@@ -269,7 +279,7 @@ field_set(struct probe_seen *to, const struct field *f, const char *value,
 	case V_STR: *(const char **)p = arena_strdup(a, v); break;
 	case V_UINT: *(uint64_t *)p = strtoull(v, NULL, 10); break;
 	case V_BOOL: *(bool *)p = text_is_true(v); break;
-	case V_NOT_OFF: *(bool *)p = !text_is_false(v); break;
+	case V_NOT_OFF: set_read_only(&to->in, v); break;
 	case V_STATE: *(int64_t *)p = channel_thread_state(v); break;
 	case V_NULLBOOL:
 		*(struct nullbool *)p =

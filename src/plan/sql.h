@@ -90,7 +90,8 @@ struct sql_account {
 	const char *user, *password;
 	const char *ca, *cert, *key; /* files; they switch TLS on */
 	/* NULL, or a replica of the same source: the rest of the channel is to be
-	 * as its is: TLS, public key, how it connects again. */
+	 * as its is: TLS, public key, how it connects again.  If there is no such
+	 * replica, the source itself. */
 	const struct instance *like;
 	const char *options; /* more of them, each behind a comma */
 	bool no_key_request; /* GET_SOURCE_PUBLIC_KEY only if "like" has it */
@@ -126,6 +127,7 @@ const char *sql_option_prefix(const struct instance *in);
 bool sql_has_super(const struct instance *in);
 /* The assignment that also blocks privileged users, where the server has one. */
 const char *sql_strict_read_only(const struct instance *in);
+bool sql_has_strict_read_only(const struct instance *in);
 bool sql_is_mariadb(const struct instance *in);
 
 /*
