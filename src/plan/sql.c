@@ -83,16 +83,21 @@ sql_has_super(const struct instance *in)
 	return oracle_since(in, 5, 7, 8);
 }
 
+/* For MariaDB, see MDEV-36425. */
+bool
+sql_has_strict_read_only(const struct instance *in)
+{
+	return sql_has_super(in) || (sql_is_mariadb(in) &&
+	    version_at_least(version_parse(in->version), 12, 0, 1));
+}
+
 const char *
 sql_strict_read_only(const struct instance *in)
 {
-	if (sql_has_super(in))
-		return "super_read_only = 1";
-	/* MDEV-36425 */
-	if (sql_is_mariadb(in) &&
-	    version_at_least(version_parse(in->version), 12, 0, 1))
-		return "read_only = NO_LOCK_NO_ADMIN";
-	return "read_only = 1";
+	if (!sql_has_strict_read_only(in))
+		return "read_only = 1";
+	return sql_has_super(in) ? "super_read_only = 1" :
+	    "read_only = NO_LOCK_NO_ADMIN";
 }
 
 /* MariaDB 10.11 interrupts the attempt; 11.8 does not. */
@@ -377,7 +382,9 @@ channel_like(struct buf *b, const struct instance *in, const char *word,
 	if (like->connect_retry > 0)
 		buf_printf(b, ", %s_CONNECT_RETRY = %" PRIu64, word,
 		    like->connect_retry);
-	if (like->retry_count > 0 && !sql_is_mariadb(in))
+	/* 0 means unlimited. The default is 86400 until MySQL 8.0, and then 10. */
+	if (like->connect_retry > 0 && !sql_is_mariadb(like) &&
+	    !sql_is_mariadb(in))
 		buf_printf(b, ", %s_RETRY_COUNT = %" PRIu64, word,
 		    like->retry_count);
 	heartbeat(b, word, like->heartbeat_period);
@@ -390,6 +397,34 @@ either(const char *a, const char *b)
 	return a != NULL && a[0] != '\0' ? a : b;
 }
 
+static bool
+is_set(const char *text)
+{
+	return text != NULL && text[0] != '\0';
+}
+
+/*
+ * The value of SOURCE_SSL; not valid: leave it.  A copied channel always gets
+ * one, because a new channel defaults to TLS on MySQL 9.7 and MariaDB 11.8, and
+ * not on MySQL 8.4 and MariaDB 10.11.
+ */
+static struct nullbool
+tls_setting(const struct instance *in, const struct sql_account *a)
+{
+	const struct instance *like = a->like;
+
+	if (is_set(a->ca) || is_set(a->cert) || is_set(a->key))
+		return (struct nullbool){ .v = true, .valid = true };
+	if (like == NULL)
+		return (struct nullbool){ .valid = false };
+	if (instance_is_replica(like))
+		return (struct nullbool){ .v = like->allow_tls, .valid = true };
+	/* Only the source is known. If that has no TLS, a new channel needs 0. */
+	return (struct nullbool){ .v = false, .valid = !instance_is_replica(in) &&
+		(!like->has_tls_version ||
+		    (like->have_ssl.valid && !like->have_ssl.v)) };
+}
+
 void
 sql_credentials(struct buf *b, const struct instance *in,
     const struct sql_account *a)
@@ -398,6 +433,7 @@ sql_credentials(struct buf *b, const struct instance *in,
 	const char *ca = either(a->ca, like != NULL ? like->ssl_ca : "");
 	const char *cert = either(a->cert, like != NULL ? like->ssl_cert : "");
 	const char *key = either(a->key, like != NULL ? like->ssl_key : "");
+	const struct nullbool tls = tls_setting(in, a);
 	const char *word = change(b, in);
 
 	buf_printf(b, "%s_USER = ", word);
@@ -406,9 +442,8 @@ sql_credentials(struct buf *b, const struct instance *in,
 	option(b, word, "SSL_CA", ca);
 	option(b, word, "SSL_CERT", cert);
 	option(b, word, "SSL_KEY", key);
-	if (ca[0] != '\0' || cert[0] != '\0' || key[0] != '\0' ||
-	    (like != NULL && like->allow_tls))
-		buf_printf(b, ", %s_SSL = 1", word);
+	if (tls.valid)
+		buf_printf(b, ", %s_SSL = %d", word, tls.v);
 	if (like != NULL)
 		channel_like(b, in, word, like, !a->no_key_request);
 	if (a->options != NULL)

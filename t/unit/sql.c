@@ -175,10 +175,10 @@ test_channel_like(struct sql_account *account)
 	server("8.4.0");
 	sql_credentials(&b, &in, account);
 	is_str(buf_text(&b), "CHANGE REPLICATION SOURCE TO SOURCE_USER = 'r',"
-	    " GET_SOURCE_PUBLIC_KEY = 1", "without");
+	    " SOURCE_SSL = 0, GET_SOURCE_PUBLIC_KEY = 1", "without");
 	server("10.11.2-MariaDB");
 	sql_credentials(&b, &in, account);
-	is_str(buf_text(&b), "CHANGE MASTER TO MASTER_USER = 'r'",
+	is_str(buf_text(&b), "CHANGE MASTER TO MASTER_USER = 'r', MASTER_SSL = 0",
 	    "on MariaDB");
 	buf_reset(&b);
 }

@@ -183,8 +183,8 @@ check_above(struct making *m, const struct member *a, const struct member *n)
 	if (other == NULL)
 		return ERR_NONE;
 	if (!n->in->is_co_primary)
-		return err_set(m->err, ERR_INVALID, WIRE_NOT_REAL_PRIMARY ": it "
-		    "replicates from %s", make_name(m, n->in->key),
+		return err_set(m->err, ERR_INVALID, WIRE_NOT_REAL_PRIMARY "; it "
+		    "replicates from: %s", make_name(m, n->in->key),
 		    make_name(m, other->in->key));
 	if (!world_is_fresh(m->w, other) || other->in->read_only)
 		return ERR_NONE;
@@ -212,32 +212,35 @@ check_co(struct making *m, const struct member *a, const struct member *n)
 	return code;
 }
 
-static void
+/* True: n gets the channel settings of a. */
+static bool
 credentials(struct making *m, const struct member *a, const struct member *n)
 {
 	const char *query = m->w->policy->credentials_query;
 
 	if (n->in->has_replication_credentials)
-		return;
+		return false;
 	if (!a->in->replication_credentials_available &&
 	    (query == NULL || *query == '\0')) {
 		plan_warn(m->p, "%s has no replication credentials, and those of "
 		    "%s cannot be read. Set ReplicationCredentialsQuery",
 		    make_name(m, n->in->key),
 		    make_name(m, a->in->key));
-		return;
+		return false;
 	}
 	make_step(m, (struct step){ .verb = DO_SET_CREDENTIALS,
 		.server = make_server(m, n), .to = make_server(m, a),
-		.needs = MUST(STOPPED),
-		.why = plan_text(m->p, "copy the replication credentials of %s",
+		.number = 1, .needs = MUST(STOPPED),
+		.why = plan_text(m->p, "copy the channel settings of %s",
 		    make_name(m, a->in->key)) });
+	return true;
 }
 
 static void
 co(struct making *m, const struct member *a, const struct member *n)
 {
 	unsigned sa = make_held(m, a), sn = make_server(m, n);
+	const char *channel;
 
 	make_step(m, (struct step){ .verb = DO_READ, .server = sa, .to = sn,
 		.needs = MUST(SOURCE) | MUST(LAG_OK) | MUST(READ_ONLY) |
@@ -245,7 +248,7 @@ co(struct making *m, const struct member *a, const struct member *n)
 		.why = "it becomes the source of its own source" });
 	if (instance_is_replica(n->in))
 		make_stop(m, n, 0, "required to change the source");
-	credentials(m, a, n);
+	channel = credentials(m, a, n) ? a->in->channel_name : "";
 	/* What n did not write itself would come back to it. */
 	if (n->in->read_only && !a->in->using_oracle_gtid)
 		make_step(m, (struct step){ .verb = DO_WAIT_FOR, .server = sa,
@@ -259,7 +262,7 @@ co(struct making *m, const struct member *a, const struct member *n)
 		    (struct plan_at){ .kind = AT_NONE } :
 		    (struct plan_at){ .kind = AT_OWN_OF, .server = sa },
 		.gtid = a->in->using_oracle_gtid ? GTID_FORCE : GTID_NEUTRAL,
-		.needs = MUST(STOPPED) | MUST(MAY_REPLICATE),
+		.text = channel, .needs = MUST(STOPPED) | MUST(MAY_REPLICATE),
 		.why = plan_text(m->p, "all events in the binary log of %s came "
 		    "from this server", make_name(m, a->in->key)) });
 	make_step(m, (struct step){ .verb = DO_START, .server = sn,
