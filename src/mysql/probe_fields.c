@@ -42,7 +42,7 @@ const struct field variable_fields[] = {
 	{ "offline_mode", IN(offline_mode), V_BOOL, URGENT },
 	{ "performance_schema", AT(performance_schema), V_BOOL, FIXED },
 	{ "port", AT(names.port), V_UINT, FIXED },
-	{ "read_only", IN(read_only), V_NOT_OFF, URGENT },
+	{ "read_only", IN(read_only), V_READ_ONLY, URGENT },
 	{ "relay_log_recovery", IN(relay_log_recovery), V_BOOL, FIXED },
 	{ "report_host", AT(names.report_host), V_STR, FIXED },
 	{ "report_port", AT(names.report_port), V_UINT, FIXED },
@@ -75,7 +75,7 @@ const struct field variable_fields[] = {
 	{ "super_read_only", IN(super_read_only), V_BOOL, URGENT },
 	{ "sync_binlog", IN(sync_binlog), V_UINT, CHANGING },
 	{ "sync_relay_log", IN(sync_relay_log), V_UINT, CHANGING },
-	{ "tls_version", IN(has_tls_version), V_FILTER, FIXED },
+	{ "tls_version", IN(has_tls_version), V_NOT_OFF, FIXED },
 	{ "version", IN(version), V_STR, FIXED },
 	{ "version_comment", IN(version_comment), V_STR, FIXED },
 	{ "wsrep_on", IN(wsrep_on), V_BOOL, CHANGING },
@@ -279,7 +279,8 @@ field_set(struct probe_seen *to, const struct field *f, const char *value,
 	case V_STR: *(const char **)p = arena_strdup(a, v); break;
 	case V_UINT: *(uint64_t *)p = strtoull(v, NULL, 10); break;
 	case V_BOOL: *(bool *)p = text_is_true(v); break;
-	case V_NOT_OFF: set_read_only(&to->in, v); break;
+	case V_NOT_OFF: *(bool *)p = !text_is_false(v); break;
+	case V_READ_ONLY: set_read_only(&to->in, v); break;
 	case V_STATE: *(int64_t *)p = channel_thread_state(v); break;
 	case V_NULLBOOL:
 		*(struct nullbool *)p =

@@ -126,6 +126,7 @@ enum value_kind {
 	V_UINT,
 	V_BOOL,	      /* 1, ON, YES, TRUE */
 	V_NOT_OFF,    /* true for any text but 0, OFF, NO, FALSE, "" */
+	V_READ_ONLY,  /* likewise, and the levels of MariaDB 12 */
 	V_STATE,      /* Yes, No, other: enum thread_state */
 	V_NULLBOOL,
 	V_SECONDS,    /* struct nullint, not negative */

@@ -256,7 +256,7 @@ model_restart(struct model_server *s, mono_t now)
 	s->busies = 0;
 	s->degraded = false;
 	s->read_only = s->starts_read_only;
-	s->super_read_only = false;
+	s->super_read_only = s->no_lock = false;
 	s->applier_waits_since.us = 0;
 	if (s->option_file.present)
 		read_option_file(s);

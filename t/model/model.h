@@ -142,7 +142,8 @@ struct model_server {
 
 	/* settings */
 	struct model_option_file option_file;
-	bool read_only, super_read_only;
+	bool read_only, super_read_only; /* MariaDB 12: NO_LOCK_NO_ADMIN */
+	bool no_lock; /* MariaDB 12: read_only is NO_LOCK */
 	bool starts_read_only; /* after a restart */
 	bool skips_start;      /* its replication does not start by itself */
 	/*

@@ -62,11 +62,22 @@ commits_wait(struct stmt *st, const char *value)
 static void
 set_read_only(struct stmt *st, const char *value)
 {
+	bool no_admin = strcasecmp(value, "NO_LOCK_NO_ADMIN") == 0;
+	bool no_lock = strcasecmp(value, "NO_LOCK") == 0;
+
+	if ((no_admin || no_lock) && !stmt_has_read_only_levels(st)) {
+		stmt_fail(st, 1231, "Variable 'read_only' can't be set to the "
+		    "value of '%s'", value);
+		return;
+	}
+	if (no_admin || no_lock)
+		value = "ON";
 	if (commits_wait(st, value))
 		return;
 	st->s->read_only = is_on(value);
-	if (!st->s->read_only)
-		st->s->super_read_only = false;
+	st->s->no_lock = no_lock;
+	if (!st->s->read_only || st->s->mariadb)
+		st->s->super_read_only = no_admin;
 }
 
 static void

@@ -143,6 +143,14 @@ no_rows(struct stmt *st)
 	rows_put_result(st->out, columns, 2, 0);
 }
 
+/* Either semi-sync plugin brings the variables of both. */
+static void
+install_plugin(struct stmt *st)
+{
+	st->s->semi_sync_plugin = true;
+	stmt_ok(st);
+}
+
 /* What probes ask, found by how it begins: no need to read it word by word. */
 static const struct {
 	const char *prefix;
@@ -165,6 +173,7 @@ static const struct {
 	{ "SHOW SLAVE HOSTS", stmt_list_replicas },
 	{ "SHOW REPLICAS", stmt_list_replicas },
 	{ "SELECT USER, HOST FROM", stmt_process_list },
+	{ "SELECT ID AS thread_id", no_rows },
 	{ "SELECT MEMBER_ID", stmt_group_members },
 	{ "SELECT COUNT(NULLIF(User_name", stmt_has_credentials },
 };
@@ -193,6 +202,7 @@ static const struct {
 	{ "COMMIT", any, stmt_commit },
 	{ "ROLLBACK", any, stmt_rollback },
 	{ "DROP VIEW IF EXISTS", any, stmt_drop_view },
+	{ "INSTALL PLUGIN", any, install_plugin },
 	{ "KILL", any, stmt_kill },
 	{ "FLUSH", any, stmt_flush },
 	{ "PURGE BINARY LOGS TO", any, stmt_purge },

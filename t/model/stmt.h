@@ -34,6 +34,7 @@ void stmt_put(struct stmt *st, const char *v);
 /* Faster than snprintf("%llu"); out must hold 21 bytes. */
 void stmt_decimal(char *out, uint64_t value);
 void stmt_ok(struct stmt *st);
+bool stmt_has_read_only_levels(const struct stmt *st);
 bool stmt_at_least(const struct stmt *st, unsigned major, unsigned minor,
     unsigned patch);
 /* MySQL, from that version on. */

@@ -141,6 +141,22 @@ on_off(bool v)
 	return v ? "ON" : "OFF";
 }
 
+/* From the manual of MariaDB 12.0.1; not compared with a real server. */
+bool
+stmt_has_read_only_levels(const struct stmt *st)
+{
+	return st->s->mariadb && stmt_at_least(st, 12, 0, 1);
+}
+
+static const char *
+read_only_text(const struct stmt *st)
+{
+	if (!st->s->read_only || !stmt_has_read_only_levels(st))
+		return on_off(st->s->read_only);
+	return st->s->super_read_only ? "NO_LOCK_NO_ADMIN" :
+	    st->s->no_lock ? "NO_LOCK" : "ON";
+}
+
 /* Most differ in their first two letters. */
 static bool
 is_name(const char *name, const char *lower_case)
@@ -169,7 +185,7 @@ plain_variable(const struct stmt *st, const char *name, char *out)
 		{ "log_bin", BOTH, on_off(s->log_bin) },
 		{ "binlog_format", BOTH, s->binlog_format },
 		{ "binlog_row_image", BOTH, "FULL" },
-		{ "read_only", BOTH, on_off(s->read_only) },
+		{ "read_only", BOTH, read_only_text(st) },
 		{ "performance_schema", BOTH, on_off(!s->mariadb) },
 		{ "relay_log_recovery", BOTH, on_off(s->relay_log_recovery) },
 		{ "gtid_strict_mode", MARIADB, on_off(s->gtid_strict) },
@@ -498,6 +514,8 @@ stmt_select_variables(struct stmt *st)
 		}
 		/* Unlike SHOW VARIABLES, SELECT returns a switch as a number. */
 		if (strcmp(l.name[l.n], "gtid_mode") != 0 &&
+		    !(stmt_has_read_only_levels(st) &&
+			strcmp(l.name[l.n], "read_only") == 0) &&
 		    (strcmp(v[l.n], "ON") == 0 || strcmp(v[l.n], "OFF") == 0))
 			strcpy(v[l.n], v[l.n][1] == 'N' ? "1" : "0");
 		columns[l.n] = l.name[l.n];

@@ -9,7 +9,8 @@ MOVES_LDADD = t/moves/libfield.a t/model/libmodel.a $(LIBS_PLAN) \
 	$(LIBS_TOPOLOGY) $(MSGPACK_LIBS)
 
 MOVES_TESTS = %D%/away.t %D%/campaign.t %D%/every.t %D%/failover.t \
-	%D%/mend.t %D%/refused.t %D%/replace.t %D%/stories.t
+	%D%/mend.t %D%/refused.t %D%/replace.t %D%/rollback.t \
+	%D%/stories.t
 check_PROGRAMS += $(MOVES_TESTS)
 TESTS += $(MOVES_TESTS)
 t_moves_away_t_SOURCES = %D%/away.c
@@ -36,3 +37,6 @@ t_moves_refused_t_LDADD = $(MOVES_LDADD)
 t_moves_stories_t_SOURCES = %D%/stories.c
 t_moves_stories_t_CPPFLAGS = $(MOVES_CPPFLAGS)
 t_moves_stories_t_LDADD = $(MOVES_LDADD)
+t_moves_rollback_t_SOURCES = %D%/rollback.c
+t_moves_rollback_t_CPPFLAGS = $(MOVES_CPPFLAGS)
+t_moves_rollback_t_LDADD = $(MOVES_LDADD)

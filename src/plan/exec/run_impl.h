@@ -64,7 +64,7 @@ enum before_kind {
 	BEFORE_THREADS,	 /* io, sql: they were on */
 	BEFORE_CHANNEL,	 /* source, at, by...; put: where it was changed to */
 	BEFORE_DELAY,	 /* number */
-	BEFORE_READ_ONLY, /* number: read_only, 2: super as well */
+	BEFORE_READ_ONLY, /* number: enum read_only_before */
 	BEFORE_SEMI_SOURCE, /* number */
 	BEFORE_SEMI_REPLICA, /* number */
 	BEFORE_LOGS,	 /* text: what gtid_purged must become */
@@ -73,6 +73,10 @@ enum before_kind {
 	BEFORE_NET_TIMEOUT, /* number */
 	BEFORES,
 };
+
+/* The values are stored in journals. */
+enum read_only_before { WAS_WRITABLE, WAS_READ_ONLY, WAS_STRICT, WAS_NO_LOCK };
+
 struct before {
 	struct before *older;
 	enum before_kind kind;

@@ -233,6 +233,13 @@ release_stuck(struct lane *l)
 
 /* ---- taking read-only back ---- */
 
+static bool
+sets_read_only(struct lane *l, const char *statement)
+{
+	return strstr(statement, "read_only = 1") != NULL || strstr(statement,
+	    sql_strict_read_only(run_in(l->run, l->server))) != NULL;
+}
+
 static void
 on_pending(struct lane *l)
 {
@@ -250,7 +257,7 @@ on_pending(struct lane *l)
 		while (rows_next(&r))
 			if (is_held_back(&r) &&
 			    strcmp(clients_get(&r, "User"), us) == 0 &&
-			    strstr(clients_get(&r, "Info"), "read_only = 1") != NULL)
+			    sets_read_only(l, clients_get(&r, "Info")))
 				list_kill(l, number_of(&r, "Id"));
 	list_mark_optional(l);
 	list_send_unkept(l, l->wait_end);

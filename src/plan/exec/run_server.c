@@ -24,7 +24,7 @@ static bool
 wants_super(struct lane *l)
 {
 	return (l->run->world->policy->super_read_only ||
-	    lane_step(l)->number != 0) && sql_has_super(in_of(l));
+	    lane_step(l)->number != 0) && sql_has_strict_read_only(in_of(l));
 }
 
 static bool
@@ -48,7 +48,8 @@ remember_read_only(struct lane *l)
 	if (lane_step(l)->stays)
 		return;
 	run_before(l, BEFORE_READ_ONLY, l->server)->number =
-	    in->super_read_only ? 2 : in->read_only;
+	    in->super_read_only ? WAS_STRICT : in->read_only_no_lock ?
+	    WAS_NO_LOCK : in->read_only ? WAS_READ_ONLY : WAS_WRITABLE;
 }
 
 static bool

@@ -190,12 +190,35 @@ lane_undone(struct lane *l)
 
 /* ---- threads ---- */
 
+/* An I/O thread that was connected, and is now only started, is not restored. */
+static void
+on_threads_restored(struct lane *l)
+{
+	struct run *r = l->run;
+	const struct before *b = l->undoing;
+	const struct instance *in = run_in(r, b->server);
+	char source[KEY_TEXT_MAX];
+	const char *text;
+
+	if (!b->io || b->number != 0 || in->io_state != THREAD_OTHER ||
+	    r->plan->leaves_source) {
+		lane_undone(l);
+		return;
+	}
+	text = arena_printf(&r->arena, "the I/O thread of %s has not reconnected "
+	    "to %s, and keeps trying", run_name(r, b->server),
+	    key_text(in->source_key, source));
+	run_say(r, "Not rolled back: %s", text);
+	mark(l, b->track, text);
+	undo_next(l);
+}
+
 static void
 undo_threads_on(struct lane *l)
 {
 	const struct before *b = l->undoing;
 
-	threads_set(l, b->io, b->sql, b->number != 0, lane_undone);
+	threads_set(l, b->io, b->sql, b->number != 0, on_threads_restored);
 }
 
 /* An applier that was started until a place stops there, even if it runs. */
@@ -481,6 +504,19 @@ on_switch_sent(struct lane *l)
 }
 
 static void
+add_read_only(struct lane *l, enum read_only_before was)
+{
+	const struct instance *in = in_of(l);
+
+	list_add(l, arena_printf(&l->arena, "SET GLOBAL %s",
+	    was == WAS_WRITABLE ? "read_only = 0" :
+	    was == WAS_STRICT ? sql_strict_read_only(in) :
+	    was == WAS_NO_LOCK ? "read_only = NO_LOCK" : "read_only = 1"));
+	if (was == WAS_READ_ONLY && sql_has_super(in))
+		list_add(l, "SET GLOBAL super_read_only = 0");
+}
+
+static void
 undo_switch(struct lane *l)
 {
 	const struct before *b = l->undoing;
@@ -502,14 +538,7 @@ undo_switch(struct lane *l)
 		    name);
 		list_add(l, text);
 	} else if (b->kind == BEFORE_READ_ONLY) {
-		snprintf(text, sizeof text, "SET GLOBAL read_only = %d",
-		    b->number != 0);
-		list_add(l, text);
-		if (sql_has_super(in) && b->number != 0) {
-			snprintf(text, sizeof text,
-			    "SET GLOBAL super_read_only = %d", b->number == 2);
-			list_add(l, text);
-		}
+		add_read_only(l, (enum read_only_before)b->number);
 	} else if (b->kind == BEFORE_DELAY) {
 		buf_init(&delay);
 		sql_delay(&delay, in, b->number);
