@@ -155,7 +155,8 @@ audit(struct mover *mv, struct ctx *ctx, enum err_code code, const char *text)
 	buf_printf(&b, ", %.1f s: ",
 	    (double)wall_sub(act_wall(ctx), mv->began).us / 1e6);
 	if (!is_undoing(mv))
-		buf_str(&b, code == ERR_NONE ? "done" : "failed: ");
+		buf_str(&b, code != ERR_NONE ? "failed: " :
+		    text[0] != '\0' ? "done. Warning: " : "done");
 	buf_str(&b, text);
 	act_send(ctx, app_of(ctx)->audit, audit_add, .type = audit_type(mv),
 	    .host = key.host, .port = key.port,
