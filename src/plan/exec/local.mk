@@ -23,6 +23,8 @@ src_plan_libplan_a_SOURCES += \
 	%D%/run_step.c \
 	%D%/run_threads.c \
 	%D%/run_wait.c \
+	%D%/statement_kind.c \
+	%D%/statement_kind.h \
 	%D%/stopped.c \
 	%D%/stopped.h \
 	%D%/undo.c \

@@ -21,6 +21,13 @@
 
 #include "base/mem.h"
 #include "mysql/rows.h"
+#include "plan/exec/statement_kind.h"
+
+/* Last in its batch, so that the process list is usable if this fails. */
+#define STATEMENTS_QUERY "SELECT ID AS thread_id, LEFT(INFO, 16384) AS text, " \
+	"trx_tables_locked FROM information_schema.processlist LEFT JOIN " \
+	"information_schema.innodb_trx ON trx_mysql_thread_id = ID " \
+	"WHERE TIME > 0 AND INFO IS NOT NULL"
 
 const char *
 clients_get(const struct rows *r, const char *column)
@@ -45,47 +52,49 @@ clients_is_one(const struct rows *r, const char *us)
 	    strncasecmp(command, "Binlog Dump", strlen("Binlog Dump")) != 0;
 }
 
-/* Behind leading blanks, parentheses and comments. */
-static const char *
-first_word(const char *text)
-{
-	for (;;) {
-		const char *end;
-
-		text += strspn(text, " \t\r\n(");
-		if (text[0] == '#' || strncmp(text, "-- ", 3) == 0)
-			text += strcspn(text, "\n");
-		else if (strncmp(text, "/*", 2) == 0 && text[2] != '!' &&
-		    (end = strstr(text + 2, "*/")) != NULL)
-			text = end + 2;
-		else
-			return text;
-	}
-}
-
-/*
- * Statements that read hold nobody up.  What a statement does is told by its
- * first word; who reads for update writes.
- */
 bool
 clients_only_reads(const struct rows *r)
 {
-	static const char *const reads[] = { "select", "show", "set ", "with" };
-	const char *text = first_word(clients_get(r, "Info"));
+	return statement_kind_of(clients_get(r, "Info")) == STATEMENT_READ;
+}
 
-	for (size_t i = 0; i < MEM_COUNT(reads); i++)
-		if (strncasecmp(text, reads[i], strlen(reads[i])) == 0)
-			return strcasestr(text, "for update") == NULL;
-	return false;
+/*
+ * Of a row of STATEMENTS_QUERY. InnoDB knows of writes that the text does not show,
+ * as in a stored function. The text decides for DDL, for other engines, and while
+ * the transaction holds no lock.
+ */
+static bool
+statement_writes(const struct rows *r)
+{
+	enum statement_kind kind = statement_kind_of(clients_get(r, "text"));
+	const char *locked = rows_get(r, "trx_tables_locked");
+
+	if (locked == NULL)
+		return kind != STATEMENT_READ;
+	return kind == STATEMENT_WRITE || strcmp(locked, "0") != 0;
 }
 
 static bool
-writes_long(const struct rows *r, int64_t seconds)
+is_writing(const struct lane *l, const struct rows *client)
+{
+	struct rows r;
+
+	rows_init(&r, l->reply->rows);
+	while (rows_next_result(&r))
+		while (rows_has(&r, "thread_id") && rows_next(&r))
+			if (strcmp(clients_get(&r, "thread_id"),
+				clients_get(client, "Id")) == 0)
+				return statement_writes(&r);
+	return !clients_only_reads(client);
+}
+
+static bool
+writes_long(const struct lane *l, const struct rows *r, int64_t seconds)
 {
 	return strtoll(clients_get(r, "Time"), NULL, 10) >= seconds &&
 	    clients_get(r, "Info")[0] != '\0' &&
 	    strcasecmp(clients_get(r, "Command"), "Sleep") != 0 &&
-	    !clients_only_reads(r);
+	    is_writing(l, r);
 }
 
 /* Our account is that of the connection whose number came first. */
@@ -119,7 +128,7 @@ list_kills(struct lane *l, int64_t seconds)
 		while (rows_next(&rows))
 			if (rows_has(&rows, "Command") &&
 			    clients_is_one(&rows, us) &&
-			    (seconds == 0 || writes_long(&rows, seconds)))
+			    (seconds == 0 || writes_long(l, &rows, seconds)))
 				list_add(l, arena_printf(&l->arena, "KILL %llu",
 				    strtoull(clients_get(&rows, "Id"), NULL, 10)));
 }
@@ -150,7 +159,10 @@ on_killed(struct lane *l)
 static void
 on_listed(struct lane *l)
 {
-	if (l->reply->code != ERR_NONE) {
+	enum { PROCESS_LIST_RESULTS = 2 };
+
+	if (l->reply->code != ERR_NONE &&
+	    rows_results(l->reply->rows) < PROCESS_LIST_RESULTS) {
 		lane_fail(l, l->reply->code, "cannot read the process list: %s",
 		    l->reply->error);
 		return;
@@ -165,7 +177,9 @@ on_listed(struct lane *l)
 void
 begin_end_clients(struct lane *l)
 {
-	clients_ask(l, on_listed);
+	lane_query(l, l->server, lane_step(l)->number == 0 ? CLIENTS_QUERY :
+	    CLIENTS_QUERY "\n;\n" STATEMENTS_QUERY, lane_left(l), false,
+	    on_listed);
 }
 
 /* ---- FENCE ---- */
