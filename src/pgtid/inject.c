@@ -8,9 +8,12 @@
 #include <string.h>
 #include <strings.h>
 
+#include "control/record.h"
 #include "mysql/rows.h"
+#include "plan/sql.h"
 
 enum { POLLS_MAX = 5, OBJECT_MAX = 64 };
+#define MARKER_WITHIN DUR_S(1) /* of the check before it */
 
 /* ---- where ---- */
 
@@ -28,14 +31,25 @@ takes_markers(const struct member *m, dur_t poll, wall_t now)
 	    || strcasecmp(in->group_member_role, "PRIMARY") == 0);
 }
 
+bool
+inject_is_allowed(const struct control *c, struct key key)
+{
+	const struct control_cluster_record *r = record_of(c, key);
+	enum cluster_phase phase = r != NULL ? record_phase(c, r) : PHASE_STABLE;
+
+	return r == NULL || (key_eq(r->primary, key) && phase != PHASE_PREPARING
+	    && phase != PHASE_CONFLICT);
+}
+
 const struct member *
-inject_target(const struct member *m, size_t n, struct key last, dur_t poll,
-    wall_t now)
+inject_target(const struct control *c, const struct member *m, size_t n,
+    struct key last, dur_t poll, wall_t now)
 {
 	const struct member *best = NULL;
 
 	for (size_t i = 0; i < n; i++) {
-		if (!takes_markers(&m[i], poll, now))
+		if (!takes_markers(&m[i], poll, now)
+		    || !inject_is_allowed(c, m[i].in->key))
 			continue;
 		if (key_eq(m[i].in->key, last))
 			return &m[i];
@@ -113,6 +127,31 @@ inject_granted(struct bin bytes)
 		if (rows.value[0] != NULL && grants_drop(rows.value[0]))
 			return true;
 	return false;
+}
+
+void
+inject_check(struct buf *b)
+{
+	buf_str(b, "SELECT @@global.read_only AS read_only\n;\n"
+	    "SET @said = UNIX_TIMESTAMP()");
+}
+
+bool
+inject_check_passed(struct bin bytes)
+{
+	struct rows rows;
+
+	rows_init(&rows, bytes);
+	return rows_next_result(&rows) && rows.columns == 1 && rows_next(&rows)
+	    && rows.value[0] != NULL && (strcmp(rows.value[0], "0") == 0
+	    || strcmp(rows.value[0], "OFF") == 0);
+}
+
+void
+inject_time_limit(struct buf *b)
+{
+	sql_session(b, MARKER_WITHIN, MARKER_WITHIN);
+	buf_str(b, "\n;\n");
 }
 
 /* ---- what ---- */

@@ -108,7 +108,7 @@ test_target(void)
 		for (; n < 3 && target_row[i].m[n].host != NULL; n++)
 			fill(&m[n], &in[n], target_row[i].m[n].host,
 			    target_row[i].m[n].depth, target_row[i].m[n].is);
-		to = inject_target(m, n, last[0] == '\0' ? KEY_NONE
+		to = inject_target(NULL, m, n, last[0] == '\0' ? KEY_NONE
 		    : (struct key){ last, 3306 }, DUR_S(5), NOW);
 		is_str(to == NULL ? "" : to->in->key.host, target_row[i].want,
 		    "%s", target_row[i].what);

@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Pseudo-GTID by ourselves (AutoPseudoGTID): a marker into every cluster each
- * five seconds, on one writable primary, and where all logs stand once a minute
+ * five seconds, on its recorded primary, and where all logs stand once a minute
  * (logpos.h).
  *
  * The clusters take turns over the five seconds, so that a thousand of them are
  * twenty statements each tenth of a second.  A site is a cluster's: its session
  * stays open, and has one statement under way.
  *
- *	IDLE --(privileges checked a minute ago)--> GRANTS --granted--> MARKING
- *	IDLE -------------------------------------------------------> MARKING
+ *	IDLE --(privileges checked a minute ago)--> GRANTS --granted--> CHECKING
+ *	IDLE -------------------------------------------------------> CHECKING
+ *	CHECKING --writable, and still the primary--> MARKING
  *
  * Only the daemon that probes does it, and never with -noop.
  */
@@ -31,6 +32,8 @@
 
 enum {
 	SLOTS = 50,
+	ERROR_TABLE_DENIED = 1142,
+	ERROR_WRONG_VALUE = 1231, /* from inject_time_limit() */
 	SESSIONS_SWEEPS = 12, /* a site that had no target for so long goes */
 };
 
@@ -51,8 +54,9 @@ struct site {
 	addr_t session;
 	uint32_t generation, serial;
 	uint64_t server_id;
-	enum { IDLE, GRANTS, MARKING } state;
+	enum { IDLE, GRANTS, CHECKING, MARKING } state;
 	bool granted;
+	bool denied; /* reconnect: the privilege may have been granted since */
 	mono_t checked, warned, marked; /* 0: never, or in vain */
 	uint32_t mark; /* what asked for that */
 	uint64_t sweep; /* when it was last seen */
@@ -211,7 +215,8 @@ ask(struct injector *j, struct ctx *ctx, struct site *s)
 {
 	s->serial = act_request(ctx, s->session, session_run, STATEMENT_LIMIT,
 	    .generation = s->generation, .text = buf_text(&s->text),
-	    .limit_us = STATEMENT_LIMIT.us);
+	    .limit_us = STATEMENT_LIMIT.us, .renew = s->denied);
+	s->denied = false;
 	HASH_ADD(hh_serial, j->waiting, serial, sizeof s->serial, s);
 }
 
@@ -225,10 +230,20 @@ ask_grants(struct injector *j, struct ctx *ctx, struct site *s)
 }
 
 static void
+ask_check(struct injector *j, struct ctx *ctx, struct site *s)
+{
+	s->state = CHECKING;
+	buf_reset(&s->text);
+	inject_check(&s->text);
+	ask(j, ctx, s);
+}
+
+static void
 ask_marker(struct injector *j, struct ctx *ctx, struct site *s)
 {
 	s->state = MARKING;
 	buf_reset(&s->text);
+	inject_time_limit(&s->text);
 	inject_statement(&s->text, act_wall(ctx), s->server_id,
 	    act_random(ctx));
 	ask(j, ctx, s);
@@ -273,6 +288,7 @@ visit(struct injector *j, struct ctx *ctx, const char *cluster, dur_t poll)
 {
 	struct cluster_snap *snap = board_get(ctx, BOARD_CLUSTER, cluster);
 	struct site *s = site_of(j, cluster);
+	const struct control_shared *c;
 	const struct member *m;
 	struct arena a;
 
@@ -281,8 +297,11 @@ visit(struct injector *j, struct ctx *ctx, const char *cluster, dur_t poll)
 		return;
 	}
 	arena_init(&a);
-	m = inject_target(snap->members, snap->n, s->target[0] == '\0'
-	    ? KEY_NONE : key_of_text(s->target, &a), poll, act_wall(ctx));
+	c = control_shared_ref(ctx);
+	m = inject_target(c->control, snap->members, snap->n,
+	    s->target[0] == '\0' ? KEY_NONE : key_of_text(s->target, &a), poll,
+	    act_wall(ctx));
+	shared_unref(c);
 	arena_fini(&a);
 	if (m != NULL) {
 		s->sweep = j->sweep;
@@ -290,7 +309,7 @@ visit(struct injector *j, struct ctx *ctx, const char *cluster, dur_t poll)
 		if (is_due(ctx, s->checked, GRANTS_EVERY))
 			ask_grants(j, ctx, s);
 		else if (s->granted)
-			ask_marker(j, ctx, s);
+			ask_check(j, ctx, s);
 	}
 	shared_unref(snap);
 }
@@ -332,13 +351,29 @@ on_grants(struct injector *j, struct ctx *ctx, struct site *s,
 	/* Without an answer nothing is known: the next turn asks again. */
 	s->checked = r->code == ERR_NONE ? act_now(ctx) : (mono_t){ 0 };
 	s->granted = r->code == ERR_NONE && inject_granted(r->rows);
+	s->denied = r->code == ERR_NONE && !s->granted;
 	if (s->granted)
-		ask_marker(j, ctx, s);
+		ask_check(j, ctx, s);
 	else if (r->code == ERR_NONE)
 		warn(s, ctx, "the topology account lacks DROP on "
 		    "`_pseudo_gtid_`.*");
 	else
 		warn(s, ctx, r->error);
+}
+
+static void
+on_checked(struct injector *j, struct ctx *ctx, struct site *s,
+    const struct msg_session_reply *r)
+{
+	const struct control_shared *c = control_shared_ref(ctx);
+	struct arena a;
+
+	arena_init(&a);
+	if (inject_check_passed(r->rows)
+	    && inject_is_allowed(c->control, key_of_text(s->target, &a)))
+		ask_marker(j, ctx, s);
+	arena_fini(&a);
+	shared_unref(c);
 }
 
 static void
@@ -355,16 +390,24 @@ on_session_reply(struct injector *j, struct ctx *ctx, const struct msg *m)
 	s->generation = r->generation;
 	HASH_DELETE(hh_serial, j->waiting, s);
 	if (r->stale) {
-		ask(j, ctx, s);
+		/* The server may have restarted: the check no longer counts. */
+		if (state == MARKING)
+			ask_check(j, ctx, s);
+		else
+			ask(j, ctx, s);
 		return;
 	}
 	s->state = IDLE;
+	s->denied = r->errnum == ERROR_TABLE_DENIED;
 	if (state == GRANTS)
 		on_grants(j, ctx, s, r);
-	else if (r->code == ERR_NONE)
-		mark_cluster(s, ctx);
+	else if (r->code != ERR_NONE)
+		warn(s, ctx, r->errnum == ERROR_WRONG_VALUE
+		    ? "the server responded too slowly" : r->error);
+	else if (state == CHECKING)
+		on_checked(j, ctx, s, r);
 	else
-		warn(s, ctx, r->error);
+		mark_cluster(s, ctx);
 }
 
 static void
