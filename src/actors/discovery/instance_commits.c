@@ -70,19 +70,24 @@ moves(struct inst *in, struct ctx *ctx)
 static void
 write_question(const struct inst *in, struct buf *b)
 {
-	const char *list = dialect_word(&in->memory.dialect, WORD_PROCESS_LIST);
+	const struct dialect *d = &in->memory.dialect;
+	const char *list = dialect_word(d, WORD_PROCESS_LIST);
+	/* From MySQL 8.0 on, "query end" is the rollback of a failed statement. */
+	bool commits_in_query_end = !dialect_is_oracle(d) ||
+	    !version_at_least(d->version, 8, 0, 0);
 
 	/*
-	 * MySQL 5.7 commits in the state "query end". A write can also hang before
-	 * its commit, on a page that is being flushed: an INSERT that is small and
-	 * waits for no row lock has no other reason to take seconds.
+	 * A write can also hang before its commit, on a page that is being flushed:
+	 * an INSERT that is small and waits for no row lock has no other reason to
+	 * take seconds.
 	 */
-	buf_printf(b, "SELECT COALESCE(MAX(TIME), 0) FROM %s WHERE (STATE IN "
-	    "('Commit', 'waiting for handler commit', 'query end') OR (STATE = "
-	    "'update' AND TIME >= %d AND ID NOT IN (SELECT trx_mysql_thread_id "
-	    "FROM information_schema.innodb_trx WHERE trx_state = 'LOCK WAIT' "
-	    "OR trx_rows_modified > %d))) AND NOT EXISTS (SELECT 1 "
-	    "FROM %s WHERE STATE LIKE '%%semi-sync ACK%%')", list, HANGS_AFTER_S,
+	buf_printf(b, "SELECT COALESCE(MAX(TIME), 0) FROM %s LEFT JOIN "
+	    "information_schema.innodb_trx ON trx_mysql_thread_id = ID WHERE "
+	    "NOT trx_state <=> 'ROLLING BACK' AND (STATE IN ('Commit', "
+	    "'waiting for handler commit'%s) OR (STATE = 'update' AND NOT "
+	    "trx_state <=> 'LOCK WAIT' AND COALESCE(trx_rows_modified, 0) <= %d)) "
+	    "AND NOT EXISTS (SELECT 1 FROM %s WHERE STATE LIKE "
+	    "'%%semi-sync ACK%%')", list, commits_in_query_end ? ", 'query end'" : "",
 	    SMALL_INSERT_ROWS, list);
 }
 
@@ -124,6 +129,7 @@ instance_watch_commits(struct inst *in, struct ctx *ctx)
 	dur_t still;
 
 	if (!is_source(in) || (!mute && moves(in, ctx))) {
+		in->commits.seen_waiting = false;
 		set_hang(in, ctx, false, 0);
 		return;
 	}
@@ -170,8 +176,17 @@ instance_on_commits(struct inst *in, struct ctx *ctx, const struct msg *m)
 		    rows.value[0] != NULL)
 			waited = strtol(rows.value[0], NULL, 10);
 	}
-	/* Who does not answer says nothing: that is told in another way. */
-	set_hang(in, ctx, waited >= HANGS_AFTER_S, waited);
+	/*
+	 * TIME is the age of the whole statement, so one reading cannot tell a
+	 * stalled commit from a long statement that has just begun to commit. A
+	 * server that does not answer is reported by the probe.
+	 */
+	set_hang(in, ctx, waited >= HANGS_AFTER_S && in->commits.seen_waiting,
+	    waited);
+	in->commits.seen_waiting = waited > 0;
+	if (waited > 0 &&
+	    mono_sub(in->commits.due, act_now(ctx)).us > LOOK_AGAIN.us)
+		in->commits.due = mono_add(act_now(ctx), LOOK_AGAIN);
 	close_spare(in, ctx);
 	return true;
 }

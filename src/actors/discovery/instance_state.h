@@ -59,6 +59,8 @@ struct inst {
 	uint64_t config_version;
 	struct arena arena;		    /* of the probe */
 	mono_t began, deadline;
+	bool thorough;	/* discover or refresh waits for everything to be read */
+	bool restarted; /* for that; once, so that requests cannot starve a probe */
 	mono_t memory_expires; /* privileges are read again then */
 	enum probe_depth depth; /* of the probe that is running */
 	bool needs_full;	/* it was requested during a partial one */
@@ -104,6 +106,7 @@ struct inst {
 		mono_t moved;  /* unset: it is not known */
 		mono_t due;    /* not asked before */
 		uint32_t serial; /* of the question; 0: none waits */
+		bool seen_waiting; /* the previous answer had a waiting commit */
 		bool then_probe; /* that waits for the answer */
 		addr_t session; /* for that question only; ADDR_NONE: none */
 		uint32_t generation;
