@@ -53,9 +53,8 @@ depth_of(const struct probe *p, const struct instance *in, unsigned statement)
 	case ASK_PROCESS_LIST:
 		/* SHOW REPLICAS has a row even for a replica without a name. */
 		return is_asked(p, ASK_LIST_REPLICAS) ? DEPTH_FULL
-						      : DEPTH_NEIGHBOURS;
+						      : DEPTH_LIVENESS;
 	case ASK_CREDENTIALS: return DEPTH_FULL;
-	case ASK_LIST_REPLICAS:
 	case ASK_NDB: return DEPTH_NEIGHBOURS;
 	case ASK_QUERY + QUERY_LAG: return DEPTH_LIVENESS;
 	default:
@@ -91,6 +90,7 @@ partial_prepare(struct partial *partial, const struct probe *full,
 	    instance_is_replica(facts) && !instance_is_running(facts)
 		? 0
 		: full->regular;
+	partial->watches_grants = grants_are_lacking(full->memory);
 	partial->settings = liveness_settings(full, facts);
 	for (unsigned depth = 0; depth < DEPTH_FULL; depth++) {
 		part.at = part.batch = 0;
@@ -104,6 +104,8 @@ partial_prepare(struct partial *partial, const struct probe *full,
 			partial->included[depth] |= UINT32_C(1) << i;
 		}
 		probe_write_batch(&part, &text);
+		if (partial->watches_grants)
+			buf_str(&text, "\n;\n" GRANTS_QUERY);
 		partial->text[depth] = intern(buf_text(&text), text.len);
 		if (partial->text[depth] == 0)
 			partial->results = 0;
@@ -204,5 +206,20 @@ partial_complete(const struct quick *q, enum probe_depth depth,
 			return false;
 		buf_add(out, result.data, result.len);
 	}
+	if (q->partial.watches_grants && !rows_skip_result(&fresh))
+		return false;
 	return pcur_done(&fresh.cur);
+}
+
+bool
+partial_grants_changed(struct probe_memory *m, struct bin response)
+{
+	struct rows r;
+
+	if (!m->quick.partial.watches_grants)
+		return false;
+	rows_init(&r, response);
+	for (size_t left = rows_results(response); left > 1; left--)
+		rows_skip_result(&r);
+	return rows_next_result(&r) && grants_changed(&m->grants, &r);
 }

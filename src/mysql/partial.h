@@ -11,8 +11,9 @@
 #include "base/pack.h"
 
 enum probe_depth {
-	DEPTH_LIVENESS,	  /* what failure detection needs */
-	DEPTH_NEIGHBOURS, /* also the replicas, and the configured queries */
+	DEPTH_LIVENESS,	  /* what failure detection needs, and the replicas */
+	DEPTH_NEIGHBOURS, /* also rarely changed settings, and configured
+			     queries */
 	DEPTH_FULL,
 };
 
@@ -22,11 +23,15 @@ struct partial {
 	    included[DEPTH_FULL]; /* results of the full response, as bits */
 	/* Columns of the first result that DEPTH_LIVENESS reads; 0: all. */
 	uint64_t settings;
+	/* The texts end with GRANTS_QUERY. Its result may have a password hash,
+	 * so it is neither kept nor sent to raft peers. */
+	bool watches_grants;
 	unsigned results; /* 0: partial probes are not possible */
 };
 
 struct instance;
 struct probe;
+struct probe_memory;
 struct quick;
 
 /* Derives the partial probes from a full one, which found these facts. */
@@ -39,5 +44,9 @@ void partial_prepare(struct partial *partial, const struct probe *full,
  */
 bool partial_complete(const struct quick *q, enum probe_depth depth,
     struct bin response, uint64_t uptime, struct buf *out);
+
+/* Whether a response to a partial probe shows that the privileges have changed.
+ */
+bool partial_grants_changed(struct probe_memory *m, struct bin response);
 
 #endif

@@ -56,6 +56,16 @@ probe_generation(const struct probe *p)
 	return p->memory->generation;
 }
 
+bool
+probe_take_renewal(struct probe *p)
+{
+	if (!p->memory->renew || p->renewed)
+		return false;
+	p->memory->renew = false;
+	p->renewed = true;
+	return true;
+}
+
 const char *
 probe_text(struct probe *p)
 {
@@ -110,6 +120,8 @@ take_results(struct probe *p, struct bin reply)
 	while (done < p->batch && rows_next_result(&r)) {
 		unsigned s = p->todo[p->at + done];
 
+		if (s == ASK_RIGHTS && grants_changed(&p->memory->grants, &r))
+			p->memory->renew = true;
 		if (s < ASK_QUERY)
 			statement_info[s].read(p, &r);
 		else if (!take_query(p, s, &r))
@@ -210,10 +222,12 @@ take_error(struct probe *p, const struct probe_reply *r)
 		m->one_by_one = true; /* no batches here, it seems */
 		return;
 	}
-	if ((info->flags & NEEDED) != 0)
-		probe_fail(p, is_denied(r->errnum) ? ERR_DENIED : ERR_SERVER, text);
-	else
+	if ((info->flags & NEEDED) == 0) {
 		refuse(p, s, text);
+		return;
+	}
+	m->renew = is_denied(r->errnum);
+	probe_fail(p, is_denied(r->errnum) ? ERR_DENIED : ERR_SERVER, text);
 }
 
 /* Is this the answer to the first main batch? */
@@ -317,6 +331,10 @@ probe_take(struct probe *p, const struct probe_reply *r)
 	assert(p->phase != PROBE_OVER && p->sent);
 	p->round_trips++;
 	if (r->stale) {
+		if (r->generation != p->memory->generation) {
+			p->memory->grants.known = false;
+			p->memory->renew = false;
+		}
 		p->memory->generation = r->generation;
 		restart(p, ERR_UNREACHABLE,
 		    "the connection was lost repeatedly");

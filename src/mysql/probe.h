@@ -26,6 +26,7 @@
 #include "base/err.h"
 #include "base/pack.h"
 #include "mysql/dialect.h"
+#include "mysql/grants.h"
 #include "mysql/quick.h"
 #include "topology/instance.h"
 
@@ -93,6 +94,8 @@ struct probe_memory {
 	bool one_by_one;     /* it takes no batches */
 	bool process_right;  /* PROCESS is granted */
 	const char *rights;  /* all that are: "PROCESS,RELOAD,"; NULL: not told */
+	struct grants grants;
+	bool renew;	     /* the next probe begins a new connection */
 	bool lists_replicas; /* SHOW REPLICAS named some last time */
 	uint32_t refused;    /* optional statements that failed, as bits */
 	unsigned turn;	     /* whose turn it is to be tried again */
@@ -160,6 +163,7 @@ struct probe {
 	uint64_t text_digest;
 	bool written; /* text is that of the batch */
 	bool sent;
+	bool renewed; /* probe_take_renewal() has returned true */
 	bool was_quick; /* quick.h was usable until the memory expired */
 	uint64_t fixed_digest; /* of the memory then */
 	bool urgent_only; /* ASK_SETTINGS is written for a liveness poll */
@@ -185,6 +189,8 @@ bool probe_is_regular(const struct probe *p);
 /* The next text to send, the same until its reply is taken; NULL: finished. */
 const char *probe_text(struct probe *p);
 uint32_t probe_generation(const struct probe *p);
+/* Whether to reconnect before that text is sent; true at most once in a probe. */
+bool probe_take_renewal(struct probe *p);
 void probe_take(struct probe *p, const struct probe_reply *r);
 
 /*

@@ -37,6 +37,9 @@ sub check {
 	Topology::wait_for('five polls', sub { $count->('@@global.read_only') >= 5 });
 	is($count->('processlist') + $count->('slave_master_info') + $count->('Uptime'), 0,
 	    'polls leave out the process list, the status counters and a refused statement');
+	my $polls = $count->('@@global.read_only');
+	cmp_ok($count->('SHOW REPLICAS') + $count->('SHOW SLAVE HOSTS'), '>=', $polls - 1,
+	    'every poll looks for new replicas');
 	my $real = ($t->sql('b', q{SHOW GLOBAL STATUS LIKE 'Uptime'}))[0][1];
 	cmp_ok($shown->('b')->{Uptime}, '>=', $uptime + 6, 'the uptime advances');
 	cmp_ok($shown->('b')->{Uptime}, '<=', $real + 2, 'and not beyond the real one');

@@ -270,7 +270,7 @@ release_probe(struct inst *in, struct ctx *ctx)
 	in->serial = 0;
 	if (in->counted)
 		event_count(EVENT_POLL_END);
-	in->shares_not = in->needs_full = in->counted = false;
+	in->shares_not = in->needs_full = in->counted = in->restarted = false;
 	in->depth = DEPTH_FULL;
 	in->state = IDLE;
 }
@@ -371,7 +371,8 @@ run_next(struct inst *in, struct ctx *ctx)
 	known = probe_is_regular(in->probe) ? intern(text, strlen(text)) : 0;
 	in->serial = act_request(ctx, in->session, session_run, left,
 	    .generation = probe_generation(in->probe), .known = known,
-	    .text = known == 0 ? text : NULL, .limit_us = left.us);
+	    .text = known == 0 ? text : NULL, .limit_us = left.us,
+	    .renew = probe_take_renewal(in->probe));
 }
 
 /* With all the care that it takes. */
@@ -409,7 +410,7 @@ static bool
 can_be_quick(struct inst *in)
 {
 	return in->told.raw != NULL && in->health.failures == 0 &&
-	    in->memory.fixed_known &&
+	    in->memory.fixed_known && !in->memory.renew &&
 	    quick_ready(&in->memory.quick, in->config_version);
 }
 
@@ -424,6 +425,19 @@ hold_config(struct inst *in, struct ctx *ctx)
 	shared_unref(in->config);
 	in->config = config_ref(ctx);
 	in->config_version = version;
+}
+
+static void
+expire_memory(struct inst *in, struct ctx *ctx)
+{
+	/* On MySQL, SET DEFAULT ROLE shows only on a new connection. */
+	if (grants_are_lacking(&in->memory) &&
+	    (in->thorough || in->memory.grants.has_role))
+		in->memory.renew = true;
+	probe_memory_expire(&in->memory);
+	in->thorough = false;
+	in->memory_expires.us = in->began.us + MEMORY_LIFETIME_MIN.us +
+	    (int64_t)act_random_below(ctx, (uint64_t)MEMORY_LIFETIME_SPREAD.us);
 }
 
 /* Only a scheduled poll may be partial. */
@@ -446,12 +460,8 @@ begin_probe_or_poll(struct inst *in, struct ctx *ctx, bool scheduled)
 		c->mysql_discovery_read_timeout_seconds));
 	in->attempted = act_wall(ctx);
 	in->slow = act_after(ctx, SLOW_AFTER, probe_slow);
-	if (in->began.us >= in->memory_expires.us) {
-		probe_memory_expire(&in->memory);
-		in->memory_expires.us = in->began.us + MEMORY_LIFETIME_MIN.us +
-		    (int64_t)act_random_below(ctx,
-			(uint64_t)MEMORY_LIFETIME_SPREAD.us);
-	}
+	if (in->thorough || in->began.us >= in->memory_expires.us)
+		expire_memory(in, ctx);
 	if (can_be_quick(in)) {
 		in->depth = scheduled ? instance_poll_depth(in) : DEPTH_FULL;
 		/* A requested probe retries a statement that was refused. */
@@ -560,11 +570,29 @@ asked_already(struct inst *in)
 	    strcmp(text, (const char *)sent.data) == 0;
 }
 
+/*
+ * The probe must start again and read everything: an operator asked for that after
+ * it began, or the privileges have changed.
+ */
+static bool
+is_outdated(struct inst *in, const struct probe_reply *r)
+{
+	if (r->stale || r->code != ERR_NONE)
+		return false;
+	return (in->thorough && !in->restarted) || (in->depth != DEPTH_FULL &&
+	    partial_grants_changed(&in->memory, r->rows));
+}
+
 /* An answer to a quick one is read in the usual way, or asked for again. */
 static void
 take_reply(struct inst *in, struct ctx *ctx, const struct probe_reply *r)
 {
-	if (in->probe == NULL) {
+	if (is_outdated(in, r)) {
+		in->restarted = true;
+		free_probe(in);
+		expire_memory(in, ctx);
+		start_probe(in);
+	} else if (in->probe == NULL) {
 		bool failed = r->stale ||
 		    (r->code != ERR_NONE && r->code != ERR_SERVER);
 
@@ -732,8 +760,7 @@ on_probe_now(struct inst *in, struct ctx *ctx, const struct msg *m)
 	}
 	in->ask = mem_resize(in->ask, in->asks + 1, sizeof *in->ask);
 	in->ask[in->asks++] = ask_of(m);
-	if (as_probe_now(m)->thorough)
-		in->memory_expires = (mono_t){ 0 };
+	in->thorough |= as_probe_now(m)->thorough;
 	if (as_probe_now(m)->follow)
 		in->since_announced = ANNOUNCE_EVERY;
 	in->needs_full = in->state == PROBING;

@@ -12,6 +12,7 @@
 #include "plan/sql.h"
 
 #define LIMIT DUR_S(1)
+enum { ERROR_NO_PRIVILEGE = 1227 };
 
 void
 guard_open(struct guard *g, struct ctx *ctx, const struct instance *in,
@@ -59,7 +60,8 @@ guard_say(struct guard *g, struct ctx *ctx)
 		text = set;
 	g->said = act_request(ctx, g->session, session_run, LIMIT,
 	    .generation = g->generation, .text = text, .limit_us = LIMIT.us,
-	    .leads = g->leads);
+	    .leads = g->leads, .renew = g->denied);
+	g->denied = false;
 }
 
 static bool
@@ -84,6 +86,7 @@ guard_take(struct guard *g, struct ctx *ctx, const struct msg *m)
 	g->generation = r->generation;
 	if (r->stale || r->code != ERR_NONE) {
 		g->known = false;
+		g->denied = r->errnum == ERROR_NO_PRIVILEGE;
 		if (r->stale)
 			guard_say(g, ctx);
 	} else if (g->known) {

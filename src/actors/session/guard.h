@@ -17,6 +17,7 @@ struct guard {
 	const char *setting; /* the assignment that makes it read-only */
 	bool uses_uuid; /* who is its uuid; else its server id */
 	bool known;	/* over this connection it is */
+	bool denied;	/* reconnect: the privilege may have been granted since */
 	bool leads;	/* it speaks only for the leader */
 };
 

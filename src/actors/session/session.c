@@ -12,6 +12,10 @@
  * the connection turns out to be lost: it is opened again first.  Every
  * request is answered once, within its limit; a second one meanwhile is "busy".
  *
+ * A request may ask for a new connection, which has the account's present
+ * privileges.  The old one is closed only when the new one is open: a server that
+ * has reached max_connections must not appear to have failed.
+ *
  * A connection that ends while nothing is asked is news, too: session_lost.
  * So the death of a process is seen at once, not with the next probe.
  *
@@ -34,6 +38,8 @@
 #include "mysql/handles.h"
 
 #define DIAL_AHEAD DUR_MS(100)
+/* A renewal delays the request, and with it the detection of a hung server. */
+#define RENEW_LIMIT DUR_S(2)
 /* What the library calls a connection that broke behind a text: it may have arrived. */
 enum { SERVER_LOST = 2013 };
 
@@ -160,9 +166,12 @@ dial(struct session *s, struct ctx *ctx)
 {
 	dur_t left = mono_sub(s->deadline, act_now(ctx));
 
-	assert(s->asked && s->conn.m == NULL);
+	assert(s->asked && !s->running);
 	if (s->dial != 0)
 		return; /* begun for an earlier request; this one gets it */
+	if (s->conn.m != NULL)
+		left.us = left.us / 2 < RENEW_LIMIT.us ? left.us / 2 :
+		    RENEW_LIMIT.us;
 	/* Before our own limit: that nobody dialled is not the server's fault. */
 	left.us -= left.us / 10 < DIAL_AHEAD.us ? left.us / 10 : DIAL_AHEAD.us;
 	if (left.us < 1)
@@ -188,14 +197,31 @@ set_lifetime(struct session *s, struct ctx *ctx)
 	s->idle = act_after(ctx, DUR_S(seconds), session_idle);
 }
 
+/* The old connection stays: the attempt failed, or a later request is using it. */
+static void
+abandon_renewal(struct session *s, struct ctx *ctx, struct st_mysql *unused)
+{
+	struct conn conn;
+
+	conn_init(&conn, unused);
+	conn_fini(&conn);
+	if (s->asked && !s->running)
+		answer_stale(s, ctx);
+}
+
 static void
 on_dial_done(struct session *s, struct ctx *ctx, const struct msg *m)
 {
 	const struct msg_dial_done *r = as_dial_done(m);
 	struct st_mysql *my = handle_claim(r->handle);
 
-	assert(m->serial == s->dial && s->conn.m == NULL);
+	assert(m->serial == s->dial);
 	s->dial = 0;
+	if (s->conn.m != NULL && (my == NULL || s->running)) {
+		abandon_renewal(s, ctx, my);
+		return;
+	}
+	drop_connection(s, ctx);
 	if (r->code == ERR_TIMEOUT)
 		s->hung++;
 	else if (r->code != ERR_BUSY)
@@ -353,7 +379,7 @@ on_session_run(struct session *s, struct ctx *ctx, const struct msg *m)
 	set_limit(s, ctx);
 	if (is_expired(s, ctx))
 		drop_connection(s, ctx);
-	if (s->conn.m == NULL) {
+	if (s->conn.m == NULL || r->renew) {
 		dial(s, ctx);
 	} else if (r->generation != s->generation) {
 		answer_stale(s, ctx);
@@ -425,6 +451,8 @@ on_refused(struct session *s, struct ctx *ctx)
 	s->dial = 0;
 	if (s->closing)
 		act_exit(ctx);
+	else if (s->conn.m != NULL)
+		abandon_renewal(s, ctx, NULL);
 	else if (s->asked)
 		answer_error(s, ctx, ERR_BUSY, 0,
 		    "too many connections are waiting to be opened");

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Changes to the account's privileges; see grants.h. */
+#include "config.h"
+
+#include "mysql/grants.h"
+
+#include <string.h>
+
+#include "base/digest.h"
+#include "mysql/probe.h"
+#include "mysql/rows.h"
+
+bool
+grants_changed(struct grants *g, const struct rows *result)
+{
+	struct grants now = { .known = true };
+	struct rows r = *result;
+
+	while (rows_next(&r)) {
+		if (r.columns == 0 || r.value[0] == NULL)
+			continue;
+		now.digest = digest_str(now.digest, r.value[0]);
+		/* "GRANT role TO user" names no object. */
+		now.has_role |= strstr(r.value[0], " ON ") == NULL;
+	}
+	if (!g->known)
+		*g = now;
+	return g->digest != now.digest;
+}
+
+bool
+grants_are_lacking(const struct probe_memory *m)
+{
+	return m->grants.known && (m->refused != 0 || !m->process_right ||
+				      m->fixed.in.missing_rights[0] != '\0');
+}
