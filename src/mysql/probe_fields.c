@@ -44,6 +44,10 @@ const struct field variable_fields[] = {
 	{ "port", AT(names.port), V_UINT, FIXED },
 	{ "read_only", IN(read_only), V_READ_ONLY, URGENT },
 	{ "relay_log_recovery", IN(relay_log_recovery), V_BOOL, FIXED },
+	{ "replica_exec_mode", IN(has_filters), V_FILTER, FIXED },
+	{ "replica_skip_errors", IN(has_filters), V_FILTER, FIXED },
+	{ "replicate_events_marked_for_skip", IN(has_filters), V_FILTER,
+	    FIXED },
 	{ "report_host", AT(names.report_host), V_STR, FIXED },
 	{ "report_port", AT(names.report_port), V_UINT, FIXED },
 	{ "rpl_semi_sync_master_enabled", IN(semi_sync_source_enabled), V_BOOL,
@@ -72,6 +76,8 @@ const struct field variable_fields[] = {
 	    FIXED },
 	{ "server_id", IN(server_id), V_UINT, CHANGING },
 	{ "server_uuid", IN(server_uuid), V_STR, FIXED },
+	{ "slave_exec_mode", IN(has_filters), V_FILTER, FIXED },
+	{ "slave_skip_errors", IN(has_filters), V_FILTER, FIXED },
 	{ "super_read_only", IN(super_read_only), V_BOOL, URGENT },
 	{ "sync_binlog", IN(sync_binlog), V_UINT, CHANGING },
 	{ "sync_relay_log", IN(sync_relay_log), V_UINT, CHANGING },
@@ -139,9 +145,13 @@ static const struct field replication_fields[] = {
 	{ "Replica_IO_Running", IN(io_state), V_STATE, 0 },
 	{ "Replica_SQL_Running", IN(sql_state), V_STATE, 0 },
 	{ "Replicate_Do_DB", IN(has_filters), V_FILTER, 0 },
+	{ "Replicate_Do_Domain_Ids", IN(has_filters), V_FILTER, 0 },
 	{ "Replicate_Do_Table", IN(has_filters), V_FILTER, 0 },
 	{ "Replicate_Ignore_DB", IN(has_filters), V_FILTER, 0 },
+	{ "Replicate_Ignore_Domain_Ids", IN(has_filters), V_FILTER, 0 },
+	{ "Replicate_Ignore_Server_Ids", IN(has_filters), V_FILTER, 0 },
 	{ "Replicate_Ignore_Table", IN(has_filters), V_FILTER, 0 },
+	{ "Replicate_Rewrite_DB", IN(has_filters), V_FILTER, 0 },
 	{ "Replicate_Wild_Do_Table", IN(has_filters), V_FILTER, 0 },
 	{ "Replicate_Wild_Ignore_Table", IN(has_filters), V_FILTER, 0 },
 	{ "Retrieved_Gtid_Set", IN(retrieved_gtid_set), V_STR, 0 },
@@ -256,6 +266,19 @@ set_read_only(struct instance *in, const char *value)
 	in->super_read_only |= strcasecmp(value, "NO_LOCK_NO_ADMIN") == 0;
 }
 
+/*
+ * A status column is a list, in which any text is a filter: "0" is a domain id.
+ * A variable skips events unless it has its default value.
+ */
+static bool
+is_filter(const struct field *f, const char *value)
+{
+	if (f->when != FIXED)
+		return value[0] != '\0';
+	return !text_is_false(value) && strcasecmp(value, "STRICT") != 0 &&
+	    strcasecmp(value, "REPLICATE") != 0;
+}
+
 struct nullint
 seconds_of(const char *s)
 {
@@ -289,6 +312,6 @@ field_set(struct probe_seen *to, const struct field *f, const char *value,
 	case V_SECONDS: *(struct nullint *)p = seconds_of(value); break;
 	case V_PORT: *(uint32_t *)p = (uint32_t)strtoul(v, NULL, 10); break;
 	case V_POS: *(int64_t *)p = strtoll(v, NULL, 10); break;
-	case V_FILTER: *(bool *)p |= v[0] != '\0'; break;
+	case V_FILTER: *(bool *)p |= is_filter(f, v); break;
 	}
 }
