@@ -47,7 +47,7 @@ is_fenced(const struct rejoin *j)
 	const struct instance *in = j->old->in;
 
 	return in->read_only && (in->super_read_only || j->replica ||
-	    !j->m->w->policy->super_read_only || may_is_mariadb(in));
+	    !j->m->w->policy->super_read_only || !sql_has_strict_read_only(in));
 }
 
 static void
