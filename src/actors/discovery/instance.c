@@ -23,6 +23,9 @@
 
 #include <string.h>
 
+#include "actors/state/control.h"
+#include "control/record.h"
+
 #include "actors/discovery/pacer.h"
 #include "actors/failure.h"
 #include "mysql/intern.h"
@@ -233,7 +236,21 @@ send_metric(struct inst *in, struct ctx *ctx)
 	in->samples_told = act_now(ctx);
 }
 
-/* Not seen for UnseenInstanceForgetHours: forgotten as by command. */
+static bool
+is_former_primary(const struct inst *in, struct ctx *ctx)
+{
+	const struct control_shared *c = control_shared_ref(ctx);
+	bool yes = c != NULL && record_has_role(c->control,
+	    (struct key){ in->host, in->port }, ROLE_FORMER_PRIMARY);
+
+	shared_unref(c);
+	return yes;
+}
+
+/*
+ * Not seen for UnseenInstanceForgetHours: forgotten as by command. A former primary
+ * stays, because only a probed server is fenced when it returns.
+ */
 static void
 forget_unseen(struct inst *in, struct ctx *ctx)
 {
@@ -242,7 +259,8 @@ forget_unseen(struct inst *in, struct ctx *ctx)
 						     in->health.first_known;
 
 	if (hours == 0 || in->health.failures == 0 ||
-	    wall_sub(act_wall(ctx), since).us < DUR_S(hours * 3600).us)
+	    wall_sub(act_wall(ctx), since).us < DUR_S(hours * 3600).us ||
+	    is_former_primary(in, ctx))
 		return;
 	act_log(ctx, LOG_NOTICE, "Forgotten after being unreachable for %lld "
 	    "hours (UnseenInstanceForgetHours)",
