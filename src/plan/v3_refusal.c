@@ -178,7 +178,6 @@ CONDITION(uses_gtid, has_gtid(X))
 CONDITION(no_gtid, !has_gtid(X))
 CONDITION(mariadb_gtid, X->using_mariadb_gtid)
 CONDITION(no_mysql_gtid, !X->supports_oracle_gtid)
-CONDITION(no_errant, X->gtid_errant[0] == '\0')
 CONDITION(common_gtid, may_speak(X, Y) != MAY_NO_GTID)
 CONDITION(no_common_gtid, !common_gtid(f))
 CONDITION(purged, may_speak(X, Y) == MAY_ORACLE_GTID &&
@@ -225,6 +224,17 @@ ancestor(const struct facts *f)
 		return false;
 	return X->server_uuid[0] != '\0' ||
 	       (f->x != f->y && (common_gtid(f) || common_pseudo_gtid(f)));
+}
+
+/* What came from the source is not errant for orchestrator 3. */
+static bool
+no_errant(const struct facts *f)
+{
+	const struct member *source = world_find(f->w, X->source_key);
+
+	return X->gtid_errant[0] == '\0' ||
+	       (source != NULL &&
+		   strcmp(source->in->gtid_errant, X->gtid_errant) == 0);
 }
 
 static bool
