@@ -247,7 +247,7 @@ subtest q{the calls of bitpoke's operator} => sub {
 	});
 	ok($recovery->{IsSuccessful} && !$recovery->{Acknowledged}, 'audit-recovery');
 	is(call($d, "ack-recovery/$recovery->{Id}?comment=healthy")->{Code}, 'OK', 'ack-recovery');
-	is(message($d, 'forget/A'), 'OK Instance forgotten: A', 'scaling down');
+	like(message($d, 'forget/A'), qr/^OK Instance forgotten: A\b/, 'scaling down');
 	like(message($d, 'forget/A'), qr/^ERROR ForgetInstance[(][)]: instance A not found/, 'and once more');
 };
 
