@@ -480,6 +480,33 @@ check_was_receiving(const struct failover *f, const struct succession *s,
 	    (unsigned long long)gap.count, gap.text);
 }
 
+/* The replicas of a rewound primary need not be the members that have its history. */
+static enum err_code
+check_most_history(const struct failover *f, const struct heirs *h)
+{
+	const struct instance *best = (h->giver != NULL ? h->giver : h->chosen)->in;
+	struct making *m = f->m;
+	const struct control_rewind *rewind = rewind_of(m->w->control,
+	    f->old->in->key);
+	struct arena *a = &m->p->arena;
+
+	for (size_t i = 0; f->rewound && !m->r->force && i < m->w->n; i++) {
+		const struct member *r = m->w->at[i];
+		struct history kept = history_common(history_parse(rewind->history,
+		    a), history_executed(r->in, a), a);
+
+		if (world_is_fresh(m->w, r) && r != h->stuck &&
+		    !key_eq(r->in->key, f->old->in->key) &&
+		    history_lacks(history_received(best, a), kept))
+			return err_set(m->err, ERR_INVALID, "%s has transactions "
+			    "that %s has lost and %s lacks. Make it a replica of "
+			    "%s, or accept the loss with force-master-failover",
+			    make_name(m, r->in->key), make_name(m, f->old->in->key),
+			    make_name(m, best->key), make_name(m, f->old->in->key));
+	}
+	return ERR_NONE;
+}
+
 static enum err_code
 choose(struct failover *f)
 {
@@ -517,6 +544,8 @@ choose(struct failover *f)
 		code = promise_check_commits(f, &s);
 	if (code == ERR_NONE)
 		code = check_was_receiving(f, &s, &h);
+	if (code == ERR_NONE)
+		code = check_most_history(f, &h);
 	if (code != ERR_NONE)
 		return code;
 	m->p->chosen = key_dup(h.chosen->in->key, &m->p->arena);
