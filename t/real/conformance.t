@@ -2,13 +2,15 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Sends the same statements to t/model (through t/fleet) and to real servers.
-# After each one, the error number and the state of replica b must be the same.
+# After each one, the error number and the state of replica b must be the same,
+# and in the last part the semi-sync state of a and b.
 #
 #	t/real/conformance.t [FLAVOUR [SEED [STATEMENTS]]]
 use strict;
 use warnings;
 use lib "$ENV{top_srcdir}/t/lib";
 use Fleet;
+use POSIX ();
 use Test::More;
 use Time::HiRes qw(time sleep);
 use Topology;
@@ -18,6 +20,7 @@ my $SETTLE = 10;    # seconds for a real replica to reach the model's state
 my @SERVERS = qw(a b c);
 
 # In the terms of MySQL 8.4. {a} is the host and port of a; {gtid} enables GTID.
+my $WRITE = 'DROP VIEW IF EXISTS `conformance`.`none`';
 my $CHANGE = 'CHANGE REPLICATION SOURCE TO';
 my $ATTACH = "$CHANGE {a}, SOURCE_USER = '$Topology::REPL_USER', SOURCE_PASSWORD = "
     . "'$Topology::REPL_PASSWORD', SOURCE_CONNECT_RETRY = 1, {gtid}{key}";
@@ -44,6 +47,30 @@ my @SCRIPT = (
 	'RESET REPLICA ALL', 'START REPLICA', $ATTACH, 'START REPLICA',
 );
 
+# What the durability guarantee relies on. "a: " sends to the source. A "commit" runs in
+# the background, because it may wait; c never acknowledges.
+my $SOURCE = 'a: SET GLOBAL rpl_semi_sync_source';
+my $REPLICA = 'SET GLOBAL rpl_semi_sync_replica_enabled';
+my ($STOP, $START) = map { "$_ REPLICA IO_THREAD" } qw(STOP START);
+my @SEMI_SYNC = (
+	"${SOURCE}_timeout = 1000000", "${SOURCE}_enabled = 1",
+	# The replica's setting takes effect when its I/O thread connects.
+	"$REPLICA = 1", $STOP, $START, 'commit',
+	# Receiving is enough for an acknowledgement.
+	'STOP REPLICA SQL_THREAD', 'commit', 'START REPLICA SQL_THREAD',
+	# Without a replica a commit waits, and read_only waits behind it.
+	$STOP, 'commit', 'a: SET lock_wait_timeout = 1, GLOBAL read_only = 1',
+	$START,
+	# KILL ends the wait only on MariaDB. Disabling semi-sync ends it on both.
+	$STOP, 'commit', 'kill', "${SOURCE}_enabled = 0", "${SOURCE}_enabled = 1", $START,
+	# After the timeout, the source is asynchronous until a replica catches up.
+	"${SOURCE}_timeout = 100", $STOP, 'commit', 'commit', $START,
+	"${SOURCE}_timeout = 1000000", 'commit',
+	'mysql: ' . "${SOURCE}_wait_for_replica_count = 2", 'commit',
+	'mysql: ' . "${SOURCE}_wait_for_replica_count = 1",
+	"$REPLICA = 0", 'commit', $STOP, $START, 'commit', "${SOURCE}_enabled = 0",
+);
+
 # A side is the model or the real servers: { flavour, version, a => [host, port] }.
 sub query {
 	my ($side, $name, $sql) = @_;
@@ -63,17 +90,40 @@ sub in_dialect {
 	    map { $_ => "SOURCE_HOST = '$side->{$_}[0]', SOURCE_PORT = $side->{$_}[1]" }
 	    @SERVERS);
 	$sql =~ s/\{(\w+)\}/$part{$1}/g;
+	$sql =~ s/(semi_?sync_\w+)/$1 =~ s{source}{master}r =~ s{replica}{slave}r/ge if $old;
 	return $old ? $sql =~ s/REPLICATION SOURCE|SOURCE(?=_)/MASTER/gr =~ s/REPLICA\b/SLAVE/r
 	    : $sql;
+}
+
+# The connection on a whose commit waits for an acknowledgement, or 0.
+sub waiting_commit {
+	my ($side) = @_;
+	my ($row) = grep { /State: .*semi-sync ACK/ } split /^\*+ \d+\. row/m,
+	    query($side, 'a', 'SHOW PROCESSLIST');
+	return ($row // '') =~ /Id: (\d+)/ ? $1 : 0;
+}
+
+# Returns when the commit has completed or waits.
+sub commit {
+	my ($side) = @_;
+	my $pid = fork // die "fork: $!\n";
+	if ($pid == 0) {
+		query($side, 'a', $WRITE);
+		POSIX::_exit(0);
+	}
+	Topology::wait_for('a commit',
+	    sub { waitpid($pid, POSIX::WNOHANG()) || waiting_commit($side) });
+	return 0;
 }
 
 # The error number, or 0.
 sub send_statement {
 	my ($side, $sql) = @_;
-	my $text = $sql eq 'write'
-	    ? query($side, 'a', 'DROP VIEW IF EXISTS `conformance`.`none`')
-	    : query($side, 'b', in_dialect($side, $sql));
-	return $text =~ /^ERROR (\d+)/m ? $1 : 0;
+	return commit($side) if $sql eq 'commit';
+	$sql = "a: $WRITE" if $sql eq 'write';
+	$sql = 'a: KILL ' . waiting_commit($side) if $sql eq 'kill';
+	my $name = $sql =~ s/^a: // ? 'a' : 'b';
+	return query($side, $name, in_dialect($side, $sql)) =~ /^ERROR (\d+)/m ? $1 : 0;
 }
 
 sub last_number {
@@ -105,16 +155,51 @@ sub state_of {
 		Master_User Connect_Retry SQL_Delay Auto_Position Using_Gtid read_only);
 }
 
+sub semi_sync_status {
+	my ($side, $name, $variable) = @_;
+	my %row = fields($side, $name,
+	    "SHOW GLOBAL STATUS WHERE Variable_name IN ('Rpl_semi_sync_$variable')");
+	return $row{Value} // '-';
+}
+
+# The client count is left out while b is stopped: a real source notices late.
+sub semi_sync_state_of {
+	my ($side) = @_;
+	my %b = fields($side, 'b', 'SHOW REPLICA STATUS');
+	return join ', ', 'source ' . semi_sync_status($side, 'a', 'source_status'),
+	    'replica ' . semi_sync_status($side, 'b', 'replica_status'),
+	    (waiting_commit($side) ? 'a commit waits' : 'no commit waits'),
+	    $b{Slave_IO_Running} eq 'No' ? 'stopped'
+	    : 'clients ' . semi_sync_status($side, 'a', 'source_clients');
+}
+
 # Two equal readings in a row, so that a passing state does not count.
 sub conforms {
-	my ($model, $real, $sql) = @_;
+	my ($model, $real, $sql, $state_of) = @_;
 	my @error = map { send_statement($_, $sql) } $model, $real;
 	my ($end, $equal, @state) = (time + $SETTLE, 0);
 	while ($equal < 2 && time < $end) {
-		@state = map { state_of($_) } $model, $real;
+		@state = map { $state_of->($_) } $model, $real;
 		$equal = $state[0] eq $state[1] ? $equal + 1 : 0;
 	}
 	return is("error $error[0], $state[0]", "error $error[1], $state[1]", $sql);
+}
+
+sub run_semi_sync {
+	my ($model, $real) = @_;
+	my $flavour = $real->{flavour};
+	for my $side ($model, $real) {
+		send_statement($side, $_) for 'STOP REPLICA', $ATTACH, 'SET GLOBAL read_only = 0',
+		    ($flavour eq 'mysql' ? map {
+			"$_->[0]INSTALL PLUGIN rpl_semi_sync_$_->[1] SONAME 'semisync_$_->[1].so'"
+		    } [ 'a: ', 'source' ], [ '', 'replica' ] : ()), 'START REPLICA';
+	}
+	send_statement($real, "${SOURCE}_wait_point = AFTER_SYNC");
+	for my $sql (map { s/^$flavour: //r } @SEMI_SYNC) {
+		next if $sql =~ /^mysql: /;
+		conforms($model, $real, $sql, \&semi_sync_state_of) or last;
+	}
+	return;
 }
 
 sub run {
@@ -133,9 +218,9 @@ sub run {
 	}
 	srand($seed // 1);
 	for my $sql (@SCRIPT, map { $VOCABULARY[ rand @VOCABULARY ] } 1 .. $count // 20) {
-		conforms($model, $real, $sql) or last;
+		conforms($model, $real, $sql, \&state_of) or last;
 	}
-	return;
+	return run_semi_sync($model, $real);
 }
 
 for my $flavour (grep { !$only || $_ eq $only } qw(mariadb mysql)) {
