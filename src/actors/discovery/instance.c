@@ -23,9 +23,6 @@
 
 #include <string.h>
 
-#include "actors/state/control.h"
-#include "control/record.h"
-
 #include "actors/discovery/pacer.h"
 #include "actors/failure.h"
 #include "mysql/intern.h"
@@ -41,7 +38,6 @@
 #define MEMORY_LIFETIME_SPREAD DUR_S(30)
 #define SLOW_AFTER DUR_S(1) /* a probe under way this long is reported */
 #define LOST_AFTER DUR_MS(200)
-#define FORGET_LIMIT DUR_S(10)
 #define SAMPLES_EVERY DUR_S(4)
 
 static const char *
@@ -236,39 +232,6 @@ send_metric(struct inst *in, struct ctx *ctx)
 	in->samples_told = act_now(ctx);
 }
 
-static bool
-is_former_primary(const struct inst *in, struct ctx *ctx)
-{
-	const struct control_shared *c = control_shared_ref(ctx);
-	bool yes = c != NULL && record_has_role(c->control,
-	    (struct key){ in->host, in->port }, ROLE_FORMER_PRIMARY);
-
-	shared_unref(c);
-	return yes;
-}
-
-/*
- * Not seen for UnseenInstanceForgetHours: forgotten as by command. A former primary
- * stays, because only a probed server is fenced when it returns.
- */
-static void
-forget_unseen(struct inst *in, struct ctx *ctx)
-{
-	int64_t hours = in->config->config->unseen_instance_forget_hours;
-	wall_t since = in->health.last_seen.us > 0 ? in->health.last_seen :
-						     in->health.first_known;
-
-	if (hours == 0 || in->health.failures == 0 ||
-	    wall_sub(act_wall(ctx), since).us < DUR_S(hours * 3600).us ||
-	    is_former_primary(in, ctx))
-		return;
-	act_log(ctx, LOG_NOTICE, "Forgotten after being unreachable for %lld "
-	    "hours (UnseenInstanceForgetHours)",
-	    (long long)hours);
-	act_request(ctx, app_of(ctx)->directory, server_forget, FORGET_LIMIT,
-	    .host = in->host, .port = in->port);
-}
-
 static void
 free_probe(struct inst *in)
 {
@@ -350,7 +313,7 @@ finish_probe(struct inst *in, struct ctx *ctx)
 		instance_report_state(in, ctx);
 		instance_send_report(in, ctx, NULL, true);
 		instance_store_times(in, ctx);
-		forget_unseen(in, ctx);
+		instance_forget_unseen(in, ctx);
 	} else {
 		note_success(in, ctx, in->probe->uptime);
 		instance_note_full_probe(in, ctx, in->probe->uptime);

@@ -4,6 +4,8 @@
 
 #include "actors/discovery/instance_state.h"
 #include "actors/discovery/pacer.h"
+#include "actors/state/control.h"
+#include "control/record.h"
 #include "topology/pacing.h"
 #include "topology/schedule.h"
 
@@ -11,6 +13,7 @@
 #define SILENCE_MAX DUR_S(60)
 /* A start time that differs by more is a restart, or a change of the clock. */
 #define START_TOLERANCE DUR_S(2)
+#define FORGET_LIMIT DUR_S(10)
 
 enum { NEIGHBOURS_EVERY = 4 }; /* polls */
 
@@ -124,4 +127,39 @@ instance_excuses_silence(const struct inst *in, struct ctx *ctx)
 	return in->health.failures == 0 && pace_now(ctx).saturated &&
 	       (in->told.raw == NULL ||
 		   wall_sub(act_wall(ctx), since).us < SILENCE_MAX.us);
+}
+
+static bool
+is_former_primary(const struct inst *in, struct ctx *ctx)
+{
+	const struct control_shared *c = control_shared_ref(ctx);
+	bool yes = c != NULL &&
+		   record_has_role(c->control,
+		       (struct key){ in->host, in->port }, ROLE_FORMER_PRIMARY);
+
+	shared_unref(c);
+	return yes;
+}
+
+/*
+ * Forgets a server after UnseenInstanceForgetHours. A former primary
+ * stays, because only a probed server is fenced when it returns.
+ */
+void
+instance_forget_unseen(struct inst *in, struct ctx *ctx)
+{
+	int64_t hours = in->config->config->unseen_instance_forget_hours;
+	wall_t since = in->health.last_seen.us > 0 ? in->health.last_seen
+						   : in->health.first_known;
+
+	if (hours == 0 || in->health.failures == 0 ||
+	    wall_sub(act_wall(ctx), since).us < DUR_S(hours * 3600).us ||
+	    is_former_primary(in, ctx))
+		return;
+	act_log(ctx, LOG_NOTICE,
+	    "Forgotten after being unreachable for %lld "
+	    "hours (UnseenInstanceForgetHours)",
+	    (long long)hours);
+	act_request(ctx, app_of(ctx)->directory, server_forget, FORGET_LIMIT,
+	    .host = in->host, .port = in->port);
 }

@@ -212,6 +212,8 @@ uint64_t instance_uptime(const struct inst *in, struct ctx *ctx);
 bool instance_omits_poll(struct inst *in, struct ctx *ctx);
 /* Whether an overload may be the reason that the server has not responded. */
 bool instance_excuses_silence(const struct inst *in, struct ctx *ctx);
+/* After a failed probe: ends the polling of a server that has long been gone. */
+void instance_forget_unseen(struct inst *in, struct ctx *ctx);
 
 /* instance_commits.c */
 
