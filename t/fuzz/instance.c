@@ -61,7 +61,7 @@ root(struct instance **in, size_t n)
 static void
 show(struct instance **in, size_t n, struct arena *a)
 {
-	struct tree_options o = { TREE_PLAIN, DUR_S(20), NULL };
+	struct tree_options o = { .form = TREE_PLAIN, .lag = DUR_S(20) };
 	struct member m[SERVERS_MAX];
 	struct note_input ni;
 	struct buf b;

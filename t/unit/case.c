@@ -644,7 +644,7 @@ collect(const struct world *w, const char *name, struct member *m,
 static void
 tree(struct world *w, char **word, size_t n, const char *expected)
 {
-	struct tree_options o = { TREE_PLAIN, DUR_S(20), NULL };
+	struct tree_options o = { .form = TREE_PLAIN, .lag = DUR_S(20) };
 	struct strs tags[SERVERS_MAX];
 	struct member m[SERVERS_MAX];
 	const struct server *s = find(w, parse_name(w, word[0]));
