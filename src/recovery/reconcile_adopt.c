@@ -88,6 +88,39 @@ find_new_root(const struct pass *p)
 	return pass_find(p, top->in->key);
 }
 
+/* Whether the data allows the root that the primary replicates from to replace
+ * it. */
+static bool
+source_continues(const struct pass *p, const struct subject *root)
+{
+	const struct instance *in = p->primary.in;
+	struct history has = history_executed(root->in, p->arena);
+	struct history wanted = history_committed(in, p->arena);
+	bool connected = in->io_state == THREAD_RUNNING;
+	/* What the primary has fetched from the root does not show this. */
+	bool was_in_cluster =
+	    root->row->demoted || !history_is_empty(history_of_origin(
+				      has, p->record->identity, p->arena));
+
+	/* A primary that stays in service is importing data. */
+	if (!was_in_cluster && !history_is_empty(wanted) && !in->read_only &&
+	    !server_restarted(p->primary.m, p->tenure->booted))
+		return false;
+	/* The primary may have been probed after the root's latest commits. */
+	if (connected)
+		has = history_union(has,
+		    history_of_origin(
+			wanted, server_identity(root->in, p->arena), p->arena),
+		    p->arena);
+	if (!history_lacks(has, wanted))
+		return true;
+	/* An operator must have opened a root that lacks transactions. */
+	return was_in_cluster && connected && !root->in->read_only &&
+	       !subject_is_stranger(p, root) &&
+	       (!p->record->conflict ||
+		   strcmp(p->record->writers, root->name) == 0);
+}
+
 bool
 rule_adopt_source(struct pass *p)
 {
@@ -107,15 +140,8 @@ rule_adopt_source(struct pass *p)
 	if (!in->read_only && root->in->read_only &&
 	    !server_restarted(p->primary.m, p->tenure->booted))
 		return false;
-	/* An operator must have opened a root that lacks transactions. */
-	if (history_lacks(history_executed(root->in, p->arena),
-		history_committed(in, p->arena)) &&
-	    (root->in->read_only || in->io_state != THREAD_RUNNING ||
-		subject_is_stranger(p, root) ||
-		(p->record->conflict &&
-		    strcmp(p->record->writers, root->name) != 0)))
+	if (!source_continues(p, root))
 		return false;
-	/* A root that joined later is a source of data, not a new primary. */
 	return pass_may_adopt(p, root) &&
 	       pass_adopt(p, root,
 		   !in->read_only && root->seen && !root->in->read_only &&
@@ -271,6 +297,10 @@ judge_candidate(
 	if (e->primary == PRIMARY_DOWN) {
 		if (!primary_is_gone(p))
 			return NULL;
+		if (opened_by_command && e->stayed == 0)
+			return "an operator made it writable after the "
+			       "previous "
+			       "primary failed";
 		if (e->moved > 0 &&
 		    (e->stayed == 0 || subject_is_down(&p->primary)))
 			return moved;

@@ -191,6 +191,22 @@ stale_source(struct scene *s)
 	EXPECT(s, is_recorded(s, s->a) && s->c->read_only);
 }
 
+static void
+data_import(struct scene *s)
+{
+	struct model_server *d = backup_of(s, "d", NULL);
+
+	d->domain = 7;
+	scene_restart(s, d, false);
+	model_write(d, 5);
+	model_replicate(s->a, d);
+	scene_set_writable(s->a);
+	s->changes = 0;
+	write_rows(s, s->a);
+	scene_run(s, 15);
+	EXPECT(s, s->a->connected && is_recorded(s, s->a) && s->changes == 0);
+}
+
 /* ---- rewound servers ---- */
 
 static void
@@ -365,6 +381,8 @@ errant_but_current(struct scene *s)
 }
 
 const struct scenario history_scenarios[] = {
+	{ "a primary that imports from an unrelated server stays the primary",
+	    data_import, "", "", false },
 	{ "an empty replica is not adopted, and does not stop the failover",
 	    empty_replica, "", "", false },
 	{ "a stale replica is not preferred to one with an errant transaction",
