@@ -14,7 +14,6 @@ enum {
 	GZIP_BYTES = 384 << 10,	  /* zlib's state, and one piece of output */
 	CONN_REQUESTS_MAX = 12 << 20,
 	MODEST_BYTES = 128 << 10, /* a browser's concurrent requests */
-	STALLED_MS = 2000,	  /* without reading BUDGET_SMALL bytes */
 	TURN_MS = 250,
 	LOG_MS = 60000,
 };
@@ -316,7 +315,7 @@ evict_stalled(struct thread *t)
 
 	for (struct conn *c = t->conns; c != NULL; c = c->next) {
 		if (c->budget.responses > 0 &&
-		    c->budget.stalled_ms >= STALLED_MS)
+		    c->budget.stalled_ms >= t->http->tuning.stall_ms)
 			evict(c, "unread responses");
 		if (c->budget.closing)
 			freed += c->budget.responses;

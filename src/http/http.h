@@ -42,6 +42,7 @@ struct http_tuning {
 	size_t conn_held_max;	  /* the same, of one connection */
 	size_t waiting_max, running_max, responses_max; /* see budget.h */
 	unsigned request_ms;	  /* to send a request, header and body; idle */
+	unsigned stall_ms;	  /* to read part of a response, under memory pressure */
 	unsigned reply_ms;	  /* to take a reply */
 	unsigned stop_ms;	  /* to finish what is under way, http_stop() */
 	unsigned socket_mode;	  /* of ListenSocket */

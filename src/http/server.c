@@ -46,6 +46,7 @@ http_tuning_from(struct http_tuning *tuning, const struct config *config)
 		.running_max = 32 << 20,
 		.responses_max = 96 << 20,
 		.request_ms = 10000,
+		.stall_ms = 2000,
 		.reply_ms = 60000,
 		.stop_ms = 5000,
 		.socket_mode = 0660,

@@ -46,6 +46,7 @@ tune(struct http_tuning *t, char *word)
 		FIELD(held_max, SIZE),
 		FIELD(conn_held_max, SIZE),
 		FIELD(request_ms, INT),
+		FIELD(stall_ms, INT),
 		FIELD(reply_ms, INT),
 		FIELD(stop_ms, INT),
 		FIELD(socket_mode, INT),

@@ -77,7 +77,7 @@ Served::until_text($deaf, qr/,9999/);
 is $s->stop, 0, 'stops cleanly' or diag $s->log;
 
 # It counts as what waits for its client.
-$s = Served->new(tuning => { held_max => 1_000_000 });
+$s = Served->new(tuning => { held_max => 1_000_000, stall_ms => 600_000 });
 $deaf = $s->connect;
 print $deaf "GET /api/pieces/1000000000 HTTP/1.1\r\nHost: h\r\n\r\n";
 Served::until_text($deaf, qr/,9999/);
@@ -85,6 +85,13 @@ is $s->curl('/api/text')->{status}, 200, 'a small response is always sent';
 $r = $s->curl('/api/big/100000');
 is $r->{status}, 503, 'above the limit of what is held: busy';
 like $r->{body}, qr/too many responses are waiting/, 'and told why';
+close $deaf;
+is $s->stop, 0, 'stops cleanly' or diag $s->log;
+
+$s = Served->new(tuning => { held_max => 1_000_000 });
+$deaf = $s->connect;
+print $deaf "GET /api/pieces/1000000000 HTTP/1.1\r\nHost: h\r\n\r\n";
+Served::until_text($deaf, qr/,9999/);
 ok $s->wait_for(sub { $s->curl('/api/big/100000')->{status} == 200 }),
     'a client that does not read makes room';
 ok Served::closed($deaf), 'by being disconnected';
