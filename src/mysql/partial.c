@@ -46,14 +46,16 @@ depth_of(const struct probe *p, const struct instance *in, unsigned statement)
 				       in->semi_sync_replica_status)
 			   ? DEPTH_LIVENESS
 			   : DEPTH_FULL;
+	case ASK_LIST_REPLICAS:
 	case ASK_OWN_POSITION:
 		return is_leaf_replica(in) ? DEPTH_NEIGHBOURS : DEPTH_LIVENESS;
 	case ASK_GROUP:
 		return in->group_name[0] != '\0' ? DEPTH_LIVENESS : DEPTH_FULL;
 	case ASK_PROCESS_LIST:
 		/* SHOW REPLICAS has a row even for a replica without a name. */
-		return is_asked(p, ASK_LIST_REPLICAS) ? DEPTH_FULL
-						      : DEPTH_LIVENESS;
+		if (is_asked(p, ASK_LIST_REPLICAS))
+			return DEPTH_FULL;
+		return is_leaf_replica(in) ? DEPTH_NEIGHBOURS : DEPTH_LIVENESS;
 	case ASK_CREDENTIALS: return DEPTH_FULL;
 	case ASK_NDB: return DEPTH_NEIGHBOURS;
 	case ASK_QUERY + QUERY_LAG: return DEPTH_LIVENESS;

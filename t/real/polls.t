@@ -26,7 +26,8 @@ sub check {
 	my $path = sub { $t->addr($_[0]) =~ tr{:}{/}r };
 	my $shown = sub { $d->get('/api/instance/' . $path->($_[0])) };
 	my $count = sub {
-		return scalar $t->sql('b', 'SELECT COUNT(*) FROM mysql.general_log WHERE command_type = '
+		return scalar $t->sql($_[1] // 'b',
+		    'SELECT COUNT(*) FROM mysql.general_log WHERE command_type = '
 		    . "'Query' AND user_host LIKE '$Topology::USER%' AND argument LIKE '%$_[0]%'");
 	};
 
@@ -37,9 +38,11 @@ sub check {
 	Topology::wait_for('five polls', sub { $count->('@@global.read_only') >= 5 });
 	is($count->('processlist') + $count->('slave_master_info') + $count->('Uptime'), 0,
 	    'polls leave out the process list, the status counters and a refused statement');
-	my $polls = $count->('@@global.read_only');
-	cmp_ok($count->('SHOW REPLICAS') + $count->('SHOW SLAVE HOSTS'), '>=', $polls - 1,
-	    'every poll looks for new replicas');
+	$t->sql('a', q{SET GLOBAL log_output = 'TABLE', GLOBAL general_log = 1});
+	Topology::wait_for('five polls of a', sub { $count->('@@global.read_only', 'a') >= 5 });
+	my $polls = $count->('@@global.read_only', 'a');
+	cmp_ok($count->('SHOW REPLICAS', 'a') + $count->('SHOW SLAVE HOSTS', 'a'), '>=', $polls - 1,
+	    'every poll of the primary looks for new replicas');
 	my $real = ($t->sql('b', q{SHOW GLOBAL STATUS LIKE 'Uptime'}))[0][1];
 	cmp_ok($shown->('b')->{Uptime}, '>=', $uptime + 6, 'the uptime advances');
 	cmp_ok($shown->('b')->{Uptime}, '<=', $real + 2, 'and not beyond the real one');
