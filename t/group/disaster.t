@@ -144,7 +144,7 @@ subtest 'backup and restore' => sub {
 	my $text = Topology::read_file($follower->dir . '/backup.json');
 	for ([ substr($text, 0, 100), 'truncated' ], [ '[]', 'not an orchestrator backup' ],
 	    [ $text =~ s/("State": "....)./$1!/r, 'checksum does not match' ],
-	    [ $text =~ s/Backup": 1/Backup": 2/r, 'upgrade orchestrator' ]) {
+	    [ $text =~ s/Backup": \d+/Backup": 99/r, 'upgrade orchestrator' ]) {
 		Topology::write_file($d->dir . '/backup.json', $_->[0]);
 		like(restore($d), qr/$_->[1]/, "refused: $_->[1]");
 	}

@@ -85,8 +85,8 @@ sub takeover_keys {
 	    TakeoverKillsClients RequestSourcePublicKey));
 	$s->sql('b', 'STOP REPLICA; CHANGE REPLICATION SOURCE TO SOURCE_SSL = 0, '
 	    . 'GET_SOURCE_PUBLIC_KEY = 0; START REPLICA') if $s->is_mysql_8;
-	# DO is not recognized as a read.
-	my @clients = map { $s->background('a', "$_ SLEEP(60)") } qw(DO SELECT);
+	my @clients = map { $s->background('a', $_) }
+	    'CREATE TABLE shop.slow AS SELECT SLEEP(60) AS n', 'SELECT SLEEP(60)';
 	$s->await_probes(3);
 	my ($write, $read) = map { $_->[0] } $s->sql('a', 'SELECT id FROM '
 	    . "information_schema.processlist WHERE state = 'User sleep' "

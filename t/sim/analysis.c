@@ -315,12 +315,17 @@ test_fresh(void)
 
 	stage_crash(st);
 	kill_server(server(st, A), MODEL_REFUSES);
+	kill_server(server(st, C), MODEL_REFUSES);
 	stage_restart(st, DUR_S(30));
 	ok(until_said(st, "UnseenMaster", false, DUR_S(5)) >= 0,
 	    "a primary not reached since the start");
 	stage_run(st, DUR_S(30));
-	is_str(said(st, "a:3306"), "UnseenMaster", "is not judged");
+	is_str(said(st, "a:3306"), "UnseenMaster",
+	    "is not judged while a replica is unreachable");
 	is_int(said_dead(st), 0, "nobody is said to be dead");
+	server(st, C)->fault = MODEL_UP;
+	ok(until_said(st, "DeadMaster", false, DUR_S(70)) >= 0,
+	    "it is dead once all its replicas confirm that");
 	server(st, A)->fault = MODEL_UP;
 	ok(until_said(st, "NoProblem", false, DUR_S(70)) >= 0, "reached");
 	kill_server(server(st, A), MODEL_REFUSES);

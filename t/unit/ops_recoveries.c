@@ -214,7 +214,8 @@ test_ack(void)
 	    "\"Message\":\"No acknowledge comment given\",\"Details\":null}",
 	    "blanks are none");
 	is_str(world_get(&w, "/api/ack-recovery/x" ACK), "{\"Code\":\"ERROR\","
-	    "\"Message\":\"Invalid recovery id: x\",\"Details\":null}",
+	    "\"Message\":\"strconv.ParseInt: parsing \\\"x\\\": invalid syntax. "
+	    "Invalid recovery id: x\",\"Details\":null}",
 	    "no id");
 	is_str(world_get(&w, "/api/ack-recovery/77" ACK), "{\"Code\":\"OK\","
 	    "\"Message\":\"Acknowledged recovery\",\"Details\":\"77\"}",
