@@ -259,7 +259,7 @@ check_NOT_AHEAD(const struct check *c)
 static bool
 has_restarted(const struct check *c)
 {
-	return c->was != NULL && c->server->health.uptime > 0 &&
+	return c->was != NULL &&
 	    (c->server->health.uptime < c->was->health.uptime ||
 		(c->was->health.uptime > 0 &&
 		    server_restarted(c->server, server_booted(c->was))));

@@ -74,7 +74,7 @@ relay_log_lost_at_restart(
 	const struct instance *in = replica->in;
 
 	return (in->using_mariadb_gtid || in->relay_log_recovery) &&
-	       in->source_server_id == 0 && replica->health.uptime > 0 &&
+	       in->source_server_id == 0 &&
 	       key_eq(in->source_key, source->in->key) &&
 	       wall_sub(source->health.last_seen, server_booted(replica)).us <
 		   UPTIME_ERROR.us;
