@@ -239,12 +239,17 @@ take_threads(struct run *r)
 	}
 }
 
-/* All is undone by the trunk. */
+/*
+ * All is undone by the trunk. The last STOP of the first process may still be
+ * running, and until it returns, the threads look as if they were never stopped.
+ */
 static void
 take_back(struct run *r)
 {
 	for (struct before *b = r->before; b != NULL; b = b->older)
 		b->track = 0;
+	for (size_t i = 0; i < r->servers; i++)
+		r->server[i].unanswered = r->server[i].found;
 	err_set(&r->first, ERR_CLOSED, "orchestrator stopped during the operation");
 	r->result[0].end = TRACK_FAILED;
 	r->result[0].why = arena_strdup(&r->arena, r->first.text);

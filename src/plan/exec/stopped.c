@@ -19,16 +19,22 @@
 
 /* ---- what is left ---- */
 
-/* It was found running, and the rollback could not or must not start it. */
+/*
+ * It was found running, and the operation could not or must not start it again. After
+ * a promotion, only a STOP that is still running counts: other replicas are lost.
+ */
 static bool
 is_left(const struct run *r, unsigned server)
 {
 	const struct run_server *s = &r->server[server];
 
-	return r->over && r->back == RETURN_OPEN &&
-	    s->found_io && s->found_sql && s->trouble[0] != '\0' &&
-	    (r->plan->server[server].silent || s->denied ||
-		(s->read && relay_log_is_stranded(s->now.in)));
+	if (!r->over || !s->found_io || !s->found_sql || s->trouble[0] == '\0')
+		return false;
+	if (r->back != RETURN_OPEN)
+		return s->unanswered &&
+		    !key_eq(r->plan->server[server].key, r->plan->chosen);
+	return r->plan->server[server].silent || s->denied || s->unanswered ||
+	    (s->read && relay_log_is_stranded(s->now.in));
 }
 
 static void
@@ -73,6 +79,17 @@ has_failed(const struct member *m)
 	return m == NULL || m->health.failures > 0;
 }
 
+/*
+ * MySQL error 1756: a parallel applier was stopped within a transaction. The stop
+ * causes this error, and a start clears it.
+ */
+static bool
+has_applier_error(const struct instance *in)
+{
+	return in->last_sql_error[0] != '\0' && strstr(in->last_sql_error,
+	    "coordinator and worker threads are stopped") == NULL;
+}
+
 /* One of its threads at least, and nothing is wrong with it. */
 static bool
 stands_still(const struct instance *in)
@@ -80,7 +97,7 @@ stands_still(const struct instance *in)
 	return (in->io_state == THREAD_STOPPED ||
 	    in->sql_state == THREAD_STOPPED) &&
 	    (in->last_io_error[0] == '\0' || analysis_failed_to_connect(in)) &&
-	    in->last_sql_error[0] == '\0' && !sql_is_locked(in);
+	    !has_applier_error(in) && !sql_is_locked(in);
 }
 
 enum stopped
