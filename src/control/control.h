@@ -190,6 +190,8 @@ bool control_is_lost(const struct control *c, struct key key);
  * level 3 on, this applies only to a lost replica that was never a primary.
  */
 bool control_downtime_releases(const struct control *c, struct key key);
+/* The stored extra transactions of a member; NULL: none, or below feature level 3. */
+const char *control_divergent_gtids(const struct control *c, struct key key);
 /* By the tag of an old primary, or a lost replica. */
 const char *control_found_back(const struct control *c, struct key key);
 const char *control_unresolve(const struct control *c, const char *host);

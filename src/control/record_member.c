@@ -57,6 +57,7 @@ record_remove_member(struct change *ch, struct key key)
 		return;
 	CHANGE_TAKE(ch, cluster_member, .cluster = r->id, .key = key);
 	CHANGE_TAKE(ch, cluster_server, .key = key);
+	CHANGE_TAKE(ch, divergence, .key = key);
 	CHANGE_TAKE(ch, rewind, .key = key);
 	record_members(ch->c, r->id, &it);
 	if (control_next(&it) != NULL)
@@ -109,6 +110,8 @@ record_set_role(struct change *ch, const struct control_cluster_record *r,
 	m->since_epoch = r->epoch;
 	m->since = at;
 	m->compared_epoch = 0;
+	if (role == ROLE_PRIMARY || role == ROLE_FORMER_PRIMARY)
+		CHANGE_TAKE(ch, divergence, .key = key);
 	if (role == ROLE_FORMER_PRIMARY) {
 		m->demoted = true;
 		m->marked = false;
@@ -263,6 +266,8 @@ control_do_update_member(
 	    !record_has_role(ch->c, c->key, (enum member_role)c->old_role))
 		return record_stale(ch, r->id);
 	m = RECORD_COPY(ch, member, record_member(ch->c, c->key));
+	if (m->divergence > DIVERGENCE_NONE && c->divergence <= DIVERGENCE_NONE)
+		CHANGE_TAKE(ch, divergence, .key = c->key);
 	m->role = c->role;
 	m->marked = c->marked;
 	m->booted = c->booted;
@@ -274,6 +279,32 @@ control_do_update_member(
 	m->compared_epoch = c->compared_epoch;
 	m->compared = c->compared;
 	return change_put(ch, CONTROL_cluster_member, m);
+}
+
+const char *
+control_divergent_gtids(const struct control *c, struct key key)
+{
+	const struct control_divergence *row = table_find(
+	    c->table[CONTROL_divergence], control_schema(CONTROL_divergence),
+	    &(struct control_divergence){ .key = key });
+
+	return row != NULL ? row->gtids : NULL;
+}
+
+enum err_code
+control_do_note_divergence(
+    struct change *ch, const struct command_note_divergence *c)
+{
+	struct control_cluster_record *r;
+	enum err_code code = record_open(ch, c->key, c->owner, &r);
+
+	if (code != ERR_NONE)
+		return code;
+	if (c->gtids[0] != '\0')
+		return CHANGE_PUT(
+		    ch, divergence, .key = c->key, .gtids = c->gtids);
+	CHANGE_TAKE(ch, divergence, .key = c->key);
+	return ERR_NONE;
 }
 
 enum err_code

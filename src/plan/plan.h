@@ -188,6 +188,9 @@ struct plan {
 	/* What a comparison found, also when it made the plan fail. */
 	enum divergence divergence;
 	const char *divergence_detail;
+	/* The result of a comparison by GTID, to be stored; NULL: there was none. */
+	const char *divergent_gtids;
+	unsigned compared; /* that server */
 };
 
 /* ---- what is asked ---- */

@@ -5,6 +5,7 @@
 use strict;
 use warnings;
 use lib "$ENV{top_srcdir}/t/lib";
+use POSIX ();
 use Scenario;
 use Test::More;
 
@@ -145,12 +146,71 @@ sub backup_on_successor {
 	    sub { !%{ $s->topology->status('b') } });
 }
 
+# A table lock keeps STOP REPLICA waiting, and both threads still look running.
+sub late_stop {
+	my ($s) = @_;
+	my $waiting = sub {
+		my ($verb) = @_;
+		return $s->sql('c', 'SELECT COUNT(*) FROM information_schema.'
+		    . "processlist WHERE info LIKE '$verb %'");
+	};
+	$s->begin;
+	$s->session('c', 'LOCK TABLES shop.orders READ');
+	$s->write_row('b');
+	$s->soon('the applier of c waits for the lock', sub {
+		$s->sql('c', 'SELECT COUNT(*) FROM information_schema.processlist '
+		    . "WHERE state LIKE '%metadata lock%'");
+	});
+	my $pid = fork // die "fork: $!\n";
+	if (!$pid) {
+		eval { $s->api('relocate/{c}/{b}') };
+		POSIX::_exit(0);
+	}
+	$s->soon('STOP REPLICA waits for the applier', sub { $waiting->('STOP') });
+	$s->daemon->kill;
+	waitpid $pid, 0;
+	$s->daemon->start;
+	$s->soon('the rollback has ended, or waits for that statement', sub {
+		$s->daemon->log =~ /interrupted when orchestrator stopped/
+		    && ($waiting->('START') || !@{ $s->api('operations') });
+	});
+	$s->end_sessions;
+	$s->soon('the stop takes effect', sub { !$waiting->('STOP') });
+	return $s->write_row(qw(b c));
+}
+
+sub unused_domain {
+	my ($s) = @_;
+	$s->begin;
+	$s->sql('a', "SET GLOBAL gtid_slave_pos = '5-50-1234'");
+	$s->await_probes(2);
+	for my $step ([qw(a b)], [qw(b a)]) {
+		my ($from, $to) = @$step;
+		$s->api("graceful-master-takeover-auto/{$from}/{$to}");
+		$s->primary($to);
+		$s->write_row($from, 'c');
+		$s->soon("$from is a replica", sub { $s->role($from) eq 'replica' });
+	}
+
+	$s->begin(semi_sync => 1);
+	$s->sql('a', "SET GLOBAL gtid_slave_pos = '5-50-1234'");
+	$s->sql('c', 'STOP SLAVE; SET GLOBAL gtid_slave_pos = '
+	    . "CONCAT(\@\@gtid_slave_pos, ',6-60-7'); START SLAVE");
+	$s->await_probes(2);
+	$s->fail_over;
+	$s->start('a');
+	return $s->soon('a can rejoin after a failover',
+	    sub { "@{ $s->api('tags/{a}') }" =~ /old-primary=rejoinable/ });
+}
+
 Scenario->run(
 	'a replica with a stopped SQL thread has the only copy' => \&stopped_applier,
 	'mariadb: both threads of that replica are stopped' => \&stranded,
 	'mariadb: replicas restart with a backlog' => \&restart_with_backlog,
 	'mariadb: an operator restarts replication' => \&restarted_threads,
 	'mysql 8.0: the primary dies within a transaction' => \&partial_transaction,
+	'mysql 8.0: STOP REPLICA outlasts the daemon' => \&late_stop,
+	'mariadb: gtid_slave_pos has an unused domain' => \&unused_domain,
 	'mysql 8.0: a backup runs on a replica' => \&backup_on_follower,
 	'mysql 8.0: a backup runs on the successor' => \&backup_on_successor,
 );

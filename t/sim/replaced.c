@@ -155,6 +155,34 @@ test_apart(void)
 	stage_free(st);
 }
 
+/* ---- with transactions of its own ---- */
+
+static void
+test_divergence_is_stored(const char *version)
+{
+	struct stage *st = prepare(35, version);
+	struct model_server *a = the(st, "a");
+	const struct key key = { "a", 3306 };
+	const char *gtids, *tag;
+
+	kill_server(st, "a");
+	stage_run(st, DUR_S(30));
+	model_restart(a, stage_now(st));
+	model_write(a, 3);
+	stage_run(st, DUR_S(30));
+	gtids = control_divergent_gtids(control(st), key);
+	tag = control_tag(control(st), key, CONTROL_OLD_PRIMARY);
+	ok(gtids != NULL && tag != NULL && strstr(tag, gtids) != NULL,
+	    "%s: the extra GTIDs of a former primary are stored", version);
+	ok(tag != NULL && strstr(tag, "then rebuild the server") != NULL,
+	    "its tag has the wording of the rejoin error");
+	SAY(st, leave_cluster, .key = key);
+	stage_run(st, DUR_MS(20));
+	ok(control_divergent_gtids(control(st), key) == NULL,
+	    "they are removed with the member");
+	stage_free(st);
+}
+
 /* ---- after a long absence ---- */
 
 static void
@@ -184,6 +212,8 @@ main(void)
 	test_waiting("8.4.3");
 	test_waiting("10.11.6-MariaDB");
 	test_apart();
+	test_divergence_is_stored("8.4.3");
+	test_divergence_is_stored("10.11.6-MariaDB");
 	test_not_forgotten();
 	return tap_done();
 }

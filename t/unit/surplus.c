@@ -5,6 +5,7 @@
 #include "plan/rules/surplus.h"
 
 #include <stddef.h>
+#include <string.h>
 
 #include "base/mem.h"
 #include "tap.h"
@@ -54,13 +55,13 @@ static const struct {
 static void
 test_unlogged(struct arena *a)
 {
-	const struct surplus_state has = { "", "0-1-9" };
+	const struct surplus_state has = { "", "0-1-9", true };
 	struct surplus s;
 
 	surplus_states(&s, &has, &(struct surplus_state){ "0-1-5,0-2-8",
-	    "0-2-8" }, a, NULL);
+	    "0-2-8", false }, a, NULL);
 	ok(s.at_most && s.count == 4, "another server's may be among them");
-	surplus_states(&s, &has, &(struct surplus_state){ "0-1-8", "" }, a,
+	surplus_states(&s, &has, &(struct surplus_state){ "0-1-8", "", false }, a,
 	    NULL);
 	ok(!s.at_most && s.count == 1, "one is one");
 }
@@ -99,12 +100,12 @@ test_recall(struct arena *a)
 	for (size_t i = 0; i < MEM_COUNT(earlier); i++) {
 		struct surplus s = { .text = earlier[i].found,
 			.count = earlier[i].found[0] != '\0' };
-		bool yes = surplus_recall(&s, earlier[i].told,
-		    &(struct surplus_state){ earlier[i].log, "" },
+		bool yes = surplus_recall(&s, surplus_legacy_list(earlier[i].told, a),
+		    &(struct surplus_state){ earlier[i].log, "", false },
 		    &(struct surplus_state){ earlier[i].other,
-			earlier[i].replicated }, a);
+			earlier[i].replicated, false }, a);
 
-		is_str(yes ? surplus_detail(&s, "c:1", a) : "", earlier[i].want,
+		is_str(yes ? surplus_legacy_detail(&s, "c:1", a) : "", earlier[i].want,
 		    "found earlier: %s", earlier[i].what);
 	}
 }
@@ -118,9 +119,39 @@ test_except(struct arena *a)
 	    NULL);
 	is_str(s.text, U ":10", "only the source's own GTIDs are excluded");
 	surplus_states_except(&s, &(struct surplus_state){ "0-1-10,0-2-46",
-	    "0-2-46" }, &(struct surplus_state){ "0-1-9,0-2-40", "0-1-9" }, 2,
+	    "0-2-46", false }, &(struct surplus_state){ "0-1-9,0-2-40", "0-1-9", false }, 2,
 	    a, NULL);
 	is_str(s.text, "0-1-10", "likewise on MariaDB");
+}
+
+static void
+test_unused_domain(struct arena *a)
+{
+	const struct surplus_state other = { "0-1-9,0-2-12", "0-1-9", false };
+	struct surplus s;
+
+	surplus_states(&s, &(struct surplus_state){ "0-1-9", "5-1-1234", false },
+	    &other, a, NULL);
+	is_str(s.text, "", "an unused domain in gtid_slave_pos is no divergence");
+	surplus_states(&s, &(struct surplus_state){ "", "0-1-9,5-50-7", true },
+	    &other, a, NULL);
+	is_str(s.text, "", "nor is it on a replica without log_slave_updates");
+	surplus_states(&s, &(struct surplus_state){ "", "0-1-9,5-1-1", true },
+	    &other, a, NULL);
+	is_str(s.text, "5-1-1", "unless the cluster's own primary has used it");
+}
+
+static void
+test_truncated(struct arena *a)
+{
+	struct surplus s = { .text = "10-1-12345", .count = 30 };
+	const char *list;
+
+	for (int domain = 11; domain < 40; domain++)
+		s.text = arena_printf(a, "%s,%d-1-12345", s.text, domain);
+	list = surplus_legacy_list(surplus_legacy_detail(&s, "b:1", a), a);
+	is_str(strrchr(list, ','), ",31-1-12345",
+	    "a GTID that an earlier release has cut in two is dropped");
 }
 
 static void
@@ -140,7 +171,7 @@ test_message(struct arena *a)
 int
 main(void)
 {
-	const struct surplus_state none = { "", "" };
+	const struct surplus_state none = { "", "", false };
 	struct err err = ERR_INIT;
 	struct surplus s;
 	struct arena a;
@@ -151,18 +182,20 @@ main(void)
 			surplus_sets(&s, row[i].has, row[i].other, &a, &err);
 		else
 			surplus_states(&s, &(struct surplus_state){
-			    row[i].has, "" }, &(struct surplus_state){
-			    row[i].other, row[i].replicated }, &a, &err);
+			    row[i].has, "", false }, &(struct surplus_state){
+			    row[i].other, row[i].replicated, false }, &a, &err);
 		is_str(arena_printf(&a, "%s%s", s.or_none ? "or none: " :
 		    s.at_most ? "at most: " : "", s.text), row[i].text, "%s", row[i].what);
 		is_int(s.count, row[i].count, "so many");
 	}
 	ok(surplus_sets(&s, "x", "", &a, &err) != ERR_NONE, "not a set");
-	ok(surplus_states(&s, &(struct surplus_state){ "0-1", "" }, &none, &a,
+	ok(surplus_states(&s, &(struct surplus_state){ "0-1", "", false }, &none, &a,
 	    &err) != ERR_NONE, "not a state");
 	test_unlogged(&a);
 	test_recall(&a);
 	test_except(&a);
+	test_unused_domain(&a);
+	test_truncated(&a);
 	test_message(&a);
 	arena_fini(&a);
 	return tap_done();

@@ -90,6 +90,23 @@ mover_refuse(struct mover *mv, struct ctx *ctx, enum err_code code,
 
 /* ---- carrying out ---- */
 
+/* The answer is not awaited: commands run in order, and the next comparison retries. */
+static void
+store_divergence(const struct mover *mv, struct ctx *ctx)
+{
+	const struct plan *p = run_plan(mv->run);
+	struct buf b = { 0 };
+
+	if (p->divergent_gtids == NULL)
+		return;
+	command_pack(&b, note_divergence, .at = act_wall(ctx),
+	    .key = p->server[p->compared].key, .gtids = p->divergent_gtids,
+	    .owner = mv->owner);
+	act_request(ctx, app_of(ctx)->control, control_run, MOVER_ASK,
+	    .command = { (const uint8_t *)b.data, b.len });
+	buf_fini(&b);
+}
+
 static void
 make_sessions(struct mover *mv)
 {
@@ -130,8 +147,10 @@ mover_drive(struct mover *mv, struct ctx *ctx)
 	mover_news(mv, ctx);
 	mover_show(mv, ctx);
 	if (!mover_abort_epoch(mv, ctx) && run_ended(mv->run) &&
-	    mv->state == MOVER_RUNNING)
+	    mv->state == MOVER_RUNNING) {
+		store_divergence(mv, ctx);
 		mover_end(mv, ctx);
+	}
 }
 
 static void

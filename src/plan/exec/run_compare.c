@@ -11,6 +11,7 @@
 
 #include "plan/exec/run_impl.h"
 
+#include "control/feature.h"
 #include "plan/rules/surplus.h"
 
 void
@@ -19,6 +20,8 @@ run_compared(struct lane *l, const struct surplus *s)
 	const struct step *step = lane_step(l);
 	const char *to = run_name(l->run, step->to);
 	struct plan *p = l->run->plan;
+	const struct control *c = l->run->world->control;
+	bool legacy = c != NULL && feature_level(c) < FEATURE_4_1;
 	struct surplus found = *s;
 
 	p->loss = arena_strdup(&p->arena, s->text);
@@ -27,7 +30,13 @@ run_compared(struct lane *l, const struct surplus *s)
 	if (s->count > 0) {
 		p->divergence = found.or_none ? DIVERGENCE_POSSIBLE :
 						DIVERGENCE_DIVERGED;
-		p->divergence_detail = surplus_detail(&found, to, &p->arena);
+		p->divergence_detail = legacy ?
+		    surplus_legacy_detail(&found, to, &p->arena) :
+		    surplus_detail(&found, to, &p->arena);
+	}
+	if (!legacy && step->at.kind != AT_GIVEN) {
+		p->divergent_gtids = surplus_cut(s->text, CONTROL_LONG_MAX, &p->arena);
+		p->compared = l->server;
 	}
 	if (s->count > 0)
 		lane_fail(l, ERR_INVALID, "%s", surplus_tell(&found, to,
@@ -103,10 +112,12 @@ static void
 on_other_state(struct lane *l)
 {
 	const struct step *s = lane_step(l);
-	const struct surplus_state has = { l->wanted_set,
-		run_in(l->run, l->server)->mariadb_slave_pos };
-	struct surplus_state other = { state_of(l, s->to),
-		run_in(l->run, s->to)->mariadb_slave_pos };
+	const struct instance *in = run_in(l->run, l->server);
+	const struct surplus_state has = { .log = l->wanted_set,
+		.replicated = in->mariadb_slave_pos,
+		.unlogged = instance_is_replica(in) && !in->log_replica_updates };
+	struct surplus_state other = { .log = state_of(l, s->to),
+		.replicated = run_in(l->run, s->to)->mariadb_slave_pos };
 	struct err err = ERR_INIT;
 	struct surplus more;
 

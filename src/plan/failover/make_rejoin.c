@@ -177,8 +177,13 @@ found_before(const struct rejoin *j)
 {
 	const struct control_cluster_member *row = record_member(j->m->w->control,
 	    j->old->in->key);
+	const char *gtids;
 
-	return row == NULL ? "" : arena_strdup(&j->m->p->arena, row->detail);
+	if (row == NULL)
+		return "";
+	gtids = control_divergent_gtids(j->m->w->control, row->key);
+	return gtids != NULL ? arena_strdup(&j->m->p->arena, gtids) :
+	    surplus_legacy_list(row->detail, &j->m->p->arena);
 }
 
 static void
@@ -266,9 +271,9 @@ check_received(const struct rejoin *j, const struct make_spot *spot)
 		&spot->in_old) || coord_cmp(got, &spot->in_old) <= 0)
 		return ERR_NONE;
 	j->m->p->divergence = DIVERGENCE_DIVERGED;
-	j->m->p->divergence_detail = plan_text(j->m->p, "diverged: it has "
-	    "received, and not applied, transactions that %s lacks; look at its "
-	    "relay log, and build it anew", now);
+	j->m->p->divergence_detail = plan_text(j->m->p, "diverged: its relay "
+	    "log has unapplied transactions that %s lacks. Copy any changes that "
+	    "you need, then rebuild the server", now);
 	return err_set(j->m->err, ERR_INVALID, "%s has diverged: its relay log "
 	    "has unapplied transactions that %s lacks. Copy any changes that you "
 	    "need, then rebuild the server", old, now);

@@ -167,6 +167,32 @@ in_domains_of(struct mariadb_pos pos, const struct instance *source,
 	return (struct mariadb_pos){ at, n };
 }
 
+/*
+ * Leaves out domains that a dump or an earlier cluster has left in gtid_slave_pos:
+ * neither server has logged them, and the GTID is not from the other server. A
+ * server without log_slave_updates offers no such proof.
+ */
+static struct mariadb_pos
+in_used_domains(struct mariadb_pos pos, const struct instance *in,
+    const struct instance *other, struct arena *a)
+{
+	struct mariadb_gtid *at = arena_alloc(a, (pos.n + 1) * sizeof *at);
+	struct mariadb_pos own, logged;
+	size_t n = 0;
+
+	if (!in->log_replica_updates || !other->log_replica_updates ||
+	    mariadb_pos_parse(&own, in->mariadb_binlog_pos, a, NULL) != ERR_NONE ||
+	    mariadb_pos_parse(&logged, other->mariadb_binlog_pos, a, NULL) !=
+		ERR_NONE || logged.n == 0)
+		return pos;
+	for (size_t i = 0; i < pos.n; i++)
+		if (mariadb_pos_find(own, pos.at[i].domain) != NULL ||
+		    mariadb_pos_find(logged, pos.at[i].domain) != NULL ||
+		    pos.at[i].server == other->server_id)
+			at[n++] = pos.at[i];
+	return (struct mariadb_pos){ at, n };
+}
+
 /* The last of what it wrote itself since it replicated, in each domain. */
 static struct mariadb_pos
 written(const struct instance *in, struct arena *a)
@@ -233,7 +259,8 @@ reach_init(struct reach *r, const struct instance *in,
 	r->old = old->server_id;
 	r->waits = !reach_is_applied(in);
 	*(in->using_mariadb_gtid ? &r->pos : &r->has) = in->channels > 1 ?
-	    in_domains_of(positions(in, a), old, a) : positions(in, a);
+	    in_domains_of(positions(in, a), old, a) :
+	    in_used_domains(positions(in, a), in, old, a);
 	r->at = furthest(in);
 }
 
@@ -393,6 +420,7 @@ reach_has_inherited(const struct instance *in, const struct instance *old,
 	if (mariadb_pos_parse(&want, old->mariadb_slave_pos, &a, NULL) !=
 		ERR_NONE || !(in->using_mariadb_gtid || reach_is_applied(in)))
 		want.n = 0;
+	want = in_used_domains(want, old, in, &a);
 	for (size_t i = 0; i < want.n; i++)
 		all &= mariadb_pos_reached(has, want.at[i]);
 	arena_fini(&a);

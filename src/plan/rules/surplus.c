@@ -149,6 +149,29 @@ read_state(struct state *s, const struct surplus_state *from, struct arena *a,
 		from->replicated), a, err);
 }
 
+static bool
+knows_server(struct mariadb_pos pos, uint32_t server)
+{
+	for (size_t i = 0; i < pos.n; i++)
+		if (pos.at[i].server == server)
+			return true;
+	return false;
+}
+
+/*
+ * A dump or an earlier cluster can leave a domain in gtid_slave_pos that this
+ * cluster never used. Such a GTID is in no binary log of the server. It can be a
+ * real transaction only on a replica that does not log what it applies.
+ */
+static bool
+is_unused_domain(const struct mariadb_gtid *g, const struct state *has,
+    const struct state *other, bool unlogged)
+{
+	return mariadb_pos_find(has->log, g->domain) == NULL &&
+	    mariadb_pos_find(other->all, g->domain) == NULL &&
+	    !(unlogged && knows_server(other->all, g->server));
+}
+
 enum err_code
 surplus_states(struct surplus *out, const struct surplus_state *has,
     const struct surplus_state *other, struct arena *a, struct err *err)
@@ -176,7 +199,8 @@ surplus_states_except(struct surplus *out, const struct surplus_state *has,
 		    *logged = find(x.log, g);
 		uint64_t last = last_of(g, y.log, y.replicated);
 
-		if (server_id != 0 && g->server == server_id)
+		if ((server_id != 0 && g->server == server_id) ||
+		    is_unused_domain(g, &x, &y, has->unlogged))
 			continue;
 		doubt(out, g, x.all, y.log, y.replicated, &last);
 		out->at_most |= takes_turns(g, last, x.all) ||
@@ -189,35 +213,70 @@ surplus_states_except(struct surplus *out, const struct surplus_state *has,
 	return ERR_NONE;
 }
 
-/* ---- in words, and back ---- */
+/* ---- messages ---- */
 
-/* Part of the stored tag value, which earlier releases also parse. */
-#define LISTED "build it anew: "
+enum { SHOWN_MAX = 250 }; /* bytes of the list in a message */
 
 const char *
 surplus_detail(const struct surplus *s, const char *other, struct arena *a)
 {
-	if (s->or_none)
-		return arena_printf(a, "may have diverged by at most %llu "
-		    "transactions: up to which of them %s has all is not known; "
-		    "apply by hand what it lacks, and " LISTED "%.250s",
-		    (unsigned long long)s->count, other, s->text);
-	return arena_printf(a, "diverged by %s%llu transactions that %s "
-	    "lacks: apply by hand what is needed of them, and " LISTED "%.250s",
-	    s->at_most ? "at most " : "", (unsigned long long)s->count, other,
-	    s->text);
+	return arena_printf(a, "%sdiverged by %s%llu transactions that %s %s: "
+	    "%.*s%s. Copy any changes that you need, then rebuild the server",
+	    s->or_none ? "may have " : "",
+	    s->or_none || s->at_most ? "at most " : "",
+	    (unsigned long long)s->count, other,
+	    s->or_none ? "may lack" : "lacks", SHOWN_MAX, s->text,
+	    strlen(s->text) > SHOWN_MAX ? " (list truncated)" : "");
 }
 
 const char *
 surplus_tell(const struct surplus *s, const char *other, struct arena *a)
 {
-	return arena_printf(a, "it %s diverged by %s%llu transactions that %s "
-	    "%s: %.250s. Copy any changes that you need, then rebuild the server",
-	    s->or_none ? "may have" : "has",
-	    s->or_none || s->at_most ? "at most " : "",
-	    (unsigned long long)s->count, other,
-	    s->or_none ? "may lack" : "lacks", s->text);
+	return arena_printf(a, "it %s%s", s->or_none ? "" : "has ",
+	    surplus_detail(s, other, a));
 }
+
+/* ---- the stored format below feature level 3 ---- */
+
+/* Release 4.0 finds the GTIDs behind these words. */
+#define LISTED "build it anew: "
+
+const char *
+surplus_legacy_detail(const struct surplus *s, const char *other, struct arena *a)
+{
+	if (s->or_none)
+		return arena_printf(a, "may have diverged by at most %llu "
+		    "transactions: up to which of them %s has all is not known; "
+		    "apply by hand what it lacks, and " LISTED "%.*s",
+		    (unsigned long long)s->count, other, SHOWN_MAX, s->text);
+	return arena_printf(a, "diverged by %s%llu transactions that %s "
+	    "lacks: apply by hand what is needed of them, and " LISTED "%.*s",
+	    s->at_most ? "at most " : "", (unsigned long long)s->count, other,
+	    SHOWN_MAX, s->text);
+}
+
+const char *
+surplus_cut(const char *list, size_t max, struct arena *a)
+{
+	size_t len = strlen(list);
+
+	if (len > max)
+		for (len = max; len > 0 && list[len] != ','; len--)
+			;
+	return arena_strndup(a, list, len);
+}
+
+const char *
+surplus_legacy_list(const char *detail, struct arena *a)
+{
+	const char *list = strstr(detail, LISTED);
+
+	/* A list of the full length may end in the middle of a number. */
+	return list == NULL ? "" :
+	    surplus_cut(list + strlen(LISTED), SHOWN_MAX - 1, a);
+}
+
+/* ---- earlier comparisons ---- */
 
 /* One of what is listed: "0-1-23 to 0-1-202", or "0-1-202". */
 struct listed {
@@ -270,20 +329,18 @@ is_left(const struct mariadb_gtid *g, const struct state *has,
 }
 
 bool
-surplus_recall(struct surplus *out, const char *told,
+surplus_recall(struct surplus *out, const char *list,
     const struct surplus_state *has, const struct surplus_state *other,
     struct arena *a)
 {
-	const char *list = strstr(told, LISTED);
 	const char *found = out->text;
 	struct state x, y;
 	struct listed l;
 	bool any = false;
 
-	if (list == NULL || read_state(&x, has, a, NULL) != ERR_NONE ||
+	if (read_state(&x, has, a, NULL) != ERR_NONE ||
 	    read_state(&y, other, a, NULL) != ERR_NONE)
 		return false;
-	list += strlen(LISTED);
 	while (next_listed(&list, &l)) {
 		if (!is_left(&l.last, &x, &y) || lists_server(found, &l.last))
 			continue;

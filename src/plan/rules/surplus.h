@@ -28,6 +28,7 @@ struct surplus_state {
 	const char *log;	/* gtid_binlog_state */
 	const char *replicated; /* gtid_slave_pos: what came before its log began, or
 				 * is not logged there, up to the last one only */
+	bool unlogged;		/* a replica with log_slave_updates=OFF */
 };
 
 /*
@@ -58,13 +59,24 @@ const char *surplus_tell(const struct surplus *s, const char *other,
 /* The same without its subject, for the record and the tag: "diverged by ...". */
 const char *surplus_detail(const struct surplus *s, const char *other,
     struct arena *a);
+/* The whole entries among the first "max" bytes of a comma-separated list. */
+const char *surplus_cut(const char *list, size_t max, struct arena *a);
+
 /*
- * Adds to out what was found when it was compared with an earlier primary (told:
- * surplus_detail(), or a text that has it), and not now: a log that began later, or another
- * server's numbers, hide it.  Left out is what the other one's log shows, or has has no
- * more.  false: there is nothing.
+ * Below feature level 3 the detail is the only stored copy of the GTIDs, and older
+ * nodes parse it. These write that sentence, and return its list; "" if it has none.
  */
-bool surplus_recall(struct surplus *out, const char *told,
+const char *surplus_legacy_detail(const struct surplus *s, const char *other,
+    struct arena *a);
+const char *surplus_legacy_list(const char *detail, struct arena *a);
+
+/*
+ * Adds to out the MariaDB GTIDs that an earlier comparison found (list: its
+ * surplus.text) and this one did not: a binary log that began later, or another
+ * server's sequence numbers, can hide them. GTIDs that "other" has now, or "has" no
+ * longer has, are left out. false: nothing was added.
+ */
+bool surplus_recall(struct surplus *out, const char *list,
     const struct surplus_state *has, const struct surplus_state *other,
     struct arena *a);
 
