@@ -18,7 +18,7 @@ include t/abuse/local.mk
 # Everything but what needs real servers; sanitizer builds run these.
 .PHONY: check-serverless
 check-serverless:
-	$(MAKE) $(AM_MAKEFLAGS) check TESTS='$(filter-out t/real/%,$(TESTS))'
+	$(MAKE) $(AM_MAKEFLAGS) check TESTS='$(filter-out t/real/% t/explore/history.t t/explore/real.t,$(TESTS))'
 dist_check_SCRIPTS += %D%/config_used.t %D%/manual.t
 TESTS += %D%/config_used.t %D%/manual.t
 

@@ -329,6 +329,7 @@ sub fail_over_by_hand {
 }
 
 # The first command that the cluster record, the verdict or the analysis recommends.
+# For a placeholder, the operator chooses a running server.
 sub advice {
 	my ($c) = @_;
 	my $verdict = $c->verdict;
@@ -337,7 +338,9 @@ sub advice {
 	push @texts, map { $_->{Description} } @{ ($c->api('replication-analysis') // {})->{Details} // [] };
 	my ($command) = map { /orchestrator-client (-c [\w-]+(?: -+\w+ [^\s,;)]*[^\s,;).])*)/ }
 	    grep { defined } @texts;
-	return $command && $command =~ s/HOST:PORT/$c->{backend}->address($c->production)/er;
+	return $command if !$command || $command !~ /HOST:PORT/;
+	my ($choice) = grep { $c->is_up($_) } $c->production, split q{ }, $c->writable;
+	return $choice && $command =~ s/HOST:PORT/$c->{backend}->address($choice)/er;
 }
 
 # While production is not writable, runs the recommended command as printed.

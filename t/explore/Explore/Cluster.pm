@@ -180,6 +180,7 @@ sub observe {
 	my @statements = map { $self->observe_statements($_) } $self->names;
 	$self->observe_record;
 	$self->observe_server($_) for $self->names;
+	$self->notify('review_decision');
 	$self->notify(on_statement => @{$_}) for @statements;
 	my $announced = $self->{announced};
 	if ($announced && $self->is_writable($announced)) {

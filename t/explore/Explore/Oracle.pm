@@ -10,11 +10,12 @@ package Explore::Oracle;
 use strict;
 use warnings;
 
-use List::Util qw(any first);
+use List::Util qw(any first max);
 use Scalar::Util qw(weaken);
 
 # All in seconds.
 my $NOTICE = 4;         # for the daemon to notice a change
+my $POLL = 2;           # for the daemon to poll each server once
 my $COMMIT_GAP = 2.5;   # a primary that has committed this recently is serving
 my $REPORT = 10;        # for the daemon to report two writers or a stale primary
 my $OUTAGE = 15;        # for the daemon to report an outage
@@ -168,6 +169,29 @@ sub on_decision {
 	my $c = $self->{c};
 	$self->{unproven} = any { $c->name_of_key($_->{Key}) eq $name && $_->{Role} eq 'former-primary' }
 	    @{ $c->{record}{Members} };
+	$self->{decision} = { time => $c->now };
+	return;
+}
+
+# The daemon cannot tell a manual promotion from a staging copy if it is undone before
+# a poll has seen it. The clients then return to the recorded primary.
+sub review_decision {
+	my ($self) = @_;
+	my $c = $self->{c};
+	my $decision = $self->{decision} or return;
+	my ($old, $new) = ($c->recorded_primary, $c->production);
+	return delete $self->{decision} if $old eq $new;
+	my $reopened = $c->is_writable($old) && !$c->seen($old)->{source}
+	    && ($c->replicas_of($old) || ($c->{host_changed}{$old} // $NEVER) < $decision->{time});
+	my $vanished = (!$c->is_writable($new) || $self->{rewound}{$new}) && !$c->replicas_of($new);
+	if ($reopened || $vanished) {
+		delete $self->{decision};
+		$self->{disturbed}{$old} = $c->now;
+		$self->on_withdrawal($new);
+		return $c->move_clients($old);
+	}
+	delete $self->{decision} if $c->{daemon_runs}
+	    && $self->age(max($decision->{time}, $self->{daemon_started})) > $POLL;
 	return;
 }
 
