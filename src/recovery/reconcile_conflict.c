@@ -148,7 +148,8 @@ stays_in_conflict(const struct pass *p, const struct subject *s)
 }
 
 static void
-log_writers(struct pass *p, const struct control_cluster_record *r)
+log_writers(
+    struct pass *p, const struct control_cluster_record *r, bool all_former)
 {
 	if (r->conflict)
 		pass_log(p, LOG_ERROR,
@@ -166,7 +167,14 @@ log_writers(struct pass *p, const struct control_cluster_record *r)
 		    "Conflict resolved: %s remains the primary",
 		    p->primary.name)
 		    ->audit_type = "cluster-conflict";
-	if (!r->conflict && r->writers[0] != '\0')
+	if (r->conflict || r->writers[0] == '\0')
+		return;
+	if (all_former)
+		pass_log(p, LOG_WARNING,
+		    "%s is the primary, but the former primary %s is writable "
+		    "too. It must be read-only",
+		    p->primary.name, r->writers);
+	else
 		pass_log(p, LOG_WARNING,
 		    "%s is the primary, but %s is writable too. Choose the "
 		    "primary with set-cluster-primary, or separate the servers "
@@ -179,7 +187,7 @@ rule_report_writers(struct pass *p)
 {
 	struct reconcile_memory *memory = p->in->memory;
 	struct control_cluster_record r = *p->record;
-	bool unprobed = false;
+	bool unprobed = false, all_former = true;
 
 	if (r.recovery != 0)
 		return false;
@@ -201,6 +209,7 @@ rule_report_writers(struct pass *p)
 				    s->row->role == ROLE_RELEASED)))
 			continue;
 		r.conflict |= ambiguous;
+		all_former &= s->row->role == ROLE_FORMER_PRIMARY;
 		r.writers = arena_printf(p->arena, "%s%s%s", r.writers,
 		    r.writers[0] != '\0' ? "," : "", s->name);
 	}
@@ -210,6 +219,6 @@ rule_report_writers(struct pass *p)
 		strcmp(r.writers, p->record->writers) == 0) ||
 	    !pass_confirmed(p))
 		return false;
-	log_writers(p, &r);
+	log_writers(p, &r, all_former);
 	return pass_update_cluster(p, &r, p->tenure);
 }
