@@ -160,7 +160,7 @@ test_apart(void)
 static void
 test_divergence_is_stored(const char *version)
 {
-	struct stage *st = prepare(35, version);
+	struct stage *st = five(35, "{" ALL "}", version);
 	struct model_server *a = the(st, "a");
 	const struct key key = { "a", 3306 };
 	const char *gtids, *tag;
