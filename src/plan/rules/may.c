@@ -476,6 +476,23 @@ check_behind(const struct pair *p, const struct mariadb_gtid *g,
 				       "has no source");
 }
 
+/* A dump can leave a domain in gtid_slave_pos that the replica never received. */
+static bool
+is_leftover_domain(const struct instance *in, uint32_t domain)
+{
+	struct mariadb_pos logged;
+	struct arena a;
+	bool leftover;
+
+	arena_init(&a);
+	leftover = in->log_replica_updates &&
+	    mariadb_pos_parse(&logged, in->mariadb_binlog_pos, &a, NULL) ==
+		ERR_NONE &&
+	    logged.n > 0 && mariadb_pos_find(logged, domain) == NULL;
+	arena_fini(&a);
+	return leftover;
+}
+
 static enum err_code
 check_domain(const struct pair *p, const struct mariadb_gtid *g,
     struct mariadb_pos log, struct mariadb_pos replicated)
@@ -495,6 +512,9 @@ check_domain(const struct pair *p, const struct mariadb_gtid *g,
 		    "the new source lacks its position %u-%u-%llu",
 		    g->domain, g->server,
 		    (unsigned long long)g->seq);
+	/* The source ignores a domain that it does not know. */
+	if (at == NULL && was == NULL && is_leftover_domain(p->a, g->domain))
+		return ERR_NONE;
 	/* The first transaction of the domain is still on its way. */
 	if (at == NULL && (was == NULL || was->seq < g->seq) &&
 	    who_stops(p, g) == NULL)
