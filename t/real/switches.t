@@ -85,12 +85,13 @@ sub takeover_keys {
 	    TakeoverKillsClients RequestSourcePublicKey));
 	$s->sql('b', 'STOP REPLICA; CHANGE REPLICATION SOURCE TO SOURCE_SSL = 0, '
 	    . 'GET_SOURCE_PUBLIC_KEY = 0; START REPLICA') if $s->is_mysql_8;
+	# The first counts as a write, but does not block read_only.
 	my @clients = map { $s->background('a', $_) }
-	    'CREATE TABLE shop.slow AS SELECT SLEEP(60) AS n', 'SELECT SLEEP(60)';
+	    'SELECT SLEEP(60) FROM DUAL FOR UPDATE', 'SELECT SLEEP(60)';
 	$s->await_probes(3);
 	my ($write, $read) = map { $_->[0] } $s->sql('a', 'SELECT id FROM '
 	    . "information_schema.processlist WHERE state = 'User sleep' "
-	    . 'ORDER BY info');
+	    . 'ORDER BY info DESC');
 	ok($write && $read, 'two clients are connected');
 	$s->changes;
 	$s->api('graceful-master-takeover/{a}/{b}');
