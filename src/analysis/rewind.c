@@ -11,6 +11,9 @@
 #include "topology/position/coord.h"
 #include "topology/position/history.h"
 
+/* A start time from Uptime can be this much too early. */
+#define UPTIME_ERROR DUR_S(2)
+
 static bool
 is_before(const struct coord *x, const struct coord *y)
 {
@@ -59,7 +62,8 @@ rewind_detect(struct rewind *out, const struct member *was,
 		.found = now->health.last_seen,
 		.restarted =
 		    server_restarted(now, server_booted(was)) ||
-		    server_booted(now).us >= was->health.last_seen.us ||
+		    wall_sub(was->health.last_seen, server_booted(now)).us <=
+			UPTIME_ERROR.us ||
 		    now->health.uptime < was->health.uptime ||
 		    strcmp(server_identity(was->in, a),
 			server_identity(now->in, a)) != 0
