@@ -40,9 +40,24 @@ rewind_lacks(const struct instance *in, const char *history)
 	return lacks;
 }
 
+static bool
+has_restarted(const struct member *was, const struct member *now,
+    wall_t started, struct arena *a)
+{
+	bool watched =
+	    was->health.failures == 0 && was->health.last_seen.us > started.us;
+	dur_t ran_before = wall_sub(was->health.last_seen, server_booted(now));
+
+	return ran_before.us <= (watched ? 0 : UPTIME_ERROR.us) ||
+	       server_restarted(now, server_booted(was)) ||
+	       now->health.uptime < was->health.uptime ||
+	       strcmp(server_identity(was->in, a),
+		   server_identity(now->in, a)) != 0;
+}
+
 bool
 rewind_detect(struct rewind *out, const struct member *was,
-    const struct member *now, struct arena *a)
+    const struct member *now, wall_t started, struct arena *a)
 {
 	char position[COORD_TEXT_MAX];
 	struct history had;
@@ -60,13 +75,7 @@ rewind_detect(struct rewind *out, const struct member *was,
 			      a, coord_text(&was->in->self_coord, position)),
 		.before = was->health.last_seen,
 		.found = now->health.last_seen,
-		.restarted =
-		    server_restarted(now, server_booted(was)) ||
-		    wall_sub(was->health.last_seen, server_booted(now)).us <=
-			UPTIME_ERROR.us ||
-		    now->health.uptime < was->health.uptime ||
-		    strcmp(server_identity(was->in, a),
-			server_identity(now->in, a)) != 0
+		.restarted = has_restarted(was, now, started, a)
 	};
 	return rewind_lacks(now->in, out->history);
 }

@@ -18,9 +18,12 @@ struct rewind {
 	bool restarted;	      /* between them */
 };
 
-/* Whether the server was rewound between two probes; the text is in a. */
+/*
+ * Whether the server was rewound between two probes; the text is in a.
+ * "started" is when this process began to probe.
+ */
 bool rewind_detect(struct rewind *out, const struct member *was,
-    const struct member *now, struct arena *a);
+    const struct member *now, wall_t started, struct arena *a);
 
 /* Whether the server still lacks part of that history. */
 bool rewind_lacks(const struct instance *in, const char *history);

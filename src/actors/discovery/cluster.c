@@ -558,7 +558,8 @@ take_health(struct mem *m, struct bin health)
 
 /* Compares the new facts of a topology root with the previous ones. */
 static void
-note_rewind(struct cluster *cl, struct mem *m, const struct member *was)
+note_rewind(struct cluster *cl, struct ctx *ctx, struct mem *m,
+    const struct member *was)
 {
 	struct rewind r;
 	struct arena a;
@@ -567,7 +568,8 @@ note_rewind(struct cluster *cl, struct mem *m, const struct member *was)
 		return;
 	arena_init(&a);
 	if (rewind_detect(&r, was,
-		&(struct member){ .in = latest(m), .health = m->health }, &a)) {
+		&(struct member){ .in = latest(m), .health = m->health },
+		app_of(ctx)->started, &a)) {
 		mem_free(m->rewind);
 		m->rewind = mem_alloc(sizeof r + strlen(r.history) + 1);
 		r.history = strcpy((char *)(m->rewind + 1), r.history);
@@ -609,7 +611,7 @@ on_inst_report(struct cluster *cl, struct ctx *ctx, const struct msg *msg)
 	if (r->health.len > 0)
 		take_health(m, r->health);
 	if (was != NULL)
-		note_rewind(cl, m,
+		note_rewind(cl, ctx, m,
 		    &(struct member){ .in = &was->in, .health = was_health });
 	shared_unref(was);
 	cl->stale_errant |= cl->doubts;
@@ -635,8 +637,8 @@ take_times(struct mem *m, const struct msg_inst_moved *r)
 }
 
 static void
-take_moved(struct cluster *cl, struct mem *m, struct bin values,
-    const struct health *before)
+take_moved(struct cluster *cl, struct ctx *ctx, struct mem *m,
+    struct bin values, const struct health *before)
 {
 	const struct member was = { .in = latest(m), .health = *before };
 	struct inst_rec *previous = m->next;
@@ -647,7 +649,7 @@ take_moved(struct cluster *cl, struct mem *m, struct bin values,
 	    &m->next->in);
 	if (m->next->in.self_coord.pos < was.in->self_coord.pos ||
 	    m->health.uptime < before->uptime)
-		note_rewind(cl, m, &was);
+		note_rewind(cl, ctx, m, &was);
 	shared_unref(previous);
 }
 
@@ -671,7 +673,7 @@ on_inst_moved(struct cluster *cl, struct ctx *ctx, const struct msg *msg)
 	take_times(m, r);
 	cl->stale_errant |= cl->doubts;
 	if (r->values.len > 0)
-		take_moved(cl, m, r->values, &before);
+		take_moved(cl, ctx, m, r->values, &before);
 	if (!r->calm)
 		watch_news(cl->watch);
 	publish_soon(cl, ctx, r->calm);
