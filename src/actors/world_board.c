@@ -73,6 +73,8 @@ fill_policy(struct plan_policy *p, const struct config *c)
 		.semi_sync_exact = c->enforce_exact_semi_sync_replicas,
 		.semi_sync_enough = c->recover_locked_semi_sync_primary,
 		.credentials_query = c->replication_credentials_query,
+		.replication_user = c->mysql_replication_user,
+		.replication_password = c->mysql_replication_password,
 		.keep_net_timeout = !c->reconnect_check_lowers_net_timeout,
 		.keep_io_thread = !c->kill_io_thread_before_stop,
 		.keep_long_writes = !c->takeover_kills_long_writes,

@@ -202,6 +202,20 @@ review_account(const struct config *c, struct buf *out)
 }
 
 static void
+review_replication_account(const struct config *c, struct buf *out)
+{
+	bool has_user = c->mysql_replication_user[0] != '\0';
+
+	if (!has_user && c->mysql_replication_password[0] != '\0')
+		text_line(out, "MySQLReplicationPassword has no effect without "
+			       "MySQLReplicationUser");
+	if (has_user && c->replication_credentials_query[0] != '\0')
+		text_line(out,
+		    "MySQLReplicationUser has no effect, because "
+		    "ReplicationCredentialsQuery takes precedence");
+}
+
+static void
 review_seeds(const struct config *c, struct buf *out)
 {
 	struct arena arena;
@@ -244,6 +258,7 @@ config_review(const struct config *c, struct buf *out)
 {
 	review_conditional(c, out);
 	review_account(c, out);
+	review_replication_account(c, out);
 	review_seeds(c, out);
 	review_graphite(c, out);
 	review_api(c, out);

@@ -62,6 +62,8 @@ static const struct login {
 	    CFG_mysql_topology_password },
 	{ CFG_mysql_orchestrator_credentials_config_file,
 	    CFG_mysql_orchestrator_user, CFG_mysql_orchestrator_password },
+	{ CFG_mysql_replication_credentials_config_file,
+	    CFG_mysql_replication_user, CFG_mysql_replication_password },
 };
 
 static void

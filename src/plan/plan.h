@@ -297,8 +297,13 @@ struct plan_policy {
 	bool skip_unresolve, skip_unresolve_check; /* the flags */
 	/* ReplicationCredentialsQuery; NULL or "": none. */
 	const char *credentials_query;
+	/* MySQLReplicationUser and its password, unless the query is set. */
+	const char *replication_user, *replication_password;
 	struct recover_policy recover;
 };
+
+/* Whether the configuration supplies replication credentials, either way. */
+bool policy_has_credentials(const struct plan_policy *p);
 
 /*
  * The servers that could matter, from published snapshots or read afresh; a

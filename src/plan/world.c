@@ -158,3 +158,10 @@ world_with(const struct world *w, const struct member *const *read, size_t n,
 	out->at = at;
 	return out;
 }
+
+bool
+policy_has_credentials(const struct plan_policy *p)
+{
+	return (p->credentials_query != NULL && p->credentials_query[0] != '\0') ||
+	    (p->replication_user != NULL && p->replication_user[0] != '\0');
+}

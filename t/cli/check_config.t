@@ -44,6 +44,8 @@ for ([ { ListenAddress => ':3000' }, 'Authentication is off: anyone who can reac
     [ { AuthenticationMethod => 'proxy', PowerAuthGroups => ['dba'] }, 'PowerAuthGroups has no effect' ],
     [ { UseMutualTLS => \1 }, 'UseMutualTLS has no effect' ],
     [ { RaftNodes => ['a'] }, 'RaftNodes has no effect' ],
+    [ { MySQLReplicationPassword => 'p' }, 'MySQLReplicationPassword has no effect' ],
+    [ { MySQLReplicationUser => 'u', ReplicationCredentialsQuery => 'q' }, 'MySQLReplicationUser has no effect' ],
     [ \%raft, 'RaftSecret is empty' ],
     [ { %raft, RaftSecret => 's', RaftNodes => [qw(a b c)] }, 'RaftBind is not set' ]) {
 	my ($config, $warning) = @$_;
@@ -80,7 +82,7 @@ like(run({ Nonsense => 1 }, qw(-c dump-config)), qr/unknown key Nonsense/, 'dump
 local $ENV{ORC_T_EMPTY} = '';
 like(check({ $_ => '${ORC_T_UNSET}' }), qr/$_: environment variable ORC_T_UNSET is not set/,
     "$_ is expanded") for qw(MySQLTopologyPassword MySQLOrchestratorPassword HTTPAuthPassword
-    RaftSecret ConsulAclToken);
+    RaftSecret ConsulAclToken MySQLReplicationPassword);
 like(check({ $_ => '${ORC_T_EMPTY}' }), qr/$_: .*is empty\nstatus 1/, "$_ from an empty variable")
     for qw(HTTPAuthPassword RaftSecret);
 

@@ -697,9 +697,18 @@ read_credentials(struct lane *l, unsigned from)
 		    on_credentials_read);
 		return;
 	}
+	if (policy_has_credentials(p)) {
+		l->server = lane_step(l)->server;
+		set_credentials(l, &(struct sql_account){
+		    .user = p->replication_user,
+		    .password = p->replication_password, .options = l->options,
+		    .like = lane_step(l)->number != 0 ? in : NULL });
+		return;
+	}
 	if (sql_is_mariadb(in)) {
 		lane_fail(l, ERR_UNSUPPORTED, "MariaDB does not expose the "
-		    "replication password. Set ReplicationCredentialsQuery");
+		    "replication password. Set MySQLReplicationUser and "
+		    "MySQLReplicationPassword");
 		return;
 	}
 	buf_init(&b);

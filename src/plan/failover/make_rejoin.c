@@ -88,9 +88,7 @@ make_source_side_off(struct making *m, const struct member *r)
 static bool
 has_query(const struct rejoin *j)
 {
-	const char *query = j->m->w->policy->credentials_query;
-
-	return query != NULL && query[0] != '\0';
+	return policy_has_credentials(j->m->w->policy);
 }
 
 /*

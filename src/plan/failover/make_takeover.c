@@ -187,9 +187,7 @@ check_other(struct takeover *k, const struct member *r)
 static bool
 can_tell_credentials(const struct takeover *k)
 {
-	const char *query = k->m->w->policy->credentials_query;
-
-	return (query != NULL && query[0] != '\0') ||
+	return policy_has_credentials(k->m->w->policy) ||
 	    k->t->in->replication_credentials_available;
 }
 

@@ -216,12 +216,10 @@ check_co(struct making *m, const struct member *a, const struct member *n)
 static bool
 credentials(struct making *m, const struct member *a, const struct member *n)
 {
-	const char *query = m->w->policy->credentials_query;
-
 	if (n->in->has_replication_credentials)
 		return false;
 	if (!a->in->replication_credentials_available &&
-	    (query == NULL || *query == '\0')) {
+	    !policy_has_credentials(m->w->policy)) {
 		plan_warn(m->p, "%s has no replication credentials, and those of "
 		    "%s cannot be read. Set ReplicationCredentialsQuery",
 		    make_name(m, n->in->key),
