@@ -37,12 +37,16 @@ static bool
 is_only_choice(const struct pass *p, const struct subject *s)
 {
 	struct history has = history_executed(s->in, p->arena);
+	struct writer_search q = { .world = p->w,
+		.record = p->record,
+		.server = s->m,
+		.seen_after = p->w->started };
 
-	for (size_t i = 0; i < p->others; i++)
-		if (&p->other[i] != s && p->other[i].seen &&
-		    p->other[i].row->role != ROLE_RELEASED &&
-		    is_writable_root(p->other[i].in))
-			return false;
+	if (find_other_writer(&q,
+		ROLE_BIT(ROLE_REPLICA) | ROLE_BIT(ROLE_FORMER_PRIMARY) |
+		    ROLE_BIT(ROLE_LOST),
+		WRITER_ROOT | WRITER_DETACHED) != NULL)
+		return false;
 	return !history_is_empty(has) &&
 	       !history_lacks(has, known_history(p->w, p->record, p->arena));
 }

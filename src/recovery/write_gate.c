@@ -10,14 +10,6 @@
 #include "recovery/known_history.h"
 #include "recovery/mutant.h"
 
-bool
-is_writable_root(const struct instance *in)
-{
-	return !in->read_only && !key_valid(in->source_key) &&
-	       !instance_is_group_member(in) && !in->wsrep_on &&
-	       !instance_is_binlog_server(in);
-}
-
 static enum err_code
 check_current_epoch(const struct write_request *q, struct err *err)
 {
@@ -118,42 +110,23 @@ check_no_conflict(const struct write_request *q, struct err *err)
 	    q->record->writers);
 }
 
-/* The first other member that is reachable, writable and accepted by "counts".
- */
 static const struct member *
-find_writer(const struct write_request *q,
-    bool (*counts)(const struct write_request *q, uint64_t role,
-	const struct instance *in))
+find_writer(const struct write_request *q, unsigned roles, unsigned kinds)
 {
-	const struct control_cluster_member *row;
-	struct control_iter it;
-
-	for (record_members(q->world->control, q->record->id, &it);
-	     (row = control_next(&it)) != NULL;) {
-		const struct member *m = world_find(q->world, row->key);
-
-		if (m != NULL && !key_eq(row->key, q->server->in->key) &&
-		    world_is_fresh(q->world, m) && !m->in->read_only &&
-		    counts(q, row->role, m->in))
-			return m;
-	}
-	return NULL;
+	return find_other_writer(
+	    &(struct writer_search){
+		.world = q->world, .record = q->record, .server = q->server },
+	    roles, kinds);
 }
 
 /* A promotion is about to make the recorded primary a former one. */
-static bool
-is_former(
-    const struct write_request *q, uint64_t role, const struct instance *in)
-{
-	return !instance_is_group_member(in) &&
-	       (role == ROLE_FORMER_PRIMARY ||
-		   (role == ROLE_PRIMARY && q->kind == WRITE_PROMOTE));
-}
-
 static enum err_code
 check_former_fenced(const struct write_request *q, struct err *err)
 {
-	const struct member *m = find_writer(q, is_former);
+	const struct member *m = find_writer(q,
+	    ROLE_BIT(ROLE_FORMER_PRIMARY) |
+		(q->kind == WRITE_PROMOTE ? ROLE_BIT(ROLE_PRIMARY) : 0),
+	    WRITER_ANY & ~WRITER_GROUP);
 	char name[KEY_TEXT_MAX];
 
 	if (m == NULL)
@@ -163,22 +136,13 @@ check_former_fenced(const struct write_request *q, struct err *err)
 	    key_text(m->in->key, name));
 }
 
-/*
- * A released server does not prevent a failover. It does prevent reopening a
- * primary that has not restarted: an operator may have closed that in order to
- * switch to the released server.
- */
 static bool
-is_rival(
-    const struct write_request *q, uint64_t role, const struct instance *in)
+reopens_without_restart(const struct write_request *q)
 {
-	return is_writable_root(in) && !instance_is_replica(in) &&
-	       (role == ROLE_REPLICA ||
-		   (role == ROLE_RELEASED && q->kind == WRITE_REOPEN &&
-		       q->record->progress == PROGRESS_STABLE &&
-		       !server_restarted(q->server,
-			   record_tenure(q->world->control, q->record)
-			       ->booted)));
+	return q->kind == WRITE_REOPEN &&
+	       q->record->progress == PROGRESS_STABLE &&
+	       !server_restarted(q->server,
+		   record_tenure(q->world->control, q->record)->booted);
 }
 
 /*
@@ -193,8 +157,7 @@ check_replicas_known(const struct write_request *q, struct err *err)
 	char name[KEY_TEXT_MAX];
 	struct control_iter it;
 
-	if (q->kind != WRITE_REOPEN || q->record->progress != PROGRESS_STABLE ||
-	    server_restarted(q->server, record_tenure(c, q->record)->booted))
+	if (!reopens_without_restart(q))
 		return ERR_NONE;
 	for (record_members(c, q->record->id, &it);
 	     (row = control_next(&it)) != NULL;)
@@ -208,10 +171,18 @@ check_replicas_known(const struct write_request *q, struct err *err)
 	return ERR_NONE;
 }
 
+/*
+ * A released server does not prevent a failover. It does prevent reopening a
+ * primary that has not restarted: an operator may have closed that in order to
+ * switch to the released server.
+ */
 static enum err_code
 check_no_other_writer(const struct write_request *q, struct err *err)
 {
-	const struct member *m = find_writer(q, is_rival);
+	const struct member *m = find_writer(q,
+	    ROLE_BIT(ROLE_REPLICA) |
+		(reopens_without_restart(q) ? ROLE_BIT(ROLE_RELEASED) : 0),
+	    WRITER_ROOT);
 	char name[KEY_TEXT_MAX];
 
 	if (m == NULL)

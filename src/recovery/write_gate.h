@@ -7,7 +7,7 @@
 #define ORC_RECOVERY_WRITE_GATE_H
 
 #include "control/record.h"
-#include "plan/plan.h"
+#include "plan/rules/writers.h"
 
 struct write_request {
 	const struct world *world; /* every topology that contains a member */
@@ -31,8 +31,5 @@ enum err_code may_make_writable(const struct write_request *q, struct err *err);
  */
 struct durability
 promotion_durability(const struct write_request *q, uint64_t acks);
-
-/* Whether it accepts writes, and neither replicates nor belongs to a group. */
-bool is_writable_root(const struct instance *in);
 
 #endif

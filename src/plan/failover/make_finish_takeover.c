@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "plan/make.h"
+#include "plan/rules/writers.h"
 #include "topology/position/coord.h"
 #include "control/record.h"
 
@@ -45,37 +46,30 @@ find_record(struct making *m, const struct member *old, struct coord *own)
 }
 
 /*
- * It replicates from one of the two, and was never to be a primary: who made it
- * writable meant that, or erred, and the takeover had gone on all the same.  Who was
- * promoted once has clients that may still find it.
+ * A writable replica of either server would not have stopped the switchover,
+ * unless it is a former primary, which clients may still use.
  */
-static bool
-is_mere_replica(const struct making *m, const struct member *b,
-    const struct member *old, const struct member *heir)
-{
-	if (!instance_is_replica(b->in) || (!make_is_below(m->w, b, old) &&
-		!make_is_below(m->w, b, heir)))
-		return false;
-	return !record_has_role(m->w->control, b->in->key, ROLE_FORMER_PRIMARY);
-}
-
 enum err_code
 make_no_second(struct making *m, const struct member *old,
     const struct member *heir)
 {
-	for (size_t i = 0; i < m->w->n; i++) {
-		const struct member *b = m->w->at[i];
-		const char *name = make_name(m, b->in->key);
+	struct writer_search q = { .world = m->w, .server = heir,
+		.record = record_of(m->w->control, heir->in->key),
+		.predecessor = old };
+	unsigned any = WRITER_ANY | WRITER_UNREACHABLE;
+	const struct member *b = find_other_writer(&q,
+	    ROLE_BIT(ROLE_FORMER_PRIMARY), any);
 
-		if (b == heir || b->in->read_only || make_is_bls(b))
-			continue;
-		if (!is_mere_replica(m, b, old, heir))
-			return NO(m, "%s may be writable and receive writes from "
-			    "clients. Run orchestrator-client -c set-read-only "
-			    "-i %s", name, name);
-		if (m->stage == 0)
-			plan_warn(m->p, "the replica %s is writable", name);
-	}
+	if (b == NULL)
+		b = find_other_writer(&q, ~0u, any & ~WRITER_REPLICA);
+	if (b != NULL)
+		return NO(m, "%s may be writable and receive writes from clients. "
+		    "Run orchestrator-client -c set-read-only -i %s",
+		    make_name(m, b->in->key), make_name(m, b->in->key));
+	b = find_other_writer(&q, ~0u, any);
+	if (b != NULL && m->stage == 0)
+		plan_warn(m->p, "the replica %s is writable",
+		    make_name(m, b->in->key));
 	return ERR_NONE;
 }
 

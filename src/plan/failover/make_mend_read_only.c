@@ -16,9 +16,8 @@
  */
 #include "config.h"
 
-#include <string.h>
-
 #include "plan/make.h"
+#include "plan/rules/writers.h"
 #include "analysis/note.h"
 
 #define NO(m, ...) err_set((m)->err, ERR_INVALID, __VA_ARGS__)
@@ -83,60 +82,36 @@ is_held(struct making *m, const struct member *a)
 
 /* ---- the others ---- */
 
+static struct writer_search
+search_for(const struct making *m, const struct member *a)
+{
+	return (struct writer_search){ .world = m->w, .server = a,
+		.record = record_of(m->w->control, a->in->key),
+		.predecessor = key_is_none(m->r->target) ? NULL :
+		    world_find(m->w, m->r->target) };
+}
+
 /*
- * A member of its recorded cluster that was not released; the write gate judges
- * those. Without a record: of its topology, or of what was that before a failure.
+ * The write gate judges released servers. A server that was left behind is
+ * fenced when it returns, so it counts only while it is reachable and writable.
  */
-static bool
-is_related(const struct making *m, const struct member *a,
-    const struct member *b)
-{
-	const struct control *c = m->w->control;
-	const struct control_cluster_record *r = record_of(c, a->in->key);
-	const char *alias = a->in->suggested_cluster_alias;
-	const struct member *old = key_is_none(m->r->target) ? NULL :
-	    world_find(m->w, m->r->target);
-
-	if (r != NULL && record_of(c, b->in->key) != NULL)
-		return a != b && record_of(c, b->in->key) == r &&
-		    !record_has_role(c, b->in->key, ROLE_RELEASED);
-	return a != b && (strcmp(a->in->cluster_name, b->in->cluster_name) ==
-		0 ||
-	    (old != NULL && strcmp(old->in->cluster_name,
-		b->in->cluster_name) == 0) ||
-	    (alias[0] != '\0' &&
-		strcmp(alias, b->in->suggested_cluster_alias) == 0));
-}
-
-/* A former primary that is fenced, or will be when it returns. */
-static bool
-is_past(const struct making *m, const struct member *b)
-{
-	return record_is_left_behind(m->w->control, b->in->key) &&
-	    (b->in->read_only || !note_is_valid(&b->health));
-}
-
 static enum err_code
-is_alone(struct making *m, const struct member *a)
+check_other_writers(struct making *m, const struct member *a)
 {
-	const char *name = make_name(m, a->in->key);
+	struct writer_search q = search_for(m, a);
+	unsigned left = ROLE_BIT(ROLE_FORMER_PRIMARY) | ROLE_BIT(ROLE_LOST);
+	const struct member *b = find_other_writer(&q, left, WRITER_ANY);
 
-	for (size_t i = 0; i < m->w->n; i++) {
-		const struct member *b = m->w->at[i];
-		const char *other;
-
-		if (!is_related(m, a, b) || is_past(m, b))
-			continue;
-		other = make_name(m, b->in->key);
-		if (!b->in->read_only && !make_is_bls(b))
-			return NO(m, "%s stays read-only: %s %s writable",
-			    name, other, note_is_valid(&b->health) ? "is" :
-			    "is unreachable and was");
-		if (!instance_is_replica(b->in))
-			return NO(m, "%s stays read-only: %s has no source "
-			    "either and may be the primary", name, other);
-	}
-	return ERR_NONE;
+	if (b == NULL)
+		b = find_other_writer(&q, ~(left | ROLE_BIT(ROLE_RELEASED)),
+		    WRITER_ANY | WRITER_UNREACHABLE | WRITER_READ_ONLY_ROOT);
+	if (b == NULL)
+		return ERR_NONE;
+	return NO(m, "%s stays read-only: %s %s", make_name(m, a->in->key),
+	    make_name(m, b->in->key), b->in->read_only || make_is_bls(b) ?
+	    "has no source either and may be the primary" :
+	    note_is_valid(&b->health) ? "is writable" :
+	    "is unreachable and was writable");
 }
 
 /* Whose applier was stopped listens to it all the same. */
@@ -159,6 +134,8 @@ is_followed(struct making *m, const struct member *a)
 static void
 look(struct making *m, const struct member *a)
 {
+	struct writer_search q = search_for(m, a);
+
 	make_step(m, (struct step){ .verb = DO_READ,
 		.server = make_held(m, a), .to = PLAN_NOBODY,
 		.needs = MUST(NO_REPLICA),
@@ -166,7 +143,8 @@ look(struct making *m, const struct member *a)
 	for (size_t i = 0; i < m->w->n; i++) {
 		const struct member *b = m->w->at[i];
 
-		if (is_related(m, a, b) && note_is_valid(&b->health))
+		if (writer_is_related(&q, b) && note_is_valid(&b->health) &&
+		    !record_has_role(m->w->control, b->in->key, ROLE_RELEASED))
 			make_look_at(m, b, "no other server may be writable");
 	}
 	make_bulk(m, MAKE_BULK_MAX);
@@ -181,7 +159,7 @@ check(struct making *m, const struct member *a)
 	if (code == ERR_NONE)
 		code = is_held(m, a);
 	if (code == ERR_NONE)
-		code = is_alone(m, a);
+		code = check_other_writers(m, a);
 	return code == ERR_NONE ? is_followed(m, a) : code;
 }
 

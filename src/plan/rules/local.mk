@@ -17,4 +17,6 @@ src_plan_libplan_a_SOURCES += \
 	%D%/successor.c \
 	%D%/successor.h \
 	%D%/surplus.c \
-	%D%/surplus.h
+	%D%/surplus.h \
+	%D%/writers.c \
+	%D%/writers.h

@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* See writers.h. */
+#include "config.h"
+
+#include "plan/rules/writers.h"
+
+#include <string.h>
+
+#include "plan/make.h"
+
+bool
+is_writable_root(const struct instance *in)
+{
+	return !in->read_only && !key_valid(in->source_key) &&
+	       !instance_is_group_member(in) && !in->wsrep_on &&
+	       !instance_is_binlog_server(in);
+}
+
+bool
+writer_is_related(const struct writer_search *q, const struct member *b)
+{
+	const struct control_cluster_record *r =
+	    record_of(q->world->control, b->in->key);
+	const char *alias = q->server->in->suggested_cluster_alias;
+	const char *name = b->in->cluster_name;
+
+	if (key_eq(b->in->key, q->server->in->key))
+		return false;
+	if (q->record != NULL && r != NULL)
+		return r->id == q->record->id;
+	return strcmp(name, q->server->in->cluster_name) == 0 ||
+	       (q->predecessor != NULL &&
+		   strcmp(name, q->predecessor->in->cluster_name) == 0) ||
+	       (alias[0] != '\0' &&
+		   strcmp(alias, b->in->suggested_cluster_alias) == 0);
+}
+
+static unsigned
+kind_of(const struct writer_search *q, const struct member *b)
+{
+	bool replica = instance_is_replica(b->in);
+
+	if (b->in->read_only || instance_is_binlog_server(b->in))
+		return replica ? 0 : WRITER_READ_ONLY_ROOT;
+	if (is_writable_root(b->in))
+		return replica ? WRITER_DETACHED : WRITER_ROOT;
+	if (replica && (make_is_below(q->world, b, q->server) ||
+			   (q->predecessor != NULL &&
+			       make_is_below(q->world, b, q->predecessor))))
+		return WRITER_REPLICA;
+	return instance_is_group_member(b->in) ? WRITER_GROUP : WRITER_OTHER;
+}
+
+const struct member *
+find_other_writer(const struct writer_search *q, unsigned roles, unsigned kinds)
+{
+	for (size_t i = 0; i < q->world->n; i++) {
+		const struct member *b = q->world->at[i];
+		const struct control_cluster_member *row =
+		    record_member(q->world->control, b->in->key);
+		bool reachable = world_is_fresh(q->world, b) &&
+				 b->health.last_seen.us > q->seen_after.us;
+
+		if ((roles & ROLE_BIT(row != NULL ? row->role : ROLES)) != 0 &&
+		    (reachable || (kinds & WRITER_UNREACHABLE) != 0) &&
+		    (kinds & kind_of(q, b)) != 0 && writer_is_related(q, b))
+			return b;
+	}
+	return NULL;
+}
