@@ -230,5 +230,6 @@ forecast_make(struct forecast *f, const struct forecast_case *c)
 	if (successor != NULL && successor->in->has_filters)
 		f->promise = "the candidate has replication filters: "
 			     "transactions that it skipped are lost in a failover";
-	f->fails_over = open && f->planned;
+	f->fails_over = open && f->planned &&
+	    forecast_obstacle(f, DIMENSION_FAILOVER) == NULL;
 }

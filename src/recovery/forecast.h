@@ -18,17 +18,39 @@
 #include "recovery/judge.h"
 
 enum concern {
-#define CONCERN(symbol, name, promise, text) CONCERN_##symbol,
+#define CONCERN(symbol, ...) CONCERN_##symbol,
 #include "recovery/concerns.def"
 #undef CONCERN
 	CONCERNS,
 };
 
+/* The columns of concerns.def. */
+enum dimension {
+	DIMENSION_WRITABLE,
+	DIMENSION_DURABLE,
+	DIMENSION_REDUNDANT,
+	DIMENSION_FAILOVER,
+	DIMENSIONS,
+};
+enum severity { SEVERITY_OK, SEVERITY_NOTICE, SEVERITY_WARNING, SEVERITY_CRITICAL };
+enum remedy { REMEDY_MANUAL, REMEDY_CLIENT, REMEDY_SQL };
+
+struct concern_row {
+	const char *name, *text, *fix;
+	enum dimension dimension;
+	enum severity severity;
+	enum remedy remedy;
+};
+
 struct forecast_concern {
 	enum concern what;
-	struct key server; /* KEY_NONE: no server's */
-	const char *why;   /* with names and values */
-	const char *cure;  /* a statement or setting; "" */
+	enum severity severity;
+	struct key server;   /* KEY_NONE: no server's */
+	const char *why;     /* with names and values; follows the server's name */
+	const char *cure;    /* the command, or the fix in words; "" */
+	enum remedy remedy;  /* REMEDY_MANUAL: there is no command */
+	const char *command; /* works as printed */
+	struct key run_on;   /* the server for SQL */
 };
 
 struct forecast_case {
@@ -66,12 +88,22 @@ void forecast_fini(struct forecast *f);
 /* f borrows from the world until forecast_fini(). */
 void forecast_make(struct forecast *f, const struct forecast_case *c);
 
-/* Copies the texts. */
-void forecast_add(struct forecast *f, enum concern what, struct key server,
-    const char *why, const char *cure);
+/*
+ * Copies the texts. The other fields follow from the row; the caller may change
+ * them until the next call.
+ */
+struct forecast_concern *forecast_add(struct forecast *f, enum concern what,
+    struct key server, const char *why, const char *cure);
+/* "orchestrator-client -c COMMAND -i SERVER", in the arena of f. */
+const char *forecast_command(struct forecast *f, const char *command,
+    struct key server);
+/* The first concern that makes the dimension "no"; NULL if there is none. */
+const struct forecast_concern *forecast_obstacle(const struct forecast *f,
+    enum dimension dimension);
 /* All that servers and their settings give (forecast_concern.c). */
 void forecast_look(struct forecast *f, const struct forecast_case *c);
 
+const struct concern_row *concern_row(enum concern what);
 const char *concern_name(enum concern what);
 const char *concern_text(enum concern what);
 /* Does it touch what clients were promised? */

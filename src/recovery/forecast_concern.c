@@ -10,46 +10,69 @@
 #include "recovery/forecast.h"
 #include "recovery/vacancy.h"
 #include "analysis/note.h"
+#include "analysis/primary_alert.h"
 
 /* A source that waits for longer than this does not give up in practice. */
 #define WAITS_FOR_EVER DUR_S(3600)
 
-static const struct {
-	const char *name, *text;
-	bool promise;
-} concerns[CONCERNS] = {
-#define CONCERN(symbol, name, promise, text) \
-	[CONCERN_##symbol] = { name, text, promise },
+static const struct concern_row concerns[CONCERNS] = {
+#define CONCERN(symbol, name, dimension, severity, remedy, text, fix) \
+	[CONCERN_##symbol] = { name, text, fix, DIMENSION_##dimension, \
+		SEVERITY_##severity, REMEDY_##remedy },
 #include "recovery/concerns.def"
 #undef CONCERN
 };
 
+const struct concern_row *
+concern_row(enum concern what)
+{
+	assert((unsigned)what < CONCERNS);
+	return &concerns[what];
+}
+
 const char *
 concern_name(enum concern what)
 {
-	assert((unsigned)what < CONCERNS);
-	return concerns[what].name;
+	return concern_row(what)->name;
 }
 
 const char *
 concern_text(enum concern what)
 {
-	assert((unsigned)what < CONCERNS);
-	return concerns[what].text;
+	return concern_row(what)->text;
 }
 
 bool
 concern_breaks_promise(enum concern what)
 {
-	assert((unsigned)what < CONCERNS);
-	return concerns[what].promise;
+	return concern_row(what)->dimension == DIMENSION_DURABLE;
 }
 
-void
+const char *
+forecast_command(struct forecast *f, const char *command, struct key server)
+{
+	const char *name = alert_server_text(server, &f->arena);
+	const char *quote = name[0] == '[' ? "'" : ""; /* from the shell */
+
+	return arena_printf(&f->arena, "orchestrator-client -c %s -i %s%s%s",
+	    command, quote, name, quote);
+}
+
+const struct forecast_concern *
+forecast_obstacle(const struct forecast *f, enum dimension dimension)
+{
+	for (size_t i = 0; i < f->concerns; i++)
+		if (f->concern[i].severity >= SEVERITY_WARNING &&
+		    concern_row(f->concern[i].what)->dimension == dimension)
+			return &f->concern[i];
+	return NULL;
+}
+
+struct forecast_concern *
 forecast_add(struct forecast *f, enum concern what, struct key server,
     const char *why, const char *cure)
 {
-	struct forecast_concern *more;
+	struct forecast_concern *more, *c;
 
 	/* Room for 8, 16, 32...: full when concerns is one of these. */
 	if (f->concerns == 0 ||
@@ -60,13 +83,20 @@ forecast_add(struct forecast *f, enum concern what, struct key server,
 			memcpy(more, f->concern, f->concerns * sizeof *more);
 		f->concern = more;
 	}
-	f->concern[f->concerns++] = (struct forecast_concern){
+	c = &f->concern[f->concerns++];
+	*c = (struct forecast_concern){
 		.what = what,
+		.severity = concern_row(what)->severity,
 		.server = key_is_none(server) ? KEY_NONE :
 						key_dup(server, &f->arena),
 		.why = arena_strdup(&f->arena, why),
 		.cure = arena_strdup(&f->arena, cure),
+		.remedy = cure[0] != '\0' ? concern_row(what)->remedy :
+					    REMEDY_MANUAL,
 	};
+	c->command = c->cure;
+	c->run_on = c->server;
+	return c;
 }
 
 /* ---- one server ---- */
@@ -93,11 +123,28 @@ look_reach(struct view *v)
 		ADD(v, UNREACHABLE, "", "is unreachable%s%s",
 		    error != NULL && error[0] != '\0' ? ": " : "",
 		    error != NULL ? error : "");
+	/* On a replica, GRANT would be an errant transaction. */
 	if (v->in->missing_rights[0] != '\0')
 		ADD(v, PRIVILEGE, arena_printf(&v->f->arena,
 		    "GRANT %s ON *.* TO %s", v->in->missing_rights,
 		    v->c->account), "does not grant %s to the topology account",
-		    v->in->missing_rights);
+		    v->in->missing_rights)->run_on =
+		    v->c->primary != NULL ? v->c->primary->in->key : v->in->key;
+}
+
+/* The lowest server_id above the server's own that no member has. */
+static uint32_t
+unused_server_id(const struct view *v)
+{
+	uint32_t id = (uint32_t)v->in->server_id;
+	bool used;
+
+	do {
+		used = ++id == 0;
+		for (size_t i = 0; !used && i < v->c->members; i++)
+			used = v->c->member[i]->in->server_id == id;
+	} while (used);
+	return id;
 }
 
 static void
@@ -109,9 +156,11 @@ look_ids(struct view *v)
 		const struct instance *other = v->c->member[i]->in;
 
 		if (other->server_id != v->in->server_id ||
+		    other->server_id == 0 ||
 		    key_cmp(v->in->key, other->key) <= 0)
 			continue;
-		ADD(v, SERVER_ID, "SET GLOBAL server_id = ...",
+		ADD(v, SERVER_ID, arena_printf(&v->f->arena,
+		    "SET GLOBAL server_id = %" PRIu32, unused_server_id(v)),
 		    "has server_id=%" PRIu64 ", like %s", v->in->server_id,
 		    key_text(other->key, text));
 		return;
@@ -129,13 +178,15 @@ look_place(struct view *v)
 		    "permanently lost, run %s", place.cure),
 		    "stays read-only, and its successor %s is unreachable: %s",
 		    key_text(place.lost, lost), place.code == ERR_NONE ?
-			"failback is about to start" : place.why);
+			"failback is about to start" : place.why)->command =
+		    place.cure;
 }
 
 static void
 look_primary(struct view *v)
 {
 	const struct instance *in = v->in;
+	const char *source = in->semi_sync_source_new ? "source" : "master";
 	uint64_t left = 0;
 
 	look_place(v);
@@ -146,13 +197,15 @@ look_primary(struct view *v)
 	if (!in->semi_sync_source_enabled)
 		return;
 	if (in->semi_sync_source_timeout_ms < (uint64_t)WAITS_FOR_EVER.us / 1000)
-		ADD(v, FALL_BACK, "set rpl_semi_sync_source_timeout to at least "
-		    "3600000",
+		ADD(v, FALL_BACK, arena_printf(&v->f->arena,
+		    "SET GLOBAL rpl_semi_sync_%s_timeout = 4294967295", source),
 		    "falls back to asynchronous replication after %" PRIu64 " ms "
 		    "without an acknowledgement",
 		    in->semi_sync_source_timeout_ms);
 	if (!in->semi_sync_waits_alone)
-		ADD(v, FALL_BACK, "set rpl_semi_sync_source_wait_no_replica=ON",
+		ADD(v, FALL_BACK, arena_printf(&v->f->arena,
+		    "SET GLOBAL rpl_semi_sync_%s_wait_no_%s = ON", source,
+		    in->semi_sync_source_new ? "replica" : "slave"),
 		    "falls back to asynchronous replication when too few "
 		    "semi-sync replicas are connected");
 	for (size_t i = 0; i < v->c->members; i++)
@@ -166,23 +219,42 @@ look_primary(struct view *v)
 		    left > 0 ? left - 1 : 0);
 }
 
+/* start-replica helps only if no error stands in the way. */
+static void
+look_threads(struct view *v)
+{
+	const struct instance *in = v->in;
+	const char *error = !in->sql_running && in->last_sql_error[0] != '\0' ?
+	    in->last_sql_error : in->io_running ? "" : in->last_io_error;
+	bool connecting = in->io_state == THREAD_OTHER;
+	bool can_start = error[0] == '\0' && !connecting &&
+	    !in->is_detached_source && world_is_fresh(v->c->w, v->m);
+
+	if (in->io_running && in->sql_running)
+		return;
+	ADD(v, STOPPED, can_start ?
+	    forecast_command(v->f, "start-replica", in->key) : "", "%s%s%.400s",
+	    connecting && in->sql_running ? "cannot connect to its source" :
+	    in->sql_running ? "has a stopped I/O thread" :
+	    in->io_running || connecting ? "has a stopped SQL thread" :
+					   "has stopped I/O and SQL threads",
+	    error[0] != '\0' ? ": " : "", error);
+}
+
 static void
 look_replica(struct view *v)
 {
 	const struct instance *in = v->in;
 
-	if (!in->io_running || !in->sql_running)
-		ADD(v, STOPPED, "", "has a stopped %s thread%s%s", in->io_running ?
-		    "SQL" : "I/O", in->last_sql_error[0] != '\0' ?
-		    ": " : "", in->last_sql_error);
+	look_threads(v);
 	if (!in->log_bin || !in->log_replica_updates)
 		ADD(v, NO_LOG, in->log_bin ? "set log_replica_updates=ON" :
 		    "enable log_bin", "has %s=OFF", in->log_bin ?
 		    "log_replica_updates" : "log_bin");
 	/* Transactions from another channel only look errant. */
 	if (in->gtid_errant[0] != '\0')
-		ADD(v, ERRANT, "run gtid-errant-inject-empty or "
-		    "gtid-errant-reset-master",
+		ADD(v, ERRANT, !in->supports_oracle_gtid ? "" :
+		    forecast_command(v->f, "gtid-errant-inject-empty", in->key),
 		    "has errant transactions: %.400s", in->gtid_errant);
 	if (in->offline_mode)
 		ADD(v, OFFLINE, "SET GLOBAL offline_mode = OFF",

@@ -117,11 +117,14 @@ forecast_json(const struct forecast *f, struct json *w)
 static const char *
 why_not(const struct forecast *f)
 {
+	const struct forecast_concern *c = forecast_obstacle(f, DIMENSION_FAILOVER);
 	const struct judgement *j = &f->judgement;
 
 	if (key_is_none(f->primary) || f->refusal[0] != '\0')
 		return f->refusal;
-	return j->first < GATES ? j->gate[j->first].why : "";
+	if (j->first < GATES)
+		return j->gate[j->first].why;
+	return c != NULL ? concern_text(c->what) : "";
 }
 
 void

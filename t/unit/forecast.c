@@ -71,8 +71,8 @@ static const struct row rows[] = {
 	    "    semi-sync: acknowledged transactions are preserved, except for "
 	    "the risks below\n"
 	    "    semi-sync-timeout: a:3306 falls back to asynchronous "
-	    "replication after 10000 ms without an acknowledgement. Fix: set "
-	    "rpl_semi_sync_source_timeout to at least 3600000\n"
+	    "replication after 10000 ms without an acknowledgement. Fix: SET "
+	    "GLOBAL rpl_semi_sync_master_timeout = 4294967295\n"
 	    "    semi-sync-replicas: a:3306 has a wait count of 1, and its "
 	    "successor would have 0 semi-sync replicas. Fix: add a semi-sync "
 	    "replica\n"
@@ -90,8 +90,8 @@ static const struct row rows[] = {
 	    "semi_sync_wait_count=1 semi_sync_source_clients=2 "
 	    "semi_sync_source_timeout_ms=99999999\n", true,
 	    "    semi-sync-timeout: a:3306 falls back to asynchronous "
-	    "replication when too few semi-sync replicas are connected. Fix: set "
-	    "rpl_semi_sync_source_wait_no_replica=ON\n", NULL, NULL },
+	    "replication when too few semi-sync replicas are connected. Fix: SET "
+	    "GLOBAL rpl_semi_sync_master_wait_no_slave = ON\n", NULL, NULL },
 	{ "who took its place is lost", "a > b c", GTID SAFE
 	    "a read_only=1 up=3600\nb read_only=0 fail\n", true,
 	    "    vacant: a:3306 stays read-only, and its successor b:3306 is "
