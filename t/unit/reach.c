@@ -121,8 +121,6 @@ main(void)
 		is_int(reach_cmp(&x, &y), row[i].want, "%s", row[i].what);
 		is_int(reach_cmp(&y, &x), reversed[row[i].want],
 		    "and the other way round");
-		reach_fini(&x);
-		reach_fini(&y);
 	}
 	arena_fini(&a);
 	test_inherited();

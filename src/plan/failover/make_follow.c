@@ -36,8 +36,6 @@ make_ahead(struct making *m, const struct member *r, const struct member *t,
 	o = reach_cmp(&x, &y);
 	if (o == REACH_MORE || o == REACH_APART)
 		text = reach_text(&x, a);
-	reach_fini(&x);
-	reach_fini(&y);
 	return text;
 }
 

@@ -272,9 +272,7 @@ is_had(const struct failover *f, const struct succession *s,
 		reach_init(&has, s->replica[i]->in, f->old->in, s->heir, a);
 		o = reach_cmp(&want, &has);
 		had = o != REACH_MORE && o != REACH_APART;
-		reach_fini(&has);
 	}
-	reach_fini(&want);
 	return had;
 }
 

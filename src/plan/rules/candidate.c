@@ -10,7 +10,7 @@
 
 #include "base/mem.h"
 #include "topology/position/coord.h"
-#include "topology/position/gtid.h"
+#include "topology/position/history.h"
 #include "analysis/note.h"
 #include "topology/version.h"
 
@@ -18,7 +18,7 @@
 struct rated {
 	const struct member *m;
 	struct coord reach;
-	struct gtid_set set; /* executed and received */
+	struct history set; /* executed and received */
 	bool by_set;	     /* there is one */
 	struct version series;
 	int format;
@@ -72,24 +72,6 @@ rank_format(const char *format)
 }
 
 static void
-read_sets(struct rated *r)
-{
-	struct gtid_set executed, received;
-
-	gtid_set_init(&r->set);
-	gtid_set_init(&executed);
-	gtid_set_init(&received);
-	if (gtid_set_parse(&executed, r->m->in->executed_gtid_set, NULL) ==
-		ERR_NONE &&
-	    gtid_set_parse(&received, r->m->in->retrieved_gtid_set, NULL) ==
-		ERR_NONE)
-		gtid_set_union(&r->set, &executed, &received);
-	r->by_set = !gtid_set_is_empty(&r->set);
-	gtid_set_fini(&executed);
-	gtid_set_fini(&received);
-}
-
-static void
 rate(const struct choosing *c, struct rated *r, const struct member *m)
 {
 	const struct instance *in = m->in;
@@ -103,7 +85,9 @@ rate(const struct choosing *c, struct rated *r, const struct member *m)
 	    strcmp(in->data_center, c->source->in->data_center) == 0;
 	r->rule = c->w->control != NULL ?
 	    control_rule(c->w->control, in->key) : RULE_NEUTRAL;
-	read_sets(r);
+	r->set = history_union(history_parse_set(in->executed_gtid_set, c->a),
+	    history_parse_set(in->retrieved_gtid_set, c->a), c->a);
+	r->by_set = !history_is_empty(r->set);
 }
 
 /* ---- order ---- */
@@ -112,8 +96,8 @@ rate(const struct choosing *c, struct rated *r, const struct member *m)
 static int
 cmp_sets(const struct rated *x, const struct rated *y)
 {
-	bool more = gtid_set_contains(&x->set, &y->set);
-	bool less = gtid_set_contains(&y->set, &x->set);
+	bool more = history_contains(x->set, y->set);
+	bool less = history_contains(y->set, x->set);
 
 	return more && !less ? -1 : less && !more ? 1 : 0;
 }
@@ -416,8 +400,6 @@ rank_and_choose(struct candidates *out, const struct world *w,
 		    key_text(out->at[0].m->in->key, name), out->at[0].why);
 	else if (n == 0)
 		err_set(err, ERR_NOT_FOUND, "there are no replicas");
-	for (size_t i = 0; i < n; i++)
-		gtid_set_fini(&c.at[i].set);
 	mem_free(c.at);
 	return chosen < n ? ERR_NONE : ERR_NOT_FOUND;
 }

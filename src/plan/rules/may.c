@@ -16,7 +16,7 @@
 
 #include "base/mem.h"
 #include "base/wire.h"
-#include "topology/position/gtid_mariadb.h"
+#include "topology/position/history.h"
 
 struct pair {
 	const struct world *w;
@@ -284,56 +284,13 @@ may_speak(const struct instance *a, const struct instance *b)
 	return MAY_NO_GTID;
 }
 
-/* Text of a set for an error: long ones are cut by err_set(). */
+/* Refuses with the list of transactions, unless there are none. */
 static enum err_code
-refuse_set(const struct pair *p, enum err_code code,
-    const struct gtid_set *set, const char *what)
+refuse_set(const struct pair *p, enum err_code code, struct history set,
+    const char *what, struct arena *a)
 {
-	struct buf b;
-
-	buf_init(&b);
-	gtid_set_text(set, &b);
-	REFUSE_AS(p, code, "%s: %.300s", what, buf_text(&b));
-	buf_fini(&b);
-	return code;
-}
-
-/* out = the transactions of x that y lacks. false: one is not readable. */
-static bool
-lacks(struct gtid_set *out, const char *x, const char *y)
-{
-	struct gtid_set a, b;
-	bool good;
-
-	gtid_set_init(&a);
-	gtid_set_init(&b);
-	good = gtid_set_parse(&a, x, NULL) == ERR_NONE &&
-	    gtid_set_parse(&b, y, NULL) == ERR_NONE;
-	if (good)
-		gtid_set_subtract(out, &a, &b);
-	gtid_set_fini(&a);
-	gtid_set_fini(&b);
-	return good;
-}
-
-/*
- * The source refuses a replica that has more transactions of the source's own
- * uuid than itself.  Of a server that replicates from b, however indirectly,
- * that only means that b was read earlier.
- */
-static enum err_code
-check_own_uuid(const struct pair *p, struct gtid_set *extra)
-{
-	struct gtid_uuid uuid;
-
-	if (p->below ||
-	    gtid_uuid_parse(&uuid, p->b->server_uuid, NULL) != ERR_NONE)
-		return ERR_NONE;
-	gtid_set_keep_uuid(extra, uuid);
-	if (gtid_set_is_empty(extra))
-		return ERR_NONE;
-	return refuse_set(p, ERR_INVALID, extra, "the replica has transactions "
-	    "with the server_uuid of the new source, which the new source lacks");
+	return history_is_empty(set) ? ERR_NONE :
+	    REFUSE_AS(p, code, "%s: %.300s", what, history_text(set, a));
 }
 
 /* The head of its tree; NULL: that follows somebody who is not known. */
@@ -373,35 +330,46 @@ are_strangers(const struct pair *p)
 	    !has_replaced(p->w, b, a);
 }
 
-/* What came from another cluster's primary will never be there. */
 static enum err_code
-check_cluster(const struct pair *p, const struct gtid_set *extra)
+check_sets(const struct pair *p, struct arena *a)
 {
-	if (gtid_set_is_empty(extra) || !are_strangers(p))
+	struct history has = history_parse_set(p->a->executed_gtid_set, a);
+	struct history purged = history_parse_set(p->b->gtid_purged, a);
+	struct history source = history_parse_set(p->b->executed_gtid_set, a);
+	struct history extra;
+
+	if (has.kind != HISTORY_MYSQL || purged.kind != HISTORY_MYSQL)
+		return REFUSE(p, "%s", "one of their GTID sets is invalid");
+	if (history_lacks(has, purged))
+		return refuse_set(p, ERR_NOT_FOUND, history_without(purged, has, a),
+		    "the new source has purged binary logs that the replica needs", a);
+	if (!history_lacks(source, has))
 		return ERR_NONE;
-	return refuse_set(p, ERR_INVALID, extra, "the replica belongs to another "
-	    "cluster and has transactions that the new source lacks");
+	extra = history_without(has, source, a);
+	/* What came from another cluster's primary will never be there. */
+	if (are_strangers(p))
+		return refuse_set(p, ERR_INVALID, extra, "the replica belongs to "
+		    "another cluster and has transactions that the new source lacks",
+		    a);
+	/*
+	 * A source refuses a replica that has more transactions of its own UUID. If
+	 * the replica is below it already, the source was merely probed earlier.
+	 */
+	return p->below ? ERR_NONE : refuse_set(p, ERR_INVALID,
+	    history_of_origin(extra, p->b->server_uuid, a), "the replica has "
+	    "transactions with the server_uuid of the new source, which the new "
+	    "source lacks", a);
 }
 
 static enum err_code
 check_oracle(const struct pair *p)
 {
-	enum err_code code = ERR_NONE;
-	struct gtid_set set;
+	enum err_code code;
+	struct arena a;
 
-	gtid_set_init(&set);
-	if (!lacks(&set, p->b->gtid_purged, p->a->executed_gtid_set))
-		code = REFUSE(p, "%s", "one of their GTID sets is invalid");
-	else if (!gtid_set_is_empty(&set))
-		code = refuse_set(p, ERR_NOT_FOUND, &set, "the new source has "
-		    "purged binary logs that the replica needs");
-	else if (lacks(&set, p->a->executed_gtid_set,
-	    p->b->executed_gtid_set)) {
-		code = check_cluster(p, &set);
-		if (code == ERR_NONE)
-			code = check_own_uuid(p, &set);
-	}
-	gtid_set_fini(&set);
+	arena_init(&a);
+	code = check_sets(p, &a);
+	arena_fini(&a);
 	return code;
 }
 
@@ -416,16 +384,12 @@ sent_pos(const struct instance *in)
 static bool
 has_gtid(const struct instance *in, const struct mariadb_gtid *g)
 {
-	const struct mariadb_gtid *at;
-	struct mariadb_pos pos;
 	struct arena a;
 	bool has;
 
 	arena_init(&a);
-	has = mariadb_pos_parse(&pos, in->mariadb_binlog_pos, &a, NULL) ==
-		ERR_NONE &&
-	    (at = mariadb_pos_find(pos, g->domain)) != NULL &&
-	    at->seq >= g->seq;
+	has = mariadb_pos_reached(
+	    history_parse_position(in->mariadb_binlog_pos, &a).pos, *g);
 	arena_fini(&a);
 	return has;
 }

@@ -156,31 +156,20 @@ check_GTID_AVAILABLE(const struct check *c)
 static enum err_code
 check_errant_mysql(const struct check *c)
 {
-	struct gtid_set mine, theirs, extra;
 	enum err_code code = ERR_NONE;
-	struct buf b;
+	struct history_gap gap;
+	struct arena a;
 
-	gtid_set_init(&mine);
-	gtid_set_init(&theirs);
-	gtid_set_init(&extra);
-	buf_init(&b);
-	if (gtid_set_parse(&mine, c->server->in->executed_gtid_set, NULL) !=
-		ERR_NONE ||
-	    gtid_set_parse(&theirs, c->to->in->executed_gtid_set, NULL) !=
-		ERR_NONE)
+	arena_init(&a);
+	gap = history_missing(history_parse_set(c->server->in->executed_gtid_set, &a),
+	    history_parse_set(c->to->in->executed_gtid_set, &a), &a);
+	if (!gap.known)
 		code = NO(c, "the GTID set of %s or %s is invalid",
 		    c->name, c->to_name);
-	else
-		gtid_set_subtract(&extra, &mine, &theirs);
-	if (code == ERR_NONE && !gtid_set_is_empty(&extra)) {
-		gtid_set_text(&extra, &b);
+	else if (gap.count > 0)
 		code = NO(c, "%s has transactions that %s lacks: %.300s",
-		    c->name, c->to_name, buf_text(&b));
-	}
-	buf_fini(&b);
-	gtid_set_fini(&mine);
-	gtid_set_fini(&theirs);
-	gtid_set_fini(&extra);
+		    c->name, c->to_name, gap.text);
+	arena_fini(&a);
 	return code;
 }
 
@@ -317,8 +306,6 @@ check_NOTHING_MORE(const struct check *c)
 		more = old != NULL && reach_passes_successor(in, to, old->in, &a);
 		break;
 	}
-	reach_fini(&x);
-	reach_fini(&y);
 	arena_fini(&a);
 	if (!more)
 		return ERR_NONE;
@@ -371,21 +358,18 @@ check_ERRANT(const struct check *c)
 {
 	const struct instance *was = c->was != NULL ? c->was->in : NULL;
 	const char *errant = c->server->in->gtid_errant;
-	struct gtid_set part, whole;
+	struct arena a;
 	bool there;
 
 	if (errant[0] == '\0' && was != NULL)
 		errant = was->gtid_errant;
 	if (errant[0] == '\0')
 		return NO(c, "orchestrator " WIRE_NO_ERRANT, c->name);
-	gtid_set_init(&part);
-	gtid_set_init(&whole);
-	there = gtid_set_parse(&part, errant, NULL) == ERR_NONE &&
-	    gtid_set_parse(&whole, c->server->in->executed_gtid_set, NULL) ==
-		ERR_NONE &&
-	    gtid_set_contains(&whole, &part);
-	gtid_set_fini(&part);
-	gtid_set_fini(&whole);
+	arena_init(&a);
+	there = history_contains(
+	    history_parse_set(c->server->in->executed_gtid_set, &a),
+	    history_parse_set(errant, &a));
+	arena_fini(&a);
 	if (there)
 		return ERR_NONE;
 	return NO(c, "%s no longer has the errant transactions %.300s",

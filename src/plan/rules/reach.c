@@ -11,100 +11,49 @@
 
 /* ---- MySQL ---- */
 
-static void
-add_text(struct gtid_set *set, const char *text)
+/* Unlike history_executed(), these do not depend on the current gtid_mode. */
+static struct history
+executed_set(const struct instance *in, struct arena *a)
 {
-	struct gtid_set more, sum;
-
-	gtid_set_init(&more);
-	gtid_set_init(&sum);
-	if (gtid_set_parse(&more, text, NULL) == ERR_NONE) {
-		gtid_set_union(&sum, set, &more);
-		gtid_set_copy(set, &sum);
-	}
-	gtid_set_fini(&more);
-	gtid_set_fini(&sum);
+	return history_parse_set(in->executed_gtid_set, a);
 }
 
-static void
-take_text(struct gtid_set *set, const char *text)
+static struct history
+received_set(const struct instance *in, struct arena *a)
 {
-	struct gtid_set less, rest;
-
-	gtid_set_init(&less);
-	gtid_set_init(&rest);
-	if (text[0] != '\0' && gtid_set_parse(&less, text, NULL) == ERR_NONE) {
-		gtid_set_subtract(&rest, set, &less);
-		gtid_set_copy(set, &rest);
-	}
-	gtid_set_fini(&less);
-	gtid_set_fini(&rest);
+	return history_union(executed_set(in, a),
+	    history_parse_set(in->retrieved_gtid_set, a), a);
 }
 
 static const char *
-errant_set(const struct instance *in, const struct instance *old,
-    const struct instance *heir, struct arena *a)
+identity_in(struct history h, const struct instance *in, struct arena *a)
 {
-	struct gtid_set errant;
-	struct gtid_uuid own;
-	const char *text;
-	struct buf b;
-
-	gtid_set_init(&errant);
-	buf_init(&b);
-	if (gtid_set_parse(&errant, in->gtid_errant, NULL) == ERR_NONE) {
-		take_text(&errant, old->executed_gtid_set);
-		if (gtid_uuid_parse(&own, old->server_uuid, NULL) == ERR_NONE)
-			gtid_set_remove_uuid(&errant, own);
-		if (heir != NULL && gtid_uuid_parse(&own, heir->server_uuid,
-			NULL) == ERR_NONE)
-			gtid_set_remove_uuid(&errant, own);
-		gtid_set_text(&errant, &b);
-	}
-	text = arena_strdup(a, buf_text(&b));
-	buf_fini(&b);
-	gtid_set_fini(&errant);
-	return text;
+	return h.kind == HISTORY_MYSQL ? in->server_uuid :
+	    arena_printf(a, "%llu", (unsigned long long)in->server_id);
 }
 
-/* ---- MariaDB ---- */
-
-static const char *
-errant_pos(const struct instance *in, const struct instance *old,
+static struct history
+errant_of(const struct instance *in, const struct instance *old,
     const struct instance *heir, struct arena *a)
 {
-	struct mariadb_pos errant, had;
-	struct mariadb_gtid *left;
-	const char *text;
-	struct buf b;
-	size_t n = 0;
+	struct history h = history_parse(in->gtid_errant, a);
 
-	if (mariadb_pos_parse(&errant, in->gtid_errant, a, NULL) != ERR_NONE ||
-	    mariadb_pos_parse(&had, old->mariadb_binlog_pos, a, NULL) !=
-		ERR_NONE)
-		return in->gtid_errant;
-	left = arena_alloc(a, (errant.n + 1) * sizeof *left);
-	for (size_t i = 0; i < errant.n; i++)
-		if (errant.at[i].server != old->server_id &&
-		    (heir == NULL || errant.at[i].server != heir->server_id) &&
-		    !mariadb_pos_reached(had, errant.at[i]))
-			left[n++] = errant.at[i];
-	buf_init(&b);
-	mariadb_pos_text((struct mariadb_pos){ left, n }, &b);
-	text = arena_strdup(a, buf_text(&b));
-	buf_fini(&b);
-	return text;
+	h = history_without(h, h.kind == HISTORY_MYSQL ? executed_set(old, a) :
+	    history_parse_position(old->mariadb_binlog_pos, a), a);
+	h = history_without_origin(h, identity_in(h, old, a), a);
+	return heir == NULL ? h :
+	    history_without_origin(h, identity_in(h, heir, a), a);
 }
 
 const char *
 reach_errant(const struct instance *in, const struct instance *old,
     const struct instance *heir, struct arena *a)
 {
-	if (in->gtid_errant[0] == '\0')
-		return "";
-	return in->executed_gtid_set[0] != '\0' ?
-	    errant_set(in, old, heir, a) : errant_pos(in, old, heir, a);
+	return in->gtid_errant[0] == '\0' ? "" :
+	    history_text(errant_of(in, old, heir, a), a);
 }
+
+/* ---- MariaDB ---- */
 
 static void
 reach_gtid(struct mariadb_gtid *at, size_t *n, const struct mariadb_gtid *g)
@@ -140,16 +89,16 @@ positions(const struct instance *in, struct arena *a)
 	return (struct mariadb_pos){ at, n };
 }
 
+static struct history
+as_history(struct mariadb_pos pos)
+{
+	return (struct history){ .kind = HISTORY_MARIADB, .pos = pos };
+}
+
 const char *
 reach_position_text(const struct instance *in, struct arena *a)
 {
-	struct buf b = { 0 };
-	const char *text;
-
-	mariadb_pos_text(positions(in, a), &b);
-	text = arena_strdup(a, buf_text(&b));
-	buf_fini(&b);
-	return text;
+	return history_text(as_history(positions(in, a)), a);
 }
 
 /* A multi-source replica has further domains, from its other sources. */
@@ -157,14 +106,8 @@ static struct mariadb_pos
 in_domains_of(struct mariadb_pos pos, const struct instance *source,
     struct arena *a)
 {
-	struct mariadb_pos own = positions(source, a);
-	struct mariadb_gtid *at = arena_alloc(a, (pos.n + 1) * sizeof *at);
-	size_t n = 0;
-
-	for (size_t i = 0; i < pos.n; i++)
-		if (mariadb_pos_find(own, pos.at[i].domain) != NULL)
-			at[n++] = pos.at[i];
-	return (struct mariadb_pos){ at, n };
+	return history_in_domains(as_history(pos),
+	    as_history(positions(source, a)), a).pos;
 }
 
 /*
@@ -197,20 +140,10 @@ in_used_domains(struct mariadb_pos pos, const struct instance *in,
 static struct mariadb_pos
 written(const struct instance *in, struct arena *a)
 {
-	struct mariadb_pos log, replicated, own = { NULL, 0 };
-	struct mariadb_gtid *at;
+	struct history log = history_parse_position(in->mariadb_binlog_pos, a);
 
-	if (mariadb_pos_parse(&log, in->mariadb_binlog_pos, a, NULL) !=
-		ERR_NONE ||
-	    mariadb_pos_parse(&replicated, in->mariadb_slave_pos, a, NULL) !=
-		ERR_NONE)
-		return own;
-	own.at = at = arena_alloc(a, (log.n + 1) * sizeof *at);
-	for (size_t i = 0; i < log.n; i++)
-		if (log.at[i].server == in->server_id &&
-		    !mariadb_pos_reached(replicated, log.at[i]))
-			at[own.n++] = log.at[i];
-	return own;
+	return history_without(history_of_origin(log, identity_in(log, in, a), a),
+	    history_parse_position(in->mariadb_slave_pos, a), a).pos;
 }
 
 /*
@@ -248,11 +181,9 @@ void
 reach_init(struct reach *r, const struct instance *in,
     const struct instance *old, const struct instance *heir, struct arena *a)
 {
-	gtid_set_init(&r->set);
-	add_text(&r->set, in->executed_gtid_set);
-	add_text(&r->set, in->retrieved_gtid_set);
-	if (!gtid_set_is_empty(&r->set))
-		take_text(&r->set, reach_errant(in, old, heir, a));
+	r->set = received_set(in, a);
+	if (in->gtid_errant[0] != '\0')
+		r->set = history_without(r->set, errant_of(in, old, heir, a), a);
 	r->pos = r->has = r->own = (struct mariadb_pos){ NULL, 0 };
 	if (heir != NULL && key_eq(heir->key, in->key))
 		r->own = written(in, a);
@@ -262,12 +193,6 @@ reach_init(struct reach *r, const struct instance *in,
 	    in_domains_of(positions(in, a), old, a) :
 	    in_used_domains(positions(in, a), in, old, a);
 	r->at = furthest(in);
-}
-
-void
-reach_fini(struct reach *r)
-{
-	gtid_set_fini(&r->set);
 }
 
 static enum reach_order
@@ -309,9 +234,9 @@ reach_cmp(const struct reach *a, const struct reach *b)
 {
 	enum reach_order mixed;
 
-	if (!gtid_set_is_empty(&a->set) && !gtid_set_is_empty(&b->set))
-		return order(!gtid_set_contains(&b->set, &a->set),
-		    !gtid_set_contains(&a->set, &b->set));
+	if (!history_is_empty(a->set) && !history_is_empty(b->set))
+		return order(history_lacks(b->set, a->set),
+		    history_lacks(a->set, b->set));
 	if (a->pos.n > 0 && b->pos.n > 0) {
 		enum mariadb_order o = mariadb_pos_cmp(a->pos, b->pos);
 
@@ -324,22 +249,6 @@ reach_cmp(const struct reach *a, const struct reach *b)
 			return mixed;
 	}
 	return cmp_places(a, b);
-}
-
-static bool
-has_executed_set(const struct instance *in)
-{
-	struct gtid_set got, has;
-	bool all;
-
-	gtid_set_init(&got);
-	gtid_set_init(&has);
-	all = gtid_set_parse(&got, in->retrieved_gtid_set, NULL) == ERR_NONE &&
-	    gtid_set_parse(&has, in->executed_gtid_set, NULL) == ERR_NONE &&
-	    gtid_set_contains(&has, &got);
-	gtid_set_fini(&got);
-	gtid_set_fini(&has);
-	return all;
 }
 
 /* The last of its own in that domain: those before are in its log, too. */
@@ -371,26 +280,6 @@ reach_has_pos(const struct instance *in, const char *pos)
 	return all;
 }
 
-static bool
-has_inherited_set(const struct instance *in, const struct instance *old)
-{
-	struct gtid_set want, has;
-	struct gtid_uuid own;
-	bool all;
-
-	gtid_set_init(&want);
-	gtid_set_init(&has);
-	add_text(&want, old->executed_gtid_set);
-	add_text(&has, in->executed_gtid_set);
-	add_text(&has, in->retrieved_gtid_set);
-	if (gtid_uuid_parse(&own, old->server_uuid, NULL) == ERR_NONE)
-		gtid_set_remove_uuid(&want, own);
-	all = gtid_set_is_empty(&has) || gtid_set_contains(&has, &want);
-	gtid_set_fini(&want);
-	gtid_set_fini(&has);
-	return all;
-}
-
 /* All that is in old's log. */
 static bool
 has_place(const struct instance *in, const struct instance *old)
@@ -402,103 +291,78 @@ has_place(const struct instance *in, const struct instance *old)
 	    coord_cmp(&at, end) >= 0;
 }
 
+static bool
+has_inherited(const struct instance *in, const struct instance *old, bool wrote,
+    struct arena *a)
+{
+	struct history has = received_set(in, a), want;
+
+	if (in->executed_gtid_set[0] != '\0')
+		return !history_lacks(has, history_without_origin(
+		    executed_set(old, a), old->server_uuid, a));
+	if (!in->using_mariadb_gtid && !wrote && !has_place(in, old))
+		return false;
+	/* What it received without GTID is in no position before it is applied. */
+	if (!in->using_mariadb_gtid && !reach_is_applied(in))
+		return true;
+	want = history_parse_position(old->mariadb_slave_pos, a);
+	want.pos = in_used_domains(want.pos, old, in, a);
+	return !history_lacks(as_history(positions(in, a)), want);
+}
+
 bool
 reach_has_inherited(const struct instance *in, const struct instance *old,
     bool wrote)
 {
-	struct mariadb_pos want, has;
-	struct arena a;
-	bool all = true;
-
-	if (in->executed_gtid_set[0] != '\0')
-		return has_inherited_set(in, old);
-	if (!in->using_mariadb_gtid && !wrote && !has_place(in, old))
-		return false;
-	arena_init(&a);
-	has = positions(in, &a);
-	/* What it received without GTID is in no position before it is applied. */
-	if (mariadb_pos_parse(&want, old->mariadb_slave_pos, &a, NULL) !=
-		ERR_NONE || !(in->using_mariadb_gtid || reach_is_applied(in)))
-		want.n = 0;
-	want = in_used_domains(want, old, in, &a);
-	for (size_t i = 0; i < want.n; i++)
-		all &= mariadb_pos_reached(has, want.at[i]);
-	arena_fini(&a);
-	return all;
-}
-
-/* What it wrote itself when it was a source is not in gtid_slave_pos. */
-static bool
-has_executed_pos(const struct instance *in)
-{
-	struct mariadb_pos got, has, own;
 	struct arena a;
 	bool all;
 
 	arena_init(&a);
-	all = mariadb_pos_parse(&got, in->mariadb_io_pos, &a, NULL) ==
-		ERR_NONE &&
-	    mariadb_pos_parse(&has, in->mariadb_slave_pos, &a, NULL) ==
-		ERR_NONE &&
-	    mariadb_pos_parse(&own, in->mariadb_current_pos, &a, NULL) ==
-		ERR_NONE;
-	for (size_t i = 0; all && i < got.n; i++)
-		all = mariadb_pos_reached(has, got.at[i]) ||
-		    mariadb_pos_reached(own, got.at[i]);
+	all = has_inherited(in, old, wrote, &a);
 	arena_fini(&a);
 	return all;
 }
 
+/* A MariaDB server's own transactions are not in gtid_slave_pos. */
 static bool
-has_more_of_uuid(const struct instance *in, const struct instance *other,
-    struct gtid_uuid uuid)
+has_applied_gtids(const struct instance *in)
 {
-	struct gtid_set more;
-	uint64_t all;
-	bool yes;
+	struct arena a;
+	bool all;
 
-	gtid_set_init(&more);
-	add_text(&more, in->executed_gtid_set);
-	take_text(&more, other->executed_gtid_set);
-	take_text(&more, other->retrieved_gtid_set);
-	all = gtid_set_count(&more);
-	gtid_set_remove_uuid(&more, uuid);
-	yes = gtid_set_count(&more) < all;
-	gtid_set_fini(&more);
-	return yes;
+	arena_init(&a);
+	all = in->retrieved_gtid_set[0] != '\0' ?
+	    history_contains(executed_set(in, &a),
+		history_parse_set(in->retrieved_gtid_set, &a)) :
+	    history_contains(history_parse_position(arena_printf(&a, "%s,%s",
+		in->mariadb_slave_pos, in->mariadb_current_pos), &a),
+		history_parse_position(in->mariadb_io_pos, &a));
+	arena_fini(&a);
+	return all;
 }
 
 bool
 reach_has_more_of(const struct instance *in, const struct instance *other,
     const struct instance *old, struct arena *a)
 {
-	struct mariadb_pos has, others = positions(other, a);
-	struct gtid_uuid uuid;
+	bool mysql = in->executed_gtid_set[0] != '\0';
+	struct history has = mysql ? executed_set(in, a) :
+	    history_parse_position(in->mariadb_slave_pos, a);
 
-	if (in->executed_gtid_set[0] != '\0')
-		return gtid_uuid_parse(&uuid, old->server_uuid, NULL) ==
-		    ERR_NONE && has_more_of_uuid(in, other, uuid);
-	if (mariadb_pos_parse(&has, in->mariadb_slave_pos, a, NULL) != ERR_NONE)
-		return false;
-	for (size_t i = 0; i < has.n; i++)
-		if (has.at[i].server == old->server_id &&
-		    !mariadb_pos_reached(others, has.at[i]))
-			return true;
-	return false;
+	return history_lacks(mysql ? received_set(other, a) :
+	    as_history(positions(other, a)),
+	    history_of_origin(has, identity_in(has, old, a), a));
 }
 
 bool
 reach_has_received(const struct instance *in, const char *pos)
 {
-	struct mariadb_pos want, has;
 	struct arena a;
 	bool all;
 
 	arena_init(&a);
-	has = positions(in, &a);
-	all = mariadb_pos_parse(&want, pos, &a, NULL) == ERR_NONE;
-	for (size_t i = 0; all && i < want.n; i++)
-		all = mariadb_pos_reached(has, want.at[i]);
+	all = history_contains(as_history(positions(in, &a)),
+	    history_parse_position(pos, &a));
 	arena_fini(&a);
 	return all;
 }
@@ -526,15 +390,12 @@ reach_passes_successor(const struct instance *in,
 bool
 reach_has_set_of(const struct instance *in, const struct instance *old)
 {
-	struct gtid_set lacks;
+	struct arena a;
 	bool all;
 
-	gtid_set_init(&lacks);
-	add_text(&lacks, old->executed_gtid_set);
-	take_text(&lacks, in->executed_gtid_set);
-	take_text(&lacks, in->retrieved_gtid_set);
-	all = gtid_set_is_empty(&lacks);
-	gtid_set_fini(&lacks);
+	arena_init(&a);
+	all = history_contains(received_set(in, &a), executed_set(old, &a));
+	arena_fini(&a);
 	return all;
 }
 
@@ -551,10 +412,9 @@ reach_has_position_of(const struct instance *in, const struct instance *old)
 bool
 reach_is_applied(const struct instance *in)
 {
-	if (in->retrieved_gtid_set[0] != '\0')
-		return has_executed_set(in);
-	if (in->using_mariadb_gtid && in->mariadb_io_pos[0] != '\0')
-		return has_executed_pos(in);
+	if (in->retrieved_gtid_set[0] != '\0' ||
+	    (in->using_mariadb_gtid && in->mariadb_io_pos[0] != '\0'))
+		return has_applied_gtids(in);
 	/* By MySQL's GTID places may end within a transaction. */
 	if (in->using_oracle_gtid || coord_is_none(&in->read_coord))
 		return true;
@@ -565,17 +425,9 @@ const char *
 reach_text(const struct reach *r, struct arena *a)
 {
 	char at[COORD_TEXT_MAX];
-	const char *text;
-	struct buf b;
 
-	buf_init(&b);
-	if (!gtid_set_is_empty(&r->set))
-		gtid_set_text(&r->set, &b);
-	else if (r->pos.n > 0)
-		mariadb_pos_text(r->pos, &b);
-	else
-		buf_str(&b, coord_text(&r->at, at));
-	text = arena_strdup(a, buf_text(&b));
-	buf_fini(&b);
-	return text;
+	if (!history_is_empty(r->set))
+		return history_text(r->set, a);
+	return r->pos.n > 0 ? history_text(as_history(r->pos), a) :
+	    arena_strdup(a, coord_text(&r->at, at));
 }

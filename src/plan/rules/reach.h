@@ -10,12 +10,10 @@
 #ifndef ORC_PLAN_RULES_REACH_H
 #define ORC_PLAN_RULES_REACH_H
 
-#include "topology/position/gtid.h"
-#include "topology/position/gtid_mariadb.h"
-#include "topology/instance.h"
+#include "topology/position/history.h"
 
 struct reach {
-	struct gtid_set set; /* without what is errant; empty: no GTIDs */
+	struct history set; /* MySQL, without what is errant; empty: no GTIDs */
 	struct mariadb_pos pos; /* of a replica that uses it */
 	struct mariadb_pos has; /* of one that does not: what it has executed */
 	struct mariadb_pos own; /* what it wrote when it had old's place */
@@ -32,10 +30,9 @@ struct reach {
 const char *reach_errant(const struct instance *in, const struct instance *old,
     const struct instance *heir, struct arena *a);
 
-/* Texts are borrowed from in; the rest is in a and in what reach_fini() ends. */
+/* Texts are borrowed from in; the rest is in a. */
 void reach_init(struct reach *r, const struct instance *in,
     const struct instance *old, const struct instance *heir, struct arena *a);
-void reach_fini(struct reach *r);
 
 enum reach_order {
 	REACH_SAME,

@@ -612,8 +612,6 @@ successor_choose(struct heirs *out, const struct succession *s,
 	for (size_t i = 0; i < s->n; i++)
 		rate(&c, &c.at[i], i);
 	code = decide(&c, out, err);
-	for (size_t i = 0; i < s->n; i++)
-		reach_fini(&c.at[i].reach);
 	mem_free(c.at);
 	return code;
 }

@@ -8,8 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "topology/position/gtid.h"
-#include "topology/position/gtid_mariadb.h"
+#include "topology/position/history.h"
 
 enum err_code
 surplus_sets(struct surplus *out, const char *has, const char *other,
@@ -22,32 +21,13 @@ enum err_code
 surplus_sets_except(struct surplus *out, const char *has, const char *other,
     const char *uuid, struct arena *a, struct err *err)
 {
-	struct gtid_uuid origin;
-	struct gtid_set x, y, more;
-	enum err_code code;
-	struct buf b;
+	struct history_gap gap = history_missing(
+	    history_without_origin(history_parse_set(has, a), uuid, a),
+	    history_parse_set(other, a), a);
 
-	*out = (struct surplus){ .text = "" };
-	gtid_set_init(&x);
-	gtid_set_init(&y);
-	gtid_set_init(&more);
-	buf_init(&b);
-	code = gtid_set_parse(&x, has, err);
-	if (code == ERR_NONE)
-		code = gtid_set_parse(&y, other, err);
-	if (code == ERR_NONE) {
-		gtid_set_subtract(&more, &x, &y);
-		if (gtid_uuid_parse(&origin, uuid, NULL) == ERR_NONE)
-			gtid_set_remove_uuid(&more, origin);
-		gtid_set_text(&more, &b);
-		out->count = gtid_set_count(&more);
-		out->text = arena_strdup(a, buf_text(&b));
-	}
-	buf_fini(&b);
-	gtid_set_fini(&x);
-	gtid_set_fini(&y);
-	gtid_set_fini(&more);
-	return code;
+	*out = (struct surplus){ .count = gap.count, .text = gap.text };
+	return gap.known ? ERR_NONE : err_set(err, ERR_MALFORMED,
+	    "invalid GTID set: \"%.100s\" or \"%.100s\"", has, other);
 }
 
 static const struct mariadb_gtid *

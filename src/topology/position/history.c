@@ -31,8 +31,8 @@ from_set(struct gtid_set *set, struct arena *a)
 	return h;
 }
 
-static struct history
-parse_mysql(const char *text, struct arena *a)
+struct history
+history_parse_set(const char *text, struct arena *a)
 {
 	struct gtid_set set;
 
@@ -53,6 +53,12 @@ parse_mariadb(const char *text, uint64_t server_id, struct arena *a)
 	return h;
 }
 
+struct history
+history_parse_position(const char *text, struct arena *a)
+{
+	return parse_mariadb(text, 0, a);
+}
+
 /* "mysql" and "mariadb" are lists of GTIDs, in which commas may be repeated. */
 static struct history
 of_server(const struct instance *in, const char *mysql, const char *mariadb,
@@ -66,7 +72,7 @@ of_server(const struct instance *in, const char *mysql, const char *mariadb,
 	if (strncmp(in->gtid_mode, "OFF", 3) == 0 ||
 	    (!in->supports_oracle_gtid && in->executed_gtid_set[0] == '\0'))
 		return (struct history){ 0 };
-	return parse_mysql(mysql, a);
+	return history_parse_set(mysql, a);
 }
 
 struct history
@@ -99,7 +105,7 @@ history_parse(const char *text, struct arena *a)
 {
 	if (text[0] == '\0')
 		return (struct history){ 0 };
-	return strchr(text, ':') != NULL ? parse_mysql(text, a)
+	return strchr(text, ':') != NULL ? history_parse_set(text, a)
 					 : parse_mariadb(text, 0, a);
 }
 
@@ -234,6 +240,35 @@ history_in_domains(struct history h, struct history other, struct arena *a)
 		if (mariadb_pos_find(other.pos, h.pos.at[i].domain) != NULL)
 			at[part.pos.n++] = h.pos.at[i];
 	return part;
+}
+
+struct history
+history_without(struct history h, struct history other, struct arena *a)
+{
+	struct history part = h;
+	struct mariadb_gtid *at;
+	struct gtid_set rest;
+
+	if (h.kind == HISTORY_MYSQL) {
+		gtid_set_init(&rest);
+		gtid_set_subtract(&rest, &h.set, &other.set);
+		return from_set(&rest, a);
+	}
+	at = new_positions(&part, a);
+	for (size_t i = 0; i < h.pos.n; i++)
+		if (last_sequence(other, h.pos.at[i]) < h.pos.at[i].seq)
+			at[part.pos.n++] = h.pos.at[i];
+	return part;
+}
+
+struct history
+history_without_origin(struct history h, const char *identity, struct arena *a)
+{
+	struct history origin = history_of_origin(h, identity, a);
+
+	/* As its own GTIDs, they stand for no other server's. */
+	origin.server_id = origin.pos.n > 0 ? origin.pos.at[0].server : 0;
+	return history_without(h, origin, a);
 }
 
 /* ---- comparison ---- */

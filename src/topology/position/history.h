@@ -55,6 +55,11 @@ struct history history_received(const struct instance *in, struct arena *a);
 
 /* The text is that of GTIDs of either flavor; "" has no flavor. */
 struct history history_parse(const char *text, struct arena *a);
+/* A MySQL GTID set, which may be empty. */
+struct history history_parse_set(const char *text, struct arena *a);
+/* A MariaDB position, which may be empty. It counts as replicated throughout.
+ */
+struct history history_parse_position(const char *text, struct arena *a);
 const char *history_text(struct history h, struct arena *a);
 
 bool history_is_empty(struct history h);
@@ -70,6 +75,12 @@ history_of_origin(struct history h, const char *identity, struct arena *a);
 /* MariaDB: the part in domains that "other" has too. MySQL: all of it. */
 struct history
 history_in_domains(struct history h, struct history other, struct arena *a);
+
+/* h without the GTIDs that "other" contains, or that one server originated. */
+struct history
+history_without(struct history h, struct history other, struct arena *a);
+struct history
+history_without_origin(struct history h, const char *identity, struct arena *a);
 
 /* The transactions of "wanted" that "has" lacks. */
 struct history_gap
