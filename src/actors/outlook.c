@@ -10,7 +10,6 @@
 #include "actors/consensus/consensus.h"
 #include "actors/kv/kv.h"
 #include "actors/routing/proxysql.h"
-#include "analysis/primary_alert.h"
 #include "base/mem.h"
 
 /*
@@ -125,7 +124,6 @@ static bool
 judge(void *arg, enum analysis_code code, struct judgement *j)
 {
 	struct outlook *o = arg;
-	const char *unseen;
 	bool open;
 
 	if (o->failure.an == NULL) {
@@ -135,11 +133,14 @@ judge(void *arg, enum analysis_code code, struct judgement *j)
 		return false;
 	}
 	open = failure_judge(&o->failure, o->ctx, code, false, j);
-	unseen = alert_unseen_text(o->failure.control->control, o->failure.m,
-	    o->failure.an->facts.valid, &o->failure.arena);
-	if (o->failure.an->facts.sight == SIGHT_UNSEEN && unseen != NULL) {
+	if (o->failure.an->facts.sight == SIGHT_UNSEEN) {
 		j->gate[GATE_CONFIRMED].open = false;
-		j->gate[GATE_CONFIRMED].why = unseen;
+		j->gate[GATE_CONFIRMED].why =
+		    o->failure.m->health.last_seen.us == 0
+			? "orchestrator has never connected to the primary"
+			: "the primary has been unreachable since orchestrator "
+			  "started, and not all of its replicas confirm the "
+			  "failure";
 		if (j->first > GATE_CONFIRMED)
 			j->first = GATE_CONFIRMED;
 		return false;
@@ -147,12 +148,44 @@ judge(void *arg, enum analysis_code code, struct judgement *j)
 	return open || (has_leader(o->ctx) && judgement_open(j, GATE_NODE));
 }
 
-void
-outlook_open(
-    struct outlook *o, struct ctx *ctx, const struct cluster_snap *snap)
+/* Former primaries and lost replicas are the roots of further topologies. */
+static const struct world *
+whole_cluster(struct outlook *o, const struct control_cluster_record *r)
+{
+	const struct control_cluster_member *row;
+	struct control_iter it;
+
+	record_members(o->board.world.control, r->id, &it);
+	while ((row = control_next(&it)) != NULL)
+		if (world_find(&o->board.world, row->key) == NULL) {
+			world_board_open_record(&o->others, o->ctx, r->id);
+			return &o->others.world;
+		}
+	return &o->board.world;
+}
+
+static void
+make_status(struct outlook *o, uint64_t id)
+{
+	const struct world *w = &o->board.world;
+	const struct control_cluster_record *r = record_by_id(w->control, id);
+	struct status_case c = { .analysis = o->failure.an };
+
+	c.world = r != NULL ? whole_cluster(o, r) : w;
+	c.record = record_by_id(c.world->control, id);
+	c.root = key_is_none(o->f.primary) ? NULL
+					   : world_find(c.world, o->f.primary);
+	status_make(&o->status, &o->f, &c);
+}
+
+/* "snap" has no members if the recorded primary is not in the inventory. */
+static void
+open_topology(struct outlook *o, struct ctx *ctx,
+    const struct cluster_snap *snap, const struct control_cluster_record *r)
 {
 	const struct member *head = cluster_primary(snap->members, snap->n);
 	struct key key[1] = { head != NULL ? head->in->key
+			      : r != NULL  ? r->primary
 					   : snap->members[0].in->key };
 	const struct config *config;
 	const struct member **member;
@@ -161,11 +194,14 @@ outlook_open(
 	struct world *w = &o->board.world;
 
 	o->ctx = ctx;
+	o->others = (struct world_board){ 0 };
 	world_board_open(&o->board, ctx, key, 1);
 	failure_open(&o->failure, ctx, key[0]);
 	o->failure.verdict.confirmed = true;
 	config = o->board.config->config;
-	alias = failure_alias(o->board.control->control, snap);
+	alias = r != NULL ? control_alias_override(w->control, r->name) : NULL;
+	if (alias == NULL)
+		alias = failure_alias(w->control, snap);
 	forecast_init(&o->f);
 	member = arena_alloc(&o->f.arena, (w->n + 1) * sizeof *member);
 	for (size_t i = 0; i < w->n; i++)
@@ -189,6 +225,50 @@ outlook_open(
 			   DUR_S(config->reasonable_instance_check_seconds).us),
 		.judge = judge,
 		.judge_arg = o });
+	make_status(o, r != NULL ? r->id : 0);
+}
+
+static void
+open_record(
+    struct outlook *o, struct ctx *ctx, const struct control_cluster_record *r)
+{
+	const struct cluster_snap unknown = { .name = r->name, .suggested = "" };
+	struct failure primary;
+
+	failure_open(&primary, ctx, r->primary);
+	open_topology(o, ctx, primary.m != NULL ? primary.snap : &unknown, r);
+	failure_close(&primary);
+}
+
+bool
+outlook_open_subject(
+    struct outlook *o, struct ctx *ctx, struct outlook_subject subject)
+{
+	const struct control_shared *control = control_shared_ref(ctx);
+	const struct control_cluster_record *r =
+	    record_by_id(control->control, subject.id);
+
+	if (r != NULL)
+		open_record(o, ctx, r);
+	else if (subject.snap != NULL)
+		open_topology(o, ctx, subject.snap, NULL);
+	shared_unref(control);
+	return r != NULL || subject.snap != NULL;
+}
+
+void
+outlook_open(
+    struct outlook *o, struct ctx *ctx, const struct cluster_snap *snap)
+{
+	const struct control_shared *control = control_shared_ref(ctx);
+	struct key root = snap->members[0].in->key;
+	const struct control_cluster_record *r = record_of(control->control, root);
+
+	if (r != NULL && !record_has_role(control->control, root, ROLE_RELEASED))
+		open_record(o, ctx, r);
+	else
+		open_topology(o, ctx, snap, NULL);
+	shared_unref(control);
 }
 
 void
@@ -196,5 +276,6 @@ outlook_close(struct outlook *o)
 {
 	forecast_fini(&o->f);
 	failure_close(&o->failure);
+	world_board_close(&o->others);
 	world_board_close(&o->board);
 }

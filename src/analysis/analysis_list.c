@@ -50,7 +50,7 @@ replicas_of(const struct analyses *all, const struct analysis *an,
 /* A second entry for the server, so that it cannot hide a DeadMaster. */
 static void
 add_alert(struct analysis_list *l, struct analysis_entry e,
-    enum analysis_code code, const char *advice)
+    enum analysis_code code)
 {
 	struct analysis *an = arena_alloc(l->a, sizeof *an);
 
@@ -59,7 +59,7 @@ add_alert(struct analysis_list *l, struct analysis_entry e,
 	e.an = an;
 	e.note.structure = 0;
 	e.note.skippable = e.note.replicas_downtimed = false;
-	e.advice = advice;
+	e.needs_operator = true;
 	*grow(l) = e;
 }
 
@@ -70,28 +70,30 @@ analysis_list_add(struct analysis_list *l, const char *cluster,
 {
 	for (size_t i = 0; i < all->n; i++) {
 		const struct analysis *an = &all->at[i];
-		const char *advice = an->code == ANALYSIS_UNSEEN_PRIMARY ?
-		    alert_unseen_text(c, &m[i], an->facts.valid, l->a) :
-		    alert_read_only_text(c, &m[i], l->a);
-		const char *rewound = alert_rewound_text(c, m, all->n, i, l->a);
+		bool read_only = alert_is_read_only_primary(c, &m[i]);
+		bool rewound = alert_is_rewound_primary(c, m[i].in);
 		bool writers = alert_has_multiple_writers(c, m[i].in);
-		bool hidden =
-		    (l->reduced && is_reduced(&an->facts) && advice == NULL &&
+		bool hidden = !read_only && (
+		    (l->reduced && is_reduced(&an->facts) &&
 			an->code == ANALYSIS_NO_PROBLEM) ||
-		    control_maintenance(c, m[i].in->key) != NULL;
+		    (control_maintenance(c, m[i].in->key) != NULL &&
+			an->code != ANALYSIS_LOCKED_SEMI_SYNC_PRIMARY));
 		const struct control_downtime *d;
 		struct analysis_entry e;
 
-		if (hidden && !writers && rewound == NULL)
+		if (hidden && !writers && !rewound)
 			continue;
 		e = (struct analysis_entry){ .cluster = cluster, .of = of,
-			.m = &m[i], .an = an, .advice = advice };
+			.m = &m[i], .an = an };
+		e.needs_operator = an->code == ANALYSIS_UNSEEN_PRIMARY ?
+		    an->facts.valid > 0 : read_only && !rewound && !writers &&
+			alert_read_only_cause(c, m[i].in, l->a) != NULL;
 		analysis_note(&e.note, all, i, m, c, now);
-		if (advice != NULL && an->code != ANALYSIS_UNSEEN_PRIMARY)
+		if (read_only)
 			e.note.structure |= UINT32_C(1) << STRUCTURE_READ_ONLY;
 		hidden |= (e.note.skippable && !l->downtimed) ||
 		    (an->code == ANALYSIS_NO_PROBLEM && e.note.structure == 0);
-		if (hidden && !writers && rewound == NULL)
+		if (hidden && !writers && !rewound)
 			continue;
 		e.replicas = replicas_of(all, an, m, l->a);
 		d = control_downtime(c, m[i].in->key);
@@ -100,11 +102,9 @@ analysis_list_add(struct analysis_list *l, const char *cluster,
 		if (!hidden)
 			*grow(l) = e;
 		if (writers)
-			add_alert(l, e, ANALYSIS_MULTIPLE_WRITERS,
-			    alert_multiple_writers_text(c,
-				record_of(c, m[i].in->key), l->a));
-		if (rewound != NULL)
-			add_alert(l, e, ANALYSIS_REWOUND_PRIMARY, rewound);
+			add_alert(l, e, ANALYSIS_MULTIPLE_WRITERS);
+		if (rewound)
+			add_alert(l, e, ANALYSIS_REWOUND_PRIMARY);
 	}
 }
 

@@ -17,7 +17,8 @@ struct analysis_entry {
 	struct analysis_note note;
 	struct keys replicas; /* sorted */
 	wall_t downtime_end;  /* unset: no downtime */
-	const char *advice;   /* from primary_alert.h, or NULL */
+	bool needs_operator;  /* the caller should set "advice" */
+	const char *advice;   /* from the cluster status, or NULL */
 };
 
 /* Grows in the arena; zeroed at first but for a. */

@@ -9,7 +9,7 @@
 
 #include "control/control.h"
 
-enum { RECENT_POLLS = 5, PROBLEMS_MAX = 4 };
+enum { RECENT_POLLS = 5, PROBLEMS_MAX = 5 };
 
 void
 note_input_init(struct note_input *n, wall_t now)
@@ -134,6 +134,8 @@ find_problems(const struct member *m, const struct note_input *n,
 		at[count++] = first;
 	if (n->multiple_writers)
 		at[count++] = "multiple_writable_primaries";
+	if (n->role_problem != NULL)
+		at[count++] = n->role_problem;
 	if (m->in->gtid_errant[0] != '\0')
 		at[count++] = "errant_gtid";
 	if (is_offline(m->in))

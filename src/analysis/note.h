@@ -24,6 +24,7 @@ struct note_input {
 	const char *virtual_name; /* registered for its host, or "" */
 	int64_t snapshots;	  /* as its agent counts them */
 	bool multiple_writers;	  /* alert_has_multiple_writers() */
+	const char *role_problem; /* alert_problem() */
 };
 
 /* Nothing said, and the reference's defaults: polls of 5 s, a lag of 10 s. */

@@ -95,71 +95,71 @@ alert_multiple_writers_text(const struct control *c,
 }
 
 const char *
-alert_read_only_text(
-    const struct control *c, const struct member *m, struct arena *a)
+alert_read_only_cause(
+    const struct control *c, const struct instance *in, struct arena *a)
 {
-	const struct instance *in = m->in;
-	const struct control_cluster_record *r;
-	const char *why, *server;
+	const struct control_cluster_record *r = record_of(c, in->key);
 	uint64_t cause;
 
-	if (!in->read_only || in->replication_depth > 0 || in->is_co_primary ||
-	    !note_is_valid(&m->health))
+	if (r == NULL || !key_eq(r->primary, in->key))
 		return NULL;
-	r = record_of(c, in->key);
-	/* Following the advice must not create a second writable primary. */
-	if (r == NULL || !key_eq(r->primary, in->key) || r->conflict ||
-	    r->writers[0] != '\0' || r->recovery != 0 ||
-	    rewind_of(c, in->key) != NULL)
-		return NULL;
-	cause = record_tenure(c, r)->cause;
 	if (r->identity[0] != '\0' &&
 	    strcmp(r->identity, server_identity(in, a)) != 0)
-		why = "Its server UUID or server id has changed, so check its "
-		      "data first";
-	else if (cause == CAUSE_ADOPTION)
-		why = "It was promoted outside orchestrator";
-	else if (cause == CAUSE_OPERATOR)
-		why = "It was chosen by an operator";
-	else
-		return NULL;
-	server = alert_server_text(in->key, a);
-	return arena_printf(a,
-	    "The primary %s is read-only. %s. To make it writable: "
-	    "orchestrator-client -c set-writeable -i %s",
-	    server, why, server);
+		return "its server UUID or server id has changed, so check its "
+		       "data first";
+	cause = record_tenure(c, r)->cause;
+	if (cause == CAUSE_ADOPTION)
+		return "it was promoted outside orchestrator";
+	return cause == CAUSE_OPERATOR ? "it was chosen by an operator" : NULL;
+}
+
+bool
+alert_commits_blocked(const struct instance *in)
+{
+	return in->semi_sync_source_enabled && in->semi_sync_source_status &&
+	       in->semi_sync_source_clients < in->semi_sync_wait_count;
+}
+
+bool
+alert_is_rewound_primary(const struct control *c, const struct instance *in)
+{
+	return in->replication_depth == 0 && rewind_of(c, in->key) != NULL &&
+	       record_has_role(c, in->key, ROLE_PRIMARY);
+}
+
+bool
+alert_is_read_only_primary(const struct control *c, const struct member *m)
+{
+	const struct instance *in = m->in;
+
+	return in->read_only && in->replication_depth == 0 &&
+	       !in->is_co_primary && note_is_valid(&m->health) &&
+	       record_has_role(c, in->key, ROLE_PRIMARY);
 }
 
 const char *
-alert_rewound_text(const struct control *c, const struct member *m, size_t n,
-    size_t i, struct arena *a)
+alert_problem(const struct control *c, const struct member *m)
 {
-	const struct instance *in = m[i].in, *keeper = NULL;
-	const struct control_rewind *row;
+	const struct instance *in = m->in;
+	const struct control_cluster_member *row = record_member(c, in->key);
+	bool is_primary = row != NULL ? row->role == ROLE_PRIMARY
+				      : in->replication_depth == 0;
 
-	if (in->replication_depth > 0 ||
-	    (row = rewind_of(c, in->key)) == NULL ||
-	    !record_has_role(c, in->key, ROLE_PRIMARY))
+	if (row != NULL &&
+	    (row->role == ROLE_FORMER_PRIMARY || row->role == ROLE_LOST))
+		return row->divergence >= DIVERGENCE_POSSIBLE ? "diverged"
+		       : row->role == ROLE_LOST		      ? "lost_replica"
+							      : "former_primary";
+	if (!is_primary || !note_is_valid(&m->health))
 		return NULL;
-	for (size_t k = 0; k < n && keeper == NULL; k++)
-		if (k != i && note_is_valid(&m[k].health) &&
-		    rewind_is_kept_by(in, m[k].in, row->history))
-			keeper = m[k].in;
-	return rewind_advice(row, in, keeper, a);
-}
-
-const char *
-alert_unseen_text(const struct control *c, const struct member *m,
-    uint32_t replicas, struct arena *a)
-{
-	if (replicas == 0 || (record_of(c, m->in->key) != NULL &&
-				 !record_has_role(c, m->in->key, ROLE_PRIMARY)))
-		return NULL;
-	return arena_printf(a,
-	    "There is no automatic failover, because %s. If the primary is "
-	    "down: orchestrator-client -c force-master-failover -i %s",
-	    m->health.last_seen.us == 0
-		? "orchestrator has never connected to the primary"
-		: "not all of its replicas confirm the failure",
-	    alert_server_text(m->in->key, a));
+	if (alert_is_rewound_primary(c, in))
+		return "primary_lost_transactions";
+	if (in->read_only)
+		return alert_is_read_only_primary(c, m) ? "primary_read_only"
+							: NULL;
+	if (in->offline_mode)
+		return "primary_offline";
+	if (m->health.commits_hang)
+		return "primary_stalled";
+	return alert_commits_blocked(in) ? "commits_blocked" : NULL;
 }

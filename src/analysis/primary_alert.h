@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Alerts that follow from the cluster record: several writable primaries, and
- * a read-only primary that waits for an operator. Pure.
+ * Cheap tests for single servers, which the analysis, the list of problems and
+ * the cluster status (recovery/status.h) share. Pure.
  */
 #ifndef ORC_ANALYSIS_PRIMARY_ALERT_H
 #define ORC_ANALYSIS_PRIMARY_ALERT_H
@@ -20,25 +20,22 @@ alert_has_multiple_writers(const struct control *c, const struct instance *in);
 const char *alert_multiple_writers_text(const struct control *c,
     const struct control_cluster_record *r, struct arena *a);
 
-/*
- * The command for a recorded primary that is read-only after an operator has
- * chosen, restored or replaced it; NULL for any other server.
- */
-const char *alert_read_only_text(
-    const struct control *c, const struct member *m, struct arena *a);
+/* Why a read-only recorded primary waits for an operator; NULL if unknown. */
+const char *alert_read_only_cause(
+    const struct control *c, const struct instance *in, struct arena *a);
 
-/* What a rewound primary m[i] has lost, and the commands; NULL for any other.
- */
-const char *alert_rewound_text(const struct control *c, const struct member *m,
-    size_t n, size_t i, struct arena *a);
+/* Whether the server waits for more semi-sync replicas than it has. */
+bool alert_commits_blocked(const struct instance *in);
+bool
+alert_is_rewound_primary(const struct control *c, const struct instance *in);
+bool
+alert_is_read_only_primary(const struct control *c, const struct member *m);
 
 /*
- * Why an unreachable primary with "replicas" reachable replicas is not failed
- * over after a start of the daemon, and the command; NULL if it is not the
- * primary.
+ * The entry for "Problems" of a primary, former primary or lost replica; NULL
+ * if there is none. It is the code of the status condition, with underscores.
  */
-const char *alert_unseen_text(const struct control *c, const struct member *m,
-    uint32_t replicas, struct arena *a);
+const char *alert_problem(const struct control *c, const struct member *m);
 
 /* "host:port" as the -i flag takes it, with an IPv6 address in brackets. */
 const char *alert_server_text(struct key key, struct arena *a);

@@ -10,10 +10,9 @@
 
 #include "actors/discovery/cluster_watch.h"
 #include "actors/failure.h"
+#include "actors/outlook.h"
 #include "actors/state/reader.h"
-#include "actors/world_board.h"
-#include "ops/view.h"
-#include "recovery/vacancy.h"
+#include "ops/record_view.h"
 #include "analysis/analysis_list.h"
 #include "control/record.h"
 #include "control/recovery_kind.h"
@@ -94,9 +93,50 @@ drop_ignored(struct op_call *c, struct analysis_list *l)
 
 	for (size_t i = 0; i < l->n; i++)
 		if (l->at[i].an->code == ANALYSIS_MULTIPLE_WRITERS ||
+		    l->at[i].an->code == ANALYSIS_REWOUND_PRIMARY ||
 		    !pattern_list_match(ignore, l->at[i].m->in->key.host))
 			l->at[n++] = l->at[i];
 	l->n = n;
+}
+
+/* ---- advice from the cluster status ---- */
+
+static bool
+explains_entry(const struct forecast_concern *k, const struct analysis_entry *e)
+{
+	if (e->an->code == ANALYSIS_MULTIPLE_WRITERS)
+		return k->what == CONCERN_MULTIPLE_PRIMARIES ||
+		    k->what == CONCERN_FORMER_WRITABLE;
+	if (e->an->code == ANALYSIS_REWOUND_PRIMARY)
+		return k->what == CONCERN_LOST_TRANSACTIONS;
+	return concern_row(k->what)->dimension == DIMENSION_WRITABLE &&
+	    key_eq(k->server, e->m->in->key);
+}
+
+static bool
+is_vacancy(const struct forecast_concern *k, const struct analysis_entry *e)
+{
+	return k->what == CONCERN_VACANT && key_eq(k->server, e->m->in->key);
+}
+
+/* The advice of the first condition that matches; NULL if none does. */
+static const char *
+find_advice(struct op_call *c, const struct analysis_entry *e,
+    bool (*matches)(const struct forecast_concern *k,
+	const struct analysis_entry *e))
+{
+	const struct control_cluster_record *r = view_record(c, e->of);
+	const char *advice = NULL;
+	struct outlook o;
+
+	outlook_open_subject(&o, op_ctx(c), (struct outlook_subject){
+		.id = r != NULL ? r->id : 0, .snap = e->of });
+	for (size_t i = 0; advice == NULL && i < o.status.conditions; i++)
+		if (matches(&o.status.condition[i], e))
+			advice = arena_strdup(&c->arena,
+			    status_advice(&o.status, &o.status.condition[i]));
+	outlook_close(&o);
+	return advice;
 }
 
 static struct analysis_list
@@ -116,6 +156,9 @@ collect(struct op_call *c, const struct cluster_snap *only, bool downtimed)
 	}
 	drop_ignored(c, &l);
 	analysis_list_sort(&l);
+	for (size_t i = 0; i < l.n; i++)
+		if (l.at[i].needs_operator)
+			l.at[i].advice = find_advice(c, &l.at[i], explains_entry);
 	return l;
 }
 
@@ -137,31 +180,14 @@ is_actionable(struct op_call *c, const struct analysis_entry *e)
 	return acts;
 }
 
-/* Nobody takes writes, for whoever took its place is lost; NULL: it is not so. */
+/* The former primary stays read-only, and its successor is lost; or NULL. */
 static const char *
 say_vacant(struct op_call *c, const struct analysis_entry *e)
 {
-	struct key key[2] = { e->m->in->key };
-	const struct control_cluster_tenure *r = !e->an->facts.primary ||
-		!e->m->in->read_only ? NULL :
-	    record_successor(view_control(c), key[0]);
-	const char *text = NULL;
-	struct world_board b;
-	char name[KEY_TEXT_MAX];
-	struct vacancy v;
-
-	if (r == NULL)
+	if (!e->an->facts.primary || !e->m->in->read_only ||
+	    record_successor(view_control(c), e->m->in->key) == NULL)
 		return NULL;
-	key[1] = r->primary;
-	world_board_open(&b, op_ctx(c), key, 2);
-	if (vacancy_find(&v, &b.world, key[0], &c->arena))
-		text = arena_printf(&c->arena, "its successor %s is unreachable: "
-		    "%s. If the successor is permanently lost, run %s",
-		    key_text(key[1], name),
-		    v.code == ERR_NONE ? "failback is about to start" :
-					 v.why, v.cure);
-	world_board_close(&b);
-	return text;
+	return find_advice(c, e, is_vacancy);
 }
 
 static void

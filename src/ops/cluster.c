@@ -43,7 +43,7 @@ void
 op_run_clusters_info(struct op_call *c)
 {
 	size_t n;
-	const struct cluster_snap **snap = view_clusters(c, &n);
+	const struct cluster_snap **snap = view_listed_clusters(c, &n);
 	struct json *w = reply_raw(c);
 
 	json_arr(w);
@@ -58,7 +58,7 @@ void
 op_run_clusters(struct op_call *c)
 {
 	size_t n;
-	const struct cluster_snap **snap = view_clusters(c, &n);
+	const struct cluster_snap **snap = view_listed_clusters(c, &n);
 	struct json *w = reply_raw(c);
 
 	if (n == 0) {
@@ -128,7 +128,7 @@ void
 op_run_primaries(struct op_call *c)
 {
 	size_t n, heads = 0;
-	const struct cluster_snap **snap = view_clusters(c, &n);
+	const struct cluster_snap **snap = view_listed_clusters(c, &n);
 	struct json *w = reply_raw(c);
 	struct found f;
 

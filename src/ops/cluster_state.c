@@ -223,26 +223,13 @@ state_line(
 
 /* ---- operations ---- */
 
-/* false: the error was answered. */
-static bool
-format_arg(struct op_call *c, bool *as_text)
-{
-	const char *format = op_arg(c, "format");
-
-	*as_text = format != NULL && strcmp(format, "words") == 0;
-	if (format == NULL || *as_text || strcmp(format, "json") == 0)
-		return true;
-	reply_error(c, "Invalid format: %s. Use json or words", format);
-	return false;
-}
-
 void
 op_run_cluster_state(struct op_call *c)
 {
 	const struct control_cluster_record *r = view_record_arg(c);
 	bool as_text;
 
-	if (r == NULL || !format_arg(c, &as_text))
+	if (r == NULL || !view_format_arg(c, &as_text))
 		return;
 	if (as_text)
 		state_text(c, reply_raw(c), r);
@@ -259,7 +246,7 @@ op_run_cluster_states(struct op_call *c)
 	struct json *w;
 	bool as_text;
 
-	if (!format_arg(c, &as_text))
+	if (!view_format_arg(c, &as_text))
 		return;
 	w = reply_raw(c);
 	json_arr(w);

@@ -8,34 +8,52 @@
 #include "ops/move.h"
 #include "ops/record_view.h"
 
+/* Writes the verdict, and closes the outlook. */
 static void
-add_one(struct op_call *c, const struct cluster_snap *snap, struct json *w,
-    bool words)
+add_one(struct outlook *o, struct json *w, bool words)
 {
-	struct outlook o;
 	struct buf text = { 0 };
 
-	if (snap->n == 0)
-		return;
-	outlook_open(&o, op_ctx(c), snap);
 	if (words) {
-		forecast_words(&o.f, &text);
+		forecast_words(&o->f, &text);
 		text.data[--text.len] = '\0'; /* who prints it ends the line */
 		json_str(w, buf_text(&text));
 	} else {
-		forecast_json(&o.f, w);
+		forecast_json(&o->f, w);
 	}
 	buf_fini(&text);
-	outlook_close(&o);
+	outlook_close(o);
 }
 
-/* A former primary is a topology root, but not a cluster that could fail over. */
+/* A released server can be failed over; other roots of a record cannot. */
 static bool
-is_left_behind(struct op_call *c, const struct cluster_snap *snap)
+has_own_verdict(struct op_call *c, const struct cluster_snap *snap)
 {
-	return snap->n > 0 &&
-	    record_is_left_behind(view_control(c), snap->members[0].in->key) &&
-	    view_primary_record(c, snap) == NULL;
+	return snap->n > 0 && (view_record(c, snap) == NULL ||
+	    view_primary_record(c, snap) != NULL || record_has_role(
+		view_control(c), snap->members[0].in->key, ROLE_RELEASED));
+}
+
+static void
+add_all(struct op_call *c, struct json *w, bool words)
+{
+	const struct control_cluster_record *r;
+	struct control_iter it;
+	struct outlook o;
+	struct found f;
+	size_t n;
+	const struct cluster_snap **all = view_clusters(c, &n);
+
+	for (size_t i = 0; i < n; i++)
+		if (has_own_verdict(c, all[i])) {
+			outlook_open(&o, op_ctx(c), all[i]);
+			add_one(&o, w, words);
+		}
+	control_each(view_control(c), CONTROL_cluster_record, &it);
+	while ((r = control_next(&it)) != NULL)
+		if (!view_find(c, r->primary, &f) && outlook_open_subject(&o,
+			op_ctx(c), (struct outlook_subject){ .id = r->id }))
+			add_one(&o, w, words);
 }
 
 void
@@ -43,19 +61,21 @@ op_run_failover_verdict(struct op_call *c)
 {
 	const char *format = op_arg(c, "format");
 	bool words = format != NULL && strcmp(format, "words") == 0;
-	const struct cluster_snap *one = NULL, **all;
+	const struct cluster_snap *one = NULL;
+	struct outlook o;
 	struct json *w;
-	size_t n = 1;
 
 	if (op_arg(c, "clusterHint") != NULL &&
 	    (one = view_cluster_arg(c)) == NULL)
 		return;
-	all = one != NULL ? &one : view_clusters(c, &n);
 	w = reply_raw(c);
 	json_arr(w);
-	for (size_t i = 0; i < n; i++)
-		if (one != NULL || !is_left_behind(c, all[i]))
-			add_one(c, all[i], w, words);
+	if (one == NULL) {
+		add_all(c, w, words);
+	} else if (one->n > 0) {
+		outlook_open(&o, op_ctx(c), one);
+		add_one(&o, w, words);
+	}
 	json_end(w);
 	reply_sent(c, 200);
 }

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "analysis/primary_alert.h"
-#include "ops/view.h"
+#include "ops/record_view.h"
 #include "topology/search.h"
 
 void
@@ -123,8 +123,9 @@ is_problem(struct op_call *c, const struct found *f, void *arg)
 	struct key key = f->m->in->key;
 
 	(void)arg;
-	/* Neither downtime nor a filter hides a split brain. */
-	if (alert_has_multiple_writers(view_control(c), f->m->in))
+	/* Neither downtime nor a filter hides the state of a primary. */
+	if (alert_has_multiple_writers(view_control(c), f->m->in) ||
+	    alert_problem(view_control(c), f->m) != NULL)
 		return true;
 	return view_is_problem(c, f->m) &&
 	    !host_filter_match(rules->problem_ignore, key.host, key.port);
@@ -141,7 +142,7 @@ op_run_problems(struct op_call *c)
 	if (hint != NULL)
 		snap = view_cluster_by_hint(c, hint);
 	if (snap != NULL) {
-		list = view_members(c, snap);
+		list = view_members_with_left_behind(c, snap);
 		view_filter(c, &list, is_problem, NULL);
 	} else if (hint == NULL && !quiet_still(c, QUIET_PROBLEMS, &state)) {
 		list = view_all_where(c, is_problem, NULL);

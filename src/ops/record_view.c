@@ -39,6 +39,79 @@ view_record_by_id(struct op_call *c, const char *hint)
 	return record_by_id(view_control(c), strtoull(digits, NULL, 10));
 }
 
+const struct control_cluster_record *
+view_record_by_hint(struct op_call *c, const char *hint)
+{
+	const struct control_cluster_record *r =
+	    record_of(view_control(c), key_of_text(hint, &c->arena));
+
+	return r != NULL ? r : view_record_by_id(c, hint);
+}
+
+/* Without its recorded primary, the cluster would not be listed at all. */
+static bool
+is_left_behind(struct op_call *c, const struct cluster_snap *snap)
+{
+	struct found primary;
+
+	return snap->n > 0 &&
+	       record_is_left_behind(view_control(c), snap->members[0].in->key) &&
+	       view_find(c, view_record(c, snap)->primary, &primary) &&
+	       strcmp(primary.snap->name, snap->name) != 0;
+}
+
+const struct cluster_snap **
+view_listed_clusters(struct op_call *c, size_t *n)
+{
+	size_t all;
+	const struct cluster_snap **snap = view_clusters(c, &all);
+
+	*n = 0;
+	for (size_t i = 0; i < all; i++)
+		if (!is_left_behind(c, snap[i]))
+			snap[(*n)++] = snap[i];
+	return snap;
+}
+
+struct founds
+view_members_with_left_behind(
+    struct op_call *c, const struct cluster_snap *snap)
+{
+	const struct control_cluster_record *r = view_primary_record(c, snap);
+	const struct control *control = view_control(c);
+	struct founds list = view_members(c, snap);
+	const struct control_cluster_member *row;
+	struct control_iter it;
+	size_t capacity = list.n;
+	struct found f, *at;
+
+	if (r == NULL)
+		return list;
+	for (record_members(control, r->id, &it); control_next(&it) != NULL;)
+		capacity++;
+	at = arena_alloc(&c->arena, capacity * sizeof *at);
+	list.at = memcpy(at, list.at, list.n * sizeof *at);
+	record_members(control, r->id, &it);
+	while ((row = control_next(&it)) != NULL)
+		if (record_is_left_behind(control, row->key) &&
+		    view_find(c, row->key, &f) &&
+		    strcmp(f.snap->name, snap->name) != 0)
+			list.at[list.n++] = f;
+	return list;
+}
+
+bool
+view_format_arg(struct op_call *c, bool *as_text)
+{
+	const char *format = op_arg(c, "format");
+
+	*as_text = format != NULL && strcmp(format, "words") == 0;
+	if (format == NULL || *as_text || strcmp(format, "json") == 0)
+		return true;
+	reply_error(c, "Invalid format: %s. Use json or words", format);
+	return false;
+}
+
 static void
 reply_no_record(struct op_call *c, const char *name)
 {
@@ -64,15 +137,10 @@ const struct control_cluster_record *
 view_record_arg(struct op_call *c)
 {
 	const char *hint = op_arg(c, "clusterHint");
-	const struct control_cluster_record *r = NULL;
+	const struct control_cluster_record *r =
+	    hint != NULL ? view_record_by_hint(c, hint) : NULL;
 	const struct cluster_snap *snap;
 
-	/* These two forms also work for servers that are no longer observed. */
-	if (hint != NULL) {
-		r = record_of(view_control(c), key_of_text(hint, &c->arena));
-		if (r == NULL)
-			r = view_record_by_id(c, hint);
-	}
 	if (r != NULL)
 		return r;
 	snap = view_cluster_arg(c);

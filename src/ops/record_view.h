@@ -21,6 +21,23 @@ view_primary_record(struct op_call *c, const struct cluster_snap *snap);
 const struct control_cluster_record *
 view_record_by_id(struct op_call *c, const char *hint);
 
+/* The same, or by the "host:port" of a member, even one that was forgotten. */
+const struct control_cluster_record *
+view_record_by_hint(struct op_call *c, const char *hint);
+
+/*
+ * view_clusters() without the topologies of former primaries and lost replicas,
+ * which belong to the cluster of their record.
+ */
+const struct cluster_snap **view_listed_clusters(struct op_call *c, size_t *n);
+
+/* The members of a topology, then those that its cluster has left behind. */
+struct founds view_members_with_left_behind(
+    struct op_call *c, const struct cluster_snap *snap);
+
+/* Reads ?format=json|words. false: the error was answered. */
+bool view_format_arg(struct op_call *c, bool *as_text);
+
 /* The record that clusterHint names. NULL: the error was answered. */
 const struct control_cluster_record *view_record_arg(struct op_call *c);
 

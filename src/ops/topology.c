@@ -8,8 +8,9 @@
 #include <string.h>
 
 #include "actors/state/reader.h"
+#include "base/text.h"
 #include "mysql/rows.h"
-#include "ops/view.h"
+#include "ops/record_view.h"
 #include "analysis/tree.h"
 
 /* ---- as it is ---- */
@@ -50,6 +51,29 @@ answer_tree(struct op_call *c, const char *cluster, const char *text)
 	reply_end(c);
 }
 
+/* Below the tree: the former primaries and lost replicas of the cluster. */
+static void
+add_left_behind(struct op_call *c, const struct cluster_snap *snap,
+    struct buf *text)
+{
+	struct founds all = view_members_with_left_behind(c, snap);
+
+	for (size_t i = snap->n; i < all.n; i++) {
+		struct key key = all.at[i].m->in->key;
+		const struct control_cluster_member *row =
+		    record_member(view_control(c), key);
+		char name[KEY_TEXT_MAX];
+		struct instance in;
+
+		view_instance(c, &all.at[i], &in);
+		buf_chr(text, '\n');
+		text_printf(text, "%s ", key_text(key, name));
+		instance_status(&in, lag_limit(c), text);
+		buf_printf(text, " %s%s", role_name(row->role),
+		    row->divergence == DIVERGENCE_DIVERGED ? ", diverged" : "");
+	}
+}
+
 static void
 present_tree(struct op_call *c, const struct cluster_snap *snap,
     enum tree_form form, bool tags)
@@ -73,6 +97,8 @@ present_tree(struct op_call *c, const struct cluster_snap *snap,
 			tag[i] = tags_of(c, in[i].key);
 	}
 	tree_text(m, snap->n, &o, &text);
+	if (form == TREE_PLAIN)
+		add_left_behind(c, snap, &text);
 	answer_tree(c, snap->name, buf_text(&text));
 	buf_fini(&text);
 }

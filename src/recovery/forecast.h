@@ -51,6 +51,7 @@ struct forecast_concern {
 	enum remedy remedy;  /* REMEDY_MANUAL: there is no command */
 	const char *command; /* works as printed */
 	struct key run_on;   /* the server for SQL */
+	bool status_only;    /* the verdict does not list it; see status.h */
 };
 
 struct forecast_case {

@@ -8,7 +8,6 @@
 
 #include "base/mem.h"
 #include "recovery/forecast.h"
-#include "recovery/vacancy.h"
 #include "analysis/note.h"
 #include "analysis/primary_alert.h"
 
@@ -168,28 +167,12 @@ look_ids(struct view *v)
 }
 
 static void
-look_place(struct view *v)
-{
-	struct vacancy place;
-	char lost[KEY_TEXT_MAX];
-
-	if (vacancy_find(&place, v->c->w, v->in->key, &v->f->arena))
-		ADD(v, VACANT, arena_printf(&v->f->arena, "if the successor is "
-		    "permanently lost, run %s", place.cure),
-		    "stays read-only, and its successor %s is unreachable: %s",
-		    key_text(place.lost, lost), place.code == ERR_NONE ?
-			"failback is about to start" : place.why)->command =
-		    place.cure;
-}
-
-static void
 look_primary(struct view *v)
 {
 	const struct instance *in = v->in;
 	const char *source = in->semi_sync_source_new ? "source" : "master";
 	uint64_t left = 0;
 
-	look_place(v);
 	if (in->log_bin && in->sync_binlog != 1)
 		ADD(v, LOG_SYNC, "SET GLOBAL sync_binlog = 1", "has sync_binlog=%"
 		    PRIu64 " and can lose binlog events in a crash",

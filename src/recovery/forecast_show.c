@@ -66,6 +66,8 @@ concerns_json(const struct forecast *f, struct json *w)
 	for (size_t i = 0; i < f->concerns; i++) {
 		const struct forecast_concern *c = &f->concern[i];
 
+		if (c->status_only)
+			continue;
 		json_obj(w);
 		text(w, "Concern", concern_name(c->what));
 		text(w, "Means", concern_text(c->what));
@@ -157,6 +159,8 @@ forecast_words(const struct forecast *f, struct buf *out)
 	for (size_t i = 0; i < f->concerns; i++) {
 		const struct forecast_concern *c = &f->concern[i];
 
+		if (c->status_only)
+			continue;
 		text_line(out, "    %s: %s%s%s%s%s", concern_name(c->what),
 		    key_is_none(c->server) ? "" : key_text(c->server, from),
 		    key_is_none(c->server) ? "" : " ", c->why,

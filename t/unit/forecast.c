@@ -92,13 +92,6 @@ static const struct row rows[] = {
 	    "    semi-sync-timeout: a:3306 falls back to asynchronous "
 	    "replication when too few semi-sync replicas are connected. Fix: SET "
 	    "GLOBAL rpl_semi_sync_master_wait_no_slave = ON\n", NULL, NULL },
-	{ "who took its place is lost", "a > b c", GTID SAFE
-	    "a read_only=1 up=3600\nb read_only=0 fail\n", true,
-	    "    vacant: a:3306 stays read-only, and its successor b:3306 is "
-	    "unreachable: b:3306 accepted writes without waiting for semi-sync "
-	    "replicas. Fix: if the successor is permanently lost, run "
-	    "orchestrator-client -c recover -i b:3306\n", NULL,
-	    "took_over=a>b" },
 };
 
 static struct arena gates;

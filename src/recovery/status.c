@@ -1,0 +1,389 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The status of a cluster; see status.h. */
+#include "config.h"
+
+#include "recovery/status.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "analysis/note.h"
+#include "analysis/primary_alert.h"
+#include "base/mem.h"
+
+struct forecast_concern *
+status_add(struct status *s, enum concern what, struct key server,
+    const char *command, const char *format, ...)
+{
+	struct forecast_concern *c;
+	struct buf why = { 0 };
+	va_list arguments;
+
+	va_start(arguments, format);
+	buf_vprintf(&why, format, arguments);
+	va_end(arguments);
+	c = forecast_add(s->f, what, server, buf_text(&why), command);
+	c->status_only = c->severity < SEVERITY_CRITICAL;
+	buf_fini(&why);
+	return c;
+}
+
+/* ---- members ---- */
+
+const struct status_member *
+status_find(const struct status *s, struct key key)
+{
+	for (size_t i = 0; i < s->members; i++)
+		if (key_eq(s->member[i].key, key))
+			return &s->member[i];
+	return NULL;
+}
+
+bool
+status_is_writable(const struct status_member *member)
+{
+	return member != NULL && member->reachable && !member->m->in->read_only;
+}
+
+/* Among co-primaries and in a group, the writable server has the role. */
+static struct key
+primary_key(const struct status_case *c)
+{
+	const struct member *recorded =
+	    c->record != NULL ? world_find(c->world, c->record->primary) : NULL;
+
+	if (c->record == NULL)
+		return c->root != NULL ? c->root->in->key : KEY_NONE;
+	if (c->root != NULL && recorded != NULL &&
+	    (instance_is_group_member(recorded->in) ||
+		(recorded->in->is_co_primary && recorded->in->read_only &&
+		    !c->root->in->read_only)))
+		return c->root->in->key;
+	return c->record->primary;
+}
+
+static void
+add_member(struct status *s, struct key key, bool is_primary)
+{
+	const struct world *w = s->c.world;
+	const struct control_cluster_member *row =
+	    s->c.record != NULL ? record_member(w->control, key) : NULL;
+	const struct control_downtime *downtime =
+	    control_downtime(w->control, key);
+	struct status_member *member = &s->member[s->members++];
+
+	*member = (struct status_member){ .key = key,
+		.role = is_primary ? ROLE_PRIMARY : ROLE_REPLICA,
+		.detail = "",
+		.m = world_find(w, key),
+		.downtimed = downtime != NULL && downtime->end.us > w->now.us };
+	member->reachable = member->m != NULL && world_is_fresh(w, member->m);
+	if (row != NULL && !is_primary && row->role != ROLE_PRIMARY) {
+		member->role = (enum member_role)row->role;
+		member->divergence = (enum divergence)row->divergence;
+		member->detail = row->detail;
+	}
+}
+
+static int
+member_order(const void *x, const void *y)
+{
+	const struct status_member *a = x, *b = y;
+
+	if ((a->role == ROLE_PRIMARY) != (b->role == ROLE_PRIMARY))
+		return a->role == ROLE_PRIMARY ? -1 : 1;
+	return key_cmp(a->key, b->key);
+}
+
+/* The members of the record, and servers that are about to join it. */
+static void
+collect_members(struct status *s)
+{
+	const struct world *w = s->c.world;
+	const struct control_cluster_member *row;
+	struct key primary = primary_key(&s->c);
+	uint64_t id = s->c.record != NULL ? s->c.record->id : 0;
+	struct control_iter it;
+	size_t capacity = w->n + 1;
+
+	for (record_members(w->control, id, &it); control_next(&it) != NULL;)
+		capacity++;
+	s->member = arena_alloc(&s->f->arena, capacity * sizeof *s->member);
+	record_members(w->control, id, &it);
+	while ((row = control_next(&it)) != NULL)
+		add_member(s, row->key, key_eq(row->key, primary));
+	for (size_t i = 0; s->c.root != NULL && i < w->n; i++) {
+		const struct instance *in = w->at[i]->in;
+
+		if ((id == 0 || record_of(w->control, in->key) == NULL) &&
+		    strcmp(in->cluster_name, s->c.root->in->cluster_name) == 0)
+			add_member(s, in->key, key_eq(in->key, primary));
+	}
+	qsort(s->member, s->members, sizeof *s->member, member_order);
+	if (s->members > 0 && s->member[0].role == ROLE_PRIMARY)
+		s->primary = &s->member[0];
+}
+
+/* ---- redundant ---- */
+
+static void
+check_left_behind(struct status *s, const struct status_member *member)
+{
+	bool former = member->role == ROLE_FORMER_PRIMARY;
+	enum concern what = former ? CONCERN_FORMER : CONCERN_LOST;
+	const char *noun = former ? "a former primary" : "a lost replica";
+	const char *command = "";
+
+	if (member->divergence >= DIVERGENCE_POSSIBLE) {
+		status_add(s, CONCERN_DIVERGED, member->key, "",
+		    "is %s and cannot rejoin: %.400s", noun, member->detail);
+		return;
+	}
+	if (!member->reachable) {
+		status_add(s, what, member->key, "",
+		    "is %s and is unreachable", noun);
+		return;
+	}
+	if (member->divergence == DIVERGENCE_NONE &&
+	    status_is_writable(s->primary) && member->m->in->read_only &&
+	    !key_eq(member->m->in->source_key, s->primary->key))
+		command = forecast_command(s->f, "rejoin", member->key);
+	status_add(s, what, member->key, command,
+	    "is %s and has not rejoined%s%.400s", noun,
+	    member->detail[0] != '\0' ? ": " : "", member->detail);
+}
+
+/* The forecast has checked the servers in the topology of the primary. */
+static void
+check_replica(struct status *s, const struct status_member *member)
+{
+	const struct instance *in = member->m != NULL ? member->m->in : NULL;
+
+	if (in == NULL)
+		status_add(s, CONCERN_UNREACHABLE, member->key, "",
+		    "is in the cluster record, but has not been discovered");
+	else if (s->c.root == NULL)
+		return;
+	else if (strcmp(in->cluster_name, s->c.root->in->cluster_name) != 0)
+		status_add(s, CONCERN_STOPPED, member->key, "",
+		    "does not replicate from the primary");
+	else if (member->reachable &&
+		 note_lags(in->lag_seconds, in->sql_delay,
+		     s->c.world->policy->lag))
+		status_add(s, CONCERN_LAG, member->key, "",
+		    "is %" PRId64 " s behind its source", in->lag_seconds.v);
+}
+
+static bool
+is_working_replica(const struct status_member *member)
+{
+	const struct instance *in;
+
+	if (member->role != ROLE_REPLICA || !member->reachable)
+		return false;
+	in = member->m->in;
+	if (instance_is_group_member(in))
+		return strcmp(in->group_member_state, "ONLINE") == 0;
+	return in->io_running && in->sql_running;
+}
+
+static void
+check_redundancy(struct status *s)
+{
+	bool has_replica = false;
+
+	for (size_t i = 0; i < s->members; i++) {
+		const struct status_member *member = &s->member[i];
+
+		if (member->role == ROLE_FORMER_PRIMARY ||
+		    member->role == ROLE_LOST)
+			check_left_behind(s, member);
+		else if (member->role == ROLE_REPLICA)
+			check_replica(s, member);
+		has_replica |= is_working_replica(member);
+	}
+	if (!has_replica)
+		status_add(s, CONCERN_NO_REPLICA, KEY_NONE, "",
+		    "No replica is replicating");
+}
+
+/* ---- ready to fail over ---- */
+
+static void
+add_downtime(struct status *s, struct key root)
+{
+	const struct status_member *member = status_find(s, root);
+
+	/* Otherwise all replicas are in downtime, and one of them is enough. */
+	for (size_t i = 0;
+	     (member == NULL || !member->downtimed) && i < s->members; i++)
+		if (s->member[i].m != NULL &&
+		    key_eq(s->member[i].m->in->source_key, root))
+			member = &s->member[i];
+	if (member != NULL)
+		root = member->key;
+	status_add(s, CONCERN_DOWNTIME, root,
+	    forecast_command(s->f, "end-downtime", root),
+	    "is in downtime, which prevents automatic failover");
+}
+
+static void
+add_block(struct status *s, struct key root)
+{
+	const struct control_recovery *r =
+	    control_recovery(s->c.world->control, s->f->judgement.blocker);
+	char until[WALL_TEXT_MAX] = "";
+
+	if (r != NULL)
+		wall_text(r->blocks_until, until);
+	status_add(s, CONCERN_BLOCKED, KEY_NONE,
+	    arena_printf(&s->f->arena, "%s -r reviewed",
+		forecast_command(s->f, "ack-cluster-recoveries", root)),
+	    "Automatic failover is blocked until %s, because recovery %" PRIu64
+	    " has not been acknowledged",
+	    until, s->f->judgement.blocker);
+}
+
+static void
+add_pause(struct status *s, struct key root)
+{
+	const struct control_cluster_record *r =
+	    record_of(s->c.world->control, root);
+	char until[WALL_TEXT_MAX];
+
+	status_add(s, CONCERN_PAUSED, KEY_NONE,
+	    forecast_command(s->f, "resume-cluster", root),
+	    "The cluster is paused by %s until %s (%.200s)", r->pause_owner,
+	    wall_text(r->pause_end, until), r->pause_reason);
+}
+
+static void
+add_closed_gate(struct status *s, enum gate gate, struct key root)
+{
+	const char *why = s->f->judgement.gate[gate].why;
+
+	switch (gate) {
+	case GATE_SWITCH:
+		status_add(s, CONCERN_DISABLED, KEY_NONE,
+		    "orchestrator-client -c enable-global-recoveries",
+		    "Recoveries are disabled for all clusters");
+		break;
+	case GATE_BRAKE:
+		status_add(s, CONCERN_BRAKE, KEY_NONE,
+		    "orchestrator-client -c release-failover-brake",
+		    "Automatic failover is blocked in all clusters, because "
+		    "FailoverBrakeLimit was reached");
+		break;
+	case GATE_MAINTENANCE:
+		status_add(s, CONCERN_MAINTENANCE, root,
+		    forecast_command(s->f, "end-maintenance", root),
+		    "is in maintenance, which prevents a failover");
+		break;
+	case GATE_PAUSE: add_pause(s, root); break;
+	case GATE_DOWNTIME: add_downtime(s, root); break;
+	case GATE_EARLIER: add_block(s, root); break;
+	case GATE_FILTER:
+	case GATE_HOST:
+		status_add(s, CONCERN_NOT_CONFIGURED, KEY_NONE, "",
+		    "No failover: %s", why);
+		break;
+	case GATE_CONFLICT:
+		status_add(s, CONCERN_SUSPENDED, KEY_NONE, "",
+		    "No failover: the primary is ambiguous");
+		break;
+	default:
+		status_add(
+		    s, CONCERN_SUSPENDED, KEY_NONE, "", "No failover: %s", why);
+	}
+}
+
+static void
+check_failover(struct status *s)
+{
+	struct forecast *f = s->f;
+
+	/* A real attempt has found what the plan could not foresee. */
+	if (f->planned && s->c.record != NULL &&
+	    s->c.record->blocked[0] != '\0' && !s->primary->reachable) {
+		f->refusal = arena_strdup(&f->arena, s->c.record->blocked);
+		f->fails_over = false;
+	}
+	if (f->refusal[0] != '\0')
+		status_add(s, CONCERN_NO_CANDIDATE, KEY_NONE, "",
+		    "No failover is possible: %s", f->refusal);
+	for (int g = 0; !key_is_none(f->primary) && g < GATES; g++)
+		if (!f->judgement.gate[g].open && f->judgement.gate[g].counts)
+			add_closed_gate(s, (enum gate)g, f->primary);
+	for (size_t i = 0; f->planned && i < f->plan.losts; i++)
+		status_add(s, CONCERN_WOULD_LOSE, f->plan.lost[i].key, "",
+		    "could not follow the new primary after a failover: %s",
+		    f->plan.lost[i].why);
+}
+
+/* ---- the whole ---- */
+
+static int
+condition_order(const void *x, const void *y)
+{
+	const struct forecast_concern *a = x, *b = y;
+	int dimensions = (int)concern_row(a->what)->dimension -
+			 (int)concern_row(b->what)->dimension;
+
+	if (a->severity != b->severity)
+		return (int)b->severity - (int)a->severity;
+	if (dimensions != 0)
+		return dimensions;
+	if (a->what != b->what)
+		return (int)a->what - (int)b->what;
+	return key_cmp(a->server, b->server);
+}
+
+/* Primaries, past and present, have their own conditions for being down. */
+static bool
+is_duplicate(const struct forecast_concern *c, const struct status_member *of)
+{
+	return c->what == CONCERN_UNREACHABLE && of != NULL &&
+	       of->role != ROLE_REPLICA;
+}
+
+static void
+summarize(struct status *s)
+{
+	const struct forecast *f = s->f;
+
+	s->condition =
+	    arena_alloc(&s->f->arena, (f->concerns + 1) * sizeof *s->condition);
+	for (int d = 0; d < DIMENSIONS; d++)
+		s->holds[d] = true;
+	for (size_t i = 0; i < f->concerns; i++) {
+		struct forecast_concern c = f->concern[i];
+		const struct status_member *of = status_find(s, c.server);
+		enum dimension dimension = concern_row(c.what)->dimension;
+
+		if (is_duplicate(&c, of))
+			continue;
+		/* An operator has announced the outage of this replica. */
+		if (dimension == DIMENSION_REDUNDANT && of != NULL &&
+		    of->role == ROLE_REPLICA && of->downtimed)
+			c.severity = SEVERITY_NOTICE;
+		s->holds[dimension] &= c.severity < SEVERITY_WARNING;
+		s->condition[s->conditions++] = c;
+	}
+	qsort(
+	    s->condition, s->conditions, sizeof *s->condition, condition_order);
+	s->severity =
+	    s->conditions > 0 ? s->condition[0].severity : SEVERITY_OK;
+}
+
+void
+status_make(struct status *s, struct forecast *f, const struct status_case *c)
+{
+	*s = (struct status){ .f = f, .c = *c };
+	collect_members(s);
+	check_failover(s);
+	check_redundancy(s);
+	status_check_primary(s);
+	summarize(s);
+}

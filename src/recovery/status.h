@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The status of a cluster: whether it is writable, durable, redundant and ready
+ * to fail over. A dimension is "no" exactly if it has a condition of
+ * concerns.def above the severity NOTICE. Pure.
+ *
+ *	forecast_make(&f, &forecast_case);
+ *	status_make(&s, &f, &status_case);
+ *
+ * The status lives in the arena of the forecast, and borrows from the world.
+ */
+#ifndef ORC_RECOVERY_STATUS_H
+#define ORC_RECOVERY_STATUS_H
+
+#include "control/record.h"
+#include "recovery/forecast.h"
+
+struct status_case {
+	const struct world *world; /* every topology that contains a member */
+	const struct control_cluster_record *record; /* NULL: there is none */
+	/* The root of the forecast, and its analysis; NULL if unknown. */
+	const struct member *root;
+	const struct analysis *analysis;
+};
+
+struct status_member {
+	struct key key;
+	enum member_role role;
+	enum divergence divergence;
+	const char *detail;	/* of the record */
+	const struct member *m; /* NULL: it is not in the inventory */
+	bool reachable, downtimed;
+};
+
+struct status {
+	struct forecast *f;
+	struct status_case c;
+	struct status_member *member; /* the primary first, then by key */
+	size_t members;
+	const struct status_member *primary; /* NULL: there is none */
+	struct forecast_concern *condition;  /* the most severe first */
+	size_t conditions;
+	bool holds[DIMENSIONS];
+	enum severity severity; /* of the first condition */
+};
+
+/* Also adds the conditions to the forecast, so that the two agree. */
+void
+status_make(struct status *s, struct forecast *f, const struct status_case *c);
+
+/* ---- status_show.c ---- */
+
+const char *dimension_name(enum dimension dimension);
+const char *severity_name(enum severity severity);
+/* The sentence, followed by the command or the manual step. */
+const char *
+status_advice(const struct status *s, const struct forecast_concern *c);
+/* One object; doc/status.md lists its fields. */
+void status_json(const struct status *s, struct json *w);
+void status_text(const struct status *s, struct buf *out);
+/* The rows of concerns.def, with tabs between the columns. */
+void status_manual(struct buf *out);
+
+/* ---- for status*.c only ---- */
+
+/* Adds a condition that the verdict lists only if it is critical. */
+struct forecast_concern *status_add(struct status *s, enum concern what,
+    struct key server, const char *command, const char *format, ...)
+    __attribute__((format(printf, 5, 6)));
+/* The record's member, or NULL. */
+const struct status_member *status_find(const struct status *s, struct key key);
+/* Whether the member is reachable and has read_only=OFF. */
+bool status_is_writable(const struct status_member *member);
+/* The conditions of the primary; those of the failover must exist already. */
+void status_check_primary(struct status *s);
+
+#endif

@@ -1,0 +1,422 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The conditions of a cluster's primary; see status.h. A command that promotes
+ * or opens a server is recommended only if its own plan and the write gate
+ * allow it.
+ */
+#include "config.h"
+
+#include "recovery/status.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "analysis/primary_alert.h"
+#include "analysis/rewind.h"
+#include "recovery/known_history.h"
+#include "recovery/vacancy.h"
+#include "recovery/write_gate.h"
+#include "topology/position/history.h"
+
+static const char *
+name_of(struct status *s, struct key key)
+{
+	return alert_server_text(key, &s->f->arena);
+}
+
+static bool
+is_recovery_running(const struct status *s)
+{
+	return s->c.record != NULL && s->c.record->recovery != 0;
+}
+
+/* ---- commands that replace the primary ---- */
+
+/* Whether the gates that also apply to an operator's request are open. */
+static bool
+gates_allow_request(const struct status *s)
+{
+	static const bool waived[GATES] = {
+#define GATE(symbol, name, forced, text) [GATE_##symbol] = (forced),
+#include "recovery/gates.def"
+#undef GATE
+	};
+
+	for (int g = 0; g < GATES; g++)
+		if (!waived[g] && g != GATE_NODE &&
+		    !s->f->judgement.gate[g].open)
+			return false;
+	return true;
+}
+
+/* BUSY means that a server is not fenced yet, which the plan takes care of. */
+static bool
+gate_allows_promotion(const struct status *s, struct key candidate)
+{
+	struct write_request request = { .world = s->c.world,
+		.record = s->c.record,
+		.server = world_find(s->c.world, candidate),
+		.kind = WRITE_PROMOTE };
+	struct err err = ERR_INIT;
+	enum err_code code;
+
+	if (request.server == NULL || request.record == NULL)
+		return request.server != NULL;
+	request.epoch = request.record->epoch;
+	code = may_make_writable(&request, &err);
+	return code == ERR_NONE || code == ERR_BUSY;
+}
+
+static bool
+can_force(const struct status *s, const char *operation, struct key target)
+{
+	struct plan_request request = { .op = operation,
+		.server = s->primary->key,
+		.target = target,
+		.at = { .file = "" },
+		.pattern = "",
+		.text = "",
+		.user = "",
+		.password = "",
+		.force = true };
+	struct err err = ERR_INIT;
+	struct plan plan;
+	bool possible;
+
+	if (!key_eq(s->f->primary, s->primary->key) || !gates_allow_request(s))
+		return false;
+	plan_init(&plan);
+	possible =
+	    plan_make_whole(&plan, &request, s->c.world, &err) == ERR_NONE &&
+	    gate_allows_promotion(s, plan.chosen);
+	plan_fini(&plan);
+	return possible;
+}
+
+/* force-master-failover, or "" if it would be refused. */
+static const char *
+forced_failover(struct status *s)
+{
+	if (!can_force(s, recovery_op(s->f->judgement.kind), KEY_NONE))
+		return "";
+	return forecast_command(s->f, "force-master-failover", s->primary->key);
+}
+
+/* ---- writable ---- */
+
+/* The command that opens the gates, if one command is all that is needed. */
+static const struct forecast_concern *
+only_obstacle(const struct status *s)
+{
+	const struct forecast_concern *found = NULL;
+
+	for (size_t i = 0; i < s->f->concerns; i++) {
+		const struct forecast_concern *c = &s->f->concern[i];
+
+		if (concern_row(c->what)->dimension != DIMENSION_FAILOVER ||
+		    c->severity < SEVERITY_WARNING || !c->status_only)
+			continue;
+		if (c->remedy != REMEDY_CLIENT)
+			return NULL;
+		found = found != NULL ? found : c;
+	}
+	return found;
+}
+
+/* The promoted server died before any replica followed it. */
+static bool
+check_vacancy(struct status *s)
+{
+	const struct control_cluster_tenure *t =
+	    s->c.record != NULL ? record_tenure(s->c.world->control, s->c.record)
+				: NULL;
+	struct vacancy vacancy;
+
+	if (t == NULL ||
+	    !vacancy_find(&vacancy, s->c.world, t->predecessor, &s->f->arena))
+		return false;
+	status_add(s, CONCERN_VACANT, t->predecessor,
+	    can_force(s, "take-back", t->predecessor)
+		? forecast_command(s->f, "recover", vacancy.lost)
+		: "",
+	    "stays read-only, and its successor %s is unreachable: %s",
+	    name_of(s, vacancy.lost),
+	    vacancy.code == ERR_NONE ? "failback is about to start"
+				     : vacancy.why);
+	return true;
+}
+
+static void
+check_unreachable(struct status *s)
+{
+	const struct status_member *p = s->primary;
+	const struct analysis_facts *facts =
+	    p->m == s->c.root && s->c.analysis != NULL ? &s->c.analysis->facts
+						       : NULL;
+	const char *error = p->m->health.error;
+	const struct forecast_concern *obstacle = only_obstacle(s);
+	const char *command = "", *outlook = "";
+
+	if (error == NULL || error[0] == '\0')
+		error = "no recent health check";
+	if (facts == NULL || analysis_is_heard(facts) ||
+	    (facts->sight != SIGHT_GONE && facts->sight != SIGHT_UNSEEN)) {
+		status_add(s, CONCERN_PRIMARY_UNCHECKED, p->key, "",
+		    "is the primary and may be running, but orchestrator cannot "
+		    "check it: %s",
+		    error);
+		return;
+	}
+	if (check_vacancy(s))
+		return;
+	if (is_recovery_running(s) || s->f->fails_over)
+		outlook = "; a failover is running or about to start";
+	else if (obstacle != NULL)
+		command = obstacle->command;
+	else if ((command = forced_failover(s))[0] != '\0')
+		outlook = "; there is no automatic failover, and a forced one "
+			  "can lose transactions";
+	status_add(s, CONCERN_PRIMARY_DOWN, p->key, command,
+	    "is the primary and is unreachable (%s)%s", error, outlook);
+}
+
+/* Why set-writeable must not be recommended; NULL if it is safe. */
+static const char *
+why_keep_read_only(struct status *s)
+{
+	const struct instance *in = s->primary->m->in;
+
+	if (is_recovery_running(s))
+		return "a failover or switchover is running";
+	if (instance_is_group_member(in))
+		return "Group Replication decides which member is writable";
+	if (instance_is_replica(in) && !in->is_co_primary)
+		return arena_printf(&s->f->arena, "it has the source %s",
+		    name_of(s, in->source_key));
+	if (rewind_of(s->c.world->control, in->key) != NULL)
+		return "it has lost committed transactions";
+	for (size_t i = 1; i < s->members; i++)
+		if (status_is_writable(&s->member[i]) &&
+		    (!instance_is_replica(s->member[i].m->in) ||
+			s->member[i].m->in->is_co_primary))
+			return arena_printf(&s->f->arena, "%s is writable",
+			    name_of(s, s->member[i].key));
+	if (s->c.record != NULL && s->c.record->conflict)
+		return "another server may be the real primary";
+	return NULL;
+}
+
+static void
+check_read_only(struct status *s)
+{
+	const struct status_member *p = s->primary;
+	const char *obstacle = why_keep_read_only(s);
+	const char *cause = alert_read_only_cause(
+	    s->c.world->control, p->m->in, &s->f->arena);
+	const char *why = obstacle != NULL ? obstacle : cause;
+
+	status_add(s, CONCERN_PRIMARY_READ_ONLY, p->key,
+	    obstacle == NULL ? forecast_command(s->f, "set-writeable", p->key)
+			     : "",
+	    "is the primary and is read-only%s%s", why != NULL ? ": " : "",
+	    why != NULL ? why : "");
+}
+
+/* A command that gives the primary one more semi-sync replica; or "". */
+static const char *
+add_semi_sync_replica(struct status *s)
+{
+	for (size_t i = 0; i < s->f->concerns; i++) {
+		const struct forecast_concern *c = &s->f->concern[i];
+		const struct member *m = world_find(s->c.world, c->server);
+
+		if (c->remedy != REMEDY_CLIENT || m == NULL ||
+		    !m->in->semi_sync_replica_enabled)
+			continue;
+		if (c->what == CONCERN_FORMER || c->what == CONCERN_LOST ||
+		    (c->what == CONCERN_STOPPED && !m->in->io_running &&
+			key_eq(m->in->source_key, s->primary->key)))
+			return c->command;
+	}
+	for (size_t i = 1; i < s->members; i++) {
+		const struct status_member *r = &s->member[i];
+
+		if (r->reachable && r->m->in->io_running &&
+		    key_eq(r->m->in->source_key, s->primary->key) &&
+		    r->m->in->semi_sync_available &&
+		    !r->m->in->semi_sync_replica_enabled)
+			return forecast_command(
+			    s->f, "enable-semi-sync-replica", r->key);
+	}
+	return "";
+}
+
+static void
+check_commits(struct status *s)
+{
+	const struct status_member *p = s->primary;
+	const struct instance *in = p->m->in;
+	const char *command;
+
+	if (in->offline_mode)
+		status_add(s, CONCERN_PRIMARY_OFFLINE, p->key,
+		    "SET GLOBAL offline_mode = OFF",
+		    "is the primary and refuses clients (offline_mode=ON)");
+	if (p->m->health.commits_hang)
+		status_add(s, CONCERN_PRIMARY_STALLED, p->key, "",
+		    "is the primary and responds, but its commits do not "
+		    "complete");
+	if (!alert_commits_blocked(in))
+		return;
+	command = add_semi_sync_replica(s);
+	status_add(s, CONCERN_COMMITS_BLOCKED, p->key,
+	    command[0] != '\0'
+		? command
+		: forecast_command(s->f, "disable-semi-sync-master", p->key),
+	    "blocks all commits: it has %" PRIu64 " of the %" PRIu64
+	    " semi-sync replicas that it waits for%s",
+	    in->semi_sync_source_clients, in->semi_sync_wait_count,
+	    command[0] != '\0' ? ""
+			       : "; without semi-sync, a failover can lose "
+				 "acknowledged transactions");
+}
+
+/* ---- durable ---- */
+
+static void
+check_semi_sync(struct status *s)
+{
+	const struct instance *in = s->primary->m->in;
+	bool recorded = s->c.record != NULL &&
+			record_tenure(s->c.world->control, s->c.record)->acks > 0;
+
+	if (in->read_only) {
+		if (recorded && !in->semi_sync_source_enabled)
+			s->f->promise = "semi-sync: it is enabled again before "
+					"the primary is made writable";
+	} else if (in->semi_sync_source_enabled ? !in->semi_sync_source_status
+						: recorded) {
+		status_add(s, CONCERN_SEMI_SYNC_INACTIVE, in->key,
+		    add_semi_sync_replica(s),
+		    "commits without waiting for a replica, although the "
+		    "cluster uses semi-sync");
+	}
+}
+
+static void
+check_lost_transactions(struct status *s)
+{
+	const struct status_member *p = s->primary;
+	const struct control_rewind *row =
+	    rewind_of(s->c.world->control, p->key);
+	struct arena *a = &s->f->arena;
+	const struct member *keeper;
+	const char *command = "";
+	struct history_gap gap;
+
+	if (row == NULL)
+		return;
+	gap = history_missing(
+	    history_parse(row->history, a), history_executed(p->m->in, a), a);
+	keeper = row->restarted ? known_history_keeper(s->c.world, s->c.record,
+				      p->m->in, row->history)
+				: NULL;
+	if (keeper != NULL && keeper->in->replication_depth > 0)
+		command = forced_failover(s);
+	else if (keeper == NULL && p->reachable && p->m->in->read_only &&
+		 !s->c.record->conflict && s->c.record->writers[0] == '\0')
+		command = forecast_command(s->f, "set-writeable", p->key);
+	status_add(s, CONCERN_LOST_TRANSACTIONS, p->key, command,
+	    "%s (%s %.100s); %s",
+	    row->restarted ? "has restarted without committed transactions"
+			   : "has lost its history while running, as after a "
+			     "reset of its binary logs",
+	    gap.count > 0 ? "it lacks" : "it had",
+	    gap.count > 0 ? gap.text : row->history,
+	    keeper != NULL ? arena_printf(a, "%s has more than the primary",
+				 name_of(s, keeper->in->key))
+			   : "no reachable member is known to have more");
+}
+
+/*
+ * A writable primary keeps its role, and so does an unreachable one whose
+ * replicas can replace it. Otherwise the other writer is the better primary.
+ */
+static const char *
+resolve_writers(struct status *s, const struct status_member *writer)
+{
+	const struct status_member *p = s->primary;
+
+	if (writer == NULL || writer->m == NULL)
+		return "";
+	if (!s->c.record->conflict)
+		return forecast_command(s->f,
+		    writer->role == ROLE_RELEASED ? "split-cluster"
+						  : "set-read-only",
+		    writer->key);
+	if (status_is_writable(p) && !instance_is_replica(p->m->in) &&
+	    rewind_of(s->c.world->control, p->key) == NULL)
+		return forecast_command(s->f, "set-cluster-primary", p->key);
+	return forecast_command(s->f,
+	    !p->reachable && s->f->planned ? "split-cluster"
+					   : "set-cluster-primary",
+	    writer->key);
+}
+
+static void
+check_other_writers(struct status *s)
+{
+	const struct control_cluster_record *r = s->c.record;
+	struct keys writers =
+	    alert_other_writers(s->c.world->control, r, &s->f->arena);
+
+	for (size_t i = 0; i < writers.n; i++) {
+		const struct status_member *w = status_find(s, writers.at[i]);
+
+		if (w == NULL || w->role != ROLE_FORMER_PRIMARY || r->conflict)
+			status_add(s, CONCERN_MULTIPLE_PRIMARIES, writers.at[i],
+			    resolve_writers(s, w),
+			    "is writable, and does not replicate from the "
+			    "recorded primary %s",
+			    name_of(s, r->primary));
+	}
+	for (size_t i = 0; !r->conflict && i < s->members; i++)
+		if (s->member[i].role == ROLE_FORMER_PRIMARY &&
+		    status_is_writable(&s->member[i]))
+			status_add(s, CONCERN_FORMER_WRITABLE, s->member[i].key,
+			    forecast_command(
+				s->f, "set-read-only", s->member[i].key),
+			    "is a former primary and is writable; the primary "
+			    "is %s",
+			    name_of(s, r->primary));
+}
+
+void
+status_check_primary(struct status *s)
+{
+	const struct status_member *p = s->primary;
+
+	if (p == NULL) {
+		status_add(s, CONCERN_PRIMARY_MISSING, KEY_NONE, "",
+		    "The cluster has no primary");
+		return;
+	}
+	if (s->c.record != NULL)
+		check_other_writers(s);
+	if (p->m == NULL) {
+		status_add(s, CONCERN_PRIMARY_MISSING, p->key, "",
+		    "is the recorded primary, but is not in the inventory");
+		return;
+	}
+	if (s->c.record != NULL)
+		check_lost_transactions(s);
+	if (!p->reachable) {
+		check_unreachable(s);
+		return;
+	}
+	check_semi_sync(s);
+	if (p->m->in->read_only)
+		check_read_only(s);
+	else
+		check_commits(s);
+}
