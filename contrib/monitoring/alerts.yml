@@ -27,13 +27,35 @@ groups:
           summary: The former primary {{ $labels.server }} is writable
           description: Set super_read_only on it, or stop it.
       - alert: MySQLPrimaryDown
-        expr: max by (job, alias, server) (orchestrator_analysis{code=~"Dead(Co)?Master.*"})
-          unless on (job, server) orchestrator_former_primary_unfenced
+        expr: max by (job, alias, server) (orchestrator_cluster_condition{code=~"primary-down|primary-missing"})
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: The primary {{ $labels.server }} is down and was not replaced
-          description: Run orchestrator-client -c failover-verdict to see the cause.
+          description: Run orchestrator-client -c cluster-status for the cause and the fix.
+      - alert: MySQLClusterNotWritable
+        expr: max by (job, alias, server, code) (orchestrator_cluster_condition{dimension="writable",
+          severity="critical", code!~"primary-down|primary-missing"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Cluster {{ $labels.alias }} does not accept writes: {{ $labels.code }}"
+          description: Run orchestrator-client -c cluster-status for the cause and the fix.
+      - alert: MySQLPrimaryLostTransactions
+        expr: max by (job, alias, server) (orchestrator_cluster_condition{code="primary-lost-transactions"})
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: The primary {{ $labels.server }} has lost committed transactions
+          description: Run orchestrator-client -c cluster-status for the cause and the fix.
+      - alert: MySQLClusterDegraded
+        expr: max by (job, alias, server, code) (orchestrator_cluster_condition{severity="warning",
+          dimension!="ready-to-fail-over"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.alias }} is degraded: {{ $labels.code }}"
+          description: Run orchestrator-client -c cluster-status for the cause and the fix.
       - alert: MySQLRecoveryFailed
         expr: sum by (job) (increase(orchestrator_recovery_duration_seconds_count{result="failure"}[10m])) > 0
         labels: {severity: warning}

@@ -18,6 +18,11 @@
 #include "recovery/write_gate.h"
 #include "topology/position/history.h"
 
+#define CHOOSE_BY_HAND                                                       \
+	"Start the primary. If it is permanently lost, choose the server with " \
+	"the most transactions, and run reset-replica if it has a source, "     \
+	"set-cluster-primary and set-writeable on it"
+
 static const char *
 name_of(struct status *s, struct key key)
 {
@@ -130,12 +135,13 @@ check_vacancy(struct status *s)
 	const struct control_cluster_tenure *t =
 	    s->c.record != NULL ? record_tenure(s->c.world->control, s->c.record)
 				: NULL;
+	struct forecast_concern *c;
 	struct vacancy vacancy;
 
 	if (t == NULL ||
 	    !vacancy_find(&vacancy, s->c.world, t->predecessor, &s->f->arena))
 		return false;
-	status_add(s, CONCERN_VACANT, t->predecessor,
+	c = status_add(s, CONCERN_VACANT, t->predecessor,
 	    can_force(s, "take-back", t->predecessor)
 		? forecast_command(s->f, "recover", vacancy.lost)
 		: "",
@@ -143,6 +149,11 @@ check_vacancy(struct status *s)
 	    name_of(s, vacancy.lost),
 	    vacancy.code == ERR_NONE ? "failback is about to start"
 				     : vacancy.why);
+	c->cure = c->remedy == REMEDY_MANUAL
+		      ? CHOOSE_BY_HAND
+		      : arena_printf(&s->f->arena,
+			    "if the successor is permanently lost, run %s",
+			    c->command);
 	return true;
 }
 
@@ -156,6 +167,7 @@ check_unreachable(struct status *s)
 	const char *error = p->m->health.error;
 	const struct forecast_concern *obstacle = only_obstacle(s);
 	const char *command = "", *outlook = "";
+	struct forecast_concern *c;
 
 	if (error == NULL || error[0] == '\0')
 		error = "no recent health check";
@@ -176,8 +188,10 @@ check_unreachable(struct status *s)
 	else if ((command = forced_failover(s))[0] != '\0')
 		outlook = "; there is no automatic failover, and a forced one "
 			  "can lose transactions";
-	status_add(s, CONCERN_PRIMARY_DOWN, p->key, command,
+	c = status_add(s, CONCERN_PRIMARY_DOWN, p->key, command,
 	    "is the primary and is unreachable (%s)%s", error, outlook);
+	if (command[0] == '\0' && outlook[0] == '\0')
+		c->cure = CHOOSE_BY_HAND;
 }
 
 /* Why set-writeable must not be recommended; NULL if it is safe. */

@@ -61,22 +61,23 @@ fix_of(const struct forecast_concern *c)
 		   : concern_row(c->what)->fix;
 }
 
+/* "" if the condition needs a manual step. */
 static const char *
-next_step(const struct status *s, const struct forecast_concern *c)
+run_text(const struct status *s, const struct forecast_concern *c)
 {
 	if (c->remedy == REMEDY_SQL)
 		return arena_printf(&s->f->arena, "Run on %s: %s",
 		    server_text(s, c->run_on), c->command);
 	if (c->remedy == REMEDY_CLIENT)
 		return arena_printf(&s->f->arena, "Run: %s", c->command);
-	return arena_printf(&s->f->arena, "Fix: %s", fix_of(c));
+	return "";
 }
 
 const char *
 status_advice(const struct status *s, const struct forecast_concern *c)
 {
-	return arena_printf(
-	    &s->f->arena, "%s. %s", message_of(s, c), next_step(s, c));
+	return arena_printf(&s->f->arena, "%s. Fix: %s%s%s", message_of(s, c),
+	    fix_of(c), c->remedy != REMEDY_MANUAL ? ". " : "", run_text(s, c));
 }
 
 static const char *
@@ -230,7 +231,11 @@ status_text(const struct status *s, struct buf *out)
 
 		text_line(out, "  %s %s: %s", severity_name(c->severity),
 		    concern_name(c->what), message_of(s, c));
-		text_line(out, "    %s", next_step(s, c));
+		if (c->remedy == REMEDY_MANUAL ||
+		    c->severity == SEVERITY_CRITICAL)
+			text_line(out, "    Fix: %s", fix_of(c));
+		if (c->remedy != REMEDY_MANUAL)
+			text_line(out, "    %s", run_text(s, c));
 	}
 }
 

@@ -92,9 +92,7 @@ says('a replica that is gone as well', changed('mysql-dead', sub {
 says('a primary never seen', changed('mysql-dead', sub {
 	my ($at) = @_;
 	$at->{db1}{LastSeenTimestamp} = '';
-}), line('db1', 'UnseenMaster; There is no automatic failover, because orchestrator has '
-    . 'never connected to the primary. If the primary is down: '
-    . 'orchestrator-client -c force-master-failover -i db1:3306'), @lost);
+}), line('db1', 'UnseenMaster'), @lost);
 says('a downtimed one is left out', changed('mysql-dead', sub {
 	my ($at) = @_;
 	$at->{db1}{IsDowntimed} = $true;

@@ -52,21 +52,51 @@ tests:
               description: Set super_read_only on it, or stop it.
   - interval: 15s
     input_series:
-      - series: 'orchestrator_analysis{server="db1",code="DeadMaster"}'
-        values: 1x8
-      - series: 'orchestrator_analysis{server="db2",code="DeadMasterWithoutReplicas"}'
-        values: 1x8
-      - series: 'orchestrator_former_primary_unfenced{server="db2",state="unreachable"}'
-        values: 1x8
+      - series: 'orchestrator_cluster_condition{alias="shop",server="db1",code="primary-down",dimension="writable",severity="critical"}'
+        values: 1x30
+      - series: 'orchestrator_cluster_condition{alias="shop",server="db2",code="commits-blocked",dimension="writable",severity="critical"}'
+        values: 1x30
+      - series: 'orchestrator_cluster_condition{alias="shop",server="db3",code="primary-lost-transactions",dimension="durable",severity="critical"}'
+        values: 1x30
+      - series: 'orchestrator_cluster_condition{alias="shop",server="db4",code="diverged",dimension="redundant",severity="warning"}'
+        values: 1x30
+      - series: 'orchestrator_cluster_condition{alias="shop",server="db5",code="primary-downtime",dimension="ready-to-fail-over",severity="warning"}'
+        values: 1x30
+      - series: 'orchestrator_cluster_condition{alias="shop",server="db6",code="relay-log-sync",dimension="durable",severity="notice"}'
+        values: 1x30
     alert_rule_test:
       - {eval_time: 30s, alertname: MySQLPrimaryDown}
       - eval_time: 2m
         alertname: MySQLPrimaryDown
         exp_alerts:
-          - exp_labels: {severity: critical, server: db1}
+          - exp_labels: {alias: shop, severity: critical, server: db1}
             exp_annotations:
               summary: The primary db1 is down and was not replaced
-              description: Run orchestrator-client -c failover-verdict to see the cause.
+              description: Run orchestrator-client -c cluster-status for the cause and the fix.
+      - {eval_time: 30s, alertname: MySQLClusterNotWritable}
+      - eval_time: 2m
+        alertname: MySQLClusterNotWritable
+        exp_alerts:
+          - exp_labels: {alias: shop, severity: critical, server: db2, code: commits-blocked}
+            exp_annotations:
+              summary: "Cluster shop does not accept writes: commits-blocked"
+              description: Run orchestrator-client -c cluster-status for the cause and the fix.
+      - {eval_time: 15s, alertname: MySQLPrimaryLostTransactions}
+      - eval_time: 1m
+        alertname: MySQLPrimaryLostTransactions
+        exp_alerts:
+          - exp_labels: {alias: shop, severity: critical, server: db3}
+            exp_annotations:
+              summary: The primary db3 has lost committed transactions
+              description: Run orchestrator-client -c cluster-status for the cause and the fix.
+      - {eval_time: 4m, alertname: MySQLClusterDegraded}
+      - eval_time: 6m
+        alertname: MySQLClusterDegraded
+        exp_alerts:
+          - exp_labels: {alias: shop, severity: warning, server: db4, code: diverged}
+            exp_annotations:
+              summary: "Cluster shop is degraded: diverged"
+              description: Run orchestrator-client -c cluster-status for the cause and the fix.
   - interval: 15s
     input_series:
       - series: 'orchestrator_recovery_duration_seconds_count{result="failure"}'

@@ -301,9 +301,10 @@ test_multiple_writers(void)
 	    "the alert is on a primary without replicas");
 	contains(text, "(cluster b:3306): MultipleWritableMasters",
 	    "downtime, maintenance and filters do not hide it");
-	contains(text, "-c set-cluster-primary", "it has the command");
+	contains(text, "-c set-read-only -i b:3306", "it has the command");
 	contains(get("replication-analysis/shop"),
-	    "\"Description\":\"The recorded primary is a:3306, but b:3306 is",
+	    "\"Description\":\"b:3306 is writable, and does not replicate from "
+	    "the recorded primary a:3306",
 	    "the description names the servers");
 	contains(get("problems/a:3306"), "multiple_writable_primaries",
 	    "the primary has the problem");
@@ -319,7 +320,7 @@ test_multiple_writers(void)
 	set_writers("b:3306", true);
 	text = get("replication-analysis/shop");
 	contains(text, "\"DeadMaster\"", "DeadMaster is still reported");
-	contains(text, "cannot determine the correct", "beside the conflict");
+	contains(text, "-c set-cluster-primary -i b:3306", "beside the conflict");
 }
 
 static void
@@ -327,8 +328,9 @@ test_read_only_advice(void)
 {
 	const char *command = "orchestrator-client -c set-writeable -i a:3306";
 
-	a.read_only = true;
+	a.read_only = b.read_only = true;
 	report("a:3306", &a);
+	report("b:3306", &b);
 	lacks(get("replication-analysis"), command,
 	    "no advice for a discovered read-only primary");
 	a.server_uuid = "restored";

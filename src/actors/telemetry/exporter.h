@@ -26,22 +26,15 @@ exporter_write_clusters(struct exporter *e, struct ctx *ctx, struct prom *p);
 
 /* ---- metrics_readiness.c ---- */
 
+struct control;
+
 /*
- * A failover verdict plans a whole failover, which takes too long for all
- * clusters of a large fleet in one scrape. A scrape evaluates some, and
- * schedules the rest with metrics_tick for the next scrape.
+ * The metrics of the cluster status. It plans a whole failover, which takes too
+ * long for all clusters of a large fleet in one scrape. A scrape evaluates
+ * some, and schedules the rest with metrics_tick for the next scrape.
  */
-struct readiness_verdict {
-	bool fails_over;
-	unsigned durability_warnings;
-};
-
-struct cluster_snap;
-
-/* NULL: the cluster has not been evaluated recently. */
-const struct readiness_verdict *readiness_get(
-    struct exporter *e, struct ctx *ctx, const struct cluster_snap *snap);
-void readiness_begin_scrape(struct exporter *e, struct ctx *ctx);
+void readiness_write(struct exporter *e, struct ctx *ctx,
+    const struct control *control, struct prom *p);
 void readiness_continue(struct exporter *e, struct ctx *ctx);
 void readiness_free(struct exporter *e);
 

@@ -40,11 +40,18 @@ add_tree(void *arg, const char *name, void *shared)
 	t = &f->tree[f->n++];
 	t->snap = shared_ref(snap);
 	t->record = record_of(f->control, snap->members[0].in->key);
-	t->alias = failure_alias(f->control, snap);
+	t->alias = t->record != NULL
+		       ? control_alias_override(f->control, t->record->name)
+		       : NULL;
+	if (t->alias == NULL)
+		t->alias = failure_alias(f->control, snap);
 	t->stands_for_cluster = t->record == NULL;
 	for (size_t i = 0; !t->stands_for_cluster && i < snap->n; i++)
 		t->stands_for_cluster =
 		    key_eq(snap->members[i].in->key, t->record->primary);
+	/* Otherwise a former primary would be labeled with its own name. */
+	if (!t->stands_for_cluster && strcmp(t->alias, snap->name) == 0)
+		t->alias = t->record->name;
 }
 
 static void
@@ -64,22 +71,6 @@ label_server(struct prom *p, const struct tree *t, size_t i)
 
 	label_cluster(p, t);
 	prom_label(p, "server", key_text(t->snap->members[i].in->key, name));
-}
-
-static void
-write_readiness(struct exporter *e, struct ctx *ctx, struct prom *p,
-    const struct fleet *f, bool warnings)
-{
-	for (const struct tree *t = f->tree; t < f->tree + f->n; t++) {
-		const struct readiness_verdict *v =
-		    readiness_get(e, ctx, t->snap);
-
-		if (v == NULL || !t->stands_for_cluster)
-			continue;
-		label_cluster(p, t);
-		prom_value(
-		    p, warnings ? v->durability_warnings : v->fails_over);
-	}
 }
 
 static uint64_t
@@ -198,16 +189,10 @@ exporter_write_clusters(struct exporter *e, struct ctx *ctx, struct prom *p)
 	const struct config_shared *config = config_ref(ctx);
 	struct fleet f = { .control = control->control };
 
-	readiness_begin_scrape(e, ctx);
 	f.capacity = 1;
 	f.tree = mem_alloc(sizeof *f.tree);
 	board_each(ctx, BOARD_CLUSTER, add_tree, &f);
-	prom_gauge(p, "cluster_failover_ready",
-	    "1 if the cluster would fail over automatically.");
-	write_readiness(e, ctx, p, &f, false);
-	prom_gauge(p, "cluster_durability_warnings",
-	    "Conditions under which a failover can lose acknowledged writes.");
-	write_readiness(e, ctx, p, &f, true);
+	readiness_write(e, ctx, f.control, p);
 	prom_gauge(p, "cluster_epoch", "Increases with every promotion.");
 	write_records(p, &f, epoch_of);
 	prom_gauge(p, "cluster_conflict",
