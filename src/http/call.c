@@ -161,12 +161,10 @@ status_of(const struct op_reply *r)
 	return r->status >= 200 && r->status <= 599 ? r->status : 500;
 }
 
-/* The client took what it was sent, and there is more. */
 static void
-on_proceed(h2o_generator_t *generator, h2o_req_t *req)
+send_next_piece(h2o_req_t *req, void *arg)
 {
-	struct handle *handle = H2O_STRUCT_FROM_MEMBER(struct handle,
-	    generator, generator);
+	const struct handle *handle = arg;
 	const struct op_reply *r;
 	h2o_iovec_t piece;
 
@@ -177,6 +175,18 @@ on_proceed(h2o_generator_t *generator, h2o_req_t *req)
 	piece = h2o_iovec_init(r->body, r->len);
 	h2o_send(req, &piece, r->len == 0 ? 0 : 1, r->more ?
 	    H2O_SEND_STATE_IN_PROGRESS : H2O_SEND_STATE_FINAL);
+}
+
+/* The client took what it was sent, and there is more. */
+static void
+on_proceed(h2o_generator_t *generator, h2o_req_t *req)
+{
+	struct handle *handle = H2O_STRUCT_FROM_MEMBER(struct handle,
+	    generator, generator);
+
+	if (handle->next_piece == NULL)
+		handle->next_piece = fair_job_new(req, send_next_piece, handle);
+	fair_run(handle->next_piece);
 }
 
 static void
@@ -237,6 +247,7 @@ on_op_done(void *arg, struct op_call *op, const struct op_reply *reply)
 		refuse_reply(call);
 		return;
 	}
+	call->conn->refused = 0;
 	call_hold(call, reply->held);
 	if (call->makes_cookie && reply->status == 200 &&
 	    is_token(reply->body, reply->len))
@@ -275,7 +286,6 @@ http_call_run(struct conn *c, h2o_req_t *req, struct op_call *op,
 	call->handle = h2o_mem_alloc_shared(&req->pool, sizeof *call->handle,
 	    on_request_gone);
 	*call->handle = (struct handle){ .call = call };
-	c->refused = 0;
 	http_calls_watch(t);
 	ops_start(op, on_op_done, call);
 	http_calls_reap(t);

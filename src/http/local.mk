@@ -10,6 +10,7 @@ src_http_libhttp_a_SOURCES = \
 	%D%/call.c \
 	%D%/conn.c \
 	%D%/custom.c %D%/custom.h \
+	%D%/fair.c %D%/fair.h \
 	%D%/forward.c \
 	%D%/h2o_compat.h %D%/h2o/khash.h \
 	%D%/http2.c \

@@ -341,8 +341,8 @@ certificate_missing(struct conn *c, const struct target *target)
 	return !target->status || config->status_ou_verify;
 }
 
-int
-http_request(h2o_handler_t *self, h2o_req_t *req)
+static void
+handle_request(h2o_req_t *req, void *unused)
 {
 	struct thread *t = http_thread_of(req);
 	struct conn *c = http_conn_of(req);
@@ -351,21 +351,17 @@ http_request(h2o_handler_t *self, h2o_req_t *req)
 	struct target target;
 	struct auth_out who;
 
-	(void)self;
-	c->http2 = req->version >= 0x200;
-	http_conn_used(c);
-	if (http2_upgrade(c, req))
-		return 0;
+	(void)unused;
 	if (exceeds_header_limits(req)) {
 		http_send_text(req, 400, HEADERS_TOO_LARGE);
-		return 0;
+		return;
 	}
 	budget_run(c, req);
 	target_find(&target, fixed->url_prefix, fixed->status_endpoint,
 	    req->path.base, len);
 	if (certificate_missing(c, &target)) {
 		http_send_text(req, 401, "401 no valid client certificate\n");
-		return 0;
+		return;
 	}
 	switch (target.kind) {
 	case TARGET_OP: handle_op(c, req, &target, method_of(req)); break;
@@ -384,5 +380,17 @@ http_request(h2o_handler_t *self, h2o_req_t *req)
 			http_send_text(req, 404, NOT_FOUND);
 		break;
 	}
+}
+
+int
+http_request(h2o_handler_t *self, h2o_req_t *req)
+{
+	struct conn *c = http_conn_of(req);
+
+	(void)self;
+	c->http2 = req->version >= 0x200;
+	http_conn_used(c);
+	if (!http2_upgrade(c, req))
+		fair_run(fair_job_new(req, handle_request, NULL));
 	return 0;
 }

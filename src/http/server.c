@@ -158,6 +158,7 @@ thread_init(struct thread *t)
 	struct http *h = t->http;
 
 	t->loop = h2o_evloop_create();
+	h2o_linklist_init_anchor(&t->fair.queue);
 	h2o_context_init(&t->ctx, t->loop, &h->conf);
 	t->accept.ctx = &t->ctx;
 	t->accept.hosts = h->conf.hosts;
@@ -306,8 +307,13 @@ thread_main(void *arg)
 	behind_probes();
 	thread_init(t);
 	sem_post(&t->http->ready);
-	while (t->state == SERVING)
-		h2o_evloop_run(t->loop, budget_turn(t));
+	while (t->state == SERVING) {
+		const bool busy = fair_turn(t);
+		const int32_t wait_ms = budget_turn(t);
+
+		h2o_evloop_run(t->loop, busy ? 0 : wait_ms);
+	}
+	fair_turn(t); /* empties the queue */
 	thread_stop(t);
 	sem_post(&t->http->ready);
 	/* The port may still wake us until the runtime has stopped. */

@@ -17,6 +17,7 @@
 #include "http/auth.h"
 #include "http/budget.h"
 #include "http/custom.h"
+#include "http/fair.h"
 #include "http/h2o_compat.h"
 #include "http/http.h"
 #include "http/listen.h"
@@ -45,6 +46,7 @@ struct conn {
 	struct http2 *h2;	 /* http2.c; NULL: HTTP/1 */
 	h2oc_timer accept_timer; /* until the protocol is known */
 	struct conn_budget budget;
+	int64_t in_debt_until_us; /* fair.c */
 	size_t held;	    /* bytes of replies not yet taken */
 	bool cert_ok;	    /* verified, with a valid OU */
 };
@@ -53,6 +55,7 @@ struct conn {
 struct handle {
 	h2o_generator_t generator;
 	struct call *call; /* NULL: given up, as the thread ends */
+	struct fair_job *next_piece; /* of a reply in pieces */
 };
 
 /*
@@ -108,6 +111,7 @@ struct thread {
 	unsigned call_count;
 	unsigned answered_count; /* of those: waiting for their clients */
 	struct thread_budget budget;
+	struct thread_fair fair;
 	size_t held;
 	struct call *orphans; /* answered, to be freed */
 

@@ -287,18 +287,31 @@ reply_line(struct op_call *c, int status, const char *text)
 	reply_sent_as(c, status, "text/plain; charset=utf-8");
 }
 
-void
-reply_sent_as(struct op_call *c, int status, const char *content_type)
+static void
+finish_reply(struct op_call *c, int status, const char *content_type,
+    const struct buf *body)
 {
 	assert(c->state == CALL_RUNNING);
 	c->state = CALL_DONE;
 	c->reply.status = status;
 	c->reply.content_type = content_type;
-	c->reply.body = buf_text(&c->body);
-	c->reply.len = c->body.len;
+	c->reply.body = buf_text(body);
+	c->reply.len = body->len;
 	if (!c->reply.more)
 		c->reply.held = c->body.len;
 	c->done(c->done_arg, c, &c->reply);
+}
+
+void
+reply_sent_as(struct op_call *c, int status, const char *content_type)
+{
+	finish_reply(c, status, content_type, &c->body);
+}
+
+void
+reply_constant(struct op_call *c, const struct buf *json)
+{
+	finish_reply(c, 200, "application/json; charset=UTF-8", json);
 }
 
 void

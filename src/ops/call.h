@@ -95,6 +95,7 @@ struct ctx *ops_ctx(const struct ops *ops);
 struct ctx *op_ctx(const struct op_call *c);
 struct op_aliases **op_aliases(const struct op_call *c); /* one per port */
 struct op_rendered **op_rendered(const struct op_call *c); /* likewise */
+struct buf *op_openapi(const struct op_call *c); /* likewise; empty at first */
 const struct app *op_app(const struct op_call *c);
 /* NULL when not given, or given empty. */
 const char *op_arg(const struct op_call *c, const char *name);
@@ -132,6 +133,8 @@ struct json *reply_raw(struct op_call *c);
 void reply_sent(struct op_call *c, int status);
 /* Sends c->body as it is; content_type is static. */
 void reply_sent_as(struct op_call *c, int status, const char *content_type);
+/* Status 200 with JSON that outlives the call, and is not copied. */
+void reply_constant(struct op_call *c, const struct buf *json);
 /* One line of plain text. */
 void reply_line(struct op_call *c, int status, const char *text);
 

@@ -42,6 +42,7 @@ struct ops {
 	size_t unused_count;
 	struct op_aliases *aliases;
 	struct op_rendered *rendered;
+	struct buf openapi;
 	struct quiet_state quiet[QUIET_SCANS];
 };
 
@@ -79,6 +80,7 @@ ops_free(struct ops *ops)
 	}
 	view_aliases_free(ops->aliases);
 	view_rendered_free(ops->rendered);
+	buf_fini(&ops->openapi);
 	mem_free(ops);
 }
 
@@ -110,6 +112,12 @@ struct op_rendered **
 op_rendered(const struct op_call *c)
 {
 	return &c->ops->rendered;
+}
+
+struct buf *
+op_openapi(const struct op_call *c)
+{
+	return &c->ops->openapi;
 }
 
 size_t

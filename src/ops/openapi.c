@@ -202,11 +202,10 @@ raw_member(struct json *w, const char *key, const char *value)
 	json_raw(w, value, strlen(value));
 }
 
-void
-op_run_openapi(struct op_call *c)
+static void
+document_json(struct op_call *c, struct json *w)
 {
 	const char *prefix = view_config(c)->url_prefix;
-	struct json *w = reply_raw(c);
 
 	json_obj(w);
 	json_kstr(w, "openapi", "3.0.3");
@@ -237,5 +236,19 @@ op_run_openapi(struct op_call *c)
 	json_end(w);
 	json_end(w);
 	json_end(w);
-	reply_sent(c, 200);
+}
+
+/* Nothing in the document changes while the daemon runs. */
+void
+op_run_openapi(struct op_call *c)
+{
+	struct buf *document = op_openapi(c);
+
+	if (document->len == 0) {
+		struct json w;
+
+		json_init(&w, document);
+		document_json(c, &w);
+	}
+	reply_constant(c, document);
 }

@@ -13,6 +13,7 @@ use HTTP::Tiny;
 use IO::Select;
 use IO::Socket::INET;
 use MIME::Base64 qw(encode_base64);
+use POSIX qw(sysconf _SC_CLK_TCK);
 use Test::More;
 
 plan skip_all => Daemon::missing() if Daemon::missing();
@@ -152,5 +153,20 @@ if ($has_frame_hook) {
 	$ping = q{}; # no other frame may come between those of a header block
 	pressure('incomplete header blocks', 700, H2::preface() . request(1, q{/}, header(x => 'y' x 400_000), 0));
 }
+
+# The delay is measured in the daemon's CPU time, so the load of the machine does not matter.
+subtest 'pipelined requests' => sub {
+	start();
+	my $request = "GET /api/openapi.json HTTP/1.1\r\nHost: h\r\nAuthorization: $credentials\r\n"
+	    . "Accept-Encoding: gzip\r\n\r\n";
+	my @sockets = map { connection() } 1 .. 300;
+	print {$_} $request x 50 for @sockets;
+	my $http = HTTP::Tiny->new(default_headers => { Authorization => $credentials });
+	is($http->get($d->url . '/api/health')->{status}, 200, 'a health check') for 1 .. 5;
+	my ($user, $system) = (split q{ }, Topology::read_file('/proc/' . $d->pid . '/stat'))[ 13, 14 ];
+	cmp_ok(($user + $system) / sysconf(_SC_CLK_TCK), '<', $sanitized ? 30 : 10, 'seconds of CPU until then');
+	cmp_ok(memory_mb('VmHWM'), '<', 100, 'megabytes used') if !$sanitized;
+	$d->kill;
+};
 
 done_testing();
