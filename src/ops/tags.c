@@ -146,6 +146,94 @@ candidates(struct op_call *c)
 	return l;
 }
 
+/* A search term that names a stored tag with a comma. */
+struct comma_term {
+	const struct control_tag *tag;
+	bool negated, has_value;
+	const char *end; /* of its text: a comma, or the end of the search */
+};
+
+struct tag_search {
+	struct comma_term *comma;
+	size_t commas;
+	const char *others; /* for control_tags_match(); NULL: none */
+};
+
+/* The text behind the prefix, or NULL. */
+static const char *
+skip_prefix(const char *text, const char *prefix)
+{
+	const size_t len = strlen(prefix);
+
+	return strncmp(text, prefix, len) == 0 ? text + len : NULL;
+}
+
+/* The longest such term at the start of the text. Its tag is NULL if none. */
+static struct comma_term
+find_comma_term(const struct control *control, const char *text)
+{
+	struct comma_term best = { .end = text + strcspn(text, ",") };
+	const struct control_tag *t;
+	struct control_iter it;
+
+	if (*best.end == '\0')
+		return best;
+	text += strspn(text, " ");
+	best.negated = *text == '~' || *text == '!';
+	control_each(control, CONTROL_tag, &it);
+	while ((t = control_next(&it)) != NULL) {
+		const char *end = skip_prefix(text + best.negated, t->name);
+		const bool has_value = end != NULL && *end == '=';
+
+		if (has_value)
+			end = skip_prefix(end + 1, t->value);
+		if (end == NULL)
+			continue;
+		end += strspn(end, " ");
+		if (end > best.end && (*end == ',' || *end == '\0'))
+			best = (struct comma_term){ t, best.negated, has_value, end };
+	}
+	return best;
+}
+
+/* A comma separates terms, unless it is part of a tag that some server has. */
+static struct tag_search
+parse_search(struct op_call *c, const char *text)
+{
+	struct tag_search s = { .others = NULL };
+	struct buf others = { 0 };
+	size_t terms = 1;
+
+	for (const char *at = text; *at != '\0'; at++)
+		terms += *at == ',';
+	s.comma = arena_alloc(&c->arena, terms * sizeof(*s.comma));
+	for (bool more = true; more;) {
+		const struct comma_term term = find_comma_term(view_control(c), text);
+
+		if (term.tag != NULL)
+			s.comma[s.commas++] = term;
+		else
+			buf_printf(&others, ",%.*s", (int)(term.end - text), text);
+		more = *term.end != '\0';
+		text = term.end + 1;
+	}
+	if (others.len > 0)
+		s.others = arena_strdup(&c->arena, others.data + 1);
+	buf_fini(&others);
+	return s;
+}
+
+static bool
+comma_term_holds(const struct comma_term *t, const struct control *control,
+    struct key key)
+{
+	const char *value = control_tag(control, key, t->tag->name);
+
+	if (!t->has_value)
+		return (value != NULL) != t->negated;
+	return value != NULL && (strcmp(value, t->tag->value) == 0) != t->negated;
+}
+
 /*
  * A server without any tag lacks every name, so "~name" finds it: all known
  * servers are looked at.  (v1 looks only at those with some tag.)
@@ -155,23 +243,29 @@ op_run_tagged(struct op_call *c)
 {
 	const char *terms = op_arg_trimmed(c, "tag");
 	struct err err = ERR_INIT;
+	struct tag_search search;
 	struct candidates l;
 	struct json *w;
-	bool match;
 
 	if (terms == NULL) {
 		reply_error(c, WIRE_BAD_TAG "No tag given", "");
 		return;
 	}
+	search = parse_search(c, terms);
 	l = candidates(c);
 	w = reply_raw(c);
 	json_arr(w);
 	for (size_t i = 0; i < l.n; i++) {
-		if (control_tags_match(view_control(c), l.at[i], terms, &match,
-			&err) != ERR_NONE) {
+		bool match = true;
+
+		if (search.others != NULL && control_tags_match(view_control(c),
+			l.at[i], search.others, &match, &err) != ERR_NONE) {
 			reply_error(c, "%s", err.text);
 			return;
 		}
+		for (size_t k = 0; match && k < search.commas; k++)
+			match = comma_term_holds(&search.comma[k], view_control(c),
+			    l.at[i]);
 		if (match)
 			view_key_json(w, l.at[i]);
 	}
