@@ -70,6 +70,7 @@ struct job {
 	bool over;
 	bool recorded; /* its uid is that of a recovery */
 	struct err err; /* the first failure */
+	uint32_t exit_status; /* of that failure; 0 if it did not exit */
 };
 
 /* A program that nobody waits for. */
@@ -262,7 +263,7 @@ answer(struct hooks *h, struct ctx *ctx, struct job *j)
 		return; /* when that is written */
 	act_answer(ctx, j->ask, hooks_ran, .code = j->err.code,
 	    .error = j->err.code != ERR_NONE ? j->err.text : NULL,
-	    .programs = (uint32_t)j->at);
+	    .programs = (uint32_t)j->at, .exit_status = j->exit_status);
 	free_job(h, j);
 }
 
@@ -372,9 +373,12 @@ on_child(struct hooks *h, struct ctx *ctx, const struct msg *m)
 	buf_printf(&b, "%s %zu ", j->list->key, j->at);
 	add_end(&b, &ch, mono_sub(act_now(ctx), j->began));
 	tell(j, ctx, good ? LOG_INFO : LOG_WARNING, buf_text(&b));
-	if (!good && j->err.code == ERR_NONE)
+	if (!good && j->err.code == ERR_NONE) {
 		err_set(&j->err, ch.timed_out ? ERR_TIMEOUT : ERR_DENIED, "%s",
 		    buf_text(&b));
+		if (!ch.timed_out && ch.status != -1 && WIFEXITED(ch.status))
+			j->exit_status = (uint32_t)WEXITSTATUS(ch.status);
+	}
 	buf_fini(&b);
 	go_on(h, ctx, j);
 }

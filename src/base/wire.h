@@ -68,9 +68,9 @@
 #define WIRE_SOURCE_NOT_A_REPLICA "master is not a replica itself: %s"
 #define WIRE_SOURCE_REPLICATES "instance's master %s seems to be replicating"
 #define WIRE_SQL_THREAD_RUNS "Replication SQL thread is running on %s"
-#define WIRE_TAKEOVER_FAILED                                                   \
-	"GracefulMasterTakeover: Recovery attempted yet no replica promoted; " \
-	"err="
+#define WIRE_HOOK_EXIT_STATUS "(exit status %u) "
+#define WIRE_TAKEOVER_VETOED \
+	"GracefulMasterTakeover: unexpected error: recovery not attempted. "
 #define WIRE_TAKEOVER_HOOK_FAILED \
 	"Failed running PreGracefulTakeoverProcesses: "
 #define WIRE_UNREADABLE "Error reading %s"

@@ -105,7 +105,8 @@ on_recovered(struct op_call *c, const struct msg *m)
 		not_attempted(c, v, ran);
 	} else {
 		view_key_json(reply_bad(c, "%s", v3_refusal_message(
-		    v->refusal.phrase != NULL ? v->refusal : not_promoted,
+		    v->refusal.phrase != NULL || ran->vetoed ? v->refusal :
+		    not_promoted,
 		    error_of(ran, not_promoted.phrase), &c->arena)), v->failed);
 		reply_end(c);
 	}
@@ -127,7 +128,8 @@ on_replaced(struct op_call *c, const struct msg *m)
 		refusal = (struct v3_refusal){ graceful ?
 		    "GracefulMasterTakeover: unexpected error: " :
 		    "Unexpected error: ", "recovery not attempted" };
-	else if (refusal.phrase == NULL && !graceful && was_attempted(ran))
+	else if (refusal.phrase == NULL && !graceful && was_attempted(ran) &&
+	    !ran->vetoed)
 		refusal = (struct v3_refusal){ "",
 		    "Recovery attempted yet no replica promoted" };
 	if (key_is_none(chosen))

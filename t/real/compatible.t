@@ -187,6 +187,7 @@ subtest 'hooks' => sub {
 	my $d = Daemon->new(%CLUSTER, DiscoverySeeds => [ $t->addr('a') ],
 		OnFailureDetectionProcesses => ["echo {recoveryUID} >> $dir/uids"],
 		PreGracefulTakeoverProcesses => ["[ ! -e $dir/veto ]"],
+		PreFailoverProcesses => ["[ ! -e $dir/veto-failover ] || exit 3"],
 		PostGracefulTakeoverProcesses => [ "echo $values > $dir/takeover",
 			"echo {requestedCommand}/{analysisDescription} > $dir/requested" ],
 		PostFailoverProcesses => [
@@ -196,8 +197,12 @@ subtest 'hooks' => sub {
 	wait_for_servers($d, 3);
 	Topology::write_file("$dir/veto", q{});
 	begins($d, 'graceful-master-takeover/shop/B' =>
-	    'ERROR Failed running PreGracefulTakeoverProcesses: ');
-	unlink "$dir/veto";
+	    'ERROR Failed running PreGracefulTakeoverProcesses: (exit status 1) ');
+	rename "$dir/veto", "$dir/veto-failover";
+	begins($d, 'force-master-failover/shop' => 'ERROR (exit status 3) ',
+	    'graceful-master-takeover/shop/B' =>
+	    'ERROR GracefulMasterTakeover: unexpected error: recovery not attempted');
+	unlink "$dir/veto-failover";
 	my $entry = call($d, 'graceful-master-takeover-auto/shop/B')->{Details}{AnalysisEntry};
 	ok($entry->{IsMaster}, 'the response describes the former primary');
 	is(file_text("$dir/takeover"), "graceful-master-takeover/shop.example/false/\n",

@@ -73,7 +73,8 @@ wish_done(struct trouble *t, struct ctx *ctx,
 		return;
 	act_answer(ctx, t->wish->ask, recover_ran, .code = o->code,
 	    .error = o->error, .uid = t->uid, .chosen_host = o->chosen_host,
-	    .chosen_port = o->chosen_port, .at = o->at, .json = o->json);
+	    .chosen_port = o->chosen_port, .at = o->at, .json = o->json,
+	    .vetoed = o->vetoed);
 	free_wish(t);
 }
 

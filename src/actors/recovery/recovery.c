@@ -359,7 +359,7 @@ begin_over(struct recovery *r, struct ctx *ctx)
 	    .code = r->err.code,
 	    .error = r->err.code != ERR_NONE ? r->err.text : NULL,
 	    .chosen_host = chosen.host, .chosen_port = chosen.port,
-	    .at = r->at, .json = r->json);
+	    .at = r->at, .json = r->json, .vetoed = r->vetoed);
 	act_exit(ctx);
 	return true;
 }
@@ -463,10 +463,13 @@ on_hooks_ran(struct recovery *r, struct ctx *ctx, const struct msg *m)
 	if (h->code != ERR_NONE && veto) {
 		struct err err = ERR_INIT;
 
-		err_set(&err, (enum err_code)h->code, "%s%s",
+		r->vetoed = true;
+		err_set(&err, (enum err_code)h->code, "%s%s%s",
 		    !recovery_is_graceful(r) ? "" :
 		    r->phase == TAKEOVER_HOOKS ? WIRE_TAKEOVER_HOOK_FAILED :
-		    WIRE_TAKEOVER_FAILED, h->error);
+		    WIRE_TAKEOVER_VETOED,
+		    h->exit_status == 0 ? "" : arena_printf(&r->arena,
+			WIRE_HOOK_EXIT_STATUS, h->exit_status), h->error);
 		recovery_fail(r, ctx, err.code, err.text);
 	}
 	next_phase(r, ctx);

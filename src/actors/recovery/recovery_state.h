@@ -44,6 +44,7 @@ struct recovery {
 	struct key failed;
 	const char *cluster, *alias;
 	bool forced;
+	bool vetoed; /* a hook failed before the plan */
 	bool loss_written; /* by a process that died */
 
 	bool new_detection;
