@@ -154,8 +154,9 @@ help_arguments(struct buf *out, const struct command *cmd)
 		bool must = flag[len - 1] == '!';
 
 		if (*flag != '=')
-			buf_printf(out, must ? " -%.*s VALUE"
-					     : " [-%.*s VALUE]",
+			buf_printf(out, must ? " -%.*s VALUE" :
+			    flags_is_switch(flag, len) ? " [-%.*s]" :
+			    " [-%.*s VALUE]",
 			    (int)(len - must), flag);
 		s += n + strspn(s + n, " ");
 	}
@@ -672,6 +673,8 @@ check_flags(const struct command *cmd, const struct flags *f, struct err *err)
 
 	if ((f->dry_run || f->dry_run_too) && !(op & OP_PLAN))
 		return err_set(err, ERR_INVALID, "%s has no dry run", cmd->name);
+	if (f->force && !takes(cmd, "force"))
+		return err_set(err, ERR_INVALID, "%s takes no -force", cmd->name);
 	if (empty != NULL)
 		return err_set(err, ERR_INVALID, "%s requires -%s to have a "
 		    "value, but it is empty", cmd->name, empty);

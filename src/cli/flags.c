@@ -235,6 +235,15 @@ flags_text(const struct flags *f, const char *name)
 }
 
 bool
+flags_is_switch(const char *name, size_t len)
+{
+	const struct flag *flag = flag_find(name, len);
+
+	assert(flag != NULL);
+	return flag->kind == SWITCH;
+}
+
+bool
 flags_given(const struct flags *f, const char *name)
 {
 	const struct flag *flag = flag_find(name, strlen(name));

@@ -41,6 +41,9 @@ enum err_code flags_parse(struct flags *f, int argc, char **argv,
 /* The value of a text flag by its name, "" when it was not given. */
 const char *flags_text(const struct flags *f, const char *name);
 
+/* Whether the flag is written without a value. */
+bool flags_is_switch(const char *name, size_t len);
+
 /* Whether the flag is on the command line, even with an empty value. */
 bool flags_given(const struct flags *f, const char *name);
 

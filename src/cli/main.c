@@ -161,7 +161,7 @@ run_word(const struct flags *f, const struct config_source *source)
 		word = "-c";
 	fprintf(stderr, "orchestrator: unknown argument \"%s\". Run "
 	    "\"orchestrator -h\" for usage\n", word);
-	return usage(stderr, 1);
+	return 1;
 }
 
 int
@@ -172,8 +172,8 @@ main(int argc, char **argv)
 	struct flags f;
 
 	if (flags_parse(&f, argc, argv, &err) != ERR_NONE) {
-		fprintf(stderr, "orchestrator: %s\n", err.text);
-		usage(stderr, 2);
+		fprintf(stderr, "orchestrator: %s. Run \"orchestrator -h\" for "
+		    "usage\n", err.text);
 		return 2;
 	}
 	if (f.help)

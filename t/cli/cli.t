@@ -156,12 +156,14 @@ for ([ 'unknown argument "false"', qw(relocate cli -noop false), @to ],
     [ '-d to have a value', qw(graceful-master-takeover-auto -alias a -d), '' ],
     [ '-pattern to have a value', 'relocate-replicas', @to, '-pattern=' ],
     [ 'takes no destination', 'force-master-failover', @to ],
+    [ 'takes no -force', qw(force-master-failover -alias a -force) ],
+    [ 'unknown flag: -frce', qw(rejoin -frce) ],
     [ 'takes no -alias', qw(set-read-only -alias a) ],
     [ 'applies to all clusters', qw(disable-global-recoveries -alias a) ],
     [ 'has no dry run', qw(redeploy-internal-db -n) ]) {
 	my ($reason, @args) = @$_;
 	($status, $out, $err) = command(@args);
-	like("$status $out$err", qr/\A[12] [^\n]*\Q$reason/, "refused: @args");
+	like("$status $out$err", qr/\A[12] \N*\Q$reason\E\N*\n\z/, "refused: @args");
 }
 for (qw(relocate-below enslave-siblings enslave-master regroup-slaves
     move-up-slaves repoint-slaves move-slaves-gtid regroup-slaves-gtid
@@ -295,6 +297,8 @@ my $record = '{"Code":"OK","Message":"","Details":{"Id":1,"SuccessorKey":'
 like($asked, qr{\AGET /api/graceful-master-takeover/main/b/2 HTTP},
     'a takeover');
 is("$status $out", "0 b:2\nbin.7:4\n", 'who took over, and where');
+($asked) = asks($record, qw(graceful-master-takeover-auto -alias main --force));
+like($asked, qr{\AGET /api/graceful-master-takeover-auto/main\?force=true HTTP}, '-force');
 ($asked, $status, $out) = asks($record, 'force-master-failover', '-i', 'a:1');
 like($asked, qr{\AGET /api/force-master-failover/a:1 HTTP}, 'a failover');
 is("$status $out", "0 b:2\n", 'to whom');

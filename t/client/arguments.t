@@ -65,7 +65,8 @@ refused(@$_) for (
 	(map { [ "$failover -r $_", 'is followed by a flag' ] }
 	    qw(-n --dry-run -idb2 --), "\xe2\x80\x93n", "disk\xc2\xa0-n"),
 	(map { [ "$takeover $_", 'Unknown flag' ] }
-	    qw(-dryrun -dry_run -dry-run=true --dry-run=false -noop -test -force -instance=db2 --=x --d)),
+	    qw(-dryrun -dry_run -dry-run=true --dry-run=false -noop -test --force=false -instance=db2 --=x --d)),
+	[ "$failover --force", 'takes no --force' ],
 	[ "$takeover -n true", 'a dry run is -n without a value' ],
 	[ "$takeover -explain", 'NAME:VALUE' ],
 	[ "$takeover -d ''", 'destination must be provided (-d)' ],
@@ -100,6 +101,8 @@ for (
 	[ '-c tag -idb -trole=a=b', 'tag/db/3306?tag=role%3Da%3Db' ],
 	[ '-c purge-binary-logs -idb1 -nbin.000002', 'purge-binary-logs/db1/3306/bin.000002' ],
 	[ '-nc relocate -idb1 -sdb2', 'relocate/db1/3306/db2/3306?dry-run=words' ],
+	[ "$takeover --force", 'graceful-master-takeover-auto/shop?force=true' ],
+	[ '-c rejoin -force -n -i db1', 'rejoin/db1/3306?force=true&dry-run=words' ],
 	[ '-c begin-downtime -idb1 -ome -rdisk -u4h', "$downtime/disk/4h" ],
 	[ '-c begin-downtime -idb1 -owner me --reason=-n', "$downtime/-n/10m" ],
 	[ '-c begin-downtime -idb1 -o me -r "-- see ticket"', "$downtime/--%20see%20ticket/10m" ],
@@ -126,6 +129,10 @@ for (
 ) {
 	is((client("-c $_->[0]", $_->[1]))[1], $_->[2], "no control characters: $_->[0]");
 }
+is((client($takeover, { Code => 'ERROR', Message => 'refused', Details => { Id => 1 } }))[1], "refused\n",
+    'a failed switchover prints only its message');
+is((client('-c discover -i db1', { Code => 'ERROR', Message => 'Invalid host: "db1  "' }))[1],
+    qq{Invalid host: "db1  "\n}, 'a rejected host name keeps its quotes');
 is($json->decode((client('-c backup', { State => $stored }))[1])->{State}, $stored, 'a backup is exact');
 like((client("-c '\e[2J'"))[1], qr/Unsupported command [?]\[2J/, 'an argument is echoed as text');
 
