@@ -227,7 +227,7 @@ set_outcome(struct connect_outcome *out, MYSQL *m,
 	if (out->errnum == SRV_ACCESS_DENIED)
 		snprintf(out->text + strlen(out->text),
 		    sizeof out->text - strlen(out->text),
-		    ". Check %sUser and %sPassword", keys, keys);
+		    CONNECT_ADVICE "%sUser and %sPassword", keys, keys);
 	if (out->errnum == CR_SSL_CONNECTION_ERROR && o->verify &&
 	    strstr(out->text, "certificate") != NULL)
 		snprintf(out->text + strlen(out->text),
@@ -359,6 +359,7 @@ try_once(const struct connect_options *o, bool tls,
 		good = set_session(m);
 	end_watch(&attempt);
 	if (lacks_tls) {
+		out->lacks_tls = true;
 		out->code = ERR_DENIED;
 		snprintf(out->text, sizeof out->text,
 		    "the server does not support TLS, which is configured or was "

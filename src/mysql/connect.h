@@ -47,8 +47,12 @@ struct connect_outcome {
 	unsigned errnum; /* of server or client library; 0 when none */
 	char text[ERR_TEXT_MAX];
 	bool tls;	 /* is encrypted; on error: it was tried with TLS */
+	bool lacks_tls;	 /* it failed because the server has no TLS */
 	dur_t took;
 };
+
+/* Begins the advice that follows "Access denied" in the text. */
+#define CONNECT_ADVICE ". Check "
 
 /*
  * watch (0: none) makes the attempt known to connect_interrupt() under that

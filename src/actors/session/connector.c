@@ -40,21 +40,20 @@ tls_mode(const struct config *c, bool needed)
 	return needed ? TLS_ALWAYS : TLS_WHEN_NEEDED;
 }
 
-static struct connect_options
-options_of(const struct config *c, const struct msg_dial_run *r)
+struct connect_options
+connector_options(const struct config *c, struct key address, bool needs_tls)
 {
 	bool mutual = c->mysql_topology_use_mutual_tls &&
 	    !c->mysql_topology_ssl_skip_verify;
 	int packet = c->mysql_topology_max_allowed_packet;
 
 	return (struct connect_options){
-		.host = r->host,
-		.port = r->port,
+		.host = address.host,
+		.port = address.port,
 		.user = c->mysql_topology_user,
 		.password = c->mysql_topology_password,
 		.connect_limit = DUR_S(c->mysql_connect_timeout_seconds),
-		.limit = DUR_US(r->limit_us),
-		.tls = tls_mode(c, r->tls),
+		.tls = tls_mode(c, needs_tls),
 		.verify = !c->mysql_topology_ssl_skip_verify,
 		.ca_file = c->mysql_topology_ssl_ca_file,
 		.cert_file = mutual ? c->mysql_topology_ssl_cert_file : "",
@@ -70,11 +69,13 @@ on_dial_run(struct connector *co, struct ctx *ctx, const struct msg *m)
 {
 	const struct msg_dial_run *r = as_dial_run(m);
 	const struct config_shared *shared = config_ref(ctx);
-	struct connect_options o = options_of(shared->config, r);
+	struct connect_options o = connector_options(shared->config,
+	    (struct key){ r->host, r->port }, r->tls);
 	struct connect_outcome out;
 	struct st_mysql *my;
 	uint32_t handle = 0;
 
+	o.limit = DUR_US(r->limit_us);
 	my = connect_server(&o, co->arg.place, m->serial, &out);
 	shared_unref(shared);
 	if (my != NULL) {

@@ -5,8 +5,19 @@
 #ifndef ORC_ACTORS_SESSION_CONNECTOR_H
 #define ORC_ACTORS_SESSION_CONNECTOR_H
 
+#include "config/conf.h"
+#include "mysql/connect.h"
+#include "topology/key.h"
+
 struct connector_arg {
 	unsigned place; /* for connect_interrupt(); 0 .. CONNECT_PLACES-1 */
 };
+
+/*
+ * For the topology account, without the overall limit. needs_tls: the server has
+ * refused a plain connection before.
+ */
+struct connect_options connector_options(const struct config *c, struct key address,
+    bool needs_tls);
 
 #endif
