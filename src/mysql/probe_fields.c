@@ -143,6 +143,7 @@ static const struct field replication_fields[] = {
 	{ "Relay_Master_Log_File", IN(exec_coord.file), V_STR, 0 },
 	{ "Relay_Source_Log_File", IN(exec_coord.file), V_STR, 0 },
 	{ "Replica_IO_Running", IN(io_state), V_STATE, 0 },
+	{ "Replica_IO_State", IN(io_waits_for_disk), V_DISK_WAIT, 0 },
 	{ "Replica_SQL_Running", IN(sql_state), V_STATE, 0 },
 	{ "Replicate_Do_DB", IN(has_filters), V_FILTER, 0 },
 	{ "Replicate_Do_Domain_Ids", IN(has_filters), V_FILTER, 0 },
@@ -159,6 +160,7 @@ static const struct field replication_fields[] = {
 	{ "Seconds_Behind_Source", IN(seconds_behind), V_SECONDS, 0 },
 	{ "Slave_heartbeat_period", IN(heartbeat_period), V_STR, 0 },
 	{ "Slave_IO_Running", IN(io_state), V_STATE, 0 },
+	{ "Slave_IO_State", IN(io_waits_for_disk), V_DISK_WAIT, 0 },
 	{ "Slave_SQL_Running", IN(sql_state), V_STATE, 0 },
 	{ "Source_Host", IN(source_host_raw), V_STR, 0 },
 	{ "Source_Log_File", IN(read_coord.file), V_STR, 0 },
@@ -249,6 +251,12 @@ text_is_true(const char *s)
 	    strcasecmp(s, "YES") == 0 || strcasecmp(s, "TRUE") == 0;
 }
 
+bool
+state_is_disk_wait(const char *state)
+{
+	return state != NULL && strcmp(state, "Waiting for disk space") == 0;
+}
+
 /* MariaDB 12 has texts beside ON and OFF for read_only: they forbid writing. */
 static bool
 text_is_false(const char *s)
@@ -313,5 +321,6 @@ field_set(struct probe_seen *to, const struct field *f, const char *value,
 	case V_PORT: *(uint32_t *)p = (uint32_t)strtoul(v, NULL, 10); break;
 	case V_POS: *(int64_t *)p = strtoll(v, NULL, 10); break;
 	case V_FILTER: *(bool *)p |= is_filter(f, v); break;
+	case V_DISK_WAIT: *(bool *)p = state_is_disk_wait(v); break;
 	}
 }

@@ -81,6 +81,8 @@ note_value(struct quick_news *news, uint32_t what, const char *was,
 	case SPOT_LAG:
 		news->rows |= UINT32_C(1) << lag;
 		return lag_of(value, &news->lag);
+	case SPOT_IO_STATE:
+		return state_is_disk_wait(was) == state_is_disk_wait(value);
 	case SPOT_IGNORE: return true;
 	}
 	/* What there was none of, or is none of any more, is another answer. */
@@ -264,6 +266,8 @@ spot_in_status(const struct finder *f, const struct rows *r, size_t row,
 		return SPOTS; /* which decides what is shown */
 	if (field == NULL)
 		return SPOT_IGNORE;
+	if (field->kind == V_DISK_WAIT)
+		what = SPOT_IO_STATE;
 	return what < SPOTS && row != f->p->memory->channel ? SPOT_IGNORE :
 							      what;
 }

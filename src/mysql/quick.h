@@ -30,6 +30,7 @@ enum {
 enum {
 	SPOT_UPTIME = MOVING_MAX,
 	SPOT_LAG,    /* of ReplicationLagQuery */
+	SPOT_IO_STATE, /* only a wait for disk space matters */
 	SPOT_IGNORE, /* not read, or of a channel that is not shown */
 	SPOTS,
 };

@@ -231,6 +231,20 @@ add_quick_stop(struct lane *l, const struct instance *in)
 	buf_fini(&b);
 }
 
+/*
+ * STOP waits for an I/O thread that waits for disk space. KILL ends it within a
+ * second, and truncates the incomplete event. Nothing is killed if a second thread
+ * waits too: a failed write to the binary log would abort the server.
+ */
+static void
+add_disk_wait_kill(struct lane *l)
+{
+	list_add(l, "SELECT IF(COUNT(*) = 1, MIN(ID), 0) INTO @io_thread FROM "
+	    "information_schema.PROCESSLIST WHERE STATE = 'Waiting for disk space'"
+	    "\n;\nKILL @io_thread");
+	list_mark_optional(l);
+}
+
 /* A start comes before a stop: MariaDB keeps its relay log while a thread runs. */
 static void
 add_threads(struct lane *l, const struct instance *in)
@@ -243,6 +257,9 @@ add_threads(struct lane *l, const struct instance *in)
 	if (stop_io && !start_sql && says_goodbye(l, in) &&
 	    !l->run->world->policy->keep_io_thread)
 		add_quick_stop(l, in);
+	if (stop_io && in->io_waits_for_disk && l->run->plan->leaves_source &&
+	    !l->run->world->policy->keep_io_thread)
+		add_disk_wait_kill(l);
 	if (start_io || start_sql) {
 		run_prepare_semi_sync(l);
 		add_word(l, in, !start_sql ? SQL_START_RECEIVER :

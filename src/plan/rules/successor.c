@@ -131,6 +131,8 @@ why_never(const struct choosing *c, const struct rated *r)
 		return "is a Group Replication secondary";
 	if (in->offline_mode)
 		return "offline_mode is ON, which refuses clients and replicas";
+	if (r->before->in->io_waits_for_disk)
+		return "its disk is full";
 	if (in->channels > 1)
 		return "has several replication channels";
 	if (is_broken(in))
