@@ -223,6 +223,7 @@ struct model_server {
 	mono_t dials;	    /* to a source that says nothing, since; 0: no */
 	const struct model_server *feed;
 	uint32_t feed_incarnation, feed_log_life;
+	bool feed_was_empty; /* MariaDB has not checked the requested GTID yet */
 	uint64_t feed_next; /* ordinal of the source's log, to be received */
 	struct model_log relay;
 	uint64_t relay_next; /* ordinal of what is to be applied */

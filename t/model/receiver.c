@@ -246,8 +246,11 @@ begin_by_pos(struct model_server *s, const struct model_server *source)
 		if (ordinal < first)
 			first = ordinal;
 	}
+	s->feed_was_empty = first == UINT64_MAX && want[0].seq != 0;
 	s->feed_next = first != UINT64_MAX ? first :
 	    model_log_oldest(&source->binlog);
+	if (s->feed_was_empty)
+		return true;
 	/* It begins there, and what waited in the relay log is read again. */
 	model_log_rotate(&s->relay);
 	model_log_purge(&s->relay, s->relay.file[s->relay.files - 1].number);
@@ -299,6 +302,7 @@ begin(struct model_server *s, const struct model_server *source)
 	const char *text = "";
 	unsigned errnum = mismatch(s, source, &text);
 
+	s->feed_was_empty = false;
 	if (errnum != 0)
 		model_fail(s, MODEL_RECEIVER, errnum, "%s", text);
 	else if (s->auto_position)

@@ -54,6 +54,11 @@ receive(struct model *m, struct model_server *s)
 		return false; /* it does not know yet */
 	if (s->binlog_server)
 		return model_copy(s);
+	/* An empty source accepts any position, until its first transaction. */
+	if (s->feed_was_empty && source->log_pos[0].seq != 0) {
+		model_connect(m, s);
+		return true;
+	}
 	while (model_log_get(&source->binlog, s->feed_next, UINT64_MAX, &r)) {
 		skip = unwanted(s, &r, &n);
 		if (skip > 0) {
