@@ -292,7 +292,7 @@ set_health(struct server *s, int64_t stale, bool fail, bool unseen)
 	h->last_seen = fail ? wall_add(NOW, DUR_S(-60)) : h->last_checked;
 	if (unseen)
 		h->last_seen = (wall_t){ 0 };
-	h->failures = fail;
+	h->failures = fail ? 60 : 0;
 	h->error_code = fail ? ERR_UNREACHABLE : ERR_NONE;
 	h->error = fail ? "connection refused" : "";
 }

@@ -69,19 +69,37 @@ by_gtid(const struct losing *l)
 
 /* ---- the whole ---- */
 
-/*
- * Another process saw it last: what it had then was written down up to a minute
- * before, so it may have had more.
- */
+/* Whether every commit since the last probe had to wait for a replica. */
+static bool
+kept_waiting(const struct member *old, dur_t unseen)
+{
+	return old->in->semi_sync_source_status &&
+	    (int64_t)old->in->semi_sync_source_timeout_ms > unseen.us / 1000;
+}
+
+/* No loss is known. That is not "none" if commits may have gone unobserved. */
 static void
 doubt(struct making *m, const struct member *old)
 {
-	if (m->p->loss == NULL || m->p->loss[0] != '\0' ||
-	    wall_sub(old->health.last_seen, m->w->started).us >= 0)
+	dur_t unseen = wall_sub(m->w->now, old->health.last_seen);
+	/* A refusal takes no time. Slower failures mean that it was silent first. */
+	bool crashed = old->health.error_code == ERR_UNREACHABLE &&
+	    !world_hangs(m->w, old) &&
+	    unseen.us <= ((int64_t)old->health.failures + 2) * m->w->policy->poll.us;
+	const char *why;
+
+	if (m->p->loss == NULL || m->p->loss[0] != '\0')
+		return;
+	/* The stored state of a server can be a minute old. */
+	if (wall_sub(old->health.last_seen, m->w->started).us < 0)
+		why = "has not been reachable since orchestrator started";
+	else if (!world_is_fresh(m->w, old) && !crashed && !kept_waiting(old, unseen))
+		why = "may have committed transactions after its last health check "
+		    "that no replica has received";
+	else
 		return;
 	m->p->loss = NULL;
-	m->p->loss_why = plan_text(m->p, "%s has not been reachable since "
-	    "orchestrator started", make_name(m, old->in->key));
+	m->p->loss_why = plan_text(m->p, "%s %s", make_name(m, old->in->key), why);
 }
 
 bool
