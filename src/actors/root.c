@@ -16,6 +16,7 @@
 
 #include "actors/classes.h"
 #include "actors/reload.h"
+#include "actors/state/control.h"
 #include "base/mem.h"
 #include "config/conf.h"
 
@@ -116,6 +117,28 @@ add_seeds(struct ctx *ctx)
 	shared_unref(c);
 }
 
+/* After a restore, a record can name servers that were never reached. */
+static void
+add_recorded_members(struct ctx *ctx)
+{
+	const struct control_shared *state = control_shared_ref(ctx);
+	const struct control_cluster_member *m;
+	char name[KEY_TEXT_MAX];
+	struct control_iter it;
+
+	control_each(state->control, CONTROL_cluster_member, &it);
+	while ((m = control_next(&it)) != NULL) {
+		const void *place = board_get(ctx, BOARD_PLACE,
+		    key_text(m->key, name));
+
+		if (place == NULL)
+			act_send(ctx, app_of(ctx)->directory, server_found,
+			    .host = m->key.host, .port = m->key.port, .by = "seed");
+		shared_unref(place);
+	}
+	shared_unref(state);
+}
+
 /* What is asked from now on finds servers, and what operators said of them. */
 static void
 placed_one(struct root *r, struct ctx *ctx)
@@ -131,6 +154,7 @@ placed_one(struct root *r, struct ctx *ctx)
 	if (!app_of(ctx)->probe)
 		return;
 	add_seeds(ctx);
+	add_recorded_members(ctx);
 	act_after(ctx, UPKEEP_EVERY, root_upkeep);
 }
 

@@ -60,7 +60,7 @@ rewind_detect(struct rewind *out, const struct member *was,
     const struct member *now, wall_t started, struct arena *a)
 {
 	char position[COORD_TEXT_MAX];
-	struct history had;
+	struct history had, has;
 
 	if (was->health.last_seen.us == 0 ||
 	    now->health.last_seen.us <= was->health.last_seen.us)
@@ -77,6 +77,11 @@ rewind_detect(struct rewind *out, const struct member *was,
 		.found = now->health.last_seen,
 		.restarted = has_restarted(was, now, started, a)
 	};
+	/* A MariaDB server's own GTID replaces that of a restored backup. */
+	has = history_executed(now->in, a);
+	has.server_id = 0;
+	if (!out->restarted && history_contains(has, had))
+		return false;
 	return rewind_lacks(now->in, out->history);
 }
 

@@ -31,8 +31,9 @@ observed_rewind(const struct world *w, const struct control_cluster_record *r)
 
 	if (m == NULL || m->health.rewind == NULL ||
 	    m->health.rewind->found.us <= t->began.us ||
-	    (t->cause != CAUSE_DISCOVERY &&
-		m->health.rewind->before.us < t->began.us))
+	    (t->cause != CAUSE_DISCOVERY && t->cause != CAUSE_ADOPTION &&
+		m->health.rewind->before.us < t->began.us &&
+		!server_restarted(m, t->booted)))
 		return NULL;
 	return m->health.rewind;
 }
@@ -86,6 +87,29 @@ known_history(const struct world *w, const struct control_cluster_record *r,
 }
 
 /*
+ * After a restore from a primary's backup, a MariaDB server shows only its own
+ * GTID. It accepts a replica only if it has that replica's position.
+ */
+struct history
+known_history_of_root(
+    const struct world *w, const struct instance *root, struct arena *a)
+{
+	struct history has = history_executed(root, a);
+
+	for (size_t i = 0; root->mariadb_slave_pos[0] == '\0' && i < w->n;
+	     i++) {
+		const struct instance *in = w->at[i]->in;
+
+		if (world_is_fresh(w, w->at[i]) &&
+		    in->io_state == THREAD_RUNNING &&
+		    key_eq(in->source_key, root->key) &&
+		    record_has_role(w->control, in->key, ROLE_REPLICA))
+			has.server_id = 0;
+	}
+	return has;
+}
+
+/*
  * A source sends a transaction before it commits it, so a connected replica can
  * be ahead of a healthy primary. That explains nothing if the primary is empty,
  * or is not the server that wrote the transaction.
@@ -114,13 +138,42 @@ is_fed(const struct world *w, const struct control_cluster_record *r,
 	return false;
 }
 
+/*
+ * A server that has replaced another one had the transactions of its cluster.
+ * Returns a member that proves that the primary has none of them left, or NULL.
+ */
+static const struct member *
+find_unrelated(const struct world *w, const struct control_cluster_record *r,
+    const struct member *primary, struct arena *a)
+{
+	const struct control_cluster_tenure *t = record_tenure(w->control, r);
+	const char *own = server_identity(primary->in, a);
+	struct history has = history_executed(primary->in, a);
+
+	if (key_eq(t->predecessor, r->primary) || t->cause == CAUSE_OPERATOR ||
+	    !history_contains(history_of_origin(has, own, a), has))
+		return NULL;
+	for (size_t i = 0; i < w->n; i++) {
+		const struct member *m = w->at[i];
+		struct history kept = history_executed(m->in, a);
+
+		if ((key_eq(m->in->key, t->predecessor) ||
+			is_replica_of(w, r, m)) &&
+		    history_lacks(has, kept) &&
+		    history_is_empty(history_common(kept, has, a)))
+			return m;
+	}
+	return NULL;
+}
+
 bool
 known_history_lost(struct rewind *out, const struct world *w,
     const struct control_cluster_record *r, const struct member *primary,
     struct arena *a)
 {
 	const struct rewind *observed = observed_rewind(w, r);
-	struct history has = history_executed(primary->in, a), seen;
+	struct history has = history_executed(primary->in, a), seen, had;
+	const struct member *witness;
 
 	/* Without a restart, probes of two raft nodes may have been swapped. */
 	if (observed != NULL &&
@@ -137,21 +190,22 @@ known_history_lost(struct rewind *out, const struct world *w,
 	if (!server_restarted(primary, record_tenure(w->control, r)->booted))
 		return false;
 	seen = seen_on_primary(w, r, a);
-	for (size_t i = 0; i < w->n; i++) {
-		const struct member *m = w->at[i];
-
-		if (!is_replica_of(w, r, m) ||
-		    !history_lacks(has, of_primary(r, seen, m->in, a)) ||
-		    is_fed(w, r, primary, m, a))
-			continue;
-		*out = (struct rewind){ .history = history_text(
-					    known_history(w, r, a), a),
-			.before = m->health.last_seen,
-			.found = primary->health.last_seen,
-			.restarted = true };
-		return true;
-	}
-	return false;
+	witness = find_unrelated(w, r, primary, a);
+	had = known_history(w, r, a);
+	if (witness != NULL)
+		had = history_union(had, history_committed(witness->in, a), a);
+	for (size_t i = 0; witness == NULL && i < w->n; i++)
+		if (is_replica_of(w, r, w->at[i]) &&
+		    history_lacks(has, of_primary(r, seen, w->at[i]->in, a)) &&
+		    !is_fed(w, r, primary, w->at[i], a))
+			witness = w->at[i];
+	if (witness == NULL)
+		return false;
+	*out = (struct rewind){ .history = history_text(had, a),
+		.before = witness->health.last_seen,
+		.found = primary->health.last_seen,
+		.restarted = true };
+	return true;
 }
 
 const struct member *

@@ -19,6 +19,11 @@ struct history
 known_history_on(const struct world *w, const struct control_cluster_record *r,
     const struct instance *member, struct arena *a);
 
+/* What a topology root has executed, as far as it and its replicas show that.
+ */
+struct history known_history_of_root(
+    const struct world *w, const struct instance *root, struct arena *a);
+
 /*
  * Whether the recorded primary, as "primary" shows it, lacks part of the known
  * history. If so, *out describes that; "before" is the time of the evidence.

@@ -107,7 +107,7 @@ source_continues(const struct pass *p, const struct subject *root)
 	    !server_restarted(p->primary.m, p->tenure->booted))
 		return false;
 	/* The primary may have been probed after the root's latest commits. */
-	if (connected)
+	if (connected && !root->in->read_only && !history_is_empty(has))
 		has = history_union(has,
 		    history_of_origin(
 			wanted, server_identity(root->in, p->arena), p->arena),
@@ -172,8 +172,9 @@ struct evidence {
 static struct evidence
 gather_evidence(struct pass *p, const struct subject *s)
 {
-	struct history has = history_executed(s->in, p->arena);
+	struct history has = known_history_of_root(p->w, s->in, p->arena);
 	struct history known = known_history(p->w, p->record, p->arena);
+	const struct control_rewind *rewind = rewind_of(p->c, p->primary.key);
 	struct evidence e = { .gap = history_missing(known, has, p->arena) };
 
 	if (p->primary.seen) {
@@ -183,6 +184,11 @@ gather_evidence(struct pass *p, const struct subject *s)
 		e.ahead = history_compare(s->in, p->primary.in, p->arena) ==
 			  HISTORY_AHEAD;
 	}
+	/* A primary whose logs were reset has data that no GTID shows. */
+	if (rewind != NULL && !rewind->restarted) {
+		e.gap = (struct history_gap){ .text = "" };
+		e.ahead = false;
+	}
 	for (size_t i = 0; i < p->others; i++) {
 		const struct subject *r = &p->other[i];
 		bool receives;
@@ -191,9 +197,10 @@ gather_evidence(struct pass *p, const struct subject *s)
 			continue;
 		receives = r->in->io_state != THREAD_STOPPED;
 		e.withheld |=
-		    r->seen && r->row->role == ROLE_REPLICA &&
-		    history_lacks(has,
-			known_history_on(p->w, p->record, r->in, p->arena));
+		    r->seen && r->row->role != ROLE_RELEASED &&
+		    history_lacks(
+			has, history_common(known,
+				 history_received(r->in, p->arena), p->arena));
 		if (key_eq(r->in->source_key, p->primary.key)) {
 			e.stayed += r->seen && receives;
 			e.unsure += !r->seen && receives;
@@ -419,6 +426,7 @@ is_replacement(struct pass *p, const struct subject *s)
 	       (p->primary.row == NULL && !s->in->read_only &&
 		   !subject_wrote_beside_primary(s) &&
 		   !subject_is_stranger(p, s) &&
+		   rewind_of(p->c, s->key) == NULL &&
 		   (!subject_left_behind(s) || subject_opened_by_hand(s)));
 }
 

@@ -53,6 +53,18 @@ is_member(const struct pass *p, struct key key)
 	return record_of(p->c, key) == p->record;
 }
 
+/* Whether the record is that of one discovered server, and nothing more. */
+static bool
+is_single_server(
+    const struct control *c, const struct control_cluster_record *r)
+{
+	struct control_iter it;
+
+	record_members(c, r->id, &it);
+	return r->epoch == 1 && control_next(&it) != NULL &&
+	       control_next(&it) == NULL;
+}
+
 static bool
 should_join(struct pass *p, const struct member *m)
 {
@@ -71,6 +83,11 @@ should_join(struct pass *p, const struct member *m)
 				     p->primary.in->cluster_name) == 0
 			       : strcmp(server_identity(m->in, p->arena),
 				     p->record->identity) == 0);
+	/* rule_follow_new_root() decides, in the cluster that m has left. */
+	if (is_single_server(p->c, p->record) &&
+	    !key_eq(other->primary, m->in->key) &&
+	    !record_has_role(p->c, m->in->key, ROLE_RELEASED))
+		return false;
 	/* Of two clusters that were joined in a ring, the older one remains. */
 	return top != NULL && top == p->primary.m && p->primary.row != NULL &&
 	       world_is_fresh(p->w, m) && other->recovery == 0 &&
@@ -92,6 +109,36 @@ rule_join(struct pass *p)
 		PASS_COMMAND(p, join_cluster, .cluster = p->record->id,
 		    .members = { .at = keys, .n = n }, .owner = p->in->owner);
 	return n > 0;
+}
+
+/*
+ * A server that was restored from a backup is discovered as a cluster of its
+ * own. If replicas of a primary that is out of service are moved to it, it
+ * becomes a member, and the rules of adoption apply. Otherwise the replica
+ * changes clusters.
+ */
+bool
+rule_follow_new_root(struct pass *p, const struct subject *s)
+{
+	const struct member *top = pass_top(p, s->m);
+	const struct control_cluster_record *other =
+	    top != NULL ? record_of(p->c, top->in->key) : NULL;
+	bool restored;
+
+	/* The record of a new root is about to be created. */
+	if (top != NULL && other == NULL && world_is_fresh(p->w, top))
+		pass_wake(p, WAKE_LATER);
+	if (!s->seen || other == NULL || other == p->record ||
+	    !is_single_server(p->c, other) || !pass_confirmed(p))
+		return false;
+	restored = p->primary.row != NULL && !pass_primary_writable(p) &&
+		   s->row->role == ROLE_REPLICA && world_is_fresh(p->w, top) &&
+		   !subject_is_stranger(p, &(struct subject){ .in = top->in });
+	PASS_COMMAND(p, join_cluster,
+	    .cluster = restored ? p->record->id : other->id,
+	    .members = { .at = restored ? &top->in->key : &s->key, .n = 1 },
+	    .owner = p->in->owner);
+	return true;
 }
 
 /* A former primary keeps its row, so that it is fenced if it is rediscovered.

@@ -90,7 +90,8 @@ rule_note_rewind(struct pass *p)
 	 */
 	if (stored != NULL &&
 	    (s->m->health.rewind == NULL || !s->m->health.rewind->restarted ||
-		s->m->health.rewind->found.us <= stored->found.us))
+		s->m->health.rewind->before.us <
+		    stored->found.us - p->w->policy->poll.us))
 		return false;
 	p->undecided = true;
 	/* A replica that was probed later than the primary proves nothing. */
@@ -133,6 +134,15 @@ is_gone_everywhere(const struct pass *p, const struct control_rewind *rewind)
 {
 	wall_t since = { rewind->found.us - 2 * p->w->policy->poll.us };
 
+	for (size_t i = 0; i < p->others; i++) {
+		const struct control_rewind *own =
+		    rewind_of(p->c, p->other[i].key);
+
+		/* After a reset of its logs, nothing shows what a member has.
+		 */
+		if (own != NULL && !own->restarted)
+			return false;
+	}
 	for (size_t i = 0; rewind->kept && i < p->others; i++)
 		if (p->other[i].seen &&
 		    p->other[i].row->role != ROLE_RELEASED &&
@@ -286,8 +296,8 @@ subject_is_stranger(const struct pass *p, const struct subject *s)
 	if (p->primary.m != NULL && rewind_of(p->c, p->primary.key) == NULL)
 		known = history_union(
 		    known, history_executed(p->primary.in, p->arena), p->arena);
-	common =
-	    history_common(known, history_executed(s->in, p->arena), p->arena);
+	common = history_common(
+	    known, known_history_of_root(p->w, s->in, p->arena), p->arena);
 	return !history_is_empty(known) &&
 	       common.kind != HISTORY_WITHOUT_GTID && history_is_empty(common);
 }

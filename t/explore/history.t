@@ -153,6 +153,18 @@ scenario 'reused-address: another cluster at a former primary\'s address is not 
 	is($c->writable, 'a b', 'each cluster has a writable primary');
 };
 
+scenario 'new-host: a restore to a new host continues the cluster', [ spares => 1 ], sub {
+	my ($c) = @_;
+	drain($c, qw(b c));
+	$c->run('pause; restart-copy d a; kill a; write d; polls 3');
+	$c->run('repoint b d; repoint c d; move-clients d; busy');
+	$c->eventually(sub { @{ $c->{records} } == 1 && $c->recorded_primary eq 'd' }, 20);
+	$c->run('resume; start a');
+	ok($c->eventually(sub { $c->writable eq 'd' }, 20), 'the previous primary is fenced');
+	is(scalar @{ $c->{records} }, 1, 'there is one cluster');
+	stays_primary($c, 'd');
+};
+
 scenario 'reopened-switchover: a slow manual switchover leaves no silent second writer',
     [@RECOMMENDED], sub {
 	my ($c) = @_;

@@ -128,6 +128,37 @@ blue_green(struct scene *s)
 }
 
 static void
+restored_to_new_host(struct scene *s)
+{
+	struct model_server *n = backup_of(s, "n", s->a);
+
+	SCENE_COMMAND(s, disable_recoveries, );
+	scene_kill(s->a);
+	scene_restart(s, n, false);
+	model_replicate(s->b, n);
+	model_replicate(s->c, n);
+	scene_run(s, 15);
+	EXPECT(s, is_recorded(s, n));
+	EXPECT(s, scene_has_role(s, s->a, ROLE_FORMER_PRIMARY));
+	scene_restart(s, s->a, false);
+	scene_run(s, 5);
+	EXPECT(s, s->a->read_only && !n->read_only);
+}
+
+static void
+moved_to_staging(struct scene *s)
+{
+	struct model_server *n = backup_of(s, "n", s->a);
+
+	scene_restart(s, n, false);
+	model_replicate(s->c, n);
+	scene_run(s, 15);
+	EXPECT(s, is_recorded(s, s->a) && is_recorded(s, n));
+	EXPECT(s, record_of(scene_control(s), key_of(s->c)) ==
+		      record_of(scene_control(s), key_of(n)));
+}
+
+static void
 dead_rival(struct scene *s)
 {
 	s->b->io_wanted = false;
@@ -403,6 +434,11 @@ const struct scenario history_scenarios[] = {
 	    moved_long_ago, "note_topology", "", false },
 	{ "a blue/green cutover is adopted at once", blue_green, "", "",
 	    false },
+	{ "a restore to a new host continues the cluster", restored_to_new_host,
+	    "follow_new_root", "", false },
+	{ "a replica that is moved to a copy of a healthy primary changes "
+	  "clusters",
+	    moved_to_staging, "", "", false },
 	{ "a conflict does not end because its writer dies or restarts",
 	    dead_rival, "keep_conflict", REOPEN, false },
 	{ "a writable primary that replicates from its successor is fenced",

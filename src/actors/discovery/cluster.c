@@ -564,7 +564,7 @@ note_rewind(struct cluster *cl, struct ctx *ctx, struct mem *m,
 	struct rewind r;
 	struct arena a;
 
-	if (key_valid(was->in->source_key))
+	if (key_valid(was->in->source_key) && key_valid(latest(m)->source_key))
 		return;
 	arena_init(&a);
 	if (rewind_detect(&r, was,

@@ -468,6 +468,12 @@ check_was_receiving(const struct failover *f, const struct succession *s,
 		if (s->barred[i] == NULL && s->replica[i] != h->stuck &&
 		    was_receiving(m, s->replica[i]))
 			return ERR_NONE;
+	if (!f->rewound && rewind_of(m->w->control, f->old->in->key) != NULL)
+		return err_set(m->err, ERR_INVALID, "no eligible replica has "
+		    "received anything since the binary logs of %s were reset. "
+		    "Start the primary and rebuild its replicas, or accept the "
+		    "loss with force-master-failover (FailoverMayLoseAcknowledged)",
+		    make_name(m, f->old->in->key));
 	gap = history_missing(history_committed(f->old->in, a),
 	    history_received(best, a), a);
 	if (gap.count == 0)
@@ -492,11 +498,22 @@ check_most_history(const struct failover *f, const struct heirs *h)
 
 	for (size_t i = 0; f->rewound && !m->r->force && i < m->w->n; i++) {
 		const struct member *r = m->w->at[i];
-		struct history kept = history_common(history_parse(rewind->history,
-		    a), history_executed(r->in, a), a);
+		struct history had = history_parse(rewind->history, a);
+		struct history kept = history_common(had,
+		    history_executed(r->in, a), a);
 
+		if (key_eq(r->in->key, f->old->in->key))
+			continue;
+		/* An earlier primary has more than its last probe showed. */
+		if (!world_is_fresh(m->w, r) && promise_given(f) &&
+		    history_lacks(history_received(best, a), history_union(kept,
+			history_of_origin(had, server_identity(r->in, a), a), a)))
+			return err_set(m->err, ERR_INVALID, "%s is unreachable and "
+			    "has transactions that %s has lost and %s lacks. Bring "
+			    "it back, or accept the loss with force-master-failover",
+			    make_name(m, r->in->key), make_name(m, f->old->in->key),
+			    make_name(m, best->key));
 		if (world_is_fresh(m->w, r) && r != h->stuck &&
-		    !key_eq(r->in->key, f->old->in->key) &&
 		    history_lacks(history_received(best, a), kept))
 			return err_set(m->err, ERR_INVALID, "%s has transactions "
 			    "that %s has lost and %s lacks. Make it a replica of "
@@ -789,6 +806,25 @@ before_rewind(struct making *m, const struct member *old,
 	return was;
 }
 
+/*
+ * A primary that has returned without its data during the failover would hide
+ * what the candidate lacks. The next attempt starts from the stored rewind.
+ */
+static enum err_code
+check_not_rewound(const struct failover *f)
+{
+	struct making *m = f->m;
+	const struct member *before = plan_found(m->p, m->w, f->old->in->key)->known;
+	struct rewind found;
+
+	if (f->rewound || m->r->force || before == NULL ||
+	    !rewind_detect(&found, before, f->old, m->w->started, &m->p->arena))
+		return ERR_NONE;
+	return err_set(m->err, ERR_BUSY, "%s has restarted without committed "
+	    "transactions during the failover, which must start again",
+	    make_name(m, f->old->in->key));
+}
+
 enum err_code
 make_replace(struct making *m, const struct make_other *co)
 {
@@ -810,6 +846,8 @@ make_replace(struct making *m, const struct make_other *co)
 	/* Each stage but the last may be the one before it is written to. */
 	if (m->stage > 0 && m->stage < 4)
 		code = check_silent(&f);
+	if (code == ERR_NONE && m->stage == 1)
+		code = check_not_rewound(&f);
 	if (code != ERR_NONE)
 		return code;
 	switch (m->stage) {

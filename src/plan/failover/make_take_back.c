@@ -18,9 +18,11 @@
 
 #include <string.h>
 
+#include "analysis/rewind.h"
 #include "plan/make.h"
 #include "control/recovery_kind.h"
 #include "control/record.h"
+#include "topology/position/history.h"
 
 /* Then a source gives up to wait in practice never. */
 #define FOR_EVER_MS 3600000
@@ -127,6 +129,7 @@ check_acknowledged(const struct taking_back *k)
 {
 	const struct world *w = k->m->w;
 	const struct instance *heir = k->heir->in;
+	struct arena *a = &k->m->p->arena;
 	enum err_code code = check_waited(k);
 
 	if (code == ERR_NONE)
@@ -134,8 +137,15 @@ check_acknowledged(const struct taking_back *k)
 	for (size_t i = 0; code == ERR_NONE && i < w->n; i++)
 		if (is_other(k, w->at[i]) && world_is_fresh(w, w->at[i]))
 			code = check_has_all(k, w->at[i]);
-	if (code != ERR_NONE || !has_restarted(k))
+	if (code != ERR_NONE)
 		return code;
+	if (history_lacks(history_executed(k->old->in, a), history_of_origin(
+		history_executed(heir, a), server_identity(k->old->in, a), a)) ||
+	    rewind_of(w->control, k->old->in->key) != NULL)
+		return NO(k, "%s has lost transactions that it had committed",
+		    k->name);
+	if (!has_restarted(k))
+		return ERR_NONE;
 	/* Seen when it had all that it ever got from there? */
 	if (instance_is_replica(heir) && heir->io_state == THREAD_RUNNING)
 		return NO(k, "%s has restarted, and without GTID it is unknown "
