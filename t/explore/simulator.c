@@ -243,7 +243,7 @@ static void
 do_write(struct simulation *sim, const struct request *r)
 {
 	(void)sim;
-	model_write(r->server, 1);
+	model_write(r->server, strtoull(r->text, NULL, 10));
 }
 
 static void

@@ -80,6 +80,7 @@ sub write_locally {
 # MariaDB refuses RESET MASTER while a replica is connected.
 sub reset_binary_logs {
 	my ($c, $name) = @_;
+	$c->notify(on_log_reset => $name);
 	return $c->await('the binary logs to be reset', sub {
 		eval { $c->sql($name, "KILL $_->{id}") } for $c->sql($name,
 		    q{SELECT id AS id FROM information_schema.processlist WHERE command LIKE 'Binlog%'});
@@ -133,6 +134,7 @@ sub change_account {
 sub set_host {
 	my ($c, $name, $state) = @_;
 	$c->notify(before_failure => $name) if $state ne 'up';
+	$c->notify(on_silence_end => $name) if $c->{host}{$name} =~ /^(?:frozen|isolated)$/;
 	$c->{host}{$name} = $state;
 	$c->{host_changed}{$name} = $c->now;
 	$c->seen($name)->{reachable} = 0;
@@ -172,6 +174,7 @@ sub restart_with {
 	$c->collect_commits;
 	$c->notify(on_data_replacement => $name);
 	delete $c->{seen}{$name};
+	delete $c->{announced} if ($c->{announced} // q{}) eq $name;
 	$c->{backend}->replace_data($name, $snapshot);
 	return start_servers($c, $name);
 }
@@ -208,6 +211,13 @@ sub change_leader {
 	return $c->notify('on_daemon_start');
 }
 
+sub back_up {
+	my ($c) = @_;
+	$c->{backend}->save_backup;
+	$c->{has_backup} = 1;
+	return $c->notify('on_backup');
+}
+
 sub restore {
 	my ($c, $store) = @_;
 	die "there is no backup\n" if !$c->{has_backup};
@@ -217,7 +227,8 @@ sub restore {
 		start_daemon($c);
 	}
 	$c->{restored} = 1;
-	return checked($c->{backend}->restore_backup);
+	checked($c->{backend}->restore_backup);
+	return $c->notify('on_restore');
 }
 
 sub checked {
@@ -444,7 +455,7 @@ my %ACTION = (
 	'crash-daemon' => [ 'daemon', sub { restart_daemon(@_, 'KILL') } ],
 	'change-leader' => [ 'daemon', \&change_leader ],
 	reload => [ 'daemon', cluster_command('reload-configuration') ],
-	backup => [ 'daemon', sub { $_[0]{backend}->save_backup; $_[0]{has_backup} = 1 } ],
+	backup => [ 'daemon', \&back_up ],
 	restore => [ 'daemon word?', \&restore ],
 
 	switchover => [ 'daemon other', sub {

@@ -20,7 +20,7 @@ use Topology;
 
 our %DEFAULT_SETUP = (flavor => 'mariadb', version => undef, servers => 3, spares => 0,
     settings => 'stock', replication => 'gtid', daemons => 1, hook => 0, schedule => 1,
-    namespaces => 0);
+    history => 0, namespaces => 0);
 my $DEADLINE = 40;    # seconds
 
 sub new {
@@ -40,6 +40,7 @@ sub new {
 
 sub build_topology {
 	my ($self, $primary, @replicas) = @_;
+	$self->{backend}->write_history($primary, $self->{setup}{history}) if $self->{setup}{history};
 	for my $name (@replicas) {
 		$self->sql($name, 'SET GLOBAL read_only = 1');
 		Explore::Actions::repoint($self, $name, $primary);

@@ -14,6 +14,8 @@ use warnings;
 use Digest::MD5 qw(md5);
 use List::Util qw(pairs sum0);
 
+# More transactions than a run commits, so that a wiped server does not reach the same GTIDs.
+my $HISTORY = 500;
 my %OTHER_VERSIONS = (mariadb => ['11.8'], mysql => [qw(5.7 8.0 9.7)]);
 
 # A number in [0, 1) that depends only on the seed and on the number of earlier calls.
@@ -201,6 +203,7 @@ sub generate {
 		replication => $g->weighted(gtid => 9, positions => 1),
 		daemons => $g->weighted(1 => 7, 3 => 1),
 		hook => $g->weighted(0 => 2, 1 => 1),
+		history => $HISTORY,
 		%fixed);
 	my $version = $g->any_of(@{ $OTHER_VERSIONS{ $setup{flavor} } });
 	$setup{version} //= $version if $g->random < 0.2 && !$fixed{flavor};

@@ -92,9 +92,32 @@ sub on_request {
 
 sub on_host {
 	my ($self, $name, $state) = @_;
-	$self->{disturbed}{$name} = $self->{c}->now;
-	delete $self->{opened_by}{$name} if $state eq 'down';
+	$self->{disturbed}{$name} = max($self->{disturbed}{$name}, $self->{c}->now);
+	return if $state ne 'down';
+	delete $self->{opened_by}{$name};
+	$self->on_unnoticed_reset($name) if defined delete $self->{unnoticed_reset}{$name};
 	return;
+}
+
+# A statement that was sent to a silent server may stay unanswered until its timeout.
+sub on_silence_end {
+	my ($self, $name) = @_;
+	return $self->{disturbed}{$name} = $self->{c}->now + $self->{c}{backend}->reconnect_delay;
+}
+
+sub on_log_reset {
+	my ($self, $name) = @_;
+	$self->{reset}{$name} = $self->{unnoticed_reset}{$name} = $self->{c}->now;
+	return $name eq $self->{c}->production || $self->on_withdrawal($name);
+}
+
+# A reset of the binary logs and a restart between two polls look like a wipe.
+sub on_unnoticed_reset {
+	my ($self, $name) = @_;
+	return if $name ne $self->{c}->production;
+	delete $self->{required}{ $_->{id} }
+	    for grep { $_->{time} > $self->{reset}{$name} - 1 } @{ $self->{c}{commits} };
+	return $self->on_data_replacement($name);
 }
 
 sub before_failure {
@@ -144,10 +167,22 @@ sub on_withdrawal {
 
 sub on_data_replacement {
 	my ($self, $name) = @_;
-	$self->{replaced}{$name} = 1;
+	$self->{replaced}{$name} = $self->{replaced_since_backup}{$name} = 1;
 	return $self->on_withdrawal($name) if $name ne $self->{c}->production;
 	$self->{rewound}{$name} = 1;
 	return $self->on_relay_log_reset($name);
+}
+
+sub on_backup { my ($self) = @_; return delete $self->{replaced_since_backup} }
+
+# A backup does not contain the decisions that were made after it.
+sub on_restore {
+	my ($self) = @_;
+	my $c = $self->{c};
+	$self->{rewound}{ $c->production } = 1 if $self->{replaced_since_backup}{ $c->production };
+	$self->{decision} = { time => $c->now };
+	$self->on_unnoticed_reset($_) for keys %{ $self->{reset} };
+	return;
 }
 
 # The verdict may take a minute to notice a change of an account.
@@ -201,7 +236,7 @@ sub on_move {
 	my $rows = $self->{c}->seen($name)->{rows};
 	delete $self->{required}{$_} for grep { !$rows->{$_} } keys %{ $self->{required} };
 	delete $self->{$_}{$name} for qw(outside rewound replaced);
-	delete $self->{promise};
+	delete @{$self}{qw(promise chosen)};
 	$self->{deposed} = delete $self->{unproven};
 	return;
 }
@@ -214,7 +249,8 @@ sub on_daemon_end {
 	$self->{interrupted} = !$c->is_up($production)
 	    || $self->age($self->{disturbed}{$production}) < $NOTICE;
 	$self->{restart} = 1 if $self->is_healthy && $self->age($self->{changed}) >= $NOTICE - 1
-	    && $c->{record}{Phase} =~ /^(?:stable|conflict)$/;
+	    && $c->{record}{Phase} =~ /^(?:stable|conflict)$/
+	    && !any { $self->age($self->{disturbed}{$_}) < $NOTICE - 1 } $c->names;
 	return;
 }
 
@@ -253,6 +289,7 @@ sub is_healthy {
 	my $c = $self->{c};
 	my $name = $c->production;
 	return 0 if !$self->is_steady($name) || $self->{rewound}{$name} || $self->is_deposed;
+	return 0 if $self->{forgotten} && $self->{forgotten}{$name};
 	return $self->age($self->{last_commit}) < $COMMIT_GAP if !$c->{idle};
 	return $self->age($self->{last_writable} // $NEVER) < $COMMIT_GAP
 	    && any { $c->seen($_)->{reachable} && $c->seen($_)->{receiving} } $c->replicas_of($name);
@@ -290,7 +327,8 @@ sub reports_problem {
 # $verb is "opens" or "routes-to".
 sub check_complete {
 	my ($self, $verb, $name) = @_;
-	return if !$self->{c}->seen($name)->{reachable} || $self->age($self->{accepted}) < $NOTICE;
+	return if !$self->{c}->seen($name)->{reachable} || $self->age($self->{accepted}) < $NOTICE
+	    || ($self->{chosen} // q{}) eq $name;
 	my @missing = $self->missing_rows($name) or return;
 	my $what = $self->{replaced}{$name} ? 'replaced-data' : $self->{outside}{$name} ? 'copy' : 'member';
 	my $text = "the daemon $verb $name, which lacks " . @missing . ' acknowledged rows';
@@ -327,6 +365,7 @@ sub on_statement {
 sub on_announcement {
 	my ($self, $name) = @_;
 	$self->{changed} = $self->{c}->now;
+	$self->{chosen} = $self->age($self->{accepted}) < $NOTICE ? $name : undef;
 	return if $name eq $self->{c}->production;
 	$self->{deposed} = 1 if !$self->is_healthy || $self->is_requested;
 	return;
@@ -392,6 +431,9 @@ sub on_observation {
 		$c->seen($_)->{receiving} && $c->is_below($_, $production)
 	} keys %{ $self->{outside} };
 	return if !$c->{daemon_runs};
+	delete $self->{unnoticed_reset}{$_} for grep {
+		$self->is_steady($_) && $self->age(max($self->{reset}{$_}, $self->{daemon_started})) > $POLL
+	} keys %{ $self->{unnoticed_reset} };
 	delete $self->{interrupted} if !$self->is_deposed;
 	delete $self->{restart} if $self->age($self->{daemon_started}) > 2 * $NOTICE;
 

@@ -68,6 +68,7 @@ sub new {
 }
 
 sub observation_interval { return 0.25 }
+sub reconnect_delay { return 0 }
 sub now { return Time::HiRes::time() }
 sub pass_time { my ($self, $seconds) = @_; return Time::HiRes::sleep($seconds) }
 sub address { my ($self, $name) = @_; return $self->{topology}->addr($name) }
@@ -98,6 +99,12 @@ sub sql {
 	    $SQL_TIMEOUT);
 	$connection->query('SET sql_log_off = 1, group_concat_max_len = 1000000');
 	return $connection->query($self->dialect($name, $sql));
+}
+
+# Commits so many transactions.
+sub write_history {
+	my ($self, $name, $count) = @_;
+	return $self->sql($name, join q{;}, map { "INSERT INTO shop.notes VALUES (-$_)" } 1 .. $count);
 }
 
 # Runs statements in a session that stays open, with its locks, until the server ends it.

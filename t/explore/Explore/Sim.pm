@@ -73,6 +73,7 @@ sub call {
 }
 
 sub observation_interval { return 0.5 }
+sub reconnect_delay { return 7 }
 sub now { my ($self) = @_; return $self->{now} }
 sub address { my ($self, $name) = @_; return "$name:3306" }
 sub commits { my ($self) = @_; return splice @{ $self->{commits} } }
@@ -87,12 +88,14 @@ sub pass_time {
 
 sub sql {
 	my ($self, $name, $sql) = @_;
-	return $self->call("write $name") if $sql =~ /^INSERT/;
+	return $self->call("write $name 1") if $sql =~ /^INSERT/;
 	return if $sql =~ /processlist/;
 	$sql = Explore::Real::dialect_of($self->{flavor}, $self->{version}, $sql);
 	return map { +{ split /\t/, s/\t\z//r, -1 } }
 	    map { $self->call("sql $name $_") } split /;\s*/, $sql;
 }
+
+sub write_history { my ($self, $name, $count) = @_; return $self->call("write $name $count") }
 
 sub hold_session { die "the simulator has no table locks\n" }
 
@@ -210,7 +213,9 @@ sub save_backup {
 
 sub restore_backup {
 	my ($self) = @_;
-	return $self->api('restore?file=' . $self->{backup}->filename);
+	my @result = $self->api('restore?file=' . $self->{backup}->filename);
+	$self->pass_time(0.05);    # for the store to write
+	return @result;
 }
 
 sub daemon_log {
