@@ -104,6 +104,10 @@ rule_release(struct pass *p, const struct subject *s)
 	    instance_is_group_member(s->in) || p->undecided ||
 	    p->record->recovery != 0 || p->record->progress != PROGRESS_STABLE)
 		return false;
+	/* As a cluster of its own, it would take the primary along. */
+	if (p->primary.m != NULL &&
+	    pass_top(p, world_find(p->w, p->primary.in->source_key)) == s->m)
+		return false;
 	stranger = !is_listed(p, s) && subject_is_stranger(p, s);
 	if (!stranger && !primary_goes_on(p, s))
 		return false;

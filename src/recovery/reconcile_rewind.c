@@ -83,7 +83,10 @@ rule_note_rewind(struct pass *p)
 
 	if (!s->seen || s->row == NULL ||
 	    (stored != NULL && stored->restarted) ||
-	    instance_is_group_member(s->in) || key_valid(s->in->source_key) ||
+	    instance_is_group_member(s->in) ||
+	    /* A copy of a replica names its new host as its source. */
+	    (key_valid(s->in->source_key) &&
+		!key_eq(s->in->source_key, s->key)) ||
 	    !known_history_lost(&r, p->w, p->record, s->m, p->arena))
 		return false;
 	/* A later restart without its data is worse than a reset of its logs.

@@ -499,8 +499,9 @@ check_most_history(const struct failover *f, const struct heirs *h)
 	for (size_t i = 0; f->rewound && !m->r->force && i < m->w->n; i++) {
 		const struct member *r = m->w->at[i];
 		struct history had = history_parse(rewind->history, a);
-		struct history kept = history_common(had,
-		    history_executed(r->in, a), a);
+		struct history own = history_executed(r->in, a);
+		struct history kept = history_union(history_common(had, own, a),
+		    history_of_origin(own, server_identity(f->old->in, a), a), a);
 
 		if (key_eq(r->in->key, f->old->in->key))
 			continue;

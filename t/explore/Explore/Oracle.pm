@@ -222,6 +222,7 @@ sub review_decision {
 	if ($reopened || $vanished) {
 		delete $self->{decision};
 		$self->{disturbed}{$old} = $c->now;
+		$self->{accepted} = $c->now - $NOTICE + 1;    # an adoption may have begun
 		$self->on_withdrawal($new);
 		return $c->move_clients($old);
 	}
@@ -290,9 +291,9 @@ sub is_healthy {
 	my $name = $c->production;
 	return 0 if !$self->is_steady($name) || $self->{rewound}{$name} || $self->is_deposed;
 	return 0 if $self->{forgotten} && $self->{forgotten}{$name};
+	return 0 if $self->age($self->{last_writable} // $NEVER) >= $COMMIT_GAP;
 	return $self->age($self->{last_commit}) < $COMMIT_GAP if !$c->{idle};
-	return $self->age($self->{last_writable} // $NEVER) < $COMMIT_GAP
-	    && any { $c->seen($_)->{reachable} && $c->seen($_)->{receiving} } $c->replicas_of($name);
+	return any { $c->seen($_)->{reachable} && $c->seen($_)->{receiving} } $c->replicas_of($name);
 }
 
 sub is_requested { my ($self) = @_; return $self->age($self->{requested}) < $NOTICE }

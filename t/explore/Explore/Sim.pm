@@ -183,6 +183,7 @@ sub erase_store {
 
 sub request {
 	my ($self, $path) = @_;
+	die "the simulator has no configuration file\n" if $path eq 'reload-configuration';
 	my ($reply) = $self->call("api - /api/$path");
 	return split / /, $reply // '504 null', 2;
 }
