@@ -99,16 +99,61 @@ failure_json(struct op_call *c, struct json *w, const struct failure *f)
 
 /* ---- a detection ---- */
 
+static bool
+is_switchover(const struct control_recovery *r)
+{
+	return strncmp(r->hint, "graceful", strlen("graceful")) == 0;
+}
+
+/* A forced recovery registers its own detection, after it has begun. */
+static bool
+was_registered_by(const struct control_detection *d,
+    const struct control_recovery *r)
+{
+	return r->forced && d->id > r->detection && key_eq(d->key, r->failed) &&
+	    d->at.us >= r->began.us &&
+	    (r->ended.us == 0 || d->at.us <= r->ended.us);
+}
+
 static uint64_t
-recovery_of(struct op_call *c, uint64_t detection)
+detection_of(struct op_call *c, const struct control_recovery *r)
+{
+	const struct control_detection *d;
+	struct control_iter it;
+
+	if (is_switchover(r))
+		return 0;
+	control_each(view_control(c), CONTROL_detection, &it);
+	while (r->forced && (d = control_next(&it)) != NULL)
+		if (was_registered_by(d, r))
+			return d->id;
+	return r->detection;
+}
+
+static uint64_t
+recovery_of(struct op_call *c, const struct control_detection *d)
 {
 	const struct control_recovery *r;
 	struct control_iter it;
 
 	control_each(view_control(c), CONTROL_recovery, &it);
-	while ((r = control_next(&it)) != NULL && r->detection != detection)
-		;
-	return r != NULL ? r->id : 0;
+	while ((r = control_next(&it)) != NULL)
+		if (key_eq(r->failed, d->key) && detection_of(c, r) == d->id)
+			return r->id;
+	return 0;
+}
+
+bool
+record_detection_is_planned(struct op_call *c, const struct control_detection *d)
+{
+	const struct control_recovery *r;
+	struct control_iter it;
+
+	control_each(view_control(c), CONTROL_recovery, &it);
+	while (d->active_until.us <= d->at.us && (r = control_next(&it)) != NULL)
+		if (is_switchover(r) && was_registered_by(d, r))
+			return true;
+	return false;
 }
 
 static void
@@ -150,7 +195,7 @@ record_detection_json(struct op_call *c, struct json *w,
 	json_kstr(w, "AcknowledgedBy", "");
 	json_kstr(w, "AcknowledgedComment", "");
 	json_kuint(w, "LastDetectionId", 0);
-	json_kuint(w, "RelatedRecoveryId", recovery_of(c, d->id));
+	json_kuint(w, "RelatedRecoveryId", recovery_of(c, d));
 	json_kstr(w, "Type", "");
 	json_kstr(w, "RecoveryType", "");
 	json_end(w);
@@ -239,7 +284,7 @@ record_recovery_json(struct op_call *c, struct json *w,
 	time_json(w, "AcknowledgedAt", r->acknowledged_at);
 	json_kstr(w, "AcknowledgedBy", r->acknowledged_by);
 	json_kstr(w, "AcknowledgedComment", r->acknowledged_comment);
-	json_kuint(w, "LastDetectionId", r->detection);
+	json_kuint(w, "LastDetectionId", detection_of(c, r));
 	json_kuint(w, "RelatedRecoveryId", 0);
 	json_kstr(w, "Type", r->kind);
 	json_kstr(w, "RecoveryType",

@@ -238,6 +238,8 @@ want_detection(struct op_call *c, const void *row)
 {
 	const struct control_detection *d = row;
 
+	if (record_detection_is_planned(c, d))
+		return false;
 	if (op_arg(c, "id") != NULL)
 		return d->id == number_arg(c, "id");
 	return is_wanted(c, "clusterAlias", d->alias);

@@ -9,6 +9,7 @@ import {age, clock, time} from "../base/time.js";
 import {bySeverity, causeOf, entryLines, isSplitBrain} from "../recovery/analysis.js";
 import {formerNote, loadFormer} from "../recovery/former.js";
 import {recordNotes, recordSummary} from "../recovery/record.js";
+import {statusNotes} from "../recovery/status.js";
 import {verdictLine, verdictOf} from "../recovery/verdict.js";
 import {ask, tell} from "../server/ask.js";
 import {Panel} from "../server/panel.js";
@@ -51,9 +52,9 @@ async function load(args) {
 	if (servers.length === 0)
 		return { servers, info: null };
 	const name = servers[0].ClusterName;
-	const [info, entries, locks, verdict, active, blocked, pools, successor] =
-		await Promise.all([
-			get(["cluster-info", name]),
+	const [status, info, entries, locks, verdict, active, blocked, pools,
+		successor] = await Promise.all([
+			maybe(["cluster-status", name]), get(["cluster-info", name]),
 			details(["replication-analysis", name]), get(["maintenance"]),
 			verdictOf(name), maybe(["active-cluster-recovery", name]),
 			maybe(["blocked-recoveries", "cluster", name]), poolsOf(name),
@@ -69,6 +70,7 @@ async function load(args) {
 		former,
 		info,
 		state,
+		status,
 		entries: entries.sort(bySeverity),
 		verdict,
 		pools,
@@ -82,6 +84,7 @@ async function load(args) {
 function alerts(data, changed) {
 	const { active, blocked, entries, verdict, successor, info, state } = data;
 	return [
+		data.status && statusNotes(data.status),
 		verdict && successor === null && verdictLine(verdict),
 		state ? recordNotes(state, info.ClusterName, changed) :
 				successorNote(successor),

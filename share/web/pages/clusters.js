@@ -62,15 +62,7 @@ async function load() {
 	const entries = of(analysis, (a) => a.ClusterDetails.ClusterName);
 	const ill = of(problems, (s) => s.ClusterName);
 	const records = new Map((states ?? []).map((s) => [s.ClusterName, s]));
-	const known = new Set(infos.map((info) => info.ClusterName));
-	// A former primary without replicas is listed on the card of its cluster.
-	const former = new Set((states ?? [])
-			.filter((s) => known.has(s.ClusterName))
-			.flatMap(formerMembers)
-			.map((m) => keyText(m.Key)));
-	const listed = infos.filter(
-		(info) => info.CountInstances > 1 || !former.has(info.ClusterName));
-	return listed.map((info) => ({
+	return infos.map((info) => ({
 		info,
 		remarks: remarksOf(records.get(info.ClusterName), recoveries ?? []),
 		entries: (entries.get(info.ClusterName) ?? []).sort(bySeverity),

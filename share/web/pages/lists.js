@@ -3,9 +3,11 @@
 
 import {change, get, maybe, place} from "../base/api.js";
 import {el, plural, show} from "../base/dom.js";
-import {keyText, serverHref, serverLink, shownKey} from "../base/names.js";
+import {keyText, serverHref, serverLink, shownCluster, shownKey} from "../base/names.js";
 import {light, pager, table} from "../base/parts.js";
+import {setting} from "../base/settings.js";
 import {time} from "../base/time.js";
+import {conditionNote, problemsOf, statusLine} from "../recovery/status.js";
 import {LEVELS, badgesOf, lagOf, roleOf, stateOf} from "../server/state.js";
 
 const COLUMNS = [
@@ -39,20 +41,45 @@ function bySeverity(a, b) {
 			keyText(b.Key), undefined, { numeric: true });
 }
 
+const CLUSTERS_MAX = 100, CONDITIONS_MAX = 10;
+
+function clusterProblems(status) {
+	const conditions = problemsOf(status);
+	const more = conditions.length - CONDITIONS_MAX;
+	return el("section", null,
+		el("h2", null,
+			el("a", { href: place("cluster", status.ClusterName) },
+				shownCluster(status))),
+		statusLine(status),
+		!setting("anonymous") &&
+			conditions.slice(0, CONDITIONS_MAX).map(conditionNote),
+		more > 0 && el("p", { class: "quiet" }, `${more} more`));
+}
+
 export const problems = {
 	title: () => "Problems",
-	load: async () => await get(["problems"]) ?? [],
-	draw(root, servers) {
+	async load() {
+		const [servers, statuses] =
+			await Promise.all([get(["problems"]), maybe(["cluster-status"])]);
+		const isCritical = (s) => s.Severity === "critical";
+		return {
+			servers: servers ?? [],
+			clusters: (statuses ?? [])
+						  .filter((s) => problemsOf(s).length > 0)
+						  .sort((a, b) => isCritical(b) - isCritical(a))
+		};
+	},
+	draw(root, { servers, clusters }) {
 		show(root,
 			el("p", { class: "sum" },
-				servers.length === 0 ?
-					"" :
-					`${
-						plural(servers.length,
-							"server")} with problems, worst first. ` +
-						"Servers in downtime are not listed."),
-			table(COLUMNS, servers.sort(bySeverity).slice(0, 1000),
-				{ empty: "No server has a problem." }));
+				servers.length + clusters.length > 0 &&
+					`${plural(clusters.length, "cluster")} and ${
+						plural(servers.length, "server")} with problems, ` +
+						"worst first. Replicas in downtime are not listed."),
+			clusters.slice(0, CLUSTERS_MAX).map(clusterProblems),
+			(servers.length > 0 || clusters.length === 0) &&
+				table(COLUMNS, servers.sort(bySeverity).slice(0, 1000),
+					{ empty: "No cluster or server has a problem." }));
 	},
 	wants: (news) => news.kind !== "operation",
 };

@@ -153,10 +153,12 @@ function keys(list) {
 }
 
 // Steps are told with fractions of a second; the recovery itself is not.
-function exactly(steps) {
-	const at = steps.map(atOf);
+// Later steps, such as the check of the former primary, do not count.
+function exactly(r, steps) {
+	const end = r.RecoveryEndTimestamp ? parse(r.RecoveryEndTimestamp) : Infinity;
+	const at = steps.map(atOf).filter((ms) => ms < end + 1000);
 	const s = (at[at.length - 1] - at[0]) / 1000;
-	return steps.length < 2 ? "" : s < 10 ? `${s.toFixed(2)} s` : span(s);
+	return at.length < 2 ? "" : s < 10 ? `${s.toFixed(2)} s` : span(s);
 }
 
 function rows(r, steps, again) {
@@ -168,9 +170,9 @@ function rows(r, steps, again) {
 		["Replicas at the time", plural(r.AnalysisEntry.CountReplicas, "replica")],
 		["Started", time(r.RecoveryStartTimestamp)],
 		["Ended", time(r.RecoveryEndTimestamp)],
-		["Duration", exactly(steps) || duration(r)],
+		["Duration", exactly(r, steps) || duration(r)],
 		["Lost replicas", r.LostReplicas?.length > 0 && keys(r.LostReplicas)],
-		["Servers changed", keys(r.ParticipatingInstanceKeys)],
+		["New replication sources", keys(r.ParticipatingInstanceKeys)],
 		["orchestrator node", r.ProcessingNodeHostname],
 		[
 			"Detection",

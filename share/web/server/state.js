@@ -7,9 +7,22 @@ import {span} from "../base/time.js";
 // Worst first; the numbers sort.
 export const LEVELS = ["dead", "bad", "warn", "unknown", "off", "good"];
 
+// Downtime does not mute these.
+const ROLE_PROBLEMS = {
+	multiple_writable_primaries: ["dead", "in a split brain"],
+	commits_blocked: ["dead", "blocking all commits"],
+	primary_read_only: ["dead", "read-only as the primary"],
+	primary_offline: ["dead", "refusing clients (offline_mode)"],
+	primary_stalled: ["dead", "not completing commits"],
+	primary_lost_transactions: ["dead", "missing committed transactions"],
+	diverged: ["bad", "diverged from the primary"],
+	former_primary: ["warn", "replaced as the primary, not rejoined"],
+	lost_replica: ["warn", "lost in a failover, not rejoined"],
+};
+
 // Code of a problem: level, and what several of them are.
 const PROBLEMS = {
-	multiple_writable_primaries: ["dead", "in a split brain"],
+	...ROLE_PROBLEMS,
 	last_check_invalid: ["dead", "unreachable"],
 	not_recently_checked: ["unknown", "not checked recently"],
 	not_replicating: ["bad", "not replicating"],
@@ -76,11 +89,10 @@ export function countProblems(servers) {
 // away, not the words.
 export function stateOf(server) {
 	const problems = server.Problems ?? [];
-	const levels = problems.map((p) => PROBLEMS[p]?.[0] ?? "warn");
-	let level = LEVELS.find((l) => levels.includes(l)) ?? "good";
-	if (level !== "good" && server.IsDowntimed &&
-		!problems.includes("multiple_writable_primaries"))
-		level = "off";
+	const levels = problems.map((p) => server.IsDowntimed ?
+			ROLE_PROBLEMS[p]?.[0] ?? "off" :
+			PROBLEMS[p]?.[0] ?? "warn");
+	const level = LEVELS.find((l) => levels.includes(l)) ?? "good";
 	return { level, words: problems.map((p) => sentence(p, server)) };
 }
 
