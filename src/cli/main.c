@@ -18,6 +18,7 @@
 #include "cli/serve.h"
 #include "ops/op.h"
 #include "recovery/hook.h"
+#include "recovery/status.h"
 #include "analysis/analysis.h"
 #include "topology/promotion.h"
 
@@ -75,6 +76,7 @@ manual(const char *what)
 		{ "config", config_manual },
 		{ "commands", command_list },
 		{ "analysis", analysis_manual },
+		{ "conditions", status_manual },
 		{ "hooks", hook_manual },
 	};
 	struct buf b = { 0 };
@@ -85,8 +87,8 @@ manual(const char *what)
 		page[i].print(&b);
 		return put(stdout, &b, 0);
 	}
-	fprintf(stderr, "-x must be ops, config, commands, analysis, hooks or "
-	    "messages, not \"%s\"\n", what);
+	fprintf(stderr, "-x must be ops, config, commands, analysis, "
+	    "conditions, hooks or messages, not \"%s\"\n", what);
 	return 2;
 }
 

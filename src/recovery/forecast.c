@@ -15,7 +15,8 @@ enum { TRIPS_A_STEP = 3 };
 void
 forecast_init(struct forecast *f)
 {
-	*f = (struct forecast){ .refusal = "", .promise = "" };
+	*f = (struct forecast){ .primary = KEY_NONE, .refusal = "",
+		.promise = "" };
 	arena_init(&f->arena);
 	plan_init(&f->plan);
 }

@@ -146,6 +146,12 @@ check_left_behind(struct status *s, const struct status_member *member)
 		    "is %s and is unreachable", noun);
 		return;
 	}
+	if (!former && !member->m->in->read_only) {
+		status_add(s, what, member->key,
+		    forecast_command(s->f, "set-read-only", member->key),
+		    "is %s, and cannot rejoin while it is writable", noun);
+		return;
+	}
 	if (member->divergence == DIVERGENCE_NONE &&
 	    status_is_writable(s->primary) && member->m->in->read_only &&
 	    !key_eq(member->m->in->source_key, s->primary->key))

@@ -4,8 +4,8 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/Explore/Cluster.pm %D%/Explore/Connection.pm \
 	%D%/Explore/Generator.pm %D%/Explore/Oracle.pm %D%/Explore/Real.pm \
 	%D%/Explore/Run.pm %D%/Explore/Sim.pm %D%/explore
-dist_check_SCRIPTS += %D%/history.t %D%/real.t %D%/sim.t
-TESTS += %D%/history.t %D%/real.t %D%/sim.t
+dist_check_SCRIPTS += %D%/conditions.t %D%/history.t %D%/real.t %D%/sim.t
+TESTS += %D%/conditions.t %D%/history.t %D%/real.t %D%/sim.t
 
 check_PROGRAMS += %D%/simulator
 t_explore_simulator_SOURCES = %D%/simulator.c

@@ -55,7 +55,7 @@ sub reconfigure {
 
 soon('observe-only mode reports the difference', sub { problem(1) =~ /in hostgroup 9010, and should be/ });
 is(online($proxy, 9010), 'b', 'and changes nothing');
-like($d->get('/api/failover-verdict/id:1?format=words')->[0], qr/ProxySQL \S+ is out of date/,
+like($d->get('/api/failover-verdict/id:1?format=words')->[0], qr/ proxysql: ProxySQL \S+ is out of date/,
     'the verdict shows it');
 like(($d->get('/metrics'))[2], qr/^orchestrator_routing_in_sync\{target="proxysql".*x"\} 0$/m,
     'and so does a metric');

@@ -245,27 +245,27 @@ on_recovery_tick(struct recovery *r, struct ctx *ctx)
 		next_phase(r, ctx);
 }
 
-/* A failure that nobody saw is one all the same, for who asks afterwards. */
+/* A forced failover is registered as a detected failure; a switchover is not. */
 static bool
 begin_detect(struct recovery *r, struct ctx *ctx)
 {
 	const struct config_shared *c = config_ref(ctx);
 	struct buf b = { 0 };
 	struct failure f;
+	bool is_failure = r->forced && !recovery_is_graceful(r);
 
-	if (r->forced && failure_open(&f, ctx, r->failed)) {
+	if (is_failure && failure_open(&f, ctx, r->failed)) {
 		command_pack(&b, detect, .at = act_wall(ctx), .key = r->failed,
 		    .code = "DeadMaster", .actionable = true,
 		    .cluster = r->cluster, .alias = r->alias,
 		    .replica_count = f.an->facts.replicas,
 		    .replicas = f.replicas, .node = app_of(ctx)->hostname,
 		    .token = app_of(ctx)->token,
-		    /* A switchover must not hide a real failure that follows. */
-		    .period = recovery_is_graceful(r) ? DUR_ZERO : DUR_S(60 *
+		    .period = DUR_S(60 *
 			(int64_t)c->config->failure_detection_period_block_minutes));
 		r->serial = recovery_command(ctx, &b);
 	}
-	if (r->forced)
+	if (is_failure)
 		failure_close(&f);
 	shared_unref(c);
 	return r->serial != 0;

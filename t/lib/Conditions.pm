@@ -1,0 +1,208 @@
+# SPDX-License-Identifier: Apache-2.0
+#
+# Conditions: a test for each row of the table of status conditions. It produces the
+# condition, runs the recommended command as printed, and waits until it has cleared.
+#
+# A producer has these keys:
+#	make	produces the condition
+#	by_hand	the manual step; the status must then have no command
+#	setup	for the simulator: the keys of doc/explorer.md
+#	config	for the simulator: configuration keys
+#	flavor	for real servers: only this flavor
+# In the simulator, "make" and "by_hand" are action lists or functions of the cluster.
+# On real servers they are functions of the topology and the daemon.
+package Conditions;
+
+use strict;
+use warnings;
+
+use Test::More;
+use Topology;
+
+my @SEMI_SYNC = (setup => { settings => 'recommended', flavor => 'mysql' });
+my @PAIR = (setup => { settings => 'recommended', flavor => 'mysql', servers => 2 });
+my @NO_REPAIR = (config => { RecoverNonWriteableMaster => \0, RejoinForSemiSync => \0 });
+my $FAILOVER = 'kill a; await-failover';
+
+sub reconfigure {
+	my ($c, %key) = @_;
+	@{ $c->{backend}{config} }{ keys %key } = values %key;
+	return $c->run('restart-daemon; polls 2');
+}
+
+my @SIMULATED = (
+	vacant => { setup => { servers => 2 }, make => "$FAILOVER; kill b; wait 3; start a" },
+	'primary-down' => { make => "$FAILOVER; wait 3; kill primary" },
+	'primary-down' => { make => 'pause; kill a' },
+	'primary-down' => { make => 'kill a', config => { RecoverMasterClusterFilters => [] } },
+	'primary-down' => { make => 'kill b; kill c; wait 3; kill a', by_hand => 'start-all' },
+	'primary-missing' => { make => 'backup; power-loss; restore empty', by_hand => 'start-all; discover a' },
+	'primary-unchecked' => { make => sub { $_[0]{backend}->call('isolate a on') },
+		config => { RecoverMasterClusterFilters => [] },
+		by_hand => sub { $_[0]{backend}->call('isolate a off') } },
+	'primary-read-only' => { make => 'close a' },
+	'primary-read-only' => { setup => { servers => 2 }, make => "$FAILOVER; wait 3; close b" },
+	'commits-blocked' => { @PAIR, make => 'stop-replica b' },
+	'commits-blocked' => { @PAIR, make => 'kill b' },
+	'commits-blocked' => { @PAIR, @NO_REPAIR, make => "idle; wait 2; $FAILOVER; start a; wait 5" },
+	'multiple-primaries' => { make => 'detach c; open c; wait 5' },
+	'multiple-primaries' => { setup => { servers => 2 }, make => 'idle; detach b; open b; wait 5' },
+	'former-primary-writable' => { make => "$FAILOVER; wait 3; pause; start a" },
+	'primary-lost-transactions' => { @SEMI_SYNC, make => 'snapshot a; rows 5; pause; restart-old a; wait 5' },
+	'primary-lost-transactions' => { setup => { settings => 'recommended', servers => 2 },
+		make => 'snapshot a; snapshot b; rows 5; wait 2; kill b; restart-old a; restart-old b; wait 5' },
+	'no-replica' => { setup => { servers => 2 }, make => 'stop-sql b', by_hand => 'start-replica b' },
+	'former-primary' => { make => "idle; wait 2; $FAILOVER; start a; wait 5",
+		config => { AutoRejoinOldPrimary => \0 } },
+	'lost-replica' => { setup => { flavor => 'mysql' }, make => sub {
+		$_[0]->run("kill c; wait 3; $FAILOVER");
+		$_[0]->api('disable-global-recoveries');
+		$_[0]->run('start c; close c');
+	} },
+	diverged => { setup => { flavor => 'mysql' },
+		make => 'stop-io b; stop-io c; rows 3; kill a; force-failover; start a; wait 5',
+		by_hand => 'restart-copy a primary; wait 5; rejoin a' },
+	unreachable => { make => 'kill c', by_hand => 'start c' },
+	'replication-stopped' => { make => 'stop-io c' },
+	'replication-stopped' => { make => 'stop-sql c' },
+	'no-candidate' => { setup => { servers => 2 }, make => 'kill b', by_hand => 'start b' },
+	'failover-not-configured' => { make => 'wait 1', config => { RecoverMasterClusterFilters => [] },
+		by_hand => sub { reconfigure($_[0], RecoverMasterClusterFilters => ['*']) } },
+	'recoveries-disabled' => { make => sub { $_[0]->api('disable-global-recoveries') } },
+	'cluster-paused' => { make => 'pause' },
+	'primary-downtime' => { make => 'downtime a' },
+	'primary-maintenance' => { make => sub { $_[0]->api('begin-maintenance/{a}/dba/work') } },
+	'failover-blocked' => { make => $FAILOVER },
+	'failover-blocked' => { make => "$FAILOVER; wait 3; forget a" },
+	'failover-brake' => { make => "$FAILOVER; acknowledge", config => { FailoverBrakeLimit => 1 } },
+	'failover-suspended' => { setup => { hook => 10 }, make => sub {
+		$_[0]->run('idle; detach b; detach c; open b; open c');
+	}, by_hand => 'close b; close c' },
+	'would-lose-replica' => { setup => { flavor => 'mysql' }, make => 'stop-replica c; rows 5; purge-logs b; prefer b',
+		by_hand => 'start-replica c' },
+	'semi-sync-replicas' => { @SEMI_SYNC, make => 'kill c', by_hand => 'start c' },
+	hook => { make => 'wait 1', config => { PreFailoverProcesses => ['/nonexistent/hook'] },
+		by_hand => sub { reconfigure($_[0], PreFailoverProcesses => []) } },
+);
+
+sub sql_on {
+	my ($name, @statements) = @_;
+	return sub { $_[0]->sql($name, $_) for @statements };
+}
+
+# The variables have the names of the server's plugin.
+sub set_semi_sync {
+	my ($t, %value) = @_;
+	for my $pattern (sort keys %value) {
+		my $variable = $t->sql('a', "SHOW GLOBAL VARIABLES LIKE 'rpl_semi_sync_$pattern'");
+		$t->sql('a', "SET GLOBAL $variable = $value{$pattern}");
+	}
+	return;
+}
+
+# In this order, on one topology: "a > b c d". Only b acknowledges, and d does not log.
+my @REAL = (
+	'no-binary-log' => { make => sub { }, by_hand => sub {
+		my ($t, $d) = @_;
+		$t->sql('d', 'STOP REPLICA');
+		$t->kill('d');
+		$d->client('-c', 'forget', '-i', $t->addr('d'));
+	} },
+	'semi-sync-timeout' => { make => sub { set_semi_sync($_[0], '______\_timeout' => 1000) } },
+	'semi-sync-timeout' => { make => sub { set_semi_sync($_[0], '%wait_no%' => 0) } },
+	'relay-log-sync' => { make => sql_on('b', 'SET GLOBAL sync_relay_log = 100') },
+	'binary-log-sync' => { make => sql_on('a', 'SET GLOBAL sync_binlog = 0') },
+	'writable-replica' => { make => sql_on('c', 'SET GLOBAL read_only = 0') },
+	privilege => { make => sql_on('c', "SET sql_log_bin = 0; REVOKE RELOAD ON *.* FROM $Topology::USER") },
+	'offline-mode' => { flavor => 'mysql', make => sql_on('c', 'SET GLOBAL offline_mode = ON') },
+	'primary-offline' => { flavor => 'mysql', make => sql_on('a', 'SET GLOBAL offline_mode = ON') },
+	'replication-lag' => { make => sub {
+		my ($t) = @_;
+		$t->sql('a', 'CREATE DATABASE lagging; CREATE TABLE lagging.t (id INT PRIMARY KEY)');
+		Topology::wait_for('the table', sub { eval { $t->sql('c', 'SELECT 1 FROM lagging.t'); 1 } });
+		$t->{lock} = $t->session('c', 'LOCK TABLES lagging.t READ');
+		$t->sql('a', 'SET timestamp = UNIX_TIMESTAMP() - 100; INSERT INTO lagging.t VALUES (1)');
+	}, by_hand => sub { syswrite $_[0]{lock}, "UNLOCK TABLES;\n" } },
+	'errant-transactions' => { flavor => 'mysql', make => sql_on('c', 'CREATE DATABASE errant') },
+	'semi-sync-inactive' => { make => sub {
+		my ($t) = @_;
+		set_semi_sync($t, '______\_timeout' => 1);
+		$t->sql('b', 'STOP REPLICA IO_THREAD');
+		$t->sql('a', 'CREATE DATABASE unacknowledged');
+		set_semi_sync($t, '______\_timeout' => 4_294_967_295);
+	} },
+	'server-id' => { make => sub {
+		my ($t) = @_;
+		$t->sql('c', 'STOP REPLICA');
+		$t->sql('c', 'SET GLOBAL server_id = ' . $t->sql('b', 'SELECT @@server_id'));
+	} },
+);
+
+# These need a manual step, and a setup that another test has already.
+my %ELSEWHERE = (
+	'primary-stalled' => 't/real/disk.t',
+	'relay-log-recovery' => 't/unit/forecast.c',
+	'replication-filters' => 't/real/candidates.t',
+	'disabled-events' => 't/real/candidates.t',
+	'kv-store' => 't/kv/consul.t',
+	proxysql => 't/real/proxysql.t',
+);
+
+sub pairs {
+	my @list = @_;
+	return map { { code => $list[ 2 * $_ ], %{ $list[ 2 * $_ + 1 ] } } } 0 .. @list / 2 - 1;
+}
+
+sub simulated { return pairs(@SIMULATED) }
+sub real { return pairs(@REAL) }
+
+# Code => remedy: "client", "sql" or "manual".
+sub table {
+	my ($program) = @_;
+	return map { (split /\t/)[ 0, 3 ] } split /\n/, Topology::output($program, '-x', 'conditions');
+}
+
+sub check_coverage {
+	my ($program) = @_;
+	my %remedy = table($program);
+	my @producers = (simulated(), real());
+	for my $code (sort keys %remedy) {
+		my @own = grep { $_->{code} eq $code } @producers;
+		if ($remedy{$code} ne 'manual') {
+			ok((grep { !$_->{by_hand} } @own), "$code has a producer that runs its command");
+		} elsif (@own) {
+			ok(!(grep { !$_->{by_hand} } @own), "$code needs a manual step");
+		} else {
+			my $test = $ELSEWHERE{$code} && Topology::read_file("$ENV{top_srcdir}/$ELSEWHERE{$code}");
+			ok($test && $test =~ /["' ]\Q$code\E["':]/, "$code needs a manual step, and another test produces it");
+		}
+	}
+	my @codes = (keys %ELSEWHERE, map { $_->{code} } @producers);
+	return is_deeply([ grep { !$remedy{$_} } @codes ], [], 'each producer has a row');
+}
+
+# $bench has the functions "status", "await" (a condition, with a deadline), "perform"
+# ("make" or "by_hand") and "run" (the command of a condition; returns an error or q{}).
+sub check {
+	my ($producer, $bench) = @_;
+	my $code = $producer->{code};
+	my ($status, $condition);
+	my $find = sub {
+		$status = $bench->{status}->();
+		($condition) = grep { $_->{Code} eq $code } @{ $status->{Conditions} };
+		return $condition;
+	};
+	$bench->{perform}->($producer->{make});
+	my $found = $bench->{await}->(sub { $find->() && ($producer->{by_hand} || $condition->{Command}) });
+	ok($found, "$code appears") or return diag(explain($status));
+	if ($producer->{by_hand}) {
+		is($condition->{Command}, q{}, "$code: $condition->{Fix}");
+		$bench->{perform}->($producer->{by_hand});
+	} else {
+		is($bench->{run}->($condition), q{}, "$code: $condition->{Command}");
+	}
+	return ok($bench->{await}->(sub { !$find->() && @{ $status->{Members} } }), "$code clears")
+	    || diag(explain($status));
+}
+
+1;
