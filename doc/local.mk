@@ -32,6 +32,7 @@ nobase_dist_doc_DATA = \
 	%D%/refactoring.md \
 	%D%/reference/analysis.md \
 	%D%/reference/api.md \
+	%D%/reference/conditions.md \
 	%D%/reference/configuration.md \
 	%D%/reference/hooks.md \
 	%D%/routing.md \
@@ -43,13 +44,14 @@ nobase_dist_doc_DATA = \
 	%D%/troubleshooting.md \
 	%D%/tutorial.md \
 	%D%/upgrade.md \
+	%D%/status.md \
 	%D%/verdict.md \
 	%D%/web.md
 
 # An earlier release installed these pages directly in docdir.
 MOVED_PAGES = analysis configuration contributing design differences fleet install \
 	kv operations probing pseudo-gtid raft recovery refactoring runtime shared \
-	store verdict web
+	status store verdict web
 install-data-hook:
 	cd '$(DESTDIR)$(docdir)' && rm -f README && $(LN_S) README.md README && \
 	    for page in $(MOVED_PAGES); do \
