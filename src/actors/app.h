@@ -108,6 +108,7 @@ home_pinned(const struct app *app, enum pinned which)
 struct config_shared {
 	struct shared shared;
 	struct config *config; /* owned */
+	uint64_t reloads;      /* since the start of the daemon */
 };
 struct config_shared *config_share(struct config *config); /* takes it over */
 /* A counted reference: shared_unref() it before the handler returns. */

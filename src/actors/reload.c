@@ -38,6 +38,8 @@ reload_config(struct ctx *ctx, const char *extra, struct err *err)
 {
 	const struct config_shared *old = config_ref(ctx);
 	struct config_source src = app_of(ctx)->config_source;
+	uint64_t reloads = old->reloads + 1;
+	struct config_shared *shared;
 	struct config_keys restart;
 	struct config *fresh;
 
@@ -52,6 +54,8 @@ reload_config(struct ctx *ctx, const char *extra, struct err *err)
 	for (size_t i = 0; i < restart.count; i++)
 		act_log(ctx, LOG_NOTICE, "%s has changed. Restart orchestrator "
 		    "to apply it", config_info(restart.key[i])->name);
-	board_put(ctx, BOARD_CONFIG, "config", config_share(fresh));
+	shared = config_share(fresh);
+	shared->reloads = reloads;
+	board_put(ctx, BOARD_CONFIG, "config", shared);
 	return ERR_NONE;
 }

@@ -210,9 +210,8 @@ review_replication_account(const struct config *c, struct buf *out)
 		text_line(out, "MySQLReplicationPassword has no effect without "
 			       "MySQLReplicationUser");
 	if (has_user && c->replication_credentials_query[0] != '\0')
-		text_line(out,
-		    "MySQLReplicationUser has no effect, because "
-		    "ReplicationCredentialsQuery takes precedence");
+		text_line(out, "MySQLReplicationUser has no effect, because "
+			       "ReplicationCredentialsQuery takes precedence");
 }
 
 static void

@@ -192,6 +192,8 @@ bool control_is_lost(const struct control *c, struct key key);
 bool control_downtime_releases(const struct control *c, struct key key);
 /* The stored extra transactions of a member; NULL: none, or below feature level 3. */
 const char *control_divergent_gtids(const struct control *c, struct key key);
+/* The settings in its row of "saved_channel"; NULL: it has none. */
+const char *control_saved_channel(const struct control *c, struct key key);
 /* By the tag of an old primary, or a lost replica. */
 const char *control_found_back(const struct control *c, struct key key);
 const char *control_unresolve(const struct control *c, const char *host);

@@ -59,6 +59,7 @@ record_remove_member(struct change *ch, struct key key)
 	CHANGE_TAKE(ch, cluster_server, .key = key);
 	CHANGE_TAKE(ch, divergence, .key = key);
 	CHANGE_TAKE(ch, rewind, .key = key);
+	CHANGE_TAKE(ch, saved_channel, .key = key);
 	record_members(ch->c, r->id, &it);
 	if (control_next(&it) != NULL)
 		return;
@@ -305,6 +306,29 @@ control_do_note_divergence(
 		    ch, divergence, .key = c->key, .gtids = c->gtids);
 	CHANGE_TAKE(ch, divergence, .key = c->key);
 	return ERR_NONE;
+}
+
+const char *
+control_saved_channel(const struct control *c, struct key key)
+{
+	const struct control_saved_channel *row =
+	    table_find(c->table[CONTROL_saved_channel],
+		control_schema(CONTROL_saved_channel),
+		&(struct control_saved_channel){ .key = key });
+
+	return row != NULL ? row->settings : NULL;
+}
+
+enum err_code
+control_do_save_channel(struct change *ch, const struct command_save_channel *c)
+{
+	struct control_cluster_record *r;
+	enum err_code code = record_open(ch, c->key, c->owner, &r);
+
+	if (code != ERR_NONE)
+		return code;
+	return CHANGE_PUT(
+	    ch, saved_channel, .key = c->key, .settings = c->settings);
 }
 
 enum err_code

@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "mysql/rows.h"
+#include "plan/saved_channel.h"
 #include "plan/sql.h"
 
 enum format { QUOTED, NUMBER, FLAG, KEYWORD, ACCOUNT };
@@ -94,12 +95,39 @@ is_set(size_t option, const char *value)
 }
 
 static void
-add_row(struct buf *b, const struct rows *row, const struct instance *in)
+add_row(struct buf *b, const struct rows *row)
 {
 	for (size_t i = 0; i < MEM_COUNT(options); i++) {
 		const char *value = rows_get(row, options[i].column);
 
-		if (!is_set(i, value))
+		if (is_set(i, value))
+			channel_setting_add(b, options[i].column, value);
+	}
+}
+
+void
+channel_options_read(struct buf *b, struct bin reply)
+{
+	struct rows rows;
+
+	rows_init(&rows, reply);
+	while (rows_next_result(&rows))
+		while (rows_next(&rows))
+			add_row(b, &rows);
+}
+
+void
+channel_options_text(
+    struct buf *b, const char *settings, const struct instance *in)
+{
+	struct arena a;
+
+	arena_init(&a);
+	for (size_t i = 0; i < MEM_COUNT(options); i++) {
+		const char *value =
+		    channel_setting(settings, options[i].column, &a);
+
+		if (value == NULL)
 			continue;
 		buf_printf(b, ", %s%s%s = ",
 		    options[i].prefixed ? sql_option_prefix(in) : "",
@@ -109,15 +137,5 @@ add_row(struct buf *b, const struct rows *row, const struct instance *in)
 			buf_printf(
 			    b, ", %s_AUTO_POSITION = 1", sql_option_prefix(in));
 	}
-}
-
-void
-channel_options_text(struct buf *b, struct bin reply, const struct instance *in)
-{
-	struct rows rows;
-
-	rows_init(&rows, reply);
-	while (rows_next_result(&rows))
-		while (rows_next(&rows))
-			add_row(b, &rows, in);
+	arena_fini(&a);
 }

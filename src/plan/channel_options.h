@@ -12,11 +12,11 @@
 /* The query that reads them from the replica "like". */
 void channel_options_query(struct buf *b, const struct instance *like);
 
-/*
- * Appends ", OPTION = value" in the syntax of server "in", for each option in
- * the reply that differs from its default.
- */
+/* Appends the settings (saved_channel.h) of the reply that are not defaults. */
+void channel_options_read(struct buf *b, struct bin reply);
+
+/* Appends ", OPTION = value" for each of them, in the syntax of server "in". */
 void channel_options_text(
-    struct buf *b, struct bin reply, const struct instance *in);
+    struct buf *b, const char *settings, const struct instance *in);
 
 #endif

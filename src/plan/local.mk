@@ -11,6 +11,7 @@ src_plan_libplan_a_SOURCES = \
 	%D%/plan.c \
 	%D%/plan.h \
 	%D%/plans.def \
+	%D%/saved_channel.c %D%/saved_channel.h \
 	%D%/sql.c \
 	%D%/sql.h \
 	%D%/sql_step.c \

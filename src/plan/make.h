@@ -340,6 +340,13 @@ enum err_code make_promote(struct making *m, const struct member *old,
 enum err_code make_leave_behind(struct making *m, const struct member *old,
     const struct member *t);
 
+/* MySQL: t has purged transactions that r has only in its relay log. */
+bool make_needs_relay_log(struct making *m, const struct member *r,
+    const struct member *t);
+/* Before r is repointed to t: applies its relay log, if t cannot resend it. */
+void make_apply_relay_log(struct making *m, const struct member *r,
+    const struct member *t);
+
 /* ---- binlog servers that outlive their source (make_relay.c) ---- */
 
 enum {

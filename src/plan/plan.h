@@ -79,6 +79,10 @@ enum {
 enum { START_KEEPS_TIMEOUT = 1 };
 /* In step.number of STOP_NICELY: apply the relay log even on a delayed replica. */
 enum { DRAIN_NEEDS_RELAY_LOG = 1, DRAIN_MAY_DISCARD = 2 };
+/* Or, on MariaDB: do nothing unless "to" has purged those transactions. */
+enum { DRAIN_IF_PURGED = 3 };
+/* In step.number of READ, on MariaDB: fail if "to" has purged what it needs. */
+enum { READ_CHECKS_PURGED = 1 };
 
 /*
  * In step.number of CHANGE_SOURCE: the channel of a multi-source replica that
@@ -191,6 +195,9 @@ struct plan {
 	/* The result of a comparison by GTID, to be stored; NULL: there was none. */
 	const char *divergent_gtids;
 	unsigned compared; /* that server */
+	/* The channel of a promoted server, to be stored; or NULL. */
+	const char *saved_channel;
+	unsigned saved_channel_of;
 };
 
 /* ---- what is asked ---- */

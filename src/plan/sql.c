@@ -417,7 +417,7 @@ tls_setting(const struct instance *in, const struct sql_account *a)
 		return (struct nullbool){ .v = true, .valid = true };
 	if (like == NULL)
 		return (struct nullbool){ .valid = false };
-	if (instance_is_replica(like))
+	if (instance_is_replica(like) || like->channels > 0)
 		return (struct nullbool){ .v = like->allow_tls, .valid = true };
 	/* Only the source is known. If that has no TLS, a new channel needs 0. */
 	return (struct nullbool){ .v = false, .valid = !instance_is_replica(in) &&
@@ -449,6 +449,14 @@ sql_credentials(struct buf *b, const struct instance *in,
 	if (a->options != NULL)
 		buf_str(b, a->options);
 	for_channel(b, in);
+}
+
+void
+sql_read_credentials(struct buf *b, const struct instance *in)
+{
+	buf_str(b, "SELECT User_name, User_password"
+	    " FROM mysql.slave_master_info WHERE Channel_name = ");
+	sql_quote(b, in->channel_name);
 }
 
 void

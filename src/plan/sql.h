@@ -98,6 +98,8 @@ struct sql_account {
 };
 void sql_credentials(struct buf *b, const struct instance *in,
     const struct sql_account *a);
+/* MySQL: one row with the user and password of the channel. */
+void sql_read_credentials(struct buf *b, const struct instance *in);
 /* Which statement reads what the probe leaves out of the channel (MySQL): rows
  * of HEARTBEAT_INTERVAL, GTID_ONLY and more. */
 void sql_channel(struct buf *b, const struct instance *in);

@@ -16,9 +16,12 @@ struct reconcile_policy {
 	bool managed;		   /* RecoverMasterClusterFilters matches */
 	bool reopen;		   /* RecoverNonWriteableMaster */
 	bool rejoin;		   /* AutoRejoinOldPrimary */
+	bool rejoin_if_alone;	   /* the same key is absent */
+	bool rejoin_lost;	   /* RejoinLostReplicas */
 	bool rejoin_for_semi_sync; /* RejoinForSemiSync */
 	bool restart_replicas;	   /* RestartInterruptedReplicas */
 	bool repair_semi_sync;	   /* RepairSemiSyncSettings */
+	uint64_t reloads;	   /* of the configuration */
 };
 
 /*

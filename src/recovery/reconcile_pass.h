@@ -32,13 +32,16 @@ struct attempt {
 	bool obsolete; /* the running operation began in an earlier epoch */
 	enum purpose purpose;
 	wall_t began;
+	wall_t rejoin_began; /* the last automatic rejoin */
 	struct backoff {
 		unsigned failures;
 		wall_t until;
 		bool done; /* repeating it would give the same result */
 	} backoff[PURPOSES];
 	uint64_t state;	      /* digest of the state that was compared */
-	wall_t compared_boot; /* its start time then */
+	uint64_t conditions;  /* digest of what else a rejoin depends on */
+	wall_t primary_boot;  /* the start time of the primary then */
+	wall_t compared_boot; /* the start time of the server then */
 	uint64_t
 	    position; /* digest of its log positions, since "still_since" */
 	wall_t still_since;

@@ -9,6 +9,7 @@
 
 #include "base/digest.h"
 #include "recovery/reconcile_pass.h"
+#include "topology/position/history.h"
 
 /* Tag values that programs read. */
 #define TAG_REJOINABLE "rejoinable"
@@ -22,6 +23,10 @@
 #define OPERATOR_FIRST DUR_S(30)
 /* A diverged server that replicates is compared again at this interval. */
 #define COMPARE_AGAIN DUR_S(300)
+/* Between two rejoins, whatever has changed. */
+#define REJOIN_AGAIN_MIN DUR_S(4)
+/* The longest backoff of a rejoin for which commits may be waiting. */
+#define REJOIN_AGAIN_URGENT DUR_S(16)
 
 /* Whether it receives the primary's transactions, directly or not. */
 static bool
@@ -36,6 +41,29 @@ follows(const struct pass *p, const struct subject *s)
 	return true;
 }
 
+/* What can end the failure of a rejoin, other than the server's own state. */
+static uint64_t
+rejoin_conditions(const struct pass *p)
+{
+	uint64_t d = digest_num(DIGEST_START, p->in->policy.reloads);
+
+	d = digest_num(d, pass_count_replicas(p, false));
+	return digest_num(
+	    d, p->primary.m != NULL &&
+		   p->primary.in->replication_credentials_available);
+}
+
+/* Lets a failed rejoin be repeated no later than "delay" after it began. */
+static void
+shorten_backoff(struct attempt *a, dur_t delay)
+{
+	struct backoff *b = &a->backoff[FOR_REJOIN];
+	wall_t soon = wall_add(a->rejoin_began, delay);
+
+	if (b->until.us > soon.us)
+		b->until = soon;
+}
+
 /* Forgets earlier comparisons if they may no longer hold. */
 static struct attempt *
 current_attempt(struct pass *p, const struct subject *s)
@@ -44,6 +72,7 @@ current_attempt(struct pass *p, const struct subject *s)
 	struct attempt *a = pass_attempt(p, s);
 	uint64_t state = digest_num(
 	    digest_str(DIGEST_START, in->source_key.host), in->source_key.port);
+	uint64_t conditions = rejoin_conditions(p);
 	bool restarted = server_restarted(s->m, a->compared_boot);
 
 	if (!follows(p, s)) {
@@ -52,7 +81,20 @@ current_attempt(struct pass *p, const struct subject *s)
 		    in->mariadb_binlog_pos);
 		state = digest_num(state, (uint64_t)in->self_coord.pos);
 	}
-	if (!a->running && (a->state != state || restarted)) {
+	if (a->running)
+		return a;
+	if (restarted || a->conditions != conditions ||
+	    (p->primary.seen &&
+		server_restarted(p->primary.m, a->primary_boot))) {
+		a->conditions = conditions;
+		if (p->primary.seen)
+			a->primary_boot = server_booted(p->primary.m);
+		if (s->row->divergence <= DIVERGENCE_NONE &&
+		    a->backoff[FOR_REJOIN].failures > 0)
+			a->backoff[FOR_REJOIN].done = false;
+		shorten_backoff(a, REJOIN_AGAIN_MIN);
+	}
+	if (a->state != state || restarted) {
 		a->state = state;
 		a->compared_boot = server_booted(s->m);
 		a->backoff[FOR_COMPARISON] = (struct backoff){ 0 };
@@ -61,13 +103,25 @@ current_attempt(struct pass *p, const struct subject *s)
 	return a;
 }
 
+/*
+ * Without read_only in my.cnf, a lost replica returns writable. A rejoin makes
+ * it read-only, so there must be no sign that clients write to it.
+ */
+static bool
+is_unused_replica(struct pass *p, const struct subject *s)
+{
+	return s->row->role == ROLE_LOST && instance_is_replica(s->in) &&
+	       history_contains(history_executed(p->primary.in, p->arena),
+		   history_executed(s->in, p->arena));
+}
+
 /* A server that still applies a former primary's transactions has no result
  * yet. */
 static bool
 can_compare(struct pass *p, const struct subject *s)
 {
-	if (!subject_left_behind(s) || !s->seen || !s->in->read_only ||
-	    !p->primary.seen ||
+	if (!subject_left_behind(s) || !s->seen || !p->primary.seen ||
+	    (!s->in->read_only && !is_unused_replica(p, s)) ||
 	    (key_valid(p->primary.in->source_key) &&
 		p->record->progress == PROGRESS_PROMOTING))
 		return false;
@@ -207,21 +261,51 @@ lacks_semi_sync_replicas(const struct instance *in)
 	       in->semi_sync_source_clients < in->semi_sync_wait_count;
 }
 
+static bool
+has_replica_members(const struct pass *p)
+{
+	for (size_t i = 0; i < p->others; i++)
+		if (p->other[i].row->role == ROLE_REPLICA)
+			return true;
+	return false;
+}
+
+static bool
+is_rejoin_enabled(const struct pass *p, const struct subject *s)
+{
+	const struct reconcile_policy *policy = &p->in->policy;
+
+	if (policy->rejoin || (policy->rejoin_for_semi_sync &&
+				  lacks_semi_sync_replicas(p->primary.in)))
+		return true;
+	/* An adoption is the operator's work, and may leave servers behind. */
+	if (p->tenure->cause == CAUSE_ADOPTION)
+		return false;
+	if (s->row->role == ROLE_LOST)
+		return policy->rejoin_lost;
+	return policy->rejoin_if_alone && p->tenure->cause == CAUSE_FAILOVER &&
+	       !has_replica_members(p);
+}
+
 /* A server whose source is the primary already was stopped by an operator. */
 bool
 rule_rejoin(struct pass *p, const struct subject *s)
 {
-	const struct reconcile_policy *policy = &p->in->policy;
+	struct attempt *a;
 
 	if (!can_compare(p, s) || !pass_primary_writable(p) || follows(p, s) ||
 	    key_eq(s->in->source_key, p->primary.key) ||
-	    !(policy->rejoin || (policy->rejoin_for_semi_sync &&
-				    lacks_semi_sync_replicas(p->primary.in))) ||
+	    !is_rejoin_enabled(p, s) ||
 	    (p->tenure->cause == CAUSE_ADOPTION &&
-		wall_sub(p->w->now, p->tenure->began).us < OPERATOR_FIRST.us) ||
-	    current_attempt(p, s)->backoff[FOR_REJOIN].done ||
+		wall_sub(p->w->now, p->tenure->began).us < OPERATOR_FIRST.us))
+		return false;
+	a = current_attempt(p, s);
+	if (lacks_semi_sync_replicas(p->primary.in))
+		shorten_backoff(a, REJOIN_AGAIN_URGENT);
+	if (a->backoff[FOR_REJOIN].done ||
 	    pass_operate(p, s, FOR_REJOIN, "rejoin", p->primary.key) == NULL)
 		return false;
+	a->rejoin_began = p->w->now;
 	pass_log(p, LOG_NOTICE,
 	    "Rejoining %s as a replica of %s, unless it has diverged", s->name,
 	    p->primary.name);
@@ -233,7 +317,7 @@ rule_compare(struct pass *p, const struct subject *s)
 {
 	struct action *action;
 
-	if (!can_compare(p, s) ||
+	if (!s->in->read_only || !can_compare(p, s) ||
 	    (current_attempt(p, s)->backoff[FOR_COMPARISON].done &&
 		(!follows(p, s) || wall_sub(p->w->now, s->row->compared).us <
 				       COMPARE_AGAIN.us)))
@@ -287,6 +371,11 @@ rejoin_finished(struct pass *p, const struct subject *s, struct attempt *a,
 	if (result->code == ERR_NONE && rejoined)
 		current_attempt(p, s);
 	a->backoff[a->purpose].done = a->backoff[FOR_COMPARISON].done = final;
+	/* A setting or account may be fixed without any sign that we can see.
+	 */
+	if (rejoined && result->code == ERR_INVALID &&
+	    result->divergence == DIVERGENCE_UNKNOWN)
+		a->backoff[FOR_REJOIN].done = false;
 	row.compared = p->w->now;
 	row.compared_epoch = p->record->epoch;
 	/* An operator has rebuilt or repointed it, and no position compares. */
@@ -299,6 +388,10 @@ rejoin_finished(struct pass *p, const struct subject *s, struct attempt *a,
 		row.divergence = result->divergence;
 		row.detail = result->detail;
 		report(p, s, row.detail, false);
+	} else if (result->code == ERR_NONE && !replicating &&
+		   row.divergence == DIVERGENCE_UNKNOWN &&
+		   a->backoff[FOR_REJOIN].failures > 0) {
+		/* The reported cause of the failed rejoin still applies. */
 	} else if (result->code == ERR_NONE) {
 		row.divergence = DIVERGENCE_NONE;
 		row.detail = "";

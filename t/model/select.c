@@ -290,7 +290,7 @@ source_rows(struct stmt *st)
 		table = "";
 	if (st->s->mariadb || strcasecmp(table, "mysql.slave_master_info") != 0)
 		stmt_fail(st, 1146, "Table '%s' doesn't exist", table);
-	return st->s->source.host[0] != '\0' ? 1 : 0;
+	return st->s->source.host[0] != '\0' || st->s->channel.user[0] != '\0';
 }
 
 void

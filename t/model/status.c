@@ -478,7 +478,8 @@ stmt_has_credentials(struct stmt *st)
 	static const char *const columns[] = { "users", "heartbeat" };
 
 	rows_put_result(st->out, columns, 2, 1);
-	stmt_put(st, st->s->source.host[0] != '\0' ? "1" : "0");
+	stmt_put(st, st->s->source.host[0] != '\0' ||
+	    st->s->channel.user[0] != '\0' ? "1" : "0");
 	stmt_put(st, st->s->channel.heartbeat);
 }
 

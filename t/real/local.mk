@@ -12,6 +12,7 @@ REAL_TESTS += %D%/web.t %D%/channel.t
 REAL_TESTS += %D%/backup.t %D%/host_names.t
 REAL_TESTS += %D%/haproxy.t %D%/proxysql.t %D%/monitoring.t %D%/openapi.t
 REAL_TESTS += %D%/web_cluster_state.t
+REAL_TESTS += %D%/rejoin.t
 REAL_TESTS += %D%/channel_tls.t %D%/filters.t %D%/regrant.t %D%/statements.t
 REAL_TESTS += %D%/cluster_state.t %D%/durability.t %D%/switches.t
 REAL_TESTS += %D%/relay_log.t %D%/candidates.t %D%/accounts.t %D%/liveness.t \

@@ -326,7 +326,9 @@ replica_back(uint64_t seed, const char *config, int written, const char *want)
 static void
 test_replica(void)
 {
-	replica_back(28, "{" ALL "}", 0, "rejoinable");
+	replica_back(28, "{" ALL ", \"RejoinLostReplicas\": false}", 0,
+	    "rejoinable");
+	replica_back(28, "{" ALL "}", 0, "follows the new primary");
 	replica_back(29, "{" ALL "}", 3, "diverged by 3 transactions");
 	replica_back(30, "{" ALL ", \"AutoRejoinOldPrimary\": true}", 0,
 	    "follows the new primary");

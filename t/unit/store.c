@@ -344,6 +344,7 @@ test_control(void)
 	    .ipv4 = "10.0.0.1");
 	DO(c, import_records, .at = AT(6));
 	DO(c, raise_level, .at = AT(6), .level = 3);
+	DO(c, save_channel, .at = AT(6), .key = k, .settings = "allow_tls=1\n");
 	DO(c, note_divergence, .at = AT(6), .key = k, .gtids = "0-1-9");
 	DO(c, note_rewind, .at = AT(6), .key = k, .epoch = record_of(c, k)->epoch,
 	    .history = "0-1-9");

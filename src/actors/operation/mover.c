@@ -107,6 +107,24 @@ store_divergence(const struct mover *mv, struct ctx *ctx)
 	buf_fini(&b);
 }
 
+/* As soon as it is known: the reset that follows removes the original. */
+static void
+store_channel(struct mover *mv, struct ctx *ctx)
+{
+	const struct plan *p = run_plan(mv->run);
+	struct buf b = { 0 };
+
+	if (p->saved_channel == NULL || mv->channel_stored)
+		return;
+	mv->channel_stored = true;
+	command_pack(&b, save_channel, .at = act_wall(ctx),
+	    .key = p->server[p->saved_channel_of].key,
+	    .settings = p->saved_channel, .owner = mv->owner);
+	act_request(ctx, app_of(ctx)->control, control_run, MOVER_ASK,
+	    .command = { (const uint8_t *)b.data, b.len });
+	buf_fini(&b);
+}
+
 static void
 make_sessions(struct mover *mv)
 {
@@ -144,6 +162,7 @@ mover_drive(struct mover *mv, struct ctx *ctx)
 		else
 			mover_order(mv, ctx, &order);
 	}
+	store_channel(mv, ctx);
 	mover_news(mv, ctx);
 	mover_show(mv, ctx);
 	if (!mover_abort_epoch(mv, ctx) && run_ended(mv->run) &&

@@ -91,7 +91,7 @@ outcome(const struct mover *mv, struct buf *text)
 			buf_printf(text, ". Not rolled back: %s", t->left);
 	}
 	t = run_track(mv->run, 0);
-	if (t->end == TRACK_FAILED && t->undone)
+	if (t->end == TRACK_FAILED && t->undone && run_rolled_back(mv->run))
 		buf_str(text, ". All changes were rolled back");
 	return err.code;
 }

@@ -109,6 +109,7 @@ struct mover {
 	/* the cluster record */
 	uint64_t cluster, epoch;
 	struct key committed; /* the primary of its own epoch; or none */
+	bool channel_stored;  /* plan.saved_channel */
 	bool aborting;	      /* that epoch; the run waits */
 	struct durability durability; /* for the pending RUN_AUTHORIZE */
 

@@ -222,8 +222,10 @@ perform(struct recoveries *rs, struct ctx *ctx, struct tracked *t,
 /* ---- passes ---- */
 
 static struct reconcile_policy
-policy_of(struct ctx *ctx, const struct config *c, struct key primary)
+policy_of(
+    struct ctx *ctx, const struct config_shared *shared, struct key primary)
 {
+	const struct config *c = shared->config;
 	struct failure f;
 	bool managed = failure_open(&f, ctx, primary) && failure_is_managed(&f);
 
@@ -232,9 +234,13 @@ policy_of(struct ctx *ctx, const struct config *c, struct key primary)
 		.managed = managed,
 		.reopen = c->recover_non_writeable_primary,
 		.rejoin = c->auto_rejoin_old_primary,
+		.rejoin_if_alone =
+		    !config_given(c, CFG_auto_rejoin_old_primary),
+		.rejoin_lost = c->rejoin_lost_replicas,
 		.rejoin_for_semi_sync = c->rejoin_for_semi_sync,
 		.restart_replicas = c->restart_interrupted_replicas,
-		.repair_semi_sync = c->repair_semi_sync_settings };
+		.repair_semi_sync = c->repair_semi_sync_settings,
+		.reloads = shared->reloads };
 }
 
 /* Runs the rules, or reports a result to them. False: the record is gone. */
@@ -253,7 +259,7 @@ run_pass(struct recoveries *rs, struct ctx *ctx, struct tracked *t,
 		return false;
 	}
 	in.world = &b.world;
-	in.policy = policy_of(ctx, b.config->config, in.record->primary);
+	in.policy = policy_of(ctx, b.config, in.record->primary);
 	in.owner = acting_owner(ctx, rs->reconciler.term, owner);
 	if (result != NULL)
 		reconcile_result(&in, result, &out);

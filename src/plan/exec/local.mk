@@ -16,7 +16,9 @@ src_plan_libplan_a_SOURCES += \
 	%D%/run_lane.c \
 	%D%/run_logs.c \
 	%D%/run_other_channel.c \
+	%D%/run_purged.c \
 	%D%/run_release.c \
+	%D%/run_save_channel.c \
 	%D%/run_semi.c \
 	%D%/run_server.c \
 	%D%/run_show.c \

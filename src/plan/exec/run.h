@@ -160,6 +160,8 @@ void run_json(const struct run *r, struct json *w);
 size_t run_news(struct run *r, struct buf *out);
 /* The step (index into plan.step) was done. */
 bool run_step_done(const struct run *r, unsigned step);
+/* Whether a rollback had anything to change. */
+bool run_rolled_back(const struct run *r);
 /* One line for each thing done: the audit. */
 void run_words(const struct run *r, struct buf *out);
 

@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "mysql/rows.h"
 #include "plan/channel_options.h"
+#include "plan/saved_channel.h"
 #include "topology/position/coord.h"
 
 /*
@@ -411,7 +412,8 @@ on_channel_read(struct lane *l)
 	}
 	l->elsewhere = !channel_is(in_of(l), &l->target);
 	l->target.applier_runs = thread_is_on(in_of(l)->sql_state);
-	l->target.heartbeat = was.heartbeat;
+	l->target.heartbeat = run_server(l->run, l->server)->heartbeat != NULL ?
+	    run_server(l->run, l->server)->heartbeat : was.heartbeat;
 	l->target.gtid_only = was.gtid_only;
 	remember_channel(l, &was);
 	note_equal(l);
@@ -588,6 +590,13 @@ note_forgotten(struct lane *l)
 			.is_at = { "", 0, false } });
 }
 
+static bool
+is_promoted(struct lane *l)
+{
+	return lane_step(l)->number != 0 ||
+	    record_has_role(l->run->world->control, in_of(l)->key, ROLE_PRIMARY);
+}
+
 void
 begin_reset(struct lane *l)
 {
@@ -601,7 +610,10 @@ begin_reset(struct lane *l)
 		}
 		note_forgotten(l);
 	}
-	step_plain(l);
+	if (l->phase++ == 0 && instance_is_replica(in) && is_promoted(l))
+		channel_save(l, step_plain);
+	else
+		step_plain(l);
 }
 
 /* It may have restarted, and got more: where it stands then is to be noted, too. */
@@ -644,6 +656,9 @@ set_credentials(struct lane *l, const struct sql_account *account)
 	struct buf text;
 
 	b->text = "the replication user and password were changed";
+	if (wanted.like != NULL && wanted.like->channels > 0)
+		run_server(l->run, l->server)->heartbeat =
+		    arena_strdup(&l->run->arena, wanted.like->heartbeat_period);
 	list_begin(l);
 	l->list_secret = true;
 	buf_init(&text);
@@ -658,7 +673,8 @@ set_credentials(struct lane *l, const struct sql_account *account)
 static void
 on_credentials_read(struct lane *l)
 {
-	struct sql_account got = { .user = "", .options = l->options };
+	struct sql_account got = { .user = "", .like = l->like,
+		.options = l->options };
 	const char **to[] = { &got.user, &got.password, &got.ca, &got.cert,
 		&got.key };
 	struct rows rows;
@@ -675,8 +691,6 @@ on_credentials_read(struct lane *l)
 			    i < rows.columns; i++)
 				*to[i] = rows.value[i];
 	l->server = lane_step(l)->server;
-	if (lane_step(l)->number != 0)
-		got.like = run_in(l->run, lane_step(l)->to);
 	if (got.user == NULL || got.user[0] == '\0')
 		lane_fail(l, ERR_NOT_FOUND, "%s did not return a replication user",
 		    run_name(l->run, lane_step(l)->to));
@@ -702,7 +716,7 @@ read_credentials(struct lane *l, unsigned from)
 		set_credentials(l, &(struct sql_account){
 		    .user = p->replication_user,
 		    .password = p->replication_password, .options = l->options,
-		    .like = lane_step(l)->number != 0 ? in : NULL });
+		    .like = l->like });
 		return;
 	}
 	if (sql_is_mariadb(in)) {
@@ -712,12 +726,21 @@ read_credentials(struct lane *l, unsigned from)
 		return;
 	}
 	buf_init(&b);
-	buf_str(&b, "SELECT User_name, User_password"
-	    " FROM mysql.slave_master_info WHERE Channel_name = ");
-	sql_quote(&b, in->channel_name);
+	sql_read_credentials(&b, in);
 	lane_query(l, from, buf_text(&b), lane_left(l), false,
 	    on_credentials_read);
 	buf_fini(&b);
+}
+
+static void
+use_options(struct lane *l, const char *settings)
+{
+	struct buf b = { 0 };
+
+	channel_options_text(&b, settings, in_of(l));
+	l->options = arena_strdup(&l->arena, buf_text(&b));
+	buf_fini(&b);
+	read_credentials(l, lane_step(l)->to);
 }
 
 static void
@@ -730,10 +753,9 @@ on_options_read(struct lane *l)
 		    "were not copied from %s: %s", run_name(l->run,
 			lane_step(l)->to), l->reply->error);
 	else
-		channel_options_text(&b, l->reply->rows, in_of(l));
-	l->options = arena_strdup(&l->arena, buf_text(&b));
+		channel_options_read(&b, l->reply->rows);
+	use_options(l, buf_text(&b));
 	buf_fini(&b);
-	read_credentials(l, lane_step(l)->to);
 }
 
 static void
@@ -746,17 +768,33 @@ read_options(struct lane *l, unsigned from)
 	buf_fini(&b);
 }
 
+/* From the channel that the server has now, or had before its promotion. */
+static void
+copy_channel(struct lane *l, unsigned from)
+{
+	const struct instance *in = instance_dup(run_in(l->run, from), &l->arena);
+	const char *saved = saved_channel_settings(l->run->world->control, in);
+
+	l->like = saved_channel_apply(saved, in, &l->arena);
+	if (sql_is_mariadb(in_of(l)))
+		read_credentials(l, from);
+	else if (saved != NULL)
+		use_options(l, saved);
+	else
+		read_options(l, from);
+}
+
 void
 begin_credentials(struct lane *l)
 {
 	const struct step *s = lane_step(l);
 
 	l->options = NULL;
+	l->like = NULL;
 	if (!both_stopped(in_of(l))) {
 		lane_fail(l, ERR_INVALID, "replication is still running");
-	} else if (s->to != PLAN_NOBODY && s->number != 0 &&
-	    !sql_is_mariadb(in_of(l))) {
-		read_options(l, s->to);
+	} else if (s->to != PLAN_NOBODY && s->number != 0) {
+		copy_channel(l, s->to);
 	} else if (s->to != PLAN_NOBODY) {
 		read_credentials(l, s->to);
 	} else

@@ -119,6 +119,7 @@ struct run_server {
 	bool keeps_applier; /* the run leaves it running: run_applier.c */
 	bool until; /* START UNTIL was sent: its applier may stop by itself */
 	mono_t said; /* when the last text was sent; 0: none was */
+	const char *heartbeat; /* copied period, which a new host would reset */
 	struct coord matched; /* by MATCH; file "" */
 	const char *trouble; /* how it stands now, when not as before */
 	const struct before *adrift; /* a change of source, of which it is not
@@ -186,6 +187,9 @@ struct lane {
 	struct coord at;
 	struct sql_source target;
 	const char *options; /* that are copied with the credentials */
+	const struct instance *like; /* whose channel is copied; or NULL */
+	const char *kept_user, *kept_password; /* run_save_channel.c; or NULL */
+	lane_fn *after_save;
 	bool domains; /* MariaDB: the channel has lists of them */
 	bool elsewhere; /* it led to another source before, or otherwise */
 	struct run_equal equal; /* shown when that succeeds; no file: nothing */
@@ -239,6 +243,7 @@ struct run {
 	unsigned out; /* who failed; PLAN_NOBODY: it was chosen too early */
 	unsigned anew; /* how often that happened */
 	bool gate_closed; /* it would refuse any other candidate too */
+	bool rolled_back; /* a rollback has sent a statement */
 	bool recovering;
 	bool over;
 	struct err first; /* failure */
@@ -329,6 +334,7 @@ struct verb_way {
 	/* When its outcome is not known and it is not seen: send it again. */
 	bool may_repeat;
 	lane_fn *repeat; /* in this way; NULL: the same statements */
+	lane_fn *end; /* ends the step once it is seen; NULL: lane_done() */
 	bool secret;
 };
 extern const struct verb_way verb_ways[VERBS];
@@ -361,7 +367,8 @@ void run_prepare_semi_sync(struct lane *l); /* adds to the list */
 /* run_wait.c */
 /* false: it is not known. */
 bool run_place(struct lane *l, const struct plan_at *at, struct coord *out);
-lane_fn begin_stop_nicely, begin_start_until, begin_wait_for, begin_wait_acks;
+lane_fn begin_stop_nicely, begin_start_until, begin_wait_for, begin_wait_acks,
+    drain_relay_log;
 /* The GTID set that "in" waits for in a WAIT_FOR; of: at.server's facts, or
  * NULL.  NULL: it waits for a place in the log. */
 const char *wait_set(const struct step *s, const struct instance *in,
@@ -420,6 +427,13 @@ enum remedy lane_remedy(struct lane *l);
 
 /* undo.c: a primary was made read-only, and no other server is writable yet. */
 bool run_blocks_writes(struct run *r);
+
+/* run_save_channel.c: before and after the reset of a promoted server. */
+void channel_save(struct lane *l, lane_fn *then);
+lane_fn channel_keep_credentials;
+
+/* run_purged.c */
+lane_fn begin_check_purged;
 
 /* run_other_channel.c */
 lane_fn begin_other_channel;

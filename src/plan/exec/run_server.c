@@ -264,9 +264,21 @@ begin_hook(struct lane *l)
 	l->order.to = lane_step(l)->to;
 }
 
+/* ---- READ ---- */
+
+static void
+begin_read(struct lane *l)
+{
+	if (lane_step(l)->number == READ_CHECKS_PURGED)
+		begin_check_purged(l);
+	else
+		lane_done(l);
+}
+
 /* ---- the table ---- */
 
 const struct verb_way verb_ways[VERBS] = {
+	[DO_READ] = { .begin = begin_read },
 	[DO_STOP] = { .begin = begin_stop },
 	[DO_STOP_RECEIVER] = { .begin = begin_stop_receiver },
 	[DO_STOP_APPLIER] = { .begin = begin_stop_applier },
@@ -286,7 +298,8 @@ const struct verb_way verb_ways[VERBS] = {
 	[DO_SKIP_QUERY] = { .begin = begin_skip },
 	[DO_RESET_REPLICA] = { .begin = begin_reset,
 	    .is_so = reset_is_so, .remember = run_remember_gone,
-	    .seen = seen_so, .may_repeat = true, .repeat = repeat_reset },
+	    .seen = seen_so, .may_repeat = true, .repeat = repeat_reset,
+	    .end = channel_keep_credentials },
 	[DO_DELAY] = { .is_so = delay_is_so, .remember = remember_delay,
 	    .seen = seen_so, .may_repeat = true },
 	[DO_READ_ONLY] = { .is_so = read_only_is_so,

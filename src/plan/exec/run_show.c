@@ -156,6 +156,12 @@ run_news(struct run *r, struct buf *out)
 }
 
 bool
+run_rolled_back(const struct run *r)
+{
+	return r->rolled_back;
+}
+
+bool
 run_step_done(const struct run *r, unsigned step)
 {
 	return step < r->logs && (r->log[step].state == STEP_DONE ||

@@ -110,6 +110,7 @@ run_said(struct lane *l, const char *text)
 
 	if (l->list_secret)
 		shown = "(statement with a password)";
+	r->rolled_back |= l->state == LANE_UNDO;
 	if (l->state == LANE_STEP)
 		buf_printf(&r->log[l->step].said, "%s\n", shown);
 	run_say(r, "%s%s: %s", l->state == LANE_UNDO ? "Rollback on " : "",
@@ -370,7 +371,10 @@ seen_after_all(struct lane *l)
 static void
 on_decided(struct lane *l)
 {
-	lane_done(l);
+	if (way_of(l)->end != NULL)
+		way_of(l)->end(l);
+	else
+		lane_done(l);
 }
 
 /* Nobody knows whether it arrived: the server does. */
@@ -625,6 +629,7 @@ step_begin(struct lane *l)
 	l->phase = 0;
 	l->count = 0;
 	l->late = l->unseen = l->patient = false;
+	l->kept_user = l->kept_password = NULL;
 	list_begin(l);
 	look_next(l);
 }

@@ -420,7 +420,7 @@ apply_all(struct lane *l)
 }
 
 void
-begin_stop_nicely(struct lane *l)
+drain_relay_log(struct lane *l)
 {
 	const struct instance *in = in_of(l);
 	bool all = reach_is_applied(in);
@@ -438,6 +438,15 @@ begin_stop_nicely(struct lane *l)
 	run_note_threads(l, l->server);
 	threads_set(l, false, in->sql_state == THREAD_RUNNING || !all, true,
 	    apply_all);
+}
+
+void
+begin_stop_nicely(struct lane *l)
+{
+	if (lane_step(l)->number == DRAIN_IF_PURGED)
+		begin_check_purged(l);
+	else
+		drain_relay_log(l);
 }
 
 /* ---- START_UNTIL ---- */

@@ -18,6 +18,7 @@ src_plan_libplan_a_SOURCES += \
 	%D%/make_promote.c \
 	%D%/make_rejoin.c \
 	%D%/make_relay.c \
+	%D%/make_relay_log.c \
 	%D%/make_take_back.c \
 	%D%/make_takeover.c \
 	%D%/make_witness.c

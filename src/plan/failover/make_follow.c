@@ -10,6 +10,7 @@
 #include "plan/make.h"
 #include "plan/rules/reach.h"
 #include "topology/position/coord.h"
+#include "topology/position/history.h"
 
 /* To be moved by file: what both have executed decides. */
 struct following {
@@ -20,6 +21,7 @@ struct following {
 	const struct coord *until; /* it is there, or applies until there; or
 				    * NULL */
 	bool match;
+	bool gtid; /* it continues by GTID */
 };
 
 const char *
@@ -53,15 +55,34 @@ is_ahead(const struct following *f)
 	return has != NULL;
 }
 
+/* The replica as it will be once it has applied its relay log. */
+static const struct member *
+as_applied(const struct following *f)
+{
+	struct arena *a = &f->m->p->arena;
+	struct instance *in = arena_alloc(a, sizeof *in);
+	struct member *r = arena_alloc(a, sizeof *r);
+
+	*in = *f->r->in;
+	in->executed_gtid_set = history_text(history_received(in, a), a);
+	*r = *f->r;
+	r->in = in;
+	return r;
+}
+
 static bool
 by_gtid(struct following *f)
 {
 	struct making *m = f->m;
+	bool waits = m->p->leaves_source && f->r->in->sql_state == THREAD_RUNNING &&
+	    make_needs_relay_log(m, f->r, f->t);
 
 	if (may_speak(f->r->in, f->t->in) == MAY_NO_GTID || is_ahead(f))
 		return false;
-	if (may_replicate_gtid(m->w, f->r, f->t, NULL, m->err) != ERR_NONE)
+	if (may_replicate_gtid(m->w, waits ? as_applied(f) : f->r, f->t, NULL,
+		m->err) != ERR_NONE)
 		return false;
+	f->gtid = true;
 	f->change.gtid = GTID_NEUTRAL;
 	/* The old source may pass on newer transactions than we know of. */
 	if (!f->spot->old_follows)
@@ -154,6 +175,30 @@ by_position(struct following *f)
 	return !was_promoted(f) && (by_spot(f) || by_equal(f));
 }
 
+/*
+ * The last resort of a failover: a MariaDB replica maintains gtid_slave_pos also
+ * while it replicates by binlog position.
+ */
+static bool
+by_enabling_gtid(struct following *f)
+{
+	struct instance in = *f->r->in;
+	struct member r = *f->r;
+
+	if (!f->m->p->leaves_source || was_promoted(f) || !may_is_mariadb(&in) ||
+	    !may_is_mariadb(f->t->in) || in.mariadb_slave_pos[0] == '\0' ||
+	    is_ahead(f))
+		return false;
+	in.using_mariadb_gtid = true;
+	in.using_gtid_text = "Slave_Pos";
+	r.in = &in;
+	if (may_replicate_gtid(f->m->w, &r, f->t, NULL, f->m->err) != ERR_NONE)
+		return false;
+	f->change.gtid = GTID_FORCE;
+	f->change.why = "no binlog position is known, so GTID is enabled";
+	return true;
+}
+
 /* The successor's log begins where that of binlog servers ends: who is there
  * goes on with it, and others get the rest from the one that has most. */
 static void
@@ -236,6 +281,8 @@ append(struct following *f)
 	struct making *m = f->m;
 	unsigned sr = f->change.server, st = f->change.to;
 
+	if (f->gtid && m->p->leaves_source && f->r->in->sql_state == THREAD_RUNNING)
+		make_apply_relay_log(m, f->r, f->t);
 	make_stop(m, f->r, MUST(NOT_IN_GROUP), "required to change the source");
 	if (f->until != NULL)
 		make_step(m, (struct step){ .verb = DO_START_UNTIL,
@@ -276,7 +323,7 @@ make_turn(struct making *m, const struct member *r, const struct member *t,
 	if (spot->relay != NULL)
 		by_next_file(&f);
 	else if (!by_gtid(&f) && (m->err->code != ERR_NONE ||
-		(!by_position(&f) && !by_markers(&f))))
+		(!by_position(&f) && !by_markers(&f) && !by_enabling_gtid(&f))))
 		return refuse(&f);
 	/* It may have restarted, and listened to the old one again. */
 	if (m->p->leaves_source && spot->relay == NULL)

@@ -77,14 +77,15 @@ by_priority(const void *a, const void *b)
 
 /* Those who can to the front: how many. */
 static size_t
-put_ackers_first(const struct making *m, struct making_list *list)
+put_ackers_first(struct making *m, const struct member *t,
+    struct making_list *list)
 {
 	size_t can = 0;
 
 	for (size_t i = 0; i < list->n; i++) {
 		const struct member *r = list->at[i];
 
-		if (!can_acknowledge(m, r))
+		if (!can_acknowledge(m, r) || make_needs_relay_log(m, r, t))
 			continue;
 		list->at[i] = list->at[can];
 		list->at[can++] = r;
@@ -141,7 +142,7 @@ make_semi_sync(struct making *m, const struct member *old,
 	unsigned st = make_server(m, t);
 
 	if (acks.wanted > 0) {
-		acks.can = put_ackers_first(m, others);
+		acks.can = put_ackers_first(m, t, others);
 		fit_acks(m, t->in, &acks);
 	}
 	if (acks.wanted > 0 && t->in->semi_sync_wait_count > 0 &&
@@ -342,7 +343,7 @@ turn_soon(struct making *m, const struct member *r, const struct member *t,
 {
 	bool gtid = may_speak(r->in, t->in) != MAY_NO_GTID;
 
-	if (!r->in->semi_sync_replica_enabled)
+	if (!r->in->semi_sync_replica_enabled || make_needs_relay_log(m, r, t))
 		return ERR_NONE;
 	if (!gtid && !coord_eq(&r->in->exec_coord, &spot->in_old)) {
 		cut_off(m, r);
@@ -431,7 +432,7 @@ make_promote(struct making *m, const struct member *old,
 	if (part != MAKE_REST)
 		first = attach_ackers(&pr);
 	else
-		put_ackers_first(m, &pr.other);
+		put_ackers_first(m, t, &pr.other);
 	if (part != MAKE_ACKERS)
 		promote(&pr, first);
 	else
@@ -481,7 +482,8 @@ make_leave_behind(struct making *m, const struct member *old,
 		    !world_is_fresh(m->w, r))
 			continue;
 		make_track(m, r);
-		if (make_ahead(m, r, t, old) != NULL) {
+		if (make_ahead(m, r, t, old) != NULL ||
+		    make_needs_relay_log(m, r, t)) {
 			make_stop(m, r, 0, "its relay log may have the only copy "
 			    "of transactions, and is kept");
 			continue;

@@ -23,11 +23,14 @@
 #include "analysis/rewind.h"
 #include "plan/make.h"
 #include "plan/rules/reach.h"
+#include "plan/rules/relay_log.h"
 #include "plan/rules/surplus.h"
+#include "plan/saved_channel.h"
 #include "plan/sql.h"
 #include "topology/position/coord.h"
 
 enum { END_CLIENTS_S = 3 };
+enum { ERROR_ACCESS_DENIED = 1045 };
 
 struct rejoin {
 	struct making *m;
@@ -86,29 +89,34 @@ make_source_side_off(struct making *m, const struct member *r)
 }
 
 static bool
-has_query(const struct rejoin *j)
+can_tell_credentials(const struct rejoin *j, const struct member *r)
 {
-	return policy_has_credentials(j->m->w->policy);
+	return policy_has_credentials(j->m->w->policy) ||
+	    r->in->replication_credentials_available;
 }
 
 /*
- * The server whose channel settings are copied: a running replica of the primary,
- * else any replica.  Without one, the primary can answer the query for the
- * credentials; NULL: no server can.
+ * The server whose channel is copied: a running replica of the primary, else any
+ * replica, else the primary or the server itself, with the channel that it had
+ * before its promotion.  NULL: no server can supply credentials.
  */
 static const struct member *
 find_pattern(const struct rejoin *j)
 {
-	const struct member *pattern = has_query(j) ? j->now : NULL;
+	const struct member *pattern = can_tell_credentials(j, j->now) ? j->now :
+	    NULL;
 	const struct world *w = j->m->w;
 
+	if (pattern == NULL && !instance_is_replica(j->old->in) &&
+	    can_tell_credentials(j, j->old))
+		pattern = j->old;
 	for (size_t i = 0; i < w->n; i++) {
 		const struct member *r = w->at[i];
 
 		if (r == j->old || !world_is_fresh(w, r) ||
 		    !instance_is_replica(r->in) || sql_is_locked(r->in) ||
 		    may_is_mariadb(r->in) != may_is_mariadb(j->old->in) ||
-		    !make_is_below(w, r, j->now))
+		    !make_is_below(w, r, j->now) || !can_tell_credentials(j, r))
 			continue;
 		if (make_is_source(j->now, r) && instance_is_running(r->in))
 			return r;
@@ -117,11 +125,14 @@ find_pattern(const struct rejoin *j)
 	return pattern;
 }
 
+/* A replica keeps its account and TLS files, unless its login was refused. */
 static bool
-can_tell_credentials(const struct rejoin *j, const struct member *r)
+keeps_own_channel(const struct rejoin *j)
 {
-	return r != NULL && (has_query(j) ||
-	    r->in->replication_credentials_available);
+	const struct instance *in = j->old->in;
+
+	return j->replica && in->has_replication_credentials &&
+	    !in->user_not_stored && in->last_io_errno != ERROR_ACCESS_DENIED;
 }
 
 static enum err_code
@@ -129,19 +140,47 @@ check_credentials(const struct rejoin *j, const struct member *pattern)
 {
 	struct making *m = j->m;
 
-	if (j->old->in->has_replication_credentials ||
-	    can_tell_credentials(j, pattern))
+	if (j->old->in->has_replication_credentials || pattern != NULL)
 		return ERR_NONE;
-	if (pattern == NULL)
-		return err_set(m->err, ERR_UNSUPPORTED, "%s has no replication "
-		    "credentials, and %s has no replica to copy them from. Set "
-		    "ReplicationCredentialsQuery",
-		    make_name(m, j->old->in->key),
-		    make_name(m, j->now->in->key));
 	return err_set(m->err, ERR_UNSUPPORTED, "%s has no replication "
-	    "credentials, and those of %s cannot be read. Set "
-	    "ReplicationCredentialsQuery",
-	    make_name(m, j->old->in->key), make_name(m, pattern->in->key));
+	    "credentials, and they cannot be read from %s or its replicas. Set "
+	    "MySQLReplicationUser and MySQLReplicationPassword, or "
+	    "ReplicationCredentialsQuery", make_name(m, j->old->in->key),
+	    make_name(m, j->now->in->key));
+}
+
+/* MySQL: the transactions of set x that are not in set y. */
+static struct surplus
+missing(const struct rejoin *j, const char *x, const char *y)
+{
+	struct surplus s;
+
+	if (may_is_mariadb(j->old->in) ||
+	    surplus_sets(&s, x, y, &j->m->p->arena, NULL) != ERR_NONE)
+		return (struct surplus){ .text = "" };
+	return s;
+}
+
+/*
+ * Before anything is changed.  A divergence is the more important finding, and is
+ * left to the comparison unless it was accepted with force.
+ */
+static enum err_code
+check_not_purged(const struct rejoin *j)
+{
+	const struct instance *old = j->old->in, *now = j->now->in;
+	struct surplus purged = missing(j, now->gtid_purged,
+	    old->executed_gtid_set);
+	struct making *m = j->m;
+
+	if (purged.count == 0 || j->follows || !may_compare(old, now) ||
+	    make_needs_relay_log(m, j->old, j->now) || (!m->r->force &&
+		missing(j, old->executed_gtid_set, now->executed_gtid_set).count > 0))
+		return ERR_NONE;
+	return err_set(m->err, ERR_NOT_FOUND, "%s cannot replicate from %s: the "
+	    "new source has purged binary logs that the replica needs: %.300s. "
+	    "Rebuild the server", make_name(m, old->key), make_name(m, now->key),
+	    purged.text);
 }
 
 /*
@@ -152,13 +191,10 @@ static void
 accept(struct rejoin *j)
 {
 	struct making *m = j->m;
-	struct surplus more;
+	struct surplus more = missing(j, j->old->in->executed_gtid_set,
+	    j->now->in->executed_gtid_set);
 
-	if (!m->r->force || may_is_mariadb(j->old->in) ||
-	    surplus_sets(&more, j->old->in->executed_gtid_set,
-		j->now->in->executed_gtid_set, &m->p->arena, NULL) !=
-		ERR_NONE ||
-	    more.count == 0 || more.count > MAKE_INJECT_MAX)
+	if (!m->r->force || more.count == 0 || more.count > MAKE_INJECT_MAX)
 		return;
 	plan_warn(m->p, "%s keeps the changes of %llu transactions that no other "
 	    "server has: %.300s", make_name(m, j->old->in->key),
@@ -184,6 +220,25 @@ found_before(const struct rejoin *j)
 	    surplus_legacy_list(row->detail, &j->m->p->arena);
 }
 
+/* Before the credentials are replaced, which cannot be undone. */
+static void
+check_logs(struct rejoin *j)
+{
+	const struct instance *in = j->old->in;
+	bool mariadb = may_is_mariadb(in);
+	bool unapplied = j->m->r->number != REJOIN_FULL &&
+	    (relay_log_is_volatile(in) ||
+		make_needs_relay_log(j->m, j->old, j->now));
+	uint64_t needs = j->change.needs & MUST(GTID_AVAILABLE);
+
+	if (j->follows || (unapplied && !mariadb) || (needs == 0 && !mariadb))
+		return;
+	make_step(j->m, (struct step){ .verb = DO_READ,
+		.server = j->change.server, .to = j->change.to, .needs = needs,
+		.number = mariadb && !unapplied ? READ_CHECKS_PURGED : 0,
+		.why = "check that it still has the required binary logs" });
+}
+
 static void
 by_gtid(struct rejoin *j)
 {
@@ -194,14 +249,9 @@ by_gtid(struct rejoin *j)
 		.text = found_before(j), .needs = MUST(READ_ONLY),
 		.why = "extra transactions would be lost or break replication" });
 	j->change.gtid = GTID_FORCE;
-	if (may_speak(j->old->in, j->now->in) == MAY_NO_GTID)
-		return;
-	j->change.needs |= MUST(GTID_AVAILABLE);
-	if (j->m->r->number == REJOIN_COMPARE && !j->follows)
-		make_step(j->m, (struct step){ .verb = DO_READ,
-			.server = j->change.server, .to = j->change.to,
-			.needs = MUST(GTID_AVAILABLE),
-			.why = "check that it still has the required binary logs" });
+	if (may_speak(j->old->in, j->now->in) != MAY_NO_GTID)
+		j->change.needs |= MUST(GTID_AVAILABLE);
+	check_logs(j);
 }
 
 /*
@@ -275,6 +325,16 @@ check_received(const struct rejoin *j, const struct make_spot *spot)
 	return err_set(j->m->err, ERR_INVALID, "%s has diverged: its relay log "
 	    "has unapplied transactions that %s lacks. Copy any changes that you "
 	    "need, then rebuild the server", old, now);
+}
+
+/* It was set up by binlog position, and has not applied a transaction yet. */
+static bool
+lacks_gtid_position(const struct rejoin *j)
+{
+	const struct instance *in = j->old->in;
+
+	return may_is_mariadb(in) && !in->using_mariadb_gtid &&
+	    in->mariadb_slave_pos[0] == '\0';
 }
 
 /* By place or markers, as any replica of the old primary does. */
@@ -375,18 +435,21 @@ let_follow(struct rejoin *j)
 		code = check_credentials(j, pattern);
 	if (code != ERR_NONE)
 		return code;
+	make_apply_relay_log(m, j->old, j->now);
 	if (instance_is_replica(j->old->in))
 		make_stop(m, j->old, 0, "required to change the source");
 	code = choose_way(j);
 	if (code != ERR_NONE || j->nowhere)
 		return code;
-	if (can_tell_credentials(j, pattern))
+	if (pattern != NULL && !keeps_own_channel(j)) {
 		make_step(m, (struct step){ .verb = DO_SET_CREDENTIALS,
 			.server = so, .to = make_server(m, pattern),
 			.number = 1, .needs = MUST(STOPPED),
 			.why = "first, in case the server restarts" });
-	if (can_tell_credentials(j, pattern))
-		j->change.text = pattern->in->channel_name;
+		j->change.text = saved_channel_apply(saved_channel_settings(
+		    m->w->control, pattern->in), pattern->in,
+		    &m->p->arena)->channel_name;
+	}
 	make_step(m, j->change);
 	make_source_side_off(m, j->old);
 	make_step(m, (struct step){ .verb = DO_START, .server = so,
@@ -455,8 +518,8 @@ check_not_rewound(const struct rejoin *j)
 	m->p->divergence = DIVERGENCE_POSSIBLE;
 	m->p->divergence_detail = plan_text(m->p, "may have diverged: its history "
 	    "went backwards, so it cannot be compared with %s. Rebuild the "
-	    "server, or rejoin it with force=true if its data is known to be "
-	    "correct", make_name(m, j->now->in->key));
+	    "server, or rejoin it with --force (API: force=true) if its data is "
+	    "known to be correct", make_name(m, j->now->in->key));
 	return err_set(m->err, ERR_INVALID, "%s %s",
 	    make_name(m, j->old->in->key), m->p->divergence_detail);
 }
@@ -493,10 +556,13 @@ make_rejoin(struct making *m)
 	if (j.replica && !j.follows && !make_is_source(j.now, j.old)) {
 		find_spot(&j, &spot);
 		code = check_received(&j, &spot);
-		if (code != ERR_NONE || !may_compare(j.old->in, j.now->in))
+		if (code != ERR_NONE || !may_compare(j.old->in, j.now->in) ||
+		    lacks_gtid_position(&j))
 			return code != ERR_NONE ? code :
 			    by_its_place(&j, &spot, only);
 	}
+	if (check_not_purged(&j) != ERR_NONE)
+		return m->err->code;
 	if (!only && !j.follows)
 		return let_follow(&j);
 	/* If the primary goes silent, the liveness check needs this server's lock. */
