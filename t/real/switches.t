@@ -105,6 +105,31 @@ sub takeover_keys {
 	$s->sql('a', "KILL $write; KILL $read") if !$on;
 }
 
+# The documented privileges do not show which session holds the lock.
+sub table_lock {
+	my ($s, $on) = @_;
+	$s->begin(TakeoverKillsClients => \$on);
+	$s->sql('a', 'CREATE TABLE IF NOT EXISTS shop.locked (id INT PRIMARY KEY)');
+	$s->session('a', 'LOCK TABLES shop.locked WRITE');
+	my @takeover = (qw(graceful-master-takeover -i), $s->addr('a'), '-d', $s->addr('b'));
+	if (!$on) {
+		like($s->client(@takeover), qr/LOCK TABLES. Client sessions: .*\d+ \(root\@/, 'the error names sessions');
+		is($s->writable, 'a', 'the primary is writable');
+		$s->end_sessions;
+		my $privilege = !$s->is_mysql ? 'READ_ONLY ADMIN' : $s->is_mysql_8 ? 'SYSTEM_VARIABLES_ADMIN' : return;
+		my $on_account = "$privilege ON *.* %s '$Topology::USER'\@'%%'";
+		$s->sql('a', sprintf "SET sql_log_bin = 0; REVOKE $on_account", 'FROM');
+		$s->daemon->stop;
+		$s->daemon->start;
+		$s->await_probes(2);
+		like($s->client(@takeover), qr/GRANT $privilege ON \*\.\*/, 'the error names the missing GRANT');
+		$s->sql('a', sprintf "SET sql_log_bin = 0; GRANT $on_account", 'TO');
+		return;
+	}
+	is($s->client(@takeover), "b\n", 'the switchover ends the session');
+	is($s->writable, 'b', 'only b is writable');
+}
+
 sub reconnect_keys {
 	my ($s, $on) = @_;
 	my $check = $on ? \&like : \&unlike;
@@ -145,6 +170,8 @@ Scenario->run(
 	'pause' => \&pause,
 	'takeover keys on' => sub { takeover_keys(@_, 1) },
 	'takeover keys off' => sub { takeover_keys(@_, 0) },
+	'table lock, clients are killed' => sub { table_lock(@_, 1) },
+	'table lock, clients stay' => sub { table_lock(@_, 0) },
 	'reconnect keys on' => sub { reconnect_keys(@_, 1) },
 	'reconnect keys off' => sub { reconnect_keys(@_, 0) },
 	'brake' => \&brake,

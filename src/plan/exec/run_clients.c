@@ -182,9 +182,105 @@ begin_end_clients(struct lane *l)
 	    on_listed);
 }
 
+/* ---- a blocked read_only ---- */
+
+#define BLOCKERS_LIMIT DUR_S(1)
+#define UNBLOCK_LIMIT DUR_S(3)
+
+static void
+extend_deadline(struct lane *l, dur_t at_least)
+{
+	if (lane_left(l).us < at_least.us)
+		l->deadline = mono_add(l->run->now, at_least);
+}
+
+static bool
+is_running_write(const struct rows *r)
+{
+	return clients_get(r, "Info")[0] != '\0' && !clients_only_reads(r) &&
+	    strtoll(clients_get(r, "Time"), NULL, 10) > 0;
+}
+
+/* The process list does not show table locks, so any client may hold one. */
+static size_t
+add_sessions(struct buf *text, const struct lane *l, bool only_writes)
+{
+	enum { NAMED_MAX = 4 };
+	const char *us = clients_us(l);
+	struct rows r;
+	size_t n = 0;
+
+	rows_init(&r, l->reply->rows);
+	while (rows_next_result(&r))
+		while (rows_next(&r))
+			if (rows_has(&r, "Command") && clients_is_one(&r, us) &&
+			    (!only_writes || is_running_write(&r)) &&
+			    n++ < NAMED_MAX)
+				buf_printf(text, "%s%s (%.16s@%.21s, %.12s for %s s)",
+				    n > 1 ? ", " : "", clients_get(&r, "Id"),
+				    clients_get(&r, "User"), clients_get(&r, "Host"),
+				    clients_get(&r, "Command"), clients_get(&r, "Time"));
+	if (n > NAMED_MAX)
+		buf_printf(text, " and %zu more", n - NAMED_MAX);
+	return n;
+}
+
+static void
+on_blockers_listed(struct lane *l)
+{
+	const bool listed = l->reply->code == ERR_NONE;
+	struct buf ids = { 0 };
+
+	if (listed && add_sessions(&ids, l, true) > 0)
+		lane_fail(l, l->trouble.code, "%s. Wait for the running writes, or "
+		    "KILL them: %s", l->trouble.text, buf_text(&ids));
+	else if (listed && add_sessions(&ids, l, false) > 0)
+		lane_fail(l, l->trouble.code, "%s. KILL the session that holds LOCK "
+		    "TABLES. Client sessions: %s", l->trouble.text, buf_text(&ids));
+	else
+		lane_fail(l, l->trouble.code, "%s", l->trouble.text);
+	buf_fini(&ids);
+}
+
+void
+fail_with_blockers(struct lane *l)
+{
+	extend_deadline(l, BLOCKERS_LIMIT);
+	clients_ask(l, on_blockers_listed);
+}
+
+/* Commits that wait for semi-sync mean that the replicas are not ready. */
+static void
+on_switchover_blocked(struct lane *l)
+{
+	if (l->reply->code != ERR_NONE || release_is_needed(l)) {
+		on_blockers_listed(l);
+		return;
+	}
+	l->phase = FENCE_HELD_UP;
+	look_fenced(l);
+}
+
+/*
+ * With the documented privileges, the holder of a table lock cannot be identified.
+ * A switchover that will disconnect all clients anyway does so now, as FENCE does.
+ */
+void
+read_only_blocked(struct lane *l)
+{
+	const struct plan_policy *policy = l->run->world->policy;
+
+	if (!run_blocks_writes(l->run) || policy->keep_long_writes ||
+	    policy->keep_clients) {
+		fail_with_blockers(l);
+		return;
+	}
+	extend_deadline(l, UNBLOCK_LIMIT);
+	clients_ask(l, on_switchover_blocked);
+}
+
 /* ---- FENCE ---- */
 
-enum { ERROR_LOCK_WAIT = 1205 };
 /* For one breath, and to look again. */
 #define BREATH_LIMIT DUR_S(4)
 #define BREATH_PAUSE DUR_MS(20)
@@ -238,14 +334,15 @@ on_breath(struct lane *l)
 	}
 	if (refused && r->errnum == ERROR_LOCK_WAIT)
 		l->phase = FENCE_HELD_UP;
-	err_set(&l->trouble, r->code, "%s", r->error != NULL ? r->error :
-	    err_name(r->code));
-	if (lane_left(l).us <= BREATH_PAUSE.us ||
-	    (refused && r->errnum != ERROR_LOCK_WAIT))
-		lane_fail(l, r->code, "cannot set read_only: %s",
-		    l->trouble.text);
-	else
+	err_set(&l->trouble, r->code, "cannot set read_only: %s%s",
+	    r->error != NULL ? r->error : err_name(r->code), lane_grant_advice(l));
+	if (lane_left(l).us > BREATH_PAUSE.us &&
+	    (!refused || r->errnum == ERROR_LOCK_WAIT))
 		lane_pause(l, BREATH_PAUSE, look_fenced);
+	else if (l->phase == FENCE_HELD_UP)
+		fail_with_blockers(l);
+	else
+		lane_fail(l, r->code, "%s", l->trouble.text);
 }
 
 /* What is on the list, and read-only, all at once. */

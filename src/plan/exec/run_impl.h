@@ -383,7 +383,7 @@ void run_log_free(struct run_log *c); /* NULL is fine */
 
 /* run_clients.c, of the answer to SHOW PROCESSLIST */
 #define CLIENTS_QUERY "SELECT CONNECTION_ID() AS me\n;\nSHOW PROCESSLIST"
-enum { ERROR_NO_THREAD = 1094, ERROR_NOT_OWNER = 1095 };
+enum { ERROR_NO_THREAD = 1094, ERROR_NOT_OWNER = 1095, ERROR_LOCK_WAIT = 1205 };
 struct rows;
 const char *clients_get(const struct rows *r, const char *column); /* NULL as "" */
 const char *clients_us(const struct lane *l); /* our account */
@@ -391,6 +391,10 @@ bool clients_is_one(const struct rows *r, const char *us);
 bool clients_only_reads(const struct rows *r); /* its present statement */
 void clients_ask(struct lane *l, lane_fn *then);
 lane_fn look_fenced; /* and go on until it is */
+lane_fn read_only_blocked; /* after a lock wait timeout, which is in lane.trouble */
+lane_fn fail_with_blockers; /* with lane.trouble and the sessions that may cause it */
+/* To append to the error of lane.reply; "" unless a privilege is missing. */
+const char *lane_grant_advice(struct lane *l);
 
 /* run_release.c */
 enum { FENCE_NEW, FENCE_HELD_UP, FENCE_RELEASING }; /* lane.phase */
@@ -398,6 +402,8 @@ enum { FENCE_NEW, FENCE_HELD_UP, FENCE_RELEASING }; /* lane.phase */
 bool release_stuck(struct lane *l);
 /* End any read_only of our account that waits behind a write, if that can be done. */
 void release_pending(struct lane *l, lane_fn *then);
+/* Whether the process list in the reply has a commit that is stuck in semi-sync. */
+bool release_is_needed(const struct lane *l);
 lane_fn begin_release;
 
 lane_fn wait_on; /* for another slice */

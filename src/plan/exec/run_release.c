@@ -155,8 +155,9 @@ hold(struct lane *l)
 	    sql_strict_read_only(run_in(l->run, l->server)));
 
 	if (lane_left(l).us < HOLD_LIMIT.us) {
-		lane_fail(l, ERR_TIMEOUT,
+		err_set(&l->trouble, ERR_TIMEOUT,
 		    "cannot set read_only: running writes do not finish");
+		fail_with_blockers(l);
 		return;
 	}
 	run_said(l, text);
@@ -276,6 +277,12 @@ static bool
 is_stuck(const struct rows *r)
 {
 	return is_waiting(r) && number_of(r, "Time") > 0;
+}
+
+bool
+release_is_needed(const struct lane *l)
+{
+	return find(l, is_stuck) != 0;
 }
 
 static bool

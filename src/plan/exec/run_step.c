@@ -180,6 +180,18 @@ apply_remedy(struct lane *l, const char *text, enum remedy remedy)
 	return true;
 }
 
+const char *
+lane_grant_advice(struct lane *l)
+{
+	const char *missing = run_in(l->run, l->server)->missing_rights;
+
+	if (l->reply->errnum != ERROR_NO_PRIVILEGE)
+		return "";
+	return missing[0] == '\0' ? ". GRANT that privilege to the topology account" :
+	    arena_printf(&l->arena, ". Run GRANT %s ON *.* for the topology account",
+		missing);
+}
+
 static void
 on_sent(struct lane *l)
 {
@@ -201,10 +213,11 @@ on_sent(struct lane *l)
 
 		if (is_promotion(l) && l->list_at == 0 && !open)
 			l->run->back = RETURN_OPEN;
-		err_set(&l->trouble, r->code, "%s: %s%s%s",
+		err_set(&l->trouble, r->code, "%s: %s%s%s%s",
 		    l->list_secret ? "the statement" : text,
 		    r->error != NULL ? r->error : err_name(r->code),
-		    error.advice[0] != '\0' ? ". " : "", error.advice);
+		    error.advice[0] != '\0' ? ". " : "", error.advice,
+		    lane_grant_advice(l));
 		l->errnum = r->errnum;
 		l->unknown = open;
 		l->list_end(l);
@@ -425,7 +438,10 @@ on_list_end(struct lane *l)
 {
 	const struct verb_way *way = way_of(l);
 
-	if (l->trouble.code != ERR_NONE && !l->unknown) {
+	if (l->trouble.code != ERR_NONE && l->errnum == ERROR_LOCK_WAIT &&
+	    lane_step(l)->verb == DO_READ_ONLY) {
+		read_only_blocked(l);
+	} else if (l->trouble.code != ERR_NONE && !l->unknown) {
 		if (way->remember == run_remember_gone)
 			forget_gone(l);
 		lane_fail(l, l->trouble.code, "%s", l->trouble.text);

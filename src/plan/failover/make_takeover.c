@@ -118,7 +118,7 @@ check_errant(struct takeover *k, const char *errant)
 	    k->old->health.last_seen.us ? ERR_BUSY : ERR_INVALID,
 	    "%s has errant transactions that %s lacks, which would replicate to "
 	    "all servers: %.250s. Use gtid-errant-inject-empty or "
-	    "gtid-errant-reset-master first, or add force=true",
+	    "gtid-errant-reset-master first, or add --force (API: force=true)",
 	    name(k, k->t), name(k, k->old), errant);
 }
 
