@@ -186,9 +186,11 @@ sub verdict {
 sub write_row {
 	my ($self, @replicas) = @_;
 	my $id = ++$self->{row};
-	close $self->background($self->primary,
-	    "INSERT INTO shop.orders VALUES ($id, 'row')")
-	    or die "scenario: row $id was not committed\n";
+	my $client = $self->background($self->primary,
+	    "INSERT INTO shop.orders VALUES ($id, 'row')");
+	my $output = join '', readline $client;
+	close $client or die "scenario: row $id was not committed (status $?): $output\n",
+	    map { "@$_\n" } $self->sql($self->primary, 'SHOW PROCESSLIST');
 	my $rows = $self->rows($self->primary);
 	return $self->soon("a new row reaches @replicas", sub {
 		!grep { $self->rows($_) ne $rows } @replicas;
