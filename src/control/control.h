@@ -329,4 +329,10 @@ enum err_code control_build_row(struct control_build *b,
     enum control_table table, const void *row, struct err *err);
 struct control *control_build_end(struct control_build *b);
 
+/* The verification of that recovery's promotion; NULL: there was none. */
+const struct control_outcome *
+control_outcome(const struct control *c, uint64_t recovery);
+/* For dropping rows: whether the row's recovery is gone from the state. */
+bool control_outcome_is_orphan(void *control, const void *row);
+
 #endif

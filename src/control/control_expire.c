@@ -152,8 +152,10 @@ control_expire(struct control *c, const struct command_expire *limits,
 		if (e.n == 0)
 			continue;
 		drop_rows(c, t, has_ended, &e);
-		if (t == CONTROL_recovery)
+		if (t == CONTROL_recovery) {
 			drop_rows(c, CONTROL_recovery_step, is_orphan, c);
+			drop_rows(c, CONTROL_outcome, control_outcome_is_orphan, c);
+		}
 	}
 	if (result != NULL) {
 		pack_array(result, total * 4);

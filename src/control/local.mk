@@ -9,6 +9,7 @@ src_topology_libtopology_a_SOURCES += \
 	%D%/control_labels.c \
 	%D%/control_names.c \
 	%D%/control_owner.c \
+	%D%/control_outcome.c \
 	%D%/control_recovery.c \
 	%D%/control_recovery.h \
 	%D%/control_row.c \

@@ -18,7 +18,7 @@ static const enum control_table operator_tables[] = { CONTROL_downtime,
 /* Changed by promotions. An older version would undo their fencing. */
 static const enum control_table history_tables[] = { CONTROL_alias_override,
 	CONTROL_domain, CONTROL_attribute, CONTROL_detection, CONTROL_recovery,
-	CONTROL_recovery_step, CONTROL_blocked_recovery };
+	CONTROL_recovery_step, CONTROL_blocked_recovery, CONTROL_outcome };
 
 static const enum control_table record_tables[] = { CONTROL_cluster_record,
 	CONTROL_cluster_member, CONTROL_cluster_server, CONTROL_cluster_tenure,

@@ -260,6 +260,27 @@ loss_json(struct json *w, const struct control_recovery *r)
 	json_kstr(w, "LossUnknown", r->loss_known ? "" : r->loss);
 }
 
+/* A promotion by an earlier release, or in a mixed raft group, has no row. */
+static void
+outcome_json(struct op_call *c, struct json *w, const struct control_recovery *r)
+{
+	const struct control_outcome *o = control_outcome(view_control(c), r->id);
+	bool degraded = r->successful && o != NULL && o->code[0] != '\0';
+
+	json_kstr(w, "Outcome", r->ended.us == 0 ? "pending" :
+	    !r->successful ? "failed" : degraded ? "degraded" :
+	    o == NULL && recovery_kind_promotes(recovery_kind_named(r->kind)) ?
+	    "unverified" : "success");
+	if (!degraded)
+		return;
+	json_key(w, "Degraded");
+	json_obj(w);
+	json_kstr(w, "Code", o->code);
+	json_kstr(w, "Cause", o->cause);
+	json_kstr(w, "Action", o->action);
+	json_end(w);
+}
+
 void
 record_recovery_json(struct op_call *c, struct json *w,
     const struct control_recovery *r, bool direct)
@@ -290,5 +311,6 @@ record_recovery_json(struct op_call *c, struct json *w,
 	json_kstr(w, "RecoveryType",
 	    r->method[0] != '\0' ? r->method : "NotMasterRecovery");
 	loss_json(w, r);
+	outcome_json(c, w, r);
 	json_end(w);
 }

@@ -45,11 +45,27 @@ was_attempted(const struct msg_recover_ran *ran)
 	return ran->uid != NULL && ran->uid[0] != '\0';
 }
 
+static void
+warn_if_degraded(struct op_call *c, const struct msg_recover_ran *ran)
+{
+	const struct control_recovery *r;
+	const struct control_outcome *o;
+
+	view_drop(c); /* the outcome is newer than what was looked at */
+	r = was_attempted(ran) ? control_recovery_uid(view_control(c), ran->uid) :
+	    NULL;
+	o = r != NULL ? control_outcome(view_control(c), r->id) : NULL;
+	if (o != NULL && o->code[0] != '\0')
+		c->warning = arena_printf(&c->arena, "Promoted %s, but degraded: "
+		    "%s. %s", r->successor, o->cause, o->action);
+}
+
 /* A promotion that took place is no error, whatever failed besides. */
 static struct json *
 begin_fine(struct op_call *c, const struct msg_recover_ran *ran,
     const char *text)
 {
+	warn_if_degraded(c, ran);
 	if (ran->code == ERR_NONE)
 		return reply_ok(c, "%s", text);
 	c->reply.warning = arena_printf(&c->arena, "%s; 1 errors: [%s]", text,

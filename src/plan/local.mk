@@ -8,6 +8,7 @@ src_plan_libplan_a_SOURCES = \
 	%D%/make.h \
 	%D%/make_list.c \
 	%D%/make_request.c \
+	%D%/outcome.c %D%/outcome.h \
 	%D%/plan.c \
 	%D%/plan.h \
 	%D%/plans.def \

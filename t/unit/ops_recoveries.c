@@ -103,7 +103,7 @@ test_audit(void)
 	    "\"AcknowledgedComment\":\"\",\"LastDetectionId\":1,"
 	    "\"RelatedRecoveryId\":0,\"Type\":\"MasterRecovery\","
 	    "\"RecoveryType\":\"MasterRecoveryGTID\",\"Loss\":\"uuid:7\","
-	    "\"LossUnknown\":\"\"}]", "one that ended");
+	    "\"LossUnknown\":\"\",\"Outcome\":\"unverified\"}]", "one that ended");
 	is_str(get("/api/audit-recovery/uid/2:bb"),
 	    "[{\"Id\":2,\"UID\":\"2:bb\","
 	    "\"SuccessorKey\":{\"Hostname\":\"\",\"Port\":0},"
@@ -118,7 +118,7 @@ test_audit(void)
 	    "\"AcknowledgedComment\":\"\",\"LastDetectionId\":0,"
 	    "\"RelatedRecoveryId\":0,\"Type\":\"MasterRecovery\","
 	    "\"RecoveryType\":\"NotMasterRecovery\",\"Loss\":null,"
-	    "\"LossUnknown\":\"\"}]", "one that runs");
+	    "\"LossUnknown\":\"\",\"Outcome\":\"pending\"}]", "one that runs");
 	is_str(world_get(&w, "/api/audit-recovery-steps/1:aa"),
 	    "[{\"Id\":1002,\"RecoveryUID\":\"1:aa\","
 	    "\"AuditAt\":\"2026-11-23T12:00:01Z\","

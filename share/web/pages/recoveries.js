@@ -23,7 +23,16 @@ function clusterCell(r) {
 			ClusterAlias || ClusterName);
 }
 
+const isOutage = (r) =>
+	["primary-unreachable", "primary-read-only", "commits-blocked"].includes(
+		r.Degraded.Code);
+
 function outcome(r) {
+	if (r.Degraded)
+		return [
+			light(isOutage(r) ? "dead" : "warn"), "promoted ",
+			serverLink(r.SuccessorKey), ", but degraded"
+		];
 	if (r.IsSuccessful)
 		return [light("good"), "promoted ", serverLink(r.SuccessorKey)];
 	return parse(r.RecoveryEndTimestamp) === null ?
@@ -135,6 +144,14 @@ function timeline(steps) {
 	}));
 }
 
+function degraded(r) {
+	return r.Degraded &&
+		el("div", { class: `note ${isOutage(r) ? "bad" : "warn"}` },
+			el("p", null, el("b", null, "Promoted, but degraded: "),
+				`${r.Degraded.Cause}.`),
+			el("p", null, r.Degraded.Action));
+}
+
 // What the failed server had and its successor lacks.
 function loss(r) {
 	if (!r.IsSuccessful || r.Loss === undefined)
@@ -223,7 +240,7 @@ export const recovery = {
 				el("h2", null, outcome(one)[0], headline(one)),
 				el("p", { class: "noprint" }, copyButton(() => location.href),
 					" ", printButton()),
-				loss(one),
+				degraded(one), loss(one),
 				errors(one).map(
 					(text) => el("div", { class: "note bad" }, text)),
 				el("table", { class: "facts" },

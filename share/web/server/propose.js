@@ -106,7 +106,8 @@ class Proposal {
 		let note, report;
 		try {
 			const answer = await change(words, {...query, details: "report" });
-			note = el("p", { class: "note good" }, answer.Message ?? "Done");
+			note = el("p", { class: answer.Warning ? "note warn" : "note good" },
+				answer.Message ?? "Done");
 			report = answer.Details;
 		} catch (error) {
 			note = el("p", { class: "note bad" }, el("b", null, "Failed: "),

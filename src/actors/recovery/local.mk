@@ -17,5 +17,6 @@ src_actors_libactors_a_SOURCES += \
 	%D%/recovery_chosen.c \
 	%D%/recovery_drain.c \
 	%D%/recovery_state.h \
+	%D%/recovery_verify.c \
 	%D%/recovery_refresh.c \
 	%D%/recovery_refresh.h

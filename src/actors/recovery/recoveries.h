@@ -26,4 +26,7 @@
 
 #include "actors/app.h"
 
+/* The stored command of a recovery whose promotion the daemon only found. */
+#define RECOVERY_HINT_ADOPTED "found"
+
 #endif

@@ -21,6 +21,7 @@
 
 #include "actors/classes.h"
 #include "actors/consensus/consensus.h"
+#include "actors/recovery/recoveries.h"
 #include "actors/recovery/recoveries_state.h"
 
 /* What is older than this is no news any more. */
@@ -103,7 +104,8 @@ resume_unrecorded(struct ctx *ctx, struct failure *failed, struct key successor)
 	command_pack(&b, begin_recovery, .at = act_wall(ctx), .uid = uid,
 	    .kind = recovery_kind_name(RECOVERY_PRIMARY), .failed = failed->key,
 	    .code = analysis_name(ANALYSIS_DEAD_PRIMARY),
-	    .cluster = failed->cluster, .alias = failed->alias, .hint = "found",
+	    .cluster = failed->cluster, .alias = failed->alias,
+	    .hint = RECOVERY_HINT_ADOPTED,
 	    .forced = true, .node = app_of(ctx)->hostname, .token = owner);
 	trouble_command(ctx, &b);
 	command_pack(&b, amend_recovery, .at = act_wall(ctx), .uid = uid,

@@ -20,6 +20,7 @@
 
 #include "actors/classes.h"
 #include "actors/consensus/consensus.h"
+#include "actors/recovery/recoveries.h"
 #include "actors/recovery/recovery_state.h"
 #include "base/mem.h"
 #include "base/wire.h"
@@ -117,6 +118,18 @@ name_designated(const struct recovery *r, struct hook_values *v,
 	v->at[HOOK_IS_SUCCESSFUL] = "true";
 }
 
+static void
+name_outcome(const struct recovery *r, struct hook_values *v)
+{
+	bool degraded = recovery_is_degraded(r);
+
+	v->at[HOOK_OUTCOME] = r->phase < SETTLE ? "pending" :
+	    !key_valid(r->chosen) ? "failed" : degraded ? "degraded" : "success";
+	v->at[HOOK_DEGRADED_CODE] = degraded ? r->outcome.code : "";
+	v->at[HOOK_DEGRADED_CAUSE] = degraded ? r->outcome.cause : "";
+	v->at[HOOK_DEGRADED_ACTION] = degraded ? r->outcome.action : "";
+}
+
 /* The request; 0: there is no program. */
 static uint32_t
 run_hooks(const struct recovery *r, struct ctx *ctx, const char *key)
@@ -135,6 +148,7 @@ run_hooks(const struct recovery *r, struct ctx *ctx, const char *key)
 		failure_values(&v, ctx, control->control, row, c->config, &a);
 		if (r->phase == TAKEOVER_HOOKS && key_valid(r->target))
 			name_designated(r, &v, &a);
+		name_outcome(r, &v);
 		hook_values_pack(&b, &v);
 		serial = act_request(ctx, app_of(ctx)->hooks, hooks_run,
 		    PLAN_LIMIT, .key = key,
@@ -236,6 +250,8 @@ static void
 on_recovery_tick(struct recovery *r, struct ctx *ctx)
 {
 	end_refresh(r, ctx);
+	if (r->phase == VERIFY && !recovery_verify_continue(r, ctx))
+		next_phase(r, ctx);
 	if (r->phase != CLEAR)
 		return;
 	if (act_now(ctx).us < r->clear_until.us &&
@@ -301,8 +317,8 @@ begin_plan(struct recovery *r, struct ctx *ctx)
 	struct plan_request q = { .op = r->op, .server = r->failed,
 		.target = r->target, .at = { .file = "" }, .pattern = "",
 		.text = r->uid, .user = "", .password = "",
-		.number = strcmp(r->command, "graceful-master-takeover-auto")
-		    == 0, .force = graceful ? r->force : r->forced };
+		.number = recovery_starts_former(r),
+		.force = graceful ? r->force : r->forced };
 	struct buf b = { 0 };
 
 	plan_request_pack(&b, &q);
@@ -316,11 +332,33 @@ begin_plan(struct recovery *r, struct ctx *ctx)
 	return true;
 }
 
+static void
+report_end(struct recovery *r, struct ctx *ctx)
+{
+	char chosen[KEY_TEXT_MAX];
+	const char *text;
+
+	key_text(r->chosen, chosen);
+	if (!key_valid(r->chosen)) {
+		recovery_say(r, ctx, "Recovery failed: %s", r->err.text);
+		audit(r, ctx, r->err.text);
+	} else if (recovery_is_degraded(r)) {
+		text = arena_printf(&r->arena, "Promoted %s, but degraded: %s. %s",
+		    chosen, r->outcome.cause, r->outcome.action);
+		act_log(ctx, LOG_ERROR, "%s", text);
+		recovery_step(r, ctx, text);
+		audit(r, ctx, text);
+	} else {
+		recovery_say(r, ctx, "Successfully recovered. Successor: %s%s%s",
+		    chosen, r->err.code != ERR_NONE ? "; " : "", r->err.text);
+		audit(r, ctx, chosen);
+	}
+}
+
 static bool
 begin_settle(struct recovery *r, struct ctx *ctx)
 {
 	bool good = key_valid(r->chosen);
-	char chosen[KEY_TEXT_MAX];
 	struct buf b = { 0 };
 
 	if (r->promoted) {
@@ -337,11 +375,7 @@ begin_settle(struct recovery *r, struct ctx *ctx)
 		err_set(&r->err, ERR_NOT_FOUND, "no server was promoted");
 	if (r->err.code == ERR_NONE && r->failed_steps[0] != '\0')
 		err_set(&r->err, ERR_SERVER, "%s", r->failed_steps);
-	recovery_say(r, ctx, "%s: %s%s%s", good ? "Successfully recovered. "
-	    "Successor" : "Recovery failed", good ?
-	    key_text(r->chosen, chosen) : r->err.text, good &&
-	    r->err.code != ERR_NONE ? "; " : "", good ? r->err.text : "");
-	audit(r, ctx, good ? chosen : r->err.text);
+	report_end(r, ctx);
 	count(r, ctx, good ? 1 : 2);
 	command_pack(&b, end_recovery, .at = act_wall(ctx), .uid = r->uid,
 	    .token = r->owner, .successful = good,
@@ -412,6 +446,7 @@ begin_phase(struct recovery *r, struct ctx *ctx)
 	case REFRESH: return begin_refresh(r, ctx);
 	case DRAIN: return recovery_drain(r, ctx);
 	case PLAN: return begin_plan(r, ctx);
+	case VERIFY: return recovery_verify_begin(r, ctx);
 	case SETTLE: return begin_settle(r, ctx);
 	case OVER: return begin_over(r, ctx);
 	default: return r->serial != 0;
@@ -425,8 +460,8 @@ next_phase(struct recovery *r, struct ctx *ctx)
 		assert(r->phase < OVER);
 		r->phase++;
 		r->serial = 0;
-		if (r->err.code != ERR_NONE && r->phase < SETTLE)
-			r->phase = SETTLE;
+		if (r->err.code != ERR_NONE && r->phase < VERIFY)
+			r->phase = VERIFY;
 	} while (!begin_phase(r, ctx));
 }
 
@@ -541,6 +576,7 @@ take_row(struct recovery *r, const struct control_recovery *row)
 	r->cluster = arena_strdup(a, row->cluster);
 	r->alias = arena_strdup(a, row->alias);
 	r->forced = row->forced;
+	r->adopted = strcmp(row->hint, RECOVERY_HINT_ADOPTED) == 0;
 	r->loss_written = row->loss_known || row->loss[0] != '\0';
 }
 
@@ -609,8 +645,12 @@ on_recovery_resume(struct recovery *r, struct ctx *ctx,
 	r->json = arena_strdup(&r->arena, m->json);
 	r->lost = arena_strdup(&r->arena, m->lost);
 	count(r, ctx, 0);
-	recovery_say(r, ctx, "Resuming the recovery, which was interrupted when "
-	    "orchestrator stopped");
+	if (r->adopted)
+		recovery_say(r, ctx, "Adopting a failover that was made outside "
+		    "orchestrator, or that it has no record of");
+	else
+		recovery_say(r, ctx, "Resuming the recovery, which was interrupted "
+		    "when orchestrator stopped");
 	if (m->code != ERR_NONE)
 		recovery_fail(r, ctx, (enum err_code)m->code, m->error);
 	recovery_take_chosen(r, ctx, (struct key){ m->host, m->port });
@@ -628,6 +668,7 @@ on_recovery_stop(struct recovery *r, struct ctx *ctx,
 		act_send(ctx, app_of(ctx)->moves, move_stop, .why = why,
 		    .lost = true);
 	}
+	r->heir_lost |= m->lost && r->phase == VERIFY;
 	if (m->lost || r->phase >= SETTLE || r->promoted)
 		return;
 	if (r->phase == PLAN)
@@ -673,6 +714,7 @@ init(void *self, struct ctx *ctx, const void *arg)
 	(void)arg;
 	arena_init(&r->arena);
 	r->uid = r->op = r->at = r->lost = r->took = r->failed_steps = "";
+	r->command = "";
 	r->json = "{}";
 	r->chosen = r->target = KEY_NONE;
 	r->term = raft_acting(ctx);

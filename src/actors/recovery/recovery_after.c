@@ -123,8 +123,8 @@ is_behind(const struct recovery *r, const struct world *w,
 }
 
 /* The plan's lost replicas, and all others that the promotion has left behind. */
-static const char *
-left_behind(struct recovery *r, struct ctx *ctx)
+const char *
+recovery_left_behind(struct recovery *r, struct ctx *ctx)
 {
 	const struct control_shared *c = control_shared_ref(ctx);
 	const struct control_cluster_record *record = record_of(c->control,
@@ -176,6 +176,13 @@ recovery_take_tracks(struct recovery *r, struct bin tracks)
 
 		r->not_turned |= t.end == TRACK_FAILED &&
 		    key_eq(t.key, r->failed);
+		if (t.end == TRACK_FAILED) {
+			struct repoint_error *e = arena_alloc(&r->arena, sizeof *e);
+
+			*e = (struct repoint_error){ r->repoint_errors,
+				key_dup(t.key, &r->arena), arena_strdup(&r->arena, why) };
+			r->repoint_errors = e;
+		}
 		if (why[0] != '\0' && strstr(r->failed_steps, why) == NULL)
 			r->failed_steps = arena_printf(&r->arena, "%s%s%s",
 			    r->failed_steps, r->failed_steps[0] != '\0' ? "; " : "",
@@ -206,7 +213,7 @@ old_is_left(const struct recovery *r, struct ctx *ctx)
 void
 recovery_lost(struct recovery *r, struct ctx *ctx)
 {
-	const char *at = r->lost = left_behind(r, ctx);
+	const char *at = r->lost = recovery_left_behind(r, ctx);
 	struct key key;
 
 	if (old_is_left(r, ctx))

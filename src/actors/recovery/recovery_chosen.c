@@ -104,8 +104,9 @@ recovery_take_chosen(struct recovery *r, struct ctx *ctx, struct key chosen)
 		    &r->arena);
 	if (r->kind == RECOVERY_READ_ONLY)
 		recovery_route(r, ctx); /* it takes writes now */
-	keep_chosen(r, ctx, !promotes, promotes && !r->loss_written ?
-	    "orchestrator stopped before it recorded the result of the promotion" : "");
+	keep_chosen(r, ctx, !promotes, !promotes || r->loss_written ? "" :
+	    r->adopted ? "orchestrator did not observe the promotion" :
+	    "orchestrator stopped before it recorded the result of the promotion");
 }
 
 /*

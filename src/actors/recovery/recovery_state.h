@@ -6,6 +6,7 @@
 #include "actors/failure.h"
 #include "actors/recovery/recovery_refresh.h"
 #include "control/owner.h"
+#include "plan/outcome.h"
 
 /* In this order; those that have nothing to do are passed. */
 enum phase {
@@ -17,6 +18,7 @@ enum phase {
 	REFRESH,	/* hooks of a switchover may have changed the servers */
 	DRAIN,		/* of ProxySQL, before a switchover */
 	PLAN,
+	VERIFY,		/* that the cluster works after a promotion */
 	SETTLE,		/* downtime; the record is closed */
 	PRIMARY_HOOKS,
 	INTERMEDIATE_HOOKS,
@@ -44,6 +46,7 @@ struct recovery {
 	struct key failed;
 	const char *cluster, *alias;
 	bool forced;
+	bool adopted; /* the promotion was found, not made */
 	bool vetoed; /* a hook failed before the plan */
 	bool loss_written; /* by a process that died */
 
@@ -52,6 +55,8 @@ struct recovery {
 	bool moving; /* and did not end yet */
 	mono_t clear_until;
 	struct refresh refresh;
+	mono_t verify_until;
+	bool verify_paused; /* between two rounds of probes */
 	unsigned draining; /* proxies that have not answered */
 
 	/* what came out */
@@ -68,6 +73,8 @@ struct recovery {
 	const char *took; /* others: host:port, by commas */
 	bool not_turned;  /* who failed, or handed over, to the new primary */
 	const char *failed_steps; /* of a plan that succeeded as a whole; or "" */
+	const struct repoint_error *repoint_errors;
+	struct outcome outcome; /* of VERIFY; its texts are NULL until then */
 	struct err err;
 };
 
@@ -88,6 +95,22 @@ recovery_is_graceful(const struct recovery *r)
 {
 	return strcmp(r->op, "graceful-takeover") == 0;
 }
+
+static inline bool
+recovery_starts_former(const struct recovery *r)
+{
+	return strcmp(r->command, "graceful-master-takeover-auto") == 0;
+}
+
+static inline bool
+recovery_is_degraded(const struct recovery *r)
+{
+	return r->outcome.code != NULL && r->outcome.code[0] != '\0';
+}
+
+/* recovery_verify.c; true if there is something to wait for */
+bool recovery_verify_begin(struct recovery *r, struct ctx *ctx);
+bool recovery_verify_continue(struct recovery *r, struct ctx *ctx);
 
 /* recovery_drain.c; true if there is something to wait for */
 bool recovery_drain(struct recovery *r, struct ctx *ctx);
@@ -113,6 +136,7 @@ void recovery_rename(const struct recovery *r, struct ctx *ctx);
 void recovery_replaced(const struct recovery *r, struct ctx *ctx);
 void recovery_report_events(struct recovery *r, struct ctx *ctx);
 void recovery_lost(struct recovery *r, struct ctx *ctx);
+const char *recovery_left_behind(struct recovery *r, struct ctx *ctx);
 /* Of move_ran. */
 void recovery_take_tracks(struct recovery *r, struct bin tracks);
 

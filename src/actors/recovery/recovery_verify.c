@@ -1,0 +1,154 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The phase VERIFY: probes the new primary and its replicas, and records
+ * whether the cluster works. Clients were routed to the new primary before it
+ * begins.
+ */
+#include "config.h"
+
+#include <string.h>
+
+#include "actors/recovery/recovery_state.h"
+#include "actors/world_board.h"
+#include "control/feature.h"
+
+/* A source counts a semi-sync replica shortly after that has connected. */
+#define SETTLE_LIMIT DUR_S(1)
+#define PROBE_PAUSE DUR_MS(100)
+#define PROBE_LIMIT DUR_S(1)
+#define TICK DUR_MS(5)
+
+/* A server that is known to be down or hung is not waited for. */
+static bool
+needs_probe(const struct recovery *r, const struct member *m)
+{
+	const struct health *h = &m->health;
+
+	return (key_eq(m->in->key, r->chosen) ||
+		   key_eq(m->in->source_key, r->chosen)) &&
+	       h->failures == 0 && h->last_attempted.us <= h->last_checked.us &&
+	       h->last_attempted.us < r->refresh.since.us;
+}
+
+/* Counts the servers without a published probe of this round. */
+static size_t
+unprobed(struct recovery *r, struct ctx *ctx, bool request)
+{
+	struct failure f;
+	size_t n = failure_open(&f, ctx, r->chosen) ? f.snap->n : 0, count = 0;
+
+	for (size_t i = 0; i < n; i++) {
+		struct key key = f.snap->members[i].in->key;
+
+		if (!needs_probe(r, &f.snap->members[i]))
+			continue;
+		count++;
+		if (request)
+			act_request(ctx, app_of(ctx)->directory, server_probe,
+			    PROBE_LIMIT, .host = key.host, .port = key.port);
+	}
+	failure_close(&f);
+	return count;
+}
+
+static void
+begin_round(struct recovery *r, struct ctx *ctx)
+{
+	r->verify_paused = false;
+	r->refresh = (struct refresh){ act_wall(ctx),
+		mono_add(act_now(ctx), PROBE_LIMIT) };
+	unprobed(r, ctx, true);
+}
+
+static struct outcome
+evaluate(struct recovery *r, struct ctx *ctx)
+{
+	struct key both[] = { r->chosen, r->failed };
+	const struct control_shared *c = control_shared_ref(ctx);
+	const struct control_cluster_record *record =
+	    record_of(c->control, r->chosen);
+	bool graceful = recovery_is_graceful(r);
+	struct world_board board;
+	struct outcome o;
+
+	if (record != NULL)
+		world_board_open_record(&board, ctx, record->id);
+	else
+		world_board_open(&board, ctx, both, 2);
+	o = promotion_outcome(
+	    &(struct promotion){ .world = &board.world,
+		.primary = r->chosen,
+		.former = r->failed,
+		.former_follows = graceful && recovery_starts_former(r),
+		.stays_read_only = !graceful && !board.policy.recover.promote,
+		.acks = r->acks,
+		.lost = recovery_left_behind(r, ctx),
+		.errors = r->repoint_errors },
+	    &r->arena);
+	world_board_close(&board);
+	shared_unref(c);
+	return o;
+}
+
+/* Until all nodes have the table, the recovery's errors carry the result. */
+static void
+store(struct recovery *r, struct ctx *ctx)
+{
+	const struct control_shared *c = control_shared_ref(ctx);
+	struct buf b = { 0 };
+
+	if (feature_level(c->control) >= FEATURE_4_1) {
+		command_pack(&b, note_outcome, .at = act_wall(ctx),
+		    .uid = r->uid, .code = r->outcome.code,
+		    .cause = r->outcome.cause, .action = r->outcome.action);
+		recovery_command(ctx, &b);
+	} else if (recovery_is_degraded(r)) {
+		r->failed_steps =
+		    arena_printf(&r->arena, "promoted, but degraded: %s. %s",
+			r->outcome.cause, r->outcome.action);
+	}
+	shared_unref(c);
+}
+
+bool
+recovery_verify_begin(struct recovery *r, struct ctx *ctx)
+{
+	if (!r->promoted)
+		return false;
+	r->verify_until = mono_add(act_now(ctx), SETTLE_LIMIT);
+	begin_round(r, ctx);
+	return recovery_verify_continue(r, ctx);
+}
+
+/* Whether the outcome is known. A new primary that has failed is not waited
+ * for. */
+static bool
+is_decided(struct recovery *r, struct ctx *ctx)
+{
+	bool in_time = !r->heir_lost && act_now(ctx).us < r->refresh.until.us;
+
+	if (in_time && (r->verify_paused || unprobed(r, ctx, false) > 0))
+		return false;
+	if (r->verify_paused && !r->heir_lost) {
+		begin_round(r, ctx);
+		return false;
+	}
+	r->outcome = evaluate(r, ctx);
+	if (!r->outcome.may_settle || r->heir_lost ||
+	    act_now(ctx).us >= r->verify_until.us)
+		return true;
+	r->verify_paused = true;
+	r->refresh.until = mono_add(act_now(ctx), PROBE_PAUSE);
+	return false;
+}
+
+bool
+recovery_verify_continue(struct recovery *r, struct ctx *ctx)
+{
+	if (is_decided(r, ctx)) {
+		store(r, ctx);
+		return false;
+	}
+	act_after(ctx, TICK, recovery_tick);
+	return true;
+}

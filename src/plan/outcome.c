@@ -1,0 +1,227 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* See outcome.h. */
+#include "config.h"
+
+#include "plan/outcome.h"
+
+#include <inttypes.h>
+
+static const char *
+name_of(struct key key, struct arena *a)
+{
+	char text[KEY_TEXT_MAX];
+
+	return arena_strdup(a, key_text(key, text));
+}
+
+static const char *
+command(const char *name, struct key key, struct arena *a)
+{
+	return arena_printf(
+	    a, "orchestrator-client -c %s -i %s", name, name_of(key, a));
+}
+
+/* ---- replicas ---- */
+
+static const char *
+repoint_error_of(const struct promotion *p, struct key key)
+{
+	for (const struct repoint_error *e = p->errors; e != NULL; e = e->next)
+		if (key_eq(e->key, key))
+			return e->text;
+	return NULL;
+}
+
+static bool
+is_downtimed(const struct world *w, struct key key)
+{
+	const struct control_downtime *d =
+	    w->control == NULL ? NULL : control_downtime(w->control, key);
+
+	return d != NULL && wall_sub(d->end, w->now).us > 0;
+}
+
+/*
+ * Why a server that should replicate from the primary does not; NULL if it
+ * does. Threads that an operator has stopped are no fault of the promotion.
+ */
+static const char *
+why_not_following(
+    const struct promotion *p, const struct member *m, struct arena *a)
+{
+	const struct instance *in = m->in;
+	const char *name = name_of(in->key, a);
+	const char *error = repoint_error_of(p, in->key);
+	bool former = key_eq(in->key, p->former);
+	bool repointed = key_eq(in->source_key, p->primary);
+	bool fresh = world_is_fresh(p->world, m);
+
+	if (key_eq(in->key, p->primary) ||
+	    (former ? !p->former_follows
+		    : (!repointed && error == NULL &&
+			  !control_lists(p->lost, name)) ||
+			  is_downtimed(p->world, in->key)))
+		return NULL;
+	if (repointed && fresh && instance_is_running(in))
+		return NULL;
+	if (error != NULL)
+		return error;
+	if (!fresh)
+		return arena_printf(a, "%s is unreachable", name);
+	if (!repointed)
+		return arena_printf(a, "%s could not be repointed", name);
+	if (in->last_io_error[0] != '\0' || in->last_sql_error[0] != '\0')
+		return arena_printf(a, "%s: %s", name,
+		    in->last_io_error[0] != '\0' ? in->last_io_error
+						 : in->last_sql_error);
+	if (former || in->io_state == THREAD_OTHER)
+		return arena_printf(a, "%s has not connected", name);
+	return NULL;
+}
+
+static const char *
+attach_command(
+    const struct promotion *p, const struct member *m, struct arena *a)
+{
+	if (key_eq(m->in->source_key, p->primary))
+		return command("start-replica", m->in->key, a);
+	if (world_is_fresh(p->world, m) && instance_is_running(m->in))
+		return arena_printf(a, "%s -d %s",
+		    command("relocate", m->in->key, a), name_of(p->primary, a));
+	return command("rejoin", m->in->key, a);
+}
+
+/* Names the first server that does not follow, and counts the others. */
+static struct outcome
+check_replicas(const struct promotion *p, struct arena *a)
+{
+	struct outcome o = { "", "", "", false };
+	size_t count = 0;
+
+	for (size_t i = 0; i < p->world->n; i++) {
+		const struct member *m = p->world->at[i];
+		const char *why = why_not_following(p, m, a);
+		bool fresh = world_is_fresh(p->world, m);
+
+		if (why == NULL || count++ > 0)
+			continue;
+		o.code = "replicas-not-following";
+		o.cause = why;
+		o.action = arena_printf(a, "%s %s, then run %s",
+		    fresh ? "Correct the error on" : "Start",
+		    name_of(m->in->key, a), attach_command(p, m, a));
+		o.may_settle = fresh &&
+			       repoint_error_of(p, m->in->key) == NULL &&
+			       key_eq(m->in->source_key, p->primary) &&
+			       m->in->io_state == THREAD_OTHER;
+	}
+	if (count > 0)
+		o.cause =
+		    arena_printf(a, "%zu %s not replicate from %s (%.400s)",
+			count, count == 1 ? "server does" : "servers do",
+			name_of(p->primary, a), o.cause);
+	return o;
+}
+
+/* ---- semi-sync ---- */
+
+static uint64_t
+count_semi_sync_replicas(const struct promotion *p)
+{
+	uint64_t count = 0;
+
+	for (size_t i = 0; i < p->world->n; i++) {
+		const struct instance *in = p->world->at[i]->in;
+
+		count += key_eq(in->source_key, p->primary) &&
+			 in->semi_sync_replica_enabled && in->io_running &&
+			 world_is_fresh(p->world, p->world->at[i]);
+	}
+	return count;
+}
+
+/* A source also counts the dump thread of a replica that has just left. */
+static uint64_t
+count_connected(const struct promotion *p, const struct instance *primary)
+{
+	uint64_t seen = count_semi_sync_replicas(p);
+
+	return seen < primary->semi_sync_source_clients
+		   ? seen
+		   : primary->semi_sync_source_clients;
+}
+
+static const char *
+how_to_add_replica(const struct promotion *p, struct arena *a)
+{
+	const struct member *former = world_find(p->world, p->former);
+
+	if (former == NULL || instance_is_running(former->in))
+		return "Add a semi-sync replica";
+	if (!world_is_fresh(p->world, former))
+		return arena_printf(a, "Start %s and run %s",
+		    name_of(p->former, a), command("rejoin", p->former, a));
+	return arena_printf(a, "Run %s", attach_command(p, former, a));
+}
+
+/* A replica that does not follow is the likely reason, so "o" is extended. */
+static struct outcome
+too_few_acks(const struct promotion *p, const struct instance *in,
+    struct outcome o, struct arena *a)
+{
+	struct durability d = server_durability(in);
+	bool waits = d.waits_alone && in->semi_sync_source_status;
+	const char *cause = arena_printf(a,
+	    "commits on %s %s: %" PRIu64 " of %" PRIu64
+	    " required semi-sync replicas are connected",
+	    name_of(in->key, a),
+	    waits ? arena_printf(a, "wait for up to %" PRIu64 " s",
+			(d.timeout_ms + 999) / 1000)
+		  : "are not acknowledged",
+	    count_connected(p, in), d.acks);
+
+	if (o.code[0] == '\0')
+		o.action = how_to_add_replica(p, a);
+	else
+		cause = arena_printf(a, "%s; %s", cause, o.cause);
+	if (waits)
+		o.action = arena_printf(a,
+		    "%s. To commit without semi-sync: %s", o.action,
+		    command("disable-semi-sync-master", in->key, a));
+	o.code = waits ? "commits-blocked" : "not-durable";
+	o.cause = cause;
+	o.may_settle |= count_semi_sync_replicas(p) >= d.acks;
+	return o;
+}
+
+struct outcome
+promotion_outcome(const struct promotion *p, struct arena *a)
+{
+	const struct member *m = world_find(p->world, p->primary);
+	const char *name = name_of(p->primary, a);
+	struct outcome replicas = check_replicas(p, a);
+	uint64_t acks = m != NULL ? server_durability(m->in).acks : 0;
+
+	if (m == NULL || !world_is_fresh(p->world, m))
+		return (struct outcome){ "primary-unreachable",
+			arena_printf(a, "%s is unreachable", name),
+			arena_printf(a, "Start %s, or run %s", name,
+			    command("recover", p->primary, a)),
+			false };
+	if (m->in->read_only && !p->stays_read_only)
+		return (struct outcome){ "primary-read-only",
+			arena_printf(a, "%s is read-only", name),
+			arena_printf(a,
+			    "If no other server is writable, run %s",
+			    command("set-writeable", p->primary, a)),
+			true };
+	if (count_connected(p, m->in) < acks)
+		return too_few_acks(p, m->in, replicas, a);
+	if (acks == 0 && p->acks > 0 && !p->stays_read_only)
+		return (struct outcome){ "not-durable",
+			arena_printf(a, "semi-sync is off on %s", name),
+			arena_printf(a, "Run %s",
+			    command("enable-semi-sync-master", p->primary, a)),
+			true };
+	return replicas;
+}

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Whether a promotion has left a working cluster: commits can return, and the
+ * replicas follow the new primary. It is judged from probes alone, so nothing
+ * is written to a server. Pure.
+ */
+#ifndef ORC_PLAN_OUTCOME_H
+#define ORC_PLAN_OUTCOME_H
+
+#include "plan/plan.h"
+
+/* The error of a step that was to repoint a server. */
+struct repoint_error {
+	const struct repoint_error *next;
+	struct key key;
+	const char *text;
+};
+
+struct promotion {
+	const struct world *world; /* the members, probed after the last step */
+	struct key primary, former;
+	bool former_follows;  /* the former primary was to start replicating */
+	bool stays_read_only; /* a hook is to make the primary writable */
+	uint64_t acks;	      /* semi-sync replicas that were planned */
+	const char *lost;     /* replicas left behind: host:port, by commas */
+	const struct repoint_error *errors;
+};
+
+/* All three texts are "" after a complete success. */
+struct outcome {
+	const char *code; /* stable; doc/recovery.md lists them */
+	const char *cause, *action;
+	bool may_settle; /* a later probe may show that nothing is wrong */
+};
+
+struct outcome promotion_outcome(const struct promotion *p, struct arena *a);
+
+#endif
