@@ -10,6 +10,7 @@ bool
 witness_can_be_asked(const struct instance *in)
 {
 	return in->channels <= 1 && !in->user_not_stored &&
+	    !in->io_waits_for_disk &&
 	    (in->sql_delay == 0 || version_flavour(in->version,
 		in->version_comment) != FLAVOUR_MARIADB);
 }

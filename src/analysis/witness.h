@@ -17,7 +17,8 @@
 /*
  * It can be asked to connect anew.  MariaDB drops what was not applied: there is always
  * some where that is delayed on purpose.  Credentials from START REPLICA USER= are not
- * stored, so that I/O thread could not be started again.
+ * stored, so that I/O thread could not be started again.  One that waits for disk space
+ * could not be stopped.
  */
 bool witness_can_be_asked(const struct instance *in);
 /*

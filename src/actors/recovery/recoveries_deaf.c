@@ -147,7 +147,9 @@ deaf_waits(struct recoveries *rs, struct ctx *ctx, struct failure *f,
 
 		key_text(r->in->key, key);
 		watching |= shy;
-		deaf[k] = shy ? is_silent(find_or_add(rs, key), ctx, f, r) :
+		/* With a full disk it does not read from its connection. */
+		deaf[k] = shy ? r->in->io_waits_for_disk ||
+			is_silent(find_or_add(rs, key), ctx, f, r) :
 				is_hung(rs, ctx, f, key);
 	}
 	*code = witness_judge(&f->snap->analysis->all,

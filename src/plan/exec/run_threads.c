@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "mysql/rows.h"
 #include "plan/rules/relay_log.h"
 #include "topology/key.h"
 #include "analysis/note.h"
@@ -231,20 +232,6 @@ add_quick_stop(struct lane *l, const struct instance *in)
 	buf_fini(&b);
 }
 
-/*
- * STOP waits for an I/O thread that waits for disk space. KILL ends it within a
- * second, and truncates the incomplete event. Nothing is killed if a second thread
- * waits too: a failed write to the binary log would abort the server.
- */
-static void
-add_disk_wait_kill(struct lane *l)
-{
-	list_add(l, "SELECT IF(COUNT(*) = 1, MIN(ID), 0) INTO @io_thread FROM "
-	    "information_schema.PROCESSLIST WHERE STATE = 'Waiting for disk space'"
-	    "\n;\nKILL @io_thread");
-	list_mark_optional(l);
-}
-
 /* A start comes before a stop: MariaDB keeps its relay log while a thread runs. */
 static void
 add_threads(struct lane *l, const struct instance *in)
@@ -257,9 +244,6 @@ add_threads(struct lane *l, const struct instance *in)
 	if (stop_io && !start_sql && says_goodbye(l, in) &&
 	    !l->run->world->policy->keep_io_thread)
 		add_quick_stop(l, in);
-	if (stop_io && in->io_waits_for_disk && l->run->plan->leaves_source &&
-	    !l->run->world->policy->keep_io_thread)
-		add_disk_wait_kill(l);
 	if (start_io || start_sql) {
 		run_prepare_semi_sync(l);
 		add_word(l, in, !start_sql ? SQL_START_RECEIVER :
@@ -434,6 +418,50 @@ stop_receiver(struct lane *l)
 		relay_log_needs_applier(l->run->world, in_of(l))));
 }
 
+static enum seen
+seen_no_disk_wait(struct lane *l)
+{
+	return in_of(l)->io_waits_for_disk ? SEEN_NOT_YET : SEEN_YES;
+}
+
+/* A STOP that arrives before the thread has seen the KILL cancels that. */
+static void
+on_disk_wait_killed(struct lane *l)
+{
+	err_clear(&l->trouble);
+	look_until(l, seen_no_disk_wait, stop_receiver);
+}
+
+/*
+ * STOP waits for an I/O thread that waits for disk space. KILL ends it within a
+ * second, and truncates the incomplete event. Nothing is killed if a second thread
+ * waits too: a failed write to the binary log would abort the server.
+ */
+static void
+kill_disk_wait(struct lane *l)
+{
+	unsigned long long id = 0;
+	unsigned waiting = 0;
+	struct rows rows;
+
+	rows_init(&rows, l->reply->rows);
+	while (l->reply->code == ERR_NONE && rows_next_result(&rows))
+		while (rows_next(&rows))
+			if (strcmp(clients_get(&rows, "State"),
+				"Waiting for disk space") == 0) {
+				id = strtoull(clients_get(&rows, "Id"), NULL, 10);
+				waiting++;
+			}
+	if (waiting != 1) {
+		stop_receiver(l);
+		return;
+	}
+	run_note_threads(l, l->server);
+	list_begin(l);
+	list_add(l, arena_printf(&l->arena, "KILL %llu", id));
+	list_send_unkept(l, on_disk_wait_killed);
+}
+
 void
 begin_stop_receiver(struct lane *l)
 {
@@ -450,6 +478,13 @@ begin_stop_receiver(struct lane *l)
 	    (in->io_state == THREAD_OTHER || says_goodbye(l, in))) {
 		l->patient = true;
 		l->deadline = mono_add(l->deadline, CONNECT_ENDS);
+	}
+	/* information_schema.PROCESSLIST would need a temporary table on disk. */
+	if (in->io_waits_for_disk && l->run->plan->leaves_source &&
+	    !l->run->world->policy->keep_io_thread) {
+		lane_query(l, l->server, "SHOW PROCESSLIST", lane_left(l), false,
+		    kill_disk_wait);
+		return;
 	}
 	if (!run_is_in_haste(l->run) || !is_connecting(in_of(l))) {
 		stop_receiver(l);

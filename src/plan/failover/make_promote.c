@@ -56,6 +56,7 @@ can_acknowledge(const struct making *m, const struct member *r)
 
 	/* Who lags gets to the new commits late. */
 	return world_is_fresh(m->w, r) && was->semi_sync_available &&
+	    !was->io_waits_for_disk &&
 	    !note_lags(was->lag_seconds, was->sql_delay,
 		m->w->policy->maintenance_lag) && was->sql_delay == 0 &&
 	    is_soon_there(r) &&
@@ -297,6 +298,13 @@ leave_to_others(const struct promoting *pr)
 			       "acknowledging to the former primary" });
 }
 
+/* A change of source would hang on it, and delay the promotion. */
+static bool
+has_full_disk(const struct making *m, const struct member *r)
+{
+	return m->p->leaves_source && before(m, r)->io_waits_for_disk;
+}
+
 static void
 list_others(struct promoting *pr, const struct making_list *others)
 {
@@ -308,6 +316,8 @@ list_others(struct promoting *pr, const struct making_list *others)
 		const struct member *r = others->at[i];
 		bool lost = false;
 
+		if (has_full_disk(pr->m, r))
+			plan_lose(p, r->in->key, "its disk is full");
 		for (size_t k = 0; k < p->losts; k++)
 			lost |= key_eq(p->lost[k].key, r->in->key);
 		if (!lost && !key_eq(r->in->key, pr->t->in->key))
@@ -479,7 +489,7 @@ make_leave_behind(struct making *m, const struct member *old,
 		plan_lose(m->p, r->in->key, "still replicates from %s",
 		    make_name(m, old->in->key));
 		if (!m->w->policy->recover.detach_lost ||
-		    !world_is_fresh(m->w, r))
+		    !world_is_fresh(m->w, r) || has_full_disk(m, r))
 			continue;
 		make_track(m, r);
 		if (make_ahead(m, r, t, old) != NULL ||
