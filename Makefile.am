@@ -61,6 +61,7 @@ include src/actors/operation/local.mk
 include src/actors/consensus/local.mk
 include src/actors/state/local.mk
 include src/actors/kv/local.mk
+include src/actors/preflight/local.mk
 include src/actors/routing/local.mk
 include src/actors/pgtid/local.mk
 include src/actors/telemetry/local.mk

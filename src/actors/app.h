@@ -29,6 +29,7 @@ enum board_kind {
 	BOARD_CURRENT,	/* "current": see consensus/current.h */
 	BOARD_PROXY,	/* admin address: struct proxysql_shared */
 	BOARD_PACING,	/* "": see discovery/pacer.h */
+	BOARD_PREFLIGHT, /* host:port: struct preflight_shared */
 	BOARD_KINDS,
 };
 
@@ -64,6 +65,7 @@ struct app {
 	addr_t raftlog;	  /* likewise */
 	addr_t news;
 	addr_t kv;
+	addr_t preflight; /* ADDR_NONE: there are no readiness checks */
 	addr_t census;	  /* likewise */
 	addr_t sharing;	  /* likewise */
 	const struct actor_class *session_class; /* real, or the simulator's */

@@ -13,11 +13,13 @@
 #include "base/mem.h"
 
 /*
- * Detection takes two rounds of probes (cluster_watch.c). A hang takes
- * ReasonableInstanceCheckSeconds and one second more.
+ * Detection takes two rounds of probes (cluster_watch.c). A hang is seen by the
+ * next poll, on average half an interval later, after
+ * ReasonableInstanceCheckSeconds. Then the replicas try to reconnect, and their
+ * I/O threads are stopped; doc/benchmarks.md has the times.
  */
 #define NOTICED DUR_MS(300)
-#define HANGS DUR_S(1)
+#define HANGS DUR_MS(1600)
 
 /* ---- programs of hooks ---- */
 
@@ -222,6 +224,7 @@ open_topology(struct outlook *o, struct ctx *ctx,
 		.noticed = NOTICED,
 		.patience =
 		    DUR_US(NOTICED.us + HANGS.us +
+			   DUR_S(config->instance_poll_seconds).us / 2 +
 			   DUR_S(config->reasonable_instance_check_seconds).us),
 		.judge = judge,
 		.judge_arg = o });
@@ -232,7 +235,8 @@ static void
 open_record(
     struct outlook *o, struct ctx *ctx, const struct control_cluster_record *r)
 {
-	const struct cluster_snap unknown = { .name = r->name, .suggested = "" };
+	const struct cluster_snap unknown = { .name = r->name,
+		.suggested = "" };
 	struct failure primary;
 
 	failure_open(&primary, ctx, r->primary);
@@ -262,9 +266,11 @@ outlook_open(
 {
 	const struct control_shared *control = control_shared_ref(ctx);
 	struct key root = snap->members[0].in->key;
-	const struct control_cluster_record *r = record_of(control->control, root);
+	const struct control_cluster_record *r =
+	    record_of(control->control, root);
 
-	if (r != NULL && !record_has_role(control->control, root, ROLE_RELEASED))
+	if (r != NULL &&
+	    !record_has_role(control->control, root, ROLE_RELEASED))
 		open_record(o, ctx, r);
 	else
 		open_topology(o, ctx, snap, NULL);

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "actors/preflight/preflight.h"
 #include "base/mem.h"
 
 static bool
@@ -231,6 +232,31 @@ sort(struct world_board *b)
 	b->world.at = b->at;
 }
 
+/* ---- readiness checks ---- */
+
+static const struct preflight *
+find_preflight(const void *arg, struct key key)
+{
+	const struct world_board *b = arg;
+	size_t i = world_index(&b->world, key);
+
+	return i < b->world.n && b->checked[i] != NULL ? &b->checked[i]->result :
+	    NULL;
+}
+
+/* After the last sort(). */
+static void
+add_preflight(struct world_board *b, struct ctx *ctx)
+{
+	if (addr_is_none(app_of(ctx)->preflight) || b->world.n == 0)
+		return;
+	b->checked = mem_resize(NULL, b->world.n, sizeof *b->checked);
+	for (size_t i = 0; i < b->world.n; i++)
+		b->checked[i] = preflight_ref(ctx, b->at[i]->in->key);
+	b->world.preflight = find_preflight;
+	b->world.preflight_arg = b;
+}
+
 /* ---- the whole ---- */
 
 void
@@ -261,6 +287,7 @@ world_board_open(struct world_board *b, struct ctx *ctx,
 		add_followers(b, ctx, m);
 	}
 	sort(b);
+	add_preflight(b, ctx);
 	b->world.control = b->control->control;
 	b->world.equivalent = equivalent;
 	b->world.equivalent_arg = b->control->control;
@@ -286,6 +313,7 @@ world_board_open_record(struct world_board *b, struct ctx *ctx, uint64_t id)
 	while ((m = control_next(&it)) != NULL)
 		add_cluster_of(b, ctx, m->key);
 	sort(b);
+	add_preflight(b, ctx);
 	return r;
 }
 
@@ -294,6 +322,9 @@ world_board_close(struct world_board *b)
 {
 	for (size_t i = 0; i < b->snaps; i++)
 		shared_unref(b->snap[i]);
+	for (size_t i = 0; b->checked != NULL && i < b->world.n; i++)
+		shared_unref(b->checked[i]);
+	mem_free(b->checked);
 	mem_free(b->snap);
 	mem_free(b->at);
 	shared_unref(b->past);

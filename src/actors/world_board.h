@@ -29,6 +29,7 @@ struct world_board {
 	size_t snaps;
 	struct markers markers;
 	const struct logpos_snap *past;
+	const struct preflight_shared **checked; /* as at; references, or NULL */
 	const struct config_shared *config;
 	const struct control_shared *control;
 };

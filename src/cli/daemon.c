@@ -17,6 +17,7 @@
 #include "actors/routing/proxysql.h"
 #include "actors/consensus/consensus.h"
 #include "base/mem.h"
+#include "actors/preflight/preflight.h"
 #include "mysql/connect.h"
 #include "mysql/handles.h"
 
@@ -181,7 +182,8 @@ daemon_start(struct daemon *d, struct daemon_arg *arg)
 	struct rt_arg rt = {
 		.workers = arg->workers,
 		.pinned = PINNED_FIXED + connectors(arg->config) +
-		    (arg->raft || shared) + graphite + (int)proxies,
+		    (arg->raft || shared) + graphite + PREFLIGHT_CHECKERS +
+		    (int)proxies,
 		.ports = arg->ports + 1,
 		.kinds = msg_kinds,
 		.types = MSG_TYPES,
@@ -200,6 +202,9 @@ daemon_start(struct daemon *d, struct daemon_arg *arg)
 		spawn_raft(d, arg);
 	else if (shared)
 		spawn_lease(d);
+	d->app.preflight = rt_spawn(d->rt, &preflight_class,
+	    &(struct preflight_arg){ rt.workers + rt.pinned - (int)proxies -
+		PREFLIGHT_CHECKERS }, HOME_ANY);
 	spawn_all(d);
 	if (graphite)
 		rt_spawn(d->rt, &graphite_class, NULL,

@@ -167,9 +167,14 @@ static void
 on_refreshed(struct op_call *c, const struct msg *m)
 {
 	const struct msg_server_probed *p = as_server_probed(m);
+	struct found f;
 
 	if (probe_failed(c, p))
 		return;
+	if (!addr_is_none(op_app(c)->preflight) &&
+	    view_find(c, (struct key){ p->host, p->port }, &f))
+		act_send(op_ctx(c), op_app(c)->preflight, preflight_run,
+		    .cluster = f.snap->name);
 	view_key_json(reply_ok(c, "Instance refreshed: %s:%u", p->host,
 			  p->port), (struct key){ p->host, p->port });
 	reply_end(c);

@@ -56,8 +56,8 @@ add_all(struct op_call *c, struct json *w, bool words)
 			add_one(&o, w, words);
 }
 
-void
-op_run_failover_verdict(struct op_call *c)
+static void
+reply_verdicts(struct op_call *c)
 {
 	const char *format = op_arg(c, "format");
 	bool words = format != NULL && strcmp(format, "words") == 0;
@@ -78,6 +78,33 @@ op_run_failover_verdict(struct op_call *c)
 	}
 	json_end(w);
 	reply_sent(c, 200);
+}
+
+static void
+on_checked(struct op_call *c, const struct msg *m)
+{
+	(void)m;
+	view_drop(c);
+	reply_verdicts(c);
+}
+
+void
+op_run_failover_verdict(struct op_call *c)
+{
+	const char *refresh = op_arg(c, "refresh");
+	const struct cluster_snap *one = NULL;
+
+	/* The process of a single command has no scheduled checks. */
+	if (addr_is_none(op_app(c)->preflight) || (op_app(c)->daemon &&
+	    (refresh == NULL || strcmp(refresh, "true") != 0))) {
+		reply_verdicts(c);
+		return;
+	}
+	if (op_arg(c, "clusterHint") != NULL &&
+	    (one = view_cluster_arg(c)) == NULL)
+		return;
+	op_ask(c, op_app(c)->preflight, preflight_run, OP_PROBE_LIMIT, on_checked,
+	    .cluster = one != NULL ? one->name : "");
 }
 
 void

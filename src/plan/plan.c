@@ -12,6 +12,7 @@
 
 #include "base/digest.h"
 #include "base/mem.h"
+#include "plan/rules/preflight.h"
 
 /* All bits set, as memset() makes it. */
 #define FREE_SEAT UINT_MAX
@@ -122,6 +123,8 @@ plan_server(struct plan *p, const struct world *w, struct key key)
 	s = GROW(p, server, servers);
 	s->key = (struct key){ arena_strdup(&p->arena, key.host), key.port };
 	s->known = world_find(w, key);
+	s->source_host = s->known == NULL ? s->key.host : arena_strdup(&p->arena,
+	    preflight_source_host(w, s->known));
 	if (w->control != NULL && !w->policy->skip_unresolve &&
 	    control_unresolve(w->control, key.host) != NULL)
 		s->virtual_host = arena_strdup(&p->arena,

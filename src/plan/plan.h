@@ -123,6 +123,7 @@ struct step {
 struct plan_server {
 	struct key key;
 	const struct member *known; /* in the world; NULL: not known */
+	const char *source_host; /* the name that its replicas are given */
 	const char *virtual_host; /* register-hostname-unresolve; NULL: none */
 	bool locked;  /* changed by a step, or must not change meanwhile */
 	bool reached; /* must answer; else what is known of it will do */
@@ -340,6 +341,9 @@ struct world {
 	bool (*equivalent)(const void *arg, struct key source,
 	    const struct coord *at, struct key target, struct coord *out);
 	const void *equivalent_arg;
+	/* See rules/preflight.h. The value may be NULL, and so may the function. */
+	const struct preflight *(*preflight)(const void *arg, struct key key);
+	const void *preflight_arg;
 };
 
 /* By exact key; NULL: unknown. */

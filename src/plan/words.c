@@ -208,6 +208,8 @@ statements(const struct plan *p, const struct step *s, struct buf *out)
 	to.heartbeat = in->heartbeat_period;
 	channel_choose(s, in, &to.by);
 	to.key = s->to != PLAN_NOBODY ? p->server[s->to].key : in->source_key;
+	if (s->to != PLAN_NOBODY)
+		to.key.host = p->server[s->to].source_host;
 	if (s->to != PLAN_NOBODY && !s->unresolved &&
 	    p->server[s->to].virtual_host != NULL)
 		to.key.host = p->server[s->to].virtual_host;

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "recovery/forecast_preflight.h"
 
 /* Of each step until the promotion: a look, a statement, a look. */
 enum { TRIPS_A_STEP = 3 };
@@ -59,16 +60,14 @@ dead(const struct member *m, struct arena *a)
 
 /* A replica that cannot be stopped is as useless to a failover as a dead one. */
 static const struct member *
-uncontrollable(const struct member *m, struct arena *a)
+uncontrollable(const struct member *m, const char *why, struct arena *a)
 {
 	struct instance *in;
 	struct member *out = imagine(m, a, &in);
 
 	out->health.failures = 1;
 	out->health.error_code = ERR_DENIED;
-	out->health.error = arena_printf(a,
-	    "the topology account lacks %s",
-	    in->missing_rights);
+	out->health.error = why;
 	return out;
 }
 
@@ -87,7 +86,8 @@ bereft(const struct member *m, struct arena *a)
 }
 
 static const struct world *
-without_primary(const struct world *w, struct key primary, struct arena *a)
+without_primary(const struct world *w, struct key primary, bool in_control,
+    struct arena *a)
 {
 	const struct member **at = arena_alloc(a, (w->n + 1) * sizeof *at);
 	struct world *out = arena_alloc(a, sizeof *out);
@@ -95,12 +95,15 @@ without_primary(const struct world *w, struct key primary, struct arena *a)
 	*out = *w;
 	out->at = at;
 	for (size_t i = 0; i < w->n; i++) {
+		const char *why = in_control ? NULL :
+		    forecast_uncontrollable(w, w->at[i], a);
+
 		at[i] = w->at[i];
 		if (key_eq(at[i]->in->key, primary)) {
 			out->failure_assumed = at[i]->health.failures == 0;
 			at[i] = dead(at[i], a);
-		} else if (at[i]->in->lacks_failover_rights) {
-			at[i] = uncontrollable(at[i], a);
+		} else if (why != NULL) {
+			at[i] = uncontrollable(at[i], why, a);
 		} else if (key_eq(at[i]->in->source_key, primary)) {
 			at[i] = bereft(at[i], a);
 		}
@@ -110,25 +113,33 @@ without_primary(const struct world *w, struct key primary, struct arena *a)
 
 /* ---- who, and how soon ---- */
 
-/* Why no replica at all can be controlled; NULL if one can. */
+/* Why a replica cannot be controlled, if that prevents the failover; or NULL. */
 static const char *
-why_denied(struct forecast *f, const struct world *w)
+why_denied(struct forecast *f, const struct forecast_case *c,
+    const struct plan_request *r)
 {
-	const struct instance *denied = NULL;
-	char name[KEY_TEXT_MAX];
+	const char *why = NULL;
+	bool all = true, decisive;
+	struct err err = ERR_INIT;
+	struct plan p;
 
-	for (size_t i = 0; i < w->n; i++) {
-		const struct instance *in = w->at[i]->in;
+	for (size_t i = 0; i < c->w->n; i++) {
+		const struct member *m = c->w->at[i];
+		const char *own;
 
-		if (!key_eq(in->source_key, f->primary))
+		if (!key_eq(m->in->source_key, f->primary))
 			continue;
-		if (!in->lacks_failover_rights)
-			return NULL;
-		denied = in;
+		own = forecast_uncontrollable(c->w, m, &f->arena);
+		why = own != NULL ? own : why;
+		all &= own != NULL;
 	}
-	return denied == NULL ? NULL : arena_printf(&f->arena, "the topology "
-	    "account lacks %s on %s", denied->missing_rights,
-	    key_text(denied->key, name));
+	if (why == NULL || all)
+		return why;
+	plan_init(&p);
+	decisive = plan_make_whole(&p, r, without_primary(c->w, f->primary, true,
+	    &f->arena), &err) == ERR_NONE;
+	plan_fini(&p);
+	return decisive ? why : NULL;
 }
 
 static void
@@ -138,13 +149,15 @@ make_plan(struct forecast *f, const struct forecast_case *c)
 		.server = f->primary, .pattern = "", .text = "", .user = "",
 		.password = "" };
 	struct err err = ERR_INIT;
-	const struct world *w = without_primary(c->w, f->primary, &f->arena);
+	const struct world *w = without_primary(c->w, f->primary, false,
+	    &f->arena);
 
 	f->planned = plan_make_whole(&f->plan, &r, w, &err) == ERR_NONE &&
 	    !key_is_none(f->plan.chosen);
-	if (!f->planned && why_denied(f, w) != NULL)
-		f->refusal = why_denied(f, w);
-	else if (!f->planned)
+	if (f->planned)
+		return;
+	f->refusal = why_denied(f, c, &r);
+	if (f->refusal == NULL)
 		f->refusal = arena_strdup(&f->arena, err.text[0] != '\0' ?
 		    err.text : "no replica is eligible for promotion");
 }
@@ -182,8 +195,8 @@ promise(const struct forecast *f, const struct instance *p)
 	if (!p->semi_sync_source_enabled)
 		return "asynchronous replication: transactions that no replica "
 		    "has received are lost in a failover";
-	if (!p->semi_sync_source_status ||
-	    p->semi_sync_source_clients < p->semi_sync_wait_count)
+	if (!p->semi_sync_source_status || (!p->semi_sync_waits_alone &&
+	    p->semi_sync_source_clients < p->semi_sync_wait_count))
 		return "semi-sync is enabled but inactive: transactions that no "
 		    "replica has received are lost in a failover";
 	for (size_t i = 0; i < f->concerns; i++)
@@ -227,6 +240,7 @@ forecast_make(struct forecast *f, const struct forecast_case *c)
 	make_plan(f, c);
 	if (f->planned)
 		estimate(f, c);
+	forecast_preflight(f, c);
 	successor = f->planned ? world_find(c->w, f->plan.chosen) : NULL;
 	if (successor != NULL && successor->in->has_filters)
 		f->promise = "the candidate has replication filters: "

@@ -119,19 +119,28 @@ forecast_json(const struct forecast *f, struct json *w)
 static const char *
 why_not(const struct forecast *f)
 {
-	const struct forecast_concern *c = forecast_obstacle(f, DIMENSION_FAILOVER);
 	const struct judgement *j = &f->judgement;
 
 	if (key_is_none(f->primary) || f->refusal[0] != '\0')
 		return f->refusal;
-	if (j->first < GATES)
-		return j->gate[j->first].why;
-	return c != NULL ? concern_text(c->what) : "";
+	return j->first < GATES ? j->gate[j->first].why : "";
+}
+
+/* What the first line of a yes adds about its limits. */
+static const char *
+caveat(const struct forecast *f)
+{
+	for (size_t i = 0; i < f->concerns; i++)
+		if (f->concern[i].what == CONCERN_LOGIN_UNCHECKED)
+			return "; whether replicas can log in is unchecked";
+	return "";
 }
 
 void
 forecast_words(const struct forecast *f, struct buf *out)
 {
+	const struct forecast_concern *obstacle = forecast_obstacle(f,
+	    DIMENSION_FAILOVER);
 	char from[KEY_TEXT_MAX], to[KEY_TEXT_MAX] = "";
 
 	if (f->planned)
@@ -139,9 +148,15 @@ forecast_words(const struct forecast *f, struct buf *out)
 	text_printf(out, "%s %s: ", f->fails_over ? "yes" : "NO ", f->alias);
 	if (f->fails_over)
 		text_line(out, "would fail over from %s to %s in about %.1f s "
-		    "(%.1f s if the primary hangs)",
+		    "(%.1f s if the primary hangs)%s",
 		    key_text(f->primary, from), to,
-		    (double)f->within.us / 1e6, (double)f->within_hung.us / 1e6);
+		    (double)f->within.us / 1e6, (double)f->within_hung.us / 1e6,
+		    caveat(f));
+	else if (why_not(f)[0] == '\0' && obstacle != NULL)
+		text_line(out, "%s: %s%s%s", concern_text(obstacle->what),
+		    key_is_none(obstacle->server) ? "" :
+			key_text(obstacle->server, from),
+		    key_is_none(obstacle->server) ? "" : " ", obstacle->why);
 	else
 		text_line(out, "%s", why_not(f));
 	if (f->promise[0] != '\0')

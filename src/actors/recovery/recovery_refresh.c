@@ -5,6 +5,7 @@
 #include "actors/recovery/recovery_refresh.h"
 
 #include "actors/failure.h"
+#include "actors/preflight/preflight.h"
 
 /* A server that is known to be down or hung is not waited for. */
 static bool
@@ -16,6 +17,16 @@ needs_probe(const struct refresh *r, const struct member *m, struct key primary)
 		   key_eq(m->in->source_key, primary)) &&
 	       h->failures == 0 && h->last_attempted.us <= h->last_checked.us &&
 	       h->last_attempted.us < r->since.us;
+}
+
+static bool
+needs_check(const struct refresh *r, struct ctx *ctx, struct key primary)
+{
+	const struct preflight_shared *p = preflight_ref(ctx, primary);
+	bool done = p != NULL && p->result.began.us >= r->since.us;
+
+	shared_unref(p);
+	return !done && !addr_is_none(app_of(ctx)->preflight);
 }
 
 void
@@ -34,6 +45,9 @@ refresh_begin(struct refresh *r, struct ctx *ctx, struct key primary)
 			    REFRESH_LIMIT, .host = m->in->key.host,
 			    .port = m->in->key.port);
 	}
+	if (count > 0 && needs_check(r, ctx, primary))
+		act_request(ctx, app_of(ctx)->preflight, preflight_run,
+		    REFRESH_LIMIT, .cluster = f.snap->name);
 	failure_close(&f);
 }
 
@@ -49,5 +63,5 @@ refresh_is_pending(const struct refresh *r, struct ctx *ctx, struct key primary)
 		for (size_t i = 0; i < f.snap->n && !pending; i++)
 			pending = needs_probe(r, &f.snap->members[i], primary);
 	failure_close(&f);
-	return pending;
+	return pending || needs_check(r, ctx, primary);
 }

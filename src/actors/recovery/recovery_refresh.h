@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Full probes of a primary and its direct replicas, so that a switchover is
- * decided on facts that are newer than its request and its hooks.
+ * Full probes and readiness checks of a primary and its replicas, so that a
+ * switchover is decided on facts that are newer than its request and its hooks.
  */
 #ifndef ORC_ACTORS_RECOVERY_RECOVERY_REFRESH_H
 #define ORC_ACTORS_RECOVERY_RECOVERY_REFRESH_H
@@ -17,7 +17,8 @@ struct refresh {
 	mono_t until; /* 0: not begun */
 };
 
-/* The calling actor receives a server_probed for each probe. */
+/* The calling actor receives a server_probed for each probe, and for the
+ * checks. */
 void refresh_begin(struct refresh *r, struct ctx *ctx, struct key primary);
 
 /* True until all results are published, or REFRESH_LIMIT has passed. */

@@ -422,7 +422,7 @@ on_channel_read(struct lane *l)
 	list_send(l, on_changed);
 }
 
-/* The name to use for the host, when one is registered. */
+/* A registered virtual name, or else a name that is known to work. */
 static const char *
 host_for(struct lane *l, const struct step *s, struct key key)
 {
@@ -431,7 +431,7 @@ host_for(struct lane *l, const struct step *s, struct key key)
 	    l->run->world->policy->skip_unresolve ? NULL :
 	    control_unresolve(c, key.host);
 
-	return name != NULL ? name : key.host;
+	return name != NULL ? name : l->run->plan->server[s->to].source_host;
 }
 
 bool

@@ -116,7 +116,9 @@ ask_status(struct lane *l, bool with_heartbeat, lane_fn *then)
 static struct key
 new_source(struct lane *l)
 {
-	return l->run->plan->server[lane_step(l)->to].key;
+	const struct plan_server *s = &l->run->plan->server[lane_step(l)->to];
+
+	return (struct key){ s->source_host, s->key.port };
 }
 
 static lane_fn poll_connected;

@@ -22,6 +22,7 @@
 #include "config.h"
 
 #include "plan/make.h"
+#include "plan/rules/preflight.h"
 #include "plan/rules/successor.h"
 #include "topology/position/coord.h"
 #include "base/wire.h"
@@ -172,8 +173,9 @@ check_other(struct takeover *k, const struct member *r)
 
 	if (!world_is_fresh(k->m->w, r))
 		err_set(&err, ERR_UNREACHABLE, "unreachable");
-	else
-		may_replicate(k->m->w, r, k->t, NULL, &err);
+	else if (may_replicate(k->m->w, r, k->t, NULL, &err) == ERR_NONE &&
+	    !k->m->r->force)
+		preflight_may_follow(k->m->w, r, k->t, &err);
 	if (err.code == ERR_NONE)
 		return ERR_NONE;
 	if (!is_downtimed(k, r) && !k->m->r->force)

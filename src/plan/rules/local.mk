@@ -5,6 +5,8 @@ src_plan_libplan_a_SOURCES += \
 	%D%/may.c \
 	%D%/need.c \
 	%D%/needs.def \
+	%D%/preflight.c \
+	%D%/preflight.h \
 	%D%/reach.c \
 	%D%/reach.h \
 	%D%/relay_log.c \

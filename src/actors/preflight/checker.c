@@ -1,0 +1,257 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The readiness checks of one cluster; see checker.h. */
+#include "config.h"
+
+#include "actors/preflight/checker.h"
+
+#include <mysql.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "actors/discovery/cluster.h"
+#include "actors/session/connector.h"
+#include "base/sha256.h"
+
+#define QUERY_LIMIT DUR_S(2)
+/* Added to MySQLConnectTimeoutSeconds, for the handshake. */
+#define LOGIN_LIMIT DUR_S(3)
+
+enum { STALLED_FAILURES_MAX = 2 };
+
+enum checker_reach
+checker_reach(const struct member *m)
+{
+	const struct health *h = &m->health;
+
+	if (h->last_seen.us == 0 || instance_is_binlog_server(m->in))
+		return CHECKER_DOWN;
+	if (h->failures == 0 && h->last_attempted.us <= h->last_checked.us)
+		return CHECKER_HEALTHY;
+	return instance_is_replica(m->in) &&
+		       (h->failures == 0 || h->error_code == ERR_TIMEOUT)
+		   ? CHECKER_STALLED
+		   : CHECKER_DOWN;
+}
+
+/* ---- connections ---- */
+
+uint64_t
+check_digest(struct check *c, const struct account *account)
+{
+	const char *text = arena_printf(&c->arena, "%s %d %zu %s %s",
+	    app_of(c->ctx)->token, account->tls, strlen(account->user),
+	    account->user, account->password);
+	char hex[SHA256_HEX_SIZE];
+
+	sha256_hex(hex, text, strlen(text));
+	hex[2 * sizeof(uint64_t)] = '\0';
+	return strtoull(hex, NULL, 16) | 1;
+}
+
+struct connect_options
+check_options(const struct check *c, const struct checked_server *s)
+{
+	const struct instance *in = s->m->in;
+	struct connect_options o = connector_options(c->config,
+	    key_valid(in->asked_key) ? in->asked_key : in->key,
+	    s->now.needs_tls);
+
+	o.limit = DUR_US(o.connect_limit.us + LOGIN_LIMIT.us);
+	return o;
+}
+
+struct text_table
+check_query(
+    struct check *c, struct st_mysql *my, const char *sql, unsigned *errnum)
+{
+	struct err err = ERR_INIT;
+	struct text_table t;
+
+	if (blocking_query(my, sql, QUERY_LIMIT, &t, &c->arena, &err) !=
+	    ERR_NONE)
+		t.rows = 0;
+	if (errnum != NULL)
+		*errnum = mysql_errno(my);
+	return t;
+}
+
+const char *
+check_value(struct check *c, struct st_mysql *my, const char *sql)
+{
+	struct text_table t = check_query(c, my, sql, NULL);
+
+	return t.rows > 0 ? t.cell[0] : "";
+}
+
+/* ---- one cluster ---- */
+
+static void
+list_servers(struct check *c, const struct cluster_snap *snap,
+    const struct member *primary)
+{
+	c->server = arena_alloc(&c->arena, (snap->n + 1) * sizeof *c->server);
+	for (size_t i = 0; i < snap->n; i++) {
+		const struct member *m = &snap->members[i];
+		const struct preflight_shared *was =
+		    preflight_ref(c->ctx, m->in->key);
+		struct checked_server *s = &c->server[c->servers++];
+
+		*s = (struct checked_server){ .m = m,
+			.is_candidate =
+			    primary != NULL && m != primary &&
+			    key_eq(m->in->source_key, primary->in->key) };
+		if (was != NULL)
+			memcpy(&s->was, &was->result,
+			    preflight_size(&was->result));
+		shared_unref(was);
+		s->now = s->was;
+		s->now.began = act_wall(c->ctx);
+		s->now.disk_full = false;
+	}
+}
+
+/*
+ * On MariaDB a full disk makes SHOW SLAVE STATUS hang. A server that has long
+ * been silent for another reason is not worth a timeout at each check.
+ */
+static void
+check_stalled(struct check *c, struct checked_server *s)
+{
+	struct st_mysql *my = NULL;
+
+	if (s->m->health.failures <= STALLED_FAILURES_MAX || s->was.disk_full)
+		my = check_login(c, s);
+	s->now.disk_full = my != NULL && check_disk_full(c, my);
+	connect_drop(my);
+}
+
+static void
+check_server(struct check *c, struct checked_server *s)
+{
+	enum checker_reach reach = checker_reach(s->m);
+	struct st_mysql *my;
+	const char *report_host;
+
+	if (reach == CHECKER_STALLED)
+		check_stalled(c, s);
+	if (reach != CHECKER_HEALTHY) {
+		if (s->now.topology.state != LOGIN_DENIED)
+			s->now.topology = (struct login_result){ 0 };
+		return;
+	}
+	my = check_login(c, s);
+	if (my == NULL)
+		return;
+	s->logged_in = true;
+	report_host = check_value(c, my, "SELECT @@report_host");
+	if (s->is_candidate && c->replication)
+		check_read_accounts(c, s, my);
+	connect_drop(my);
+	check_name(c, s, report_host);
+}
+
+static bool
+has_denied_login(const struct check *c)
+{
+	for (size_t i = 0; i < c->servers; i++)
+		for (unsigned k = 0; k < c->server[i].now.logins; k++)
+			if (c->server[i].now.login[k].state == LOGIN_DENIED)
+				return true;
+	return false;
+}
+
+/* The process list is costly, and is read only to interpret a denied login. */
+static void
+check_primary(struct check *c, struct checked_server *s)
+{
+	struct st_mysql *my =
+	    s->logged_in && has_denied_login(c) ? check_login(c, s) : NULL;
+
+	s->now.replicas_are_local =
+	    my != NULL && check_replicas_are_local(c, my);
+	connect_drop(my);
+}
+
+static void
+check_cluster(
+    struct check *c, const struct cluster_snap *snap, addr_t report_to)
+{
+	const struct member *primary = cluster_primary(snap->members, snap->n);
+	char name[KEY_TEXT_MAX];
+
+	list_servers(c, snap, primary);
+	for (size_t i = 0; i < c->servers; i++)
+		check_server(c, &c->server[i]);
+	/* The primary is left out: a locked account does most harm there. */
+	for (size_t i = 0; i < c->servers; i++) {
+		struct checked_server *s = &c->server[i];
+
+		if (!s->is_candidate || !c->replication)
+			s->now.logins = 0;
+		else if (s->logged_in)
+			check_accounts(c, s);
+	}
+	if (primary != NULL)
+		check_primary(c, &c->server[primary - snap->members]);
+	for (size_t i = 0; i < c->servers; i++) {
+		struct checked_server *s = &c->server[i];
+
+		s->now.config_version = board_version(c->ctx, BOARD_CONFIG);
+		act_send(c->ctx, report_to, checker_result,
+		    .server = key_text(s->m->in->key, name),
+		    .result = {
+			(const uint8_t *)&s->now, preflight_size(&s->now) });
+	}
+}
+
+/* ---- the actor ---- */
+
+static void
+on_checker_run(
+    const struct checker_arg *self, struct ctx *ctx, const struct msg *m)
+{
+	const struct msg_checker_run *r = as_checker_run(m);
+	const struct cluster_snap *snap =
+	    board_get(ctx, BOARD_CLUSTER, r->cluster);
+	const struct config_shared *config = config_ref(ctx);
+	/* Failed logins of several nodes would add up on the server. */
+	struct check c = { .ctx = ctx,
+		.config = config->config,
+		.place = self->place,
+		.watch = m->serial,
+		.requested = r->requested,
+		.replication =
+		    r->leads && config->config->check_replication_login };
+
+	arena_init(&c.arena);
+	if (snap != NULL)
+		check_cluster(&c, snap, m->from);
+	act_answer(ctx, ask_of(m), checker_ran, .again = c.again);
+	arena_fini(&c.arena);
+	shared_unref(config);
+	shared_unref(snap);
+}
+
+static void
+init(void *self, struct ctx *ctx, const void *arg)
+{
+	(void)ctx;
+	*(struct checker_arg *)self = *(const struct checker_arg *)arg;
+}
+
+static void
+handle(void *self, struct ctx *ctx, struct msg *m)
+{
+	if (m->type == MSG_checker_run)
+		on_checker_run(self, ctx, m);
+	else
+		act_unexpected(ctx, m);
+}
+
+const struct actor_class checker_class = {
+	.name = "checker",
+	.size = sizeof(struct checker_arg),
+	.arg_size = sizeof(struct checker_arg),
+	.init = init,
+	.handle = handle,
+};

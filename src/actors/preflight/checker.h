@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A checker runs the readiness checks of one cluster at a time, with one
+ * connection at a time. Passwords never leave its thread.
+ *
+ *	checker.c		the actor, and connections
+ *	checker_server.c	the topology account, the server's name, its
+ *disk checker_replication.c	replication accounts
+ */
+#ifndef ORC_ACTORS_PREFLIGHT_CHECKER_H
+#define ORC_ACTORS_PREFLIGHT_CHECKER_H
+
+#include "actors/preflight/preflight.h"
+#include "mysql/blocking.h"
+
+struct checker_arg {
+	unsigned place; /* for connect_interrupt() */
+};
+
+extern const struct actor_class checker_class;
+
+/* The dialer's connectors have the low places. */
+static inline unsigned
+checker_place(unsigned checker)
+{
+	return CONNECT_PLACES - 1 - checker;
+}
+
+enum checker_reach {
+	CHECKER_HEALTHY,
+	CHECKER_STALLED, /* a replica whose probes hang */
+	CHECKER_DOWN,	 /* it is not checked */
+};
+enum checker_reach checker_reach(const struct member *m);
+
+struct account {
+	uint64_t digest;
+	const char *user, *password;
+	bool tls;
+};
+
+struct checked_server {
+	const struct member *m;
+	struct preflight was, now;
+	bool logged_in;
+	bool is_candidate;	  /* a direct replica of the primary */
+	bool may_lock;		  /* failed logins may lock an account */
+	uint64_t account_changes; /* as in struct login_result */
+};
+
+struct check {
+	struct ctx *ctx;
+	const struct config *config;
+	struct arena arena;
+	unsigned place;
+	uint32_t watch;
+	bool requested;
+	bool replication; /* replication accounts are checked too */
+	bool again;	  /* a suspected failure needs a second check */
+	struct checked_server *server;
+	size_t servers;
+	struct account account[PREFLIGHT_ACCOUNTS_MAX];
+	unsigned accounts;
+};
+
+/* A digest that is of no use outside this process; never 0. */
+uint64_t check_digest(struct check *c, const struct account *account);
+/* The options with which operations connect to that server. */
+struct connect_options
+check_options(const struct check *c, const struct checked_server *s);
+/* No rows if the statement fails; *errnum, unless NULL, is then its error. */
+struct text_table check_query(
+    struct check *c, struct st_mysql *my, const char *sql, unsigned *errnum);
+/* The first value of the result; "" if there is none. */
+const char *check_value(struct check *c, struct st_mysql *my, const char *sql);
+
+/* Logs in as the topology account. The caller drops the connection, if any. */
+struct st_mysql *check_login(struct check *c, struct checked_server *s);
+void
+check_name(struct check *c, struct checked_server *s, const char *report_host);
+bool check_disk_full(struct check *c, struct st_mysql *my);
+
+/* Adds the accounts of a candidate to c->account. It must be the last query. */
+void check_read_accounts(
+    struct check *c, struct checked_server *s, struct st_mysql *my);
+/* Logs in to a candidate with each account. */
+void check_accounts(struct check *c, struct checked_server *s);
+bool check_replicas_are_local(struct check *c, struct st_mysql *primary);
+
+#endif

@@ -1,0 +1,292 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Test logins with replication accounts; see checker.h. */
+#include "config.h"
+
+#include "actors/preflight/checker.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "plan/sql.h"
+
+enum {
+	ERROR_ACCESS_DENIED = 1045,
+	/* MySQL treats an unknown user as if it had a random plugin. */
+	ERROR_PLUGIN_NOT_LOADED = 1524,
+	ERROR_NO_PASSWORD = 1698,
+	ERROR_PASSWORD_EXPIRED = 1820,
+	ERROR_PASSWORD_EXPIRED_AT_LOGIN = 1862,
+	ERROR_ACCOUNT_LOCKED = 3118,
+	ERROR_SECURE_TRANSPORT = 3159,
+	ERROR_ACCOUNT_BLOCKED = 3955,
+	ERROR_ACCOUNT_LOCKED_MARIADB = 4151,
+	/* Where failed logins may lock an account. */
+	FAILURES_MAX = 2,
+};
+
+/* ---- which accounts ---- */
+
+/* The digest of the account; 0 if it cannot be tried. */
+static uint64_t
+add_account(struct check *c, const struct instance *replica, const char *user,
+    const char *password)
+{
+	struct account a = {
+		.user = user, .password = password, .tls = replica->allow_tls
+	};
+
+	/* An account that requires a client certificate would deny our login.
+	 */
+	if (user[0] == '\0' ||
+	    (replica->allow_tls && replica->ssl_cert[0] != '\0'))
+		return 0;
+	a.digest = check_digest(c, &a);
+	for (unsigned i = 0; i < c->accounts; i++)
+		if (c->account[i].digest == a.digest)
+			return a.digest;
+	if (c->accounts == PREFLIGHT_ACCOUNTS_MAX)
+		return 0;
+	c->account[c->accounts++] = a;
+	return a.digest;
+}
+
+static uint64_t
+read_stored_account(
+    struct check *c, const struct instance *in, struct st_mysql *my)
+{
+	struct buf sql = { 0 };
+	struct text_table t;
+
+	if (sql_is_mariadb(in) || !in->replication_credentials_available ||
+	    sql_is_locked(in))
+		return 0;
+	buf_str(&sql, "SELECT User_name, User_password FROM "
+		      "mysql.slave_master_info WHERE Channel_name = ");
+	sql_quote(&sql, in->channel_name);
+	t = check_query(c, my, buf_text(&sql), NULL);
+	buf_fini(&sql);
+	return t.rows > 0 && t.columns == 2
+		   ? add_account(c, in, t.cell[0], t.cell[1])
+		   : 0;
+}
+
+static uint64_t
+count_account_changes(struct check *c, struct st_mysql *my)
+{
+	struct text_table t = check_query(c, my,
+	    "SHOW GLOBAL STATUS WHERE Variable_name IN ('Com_alter_user', "
+	    "'Com_create_user', 'Com_drop_user', 'Com_grant', "
+	    "'Com_rename_user', 'Com_set_password')",
+	    NULL);
+	uint64_t sum = 0;
+
+	for (size_t i = 0; t.columns == 2 && i < t.rows; i++)
+		sum += strtoull(t.cell[2 * i + 1], NULL, 10);
+	return sum;
+}
+
+void
+check_read_accounts(
+    struct check *c, struct checked_server *s, struct st_mysql *my)
+{
+	const char *query = c->config->replication_credentials_query;
+	const char *user = c->config->mysql_replication_user;
+	const char *password = c->config->mysql_replication_password;
+	const struct instance *in = s->m->in;
+	struct preflight *p = &s->now;
+
+	s->account_changes = count_account_changes(c, my);
+	p->channel_account = read_stored_account(c, in, my);
+	p->channel_assumed = false;
+	p->rejoin_account = p->channel_account;
+	if (query[0] != '\0') {
+		struct text_table t = check_query(c, my, query, NULL);
+		bool found = t.rows > 0 && t.columns >= 2;
+
+		/* As in an operation, the last row counts. */
+		user = found ? t.cell[(t.rows - 1) * t.columns] : "";
+		password = found ? t.cell[(t.rows - 1) * t.columns + 1] : "";
+	} else if (user[0] == '\0') {
+		return;
+	}
+	p->rejoin_account = add_account(c, in, user, password);
+	p->rejoin_same_user = strcmp(user, in->replication_user) == 0;
+	if (p->channel_account == 0 && p->rejoin_same_user) {
+		p->channel_account = p->rejoin_account;
+		p->channel_assumed = true;
+	}
+}
+
+/* ---- logins ---- */
+
+static void
+set_state(struct login_result *l, enum login_state state, const char *error)
+{
+	l->state = state;
+	snprintf(l->error, sizeof l->error, "%s", error);
+}
+
+static void
+note_refusal(struct login_result *l, struct connect_outcome *out)
+{
+	char *advice = strstr(out->text, CONNECT_ADVICE);
+
+	if (advice != NULL)
+		*advice = '\0';
+	switch (out->errnum) {
+	case ERROR_ACCESS_DENIED:
+	case ERROR_PLUGIN_NOT_LOADED:
+	case ERROR_NO_PASSWORD:
+	case ERROR_ACCOUNT_BLOCKED:
+		l->failures++;
+		set_state(l, LOGIN_DENIED, out->text);
+		break;
+	case ERROR_PASSWORD_EXPIRED_AT_LOGIN:
+	case ERROR_ACCOUNT_LOCKED:
+	case ERROR_ACCOUNT_LOCKED_MARIADB:
+	case ERROR_SECURE_TRANSPORT:
+		set_state(l, LOGIN_FAILED, out->text);
+		break;
+	default:
+		set_state(l, out->lacks_tls ? LOGIN_NO_TLS : LOGIN_UNTRIED,
+		    out->text);
+	}
+}
+
+static bool
+grants_replication(const struct text_table *grants)
+{
+	for (size_t i = 0; i < grants->rows; i++) {
+		const char *line = grants->cell[i * grants->columns];
+		const char *slave = strstr(line, "REPLICATION SLAVE");
+
+		if (strstr(line, " ON *.* ") == NULL)
+			continue;
+		if (strstr(line, "ALL PRIVILEGES") != NULL ||
+		    strstr(line, "REPLICATION REPLICA") != NULL ||
+		    (slave != NULL &&
+			strncmp(slave, "REPLICATION SLAVE ADMIN", 23) != 0))
+			return true;
+	}
+	return false;
+}
+
+static void
+inspect_account(struct check *c, const struct checked_server *s,
+    struct st_mysql *my, struct login_result *l)
+{
+	unsigned errnum;
+	struct text_table grants = check_query(c, my, "SHOW GRANTS", &errnum);
+
+	l->failures = 0;
+	l->was_accepted = true;
+	if (errnum == ERROR_PASSWORD_EXPIRED)
+		set_state(l, LOGIN_FAILED, "the password has expired");
+	else if (grants.rows > 0 && !grants_replication(&grants))
+		set_state(l, LOGIN_FAILED,
+		    "the account lacks the privilege REPLICATION SLAVE");
+	else
+		set_state(l, LOGIN_ACCEPTED, "");
+	l->caching_sha2 =
+	    !sql_is_mariadb(s->m->in) &&
+	    strstr(check_value(c, my, "SHOW CREATE USER CURRENT_USER()"),
+		"caching_sha2_password") != NULL;
+}
+
+/*
+ * A denied login is repeated only if its result can differ. That keeps the
+ * error log quiet, and FAILED_LOGIN_ATTEMPTS from locking the account.
+ */
+static bool
+may_try(const struct check *c, const struct checked_server *s,
+    const struct login_result *l)
+{
+	bool changed = l->account_changes != s->account_changes;
+	bool reloaded =
+	    s->was.config_version != board_version(c->ctx, BOARD_CONFIG);
+
+	if (l->state != LOGIN_DENIED)
+		return true;
+	if (!s->may_lock)
+		return changed || c->requested;
+	return changed && (l->failures < FAILURES_MAX || reloaded);
+}
+
+static void
+try_account(struct check *c, const struct checked_server *s,
+    const struct account *a, struct login_result *l)
+{
+	struct connect_options o = check_options(c, s);
+	bool raised_to_tls =
+	    !a->tls && c->config->mysql_topology_use_mutual_tls;
+	struct connect_outcome out;
+	struct st_mysql *my;
+
+	if (!may_try(c, s, l)) {
+		l->outdated = l->account_changes != s->account_changes;
+		return;
+	}
+	o.user = a->user;
+	o.password = a->password;
+	o.own_session = false;
+	o.cert_file = o.key_file = "";
+	o.tls = a->tls || raised_to_tls ? TLS_ALWAYS : TLS_NEVER;
+	/* The replica's CA file is on its own host. Ours is used, if we use it.
+	 */
+	o.verify &= s->now.needs_tls;
+	my = connect_server(&o, c->place, c->watch, &out);
+	l->account_changes = s->account_changes;
+	l->outdated = false;
+	if (my == NULL)
+		note_refusal(l, &out);
+	else
+		inspect_account(c, s, my, l);
+	connect_drop(my);
+}
+
+void
+check_accounts(struct check *c, struct checked_server *s)
+{
+	struct preflight *p = &s->now;
+
+	p->logins = 0;
+	for (unsigned i = 0; i < c->accounts; i++) {
+		const struct account *a = &c->account[i];
+		const struct login_result *was =
+		    preflight_login(&s->was, a->digest);
+		struct login_result *l = &p->login[p->logins++];
+
+		*l = was != NULL
+			 ? *was
+			 : (struct login_result){ .account = a->digest };
+		try_account(c, s, a, l);
+	}
+	/* An account may be missing only because its replica is down. */
+	for (unsigned i = 0; i < s->was.logins; i++)
+		if (p->logins < PREFLIGHT_ACCOUNTS_MAX &&
+		    s->was.login[i].state == LOGIN_DENIED &&
+		    preflight_login(p, s->was.login[i].account) == NULL)
+			p->login[p->logins++] = s->was.login[i];
+}
+
+/* ---- where replicas connect from ---- */
+
+bool
+check_replicas_are_local(struct check *c, struct st_mysql *primary)
+{
+	const char *own =
+	    check_value(c, primary, "SELECT SUBSTRING_INDEX(USER(), '@', -1)");
+	struct text_table t = check_query(c, primary,
+	    "SELECT HOST FROM information_schema.PROCESSLIST WHERE COMMAND "
+	    "LIKE "
+	    "'Binlog Dump%'",
+	    NULL);
+	size_t length = strlen(own);
+
+	for (size_t i = 0; i < t.rows; i++)
+		if (strncmp(t.cell[i], own, length) != 0 ||
+		    t.cell[i][length] != ':')
+			return false;
+	return t.rows > 0;
+}

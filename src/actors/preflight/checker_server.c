@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Checks that use the topology account; see checker.h. */
+#include "config.h"
+
+#include "actors/preflight/checker.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "plan/sql.h"
+#include "topology/host.h"
+#include "topology/version.h"
+
+#define NAME_LIFETIME DUR_S(600)
+
+enum {
+	ERROR_PASSWORD_EXPIRED = 1820,
+	/* Assumed until the account's real limit has been read. */
+	LOCK_AFTER_UNKNOWN = 2,
+	/* MariaDB's default for max_password_errors is far above this. */
+	LOCK_AFTER_MAX = 1000000,
+};
+
+/* ---- a new login ---- */
+
+static bool
+has_failed_login_attempts(const struct instance *in)
+{
+	return !sql_is_mariadb(in) &&
+	       version_at_least(version_parse(in->version), 8, 0, 19);
+}
+
+/* Reads how many failed logins lock the account. Returns the server's error. */
+static unsigned
+read_lock_policy(struct check *c, struct checked_server *s, struct st_mysql *my)
+{
+	static const char option[] = " FAILED_LOGIN_ATTEMPTS ";
+	bool per_account = has_failed_login_attempts(s->m->in);
+	unsigned errnum;
+	struct text_table t = check_query(c, my,
+	    per_account ? "SHOW CREATE USER CURRENT_USER()"
+			: "SELECT /*M!100402 @@max_password_errors + */ 0",
+	    &errnum);
+	const char *value = t.rows > 0 ? t.cell[0] : "";
+	unsigned long limit;
+
+	if (per_account) {
+		value = strstr(value, option);
+		value = value != NULL ? value + strlen(option) : "";
+	}
+	limit = strtoul(value, NULL, 10);
+	if (t.rows > 0)
+		s->now.lock_after =
+		    limit < LOCK_AFTER_MAX ? (unsigned)limit : 0;
+	s->may_lock = per_account || s->now.lock_after > 0;
+	return errnum;
+}
+
+/* A denied login is repeated freely only where that cannot lock the account. */
+static bool
+may_log_in(const struct check *c, const struct checked_server *s)
+{
+	const struct preflight *p = &s->now;
+
+	if (p->topology.state != LOGIN_DENIED || p->lock_after == 0 ||
+	    p->config_version != board_version(c->ctx, BOARD_CONFIG))
+		return true;
+	return c->requested && p->topology.failures + 1 < p->lock_after;
+}
+
+static void
+note_failure(struct check *c, struct checked_server *s,
+    const struct connect_outcome *out)
+{
+	struct login_result *l = &s->now.topology;
+	bool healthy = checker_reach(s->m) == CHECKER_HEALTHY;
+	enum login_state was = l->state;
+	char name[KEY_TEXT_MAX];
+
+	l->failures++;
+	snprintf(l->error, sizeof l->error, "%.*s", (int)sizeof l->error - 1,
+	    out->text);
+	if (out->code == ERR_DENIED)
+		l->state = LOGIN_DENIED;
+	else if (l->failures > 1 || (c->requested && out->code == ERR_SERVER))
+		l->state = LOGIN_FAILED;
+	/* A timeout or a full server may be a matter of seconds. */
+	c->again |= healthy && out->code != ERR_DENIED && l->failures <= 3;
+	if (healthy && l->state != was)
+		act_log(c->ctx, LOG_WARNING,
+		    "%s refuses new connections of the topology account, which "
+		    "a failover needs: %s",
+		    key_text(s->m->in->key, name), l->error);
+}
+
+struct st_mysql *
+check_login(struct check *c, struct checked_server *s)
+{
+	struct connect_options o = check_options(c, s);
+	struct connect_outcome out;
+	struct st_mysql *my;
+
+	if (s->was.began.us == 0 && !s->logged_in &&
+	    has_failed_login_attempts(s->m->in))
+		s->now.lock_after = LOCK_AFTER_UNKNOWN;
+	if (!may_log_in(c, s))
+		return NULL;
+	/* The second attempt, with TLS, would count as another failure. */
+	if (o.tls == TLS_WHEN_NEEDED && s->now.lock_after > 0 &&
+	    s->now.topology.was_accepted &&
+	    s->now.config_version == board_version(c->ctx, BOARD_CONFIG))
+		o.tls = TLS_NEVER;
+	my = connect_server(&o, c->place, c->watch, &out);
+	if (my != NULL &&
+	    read_lock_policy(c, s, my) == ERROR_PASSWORD_EXPIRED) {
+		connect_drop(my);
+		my = NULL;
+		out = (struct connect_outcome){ .code = ERR_DENIED,
+			.text = "the password has expired" };
+	}
+	if (my == NULL) {
+		note_failure(c, s, &out);
+		return NULL;
+	}
+	s->now.needs_tls = out.tls;
+	s->now.topology = (struct login_result){ .state = LOGIN_ACCEPTED,
+		.was_accepted = true };
+	return my;
+}
+
+/* ---- the name ---- */
+
+static bool
+leads_to_server(struct check *c, struct checked_server *s, const char *host)
+{
+	struct connect_options o = check_options(c, s);
+	struct connect_outcome out;
+	struct st_mysql *my;
+	const char *id;
+
+	if (strcasecmp(host, o.host) == 0)
+		return true;
+	o.host = host;
+	my = connect_server(&o, c->place, c->watch, &out);
+	/* A certificate for another name, say, is no fault of the address. */
+	if (my == NULL)
+		return out.code != ERR_UNREACHABLE && out.code != ERR_TIMEOUT;
+	id = check_value(c, my, "SELECT @@server_id");
+	connect_drop(my);
+	return id[0] == '\0' || strtoull(id, NULL, 10) == s->m->in->server_id;
+}
+
+void
+check_name(struct check *c, struct checked_server *s, const char *report_host)
+{
+	const char *host = s->m->in->key.host;
+	struct preflight *p = &s->now;
+
+	if (!c->requested && p->name != NAME_UNTRIED &&
+	    wall_sub(p->began, p->name_checked).us < NAME_LIFETIME.us)
+		return;
+	p->name_checked = p->began;
+	p->name = leads_to_server(c, s, host) ? NAME_WORKS : NAME_FAILS;
+	p->other_host[0] = '\0';
+	if (p->name == NAME_FAILS && host_valid(report_host) &&
+	    strcasecmp(report_host, host) != 0 &&
+	    leads_to_server(c, s, report_host))
+		snprintf(
+		    p->other_host, sizeof p->other_host, "%s", report_host);
+}
+
+/* ---- the disk ---- */
+
+/* information_schema.PROCESSLIST would need a temporary table on disk. */
+bool
+check_disk_full(struct check *c, struct st_mysql *my)
+{
+	enum { STATE_COLUMN = 6 };
+	struct text_table t = check_query(c, my, "SHOW PROCESSLIST", NULL);
+
+	for (size_t i = 0; t.columns > STATE_COLUMN && i < t.rows; i++) {
+		const char *state = t.cell[i * t.columns + STATE_COLUMN];
+
+		if (strcmp(state, "Waiting for disk space") == 0 ||
+		    strcmp(state, "Waiting for someone to free space") == 0)
+			return true;
+	}
+	return false;
+}

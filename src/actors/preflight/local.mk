@@ -1,0 +1,8 @@
+# SPDX-License-Identifier: Apache-2.0
+src_actors_libactors_a_SOURCES += \
+	%D%/checker.c \
+	%D%/checker.h \
+	%D%/checker_replication.c \
+	%D%/checker_server.c \
+	%D%/preflight.c \
+	%D%/preflight.h

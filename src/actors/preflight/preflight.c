@@ -1,0 +1,417 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The schedule of readiness checks; see preflight.h. */
+#include "config.h"
+
+#include "actors/preflight/preflight.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <uthash.h>
+
+#include "actors/consensus/consensus.h"
+#include "actors/discovery/cluster.h"
+#include "actors/discovery/pacer.h"
+#include "actors/preflight/checker.h"
+#include "base/digest.h"
+#include "base/mem.h"
+
+#define TICK DUR_S(1)
+#define PERIOD_MIN DUR_S(45)
+#define PERIOD_SPREAD DUR_S(15)
+/* Pauses before a check that a change or a suspected failure brings forward. */
+#define PAUSE_MIN DUR_S(3)
+#define PAUSE_PER_SERVER DUR_MS(100)
+/* Only a server that stalls a TLS handshake can exceed it. */
+#define LIMIT_PER_SERVER DUR_S(20)
+
+enum { SERVERS_PER_TICK = 250, WAITERS_MAX = 64, SWEEP_TICKS = 60 };
+
+struct entry {
+	UT_hash_handle hh;
+	mono_t due, ended;
+	uint64_t digest; /* of what the last check was based on */
+	/* Numbers of the last requests that want it, began it and ended it. */
+	uint64_t wanted, running_for, done_for;
+	size_t servers;
+	bool running, listed;
+	char name[];
+};
+
+struct line {
+	addr_t checker;
+	uint32_t serial; /* 0: free */
+	struct entry *entry;
+	mono_t limit;
+};
+
+struct waiter {
+	struct ask ask;
+	mono_t until; /* early enough for the answer to meet the deadline */
+	uint64_t request;
+	char cluster[KEY_TEXT_MAX]; /* "": all */
+};
+
+struct scheduler {
+	struct entry *entries;
+	struct line line[PREFLIGHT_CHECKERS];
+	unsigned busy;
+	struct waiter waiter[WAITERS_MAX];
+	unsigned waiters;
+	uint64_t requests;
+	int64_t budget; /* servers that scheduled checks may still take */
+	unsigned ticks;
+};
+
+const struct preflight_shared *
+preflight_ref(struct ctx *ctx, struct key key)
+{
+	char text[KEY_TEXT_MAX];
+
+	return board_get(ctx, BOARD_PREFLIGHT, key_text(key, text));
+}
+
+static bool
+is_periodic(struct ctx *ctx)
+{
+	return app_of(ctx)->daemon && app_of(ctx)->probe;
+}
+
+static bool
+leads(struct ctx *ctx)
+{
+	const struct raft_shared *r = raft_shared_ref(ctx);
+	bool yes = r == NULL || raft_leads(r, act_now(ctx));
+
+	shared_unref(r);
+	return yes;
+}
+
+/* ---- the list of clusters ---- */
+
+static struct entry *
+entry_of(struct scheduler *s, const char *name)
+{
+	size_t size = strlen(name) + 1;
+	struct entry *e;
+
+	HASH_FIND_STR(s->entries, name, e);
+	if (e == NULL) {
+		e = mem_zalloc(sizeof *e + size);
+		memcpy(e->name, name, size);
+		HASH_ADD_STR(s->entries, name, e);
+	}
+	return e;
+}
+
+static void
+check_soon(struct entry *e)
+{
+	int64_t pause = PAUSE_PER_SERVER.us * (int64_t)e->servers;
+	mono_t soon = mono_add(
+	    e->ended, pause > PAUSE_MIN.us ? DUR_US(pause) : PAUSE_MIN);
+
+	if (soon.us < e->due.us)
+		e->due = soon;
+}
+
+static uint64_t
+digest_members(uint64_t digest, const struct cluster_snap *snap)
+{
+	for (size_t i = 0; i < snap->n; i++) {
+		const struct member *m = &snap->members[i];
+
+		digest = digest_str(digest, m->in->key.host);
+		digest = digest_num(digest, m->in->key.port);
+		digest = digest_str(digest, m->in->source_host_raw);
+		digest = digest_num(digest, m->in->source_key.port);
+		digest = digest_str(digest, m->in->replication_user);
+		digest = digest_num(digest, checker_reach(m));
+		digest = digest_num(digest, m->in->io_running);
+		digest = digest_num(digest, m->in->allow_tls);
+	}
+	return digest;
+}
+
+struct listing {
+	struct scheduler *s;
+	uint64_t seed; /* changes with the configuration and the leadership */
+};
+
+static void
+list_cluster(void *arg, const char *name, void *shared)
+{
+	const struct cluster_snap *snap = shared;
+	const struct listing *l = arg;
+	struct entry *e = entry_of(l->s, name);
+	uint64_t digest = digest_members(l->seed, snap);
+
+	e->listed = true;
+	e->servers = snap->n;
+	if (digest == e->digest || e->running)
+		return;
+	e->digest = digest;
+	check_soon(e);
+}
+
+static void
+list_clusters(struct scheduler *s, struct ctx *ctx)
+{
+	struct listing l = { s,
+		board_version(ctx, BOARD_CONFIG) * 2 + leads(ctx) };
+	struct entry *e, *next;
+
+	board_each(ctx, BOARD_CLUSTER, list_cluster, &l);
+	HASH_ITER(hh, s->entries, e, next)
+	{
+		if (e->listed || e->running) {
+			e->listed = false;
+			continue;
+		}
+		HASH_DEL(s->entries, e);
+		mem_free(e);
+	}
+}
+
+static void
+add_name(void *arg, const char *name, void *shared)
+{
+	(void)shared;
+	buf_add(arg, name, strlen(name) + 1);
+}
+
+static void
+remove_forgotten_servers(struct ctx *ctx)
+{
+	struct buf names = { 0 };
+
+	board_each(ctx, BOARD_PREFLIGHT, add_name, &names);
+	for (size_t at = 0; at < names.len; at += strlen(names.data + at) + 1) {
+		const struct place *place =
+		    board_get(ctx, BOARD_PLACE, names.data + at);
+
+		if (place == NULL)
+			board_remove(ctx, BOARD_PREFLIGHT, names.data + at);
+		shared_unref(place);
+	}
+	buf_fini(&names);
+}
+
+/* ---- starting checks ---- */
+
+static bool
+is_requested(const struct entry *e)
+{
+	return e->wanted > e->done_for;
+}
+
+/* A requested check first, then the one that is most overdue; or NULL. */
+static struct entry *
+next_entry(struct scheduler *s, struct ctx *ctx)
+{
+	struct entry *next = NULL;
+
+	for (struct entry *e = s->entries; e != NULL; e = e->hh.next) {
+		if (e->running)
+			continue;
+		if (is_requested(e))
+			return e;
+		if (e->due.us <= act_now(ctx).us &&
+		    (next == NULL || e->due.us < next->due.us))
+			next = e;
+	}
+	if (!is_periodic(ctx) || s->budget <= 0 ||
+	    s->busy >= PREFLIGHT_CHECKERS - 1 || pace_now(ctx).overloaded)
+		return NULL;
+	return next;
+}
+
+static void
+start_checks(struct scheduler *s, struct ctx *ctx)
+{
+	for (unsigned i = 0; i < PREFLIGHT_CHECKERS; i++) {
+		struct line *l = &s->line[i];
+		dur_t limit;
+
+		if (l->serial != 0)
+			continue;
+		l->entry = next_entry(s, ctx);
+		if (l->entry == NULL)
+			return;
+		limit = DUR_US(
+		    LIMIT_PER_SERVER.us * (int64_t)(l->entry->servers + 1));
+		l->limit = mono_add(act_now(ctx), limit);
+		l->serial = act_request(ctx, l->checker, checker_run, limit,
+		    .cluster = l->entry->name,
+		    .requested = is_requested(l->entry), .leads = leads(ctx));
+		l->entry->running = true;
+		l->entry->running_for = l->entry->wanted;
+		s->budget -= (int64_t)l->entry->servers;
+		s->busy++;
+	}
+}
+
+/* ---- requests ---- */
+
+static bool
+covers(const struct waiter *w, const struct entry *e)
+{
+	return w->cluster[0] == '\0' || strcmp(w->cluster, e->name) == 0;
+}
+
+static bool
+is_served(const struct scheduler *s, const struct waiter *w)
+{
+	for (const struct entry *e = s->entries; e != NULL; e = e->hh.next)
+		if (covers(w, e) && e->wanted >= w->request &&
+		    e->done_for < w->request)
+			return false;
+	return true;
+}
+
+/* One that cannot wait any longer gets the previous results. */
+static void
+answer_waiters(struct scheduler *s, struct ctx *ctx)
+{
+	for (unsigned i = s->waiters; i-- > 0;) {
+		const struct waiter *w = &s->waiter[i];
+
+		if (!is_served(s, w) && act_now(ctx).us < w->until.us)
+			continue;
+		act_answer(ctx, w->ask, server_probed, .code = ERR_NONE);
+		s->waiter[i] = s->waiter[--s->waiters];
+	}
+}
+
+static void
+on_preflight_run(struct scheduler *s, struct ctx *ctx, const struct msg *m)
+{
+	struct waiter w = { .ask = ask_of(m), .request = ++s->requests };
+
+	w.until.us =
+	    m->deadline.us - mono_sub(m->deadline, act_now(ctx)).us / 10;
+	snprintf(
+	    w.cluster, sizeof w.cluster, "%s", as_preflight_run(m)->cluster);
+	list_clusters(s, ctx);
+	for (struct entry *e = s->entries; e != NULL; e = e->hh.next)
+		if (covers(&w, e))
+			e->wanted = w.request;
+	start_checks(s, ctx);
+	if (m->serial == 0)
+		return;
+	if (s->waiters == WAITERS_MAX || is_served(s, &w))
+		act_answer(ctx, w.ask, server_probed, .code = ERR_NONE);
+	else
+		s->waiter[s->waiters++] = w;
+}
+
+/* ---- results ---- */
+
+static void
+free_result(struct shared *s)
+{
+	mem_free(s);
+}
+
+static void
+on_checker_result(struct ctx *ctx, const struct msg_checker_result *r)
+{
+	struct preflight_shared *p = mem_alloc(
+	    offsetof(struct preflight_shared, result) + r->result.len);
+
+	shared_init(&p->shared, free_result);
+	memcpy(&p->result, r->result.data, r->result.len);
+	board_put(ctx, BOARD_PREFLIGHT, r->server, p);
+}
+
+static void
+end_check(struct scheduler *s, struct ctx *ctx, uint32_t serial, bool again)
+{
+	for (unsigned i = 0; i < PREFLIGHT_CHECKERS; i++) {
+		struct entry *e = s->line[i].entry;
+
+		if (s->line[i].serial != serial)
+			continue;
+		s->line[i].serial = 0;
+		s->busy--;
+		e->running = false;
+		e->done_for = e->running_for;
+		e->ended = act_now(ctx);
+		e->due.us = e->ended.us + PERIOD_MIN.us +
+			    (int64_t)act_random_below(ctx, PERIOD_SPREAD.us);
+		if (again)
+			check_soon(e);
+	}
+	answer_waiters(s, ctx);
+}
+
+static void
+on_tick(struct scheduler *s, struct ctx *ctx)
+{
+	for (unsigned i = 0; i < PREFLIGHT_CHECKERS; i++)
+		if (s->line[i].serial != 0 &&
+		    s->line[i].limit.us < act_now(ctx).us)
+			connect_interrupt(checker_place(i), s->line[i].serial);
+	if (++s->ticks % SWEEP_TICKS == 0)
+		remove_forgotten_servers(ctx);
+	s->budget = (s->budget < 0 ? s->budget : 0) + SERVERS_PER_TICK;
+	list_clusters(s, ctx);
+	start_checks(s, ctx);
+	answer_waiters(s, ctx);
+	act_after(ctx, TICK, preflight_tick);
+}
+
+/* ---- the actor ---- */
+
+static void
+init(void *self, struct ctx *ctx, const void *arg)
+{
+	const struct preflight_arg *a = arg;
+	struct scheduler *s = self;
+
+	for (unsigned i = 0; i < PREFLIGHT_CHECKERS; i++)
+		s->line[i].checker = act_spawn(ctx, &checker_class,
+		    &(struct checker_arg){ checker_place(i) },
+		    a->first_home + (int)i);
+	act_after(ctx, TICK, preflight_tick);
+}
+
+static void
+handle(void *self, struct ctx *ctx, struct msg *m)
+{
+	switch (m->type) {
+	case MSG_preflight_tick: on_tick(self, ctx); break;
+	case MSG_preflight_run: on_preflight_run(self, ctx, m); break;
+	case MSG_checker_result:
+		on_checker_result(ctx, as_checker_result(m));
+		break;
+	case MSG_checker_ran:
+		end_check(self, ctx, m->serial, as_checker_ran(m)->again);
+		start_checks(self, ctx);
+		break;
+	case SYS_REFUSED: end_check(self, ctx, m->serial, false); break;
+	default: act_unexpected(ctx, m);
+	}
+}
+
+static void
+fini(void *self, struct ctx *ctx)
+{
+	struct scheduler *s = self;
+	struct entry *e = s->entries, *next;
+
+	(void)ctx;
+	HASH_CLEAR(hh, s->entries);
+	for (; e != NULL; e = next) {
+		next = e->hh.next;
+		mem_free(e);
+	}
+}
+
+const struct actor_class preflight_class = {
+	.name = "preflight",
+	.size = sizeof(struct scheduler),
+	.arg_size = sizeof(struct preflight_arg),
+	.init = init,
+	.handle = handle,
+	.fini = fini,
+};

@@ -1,0 +1,208 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Conclusions from readiness checks; see preflight.h. */
+#include "config.h"
+
+#include "plan/rules/preflight.h"
+
+#include <string.h>
+#include <strings.h>
+
+#include "plan/sql.h"
+
+size_t
+preflight_size(const struct preflight *p)
+{
+	return offsetof(struct preflight, login) +
+	       p->logins * sizeof p->login[0];
+}
+
+const struct login_result *
+preflight_login(const struct preflight *p, uint64_t account)
+{
+	for (unsigned i = 0; p != NULL && i < p->logins; i++)
+		if (p->login[i].account == account)
+			return &p->login[i];
+	return NULL;
+}
+
+const struct preflight *
+preflight_of(const struct world *w, const struct member *m)
+{
+	return m != NULL && w->preflight != NULL
+		   ? w->preflight(w->preflight_arg, m->in->key)
+		   : NULL;
+}
+
+const char *
+preflight_topology_error(const struct world *w, const struct member *m)
+{
+	const struct preflight *p = preflight_of(w, m);
+
+	if (p == NULL || !world_is_fresh(w, m) ||
+	    p->topology.state == LOGIN_UNTRIED ||
+	    p->topology.state == LOGIN_ACCEPTED)
+		return NULL;
+	return p->topology.error;
+}
+
+bool
+preflight_disk_full(const struct world *w, const struct member *m)
+{
+	const struct preflight *p = preflight_of(w, m);
+
+	if (world_is_fresh(w, m) && !world_hangs(w, m))
+		return m->in->io_waits_for_disk;
+	return p != NULL && p->disk_full;
+}
+
+/* ---- replication logins ---- */
+
+/* MariaDB falls back to plain text, unless it verifies the certificate. */
+static bool
+requires_tls(const struct instance *replica)
+{
+	return replica->allow_tls &&
+	       (!sql_is_mariadb(replica) || replica->ssl_verify.v);
+}
+
+static bool
+lacks_tls(const struct instance *source, const struct login_result *login)
+{
+	return (source->have_ssl.valid && !source->have_ssl.v) ||
+	       (login != NULL && login->state == LOGIN_NO_TLS);
+}
+
+enum connect_outlook
+preflight_connect(const struct world *w, const struct member *replica,
+    const struct member *source, const struct login_result **login)
+{
+	const struct preflight *own = preflight_of(w, replica);
+	const struct preflight *primary =
+	    preflight_of(w, world_find(w, replica->in->source_key));
+	const struct login_result *l =
+	    own == NULL ? NULL
+			: preflight_login(
+			      preflight_of(w, source), own->channel_account);
+
+	*login = l;
+	if (requires_tls(replica->in) && lacks_tls(source->in, l))
+		return CONNECT_NO_TLS;
+	if (l == NULL || l->state == LOGIN_UNTRIED)
+		return CONNECT_UNKNOWN;
+	if (l->state == LOGIN_ACCEPTED || l->state == LOGIN_NO_TLS)
+		return CONNECT_WORKS;
+	if (l->outdated)
+		return CONNECT_REFUSED;
+	if (l->state == LOGIN_FAILED)
+		return CONNECT_FAILS;
+	/* The same password from the same address gets the same answer. */
+	return !own->channel_assumed && primary != NULL &&
+		       primary->replicas_are_local
+		   ? CONNECT_FAILS
+		   : CONNECT_REFUSED;
+}
+
+enum err_code
+preflight_may_follow(const struct world *w, const struct member *replica,
+    const struct member *source, struct err *err)
+{
+	const struct login_result *login;
+
+	if (preflight_disk_full(w, replica))
+		return err_set(err, ERR_DENIED, "its disk is full");
+	switch (preflight_connect(w, replica, source, &login)) {
+	case CONNECT_NO_TLS:
+		return err_set(err, ERR_DENIED,
+		    "its channel requires TLS, which the new source has "
+		    "disabled");
+	case CONNECT_FAILS:
+		return err_set(err, ERR_DENIED,
+		    "a test login with its replication account failed: %s",
+		    login->error);
+	default: return ERR_NONE;
+	}
+}
+
+/* ---- the name of a source ---- */
+
+static bool
+is_loopback(const char *host)
+{
+	return strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0 ||
+	       strcasecmp(host, "localhost") == 0;
+}
+
+static bool
+is_cluster_replica(const struct member *r, const struct member *m)
+{
+	return instance_is_replica(r->in) && !r->in->is_detached_source &&
+	       strcmp(r->in->cluster_name, m->in->cluster_name) == 0;
+}
+
+/* A source that a replica in the cluster of m names by its key; or NULL. */
+static const struct member *
+source_named_by_key(const struct world *w, const struct member *m)
+{
+	for (size_t i = 0; i < w->n; i++) {
+		const struct instance *r = w->at[i]->in;
+
+		/* Without a server id it has never connected by that name. */
+		if (is_cluster_replica(w->at[i], m) &&
+		    r->source_server_id != 0 &&
+		    strcasecmp(r->source_host_raw, r->source_key.host) == 0 &&
+		    world_find(w, r->source_key) != NULL)
+			return world_find(w, r->source_key);
+	}
+	return NULL;
+}
+
+bool
+preflight_replicas_use_keys(const struct world *w, const struct member *m)
+{
+	return source_named_by_key(w, m) != NULL;
+}
+
+static bool
+replicas_use_loopback(const struct world *w, const struct member *m)
+{
+	for (size_t i = 0; i < w->n; i++)
+		if (is_cluster_replica(w->at[i], m) &&
+		    is_loopback(w->at[i]->in->source_host_raw))
+			return true;
+	return false;
+}
+
+static enum name_state
+name_state(const struct preflight *p)
+{
+	return p != NULL ? p->name : NAME_UNTRIED;
+}
+
+const char *
+preflight_source_host(const struct world *w, const struct member *m)
+{
+	const struct instance *in = m->in;
+	const struct preflight *p;
+	const struct member *precedent;
+	const char *other = in->asked_key.host;
+
+	if (w->preflight == NULL || !key_valid(in->asked_key) ||
+	    strcasecmp(other, in->key.host) == 0)
+		return in->key.host;
+	p = preflight_of(w, m);
+	if (name_state(p) == NAME_WORKS)
+		return in->key.host;
+	/*
+	 * Replicas may resolve names that orchestrator cannot. Only if it
+	 * resolves the name that they use now does its failure mean anything.
+	 */
+	precedent = source_named_by_key(w, m);
+	if (precedent != NULL &&
+	    (name_state(p) == NAME_UNTRIED ||
+		name_state(preflight_of(w, precedent)) != NAME_WORKS))
+		return in->key.host;
+	if (name_state(p) == NAME_FAILS && p->other_host[0] != '\0')
+		other = p->other_host;
+	return is_loopback(other) && !replicas_use_loopback(w, m) ? in->key.host
+								  : other;
+}

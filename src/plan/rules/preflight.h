@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The results of readiness checks, and the conclusions drawn from them. A check
+ * tests what an operation needs and a poll does not use: new logins and names.
+ * actors/preflight runs the checks. Results exist only in memory.
+ */
+#ifndef ORC_PLAN_RULES_PREFLIGHT_H
+#define ORC_PLAN_RULES_PREFLIGHT_H
+
+#include "plan/plan.h"
+
+enum { PREFLIGHT_ACCOUNTS_MAX = 4, PREFLIGHT_ERROR_MAX = 240 };
+
+enum login_state {
+	LOGIN_UNTRIED,
+	LOGIN_ACCEPTED,
+	LOGIN_DENIED, /* wrong password, or the account is for other hosts */
+	LOGIN_FAILED, /* for a reason that holds for any client host */
+	LOGIN_NO_TLS, /* TLS was requested, and the server has none */
+};
+
+struct login_result {
+	uint64_t account; /* keyed digest of user, password and TLS mode */
+	/* Statements that had changed accounts on the server by then. */
+	uint64_t account_changes;
+	enum login_state state;
+	unsigned failures; /* consecutive */
+	bool was_accepted; /* at some earlier time */
+	bool outdated; /* accounts changed, but a retry could lock this one */
+	bool caching_sha2; /* its authentication plugin */
+	char error[PREFLIGHT_ERROR_MAX];
+};
+
+enum name_state { NAME_UNTRIED, NAME_WORKS, NAME_FAILS };
+
+/* One server. It has no pointers, so it can be copied as bytes. */
+struct preflight {
+	wall_t began;
+	uint64_t config_version;
+	struct login_result topology;
+	bool needs_tls;	     /* for the topology account */
+	unsigned lock_after; /* failed logins that lock it; 0: no limit */
+	bool disk_full;	     /* only tested while its probes hang */
+
+	/* Whether the host of its key leads to it; else a name that does. */
+	enum name_state name;
+	wall_t name_checked;
+	char other_host[KEY_HOST_MAX + 1];
+
+	/* As a primary: all replicas connect from orchestrator's own address.
+	 */
+	bool replicas_are_local;
+
+	/* As a direct replica; an account of 0 has an unknown password. */
+	uint64_t channel_account;
+	bool channel_assumed; /* configured, not read from the server */
+	uint64_t
+	    rejoin_account; /* for a former primary that replicates from it */
+	bool rejoin_same_user; /* it differs from the channel only in the
+				  password */
+	unsigned logins;
+	struct login_result login[PREFLIGHT_ACCOUNTS_MAX];
+};
+
+/* The bytes that are in use. The rest of login[] need not be allocated. */
+size_t preflight_size(const struct preflight *p);
+/* NULL: the account was not tried there. p may be NULL. */
+const struct login_result *
+preflight_login(const struct preflight *p, uint64_t account);
+/* NULL: the server has not been checked. */
+const struct preflight *
+preflight_of(const struct world *w, const struct member *m);
+
+/* Why a new connection of the topology account fails; NULL: it does not. */
+const char *
+preflight_topology_error(const struct world *w, const struct member *m);
+
+/* Whether a thread of the server waits for disk space. */
+bool preflight_disk_full(const struct world *w, const struct member *m);
+
+enum connect_outlook {
+	CONNECT_WORKS,
+	CONNECT_UNKNOWN, /* no login was tried */
+	CONNECT_REFUSED, /* from orchestrator's host, which proves nothing */
+	CONNECT_FAILS,
+	CONNECT_NO_TLS, /* fails, because the source has no TLS */
+};
+
+/*
+ * Whether replica, with its present channel, could connect to its sibling
+ * source. *login is the evidence, or NULL.
+ */
+enum connect_outlook
+preflight_connect(const struct world *w, const struct member *replica,
+    const struct member *source, const struct login_result **login);
+/* ERR_DENIED only if that connection is known to fail. */
+enum err_code preflight_may_follow(const struct world *w,
+    const struct member *replica, const struct member *source, struct err *err);
+
+/*
+ * The host name that replicas of m are given: that of its key, unless another
+ * name is better known to work. It lives as long as w.
+ */
+const char *
+preflight_source_host(const struct world *w, const struct member *m);
+/* Whether a replica in the cluster of m names its source by that one's key. */
+bool preflight_replicas_use_keys(const struct world *w, const struct member *m);
+
+#endif

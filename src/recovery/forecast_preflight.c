@@ -1,0 +1,404 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Concerns from readiness checks; see forecast_preflight.h. */
+#include "config.h"
+
+#include "recovery/forecast_preflight.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "plan/rules/preflight.h"
+#include "plan/sql.h"
+
+/* A longer wait for the semi-sync timeout is an outage, not a slow failover. */
+#define TOLERABLE_WAIT DUR_S(60)
+
+enum { CHANNELS_MAX = 8 };
+
+struct review {
+	struct forecast *f;
+	const struct forecast_case *c;
+	const struct world *w;
+	/* One reachable direct replica for each kind of channel. */
+	const struct member *channel[CHANNELS_MAX];
+	size_t channels;
+};
+
+#define ADD(v, what, m, cure, ...)                         \
+	forecast_add((v)->f, CONCERN_##what, (m)->in->key, \
+	    arena_printf(&(v)->f->arena, __VA_ARGS__), (cure))
+
+static const char *
+name_of(const struct review *v, const struct member *m)
+{
+	char text[KEY_TEXT_MAX];
+
+	return arena_strdup(&v->f->arena, key_text(m->in->key, text));
+}
+
+static bool
+is_candidate(const struct review *v, const struct member *m)
+{
+	return m != v->c->primary && world_is_fresh(v->w, m) &&
+	       !instance_is_binlog_server(m->in) &&
+	       key_eq(m->in->source_key, v->c->primary->in->key);
+}
+
+const char *
+forecast_uncontrollable(
+    const struct world *w, const struct member *m, struct arena *a)
+{
+	const char *error = preflight_topology_error(w, m);
+	char name[KEY_TEXT_MAX];
+
+	if (m->in->lacks_failover_rights)
+		return arena_printf(a, "the topology account lacks %s on %s",
+		    m->in->missing_rights, key_text(m->in->key, name));
+	if (error != NULL)
+		return arena_printf(a,
+		    "the topology account cannot log in to %s: %s",
+		    key_text(m->in->key, name), error);
+	if (preflight_disk_full(w, m) &&
+	    (!m->in->io_waits_for_disk || w->policy->keep_io_thread))
+		return arena_printf(a,
+		    "the disk of %s is full, and its replication cannot be "
+		    "stopped",
+		    key_text(m->in->key, name));
+	return NULL;
+}
+
+/* ---- each server ---- */
+
+static void
+review_server(struct review *v, const struct member *m)
+{
+	const char *error = preflight_topology_error(v->w, m);
+
+	if (error != NULL)
+		ADD(v, TOPOLOGY_LOGIN, m, "",
+		    "refuses new connections of the topology account: %s",
+		    error);
+	if (preflight_disk_full(v->w, m))
+		ADD(v, DISK_FULL, m, "",
+		    "is waiting for disk space, and can neither acknowledge "
+		    "commits nor be promoted");
+}
+
+static void
+review_name(struct review *v, const struct member *m)
+{
+	const struct preflight *p = preflight_of(v->w, m);
+	const char *host = preflight_source_host(v->w, m);
+
+	if (p == NULL || host != m->in->key.host ||
+	    (v->w->control != NULL &&
+		control_unresolve(v->w->control, host) != NULL))
+		return;
+	if (p->name == NAME_FAILS)
+		ADD(v, SOURCE_NAME, m, "",
+		    "would be named %s as a source, and orchestrator cannot "
+		    "connect to it by that name",
+		    host);
+	else if (p->name == NAME_WORKS &&
+		 key_eq(m->in->key, v->f->plan.chosen) &&
+		 !preflight_replicas_use_keys(v->w, m))
+		ADD(v, UNCHECKED, m,
+		    "check that replicas resolve that name, or set "
+		    "MySQLHostnameResolveMethod to @@report_host",
+		    "would be named %s as a source, while replicas now use "
+		    "names "
+		    "like %s",
+		    host, m->in->source_host_raw);
+}
+
+/* ---- replication logins ---- */
+
+static bool
+is_same_channel(
+    const struct review *v, const struct member *a, const struct member *b)
+{
+	const struct preflight *x = preflight_of(v->w, a);
+	const struct preflight *y = preflight_of(v->w, b);
+
+	return (x != NULL ? x->channel_account : 0) ==
+		   (y != NULL ? y->channel_account : 0) &&
+	       a->in->allow_tls == b->in->allow_tls &&
+	       a->in->ssl_verify.v == b->in->ssl_verify.v;
+}
+
+static void
+add_channel(struct review *v, const struct member *m)
+{
+	for (size_t i = 0; i < v->channels; i++)
+		if (is_same_channel(v, v->channel[i], m))
+			return;
+	if (v->channels < CHANNELS_MAX)
+		v->channel[v->channels++] = m;
+}
+
+static void
+review_login(
+    struct review *v, const struct member *replica, const struct member *source)
+{
+	const char *user = replica->in->replication_user;
+	const struct login_result *l;
+
+	switch (preflight_connect(v->w, replica, source, &l)) {
+	case CONNECT_NO_TLS:
+		ADD(v, REPLICATION_TLS, source, "",
+		    "has TLS disabled, which the channel of %s requires",
+		    name_of(v, replica));
+		break;
+	case CONNECT_FAILS:
+		ADD(v, REPLICATION_LOGIN, source, "",
+		    "refuses the replication user %s: %s", user, l->error);
+		break;
+	case CONNECT_REFUSED:
+		ADD(v, LOGIN_UNCHECKED, source, "",
+		    "%s the login of the replication user %s from the host of "
+		    "orchestrator: either the password is wrong, or the "
+		    "account "
+		    "is restricted by host (%s)",
+		    l->was_accepted ? "no longer accepts" : "refuses", user,
+		    l->error);
+		break;
+	case CONNECT_UNKNOWN:
+		if (l != NULL)
+			ADD(v, UNCHECKED, source, "",
+			    "did not complete a test login of the replication "
+			    "user %s: %s",
+			    user, l->error);
+		break;
+	case CONNECT_WORKS: break;
+	}
+}
+
+/* What a login from orchestrator's host cannot show about this channel. */
+static void
+review_channel(struct review *v, const struct member *m)
+{
+	const struct preflight *p = preflight_of(v->w, m);
+	const struct instance *in = m->in;
+
+	if (p == NULL || p->topology.state != LOGIN_ACCEPTED)
+		return;
+	if (in->allow_tls && in->ssl_cert[0] != '\0')
+		ADD(v, UNCHECKED, m, "",
+		    "replicates with a client certificate, so its login to a "
+		    "new "
+		    "source cannot be tested");
+	else if (p->channel_account == 0)
+		ADD(v, UNCHECKED, m,
+		    "set MySQLReplicationUser and MySQLReplicationPassword, "
+		    "and "
+		    "leave CheckReplicationLogin on",
+		    "replicates as %s, whose login to a new source was not "
+		    "tested",
+		    in->replication_user);
+	else if (p->channel_assumed)
+		ADD(v, UNCHECKED, m, "",
+		    "does not expose its replication password; logins of %s "
+		    "were tested with the configured one",
+		    in->replication_user);
+	if (in->allow_tls && in->ssl_verify.v &&
+	    (in->ssl_ca[0] != '\0' || in->ssl_capath[0] != '\0'))
+		ADD(v, UNCHECKED, m, "",
+		    "would verify the certificate and name of a new source "
+		    "against a CA file on its own host");
+}
+
+/* Such a login works only while the source has the password in its cache. */
+static void
+review_public_key(struct review *v, const struct member *m)
+{
+	const struct preflight *p = preflight_of(v->w, m);
+	const struct login_result *l =
+	    p != NULL ? preflight_login(p, p->channel_account) : NULL;
+	const struct instance *in = m->in;
+	struct buf sql = { 0 };
+
+	if (l == NULL || !l->caching_sha2 || in->allow_tls ||
+	    !in->get_public_key.valid || in->get_public_key.v ||
+	    in->public_key_path[0] != '\0')
+		return;
+	sql_threads(&sql, in, SQL_STOP_RECEIVER);
+	buf_str(&sql, "; ");
+	buf_str(
+	    &sql, strcmp(sql_option_prefix(in), "SOURCE") == 0
+		      ? "CHANGE REPLICATION SOURCE TO GET_SOURCE_PUBLIC_KEY = 1"
+		      : "CHANGE MASTER TO GET_MASTER_PUBLIC_KEY = 1");
+	if (in->channel_name[0] != '\0') {
+		buf_str(&sql, " FOR CHANNEL ");
+		sql_quote(&sql, in->channel_name);
+	}
+	buf_str(&sql, "; ");
+	sql_threads(&sql, in, SQL_START_RECEIVER);
+	ADD(v, PUBLIC_KEY, m, buf_text(&sql),
+	    "replicates with caching_sha2_password and has neither TLS nor a "
+	    "public key, so it cannot log in to a source that has just "
+	    "restarted");
+	buf_fini(&sql);
+}
+
+/* ---- the former primary ---- */
+
+static void
+review_rejoin(struct review *v, const struct member *successor)
+{
+	const struct preflight *p = preflight_of(v->w, successor);
+	const struct member *primary = v->c->primary;
+	const struct login_result *l, *stored;
+
+	if (!policy_has_credentials(v->w->policy)) {
+		if (!successor->in->replication_credentials_available &&
+		    !primary->in->has_replication_credentials)
+			ADD(v, REJOIN_CREDENTIALS, primary, "",
+			    "has no replication credentials for a rejoin or "
+			    "switchover, and those of %s cannot be read",
+			    name_of(v, successor));
+		return;
+	}
+	/* The account of the channel has been reviewed already. */
+	if (p == NULL || p->rejoin_account == p->channel_account)
+		return;
+	l = preflight_login(p, p->rejoin_account);
+	stored = preflight_login(p, p->channel_account);
+	if (l == NULL)
+		ADD(v, UNCHECKED, primary,
+		    "check that ReplicationCredentialsQuery returns a user and "
+		    "a "
+		    "password",
+		    "would rejoin with credentials that could not be tested on "
+		    "%s",
+		    name_of(v, successor));
+	else if (l->state == LOGIN_FAILED ||
+		 (l->state == LOGIN_DENIED && !l->outdated &&
+		     p->rejoin_same_user && stored != NULL &&
+		     stored->state == LOGIN_ACCEPTED))
+		ADD(v, REJOIN_CREDENTIALS, primary, "",
+		    "would rejoin with configured credentials that %s refuses: "
+		    "%s",
+		    name_of(v, successor), l->error);
+	else if (l->state == LOGIN_DENIED)
+		ADD(v, UNCHECKED, primary,
+		    "test that login from the host of the primary",
+		    "would rejoin with configured credentials that %s refuses "
+		    "from "
+		    "the host of orchestrator (%s)",
+		    name_of(v, successor), l->error);
+}
+
+/* ---- commits on the successor ---- */
+
+static bool
+is_lost(const struct review *v, const struct member *m)
+{
+	for (size_t i = 0; i < v->f->plan.losts; i++)
+		if (key_eq(v->f->plan.lost[i].key, m->in->key))
+			return true;
+	return false;
+}
+
+/* Why a replica would not acknowledge commits of the successor; or NULL. */
+static const char *
+why_no_ack(const struct review *v, const struct member *m,
+    const struct member *successor)
+{
+	const struct instance *in = m->in;
+	struct arena *a = &v->f->arena;
+	struct err err = ERR_INIT;
+
+	if (!world_is_fresh(v->w, m))
+		return "it is unreachable";
+	if (!in->semi_sync_available ||
+	    (!in->semi_sync_replica_enabled && in->semi_sync_priority == 0))
+		return "semi-sync is not enabled on it";
+	if (key_eq(in->source_key, successor->in->key))
+		return in->io_running ? NULL : "its I/O thread is not running";
+	if (in->io_state == THREAD_STOPPED && in->last_io_error[0] == '\0')
+		return "its I/O thread is stopped";
+	if (preflight_may_follow(v->w, m, successor, &err) != ERR_NONE)
+		return arena_strdup(a, err.text);
+	if (forecast_uncontrollable(v->w, m, a) != NULL)
+		return forecast_uncontrollable(v->w, m, a);
+	/* A replica that is lost only for its position is rejoined at once. */
+	if (is_lost(v, m) &&
+	    (may_replicate(v->w, m, successor, NULL, &err) != ERR_NONE ||
+		may_replicate_gtid(v->w, m, successor, NULL, &err) ==
+		    ERR_NOT_FOUND))
+		return arena_strdup(a, err.text);
+	return NULL;
+}
+
+static void
+review_commits(struct review *v, const struct member *successor)
+{
+	uint64_t timeout_ms = successor->in->semi_sync_source_timeout_ms;
+	const char *example = "";
+	struct forecast *f = v->f;
+	uint64_t acks = 0;
+
+	for (size_t i = 0; i < v->c->members && acks < f->plan.acks; i++) {
+		const struct member *m = v->c->member[i];
+		const char *why;
+
+		if (m == successor || m == v->c->primary ||
+		    (!key_eq(m->in->source_key, f->primary) &&
+			!key_eq(m->in->source_key, successor->in->key)))
+			continue;
+		why = why_no_ack(v, m, successor);
+		if (why == NULL)
+			acks++;
+		else
+			example = arena_printf(&f->arena,
+			    "; %s would not acknowledge: %s", name_of(v, m),
+			    why);
+	}
+	if (acks >= f->plan.acks || !successor->in->semi_sync_waits_alone)
+		return;
+	if (timeout_ms > (uint64_t)TOLERABLE_WAIT.us / 1000) {
+		ADD(v, NO_COMMITS, successor, "",
+		    "would have %" PRIu64
+		    " semi-sync replicas, and its commits "
+		    "would wait for %" PRIu64 "%s",
+		    acks, f->plan.acks, example);
+		return;
+	}
+	f->within.us += (int64_t)timeout_ms * 1000;
+	f->within_hung.us += (int64_t)timeout_ms * 1000;
+}
+
+void
+forecast_preflight(struct forecast *f, const struct forecast_case *c)
+{
+	struct review v = { .f = f, .c = c, .w = c->w };
+	const struct member *successor =
+	    f->planned ? world_find(c->w, f->plan.chosen) : NULL;
+	const struct member *unchecked = NULL;
+
+	for (size_t i = 0; i < c->members; i++) {
+		const struct member *m = c->member[i];
+
+		review_server(&v, m);
+		if (!is_candidate(&v, m))
+			continue;
+		add_channel(&v, m);
+		review_name(&v, m);
+		review_public_key(&v, m);
+		if (preflight_of(c->w, m) == NULL)
+			unchecked = m;
+	}
+	for (size_t k = 0; k < v.channels; k++) {
+		review_channel(&v, v.channel[k]);
+		for (size_t i = 0; i < c->members; i++)
+			if (is_candidate(&v, c->member[i]))
+				review_login(&v, v.channel[k], c->member[i]);
+	}
+	if (unchecked != NULL && c->w->preflight != NULL)
+		ADD(&v, UNCHECKED, unchecked, "",
+		    "has not had its first test logins yet");
+	if (successor != NULL) {
+		review_rejoin(&v, successor);
+		review_commits(&v, successor);
+	}
+}

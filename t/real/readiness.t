@@ -1,0 +1,154 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# The verdict tests the logins that operations need, predicts blocked commits,
+# and does not lock an account. TLS is off unless a case turns it on.
+use strict;
+use warnings;
+use lib "$ENV{top_srcdir}/t/lib";
+use Test::More;
+use Daemon;
+use Topology;
+
+plan skip_all => Daemon->missing if Daemon->missing;
+
+my $FOREVER = 1_000_000_000;    # milliseconds
+my ($t, $d, $verdict);
+
+sub verdict {
+	my ($query) = @_;
+	my $list = $d->get('/api/failover-verdict/' . $t->addr('a') . ($query // '?refresh=true'));
+	return $verdict = ref $list eq 'ARRAY' ? $list->[0] : {};
+}
+
+sub first_line { return (split /\n/, verdict('?refresh=true&format=words'))[0] }
+sub found { my ($code) = @_; return (grep { $_->{Concern} eq $code } @{ verdict->{Concerns} })[0] // {} }
+sub is_ready { return ($d->get('/metrics'))[2] =~ /^orchestrator_cluster_failover_ready\S* 1/m ? 1 : 0 }
+sub reload { my (%key) = @_; $d->configure(%key); return $d->get('/api/reload-configuration') }
+sub switch_over { return scalar $d->get('/api/graceful-master-takeover-auto/' . $t->addr('a') . '/127.0.0.1/' . $t->port('b')) }
+
+sub soon {
+	my ($what, $condition) = @_;
+	return ok(eval { Topology::wait_for($what, $condition, 20) }, $what) || diag(verdict('?format=words'));
+}
+
+# Returns when the replicas have applied the statements too.
+my $changes = 0;
+sub change {
+	my ($sql) = @_;
+	my $marker = 'change' . ++$changes;
+	$t->sql('a', "$sql; CREATE DATABASE $marker");
+	Topology::wait_for($marker, sub { $t->sql($_, "SHOW DATABASES LIKE '$marker'") }) for qw(b c);
+	return;
+}
+
+sub set_up {
+	my ($flavour, %option) = @_;
+	my $source = $flavour eq 'mysql' ? 'source' : 'master';
+	$t = Topology->new('a > b[read_only=1] c[read_only=1]', flavour => $flavour, semisync => 1,
+	    "rpl-semi-sync-$source-timeout" => $FOREVER, %option);
+	$t->sql($_, "SET GLOBAL rpl_semi_sync_${source}_enabled = 0") for qw(b c);
+	$d = Daemon->new(RecoverMasterClusterFilters => ['*'], DiscoverySeeds => [ $t->addr('a') ]);
+	soon('the verdict is yes', sub { verdict->{FailsOver} });
+	return;
+}
+
+sub topology_password {
+	change("ALTER USER orchestrator IDENTIFIED BY 'changed'");
+	like(first_line, qr/^NO .*topology account cannot log in.*Access denied/, 'a changed topology password');
+	ok(found('topology-login')->{Server}, 'is a concern');
+	is(is_ready, 0, 'and shows in the metric');
+	verdict for 1 .. 4;
+	reload(MySQLTopologyPassword => 'changed');
+	soon('a reload with the new password clears it', sub { verdict('')->{FailsOver} });
+	return;
+}
+
+sub run_mariadb {
+	set_up('mariadb');
+	ok($verdict->{SecondsWhenHung} > 2.55 && $verdict->{SecondsWhenHung} < 5.7,
+	    'the estimate for a hang is within a factor of two of every benchmark') or diag(verdict('?format=words'));
+	my $hang = $verdict->{SecondsWhenHung};
+	reload(InstancePollSeconds => 9);
+	cmp_ok(verdict->{SecondsWhenHung}, '>', $hang + 3, 'and grows with the poll interval');
+	reload(InstancePollSeconds => 1);
+
+	like(found('rejoin-credentials')->{Why}, qr/no replication credentials/, 'missing rejoin credentials');
+	like(found('unchecked')->{Why}, qr/login to a new source was not tested/, 'an unknown password is unchecked');
+	reload(MySQLReplicationUser => $Topology::REPL_USER, MySQLReplicationPassword => $Topology::REPL_PASSWORD);
+	is_deeply(found('rejoin-credentials'), {}, 'configured credentials are accepted');
+
+	change("RENAME USER repl TO 'repl'\@'192.0.2.1'");
+	like(first_line, qr/^yes .*unchecked/, 'an account for other hosts is unchecked, and no reason for a no');
+	ok(found('replication-login-unchecked')->{Server}, 'it is a concern');
+	change("RENAME USER 'repl'\@'192.0.2.1' TO repl; REVOKE REPLICATION SLAVE ON *.* FROM repl");
+	like(first_line, qr/^NO .*Writes would not resume.*lacks the privilege REPLICATION SLAVE/, 'a revoked privilege');
+	change('GRANT REPLICATION SLAVE ON *.* TO repl');
+
+	topology_password();
+
+	$t->sql('c', 'STOP SLAVE');
+	soon('a successor without a semi-sync replica', sub { first_line =~ /^NO .*Writes would not resume.* 0 semi-sync/ });
+	is(is_ready, 0, 'shows in the metric');
+	$t->sql('b', 'SET GLOBAL rpl_semi_sync_master_timeout = 10000');
+	soon('a short timeout only adds to the estimate', sub { verdict->{FailsOver} && $verdict->{Seconds} > 10 });
+	$t->sql('b', "SET GLOBAL rpl_semi_sync_master_timeout = $FOREVER");
+	soon('a long one is a no', sub { !verdict->{FailsOver} });
+	reload(LowerSemiSyncWaitCount => JSON::PP::true);
+	ok(verdict->{FailsOver}, 'unless the wait count may be lowered');
+	reload(LowerSemiSyncWaitCount => JSON::PP::false);
+	$t->kill('a');
+	soon('a no does not stop the failover', sub { $t->sql('b', 'SELECT @@read_only') eq '0' });
+	return;
+}
+
+sub run_mysql {
+	my $lock = 'FAILED_LOGIN_ATTEMPTS 3 PASSWORD_LOCK_TIME 1';
+	set_up('mysql');
+	is_deeply([ grep { /login|unchecked|credentials|name|key|tls/ } map { $_->{Concern} } @{ $verdict->{Concerns} } ],
+	    [], 'everything is checked');
+
+	$t->sql('c', 'STOP REPLICA; CHANGE REPLICATION SOURCE TO GET_SOURCE_PUBLIC_KEY = 0; START REPLICA');
+	soon('caching_sha2_password without TLS or a key', sub { found('replication-public-key')->{Cure} });
+	$t->sql('c', found('replication-public-key')->{Cure} || 'DO 0');
+	soon('is cured by the printed statements', sub { !found('replication-public-key')->{Cure} });
+
+	change("ALTER USER repl IDENTIFIED BY 'changed' $lock");
+	like(first_line, qr/^NO .*Writes would not resume.*Access denied for user 'repl'/, 'a changed replication password');
+	verdict for 1 .. 4;
+	like(switch_over->{Message}, qr/could not replicate from .*Access denied/, 'refuses a switchover');
+	ok($t->is_replicating($_), "before $_ is touched") for qw(b c);
+	change("ALTER USER repl IDENTIFIED BY '$Topology::REPL_PASSWORD'");
+	ok(verdict->{FailsOver}, 'the checks have not locked the account') or diag(verdict('?format=words'));
+
+	reload(MySQLReplicationUser => $Topology::REPL_USER, MySQLReplicationPassword => 'misspelled');
+	like(found('rejoin-credentials')->{Why}, qr/refuses: Access denied/, 'a wrong configured password');
+	reload(MySQLReplicationUser => '', MySQLReplicationPassword => '');
+
+	change("ALTER USER orchestrator $lock");
+	verdict;
+	topology_password();
+
+	$t->sql('b', "SET GLOBAL tls_version = ''; ALTER INSTANCE RELOAD TLS NO ROLLBACK ON ERROR");
+	$t->sql('c', 'STOP REPLICA; CHANGE REPLICATION SOURCE TO SOURCE_SSL = 1; START REPLICA');
+	soon('a candidate without the TLS that a replica requires',
+	    sub { (found('replication-tls')->{Server} // '') eq $t->addr('b') });
+
+	my $written = $d->log . ($d->get('/api/failover-verdict'))[2] . join '',
+	    map { Topology::read_file($_) } glob $d->dir . '/store.sqlite3*';
+	unlike($written, qr/\Q$Topology::REPL_PASSWORD\E|misspelled/, 'no password is logged, stored or served');
+	return;
+}
+
+for my $case ([ mariadb => \&run_mariadb ], [ mysql => \&run_mysql ]) {
+	my ($flavour, $run) = @$case;
+	subtest $flavour => sub {
+		my $why = Topology->missing($flavour) || (Topology::is_mysql_57($flavour) && 'needs MySQL 8.0');
+		plan skip_all => $why if $why;
+		$run->();
+		$d->stop;
+		$t->down;
+	};
+}
+
+done_testing();
