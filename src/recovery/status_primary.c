@@ -166,7 +166,7 @@ check_unreachable(struct status *s)
 						       : NULL;
 	const char *error = p->m->health.error;
 	const struct forecast_concern *obstacle = only_obstacle(s);
-	const char *command = "", *outlook = "";
+	const char *command = "", *outlook = "", *cure = NULL;
 	struct forecast_concern *c;
 
 	if (error == NULL || error[0] == '\0')
@@ -185,13 +185,19 @@ check_unreachable(struct status *s)
 		outlook = "; a failover is running or about to start";
 	else if (obstacle != NULL)
 		command = obstacle->command;
-	else if ((command = forced_failover(s))[0] != '\0')
+	else if (s->f->planned && s->f->refusal[0] != '\0')
+		cure = "Remove the cause of the failed attempt, or start the "
+		       "primary. force-master-failover helps only if the "
+		       "attempt was refused to avoid a loss";
+	else if ((command = forced_failover(s))[0] == '\0')
+		cure = CHOOSE_BY_HAND;
+	else
 		outlook = "; there is no automatic failover, and a forced one "
 			  "can lose transactions";
 	c = status_add(s, CONCERN_PRIMARY_DOWN, p->key, command,
 	    "is the primary and is unreachable (%s)%s", error, outlook);
-	if (command[0] == '\0' && outlook[0] == '\0')
-		c->cure = CHOOSE_BY_HAND;
+	if (cure != NULL)
+		c->cure = cure;
 }
 
 /* Why set-writeable must not be recommended; NULL if it is safe. */

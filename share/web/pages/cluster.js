@@ -9,7 +9,7 @@ import {age, clock, time} from "../base/time.js";
 import {bySeverity, causeOf, entryLines, isSplitBrain} from "../recovery/analysis.js";
 import {formerNote, loadFormer} from "../recovery/former.js";
 import {recordNotes, recordSummary} from "../recovery/record.js";
-import {statusNotes} from "../recovery/status.js";
+import {repeatsStatus, statusNotes} from "../recovery/status.js";
 import {verdictLine, verdictOf} from "../recovery/verdict.js";
 import {ask, tell} from "../server/ask.js";
 import {Panel} from "../server/panel.js";
@@ -94,7 +94,8 @@ function alerts(data, changed) {
 					   time(r.RecoveryStartTimestamp), " ",
 					   el("a", { href: place("audit-recovery", "uid", r.UID) },
 						   "Show progress"))),
-		entryLines(entries.filter((e) => !state || !isSplitBrain(e))),
+		entryLines(entries.filter(
+			(e) => !state || !(isSplitBrain(e) || repeatsStatus(e)))),
 		blocked.map(
 			(b) => el("div", { class: "note bad" },
 				`${b.Analysis} of ${

@@ -62,8 +62,17 @@ export const problems = {
 		const [servers, statuses] =
 			await Promise.all([get(["problems"]), maybe(["cluster-status"])]);
 		const isCritical = (s) => s.Severity === "critical";
+		// A former primary is listed with its cluster, not with its own topology.
+		const clusterOf = new Map((statuses ?? []).flatMap(
+			(s) => s.Members.map((m) => [keyText(m.Key), s])));
+		const inCluster = (server, status = clusterOf.get(keyText(server.Key))) => ({
+			...server,
+			ClusterName: status?.ClusterName ?? server.ClusterName,
+			SuggestedClusterAlias:
+				status?.ClusterAlias ?? server.SuggestedClusterAlias
+		});
 		return {
-			servers: servers ?? [],
+			servers: (servers ?? []).map((server) => inCluster(server)),
 			clusters: (statuses ?? [])
 						  .filter((s) => problemsOf(s).length > 0)
 						  .sort((a, b) => isCritical(b) - isCritical(a))

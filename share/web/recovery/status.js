@@ -29,12 +29,7 @@ const DIMENSIONS = [
 ];
 
 // The cluster page has a note with buttons for each of these.
-const SHOWN_SEPARATELY = [
-	"multiple-primaries", "former-primary-writable", "former-primary",
-	"lost-replica", "diverged"
-];
-
-const CLUSTER_PAGE_MAX = 3;
+const SHOWN_SEPARATELY = ["multiple-primaries", "former-primary-writable"];
 
 /** @param {Condition | undefined} condition */
 function levelOf(condition) {
@@ -78,17 +73,21 @@ export function conditionNote(c) {
 }
 
 /**
- * For the cluster page, whose verdict explains the readiness to fail over.
+ * For the cluster page. Its topology shows the redundancy, and its verdict the
+ * readiness to fail over.
  * @param {Status} status
  */
 export function statusNotes(status) {
 	const shown = obstacles(status).filter(
-		(c) => c.Dimension !== "ready-to-fail-over" &&
+		(c) => ["writable", "durable"].includes(c.Dimension) &&
 			!SHOWN_SEPARATELY.includes(c.Code));
-	const more = shown.length - CLUSTER_PAGE_MAX;
-	return [
-		statusLine(status), shown.slice(0, CLUSTER_PAGE_MAX).map(conditionNote),
-		more > 0 &&
-			note("warn", el("a", { href: "problems" }, `${more} more problems`))
-	];
+	return [statusLine(status), shown.map(conditionNote)];
+}
+
+/**
+ * Whether an entry of the analysis only repeats one of those conditions.
+ * @param {{Analysis: string}} entry
+ */
+export function repeatsStatus(entry) {
+	return /^(LockedSemiSync|MasterLostTransactions)/.test(entry.Analysis);
 }

@@ -71,6 +71,10 @@ wish_done(struct trouble *t, struct ctx *ctx,
 {
 	if (t->wish == NULL)
 		return;
+	if (t->wish->queued) {
+		t->wish->queued = false;
+		return;
+	}
 	act_answer(ctx, t->wish->ask, recover_ran, .code = o->code,
 	    .error = o->error, .uid = t->uid, .chosen_host = o->chosen_host,
 	    .chosen_port = o->chosen_port, .at = o->at, .json = o->json,
@@ -253,6 +257,19 @@ wish_probed(struct recoveries *rs, struct ctx *ctx)
 			wish_go(rs, ctx, t);
 }
 
+/* The recovery is reported as failed, and only its hooks are still running. */
+static bool
+has_failed(const struct trouble *t, struct ctx *ctx)
+{
+	const struct control_shared *c = control_shared_ref(ctx);
+	const struct control_recovery *r = t->uid == NULL ? NULL :
+	    control_recovery_uid(c->control, t->uid);
+	bool failed = r != NULL && r->ended.us != 0 && !r->successful;
+
+	shared_unref(c);
+	return failed;
+}
+
 void
 wish_made(struct recoveries *rs, struct ctx *ctx, const struct msg *m)
 {
@@ -266,7 +283,8 @@ wish_made(struct recoveries *rs, struct ctx *ctx, const struct msg *m)
 	if (!begins(r->command, "recover"))
 		primary_of(ctx, r->cluster, &key, &a, &err);
 	t = err.code == ERR_NONE ? trouble_find(rs, key) : NULL;
-	if (t != NULL && (t->state >= BEGINNING || t->wish != NULL))
+	if (t != NULL && (t->wish != NULL ||
+		(t->state >= BEGINNING && !has_failed(t, ctx))))
 		err_set(&err, ERR_EXISTS, "a recovery of %s is already running%s%s",
 		    t->text, t->uid != NULL ? ": " : "",
 		    t->uid != NULL ? t->uid : "");
@@ -276,6 +294,7 @@ wish_made(struct recoveries *rs, struct ctx *ctx, const struct msg *m)
 		if (t == NULL)
 			t = trouble_add(rs, key);
 		t->wish = new_wish(m);
+		t->wish->queued = t->state >= BEGINNING;
 		if (t->state == WAITING)
 			wish_go(rs, ctx, t);
 	}
