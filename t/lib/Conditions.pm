@@ -21,7 +21,8 @@ use Topology;
 
 my @SEMI_SYNC = (setup => { settings => 'recommended', flavor => 'mysql' });
 my @PAIR = (setup => { settings => 'recommended', flavor => 'mysql', servers => 2 });
-my @NO_REPAIR = (config => { RecoverNonWriteableMaster => \0, RejoinForSemiSync => \0 });
+my @NO_REPAIR = (config => { RecoverNonWriteableMaster => \0, RejoinForSemiSync => \0,
+    AutoRejoinOldPrimary => \0 });
 my $FAILOVER = 'kill a; await-failover';
 
 sub reconfigure {

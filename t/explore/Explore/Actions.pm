@@ -339,7 +339,8 @@ sub fail_over_by_hand {
 	return promote_by_hand($c, $target // (die "$old has no running replica\n"), @others);
 }
 
-# The first command that the cluster record, the verdict or the analysis recommends.
+# The first command that the cluster record, the verdict, the analysis or a critical
+# condition of the status recommends. Every other schedule asks the status first.
 # For a placeholder, the operator chooses a running server.
 sub advice {
 	my ($c) = @_;
@@ -347,6 +348,8 @@ sub advice {
 	my @texts = ($c->{record}{Blocked},
 	    $verdict->{Refusal} || map { $_->{Open} ? () : $_->{Why} } @{ $verdict->{Gates} // [] });
 	push @texts, map { $_->{Description} } @{ ($c->api('replication-analysis') // {})->{Details} // [] };
+	my @critical = map { $_->{Command} } grep { $_->{Severity} eq 'critical' } @{ $c->status->{Conditions} // [] };
+	@texts = $c->{setup}{schedule} % 2 ? (@critical, @texts) : (@texts, @critical);
 	my ($command) = map { /orchestrator-client (-c [\w-]+(?: -+\w+ [^\s,;)]*[^\s,;).])*)/ }
 	    grep { defined } @texts;
 	return $command if !$command || $command !~ /HOST:PORT/;

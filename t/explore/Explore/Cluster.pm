@@ -283,6 +283,11 @@ sub verdict {
 	return ($self->api("failover-verdict/{$self->{production}:}") // [])->[0] // {};
 }
 
+sub status {
+	my ($self) = @_;
+	return $self->api("cluster-status/id:$self->{record}{ClusterId}") // {};
+}
+
 # The latest successful recovery that promoted a server.
 sub promotion_of {
 	my ($self, $name) = @_;

@@ -315,10 +315,15 @@ sub holder_of {
 	} $c->names;
 }
 
+# Unless something has just changed, the status must say that the cluster is not writable
+# or not durable. The older reports must have a problem too, except in a pause or downtime.
 sub reports_problem {
 	my ($self) = @_;
 	my $c = $self->{c};
-	my $record = $c->{record};
+	my ($record, $status) = ($c->{record}, $c->status);
+	return 0 if $status->{Writable} && $status->{Durable} && !$self->{forgotten}
+	    && $self->age($self->{changed}) >= $POLL
+	    && !any { $self->age($self->{disturbed}{$_}) < $NOTICE } $c->names;
 	return $self->{muted} || $record->{Pause} || $record->{Conflict} || $record->{Blocked}
 	    || scalar(() = $c->analysis) || @{ $c->api('problems') // [] };
 }
