@@ -225,6 +225,7 @@ struct model_server {
 	uint32_t feed_incarnation, feed_log_life;
 	bool feed_was_empty; /* MariaDB has not checked the requested GTID yet */
 	uint64_t feed_next; /* ordinal of the source's log, to be received */
+	uint64_t feed_acked; /* this connection has reported all before it */
 	struct model_log relay;
 	uint64_t relay_next; /* ordinal of what is to be applied */
 	struct model_coord read_at, exec_at;

@@ -380,6 +380,9 @@ model_connect(struct model *m, struct model_server *s)
 		s->feed_incarnation = source->incarnation;
 		s->feed_log_life = source->log_life;
 		s->acks = s->semi_sync_replica;
+		/* A starting position counts as an acknowledgement; a GTID set does not. */
+		s->feed_acked = s->auto_position || s->use_gtid != MODEL_GTID_NO ?
+		    0 : s->feed_next;
 		s->io_errno = 0;
 		s->io_error[0] = '\0';
 	} else {

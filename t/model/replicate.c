@@ -70,6 +70,7 @@ receive(struct model *m, struct model_server *s)
 			model_set_add(&s->retrieved, r.first.uuid, r.first.gno,
 			    r.first.gno + n - 1);
 		s->feed_next += n;
+		s->feed_acked = s->feed_next;
 		more = true;
 	}
 	p = model_log_place(&source->binlog, s->feed_next);
@@ -328,7 +329,7 @@ received_by_enough(const struct model *m, const struct model_server *s)
 		const struct model_server *r = m->server[i];
 
 		if (model_acknowledges(m, r, s))
-			at[n++] = r->feed_next;
+			at[n++] = r->feed_acked;
 	}
 	if (n < s->semi_sync_wait)
 		return 0;

@@ -68,7 +68,12 @@ my @SEMI_SYNC = (
 	"${SOURCE}_timeout = 1000000", 'commit',
 	'mysql: ' . "${SOURCE}_wait_for_replica_count = 2", 'commit',
 	'mysql: ' . "${SOURCE}_wait_for_replica_count = 1",
-	"$REPLICA = 0", 'commit', $STOP, $START, 'commit', "${SOURCE}_enabled = 0",
+	"$REPLICA = 0", 'commit', $STOP, $START, 'commit',
+	# By GTID, a replica does not acknowledge what it received before it reconnected.
+	"$REPLICA = 1", $STOP, $START, 'a: FLUSH PRIVILEGES',
+	# By position, it does.
+	"$REPLICA = 0", 'STOP REPLICA', "$CHANGE {position}", 'START REPLICA', 'commit',
+	"$REPLICA = 1", $STOP, $START, "${SOURCE}_enabled = 0",
 );
 
 # A side is the model or the real servers: { flavour, version, a => [host, port] }.
@@ -87,6 +92,7 @@ sub in_dialect {
 	# From 8.1 on, the default ends connection attempts after ten tries.
 	my %part = (key => $old ? '' : ', GET_SOURCE_PUBLIC_KEY = 1, SOURCE_RETRY_COUNT = 86400',
 	    gtid => $mariadb ? 'SOURCE_USE_GTID = slave_pos' : 'SOURCE_AUTO_POSITION = 1',
+	    position => $mariadb ? 'SOURCE_USE_GTID = no' : 'SOURCE_AUTO_POSITION = 0',
 	    map { $_ => "SOURCE_HOST = '$side->{$_}[0]', SOURCE_PORT = $side->{$_}[1]" }
 	    @SERVERS);
 	$sql =~ s/\{(\w+)\}/$part{$1}/g;
