@@ -8,11 +8,12 @@
 #include <mysql.h>
 
 static enum err_code
-fail(MYSQL *m, struct err *err)
+fail(MYSQL *m, struct text_table *result, struct err *err)
 {
 	unsigned errnum = mysql_errno(m);
 	bool client = errnum >= CR_MIN_ERROR && errnum <= CR_MAX_ERROR;
 
+	result->errnum = errnum;
 	return err_set(err, client ? ERR_IO : ERR_SERVER, "%s", mysql_error(m));
 }
 
@@ -27,10 +28,10 @@ blocking_query(struct st_mysql *m, const char *sql, dur_t limit,
 	*result = (struct text_table){ 0 };
 	connect_allow(limit);
 	if (mysql_query(m, sql) != 0)
-		return fail(m, err);
+		return fail(m, result, err);
 	stored = mysql_store_result(m);
 	if (stored == NULL)
-		return mysql_errno(m) != 0 ? fail(m, err) : ERR_NONE;
+		return mysql_errno(m) != 0 ? fail(m, result, err) : ERR_NONE;
 	result->rows = mysql_num_rows(stored);
 	result->columns = mysql_num_fields(stored);
 	result->cell = arena_alloc(

@@ -9,6 +9,7 @@
 struct text_table {
 	const char **cell; /* row by row; NULL is "" */
 	size_t rows, columns;
+	unsigned errnum; /* of a statement that failed */
 };
 
 /* The result is allocated in a. ERR_IO: the connection must be dropped. */

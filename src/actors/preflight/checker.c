@@ -4,7 +4,6 @@
 
 #include "actors/preflight/checker.h"
 
-#include <mysql.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -61,8 +60,7 @@ check_options(const struct check *c, const struct checked_server *s)
 }
 
 struct text_table
-check_query(
-    struct check *c, struct st_mysql *my, const char *sql, unsigned *errnum)
+check_query(struct check *c, struct st_mysql *my, const char *sql)
 {
 	struct err err = ERR_INIT;
 	struct text_table t;
@@ -70,15 +68,13 @@ check_query(
 	if (blocking_query(my, sql, QUERY_LIMIT, &t, &c->arena, &err) !=
 	    ERR_NONE)
 		t.rows = 0;
-	if (errnum != NULL)
-		*errnum = mysql_errno(my);
 	return t;
 }
 
 const char *
 check_value(struct check *c, struct st_mysql *my, const char *sql)
 {
-	struct text_table t = check_query(c, my, sql, NULL);
+	struct text_table t = check_query(c, my, sql);
 
 	return t.rows > 0 ? t.cell[0] : "";
 }

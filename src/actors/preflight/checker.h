@@ -68,9 +68,9 @@ uint64_t check_digest(struct check *c, const struct account *account);
 /* The options with which operations connect to that server. */
 struct connect_options
 check_options(const struct check *c, const struct checked_server *s);
-/* No rows if the statement fails; *errnum, unless NULL, is then its error. */
-struct text_table check_query(
-    struct check *c, struct st_mysql *my, const char *sql, unsigned *errnum);
+/* No rows if the statement fails. */
+struct text_table
+check_query(struct check *c, struct st_mysql *my, const char *sql);
 /* The first value of the result; "" if there is none. */
 const char *check_value(struct check *c, struct st_mysql *my, const char *sql);
 

@@ -64,7 +64,7 @@ read_stored_account(
 	buf_str(&sql, "SELECT User_name, User_password FROM "
 		      "mysql.slave_master_info WHERE Channel_name = ");
 	sql_quote(&sql, in->channel_name);
-	t = check_query(c, my, buf_text(&sql), NULL);
+	t = check_query(c, my, buf_text(&sql));
 	buf_fini(&sql);
 	return t.rows > 0 && t.columns == 2
 		   ? add_account(c, in, t.cell[0], t.cell[1])
@@ -77,8 +77,7 @@ count_account_changes(struct check *c, struct st_mysql *my)
 	struct text_table t = check_query(c, my,
 	    "SHOW GLOBAL STATUS WHERE Variable_name IN ('Com_alter_user', "
 	    "'Com_create_user', 'Com_drop_user', 'Com_grant', "
-	    "'Com_rename_user', 'Com_set_password')",
-	    NULL);
+	    "'Com_rename_user', 'Com_set_password')");
 	uint64_t sum = 0;
 
 	for (size_t i = 0; t.columns == 2 && i < t.rows; i++)
@@ -101,7 +100,7 @@ check_read_accounts(
 	p->channel_assumed = false;
 	p->rejoin_account = p->channel_account;
 	if (query[0] != '\0') {
-		struct text_table t = check_query(c, my, query, NULL);
+		struct text_table t = check_query(c, my, query);
 		bool found = t.rows > 0 && t.columns >= 2;
 
 		/* As in an operation, the last row counts. */
@@ -159,14 +158,14 @@ grants_replication(const struct text_table *grants)
 {
 	for (size_t i = 0; i < grants->rows; i++) {
 		const char *line = grants->cell[i * grants->columns];
-		const char *slave = strstr(line, "REPLICATION SLAVE");
+		const char *granted = strstr(line, "REPLICATION SLAVE");
 
 		if (strstr(line, " ON *.* ") == NULL)
 			continue;
 		if (strstr(line, "ALL PRIVILEGES") != NULL ||
 		    strstr(line, "REPLICATION REPLICA") != NULL ||
-		    (slave != NULL &&
-			strncmp(slave, "REPLICATION SLAVE ADMIN", 23) != 0))
+		    (granted != NULL &&
+			strncmp(granted, "REPLICATION SLAVE ADMIN", 23) != 0))
 			return true;
 	}
 	return false;
@@ -176,12 +175,11 @@ static void
 inspect_account(struct check *c, const struct checked_server *s,
     struct st_mysql *my, struct login_result *l)
 {
-	unsigned errnum;
-	struct text_table grants = check_query(c, my, "SHOW GRANTS", &errnum);
+	struct text_table grants = check_query(c, my, "SHOW GRANTS");
 
 	l->failures = 0;
 	l->was_accepted = true;
-	if (errnum == ERROR_PASSWORD_EXPIRED)
+	if (grants.errnum == ERROR_PASSWORD_EXPIRED)
 		set_state(l, LOGIN_FAILED, "the password has expired");
 	else if (grants.rows > 0 && !grants_replication(&grants))
 		set_state(l, LOGIN_FAILED,
@@ -280,8 +278,7 @@ check_replicas_are_local(struct check *c, struct st_mysql *primary)
 	struct text_table t = check_query(c, primary,
 	    "SELECT HOST FROM information_schema.PROCESSLIST WHERE COMMAND "
 	    "LIKE "
-	    "'Binlog Dump%'",
-	    NULL);
+	    "'Binlog Dump%'");
 	size_t length = strlen(own);
 
 	for (size_t i = 0; i < t.rows; i++)

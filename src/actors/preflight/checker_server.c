@@ -4,6 +4,7 @@
 
 #include "actors/preflight/checker.h"
 
+#include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -38,11 +39,9 @@ read_lock_policy(struct check *c, struct checked_server *s, struct st_mysql *my)
 {
 	static const char option[] = " FAILED_LOGIN_ATTEMPTS ";
 	bool per_account = has_failed_login_attempts(s->m->in);
-	unsigned errnum;
 	struct text_table t = check_query(c, my,
 	    per_account ? "SHOW CREATE USER CURRENT_USER()"
-			: "SELECT /*M!100402 @@max_password_errors + */ 0",
-	    &errnum);
+			: "SELECT /*M!100402 @@max_password_errors + */ 0");
 	const char *value = t.rows > 0 ? t.cell[0] : "";
 	unsigned long limit;
 
@@ -55,7 +54,7 @@ read_lock_policy(struct check *c, struct checked_server *s, struct st_mysql *my)
 		s->now.lock_after =
 		    limit < LOCK_AFTER_MAX ? (unsigned)limit : 0;
 	s->may_lock = per_account || s->now.lock_after > 0;
-	return errnum;
+	return t.errnum;
 }
 
 /* A denied login is repeated freely only where that cannot lock the account. */
@@ -132,6 +131,21 @@ check_login(struct check *c, struct checked_server *s)
 
 /* ---- the name ---- */
 
+/* The client library would repeat a temporary failure until its timeout. */
+static bool
+resolves(const char *host)
+{
+	const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
+	struct addrinfo *found;
+	char plain[HOST_MAX + 1];
+
+	if (getaddrinfo(
+		host_without_brackets(host, plain), NULL, &hints, &found) != 0)
+		return false;
+	freeaddrinfo(found);
+	return true;
+}
+
 static bool
 leads_to_server(struct check *c, struct checked_server *s, const char *host)
 {
@@ -142,6 +156,8 @@ leads_to_server(struct check *c, struct checked_server *s, const char *host)
 
 	if (strcasecmp(host, o.host) == 0)
 		return true;
+	if (!resolves(host))
+		return false;
 	o.host = host;
 	my = connect_server(&o, c->place, c->watch, &out);
 	/* A certificate for another name, say, is no fault of the address. */
@@ -178,7 +194,7 @@ bool
 check_disk_full(struct check *c, struct st_mysql *my)
 {
 	enum { STATE_COLUMN = 6 };
-	struct text_table t = check_query(c, my, "SHOW PROCESSLIST", NULL);
+	struct text_table t = check_query(c, my, "SHOW PROCESSLIST");
 
 	for (size_t i = 0; t.columns > STATE_COLUMN && i < t.rows; i++) {
 		const char *state = t.cell[i * t.columns + STATE_COLUMN];
