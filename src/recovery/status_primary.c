@@ -271,6 +271,36 @@ add_semi_sync_replica(struct status *s)
 	return "";
 }
 
+/* A source counts a replica that hangs as connected until a network timeout. */
+static void
+check_silent_replicas(struct status *s)
+{
+	const struct instance *in = s->primary->m->in;
+	struct key example = KEY_NONE;
+	uint64_t silent = 0, receiving = 0;
+
+	for (size_t i = 0; i < in->replicas.n; i++) {
+		const struct member *m = world_find(s->c.world, in->replicas.at[i]);
+
+		if (m == NULL || !m->in->semi_sync_replica_enabled)
+			continue;
+		if (world_is_fresh(s->c.world, m) && m->in->io_running &&
+		    key_eq(m->in->source_key, in->key)) {
+			receiving++;
+		} else {
+			silent++;
+			example = m->in->key;
+		}
+	}
+	if (in->semi_sync_source_status && silent > 0 &&
+	    receiving < in->semi_sync_wait_count &&
+	    in->semi_sync_source_clients < in->semi_sync_wait_count + silent)
+		status_add(s, CONCERN_COMMITS_UNCHECKED, in->key, "",
+		    "may block all commits: it waits for %s, which is "
+		    "unreachable or no longer receives",
+		    name_of(s, example));
+}
+
 static void
 check_commits(struct status *s)
 {
@@ -286,8 +316,10 @@ check_commits(struct status *s)
 		status_add(s, CONCERN_PRIMARY_STALLED, p->key, "",
 		    "is the primary and responds, but its commits do not "
 		    "complete");
-	if (!alert_commits_blocked(in))
+	if (!alert_commits_blocked(in)) {
+		check_silent_replicas(s);
 		return;
+	}
 	command = add_semi_sync_replica(s);
 	status_add(s, CONCERN_COMMITS_BLOCKED, p->key,
 	    command[0] != '\0'

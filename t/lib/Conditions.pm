@@ -46,6 +46,7 @@ my @SIMULATED = (
 	'commits-blocked' => { @PAIR, make => 'stop-replica b' },
 	'commits-blocked' => { @PAIR, make => 'kill b' },
 	'commits-blocked' => { @PAIR, @NO_REPAIR, make => "idle; wait 2; $FAILOVER; start a; wait 5" },
+	'commits-may-block' => { @PAIR, make => 'freeze b', by_hand => 'start b' },
 	'multiple-primaries' => { make => 'detach c; open c; wait 5' },
 	'multiple-primaries' => { setup => { servers => 2 }, make => 'idle; detach b; open b; wait 5' },
 	'former-primary-writable' => { make => "$FAILOVER; wait 3; pause; start a" },
