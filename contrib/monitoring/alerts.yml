@@ -48,6 +48,13 @@ groups:
         annotations:
           summary: The primary {{ $labels.server }} has lost committed transactions
           description: Run orchestrator-client -c cluster-status for the cause and the fix.
+      - alert: MySQLDuplicateAlias
+        expr: max by (job, alias) (orchestrator_cluster_condition{code="duplicate-alias", severity="critical"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Two writable clusters have the alias {{ $labels.alias }}
+          description: Run orchestrator-client -c cluster-status for the cause and the fix.
       - alert: MySQLClusterDegraded
         expr: max by (job, alias, server, code) (orchestrator_cluster_condition{severity="warning",
           dimension!="ready-to-fail-over"})

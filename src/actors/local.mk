@@ -15,6 +15,7 @@ src_actors_libactors_a_SOURCES = \
 	%D%/messages.c \
 	%D%/messages.def \
 	%D%/messages.h \
+	%D%/duplicate_alias.c %D%/duplicate_alias.h \
 	%D%/outlook.c \
 	%D%/outlook.h \
 	%D%/reload.c \

@@ -177,6 +177,8 @@ make_status(struct outlook *o, uint64_t id)
 	c.record = record_by_id(c.world->control, id);
 	c.root = key_is_none(o->f.primary) ? NULL
 					   : world_find(c.world, o->f.primary);
+	if (r != NULL && o->aliases != NULL)
+		c.namesake = duplicate_alias_of(o->aliases, id, o->f.alias);
 	status_make(&o->status, &o->f, &c);
 }
 
@@ -252,6 +254,7 @@ outlook_open_subject(
 	const struct control_cluster_record *r =
 	    record_by_id(control->control, subject.id);
 
+	o->aliases = subject.aliases;
 	if (r != NULL)
 		open_record(o, ctx, r);
 	else if (subject.snap != NULL)
@@ -261,14 +264,15 @@ outlook_open_subject(
 }
 
 void
-outlook_open(
-    struct outlook *o, struct ctx *ctx, const struct cluster_snap *snap)
+outlook_open(struct outlook *o, struct ctx *ctx,
+    const struct cluster_snap *snap, const struct duplicate_aliases *aliases)
 {
 	const struct control_shared *control = control_shared_ref(ctx);
 	struct key root = snap->members[0].in->key;
 	const struct control_cluster_record *r =
 	    record_of(control->control, root);
 
+	o->aliases = aliases;
 	if (r != NULL &&
 	    !record_has_role(control->control, root, ROLE_RELEASED))
 		open_record(o, ctx, r);

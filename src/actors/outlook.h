@@ -3,6 +3,7 @@
 #ifndef ORC_ACTORS_OUTLOOK_H
 #define ORC_ACTORS_OUTLOOK_H
 
+#include "actors/duplicate_alias.h"
 #include "actors/failure.h"
 #include "actors/world_board.h"
 #include "recovery/status.h"
@@ -13,6 +14,7 @@ struct outlook {
 	struct failure failure;
 	struct forecast f;
 	struct world_board others; /* opened if members are outside "board" */
+	const struct duplicate_aliases *aliases;
 	struct status status;
 };
 
@@ -20,6 +22,7 @@ struct outlook {
 struct outlook_subject {
 	uint64_t id;
 	const struct cluster_snap *snap;
+	const struct duplicate_aliases *aliases; /* NULL: they are not checked */
 };
 
 /* false: the record no longer exists, and nothing was opened. */
@@ -29,8 +32,8 @@ bool outlook_open_subject(
  * The cluster that a topology with at least one member belongs to. A released
  * server and its replicas count as a cluster of their own.
  */
-void outlook_open(
-    struct outlook *o, struct ctx *ctx, const struct cluster_snap *snap);
+void outlook_open(struct outlook *o, struct ctx *ctx,
+    const struct cluster_snap *snap, const struct duplicate_aliases *aliases);
 void outlook_close(struct outlook *o);
 
 #endif

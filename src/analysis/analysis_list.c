@@ -84,7 +84,8 @@ analysis_list_add(struct analysis_list *l, const char *cluster,
 		if (hidden && !writers && !rewound)
 			continue;
 		e = (struct analysis_entry){ .cluster = cluster, .of = of,
-			.m = &m[i], .an = an };
+			.m = &m[i], .an = an,
+			.left_behind = record_is_left_behind(c, m[i].in->key) };
 		e.needs_operator = an->code == ANALYSIS_UNSEEN_PRIMARY ?
 		    an->facts.valid > 0 : read_only && !rewound && !writers &&
 			alert_read_only_cause(c, m[i].in, l->a) != NULL;
@@ -260,7 +261,10 @@ description_json(struct json *w, const struct analysis_entry *e,
 		return;
 	}
 	buf_init(&b);
-	buf_printf(&b, "%s (", analysis_text(e->an->code));
+	buf_printf(&b, "%s (", e->left_behind &&
+	    e->an->code == ANALYSIS_DEAD_PRIMARY_WITHOUT_REPLICAS ?
+	    "The server was left behind in a failover, and is unreachable" :
+	    analysis_text(e->an->code));
 	analysis_evidence(&b, e, c->now);
 	buf_chr(&b, ')');
 	if (c->vacant != NULL)

@@ -17,6 +17,7 @@ struct analysis_entry {
 	struct analysis_note note;
 	struct keys replicas; /* sorted */
 	wall_t downtime_end;  /* unset: no downtime */
+	bool left_behind;     /* a former primary or lost replica */
 	bool needs_operator;  /* the caller should set "advice" */
 	const char *advice;   /* from the cluster status, or NULL */
 };

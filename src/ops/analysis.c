@@ -48,6 +48,7 @@ is_recovered_co_primary(const struct control *control, const struct member *m)
 /*
  * A recovery ends the circular replication, after which the dead co-primary looks
  * like a replica. It is still reported as DeadCoMaster, and not recovered again.
+ * A dead former primary keeps its code after a restart of the daemon.
  */
 static struct analyses
 reported_analyses(struct op_call *c, const struct cluster_snap *snap)
@@ -58,15 +59,19 @@ reported_analyses(struct op_call *c, const struct cluster_snap *snap)
 
 	for (size_t i = 0; i < all.n; i++) {
 		const struct analysis_facts *facts = &detected[i].facts;
+		bool co_primary = !facts->co_primary &&
+		    (facts->sight == SIGHT_GONE || facts->sight == SIGHT_UNSEEN) &&
+		    is_recovered_co_primary(view_control(c), &snap->members[i]);
 
-		if (facts->co_primary ||
-		    (facts->sight != SIGHT_GONE && facts->sight != SIGHT_UNSEEN) ||
-		    !is_recovered_co_primary(view_control(c), &snap->members[i]))
+		if (!co_primary && !(detected[i].code == ANALYSIS_UNSEEN_PRIMARY &&
+		    facts->replicas == 0 && record_is_left_behind(view_control(c),
+			snap->members[i].in->key)))
 			continue;
 		if (all.at == detected)
 			all.at = memcpy(arena_alloc(&c->arena, size), detected, size);
-		all.at[i].code = ANALYSIS_DEAD_CO_PRIMARY;
-		all.at[i].facts.co_primary = true;
+		all.at[i].code = co_primary ? ANALYSIS_DEAD_CO_PRIMARY :
+		    ANALYSIS_DEAD_PRIMARY_WITHOUT_REPLICAS;
+		all.at[i].facts.co_primary = co_primary;
 	}
 	return all;
 }

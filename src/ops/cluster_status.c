@@ -61,6 +61,8 @@ reply_all(struct op_call *c, bool as_text)
 	struct listing *l = arena_alloc(&c->arena, sizeof *l);
 	const struct control_cluster_record *r;
 	struct control_iter it;
+	const struct duplicate_aliases *aliases =
+	    duplicate_aliases_find(op_ctx(c), &c->arena);
 	size_t trees;
 	const struct cluster_snap **tree = view_clusters(c, &trees);
 
@@ -70,7 +72,7 @@ reply_all(struct op_call *c, bool as_text)
 		sizeof *l->subject);
 	control_each(control, CONTROL_cluster_record, &it);
 	while ((r = control_next(&it)) != NULL)
-		l->subject[l->n++] = (struct outlook_subject){ .id = r->id };
+		l->subject[l->n++] = (struct outlook_subject){ .id = r->id, .aliases = aliases };
 	for (size_t i = 0; i < trees; i++)
 		if (tree[i]->n > 0 && view_record(c, tree[i]) == NULL)
 			l->subject[l->n++] =
@@ -93,7 +95,8 @@ find_subject(struct op_call *c, const char *hint, struct outlook_subject *out)
 			return false;
 		r = view_record(c, snap);
 	}
-	*out = (struct outlook_subject){ r != NULL ? r->id : 0, snap };
+	*out = (struct outlook_subject){ r != NULL ? r->id : 0, snap,
+		duplicate_aliases_find(op_ctx(c), &c->arena) };
 	return true;
 }
 

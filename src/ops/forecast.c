@@ -43,10 +43,12 @@ add_all(struct op_call *c, struct json *w, bool words)
 	struct found f;
 	size_t n;
 	const struct cluster_snap **all = view_clusters(c, &n);
+	const struct duplicate_aliases *aliases =
+	    duplicate_aliases_find(op_ctx(c), &c->arena);
 
 	for (size_t i = 0; i < n; i++)
 		if (has_own_verdict(c, all[i])) {
-			outlook_open(&o, op_ctx(c), all[i]);
+			outlook_open(&o, op_ctx(c), all[i], aliases);
 			add_one(&o, w, words);
 		}
 	control_each(view_control(c), CONTROL_cluster_record, &it);
@@ -73,7 +75,8 @@ reply_verdicts(struct op_call *c)
 	if (one == NULL) {
 		add_all(c, w, words);
 	} else if (one->n > 0) {
-		outlook_open(&o, op_ctx(c), one);
+		outlook_open(&o, op_ctx(c), one,
+		    duplicate_aliases_find(op_ctx(c), &c->arena));
 		add_one(&o, w, words);
 	}
 	json_end(w);
@@ -116,7 +119,7 @@ op_run_recovery_plan(struct op_call *c)
 
 	if (snap == NULL)
 		return;
-	outlook_open(&o, op_ctx(c), snap);
+	outlook_open(&o, op_ctx(c), snap, NULL);
 	if (o.f.planned)
 		op_show_plan(c, &o.f.plan,
 		    format != NULL && strcmp(format, "words") == 0);

@@ -131,6 +131,41 @@ is_problem(struct op_call *c, const struct found *f, void *arg)
 	    !host_filter_match(rules->problem_ignore, key.host, key.port);
 }
 
+/* A recorded primary that is not in the inventory, as after a restore. */
+static struct found
+missing_primary(struct op_call *c, const struct control_cluster_record *r)
+{
+	struct cluster_snap *snap = arena_alloc(&c->arena, sizeof *snap);
+	struct instance *in = arena_alloc(&c->arena, sizeof *in);
+	struct member *m = arena_alloc(&c->arena, sizeof *m);
+
+	instance_init(in);
+	in->key = r->primary;
+	in->cluster_name = r->name;
+	*m = (struct member){ .in = in, .health.error = "" };
+	*snap = (struct cluster_snap){ .name = r->name, .members = m, .n = 1 };
+	return (struct found){ snap, m };
+}
+
+static void
+add_missing_primaries(struct op_call *c, struct founds *list)
+{
+	const struct control *control = view_control(c);
+	const struct control_cluster_record *r;
+	struct found *at = arena_alloc(&c->arena, (list->n + 1 +
+	    control_count(control, CONTROL_cluster_record)) * sizeof *at), f;
+	struct control_iter it;
+
+	for (size_t i = 0; i < list->n; i++)
+		at[i] = list->at[i];
+	list->at = at;
+	control_each(control, CONTROL_cluster_record, &it);
+	while ((r = control_next(&it)) != NULL)
+		if (!view_find(c, r->primary, &f) &&
+		    record_has_role(control, r->primary, ROLE_PRIMARY))
+			at[list->n++] = missing_primary(c, r);
+}
+
 void
 op_run_problems(struct op_call *c)
 {
@@ -146,6 +181,7 @@ op_run_problems(struct op_call *c)
 		view_filter(c, &list, is_problem, NULL);
 	} else if (hint == NULL && !quiet_still(c, QUIET_PROBLEMS, &state)) {
 		list = view_all_where(c, is_problem, NULL);
+		add_missing_primaries(c, &list);
 		if (list.n == 0)
 			quiet_remember(c, QUIET_PROBLEMS, &state);
 	}

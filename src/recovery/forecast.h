@@ -51,6 +51,7 @@ struct forecast_concern {
 	enum remedy remedy;  /* REMEDY_MANUAL: there is no command */
 	const char *command; /* works as printed */
 	struct key run_on;   /* the server for SQL */
+	const char *fix;     /* replaces the fix of the row; or NULL */
 	bool status_only;    /* the verdict does not list it; see status.h */
 };
 

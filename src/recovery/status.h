@@ -15,12 +15,21 @@
 #include "control/record.h"
 #include "recovery/forecast.h"
 
+/* Another recorded cluster with the same alias. */
+struct status_namesake {
+	const char *alias;
+	uint64_t id;
+	struct key primary;
+	bool writable;
+};
+
 struct status_case {
 	const struct world *world; /* every topology that contains a member */
 	const struct control_cluster_record *record; /* NULL: there is none */
 	/* The root of the forecast, and its analysis; NULL if unknown. */
 	const struct member *root;
 	const struct analysis *analysis;
+	const struct status_namesake *namesake; /* NULL: none */
 };
 
 struct status_member {

@@ -109,9 +109,12 @@ forced_failover(struct status *s)
 
 /* ---- writable ---- */
 
-/* The command that opens the gates, if one command is all that is needed. */
+/*
+ * The condition of the refusal or of a closed gate that stops an automatic
+ * failover; NULL if there is none. One without a command comes first.
+ */
 static const struct forecast_concern *
-only_obstacle(const struct status *s)
+failover_obstacle(const struct status *s)
 {
 	const struct forecast_concern *found = NULL;
 
@@ -122,7 +125,7 @@ only_obstacle(const struct status *s)
 		    c->severity < SEVERITY_WARNING || !c->status_only)
 			continue;
 		if (c->remedy != REMEDY_CLIENT)
-			return NULL;
+			return c;
 		found = found != NULL ? found : c;
 	}
 	return found;
@@ -165,7 +168,7 @@ check_unreachable(struct status *s)
 	    p->m == s->c.root && s->c.analysis != NULL ? &s->c.analysis->facts
 						       : NULL;
 	const char *error = p->m->health.error;
-	const struct forecast_concern *obstacle = only_obstacle(s);
+	const struct forecast_concern *obstacle = failover_obstacle(s);
 	const char *command = "", *outlook = "", *cure = NULL;
 	struct forecast_concern *c;
 
@@ -181,9 +184,9 @@ check_unreachable(struct status *s)
 	}
 	if (check_vacancy(s))
 		return;
-	if (is_recovery_running(s) || s->f->fails_over)
+	if (is_recovery_running(s) || obstacle == NULL)
 		outlook = "; a failover is running or about to start";
-	else if (obstacle != NULL)
+	else if (obstacle->remedy == REMEDY_CLIENT)
 		command = obstacle->command;
 	else if (s->f->planned && s->f->refusal[0] != '\0')
 		cure = "Remove the cause of the failed attempt, or start the "
@@ -355,6 +358,46 @@ check_semi_sync(struct status *s)
 	}
 }
 
+/* The end of the sentence about a rewound primary, and what to do. */
+struct loss_advice {
+	const char *finding, *command, *fix;
+};
+
+static struct loss_advice
+advise_on_loss(struct status *s, const struct control_rewind *row)
+{
+	const struct status_member *p = s->primary;
+	const struct forecast_concern *obstacle = failover_obstacle(s);
+	const struct member *keeper =
+	    row->restarted ? known_history_keeper(s->c.world, s->c.record,
+				 p->m->in, row->history)
+			   : NULL;
+	struct loss_advice advice = { "no reachable replica has more", "",
+		"Start any member that may have the transactions. Otherwise "
+		"accept the loss with set-writeable, and rebuild each replica "
+		"that cannot replicate afterwards" };
+
+	if (keeper == NULL) {
+		if (p->reachable && p->m->in->read_only &&
+		    !s->c.record->conflict && s->c.record->writers[0] == '\0')
+			advice.command =
+			    forecast_command(s->f, "set-writeable", p->key);
+		return advice;
+	}
+	advice.finding = arena_printf(&s->f->arena,
+	    "%s has more than the primary%s%s", name_of(s, keeper->in->key),
+	    obstacle != NULL ? ", and automatic failover is prevented by " : "",
+	    obstacle != NULL ? concern_name(obstacle->what) : "");
+	if (keeper->in->replication_depth > 0)
+		advice.command = forced_failover(s);
+	advice.fix = advice.command[0] != '\0'
+			 ? "Promote the most advanced replica"
+			 : "Make that server the primary with "
+			   "set-cluster-primary, or accept the loss with "
+			   "set-writeable";
+	return advice;
+}
+
 static void
 check_lost_transactions(struct status *s)
 {
@@ -362,32 +405,41 @@ check_lost_transactions(struct status *s)
 	const struct control_rewind *row =
 	    rewind_of(s->c.world->control, p->key);
 	struct arena *a = &s->f->arena;
-	const struct member *keeper;
-	const char *command = "";
+	struct loss_advice advice;
 	struct history_gap gap;
 
 	if (row == NULL)
 		return;
 	gap = history_missing(
 	    history_parse(row->history, a), history_executed(p->m->in, a), a);
-	keeper = row->restarted ? known_history_keeper(s->c.world, s->c.record,
-				      p->m->in, row->history)
-				: NULL;
-	if (keeper != NULL && keeper->in->replication_depth > 0)
-		command = forced_failover(s);
-	else if (keeper == NULL && p->reachable && p->m->in->read_only &&
-		 !s->c.record->conflict && s->c.record->writers[0] == '\0')
-		command = forecast_command(s->f, "set-writeable", p->key);
-	status_add(s, CONCERN_LOST_TRANSACTIONS, p->key, command,
+	advice = advise_on_loss(s, row);
+	status_add(s, CONCERN_LOST_TRANSACTIONS, p->key, advice.command,
 	    "%s (%s %.100s); %s",
 	    row->restarted ? "has restarted without committed transactions"
 			   : "has lost its history while running, as after a "
 			     "reset of its binary logs",
 	    gap.count > 0 ? "it lacks" : "it had",
-	    gap.count > 0 ? gap.text : row->history,
-	    keeper != NULL ? arena_printf(a, "%s has more than the primary",
-				 name_of(s, keeper->in->key))
-			   : "no reachable member is known to have more");
+	    gap.count > 0 ? gap.text : row->history, advice.finding)
+	    ->fix = advice.fix;
+}
+
+static void
+check_alias(struct status *s)
+{
+	const struct status_namesake *other = s->c.namesake;
+	struct forecast_concern *c;
+
+	if (other == NULL)
+		return;
+	c = status_add(s, CONCERN_DUPLICATE_ALIAS, KEY_NONE, "",
+	    "The cluster id:%" PRIu64 " has the same alias, and its primary %s "
+	    "is %s",
+	    other->id, name_of(s, other->primary),
+	    other->writable ? "writable" : "not writable");
+	if (!other->writable || !status_is_writable(s->primary)) {
+		c->severity = SEVERITY_NOTICE;
+		c->status_only = true;
+	}
 }
 
 /*
@@ -448,6 +500,7 @@ status_check_primary(struct status *s)
 {
 	const struct status_member *p = s->primary;
 
+	check_alias(s);
 	if (p == NULL) {
 		status_add(s, CONCERN_PRIMARY_MISSING, KEY_NONE, "",
 		    "The cluster has no primary");

@@ -56,6 +56,8 @@ message_of(const struct status *s, const struct forecast_concern *c)
 static const char *
 fix_of(const struct forecast_concern *c)
 {
+	if (c->fix != NULL)
+		return c->fix;
 	return c->remedy == REMEDY_MANUAL && c->cure[0] != '\0'
 		   ? c->cure
 		   : concern_row(c->what)->fix;

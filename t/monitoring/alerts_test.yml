@@ -58,6 +58,8 @@ tests:
         values: 1x30
       - series: 'orchestrator_cluster_condition{alias="shop",server="db3",code="primary-lost-transactions",dimension="durable",severity="critical"}'
         values: 1x30
+      - series: 'orchestrator_cluster_condition{alias="shop",code="duplicate-alias",dimension="durable",severity="critical"}'
+        values: 1x30
       - series: 'orchestrator_cluster_condition{alias="shop",server="db4",code="diverged",dimension="redundant",severity="warning"}'
         values: 1x30
       - series: 'orchestrator_cluster_condition{alias="shop",server="db5",code="primary-downtime",dimension="ready-to-fail-over",severity="warning"}'
@@ -88,6 +90,14 @@ tests:
           - exp_labels: {alias: shop, severity: critical, server: db3}
             exp_annotations:
               summary: The primary db3 has lost committed transactions
+              description: Run orchestrator-client -c cluster-status for the cause and the fix.
+      - {eval_time: 30s, alertname: MySQLDuplicateAlias}
+      - eval_time: 2m
+        alertname: MySQLDuplicateAlias
+        exp_alerts:
+          - exp_labels: {alias: shop, severity: critical}
+            exp_annotations:
+              summary: Two writable clusters have the alias shop
               description: Run orchestrator-client -c cluster-status for the cause and the fix.
       - {eval_time: 4m, alertname: MySQLClusterDegraded}
       - eval_time: 6m

@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "config/conf.h"
 #include "control/control.h"
+#include "control/record.h"
 
 /* A server is probed anew for its analysis at most this often. */
 #define REREAD_EVERY DUR_S(1)
@@ -390,6 +391,18 @@ is_worked_on(const struct look *l, size_t i)
 	return found;
 }
 
+/* The analysis takes any topology root for a primary. */
+static bool
+is_unseen_former(struct look *l, size_t i)
+{
+	const struct control_shared *c = control_shared_ref(l->ctx);
+	bool former = c != NULL && l->at[i]->code == ANALYSIS_UNSEEN_PRIMARY &&
+	    record_is_left_behind(c->control, l->snap->members[i].in->key);
+
+	shared_unref(c);
+	return former;
+}
+
 static void
 tell_change(struct look *l, size_t i, enum analysis_code was)
 {
@@ -404,7 +417,10 @@ tell_change(struct look *l, size_t i, enum analysis_code was)
 		    .host = key.host, .port = key.port,
 		    .code = analysis_name(d->code), .at_us = d->since.us);
 	level = is_worked_on(l, i) ? LOG_INFO : LOG_NOTICE;
-	if (d->code != ANALYSIS_NO_PROBLEM)
+	if (is_unseen_former(l, i))
+		act_log(l->ctx, LOG_INFO, "%s was left behind in a failover, and "
+		    "is still unreachable", d->key);
+	else if (d->code != ANALYSIS_NO_PROBLEM)
 		act_log(l->ctx, level, "%s: %s: %s", d->key,
 		    analysis_name(d->code), analysis_text(d->code));
 	else if (was != ANALYSIS_NO_PROBLEM)

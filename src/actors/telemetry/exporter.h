@@ -7,6 +7,7 @@
 #include "base/prometheus.h"
 #include "control/recovery_kind.h"
 
+struct alias_cache;
 struct readiness;
 
 struct exporter {
@@ -14,7 +15,8 @@ struct exporter {
 	uint64_t probe_failures, store_failures;
 	uint64_t recoveries_started[RECOVERY_KINDS];
 	struct histogram recoveries[RECOVERY_KINDS][2]; /* succeeded, failed */
-	struct readiness *readiness; /* hash table by cluster name */
+	struct readiness *readiness; /* hash table by cluster_id */
+	struct alias_cache *aliases; /* as of the last scrape */
 };
 
 void exporter_write(struct exporter *e, struct ctx *ctx, struct buf *out);

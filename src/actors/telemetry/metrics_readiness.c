@@ -41,6 +41,11 @@ struct readiness {
 	char label[]; /* cluster_id: the id, or the name of the topology */
 };
 
+struct alias_cache {
+	struct arena arena;
+	const struct duplicate_aliases *all;
+};
+
 struct scrape {
 	struct exporter *exporter;
 	const struct control *control;
@@ -111,12 +116,12 @@ remember(struct readiness *r, const struct status *s)
 
 /* Returns the number of servers. */
 static size_t
-evaluate(struct readiness *r, struct ctx *ctx)
+evaluate(struct exporter *e, struct readiness *r, struct ctx *ctx)
 {
 	const struct cluster_snap *snap =
 	    r->id == 0 ? board_get(ctx, BOARD_CLUSTER, r->label) : NULL;
 	struct outlook_subject subject = { r->id,
-		snap != NULL && snap->n > 0 ? snap : NULL };
+		snap != NULL && snap->n > 0 ? snap : NULL, e->aliases->all };
 	size_t servers = 0;
 	struct outlook o;
 
@@ -144,7 +149,7 @@ readiness_continue(struct exporter *e, struct ctx *ctx)
 			act_after(ctx, SLICE_PAUSE, metrics_tick);
 			return;
 		}
-		servers += evaluate(r, ctx);
+		servers += evaluate(e, r, ctx);
 	}
 }
 
@@ -156,6 +161,15 @@ free_entry(struct readiness *r)
 }
 
 static void
+free_aliases(struct exporter *e)
+{
+	if (e->aliases != NULL)
+		arena_fini(&e->aliases->arena);
+	mem_free(e->aliases);
+	e->aliases = NULL;
+}
+
+static void
 begin_scrape(struct exporter *e, struct ctx *ctx, const struct control *control)
 {
 	struct scrape s = { .exporter = e, .control = control };
@@ -164,6 +178,10 @@ begin_scrape(struct exporter *e, struct ctx *ctx, const struct control *control)
 	struct readiness *r, *next;
 	struct control_iter it;
 
+	free_aliases(e);
+	e->aliases = mem_alloc(sizeof *e->aliases);
+	arena_init(&e->aliases->arena);
+	e->aliases->all = duplicate_aliases_find(ctx, &e->aliases->arena);
 	for (r = e->readiness; r != NULL; r = r->hh.next)
 		r->exists = false;
 	board_each(ctx, BOARD_CLUSTER, add_topology, &s);
@@ -262,6 +280,7 @@ readiness_free(struct exporter *e)
 {
 	struct readiness *r = e->readiness, *next;
 
+	free_aliases(e);
 	HASH_CLEAR(hh, e->readiness);
 	for (; r != NULL; r = next) {
 		next = r->hh.next;
