@@ -131,39 +131,50 @@ is_problem(struct op_call *c, const struct found *f, void *arg)
 	    !host_filter_match(rules->problem_ignore, key.host, key.port);
 }
 
-/* A recorded primary that is not in the inventory, as after a restore. */
-static struct found
-missing_primary(struct op_call *c, const struct control_cluster_record *r)
+/* Adds a recorded member that is not in the inventory, as after a restore. */
+static void
+add_if_missing(struct op_call *c, struct founds *list,
+    const struct control_cluster_record *r, struct key key)
 {
-	struct cluster_snap *snap = arena_alloc(&c->arena, sizeof *snap);
-	struct instance *in = arena_alloc(&c->arena, sizeof *in);
-	struct member *m = arena_alloc(&c->arena, sizeof *m);
+	struct cluster_snap *snap;
+	struct instance *in;
+	struct member *m;
+	struct found f;
 
+	if (view_find(c, key, &f) || record_of(view_control(c), key) != r)
+		return;
+	snap = arena_alloc(&c->arena, sizeof *snap);
+	in = arena_alloc(&c->arena, sizeof *in);
+	m = arena_alloc(&c->arena, sizeof *m);
 	instance_init(in);
-	in->key = r->primary;
+	in->key = key;
 	in->cluster_name = r->name;
 	*m = (struct member){ .in = in, .health.error = "" };
 	*snap = (struct cluster_snap){ .name = r->name, .members = m, .n = 1 };
-	return (struct found){ snap, m };
+	list->at[list->n++] = (struct found){ snap, m };
 }
 
+/* Primaries, and the replicas that are connected to a semi-sync primary. */
 static void
-add_missing_primaries(struct op_call *c, struct founds *list)
+add_missing(struct op_call *c, struct founds *list)
 {
 	const struct control *control = view_control(c);
+	size_t capacity = list->n + control_count(control, CONTROL_cluster_member);
+	struct found *at = arena_alloc(&c->arena, (capacity + 1) * sizeof *at), f;
 	const struct control_cluster_record *r;
-	struct found *at = arena_alloc(&c->arena, (list->n + 1 +
-	    control_count(control, CONTROL_cluster_record)) * sizeof *at), f;
 	struct control_iter it;
 
 	for (size_t i = 0; i < list->n; i++)
 		at[i] = list->at[i];
 	list->at = at;
 	control_each(control, CONTROL_cluster_record, &it);
-	while ((r = control_next(&it)) != NULL)
-		if (!view_find(c, r->primary, &f) &&
-		    record_has_role(control, r->primary, ROLE_PRIMARY))
-			at[list->n++] = missing_primary(c, r);
+	while ((r = control_next(&it)) != NULL && list->n < capacity)
+		if (!view_find(c, r->primary, &f))
+			add_if_missing(c, list, r, r->primary);
+		else if (f.m->in->semi_sync_source_status)
+			for (size_t i = 0;
+			    i < f.m->in->replicas.n && list->n < capacity; i++)
+				add_if_missing(c, list, r, f.m->in->replicas.at[i]);
 }
 
 void
@@ -181,7 +192,7 @@ op_run_problems(struct op_call *c)
 		view_filter(c, &list, is_problem, NULL);
 	} else if (hint == NULL && !quiet_still(c, QUIET_PROBLEMS, &state)) {
 		list = view_all_where(c, is_problem, NULL);
-		add_missing_primaries(c, &list);
+		add_missing(c, &list);
 		if (list.n == 0)
 			quiet_remember(c, QUIET_PROBLEMS, &state);
 	}

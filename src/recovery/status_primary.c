@@ -54,7 +54,17 @@ gates_allow_request(const struct status *s)
 	return true;
 }
 
-/* BUSY means that a server is not fenced yet, which the plan takes care of. */
+static bool
+has_writable_former_primary(const struct status *s)
+{
+	for (size_t i = 0; i < s->members; i++)
+		if (s->member[i].role == ROLE_FORMER_PRIMARY &&
+		    status_is_writable(&s->member[i]))
+			return true;
+	return false;
+}
+
+/* BUSY: a server is not fenced yet. The plan fences only the primary itself. */
 static bool
 gate_allows_promotion(const struct status *s, struct key candidate)
 {
@@ -69,7 +79,8 @@ gate_allows_promotion(const struct status *s, struct key candidate)
 		return request.server != NULL;
 	request.epoch = request.record->epoch;
 	code = may_make_writable(&request, &err);
-	return code == ERR_NONE || code == ERR_BUSY;
+	return code == ERR_NONE ||
+	       (code == ERR_BUSY && !has_writable_former_primary(s));
 }
 
 static bool
@@ -188,6 +199,9 @@ check_unreachable(struct status *s)
 		outlook = "; a failover is running or about to start";
 	else if (obstacle->remedy == REMEDY_CLIENT)
 		command = obstacle->command;
+	else if (has_writable_former_primary(s))
+		cure = "Start the primary. A failover needs the former primary "
+		       "to be read-only first";
 	else if (s->f->planned && s->f->refusal[0] != '\0')
 		cure = "Remove the cause of the failed attempt, or start the "
 		       "primary. force-master-failover helps only if the "
@@ -283,16 +297,18 @@ check_silent_replicas(struct status *s)
 	uint64_t silent = 0, receiving = 0;
 
 	for (size_t i = 0; i < in->replicas.n; i++) {
-		const struct member *m = world_find(s->c.world, in->replicas.at[i]);
+		struct key key = in->replicas.at[i];
+		const struct member *m = world_find(s->c.world, key);
 
-		if (m == NULL || !m->in->semi_sync_replica_enabled)
+		if (m != NULL ? !m->in->semi_sync_replica_enabled
+			      : status_find(s, key) == NULL)
 			continue;
-		if (world_is_fresh(s->c.world, m) && m->in->io_running &&
-		    key_eq(m->in->source_key, in->key)) {
+		if (m != NULL && world_is_fresh(s->c.world, m) &&
+		    m->in->io_running && key_eq(m->in->source_key, in->key)) {
 			receiving++;
 		} else {
 			silent++;
-			example = m->in->key;
+			example = key;
 		}
 	}
 	if (in->semi_sync_source_status && silent > 0 &&

@@ -38,7 +38,7 @@ struct clients {
 	struct model_server *server; /* NULL: idle */
 	mono_t next_write;
 	uint64_t pending_row; /* 0: no commit is waiting */
-	uint32_t incarnation, log_life;
+	uint32_t incarnation;
 	bool lossless;
 };
 
@@ -106,9 +106,8 @@ finish_commit(struct clients *c, mono_t now)
 
 	if (c->pending_row == 0)
 		return;
-	/* A reset of the binary logs ends the wait for an acknowledgement. */
 	if (s->incarnation != c->incarnation || s->fault == MODEL_REFUSES ||
-	    s->log_life != c->log_life || s->dropped >= c->pending_row) {
+	    s->dropped >= c->pending_row) {
 		c->pending_row = 0;
 	} else if (s->fault == MODEL_UP &&
 		   (!c->lossless || s->acked >= c->pending_row)) {
@@ -133,7 +132,6 @@ run_clients(struct simulation *sim)
 	c->next_write = mono_add(now, DUR_MS(CLIENT_INTERVAL_MS));
 	c->pending_row = c->server->written;
 	c->incarnation = c->server->incarnation;
-	c->log_life = c->server->log_life;
 	c->lossless = c->server->semi_sync_source;
 	model_settle(sim->stage->world, now);
 	finish_commit(c, now);

@@ -224,6 +224,9 @@ model_reset_logs(struct model_server *s)
 	memset(s->log_pos, 0, sizeof s->log_pos);
 	memset(s->before_log, 0, sizeof s->before_log);
 	s->log_life++; /* whoever reads it must begin anew */
+	/* Commits that wait for an acknowledgement are released. */
+	if (s->acked < s->written)
+		s->dropped = s->acked = s->written;
 }
 
 /* Back to what the logs hold. */

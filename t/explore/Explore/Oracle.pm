@@ -315,17 +315,23 @@ sub holder_of {
 	} $c->names;
 }
 
-# Unless something has just changed, the status must say that the cluster is not writable
-# or not durable. The older reports must have a problem too, except in a pause or downtime.
 sub reports_problem {
 	my ($self) = @_;
 	my $c = $self->{c};
-	my ($record, $status) = ($c->{record}, $c->status);
-	return 0 if $status->{Writable} && $status->{Durable} && !$self->{forgotten}
-	    && $self->age($self->{changed}) >= $POLL
-	    && !any { $self->age($self->{disturbed}{$_}) < $NOTICE } $c->names;
+	my $record = $c->{record};
 	return $self->{muted} || $record->{Pause} || $record->{Conflict} || $record->{Blocked}
 	    || scalar(() = $c->analysis) || @{ $c->api('problems') // [] };
+}
+
+# The status must report it too, also in a pause or downtime, unless something has just changed.
+sub reports_emergency {
+	my ($self) = @_;
+	my $c = $self->{c};
+	my $status = $c->status;
+	return $self->reports_problem
+	    && (!$status->{Writable} || !$status->{Durable} || $self->{forgotten}
+	    || $self->age($self->{changed}) < $POLL
+	    || any { $self->age($self->{disturbed}{$_}) < $NOTICE } $c->names);
 }
 
 # ---- what the daemon does ----
@@ -447,7 +453,7 @@ sub on_observation {
 	$self->check_promise;
 	my @writers = $self->writers;
 	$self->violate('one-writer/unreported', "@writers are writable, and the API reports no problem")
-	    if $self->has_lasted(writers => @writers > 1, $REPORT) && !$self->reports_problem;
+	    if $self->has_lasted(writers => @writers > 1, $REPORT) && !$self->reports_emergency;
 	my $holder = $self->{rewound}{$production} && $c->is_writable($production)
 	    && $self->holder_of($self->missing_rows($production));
 	$self->violate('no-stale-primary/unreported',
@@ -455,7 +461,7 @@ sub on_observation {
 	    if $self->has_lasted(stale => $holder, $REPORT) && !$self->reports_problem;
 	$self->violate('no-silent-outage/unreported', 'the clients cannot commit, and the API reports no problem')
 	    if $self->has_lasted(outage => $self->age($self->{last_commit}) > 1, $OUTAGE - 1)
-	    && !$self->reports_problem;
+	    && !$self->reports_emergency;
 	return;
 }
 
