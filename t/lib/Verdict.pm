@@ -33,12 +33,19 @@ sub take {
 	return;
 }
 
+# A promotion is also predicted by a no that is only about blocked commits.
+sub promotes {
+	my ($v) = @_;
+	return $v->{FailsOver} || (!grep({ !$_->{Open} } @{ $v->{Gates} // [] })
+	    && grep { $_->{Concern} eq 'writes-would-not-resume' } @{ $v->{Concerns} // [] });
+}
+
 # For a test that goes on to wait for the failover.
 sub await_yes {
 	my ($t, $d, $name) = @_;
 	return Topology::wait_for("the verdict that $name would be failed over", sub {
 		take($t, $d, $name);
-		return (delete $t->{verdict} // {})->{FailsOver};
+		return promotes(delete $t->{verdict} // {});
 	});
 }
 
@@ -47,7 +54,7 @@ sub was_yes {
 	my ($t) = @_;
 	my $v = delete $t->{verdict} or return;
 	my $closed = grep { !$_->{Open} } @{ $v->{Gates} };
-	return Test::More::ok($v->{Successor} && ($v->{FailsOver} || $closed),
+	return Test::More::ok($v->{Successor} && (promotes($v) || $closed),
 	    'as the verdict said beforehand') || Test::More::diag($v->{Refusal});
 }
 

@@ -110,6 +110,10 @@ preflight_may_follow(const struct world *w, const struct member *replica,
 
 	if (preflight_disk_full(w, replica))
 		return err_set(err, ERR_DENIED, "its disk is full");
+	if (preflight_topology_error(w, replica) != NULL)
+		return err_set(err, ERR_DENIED,
+		    "the topology account cannot log in to it: %s",
+		    preflight_topology_error(w, replica));
 	switch (preflight_connect(w, replica, source, &login)) {
 	case CONNECT_NO_TLS:
 		return err_set(err, ERR_DENIED,

@@ -93,7 +93,7 @@ enum connect_outlook {
 enum connect_outlook
 preflight_connect(const struct world *w, const struct member *replica,
     const struct member *source, const struct login_result **login);
-/* ERR_DENIED only if that connection is known to fail. */
+/* ERR_DENIED only if repointing replica to source is known to fail. */
 enum err_code preflight_may_follow(const struct world *w,
     const struct member *replica, const struct member *source, struct err *err);
 

@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The name that replicas are given for a new source, and its concerns. */
+#include "config.h"
+
+#include <stdio.h>
+
+#include "base/mem.h"
+#include "plan/rules/preflight.h"
+#include "plan_scene.h"
+#include "recovery/forecast_preflight.h"
+#include "tap.h"
+
+/* The primary a has the replica b, which is its successor. */
+static const struct row {
+	const char *what;
+	const char *replica_uses; /* its name for a */
+	const char *polled;	  /* orchestrator's address of b */
+	enum name_state a, b;
+	const char *report_host; /* of b, if it works */
+	const char *want;
+	enum concern concern; /* CONCERNS: none */
+} rows[] = {
+	{ "a key that works is kept", "a", "10.0.0.2", NAME_WORKS, NAME_WORKS,
+	    "", "b", CONCERNS },
+	{ "and is unchecked if replicas use other names", "a.test", "b.test",
+	    NAME_WORKS, NAME_WORKS, "", "b", CONCERN_UNCHECKED },
+	{ "report_host comes before the polled address", "a.test", "10.0.0.2",
+	    NAME_FAILS, NAME_FAILS, "b.test", "b.test", CONCERNS },
+	{ "the polled address is next", "a.test", "10.0.0.2", NAME_FAILS,
+	    NAME_FAILS, "", "10.0.0.2", CONCERNS },
+	{ "also before the first check", "a.test", "b.test", NAME_UNTRIED,
+	    NAME_UNTRIED, "", "b.test", CONCERNS },
+	{ "unless replicas use keys", "a", "b.test", NAME_UNTRIED, NAME_UNTRIED,
+	    "", "b", CONCERNS },
+	{ "names that only replicas resolve are kept", "a", "10.0.0.2",
+	    NAME_FAILS, NAME_FAILS, "b.test", "b", CONCERN_SOURCE_NAME },
+	{ "one name that is missing is replaced", "a", "10.0.0.2", NAME_WORKS,
+	    NAME_FAILS, "b.test", "b.test", CONCERNS },
+	{ "a tunnel is of no use to replicas", "a.test", "127.0.0.1",
+	    NAME_FAILS, NAME_FAILS, "", "b", CONCERN_SOURCE_NAME },
+	{ "loopback is, if they use it", "127.0.0.1", "127.0.0.1", NAME_FAILS,
+	    NAME_FAILS, "", "127.0.0.1", CONCERNS },
+};
+
+static const struct preflight *
+find_result(const void *arg, struct key key)
+{
+	return (const struct preflight *)arg + (key.host[0] - 'a');
+}
+
+static enum concern
+concern_about_name(const struct scene *c)
+{
+	enum concern found = CONCERNS;
+	struct forecast f;
+
+	forecast_init(&f);
+	f.primary = c->world.at[0]->in->key;
+	f.plan.chosen = c->world.at[1]->in->key;
+	forecast_preflight(&f, &(struct forecast_case){ .w = &c->world,
+				   .member = c->world.at,
+				   .members = c->world.n,
+				   .primary = c->world.at[0] });
+	if (f.concerns > 0)
+		found = f.concern[0].what;
+	forecast_fini(&f);
+	return found;
+}
+
+static void
+check(const struct row *r)
+{
+	struct preflight result[2] = { { .name = r->a }, { .name = r->b } };
+	char drawing[] = "a > b";
+	struct instance *b;
+	const char *host;
+	struct scene c;
+
+	snprintf(result[1].other_host, sizeof result[1].other_host, "%s",
+	    r->report_host);
+	scene_init(&c);
+	c.file = r->what;
+	scene_draw(&c, drawing);
+	scene_place(&c);
+	b = &scene_find(&c, scene_key(&c, "b"))->in;
+	b->source_host_raw = r->replica_uses;
+	b->source_server_id = 1;
+	b->asked_key = (struct key){ r->polled, b->key.port };
+	c.world.preflight = find_result;
+	c.world.preflight_arg = result;
+	host = preflight_source_host(&c.world, c.world.at[1]);
+	ok(strcmp(host, r->want) == 0 && concern_about_name(&c) == r->concern,
+	    "%s: %s", r->what, host);
+	scene_fini(&c);
+}
+
+int
+main(void)
+{
+	for (size_t i = 0; i < MEM_COUNT(rows); i++)
+		check(&rows[i]);
+	return tap_done();
+}
