@@ -66,11 +66,11 @@ sub topology_password {
 
 sub run_mariadb {
 	set_up('mariadb');
-	ok($verdict->{SecondsWhenHung} > 2.55 && $verdict->{SecondsWhenHung} < 5.7,
-	    'the estimate for a hang is within a factor of two of every benchmark') or diag(verdict('?format=words'));
-	my $hang = $verdict->{SecondsWhenHung};
+	# The difference does not depend on the load of this machine.
+	my $hang = $verdict->{SecondsWhenHung} - $verdict->{Seconds};
+	ok($hang > 5.07 / 2 && $hang < 2.76 * 2, "$hang s more for a hang is within a factor of two of the benchmarks");
 	reload(InstancePollSeconds => 9);
-	cmp_ok(verdict->{SecondsWhenHung}, '>', $hang + 3, 'and grows with the poll interval');
+	cmp_ok(verdict->{SecondsWhenHung} - $verdict->{Seconds}, '>', $hang + 3, 'and grows with the poll interval');
 	reload(InstancePollSeconds => 1);
 
 	like(found('rejoin-credentials')->{Why}, qr/no replication credentials/, 'missing rejoin credentials');
