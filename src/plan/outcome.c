@@ -41,6 +41,22 @@ is_downtimed(const struct world *w, struct key key)
 	return d != NULL && wall_sub(d->end, w->now).us > 0;
 }
 
+/* Replicas further down depend on their own source, and are not judged. */
+static bool
+should_follow(
+    const struct promotion *p, const struct instance *in, const char *name)
+{
+	if (key_eq(in->key, p->former))
+		return p->former_follows;
+	if (key_eq(in->key, p->primary) || is_downtimed(p->world, in->key) ||
+	    record_has_role(p->world->control, in->key, ROLE_RELEASED))
+		return false;
+	return key_eq(in->source_key, p->primary) ||
+	       key_eq(in->source_key, p->former) ||
+	       control_lists(p->lost, name) ||
+	       repoint_error_of(p, in->key) != NULL;
+}
+
 /*
  * Why a server that should replicate from the primary does not; NULL if it
  * does. Threads that an operator has stopped are no fault of the promotion.
@@ -56,11 +72,7 @@ why_not_following(
 	bool repointed = key_eq(in->source_key, p->primary);
 	bool fresh = world_is_fresh(p->world, m);
 
-	if (key_eq(in->key, p->primary) ||
-	    (former ? !p->former_follows
-		    : (!repointed && error == NULL &&
-			  !control_lists(p->lost, name)) ||
-			  is_downtimed(p->world, in->key)))
+	if (!should_follow(p, in, name))
 		return NULL;
 	if (repointed && fresh && instance_is_running(in))
 		return NULL;
