@@ -14,7 +14,7 @@
  */
 void record_recovery_json(struct op_call *c, struct json *w,
     const struct control_recovery *r, bool direct);
-/* Whether an earlier release stored the detection for a switchover. */
+/* Whether the detection exists only for the hooks of a switchover. */
 bool record_detection_is_planned(struct op_call *c,
     const struct control_detection *d);
 void record_detection_json(struct op_call *c, struct json *w,

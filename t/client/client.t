@@ -318,7 +318,7 @@ my @row = (
 	  [ 200, '"Cluster: main\nPhase: stable"' ],
 	  "Cluster: main\nPhase: stable\n" ],
 	[ 'cluster-status', 'cluster-status?format=words', raw([ "a\n  b", 'c' ]), "a\n  b\nc\n" ],
-	[ 'cluster-status -a main', 'cluster-status/main?format=words', raw("a\n  b"), "a\n  b\n" ],
+	[ 'cluster-status -a main', 'cluster-status/main?format=words', [ 200, '"a\n  b"' ], "a\n  b\n" ],
 	[ 'cluster-states', 'cluster-states?format=words',
 	  [ 200, '["id:1","id:2"]' ], "id:1\nid:2\n" ],
 	(map { [ @$_, ok_env({ Summary => 'done' }), "done\n" ] }

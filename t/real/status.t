@@ -18,7 +18,8 @@ my $t = Topology->new("a[$options] > b[$options,read_only=1]");
 my ($old, $new) = map { $t->addr($_) } qw(b a);
 my $d = Daemon->new(DiscoverySeeds => [ $t->addr('a') ], RecoverMasterClusterFilters => ['*'],
     ReplicationCredentialsQuery => "SELECT '$Topology::REPL_USER', '$Topology::REPL_PASSWORD'",
-    RejoinForSemiSync => \0, ReasonableLockedSemiSyncMasterSeconds => 1);
+    AutoRejoinOldPrimary => \0, RejoinForSemiSync => \0,
+    ReasonableLockedSemiSyncMasterSeconds => 1);
 
 sub soon {
 	my ($what, $holds) = @_;

@@ -102,8 +102,9 @@ like($browser->value('document.querySelector(".card").textContent'),
 ok($browser->value('window.same'), 'without a reload');
 $browser->open("${web}cluster/$second");
 ok($browser->until('document.querySelector(".alerts .note.dead") && ' .
-    'document.querySelector(".alerts").firstChild.matches(".verdict")'),
-    'the verdict comes before the failure');
+    'document.querySelector(".alerts").firstChild.matches(".status") && ' .
+    'document.querySelector(".status .dead").textContent === "Not writable"'),
+    'the status comes before the failure');
 ok($browser->until('/\\d replicas cannot connect/.test(' .
     'document.querySelector(".alerts").textContent)'), 'the replicas share one line');
 $browser->open("${web}status");

@@ -261,27 +261,30 @@ on_recovery_tick(struct recovery *r, struct ctx *ctx)
 		next_phase(r, ctx);
 }
 
-/* A forced failover is registered as a detected failure; a switchover is not. */
+/*
+ * A requested recovery registers a detection, for OnFailureDetectionProcesses.
+ * The API does not list that of a switchover.
+ */
 static bool
 begin_detect(struct recovery *r, struct ctx *ctx)
 {
 	const struct config_shared *c = config_ref(ctx);
 	struct buf b = { 0 };
 	struct failure f;
-	bool is_failure = r->forced && !recovery_is_graceful(r);
 
-	if (is_failure && failure_open(&f, ctx, r->failed)) {
+	if (r->forced && failure_open(&f, ctx, r->failed)) {
 		command_pack(&b, detect, .at = act_wall(ctx), .key = r->failed,
 		    .code = "DeadMaster", .actionable = true,
 		    .cluster = r->cluster, .alias = r->alias,
 		    .replica_count = f.an->facts.replicas,
 		    .replicas = f.replicas, .node = app_of(ctx)->hostname,
 		    .token = app_of(ctx)->token,
-		    .period = DUR_S(60 *
+		    /* A switchover must not hide a real failure that follows. */
+		    .period = recovery_is_graceful(r) ? DUR_ZERO : DUR_S(60 *
 			(int64_t)c->config->failure_detection_period_block_minutes));
 		r->serial = recovery_command(ctx, &b);
 	}
-	if (is_failure)
+	if (r->forced)
 		failure_close(&f);
 	shared_unref(c);
 	return r->serial != 0;
