@@ -23,7 +23,8 @@ add_topology(void *arg, const char *name, void *shared)
 	const struct cluster_snap *snap = shared;
 	struct search *s = arg;
 	const struct control_cluster_record *r =
-	    snap->n > 0 ? record_of(s->control, snap->members[0].in->key) : NULL;
+	    snap->n > 0 ? record_of(s->control, snap->members[0].in->key)
+			: NULL;
 	const struct member *primary = NULL;
 	const char *alias;
 
@@ -37,13 +38,13 @@ add_topology(void *arg, const char *name, void *shared)
 	if (alias == NULL)
 		alias = failure_alias(s->control, snap);
 	if (strcmp(alias, name) != 0)
-		s->found->at[s->found->n++] = (struct status_namesake){
-			.alias = arena_strdup(s->arena, alias),
-			.id = r->id,
-			.primary = key_dup(r->primary, s->arena),
-			.writable = note_is_valid(&primary->health) &&
-				    !primary->in->read_only
-		};
+		s->found->at[s->found->n++] =
+		    (struct status_namesake){ .alias =
+						  arena_strdup(s->arena, alias),
+			    .id = r->id,
+			    .primary = key_dup(r->primary, s->arena),
+			    .writable = note_is_valid(&primary->health) &&
+					!primary->in->read_only };
 }
 
 static int
@@ -65,7 +66,8 @@ duplicate_aliases_find(struct ctx *ctx, struct arena *a)
 	const struct control_shared *control = control_shared_ref(ctx);
 	struct duplicate_aliases *found = arena_alloc(a, sizeof *found);
 	struct search s = { control->control, found,
-		control_count(control->control, CONTROL_cluster_record) + 1, a };
+		control_count(control->control, CONTROL_cluster_record) + 1,
+		a };
 
 	found->n = 0;
 	found->at = arena_alloc(a, s.capacity * sizeof *found->at);

@@ -22,7 +22,8 @@ struct outlook {
 struct outlook_subject {
 	uint64_t id;
 	const struct cluster_snap *snap;
-	const struct duplicate_aliases *aliases; /* NULL: they are not checked */
+	const struct duplicate_aliases
+	    *aliases; /* NULL: they are not checked */
 };
 
 /* false: the record no longer exists, and nothing was opened. */

@@ -149,7 +149,7 @@ alert_problem(const struct control *c, const struct member *m)
 	    (row->role == ROLE_FORMER_PRIMARY || row->role == ROLE_LOST))
 		return row->divergence >= DIVERGENCE_POSSIBLE ? "diverged"
 		       : row->role == ROLE_LOST		      ? "lost_replica"
-							      : "former_primary";
+						: "former_primary";
 	if (!is_primary || !note_is_valid(&m->health))
 		return NULL;
 	if (alert_is_rewound_primary(c, in))

@@ -48,7 +48,8 @@ write_piece(struct op_call *c)
 	size_t servers = 0;
 
 	while (l->next < l->n && servers < PIECE_SERVERS)
-		servers += write_status(c, w, l->subject[l->next++], l->as_text);
+		servers +=
+		    write_status(c, w, l->subject[l->next++], l->as_text);
 	if (l->next == l->n)
 		json_end(w);
 	return l->next < l->n;
@@ -72,7 +73,8 @@ reply_all(struct op_call *c, bool as_text)
 		sizeof *l->subject);
 	control_each(control, CONTROL_cluster_record, &it);
 	while ((r = control_next(&it)) != NULL)
-		l->subject[l->n++] = (struct outlook_subject){ .id = r->id, .aliases = aliases };
+		l->subject[l->n++] =
+		    (struct outlook_subject){ .id = r->id, .aliases = aliases };
 	for (size_t i = 0; i < trees; i++)
 		if (tree[i]->n > 0 && view_record(c, tree[i]) == NULL)
 			l->subject[l->n++] =

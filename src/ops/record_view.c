@@ -55,7 +55,8 @@ is_left_behind(struct op_call *c, const struct cluster_snap *snap)
 	struct found primary;
 
 	return snap->n > 0 &&
-	       record_is_left_behind(view_control(c), snap->members[0].in->key) &&
+	       record_is_left_behind(
+		   view_control(c), snap->members[0].in->key) &&
 	       view_find(c, view_record(c, snap)->primary, &primary) &&
 	       strcmp(primary.snap->name, snap->name) != 0;
 }

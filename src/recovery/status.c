@@ -142,8 +142,8 @@ check_left_behind(struct status *s, const struct status_member *member)
 		return;
 	}
 	if (!member->reachable) {
-		status_add(s, what, member->key, "",
-		    "is %s and is unreachable", noun);
+		status_add(
+		    s, what, member->key, "", "is %s and is unreachable", noun);
 		return;
 	}
 	if (!former && !member->m->in->read_only) {
@@ -175,9 +175,8 @@ check_replica(struct status *s, const struct status_member *member)
 	else if (strcmp(in->cluster_name, s->c.root->in->cluster_name) != 0)
 		status_add(s, CONCERN_STOPPED, member->key, "",
 		    "does not replicate from the primary");
-	else if (member->reachable &&
-		 note_lags(in->lag_seconds, in->sql_delay,
-		     s->c.world->policy->lag))
+	else if (member->reachable && note_lags(in->lag_seconds, in->sql_delay,
+					  s->c.world->policy->lag))
 		status_add(s, CONCERN_LAG, member->key, "",
 		    "is %" PRId64 " s behind its source", in->lag_seconds.v);
 }

@@ -18,9 +18,10 @@
 #include "recovery/write_gate.h"
 #include "topology/position/history.h"
 
-#define CHOOSE_BY_HAND                                                       \
-	"Start the primary. If it is permanently lost, choose the server with " \
-	"the most transactions, and run reset-replica if it has a source, "     \
+#define CHOOSE_BY_HAND                                                      \
+	"Start the primary. If it is permanently lost, choose the server "  \
+	"with "                                                             \
+	"the most transactions, and run reset-replica if it has a source, " \
 	"set-cluster-primary and set-writeable on it"
 
 static const char *
@@ -147,8 +148,9 @@ static bool
 check_vacancy(struct status *s)
 {
 	const struct control_cluster_tenure *t =
-	    s->c.record != NULL ? record_tenure(s->c.world->control, s->c.record)
-				: NULL;
+	    s->c.record != NULL
+		? record_tenure(s->c.world->control, s->c.record)
+		: NULL;
 	struct forecast_concern *c;
 	struct vacancy vacancy;
 
@@ -188,7 +190,8 @@ check_unreachable(struct status *s)
 	if (facts == NULL || analysis_is_heard(facts) ||
 	    (facts->sight != SIGHT_GONE && facts->sight != SIGHT_UNSEEN)) {
 		status_add(s, CONCERN_PRIMARY_UNCHECKED, p->key, "",
-		    "is the primary and may be running, but orchestrator cannot "
+		    "is the primary and may be running, but orchestrator "
+		    "cannot "
 		    "check it: %s",
 		    error);
 		return;
@@ -248,8 +251,8 @@ check_read_only(struct status *s)
 {
 	const struct status_member *p = s->primary;
 	const char *obstacle = why_keep_read_only(s);
-	const char *cause = alert_read_only_cause(
-	    s->c.world->control, p->m->in, &s->f->arena);
+	const char *cause =
+	    alert_read_only_cause(s->c.world->control, p->m->in, &s->f->arena);
 	const char *why = obstacle != NULL ? obstacle : cause;
 
 	status_add(s, CONCERN_PRIMARY_READ_ONLY, p->key,
@@ -358,8 +361,9 @@ static void
 check_semi_sync(struct status *s)
 {
 	const struct instance *in = s->primary->m->in;
-	bool recorded = s->c.record != NULL &&
-			record_tenure(s->c.world->control, s->c.record)->acks > 0;
+	bool recorded =
+	    s->c.record != NULL &&
+	    record_tenure(s->c.world->control, s->c.record)->acks > 0;
 
 	if (in->read_only) {
 		if (recorded && !in->semi_sync_source_enabled)

@@ -40,8 +40,9 @@ server_text(const struct status *s, struct key key)
 {
 	char text[KEY_TEXT_MAX];
 
-	return key_is_none(key) ? ""
-				: arena_strdup(&s->f->arena, key_text(key, text));
+	return key_is_none(key)
+		   ? ""
+		   : arena_strdup(&s->f->arena, key_text(key, text));
 }
 
 static const char *
@@ -175,8 +176,8 @@ status_json(const struct status *s, struct json *w)
 	json_kbool(w, "Redundant", s->holds[DIMENSION_REDUNDANT]);
 	json_kbool(w, "ReadyToFailOver", s->holds[DIMENSION_FAILOVER]);
 	json_kstr(w, "Durability", f->promise);
-	json_kstr(w, "Successor",
-	    f->planned ? server_text(s, f->plan.chosen) : "");
+	json_kstr(
+	    w, "Successor", f->planned ? server_text(s, f->plan.chosen) : "");
 	json_key(w, "Conditions");
 	json_arr(w);
 	for (size_t i = 0; i < s->conditions; i++)
@@ -210,9 +211,10 @@ members_text(const struct status *s, struct buf *out)
 		text_line(out, "  %-*s  %-14s  %-11s  %s", width,
 		    server_text(s, member->key), role_name(member->role),
 		    state_of(member),
-		    has_lag(member) ? arena_printf(&s->f->arena, "%" PRId64 " s",
-					  member->m->in->lag_seconds.v)
-				    : "-");
+		    has_lag(member)
+			? arena_printf(&s->f->arena, "%" PRId64 " s",
+			      member->m->in->lag_seconds.v)
+			: "-");
 	}
 }
 
