@@ -168,17 +168,27 @@ on_token_acquired(struct op_call *c, const struct msg *m)
 	reply_sent(c, 200);
 }
 
-/* The web listener only: it makes a cookie of it. */
-void
-op_run_acquire_token(struct op_call *c)
+static void
+acquire_token(struct op_call *c, const struct msg *refreshed)
 {
 	const char *public = op_arg(c, "publicToken");
 	const bool hashing = token_is_hashing(view_control(c));
 
+	(void)refreshed;
 	c->memo = arena_strdup(&c->arena, public != NULL ? public : "");
 	op_order(c, hashing ? on_hashed_token_acquired : on_token_acquired,
 	    token_acquire,
 	    .public = hashing ? token_public_key(c->memo, &c->arena) : c->memo,
 	    .within = DUR_S((int64_t)view_config(c)
 				->access_token_use_expiry_seconds));
+}
+
+/*
+ * The web listener only: it makes a cookie of it. "orchestrator -c access-token"
+ * may have written the token to the store just now.
+ */
+void
+op_run_acquire_token(struct op_call *c)
+{
+	op_ask(c, op_app(c)->store, store_refresh, OP_LIMIT, acquire_token, 0);
 }

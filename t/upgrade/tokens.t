@@ -144,4 +144,9 @@ subtest 'shared MySQL backend' => sub {
 	wait_until('no plain text in any table', sub { return !reveals(tables_of($db), @cookies) });
 };
 
+subtest 'a new token works at once' => sub {
+	my $d = Daemon->new(%method);
+	ok(exchange($d, public_token($d)), "token $_") for 1 .. 5;
+};
+
 done_testing;

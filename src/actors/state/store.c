@@ -372,16 +372,30 @@ write_pulse(struct store_actor *s, struct ctx *ctx)
 }
 
 static void
+follow_other_processes(struct store_actor *s, struct ctx *ctx)
+{
+	if (store_changed_outside(s->store))
+		s->outside = true;
+	if (s->outside && s->retry.us == 0)
+		store_take_outside(s, ctx);
+}
+
+static void
+on_store_refresh(struct store_actor *s, struct ctx *ctx, const struct msg *m)
+{
+	if (s->store != NULL)
+		follow_other_processes(s, ctx);
+	act_answer(ctx, ask_of(m), store_done, .code = ERR_NONE);
+}
+
+static void
 on_store_watch(struct store_actor *s, struct ctx *ctx)
 {
 	store_follow_config(s->store, ctx, DUR_S(3600), &s->config);
 	write_pulse(s, ctx);
 	if (store_is_shared(ctx) && store_has_work(s) && s->retry.us == 0)
 		store_arm(s, ctx, DUR_ZERO); /* it may be our turn by now */
-	if (store_changed_outside(s->store))
-		s->outside = true;
-	if (s->outside && s->retry.us == 0)
-		store_take_outside(s, ctx);
+	follow_other_processes(s, ctx);
 	if (s->wrote.us != 0 && !store_has_work(s) &&
 	    mono_sub(act_now(ctx), s->wrote).us > IDLE.us) {
 		store_checkpoint(s->store);
@@ -469,6 +483,7 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 	case MSG_store_history: on_store_history(s, ctx, m); break;
 	case MSG_store_move: on_store_move(s, ctx, m); break;
 	case MSG_store_sync: on_store_sync(s, ctx, m); break;
+	case MSG_store_refresh: on_store_refresh(s, ctx, m); break;
 	case MSG_store_sync_turn: on_store_sync_turn(s, ctx); break;
 	case MSG_store_flush: on_store_flush(s, ctx); break;
 	case MSG_store_watch: on_store_watch(s, ctx); break;
