@@ -652,6 +652,8 @@ empty_target(const struct command *cmd, const struct flags *f)
 		return "d";
 	if (takes(cmd, "d") && is_empty(f, "s") && *f->destination == '\0')
 		return "s";
+	if (is_empty(f, "duration"))
+		return "duration";
 	if (takes(cmd, "pool") && is_empty(f, "pool"))
 		return "pool";
 	if (takes(cmd, "pattern") && flags_given(f, "pattern") &&
@@ -662,7 +664,7 @@ empty_target(const struct command *cmd, const struct flags *f)
 
 /*
  * Refuses flags that the user believes to have an effect on the target or on
- * whether anything is changed. Others are ignored where they mean nothing.
+ * whether, or for how long, anything is changed. warn_unused() has the others.
  */
 static enum err_code
 check_flags(const struct command *cmd, const struct flags *f, struct err *err)
@@ -678,8 +680,19 @@ check_flags(const struct command *cmd, const struct flags *f, struct err *err)
 	if (empty != NULL)
 		return err_set(err, ERR_INVALID, "%s requires -%s to have a "
 		    "value, but it is empty", cmd->name, empty);
+	if (takes(cmd, "d") && (strchr(f->destination, ',') != NULL ||
+		strchr(f->sibling, ',') != NULL))
+		return err_set(err, ERR_INVALID, "%s takes one destination, not a "
+		    "list (-d)", cmd->name);
+	if ((cmd->whom == CLUSTER || cmd->whom == ANY) && *f->alias == '\0' &&
+	    strchr(f->instance, ':') != NULL && strchr(f->instance, ',') != NULL)
+		return err_set(err, ERR_INVALID, "%s takes one server, not a list "
+		    "(-i)", cmd->name);
 	if (!changes)
 		return ERR_NONE;
+	if (*f->duration != '\0' && !takes(cmd, "duration") &&
+	    !has_word("end-downtime end-maintenance resume-cluster", cmd->name))
+		return err_set(err, ERR_INVALID, "%s takes no -duration", cmd->name);
 	if ((*f->destination != '\0' || *f->sibling != '\0') && !takes(cmd, "d"))
 		return err_set(err, ERR_INVALID, "%s takes no destination (-d)",
 		    cmd->name);
@@ -693,6 +706,29 @@ check_flags(const struct command *cmd, const struct flags *f, struct err *err)
 		return err_set(err, ERR_INVALID, "%s applies to all clusters, "
 		    "and takes neither -alias nor -i", cmd->name);
 	return ERR_NONE;
+}
+
+/* Scripts for orchestrator 3 may pass the same flags to every command. */
+static void
+warn_unused(const struct command *cmd, const struct flags *f)
+{
+	static const char *const arguments[] = { "i", "alias", "d", "s", "owner",
+		"reason", "duration", "pattern", "pool", "hostname", "binlog",
+		"statement", "promotion-rule", "tag", "file", "strict" };
+
+	for (size_t i = 0; i < MEM_COUNT(arguments); i++) {
+		const char *flag = arguments[i];
+		bool used = takes(cmd, strcmp(flag, "s") == 0 ? "d" : flag);
+
+		if (strcmp(flag, "i") == 0)
+			used = cmd->whom != NOBODY;
+		else if (strcmp(flag, "alias") == 0)
+			used |= cmd->whom == CLUSTER || cmd->whom == ANY;
+		else if (strcmp(flag, "strict") == 0)
+			used |= cmd->own == own_check_config;
+		if (!used && flags_given(f, flag) && *flags_text(f, flag) != '\0')
+			log_line(LOG_WARNING, "%s ignores -%s", cmd->name, flag);
+	}
 }
 
 /* ---- the process around it ---- */
@@ -809,9 +845,11 @@ command_run(const struct flags *f, const struct config_source *source)
 	}
 	if (*f->snapshot != '\0')
 		return snapshot_command(f, source);
-	if (cmd != NULL)
+	if (cmd != NULL) {
+		warn_unused(cmd, f);
 		return cmd->own != NULL ? cmd->own(f, source)
 					: run_op(f, cmd, source);
+	}
 	if (comes_later(f->command)) {
 		log_line(LOG_ERROR, "%s is not supported",
 		    f->command);

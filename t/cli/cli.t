@@ -158,6 +158,10 @@ for ([ 'unknown argument "false"', qw(relocate cli -noop false), @to ],
     [ 'takes no destination', 'force-master-failover', @to ],
     [ 'takes no -force', qw(force-master-failover -alias a -force) ],
     [ 'unknown flag: -frce', qw(rejoin -frce) ],
+    [ 'takes no -duration', qw(stop-replica -i 127.0.0.1:1 -duration 10m) ],
+    [ '-duration to have a value', qw(begin-downtime -i 127.0.0.1:1 -reason x -duration=) ],
+    [ 'takes one server', 'topology', '-i', '127.0.0.1:1,127.0.0.1:2' ],
+    [ 'invalid port: "127.0.0.1:2\r"', qw(relocate -i 127.0.0.1:1 -d), "127.0.0.1:2\r" ],
     [ 'takes no -alias', qw(set-read-only -alias a) ],
     [ 'applies to all clusters', qw(disable-global-recoveries -alias a) ],
     [ 'has no dry run', qw(redeploy-internal-db -n) ]) {
@@ -165,6 +169,8 @@ for ([ 'unknown argument "false"', qw(relocate cli -noop false), @to ],
 	($status, $out, $err) = command(@args);
 	like("$status $out$err", qr/\A[12] \N*\Q$reason\E\N*\n\z/, "refused: @args");
 }
+($status, $out, $err) = command(qw(clusters -reason x));
+like("$status $err", qr/\A0 .*clusters ignores -reason/, 'an unused flag causes a warning');
 for (qw(relocate-below enslave-siblings enslave-master regroup-slaves
     move-up-slaves repoint-slaves move-slaves-gtid regroup-slaves-gtid
     match-slaves match-up-slaves regroup-slaves-pgtid detach-slave

@@ -66,6 +66,11 @@ refused(@$_) for (
 	    qw(-n --dry-run -idb2 --), "\xe2\x80\x93n", "disk\xc2\xa0-n"),
 	(map { [ "$takeover $_", 'Unknown flag' ] }
 	    qw(-dryrun -dry_run -dry-run=true --dry-run=false -noop -test --force=false -instance=db2 --=x --d)),
+	[ '-c stop-replica -i db1 -u 10m', 'takes no duration' ],
+	[ '-c begin-downtime -i db1 -r x -u ""', '-u must have a value' ],
+	[ '-c stop-replica -i a:1,b:2', 'takes one server' ],
+	[ '-c topology -i a:1,b:2', 'takes one server' ],
+	[ "-c stop-replica -i 'db1:3306\r'", 'with port "3306\r"' ],
 	[ "$failover --force", 'takes no --force' ],
 	[ "$takeover -n true", 'a dry run is -n without a value' ],
 	[ "$takeover -explain", 'NAME:VALUE' ],
@@ -101,6 +106,7 @@ for (
 	[ '-c tag -idb -trole=a=b', 'tag/db/3306?tag=role%3Da%3Db' ],
 	[ '-c purge-binary-logs -idb1 -nbin.000002', 'purge-binary-logs/db1/3306/bin.000002' ],
 	[ '-nc relocate -idb1 -sdb2', 'relocate/db1/3306/db2/3306?dry-run=words' ],
+	[ '-c begin-maintenance -i db1 -o me -r x -u 2h', 'begin-maintenance/db1/3306/me/x?duration=2h' ],
 	[ "$takeover --force", 'graceful-master-takeover-auto/shop?force=true' ],
 	[ '-c rejoin -force -n -i db1', 'rejoin/db1/3306?force=true&dry-run=words' ],
 	[ '-c begin-downtime -idb1 -ome -rdisk -u4h', "$downtime/disk/4h" ],
@@ -129,6 +135,8 @@ for (
 ) {
 	is((client("-c $_->[0]", $_->[1]))[1], $_->[2], "no control characters: $_->[0]");
 }
+like(join(q{ }, client('-c end-downtime -i db1 -u 1h -r x')), qr/\A0 .*ignores -r\n.*ignores -u\n end-downtime/,
+    'unused flags cause warnings');
 is((client($takeover, { Code => 'ERROR', Message => 'refused', Details => { Id => 1 } }))[1], "refused\n",
     'a failed switchover prints only its message');
 is((client('-c discover -i db1', { Code => 'ERROR', Message => 'Invalid host: "db1  "' }))[1],
