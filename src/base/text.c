@@ -5,6 +5,7 @@
 #include "base/text.h"
 
 #include <stdbool.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/json.h"
@@ -38,6 +39,29 @@ text_sanitize(char *text, const char *keep)
 			memset(p, strchr("\n\r\t", *p) != NULL ? ' ' : '?', n);
 		p += n;
 	}
+}
+
+const char *
+text_escape(char *out, size_t size, const char *text)
+{
+	static const char named[] = "\r\n\t", letters[] = "rnt";
+	size_t len = 0;
+
+	for (; *text != '\0' && len + sizeof("\\xHH") <= size; text++) {
+		const unsigned char c = (unsigned char)*text;
+		const char *name = strchr(named, c);
+
+		if (name != NULL)
+			len += (size_t)snprintf(out + len, size - len, "\\%c",
+			    letters[name - named]);
+		else if (c < ' ' || c == 0x7f)
+			len += (size_t)snprintf(
+			    out + len, size - len, "\\x%02x", c);
+		else
+			out[len++] = *text;
+	}
+	out[len] = '\0';
+	return out;
 }
 
 static void __attribute__((format(printf, 2, 0)))

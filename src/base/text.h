@@ -15,6 +15,13 @@
  */
 void text_sanitize(char *text, const char *keep);
 
+/*
+ * For an error that quotes invalid input: a copy with "\r", "\n", "\t" and
+ * "\xHH" in place of ASCII control characters, cut to fit the size. Returns
+ * out.
+ */
+const char *text_escape(char *out, size_t size, const char *text);
+
 /* Like buf_printf(), with all control characters replaced. */
 void text_printf(struct buf *out, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));

@@ -3,6 +3,7 @@
 #include "config.h"
 
 #include <assert.h>
+#include <ctype.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,6 +14,8 @@
 #include "http/target.h"
 
 #define NOT_FOUND "404 page not found\n"
+#define BAD_ESCAPE "404 page not found: the path has an invalid % escape. " \
+	"Write a literal % as %25\n"
 #define NOT_A_FORM "415 Unsupported Media Type: nothing was changed. Send " \
 	"parameters in the URL, or as application/x-www-form-urlencoded\n"
 #define CROSS_SITE "403 Forbidden: nothing was changed, because the request " \
@@ -202,6 +205,17 @@ authorize(struct thread *t, h2o_req_t *req, bool writes, struct auth_out *out)
 	auth_check(&a, &in, out);
 }
 
+static bool
+has_bad_escape(const char *path, size_t len)
+{
+	for (size_t i = 0; i < len; i++)
+		if (path[i] == '%' && (len - i < 3 ||
+		    !isxdigit((unsigned char)path[i + 1]) ||
+		    !isxdigit((unsigned char)path[i + 2])))
+			return true;
+	return false;
+}
+
 /* Anything is copied only from a request that has passed authentication. */
 static void
 handle_op(struct conn *c, h2o_req_t *req, const struct target *target,
@@ -228,7 +242,8 @@ handle_op(struct conn *c, h2o_req_t *req, const struct target *target,
 	if (denied)
 		http_send_challenge(req);
 	else if (op == NULL)
-		http_send_text(req, 404, NOT_FOUND);
+		http_send_text(req, 404, has_bad_escape(target->path, target->len) ?
+		    BAD_ESCAPE : NOT_FOUND);
 	else if (method != METHOD_GET &&
 	    method != (flags & OP_SAFE ? METHOD_HEAD : METHOD_POST))
 		http_send_not_allowed(req, flags & OP_SAFE ? "GET, HEAD" : "GET, POST",

@@ -11,6 +11,7 @@
 
 #include "actors/state/control.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "analysis/note.h"
 #include "analysis/primary_alert.h"
 #include "topology/host.h"
@@ -233,7 +234,10 @@ view_stored_key_arg(struct op_call *c, const char *host, const char *port,
 	n = text != NULL ? strtoul(text, &end, 10) : 0;
 	if (text == NULL || *text < '0' || *text > '9' || *end != '\0' ||
 	    n > 65535) {
-		reply_error(c, "Invalid port: %s", text != NULL ? text : "");
+		char shown[304];
+
+		reply_error(c, "Invalid port: %s",
+		    text_escape(shown, sizeof shown, text != NULL ? text : ""));
 		return false;
 	}
 	key->port = (uint32_t)n;

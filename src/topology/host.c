@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/text.h"
+
 #define NAME_CHARACTERS \
 	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_."
 
@@ -62,11 +64,12 @@ enum err_code
 host_check(const char *host, struct err *err)
 {
 	const char *fault = find_fault(host);
+	char shown[104];
 
 	if (fault == NULL)
 		return ERR_NONE;
-	return err_set(
-	    err, ERR_INVALID, "invalid host name \"%.100s\": %s", host, fault);
+	return err_set(err, ERR_INVALID, "invalid host name \"%s\": %s",
+	    text_escape(shown, sizeof(shown), host), fault);
 }
 
 bool

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "topology/host.h"
 
 enum { PORT_MAX = 65535 };
@@ -64,17 +65,18 @@ key_parse(struct key *key, const char *text, unsigned default_port,
 	const char *start = text, *port;
 	size_t n = split(&start, &port);
 	struct key k = { arena_strndup(a, start, n), default_port };
+	char shown[304];
 
 	if (n == 0 || n > KEY_HOST_MAX)
-		return err_set(err, ERR_INVALID, "invalid host: \"%.300s\"",
-		    text);
+		return err_set(err, ERR_INVALID, "invalid host: \"%s\"",
+		    text_escape(shown, sizeof shown, text));
 	if (host_check(k.host + (key_is_detached(k) ? 2 : 0), err) != ERR_NONE)
 		return ERR_INVALID;
 	if (port != NULL)
 		k.port = parse_port(port);
 	if (k.port == 0 || k.port > PORT_MAX)
-		return err_set(err, ERR_INVALID, "invalid port: \"%.300s\"",
-		    text);
+		return err_set(err, ERR_INVALID, "invalid port: \"%s\"",
+		    text_escape(shown, sizeof shown, text));
 	*key = k;
 	return ERR_NONE;
 }

@@ -27,6 +27,7 @@ for (
 	[ '/api/code/99999', 500, qr/^$/, 'no status' ],
 	[ '/api/code/100', 500, qr/^$/, 'not a final one' ],
 	[ '/api/nosuch', 404, qr/^404 page not found\n$/, 'unknown' ],
+	[ '/api/nosuch%zz', 404, qr/invalid % escape/, 'an invalid escape' ],
 	[ '/nosuch', 404, qr/^404 page not found\n$/, 'unknown, elsewhere' ],
 	[ '/api/echo/', 404, qr/^404 page not found\n$/, 'too few words' ],
 	[ '/', 302, qr/^$/, 'the root leads to the pages' ],

@@ -220,9 +220,14 @@ hello_take(struct link *l, struct bin body, struct err *err)
 	h->id = pcur_uint(&c);
 	h->group = pcur_uint(&c);
 	if (!take_text(&c, h->address) || !take_text(&c, h->uri)
-	    || !take_text(&c, h->host) || !pcur_ok(&c) || h->id == 0
+	    || !take_text(&c, h->host) || !pcur_ok(&c)
 	    || nonce.len != LINK_NONCE || answers.len != LINK_NONCE)
 		return dead(l, err, "invalid raft handshake");
+	if (h->id == 0) { /* a node may answer before it has read its id */
+		l->state = LINK_DEAD;
+		err_set(err, ERR_UNREACHABLE, "the raft node is still starting");
+		return false;
+	}
 	if (l->caller && memcmp(answers.data, l->nonce, LINK_NONCE) != 0)
 		return dead(l, err, "replayed raft handshake");
 	h->level = level_or_first(fields > 8 ? pcur_uint(&c) : 0);

@@ -123,6 +123,9 @@ control_upgrade_blocker(
 	else if (r != NULL && waits_for_recovery(c))
 		why = "a failover or switchover is running. Wait until it has "
 		      "ended";
+	else if (r != NULL && !app_of(ctx)->noop)
+		why = "the leader has not activated the level yet. It does so "
+		      "within seconds, unless it runs with -noop";
 	else
 		why = "no daemon of this release has been active yet. Start "
 		      "one without -noop";

@@ -342,7 +342,7 @@ on_level(struct lane *l)
 	else if (late && l->count != 0 && took >= l->count)
 		lane_fail(l, ERR_BUSY, "the replica is not catching up: writes "
 		    "would be blocked for about %.1f s. Reduce the write load, "
-		    "or add force=true", (double)took / 1e6);
+		    "or add --force (API: force=true)", (double)took / 1e6);
 	else {
 		l->count = took;
 		lane_look(l, lane_step(l)->at.server, on_goal_looked);
