@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Readiness on hosts that are not in order: only fully qualified names resolve,
-# or the disk of a replica is full.
+# or the log disk of a replica is full.
 use strict;
 use warnings;
 use lib "$ENV{top_srcdir}/t/lib";
@@ -61,10 +61,10 @@ sub start_daemon {
 }
 
 sub log_disk {
-	my ($home, $size) = @_;
+	my ($home) = @_;
 	my $dir = $home->dir . '/logs';
 	mkdir $dir;
-	Net::run(qw(mount -t tmpfs -o), "size=$size", 'logs', $dir);
+	Net::run(qw(mount -t tmpfs -o size=1m logs), $dir);
 	return $dir;
 }
 
@@ -78,7 +78,7 @@ sub fill {
 subtest 'only fully qualified names resolve' => sub {
 	plan skip_all => Topology->missing('mariadb') if Topology->missing('mariadb');
 	my $home = Topology->folder;
-	my $disk = log_disk($home, '1m');
+	my $disk = log_disk($home);
 	# Net.pm gives out addresses and names from host2.test on.
 	my %full = (a => 'host2.test', b => 'host3.test', c => 'host4.test');
 	set_up('mariadb', "a[report_host=$full{a}] > b[report_host=$full{b}] c[report_host=$full{c}, relay-log=$disk/relay]",
@@ -116,8 +116,8 @@ subtest 'a replica with a full disk' => sub {
 	my $why = Topology->missing('mysql') || (Topology::is_mysql_57('mysql') && 'needs MySQL 8.0');
 	plan skip_all => $why if $why;
 	my $home = Topology->folder;
-	my $disk = log_disk($home, '200m');
-	set_up('mysql', "a > b[disk=$disk] c d");
+	my $disk = log_disk($home);
+	set_up('mysql', "a > b[relay-log=$disk/relay, log-bin=$disk/binlog] c d");
 	start_daemon(DiscoverySeeds => [ $t->addr('a') ]);
 	$d->get('/api/register-candidate/127.0.0.1/' . $t->port('b') . '/prefer');
 	fill($disk);

@@ -106,9 +106,12 @@ check_login(struct check *c, struct checked_server *s)
 		s->now.lock_after = LOCK_AFTER_UNKNOWN;
 	if (!may_log_in(c, s))
 		return NULL;
-	/* The second attempt, with TLS, would count as another failure. */
-	if (o.tls == TLS_WHEN_NEEDED && s->now.lock_after > 0 &&
-	    s->now.topology.was_accepted &&
+	/*
+	 * The second attempt, with TLS, counts as another failed login, or
+	 * towards max_connect_errors if the certificate cannot be verified.
+	 */
+	if (o.tls == TLS_WHEN_NEEDED && s->now.topology.was_accepted &&
+	    (s->now.lock_after > 0 || s->now.topology.state == LOGIN_DENIED) &&
 	    s->now.config_version == board_version(c->ctx, BOARD_CONFIG))
 		o.tls = TLS_NEVER;
 	my = connect_server(&o, c->place, c->watch, &out);

@@ -9,7 +9,7 @@
 
 #include "plan/plan.h"
 
-enum { PREFLIGHT_ACCOUNTS_MAX = 4, PREFLIGHT_ERROR_MAX = 240 };
+enum { PREFLIGHT_ACCOUNTS_MAX = 4, PREFLIGHT_ERROR_MAX = 360 };
 
 enum login_state {
 	LOGIN_UNTRIED,
