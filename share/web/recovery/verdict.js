@@ -27,7 +27,7 @@ const seconds = (s) => s < 10 ? `${s.toFixed(1)} s` : span(s);
 
 // The configuration wants people to recover this cluster: that is no trouble.
 export function isByHand(v) {
-	return !v.FailsOver && !v.Refusal &&
+	return !v.FailsOver && !v.Refusal && closed(v).length > 0 &&
 		closed(v).every((g) => g.Gate === "cluster-filter");
 }
 
@@ -46,6 +46,10 @@ export function verdictText(v) {
 			(v.Seconds > 0 ? ` in about ${seconds(v.Seconds)}` : "");
 	if (isByHand(v))
 		return "Manual failover only: the cluster does not match RecoverMasterClusterFilters";
+	const blocked =
+		v.Concerns?.find((c) => c.Concern === "writes-would-not-resume");
+	if (blocked && !v.Refusal && closed(v).length === 0)
+		return `${blocked.Means}: ${blocked.Server} ${blocked.Why}`;
 	return `No automatic failover: ${
 		v.Refusal || closed(v)[0]?.Why || "reason unknown"}`;
 }
