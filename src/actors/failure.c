@@ -104,11 +104,15 @@ static struct judge_rules
 rules_of(const struct failure *f)
 {
 	const struct config *c = f->config->config;
+	bool primary = cluster_filter_match(c->rules.recover_primary, f->cluster,
+	    f->alias);
+	/* It is the root of its cluster, although only its replicas are moved. */
+	bool galera = f->m != NULL && f->m->in->wsrep_on &&
+	    !instance_is_replica(f->m->in);
 
 	return (struct judge_rules){
-		.primary_filter = cluster_filter_match(c->rules.recover_primary,
-		    f->cluster, f->alias),
-		.intermediate_filter = cluster_filter_match(
+		.primary_filter = primary,
+		.intermediate_filter = (galera && primary) || cluster_filter_match(
 		    c->rules.recover_intermediate, f->cluster, f->alias),
 		.host_ignored = pattern_list_match(c->rules.recovery_ignore,
 		    f->key.host),

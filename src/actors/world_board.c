@@ -195,6 +195,32 @@ add_followers(struct world_board *b, struct ctx *ctx, const struct member *m)
 		add_cluster_of(b, ctx, t->primary);
 }
 
+struct galera_search {
+	struct world_board *b;
+	struct ctx *ctx;
+	const char *uuid;
+};
+
+static void
+add_if_galera_peer(void *arg, const char *name, void *snapshot)
+{
+	const struct cluster_snap *snap = snapshot;
+	const struct galera_search *q = arg;
+
+	for (size_t i = 0; i < snap->n; i++)
+		if (strcmp(snap->members[i].in->wsrep_cluster_uuid, q->uuid) == 0)
+			add_cluster(q->b, q->ctx, name);
+}
+
+/* Each node of a Galera cluster is the root of a cluster of its own here. */
+static void
+add_galera_peers(struct world_board *b, struct ctx *ctx, const struct member *m)
+{
+	if (m != NULL && m->in->wsrep_on && m->in->wsrep_cluster_uuid[0] != '\0')
+		board_each(ctx, BOARD_CLUSTER, add_if_galera_peer,
+		    &(struct galera_search){ b, ctx, m->in->wsrep_cluster_uuid });
+}
+
 /* What a server replicates from, or did before it was detached. */
 static struct key
 source_of(const struct instance *in)
@@ -285,6 +311,8 @@ world_board_open(struct world_board *b, struct ctx *ctx,
 			continue;
 		add_cluster_of(b, ctx, source_of(m->in));
 		add_followers(b, ctx, m);
+		add_galera_peers(b, ctx, m);
+		add_galera_peers(b, ctx, find(b, m->in->source_key));
 	}
 	sort(b);
 	add_preflight(b, ctx);

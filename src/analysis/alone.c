@@ -17,7 +17,7 @@ is_away(const struct health *h)
 static bool
 is_primary(const struct instance *in)
 {
-	return !instance_is_group_member(in) &&
+	return !instance_is_group_member(in) && !in->wsrep_on &&
 	    (!instance_is_replica(in) || in->is_co_primary);
 }
 

@@ -156,6 +156,15 @@ lacks_acks(const struct analysis_facts *f)
 
 enum { PRIMARY, CO_PRIMARY, INTERMEDIATE, REPLICA, GROUP, OWN };
 
+/* A Galera node is analysed as a primary, but recovered as a group member. */
+static enum analysis_code
+for_galera(const struct analysis_facts *f, enum analysis_code code)
+{
+	return f->galera && (code == ANALYSIS_DEAD_PRIMARY ||
+	    code == ANALYSIS_DEAD_PRIMARY_AND_SOME_REPLICAS) ?
+	    ANALYSIS_DEAD_GROUP_MEMBER : code;
+}
+
 enum analysis_code
 analysis_judge(const struct analysis_facts *f)
 {
@@ -163,7 +172,7 @@ analysis_judge(const struct analysis_facts *f)
 		return ANALYSIS_NO_PROBLEM;
 #define ANALYSIS(symbol, name, kind, condition, flags, reads, text) \
 	if (f->group_member == (kind == GROUP) && (condition)) \
-		return ANALYSIS_##symbol;
+		return for_galera(f, ANALYSIS_##symbol);
 #include "analysis/analysis.def"
 #undef ANALYSIS
 	return ANALYSIS_NO_PROBLEM;

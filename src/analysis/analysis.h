@@ -48,6 +48,7 @@ struct analysis_facts {
 	bool detached; /* nobody above because it was detached */
 	bool co_primary; /* or one of its replicas is */
 	bool group_member; /* and the group has not put it OFFLINE */
+	bool galera; /* a Galera node */
 	bool binlog_server;
 	bool failing_to_connect; /* to its own source */
 	bool read_only;

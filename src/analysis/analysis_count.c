@@ -174,6 +174,7 @@ take_self(struct counting *c, uint32_t i)
 	f->co_primary = in->is_co_primary;
 	f->group_member = instance_is_group_member(in) &&
 	    strcmp(in->group_member_state, "OFFLINE") != 0;
+	f->galera = in->wsrep_on;
 	f->binlog_server = instance_is_binlog_server(in);
 	f->failing_to_connect = analysis_fails_to_connect(in);
 	f->read_only = in->read_only;

@@ -84,6 +84,7 @@ const struct field variable_fields[] = {
 	{ "tls_version", IN(has_tls_version), V_NOT_OFF, FIXED },
 	{ "version", IN(version), V_STR, FIXED },
 	{ "version_comment", IN(version_comment), V_STR, FIXED },
+	{ "wsrep_gtid_mode", IN(wsrep_gtid_mode), V_BOOL, FIXED },
 	{ "wsrep_on", IN(wsrep_on), V_BOOL, CHANGING },
 };
 const size_t variable_field_count = MEM_COUNT(variable_fields);
@@ -102,6 +103,9 @@ static const struct field status_fields[] = {
 	{ "Rpl_semi_sync_source_status", IN(semi_sync_source_status), V_BOOL,
 	    CHANGING },
 	{ "Uptime", IN(uptime), V_UINT, CHANGING },
+	{ "wsrep_cluster_size", IN(wsrep_cluster_size), V_UINT, CHANGING },
+	{ "wsrep_cluster_state_uuid", IN(wsrep_cluster_uuid), V_STR, CHANGING },
+	{ "wsrep_ready", IN(wsrep_ready), V_BOOL, CHANGING },
 };
 
 /* SHOW REPLICA STATUS, SHOW SLAVE STATUS, SHOW ALL SLAVES STATUS. */

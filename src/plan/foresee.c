@@ -384,7 +384,10 @@ static void
 see_RESET_LOGS(struct seer *v, const struct step *s, struct instance *in)
 {
 	(void)v;
-	in->executed_gtid_set = in->gtid_purged = s->text;
+	if (sql_is_mariadb(in))
+		in->mariadb_binlog_pos = in->mariadb_current_pos = s->text;
+	else
+		in->executed_gtid_set = in->gtid_purged = s->text;
 	in->gtid_errant = "";
 }
 

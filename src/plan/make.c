@@ -83,7 +83,9 @@ plan_make(struct plan *p, const struct plan_request *r, const struct world *w,
 	p->op = arena_strdup(&p->arena, r->op);
 	p->stage = 0;
 	p->no_key_request = w->policy->no_key_request;
-	code = make(&m);
+	code = m.stage == 0 ? make_check_galera(&m) : ERR_NONE;
+	if (code == ERR_NONE)
+		code = make(&m);
 	if (code != ERR_NONE) {
 		/* Arrays that grew meanwhile stay in the arena. */
 		was.arena = p->arena;

@@ -383,6 +383,18 @@ enum make_stand { MAKE_LEVEL, MAKE_NEARLY, MAKE_BEHIND };
 enum make_stand make_place(struct making *m, const struct member *r,
     const struct member *relay, struct coord *next);
 
+/* ---- Galera (make_galera.c) ---- */
+
+/* Another node of the same Galera cluster, in its primary component. */
+bool galera_is_running_peer(const struct world *w, const struct member *node,
+    const struct member *other);
+/* Whether a transaction has the same GTID on all nodes. */
+bool galera_shares_gtids(const struct instance *in);
+/* For the verdict: what happens if the node fails. */
+const char *galera_outlook(const struct world *w, const struct member *node);
+/* Refuses an operation that would promote a replica beside a Galera cluster. */
+enum err_code make_check_galera(struct making *m);
+
 /* ---- rules (may.c) ---- */
 
 enum may_gtid { MAY_NO_GTID, MAY_ORACLE_GTID, MAY_MARIADB_GTID };

@@ -207,9 +207,8 @@ reset_logs(struct buf *b, const struct sql_ask *a)
 {
 	buf_str(b, sql_word(a->in, SQL_RESET_LOGS));
 	end(b);
-	if (sql_is_mariadb(a->in))
-		return;
-	buf_str(b, "SET GLOBAL gtid_purged = ");
+	buf_printf(b, "SET GLOBAL %s = ", sql_is_mariadb(a->in) ?
+	    "gtid_binlog_state" : "gtid_purged");
 	sql_quote(b, a->step->text);
 	end(b);
 }

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "plan/make.h"
 #include "recovery/forecast_preflight.h"
 
 /* Of each step until the promotion: a look, a statement, a look. */
@@ -235,6 +236,10 @@ forecast_make(struct forecast *f, const struct forecast_case *c)
 	f->promise = promise(f, c->primary->in);
 	if (c->primary->in->group_name[0] != '\0') {
 		f->refusal = "Group Replication elects a new primary itself";
+		return;
+	}
+	if (c->primary->in->wsrep_on) {
+		f->refusal = galera_outlook(c->w, c->primary);
 		return;
 	}
 	make_plan(f, c);

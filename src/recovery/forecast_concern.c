@@ -236,8 +236,8 @@ look_replica(struct view *v)
 		    "log_replica_updates" : "log_bin");
 	/* Transactions from another channel only look errant. */
 	if (in->gtid_errant[0] != '\0')
-		ADD(v, ERRANT, !in->supports_oracle_gtid ? "" :
-		    forecast_command(v->f, "gtid-errant-inject-empty", in->key),
+		ADD(v, ERRANT, forecast_command(v->f, in->supports_oracle_gtid ?
+		    "gtid-errant-inject-empty" : "gtid-errant-reset-master", in->key),
 		    "has errant transactions: %.400s", in->gtid_errant);
 	if (in->offline_mode)
 		ADD(v, OFFLINE, "SET GLOBAL offline_mode = OFF",

@@ -131,8 +131,9 @@ rule_follow_new_root(struct pass *p, const struct subject *s)
 	if (!s->seen || other == NULL || other == p->record ||
 	    !is_single_server(p->c, other) || !pass_confirmed(p))
 		return false;
-	restored = p->primary.row != NULL && !pass_primary_writable(p) &&
-		   s->row->role == ROLE_REPLICA && world_is_fresh(p->w, top) &&
+	restored = p->primary.row != NULL && !top->in->wsrep_on &&
+		   !pass_primary_writable(p) && s->row->role == ROLE_REPLICA &&
+		   world_is_fresh(p->w, top) &&
 		   !subject_is_stranger(p, &(struct subject){ .in = top->in });
 	PASS_COMMAND(p, join_cluster,
 	    .cluster = restored ? p->record->id : other->id,

@@ -83,7 +83,7 @@ rule_note_rewind(struct pass *p)
 
 	if (!s->seen || s->row == NULL ||
 	    (stored != NULL && stored->restarted) ||
-	    instance_is_group_member(s->in) ||
+	    instance_is_group_member(s->in) || s->in->wsrep_on ||
 	    /* A copy of a replica names its new host as its source. */
 	    (key_valid(s->in->source_key) &&
 		!key_eq(s->in->source_key, s->key)) ||

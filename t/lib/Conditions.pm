@@ -125,7 +125,7 @@ my @REAL = (
 		$t->{lock} = $t->session('c', 'LOCK TABLES lagging.t READ');
 		$t->sql('a', 'SET timestamp = UNIX_TIMESTAMP() - 100; INSERT INTO lagging.t VALUES (1)');
 	}, by_hand => sub { syswrite $_[0]{lock}, "UNLOCK TABLES;\n" } },
-	'errant-transactions' => { flavor => 'mysql', make => sql_on('c', 'CREATE DATABASE errant') },
+	'errant-transactions' => { make => sql_on('c', 'CREATE DATABASE errant') },
 	'semi-sync-inactive' => { make => sub {
 		my ($t) = @_;
 		set_semi_sync($t, '______\_timeout' => 1);

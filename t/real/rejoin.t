@@ -198,6 +198,19 @@ Scenario->run(
 		$s->write_row('c');
 	},
 
+	'mariadb: the advice for errant transactions allows a switchover' => sub {
+		my ($s) = @_;
+		$s->begin;
+		$s->sql('b', 'ANALYZE TABLE shop.orders');
+		$s->soon('b has an errant GTID', sub { $s->api('instance/{b}')->{GtidErrant} });
+		unlike($s->refused('switchover', '/api/graceful-master-takeover-auto/{a}/{b}',
+		    qr/Use gtid-errant-reset-master/)->{Message}, qr/inject-empty/, 'for MariaDB');
+		$s->ok('the advice', '/api/gtid-errant-reset-master/{b}');
+		$s->ok('switchover', '/api/graceful-master-takeover-auto/{a}/{b}');
+		$s->primary('b');
+		$s->write_row(qw(a c));
+	},
+
 	'a rejoin that cannot succeed changes nothing' => sub {
 		my ($s) = @_;
 		$s->begin(boot_read_only => 1);

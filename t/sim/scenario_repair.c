@@ -266,7 +266,9 @@ const struct scenario repair_scenarios[] = {
 	    restart_as_replica, "fence_restarted,note_read_only", "", false },
 	{ "a replica that missed the failover cannot acknowledge to the former "
 	  "primary",
-	    late_replica, "disconnect", "\"RejoinForSemiSync\": false,", true },
+	    late_replica, "disconnect",
+	    "\"RejoinForSemiSync\": false, \"RejoinLostReplicas\": false,",
+	    true },
 	{ "a disabled replication user is restored", disabled_user, "reconnect",
 	    "", false },
 	{ "the former primary returns when its successor acknowledged nothing",

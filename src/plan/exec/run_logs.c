@@ -345,8 +345,13 @@ on_reset_kept(struct lane *l)
 void
 begin_reset_logs(struct lane *l)
 {
-	struct before *b = run_before(l, BEFORE_LOGS, l->server);
+	struct before *b;
 
+	if (sql_is_mariadb(in_of(l))) {
+		step_plain(l);
+		return;
+	}
+	b = run_before(l, BEFORE_LOGS, l->server);
 	b->text = arena_strdup(&l->run->arena, lane_step(l)->text);
 	l->wanted_set = arena_strdup(&l->arena, lane_step(l)->text);
 	lane_keep(l, on_reset_kept);

@@ -140,6 +140,7 @@ run_remember_gone(struct lane *l)
 	static const char *const text[VERBS] = {
 		[DO_RESET_REPLICA] = "the replication configuration was removed",
 		[DO_PURGE_LOGS] = "binary logs were purged",
+		[DO_RESET_LOGS] = "the binary logs were reset",
 		[DO_KILL_QUERY] = "a query was killed",
 		[DO_FLUSH_LOGS] = "the binary log was rotated",
 		[DO_SKIP_QUERY] = "a transaction was skipped",
@@ -324,7 +325,8 @@ const struct verb_way verb_ways[VERBS] = {
 	[DO_PURGE_LOGS] = { .remember = run_remember_gone, .may_repeat = true },
 	[DO_RELEASE_COMMITS] = { .begin = begin_release, .may_repeat = true },
 	[DO_KILL_QUERY] = { .remember = run_remember_gone },
-	[DO_RESET_LOGS] = { .begin = begin_reset_logs },
+	[DO_RESET_LOGS] = { .begin = begin_reset_logs,
+	    .remember = run_remember_gone, .may_repeat = true },
 	[DO_INJECT_EMPTY] = { .begin = begin_inject },
 	[DO_MATCH] = { .begin = begin_match },
 	[DO_COMPARE] = { .begin = begin_compare },

@@ -63,12 +63,15 @@ fetch(struct making *m, const struct member *t, const struct member *giver)
 		.to = PLAN_NOBODY, .why = "a primary has no source" });
 }
 
-/* They know ways to the old primary that we do not. */
+/*
+ * The hooks know ways to the old primary that we do not.  FenceProcesses can end the
+ * failover, so it precedes the purge for binlog servers, which cannot be undone.
+ */
 static void
-run_programs(struct making *m, const struct member *old, const struct member *t)
+run_programs(struct making *m, const struct succession *s, const struct member *t)
 {
 	const struct recover_policy *policy = &m->w->policy->recover;
-	unsigned so = make_named(m, old->in->key);
+	unsigned so = make_named(m, s->old->in->key);
 	unsigned st = make_server(m, t);
 
 	if (policy->fence_hooks.us > 0)
@@ -77,6 +80,8 @@ run_programs(struct making *m, const struct member *old, const struct member *t)
 			.number = policy->fence_must,
 			.limit = policy->fence_hooks,
 			.why = "isolate the failed primary from its clients" });
+	if (s->relay != NULL)
+		make_next_log(m, t, s->relay);
 	if (policy->salvage_hooks.us > 0)
 		make_step(m, (struct step){ .verb = DO_RUN_HOOK,
 			.server = st, .to = so, .text = "SalvageProcesses",
@@ -121,8 +126,6 @@ complete(struct making *m, const struct succession *s, const struct heirs *h)
 		make_from_relay(m, h->chosen, s->relay);
 	else
 		fetch(m, h->chosen, h->giver);
-	if (s->relay != NULL)
-		make_next_log(m, h->chosen, s->relay);
 }
 
 void
@@ -131,5 +134,5 @@ make_complete(struct making *m, const struct succession *s,
 {
 	fence_others(m, s, h->chosen);
 	complete(m, s, h);
-	run_programs(m, s->old, h->chosen);
+	run_programs(m, s, h->chosen);
 }

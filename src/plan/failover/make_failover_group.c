@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A member of a replication group is dead, and others replicated from it: they
- * go to a member that is online.  The group itself replaces its primary.
+ * go to a member that is online.  The group itself replaces its primary.  The
+ * same applies to a Galera node.
  *
  * From: logic/topology_recovery.go, 3.2.6,
  * RecoverDeadReplicationGroupMemberWithReplicas, which picks one at random.
@@ -14,12 +15,21 @@
 #include "plan/make.h"
 
 static bool
+is_online_peer(const struct making *m, const struct member *dead,
+    const struct member *s)
+{
+	if (dead->in->wsrep_on)
+		return galera_is_running_peer(m->w, dead, s) &&
+		    galera_shares_gtids(s->in);
+	return s != dead && strcmp(s->in->group_name, dead->in->group_name) == 0 &&
+	    strcmp(s->in->group_member_state, "ONLINE") == 0;
+}
+
+static bool
 can_take(const struct making *m, const struct member *dead,
     const struct member *s)
 {
-	return s != dead && strcmp(s->in->group_name, dead->in->group_name) ==
-		0 &&
-	    strcmp(s->in->group_member_state, "ONLINE") == 0 &&
+	return is_online_peer(m, dead, s) &&
 	    world_is_fresh(m->w, s) && candidate_unfit(m->w, s) == NULL &&
 	    candidate_unwanted(m->w, s, &m->p->arena) == NULL;
 }
@@ -63,6 +73,35 @@ find_members(struct making *m, const struct member *dead, size_t *n)
 	return at;
 }
 
+/* The nodes are read first: a replica may have more than their last probes show. */
+static enum err_code
+recover_galera(struct making *m, const struct member *dead)
+{
+	const char *name = make_name(m, dead->in->key);
+	const struct member **at;
+	size_t n;
+
+	m->p->title = plan_text(m->p, "move the replicas of the Galera node %s", name);
+	if (!galera_shares_gtids(dead->in))
+		return err_set(m->err, ERR_UNSUPPORTED, "%s has wsrep_gtid_mode=OFF, "
+		    "so its GTIDs are not valid on other Galera nodes. Start the "
+		    "node, or repoint its replicas manually", name);
+	at = find_members(m, dead, &n);
+	if (n == 0 && m->stage <= 1)
+		return err_set(m->err, ERR_NOT_FOUND, "no other node of the Galera "
+		    "cluster of %s is known, running and suitable as a source. "
+		    "Discover the other nodes. If all are down, use "
+		    "force-master-failover to promote a replica", name);
+	if (m->stage > 0)
+		return make_orphans(m, dead, at, n);
+	make_gone(m, dead);
+	for (size_t i = 0; i < n; i++)
+		make_look_at(m, at[i], "read its Galera state and GTID position");
+	make_bulk(m, m->w->policy->side_by_side);
+	m->p->stage = 1;
+	return ERR_NONE;
+}
+
 enum err_code
 make_failover_group(struct making *m)
 {
@@ -72,6 +111,8 @@ make_failover_group(struct making *m)
 
 	if (code != ERR_NONE)
 		return code;
+	if (dead->in->wsrep_on)
+		return recover_galera(m, dead);
 	m->p->title = plan_text(m->p, "recover the replicas of the Group "
 	    "Replication member %s",
 	    make_name(m, m->r->server));

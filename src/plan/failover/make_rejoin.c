@@ -132,7 +132,8 @@ keeps_own_channel(const struct rejoin *j)
 	const struct instance *in = j->old->in;
 
 	return j->replica && in->has_replication_credentials &&
-	    !in->user_not_stored && in->last_io_errno != ERROR_ACCESS_DENIED;
+	    !in->user_not_stored &&
+	    (in->last_io_errno != ERROR_ACCESS_DENIED || sql_is_locked(in));
 }
 
 static enum err_code
@@ -536,6 +537,11 @@ make_rejoin(struct making *m)
 	if (code != ERR_NONE)
 		return code;
 	if (m->stage == 0 && !is_fenced(&j)) {
+		/* A former primary is fenced in any case; a replica only to rejoin. */
+		if (!only && j.another_log &&
+		    (make_may_replicate(m, j.old, j.now) != ERR_NONE ||
+			check_not_purged(&j) != ERR_NONE))
+			return m->err->code;
 		fence(&j);
 		m->p->stage = only && !compare ? 0 : 1;
 		return ERR_NONE;

@@ -6,6 +6,8 @@
 #include "config.h"
 
 #include "plan/make.h"
+#include "plan/sql.h"
+#include "topology/position/history.h"
 #include "base/wire.h"
 
 enum err_code
@@ -126,8 +128,8 @@ errant_of(struct making *m, const struct member *a, struct gtid_set *set)
 		    make_name(m, a->in->key));
 	if (!a->in->supports_oracle_gtid)
 		return err_set(m->err, ERR_UNSUPPORTED,
-		    "%s does not use MySQL GTIDs. Errant transactions on MariaDB "
-		    "must be repaired manually", make_name(m, a->in->key));
+		    "%s does not use MySQL GTIDs. On MariaDB, use "
+		    "gtid-errant-reset-master", make_name(m, a->in->key));
 	return gtid_set_parse(set, text, m->err);
 }
 
@@ -248,6 +250,42 @@ warn_of_others(struct making *m, const struct member *a,
 	}
 }
 
+/*
+ * MariaDB has errant GTIDs only in its binary log state, which is replaced with
+ * gtid_slave_pos.  An empty state would restart the sequence numbers at 1.
+ */
+static enum err_code
+reset_mariadb(struct making *m, const struct member *a)
+{
+	const struct instance *in = a->in;
+	const char *name = make_name(m, in->key);
+
+	if (m->stage > 0) {
+		make_step(m, (struct step){ .verb = DO_RESET_LOGS,
+			.server = make_server(m, a), .to = PLAN_NOBODY,
+			.text = arena_strdup(&m->p->arena, in->mariadb_slave_pos),
+			.needs = MUST(STOPPED) | MUST(NO_REPLICAS),
+			.why = "set gtid_binlog_state to gtid_slave_pos" });
+		make_restore(m, make_server(m, a), true);
+		return ERR_NONE;
+	}
+	if (in->gtid_errant[0] == '\0')
+		return err_set(m->err, ERR_INVALID, "orchestrator " WIRE_NO_ERRANT,
+		    name);
+	if (need_check(NEED_NO_REPLICAS, a, NULL, NULL, m->w, m->err) != ERR_NONE)
+		return m->err->code;
+	if (sql_by_now(in) == BY_CURRENT_POS &&
+	    !history_contains(history_parse(in->mariadb_slave_pos, &m->p->arena),
+		history_parse(in->mariadb_io_pos, &m->p->arena)))
+		return err_set(m->err, ERR_INVALID, "%s uses MASTER_USE_GTID="
+		    "current_pos, and its gtid_slave_pos is behind what it has "
+		    "received. Try again when it has applied a transaction of its "
+		    "source and has no lag", name);
+	make_stop(m, a, MUST(NO_REPLICAS), "keep gtid_slave_pos from changing");
+	m->p->stage = 1;
+	return ERR_NONE;
+}
+
 enum err_code
 make_errant_reset(struct making *m)
 {
@@ -259,9 +297,11 @@ make_errant_reset(struct making *m)
 		code = make_movable(m, m->r->server, &a);
 	if (code != ERR_NONE)
 		return code;
-	gtid_set_init(&errant);
 	m->p->title = plan_text(m->p, "reset the binary logs of %s to remove its "
 	    "errant GTIDs", make_name(m, a->in->key));
+	if (may_is_mariadb(a->in))
+		return reset_mariadb(m, a);
+	gtid_set_init(&errant);
 	code = errant_of(m, a, &errant);
 	if (code == ERR_NONE)
 		code = not_from_source(m, a, &errant);

@@ -246,7 +246,6 @@ co(struct making *m, const struct member *a, const struct member *n)
 		.why = "it becomes the source of its own source" });
 	if (instance_is_replica(n->in))
 		make_stop(m, n, 0, "required to change the source");
-	channel = credentials(m, a, n) ? a->in->channel_name : "";
 	/* What n did not write itself would come back to it. */
 	if (n->in->read_only && !a->in->using_oracle_gtid)
 		make_step(m, (struct step){ .verb = DO_WAIT_FOR, .server = sa,
@@ -255,6 +254,7 @@ co(struct making *m, const struct member *a, const struct member *n)
 			.limit = make_patience(m, a),
 			.why = plan_text(m->p, "catch up with %s",
 			    make_name(m, n->in->key)) });
+	channel = credentials(m, a, n) ? a->in->channel_name : "";
 	make_step(m, (struct step){ .verb = DO_CHANGE_SOURCE, .server = sn,
 		.to = sa, .at = a->in->using_oracle_gtid ?
 		    (struct plan_at){ .kind = AT_NONE } :
