@@ -176,8 +176,8 @@ sub come_back {
 
 sub position {
 	my (@replicas) = @_;
-	begin('a > ' . join(' ', map { "$_\[read_only=1]" } @replicas), {},
-	    no_gtid());
+	begin('a > ' . join(' ', map { "$_\[read_only=1]" } @replicas),
+	    { AutoRejoinOldPrimary => JSON::PP::false }, no_gtid());
 	prefer('b');
 	$m->topology->kill('a');
 	is_recovered('DeadMaster a b');

@@ -50,7 +50,7 @@ sub changed_password {
 	    'only the witness has lost its connection');
 	$t->kill('a');
 	$t->{net}->mend('a');
-	await_log($d, qr/recovered/);
+	await_log($d, qr/Promoted /); # but degraded: the other replica has the old password
 	Verdict::was_yes($t);
 	return pass('when it then dies, the old refusal does not prevent a failover');
 }

@@ -38,10 +38,12 @@ sub check {
 
 	soon('the log names the privilege', $logged->("GRANT $list"));
 	$on->('a', "GRANT $list, PROCESS ON *.* TO $user");
-	soon('the replica is found after a GRANT', $logged->($t->addr('b'))) or return;
+	# On MySQL 5.7, SUPER includes the revoked privilege, so b is read without an error.
+	my $is_read = sub { $d->get("/api/instance/$b_path")->{IsLastCheckValid} };
+	soon('the replica is found after a GRANT', sub { $logged->($t->addr('b'))->() || $is_read->() })
+	    or return;
 	$on->('b', "GRANT $status ON *.* TO $user");
-	soon('and is read after another',
-	    sub { $d->get("/api/instance/$b_path")->{IsLastCheckValid} }) or return;
+	soon('and is read after another', $is_read) or return;
 	soon('the verdict names a missing privilege', $asks_for_reload);
 
 	$on->('b', "ALTER USER $user ACCOUNT LOCK");

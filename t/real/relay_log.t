@@ -36,7 +36,7 @@ sub stopped_applier {
 	$s->sql('c', "STOP $replica IO_THREAD");
 	my $rows = commit_rows($s);
 	$s->await_probes(2);
-	ok($s->verdict->{FailsOver}, 'the verdict says yes');
+	ok(Verdict::promotes($s->verdict), 'the verdict predicts a promotion');
 	$s->topology->kill('a');
 	$s->await_promotion('b');
 	return is($s->rows('b'), $rows, 'b has every acknowledged row');
