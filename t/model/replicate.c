@@ -73,6 +73,9 @@ receive(struct model *m, struct model_server *s)
 		s->feed_acked = s->feed_next;
 		more = true;
 	}
+	/* MySQL 5.7 also counts the transactions that it skips by GTID. */
+	if (!source->mariadb && source->number.major < 8)
+		s->feed_acked = s->feed_next;
 	p = model_log_place(&source->binlog, s->feed_next);
 	if (strcmp(s->read_at.base, source->log_base) != 0)
 		snprintf(s->read_at.base, sizeof s->read_at.base, "%s",

@@ -69,7 +69,8 @@ my @SEMI_SYNC = (
 	'mysql: ' . "${SOURCE}_wait_for_replica_count = 2", 'commit',
 	'mysql: ' . "${SOURCE}_wait_for_replica_count = 1",
 	"$REPLICA = 0", 'commit', $STOP, $START, 'commit',
-	# By GTID, a replica does not acknowledge what it received before it reconnected.
+	# By GTID, a replica does not acknowledge what it received before it reconnected,
+	# except on MySQL 5.7.
 	"$REPLICA = 1", $STOP, $START, 'a: FLUSH PRIVILEGES',
 	# By position, it does.
 	"$REPLICA = 0", 'STOP REPLICA', "$CHANGE {position}", 'START REPLICA', 'commit',
