@@ -241,12 +241,13 @@ channel_of(const struct rows *r)
 	return name != NULL ? name : "";
 }
 
-/* Those of group replication are no replication in our sense. */
+/* Neither Group Replication nor a login test makes a server a replica. */
 static bool
-is_group_channel(const char *name)
+is_ignored_channel(const char *name)
 {
 	return strcmp(name, "group_replication_applier") == 0 ||
-	    strcmp(name, "group_replication_recovery") == 0;
+	    strcmp(name, "group_replication_recovery") == 0 ||
+	    strcmp(name, CHANNEL_TEST_NAME) == 0;
 }
 
 /* The columns of enum channel_column, in MySQL 8 and in other servers. */
@@ -286,7 +287,7 @@ read_other_channels(struct probe *p, struct rows *r, size_t shown)
 		const char **text = &all[texts];
 		struct key source;
 
-		if (i == shown || is_group_channel(channel_of(r)))
+		if (i == shown || is_ignored_channel(channel_of(r)))
 			continue;
 		read_channel(p, r, text);
 		texts += CHANNEL_COLUMNS;
@@ -314,7 +315,7 @@ choose_channel(struct probe *p, struct rows *r)
 	for (size_t i = 0; rows_next(r); i++) {
 		const char *name = channel_of(r);
 
-		if (is_group_channel(name))
+		if (is_ignored_channel(name))
 			continue;
 		n++;
 		if (chosen == rows || name[0] == '\0')

@@ -413,6 +413,7 @@ see_nothing(struct seer *v, const struct step *s, struct instance *in)
 #define see_RELEASE_COMMITS see_nothing
 #define see_MATCH see_nothing
 #define see_RUN_HOOK see_nothing
+#define see_TEST_CHANNEL see_nothing
 
 static effect_fn *const effects[VERBS] = {
 #define STEP(VERB, wire, changes) [DO_##VERB] = see_##VERB,

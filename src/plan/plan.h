@@ -112,6 +112,7 @@ struct step {
 	bool last_resort; /* runs also after a failure (RESTORE at the end); its
 			   * own failure is reported and undoes nothing */
 	bool spare;	  /* the plan goes on when its track fails */
+	bool vetoes;	  /* except if the server reports an error in this step */
 	bool stays;	  /* FENCE, READ_ONLY, WRITABLE, SEMI_SYNC_SOURCE,
 			   * STOP_RECEIVER: nothing takes it back */
 	bool unresolved;  /* CHANGE_SOURCE: name the host as it is given, not by

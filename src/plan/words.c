@@ -77,6 +77,8 @@ static const struct {
 	    "none" },
 	[DO_MATCH] = { "find its position in the binary log of % by Pseudo-GTID",
 	    NULL },
+	[DO_TEST_CHANNEL] = { "test a replication login to % on a temporary channel",
+	    "remove that channel" },
 	[DO_RUN_HOOK] = { "run hooks", "none" },
 };
 

@@ -9,6 +9,9 @@
 
 #include "topology/instance.h"
 
+/* The temporary channel of a switchover's login test. Probes ignore it. */
+#define CHANNEL_TEST_NAME "orchestrator_test"
+
 enum channel_column {
 	CHANNEL_NAME,
 	CHANNEL_HOST,

@@ -6,7 +6,7 @@ REAL_TESTS += %D%/client.t %D%/fields.t %D%/grants.t
 REAL_TESTS += %D%/quickstart.t %D%/tutorial.t %D%/verdict.t %D%/hooks.t
 REAL_TESTS += %D%/pgtid.t %D%/store.t %D%/shared.t %D%/import.t %D%/compatible.t
 REAL_TESTS += %D%/recoveries.t %D%/proxies.t
-REAL_TESTS += %D%/polls.t %D%/probe.t %D%/move.t %D%/operations.t %D%/match.t %D%/analysis.t \
+REAL_TESTS += %D%/polls.t %D%/probe.t %D%/move.t %D%/operations.t %D%/outcome.t %D%/match.t %D%/analysis.t \
 	%D%/random.t
 REAL_TESTS += %D%/web.t %D%/channel.t
 REAL_TESTS += %D%/readiness.t %D%/readiness_hosts.t

@@ -254,7 +254,7 @@ sub failover_without_log_slave_updates {
 	$m->daemon->get($m->fill('/api/register-candidate/{b}/prefer'));
 	$m->daemon->get($m->fill("/api/refresh/{$_}")) for qw(a b c);
 	$m->topology->kill('a');
-	Topology::wait_for('the failover', sub { $m->daemon->log =~ /Successfully recovered/ }, 30);
+	Topology::wait_for('the failover', sub { $m->daemon->log =~ /Promoted \S+, but degraded/ }, 30);
 	Verdict::was_yes($m->topology);
 	$m->primary('b');
 	$m->daemon->get($m->fill('/api/refresh/{b}'));

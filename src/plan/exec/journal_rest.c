@@ -16,7 +16,7 @@ enum {
 	REST_FIELDS = 10,
 	STEP_FIELDS = 18,
 	/* Numbers of verbs and needs mean something to this release only. */
-	LAYOUT = VERBS * 1000 + NEEDS,
+	LAYOUT = DO_TEST_CHANNEL * 1000 + NEEDS,
 };
 
 /* ---- writing ---- */

@@ -23,6 +23,7 @@ src_plan_libplan_a_SOURCES += \
 	%D%/run_server.c \
 	%D%/run_show.c \
 	%D%/run_step.c \
+	%D%/run_test_channel.c \
 	%D%/run_threads.c \
 	%D%/run_wait.c \
 	%D%/statement_kind.c \

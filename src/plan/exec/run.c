@@ -226,7 +226,7 @@ static void
 close_section(struct run *r)
 {
 	struct lane *trunk = &r->lane[0];
-	bool lives = any_track_lives(r);
+	bool lives = any_track_lives(r) && !r->vetoed;
 
 	r->at = r->section_end;
 	r->section_end = 0;

@@ -651,18 +651,24 @@ on_credentials_set(struct lane *l)
 static void
 set_credentials(struct lane *l, const struct sql_account *account)
 {
-	struct before *b = run_before(l, BEFORE_GONE, l->server);
 	struct sql_account wanted = *account;
 	struct buf text;
 
-	b->text = "the replication user and password were changed";
+	wanted.no_key_request = l->run->world->policy->no_key_request;
+	if (lane_step(l)->verb == DO_TEST_CHANNEL) {
+		l->target = (struct sql_source){ .heartbeat = "" };
+		choose_key(l, lane_step(l));
+		test_channel(l, &wanted);
+		return;
+	}
+	run_before(l, BEFORE_GONE, l->server)->text =
+	    "the replication user and password were changed";
 	if (wanted.like != NULL && wanted.like->channels > 0)
 		run_server(l->run, l->server)->heartbeat =
 		    arena_strdup(&l->run->arena, wanted.like->heartbeat_period);
 	list_begin(l);
 	l->list_secret = true;
 	buf_init(&text);
-	wanted.no_key_request = l->run->world->policy->no_key_request;
 	sql_credentials(&text, with_channel(l, wanted.like != NULL ?
 	    wanted.like->channel_name : ""), &wanted);
 	list_add(l, buf_text(&text));

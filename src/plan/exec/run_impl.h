@@ -13,6 +13,7 @@
 #include "plan/exec/run.h"
 #include "plan/rules/replication_error.h"
 #include "plan/sql.h"
+#include "topology/channel.h"
 
 enum {
 	RUN_SLICE_S = 1,    /* one wait on a server, before we look up */
@@ -71,6 +72,7 @@ enum before_kind {
 	BEFORE_GONE,	 /* text: what was done cannot be taken back */
 	BEFORE_SEMI_COUNT, /* number */
 	BEFORE_NET_TIMEOUT, /* number */
+	BEFORE_TEST_CHANNEL, /* it did not exist */
 	BEFORES,
 };
 
@@ -244,6 +246,7 @@ struct run {
 	unsigned anew; /* how often that happened */
 	bool gate_closed; /* it would refuse any other candidate too */
 	bool rolled_back; /* a rollback has sent a statement */
+	bool vetoed; /* a step with "vetoes" has failed */
 	bool recovering;
 	bool over;
 	struct err first; /* failure */
@@ -440,6 +443,13 @@ lane_fn channel_keep_credentials;
 
 /* run_purged.c */
 lane_fn begin_check_purged;
+
+/* run_test_channel.c; the source is in l->target. */
+void test_channel(struct lane *l, const struct sql_account *account);
+void test_channel_add_removal(struct lane *l); /* to the list */
+#define TAKEOVER_REFUSED_ADVICE \
+	"The primary was not changed. Correct that error, or add --force " \
+	"(API: force=true)"
 
 /* run_other_channel.c */
 lane_fn begin_other_channel;

@@ -338,6 +338,20 @@ try_another(struct lane *l, enum err_code code)
 	return true;
 }
 
+/* The plan is rolled back when the section ends; the value is its error. */
+static const char *
+veto(struct lane *l, const char *why)
+{
+	struct run *r = l->run;
+	char chosen[KEY_TEXT_MAX];
+
+	r->vetoed = true;
+	err_clear(&r->first);
+	return arena_printf(&r->arena, "%s cannot replicate from %s: %.400s. "
+	    TAKEOVER_REFUSED_ADVICE, run_name(r, l->server),
+	    key_text(r->plan->chosen, chosen), why);
+}
+
 void
 lane_fail(struct lane *l, enum err_code code, const char *fmt, ...)
 {
@@ -358,6 +372,8 @@ lane_fail(struct lane *l, enum err_code code, const char *fmt, ...)
 		return;
 	}
 	assert(l->state == LANE_STEP && code != ERR_NONE);
+	if (lane_step(l)->vetoes && code == ERR_SERVER)
+		full = veto(l, text);
 	/* Nobody knows whether it can be written to: then it is the primary. */
 	if (l->step == l->run->plan->no_return &&
 	    l->run->back == RETURN_UNSURE) {

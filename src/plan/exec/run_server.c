@@ -296,6 +296,7 @@ const struct verb_way verb_ways[VERBS] = {
 	[DO_LOCK_OUT] = { .begin = begin_change },
 	[DO_ATTACH] = { .begin = begin_change },
 	[DO_SET_CREDENTIALS] = { .begin = begin_credentials },
+	[DO_TEST_CHANNEL] = { .begin = begin_credentials },
 	[DO_SKIP_QUERY] = { .begin = begin_skip },
 	[DO_RESET_REPLICA] = { .begin = begin_reset,
 	    .is_so = reset_is_so, .remember = run_remember_gone,

@@ -537,6 +537,8 @@ undo_switch(struct lane *l)
 		    "1, %" PRId64 ", @@global.%s)", name, name, b->number,
 		    name);
 		list_add(l, text);
+	} else if (b->kind == BEFORE_TEST_CHANNEL) {
+		test_channel_add_removal(l);
 	} else if (b->kind == BEFORE_READ_ONLY) {
 		add_read_only(l, (enum read_only_before)b->number);
 	} else if (b->kind == BEFORE_DELAY) {
@@ -632,6 +634,7 @@ static lane_fn *const undo_of[BEFORES] = {
 	[BEFORE_GONE] = undo_gone,
 	[BEFORE_SEMI_COUNT] = undo_switch,
 	[BEFORE_NET_TIMEOUT] = undo_switch,
+	[BEFORE_TEST_CHANNEL] = undo_switch,
 };
 
 static lane_fn look_first, undo_this;

@@ -12,6 +12,9 @@
  * primary waits for, some go below the replica before: its first commit is
  * acknowledged at once.
  *
+ * Before writes are blocked, a test channel of the old primary and the moved replicas
+ * show that servers can connect to the candidate.  A failure ends the switchover.
+ *
  * Of two co-primaries the one that is read-only takes over from the other, and they
  * go on replicating from each other.
  *
@@ -30,10 +33,12 @@
 enum {
 	START_OLD = 1, /* bit of the request's number */
 	LEVEL_MS = 50, /* it is close behind when writes stop */
+	STOCK_ACK_TIMEOUT_MS = 10000, /* the servers' default semi-sync timeout */
 };
 
 /* SET read_only waits for statements that write; then others wait for it. */
 #define FREEZE_LIMIT DUR_S(3)
+#define TEST_CHANNEL_LIMIT DUR_S(15)
 
 struct takeover {
 	struct making *m;
@@ -165,6 +170,15 @@ is_downtimed(const struct takeover *k, const struct member *r)
 	return d != NULL && wall_sub(d->end, k->m->w->now).us > 0;
 }
 
+/* Only for a replica that works now: one that is broken already loses nothing. */
+static void
+check_purged(const struct takeover *k, const struct member *r, struct err *err)
+{
+	if (instance_is_running(r->in) &&
+	    may_replicate_gtid(k->m->w, r, k->t, NULL, err) != ERR_NOT_FOUND)
+		err_clear(err);
+}
+
 /* Who is left behind must be known to be of no use. */
 static enum err_code
 check_other(struct takeover *k, const struct member *r)
@@ -174,8 +188,10 @@ check_other(struct takeover *k, const struct member *r)
 	if (!world_is_fresh(k->m->w, r))
 		err_set(&err, ERR_UNREACHABLE, "unreachable");
 	else if (may_replicate(k->m->w, r, k->t, NULL, &err) == ERR_NONE &&
-	    !k->m->r->force)
+	    !k->m->r->force && r->in->io_running)
 		preflight_may_follow(k->m->w, r, k->t, &err);
+	if (err.code == ERR_NONE && !k->m->r->force)
+		check_purged(k, r, &err);
 	if (err.code == ERR_NONE)
 		return ERR_NONE;
 	if (!is_downtimed(k, r) && !k->m->r->force)
@@ -267,7 +283,48 @@ catch_up(struct takeover *k, int64_t near_ms, dur_t limit, const char *why)
 	make_step(k->m, s);
 }
 
-/* Some who acknowledge can be spared: the first of the others go below t. */
+/* If it then fails to replicate, the switchover is rolled back. */
+static bool
+move_ahead(struct takeover *k, const struct member *r)
+{
+	struct making *m = k->m;
+
+	if (may_speak(r->in, k->t->in) == MAY_NO_GTID ||
+	    may_replicate_gtid(m->w, r, k->t, NULL, NULL) != ERR_NONE)
+		return false;
+	make_track(m, r);
+	make_step(m, (struct step){ .verb = DO_STOP_RECEIVER,
+		.server = make_server(m, r), .to = PLAN_NOBODY,
+		.why = "move it before writes are blocked" });
+	make_step(m, (struct step){ .verb = DO_WAIT_FOR,
+		.server = make_server(m, k->t), .to = PLAN_NOBODY,
+		.at = { .kind = AT_OWN_OF, .server = make_server(m, k->old) },
+		.why = "repointing discards a relay log, which may have the "
+		       "only copy of acknowledged transactions" });
+	make_by_gtid(m, r, k->t, GTID_NEUTRAL);
+	m->p->step[m->p->steps - 1].vetoes = !m->r->force &&
+	    instance_is_running(r->in) && !is_downtimed(k, r);
+	return true;
+}
+
+/* A healthy replica that the commits of the primary do not depend on. */
+static bool
+can_go_first(const struct takeover *k, const struct member *r)
+{
+	const struct instance *in = r->in;
+
+	return !k->m->r->force && !can_tell_credentials(k) &&
+	    world_is_fresh(k->m->w, r) &&
+	    instance_is_running(in) && !is_downtimed(k, r) && in->channels <= 1 &&
+	    in->sql_delay == 0 && in->seconds_behind.v <= 1 &&
+	    !(k->old->in->semi_sync_source_enabled && in->semi_sync_replica_enabled);
+}
+
+/*
+ * Semi-sync replicas that the primary can spare go below t.  Without those and without
+ * credentials for a test channel, one other replica does.  It is the last choice: after
+ * a changed password, that replica cannot return to the primary either.
+ */
 static void
 send_ahead(struct takeover *k, struct make_acks acks)
 {
@@ -275,25 +332,13 @@ send_ahead(struct takeover *k, struct make_acks acks)
 	size_t have = acks.can + k->t->in->semi_sync_replica_enabled;
 	size_t spared = have > acks.wanted ? have - acks.wanted : 0;
 	size_t from = m->p->steps;
+	bool moved = false;
 
-	for (size_t i = 0; i < acks.can && i < acks.wanted && i < spared; i++) {
-		const struct member *r = k->others.at[i];
-
-		if (may_speak(r->in, k->t->in) == MAY_NO_GTID ||
-		    may_replicate_gtid(m->w, r, k->t, NULL, NULL) != ERR_NONE)
-			continue;
-		make_track(m, r);
-		make_step(m, (struct step){ .verb = DO_STOP_RECEIVER,
-			.server = make_server(m, r), .to = PLAN_NOBODY,
-			.why = "stop acknowledging transactions of the current "
-			    "primary" });
-		make_step(m, (struct step){ .verb = DO_WAIT_FOR,
-			.server = make_server(m, k->t), .to = PLAN_NOBODY,
-			.at = { .kind = AT_OWN_OF, .server = make_server(m, k->old) },
-			.why = "repointing discards a relay log, which may have the "
-			       "only copy of acknowledged transactions" });
-		make_by_gtid(m, r, k->t, GTID_NEUTRAL);
-	}
+	for (size_t i = 0; i < acks.can && i < acks.wanted && i < spared; i++)
+		moved |= move_ahead(k, k->others.at[i]);
+	for (size_t i = 0; !moved && i < k->others.n; i++)
+		moved = can_go_first(k, k->others.at[i]) &&
+		    move_ahead(k, k->others.at[i]);
 	make_trunk(m);
 	/* Nobody waits for one that hangs: the primary could die meanwhile. */
 	for (; from < m->p->steps; from++) {
@@ -305,12 +350,88 @@ send_ahead(struct takeover *k, struct make_acks acks)
 	}
 }
 
+/* The account is that of t's channel, which the other replicas usually share. */
 static void
-freeze(struct takeover *k)
+test_old_channel(struct takeover *k)
+{
+	struct making *m = k->m;
+	bool wanted = k->start_old;
+
+	for (size_t i = 0; i < k->others.n; i++)
+		wanted |= instance_is_running(k->others.at[i]->in) &&
+		    !is_downtimed(k, k->others.at[i]);
+	if (wanted && !m->r->force && can_tell_credentials(k) &&
+	    !leaves_old_behind(k, NULL) &&
+	    !instance_is_replica(k->old->in) && k->old->in->channels <= 1)
+		make_step(m, (struct step){ .verb = DO_TEST_CHANNEL,
+			.server = make_held(m, k->old), .to = make_held(m, k->t),
+			.number = 1, .limit = TEST_CHANNEL_LIMIT,
+			.why = "before anything is changed" });
+}
+
+static bool
+is_semi_sync_replica(const struct instance *in)
+{
+	return in->semi_sync_replica_enabled ||
+	    (in->semi_sync_available && in->semi_sync_priority > 0);
+}
+
+/* Servers that will acknowledge commits of t, if only after some lag. */
+static uint64_t
+count_future_acks(const struct takeover *k)
+{
+	uint64_t n = (k->twin != NULL || (k->start_old &&
+		!leaves_old_behind(k, NULL))) &&
+	    (is_semi_sync_replica(k->old->in) || k->t->in->semi_sync_replica_enabled);
+
+	for (size_t i = 0; i < k->m->w->n; i++) {
+		const struct member *r = k->m->w->at[i];
+		struct err err = ERR_INIT;
+
+		if (r == k->t || r == k->old || !world_is_fresh(k->m->w, r) ||
+		    !r->in->io_running || !is_semi_sync_replica(r->in))
+			continue;
+		if (make_is_source(k->t, r))
+			n++;
+		else if (make_is_source(k->old, r) &&
+		    may_replicate(k->m->w, r, k->t, NULL, &err) == ERR_NONE) {
+			check_purged(k, r, &err);
+			n += err.code == ERR_NONE;
+		}
+	}
+	return n;
+}
+
+/*
+ * Commits that return now must not hang afterwards.  With the default timeout they
+ * wait once, and the plan only warns.
+ */
+static enum err_code
+check_acks(struct takeover *k, uint64_t wanted)
+{
+	const struct instance *old = k->old->in, *t = k->t->in;
+	struct durability now = server_durability(old);
+	uint64_t future = count_future_acks(k);
+	bool long_wait = t->semi_sync_source_timeout_ms > STOCK_ACK_TIMEOUT_MS ||
+	    (now.acks > 0 && now.timeout_ms > STOCK_ACK_TIMEOUT_MS);
+	bool blocked_now = old->semi_sync_source_status && now.waits_alone &&
+	    old->semi_sync_source_clients < now.acks;
+
+	if (future >= wanted || k->m->r->force || !long_wait || blocked_now ||
+	    !t->semi_sync_waits_alone)
+		return ERR_NONE;
+	return NO(k, "commits on %s would block: it would have %llu of %llu required "
+	    "semi-sync replicas. %s, or add --force (API: force=true)", name(k, k->t),
+	    (unsigned long long)future, (unsigned long long)wanted,
+	    !k->start_old && k->twin == NULL && future + 1 >= wanted ?
+	    "Use graceful-master-takeover-auto" : "Add a semi-sync replica");
+}
+
+static void
+freeze(struct takeover *k, struct make_acks acks)
 {
 	struct making *m = k->m;
 	unsigned so = make_held(m, k->old), st = make_held(m, k->t);
-	struct make_acks acks = make_semi_sync(m, k->old, k->t, &k->others);
 
 	m->p->way = acks.wanted > 0;
 	if (acks.wanted == 0)
@@ -339,6 +460,7 @@ begin(struct takeover *k, const struct making_list *list)
 {
 	struct making *m = k->m;
 	enum err_code code = check_primary(k);
+	struct make_acks acks;
 
 	if (code == ERR_NONE)
 		code = choose(k, list);
@@ -356,8 +478,14 @@ begin(struct takeover *k, const struct making_list *list)
 	m->p->method = may_compare(k->old->in, k->t->in) ? "by GTID" :
 	    "by binlog position";
 	make_bulk(m, MAKE_BULK_MAX);
-	freeze(k);
-	return ERR_NONE;
+	make_held(m, k->old);
+	make_held(m, k->t);
+	test_old_channel(k);
+	acks = make_semi_sync(m, k->old, k->t, &k->others);
+	code = check_acks(k, acks.wanted);
+	if (code == ERR_NONE)
+		freeze(k, acks);
+	return code;
 }
 
 /* ---- 1: the first write ---- */

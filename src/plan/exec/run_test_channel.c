@@ -1,0 +1,200 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * TEST_CHANNEL: whether a server can connect to a future source, with the name,
+ * account and TLS settings that it would be given.
+ *
+ * A temporary channel asks that source for a binary log that does not exist.
+ * The error for that proves the login, and no event is ever received. The step
+ * is only for a server without a running I/O thread, because stopping any I/O
+ * thread turns off semi-sync for all channels.
+ */
+#include "config.h"
+
+#include "plan/exec/run_impl.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "mysql/rows.h"
+
+/* It sorts before every real log, so it could not acknowledge a commit. */
+#define NO_SUCH_LOG "!orchestrator-test.000001"
+#define POLL_PAUSE DUR_MS(20)
+#define CONNECT_LIMIT DUR_S(5)
+
+/* "Got fatal error 1236 from source", before and since MySQL 8.0. */
+enum { ERROR_READING_BINLOG = 1236, ERROR_READING_BINLOG_8 = 13114 };
+
+static const struct instance *
+with_test_channel(struct lane *l)
+{
+	struct instance *in = arena_alloc(&l->arena, sizeof *in);
+
+	*in = *run_in(l->run, l->server);
+	in->channel_name = CHANNEL_TEST_NAME;
+	in->replication_user = "";
+	return in;
+}
+
+static void
+add_statement(struct lane *l, enum sql_word word)
+{
+	struct buf b = { 0 };
+
+	sql_threads(&b, with_test_channel(l), word);
+	list_add(l, buf_text(&b));
+	buf_fini(&b);
+}
+
+void
+test_channel_add_removal(struct lane *l)
+{
+	add_statement(l, SQL_STOP);
+	add_statement(l, SQL_RESET_ALL);
+	list_mark_optional(l); /* it may not exist */
+}
+
+static void
+on_removed(struct lane *l)
+{
+	if (l->trouble.code != ERR_NONE) {
+		lane_fail(l, l->trouble.code, "%s", l->trouble.text);
+		return;
+	}
+	run_forget_before(l->run, BEFORE_TEST_CHANNEL, l->server);
+	lane_done(l);
+}
+
+static void
+remove_channel(struct lane *l)
+{
+	list_begin(l);
+	test_channel_add_removal(l);
+	list_send_unkept(l, on_removed);
+}
+
+/* A server that cannot run the test does not prevent the switchover. */
+static void
+leave_untested(struct lane *l, const char *why)
+{
+	plan_warn(l->run->plan,
+	    "whether %s can connect to %s was not tested: %.300s",
+	    run_name(l->run, l->server), run_name(l->run, lane_step(l)->to),
+	    why);
+	remove_channel(l);
+}
+
+static void
+refuse(struct lane *l, const char *why)
+{
+	lane_fail(l, ERR_SERVER,
+	    "%s cannot replicate from %s: %.400s. " TAKEOVER_REFUSED_ADVICE,
+	    run_name(l->run, l->server), run_name(l->run, lane_step(l)->to),
+	    why);
+}
+
+/* The last I/O error of the test channel in the reply; 0: none yet. */
+static unsigned long
+read_io_error(struct lane *l, const char **text)
+{
+	struct rows rows;
+
+	rows_init(&rows, l->reply->rows);
+	while (rows_next_result(&rows))
+		while (rows_next(&rows)) {
+			if (strcmp(clients_get(
+				       &rows, rows_has(&rows, "Channel_Name")
+						  ? "Channel_Name"
+						  : "Connection_name"),
+				CHANNEL_TEST_NAME) != 0)
+				continue;
+			*text = arena_strdup(
+			    &l->arena, clients_get(&rows, "Last_IO_Error"));
+			return strtoul(
+			    clients_get(&rows, "Last_IO_Errno"), NULL, 10);
+		}
+	return 0;
+}
+
+static lane_fn poll_channel;
+
+static void
+on_polled(struct lane *l)
+{
+	const char *text = "";
+	unsigned long number;
+
+	if (l->reply->code != ERR_NONE) {
+		lane_fail(l, l->reply->code, "cannot read the test channel: %s",
+		    l->reply->error);
+		return;
+	}
+	number = read_io_error(l, &text);
+	if (number == ERROR_READING_BINLOG || number == ERROR_READING_BINLOG_8)
+		remove_channel(l);
+	else if (number != 0)
+		refuse(l, text);
+	else if (mono_sub(l->run->now, l->wait_since).us >= CONNECT_LIMIT.us)
+		refuse(l, "the connection attempt timed out");
+	else
+		lane_pause(l, POLL_PAUSE, poll_channel);
+}
+
+static void
+poll_channel(struct lane *l)
+{
+	const struct instance *in = run_in(l->run, l->server);
+
+	lane_query(l, l->server,
+	    sql_is_mariadb(in) ? "SHOW ALL SLAVES STATUS"
+			       : sql_word(in, SQL_STATUS),
+	    lane_left(l), false, on_polled);
+}
+
+static void
+on_started(struct lane *l)
+{
+	l->wait_since = l->run->now;
+	if (l->trouble.code == ERR_NONE)
+		poll_channel(l);
+	else if (l->unknown)
+		lane_fail(l, l->trouble.code, "%s", l->trouble.text);
+	else
+		leave_untested(l, l->trouble.text);
+}
+
+static void
+on_account_set(struct lane *l)
+{
+	struct buf b = { 0 };
+
+	if (l->trouble.code != ERR_NONE) {
+		on_started(l);
+		return;
+	}
+	list_begin(l);
+	sql_change_source(&b, with_test_channel(l), &l->target);
+	list_add(l, buf_text(&b));
+	buf_fini(&b);
+	add_statement(l, SQL_START_RECEIVER);
+	list_send_unkept(l, on_started);
+}
+
+void
+test_channel(struct lane *l, const struct sql_account *account)
+{
+	struct buf b = { 0 };
+
+	/* Turns off a GTID_ONLY that was copied with the account. */
+	l->target.gtid_only = account->options != NULL &&
+			      strstr(account->options, "GTID_ONLY") != NULL;
+	l->target.by = BY_FILE;
+	l->target.at = (struct coord){ .file = NO_SUCH_LOG, .pos = 4 };
+	run_before(l, BEFORE_TEST_CHANNEL, l->server);
+	list_begin(l);
+	l->list_secret = true;
+	sql_credentials(&b, with_test_channel(l), account);
+	list_add(l, buf_text(&b));
+	buf_fini(&b);
+	list_send(l, on_account_set);
+}
