@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "actors/preflight/preflight.h"
+#include "analysis/rewind.h"
 #include "base/mem.h"
 
 static bool
@@ -149,6 +150,18 @@ add_cluster_of(struct world_board *b, struct ctx *ctx, struct key key)
 	shared_unref(place);
 }
 
+static void
+add_members(struct world_board *b, struct ctx *ctx,
+    const struct control_cluster_record *r)
+{
+	const struct control_cluster_member *m;
+	struct control_iter it;
+
+	record_members(b->control->control, r->id, &it);
+	while ((m = control_next(&it)) != NULL)
+		add_cluster_of(b, ctx, m->key);
+}
+
 static const struct member *
 find(const struct world_board *b, struct key key)
 {
@@ -193,6 +206,9 @@ add_followers(struct world_board *b, struct ctx *ctx, const struct member *m)
 			add_cluster_of(b, ctx, m->in->replicas.at[i]);
 	if (t != NULL)
 		add_cluster_of(b, ctx, t->primary);
+	/* Any member may have the transactions that it has lost. */
+	if (rewind_of(b->control->control, m->in->key) != NULL)
+		add_members(b, ctx, record_of(b->control->control, m->in->key));
 }
 
 struct galera_search {
@@ -329,17 +345,13 @@ const struct control_cluster_record *
 world_board_open_record(struct world_board *b, struct ctx *ctx, uint64_t id)
 {
 	const struct control_cluster_record *r;
-	const struct control_cluster_member *m;
-	struct control_iter it;
 
 	world_board_open(b, ctx, NULL, 0);
 	r = record_by_id(b->world.control, id);
 	if (r == NULL)
 		return NULL;
 	add_cluster_of(b, ctx, r->primary);
-	record_members(b->world.control, id, &it);
-	while ((m = control_next(&it)) != NULL)
-		add_cluster_of(b, ctx, m->key);
+	add_members(b, ctx, r);
 	sort(b);
 	add_preflight(b, ctx);
 	return r;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "analysis/note.h"
+#include "analysis/rewind.h"
 
 static struct route_verdict
 refuse(const char *reason)
@@ -32,12 +33,18 @@ routing_writer(const struct control *c, const struct control_cluster_record *r)
 
 struct route_verdict
 routing_check_writer(const struct control *c,
-    const struct control_cluster_record *r, struct key key)
+    const struct control_cluster_record *r, struct key key,
+    const struct member *server)
 {
+	const struct control_rewind *rewind = rewind_of(c, key);
+
 	if (!key_eq(key, r->primary))
 		return refuse("is not the primary");
 	if (key_is_none(routing_writer(c, r)))
 		return refuse("is still being promoted");
+	if (rewind != NULL && rewind->restarted && server != NULL &&
+	    server->in->read_only)
+		return refuse("has restarted without committed transactions");
 	return (struct route_verdict){ ROUTE_YES, "is the primary" };
 }
 

@@ -3,7 +3,8 @@
  * Which servers of a cluster may receive client connections. Pure.
  *
  * The writer follows from the cluster record alone, so that neither a failed
- * probe nor a restart of the daemon takes it out of service.
+ * probe nor a restart of the daemon takes it out of service. The exception is
+ * a read-only primary that has restarted without its transactions.
  */
 #ifndef ORC_ANALYSIS_ROUTING_H
 #define ORC_ANALYSIS_ROUTING_H
@@ -31,7 +32,8 @@ struct reader_case {
 struct key
 routing_writer(const struct control *c, const struct control_cluster_record *r);
 struct route_verdict routing_check_writer(const struct control *c,
-    const struct control_cluster_record *r, struct key key);
+    const struct control_cluster_record *r, struct key key,
+    const struct member *server /* NULL: not in the inventory */);
 struct route_verdict routing_check_reader(const struct reader_case *c);
 
 #endif

@@ -22,6 +22,7 @@ struct alias_row {
 	char *alias;
 	char *cluster;
 	int claim; /* see alias_claim() */
+	uint64_t record; /* id of the record whose primary it has; 0: none */
 	size_t members;
 	UT_hash_handle hh;
 };
@@ -70,21 +71,39 @@ takes_writes(const struct cluster_snap *snap)
 	    note_is_valid(&head->health);
 }
 
-/* Containing a recorded primary counts for more than accepting writes. */
-static int
-alias_claim(struct op_call *c, const struct cluster_snap *snap)
+/* Whether its primary has failed or is being replaced, and a member can go on. */
+static bool
+is_recovering(const struct control_cluster_record *r, const struct cluster_snap *snap)
 {
-	return 2 * (view_primary_record(c, snap) != NULL) + takes_writes(snap);
+	const struct member *head = cluster_primary(snap->members, snap->n);
+
+	if (r->recovery != 0)
+		return true;
+	for (size_t i = 0; head != NULL && i < snap->n; i++)
+		if (note_is_valid(&snap->members[i].health))
+			return !note_is_valid(&head->health);
+	return false;
+}
+
+/* Containing a recorded primary counts for more than being in service. */
+static int
+alias_claim(const struct control_cluster_record *r, const struct cluster_snap *snap)
+{
+	return 2 * (r != NULL) +
+	    (takes_writes(snap) || (r != NULL && is_recovering(r, snap)));
 }
 
 /*
  * Two clusters of one alias are normal after a failover: the one with the
- * higher claim has it, then the larger one, then the first by name.
+ * higher claim has it, then the older record, so that a copy cannot take it,
+ * then the larger one, then the first by name.
  */
 static void
 alias_add(struct op_aliases *a, const char *alias,
-    const struct cluster_snap *snap, int claim)
+    const struct cluster_snap *snap, const struct control_cluster_record *record)
 {
+	uint64_t id = record != NULL ? record->id : 0;
+	int claim = alias_claim(record, snap);
 	struct alias_row *r;
 
 	HASH_FIND_STR(a->rows, alias, r);
@@ -93,12 +112,14 @@ alias_add(struct op_aliases *a, const char *alias,
 		r->alias = mem_strdup(alias);
 		HASH_ADD_KEYPTR(hh, a->rows, r->alias, strlen(r->alias), r);
 	} else if (r->claim > claim ||
-	    (r->claim == claim && r->members >= snap->n)) {
+	    (r->claim == claim && r->record < id) ||
+	    (r->claim == claim && r->record == id && r->members >= snap->n)) {
 		return;
 	}
 	mem_free(r->cluster);
 	r->cluster = mem_strdup(snap->name);
 	r->claim = claim;
+	r->record = id;
 	r->members = snap->n;
 }
 
@@ -118,7 +139,7 @@ aliases_make(struct op_call *c, struct op_aliases *a)
 		const char *alias = view_alias(c, snap[i]);
 
 		if (strcmp(alias, snap[i]->name) != 0)
-			alias_add(a, alias, snap[i], alias_claim(c, snap[i]));
+			alias_add(a, alias, snap[i], view_primary_record(c, snap[i]));
 	}
 }
 

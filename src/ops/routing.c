@@ -98,8 +98,9 @@ op_run_check_writer(struct op_call *c)
 	struct key key;
 
 	if (r != NULL && view_key_arg(c, "host", "port", &key))
-		reply_verdict(
-		    c, r, key, routing_check_writer(view_control(c), r, key));
+		reply_verdict(c, r, key,
+		    routing_check_writer(
+			view_control(c), r, key, find_member(c, key)));
 }
 
 void

@@ -184,9 +184,9 @@ log_writers(
 		    p->primary.name, r->writers);
 	else
 		pass_log(p, LOG_WARNING,
-		    "%s is the primary, but %s is writable too. Choose the "
-		    "primary with set-cluster-primary, or separate the servers "
-		    "with split-cluster",
+		    "%s is the primary, but %s is writable and has no source. "
+		    "Make that server read-only, or a separate cluster with "
+		    "split-cluster",
 		    p->primary.name, r->writers);
 }
 

@@ -171,16 +171,36 @@ rule_prune(struct pass *p)
 	return false;
 }
 
+/* Only a probe of the primary after the failure shows that s fell behind. */
+static bool
+note_unreachable(struct pass *p, const struct subject *s)
+{
+	struct control_cluster_member row = *s->row;
+
+	if (row.role != ROLE_REPLICA || !row.receiving ||
+	    s->m->health.failures == 0)
+		return false;
+	pass_wake(p, WAKE_LATER);
+	row.receiving = false;
+	return wall_sub(p->primary.m->health.last_seen, s->m->health.last_seen)
+		       .us > p->w->policy->poll.us &&
+	       p->primary.m->health.last_seen.us >
+		   p->w->started.us + p->w->policy->poll.us &&
+	       pass_update_member(p, s, &row);
+}
+
 bool
 rule_note_topology(struct pass *p, const struct subject *s)
 {
 	struct control_cluster_member row = *s->row;
 	char source[KEY_TEXT_MAX];
 
-	if (!s->seen || !p->in->memory->verified || !pass_primary_writable(p) ||
+	if (!p->in->memory->verified || !pass_primary_writable(p) ||
 	    p->record->recovery != 0 || p->undecided ||
 	    (subject_left_behind(s) && pass_top(p, s->m) != p->primary.m))
 		return false;
+	if (!s->seen)
+		return note_unreachable(p, s);
 	row.source = key_valid(s->in->source_key)
 			 ? key_text(s->in->source_key, source)
 			 : "";

@@ -390,6 +390,20 @@ second_boot(struct scene *s)
 }
 
 static void
+replicas_were_down(struct scene *s)
+{
+	scene_kill(s->b);
+	scene_kill(s->c);
+	write_rows(s, s->a);
+	scene_kill(s->a);
+	scene_run(s, 5);
+	scene_restart(s, s->b, true);
+	scene_run(s, 15);
+	EXPECT(s, s->b->read_only);
+	EXPECT(s, stage_logged(s->st, "lacks 5 of its transactions") > 0);
+}
+
+static void
 stopped_replicas(struct scene *s)
 {
 	s->b->io_wanted = s->c->io_wanted = false;
@@ -466,6 +480,8 @@ const struct scenario history_scenarios[] = {
 	{ "the primary is reopened after each boot, but not twice in one",
 	    second_boot, "rearm_reopen",
 	    REOPEN "\"RecoveryPeriodBlockSeconds\": 3600,", false },
+	{ "a replica that was down while the primary wrote is not promoted",
+	    replicas_were_down, "", "", false },
 	{ "replicas that had stopped receiving are not promoted",
 	    stopped_replicas, "", "", false },
 	{ 0 },

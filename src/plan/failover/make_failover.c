@@ -59,6 +59,7 @@ find_above(const struct failover *f)
 	const struct instance *in = f->old->in;
 
 	if (!instance_is_replica(in) || failover_unseen(f) ||
+	    key_eq(in->source_key, in->key) ||
 	    (!in->read_only && in->io_state == THREAD_STOPPED))
 		return NULL;
 	return world_find(f->m->w, in->source_key);
@@ -191,7 +192,7 @@ failover_lost_why(const struct plan *p, struct key k)
 	return NULL;
 }
 
-/* False if its I/O thread was stopped while the primary was in service. */
+/* False if it was down, or its I/O thread stopped, while the primary was in service. */
 static bool
 was_receiving(const struct making *m, const struct member *r)
 {

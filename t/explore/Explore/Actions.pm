@@ -51,6 +51,14 @@ sub repoint {
 	return $c->sql($name, "STOP REPLICA; CHANGE REPLICATION SOURCE TO $by_position; START REPLICA");
 }
 
+# MariaDB discards the relay log if both threads were stopped.
+sub start_replica {
+	my ($c, $name) = @_;
+	$c->notify(on_relay_log_reset => $name)
+	    if is_mariadb($c) && !$c->seen($name)->{receiving} && !$c->seen($name)->{applying};
+	return $c->sql($name, 'START REPLICA');
+}
+
 sub set_semi_sync {
 	my ($c, $name, $enabled) = @_;
 	return if $c->{setup}{settings} ne 'recommended';
@@ -402,7 +410,7 @@ my %ACTION = (
 	'stop-replica' => [ 'other', statement('STOP REPLICA') ],
 	'stop-io' => [ 'other', statement('STOP REPLICA IO_THREAD') ],
 	'stop-sql' => [ 'other', statement('STOP REPLICA SQL_THREAD') ],
-	'start-replica' => [ 'other', statement('START REPLICA') ],
+	'start-replica' => [ 'other', \&start_replica ],
 	detach => [ 'other', \&detach ],
 	repoint => [ 'other up', \&repoint ],
 	open => [ 'up', \&open_for_writes ],
