@@ -11,6 +11,7 @@ use Browser;
 use Moves;
 
 my $SWITCH = '/api/graceful-master-takeover-auto';
+my $DENIED = qr/Access denied|error connecting to master/;    # 5.7 omits the reason
 my $ACCOUNT = "'$Topology::REPL_USER'\@'%'";
 
 sub cluster {
@@ -21,7 +22,7 @@ sub cluster {
 	    "${source}_timeout" => 1_000_000_000, config => {
 		AuditToBackendDB => JSON::PP::true, RecoverMasterClusterFilters => ['*'],
 		PostFailoverProcesses => ['echo "outcome=$ORC_OUTCOME/$ORC_DEGRADED_CODE"'],
-		$flavour eq 'mysql' ? () : (ReplicationCredentialsQuery =>
+		$flavour eq 'mysql' && !Topology::is_mysql_57($flavour) ? () : (ReplicationCredentialsQuery =>
 		    "SELECT '$Topology::REPL_USER', '$Topology::REPL_PASSWORD'") });
 	$m->flows;
 	return $m;
@@ -51,34 +52,34 @@ sub changed_password {
 	$m->sql('a', "ALTER USER $ACCOUNT IDENTIFIED BY 'another'");
 	$m->flows;
 	my $answer = $m->refused('a switchover after a change of the password', "$SWITCH/{a}/{b}",
-	    qr/not replicate from .*Access denied/s);
+	    qr/not replicate from .*$DENIED/s);
 	is_unchanged($m, $answer, 'a>b a>c');
 	ok($m->topology->is_replicating('c'), 'no replica has lost its connection');
 	$m->sql('a', "ALTER USER $ACCOUNT IDENTIFIED BY '$Topology::REPL_PASSWORD'");
 	return $m->flows;
 }
 
-# Only a has the account that c uses.
+# The account that c uses has another password on b.
 sub replica_is_refused {
 	my ($m) = @_;
 	my ($t, $c) = ($m->topology, $m->addr('c'));
-	my $create = q{CREATE USER own IDENTIFIED BY 'own'; GRANT REPLICATION SLAVE ON *.* TO own};
-	local_sql($m, 'a', $create);
+	local_sql($m, $_, "CREATE USER own IDENTIFIED BY 'on-$_'; GRANT REPLICATION SLAVE ON *.* TO own")
+	    for qw(a b);
 	$m->sql('c', $t->flavour('c') eq 'mysql'
-	    ? q{STOP REPLICA; CHANGE REPLICATION SOURCE TO SOURCE_USER='own', SOURCE_PASSWORD='own'; START REPLICA}
-	    : q{STOP SLAVE; CHANGE MASTER TO MASTER_USER='own', MASTER_PASSWORD='own'; START SLAVE});
+	    ? q{STOP REPLICA; CHANGE REPLICATION SOURCE TO SOURCE_USER='own', SOURCE_PASSWORD='on-a'; START REPLICA}
+	    : q{STOP SLAVE; CHANGE MASTER TO MASTER_USER='own', MASTER_PASSWORD='on-a'; START SLAVE});
 	$t->wait_replicating('c');
 	my $answer = $m->refused('a switchover that a replica cannot follow', "$SWITCH/{a}/{b}",
-	    qr/\Q$c\E (?:can|could )not replicate from .*Access denied/s);
+	    qr/\Q$c\E (?:can|could )not replicate from .*$DENIED/s);
 	is_unchanged($m, $answer, 'a>b a>c');
 	$m->flows;
 
 	$answer = $m->ok('force=true overrides that', "$SWITCH/{a}/{b}?force=true");
-	like($answer->{Message}, qr/successor promoted.*Promoted \S+, but degraded: .*\Q$c\E.*Access denied/s,
+	like($answer->{Message}, qr/successor promoted.*Promoted \S+, but degraded: .*\Q$c\E.*$DENIED/s,
 	    'the answer names the replica and its error');
 	is($answer->{Details}{Degraded}{Code}, 'replicas-not-following', 'with a code');
 	$m->primary('b');
-	local_sql($m, 'b', $create);
+	local_sql($m, 'b', q{ALTER USER own IDENTIFIED BY 'on-a'});
 	my ($advice) = $answer->{Details}{Degraded}{Action} =~ /orchestrator-client (.*)/;
 	$m->daemon->client(split q{ }, $advice);
 	$m->is_shape('b>a b>c', 'the recommended command attaches the replica');
