@@ -53,6 +53,12 @@ my @SIMULATED = (
 	'primary-lost-transactions' => { @SEMI_SYNC, make => 'snapshot a; rows 5; pause; restart-old a; wait 5' },
 	'primary-lost-transactions' => { setup => { settings => 'recommended', servers => 2 },
 		make => 'snapshot a; snapshot b; rows 5; wait 2; kill b; restart-old a; restart-old b; wait 5' },
+	'duplicate-alias' => { config => { ClusterNameToAlias => { q{.} => 'shop' } }, make => sub {
+		my ($c) = @_;
+		$c->run('detach c; open c; wait 5');
+		$c->api('split-cluster/{c}');
+	}, by_hand => sub { $_[0]->api('set-cluster-alias/id:2?alias=staging') } },
+	'writes-would-not-resume' => { @SEMI_SYNC, make => 'stop-replica c', by_hand => 'start-replica c' },
 	'no-replica' => { setup => { servers => 2 }, make => 'stop-sql b', by_hand => 'start-replica b' },
 	'former-primary' => { make => "idle; wait 2; $FAILOVER; start a; wait 5",
 		config => { AutoRejoinOldPrimary => \0 } },
@@ -140,7 +146,7 @@ my @REAL = (
 	} },
 );
 
-# These need a manual step, and a setup that another test has already.
+# These need a setup that another test has already. That test also runs the command, if any.
 my %ELSEWHERE = (
 	'primary-stalled' => 't/real/disk.t',
 	'relay-log-recovery' => 't/unit/forecast.c',
@@ -148,6 +154,10 @@ my %ELSEWHERE = (
 	'disabled-events' => 't/real/candidates.t',
 	'kv-store' => 't/kv/consul.t',
 	proxysql => 't/real/proxysql.t',
+	'disk-full' => 't/real/readiness_hosts.t',
+	'source-name' => 't/unit/preflight.c',
+	(map { $_ => 't/real/readiness.t' } qw(topology-login replication-login replication-login-unchecked
+	    replication-tls replication-public-key rejoin-credentials unchecked)),
 );
 
 sub pairs {
@@ -170,13 +180,16 @@ sub check_coverage {
 	my @producers = (simulated(), real());
 	for my $code (sort keys %remedy) {
 		my @own = grep { $_->{code} eq $code } @producers;
-		if ($remedy{$code} ne 'manual') {
-			ok((grep { !$_->{by_hand} } @own), "$code has a producer that runs its command");
-		} elsif (@own) {
-			ok(!(grep { !$_->{by_hand} } @own), "$code needs a manual step");
+		my $runs_command = grep { !$_->{by_hand} } @own;
+		if ($ELSEWHERE{$code}) {
+			my $test = Topology::read_file("$ENV{top_srcdir}/$ELSEWHERE{$code}");
+			my $symbol = 'CONCERN_' . uc $code =~ tr/-/_/r;
+			ok(scalar($test =~ m{["' /]\Q$code\E["':]|\b$symbol\b}),
+			    "$code ($remedy{$code}) is produced by $ELSEWHERE{$code}");
+		} elsif ($remedy{$code} eq 'manual') {
+			ok(@own && !$runs_command, "$code has a producer, and needs a manual step");
 		} else {
-			my $test = $ELSEWHERE{$code} && Topology::read_file("$ENV{top_srcdir}/$ELSEWHERE{$code}");
-			ok($test && $test =~ /["' ]\Q$code\E["':]/, "$code needs a manual step, and another test produces it");
+			ok($runs_command, "$code has a producer that runs its command");
 		}
 	}
 	my @codes = (keys %ELSEWHERE, map { $_->{code} } @producers);

@@ -83,6 +83,7 @@ sub run_mariadb {
 	ok(found('replication-login-unchecked')->{Server}, 'it is a concern');
 	change("RENAME USER 'repl'\@'192.0.2.1' TO repl; REVOKE REPLICATION SLAVE ON *.* FROM repl");
 	like(first_line, qr/^NO .*Writes would not resume.*lacks the privilege REPLICATION SLAVE/, 'a revoked privilege');
+	ok(found('replication-login')->{Server}, 'is a concern too');
 	change('GRANT REPLICATION SLAVE ON *.* TO repl');
 
 	topology_password();
