@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "plan/make.h"
 #include "plan/rules/preflight.h"
 #include "plan/sql.h"
 
@@ -315,7 +316,8 @@ why_no_ack(const struct review *v, const struct member *m,
 		return "semi-sync is not enabled on it";
 	if (key_eq(in->source_key, successor->in->key))
 		return in->io_running ? NULL : "its I/O thread is not running";
-	if (in->io_state == THREAD_STOPPED && in->last_io_error[0] == '\0')
+	if (in->io_state == THREAD_STOPPED &&
+	    !make_is_to_run(&(struct making){ .w = v->w }, in))
 		return "its I/O thread is stopped";
 	if (preflight_may_follow(v->w, m, successor, &err) != ERR_NONE)
 		return arena_strdup(a, err.text);
