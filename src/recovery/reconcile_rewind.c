@@ -146,6 +146,10 @@ is_gone_everywhere(const struct pass *p, const struct control_rewind *rewind)
 		if (own != NULL && !own->restarted)
 			return false;
 	}
+	/* Once the primary has reused the GTIDs, a member may have the
+	 * originals. */
+	if (rewind->kept && !rewind_lacks(p->primary.in, rewind->history))
+		return false;
 	for (size_t i = 0; rewind->kept && i < p->others; i++)
 		if (p->other[i].seen &&
 		    p->other[i].row->role != ROLE_RELEASED &&

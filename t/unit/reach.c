@@ -122,6 +122,12 @@ main(void)
 		is_int(reach_cmp(&y, &x), reversed[row[i].want],
 		    "and the other way round");
 	}
+	by_place.using_mariadb_gtid = true;
+	by_place.mariadb_slave_pos = "";
+	by_place.read_coord.pos = 9000;
+	reach_init(&x, &by_place, &old, NULL, &a);
+	is_int(reach_cmp(&x, &y), REACH_LESS,
+	    "an empty replica is behind, whatever its position");
 	arena_fini(&a);
 	test_inherited();
 	test_inherited_places();

@@ -193,6 +193,7 @@ reach_init(struct reach *r, const struct instance *in,
 	    in_domains_of(positions(in, a), old, a) :
 	    in_used_domains(positions(in, a), in, old, a);
 	r->at = furthest(in);
+	r->by_gtid = in->using_oracle_gtid || in->using_mariadb_gtid;
 }
 
 static enum reach_order
@@ -229,11 +230,20 @@ cmp_places(const struct reach *a, const struct reach *b)
 	return order(cmp > 0, cmp < 0);
 }
 
+static bool
+has_gtids(const struct reach *r)
+{
+	return !history_is_empty(r->set) || r->pos.n > 0;
+}
+
 enum reach_order
 reach_cmp(const struct reach *a, const struct reach *b)
 {
 	enum reach_order mixed;
 
+	/* The position of an empty replica says nothing about its data. */
+	if (a->by_gtid && b->by_gtid && has_gtids(a) != has_gtids(b))
+		return order(has_gtids(a), has_gtids(b));
 	if (!history_is_empty(a->set) && !history_is_empty(b->set))
 		return order(history_lacks(b->set, a->set),
 		    history_lacks(a->set, b->set));

@@ -19,6 +19,7 @@ struct reach {
 	struct mariadb_pos own; /* what it wrote when it had old's place */
 	uint32_t old;		/* the server id of that */
 	bool waits; /* there is more, of which only the place is known */
+	bool by_gtid; /* its channel positions by GTID */
 	struct coord at;     /* in the log of its source; no file: not known */
 };
 
