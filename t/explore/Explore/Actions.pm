@@ -182,6 +182,7 @@ sub restart_with {
 	$c->collect_commits;
 	$c->notify(on_data_replacement => $name);
 	delete $c->{seen}{$name};
+	$c->{restored_data}{$name} = $snapshot;
 	delete $c->{announced} if ($c->{announced} // q{}) eq $name;
 	$c->{backend}->replace_data($name, $snapshot);
 	return start_servers($c, $name);
@@ -322,6 +323,8 @@ sub switch_by_hand {
 	my @replicas = grep { $c->is_up($_) } $c->replicas_of($old);
 	die "$target does not replicate from a writable $old\n"
 	    if !$c->is_writable($old) || !any { $_ eq $target } @replicas;
+	die "the daemon is promoting a server\n"
+	    if $c->{daemon_runs} && $c->{record}{Phase} =~ /^(?:preparing|promoting)$/;
 	my $was_idle = $c->{idle};
 	set_idle($c, 1);
 	my $done = eval {

@@ -170,6 +170,7 @@ sub on_data_replacement {
 	$self->{replaced}{$name} = $self->{replaced_since_backup}{$name} = 1;
 	return $self->on_withdrawal($name) if $name ne $self->{c}->production;
 	$self->{rewound}{$name} = 1;
+	$self->{commits_since_rewind} = 0;
 	return $self->on_relay_log_reset($name);
 }
 
@@ -268,9 +269,24 @@ sub on_daemon_start {
 sub on_commit {
 	my ($self, $commit) = @_;
 	$self->{last_commit} = $commit->{time};
+	$self->{commits_since_rewind}++;
 	return if $self->{rewound}{ $commit->{server} } || $self->is_deposed;
 	$self->{required}{ $commit->{id} } = $commit->{lossless} && !$self->{forgotten}
 	    && $commit->{time} > $self->{withdrawn} + 1;
+	return;
+}
+
+# A restored primary that commits as much as it has lost before the next poll has the
+# same GTIDs as before. Nothing shows the loss then.
+sub review_rewind {
+	my ($self) = @_;
+	my $c = $self->{c};
+	my $name = $c->production;
+	return if !$self->{rewound}{$name} || !$c->is_writable($name) || !$c->{restored_data}{$name};
+	return if $c->{daemon_runs}
+	    && $self->age(max($c->{host_changed}{$name}, $self->{daemon_started})) > $POLL;
+	my @lost = $self->missing_rows($name);
+	delete @{ $self->{required} }{@lost} if @lost <= $self->{commits_since_rewind};
 	return;
 }
 
@@ -439,6 +455,7 @@ sub on_observation {
 	my $production = $c->production;
 	$self->{last_writable} = $c->now if $c->is_writable($production);
 	$self->{last_commit} = $c->now if $c->{idle};
+	$self->review_rewind;
 	delete $self->{outside}{$_} for grep {
 		$c->seen($_)->{receiving} && $c->is_below($_, $production)
 	} keys %{ $self->{outside} };
