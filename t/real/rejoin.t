@@ -6,6 +6,7 @@ use strict;
 use warnings;
 use lib "$ENV{top_srcdir}/t/lib";
 use File::Find qw(find);
+use Group;
 use Scenario;
 use Test::More;
 
@@ -78,12 +79,12 @@ sub drop_named_channel {
 
 # The daemon's files, other than its configuration, that contain the password.
 sub files_with_password {
-	my ($s) = @_;
-	my @files;
-	find({ no_chdir => 1, wanted => sub { push @files, $_ if -f && !/config\.json$/ } },
-	    $s->daemon->dir);
-	cmp_ok(scalar(grep { /store\.sqlite3|log$/ } @files), '>=', 2, 'store and log are searched');
-	return [ grep { index(Topology::read_file($_), $Topology::REPL_PASSWORD) >= 0 } @files ];
+	my (@daemons) = @_;
+	my %text;
+	find({ no_chdir => 1, wanted => sub { $text{$_} = Topology::read_file($_) if -f && !/config\.json$/ } },
+	    map { ($_->dir, $_->{config}{RaftDataDir} // ()) } @daemons);
+	ok(scalar(grep { /connect_retry=\d/ } values %text), 'the search finds the stored channel');
+	return [ grep { index($text{$_}, $Topology::REPL_PASSWORD) >= 0 } keys %text ];
 }
 
 sub purge_logs {
@@ -129,7 +130,7 @@ sub pair {
 	await_source($s, 'b', 'a');
 	is(channel($s, 'b'), $channel, 'b has it after the second failover');
 	$s->write_row('b');
-	is_deeply(files_with_password($s), [], 'the daemon has written no password');
+	is_deeply(files_with_password($s->daemon), [], 'the daemon has written no password');
 	$s->daemon->kill;
 	return drop_named_channel($s, 'b');
 }
@@ -137,6 +138,25 @@ sub pair {
 Scenario->run(
 	'mysql 8.0: a semi-sync pair survives two failovers' => \&pair,
 	'mariadb: a semi-sync pair survives two failovers' => \&pair,
+
+	'mysql: a new raft leader rejoins the former primary of a pair' => sub {
+		my ($s) = @_;
+		my $t = $s->topology;
+		begin_pair($s);
+		$s->daemon->kill;
+		my $group = Group->over($t, 'a', @NO_QUERY,
+		    DiscoverySeeds => [ map { $t->addr($_) } $t->names ]);
+		$s->{d} = $group->leader;
+		$s->soon('the cluster is recorded', sub { eval { $s->role('b') eq 'replica' } });
+		$t->kill('a');
+		$s->await_promotion('b');
+		$s->daemon->kill;
+		$s->{d} = $group->leader;
+		$s->start('a');
+		await_source($s, 'a', 'b');
+		$s->write_row('a');
+		is_deeply(files_with_password($group->nodes), [], 'no node has written the password');
+	},
 
 	'mariadb: a failed rejoin is repeated after a reload' => sub {
 		my ($s) = @_;
