@@ -198,7 +198,11 @@ check_unreachable(struct status *s)
 	}
 	if (check_vacancy(s))
 		return;
-	if (is_recovery_running(s) || obstacle == NULL)
+	if (s->primary->m->in->wsrep_on)
+		cure =
+		    "Start the Galera node. Until then, direct clients to "
+		    "another node, and relocate any remaining replicas there";
+	else if (is_recovery_running(s) || obstacle == NULL)
 		outlook = "; a failover is running or about to start";
 	else if (obstacle->remedy == REMEDY_CLIENT)
 		command = obstacle->command;
