@@ -19,7 +19,10 @@ sub cluster {
 	my $source = 'rpl_semi_sync_' . ($flavour eq 'mysql' ? 'source' : 'master');
 	my $replica = "read_only=1,${source}_enabled=0";
 	my $m = Moves->new("a > b[$replica] c[$replica]", flavour => $flavour, semisync => 1,
-	    "${source}_timeout" => 1_000_000_000, config => {
+	    "${source}_timeout" => 1_000_000_000,
+	    Topology::is_mysql_57($flavour)
+	    ? (master_info_repository => 'TABLE', relay_log_info_repository => 'TABLE') : (),
+	    config => {
 		AuditToBackendDB => JSON::PP::true, RecoverMasterClusterFilters => ['*'],
 		PostFailoverProcesses => ['echo "outcome=$ORC_OUTCOME/$ORC_DEGRADED_CODE"'],
 		$flavour eq 'mysql' && !Topology::is_mysql_57($flavour) ? () : (ReplicationCredentialsQuery =>
