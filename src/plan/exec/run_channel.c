@@ -698,8 +698,10 @@ on_credentials_read(struct lane *l)
 				*to[i] = rows.value[i];
 	l->server = lane_step(l)->server;
 	if (got.user == NULL || got.user[0] == '\0')
-		lane_fail(l, ERR_NOT_FOUND, "%s did not return a replication user",
-		    run_name(l->run, lane_step(l)->to));
+		lane_fail(l, ERR_NOT_FOUND, "%s did not return a replication user%s",
+		    run_name(l->run, lane_step(l)->to),
+		    policy_has_credentials(l->run->world->policy) ? "" :
+		    ". Set MySQLReplicationUser and MySQLReplicationPassword");
 	else
 		set_credentials(l, &got);
 }

@@ -110,6 +110,11 @@ find_pattern(const struct rejoin *j)
 	if (pattern == NULL && !instance_is_replica(j->old->in) &&
 	    can_tell_credentials(j, j->old))
 		pattern = j->old;
+	/* Its last full probe may date from the moment of its RESET REPLICA ALL. */
+	if (pattern == NULL && !j->old->in->has_replication_credentials &&
+	    !may_is_mariadb(j->now->in) &&
+	    saved_channel_settings(w->control, j->now->in) != NULL)
+		pattern = j->now;
 	for (size_t i = 0; i < w->n; i++) {
 		const struct member *r = w->at[i];
 
