@@ -124,7 +124,7 @@ my @REAL = (
 	privilege => { make => sql_on('c', "SET sql_log_bin = 0; REVOKE RELOAD ON *.* FROM $Topology::USER") },
 	'offline-mode' => { flavor => 'mysql', make => sql_on('c', 'SET GLOBAL offline_mode = ON') },
 	'primary-offline' => { flavor => 'mysql', make => sql_on('a', 'SET GLOBAL offline_mode = ON') },
-	'replication-lag' => { flavor => 'mariadb', make => sub {
+	'replication-lag' => { make => sub {
 		my ($t) = @_;
 		$t->sql('a', 'CREATE DATABASE lagging; CREATE TABLE lagging.t (id INT PRIMARY KEY)');
 		Topology::wait_for('the table', sub { eval { $t->sql('c', 'SELECT 1 FROM lagging.t'); 1 } });

@@ -38,8 +38,9 @@ sub status {
 
 for my $flavor (@flavors) {
 	note($flavor);
-	my $t = Topology->new('a[semisync] > b[semisync,read_only=1] c[read_only=1]'
-	    . ' d[read_only=1,log_slave_updates=0]', flavour => $flavor);
+	my $replica = 'read_only=1,connect_retry=1';    # offline_mode disconnects replicas
+	my $t = Topology->new("a[semisync] > b[semisync,$replica] c[$replica] d[$replica,log_slave_updates=0]",
+	    flavour => $flavor);
 	Conditions::set_semi_sync($t, '______\_timeout' => 4_294_967_295);
 	my $d = Daemon->new(DiscoverySeeds => [ $t->addr('a') ], RecoverMasterClusterFilters => ['*']);
 	Topology::wait_for('the cluster', sub { status($t, $d)->{Redundant} && status($t, $d)->{ClusterId} });
