@@ -98,13 +98,8 @@ rewind_is_kept_by(const struct instance *server, const struct instance *replica,
 	has = history_executed(server, &a);
 	received = history_received(replica, &a);
 	if (wanted.kind != HISTORY_WITHOUT_GTID)
-		/* On MariaDB, "wanted" stands for the GTIDs of earlier
-		 * primaries too. */
-		kept =
-		    history_lacks(has, received) &&
-		    (history_lacks(has, history_common(wanted, received, &a)) ||
-			history_lacks(
-			    has, history_common(received, wanted, &a)));
+		kept = history_lacks(has, received) &&
+		       history_lacks(has, history_shared(wanted, received, &a));
 	else
 		kept = key_eq(replica->source_key, server->key) &&
 		       replica->io_state != THREAD_RUNNING &&

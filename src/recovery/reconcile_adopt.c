@@ -8,6 +8,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "plan/rules/writers.h"
 #include "recovery/known_history.h"
 #include "recovery/mutant.h"
 #include "recovery/reconcile_pass.h"
@@ -114,6 +115,13 @@ source_continues(const struct pass *p, const struct subject *root)
 		    p->arena);
 	if (!history_lacks(has, wanted))
 		return true;
+	/* MySQL replicas reconnect to a wiped root, and fetch its new
+	 * transactions. */
+	if (history_is_empty(history_without_origin(
+		has, server_identity(root->in, p->arena), p->arena)) &&
+	    history_lacks(has,
+		history_without_origin(wanted, p->record->identity, p->arena)))
+		return false;
 	/* An operator must have opened a root that lacks transactions. */
 	return was_in_cluster && connected && !root->in->read_only &&
 	       !subject_is_stranger(p, root) &&
@@ -162,6 +170,8 @@ struct evidence {
 	struct history_gap gap; /* the known history that the candidate lacks */
 	bool ahead;		/* it has that, and transactions of its own */
 	bool withheld;		/* another replica has some of what it lacks */
+	bool contested; /* another new, writable root has transactions that it
+			   lacks */
 	/* The other members, since the primary was last seen writable: */
 	unsigned moved;	 /* were made replicas of the candidate */
 	unsigned stayed; /* receive from the primary, or try to */
@@ -198,9 +208,18 @@ gather_evidence(struct pass *p, const struct subject *s)
 		receives = r->in->io_state != THREAD_STOPPED;
 		e.withheld |=
 		    r->seen && r->row->role != ROLE_RELEASED &&
-		    history_lacks(
-			has, history_common(known,
-				 history_received(r->in, p->arena), p->arena));
+		    history_lacks(has,
+			r->row->role == ROLE_FORMER_PRIMARY &&
+				r->row->divergence == DIVERGENCE_NONE
+			    ? history_shared(known,
+				  history_received(r->in, p->arena), p->arena)
+			    : history_common(known,
+				  history_received(r->in, p->arena), p->arena));
+		e.contested |=
+		    r->seen && r->row->role == ROLE_REPLICA &&
+		    is_writable_root(r->in) && !instance_is_replica(r->in) &&
+		    r->row->source[0] != '\0' && !subject_is_stranger(p, r) &&
+		    history_lacks(has, history_committed(r->in, p->arena));
 		if (key_eq(r->in->source_key, p->primary.key)) {
 			e.stayed += r->seen && receives;
 			e.unsure += !r->seen && receives;
@@ -274,7 +293,8 @@ judge_candidate(
 	/* The data decides first. */
 	if (MUTATED("adopt_continuation"))
 		complete = true;
-	else if (e->withheld || (!complete && e->stayed + e->unsure > 0))
+	else if (e->withheld || e->contested ||
+		 (!complete && e->stayed + e->unsure > 0))
 		return NULL;
 
 	/* A server that had left the cluster needs a deliberate act. */

@@ -208,6 +208,14 @@ history_common(struct history wanted, struct history has, struct arena *a)
 }
 
 struct history
+history_shared(struct history known, struct history has, struct arena *a)
+{
+	known.server_id = 0;
+	return history_union(
+	    history_common(known, has, a), history_common(has, known, a), a);
+}
+
+struct history
 history_of_origin(struct history h, const char *identity, struct arena *a)
 {
 	struct history part = h;

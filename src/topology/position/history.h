@@ -69,6 +69,12 @@ history_union(struct history x, struct history y, struct arena *a);
 /* The part of "wanted" that "has" contains. */
 struct history
 history_common(struct history wanted, struct history has, struct arena *a);
+/*
+ * What two histories have in common. On MariaDB, "known" stands for the GTIDs
+ * of earlier primaries too, which only "has" may still name.
+ */
+struct history
+history_shared(struct history known, struct history has, struct arena *a);
 /* The part that originated on one server, named by its UUID or server id. */
 struct history
 history_of_origin(struct history h, const char *identity, struct arena *a);
