@@ -252,6 +252,7 @@ sub on_daemon_end {
 	    || $self->age($self->{disturbed}{$production}) < $NOTICE;
 	$self->{restart} = 1 if $self->is_healthy && $self->age($self->{changed}) >= $NOTICE - 1
 	    && $c->{record}{Phase} =~ /^(?:stable|conflict)$/
+	    && !(any { $_->{Detail} =~ /^cannot follow/ } @{ $c->{record}{Members} })
 	    && !any { $self->age($self->{disturbed}{$_}) < $NOTICE - 1 } $c->names;
 	return;
 }
@@ -326,7 +327,8 @@ sub holder_of {
 	my $c = $self->{c};
 	return first {
 		my $rows = $c->seen($_)->{rows};
-		!$self->{outside}{$_} && !($self->{forgotten} // {})->{$_} && $self->is_steady($_)
+		!$self->{outside}{$_} && !($self->{forgotten} // {})->{$_}
+		    && !($self->{reset}{$_} && $self->{rewound}{$_}) && $self->is_steady($_)
 		    && any { $rows->{$_} } @ids;
 	} $c->names;
 }
@@ -346,7 +348,7 @@ sub reports_emergency {
 	my $status = $c->status;
 	return $self->reports_problem
 	    && (!$status->{Writable} || !$status->{Durable} || $self->{forgotten}
-	    || $self->age($self->{changed}) < $POLL
+	    || $c->recorded_primary ne $c->production || $self->age($self->{changed}) < $POLL
 	    || any { $self->age($self->{disturbed}{$_}) < $NOTICE } $c->names);
 }
 
