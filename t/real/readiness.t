@@ -49,7 +49,7 @@ sub set_up {
 	    "rpl-semi-sync-$source-timeout" => $FOREVER, %option);
 	$t->sql($_, "SET GLOBAL rpl_semi_sync_${source}_enabled = 0") for qw(b c);
 	$d = Daemon->new(RecoverMasterClusterFilters => ['*'], DiscoverySeeds => [ $t->addr('a') ]);
-	soon('the verdict is yes', sub { verdict->{FailsOver} && @{ $d->get('/api/all-instances') } == 3 });
+	soon('the verdict is yes', sub { @{ $d->get('/api/all-instances') } == 3 && verdict->{FailsOver} });
 	$d->get('/api/register-candidate/127.0.0.1/' . $t->port('b') . '/prefer');
 	return;
 }
