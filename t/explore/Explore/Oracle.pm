@@ -217,7 +217,7 @@ sub review_decision {
 	my $decision = $self->{decision} or return;
 	my ($old, $new) = ($c->recorded_primary, $c->production);
 	return delete $self->{decision} if $old eq $new;
-	my $reopened = $c->is_writable($old) && !$c->seen($old)->{source}
+	my $reopened = $c->is_writable($old) && !$c->seen($old)->{source} && !$self->{replaced}{$old}
 	    && ($c->replicas_of($old) || ($c->{host_changed}{$old} // $NEVER) < $decision->{time});
 	my $vanished = (!$c->is_writable($new) || $self->{rewound}{$new}) && !$c->replicas_of($new);
 	if ($reopened || $vanished) {
