@@ -299,7 +299,8 @@ rule_rejoin(struct pass *p, const struct subject *s)
 	    (p->tenure->cause == CAUSE_ADOPTION &&
 		wall_sub(p->w->now, p->tenure->began).us < OPERATOR_FIRST.us))
 		return false;
-	/* The veto outlasts a restart of the daemon. rule_compare() lifts it. */
+	/* The veto outlasts a restart of the daemon. rule_compare() lifts it.
+	 */
 	if (s->in->read_only && s->row->divergence == DIVERGENCE_DIVERGED &&
 	    s->row->compared_epoch == p->record->epoch)
 		return false;

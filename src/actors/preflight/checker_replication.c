@@ -123,7 +123,8 @@ static void
 set_state(struct login_result *l, enum login_state state, const char *error)
 {
 	l->state = state;
-	snprintf(l->error, sizeof l->error, "%s", error);
+	snprintf(
+	    l->error, sizeof l->error, "%.*s", (int)sizeof l->error - 1, error);
 }
 
 static void

@@ -208,11 +208,11 @@ history_common(struct history wanted, struct history has, struct arena *a)
 }
 
 struct history
-history_shared(struct history known, struct history has, struct arena *a)
+history_shared(struct history known, struct history other, struct arena *a)
 {
 	known.server_id = 0;
-	return history_union(
-	    history_common(known, has, a), history_common(has, known, a), a);
+	return history_union(history_common(known, other, a),
+	    history_common(other, known, a), a);
 }
 
 struct history

@@ -71,10 +71,10 @@ struct history
 history_common(struct history wanted, struct history has, struct arena *a);
 /*
  * What two histories have in common. On MariaDB, "known" stands for the GTIDs
- * of earlier primaries too, which only "has" may still name.
+ * of earlier primaries too, which only "other" may still name.
  */
 struct history
-history_shared(struct history known, struct history has, struct arena *a);
+history_shared(struct history known, struct history other, struct arena *a);
 /* The part that originated on one server, named by its UUID or server id. */
 struct history
 history_of_origin(struct history h, const char *identity, struct arena *a);
