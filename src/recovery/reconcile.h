@@ -33,6 +33,7 @@ struct reconcile_memory {
 	uint64_t shape;	    /* digest of the topology that is being confirmed */
 	wall_t shape_since; /* unset: none is */
 	wall_t missing_since; /* a member is not known; unset: all are */
+	bool probed;	      /* the first probe of the primary was requested */
 	bool verified; /* the servers have matched the record at least once */
 	wall_t idle_since; /* the primary is watched for commits; unset: no */
 	int64_t idle_position; /* of its binary log then; -1: it has moved */

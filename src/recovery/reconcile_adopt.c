@@ -179,6 +179,24 @@ struct evidence {
 	unsigned halted; /* did so, and were stopped */
 };
 
+/*
+ * The part of the known history that the member r has. On MariaDB, a GTID of
+ * the candidate says nothing about lower sequence numbers of the primary.
+ */
+static struct history
+known_part_of(const struct pass *p, struct history known,
+    const struct subject *r, const struct subject *candidate)
+{
+	struct history has =
+	    history_without_origin(history_received(r->in, p->arena),
+		server_identity(candidate->in, p->arena), p->arena);
+
+	return r->row->role == ROLE_FORMER_PRIMARY &&
+		       r->row->divergence == DIVERGENCE_NONE
+		   ? history_shared(known, has, p->arena)
+		   : history_common(known, has, p->arena);
+}
+
 static struct evidence
 gather_evidence(struct pass *p, const struct subject *s)
 {
@@ -206,15 +224,8 @@ gather_evidence(struct pass *p, const struct subject *s)
 		if (r == s || r->m == NULL)
 			continue;
 		receives = r->in->io_state != THREAD_STOPPED;
-		e.withheld |=
-		    r->seen && r->row->role != ROLE_RELEASED &&
-		    history_lacks(has,
-			r->row->role == ROLE_FORMER_PRIMARY &&
-				r->row->divergence == DIVERGENCE_NONE
-			    ? history_shared(known,
-				  history_received(r->in, p->arena), p->arena)
-			    : history_common(known,
-				  history_received(r->in, p->arena), p->arena));
+		e.withheld |= r->seen && r->row->role != ROLE_RELEASED &&
+			      history_lacks(has, known_part_of(p, known, r, s));
 		e.contested |=
 		    r->seen && r->row->role == ROLE_REPLICA &&
 		    is_writable_root(r->in) && !instance_is_replica(r->in) &&

@@ -53,6 +53,12 @@ rule_advance(struct pass *p)
 {
 	struct control_cluster_record r = *p->record;
 
+	/* Clients are routed by the record, so it cannot wait for the first
+	 * poll. */
+	if (p->primary.m != NULL && !p->in->memory->probed &&
+	    p->primary.m->health.last_checked.us <= p->w->started.us)
+		pass_add(p, ACTION_PROBE, p->primary.key);
+	p->in->memory->probed |= p->primary.m != NULL;
 	/* The last probe counts even if the primary has died since. */
 	if (p->primary.m == NULL ||
 	    p->primary.m->health.last_seen.us <= p->w->started.us)

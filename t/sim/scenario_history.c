@@ -106,6 +106,24 @@ lagging_successor(struct scene *s)
 }
 
 static void
+point_in_time(struct scene *s)
+{
+	s->b->io_wanted = s->c->io_wanted = false;
+	write_rows(s, s->a);
+	write_rows(s, s->a);
+	scene_kill(s->a);
+	scene_kill(s->b);
+	scene_run(s, 3);
+	model_detach(s->c);
+	scene_set_writable(s->c);
+	write_rows(s, s->c);
+	scene_restart(s, s->b, true);
+	model_replicate(s->b, s->c);
+	scene_run(s, 15);
+	EXPECT(s, is_recorded(s, s->c));
+}
+
+static void
 moved_long_ago(struct scene *s)
 {
 	model_detach(s->b);
@@ -444,6 +462,8 @@ const struct scenario history_scenarios[] = {
 	    idle_staging_copy, "store_veto", "", false },
 	{ "a root that lacks what a replica has is not adopted",
 	    lagging_successor, "adopt_continuation", "", false },
+	{ "a recovery to an earlier point in time is adopted", point_in_time,
+	    "", "", false },
 	{ "a replica that was moved beside a healthy primary proves nothing",
 	    moved_long_ago, "note_topology", "", false },
 	{ "a blue/green cutover is adopted at once", blue_green, "", "",
