@@ -149,6 +149,7 @@ static const struct field replication_fields[] = {
 	{ "Replica_IO_Running", IN(io_state), V_STATE, 0 },
 	{ "Replica_IO_State", IN(io_waits_for_disk), V_DISK_WAIT, 0 },
 	{ "Replica_SQL_Running", IN(sql_state), V_STATE, 0 },
+	{ "Replica_SQL_Running_State", IN(sql_lock_wait), V_LOCK_WAIT, 0 },
 	{ "Replicate_Do_DB", IN(has_filters), V_FILTER, 0 },
 	{ "Replicate_Do_Domain_Ids", IN(has_filters), V_FILTER, 0 },
 	{ "Replicate_Do_Table", IN(has_filters), V_FILTER, 0 },
@@ -166,6 +167,7 @@ static const struct field replication_fields[] = {
 	{ "Slave_IO_Running", IN(io_state), V_STATE, 0 },
 	{ "Slave_IO_State", IN(io_waits_for_disk), V_DISK_WAIT, 0 },
 	{ "Slave_SQL_Running", IN(sql_state), V_STATE, 0 },
+	{ "Slave_SQL_Running_State", IN(sql_lock_wait), V_LOCK_WAIT, 0 },
 	{ "Source_Host", IN(source_host_raw), V_STR, 0 },
 	{ "Source_Log_File", IN(read_coord.file), V_STR, 0 },
 	{ "Source_Port", IN(source_key.port), V_PORT, 0 },
@@ -261,6 +263,21 @@ state_is_disk_wait(const char *state)
 	return state != NULL && strcmp(state, "Waiting for disk space") == 0;
 }
 
+const char *
+state_lock_wait(const char *state)
+{
+	static const char *const waits[] = { "Waiting for backup lock",
+		"Waiting for commit lock", "Waiting for global read lock",
+		"Waiting for schema metadata lock",
+		"Waiting for table level lock",
+		"Waiting for table metadata lock" };
+
+	for (size_t i = 0; state != NULL && i < sizeof waits / sizeof *waits; i++)
+		if (strcmp(state, waits[i]) == 0)
+			return waits[i];
+	return "";
+}
+
 /* MariaDB 12 has texts beside ON and OFF for read_only: they forbid writing. */
 static bool
 text_is_false(const char *s)
@@ -326,5 +343,6 @@ field_set(struct probe_seen *to, const struct field *f, const char *value,
 	case V_POS: *(int64_t *)p = strtoll(v, NULL, 10); break;
 	case V_FILTER: *(bool *)p |= is_filter(f, v); break;
 	case V_DISK_WAIT: *(bool *)p = state_is_disk_wait(v); break;
+	case V_LOCK_WAIT: *(const char **)p = state_lock_wait(v); break;
 	}
 }

@@ -134,6 +134,7 @@ enum value_kind {
 	V_POS,	      /* int64_t */
 	V_FILTER,     /* bool, set by any text */
 	V_DISK_WAIT,  /* bool: state_is_disk_wait() */
+	V_LOCK_WAIT,  /* const char *: state_lock_wait() */
 };
 
 struct field {
@@ -161,6 +162,8 @@ void field_set(struct probe_seen *to, const struct field *f, const char *value,
 bool text_is_true(const char *s);
 /* Of a thread state, which may be NULL. */
 bool state_is_disk_wait(const char *state);
+/* A static copy of the state if it is a wait for a lock; otherwise "". */
+const char *state_lock_wait(const char *state);
 /* Seconds behind: NULL stays NULL, negative ones are 0. */
 struct nullint seconds_of(const char *s);
 /* What ReplicationLagQuery gave; false: that is no number. */

@@ -83,6 +83,8 @@ note_value(struct quick_news *news, uint32_t what, const char *was,
 		return lag_of(value, &news->lag);
 	case SPOT_IO_STATE:
 		return state_is_disk_wait(was) == state_is_disk_wait(value);
+	case SPOT_SQL_STATE:
+		return strcmp(state_lock_wait(was), state_lock_wait(value)) == 0;
 	case SPOT_IGNORE: return true;
 	}
 	/* What there was none of, or is none of any more, is another answer. */
@@ -268,6 +270,8 @@ spot_in_status(const struct finder *f, const struct rows *r, size_t row,
 		return SPOT_IGNORE;
 	if (field->kind == V_DISK_WAIT)
 		what = SPOT_IO_STATE;
+	if (field->kind == V_LOCK_WAIT)
+		what = SPOT_SQL_STATE;
 	return what < SPOTS && row != f->p->memory->channel ? SPOT_IGNORE :
 							      what;
 }

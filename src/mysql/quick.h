@@ -31,6 +31,7 @@ enum {
 	SPOT_UPTIME = MOVING_MAX,
 	SPOT_LAG,    /* of ReplicationLagQuery */
 	SPOT_IO_STATE, /* only a wait for disk space matters */
+	SPOT_SQL_STATE, /* only a wait for a lock matters */
 	SPOT_IGNORE, /* not read, or of a channel that is not shown */
 	SPOTS,
 };

@@ -17,6 +17,7 @@
 
 #include "base/mem.h"
 #include "plan/rules/reach.h"
+#include "mysql/rows.h"
 #include "plan/rules/relay_log.h"
 #include "topology/position/coord.h"
 #include "topology/position/gtid.h"
@@ -56,11 +57,16 @@ has_reached(struct lane *l)
 static void
 fail_late(struct lane *l)
 {
+	const struct instance *in = in_of(l);
 	char at[COORD_TEXT_MAX];
+	const char *set = sql_is_mariadb(in) ? in->mariadb_slave_pos :
+	    in->executed_gtid_set;
 
 	lane_fail(l, ERR_TIMEOUT, "timed out waiting for %.200s; executed so "
-	    "far: %.200s", goal_text(l), l->wait_gtid != NULL ?
-	    in_of(l)->executed_gtid_set : coord_text(&in_of(l)->exec_coord, at));
+	    "far: %.200s%s%s", goal_text(l), l->wait_gtid != NULL &&
+	    set[0] != '\0' ? set : coord_text(&in->exec_coord, at),
+	    in->sql_lock_wait[0] != '\0' ? "; SQL thread state: " : "",
+	    in->sql_lock_wait);
 }
 
 /* The applier does not run, so the server does not wait. */
@@ -137,6 +143,44 @@ must_drain(const struct lane *l)
 	    lane_step(l)->number != 0;
 }
 
+/* A switchover has waited long enough for its candidate to catch up. */
+static bool
+is_catch_up_late(struct lane *l)
+{
+	return l->state == LANE_STEP && lane_step(l)->verb == DO_WAIT_FOR &&
+	    lane_step(l)->number != 0 && !l->run->request.force &&
+	    mono_sub(l->run->now, l->began).us >= RUN_LEVEL.us;
+}
+
+/* The process list also shows the workers of a parallel applier. */
+static void
+on_appliers_listed(struct lane *l)
+{
+	struct rows rows;
+
+	if (l->reply->code != ERR_NONE) {
+		wait_slice(l);
+		return;
+	}
+	rows_init(&rows, l->reply->rows);
+	while (rows_next_result(&rows))
+		while (rows_next(&rows)) {
+			const char *state = clients_get(&rows, "State");
+
+			if (strcmp(clients_get(&rows, "User"), "system user") != 0 ||
+			    strncmp(state, "Waiting for ", 12) != 0 ||
+			    strstr(state, " lock") == NULL)
+				continue;
+			lane_fail(l, ERR_BUSY, "the replica is not catching up: "
+			    "its SQL thread is in the state \"%.60s\". The "
+			    "primary is unchanged. Let the backup or transaction "
+			    "that holds the lock finish, or choose another "
+			    "replica", state);
+			return;
+		}
+	wait_slice(l);
+}
+
 /* A server that waits for a GTID set does not say that its threads ended. */
 static void
 on_looked_between(struct lane *l)
@@ -159,6 +203,9 @@ on_looked_between(struct lane *l)
 		on_looked_why(l);
 	else if (must_drain(l) && drain_stands_still(l))
 		drain_look(l);
+	else if (is_catch_up_late(l) && !is_dry(in) && drain_stands_still(l))
+		lane_query(l, l->server, "SHOW PROCESSLIST", lane_left(l), false,
+		    on_appliers_listed);
 	else if (l->dry >= RUN_DRY_SLICES)
 		fail_dry(l);
 	else if (l->dry >= RUN_DOUBT_SLICES && at->kind == AT_OWN_OF)

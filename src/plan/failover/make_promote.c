@@ -12,6 +12,8 @@
 #include <string.h>
 
 #include "plan/make.h"
+#include "plan/rules/applier_lock.h"
+#include "plan/rules/semi.h"
 #include "plan/rules/reach.h"
 #include "plan/sql.h"
 #include "analysis/note.h"
@@ -55,12 +57,11 @@ can_acknowledge(const struct making *m, const struct member *r)
 	const struct instance *was = before(m, r);
 
 	/* Who lags gets to the new commits late. */
-	return world_is_fresh(m->w, r) && was->semi_sync_available &&
-	    !was->io_waits_for_disk &&
+	return world_is_fresh(m->w, r) && semi_is_replica(was) &&
+	    !was->io_waits_for_disk && !applier_blocks_repoint(was) &&
 	    !note_lags(was->lag_seconds, was->sql_delay,
 		m->w->policy->maintenance_lag) && was->sql_delay == 0 &&
 	    is_soon_there(r) &&
-	    (was->semi_sync_replica_enabled || was->semi_sync_priority > 0) &&
 	    was->io_state != THREAD_STOPPED && was->sql_state != THREAD_STOPPED;
 }
 

@@ -26,6 +26,7 @@
 
 #include "plan/make.h"
 #include "plan/rules/preflight.h"
+#include "plan/rules/semi.h"
 #include "plan/rules/successor.h"
 #include "topology/position/coord.h"
 #include "base/wire.h"
@@ -179,6 +180,19 @@ check_purged(const struct takeover *k, const struct member *r, struct err *err)
 		err_clear(err);
 }
 
+/* Other replicas share a refused account, so leaving one out does not help. */
+static const char *
+advice_for(const struct takeover *k, const struct member *r)
+{
+	const struct login_result *login;
+
+	if (world_is_fresh(k->m->w, r) &&
+	    preflight_connect(k->m->w, r, k->t, &login) == CONNECT_FAILS)
+		return "Correct the replication account, or its password on each "
+		    "replica";
+	return "To proceed without it, use begin-downtime";
+}
+
 /* Who is left behind must be known to be of no use. */
 static enum err_code
 check_other(struct takeover *k, const struct member *r)
@@ -195,9 +209,8 @@ check_other(struct takeover *k, const struct member *r)
 	if (err.code == ERR_NONE)
 		return ERR_NONE;
 	if (!is_downtimed(k, r) && !k->m->r->force)
-		return NO(k, "%s could not replicate from %s: %.300s. To proceed "
-		    "without it, use begin-downtime", name(k, r),
-		    name(k, k->t), err.text);
+		return NO(k, "%s could not replicate from %s: %.300s. %s",
+		    name(k, r), name(k, k->t), err.text, advice_for(k, r));
 	plan_leave_out(k->m->p, r->in->key, "%s", err.text);
 	return ERR_NONE;
 }
@@ -369,27 +382,20 @@ test_old_channel(struct takeover *k)
 			.why = "before anything is changed" });
 }
 
-static bool
-is_semi_sync_replica(const struct instance *in)
-{
-	return in->semi_sync_replica_enabled ||
-	    (in->semi_sync_available && in->semi_sync_priority > 0);
-}
-
 /* Servers that will acknowledge commits of t, if only after some lag. */
 static uint64_t
 count_future_acks(const struct takeover *k)
 {
 	uint64_t n = (k->twin != NULL || (k->start_old &&
 		!leaves_old_behind(k, NULL))) &&
-	    (is_semi_sync_replica(k->old->in) || k->t->in->semi_sync_replica_enabled);
+	    (semi_is_replica(k->old->in) || k->t->in->semi_sync_replica_enabled);
 
 	for (size_t i = 0; i < k->m->w->n; i++) {
 		const struct member *r = k->m->w->at[i];
 		struct err err = ERR_INIT;
 
 		if (r == k->t || r == k->old || !world_is_fresh(k->m->w, r) ||
-		    !r->in->io_running || !is_semi_sync_replica(r->in))
+		    !r->in->io_running || !semi_is_replica(r->in))
 			continue;
 		if (make_is_source(k->t, r))
 			n++;

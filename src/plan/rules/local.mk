@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 src_plan_libplan_a_SOURCES += \
+	%D%/applier_lock.h \
 	%D%/candidate.c \
 	%D%/candidate.h \
 	%D%/may.c \

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "plan/rules/applier_lock.h"
 #include "plan/sql.h"
 
 size_t
@@ -110,6 +111,11 @@ preflight_may_follow(const struct world *w, const struct member *replica,
 
 	if (preflight_disk_full(w, replica))
 		return err_set(err, ERR_DENIED, "its disk is full");
+	if (applier_blocks_repoint(replica->in))
+		return err_set(err, ERR_DENIED,
+		    "its SQL thread cannot be stopped while it is in the state "
+		    "\"%s\"",
+		    replica->in->sql_lock_wait);
 	if (preflight_topology_error(w, replica) != NULL)
 		return err_set(err, ERR_DENIED,
 		    "the topology account cannot log in to it: %s",

@@ -4,6 +4,11 @@
 
 #include "plan/rules/semi.h"
 
+#include <inttypes.h>
+#include <string.h>
+
+#include "plan/sql.h"
+
 static bool
 goes_before(const struct world *w, const struct instance *a,
     const struct instance *b)
@@ -38,4 +43,89 @@ semi_blocks_applier(const struct instance *in)
 {
 	return in->log_replica_updates && in->semi_sync_source_status &&
 	    in->semi_sync_source_clients < server_durability(in).acks;
+}
+
+bool
+semi_is_replica(const struct instance *in)
+{
+	return in->semi_sync_replica_enabled ||
+	    (in->semi_sync_available && in->semi_sync_priority > 0);
+}
+
+const struct control_cluster_tenure *
+semi_lost_tenure(const struct world *w, const struct instance *primary)
+{
+	const struct control_cluster_record *r =
+	    w->control != NULL ? record_of(w->control, primary->key) : NULL;
+	const struct control_cluster_tenure *t, *found = NULL;
+	struct control_iter it;
+
+	if (r == NULL || primary->semi_sync_available ||
+	    primary->semi_sync_source_enabled)
+		return NULL;
+	record_tenures(w->control, r->id, &it);
+	while ((t = control_next(&it)) != NULL && t->epoch < r->epoch) {
+		const struct member *m = world_find(w, t->primary);
+
+		if (t->acks > 0)
+			found = t;
+		else if (m != NULL && m->in->semi_sync_available)
+			found = NULL;
+	}
+	return found;
+}
+
+static bool
+has_source_plugin(const struct instance *in)
+{
+	return in->semi_sync_source_new || in->semi_sync_source_timeout_ms > 0;
+}
+
+/* MySQL refuses to load a plugin with the old name beside one with the new. */
+static bool
+uses_new_names(const struct instance *in)
+{
+	if (has_source_plugin(in))
+		return in->semi_sync_source_new;
+	if (in->semi_sync_replica_new || in->semi_sync_replica_enabled)
+		return in->semi_sync_replica_new;
+	return strcmp(sql_option_prefix(in), "SOURCE") == 0;
+}
+
+static const char *
+install(const char *role, struct arena *a)
+{
+	return arena_printf(a,
+	    "INSTALL PLUGIN rpl_semi_sync_%s SONAME 'semisync_%s.so'", role, role);
+}
+
+const char *
+semi_install_sql(const struct instance *in, struct arena *a)
+{
+	const char *source = install(uses_new_names(in) ? "source" : "master", a);
+	const char *replica = install(uses_new_names(in) ? "replica" : "slave", a);
+	const char *sql = source;
+
+	if (has_source_plugin(in))
+		sql = replica;
+	else if (!in->semi_sync_replica_new && !in->semi_sync_replica_enabled)
+		sql = arena_printf(a, "%s; %s", source, replica);
+	if (!in->super_read_only)
+		return sql;
+	return arena_printf(a, "SET GLOBAL super_read_only = 0; %s; "
+	    "SET GLOBAL super_read_only = 1", sql);
+}
+
+const char *
+semi_restore_sql(const struct instance *in,
+    const struct control_cluster_tenure *t, struct arena *a)
+{
+	const char *role = uses_new_names(in) ? "source" : "master";
+	const char *count = t->acks <= 1 ? "" : arena_printf(a,
+	    "rpl_semi_sync_%s_wait_for_%s_count = %" PRIu64 ", GLOBAL ", role,
+	    uses_new_names(in) ? "replica" : "slave", (uint64_t)t->acks);
+
+	return arena_printf(a, "%s; SET GLOBAL %srpl_semi_sync_%s_timeout = %"
+	    PRIu64 ", GLOBAL rpl_semi_sync_%s_enabled = 1",
+	    semi_install_sql(in, a), count, role, (uint64_t)t->ack_timeout, role);
 }

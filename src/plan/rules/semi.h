@@ -18,4 +18,20 @@ int64_t semi_place(const struct world *w, const struct instance *in);
 /* Whether what it applies waits for more semi-sync replicas than it has. */
 bool semi_blocks_applier(const struct instance *in);
 
+/* Whether it acknowledges, or would be made to. The replica plugin is enough. */
+bool semi_is_replica(const struct instance *in);
+
+/*
+ * The latest semi-sync tenure of the cluster, if it was followed only by
+ * primaries that lack the plugin, including this one. Otherwise NULL.
+ */
+const struct control_cluster_tenure *
+semi_lost_tenure(const struct world *w, const struct instance *primary);
+
+/* The statements that install the missing semi-sync plugins. */
+const char *semi_install_sql(const struct instance *in, struct arena *a);
+/* The same, followed by those that restore the settings of the tenure. */
+const char *semi_restore_sql(const struct instance *in,
+    const struct control_cluster_tenure *t, struct arena *a);
+
 #endif

@@ -12,6 +12,7 @@
 #include "plan/make.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/relay_log.h"
+#include "plan/rules/applier_lock.h"
 #include "topology/position/coord.h"
 #include "analysis/note.h"
 
@@ -30,6 +31,10 @@
 	    "has errant transactions") \
 	RANK(CUTS_OFF, "the most replicas can replicate from it", \
 	    "fewer replicas could replicate from it") \
+	RANK(LOCKED, "the SQL threads of the other replicas wait for locks", \
+	    "its SQL thread waits for a lock") \
+	RANK(NO_PLUGIN, "the other replicas lack a semi-sync plugin", \
+	    "lacks a semi-sync plugin") \
 	RANK(DOWNTIMED, "the other replicas are in downtime", "is in downtime") \
 	RANK(LATE, "the other replicas lag", "lags too much for a quick promotion") \
 	RANK(CLASS, "it has the best promotion rule", \
@@ -276,6 +281,9 @@ rate(const struct choosing *c, struct rated *r, size_t i)
 	    !old->semi_sync_source_enabled && any_current(c);
 	r->rank[RANK_FILTERED] = in->has_filters;
 	r->rank[RANK_ODD] = r->errant[0] != '\0';
+	r->rank[RANK_LOCKED] = applier_is_locked(r->before->in);
+	r->rank[RANK_NO_PLUGIN] = old->semi_sync_source_enabled &&
+	    !in->semi_sync_available;
 	r->rank[RANK_DOWNTIMED] = is_downtimed(c, in->key);
 	r->rank[RANK_LATE] = note_lags((struct nullint){ lag_of(r), true },
 	    in->sql_delay, c->s->w->policy->maintenance_lag);

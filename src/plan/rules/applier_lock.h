@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Replicas whose SQL thread waits for a lock, such as a backup lock. Pure. */
+#ifndef ORC_PLAN_RULES_APPLIER_LOCK_H
+#define ORC_PLAN_RULES_APPLIER_LOCK_H
+
+#include "topology/instance.h"
+
+/* A shorter wait is ordinary, as behind a query during ALTER TABLE. */
+enum { APPLIER_LOCK_MIN_S = 2 };
+
+static inline bool
+applier_is_locked(const struct instance *in)
+{
+	return in->sql_lock_wait[0] != '\0' && in->seconds_behind.valid &&
+	       in->seconds_behind.v >= APPLIER_LOCK_MIN_S;
+}
+
+/*
+ * STOP REPLICA waits for the lock too. Only MySQL with GTID auto-positioning
+ * changes its source while the SQL thread runs.
+ */
+static inline bool
+applier_blocks_repoint(const struct instance *in)
+{
+	return applier_is_locked(in) && !in->using_oracle_gtid;
+}
+
+#endif
