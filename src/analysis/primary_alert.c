@@ -121,6 +121,14 @@ alert_commits_blocked(const struct instance *in)
 }
 
 bool
+alert_commit_is_stuck(const struct member *m)
+{
+	return m->health.commit_wait.kind == COMMIT_WAIT_ACK &&
+	       m->in->semi_sync_source_enabled &&
+	       m->in->semi_sync_source_status && !alert_commits_blocked(m->in);
+}
+
+bool
 alert_is_rewound_primary(const struct control *c, const struct instance *in)
 {
 	return in->replication_depth == 0 && rewind_of(c, in->key) != NULL &&
@@ -161,5 +169,10 @@ alert_problem(const struct control *c, const struct member *m)
 		return "primary_offline";
 	if (m->health.commits_hang)
 		return "primary_stalled";
-	return alert_commits_blocked(in) ? "commits_blocked" : NULL;
+	if (alert_commits_blocked(in))
+		return "commits_blocked";
+	if (alert_commit_is_stuck(m))
+		return "commits_stuck";
+	return m->health.commit_wait.kind == COMMIT_WAIT_LOCK ? "primary_locked"
+							      : NULL;
 }

@@ -26,6 +26,8 @@ const char *alert_read_only_cause(
 
 /* Whether the server waits for more semi-sync replicas than it has. */
 bool alert_commits_blocked(const struct instance *in);
+/* Whether a commit has waited for seconds, although it has enough of them. */
+bool alert_commit_is_stuck(const struct member *m);
 bool
 alert_is_rewound_primary(const struct control *c, const struct instance *in);
 bool

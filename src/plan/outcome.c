@@ -181,15 +181,18 @@ static struct outcome
 too_few_acks(const struct promotion *p, const struct instance *in,
     struct outcome o, struct arena *a)
 {
+	enum { INDEFINITE_WAIT_MS = 24 * 3600 * 1000 };
 	struct durability d = server_durability(in);
 	bool waits = d.waits_alone && in->semi_sync_source_status;
 	const char *cause = arena_printf(a,
 	    "commits on %s %s: %" PRIu64 " of %" PRIu64
 	    " required semi-sync replicas are connected",
 	    name_of(in->key, a),
-	    waits ? arena_printf(a, "wait for up to %" PRIu64 " s",
-			(d.timeout_ms + 999) / 1000)
-		  : "are not acknowledged",
+	    !waits ? "are not acknowledged"
+	    : d.timeout_ms > INDEFINITE_WAIT_MS
+		? "wait indefinitely"
+		: arena_printf(a, "wait for up to %" PRIu64 " s",
+		      (d.timeout_ms + 999) / 1000),
 	    count_connected(p, in), d.acks);
 
 	if (o.code[0] == '\0')

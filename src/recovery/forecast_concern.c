@@ -14,6 +14,9 @@
 /* A source that waits for longer than this does not give up in practice. */
 #define WAITS_FOR_EVER DUR_S(3600)
 
+/* Last_IO_Errno for error 1236 of the source; MySQL 8.0 has its own number. */
+enum { ERROR_BINLOG_UNREADABLE = 1236, ERROR_BINLOG_UNREADABLE_8 = 13114 };
+
 static const struct concern_row concerns[CONCERNS] = {
 #define CONCERN(symbol, name, dimension, severity, remedy, text, fix) \
 	[CONCERN_##symbol] = { name, text, fix, DIMENSION_##dimension, \
@@ -212,16 +215,22 @@ look_threads(struct view *v)
 	bool connecting = in->io_state == THREAD_OTHER;
 	bool can_start = error[0] == '\0' && !connecting &&
 	    !in->is_detached_source && world_is_fresh(v->c->w, v->m);
+	struct forecast_concern *c;
 
 	if (in->io_running && in->sql_running)
 		return;
-	ADD(v, STOPPED, can_start ?
+	c = ADD(v, STOPPED, can_start ?
 	    forecast_command(v->f, "start-replica", in->key) : "", "%s%s%.400s",
 	    connecting && in->sql_running ? "cannot connect to its source" :
 	    in->sql_running ? "has a stopped I/O thread" :
 	    in->io_running || connecting ? "has a stopped SQL thread" :
 					   "has stopped I/O and SQL threads",
 	    error[0] != '\0' ? ": " : "", error);
+	if (!in->io_running && (in->last_io_errno == ERROR_BINLOG_UNREADABLE ||
+	    in->last_io_errno == ERROR_BINLOG_UNREADABLE_8))
+		c->fix = "The source cannot send the binary logs that the replica "
+		    "needs. If they are purged, rebuild the replica, or relocate "
+		    "it below a server that still has them";
 }
 
 static void

@@ -332,11 +332,19 @@ why_no_ack(const struct review *v, const struct member *m,
 	return NULL;
 }
 
+static bool
+lacks_only_semi_sync(const struct review *v, const struct member *m)
+{
+	return world_is_fresh(v->w, m) && m->in->io_running &&
+	       m->in->semi_sync_available &&
+	       !m->in->semi_sync_replica_enabled && !is_lost(v, m);
+}
+
 static void
 review_commits(struct review *v, const struct member *successor)
 {
 	uint64_t timeout_ms = successor->in->semi_sync_source_timeout_ms;
-	const char *example = "";
+	const char *example = "", *command = "";
 	struct forecast *f = v->f;
 	uint64_t acks = 0;
 
@@ -355,11 +363,14 @@ review_commits(struct review *v, const struct member *successor)
 			example = arena_printf(&f->arena,
 			    "; %s would not acknowledge: %s", name_of(v, m),
 			    why);
+		if (why != NULL && lacks_only_semi_sync(v, m))
+			command = forecast_command(
+			    f, "enable-semi-sync-replica", m->in->key);
 	}
 	if (acks >= f->plan.acks || !successor->in->semi_sync_waits_alone)
 		return;
 	if (timeout_ms > (uint64_t)TOLERABLE_WAIT.us / 1000) {
-		ADD(v, NO_COMMITS, successor, "",
+		ADD(v, NO_COMMITS, successor, command,
 		    "would have %" PRIu64
 		    " semi-sync replicas, and its commits "
 		    "would wait for %" PRIu64 "%s",

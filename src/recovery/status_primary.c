@@ -10,9 +10,12 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <strings.h>
 
 #include "analysis/primary_alert.h"
 #include "analysis/rewind.h"
+#include "plan/rules/preflight.h"
+#include "plan/sql.h"
 #include "recovery/known_history.h"
 #include "recovery/vacancy.h"
 #include "recovery/write_gate.h"
@@ -328,11 +331,143 @@ check_silent_replicas(struct status *s)
 }
 
 static void
+add_commits_blocked(struct status *s)
+{
+	const struct instance *in = s->primary->m->in;
+	uint64_t clients = in->semi_sync_source_clients;
+	const char *command = add_semi_sync_replica(s);
+	struct forecast_concern *c =
+	    status_add(s, CONCERN_COMMITS_BLOCKED, in->key, command,
+		"blocks all commits: it has %" PRIu64 " of the %" PRIu64
+		" semi-sync replicas that it waits for",
+		clients, in->semi_sync_wait_count);
+
+	if (command[0] != '\0')
+		return;
+	if (clients > 0) {
+		c->remedy = REMEDY_SQL;
+		c->command = arena_printf(&s->f->arena,
+		    "SET GLOBAL rpl_semi_sync_%s_count = %" PRIu64,
+		    in->semi_sync_source_new ? "source_wait_for_replica"
+					     : "master_wait_for_slave",
+		    clients);
+		c->fix =
+		    "Connect a semi-sync replica, or lower the wait count, "
+		    "which keeps semi-sync with fewer copies of each commit";
+	} else {
+		c->remedy = REMEDY_CLIENT;
+		c->command =
+		    forecast_command(s->f, "disable-semi-sync-master", in->key);
+		c->fix =
+		    "Connect a semi-sync replica. As a last resort, disable "
+		    "semi-sync; a failover can then lose acknowledged "
+		    "transactions";
+	}
+	c->cure = c->command;
+}
+
+/* Whether enough semi-sync replicas have all that the primary has logged. */
+static bool
+replicas_have_binary_log(struct status *s)
+{
+	const struct instance *in = s->primary->m->in;
+	struct arena *a = &s->f->arena;
+	uint64_t complete = 0;
+
+	for (size_t i = 1; i < s->members; i++) {
+		const struct instance *r =
+		    s->member[i].reachable ? s->member[i].m->in : NULL;
+
+		complete += r != NULL && r->io_running &&
+			    r->semi_sync_replica_enabled &&
+			    key_eq(r->source_key, in->key) &&
+			    history_contains(history_received(r, a),
+				history_executed(in, a));
+	}
+	return complete >= in->semi_sync_wait_count;
+}
+
+/*
+ * A replica that reconnects does not acknowledge what it had received before.
+ * The acknowledgement of a later event releases the commit. On MariaDB with
+ * AFTER_SYNC, queued commits prevent such an event. KILL releases the whole
+ * commit group unacknowledged, so the replicas must be known to have it.
+ */
+static void
+add_commits_stuck(struct status *s)
+{
+	const struct instance *in = s->primary->m->in;
+	uint64_t session = s->primary->m->health.commit_wait.session;
+	const char *command = "", *fix = NULL;
+
+	if (replicas_have_binary_log(s)) {
+		command = "FLUSH PRIVILEGES";
+		fix = "Log an empty event. Its acknowledgement releases the "
+		      "waiting commits";
+		if (sql_is_mariadb(in) &&
+		    strcasecmp(in->semi_sync_wait_point, "AFTER_SYNC") == 0) {
+			command = arena_printf(&s->f->arena,
+			    "KILL %" PRIu64 "; %s", session, command);
+			fix = "End the waiting session, and log an empty event "
+			      "to release the others. Its transaction commits, "
+			      "and the semi-sync replicas already have it";
+		}
+	}
+	status_add(s, CONCERN_COMMITS_STUCK, in->key, command,
+	    "blocks commits: session %" PRIu64 " waits for a semi-sync "
+	    "acknowledgement that no connected replica has sent",
+	    session)
+	    ->fix = fix;
+}
+
+/* A guess among several sessions is named, but is not given as a command. */
+static void
+add_primary_locked(struct status *s)
+{
+	const struct member *m = s->primary->m;
+	struct commit_wait wait = m->health.commit_wait;
+	struct arena *a = &s->f->arena;
+	const char *kill = arena_printf(a, "KILL %" PRIu64, wait.session);
+	struct forecast_concern *c = status_add(s, CONCERN_PRIMARY_LOCKED,
+	    m->in->key, wait.session != 0 && wait.suspects <= 1 ? kill : "",
+	    "blocks writes: they wait for a global read lock or a backup "
+	    "lock%s",
+	    wait.session == 0
+		? ""
+		: arena_printf(a, ", %sheld by session %" PRIu64,
+		      wait.suspects > 0 ? "probably " : "", wait.session));
+
+	if (wait.suspects > 1)
+		c->fix = arena_printf(a,
+		    "Check in SHOW PROCESSLIST that this session is the backup "
+		    "or has run FLUSH TABLES WITH READ LOCK. Release the lock "
+		    "there, or run %s",
+		    kill);
+}
+
+static void
+check_connections(struct status *s)
+{
+	enum { MORE_CONNECTIONS_MIN = 20 };
+	const struct preflight *p = preflight_of(s->c.world, s->primary->m);
+	uint64_t limit = p != NULL ? p->max_connections : 0;
+
+	if (p == NULL || !p->connections_exhausted)
+		return;
+	status_add(s, CONCERN_CONNECTIONS, s->primary->key,
+	    limit > 0 ? arena_printf(&s->f->arena,
+			    "SET GLOBAL max_connections = %" PRIu64,
+			    limit + limit / 4 + MORE_CONNECTIONS_MIN)
+		      : "",
+	    "has reached max_connections, and refuses new clients with error "
+	    "1040");
+}
+
+static void
 check_commits(struct status *s)
 {
 	const struct status_member *p = s->primary;
 	const struct instance *in = p->m->in;
-	const char *command;
 
 	if (in->offline_mode)
 		status_add(s, CONCERN_PRIMARY_OFFLINE, p->key,
@@ -342,21 +477,15 @@ check_commits(struct status *s)
 		status_add(s, CONCERN_PRIMARY_STALLED, p->key, "",
 		    "is the primary and responds, but its commits do not "
 		    "complete");
-	if (!alert_commits_blocked(in)) {
+	if (p->m->health.commit_wait.kind == COMMIT_WAIT_LOCK)
+		add_primary_locked(s);
+	if (alert_commit_is_stuck(p->m))
+		add_commits_stuck(s);
+	if (alert_commits_blocked(in))
+		add_commits_blocked(s);
+	else
 		check_silent_replicas(s);
-		return;
-	}
-	command = add_semi_sync_replica(s);
-	status_add(s, CONCERN_COMMITS_BLOCKED, p->key,
-	    command[0] != '\0'
-		? command
-		: forecast_command(s->f, "disable-semi-sync-master", p->key),
-	    "blocks all commits: it has %" PRIu64 " of the %" PRIu64
-	    " semi-sync replicas that it waits for%s",
-	    in->semi_sync_source_clients, in->semi_sync_wait_count,
-	    command[0] != '\0' ? ""
-			       : "; without semi-sync, a failover can lose "
-				 "acknowledged transactions");
+	check_connections(s);
 }
 
 /* ---- durable ---- */

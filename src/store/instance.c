@@ -401,6 +401,7 @@ health_read(struct db_stmt *stmt, int at, struct health *h, struct arena *a)
 	h->failures = (uint32_t)db_int(stmt, at++);
 	h->partial = db_int(stmt, at++) != 0;
 	h->commits_hang = false; /* it is asked again */
+	h->commit_wait = (struct commit_wait){ 0 };
 	h->uptime = 0;		 /* unknown until the next probe */
 	h->error = arena_strdup(a, db_text(stmt, at++));
 	h->error_code = (enum err_code)db_int(stmt, at++);

@@ -8,6 +8,19 @@
 
 #include "topology/instance.h"
 
+enum commit_wait_kind {
+	COMMIT_WAIT_NONE,
+	COMMIT_WAIT_ACK,  /* for a semi-sync acknowledgement */
+	COMMIT_WAIT_LOCK, /* for a global read lock or a backup lock */
+};
+
+/* What the writes on a source have been waiting for, for seconds. */
+struct commit_wait {
+	enum commit_wait_kind kind;
+	uint32_t suspects; /* sessions that may hold the lock; 0: it is known */
+	uint64_t session;  /* that waits for the ACK, or holds the lock; or 0 */
+};
+
 /* When a server was looked at, and how that went. */
 struct health {
 	wall_t first_known;    /* when its name was first heard of */
@@ -21,6 +34,7 @@ struct health {
 	bool commits_hang;     /* of its clients: its disk does, or is full */
 	const char *error;     /* of the last one; "" when it was good */
 	enum err_code error_code;
+	struct commit_wait commit_wait;
 	/* Only in a cluster snapshot: see analysis/rewind.h. NULL: none. */
 	const struct rewind *rewind;
 };

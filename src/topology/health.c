@@ -4,7 +4,7 @@
 
 #include "topology/health.h"
 
-enum { FIELDS = 11, FIELDS_AT_LEAST = 10 };
+enum { FIELDS = 14, FIELDS_AT_LEAST = 10 };
 
 void
 health_pack(struct buf *b, const struct health *h)
@@ -21,6 +21,9 @@ health_pack(struct buf *b, const struct health *h)
 	pack_uint(b, h->error_code);
 	pack_uint(b, h->uptime);
 	pack_bool(b, h->commits_hang);
+	pack_uint(b, h->commit_wait.kind);
+	pack_uint(b, h->commit_wait.suspects);
+	pack_uint(b, h->commit_wait.session);
 }
 
 bool
@@ -40,7 +43,13 @@ health_unpack(struct pcur *c, struct health *h)
 	h->error = pcur_cstr(c);
 	h->error_code = (enum err_code)pcur_uint(c);
 	h->uptime = pcur_uint(c);
-	h->commits_hang = n >= FIELDS && pcur_bool(c);
+	h->commits_hang = n > FIELDS_AT_LEAST && pcur_bool(c);
+	h->commit_wait = (struct commit_wait){ 0 };
+	if (n >= FIELDS) {
+		h->commit_wait.kind = (enum commit_wait_kind)pcur_uint(c);
+		h->commit_wait.suspects = (uint32_t)pcur_uint(c);
+		h->commit_wait.session = pcur_uint(c);
+	}
 	for (; n > FIELDS; n--)
 		pcur_skip(c);
 	if (h->error == NULL)

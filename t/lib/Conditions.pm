@@ -149,6 +149,8 @@ my @REAL = (
 # These need a setup that another test has already. That test also runs the command, if any.
 my %ELSEWHERE = (
 	'primary-stalled' => 't/real/disk.t',
+	(map { $_ => 't/real/commit_waits.t' } qw(commits-stuck primary-locked too-many-connections
+	    writes-would-not-resume)),
 	'relay-log-recovery' => 't/unit/forecast.c',
 	'replication-filters' => 't/real/candidates.t',
 	'disabled-events' => 't/real/candidates.t',

@@ -7,8 +7,8 @@
  * source whose log stands still is asked for how long the oldest commit has waited:
  * over its session when that is free, else over one more, for that question only.
  *
- * One that waits for acknowledgements, and those behind it, are another matter
- * (LockedSemiSyncMaster).
+ * The same query finds writes that wait for a semi-sync acknowledgement or for a
+ * global lock. Those are reported as health.commit_wait, not as a stalled disk.
  */
 #include "config.h"
 
@@ -25,6 +25,11 @@ enum { HANGS_AFTER_S = 5, SMALL_INSERT_ROWS = 100 };
 #define LOOK_AGAIN DUR_S(2)
 #define LOOK_CALMLY DUR_S(30)
 #define LIMIT DUR_MS(500)
+/* Checks must agree for this long, so that a brief lock is not reported. */
+#define CONFIRM_WAIT DUR_S(3)
+
+/* The first result of a check. An age is TIME + 1, or 0 if no session waits. */
+enum { STALLED_S, ACK_AGE, ACK_SESSION, LOCK_AGE, WAIT_COLUMNS };
 
 /* ---- what is known ---- */
 
@@ -39,6 +44,24 @@ set_hang(struct inst *in, struct ctx *ctx, bool hang, long waited_s)
 		    "Check whether the disk is stalled or full", waited_s);
 	else
 		act_log(ctx, LOG_NOTICE, "Commits are completing again");
+	instance_send_report(in, ctx, NULL, false);
+}
+
+static void
+set_wait(struct inst *in, struct ctx *ctx, struct commit_wait wait)
+{
+	struct commit_wait was = in->health.commit_wait;
+
+	if (was.kind == wait.kind && was.session == wait.session &&
+	    was.suspects == wait.suspects)
+		return;
+	in->health.commit_wait = wait;
+	if (wait.kind == COMMIT_WAIT_NONE)
+		act_log(ctx, LOG_NOTICE, "Writes are no longer waiting");
+	else if (wait.kind != was.kind)
+		act_log(ctx, LOG_WARNING, "Writes are waiting for %s",
+		    wait.kind == COMMIT_WAIT_ACK ? "a semi-sync acknowledgement" :
+		    "a global read lock or a backup lock");
 	instance_send_report(in, ctx, NULL, false);
 }
 
@@ -67,6 +90,48 @@ moves(struct inst *in, struct ctx *ctx)
 
 /* ---- asking ---- */
 
+/* MariaDB has one state for all backup stages, and the early ones block only DDL. */
+static const char *
+waits_for_lock(const struct dialect *d)
+{
+	return dialect_is_oracle(d) ?
+	    "STATE IN ('Waiting for global read lock', 'Waiting for commit lock', "
+	    "'Waiting for binlog lock')" :
+	    "(STATE IN ('Waiting for global read lock', 'Waiting for commit lock', "
+	    "'Waiting for backup lock') AND COALESCE(INFO, '') NOT REGEXP "
+	    "'^[[:space:]]*(ALTER|ANALYZE|BACKUP|CREATE|DROP|FLUSH|OPTIMIZE|RENAME|"
+	    "REPAIR|TRUNCATE)')";
+}
+
+/*
+ * Two statements that each return the holder of the lock and the number of suspects.
+ * The first guesses: a session that is still taking the lock, or else the one
+ * whose last statement came closest before the first wait. The second is exact, but
+ * needs a privilege (MySQL) or a plugin (MariaDB) and may fail.
+ */
+static void
+write_holder_question(const struct dialect *d, struct buf *b)
+{
+	const char *list = dialect_word(d, WORD_PROCESS_LIST);
+
+	buf_printf(b, "\n;\nSELECT SUBSTRING_INDEX(GROUP_CONCAT(ID ORDER BY "
+	    "COALESCE(INFO, '') REGEXP '^(FLUSH|BACKUP) ' DESC, TIME < oldest, "
+	    "ABS(CAST(TIME AS SIGNED) - oldest)), ',', 1), COUNT(*) FROM %s, "
+	    "(SELECT CAST(MAX(TIME) AS SIGNED) AS oldest FROM %s WHERE %s) AS w "
+	    "WHERE COMMAND IN ('Sleep', 'Query', 'Execute') AND USER NOT IN "
+	    "('system user', SUBSTRING_INDEX(USER(), '@', 1)) AND "
+	    "NOT COALESCE(%s, 0)\n;\n", list, list, waits_for_lock(d),
+	    waits_for_lock(d));
+	buf_str(b, dialect_is_oracle(d) ?
+	    "SELECT PROCESSLIST_ID, 0 FROM performance_schema.metadata_locks JOIN "
+	    "performance_schema.threads ON THREAD_ID = OWNER_THREAD_ID WHERE "
+	    "OBJECT_TYPE = 'GLOBAL' AND LOCK_TYPE = 'SHARED' "
+	    "ORDER BY LOCK_STATUS <> 'GRANTED' LIMIT 1" :
+	    "SELECT THREAD_ID, 0 FROM information_schema.METADATA_LOCK_INFO WHERE "
+	    "LOCK_MODE IN ('MDL_BACKUP_FTWRL1', 'MDL_BACKUP_FTWRL2', "
+	    "'MDL_BACKUP_WAIT_COMMIT') LIMIT 1");
+}
+
 static void
 write_question(const struct inst *in, struct buf *b)
 {
@@ -81,14 +146,18 @@ write_question(const struct inst *in, struct buf *b)
 	 * an INSERT that is small and waits for no row lock has no other reason to
 	 * take seconds.
 	 */
-	buf_printf(b, "SELECT COALESCE(MAX(TIME), 0) FROM %s LEFT JOIN "
-	    "information_schema.innodb_trx ON trx_mysql_thread_id = ID WHERE "
-	    "NOT trx_state <=> 'ROLLING BACK' AND (STATE IN ('Commit', "
-	    "'waiting for handler commit'%s) OR (STATE = 'update' AND NOT "
-	    "trx_state <=> 'LOCK WAIT' AND COALESCE(trx_rows_modified, 0) <= %d)) "
-	    "AND NOT EXISTS (SELECT 1 FROM %s WHERE STATE LIKE "
-	    "'%%semi-sync ACK%%')", list, commits_in_query_end ? ", 'query end'" : "",
-	    SMALL_INSERT_ROWS, list);
+	buf_printf(b, "SELECT MAX(IF(NOT trx_state <=> 'ROLLING BACK' AND "
+	    "(STATE IN ('Commit', 'waiting for handler commit'%s) OR "
+	    "(STATE = 'update' AND NOT trx_state <=> 'LOCK WAIT' AND "
+	    "COALESCE(trx_rows_modified, 0) <= %d)), TIME, 0)), "
+	    "MAX(IF(STATE LIKE '%%semi-sync ACK%%', TIME + 1, 0)), "
+	    "MAX(IF(STATE LIKE '%%semi-sync ACK%%', ID, 0)), "
+	    "MAX(IF(%s, TIME + 1, 0)) FROM %s LEFT JOIN "
+	    "information_schema.innodb_trx ON trx_mysql_thread_id = ID",
+	    commits_in_query_end ? ", 'query end'" : "", SMALL_INSERT_ROWS,
+	    waits_for_lock(d), list);
+	if (in->commits.waits_for == COMMIT_WAIT_LOCK)
+		write_holder_question(d, b);
 }
 
 static void
@@ -130,9 +199,15 @@ instance_watch_commits(struct inst *in, struct ctx *ctx)
 
 	if (!is_source(in) || (!mute && moves(in, ctx))) {
 		in->commits.seen_waiting = false;
+		in->commits.waits_for = COMMIT_WAIT_NONE;
 		set_hang(in, ctx, false, 0);
+		set_wait(in, ctx, (struct commit_wait){ 0 });
 		return;
 	}
+	/* A replica that reconnects may leave a commit waiting. */
+	if (in->commits.semi_sync_clients != in->told.raw->semi_sync_source_clients)
+		in->commits.due = act_now(ctx);
+	in->commits.semi_sync_clients = in->told.raw->semi_sync_source_clients;
 	still = mono_sub(act_now(ctx), in->commits.moved);
 	if (in->commits.serial != 0 || in->commits.moved.us == 0 ||
 	    act_now(ctx).us < in->commits.due.us ||
@@ -152,13 +227,54 @@ instance_asks_commits(const struct inst *in)
 
 /* ---- the answer ---- */
 
+/* The first row of the next result; the numbers stay as they are without one. */
+static void
+read_numbers(struct rows *rows, uint64_t *number, size_t count)
+{
+	if (!rows_next_result(rows) || !rows_next(rows) || rows->columns < count)
+		return;
+	for (size_t i = 0; i < count; i++)
+		number[i] = rows->value[i] != NULL ?
+		    strtoull(rows->value[i], NULL, 10) : 0;
+}
+
+/* holder is a session and the number of suspects. */
+static void
+note_wait(struct inst *in, struct ctx *ctx, const uint64_t *found,
+    const uint64_t *holder)
+{
+	struct commit_wait wait = { 0 };
+	uint64_t age = 0;
+	dur_t seen;
+
+	if (found[ACK_AGE] > 0) {
+		wait = (struct commit_wait){ .kind = COMMIT_WAIT_ACK,
+			.session = found[ACK_SESSION] };
+		age = found[ACK_AGE];
+	} else if (found[LOCK_AGE] > 0) {
+		wait = (struct commit_wait){ .kind = COMMIT_WAIT_LOCK,
+			.session = holder[0], .suspects = (uint32_t)holder[1] };
+		age = found[LOCK_AGE];
+	}
+	if (wait.kind != in->commits.waits_for)
+		in->commits.waits_since = act_now(ctx);
+	in->commits.waits_for = wait.kind;
+	seen = mono_sub(act_now(ctx), in->commits.waits_since);
+	/* Clients with a short timeout never wait long, but are replaced. */
+	if (seen.us < (age > HANGS_AFTER_S ? CONFIRM_WAIT :
+	    DUR_S(HANGS_AFTER_S)).us)
+		wait = (struct commit_wait){ 0 };
+	set_wait(in, ctx, wait);
+}
+
 bool
 instance_on_commits(struct inst *in, struct ctx *ctx, const struct msg *m)
 {
 	const struct msg_session_reply *r = m->type == MSG_session_reply ?
 	    as_session_reply(m) : NULL;
 	struct rows rows;
-	long waited = 0;
+	uint64_t found[WAIT_COLUMNS] = { 0 }, holder[2] = { 0 };
+	long waited;
 
 	if (m->serial == 0 || m->serial != in->commits.serial)
 		return false;
@@ -170,12 +286,15 @@ instance_on_commits(struct inst *in, struct ctx *ctx, const struct msg *m)
 			return true;
 		}
 	}
-	if (r != NULL && !r->stale && r->code == ERR_NONE) {
+	/* A statement that fails leaves the results of those before it. */
+	if (r != NULL && !r->stale && r->rows.len > 0) {
 		rows_init(&rows, r->rows);
-		if (rows_next_result(&rows) && rows_next(&rows) &&
-		    rows.value[0] != NULL)
-			waited = strtol(rows.value[0], NULL, 10);
+		read_numbers(&rows, found, WAIT_COLUMNS);
+		read_numbers(&rows, holder, 2);
+		read_numbers(&rows, holder, 2);
 	}
+	note_wait(in, ctx, found, holder);
+	waited = found[ACK_AGE] > 0 ? 0 : (long)found[STALLED_S];
 	/*
 	 * TIME is the age of the whole statement, so one reading cannot tell a
 	 * stalled commit from a long statement that has just begun to commit. A
@@ -184,7 +303,7 @@ instance_on_commits(struct inst *in, struct ctx *ctx, const struct msg *m)
 	set_hang(in, ctx, waited >= HANGS_AFTER_S && in->commits.seen_waiting,
 	    waited);
 	in->commits.seen_waiting = waited > 0;
-	if (waited > 0 &&
+	if ((waited > 0 || in->commits.waits_for != COMMIT_WAIT_NONE) &&
 	    mono_sub(in->commits.due, act_now(ctx)).us > LOOK_AGAIN.us)
 		in->commits.due = mono_add(act_now(ctx), LOOK_AGAIN);
 	close_spare(in, ctx);

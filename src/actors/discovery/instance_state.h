@@ -110,6 +110,9 @@ struct inst {
 		bool then_probe; /* that waits for the answer */
 		addr_t session; /* for that question only; ADDR_NONE: none */
 		uint32_t generation;
+		enum commit_wait_kind waits_for; /* at the last check */
+		mono_t waits_since;
+		uint64_t semi_sync_clients;
 	} commits;
 
 	addr_t cluster; /* ADDR_NONE: no place yet */

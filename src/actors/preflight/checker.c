@@ -93,6 +93,7 @@ list_servers(struct check *c, const struct cluster_snap *snap,
 		struct checked_server *s = &c->server[c->servers++];
 
 		*s = (struct checked_server){ .m = m,
+			.is_primary = m == primary,
 			.is_candidate =
 			    primary != NULL && m != primary &&
 			    key_eq(m->in->source_key, primary->in->key) };
@@ -103,6 +104,7 @@ list_servers(struct check *c, const struct cluster_snap *snap,
 		s->now = s->was;
 		s->now.began = act_wall(c->ctx);
 		s->now.disk_full = false;
+		s->now.connections_exhausted = false;
 	}
 }
 
@@ -140,6 +142,8 @@ check_server(struct check *c, struct checked_server *s)
 		return;
 	s->logged_in = true;
 	report_host = check_value(c, my, "SELECT @@report_host");
+	if (s->is_primary)
+		check_connection_limit(c, s, my);
 	if (s->is_candidate && c->replication)
 		check_read_accounts(c, s, my);
 	connect_drop(my);
@@ -166,6 +170,7 @@ check_primary(struct check *c, struct checked_server *s)
 	s->now.replicas_are_local =
 	    my != NULL && check_replicas_are_local(c, my);
 	connect_drop(my);
+	c->again |= s->now.connections_exhausted;
 }
 
 static void

@@ -43,7 +43,8 @@ struct checked_server {
 	const struct member *m;
 	struct preflight was, now;
 	bool logged_in;
-	bool is_candidate;	  /* a direct replica of the primary */
+	bool is_candidate; /* a direct replica of the primary */
+	bool is_primary;
 	bool may_lock;		  /* failed logins may lock an account */
 	uint64_t account_changes; /* as in struct login_result */
 };
@@ -78,6 +79,8 @@ const char *check_value(struct check *c, struct st_mysql *my, const char *sql);
 struct st_mysql *check_login(struct check *c, struct checked_server *s);
 void
 check_name(struct check *c, struct checked_server *s, const char *report_host);
+void check_connection_limit(
+    struct check *c, struct checked_server *s, struct st_mysql *my);
 bool check_disk_full(struct check *c, struct st_mysql *my);
 
 /* Adds the accounts of a candidate to c->account. It must be the last query. */

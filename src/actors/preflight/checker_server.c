@@ -17,6 +17,7 @@
 #define NAME_LIFETIME DUR_S(600)
 
 enum {
+	ERROR_TOO_MANY_CONNECTIONS = 1040,
 	ERROR_PASSWORD_EXPIRED = 1820,
 	/* Assumed until the account's real limit has been read. */
 	LOCK_AFTER_UNKNOWN = 2,
@@ -78,6 +79,8 @@ note_failure(struct check *c, struct checked_server *s,
 	enum login_state was = l->state;
 	char name[KEY_TEXT_MAX];
 
+	s->now.connections_exhausted =
+	    out->errnum == ERROR_TOO_MANY_CONNECTIONS;
 	l->failures++;
 	snprintf(l->error, sizeof l->error, "%.*s", (int)sizeof l->error - 1,
 	    out->text);
@@ -130,6 +133,23 @@ check_login(struct check *c, struct checked_server *s)
 	s->now.topology = (struct login_result){ .state = LOGIN_ACCEPTED,
 		.was_accepted = true };
 	return my;
+}
+
+/* This login may have used the connection that is reserved for administrators.
+ */
+void
+check_connection_limit(
+    struct check *c, struct checked_server *s, struct st_mysql *my)
+{
+	uint64_t limit =
+	    strtoull(check_value(c, my, "SELECT @@max_connections"), NULL, 10);
+	struct text_table t =
+	    check_query(c, my, "SHOW GLOBAL STATUS LIKE 'Threads_connected'");
+
+	s->now.max_connections = limit;
+	s->now.connections_exhausted = limit > 0 && t.rows > 0 &&
+				       t.columns > 1 &&
+				       strtoull(t.cell[1], NULL, 10) > limit;
 }
 
 /* ---- the name ---- */

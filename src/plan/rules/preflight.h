@@ -42,6 +42,10 @@ struct preflight {
 	unsigned lock_after; /* failed logins that lock it; 0: no limit */
 	bool disk_full;	     /* only tested while its probes hang */
 
+	/* As a primary: clients get error 1040. The limit is 0 if unknown. */
+	bool connections_exhausted;
+	uint64_t max_connections;
+
 	/* Whether the host of its key leads to it; else a name that does. */
 	enum name_state name;
 	wall_t name_checked;

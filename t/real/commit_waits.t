@@ -1,0 +1,159 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# "Writable: yes" means that commits return. Each case blocks the clients of a primary that
+# answers every probe, and runs the printed command. Usage: commit_waits.t [FLAVOR].
+use strict;
+use warnings;
+use lib "$ENV{top_srcdir}/t/lib";
+use Conditions;
+use Daemon;
+use Query;
+use Test::More;
+use Topology;
+
+my @flavors = grep { !Topology->missing($_) } @ARGV ? @ARGV : qw(mariadb mysql);
+my $missing = Daemon->missing || (@flavors ? undef : Topology->missing('mariadb'));
+plan skip_all => $missing if $missing;
+
+my ($t, $d, $rows);
+
+sub status { return scalar $d->get('/api/cluster-status/' . $t->addr('a')) }
+
+sub refresh {
+	my ($name) = @_;
+	return $d->get('/api/refresh/' . $t->addr($name) =~ tr{:}{/}r);
+}
+
+# Waits for the condition with a command that matches, and returns it.
+sub condition {
+	my ($code, $command) = @_;
+	my ($status, $found);
+	my $find = sub {
+		$status = status();
+		($found) = grep { $_->{Code} eq $code && $_->{Command} =~ $command } @{ $status->{Conditions} };
+		return $found;
+	};
+	my $appeared = eval { Topology::wait_for($code, $find, 45); 1 };
+	ok($appeared, "$code appears") or BAIL_OUT(join q{}, explain($status));
+	note("$found->{Message}\n$found->{Fix}\n$found->{Command}");
+	ok(!$status->{Writable}, 'the cluster is not writable') if $found->{Dimension} eq 'writable';
+	return $found;
+}
+
+sub run_command {
+	my ($condition) = @_;
+	return $t->sql('a', $condition->{Command}) if $condition->{Remedy} eq 'sql';
+	my (undef, @arguments) = split q{ }, $condition->{Command};
+	return $d->client(@arguments);
+}
+
+# Starts an INSERT that may block, and returns its session.
+sub start_insert {
+	my $session = Query::log_in($t->socket('a'));
+	Query::write_packet($session, 0, "\x03INSERT INTO shop.t VALUES (" . ++$rows . ')');
+	return $session;
+}
+
+sub commits_resume {
+	my $resumed = eval {
+		Topology::wait_for('commits', sub {
+			return $t->sql('a', 'SELECT COUNT(*) FROM shop.t') == $rows && status()->{Writable};
+		}, 30);
+		1;
+	};
+	return ok($resumed, 'all commits complete, and the cluster is writable') || diag(explain(status()));
+}
+
+sub set_semi_sync_replica {
+	my ($name, $value) = @_;
+	my $variable = $t->sql($name, q{SHOW GLOBAL VARIABLES WHERE Variable_name IN }
+	    . q{('rpl_semi_sync_slave_enabled', 'rpl_semi_sync_replica_enabled')});
+	return $t->sql($name, "STOP REPLICA IO_THREAD; SET GLOBAL $variable = $value; START REPLICA IO_THREAD");
+}
+
+sub check_lock {
+	my ($lock) = @_;
+	my $holder = $t->session('a', $lock);
+	my $id = $t->sql('a', q{SELECT MAX(ID) FROM information_schema.processlist }
+	    . q{WHERE USER = 'root' AND COMMAND = 'Sleep'});
+	my $writer = start_insert();
+	my $condition = condition('primary-locked', qr/KILL/);
+	is($condition->{Command}, "KILL $id", "the command ends the session of $lock");
+	run_command($condition);
+	close $holder;
+	return commits_resume();
+}
+
+# The replicas receive two commits without acknowledging them, and then reconnect.
+sub check_lost_acknowledgement {
+	my ($wait_point) = @_;
+	Conditions::set_semi_sync($t, '%wait_point' => $wait_point);
+	refresh('a');
+	set_semi_sync_replica($_, 0) for qw(b c);
+	my @writers;
+	for (1 .. 2) {
+		push @writers, start_insert();
+		Topology::wait_for('the row on b', sub { $t->sql('b', 'SELECT COUNT(*) FROM shop.t') == $rows });
+	}
+	run_command(condition('commits-blocked', qr/enable-semi-sync-replica/));
+	run_command(condition('commits-stuck', qr/FLUSH/));
+	commits_resume();
+	ok(status()->{Durable}, 'semi-sync is still active');
+	return;
+}
+
+sub check_wait_count {
+	Conditions::set_semi_sync($t, '%wait_for%count' => 2);
+	$t->kill('c');
+	my $writer = start_insert();
+	run_command(condition('commits-blocked', qr/count = 1\z/));
+	return commits_resume();
+}
+
+sub check_connection_limit {
+	$t->sql('a', 'SET GLOBAL max_connections = 10');
+	my $admin = Query::log_in($t->socket('a'));
+	my @idle;
+	while (my $session = eval { Query::log_in($t->socket('a')) }) {
+		push @idle, $session;
+	}
+	shift @idle;    # the connection that is reserved for administrators
+	refresh('a');
+	my $condition = condition('too-many-connections', qr/max_connections/);
+	Query::write_packet($admin, 0, "\x03$condition->{Command}");
+	Query::read_result($admin, []);
+	refresh('a');
+	return commits_resume();
+}
+
+sub check_successor_without_replica {
+	$d->client('-c', 'register-candidate', '-i', $t->addr('b'), '-R', 'prefer');
+	set_semi_sync_replica('b', 1);
+	set_semi_sync_replica('c', 0);
+	run_command(condition('writes-would-not-resume', qr/enable-semi-sync-replica/));
+	my $ready = eval { Topology::wait_for('the verdict', sub { status()->{ReadyToFailOver} }, 30); 1 };
+	return ok($ready, 'the cluster is ready to fail over');
+}
+
+for my $flavor (@flavors) {
+	note($flavor);
+	$t = Topology->new('a > b[read_only=1] c[read_only=1]', flavour => $flavor, semisync => 1);
+	$rows = 0;
+	Conditions::set_semi_sync($t, '______\_timeout' => 4_294_967_295);
+	$t->sql('a', 'CREATE DATABASE shop; CREATE TABLE shop.t (id INT PRIMARY KEY)');
+	$d = Daemon->new(DiscoverySeeds => [ $t->addr('a') ], RecoverMasterClusterFilters => ['*']);
+	Topology::wait_for('the cluster', sub { status()->{Redundant} && status()->{ClusterId} });
+	check_lock('FLUSH TABLES WITH READ LOCK');
+	check_connection_limit();
+	if ($flavor eq 'mariadb') {
+		check_lock('BACKUP STAGE START; BACKUP STAGE BLOCK_COMMIT');
+		check_lost_acknowledgement($_) for qw(AFTER_COMMIT AFTER_SYNC);
+		check_successor_without_replica();
+	} else {
+		check_wait_count();
+	}
+	undef $d;
+	undef $t;
+}
+done_testing();
