@@ -124,8 +124,16 @@ semi_restore_sql(const struct instance *in,
 	const char *count = t->acks <= 1 ? "" : arena_printf(a,
 	    "rpl_semi_sync_%s_wait_for_%s_count = %" PRIu64 ", GLOBAL ", role,
 	    uses_new_names(in) ? "replica" : "slave", (uint64_t)t->acks);
+	const char *sql = semi_install_sql(in, a);
 
+	if (in->replicas.n < t->acks)
+		return "";
+	/* A replica acknowledges only if it connects after the installation. */
+	for (size_t i = 0; !has_source_plugin(in) && i < in->replicas.n; i++)
+		sql = arena_printf(a, "%s; SET @id = (SELECT MIN(id) FROM "
+		    "information_schema.processlist WHERE command LIKE "
+		    "'Binlog Dump%%'); KILL @id", sql);
 	return arena_printf(a, "%s; SET GLOBAL %srpl_semi_sync_%s_timeout = %"
 	    PRIu64 ", GLOBAL rpl_semi_sync_%s_enabled = 1",
-	    semi_install_sql(in, a), count, role, (uint64_t)t->ack_timeout, role);
+	    sql, count, role, (uint64_t)t->ack_timeout, role);
 }

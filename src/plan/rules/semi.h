@@ -30,7 +30,10 @@ semi_lost_tenure(const struct world *w, const struct instance *primary);
 
 /* The statements that install the missing semi-sync plugins. */
 const char *semi_install_sql(const struct instance *in, struct arena *a);
-/* The same, followed by those that restore the settings of the tenure. */
+/*
+ * The same, followed by those that reconnect the replicas and restore the
+ * settings of the tenure; "" if there are too few replicas for those settings.
+ */
 const char *semi_restore_sql(const struct instance *in,
     const struct control_cluster_tenure *t, struct arena *a);
 
