@@ -72,7 +72,11 @@ own_check_config(const struct flags *f, const struct config_source *source)
 		log_line(LOG_ERROR, "%s", err.text);
 	} else {
 		warnings = print_warnings(config);
-		printf("The configuration is valid. Warnings: %u\n", warnings);
+		if (config_check_patterns(config, NULL, &err) != ERR_NONE)
+			log_line(LOG_ERROR, "%s", err.text);
+		else
+			printf("The configuration is valid. Warnings: %u\n",
+			    warnings);
 	}
 	config_free(config);
 	return err.code != ERR_NONE || (f->strict && warnings > 0);

@@ -20,6 +20,7 @@
 #include "cli/snapshot.h"
 #include "ops/call.h"
 #include "ops/op.h"
+#include "ops/token_file.h"
 #include "topology/key.h"
 
 enum whom { NOBODY, SERVER, NAMED, CLUSTER, ANY, LIST };
@@ -746,9 +747,8 @@ command_config(const struct config_source *source)
 
 /* The store's own text, when it cannot be read. */
 static enum err_code
-start(struct run *run, const struct config_source *source)
+start(struct run *run, struct config *config, const struct config_source *source)
 {
-	struct config *config = command_config(source);
 	struct daemon_arg arg = { .config = config, .source = *source,
 		.command = run->f->command, .workers = 1,
 		.noop = run->f->noop,
@@ -761,7 +761,7 @@ start(struct run *run, const struct config_source *source)
 	log_config_notes(config, LOG_WARNING); /* misspelt keys, above all */
 	if (config->raft_enabled && !run->f->ignore_raft_setup) {
 		log_line(LOG_ERROR, "Orchestrator configured to run raft "
-		    "(\"RaftEnabled\": true). RaftEnabled is set: use "
+		    "(\"RaftEnabled\": true). Use "
 		    "orchestrator-client, or add -ignore-raft-setup to work on "
 		    "the local backend database only");
 		config_free(config);
@@ -777,14 +777,42 @@ start(struct run *run, const struct config_source *source)
 	return run->err.code;
 }
 
+/* A token in the store of one raft node would not reach the group. */
+static int
+print_raft_token(const struct flags *f, struct config *config)
+{
+	struct err err = ERR_INIT;
+	struct arena arena;
+	const char *token;
+
+	arena_init(&arena);
+	token = token_file_create(config,
+	    *f->owner != '\0' ? f->owner : user_name(), &arena, &err);
+	if (token == NULL) {
+		log_line(LOG_ERROR, "%s", err.text);
+	} else {
+		puts(token);
+		if (isatty(STDERR_FILENO))
+			fputs("Open /web/access-token?publicToken=TOKEN on this "
+			    "raft node. The cookie is valid on all nodes.\n", stderr);
+	}
+	arena_fini(&arena);
+	config_free(config);
+	return err.code != ERR_NONE;
+}
+
 static int
 run_op(const struct flags *f, const struct command *cmd,
     const struct config_source *source)
 {
 	struct run run = { .f = f, .cmd = cmd };
+	struct config *config = command_config(source);
 	enum err_code code;
 
-	if (start(&run, source) != ERR_NONE)
+	if (config != NULL && config->raft_enabled &&
+	    strcmp(cmd->name, "access-token") == 0)
+		return print_raft_token(f, config);
+	if (start(&run, config, source) != ERR_NONE)
 		return 1;
 	run.ops = ops_new(port_ctx(run.daemon.port), &run.daemon.app);
 	code = call_for_all(&run);
@@ -807,7 +835,7 @@ own_redeploy(const struct flags *f, const struct config_source *source)
 {
 	struct run run = { .f = f };
 
-	if (start(&run, source) != ERR_NONE)
+	if (start(&run, command_config(source), source) != ERR_NONE)
 		return 1; /* opening the store brings it up to date */
 	daemon_stop(&run.daemon);
 	daemon_free(&run.daemon);

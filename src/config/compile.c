@@ -171,6 +171,7 @@ valid_entries(struct config *c, const struct rule *r)
 
 	for (size_t i = 0; i < list->count; i++) {
 		struct err err = ERR_INIT;
+		struct invalid_pattern *invalid;
 		void *made;
 
 		item[i] = list->item[i];
@@ -182,6 +183,12 @@ valid_entries(struct config *c, const struct rule *r)
 		config_note(c, LOG_WARNING, "%s: \"%.80s\" is not a valid regular "
 		    "expression and matches nothing: %s", config_info(r->key)->name,
 		    item[i], err.text + strlen("entry 1: "));
+		invalid = arena_alloc(&c->arena, sizeof *invalid);
+		*invalid = (struct invalid_pattern){ config_info(r->key)->name,
+			item[i], arena_strdup(&c->arena,
+			    err.text + strlen("entry 1: ")),
+			c->rules.invalid_patterns };
+		c->rules.invalid_patterns = invalid;
 		item[i] = "";
 	}
 	return (struct str_list){ item, list->count };
@@ -207,6 +214,30 @@ config_compile(struct config *c, struct err *err)
 			return config_blame(c, r->key, err);
 		object_set(&c->rules, r->offset, made);
 	}
+	return ERR_NONE;
+}
+
+static bool
+has_invalid(const struct config *c, const struct invalid_pattern *wanted_entry)
+{
+	for (const struct invalid_pattern *p = c->rules.invalid_patterns;
+	     p != NULL; p = p->next)
+		if (strcmp(p->key, wanted_entry->key) == 0 &&
+		    strcmp(p->entry, wanted_entry->entry) == 0)
+			return true;
+	return false;
+}
+
+enum err_code
+config_check_patterns(const struct config *c, const struct config *old,
+    struct err *err)
+{
+	for (const struct invalid_pattern *p = c->rules.invalid_patterns;
+	     p != NULL; p = p->next)
+		if (old == NULL || !has_invalid(old, p))
+			return err_set(err, ERR_MALFORMED, "%s: \"%.80s\": %s. "
+			    "Correct or remove the entry; \".*\" matches any text",
+			    p->key, p->entry, p->error);
 	return ERR_NONE;
 }
 

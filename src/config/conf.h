@@ -118,6 +118,11 @@ struct config_rules {
 	bool backend_ambiguous; /* both backends are configured, neither chosen */
 	/* Another default file that may be the current store; NULL: none. */
 	const char *data_file_conflict;
+	/* The error of each filter entry that is not a regular expression. */
+	struct invalid_pattern {
+		const char *key, *entry, *error;
+		const struct invalid_pattern *next;
+	} const *invalid_patterns;
 
 	struct host_filter *problem_ignore;
 	struct host_filter *promotion_ignore;
@@ -230,6 +235,13 @@ void config_dump(const struct config *c, struct buf *out);
 
 /* The keys as tables in Markdown, by group, for the manual. */
 void config_manual(struct buf *out);
+
+/*
+ * Fails if a filter list has an invalid regular expression that old (may be NULL)
+ * does not have. config_load() only warns of these, as earlier releases did.
+ */
+enum err_code config_check_patterns(const struct config *c,
+    const struct config *old, struct err *err);
 
 struct config_keys {
 	enum config_key key[CONFIG_KEYS];

@@ -4,12 +4,9 @@
  */
 #include "config.h"
 
-#include <assert.h>
-#include <stdio.h>
-#include <sys/random.h>
-
 #include "control/token.h"
 #include "ops/order.h"
+#include "ops/token_file.h"
 
 /* ---- configuration ---- */
 
@@ -83,22 +80,6 @@ op_run_snapshot_topologies(struct op_call *c)
 
 /* ---- tokens ---- */
 
-enum { TOKEN_BYTES = 32 };
-
-/* From the system, not from act_random(): nobody may guess it. */
-static const char *
-random_hex(struct op_call *c)
-{
-	char *text = arena_alloc(&c->arena, 2 * TOKEN_BYTES + 1);
-	unsigned char bytes[TOKEN_BYTES];
-	ssize_t got = getrandom(bytes, sizeof(bytes), 0);
-
-	assert(got == (ssize_t)sizeof(bytes)); /* whole up to 256 bytes */
-	for (size_t i = 0; i < TOKEN_BYTES; i++)
-		snprintf(text + 2 * i, 3, "%02x", bytes[i]);
-	return text;
-}
-
 static void
 on_token(struct op_call *c, const struct msg *m)
 {
@@ -108,26 +89,34 @@ on_token(struct op_call *c, const struct msg *m)
 	reply_sent(c, 200);
 }
 
-/* Command line only. */
-void
-op_run_access_token(struct op_call *c)
+static void
+add_token(struct op_call *c, const char *public, const char *owner,
+    op_answer_fn *then)
 {
-	const char *public = random_hex(c);
-	const char *owner = op_arg(c, "owner");
 	const bool hashing = token_is_hashing(view_control(c));
 
 	c->memo = arena_strdup(&c->arena, public);
-	op_order(c, on_token, token_add,
+	op_order(c, then, token_add,
 	    .public = hashing ? token_public_key(public, &c->arena) : public,
-	    .secret = hashing ? TOKEN_HASHED : random_hex(c),
-	    .by = owner != NULL ? owner : c->user, .reentrant = false);
+	    .secret = hashing ? TOKEN_HASHED : token_random(&c->arena),
+	    .by = owner, .reentrant = false);
+}
+
+/* Command line only, without raft. */
+void
+op_run_access_token(struct op_call *c)
+{
+	const char *owner = op_arg(c, "owner");
+
+	add_token(c, token_random(&c->arena), owner != NULL ? owner : c->user,
+	    on_token);
 }
 
 /* The secret is made only now, so that nothing but its hash is ever stored. */
 static void
 on_hashed_token_acquired(struct op_call *c, const struct msg *m)
 {
-	const char *public = c->memo, *secret = random_hex(c), *by;
+	const char *public = c->memo, *secret = token_random(&c->arena), *by;
 	struct bin result;
 	struct pcur cur;
 	bool reentrant;
@@ -183,6 +172,13 @@ acquire_token(struct op_call *c, const struct msg *refreshed)
 				->access_token_use_expiry_seconds));
 }
 
+static void
+on_file_token_added(struct op_call *c, const struct msg *m)
+{
+	if (!order_failed(c, m, NULL))
+		acquire_token(c, m);
+}
+
 /*
  * The web listener only: it makes a cookie of it. "orchestrator -c access-token"
  * may have written the token to the store just now.
@@ -190,5 +186,13 @@ acquire_token(struct op_call *c, const struct msg *refreshed)
 void
 op_run_acquire_token(struct op_call *c)
 {
-	op_ask(c, op_app(c)->store, store_refresh, OP_LIMIT, acquire_token, 0);
+	const char *public = op_arg(c, "publicToken"), *owner = NULL;
+
+	if (public != NULL && view_config(c)->raft_enabled)
+		owner = token_file_take(view_config(c), public, &c->arena);
+	if (owner != NULL)
+		add_token(c, public, owner, on_file_token_added);
+	else
+		op_ask(c, op_app(c)->store, store_refresh, OP_LIMIT,
+		    acquire_token, 0);
 }

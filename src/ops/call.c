@@ -107,7 +107,14 @@ op_query_set(struct op_call *c, const char *query, size_t len)
 		    &c->arena);
 
 		c->args_lost |= name == NULL || text == NULL;
-		if (name != NULL && text != NULL && *name != '\0' &&
+		if (!c->has_query)
+			c->path_args = of_path;
+		c->has_query = true;
+		if (name != NULL && text != NULL && op_arg(c, name) != NULL &&
+		    strcmp(op_arg(c, name), text) != 0)
+			c->contradicted = name;
+		if (name != NULL && text != NULL &&
+		    (*name != '\0' || *text != '\0') &&
 		    !is_path_arg(c, of_path, name))
 			arg_put(c, name, text);
 		query = stop + 1;
@@ -166,6 +173,22 @@ op_arg(const struct op_call *c, const char *name)
 	return NULL;
 }
 
+bool
+op_duration_arg(struct op_call *c, dur_t *d)
+{
+	const char *text = op_arg(c, "duration");
+	struct err err = ERR_INIT;
+
+	if (text != NULL && dur_parse(d, text, &err) == ERR_NONE &&
+	    d->us > CONTROL_SPAN_MAX.us)
+		err_set(&err, ERR_INVALID, "Invalid duration: %.64s", text);
+	if (err.code == ERR_NONE)
+		return true;
+	reply_error(c, "%s. The range is 1s to %lldd", err.text,
+	    (long long)(CONTROL_SPAN_MAX.us / DUR_S(86400).us));
+	return false;
+}
+
 /* Its value; "" when it has none; NULL: not given. */
 static const char *
 dry_run_arg(const struct op_call *c)
@@ -180,7 +203,7 @@ static bool
 is_one_of(const char *text, const char *const *list)
 {
 	for (; *list != NULL; list++)
-		if (strcmp(text, *list) == 0)
+		if (strcasecmp(text, *list) == 0)
 			return true;
 	return false;
 }
@@ -243,7 +266,9 @@ check_dry_run(const struct op_call *c, struct err *err)
 		    "For a dry run, use dry-run=true" :
 		    "This operation has no dry run");
 	if (value != NULL && !is_one_of(value, known))
-		return err_set(err, ERR_INVALID, "Invalid dry-run: %s", value);
+		return err_set(err, ERR_INVALID, "Invalid dry-run: %.80s. Use "
+		    "true, 1 or words for a dry run, and false or 0 for none. "
+		    "Nothing was changed", value);
 	if (value != NULL && !(c->op->flags & OP_PLAN))
 		return err_set(err, ERR_INVALID, "%s has no dry run",
 		    c->op->name);
@@ -258,7 +283,7 @@ op_admit(const struct op_call *c, struct err *err)
 	if (code == ERR_NONE && (c->op->flags & OP_WRITE) && !c->authorized &&
 	    !op_dry_run(c))
 		return err_set(err, ERR_DENIED, "Unauthorized");
-	return code;
+	return code == ERR_NONE ? op_check_parameters(c, err) : code;
 }
 
 /* ---- what goes out ---- */

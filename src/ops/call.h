@@ -44,6 +44,9 @@ struct op_call {
 	struct op_arg arg[OP_ARGS_MAX];
 	size_t args;
 	bool args_lost; /* too many, or wrongly percent-encoded */
+	bool has_query; /* arguments came from a query string or a form */
+	size_t path_args; /* with has_query: the first arguments are of the path */
+	const char *contradicted; /* a parameter with two different values */
 	bool authorized;
 	const char *user;
 	const char *client;
@@ -74,6 +77,11 @@ struct op_call {
 };
 
 /* ---- the call ---- */
+
+/* Part of op_admit(): refuses a change with a query that is not understood. */
+enum err_code op_check_parameters(const struct op_call *c, struct err *err);
+/* Reads the argument "duration" into *d, if it is given. false: answered. */
+bool op_duration_arg(struct op_call *c, dur_t *d);
 
 struct op_aliases;  /* cluster_view.c: which cluster has which alias */
 struct op_rendered; /* rendered.c: answers of the present second */

@@ -242,22 +242,78 @@ on_alias_set(struct op_call *c, const struct msg *m)
 	if (order_failed(c, m, NULL))
 		return;
 	reply_done(c, "Cluster %s now has alias '%s'",
-	    op_arg(c, "clusterName"),
+	    (const char *)c->memo,
 	    op_arg(c, "alias") != NULL ? op_arg(c, "alias") : "");
+}
+
+/* db1:3306 must not select db10:3306 by a match of part of the host name. */
+static bool
+is_undiscovered(struct op_call *c, const char *name)
+{
+	struct key asked, known;
+	struct found f;
+	size_t len;
+
+	if (strchr(name, ':') == NULL || strncmp(name, "id:", 3) == 0 ||
+	    view_cluster(c, name) != NULL ||
+	    view_cluster_by_alias(c, name) != NULL ||
+	    key_parse(&asked, name, view_config(c)->default_instance_port,
+		&c->arena, NULL) != ERR_NONE)
+		return false;
+	known = view_key_known(c, asked);
+	if (!view_find(c, known, &f))
+		return true;
+	len = strlen(asked.host);
+	if (strncmp(known.host, asked.host, len) == 0)
+		return known.host[len] != '\0' && known.host[len] != '.';
+	return strstr(known.host, asked.host) != NULL;
+}
+
+/* The name under which the alias is stored. NULL: the error was answered. */
+static const char *
+alias_target(struct op_call *c, const char *name, const char *alias)
+{
+	const struct control_cluster_record *r = view_record_by_id(c, name);
+	const struct cluster_snap *snap;
+
+	if (r != NULL && view_cluster(c, name) == NULL)
+		return r->name;
+	if (is_undiscovered(c, name)) {
+		snap = alias != NULL ? view_cluster_by_alias(c, alias) : NULL;
+		if (snap == NULL)
+			return name;
+		reply_error(c, "%s is not a known cluster, and alias %s belongs "
+		    "to cluster %s. Discover the server first, or choose another "
+		    "alias", name, alias, snap->name);
+		return NULL;
+	}
+	/* Earlier releases stored an alias under any name. */
+	if (alias == NULL && view_cluster_by_hint(c, name) == NULL &&
+	    control_alias_override(view_control(c), name) != NULL)
+		return name;
+	snap = view_cluster_arg(c);
+	if (snap == NULL)
+		return NULL;
+	r = view_primary_record(c, snap);
+	return r != NULL ? r->name : snap->name;
 }
 
 void
 op_run_set_cluster_alias(struct op_call *c)
 {
-	const char *name = op_arg(c, "clusterName");
-	const struct control_cluster_record *r = NULL;
+	const char *name = op_arg(c, "clusterName"), *alias = op_arg(c, "alias");
+	const char *cluster;
 
-	if (name != NULL) {
-		const struct cluster_snap *snap = view_cluster(c, name);
-
-		r = snap != NULL ? view_primary_record(c, snap) :
-		    view_record_by_id(c, name);
+	if (alias != NULL && (op_arg_trimmed(c, "alias") == NULL ||
+	    strncmp(alias, "id:", 3) == 0)) {
+		reply_error(c, "Invalid alias \"%.80s\": an alias cannot be "
+		    "blank, or begin with id:", alias);
+		return;
 	}
-	op_order(c, on_alias_set, set_alias_override,
-	    .cluster = r != NULL ? r->name : name, .alias = op_arg(c, "alias"));
+	cluster = alias_target(c, name != NULL ? name : "", alias);
+	if (cluster == NULL)
+		return;
+	c->memo = arena_strdup(&c->arena, cluster);
+	op_order(c, on_alias_set, set_alias_override, .cluster = cluster,
+	    .alias = alias);
 }

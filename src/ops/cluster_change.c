@@ -119,10 +119,8 @@ op_run_pause_cluster(struct op_call *c)
 {
 	const struct control_cluster_record *r = view_record_arg(c);
 	const char *owner = op_arg(c, "owner"), *reason = op_arg(c, "reason");
-	const char *text = op_arg(c, "duration");
 	dur_t duration = DEFAULT_PAUSE;
 	char until[WALL_TEXT_MAX];
-	struct err err = ERR_INIT;
 	struct outcome *o;
 
 	if (r == NULL || change_refused(c))
@@ -131,11 +129,9 @@ op_run_pause_cluster(struct op_call *c)
 		reply_error(c, "No reason given");
 		return;
 	}
-	if (text != NULL && dur_parse(&duration, text, &err) != ERR_NONE) {
-		reply_error(c, "%s", err.text);
+	if (!op_duration_arg(c, &duration))
 		return;
-	}
-	if (duration.us <= 0 || duration.us > CONTROL_SPAN_MAX.us) {
+	if (duration.us <= 0) {
 		reply_error(c,
 		    "Invalid duration: a pause cannot be zero or longer than "
 		    "%" PRId64 " days",

@@ -16,14 +16,8 @@
 static bool
 duration_arg(struct op_call *c, dur_t *d)
 {
-	const char *text = op_arg(c, "duration");
-	struct err err = ERR_INIT;
-
 	*d = DUR_ZERO;
-	if (text == NULL || dur_parse(d, text, &err) == ERR_NONE)
-		return true;
-	reply_error(c, "%s", err.text);
-	return false;
+	return op_duration_arg(c, d);
 }
 
 static const char *

@@ -5,6 +5,8 @@ src_ops_libops_a_CPPFLAGS = $(AM_CPPFLAGS) $(CK_CFLAGS) $(PCRE2_CFLAGS) \
 src_ops_libops_a_SOURCES = \
 	%D%/op.h %D%/op.c %D%/op_path.c %D%/ops.def \
 	%D%/call.h %D%/call.c \
+	%D%/parameters.c \
+	%D%/token_file.h %D%/token_file.c \
 	%D%/dispatch.c \
 	%D%/route.h %D%/route.c \
 	%D%/view.h %D%/view.c %D%/cluster_view.c \

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "actors/world_board.h"
 #include "base/wire.h"
@@ -46,8 +47,9 @@ number_arg(struct op_call *c, const char *name, int64_t *number)
 	if (*text >= '0' && *text <= '9' && *end == '\0' && errno == 0)
 		return true;
 	if (strcmp(name, "seconds") != 0)
-		reply_error(c, WIRE_BAD_NUMBER ". " WIRE_BAD_VALUE ": %s", text,
-		    name, text);
+		reply_error(c, WIRE_BAD_NUMBER ". " WIRE_BAD_VALUE ": %s. Give "
+		    "the connection id, a number from the Id column of SHOW "
+		    "PROCESSLIST", text, name, text);
 	else if (*number < 0 && *end == '\0')
 		reply_error(c, WIRE_BAD_DELAY, text);
 	else
@@ -135,7 +137,7 @@ op_show_plan(struct op_call *c, const struct plan *p, bool words)
 void
 op_plan_show(struct op_call *c, const struct plan_request *r)
 {
-	bool words = strcmp(text_arg(c, "dry-run"), "words") == 0;
+	bool words = strcasecmp(text_arg(c, "dry-run"), "words") == 0;
 	struct err err = ERR_INIT;
 	struct world_board b;
 	struct plan p;

@@ -97,7 +97,7 @@ void op_header_add(struct op_call *call, const char *name, size_t name_len,
     const char *value, size_t value_len);
 
 /*
- * The one check of a call's authorization and of its dry-run parameter.
+ * The one check of a call's authorization and of its query parameters.
  * ops_start() applies it; a node that forwards the call must apply it first.
  */
 enum err_code op_admit(const struct op_call *call, struct err *err);

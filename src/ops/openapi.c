@@ -59,6 +59,12 @@ response_of(const struct op *op)
 	return &responses[i];
 }
 
+const char *
+schema_query(const struct op *op)
+{
+	return response_of(op)->query;
+}
+
 static void
 parameter_json(const struct path *p, const char *text, size_t len, bool in_path)
 {

@@ -291,7 +291,15 @@ put_tag(struct op_call *c, struct key key)
 {
 	struct tag tag;
 
-	if (tag_arg(c, &tag))
+	if (!tag_arg(c, &tag))
+		return;
+	if (strlen(tag.name) > CONTROL_NAME_MAX)
+		reply_error(c, "The tag name is longer than %d bytes",
+		    CONTROL_NAME_MAX);
+	else if (strlen(tag.value) > CONTROL_TEXT_MAX)
+		reply_error(c, "Tag %s: the value is longer than %d bytes",
+		    tag.name, CONTROL_TEXT_MAX);
+	else
 		op_order(c, on_tagged, put_tag, .key = key, .name = tag.name,
 		    .value = tag.value);
 }

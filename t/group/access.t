@@ -112,8 +112,6 @@ sub in_role {
 sub secure {
 	my ($method, @nodes) = @_;
 	my ($name, $config, $allowed) = @$method;
-	my ($public) = $name eq 'token' ? $nodes[0]->command(qw(-ignore-raft-setup -c access-token))
-	    =~ /^(\w{64})$/m : ();
 	$_->stop for @nodes;
 	for my $d (@nodes) {
 		unlink glob "$d->{config}{RaftDataDir}/*" if $d->{config}{RaftDataDir};
@@ -123,8 +121,12 @@ sub secure {
 	}
 	return $allowed if $allowed;
 	my $leader = in_role({}, 'leader-check', @nodes);
-	my $cookie = client_for({})->get($leader->url . "/web/access-token?publicToken=$public")
+	my ($node) = $leader->{config}{RaftDataDir} ? grep { $_ != $leader } @nodes : $leader;
+	my ($public) = $node->command(qw(-c access-token)) =~ /^(\w{64})$/m;
+	my $cookie = client_for({})->get($node->url . "/web/access-token?publicToken=$public")
 	    ->{headers}{'set-cookie'} =~ s/;.*//r;
+	ok(!client_for({})->get($node->url . "/web/access-token?publicToken=$public")
+	    ->{headers}{'set-cookie'}, 'a public token works once');
 	Topology::wait_for('the token on all nodes', sub {
 		!grep { client_for({ Cookie => $cookie })->get($_->url . '/api/v2/session')->{content}
 		    !~ /"Authorized":true/ } @nodes });

@@ -407,6 +407,18 @@ test_reload(void)
 	is_int(restart.key[1], CFG_raft_nodes, "the list of nodes");
 	config_free(new);
 
+	put("a", "{\"RecoverMasterClusterFilters\":[\"*shop\"]}");
+	ok(config_reload(old, &src, &restart, &err) == NULL,
+	    "a new invalid pattern is refused: %s", err.text);
+	config_free(old);
+	err_clear(&err);
+	put("a", "{\"RecoverMasterClusterFilters\":[\"*shop\"],"
+		 "\"WebMessage\":\"a\"}");
+	old = config_load(&src, &err);
+	new = config_reload(old, &src, &restart, &err);
+	ok(new != NULL, "one that was loaded at startup is not");
+	config_free(new);
+
 	put("a", "{\"ListenAddress\":5}");
 	new = config_reload(old, &src, &restart, &err);
 	ok(new == NULL && restart.count == 0, "a bad file is no reload: %s",

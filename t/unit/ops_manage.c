@@ -129,6 +129,37 @@ static const struct {
 	/* aliases: found at once */
 	{ "/api/set-cluster-alias/10.0.0.1:3307?alias=beta",
 	    OK("Cluster 10.0.0.1:3307 now has alias 'beta'", "null") },
+	{ "/api/set-cluster-alias/10.0.0.1:3307?name=x",
+	    ERROR("Unknown parameter \\\"name\\\". Nothing was changed. "
+		"set-cluster-alias takes these query parameters: alias") },
+	{ "/api/disable-global-recoveries?cluster=beta",
+	    ERROR("Unknown parameter \\\"cluster\\\". Nothing was changed. "
+		"disable-global-recoveries takes no query parameters") },
+	{ "/api/set-cluster-alias/beta?alias=x&alias=y",
+	    ERROR("Parameter \\\"alias\\\" is given twice with different "
+		"values. Nothing was changed") },
+	{ "/api/recover/db1/3306?skipProcesses=yes",
+	    ERROR("Invalid skipProcesses: yes. Use true or false. Nothing was "
+		"changed") },
+	{ "/api/set-cluster-alias/beta?=x",
+	    ERROR("Unknown parameter \\\"\\\". Nothing was changed. "
+		"set-cluster-alias takes these query parameters: alias") },
+	{ "/api/ack-recovery/cluster/beta?comment=x&uid=3",
+	    ERROR("Unknown parameter \\\"uid\\\". Nothing was changed. "
+		"ack-recovery takes these query parameters: comment, owner") },
+	{ "/api/set-cluster-alias/beta?alias=gamma&_=1",
+	    OK("Cluster 10.0.0.1:3307 now has alias 'gamma'", "null") },
+	{ "/api/set-cluster-alias/gamma?alias=beta",
+	    OK("Cluster 10.0.0.1:3307 now has alias 'beta'", "null") },
+	{ "/api/set-cluster-alias/nosuch?alias=beta",
+	    ERROR("Unable to determine cluster name. clusterHint=nosuch: no "
+		"cluster, alias or server has this name") },
+	{ "/api/set-cluster-alias/new:3306?alias=beta",
+	    ERROR("new:3306 is not a known cluster, and alias beta belongs to "
+		"cluster 10.0.0.1:3307. Discover the server first, or choose "
+		"another alias") },
+	{ "/api/set-cluster-alias/new:3306?alias=delta",
+	    OK("Cluster new:3306 now has alias 'delta'", "null") },
 	{ "/api/cluster-info/beta",
 	    "{\"ClusterName\":\"10.0.0.1:3307\",\"ClusterAlias\":\"beta\","
 	    "\"ClusterDomain\":\"\",\"CountInstances\":2,\"HeuristicLag\":0,"

@@ -304,7 +304,7 @@ static void
 dry_runs(void)
 {
 	static const char *const dry[] = { "dry-run=true", "dry-run=1",
-		"dry-run", "dry-run=", "dry-run=words" };
+		"dry-run", "dry-run=", "dry-run=words", "dry-run=True" };
 	static const char *const wrong[] = { "dry-run=yes", "dry-run=no" };
 	char path[256];
 

@@ -222,6 +222,10 @@ make_purge_logs(struct making *m)
 	if (strcmp(until.file, "latest") == 0)
 		until.file = a->in->self_coord.file;
 	code = is_own_log(m, a, &until);
+	if (code == ERR_NONE && coord_cmp(&until, &a->in->self_coord) > 0)
+		return err_set(m->err, ERR_INVALID, "%s has no binary log "
+		    "%.200s: its current log is %.200s", make_name(m, a->in->key),
+		    until.file, a->in->self_coord.file);
 	if (code == ERR_NONE && !m->r->force)
 		code = nobody_needs(m, a, &until);
 	if (code != ERR_NONE)
