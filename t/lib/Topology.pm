@@ -834,6 +834,12 @@ sub pid {
 	return recorded_pid($file);
 }
 
+# For kill(), to which 0 means the whole process group.
+sub running_pid {
+	my ($self, $name) = @_;
+	return $self->pid($name) || die "topology: $name does not run\n";
+}
+
 sub query {
 	my ($self, $name, $sql) = @_;
 	my $n = $self->node($name);

@@ -204,9 +204,9 @@ sub acked {
 
 my %harm = (
 	kill => sub { my ($self, $name) = @_;
-		CORE::kill('KILL', $self->{t}->pid($name)) },
+		CORE::kill('KILL', $self->{t}->running_pid($name)) },
 	hang => sub { my ($self, $name) = @_;
-		CORE::kill('STOP', $self->{t}->pid($name)) },
+		CORE::kill('STOP', $self->{t}->running_pid($name)) },
 	cut => sub { my ($self, $name) = @_;
 		$self->{t}{net}->cut($name) },
 );

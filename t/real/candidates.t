@@ -213,7 +213,7 @@ sub target_hangs {
 	open my $request, '-|', 'curl', '-s', $s->daemon->url
 	    . $s->fill('/api/graceful-master-takeover/{a}/{b}') or die "curl: $!\n";
 	Topology::wait_for('writes to be blocked', sub { $s->changes =~ /read_only = 1/ }, 20);
-	CORE::kill('STOP', $s->topology->pid('b'));
+	CORE::kill('STOP', $s->topology->running_pid('b'));
 	syswrite $session, "INSERT INTO shop.orders VALUES (4000, 'last'); UNLOCK TABLES;\n";
 	my $reopened = eval {
 		Topology::wait_for('the rollback', sub { $s->changes =~ /read_only = 0/ }, 10);

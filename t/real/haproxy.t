@@ -105,7 +105,7 @@ my $hung = $trial->{primary};
 survives('hang', sub { $t->freeze($hung) });
 $t->kill($hung);
 await_readiness();
-survives('crash', sub { kill 'KILL', $t->pid($trial->{primary}) });
+survives('crash', sub { kill 'KILL', $t->running_pid($trial->{primary}) });
 
 diag(Topology::read_file($t->dir . '/haproxy.log'), map { $_->log } $group->nodes)
     if !Test::More->builder->is_passing;

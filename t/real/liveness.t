@@ -117,7 +117,7 @@ sub silent_witness {
 	my $began = time;
 	Verdict::take($t, $d, 'a');
 	$t->{net}->cut($_) for qw(a b);
-	await_log($d, qr/recovered/);
+	await_log($d, qr/but degraded/);
 	Verdict::was_yes($t);
 	return cmp_ok(time - $began, '<', 25, 'the next replica is asked instead');
 }
