@@ -129,7 +129,7 @@ sub check_connection_limit {
 
 sub check_successor_without_replica {
 	$d->client('-c', 'register-candidate', '-i', $t->addr('b'), '-R', 'prefer');
-	set_semi_sync_replica('b', 1);
+	$t->sql('b', 'SET GLOBAL rpl_semi_sync_master_timeout = 4294967295');
 	set_semi_sync_replica('c', 0);
 	run_command(condition('writes-would-not-resume', qr/enable-semi-sync-replica/));
 	my $ready = eval { Topology::wait_for('the verdict', sub { status()->{ReadyToFailOver} }, 30); 1 };
@@ -144,12 +144,12 @@ for my $flavor (@flavors) {
 	$t->sql('a', 'CREATE DATABASE shop; CREATE TABLE shop.t (id INT PRIMARY KEY)');
 	$d = Daemon->new(DiscoverySeeds => [ $t->addr('a') ], RecoverMasterClusterFilters => ['*']);
 	Topology::wait_for('the cluster', sub { status()->{Redundant} && status()->{ClusterId} });
+	check_successor_without_replica() if $flavor eq 'mariadb';
 	check_lock('FLUSH TABLES WITH READ LOCK');
 	check_connection_limit();
 	if ($flavor eq 'mariadb') {
 		check_lock('BACKUP STAGE START; BACKUP STAGE BLOCK_COMMIT');
 		check_lost_acknowledgement($_) for qw(AFTER_COMMIT AFTER_SYNC);
-		check_successor_without_replica();
 	} else {
 		check_wait_count();
 	}
