@@ -6,6 +6,9 @@
 
 #include <inttypes.h>
 
+#include "plan/rules/applier_lock.h"
+#include "plan/rules/semi.h"
+
 static const char *
 name_of(struct key key, struct arena *a)
 {
@@ -103,6 +106,28 @@ attach_command(
 	return command("rejoin", m->in->key, a);
 }
 
+static const char *
+replica_action(
+    const struct promotion *p, const struct member *m, struct arena *a)
+{
+	const char *name = name_of(m->in->key, a);
+	const char *run = attach_command(p, m, a);
+	const char *then =
+	    key_eq(m->in->source_key, p->primary)
+		? "then run"
+		: "and if it does not follow within a minute, run";
+
+	if (!world_is_fresh(p->world, m))
+		return arena_printf(a, "Start %s, then run %s", name, run);
+	if (applier_is_locked(m->in))
+		return arena_printf(a,
+		    "End the backup or transaction that blocks the SQL thread "
+		    "of %s (%s), %s %s",
+		    name, m->in->sql_lock_wait, then, run);
+	return arena_printf(a, "Remove the cause on %s (%.160s), %s %s", name,
+	    why_not_following(p, m, a), then, run);
+}
+
 /* Names the first server that does not follow, and counts the others. */
 static struct outcome
 check_replicas(const struct promotion *p, struct arena *a)
@@ -119,9 +144,7 @@ check_replicas(const struct promotion *p, struct arena *a)
 			continue;
 		o.code = "replicas-not-following";
 		o.cause = why;
-		o.action = arena_printf(a, "%s %s, then run %s",
-		    fresh ? "Correct the error on" : "Start",
-		    name_of(m->in->key, a), attach_command(p, m, a));
+		o.action = replica_action(p, m, a);
 		o.may_settle = fresh &&
 			       repoint_error_of(p, m->in->key) == NULL &&
 			       key_eq(m->in->source_key, p->primary) &&
@@ -216,6 +239,8 @@ promotion_outcome(const struct promotion *p, struct arena *a)
 	const char *name = name_of(p->primary, a);
 	struct outcome replicas = check_replicas(p, a);
 	uint64_t acks = m != NULL ? server_durability(m->in).acks : 0;
+	const struct control_cluster_tenure *lost =
+	    m != NULL ? semi_lost_tenure(p->world, m->in) : NULL;
 
 	if (m == NULL || !world_is_fresh(p->world, m))
 		return (struct outcome){ "primary-unreachable",
@@ -232,6 +257,18 @@ promotion_outcome(const struct promotion *p, struct arena *a)
 			true };
 	if (count_connected(p, m->in) < acks)
 		return too_few_acks(p, m->in, replicas, a);
+	if (lost != NULL)
+		return (struct outcome){ "not-durable",
+			arena_printf(a,
+			    "%s lacks a semi-sync plugin, so its commits do "
+			    "not wait for replicas%s%s",
+			    name, replicas.cause[0] != '\0' ? "; " : "",
+			    replicas.cause),
+			arena_printf(a,
+			    "Install the plugin with the statements that %s "
+			    "prints",
+			    command("cluster-status", p->primary, a)),
+			replicas.may_settle };
 	if (acks == 0 && p->acks > 0 && !p->stays_read_only)
 		return (struct outcome){ "not-durable",
 			arena_printf(a, "semi-sync is off on %s", name),

@@ -10,6 +10,9 @@
 #include "recovery/forecast.h"
 #include "analysis/note.h"
 #include "analysis/primary_alert.h"
+#include "plan/rules/applier_lock.h"
+#include "plan/rules/semi.h"
+#include "plan/sql.h"
 
 /* A source that waits for longer than this does not give up in practice. */
 #define WAITS_FOR_EVER DUR_S(3600)
@@ -174,8 +177,13 @@ look_primary(struct view *v)
 {
 	const struct instance *in = v->in;
 	const char *source = in->semi_sync_source_new ? "source" : "master";
+	const struct control_cluster_tenure *lost = semi_lost_tenure(v->c->w, in);
 	uint64_t left = 0;
 
+	if (lost != NULL)
+		ADD(v, PRIMARY_PLUGIN, semi_restore_sql(in, lost, &v->f->arena),
+		    "lacks a semi-sync plugin and commits without waiting for a "
+		    "replica, although the cluster used semi-sync");
 	if (in->log_bin && in->sync_binlog != 1)
 		ADD(v, LOG_SYNC, "SET GLOBAL sync_binlog = 1", "has sync_binlog=%"
 		    PRIu64 " and can lose binlog events in a crash",
@@ -237,12 +245,17 @@ static void
 look_replica(struct view *v)
 {
 	const struct instance *in = v->in;
+	const char *setting = !in->log_bin ? "log_bin" :
+	    strcmp(sql_option_prefix(in), "SOURCE") == 0 ? "log_replica_updates" :
+							   "log_slave_updates";
 
 	look_threads(v);
+	if (applier_is_locked(in) && world_is_fresh(v->c->w, v->m))
+		ADD(v, SQL_LOCKED, "", "applies nothing: its SQL thread is in the "
+		    "state \"%s\"", in->sql_lock_wait);
 	if (!in->log_bin || !in->log_replica_updates)
-		ADD(v, NO_LOG, in->log_bin ? "set log_replica_updates=ON" :
-		    "enable log_bin", "has %s=OFF", in->log_bin ?
-		    "log_replica_updates" : "log_bin");
+		ADD(v, NO_LOG, arena_printf(&v->f->arena, "enable %s in my.cnf, "
+		    "and restart the server", setting), "has %s=OFF", setting);
 	/* Transactions from another channel only look errant. */
 	if (in->gtid_errant[0] != '\0')
 		ADD(v, ERRANT, forecast_command(v->f, in->supports_oracle_gtid ?

@@ -6,9 +6,12 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <strings.h>
 
 #include "plan/make.h"
+#include "plan/rules/applier_lock.h"
 #include "plan/rules/preflight.h"
+#include "plan/rules/semi.h"
 #include "plan/sql.h"
 
 /* A longer wait for the semi-sync timeout is an outage, not a slow failover. */
@@ -102,6 +105,9 @@ review_name(struct review *v, const struct member *m)
 		    host);
 	else if (p->name == NAME_WORKS &&
 		 key_eq(m->in->key, v->f->plan.chosen) &&
+		 strcasecmp(host, m->in->source_host_raw) != 0 &&
+		 strcasecmp(m->in->source_key.host, m->in->source_host_raw) !=
+		     0 &&
 		 !preflight_replicas_use_keys(v->w, m))
 		ADD(v, UNCHECKED, m,
 		    "check that replicas resolve that name, or set "
@@ -311,8 +317,7 @@ why_no_ack(const struct review *v, const struct member *m,
 
 	if (!world_is_fresh(v->w, m))
 		return "it is unreachable";
-	if (!in->semi_sync_available ||
-	    (!in->semi_sync_replica_enabled && in->semi_sync_priority == 0))
+	if (!semi_is_replica(in))
 		return "semi-sync is not enabled on it";
 	if (key_eq(in->source_key, successor->in->key))
 		return in->io_running ? NULL : "its I/O thread is not running";
@@ -340,11 +345,45 @@ lacks_only_semi_sync(const struct review *v, const struct member *m)
 	       !m->in->semi_sync_replica_enabled && !is_lost(v, m);
 }
 
+/* How to make a replica acknowledge; "" for the general advice. */
+static const char *
+ack_fix(const struct review *v, const struct member *m,
+    const struct member *successor)
+{
+	const struct login_result *login;
+
+	if (!world_is_fresh(v->w, m) || !semi_is_replica(m->in))
+		return "";
+	if (applier_blocks_repoint(m->in))
+		return concern_row(CONCERN_SQL_LOCKED)->fix;
+	switch (preflight_connect(v->w, m, successor, &login)) {
+	case CONNECT_FAILS: return concern_row(CONCERN_REPLICATION_LOGIN)->fix;
+	case CONNECT_NO_TLS: return concern_row(CONCERN_REPLICATION_TLS)->fix;
+	default: return "";
+	}
+}
+
+/* A verdict of yes promises commits that are as durable as before. */
+static void
+review_plugin(struct review *v, const struct member *m)
+{
+	struct forecast_concern *c;
+
+	if (!v->c->primary->in->semi_sync_source_enabled ||
+	    m->in->semi_sync_available)
+		return;
+	c = ADD(v, CANDIDATE_PLUGIN, m, semi_install_sql(m->in, &v->f->arena),
+	    "lacks a semi-sync plugin: after its promotion, commits would not "
+	    "wait for replicas");
+	if (v->f->planned && key_eq(m->in->key, v->f->plan.chosen))
+		c->severity = SEVERITY_WARNING;
+}
+
 static void
 review_commits(struct review *v, const struct member *successor)
 {
 	uint64_t timeout_ms = successor->in->semi_sync_source_timeout_ms;
-	const char *example = "", *command = "";
+	const char *example = "", *command = "", *fix = "";
 	struct forecast *f = v->f;
 	uint64_t acks = 0;
 
@@ -357,24 +396,29 @@ review_commits(struct review *v, const struct member *successor)
 			!key_eq(m->in->source_key, successor->in->key)))
 			continue;
 		why = why_no_ack(v, m, successor);
-		if (why == NULL)
+		if (why == NULL) {
 			acks++;
-		else
-			example = arena_printf(&f->arena,
-			    "; %s would not acknowledge: %s", name_of(v, m),
-			    why);
-		if (why != NULL && lacks_only_semi_sync(v, m))
+			continue;
+		}
+		example = arena_printf(&f->arena,
+		    "; %s would not acknowledge: %s", name_of(v, m), why);
+		fix = ack_fix(v, m, successor);
+		if (lacks_only_semi_sync(v, m))
 			command = forecast_command(
 			    f, "enable-semi-sync-replica", m->in->key);
 	}
 	if (acks >= f->plan.acks || !successor->in->semi_sync_waits_alone)
 		return;
 	if (timeout_ms > (uint64_t)TOLERABLE_WAIT.us / 1000) {
-		ADD(v, NO_COMMITS, successor, command,
-		    "would have %" PRIu64
-		    " semi-sync replicas, and its commits "
-		    "would wait for %" PRIu64 "%s",
-		    acks, f->plan.acks, example);
+		struct forecast_concern *c =
+		    ADD(v, NO_COMMITS, successor, command,
+			"would have %" PRIu64
+			" semi-sync replicas, and its commits "
+			"would wait for %" PRIu64 "%s",
+			acks, f->plan.acks, example);
+
+		if (command[0] == '\0')
+			c->cure = fix;
 		return;
 	}
 	f->within.us += (int64_t)timeout_ms * 1000;
@@ -398,6 +442,7 @@ forecast_preflight(struct forecast *f, const struct forecast_case *c)
 		add_channel(&v, m);
 		review_name(&v, m);
 		review_public_key(&v, m);
+		review_plugin(&v, m);
 		if (preflight_of(c->w, m) == NULL)
 			unchecked = m;
 	}
@@ -413,5 +458,11 @@ forecast_preflight(struct forecast *f, const struct forecast_case *c)
 	if (successor != NULL) {
 		review_rejoin(&v, successor);
 		review_commits(&v, successor);
+		if (applier_is_locked(successor->in))
+			ADD(&v, NO_COMMITS, successor, "",
+			    "could not apply its relay log: its SQL thread is "
+			    "in the state \"%s\"",
+			    successor->in->sql_lock_wait)
+			    ->cure = concern_row(CONCERN_SQL_LOCKED)->fix;
 	}
 }

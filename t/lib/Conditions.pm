@@ -158,6 +158,8 @@ my %ELSEWHERE = (
 	proxysql => 't/real/proxysql.t',
 	'disk-full' => 't/real/readiness_hosts.t',
 	'source-name' => 't/unit/preflight.c',
+	(map { $_ => 't/real/readiness_replicas.t' } qw(sql-thread-locked candidate-semi-sync-plugin
+	    primary-semi-sync-plugin)),
 	(map { $_ => 't/real/readiness.t' } qw(topology-login replication-login replication-login-unchecked
 	    replication-tls replication-public-key rejoin-credentials unchecked)),
 );

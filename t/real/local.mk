@@ -9,7 +9,7 @@ REAL_TESTS += %D%/recoveries.t %D%/proxies.t
 REAL_TESTS += %D%/polls.t %D%/probe.t %D%/move.t %D%/operations.t %D%/outcome.t %D%/match.t %D%/analysis.t \
 	%D%/random.t
 REAL_TESTS += %D%/web.t %D%/channel.t
-REAL_TESTS += %D%/readiness.t %D%/readiness_hosts.t
+REAL_TESTS += %D%/readiness.t %D%/readiness_hosts.t %D%/readiness_replicas.t
 REAL_TESTS += %D%/backup.t %D%/host_names.t
 REAL_TESTS += %D%/haproxy.t %D%/proxysql.t %D%/monitoring.t %D%/openapi.t
 REAL_TESTS += %D%/web_cluster_state.t

@@ -44,6 +44,10 @@ static const struct row rows[] = {
 	{ "one replica cannot be controlled", "a > b c", GTID SAFE
 	    "b missing_rights=SUPER lacks_failover_rights=1\n", true,
 	    "yes shop: would fail over from a:3306 to c:3306", NULL, NULL },
+	{ "MariaDB's name of log_replica_updates", "a > b c", GTID SAFE
+	    "c version=10.11.6-MariaDB log_replica_updates=0\n", true,
+	    "    no-binary-log: c:3306 has log_slave_updates=OFF. Fix: enable "
+	    "log_slave_updates in my.cnf, and restart the server\n", NULL, NULL },
 	{ "offline_mode", "a > b c", GTID SAFE "b offline_mode=1\n", true,
 	    "    offline-mode: b:3306", "to b:3306 in", NULL },
 	{ "replication filters", "a > b c", GTID SAFE "b has_filters=1\n", true,
@@ -59,8 +63,8 @@ static const struct row rows[] = {
 	    "a semi_sync_source_enabled=1 semi_sync_source_status=1 "
 	    "semi_sync_wait_count=1 semi_sync_source_clients=2 "
 	    "semi_sync_source_timeout_ms=99999999 semi_sync_waits_alone=1\n"
-	    "b semi_sync_replica_enabled=1 sync_relay_log=1\n"
-	    "c semi_sync_replica_enabled=1 sync_relay_log=1\n", true,
+	    "b semi_sync_available=1 semi_sync_replica_enabled=1 sync_relay_log=1\n"
+	    "c semi_sync_available=1 semi_sync_replica_enabled=1 sync_relay_log=1\n", true,
 	    "    semi-sync: acknowledged transactions are preserved\n",
 	    "semi-sync-", NULL },
 	{ "but not by who forgets it", "a > b c", GTID SAFE
