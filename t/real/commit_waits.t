@@ -136,6 +136,13 @@ sub check_successor_without_replica {
 	return ok($ready, 'the cluster is ready to fail over');
 }
 
+sub check_missing_binary_log {
+	$t->sql('c', q{STOP REPLICA; SET GLOBAL gtid_slave_pos = '0-999-999999'; START REPLICA});
+	Topology::wait_for('error 1236', sub { grep { $_->{Message} =~ /error 1236/ } @{ status()->{Conditions} } });
+	return like(condition('replication-stopped', qr/\A\z/)->{Fix}, qr/rebuild the replica/,
+	    'the advice for error 1236 is not to start replication');
+}
+
 for my $flavor (@flavors) {
 	note($flavor);
 	$t = Topology->new('a > b[read_only=1] c[read_only=1]', flavour => $flavor, semisync => 1);
@@ -150,6 +157,8 @@ for my $flavor (@flavors) {
 	if ($flavor eq 'mariadb') {
 		check_lock('BACKUP STAGE START; BACKUP STAGE BLOCK_COMMIT');
 		check_lost_acknowledgement($_) for qw(AFTER_COMMIT AFTER_SYNC);
+		set_semi_sync_replica('b', 1);
+		check_missing_binary_log();
 	} else {
 		check_wait_count();
 	}
