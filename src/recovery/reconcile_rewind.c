@@ -309,6 +309,18 @@ subject_is_stranger(const struct pass *p, const struct subject *s)
 	       common.kind != HISTORY_WITHOUT_GTID && history_is_empty(common);
 }
 
+/*
+ * After two promotions, a MariaDB primary that does not log replicated
+ * transactions names no GTID of the first primary. That server then only looks
+ * like a stranger, unless its data was seen to be replaced.
+ */
+static bool
+may_have_its_old_data(const struct pass *p, const struct subject *s)
+{
+	return history_executed(s->in, p->arena).kind == HISTORY_MARIADB &&
+	       s->m->health.rewind == NULL && rewind_of(p->c, s->key) == NULL;
+}
+
 bool
 rule_separate_stranger(struct pass *p, const struct subject *s)
 {
@@ -322,7 +334,7 @@ rule_separate_stranger(struct pass *p, const struct subject *s)
 	    p->record->recovery != 0 ||
 	    !has_outside_replica(p, s, s->row->since))
 		return false;
-	if (!subject_is_stranger(p, s))
+	if (!subject_is_stranger(p, s) || may_have_its_old_data(p, s))
 		return false;
 	below = arena_alloc(p->arena, (p->others + 1) * sizeof *below);
 	for (size_t i = 0; i < p->others; i++)
