@@ -123,6 +123,13 @@ servers_switch_over(struct trial *t, struct model_server *target)
 		run_switchover_step(t, steps[next], target);
 		steps[next] = steps[left - 1];
 	}
+	/*
+	 * Replicas do not acknowledge what they had before they were repointed.
+	 * On a real server, the commit of another client ends that wait.
+	 */
+	model_settle(t->world, stage_now(t->stage));
+	if (target->acked < target->written)
+		model_write_marker(target, "FLUSH PRIVILEGES");
 	trial_protect(t, PROTECT_ALL);
 	t->target = NULL;
 	trial_set_primary(t, target);
