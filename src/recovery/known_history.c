@@ -96,6 +96,9 @@ known_history_of_root(
 {
 	struct history has = history_executed(root, a);
 
+	/* A new cluster at that address has replicas too. */
+	if (record_is_left_behind(w->control, root->key))
+		return has;
 	for (size_t i = 0; root->mariadb_slave_pos[0] == '\0' && i < w->n;
 	     i++) {
 		const struct instance *in = w->at[i]->in;

@@ -13,6 +13,7 @@
 /* The fencing operation gets this long before the dedicated connection helps.
  */
 #define OPERATION_FIRST DUR_S(2)
+#define DISCOVERY_LIMIT DUR_S(3)
 
 bool
 rule_note_read_only(struct pass *p, const struct subject *s)
@@ -30,6 +31,29 @@ rule_note_read_only(struct pass *p, const struct subject *s)
 	return false;
 }
 
+/*
+ * Another cluster's primary at this address is recognized by its replicas,
+ * which are discovered only after it has listed them.
+ */
+static bool
+awaits_discovery(struct pass *p, const struct subject *s)
+{
+	struct attempt *a = pass_attempt(p, s);
+	bool pending = false;
+
+	for (size_t i = 0; i < s->in->replicas.n; i++) {
+		const struct subject *r = pass_find(p, s->in->replicas.at[i]);
+
+		pending |= r == NULL || !r->seen;
+	}
+	if (!pending || !subject_is_stranger(p, s))
+		return false;
+	if (a->rival_since.us == 0)
+		a->rival_since = p->w->now;
+	pass_wake(p, WAKE_SOON);
+	return wall_sub(p->w->now, a->rival_since).us < DISCOVERY_LIMIT.us;
+}
+
 /* Whether fencing must wait, because the writable server may yet be adopted. */
 static bool
 may_be_adopted(struct pass *p, const struct subject *s)
@@ -40,7 +64,7 @@ may_be_adopted(struct pass *p, const struct subject *s)
 
 	if (p->record->recovery != 0)
 		return false;
-	if (subject_is_disputed(p, s))
+	if (subject_is_disputed(p, s) || awaits_discovery(p, s))
 		return true;
 	if (by_hand && p->primary.seen && p->primary.in->read_only &&
 	    p->record->progress == PROGRESS_STABLE)
