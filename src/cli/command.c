@@ -528,6 +528,27 @@ count_words(const char *list, const char *apart)
 	return n;
 }
 
+/* A list with an invalid name must not be executed in part. */
+static enum err_code
+check_servers(struct run *run, const char *list, const char *apart)
+{
+	enum err_code code = ERR_NONE;
+	struct arena a;
+	struct key key;
+
+	arena_init(&a);
+	while (code == ERR_NONE && *(list += strspn(list, apart)) != '\0') {
+		size_t n = strcspn(list, apart);
+
+		code = key_parse(&key, arena_strndup(&a, list, n),
+		    (unsigned)run->daemon.config->default_instance_port, &a,
+		    &run->err);
+		list += n;
+	}
+	arena_fini(&a);
+	return code;
+}
+
 /* Each of a list parted by blanks, commas or newlines; the first error ends. */
 static enum err_code
 call_servers(struct run *run, const char *list)
@@ -535,6 +556,8 @@ call_servers(struct run *run, const char *list)
 	static const char apart[] = " ,\t\r\n";
 	enum err_code code = ERR_NONE;
 
+	if (count_words(list, apart) > 1 && strcmp(run->cmd->op, "forget") != 0)
+		code = check_servers(run, list, apart);
 	if (bar_possible())
 		run->steps = count_words(list, apart);
 	while (code == ERR_NONE && *(list += strspn(list, apart)) != '\0') {

@@ -195,6 +195,7 @@ write_config();
 gives('a tag', "0 db1:3306\n", 'tag', '-i', 'db1:3306', '-tag', 'role=main');
 gives('a list of servers', "0 db2:3306\ndb3:3307\n", 'tag', '-i',
     'db2 db3:3307', '-tag', 'old');
+gives('a list with an invalid name changes no server', '1 ', 'tag', '-i', 'db1,db2:33o6', '-tag', 'old');
 gives('is there for the next process', "0 role=main\n", 'tags', '-i', 'db1');
 gives('its value', "0 main\n", 'tag-value', '-i', 'db1', '-tag', 'role');
 gives('whose', "0 db2:3306\ndb3:3307\n", 'tagged', '-tag', 'old');
