@@ -57,7 +57,7 @@ sub measure {
 	    or diag(map { oldest($_) . "\n" } $g->nodes);
 	sleep 3;
 	my %cpu = map { $_->{name} => cpu($_) } $g->nodes;
-	my ($begun, $was) = (time, $fleet->stats->{queries});
+	my ($begun, $was) = (time, $fleet->stats->{probes});
 	my $worst = 0;
 	while (time < $begun + $seconds) {
 		sleep 1;
@@ -67,10 +67,10 @@ sub measure {
 		}
 	}
 	my $took = time - $begun;
-	my $rate = ($fleet->stats->{queries} - $was) / $took / $servers;
+	my $rate = ($fleet->stats->{probes} - $was) / $took / $servers;
 	my @cpu = map { sprintf '%.1f', 100 * (cpu($_) - $cpu{ $_->{name} })
 	    / $took } $g->nodes;
-	note(sprintf '%d of 3 nodes probe: %.2f queries per server and second, '
+	note(sprintf '%d of 3 nodes probe: %.2f probes per server and second, '
 	    . 'CPU %s %%, oldest answer %d s', $each || 3, $rate, "@cpu",
 	    $worst);
 	return ($g, $rate, $worst);
