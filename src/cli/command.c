@@ -17,6 +17,7 @@
 #include "cli/daemon.h"
 #include "cli/print.h"
 #include "cli/remote.h"
+#include "cli/server_list.h"
 #include "cli/snapshot.h"
 #include "ops/call.h"
 #include "ops/op.h"
@@ -516,50 +517,18 @@ call_server(struct run *run, const char *text)
 	return run->err.code;
 }
 
-static size_t
-count_words(const char *list, const char *apart)
-{
-	size_t n = 0;
-
-	for (list += strspn(list, apart); *list != '\0'; n++) {
-		list += strcspn(list, apart);
-		list += strspn(list, apart);
-	}
-	return n;
-}
-
-/* A list with an invalid name must not be executed in part. */
-static enum err_code
-check_servers(struct run *run, const char *list, const char *apart)
-{
-	enum err_code code = ERR_NONE;
-	struct arena a;
-	struct key key;
-
-	arena_init(&a);
-	while (code == ERR_NONE && *(list += strspn(list, apart)) != '\0') {
-		size_t n = strcspn(list, apart);
-
-		code = key_parse(&key, arena_strndup(&a, list, n),
-		    (unsigned)run->daemon.config->default_instance_port, &a,
-		    &run->err);
-		list += n;
-	}
-	arena_fini(&a);
-	return code;
-}
-
 /* Each of a list parted by blanks, commas or newlines; the first error ends. */
 static enum err_code
 call_servers(struct run *run, const char *list)
 {
-	static const char apart[] = " ,\t\r\n";
+	static const char apart[] = SERVER_LIST_SEPARATORS;
 	enum err_code code = ERR_NONE;
 
-	if (count_words(list, apart) > 1 && strcmp(run->cmd->op, "forget") != 0)
-		code = check_servers(run, list, apart);
+	if (server_list_count(list) > 1 && strcmp(run->cmd->op, "forget") != 0)
+		code = server_list_check(list,
+		    (unsigned)run->daemon.config->default_instance_port, &run->err);
 	if (bar_possible())
-		run->steps = count_words(list, apart);
+		run->steps = server_list_count(list);
 	while (code == ERR_NONE && *(list += strspn(list, apart)) != '\0') {
 		size_t n = strcspn(list, apart);
 		char *one = mem_strndup(list, n);

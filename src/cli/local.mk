@@ -7,6 +7,7 @@ orchestrator_SOURCES = \
 	%D%/bar.c %D%/bar.h \
 	%D%/check_config.c \
 	%D%/command.c %D%/command.h \
+	%D%/server_list.c %D%/server_list.h \
 	%D%/daemon.c %D%/daemon.h \
 	%D%/flags.c %D%/flags.def %D%/flags.h \
 	%D%/main.c \
