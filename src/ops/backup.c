@@ -20,10 +20,7 @@ op_run_backup(struct op_call *c)
 	reply_sent(c, 200);
 }
 
-/*
- * As seeds, because a server that was just forgotten is otherwise ignored. On the
- * other nodes of a group, the census actor discovers them.
- */
+/* In a group, the census actor of each node does this. */
 static void
 discover_restored_servers(struct op_call *c)
 {
@@ -34,7 +31,7 @@ discover_restored_servers(struct op_call *c)
 	control_each(state->control, CONTROL_server, &it);
 	while ((s = control_next(&it)) != NULL)
 		act_send(op_ctx(c), op_app(c)->directory, server_found,
-		    .host = s->key.host, .port = s->key.port, .by = "seed");
+		    .host = s->key.host, .port = s->key.port, .by = "api");
 	shared_unref(state);
 }
 
@@ -50,7 +47,8 @@ on_restored(struct op_call *c, const struct msg *m)
 	if (order_failed(c, m, &result))
 		return;
 	control_result_id(result, &with_history);
-	discover_restored_servers(c);
+	if (addr_is_none(op_app(c)->census))
+		discover_restored_servers(c);
 	if (with_history == 0)
 		scope = ". Cluster records, aliases and recovery history were "
 			"kept: they have a recovery or promotion that is newer "

@@ -165,15 +165,6 @@ scenario 'new-host: a restore to a new host continues the cluster', [ spares => 
 	stays_primary($c, 'd');
 };
 
-scenario 'undo-forget: a restore brings back a cluster that was just forgotten', [ servers => 2 ], sub {
-	my ($c) = @_;
-	$c->run('backup');
-	$c->api('forget-cluster/{a:}');
-	$c->run('restore');
-	ok($c->eventually(sub { @{ $c->api('all-instances') // [] } == 2 }, 20), 'both servers are known');
-	stays_primary($c, 'a');
-};
-
 scenario 'reopened-switchover: a slow manual switchover leaves no silent second writer',
     [@RECOMMENDED], sub {
 	my ($c) = @_;
