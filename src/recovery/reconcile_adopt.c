@@ -129,6 +129,21 @@ source_continues(const struct pass *p, const struct subject *root)
 		   strcmp(p->record->writers, root->name) == 0);
 }
 
+/* Whether a reachable replica has transactions of the primary that root lacks.
+ */
+static bool
+is_behind_a_replica(const struct pass *p, const struct subject *root)
+{
+	struct history has = history_executed(root->in, p->arena);
+
+	for (size_t i = 0; i < p->others; i++)
+		if (p->other[i].seen && p->other[i].row->role == ROLE_REPLICA &&
+		    history_lacks(has, known_history_on(p->w, p->record,
+					   p->other[i].in, p->arena)))
+			return true;
+	return false;
+}
+
 bool
 rule_adopt_source(struct pass *p)
 {
@@ -147,6 +162,10 @@ rule_adopt_source(struct pass *p)
 	 */
 	if (!in->read_only && root->in->read_only &&
 	    !server_restarted(p->primary.m, p->tenure->booted))
+		return false;
+	/* A primary that is restored from a replica's backup has its old source
+	 * again. */
+	if (root->in->read_only && is_behind_a_replica(p, root))
 		return false;
 	if (!source_continues(p, root))
 		return false;

@@ -278,6 +278,20 @@ empty_without_replicas(struct scene *s)
 }
 
 static void
+returns_with_old_source(struct scene *s)
+{
+	const struct model_server *backup = backup_of(s, "x", s->b);
+
+	scene_fail_over(s);
+	scene_restart(s, s->a, true);
+	write_rows(s, s->b);
+	restart_from(s, s->b, backup, true);
+	model_replicate(s->b, s->a);
+	scene_run(s, 15);
+	EXPECT(s, !is_recorded(s, s->a) && s->a->read_only && s->b->read_only);
+}
+
+static void
 returns_behind(struct scene *s)
 {
 	const struct model_server *backup = backup_of(s, "x", s->a);
@@ -484,6 +498,8 @@ const struct scenario history_scenarios[] = {
 	    "\"AutoRejoinOldPrimary\": true,", false },
 	{ "also if the daemon did not see the lost transactions",
 	    returns_behind_unwatched, "", REOPEN, true },
+	{ "the old source of a restored primary is not adopted",
+	    returns_with_old_source, "", REOPEN, false },
 	{ "a loss that no replica can cover waits for an operator",
 	    nobody_has_more, "complete_history", REOPEN, false },
 	{ "a restore of the whole cluster starts a new history", whole_restore,
