@@ -262,7 +262,8 @@ take_servers(struct store_actor *s, struct ctx *ctx, struct err *err)
 	arena_init(&f.arena);
 	code = store_each_key(s->store, on_key, &f, err);
 	if (code == ERR_NONE) {
-		qsort(f.at, f.n, sizeof *f.at, cmp);
+		if (f.n > 0)
+			qsort(f.at, f.n, sizeof *f.at, cmp);
 		forget_missing(s, ctx, &f);
 		find_new(s, ctx, &f);
 	}
