@@ -33,28 +33,33 @@ sub take {
 	return;
 }
 
-# A promotion is also predicted by a no that is only about blocked commits.
-sub promotes {
+# Whether the verdict is no only because commits on the successor would block.
+sub predicts_blocked_commits {
 	my ($v) = @_;
-	return $v->{FailsOver} || (!grep({ !$_->{Open} } @{ $v->{Gates} // [] })
-	    && grep { $_->{Concern} eq 'writes-would-not-resume' } @{ $v->{Concerns} // [] });
+	return !$v->{FailsOver} && !grep({ !$_->{Open} } @{ $v->{Gates} // [] })
+	    && scalar grep { $_->{Concern} eq 'writes-would-not-resume' } @{ $v->{Concerns} // [] };
 }
+
+# The next was_yes() requires that verdict instead of a yes.
+sub expect_blocked_commits { my ($t) = @_; return $t->{commits_will_block} = 1 }
 
 # For a test that goes on to wait for the failover.
 sub await_yes {
 	my ($t, $d, $name) = @_;
 	return Topology::wait_for("the verdict that $name would be failed over", sub {
 		take($t, $d, $name);
-		return promotes(delete $t->{verdict} // {});
+		return (delete $t->{verdict} // {})->{FailsOver};
 	});
 }
 
 # A test may open a closed gate after the fault, for example by ending a pause.
 sub was_yes {
 	my ($t) = @_;
+	my $blocks = delete $t->{commits_will_block};
 	my $v = delete $t->{verdict} or return;
 	my $closed = grep { !$_->{Open} } @{ $v->{Gates} };
-	return Test::More::ok($v->{Successor} && (promotes($v) || $closed),
+	my $expected = $blocks ? predicts_blocked_commits($v) : $v->{FailsOver};
+	return Test::More::ok($v->{Successor} && ($expected || $closed),
 	    'as the verdict said beforehand') || Test::More::diag($v->{Refusal});
 }
 

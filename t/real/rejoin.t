@@ -110,6 +110,7 @@ sub pair {
 	use_named_channel($s, 'b');
 	my $channel = channel($s, 'b');
 
+	Verdict::expect_blocked_commits($t);
 	$t->kill('a');
 	$s->await_promotion('b');
 	is_deeply($t->status('b'), {}, 'b shows no channel');
@@ -124,6 +125,7 @@ sub pair {
 
 	$s->soon('a is a replica again', sub { $s->role('a') eq 'replica' });
 	$s->api('ack-all-recoveries?comment=test');
+	Verdict::expect_blocked_commits($t);
 	$t->kill('b');
 	$s->await_promotion('a');
 	$s->start('b');

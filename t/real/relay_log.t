@@ -36,7 +36,8 @@ sub stopped_applier {
 	$s->sql('c', "STOP $replica IO_THREAD");
 	my $rows = commit_rows($s);
 	$s->await_probes(2);
-	ok(Verdict::promotes($s->verdict), 'the verdict predicts a promotion');
+	ok(Verdict::predicts_blocked_commits($s->verdict), 'the verdict predicts a promotion with blocked commits');
+	Verdict::expect_blocked_commits($s->topology);
 	$s->topology->kill('a');
 	$s->await_promotion('b');
 	return is($s->rows('b'), $rows, 'b has every acknowledged row');
