@@ -176,7 +176,7 @@ known_history_lost(struct rewind *out, const struct world *w,
 {
 	const struct rewind *observed = observed_rewind(w, r);
 	struct history has = history_executed(primary->in, a), seen, had;
-	const struct member *witness;
+	const struct member *holder;
 
 	/* Without a restart, probes of two raft nodes may have been swapped. */
 	if (observed != NULL &&
@@ -193,19 +193,19 @@ known_history_lost(struct rewind *out, const struct world *w,
 	if (!server_restarted(primary, record_tenure(w->control, r)->booted))
 		return false;
 	seen = seen_on_primary(w, r, a);
-	witness = find_unrelated(w, r, primary, a);
+	holder = find_unrelated(w, r, primary, a);
 	had = known_history(w, r, a);
-	if (witness != NULL)
-		had = history_union(had, history_committed(witness->in, a), a);
-	for (size_t i = 0; witness == NULL && i < w->n; i++)
+	if (holder != NULL)
+		had = history_union(had, history_committed(holder->in, a), a);
+	for (size_t i = 0; holder == NULL && i < w->n; i++)
 		if (is_replica_of(w, r, w->at[i]) &&
 		    history_lacks(has, of_primary(r, seen, w->at[i]->in, a)) &&
 		    !is_fed(w, r, primary, w->at[i], a))
-			witness = w->at[i];
-	if (witness == NULL)
+			holder = w->at[i];
+	if (holder == NULL)
 		return false;
 	*out = (struct rewind){ .history = history_text(had, a),
-		.before = witness->health.last_seen,
+		.before = holder->health.last_seen,
 		.found = primary->health.last_seen,
 		.restarted = true };
 	return true;

@@ -34,15 +34,15 @@ identity_in(struct history h, const struct instance *in, struct arena *a)
 
 static struct history
 errant_of(const struct instance *in, const struct instance *old,
-    const struct instance *heir, struct arena *a)
+    const struct instance *promoted, struct arena *a)
 {
 	struct history h = history_parse(in->gtid_errant, a);
 
 	h = history_without(h, h.kind == HISTORY_MYSQL ? executed_set(old, a) :
 	    history_parse_position(old->mariadb_binlog_pos, a), a);
 	h = history_without_origin(h, identity_in(h, old, a), a);
-	return heir == NULL ? h :
-	    history_without_origin(h, identity_in(h, heir, a), a);
+	return promoted == NULL ? h :
+	    history_without_origin(h, identity_in(h, promoted, a), a);
 }
 
 const char *
