@@ -25,6 +25,8 @@ rule_of() {
 	mysql_hostname_resolve_method) echo 'rules\.server_name' ;;
 	authentication_method) echo 'rules\.auth' ;;
 	prepend_messages_with_orc_identity) echo 'rules\.identity' ;;
+	automatic_failover | recover_primary_cluster_filters) echo config_recovers_primary ;;
+	cluster_policies | credential_set | credential_sets) echo config_for_cluster ;;
 	cluster_name_to_alias) echo config_cluster_alias ;;
 	*credentials_config_file | backend_db | *_max_pool_connections) echo . ;; # done at load
 	*) tr -d '\n' <src/config/compile.c |

@@ -12,6 +12,7 @@ free_config(struct shared *s)
 	struct config_shared *c = (struct config_shared *)s;
 
 	config_free(c->config);
+	shared_unref(c->base);
 	mem_free(c);
 }
 

@@ -111,9 +111,14 @@ struct config_shared {
 	struct shared shared;
 	struct config *config; /* owned */
 	uint64_t reloads;      /* since the start of the daemon */
+	/* The global configuration, if this is a cluster's; a reference. */
+	const struct config_shared *base;
 };
 struct config_shared *config_share(struct config *config); /* takes it over */
-/* A counted reference: shared_unref() it before the handler returns. */
+/*
+ * A counted reference: shared_unref() it before the handler returns. Keys that a
+ * cluster can override must be read through cluster_config.h instead.
+ */
 const struct config_shared *config_ref(struct ctx *ctx);
 
 /* What an instance's session is spawned with. */

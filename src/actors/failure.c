@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "actors/cluster_config.h"
 #include "actors/consensus/consensus.h"
 #include "config/conf.h"
 
@@ -78,7 +79,7 @@ bool
 failure_open(struct failure *f, struct ctx *ctx, struct key key)
 {
 	*f = (struct failure){ .key = key, .cluster = "", .alias = "",
-		.replicas = "", .config = config_ref(ctx),
+		.replicas = "", .config = cluster_config_ref(ctx, key),
 		.control = control_shared_ref(ctx) };
 	arena_init(&f->arena);
 	f->key = key_dup(key, &f->arena);
@@ -104,8 +105,7 @@ static struct judge_rules
 rules_of(const struct failure *f)
 {
 	const struct config *c = f->config->config;
-	bool primary = cluster_filter_match(c->rules.recover_primary, f->cluster,
-	    f->alias);
+	bool primary = config_recovers_primary(c, f->cluster, f->alias);
 	/* It is the root of its cluster, although only its replicas are moved. */
 	bool galera = f->m != NULL && f->m->in->wsrep_on &&
 	    !instance_is_replica(f->m->in);
@@ -390,6 +390,16 @@ is_planned(struct ctx *ctx, const struct control_recovery *r)
 	return reachable;
 }
 
+static bool
+recovers_primary(struct ctx *ctx, const struct control_recovery *r)
+{
+	const struct config_shared *c = cluster_config_ref(ctx, r->failed);
+	bool recovers = config_recovers_primary(c->config, r->cluster, r->alias);
+
+	shared_unref(c);
+	return recovers;
+}
+
 /* From: go/logic/topology_recovery.go, 3.2.6, applyEnvironmentVariables(). */
 void
 failure_values(struct hook_values *v, struct ctx *ctx,
@@ -420,8 +430,7 @@ failure_values(struct hook_values *v, struct ctx *ctx,
 		[HOOK_FAILURE_CLUSTER_DOMAIN] = failed_domain(ctx, c, r, a),
 		[HOOK_COUNT_REPLICAS] = number(a, r->replica_count),
 		[HOOK_IS_DOWNTIMED] = yes(was_downtimed(c, r)),
-		[HOOK_AUTO_PRIMARY_RECOVERY] = yes(cluster_filter_match(
-		    rules->recover_primary, r->cluster, r->alias)),
+		[HOOK_AUTO_PRIMARY_RECOVERY] = yes(recovers_primary(ctx, r)),
 		[HOOK_AUTO_INTERMEDIATE_RECOVERY] = yes(cluster_filter_match(
 		    rules->recover_intermediate, r->cluster, r->alias)),
 		[HOOK_NODE] = app_of(ctx)->hostname,

@@ -7,6 +7,7 @@ src_actors_libactors_a_SOURCES = \
 	%D%/app.c \
 	%D%/app.h \
 	%D%/classes.h \
+	%D%/cluster_config.c %D%/cluster_config.h \
 	%D%/consensus_look.c \
 	%D%/failure.c \
 	%D%/failure.h \

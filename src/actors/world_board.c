@@ -4,10 +4,10 @@
 
 #include "actors/world_board.h"
 
-#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "actors/cluster_config.h"
 #include "actors/preflight/preflight.h"
 #include "analysis/rewind.h"
 #include "base/mem.h"
@@ -301,13 +301,13 @@ add_preflight(struct world_board *b, struct ctx *ctx)
 
 /* ---- the whole ---- */
 
-void
-world_board_open(struct world_board *b, struct ctx *ctx,
-    const struct key *key, size_t n)
+/* Opens an empty world, under the policy of that server's cluster. */
+static void
+open_empty(struct world_board *b, struct ctx *ctx,
+    const struct control_shared *control, struct key server)
 {
-	*b = (struct world_board){ .config = config_ref(ctx),
-		.control = control_shared_ref(ctx) };
-	assert(b->config != NULL && b->control != NULL);
+	*b = (struct world_board){ .config = cluster_config_ref(ctx, server),
+		.control = control };
 	fill_policy(&b->policy, b->config->config);
 	b->policy.skip_unresolve = app_of(ctx)->skip_unresolve;
 	b->policy.skip_unresolve_check = app_of(ctx)->skip_unresolve_check;
@@ -318,6 +318,20 @@ world_board_open(struct world_board *b, struct ctx *ctx,
 	b->past = logpos_ref(ctx);
 	b->world.history = history;
 	b->world.history_arg = b->past;
+	b->world.control = b->control->control;
+	b->world.equivalent = equivalent;
+	b->world.equivalent_arg = b->control->control;
+	b->world.policy = &b->policy;
+	b->world.now = act_wall(ctx);
+	b->world.started = app_of(ctx)->started;
+	b->world.gated = true;
+}
+
+void
+world_board_open(struct world_board *b, struct ctx *ctx,
+    const struct key *key, size_t n)
+{
+	open_empty(b, ctx, control_shared_ref(ctx), n > 0 ? key[0] : KEY_NONE);
 	for (size_t i = 0; i < n; i++) {
 		const struct member *m;
 
@@ -332,22 +346,15 @@ world_board_open(struct world_board *b, struct ctx *ctx,
 	}
 	sort(b);
 	add_preflight(b, ctx);
-	b->world.control = b->control->control;
-	b->world.equivalent = equivalent;
-	b->world.equivalent_arg = b->control->control;
-	b->world.policy = &b->policy;
-	b->world.now = act_wall(ctx);
-	b->world.started = app_of(ctx)->started;
-	b->world.gated = true;
 }
 
 const struct control_cluster_record *
 world_board_open_record(struct world_board *b, struct ctx *ctx, uint64_t id)
 {
-	const struct control_cluster_record *r;
+	const struct control_shared *control = control_shared_ref(ctx);
+	const struct control_cluster_record *r = record_by_id(control->control, id);
 
-	world_board_open(b, ctx, NULL, 0);
-	r = record_by_id(b->world.control, id);
+	open_empty(b, ctx, control, r != NULL ? r->primary : KEY_NONE);
 	if (r == NULL)
 		return NULL;
 	add_cluster_of(b, ctx, r->primary);

@@ -68,6 +68,22 @@ void config_rules_fini(struct config_rules *r);
  */
 const char *env_expand(struct arena *a, const char *text, struct err *err);
 
+/* config.from of a key that a cluster overrides */
+enum { CONFIG_FROM_POLICY = UINT8_MAX };
+
+/* The checks of single values, which also apply to each override. */
+enum err_code config_check_values(struct config *c, struct err *err);
+
+/* sections.c: ClusterPolicies and CredentialSets */
+struct json_t;
+enum err_code config_read_sections(struct config *c, enum config_key key,
+    struct json_t *value, struct err *err);
+enum err_code config_check_sections(struct config *c, struct err *err);
+void config_sections_fini(struct config_sections *all);
+/* NULL: there is none of that name. */
+struct config_section *config_section_find(const struct config_sections *all,
+    const char *name);
+
 /* proxysql.c */
 enum err_code config_check_proxysql(struct config *c, struct err *err);
 

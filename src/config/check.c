@@ -48,6 +48,8 @@ config_is_set(const struct config *c, enum config_key key)
 	case CONFIG_SECRET: return config_text(c, key)[0] != '\0';
 	case CONFIG_LIST: return ((const struct str_list *)v)->count > 0;
 	case CONFIG_MAP: return ((const struct str_map *)v)->count > 0;
+	case CONFIG_SECTIONS:
+		return ((const struct config_sections *)v)->count > 0;
 	}
 	return false;
 }
@@ -180,6 +182,12 @@ static const struct word auth_word[] = {
 	{ "token", AUTH_TOKEN },
 	{ NULL, -1 },
 };
+static const struct word failover_word[] = {
+	{ "filters", FAILOVER_BY_FILTERS },
+	{ "on", FAILOVER_ON },
+	{ "off", FAILOVER_OFF },
+	{ NULL, -1 },
+};
 static const struct word scheme_word[] = {
 	{ "http", 0 },
 	{ "https", 0 },
@@ -224,7 +232,6 @@ check_word(struct config *c, enum config_key key, const struct word *words,
 static enum err_code
 check_words(struct config *c, struct err *err)
 {
-	int value[5] = { 0 };
 	const struct {
 		enum config_key key;
 		const struct word *words;
@@ -233,8 +240,10 @@ check_words(struct config *c, struct err *err)
 		{ CFG_mysql_hostname_resolve_method, server_word },
 		{ CFG_prepend_messages_with_orc_identity, identity_word },
 		{ CFG_authentication_method, auth_word },
+		{ CFG_automatic_failover, failover_word },
 		{ CFG_consul_scheme, scheme_word },
 	};
+	int value[MEM_COUNT(row)] = { 0 };
 
 	for (size_t i = 0; i < MEM_COUNT(row); i++)
 		if (check_word(c, row[i].key, row[i].words, &value[i], err) !=
@@ -244,6 +253,7 @@ check_words(struct config *c, struct err *err)
 	c->rules.server_name = (enum server_name)value[1];
 	c->rules.identity = (enum orc_identity)value[2];
 	c->rules.auth = (enum auth_method)value[3];
+	c->rules.automatic_failover = (enum automatic_failover)value[4];
 	return ERR_NONE;
 }
 
@@ -376,6 +386,31 @@ check_backend_host(struct config *c, struct err *err)
 	return config_blame(c, CFG_mysql_orchestrator_host, err);
 }
 
+static enum err_code
+check_credential_set(struct config *c, struct err *err)
+{
+	if (c->credential_set[0] == '\0' ||
+	    config_section_find(&c->credential_sets, c->credential_set) != NULL)
+		return ERR_NONE;
+	return config_fail(c, CFG_credential_set, err,
+	    "CredentialSets has no entry \"%.80s\"", c->credential_set);
+}
+
+enum err_code
+config_check_values(struct config *c, struct err *err)
+{
+	static enum err_code (*const step[])(struct config *, struct err *) = {
+		check_ranges,
+		check_words,
+		check_credential_set,
+	};
+
+	for (size_t i = 0; i < MEM_COUNT(step); i++)
+		if (step[i](c, err) != ERR_NONE)
+			return err->code;
+	return ERR_NONE;
+}
+
 enum err_code
 config_check(struct config *c, struct err *err)
 {
@@ -385,8 +420,7 @@ config_check(struct config *c, struct err *err)
 		check_raft_listen,
 		check_advertise,
 		check_backend_host,
-		check_ranges,
-		check_words,
+		config_check_values,
 		check_auth,
 		check_dead_instances,
 		config_check_proxysql,

@@ -86,6 +86,7 @@ set_default(struct config *c, enum config_key key)
 	case CONFIG_LIST:
 		*(struct str_list *)field = default_list(&c->arena, text);
 		break;
+	case CONFIG_SECTIONS:
 	case CONFIG_MAP: assert(text[0] == '\0'); break;
 	}
 }
@@ -106,7 +107,10 @@ config_free(struct config *c)
 {
 	if (c == NULL)
 		return;
-	config_rules_fini(&c->rules);
+	if (c->base == NULL) {
+		config_rules_fini(&c->rules);
+		config_sections_fini(&c->cluster_policies);
+	}
 	arena_fini(&c->arena);
 	mem_free(c);
 }
@@ -126,6 +130,9 @@ config_note(struct config *c, enum log_level level, const char *fmt, ...)
 
 	if (c->notes == CONFIG_NOTES_MAX)
 		return;
+	if (c->note == NULL)
+		c->note = arena_alloc(&c->arena,
+		    CONFIG_NOTES_MAX * sizeof *c->note);
 	buf_init(&b);
 	va_start(ap, fmt);
 	buf_vprintf(&b, fmt, ap);
@@ -138,7 +145,7 @@ config_note(struct config *c, enum log_level level, const char *fmt, ...)
 enum err_code
 config_blame(const struct config *c, enum config_key key, struct err *err)
 {
-	if (c->from[key] == 0)
+	if (c->from[key] == 0 || c->from[key] == CONFIG_FROM_POLICY)
 		return err_wrap(err, "%s", info[key].name);
 	return err_wrap(err, "%s: %s", c->file[c->from[key] - 1],
 	    info[key].name);
@@ -169,6 +176,7 @@ finish(struct config *c, const struct config_source *src, struct err *err)
 		config_adjust,
 		config_check,
 		config_compile,
+		config_check_sections,
 	};
 
 	if (src != NULL && src->enable_database_update)
@@ -282,4 +290,13 @@ config_cluster_alias(const struct config *c, const char *cluster)
 	size_t i = pattern_list_find(c->rules.cluster_alias, cluster);
 
 	return i < m->count ? m->item[i].value : NULL;
+}
+
+bool
+config_recovers_primary(const struct config *c, const char *cluster,
+    const char *alias)
+{
+	if (c->rules.automatic_failover != FAILOVER_BY_FILTERS)
+		return c->rules.automatic_failover == FAILOVER_ON;
+	return cluster_filter_match(c->rules.recover_primary, cluster, alias);
 }

@@ -49,6 +49,7 @@ enum config_type {
 	CONFIG_SECRET, /* the same, never shown */
 	CONFIG_LIST,   /* struct str_list */
 	CONFIG_MAP,    /* struct str_map */
+	CONFIG_SECTIONS, /* struct config_sections */
 };
 
 enum config_status {
@@ -66,7 +67,28 @@ enum { PROXYSQL_ADMIN_PORT = 6032 };
 bool config_parse_hostgroups(const char *text, uint32_t *writer,
     uint32_t *reader);
 
-enum config_reload { CONFIG_LIVE, CONFIG_STARTUP };
+/* POLICY: like LIVE, and a cluster can override the key; see policy.h. */
+enum config_reload { CONFIG_LIVE, CONFIG_STARTUP, CONFIG_POLICY };
+
+/* A scalar value as text: "true", "500", "wait". */
+struct config_setting {
+	enum config_key key;
+	const char *value;
+};
+
+/* A named entry of ClusterPolicies or CredentialSets. */
+struct config_section {
+	const char *name;
+	struct str_list clusters;      /* of a policy */
+	struct cluster_filter *filter; /* compiled from clusters */
+	struct config_setting *setting;
+	size_t settings;
+};
+
+struct config_sections {
+	struct config_section *item; /* in the order of the files */
+	size_t count;
+};
 
 #define CONFIG_C_BOOL bool
 #define CONFIG_C_INT int
@@ -77,6 +99,7 @@ enum config_reload { CONFIG_LIVE, CONFIG_STARTUP };
 #define CONFIG_C_SECRET const char *
 #define CONFIG_C_LIST struct str_list
 #define CONFIG_C_MAP struct str_map
+#define CONFIG_C_SECTIONS struct config_sections
 
 /* HostnameResolveMethod */
 enum hostname_resolve {
@@ -96,6 +119,9 @@ enum server_name {
 /* AuthenticationMethod */
 enum auth_method { AUTH_NONE, AUTH_BASIC, AUTH_MULTI, AUTH_PROXY, AUTH_TOKEN };
 
+/* AutomaticFailover */
+enum automatic_failover { FAILOVER_BY_FILTERS, FAILOVER_ON, FAILOVER_OFF };
+
 /* PrependMessagesWithOrcIdentity */
 enum orc_identity {
 	ORC_IDENTITY_NONE,
@@ -114,6 +140,7 @@ struct config_rules {
 	enum server_name server_name;
 	enum auth_method auth;
 	enum orc_identity identity;
+	enum automatic_failover automatic_failover;
 	bool on_server; /* state is kept in MySQL, not in a file */
 	bool backend_ambiguous; /* both backends are configured, neither chosen */
 	/* Another default file that may be the current store; NULL: none. */
@@ -157,10 +184,15 @@ struct config {
 	const char *file[CONFIG_FILES_MAX]; /* those that were read, in order */
 	size_t files;
 	uint8_t from[CONFIG_KEYS]; /* 1 + index of the file; 0: not given */
-	struct config_note note[CONFIG_NOTES_MAX];
+	struct config_note *note;
 	size_t notes;
 	size_t unknown; /* keys that nobody knows */
 	struct arena arena; /* holds the texts */
+
+	/* Only in the configuration of one cluster; see policy.h. */
+	const struct config *base; /* owns the rules; NULL: this one does */
+	struct config_override *override; /* in the order of precedence */
+	size_t overrides;
 };
 
 /* A row of config.def. */
@@ -229,6 +261,10 @@ bool config_given(const struct config *c, enum config_key key);
 
 /* Alias that ClusterNameToAlias gives to a cluster; NULL for none. */
 const char *config_cluster_alias(const struct config *c, const char *cluster);
+
+/* Whether AutomaticFailover, or else the filters, allow a primary failover. */
+bool config_recovers_primary(const struct config *c, const char *cluster,
+    const char *alias);
 
 /* One line of JSON, all keys in the table's order, secrets masked. */
 void config_dump(const struct config *c, struct buf *out);

@@ -16,10 +16,12 @@ src_config_libconfig_a_SOURCES = \
 	%D%/filter.c %D%/filter.h \
 	%D%/option_file.c %D%/option_file.h \
 	%D%/pattern.c %D%/pattern.h \
+	%D%/policy.c %D%/policy.h \
 	%D%/proxysql.c \
 	%D%/read.c \
 	%D%/review.c \
 	%D%/secrets.c \
+	%D%/sections.c \
 	%D%/show.c \
 	%D%/suggest.c \
 	%D%/values.h

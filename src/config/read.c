@@ -231,7 +231,7 @@ note_unknown(struct config *c, const char *name)
 }
 
 static enum err_code
-set_key(struct config *c, const char *name, const json_t *v, struct err *err)
+set_key(struct config *c, const char *name, json_t *v, struct err *err)
 {
 	enum config_key key = config_key_find(name);
 
@@ -242,6 +242,8 @@ set_key(struct config *c, const char *name, const json_t *v, struct err *err)
 	if (json_is_null(v))
 		return ERR_NONE;
 	c->from[key] = (uint8_t)c->files;
+	if (config_info(key)->type == CONFIG_SECTIONS)
+		return config_read_sections(c, key, v, err);
 	if (!kind[config_info(key)->type].set(c, config_field(c, key), v))
 		return wrong_type(c, key, v, err);
 	return ERR_NONE;

@@ -34,6 +34,29 @@ map_equal(const struct str_map *a, const struct str_map *b)
 	return true;
 }
 
+static bool
+section_equal(const struct config_section *a, const struct config_section *b)
+{
+	if (strcmp(a->name, b->name) != 0 || a->settings != b->settings)
+		return false;
+	for (size_t i = 0; i < a->settings; i++)
+		if (a->setting[i].key != b->setting[i].key ||
+		    strcmp(a->setting[i].value, b->setting[i].value) != 0)
+			return false;
+	return list_equal(&a->clusters, &b->clusters);
+}
+
+static bool
+sections_equal(const struct config_sections *a, const struct config_sections *b)
+{
+	if (a->count != b->count)
+		return false;
+	for (size_t i = 0; i < a->count; i++)
+		if (!section_equal(&a->item[i], &b->item[i]))
+			return false;
+	return true;
+}
+
 bool
 config_equal(enum config_type type, const void *a, const void *b)
 {
@@ -49,6 +72,7 @@ config_equal(enum config_type type, const void *a, const void *b)
 			   *(const char *const *)b) == 0;
 	case CONFIG_LIST: return list_equal(a, b);
 	case CONFIG_MAP: return map_equal(a, b);
+	case CONFIG_SECTIONS: return sections_equal(a, b);
 	}
 	return false;
 }
@@ -95,6 +119,44 @@ dump_map(struct buf *out, const struct str_map *m)
 }
 
 static void
+dump_section(struct buf *out, const struct config_section *s)
+{
+	const char *comma = "";
+
+	dump_string(out, s->name);
+	buf_str(out, ": {");
+	for (size_t i = 0; i < s->clusters.count; i++) {
+		buf_str(out, i > 0 ? ", " : "\n      \"Clusters\": [");
+		dump_string(out, s->clusters.item[i]);
+		comma = "],";
+	}
+	for (size_t i = 0; i < s->settings; i++, comma = ",") {
+		const struct config_info *in = config_info(s->setting[i].key);
+		const char *value = s->setting[i].value;
+
+		buf_printf(out, "%s\n      \"%s\": ", comma, in->name);
+		if (in->type == CONFIG_SECRET)
+			dump_string(out, value[0] != '\0' ? CONFIG_MASK : "");
+		else if (in->type == CONFIG_STR)
+			dump_string(out, value);
+		else
+			buf_str(out, value);
+	}
+	buf_str(out, comma[0] == ']' ? "]\n    }" : "\n    }");
+}
+
+static void
+dump_sections(struct buf *out, const struct config_sections *all)
+{
+	buf_chr(out, '{');
+	for (size_t i = 0; i < all->count; i++) {
+		buf_str(out, i > 0 ? ",\n    " : "\n    ");
+		dump_section(out, &all->item[i]);
+	}
+	buf_str(out, all->count > 0 ? "\n  }" : "}");
+}
+
+static void
 dump_value(struct buf *out, enum config_type type, const void *v)
 {
 	const char *s;
@@ -114,6 +176,7 @@ dump_value(struct buf *out, enum config_type type, const void *v)
 		break;
 	case CONFIG_LIST: dump_list(out, v); break;
 	case CONFIG_MAP: dump_map(out, v); break;
+	case CONFIG_SECTIONS: dump_sections(out, v); break;
 	}
 }
 
@@ -138,6 +201,7 @@ static const char *const type_name[] = {
 	[CONFIG_SECRET] = "secret",
 	[CONFIG_LIST] = "list",
 	[CONFIG_MAP] = "map",
+	[CONFIG_SECTIONS] = "map of objects",
 };
 
 static const char *const status_name[] = {
@@ -150,6 +214,7 @@ static const char *const status_name[] = {
 static const char *const reload_name[] = {
 	[CONFIG_LIVE] = "live",
 	[CONFIG_STARTUP] = "restart",
+	[CONFIG_POLICY] = "live, per cluster",
 };
 
 /* "TOPOLOGY_CONN" as "topology-conn" */

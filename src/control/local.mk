@@ -34,6 +34,7 @@ src_topology_libtopology_a_SOURCES += \
 	%D%/record_epoch.c \
 	%D%/record_import.c \
 	%D%/record_member.c \
+	%D%/record_policy.c %D%/record_policy.h \
 	%D%/record_rewind.c \
 	%D%/recovery_kind.c \
 	%D%/recovery_kind.def \

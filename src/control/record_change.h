@@ -28,6 +28,9 @@ enum err_code
 record_set_role(struct change *ch, const struct control_cluster_record *r,
     struct key key, enum member_role role, wall_t at);
 void record_remove_member(struct change *ch, struct key key);
+/* Removes all overrides of a record, and returns their number. */
+size_t record_drop_policy(struct change *ch, uint64_t id);
+enum err_code record_copy_policy(struct change *ch, uint64_t from, uint64_t to);
 
 /* ---- effects of other commands on the records ---- */
 

@@ -64,6 +64,7 @@ record_remove_member(struct change *ch, struct key key)
 	if (control_next(&it) != NULL)
 		return;
 	CHANGE_TAKE(ch, cluster_record, .id = r->id);
+	record_drop_policy(ch, r->id);
 	for (;;) {
 		record_tenures(ch->c, r->id, &it);
 		if ((t = control_next(&it)) == NULL)
@@ -209,8 +210,12 @@ record_create(struct change *ch, const struct command_create_cluster *c)
 	enum err_code code = ERR_NONE;
 
 	if (r == NULL || (c->split && !key_eq(r->primary, c->primary))) {
+		uint64_t parent = r != NULL ? r->id : 0;
+
 		r = &created;
 		code = next_cluster_id(ch, c->at, &r->id);
+		if (code == ERR_NONE)
+			code = record_copy_policy(ch, parent, r->id);
 		if (code == ERR_NONE)
 			code = record_put(ch, r);
 		if (code == ERR_NONE)

@@ -347,6 +347,8 @@ test_control(void)
 	DO(c, save_channel, .at = AT(6), .key = k, .settings = "allow_tls=1\n");
 	DO(c, note_outcome, .at = AT(6), .uid = "1:aa", .code = "not-durable",
 	    .cause = "semi-sync is off", .action = "Enable it");
+	DO(c, set_policy, .at = AT(6), .key = k, .id = record_of(c, k)->id,
+	    .name = "AutomaticFailover", .value = "off", .owner = "ann");
 	DO(c, note_divergence, .at = AT(6), .key = k, .gtids = "0-1-9");
 	DO(c, note_rewind, .at = AT(6), .key = k, .epoch = record_of(c, k)->epoch,
 	    .history = "0-1-9");

@@ -7,11 +7,12 @@
 #include <string.h>
 #include <uthash.h>
 
+#include "actors/cluster_config.h"
 #include "actors/state/control.h"
 #include "actors/failure.h"
 #include "base/events.h"
 #include "base/mem.h"
-#include "config/conf.h"
+#include "config/policy.h"
 #include "control/control.h"
 #include "control/record.h"
 
@@ -59,7 +60,8 @@ struct watch {
 	bool news;
 	bool analysed; /* since the reconciler was last notified */
 	bool unsettled; /* some members are: the first probe of each is news */
-	uint64_t config; /* version that it was analysed with */
+	const struct config_shared *config; /* of this cluster; a reference */
+	uint64_t config_version, control_version; /* that it was derived from */
 	mono_t due;	 /* unset: nothing follows from the time */
 	timer_ref timer;
 	uint8_t *lags; /* which members did, in their order */
@@ -106,6 +108,7 @@ watch_free(struct watch *w)
 	HASH_ITER (hh, w->all, d, tmp)
 		free_watched(w, d);
 	shared_unref(w->last);
+	shared_unref(w->config);
 	mem_free(w->lags);
 	mem_free(w->tell);
 	mem_free(w);
@@ -137,12 +140,30 @@ lag_crossed(const struct watch *w, const struct cluster_snap *snap,
 	return false;
 }
 
+/* A reload or a changed policy is news. */
+static void
+refresh_config(struct watch *w, struct ctx *ctx, const struct cluster_snap *snap)
+{
+	uint64_t config = board_version(ctx, BOARD_CONFIG);
+	uint64_t control = board_version(ctx, BOARD_CONTROL);
+	const struct config_shared *old = w->config;
+
+	if (!w->news && config == w->config_version &&
+	    control == w->control_version)
+		return;
+	w->config = cluster_config_of_snap(ctx, snap);
+	w->news = w->news || config != w->config_version ||
+	    !config_policy_equal(old->config, w->config->config);
+	w->config_version = config;
+	w->control_version = control;
+	shared_unref(old);
+}
+
 static bool
 must_look(const struct watch *w, struct ctx *ctx,
     const struct cluster_snap *snap, const struct config *c)
 {
 	return w->news || w->unsettled || w->last == NULL || w->last->all.n != snap->n ||
-	    w->config != board_version(ctx, BOARD_CONFIG) ||
 	    (w->due.us != 0 && act_now(ctx).us >= w->due.us) ||
 	    lag_crossed(w, snap, DUR_S(c->reasonable_replication_lag_seconds));
 }
@@ -568,7 +589,6 @@ remember(struct look *l, struct cluster_analysis *an, const struct config *c)
 	w->last = shared_ref(an);
 	w->news = false;
 	w->unsettled = false;
-	w->config = board_version(l->ctx, BOARD_CONFIG);
 	w->lags = mem_resize(w->lags, l->snap->n, 1);
 	for (size_t i = 0; i < l->snap->n; i++) {
 		w->lags[i] = lags(l->snap->members[i].in, limit);
@@ -586,28 +606,26 @@ void
 watch_look(struct watch *w, struct ctx *ctx, struct cluster_snap *snap,
     const struct watch_peers *peers)
 {
-	const struct config_shared *c = config_ref(ctx);
-	struct look l = { .w = w, .ctx = ctx, .snap = snap, .peers = peers,
-		.config = c->config };
+	struct look l = { .w = w, .ctx = ctx, .snap = snap, .peers = peers };
 
-	if (!must_look(w, ctx, snap, c->config)) {
+	refresh_config(w, ctx, snap);
+	l.config = w->config->config;
+	if (!must_look(w, ctx, snap, l.config)) {
 		snap->analysis = shared_ref(w->last);
-		shared_unref(c);
 		return;
 	}
 	w->round++;
 	w->analysed = true;
 	l.at = mem_alloc(snap->n * sizeof *l.at);
-	snap->analysis = run(&l, c->config);
+	snap->analysis = run(&l, l.config);
 	for (size_t i = 0; i < snap->n; i++)
 		judge(&l, i, &snap->analysis->verdict[i]);
 	if (app_of(ctx)->daemon)
 		act_send(ctx, app_of(ctx)->metrics, metric_analysis,
 		    .changes = l.changes, .probes = l.probes);
 	drop_gone(w);
-	remember(&l, snap->analysis, c->config);
+	remember(&l, snap->analysis, l.config);
 	mem_free(l.at);
-	shared_unref(c);
 }
 
 void

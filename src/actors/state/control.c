@@ -204,6 +204,8 @@ audit(struct ctx *ctx, struct bin command)
 		{ "enable_recoveries", "enable-global-recoveries" },
 		{ "ack_recoveries", "ack-recovery" },
 		{ "restore", "restore" },
+		{ "set_policy", "set-cluster-policy" },
+		{ "reset_policy", "reset-cluster-policy" },
 	};
 	const char *name = command_name(command), *cluster;
 	struct buf text;
