@@ -4,9 +4,9 @@
  *
  * The text is read as a shell would, as far as quotes, substitutions, comments
  * and here-documents go, to know how a value must be written where it stands.
- * Whatever is misread (a "case" within a substitution, say) can spoil the text,
- * yet not make a value code: an odd one is only ever put there as a reference
- * to a variable, which a shell does not parse.
+ * Whatever is misread can spoil the text, yet not make a value code: an odd one
+ * is only ever put there as a reference to a variable, which a shell does not
+ * parse.
  */
 #include "config.h"
 
@@ -26,6 +26,7 @@ enum {
 
 enum place {
 	CODE,	  /* commands: the text itself, $(...), (...) */
+	CASE,	  /* commands in case ... esac, where ")" ends a pattern */
 	TICKS,	  /* commands in `...` */
 	DOUBLE,	  /* "..." */
 	SINGLE,	  /* '...' */
@@ -361,6 +362,27 @@ begins_word(const struct scan *s)
 	return s->p == s->text || strchr(" \t\n;&|()`", s->p[-1]) != NULL;
 }
 
+/* Whether the reserved word is next, where a command can begin. */
+static bool
+sees_keyword(const struct scan *s, const char *word)
+{
+	static const char *const before[] = { "then", "else", "do", "in", "{" };
+	const char *p = s->p;
+
+	if (!begins_word(s) || !sees(s, word) ||
+	    strchr(" \t\n;&|)`", s->p[strlen(word)]) == NULL)
+		return false;
+	while (p > s->text && (p[-1] == ' ' || p[-1] == '\t'))
+		p--;
+	for (size_t i = 0; i < sizeof before / sizeof *before; i++) {
+		size_t n = strlen(before[i]);
+
+		if ((size_t)(p - s->text) >= n && memcmp(p - n, before[i], n) == 0)
+			return true;
+	}
+	return p == s->text || strchr("\n;&|()`", p[-1]) != NULL;
+}
+
 /* A backquote ends the innermost `...`, whatever is open in it. */
 static void
 take_tick(struct scan *s)
@@ -445,7 +467,13 @@ in_code(struct scan *s)
 		take_quote(s);
 	else if (*s->p == '#' && innermost(s) != PARAMETER && begins_word(s))
 		take_comment(s);
-	else if (sees(s, "<<<"))
+	else if (innermost(s) != PARAMETER && sees_keyword(s, "case")) {
+		enter(s, CASE);
+		copy(s, strlen("case"));
+	} else if (innermost(s) == CASE && sees_keyword(s, "esac")) {
+		leave(s);
+		copy(s, strlen("esac"));
+	} else if (sees(s, "<<<"))
 		copy(s, 3);
 	else if (sees(s, "<<") && innermost(s) != PARAMETER) {
 		copy(s, 2);

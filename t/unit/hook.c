@@ -56,6 +56,9 @@ static const struct {
 	{ "printf '<%s>' \"$(printf '%s' '{failedHost}.')\"", "<@.>" },
 	{ "printf '<%s>' \"$(printf '%s' \"{failedHost}.\")\"", "<@.>" },
 	{ "printf '<%s>' \"$(printf '%s' {failedHost}.)\"", "<@.>" },
+	{ "printf '<%s>' \"$(case x in y) ;; x) printf '%s' {failedHost}.;; esac)"
+	  "{failedHost}\"", "<@.@>" },
+	{ "printf '<%s>' \"$(echo case x){failedHost}\"", "<case x@>" },
 	{ "printf '<%s>' \"`printf '%s' {failedHost}.`\"", "<@.>" },
 	{ "x={failedHost}; printf '<%s>' \"$x\"", "<@>" },
 	{ "printf '<%s>' \"${NONE:-{failedHost}}\"", "<@>" },
