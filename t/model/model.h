@@ -123,6 +123,8 @@ struct model_option_file {
 	uint64_t semi_sync_timeout_ms;
 };
 
+enum { MODEL_LOCKERS = 13 };
+
 struct model_server {
 	/* who it is */
 	struct model *world;
@@ -200,9 +202,12 @@ struct model_server {
 	uint64_t waiter;     /* the connection that waits now */
 	mono_t waits_since;  /* for an acknowledgement; 0: not */
 	bool degraded;	     /* semi-sync gave up waiting */
-	uint64_t locker;     /* the latest connection whose read_only began to wait */
-	mono_t locker_since;
-	char locker_text[MODEL_TEXT_MAX];
+	/* Connections whose read_only waits; the index is id % MODEL_LOCKERS. */
+	struct model_locker {
+		uint64_t id;
+		mono_t since, until;
+		char text[MODEL_TEXT_MAX];
+	} locker[MODEL_LOCKERS];
 	mono_t locked; /* until then no commit begins: read_only waits */
 	struct model_link *link;
 	uint32_t links, links_cap;

@@ -35,6 +35,7 @@ static bool
 commits_wait(struct stmt *st, const char *value)
 {
 	struct model_session *ss = st->ss;
+	struct model_locker *locker = &st->s->locker[ss->id % MODEL_LOCKERS];
 
 	if (ss->waits_until.us != 0 && ss->id != 0 && st->s->killed == ss->id) {
 		stmt_fail(st, 1317, "Query execution was interrupted");
@@ -45,14 +46,13 @@ commits_wait(struct stmt *st, const char *value)
 	if (ss->waits_until.us == 0) {
 		ss->waits_until = mono_add(st->now, DUR_S(ss->lock_wait > 0 ?
 		    (int64_t)ss->lock_wait : 31536000));
-		st->s->locker = ss->id;
-		st->s->locker_since = st->now;
-		stmt_copy(st->s->locker_text, sizeof st->s->locker_text,
-		    st->text, SIZE_MAX);
+		locker->id = ss->id;
+		locker->since = st->now;
+		stmt_copy(locker->text, sizeof locker->text, st->text, SIZE_MAX);
 	}
 	st->waits = st->now.us < ss->waits_until.us;
 	if (st->waits)
-		st->s->locked = mono_add(st->now, DUR_MS(50));
+		locker->until = st->s->locked = mono_add(st->now, DUR_MS(50));
 	else
 		stmt_fail(st, 1205, "Lock wait timeout exceeded; try "
 		    "restarting transaction");
@@ -391,7 +391,7 @@ take_patience(struct stmt *st, const char **value)
 static bool
 take_unlocked(struct stmt *st, const char **value)
 {
-	const struct model_server *s = st->s;
+	const struct model_locker *locker;
 	uint64_t one, id, seconds;
 	const char *state;
 
@@ -403,8 +403,9 @@ take_unlocked(struct stmt *st, const char **value)
 	    !lex_takes(&st->lex, "AND STATE LIKE") ||
 	    !lex_text(&st->lex, &state) || !lex_take(&st->lex, ")"))
 		return false;
-	*value = id == s->locker && st->now.us < s->locked.us &&
-	    mono_sub(st->now, s->locker_since).us < DUR_S((int64_t)seconds).us ?
+	locker = &st->s->locker[id % MODEL_LOCKERS];
+	*value = id == locker->id && st->now.us < locker->until.us &&
+	    mono_sub(st->now, locker->since).us < DUR_S((int64_t)seconds).us ?
 	    "0" : "1";
 	return true;
 }

@@ -400,11 +400,11 @@ static void
 put_connection(struct stmt *st, uint64_t id, const char *user,
     const char *command)
 {
-	const struct model_server *s = st->s;
+	const struct model_locker *locker = &st->s->locker[id % MODEL_LOCKERS];
 
-	if (id == s->locker && st->now.us < s->locked.us)
-		put_working(st, id, user, command, s->locker_since,
-		    "Waiting for global read lock", s->locker_text);
+	if (id == locker->id && st->now.us < locker->until.us)
+		put_working(st, id, user, command, locker->since,
+		    "Waiting for global read lock", locker->text);
 	else
 		put_working(st, id, user, command, st->now, "", NULL);
 }

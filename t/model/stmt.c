@@ -304,7 +304,10 @@ note_busy(struct model_server *s, uint64_t id, bool busy)
 	for (unsigned i = 0; i < s->busies; i++)
 		if (s->busy[i] == id)
 			s->busy[i] = s->busy[--s->busies];
-	if (busy && s->busies < MODEL_BUSY_MAX)
+	/* A connection that its client has abandoned is never removed above. */
+	if (busy && s->busies == MODEL_BUSY_MAX)
+		memmove(s->busy, s->busy + 1, --s->busies * sizeof *s->busy);
+	if (busy)
 		s->busy[s->busies++] = id;
 }
 
