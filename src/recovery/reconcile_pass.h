@@ -40,6 +40,7 @@ struct attempt {
 	} backoff[PURPOSES];
 	uint64_t state;	      /* digest of the state that was compared */
 	uint64_t conditions;  /* digest of what else a rejoin depends on */
+	uint64_t purged;      /* digest of the primary's gtid_purged then */
 	wall_t primary_boot;  /* the start time of the primary then */
 	wall_t compared_boot; /* the start time of the server then */
 	uint64_t

@@ -64,6 +64,14 @@ shorten_backoff(struct attempt *a, dur_t delay)
 		b->until = soon;
 }
 
+static uint64_t
+purged_digest(const struct pass *p)
+{
+	return p->primary.in->gtid_purged[0] == '\0'
+		   ? 0
+		   : digest_str(DIGEST_START, p->primary.in->gtid_purged);
+}
+
 /* Forgets earlier comparisons if they may no longer hold. */
 static struct attempt *
 current_attempt(struct pass *p, const struct subject *s)
@@ -93,6 +101,12 @@ current_attempt(struct pass *p, const struct subject *s)
 		    a->backoff[FOR_REJOIN].failures > 0)
 			a->backoff[FOR_REJOIN].done = false;
 		shorten_backoff(a, REJOIN_AGAIN_MIN);
+	}
+	/* It can no longer rejoin if the primary has purged what it needs. */
+	if (p->primary.seen && s->row->divergence == DIVERGENCE_NONE &&
+	    !follows(p, s) && a->purged != purged_digest(p)) {
+		a->purged = purged_digest(p);
+		a->backoff[FOR_COMPARISON].done = false;
 	}
 	if (a->state != state || restarted) {
 		a->state = state;
