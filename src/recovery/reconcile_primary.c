@@ -186,16 +186,41 @@ rule_rearm_reopen(struct pass *p)
 	return false;
 }
 
+/*
+ * A discovered root can be a standalone server that is meant to be read-only.
+ * It needs to have been seen writable, and a replica that can confirm its
+ * history. A replica that is reconnecting leaves the decision to the analysis.
+ */
+static bool
+was_in_service(const struct pass *p)
+{
+	bool stopped = false;
+
+	if (p->tenure->cause != CAUSE_DISCOVERY)
+		return true;
+	for (size_t i = 0; i < p->others; i++) {
+		const struct subject *s = &p->other[i];
+
+		if (!s->seen || !key_eq(s->in->source_key, p->primary.key))
+			continue;
+		if (s->in->io_state != THREAD_STOPPED &&
+		    s->in->sql_state != THREAD_STOPPED)
+			return false;
+		stopped = true;
+	}
+	return stopped && p->in->memory->verified &&
+	       server_restarted(p->primary.m, p->tenure->booted);
+}
+
 /* With running replicas, the analysis starts a recovery that does this. */
 bool
 rule_reopen(struct pass *p)
 {
 	const struct subject *s = &p->primary;
 
-	if (p->in->policy.reopen && p->tenure->cause != CAUSE_DISCOVERY &&
-	    p->record->progress != PROGRESS_PROMOTING && s->seen &&
-	    s->in->read_only && !instance_is_replica(s->in) &&
-	    pass_count_replicas(p, false) == 0 &&
+	if (p->in->policy.reopen && p->primary.seen && was_in_service(p) &&
+	    p->record->progress != PROGRESS_PROMOTING && s->in->read_only &&
+	    !instance_is_replica(s->in) && pass_count_replicas(p, false) == 0 &&
 	    control_downtime(p->c, s->key) == NULL &&
 	    rewind_of(p->c, s->key) == NULL &&
 	    (p->tenure->recovery == 0 || may_have_restarted(p)) &&

@@ -134,6 +134,17 @@ reopen_alone(struct scene *s)
 }
 
 static void
+reopen_without_running_replica(struct scene *s)
+{
+	s->b->io_wanted = false;
+	scene_kill(s->c);
+	scene_run(s, 5);
+	scene_restart(s, s->a, true);
+	scene_run(s, 10);
+	EXPECT(s, scene_is_primary(s, s->a));
+}
+
+static void
 restart_read_only(struct scene *s)
 {
 	scene_restart(s, s->a, true);
@@ -286,6 +297,9 @@ const struct scenario repair_scenarios[] = {
 	{ "a promoted server without replicas is reopened after a restart",
 	    reopen_alone, "reopen", "\"RecoverNonWriteableMaster\": true,",
 	    false },
+	{ "so is a discovered primary whose replicas are stopped or down",
+	    reopen_without_running_replica, "reopen",
+	    "\"RecoverNonWriteableMaster\": true,", false },
 	{ "a restarted primary is reopened with semi-sync", restart_read_only,
 	    "", "\"RecoverNonWriteableMaster\": true,", true },
 	{ "a primary that restarts writable gets semi-sync back",
