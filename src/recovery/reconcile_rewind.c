@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "control/feature.h"
+#include "plan/rules/writers.h"
 #include "recovery/known_history.h"
 #include "recovery/reconcile_pass.h"
 
@@ -175,6 +176,23 @@ has_successor(const struct pass *p, const struct control_rewind *rewind)
 	return false;
 }
 
+/* Whether a replica was made a writable root, and has more than the primary. */
+static bool
+has_rival(const struct pass *p)
+{
+	struct history has = history_executed(p->primary.in, p->arena);
+
+	for (size_t i = 0; i < p->others; i++) {
+		const struct subject *s = &p->other[i];
+
+		if (s->seen && s->row->role == ROLE_REPLICA &&
+		    is_writable_root(s->in) &&
+		    history_lacks(has, history_committed(s->in, p->arena)))
+			return true;
+	}
+	return false;
+}
+
 bool
 rule_accept_history(struct pass *p)
 {
@@ -188,7 +206,7 @@ rule_accept_history(struct pass *p)
 	r.identity = server_identity(s->in, p->arena);
 	if (p->record->identity[0] == '\0' && r.identity[0] != '\0')
 		return pass_update_cluster(p, &r, p->tenure);
-	if (s->in->read_only ||
+	if (s->in->read_only || has_rival(p) ||
 	    (rewind == NULL &&
 		(p->undecided || strcmp(r.identity, p->record->identity) == 0)))
 		return false;

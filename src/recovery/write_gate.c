@@ -145,9 +145,22 @@ reopens_without_restart(const struct write_request *q)
 		   record_tenure(q->world->control, q->record)->booted);
 }
 
+static bool
+reopens_empty(const struct write_request *q)
+{
+	struct arena a;
+	bool empty;
+
+	arena_init(&a);
+	empty = history_is_empty(history_executed(q->server->in, &a));
+	arena_fini(&a);
+	return q->kind == WRITE_REOPEN && empty;
+}
+
 /*
  * A primary that is read-only without a restart may have been fenced after the
  * record was written, by the promotion of a replica that this store never saw.
+ * Only such a replica can show that a primary without transactions was wiped.
  */
 static enum err_code
 check_replicas_known(const struct write_request *q, struct err *err)
@@ -157,7 +170,7 @@ check_replicas_known(const struct write_request *q, struct err *err)
 	char name[KEY_TEXT_MAX];
 	struct control_iter it;
 
-	if (!reopens_without_restart(q))
+	if (!reopens_without_restart(q) && !reopens_empty(q))
 		return ERR_NONE;
 	for (record_members(c, q->record->id, &it);
 	     (row = control_next(&it)) != NULL;)
