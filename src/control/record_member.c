@@ -170,6 +170,21 @@ control_do_join_cluster(struct change *ch, const struct command_join_cluster *c)
 }
 
 enum err_code
+control_do_add_former_primary(
+    struct change *ch, const struct command_add_former_primary *c)
+{
+	struct control_cluster_record *r;
+	enum err_code code = record_open(ch, c->old, c->owner, &r);
+
+	if (code != ERR_NONE)
+		return code;
+	if (record_of(ch->c, c->key) != NULL ||
+	    !record_has_role(ch->c, c->old, ROLE_FORMER_PRIMARY))
+		return record_stale(ch, r->id);
+	return record_set_role(ch, r, c->key, ROLE_FORMER_PRIMARY, c->at);
+}
+
+enum err_code
 control_do_leave_cluster(
     struct change *ch, const struct command_leave_cluster *c)
 {

@@ -16,4 +16,5 @@ src_recovery_librecovery_a_SOURCES += %D%/mutant.h \
 	%D%/reconcile_pass.c %D%/reconcile_pass.h %D%/reconcile_primary.c \
 	%D%/reconcile_conflict.c %D%/reconcile_rejoin.c \
 	%D%/reconcile_rewind.c %D%/known_history.c %D%/known_history.h \
+	%D%/former_identity.c %D%/former_identity.h \
 	%D%/write_gate.c %D%/write_gate.def %D%/write_gate.h

@@ -8,6 +8,7 @@
 #include "plan/exec/stopped.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/semi.h"
+#include "recovery/former_identity.h"
 #include "recovery/reconcile_pass.h"
 
 /* By then a daemon has loaded or discovered every server that it will know. */
@@ -142,6 +143,24 @@ rule_follow_new_root(struct pass *p, const struct subject *s)
 	return true;
 }
 
+/* Whether the former primary s is a member under another name now. */
+static bool
+has_new_name(const struct pass *p, const struct subject *s)
+{
+	const struct control_cluster_tenure *t;
+	struct control_iter it;
+
+	for (record_tenures(p->c, p->record->id, &it);
+	     (t = control_next(&it)) != NULL;)
+		for (size_t i = 0;
+		     key_eq(t->predecessor, s->key) && i < p->others; i++)
+			if (p->other[i].seen &&
+			    former_has_identity(p->c, t,
+				server_identity(p->other[i].in, p->arena)))
+				return true;
+	return false;
+}
+
 /* A former primary keeps its row, so that it is fenced if it is rediscovered.
  */
 bool
@@ -154,9 +173,14 @@ rule_prune(struct pass *p)
 		const struct subject *s =
 		    i < p->others ? &p->other[i] : &p->primary;
 
-		if (s->m != NULL || s->row == NULL ||
-		    (s->row->role == ROLE_FORMER_PRIMARY && p->w->n > 0))
+		if (s->m != NULL || s->row == NULL)
 			continue;
+		if (s->row->role == ROLE_FORMER_PRIMARY && p->w->n > 0) {
+			if (has_new_name(p, s))
+				PASS_COMMAND(p, leave_cluster, .key = s->key,
+				    .owner = p->in->owner);
+			continue;
+		}
 		missing = true;
 		if (memory->missing_since.us == 0)
 			memory->missing_since = p->w->now;

@@ -215,7 +215,23 @@ sub alias_survives {
 	});
 }
 
+# As a pod does that is rescheduled with its volume.
+sub new_address {
+	my ($s) = @_;
+	$s->begin(DetectClusterAliasQuery => q{SELECT 'shop'});
+	$s->fail_over;
+	$s->topology->move('a', 0);
+	$s->api('discover/{a}');
+	$s->soon('a is fenced', sub { $s->writable eq 'b' });
+	is($s->role('a'), 'former-primary', 'a is a former primary');
+	$s->soon('a rejoins', sub { eval { $s->api('rejoin/{a}') } });
+	$s->write_row(qw(a c));
+	$s->soon('its old name is no member', sub { @{ $s->record('b')->{Members} } == 3 })
+	    if $s->is_mysql;
+}
+
 Scenario->run(
+	'former primary at a new address' => \&new_address,
 	'manual switchover' => \&manual_switchover,
 	'replaced downtime' => \&replaced_downtime,
 	'mariadb: deliberate release' => \&deliberate_release,

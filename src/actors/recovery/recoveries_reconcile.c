@@ -13,6 +13,8 @@
 #include "actors/recovery/recoveries_state.h"
 #include "actors/world_board.h"
 #include "base/mem.h"
+#include "control/feature.h"
+#include "recovery/former_identity.h"
 #include "recovery/reconcile.h"
 
 /* The control state is checked for changes at this interval. */
@@ -275,6 +277,55 @@ run_pass(struct recoveries *rs, struct ctx *ctx, struct tracked *t,
 	return true;
 }
 
+/* The tenure that ended that of this server under another name; or NULL. */
+static const struct control_cluster_tenure *
+find_former(const struct control *c, struct ctx *ctx, const struct member *root)
+{
+	const struct control_cluster_tenure *t;
+	struct control_iter it;
+	const char *identity;
+	bool same = false;
+	struct failure f;
+	struct arena a;
+
+	arena_init(&a);
+	identity = server_identity(root->in, &a);
+	control_each(c, CONTROL_cluster_tenure, &it);
+	while (!same && (t = control_next(&it)) != NULL) {
+		if (!former_has_identity(c, t, identity))
+			continue;
+		failure_open(&f, ctx, t->predecessor);
+		same = former_is_same_server(f.m, root, &a);
+		failure_close(&f);
+	}
+	arena_fini(&a);
+	return t;
+}
+
+/* A new root is a new cluster, unless it is a former primary. */
+static uint32_t
+record_root(struct reconciler *rc, struct ctx *ctx,
+    const struct cluster_snap *snap, const struct member *root)
+{
+	const struct control_cluster_tenure *t =
+	    snap->n == 1 && feature_level(rc->control) >= FEATURE_4_1
+		? find_former(rc->control, ctx, root)
+		: NULL;
+	char owner[OWNER_MAX], old[KEY_TEXT_MAX], new[KEY_TEXT_MAX];
+	struct buf b = { 0 };
+
+	if (t == NULL)
+		return trouble_create_record(ctx, snap, root, false);
+	act_log(ctx, LOG_WARNING,
+	    "%s is the former primary %s under another name, and is fenced "
+	    "too",
+	    key_text(root->in->key, new), key_text(t->predecessor, old));
+	command_pack(&b, add_former_primary, .at = act_wall(ctx),
+	    .key = root->in->key, .old = t->predecessor,
+	    .owner = acting_owner(ctx, rc->term, owner));
+	return trouble_command(ctx, &b);
+}
+
 /* Schedules the records of an observed cluster's servers, or creates one. */
 static void
 examine(struct reconciler *rc, struct ctx *ctx, const struct cluster_snap *snap)
@@ -286,7 +337,7 @@ examine(struct reconciler *rc, struct ctx *ctx, const struct cluster_snap *snap)
 		schedule_server(rc, snap->members[i].in->key);
 	if (root != NULL)
 		await(rc, NULL, &(struct action){ .server = root->in->key },
-		    trouble_create_record(ctx, snap, root, false));
+		    record_root(rc, ctx, snap, root));
 }
 
 static void
