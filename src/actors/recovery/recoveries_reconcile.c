@@ -95,6 +95,9 @@ note_row(void *arg, enum control_table table, const void *was, const void *is)
 		schedule(arg,
 		    ((const struct control_cluster_member *)row)->cluster,
 		    (mono_t){ 0 });
+	else if (table == CONTROL_policy)
+		schedule(arg, ((const struct control_policy *)row)->cluster,
+		    (mono_t){ 0 });
 	else if (table == CONTROL_tag)
 		schedule_server(arg, ((const struct control_tag *)row)->key);
 	else if (table == CONTROL_downtime)
