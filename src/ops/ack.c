@@ -20,6 +20,21 @@ struct ack {
 	bool count;	     /* the command line wants to know how many */
 };
 
+static bool
+names_unknown_recovery(struct op_call *c, const struct ack *a)
+{
+	const struct control_recovery *r;
+	struct control_iter it;
+
+	if (op_arg(c, "uid") == NULL && op_arg(c, "recoveryId") == NULL)
+		return false;
+	control_each(view_control(c), CONTROL_recovery, &it);
+	while ((r = control_next(&it)) != NULL)
+		if (r->id == a->command.id || strcmp(r->uid, a->command.uid) == 0)
+			return false;
+	return true;
+}
+
 static void
 on_acknowledged(struct op_call *c, const struct msg *m)
 {
@@ -31,6 +46,11 @@ on_acknowledged(struct op_call *c, const struct msg *m)
 	if (order_failed(c, m, &result))
 		return;
 	(void)control_result_id(result, &n);
+	c->keeps_message = true;
+	if (n == 0 && names_unknown_recovery(c, a))
+		c->warning = arena_printf(&c->arena, "There is no "
+		    "recovery %s, so nothing was acknowledged. audit-recovery "
+		    "lists the recoveries", a->details);
 	w = reply_ok(c, "%s", a->message);
 	if (a->count)
 		json_uint(w, n);

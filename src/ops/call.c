@@ -404,7 +404,7 @@ envelope(struct op_call *c, const char *code, int status, const char *fmt,
 	buf_init(&text);
 	add_identity(c, &text);
 	buf_vprintf(&text, fmt, ap);
-	if (warns)
+	if (warns && !c->keeps_message)
 		buf_printf(&text, ". %s", c->warning);
 	json_obj(w);
 	json_kstr(w, "Code", code);

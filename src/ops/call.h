@@ -60,6 +60,7 @@ struct op_call {
 	void *memo;	      /* a handler's own, between its parts */
 	/* Added to an OK answer, as Warning and to Message; NULL: none. */
 	const char *warning;
+	bool keeps_message; /* but not to Message, which programs compare */
 	struct op_view {
 		const struct config_shared *config;
 		const struct control_shared *control;

@@ -147,9 +147,16 @@ static void
 on_lock_ended(struct op_call *c, const struct msg *m)
 {
 	const char *id = op_arg(c, "maintenanceKey");
+	struct bin result;
+	uint64_t ended = 0;
 
-	if (order_failed(c, m, NULL))
+	if (order_failed(c, m, &result))
 		return;
+	(void)control_result_id(result, &ended);
+	c->keeps_message = true;
+	if (ended == 0)
+		c->warning = "There is no maintenance lock with this id, "
+			     "so nothing was changed";
 	json_int(reply_ok(c, "Maintenance ended: %s", id),
 	    strtoll(id, NULL, 10));
 	reply_end(c);

@@ -52,7 +52,9 @@ static const struct {
 	    "\"SecondsElapsed\":0,\"IsActive\":true,\"Owner\":\"ann\","
 	    "\"Reason\":\"upgrade\"}]" },
 	{ "/api/end-maintenance/99",
-	    OK("Maintenance ended: 99", "99") },
+	    "{\"Code\":\"OK\",\"Message\":\"Maintenance ended: 99\",\"Warning\":"
+	    "\"There is no maintenance lock with this id, so nothing was "
+	    "changed\",\"Details\":99}" },
 	{ "/api/end-maintenance/x", ERROR("strconv.ParseInt: parsing \\\"x\\\": "
 	    "invalid syntax. Not a maintenance id: x") },
 	{ "/api/end-maintenance/1", OK("Maintenance ended: 1", "1") },

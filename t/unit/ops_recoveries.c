@@ -218,7 +218,9 @@ test_ack(void)
 	    "Invalid recovery id: x\",\"Details\":null}",
 	    "no id");
 	is_str(world_get(&w, "/api/ack-recovery/77" ACK), "{\"Code\":\"OK\","
-	    "\"Message\":\"Acknowledged recovery\",\"Details\":\"77\"}",
+	    "\"Message\":\"Acknowledged recovery\",\"Warning\":\"There is no "
+	    "recovery 77, so nothing was acknowledged. audit-recovery lists the "
+	    "recoveries\",\"Details\":\"77\"}",
 	    "one that is not there");
 	is_str(world_get(&w, "/api/ack-recovery/cluster/nobody" ACK),
 	    "{\"Code\":\"ERROR\",\"Message\":\"Unable to determine cluster name. "
