@@ -4,7 +4,11 @@
 
 #include "actors/cluster_config.h"
 
+#include <string.h>
+
+#include "actors/discovery/directory.h"
 #include "actors/state/control.h"
+#include "base/digest.h"
 #include "config/policy.h"
 #include "control/record.h"
 #include "control/record_policy.h"
@@ -106,4 +110,97 @@ cluster_config_of_snap(struct ctx *ctx, const struct cluster_snap *snap)
 		return config_ref(ctx);
 	return resolve(
 	    ctx, (root != NULL ? root : snap->members)->in->key, snap);
+}
+
+const struct config_shared *
+cluster_config_of_record(
+    struct ctx *ctx, const struct control_cluster_record *r)
+{
+	const struct control_shared *control = control_shared_ref(ctx);
+	const struct control_cluster_record *now =
+	    record_of(control->control, r->primary);
+	const struct control_cluster_member *m = NULL;
+	const struct config_shared *config;
+	struct control_iter it;
+
+	/* The primary may have been forgotten. */
+	if (now == NULL || now->id != r->id) {
+		record_members(control->control, r->id, &it);
+		m = control_next(&it);
+	}
+	config = cluster_config_ref(ctx, m != NULL ? m->key : r->primary);
+	shared_unref(control);
+	return config;
+}
+
+/* ---- credentials ---- */
+
+struct neighbour_search {
+	struct key server;
+	const struct cluster_snap *found; /* a reference */
+};
+
+static void
+find_neighbour(void *arg, const char *name, void *snapshot)
+{
+	const struct cluster_snap *snap = snapshot;
+	struct neighbour_search *q = arg;
+
+	(void)name;
+	for (size_t i = 0; q->found == NULL && i < snap->n; i++) {
+		const struct instance *in = snap->members[i].in;
+		bool names = key_eq(in->source_key, q->server);
+
+		for (size_t k = 0; k < in->replicas.n; k++)
+			names |= key_eq(in->replicas.at[k], q->server);
+		if (names)
+			q->found = shared_ref(snap);
+	}
+}
+
+const struct config_shared *
+cluster_config_for_login(struct ctx *ctx, struct key address)
+{
+	const struct config_shared *config = config_ref(ctx);
+	const struct directory_snap *directory;
+	const struct control_shared *control;
+	struct neighbour_search q = { address, NULL };
+
+	if (config->config->credential_sets.count == 0)
+		return config;
+	shared_unref(config);
+	directory = board_get(ctx, BOARD_DIRECTORY, "directory");
+	control = board_get(ctx, BOARD_CONTROL, "control");
+	if (directory != NULL)
+		q.server = directory_filed(directory, address);
+	config = cluster_config_ref(ctx, q.server);
+	if (config_policy_origin(config->config, CFG_credential_set) == NULL &&
+	    control != NULL && record_of(control->control, q.server) == NULL)
+		board_each(ctx, BOARD_CLUSTER, find_neighbour, &q);
+	if (q.found != NULL) {
+		shared_unref(config);
+		config = cluster_config_of_snap(ctx, q.found);
+	}
+	shared_unref(q.found);
+	shared_unref(control);
+	shared_unref(directory);
+	return config;
+}
+
+uint64_t
+cluster_credentials_version(struct ctx *ctx)
+{
+	const struct control_shared *control = control_shared_ref(ctx);
+	uint64_t version = board_version(ctx, BOARD_CONFIG);
+	const struct control_policy *row;
+	struct control_iter it;
+
+	control_each(control->control, CONTROL_policy, &it);
+	while ((row = control_next(&it)) != NULL)
+		if (strcmp(row->name, config_info(CFG_credential_set)->name) ==
+		    0)
+			version = digest_str(
+			    digest_num(version, row->cluster), row->value);
+	shared_unref(control);
+	return version;
 }

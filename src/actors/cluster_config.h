@@ -23,4 +23,18 @@ cluster_config_ref(struct ctx *ctx, struct key server);
 const struct config_shared *
 cluster_config_of_snap(struct ctx *ctx, const struct cluster_snap *snap);
 
+struct control_cluster_record;
+const struct config_shared *cluster_config_of_record(
+    struct ctx *ctx, const struct control_cluster_record *r);
+
+/*
+ * For logging in at an address. A server that is in no cluster yet gets the
+ * CredentialSet of the cluster that names it as a replica or source.
+ */
+const struct config_shared *
+cluster_config_for_login(struct ctx *ctx, struct key address);
+
+/* Changes with each reload, and with each override of CredentialSet. */
+uint64_t cluster_credentials_version(struct ctx *ctx);
+
 #endif

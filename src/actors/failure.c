@@ -112,6 +112,7 @@ rules_of(const struct failure *f)
 
 	return (struct judge_rules){
 		.primary_filter = primary,
+		.primary_off = c->rules.automatic_failover == FAILOVER_OFF,
 		.intermediate_filter = (galera && primary) || cluster_filter_match(
 		    c->rules.recover_intermediate, f->cluster, f->alias),
 		.host_ignored = pattern_list_match(c->rules.recovery_ignore,

@@ -301,13 +301,12 @@ add_preflight(struct world_board *b, struct ctx *ctx)
 
 /* ---- the whole ---- */
 
-/* Opens an empty world, under the policy of that server's cluster. */
+/* Opens an empty world, which takes over both references. */
 static void
 open_empty(struct world_board *b, struct ctx *ctx,
-    const struct control_shared *control, struct key server)
+    const struct control_shared *control, const struct config_shared *config)
 {
-	*b = (struct world_board){ .config = cluster_config_ref(ctx, server),
-		.control = control };
+	*b = (struct world_board){ .config = config, .control = control };
 	fill_policy(&b->policy, b->config->config);
 	b->policy.skip_unresolve = app_of(ctx)->skip_unresolve;
 	b->policy.skip_unresolve_check = app_of(ctx)->skip_unresolve_check;
@@ -331,7 +330,8 @@ void
 world_board_open(struct world_board *b, struct ctx *ctx,
     const struct key *key, size_t n)
 {
-	open_empty(b, ctx, control_shared_ref(ctx), n > 0 ? key[0] : KEY_NONE);
+	open_empty(b, ctx, control_shared_ref(ctx),
+	    cluster_config_ref(ctx, n > 0 ? key[0] : KEY_NONE));
 	for (size_t i = 0; i < n; i++) {
 		const struct member *m;
 
@@ -354,7 +354,8 @@ world_board_open_record(struct world_board *b, struct ctx *ctx, uint64_t id)
 	const struct control_shared *control = control_shared_ref(ctx);
 	const struct control_cluster_record *r = record_by_id(control->control, id);
 
-	open_empty(b, ctx, control, r != NULL ? r->primary : KEY_NONE);
+	open_empty(b, ctx, control,
+	    r != NULL ? cluster_config_of_record(ctx, r) : config_ref(ctx));
 	if (r == NULL)
 		return NULL;
 	add_cluster_of(b, ctx, r->primary);

@@ -34,7 +34,9 @@ print_warnings(const struct config *config)
 		s += n + 1;
 	}
 	buf_fini(&lines);
-	if (config->recover_primary_cluster_filters.count == 0)
+	if (config->recover_primary_cluster_filters.count == 0 &&
+	    config->rules.automatic_failover == FAILOVER_BY_FILTERS &&
+	    config->cluster_policies.count == 0)
 		puts("Note: automatic failover of primaries is off, because "
 		     "RecoverMasterClusterFilters is empty");
 	return warnings;

@@ -285,6 +285,7 @@ v3_missing_flag(const char *command, const char *flag)
 		    "--reason option required (comment your ack): " },
 		{ "reason", "", "--reason option required: " },
 		{ "pattern", "", "No pattern given: " },
+		{ "setting", "", "No -setting given: " },
 		{ "pool", "", "Please submit --pool: " },
 		{ "binlog", "purge-binary-logs", "expecting --binlog value: " },
 		{ "binlog", "", "Expecing --binlog argument as file:pos: " },
@@ -707,7 +708,7 @@ warn_unused(const struct command *cmd, const struct flags *f)
 {
 	static const char *const arguments[] = { "i", "alias", "d", "s", "owner",
 		"reason", "duration", "pattern", "pool", "hostname", "binlog",
-		"statement", "promotion-rule", "tag", "file", "strict" };
+		"statement", "promotion-rule", "tag", "setting", "file", "strict" };
 
 	for (size_t i = 0; i < MEM_COUNT(arguments); i++) {
 		const char *flag = arguments[i];

@@ -22,6 +22,16 @@ is_policy_key(enum config_key key)
 	return key != CONFIG_KEYS && config_info(key)->reload == CONFIG_POLICY;
 }
 
+size_t
+config_policy_keys(void)
+{
+	size_t n = 0;
+
+	for (unsigned key = 0; key < CONFIG_KEYS; key++)
+		n += is_policy_key(key);
+	return n;
+}
+
 enum config_key
 config_policy_key(const char *name, struct err *err)
 {

@@ -29,6 +29,9 @@ struct config_override {
 struct config *config_for_cluster(const struct config *base, const char *name,
     const char *alias, const struct str_map *runtime);
 
+/* The number of keys that a cluster can override. */
+size_t config_policy_keys(void);
+
 /* The key, if a cluster can override it; else CONFIG_KEYS and INVALID. */
 enum config_key config_policy_key(const char *name, struct err *err);
 

@@ -194,7 +194,7 @@ review_account(const struct config *c, struct buf *out)
 		text_line(out,
 		    "MySQLTopologyUser \"%s\" begins or ends with a space",
 		    user);
-	if (n == 0)
+	if (n == 0 && c->credential_sets.count == 0)
 		text_line(out,
 		    "MySQLTopologyUser is not set, so orchestrator has no "
 		    "account on the servers. Set it, or set user in "

@@ -7,6 +7,7 @@
 
 #include "analysis/primary_alert.h"
 #include "base/text.h"
+#include "ops/policy.h"
 #include "ops/record_view.h"
 
 static const char *
@@ -118,6 +119,8 @@ state_json(
 	semi_sync_json(w, record_tenure(control, r));
 	json_key(w, "Pause");
 	pause_json(w, r, view_now(c));
+	json_key(w, "Policy");
+	policy_overrides_json(c, w, r);
 	json_key(w, "Members");
 	members_json(w, control, r->id);
 	json_key(w, "Tenures");
@@ -195,6 +198,7 @@ state_text(
 		text_line(&b, "Blocked:   %s", r->blocked);
 	if (warning != NULL)
 		text_line(&b, "Warning:   %s", warning);
+	policy_overrides_text(c, &b, "Policy:    ", r);
 	members_text(c, &b, r->id);
 	tenures_text(c, &b, r->id);
 	b.data[--b.len] = '\0'; /* the client ends the last line */

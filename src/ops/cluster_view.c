@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "base/wire.h"
+#include "actors/cluster_config.h"
 #include "ops/record_view.h"
 #include "analysis/note.h"
 
@@ -312,14 +313,16 @@ view_cluster_info(struct op_call *c, const struct cluster_snap *snap,
 {
 	const struct config_rules *rules = &view_config(c)->rules;
 	const struct control_cluster_record *r = view_record(c, snap);
+	const struct config_shared *own = cluster_config_of_snap(op_ctx(c), snap);
 
 	info->id = r != NULL ? r->id : 0;
 	info->name = snap->name;
 	info->alias = view_alias(c, snap);
 	info->domain = view_domain(c, snap);
 	info->instances = snap->n;
-	info->recovers_primary = cluster_filter_match(rules->recover_primary,
+	info->recovers_primary = config_recovers_primary(own->config,
 	    info->name, info->alias);
+	shared_unref(own);
 	info->recovers_intermediate = cluster_filter_match(
 	    rules->recover_intermediate, info->name, info->alias);
 }

@@ -242,7 +242,7 @@ op_run_haproxy_config(struct op_call *c)
 	if (h.record == NULL || !address_arg(c, "writer", 6446, &writer) ||
 	    !address_arg(c, "reader", 6447, &reader) ||
 	    !address_arg(c, "agent", 6448, &h.agent) ||
-	    !routing_lag_arg(c, &lag))
+	    !routing_lag_arg(c, h.record->primary, &lag))
 		return;
 	info = view_record_info(c, h.record);
 	h.name = arena_printf(&c->arena, "cluster%" PRIu64, info.id);

@@ -20,6 +20,7 @@ src_ops_libops_a_SOURCES = \
 	%D%/channels.c %D%/cluster.c \
 	%D%/cluster_change.c \
 	%D%/cluster_state.c \
+	%D%/policy.c %D%/policy.h \
 	%D%/cluster_status.c \
 	%D%/discovery.c \
 	%D%/forecast.c \

@@ -4,6 +4,8 @@
 
 #include "ops/record.h"
 
+#include "actors/cluster_config.h"
+
 #include <string.h>
 
 #include "control/recovery_kind.h"
@@ -71,6 +73,7 @@ static void
 failure_json(struct op_call *c, struct json *w, const struct failure *f)
 {
 	const struct config_rules *rules = &view_config(c)->rules;
+	const struct config_shared *own = cluster_config_ref(op_ctx(c), f->key);
 	struct cluster_info info = { .name = f->cluster, .alias = f->alias,
 		.domain = "" };
 	struct analysis an = { .code = analysis_code(f->code) };
@@ -79,8 +82,9 @@ failure_json(struct op_call *c, struct json *w, const struct failure *f)
 	struct member m = { .in = &in };
 	struct analysis_entry e = { .cluster = info.name, .m = &m, .an = &an };
 
-	info.recovers_primary = cluster_filter_match(rules->recover_primary,
+	info.recovers_primary = config_recovers_primary(own->config,
 	    info.name, info.alias);
+	shared_unref(own);
 	info.recovers_intermediate = cluster_filter_match(
 	    rules->recover_intermediate, info.name, info.alias);
 	instance_init(&in);

@@ -10,17 +10,18 @@
 #include "actors/routing/proxysql.h"
 #include "analysis/primary_alert.h"
 #include "analysis/routing.h"
+#include "ops/policy.h"
 #include "ops/record_view.h"
 #include "ops/routing.h"
 
 enum { LAG_DIGITS_MAX = 9 };
 
 bool
-routing_lag_arg(struct op_call *c, dur_t *lag)
+routing_lag_arg(struct op_call *c, struct key primary, dur_t *lag)
 {
 	const char *text = op_arg(c, "lag");
 
-	*lag = DUR_S(view_config(c)->reasonable_replication_lag_seconds);
+	*lag = policy_lag_limit(c, primary);
 	if (text == NULL)
 		return true;
 	if (text[strspn(text, "0123456789")] != '\0' ||
@@ -111,7 +112,7 @@ op_run_check_reader(struct op_call *c)
 	dur_t lag;
 
 	if (r != NULL && view_key_arg(c, "host", "port", &key) &&
-	    routing_lag_arg(c, &lag))
+	    routing_lag_arg(c, r->primary, &lag))
 		reply_verdict(c, r, key, check_reader(c, r, key, lag));
 }
 
@@ -161,7 +162,7 @@ op_run_routing(struct op_call *c)
 	struct json *w;
 	dur_t lag;
 
-	if (r == NULL || !routing_lag_arg(c, &lag))
+	if (r == NULL || !routing_lag_arg(c, r->primary, &lag))
 		return;
 	alias = view_record_info(c, r).alias;
 	w = reply_raw(c);

@@ -9,6 +9,6 @@
  * ?lag=SECONDS, or ReasonableReplicationLagSeconds. false: the error was
  * answered.
  */
-bool routing_lag_arg(struct op_call *c, dur_t *lag);
+bool routing_lag_arg(struct op_call *c, struct key primary, dur_t *lag);
 
 #endif

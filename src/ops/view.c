@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "analysis/note.h"
 #include "analysis/primary_alert.h"
+#include "ops/policy.h"
 #include "topology/host.h"
 #include "topology/position/gtid.h"
 #include "topology/search.h"
@@ -292,7 +293,7 @@ input_of(struct op_call *c, const struct member *m, struct note_input *n)
 
 	note_input_init(n, view_now(c));
 	n->poll = DUR_S(config->instance_poll_seconds);
-	n->lag = DUR_S(config->reasonable_replication_lag_seconds);
+	n->lag = policy_lag_limit(c, m->in->key);
 	note_input_control(n, view_control(c), m->in->key);
 }
 

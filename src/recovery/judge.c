@@ -117,6 +117,10 @@ of_filter(const struct judge_case *c, enum recovery_kind kind, struct arena *a)
 	switch (kind) {
 	case RECOVERY_PRIMARY:
 	case RECOVERY_CO_PRIMARY:
+		if (c->rules.primary_off)
+			return arena_printf(a, "AutomaticFailover is off for this "
+			    "cluster. To see where it is set: orchestrator-client "
+			    "-c cluster-policy -i %s", c->cluster);
 		key = "RecoverMasterClusterFilters";
 		match = c->rules.primary_filter;
 		break;

@@ -33,7 +33,8 @@ const char *recovery_instance_type(enum recovery_kind kind);
 
 /* What the configuration says about this server and cluster. */
 struct judge_rules {
-	bool primary_filter;	  /* RecoverMasterClusterFilters match */
+	bool primary_filter;	  /* AutomaticFailover, or its filters match */
+	bool primary_off;	  /* AutomaticFailover is off */
 	bool intermediate_filter; /* RecoverIntermediateMasterClusterFilters */
 	bool host_ignored;	  /* RecoveryIgnoreHostnameFilters match */
 	bool read_only;		  /* RecoverNonWriteableMaster */

@@ -9,6 +9,7 @@
 
 #include "actors/discovery/cluster.h"
 #include "actors/session/connector.h"
+#include "actors/cluster_config.h"
 #include "base/sha256.h"
 
 #define QUERY_LIMIT DUR_S(2)
@@ -197,7 +198,7 @@ check_cluster(
 	for (size_t i = 0; i < c->servers; i++) {
 		struct checked_server *s = &c->server[i];
 
-		s->now.config_version = board_version(c->ctx, BOARD_CONFIG);
+		s->now.config_version = c->config_version;
 		act_send(c->ctx, report_to, checker_result,
 		    .server = key_text(s->m->in->key, name),
 		    .result = {
@@ -214,10 +215,13 @@ on_checker_run(
 	const struct msg_checker_run *r = as_checker_run(m);
 	const struct cluster_snap *snap =
 	    board_get(ctx, BOARD_CLUSTER, r->cluster);
-	const struct config_shared *config = config_ref(ctx);
+	uint64_t version = cluster_credentials_version(ctx);
+	const struct config_shared *config =
+	    snap != NULL ? cluster_config_of_snap(ctx, snap) : config_ref(ctx);
 	/* Failed logins of several nodes would add up on the server. */
 	struct check c = { .ctx = ctx,
 		.config = config->config,
+		.config_version = version,
 		.place = self->place,
 		.watch = m->serial,
 		.requested = r->requested,

@@ -52,6 +52,7 @@ struct checked_server {
 struct check {
 	struct ctx *ctx;
 	const struct config *config;
+	uint64_t config_version; /* cluster_credentials_version() */
 	struct arena arena;
 	unsigned place;
 	uint32_t watch;

@@ -202,8 +202,7 @@ may_try(const struct check *c, const struct checked_server *s,
     const struct login_result *l)
 {
 	bool changed = l->account_changes != s->account_changes;
-	bool reloaded =
-	    s->was.config_version != board_version(c->ctx, BOARD_CONFIG);
+	bool reloaded = s->was.config_version != c->config_version;
 
 	if (l->state != LOGIN_DENIED)
 		return true;

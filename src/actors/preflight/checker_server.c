@@ -65,7 +65,7 @@ may_log_in(const struct check *c, const struct checked_server *s)
 	const struct preflight *p = &s->now;
 
 	if (p->topology.state != LOGIN_DENIED || p->lock_after == 0 ||
-	    p->config_version != board_version(c->ctx, BOARD_CONFIG))
+	    p->config_version != c->config_version)
 		return true;
 	return c->requested && p->topology.failures + 1 < p->lock_after;
 }
@@ -115,7 +115,7 @@ check_login(struct check *c, struct checked_server *s)
 	 */
 	if (o.tls == TLS_WHEN_NEEDED && s->now.topology.was_accepted &&
 	    (s->now.lock_after > 0 || s->now.topology.state == LOGIN_DENIED) &&
-	    s->now.config_version == board_version(c->ctx, BOARD_CONFIG))
+	    s->now.config_version == c->config_version)
 		o.tls = TLS_NEVER;
 	my = connect_server(&o, c->place, c->watch, &out);
 	if (my != NULL &&

@@ -12,6 +12,7 @@
 #include "actors/discovery/cluster.h"
 #include "actors/discovery/pacer.h"
 #include "actors/preflight/checker.h"
+#include "actors/cluster_config.h"
 #include "base/digest.h"
 #include "base/mem.h"
 
@@ -157,7 +158,7 @@ static void
 list_clusters(struct scheduler *s, struct ctx *ctx)
 {
 	struct listing l = { s,
-		board_version(ctx, BOARD_CONFIG) * 2 + leads(ctx) };
+		cluster_credentials_version(ctx) * 2 + leads(ctx) };
 	struct entry *e, *next;
 
 	board_each(ctx, BOARD_CLUSTER, list_cluster, &l);

@@ -99,8 +99,7 @@ add_members(struct proxy_routing *routing, struct reader_case c,
 }
 
 static void
-fill_cluster(struct routed_cluster *out, struct ctx *ctx,
-    const struct config *config, struct arena *a)
+fill_cluster(struct routed_cluster *out, struct ctx *ctx, struct arena *a)
 {
 	struct world_board b;
 	const struct control_cluster_record *r =
@@ -120,8 +119,7 @@ fill_cluster(struct routed_cluster *out, struct ctx *ctx,
 			.primary = world_find(&b.world, r->primary),
 			.now = act_wall(ctx),
 			.started = app_of(ctx)->started,
-			.max_lag =
-			    DUR_S(config->reasonable_replication_lag_seconds) },
+			.max_lag = b.policy.lag },
 		    &b.world, a);
 	} else
 		out->routing.cluster = 0;
@@ -155,7 +153,7 @@ routed_clusters(struct ctx *ctx, const struct config *config, struct arena *a)
 					       "alias. Use set-cluster-alias";
 		}
 		if (s.cluster[i].routing.cluster != 0)
-			fill_cluster(&s.cluster[i], ctx, config, a);
+			fill_cluster(&s.cluster[i], ctx, a);
 	}
 	return s.cluster;
 }

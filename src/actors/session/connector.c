@@ -10,6 +10,7 @@
 
 #include "actors/app.h"
 #include "actors/classes.h"
+#include "actors/cluster_config.h"
 #include "actors/session/connector.h"
 #include "config/conf.h"
 #include "mysql/connect.h"
@@ -68,7 +69,8 @@ static void
 on_dial_run(struct connector *co, struct ctx *ctx, const struct msg *m)
 {
 	const struct msg_dial_run *r = as_dial_run(m);
-	const struct config_shared *shared = config_ref(ctx);
+	const struct config_shared *shared = cluster_config_for_login(ctx,
+	    (struct key){ r->host, r->port });
 	struct connect_options o = connector_options(shared->config,
 	    (struct key){ r->host, r->port }, r->tls);
 	struct connect_outcome out;

@@ -141,6 +141,9 @@ refusal_of(const char *command, struct arena *a)
 	if (strcmp(command, "pause_cluster") == 0 ||
 	    strcmp(command, "resume_cluster") == 0)
 		return "Clusters cannot be paused or resumed";
+	if (strcmp(command, "set_policy") == 0 ||
+	    strcmp(command, "reset_policy") == 0)
+		return "The policy of a cluster cannot be changed at run time";
 	return arena_printf(a, "The command %s cannot be run", command);
 }
 
