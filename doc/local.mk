@@ -5,6 +5,7 @@ nobase_dist_doc_DATA = \
 	%D%/analysis.md \
 	%D%/backup.md \
 	%D%/benchmarks.md \
+	%D%/client.md \
 	%D%/cluster-state.md \
 	%D%/concepts.md \
 	%D%/configuration.md \

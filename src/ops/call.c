@@ -393,17 +393,48 @@ add_identity(struct op_call *c, struct buf *text)
 	buf_printf(text, "Orchestrator %s says: ", name);
 }
 
+/* Advice if the request gives the alias of a cluster as a server; or NULL. */
+static const char *
+alias_advice(struct op_call *c)
+{
+	static const char *const parameters[] = { "host", "belowHost" };
+
+	for (size_t i = 0; i < MEM_COUNT(parameters); i++) {
+		const char *host = op_arg(c, parameters[i]);
+		const struct cluster_snap *snap =
+		    host != NULL ? view_cluster_by_alias(c, host) : NULL;
+		size_t m = 0;
+
+		if (snap == NULL)
+			continue;
+		while (m < snap->n &&
+		    strcasecmp(snap->members[m].in->key.host, host) != 0)
+			m++;
+		if (m == snap->n)
+			return arena_printf(&c->arena, "%s is the alias of a "
+			    "cluster, but this command needs a server, such "
+			    "as %s", host, snap->name);
+	}
+	return NULL;
+}
+
 static struct json *
 envelope(struct op_call *c, const char *code, int status, const char *fmt,
     va_list ap)
 {
-	bool warns = status == 200 && c->warning != NULL;
+	const char *advice = alias_advice(c);
+	bool warns;
 	struct json *w = reply_raw(c);
 	struct buf text;
 
+	if (c->warning == NULL)
+		c->warning = advice;
+	warns = status == 200 && c->warning != NULL;
 	buf_init(&text);
 	add_identity(c, &text);
 	buf_vprintf(&text, fmt, ap);
+	if (status == 500 && advice != NULL)
+		buf_printf(&text, ". %s", advice);
 	if (warns && !c->keeps_message)
 		buf_printf(&text, ". %s", c->warning);
 	json_obj(w);

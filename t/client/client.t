@@ -333,6 +333,9 @@ my @row = (
 	      Analysis => 'MultipleWritableMasters',
 	      ClusterDetails => { ClusterName => 'a:3306' } } ]),
 	  "a:3306 (cluster a:3306): MultipleWritableMasters; Run this\n" ],
+	[ 'refresh -i a', 'refresh/a/3306', ok_env(key('a')), "a:3306\n" ],
+	[ 'set-cluster-alias -i a --name x/y', 'set-cluster-alias/a?alias=x%2Fy', ok_env(), "done\n" ],
+	[ 'reload-configuration', 'reload-configuration', ok_env(), "done\n" ],
 	[ 'release-failover-brake', 'release-failover-brake',
 	  ok_env('released'), "released\n" ],
 	[ 'failover-verdict', 'failover-verdict?format=words',
@@ -491,7 +494,7 @@ unlike($r->{err}, qr/secret/, '401: the password is not shown');
 is(scalar @{ $r->{seen} }, 1, '401: asked once');
 
 $r = client({ '*' => [ 200, '<html>' ] }, @url, '-c', 'clusters');
-like($r->{err}, qr/answered 200: <html>/, 'not JSON');
+like($r->{err}, qr/answered 200: an HTML page, not a response/, 'not JSON');
 is($r->{exit}, 1, 'not JSON: status');
 
 $r = client({ '*' => [ [ 503, 'busy' ], [ 503, 'busy' ], raw($info) ] }, @url,

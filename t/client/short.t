@@ -1,0 +1,209 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# The short form of orchestrator-client against canned responses: operands,
+# confirmation, status, help, completion, and waiting for a leader.
+use strict;
+use warnings;
+use File::Find qw(find);
+use IO::Select;
+use IO::Socket::INET;
+use JSON::PP ();
+use Test::More;
+
+my $top = $ENV{top_srcdir} || q{.};
+my $client = "$top/src/client/orchestrator-client";
+my $json = JSON::PP->new->allow_nonref;
+my $listener = IO::Socket::INET->new(LocalAddr => '127.0.0.1', Listen => 5) or BAIL_OUT("listen: $!");
+my $url = 'http://127.0.0.1:' . $listener->sockport;
+delete @ENV{ grep { /^ORCHESTRATOR_|_proxy$/i } keys %ENV };
+local @ENV{qw(ORCHESTRATOR_API CLIENT NO_COLOR SHELL)} = ($url, $client, 1, '/bin/sh');
+
+# A response is [status, body], or a function of the path that returns one.
+sub serve {
+	my ($responses) = @_;
+	my $socket = $listener->accept;
+	local $/ = "\r\n\r\n";
+	my ($path) = readline($socket) =~ m{^GET /api/(\S*)};
+	my $response = $responses->{ $path =~ s{[/?].*}{}r } // $responses->{q{*}} // [ 200, '[]' ];
+	my ($status, $body) = @{ ref $response eq 'CODE' ? $response->($path) : $response };
+	$body = $json->encode($body) if ref $body;
+	print {$socket} "HTTP/1.1 $status X\r\nContent-Length: " . length($body) . "\r\n\r\n$body";
+	return $path;
+}
+
+# Returns the exit status, the output with errors, and the requested paths.
+sub shell {
+	my ($line, %responses) = @_;
+	my ($text, @paths) = (q{});
+	open my $out, q{-|}, 'bash', '-c', "exec 2>&1 </dev/null; $line" or BAIL_OUT("bash: $!");
+	while (my ($ready) = IO::Select->new($listener, $out)->can_read(60)) {
+		if ($ready == $listener) {
+			push @paths, serve(\%responses);
+		} elsif (!sysread $out, $text, 65_536, length $text) {
+			last;
+		}
+	}
+	close $out;
+	return { exit => $? >> 8, text => $text, paths => \@paths };
+}
+
+sub client {
+	my ($line, %responses) = @_;
+	return shell(qq{bash "\$CLIENT" $line}, %responses);
+}
+
+sub on_terminal {
+	my ($answer, $line, %responses) = @_;
+	return shell(qq{echo $answer | script -qec 'bash "\$CLIENT" $line' /dev/null}, %responses);
+}
+
+sub done { return [ 200, { Code => 'OK', Message => 'done', Details => shift } ] }
+
+sub member {
+	my ($server, $role, $state, $lag) = @_;
+	return { Server => $server, Role => $role, State => $state, LagSeconds => $lag,
+	    Source => defined $lag ? 'db1:3306' : q{}, SemiSync => \1, Version => '8.4.2-log' };
+}
+
+sub status {
+	my ($severity, @conditions) = @_;
+	return { ClusterAlias => 'shop', Primary => 'db1:3306', Severity => $severity, Writable => \1,
+	    Durable => \1, Redundant => \(@conditions ? 0 : 1), ReadyToFailOver => \1, Successor => 'db2:3306',
+	    Durability => 'semi-sync', Conditions => \@conditions,
+	    Members => [ member('db1:3306', 'primary', 'writable'), member('db2:3306', 'replica', 'replicating', 7) ] };
+}
+
+subtest 'status' => sub {
+	my $stopped = { Code => 'replication-stopped', Dimension => 'redundant', Severity => 'warning',
+	    Server => 'db2:3306', Message => "db2:3306\e[2J stopped", Remedy => 'client', Command => 'start' };
+	my %warning = ('cluster-status' => [ 200, status('warning', $stopped) ]);
+	is(client('status shop', %warning)->{text}, <<'TEXT', 'a table, then each problem with its command');
+shop: writable yes, durable yes, redundant NO, ready to fail over yes
+  Server    Role     State        Source    Lag  Semi-sync  Version  Notes
+  db1:3306  primary  writable     -         -    on         8.4.2
+  db2:3306  replica  replicating  db1:3306  7 s  on         8.4.2    next primary, replication-stopped
+  Durability: semi-sync
+  WARNING db2:3306?[2J stopped [replication-stopped]
+    Run: start
+TEXT
+	is($json->decode(client('status shop --json', %warning)->{text})->[0]{Severity}, 'warning', '--json is a list');
+	is(client('-c list', 'cluster-status' => [ 200, [ map { status($_) } @{ $_->[1] } ] ])->{exit}, $_->[0],
+	    "exit status $_->[0] for [@{ $_->[1] }]")
+	    for [ 0, [qw(ok notice)] ], [ 1, [qw(warning ok)] ], [ 2, [qw(warning critical)] ], [ 3, [] ];
+	is(client('status x', q{*} => [ 500, { Code => 'ERROR', Message => 'no' } ])->{exit}, 3, 'an error is 3');
+	is(client('status --nosuch')->{exit}, 3, 'so is a wrong flag');
+	my $n = 0;
+	like(shell('bash "$CLIENT" status --watch | grep -m 2 -E "^shop|answered"',
+	    'cluster-status' => sub { $n++ ? [ 502, '<html>' ] : [ 200, status('ok') ] })->{text},
+	    qr/\Ashop: .*\n.*answered 502/, '--watch continues after an error, and shows it');
+	is(client('verdict --check', q{*} => [ 200, [ { FailsOver => \$_ } ] ])->{exit}, 2 - 2 * $_,
+	    "--check with FailsOver $_") for 0, 1;
+};
+
+my $title = 'switch over to db2:3306';
+my %shop = ('clusters-info' => [ 200, [ { ClusterAlias => 'shop' } ] ], 'cluster-status' => [ 200, status('ok') ],
+	operations => [ 200, '[]' ], q{*} => sub {
+		return done("$title\n   1. stop\n      STOP REPLICA;") if $_[0] =~ /dry-run=words/;
+		return done({ Chosen => 'db2:3306', SuccessorKey => { Hostname => 'db2', Port => 3306 },
+		    Hostname => 'db2', Port => 3306, Summary => 'done' });
+	});
+
+sub changes {
+	my ($result) = @_;
+	return join q{ }, grep { !/dry-run|^(?:clusters-info|cluster-status|operations)/ } @{ $result->{paths} };
+}
+
+subtest 'operands' => sub {
+	is(changes(client($_->[0], %shop)), $_->[1], $_->[0]) for (
+		[ 'switchover -y', 'graceful-master-takeover-auto/shop' ],
+		[ 'switchover db1 -y', 'graceful-master-takeover-auto/db1' ],
+		[ '-y failover shop --to db3', 'force-master-takeover/shop/db3/3306' ],
+		[ 'pause shop -u 2h -o me', 'pause-cluster/shop/me/no%20reason%20given/2h' ],
+		[ 'alias db1 shop', 'set-cluster-alias/db1?alias=shop' ],
+		[ 'register-candidate db2 prefer', 'register-candidate/db2/3306/prefer' ],
+	);
+	for (
+		[ 'switchover db2 -y', 'switchover shop --to db2' ], [ 'switchover shop db2 -y', 'Unexpected argument' ],
+		[ 'switchover shop --to "" -y', 'the value is empty' ], [ 'failover "" -y', 'Unexpected argument' ],
+		[ 'failover', 'Add --yes' ], [ '-c failover', 'Add --yes' ], [ 'forget db1', 'Add --yes' ],
+		[ 'switchover -n', $title ], [ 'downtime db1 -r new disk', 'Unexpected argument "disk"' ],
+	) {
+		my $result = client($_->[0], %shop);
+		like('[' . changes($result) . "] $result->{text}", qr/\A\[\] .*\Q$_->[1]\E/s, "no change: $_->[0]");
+	}
+	like(client('failover -y', %shop, 'clusters-info' => [ 200, [ map { { ClusterAlias => $_ } } qw(a b) ] ])->{text},
+	    qr/Name the cluster: a b/, 'one of several clusters is never assumed');
+};
+
+subtest 'confirmation' => sub {
+	my $result = on_terminal('y', 'switchover', %shop);
+	like($result->{text}, qr/Plan: \Q$title\E\s+1. stop\s+Proceed.*Promoted db2:3306/s, 'plan, question, result');
+	is(changes($result), 'graceful-master-takeover-auto/shop/db2/3306', 'the candidate of the plan is promoted');
+	is(changes(on_terminal($_, 'switchover', %shop)), q{}, "the answer '$_' changes nothing") for 'n', q{};
+	my $n = 0;
+	$result = on_terminal('y', 'failover', %shop, q{*} => sub { done('fail over db' . ++$n) });
+	like('[' . changes($result) . "] $result->{text}", qr/\A\[\] .*plan is now: fail over db2/s,
+	    'nor does a confirmation of an outdated plan');
+	is(changes(on_terminal('n', '-c force-master-failover -a shop', %shop)), 'force-master-failover/shop',
+	    '-c never asks');
+};
+
+subtest 'elections and foreign responses' => sub {
+	my $n = 0;
+	my %follower = map { $_ => sub { ++$n > 8 ? [ 200, '"OK"' ] : [ 404, '"Not leader"' ] } }
+	    qw(leader-check routed-leader-check);
+	is(client("-U '$url $url' -c clusters", %follower)->{exit}, 0, 'several addresses: waits for a leader');
+	my $busy = [ 503, { Code => 'ERROR', Message => 'Busy: the raft group has no leader' } ];
+	$n = 0;
+	is(client('-c forget -i a', q{*} => sub { ++$n > 2 ? done() : $busy })->{exit}, 0, 'one address: too');
+	local $ENV{ORCHESTRATOR_LEADER_WAIT} = 0;
+	$n = -100;
+	like(client("-U '$url $url' -c clusters", %follower)->{text}, qr/none was elected/, 'the wait ends');
+	like(client("-U '$url $url' status", %follower, 'cluster-status' => [ 200, status('ok') ])->{text},
+	    qr/no leader.*\nshop: /, 'status then shows the view of a follower');
+	my $result = client('-c forget -i a', q{*} => [ 502, "\n<html>\n<title>Bad Gateway</title>" ]);
+	like($result->{text}, qr/HTML page \("Bad Gateway"\).*whether it took effect\n\z/, 'the error page of a proxy');
+	is(scalar @{ $result->{paths} }, 1, 'is no reason to repeat a change');
+	like(client('-c clusters', q{*} => [ 302, q{} ])->{text}, qr/a redirect/, 'a redirect');
+};
+
+my $usage = client('--help')->{text};
+my %known = map { $_ => 1 } $usage =~ /^  ([a-z][a-z-]*)/mg, $usage =~ /(?:^ |,) (--?[a-zA-Z][a-z-]*)/mg;
+
+subtest 'help' => sub {
+	my $examples = shell('. <(sed "\$d" "$CLIENT"); program=orchestrator-client; for c in ' . join(q{ }, grep { !/^-|^help$/ } keys %known)
+	    . '; do (short=; show_help $c | tail -n 1); done')->{text};
+	my $accepted = shell('. <(sed "\$d" "$CLIENT"); choose_api() { exit 0; }; run_status() { exit 0; };'
+	    . ' orchestrator-client() { (main "$@"); }'
+	    . "\n$examples");
+	cmp_ok(scalar(() = $examples =~ /^  orchestrator-client /mg), '>', 140, 'each command has an example');
+	is($accepted->{text}, q{}, 'which is accepted');
+	is(client('-c relocate -h')->{text}, client('help relocate')->{text}, '-h with a command');
+	like(client('help recovery')->{text}, qr/\AFailover and switchover:\n  recover /, 'a topic');
+	my ($version) = shell("cat $top/configure.ac")->{text} =~ /AC_INIT\(\[orchestrator\], \[(.*?)\]/;
+	is(client('--version')->{text}, "$version\n", '--version');
+	is(shell(qq{. $top/contrib/bash-completion/orchestrator-client; COMP_WORDS=("\$CLIENT" $_->[0]);}
+	    . 'COMP_CWORD=$((${#COMP_WORDS[@]} - 1)); _orchestrator_client; echo "${COMPREPLY[*]}"', %shop)->{text},
+	    "$_->[1]\n", "completion of $_->[0]")
+	    for [ 'swi', 'switchover' ], [ 'switchover s', 'shop' ], [ 'status --wa', '--watch' ];
+};
+
+# In prose, the name of the program may be followed by any word.
+sub unknown_words {
+	my ($file) = @_;
+	open my $in, '<', $file or BAIL_OUT("$file: $!");
+	my $text = do { local $/ = undef; <$in> } =~ s/"\s*\n\s*"//gr;
+	close $in;
+	my @lines = ($text =~ /orchestrator-client (-c [a-z][^\n`"|;]*)/g,
+	    $file =~ /[.]md$/ ? $text =~ /(?:`|\$ |^)orchestrator-client ([a-z][^\n`|;]*)/mg : ());
+	return map { "$file: $_" } grep { !$known{ s/slave/replica/r } && !$known{"-$_"} }
+	    map { (/^(?:-c )?([a-z-]+)/, / (--?[a-zA-Z][a-z-]*)/g) } map { s/[.,] .*//r } @lines;
+}
+
+my @files;
+find({ wanted => sub { push @files, $_ if /[.](?:md|c|def|js|yml)$/ }, no_chdir => 1 },
+    map { "$top/$_" } qw(README.md doc src share/web contrib));
+is_deeply([ map { unknown_words($_) } @files ], [], 'the manual and the messages name only existing commands and flags');
+
+done_testing();
