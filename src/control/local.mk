@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 src_topology_libtopology_a_SOURCES += \
+	%D%/ack_set.c %D%/ack_set.h \
 	%D%/control.c \
 	%D%/control.def \
 	%D%/control.h \

@@ -13,6 +13,9 @@ void *record_copy(struct change *ch, enum control_table table, const void *row);
 	((struct control_cluster_##name *)record_copy( \
 	    (ch), CONTROL_cluster_##name, (row)))
 
+/* Parses host:port by commas, leaving out malformed entries. */
+struct keys record_parse_keys(const char *list, struct arena *a);
+
 /* Checks the owner's term, and copies the record of a server into *r. */
 enum err_code record_open(struct change *ch, struct key key, const char *owner,
     struct control_cluster_record **r);

@@ -13,9 +13,8 @@
  */
 enum { TENURES_KEPT = 8 };
 
-/* Parses host:port by commas, leaving out malformed entries. */
-static struct keys
-parse_keys(const char *list, struct arena *a)
+struct keys
+record_parse_keys(const char *list, struct arena *a)
 {
 	struct key *at = arena_alloc(a, (strlen(list) / 2 + 1) * sizeof *at);
 	size_t n = 0;
@@ -78,7 +77,7 @@ start_epoch(struct change *ch, struct control_cluster_record *r,
 	const struct control_cluster_member *m =
 	    record_member(ch->c, c->primary);
 	struct keys writers =
-	    parse_keys(c->cause == CAUSE_OPERATOR ? r->writers : "", ch->arena);
+	    record_parse_keys(c->cause == CAUSE_OPERATOR ? r->writers : "", ch->arena);
 	struct control_cluster_tenure t = { .cluster = r->id,
 		.epoch = ++r->epoch,
 		.primary = c->primary,
@@ -250,7 +249,7 @@ record_recovery_begun(
 	    ch, &(struct command_create_cluster){ .at = recovery->began,
 		    .primary = recovery->failed,
 		    .name = recovery->cluster,
-		    .members = parse_keys(recovery->replicas, ch->arena) });
+		    .members = record_parse_keys(recovery->replicas, ch->arena) });
 	if (code == ERR_NONE)
 		code = record_open(ch, recovery->failed, "", &r);
 	if (code != ERR_NONE)
@@ -291,7 +290,7 @@ close_promotion(struct change *ch, const struct control_cluster_record *r,
 	struct control_cluster_tenure *t =
 	    RECORD_COPY(ch, tenure, record_tenure(ch->c, r));
 	struct keys lost =
-	    parse_keys(recovery->successful ? recovery->lost : "", ch->arena);
+	    record_parse_keys(recovery->successful ? recovery->lost : "", ch->arena);
 	enum err_code code;
 
 	t->ended = recovery->ended;

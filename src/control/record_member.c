@@ -59,6 +59,7 @@ record_remove_member(struct change *ch, struct key key)
 	CHANGE_TAKE(ch, cluster_server, .key = key);
 	CHANGE_TAKE(ch, divergence, .key = key);
 	CHANGE_TAKE(ch, rewind, .key = key);
+	CHANGE_TAKE(ch, ack_set, .key = key);
 	CHANGE_TAKE(ch, saved_channel, .key = key);
 	record_members(ch->c, r->id, &it);
 	if (control_next(&it) != NULL)

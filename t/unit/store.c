@@ -349,6 +349,8 @@ test_control(void)
 	    .cause = "semi-sync is off", .action = "Enable it");
 	DO(c, set_policy, .at = AT(6), .key = k, .id = record_of(c, k)->id,
 	    .name = "AutomaticFailover", .value = "off", .owner = "ann");
+	DO(c, put_ack_set, .at = AT(6), .key = k, .promotion = true,
+	    .epoch = record_of(c, k)->epoch + 1, .acks = 1, .members = "b:3306");
 	DO(c, note_divergence, .at = AT(6), .key = k, .gtids = "0-1-9");
 	DO(c, note_rewind, .at = AT(6), .key = k, .epoch = record_of(c, k)->epoch,
 	    .history = "0-1-9");
