@@ -99,6 +99,8 @@ of_option(const struct judge_case *c, enum recovery_kind kind)
 
 	if (kind == RECOVERY_READ_ONLY && !r->read_only)
 		return "RecoverNonWriteableMaster is off";
+	if (kind == RECOVERY_SEMI_SYNC && r->durability_policy)
+		return "DurabilityPolicy manages semi-sync in this cluster";
 	if (kind != RECOVERY_SEMI_SYNC || r->semi_sync_exact)
 		return NULL;
 	if (c->code == ANALYSIS_TOO_MANY_SEMI_SYNC_REPLICAS)

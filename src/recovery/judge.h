@@ -38,6 +38,7 @@ struct judge_rules {
 	bool intermediate_filter; /* RecoverIntermediateMasterClusterFilters */
 	bool host_ignored;	  /* RecoveryIgnoreHostnameFilters match */
 	bool read_only;		  /* RecoverNonWriteableMaster */
+	bool durability_policy;	  /* DurabilityPolicy is not off */
 	bool semi_sync_exact;	  /* EnforceExactSemiSyncReplicas */
 	bool semi_sync_enough;	  /* RecoverLockedSemiSyncMaster */
 	struct brake brake;
