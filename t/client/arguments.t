@@ -85,6 +85,8 @@ refused(@$_) for (
 	(map { [ "-c $_ -n", 'has no dry run' ] } 'forget -i db1', 'which-api', 'raft-elect-leader -H n2'),
 	[ '-c ack-all-recoveries -r seen -a shop', 'applies to all clusters' ],
 	[ qq{-c clusters -b "u:p\nurl = x"}, 'line break' ],
+	[ '-c clusters -e "access-token=a:b"', 'Cookie: access-token=TOKEN' ],
+	[ '-c clusters -b dba secret', 'Unexpected argument after -b' ],
 	[ '-c clusters -e @file:x', 'NAME:VALUE' ],
 );
 {

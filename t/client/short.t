@@ -120,6 +120,9 @@ subtest 'operands' => sub {
 		[ 'switchover db1 -y', 'graceful-master-takeover-auto/db1' ],
 		[ '-y failover shop --to db3', 'force-master-takeover/shop/db3/3306' ],
 		[ 'pause shop -u 2h -o me', 'pause-cluster/shop/me/no%20reason%20given/2h' ],
+		[ 'policy', 'cluster-policy/shop?format=words' ],
+		[ 'policy A=1 -o me -r x', 'set-cluster-policy/shop/A%3D1?owner=me&reason=x' ],
+		[ 'policy db1 --reset A -o me -r x', 'reset-cluster-policy/db1/A?owner=me&reason=x' ],
 		[ 'alias db1 shop', 'set-cluster-alias/db1?alias=shop' ],
 		[ 'register-candidate db2 prefer', 'register-candidate/db2/3306/prefer' ],
 	);
