@@ -28,6 +28,7 @@ enum board_kind {
 	BOARD_NEWS,	/* "news": struct news_snap */
 	BOARD_CURRENT,	/* "current": see consensus/current.h */
 	BOARD_PROXY,	/* admin address: struct proxysql_shared */
+	BOARD_PROXY_CHECKS, /* cluster id: struct proxy_checks_shared */
 	BOARD_PACING,	/* "": see discovery/pacer.h */
 	BOARD_PREFLIGHT, /* host:port: struct preflight_shared */
 	BOARD_KINDS,
@@ -65,6 +66,7 @@ struct app {
 	addr_t raftlog;	  /* likewise */
 	addr_t news;
 	addr_t kv;
+	addr_t proxy_checks; /* ADDR_NONE: checks of proxies are not watched */
 	addr_t preflight; /* ADDR_NONE: there are no readiness checks */
 	addr_t census;	  /* likewise */
 	addr_t sharing;	  /* likewise */

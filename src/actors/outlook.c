@@ -9,7 +9,7 @@
 
 #include "actors/consensus/consensus.h"
 #include "actors/kv/kv.h"
-#include "actors/routing/proxysql.h"
+#include "actors/routing/routing_status.h"
 #include "base/mem.h"
 
 /*
@@ -88,25 +88,6 @@ look_stores(struct outlook *o)
 				s->store[i].error),
 			    "");
 	shared_unref(s);
-}
-
-static void
-look_proxies(struct outlook *o, const char *alias)
-{
-	const struct str_list *all =
-	    &o->board.config->config->proxysql_admin_addresses;
-
-	for (size_t i = 0; i < all->count; i++) {
-		const char *problem =
-		    proxysql_problem(o->ctx, all->item[i], alias, &o->f.arena);
-
-		if (problem != NULL && problem[0] != '\0')
-			forecast_add(&o->f, CONCERN_PROXYSQL, KEY_NONE,
-			    arena_printf(&o->f.arena,
-				"ProxySQL %s is out of date: %s", all->item[i],
-				problem),
-			    "");
-	}
 }
 
 /* ---- one cluster ---- */
@@ -213,7 +194,6 @@ open_topology(struct outlook *o, struct ctx *ctx,
 			member[members++] = w->at[i];
 	look_all_hooks(o);
 	look_stores(o);
-	look_proxies(o, alias);
 	forecast_make(&o->f,
 	    &(struct forecast_case){ .w = w,
 		.member = member,
@@ -230,6 +210,7 @@ open_topology(struct outlook *o, struct ctx *ctx,
 			   DUR_S(config->reasonable_instance_check_seconds).us),
 		.judge = judge,
 		.judge_arg = o });
+	routing_add_conditions(&o->f, ctx, w, r);
 	make_status(o, r != NULL ? r->id : 0);
 }
 

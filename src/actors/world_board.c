@@ -9,6 +9,8 @@
 
 #include "actors/cluster_config.h"
 #include "actors/preflight/preflight.h"
+#include "actors/routing/proxy_checks.h"
+#include "actors/routing/proxysql.h"
 #include "analysis/rewind.h"
 #include "base/mem.h"
 
@@ -299,6 +301,30 @@ add_preflight(struct world_board *b, struct ctx *ctx)
 	b->world.preflight_arg = b;
 }
 
+/* ---- proxies ---- */
+
+/* r may be NULL. */
+static void
+add_proxies(struct world_board *b, struct ctx *ctx,
+    const struct control_cluster_record *r)
+{
+	const struct config *c = b->config->config;
+
+	if (r == NULL)
+		return;
+	b->proxies = proxy_checks_ref(ctx, r->id);
+	b->world.proxy_without = proxy_checks_omitting;
+	b->world.proxy_arg = b->proxies;
+	for (size_t i = 0; i < c->proxysql_admin_addresses.count; i++) {
+		const struct proxysql_shared *s = board_get(ctx, BOARD_PROXY,
+		    c->proxysql_admin_addresses.item[i]);
+
+		if (proxysql_can_drain(s, r->id))
+			b->world.drain = DUR_MS(c->proxysql_drain_milliseconds);
+		shared_unref(s);
+	}
+}
+
 /* ---- the whole ---- */
 
 /* Opens an empty world, which takes over both references. */
@@ -346,6 +372,7 @@ world_board_open(struct world_board *b, struct ctx *ctx,
 	}
 	sort(b);
 	add_preflight(b, ctx);
+	add_proxies(b, ctx, n > 0 ? record_of(b->world.control, key[0]) : NULL);
 }
 
 const struct control_cluster_record *
@@ -362,6 +389,7 @@ world_board_open_record(struct world_board *b, struct ctx *ctx, uint64_t id)
 	add_members(b, ctx, r);
 	sort(b);
 	add_preflight(b, ctx);
+	add_proxies(b, ctx, r);
 	return r;
 }
 
@@ -375,6 +403,7 @@ world_board_close(struct world_board *b)
 	mem_free(b->checked);
 	mem_free(b->snap);
 	mem_free(b->at);
+	shared_unref(b->proxies);
 	shared_unref(b->past);
 	shared_unref(b->config);
 	shared_unref(b->control);

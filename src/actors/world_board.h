@@ -30,6 +30,7 @@ struct world_board {
 	struct markers markers;
 	const struct logpos_snap *past;
 	const struct preflight_shared **checked; /* as at; references, or NULL */
+	const struct proxy_checks_shared *proxies;
 	const struct config_shared *config;
 	const struct control_shared *control;
 };

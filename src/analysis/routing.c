@@ -12,7 +12,19 @@
 static struct route_verdict
 refuse(const char *reason)
 {
-	return (struct route_verdict){ ROUTE_NO, reason };
+	return (struct route_verdict){ .answer = ROUTE_NO, .reason = reason };
+}
+
+static struct route_verdict
+drain(const char *reason)
+{
+	return (struct route_verdict){ ROUTE_NO, reason, .drains = true };
+}
+
+static struct route_verdict
+admit(const char *reason)
+{
+	return (struct route_verdict){ .answer = ROUTE_YES, .reason = reason };
 }
 
 struct key
@@ -45,7 +57,7 @@ routing_check_writer(const struct control *c,
 	if (rewind != NULL && rewind->restarted && server != NULL &&
 	    server->in->read_only)
 		return refuse("has restarted without committed transactions");
-	return (struct route_verdict){ ROUTE_YES, "is the primary" };
+	return admit("is the primary");
 }
 
 /*
@@ -60,12 +72,12 @@ check_lag(const struct reader_case *c)
 
 	if (!in->lag_seconds.valid || in->io_state != THREAD_RUNNING) {
 		if (c->primary == NULL || note_is_valid(&c->primary->health))
-			return refuse("is not replicating");
+			return drain("is not replicating");
 		lag = wall_sub(c->now, c->primary->health.last_seen);
 	}
 	if (lag.us > c->max_lag.us)
-		return refuse("lags by more than the limit");
-	return (struct route_verdict){ ROUTE_YES, "is a healthy replica" };
+		return drain("lags by more than the limit");
+	return admit("is a healthy replica");
 }
 
 static bool
@@ -81,25 +93,39 @@ routing_check_reader(const struct reader_case *c)
 {
 	const struct control_cluster_member *m =
 	    record_member(c->control, c->key);
+	bool probed = c->server != NULL &&
+		      c->server->health.last_checked.us >= c->started.us;
+	bool is_primary = key_eq(c->key, c->record->primary);
 
-	if (m == NULL || m->cluster != c->record->id || m->role != ROLE_REPLICA)
+	if (m == NULL || m->cluster != c->record->id ||
+	    (m->role != ROLE_REPLICA && !is_primary))
 		return refuse("is not a replica of the cluster");
-	if (is_downtimed(c))
-		return refuse("is in downtime");
-	if (c->server == NULL ||
-	    c->server->health.last_checked.us < c->started.us)
-		return (struct route_verdict){ ROUTE_UNKNOWN,
-			"has not been probed since orchestrator started" };
-	if (!note_is_valid(&c->server->health))
+	if (probed && !note_is_valid(&c->server->health))
 		return refuse("is unreachable");
+	if (is_primary && !c->includes_writer)
+		return drain("is not a replica of the cluster");
+	if (c->excluded != NULL)
+		return drain(c->excluded);
+	if (is_downtimed(c))
+		return drain("is in downtime");
+	if (!probed)
+		return (struct route_verdict){ .answer = ROUTE_UNKNOWN,
+			.reason =
+			    "has not been probed since orchestrator started" };
 	if (c->server->in->offline_mode)
 		return refuse("is in offline_mode");
+	if (is_primary) {
+		struct route_verdict v = routing_check_writer(
+		    c->control, c->record, c->key, c->server);
+
+		v.drains = true;
+		return v;
+	}
 	if (instance_is_group_secondary(c->server->in))
 		return strcmp(c->server->in->group_member_state, "ONLINE") == 0
-			   ? (struct route_verdict){ ROUTE_YES,
-				     "is an online group member" }
+			   ? admit("is an online group member")
 			   : refuse("is not an online group member");
 	if (c->server->in->sql_state != THREAD_RUNNING)
-		return refuse("is not replicating");
+		return drain("is not replicating");
 	return check_lag(c);
 }

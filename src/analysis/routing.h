@@ -16,6 +16,7 @@ enum route_answer { ROUTE_YES, ROUTE_NO, ROUTE_UNKNOWN };
 struct route_verdict {
 	enum route_answer answer;
 	const char *reason; /* static; completes a sentence about the server */
+	bool drains;	    /* with ROUTE_NO: its open connections still work */
 };
 
 struct reader_case {
@@ -26,6 +27,9 @@ struct reader_case {
 	wall_t now;
 	wall_t started; /* of the daemon; older probes do not count */
 	dur_t max_lag;
+	const char
+	    *excluded; /* static reason from the configuration; or NULL */
+	bool includes_writer;
 };
 
 /* KEY_NONE from the start of an epoch until its primary is promoted. */

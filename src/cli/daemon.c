@@ -14,6 +14,7 @@
 
 #include "actors/classes.h"
 #include "actors/discovery/pacer.h"
+#include "actors/routing/proxy_checks.h"
 #include "actors/routing/proxysql.h"
 #include "actors/consensus/consensus.h"
 #include "base/mem.h"
@@ -127,6 +128,7 @@ spawn_all(struct daemon *d)
 		{ &app->injector, &injector_class, HOME_ANY },
 		{ &app->news, &news_class, HOME_ANY },
 		{ &app->kv, &kv_class, HOME_ANY },
+		{ &app->proxy_checks, &proxy_checks_class, HOME_ANY },
 		{ &app->root, &root_class, HOME_ANY },
 	};
 

@@ -110,6 +110,7 @@ static const struct rule {
 	{ CFG_problem_ignore_hostname_filters, HOSTS, RULE(problem_ignore) },
 	{ CFG_promotion_ignore_hostname_filters, HOSTS,
 	    RULE(promotion_ignore) },
+	{ CFG_reader_exclude_hostname_filters, HOSTS, RULE(reader_exclude) },
 	{ CFG_osc_ignore_hostname_filters, HOSTS, RULE(osc_ignore) },
 	{ CFG_discovery_ignore_hostname_filters, HOSTS,
 	    RULE(discovery_ignore) },

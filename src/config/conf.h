@@ -153,6 +153,7 @@ struct config_rules {
 
 	struct host_filter *problem_ignore;
 	struct host_filter *promotion_ignore;
+	struct host_filter *reader_exclude;
 	struct host_filter *osc_ignore;
 	struct host_filter *discovery_ignore;
 	struct host_filter *discovery_ignore_source;

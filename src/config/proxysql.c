@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Validation of the ProxySQL keys. */
+/* Validation of the routing and ProxySQL keys. */
 #include "config.h"
 
 #include <stdlib.h>
@@ -84,10 +84,32 @@ check_addresses(struct config *c, struct err *err)
 	return code;
 }
 
+/* Each term of a condition is [~!]NAME[=VALUE]; commas join them. */
+static enum err_code
+check_reader_tags(struct config *c, struct err *err)
+{
+	const struct str_list *all = &c->reader_exclude_tags;
+
+	for (size_t i = 0; i < all->count; i++)
+		for (const char *term = all->item[i]; term != NULL;) {
+			const char *comma = strchr(term, ',');
+
+			if (strcspn(term + strspn(term, " ~!"), "=,") == 0)
+				return config_fail(c, CFG_reader_exclude_tags,
+				    err,
+				    "has a tag without a name in \"%.80s\"",
+				    all->item[i]);
+			term = comma != NULL ? comma + 1 : NULL;
+		}
+	return ERR_NONE;
+}
+
 enum err_code
 config_check_proxysql(struct config *c, struct err *err)
 {
 	enum err_code code = check_addresses(c, err);
 
+	if (code == ERR_NONE)
+		code = check_reader_tags(c, err);
 	return code == ERR_NONE ? check_hostgroups(c, err) : code;
 }

@@ -137,15 +137,25 @@ has_form(h2o_req_t *req)
 	    req->entity.base[0] != '{';
 }
 
+/* HTTP/1.0 without User-Agent and Host, for which h2o substitutes its own name. */
+static bool
+is_agent_check(h2o_req_t *req)
+{
+	return req->version == 0x100 && http_header_value(req, "user-agent").len == 0 &&
+	    req->authority.base == req->hostconf->authority.hostport.base;
+}
+
 static void
 fill_call(h2o_req_t *req, struct op_call *op, const struct op_who *who)
 {
 	char client[NI_MAXHOST];
 	struct op_who full = *who;
 
-	if (op_flags(op_of(op)) & OP_WRITE)
+	if ((op_flags(op_of(op)) & OP_WRITE) || op_is_proxy_check(op))
 		full.client = client_text(req, client);
 	op_who_set(op, &full);
+	if (op_is_proxy_check(op) && is_agent_check(req))
+		op_assume_haproxy(op);
 	if (req->query_at != SIZE_MAX)
 		op_query_set(op, req->path.base + req->query_at + 1,
 		    req->path.len - req->query_at - 1);
@@ -239,6 +249,12 @@ handle_op(struct conn *c, h2o_req_t *req, const struct target *target,
 	if (op != NULL && !denied)
 		fill_call(req, op, &(struct op_who){ who.authorized, who.user,
 		    "" });
+	/* A proxy with wrong credentials keeps stale routing, which is reported. */
+	if (op != NULL && denied && op_is_proxy_check(op) &&
+	    req->path.len + req->entity.len <= PUBLIC_PATH_MAX) {
+		fill_call(req, op, &(struct op_who){ false, "", "" });
+		op_proxy_check_denied(op);
+	}
 	if (denied)
 		http_send_challenge(req);
 	else if (op == NULL)

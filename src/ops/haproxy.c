@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Prints a haproxy.cfg for one cluster.
+ * Prints a haproxy.cfg for one or more clusters. Each cluster has a complete
+ * set of sections with names and addresses of its own, so files can be joined.
  *
  * It uses agent checks, because HAProxy keeps the state of a server when its
  * agent gives no answer. The agent is a frontend of the same HAProxy, which
- * asks a ready daemon and turns the status into the word "ready" or "maint".
+ * asks a ready daemon and turns the status into "ready", "drain" or "maint".
  */
 #include "config.h"
 
+#include <arpa/inet.h>
 #include <ctype.h>
 #include <inttypes.h>
 #include <string.h>
@@ -16,13 +18,32 @@
 #include "ops/record_view.h"
 #include "ops/routing.h"
 
+enum {
+	WRITER_PORT = 6446,
+	READER_PORT = 6447,
+	AGENT_PORT = 6448,
+	STATS_PORT = 6449,
+	PORT_STEP = 10, /* between the clusters of one file */
+	PORT_MAX = 65535,
+	CLUSTERS_MAX = 100,
+};
+
 struct haproxy {
 	struct op_call *call;
+	struct buf out;
+
+	/* of the whole file */
+	const char *user, *group; /* NULL: HAProxy keeps its user */
+	const char *socket;	  /* NULL: the statistics socket uses TCP */
+	bool dns;
+	const char *prefix; /* URLPrefix, encoded */
+
+	/* of the current cluster */
 	const struct control_cluster_record *record;
 	const char *name; /* prefix of section names */
 	const char *hint; /* the cluster, encoded for a URL */
-	struct key agent;
-	struct buf out;
+	struct key writer, reader, agent, stats;
+	bool uses_dns;
 };
 
 static bool
@@ -61,31 +82,55 @@ address_text(struct key key, struct arena *a)
 	    strchr(key.host, ':') != NULL ? "ipv6@" : "", key.host, key.port);
 }
 
-/* false: the error was answered. */
-static bool
-address_arg(
-    struct op_call *c, const char *name, unsigned port, struct key *address)
-{
-	const char *text = op_arg(c, name);
+/* ---- servers ---- */
 
-	*address = (struct key){ "127.0.0.1", port };
-	if (text == NULL ||
-	    (key_parse(address, text, port, &c->arena, NULL) == ERR_NONE &&
-		is_address(address->host)))
-		return true;
-	reply_error(c, "Invalid %s address: %.100s. Use HOST:PORT", name, text);
-	return false;
+static bool
+may_change_address(const struct haproxy *h, const char *host)
+{
+	struct in_addr ip;
+
+	return h->dns && strchr(host, ':') == NULL &&
+	       inet_pton(AF_INET, host, &ip) != 1 &&
+	       strcmp(host, "localhost") != 0;
+}
+
+/*
+ * HAProxy's resolver ignores /etc/hosts and search domains, and disables a
+ * server that it cannot resolve. A host name therefore gets a second line, with
+ * the address that it had at the start.
+ */
+static void
+add_server(struct haproxy *h, const char *name, struct key key,
+    const char *fixed, const char *options)
+{
+	const char *address = address_text(key, &h->call->arena);
+	bool twice = may_change_address(h, key.host);
+
+	if (twice)
+		buf_printf(&h->out,
+		    "    server %s-dns %s resolvers %s-dns init-addr none "
+		    "resolve-prefer ipv4 resolve-opts allow-dup-ip%s\n",
+		    name, address, h->name, options);
+	buf_printf(&h->out, "    server %s %s%s%s\n", name, address,
+	    twice ? fixed : "", options);
+	h->uses_dns |= twice;
 }
 
 static void
-add_servers(struct haproxy *h, const char *role, const char *query)
+add_backend(struct haproxy *h, const char *role, const char *interval,
+    const char *query)
 {
 	struct arena *a = &h->call->arena;
-	const char *prefix =
-	    url_encode(view_config(h->call)->url_prefix, "/", a);
 	const struct control_cluster_member *m;
 	struct control_iter it;
 
+	buf_printf(&h->out,
+	    "\nbackend %s-%s\n"
+	    "    option allbackups\n"
+	    "    default-server agent-check agent-addr %s agent-port %u "
+	    "agent-inter %s"
+	    " on-marked-down shutdown-sessions init-addr libc,none\n",
+	    h->name, role, h->agent.host, h->agent.port, interval);
 	record_members(view_control(h->call), h->record->id, &it);
 	while ((m = control_next(&it)) != NULL) {
 		const char *host = url_encode(m->key.host, ":", a);
@@ -95,25 +140,17 @@ add_servers(struct haproxy *h, const char *role, const char *query)
 			    "    # Omitted, invalid host name: %s\n", host);
 			continue;
 		}
-		buf_printf(&h->out,
-		    "    server %s:%u %s disabled agent-send "
-		    "\"GET %s/api/check-%s/%s/%s/%u%s HTTP/1.0\\r\\n\\r\\n\"\n",
-		    host, m->key.port, address_text(m->key, a), prefix, role,
-		    h->hint, host, m->key.port, query);
+		add_server(h, arena_printf(a, "%s:%u", host, m->key.port),
+		    m->key, " backup",
+		    arena_printf(a,
+			" disabled agent-send "
+			"\"GET %s/api/check-%s/%s/%s/%u?%s "
+			"HTTP/1.0\\r\\n\\r\\n\"",
+			h->prefix, role, h->hint, host, m->key.port, query));
 	}
 }
 
-static void
-add_backend(
-    struct haproxy *h, const char *role, const char *options, const char *query)
-{
-	buf_printf(&h->out,
-	    "\nbackend %s-%s\n"
-	    "    default-server agent-check agent-addr %s agent-port %u %s"
-	    " init-addr libc,none\n",
-	    h->name, role, h->agent.host, h->agent.port, options);
-	add_servers(h, role, query);
-}
+/* ---- orchestrator nodes ---- */
 
 /* uri: SCHEME://HOST:PORT */
 static void
@@ -132,12 +169,13 @@ add_daemon(struct haproxy *h, const char *uri, unsigned number)
 		    "    # Add node %u here: its address is unknown\n", number);
 		return;
 	}
-	buf_printf(&h->out, "    server node%u %s%s%s\n", number,
-	    address_text(key, a),
-	    tls ? " ssl verify required ca-file \"$ORCHESTRATOR_CA_FILE\"" : "",
-	    tls && view_config(h->call)->use_mutual_tls
-		? " crt \"$ORCHESTRATOR_CLIENT_CERT_FILE\""
-		: "");
+	add_server(h, arena_printf(a, "node%u", number), key, "",
+	    arena_printf(a, "%s%s",
+		tls ? " ssl verify required ca-file \"$ORCHESTRATOR_CA_FILE\""
+		    : "",
+		tls && view_config(h->call)->use_mutual_tls
+		    ? " crt \"$ORCHESTRATOR_CLIENT_CERT_FILE\""
+		    : ""));
 }
 
 static void
@@ -163,19 +201,40 @@ add_this_daemon(struct haproxy *h)
 }
 
 static void
+add_daemons(struct haproxy *h)
+{
+	const struct raft_shared *raft = raft_shared_ref(op_ctx(h->call));
+
+	for (unsigned i = 0; raft != NULL && i < raft->n; i++)
+		add_daemon(h, raft->member[i].uri, i + 1);
+	if (raft == NULL || raft->n == 0)
+		add_this_daemon(h);
+	shared_unref(raft);
+}
+
+#define AUTHORIZATION "Authorization \"Basic ${ORCHESTRATOR_BASIC_AUTH}\""
+
+static bool
+needs_password(const struct haproxy *h)
+{
+	enum auth_method auth = view_config(h->call)->rules.auth;
+
+	return auth == AUTH_BASIC || auth == AUTH_MULTI;
+}
+
+/* Named after the writer's address, so that "haproxy -c" refuses a duplicate.
+ */
+static void
 add_agent(struct haproxy *h)
 {
-	const struct config *config = view_config(h->call);
-	const struct raft_shared *raft = raft_shared_ref(op_ctx(h->call));
-	struct arena *a = &h->call->arena;
-
 	buf_printf(&h->out,
 	    "\n# Answers the agent checks. Any other status changes nothing, "
 	    "so\n"
 	    "# routing stays as it is while no orchestrator node is ready.\n"
-	    "listen %s-agent\n"
+	    "listen agent-for-%s:%u\n"
 	    "    bind %s\n"
 	    "    mode http\n"
+	    "    no log\n"
 	    "    balance first\n"
 	    "    http-reuse always\n"
 	    "    timeout connect 500ms\n"
@@ -185,80 +244,342 @@ add_agent(struct haproxy *h)
 	    "    http-request deny if !check || { path_sub .. }\n"
 	    "    http-response set-status 200 reason ready if { status 200 }\n"
 	    "    http-response set-status 409 reason maint if { status 409 }\n"
+	    "    http-response set-status 423 reason drain if { status 423 }\n"
 	    "    option httpchk GET %s/health/ready\n"
 	    "    default-server check inter 200ms fall 1 rise 1 "
 	    "init-addr libc,none\n",
-	    h->name, address_text(h->agent, a),
-	    url_encode(config->url_prefix, "/", a),
-	    url_encode(config->url_prefix, "/", a),
-	    url_encode(config->url_prefix, "/", a));
-	if (config->rules.auth == AUTH_BASIC ||
-	    config->rules.auth == AUTH_MULTI)
-		buf_str(&h->out, "    http-request set-header Authorization "
-				 "\"Basic ${ORCHESTRATOR_BASIC_AUTH}\"\n");
-	for (unsigned i = 0; raft != NULL && i < raft->n; i++)
-		add_daemon(h, raft->member[i].uri, i + 1);
-	if (raft == NULL || raft->n == 0)
-		add_this_daemon(h);
-	shared_unref(raft);
+	    h->writer.host, h->writer.port,
+	    address_text(h->agent, &h->call->arena), h->prefix, h->prefix,
+	    h->prefix);
+	if (needs_password(h))
+		buf_str(
+		    &h->out, "    http-request set-header " AUTHORIZATION "\n");
+	add_daemons(h);
 }
 
 static void
-add_frontends(struct haproxy *h, struct key writer, struct key reader)
+add_report(struct haproxy *h, const char *identity)
+{
+	const struct control_cluster_member *m;
+	const char *separator = "";
+	char name[KEY_TEXT_MAX];
+	struct control_iter it;
+
+	buf_printf(&h->out,
+	    "\n# Tells every orchestrator node which servers this file has.\n"
+	    "backend %s-report\n"
+	    "    mode http\n"
+	    "    option httpchk\n"
+	    "    http-check send meth GET uri "
+	    "%s/api/check-proxy/%s?%s&servers=",
+	    h->name, h->prefix, h->hint, identity);
+	record_members(view_control(h->call), h->record->id, &it);
+	while ((m = control_next(&it)) != NULL) {
+		if (!is_address(m->key.host))
+			continue;
+		buf_printf(&h->out, "%s%s", separator,
+		    url_encode(key_text(m->key, name), ":", &h->call->arena));
+		separator = ",";
+	}
+	buf_printf(&h->out,
+	    "%s\n    default-server check inter 1s init-addr libc,none\n",
+	    needs_password(h) ? " hdr " AUTHORIZATION : "");
+	add_daemons(h);
+}
+
+/* ---- one cluster ---- */
+
+static void
+add_global(struct haproxy *h, bool first)
+{
+	buf_printf(&h->out,
+	    "%s# Cluster %s, generated by orchestrator. Generate this file "
+	    "again\n"
+	    "# after adding a server or an orchestrator node.\n",
+	    first ? "" : "\n", h->hint);
+	if (!first)
+		return;
+	buf_str(&h->out, "global\n"
+			 "    # After a reload, the old process runs no "
+			 "checks, and would keep its\n"
+			 "    # connections to a former primary.\n"
+			 "    hard-stop-after 2s\n"
+			 "    max-spread-checks 50ms\n"
+			 "    noreuseport\n");
+	if (h->socket != NULL)
+		buf_printf(&h->out,
+		    "    stats socket unix@%s mode 600 level admin\n",
+		    h->socket);
+	else
+		buf_printf(&h->out, "    stats socket ipv4@%s:%u level user\n",
+		    h->stats.host, h->stats.port);
+	if (h->user != NULL)
+		buf_printf(
+		    &h->out, "    user %s\n    group %s\n", h->user, h->group);
+	buf_chr(&h->out, '\n');
+}
+
+static void
+add_frontends(struct haproxy *h)
 {
 	struct arena *a = &h->call->arena;
 
+	buf_str(&h->out, "defaults\n"
+			 "    mode tcp\n"
+			 "    log stdout format short daemon\n"
+			 "    option dontlog-normal\n"
+			 "    option tcpka\n"
+			 "    retries 0\n"
+			 "    timeout connect 1s\n"
+			 "    timeout check 1s\n"
+			 "    timeout client 8h\n"
+			 "    timeout server 8h\n");
 	buf_printf(&h->out,
-	    "# Cluster %s, generated by orchestrator. Generate this file "
-	    "again\n"
-	    "# after adding a server or an orchestrator node.\n"
-	    "defaults\n"
-	    "    mode tcp\n"
-	    "    retries 0\n"
-	    "    timeout connect 1s\n"
-	    "    timeout check 1s\n"
-	    "    timeout client 8h\n"
-	    "    timeout server 8h\n",
-	    h->hint);
+	    "\nfrontend %s-writes\n    bind %s\n    option tcplog\n"
+	    "    default_backend %s-writer\n",
+	    h->name, address_text(h->writer, a), h->name);
 	buf_printf(&h->out,
-	    "\nfrontend %s-writes\n    bind %s\n    default_backend "
-	    "%s-writer\n",
-	    h->name, address_text(writer, a), h->name);
-	buf_printf(&h->out,
-	    "\nfrontend %s-reads\n    bind %s\n"
+	    "\nfrontend %s-reads\n    bind %s\n    option tcplog\n"
 	    "    use_backend %s-writer if { nbsrv(%s-reader) eq 0 }\n"
 	    "    default_backend %s-reader\n",
-	    h->name, address_text(reader, a), h->name, h->name, h->name);
+	    h->name, address_text(h->reader, a), h->name, h->name, h->name);
+}
+
+static void
+add_resolvers(struct haproxy *h)
+{
+	buf_printf(&h->out,
+	    "\n# A failure of DNS leaves the addresses as they are.\n"
+	    "resolvers %s-dns\n"
+	    "    parse-resolv-conf\n"
+	    "    hold nx 1d\n"
+	    "    hold other 1d\n"
+	    "    hold refused 1d\n"
+	    "    hold timeout 1d\n",
+	    h->name);
+}
+
+/* false: the error was answered. */
+static bool
+add_cluster(struct haproxy *h, bool first)
+{
+	struct op_call *c = h->call;
+	struct cluster_info info = view_record_info(c, h->record);
+	const char *identity = arena_printf(&c->arena,
+	    "cluster-id=%" PRIu64 "&proxy=HAProxy&frontend=%u", info.id,
+	    h->writer.port);
+	const char *lag = op_arg(c, "lag");
+	dur_t checked;
+
+	if (!routing_lag_arg(c, h->record->primary, &checked))
+		return false;
+	/* An alias outlasts the loss of the store, and an id a change of alias.
+	 */
+	h->hint = strcmp(info.alias, info.name) != 0
+		      ? url_encode(info.alias, "", &c->arena)
+		      : arena_printf(&c->arena, "id:%" PRIu64, info.id);
+	h->uses_dns = false;
+	add_global(h, first);
+	add_frontends(h);
+	add_backend(h, "writer", "100ms", identity);
+	add_backend(h, "reader", "1s",
+	    arena_printf(&c->arena, "cluster-id=%" PRIu64 "&drain=true%s%s",
+		info.id, lag != NULL ? "&lag=" : "", lag != NULL ? lag : ""));
+	buf_str(&h->out, "    retries 2\n    option redispatch 1\n");
+	add_agent(h);
+	add_report(h, identity);
+	if (h->uses_dns)
+		add_resolvers(h);
+	return true;
+}
+
+/* ---- arguments; false: the error was answered ---- */
+
+/* HOST:PORT, HOST or PORT; as in HAProxy, :PORT and *:PORT mean all addresses.
+ */
+static bool
+address_arg(
+    struct op_call *c, const char *name, unsigned offset, struct key *address)
+{
+	const char *given = op_arg(c, name), *text = given;
+
+	if (text != NULL && text[strspn(text, "0123456789")] == '\0')
+		text = arena_printf(&c->arena, "%s:%s", address->host, text);
+	else if (text != NULL && text[text[0] == '*'] == ':' &&
+		 strchr(text + 1 + (text[0] == '*'), ':') == NULL)
+		text = arena_printf(&c->arena, "0.0.0.0%s", strchr(text, ':'));
+	if (text != NULL &&
+	    (key_parse(address, text, address->port, &c->arena, NULL) !=
+		    ERR_NONE ||
+		!is_address(address->host) || address->port == 0 ||
+		address->port + offset > PORT_MAX)) {
+		reply_error(c,
+		    "Invalid %s address: %.100s. Use HOST:PORT or PORT", name,
+		    given);
+		return false;
+	}
+	address->port += offset;
+	return true;
+}
+
+/* A loopback address that depends on the writer's, and so is not used twice. */
+static const char *
+private_loopback(struct key writer, struct arena *a)
+{
+	unsigned hash = 0;
+
+	for (const unsigned char *p = (const void *)writer.host; *p != '\0';
+	     p++)
+		hash = hash * 31 + *p;
+	return arena_printf(a, "127.%u.%u.%u", 1 + hash % 251, writer.port >> 8,
+	    writer.port & 255);
+}
+
+static bool
+overlap(struct key a, struct key b)
+{
+	return a.port == b.port &&
+	       (strcmp(a.host, b.host) == 0 || strcmp(a.host, "0.0.0.0") == 0 ||
+		   strcmp(b.host, "0.0.0.0") == 0);
+}
+
+static bool
+check_addresses(struct haproxy *h)
+{
+	static const char *const name[] = { "writer", "reader", "agent",
+		"statistics" };
+	const struct key all[] = { h->writer, h->reader, h->agent, h->stats };
+
+	for (size_t i = 0; i < (h->socket != NULL ? 3 : 4); i++)
+		for (size_t k = 0; k < i; k++)
+			if (overlap(all[i], all[k])) {
+				reply_error(h->call,
+				    "The %s and %s addresses both use port %u. "
+				    "Choose another port",
+				    name[k], name[i], all[i].port);
+				return false;
+			}
+	return true;
+}
+
+static bool
+choose_addresses(struct haproxy *h, unsigned index)
+{
+	const struct key standard = { "127.0.0.1", WRITER_PORT };
+	struct op_call *c = h->call;
+	unsigned offset = index * PORT_STEP;
+	const char *loopback = standard.host;
+
+	h->writer = standard;
+	h->reader = (struct key){ standard.host, READER_PORT };
+	if (!address_arg(c, "writer", offset, &h->writer) ||
+	    !address_arg(c, "reader", offset, &h->reader))
+		return false;
+	h->name = arena_printf(&c->arena, "cluster%" PRIu64, h->record->id);
+	if (!key_eq(h->writer, standard)) {
+		loopback = private_loopback(h->writer, &c->arena);
+		h->name =
+		    arena_printf(&c->arena, "%s-%u", h->name, h->writer.port);
+	}
+	h->stats = (struct key){ loopback, STATS_PORT };
+	h->agent = (struct key){ loopback, AGENT_PORT };
+	if (op_arg(c, "agent") != NULL) {
+		h->agent.host = standard.host;
+		if (!address_arg(c, "agent", offset, &h->agent))
+			return false;
+	}
+	return check_addresses(h);
+}
+
+static bool
+read_options(struct haproxy *h)
+{
+	struct op_call *c = h->call;
+	const char *user = op_arg(c, "user"), *dns = op_arg(c, "dns");
+	size_t len = user != NULL ? strcspn(user, ":") : 0;
+
+	h->socket = op_arg(c, "socket");
+	h->dns = dns == NULL || strcmp(dns, "true") == 0;
+	h->prefix = url_encode(view_config(c)->url_prefix, "/", &c->arena);
+	if (user != NULL) {
+		h->user = arena_strndup(&c->arena, user, len);
+		h->group = user[len] != '\0' ? user + len + 1 : user;
+	}
+	if (user != NULL && (!is_address(h->user) || !is_address(h->group)))
+		reply_error(
+		    c, "Invalid user: %.100s. Use USER or USER:GROUP", user);
+	else if (h->socket != NULL &&
+		 (h->socket[0] != '/' ||
+		     strcmp(url_encode(h->socket, "/", &c->arena), h->socket) !=
+			 0))
+		reply_error(c,
+		    "Invalid socket: %.200s. Use an absolute path of letters, "
+		    "digits, dots, dashes and underscores",
+		    h->socket);
+	else if (!h->dns && strcmp(dns, "false") != 0)
+		reply_error(c, "Invalid dns: %.100s. Use true or false", dns);
+	else
+		return true;
+	return false;
+}
+
+/* NULL: the error was answered. */
+static const struct control_cluster_record *
+find_cluster(struct op_call *c, const char *hint)
+{
+	const struct control_cluster_record *r = view_record_by_hint(c, hint);
+	const struct cluster_snap *snap = view_cluster_by_hint(c, hint);
+
+	if (r == NULL && snap != NULL)
+		r = view_record(c, snap);
+	if (r == NULL)
+		reply_error(c, "Unknown cluster: %.200s", hint);
+	return r;
+}
+
+/* The hint is a list, unless a cluster has it as its alias. */
+static bool
+add_clusters(struct haproxy *h)
+{
+	struct op_call *c = h->call;
+	const char *list = op_arg(c, "clusterHint");
+
+	if (list == NULL || strchr(list, ',') == NULL ||
+	    view_cluster_by_hint(c, list) != NULL) {
+		h->record = view_record_arg(c);
+		return h->record != NULL && choose_addresses(h, 0) &&
+		       add_cluster(h, true);
+	}
+	for (unsigned i = 0; list != NULL; i++) {
+		const char *comma = strchr(list, ',');
+		size_t len = strcspn(list, ",");
+
+		if (len == 0 || i == CLUSTERS_MAX) {
+			reply_error(c,
+			    "Name 1 to %d clusters, separated by single commas",
+			    CLUSTERS_MAX);
+			return false;
+		}
+		h->record =
+		    find_cluster(c, arena_strndup(&c->arena, list, len));
+		if (h->record == NULL || !choose_addresses(h, i) ||
+		    !add_cluster(h, i == 0))
+			return false;
+		list = comma != NULL ? comma + 1 : NULL;
+	}
+	return true;
 }
 
 void
 op_run_haproxy_config(struct op_call *c)
 {
-	struct haproxy h = { .call = c, .record = view_record_arg(c) };
-	struct key writer, reader;
-	struct cluster_info info;
-	dur_t lag;
+	struct haproxy h = { .call = c };
 
-	if (h.record == NULL || !address_arg(c, "writer", 6446, &writer) ||
-	    !address_arg(c, "reader", 6447, &reader) ||
-	    !address_arg(c, "agent", 6448, &h.agent) ||
-	    !routing_lag_arg(c, h.record->primary, &lag))
-		return;
-	info = view_record_info(c, h.record);
-	h.name = arena_printf(&c->arena, "cluster%" PRIu64, info.id);
-	/* An alias outlasts even the loss of the store; an id does not. */
-	h.hint = strcmp(info.alias, info.name) != 0
-		     ? url_encode(info.alias, "", &c->arena)
-		     : arena_printf(&c->arena, "id:%" PRIu64, info.id);
-	add_frontends(&h, writer, reader);
-	add_backend(&h, "writer",
-	    "agent-inter 100ms on-marked-down shutdown-sessions", "");
-	add_backend(&h, "reader", "agent-inter 1s",
-	    arena_printf(&c->arena, "?lag=%" PRId64, lag.us / 1000000));
-	buf_str(&h.out, "    retries 2\n    option redispatch 1\n");
-	add_agent(&h);
-	h.out.data[--h.out.len] = '\0'; /* the client ends the last line */
-	json_str(reply_raw(c), buf_text(&h.out));
+	if (read_options(&h) && add_clusters(&h)) {
+		h.out.data[--h.out.len] =
+		    '\0'; /* the client ends the last line */
+		json_str(reply_raw(c), buf_text(&h.out));
+		reply_sent(c, 200);
+	}
 	buf_fini(&h.out);
-	reply_sent(c, 200);
 }

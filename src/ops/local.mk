@@ -50,6 +50,7 @@ src_ops_libops_a_SOURCES = \
 	%D%/recover.c \
 	%D%/recoveries.c \
 	%D%/rendered.c \
+	%D%/proxy_check.c %D%/proxysql.c \
 	%D%/routing.h %D%/routing.c \
 	%D%/status.c \
 	%D%/tags.c \

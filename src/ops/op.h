@@ -96,6 +96,13 @@ void op_who_set(struct op_call *call, const struct op_who *who);
 void op_header_add(struct op_call *call, const char *name, size_t name_len,
     const char *value, size_t value_len);
 
+/* Whether the call is a load balancer's check of a writer. */
+bool op_is_proxy_check(const struct op_call *call);
+/* The client sends no headers, like HAProxy's agent check. */
+void op_assume_haproxy(struct op_call *call);
+/* Reports a check whose credentials were refused. */
+void op_proxy_check_denied(struct op_call *call);
+
 /*
  * The one check of a call's authorization and of its query parameters.
  * ops_start() applies it; a node that forwards the call must apply it first.

@@ -6,8 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "actors/cluster_config.h"
 #include "actors/consensus/current.h"
+#include "actors/routing/proxy_checks.h"
 #include "actors/routing/proxysql.h"
+#include "actors/routing/readers.h"
 #include "analysis/primary_alert.h"
 #include "analysis/routing.h"
 #include "ops/policy.h"
@@ -35,27 +38,6 @@ routing_lag_arg(struct op_call *c, struct key primary, dur_t *lag)
 	return true;
 }
 
-/* NULL: the error was answered. */
-static const struct control_cluster_record *
-checked_cluster(struct op_call *c)
-{
-	const char *hint = op_arg(c, "clusterHint");
-	const struct control_cluster_record *r;
-	const struct cluster_snap *snap;
-
-	if (!state_is_current(op_ctx(c))) {
-		reply_line(c, 503, STATE_NOT_CURRENT);
-		return NULL;
-	}
-	r = view_record_by_id(c, hint);
-	if (r == NULL && (snap = view_cluster_by_hint(c, hint)) != NULL)
-		r = view_record(c, snap);
-	if (r == NULL)
-		reply_line(c, 404,
-		    arena_printf(&c->arena, "Unknown cluster: %.200s", hint));
-	return r;
-}
-
 static void
 reply_verdict(struct op_call *c, const struct control_cluster_record *r,
     struct key key, struct route_verdict v)
@@ -63,8 +45,11 @@ reply_verdict(struct op_call *c, const struct control_cluster_record *r,
 	static const int status[] = {
 		[ROUTE_YES] = 200, [ROUTE_NO] = 409, [ROUTE_UNKNOWN] = 503
 	};
+	const char *drain = op_arg(c, "drain");
+	bool drains = v.answer == ROUTE_NO && v.drains && drain != NULL &&
+		      strcmp(drain, "true") == 0;
 
-	reply_line(c, status[v.answer],
+	reply_line(c, drains ? 423 : status[v.answer],
 	    arena_printf(&c->arena, "%s %s (epoch %" PRIu64 ")",
 		alert_server_text(key, &c->arena), v.reason, r->epoch));
 }
@@ -81,21 +66,27 @@ static struct route_verdict
 check_reader(struct op_call *c, const struct control_cluster_record *r,
     struct key key, dur_t lag)
 {
-	return routing_check_reader(
-	    &(struct reader_case){ .control = view_control(c),
-		.record = r,
-		.key = key,
-		.server = find_member(c, key),
-		.primary = find_member(c, r->primary),
-		.now = view_now(c),
-		.started = op_app(c)->started,
-		.max_lag = lag });
+	const struct config_shared *config =
+	    cluster_config_of_record(op_ctx(c), r);
+	struct route_verdict v =
+	    readers_check((struct reader_case){ .control = view_control(c),
+			      .record = r,
+			      .key = key,
+			      .server = find_member(c, key),
+			      .primary = find_member(c, r->primary),
+			      .now = view_now(c),
+			      .started = op_app(c)->started,
+			      .max_lag = lag },
+		config->config);
+
+	shared_unref(config);
+	return v;
 }
 
 void
 op_run_check_writer(struct op_call *c)
 {
-	const struct control_cluster_record *r = checked_cluster(c);
+	const struct control_cluster_record *r = routing_checked_cluster(c);
 	struct key key;
 
 	if (r != NULL && view_key_arg(c, "host", "port", &key))
@@ -107,7 +98,7 @@ op_run_check_writer(struct op_call *c)
 void
 op_run_check_reader(struct op_call *c)
 {
-	const struct control_cluster_record *r = checked_cluster(c);
+	const struct control_cluster_record *r = routing_checked_cluster(c);
 	struct key key;
 	dur_t lag;
 
@@ -134,24 +125,73 @@ readers_json(struct op_call *c, struct json *w,
 }
 
 static void
-proxies_json(struct op_call *c, struct json *w, const char *alias)
+proxy_json(struct json *w, const char *address, const struct proxysql_shared *s,
+    const struct proxysql_cluster *cluster)
+{
+	json_obj(w);
+	json_kstr(w, "Address", address);
+	json_kbool(w, "InSync", cluster->problem[0] == '\0');
+	json_kstr(w, "Problem", cluster->problem);
+	json_kbool(w, "Managed", cluster->managed);
+	json_key(w, "Warnings");
+	json_arr(w);
+	if (cluster->warning[0] != '\0')
+		json_str(w, cluster->warning);
+	for (size_t i = 0; i < s->settings; i++)
+		json_str(w, s->setting[i]);
+	json_end(w);
+	json_end(w);
+}
+
+static void
+proxies_json(struct op_call *c, struct json *w, uint64_t id, const char *alias)
 {
 	const struct str_list *all = &view_config(c)->proxysql_admin_addresses;
 
 	json_arr(w);
 	for (size_t i = 0; i < all->count; i++) {
-		const char *problem =
-		    proxysql_problem(op_ctx(c), all->item[i], alias, &c->arena);
+		const struct proxysql_shared *s =
+		    board_get(op_ctx(c), BOARD_PROXY, all->item[i]);
+		const struct proxysql_cluster *cluster =
+		    proxysql_cluster_of(s, id, alias);
 
-		if (problem == NULL)
-			continue;
+		if (cluster != NULL)
+			proxy_json(w, all->item[i], s, cluster);
+		shared_unref(s);
+	}
+	json_end(w);
+}
+
+static void
+load_balancers_json(
+    struct op_call *c, struct json *w, const struct control_cluster_record *r)
+{
+	static const char *const states[] = { [PROXY_CHECKING] = "checking",
+		[PROXY_REJECTED] = "rejected",
+		[PROXY_SILENT] = "silent" };
+	const struct proxy_checks_shared *s =
+	    proxy_checks_ref(op_ctx(c), r->id);
+	char when[WALL_TEXT_MAX];
+
+	json_arr(w);
+	for (size_t i = 0; s != NULL && i < s->proxies; i++) {
+		const struct checking_proxy *p = &s->proxy[i];
+
 		json_obj(w);
-		json_kstr(w, "Address", all->item[i]);
-		json_kbool(w, "InSync", problem[0] == '\0');
-		json_kstr(w, "Problem", problem);
+		json_kstr(w, "Name", p->name);
+		json_kbool(
+		    w, "InSync", proxy_is_in_sync(p, view_control(c), r));
+		json_kstr(w, "State", states[p->state]);
+		json_kstr(w, "LastCheck", wall_rfc3339(p->last_check, when));
+		json_key(w, "Servers");
+		json_arr(w);
+		for (size_t k = 0; k < p->servers; k++)
+			view_key_json(w, p->server[k]);
+		json_end(w);
 		json_end(w);
 	}
 	json_end(w);
+	shared_unref(s);
 }
 
 void
@@ -179,7 +219,9 @@ op_run_routing(struct op_call *c)
 	json_key(w, "Readers");
 	readers_json(c, w, r, lag);
 	json_key(w, "ProxySQL");
-	proxies_json(c, w, alias);
+	proxies_json(c, w, r->id, alias);
+	json_key(w, "LoadBalancers");
+	load_balancers_json(c, w, r);
 	kv_stores_json(c, w);
 	json_end(w);
 	reply_sent(c, 200);

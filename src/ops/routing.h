@@ -3,6 +3,7 @@
 #ifndef ORC_OPS_ROUTING_H
 #define ORC_OPS_ROUTING_H
 
+#include "control/record.h"
 #include "ops/call.h"
 
 /*
@@ -10,5 +11,11 @@
  * answered.
  */
 bool routing_lag_arg(struct op_call *c, struct key primary, dur_t *lag);
+
+/*
+ * The cluster that a load balancer's check is about. Records the check. NULL:
+ * the error was answered.
+ */
+const struct control_cluster_record *routing_checked_cluster(struct op_call *c);
 
 #endif

@@ -414,6 +414,7 @@ see_nothing(struct seer *v, const struct step *s, struct instance *in)
 #define see_MATCH see_nothing
 #define see_RUN_HOOK see_nothing
 #define see_TEST_CHANNEL see_nothing
+#define see_DRAIN_PROXIES see_nothing
 
 static effect_fn *const effects[VERBS] = {
 #define STEP(VERB, wire, changes) [DO_##VERB] = see_##VERB,

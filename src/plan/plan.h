@@ -342,6 +342,11 @@ struct world {
 	bool (*equivalent)(const void *arg, struct key source,
 	    const struct coord *at, struct key target, struct coord *out);
 	const void *equivalent_arg;
+	/* For ProxySQL before a switchover; 0: no proxy can be drained. */
+	dur_t drain;
+	/* A proxy whose configuration lacks the server, or NULL. May be NULL. */
+	const char *(*proxy_without)(const void *arg, struct key key);
+	const void *proxy_arg;
 	/* See rules/preflight.h. The value may be NULL, and so may the function. */
 	const struct preflight *(*preflight)(const void *arg, struct key key);
 	const void *preflight_arg;

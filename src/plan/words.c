@@ -79,6 +79,7 @@ static const struct {
 	    NULL },
 	[DO_TEST_CHANNEL] = { "test a replication login to % on a temporary channel",
 	    "remove that channel" },
+	[DO_DRAIN_PROXIES] = { "hold its new writes in ProxySQL", NULL },
 	[DO_RUN_HOOK] = { "run hooks", "none" },
 };
 

@@ -155,7 +155,9 @@ my %ELSEWHERE = (
 	'replication-filters' => 't/real/candidates.t',
 	'disabled-events' => 't/real/candidates.t',
 	'kv-store' => 't/kv/consul.t',
-	proxysql => 't/real/proxysql.t',
+	(map { $_ => 't/real/proxysql.t' } qw(proxysql proxysql-settings)),
+	(map { $_ => 't/real/haproxy_stale.t' } qw(proxy-checks-rejected proxy-checks-stopped
+	    proxy-omits-server)),
 	'disk-full' => 't/real/readiness_hosts.t',
 	'source-name' => 't/unit/preflight.c',
 	(map { $_ => 't/real/readiness_replicas.t' } qw(sql-thread-locked candidate-semi-sync-plugin

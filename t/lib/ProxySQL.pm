@@ -43,6 +43,7 @@ sub new {
 	    port => Topology::free_port('127.0.0.1', {}) }, $class;
 	$self->sqlite(join(q{}, map { "CREATE TABLE $_ $COLUMNS;" }
 		qw(mysql_servers runtime_mysql_servers saved))
+	    . 'CREATE TABLE runtime_global_variables (variable_name, variable_value);'
 	    . 'CREATE TABLE mysql_replication_hostgroups (writer_hostgroup INT, reader_hostgroup INT);'
 	    . 'CREATE TABLE stats_mysql_connection_pool (hostgroup INT, ConnUsed INT)');
 	$self->{pid} = Helper::start($home, 'proxysql', sub { $self->serve });

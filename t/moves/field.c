@@ -523,6 +523,7 @@ answer(struct field *f, struct field_order *fo)
 		run_stage(f->run, o->ticket, field_world(f, &f->arena), f->now);
 		return true;
 	case RUN_ASIDE: say_aside(f, o); break;
+	case RUN_DRAIN:
 	case RUN_AUTHORIZE: break;
 	case RUN_HOOK: f->hooks++; break;
 	case RUN_PAUSE: break;

@@ -103,6 +103,10 @@ $standin->sql('INSERT INTO mysql_replication_hostgroups VALUES (9010, 9020)');
 soon('a competing monitor is reported', sub { problem(0) =~ /mysql_replication_hostgroups/ });
 $standin->sql('DELETE FROM mysql_replication_hostgroups');
 
+$standin->sql(q{INSERT INTO runtime_global_variables VALUES ('mysql-query_retries_on_failure', 1)});
+soon('an unsafe variable is reported', sub {
+	$d->get('/api/failover-verdict/id:1?format=words')->[0] =~ / proxysql-settings: .*apply a write twice/ });
+
 $t->wait_replicating($_) for qw(a c);
 soon('the cluster would fail over', sub { $d->get('/api/failover-verdict/id:1')->[0]{FailsOver} });
 $standin->signal('STOP');

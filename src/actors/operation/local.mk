@@ -2,6 +2,7 @@
 src_actors_libactors_a_SOURCES += \
 	%D%/mover.c \
 	%D%/mover_ask.c \
+	%D%/mover_drain.c \
 	%D%/mover_end.c \
 	%D%/mover_epoch.c \
 	%D%/mover_hook.c \

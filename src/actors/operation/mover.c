@@ -162,6 +162,8 @@ mover_drive(struct mover *mv, struct ctx *ctx)
 		else
 			mover_order(mv, ctx, &order);
 	}
+	if (run_has_restored_writes(mv->run))
+		mover_end_drain(mv, ctx);
 	store_channel(mv, ctx);
 	mover_news(mv, ctx);
 	mover_show(mv, ctx);
@@ -403,6 +405,8 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 	case MSG_session_lost: break; /* the next query finds out */
 	case MSG_control_ran: mover_on_control(mv, ctx, m); break;
 	case MSG_store_done: mover_on_kept(mv, ctx, m); break;
+	case MSG_proxysql_drained: mover_on_drained(mv, ctx, m); break;
+	case MSG_mover_drain_over: mover_on_drain_over(mv, ctx); break;
 	case MSG_hooks_ran: mover_on_hook(mv, ctx, m); break;
 	case SYS_REFUSED: on_refused(mv, ctx, m); break;
 	default: act_unexpected(ctx, m);

@@ -678,6 +678,7 @@ mover_order(struct mover *mv, struct ctx *ctx, const struct run_order *o)
 	    o->limit); break;
 	case RUN_KEEP: keep(mv, ctx, o); break;
 	case RUN_HOOK: mover_hook(mv, ctx, o); break;
+	case RUN_DRAIN: mover_drain(mv, ctx, o); break;
 	case RUN_AUTHORIZE: mover_authorize(mv, ctx, o); break;
 	case RUN_PLAN: assert(!"mover_drive() takes these");
 	}
@@ -700,6 +701,7 @@ mover_on_refused(struct mover *mv, struct ctx *ctx, const struct msg *m)
 	case ASK_RECORD:
 	case ASK_FORGET: mover_ended_one(mv, ctx); break;
 	case ASK_ABORT: mv->aborting = false; break;
+	case ASK_DRAIN: mover_drained(mv, ctx, "A ProxySQL is too busy to be drained"); break;
 	case ASK_WATCH: break;
 	case ASK_ASIDE: close_aside(mv, ctx, a->server); break;
 	case ASK_LIST: mv->watcher[a->server].asked = false; break;
@@ -740,6 +742,7 @@ mover_close(struct mover *mv, struct ctx *ctx)
 	}
 	if (ctx == NULL)
 		return;
+	mover_end_drain(mv, ctx);
 	act_cancel(ctx, &mv->tick);
 	for (size_t i = 0; i < mv->sessions; i++) {
 		if (!addr_is_none(mv->session[i].actor))

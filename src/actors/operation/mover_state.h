@@ -41,7 +41,7 @@ struct mover_ask {
 	enum { ASK_LOOK, ASK_QUERY, ASK_PAUSE, ASK_KEEP, ASK_HOOK,
 		ASK_LOCK, ASK_UNLOCK, ASK_PROBE, ASK_RECORD, ASK_FORGET,
 		ASK_WATCH, ASK_LIST, ASK_HELD, ASK_SURE, ASK_ASIDE,
-		ASK_PROMOTE, ASK_ABORT, ASK_RELEASE } what;
+		ASK_PROMOTE, ASK_ABORT, ASK_RELEASE, ASK_DRAIN } what;
 	unsigned ticket, server;
 	wall_t asked_at; /* LOOK */
 	unsigned tries;	 /* LOOK */
@@ -113,6 +113,12 @@ struct mover {
 	bool aborting;	      /* that epoch; the run waits */
 	struct durability durability; /* for the pending RUN_AUTHORIZE */
 
+	/* ProxySQL before a switchover */
+	bool holds_writes;     /* proxies were asked to drain */
+	unsigned draining;     /* of them, those that have not answered */
+	unsigned drain_ticket; /* of the pending RUN_DRAIN; or 0 */
+	struct err drain_error;
+
 	/* locks, in key order */
 	struct key *lock;
 	size_t locks;
@@ -181,6 +187,15 @@ void mover_on_epoch(struct mover *mv, struct ctx *ctx,
     const struct mover_ask *a, const struct msg_control_ran *r);
 /* At the end: a replica that an operator has reset becomes RELEASED. */
 void mover_release_detached(struct mover *mv, struct ctx *ctx);
+
+/* mover_drain.c */
+void mover_drain(struct mover *mv, struct ctx *ctx, const struct run_order *order);
+/* One proxy has answered; error is "" if it is drained. */
+void mover_drained(struct mover *mv, struct ctx *ctx, const char *error);
+void mover_on_drained(struct mover *mv, struct ctx *ctx, const struct msg *m);
+void mover_on_drain_over(struct mover *mv, struct ctx *ctx);
+/* Lets the proxies send writes again, if they were drained. */
+void mover_end_drain(struct mover *mv, struct ctx *ctx);
 
 /* mover_hook.c */
 void mover_hook(struct mover *mv, struct ctx *ctx,

@@ -447,7 +447,6 @@ begin_phase(struct recovery *r, struct ctx *ctx)
 	case CLEAR: return begin_clear(r, ctx);
 	case DETECT: return begin_detect(r, ctx);
 	case REFRESH: return begin_refresh(r, ctx);
-	case DRAIN: return recovery_drain(r, ctx);
 	case PLAN: return begin_plan(r, ctx);
 	case VERIFY: return recovery_verify_begin(r, ctx);
 	case SETTLE: return begin_settle(r, ctx);
@@ -761,17 +760,6 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 	case MSG_recovery_tick: on_recovery_tick(r, ctx); break;
 	case MSG_server_probed: end_refresh(r, ctx); break;
 	case MSG_recovery_renew: on_recovery_renew(r, ctx); break;
-	case MSG_proxysql_drained:
-		if (r->phase == DRAIN && --r->draining == 0)
-			next_phase(r, ctx);
-		break;
-	case MSG_recovery_drain_over:
-		if (r->phase != DRAIN)
-			break;
-		recovery_say(r, ctx, "ProxySQLDrainMilliseconds has passed; "
-		    "continuing the switchover");
-		next_phase(r, ctx);
-		break;
 	case MSG_hooks_ran: on_hooks_ran(r, ctx, m); break;
 	case MSG_control_ran: on_control_ran(r, ctx, m); break;
 	case MSG_move_news: recovery_news(r, ctx, as_move_news(m)); break;

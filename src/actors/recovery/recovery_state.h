@@ -16,7 +16,6 @@ enum phase {
 	DETECTION_HOOKS,
 	HOOKS_BEFORE,
 	REFRESH,	/* hooks of a switchover may have changed the servers */
-	DRAIN,		/* of ProxySQL, before a switchover */
 	PLAN,
 	VERIFY,		/* that the cluster works after a promotion */
 	SETTLE,		/* downtime; the record is closed */
@@ -57,7 +56,6 @@ struct recovery {
 	struct refresh refresh;
 	mono_t verify_until;
 	bool verify_paused; /* between two rounds of probes */
-	unsigned draining; /* proxies that have not answered */
 
 	/* what came out */
 	struct key chosen; /* or none */
@@ -111,9 +109,6 @@ recovery_is_degraded(const struct recovery *r)
 /* recovery_verify.c; true if there is something to wait for */
 bool recovery_verify_begin(struct recovery *r, struct ctx *ctx);
 bool recovery_verify_continue(struct recovery *r, struct ctx *ctx);
-
-/* recovery_drain.c; true if there is something to wait for */
-bool recovery_drain(struct recovery *r, struct ctx *ctx);
 
 /* recovery_chosen.c */
 /* What the plan has done since, and maybe a promotion. */

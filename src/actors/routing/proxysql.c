@@ -4,49 +4,68 @@
 
 #include "actors/routing/proxysql.h"
 
-#include <stdlib.h>
+#include <inttypes.h>
 #include <string.h>
 
 #include "actors/consensus/consensus.h"
 #include "actors/consensus/current.h"
-#include "actors/routing/proxysql_admin.h"
-#include "actors/routing/proxysql_routing.h"
-#include "actors/state/control.h"
+#include "actors/routing/proxysql_state.h"
 #include "analysis/routing.h"
+#include "actors/state/control.h"
 #include "base/mem.h"
 
 #define TICK_EVERY DUR_MS(50)
+#define TICK_WHILE_DRAINING DUR_MS(10)
 #define PASS_EVERY DUR_S(2)
+/* A restarted ProxySQL serves its saved rows until it is reached again. */
+#define RECONNECT_EVERY DUR_MS(200)
+#define SETTINGS_EVERY DUR_S(5)
+/* Ends a drain before ProxySQL fails the held statements, by default after 10
+ * s. */
+#define DRAIN_HOLD DUR_S(7)
+/* Loading the servers can clear SHUNNED for a moment. */
+#define FALLBACK_HOLD DUR_S(5)
 
-/* A switchover whose writer stays OFFLINE_SOFT until it promotes or ends. */
+/* A writer that stays OFFLINE_SOFT until its switchover promotes or gives up.
+ */
 struct drain {
 	struct drain *next;
-	uint64_t recovery;
 	struct ask ask;
 	bool answered;
+	mono_t end;
+	struct proxy_routing routing; /* without rows */
+	char writer[KEY_TEXT_MAX];
 };
 
-struct proxysql {
-	char *address;
-	struct admin admin;
-	struct routed_cluster *cluster; /* of the last pass, in admin.arena */
-	size_t clusters;
-	struct drain *drains;
-	mono_t next_pass;
+/* A reader hostgroup in which ProxySQL has recently avoided all readers. */
+struct fallback {
+	struct fallback *next;
+	uint32_t hostgroup;
+	mono_t end;
 };
 
-const char *
-proxysql_problem(
-    struct ctx *ctx, const char *address, const char *alias, struct arena *a)
+/* ---- the published state ---- */
+
+const struct proxysql_cluster *
+proxysql_cluster_of(
+    const struct proxysql_shared *s, uint64_t id, const char *alias)
 {
-	const struct proxysql_shared *s = board_get(ctx, BOARD_PROXY, address);
-	const char *problem = NULL;
+	for (size_t i = 0; s != NULL && i < s->clusters; i++) {
+		const struct proxysql_cluster *c = &s->cluster[i];
 
-	for (size_t i = 0; s != NULL && i < s->clusters; i++)
-		if (strcmp(s->cluster[i].alias, alias) == 0)
-			problem = arena_strdup(a, s->cluster[i].problem);
-	shared_unref(s);
-	return problem;
+		if (c->id != 0 ? c->id == id
+			       : alias != NULL && strcmp(c->alias, alias) == 0)
+			return c;
+	}
+	return NULL;
+}
+
+bool
+proxysql_can_drain(const struct proxysql_shared *s, uint64_t id)
+{
+	const struct proxysql_cluster *c = proxysql_cluster_of(s, id, NULL);
+
+	return c != NULL && c->managed && s->reachable;
 }
 
 static void
@@ -57,112 +76,207 @@ free_shared(struct shared *s)
 }
 
 static void
-publish(struct proxysql *p, struct ctx *ctx)
+log_change(struct ctx *ctx, const struct proxysql_shared *before,
+    const struct routed_cluster *c)
 {
+	const char *was = "";
+
+	for (size_t i = 0; before != NULL && i < before->clusters; i++)
+		if (strcmp(before->cluster[i].alias, c->alias) == 0)
+			was = before->cluster[i].problem;
+	if (strcmp(was, c->problem) == 0)
+		return;
+	if (c->problem[0] != '\0')
+		act_log(ctx, LOG_WARNING,
+		    "Routing of cluster %s is out of date: %s", c->alias,
+		    c->problem);
+	else
+		act_log(ctx, LOG_NOTICE, "Routing of cluster %s is up to date",
+		    c->alias);
+}
+
+static bool
+observes_only(struct ctx *ctx, const struct config *config)
+{
+	return config->proxysql_observe_only || app_of(ctx)->noop;
+}
+
+static void
+publish(struct proxysql *p, struct ctx *ctx, const struct config *config)
+{
+	const struct proxysql_shared *before =
+	    board_get(ctx, BOARD_PROXY, p->address);
 	struct proxysql_shared *s = mem_zalloc(sizeof *s);
+	struct arena *a = &s->arena;
 
 	shared_init(&s->shared, free_shared);
-	arena_init(&s->arena);
+	arena_init(a);
 	s->actor = act_self(ctx);
 	s->reachable = p->admin.connection != NULL;
+	s->observed_only = observes_only(ctx, config);
+	s->setting = arena_alloc(a, PROXY_VARIABLES * sizeof *s->setting);
+	for (size_t i = 0; i < PROXY_VARIABLES; i++) {
+		const char *text =
+		    proxy_setting_warning(&p->settings, i, config, a);
+
+		if (text != NULL)
+			s->setting[s->settings++] = text;
+	}
 	s->clusters = p->clusters;
-	s->cluster =
-	    arena_alloc(&s->arena, (s->clusters + 1) * sizeof *s->cluster);
+	s->cluster = arena_alloc(a, (s->clusters + 1) * sizeof *s->cluster);
 	for (size_t i = 0; i < p->clusters; i++) {
 		const struct routed_cluster *c = &p->cluster[i];
-		const char *was = proxysql_problem(
-		    ctx, p->address, c->alias, &p->admin.arena);
 
-		s->cluster[i].alias = arena_strdup(&s->arena, c->alias);
-		s->cluster[i].problem = arena_strdup(&s->arena, c->problem);
-		if (strcmp(was != NULL ? was : "", c->problem) == 0)
-			continue;
-		if (c->problem[0] != '\0')
-			act_log(ctx, LOG_WARNING,
-			    "Routing of cluster %s is out of date: %s",
-			    c->alias, c->problem);
-		else
-			act_log(ctx, LOG_NOTICE,
-			    "Routing of cluster %s is up to date", c->alias);
+		s->cluster[i] = (struct proxysql_cluster){ c->routing.cluster,
+			arena_strdup(a, c->alias), arena_strdup(a, c->problem),
+			arena_strdup(a, c->warning), c->managed };
+		log_change(ctx, before, c);
 	}
+	shared_unref(before);
 	board_put(ctx, BOARD_PROXY, p->address, s);
 }
 
-/* ---- drains ---- */
+/* ---- what the hostgroups should contain ---- */
 
+/* NULL: the drained server is no longer the writer. */
 static struct routed_cluster *
 drained_cluster(const struct proxysql *p, const struct drain *d)
 {
+	char name[KEY_TEXT_MAX];
+
 	for (size_t i = 0; i < p->clusters; i++)
-		if (p->cluster[i].recovery == d->recovery)
+		if (p->cluster[i].routing.cluster == d->routing.cluster &&
+		    strcmp(key_text(p->cluster[i].writer, name), d->writer) ==
+			0)
 			return &p->cluster[i];
 	return NULL;
 }
 
+/* The writer serves reads while ProxySQL can use no reader, and a little
+ * longer. */
 static void
-answer_drains(struct proxysql *p, struct ctx *ctx)
+apply_fallback(struct proxysql *p, struct proxy_routing *routing, mono_t now)
 {
-	for (struct drain **at = &p->drains, *d; (d = *at) != NULL;) {
-		const struct routed_cluster *c = drained_cluster(p, d);
+	struct fallback *f = p->fallbacks;
 
-		if (!d->answered &&
-		    (c == NULL || c->problem[0] != '\0' ||
-			act_now(ctx).us >= d->ask.deadline.us ||
-			admin_connections_used(
-			    &p->admin, c->routing.writer_hostgroup) == 0)) {
-			act_answer(ctx, d->ask, proxysql_drained);
-			d->answered = true;
+	while (f != NULL && f->hostgroup != routing->reader_hostgroup)
+		f = f->next;
+	if (proxy_avoids_all_readers(routing, p->runtime)) {
+		if (f == NULL) {
+			f = mem_alloc(sizeof *f);
+			f->next = p->fallbacks;
+			f->hostgroup = routing->reader_hostgroup;
+			p->fallbacks = f;
 		}
-		if (c != NULL) {
-			at = &d->next;
+		f->end = mono_add(now, FALLBACK_HOLD);
+	}
+	if (f != NULL && now.us < f->end.us && routing->fallback != NULL)
+		routing->fallback->status = PROXY_ONLINE;
+}
+
+/* A monitor of ProxySQL would undo our changes, so its hostgroups are left
+ * alone. */
+static void
+check_monitor(struct proxysql *p, struct routed_cluster *c, bool observes)
+{
+	const struct proxy_monitor *m = monitor_of(p->monitors, &c->routing);
+	struct arena *a = &p->admin.arena;
+	const struct proxy_row *stale;
+	char name[KEY_TEXT_MAX];
+
+	c->managed = c->problem[0] == '\0' && m == NULL && !observes;
+	if (m == NULL || c->problem[0] != '\0')
+		return;
+	if (!observes)
+		c->problem = arena_printf(a,
+		    "its hostgroups are also listed in %s%s, so orchestrator "
+		    "does not "
+		    "change them. Run adopt-proxysql, or set "
+		    "ProxySQLObserveOnly",
+		    m->loaded ? "runtime_" : "", m->table->name);
+	stale = monitor_stale_writer(m, p->configured, p->runtime);
+	if (stale != NULL)
+		c->warning = arena_printf(a,
+		    "mysql_servers still has %s in hostgroup %u, so LOAD MYSQL "
+		    "SERVERS TO "
+		    "RUNTIME would send writes to it. Run adopt-proxysql, or "
+		    "SAVE MYSQL SERVERS FROM RUNTIME",
+		    key_text(stale->key, name), stale->hostgroup);
+}
+
+static void
+read_servers(struct proxysql *p)
+{
+	p->configured = admin_servers(&p->admin, "mysql_servers");
+	p->runtime = admin_servers(&p->admin, "runtime_mysql_servers");
+}
+
+void
+proxysql_read(struct proxysql *p, struct ctx *ctx, const struct config *config)
+{
+	admin_begin(&p->admin, config, p->address);
+	p->monitors = admin_monitors(&p->admin);
+	read_servers(p);
+	if (p->drains == NULL && act_now(ctx).us >= p->next_settings.us) {
+		proxy_settings_read(&p->settings, &p->admin);
+		if (p->admin.err.code == ERR_NONE)
+			p->next_settings =
+			    mono_add(act_now(ctx), SETTINGS_EVERY);
+	}
+	p->cluster =
+	    routed_clusters(ctx, config, p->configured, &p->admin.arena);
+	p->clusters = config->proxysql_hostgroups.count;
+	for (size_t i = 0; i < p->clusters; i++) {
+		check_monitor(p, &p->cluster[i], observes_only(ctx, config));
+		apply_fallback(p, &p->cluster[i].routing, act_now(ctx));
+	}
+	for (struct drain *d = p->drains; d != NULL; d = d->next) {
+		struct routed_cluster *c = drained_cluster(p, d);
+
+		if (c == NULL)
 			continue;
-		}
-		*at = d->next;
-		mem_free(d);
+		routed_cluster_drain(c);
+		d->routing = (struct proxy_routing){ c->routing.cluster,
+			c->routing.epoch,
+			.writer_hostgroup = c->routing.writer_hostgroup };
 	}
 }
 
 /* ---- one pass ---- */
 
-/* ProxySQL's read_only monitor would undo our changes. */
-static void
-skip_monitored(struct proxysql *p)
+void
+proxysql_load(struct proxysql *p, const struct proxy_routing *adopted)
 {
-	struct text_table t = admin_monitored_hostgroups(&p->admin);
+	for (size_t i = 0; i < p->monitors.n; i++) {
+		const struct proxy_monitor *m = &p->monitors.at[i];
+		const char **statement;
+		size_t n;
 
-	for (size_t n = 0; n < t.rows * t.columns; n++) {
-		unsigned long hostgroup = strtoul(t.cell[n], NULL, 10);
-
-		for (size_t i = 0; i < p->clusters; i++) {
-			struct routed_cluster *c = &p->cluster[i];
-
-			if (hostgroup == c->routing.writer_hostgroup ||
-			    hostgroup == c->routing.reader_hostgroup)
-				c->problem =
-				    "its hostgroups are also listed in "
-				    "mysql_replication_hostgroups. Delete that "
-				    "row, or set ProxySQLObserveOnly";
-		}
+		if (!m->loaded ||
+		    (adopted != NULL && monitor_competes(m, adopted)))
+			continue;
+		n = monitor_keep_moves(
+		    m, p->configured, p->runtime, &statement, &p->admin.arena);
+		for (size_t k = 0; k < n; k++)
+			admin_run(&p->admin, statement[k]);
 	}
+	admin_run(&p->admin, "LOAD MYSQL SERVERS TO RUNTIME");
 }
 
 static struct proxy_plan *
 make_plans(struct proxysql *p)
 {
-	struct admin *a = &p->admin;
-	struct proxy_rows configured = admin_servers(a, "mysql_servers");
-	struct proxy_rows runtime = admin_servers(a, "runtime_mysql_servers");
+	struct arena *a = &p->admin.arena;
 	struct proxy_plan *plan =
-	    arena_alloc(&a->arena, (p->clusters + 1) * sizeof *plan);
+	    arena_alloc(a, (p->clusters + 1) * sizeof *plan);
 
 	for (size_t i = 0; i < p->clusters; i++) {
 		const struct routed_cluster *c = &p->cluster[i];
 
-		plan[i] = (struct proxy_plan){ .difference = "",
-			.obstacle = c->problem };
+		plan[i] = (struct proxy_plan){ .obstacle = c->problem };
 		if (c->problem[0] == '\0')
 			plan[i] = proxy_plan(
-			    &c->routing, configured, runtime, &a->arena);
+			    &c->routing, p->configured, p->runtime, a);
 	}
 	return plan;
 }
@@ -177,56 +291,64 @@ apply_plans(struct proxysql *p, struct ctx *ctx, const struct proxy_plan *plan)
 	     i++) {
 		for (size_t n = 0; n < plan[i].statements; n++)
 			admin_run(&p->admin, plan[i].statement[n]);
-		changed |=
-		    plan[i].statements > 0 || plan[i].difference[0] != '\0';
-		if (plan[i].difference[0] != '\0')
+		changed |= plan[i].statements > 0 || plan[i].differences > 0;
+		if (plan[i].differences > 0)
 			act_log(ctx, LOG_NOTICE, "Updating cluster %s: %s",
-			    p->cluster[i].alias, plan[i].difference);
+			    p->cluster[i].alias, plan[i].difference[0]);
 	}
-	if (changed) {
-		admin_run(&p->admin, "LOAD MYSQL SERVERS TO RUNTIME");
-		admin_run(&p->admin, "SAVE MYSQL SERVERS TO DISK");
-	}
+	if (changed)
+		proxysql_load(p, NULL);
+	p->unsaved |= changed;
 	return changed;
 }
 
 static void
 reconcile(struct proxysql *p, struct ctx *ctx, const struct config *config)
 {
-	bool observes = config->proxysql_observe_only || app_of(ctx)->noop;
-	const struct proxy_plan *plan;
+	const struct proxy_plan *plan = make_plans(p);
+	bool writes = !observes_only(ctx, config) && raft_is_certain(ctx);
 
-	if (!observes)
-		skip_monitored(p);
-	plan = make_plans(p);
-	if (!observes && raft_is_certain(ctx) && apply_plans(p, ctx, plan))
+	if (writes && apply_plans(p, ctx, plan)) {
+		read_servers(p);
 		plan = make_plans(p);
-	for (size_t i = 0; i < p->clusters; i++)
-		p->cluster[i].problem =
-		    p->admin.err.code != ERR_NONE
-			? arena_strdup(&p->admin.arena, p->admin.err.text)
-		    : plan[i].difference[0] != '\0' ? plan[i].difference
-						    : plan[i].obstacle;
+	}
+	/* A drain is not saved: it must not outlast a restart of ProxySQL. */
+	if (writes && p->unsaved && p->drains == NULL) {
+		admin_run(&p->admin, "SAVE MYSQL SERVERS TO DISK");
+		p->unsaved = p->admin.err.code != ERR_NONE;
+	}
+	for (size_t i = 0; i < p->clusters; i++) {
+		struct routed_cluster *c = &p->cluster[i];
+		bool failed = p->admin.err.code != ERR_NONE;
+
+		c->applied = c->managed && !failed &&
+			     plan[i].difference != NULL &&
+			     plan[i].differences == 0;
+		c->problem =
+		    failed ? arena_strdup(&p->admin.arena, p->admin.err.text)
+		    : plan[i].differences > 0 ? plan[i].difference[0]
+					      : plan[i].obstacle;
+	}
 }
 
-static void
-run_pass(struct proxysql *p, struct ctx *ctx)
+void
+proxysql_run_pass(struct proxysql *p, struct ctx *ctx)
 {
 	const struct config_shared *c = config_ref(ctx);
 
-	admin_begin(&p->admin, c->config, p->address);
-	p->cluster = routed_clusters(ctx, c->config, &p->admin.arena);
-	p->clusters = c->config->proxysql_hostgroups.count;
-	for (struct drain *d = p->drains; d != NULL; d = d->next)
-		if (drained_cluster(p, d) != NULL)
-			routed_cluster_drain(drained_cluster(p, d));
+	proxysql_read(p, ctx, c->config);
 	if (state_is_current(ctx))
 		reconcile(p, ctx, c->config);
 	else
 		for (size_t i = 0; i < p->clusters; i++)
 			p->cluster[i].problem = STATE_NOT_CURRENT;
-	publish(p, ctx);
-	p->next_pass = mono_add(act_now(ctx), PASS_EVERY);
+	publish(p, ctx, c->config);
+	p->next_pass = mono_add(act_now(ctx),
+	    p->admin.err.code == ERR_NONE || p->admin.err.code == ERR_DENIED ||
+		    p->admin.connection != NULL
+		? PASS_EVERY
+		: RECONNECT_EVERY);
+	p->was_leader = raft_is_certain(ctx);
 	shared_unref(c);
 }
 
@@ -240,37 +362,116 @@ records_have_changed(const struct proxysql *p, struct ctx *ctx)
 		const struct control_cluster_record *r =
 		    record_by_id(c->control, p->cluster[i].routing.cluster);
 
-		changed |= r != NULL &&
-			   (r->revision != p->cluster[i].revision ||
-			       key_is_none(routing_writer(c->control, r)) ==
-				   p->cluster[i].has_writer);
+		changed |=
+		    r != NULL && (r->revision != p->cluster[i].revision ||
+				     !key_eq(routing_writer(c->control, r),
+					 p->cluster[i].writer));
 	}
 	shared_unref(c);
 	return changed;
 }
+
+/* ---- drains ---- */
+
+/* Answers once the writer is idle, cannot be drained, or the time is over. */
+static void
+answer_drain(struct proxysql *p, struct ctx *ctx, struct drain *d)
+{
+	const struct routed_cluster *c = drained_cluster(p, d);
+	struct arena *a = &p->admin.arena;
+	const char *error = "";
+	uint64_t used;
+
+	if (c == NULL || !c->applied)
+		error = c != NULL ? c->problem : "the server is not its writer";
+	else if ((used = admin_connections_used(
+		      &p->admin, c->routing.writer_hostgroup)) == 0)
+		error = p->admin.err.code != ERR_NONE ? p->admin.err.text : "";
+	else if (act_now(ctx).us < d->ask.deadline.us)
+		return;
+	else
+		error = arena_printf(a,
+		    "%" PRIu64 " connections are still in use after "
+		    "ProxySQLDrainMilliseconds%s",
+		    used, proxy_drain_advice(&p->settings, a));
+	act_answer(ctx, d->ask, proxysql_drained,
+	    .error = error[0] == '\0'
+			 ? ""
+			 : arena_printf(a, "ProxySQL %s was not drained: %s",
+			       p->address, error));
+	d->answered = true;
+}
+
+/* A node that has lost its leadership or is stopping runs no further pass. */
+static void
+restore_writer(struct proxysql *p, const struct drain *d)
+{
+	admin_run(
+	    &p->admin, proxy_undrain_statement(&d->routing, &p->admin.arena));
+	proxysql_load(p, NULL);
+}
+
+static void
+advance_drains(struct proxysql *p, struct ctx *ctx)
+{
+	for (struct drain **at = &p->drains, *d; (d = *at) != NULL;) {
+		bool over = act_now(ctx).us >= d->end.us;
+
+		if (over)
+			d->ask.deadline = d->end;
+		if (!d->answered)
+			answer_drain(p, ctx, d);
+		if (!over) {
+			at = &d->next;
+			continue;
+		}
+		*at = d->next;
+		proxysql_run_pass(p, ctx);
+		if (drained_cluster(p, d) != NULL &&
+		    !drained_cluster(p, d)->applied)
+			restore_writer(p, d);
+		mem_free(d);
+	}
+}
+
+static void
+on_drain(struct proxysql *p, struct ctx *ctx, const struct msg *m)
+{
+	const struct msg_proxysql_drain *request = as_proxysql_drain(m);
+	struct drain *d = mem_alloc(sizeof *d);
+
+	*d = (struct drain){ .next = p->drains,
+		.ask = ask_of(m),
+		.end = mono_add(m->deadline, DRAIN_HOLD),
+		.routing.cluster = request->cluster };
+	key_text((struct key){ request->host, request->port }, d->writer);
+	p->drains = d;
+	proxysql_run_pass(p, ctx);
+	advance_drains(p, ctx);
+}
+
+static void
+on_drain_end(struct proxysql *p, struct ctx *ctx, const struct msg *m)
+{
+	for (struct drain *d = p->drains; d != NULL; d = d->next)
+		if (d->routing.cluster == as_proxysql_drain_end(m)->cluster)
+			d->end = act_now(ctx);
+	advance_drains(p, ctx);
+}
+
+/* ---- the actor ---- */
 
 static void
 on_tick(struct proxysql *p, struct ctx *ctx)
 {
 	if (board_version(ctx, BOARD_CONTROL) > 0 &&
 	    (act_now(ctx).us >= p->next_pass.us ||
+		(!p->was_leader && raft_is_certain(ctx)) ||
 		records_have_changed(p, ctx)))
-		run_pass(p, ctx);
-	answer_drains(p, ctx);
-	act_after(ctx, TICK_EVERY, proxysql_tick);
-}
-
-static void
-on_drain(struct proxysql *p, struct ctx *ctx, const struct msg *m)
-{
-	struct drain *d = mem_alloc(sizeof *d);
-
-	*d = (struct drain){ .next = p->drains,
-		.recovery = as_proxysql_drain(m)->recovery,
-		.ask = ask_of(m) };
-	p->drains = d;
-	run_pass(p, ctx);
-	answer_drains(p, ctx);
+		proxysql_run_pass(p, ctx);
+	advance_drains(p, ctx);
+	act_after(ctx, p->drains != NULL ? TICK_WHILE_DRAINING : TICK_EVERY,
+	    proxysql_tick);
 }
 
 static void
@@ -279,6 +480,8 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 	switch (m->type) {
 	case MSG_proxysql_tick: on_tick(self, ctx); break;
 	case MSG_proxysql_drain: on_drain(self, ctx, m); break;
+	case MSG_proxysql_drain_end: on_drain_end(self, ctx, m); break;
+	case MSG_proxysql_adopt: proxysql_on_adopt(self, ctx, m); break;
 	default: act_unexpected(ctx, m);
 	}
 }
@@ -305,7 +508,13 @@ fini(void *self, struct ctx *ctx)
 	(void)ctx;
 	for (struct drain *d; (d = p->drains) != NULL;) {
 		p->drains = d->next;
+		if (p->admin.connection != NULL)
+			restore_writer(p, d);
 		mem_free(d);
+	}
+	for (struct fallback *f; (f = p->fallbacks) != NULL;) {
+		p->fallbacks = f->next;
+		mem_free(f);
 	}
 	admin_close(&p->admin);
 	arena_fini(&p->admin.arena);

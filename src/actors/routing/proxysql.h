@@ -15,21 +15,32 @@ struct proxysql_arg {
 	size_t index; /* in ProxySQLAdminAddresses */
 };
 
+struct proxysql_cluster {
+	uint64_t id;	     /* 0: the alias names no cluster */
+	const char *alias;   /* as in ProxySQLHostgroups */
+	const char *problem; /* "": in sync */
+	const char *warning; /* about the configuration; "": none */
+	bool managed;	     /* orchestrator may change its rows */
+};
+
 /* BOARD_PROXY, by admin address */
 struct proxysql_shared {
 	struct shared shared;
 	struct arena arena;
 	addr_t actor;
 	bool reachable;
-	struct proxysql_cluster {
-		const char *alias;
-		const char *problem; /* "": in sync */
-	} * cluster;
+	bool observed_only;   /* ProxySQLObserveOnly or -noop */
+	const char **setting; /* variables that put writes at risk */
+	size_t settings;
+	struct proxysql_cluster *cluster;
 	size_t clusters;
 };
 
-/* "" if the proxy is in sync for that cluster; NULL if it does not route it. */
-const char *proxysql_problem(
-    struct ctx *ctx, const char *address, const char *alias, struct arena *a);
+/* NULL: the proxy does not route that cluster. s and alias may be NULL. */
+const struct proxysql_cluster *proxysql_cluster_of(
+    const struct proxysql_shared *s, uint64_t id, const char *alias);
+
+/* Whether a switchover of the cluster can drain that proxy. s may be NULL. */
+bool proxysql_can_drain(const struct proxysql_shared *s, uint64_t id);
 
 #endif

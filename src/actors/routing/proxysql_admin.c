@@ -5,10 +5,12 @@
 #include "actors/routing/proxysql_admin.h"
 
 #include <stdlib.h>
+#include <string.h>
+#include <strings.h>
 
 #define STATEMENT_LIMIT DUR_S(2)
 
-enum { SERVER_COLUMNS = 11, FIRST_SETTING = 5 };
+enum { SERVER_COLUMNS = 11, FIRST_SETTING = 6 };
 
 void
 admin_close(struct admin *a)
@@ -85,7 +87,7 @@ admin_servers(struct admin *a, const char *table)
 	struct text_table t = query(a,
 	    arena_printf(&a->arena,
 		"SELECT hostgroup_id, hostname, port, status, "
-		"comment, " PROXY_SETTINGS " FROM %s",
+		"comment, weight, " PROXY_SETTINGS " FROM %s",
 		table),
 	    SERVER_COLUMNS);
 	struct proxy_rows rows = {
@@ -99,21 +101,76 @@ admin_servers(struct admin *a, const char *table)
 		rows.at[i] = (struct proxy_row){ .hostgroup = number(c[0]),
 			.key = { c[1], number(c[2]) },
 			.status = proxy_status_parse(c[3]),
+			.shunned = strncasecmp(
+				       c[3], "SHUNNED", strlen("SHUNNED")) == 0,
+			.weight = number(c[5]),
 			.comment = c[4],
-			.settings =
-			    arena_printf(&a->arena, "%u, %u, %u, %u, %u, %u",
-				number(s[0]), number(s[1]), number(s[2]),
-				number(s[3]), number(s[4]), number(s[5])) };
+			.settings = arena_printf(&a->arena,
+			    "%u, %u, %u, %u, %u", number(s[0]), number(s[1]),
+			    number(s[2]), number(s[3]), number(s[4])) };
 	}
 	return rows;
 }
 
-struct text_table
-admin_monitored_hostgroups(struct admin *a)
+/* Older versions of ProxySQL lack some tables, which then count as empty. */
+static struct text_table
+query_if_exists(struct admin *a, const char *sql, size_t columns)
 {
-	return query(a,
-	    "SELECT writer_hostgroup, reader_hostgroup "
-	    "FROM mysql_replication_hostgroups",
+	bool had_failed = a->err.code != ERR_NONE;
+	struct text_table t = query(a, sql, columns);
+
+	if (!had_failed && a->err.code != ERR_NONE &&
+	    strstr(a->err.text, "no such table") != NULL) {
+		err_clear(&a->err);
+		t.rows = 0;
+	}
+	return t;
+}
+
+static void
+add_monitors(struct admin *a, struct proxy_monitors *all,
+    const struct monitor_table *table, bool loaded)
+{
+	struct text_table t = query_if_exists(a,
+	    arena_printf(&a->arena, "SELECT %s FROM %s%s%s", table->columns,
+		loaded ? "runtime_" : "", table->name,
+		table->has_active ? " WHERE active = 1" : ""),
+	    table->hostgroups);
+	struct proxy_monitor *at =
+	    arena_alloc(&a->arena, (all->n + t.rows + 1) * sizeof *at);
+
+	for (size_t i = 0; i < all->n; i++)
+		at[i] = all->at[i];
+	all->at = at;
+	for (size_t i = 0; i < t.rows; i++) {
+		struct proxy_monitor *m = &at[all->n++];
+
+		*m = (struct proxy_monitor){ .table = table, .loaded = loaded };
+		for (size_t k = 0; k < t.columns; k++)
+			m->hostgroup[k] = number(t.cell[i * t.columns + k]);
+	}
+}
+
+struct proxy_monitors
+admin_monitors(struct admin *a)
+{
+	struct proxy_monitors all = { 0 };
+
+	for (size_t i = 0; a->err.code == ERR_NONE && i < MONITOR_TABLES; i++)
+		add_monitors(a, &all, &monitor_tables[i], false);
+	for (size_t i = 0; a->err.code == ERR_NONE && i < MONITOR_TABLES; i++)
+		add_monitors(a, &all, &monitor_tables[i], true);
+	return all;
+}
+
+struct text_table
+admin_variables(struct admin *a, const char *names)
+{
+	return query_if_exists(a,
+	    arena_printf(&a->arena,
+		"SELECT variable_name, variable_value FROM "
+		"runtime_global_variables WHERE variable_name IN (%s)",
+		names),
 	    2);
 }
 

@@ -3,7 +3,7 @@
 #ifndef ORC_ACTORS_ROUTING_PROXYSQL_ADMIN_H
 #define ORC_ACTORS_ROUTING_PROXYSQL_ADMIN_H
 
-#include "actors/routing/proxysql_plan.h"
+#include "actors/routing/proxysql_monitor.h"
 #include "config/conf.h"
 #include "mysql/blocking.h"
 
@@ -21,8 +21,9 @@ void admin_close(struct admin *a);
 void admin_run(struct admin *a, const char *sql);
 /* table: mysql_servers or runtime_mysql_servers */
 struct proxy_rows admin_servers(struct admin *a, const char *table);
-/* Pairs of hostgroups between which ProxySQL moves servers by itself. */
-struct text_table admin_monitored_hostgroups(struct admin *a);
+struct proxy_monitors admin_monitors(struct admin *a);
+/* Rows of name and runtime value. names: an SQL list, without parentheses. */
+struct text_table admin_variables(struct admin *a, const char *names);
 /* Backend connections that are in a statement or a transaction. */
 uint64_t admin_connections_used(struct admin *a, uint32_t hostgroup);
 

@@ -58,14 +58,50 @@ marker_of(const struct proxy_row *row)
 								      : NULL;
 }
 
-static const struct proxy_row *
-find_row(struct proxy_rows rows, const struct proxy_row *like)
+uint64_t
+proxy_marked_cluster(const struct proxy_row *row)
+{
+	const char *marker = marker_of(row);
+
+	return marker != NULL ? strtoull(marker + strlen(MARKER_WORD), NULL, 10)
+			      : 0;
+}
+
+const struct proxy_row *
+proxy_find_row(struct proxy_rows rows, const struct proxy_row *like)
 {
 	for (size_t i = 0; i < rows.n; i++)
 		if (rows.at[i].hostgroup == like->hostgroup &&
 		    key_eq(rows.at[i].key, like->key))
 			return &rows.at[i];
 	return NULL;
+}
+
+static bool
+is_usable(const struct proxy_row *row)
+{
+	return !row->shunned && row->weight > 0;
+}
+
+bool
+proxy_avoids_all_readers(
+    const struct proxy_routing *routing, struct proxy_rows runtime)
+{
+	bool has_reader = false;
+
+	for (size_t i = 0; i < routing->wanted.n; i++) {
+		const struct proxy_row *row = &routing->wanted.at[i], *live;
+
+		if (row->hostgroup != routing->reader_hostgroup ||
+		    row == routing->fallback ||
+		    (row->status != PROXY_ONLINE && row->status != PROXY_KEEP))
+			continue;
+		live = proxy_find_row(runtime, row);
+		if (live == NULL || is_usable(live))
+			return false;
+		has_reader = true;
+	}
+	return has_reader;
 }
 
 static bool
@@ -76,8 +112,8 @@ is_in_cluster(const struct planner *p, const struct proxy_row *row)
 }
 
 /* ProxySQL rewrites white space even inside quotes, so unusual text is hex. */
-static const char *
-literal(const char *text, struct arena *a)
+const char *
+proxy_literal(const char *text, struct arena *a)
 {
 	struct buf hex = { 0 };
 	const char *result;
@@ -98,8 +134,8 @@ where_row(const struct planner *p, const struct proxy_row *row)
 {
 	return arena_printf(p->arena,
 	    "hostgroup_id = %u AND hostname = %s AND port = %u AND %s",
-	    row->hostgroup, literal(row->key.host, p->arena), row->key.port,
-	    p->guard);
+	    row->hostgroup, proxy_literal(row->key.host, p->arena),
+	    row->key.port, p->guard);
 }
 
 static void
@@ -112,6 +148,7 @@ static void
 insert_row(struct planner *p, const struct proxy_row *wanted)
 {
 	const struct proxy_row *model = NULL;
+	const char *settings = "";
 
 	for (size_t i = 0; i < p->configured.n; i++) {
 		const struct proxy_row *row = &p->configured.at[i];
@@ -121,14 +158,16 @@ insert_row(struct planner *p, const struct proxy_row *wanted)
 					  row->hostgroup == wanted->hostgroup)))
 			model = row;
 	}
+	if (model != NULL)
+		settings = arena_printf(p->arena, ", %u, %s",
+		    model->weight > 0 ? model->weight : 1, model->settings);
 	add_statement(
 	    p, arena_printf(p->arena,
 		   "INSERT INTO mysql_servers (hostgroup_id, hostname, port, "
-		   "comment%s) SELECT %u, %s, %u, '%s'%s%s WHERE %s",
-		   model != NULL ? ", " PROXY_SETTINGS : "", wanted->hostgroup,
-		   literal(wanted->key.host, p->arena), wanted->key.port,
-		   p->marker, model != NULL ? ", " : "",
-		   model != NULL ? model->settings : "", p->guard));
+		   "comment%s) SELECT %u, %s, %u, '%s'%s WHERE %s",
+		   model != NULL ? ", weight, " PROXY_SETTINGS : "",
+		   wanted->hostgroup, proxy_literal(wanted->key.host, p->arena),
+		   wanted->key.port, p->marker, settings, p->guard));
 }
 
 static void
@@ -137,6 +176,10 @@ update_row(
 {
 	const char *marker = marker_of(row);
 	const char *kept = row->comment[0] == '\0' ? "" : "comment || ' ' || ";
+	/* With weight 0, a newly promoted primary would receive no writes. */
+	bool raises_weight = row->weight == 0 && status == PROXY_ONLINE &&
+			     row->status != PROXY_ONLINE &&
+			     row->hostgroup == p->routing->writer_hostgroup;
 
 	if (row->status == status && marker != NULL &&
 	    strcmp(marker, p->marker) == 0)
@@ -146,9 +189,10 @@ update_row(
 		    "substr(comment, 1, length(comment) - %d) || ", MARKER_LEN);
 	add_statement(p,
 	    arena_printf(p->arena,
-		"UPDATE mysql_servers SET status = '%s', comment = %s'%s' "
+		"UPDATE mysql_servers SET status = '%s', %scomment = %s'%s' "
 		"WHERE %s",
-		proxy_status_name(status), kept, p->marker, where_row(p, row)));
+		proxy_status_name(status), raises_weight ? "weight = 1, " : "",
+		kept, p->marker, where_row(p, row)));
 }
 
 static const char *
@@ -165,27 +209,60 @@ static void
 compare_runtime(
     struct planner *p, const struct proxy_row *row, enum proxy_status wanted)
 {
-	const struct proxy_row *live = find_row(p->runtime, row);
+	const struct proxy_row *live = proxy_find_row(p->runtime, row);
 	enum proxy_status status = live != NULL ? live->status : PROXY_HARD;
 
 	/* A server that is not to be used needs no row. */
-	if (status == wanted || (live == NULL && wanted != PROXY_ONLINE) ||
-	    p->plan.difference[0] != '\0')
+	if (status == wanted || (live == NULL && wanted != PROXY_ONLINE))
 		return;
-	p->plan.difference = arena_printf(p->arena, "%s, and should be %s",
-	    describe(
-		p, row, live != NULL ? proxy_status_name(status) : "missing"),
-	    proxy_status_name(wanted));
+	p->plan.difference[p->plan.differences++] =
+	    arena_printf(p->arena, "%s, and should be %s",
+		describe(p, row,
+		    live != NULL ? proxy_status_name(status) : "missing"),
+		proxy_status_name(wanted));
+}
+
+static bool
+has_other_reader(const struct planner *p)
+{
+	for (size_t i = 0; i < p->runtime.n; i++) {
+		const struct proxy_row *row = &p->runtime.at[i];
+
+		if (row->hostgroup == p->routing->reader_hostgroup &&
+		    row->status == PROXY_ONLINE && is_usable(row))
+			return true;
+	}
+	return false;
+}
+
+/* The writer must be usable, also where it is the only usable reader. */
+static void
+check_usable(struct planner *p, const struct proxy_row *wanted)
+{
+	const struct proxy_row *live = proxy_find_row(p->runtime, wanted);
+
+	if (live == NULL || live->status != PROXY_ONLINE || is_usable(live) ||
+	    p->plan.obstacle[0] != '\0')
+		return;
+	if (wanted->hostgroup == p->routing->writer_hostgroup ||
+	    (wanted == p->routing->fallback && !has_other_reader(p)))
+		p->plan.obstacle = arena_printf(p->arena,
+		    live->shunned
+			? "%s. Check that ProxySQL can connect to the server"
+			: "%s, but has weight 0. Give it a weight",
+		    describe(p, live, live->shunned ? "SHUNNED" : "ONLINE"));
 }
 
 static void
 plan_member(struct planner *p, const struct proxy_row *wanted)
 {
-	const struct proxy_row *row = find_row(p->configured, wanted);
+	const struct proxy_row *row = proxy_find_row(p->configured, wanted);
 
 	if (wanted->status == PROXY_KEEP)
 		return;
 	compare_runtime(p, wanted, wanted->status);
+	if (wanted->status == PROXY_ONLINE)
+		check_usable(p, wanted);
 	if (row != NULL)
 		update_row(p, row, wanted->status);
 	else if (wanted->status == PROXY_ONLINE)
@@ -236,12 +313,26 @@ epoch_guard(const struct planner *p)
 	    MARKER_LEN, p->marker);
 }
 
+const char *
+proxy_undrain_statement(const struct proxy_routing *routing, struct arena *a)
+{
+	return arena_printf(a,
+	    "UPDATE mysql_servers SET status = 'ONLINE' WHERE hostgroup_id = "
+	    "%u "
+	    "AND status = 'OFFLINE_SOFT' AND substr(comment, -%d) = "
+	    "'" MARKER_FORMAT "'",
+	    routing->writer_hostgroup, MARKER_LEN, routing->cluster,
+	    routing->epoch);
+}
+
 struct proxy_plan
 proxy_plan(const struct proxy_routing *routing, struct proxy_rows configured,
     struct proxy_rows runtime, struct arena *a)
 {
 	struct planner p = { routing, configured, runtime, a,
-		.plan = { .difference = "", .obstacle = "" } };
+		.plan = { .obstacle = "" } };
+	const size_t size =
+	    (routing->wanted.n + configured.n + 1) * sizeof(const char *);
 	const struct proxy_row *later;
 
 	p.marker =
@@ -255,15 +346,15 @@ proxy_plan(const struct proxy_routing *routing, struct proxy_rows configured,
 		    describe(&p, later, "marked with a later epoch"));
 		return p.plan;
 	}
-	p.plan.statement = arena_alloc(
-	    a, (routing->wanted.n + configured.n + 1) * sizeof(const char *));
+	p.plan.statement = arena_alloc(a, size);
+	p.plan.difference = arena_alloc(a, size);
 	/* Whichever statements are loaded, there is at most one writer. */
 	for (size_t i = 0; i < routing->wanted.n; i++)
 		if (routing->wanted.at[i].status != PROXY_ONLINE)
 			plan_member(&p, &routing->wanted.at[i]);
 	for (size_t i = 0; i < configured.n; i++)
 		if (is_in_cluster(&p, &configured.at[i]) &&
-		    find_row(routing->wanted, &configured.at[i]) == NULL)
+		    proxy_find_row(routing->wanted, &configured.at[i]) == NULL)
 			plan_stranger(&p, &configured.at[i]);
 	for (size_t i = 0; i < routing->wanted.n; i++)
 		if (routing->wanted.at[i].status == PROXY_ONLINE)

@@ -22,13 +22,15 @@ struct proxy_row {
 	uint32_t hostgroup;
 	struct key key;
 	enum proxy_status status;
+	bool shunned; /* ONLINE, but ProxySQL avoids it for errors or lag */
+	uint32_t weight;
 	const char *comment;
 	const char *settings; /* the values of PROXY_SETTINGS, as SQL */
 };
 
 /* A new row inherits these from an existing row of its hostgroup. */
-#define PROXY_SETTINGS                                                         \
-	"weight, compression, max_connections, max_replication_lag, use_ssl, " \
+#define PROXY_SETTINGS                                                 \
+	"compression, max_connections, max_replication_lag, use_ssl, " \
 	"max_latency_ms"
 
 struct proxy_rows {
@@ -39,19 +41,39 @@ struct proxy_rows {
 struct proxy_routing {
 	uint64_t cluster, epoch;
 	uint32_t writer_hostgroup, reader_hostgroup;
-	struct proxy_rows wanted; /* each member in both hostgroups */
+	struct proxy_rows wanted;   /* each member in both hostgroups */
+	struct proxy_row *fallback; /* the writer's row as a reader; or NULL */
 };
 
 struct proxy_plan {
 	const char **statement;
 	size_t statements;
-	const char *difference; /* the first one at runtime; "": none */
-	const char *obstacle;	/* needs an operator; "": none */
+	const char **difference; /* from the runtime table */
+	size_t differences;
+	const char *obstacle; /* needs an operator; "": none */
 };
 
 const char *proxy_status_name(enum proxy_status status);
 /* SHUNNED is ProxySQL's own temporary state of an ONLINE server. */
 enum proxy_status proxy_status_parse(const char *name);
+
+/* The row with the same hostgroup and server, or NULL. */
+const struct proxy_row *
+proxy_find_row(struct proxy_rows rows, const struct proxy_row *like);
+/* The text as an SQL expression. */
+const char *proxy_literal(const char *text, struct arena *a);
+
+/* Whether the cluster has readers, and ProxySQL would use none of them. */
+bool proxy_avoids_all_readers(
+    const struct proxy_routing *routing, struct proxy_rows runtime);
+/* The cluster id in the marker of the row; 0: it has none. */
+uint64_t proxy_marked_cluster(const struct proxy_row *row);
+/*
+ * Ends a drain of the writer hostgroup. It has no effect in a later epoch, so
+ * it is safe after the loss of leadership.
+ */
+const char *
+proxy_undrain_statement(const struct proxy_routing *routing, struct arena *a);
 
 struct proxy_plan proxy_plan(const struct proxy_routing *routing,
     struct proxy_rows configured, struct proxy_rows runtime, struct arena *a);

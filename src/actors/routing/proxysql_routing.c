@@ -4,11 +4,13 @@
 
 #include "actors/routing/proxysql_routing.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "actors/failure.h"
+#include "actors/routing/readers.h"
 #include "actors/world_board.h"
-#include "analysis/routing.h"
 
 struct alias_search {
 	const struct control *control;
@@ -17,22 +19,31 @@ struct alias_search {
 	bool *ambiguous;
 };
 
+/* The record has the alias at once, while topologies follow a promotion later.
+ */
 static void
 match_alias(void *arg, const char *name, void *shared)
 {
 	const struct cluster_snap *snap = shared;
 	const struct alias_search *s = arg;
-	const char *alias = failure_alias(s->control, snap);
+	struct key root = snap->n > 0 ? snap->members[0].in->key : KEY_NONE;
+	const struct control_cluster_record *r =
+	    snap->n > 0 ? record_of(s->control, root) : NULL;
+	char id[sizeof "id:" + 20];
+	const char *alias;
 
 	(void)name;
-	for (size_t i = 0; snap->n > 0 && i < s->n; i++) {
+	if (r == NULL || record_has_role(s->control, root, ROLE_RELEASED))
+		return;
+	alias = control_alias_override(s->control, r->name);
+	if (alias == NULL)
+		alias = failure_alias(s->control, snap);
+	snprintf(id, sizeof id, "id:%" PRIu64, r->id);
+	for (size_t i = 0; i < s->n; i++) {
 		struct proxy_routing *routing = &s->cluster[i].routing;
-		const struct control_cluster_record *r;
 
-		if (strcmp(s->cluster[i].alias, alias) != 0)
-			continue;
-		r = record_of(s->control, snap->members[0].in->key);
-		if (r == NULL)
+		if (strcmp(s->cluster[i].alias, alias) != 0 &&
+		    strcmp(s->cluster[i].alias, id) != 0)
 			continue;
 		s->ambiguous[i] |=
 		    routing->cluster != 0 && routing->cluster != r->id;
@@ -40,10 +51,29 @@ match_alias(void *arg, const char *name, void *shared)
 	}
 }
 
-static enum proxy_status
-reader_status(const struct reader_case *c, uint64_t role)
+/* The cluster that the writer hostgroup was last routed to; or 0. */
+static uint64_t
+marked_cluster(const struct control *control, const struct routed_cluster *c,
+    struct proxy_rows configured)
 {
-	enum route_answer answer = routing_check_reader(c).answer;
+	for (size_t i = 0; i < configured.n; i++) {
+		const struct proxy_row *row = &configured.at[i];
+		const struct control_cluster_record *r;
+
+		if (row->hostgroup != c->routing.writer_hostgroup)
+			continue;
+		r = record_of(control, row->key);
+		if (r != NULL && r->id == proxy_marked_cluster(row))
+			return r->id;
+	}
+	return 0;
+}
+
+static enum proxy_status
+reader_status(
+    const struct reader_case *c, const struct config *config, uint64_t role)
+{
+	enum route_answer answer = readers_check(*c, config).answer;
 
 	if (answer != ROUTE_NO)
 		return answer == ROUTE_YES ? PROXY_ONLINE : PROXY_KEEP;
@@ -65,10 +95,9 @@ count_members(const struct control *control, uint64_t id)
 
 static void
 add_members(struct proxy_routing *routing, struct reader_case c,
-    const struct world *w, struct arena *a)
+    const struct world_board *b, struct arena *a)
 {
 	struct proxy_rows *rows = &routing->wanted;
-	struct proxy_row *fallback = NULL;
 	const struct control_cluster_member *m;
 	struct control_iter it;
 	bool has_reader = false;
@@ -83,19 +112,20 @@ add_members(struct proxy_routing *routing, struct reader_case c,
 		struct proxy_row *pair = rows->at + rows->n;
 
 		c.key = key_dup(m->key, a);
-		c.server = world_find(w, c.key);
+		c.server = world_find(&b->world, c.key);
 		pair[0] = (struct proxy_row){ routing->writer_hostgroup, c.key,
 			.status = writes ? PROXY_ONLINE : PROXY_HARD };
 		pair[1] = (struct proxy_row){ routing->reader_hostgroup, c.key,
-			.status = reader_status(&c, m->role) };
+			.status =
+			    reader_status(&c, b->config->config, m->role) };
 		has_reader |= pair[1].status == PROXY_ONLINE ||
 			      pair[1].status == PROXY_KEEP;
 		if (writes)
-			fallback = &pair[1];
+			routing->fallback = &pair[1];
 		rows->n += 2;
 	}
-	if (!has_reader && fallback != NULL)
-		fallback->status = PROXY_ONLINE;
+	if (!has_reader && routing->fallback != NULL)
+		routing->fallback->status = PROXY_ONLINE;
 }
 
 static void
@@ -108,11 +138,9 @@ fill_cluster(struct routed_cluster *out, struct ctx *ctx, struct arena *a)
 	if (r != NULL) {
 		out->problem = "";
 		out->revision = r->revision;
-		out->has_writer =
-		    !key_is_none(routing_writer(b.control->control, r));
+		out->writer = key_dup(routing_writer(b.control->control, r), a);
 		out->routing.epoch = r->epoch;
-		if (record_phase(b.control->control, r) == PHASE_PREPARING)
-			out->recovery = r->recovery;
+		out->recovering = r->recovery != 0;
 		add_members(&out->routing,
 		    (struct reader_case){ .control = b.control->control,
 			.record = r,
@@ -120,14 +148,15 @@ fill_cluster(struct routed_cluster *out, struct ctx *ctx, struct arena *a)
 			.now = act_wall(ctx),
 			.started = app_of(ctx)->started,
 			.max_lag = b.policy.lag },
-		    &b.world, a);
+		    &b, a);
 	} else
 		out->routing.cluster = 0;
 	world_board_close(&b);
 }
 
 struct routed_cluster *
-routed_clusters(struct ctx *ctx, const struct config *config, struct arena *a)
+routed_clusters(struct ctx *ctx, const struct config *config,
+    struct proxy_rows configured, struct arena *a)
 {
 	const struct control_shared *control = control_shared_ref(ctx);
 	const struct str_map *map = &config->proxysql_hostgroups;
@@ -139,22 +168,36 @@ routed_clusters(struct ctx *ctx, const struct config *config, struct arena *a)
 		struct routed_cluster *c = &s.cluster[i];
 
 		*c = (struct routed_cluster){ arena_strdup(a, map->item[i].key),
-			.problem = "no known cluster has this alias" };
+			.warning = "", .writer = KEY_NONE };
 		config_parse_hostgroups(map->item[i].value,
 		    &c->routing.writer_hostgroup, &c->routing.reader_hostgroup);
 		s.ambiguous[i] = false;
 	}
 	board_each(ctx, BOARD_CLUSTER, match_alias, &s);
-	shared_unref(control);
 	for (size_t i = 0; i < s.n; i++) {
-		if (s.ambiguous[i]) {
-			s.cluster[i].routing.cluster = 0;
-			s.cluster[i].problem = "several clusters have this "
-					       "alias. Use set-cluster-alias";
+		struct routed_cluster *c = &s.cluster[i];
+
+		c->problem = s.ambiguous[i] ? "several clusters have this "
+					      "alias. Use set-cluster-alias"
+					    : "no known cluster has this alias";
+		if (s.ambiguous[i] || c->routing.cluster == 0) {
+			c->routing.cluster =
+			    marked_cluster(s.control, c, configured);
+			if (c->routing.cluster != 0)
+				c->warning = arena_printf(a,
+				    "ProxySQLHostgroups names the alias %s, "
+				    "which %s. The hostgroups "
+				    "still follow cluster id:%" PRIu64
+				    ". Correct the alias or ProxySQLHostgroups",
+				    c->alias,
+				    s.ambiguous[i] ? "several clusters have"
+						   : "no cluster has",
+				    c->routing.cluster);
 		}
-		if (s.cluster[i].routing.cluster != 0)
-			fill_cluster(&s.cluster[i], ctx, a);
+		if (c->routing.cluster != 0)
+			fill_cluster(c, ctx, a);
 	}
+	shared_unref(control);
 	return s.cluster;
 }
 

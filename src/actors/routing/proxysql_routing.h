@@ -7,17 +7,23 @@
 #include "actors/routing/proxysql_plan.h"
 
 struct routed_cluster {
-	const char *alias;
+	const char *alias;   /* as in ProxySQLHostgroups */
 	const char *problem; /* "": none. If routing.cluster is 0, why */
+	const char *warning; /* about the configuration; "": none */
 	struct proxy_routing routing;
 	uint64_t revision; /* of the cluster record */
-	bool has_writer;
-	uint64_t recovery; /* the one that is preparing a promotion; or 0 */
+	struct key writer; /* KEY_NONE during a promotion */
+	bool recovering;   /* a failover or switchover runs */
+	bool managed;	   /* orchestrator may change its rows */
+	bool applied;	   /* the runtime table has the wanted statuses */
 };
 
-/* One entry for each pair in ProxySQLHostgroups, allocated in a. */
-struct routed_cluster *
-routed_clusters(struct ctx *ctx, const struct config *config, struct arena *a);
+/*
+ * One entry for each pair in ProxySQLHostgroups, allocated in a. If an alias
+ * names no single cluster, the markers in the configured rows decide.
+ */
+struct routed_cluster *routed_clusters(struct ctx *ctx,
+    const struct config *config, struct proxy_rows configured, struct arena *a);
 
 /* Takes the writer out of service without closing its connections. */
 void routed_cluster_drain(struct routed_cluster *c);

@@ -145,6 +145,8 @@ write_proxy(void *arg, const char *address, void *shared)
 	for (size_t i = 0; i < s->clusters; i++) {
 		prom_label(arg, "target", "proxysql");
 		prom_label(arg, "address", address);
+		if (s->observed_only)
+			prom_label(arg, "mode", "observe");
 		prom_label(arg, "alias", s->cluster[i].alias);
 		prom_value(arg, s->cluster[i].problem[0] == '\0');
 	}
@@ -156,7 +158,7 @@ write_routing(struct prom *p, struct ctx *ctx)
 	const struct kv_shared *kv = board_get(ctx, BOARD_KV, "kv");
 
 	prom_gauge(p, "routing_in_sync",
-	    "1 if a ProxySQL or KV store matches the cluster records.");
+	    "1 if a proxy or KV store matches the cluster records.");
 	for (unsigned i = 0; kv != NULL && i < KV_STORES; i++) {
 		if (!kv->store[i].used)
 			continue;

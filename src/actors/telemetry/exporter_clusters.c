@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "actors/failure.h"
+#include "actors/routing/proxy_checks.h"
 #include "actors/telemetry/exporter.h"
 #include "analysis/note.h"
 #include "base/mem.h"
@@ -94,6 +95,52 @@ write_records(struct prom *p, const struct fleet *f,
 			continue;
 		label_cluster(p, t);
 		prom_value(p, value(t->record));
+	}
+}
+
+static void
+write_load_balancers(struct prom *p, struct ctx *ctx, const struct fleet *f)
+{
+	for (const struct tree *t = f->tree; t < f->tree + f->n; t++) {
+		const struct proxy_checks_shared *s;
+
+		if (t->record == NULL || !t->stands_for_cluster)
+			continue;
+		s = proxy_checks_ref(ctx, t->record->id);
+		for (size_t i = 0; s != NULL && i < s->proxies; i++) {
+			const struct checking_proxy *proxy = &s->proxy[i];
+			bool haproxy = strcmp(proxy->kind, "HAProxy") == 0;
+
+			prom_label(
+			    p, "target", haproxy ? "haproxy" : "load-balancer");
+			prom_label(p, "address",
+			    haproxy ? proxy->address : proxy->name);
+			label_cluster(p, t);
+			prom_value(
+			    p, proxy_is_in_sync(proxy, f->control, t->record));
+		}
+		shared_unref(s);
+	}
+}
+
+static void
+write_last_failovers(struct prom *p, const struct fleet *f)
+{
+	prom_gauge(p, "cluster_last_failover_time_seconds",
+	    "When a failover last promoted a server, in Unix time; 0: never.");
+	for (const struct tree *t = f->tree; t < f->tree + f->n; t++) {
+		const struct control_cluster_tenure *tenure;
+		struct control_iter it;
+		int64_t last = 0;
+
+		if (t->record == NULL || !t->stands_for_cluster)
+			continue;
+		record_tenures(f->control, t->record->id, &it);
+		while ((tenure = control_next(&it)) != NULL)
+			if (tenure->cause == CAUSE_FAILOVER)
+				last = wall_seconds(tenure->began);
+		label_cluster(p, t);
+		prom_value(p, (uint64_t)last);
 	}
 }
 
@@ -192,12 +239,15 @@ exporter_write_clusters(struct exporter *e, struct ctx *ctx, struct prom *p)
 	f.capacity = 1;
 	f.tree = mem_alloc(sizeof *f.tree);
 	board_each(ctx, BOARD_CLUSTER, add_tree, &f);
+	/* These continue routing_in_sync, which the caller has written last. */
+	write_load_balancers(p, ctx, &f);
 	readiness_write(e, ctx, f.control, p);
 	prom_gauge(p, "cluster_epoch", "Increases with every promotion.");
 	write_records(p, &f, epoch_of);
 	prom_gauge(p, "cluster_conflict",
 	    "1 if the cluster has more than one writable primary.");
 	write_records(p, &f, is_in_conflict);
+	write_last_failovers(p, &f);
 	write_former_primaries(p, &f);
 	write_analyses(p, &f);
 	if (config->config->prometheus_per_server_metrics)

@@ -46,6 +46,7 @@ enum run_want {
 	RUN_KEEP,  /* remember kept, then answer */
 	RUN_PLAN,  /* all known is read: call run_stage() with a fresh world */
 	RUN_HOOK,  /* run the programs of the configuration key text */
+	RUN_DRAIN, /* have proxies hold the writes of server; answer within limit */
 	RUN_AUTHORIZE, /* ask the write gate whether server may become writable;
 			* for a promotion, commit its epoch, then answer */
 };
@@ -118,6 +119,8 @@ uint64_t run_turns(const struct run *r);
 bool run_is_promoted(const struct run *r);
 /* False when the chosen server has certainly not been made writable. */
 bool run_may_have_promoted(const struct run *r);
+/* The run is being rolled back, and no longer keeps the primary read-only. */
+bool run_has_restored_writes(struct run *r);
 /* Ended, and not as the plan says; err: the first failure. */
 bool run_failed(const struct run *r, struct err *err);
 const struct track_result *run_track(const struct run *r, unsigned track);

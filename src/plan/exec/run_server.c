@@ -265,6 +265,25 @@ begin_hook(struct lane *l)
 	l->order.to = lane_step(l)->to;
 }
 
+/* ---- DRAIN_PROXIES ---- */
+
+static void
+on_drained(struct lane *l)
+{
+	if (l->reply->code != ERR_NONE) {
+		plan_warn(l->run->plan, "%s", l->reply->error);
+		l->run->log[l->step].error = arena_strdup(&l->run->arena,
+		    l->reply->error);
+	}
+	lane_done(l);
+}
+
+static void
+begin_drain_proxies(struct lane *l)
+{
+	lane_order(l, RUN_DRAIN, DUR_MS(lane_step(l)->number), on_drained);
+}
+
 /* ---- READ ---- */
 
 static void
@@ -332,5 +351,6 @@ const struct verb_way verb_ways[VERBS] = {
 	[DO_MATCH] = { .begin = begin_match },
 	[DO_COMPARE] = { .begin = begin_compare },
 	[DO_END_CLIENTS] = { .begin = begin_end_clients },
+	[DO_DRAIN_PROXIES] = { .begin = begin_drain_proxies },
 	[DO_RUN_HOOK] = { .begin = begin_hook },
 };

@@ -158,12 +158,8 @@ on_appliers_listed(struct lane *l)
 {
 	struct rows rows;
 
-	if (l->reply->code != ERR_NONE) {
-		wait_slice(l);
-		return;
-	}
 	rows_init(&rows, l->reply->rows);
-	while (rows_next_result(&rows))
+	while (l->reply->code == ERR_NONE && rows_next_result(&rows))
 		while (rows_next(&rows)) {
 			const char *state = clients_get(&rows, "State");
 
@@ -178,7 +174,15 @@ on_appliers_listed(struct lane *l)
 			    "replica", state);
 			return;
 		}
-	wait_slice(l);
+	/* A wait for a row lock has no state of its own. */
+	if (is_catch_up_late(l) && mono_sub(l->run->now, l->stood_since).us >=
+	    RUN_LEVEL.us / 2)
+		lane_fail(l, ERR_BUSY, "the replica is not catching up: its SQL "
+		    "thread completes no transaction. The primary is unchanged. "
+		    "Look for row locks, large transactions and SOURCE_DELAY on "
+		    "the replica, or add --force (API: force=true)");
+	else
+		wait_slice(l);
 }
 
 /* A server that waits for a GTID set does not say that its threads ended. */
@@ -187,11 +191,13 @@ on_looked_between(struct lane *l)
 {
 	const struct instance *in = in_of(l);
 	const struct plan_at *at = &lane_step(l)->at;
+	bool stands_still;
 
 	if (l->reply->code != ERR_NONE) {
 		on_looked_why(l);
 		return;
 	}
+	stands_still = drain_stands_still(l);
 	l->dry = is_dry(in) || (run_blocks_writes(l->run) &&
 	    is_starved(l, in)) ? l->dry + 1 : 0;
 	if (has_reached(l))
@@ -201,9 +207,10 @@ on_looked_between(struct lane *l)
 		    "source and lacks %.200s", goal_text(l));
 	else if (in->sql_state == THREAD_STOPPED && l->wait_gtid != NULL)
 		on_looked_why(l);
-	else if (must_drain(l) && drain_stands_still(l))
+	else if (must_drain(l) && stands_still)
 		drain_look(l);
-	else if (is_catch_up_late(l) && !is_dry(in) && drain_stands_still(l))
+	else if ((is_catch_up_late(l) && !is_dry(in) && stands_still) ||
+	    (run_blocks_writes(l->run) && !l->run->request.force))
 		lane_query(l, l->server, "SHOW PROCESSLIST", lane_left(l), false,
 		    on_appliers_listed);
 	else if (l->dry >= RUN_DRY_SLICES)

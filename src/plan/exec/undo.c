@@ -52,6 +52,15 @@ run_blocks_writes(struct run *r)
 	    r->back == RETURN_OPEN && *find_writable(r) != NULL;
 }
 
+bool
+run_has_restored_writes(struct run *r)
+{
+	const struct before *b = r->lane[0].undoing;
+
+	return r->taken_back && !run_blocks_writes(r) &&
+	    (b == NULL || b->kind != BEFORE_READ_ONLY);
+}
+
 /* The newest one of the lane's; the trunk undoes everybody's, and who could be
  * written to is first of all. */
 static struct before *

@@ -129,6 +129,21 @@ check_errant(struct takeover *k, const char *errant)
 	    may_is_mariadb(k->t->in) ? "" : "gtid-errant-inject-empty or ");
 }
 
+/* A proxy that does not know the candidate would be left without a writer. */
+static enum err_code
+check_proxies(struct takeover *k)
+{
+	const struct world *w = k->m->w;
+	const char *proxy = w->proxy_without == NULL ? NULL :
+	    w->proxy_without(w->proxy_arg, k->t->in->key);
+
+	if (proxy == NULL || k->m->r->force)
+		return ERR_NONE;
+	return NO(k, "%s does not check %s, and would have no writer after the "
+	    "switchover. Generate its configuration again and reload it, or add "
+	    "--force (API: force=true)", proxy, name(k, k->t));
+}
+
 /* It is named; or there is one only; or the best is wanted. */
 static enum err_code
 choose(struct takeover *k, const struct making_list *list)
@@ -156,6 +171,8 @@ choose(struct takeover *k, const struct making_list *list)
 	s.barred = barred;
 	code = successor_choose(&h, &s, &m->p->arena, m->err);
 	k->t = h.chosen;
+	if (code == ERR_NONE)
+		code = check_proxies(k);
 	return code == ERR_NONE ? check_errant(k, h.errant) : code;
 }
 
@@ -445,6 +462,11 @@ freeze(struct takeover *k, struct make_acks acks)
 	catch_up(k, LEVEL_MS, make_patience(m, k->t),
 	    "catch up before writes are blocked");
 	send_ahead(k, acks);
+	if (m->w->drain.us > 0)
+		make_step(m, (struct step){ .verb = DO_DRAIN_PROXIES, .server = so,
+			.to = PLAN_NOBODY, .number = m->w->drain.us / 1000,
+			.limit = DUR_US(m->w->drain.us + FREEZE_LIMIT.us),
+			.why = "running transactions can finish" });
 	if (!m->w->policy->keep_long_writes)
 		make_step(m, (struct step){ .verb = DO_END_CLIENTS, .server = so,
 			.to = PLAN_NOBODY, .number = 1, .limit = FREEZE_LIMIT,

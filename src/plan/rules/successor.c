@@ -35,6 +35,8 @@
 	    "its SQL thread waits for a lock") \
 	RANK(NO_PLUGIN, "the other replicas lack a semi-sync plugin", \
 	    "lacks a semi-sync plugin") \
+	RANK(UNROUTED, "a proxy does not check the other replicas", \
+	    "a proxy does not check it") \
 	RANK(DOWNTIMED, "the other replicas are in downtime", "is in downtime") \
 	RANK(LATE, "the other replicas lag", "lags too much for a quick promotion") \
 	RANK(CLASS, "it has the best promotion rule", \
@@ -284,6 +286,8 @@ rate(const struct choosing *c, struct rated *r, size_t i)
 	r->rank[RANK_LOCKED] = applier_is_locked(r->before->in);
 	r->rank[RANK_NO_PLUGIN] = old->semi_sync_source_enabled &&
 	    !in->semi_sync_available;
+	r->rank[RANK_UNROUTED] = c->s->w->proxy_without != NULL &&
+	    c->s->w->proxy_without(c->s->w->proxy_arg, in->key) != NULL;
 	r->rank[RANK_DOWNTIMED] = is_downtimed(c, in->key);
 	r->rank[RANK_LATE] = note_lags((struct nullint){ lag_of(r), true },
 	    in->sql_delay, c->s->w->policy->maintenance_lag);

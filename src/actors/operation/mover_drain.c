@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Directly before a switchover blocks writes, ProxySQL lets running
+ * transactions finish and holds new ones. The hold ends with the promotion, the
+ * rollback or the operation, whichever is first. A proxy that is down is not
+ * waited for.
+ */
+#include "config.h"
+
+#include "actors/operation/mover_state.h"
+#include "actors/routing/proxysql.h"
+
+/* A proxy answers at the limit; this leaves time for that answer to arrive. */
+#define ANSWER_SLACK DUR_MS(100)
+
+static void
+finish(struct mover *mv, struct ctx *ctx)
+{
+	unsigned ticket = mv->drain_ticket;
+
+	mv->drain_ticket = 0;
+	if (mv->drain_error.code != ERR_NONE)
+		act_log(ctx, LOG_WARNING, "%s. Continuing the switchover",
+		    mv->drain_error.text);
+	run_feed(mv->run, ticket,
+	    &(struct run_reply){
+		.code = mv->drain_error.code, .error = mv->drain_error.text },
+	    act_now(ctx));
+}
+
+void
+mover_drain(struct mover *mv, struct ctx *ctx, const struct run_order *o)
+{
+	const struct config_shared *c = config_ref(ctx);
+	const struct str_list *all = &c->config->proxysql_admin_addresses;
+	struct key writer = run_plan(mv->run)->server[o->server].key;
+
+	mv->drain_ticket = o->ticket;
+	for (size_t i = 0; i < all->count; i++) {
+		const struct proxysql_shared *s =
+		    board_get(ctx, BOARD_PROXY, all->item[i]);
+
+		if (proxysql_can_drain(s, mv->cluster)) {
+			mover_ask(mv,
+			    act_request(ctx, s->actor, proxysql_drain, o->limit,
+				.cluster = mv->cluster, .host = writer.host,
+				.port = writer.port),
+			    ASK_DRAIN, o->ticket, o->server);
+			mv->holds_writes = true;
+			mv->draining++;
+		}
+		shared_unref(s);
+	}
+	shared_unref(c);
+	if (mv->draining == 0)
+		finish(mv, ctx);
+	else
+		act_after(ctx, DUR_US(o->limit.us + ANSWER_SLACK.us),
+		    mover_drain_over);
+}
+
+void
+mover_drained(struct mover *mv, struct ctx *ctx, const char *error)
+{
+	if (error[0] != '\0')
+		err_set(&mv->drain_error, ERR_TIMEOUT, "%s", error);
+	if (--mv->draining == 0 && mv->drain_ticket != 0)
+		finish(mv, ctx);
+}
+
+void
+mover_on_drained(struct mover *mv, struct ctx *ctx, const struct msg *m)
+{
+	struct mover_ask *a = mover_answered(mv, m->serial);
+
+	if (a == NULL)
+		return;
+	mover_ask_free(a);
+	mover_drained(mv, ctx, as_proxysql_drained(m)->error);
+	if (mv->state == MOVER_RUNNING)
+		mover_drive(mv, ctx);
+}
+
+void
+mover_on_drain_over(struct mover *mv, struct ctx *ctx)
+{
+	if (mv->drain_ticket == 0 || mv->state != MOVER_RUNNING)
+		return;
+	err_set(&mv->drain_error, ERR_TIMEOUT,
+	    "A ProxySQL did not answer within ProxySQLDrainMilliseconds");
+	finish(mv, ctx);
+	mover_drive(mv, ctx);
+}
+
+void
+mover_end_drain(struct mover *mv, struct ctx *ctx)
+{
+	const struct config_shared *c;
+	const struct str_list *all;
+
+	if (!mv->holds_writes)
+		return;
+	mv->holds_writes = false;
+	mv->drain_ticket = 0;
+	c = config_ref(ctx);
+	all = &c->config->proxysql_admin_addresses;
+	for (size_t i = 0; i < all->count; i++) {
+		const struct proxysql_shared *s =
+		    board_get(ctx, BOARD_PROXY, all->item[i]);
+
+		if (s != NULL)
+			act_send(ctx, s->actor, proxysql_drain_end,
+			    .cluster = mv->cluster);
+		shared_unref(s);
+	}
+	shared_unref(c);
+}

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The load balancers that ask this node for the writers of clusters. A load
+ * balancer keeps its routing when it gets no answer, so its clients notice
+ * nothing until the primary changes. This actor notices it earlier.
+ *
+ * The state is in memory, and each node has its own.
+ */
+#ifndef ORC_ACTORS_ROUTING_PROXY_CHECKS_H
+#define ORC_ACTORS_ROUTING_PROXY_CHECKS_H
+
+#include "actors/app.h"
+#include "control/record.h"
+
+extern const struct actor_class proxy_checks_class;
+
+enum proxy_state { PROXY_CHECKING, PROXY_REJECTED, PROXY_SILENT };
+
+struct checking_proxy {
+	const char *name;	    /* "HAProxy at 10.0.0.5:6446" */
+	const char *kind, *address; /* the parts of the name */
+	enum proxy_state state;
+	const char *rejection; /* with PROXY_REJECTED: the cause and the fix */
+	wall_t last_check;
+	struct key *server; /* those that it knows */
+	size_t servers;	    /* 0: not known yet */
+};
+
+/* BOARD_PROXY_CHECKS, by cluster id */
+struct proxy_checks_shared {
+	struct shared shared;
+	struct arena arena;
+	struct checking_proxy *proxy;
+	size_t proxies;
+};
+
+/* A counted reference; NULL: no load balancer checks that cluster. */
+const struct proxy_checks_shared *
+proxy_checks_ref(struct ctx *ctx, uint64_t cluster);
+
+/* Whether the member is or can become the primary, but the proxy never asks. */
+bool proxy_omits_member(const struct checking_proxy *p,
+    const struct control *control, const struct control_cluster_member *m);
+bool proxy_is_in_sync(const struct checking_proxy *p,
+    const struct control *control, const struct control_cluster_record *r);
+/* The name of a proxy that never asks about the server, or NULL. */
+const char *proxy_checks_omitting(const void *checks, struct key server);
+
+#endif
