@@ -12,6 +12,7 @@ nobase_dist_doc_DATA = \
 	%D%/contributing.md \
 	%D%/design.md \
 	%D%/differences.md \
+	%D%/durability.md \
 	%D%/explorer.md \
 	%D%/fleet.md \
 	%D%/guarantees.md \

@@ -24,6 +24,7 @@
 #include "base/log.h"
 #include "config/filter.h"
 #include "config/pattern.h"
+#include "topology/durability_mode.h"
 #include "config/values.h"
 
 enum {
@@ -140,6 +141,7 @@ struct config_rules {
 	enum server_name server_name;
 	enum auth_method auth;
 	enum orc_identity identity;
+	enum durability_mode durability;
 	enum automatic_failover automatic_failover;
 	bool on_server; /* state is kept in MySQL, not in a file */
 	bool backend_ambiguous; /* both backends are configured, neither chosen */

@@ -372,6 +372,14 @@ see_SEMI_SYNC_COUNT(struct seer *v, const struct step *s, struct instance *in)
 }
 
 static void
+see_DURABILITY(struct seer *v, const struct step *s, struct instance *in)
+{
+	see_SEMI_SYNC_SOURCE(v, s, in);
+	if (s->number != 0)
+		see_SEMI_SYNC_COUNT(v, s, in);
+}
+
+static void
 see_FLUSH_LOGS(struct seer *v, const struct step *s, struct instance *in)
 {
 	if (s->text[0] != '\0')
@@ -414,6 +422,7 @@ see_nothing(struct seer *v, const struct step *s, struct instance *in)
 #define see_MATCH see_nothing
 #define see_RUN_HOOK see_nothing
 #define see_TEST_CHANNEL see_nothing
+#define see_END_DUMP see_nothing
 #define see_DRAIN_PROXIES see_nothing
 
 static effect_fn *const effects[VERBS] = {

@@ -307,7 +307,18 @@ struct make_acks {
 	size_t can;
 };
 struct make_acks make_semi_sync(struct making *m, const struct member *old,
-    const struct member *t, struct making_list *others);
+    const struct member *t, struct making_list *others, bool old_follows);
+/* make_durability.c: whether DurabilityPolicy decides the semi-sync of t. */
+bool make_is_managed(const struct making *m, const struct member *t);
+/* Whether a server is to acknowledge commits of t, with or without a policy. */
+bool make_will_acknowledge(const struct making *m, const struct instance *in,
+    const struct member *t);
+/*
+ * Sets plan.ack_members, and returns the wait count of t. "available": servers
+ * that can acknowledge as soon as they have been repointed.
+ */
+uint64_t make_ack_set(struct making *m, const struct member *old,
+    const struct member *t, uint64_t available);
 /* Its commits wait from then on; those of an applier, too: it must stand still. */
 void make_semi_source(struct making *m, const struct member *t, bool on);
 /*

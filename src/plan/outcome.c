@@ -6,6 +6,7 @@
 
 #include <inttypes.h>
 
+#include "control/ack_set.h"
 #include "plan/rules/applier_lock.h"
 #include "plan/rules/semi.h"
 
@@ -232,6 +233,25 @@ too_few_acks(const struct promotion *p, const struct instance *in,
 	return o;
 }
 
+static struct outcome
+runs_alone(const struct promotion *p, struct outcome o, struct arena *a)
+{
+	const char *cause = arena_printf(a,
+	    "%s runs alone (DurabilityPolicy), and automatic failover is "
+	    "blocked until a replica has caught up",
+	    name_of(p->primary, a));
+
+	if (o.code[0] != '\0')
+		cause = arena_printf(a, "%s; %s", cause, o.cause);
+	else if (count_semi_sync_replicas(p) > 0)
+		o.action = "Wait until a replica has caught up";
+	else
+		o.action = how_to_add_replica(p, a);
+	o.code = "not-durable";
+	o.cause = cause;
+	return o;
+}
+
 struct outcome
 promotion_outcome(const struct promotion *p, struct arena *a)
 {
@@ -239,6 +259,8 @@ promotion_outcome(const struct promotion *p, struct arena *a)
 	const char *name = name_of(p->primary, a);
 	struct outcome replicas = check_replicas(p, a);
 	uint64_t acks = m != NULL ? server_durability(m->in).acks : 0;
+	const struct control_ack_set *set =
+	    ack_set_established(p->world->control, p->primary);
 	const struct control_cluster_tenure *lost =
 	    m != NULL ? semi_lost_tenure(p->world, m->in) : NULL;
 
@@ -257,6 +279,8 @@ promotion_outcome(const struct promotion *p, struct arena *a)
 			true };
 	if (count_connected(p, m->in) < acks)
 		return too_few_acks(p, m->in, replicas, a);
+	if (set != NULL && set->acks == 0)
+		return runs_alone(p, replicas, a);
 	if (lost != NULL)
 		return (struct outcome){ "not-durable",
 			arena_printf(a,

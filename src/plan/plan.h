@@ -29,6 +29,7 @@
 #include "base/pack.h"
 #include "pgtid/pgtid.h"
 #include "topology/cluster.h"
+#include "topology/durability_mode.h"
 #include "control/record.h"
 
 enum verb {
@@ -191,6 +192,8 @@ struct plan {
 	 * more, and what fails after it is only reported.  PLAN_NOBODY: none. */
 	unsigned no_return;
 	uint64_t acks; /* semi-sync replicas that the chosen server is to wait for */
+	/* Its recorded set (control/ack_set.h); NULL: DurabilityPolicy has none. */
+	const char *ack_members;
 	/* What a comparison found, also when it made the plan fail. */
 	enum divergence divergence;
 	const char *divergence_detail;
@@ -276,6 +279,12 @@ struct recover_policy {
 	dur_t salvage_hooks; /* SalvageProcesses */
 };
 
+struct durability_policy {
+	enum durability_mode mode; /* DurabilityPolicy */
+	uint64_t acks;		   /* DurabilityAcknowledgements */
+	bool remote;		   /* DurabilityAcrossDataCenters */
+};
+
 /* From configuration, in the units of config.tsv. */
 struct plan_policy {
 	dur_t poll;		/* InstancePollSeconds */
@@ -309,6 +318,7 @@ struct plan_policy {
 	/* MySQLReplicationUser and its password, unless the query is set. */
 	const char *replication_user, *replication_password;
 	struct recover_policy recover;
+	struct durability_policy durability;
 };
 
 /* Whether the configuration supplies replication credentials, either way. */

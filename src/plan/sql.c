@@ -134,6 +134,20 @@ sql_semi_sync(const struct instance *in, bool source)
 }
 
 const char *
+sql_semi_sync_timeout(const struct instance *in)
+{
+	return in->semi_sync_source_new ? "rpl_semi_sync_source_timeout" :
+	    "rpl_semi_sync_master_timeout";
+}
+
+const char *
+sql_semi_sync_waits_alone(const struct instance *in)
+{
+	return in->semi_sync_source_new ? "rpl_semi_sync_source_wait_no_replica" :
+	    "rpl_semi_sync_master_wait_no_slave";
+}
+
+const char *
 sql_semi_sync_count(const struct instance *in)
 {
 	return in->semi_sync_source_new ?

@@ -106,6 +106,8 @@ void sql_channel(struct buf *b, const struct instance *in);
 /* The names of the variables, as the server has them. */
 const char *sql_semi_sync(const struct instance *in, bool source);
 const char *sql_semi_sync_count(const struct instance *in); /* of acks */
+const char *sql_semi_sync_timeout(const struct instance *in);
+const char *sql_semi_sync_waits_alone(const struct instance *in);
 const char *sql_skip_counter(const struct instance *in);
 const char *sql_net_timeout(const struct instance *in);
 /*

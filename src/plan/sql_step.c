@@ -7,6 +7,7 @@
 #include <assert.h>
 #include <inttypes.h>
 
+#include "plan/rules/durability.h"
 #include "topology/position/coord.h"
 
 typedef void write_fn(struct buf *b, const struct sql_ask *a);
@@ -172,6 +173,31 @@ semi_sync_count(struct buf *b, const struct sql_ask *a)
 	end(b);
 }
 
+/* A source that has fallen back would wait again only after its next commit. */
+static void
+durability(struct buf *b, const struct sql_ask *a)
+{
+	const struct instance *in = a->in;
+	int64_t acks = a->step->number;
+
+	if (acks == 0 ||
+	    (in->semi_sync_source_enabled && !in->semi_sync_source_status)) {
+		buf_printf(b, "SET GLOBAL %s = 0", sql_semi_sync(in, true));
+		end(b);
+	}
+	if (acks == 0)
+		return;
+	buf_printf(b, "SET GLOBAL %s = %" PRIu64, sql_semi_sync_timeout(in),
+	    DURABILITY_TIMEOUT_MS);
+	if (!in->semi_sync_waits_alone)
+		buf_printf(b, ", GLOBAL %s = 1", sql_semi_sync_waits_alone(in));
+	if (!sql_is_mariadb(in))
+		buf_printf(b, ", GLOBAL %s = %" PRId64, sql_semi_sync_count(in),
+		    acks);
+	buf_printf(b, ", GLOBAL %s = 1", sql_semi_sync(in, true));
+	end(b);
+}
+
 static void
 flush_logs(struct buf *b, const struct sql_ask *a)
 {
@@ -252,6 +278,7 @@ static write_fn *const write_of[VERBS] = {
 	[DO_SEMI_SYNC_COUNT] = semi_sync_count,
 	[DO_SEMI_SYNC_SOURCE] = semi_sync,
 	[DO_SEMI_SYNC_REPLICA] = semi_sync,
+	[DO_DURABILITY] = durability,
 	[DO_FLUSH_LOGS] = flush_logs,
 	[DO_PURGE_LOGS] = purge_logs,
 	[DO_RELEASE_COMMITS] = release_commits,

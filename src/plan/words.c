@@ -80,6 +80,8 @@ static const struct {
 	[DO_TEST_CHANNEL] = { "test a replication login to % on a temporary channel",
 	    "remove that channel" },
 	[DO_DRAIN_PROXIES] = { "hold its new writes in ProxySQL", NULL },
+	[DO_DURABILITY] = { "set the semi-sync settings of the primary", "none" },
+	[DO_END_DUMP] = { "end the dump thread of %", "none" },
 	[DO_RUN_HOOK] = { "run hooks", "none" },
 };
 

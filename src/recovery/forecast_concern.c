@@ -206,7 +206,8 @@ look_primary(struct view *v)
 		left += v->c->member[i]->in->semi_sync_replica_enabled &&
 		    world_is_fresh(v->c->w, v->c->member[i]) &&
 		    !key_eq(v->c->member[i]->in->key, in->key);
-	if (left < in->semi_sync_wait_count + 1)
+	if (left < in->semi_sync_wait_count + 1 &&
+	    !v->c->w->policy->durability.remote)
 		ADD(v, FEW_ACKS, "add a semi-sync replica",
 		    "has a wait count of %" PRIu64 ", and its successor would "
 		    "have %" PRIu64 " semi-sync replicas", in->semi_sync_wait_count,

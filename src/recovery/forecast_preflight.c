@@ -8,6 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "control/ack_set.h"
 #include "plan/make.h"
 #include "plan/rules/applier_lock.h"
 #include "plan/rules/preflight.h"
@@ -317,7 +318,10 @@ why_no_ack(const struct review *v, const struct member *m,
 
 	if (!world_is_fresh(v->w, m))
 		return "it is unreachable";
-	if (!semi_is_replica(in))
+	if (v->f->plan.ack_members != NULL &&
+	    !ack_list_has(v->f->plan.ack_members, in->key))
+		return "DurabilityPolicy does not let it";
+	if (v->f->plan.ack_members == NULL && !semi_is_replica(in))
 		return "semi-sync is not enabled on it";
 	if (key_eq(in->source_key, successor->in->key))
 		return in->io_running ? NULL : "its I/O thread is not running";
@@ -340,8 +344,8 @@ why_no_ack(const struct review *v, const struct member *m,
 static bool
 lacks_only_semi_sync(const struct review *v, const struct member *m)
 {
-	return world_is_fresh(v->w, m) && m->in->io_running &&
-	       m->in->semi_sync_available &&
+	return v->f->plan.ack_members == NULL && world_is_fresh(v->w, m) &&
+	       m->in->io_running && m->in->semi_sync_available &&
 	       !m->in->semi_sync_replica_enabled && !is_lost(v, m);
 }
 
@@ -385,6 +389,7 @@ review_commits(struct review *v, const struct member *successor)
 	uint64_t timeout_ms = successor->in->semi_sync_source_timeout_ms;
 	const char *example = "", *command = "", *fix = "";
 	struct forecast *f = v->f;
+	bool managed = f->plan.ack_members != NULL;
 	uint64_t acks = 0;
 
 	for (size_t i = 0; i < v->c->members && acks < f->plan.acks; i++) {
@@ -407,9 +412,14 @@ review_commits(struct review *v, const struct member *successor)
 			command = forecast_command(
 			    f, "enable-semi-sync-replica", m->in->key);
 	}
-	if (acks >= f->plan.acks || !successor->in->semi_sync_waits_alone)
+	if (acks >= f->plan.acks ||
+	    (managed ? v->w->policy->durability.mode != DURABILITY_WAIT
+		     : !successor->in->semi_sync_waits_alone))
 		return;
-	if (timeout_ms > (uint64_t)TOLERABLE_WAIT.us / 1000) {
+	if (managed)
+		fix = "Add or repair a replica, or set DurabilityPolicy to "
+		      "continue-alone";
+	if (managed || timeout_ms > (uint64_t)TOLERABLE_WAIT.us / 1000) {
 		struct forecast_concern *c =
 		    ADD(v, NO_COMMITS, successor, command,
 			"would have %" PRIu64

@@ -75,6 +75,8 @@ reconcile(const struct reconcile_input *in, struct actions *out)
 			return;
 	if (!p.confirming)
 		in->memory->shape_since = (wall_t){ 0 };
+	if (!p.checkpointing)
+		in->memory->checkpoint.since = (wall_t){ 0 };
 	if (!p.watching)
 		in->memory->idle_since = (wall_t){ 0 };
 }
@@ -127,6 +129,8 @@ reconcile_memory_fini(struct reconcile_memory *memory)
 {
 	struct attempt *a;
 
+	mem_free(memory->checkpoint.file);
+	mem_free(memory->checkpoint.history);
 	while ((a = memory->attempts) != NULL) {
 		memory->attempts = a->next;
 		mem_free(a);

@@ -24,12 +24,26 @@ struct reconcile_policy {
 	uint64_t reloads;	   /* of the configuration */
 };
 
+/* Probes and a position of the primary that confirm a step of durability.h. */
+struct durability_checkpoint {
+	uint64_t situation; /* digest of the facts that are being confirmed */
+	wall_t since;	    /* they have held since; unset: there are none */
+	wall_t booted;	    /* the start time of the primary then */
+	wall_t probed;	    /* when probes were last requested */
+	wall_t taken;	    /* when the position was; unset: not yet */
+	char *file, *history;
+	int64_t position;
+	uint64_t progress; /* of commits, unchanged since "still_since" */
+	wall_t still_since;
+};
+
 /*
  * What one pass over a cluster leaves for the next: backoff and confirmation.
  * It starts as zeros, and losing it only repeats work.
  */
 struct reconcile_memory {
 	struct attempt *attempts;
+	struct durability_checkpoint checkpoint;
 	uint64_t shape;	    /* digest of the topology that is being confirmed */
 	wall_t shape_since; /* unset: none is */
 	wall_t missing_since; /* a member is not known; unset: all are */

@@ -14,12 +14,15 @@ enum purpose {
 	FOR_USER,
 	FOR_SWITCHOVER,
 	FOR_RESET,
+	FOR_FEWER_ACKS,
+	FOR_MORE_ACKS,
 	FOR_WRITES,
 	FOR_REPOINT,
 	FOR_REJOIN,
 	FOR_COMPARISON,
 	FOR_START,
 	FOR_SEMI_SYNC,
+	FOR_DISCONNECT,
 	PURPOSES,
 };
 
@@ -30,6 +33,8 @@ struct attempt {
 	uint64_t epoch;
 	bool running;
 	bool obsolete; /* the running operation began in an earlier epoch */
+	unsigned enablings; /* of semi-sync, since it last acknowledged */
+	bool disconnected;  /* its dump thread was ended during this outage */
 	enum purpose purpose;
 	wall_t began;
 	wall_t rejoin_began; /* the last automatic rejoin */
@@ -73,9 +78,10 @@ struct pass {
 	struct subject primary; /* its row is NULL if it was forgotten */
 	struct subject *other;	/* in key order */
 	size_t others;
-	bool undecided;	 /* which server is the primary is being confirmed */
-	bool watching;	 /* a rule uses idle_since of the memory */
-	bool confirming; /* a rule has called pass_confirmed() */
+	bool undecided;	    /* which server is the primary is being confirmed */
+	bool watching;	    /* a rule uses idle_since of the memory */
+	bool checkpointing; /* a rule uses the checkpoint of the memory */
+	bool confirming;    /* a rule has called pass_confirmed() */
 };
 
 #define CLUSTER_RULE(name, class, text) bool rule_##name(struct pass *p);
@@ -95,6 +101,8 @@ const struct subject *pass_find(const struct pass *p, struct key key);
 /* Follows sources up to the primary or a root; NULL in a ring without it. */
 const struct member *pass_top(const struct pass *p, const struct member *m);
 bool pass_primary_writable(const struct pass *p);
+/* Whether the primary has restarted, with weaker semi-sync settings. */
+bool pass_lost_durability(const struct pass *p);
 /* Whether an operation holds the server's lock. */
 bool pass_locked(struct pass *p, const struct subject *s);
 /*

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "analysis/rewind.h"
+#include "control/ack_set.h"
 #include "recovery/reconcile_pass.h"
 #include "recovery/vacancy.h"
 
@@ -231,8 +232,8 @@ rule_reopen(struct pass *p)
 
 /* ---- semi-sync ---- */
 
-static bool
-lost_durability_in_restart(const struct pass *p)
+bool
+pass_lost_durability(const struct pass *p)
 {
 	struct durability d = server_durability(p->primary.in);
 
@@ -249,7 +250,7 @@ rule_track_durability(struct pass *p)
 	struct durability d;
 
 	if (!pass_primary_writable(p) || p->record->recovery != 0 ||
-	    lost_durability_in_restart(p))
+	    pass_lost_durability(p))
 		return false;
 	/* Other rules compare a restarted primary until its start is stored. */
 	if (server_restarted(p->primary.m, t.booted) &&
@@ -276,7 +277,8 @@ bool
 rule_restore_durability(struct pass *p)
 {
 	if (p->in->policy.repair_semi_sync && p->in->policy.managed &&
-	    pass_primary_writable(p) && lost_durability_in_restart(p) &&
+	    pass_primary_writable(p) && pass_lost_durability(p) &&
+	    ack_set_established(p->c, p->primary.key) == NULL &&
 	    pass_count_replicas(p, true) >= p->tenure->acks &&
 	    pass_operate(p, &p->primary, FOR_SEMI_SYNC, "restore-semi-sync",
 		KEY_NONE) != NULL)

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/digest.h"
+#include "plan/rules/durability.h"
 #include "recovery/reconcile_pass.h"
 #include "topology/position/history.h"
 
@@ -269,8 +270,13 @@ rule_mark(struct pass *p, const struct subject *s)
 }
 
 static bool
-lacks_semi_sync_replicas(const struct instance *in)
+lacks_semi_sync_replicas(const struct pass *p)
 {
+	const struct instance *in = p->primary.in;
+
+	if (ack_set_established(p->c, in->key) != NULL &&
+	    in->semi_sync_source_clients < durability_wanted(p->w, in))
+		return true;
 	return in->semi_sync_source_enabled && in->semi_sync_source_status &&
 	       in->semi_sync_source_clients < in->semi_sync_wait_count;
 }
@@ -289,8 +295,8 @@ is_rejoin_enabled(const struct pass *p, const struct subject *s)
 {
 	const struct reconcile_policy *policy = &p->in->policy;
 
-	if (policy->rejoin || (policy->rejoin_for_semi_sync &&
-				  lacks_semi_sync_replicas(p->primary.in)))
+	if (policy->rejoin ||
+	    (policy->rejoin_for_semi_sync && lacks_semi_sync_replicas(p)))
 		return true;
 	/* An adoption is the operator's work, and may leave servers behind. */
 	if (p->tenure->cause == CAUSE_ADOPTION)
@@ -319,7 +325,7 @@ rule_rejoin(struct pass *p, const struct subject *s)
 	    s->row->compared_epoch == p->record->epoch)
 		return false;
 	a = current_attempt(p, s);
-	if (lacks_semi_sync_replicas(p->primary.in))
+	if (lacks_semi_sync_replicas(p))
 		shorten_backoff(a, REJOIN_AGAIN_URGENT);
 	if (a->backoff[FOR_REJOIN].done ||
 	    pass_operate(p, s, FOR_REJOIN, "rejoin", p->primary.key) == NULL)

@@ -80,6 +80,9 @@ struct forecast_concern *status_add(struct status *s, enum concern what,
 const struct status_member *status_find(const struct status *s, struct key key);
 /* Whether the member is reachable and has read_only=OFF. */
 bool status_is_writable(const struct status_member *member);
+/* The conditions of DurabilityPolicy. True if the policy is in force. */
+bool status_check_durability(struct status *s);
+void status_durability_json(const struct status *s, struct json *w);
 /* The conditions of the primary; those of the failover must exist already. */
 void status_check_primary(struct status *s);
 

@@ -14,6 +14,7 @@
 
 #include "analysis/primary_alert.h"
 #include "analysis/rewind.h"
+#include "plan/rules/durability.h"
 #include "plan/rules/preflight.h"
 #include "plan/sql.h"
 #include "recovery/known_history.h"
@@ -291,6 +292,8 @@ add_semi_sync_replica(struct status *s)
 		if (r->reachable && r->m->in->io_running &&
 		    key_eq(r->m->in->source_key, s->primary->key) &&
 		    r->m->in->semi_sync_available &&
+		    durability_is_allowed(
+			s->c.world, r->m->in, s->primary->m->in) &&
 		    !r->m->in->semi_sync_replica_enabled)
 			return forecast_command(
 			    s->f, "enable-semi-sync-replica", r->key);
@@ -672,7 +675,8 @@ status_check_primary(struct status *s)
 		check_unreachable(s);
 		return;
 	}
-	check_semi_sync(s);
+	if (!status_check_durability(s))
+		check_semi_sync(s);
 	if (p->m->in->read_only)
 		check_read_only(s);
 	else

@@ -176,6 +176,8 @@ status_json(const struct status *s, struct json *w)
 	json_kbool(w, "Redundant", s->holds[DIMENSION_REDUNDANT]);
 	json_kbool(w, "ReadyToFailOver", s->holds[DIMENSION_FAILOVER]);
 	json_kstr(w, "Durability", f->promise);
+	json_key(w, "DurabilityPolicy");
+	status_durability_json(s, w);
 	json_kstr(
 	    w, "Successor", f->planned ? server_text(s, f->plan.chosen) : "");
 	json_key(w, "Conditions");

@@ -6,6 +6,7 @@ src_topology_libtopology_a_SOURCES = \
 	%D%/channel.h \
 	%D%/cluster.c \
 	%D%/cluster.h \
+	%D%/durability_mode.h \
 	%D%/errant.c \
 	%D%/errant_doubt.c \
 	%D%/gtid_origin.c \

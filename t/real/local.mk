@@ -16,7 +16,7 @@ REAL_TESTS += %D%/web_cluster_state.t
 REAL_TESTS += %D%/rejoin.t %D%/galera.t
 REAL_TESTS += %D%/commit_waits.t %D%/conditions.t %D%/status.t
 REAL_TESTS += %D%/channel_tls.t %D%/filters.t %D%/regrant.t %D%/statements.t
-REAL_TESTS += %D%/cluster_state.t %D%/durability.t %D%/switches.t
+REAL_TESTS += %D%/cluster_state.t %D%/durability.t %D%/durability_policy.t %D%/switches.t
 REAL_TESTS += %D%/relay_log.t %D%/candidates.t %D%/accounts.t %D%/liveness.t \
 	%D%/multi_source.t %D%/versions.t %D%/reports.t %D%/conformance.t
 REAL_TESTS += %D%/failover.t %D%/takeover.t %D%/heirs.t %D%/intermediate.t \

@@ -135,6 +135,7 @@ check_PROGRAMS += %D%/mutants.t
 TESTS += %D%/mutants.t
 t_sim_mutants_t_SOURCES = %D%/mutants.c %D%/scenario.c %D%/scenario.h \
 	%D%/scenario_gate.c %D%/scenario_history.c %D%/scenario_operator.c %D%/scenario_repair.c \
+	%D%/scenario_durability.c src/recovery/durability.c \
 	src/recovery/judge.c src/recovery/reconcile.c \
 	src/recovery/reconcile_adopt.c src/recovery/reconcile_conflict.c \
 	src/recovery/write_gate.c

@@ -20,11 +20,14 @@ static const char *const mutants[] = {
 #include "recovery/write_gate.def"
 	"obey_noop", "obey_pause", "obey_conflict", "obey_switch",
 	"recover_recorded_primary", "adopt_continuation", "store_veto",
-	"keep_conflict", "fence_on_adoption", "doubt_restored_record"
+	"keep_conflict", "fence_on_adoption", "doubt_restored_record",
+	"confirm_before_alone", "record_before_alone", "keep_connected",
+	"keep_only_copy"
 };
 
 static const struct scenario *const tables[] = { operator_scenarios,
-	repair_scenarios, gate_scenarios, history_scenarios };
+	repair_scenarios, gate_scenarios, history_scenarios,
+	durability_scenarios };
 
 static void
 test_scenario(const struct scenario *scenario, const char *version)

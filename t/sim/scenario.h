@@ -12,7 +12,8 @@
 struct scene {
 	struct stage *st;
 	struct model_server *a, *b, *c;
-	unsigned changes;  /* statements that have changed a server */
+	unsigned changes;     /* statements that have changed a server */
+	unsigned fatal_order; /* the daemon dies at this statement; 0: none */
 	char failure[200]; /* the first expectation that did not hold; or "" */
 };
 
@@ -26,7 +27,7 @@ struct scenario {
 
 /* Each ends with a row of zeros. */
 extern const struct scenario operator_scenarios[], repair_scenarios[],
-    gate_scenarios[], history_scenarios[];
+    gate_scenarios[], history_scenarios[], durability_scenarios[];
 
 void scene_play(
     struct scene *s, const struct scenario *scenario, const char *version);

@@ -9,6 +9,7 @@
 #include "actors/operation/mover_state.h"
 #include "analysis/rewind.h"
 #include "base/mem.h"
+#include "plan/rules/durability.h"
 #include "recovery/write_gate.h"
 
 static bool
@@ -60,6 +61,15 @@ send_command(struct ctx *ctx, struct buf *b)
 	return serial;
 }
 
+/* Under DurabilityPolicy, commits on a primary wait without a timeout. */
+static void
+require_acks(struct mover *mv, uint64_t acks)
+{
+	if (acks > 0)
+		mv->durability =
+		    (struct durability){ acks, DURABILITY_TIMEOUT_MS, true };
+}
+
 static void
 commit(struct mover *mv, struct ctx *ctx, const struct run_order *o,
     const struct write_request *q)
@@ -80,6 +90,14 @@ commit(struct mover *mv, struct ctx *ctx, const struct run_order *o,
 		send_command(ctx, &b);
 	}
 	mv->durability = promotion_durability(q, p->acks);
+	if (p->ack_members != NULL) {
+		require_acks(mv, p->acks);
+		command_pack(&b, put_ack_set, .at = c.at, .key = key,
+		    .epoch = c.epoch + 1, .promotion = true,
+		    .established = true, .acks = p->acks,
+		    .members = p->ack_members, .owner = mv->owner);
+		send_command(ctx, &b);
+	}
 	c.acks = mv->durability.acks;
 	c.ack_timeout = mv->durability.timeout_ms;
 	c.waits_alone = mv->durability.waits_alone;
@@ -117,12 +135,16 @@ decide(struct mover *mv, struct ctx *ctx, const struct run_order *o,
 {
 	const struct control_cluster_tenure *t =
 	    record_tenure(q->world->control, q->record);
+	const struct control_ack_set *set =
+	    ack_set_of(q->world->control, q->record->primary);
 	bool primary = key_eq(q->server->in->key, q->record->primary);
 	struct buf b = { 0 };
 
 	if (primary)
 		mv->durability = (struct durability){ t->acks, t->ack_timeout,
 			t->waits_alone };
+	if (primary && set != NULL)
+		require_acks(mv, set->acks);
 	/* An operator's set-writeable overrides the gate, and releases a fence.
 	 */
 	if (has_flag(mv, PLAN_OVERRIDES_GATE)) {

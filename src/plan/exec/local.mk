@@ -12,6 +12,7 @@ src_plan_libplan_a_SOURCES += \
 	%D%/run_compare.c \
 	%D%/run_compare_log.c \
 	%D%/run_drain.c \
+	%D%/run_durability.c \
 	%D%/run_impl.h \
 	%D%/run_lane.c \
 	%D%/run_logs.c \

@@ -55,10 +55,10 @@ restore_durability(struct lane *l, struct durability wanted)
 		return;
 	}
 	if (in->semi_sync_source_timeout_ms < wanted.timeout_ms)
-		add_setting(&b,
-		    in->semi_sync_source_new ? "rpl_semi_sync_source_timeout"
-					     : "rpl_semi_sync_master_timeout",
-		    wanted.timeout_ms);
+		add_setting(&b, sql_semi_sync_timeout(in), wanted.timeout_ms);
+	if (wanted.waits_alone && !in->semi_sync_waits_alone &&
+	    l->run->world->policy->durability.mode != DURABILITY_OFF)
+		add_setting(&b, sql_semi_sync_waits_alone(in), 1);
 	if (!sql_is_mariadb(in) && in->semi_sync_wait_count > 0 &&
 	    in->semi_sync_wait_count < wanted.acks)
 		add_setting(&b, sql_semi_sync_count(in), wanted.acks);

@@ -411,6 +411,12 @@ lane_fn begin_release;
 
 lane_fn wait_on; /* for another slice */
 
+/* run_durability.c */
+bool durability_is_so(struct lane *l);
+lane_fn begin_end_dump;
+/* By the recorded set of its source; SEMI_ASIS if that has none. */
+enum semi run_recorded_semi_sync(const struct run *r, const struct instance *in);
+
 /* run_drain.c */
 bool drain_stands_still(struct lane *l); /* since the last time */
 lane_fn drain_look;

@@ -158,14 +158,15 @@ run_prepare_semi_sync(struct lane *l)
 {
 	struct run *r = l->run;
 	const struct instance *in = run_in(r, l->server);
+	enum semi recorded = run_recorded_semi_sync(r, in);
 	bool wanted;
 
-	if (l->state == LANE_UNDO || in->semi_sync_priority == 0 ||
-	    !in->semi_sync_available)
+	if (l->state == LANE_UNDO || !in->semi_sync_available ||
+	    (in->semi_sync_priority == 0 && recorded == SEMI_ASIS))
 		return;
-	if (in->semi_sync_source_enabled)
+	if (in->semi_sync_source_enabled && in->semi_sync_priority > 0)
 		set_semi_sync(l, true, false);
-	switch (run_semi_sync(r, l->server)) {
+	switch (recorded != SEMI_ASIS ? recorded : run_semi_sync(r, l->server)) {
 	case SEMI_ON: wanted = true; break;
 	case SEMI_OFF: wanted = false; break;
 	default: return;

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 src_plan_libplan_a_SOURCES += \
 	%D%/make_complete.c \
+	%D%/make_durability.c \
 	%D%/make_failover.c \
 	%D%/make_failover.h \
 	%D%/make_failover_co.c \

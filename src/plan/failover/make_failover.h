@@ -44,6 +44,18 @@ enum err_code promise_check_heirs(const struct failover *f,
 enum err_code promise_check_loss(const struct failover *f,
     const struct member *t);
 
+/* Whether all that the server has received from the old primary is accounted for. */
+bool promise_accounts_for(const struct failover *f, const struct succession *s,
+    struct key key);
+
+/* ---- make_durability.c ---- */
+
+/* INVALID: the primary ran alone, or too many of its recorded replicas are away. */
+enum err_code promise_check_ack_set(const struct failover *f,
+    const struct succession *s, const struct control_ack_set *set);
+/* Whether the recorded set shows that r has acknowledged nothing of its own. */
+bool promise_excludes(const struct failover *f, const struct member *r);
+
 /* ---- make_promise_relay.c ---- */
 
 /* INVALID: no replica has a commit that the primary is known to have made. */

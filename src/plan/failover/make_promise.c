@@ -8,7 +8,7 @@
 #include "plan/failover/make_failover.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/relay_log.h"
-#include "control/record.h"
+#include "control/ack_set.h"
 
 /*
  * Was anybody promised that no commit is lost, and is that to be kept?  A new primary
@@ -276,6 +276,18 @@ is_had(const struct failover *f, const struct succession *s,
 	return had;
 }
 
+bool
+promise_accounts_for(const struct failover *f, const struct succession *s,
+    struct key key)
+{
+	const struct member *r = world_find(f->m->w, key);
+	size_t i = failover_find(s, key);
+
+	if (i < s->n)
+		return is_asked(f, s, i);
+	return r != NULL && world_is_fresh(f->m->w, r) && is_had(f, s, r);
+}
+
 /*
  * The old one had given up waiting for replicas when it was seen last.  Before that
  * somebody acknowledged, who may have been lost first, and have more than the others.
@@ -411,7 +423,7 @@ promise_check_loss(const struct failover *f, const struct member *t)
 
 		if ((!world_is_fresh(m->w, r) ||
 			failover_lost_why(m->p, r->in->key) != NULL) &&
-		    r->in->semi_sync_replica_enabled)
+		    r->in->semi_sync_replica_enabled && !promise_excludes(f, r))
 			return err_set(m->err, ERR_INVALID,
 			    "%s may have acknowledged transactions that %s "
 			    "lacks, and cannot pass them on: %.200s. To accept "
@@ -426,8 +438,12 @@ promise_check_loss(const struct failover *f, const struct member *t)
 enum err_code
 promise_check(const struct failover *f, const struct succession *s)
 {
+	const struct control_ack_set *set = ack_set_established(f->m->w->control,
+	    f->old->in->key);
 	enum err_code code = check_heir(f, s);
 
+	if (code == ERR_NONE && set != NULL)
+		return promise_check_ack_set(f, s, set);
 	if (code == ERR_NONE)
 		code = check_ackers(f, s);
 	return code == ERR_NONE ? check_past(f, s) : code;

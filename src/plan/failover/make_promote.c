@@ -13,7 +13,6 @@
 
 #include "plan/make.h"
 #include "plan/rules/applier_lock.h"
-#include "plan/rules/semi.h"
 #include "plan/rules/reach.h"
 #include "plan/sql.h"
 #include "analysis/note.h"
@@ -52,12 +51,13 @@ is_soon_there(const struct member *r)
 }
 
 static bool
-can_acknowledge(const struct making *m, const struct member *r)
+can_acknowledge(const struct making *m, const struct member *r,
+    const struct member *t)
 {
 	const struct instance *was = before(m, r);
 
 	/* Who lags gets to the new commits late. */
-	return world_is_fresh(m->w, r) && semi_is_replica(was) &&
+	return world_is_fresh(m->w, r) && make_will_acknowledge(m, was, t) &&
 	    !was->io_waits_for_disk && !applier_blocks_repoint(was) &&
 	    !note_lags(was->lag_seconds, was->sql_delay,
 		m->w->policy->maintenance_lag) && was->sql_delay == 0 &&
@@ -87,7 +87,7 @@ put_ackers_first(struct making *m, const struct member *t,
 	for (size_t i = 0; i < list->n; i++) {
 		const struct member *r = list->at[i];
 
-		if (!can_acknowledge(m, r) || make_needs_relay_log(m, r, t))
+		if (!can_acknowledge(m, r, t) || make_needs_relay_log(m, r, t))
 			continue;
 		list->at[i] = list->at[can];
 		list->at[can++] = r;
@@ -138,12 +138,16 @@ fit_acks(struct making *m, const struct instance *t, struct make_acks *acks)
 
 struct make_acks
 make_semi_sync(struct making *m, const struct member *old,
-    const struct member *t, struct making_list *others)
+    const struct member *t, struct making_list *others, bool old_follows)
 {
-	struct make_acks acks = { acks_wanted(m, old->in, t->in), 0 };
+	struct make_acks acks = { 0 };
 	unsigned st = make_server(m, t);
 
-	if (acks.wanted > 0) {
+	if (make_is_managed(m, t)) {
+		acks.can = put_ackers_first(m, t, others);
+		acks.wanted = make_ack_set(m, old, t, acks.can +
+		    (old_follows && make_will_acknowledge(m, old->in, t)));
+	} else if ((acks.wanted = acks_wanted(m, old->in, t->in)) > 0) {
 		acks.can = put_ackers_first(m, t, others);
 		fit_acks(m, t->in, &acks);
 	}
@@ -368,7 +372,8 @@ static size_t
 attach_ackers(struct promoting *pr)
 {
 	struct making *m = pr->m;
-	struct make_acks acks = make_semi_sync(m, pr->old, pr->t, &pr->other);
+	struct make_acks acks = make_semi_sync(m, pr->old, pr->t, &pr->other,
+	    false);
 	size_t first;
 
 	make_semi_source(m, pr->t, acks.wanted > 0);

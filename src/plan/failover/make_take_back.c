@@ -263,7 +263,7 @@ write_here(const struct taking_back *k)
 	was.in = &in;
 	in.semi_sync_source_enabled |= k->r->acks > 0;
 	make_semi_source(m, k->old,
-	    make_semi_sync(m, &was, k->old, &list).wanted > 0);
+	    make_semi_sync(m, &was, k->old, &list, false).wanted > 0);
 	m->p->no_return = (unsigned)m->p->steps;
 	make_step(m, (struct step){ .verb = DO_WRITABLE, .server = so,
 		.to = PLAN_NOBODY, .needs = MUST(NO_REPLICA),

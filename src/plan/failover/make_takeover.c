@@ -26,7 +26,6 @@
 
 #include "plan/make.h"
 #include "plan/rules/preflight.h"
-#include "plan/rules/semi.h"
 #include "plan/rules/successor.h"
 #include "topology/position/coord.h"
 #include "base/wire.h"
@@ -350,6 +349,21 @@ can_go_first(const struct takeover *k, const struct member *r)
 	    !(k->old->in->semi_sync_source_enabled && in->semi_sync_replica_enabled);
 }
 
+/* Under DurabilityPolicy, the two primaries can have different sets and counts. */
+static size_t
+count_spared(const struct takeover *k, struct make_acks acks)
+{
+	size_t have = acks.can + k->t->in->semi_sync_replica_enabled;
+	uint64_t needed = acks.wanted;
+
+	if (k->m->p->ack_members != NULL) {
+		needed = server_durability(k->old->in).acks;
+		for (size_t i = 0; i < acks.can; i++)
+			have -= !k->others.at[i]->in->semi_sync_replica_status;
+	}
+	return have > needed ? have - needed : 0;
+}
+
 /*
  * Semi-sync replicas that the primary can spare go below t.  Without those and without
  * credentials for a test channel, one other replica does.  It is the last choice: after
@@ -359,8 +373,7 @@ static void
 send_ahead(struct takeover *k, struct make_acks acks)
 {
 	struct making *m = k->m;
-	size_t have = acks.can + k->t->in->semi_sync_replica_enabled;
-	size_t spared = have > acks.wanted ? have - acks.wanted : 0;
+	size_t spared = count_spared(k, acks);
 	size_t from = m->p->steps;
 	bool moved = false;
 
@@ -405,14 +418,16 @@ count_future_acks(const struct takeover *k)
 {
 	uint64_t n = (k->twin != NULL || (k->start_old &&
 		!leaves_old_behind(k, NULL))) &&
-	    (semi_is_replica(k->old->in) || k->t->in->semi_sync_replica_enabled);
+	    (make_will_acknowledge(k->m, k->old->in, k->t) ||
+		(k->t->in->semi_sync_replica_enabled &&
+		    !make_is_managed(k->m, k->t)));
 
 	for (size_t i = 0; i < k->m->w->n; i++) {
 		const struct member *r = k->m->w->at[i];
 		struct err err = ERR_INIT;
 
 		if (r == k->t || r == k->old || !world_is_fresh(k->m->w, r) ||
-		    !r->in->io_running || !semi_is_replica(r->in))
+		    !r->in->io_running || !make_will_acknowledge(k->m, r->in, k->t))
 			continue;
 		if (make_is_source(k->t, r))
 			n++;
@@ -509,7 +524,8 @@ begin(struct takeover *k, const struct making_list *list)
 	make_held(m, k->old);
 	make_held(m, k->t);
 	test_old_channel(k);
-	acks = make_semi_sync(m, k->old, k->t, &k->others);
+	acks = make_semi_sync(m, k->old, k->t, &k->others,
+	    k->start_old && !leaves_old_behind(k, NULL));
 	code = check_acks(k, acks.wanted);
 	if (code == ERR_NONE)
 		freeze(k, acks);
@@ -572,7 +588,7 @@ change_roles(struct takeover *k)
 		make_step(k->m, (struct step){ .verb = DO_SEMI_SYNC_SOURCE,
 			.server = so, .to = PLAN_NOBODY,
 			.why = "it no longer accepts writes" });
-	if (k->t->in->semi_sync_replica_enabled)
+	if (k->t->in->semi_sync_replica_enabled && k->m->p->ack_members == NULL)
 		make_step(k->m, (struct step){ .verb = DO_SEMI_SYNC_REPLICA,
 			.server = so, .to = PLAN_NOBODY, .number = 1,
 			.why = "it takes over the semi-sync role of the promoted "
@@ -789,7 +805,7 @@ prepare_acks(struct takeover *k)
 
 	was.in = &in;
 	in.semi_sync_source_enabled |= k->t->in->semi_sync_source_enabled;
-	return make_semi_sync(k->m, &was, k->t, &k->others).wanted;
+	return make_semi_sync(k->m, &was, k->t, &k->others, k->start_old).wanted;
 }
 
 enum err_code

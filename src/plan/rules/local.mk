@@ -3,6 +3,8 @@ src_plan_libplan_a_SOURCES += \
 	%D%/applier_lock.h \
 	%D%/candidate.c \
 	%D%/candidate.h \
+	%D%/durability.c \
+	%D%/durability.h \
 	%D%/may.c \
 	%D%/need.c \
 	%D%/needs.def \

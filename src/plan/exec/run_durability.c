@@ -1,0 +1,176 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The verbs of DurabilityPolicy: the semi-sync settings of a primary, and the
+ * end of the dump thread of a replica that is gone.
+ */
+#include "config.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "mysql/rows.h"
+#include "plan/exec/run_impl.h"
+#include "plan/rules/durability.h"
+
+/* ---- DURABILITY ---- */
+
+bool
+durability_is_so(struct lane *l)
+{
+	const struct instance *in = run_in(l->run, l->server);
+	uint64_t acks = (uint64_t)lane_step(l)->number;
+
+	return acks == 0 ? !in->semi_sync_source_enabled
+			 : durability_enforced(in) == acks;
+}
+
+/* ---- before an I/O thread starts ---- */
+
+/* The set of a server that is being promoted is recorded before it is writable.
+ */
+enum semi
+run_recorded_semi_sync(const struct run *r, const struct instance *in)
+{
+	const struct world *w = r->world;
+	const struct member *source = world_find(w, in->source_key);
+	const struct control_ack_set *set =
+	    ack_set_established(w->control, in->source_key);
+	const char *members = NULL;
+
+	if (source == NULL || w->policy->durability.mode == DURABILITY_OFF)
+		return SEMI_ASIS;
+	if (key_eq(r->plan->chosen, in->source_key))
+		members = r->plan->ack_members;
+	if (members == NULL && set != NULL &&
+	    record_has_role(w->control, in->source_key, ROLE_PRIMARY))
+		members = set->members;
+	if (members == NULL)
+		return SEMI_ASIS;
+	return ack_list_has(members, in->key) &&
+		       durability_is_allowed(w, in, source->in)
+		   ? SEMI_ON
+		   : SEMI_OFF;
+}
+
+/* ---- END_DUMP ---- */
+
+static bool
+is_dump_thread(const struct rows *r)
+{
+	return strncasecmp(clients_get(r, "Command"), "Binlog Dump",
+		   strlen("Binlog Dump")) == 0;
+}
+
+/* The process list has HOST:PORT. */
+static bool
+comes_from(const struct rows *r, const char *host)
+{
+	const char *client = clients_get(r, "Host");
+	size_t length = strlen(host);
+
+	return strncasecmp(client, host, length) == 0 && client[length] == ':';
+}
+
+/* What the list of replicas and the process list say about one replica. */
+struct dump_search {
+	unsigned replicas, threads;
+	unsigned position; /* in the list of replicas, from 1; 0: not there */
+	unsigned by_host;  /* threads that come from its host */
+};
+
+static struct dump_search
+search(const struct lane *l, const struct instance *replica)
+{
+	struct dump_search s = { 0 };
+	struct rows r;
+
+	rows_init(&r, l->reply->rows);
+	while (rows_next_result(&r))
+		while (rows_next(&r)) {
+			const char *id = rows_get(&r, "Server_id");
+
+			if (id != NULL) {
+				s.replicas++;
+				if (strtoull(id, NULL, 10) ==
+				    replica->server_id)
+					s.position = s.replicas;
+			} else if (is_dump_thread(&r)) {
+				s.threads++;
+				s.by_host += comes_from(&r, replica->key.host);
+			}
+		}
+	return s;
+}
+
+static void
+on_killed(struct lane *l)
+{
+	if (l->trouble.code != ERR_NONE)
+		lane_fail(l, l->trouble.code, "%s", l->trouble.text);
+	else
+		lane_done(l);
+}
+
+/*
+ * No statement tells which thread serves which replica. MariaDB lists both in
+ * opposite orders. Otherwise all threads that may be the one are ended: the
+ * other replicas reconnect at once, and an empty event then releases a commit
+ * whose acknowledgement was cut off.
+ */
+static void
+on_listed(struct lane *l)
+{
+	const struct instance *replica =
+	    l->run->plan->server[lane_step(l)->to].known->in;
+	bool ordered;
+	unsigned n = 0, killed = 0;
+	struct dump_search s;
+	struct rows r;
+
+	if (l->reply->code != ERR_NONE) {
+		lane_fail(l, l->reply->code, "cannot list its replicas: %s",
+		    l->reply->error != NULL ? l->reply->error
+					    : err_name(l->reply->code));
+		return;
+	}
+	s = search(l, replica);
+	if (s.position == 0) {
+		lane_nothing(l);
+		return;
+	}
+	ordered = sql_is_mariadb(run_in(l->run, l->server)) &&
+		  s.replicas == s.threads;
+	list_begin(l);
+	rows_init(&r, l->reply->rows);
+	while (rows_next_result(&r))
+		while (rows_next(&r)) {
+			if (!is_dump_thread(&r))
+				continue;
+			if (ordered ? s.threads - n++ != s.position
+				    : s.by_host > 0 &&
+					  !comes_from(&r, replica->key.host))
+				continue;
+			list_add(
+			    l, arena_printf(&l->arena, "KILL %llu",
+				   strtoull(clients_get(&r, "Id"), NULL, 10)));
+			killed++;
+		}
+	if (killed > 1) {
+		list_mark_optional(l);
+		list_add(l, "FLUSH PRIVILEGES");
+	}
+	list_send_unkept(l, on_killed);
+}
+
+void
+begin_end_dump(struct lane *l)
+{
+	const struct instance *in = run_in(l->run, l->server);
+
+	lane_query(l, l->server,
+	    strcmp(sql_option_prefix(in), "SOURCE") == 0
+		? "SHOW REPLICAS\n;\nSHOW PROCESSLIST"
+		: "SHOW SLAVE HOSTS\n;\nSHOW PROCESSLIST",
+	    lane_left(l), false, on_listed);
+}

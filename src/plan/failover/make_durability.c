@@ -1,0 +1,297 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * DurabilityPolicy in plans: the operations that the reconciler runs on a
+ * primary, the recorded set of a new primary, and the condition for a failover.
+ */
+#include "config.h"
+
+#include <inttypes.h>
+
+#include "plan/failover/make_failover.h"
+#include "plan/rules/durability.h"
+#include "plan/rules/semi.h"
+
+#define RELEASE_LIMIT DUR_S(5)
+
+/* ---- operations ---- */
+
+/* Never rolled back: a rollback would not be recorded first. */
+static enum err_code
+step_on_primary(struct making *m, struct step s)
+{
+	const struct member *primary;
+	enum err_code code = make_fresh(m, m->r->server, &primary);
+
+	if (code != ERR_NONE)
+		return code;
+	s.server = make_server(m, primary);
+	s.needs = MUST(WRITABLE);
+	s.stays = true;
+	make_step(m, s);
+	return ERR_NONE;
+}
+
+enum err_code
+make_set_durability(struct making *m)
+{
+	const struct control_ack_set *set =
+	    ack_set_of(m->w->control, m->r->server);
+	const char *name = make_name(m, m->r->server);
+
+	if (set == NULL || set->acks > (uint64_t)m->r->number ||
+	    !record_has_role(m->w->control, m->r->server, ROLE_PRIMARY))
+		return err_set(m->err, ERR_BUSY,
+		    "the recorded durability of %s has changed", name);
+	m->p->title =
+	    m->r->number == 0
+		? plan_text(m->p, "let the primary %s run alone", name)
+		: plan_text(m->p,
+		      "make commits on %s wait for %" PRId64
+		      " semi-sync replicas",
+		      name, m->r->number);
+	return step_on_primary(m, (struct step){ .verb = DO_DURABILITY,
+				      .to = PLAN_NOBODY,
+				      .number = m->r->number,
+				      .limit = MAKE_HASTE,
+				      .why = "DurabilityPolicy" });
+}
+
+enum err_code
+make_release_commits(struct making *m)
+{
+	m->p->title = plan_text(m->p, "release the waiting commits on %s",
+	    make_name(m, m->r->server));
+	return step_on_primary(m,
+	    (struct step){ .verb = DO_RELEASE_COMMITS,
+		.to = PLAN_NOBODY,
+		.limit = RELEASE_LIMIT,
+		.why = "a replica does not acknowledge what it received before "
+		       "it reconnected" });
+}
+
+enum err_code
+make_disconnect_replica(struct making *m)
+{
+	const struct member *replica;
+	enum err_code code = make_seen(m, m->r->target, &replica);
+
+	if (code != ERR_NONE)
+		return code;
+	m->p->title =
+	    plan_text(m->p, "end the connection of the unreachable %s on %s",
+		make_name(m, m->r->target), make_name(m, m->r->server));
+	return step_on_primary(
+	    m, (struct step){ .verb = DO_END_DUMP,
+		   .to = make_named(m, replica->in->key),
+		   .limit = MAKE_HASTE,
+		   .why = "it could acknowledge while it is connected" });
+}
+
+/* ---- a new primary ---- */
+
+bool
+make_is_managed(const struct making *m, const struct member *t)
+{
+	const struct control_cluster_record *r =
+	    record_of(m->w->control, t->in->key);
+
+	return m->w->policy->durability.mode != DURABILITY_OFF && r != NULL &&
+	       ack_set_established(m->w->control, r->primary) != NULL;
+}
+
+bool
+make_will_acknowledge(
+    const struct making *m, const struct instance *in, const struct member *t)
+{
+	if (!make_is_managed(m, t))
+		return semi_is_replica(in);
+	return durability_is_allowed(m->w, in, t->in) &&
+	       (in->semi_sync_replica_enabled ||
+		   durability_is_suitable(m->w, in));
+}
+
+/*
+ * The executor enables semi-sync on exactly these servers when it connects them
+ * to t. A replica that t has already keeps its setting.
+ */
+static const char *
+list_members(struct making *m, const struct member *old, const struct member *t)
+{
+	const char *members = "";
+
+	for (size_t i = 0; i < m->w->n; i++) {
+		const struct member *r = m->w->at[i];
+		bool follows = key_eq(r->in->key, old->in->key)
+				   ? !m->p->leaves_source
+				   : make_is_source(old, r);
+
+		if (key_eq(r->in->key, t->in->key))
+			continue;
+		if (make_is_source(t, r)
+			? r->in->semi_sync_replica_enabled
+			: follows && world_is_fresh(m->w, r) &&
+			      make_will_acknowledge(m, r->in, t))
+			members =
+			    ack_list_add(members, r->in->key, &m->p->arena);
+	}
+	return members;
+}
+
+uint64_t
+make_ack_set(struct making *m, const struct member *old, const struct member *t,
+    uint64_t available)
+{
+	const struct control *c = m->w->control;
+	const struct control_ack_set *set =
+	    ack_set_of(c, record_of(c, t->in->key)->primary);
+	uint64_t wanted = durability_wanted(m->w, t->in), least = 0;
+	const char *name = make_name(m, t->in->key);
+
+	m->p->ack_members = list_members(m, old, t);
+	/* In a failback, the caller has counted the replicas of t already. */
+	for (size_t i = 0; !key_eq(old->in->key, t->in->key) && i < m->w->n;
+	     i++)
+		available +=
+		    durability_acknowledges(m->w, m->w->at[i], t->in) &&
+		    make_will_acknowledge(m, m->w->at[i]->in, t);
+	if (m->w->policy->durability.mode == DURABILITY_WAIT)
+		least = set->acks > 0 ? set->acks : 1;
+	if (!t->in->semi_sync_available)
+		wanted = 0;
+	else if (available < wanted && least < wanted)
+		wanted = available > least ? available : least;
+	if (wanted == 0)
+		plan_warn(m->p,
+		    "%s will run alone: its commits will not wait for a "
+		    "replica, and automatic failover is blocked until they do",
+		    name);
+	else if (available < wanted)
+		plan_warn(m->p,
+		    "commits on %s wait until it has %" PRIu64
+		    " semi-sync replicas (DurabilityPolicy)",
+		    name, wanted);
+	return wanted;
+}
+
+/* ---- the condition for a failover ---- */
+
+static bool
+is_listed(const struct instance *old, struct key key)
+{
+	for (size_t i = 0; i < old->replicas.n; i++)
+		if (key_eq(old->replicas.at[i], key))
+			return true;
+	return false;
+}
+
+bool
+promise_excludes(const struct failover *f, const struct member *r)
+{
+	const struct control_ack_set *set =
+	    ack_set_established(f->m->w->control, f->old->in->key);
+
+	return set != NULL && !ack_list_has(set->members, r->in->key) &&
+	       !is_listed(f->old->in, r->in->key);
+}
+
+/* The last probe may be newer than the record. */
+static enum err_code
+check_not_alone(const struct failover *f, const struct control_ack_set *set)
+{
+	struct making *m = f->m;
+	const struct instance *seen = world_find(m->w, f->old->in->key)->in;
+
+	if (set->acks > 0 &&
+	    (seen->read_only || f->rewound || durability_enforced(seen) > 0))
+		return ERR_NONE;
+	return err_set(m->err, ERR_INVALID,
+	    "%s runs alone (DurabilityPolicy), so it may have the only copy of "
+	    "committed transactions. Bring it back, or accept the loss with "
+	    "force-master-failover (FailoverMayLoseAcknowledged)",
+	    make_name(m, f->old->in->key));
+}
+
+/* Replicas that may have acknowledged, and cannot be asked. */
+struct missing {
+	uint64_t count;
+	const char *example;
+};
+
+/* Those that the last probe of the primary showed, before they were recorded.
+ */
+static void
+add_unrecorded(const struct failover *f, const struct succession *s,
+    const struct control_ack_set *set, struct missing *missing)
+{
+	const struct instance *old = f->old->in;
+	struct making *m = f->m;
+	uint64_t known = ack_list_keys(set->members, &m->p->arena).n;
+
+	for (size_t i = 0; i < m->w->n; i++) {
+		const struct instance *in = m->w->at[i]->in;
+
+		if (!in->semi_sync_replica_enabled ||
+		    !is_listed(old, in->key) ||
+		    ack_list_has(set->members, in->key))
+			continue;
+		known++;
+		if (promise_accounts_for(f, s, in->key))
+			continue;
+		missing->count++;
+		missing->example = make_name(m, in->key);
+	}
+	if (old->semi_sync_source_clients <= known)
+		return;
+	missing->count += old->semi_sync_source_clients - known;
+	if (missing->example == NULL)
+		missing->example = "a semi-sync replica that is not recorded";
+}
+
+static void
+warn_of_removed(const struct failover *f, const struct succession *s)
+{
+	struct making *m = f->m;
+
+	for (size_t i = 0; i < s->n; i++) {
+		const struct member *r = s->replica[i];
+
+		if (!world_is_fresh(m->w, r) &&
+		    r->in->semi_sync_replica_enabled && promise_excludes(f, r))
+			plan_warn(m->p,
+			    "%s is unreachable, and was removed from the "
+			    "acknowledging replicas earlier. It is compared "
+			    "with the new primary when it returns",
+			    make_name(m, r->in->key));
+	}
+}
+
+enum err_code
+promise_check_ack_set(const struct failover *f, const struct succession *s,
+    const struct control_ack_set *set)
+{
+	struct making *m = f->m;
+	struct keys members = ack_list_keys(set->members, &m->p->arena);
+	struct missing missing = { 0 };
+
+	if (m->r->force || m->w->policy->recover.may_lose)
+		return ERR_NONE;
+	if (check_not_alone(f, set) != ERR_NONE)
+		return m->err->code;
+	for (size_t i = 0; i < members.n; i++) {
+		if (promise_accounts_for(f, s, members.at[i]))
+			continue;
+		missing.count++;
+		missing.example = make_name(m, members.at[i]);
+	}
+	add_unrecorded(f, s, set, &missing);
+	if (missing.count < set->acks) {
+		warn_of_removed(f, s);
+		return ERR_NONE;
+	}
+	return err_set(m->err, ERR_INVALID,
+	    "%s may have the only copy of transactions that it acknowledged to "
+	    "%s, and is unreachable or has discarded its relay log. Bring one "
+	    "of the two back, or accept the loss with force-master-failover "
+	    "(FailoverMayLoseAcknowledged)",
+	    missing.example, make_name(m, f->old->in->key));
+}

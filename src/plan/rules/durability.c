@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Facts about DurabilityPolicy; see durability.h. */
+#include "config.h"
+
+#include "plan/rules/durability.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "control/feature.h"
+#include "plan/sql.h"
+
+/* A semi-sync timeout of at least a day counts as one that does not expire. */
+enum { NO_FALLBACK_MS = 24 * 3600 * 1000 };
+
+const char *
+durability_mode_name(enum durability_mode mode)
+{
+	if (mode == DURABILITY_OFF)
+		return "off";
+	return mode == DURABILITY_WAIT ? "wait" : "continue-alone";
+}
+
+const char *
+durability_obstacle(const struct world *w, const struct instance *primary)
+{
+	if (w->control == NULL || feature_level(w->control) < FEATURE_4_1)
+		return "not all orchestrator nodes have been upgraded";
+	if (primary->wsrep_on || instance_is_group_member(primary))
+		return "it belongs to a Galera cluster or a replication group";
+	if (primary->is_co_primary)
+		return "it is a co-primary";
+	if (!primary->log_bin)
+		return "it has no binary log";
+	return primary->semi_sync_available ? NULL
+					    : "it lacks a semi-sync plugin";
+}
+
+uint64_t
+durability_wanted(const struct world *w, const struct instance *primary)
+{
+	return sql_is_mariadb(primary) ? 1 : w->policy->durability.acks;
+}
+
+uint64_t
+durability_enforced(const struct instance *primary)
+{
+	struct durability d = server_durability(primary);
+
+	return primary->semi_sync_source_status && d.waits_alone &&
+		       d.timeout_ms >= NO_FALLBACK_MS
+		   ? d.acks
+		   : 0;
+}
+
+bool
+durability_acknowledges(const struct world *w, const struct member *replica,
+    const struct instance *primary)
+{
+	return world_is_fresh(w, replica) && replica->in->io_running &&
+	       replica->in->semi_sync_replica_status &&
+	       key_eq(replica->in->source_key, primary->key);
+}
+
+/* Priority 0 excludes a server only if DetectSemiSyncEnforcedQuery is in use.
+ */
+bool
+durability_is_suitable(const struct world *w, const struct instance *in)
+{
+	if (!in->semi_sync_available || in->sql_delay > 0 || in->channels > 1 ||
+	    record_has_role(w->control, in->key, ROLE_RELEASED))
+		return false;
+	for (size_t i = 0; in->semi_sync_priority == 0 && i < w->n; i++)
+		if (w->at[i]->in->semi_sync_priority > 0)
+			return false;
+	return true;
+}
+
+static bool
+is_remote(const struct instance *replica, const struct instance *primary)
+{
+	return replica->data_center[0] != '\0' &&
+	       primary->data_center[0] != '\0' &&
+	       strcmp(replica->data_center, primary->data_center) != 0;
+}
+
+bool
+durability_has_remote(const struct world *w, const struct instance *primary)
+{
+	for (size_t i = 0; i < w->n; i++) {
+		const struct instance *in = w->at[i]->in;
+		bool cascaded =
+		    !key_eq(in->source_key, primary->key) &&
+		    record_has_role(w->control, in->source_key, ROLE_REPLICA);
+
+		if (is_remote(in, primary) && !cascaded &&
+		    durability_is_suitable(w, in))
+			return true;
+	}
+	return false;
+}
+
+bool
+durability_is_allowed(const struct world *w, const struct instance *replica,
+    const struct instance *primary)
+{
+	return !w->policy->durability.remote || is_remote(replica, primary) ||
+	       !durability_has_remote(w, primary);
+}
+
+enum err_code
+durability_check_spare(
+    const struct world *w, const struct member *replica, struct err *err)
+{
+	const struct member *source = world_find(w, replica->in->source_key);
+	char name[KEY_TEXT_MAX], source_name[KEY_TEXT_MAX];
+	uint64_t others = 0, acks;
+
+	if (source == NULL || !durability_acknowledges(w, replica, source->in))
+		return ERR_NONE;
+	if (w->policy->durability.mode == DURABILITY_CONTINUE_ALONE &&
+	    ack_set_of(w->control, source->in->key) != NULL)
+		return ERR_NONE;
+	acks = server_durability(source->in).acks;
+	for (size_t i = 0; i < w->n; i++)
+		others += !key_eq(w->at[i]->in->key, replica->in->key) &&
+			  durability_acknowledges(w, w->at[i], source->in);
+	if (others >= acks)
+		return ERR_NONE;
+	return err_set(err, ERR_INVALID,
+	    "commits on %s wait for %" PRIu64
+	    " semi-sync replicas, and only %" PRIu64
+	    " would remain without %s. Add a semi-sync replica, or set "
+	    "DurabilityPolicy to continue-alone",
+	    key_text(source->in->key, source_name), acks, others,
+	    key_text(replica->in->key, name));
+}

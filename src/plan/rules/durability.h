@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What plans, the reconciler and the status have in common about
+ * DurabilityPolicy. recovery/durability.h decides how the recorded set
+ * (control/ack_set.h) changes. Pure.
+ */
+#ifndef ORC_PLAN_RULES_DURABILITY_H
+#define ORC_PLAN_RULES_DURABILITY_H
+
+#include "control/ack_set.h"
+#include "plan/plan.h"
+
+/* The semi-sync timeout that the policy sets: the maximum, about 50 days. */
+#define DURABILITY_TIMEOUT_MS UINT64_C(4294967295)
+
+/* "wait", "continue-alone" or "off". */
+const char *durability_mode_name(enum durability_mode mode);
+
+/* Why the policy cannot manage this primary; NULL if it can. */
+const char *
+durability_obstacle(const struct world *w, const struct instance *primary);
+/* The number of acknowledgements of the policy. MariaDB has no wait count. */
+uint64_t
+durability_wanted(const struct world *w, const struct instance *primary);
+/* For how many replicas its commits wait without any fallback; or 0. */
+uint64_t durability_enforced(const struct instance *primary);
+
+/* Whether the replica is reachable, and connected to it with semi-sync. */
+bool durability_acknowledges(const struct world *w,
+    const struct member *replica, const struct instance *primary);
+/* Whether the policy would enable semi-sync on it, wherever it is located. */
+bool durability_is_suitable(const struct world *w, const struct instance *in);
+/* Whether the cluster has a server that could acknowledge from elsewhere. */
+bool
+durability_has_remote(const struct world *w, const struct instance *primary);
+/*
+ * False for a replica in the data center of the primary, if acknowledgements
+ * must come from another one and the cluster has a server there.
+ */
+bool durability_is_allowed(const struct world *w,
+    const struct instance *replica, const struct instance *primary);
+
+/*
+ * Whether commits on its source go on while the replica is away, with or
+ * without a policy. If not, the error (INVALID) says why.
+ */
+enum err_code durability_check_spare(
+    const struct world *w, const struct member *replica, struct err *err);
+
+#endif

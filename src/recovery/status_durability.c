@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* DurabilityPolicy in the status of a cluster; see status.h. */
+#include "config.h"
+
+#include <inttypes.h>
+
+#include "plan/rules/durability.h"
+#include "plan/rules/semi.h"
+#include "recovery/status.h"
+
+/* Among the replicas of the primary. */
+struct ack_counts {
+	uint64_t local; /* acknowledge against the data center rule */
+	const struct instance *without_plugin;
+};
+
+static struct ack_counts
+count_acks(const struct status *s)
+{
+	const struct instance *primary = s->primary->m->in;
+	const struct world *w = s->c.world;
+	struct ack_counts n = { 0 };
+
+	for (size_t i = 0; i < w->n; i++) {
+		const struct member *m = w->at[i];
+
+		if (world_is_fresh(w, m) && !m->in->semi_sync_available &&
+		    key_eq(m->in->source_key, primary->key))
+			n.without_plugin = m->in;
+		n.local += durability_acknowledges(w, m, primary) &&
+			   !durability_is_allowed(w, m->in, primary);
+	}
+	return n;
+}
+
+static void
+advise_plugin(
+    struct status *s, struct forecast_concern *c, const struct instance *in)
+{
+	c->remedy = REMEDY_SQL;
+	c->run_on = in->key;
+	c->cure = c->command = semi_install_sql(in, &s->f->arena);
+	c->fix = "Install the semi-sync plugins, and load them in my.cnf";
+}
+
+static void
+add_not_in_force(struct status *s)
+{
+	const struct instance *in = s->primary->m->in;
+	const char *obstacle = durability_obstacle(s->c.world, in);
+	struct forecast_concern *c = status_add(s, CONCERN_POLICY_UNMET,
+	    in->key, "", "is not managed by DurabilityPolicy: %s",
+	    obstacle != NULL ? obstacle : "nothing is recorded yet");
+
+	if (!in->semi_sync_available)
+		advise_plugin(s, c, in);
+}
+
+/* Returns the condition, or NULL if the policy is met. */
+static struct forecast_concern *
+check_policy(
+    struct status *s, const struct control_ack_set *set, struct ack_counts n)
+{
+	const struct instance *in = s->primary->m->in;
+	const struct world *w = s->c.world;
+	uint64_t wanted = durability_wanted(w, in);
+	struct forecast_concern *c;
+
+	if (!set->established)
+		return status_add(s, CONCERN_POLICY_UNMET, in->key, "",
+		    "is not yet durable under DurabilityPolicy: no replica "
+		    "acknowledges and has caught up");
+	if (set->acks == 0 || (!in->read_only && durability_enforced(in) == 0))
+		return status_add(s, CONCERN_RUNNING_ALONE, in->key, "",
+		    "runs alone: its commits are not durable, and automatic "
+		    "failover is blocked");
+	if (set->acks < wanted)
+		return status_add(s, CONCERN_POLICY_UNMET, in->key, "",
+		    "waits for %" PRIu64 " of the %" PRIu64
+		    " acknowledgements that DurabilityAcknowledgements "
+		    "requires",
+		    set->acks, wanted);
+	if (wanted < w->policy->durability.acks) {
+		c = status_add(s, CONCERN_POLICY_UNMET, in->key, "",
+		    "waits for only one acknowledgement, because MariaDB has "
+		    "no wait count");
+		c->fix = "Set DurabilityAcknowledgements to 1 for this cluster";
+	} else if (w->policy->durability.remote &&
+		   (n.local > 0 || !durability_has_remote(w, in))) {
+		c = status_add(s, CONCERN_POLICY_UNMET, in->key, "",
+		    "accepts acknowledgements from its own data center");
+		c->fix = "Connect a replica in another data center, and check "
+			 "DataCenterPattern or DetectDataCenterQuery";
+	}
+	return NULL;
+}
+
+bool
+status_check_durability(struct status *s)
+{
+	const struct instance *in = s->primary->m->in;
+	const struct world *w = s->c.world;
+	const struct control_ack_set *set = ack_set_of(w->control, in->key);
+	struct forecast_concern *c;
+	struct ack_counts n;
+
+	if (w->policy->durability.mode == DURABILITY_OFF)
+		return false;
+	if (set == NULL || !in->semi_sync_available) {
+		add_not_in_force(s);
+		return false;
+	}
+	n = count_acks(s);
+	c = check_policy(s, set, n);
+	if (c != NULL && n.without_plugin != NULL)
+		advise_plugin(s, c, n.without_plugin);
+	if (!set->established)
+		return false;
+	if (set->acks == 0)
+		s->f->promise = "not durable: the primary runs alone, and "
+				"automatic failover is blocked";
+	return true;
+}
+
+void
+status_durability_json(const struct status *s, struct json *w)
+{
+	const struct durability_policy *policy =
+	    &s->c.world->policy->durability;
+	const struct control_ack_set *set =
+	    s->primary != NULL
+		? ack_set_of(s->c.world->control, s->primary->key)
+		: NULL;
+	struct keys members =
+	    ack_list_keys(set != NULL ? set->members : "", &s->f->arena);
+	char name[KEY_TEXT_MAX];
+
+	json_obj(w);
+	json_kstr(w, "Policy", durability_mode_name(policy->mode));
+	json_kstr(w, "State",
+	    set == NULL		? "unmanaged"
+	    : !set->established ? "starting"
+	    : set->acks == 0	? "alone"
+				: "durable");
+	json_kuint(w, "Acknowledgements", set != NULL ? set->acks : 0);
+	json_key(w, "Replicas");
+	json_arr(w);
+	for (size_t i = 0; i < members.n; i++)
+		json_str(w, key_text(members.at[i], name));
+	json_end(w);
+	json_end(w);
+}

@@ -1,0 +1,108 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# DurabilityPolicy with writing clients. The servers have the semi-sync plugins,
+# and otherwise stock settings: the daemon enables everything.
+use strict;
+use warnings;
+use lib "$ENV{top_srcdir}/t/lib";
+use List::Util qw(first max);
+use Test::More;
+use Time::HiRes qw(time);
+use Trial;
+
+my $RESUME_LIMIT = 2;    # seconds
+my ($trial, $t);
+
+sub status {
+	return $trial->daemon->get('/api/cluster-status/' . $t->addr($trial->{primary}));
+}
+
+sub await_set {
+	my ($state, @names) = @_;
+	my $wanted = join q{ }, $state, sort map { $t->addr($_) } @names;
+	Topology::wait_for("\"$wanted\"", sub {
+		my $set = status()->{DurabilityPolicy} or return 0;
+		return $wanted eq join q{ }, $set->{State}, sort @{ $set->{Replicas} };
+	}, 30);
+	return pass("$state with the replicas (@names)");
+}
+
+# The longest pause between two commits, from an event until commits have resumed.
+sub pause_after {
+	my ($event) = @_;
+	my $began = time;
+	$event->();
+	my $ended = time;
+	$trial->await_row(sub { $trial->acked(sub { $_[0]{at} > $ended }) > 50 }, 'commits');
+	my @at = ($began, map { $_->{at} } $trial->acked(sub { $_[0]{at} > $began }));
+	my $pause = max(map { $at[$_] - $at[ $_ - 1 ] } 1 .. $#at);
+	note sprintf 'commits paused for %.2f s', $pause;
+	return $pause;
+}
+
+sub lost_on {
+	my ($name) = @_;
+	$trial->read_rows;
+	my @acknowledged = $trial->acked(sub { 1 });
+	my %there = map { $_->[0] => 1 } $t->sql($name, 'SELECT id FROM trial.written');
+	return scalar grep { !$there{ $_->{id} } } @acknowledged;
+}
+
+sub begin {
+	my ($flavour) = @_;
+	my ($source, $replica) = map { "rpl_semi_sync_$_" }
+	    $flavour eq 'mysql' && !Topology::is_mysql_57('mysql') ? qw(source replica) : qw(master slave);
+	$trial = Trial->new(flavour => $flavour, drawing => 'a > b[read_only=1] c[read_only=1]',
+	    paced => 1, ignore_warnings => 1,
+	    servers => { semisync => 1, "${source}_enabled" => 0, "${replica}_enabled" => 0 },
+	    config => { DurabilityPolicy => 'continue-alone', InstancePollSeconds => 5,
+		RecoveryPeriodBlockSeconds => 1 });
+	$t = $trial->topology;
+	return;
+}
+
+sub play {
+	await_set(qw(durable b c));
+
+	note 'an idle primary keeps the connection of a frozen replica';
+	$t->freeze('c');
+	await_set(qw(durable b));
+	$t->thaw('c');
+	await_set(qw(durable b c));
+
+	note 'three servers lose a replica';
+	$trial->begin_writing;
+	cmp_ok(pause_after(sub { $t->kill('c') }), '<', $RESUME_LIMIT, 'commits go on');
+	await_set(qw(durable b));
+
+	note 'the pair loses its replica';
+	cmp_ok(pause_after(sub { $t->kill('b') }), '<', $RESUME_LIMIT, 'commits resume');
+	my $status = status();
+	ok(!$status->{Durable} && !$status->{ReadyToFailOver}, 'not durable, and no failover');
+	ok((first { $_->{Code} eq 'running-alone' } @{ $status->{Conditions} }), 'running-alone');
+	$t->start('b');
+	await_set(qw(durable b));
+	ok(status()->{ReadyToFailOver}, 'the dead replica does not block a failover');
+
+	note 'the pair loses its primary';
+	cmp_ok(pause_after(sub { $t->kill('a') }), '<', $RESUME_LIMIT, 'commits resume');
+	$trial->{primary} = 'b';
+	is(lost_on('b'), 0, 'no acknowledged row is lost');
+	await_set('alone');
+	$t->start('c');
+	await_set(qw(durable c));
+	$trial->end_writing;
+	return;
+}
+
+for my $flavour (grep { /${\ ($ARGV[0] || '.') }/ } qw(mariadb mysql)) {
+	subtest $flavour => sub {
+		my $missing = Trial->missing($flavour);
+		plan skip_all => $missing if $missing;
+		begin($flavour);
+		eval { play(); 1 } or fail($@);
+	} or diag($trial ? $trial->daemon->log : ());
+	undef $_ for $trial, $t;
+}
+done_testing();
