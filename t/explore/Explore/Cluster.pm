@@ -20,7 +20,7 @@ use Topology;
 
 our %DEFAULT_SETUP = (flavor => 'mariadb', version => undef, servers => 3, spares => 0,
     settings => 'stock', replication => 'gtid', daemons => 1, hook => 0, schedule => 1,
-    history => 0, namespaces => 0);
+    history => 0, namespaces => 0, durability => 'off', acks => 1);
 my $DEADLINE = 40;    # seconds
 
 sub new {
@@ -59,12 +59,17 @@ sub start_daemon {
 	    RecoverMasterClusterFilters => ['*'], RecoverIntermediateMasterClusterFilters => ['*'],
 	    ReplicationCredentialsQuery => "SELECT '$Topology::REPL_USER', '$Topology::REPL_PASSWORD'",
 	    $setup->{settings} eq 'recommended' ? (RecoverNonWriteableMaster => \1) : (),
+	    $setup->{durability} eq 'off' ? ()
+		: (DurabilityPolicy => $setup->{durability}, DurabilityAcknowledgements => 0 + $setup->{acks}),
 	    $setup->{replication} eq 'positions' ? (AutoPseudoGTID => \1) : (),
 	    $setup->{hook} ? (OnFailureDetectionProcesses => ["sleep $setup->{hook}"]) : ());
 	$self->{daemon_runs} = 1;
 	$self->await('the cluster to be recorded', sub {
 		$self->{record} && @{ $self->{record}{Members} } == @members;
 	});
+	$self->await('DurabilityPolicy to take effect', sub {
+		$self->status->{DurabilityPolicy}{State} ne 'starting';
+	}) if $setup->{durability} ne 'off' && @members > 1;
 	return Explore::Actions::await_polls($self, 2);
 }
 

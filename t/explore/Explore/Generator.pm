@@ -190,6 +190,16 @@ sub add_action {
 	return $g->assume_failover;
 }
 
+# Stock MySQL has no semi-sync plugins.
+sub draw_policy {
+	my ($g, $setup) = @_;
+	return if $setup->{flavor} eq 'mysql' && $setup->{settings} eq 'stock';
+	$setup->{durability} //= $g->weighted(off => 2, wait => 1, 'continue-alone' => 1);
+	$setup->{acks} //= $g->any_of(1, 2)
+	    if $setup->{durability} ne 'off' && $setup->{flavor} eq 'mysql' && $setup->{servers} > 2;
+	return;
+}
+
 # Returns the setup and the actions. %fixed overrides keys of the setup; a fixed flavor
 # has its default version.
 sub generate {
@@ -215,6 +225,7 @@ sub generate {
 		$g->add_action($g->failures) for 1 .. $g->any_of(1, 1, 2);
 		$g->add_action($g->repairs) for 1 .. $g->any_of(0, 1, 2, 3);
 	}
+	$g->draw_policy(\%setup);
 	return (\%setup, $g->{actions});
 }
 

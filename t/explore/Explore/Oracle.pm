@@ -238,7 +238,7 @@ sub on_move {
 	my $rows = $self->{c}->seen($name)->{rows};
 	delete $self->{required}{$_} for grep { !$rows->{$_} } keys %{ $self->{required} };
 	delete $self->{$_}{$name} for qw(outside rewound replaced);
-	delete @{$self}{qw(promise chosen)};
+	delete @{$self}{qw(promise chosen alone)};
 	$self->{deposed} = delete $self->{unproven};
 	return;
 }
@@ -272,8 +272,18 @@ sub on_commit {
 	$self->{last_commit} = $commit->{time};
 	$self->{commits_since_rewind}++;
 	return if $self->{rewound}{ $commit->{server} } || $self->is_deposed;
-	$self->{required}{ $commit->{id} } = $commit->{lossless} && !$self->{forgotten}
-	    && $commit->{time} > $self->{withdrawn} + 1;
+	$self->{required}{ $commit->{id} } = ($commit->{lossless} || $self->{alone})
+	    && !$self->{forgotten} && $commit->{time} > $self->{withdrawn} + 1;
+	return;
+}
+
+# While the status says that production runs alone, its rows must not be failed away.
+sub review_policy {
+	my ($self) = @_;
+	my $c = $self->{c};
+	return if $c->{setup}{durability} eq 'off' || !$c->{daemon_runs};
+	$self->{alone} = $c->recorded_primary eq $c->production
+	    && ($c->status->{DurabilityPolicy}{State} // q{}) eq 'alone';
 	return;
 }
 
@@ -458,6 +468,7 @@ sub on_observation {
 	$self->{last_writable} = $c->now if $c->is_writable($production);
 	$self->{last_commit} = $c->now if $c->{idle};
 	$self->review_rewind;
+	$self->review_policy;
 	delete $self->{outside}{$_} for grep {
 		$c->seen($_)->{receiving} && $c->is_below($_, $production)
 	} keys %{ $self->{outside} };

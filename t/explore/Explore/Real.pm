@@ -62,7 +62,7 @@ sub new {
 	    $recommended ? recommended_options($setup->{flavor}) : ());
 	my $self = bless { setup => $setup, home => $home, dir => $dir, topology => $topology,
 	    net => $net }, $class;
-	$self->{clients} = Explore::Clients->new($topology, !$recommended ? 0
+	$self->{clients} = Explore::Clients->new($topology, !$recommended && $setup->{durability} eq 'off' ? 0
 	    : $self->dialect($names[0], '@@rpl_semi_sync_source_enabled'));
 	return $self;
 }
