@@ -8,6 +8,7 @@
 
 #include "analysis/note.h"
 #include "analysis/rewind.h"
+#include "control/job.h"
 
 static struct route_verdict
 refuse(const char *reason)
@@ -108,6 +109,11 @@ routing_check_reader(const struct reader_case *c)
 		return drain(c->excluded);
 	if (is_downtimed(c))
 		return drain("is in downtime");
+	if (c->server != NULL &&
+	    server_incomplete(c->control, c->server->in) != NULL)
+		return refuse(server_incomplete(c->control, c->server->in));
+	if (server_hold(c->control, c->key) != HOLD_NONE)
+		return drain("is being restarted or rebuilt");
 	if (!probed)
 		return (struct route_verdict){ .answer = ROUTE_UNKNOWN,
 			.reason =

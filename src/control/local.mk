@@ -23,6 +23,8 @@ src_topology_libtopology_a_SOURCES += \
 	%D%/control_writer.c \
 	%D%/feature.c \
 	%D%/feature.h \
+	%D%/job.c \
+	%D%/job.h \
 	%D%/legacy.c \
 	%D%/legacy.h \
 	%D%/level1_compat.c \

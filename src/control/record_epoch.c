@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "control/control_recovery.h"
+#include "control/job.h"
 #include "control/record_change.h"
 
 /* Tenures that are kept for operators to read, though nothing refers to them.
@@ -147,6 +148,11 @@ control_do_promote(struct change *ch, const struct command_promote *c)
 		    "recovery %" PRIu64
 		    " is running in this cluster. Wait until it has ended",
 		    recovery->id);
+	if (server_hold(ch->c, c->primary) > HOLD_DRAINED)
+		return err_set(ch->err, ERR_INVALID,
+		    "%.255s:%u cannot be the primary during its restart or "
+		    "rebuild, or after a rebuild that has failed",
+		    c->primary.host, c->primary.port);
 	code = start_epoch(ch, r, c, recovery);
 	return code != ERR_NONE ? code : change_result_uint(ch, r->epoch);
 }

@@ -190,6 +190,8 @@ control_do_leave_cluster(
     struct change *ch, const struct command_leave_cluster *c)
 {
 	record_remove_member(ch, c->key);
+	CHANGE_TAKE(ch, hold, .key = c->key);
+	CHANGE_TAKE(ch, lossless, .key = c->key);
 	return change_check_owner(ch, c->owner);
 }
 

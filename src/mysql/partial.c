@@ -57,6 +57,11 @@ depth_of(const struct probe *p, const struct instance *in, unsigned statement)
 			return DEPTH_FULL;
 		return is_leaf_replica(in) ? DEPTH_NEIGHBOURS : DEPTH_LIVENESS;
 	case ASK_CREDENTIALS: return DEPTH_FULL;
+	case ASK_CLONE:
+		/* A clone stops replication. */
+		return in->read_only && !instance_is_running(in)
+			   ? DEPTH_LIVENESS
+			   : DEPTH_FULL;
 	case ASK_NDB: return DEPTH_NEIGHBOURS;
 	case ASK_QUERY + QUERY_LAG: return DEPTH_LIVENESS;
 	default:

@@ -93,6 +93,7 @@ struct probe_memory {
 	struct dialect dialect;
 	bool one_by_one;     /* it takes no batches */
 	bool process_right;  /* PROCESS is granted */
+	bool had_gtids;	     /* gtid_executed was not empty */
 	const char *rights;  /* all that are: "PROCESS,RELOAD,"; NULL: not told */
 	struct grants grants;
 	bool renew;	     /* the next probe begins a new connection */

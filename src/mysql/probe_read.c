@@ -151,6 +151,18 @@ derive_semi_sync(struct probe *p)
 		in->semi_sync_wait_count = 1;
 }
 
+/* A clone empties gtid_executed, and its plugin may have just been installed. */
+static void
+look_for_clone_plugin(struct probe *p)
+{
+	const struct instance *in = &p->seen.in;
+	bool has_gtids = in->executed_gtid_set[0] != '\0';
+
+	if (p->memory->had_gtids && !has_gtids && !in->clone_plugin)
+		p->memory->fixed_known = false;
+	p->memory->had_gtids = has_gtids;
+}
+
 void
 read_settings(struct probe *p, struct rows *r)
 {
@@ -167,6 +179,7 @@ read_settings(struct probe *p, struct rows *r)
 	in->supports_oracle_gtid =
 	    in->gtid_mode[0] != '\0' && strcasecmp(in->gtid_mode, "OFF") != 0;
 	derive_semi_sync(p);
+	look_for_clone_plugin(p);
 	p->partial = true;
 }
 
@@ -490,6 +503,15 @@ read_group(struct probe *p, struct rows *r)
 		if (m.host[0] != '\0' && m.port > 0)
 			take_member(p, &m);
 	}
+}
+
+void
+read_clone(struct probe *p, struct rows *r)
+{
+	const char *state = rows_next(r) ? text_of(r, "STATE") : "";
+
+	p->seen.in.clone_running = strcmp(state, "In Progress") == 0;
+	p->seen.in.clone_failed = strcmp(state, "Failed") == 0;
 }
 
 void

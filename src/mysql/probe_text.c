@@ -231,6 +231,24 @@ text_ndb(const struct probe *p, struct buf *b)
 	    " WHERE process_name = 'mysqld'");
 }
 
+static bool
+want_clone(struct probe *p)
+{
+	return p->memory->fixed.in.clone_plugin &&
+	    p->memory->fixed.performance_schema;
+}
+
+/* A clone to another directory leaves the server's own data alone. */
+static void
+text_clone(const struct probe *p, struct buf *b)
+{
+	(void)p;
+	buf_str(b, "SELECT s.STATE FROM performance_schema.clone_status s"
+	    " JOIN performance_schema.clone_progress p ON p.STAGE = 'DROP DATA'"
+	    " WHERE s.DESTINATION = 'LOCAL INSTANCE'"
+	    " AND p.STATE <> 'Not Started'");
+}
+
 const struct statement_info statement_info[STATEMENTS] = {
 	[ASK_MAXSCALE] = { "MaxScale check", QUIET, -1, -1,
 	    want_maxscale_check, text_maxscale, read_maxscale },
@@ -267,6 +285,8 @@ const struct statement_info statement_info[STATEMENTS] = {
 	    want_credentials, text_credentials, read_credentials },
 	[ASK_NDB] = { "NDB processes", 0, -1, -1,
 	    want_ndb, text_ndb, read_ndb },
+	[ASK_CLONE] = { "clone status", QUIET, -1, -1,
+	    want_clone, text_clone, read_clone },
 #define QUERY(q, key) [ASK_QUERY + QUERY_##q] = { .name = key, .word = -1, \
 	.grant = -1 }
 	QUERY(LAG, "ReplicationLagQuery"),

@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "control/job.h"
 #include "control/record.h"
 #include "tap.h"
 #include "unit/store_server.h"
@@ -302,6 +303,7 @@ count_diff(void *arg, enum control_table t, const void *was, const void *is)
 static void
 test_control(void)
 {
+	struct buf job = { 0 };
 	const struct key k = { "db1", 3306 };
 	struct store *s = open_store("control");
 	struct control *c = control_new(), *was, *back;
@@ -354,6 +356,15 @@ test_control(void)
 	DO(c, note_divergence, .at = AT(6), .key = k, .gtids = "0-1-9");
 	DO(c, note_rewind, .at = AT(6), .key = k, .epoch = record_of(c, k)->epoch,
 	    .history = "0-1-9");
+	job_command(&job, &(struct control_job){ .server = k, .step = "copy",
+	    .state = JOB_RUNNING, .hold = HOLD_ERASED }, AT(6), "");
+	control_apply(c, (struct bin){ (uint8_t *)job.data, job.len }, &back, NULL,
+	    NULL);
+	buf_fini(&job);
+	control_unref(c);
+	c = back;
+	DO(c, note_saved, .at = AT(6), .job = 1, .node = "n1", .gtids = "0-1-9");
+	DO(c, note_lossless, .at = AT(6), .key = k, .log = "binlog.000001");
 	for (unsigned t = 0; t < CONTROL_TABLES; t++)
 		empty += control_count(c, (enum control_table)t) == 0;
 	store_begin(s, &err);

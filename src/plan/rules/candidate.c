@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "base/mem.h"
+#include "control/job.h"
 #include "topology/position/coord.h"
 #include "topology/position/history.h"
 #include "analysis/note.h"
@@ -220,6 +221,8 @@ candidate_unfit(const struct world *w, const struct member *m)
 
 	if (!note_is_valid(&m->health))
 		return "unreachable";
+	if (server_excluded(w->control, in) != NULL)
+		return server_excluded(w->control, in);
 	if (!in->log_bin)
 		return "binary logging is disabled";
 	if (!in->log_replica_updates)

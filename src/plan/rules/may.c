@@ -16,6 +16,7 @@
 
 #include "base/mem.h"
 #include "base/wire.h"
+#include "control/job.h"
 #include "topology/position/history.h"
 
 struct pair {
@@ -65,6 +66,17 @@ may_compare(const struct instance *a, const struct instance *b)
 }
 
 /* ---- one rule each ---- */
+
+static enum err_code
+check_complete(const struct pair *p)
+{
+	const char *why = server_incomplete(p->w->control, p->a);
+
+	if (why != NULL)
+		return REFUSE(p, "%s %s", p->a_name, why);
+	why = server_incomplete(p->w->control, p->b);
+	return why != NULL ? REFUSE(p, "%s %s", p->b_name, why) : ERR_NONE;
+}
 
 static enum err_code
 check_known(const struct pair *p)
@@ -256,7 +268,8 @@ may_replicate(const struct world *w, const struct member *a,
     const struct member *b, struct err *warn, struct err *err)
 {
 	static enum err_code (*const rule[])(const struct pair *) = {
-		check_known, check_log, check_flavour, check_version,
+		check_known, check_complete, check_log, check_flavour,
+		check_version,
 		check_format, check_filters, check_identity, check_delay,
 		check_gtid_mode, check_row_image,
 	};

@@ -9,11 +9,13 @@
 
 #include "base/mem.h"
 #include "base/wire.h"
+#include "control/job.h"
 #include "plan/make.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/relay_log.h"
 #include "plan/rules/applier_lock.h"
 #include "topology/position/coord.h"
+#include "topology/position/history.h"
 #include "analysis/note.h"
 
 /*
@@ -127,7 +129,10 @@ static const char *
 why_never(const struct choosing *c, const struct rated *r)
 {
 	const struct instance *in = r->m->in;
+	const char *excluded = server_excluded(c->s->w->control, in);
 
+	if (excluded != NULL)
+		return excluded;
 	if (instance_is_binlog_server(in))
 		return "is a binlog server";
 	if (!in->log_bin)
@@ -394,13 +399,23 @@ find_giver(const struct choosing *c, struct rated *t)
 	}
 }
 
+/* A rebuilt server has no binary logs from before its copy. */
+static bool
+has_purged_for(const struct choosing *c, const struct rated *t,
+    const struct rated *r)
+{
+	return t->m->in->gtid_purged[0] != '\0' &&
+	    history_lacks(history_received(r->m->in, c->a),
+		history_parse_set(t->m->in->gtid_purged, c->a));
+}
+
 static void
 count_followers(const struct choosing *c, struct rated *t)
 {
 	for (size_t i = 0; c->s->relay == NULL && i < c->n; i++)
 		if (!c->at[i].barred && c->at[i].m != t->m &&
-		    may_replicate(c->s->w, c->at[i].m, t->m, NULL, NULL) !=
-			ERR_NONE)
+		    (may_replicate(c->s->w, c->at[i].m, t->m, NULL, NULL) !=
+			ERR_NONE || has_purged_for(c, t, &c->at[i])))
 			t->rank[RANK_CUTS_OFF]++;
 }
 

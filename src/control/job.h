@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The stored state of jobs: operations that take long, and that a new leader
+ * continues. control.def has the rows, and recovery/job.h the decisions.
+ *
+ * All readers accept a NULL control state.
+ */
+#ifndef ORC_CONTROL_JOB_H
+#define ORC_CONTROL_JOB_H
+
+#include "control/record.h"
+
+/* The values of the next three enums are stored. Add new ones at the end. */
+
+enum job_kind { JOB_REBUILD, JOB_ROLLING_RESTART, JOB_SWITCHOVER, JOB_KINDS };
+
+enum job_state {
+	JOB_SCHEDULED,
+	JOB_RUNNING,
+	JOB_SUCCEEDED,
+	JOB_FAILED,
+	JOB_CANCELED,
+	JOB_STATES,
+};
+
+/* Why a server is out of service. No hold allows client reads. */
+enum hold {
+	HOLD_NONE,
+	HOLD_DRAINED,	 /* before and after a restart; it may be promoted */
+	HOLD_RESTARTING, /* it may stop at any moment */
+	HOLD_REBUILDING, /* it still has its own data */
+	HOLD_ERASED,	 /* its data may be incomplete; outlasts the job */
+	HOLD_COPIED,	 /* it has a complete copy, and is catching up */
+	HOLDS,
+};
+
+/* Ended jobs that are kept, apart from those with saved transactions. */
+enum { JOBS_KEPT = 200 };
+
+const char *job_kind_name(uint64_t kind);
+const char *job_state_name(uint64_t state);
+
+const struct control_job *job_by_id(const struct control *c, uint64_t id);
+/* The job of a cluster in the state JOB_SCHEDULED or JOB_RUNNING, or NULL. */
+const struct control_job *
+job_of_cluster(const struct control *c, uint64_t cluster, enum job_state state);
+/* The copies of a job's saved transactions, one for each node. */
+void
+job_saved_files(const struct control *c, uint64_t id, struct control_iter *it);
+const struct control_saved_file *
+job_saved_file(const struct control *c, uint64_t id, const char *node);
+const struct control_lossless *
+job_lossless(const struct control *c, struct key key);
+
+/* Packs the command put_job. */
+void job_command(
+    struct buf *b, const struct control_job *job, wall_t at, const char *owner);
+
+enum hold server_hold(const struct control *c, struct key key);
+/*
+ * Why the data of a server may be incomplete; NULL if it is not. Such a server
+ * must not be a source, a replica or a donor. The text is static, and completes
+ * a sentence about the server.
+ */
+const char *
+server_incomplete(const struct control *c, const struct instance *in);
+/*
+ * Likewise, why it must not be promoted or counted as an acknowledging replica.
+ */
+const char *server_excluded(const struct control *c, const struct instance *in);
+
+#endif
