@@ -283,7 +283,7 @@ take_plain(struct fleet *f, struct client *c, const char *p, size_t n)
 		n = c->in.len;
 	}
 	if (c->out.len == 0)
-		c->due_us = now + c->server->slow.us;
+		c->due_us = now + c->server->slow.us + f->o.delay.us;
 	plain = c->tls == NULL;
 	took = take_packets(f, c, p, n, now);
 	if (plain && c->tls != NULL) {
@@ -311,6 +311,8 @@ take_bytes(struct fleet *f, struct client *c, const char *p, size_t n)
 		take_plain(f, c, p, n);
 		return;
 	}
+	if (c->out.len == 0)
+		c->due_us = fleet_now_us() + f->o.delay.us;
 	buf_init(&plain);
 	if (!tls_open(c->tls, p, n, &plain, &c->out))
 		c->doomed = true;
@@ -431,6 +433,7 @@ client_accept(struct fleet *f, struct server *s, int fd)
 		return;
 	}
 	greet(f, c);
-	c->due_us = now + s->slow.us;
+	/* The TCP handshake takes a round trip, and the greeting another. */
+	c->due_us = now + s->slow.us + 2 * f->o.delay.us;
 	flush(f, c, now);
 }

@@ -45,6 +45,7 @@ struct fleet_options {
 	const char *version[FLEET_VERSIONS_MAX]; /* cluster by cluster in turn */
 	unsigned versions;
 	uint32_t data_centers;	/* servers of a cluster in turn */
+	dur_t delay;		/* round-trip time of the network */
 	double writes;		/* transactions a second, of each primary */
 	uint32_t base;		/* IPv4 address of the first, host order */
 	uint16_t port;

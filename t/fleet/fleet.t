@@ -161,6 +161,13 @@ $f = Fleet->new(clusters => 1, size => 3, tls => 'offered');
 ok(!probe(0)->{tls}, 'where it is offered only, it is not needed');
 ok(probe(0, 'tls=always')->{tls}, 'but taken when asked for');
 
+# The greeting takes two round trips, the login one, and a first probe two.
+undef $f;
+$f = Fleet->new(clusters => 1, size => 3, delay => 100);
+my $before_delay = Time::HiRes::time();
+is(found(probe(0, 'limit_ms=60000'), 'replica'), names(1), 'a probe with a network delay');
+cmp_ok(Time::HiRes::time() - $before_delay, '>=', 0.5, 'takes five round trips');
+
 SKIP: {
 	my $client = Topology::find_program('mariadb', 'mysql');
 	skip('no command line client', 1) if !$client;

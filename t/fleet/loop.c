@@ -189,11 +189,11 @@ fleet_run(struct fleet *f)
 {
 	struct epoll_event e[EVENTS];
 	int64_t now, wrote = fleet_now_us();
-	int n;
+	int n, tick = f->o.delay.us > 0 ? 1 : FLEET_TICK_MS;
 
 	while (!f->over) {
 		n = epoll_wait(f->epoll, e, EVENTS,
-		    f->later != NULL ? FLEET_TICK_MS : WRITE_EVERY_MS);
+		    f->later != NULL ? tick : WRITE_EVERY_MS);
 		dispatch(f, e, n);
 		now = fleet_now_us();
 		if (f->later != NULL)

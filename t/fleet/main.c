@@ -29,7 +29,8 @@ static const char usage[] =
     "  --listen HOW      auto, own, shared\n"
     "  --control PATH    a unix socket that takes commands\n"
     "  --seed N          of what \"30%\" picks (1)\n"
-    "  --tls HOW         off, offered, required (off)\n";
+    "  --tls HOW         off, offered, required (off)\n"
+    "  --delay MS        round-trip time of the network (0)\n";
 
 static void
 fail(const char *what, const char *value)
@@ -128,6 +129,8 @@ set_option(struct fleet_options *o, const char *name, char *value)
 		set_versions(o, value);
 	else if (strcmp(name, "--writes") == 0)
 		o->writes = number(name, value, 0, 1e6);
+	else if (strcmp(name, "--delay") == 0)
+		o->delay = DUR_US(number(name, value, 0, 10000) * 1000);
 	else if (strcmp(name, "--base") == 0)
 		set_base(o, value);
 	else if (strcmp(name, "--port") == 0)
