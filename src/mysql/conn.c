@@ -15,17 +15,62 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "mysql/connect.h"
 #include "mysql/intern.h"
 #include "topology/server_error.h"
 
 enum { REPLY_USUAL = 4000 }; /* bytes; it grows when there are more */
+enum { RECEIVE_BYTES = 16 << 10 };
+
+/*
+ * Of the coroutine that a query runs on: twice what the library took for long,
+ * and below what malloc() maps by itself, whose pages are not shared.
+ */
+enum { STACK_BYTES = 120 << 10 };
+
+static void
+set_stack(struct conn *c, size_t bytes)
+{
+	int failed = mysql_options(c->m, MYSQL_OPT_NONBLOCK, &bytes);
+
+	assert(!failed);
+}
+
+/* The library's stack and read buffer would be most of an idle connection. */
+static void
+rest_library(struct conn *c)
+{
+	set_stack(c, CONNECT_IDLE_STACK);
+	c->may_bypass = c->has_transport && transport_release_buffer(c->m) &&
+	    mysql_errno(c->m) == 0;
+}
+
+static void
+expect_dialect(struct packets_expected *e, MYSQL *m)
+{
+	unsigned long extended = 0;
+	uint64_t offered;
+
+	mariadb_get_infov(m, MARIADB_CONNECTION_EXTENDED_SERVER_CAPABILITIES,
+	    &extended);
+	offered = (uint64_t)extended << 32;
+	e->has_metadata_flag = (offered & MARIADB_CLIENT_CACHE_METADATA) != 0;
+	e->has_extended_metadata =
+	    (offered & MARIADB_CLIENT_EXTENDED_METADATA) != 0;
+	e->packet_max = m->net.max_packet_size < UINT32_MAX ?
+	    (uint32_t)m->net.max_packet_size : UINT32_MAX;
+}
 
 void
 conn_init(struct conn *c, struct st_mysql *m)
 {
 	memset(c, 0, sizeof *c);
 	c->m = m;
-	buf_init(&c->rows);
+	if (m == NULL)
+		return;
+	c->has_transport = transport_open(&c->transport, m);
+	expect_dialect(&c->expected, m);
+	rest_library(c);
 }
 
 int
@@ -78,7 +123,10 @@ finish(struct conn *c)
 		mysql_free_result(c->result);
 		c->result = NULL;
 	}
+	if (!c->outcome.lost)
+		rest_library(c);
 	c->state = CONN_IDLE;
+	buf_fini(&c->received);
 	mem_free(c->text);
 	c->text = NULL;
 	return 0;
@@ -144,22 +192,6 @@ pack_names(struct buf *b, const MYSQL_FIELD *f, unsigned n)
 		pack_cstr(b, f[i].name != NULL ? f[i].name : "");
 }
 
-/* Is one, as pack_cstr() writes it, next at *p? */
-static bool
-is_name(const uint8_t **p, const uint8_t *end, const MYSQL_FIELD *f)
-{
-	size_t n = f->name != NULL ? f->name_length + 1 : 1;
-	size_t head = n < 32 ? 1 : 2;
-
-	if (n > 0xff || (size_t)(end - *p) < head + n ||
-	    (*p)[0] != (head == 1 ? 0xa0 | n : 0xd9) ||
-	    (head == 2 && (*p)[1] != n) ||
-	    memcmp(*p + head, f->name != NULL ? f->name : "", n) != 0)
-		return false;
-	*p += head + n;
-	return true;
-}
-
 /* Are they those that go by this number? */
 static bool
 are_names(uint32_t number, const MYSQL_FIELD *f, unsigned n)
@@ -173,7 +205,8 @@ are_names(uint32_t number, const MYSQL_FIELD *f, unsigned n)
 	if (pcur_array(&c) != n)
 		return false;
 	for (unsigned i = 0; i < n; i++)
-		if (!is_name(&c.p, c.end, &f[i]))
+		if (f[i].name == NULL || !packets_is_next_name(&c, (struct bin){
+		    (const uint8_t *)f[i].name, strlen(f[i].name) }))
 			return false;
 	return pcur_done(&c);
 }
@@ -186,13 +219,13 @@ number_of_names(struct conn *c, const MYSQL_FIELD *f, unsigned n)
 	uint16_t *last;
 	struct buf b;
 
-	if (!c->known || c->results > CONN_KNOWN_MAX)
+	if (!c->known || c->results > PACKETS_RESULTS_MAX)
 		return 0;
-	last = c->names[c->results - 1];
-	for (size_t i = 0; i < MEM_COUNT(c->names[0]); i++)
+	last = c->expected.names[c->results - 1];
+	for (size_t i = 0; i < PACKETS_VARIANTS; i++)
 		if (last[i] != 0 && are_names(last[i], f, n))
 			return last[i];
-	last[1] = last[0];
+	memmove(last + 1, last, (PACKETS_VARIANTS - 1) * sizeof *last);
 	buf_init(&b);
 	pack_names(&b, f, n);
 	*last = (uint16_t)intern(b.data, b.len);
@@ -325,6 +358,82 @@ run(struct conn *c, int wait)
 	return c->state == CONN_IDLE ? 0 : to_epoll(wait);
 }
 
+/* ---- polls that bypass the library ---- */
+
+static int
+hand_over(struct conn *c)
+{
+	set_stack(c, STACK_BYTES);
+	transport_hand_over(c->m, (struct bin){
+	    (const uint8_t *)c->received.data, c->received.len });
+	buf_fini(&c->received);
+	c->state = CONN_QUERY;
+	return mysql_read_query_result_start(&c->read_failed, c->m);
+}
+
+/* Decodes the response with n more bytes, and keeps it unless it is complete. */
+static enum packets_state
+take_piece(struct conn *c, const uint8_t *piece, size_t n)
+{
+	struct bin response = { piece, n };
+	enum packets_state state;
+
+	if (c->pieces++ > 0) {
+		buf_add(&c->received, piece, n);
+		response = (struct bin){ (const uint8_t *)c->received.data,
+			c->received.len };
+	}
+	state = packets_decode(&c->expected, response, &c->rows);
+	if (state != PACKETS_COMPLETE && c->pieces == 1)
+		buf_add(&c->received, piece, n);
+	return state;
+}
+
+/* Events may be edge-triggered: it waits only when nothing is left to read. */
+static int
+receive(struct conn *c)
+{
+	enum packets_state state = PACKETS_INCOMPLETE;
+	uint8_t piece[RECEIVE_BYTES];
+
+	while (state == PACKETS_INCOMPLETE && c->pieces < CONN_PIECES_MAX) {
+		size_t n = sizeof piece;
+		enum transport_result result = transport_receive(&c->transport,
+		    piece, &n);
+
+		if (result == TRANSPORT_WAIT)
+			return MYSQL_WAIT_READ;
+		if (result != TRANSPORT_DONE)
+			break;
+		state = take_piece(c, piece, n);
+	}
+	if (state != PACKETS_COMPLETE)
+		return hand_over(c);
+	buf_fini(&c->received);
+	c->bypassed = true;
+	c->state = CONN_IDLE;
+	return 0;
+}
+
+/* False: nothing was sent, and the library must send the text. */
+static bool
+send_poll(struct conn *c, struct bin text)
+{
+	enum transport_result result;
+
+	if (!c->known || !c->may_bypass || text.len > TRANSPORT_TEXT_MAX)
+		return false;
+	result = transport_send(&c->transport, text);
+	c->pieces = 0;
+	if (result == TRANSPORT_DONE)
+		c->state = CONN_BYPASS;
+	else if (result == TRANSPORT_BROKEN)
+		give_up(c, ERR_UNREACHABLE, "the connection was lost");
+	return result != TRANSPORT_FAILED;
+}
+
+/* ---- any query ---- */
+
 static uint32_t
 start(struct conn *c, const char *text, size_t len)
 {
@@ -334,6 +443,12 @@ start(struct conn *c, const char *text, size_t len)
 	c->outcome.errnum = 0;
 	c->outcome.text[0] = '\0';
 	c->results = 0;
+	c->bypassed = false;
+	if (send_poll(c, (struct bin){ (const uint8_t *)text, len }))
+		return c->state == CONN_IDLE ? 0 : EPOLLIN;
+	set_stack(c, STACK_BYTES);
+	if (c->has_transport)
+		transport_acquire_buffer(c->m);
 	c->state = CONN_SEND;
 	return run(c, mysql_send_query_start(&c->ret, c->m, text, len));
 }
@@ -362,6 +477,7 @@ static int
 resume(struct conn *c, int ready)
 {
 	switch (c->state) {
+	case CONN_BYPASS: return receive(c);
 	case CONN_SEND:
 		return mysql_send_query_cont(&c->ret, c->m, ready);
 	case CONN_SENT:
@@ -415,6 +531,8 @@ conn_abort(struct conn *c, enum err_code code, const char *why)
 
 	assert(c->m != NULL);
 	cut_off(c);
+	if (c->state == CONN_BYPASS)
+		wait = 0;
 	/* A suspended call must end before the connection can be closed. */
 	for (int i = 0; i < 100 && wait != 0 && c->state != CONN_IDLE; i++)
 		wait = resume(c, MYSQL_WAIT_READ | MYSQL_WAIT_WRITE);

@@ -13,6 +13,10 @@
  *
  * The reply is bounded: bytes and rows by the limits below, a single packet by
  * connect_options.packet_max, the count of results by CONN_RESULTS_MAX.
+ *
+ * A poll bypasses the client library as long as its response has the expected
+ * form (packets.h).  At the first byte that does not, the library gets all bytes
+ * of the response and reads it as usual.
  */
 #ifndef ORC_MYSQL_CONN_H
 #define ORC_MYSQL_CONN_H
@@ -22,7 +26,9 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "mysql/packets.h"
 #include "mysql/rows.h"
+#include "mysql/transport.h"
 
 struct st_mysql;
 struct st_mysql_res;
@@ -30,7 +36,7 @@ struct st_mysql_res;
 enum {
 	CONN_BYTES_MAX = 32 << 20,
 	CONN_RESULTS_MAX = 1000,
-	CONN_KNOWN_MAX = 16, /* results whose names are remembered */
+	CONN_PIECES_MAX = 64, /* reads of a response that bypasses the library */
 };
 
 struct conn_outcome {
@@ -43,10 +49,10 @@ struct conn_outcome {
 struct conn {
 	struct st_mysql *m; /* NULL: closed */
 	struct buf rows;    /* of the query under way, or the last one */
-	struct conn_outcome outcome;
 
 	enum {
 		CONN_IDLE,
+		CONN_BYPASS,	/* sent by transport.h; no call is suspended */
 		CONN_SEND,	/* mysql_send_query */
 		CONN_SENT,	/* no call is suspended */
 		CONN_QUERY,	/* mysql_read_query_result */
@@ -61,7 +67,16 @@ struct conn {
 	size_t row_count, results;
 	char *text; /* the library points at it while it sends; NULL: interned */
 	bool known; /* column names go by number where they can */
-	uint16_t names[CONN_KNOWN_MAX][2]; /* of each result, the last two */
+
+	bool has_transport; /* false: the library does everything */
+	bool may_bypass;    /* the library has no error and no unread bytes */
+	bool bypassed;	    /* the last response did */
+	unsigned pieces;
+	struct buf received; /* the start of an incomplete response */
+	struct transport transport;
+	struct packets_expected expected;
+
+	struct conn_outcome outcome;
 };
 
 /* Takes m over. */

@@ -45,12 +45,6 @@ enum {
  */
 enum { NET_BUFFER_BYTES = 4096 };
 
-/*
- * Of the coroutine that a query runs on: twice what the library took for long,
- * and below what malloc() maps by itself, whose pages are not shared.
- */
-enum { STACK_BYTES = 120 << 10 };
-
 /* None that sends the password in clear text, which any server could ask for. */
 #define AUTH_PLUGINS "mysql_native_password,caching_sha2_password," \
 	"sha256_password,client_ed25519,parsec"
@@ -284,7 +278,7 @@ set_options(MYSQL *m, const struct connect_options *o, bool tls)
 {
 	size_t packet_max = o->packet_max > 0 ? o->packet_max : PACKET_MAX;
 	unsigned protocol = MYSQL_PROTOCOL_TCP;
-	size_t buffer = NET_BUFFER_BYTES, stack = STACK_BYTES;
+	size_t buffer = NET_BUFFER_BYTES, stack = CONNECT_IDLE_STACK;
 
 	mysql_options(m, MYSQL_OPT_NET_BUFFER_LENGTH, &buffer);
 	mysql_options(m, MYSQL_OPT_NONBLOCK, &stack);

@@ -42,6 +42,12 @@ struct connect_options {
 
 enum { PACKET_MAX = 16 << 20 };
 
+/*
+ * Bytes of coroutine stack that a connection has while idle.  It is too small
+ * for a non-blocking call: set MYSQL_OPT_NONBLOCK again first, as conn.c does.
+ */
+enum { CONNECT_IDLE_STACK = 64 };
+
 struct connect_outcome {
 	enum err_code code;
 	unsigned errnum; /* of server or client library; 0 when none */

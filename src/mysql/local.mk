@@ -4,6 +4,7 @@ src_mysql_libmysql_orc_a_CPPFLAGS = $(AM_CPPFLAGS) $(MARIADB_CFLAGS) \
 	$(OPENSSL_CFLAGS)
 src_mysql_libmysql_orc_a_SOURCES = \
 	%D%/blocking.c %D%/blocking.h \
+	%D%/packets.c %D%/packets.h \
 	%D%/partial.c %D%/partial.h \
 	%D%/conn.c %D%/conn.h \
 	%D%/connect.c %D%/connect.h \
@@ -21,6 +22,7 @@ src_mysql_libmysql_orc_a_SOURCES = \
 	%D%/probe_read.c \
 	%D%/probe_text.c \
 	%D%/rows.c %D%/rows.h %D%/rows_export.c \
+	%D%/transport.c %D%/transport.h \
 	%D%/trust.c %D%/trust.h
 
 # The pure part (rows, dialect, probe) needs no client library.

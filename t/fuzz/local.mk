@@ -8,7 +8,7 @@ FUZZ_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/t
 
 FUZZ_REPLAY = %D%/config.t %D%/control.t %D%/cursor.t %D%/gtid.t \
 	%D%/hook.t %D%/host.t %D%/instance.t \
-	%D%/ops.t %D%/probe.t %D%/raft.t %D%/request.t %D%/rows.t
+	%D%/ops.t %D%/packets.t %D%/probe.t %D%/raft.t %D%/request.t %D%/rows.t
 check_PROGRAMS += $(FUZZ_REPLAY)
 TESTS += $(FUZZ_REPLAY)
 
@@ -75,6 +75,12 @@ t_fuzz_rows_t_SOURCES = %D%/replay.c $(FUZZ_ROWS_SOURCES)
 t_fuzz_rows_t_CPPFLAGS = $(FUZZ_CPPFLAGS) -DFUZZ_CORPUS='"rows"'
 t_fuzz_rows_t_LDADD = $(FUZZ_ROWS_LDADD)
 
+FUZZ_PACKETS_SOURCES = %D%/packets.c t/unit/peer.c t/unit/peer.h
+FUZZ_PACKETS_CPPFLAGS = $(FUZZ_CPPFLAGS) $(MARIADB_CFLAGS)
+t_fuzz_packets_t_SOURCES = %D%/replay.c $(FUZZ_PACKETS_SOURCES)
+t_fuzz_packets_t_CPPFLAGS = $(FUZZ_PACKETS_CPPFLAGS) -DFUZZ_CORPUS='"packets"'
+t_fuzz_packets_t_LDADD = $(LIBS_MYSQL)
+
 FUZZ_PROBE_SOURCES = %D%/probe.c
 FUZZ_PROBE_LDADD = $(LIBS_PROBE)
 t_fuzz_probe_t_SOURCES = %D%/replay.c $(FUZZ_PROBE_SOURCES)
@@ -93,7 +99,7 @@ FUZZ_LINK = $(AM_LDFLAGS) -fsanitize=fuzzer
 noinst_PROGRAMS += %D%/fuzz_config %D%/fuzz_control %D%/fuzz_cursor %D%/fuzz_gtid \
 	%D%/fuzz_hook %D%/fuzz_host \
 	%D%/fuzz_instance %D%/fuzz_ops %D%/fuzz_probe %D%/fuzz_raft \
-	%D%/fuzz_request %D%/fuzz_rows
+	%D%/fuzz_packets %D%/fuzz_request %D%/fuzz_rows
 t_fuzz_fuzz_config_SOURCES = $(FUZZ_CONFIG_SOURCES)
 t_fuzz_fuzz_config_CPPFLAGS = $(FUZZ_CPPFLAGS)
 t_fuzz_fuzz_config_LDFLAGS = $(FUZZ_LINK)
@@ -130,6 +136,10 @@ t_fuzz_fuzz_request_SOURCES = $(FUZZ_REQUEST_SOURCES)
 t_fuzz_fuzz_request_CPPFLAGS = $(FUZZ_CPPFLAGS)
 t_fuzz_fuzz_request_LDFLAGS = $(FUZZ_LINK)
 t_fuzz_fuzz_request_LDADD = $(FUZZ_REQUEST_LDADD)
+t_fuzz_fuzz_packets_SOURCES = $(FUZZ_PACKETS_SOURCES)
+t_fuzz_fuzz_packets_CPPFLAGS = $(FUZZ_PACKETS_CPPFLAGS)
+t_fuzz_fuzz_packets_LDFLAGS = $(FUZZ_LINK)
+t_fuzz_fuzz_packets_LDADD = $(LIBS_MYSQL)
 t_fuzz_fuzz_probe_SOURCES = $(FUZZ_PROBE_SOURCES)
 t_fuzz_fuzz_probe_CPPFLAGS = $(FUZZ_CPPFLAGS)
 t_fuzz_fuzz_probe_LDFLAGS = $(FUZZ_LINK)

@@ -9,10 +9,13 @@ t_unit_base_t_LDADD = src/base/libbase.a
 
 # mysql
 UNIT_MYSQL = %D%/dialect.t %D%/handles.t %D%/probe.t %D%/quick.t \
-	%D%/rows.t
+	%D%/rows.t %D%/bypass.t
 check_PROGRAMS += $(UNIT_MYSQL)
 TESTS += $(UNIT_MYSQL)
 MYSQL_TEST_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/t
+t_unit_bypass_t_SOURCES = %D%/bypass.c %D%/peer.c %D%/peer.h
+t_unit_bypass_t_CPPFLAGS = $(MYSQL_TEST_CPPFLAGS) $(MARIADB_CFLAGS)
+t_unit_bypass_t_LDADD = $(LIBS_MYSQL)
 t_unit_dialect_t_SOURCES = %D%/dialect.c
 t_unit_dialect_t_CPPFLAGS = $(MYSQL_TEST_CPPFLAGS)
 t_unit_dialect_t_LDADD = $(LIBS_PROBE)
