@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What a probe costs at least: the texts that our probe sends, over kept
- * connections of the same client library, without blocking, and every answer
- * thrown away.  The daemon's CPU time per probe is measured against this.
+ * The least that a poll can cost: a loop that sends the statements of the
+ *daemon over open connections and discards the responses.
  *
- *	probe_bare BASE PORT SERVERS SECONDS [PERIOD_MS [tls]]
+ *	probe_bare BASE PORT SERVERS SECONDS socket|library plain|tls
  *
- * Servers have consecutive addresses from BASE (doc/fleet.md).  Each is probed
- * once in PERIOD_MS, spread over it; 0 or none: again as soon as it answered.
- * Prints a line of JSON.
+ * "socket" only writes and reads, with OpenSSL under TLS; "library" makes the
+ * non-blocking calls of the client library.  Servers have consecutive addresses
+ * from BASE (doc/fleet.md).  Each is polled once a second, in the time slots of
+ * the daemon.  Prints a line of JSON.
  */
 #include "config.h"
 
@@ -21,31 +21,45 @@
 #include <sys/epoll.h>
 #include <sys/resource.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "mysql/conn.h"
 #include "mysql/connect.h"
+#include "mysql/intern.h"
 #include "mysql/probe.h"
+#include "topology/schedule.h"
 
-enum { TEXTS_MAX = 16, EVENTS = 256 };
+enum {
+	EVENTS = 256,
+	WAIT_MS = 30000,
+	SECOND_US = 1000000,
+	GATHER_US =
+	    2000, /* responses are collected this long, as in the daemon */
+	NEIGHBOURS_EVERY = 4,
+};
 
 struct target {
+	struct transport transport;
 	MYSQL *m;
-	MYSQL_RES *res;
-	const char *text;
-	size_t len;
+	MYSQL_RES *result;
+	uint32_t text[DEPTH_FULL];
+	unsigned polls;
 	enum { IDLE, QUERY, STORE, NEXT } state;
-	int ret;
+	int failed;
 };
 
 static struct target *target;
-static unsigned servers, seconds, period_ms;
-static bool tls;
-static uint32_t base;
-static unsigned port;
-static char *texts[TEXTS_MAX]; /* few: servers of a kind are asked alike */
-static int epoll;
-static uint64_t probes, failures;
+static unsigned servers, waiting;
+static bool uses_library;
+static uint64_t polls;
+
+static _Noreturn void
+die(const char *why)
+{
+	fprintf(stderr, "probe_bare: %s\n", why);
+	_exit(1);
+}
 
 static int64_t
 now_us(clockid_t clock)
@@ -53,276 +67,242 @@ now_us(clockid_t clock)
 	struct timespec t;
 
 	clock_gettime(clock, &t);
-	return (int64_t)t.tv_sec * 1000000 + t.tv_nsec / 1000;
+	return (int64_t)t.tv_sec * SECOND_US + t.tv_nsec / 1000;
 }
 
-/* ---- before: connect, and find out what a probe would send ---- */
+/* ---- connecting, and finding the statements of a poll ---- */
 
 static void
-ask(struct conn *c, const char *text)
+query(struct conn *c, const char *text)
 {
 	uint32_t events = conn_start(c, text);
 
 	while (events != 0) {
 		struct pollfd p = { conn_fd(c), (short)events, 0 };
 
-		if (poll(&p, 1, 5000) <= 0) {
-			fputs("probe_bare: a server does not answer\n", stderr);
-			exit(1);
-		}
+		if (poll(&p, 1, WAIT_MS) <= 0)
+			die("a server does not respond");
 		events = conn_continue(c, (uint32_t)(unsigned short)p.revents);
 	}
 }
 
-static const char *
-intern(const char *text)
-{
-	int i = 0;
-
-	while (i < TEXTS_MAX && texts[i] != NULL &&
-	    strcmp(texts[i], text) != 0)
-		i++;
-	if (i == TEXTS_MAX) {
-		fputs("probe_bare: too many kinds of servers\n", stderr);
-		exit(1);
-	}
-	if (texts[i] == NULL)
-		texts[i] = mem_strdup(text);
-	return texts[i];
-}
-
 static void
-probe(struct conn *c, struct probe *p, struct probe_memory *m,
-    struct arena *a, const char *host, bool only_begin)
+probe(struct conn *c, struct probe_memory *memory, struct key key)
 {
 	static const struct probe_options options = {
-		.skip_maxscale_check = true, .list_replicas = true };
+		.skip_maxscale_check = true, .list_replicas = true
+	};
 	const char *text;
-
-	probe_start(p, &options, m, (struct key){ host, port }, a);
-	while (!only_begin && (text = probe_text(p)) != NULL) {
-		struct probe_reply r = { .generation = 1,
-			.stale = probe_generation(p) != 1 };
-
-		if (!r.stale) {
-			ask(c, text);
-			r.code = c->outcome.code;
-			r.errnum = c->outcome.errnum;
-			r.error = c->outcome.text;
-			r.rows = (struct bin){ (const uint8_t *)c->rows.data,
-				c->rows.len };
-		}
-		probe_take(p, &r);
-	}
-}
-
-static const char *
-usual_text(struct st_mysql *m, const char *host)
-{
-	struct probe_memory memory;
-	const char *text = NULL;
 	struct arena a;
 	struct probe p;
-	struct conn c;
 
 	arena_init(&a);
-	probe_memory_init(&memory);
-	conn_init(&c, m);
-	for (int i = 0; i < 3; i++) {
-		/* The third is as all later ones. */
-		probe(&c, &p, &memory, &a, host, i == 2);
-		if (i == 2)
-			text = intern(probe_text(&p));
-		probe_fini(&p);
-		arena_reset(&a);
+	probe_start(&p, &options, memory, key, &a);
+	while ((text = probe_text(&p)) != NULL) {
+		query(c, text);
+		probe_take(&p, &(struct probe_reply){ .code = c->outcome.code,
+				   .errnum = c->outcome.errnum,
+				   .error = c->outcome.text,
+				   .rows = { (const uint8_t *)c->rows.data,
+				       c->rows.len } });
 	}
-	buf_fini(&c.rows);
-	probe_memory_fini(&memory);
+	probe_fini(&p);
 	arena_fini(&a);
-	return text;
 }
 
 static void
-set_up(struct target *t, uint32_t address)
+set_up(struct target *t, const struct connect_options *o)
 {
-	struct in_addr in = { htonl(address) };
+	struct probe_memory memory;
 	struct connect_outcome out;
-	struct connect_options o = { .port = port, .user = "orchestrator",
-		.password = "", .connect_limit = DUR_S(5), .limit = DUR_S(5),
-		.tls = tls ? TLS_ALWAYS : TLS_NEVER };
-	struct epoll_event e = { .events = EPOLLIN, .data.ptr = t };
-	char host[INET_ADDRSTRLEN];
+	struct conn c;
 
-	o.host = inet_ntop(AF_INET, &in, host, sizeof host);
-	t->m = connect_server(&o, 0, 1, &out);
-	if (t->m == NULL) {
-		fprintf(stderr, "probe_bare: %s: %s\n", host, out.text);
-		exit(1);
+	t->m = connect_server(o, 0, 0, &out);
+	if (t->m == NULL)
+		die(out.text);
+	conn_init(&c, t->m);
+	probe_memory_init(&memory);
+	for (int i = 0; i < 2 && !memory.quick.ready; i++)
+		probe(&c, &memory, (struct key){ o->host, o->port });
+	if (!memory.quick.ready || !c.has_transport)
+		die("a server cannot be polled");
+	memcpy(t->text, memory.quick.partial.text, sizeof t->text);
+	t->transport = c.transport;
+	t->polls = (unsigned)(t - target);
+	probe_memory_fini(&memory);
+	buf_fini(&c.rows);
+	if (uses_library) {
+		mysql_options(t->m, MYSQL_OPT_NONBLOCK, NULL);
+		transport_acquire_buffer(t->m);
 	}
-	t->text = usual_text(t->m, host);
-	t->len = strlen(t->text);
-	epoll_ctl(epoll, EPOLL_CTL_ADD, mysql_get_socket(t->m), &e);
+}
+
+/* ---- one poll ---- */
+
+static void
+end_poll(struct target *t)
+{
+	t->state = IDLE;
+	waiting--;
+	polls++;
+}
+
+/* Goes on until the library has to wait. */
+static void
+run_library(struct target *t, int wait)
+{
+	while (wait == 0) {
+		if (t->failed != 0)
+			die(mysql_error(t->m));
+		if (t->state != STORE) {
+			t->state = STORE;
+			wait = mysql_store_result_start(&t->result, t->m);
+			continue;
+		}
+		mysql_free_result(t->result);
+		if (!mysql_more_results(t->m)) {
+			end_poll(t);
+			return;
+		}
+		t->state = NEXT;
+		wait = mysql_next_result_start(&t->failed, t->m);
+	}
+}
+
+static int
+resume_library(struct target *t)
+{
+	if (t->state == QUERY)
+		return mysql_real_query_cont(&t->failed, t->m, MYSQL_WAIT_READ);
+	if (t->state == STORE)
+		return mysql_store_result_cont(
+		    &t->result, t->m, MYSQL_WAIT_READ);
+	return mysql_next_result_cont(&t->failed, t->m, MYSQL_WAIT_READ);
+}
+
+/* The simulator sends a response at once, and ends it with this EOF payload. */
+static void
+read_socket(struct target *t)
+{
+	static const char last[] = { '\xfe', 0, 0, 2, 0 };
+	static char bytes[PACKETS_BYTES_MAX];
+	size_t n = sizeof bytes;
+
+	if (transport_receive(&t->transport, bytes, &n) != TRANSPORT_DONE ||
+	    n < sizeof last ||
+	    memcmp(bytes + n - sizeof last, last, sizeof last) != 0)
+		die("a response is incomplete");
+	end_poll(t);
+}
+
+static void
+begin_poll(struct target *t)
+{
+	struct bin text = interned(
+	    t->text[++t->polls % NEIGHBOURS_EVERY == 0 ? DEPTH_NEIGHBOURS
+						       : DEPTH_LIVENESS]);
+
+	t->state = QUERY;
+	waiting++;
+	if (uses_library)
+		run_library(t, mysql_real_query_start(&t->failed, t->m,
+				   (const char *)text.data, text.len));
+	else if (transport_send(&t->transport, text) != TRANSPORT_DONE)
+		die("a connection was lost");
 }
 
 /* ---- the loop ---- */
 
-static void begin(struct target *t);
-
-/* Goes on until the library has to wait. */
 static void
-run(struct target *t, int wait)
-{
-	while (wait == 0) {
-		switch (t->state) {
-		case STORE:
-			mysql_free_result(t->res);
-			break;
-		case QUERY:
-		case NEXT:
-			if (t->ret == 0) {
-				t->state = STORE;
-				wait = mysql_store_result_start(&t->res, t->m);
-				continue;
-			}
-			failures++;
-			break;
-		case IDLE: return;
-		}
-		if (t->state == STORE && mysql_more_results(t->m)) {
-			t->state = NEXT;
-			wait = mysql_next_result_start(&t->ret, t->m);
-			continue;
-		}
-		t->state = IDLE;
-		probes++;
-		if (period_ms == 0)
-			begin(t);
-		return;
-	}
-}
-
-static void
-begin(struct target *t)
-{
-	t->state = QUERY;
-	run(t, mysql_real_query_start(&t->ret, t->m, t->text, t->len));
-}
-
-static void
-go_on(struct target *t)
-{
-	int wait = 0;
-
-	switch (t->state) {
-	case QUERY:
-		wait = mysql_real_query_cont(&t->ret, t->m, MYSQL_WAIT_READ);
-		break;
-	case STORE:
-		wait = mysql_store_result_cont(&t->res, t->m, MYSQL_WAIT_READ);
-		break;
-	case NEXT:
-		wait = mysql_next_result_cont(&t->ret, t->m, MYSQL_WAIT_READ);
-		break;
-	case IDLE: return;
-	}
-	run(t, wait);
-}
-
-/* Those whose turn has come; microseconds until the next one's. */
-static int64_t
-begin_due(int64_t start, uint64_t *begun)
-{
-	int64_t step = (int64_t)period_ms * 1000;
-	int64_t now = now_us(CLOCK_MONOTONIC) - start, due;
-
-	for (;;) {
-		due = (int64_t)(*begun / servers) * step +
-		    (int64_t)(*begun % servers) * step / servers;
-		if (due > now)
-			return due - now;
-		if (target[*begun % servers].state == IDLE)
-			begin(&target[*begun % servers]);
-		++*begun;
-	}
-}
-
-static void
-loop(int64_t start)
+take_responses(int epoll)
 {
 	struct epoll_event e[EVENTS];
-	int64_t end = start + (int64_t)seconds * 1000000, wait = 1000000;
-	uint64_t begun = 0;
-	int n;
+	int n = EVENTS;
 
-	for (unsigned i = 0; period_ms == 0 && i < servers; i++)
-		begin(&target[i]);
-	while (now_us(CLOCK_MONOTONIC) < end) {
-		if (period_ms > 0)
-			wait = begin_due(start, &begun);
-		n = epoll_wait(epoll, e, EVENTS, (int)(wait / 1000) + 1);
-		for (int i = 0; i < n; i++)
-			go_on(e[i].data.ptr);
+	while (n == EVENTS) {
+		n = epoll_wait(epoll, e, EVENTS, 0);
+		for (int i = 0; i < n; i++) {
+			struct target *t = e[i].data.ptr;
+
+			if (uses_library && t->state != IDLE)
+				run_library(t, resume_library(t));
+			else if (t->state != IDLE)
+				read_socket(t);
+		}
 	}
 }
 
-static long
-rss_kb(void)
+static void
+loop(int epoll, uint64_t seconds)
 {
-	FILE *f = fopen("/proc/self/statm", "r");
-	long size, pages = 0;
+	const uint64_t slots = (uint64_t)(SECOND_US / SCHEDULE_SLOT.us);
+	int64_t due = now_us(CLOCK_MONOTONIC), left;
 
-	if (f == NULL || fscanf(f, "%ld %ld", &size, &pages) != 2)
-		pages = 0;
-	if (f != NULL)
-		fclose(f);
-	return pages * 4;
+	for (uint64_t slot = 0; slot < seconds * slots; slot++) {
+		for (uint64_t i = slot % slots; i < servers; i += slots)
+			if (target[i].state == IDLE)
+				begin_poll(&target[i]);
+		due += SCHEDULE_SLOT.us;
+		take_responses(epoll);
+		while ((left = due - now_us(CLOCK_MONOTONIC)) > 0) {
+			usleep(waiting > 0 ? GATHER_US : (useconds_t)left);
+			take_responses(epoll);
+		}
+	}
 }
 
 static void
-raise_limit(void)
+connect_all(int epoll, uint32_t base, struct connect_options o)
 {
-	struct rlimit r;
+	struct rlimit files;
 
-	getrlimit(RLIMIT_NOFILE, &r);
-	r.rlim_cur = r.rlim_max;
-	setrlimit(RLIMIT_NOFILE, &r);
+	getrlimit(RLIMIT_NOFILE, &files);
+	files.rlim_cur = files.rlim_max;
+	setrlimit(RLIMIT_NOFILE, &files);
+	target = mem_zalloc(servers * sizeof *target);
+	for (unsigned i = 0; i < servers; i++) {
+		struct in_addr address = { htonl(base + i) };
+		char host[INET_ADDRSTRLEN];
+
+		o.host = inet_ntop(AF_INET, &address, host, sizeof host);
+		set_up(&target[i], &o);
+		epoll_ctl(epoll, EPOLL_CTL_ADD, target[i].transport.fd,
+		    &(struct epoll_event){ EPOLLIN | EPOLLET, { &target[i] } });
+	}
 }
 
 int
 main(int argc, char **argv)
 {
-	int64_t cpu, start;
-	struct in_addr a;
-	size_t longest = 0;
+	int epoll = epoll_create1(EPOLL_CLOEXEC);
+	struct in_addr base;
+	struct rusage usage;
+	uint64_t seconds;
+	int64_t cpu;
 
-	if (argc < 5 || inet_pton(AF_INET, argv[1], &a) != 1) {
-		fputs("usage: probe_bare BASE PORT SERVERS SECONDS "
-		    "[PERIOD_MS [tls]]\n", stderr);
-		return 2;
-	}
-	base = ntohl(a.s_addr);
-	port = (unsigned)atoi(argv[2]);
-	servers = (unsigned)atoi(argv[3]);
-	seconds = (unsigned)atoi(argv[4]);
-	period_ms = argc > 5 ? (unsigned)atoi(argv[5]) : 0;
-	tls = argc > 6 && strcmp(argv[6], "tls") == 0;
-	raise_limit();
-	epoll = epoll_create1(EPOLL_CLOEXEC);
-	target = mem_zalloc(servers * sizeof *target);
-	for (unsigned i = 0; i < servers; i++)
-		set_up(&target[i], base + i);
-	start = now_us(CLOCK_MONOTONIC);
+	if (argc != 7 || inet_pton(AF_INET, argv[1], &base) != 1)
+		die("usage: probe_bare BASE PORT SERVERS SECONDS "
+		    "socket|library plain|tls");
+	servers = (unsigned)strtoul(argv[3], NULL, 10);
+	seconds = strtoul(argv[4], NULL, 10);
+	uses_library = strcmp(argv[5], "library") == 0;
+	connect_all(epoll, ntohl(base.s_addr),
+	    (struct connect_options){
+		.port = (unsigned)strtoul(argv[2], NULL, 10),
+		.user = "orchestrator",
+		.password = "",
+		.connect_limit = DUR_MS(WAIT_MS),
+		.limit = DUR_MS(WAIT_MS),
+		.tls = strcmp(argv[6], "tls") == 0 ? TLS_ALWAYS : TLS_NEVER });
 	cpu = now_us(CLOCK_PROCESS_CPUTIME_ID);
-	loop(start);
+	loop(epoll, seconds);
 	cpu = now_us(CLOCK_PROCESS_CPUTIME_ID) - cpu;
-	for (int i = 0; i < TEXTS_MAX && texts[i] != NULL; i++)
-		if (strlen(texts[i]) > longest)
-			longest = strlen(texts[i]);
-	printf("{\"servers\":%u,\"period_ms\":%u,\"seconds\":%u,\"probes\":%llu,"
-	    "\"failures\":%llu,\"text_bytes\":%zu,\"cpu_us_per_probe\":%.1f,"
-	    "\"cores\":%.3f,\"rss_kb\":%ld}\n", servers, period_ms, seconds,
-	    (unsigned long long)probes, (unsigned long long)failures, longest,
-	    probes > 0 ? (double)cpu / (double)probes : 0,
-	    (double)cpu / 1e6 / seconds, rss_kb());
+	if (polls == 0)
+		die("no poll was answered");
+	getrusage(RUSAGE_SELF, &usage);
+	printf("{\"probes\":%llu,\"cpu_us_per_probe\":%.1f,\"cores\":%.3f,"
+	       "\"rss_kb\":%ld}\n",
+	    (unsigned long long)polls, (double)cpu / (double)polls,
+	    (double)cpu / SECOND_US / (double)seconds, usage.ru_maxrss);
 	return 0;
 }
