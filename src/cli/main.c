@@ -4,6 +4,7 @@
  *
  *	orchestrator http		serve
  *	orchestrator -c COMMAND ...	run one command, no daemon needed
+ *	orchestrator setup HOST		prepare a topology
  *	orchestrator help [COMMAND]
  *	orchestrator -x WHAT		print a manual
  */
@@ -16,6 +17,7 @@
 #include "base/mem.h"
 #include "cli/command.h"
 #include "cli/serve.h"
+#include "cli/setup.h"
 #include "ops/op.h"
 #include "recovery/hook.h"
 #include "recovery/status.h"
@@ -40,6 +42,7 @@ usage(FILE *to, int status)
 	buf_str(&b, "Usage:\n"
 	    "  orchestrator [-config FILE] http\n"
 	    "  orchestrator [-config FILE] -c COMMAND [-i HOST:PORT] ...\n"
+	    "  orchestrator setup HOST[:PORT] [-user NAME] [-apply] [-file FILE]\n"
 	    "  orchestrator help [COMMAND]\n"
 	    "  orchestrator -x ops|config|commands|analysis|hooks|messages\n"
 	    "Flags:\n");
@@ -59,6 +62,8 @@ help(const struct flags *f)
 		command_list(&b);
 		return put(stderr, &b, 0);
 	}
+	if (strcmp(about, "setup") == 0)
+		return setup_help();
 	if (!command_help(&b, about))
 		buf_printf(&b, "%s: no such command\n", about);
 	return put(stdout, &b, 0);
@@ -137,6 +142,14 @@ run_word(const struct flags *f, const struct config_source *source)
 	const char *word = f->words > 0 ? f->word[0] : "";
 	const bool cli = strcmp(word, "cli") == 0;
 
+	if (strcmp(word, "setup") == 0)
+		return setup_run(f);
+	if (flags_given(f, "user") || flags_given(f, "defaults-file") ||
+	    flags_given(f, "account-host") || flags_given(f, "apply")) {
+		fputs("orchestrator: -user, -defaults-file, -account-host and "
+		    "-apply are only for \"orchestrator setup\"\n", stderr);
+		return 2;
+	}
 	if (*f->command != '\0' && f->words == (cli ? 1 : 0))
 		return command_run(f, source);
 	if (strcmp(word, "http") == 0 && (f->dry_run || f->dry_run_too)) {
@@ -178,6 +191,8 @@ main(int argc, char **argv)
 		    "usage\n", err.text);
 		return 2;
 	}
+	if (f.help && f.words > 0 && strcmp(f.word[0], "setup") == 0)
+		return setup_help();
 	if (f.help)
 		return usage(stderr, 0);
 	if (f.version)

@@ -36,6 +36,11 @@ blocking_query(struct st_mysql *m, const char *sql, dur_t limit,
 	result->columns = mysql_num_fields(stored);
 	result->cell = arena_alloc(
 	    a, (result->rows * result->columns + 1) * sizeof(const char *));
+	result->name =
+	    arena_alloc(a, (result->columns + 1) * sizeof(const char *));
+	for (unsigned i = 0; i < result->columns; i++)
+		result->name[i] =
+		    arena_strdup(a, mysql_fetch_field_direct(stored, i)->name);
 	while ((row = mysql_fetch_row(stored)) != NULL)
 		for (size_t i = 0; i < result->columns; i++)
 			result->cell[n++] =

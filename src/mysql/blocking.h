@@ -8,6 +8,7 @@
 
 struct text_table {
 	const char **cell; /* row by row; NULL is "" */
+	const char **name; /* of each column */
 	size_t rows, columns;
 	unsigned errnum; /* of a statement that failed */
 };

@@ -1,0 +1,508 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* orchestrator setup: its arguments, its report and -apply; see setup.h. */
+#include "config.h"
+
+#include "cli/setup.h"
+
+#include <fcntl.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "config/option_file.h"
+
+#define TOPOLOGY_PASSWORD "ORCHESTRATOR_TOPOLOGY_PASSWORD"
+#define REPLICATION_PASSWORD "ORCHESTRATOR_REPLICATION_PASSWORD"
+
+enum {
+	DEFAULT_PORT = 3306,
+	RANDOM_CHARACTERS = 24, /* a replication password has at most 32 */
+	LOGIN_TRIES = 50,
+	LOGIN_PAUSE_NS = 200 * 1000 * 1000,
+};
+
+/* ---- input ---- */
+
+static enum err_code
+check_arguments(const struct flags *f, struct err *err)
+{
+	static const char *const foreign[] = { "c", "i", "d", "s", "config",
+		"alias" };
+
+	if (f->words != 2)
+		return err_set(err, ERR_INVALID,
+		    "name one server, as in: orchestrator setup db1:3306");
+	for (size_t i = 0; i < MEM_COUNT(foreign); i++)
+		if (flags_given(f, foreign[i]))
+			return err_set(err, ERR_INVALID,
+			    "setup takes no -%s. Run \"orchestrator help "
+			    "setup\" for usage",
+			    foreign[i]);
+	if ((f->apply || f->file[0] != '\0') &&
+	    (f->noop || f->dry_run || f->dry_run_too))
+		return err_set(err, ERR_INVALID,
+		    "for a dry run, leave out -apply and -file");
+	if (f->account_host[0] == '\0' || strchr(f->account_host, '\n') != NULL)
+		return err_set(err, ERR_INVALID,
+		    "-account-host must be a host name or a pattern");
+	if (f->file[0] != '\0' && !f->force && access(f->file, F_OK) == 0)
+		return err_set(err, ERR_EXISTS,
+		    "%s exists. With -force, it is renamed to %s.old", f->file,
+		    f->file);
+	return ERR_NONE;
+}
+
+static const char *
+environment(const char *name)
+{
+	const char *value = getenv(name); /* NOLINT(concurrency-mt-unsafe) */
+
+	return value != NULL && value[0] != '\0' ? value : NULL;
+}
+
+static enum err_code
+read_login(struct setup *s, const struct flags *f, struct err *err)
+{
+	struct credentials file = { 0 };
+
+	if (f->defaults_file[0] != '\0' &&
+	    option_file_read(&file, &s->arena, f->defaults_file, err) !=
+		ERR_NONE)
+		return err->code;
+	s->user =
+	    file.user != NULL && !flags_given(f, "user") ? file.user : f->user;
+	s->password =
+	    file.password != NULL ? file.password : environment("MYSQL_PWD");
+	if (s->password == NULL && isatty(STDIN_FILENO))
+		/* NOLINTNEXTLINE(concurrency-mt-unsafe) */
+		s->password = getpass(
+		    arena_printf(&s->arena, "Password of %s: ", s->user));
+	if (s->password == NULL)
+		s->password = "";
+	return ERR_NONE;
+}
+
+/* ---- accounts ---- */
+
+/* The suffix satisfies the password validation plugins. */
+static const char *
+random_password(struct setup *s)
+{
+	static const char letters[] = "abcdefghijkmnpqrstuvwxyz23456789";
+	unsigned char text[RANDOM_CHARACTERS];
+
+	if (getrandom(text, sizeof text, 0) != (ssize_t)sizeof text)
+		return NULL;
+	for (size_t i = 0; i < sizeof text; i++)
+		text[i] =
+		    (unsigned char)letters[text[i] % (sizeof letters - 1)];
+	return arena_printf(&s->arena, "%.*s-Az7", RANDOM_CHARACTERS, text);
+}
+
+/* An existing account keeps its password. */
+static enum err_code
+choose_account(struct setup *s, struct setup_account *a, const char *user,
+    const char *variable, struct err *err)
+{
+	*a = (struct setup_account){ .user = user,
+		.password = environment(variable),
+		.variable = variable };
+	if (a->password != NULL && strpbrk(a->password, "\r\n") != NULL)
+		return err_set(
+		    err, ERR_INVALID, "%s contains a line break", variable);
+	if (setup_query(s, s->primary != NULL ? s->primary : s->server,
+		arena_printf(&s->arena,
+		    "SELECT host FROM mysql.user WHERE user = %s ORDER BY host",
+		    setup_quote(s, user)),
+		&a->hosts, err) != ERR_NONE)
+		return err_wrap(err, "%s must be an administrator", s->user);
+	if (a->password != NULL)
+		return ERR_NONE;
+	if (a->hosts.rows > 0)
+		text_line(&s->warnings,
+		    "The account %s exists, and keeps its password. Set %s in "
+		    "the "
+		    "environment of the daemon (systemd: "
+		    "/etc/orchestrator.env)",
+		    user, variable);
+	else if ((a->password = random_password(s)) == NULL)
+		return err_set(err, ERR_IO, "cannot generate a password: %m");
+	return ERR_NONE;
+}
+
+/*
+ * A former primary needs replication credentials. The daemon copies them from a
+ * replica where it can read them; otherwise they must be configured.
+ */
+static enum err_code
+choose_replication_account(struct setup *s, struct err *err)
+{
+	const char *user = NULL;
+	bool readable = true;
+
+	for (size_t i = 0; i < s->servers; i++) {
+		const struct setup_server *server = &s->server[i];
+
+		if (user == NULL && server->replication_user[0] != '\0')
+			user = server->replication_user;
+		readable &=
+		    !server->is_mariadb &&
+		    !setup_has_value(server, "master_info_repository", "FILE");
+	}
+	if (user != NULL && environment(REPLICATION_PASSWORD) != NULL)
+		return choose_account(
+		    s, &s->replication, user, REPLICATION_PASSWORD, err);
+	if (user != NULL && readable)
+		return ERR_NONE;
+	return choose_account(
+	    s, &s->replication, "orchestrator_repl", REPLICATION_PASSWORD, err);
+}
+
+/* Statements on any server but a writable primary become errant transactions.
+ */
+static const char *
+why_not_applicable(struct setup *s)
+{
+	const struct setup_server *primary = s->primary;
+
+	if (primary == NULL)
+		return "the primary is unreachable or ambiguous";
+	for (size_t i = 0; i < s->servers; i++)
+		if (s->server[i].is_mariadb != primary->is_mariadb)
+			return "the topology mixes MySQL and MariaDB, whose "
+			       "privileges differ";
+	if (!setup_has_value(primary, "read_only", "OFF"))
+		return arena_printf(&s->arena,
+		    "%s is read-only, and may be a former primary. If it is "
+		    "the "
+		    "primary, run SET GLOBAL read_only = OFF on it",
+		    setup_name(s, primary->key));
+	return NULL;
+}
+
+static enum err_code
+apply_sql(struct setup *s, const char *sql, struct err *err)
+{
+	struct text_table result;
+	unsigned line = 1;
+
+	if (setup_query(s, s->primary,
+		"SET SESSION sql_log_bin = 1, autocommit = 1", &result,
+		err) != ERR_NONE)
+		return err->code;
+	for (size_t n = 0; *sql != '\0'; sql += n + 1, line++) {
+		n = strcspn(sql, "\n");
+		if (setup_query(s, s->primary,
+			arena_printf(&s->arena, "%.*s", (int)n - 1, sql),
+			&result, err) != ERR_NONE)
+			return err_wrap(err,
+			    "statement %u failed, after the earlier ones were "
+			    "run",
+			    line);
+	}
+	return ERR_NONE;
+}
+
+/*
+ * Waits until the account has replicated. Only then does it log in, because
+ * failed logins can lock an account or block this host.
+ */
+static enum err_code
+verify_login(struct setup *s, const struct setup_server *server,
+    unsigned *tries, struct err *err)
+{
+	const struct timespec pause = { .tv_nsec = LOGIN_PAUSE_NS };
+	const char *sql = arena_printf(&s->arena,
+	    "SELECT 1 FROM mysql.user WHERE user = %s AND Reload_priv = 'Y'",
+	    setup_quote(s, s->topology.user));
+	struct connect_outcome outcome;
+	struct text_table found;
+
+	while (setup_query(s, server, sql, &found, err) == ERR_NONE &&
+	       found.rows == 0) {
+		if (++*tries >= LOGIN_TRIES)
+			return err_set(err, ERR_TIMEOUT,
+			    "the account has not replicated to %s. Check its "
+			    "lag, errors and replication filters",
+			    setup_name(s, server->key));
+		nanosleep(&pause, NULL);
+	}
+	if (err->code != ERR_NONE || s->topology.password == NULL)
+		return err->code;
+	connect_drop(setup_connect(
+	    server->key, s->topology.user, s->topology.password, &outcome));
+	if (outcome.code != ERR_NONE)
+		return err_set(err, outcome.code,
+		    "the account cannot log in to %s from this host: %s",
+		    setup_name(s, server->key), outcome.text);
+	return ERR_NONE;
+}
+
+/* ---- the configuration file ---- */
+
+/* It holds passwords, so only root and the user of the service may read it. */
+static enum err_code
+write_configuration(
+    struct setup *s, const char *path, const struct buf *text, struct err *err)
+{
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe) */
+	const struct passwd *service = getpwnam("orchestrator");
+	const char *old = arena_printf(&s->arena, "%s.old", path);
+	struct stat status;
+	bool written;
+	int fd;
+
+	if (lstat(path, &status) == 0) {
+		if (!S_ISREG(status.st_mode))
+			return err_set(
+			    err, ERR_INVALID, "%s is not a regular file", path);
+		if (link(path, old) != 0 || unlink(path) != 0)
+			return err_set(err, ERR_IO,
+			    "cannot rename %s to %s: %m", path, old);
+	}
+	fd = open(
+	    path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
+	if (fd < 0)
+		return err_set(err, ERR_IO, "cannot create %s: %m", path);
+	written = write(fd, text->data, text->len) == (ssize_t)text->len;
+	if (service != NULL && geteuid() == 0 &&
+	    fchown(fd, 0, service->pw_gid) == 0)
+		fchmod(fd, S_IRUSR | S_IWUSR | S_IRGRP);
+	if (close(fd) != 0 || !written)
+		return err_set(err, ERR_IO, "cannot write %s: %m", path);
+	return ERR_NONE;
+}
+
+/* ---- the report ---- */
+
+static void
+report_servers(struct setup *s, struct buf *out)
+{
+	text_line(out, "# Servers");
+	for (size_t i = 0; i < s->servers; i++) {
+		const struct setup_server *server = &s->server[i];
+
+		text_line(out, "%s  %s %u.%u.%u  %s%s",
+		    setup_name(s, server->key),
+		    server->is_mariadb ? "MariaDB" : "MySQL",
+		    server->version.major, server->version.minor,
+		    server->version.patch,
+		    server == s->primary ? "primary" : "replica of ",
+		    server == s->primary ? "" : setup_name(s, server->source));
+	}
+}
+
+static void
+report_options(struct setup *s, struct buf *out)
+{
+	struct buf lines = { 0 };
+
+	text_line(out, "%s", "");
+	text_line(out, "# 2. my.cnf. Keep read_only = ON in the file of every "
+		       "server, including the primary");
+	for (size_t i = 0; i < s->servers; i++) {
+		const char *name = setup_name(s, s->server[i].key);
+
+		buf_reset(&lines);
+		setup_options(s, &s->server[i], &lines);
+		if (lines.len == 0) {
+			text_line(out, "# %s needs no change", name);
+			continue;
+		}
+		text_line(
+		    out, "# %s: add these lines, and restart the server", name);
+		buf_printf(out, "[mysqld]\n%s", buf_text(&lines));
+	}
+	buf_fini(&lines);
+}
+
+static void
+report_next_steps(struct setup *s, struct buf *out)
+{
+	const struct setup_server *p = s->primary;
+
+	buf_str(out,
+	    "\n# 4. Start the daemon. It then fails over automatically\n"
+	    "systemctl enable --now orchestrator\n");
+	if (p != NULL && s->servers > 2 &&
+	    !setup_has_value(p, "rpl_semi_sync_source_enabled", "ON") &&
+	    !setup_has_value(p, "rpl_semi_sync_master_enabled", "ON"))
+		text_line(out,
+		    "orchestrator-client enable-semi-sync-master %s    # once "
+		    "my.cnf is in effect",
+		    setup_name(s, p->key));
+	buf_str(out, "orchestrator-client status\n");
+	if (s->servers < 3)
+		text_line(&s->warnings,
+		    "Fewer than three servers were found. With semi-sync, "
+		    "commits "
+		    "wait while the primary has no replica");
+	if (s->needs_tls)
+		text_line(&s->warnings,
+		    "The servers require TLS. To verify their certificates, "
+		    "replace "
+		    "MySQLTopologySSLSkipVerify by MySQLTopologySSLCAFile");
+}
+
+static void
+report(struct setup *s, const struct flags *f, const struct buf *sql,
+    const struct buf *configuration)
+{
+	struct buf out = { 0 };
+
+	report_servers(s, &out);
+	buf_chr(&out, '\n');
+	text_line(&out,
+	    "# 1. Accounts. %s on %s only; the statements replicate",
+	    f->apply ? "Running" : "Add -apply, or run this",
+	    s->primary != NULL ? setup_name(s, s->primary->key)
+			       : "the primary");
+	buf_str(&out, buf_text(sql));
+	report_options(s, &out);
+	buf_chr(&out, '\n');
+	if (f->file[0] != '\0')
+		text_line(
+		    &out, "# 3. The configuration was written to %s", f->file);
+	else
+		buf_printf(&out, "# 3. /etc/orchestrator.conf.json\n%s",
+		    buf_text(configuration));
+	report_next_steps(s, &out);
+	fputs(buf_text(&out), stdout);
+	buf_fini(&out);
+}
+
+static void
+print_warnings(struct setup *s)
+{
+	fflush(stdout);
+	for (const char *line = buf_text(&s->warnings); *line != '\0';) {
+		size_t n = strcspn(line, "\n");
+
+		fprintf(stderr, "Warning: %.*s\n", (int)n, line);
+		line += n + 1;
+	}
+}
+
+/* ---- the command ---- */
+
+static enum err_code
+inspect(struct setup *s, const struct flags *f, struct err *err)
+{
+	const char *obstacle;
+	struct key first;
+
+	if (check_arguments(f, err) != ERR_NONE ||
+	    key_parse(&first, f->word[1], DEFAULT_PORT, &s->arena, err) !=
+		ERR_NONE ||
+	    read_login(s, f, err) != ERR_NONE)
+		return err->code;
+	if (setup_inspect(s, first, err) == ERR_DENIED)
+		text_line(&s->warnings,
+		    "Name the administrator with -user. The password comes "
+		    "from "
+		    "-defaults-file, MYSQL_PWD or the terminal");
+	if (err->code != ERR_NONE ||
+	    choose_account(s, &s->topology, "orchestrator", TOPOLOGY_PASSWORD,
+		err) != ERR_NONE ||
+	    choose_replication_account(s, err) != ERR_NONE)
+		return err->code;
+	obstacle = why_not_applicable(s);
+	if (obstacle != NULL && f->apply)
+		return err_set(err, ERR_INVALID,
+		    "nothing was changed, because %s", obstacle);
+	if (obstacle != NULL)
+		text_line(&s->warnings, "Do not run the SQL yet: %s", obstacle);
+	return ERR_NONE;
+}
+
+static enum err_code
+apply(struct setup *s, const char *sql, struct err *err)
+{
+	unsigned tries = 0, failed = 0;
+
+	/* The report has the only copy of a generated password. */
+	if (fflush(stdout) != 0)
+		return err_set(err, ERR_IO, "cannot write the report: %m");
+	if (apply_sql(s, sql, err) != ERR_NONE)
+		return err->code;
+	for (size_t i = 0; i < s->servers; i++) {
+		struct err why = ERR_INIT;
+
+		if (verify_login(s, &s->server[i], &tries, &why) != ERR_NONE) {
+			text_line(&s->warnings, "%s", why.text);
+			failed++;
+		}
+	}
+	if (failed > 0)
+		return err_set(err, ERR_SERVER,
+		    "the statements were run, but the account does not work on "
+		    "%u of %zu servers",
+		    failed, s->servers);
+	printf("\nThe account is ready on %zu of %zu servers.\n", s->servers,
+	    s->servers);
+	return ERR_NONE;
+}
+
+int
+setup_help(void)
+{
+	return fputs("Usage: orchestrator setup HOST[:PORT] [FLAGS]\n\n"
+		     "Inspects the topology of HOST, and prints the SQL for "
+		     "the accounts, the\n"
+		     "changes to my.cnf, and a configuration file.\n\n"
+		     "  -user NAME           administrator on all servers; "
+		     "default: root\n"
+		     "  -defaults-file FILE  option file with user and "
+		     "password; otherwise\n"
+		     "                       the password is $MYSQL_PWD, or is "
+		     "asked for\n"
+		     "  -apply               run the SQL on the primary\n"
+		     "  -account-host HOST   host of new accounts, such as "
+		     "10.0.%; default: %\n"
+		     "  -file FILE           write the configuration to FILE\n"
+		     "  -force               first rename an existing FILE to "
+		     "FILE.old\n\n"
+		     "Passwords are generated, unless $" TOPOLOGY_PASSWORD "\n"
+		     "or $" REPLICATION_PASSWORD " is set.\n\n"
+		     "Example:\n"
+		     "  orchestrator setup db1 -user admin -apply -file "
+		     "orchestrator.conf.json\n",
+		   stdout) < 0;
+}
+
+int
+setup_run(const struct flags *f)
+{
+	struct setup s = { .account_host = f->account_host };
+	struct buf sql = { 0 }, configuration = { 0 };
+	struct err err = ERR_INIT;
+
+	arena_init(&s.arena);
+	if (inspect(&s, f, &err) == ERR_NONE) {
+		setup_account_sql(&s, &sql);
+		setup_configuration(&s, &configuration);
+	}
+	if (err.code == ERR_NONE && f->file[0] != '\0')
+		write_configuration(&s, f->file, &configuration, &err);
+	if (err.code == ERR_NONE)
+		report(&s, f, &sql, &configuration);
+	if (err.code == ERR_NONE && f->apply)
+		apply(&s, buf_text(&sql), &err);
+	print_warnings(&s);
+	text_sanitize(err.text, "");
+	if (err.code != ERR_NONE)
+		fprintf(stderr, "orchestrator setup: %s\n", err.text);
+	setup_disconnect(&s);
+	buf_fini(&sql);
+	buf_fini(&configuration);
+	buf_fini(&s.warnings);
+	arena_fini(&s.arena);
+	return err.code != ERR_NONE;
+}

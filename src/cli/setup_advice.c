@@ -1,0 +1,332 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The accounts, server options and configuration of a setup; see setup.h. */
+#include "config.h"
+
+#include "cli/setup.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/json.h"
+#include "base/mem.h"
+#include "base/text.h"
+
+/* A range of versions of one flavor, as MAJOR * 100 + MINOR. */
+struct scope {
+	enum { BOTH, MYSQL, MARIADB } flavor;
+	unsigned from, before; /* before 0: no limit */
+};
+
+static bool
+is_in_scope(const struct setup_server *server, struct scope scope)
+{
+	unsigned series =
+	    (server->version.major * 100U) + server->version.minor;
+
+	return (scope.flavor == BOTH ||
+		   server->is_mariadb == (scope.flavor == MARIADB)) &&
+	       series >= scope.from &&
+	       (scope.before == 0 || series < scope.before);
+}
+
+/* ---- accounts ---- */
+
+/* The same as in doc/install.md; t/real/setup.t compares the two. */
+static const struct {
+	struct scope scope;
+	const char *privileges;
+} grants[] = {
+	{ { BOTH, 0, 0 },
+	    "PROCESS, REPLICATION CLIENT, REPLICATION SLAVE ON *.*" },
+	{ { MYSQL, 0, 0 },
+	    "SELECT ON performance_schema.replication_group_members" },
+	{ { MYSQL, 0, 0 }, "SELECT ON mysql.slave_master_info" },
+	{ { MARIADB, 1005, 0 },
+	    "SLAVE MONITOR, REPLICATION MASTER ADMIN ON *.*" },
+	{ { MYSQL, 0, 0 },
+	    "SELECT ON "
+	    "performance_schema.replication_connection_configuration" },
+	{ { MYSQL, 0, 0 },
+	    "SELECT ON performance_schema.replication_applier_configuration" },
+	{ { MYSQL, 0, 0 },
+	    "SELECT ON "
+	    "performance_schema.replication_applier_status_by_worker" },
+	{ { MYSQL, 0, 800 }, "SUPER, RELOAD ON *.*" },
+	{ { MYSQL, 800, 0 },
+	    "REPLICATION_SLAVE_ADMIN, SYSTEM_VARIABLES_ADMIN, "
+	    "CONNECTION_ADMIN, SYSTEM_USER, BINLOG_ADMIN, RELOAD ON *.*" },
+	{ { MYSQL, 803, 0 }, "TRANSACTION_GTID_TAG ON *.*" },
+	{ { MARIADB, 0, 1005 }, "SUPER, RELOAD ON *.*" },
+	{ { MARIADB, 1005, 0 },
+	    "REPLICATION SLAVE ADMIN, READ_ONLY ADMIN, CONNECTION ADMIN, "
+	    "RELOAD, BINLOG MONITOR, BINLOG ADMIN ON *.*" },
+};
+
+const char *
+setup_quote(struct setup *s, const char *text)
+{
+	const char *mode = setup_variable(
+	    s->primary != NULL ? s->primary : s->server, "sql_mode");
+	bool escapes =
+	    mode == NULL || strstr(mode, "NO_BACKSLASH_ESCAPES") == NULL;
+	struct buf quoted = { 0 };
+	const char *result;
+
+	for (; *text != '\0'; text++) {
+		if (*text == '\'' || (*text == '\\' && escapes))
+			buf_chr(&quoted, *text);
+		buf_chr(&quoted, *text);
+	}
+	result = arena_printf(&s->arena, "'%s'", buf_text(&quoted));
+	buf_fini(&quoted);
+	return result;
+}
+
+static const char *
+account_name(struct setup *s, const struct setup_account *a, size_t i)
+{
+	return arena_printf(&s->arena, "%s@%s", setup_quote(s, a->user),
+	    setup_quote(
+		s, a->hosts.rows > 0 ? a->hosts.cell[i] : s->account_host));
+}
+
+/* IF NOT EXISTS keeps replication running where a replica has the account. */
+static void
+create_user(struct setup *s, const struct setup_account *a, struct buf *out)
+{
+	if (a->hosts.rows == 0)
+		buf_printf(out,
+		    "CREATE USER IF NOT EXISTS %s IDENTIFIED BY %s;\n",
+		    account_name(s, a, 0), setup_quote(s, a->password));
+}
+
+void
+setup_account_sql(struct setup *s, struct buf *out)
+{
+	/* A privilege that a replica does not know would stop its SQL thread.
+	 */
+	const struct setup_server *oldest = s->server;
+
+	for (size_t i = 0; i < s->servers; i++)
+		if (version_cmp(s->server[i].version, oldest->version) < 0)
+			oldest = &s->server[i];
+	create_user(s, &s->topology, out);
+	for (size_t h = 0; h == 0 || h < s->topology.hosts.rows; h++)
+		for (size_t i = 0; i < MEM_COUNT(grants); i++)
+			if (is_in_scope(oldest, grants[i].scope))
+				buf_printf(out, "GRANT %s TO %s;\n",
+				    grants[i].privileges,
+				    account_name(s, &s->topology, h));
+	if (s->replication.user == NULL || s->replication.hosts.rows > 0)
+		return;
+	create_user(s, &s->replication, out);
+	buf_printf(out, "GRANT REPLICATION SLAVE ON *.* TO %s;\n",
+	    account_name(s, &s->replication, 0));
+}
+
+/* ---- my.cnf ---- */
+
+static const struct {
+	struct scope scope;
+	const char *name;
+	const char *old_name; /* before MySQL 8.0.26, and on MariaDB; or NULL */
+	const char *value;
+} options[] = {
+	{ { BOTH, 0, 0 }, "log_replica_updates", "log_slave_updates", "ON" },
+	{ { MYSQL, 0, 0 }, "gtid_mode", NULL, "ON" },
+	{ { MYSQL, 0, 0 }, "enforce_gtid_consistency", NULL, "ON" },
+	{ { MYSQL, 0, 800 }, "master_info_repository", NULL, "TABLE" },
+	{ { MARIADB, 0, 0 }, "gtid_strict_mode", NULL, "ON" },
+	{ { BOTH, 0, 0 }, "sync_binlog", NULL, "1" },
+	{ { BOTH, 0, 0 }, "innodb_flush_log_at_trx_commit", NULL, "1" },
+	{ { BOTH, 0, 0 }, "sync_relay_log", NULL, "1" },
+	{ { MYSQL, 0, 0 }, "relay_log_recovery", NULL, "OFF" },
+};
+
+static void
+require_option(const struct setup_server *server, const char *prefix,
+    const char *name, const char *value, struct buf *out)
+{
+	if (!setup_has_value(server, name, value))
+		text_line(out, "%s%s = %s", prefix, name, value);
+}
+
+static bool
+has_new_names(const struct setup_server *server)
+{
+	return !server->is_mariadb &&
+	       version_at_least(server->version, 8, 0, 26);
+}
+
+/* A plugin that is installed under its old name excludes the new one. */
+static const char *
+semi_sync_side(struct setup *s, const struct setup_server *server,
+    const char *side, const char *old_side, struct buf *out)
+{
+	const char *names[] = { side, old_side };
+
+	for (size_t i = 0; i < MEM_COUNT(names); i++)
+		if (setup_variable(server,
+			arena_printf(&s->arena, "rpl_semi_sync_%s_enabled",
+			    names[i])) != NULL)
+			return names[i];
+	side = has_new_names(server) ? side : old_side;
+	text_line(out, "plugin_load_add = semisync_%s.so", side);
+	return side;
+}
+
+/* mysqld --initialize loads no plugin, and accepts their options only as
+ * loose_. */
+static void
+semi_sync_options(
+    struct setup *s, const struct setup_server *server, struct buf *out)
+{
+	const char *source = semi_sync_side(s, server, "source", "master", out);
+	const char *replica =
+	    semi_sync_side(s, server, "replica", "slave", out);
+	const char *prefix = server->is_mariadb ? "" : "loose_";
+	const char *timeout =
+	    arena_printf(&s->arena, "rpl_semi_sync_%s_timeout", source);
+	const char *actual = setup_variable(server, timeout);
+
+	require_option(server, prefix,
+	    arena_printf(&s->arena, "rpl_semi_sync_%s_enabled", replica), "ON",
+	    out);
+	require_option(server, prefix,
+	    arena_printf(&s->arena, "rpl_semi_sync_%s_wait_point", source),
+	    "AFTER_SYNC", out);
+	if (actual == NULL || strtoull(actual, NULL, 10) < UINT32_MAX)
+		text_line(out, "%s%s = %u", prefix, timeout, UINT32_MAX);
+}
+
+static bool
+has_report_host(const struct setup_server *server)
+{
+	const char *host = setup_variable(server, "report_host");
+
+	return host != NULL && host[0] != '\0';
+}
+
+static void
+warn_of_replication(struct setup *s, const struct setup_server *server)
+{
+	const char *name = setup_name(s, server->key);
+	const char *id = setup_variable(server, "server_id");
+
+	for (const struct setup_server *other = s->server; other < server;
+	     other++)
+		if (id != NULL && setup_has_value(other, "server_id", id))
+			text_line(&s->warnings,
+			    "%s and %s have the same server_id. Change one",
+			    setup_name(s, other->key), name);
+	if (!server->is_mariadb && !setup_has_value(server, "gtid_mode", "ON"))
+		text_line(&s->warnings,
+		    "%s has no GTID. Before you change my.cnf, follow "
+		    "\"Enabling GTID Transactions Online\" in the MySQL manual",
+		    name);
+	else if (!key_is_none(server->source) && !server->replicates_by_gtid)
+		text_line(&s->warnings,
+		    "%s replicates by binlog position. Stop replication, set "
+		    "%s, "
+		    "and start it again",
+		    name,
+		    server->is_mariadb	    ? "MASTER_USE_GTID = slave_pos"
+		    : has_new_names(server) ? "SOURCE_AUTO_POSITION = 1"
+					    : "MASTER_AUTO_POSITION = 1");
+}
+
+void
+setup_options(
+    struct setup *s, const struct setup_server *server, struct buf *out)
+{
+	if (!has_report_host(server))
+		text_line(out, "report_host = %s", server->key.host);
+	if (!setup_has_value(server, "log_bin", "ON"))
+		text_line(out, "log_bin = binlog");
+	for (size_t i = 0; i < MEM_COUNT(options); i++)
+		if (is_in_scope(server, options[i].scope))
+			require_option(server, "",
+			    options[i].old_name != NULL &&
+				    !has_new_names(server)
+				? options[i].old_name
+				: options[i].name,
+			    options[i].value, out);
+	/* The option file of the primary cannot be read through SQL. */
+	if (server != s->primary)
+		require_option(server, "", "read_only", "ON", out);
+	semi_sync_options(s, server, out);
+	warn_of_replication(s, server);
+}
+
+/* ---- configuration ---- */
+
+static void
+add_string(struct buf *out, const char *text)
+{
+	struct json w;
+
+	json_init(&w, out);
+	json_str(&w, text);
+}
+
+static void
+add_key(struct buf *out, const char *key, const char *value)
+{
+	buf_printf(out, "  \"%s\": ", key);
+	add_string(out, value);
+	buf_str(out, ",\n");
+}
+
+static const char *
+password_of(struct setup *s, const struct setup_account *a)
+{
+	return a->password != NULL
+		   ? a->password
+		   : arena_printf(&s->arena, "${%s}", a->variable);
+}
+
+void
+setup_configuration(struct setup *s, struct buf *out)
+{
+	struct key *seed = arena_alloc(&s->arena, s->servers * sizeof *seed);
+	bool all_report = true;
+	struct keys seeds;
+	size_t n = 0;
+
+	for (size_t i = 0; i < s->servers; i++) {
+		all_report &= has_report_host(&s->server[i]);
+		/* A writable replica that is probed first looks like a primary.
+		 */
+		if (s->primary == NULL || s->primary == &s->server[i] ||
+		    !setup_has_value(&s->server[i], "read_only", "OFF"))
+			seed[n++] = s->server[i].key;
+	}
+	seeds = keys_sorted(seed, n, &s->arena);
+	buf_str(out, "{\n");
+	add_key(out, "ListenAddress", "127.0.0.1:3000");
+	add_key(out, "BackendDB", "sqlite");
+	add_key(
+	    out, "SQLite3DataFile", "/var/lib/orchestrator/orchestrator.db");
+	add_key(out, "MySQLTopologyUser", s->topology.user);
+	add_key(out, "MySQLTopologyPassword", password_of(s, &s->topology));
+	if (s->needs_tls)
+		buf_str(out, "  \"MySQLTopologySSLSkipVerify\": true,\n");
+	if (s->replication.user != NULL) {
+		add_key(out, "MySQLReplicationUser", s->replication.user);
+		add_key(out, "MySQLReplicationPassword",
+		    password_of(s, &s->replication));
+	}
+	add_key(out, "MySQLHostnameResolveMethod",
+	    all_report ? "@@report_host" : "none");
+	buf_str(out, "  \"DiscoverySeeds\": [");
+	for (size_t i = 0; i < seeds.n; i++) {
+		buf_str(out, i > 0 ? ", " : "");
+		add_string(out, setup_name(s, seeds.at[i]));
+	}
+	buf_str(out, "],\n"
+		     "  \"DiscoverByShowSlaveHosts\": true,\n"
+		     "  \"InstancePollSeconds\": 1,\n"
+		     "  \"RecoverMasterClusterFilters\": [\"*\"],\n"
+		     "  \"RecoverNonWriteableMaster\": true\n"
+		     "}\n");
+}

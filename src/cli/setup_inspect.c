@@ -1,0 +1,318 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the topology for orchestrator setup; see setup.h. Changes nothing. */
+#include "config.h"
+
+#include "cli/setup.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+
+enum { CONNECT_SECONDS = 5, QUERY_SECONDS = 30 };
+
+struct st_mysql *
+setup_connect(struct key key, const char *user, const char *password,
+    struct connect_outcome *outcome)
+{
+	const struct connect_options options = { .host = key.host,
+		.port = key.port,
+		.user = user,
+		.password = password,
+		.connect_limit = DUR_S(CONNECT_SECONDS),
+		.limit = DUR_S(QUERY_SECONDS),
+		.tls = TLS_WHEN_NEEDED,
+		.ca_file = "",
+		.cert_file = "",
+		.key_file = "",
+		.own_session = true };
+	struct st_mysql *connection = connect_server(&options, 0, 0, outcome);
+	/* That advice names configuration keys, which setup does not read. */
+	char *advice = strstr(outcome->text, CONNECT_ADVICE);
+
+	if (advice != NULL)
+		*advice = '\0';
+	return connection;
+}
+
+void
+setup_disconnect(struct setup *s)
+{
+	for (size_t i = 0; i < s->servers; i++)
+		connect_drop(s->server[i].connection);
+}
+
+const char *
+setup_name(struct setup *s, struct key key)
+{
+	return arena_printf(&s->arena,
+	    strchr(key.host, ':') != NULL ? "[%s]:%u" : "%s:%u", key.host,
+	    key.port);
+}
+
+enum err_code
+setup_query(struct setup *s, const struct setup_server *server, const char *sql,
+    struct text_table *result, struct err *err)
+{
+	if (blocking_query(server->connection, sql, DUR_S(QUERY_SECONDS),
+		result, &s->arena, err) != ERR_NONE)
+		return err_wrap(err, "%s", setup_name(s, server->key));
+	return ERR_NONE;
+}
+
+const char *
+setup_variable(const struct setup_server *server, const char *name)
+{
+	const struct text_table *t = &server->variables;
+
+	for (size_t i = 0; t->columns == 2 && i < t->rows; i++)
+		if (strcmp(t->cell[2 * i], name) == 0)
+			return t->cell[(2 * i) + 1];
+	return NULL;
+}
+
+bool
+setup_has_value(
+    const struct setup_server *server, const char *name, const char *value)
+{
+	const char *actual = setup_variable(server, name);
+
+	return actual != NULL && strcasecmp(actual, value) == 0;
+}
+
+static const char *
+text_of(const struct setup_server *server, const char *name)
+{
+	const char *value = setup_variable(server, name);
+
+	return value != NULL ? value : "";
+}
+
+/* The value in the column that has either name; "" if there is none. */
+static const char *
+cell(const struct text_table *t, size_t row, const char *name,
+    const char *old_name)
+{
+	for (size_t i = 0; i < t->columns; i++)
+		if (strcasecmp(t->name[i], name) == 0 ||
+		    strcasecmp(t->name[i], old_name) == 0)
+			return t->cell[(row * t->columns) + i];
+	return "";
+}
+
+static unsigned
+port_of(const char *text)
+{
+	return (unsigned)strtoul(text, NULL, 10);
+}
+
+static bool
+has_replica_syntax(const struct setup_server *server)
+{
+	return !server->is_mariadb &&
+	       version_at_least(server->version, 8, 0, 22);
+}
+
+static enum err_code
+read_server(struct setup *s, struct setup_server *server, struct err *err)
+{
+	struct text_table status;
+	const char *sql, *gtid;
+
+	if (setup_query(s, server, "SHOW GLOBAL VARIABLES", &server->variables,
+		err) != ERR_NONE)
+		return err->code;
+	server->version = version_parse(text_of(server, "version"));
+	server->is_mariadb =
+	    version_flavour(text_of(server, "version"), "") == FLAVOUR_MARIADB;
+	sql = has_replica_syntax(server) ? "SHOW REPLICA STATUS"
+					 : "SHOW SLAVE STATUS";
+	if (setup_query(s, server,
+		server->is_mariadb ? "SHOW ALL SLAVES STATUS" : sql, &status,
+		err) != ERR_NONE)
+		return err->code;
+	if (status.rows == 0)
+		return ERR_NONE;
+	if (status.rows > 1)
+		text_line(&s->warnings,
+		    "%s has %zu replication channels; only the first was "
+		    "followed",
+		    setup_name(s, server->key), status.rows);
+	server->source.host = cell(&status, 0, "Source_Host", "Master_Host");
+	server->source.port =
+	    port_of(cell(&status, 0, "Source_Port", "Master_Port"));
+	server->replication_user =
+	    cell(&status, 0, "Source_User", "Master_User");
+	gtid = cell(&status, 0, "Auto_Position", "Using_Gtid");
+	server->replicates_by_gtid =
+	    strcmp(gtid, "0") != 0 && strcmp(gtid, "No") != 0;
+	return ERR_NONE;
+}
+
+/* MariaDB has no server_uuid, and a copy may have kept its server_id. */
+static bool
+is_same_server(const struct setup_server *a, const struct setup_server *b)
+{
+	static const char *const identity[] = { "server_uuid", "server_id",
+		"hostname", "port", "datadir", "report_host" };
+
+	for (size_t i = 0; i < MEM_COUNT(identity); i++)
+		if (strcmp(text_of(a, identity[i]), text_of(b, identity[i])) !=
+		    0)
+			return false;
+	return true;
+}
+
+/* Adds the server unless it is known, under any name. NULL on error. */
+static struct setup_server *
+visit(struct setup *s, struct key key, struct err *err)
+{
+	struct setup_server server = {
+		.key = key, .source = KEY_NONE, .replication_user = ""
+	};
+	struct connect_outcome outcome;
+
+	for (size_t i = 0; i < s->servers; i++)
+		if (key_eq(s->server[i].key, key))
+			return &s->server[i];
+	if (s->servers == SETUP_SERVERS_MAX) {
+		err_set(err, ERR_INVALID, "more than %d servers",
+		    SETUP_SERVERS_MAX);
+		return NULL;
+	}
+	server.connection = setup_connect(key, s->user, s->password, &outcome);
+	if (server.connection == NULL) {
+		err_set(err, outcome.code, "cannot log in to %s: %s",
+		    setup_name(s, key), outcome.text);
+		return NULL;
+	}
+	if (read_server(s, &server, err) != ERR_NONE) {
+		connect_drop(server.connection);
+		return NULL;
+	}
+	s->needs_tls |= outcome.tls;
+	for (size_t i = 0; i < s->servers; i++)
+		if (is_same_server(&s->server[i], &server)) {
+			connect_drop(server.connection);
+			return &s->server[i];
+		}
+	s->server[s->servers] = server;
+	return &s->server[s->servers++];
+}
+
+static struct setup_server *
+visit_or_warn(struct setup *s, struct key key, const char *role)
+{
+	struct err err = ERR_INIT;
+	struct setup_server *server = visit(s, key, &err);
+
+	if (server == NULL)
+		text_line(
+		    &s->warnings, "A %s was not inspected: %s", role, err.text);
+	/* The topology's name for the first server replaces the typed one. */
+	else if (server == s->server)
+		server->key = key;
+	return server;
+}
+
+/* A replica without report_host has only its address, in the process list. */
+static void
+visit_replicas(struct setup *s, const struct setup_server *source)
+{
+	struct text_table listed, connected = { 0 };
+	struct err err = ERR_INIT;
+	size_t found = s->servers, unnamed = 0;
+	unsigned port = source->key.port;
+
+	if (setup_query(s, source,
+		has_replica_syntax(source) ? "SHOW REPLICAS"
+					   : "SHOW SLAVE HOSTS",
+		&listed, &err) != ERR_NONE ||
+	    setup_query(s, source,
+		"SELECT DISTINCT LEFT(host, CHAR_LENGTH(host) - "
+		"LOCATE(':', REVERSE(host))) FROM "
+		"information_schema.processlist WHERE command LIKE "
+		"'Binlog Dump%'",
+		&connected, &err) != ERR_NONE) {
+		text_line(&s->warnings, "Cannot list replicas: %s", err.text);
+		return;
+	}
+	for (size_t i = 0; i < listed.rows; i++) {
+		struct key key = { cell(&listed, i, "Host", ""),
+			port_of(cell(&listed, i, "Port", "")) };
+
+		if (key.host[0] != '\0') {
+			visit_or_warn(s, key, "replica");
+			continue;
+		}
+		unnamed++;
+		for (size_t j = 0; j < connected.rows; j++) {
+			struct key guess = { connected.cell[j],
+				key.port != 0 ? key.port : port };
+
+			/* Most pairs of address and port are no server. */
+			(void)visit(s, guess, &err);
+		}
+	}
+	if (unnamed > 0 &&
+	    s->servers - found + (source != s->server ? 1 : 0) < listed.rows)
+		text_line(&s->warnings,
+		    "Some replicas of %s have no report_host, and were not "
+		    "found",
+		    setup_name(s, source->key));
+}
+
+/* Of two co-primaries, the writable one is the primary. */
+static void
+find_primary(struct setup *s, const bool *is_root)
+{
+	const struct setup_server *root = NULL, *writable = NULL;
+	size_t roots = 0, writables = 0;
+
+	for (size_t i = 0; i < s->servers; i++) {
+		if (!is_root[i])
+			continue;
+		root = &s->server[i];
+		roots++;
+		if (setup_has_value(root, "read_only", "OFF")) {
+			writable = root;
+			writables++;
+		}
+	}
+	if (roots == 1)
+		s->primary = root;
+	else if (writables == 1)
+		s->primary = writable;
+}
+
+enum err_code
+setup_inspect(struct setup *s, struct key first, struct err *err)
+{
+	size_t *source =
+	    arena_alloc(&s->arena, SETUP_SERVERS_MAX * sizeof *source);
+	bool *is_root =
+	    arena_alloc(&s->arena, SETUP_SERVERS_MAX * sizeof *is_root);
+
+	s->server =
+	    arena_alloc(&s->arena, SETUP_SERVERS_MAX * sizeof *s->server);
+	if (visit(s, first, err) == NULL)
+		return err->code;
+	for (size_t i = 0; i < s->servers; i++) {
+		const struct setup_server *server = &s->server[i];
+		const struct setup_server *above =
+		    key_is_none(server->source)
+			? NULL
+			: visit_or_warn(s, server->source, "source");
+
+		source[i] =
+		    above != NULL ? (size_t)(above - s->server) : SIZE_MAX;
+		visit_replicas(s, server);
+	}
+	for (size_t i = 0; i < s->servers; i++)
+		is_root[i] = key_is_none(s->server[i].source) ||
+			     (source[i] != SIZE_MAX && source[source[i]] == i);
+	find_primary(s, is_root);
+	return ERR_NONE;
+}

@@ -1,0 +1,130 @@
+# SPDX-License-Identifier: Apache-2.0
+#
+# Hosts: machines on which the shell blocks of the manual run as they are written.
+# Each has its own network, host name, /etc, /var/lib and /run, and a stand-in
+# for systemctl. The caller must have called Net->enter.
+#
+#	my $hosts = Hosts->new('mysql', qw(orc1 db1 db2 db3));
+#	$hosts->follow('first-cluster.md');
+#
+# The first line of an "sh" block names its hosts, and perhaps a flavor:
+# "# MySQL, on db1, db2". The output must contain the lines of a "text" block that
+# follows; "..." stands for any text. Blocks that only read are repeated until it
+# does, as a reader would. On orc hosts, every question is answered with "y".
+package Hosts;
+
+use strict;
+use warnings;
+
+use File::Path qw(make_path);
+use Net;
+use Test::More;
+use Topology;
+
+my $TOP = $ENV{top_srcdir};
+my $READS = qr/\A(?:#.*\n|(?:orchestrator-client (?:status|problems|jobs)|mysql .*-e .SELECT ).*\n)+\z/;
+
+sub missing {
+	my ($class, $flavour) = @_;
+	return 'the paths of the manual need root' if $> != 0;
+	return 'no script (Debian: bsdutils)' if !Topology::find_program('script');
+	return Net->missing || Topology->missing($flavour);
+}
+
+sub new {
+	my ($class, $flavour, @names) = @_;
+	my $net = Net->new;
+	my $self = bless { net => $net, dir => $net->{home}->dir, flavour => $flavour }, $class;
+	my $addresses = "127.0.0.1 localhost\n";
+	for my $name (@names) {
+		(my $address, undef, $self->{pid}{$name}) = $net->place($name);
+		$addresses .= "$address $name\n";
+	}
+	$self->make_files($_, $addresses) for @names;
+	make_path("$self->{dir}/bin");
+	my %programs = (orchestrator => "$ENV{top_builddir}/orchestrator",
+	    'orchestrator-client' => "$TOP/src/client/orchestrator-client",
+	    systemctl => "$TOP/t/lib/host-systemctl", mysql => Topology::find_program('mariadb', 'mysql'));
+	symlink Cwd::abs_path($programs{$_}), "$self->{dir}/bin/$_" for keys %programs;
+	return $self;
+}
+
+# What the packages leave on a host. The buffers are small, to save memory.
+sub make_files {
+	my ($self, $name, $addresses) = @_;
+	my $root = "$self->{dir}/$name";
+	my $included = "/etc/mysql/$self->{flavour}.conf.d";
+	make_path(map { "$root/$_" } $included, qw(lib/mysql lib/orchestrator run/mysqld home));
+	system 'cp', '-a', (grep { -e } map { "/etc/$_" } qw(passwd group alternatives ld.so.cache)), "$root/etc";
+	Topology::write_file("$root/etc/hosts", $addresses);
+	Topology::write_file("$root/etc/nsswitch.conf", "hosts: files\n");
+	Topology::write_file("$root/etc/orchestrator.conf.json", "{}\n");
+	Topology::write_file("$root/etc/mysql/my.cnf", join "\n", '[client]', 'socket = /run/mysqld/mysqld.sock',
+	    '[mysqld]', 'user = root', 'datadir = /var/lib/mysql', 'socket = /run/mysqld/mysqld.sock',
+	    'tmpdir = /run/mysqld', 'bind_address = 127.0.0.1', 'innodb_buffer_pool_size = 32M',
+	    'loose_innodb_redo_log_capacity = 8M', 'loose_mysqlx = OFF',
+	    $self->{flavour} eq 'mariadb' ? 'innodb_log_file_size = 8M' : (), "!includedir $included/\n");
+	return;
+}
+
+# Returns whether all commands succeeded, and their output.
+sub run {
+	my ($self, $name, $commands) = @_;
+	my $root = "$self->{dir}/$name";
+	my $shell = $name =~ /^orc/ ? "printf 'y\\ny\\n' | script -qec 'bash -e $root/commands' /dev/null"
+	    : "bash -e $root/commands";
+	Topology::write_file("$root/commands", $commands);
+	delete local @ENV{ grep { /^(?:ORCHESTRATOR_(?!TEST)|MYSQL)|_proxy$/i } keys %ENV };
+	local @ENV{qw(PATH HOME SHELL NO_COLOR HOSTS_DIR HOSTS_FLAVOUR HOSTS_SERVER)} =
+	    ("$self->{dir}/bin:$ENV{PATH}", "$root/home", '/bin/sh', 1, $self->{dir}, $self->{flavour}, $self->server);
+	my $output = Topology::output(Net->within($self->{pid}{$name}), qw(unshare --mount --uts sh -ec),
+	    "hostname $name; mount --bind $root/lib /var/lib; mount --bind $root/run /run; "
+	    . "mount --bind $root/etc /etc; cd; unset HOSTNAME; $shell");
+	return ($? == 0, $output =~ tr/\r//dr);
+}
+
+sub server {
+	my ($self) = @_;
+	return $self->{server} //= Topology::binary($self->{flavour}, Topology::version($self->{flavour}));
+}
+
+sub shows {
+	my ($output, $expected) = @_;
+	$output =~ s/ +/ /g;
+	return !grep {
+		my $line = join '.*', map { quotemeta } split /[.]{3}/, s/ +/ /gr, -1;
+		$output !~ /^$line$/m;
+	} split /\n/, $expected;
+}
+
+sub check {
+	my ($self, $name, $commands, $expected) = @_;
+	my ($succeeded, $output);
+	my $attempt = sub {
+		($succeeded, $output) = $self->run($name, $commands);
+		return shows($output, $expected // q{});
+	};
+	# The exit status of "status" reports the warnings that the page shows.
+	my $good = $commands =~ $READS ? eval { Topology::wait_for('the output', $attempt, 40) }
+	    : $attempt->() && $succeeded;
+	my ($first) = $commands =~ /^([^#].*)/m;
+	return 1 if ok($good, "$name: $first");
+	diag($output, map { Topology::read_file($_) =~ /((?:.*\n){0,25})\z/ } glob "$self->{dir}/orc*.log");
+	return 0;
+}
+
+# Stops at the first failure, and returns whether there was none.
+sub follow {
+	my ($self, $page) = @_;
+	my @blocks = Topology::read_file("$TOP/doc/$page") =~ /^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```)?/msg;
+	while (my ($commands, $expected) = splice @blocks, 0, 2) {
+		my ($flavour, $names) = $commands =~ /\A# (?:(\w+), on|On) (.*)/ or die "$page: no hosts: $commands\n";
+		next if defined $flavour && lc $flavour ne $self->{flavour};
+		for my $name (split /, /, $names) {
+			$self->check($name, $commands, $expected) or return 0;
+		}
+	}
+	return 1;
+}
+
+1;

@@ -1,0 +1,84 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# setup.t [FLAVOUR]: orchestrator setup on a topology with stock settings.
+# first_cluster.t runs its result through a failover.
+use strict;
+use warnings;
+use lib "$ENV{top_srcdir}/t/lib";
+use Daemon;
+use Grants;
+use Test::More;
+use Topology;
+
+my $flavour = shift // 'mariadb';
+my $why = Daemon->missing || Topology->missing($flavour);
+plan skip_all => $why if $why;
+
+my $t = Topology->new('a > b c[report_host=]', flavour => $flavour);
+my $file = $t->dir . '/orchestrator.conf.json';
+my $password = q{it's a \\ "secret" 1A};
+local $ENV{MYSQL_PWD} = $Topology::PASSWORD;
+
+sub setup {
+	my ($server, @flags) = @_;
+	my $text = Topology::output(Daemon::binary(), 'setup', $t->addr($server), '-user', $Topology::ADMIN, @flags);
+	return 'exit ' . ($? >> 8) . "\n$text";
+}
+
+sub positions {
+	my $variable = $flavour eq 'mysql' ? 'gtid_executed' : 'gtid_binlog_pos';
+	return [ map { scalar($t->sql($_, "SELECT \@\@global.$variable")) // q{} } qw(a b c) ];
+}
+
+like(setup('a'), qr/\Aexit 0\n(?!.*CREATE USER [^\n]*'orchestrator'\@).*\$\{ORCHESTRATOR_TOPOLOGY_PASSWORD\}/s,
+    'an existing account keeps its password');
+my @hosts = map { $_->[0] } $t->sql('a', q{SELECT host FROM mysql.user WHERE user = 'orchestrator'});
+$t->sql('a', "DROP USER 'orchestrator'\@'$_'") for @hosts;
+Topology::wait_for('the replicas', sub { my $p = positions(); $p->[0] eq $p->[1] && $p->[0] eq $p->[2] });
+
+my $before = positions();
+my $report = setup('b');
+like($report, qr/^\Q${\ $t->addr('a') }\E .* primary$/m, 'from a replica, it finds the primary');
+is(scalar(() = $report =~ /replica of/g), 2, 'and a replica without report_host') or diag($report);
+is(join(q{}, $report =~ /^(GRANT .* TO 'orchestrator'@.*\n)/mg),
+    join(q{}, grep { /^GRANT/ && !/ EVENT | DROP / } split /^/m,
+	Grants::statements($flavour, Topology::version($flavour), 'x')), 'the grants are those of install.md');
+like($report, qr/^sync_relay_log = 1$/m, 'my.cnf: a missing setting is listed');
+unlike($report, qr/^log_bin/m, 'my.cnf: one in effect is not');
+is_deeply(positions(), $before, 'nothing was changed');
+
+$t->sql('a', 'SET GLOBAL read_only = 1');
+like(setup('a', '-apply'), qr/\Aexit 1\n.*nothing was changed.*is read-only/s, 'a read-only root is refused');
+$t->sql('a', 'SET GLOBAL read_only = 0');
+Topology::write_file($file, 'mine');
+like(setup('a', '-apply', '-file', $file), qr/\Aexit 1\n.*exists/, 'so is an existing file');
+like(setup('a', '-apply', '-n'), qr/\Aexit 1\n.*dry run/, 'and -apply in a dry run');
+is_deeply(positions(), $before, 'before any change');
+{
+	local $ENV{MYSQL_PWD} = 'wrong';
+	like(setup('a'), qr/\Aexit 1\n.*-user.*Access denied/s, 'a wrong password');
+}
+
+local $ENV{ORCHESTRATOR_TOPOLOGY_PASSWORD} = $password;
+like(setup('c', '-apply', '-force', '-file', $file), qr/\Aexit 0\n.*ready on 3 of 3/s, '-apply, through a replica');
+is(Topology::read_file("$file.old"), 'mine', '-force keeps the old file');
+is((stat $file)[2] & oct 7, 0, 'the new one is not readable by others');
+my $configuration = JSON::PP->new->decode(Topology::read_file($file));
+is($configuration->{MySQLTopologyPassword}, $password, 'a password stays text');
+delete @{$configuration}{qw(ListenAddress SQLite3DataFile)};
+my $daemon = Daemon->new(%{$configuration});
+my $status;
+ok(eval { Topology::wait_for('the status', sub {
+	($status = $daemon->client('status')) =~ /redundant yes, ready to fail over yes(?:.*replicating){2}/s;
+}, 40) }, 'the configuration works') or diag($status);
+unlike($status, qr/\[(?:errant-transactions|privilege|rejoin-credentials)\]/, 'without errant transactions');
+
+like($daemon->client(qw(-c which-master -i), $t->addr('b')), qr/\Q${\ $t->addr('a') }/, 'b is known');
+$daemon->client('alias', $t->addr('a'), 'shop');
+like($daemon->client(qw(-c which-master -i shop)), qr/shop is the alias of a cluster, but this command needs a server/,
+    'an alias in place of a server is explained');
+
+$t->kill('a');
+like(setup('b', '-apply'), qr/\Aexit 1\n.*primary is unreachable/s, 'without its primary, a replica is not changed');
+done_testing();
