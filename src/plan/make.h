@@ -234,6 +234,9 @@ enum err_code make_no_second(struct making *m, const struct member *old,
 void make_other_channels_follow(struct making *m, const struct member *old,
     const struct member *t);
 
+/* In step.number of RELEASE_COMMITS: do nothing unless a commit is waiting. */
+enum { RELEASE_IF_STUCK = 1 };
+
 /* A replica that does not answer is not waited for. */
 #define MAKE_HASTE DUR_S(3)
 /* For a replica to be connected to its new source. */

@@ -222,9 +222,10 @@ shrink(const struct durability_facts *f, const struct census *c)
 static struct durability_step
 release(const struct durability_facts *f, const struct census *c)
 {
-	if (!f->stuck || f->configured == 0 || c->usable < f->configured)
+	if (!(f->stuck || f->was_blocked) || f->configured == 0 ||
+	    c->usable < f->configured)
 		return nothing;
-	if (!f->confirmed || !f->releasable)
+	if (c->caught_up < f->configured || !f->releasable)
 		return probe_again;
 	return with_acks(DURABILITY_RELEASE_COMMITS, 0);
 }

@@ -48,8 +48,9 @@ struct durability_facts {
 	bool restarted;	     /* and has lost its semi-sync settings */
 	bool locked;	     /* an operation is changing it */
 	bool stuck;	     /* a commit has waited for seconds */
-	bool releasable;     /* ending that wait loses nothing */
-	bool still; /* no commit has been seen to complete for a while */
+	bool was_blocked; /* it lacked replicas, and no commit was seen since */
+	bool releasable;  /* ending that wait loses nothing */
+	bool still;	  /* no commit has been seen to complete for a while */
 
 	/* Probes that began after all these facts arose have shown them again.
 	 */

@@ -35,6 +35,7 @@ struct durability_checkpoint {
 	int64_t position;
 	uint64_t progress; /* of commits, unchanged since "still_since" */
 	wall_t still_since;
+	bool was_blocked; /* commits lacked replicas, and may still wait */
 };
 
 /*

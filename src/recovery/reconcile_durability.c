@@ -9,6 +9,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "analysis/primary_alert.h"
 #include "analysis/rewind.h"
 #include "base/digest.h"
 #include "base/mem.h"
@@ -277,6 +278,9 @@ confirm(struct survey *v)
 		c->progress = progress;
 		c->still_since = now;
 	}
+	c->was_blocked = alert_commits_blocked(v->primary) ||
+			 (c->was_blocked && c->still_since.us == c->since.us);
+	v->facts.was_blocked = c->was_blocked;
 	if (!probed_since(primary, c->since))
 		return;
 	if (c->taken.us == 0 ||
@@ -287,7 +291,7 @@ confirm(struct survey *v)
 	v->facts.confirmed = true;
 	v->facts.still =
 	    probed_since(primary, wall_add(c->still_since, STILL_AFTER));
-	v->facts.releasable = v->facts.stuck && is_releasable(v);
+	v->facts.releasable = is_releasable(v);
 	for (size_t i = 0; i < v->facts.replicas; i++)
 		v->replica[i].caught_up =
 		    v->replica[i].direct && has_position(v, v->subject[i]->in);
@@ -452,8 +456,9 @@ take_step(struct survey *v, struct durability_step step)
 			"disconnect-replica", key) != NULL;
 		break;
 	case DURABILITY_RELEASE_COMMITS:
-		pass_operate(
-		    p, &p->primary, FOR_WRITES, "release-commits", KEY_NONE);
+		v->checkpoint->was_blocked =
+		    pass_operate(p, &p->primary, FOR_WRITES, "release-commits",
+			KEY_NONE) == NULL;
 		break;
 	}
 	return false;

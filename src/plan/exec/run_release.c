@@ -26,6 +26,7 @@
 #include <string.h>
 
 #include "mysql/rows.h"
+#include "plan/make.h"
 
 #define HOLD "SET /* no write begins */ GLOBAL"
 /* It waits so long, and is relied on while time is left for 3, which took up to 1.1 s. */
@@ -307,7 +308,10 @@ on_queue(struct lane *l)
 {
 	int64_t first = l->reply->code == ERR_NONE ? find(l, is_stuck) : 0;
 
-	if (first == 0 || find(l, is_queued) == 0) {
+	if (l->reply->code == ERR_NONE && find(l, is_waiting) == 0 &&
+	    lane_step(l)->number == RELEASE_IF_STUCK) {
+		lane_nothing(l);
+	} else if (first == 0 || !is_mariadb(l) || find(l, is_queued) == 0) {
 		step_plain(l);
 	} else if (find(l, has_sent_all) == 0) {
 		lane_pause(l, RELEASE_LOOK, begin_release);
@@ -321,7 +325,7 @@ on_queue(struct lane *l)
 void
 begin_release(struct lane *l)
 {
-	if (is_mariadb(l))
+	if (is_mariadb(l) || lane_step(l)->number == RELEASE_IF_STUCK)
 		clients_ask(l, on_queue);
 	else
 		step_plain(l);

@@ -64,6 +64,7 @@ make_release_commits(struct making *m)
 	return step_on_primary(m,
 	    (struct step){ .verb = DO_RELEASE_COMMITS,
 		.to = PLAN_NOBODY,
+		.number = RELEASE_IF_STUCK,
 		.limit = RELEASE_LIMIT,
 		.why = "a replica does not acknowledge what it received before "
 		       "it reconnected" });
