@@ -3,6 +3,7 @@
 #include "config.h"
 
 #include "base/mem.h"
+#include "control/job.h"
 #include "recovery/mutant.h"
 #include "recovery/reconcile_pass.h"
 
@@ -42,6 +43,17 @@ allowed_class(const struct pass *p)
 	return CLASS_REPAIR;
 }
 
+/* A server that is held by a job, or that lacks its data, is only fenced. */
+static bool
+applies_to(
+    const struct pass *p, const struct rule *rule, const struct subject *s)
+{
+	return rule->class == CLASS_FENCE ||
+	       rule->member == rule_note_read_only ||
+	       (server_hold(p->c, s->key) == HOLD_NONE &&
+		   server_incomplete(p->c, s->in) == NULL);
+}
+
 /* Returns true if the pass ends here. */
 static bool
 apply(struct pass *p, const struct rule *rule)
@@ -51,7 +63,7 @@ apply(struct pass *p, const struct rule *rule)
 	for (size_t i = 0; i < p->others; i++) {
 		struct subject *s = &p->other[i];
 
-		if (s->m != NULL && !s->done)
+		if (s->m != NULL && !s->done && applies_to(p, rule, s))
 			s->done = rule->member(p, s);
 	}
 	return false;
