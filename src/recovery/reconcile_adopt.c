@@ -64,6 +64,16 @@ pass_adopt(
 	return true;
 }
 
+static const char *
+with_loss(struct pass *p, const char *evidence, struct history_gap gap)
+{
+	return gap.count == 0
+		   ? evidence
+		   : arena_printf(p->arena,
+			 "%s. It lacks these transactions of %s: %.1000s",
+			 evidence, p->primary.name, gap.text);
+}
+
 /* ---- the primary has become a replica ---- */
 
 static const struct subject *
@@ -87,6 +97,21 @@ find_new_root(const struct pass *p)
 		return NULL;
 	}
 	return pass_find(p, top->in->key);
+}
+
+/* Whether a reachable replica has transactions of the primary that root lacks.
+ */
+static bool
+is_behind_a_replica(const struct pass *p, const struct subject *root)
+{
+	struct history has = history_executed(root->in, p->arena);
+
+	for (size_t i = 0; i < p->others; i++)
+		if (p->other[i].seen && p->other[i].row->role == ROLE_REPLICA &&
+		    history_lacks(has, known_history_on(p->w, p->record,
+					   p->other[i].in, p->arena)))
+			return true;
+	return false;
 }
 
 /* Whether the data allows the root that the primary replicates from to replace
@@ -122,26 +147,18 @@ source_continues(const struct pass *p, const struct subject *root)
 	    history_lacks(has,
 		history_without_origin(wanted, p->record->identity, p->arena)))
 		return false;
-	/* An operator must have opened a root that lacks transactions. */
-	return was_in_cluster && connected && !root->in->read_only &&
+	/*
+	 * To give up transactions, an operator must close the primary and open
+	 * the root. A former primary that has booted writable was not opened.
+	 */
+	return was_in_cluster && connected && in->read_only &&
+	       !root->in->read_only &&
+	       (root->row->role != ROLE_FORMER_PRIMARY ||
+		   subject_opened_by_hand(root) ||
+		   !is_behind_a_replica(p, root)) &&
 	       !subject_is_stranger(p, root) &&
 	       (!p->record->conflict ||
 		   strcmp(p->record->writers, root->name) == 0);
-}
-
-/* Whether a reachable replica has transactions of the primary that root lacks.
- */
-static bool
-is_behind_a_replica(const struct pass *p, const struct subject *root)
-{
-	struct history has = history_executed(root->in, p->arena);
-
-	for (size_t i = 0; i < p->others; i++)
-		if (p->other[i].seen && p->other[i].row->role == ROLE_REPLICA &&
-		    history_lacks(has, known_history_on(p->w, p->record,
-					   p->other[i].in, p->arena)))
-			return true;
-	return false;
 }
 
 bool
@@ -165,7 +182,10 @@ rule_adopt_source(struct pass *p)
 		return false;
 	/* A primary that is restored from a replica's backup has its old source
 	 * again. */
-	if (root->in->read_only && is_behind_a_replica(p, root))
+	if ((root->in->read_only ||
+		(!root->seen &&
+		    server_restarted(p->primary.m, p->tenure->booted))) &&
+	    is_behind_a_replica(p, root))
 		return false;
 	if (!source_continues(p, root))
 		return false;
@@ -177,7 +197,12 @@ rule_adopt_source(struct pass *p)
 			   history_common(history_executed(root->in, p->arena),
 			       history_executed(in, p->arena), p->arena)) &&
 		       !MUTATED("fence_on_adoption"),
-		   "the previous primary now replicates from it");
+		   with_loss(p, "the previous primary now replicates from it",
+		       history_missing(
+			   history_without_origin(
+			       history_committed(in, p->arena),
+			       server_identity(root->in, p->arena), p->arena),
+			   history_executed(root->in, p->arena), p->arena)));
 }
 
 /* ---- another member has become a writable root ---- */
@@ -444,10 +469,7 @@ rule_adopt_successor(struct pass *p)
 	}
 	if (found == NULL || !pass_may_adopt(p, found))
 		return false;
-	if (proof.gap.count > 0)
-		reason = arena_printf(p->arena,
-		    "%s. It lacks these transactions of %s: %.1000s", reason,
-		    p->primary.name, proof.gap.text);
+	reason = with_loss(p, reason, proof.gap);
 	if (!is_unrecorded_failover(p, found, &proof))
 		return pass_adopt(p, found, true, reason);
 	/* Hooks and KV stores have probably missed it too. */
@@ -475,7 +497,7 @@ is_replacement(struct pass *p, const struct subject *s)
 		   0 ||
 	       (p->primary.row == NULL && !s->in->read_only &&
 		   !subject_wrote_beside_primary(s) &&
-		   !subject_is_stranger(p, s) &&
+		   !subject_is_stranger(p, s) && !is_behind_a_replica(p, s) &&
 		   rewind_of(p->c, s->key) == NULL &&
 		   (!subject_left_behind(s) || subject_opened_by_hand(s)));
 }

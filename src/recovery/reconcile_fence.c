@@ -69,7 +69,9 @@ may_be_adopted(struct pass *p, const struct subject *s)
 	if (by_hand && p->primary.seen && p->primary.in->read_only &&
 	    p->record->progress == PROGRESS_STABLE)
 		return true;
-	return (by_hand || p->undecided || !p->in->memory->verified) &&
+	/* Beside a primary that is down it is not a second writer. */
+	return (by_hand || p->undecided || !p->in->memory->verified ||
+		   subject_is_down(&p->primary)) &&
 	       !pass_confirmed(p);
 }
 

@@ -5,6 +5,7 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/Explore/Generator.pm %D%/Explore/Oracle.pm %D%/Explore/Real.pm \
 	%D%/Explore/Run.pm %D%/Explore/Sim.pm %D%/explore \
 	%D%/lists/copy-at-primary-address.actions \
+	%D%/lists/forgotten-primary.actions %D%/lists/restored-with-source.actions \
 	%D%/lists/empty-after-restore.actions %D%/lists/partition-heals.actions
 dist_check_SCRIPTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/real.t %D%/sim.t
 TESTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/real.t %D%/sim.t

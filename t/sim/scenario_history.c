@@ -292,6 +292,20 @@ returns_with_old_source(struct scene *s)
 }
 
 static void
+repointed_by_mistake(struct scene *s)
+{
+	scene_fail_over(s);
+	write_rows(s, s->b);
+	stage_crash(s->st);
+	scene_restart(s, s->a, false);
+	model_replicate(s->b, s->a);
+	scene_set_writable(s->b);
+	stage_restart(s->st, DUR_S(1));
+	scene_run(s, 15);
+	EXPECT(s, is_recorded(s, s->b) && !s->b->read_only && s->a->read_only);
+}
+
+static void
 returns_behind(struct scene *s)
 {
 	const struct model_server *backup = backup_of(s, "x", s->a);
@@ -498,6 +512,8 @@ const struct scenario history_scenarios[] = {
 	    "\"AutoRejoinOldPrimary\": true,", false },
 	{ "also if the daemon did not see the lost transactions",
 	    returns_behind_unwatched, "", REOPEN, true },
+	{ "a writable primary is not replaced by a source that has less",
+	    repointed_by_mistake, "", "", false },
 	{ "the old source of a restored primary is not adopted",
 	    returns_with_old_source, "", REOPEN, false },
 	{ "a loss that no replica can cover waits for an operator",
