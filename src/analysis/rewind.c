@@ -80,6 +80,9 @@ rewind_detect(struct rewind *out, const struct member *was,
 	/* A MariaDB server's own GTID replaces that of a restored backup. */
 	has = history_executed(now->in, a);
 	has.server_id = 0;
+	/* DELETE_DOMAIN_ID removes a whole domain, and the others continue. */
+	if (!history_is_empty(history_in_domains(had, has, a)))
+		had = history_in_domains(had, has, a);
 	if (!out->restarted && history_contains(has, had))
 		return false;
 	return rewind_lacks(now->in, out->history);

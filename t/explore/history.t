@@ -244,4 +244,16 @@ scenario 'unused-domain: a position without transactions is not divergence', [ o
 	    'the former primary replicates from b');
 };
 
+scenario 'deleted-domain: DELETE_DOMAIN_ID is not a loss', [ only => 'mariadb', servers => 2 ], sub {
+	my ($c) = @_;
+	$c->sql('a', 'SET gtid_domain_id = 7; CREATE DATABASE retired');
+	$c->run('rows 2; polls 2');
+	ok($c->eventually(sub {
+		$c->run('purge-logs a');
+		return eval { $c->sql('a', 'FLUSH BINARY LOGS DELETE_DOMAIN_ID = (7)'); 1 };
+	}, 10), 'the domain is deleted');
+	stays_primary($c, 'a');
+	ok($c->status->{Durable}, 'the cluster is durable');
+};
+
 done_testing();
