@@ -271,6 +271,8 @@ sub on_commit {
 	my ($self, $commit) = @_;
 	$self->{last_commit} = $commit->{time};
 	$self->{commits_since_rewind}++;
+	# A primary that restarts before it is replaced keeps the promise too.
+	delete $self->{promise} if $commit->{time} > ($self->{promise} // $commit->{time}) + 1;
 	return if $self->{rewound}{ $commit->{server} } || $self->is_deposed;
 	$self->{required}{ $commit->{id} } = ($commit->{lossless} || $self->{alone})
 	    && !$self->{forgotten} && $commit->{time} > $self->{withdrawn} + 1;
