@@ -100,7 +100,10 @@ attach_command(
     const struct promotion *p, const struct member *m, struct arena *a)
 {
 	if (key_eq(m->in->source_key, p->primary))
-		return command("start-replica", m->in->key, a);
+		return command(m->in->io_state == THREAD_OTHER
+				   ? "restart-replica"
+				   : "start-replica",
+		    m->in->key, a);
 	if (world_is_fresh(p->world, m) && instance_is_running(m->in))
 		return arena_printf(a, "%s -d %s",
 		    command("relocate", m->in->key, a), name_of(p->primary, a));

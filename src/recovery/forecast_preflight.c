@@ -435,6 +435,26 @@ review_commits(struct review *v, const struct member *successor)
 	f->within_hung.us += (int64_t)timeout_ms * 1000;
 }
 
+static void
+review_connections(struct review *v, const struct member *successor)
+{
+	struct forecast_concern *c;
+	const char *sql;
+
+	if (!preflight_is_full(v->w, successor))
+		return;
+	sql = preflight_more_connections(
+	    preflight_of(v->w, successor), &v->f->arena);
+	c = ADD(v, NO_COMMITS, successor, sql,
+	    "has reached max_connections, and would refuse clients and "
+	    "replicas with error 1040");
+	c->fix = concern_row(CONCERN_CONNECTIONS)->fix;
+	if (sql[0] != '\0')
+		c->remedy = REMEDY_SQL;
+	else
+		c->cure = c->fix;
+}
+
 void
 forecast_preflight(struct forecast *f, const struct forecast_case *c)
 {
@@ -467,6 +487,7 @@ forecast_preflight(struct forecast *f, const struct forecast_case *c)
 		    "has not had its first test logins yet");
 	if (successor != NULL) {
 		review_rejoin(&v, successor);
+		review_connections(&v, successor);
 		review_commits(&v, successor);
 		if (applier_is_locked(successor->in))
 			ADD(&v, NO_COMMITS, successor, "",

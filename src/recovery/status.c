@@ -11,6 +11,8 @@
 
 #include "analysis/note.h"
 #include "analysis/primary_alert.h"
+#include "topology/position/history.h"
+#include "analysis/primary_alert.h"
 #include "base/mem.h"
 
 struct forecast_concern *
@@ -161,6 +163,39 @@ check_left_behind(struct status *s, const struct status_member *member)
 	    member->detail[0] != '\0' ? ": " : "", member->detail);
 }
 
+const char *
+status_relocate_command(struct status *s, struct key replica)
+{
+	return arena_printf(&s->f->arena, "%s -d %s",
+	    forecast_command(s->f, "relocate", replica),
+	    alert_server_text(s->primary->key, &s->f->arena));
+}
+
+/* A replica of a former primary or of a detached server. */
+static void
+add_other_source(struct status *s, const struct status_member *member)
+{
+	const struct instance *in = member->m->in;
+	struct arena *a = &s->f->arena;
+
+	if (!member->reachable || !instance_is_running(in) ||
+	    !status_is_writable(s->primary)) {
+		status_add(s, CONCERN_STOPPED, member->key, "",
+		    "does not replicate from the primary");
+		return;
+	}
+	status_add(s, CONCERN_STOPPED, member->key,
+	    history_contains(
+		history_executed(s->primary->m->in, a), history_executed(in, a))
+		? status_relocate_command(s, member->key)
+		: "",
+	    "replicates from %s, which does not replicate from the primary",
+	    alert_server_text(in->source_key, a))
+	    ->fix =
+	    "Relocate the replica below the primary, or rebuild it if it "
+	    "has transactions that the primary lacks";
+}
+
 /* The forecast has checked the servers in the topology of the primary. */
 static void
 check_replica(struct status *s, const struct status_member *member)
@@ -173,10 +208,11 @@ check_replica(struct status *s, const struct status_member *member)
 	else if (s->c.root == NULL)
 		return;
 	else if (strcmp(in->cluster_name, s->c.root->in->cluster_name) != 0)
-		status_add(s, CONCERN_STOPPED, member->key, "",
-		    "does not replicate from the primary");
-	else if (member->reachable && note_lags(in->lag_seconds, in->sql_delay,
-					  s->c.world->policy->lag))
+		add_other_source(s, member);
+	else if (member->reachable &&
+		 in->lag_seconds.v > (int64_t)in->sql_delay &&
+		 note_lags(
+		     in->lag_seconds, in->sql_delay, s->c.world->policy->lag))
 		status_add(s, CONCERN_LAG, member->key, "",
 		    "is %" PRId64 " s behind its source", in->lag_seconds.v);
 }

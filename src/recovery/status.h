@@ -79,6 +79,8 @@ struct forecast_concern *status_add(struct status *s, enum concern what,
 /* The record's member, or NULL. */
 const struct status_member *status_find(const struct status *s, struct key key);
 /* Whether the member is reachable and has read_only=OFF. */
+/* The command that moves the replica below the primary. */
+const char *status_relocate_command(struct status *s, struct key replica);
 bool status_is_writable(const struct status_member *member);
 /* The conditions of DurabilityPolicy. True if the policy is in force. */
 bool status_check_durability(struct status *s);

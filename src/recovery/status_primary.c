@@ -14,6 +14,7 @@
 
 #include "analysis/primary_alert.h"
 #include "analysis/rewind.h"
+#include "plan/make.h"
 #include "plan/rules/durability.h"
 #include "plan/rules/preflight.h"
 #include "plan/sql.h"
@@ -233,9 +234,14 @@ static const char *
 why_keep_read_only(struct status *s)
 {
 	const struct instance *in = s->primary->m->in;
+	const struct control_maintenance *lock =
+	    control_maintenance(s->c.world->control, in->key);
 
 	if (is_recovery_running(s))
 		return "a failover or switchover is running";
+	if (lock != NULL && lock->holder[0] != '\0')
+		return arena_printf(&s->f->arena,
+		    "an operation is running (%.200s)", lock->reason);
 	if (instance_is_group_member(in))
 		return "Group Replication decides which member is writable";
 	if (instance_is_replica(in) && !in->is_co_primary)
@@ -270,6 +276,33 @@ check_read_only(struct status *s)
 	    why != NULL ? why : "");
 }
 
+/* A command that makes this replica acknowledge the primary's commits; or "".
+ */
+static const char *
+make_acknowledge(struct status *s, const struct status_member *r)
+{
+	const struct instance *in = r->reachable ? r->m->in : NULL;
+	const struct instance *primary = s->primary->m->in;
+
+	if (in == NULL || r->role != ROLE_REPLICA || !in->semi_sync_available ||
+	    in->io_state == THREAD_STOPPED || !instance_is_replica(in) ||
+	    !durability_is_allowed(s->c.world, in, primary))
+		return "";
+	if (!key_eq(in->source_key, primary->key))
+		return in->semi_sync_replica_enabled &&
+			       may_speak(in, primary) != MAY_NO_GTID
+			   ? status_relocate_command(s, r->key)
+			   : "";
+	if (!in->semi_sync_replica_enabled)
+		return in->io_running ? forecast_command(s->f,
+					    "enable-semi-sync-replica", r->key)
+				      : "";
+	/* It may wait a minute for its next attempt to connect. */
+	return in->io_running
+		   ? ""
+		   : forecast_command(s->f, "restart-replica", r->key);
+}
+
 /* A command that gives the primary one more semi-sync replica; or "". */
 static const char *
 add_semi_sync_replica(struct status *s)
@@ -282,33 +315,32 @@ add_semi_sync_replica(struct status *s)
 		    !m->in->semi_sync_replica_enabled)
 			continue;
 		if (c->what == CONCERN_FORMER || c->what == CONCERN_LOST ||
-		    (c->what == CONCERN_STOPPED && !m->in->io_running &&
+		    (c->what == CONCERN_STOPPED &&
+			m->in->io_state == THREAD_STOPPED &&
 			key_eq(m->in->source_key, s->primary->key)))
 			return c->command;
 	}
 	for (size_t i = 1; i < s->members; i++) {
-		const struct status_member *r = &s->member[i];
+		const char *command = make_acknowledge(s, &s->member[i]);
 
-		if (r->reachable && r->m->in->io_running &&
-		    key_eq(r->m->in->source_key, s->primary->key) &&
-		    r->m->in->semi_sync_available &&
-		    durability_is_allowed(
-			s->c.world, r->m->in, s->primary->m->in) &&
-		    !r->m->in->semi_sync_replica_enabled)
-			return forecast_command(
-			    s->f, "enable-semi-sync-replica", r->key);
+		if (command[0] != '\0')
+			return command;
 	}
 	return "";
 }
 
-/* A source counts a replica that hangs as connected until a network timeout. */
-static void
-check_silent_replicas(struct status *s)
+/*
+ * A source counts a replica that hangs as connected until a network timeout.
+ * Returns such a replica if commits depend on it, or KEY_NONE.
+ */
+static struct key
+find_silent_replica(const struct status *s, uint64_t *receiving)
 {
 	const struct instance *in = s->primary->m->in;
 	struct key example = KEY_NONE;
-	uint64_t silent = 0, receiving = 0;
+	uint64_t silent = 0;
 
+	*receiving = 0;
 	for (size_t i = 0; i < in->replicas.n; i++) {
 		struct key key = in->replicas.at[i];
 		const struct member *m = world_find(s->c.world, key);
@@ -318,26 +350,44 @@ check_silent_replicas(struct status *s)
 			continue;
 		if (m != NULL && world_is_fresh(s->c.world, m) &&
 		    m->in->io_running && key_eq(m->in->source_key, in->key)) {
-			receiving++;
+			++*receiving;
 		} else {
 			silent++;
 			example = key;
 		}
 	}
-	if (in->semi_sync_source_status && silent > 0 &&
-	    receiving < in->semi_sync_wait_count &&
-	    in->semi_sync_source_clients < in->semi_sync_wait_count + silent)
-		status_add(s, CONCERN_COMMITS_UNCHECKED, in->key, "",
-		    "may block all commits: it waits for %s, which is "
-		    "unreachable or no longer receives",
-		    name_of(s, example));
+	return in->semi_sync_source_status &&
+		       *receiving < in->semi_sync_wait_count &&
+		       in->semi_sync_source_clients <
+			   in->semi_sync_wait_count + silent
+		   ? example
+		   : KEY_NONE;
 }
 
 static void
-add_commits_blocked(struct status *s)
+add_commits_may_block(struct status *s, struct key silent)
+{
+	const char *command = add_semi_sync_replica(s);
+	struct forecast_concern *c =
+	    status_add(s, CONCERN_COMMITS_UNCHECKED, s->primary->key, command,
+		"may block all commits: it waits for %s, which is "
+		"unreachable or no longer receives",
+		name_of(s, silent));
+
+	if (command[0] != '\0')
+		c->remedy = REMEDY_CLIENT;
+	else
+		c->cure = arena_printf(&s->f->arena,
+		    "Repair the replica, or connect another semi-sync replica. "
+		    "If clients are waiting, the last resort is %s",
+		    forecast_command(
+			s->f, "disable-semi-sync-master", s->primary->key));
+}
+
+static void
+add_commits_blocked(struct status *s, uint64_t clients)
 {
 	const struct instance *in = s->primary->m->in;
-	uint64_t clients = in->semi_sync_source_clients;
 	const char *command = add_semi_sync_replica(s);
 	struct forecast_concern *c =
 	    status_add(s, CONCERN_COMMITS_BLOCKED, in->key, command,
@@ -433,8 +483,8 @@ add_primary_locked(struct status *s)
 	const char *kill = arena_printf(a, "KILL %" PRIu64, wait.session);
 	struct forecast_concern *c = status_add(s, CONCERN_PRIMARY_LOCKED,
 	    m->in->key, wait.session != 0 && wait.suspects <= 1 ? kill : "",
-	    "blocks writes: they wait for a global read lock or a backup "
-	    "lock%s",
+	    "blocks writes: they wait for a global read lock, a backup lock or "
+	    "a table lock%s",
 	    wait.session == 0
 		? ""
 		: arena_printf(a, ", %sheld by session %" PRIu64,
@@ -443,7 +493,7 @@ add_primary_locked(struct status *s)
 	if (wait.suspects > 1)
 		c->fix = arena_printf(a,
 		    "Check in SHOW PROCESSLIST that this session is the backup "
-		    "or has run FLUSH TABLES WITH READ LOCK. Release the lock "
+		    "or has locked tables. Release the lock "
 		    "there, or run %s",
 		    kill);
 }
@@ -451,17 +501,12 @@ add_primary_locked(struct status *s)
 static void
 check_connections(struct status *s)
 {
-	enum { MORE_CONNECTIONS_MIN = 20 };
 	const struct preflight *p = preflight_of(s->c.world, s->primary->m);
-	uint64_t limit = p != NULL ? p->max_connections : 0;
 
 	if (p == NULL || !p->connections_exhausted)
 		return;
 	status_add(s, CONCERN_CONNECTIONS, s->primary->key,
-	    limit > 0 ? arena_printf(&s->f->arena,
-			    "SET GLOBAL max_connections = %" PRIu64,
-			    limit + limit / 4 + MORE_CONNECTIONS_MIN)
-		      : "",
+	    preflight_more_connections(p, &s->f->arena),
 	    "has reached max_connections, and refuses new clients with error "
 	    "1040");
 }
@@ -471,6 +516,8 @@ check_commits(struct status *s)
 {
 	const struct status_member *p = s->primary;
 	const struct instance *in = p->m->in;
+	uint64_t receiving;
+	struct key silent = find_silent_replica(s, &receiving);
 
 	if (in->offline_mode)
 		status_add(s, CONCERN_PRIMARY_OFFLINE, p->key,
@@ -482,12 +529,14 @@ check_commits(struct status *s)
 		    "complete");
 	if (p->m->health.commit_wait.kind == COMMIT_WAIT_LOCK)
 		add_primary_locked(s);
-	if (alert_commit_is_stuck(p->m))
-		add_commits_stuck(s);
 	if (alert_commits_blocked(in))
-		add_commits_blocked(s);
-	else
-		check_silent_replicas(s);
+		add_commits_blocked(s, in->semi_sync_source_clients);
+	else if (alert_commit_is_stuck(p->m) && !key_is_none(silent))
+		add_commits_blocked(s, receiving);
+	else if (alert_commit_is_stuck(p->m))
+		add_commits_stuck(s);
+	else if (!key_is_none(silent))
+		add_commits_may_block(s, silent);
 	check_connections(s);
 }
 
@@ -598,29 +647,56 @@ check_alias(struct status *s)
 	}
 }
 
+/* The transactions of the primary that the other writer lacks. */
+static struct history_gap
+writer_lacks(struct status *s, const struct status_member *writer)
+{
+	struct arena *a = &s->f->arena;
+
+	if (writer == NULL || writer->m == NULL || s->primary->m == NULL)
+		return (struct history_gap){ .text = "" };
+	return history_missing(history_committed(s->primary->m->in, a),
+	    history_executed(writer->m->in, a), a);
+}
+
 /*
- * A writable primary keeps its role, and so does an unreachable one whose
- * replicas can replace it. Otherwise the other writer is the better primary.
+ * A reachable primary keeps its role if it is writable or has more, and so does
+ * an unreachable one whose replicas can replace it. Otherwise the other writer
+ * is the better primary.
  */
 static const char *
 resolve_writers(struct status *s, const struct status_member *writer)
 {
 	const struct status_member *p = s->primary;
 
-	if (writer == NULL || writer->m == NULL)
+	if (writer == NULL || writer->m == NULL || is_recovery_running(s))
 		return "";
 	if (!s->c.record->conflict)
 		return forecast_command(s->f,
 		    writer->role == ROLE_RELEASED ? "split-cluster"
 						  : "set-read-only",
 		    writer->key);
-	if (status_is_writable(p) && !instance_is_replica(p->m->in) &&
-	    rewind_of(s->c.world->control, p->key) == NULL)
+	if (p->reachable && !instance_is_replica(p->m->in) &&
+	    rewind_of(s->c.world->control, p->key) == NULL &&
+	    (status_is_writable(p) || writer_lacks(s, writer).count > 0))
 		return forecast_command(s->f, "set-cluster-primary", p->key);
-	return forecast_command(s->f,
-	    !p->reachable && s->f->planned ? "split-cluster"
-					   : "set-cluster-primary",
-	    writer->key);
+	if (!p->reachable && s->f->planned)
+		return forecast_command(s->f, "split-cluster", writer->key);
+	if (p->reachable && writer_lacks(s, writer).count > 0)
+		return "";
+	return writer->reachable
+		   ? forecast_command(s->f, "set-cluster-primary", writer->key)
+		   : "";
+}
+
+/* A former primary and a detached lost replica have conditions of their own. */
+static bool
+has_own_condition(const struct status *s, const struct status_member *writer)
+{
+	return writer != NULL && !s->c.record->conflict &&
+	       (writer->role == ROLE_FORMER_PRIMARY ||
+		   (writer->role == ROLE_LOST && writer->m != NULL &&
+		       key_is_detached(writer->m->in->source_key)));
 }
 
 static void
@@ -632,13 +708,16 @@ check_other_writers(struct status *s)
 
 	for (size_t i = 0; i < writers.n; i++) {
 		const struct status_member *w = status_find(s, writers.at[i]);
+		struct history_gap gap = writer_lacks(s, w);
 
-		if (w == NULL || w->role != ROLE_FORMER_PRIMARY || r->conflict)
+		if (!has_own_condition(s, w))
 			status_add(s, CONCERN_MULTIPLE_PRIMARIES, writers.at[i],
 			    resolve_writers(s, w),
 			    "is writable, and does not replicate from the "
-			    "recorded primary %s",
-			    name_of(s, r->primary));
+			    "recorded primary %s%s%.100s",
+			    name_of(s, r->primary),
+			    gap.count > 0 ? ". It lacks " : "",
+			    gap.count > 0 ? gap.text : "");
 	}
 	for (size_t i = 0; !r->conflict && i < s->members; i++)
 		if (s->member[i].role == ROLE_FORMER_PRIMARY &&

@@ -31,7 +31,7 @@ sub condition {
 	my ($status, $found);
 	my $find = sub {
 		$status = status();
-		($found) = grep { $_->{Code} eq $code && $_->{Command} =~ $command } @{ $status->{Conditions} };
+		($found) = grep { $_->{Code} =~ /^$code/ && $_->{Command} =~ $command } @{ $status->{Conditions} };
 		return $found;
 	};
 	my $appeared = eval { Topology::wait_for($code, $find, 45); 1 };
@@ -127,6 +127,39 @@ sub check_connection_limit {
 	return commits_resume();
 }
 
+sub check_full_candidates {
+	my %idle;
+	for my $name (qw(b c)) {
+		$t->sql($name, 'SET GLOBAL max_connections = 10');
+		while (my $session = eval { Query::log_in($t->socket($name)) }) {
+			push @{ $idle{$name} }, $session;
+		}
+		pop @{ $idle{$name} };    # the connection that is reserved for administrators
+		refresh($name);
+		next if $name eq 'c';
+		ok(eval { Topology::wait_for('c', sub { status()->{Successor} eq $t->addr('c') }); 1 },
+		    'a replica at max_connections is not the successor');
+	}
+	like(condition('writes-would-not-resume', qr/max_connections/)->{Message}, qr/error 1040/,
+	    'the verdict is no if all replicas are');
+	for my $name (qw(b c)) {
+		Query::write_packet($idle{$name}[0], 0, "\x03SET GLOBAL max_connections = 151");
+		Query::read_result($idle{$name}[0], []);
+		refresh($name);
+	}
+	return;
+}
+
+sub check_chain {
+	$d->client('-c', 'relocate', '-i', $t->addr('c'), '-d', $t->addr('b'));
+	$t->kill('b');
+	my $writer = start_insert();
+	run_command(condition(qr/commits-(?:may-)?block/, qr/relocate/));
+	commits_resume();
+	$t->start('b');
+	return;
+}
+
 sub check_successor_without_replica {
 	$d->client('-c', 'register-candidate', '-i', $t->addr('b'), '-R', 'prefer');
 	$t->sql('b', 'SET GLOBAL rpl_semi_sync_master_timeout = 4294967295');
@@ -155,9 +188,11 @@ for my $flavor (@flavors) {
 	check_lock('FLUSH TABLES WITH READ LOCK');
 	check_connection_limit();
 	if ($flavor eq 'mariadb') {
+		check_full_candidates();
 		check_lock('BACKUP STAGE START; BACKUP STAGE BLOCK_COMMIT');
 		check_lost_acknowledgement($_) for qw(AFTER_COMMIT AFTER_SYNC);
 		set_semi_sync_replica('b', 1);
+		check_chain();
 		check_missing_binary_log();
 	} else {
 		check_wait_count();

@@ -143,7 +143,7 @@ check_server(struct check *c, struct checked_server *s)
 		return;
 	s->logged_in = true;
 	report_host = check_value(c, my, "SELECT @@report_host");
-	if (s->is_primary)
+	if (s->is_primary || s->is_candidate)
 		check_connection_limit(c, s, my);
 	if (s->is_candidate && c->replication)
 		check_read_accounts(c, s, my);

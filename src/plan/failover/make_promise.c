@@ -363,10 +363,11 @@ check_inherited(const struct failover *f, const struct heirs *h)
 	    (!promise_given(f) && !inherits_promise(f)))
 		return ERR_NONE;
 	return err_set(m->err, ERR_INVALID, "before its promotion, %s received "
-	    "possibly acknowledged transactions that %s lacks. Restart it, or "
+	    "possibly acknowledged transactions that %s lacks. Start %s, or "
 	    "accept the loss with force-master-failover "
 	    "(FailoverMayLoseAcknowledged)",
-	    make_name(m, f->old->in->key), make_name(m, x->in->key));
+	    make_name(m, f->old->in->key), make_name(m, x->in->key),
+	    make_name(m, f->old->in->key));
 }
 
 /* It replicated from the old one, and was put below a server that had got less. */

@@ -221,7 +221,8 @@ credentials(struct making *m, const struct member *a, const struct member *n)
 	if (!a->in->replication_credentials_available &&
 	    !policy_has_credentials(m->w->policy)) {
 		plan_warn(m->p, "%s has no replication credentials, and those of "
-		    "%s cannot be read. Set ReplicationCredentialsQuery",
+		    "%s cannot be read. Set MySQLReplicationUser and "
+		    "MySQLReplicationPassword",
 		    make_name(m, n->in->key),
 		    make_name(m, a->in->key));
 		return false;

@@ -4,6 +4,7 @@
 
 #include "plan/rules/preflight.h"
 
+#include <inttypes.h>
 #include <string.h>
 #include <strings.h>
 
@@ -54,6 +55,26 @@ preflight_disk_full(const struct world *w, const struct member *m)
 	if (world_is_fresh(w, m) && !world_hangs(w, m))
 		return m->in->io_waits_for_disk;
 	return p != NULL && p->disk_full;
+}
+
+bool
+preflight_is_full(const struct world *w, const struct member *m)
+{
+	const struct preflight *p = preflight_of(w, m);
+
+	return p != NULL && p->connections_exhausted;
+}
+
+const char *
+preflight_more_connections(const struct preflight *p, struct arena *a)
+{
+	enum { MORE_MIN = 20 };
+	uint64_t limit = p->max_connections;
+
+	return limit == 0
+		   ? ""
+		   : arena_printf(a, "SET GLOBAL max_connections = %" PRIu64,
+			 limit + limit / 4 + MORE_MIN);
 }
 
 /* ---- replication logins ---- */

@@ -42,7 +42,8 @@ struct preflight {
 	unsigned lock_after; /* failed logins that lock it; 0: no limit */
 	bool disk_full;	     /* only tested while its probes hang */
 
-	/* As a primary: clients get error 1040. The limit is 0 if unknown. */
+	/* As a primary or candidate: clients get error 1040. The limit is 0 if
+	 * unknown. */
 	bool connections_exhausted;
 	uint64_t max_connections;
 
@@ -81,6 +82,12 @@ preflight_topology_error(const struct world *w, const struct member *m);
 
 /* Whether a thread of the server waits for disk space. */
 bool preflight_disk_full(const struct world *w, const struct member *m);
+
+/* Whether the server had reached max_connections at its last check. */
+bool preflight_is_full(const struct world *w, const struct member *m);
+/* SQL that raises max_connections; "" if the limit is unknown. */
+const char *
+preflight_more_connections(const struct preflight *p, struct arena *a);
 
 enum connect_outlook {
 	CONNECT_WORKS,

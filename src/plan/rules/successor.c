@@ -11,6 +11,7 @@
 #include "base/wire.h"
 #include "control/job.h"
 #include "plan/make.h"
+#include "plan/rules/preflight.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/relay_log.h"
 #include "plan/rules/applier_lock.h"
@@ -35,6 +36,8 @@
 	    "fewer replicas could replicate from it") \
 	RANK(LOCKED, "the SQL threads of the other replicas wait for locks", \
 	    "its SQL thread waits for a lock") \
+	RANK(FULL, "the other replicas have reached max_connections", \
+	    "has reached max_connections") \
 	RANK(NO_PLUGIN, "the other replicas lack a semi-sync plugin", \
 	    "lacks a semi-sync plugin") \
 	RANK(UNROUTED, "a proxy does not check the other replicas", \
@@ -289,6 +292,7 @@ rate(const struct choosing *c, struct rated *r, size_t i)
 	r->rank[RANK_FILTERED] = in->has_filters;
 	r->rank[RANK_ODD] = r->errant[0] != '\0';
 	r->rank[RANK_LOCKED] = applier_is_locked(r->before->in);
+	r->rank[RANK_FULL] = preflight_is_full(c->s->w, r->m);
 	r->rank[RANK_NO_PLUGIN] = old->semi_sync_source_enabled &&
 	    !in->semi_sync_available;
 	r->rank[RANK_UNROUTED] = c->s->w->proxy_without != NULL &&
