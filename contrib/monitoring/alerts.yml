@@ -63,6 +63,20 @@ groups:
         annotations:
           summary: "Cluster {{ $labels.alias }} is degraded: {{ $labels.code }}"
           description: Run orchestrator-client -c cluster-status for the cause and the fix.
+      - alert: MySQLFailoverHappened
+        expr: time() - max by (job, cluster_id, alias) (orchestrator_cluster_last_failover_time_seconds > 0) < 900
+        labels: {severity: warning}
+        annotations:
+          summary: Cluster {{ $labels.alias }} has failed over to a new primary
+          description: Run orchestrator-client -c recoveries, and repair the former primary.
+      - alert: MySQLServerUnreachable
+        expr: max by (job, alias, server) (orchestrator_cluster_condition{code=~"unreachable|primary-unchecked"}
+          or orchestrator_former_primary_unfenced{state="unreachable"})
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The server {{ $labels.server }} is unreachable
+          description: Start it or restore its network. Forget it if it is retired.
       - alert: MySQLRecoveryFailed
         expr: sum by (job) (increase(orchestrator_recovery_duration_seconds_count{result="failure"}[10m])) > 0
         labels: {severity: warning}
@@ -70,14 +84,32 @@ groups:
           summary: A recovery or switchover failed
           description: Run orchestrator-client -c recoveries.
       - alert: MySQLRoutingOutOfDate
-        expr: min by (job, target, address, alias) (orchestrator_routing_in_sync) == 0
+        # Only the leader routes, and observe-only mode changes nothing.
+        expr: min by (job, target, address, alias) (orchestrator_routing_in_sync{mode!="observe",
+          target!~"haproxy|load-balancer"} unless on (job, instance) orchestrator_leader == 0) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: Routing in {{ $labels.target }} is out of date
           description: Clients may use the wrong server. See /api/routing/CLUSTER.
+      - alert: MySQLProxyWouldNotFollow
+        expr: max by (job, alias, code) (orchestrator_cluster_condition{code=~"proxy-.*", severity="warning"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A proxy of cluster {{ $labels.alias }} would have no writer: {{ $labels.code }}"
+          description: Run orchestrator-client -c cluster-status for the cause and the fix.
+      - alert: MySQLProxyOutOfDate
+        expr: min by (job, target, address, alias) (orchestrator_routing_in_sync{target=~"haproxy|load-balancer"}) == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The checks of {{ $labels.address }} are rejected, missing or incomplete
+          description: Run orchestrator-client -c cluster-status for the cause and the fix.
       - alert: OrchestratorHasNoLeader
+        # The last term finds a group of which no node answers, among other groups.
         expr: max by (job) (orchestrator_leader) == 0 or absent(orchestrator_leader)
+          or (max by (job) (up) == 0 and on (job) (up{job=~"orchestrator.*"} or last_over_time(orchestrator_leader[7d])))
         for: 1m
         labels: {severity: critical}
         annotations:

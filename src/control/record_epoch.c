@@ -77,8 +77,8 @@ start_epoch(struct change *ch, struct control_cluster_record *r,
 {
 	const struct control_cluster_member *m =
 	    record_member(ch->c, c->primary);
-	struct keys writers =
-	    record_parse_keys(c->cause == CAUSE_OPERATOR ? r->writers : "", ch->arena);
+	struct keys writers = record_parse_keys(
+	    c->cause == CAUSE_OPERATOR ? r->writers : "", ch->arena);
 	struct control_cluster_tenure t = { .cluster = r->id,
 		.epoch = ++r->epoch,
 		.primary = c->primary,
@@ -251,11 +251,11 @@ record_recovery_begun(
 
 	if (!recovery_kind_promotes(recovery_kind_named(recovery->kind)))
 		return ERR_NONE;
-	code = record_create(
-	    ch, &(struct command_create_cluster){ .at = recovery->began,
-		    .primary = recovery->failed,
-		    .name = recovery->cluster,
-		    .members = record_parse_keys(recovery->replicas, ch->arena) });
+	code = record_create(ch,
+	    &(struct command_create_cluster){ .at = recovery->began,
+		.primary = recovery->failed,
+		.name = recovery->cluster,
+		.members = record_parse_keys(recovery->replicas, ch->arena) });
 	if (code == ERR_NONE)
 		code = record_open(ch, recovery->failed, "", &r);
 	if (code != ERR_NONE)
@@ -295,8 +295,8 @@ close_promotion(struct change *ch, const struct control_cluster_record *r,
 {
 	struct control_cluster_tenure *t =
 	    RECORD_COPY(ch, tenure, record_tenure(ch->c, r));
-	struct keys lost =
-	    record_parse_keys(recovery->successful ? recovery->lost : "", ch->arena);
+	struct keys lost = record_parse_keys(
+	    recovery->successful ? recovery->lost : "", ch->arena);
 	enum err_code code;
 
 	t->ended = recovery->ended;

@@ -144,7 +144,7 @@ add_backend(struct haproxy *h, const char *role, const char *interval,
 		    m->key, " backup",
 		    arena_printf(a,
 			" disabled agent-send "
-			"\"GET %s/api/check-%s/%s/%s/%u?%s "
+			"\"GET %s/api/check-%s/%s/%s/%u%s "
 			"HTTP/1.0\\r\\n\\r\\n\"",
 			h->prefix, role, h->hint, host, m->key.port, query));
 	}
@@ -225,7 +225,7 @@ needs_password(const struct haproxy *h)
 /* Named after the writer's address, so that "haproxy -c" refuses a duplicate.
  */
 static void
-add_agent(struct haproxy *h)
+add_agent(struct haproxy *h, const char *identity)
 {
 	buf_printf(&h->out,
 	    "\n# Answers the agent checks. Any other status changes nothing, "
@@ -242,6 +242,7 @@ add_agent(struct haproxy *h)
 	    "    timeout client 5s\n"
 	    "    acl check path_beg %s/api/check-writer/ %s/api/check-reader/\n"
 	    "    http-request deny if !check || { path_sub .. }\n"
+	    "    http-request set-query %%[query]&%s&drain=true\n"
 	    "    http-response set-status 200 reason ready if { status 200 }\n"
 	    "    http-response set-status 409 reason maint if { status 409 }\n"
 	    "    http-response set-status 423 reason drain if { status 423 }\n"
@@ -250,7 +251,7 @@ add_agent(struct haproxy *h)
 	    "init-addr libc,none\n",
 	    h->writer.host, h->writer.port,
 	    address_text(h->agent, &h->call->arena), h->prefix, h->prefix,
-	    h->prefix);
+	    identity, h->prefix);
 	if (needs_password(h))
 		buf_str(
 		    &h->out, "    http-request set-header " AUTHORIZATION "\n");
@@ -381,12 +382,11 @@ add_cluster(struct haproxy *h, bool first)
 	h->uses_dns = false;
 	add_global(h, first);
 	add_frontends(h);
-	add_backend(h, "writer", "100ms", identity);
+	add_backend(h, "writer", "100ms", "");
 	add_backend(h, "reader", "1s",
-	    arena_printf(&c->arena, "cluster-id=%" PRIu64 "&drain=true%s%s",
-		info.id, lag != NULL ? "&lag=" : "", lag != NULL ? lag : ""));
+	    lag != NULL ? arena_printf(&c->arena, "?lag=%s", lag) : "");
 	buf_str(&h->out, "    retries 2\n    option redispatch 1\n");
-	add_agent(h);
+	add_agent(h, identity);
 	add_report(h, identity);
 	if (h->uses_dns)
 		add_resolvers(h);

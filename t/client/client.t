@@ -347,6 +347,9 @@ my @row = (
 	  [ 200, '["yes main: a"]' ], "yes main: a\n" ],
 	[ 'haproxy-config -a main', 'haproxy-config/main',
 	  [ 200, '"listen writer\\n  bind :3306"' ], "listen writer\n  bind :3306\n" ],
+	[ 'haproxy-config -a main --lag=5 --writer 0.0.0.0:3306', 'haproxy-config/main?writer=0.0.0.0:3306&lag=5',
+	  [ 200, '"global"' ], "global\n" ],
+	[ 'adopt-proxysql -a main', 'adopt-proxysql/main', ok_env('adopted'), "adopted\n" ],
 	[ 'recovery-plan -a main', 'recovery-plan/main?format=words',
 	  ok_env('1. stop'), "1. stop\n" ],
 	[ 'replication-analysis', 'replication-analysis', ok_env([

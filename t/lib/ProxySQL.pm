@@ -2,9 +2,10 @@
 #
 # ProxySQL: a stand-in for the admin interface. Like the real one, it speaks the MySQL
 # protocol and hands statements to SQLite. It routes nothing, and accepts any password.
+# It has the stock variables, keeps a server SHUNNED, lets a monitor change only the
+# runtime table, and starts from its saved rows.
 #
-# With ORCHESTRATOR_TEST_PROXYSQL=USER:PASSWORD@PORT, real() is that ProxySQL on
-# 127.0.0.1. The test replaces its hostgroups 9010 to 9030.
+# With ORCHESTRATOR_TEST_PROXYSQL=PATH, real() starts that program on loopback.
 package ProxySQL;
 use strict;
 use warnings;
@@ -21,34 +22,92 @@ my $COLUMNS = q{(hostgroup_id INT NOT NULL, hostname VARCHAR NOT NULL,
     max_replication_lag INT DEFAULT 0, use_ssl INT DEFAULT 0, max_latency_ms INT DEFAULT 0,
     comment VARCHAR NOT NULL DEFAULT '', PRIMARY KEY (hostgroup_id, hostname, port))};
 
+my $PAIR = 'writer_hostgroup INT, reader_hostgroup INT';
+my $GROUP = "$PAIR, backup_writer_hostgroup INT, offline_hostgroup INT, active INT DEFAULT 1";
+my %MONITOR = (mysql_replication_hostgroups => $PAIR, mysql_galera_hostgroups => $GROUP,
+    mysql_group_replication_hostgroups => $GROUP, mysql_aws_aurora_hostgroups => "$PAIR, active INT DEFAULT 1");
+
+sub copy { my ($from, $to) = @_; return "DELETE FROM $to; INSERT INTO $to SELECT * FROM $from;" }
+
+my $LOAD = copy('mysql_servers', 'runtime_mysql_servers')
+    . q{DELETE FROM runtime_mysql_servers WHERE status = 'OFFLINE_HARD';}
+    . q{UPDATE runtime_mysql_servers SET status = 'SHUNNED' WHERE status = 'ONLINE' AND port IN shunned;}
+    . join q{}, map { copy($_, "runtime_$_") } keys %MONITOR;
 my %COMMAND = (
-	'LOAD MYSQL SERVERS TO RUNTIME' => 'BEGIN; DELETE FROM runtime_mysql_servers; '
-	    . 'INSERT INTO runtime_mysql_servers SELECT * FROM mysql_servers '
-	    . q{WHERE status <> 'OFFLINE_HARD'; COMMIT},
-	'SAVE MYSQL SERVERS TO DISK' => 'BEGIN; DELETE FROM saved; '
-	    . 'INSERT INTO saved SELECT * FROM mysql_servers; COMMIT',
+	'LOAD MYSQL SERVERS TO RUNTIME' => "BEGIN; $LOAD COMMIT",
+	'SAVE MYSQL SERVERS TO DISK' => 'BEGIN;' . copy('mysql_servers', 'saved') . 'COMMIT',
+	'LOAD MYSQL VARIABLES TO RUNTIME' => 'BEGIN;' . copy('global_variables', 'runtime_global_variables') . 'COMMIT',
 );
 
-sub real {
+sub create {
 	my ($class) = @_;
-	my ($user, $password, $port) = ($ENV{ORCHESTRATOR_TEST_PROXYSQL} // q{}) =~ /^(.*?):(.*)@(\d+)$/
-	    or return;
-	return bless { user => $user, password => $password, port => $port }, $class;
+	my $taken = {};
+	return bless { home => Topology->folder, user => 'radmin', password => 'admin',
+	    map { $_ => Topology::free_port('127.0.0.1', $taken) } qw(port client_port) }, $class;
+}
+
+# Inside a test's own network, the admin interface can also listen on another address.
+sub real {
+	my ($class, @hosts) = @_;
+	return if !$ENV{ORCHESTRATOR_TEST_PROXYSQL};
+	my $self = $class->create;
+	my $dir = $self->{home}->dir;
+	my $interfaces = join q{;}, map { "$_:$self->{port}" } '127.0.0.1', @hosts;
+	Topology::write_file("$dir/proxysql.cnf", <<"END");
+admin_variables = { admin_credentials = "radmin:admin"; mysql_ifaces = "$interfaces"; version_check = false }
+mysql_variables = { threads = 2; interfaces = "127.0.0.1:$self->{client_port}"; monitor_enabled = false }
+END
+	$self->{command} = [ $ENV{ORCHESTRATOR_TEST_PROXYSQL}, '--foreground', '--no-version-check',
+	    '--config', "$dir/proxysql.cnf", '--datadir', $dir ];
+	return $self->start;
 }
 
 sub new {
 	my ($class) = @_;
-	my $home = Topology->folder;
-	my $self = bless { home => $home, user => 'admin', password => 'admin',
-	    port => Topology::free_port('127.0.0.1', {}) }, $class;
-	$self->sqlite(join(q{}, map { "CREATE TABLE $_ $COLUMNS;" }
-		qw(mysql_servers runtime_mysql_servers saved))
-	    . 'CREATE TABLE runtime_global_variables (variable_name, variable_value);'
-	    . 'CREATE TABLE mysql_replication_hostgroups (writer_hostgroup INT, reader_hostgroup INT);'
+	my $self = $class->create;
+	$self->sqlite(join(q{}, map { "CREATE TABLE $_ $COLUMNS;" } qw(mysql_servers runtime_mysql_servers saved))
+	    . join(q{}, map { "CREATE TABLE $_ ($MONITOR{$_}); CREATE TABLE runtime_$_ ($MONITOR{$_});" } keys %MONITOR)
+	    . 'CREATE TABLE shunned (port INT); CREATE TABLE global_variables (variable_name, variable_value);'
+	    . q{INSERT INTO global_variables VALUES ('mysql-query_retries_on_failure', '1'), }
+	    . q{('mysql-auto_increment_delay_multiplex', '5'), ('mysql-multiplexing', 'true');}
+	    . 'CREATE TABLE runtime_global_variables AS SELECT * FROM global_variables;'
 	    . 'CREATE TABLE stats_mysql_connection_pool (hostgroup INT, ConnUsed INT)');
-	$self->{pid} = Helper::start($home, 'proxysql', sub { $self->serve });
-	Topology::wait_for('the stand-in', sub { IO::Socket::INET->new($self->address) });
+	return $self->start;
+}
+
+sub start {
+	my ($self) = @_;
+	$self->sqlite(copy('saved', 'mysql_servers') . $LOAD) if !$self->{command};
+	$self->{pid} = Helper::start($self->{home}, 'proxysql', @{ $self->{command} // [ sub { $self->serve } ] });
+	Topology::wait_for('ProxySQL', sub { $self->sql('SELECT COUNT(*) FROM mysql_servers') =~ /^\d+$/ });
 	return $self;
+}
+
+sub stop {
+	my ($self) = @_;
+	$self->signal('KILL');
+	return waitpid $self->{pid}, 0;
+}
+
+sub set_variables {
+	my ($self, %value) = @_;
+	return $self->sql(join(q{}, map { "UPDATE global_variables SET variable_value = '$value{$_}' "
+	    . "WHERE variable_name = 'mysql-$_';" } sort keys %value) . 'LOAD MYSQL VARIABLES TO RUNTIME');
+}
+
+# Of a stand-in: the servers on these ports, and no others, are SHUNNED.
+sub shun {
+	my ($self, @ports) = @_;
+	return $self->sqlite('BEGIN; DELETE FROM shunned;'
+	    . join(q{}, map { "INSERT INTO shunned VALUES ($_);" } @ports) . "$LOAD COMMIT");
+}
+
+# Of a stand-in: a monitor swaps the servers on two ports.
+sub monitor_swaps {
+	my ($self, $writer, $reader) = @_;
+	return $self->sqlite('UPDATE runtime_mysql_servers SET port = ' . ($writer + $reader)
+	    . " - port WHERE port IN ($writer, $reader) AND hostgroup_id IN (SELECT writer_hostgroup FROM "
+	    . 'runtime_mysql_replication_hostgroups UNION SELECT reader_hostgroup FROM runtime_mysql_replication_hostgroups)');
 }
 
 sub address { my ($self) = @_; return "127.0.0.1:$self->{port}" }

@@ -189,3 +189,73 @@ tests:
             exp_annotations:
               summary: orc1 cannot poll all servers in time
               description: Check its CPU and network, or raise InstancePollSeconds.
+  - interval: 15s
+    input_series:
+      - {series: 'orchestrator_leader{job="east",instance="1"}', values: 1x20}
+      - {series: 'orchestrator_leader{job="west",instance="2"}', values: 1x4 stale}
+      - {series: 'up{job="east",instance="1"}', values: 1x20}
+      - {series: 'up{job="west",instance="2"}', values: 1x4 0x16}
+      - {series: 'up{job="other",instance="3"}', values: 0x20}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: OrchestratorHasNoLeader}
+      - eval_time: 3m
+        alertname: OrchestratorHasNoLeader
+        exp_alerts:
+          - exp_labels: {severity: critical, job: west}
+            exp_annotations:
+              summary: No orchestrator node can perform a failover
+              description: Start the missing nodes, or restore their network.
+  - interval: 15s
+    input_series:
+      - {series: 'orchestrator_leader{instance="1"}', values: 1x12}
+      - {series: 'orchestrator_leader{instance="2"}', values: 0x12}
+      - {series: 'orchestrator_routing_in_sync{instance="1",target="proxysql",alias="shop"}', values: 1x12}
+      - {series: 'orchestrator_routing_in_sync{instance="2",target="proxysql",alias="shop"}', values: 0x12}
+      - series: 'orchestrator_routing_in_sync{instance="1",target="proxysql",mode="observe",alias="mail"}'
+        values: 0x12
+      - series: 'orchestrator_routing_in_sync{instance="1",target="haproxy",address="lb:6446",alias="shop"}'
+        values: 0x12
+      - series: 'orchestrator_cluster_condition{alias="shop",code="proxy-checks-rejected",severity="warning"}'
+        values: 1x12
+      - series: 'orchestrator_cluster_condition{alias="shop",code="proxy-checks-stopped",severity="notice"}'
+        values: 1x12
+    alert_rule_test:
+      - {eval_time: 2m, alertname: MySQLRoutingOutOfDate}
+      - {eval_time: 30s, alertname: MySQLProxyOutOfDate}
+      - eval_time: 2m
+        alertname: MySQLProxyOutOfDate
+        exp_alerts:
+          - exp_labels: {severity: warning, target: haproxy, address: "lb:6446", alias: shop}
+            exp_annotations:
+              summary: The checks of lb:6446 are rejected, missing or incomplete
+              description: Run orchestrator-client -c cluster-status for the cause and the fix.
+      - {eval_time: 30s, alertname: MySQLProxyWouldNotFollow}
+      - eval_time: 2m
+        alertname: MySQLProxyWouldNotFollow
+        exp_alerts:
+          - exp_labels: {severity: critical, alias: shop, code: proxy-checks-rejected}
+            exp_annotations:
+              summary: "A proxy of cluster shop would have no writer: proxy-checks-rejected"
+              description: Run orchestrator-client -c cluster-status for the cause and the fix.
+  - interval: 15s
+    input_series:
+      - {series: 'orchestrator_cluster_last_failover_time_seconds{cluster_id="1",alias="shop"}', values: 0x4 70x80}
+      - {series: 'orchestrator_former_primary_unfenced{alias="shop",server="db1",state="unreachable"}', values: 1x12}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: MySQLFailoverHappened}
+      - eval_time: 90s
+        alertname: MySQLFailoverHappened
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_id: "1", alias: shop}
+            exp_annotations:
+              summary: Cluster shop has failed over to a new primary
+              description: Run orchestrator-client -c recoveries, and repair the former primary.
+      - {eval_time: 20m, alertname: MySQLFailoverHappened}
+      - {eval_time: 30s, alertname: MySQLServerUnreachable}
+      - eval_time: 2m
+        alertname: MySQLServerUnreachable
+        exp_alerts:
+          - exp_labels: {severity: warning, alias: shop, server: db1}
+            exp_annotations:
+              summary: The server db1 is unreachable
+              description: Start it or restore its network. Forget it if it is retired.

@@ -55,7 +55,7 @@ $d->get('/api/set-cluster-alias/' . $t->addr('a') . '?alias=shop');
 my $b_port = $t->port('b');
 my $current = haproxy(7000);
 my $partial = haproxy(7010, sub { s/^ +server \S+:$b_port .*\n//mg });
-my $released = haproxy(7020, sub { s/\?cluster-id=\S+//g; s/\n# Tells every.*/\n/s });
+my $released = haproxy(7020, sub { s/^.* set-query .*\n//m; s/\n# Tells every.*/\n/s });
 soon('each proxy routes', sub { 3 == grep { routed_to($_) eq 'a' } 7000, 7010, 7020 });
 
 soon('a proxy that omits a replica is reported',

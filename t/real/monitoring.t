@@ -61,6 +61,7 @@ Verdict::await_yes($t, $d, 'a');
 $t->kill('a');
 shows('a recovery is timed', 'recovery_duration_seconds_count\{kind="\w+",result="success"\} 1');
 shows('the epoch', "cluster_epoch\\{$CLUSTER\\} 2");
+shows('the time of the failover', "cluster_last_failover_time_seconds\\{$CLUSTER\\} [1-9]\\d+");
 shows('the former primary', 'former_primary_unfenced\{.*state="unreachable"\} 1');
 my ($new) = grep { !$t->sql($_, 'SELECT @@read_only') } qw(b c);
 my $other = $new eq 'b' ? 'c' : 'b';

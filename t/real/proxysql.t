@@ -19,8 +19,7 @@ my $t = Topology->new('a > b[read_only=1] c[read_only=1]');
 my ($proxy, $standin) = (ProxySQL->real // ProxySQL->new, ProxySQL->new);
 my %name = map { $t->port($_) => $_ } $t->names;
 
-$proxy->sql('DELETE FROM mysql_servers WHERE hostgroup_id BETWEEN 9010 AND 9030; '
-    . 'INSERT INTO mysql_servers (hostgroup_id, hostname, port, max_connections, comment) VALUES '
+$proxy->sql('INSERT INTO mysql_servers (hostgroup_id, hostname, port, max_connections, comment) VALUES '
     . "(9010, '127.0.0.1', ${\ $t->port('b')}, 77, 'it''s mine'), (9020, '127.0.0.1', 1, 5, ''), "
     . "(9030, '127.0.0.1', ${\ $t->port('a')}, 5, ''); LOAD MYSQL SERVERS TO RUNTIME");
 my $d = Daemon->new(DiscoverySeeds => [ $t->addr('a') ], RecoverMasterClusterFilters => ['*'],
@@ -57,7 +56,7 @@ soon('observe-only mode reports the difference', sub { problem(1) =~ /in hostgro
 is(online($proxy, 9010), 'b', 'and changes nothing');
 like($d->get('/api/failover-verdict/id:1?format=words')->[0], qr/ proxysql: ProxySQL \S+ is out of date/,
     'the verdict shows it');
-like(($d->get('/metrics'))[2], qr/^orchestrator_routing_in_sync\{target="proxysql".*x"\} 0$/m,
+like(($d->get('/metrics'))[2], qr/^orchestrator_routing_in_sync\{target="proxysql".*mode="observe".*x"\} 0$/m,
     'and so does a metric');
 
 reconfigure(ProxySQLObserveOnly => \0);
@@ -99,13 +98,9 @@ soon('the stand-in follows too', sub { online($standin, 9010) eq 'b' });
 is($standin->sqlite("$stale; SELECT changes() AS n") =~ tr/\x1e//dr, 'n0',
     'a statement of the earlier epoch has no effect');
 
-$standin->sql('INSERT INTO mysql_replication_hostgroups VALUES (9010, 9020)');
-soon('a competing monitor is reported', sub { problem(0) =~ /mysql_replication_hostgroups/ });
-$standin->sql('DELETE FROM mysql_replication_hostgroups');
-
-$standin->sql(q{INSERT INTO runtime_global_variables VALUES ('mysql-query_retries_on_failure', 1)});
-soon('an unsafe variable is reported', sub {
-	$d->get('/api/failover-verdict/id:1?format=words')->[0] =~ / proxysql-settings: .*apply a write twice/ });
+like($d->get('/api/failover-verdict/id:1?format=words')->[0],
+    qr/ proxysql-settings: .*apply a write twice.* proxysql-settings: .*AUTO_INCREMENT/s,
+    'the verdict warns of the stock variables');
 
 $t->wait_replicating($_) for qw(a c);
 soon('the cluster would fail over', sub { $d->get('/api/failover-verdict/id:1')->[0]{FailsOver} });

@@ -76,9 +76,10 @@ add_load_balancer(struct forecast *f, const struct checking_proxy *p,
 	case PROXY_SILENT:
 		forecast_add(f, CONCERN_PROXY_SILENT, KEY_NONE,
 		    arena_printf(&f->arena,
-			"%s has sent no check since %s, and may not follow a "
+			"%s has sent no check since %s, and may not follow "
+			"a "
 			"new primary",
-			p->name, wall_rfc3339(p->last_check, since)),
+			p->name, wall_text(p->last_check, since)),
 		    "");
 		break;
 	}

@@ -1,0 +1,114 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# The generated haproxy.cfg in a real HAProxy: several clusters, host names, hung readers,
+# and a reload before a failover.
+use strict;
+use warnings;
+use lib "$ENV{top_srcdir}/t/lib";
+use Daemon;
+use Helper;
+use IO::Select;
+use IO::Socket::INET;
+use Net;
+use Test::More;
+use Topology;
+use Traffic;
+
+my $haproxy = Topology::find_program('haproxy');
+my $why = Net->missing || Daemon->missing || Topology->missing('mariadb') || ($haproxy ? undef : 'no haproxy');
+plan skip_all => $why if $why;
+Net->enter;
+
+# The test has its own loopback and /etc/hosts.
+my $net = Net->new;
+Topology::write_file($net->{home}->dir . '/hosts', "127.0.0.1 localhost b.test c.test\n");
+my $t = Topology->new('a > b[read_only=1,report_host=b.test] c[read_only=1,report_host=c.test]');
+my $other = Topology->new('x');
+my ($file, $zone) = map { $t->dir . "/$_" } qw(haproxy.cfg zone);
+Traffic::prepare($t, 'a');
+Traffic::prepare($other, 'x');
+my $d = Daemon->new(DiscoverySeeds => [ $t->addr('a'), $other->addr('x') ], RecoverMasterClusterFilters => ['*'],
+    DetectClusterAliasQuery => 'SELECT IF(@@port = ' . $other->port('x') . q{, 'mail', 'shop')});
+my %name = ($other->port('x') => 'x', map { $t->port($_) => $_ } $t->names);
+
+sub soon {
+	my ($what, $condition) = @_;
+	return ok(eval { Topology::wait_for($what, $condition); 1 } // 0, $what)
+	    || BAIL_OUT(Topology::read_file($t->dir . '/haproxy.log') . $d->log);
+}
+
+sub generate { my (@flags) = @_; return $d->client('-c', 'haproxy-config', @flags) }
+sub reached { my ($socket) = @_; return eval { $name{ Traffic::run($socket, 'SELECT @@port') } } // q{} }
+sub routed_to { my ($port) = @_; return eval { reached(Traffic::log_in($port)) } // q{} }
+
+sub check {
+	my ($text) = @_;
+	Topology::write_file("$file.new", $text);
+	return Topology::output($haproxy, '-c', '-f', "$file.new");
+}
+
+sub statistics {
+	my ($command) = @_;
+	my $socket = IO::Socket::INET->new('127.0.0.1:6449') or return q{};
+	print {$socket} "$command\n";
+	return join q{}, <$socket>;
+}
+
+# Answers A queries for c.test with the address in the zone file. Other names do not exist.
+sub serve_dns {
+	my $socket = IO::Socket::INET->new(LocalAddr => '127.0.0.1:5353', Proto => 'udp') or die "dns: $!\n";
+	while ($socket->recv(my $query, 512)) {
+		my ($id, $question) = $query =~ /^(..).{10}([^\0]*\0....)/s or next;
+		my $known = $question eq "\1c\4test\0\0\1\0\1";
+		$socket->send(pack('a2 n5', $id, $known ? 0x8180 : 0x8183, 1, $known ? 1 : 0, 0, 0) . $question
+		    . ($known ? pack 'n3 N n C4', 0xc00c, 1, 1, 0, 4, split /[.]/, Topology::read_file($zone) : q{}));
+	}
+	return;
+}
+
+soon('both clusters are known', sub {
+	@{ $d->get('/api/routing/shop')->{Readers} // [] } == 2 && $d->get('/api/routing/mail')->{Writer} });
+
+like(check(generate('-a', 'shop') . generate('-a', 'mail')), qr/same name/, 'two files with the same ports are invalid');
+like(check(generate(qw(-a shop --user nobody:nogroup)) . generate(qw(-a mail --writer *:7000 --reader 7001))),
+    qr/is valid/, 'with other ports they can be joined');
+like(generate(qw(-a shop --writer 6447)), qr/writer and reader addresses both use port 6447/, 'a port is not used twice');
+like(generate(qw(-a shop --user), "a\nb"), qr/Invalid user/, 'a user name cannot add a line');
+is(generate('-a', 'shop,mail', '--output', $file), q{}, 'one command writes a file for two clusters');
+my $text = Topology::read_file($file);
+like(generate('-a', 'shop,typo', '--output', $file), qr/Unknown cluster: typo/, 'a mistyped alias is an error');
+is(Topology::read_file($file), $text, 'and leaves the file unchanged');
+
+Topology::write_file($zone, '127.0.0.1');
+Topology::write_file($file, $text =~ s/parse-resolv-conf/nameserver test 127.0.0.1:5353/r);
+Helper::start($t, 'dns', \&serve_dns);
+my $master = Helper::start($t, 'haproxy', $haproxy, '-W', '-db', '-f', $file);
+soon('each cluster has its own ports', sub { routed_to(6446) eq 'a' && routed_to(6456) eq 'x' });
+soon('a name in DNS is a reader', sub { statistics('show stat') =~ /^\S+-reader,c\.test:\d+-dns,.*,no check,/m });
+my $reader = Traffic::log_in(6447);
+is(reached($reader), 'c', 'which clients reach');
+
+$d->get('/api/begin-downtime/c.test/' . $t->port('c') . '/test/test');
+soon('so is a name that only /etc/hosts has', sub { routed_to(6447) eq 'b' });
+is(reached($reader), 'c', 'a reader in downtime keeps its connections');
+$t->freeze('c');
+soon('until it hangs', sub { IO::Select->new($reader)->can_read(0) });
+$t->thaw('c');
+Topology::write_file($zone, '127.0.0.2');
+soon('a new address is noticed', sub { statistics('show servers state') =~ /c\.test:\d+-dns 127\.0\.0\.2 / });
+
+soon('the cluster would fail over', sub { $d->get('/api/failover-verdict/shop')->[0]{FailsOver} });
+my $traffic = Traffic->start($t, 6446);
+my ($worker) = statistics('show info') =~ /^Pid: (\d+)/m;
+kill 'USR2', $master;
+soon('HAProxy reloads', sub { statistics('show info') =~ /^Pid: (?!$worker\b)/m });
+$t->freeze('a');
+soon('the primary hangs and is replaced', sub { routed_to(6446) eq 'b' });
+ok(eval { $traffic->await_rows; 1 } // 0, 'clients from before the reload reach the new primary');
+$t->thaw('a');
+my $r = $traffic->stop('b');
+is(scalar(grep { /read-only/ } @{ $r->{errors} }), 0, 'and never the former one');
+is(routed_to(6456), 'x', 'the other cluster is unaffected');
+like(Topology::read_file($t->dir . '/haproxy.log'), qr/writer\S+ is going DOWN/, 'HAProxy logs the change');
+done_testing();

@@ -1,0 +1,142 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# Adopting ProxySQL, its monitors, unusable rows and the choice of readers. It uses the
+# stand-in, whose monitors and SHUNNED servers the test controls.
+use strict;
+use warnings;
+use lib "$ENV{top_srcdir}/t/lib";
+use Daemon;
+use ProxySQL;
+use Test::More;
+use Topology;
+
+my $why = Daemon->missing || Topology->missing('mariadb');
+plan skip_all => $why if $why;
+
+my $t = Topology->new('a > b[read_only=1] c[read_only=1]');
+my $proxy = ProxySQL->new;
+my %name = map { $t->port($_) => $_ } $t->names;
+my ($pa, $pb, $pc) = map { $t->port($_) } qw(a b c);
+
+# The monitors have replaced b by a, and in another cluster the server 1 by 2.
+$proxy->sql('INSERT INTO mysql_servers (hostgroup_id, hostname, port) VALUES '
+    . join(', ', map { "($_->[0], '127.0.0.1', $_->[1])" } [ 10, $pb ], [ 20, $pa ], [ 20, $pc ], [ 30, 1 ], [ 40, 2 ])
+    . '; INSERT INTO mysql_replication_hostgroups VALUES (10, 20), (30, 40); LOAD MYSQL SERVERS TO RUNTIME');
+$proxy->monitor_swaps($pb, $pa);
+$proxy->monitor_swaps(1, 2);
+my $d = Daemon->new(DiscoverySeeds => [ $t->addr('a') ], ProxySQLAdminAddresses => [ $proxy->address ],
+    DetectDataCenterQuery => "SELECT IF(\@\@port = $pc, 'remote', 'local')",
+    ReplicationCredentialsQuery => "SELECT '$Topology::REPL_USER', '$Topology::REPL_PASSWORD'",
+    ProxySQLAdminUser => 'admin', ProxySQLHostgroups => { shop => '10,20' }, ProxySQLObserveOnly => \1);
+
+sub online {
+	my ($hostgroup) = @_;
+	return join q{ }, sort map { $name{$_} // $_ } split /\n/,
+	    $proxy->sql("SELECT port FROM runtime_mysql_servers WHERE hostgroup_id = $hostgroup AND status = 'ONLINE'");
+}
+
+sub soon {
+	my ($what, $condition) = @_;
+	return ok(eval { Topology::wait_for($what, $condition); 1 } // 0, $what) || BAIL_OUT($d->log);
+}
+
+sub reconfigure {
+	my (%keys) = @_;
+	$d->configure(%keys);
+	return $d->get('/api/reload-configuration');
+}
+
+sub path { my ($name) = @_; return $t->addr($name) =~ tr{:}{/}r }
+sub status { return $d->get('/api/routing/id:1')->{ProxySQL}[0] // { Problem => 'unknown', Warnings => [] } }
+sub adopt { my (@flags) = @_; return $d->client('-c', 'adopt-proxysql', '-a', 'shop', @flags) }
+sub readers { return join q{ }, sort map { $name{ $_->{Port} } } @{ $d->get('/api/routing/id:1')->{Readers} // [] } }
+
+# Each call makes the daemon read the proxy at once.
+sub refresh { return $d->get('/api/adopt-proxysql/id:1?dry-run=true')->{Message} }
+
+soon('the cluster is known', sub { readers() eq 'b c' });
+$d->get('/api/set-cluster-alias/' . $t->addr('a') . '?alias=shop');
+like(adopt('--dry-run'), qr/Remove hostgroups 10 and 20 from mysql_replication_hostgroups.*write twice.*nothing was changed/s,
+    'a dry run shows the change and the unsafe variables');
+like(status()->{Warnings}[0], qr/still has \S+:$pb in hostgroup 10/, 'the stale configured writer is reported');
+like(adopt(), qr/Remove ProxySQLObserveOnly/, 'observe-only mode refuses the adoption');
+reconfigure(ProxySQLObserveOnly => \0);
+refresh();
+like(status()->{Problem}, qr/mysql_replication_hostgroups.*adopt-proxysql/, 'the monitor is reported');
+$proxy->sql(q{INSERT INTO mysql_servers (hostgroup_id, hostname) VALUES (10, 'other-name')});
+like(adopt(), qr/other-name.*not a member.*Nothing was changed/, 'a writer under another name refuses it');
+$proxy->sql(q{DELETE FROM mysql_servers WHERE hostname = 'other-name'});
+is(scalar(() = $proxy->statements =~ /^LOAD/mg), 1, 'nothing was loaded so far');
+
+like(adopt(), qr/now manages the hostgroups of cluster shop/, 'the adoption');
+is(scalar(() = $proxy->statements =~ /^LOAD/mg), 2, 'loads the servers once');
+is(online(10) . ' / ' . online(20), 'a / b c', 'with the current writer');
+is(online(30), '2', 'and keeps the writer that the monitor of another cluster chose');
+is(status()->{Problem}, q{}, 'the proxy is in sync');
+
+for my $table (qw(runtime_mysql_replication mysql_group_replication mysql_galera mysql_aws_aurora)) {
+	$proxy->sql("INSERT INTO ${table}_hostgroups (writer_hostgroup, reader_hostgroup) VALUES (11, 20)");
+	refresh();
+	like(status()->{Problem}, qr/listed in ${table}_hostgroups/, "${table}_hostgroups is detected");
+	$proxy->sql("DELETE FROM ${table}_hostgroups WHERE writer_hostgroup = 11");
+}
+
+for my $case ([ ReaderExcludeDataCenters => ['remote'] ], [ ReaderExcludeHostnameFilters => [":$pc\$"] ],
+    [ ReaderExcludeTags => ['role=backup'] ]) {
+	$d->get('/api/tag/' . path('c') . '/role/backup');
+	reconfigure(@{$case});
+	refresh();
+	is(readers() . ' / ' . online(20), 'b / b', "$case->[0] keeps a replica out of the readers");
+	reconfigure($case->[0] => []);
+}
+like(reconfigure(ReaderExcludeTags => ['a,=b'])->{Message}, qr/tag without a name/, 'an invalid tag is refused');
+reconfigure(ReaderExcludeTags => [], ReadersIncludeWriter => \1);
+refresh();
+is(readers() . ' / ' . online(20), 'a b c / a b c', 'ReadersIncludeWriter');
+reconfigure(ReadersIncludeWriter => \0);
+refresh();
+
+$proxy->stop;
+$proxy->sqlite("UPDATE saved SET status = 'ONLINE'");
+$proxy->start;
+soon('a restarted proxy is corrected', sub { online(10) eq 'a' && online(20) eq 'b c' });
+
+$proxy->sql("UPDATE mysql_servers SET weight = 0 WHERE port = $pc");
+$proxy->shun($pb);
+refresh();
+is(online(20), 'a c', 'the writer serves reads if the readers are SHUNNED or have weight 0');
+$proxy->shun($pa);
+refresh();
+like(status()->{Problem}, qr/:$pa is SHUNNED in hostgroup 10/, 'a SHUNNED writer is reported');
+$proxy->shun;
+
+$d->get('/api/set-cluster-alias/' . $t->addr('a') . '?alias=store');
+refresh();
+like(status()->{Warnings}[0], qr/names the alias shop, which no cluster has/, 'a changed alias is reported');
+
+# The candidate's SQL thread waits for a lock from the moment of the drain.
+reconfigure(ProxySQLDrainMilliseconds => 60_000);
+$t->sql('a', 'CREATE DATABASE shop; CREATE TABLE shop.t (id INT PRIMARY KEY)');
+$proxy->sql('INSERT INTO stats_mysql_connection_pool VALUES (10, 1)');
+my $request = '/api/graceful-master-takeover-auto/store/' . path('b');
+my $switchover = Helper::start($t, 'switchover', sub { syswrite STDOUT, $d->get($request)->{Message} });
+soon('a switchover drains the writer', sub { online(10) eq q{} });
+is($proxy->sql(q{SELECT COUNT(*) FROM saved WHERE hostgroup_id = 10 AND status = 'ONLINE'}), 1, 'but not on disk');
+my $lock = Query::log_in($t->socket('b'));
+Query::write_packet($lock, 0, "\x03LOCK TABLES shop.t READ");
+Query::read_result($lock, []);
+$t->sql('a', 'INSERT INTO shop.t VALUES (1)');
+$proxy->sql('DELETE FROM stats_mysql_connection_pool');
+waitpid $switchover, 0;
+like(Topology::read_file($t->dir . '/switchover.log'), qr/not catching up.*lock/, 'a blocked candidate is refused');
+soon('and the writer is restored', sub { online(10) eq 'a' });
+close $lock;
+
+$proxy->sql("UPDATE mysql_servers SET weight = 0 WHERE port = $pb");
+is($d->get($request)->{Code}, 'OK', 'the next switchover succeeds');
+soon('the proxy follows it under the old alias', sub { online(10) eq 'b' });
+is($proxy->sql("SELECT weight FROM runtime_mysql_servers WHERE hostgroup_id = 10 AND port = $pb"), 1,
+    'and the new writer has a weight');
+unlike($d->log =~ s/.*now manages|.*Starting a switchover//sr, qr/no known cluster/, 'without losing the cluster meanwhile');
+done_testing();
