@@ -348,6 +348,8 @@ bool thread_is_on(int64_t state); /* enum thread_state; it may be connecting */
 lane_fn begin_stop, begin_stop_receiver, begin_stop_applier, begin_start,
     begin_start_applier, begin_start_receiver, begin_restore;
 /* Receiver and applier run as said, or not, then "after". */
+/* Adds a START or STOP of replication threads to the list. */
+void threads_add_word(struct lane *l, const struct instance *in, enum sql_word word);
 void threads_set(struct lane *l, bool io, bool sql, bool lenient,
     lane_fn *after);
 

@@ -209,12 +209,43 @@ says_goodbye(const struct lane *l, const struct instance *in)
 	    in->channels <= 1;
 }
 
-static void
-add_word(struct lane *l, const struct instance *in, enum sql_word word)
+/*
+ * MariaDB 11 cannot stop an I/O thread during its connection attempt. A rollback
+ * that starts one towards a silent source would so delay the next failover by
+ * slave_net_timeout, and fail it if that START had to queue behind a STOP.
+ */
+static bool
+starts_briefly(const struct lane *l, const struct instance *in, enum sql_word word)
 {
+	const struct world *w = l->run->world;
+	const struct member *source = world_find(w, in->source_key);
+
+	return l->state == LANE_UNDO &&
+	    (word == SQL_START || word == SQL_START_RECEIVER) &&
+	    sql_is_mariadb(in) && sql_stop_waits_for_connect(in) &&
+	    !w->policy->keep_net_timeout &&
+	    (l->run->plan->leaves_source || source == NULL ||
+		!world_is_fresh(w, source));
+}
+
+/* A timeout of 1 may be that of an earlier such statement, which restores it. */
+#define RESTORE_TIMEOUT "IF t <> 1 THEN SET GLOBAL slave_net_timeout = t; END IF;"
+
+void
+threads_add_word(struct lane *l, const struct instance *in, enum sql_word word)
+{
+	bool briefly = starts_briefly(l, in, word);
 	struct buf b = { 0 };
 
+	if (briefly)
+		buf_str(&b, "BEGIN NOT ATOMIC"
+		    " DECLARE t INT DEFAULT @@global.slave_net_timeout;"
+		    " DECLARE EXIT HANDLER FOR SQLEXCEPTION"
+		    " BEGIN " RESTORE_TIMEOUT " RESIGNAL; END;"
+		    " SET GLOBAL slave_net_timeout = 1; ");
 	sql_threads(&b, in, word);
+	if (briefly)
+		buf_str(&b, "; DO SLEEP(0.05); " RESTORE_TIMEOUT " END");
 	list_add(l, buf_text(&b));
 	buf_fini(&b);
 }
@@ -247,11 +278,11 @@ add_threads(struct lane *l, const struct instance *in)
 		add_quick_stop(l, in);
 	if (start_io || start_sql) {
 		run_prepare_semi_sync(l);
-		add_word(l, in, !start_sql ? SQL_START_RECEIVER :
+		threads_add_word(l, in, !start_sql ? SQL_START_RECEIVER :
 		    start_io ? SQL_START : SQL_START_APPLIER);
 	}
 	if (stop_io || stop_sql)
-		add_word(l, in, !stop_sql ? SQL_STOP_RECEIVER :
+		threads_add_word(l, in, !stop_sql ? SQL_STOP_RECEIVER :
 		    stop_io ? SQL_STOP : SQL_STOP_APPLIER);
 }
 

@@ -659,15 +659,11 @@ static lane_fn on_word;
 static void
 send_word(struct lane *l, bool io, bool sql)
 {
-	struct buf b = { 0 };
-
 	l->deadline = mono_add(l->run->now, run_is_in_haste(l->run) ?
 	    RUN_HASTE : RUN_BEHIND);
 	list_begin(l);
-	sql_threads(&b, in_of(l), io && sql ? SQL_START :
+	threads_add_word(l, in_of(l), io && sql ? SQL_START :
 	    io ? SQL_START_RECEIVER : sql ? SQL_START_APPLIER : SQL_STOP);
-	list_add(l, buf_text(&b));
-	buf_fini(&b);
 	list_send_unkept(l, on_word);
 }
 
