@@ -30,6 +30,7 @@ nobase_dist_doc_DATA = \
 	%D%/probing.md \
 	%D%/pseudo-gtid.md \
 	%D%/raft.md \
+	%D%/policy.md \
 	%D%/recovery.md \
 	%D%/refactoring.md \
 	%D%/reference/analysis.md \

@@ -9,6 +9,7 @@
 
 #include "actors/cluster_config.h"
 #include "actors/consensus/consensus.h"
+#include "analysis/outage.h"
 #include "config/conf.h"
 
 /* A server that a new process has not reached by then may be gone for good. */
@@ -120,9 +121,21 @@ rules_of(const struct failure *f)
 		.read_only = c->recover_non_writeable_primary,
 		.semi_sync_exact = c->enforce_exact_semi_sync_replicas,
 		.semi_sync_enough = c->recover_locked_semi_sync_primary,
+		.delay = DUR_MS(c->failover_delay_milliseconds),
 		.brake = { c->failover_brake_limit,
 		    DUR_S(c->failover_brake_window_seconds), f->in_flight },
 	};
+}
+
+/* A stalled primary has a limit of its own, and an intermediate source has none. */
+dur_t
+failure_delay_left(const struct failure *f, wall_t now)
+{
+	if (f->an == NULL || f->an->code == ANALYSIS_HANGING_COMMITS ||
+	    !(f->an->facts.primary || f->an->facts.co_primary))
+		return DUR_ZERO;
+	return outage_delay_left(&f->m->health,
+	    DUR_MS(f->config->config->failover_delay_milliseconds), now);
 }
 
 bool
@@ -200,6 +213,7 @@ failure_judge(struct failure *f, struct ctx *ctx, enum analysis_code code,
 	analysis_note(&note, &f->snap->analysis->all,
 	    (size_t)(f->m - f->snap->members), f->snap->members, c.control,
 	    c.now);
+	c.delay_left = failure_delay_left(f, c.now);
 	c.downtimed = note.skippable && !failure_is_retried(c.control, f->key);
 	return recovery_judge(j, &c, &f->arena);
 }

@@ -44,6 +44,9 @@ const char *failure_alias(const struct control *c,
 bool failure_judge(struct failure *f, struct ctx *ctx, enum analysis_code code,
     bool forced, struct judgement *j);
 
+/* The time until FailoverDelayMilliseconds allows its failover; zero: it does. */
+dur_t failure_delay_left(const struct failure *f, wall_t now);
+
 /* Whether the filters allow its automatic failover as a primary. */
 bool failure_is_managed(const struct failure *f);
 

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "control/control.h"
 #include "analysis/note.h"
+#include "analysis/outage.h"
 
 /* ---- the table ---- */
 
@@ -213,7 +214,8 @@ analysis_sight(const struct health *h, const struct analysis_rules *rules,
 	int64_t started = rules->started.us > 0 ? rules->started.us : 1;
 
 	*hangs = h->last_attempted.us > h->last_checked.us &&
-	    wall_sub(rules->now, h->last_attempted).us >= rules->patience.us;
+	    wall_sub(rules->now, h->last_attempted).us >=
+		outage_patience(h, rules->patience).us;
 	if (h->last_checked.us < rules->started.us)
 		return SIGHT_UNSETTLED;
 	if (!*hangs && note_is_valid(h))

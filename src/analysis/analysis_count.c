@@ -9,6 +9,7 @@
 #include "base/digest.h"
 #include "base/mem.h"
 #include "analysis/analysis.h"
+#include "analysis/outage.h"
 #include "topology/server_error.h"
 #include "topology/version.h"
 
@@ -315,7 +316,7 @@ watch_probe(struct counting *c, uint32_t i)
 
 	if (h->last_attempted.us > h->last_checked.us)
 		change_at(c->out, wall_add(h->last_attempted,
-		    c->rules->patience), c->rules->now);
+		    outage_patience(h, c->rules->patience)), c->rules->now);
 }
 
 /* ---- all of them ---- */

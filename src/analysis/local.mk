@@ -8,6 +8,8 @@ src_topology_libtopology_a_SOURCES += \
 	%D%/analysis_count.c \
 	%D%/analysis_list.c \
 	%D%/analysis_list.h \
+	%D%/outage.c %D%/outage.h \
+	%D%/stall.c %D%/stall.h \
 	%D%/note.c \
 	%D%/note.h \
 	%D%/primary_alert.c \

@@ -396,11 +396,33 @@ check_credential_set(struct config *c, struct err *err)
 	    "CredentialSets has no entry \"%.80s\"", c->credential_set);
 }
 
+/* Durations for which 0 switches a feature off. */
+static enum err_code
+check_optional_ranges(struct config *c, struct err *err)
+{
+	static const struct range optional[] = {
+		{ CFG_failover_delay_milliseconds, 500, 3600000, false },
+		{ CFG_stalled_primary_failover_seconds, 10, 86400, false },
+	};
+
+	for (size_t i = 0; i < MEM_COUNT(optional); i++) {
+		const struct range *r = &optional[i];
+		long long v = config_number(c, r->key);
+
+		if (v != 0 && (v < r->min || v > r->max))
+			return config_fail(c, r->key, err,
+			    "must be 0 or from %lld to %lld, is %lld",
+			    (long long)r->min, (long long)r->max, v);
+	}
+	return ERR_NONE;
+}
+
 enum err_code
 config_check_values(struct config *c, struct err *err)
 {
 	static enum err_code (*const step[])(struct config *, struct err *) = {
 		check_ranges,
+		check_optional_ranges,
 		check_words,
 		check_credential_set,
 	};

@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "analysis/outage.h"
+
 /* Checked within this many polls: recently. */
 enum { RECENT_POLLS = 5 };
 /* A probe under way for longer hangs, as the analysis has it. */
@@ -76,7 +78,8 @@ world_hangs(const struct world *w, const struct member *m)
 	const struct health *h = &m->health;
 
 	return h->last_attempted.us > h->last_checked.us &&
-	    wall_sub(w->now, h->last_attempted).us >= HANGS.us;
+	    wall_sub(w->now, h->last_attempted).us >=
+		outage_patience(h, HANGS).us;
 }
 
 bool

@@ -142,6 +142,16 @@ of_filter(const struct judge_case *c, enum recovery_kind kind, struct arena *a)
 }
 
 static const char *
+of_delay(const struct judge_case *c, enum recovery_kind kind, struct arena *a)
+{
+	if (c->delay_left.us == 0 || !recovery_kind_promotes(kind))
+		return NULL;
+	return arena_printf(a, "waiting until %s:%u has been unavailable for "
+	    "%lld ms (FailoverDelayMilliseconds)", c->failed.host,
+	    c->failed.port, (long long)(c->rules.delay.us / 1000));
+}
+
+static const char *
 of_switch(const struct judge_case *c)
 {
 	if (c->control == NULL)
@@ -306,6 +316,7 @@ recovery_judge(struct judgement *j, const struct judge_case *c,
 	put(j, GATE_OPTION, of_option(c, j->kind));
 	put(j, GATE_CONFIRMED, c->confirmed ? NULL :
 	    "the failure is not confirmed yet");
+	put(j, GATE_DELAY, of_delay(c, j->kind, a));
 	put(j, GATE_NODE, c->elsewhere);
 	put(j, GATE_SWITCH, of_switch(c));
 	put(j, GATE_PAUSE, of_pause(c, a));

@@ -41,6 +41,7 @@ struct judge_rules {
 	bool durability_policy;	  /* DurabilityPolicy is not off */
 	bool semi_sync_exact;	  /* EnforceExactSemiSyncReplicas */
 	bool semi_sync_enough;	  /* RecoverLockedSemiSyncMaster */
+	dur_t delay;		  /* FailoverDelayMilliseconds */
 	struct brake brake;
 };
 
@@ -50,6 +51,7 @@ struct judge_case {
 	bool forced;	/* a person asks */
 	bool successor_serves; /* of a former primary: the primary is available */
 	bool downtimed; /* analysis_note.skippable */
+	dur_t delay_left; /* until the failover delay is over */
 	struct key failed;
 	const char *cluster; /* its name */
 	const char *alias;   /* or "" */

@@ -35,6 +35,12 @@ struct health {
 	const char *error;     /* of the last one; "" when it was good */
 	enum err_code error_code;
 	struct commit_wait commit_wait;
+	/* It has not answered anything since then; 0: it is available. */
+	wall_t unavailable_since;
+	/* FailoverDelayMilliseconds, if a heartbeat watches it; else 0. */
+	dur_t failover_delay;
+	/* How long checks have found commits waiting for the disk, and for nothing else. */
+	dur_t stalled_for;
 	/* Only in a cluster snapshot: see analysis/rewind.h. NULL: none. */
 	const struct rewind *rewind;
 };

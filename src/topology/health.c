@@ -4,7 +4,7 @@
 
 #include "topology/health.h"
 
-enum { FIELDS = 14, FIELDS_AT_LEAST = 10 };
+enum { FIELDS = 17, FIELDS_WITH_WAIT = 14, FIELDS_AT_LEAST = 10 };
 
 void
 health_pack(struct buf *b, const struct health *h)
@@ -24,6 +24,9 @@ health_pack(struct buf *b, const struct health *h)
 	pack_uint(b, h->commit_wait.kind);
 	pack_uint(b, h->commit_wait.suspects);
 	pack_uint(b, h->commit_wait.session);
+	pack_int(b, h->unavailable_since.us);
+	pack_int(b, h->failover_delay.us);
+	pack_int(b, h->stalled_for.us);
 }
 
 bool
@@ -45,11 +48,14 @@ health_unpack(struct pcur *c, struct health *h)
 	h->uptime = pcur_uint(c);
 	h->commits_hang = n > FIELDS_AT_LEAST && pcur_bool(c);
 	h->commit_wait = (struct commit_wait){ 0 };
-	if (n >= FIELDS) {
+	if (n >= FIELDS_WITH_WAIT) {
 		h->commit_wait.kind = (enum commit_wait_kind)pcur_uint(c);
 		h->commit_wait.suspects = (uint32_t)pcur_uint(c);
 		h->commit_wait.session = pcur_uint(c);
 	}
+	h->unavailable_since.us = n >= FIELDS ? pcur_int(c) : 0;
+	h->failover_delay.us = n >= FIELDS ? pcur_int(c) : 0;
+	h->stalled_for.us = n >= FIELDS ? pcur_int(c) : 0;
 	for (; n > FIELDS; n--)
 		pcur_skip(c);
 	if (h->error == NULL)

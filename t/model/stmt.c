@@ -144,6 +144,21 @@ no_rows(struct stmt *st)
 }
 
 /* Either semi-sync plugin brings the variables of both. */
+/* The block that runs a START SLAVE with slave_net_timeout = 1. */
+static void
+start_briefly(struct stmt *st)
+{
+	const char *start = strstr(st->text, "START SLAVE");
+	uint64_t timeout = st->s->net_timeout;
+
+	lex_read(&st->lex, arena_strndup(st->arena, start, strcspn(start, ";")),
+	    st->arena);
+	lex_takes(&st->lex, "START SLAVE");
+	st->s->net_timeout = 1;
+	stmt_start(st);
+	st->s->net_timeout = timeout;
+}
+
 static void
 install_plugin(struct stmt *st)
 {
@@ -195,7 +210,9 @@ static const struct {
 	{ "RESET MASTER", old_words, stmt_reset_logs },
 	{ "RESET BINARY LOGS AND GTIDS", log_words, stmt_reset_logs },
 	{ "SET", any, stmt_set },
+	{ "BEGIN NOT ATOMIC DECLARE t", any, start_briefly },
 	{ "BEGIN NOT ATOMIC", any, stmt_ok }, /* ends a receiver, before STOP */
+	{ "DO 1", any, stmt_ok }, /* the heartbeat */
 	{ "DO SLEEP", any, stmt_ok }, /* a moment for a receiver to begin */
 	{ "BEGIN", any, stmt_begin },
 	{ "START TRANSACTION", any, stmt_begin },

@@ -13,6 +13,7 @@ REAL_TESTS += %D%/readiness.t %D%/readiness_hosts.t %D%/readiness_replicas.t
 REAL_TESTS += %D%/backup.t %D%/host_names.t
 REAL_TESTS += %D%/haproxy.t %D%/proxysql.t %D%/monitoring.t %D%/openapi.t
 REAL_TESTS += %D%/web_cluster_state.t
+REAL_TESTS += %D%/policy.t %D%/stall.t
 REAL_TESTS += %D%/rejoin.t %D%/galera.t
 REAL_TESTS += %D%/commit_waits.t %D%/conditions.t %D%/status.t
 REAL_TESTS += %D%/channel_tls.t %D%/filters.t %D%/regrant.t %D%/statements.t

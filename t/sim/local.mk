@@ -150,6 +150,13 @@ t_sim_operators_t_SOURCES = %D%/operators.c %D%/operators.h \
 t_sim_operators_t_CPPFLAGS = $(SIM_CPPFLAGS)
 t_sim_operators_t_LDADD = $(SIM_LDADD)
 
+# The failover delay, and a STOP SLAVE that waits for a connection attempt
+check_PROGRAMS += %D%/delay.t
+TESTS += %D%/delay.t
+t_sim_delay_t_SOURCES = %D%/delay.c %D%/scenario.c %D%/scenario.h
+t_sim_delay_t_CPPFLAGS = $(SIM_CPPFLAGS)
+t_sim_delay_t_LDADD = $(SIM_LDADD)
+
 # KV stores
 check_PROGRAMS += %D%/proxies.t
 TESTS += %D%/proxies.t

@@ -119,6 +119,7 @@ struct stage {
 	struct stage_kv *kv; /* the story's, set before a start; NULL: none */
 	struct stage_name name[STAGE_NAMES_MAX];
 	unsigned names;
+	bool resumes; /* a hung server that resumes answers what is still waiting */
 	uint64_t seed;
 	unsigned life; /* grows with each start */
 	char token[32]; /* of this life */

@@ -18,6 +18,7 @@
 
 /* What is lost on the way to a host is sent again so often. */
 #define SEND_AGAIN DUR_MS(200)
+#define RESUME_CHECK DUR_MS(5)
 /* A connection that ends by itself is noticed within this. */
 #define NOTICE_EVERY DUR_MS(300)
 
@@ -142,6 +143,13 @@ fault_of(const struct stage *st, const struct model_server *m)
 	return m->fault;
 }
 
+static bool
+may_resume(struct ctx *ctx, const struct model_server *m)
+{
+	return stage_of(ctx)->resumes && m != NULL &&
+	    fault_of(stage_of(ctx), m) == MODEL_HANGS;
+}
+
 static void
 begin_connect(struct session *s, struct ctx *ctx)
 {
@@ -157,6 +165,8 @@ begin_connect(struct session *s, struct ctx *ctx)
 	if (m == NULL)
 		doom(s, ctx, DUR_MS(1), ERR_UNREACHABLE, sent ? 2013 : 2005,
 		    "Unknown MySQL server host");
+	else if (may_resume(ctx, m))
+		wait_for(s, ctx, RESUME_CHECK);
 	else if (fault == MODEL_SILENT || fault == MODEL_HANGS)
 		doom(s, ctx, limit, ERR_TIMEOUT, 0, "connecting timed out");
 	else if (fault == MODEL_REFUSES)
@@ -214,6 +224,7 @@ begin_asking(struct session *s, struct ctx *ctx)
 	s->state = ASKING;
 	s->put = true;
 	wait_for(s, ctx, is_cut(stage_of(ctx), s->to) ? SEND_AGAIN :
+	    may_resume(ctx, s->to) ? RESUME_CHECK :
 	    mute ? DUR_S(1000000) : s->to->latency);
 }
 
@@ -257,6 +268,10 @@ on_session_run(struct session *s, struct ctx *ctx, const struct msg *m)
 static void
 end_connect(struct session *s, struct ctx *ctx)
 {
+	if (may_resume(ctx, listener(ctx, s))) {
+		wait_for(s, ctx, RESUME_CHECK);
+		return;
+	}
 	s->to = listener(ctx, s);
 	if (s->to == NULL) {
 		doom(s, ctx, DUR_MS(1), ERR_UNREACHABLE, 2013,
@@ -458,6 +473,8 @@ end_asking(struct session *s, struct ctx *ctx)
 		answer(s, ctx, &(struct msg_session_reply){
 			.generation = s->generation,
 			.rows = { garbage, sizeof garbage } });
+	else if (may_resume(ctx, s->to))
+		wait_for(s, ctx, RESUME_CHECK);
 	else if (s->to->fault == MODEL_SILENT || s->to->fault == MODEL_HANGS)
 		wait_for(s, ctx, DUR_S(1000000));
 	else

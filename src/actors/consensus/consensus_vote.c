@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "analysis/outage.h"
 #include "base/mem.h"
 
 /* A node looks for so long: a server that hangs longer is gone for it. */
@@ -32,6 +33,20 @@ was_reached(struct ctx *ctx, struct key key)
 	return yes;
 }
 
+/* Under a failover delay, the time that the heartbeat has waited counts. */
+static dur_t
+look_limit(struct ctx *ctx, struct key key)
+{
+	dur_t limit = LOOK_LIMIT;
+	struct failure f;
+
+	if (failure_open(&f, ctx, key) && f.m->health.failover_delay.us != 0)
+		limit.us = outage_patience(&f.m->health, LOOK_LIMIT).us -
+		    outage_length(&f.m->health, act_wall(ctx)).us;
+	failure_close(&f);
+	return limit.us > 0 ? limit : DUR_ZERO;
+}
+
 void
 vote_on_ask(struct consensus *c, struct ctx *ctx, raft_id from,
     struct pcur *frame)
@@ -40,16 +55,21 @@ vote_on_ask(struct consensus *c, struct ctx *ctx, raft_id from,
 	const char *host = pcur_cstr(frame);
 	uint32_t port = (uint32_t)pcur_uint(frame);
 	struct look *l;
+	dur_t limit;
 
 	if (!pcur_ok(frame) || host == NULL || c->looks == LOOKS_MAX)
 		return;
+	limit = look_limit(ctx, (struct key){ host, port });
 	l = &c->look[c->looks++];
 	*l = (struct look){ .from = from, .serial = serial,
 		.known = was_reached(ctx, (struct key){ host, port }),
-		.until = mono_add(act_now(ctx), LOOK_LIMIT) };
+		.until = mono_add(act_now(ctx), limit) };
 	l->asked = act_request(ctx, app_of(ctx)->directory, server_probe,
 	    LOOK_LIMIT, .host = host, .port = port);
-	vote_arm(c, ctx);
+	if (limit.us < LOOK_LIMIT.us)
+		act_after(ctx, limit, raft_vote_tick);
+	else
+		vote_arm(c, ctx);
 }
 
 static void

@@ -633,6 +633,7 @@ take_times(struct mem *m, const struct msg_inst_moved *r)
 	h->failures = 0;
 	h->partial = true;
 	h->error_code = ERR_NONE;
+	h->unavailable_since.us = 0;
 	set_error(m, "");
 }
 

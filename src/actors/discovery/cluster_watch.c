@@ -342,6 +342,14 @@ probed_since(const struct health *h, wall_t since)
 	    h->last_checked.us >= h->last_attempted.us;
 }
 
+/* Under a failover delay, one connection attempt follows another closely. */
+static bool
+is_awaited(const struct health *h)
+{
+	return h->failover_delay.us != 0 && h->unavailable_since.us != 0 &&
+	    h->error_code == ERR_TIMEOUT;
+}
+
 static bool
 is_confirmed(const struct look *l, size_t i)
 {
@@ -349,7 +357,8 @@ is_confirmed(const struct look *l, size_t i)
 	const struct member *m = l->snap->members;
 	wall_t since = l->at[i]->since;
 
-	if (!an->facts.hangs && !probed_since(&m[i].health, since))
+	if (!an->facts.hangs && !is_awaited(&m[i].health) &&
+	    !probed_since(&m[i].health, since))
 		return false;
 	for (uint32_t k = 0; k < an->facts.replicas; k++) {
 		uint32_t r = l->all->replica[an->first + k];
@@ -474,7 +483,8 @@ is_silent(struct look *l, size_t i)
 	if (h->last_attempted.us <= h->last_checked.us ||
 	    f->sight != SIGHT_SEEN)
 		return false;
-	if (left.us > 0) {
+	/* With a heartbeat, the instance actor has waited already. */
+	if (left.us > 0 && h->failover_delay.us == 0) {
 		look_within(l, left);
 	} else if (f->replicating > 0 && d->silent.us != h->last_attempted.us) {
 		d->silent = h->last_attempted;

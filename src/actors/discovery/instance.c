@@ -25,6 +25,7 @@
 
 #include "actors/discovery/pacer.h"
 #include "actors/failure.h"
+#include "analysis/analysis.h"
 #include "mysql/intern.h"
 #include "mysql/rows.h"
 #include "base/events.h"
@@ -36,9 +37,7 @@
  */
 #define MEMORY_LIFETIME_MIN DUR_S(45)
 #define MEMORY_LIFETIME_SPREAD DUR_S(30)
-#define SLOW_AFTER DUR_S(1) /* a probe under way this long is reported */
 #define LOST_AFTER DUR_MS(200)
-#define SAMPLES_EVERY DUR_S(4)
 
 static const char *
 key_of(const void *self)
@@ -71,6 +70,11 @@ note_failure(struct inst *in, struct ctx *ctx, const struct err *err)
 	if (err->code == ERR_DENIED)
 		event_count(EVENT_ACCESS_DENIED);
 	in->health.partial = in->probe->partial;
+	if (analysis_proves_life(&in->health))
+		in->health.unavailable_since.us = 0;
+	else if (in->health.unavailable_since.us == 0)
+		in->health.unavailable_since = err->code == ERR_TIMEOUT &&
+		    !in->probe->partial ? in->attempted : act_wall(ctx);
 	set_error(in, err->text);
 	if (first || news)
 		act_log(ctx, first ? LOG_WARNING : LOG_INFO,
@@ -89,6 +93,7 @@ note_success(struct inst *in, struct ctx *ctx, uint64_t uptime)
 		    "Reachable again after %u failed health checks",
 		    in->health.failures);
 	in->health.failures = 0;
+	in->health.unavailable_since.us = 0;
 	in->health.last_seen = act_wall(ctx);
 	in->health.uptime = uptime;
 	in->health.partial = true;
@@ -205,33 +210,6 @@ tell_all(struct inst *in, struct ctx *ctx, bool news, uint32_t moved)
 	in->names_version = names;
 }
 
-/* Some at a time; at once when it failed, or somebody waits. */
-static void
-send_metric(struct inst *in, struct ctx *ctx)
-{
-	unsigned n = in->samples++;
-	struct buf b;
-
-	in->sample[n].at = act_wall(ctx);
-	in->sample[n].took = in->health.latency;
-	if (in->samples < SAMPLES_EACH && in->health.failures == 0 &&
-	    in->asks == 0 && in->samples_told.us != 0 &&
-	    mono_sub(act_now(ctx), in->samples_told).us < SAMPLES_EVERY.us)
-		return;
-	buf_init(&b);
-	pack_array(&b, (size_t)in->samples * 2);
-	for (unsigned i = 0; i < in->samples; i++) {
-		pack_int(&b, in->sample[i].at.us);
-		pack_int(&b, in->sample[i].took.us);
-	}
-	act_send(ctx, app_of(ctx)->metrics, metric_probes, .host = in->host,
-	    .port = in->port, .samples = bytes(&b),
-	    .error = in->health.failures > 0 ? in->health.error : NULL);
-	buf_fini(&b);
-	in->samples = 0;
-	in->samples_told = act_now(ctx);
-}
-
 static void
 free_probe(struct inst *in)
 {
@@ -251,6 +229,7 @@ release_probe(struct inst *in, struct ctx *ctx)
 	in->serial = 0;
 	if (in->counted)
 		event_count(EVENT_POLL_END);
+	in->heartbeat.awaited = false;
 	in->shares_not = in->needs_full = in->counted = in->restarted = false;
 	in->depth = DEPTH_FULL;
 	in->state = IDLE;
@@ -275,19 +254,20 @@ finish_quickly(struct inst *in, struct ctx *ctx, const struct quick_news *news)
 	tell_all(in, ctx, false, news->rows);
 	instance_report_state(in, ctx);
 	if (own) /* else another node did */
-		send_metric(in, ctx);
+		instance_send_metric(in, ctx);
 	instance_sync_asks(in, ctx);
 	instance_next_tick(in, ctx, in->config->config);
 	release_probe(in, ctx);
 	if (own)
 		instance_watch_commits(in, ctx);
+	instance_plan_heartbeat(in, ctx);
 }
 
 static void
 finish_probe(struct inst *in, struct ctx *ctx)
 {
 	struct err err = in->probe->err;
-	bool news = !in->probe->unchanged;
+	bool news = !in->probe->unchanged, isolated;
 
 	if (err.code == ERR_TIMEOUT && instance_excuses_silence(in, ctx))
 		err.code = ERR_BUSY;
@@ -296,12 +276,20 @@ finish_probe(struct inst *in, struct ctx *ctx)
 		in->health.last_checked = act_wall(ctx);
 	} else { /* it was not asked */
 		in->health.last_attempted = in->health.last_checked;
+		if (in->health.failures == 0)
+			in->health.unavailable_since.us = 0;
 	}
 	in->health.latency = mono_sub(act_now(ctx), in->began);
 	if (err.code == ERR_NONE && news &&
 	    check_facts(in, ctx, &err) != ERR_NONE)
 		probe_memory_distrust(&in->memory);
 	log_notes(in, ctx);
+	isolated = err.code == ERR_NONE && instance_is_isolated(in, ctx);
+	if (isolated) {
+		probe_memory_distrust(&in->memory);
+		err_set(&err, ERR_UNREACHABLE, "its commits are stalled, and its "
+		    "clients were disconnected for a failover");
+	}
 	if (err.code == ERR_BUSY) {
 		/* No connector was free: of the server it says nothing. */
 		act_log(ctx, LOG_DEBUG, "Health check postponed: %s", err.text);
@@ -320,17 +308,18 @@ finish_probe(struct inst *in, struct ctx *ctx)
 		tell_all(in, ctx, news, 0);
 		instance_report_state(in, ctx);
 	}
-	send_metric(in, ctx);
+	instance_send_metric(in, ctx);
 	if (err.code != ERR_NONE)
 		instance_answer_asks(in, ctx, err.code, err.text);
 	else
 		instance_sync_asks(in, ctx);
 	instance_next_tick(in, ctx, in->config->config);
 	release_probe(in, ctx);
-	if (err.code == ERR_UNREACHABLE || err.code == ERR_TIMEOUT)
+	if (!isolated && (err.code == ERR_UNREACHABLE || err.code == ERR_TIMEOUT))
 		instance_next_address(in, ctx);
-	if (err.code == ERR_NONE)
+	if (err.code == ERR_NONE || isolated)
 		instance_watch_commits(in, ctx);
+	instance_plan_heartbeat(in, ctx);
 }
 
 /* ---- a probe under way ---- */
@@ -391,7 +380,7 @@ static bool
 can_be_quick(struct inst *in)
 {
 	return in->told.raw != NULL && in->health.failures == 0 &&
-	    in->memory.fixed_known && !in->memory.renew &&
+	    !in->health.commits_hang && in->memory.fixed_known && !in->memory.renew &&
 	    quick_ready(&in->memory.quick, in->config_version);
 }
 
@@ -440,7 +429,13 @@ begin_probe_or_poll(struct inst *in, struct ctx *ctx, bool scheduled)
 	    DUR_S(c->mysql_connect_timeout_seconds +
 		c->mysql_discovery_read_timeout_seconds));
 	in->attempted = act_wall(ctx);
-	in->slow = act_after(ctx, SLOW_AFTER, probe_slow);
+	act_cancel(ctx, &in->slow);
+	if (in->heartbeat.serial != 0) {
+		instance_await_heartbeat(in, ctx, scheduled);
+		return;
+	}
+	in->heartbeat.sent = in->began;
+	in->slow = act_after(ctx, instance_silence_limit(in), probe_slow);
 	if (in->thorough || in->began.us >= in->memory_expires.us)
 		expire_memory(in, ctx);
 	if (can_be_quick(in)) {
@@ -599,19 +594,30 @@ take_reply(struct inst *in, struct ctx *ctx, const struct probe_reply *r)
 	run_next(in, ctx);
 }
 
-/* The present question is known to wait for its answer. */
+/*
+ * true: it was the answer to a heartbeat. A heartbeat that has failed is passed on
+ * as the first reply of a probe.
+ */
 static bool
-is_mute(const struct inst *in)
+took_heartbeat(struct inst *in, struct ctx *ctx, const struct msg *m)
 {
-	return in->health.last_attempted.us > in->health.last_checked.us;
-}
+	bool scheduled = in->heartbeat.scheduled && !in->needs_full;
 
-/* It answered after all; what comes next may take its time as well. */
-static void
-speak(struct inst *in, struct ctx *ctx)
-{
-	in->health.last_attempted = in->health.last_checked;
-	instance_send_report(in, ctx, NULL, true);
+	if (m->serial == 0 || m->serial != in->heartbeat.serial)
+		return false;
+	if (!instance_heartbeat_answered(in, ctx, m)) {
+		if (in->state == IDLE)
+			begin_probe(in, ctx);
+		in->heartbeat.serial = 0;
+		in->heartbeat.awaited = false;
+		return false;
+	}
+	if (in->state == PROBING) {
+		instance_note_answer(in, ctx);
+		release_probe(in, ctx);
+		begin_probe_or_poll(in, ctx, scheduled);
+	}
+	return true;
 }
 
 /* true: it was not about a probe. */
@@ -630,8 +636,8 @@ on_session_reply(struct inst *in, struct ctx *ctx, const struct msg *m)
 {
 	const struct msg_session_reply *r = as_session_reply(m);
 
-	if (took_commits(in, ctx, m) || in->state != PROBING ||
-	    m->serial != in->serial)
+	if (took_commits(in, ctx, m) || took_heartbeat(in, ctx, m) ||
+	    in->state != PROBING || m->serial != in->serial)
 		return; /* of a probe that was given up */
 	in->serial = 0;
 	take_reply(in, ctx, &(struct probe_reply){
@@ -642,8 +648,8 @@ on_session_reply(struct inst *in, struct ctx *ctx, const struct msg *m)
 		.error = r->error,
 		.rows = r->rows,
 	});
-	if (in->state == PROBING && is_mute(in))
-		speak(in, ctx);
+	if (in->state == PROBING)
+		instance_note_answer(in, ctx);
 }
 
 static void
@@ -651,8 +657,8 @@ on_refused(struct inst *in, struct ctx *ctx, const struct msg *m)
 {
 	if (m->serial == in->sync || m->serial == in->leave_sync)
 		instance_on_synced(in, ctx, m->serial);
-	if (took_commits(in, ctx, m) || in->state != PROBING ||
-	    m->serial != in->serial)
+	if (took_commits(in, ctx, m) || took_heartbeat(in, ctx, m) ||
+	    in->state != PROBING || m->serial != in->serial)
 		return;
 	in->serial = 0;
 	take_reply(in, ctx, &(struct probe_reply){
@@ -674,30 +680,13 @@ on_probe_tick(struct inst *in, struct ctx *ctx)
 		begin_probe_or_poll(in, ctx, true);
 }
 
-/*
- * A probe that waits for a connection says nothing of the server; one that the
- * server does not answer is told of while it lasts.
- */
 static void
 on_probe_slow(struct inst *in, struct ctx *ctx)
 {
-	assert(in->state == PROBING);
-	act_send(ctx, in->session, session_slow);
-	if (is_mute(in))
-		instance_watch_commits(in, ctx);
-	in->slow = act_after(ctx, SLOW_AFTER, probe_slow);
-}
-
-static void
-on_session_mute(struct inst *in, struct ctx *ctx,
-    const struct msg_session_mute *m)
-{
-	if (in->state != PROBING || is_mute(in))
-		return; /* it was told, or ended meanwhile */
-	if (instance_excuses_silence(in, ctx))
-		return;
-	in->health.last_attempted = (wall_t){ act_wall(ctx).us - m->for_us };
-	instance_send_report(in, ctx, NULL, true);
+	if (in->state == PROBING)
+		instance_check_silence(in, ctx);
+	else if (instance_heartbeat_due(in, ctx))
+		begin_probe(in, ctx);
 }
 
 /* Somebody doubts that it lives; a probe that is under way will tell as well. */
@@ -771,6 +760,8 @@ on_inst_known(struct inst *in, const struct msg_inst_known *k)
 	pcur_init(&c, k->health.data, k->health.len);
 	if (health_unpack(&c, &h)) {
 		in->health = h;
+		in->health.unavailable_since.us = in->health.failover_delay.us = 0;
+		in->health.stalled_for = DUR_ZERO;
 		set_error(in, h.error);
 	}
 	arena_fini(&a);
@@ -823,7 +814,7 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 	case MSG_probe_again: on_probe_again(self, ctx); break;
 	case MSG_probe_slow: on_probe_slow(self, ctx); break;
 	case MSG_session_mute:
-		on_session_mute(self, ctx, as_session_mute(m));
+		instance_on_mute(self, ctx, as_session_mute(m));
 		break;
 	case MSG_probe_now: on_probe_now(self, ctx, m); break;
 	case MSG_session_lost: on_session_lost(self, ctx); break;

@@ -16,9 +16,11 @@
 
 #include <stdlib.h>
 
+#include "actors/state/control.h"
+#include "analysis/stall.h"
 #include "mysql/rows.h"
 
-enum { HANGS_AFTER_S = 5, SMALL_INSERT_ROWS = 100 };
+enum { HANGS_AFTER_S = 5, SMALL_INSERT_ROWS = 100, LARGE_COMMIT_ROWS = 10000 };
 #define STILL_AFTER DUR_S(2)
 /* One that was written to a moment ago, and one that nobody writes to. */
 #define BUSY_FOR DUR_S(60)
@@ -29,7 +31,7 @@ enum { HANGS_AFTER_S = 5, SMALL_INSERT_ROWS = 100 };
 #define CONFIRM_WAIT DUR_S(3)
 
 /* The first result of a check. An age is TIME + 1, or 0 if no session waits. */
-enum { STALLED_S, ACK_AGE, ACK_SESSION, LOCK_AGE, WAIT_COLUMNS };
+enum { STALLED_S, ACK_AGE, ACK_SESSION, LOCK_AGE, LARGE_COMMIT, WAIT_COLUMNS };
 
 /* ---- what is known ---- */
 
@@ -63,6 +65,32 @@ set_wait(struct inst *in, struct ctx *ctx, struct commit_wait wait)
 		    wait.kind == COMMIT_WAIT_ACK ? "a semi-sync acknowledgement" :
 		    "a global read lock or a backup lock");
 	instance_send_report(in, ctx, NULL, false);
+}
+
+bool
+instance_is_isolated(const struct inst *in, struct ctx *ctx)
+{
+	const struct control_shared *c;
+	bool isolated;
+
+	if (!in->health.commits_hang)
+		return false;
+	c = control_shared_ref(ctx);
+	isolated = stall_state(c->control, instance_filed_key(in)) == STALL_ISOLATED;
+	shared_unref(c);
+	return isolated;
+}
+
+/* Counts only observed time: TIME also includes the work before the commit. */
+static void
+note_stall(struct inst *in, struct ctx *ctx, bool stalled)
+{
+	if (!stalled || in->commits.stalled_since.us == 0)
+		in->commits.stalled_since = stalled ? act_now(ctx) : (mono_t){ 0 };
+	in->health.stalled_for = !stalled ? DUR_ZERO :
+	    mono_sub(act_now(ctx), in->commits.stalled_since);
+	if (in->health.commits_hang)
+		instance_send_report(in, ctx, NULL, false);
 }
 
 /* Clients write to it, and others replicate that. */
@@ -147,15 +175,20 @@ write_question(const struct inst *in, struct buf *b)
 	 * take seconds.
 	 */
 	buf_printf(b, "SELECT MAX(IF(NOT trx_state <=> 'ROLLING BACK' AND "
-	    "(STATE IN ('Commit', 'waiting for handler commit'%s) OR "
+	    "(STATE IN ('Commit', 'waiting for handler commit', "
+	    "'Waiting for disk space'%s) OR "
 	    "(STATE = 'update' AND NOT trx_state <=> 'LOCK WAIT' AND "
+	    "COALESCE(INFO, '') NOT LIKE '%%BENCHMARK(%%' AND "
 	    "COALESCE(trx_rows_modified, 0) <= %d)), TIME, 0)), "
 	    "MAX(IF(STATE LIKE '%%semi-sync ACK%%', TIME + 1, 0)), "
 	    "MAX(IF(STATE LIKE '%%semi-sync ACK%%', ID, 0)), "
-	    "MAX(IF(%s, TIME + 1, 0)) FROM %s LEFT JOIN "
+	    "MAX(IF(%s, TIME + 1, 0)), "
+	    "MAX(STATE IN ('Commit', 'waiting for handler commit', 'query end', "
+	    "'starting', 'closing tables') AND trx_rows_modified > %d) "
+	    "FROM %s LEFT JOIN "
 	    "information_schema.innodb_trx ON trx_mysql_thread_id = ID",
 	    commits_in_query_end ? ", 'query end'" : "", SMALL_INSERT_ROWS,
-	    waits_for_lock(d), list);
+	    waits_for_lock(d), LARGE_COMMIT_ROWS, list);
 	if (in->commits.waits_for == COMMIT_WAIT_LOCK)
 		write_holder_question(d, b);
 }
@@ -197,10 +230,12 @@ instance_watch_commits(struct inst *in, struct ctx *ctx)
 	bool mute = in->state != IDLE;
 	dur_t still;
 
-	if (!is_source(in) || (!mute && moves(in, ctx))) {
+	if ((!is_source(in) && !instance_is_isolated(in, ctx)) ||
+	    (!mute && moves(in, ctx))) {
 		in->commits.seen_waiting = false;
 		in->commits.waits_for = COMMIT_WAIT_NONE;
 		set_hang(in, ctx, false, 0);
+		note_stall(in, ctx, false);
 		set_wait(in, ctx, (struct commit_wait){ 0 });
 		return;
 	}
@@ -292,6 +327,10 @@ instance_on_commits(struct inst *in, struct ctx *ctx, const struct msg *m)
 		read_numbers(&rows, found, WAIT_COLUMNS);
 		read_numbers(&rows, holder, 2);
 		read_numbers(&rows, holder, 2);
+	} else if (instance_is_isolated(in, ctx)) {
+		/* Only an answer shows that the stall is over. */
+		close_spare(in, ctx);
+		return true;
 	}
 	note_wait(in, ctx, found, holder);
 	waited = found[ACK_AGE] > 0 ? 0 : (long)found[STALLED_S];
@@ -302,6 +341,8 @@ instance_on_commits(struct inst *in, struct ctx *ctx, const struct msg *m)
 	 */
 	set_hang(in, ctx, waited >= HANGS_AFTER_S && in->commits.seen_waiting,
 	    waited);
+	/* A large transaction needs time to reach the binary log. */
+	note_stall(in, ctx, waited > 0 && found[LARGE_COMMIT] == 0);
 	in->commits.seen_waiting = waited > 0;
 	if ((waited > 0 || in->commits.waits_for != COMMIT_WAIT_NONE) &&
 	    mono_sub(in->commits.due, act_now(ctx)).us > LOOK_AGAIN.us)

@@ -18,6 +18,7 @@
 #define STORE_EVERY DUR_S(60)
 #define STORE_SLOT DUR_S(10) /* rows that are due together share a commit */
 #define STORE_PERIODS 3
+#define SAMPLES_EVERY DUR_S(4)
 #define RULE_LIMIT DUR_S(10)
 
 enum { FACTS_USUAL = 2000 }; /* bytes, packed; it grows when there are more */
@@ -307,4 +308,31 @@ instance_register_rule(struct inst *in, struct ctx *ctx, const struct config *c)
 	}
 	snprintf(in->rule, sizeof in->rule, "%s", text);
 	in->rule_until = mono_add(act_now(ctx), DUR_US(life.us / 2));
+}
+
+/* Some at a time; at once when it failed, or somebody waits. */
+void
+instance_send_metric(struct inst *in, struct ctx *ctx)
+{
+	unsigned n = in->samples++;
+	struct buf b;
+
+	in->sample[n].at = act_wall(ctx);
+	in->sample[n].took = in->health.latency;
+	if (in->samples < SAMPLES_EACH && in->health.failures == 0 &&
+	    in->asks == 0 && in->samples_told.us != 0 &&
+	    mono_sub(act_now(ctx), in->samples_told).us < SAMPLES_EVERY.us)
+		return;
+	buf_init(&b);
+	pack_array(&b, (size_t)in->samples * 2);
+	for (unsigned i = 0; i < in->samples; i++) {
+		pack_int(&b, in->sample[i].at.us);
+		pack_int(&b, in->sample[i].took.us);
+	}
+	act_send(ctx, app_of(ctx)->metrics, metric_probes, .host = in->host,
+	    .port = in->port, .samples = bytes(&b),
+	    .error = in->health.failures > 0 ? in->health.error : NULL);
+	buf_fini(&b);
+	in->samples = 0;
+	in->samples_told = act_now(ctx);
 }

@@ -8,6 +8,7 @@
  *	instance_address.c where it is reached
  *	instance_share.c  probes by other nodes of the group
  *	instance_pace.c   partial polls, and overload
+ *	instance_heartbeat.c heartbeats, and unanswered statements
  *	instance_commits.c do clients wait for their commits?
  */
 #ifndef ORC_ACTORS_DISCOVERY_INSTANCE_STATE_H
@@ -113,7 +114,16 @@ struct inst {
 		enum commit_wait_kind waits_for; /* at the last check */
 		mono_t waits_since;
 		uint64_t semi_sync_clients;
+		mono_t stalled_since; /* for health.stalled_for; unset: not */
 	} commits;
+
+	struct {
+		uint32_t serial; /* of the unanswered one; 0: none */
+		mono_t sent;	 /* the last one, or the last probe */
+		dur_t latency;	 /* the recent peak */
+		bool awaited;	 /* by the probe that is running */
+		bool scheduled;	 /* that probe is a scheduled poll */
+	} heartbeat;
 
 	addr_t cluster; /* ADDR_NONE: no place yet */
 	struct left *leaving; /* LEAVING_MAX; NULL: none yet */
@@ -174,6 +184,7 @@ void instance_store_times(struct inst *in, struct ctx *ctx);
 /* Its row in the store, if any, goes. */
 void instance_forget_stored(struct inst *in, struct ctx *ctx);
 void instance_report_state(struct inst *in, struct ctx *ctx);
+void instance_send_metric(struct inst *in, struct ctx *ctx);
 /* Name the neighbours. */
 void instance_announce(struct inst *in, struct ctx *ctx);
 /* Tell the directory under which name, and below whom. */
@@ -218,6 +229,26 @@ bool instance_excuses_silence(const struct inst *in, struct ctx *ctx);
 /* After a failed probe: ends the polling of a server that has long been gone. */
 void instance_forget_unseen(struct inst *in, struct ctx *ctx);
 
+/* instance_heartbeat.c */
+
+/* After a probe: applies the cluster's policy, and arms the next heartbeat. */
+void instance_plan_heartbeat(struct inst *in, struct ctx *ctx);
+/* The timer "slow" has expired between probes. true: a probe is to begin. */
+bool instance_heartbeat_due(struct inst *in, struct ctx *ctx);
+/* The answer to heartbeat.serial. false: it failed, and a probe is to begin. */
+bool instance_heartbeat_answered(struct inst *in, struct ctx *ctx,
+    const struct msg *m);
+/* The probe that begins waits for the unanswered heartbeat. */
+void instance_await_heartbeat(struct inst *in, struct ctx *ctx, bool scheduled);
+/* The timer "slow" has expired during a probe. */
+void instance_check_silence(struct inst *in, struct ctx *ctx);
+void instance_on_mute(struct inst *in, struct ctx *ctx,
+    const struct msg_session_mute *m);
+/* The server has answered, and the probe goes on. */
+void instance_note_answer(struct inst *in, struct ctx *ctx);
+/* How long the present statement may be unanswered before that is reported. */
+dur_t instance_silence_limit(const struct inst *in);
+
 /* instance_commits.c */
 
 /* After a good probe; or while one waits for an answer. */
@@ -226,6 +257,8 @@ void instance_watch_commits(struct inst *in, struct ctx *ctx);
 bool instance_asks_commits(const struct inst *in);
 /* false: that was no answer to it. */
 bool instance_on_commits(struct inst *in, struct ctx *ctx, const struct msg *m);
+/* It is stalled and isolated, and so counts as unreachable; see analysis/stall.h. */
+bool instance_is_isolated(const struct inst *in, struct ctx *ctx);
 void instance_leave_commits(struct inst *in, struct ctx *ctx);
 
 /* instance_address.c */

@@ -19,6 +19,7 @@ src_actors_libactors_a_SOURCES += \
 	%D%/instance.c \
 	%D%/instance_address.c \
 	%D%/instance_commits.c \
+	%D%/instance_heartbeat.c \
 	%D%/instance_pace.c \
 	%D%/instance_place.c \
 	%D%/instance_report.c \

@@ -10,6 +10,7 @@ src_actors_libactors_a_SOURCES += \
 	%D%/recoveries_reconcile.c \
 	%D%/recoveries_resume.c \
 	%D%/recoveries_state.h \
+	%D%/recoveries_stall.c \
 	%D%/recoveries_vacant.c \
 	%D%/recoveries_wish.c \
 	%D%/recovery.c \

@@ -364,9 +364,12 @@ static void
 recover(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
     struct failure *f, enum analysis_code code)
 {
+	dur_t wait = doubt_time_left(rs, ctx, f);
 	struct judgement j;
 
 	f->in_flight = brake_in_flight(rs, f);
+	if (wait.us > 0)
+		tick_within(rs, ctx, wait);
 	if (rs->running >= AT_ONCE)
 		act_log(ctx, LOG_INFO, "Recovery of %s is queued: %u recoveries "
 		    "are running", t->text,
@@ -380,8 +383,8 @@ recover(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
 	    !failure_members_probed(f, ctx)) {
 		act_log(ctx, LOG_DEBUG, "Recovery of %s is delayed: checking "
 		    "whether one of its replicas was already promoted", t->text);
-	} else if (is_rewound(t, ctx, f) ||
-	    (!(recovery_kind_promotes(j.kind) && is_untried(t, ctx, f)) &&
+	} else if (is_rewound(t, ctx, f) || (wait.us == 0 &&
+	    !(recovery_kind_promotes(j.kind) && is_untried(t, ctx, f)) &&
 		(!needs_votes(ctx, f, j.kind) || !ask_others(t, ctx, f)))) {
 		trouble_begin(t, ctx, f, code, j.kind);
 	}
@@ -433,6 +436,8 @@ consider(struct recoveries *rs, struct ctx *ctx, struct trouble *t)
 		still = resume_waits(t, ctx, &f, &code);
 		if (!still)
 			still = vacant_waits(t, ctx, &f, &code);
+		if (!still)
+			still = stall_waits(rs, ctx, &f, &code);
 		if (!still)
 			still = deaf_waits(rs, ctx, &f, &code);
 		if (code != ANALYSIS_NO_PROBLEM)
@@ -822,12 +827,18 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 		on_voted(self, ctx, m->serial, as_raft_voted(m));
 		break;
 	case MSG_recovery_over: on_recovery_over(self, ctx, m); break;
-	case MSG_recoveries_doubt: on_recoveries_doubt(self, ctx); break;
+	case MSG_recoveries_doubt:
+		on_recoveries_doubt(self, ctx);
+		stall_tick(self, ctx);
+		break;
 	case MSG_server_probed:
 		doubt_looked(self, ctx, m);
 		wish_probed(self, ctx);
 		break;
-	case MSG_session_reply: fence_said(self, ctx, m); break;
+	case MSG_session_reply:
+		fence_said(self, ctx, m);
+		stall_answered(self, ctx, m);
+		break;
 	case MSG_session_lost: break; /* the next word connects anew */
 	case MSG_move_ran:
 		doubt_asked(self, ctx, m);
@@ -835,6 +846,7 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 		break;
 	case MSG_moves_taken:
 		reconciler_start(self, ctx);
+		stall_resume(self, ctx);
 		resume_all(self, ctx, as_moves_taken(m));
 		on_recoveries_tick(self, ctx);
 		break;
@@ -844,6 +856,7 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 		break;
 	case SYS_REFUSED:
 		fence_said(self, ctx, m);
+		stall_answered(self, ctx, m);
 		reconciler_answered(self, ctx, m);
 		on_refused(self, ctx, m->serial);
 		break;
@@ -865,6 +878,7 @@ fini(void *self, struct ctx *ctx)
 	fence_free(rs);
 	doubt_free(rs);
 	deaf_free(rs);
+	stall_free(rs, ctx);
 }
 
 const struct actor_class recoveries_class = {

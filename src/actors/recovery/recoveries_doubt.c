@@ -20,10 +20,14 @@
 #include "base/mem.h"
 #include "control/record.h"
 #include "plan/plan.h"
+#include "analysis/outage.h"
 #include "analysis/witness.h"
 
 #define WITNESS_TIME DUR_MS(500) /* to connect */
 #define WITNESS_AGAIN DUR_MS(100) /* it was not asked to yet */
+/* Under a failover delay the others follow sooner, but get the same time in all. */
+#define WITNESS_HEAD_START DUR_MS(70)
+#define WITNESS_STOPS DUR_MS(300) /* else the others do not wait for it */
 #define WITNESS_ANSWERS DUR_MS(500) /* a probe of it */
 /* After the end of DOUBT_AGAIN; by then a replica has tried again by itself. */
 #define RECONNECT_FOR DUR_S(40)
@@ -59,6 +63,10 @@ struct doubt {
 	unsigned rounds; /* in which these were asked */
 	mono_t insist;	 /* on those who refused; unset: not */
 	mono_t again;
+	wall_t outage;	/* unavailable_since, when the check began */
+	bool hurried;	/* the source has a failover delay */
+	mono_t began;	/* the witness was asked */
+	mono_t settled; /* if hurried: the replicas have had time to connect */
 	mono_t owed; /* when it is to be raised anew, for it could not be; unset: not */
 };
 
@@ -109,6 +117,13 @@ restart_receiver(struct ctx *ctx, const struct failure *f,
 	return trouble_move(ctx, "restart-receiver", r->in->key, KEY_NONE, 0);
 }
 
+static void
+look_after(struct ctx *ctx, struct doubt *d, dur_t wait)
+{
+	d->look = mono_add(act_now(ctx), wait);
+	act_after(ctx, wait, recoveries_doubt);
+}
+
 /*
  * Asks the next replica, in turn, to be the witness.  One that the source refuses
  * already comes first: restarting its receiver breaks nothing.
@@ -138,8 +153,9 @@ ask_witness(struct ctx *ctx, struct doubt *d, const struct failure *f)
 	act_log(ctx, d->refusals == 0 ? LOG_NOTICE : LOG_INFO,
 	    "%s does not respond, but its replicas still report a connection. "
 	    "Restarting the I/O thread of %s to test it", d->text, d->witness);
-	d->look = mono_add(act_now(ctx), WITNESS_TIME);
-	act_after(ctx, WITNESS_TIME, recoveries_doubt);
+	d->began = act_now(ctx);
+	d->settled = mono_add(d->began, d->hurried ? WITNESS_TIME : DUR_ZERO);
+	look_after(ctx, d, d->hurried ? WITNESS_HEAD_START : WITNESS_TIME);
 }
 
 static struct doubt *
@@ -160,10 +176,42 @@ find_or_add(struct recoveries *rs, struct key key)
 
 /* What forbids it now may end any moment, and nobody tells of it again so soon. */
 static void
+owe_in(struct ctx *ctx, struct doubt *d, dur_t wait)
+{
+	d->owed = mono_add(act_now(ctx), wait);
+	act_after(ctx, wait, recoveries_doubt);
+}
+
+static void
 owe(struct ctx *ctx, struct doubt *d)
 {
-	d->owed = mono_add(act_now(ctx), OWED_AGAIN);
-	act_after(ctx, OWED_AGAIN, recoveries_doubt);
+	owe_in(ctx, d, OWED_AGAIN);
+}
+
+static dur_t
+delay_of(const struct failure *f)
+{
+	return f->an->facts.primary || f->an->facts.co_primary ?
+	    DUR_MS(f->config->config->failover_delay_milliseconds) : DUR_ZERO;
+}
+
+/*
+ * The time until the check may begin; none if not positive. Under a failover delay
+ * each outage gets a check, but only one in DOUBT_AGAIN begins within the delay.
+ */
+static dur_t
+time_until_check(struct ctx *ctx, const struct doubt *d, const struct failure *f)
+{
+	const struct health *h = &f->m->health;
+	bool recent = act_now(ctx).us < d->again.us;
+	dur_t delay = delay_of(f), wait;
+
+	if (delay.us == 0 || h->unavailable_since.us == 0 ||
+	    h->unavailable_since.us == d->outage.us)
+		return recent ? OWED_AGAIN : DUR_ZERO;
+	wait.us = (recent ? delay : outage_check_after(delay)).us -
+	    outage_length(h, act_wall(ctx)).us;
+	return wait.us < OWED_AGAIN.us ? wait : OWED_AGAIN;
 }
 
 void
@@ -171,21 +219,43 @@ doubt_raised(struct recoveries *rs, struct ctx *ctx, struct failure *f)
 {
 	struct judgement j;
 	struct doubt *d;
+	dur_t wait;
 
 	if (!is_missed(f))
 		return;
 	d = find_or_add(rs, f->key);
 	f->verdict.confirmed = true;
-	/* The brake holds back failovers, not the detection of failures. */
-	if (act_now(ctx).us < d->again.us ||
-	    (!failure_judge(f, ctx, dead_code(&f->an->facts), false, &j) &&
-		!judgement_open(&j, GATE_BRAKE))) {
+	wait = time_until_check(ctx, d, f);
+	if (wait.us > 0) {
+		owe_in(ctx, d, wait);
+		return;
+	}
+	/* Brake and delay hold back failovers, not the detection of failures. */
+	if (!failure_judge(f, ctx, dead_code(&f->an->facts), false, &j) &&
+	    !judgement_open(&j, GATE_BRAKE) && !judgement_open(&j, GATE_DELAY)) {
 		owe(ctx, d);
 		return;
 	}
 	d->again = mono_add(act_now(ctx), DOUBT_AGAIN);
+	d->outage = f->m->health.unavailable_since;
+	d->hurried = delay_of(f).us != 0;
 	d->refusals = d->next = 0;
 	ask_witness(ctx, d, f);
+}
+
+dur_t
+doubt_time_left(const struct recoveries *rs, struct ctx *ctx,
+    const struct failure *f)
+{
+	char text[KEY_TEXT_MAX];
+	const struct doubt *d;
+	dur_t left = failure_delay_left(f, act_wall(ctx));
+
+	key_text(f->key, text);
+	HASH_FIND_STR(rs->doubts, text, d);
+	if (d != NULL && d->settled.us - act_now(ctx).us > left.us)
+		return mono_sub(d->settled, act_now(ctx));
+	return left;
 }
 
 static struct doubt *
@@ -222,6 +292,9 @@ ask_others(struct ctx *ctx, struct doubt *d, const struct failure *f)
 	}
 	if (d->others == 0)
 		return;
+	if (d->hurried)
+		d->settled = mono_add(act_now(ctx),
+		    DUR_US(WITNESS_TIME.us - WITNESS_HEAD_START.us));
 	d->insist = mono_add(act_now(ctx), REFUSED_AGAIN);
 	act_after(ctx, REFUSED_AGAIN, recoveries_doubt);
 }
@@ -450,9 +523,16 @@ is_undecided(struct ctx *ctx, struct doubt *d, bool alive)
 		replace_witness(ctx, d);
 		return true;
 	}
-	d->look = mono_add(act_now(ctx), WITNESS_AGAIN);
-	act_after(ctx, WITNESS_AGAIN, recoveries_doubt);
+	look_after(ctx, d, d->hurried ? WITNESS_HEAD_START : WITNESS_AGAIN);
 	return true;
+}
+
+/* The stop of a semi-sync I/O thread on MariaDB 11 waits for a silent source. */
+static bool
+is_slow_to_stop(struct ctx *ctx, const struct doubt *d)
+{
+	return d->hurried && d->asked != 0 && !d->refused &&
+	    mono_sub(act_now(ctx), d->began).us >= WITNESS_STOPS.us;
 }
 
 static void
@@ -476,8 +556,13 @@ take_testimony(struct ctx *ctx, struct doubt *d, const struct instance *witness,
 		    "replica %s, so it is running and is not failed over. Fix "
 		    "the cause, or that replica stays disconnected: %s", d->text,
 		    d->witness, witness->last_io_error);
+	} else if (connected && is_slow_to_stop(ctx, d)) {
+		connected = false;
 	} else if (is_undecided(ctx, d, connected)) {
 		return;
+	} else if (d->hurried && !connected) {
+		act_log(ctx, LOG_NOTICE, "%s has not connected to %s yet. "
+		    "Testing the other replicas too", d->witness, d->text);
 	} else
 		act_log(ctx, LOG_NOTICE, "%s %s connect to %s%s", d->witness,
 		    connected ? "can" : "cannot", d->text, connected ?

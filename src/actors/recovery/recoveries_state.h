@@ -79,6 +79,7 @@ struct trouble {
 struct fence;
 struct doubt;
 struct deaf;
+struct stall;
 
 /* recoveries_reconcile.c */
 struct reconciler {
@@ -99,6 +100,7 @@ struct recoveries {
 	struct fence *fences; /* recoveries_fence.c */
 	struct doubt *doubts; /* recoveries_doubt.c */
 	struct deaf *deafs;   /* recoveries_deaf.c */
+	struct stall *stalls; /* recoveries_stall.c */
 	unsigned running;
 	timer_ref tick;
 	mono_t brake_retry; /* recoveries_brake.c */
@@ -166,11 +168,25 @@ bool vacant_may(const struct trouble *t, struct judgement *j);
 
 /* recoveries_doubt.c */
 void doubt_raised(struct recoveries *rs, struct ctx *ctx, struct failure *f);
+/* Until the failover delay is over, and the replicas have had time to connect. */
+dur_t doubt_time_left(const struct recoveries *rs, struct ctx *ctx,
+    const struct failure *f);
 void on_recoveries_doubt(struct recoveries *rs, struct ctx *ctx);
 void doubt_looked(struct recoveries *rs, struct ctx *ctx,
     const struct msg *m);
 void doubt_asked(struct recoveries *rs, struct ctx *ctx, const struct msg *m);
 void doubt_free(struct recoveries *rs);
+
+/* recoveries_stall.c */
+/* As resume_waits(): f is a stalled primary that is to be failed over. */
+bool stall_waits(struct recoveries *rs, struct ctx *ctx, struct failure *f,
+    enum analysis_code *code);
+/* This process begins to act: it takes over the isolations of earlier ones. */
+void stall_resume(struct recoveries *rs, struct ctx *ctx);
+void stall_tick(struct recoveries *rs, struct ctx *ctx);
+/* Takes a session_reply or a refusal, if it belongs to one of its requests. */
+void stall_answered(struct recoveries *rs, struct ctx *ctx, const struct msg *m);
+void stall_free(struct recoveries *rs, struct ctx *ctx);
 
 /* recoveries_brake.c */
 /* Primaries whose automatic failover is being registered; allocated in f. */

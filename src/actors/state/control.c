@@ -251,17 +251,37 @@ log_release(void *arg, enum control_table table, const void *was_row,
 		    key_text(was->key, name));
 }
 
+/* A primary's instance actor reads its policy after each probe. */
+static void
+probe_for_policy(void *arg, enum control_table table, const void *was_row,
+    const void *is_row)
+{
+	const struct control_policy *row = is_row != NULL ? is_row : was_row;
+	const struct transition *t = arg;
+	const struct control_cluster_record *r = table != CONTROL_policy ? NULL :
+	    record_by_id(t->next, row->cluster);
+
+	if (r != NULL)
+		act_request(t->ctx, app_of(t->ctx)->directory, server_probe,
+		    DUR_S(20), .host = r->primary.host, .port = r->primary.port);
+}
+
 /* Takes the new version over. */
 void
 control_become(struct control_actor *ca, struct ctx *ctx, struct control *next)
 {
+	const struct control *old = ca->now;
+
 	if (ca->now != NULL && app_of(ctx)->daemon &&
 	    raft_acting(ctx) != RAFT_NOT_ACTING)
 		control_diff(ca->now, next, log_release,
 		    &(struct transition){ ctx, next });
-	control_unref(ca->now);
 	ca->now = next;
 	publish(ca, ctx);
+	if (old != NULL && app_of(ctx)->daemon && app_of(ctx)->probe)
+		control_diff(old, next, probe_for_policy,
+		    &(struct transition){ ctx, next });
+	control_unref(old);
 }
 
 /* A command that changed nothing is not written down. */
@@ -492,6 +512,7 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 		else
 			control_pass_move(ca, ctx, m);
 		break;
+	case MSG_server_probed: break;
 	case MSG_store_done:
 	case SYS_REFUSED: control_pass_answer(ca, ctx, m); break;
 	default:

@@ -1,0 +1,252 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The instance actor: statements that are not answered, and the heartbeat of a
+ * primary with FailoverDelayMilliseconds.
+ *
+ * Between probes a trivial statement is sent over the probe's connection. A
+ * prompt answer is reported to no other actor. A heartbeat that is late or
+ * fails becomes the first statement of a probe, which reports the failure as
+ * usual.
+ */
+#include "config.h"
+
+#include "actors/discovery/instance_state.h"
+
+#include "actors/cluster_config.h"
+#include "actors/discovery/pacer.h"
+#include "actors/state/control.h"
+#include "analysis/outage.h"
+#include "control/record.h"
+
+#define HEARTBEAT_SQL "DO 1"
+/* Heartbeats that are due within one slot share a wake-up of their thread. */
+#define SLOT DUR_MS(50)
+#define SILENCE_USUAL DUR_S(1)
+
+enum {
+	LATENCY_FACTOR = 3, /* a distant server is not silent */
+	LATENCY_DECAY = 8,  /* each heartbeat takes this part off the peak */
+};
+
+static dur_t
+shorter(dur_t a, dur_t b)
+{
+	return a.us < b.us ? a : b;
+}
+
+static dur_t
+time_until(struct ctx *ctx, mono_t due)
+{
+	return due.us > act_now(ctx).us ? mono_sub(due, act_now(ctx))
+					: DUR_ZERO;
+}
+
+static dur_t
+heartbeat_limit(const struct inst *in)
+{
+	dur_t delay = in->health.failover_delay;
+	dur_t limit = outage_check_after(delay);
+
+	if (limit.us < LATENCY_FACTOR * in->heartbeat.latency.us)
+		limit.us = LATENCY_FACTOR * in->heartbeat.latency.us;
+	return shorter(limit, shorter(delay, SILENCE_USUAL));
+}
+
+/* The statements of a probe can be slow on a healthy server. */
+dur_t
+instance_silence_limit(const struct inst *in)
+{
+	if (in->health.failover_delay.us == 0)
+		return SILENCE_USUAL;
+	if (in->heartbeat.awaited)
+		return heartbeat_limit(in);
+	return shorter(in->health.failover_delay, SILENCE_USUAL);
+}
+
+/* ---- silence ---- */
+
+static bool
+is_reported_silent(const struct inst *in)
+{
+	return in->health.last_attempted.us > in->health.last_checked.us;
+}
+
+/* The session reports a statement that waits, but not a connection attempt. */
+void
+instance_check_silence(struct inst *in, struct ctx *ctx)
+{
+	act_send(ctx, in->session, session_slow);
+	if (is_reported_silent(in))
+		instance_watch_commits(in, ctx);
+	in->slow = act_after(ctx, instance_silence_limit(in), probe_slow);
+}
+
+void
+instance_on_mute(
+    struct inst *in, struct ctx *ctx, const struct msg_session_mute *m)
+{
+	dur_t early = { instance_silence_limit(in).us - m->for_us };
+
+	if (in->state != PROBING || is_reported_silent(in) ||
+	    instance_excuses_silence(in, ctx))
+		return;
+	if (in->health.failover_delay.us != 0 && early.us > 0) {
+		act_cancel(ctx, &in->slow);
+		in->slow = act_after(ctx, early, probe_slow);
+		return;
+	}
+	in->health.last_attempted.us = act_wall(ctx).us - m->for_us;
+	/* Another node's probe may have ended since the heartbeat was sent. */
+	if (in->health.last_attempted.us <= in->health.last_checked.us &&
+	    in->heartbeat.awaited)
+		in->health.last_attempted.us = in->health.last_checked.us + 1;
+	if (in->health.unavailable_since.us == 0)
+		in->health.unavailable_since = in->health.last_attempted;
+	instance_send_report(in, ctx, NULL, true);
+}
+
+void
+instance_note_answer(struct inst *in, struct ctx *ctx)
+{
+	if (!is_reported_silent(in) && in->health.unavailable_since.us == 0)
+		return;
+	in->health.unavailable_since.us = 0;
+	if (is_reported_silent(in))
+		in->health.last_attempted = in->health.last_checked;
+	instance_send_report(in, ctx, NULL, true);
+}
+
+/* ---- the heartbeat ---- */
+
+static bool
+is_primary(const struct inst *in, struct ctx *ctx)
+{
+	const struct control_shared *c = control_shared_ref(ctx);
+	const struct control_cluster_member *m =
+	    record_member(c->control, instance_filed_key(in));
+	bool primary = m == NULL || m->role == ROLE_RELEASED
+			   ? !instance_is_replica(in->told.raw)
+			   : m->role == ROLE_PRIMARY;
+
+	shared_unref(c);
+	return primary;
+}
+
+static dur_t
+configured_delay(const struct inst *in, struct ctx *ctx)
+{
+	const struct instance *raw = in->told.raw;
+	const struct config_shared *c;
+	dur_t delay;
+
+	if (!in->arg.probe || raw == NULL ||
+	    (raw->read_only && instance_is_replica(raw)))
+		return DUR_ZERO;
+	c = cluster_config_ref(ctx, instance_filed_key(in));
+	delay = DUR_MS(c->config->failover_delay_milliseconds);
+	shared_unref(c);
+	return delay.us != 0 && is_primary(in, ctx) ? delay : DUR_ZERO;
+}
+
+/*
+ * A failed primary is probed at the same rate, and once more when the delay is
+ * over, so that a restart within the delay is seen in time.
+ */
+static void
+arm_for_failed(struct inst *in, struct ctx *ctx)
+{
+	dur_t delay = in->health.failover_delay;
+	dur_t left = { delay.us -
+		       outage_length(&in->health, act_wall(ctx)).us };
+	dur_t pause = in->health.error_code == ERR_TIMEOUT
+			  ? SLOT
+			  : outage_heartbeat_period(delay);
+
+	if (in->health.unavailable_since.us != 0 && left.us > 0)
+		in->slow = act_after(ctx, shorter(left, pause), probe_slow);
+}
+
+static void
+arm(struct inst *in, struct ctx *ctx)
+{
+	dur_t delay = in->health.failover_delay;
+	mono_t due = in->heartbeat.sent;
+
+	act_cancel(ctx, &in->slow);
+	if (delay.us == 0)
+		return;
+	if (in->health.failures > 0) {
+		arm_for_failed(in, ctx);
+		return;
+	}
+	if (in->heartbeat.serial != 0) {
+		due = mono_add(due, heartbeat_limit(in));
+	} else {
+		due = mono_add(due, outage_heartbeat_period(delay));
+		due.us -= due.us % SLOT.us;
+	}
+	in->slow = act_after(ctx, time_until(ctx, due), probe_slow);
+}
+
+void
+instance_plan_heartbeat(struct inst *in, struct ctx *ctx)
+{
+	dur_t delay = configured_delay(in, ctx);
+
+	if (delay.us != in->health.failover_delay.us) {
+		in->health.failover_delay = delay;
+		instance_send_report(in, ctx, NULL, true);
+	}
+	arm(in, ctx);
+}
+
+bool
+instance_heartbeat_due(struct inst *in, struct ctx *ctx)
+{
+	const struct config *c = in->config->config;
+	dur_t limit = DUR_S(c->mysql_connect_timeout_seconds +
+			    c->mysql_discovery_read_timeout_seconds);
+
+	if (in->heartbeat.serial != 0 || in->health.failures > 0)
+		return true;
+	in->heartbeat.sent = act_now(ctx);
+	if (!instance_asks_commits(in) && !pace_now(ctx).overloaded)
+		in->heartbeat.serial = act_request(ctx, in->session,
+		    session_run, limit, .generation = in->memory.generation,
+		    .text = HEARTBEAT_SQL, .limit_us = limit.us);
+	arm(in, ctx);
+	return false;
+}
+
+void
+instance_await_heartbeat(struct inst *in, struct ctx *ctx, bool scheduled)
+{
+	in->serial = in->heartbeat.serial;
+	in->heartbeat.awaited = true;
+	in->heartbeat.scheduled = scheduled;
+	in->attempted.us -= mono_sub(act_now(ctx), in->heartbeat.sent).us;
+	in->slow = act_after(ctx,
+	    time_until(ctx, mono_add(in->heartbeat.sent, heartbeat_limit(in))),
+	    probe_slow);
+}
+
+bool
+instance_heartbeat_answered(
+    struct inst *in, struct ctx *ctx, const struct msg *m)
+{
+	const struct msg_session_reply *r =
+	    m->type == MSG_session_reply ? as_session_reply(m) : NULL;
+	dur_t *peak = &in->heartbeat.latency;
+
+	/* An SQL error is an answer too. */
+	if (r == NULL || r->stale ||
+	    (r->code != ERR_NONE && r->code != ERR_SERVER))
+		return false;
+	peak->us -= peak->us / LATENCY_DECAY;
+	if (peak->us < r->latency_us)
+		peak->us = shorter(DUR_US(r->latency_us), SILENCE_USUAL).us;
+	in->heartbeat.serial = 0;
+	if (in->state == IDLE)
+		arm(in, ctx);
+	return true;
+}

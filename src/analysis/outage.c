@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* See outage.h. */
+#include "config.h"
+
+#include "analysis/outage.h"
+
+/* For the answer of a server that resumes just before the end of the delay. */
+#define ANSWER_MARGIN DUR_MS(100)
+/*
+ * The I/O thread of MySQL cannot be stopped during its connection attempt,
+ * which takes a second. Most of that second falls within the delay, and the
+ * attempt is still open for a primary that resumes before the delay is over.
+ */
+#define CHECK_AHEAD DUR_MS(700)
+#define CHECK_EARLIEST DUR_MS(150)
+#define PERIOD_SHORT DUR_MS(250)
+#define PERIOD_LONG DUR_MS(500)
+#define LONG_DELAY DUR_S(1)
+
+dur_t
+outage_length(const struct health *h, wall_t now)
+{
+	if (h->unavailable_since.us == 0 || now.us < h->unavailable_since.us)
+		return DUR_ZERO;
+	return wall_sub(now, h->unavailable_since);
+}
+
+dur_t
+outage_delay_left(const struct health *h, dur_t delay, wall_t now)
+{
+	int64_t left = delay.us + ANSWER_MARGIN.us - outage_length(h, now).us;
+
+	if (delay.us == 0 || h->unavailable_since.us == 0 || left < 0)
+		return DUR_ZERO;
+	return DUR_US(left);
+}
+
+dur_t
+outage_check_after(dur_t delay)
+{
+	int64_t us = delay.us - CHECK_AHEAD.us;
+
+	return us > CHECK_EARLIEST.us ? DUR_US(us) : CHECK_EARLIEST;
+}
+
+dur_t
+outage_heartbeat_period(dur_t delay)
+{
+	return delay.us < LONG_DELAY.us ? PERIOD_SHORT : PERIOD_LONG;
+}
+
+dur_t
+outage_patience(const struct health *h, dur_t usual)
+{
+	return h->failover_delay.us != 0 && h->failover_delay.us < usual.us
+		   ? h->failover_delay
+		   : usual;
+}

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The timing of a failover under FailoverDelayMilliseconds. Pure.
+ *
+ * An outage starts when the first unanswered statement is sent, or when a
+ * connection is refused. The server failed before that moment, so an outage is
+ * never measured longer than it was.
+ */
+#ifndef ORC_ANALYSIS_OUTAGE_H
+#define ORC_ANALYSIS_OUTAGE_H
+
+#include "topology/cluster.h"
+
+/* Zero if the server is available. */
+dur_t outage_length(const struct health *h, wall_t now);
+
+/* The time until the delay allows a failover; zero: it does. */
+dur_t outage_delay_left(const struct health *h, dur_t delay, wall_t now);
+
+/* The length of an outage at which the reconnect check of the replicas starts.
+ */
+dur_t outage_check_after(dur_t delay);
+
+dur_t outage_heartbeat_period(dur_t delay);
+
+/* After how long an unanswered statement is a hang; at most "usual". */
+dur_t outage_patience(const struct health *h, dur_t usual);
+
+#endif

@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* See stall.h. */
+#include "config.h"
+
+#include "analysis/stall.h"
+
+#include <string.h>
+
+const char *
+stall_state_name(enum stall_state state)
+{
+	return state == STALL_ISOLATED ? "isolated" : "pending";
+}
+
+enum stall_state
+stall_state(const struct control *c, struct key server)
+{
+	const char *value = control_tag(c, server, STALL_TAG);
+
+	if (value == NULL)
+		return STALL_NONE;
+	return strcmp(value, stall_state_name(STALL_ISOLATED)) == 0
+		   ? STALL_ISOLATED
+		   : STALL_PENDING;
+}
+
+/* In a group, commits also wait for flow control and for a majority. */
+bool
+stall_is_due(const struct member *m, dur_t limit)
+{
+	return limit.us != 0 && m->health.commits_hang &&
+	       m->health.stalled_for.us >= limit.us && !m->in->wsrep_on &&
+	       !instance_is_group_member(m->in) && !m->in->is_co_primary;
+}
+
+enum stall_action
+stall_next(const struct control *c, const struct member *m, bool wanted)
+{
+	const struct key key = m->in->key;
+	const struct control_cluster_record *r = record_of(c, key);
+	bool healthy = m->health.failures == 0 && !m->health.commits_hang &&
+		       m->health.unavailable_since.us == 0;
+	bool replaced = record_has_role(c, key, ROLE_FORMER_PRIMARY);
+
+	if (stall_state(c, key) == STALL_PENDING) {
+		if (wanted)
+			return STALL_ISOLATE;
+		return healthy ? STALL_RESTORE : STALL_WAIT;
+	}
+	if (!healthy || (r != NULL && r->recovery != 0))
+		return STALL_SWEEP;
+	return replaced && !m->in->read_only ? STALL_SWEEP : STALL_REVOKE;
+}

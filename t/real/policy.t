@@ -1,0 +1,60 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# A cluster with its own credentials and failover delay: freezes below the delay
+# change nothing, a hang is failed over, and the policy follows the new primary.
+#
+#	t/real/policy.t [FLAVOR [FREEZES [DELAY]]]
+use strict;
+use warnings;
+use lib "$ENV{top_srcdir}/t/lib";
+use Test::More;
+use Time::HiRes qw(time sleep);
+use Trial;
+
+my ($flavour, $freezes, $delay) = (shift // 'mariadb', shift // 3, shift // 1000);
+plan skip_all => Trial->missing($flavour) if Trial->missing($flavour);
+
+my $trial = Trial->new(flavour => $flavour, semisync => 1, benchmark => 1,
+    drawing => Trial::drawing($flavour, 1) =~ s/ d\S+$//r,
+    config => {
+	InstancePollSeconds => 5, RecoverMasterClusterFilters => [],
+	MySQLTopologyPassword => 'wrong',
+	CredentialSets => { own => { MySQLTopologyUser => $Topology::USER,
+	    MySQLTopologyPassword => $Topology::PASSWORD } },
+	ClusterPolicies => { all => { Clusters => ['*'], CredentialSet => 'own',
+	    AutomaticFailover => 'on' } } });
+my ($t, $d) = ($trial->topology, $trial->daemon);
+pass('the servers are reached with the credential set');
+
+Topology::wait_for('the override to be accepted', sub {
+	$d->get('/api/set-cluster-policy/' . $t->addr('a') . "/FailoverDelayMilliseconds=$delay")
+	    ->{Code} eq 'OK';
+});
+
+# A loaded machine can make a freeze longer than it was meant to be.
+my $longest = 0;
+$trial->begin_writing;
+for (1 .. $freezes) {
+	sleep 0.3 + rand 0.5;
+	my $began = time;
+	kill 'STOP', $t->running_pid('a');
+	sleep $delay / 1000 - 0.03;
+	kill 'CONT', $t->running_pid('a');
+	$longest = time - $began if time - $began > $longest;
+	my $resumed = time;
+	$trial->await_row(sub { $trial->acked(sub { $_[0]{at} > $resumed }) }, 'a row after the freeze');
+}
+$trial->end_writing;
+note(sprintf '%d freezes; the longest took %.3f s', $freezes, $longest);
+is_deeply($d->get('/api/audit-recovery'), [], 'freezes below the delay cause no failover')
+    or diag($d->log);
+$trial->await_well;
+
+my $r = $trial->failover('hang');
+ok($r->{new} && $r->{until} >= $delay / 1000, 'a hang is failed over, after the delay')
+    or diag($r->{timeline});
+is($r->{lost}, 0, 'no acknowledged row is lost');
+like($d->client('-c', 'cluster-policy', '-i', $t->addr($r->{new})),
+    qr/^FailoverDelayMilliseconds +$delay +override/m, 'the override follows the new primary');
+done_testing();

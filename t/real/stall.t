@@ -1,0 +1,88 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# StalledPrimaryFailoverSeconds: a primary whose disk stalls is failed over, and no
+# client is told of a commit that it completes later. Replication is asynchronous,
+# so that only the isolation can prevent that.
+#
+#	t/real/stall.t [FLAVOR [CASE...]]	# cases: frozen, full, refused
+use strict;
+use warnings;
+use lib "$ENV{top_srcdir}/t/lib";
+use Test::More;
+use Time::HiRes qw(time);
+use Disk;
+use Trial;
+
+plan skip_all => Disk->missing if Disk->missing;
+Disk->enter(@ARGV);
+my ($flavour, @cases) = (shift // 'mariadb', @ARGV);
+plan skip_all => Trial->missing($flavour) if Trial->missing($flavour);
+plan skip_all => 'MySQL 5.7 does not reveal a stall' if Topology::is_mysql_57($flavour);
+
+sub start {
+	my ($disk, %config) = @_;
+	my $trial = Trial->new(flavour => $flavour, benchmark => 1, semisync => $ENV{SEMISYNC},
+	    drawing => Trial::drawing($flavour, $ENV{SEMISYNC}) =~ s/ d\S+$//r
+		=~ s/^a/'a[disk=' . $disk->dir . ']'/er,
+	    config => { StalledPrimaryFailoverSeconds => 10, %config });
+	$trial->begin_writing;
+	return $trial;
+}
+
+sub await_restored {
+	my ($trial) = @_;
+	my $path = '/api/tags/' . $trial->topology->addr('a') =~ tr{:}{/}r;
+	Topology::wait_for('the isolation to be undone', sub {
+		!grep { /^stalled-primary/ } @{ $trial->daemon->get($path) // [] };
+	}, 60);
+	my $variable = $flavour eq 'mysql' ? 'transaction_read_only' : 'init_connect';
+	ok(!($trial->topology->sql('a', "SELECT \@\@global.$variable"))[0][0], "$variable is restored");
+	return;
+}
+
+sub fail_over {
+	my ($stall, $resume) = @_;
+	my $disk = Disk->new;
+	my $trial = start($disk);
+	$stall->($disk);
+	my $began = time;
+	my $replaced = eval {
+		$trial->await_row(sub { $trial->acked(sub { $_[0]{server} ne 'a' }) }, 'a new primary');
+		1;
+	};
+	my $resumed = time;
+	$resume->($disk);
+	ok($replaced && $resumed > $began + 10, 'the primary is replaced, after the limit')
+	    or return diag($trial->daemon->log);
+	note(sprintf '%.1f s after the disk', $resumed - $began);
+	await_restored($trial);
+	$trial->end_writing;
+	is(($trial->topology->sql('a', 'SELECT @@read_only + 0'))[0][0], 1, 'it is fenced');
+	is(scalar $trial->acked(sub { $_[0]{server} eq 'a' && $_[0]{at} > $resumed }), 0,
+	    'it has acknowledged no commit since');
+	diag(grep { !/DEBUG/ } split /^/, $trial->daemon->log) if $ENV{V};
+	return;
+}
+
+my %case = (
+	frozen => sub { fail_over(sub { $_[0]->hang }, sub { $_[0]->go_on }) },
+	full => sub {
+		fail_over(sub { Disk::quietly('dd if=/dev/zero bs=64k', 'of=' . $_[0]->dir . '/filler') },
+		    sub { unlink $_[0]->dir . '/filler' });
+	},
+	refused => sub {
+		my $disk = Disk->new;
+		my $trial = start($disk, PreFailoverProcesses => ['false']);
+		$disk->hang;
+		Topology::wait_for('an attempt', sub { @{ $trial->daemon->get('/api/audit-recovery') } }, 35);
+		$disk->go_on;
+		await_restored($trial);
+		my $since = time;
+		$trial->await_row(sub { $trial->acked(sub { $_[0]{at} > $since }) }, 'a row');
+		$trial->end_writing;
+		is(scalar $trial->acked(sub { $_[0]{server} ne 'a' }), 0, 'the primary serves again');
+	});
+
+subtest $_ => $case{$_} for @cases ? @cases : 'frozen';
+done_testing();

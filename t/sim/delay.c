@@ -1,0 +1,207 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* When a failover happens: FailoverDelayMilliseconds, and stops that wait. */
+#include "config.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "sim/scenario.h"
+#include "tap.h"
+
+#define DELAY(ms) \
+	"\"InstancePollSeconds\": 5, \"FailoverDelayMilliseconds\": " #ms ","
+#define MARIADB_11 "11.8.2-MariaDB"
+
+/* The scenarios that depend on the phase of the polls run with several. */
+static dur_t phase;
+
+static bool
+is_replaced(void *scene)
+{
+	const struct scene *s = scene;
+
+	return !s->b->read_only || !s->c->read_only;
+}
+
+static bool
+has_recovery(struct scene *s)
+{
+	return control_count(scene_control(s), CONTROL_recovery) > 0;
+}
+
+static bool
+replicas_are_connected(struct scene *s)
+{
+	return model_io_running(s->st->world, s->b) &&
+	       model_io_running(s->st->world, s->c);
+}
+
+/* The failover begins after the delay, and takes at most "slack" more. */
+static void
+expect_failover(struct scene *s, dur_t delay, dur_t slack)
+{
+	stage_run(s->st, delay);
+	EXPECT(s, !has_recovery(s));
+	EXPECT(s, stage_until(s->st, slack, is_replaced, s));
+}
+
+static void
+hang(struct scene *s, dur_t delay)
+{
+	stage_run(s->st, phase);
+	model_freeze(s->a);
+	expect_failover(s, delay, DUR_MS(1400));
+}
+
+static void
+short_hang(struct scene *s)
+{
+	hang(s, DUR_MS(500));
+}
+
+static void
+long_hang(struct scene *s)
+{
+	hang(s, DUR_S(30));
+}
+
+static void
+crash(struct scene *s)
+{
+	stage_run(s->st, phase);
+	scene_kill(s->a);
+	expect_failover(s, DUR_S(3), DUR_S(1));
+}
+
+static void
+restart_within_delay(struct scene *s)
+{
+	stage_run(s->st, phase);
+	scene_kill(s->a);
+	stage_run(s->st, DUR_MS(2990));
+	scene_restart(s, s->a, false);
+	scene_run(s, 10);
+	EXPECT(s, !has_recovery(s));
+}
+
+static void
+freeze_repeatedly(struct scene *s, dur_t length)
+{
+	s->st->resumes = true;
+	for (int i = 0; i < 20; i++) {
+		stage_run(s->st, DUR_US(phase.us + i * 137000));
+		model_freeze(s->a);
+		stage_run(s->st, length);
+		model_thaw(s->a);
+		stage_run(s->st, DUR_MS(100));
+	}
+	scene_run(s, 3);
+	EXPECT(s, !has_recovery(s) && replicas_are_connected(s));
+}
+
+static void
+short_freezes(struct scene *s)
+{
+	freeze_repeatedly(s, DUR_MS(490));
+	model_freeze(s->a);
+	expect_failover(s, DUR_MS(500), DUR_S(2));
+}
+
+static void
+long_freezes(struct scene *s)
+{
+	freeze_repeatedly(s, DUR_MS(19990));
+}
+
+static void
+daemon_cut_off(struct scene *s)
+{
+	stage_run(s->st, phase);
+	stage_cut(s->st, "a", true);
+	scene_run(s, 70);
+	EXPECT(s, !has_recovery(s) && replicas_are_connected(s));
+}
+
+static void
+override_at_run_time(struct scene *s)
+{
+	SCENE_COMMAND(s, set_policy, .key = key_of(s->a),
+	    .id = scene_record(s)->id, .name = "FailoverDelayMilliseconds",
+	    .value = "500");
+	scene_run(s, 1);
+	short_hang(s);
+}
+
+static bool
+stop_is_waiting(void *scene)
+{
+	const struct scene *s = scene;
+
+	return s->b->io_stopping || s->c->io_stopping;
+}
+
+/*
+ * The replicas are in a connection attempt of their own, which takes a minute.
+ * The daemon dies while the failover waits for it, so the rollback's START
+ * queues behind the STOP. That must not start another minute.
+ */
+static void
+stop_that_waits(struct scene *s)
+{
+	SCENE_COMMAND(s, disable_recoveries, );
+	model_freeze(s->a);
+	scene_run(s, 65);
+	SCENE_COMMAND(s, enable_recoveries, );
+	EXPECT(s, stage_until(s->st, DUR_S(5), stop_is_waiting, s));
+	stage_run(s->st, phase);
+	stage_crash(s->st);
+	EXPECT(s, stage_restart(s->st, DUR_S(1)));
+	EXPECT(s, stage_until(s->st, DUR_S(62), is_replaced, s));
+}
+
+static void
+play(const struct scenario *scenario, const char *version)
+{
+	struct scene s = { 0 };
+
+	for (int ms = 0; ms < 5000 && s.failure[0] == '\0'; ms += 1230) {
+		phase = DUR_MS(ms);
+		scene_play(&s, scenario, version);
+		if (s.failure[0] != '\0')
+			stage_print_log(s.st, 30);
+		stage_free(s.st);
+	}
+	is_str(s.failure, "", "%s: %s", version, scenario->title);
+}
+
+int
+main(void)
+{
+	static const struct scenario scenarios[] = {
+		{ "a hang is failed over soon after the shortest delay",
+		    short_hang, "", DELAY(500), true },
+		{ "and after a long one", long_hang, "", DELAY(30000), true },
+		{ "a crash waits for the delay too", crash, "", DELAY(3000),
+		    false },
+		{ "a restart within the delay is no failure",
+		    restart_within_delay, "", DELAY(3000), false },
+		{ "nor are freezes just below the shortest delay",
+		    short_freezes, "", DELAY(500), true },
+		{ "or below a long one", long_freezes, "", DELAY(20000), true },
+		{ "the replicas must confirm the failure", daemon_cut_off, "",
+		    DELAY(500), true },
+		{ "an override starts the heartbeat at once",
+		    override_at_run_time, "", "\"InstancePollSeconds\": 5,",
+		    true },
+	};
+
+	for (size_t i = 0; i < MEM_COUNT(scenarios); i++) {
+		play(&scenarios[i], "8.4.3");
+		play(&scenarios[i], "10.11.6-MariaDB");
+	}
+	play(&(struct scenario){ "a STOP SLAVE that waits for a minute delays "
+				 "the failover only once",
+		 stop_that_waits, "", "", true },
+	    MARIADB_11);
+	return tap_done();
+}
