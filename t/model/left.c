@@ -74,7 +74,7 @@ only_asks(const char *text)
 static bool
 is_kill(const char *text)
 {
-	return strncmp(text, "BEGIN NOT ATOMIC", 16) == 0;
+	return strncmp(text, "BEGIN NOT ATOMIC DECLARE i", 26) == 0;
 }
 
 void

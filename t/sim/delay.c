@@ -154,9 +154,29 @@ stop_that_waits(struct scene *s)
 	SCENE_COMMAND(s, enable_recoveries, );
 	EXPECT(s, stage_until(s->st, DUR_S(5), stop_is_waiting, s));
 	stage_run(s->st, phase);
+	stage_stop_sessions(s->st); /* the server goes on with the STOP */
 	stage_crash(s->st);
 	EXPECT(s, stage_restart(s->st, DUR_S(1)));
 	EXPECT(s, stage_until(s->st, DUR_S(62), is_replaced, s));
+}
+
+static bool
+receivers_are_stopped(void *scene)
+{
+	const struct scene *s = scene;
+
+	return !s->b->io_wanted && !s->c->io_wanted &&
+	       control_count(scene_control(scene), CONTROL_recovery) > 0;
+}
+
+static void
+rollback_after_stop(struct scene *s)
+{
+	model_freeze(s->a);
+	EXPECT(s, stage_until(s->st, DUR_S(20), receivers_are_stopped, s));
+	stage_crash(s->st);
+	EXPECT(s, !is_replaced(s) && stage_restart(s->st, DUR_S(1)));
+	EXPECT(s, stage_until(s->st, DUR_S(20), is_replaced, s));
 }
 
 static void
@@ -202,6 +222,11 @@ main(void)
 	play(&(struct scenario){ "a STOP SLAVE that waits for a minute delays "
 				 "the failover only once",
 		 stop_that_waits, "", "", true },
+	    MARIADB_11);
+	play(
+	    &(struct scenario){
+		"a rollback starts no attempt that takes a minute",
+		rollback_after_stop, "", "", true },
 	    MARIADB_11);
 	return tap_done();
 }

@@ -31,7 +31,8 @@ enum { HANGS_AFTER_S = 5, SMALL_INSERT_ROWS = 100, LARGE_COMMIT_ROWS = 10000 };
 #define CONFIRM_WAIT DUR_S(3)
 
 /* The first result of a check. An age is TIME + 1, or 0 if no session waits. */
-enum { STALLED_S, ACK_AGE, ACK_SESSION, LOCK_AGE, LARGE_COMMIT, WAIT_COLUMNS };
+enum { STALLED_S, ACK_AGE, ACK_SESSION, LOCK_AGE, LARGE_COMMIT, COMMITS, INSERTS,
+	WAIT_COLUMNS };
 
 /* ---- what is known ---- */
 
@@ -178,17 +179,20 @@ write_question(const struct inst *in, struct buf *b)
 	    "(STATE IN ('Commit', 'waiting for handler commit', "
 	    "'Waiting for disk space'%s) OR "
 	    "(STATE = 'update' AND NOT trx_state <=> 'LOCK WAIT' AND "
-	    "COALESCE(INFO, '') NOT LIKE '%%BENCHMARK(%%' AND "
 	    "COALESCE(trx_rows_modified, 0) <= %d)), TIME, 0)), "
 	    "MAX(IF(STATE LIKE '%%semi-sync ACK%%', TIME + 1, 0)), "
 	    "MAX(IF(STATE LIKE '%%semi-sync ACK%%', ID, 0)), "
 	    "MAX(IF(%s, TIME + 1, 0)), "
 	    "MAX(STATE IN ('Commit', 'waiting for handler commit', 'query end', "
-	    "'starting', 'closing tables') AND trx_rows_modified > %d) "
+	    "'starting', 'closing tables') AND trx_rows_modified > %d), "
+	    "SUM(TIME > 0 AND NOT trx_state <=> 'ROLLING BACK' AND STATE IN "
+	    "('Commit', 'waiting for handler commit', 'Waiting for disk space'%s)), "
+	    "SUM(TIME > 0 AND STATE = 'update' AND NOT trx_state <=> 'LOCK WAIT') "
 	    "FROM %s LEFT JOIN "
 	    "information_schema.innodb_trx ON trx_mysql_thread_id = ID",
 	    commits_in_query_end ? ", 'query end'" : "", SMALL_INSERT_ROWS,
-	    waits_for_lock(d), LARGE_COMMIT_ROWS, list);
+	    waits_for_lock(d), LARGE_COMMIT_ROWS,
+	    commits_in_query_end ? ", 'query end'" : "", list);
 	if (in->commits.waits_for == COMMIT_WAIT_LOCK)
 		write_holder_question(d, b);
 }
@@ -341,8 +345,12 @@ instance_on_commits(struct inst *in, struct ctx *ctx, const struct msg *m)
 	 */
 	set_hang(in, ctx, waited >= HANGS_AFTER_S && in->commits.seen_waiting,
 	    waited);
-	/* A large transaction needs time to reach the binary log. */
-	note_stall(in, ctx, waited > 0 && found[LARGE_COMMIT] == 0);
+	/*
+	 * A large transaction needs time to reach the binary log, and a single INSERT
+	 * may be computing its values. Neither justifies a failover.
+	 */
+	note_stall(in, ctx, waited > 0 && found[LARGE_COMMIT] == 0 &&
+	    (found[COMMITS] > 0 || found[INSERTS] > 1));
 	in->commits.seen_waiting = waited > 0;
 	if ((waited > 0 || in->commits.waits_for != COMMIT_WAIT_NONE) &&
 	    mono_sub(in->commits.due, act_now(ctx)).us > LOOK_AGAIN.us)
