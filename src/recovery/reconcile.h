@@ -49,6 +49,7 @@ struct reconcile_memory {
 	wall_t shape_since; /* unset: none is */
 	wall_t missing_since; /* a member is not known; unset: all are */
 	bool probed;	      /* the first probe of the primary was requested */
+	bool was_root; /* the recorded primary was seen without a source */
 	bool verified; /* the servers have matched the record at least once */
 	wall_t idle_since; /* the primary is watched for commits; unset: no */
 	int64_t idle_position; /* of its binary log then; -1: it has moved */

@@ -19,6 +19,8 @@
 #define IDLE_AFTER DUR_S(2)
 /* A restored primary that is not in the inventory by then does not answer. */
 #define FOUND_WITHIN DUR_S(3)
+/* The sources of a newly discovered server are known by then. */
+#define SOURCES_FOUND_WITHIN DUR_S(60)
 
 bool
 pass_may_adopt(struct pass *p, const struct subject *s)
@@ -161,14 +163,39 @@ source_continues(const struct pass *p, const struct subject *root)
 		   strcmp(p->record->writers, root->name) == 0);
 }
 
+/* A writable replica that is discovered before its source looks like a primary.
+ */
+static bool
+was_recorded_too_early(struct pass *p)
+{
+	struct reconcile_memory *memory = p->in->memory;
+	const struct control_cluster_tenure *first;
+	struct control_iter it;
+
+	memory->was_root |=
+	    p->primary.seen && !instance_is_replica(p->primary.in);
+	record_tenures(p->c, p->record->id, &it);
+	first = control_next(&it);
+	return !memory->was_root && first != NULL &&
+	       first->cause == CAUSE_DISCOVERY && p->tenure->recovery == 0 &&
+	       first->began.us > p->w->started.us &&
+	       wall_sub(p->w->now, first->began).us < SOURCES_FOUND_WITHIN.us;
+}
+
 bool
 rule_adopt_source(struct pass *p)
 {
+	bool too_early = was_recorded_too_early(p);
 	const struct subject *root = p->primary.seen ? find_new_root(p) : NULL;
 	const struct instance *in = p->primary.in;
 
 	if (root == NULL || root->m->health.last_seen.us == 0)
 		return false;
+	if (too_early && !root->in->read_only)
+		return pass_may_adopt(p, root) &&
+		       pass_adopt(p, root, false,
+			   "it is the source of the server that was discovered "
+			   "first");
 	/* An unfinished promotion leaves the old source, and a restart starts
 	 * it. */
 	if (p->record->progress == PROGRESS_PROMOTING &&

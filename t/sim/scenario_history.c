@@ -305,6 +305,28 @@ repointed_by_mistake(struct scene *s)
 	EXPECT(s, is_recorded(s, s->b) && !s->b->read_only && s->a->read_only);
 }
 
+/* Stock replicas are writable. */
+static void
+replica_discovered_first(struct scene *s)
+{
+	struct model_server *source = backup_of(s, "x", NULL);
+	struct model_server *replica = backup_of(s, "y", NULL);
+
+	scene_restart(s, source, false);
+	scene_restart(s, replica, false);
+	model_write(source, 5);
+	model_write(replica, 1);
+	model_replicate(replica, source);
+	scene_set_writable(replica);
+	scene_run(s, 2);
+	SCENE_COMMAND(s, create_cluster, .primary = key_of(replica),
+	    .identity = "", .name = "y:3306", .owner = "");
+	stage_discover(s->st, "y", 3306);
+	scene_run(s, 20);
+	EXPECT(s, is_recorded(s, source) && !replica->read_only);
+	EXPECT(s, scene_has_role(s, replica, ROLE_REPLICA));
+}
+
 static void
 returns_behind(struct scene *s)
 {
@@ -514,6 +536,9 @@ const struct scenario history_scenarios[] = {
 	    returns_behind_unwatched, "", REOPEN, true },
 	{ "a writable primary is not replaced by a source that has less",
 	    repointed_by_mistake, "", "", false },
+	{ "a writable replica that is discovered first does not stay the "
+	  "primary",
+	    replica_discovered_first, "", "", false },
 	{ "the old source of a restored primary is not adopted",
 	    returns_with_old_source, "", REOPEN, false },
 	{ "a loss that no replica can cover waits for an operator",
