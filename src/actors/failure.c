@@ -119,6 +119,7 @@ rules_of(const struct failure *f)
 		.host_ignored = pattern_list_match(c->rules.recovery_ignore,
 		    f->key.host),
 		.read_only = c->recover_non_writeable_primary,
+		.durability_policy = c->rules.durability != DURABILITY_OFF,
 		.semi_sync_exact = c->enforce_exact_semi_sync_replicas,
 		.semi_sync_enough = c->recover_locked_semi_sync_primary,
 		.delay = DUR_MS(c->failover_delay_milliseconds),

@@ -58,15 +58,6 @@ recover_policy(const struct config *c)
 	};
 }
 
-static enum durability_mode
-durability_mode_of(const struct config *c)
-{
-	if (strcasecmp(c->durability_policy, "wait") == 0)
-		return DURABILITY_WAIT;
-	return strcasecmp(c->durability_policy, "continue-alone") == 0 ?
-	    DURABILITY_CONTINUE_ALONE : DURABILITY_OFF;
-}
-
 static void
 fill_policy(struct plan_policy *p, const struct config *c)
 {
@@ -93,7 +84,7 @@ fill_policy(struct plan_policy *p, const struct config *c)
 		.keep_long_writes = !c->takeover_kills_long_writes,
 		.keep_clients = !c->takeover_kills_clients,
 		.no_key_request = !c->request_source_public_key,
-		.durability = { durability_mode_of(c),
+		.durability = { c->rules.durability,
 		    c->durability_acknowledgements,
 		    c->durability_across_data_centers },
 		.banned = is_banned,

@@ -68,6 +68,7 @@ static const struct range {
 	{ CFG_mysql_orchestrator_port, 0, 65535, false },
 	{ CFG_default_raft_port, 0, 65535, false },
 	{ CFG_raft_probes_per_server, 0, 15, false },
+	{ CFG_durability_acknowledgements, 1, 32, false },
 	{ CFG_mysql_topology_max_allowed_packet, -1, INT_MAX, false },
 	{ CFG_mysql_orchestrator_max_allowed_packet, -1, INT_MAX, false },
 	{ CFG_mysql_connect_timeout_seconds, 1, INT_MAX, true },
@@ -188,6 +189,13 @@ static const struct word failover_word[] = {
 	{ "off", FAILOVER_OFF },
 	{ NULL, -1 },
 };
+static const struct word durability_word[] = {
+	{ "off", DURABILITY_OFF },
+	{ "wait", DURABILITY_WAIT },
+	{ "continue-alone", DURABILITY_CONTINUE_ALONE },
+	{ "", DURABILITY_OFF },
+	{ NULL, -1 },
+};
 static const struct word scheme_word[] = {
 	{ "http", 0 },
 	{ "https", 0 },
@@ -241,6 +249,7 @@ check_words(struct config *c, struct err *err)
 		{ CFG_prepend_messages_with_orc_identity, identity_word },
 		{ CFG_authentication_method, auth_word },
 		{ CFG_automatic_failover, failover_word },
+		{ CFG_durability_policy, durability_word },
 		{ CFG_consul_scheme, scheme_word },
 	};
 	int value[MEM_COUNT(row)] = { 0 };
@@ -254,6 +263,7 @@ check_words(struct config *c, struct err *err)
 	c->rules.identity = (enum orc_identity)value[2];
 	c->rules.auth = (enum auth_method)value[3];
 	c->rules.automatic_failover = (enum automatic_failover)value[4];
+	c->rules.durability = (enum durability_mode)value[5];
 	return ERR_NONE;
 }
 

@@ -207,7 +207,7 @@ shrink(const struct durability_facts *f, const struct census *c)
 		if (connected &&
 		    (r->reachable || r->disconnected || f->acks == 0))
 			continue;
-		if (!f->confirmed ||
+		if (!f->confirmed || (connected && !f->lingering) ||
 		    (c->caught_up < f->acks && !MUTATED("keep_only_copy")))
 			step = probe_again;
 		else

@@ -49,6 +49,7 @@ struct durability_facts {
 	bool locked;	     /* an operation is changing it */
 	bool stuck;	     /* a commit has waited for seconds */
 	bool was_blocked; /* it lacked replicas, and no commit was seen since */
+	bool lingering;	  /* connections have had time to end by themselves */
 	bool releasable;  /* ending that wait loses nothing */
 	bool still;	  /* no commit has been seen to complete for a while */
 

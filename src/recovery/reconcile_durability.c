@@ -26,6 +26,7 @@
 /* A replica that takes longer to reach a position is not keeping up. */
 #define POSITION_LIFETIME DUR_S(2)
 #define STILL_AFTER DUR_S(1)
+#define LINGERS_AFTER DUR_MS(500)
 /* Restarts of an I/O thread that did not put semi-sync into effect. */
 enum { ENABLINGS_MAX = 3 };
 
@@ -289,6 +290,9 @@ confirm(struct survey *v)
 	if (!replicas_probed_since(v, c->since))
 		return;
 	v->facts.confirmed = true;
+	/* On MySQL, ending one dump thread can interrupt other replicas. */
+	v->facts.lingering = sql_is_mariadb(v->primary) ||
+			     wall_sub(now, c->since).us >= LINGERS_AFTER.us;
 	v->facts.still =
 	    probed_since(primary, wall_add(c->still_since, STILL_AFTER));
 	v->facts.releasable = is_releasable(v);

@@ -92,6 +92,16 @@ sub play {
 	await_set('alone');
 	$t->start('c');
 	await_set(qw(durable c));
+
+	note 'with "wait", commits wait for a replica that restarts without semi-sync';
+	$trial->daemon->get('/api/set-cluster-policy/' . $t->addr('b') . '/DurabilityPolicy/wait');
+	$t->kill('c');
+	Topology::wait_for('blocked commits', sub {
+		first { $_->{Code} eq 'commits-blocked' } @{ status()->{Conditions} };
+	}, 30);
+	await_set(qw(durable c));
+	pause_after(sub { $t->start('c') });
+	ok(status()->{Durable}, 'and resume when it is back');
 	$trial->end_writing;
 	return;
 }

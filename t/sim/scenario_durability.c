@@ -176,6 +176,19 @@ pair_loses_replica(struct scene *s)
 	EXPECT(s, is_recorded(s, s->a, 1, "b:3306") && commits(s, s->a));
 }
 
+/* It receives the waiting commit before semi-sync is enabled on it. */
+static void
+pair_waits_for_replica(struct scene *s)
+{
+	begin_pair(s);
+	scene_kill(s->b);
+	write_for(s, 3000);
+	EXPECT(s, !commits(s, s->a) && is_recorded(s, s->a, 1, "b:3306"));
+	restart_stock(s, s->b, true);
+	write_for(s, 3000);
+	EXPECT(s, commits(s, s->a));
+}
+
 static void
 alone_blocks_failover(struct scene *s)
 {
@@ -337,6 +350,8 @@ const struct scenario durability_scenarios[] = {
 	    unreachable_but_connected, "keep_connected", ALONE, true },
 	{ "a pair goes on without its replica, which returns",
 	    pair_loses_replica, "record_before_alone", ALONE, true },
+	{ "a pair waits for its replica", pair_waits_for_replica, "", WAIT,
+	    true },
 	{ "a primary that ran alone is not failed over", alone_blocks_failover,
 	    "", ALONE, true },
 	{ "a pair goes on without its primary", pair_loses_primary,

@@ -288,6 +288,10 @@ static const struct row {
 	{ "'AuthenticationMethod':'oauth'", NULL, NULL,
 	    "AuthenticationMethod: must be one of \"\" \"none\" \"basic\" "
 	    "\"multi\" \"proxy\" \"token\", is \"oauth\"", NULL },
+	{ "'DurabilityPolicy':'continue'", NULL, NULL,
+	    "DurabilityPolicy: must be one of \"off\" \"wait\" "
+	    "\"continue-alone\" \"\", is \"continue\"", NULL },
+	{ "'DurabilityPolicy':'Wait'", "DurabilityPolicy", "\"Wait\"", NULL, NULL },
 	{ "'AuthenticationMethod':'Proxy'", "AuthenticationMethod",
 	    "\"Proxy\"", NULL, NULL },
 	{ "'AuthenticationMethod':'multi'", NULL, NULL,

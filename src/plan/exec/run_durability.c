@@ -72,6 +72,13 @@ comes_from(const struct rows *r, const char *host)
 	return strncasecmp(client, host, length) == 0 && client[length] == ':';
 }
 
+/* Other readers of the binary log usually have accounts of their own. */
+static bool
+uses_account(const struct rows *r, const struct instance *replica)
+{
+	return strcmp(clients_get(r, "User"), replica->replication_user) == 0;
+}
+
 /* What the list of replicas and the process list say about one replica. */
 struct dump_search {
 	unsigned replicas, threads;
@@ -147,9 +154,12 @@ on_listed(struct lane *l)
 		while (rows_next(&r)) {
 			if (!is_dump_thread(&r))
 				continue;
-			if (ordered ? s.threads - n++ != s.position
-				    : s.by_host > 0 &&
-					  !comes_from(&r, replica->key.host))
+			if (ordered && s.threads - n++ != s.position)
+				continue;
+			if (!ordered &&
+			    (!uses_account(&r, replica) ||
+				(s.by_host > 0 &&
+				    !comes_from(&r, replica->key.host))))
 				continue;
 			list_add(
 			    l, arena_printf(&l->arena, "KILL %llu",
