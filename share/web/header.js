@@ -6,23 +6,23 @@ import {el, plural, show} from "./base/dom.js";
 import * as live from "./base/live.js";
 import {choose, onChoice, session, setting} from "./base/settings.js";
 
+// A section leads to its first page, and shows the others as tabs.
 const MENU = [
-	["clusters", "Clusters"],
-	["problems", "Problems"],
-	["clusters-analysis", "Analysis"],
-	["audit-recovery", "Recoveries"],
-	["audit-failure-detection", "Detections"],
-	["operations", "Operations"],
-	["audit", "Audit"],
-	["discover", "Discover"],
-	["status", "Status"],
-	["raft", "Raft"],
-	["faq", "Help"],
+	["Clusters", [["clusters", "All clusters"], ["discover", "Add servers"]]],
+	["Problems",
+		[["problems", "Current problems"], ["clusters-analysis", "Analysis codes"]]],
+	["Operations", [["operations", "Running operations"]]],
+	["History",
+		[
+			["audit-recovery", "Failovers and switchovers"],
+			["audit-failure-detection", "Detected failures"], ["audit", "Audit log"]
+		]],
+	["System", [["status", "This node"], ["raft", "Raft group"]]],
+	["Help", [["faq", "Help"]]],
 ];
 
-
-const menu = el("nav", { "aria-label": "Pages" },
-	MENU.map(([href, text]) => el("a", { href }, text)));
+const menu = el("nav", { "aria-label": "Sections" },
+	MENU.map(([text, [[href]]]) => el("a", { href }, text)));
 
 const who = el("span", { class: "who" });
 export const messages = el("div", {class: "messages"});
@@ -40,7 +40,7 @@ export function header() {
 		"aria-label": "Color theme",
 		change: () => choose("theme", pick.value)
 	},
-		[["auto", "Auto"], ["light", "Light"], ["dark", "Dark"]].map(
+		[["auto", "System theme"], ["light", "Light theme"], ["dark", "Dark theme"]].map(
 			([value, text]) => el("option",
 				{ value, selected: value === setting("theme") }, text)));
 	return el("header", { class: "top" },
@@ -59,13 +59,16 @@ export function header() {
 		pick, who);
 }
 
-// The page that is open, by its first word.
+// Marks the section of a page, by its first word, and returns its tabs.
 export function markMenu(word) {
-	for (const link of menu.children)
-		if (link.getAttribute("href") === word)
-			link.setAttribute("aria-current", "page");
-		else
-			link.removeAttribute("aria-current");
+	const at = MENU.findIndex(([, pages]) => pages.some(([href]) => href === word));
+	const pages = MENU[at]?.[1] ?? [];
+	for (const [i, link] of [...menu.children].entries())
+		link.ariaCurrent = i === at ? "page" : null;
+	return pages.length > 1 &&
+		el("nav", { class: "tabs", "aria-label": "Pages" },
+			pages.map(([href, text]) => el("a",
+				{ href, "aria-current": href === word && "page" }, text)));
 }
 
 // WebMessage, and the switch that keeps every cluster from failing over.

@@ -21,6 +21,7 @@ WEB_MODULES = \
 	share/web/recovery/analysis.js \
 	share/web/recovery/former.js \
 	share/web/recovery/record.js \
+	share/web/recovery/remedy.js \
 	share/web/recovery/status.js \
 	share/web/recovery/verdict.js \
 	share/web/routes.js \

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Which page is shown, and when it is asked for again.
 
+import {maybe} from "./base/api.js";
 import {el, show} from "./base/dom.js";
 import * as live from "./base/live.js";
 import {span} from "./base/time.js";
@@ -9,10 +10,16 @@ import {find} from "./routes.js";
 
 const AGAIN_MS = 15000;	 // also without news: ages and lags go on
 const CALM_MS = 700;	 // news that come together are one
+const URGENT_MS = 100;	 // the same, for a failure or a recovery
+const PAUSE_MAX_MS = 1000;
+const PULSE_MS = 700;
+const OUTDATED_MS = 1700;  // a change that is not shown by then is announced
 const root = new URL(".", document.baseURI);  // ".../web/"
 const main = el("main", { id: "main", tabindex: -1 });
 const lost = el("div", { class: "lost", role: "alert", hidden: true });
-let shown = null;  // { page, args, box, data, timer, busy, late, took }
+// { page, args, box, data, timer, busy, late, took, due, changedAt, loadingFor }
+// changedAt: the first change that no load covers; loadingFor: that of the load.
+let shown = null;
 
 function fail(error) {
 	if (shown.data === undefined)
@@ -29,6 +36,9 @@ async function refresh() {
 	}
 	now.busy = true;
 	now.late = false;
+	now.due = null;
+	now.loadingFor ??= now.changedAt;
+	now.changedAt = null;
 	const began = performance.now();
 	try {
 		const data = await now.page.load(now.args);
@@ -36,37 +46,70 @@ async function refresh() {
 			return;
 		now.page.draw(now.box, data, now.args, refresh);
 		now.data = data;
+		now.loadingFor = null;
 		document.title = `${now.page.title(now.args, data)} – orchestrator`;
 	} catch (error) {
 		if (now !== shown)
 			return;
 		if (error.status === undefined)
 			console.error(error);
+		now.loadingFor ??= began;
+		now.late ||= now.data !== undefined;
 		fail(error);
 	}
 	now.busy = false;
 	// A large cluster takes its time: it is asked for less often.
 	now.took = performance.now() - began;
-	now.timer = setTimeout(refresh, now.late ? pause(now) : AGAIN_MS);
+	now.timer = setTimeout(refresh, AGAIN_MS);
+	if (now.late)
+		refreshWithin(now.urgent ? URGENT_MS : pause(now));
+	now.urgent = false;
+	tellLost();
 }
 
 function pause({ took }) {
-	return Math.max(CALM_MS, took * 4);
+	return Math.min(PAUSE_MAX_MS, Math.max(CALM_MS, took * 4));
+}
+
+function refreshWithin(ms) {
+	const due = performance.now() + ms;
+	if (shown.due && shown.due <= due)
+		return;
+	shown.due = due;
+	clearTimeout(shown.timer);
+	shown.timer = setTimeout(refresh, ms);
+}
+
+function onChange(urgent) {
+	shown.changedAt ??= performance.now();
+	if (shown.busy) {
+		shown.late = true;
+		shown.urgent ||= urgent;
+	} else {
+		refreshWithin(urgent ? URGENT_MS : pause(shown));
+	}
 }
 
 function onNews(news) {
-	if (shown === null ||
-		!(news.kind === "all" || shown.page.wants(news, shown.data)))
-		return;
-	if (shown.busy) {
-		shown.late = true;
-		return;
+	if (shown !== null &&
+		(news.kind === "all" || shown.page.wants(news, shown.data)))
+		onChange(news.kind === "analysis" || news.kind === "recovery");
+}
+
+// Shows that the daemon still responds, and finds changes that had no event.
+async function pulse() {
+	const now = shown, data = now.data;
+	try {
+		if (document.hidden)
+			live.heard();
+		else if (!now.page.changed || !data?.info)
+			await maybe(["lb-check"]);
+		else if (await now.page.changed(data) && shown.data === data)
+			onChange(true);
+	} catch {
+		// tellLost() reports it.
 	}
-	if (!shown.late) {
-		shown.late = true;
-		clearTimeout(shown.timer);
-		shown.timer = setTimeout(refresh, pause(shown));
-	}
+	setTimeout(pulse, PULSE_MS);
 }
 
 function open() {
@@ -76,9 +119,9 @@ function open() {
 	const box = el("div", { class: page.wide ? "page wide" : "page" });
 	const title = page.title(args);
 	shown = { page, args, box, busy: false, late: false, took: 0 };
-	show(main, !page.wide && el("h1", null, title), box);
+	const tabs = markMenu(path.split("/")[0] || "clusters");
+	show(main, tabs, !page.wide && el("h1", null, title), box);
 	document.title = `${title} – orchestrator`;
-	markMenu(path.split("/")[0]);
 	refresh();
 }
 
@@ -130,11 +173,14 @@ function onKey(event) {
 // Nothing heard for a while: say so, and how old it is what stands there.
 function tellLost() {
 	const ms = live.silence();
-	lost.hidden = ms === 0;
-	document.body.classList.toggle("stale", ms > 0);
-	if (ms > 0)
-		show(lost, el("b", null, "No connection to orchestrator. "),
-			`The data shown is ${span(ms / 1000)} old.`);
+	const since = shown?.data && (shown.loadingFor ?? shown.changedAt);
+	const behind = since ? performance.now() - since : 0;
+	lost.hidden = ms === 0 && behind < OUTDATED_MS;
+	document.body.classList.toggle("stale", !lost.hidden);
+	if (!lost.hidden)
+		show(lost,
+			el("b", null, ms > 0 ? "No response from orchestrator. " : "Updating. "),
+			`The data shown is ${span(Math.max(ms, behind) / 1000)} old.`);
 }
 
 document.body.replaceChildren(header(), lost, messages, main);
@@ -143,7 +189,8 @@ document.addEventListener("submit", onSubmit);
 document.addEventListener("keydown", onKey);
 addEventListener("popstate", open);
 live.listen(onNews);
-setInterval(tellLost, 1000);
+setInterval(tellLost, 200);
 await whoIsHere();
 open();
+pulse();
 live.start();

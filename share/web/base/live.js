@@ -3,19 +3,20 @@
 //
 // One stream while the page is in sight.  The browser opens it again by itself
 // and says what it saw last, so nothing is missed.  Where streams are cut (by a
-// proxy, or an older orchestrator) everything is asked for every few seconds.
+// proxy, or an older orchestrator) everything is asked for every 1.5 seconds.
 
 import {learnServerTime} from "./time.js";
 
-const STALE_MS = 12000;	 // the server says something every 5 s
-const POLL_MS = 5000;
+const STALE_MS = 1800;	 // main.js asks something more often than this
+const STREAM_QUIET_MS = 7000;  // the stream has an event every 5 s
+const POLL_MS = 1500;
 const KINDS =
 	["cluster", "analysis", "recovery", "operation", "control", "raft"];
 
 const listeners = new Set();
 let stream = null;
 let lastHeard = Date.now();
-let works = false;	// the stream brought something
+let worksUntil = 0;	 // the stream is trusted until then
 
 export function heard() {
 	lastHeard = Date.now();
@@ -44,7 +45,7 @@ function tell(news) {
 }
 
 function on(kind, event) {
-	works = true;
+	worksUntil = Date.now() + STREAM_QUIET_MS;
 	heard();
 	tell({ kind, ...JSON.parse(event.data) });
 }
@@ -54,14 +55,14 @@ function open() {
 	for (const kind of KINDS)
 		stream.addEventListener(kind, (event) => on(kind, event));
 	stream.addEventListener("alive", (event) => {
-		works = true;
+		worksUntil = Date.now() + STREAM_QUIET_MS;
 		heard();
 		learnServerTime(JSON.parse(event.data).Now);
 	});
 	// It does not know what we saw last: it was started anew, perhaps.
 	stream.addEventListener("all", () => on("all", { data: "{}" }));
 	stream.addEventListener("error", () => {
-		works = false;
+		worksUntil = 0;
 	});
 }
 
@@ -83,7 +84,7 @@ export function start() {
 		tell({ kind: "all" });
 	});
 	setInterval(() => {
-		if (document.hidden || works)
+		if (document.hidden || Date.now() < worksUntil)
 			return;
 		if (stream.readyState === EventSource.CLOSED)
 			open();

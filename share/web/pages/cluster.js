@@ -3,21 +3,28 @@
 
 import {details, get, maybe, place} from "../base/api.js";
 import {el, plural, show} from "../base/dom.js";
-import {keyText, sameKey, shownCluster} from "../base/names.js";
+import {keyText, sameKey, shownCluster, shownKey} from "../base/names.js";
+import {light} from "../base/parts.js";
 import {choose, session, setting} from "../base/settings.js";
 import {age, clock, time} from "../base/time.js";
-import {bySeverity, causeOf, entryLines, isSplitBrain} from "../recovery/analysis.js";
-import {formerNote, loadFormer} from "../recovery/former.js";
+import {bySeverity, causeOf, entryLines, isFailure, isSplitBrain} from "../recovery/analysis.js";
+import {formerNote, loadFormer, loadOtherWriters} from "../recovery/former.js";
 import {recordNotes, recordSummary} from "../recovery/record.js";
-import {repeatsStatus, statusNotes} from "../recovery/status.js";
+import {repeatsStatus, statusDigest, statusLine, statusNotes} from "../recovery/status.js";
 import {verdictLine, verdictOf} from "../recovery/verdict.js";
+import {isPrimaryOf, switchover} from "../server/actions.js";
 import {ask, tell} from "../server/ask.js";
 import {Panel} from "../server/panel.js";
 import {planBody} from "../server/plan.js";
 import {proposeLot, proposeMove} from "../server/propose.js";
+import {roleOf, stateOf} from "../server/state.js";
 import {asItWas, asItWouldBe, moments} from "../tree/past.js";
 import {Topology} from "../tree/topology.js";
 import {follow, successorNote, successorOf} from "./follow.js";
+
+const SPLIT = "multiple_writable_primaries";
+const MEMBERS_MAX = 12;
+const WARNINGS_MAX = 3;
 
 const wordsOf = ({ name, alias, host, port }) => alias ? ["alias", alias] :
 	host ? ["instance", host, port] :
@@ -52,21 +59,33 @@ async function load(args) {
 	if (servers.length === 0)
 		return { servers, info: null };
 	const name = servers[0].ClusterName;
-	const [status, info, entries, locks, verdict, active, blocked, pools,
+	const [status, info, entries, locks, verdict, active, pools,
 		successor] = await Promise.all([
 			maybe(["cluster-status", name]), get(["cluster-info", name]),
 			details(["replication-analysis", name]), get(["maintenance"]),
 			verdictOf(name), maybe(["active-cluster-recovery", name]),
-			maybe(["blocked-recoveries", "cluster", name]), poolsOf(name),
+			poolsOf(name),
 			successorOf(servers)
 		]);
 	const state = info.ClusterId ?
 		await maybe(["cluster-state", `id:${info.ClusterId}`]) :
 		null;
-	const former = state?.ClusterName === name ? await loadFormer(state) : [];
-	const isFormer = (s) => former.some((f) => sameKey(f.Key, s.Key));
+	const [former, writers] = state?.ClusterName === name ?
+		await Promise.all([loadFormer(state), loadOtherWriters(state)]) :
+		[[], []];
+	const apart = [...former, ...writers];
+	const contested = (s) => writers.length === 0 ? s : {
+		...s,
+		Problems: s.Problems?.includes(SPLIT) ?
+			[...s.Problems.filter((p) => p !== SPLIT), "contested_primary"] :
+			s.Problems
+	};
 	return {
-		servers: [...servers.filter((s) => !isFormer(s)), ...former],
+		servers: [
+			...servers.filter((s) => !apart.some((a) => sameKey(a.Key, s.Key)))
+				.map(contested),
+			...apart
+		],
 		former,
 		info,
 		state,
@@ -76,16 +95,24 @@ async function load(args) {
 		pools,
 		successor,
 		active: active ?? [],
-		blocked: blocked ?? [],
 		locks: new Map(locks.map((l) => [keyText(l.Key), l]))
 	};
 }
 
+// The four answers, then the problems, the worst first, then the details.
 function alerts(data, changed) {
-	const { active, blocked, entries, verdict, successor, info, state } = data;
+	const { active, verdict, successor, info, state, status } = data;
+	const entries = data.entries.filter(
+		(e) => !(state && isSplitBrain(e)) && !(status && repeatsStatus(status, e)));
+	const advisories = entryLines(entries.filter((e) => !isFailure(e))).flat();
+	const warnings = [
+		...data.former.map((server) => formerNote(server, info, changed)),
+		...status ? statusNotes(status, "warning", changed) : []
+	];
+	// Most warnings are consequences of a critical problem.
+	const folds = status?.Severity === "critical" && warnings.length > WARNINGS_MAX;
 	return [
-		data.status && statusNotes(data.status),
-		verdict && successor === null && verdictLine(verdict),
+		status && [statusLine(status), statusNotes(status, "critical", changed)],
 		state ? recordNotes(state, info.ClusterName, changed) :
 				successorNote(successor),
 		active.map((r) => el("div", { class: "note warn" },
@@ -94,19 +121,27 @@ function alerts(data, changed) {
 					   time(r.RecoveryStartTimestamp), " ",
 					   el("a", { href: place("audit-recovery", "uid", r.UID) },
 						   "Show progress"))),
-		entryLines(entries.filter(
-			(e) => !state || !(isSplitBrain(e) || repeatsStatus(e)))),
-		blocked.map(
-			(b) => el("div", { class: "note bad" },
-				`${b.Analysis} of ${
-					keyText(b.FailedInstanceKey)} is not recovered, because `,
-				el("a", {
-					href: place("audit-recovery", "id", b.BlockingRecoveryId)
-				},
-					"an earlier recovery"),
-				" has not been acknowledged")),
-		data.former.map((server) => formerNote(server, info, changed)),
+		entryLines(entries.filter(isFailure)),
+		folds ? el("details", { class: "note warn others" },
+					el("summary", null, `${warnings.length} less urgent problems`),
+					warnings) :
+				warnings,
+		verdict && successor === null ? verdictLine(verdict, advisories) :
+										advisories,
 	];
+}
+
+// On a narrow screen, a list is more readable than the picture.
+function memberList(servers, open) {
+	return servers.length <= MEMBERS_MAX && servers.map((s) => {
+		const { level, words } = stateOf(s);
+		return el("button", { type: "button", class: level, click: () => open(s) },
+			light(level), el("b", null, shownKey(s.Key)), " ",
+			[roleOf(s), s.ReadOnly ? "read-only" : "writable"]
+				.slice(0, s.IsLastCheckValid ? 2 : 1)
+				.concat(s.Member && s.IsLastCheckValid ? [] : words.slice(0, 1))
+				.join(", "));
+	});
 }
 
 function toggle(name, off, on, label, changed) {
@@ -228,14 +263,44 @@ class Page {
 		this.alerts = el("div", { class: "alerts", "aria-live": "polite" });
 		this.legend = el("span", { class: "legend" });
 		this.other = new Other(this);
-		root.append(el("div", { class: "bar" }, this.heading, this.record,
-						this.tools(), this.legend),
-			this.alerts, this.other.node,
+		this.members = el("div", { class: "members" });
+		this.switcher = el("button", {
+			type: "button",
+			click: async () => {
+				await switchover(this.primary, this.see());
+				again();
+			}
+		},
+			"Switch over…");
+		root.append(
+			el("div", { class: "bar" }, this.heading, this.record, this.switcher),
+			this.alerts, this.members,
+			el("div", { class: "bar tools" }, this.tools(), this.legend),
+			this.other.node,
 			el("div", { class: "stage" }, this.topology.node, this.panel.node));
 	}
 
 	get clusterName() {
 		return this.data.info.ClusterAlias || this.data.info.ClusterName;
+	}
+
+	get primary() {
+		return this.data.servers.find((s) => keyText(s.Key) === this.data.status?.Primary);
+	}
+
+	// Unchanged notes stay, so that a click, the focus and a selection survive.
+	drawAlerts(data) {
+		const fresh = el("div", null,
+			setting("anonymous") ? null : alerts(data, this.again));
+		const text = JSON.stringify([fresh.innerHTML, statusDigest(data.status)]);
+		const unfolded = [...this.alerts.querySelectorAll("details[open]")].map(
+			(d) => d.className);
+		if (text === this.alertsText)
+			return;
+		this.alertsText = text;
+		this.alerts.replaceChildren(...fresh.children);
+		for (const d of this.alerts.querySelectorAll("details"))
+			d.open = unfolded.includes(d.className);
 	}
 
 	tools() {
@@ -349,13 +414,12 @@ class Page {
 		this.data = data;
 		const { info, servers } = data;
 		show(this.heading, shownCluster(info), " ",
-			el("small", null, plural(servers.length, "server"),
-				info.HasAutomatedMasterRecovery && " · automatic failover"));
-		const unfolded = this.alerts.querySelector("details")?.open;
-		show(this.alerts, setting("anonymous") ? null : alerts(data, this.again));
+			el("small", null, plural(servers.length, "server")));
+		this.drawAlerts(data);
 		this.drawRecord(data.state);
-		this.alerts.querySelector("details")?.toggleAttribute(
-			"open", Boolean(unfolded));
+		this.switcher.hidden = !session.Authorized || servers.length < 2 ||
+			!this.primary?.IsLastCheckValid || !isPrimaryOf(this.primary, this.see());
+		show(this.members, memberList(servers, (s) => this.open(s)));
 		this.drawMenu(info);
 		if (!this.other.shown)
 			this.topology.update(servers, {
@@ -409,6 +473,10 @@ export const cluster = {
 		root.page.draw(data, args);
 		announce("postRenderCluster", data);
 	},
+	// Not every change of the status has an event.
+	changed: async (data) => Boolean(data?.status) &&
+		statusDigest(data.status) !==
+			statusDigest(await maybe(["cluster-status", data.info.ClusterName])),
 	wants: (news, data) => news.kind !== "cluster" || !data?.info ||
 		news.Name === data.info.ClusterName ||
 		data.servers.some((s) => keyText(s.Key) === news.Name),

@@ -7,7 +7,7 @@ import {keyText, serverHref, serverLink, shownCluster, shownKey} from "../base/n
 import {light, pager, table} from "../base/parts.js";
 import {setting} from "../base/settings.js";
 import {time} from "../base/time.js";
-import {conditionNote, problemsOf, statusLine} from "../recovery/status.js";
+import {conditionNotes, problemsOf, statusLine} from "../recovery/status.js";
 import {LEVELS, badgesOf, lagOf, roleOf, stateOf} from "../server/state.js";
 
 const COLUMNS = [
@@ -43,16 +43,16 @@ function bySeverity(a, b) {
 
 const CLUSTERS_MAX = 100, CONDITIONS_MAX = 10;
 
-function clusterProblems(status) {
-	const conditions = problemsOf(status);
-	const more = conditions.length - CONDITIONS_MAX;
+function clusterProblems(status, again) {
+	const notes = conditionNotes(status, problemsOf(status), again);
+	const more = notes.length - CONDITIONS_MAX;
 	return el("section", null,
 		el("h2", null,
 			el("a", { href: place("cluster", status.ClusterName) },
 				shownCluster(status))),
 		statusLine(status),
 		!setting("anonymous") &&
-			conditions.slice(0, CONDITIONS_MAX).map(conditionNote),
+			notes.slice(0, CONDITIONS_MAX),
 		more > 0 && el("p", { class: "quiet" }, `${more} more`));
 }
 
@@ -78,14 +78,14 @@ export const problems = {
 						  .sort((a, b) => isCritical(b) - isCritical(a))
 		};
 	},
-	draw(root, { servers, clusters }) {
+	draw(root, { servers, clusters }, args, again) {
 		show(root,
 			el("p", { class: "sum" },
 				servers.length + clusters.length > 0 &&
 					`${plural(clusters.length, "cluster")} and ${
 						plural(servers.length, "server")} with problems, ` +
 						"worst first. Replicas in downtime are not listed."),
-			clusters.slice(0, CLUSTERS_MAX).map(clusterProblems),
+			clusters.slice(0, CLUSTERS_MAX).map((s) => clusterProblems(s, again)),
 			(servers.length > 0 || clusters.length === 0) &&
 				table(COLUMNS, servers.sort(bySeverity).slice(0, 1000),
 					{ empty: "No cluster or server has a problem." }));

@@ -157,10 +157,11 @@ function addition(again) {
 			"Add a node…");
 }
 
+const isUp = (m, state) => m.Connected || m.Address === state.RaftAdvertise;
+
 const members = (state, again) => [[
 	"Node",
-	(m) => [light(m.Connected || m.Address === state.RaftAdvertise ? "good" :
-																	 "dead"),
+	(m) => [light(isUp(m, state) ? "good" : "dead"),
 		m.URI ? el("a", { href: m.URI }, m.Address) : m.Address]
 ],
 	[
@@ -169,13 +170,15 @@ const members = (state, again) => [[
 				el("span", { class: "badge good" }, "leader"),
 			m.Address === state.RaftAdvertise &&
 				el("span", { class: "badge" }, "this node"),
+			!isUp(m, state) && el("span", { class: "badge bad" }, "unreachable"),
 			!m.Votes &&
 				el("span", { class: "badge warn" }, "non-voting")]
 	],
 	["Log lag", (m) => behind(m, state)],
 	[
 		"Actions",
-		(m) => [m.Address !== state.Leader && yieldTo(m, again), " ",
+		(m) => [m.Address !== state.Leader && isUp(m, state) && m.Votes &&
+				yieldTo(m, again), " ",
 			removal(m, again)]
 	],
 ];
@@ -194,8 +197,13 @@ export const raft = {
 						"another node takes over when the leader fails."));
 			return;
 		}
+		const down = state.Members.filter((m) => !isUp(m, state));
+		const level = down.length > 0 ? "bad" : "good";
 		show(root,
-			note(state.Healthy ? "good" : "dead",
+			note(state.Healthy ? level : "dead",
+				down.length > 0 &&
+					el("b", null, `${down.length} of ${state.Members.length} nodes ${
+						down.length === 1 ? "is" : "are"} unreachable. `),
 				state.Healthy ?
 					`The raft group has quorum. The leader is ${state.Leader}.` :
 					"This node has no quorum and runs no recoveries."),

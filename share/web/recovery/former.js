@@ -6,9 +6,8 @@ import {maybe} from "../base/api.js";
 import {el} from "../base/dom.js";
 import {keyText, sameKey, serverLink} from "../base/names.js";
 import {note} from "../base/parts.js";
-import {session} from "../base/settings.js";
-import {forget} from "../server/actions.js";
-import {propose} from "../server/propose.js";
+
+import {remedyButton} from "./remedy.js";
 
 /**
  * @typedef {{Hostname: string, Port: number}} Key
@@ -27,6 +26,17 @@ import {propose} from "../server/propose.js";
 const ROLES = {
 	"former-primary": "Former primary",
 	lost: "Lost replica"
+};
+
+/** @type {Record<string, string>} */
+const FIXES = {
+	start:
+		"Start the server. Only if it is stopped for good, click it in the " +
+		"topology and remove it from orchestrator, which ends its fence",
+	"set-read-only": "Make it read-only, or stop it",
+	rejoin: "It becomes a replica of the primary",
+	rebuild: "Its extra transactions are saved, and then all its data is " +
+		"replaced by a copy of the cluster",
 };
 
 // Each needs a request; a failover rarely leaves more behind.
@@ -58,6 +68,18 @@ export async function loadFormer(state) {
 }
 
 /**
+ * The writable servers besides the recorded primary.
+ * @param {State} state
+ */
+export async function loadOtherWriters(state) {
+	const servers = await Promise.all(
+		state.OtherWriters.slice(0, SHOWN_MAX)
+			.map((key) => maybe(["instance", key.Hostname, key.Port])));
+	return servers.filter(Boolean).map(
+		(server) => ({...server, Problems: ["second_writer"] }));
+}
+
+/**
  * @param {Server} server
  * @returns {{level: string, status: string, advice: string, action?: string}}
  */
@@ -68,15 +90,15 @@ function condition({ IsLastCheckValid, ReadOnly, Member }) {
 		return {
 			level: "warn",
 			status: "unreachable",
-			advice: primary ? "It is fenced (set read-only) when it returns." :
-							  "It is checked for divergence when it returns.",
-			action: "remove"
+			advice: primary ? "Start it; it is then fenced (set read-only)." :
+							  "Start it; it is then checked for divergence."
 		};
 	if (primary && !ReadOnly)
 		return {
 			level: "dead",
 			status: "not fenced",
-			advice: "It accepts writes. Set read_only=1 on it, or stop it."
+			advice: "It accepts writes.",
+			action: "set-read-only"
 		};
 	if (Member.Divergence === "none")
 		return {
@@ -95,8 +117,8 @@ function condition({ IsLastCheckValid, ReadOnly, Member }) {
 	return {
 		level: "bad",
 		status: `${fenced}, diverged`,
-		advice: `Details: ${Member.Detail}`,
-		action: "remove"
+		advice: `${Member.Detail}.`,
+		action: "rebuild"
 	};
 }
 
@@ -107,21 +129,16 @@ function condition({ IsLastCheckValid, ReadOnly, Member }) {
  */
 export function formerNote(server, info, changed) {
 	const { level, status, advice, action } = condition(server);
-	const rejoin = {
-		heading: `Rejoin ${keyText(server.Key)} as a replica`,
-		choices: [{
-			label: "",
-			words: ["rejoin", server.Key.Hostname, server.Key.Port]
-		}]
+	const name = keyText(server.Key);
+	/** @type {any} */
+	const remedy = {
+		Code: formerRole(server.Member),
+		Message: `${name} is ${status}`,
+		Fix: FIXES[action ?? "start"],
+		Command: action ? `orchestrator-client -c ${action} -i ${name}` : ""
 	};
-	const click = async () => {
-		await (action === "rejoin" ? propose(rejoin) :
-									 forget(server, { cluster: info }));
-		changed();
-	};
-	return note(`${level} former`, `${formerRole(server.Member)} `,
-		serverLink(server.Key), ": ", el("b", null, status), `. ${advice} `,
-		action && session.Authorized &&
-			el("button", { type: "button", click },
-				action === "rejoin" ? "Rejoin…" : "Remove from orchestrator…"));
+	return note(`${level} former action`,
+		el("span", null, `${formerRole(server.Member)} `,
+			serverLink(server.Key), ": ", el("b", null, status), `. ${advice}`),
+		remedyButton(remedy, info.ClusterAlias || info.ClusterName, changed));
 }

@@ -122,12 +122,9 @@ function writersNote(state, changed) {
 			i === 0 ? " (recorded primary)" : " (writable)",
 			action("Set as primary…", primaryDialog(state, key), changed),
 			i > 0 && action("Split off…", splitDialog(key), changed)));
-	return note("dead writers", el("b", null, "MultipleWritableMasters"),
-		": a server other than the recorded primary accepts writes. ",
-		state.Conflict && "orchestrator cannot determine the correct primary. ",
-		"To resolve: ",
-		el("code", null,
-			"orchestrator-client -c set-cluster-primary -i HOST:PORT"),
+	return note("dead writers",
+		el("b", null, `Split brain: ${rows.length} servers accept writes. `),
+		"Check which one the clients use, and set it as the primary.",
 		el("ul", null, rows));
 }
 
@@ -139,7 +136,8 @@ function writersNote(state, changed) {
 export function recordSummary(state, changed) {
 	return [
 		el("span", { class: "quiet" },
-			`id:${state.ClusterId} · epoch ${state.Epoch} · ${state.Phase}`),
+			`id:${state.ClusterId} · epoch ${state.Epoch} · ${
+				state.OtherWriters.length > 0 ? "split brain" : state.Phase}`),
 		state.Pause ? action("Resume…", resumeDialog(state), changed) :
 					  action("Pause…", pauseDialog(state), changed)
 	];
@@ -155,11 +153,11 @@ export function recordNotes(state, shown, changed) {
 	return [
 		state.OtherWriters.length > 0 && writersNote(state, changed),
 		pause &&
-			note("warn paused", el("b", null, "Paused"), " until ",
-				time(pause.Until), ` by ${pause.Owner}: ${pause.Reason}. `,
-				"Automatic failover, repairs and fencing are off."),
-		state.Blocked !== "" &&
-			note("bad", el("b", null, "Failover is blocked: "), state.Blocked),
+			note("warn paused action",
+				el("span", null,
+					"Failover, repairs and fencing are paused until ",
+					time(pause.Until), ` by ${pause.Owner}: ${pause.Reason}.`),
+				action("Resume…", resumeDialog(state), changed)),
 		state.ClusterName !== shown &&
 			note("warn detached",
 				"These servers do not replicate from the cluster's primary, ",

@@ -2,13 +2,18 @@
 // The cluster status: its four answers, and the conditions behind each "no".
 
 import {el} from "../base/dom.js";
+import {keyText, serverLink} from "../base/names.js";
 import {light, note} from "../base/parts.js";
+import {time} from "../base/time.js";
+
+import {remedyButton} from "./remedy.js";
 
 /**
  * @typedef {object} Condition
  * @property {string} Code
  * @property {string} Dimension
  * @property {string} Severity
+ * @property {string} Server
  * @property {string} Message
  * @property {string} Command
  * @property {string} RunOn
@@ -18,7 +23,9 @@ import {light, note} from "../base/parts.js";
  * @property {string} ClusterName
  * @property {string} ClusterAlias
  * @property {string} Severity
+ * @property {string} Primary
  * @property {Condition[]} Conditions
+ * @property {{Server: string, Key: object, Role: string, State: string}[]} Members
  */
 
 const DIMENSIONS = [
@@ -28,8 +35,23 @@ const DIMENSIONS = [
 	["ready-to-fail-over", "Ready to fail over", "Not ready to fail over"],
 ];
 
-// The cluster page has a note with buttons for each of these.
-const SHOWN_SEPARATELY = ["multiple-primaries", "former-primary-writable"];
+// The cluster page has a note of its own for each of these.
+const SHOWN_SEPARATELY = [
+	"multiple-primaries", "former-primary-writable", "former-primary",
+	"lost-replica", "diverged", "cluster-paused"
+];
+
+/**
+ * The sentence for many servers with the same condition.
+ * @type {Record<string, string>}
+ */
+const MANY = {
+	unreachable: "are unreachable",
+	"replication-stopped": "are not replicating",
+	"disk-full": "have a full log disk",
+};
+const SINGLE_MAX = 2;
+const LINKS_MAX = 30;
 
 /** @param {Condition | undefined} condition */
 function levelOf(condition) {
@@ -65,29 +87,88 @@ export function statusLine(status) {
 	}));
 }
 
-/** @param {Condition} c */
-export function conditionNote(c) {
-	return note(`${levelOf(c)} condition`, el("b", null, c.Code),
-		`: ${c.Message}. ${c.Fix}.`, c.Command && " ",
-		c.RunOn && `On ${c.RunOn}: `, c.Command && el("code", null, c.Command));
+/**
+ * A message, with its times in the viewer's time zone.
+ * @param {string} message
+ */
+function sentence(message) {
+	return `${message}.`
+		.split(/(\d{4}-\d\d-\d\dT[\d:]{8}Z)/)
+		.map((part, i) => i % 2 === 1 ? time(part) : part);
 }
 
 /**
- * For the cluster page. Its topology shows the redundancy, and its verdict the
- * readiness to fail over.
+ * @param {Condition[]} group Conditions with the same code.
  * @param {Status} status
  */
-export function statusNotes(status) {
-	const shown = obstacles(status).filter(
-		(c) => ["writable", "durable"].includes(c.Dimension) &&
-			!SHOWN_SEPARATELY.includes(c.Code));
-	return [statusLine(status), shown.map(conditionNote)];
+function serverList(group, status) {
+	const keys = new Map(status.Members.map((m) => [m.Server, m.Key]));
+	return [
+		el("b", null,
+			`${group.length} servers ${
+				MANY[group[0].Code] ?? `have the problem ${group[0].Code}`}: `),
+		group.slice(0, LINKS_MAX)
+			.map((c, i) => [i > 0 && ", ",
+					 keys.has(c.Server) ? serverLink(keys.get(c.Server)) :
+										  c.Server]),
+		group.length > LINKS_MAX && ` and ${group.length - LINKS_MAX} more`
+	];
 }
 
 /**
- * Whether an entry of the analysis only repeats one of those conditions.
- * @param {{Analysis: string}} entry
+ * One sentence and one button for each problem, the worst first.
+ * @param {Status} status
+ * @param {Condition[]} conditions
+ * @param {() => void} changed
  */
-export function repeatsStatus(entry) {
-	return /^(LockedSemiSync|MasterLostTransactions)/.test(entry.Analysis);
+export function conditionNotes(status, conditions, changed) {
+	/** @type {Map<string, Condition[]>} */
+	const groups = new Map();
+	for (const c of conditions)
+		groups.set(c.Code, [...groups.get(c.Code) ?? [], c]);
+	const line = (/** @type {Condition} */ c, /** @type {unknown} */ text) =>
+		note(`${levelOf(c)} condition action`,
+			el("span", { title: c.Code }, text),
+			remedyButton(c, status.ClusterAlias, changed));
+	return [...groups.values()].flatMap(
+		(group) => group.length > SINGLE_MAX && group[0].Server !== "" ?
+			// A command would apply to only one of them.
+			[line({...group[0], Command: "" }, serverList(group, status))] :
+			group.map((c) => line(c, sentence(c.Message))));
+}
+
+/**
+ * The problems of one severity that have no other note on the cluster page.
+ * @param {Status} status
+ * @param {string} severity
+ * @param {() => void} changed
+ */
+export function statusNotes(status, severity, changed) {
+	return conditionNotes(status,
+		problemsOf(status).filter((c) => c.Severity === severity &&
+				!SHOWN_SEPARATELY.includes(c.Code)),
+		changed);
+}
+
+/**
+ * What the page shows of a status, without texts that change with time.
+ * @param {?Status} status
+ */
+export function statusDigest(status) {
+	return JSON.stringify([
+		status?.Conditions.map(
+			(c) => [c.Code, c.Severity, c.Server, c.Command]),
+		status?.Members.map((m) => [m.Server, m.Role, m.State])
+	]);
+}
+
+/**
+ * Whether an entry of the analysis only repeats a problem of the status.
+ * @param {Status} status
+ * @param {{AnalyzedInstanceKey: object}} entry
+ */
+export function repeatsStatus(status, entry) {
+	return obstacles(status).some(
+		(c) => c.Server === keyText(entry.AnalyzedInstanceKey) &&
+			c.Code !== "replication-stopped");
 }

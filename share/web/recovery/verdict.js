@@ -83,13 +83,15 @@ function gate(g) {
 		!g.Open && el("b", null, ` – ${g.Why}`));
 }
 
-export function verdictLine(v) {
+// The status has already named what prevents a failover; more: further notices.
+export function verdictLine(v, more) {
 	const mend = concerns(v.Concerns ?? []), lost = v.LostReplicas ?? [];
-	const remarks = mend.length + lost.length + closed(v).length -
-		(v.FailsOver || v.Refusal ? 0 : 1);
-	return el("details", { class: `note verdict ${verdictLevel(v)}` },
-		el("summary", null, el("b", null, verdictText(v)),
-			remarks > 0 && ` · ${plural(remarks, "warning")}`),
+	const remarks = mend.length + lost.length + more.length;
+	return el("details", { class: "note verdict" },
+		el("summary", null,
+			v.FailsOver || isByHand(v) ? verdictText(v) : "Failover checks",
+			remarks > 0 && ` · ${plural(remarks, "notice")}`),
+		!v.FailsOver && !isByHand(v) && el("p", null, verdictText(v)), more,
 		v.Promise && el("p", null, v.Promise),
 		v.SecondsWhenHung > v.Seconds &&
 			el("p", { class: "quiet" },
@@ -104,7 +106,7 @@ export function verdictLine(v) {
 			],
 		mend.length > 0 &&
 			[
-				el("h3", null, "Warnings"),
+				el("h3", null, "Notices"),
 				el("ul", null, mend.map(concern))
 			],
 		el("h3", null, "Conditions for automatic failover"),

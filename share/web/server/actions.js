@@ -164,7 +164,7 @@ async function moveBack(server) {
 	});
 }
 
-const isPrimaryOf = (server, see) =>
+export const isPrimaryOf = (server, see) =>
 	!isReplica(server) && replicas(server) > 0 && see.servers.length > 1;
 
 function takeover(server, see) {
@@ -196,6 +196,23 @@ function heirs(server, see) {
 	return see.servers.filter((s) => isWell(s) &&
 			sameKey(s.MasterKey, server.Key) && s.LogBinEnabled &&
 			s.LogReplicationUpdatesEnabled);
+}
+
+export function switchover(server, see) {
+	const words = ["graceful-master-takeover-auto", ...address(server)];
+	return propose({
+		heading: `Switch over from ${shownKey(server.Key)}`,
+		danger: true,
+		cluster: see.cluster.ClusterAlias || see.cluster.ClusterName,
+		text: "Writes are blocked briefly, and then a replica is promoted.",
+		choices: [
+			{ label: "Promote the best replica", words },
+			...heirs(server, see).map((s) => ({
+				label: `Promote ${shownKey(s.Key)}`,
+				words: [...words, ...address(s)]
+			})),
+		],
+	});
 }
 
 function failover(server, see) {
@@ -234,6 +251,12 @@ export const ACTIONS = [
 		fits: (s) => isWell(s) && s.IsDowntimed &&
 			s.DowntimeReason === "lost-in-recovery",
 		words: plan("rejoin")
+	},
+	{
+		group: "Recovery",
+		label: "Switch over…",
+		fits: (s, see) => isWell(s) && isPrimaryOf(s, see),
+		run: switchover
 	},
 	{
 		group: "Recovery",

@@ -3,6 +3,8 @@
 
 import {el, plural} from "../base/dom.js";
 
+const OPEN_STEPS_MAX = 6;
+
 function reasons(title, list, name) {
 	return list?.length > 0 &&
 		el("div", { class: `note ${name}` }, el("b", null, title),
@@ -25,8 +27,7 @@ export function planBody(plan) {
 	const left = [...(plan.LeftOut ?? []), ...(plan.Lost ?? [])];
 	return [
 		el("p", null, el("b", null, plan.Title),
-			plan.Method && `, ${plan.Method}`,
-			`; ${plural(steps.length, "step")}`),
+			plan.Method && `, ${plan.Method}`),
 		plan.Chosen && el("p", null, "Candidate: ", el("b", null, plan.Chosen)),
 		reasons("Warnings", plan.Warnings, "warn"),
 		reasons("Not moved", left.map((l) => `${l.Server}: ${l.Why}`), "warn"),
@@ -35,7 +36,9 @@ export function planBody(plan) {
 			plan.LossUnknown &&
 				el("p", { class: "note warn" },
 					`Data loss is unknown: ${plan.LossUnknown}`),
-		el("ol", { class: "steps" }, steps.map(step)),
+		el("details", { open: steps.length <= OPEN_STEPS_MAX },
+			el("summary", null, plural(steps.length, "step")),
+			el("ol", { class: "steps" }, steps.map(step))),
 	];
 }
 

@@ -29,8 +29,8 @@ class Proposal {
 		this.dialog = el("dialog",
 			{ class: "plan", close: () => this.over(), "aria-label": heading },
 			el("h2", null, heading), text && el("p", null, text),
-			choices.length > 1 && this.chooser(), this.body, this.name,
-			el("div", { class: "buttons" }, this.stop, this.go));
+			choices.length > 1 && this.chooser(), this.body,
+			el("div", { class: "buttons" }, this.name, this.stop, this.go));
 		this.ended = new Promise((resolve) => {
 			this.resolve = resolve;
 		});
@@ -38,11 +38,10 @@ class Proposal {
 
 	chooser() {
 		const select = el("select", {
-			"aria-label": "Method",
 			change: () => this.choose(this.choices[select.selectedIndex])
 		},
 			this.choices.map((c) => el("option", null, c.label)));
-		return el("p", null, select);
+		return el("p", null, el("label", null, "Action: ", select));
 	}
 
 	nameField() {
@@ -53,9 +52,9 @@ class Proposal {
 			input: () => this.allow(),
 			"aria-label": "Name of the cluster"
 		});
-		return el("p", { class: "note bad", hidden: true },
-			el("label", null, "This operation is risky. Type the cluster name, ",
-				el("b", null, this.cluster), ", to confirm: ", this.typed));
+		return el("p", { class: "confirm", hidden: true },
+			el("label", null, "To confirm, type ",
+				el("b", null, this.cluster), " ", this.typed));
 	}
 
 	allow() {
@@ -84,6 +83,7 @@ class Proposal {
 		if (this.choice !== choice)
 			return;
 		show(this.body, shown);
+		this.name.hidden ||= !this.ready;
 		this.allow();
 	}
 
@@ -147,13 +147,13 @@ function crosswise(server, target) {
 	const to = [target.Key.Hostname, target.Key.Port];
 	return [
 		{
-			label: "Make co-primaries (circular replication)",
-			words: ["make-co-master", ...to]
-		},
-		{
 			label: `Switch over to ${shownKey(target.Key)}`,
 			danger: true,
 			words: ["graceful-master-takeover-auto", ...from, ...to]
+		},
+		{
+			label: "Make co-primaries (circular replication)",
+			words: ["make-co-master", ...to]
 		},
 	];
 }
@@ -177,7 +177,7 @@ function ways(server, target) {
 			words: ["relocate-replicas", ...from, ...to]
 		});
 	if (sameKey(server.MasterKey, target.Key))
-		choices.push(hasSource(target) ?
+		choices.unshift(hasSource(target) ?
 				{
 					label: "Swap with source",
 					words: ["take-master", ...from]
@@ -196,11 +196,14 @@ export function isCrosswise(server, target) {
 
 // "Move a below b", in all ways there are.
 export function proposeMove(server, target, cluster) {
+	const swaps = sameKey(server.MasterKey, target.Key) || isCrosswise(server, target);
+	const [from, to] = [shownKey(server.Key), shownKey(target.Key)];
 	return propose({
 		cluster,
 		choices: isCrosswise(server, target) ? crosswise(server, target) :
 											   ways(server, target),
-		heading: `Relocate ${shownKey(server.Key)} to ${shownKey(target.Key)}`
+		heading: swaps ? `Change the roles of ${from} and ${to}` :
+						 `Relocate ${from} to ${to}`
 	});
 }
 

@@ -10,6 +10,8 @@ export const LEVELS = ["dead", "bad", "warn", "unknown", "off", "good"];
 // Downtime does not mute these.
 const ROLE_PROBLEMS = {
 	multiple_writable_primaries: ["dead", "in a split brain"],
+	second_writer: ["dead", "a second writer (split brain)"],
+	contested_primary: ["warn", "the recorded primary"],
 	commits_blocked: ["dead", "blocking all commits"],
 	primary_read_only: ["dead", "read-only as the primary"],
 	primary_offline: ["dead", "refusing clients (offline_mode)"],

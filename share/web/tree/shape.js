@@ -186,6 +186,27 @@ function foldAt(tops, depth, unfolded) {
 	});
 }
 
+// Healthy siblings that were folded to save space become one group.
+function groupFolded(parent, folded, open) {
+	const id = `${parent.id} branches`;
+	const lot = parent.children.filter((c) => c.hidden && !folded.has(c.id) &&
+			stateOf(c.server).level === "good");
+	const merges = lot.length >= GROUP_MIN && !open.has(id);
+	const children = parent.children.filter((c) => !(merges && lot.includes(c)))
+						 .map((c) => groupFolded(c, folded, open));
+	if (merges)
+		children.push({
+			id,
+			kind: "group",
+			server: null,
+			level: "good",
+			dc: "",
+			servers: [...lot.map((c) => c.server), ...lot.flatMap((c) => c.hidden)],
+			children: []
+		});
+	return {...parent, children };
+}
+
 function depthOf(tops) {
 	return tops.reduce((d, each) => Math.max(d, 1 + depthOf(each.children)), 0);
 }
@@ -205,7 +226,9 @@ export function visible(tops, {compact, folded, unfolded, open}) {
 	for (let depth = depthOf(out) - 2;
 		 compact && depth > 0 && rows(out) > ROWS_MAX; depth--)
 		out = foldAt(out, depth, unfolded);
-	return out;
+	return compact && rows(out) > 2 * ROWS_MAX ?
+		out.map((top) => groupFolded(top, folded, open)) :
+		out;
 }
 
 // All boxes, each before those below it.

@@ -16,7 +16,7 @@ const MAP = {
 	height: 130,
 	least: 50
 };
-const READABLE = 0.62;	// smaller than that, and names are none
+const READABLE = 0.75;	// smaller than that, and names are none
 
 export class View {
 	constructor() {
@@ -136,7 +136,7 @@ export class View {
 		const first = this.boxes.firstChild?.placed;
 		const y = k > whole && first ?
 			h / 2 - (first.y + first.height / 2) * k :
-			(h - height * k) / 2;
+			Math.min(margin, (h - height * k) / 2);
 		this.surface.call(this.zoom.transform,
 			zoomIdentity.translate(Math.min(x, MARGIN * 2), y).scale(k));
 	}

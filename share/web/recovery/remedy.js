@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+// The button of a status condition: it runs the command, or shows the fix.
+
+import {el} from "../base/dom.js";
+import {session} from "../base/settings.js";
+import {ask, tell} from "../server/ask.js";
+import {propose} from "../server/propose.js";
+
+/**
+ * @typedef {import("./status.js").Condition} Condition
+ * @typedef {"plan" | "risky-plan" | "confirm"} Dialog
+ */
+
+/**
+ * Commands of orchestrator-client whose route is NAME or NAME/HOST/PORT.
+ * @type {Record<string, [string, Dialog]>}
+ */
+const COMMANDS = {
+	"disable-semi-sync-master": ["Disable semi-sync", "risky-plan"],
+	"enable-global-recoveries": ["Enable recoveries", "confirm"],
+	"enable-semi-sync-master": ["Enable semi-sync", "plan"],
+	"enable-semi-sync-replica": ["Enable semi-sync", "plan"],
+	"end-downtime": ["End downtime", "confirm"],
+	"end-maintenance": ["End maintenance", "confirm"],
+	"force-master-failover": ["Force failover", "risky-plan"],
+	"release-failover-brake": ["Release the brake", "confirm"],
+	"set-read-only": ["Set read-only", "plan"],
+	"set-writeable": ["Make writable", "risky-plan"],
+	"start-replica": ["Start replication", "plan"],
+	rebuild: ["Rebuild", "risky-plan"],
+	recover: ["Recover", "risky-plan"],
+	rejoin: ["Rejoin", "plan"],
+};
+
+/**
+ * @param {Condition} c
+ * @param {string} cluster
+ */
+function acknowledge(c, cluster) {
+	const dialog = {
+		heading: `Acknowledge the failover of ${cluster}`,
+		text: "This allows the next automatic failover.",
+		fields: [{
+			name: "comment",
+			label: "Comment",
+			value: "reviewed",
+			required: true
+		}],
+		go: "Acknowledge",
+		/** @param {Record<string, string>} v */
+		request: (v) => [["ack-recovery", "cluster", c.Command.split(" ")[4]],
+			{ comment: v.comment }]
+	};
+	return ask(/** @type {any} */ (dialog));
+}
+
+/**
+ * The label and the dialog; undefined if the page cannot run the command.
+ * @param {Condition} c
+ * @param {string} cluster
+ * @returns {[string, () => Promise<unknown>] | undefined}
+ */
+function actionOf(c, cluster) {
+	const [, name, host, port] =
+		/^orchestrator-client -c (\S+)(?: -i \[?(\S+?)\]?:(\d+))?$/.exec(
+			c.Command) ??
+		[];
+	if (c.Code === "failover-blocked")
+		return ["Acknowledge", () => acknowledge(c, cluster)];
+	if (!Object.hasOwn(COMMANDS, name))
+		return undefined;
+	const [label, kind] = COMMANDS[name];
+	const words = host ? [name, host, port] : [name];
+	/** @type {any} */
+	const dialog = {
+		heading: host ? `${label}: ${host}:${port}` : label,
+		text: `${c.Message}. ${c.Fix}.`,
+		cluster,
+		danger: kind === "risky-plan",
+		choices: [{ label: "", words }],
+		go: label,
+		request: () => [words]
+	};
+	return [label, () => kind === "confirm" ? ask(dialog) : propose(dialog)];
+}
+
+/** @param {Condition} c */
+function showFix(c) {
+	/** @type {any} */
+	const command =
+		[[c.RunOn && `On ${c.RunOn}: `, el("code", null, c.Command)]];
+	tell(c.Code, `${c.Message}. ${c.Fix}.`, c.Command ? command : []);
+}
+
+/**
+ * @param {Condition} c
+ * @param {string} cluster Its alias, which confirms a risky action.
+ * @param {() => void} changed
+ */
+export function remedyButton(c, cluster, changed) {
+	const action = session.Authorized ? actionOf(c, cluster) : undefined;
+	const click = async () => {
+		if (action === undefined) {
+			showFix(c);
+			return;
+		}
+		await action[1]();
+		changed();
+	};
+	return el("button", { type: "button", click },
+		action === undefined ? "How to fix" : `${action[0]}…`);
+}

@@ -1,0 +1,68 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# The status on the cluster page: one sentence and one button for each problem,
+# and no outdated state that looks current.
+use strict;
+use warnings;
+use lib "$ENV{top_srcdir}/t/lib";
+use Browser;
+use Daemon;
+use Fleet;
+use Test::More;
+
+my $why = Browser::missing() || Daemon::missing();
+plan skip_all => $why if $why;
+
+my $fleet = Fleet->new(clusters => 1, size => 7, depth => 1);
+my $primary = $fleet->address(0) . q{:} . $fleet->port;
+my $d = Daemon->new(DiscoverySeeds => [$primary], RecoverMasterClusterFilters => [q{*}]);
+my $browser = Browser->start(size => [ 1000, 500 ]);
+
+sub shows {
+	my ($condition, $what) = @_;
+	return ok($browser->until($condition), $what) || diag $browser->value('document.body.innerText');
+}
+
+sub text { return "(document.querySelector('$_[0]')?.innerText ?? '')" }
+
+Topology::wait_for('the servers', sub { @{ $d->get('/api/all-instances') } == 7 });
+$browser->open($d->url . "/web/cluster/$primary");
+shows('document.querySelectorAll(".status > .good").length === 4', 'a healthy cluster has four times yes');
+
+$browser->click('.bar > button');
+shows('document.querySelector("dialog details:not([open]) .steps li")', 'the steps of a switchover are collapsed');
+shows('document.querySelector("dialog .buttons input").getBoundingClientRect().bottom < innerHeight',
+    'and its confirmation is in view, beside the button');
+$browser->click('dialog .buttons button');
+
+$d->client('disable-global-recoveries');
+shows(text('.condition button') . ' === "Enable recoveries\u2026"', 'a problem has a button');
+$browser->click('.condition button');
+$browser->until('document.querySelector("dialog[open]")');
+$browser->click('dialog .primary');
+shows('!document.querySelector(".condition, dialog")', 'which fixes it');
+
+$fleet->send('fault', $fleet->address($_), 'gone') for 4 .. 6;
+shows(text('.condition') . '.startsWith("3 servers are unreachable") && '
+    . 'document.querySelectorAll(".condition a").length === 3', 'many servers share one sentence, with links');
+$fleet->send('heal', 'all');
+shows('!document.querySelector(".condition")', 'until they are back');
+
+$browser->value('window.real = fetch; window.held = []; window.fetch = (url, options) => '
+    . '/cluster-info/.test(url) ? new Promise((go) => held.push(go)).then(() => real(url, options)) : '
+    . 'real(url, options); 0');
+$fleet->send('fault', $fleet->address(6), 'gone');
+shows('document.body.matches(".stale") && ' . text('.lost') . '.startsWith("Updating")',
+    'while a change cannot be loaded, the page is marked as outdated');
+$browser->value('window.fetch = real; held.forEach((go) => go()); 0');
+shows('!document.body.matches(".stale") && document.querySelector(".box.dead")', 'and then shows it');
+
+kill 'STOP', $d->pid;
+ok($browser->until('/^No response.* \ds old/s.test(' . text('.lost') . ')'),
+    'a daemon that hangs is reported within seconds');
+kill 'CONT', $d->pid;
+shows('document.querySelector(".lost").hidden', 'until it responds');
+
+is_deeply([ $browser->errors ], [], 'no page logged an error');
+done_testing();
