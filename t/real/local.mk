@@ -10,7 +10,7 @@ REAL_TESTS += %D%/polls.t %D%/probe.t %D%/move.t %D%/operations.t %D%/outcome.t 
 	%D%/random.t
 REAL_TESTS += %D%/web.t %D%/channel.t
 REAL_TESTS += %D%/readiness.t %D%/readiness_hosts.t %D%/readiness_replicas.t
-REAL_TESTS += %D%/backup.t %D%/host_names.t
+REAL_TESTS += %D%/backup.t %D%/bypass.t %D%/host_names.t
 REAL_TESTS += %D%/haproxy.t %D%/proxysql.t %D%/monitoring.t %D%/openapi.t
 REAL_TESTS += %D%/web_cluster_state.t
 REAL_TESTS += %D%/policy.t %D%/stall.t
@@ -30,6 +30,12 @@ check_PROGRAMS += %D%/probe_one
 t_real_probe_one_SOURCES = %D%/probe_one.c
 t_real_probe_one_CPPFLAGS = $(AM_CPPFLAGS) $(MARIADB_CFLAGS)
 t_real_probe_one_LDADD = $(LIBS_MYSQL)
+
+# Polls that bypass the client library, compared with the library.
+check_PROGRAMS += %D%/poll_twice
+t_real_poll_twice_SOURCES = %D%/poll_twice.c
+t_real_poll_twice_CPPFLAGS = $(AM_CPPFLAGS) $(MARIADB_CFLAGS)
+t_real_poll_twice_LDADD = $(LIBS_MYSQL)
 
 # Clients of the trials.
 check_PROGRAMS += %D%/writer

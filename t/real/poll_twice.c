@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Sends each poll over two connections, one of which may bypass the client
+ * library, and compares the outcomes.
+ *
+ *	poll_twice HOST PORT USER PASSWORD plain|tls
+ *
+ * A line of input is "liveness", "neighbours" or "full" for the text of that
+ * poll, or SQL.  A line of output is "same" or "different", then "bypassed" or
+ * "library", the error number and the bytes of the results.
+ */
+#include "config.h"
+
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "mysql/conn.h"
+#include "mysql/connect.h"
+#include "mysql/intern.h"
+#include "mysql/probe.h"
+
+enum { WAIT_MS = 60000, INPUT_MAX = 4096 };
+
+static struct bin
+rows_of(const struct conn *c)
+{
+	return (struct bin){ (const uint8_t *)c->rows.data, c->rows.len };
+}
+
+static void
+query(struct conn *c, uint32_t text)
+{
+	uint32_t events = conn_start_known(c, text);
+
+	while (events != 0) {
+		struct pollfd p = { conn_fd(c), (short)events, 0 };
+
+		if (poll(&p, 1, WAIT_MS) <= 0) {
+			conn_abort(c, ERR_TIMEOUT, "timed out");
+			return;
+		}
+		events = conn_continue(c, (uint32_t)(unsigned short)p.revents);
+	}
+}
+
+static void
+probe(struct conn *c, struct probe_memory *memory, struct key key)
+{
+	static const struct probe_options options = {
+		.skip_maxscale_check = true, .list_replicas = true
+	};
+	const char *text;
+	struct arena a;
+	struct probe p;
+
+	arena_init(&a);
+	probe_start(&p, &options, memory, key, &a);
+	while ((text = probe_text(&p)) != NULL) {
+		query(c, intern(text, strlen(text)));
+		probe_take(&p, &(struct probe_reply){ .code = c->outcome.code,
+				   .errnum = c->outcome.errnum,
+				   .error = c->outcome.text,
+				   .rows = rows_of(c) });
+	}
+	probe_fini(&p);
+	arena_fini(&a);
+}
+
+static uint32_t
+text_of(const struct quick *q, const char *line)
+{
+	if (strcmp(line, "liveness") == 0)
+		return q->partial.text[DEPTH_LIVENESS];
+	if (strcmp(line, "neighbours") == 0)
+		return q->partial.text[DEPTH_NEIGHBOURS];
+	return strcmp(line, "full") == 0 ? q->text : intern(line, strlen(line));
+}
+
+/* rows_digest() leaves out Uptime, which may advance between the two. */
+static bool
+is_same(const struct conn *a, const struct conn *b)
+{
+	return a->outcome.code == b->outcome.code &&
+	       a->outcome.errnum == b->outcome.errnum &&
+	       rows_digest(rows_of(a)) == rows_digest(rows_of(b));
+}
+
+static void
+compare_lines(struct conn c[2], struct key key)
+{
+	struct probe_memory memory;
+	char line[INPUT_MAX];
+
+	probe_memory_init(&memory);
+	for (int i = 0; i < 3; i++)
+		probe(&c[1], &memory, key);
+	while (!c[0].outcome.lost && !c[1].outcome.lost &&
+	       fgets(line, sizeof line, stdin) != NULL) {
+		line[strcspn(line, "\n")] = '\0';
+		query(&c[0], text_of(&memory.quick, line));
+		query(&c[1], text_of(&memory.quick, line));
+		printf("%s %s %u %zu\n",
+		    is_same(&c[0], &c[1]) ? "same" : "different",
+		    c[0].bypassed ? "bypassed" : "library", c[0].outcome.errnum,
+		    c[0].rows.len);
+		fflush(stdout);
+	}
+	probe_memory_fini(&memory);
+}
+
+int
+main(int argc, char **argv)
+{
+	struct connect_options o = { .connect_limit = DUR_MS(WAIT_MS),
+		.limit = DUR_MS(WAIT_MS),
+		.own_session = true };
+	struct connect_outcome out;
+	struct conn c[2];
+
+	if (argc != 6) {
+		fputs("usage: poll_twice HOST PORT USER PASSWORD plain|tls\n",
+		    stderr);
+		return 2;
+	}
+	o.host = argv[1];
+	o.port = (unsigned)strtoul(argv[2], NULL, 10);
+	o.user = argv[3];
+	o.password = argv[4];
+	o.tls = strcmp(argv[5], "tls") == 0 ? TLS_ALWAYS : TLS_NEVER;
+	for (int i = 0; i < 2; i++) {
+		conn_init(&c[i], connect_server(&o, 0, 0, &out));
+		if (c[i].m == NULL) {
+			fprintf(stderr, "poll_twice: %s\n", out.text);
+			return 1;
+		}
+	}
+	c[1].has_transport = c[1].may_bypass = false;
+	compare_lines(c, (struct key){ o.host, o.port });
+	conn_fini(&c[0]);
+	conn_fini(&c[1]);
+	return 0;
+}
