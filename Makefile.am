@@ -60,6 +60,7 @@ include src/actors/recovery/local.mk
 include src/actors/operation/local.mk
 include src/actors/consensus/local.mk
 include src/actors/state/local.mk
+include src/actors/job/local.mk
 include src/actors/kv/local.mk
 include src/actors/preflight/local.mk
 include src/actors/routing/local.mk

@@ -5,6 +5,8 @@ EXTRA_DIST += %D%/quickstart %D%/run-tests %D%/install-packages %D%/screenshots 
 EXTRA_DIST += %D%/build-release %D%/make-reference %D%/debian-packages-proxy
 monitoringdir = $(pkgdatadir)/monitoring
 dist_monitoring_DATA = %D%/monitoring/alerts.yml %D%/monitoring/dashboard.json
+hooksdir = $(pkgdatadir)/hooks
+dist_hooks_SCRIPTS = %D%/hooks/rebuild-mariadb-backup
 EXTRA_DIST += %D%/lint %D%/lint-exempt .clang-tidy .eslintrc.json
 dist_doc_DATA += %D%/orchestrator.conf.json
 

@@ -23,6 +23,7 @@ nobase_dist_doc_DATA = \
 	%D%/images/plan.png \
 	%D%/images/recovery.png \
 	%D%/install.md \
+	%D%/jobs.md \
 	%D%/kv.md \
 	%D%/migration.md \
 	%D%/monitoring.md \
@@ -31,6 +32,7 @@ nobase_dist_doc_DATA = \
 	%D%/pseudo-gtid.md \
 	%D%/raft.md \
 	%D%/policy.md \
+	%D%/rebuild.md \
 	%D%/recovery.md \
 	%D%/refactoring.md \
 	%D%/reference/analysis.md \

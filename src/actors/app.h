@@ -31,6 +31,7 @@ enum board_kind {
 	BOARD_PROXY_CHECKS, /* cluster id: struct proxy_checks_shared */
 	BOARD_PACING,	/* "": see discovery/pacer.h */
 	BOARD_PREFLIGHT, /* host:port: struct preflight_shared */
+	BOARD_JOB,	/* id of a job: see job/jobs.h */
 	BOARD_KINDS,
 };
 
@@ -68,6 +69,7 @@ struct app {
 	addr_t kv;
 	addr_t proxy_checks; /* ADDR_NONE: checks of proxies are not watched */
 	addr_t preflight; /* ADDR_NONE: there are no readiness checks */
+	addr_t jobs;	  /* ADDR_NONE: this process runs no jobs */
 	addr_t census;	  /* likewise */
 	addr_t sharing;	  /* likewise */
 	const struct actor_class *session_class; /* real, or the simulator's */

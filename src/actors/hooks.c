@@ -38,7 +38,7 @@ enum {
 
 static const struct list {
 	const char *key;
-	enum { HOLDS_UP = 1, SALVAGES = 2, OLD_WAY = 4 } how;
+	enum { HOLDS_UP = 1, SALVAGES = 2, OF_JOB = 3, OLD_WAY = 4 } how;
 } lists[] = {
 	{ "OnFailureDetectionProcesses", HOLDS_UP },
 	{ "PreGracefulTakeoverProcesses", HOLDS_UP },
@@ -52,6 +52,8 @@ static const struct list {
 	{ "PostGracefulTakeoverProcesses", 0 },
 	/* No placeholders, no "&"; $1 is the server above now, $2 the other. */
 	{ "PostTakeMasterProcesses", OLD_WAY },
+	{ "RebuildProcesses", OF_JOB },
+	{ "RestartProcesses", OF_JOB },
 };
 
 /* A list that runs. */
@@ -104,6 +106,8 @@ programs(const struct job *j)
 		&c->post_unsuccessful_failover_processes,
 		&c->post_graceful_takeover_processes,
 		&c->post_take_primary_processes,
+		&c->rebuild_processes,
+		&c->restart_processes,
 	};
 
 	return all[j->list - lists];
@@ -114,6 +118,7 @@ limit_of(const struct list *l, const struct config *c)
 {
 	int64_t s = l->how == HOLDS_UP ? c->processes_timeout_seconds :
 	    l->how == SALVAGES ? c->salvage_processes_timeout_seconds :
+	    l->how == OF_JOB ? c->job_processes_timeout_seconds :
 	    c->post_processes_timeout_seconds;
 
 	return DUR_S(s > 0 ? s : 1);
@@ -270,7 +275,8 @@ answer(struct hooks *h, struct ctx *ctx, struct job *j)
 static void
 go_on(struct hooks *h, struct ctx *ctx, struct job *j)
 {
-	bool stop = j->list->how == HOLDS_UP && j->err.code != ERR_NONE;
+	bool stop = (j->list->how == HOLDS_UP || j->list->how == OF_JOB) &&
+	    j->err.code != ERR_NONE;
 
 	while (!stop && j->at < programs(j)->count)
 		if (begin_program(h, ctx, j))

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "actors/consensus/consensus.h"
+#include "actors/job/jobs.h"
 #include "actors/kv/kv.h"
 #include "actors/routing/routing_status.h"
 #include "base/mem.h"
@@ -160,6 +161,7 @@ make_status(struct outlook *o, uint64_t id)
 					   : world_find(c.world, o->f.primary);
 	if (r != NULL && o->aliases != NULL)
 		c.namesake = duplicate_alias_of(o->aliases, id, o->f.alias);
+	c.jobs = job_policy_of(o->ctx, o->board.config->config, &o->f.arena);
 	status_make(&o->status, &o->f, &c);
 }
 

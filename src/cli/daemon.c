@@ -14,6 +14,7 @@
 
 #include "actors/classes.h"
 #include "actors/discovery/pacer.h"
+#include "actors/job/jobs.h"
 #include "actors/routing/proxy_checks.h"
 #include "actors/routing/proxysql.h"
 #include "actors/consensus/consensus.h"
@@ -181,10 +182,12 @@ daemon_start(struct daemon *d, struct daemon_arg *arg)
 	    arg->config->graphite_poll_seconds > 0;
 	size_t proxies = arg->daemon ?
 	    arg->config->proxysql_admin_addresses.count : 0;
+	int job_workers = arg->daemon && arg->probe ? JOB_WORKERS : 0;
 	struct rt_arg rt = {
 		.workers = arg->workers,
 		.pinned = PINNED_FIXED + connectors(arg->config) +
-		    (arg->raft || shared) + graphite + PREFLIGHT_CHECKERS +
+		    (arg->raft || shared) + graphite + job_workers +
+		    PREFLIGHT_CHECKERS +
 		    (int)proxies,
 		.ports = arg->ports + 1,
 		.kinds = msg_kinds,
@@ -207,6 +210,11 @@ daemon_start(struct daemon *d, struct daemon_arg *arg)
 	d->app.preflight = rt_spawn(d->rt, &preflight_class,
 	    &(struct preflight_arg){ rt.workers + rt.pinned - (int)proxies -
 		PREFLIGHT_CHECKERS }, HOME_ANY);
+	if (job_workers > 0)
+		d->app.jobs = rt_spawn(d->rt, &jobs_class,
+		    &(struct jobs_arg){ home_pinned(&d->app, PINNED_FIXED) +
+			d->app.connectors + (arg->raft || shared) + graphite },
+		    HOME_ANY);
 	spawn_all(d);
 	if (graphite)
 		rt_spawn(d->rt, &graphite_class, NULL,

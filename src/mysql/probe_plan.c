@@ -178,6 +178,8 @@ copy_fixed(struct probe *p)
 	p->seen.maxscale = arena_strdup(p->arena, p->seen.maxscale);
 	p->seen.in.missing_rights = arena_strdup(p->arena,
 	    p->seen.in.missing_rights);
+	p->seen.in.missing_clone_rights = arena_strdup(p->arena,
+	    p->seen.in.missing_clone_rights);
 }
 
 void
@@ -220,6 +222,8 @@ leave_instrumentation(struct dialect *d, enum word w)
 		dialect_other(d, w);
 }
 
+static const char *const clone_rights[] = { "CLONE_ADMIN", "REFERENCES" };
+
 /* What recoveries need of this server, and the account does not have. */
 static void
 find_missing(struct probe_memory *m)
@@ -232,6 +236,12 @@ find_missing(struct probe_memory *m)
 	m->fixed.in.lacks_failover_rights = dialect_missing(&m->dialect,
 	    m->rights, &b);
 	m->fixed.in.missing_rights = arena_strdup(&m->arena, buf_text(&b));
+	buf_reset(&b);
+	for (size_t i = 0; i < MEM_COUNT(clone_rights); i++)
+		if (m->fixed.in.clone_plugin &&
+		    !dialect_is_granted(m->rights, clone_rights[i]))
+			buf_printf(&b, "%s%s", b.len > 0 ? ", " : "", clone_rights[i]);
+	m->fixed.in.missing_clone_rights = arena_strdup(&m->arena, buf_text(&b));
 	buf_fini(&b);
 }
 

@@ -356,7 +356,8 @@ ops_more(struct op_call *c)
 	assert(c->state == CALL_DONE && r->more);
 	buf_reset(&c->body);
 	r->more = c->more(c);
-	if (view_config(c)->mysql_timestamp_format)
+	if (view_config(c)->mysql_timestamp_format &&
+	    strstr(r->content_type, "json") != NULL)
 		legacy_times(&c->body);
 	r->body = buf_text(&c->body);
 	r->len = c->body.len;

@@ -27,6 +27,7 @@ src_ops_libops_a_SOURCES = \
 	%D%/downtime.c \
 	%D%/haproxy.c \
 	%D%/information.c \
+	%D%/jobs.c \
 	%D%/kv.c \
 	%D%/inspect.c \
 	%D%/legacy_times.c \

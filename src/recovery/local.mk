@@ -20,3 +20,8 @@ src_recovery_librecovery_a_SOURCES += %D%/mutant.h \
 	%D%/durability.c %D%/durability.h %D%/reconcile_durability.c \
 	%D%/status_durability.c \
 	%D%/write_gate.c %D%/write_gate.def %D%/write_gate.h
+src_recovery_librecovery_a_SOURCES += %D%/extra.c %D%/extra.h \
+	%D%/job.c %D%/job.h %D%/job_attach.c %D%/job_auto.c %D%/job_check.c \
+	%D%/job_rebuild.c %D%/job_report.def %D%/job_restart.c %D%/job_show.c \
+	%D%/job_steps.def %D%/job_turn.h
+src_recovery_librecovery_a_SOURCES += %D%/status_job.c

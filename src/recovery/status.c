@@ -139,8 +139,7 @@ check_left_behind(struct status *s, const struct status_member *member)
 	const char *command = "";
 
 	if (member->divergence >= DIVERGENCE_POSSIBLE) {
-		status_add(s, CONCERN_DIVERGED, member->key, "",
-		    "is %s and cannot rejoin: %.400s", noun, member->detail);
+		status_add_diverged(s, member, noun);
 		return;
 	}
 	if (!member->reachable) {
@@ -238,6 +237,8 @@ check_redundancy(struct status *s)
 	for (size_t i = 0; i < s->members; i++) {
 		const struct status_member *member = &s->member[i];
 
+		if (status_check_held(s, member))
+			continue;
 		if (member->role == ROLE_FORMER_PRIMARY ||
 		    member->role == ROLE_LOST)
 			check_left_behind(s, member);
@@ -425,6 +426,7 @@ status_make(struct status *s, struct forecast *f, const struct status_case *c)
 	collect_members(s);
 	check_failover(s);
 	check_redundancy(s);
+	status_check_rebuild(s);
 	status_check_primary(s);
 	summarize(s);
 }

@@ -14,6 +14,7 @@
 
 #include "control/record.h"
 #include "recovery/forecast.h"
+#include "recovery/job.h"
 
 /* Another recorded cluster with the same alias. */
 struct status_namesake {
@@ -30,6 +31,7 @@ struct status_case {
 	const struct member *root;
 	const struct analysis *analysis;
 	const struct status_namesake *namesake; /* NULL: none */
+	struct job_policy jobs;
 };
 
 struct status_member {
@@ -87,5 +89,11 @@ bool status_check_durability(struct status *s);
 void status_durability_json(const struct status *s, struct json *w);
 /* The conditions of the primary; those of the failover must exist already. */
 void status_check_primary(struct status *s);
+void status_add_diverged(
+    struct status *s, const struct status_member *member, const char *noun);
+/* Adds a condition, and returns true, if it is in a job or lacks its data. */
+bool status_check_held(struct status *s, const struct status_member *member);
+/* What a rebuild would lack. */
+void status_check_rebuild(struct status *s);
 
 #endif

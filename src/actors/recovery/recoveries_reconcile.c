@@ -238,7 +238,9 @@ policy_of(
 	return (struct reconcile_policy){ .noop = app_of(ctx)->noop,
 		.managed = managed,
 		.reopen = c->recover_non_writeable_primary,
-		.rejoin = c->auto_rejoin_old_primary,
+		.rejoin = config_given(c, CFG_auto_rejoin_old_primary)
+			      ? c->auto_rejoin_old_primary
+			      : c->auto_rebuild,
 		.rejoin_if_alone =
 		    !config_given(c, CFG_auto_rejoin_old_primary),
 		.rejoin_lost = c->rejoin_lost_replicas,

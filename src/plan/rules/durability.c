@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "control/feature.h"
+#include "control/job.h"
 #include "plan/sql.h"
 
 /* A semi-sync timeout of at least a day counts as one that does not expire. */
@@ -59,7 +60,8 @@ durability_acknowledges(const struct world *w, const struct member *replica,
 {
 	return world_is_fresh(w, replica) && replica->in->io_running &&
 	       replica->in->semi_sync_replica_status &&
-	       key_eq(replica->in->source_key, primary->key);
+	       key_eq(replica->in->source_key, primary->key) &&
+	       server_incomplete(w->control, replica->in) == NULL;
 }
 
 /* Priority 0 excludes a server only if DetectSemiSyncEnforcedQuery is in use.
@@ -68,7 +70,8 @@ bool
 durability_is_suitable(const struct world *w, const struct instance *in)
 {
 	if (!in->semi_sync_available || in->sql_delay > 0 || in->channels > 1 ||
-	    record_has_role(w->control, in->key, ROLE_RELEASED))
+	    record_has_role(w->control, in->key, ROLE_RELEASED) ||
+	    server_excluded(w->control, in) != NULL)
 		return false;
 	for (size_t i = 0; in->semi_sync_priority == 0 && i < w->n; i++)
 		if (w->at[i]->in->semi_sync_priority > 0)

@@ -1,0 +1,798 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Each active job, and each request for one, goes through this cycle:
+ *
+ *	probe its server, read reports, decide, store or act, pause
+ */
+#include "config.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <utlist.h>
+
+#include "actors/consensus/consensus.h"
+#include "actors/job/jobs_state.h"
+#include "actors/job/worker.h"
+#include "actors/world_board.h"
+#include "base/mem.h"
+#include "recovery/hook.h"
+
+#define TICK_IDLE DUR_S(1)
+#define TICK_BUSY DUR_MS(200)
+/* A step that has waited for longer is evaluated once a second. */
+#define STEP_YOUNG DUR_S(30)
+#define PROBE_LIMIT DUR_S(5)
+/* Operations and hooks have limits of their own. */
+#define ACTION_LIMIT DUR_S(30 * 86400)
+
+enum { REQUESTS_MAX = 64 };
+
+struct run {
+	struct run *next;
+	uint64_t id; /* 0: a request */
+	enum { IDLE, PROBING, INSPECTING, ACTING, SAVING, STORING } phase;
+	uint32_t serial; /* of the awaited answer */
+	mono_t due, members_probed;
+	wall_t step_began; /* of the step that "result" belongs to */
+	struct job_result result;
+	bool reported; /* the store that is awaited begins a step, or ends the
+			  job */
+
+	/* Of a request. */
+	struct ask ask;
+	struct arena arena;
+	struct control_job draft;
+	enum job_dry_run dry_run;
+};
+
+struct job_shared {
+	struct shared shared;
+	struct job_progress progress;
+};
+
+/* The published state that one decision is made from. */
+struct view {
+	struct world_board board;
+	struct arena arena;
+	struct job_input in;
+};
+
+/* ---- for other files ---- */
+
+static const char *
+board_key(uint64_t id, char out[24])
+{
+	snprintf(out, 24, "%" PRIu64, id);
+	return out;
+}
+
+bool
+job_progress_of(struct ctx *ctx, uint64_t id, struct job_progress *out)
+{
+	char key[24];
+	const struct job_shared *s =
+	    board_get(ctx, BOARD_JOB, board_key(id, key));
+
+	if (s == NULL)
+		return false;
+	*out = s->progress;
+	shared_unref(s);
+	return true;
+}
+
+const char *
+job_node_name(struct ctx *ctx, struct arena *a)
+{
+	const struct raft_shared *r = raft_shared_ref(ctx);
+	const char *name = arena_strdup(
+	    a, r != NULL && !r->by_lease ? r->address : app_of(ctx)->hostname);
+
+	shared_unref(r);
+	return name;
+}
+
+const char *
+job_save_directory(const struct config *c, struct arena *a)
+{
+	const char *file = c->sqlite3_data_file, *slash = strrchr(file, '/');
+
+	if (c->rebuild_save_directory[0] != '\0')
+		return c->rebuild_save_directory;
+	if (c->raft_enabled)
+		return arena_printf(
+		    a, "%s/saved-transactions", c->raft_data_dir);
+	if (c->rules.on_server || file[0] == '\0' ||
+	    strstr(file, ":memory:") != NULL)
+		return NULL;
+	return arena_printf(a, "%.*ssaved-transactions",
+	    slash != NULL ? (int)(slash + 1 - file) : 0, file);
+}
+
+struct job_policy
+job_policy_of(struct ctx *ctx, const struct config *c, struct arena *a)
+{
+	const struct raft_shared *r = raft_shared_ref(ctx);
+	bool group = r != NULL && !r->by_lease && r->n > 1;
+
+	shared_unref(r);
+	return (struct job_policy){ .auto_rebuild = c->auto_rebuild,
+		.max_transactions = c->auto_rebuild_max_transactions,
+		.max_concurrent = c->auto_rebuild_max_concurrent,
+		.bandwidth = c->rebuild_bandwidth_mb,
+		.rebuild_hook = c->rebuild_processes.count > 0,
+		.restart_hook = c->restart_processes.count > 0,
+		.donor_account = c->rebuild_donor_user[0] != '\0',
+		.tls = c->mysql_topology_use_mutual_tls,
+		.step_limit = DUR_S(c->job_step_timeout_seconds),
+		.drain = DUR_S(c->restart_drain_seconds),
+		.can_save = job_save_directory(c, a) != NULL,
+		.copies = group ? 2 : 1,
+		.node = job_node_name(ctx, a) };
+}
+
+uint32_t
+jobs_command(struct ctx *ctx, struct buf *command)
+{
+	uint32_t serial =
+	    act_request(ctx, app_of(ctx)->control, control_run, JOBS_ASK_LIMIT,
+		.command = { (const uint8_t *)command->data, command->len });
+
+	buf_fini(command);
+	return serial;
+}
+
+uint32_t
+jobs_operation(
+    struct ctx *ctx, const char *op, struct key server, struct key target)
+{
+	struct plan_request q = { .op = op,
+		.server = server,
+		.target = target,
+		.at = { .file = "" },
+		.pattern = "",
+		.text = "",
+		.user = "",
+		.password = "" };
+	struct buf b = { 0 };
+	uint32_t serial;
+
+	plan_request_pack(&b, &q);
+	serial = act_request(ctx, app_of(ctx)->moves, move_run, ACTION_LIMIT,
+	    .request = { (const uint8_t *)b.data, b.len },
+	    .user = "orchestrator", .client = "");
+	buf_fini(&b);
+	return serial;
+}
+
+bool
+jobs_may_act(struct ctx *ctx)
+{
+	return !app_of(ctx)->noop && raft_acting(ctx) != RAFT_NOT_ACTING;
+}
+
+void
+jobs_report(struct ctx *ctx, const struct control_job *job)
+{
+	const struct control_shared *c = control_shared_ref(ctx);
+	const struct control_cluster_record *r =
+	    record_by_id(c->control, job->cluster);
+	const char *text;
+	struct arena a;
+
+	arena_init(&a);
+	text = job_summary(job, NULL, &a);
+	act_log(
+	    ctx, job->state == JOB_FAILED ? LOG_ERROR : LOG_NOTICE, "%s", text);
+	act_send(ctx, app_of(ctx)->audit, audit_add,
+	    .type = job_kind_name(job->kind), .host = job->server.host,
+	    .port = job->server.port, .cluster = r != NULL ? r->name : "",
+	    .message = arena_printf(&a, "%s (requested by %s)", text,
+		job->user[0] != '\0' ? job->user : "anonymous"));
+	arena_fini(&a);
+	shared_unref(c);
+}
+
+/* ---- runs ---- */
+
+static void
+view_close(struct view *v)
+{
+	world_board_close(&v->board);
+	arena_fini(&v->arena);
+}
+
+/* The row of an active job, or the draft of a request; NULL: it has ended. */
+static const struct control_job *
+row_of(const struct run *run, const struct control *c)
+{
+	const struct control_job *job =
+	    run->id == 0 ? &run->draft : job_by_id(c, run->id);
+
+	return job != NULL && job->state <= JOB_RUNNING ? job : NULL;
+}
+
+/* A new server is not a member of the job's cluster yet. */
+static void
+open_world(struct view *v, struct ctx *ctx, const struct control *c,
+    const struct control_job *job)
+{
+	const struct control_cluster_record *r = record_by_id(c, job->cluster);
+
+	if (r == NULL || record_of(c, job->server) == r)
+		world_board_open_record(&v->board, ctx, job->cluster);
+	else
+		world_board_open(&v->board, ctx,
+		    (struct key[]){ r->primary, job->server }, 2);
+}
+
+/* false: the job has ended, and there is nothing to close. */
+static bool
+view_open(struct view *v, struct ctx *ctx, struct run *run)
+{
+	const struct control_shared *c = control_shared_ref(ctx);
+	const struct control_job *job = row_of(run, c->control);
+
+	if (job != NULL) {
+		arena_init(&v->arena);
+		open_world(v, ctx, c->control, job);
+		v->in = (struct job_input){ .arena = &v->arena,
+			.world = &v->board.world,
+			.record = record_by_id(
+			    v->board.world.control, job->cluster) };
+		job = v->in.job = row_of(run, v->board.world.control);
+		if (job == NULL)
+			view_close(v);
+	}
+	shared_unref(c);
+	if (job == NULL)
+		return false;
+	if (run->step_began.us != job->step_began.us) {
+		run->step_began = job->step_began;
+		run->result = (struct job_result){ 0 };
+		run->members_probed = (mono_t){ 0 };
+	}
+	v->in.result = run->result;
+	v->in.policy = job_policy_of(ctx, v->board.config->config, &v->arena);
+	for (unsigned i = 0; i < JOB_REPORTS; i++)
+		v->in.report[i].key = KEY_NONE;
+	return true;
+}
+
+static void
+drop_run(struct jobs *self, struct ctx *ctx, struct run *run)
+{
+	char key[24];
+
+	board_remove(ctx, BOARD_JOB, board_key(run->id, key));
+	LL_DELETE(self->runs, run);
+	arena_fini(&run->arena);
+	mem_free(run);
+}
+
+static void
+answer(struct jobs *self, struct ctx *ctx, struct run *run, enum err_code code,
+    const char *text, uint64_t id)
+{
+	act_answer(
+	    ctx, run->ask, job_requested, .code = code, .text = text, .id = id);
+	drop_run(self, ctx, run);
+}
+
+static void
+pause_run(struct run *run, struct ctx *ctx, dur_t pause)
+{
+	run->phase = IDLE;
+	run->serial = 0;
+	run->due = mono_add(act_now(ctx), pause);
+}
+
+static addr_t
+worker_of(const struct jobs *self, const struct control_job *job)
+{
+	return self->worker[1 + job->cluster % (JOB_WORKERS - 1)];
+}
+
+/* ---- actions ---- */
+
+static uint32_t
+run_hook(struct ctx *ctx, const struct job_decision *d, struct arena *a)
+{
+	struct hook_values values = { { 0 } };
+	struct buf b = { 0 };
+	uint32_t serial;
+
+	values.at[HOOK_NODE] = app_of(ctx)->hostname;
+	values.at[HOOK_JOB] = arena_printf(a, "%" PRIu64, d->job.id);
+	values.at[HOOK_SERVER_HOST] = d->job.server.host;
+	values.at[HOOK_SERVER_PORT] = arena_printf(a, "%u", d->job.server.port);
+	if (!key_is_none(d->target)) {
+		values.at[HOOK_DONOR_HOST] = d->target.host;
+		values.at[HOOK_DONOR_PORT] =
+		    arena_printf(a, "%u", d->target.port);
+		values.at[HOOK_SERVER_GTIDS] = d->executed;
+		values.at[HOOK_BANDWIDTH] =
+		    arena_printf(a, "%" PRIu64, d->job.bandwidth);
+	}
+	hook_values_pack(&b, &values);
+	serial = act_request(ctx, app_of(ctx)->hooks, hooks_run, ACTION_LIMIT,
+	    .key = d->what, .values = { (const uint8_t *)b.data, b.len });
+	buf_fini(&b);
+	return serial;
+}
+
+static uint32_t
+change_server(struct jobs *self, struct ctx *ctx, const struct job_decision *d)
+{
+	struct buf b = { 0 };
+	uint32_t serial;
+
+	pack_array(&b, d->statements);
+	for (unsigned i = 0; i < d->statements; i++)
+		pack_cstr(&b, d->statement[i]);
+	serial = act_request(ctx, worker_of(self, &d->job), worker_change,
+	    JOBS_ASK_LIMIT, .job = d->job.id, .revision = d->job.revision,
+	    .term = raft_acting(ctx),
+	    .statements = { (const uint8_t *)b.data, b.len },
+	    .executed = d->executed, .donor_host = d->target.host,
+	    .donor_port = d->action == JOB_CLONE ? d->target.port : 0,
+	    .tls = d->tls);
+	buf_fini(&b);
+	return serial;
+}
+
+static uint32_t
+take_over(struct ctx *ctx, const struct view *v, const struct job_decision *d)
+{
+	const struct member *primary =
+	    world_find(v->in.world, v->in.record->primary);
+
+	return act_request(ctx, app_of(ctx)->recoveries, recover_run,
+	    ACTION_LIMIT, .command = d->what,
+	    .cluster = primary->in->cluster_name, .host = "",
+	    .target_host = d->target.host, .target_port = d->target.port,
+	    .hooks = true, .user = d->job.user,
+	    .client = arena_printf(v->in.arena, "job %" PRIu64, d->job.id));
+}
+
+static uint32_t
+perform(struct jobs *self, struct ctx *ctx, const struct view *v,
+    const struct job_decision *d)
+{
+	char owner[OWNER_MAX];
+	struct buf b = { 0 };
+
+	acting_owner(ctx, raft_acting(ctx), owner);
+	switch (d->action) {
+	case JOB_OPERATION:
+		return jobs_operation(ctx, d->what, d->job.server, d->target);
+	case JOB_SQL:
+	case JOB_CLONE: return change_server(self, ctx, d);
+	case JOB_HOOK: return run_hook(ctx, d, v->in.arena);
+	case JOB_TAKEOVER: return take_over(ctx, v, d);
+	case JOB_SAVE:
+		return act_request(ctx, self->worker[0], worker_save,
+		    ACTION_LIMIT, .job = d->job.id);
+	case JOB_JOIN:
+		command_pack(&b, join_cluster, .at = act_wall(ctx),
+		    .cluster = d->job.cluster,
+		    .members = { .at = &d->job.server, .n = 1 },
+		    .owner = owner);
+		break;
+	case JOB_STORE:
+	case JOB_WAIT: job_command(&b, &d->job, act_wall(ctx), owner); break;
+	}
+	return jobs_command(ctx, &b);
+}
+
+/* ---- the cycle ---- */
+
+static void
+free_progress(struct shared *s)
+{
+	mem_free(s);
+}
+
+static void
+publish_progress(struct ctx *ctx, uint64_t id, const struct job_progress *p)
+{
+	struct job_shared *s;
+	char key[24];
+
+	if (p->total == 0) {
+		board_remove(ctx, BOARD_JOB, board_key(id, key));
+		return;
+	}
+	s = mem_zalloc(sizeof *s);
+	shared_init(&s->shared, free_progress);
+	s->progress = *p;
+	board_put(ctx, BOARD_JOB, board_key(id, key), s);
+}
+
+static void
+show_plan(struct jobs *self, struct ctx *ctx, struct run *run,
+    const struct view *v, const struct job_decision *d)
+{
+	struct buf text = { 0 };
+	struct json w;
+
+	json_init(&w, &text);
+	if (run->dry_run == JOB_PLAN_WORDS)
+		job_plan_words(&v->in, d, &text);
+	else
+		job_plan_json(&v->in, d, &w);
+	answer(self, ctx, run, ERR_NONE, buf_text(&text), 0);
+	buf_fini(&text);
+}
+
+static void
+decide(struct jobs *self, struct ctx *ctx, struct run *run, struct view *v)
+{
+	const struct control_job *was = v->in.job;
+	struct job_decision d;
+
+	job_decide(&v->in, &d);
+	if (run->id == 0 && d.job.state > JOB_RUNNING) {
+		answer(self, ctx, run, ERR_INVALID, d.job.error, 0);
+		return;
+	}
+	if (run->dry_run != JOB_FOR_REAL) {
+		show_plan(self, ctx, run, v, &d);
+		return;
+	}
+	publish_progress(ctx, run->id, &d.progress);
+	if (!jobs_may_act(ctx) && run->id == 0) {
+		answer(
+		    self, ctx, run, ERR_BUSY, "this node is not the leader", 0);
+	} else if (d.action == JOB_WAIT || !jobs_may_act(ctx)) {
+		pause_run(run, ctx,
+		    wall_sub(act_wall(ctx), was->step_began).us < STEP_YOUNG.us
+			? TICK_BUSY
+			: TICK_IDLE);
+	} else {
+		run->phase = d.action == JOB_STORE  ? STORING
+			     : d.action == JOB_SAVE ? SAVING
+						    : ACTING;
+		run->reported = d.job.step_began.us != was->step_began.us ||
+				d.job.state != was->state;
+		if (d.action != JOB_STORE)
+			run->result = (struct job_result){ .what = d.what };
+		run->serial = perform(self, ctx, v, &d);
+	}
+}
+
+static void
+probe_members(struct ctx *ctx, struct run *run, const struct view *v)
+{
+	if (mono_sub(act_now(ctx), run->members_probed).us < TICK_IDLE.us)
+		return;
+	run->members_probed = act_now(ctx);
+	for (size_t i = 0; i < v->in.world->n; i++) {
+		struct key key = v->in.world->at[i]->in->key;
+
+		if (!key_eq(key, v->in.job->server))
+			act_request(ctx, app_of(ctx)->directory, server_probe,
+			    PROBE_LIMIT, .host = key.host, .port = key.port);
+	}
+}
+
+static uint32_t
+inspect(struct jobs *self, struct ctx *ctx, const struct view *v,
+    const struct job_needs *needs)
+{
+	char name[JOB_REPORTS][KEY_TEXT_MAX];
+
+	for (unsigned i = 0; i < JOB_REPORTS; i++)
+		key_text(needs->report[i], name[i]);
+	return act_request(ctx, worker_of(self, v->in.job), worker_inspect,
+	    JOBS_ASK_LIMIT, .server = name[REPORT_SERVER],
+	    .donor = name[REPORT_DONOR], .primary = name[REPORT_PRIMARY],
+	    .full = needs->full);
+}
+
+/* Goes on from a phase that has ended. "reports" ends the phase INSPECTING. */
+static void
+advance(struct jobs *self, struct ctx *ctx, struct run *run, struct bin reports)
+{
+	struct job_needs needs;
+	struct view v;
+
+	if (!view_open(&v, ctx, run)) {
+		drop_run(self, ctx, run);
+		return;
+	}
+	job_needs(&v.in, &needs);
+	if (run->phase == IDLE && needs.probe_members)
+		probe_members(ctx, run, &v);
+	if (run->phase == IDLE && needs.probe_server &&
+	    world_find(v.in.world, v.in.job->server) != NULL) {
+		run->phase = PROBING;
+		run->serial = act_request(ctx, app_of(ctx)->directory,
+		    server_probe, PROBE_LIMIT, .host = v.in.job->server.host,
+		    .port = v.in.job->server.port, .thorough = needs.full);
+	} else if (run->phase != INSPECTING &&
+		   !key_is_none(needs.report[REPORT_SERVER])) {
+		run->phase = INSPECTING;
+		run->serial = inspect(self, ctx, &v, &needs);
+	} else {
+		if (run->phase == INSPECTING)
+			worker_read_reports(reports, v.in.report, &v.arena);
+		decide(self, ctx, run, &v);
+	}
+	view_close(&v);
+}
+
+static void
+begin_cycle(struct jobs *self, struct ctx *ctx, struct run *run)
+{
+	pause_run(run, ctx, DUR_ZERO);
+	advance(self, ctx, run, (struct bin){ 0 });
+}
+
+/* ---- answers ---- */
+
+static void
+take_result(struct job_result *r, const struct msg *m)
+{
+	uint32_t code = ERR_BUSY;
+	const char *error = "orchestrator is busy";
+
+	if (m->type == MSG_control_ran) {
+		code = as_control_ran(m)->code;
+		error = as_control_ran(m)->error;
+	} else if (m->type == MSG_move_ran) {
+		code = as_move_ran(m)->code;
+		error = as_move_ran(m)->error;
+	} else if (m->type == MSG_worker_done) {
+		code = as_worker_done(m)->code;
+		error = as_worker_done(m)->error;
+	} else if (m->type == MSG_hooks_ran) {
+		code = as_hooks_ran(m)->code;
+		error = as_hooks_ran(m)->error;
+		r->exit_status = as_hooks_ran(m)->exit_status;
+	} else if (m->type == MSG_recover_ran) {
+		const struct msg_recover_ran *ran = as_recover_ran(m);
+
+		code = ran->code;
+		error = ran->error;
+		r->attempted = ran->uid != NULL && ran->uid[0] != '\0';
+	}
+	if (code != ERR_NONE)
+		err_set(&r->err, (enum err_code)code, "%s",
+		    error != NULL ? error : "unknown error");
+}
+
+static void
+on_stored(
+    struct jobs *self, struct ctx *ctx, struct run *run, const struct msg *m)
+{
+	const struct control_shared *c = control_shared_ref(ctx);
+	struct job_result r = { 0 };
+	uint64_t id = 0;
+
+	take_result(&r, m);
+	if (r.err.code == ERR_NONE)
+		control_result_id(as_control_ran(m)->result, &id);
+	if ((run->reported || run->id == 0) &&
+	    job_by_id(c->control, id) != NULL)
+		jobs_report(ctx, job_by_id(c->control, id));
+	shared_unref(c);
+	if (run->id == 0) {
+		answer(self, ctx, run, r.err.code, r.err.text, id);
+		act_send(ctx, act_self(ctx), jobs_tick);
+	} else if (r.err.code == ERR_NONE && run->reported) {
+		begin_cycle(self, ctx, run);
+	} else {
+		pause_run(run, ctx, TICK_BUSY);
+	}
+}
+
+static void
+on_answer(
+    struct jobs *self, struct ctx *ctx, struct run *run, const struct msg *m)
+{
+	struct buf command = { 0 };
+
+	if (run->phase == STORING) {
+		on_stored(self, ctx, run, m);
+	} else if (run->phase == SAVING && m->type == MSG_worker_done &&
+		   as_worker_done(m)->code == ERR_NONE) {
+		buf_add(&command, as_worker_done(m)->command.data,
+		    as_worker_done(m)->command.len);
+		run->phase = ACTING;
+		run->serial = jobs_command(ctx, &command);
+	} else if (run->phase == ACTING || run->phase == SAVING) {
+		take_result(&run->result, m);
+		run->result.at = act_wall(ctx);
+		begin_cycle(self, ctx, run);
+	} else {
+		advance(self, ctx, run,
+		    m->type == MSG_worker_inspected
+			? as_worker_inspected(m)->reports
+			: (struct bin){ 0 });
+	}
+}
+
+/* ---- the actor ---- */
+
+static struct run *
+add_run(struct jobs *self, uint64_t id)
+{
+	struct run *run = mem_zalloc(sizeof *run);
+
+	run->id = id;
+	arena_init(&run->arena);
+	LL_APPEND(self->runs, run);
+	return run;
+}
+
+/* Returns why there can be no such job; NULL if the draft was made. */
+static const char *
+make_draft(struct run *run, struct ctx *ctx, const struct msg_job_request *q)
+{
+	struct key server = { q->host, q->port };
+	const struct control_job *other;
+	const char *refusal = NULL;
+	struct world_board b;
+	const struct control_cluster_record *r =
+	    world_board_open_record(&b, ctx, q->cluster);
+
+	other = job_of_cluster(b.world.control, q->cluster,
+	    q->kind == JOB_SWITCHOVER ? JOB_SCHEDULED : JOB_RUNNING);
+	if (r != NULL && q->kind != JOB_REBUILD)
+		server = q->kind == JOB_SWITCHOVER
+			     ? r->primary
+			     : job_first_restart(&b.world, r);
+	if (other != NULL) {
+		refusal = arena_printf(&run->arena,
+		    "job %" PRIu64
+		    " (%s) is already %s in this cluster. Wait for "
+		    "it, or run cancel-job",
+		    other->id, job_kind_name(other->kind),
+		    job_state_name(other->state));
+	} else if (r == NULL || key_is_none(server)) {
+		refusal = "the cluster has no replica";
+	} else {
+		run->draft = job_new((enum job_kind)q->kind, r,
+		    key_dup(server, &run->arena), act_wall(ctx));
+		run->draft.other = arena_strdup(&run->arena, q->other);
+		run->draft.named = q->other[0] != '\0';
+		run->draft.user = arena_printf(&run->arena, "%.255s", q->user);
+		run->draft.force = q->force;
+		run->draft.by_hook = q->by_hook;
+		run->draft.bandwidth =
+		    q->bandwidth >= 0 ? (uint64_t)q->bandwidth
+				      : b.config->config->rebuild_bandwidth_mb;
+		run->draft.not_before = (wall_t){ q->not_before_us };
+		run->draft.not_after = (wall_t){ q->not_after_us };
+	}
+	world_board_close(&b);
+	return refusal;
+}
+
+static void
+on_job_request(struct jobs *self, struct ctx *ctx, const struct msg *m)
+{
+	struct run *run = add_run(self, 0), *other;
+	const char *refusal = make_draft(run, ctx, as_job_request(m));
+	unsigned requests = 0;
+
+	run->ask = ask_of(m);
+	run->dry_run = (enum job_dry_run)as_job_request(m)->dry_run;
+	LL_FOREACH(self->runs, other)
+	requests += other->id == 0;
+	if (requests > REQUESTS_MAX)
+		refusal = "too many jobs are being checked. Try again";
+	if (refusal != NULL)
+		answer(self, ctx, run, ERR_INVALID, refusal, 0);
+	else
+		begin_cycle(self, ctx, run);
+}
+
+static void
+add_active_jobs(struct jobs *self, const struct control *c)
+{
+	const struct control_job *job;
+	struct control_iter it;
+	struct run *run;
+
+	control_each(c, CONTROL_job, &it);
+	while ((job = control_next(&it)) != NULL) {
+		if (job->state > JOB_RUNNING)
+			continue;
+		LL_SEARCH_SCALAR(self->runs, run, id, job->id);
+		if (run == NULL)
+			add_run(self, job->id);
+	}
+}
+
+static void
+on_jobs_tick(struct jobs *self, struct ctx *ctx)
+{
+	const struct control_shared *c = control_shared_ref(ctx);
+	bool acting = jobs_may_act(ctx);
+	struct run *run, *next;
+
+	if (c != NULL && acting)
+		add_active_jobs(self, c->control);
+	LL_FOREACH_SAFE(self->runs, run, next)
+	{
+		if (run->phase == IDLE && !acting)
+			drop_run(self, ctx, run);
+		else if (run->phase == IDLE && run->due.us <= act_now(ctx).us)
+			begin_cycle(self, ctx, run);
+	}
+	if (c != NULL && self->next_watch.us <= act_now(ctx).us) {
+		self->next_watch = mono_add(act_now(ctx), TICK_IDLE);
+		jobs_watch(self, ctx, c->control);
+	}
+	shared_unref(c);
+	act_cancel(ctx, &self->timer);
+	self->timer = act_after(
+	    ctx, self->runs != NULL ? TICK_BUSY : TICK_IDLE, jobs_tick);
+}
+
+static void
+dispatch_answer(struct jobs *self, struct ctx *ctx, const struct msg *m)
+{
+	struct run *run;
+
+	LL_SEARCH_SCALAR(self->runs, run, serial, m->serial);
+	if (run != NULL && m->serial != 0)
+		on_answer(self, ctx, run, m);
+	else if (m->serial == self->file_request)
+		jobs_file_done(self, ctx, m);
+}
+
+static void
+handle(void *self, struct ctx *ctx, struct msg *m)
+{
+	switch (m->type) {
+	case MSG_jobs_tick: on_jobs_tick(self, ctx); break;
+	case MSG_job_request: on_job_request(self, ctx, m); break;
+	case MSG_control_ran:
+	case MSG_hooks_ran:
+	case MSG_move_ran:
+	case MSG_recover_ran:
+	case MSG_server_probed:
+	case MSG_worker_done:
+	case MSG_worker_inspected:
+	case SYS_REFUSED: dispatch_answer(self, ctx, m); break;
+	default: act_unexpected(ctx, m);
+	}
+}
+
+static void
+init(void *state, struct ctx *ctx, const void *arg)
+{
+	const struct jobs_arg *a = arg;
+	struct jobs *self = state;
+
+	for (unsigned i = 0; i < JOB_WORKERS; i++)
+		self->worker[i] = act_spawn(ctx, &worker_class,
+		    &(struct worker_arg){ i }, a->first_home + (int)i);
+	self->timer = act_after(ctx, TICK_IDLE, jobs_tick);
+}
+
+static void
+fini(void *state, struct ctx *ctx)
+{
+	struct jobs *self = state;
+	struct run *run, *next;
+
+	(void)ctx;
+	LL_FOREACH_SAFE(self->runs, run, next)
+	{
+		arena_fini(&run->arena);
+		mem_free(run);
+	}
+}
+
+const struct actor_class jobs_class = {
+	.name = "jobs",
+	.size = sizeof(struct jobs),
+	.arg_size = sizeof(struct jobs_arg),
+	.init = init,
+	.handle = handle,
+	.fini = fini,
+};

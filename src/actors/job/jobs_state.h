@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The state of the actor "jobs"; for jobs*.c only. */
+#ifndef ORC_ACTORS_JOB_JOBS_STATE_H
+#define ORC_ACTORS_JOB_JOBS_STATE_H
+
+#include "actors/job/jobs.h"
+
+#define JOBS_ASK_LIMIT DUR_S(20)
+
+struct run;
+
+struct jobs {
+	addr_t worker[JOB_WORKERS];
+	struct run *runs;
+	timer_ref timer;
+	mono_t next_watch;
+
+	/* jobs_watch.c */
+	uint32_t file_request; /* to the first worker; 0: none */
+	mono_t file_retry;
+	uint64_t scanned; /* versions of the state and the configuration */
+	bool tracking;	  /* at that scan, a cluster had AutoRebuild */
+	mono_t next_stop;
+};
+
+/* Sends a control command, and frees the buffer. Returns the serial. */
+uint32_t jobs_command(struct ctx *ctx, struct buf *command);
+/* Requests a row of plans.def. Returns the serial. */
+uint32_t jobs_operation(
+    struct ctx *ctx, const char *op, struct key server, struct key target);
+/* Whether this node may change servers now. */
+bool jobs_may_act(struct ctx *ctx);
+/* Logs and audits a change of a job. */
+void jobs_report(struct ctx *ctx, const struct control_job *job);
+
+/* What is done apart from running jobs, once a second. */
+void jobs_watch(struct jobs *self, struct ctx *ctx, const struct control *c);
+/* The answer to file_request. */
+void jobs_file_done(struct jobs *self, struct ctx *ctx, const struct msg *m);
+
+#endif

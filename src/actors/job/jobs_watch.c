@@ -1,0 +1,233 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Saved files on every node; on the leader, AutoRebuild and failed clones. */
+#include "config.h"
+
+#include <string.h>
+
+#include "actors/cluster_config.h"
+#include "actors/consensus/consensus.h"
+#include "actors/job/jobs_state.h"
+#include "actors/world_board.h"
+#include "analysis/note.h"
+#include "control/feature.h"
+
+#define FILE_LIMIT DUR_S(86400)
+#define RETRY_PAUSE DUR_S(5)
+
+/* Leaves room in the control actor's mailbox when a fleet enables the key. */
+enum { COMMANDS_PER_SCAN = 32 };
+
+/* ---- saved transactions ---- */
+
+static bool
+is_expired(const struct control_job *job, struct ctx *ctx)
+{
+	const struct config_shared *c = config_ref(ctx);
+	dur_t life =
+	    DUR_S((int64_t)c->config->rebuild_save_expire_hours * 3600);
+
+	shared_unref(c);
+	return job->unacknowledged && job->state > JOB_RUNNING && life.us > 0 &&
+	       wall_sub(act_wall(ctx), job->ended).us > life.us;
+}
+
+/* The leader's own copy is an action of its job. */
+static void
+watch_files(struct jobs *self, struct ctx *ctx, const struct control *c)
+{
+	bool follows = in_raft_group(app_of(ctx)) && !jobs_may_act(ctx);
+	const struct control_job *job;
+	struct control_iter it;
+	const char *node;
+	struct arena a;
+
+	if (control_count(c, CONTROL_job) == 0 ||
+	    act_now(ctx).us < self->file_retry.us)
+		return;
+	arena_init(&a);
+	node = job_node_name(ctx, &a);
+	control_each(c, CONTROL_job, &it);
+	while (self->file_request == 0 && (job = control_next(&it)) != NULL) {
+		if (follows && job_wants_copy(c, job, node))
+			self->file_request = act_request(ctx, self->worker[0],
+			    worker_save, FILE_LIMIT, .job = job->id);
+		else if (job_saved_file(c, job->id, node) != NULL &&
+			 (job->discarded || is_expired(job, ctx)))
+			self->file_request = act_request(ctx, self->worker[0],
+			    worker_delete, FILE_LIMIT, .job = job->id);
+	}
+	arena_fini(&a);
+}
+
+void
+jobs_file_done(struct jobs *self, struct ctx *ctx, const struct msg *m)
+{
+	const struct msg_worker_done *done =
+	    m->type == MSG_worker_done ? as_worker_done(m) : NULL;
+	struct buf command = { 0 };
+
+	self->file_request = 0;
+	if (done == NULL)
+		return;
+	if (done->code == ERR_NONE) {
+		buf_add(&command, done->command.data, done->command.len);
+		self->file_request = jobs_command(ctx, &command);
+		return;
+	}
+	self->file_retry = mono_add(act_now(ctx), RETRY_PAUSE);
+	/* The job goes on as soon as any two nodes have a copy. */
+	if (done->code != ERR_CLOSED)
+		act_log(ctx, LOG_WARNING,
+		    "Cannot update this node's copy of saved transactions: %s",
+		    done->error);
+}
+
+/* ---- AutoRebuild ---- */
+
+static bool
+start_rebuild(struct ctx *ctx, const struct job_input *in, const char *owner)
+{
+	const struct control_cluster_member *member;
+	struct buf command = { 0 };
+	char name[KEY_TEXT_MAX];
+	struct control_iter it;
+	struct control_job job;
+
+	record_members(in->world->control, in->record->id, &it);
+	while ((member = control_next(&it)) != NULL &&
+	       (member->role != ROLE_FORMER_PRIMARY ||
+		   job_auto_refusal(in, member->key) != NULL))
+		;
+	if (member == NULL)
+		return false;
+	job = job_new(JOB_REBUILD, in->record, member->key, act_wall(ctx));
+	job.automatic = true;
+	job.user = "orchestrator";
+	job.bandwidth = in->policy.bandwidth;
+	act_log(ctx, LOG_NOTICE,
+	    "Rebuilding former primary %s (AutoRebuild): no client was told "
+	    "that "
+	    "its extra transactions had committed",
+	    key_text(member->key, name));
+	job_command(&command, &job, act_wall(ctx), owner);
+	jobs_command(ctx, &command);
+	return true;
+}
+
+struct scan {
+	char owner[OWNER_MAX];
+	unsigned commands;
+	bool started; /* one job per scan, so that the next one counts it */
+};
+
+static void
+scan_cluster(struct ctx *ctx, struct scan *s, uint64_t id)
+{
+	struct buf command = { 0 };
+	struct world_board b;
+	struct arena a;
+	struct job_input in = { .world = &b.world,
+		.arena = &a,
+		.record = world_board_open_record(&b, ctx, id) };
+
+	arena_init(&a);
+	in.policy = job_policy_of(ctx, b.config->config, &a);
+	if (in.record != NULL && job_track_lossless(&in, s->owner, &command)) {
+		jobs_command(ctx, &command);
+		s->commands++;
+	} else if (in.record != NULL && !s->started) {
+		s->started = start_rebuild(ctx, &in, s->owner);
+	}
+	arena_fini(&a);
+	world_board_close(&b);
+}
+
+static void
+watch_clusters(struct jobs *self, struct ctx *ctx, const struct control *c)
+{
+	uint64_t versions = board_version(ctx, BOARD_CONTROL) +
+			    board_version(ctx, BOARD_CONFIG);
+	const struct control_cluster_record *r;
+	struct scan s = { .commands = 0 };
+	struct control_iter it;
+
+	if (!self->tracking && self->scanned == versions)
+		return;
+	self->scanned = versions;
+	self->tracking = false;
+	acting_owner(ctx, raft_acting(ctx), s.owner);
+	control_each(c, CONTROL_cluster_record, &it);
+	while (
+	    s.commands < COMMANDS_PER_SCAN && (r = control_next(&it)) != NULL) {
+		const struct config_shared *config =
+		    cluster_config_of_record(ctx, r);
+
+		if (config->config->auto_rebuild ||
+		    job_lossless(c, r->primary) != NULL) {
+			self->tracking = true;
+			scan_cluster(ctx, &s, r->id);
+		}
+		shared_unref(config);
+	}
+}
+
+/* ---- failed clones ---- */
+
+struct search {
+	struct jobs *self;
+	struct ctx *ctx;
+	const struct control *c;
+};
+
+/* After a failed clone and a restart, the empty server starts its old channel.
+ */
+static void
+stop_empty_replicas(void *arg, const char *name, void *snapshot)
+{
+	const struct cluster_snap *snap = snapshot;
+	const struct search *q = arg;
+	char text[KEY_TEXT_MAX];
+
+	(void)name;
+	for (size_t i = 0; i < snap->n; i++) {
+		const struct instance *in = snap->members[i].in;
+		const struct control_cluster_record *r;
+		const struct control_job *job;
+
+		if (in->io_state != THREAD_RUNNING ||
+		    !in->semi_sync_replica_status ||
+		    !note_is_valid(&snap->members[i].health) ||
+		    server_incomplete(q->c, in) == NULL)
+			continue;
+		r = record_of(q->c, in->key);
+		job =
+		    r != NULL ? job_of_cluster(q->c, r->id, JOB_RUNNING) : NULL;
+		if (r == NULL || r->recovery != 0 ||
+		    (job != NULL && key_eq(job->server, in->key)) ||
+		    record_is_paused(r, act_wall(q->ctx)) ||
+		    control_maintenance(q->c, in->key) != NULL)
+			continue;
+		act_log(q->ctx, LOG_WARNING,
+		    "Stopping replication on %s, which acknowledges commits "
+		    "although it %s",
+		    key_text(in->key, text), server_incomplete(q->c, in));
+		jobs_operation(q->ctx, "stop-replica", in->key, KEY_NONE);
+		q->self->next_stop = mono_add(act_now(q->ctx), RETRY_PAUSE);
+	}
+}
+
+void
+jobs_watch(struct jobs *self, struct ctx *ctx, const struct control *c)
+{
+	if (app_of(ctx)->noop)
+		return;
+	watch_files(self, ctx, c);
+	if (!jobs_may_act(ctx))
+		return;
+	if (feature_level(c) >= FEATURE_4_1)
+		watch_clusters(self, ctx, c);
+	if (self->next_stop.us <= act_now(ctx).us &&
+	    !control_recoveries_disabled(c))
+		board_each(ctx, BOARD_CLUSTER, stop_empty_replicas,
+		    &(struct search){ self, ctx, c });
+}

@@ -1,0 +1,9 @@
+# SPDX-License-Identifier: Apache-2.0
+src_actors_libactors_a_SOURCES += \
+	%D%/jobs.c \
+	%D%/jobs.h \
+	%D%/jobs_state.h \
+	%D%/jobs_watch.c \
+	%D%/worker.c \
+	%D%/worker.h \
+	%D%/worker_save.c

@@ -1,0 +1,360 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reports and statements of jobs; see worker.h. */
+#include "config.h"
+
+#include "actors/job/worker.h"
+
+#include <string.h>
+
+#include "actors/cluster_config.h"
+#include "actors/consensus/consensus.h"
+#include "actors/preflight/preflight.h"
+#include "actors/session/connector.h"
+#include "base/mem.h"
+#include "plan/sql.h"
+
+#define LOGIN_LIMIT DUR_S(3)
+#define QUERY_LIMIT DUR_S(5)
+/* information_schema.TABLES is slow on a server with many tables. */
+#define FULL_QUERY_LIMIT DUR_S(30)
+/* A clone continues without its client. Only its first errors are awaited. */
+#define CLONE_WAIT DUR_S(1)
+
+enum depth { BASIC, CLONE, FULL };
+
+static const struct field {
+	size_t offset;
+	enum depth depth;
+	const char *mysql, *mariadb;
+} fields[] = {
+#define FIELD(name, depth, mysql, mariadb) \
+	{ offsetof(struct job_report, name), depth, mysql, mariadb },
+#include "recovery/job_report.def"
+#undef FIELD
+};
+
+/* ---- connections ---- */
+
+static bool
+query_within(
+    struct task *t, const char *sql, dur_t limit, struct text_table *result)
+{
+	if (blocking_query(t->my, sql, limit, result, &t->arena, &t->err) ==
+	    ERR_IO)
+		t->err.code = ERR_UNREACHABLE;
+	return t->err.code == ERR_NONE;
+}
+
+bool
+task_query(struct task *t, const char *sql, struct text_table *result)
+{
+	return query_within(t, sql, QUERY_LIMIT, result);
+}
+
+/* The first column, with newlines between the rows; NULL after an error. */
+static const char *
+query_text(struct task *t, const char *sql, dur_t limit)
+{
+	struct text_table table;
+	const char *text;
+	struct buf b = { 0 };
+
+	if (!query_within(t, sql, limit, &table))
+		return NULL;
+	for (size_t i = 0; i < table.rows; i++)
+		buf_printf(&b, "%s%s", i > 0 ? "\n" : "",
+		    table.cell[i * table.columns]);
+	text = arena_strdup(&t->arena, buf_text(&b));
+	buf_fini(&b);
+	return text;
+}
+
+static void
+disconnect(struct task *t)
+{
+	connect_drop(t->my);
+	shared_unref(t->config);
+	t->my = NULL;
+	t->config = NULL;
+}
+
+/* The address under which the probes reach the server. */
+static struct key
+address_of(struct task *t, struct key server)
+{
+	char text[KEY_TEXT_MAX];
+	const struct place *place =
+	    board_get(t->ctx, BOARD_PLACE, key_text(server, text));
+	const struct cluster_snap *snap =
+	    place != NULL ? board_get(t->ctx, BOARD_CLUSTER, place->cluster)
+			  : NULL;
+	struct key address = server;
+
+	for (size_t i = 0; snap != NULL && i < snap->n; i++)
+		if (key_eq(snap->members[i].in->key, server) &&
+		    key_valid(snap->members[i].in->asked_key))
+			address =
+			    key_dup(snap->members[i].in->asked_key, &t->arena);
+	shared_unref(snap);
+	shared_unref(place);
+	return address;
+}
+
+bool
+task_connect(struct task *t, struct key server, size_t packet_max)
+{
+	const struct preflight_shared *checked = preflight_ref(t->ctx, server);
+	struct connect_outcome out;
+	struct connect_options o;
+	const char *version;
+
+	t->config = cluster_config_for_login(t->ctx, server);
+	o = connector_options(t->config->config, address_of(t, server),
+	    checked != NULL && checked->result.needs_tls);
+	shared_unref(checked);
+	o.limit = DUR_US(o.connect_limit.us + LOGIN_LIMIT.us);
+	if (packet_max > 0)
+		o.packet_max = packet_max;
+	t->my = connect_server(&o, t->place, t->watch, &out);
+	if (t->my == NULL) {
+		err_set(&t->err, ERR_UNREACHABLE, "%s", out.text);
+		return false;
+	}
+	version = query_text(t, "SELECT @@global.version", QUERY_LIMIT);
+	t->mariadb = version != NULL && strstr(version, "MariaDB") != NULL;
+	return version != NULL;
+}
+
+static const char *
+read_field(struct task *t, size_t offset)
+{
+	const struct field *f = fields;
+	const char *sql;
+
+	while (f->offset != offset)
+		f++;
+	sql = t->mariadb ? f->mariadb : f->mysql;
+	if (sql == NULL)
+		return "";
+	return query_text(
+	    t, sql, f->depth == FULL ? FULL_QUERY_LIMIT : QUERY_LIMIT);
+}
+#define READ_FIELD(t, name) read_field((t), offsetof(struct job_report, name))
+
+static bool
+expect(struct task *t, const char *value, const char *wanted, const char *what)
+{
+	if (value != NULL && strcmp(value, wanted) != 0)
+		err_set(&t->err, ERR_INVALID, "%s", what);
+	return t->err.code == ERR_NONE;
+}
+
+bool
+task_check_identity(struct task *t, const struct control_job *job)
+{
+	return expect(t, READ_FIELD(t, identity), job->identity,
+	    "another server answers at its address");
+}
+
+/* ---- reports ---- */
+
+static void
+pack_report(struct task *t, const char *name, bool full, struct buf *out)
+{
+	const char *value[MEM_COUNT(fields)] = { 0 };
+	struct key key = key_of_text(name, &t->arena);
+	bool good = !key_is_none(key) && task_connect(t, key, 0);
+
+	for (size_t i = 0; good && i < MEM_COUNT(fields); i++) {
+		if (fields[i].depth == FULL && !full)
+			continue;
+		value[i] = read_field(t, fields[i].offset);
+		if (fields[i].depth != BASIC && t->err.code == ERR_SERVER)
+			err_clear(&t->err);
+		good = t->err.code == ERR_NONE;
+	}
+	pack_cstr(out, name);
+	pack_cstr(out, good ? NULL : t->err.text);
+	for (size_t i = 0; i < MEM_COUNT(fields); i++)
+		pack_cstr(out, value[i]);
+	err_clear(&t->err);
+	disconnect(t);
+}
+
+void
+worker_read_reports(
+    struct bin bytes, struct job_report report[JOB_REPORTS], struct arena *a)
+{
+	struct pcur c;
+
+	pcur_init(&c, bytes.data, bytes.len);
+	for (unsigned k = 0; bytes.len > 0 && k < JOB_REPORTS; k++) {
+		report[k].key = key_of_text(pcur_cstr(&c), a);
+		if (key_is_none(report[k].key))
+			report[k].key = KEY_NONE;
+		report[k].error = pcur_cstr(&c);
+		for (size_t i = 0; i < MEM_COUNT(fields); i++)
+			*(const char **)(void *)((char *)&report[k] +
+						 fields[i].offset) =
+			    pcur_cstr(&c);
+	}
+	for (unsigned k = 0; bytes.len == 0 && k < JOB_REPORTS; k++)
+		report[k].error = "orchestrator is busy";
+}
+
+/* The primary comes last, so that it has all that the others have from it. */
+static void
+on_worker_inspect(struct task *t, const struct msg *m)
+{
+	const struct msg_worker_inspect *q = as_worker_inspect(m);
+	struct buf b = { 0 };
+
+	pack_report(t, q->server, q->full, &b);
+	pack_report(t, q->donor, q->full, &b);
+	pack_report(t, q->primary, false, &b);
+	act_answer(t->ctx, ask_of(m), worker_inspected,
+	    .reports = { (const uint8_t *)b.data, b.len });
+	buf_fini(&b);
+}
+
+/* ---- changes ---- */
+
+/* The request may have waited, and so may each statement before this one. */
+static bool
+is_still_wanted(struct task *t, const struct msg_worker_change *q)
+{
+	const struct control_shared *c = control_shared_ref(t->ctx);
+	const struct control_job *job = job_by_id(c->control, q->job);
+
+	if (job == NULL || job->revision != q->revision ||
+	    raft_acting(t->ctx) != q->term || !raft_is_certain(t->ctx))
+		err_set(&t->err, ERR_UNREACHABLE,
+		    "the job or the leader has changed");
+	shared_unref(c);
+	return t->err.code == ERR_NONE;
+}
+
+static const char *
+clone_statement(struct task *t, const struct msg_worker_change *q)
+{
+	const struct config *c = t->config->config;
+	bool own = c->rebuild_donor_user[0] != '\0';
+	struct buf b = { 0 };
+	const char *text;
+
+	buf_str(&b, "CLONE INSTANCE FROM ");
+	sql_quote(&b, own ? c->rebuild_donor_user : c->mysql_topology_user);
+	buf_chr(&b, '@');
+	sql_quote(&b, q->donor_host);
+	buf_printf(&b, ":%u IDENTIFIED BY ", q->donor_port);
+	sql_quote(
+	    &b, own ? c->rebuild_donor_password : c->mysql_topology_password);
+	buf_str(&b, q->tls ? " REQUIRE SSL" : "");
+	text = arena_strdup(&t->arena, buf_text(&b));
+	buf_fini(&b);
+	return text;
+}
+
+static void
+start_clone(struct task *t, const struct msg_worker_change *q)
+{
+	struct text_table none;
+	struct err ignored = ERR_INIT;
+
+	if (expect(t, query_text(t, "SELECT @@global.read_only", QUERY_LIMIT),
+		"1", "the server is writable") &&
+	    expect(t, READ_FIELD(t, executed), q->executed,
+		"the server has committed a transaction since its check") &&
+	    is_still_wanted(t, q))
+		query_within(t, clone_statement(t, q), CLONE_WAIT, &none);
+	if (t->err.code == ERR_SERVER || t->err.code == ERR_INVALID)
+		blocking_query(t->my, "SET GLOBAL super_read_only = ON",
+		    QUERY_LIMIT, &none, &t->arena, &ignored);
+}
+
+static void
+change(struct task *t, const struct control_job *job,
+    const struct msg_worker_change *q)
+{
+	struct text_table none;
+	struct pcur c;
+	size_t n;
+
+	pcur_init(&c, q->statements.data, q->statements.len);
+	n = pcur_array(&c);
+	if (!task_connect(t, job->server, 0) || !task_check_identity(t, job) ||
+	    !task_query(
+		t, "SET SESSION sql_mode = '', lock_wait_timeout = 3", &none))
+		return;
+	for (size_t i = 0; i < n; i++)
+		if (!is_still_wanted(t, q) ||
+		    !task_query(t, pcur_cstr(&c), &none))
+			return;
+	if (q->donor_port != 0)
+		start_clone(t, q);
+}
+
+static void
+on_job_task(struct task *t, const struct msg *m, uint64_t id)
+{
+	const struct control_shared *c = control_shared_ref(t->ctx);
+	const struct control_job *job = job_by_id(c->control, id);
+	struct buf command = { 0 };
+
+	if (job == NULL)
+		err_set(&t->err, ERR_CLOSED, "the job has ended");
+	else if (m->type == MSG_worker_change)
+		change(t, job, as_worker_change(m));
+	else if (m->type == MSG_worker_save)
+		task_save(t, job, &command);
+	else
+		task_delete(t, c->control, job, &command);
+	act_answer(t->ctx, ask_of(m), worker_done, .code = t->err.code,
+	    .error = t->err.text,
+	    .command = { (const uint8_t *)command.data, command.len });
+	buf_fini(&command);
+	shared_unref(c);
+}
+
+/* ---- the actor ---- */
+
+static void
+handle(void *self, struct ctx *ctx, struct msg *m)
+{
+	const struct worker_arg *worker = self;
+	/* The checkers have the highest places. */
+	struct task t = { .ctx = ctx,
+		.place =
+		    CONNECT_PLACES - PREFLIGHT_CHECKERS - 1 - worker->number,
+		.watch = m->serial };
+
+	arena_init(&t.arena);
+	switch (m->type) {
+	case MSG_worker_inspect: on_worker_inspect(&t, m); break;
+	case MSG_worker_change:
+		on_job_task(&t, m, as_worker_change(m)->job);
+		break;
+	case MSG_worker_save: on_job_task(&t, m, as_worker_save(m)->job); break;
+	case MSG_worker_delete:
+		on_job_task(&t, m, as_worker_delete(m)->job);
+		break;
+	default: act_unexpected(ctx, m);
+	}
+	disconnect(&t);
+	arena_fini(&t.arena);
+}
+
+static void
+init(void *self, struct ctx *ctx, const void *arg)
+{
+	(void)ctx;
+	*(struct worker_arg *)self = *(const struct worker_arg *)arg;
+}
+
+const struct actor_class worker_class = {
+	.name = "worker",
+	.size = sizeof(struct worker_arg),
+	.arg_size = sizeof(struct worker_arg),
+	.init = init,
+	.handle = handle,
+};

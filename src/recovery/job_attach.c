@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The steps that return a rebuilt or restarted server to service. */
+#include "config.h"
+
+#include <string.h>
+
+#include "analysis/note.h"
+#include "plan/sql.h"
+#include "recovery/job_turn.h"
+
+/* A failed job waits this long for a chance to start replication again. */
+#define RESTORE_LIMIT DUR_S(30)
+
+/* Whether its channel is the one that it is to use. */
+static bool
+has_channel(const struct turn *t)
+{
+	const struct instance *in = t->server->in;
+
+	return key_eq(in->source_key, t->record->primary) ||
+	       (t->job->hold != HOLD_COPIED &&
+		   record_has_role(t->c, in->source_key, ROLE_REPLICA));
+}
+
+static void
+start_replication(struct turn *t)
+{
+	if (has_channel(t) && t->server->in->has_replication_credentials &&
+	    !sql_is_locked(t->server->in))
+		turn_act(t, JOB_OPERATION, "start-replica", KEY_NONE);
+	else
+		turn_act(t, JOB_OPERATION, "rejoin", t->record->primary);
+}
+
+/* Settings from SET GLOBAL were lost in the restart. */
+void
+job_step_attach(struct turn *t)
+{
+	const struct instance *in;
+
+	if (!turn_reachable(t) || !turn_may_act(t))
+		return;
+	in = t->server->in;
+	if (!in->read_only) {
+		turn_act(t, JOB_OPERATION, "set-read-only", KEY_NONE);
+	} else if (in->semi_sync_source_enabled && in->replicas.n == 0) {
+		turn_act(
+		    t, JOB_OPERATION, "disable-semi-sync-master", KEY_NONE);
+	} else if (in->last_sql_error[0] != '\0' &&
+		   t->in->result.what != NULL) {
+		turn_fail(t, "The SQL thread of %s has stopped: %s", t->name,
+		    in->last_sql_error);
+	} else if (!has_channel(t) || !instance_is_running(in)) {
+		start_replication(t);
+	} else if (t->job->acknowledging && in->semi_sync_available &&
+		   t->w->policy->durability.mode == DURABILITY_OFF &&
+		   !in->semi_sync_replica_enabled) {
+		turn_act(
+		    t, JOB_OPERATION, "enable-semi-sync-replica", KEY_NONE);
+	} else {
+		t->job->target =
+		    history_text(history_committed(t->primary->in, t->a), t->a);
+		turn_enter(t, "catch-up");
+	}
+}
+
+/* A replica that could not follow the server, whose logs begin at its copy. */
+static const struct member *
+find_stranded(const struct turn *t)
+{
+	struct history copied = history_parse(t->job->history, t->a);
+
+	for (size_t i = 0; i < t->w->n; i++) {
+		const struct member *m = t->w->at[i];
+
+		if (m != t->server && m != t->primary &&
+		    turn_member(t, m) != NULL && world_is_fresh(t->w, m) &&
+		    m->in->io_state == THREAD_RUNNING &&
+		    history_lacks(history_received(m->in, t->a), copied))
+			return m;
+	}
+	return NULL;
+}
+
+void
+job_step_catch_up(struct turn *t)
+{
+	const struct instance *in;
+
+	if (!turn_reachable(t))
+		return;
+	in = t->server->in;
+	if (in->last_sql_error[0] != '\0') {
+		turn_fail(t, "The SQL thread of %s has stopped: %s", t->name,
+		    in->last_sql_error);
+	} else if (!has_channel(t) || !instance_is_running(in) ||
+		   t->job->epoch != t->record->epoch) {
+		if (t->job->kind == JOB_REBUILD)
+			t->job->epoch = t->record->epoch;
+		if (t->job->epoch == t->record->epoch)
+			turn_enter(t, "attach");
+		else
+			turn_fail(t, "The primary has changed");
+	} else if (VIOLATED("caught_up",
+		       in->sql_delay == 0 &&
+			   (history_lacks(history_executed(in, t->a),
+				history_parse(t->job->target, t->a)) ||
+			       note_lags(
+				   in->lag_seconds, 0, t->w->policy->lag)))) {
+		turn_wait(t, "Waiting for %s to catch up", t->name);
+	} else if (t->job->kind != JOB_REBUILD) {
+		restart_advance(t);
+	} else if (VIOLATED("stranded", find_stranded(t) != NULL)) {
+		turn_wait(t,
+		    "Waiting for %s to receive the transactions that are not "
+		    "in "
+		    "the binary logs of %s",
+		    turn_name(t, find_stranded(t)->in->key), t->name);
+	} else {
+		turn_succeed(t);
+	}
+}
+
+void
+job_step_restore(struct turn *t)
+{
+	const struct job_result *last = &t->in->result;
+	const char *error = t->job->error;
+
+	if (t->server != NULL && world_is_fresh(t->w, t->server) &&
+	    instance_is_running(t->server->in))
+		turn_fail(t, "%s", error);
+	else if (last->what != NULL ||
+		 wall_sub(t->w->now, t->job->step_began).us > RESTORE_LIMIT.us)
+		turn_fail(t, "%s. %s is not replicating%s%s", error, t->name,
+		    last->err.code != ERR_NONE ? ": " : "", last->err.text);
+	else if (turn_reachable(t) && turn_may_act(t))
+		start_replication(t);
+}

@@ -1,0 +1,534 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The steps of a rebuild, up to a verified copy. job_check.c has its checks. */
+#include "config.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "plan/rules/preflight.h"
+#include "plan/sql.h"
+#include "recovery/extra.h"
+#include "recovery/job_turn.h"
+
+enum { COPY_ATTEMPTS = 3, ERROR_CLONE_DISK_SPACE = 3873 };
+
+#define HOOK_KEY "RebuildProcesses"
+
+/* ---- before data is dropped ---- */
+
+/* Everything up to the first copy was decided for one primary. */
+static bool
+is_same_epoch(struct turn *t)
+{
+	if (!VIOLATED("epoch",
+		t->job->epoch != t->record->epoch && t->job->attempt == 1))
+		return true;
+	turn_enter(t, "check");
+	return false;
+}
+
+static bool
+check_automatic(struct turn *t, const char *extra, const char *last_log)
+{
+	const char *doubt = auto_doubt(t, extra, last_log);
+
+	t->job->unacknowledged = doubt == NULL;
+	if (!VIOLATED("automatic", t->job->automatic && doubt != NULL))
+		return true;
+	return turn_fail(t,
+	    "%s is not rebuilt automatically: %s. Run: orchestrator-client -c "
+	    "rebuild -i %s",
+	    t->name, doubt, t->name);
+}
+
+static void
+warn_of_changes(struct turn *t)
+{
+	const struct instance *in = t->server->in;
+
+	if (in->sql_delay > 0)
+		turn_warn(t, "%s will lose its replication delay", t->name);
+	if (!t->job->by_hook)
+		turn_warn(t,
+		    "MySQL stops after the clone. Unless a supervisor or "
+		    "RestartProcesses starts it, the job waits for you to do "
+		    "so");
+}
+
+void
+job_step_check_rebuild(struct turn *t)
+{
+	struct control_job *job = t->job;
+
+	if (job->attempt == 0 && t->server != NULL) {
+		job->damaged = server_incomplete(t->c, t->server->in) != NULL;
+		job->replicating = t->server->in->io_state == THREAD_RUNNING ||
+				   t->server->in->sql_state == THREAD_RUNNING;
+		job->acknowledging = t->server->in->semi_sync_replica_enabled;
+	}
+	if (!rebuild_check(t))
+		return;
+	job->extra = rebuild_extra(t);
+	if (job->automatic && !check_automatic(t, job->extra, NULL))
+		return;
+	warn_of_changes(t);
+	job->attempt = 1;
+	job->epoch = t->record->epoch;
+	job->identity = t->in->report[REPORT_SERVER].identity;
+	job->other = turn_name(t, t->in->report[REPORT_DONOR].key);
+	job->hold = job->damaged ? HOLD_ERASED : HOLD_REBUILDING;
+	turn_enter(t, "fence");
+}
+
+static bool
+is_fenced(const struct turn *t)
+{
+	return strcmp(t->in->report[REPORT_SERVER].fenced, "1") == 0;
+}
+
+static bool
+is_stopped(const struct instance *in)
+{
+	return in->io_state <= THREAD_STOPPED &&
+	       in->sql_state <= THREAD_STOPPED;
+}
+
+static void
+set_read_only(struct turn *t)
+{
+	turn_statement(t, "SET GLOBAL %s = ON",
+	    sql_has_super(t->server->in) ? "super_read_only" : "read_only");
+}
+
+void
+job_step_fence(struct turn *t)
+{
+	if (!is_same_epoch(t) || !turn_may_act(t) || !turn_reachable(t) ||
+	    !turn_has_report(t, REPORT_SERVER))
+		return;
+	if (VIOLATED("fence", !is_fenced(t))) {
+		set_read_only(t);
+		turn_act(t, JOB_SQL, "SET GLOBAL read_only", KEY_NONE);
+	} else if (record_of(t->c, t->job->server) != t->record) {
+		turn_act(t, JOB_JOIN, "Joining the cluster", KEY_NONE);
+	} else if (is_stopped(t->server->in)) {
+		turn_enter(t, "compare");
+	} else if (turn_can_spare(t, t->server)) {
+		turn_act(t, JOB_OPERATION, "stop-replica", KEY_NONE);
+	}
+}
+
+/* Reports of the server and the primary, while changes are allowed. */
+static bool
+can_compare(struct turn *t)
+{
+	return turn_may_act(t) && turn_reachable(t) &&
+	       turn_has_report(t, REPORT_SERVER) &&
+	       turn_has_report(t, REPORT_PRIMARY);
+}
+
+void
+job_step_compare(struct turn *t)
+{
+	const char *extra;
+
+	if (!is_same_epoch(t) || !can_compare(t))
+		return;
+	if (!is_fenced(t) || !is_stopped(t->server->in)) {
+		turn_enter(t, "fence");
+		return;
+	}
+	if (!turn_handed_over(t))
+		return;
+	extra = rebuild_extra(t);
+	if (extra == NULL || strlen(extra) > CONTROL_LONG_MAX) {
+		turn_enter(t, "check");
+		return;
+	}
+	t->job->extra = extra;
+	t->job->history = t->in->report[REPORT_SERVER].executed;
+	turn_enter(t, extra[0] != '\0' ? "save" : "prepare");
+}
+
+static bool
+is_current_copy(
+    const struct control_saved_file *file, const struct control_job *job)
+{
+	return file != NULL && strcmp(file->gtids, job->extra) == 0;
+}
+
+bool
+job_wants_copy(
+    const struct control *c, const struct control_job *job, const char *node)
+{
+	return job->state == JOB_RUNNING && job->kind == JOB_REBUILD &&
+	       strcmp(job->step, "save") == 0 &&
+	       !is_current_copy(job_saved_file(c, job->id, node), job);
+}
+
+void
+job_step_save(struct turn *t)
+{
+	const struct control_saved_file *own = job_saved_file(t->c, t->job->id,
+					    t->in->policy.node),
+					*file;
+	const struct job_result *saved = turn_result(t, "Saving");
+	struct control_iter it;
+	unsigned copies = 0;
+
+	if (!is_same_epoch(t))
+		return;
+	if (!is_current_copy(own, t->job)) {
+		if (saved != NULL && saved->err.code != ERR_NONE &&
+		    saved->err.code != ERR_UNREACHABLE)
+			turn_fail(t,
+			    "Cannot save the extra transactions of %s: %s",
+			    t->name, saved->err.text);
+		else if (turn_reachable(t))
+			turn_act(t, JOB_SAVE, "Saving", KEY_NONE);
+		return;
+	}
+	job_saved_files(t->c, t->job->id, &it);
+	while ((file = control_next(&it)) != NULL)
+		copies += is_current_copy(file, t->job);
+	if (VIOLATED("second_copy", copies < t->in->policy.copies))
+		turn_wait(t,
+		    "No other raft node has saved a copy of the extra "
+		    "transactions yet. The log of each node has its errors");
+	else if (check_automatic(t, t->job->extra, own->last_log))
+		turn_enter(t, "prepare");
+}
+
+/* Whether all that the primary lacks now is in the saved file. */
+static bool
+is_all_saved(struct turn *t)
+{
+	const char *extra = rebuild_extra(t);
+
+	return MUTATED("all_saved") ||
+	       (extra != NULL &&
+		   (extra[0] == '\0' ||
+		       (strcmp(extra, t->job->extra) == 0 &&
+			   strcmp(t->in->report[REPORT_SERVER].executed,
+			       t->job->history) == 0)));
+}
+
+static void
+refuse_unsaved(struct turn *t)
+{
+	turn_fail(t,
+	    "The extra transactions of %s have changed since they were saved. "
+	    "Stop the clients that write to it, and repeat the rebuild",
+	    t->name);
+}
+
+/* The row of performance_schema.clone_status; see job_report.def. */
+struct clone_status {
+	const char *state, *began, *error;
+	uint64_t session, errnum;
+	bool dropped;
+};
+
+static const char *
+next_field(const char **text, struct arena *a)
+{
+	size_t n = strcspn(*text, "\t");
+	const char *field = arena_strndup(a, *text, n);
+
+	*text += n + ((*text)[n] == '\t');
+	return field;
+}
+
+static struct clone_status
+clone_status(const struct turn *t)
+{
+	const char *text = t->in->report[REPORT_SERVER].clone;
+	struct clone_status s;
+
+	text = text != NULL ? text : "";
+	s.state = next_field(&text, t->a);
+	s.began = next_field(&text, t->a);
+	s.session = strtoull(next_field(&text, t->a), NULL, 10);
+	s.errnum = strtoull(next_field(&text, t->a), NULL, 10);
+	s.dropped = strtoull(next_field(&text, t->a), NULL, 10) > 0;
+	s.error = text;
+	return s;
+}
+
+/* After a failed clone and a restart, the channel would start by itself. */
+static void
+remove_channel(struct turn *t)
+{
+	const struct instance *in = t->server->in;
+	struct buf stop = { 0 }, reset = { 0 };
+
+	set_read_only(t);
+	turn_statement(t, "SET PERSIST read_only = ON");
+	if (in->channels > 0) {
+		sql_threads(&stop, in, SQL_STOP);
+		sql_threads(&reset, in, SQL_RESET_ALL);
+		turn_statement(t, "%s", buf_text(&stop));
+		turn_statement(t, "%s", buf_text(&reset));
+	}
+	buf_fini(&stop);
+	buf_fini(&reset);
+	turn_act(t, JOB_SQL, "RESET REPLICA ALL", KEY_NONE);
+}
+
+void
+job_step_prepare(struct turn *t)
+{
+	const struct job_result *reset = turn_result(t, "RESET REPLICA ALL");
+	const struct job_report *donor = &t->in->report[REPORT_DONOR];
+	struct control_job *job = t->job;
+
+	if (!is_same_epoch(t) || !rebuild_check(t))
+		return;
+	if (job->attempt == 1 && !is_stopped(t->server->in)) {
+		turn_enter(t, "fence");
+	} else if (!is_all_saved(t)) {
+		refuse_unsaved(t);
+	} else if (!job->by_hook &&
+		   (reset == NULL || reset->err.code != ERR_NONE ||
+		       instance_is_replica(t->server->in))) {
+		remove_channel(t);
+	} else {
+		job->other = turn_name(t, donor->key);
+		job->target = arena_printf(t->a, "%s%s%s", donor->executed,
+		    donor->replicated[0] != '\0' ? "," : "", donor->replicated);
+		job->clone_mark = clone_status(t).began;
+		job->hold = HOLD_ERASED;
+		turn_enter(t, "copy");
+	}
+}
+
+/* ---- the copy ---- */
+
+/* This attempt has not touched the data of the server. */
+static void
+keep_data(struct turn *t)
+{
+	if (!t->job->damaged)
+		t->job->hold = HOLD_REBUILDING;
+}
+
+static void
+copy_failed(struct turn *t, const char *error, bool hopeless)
+{
+	struct control_job *job = t->job;
+
+	job->damaged = true;
+	if (job->canceled_by[0] != '\0') {
+		turn_fail(t, "Canceled by %s", job->canceled_by);
+	} else if (hopeless || job->attempt >= COPY_ATTEMPTS) {
+		turn_fail(t, "The copy from %s failed: %s", job->other, error);
+	} else {
+		job->attempt++;
+		turn_enter(t, "prepare");
+		job->message = arena_printf(t->a,
+		    "The copy from %s failed, and is repeated: %.500s",
+		    job->other, error);
+	}
+}
+
+static void
+copy_by_hook(struct turn *t)
+{
+	const struct job_result *hook = turn_result(t, HOOK_KEY);
+	const struct job_report *server = &t->in->report[REPORT_SERVER];
+
+	if (hook == NULL) {
+		/* An earlier leader's hook may have stopped the server. */
+		if (!turn_may_act(t) ||
+		    (server->error == NULL && !can_compare(t)))
+			return;
+		if (server->error == NULL && !is_all_saved(t)) {
+			refuse_unsaved(t);
+			return;
+		}
+		t->out->executed =
+		    server->error == NULL ? server->executed : NULL;
+		turn_act(
+		    t, JOB_HOOK, HOOK_KEY, key_of_text(t->job->other, t->a));
+	} else if (hook->err.code == ERR_NONE) {
+		turn_enter(t, "verify");
+	} else if (hook->exit_status == JOB_EXIT_UNCHANGED &&
+		   server->error == NULL && !t->job->damaged &&
+		   strcmp(server->executed, t->job->history) == 0) {
+		keep_data(t);
+		turn_fail(t, "%s. The data of %s is unchanged", hook->err.text,
+		    t->name);
+	} else {
+		copy_failed(t, hook->err.text, true);
+	}
+}
+
+static void
+start_clone(struct turn *t)
+{
+	const struct member *donor =
+	    world_find(t->w, key_of_text(t->job->other, t->a));
+	struct buf address = { 0 };
+	struct key key;
+
+	if (!can_compare(t))
+		return;
+	if (donor == NULL || !is_all_saved(t)) {
+		keep_data(t);
+		if (donor == NULL)
+			turn_fail(
+			    t, "The donor %s was forgotten", t->job->other);
+		else
+			refuse_unsaved(t);
+		return;
+	}
+	key = (struct key){ preflight_source_host(t->w, donor),
+		donor->in->key.port };
+	sql_quote(&address, turn_name(t, key));
+	turn_statement(
+	    t, "SET GLOBAL clone_valid_donor_list = %s", buf_text(&address));
+	turn_statement(t, "SET GLOBAL clone_max_data_bandwidth = %" PRIu64,
+	    t->job->bandwidth);
+	turn_statement(t, "SET GLOBAL super_read_only = OFF");
+	buf_fini(&address);
+	t->out->executed = t->in->report[REPORT_SERVER].executed;
+	t->out->tls = t->in->policy.tls || donor->in->allow_tls;
+	turn_act(t, JOB_CLONE, "CLONE", key);
+}
+
+static void
+note_progress(struct turn *t)
+{
+	const char *text = t->in->report[REPORT_SERVER].progress;
+	double elapsed =
+	    (double)wall_sub(t->w->now, t->job->step_began).us / 1e6;
+	struct job_progress *p = &t->out->progress;
+
+	text = text != NULL ? text : "";
+	snprintf(p->stage, sizeof p->stage, "%s", next_field(&text, t->a));
+	p->bytes = strtoull(next_field(&text, t->a), NULL, 10);
+	p->total = strtoull(next_field(&text, t->a), NULL, 10);
+	if (p->total < p->bytes)
+		p->total = p->bytes;
+	p->remaining_s =
+	    p->bytes == 0 ? -1
+			  : (int64_t)(elapsed * (double)(p->total - p->bytes) /
+				      (double)p->bytes);
+}
+
+/* Without a supervisor, MySQL exits after a clone. */
+static void
+await_start(struct turn *t)
+{
+	const struct job_result *hook = turn_result(t, "RestartProcesses");
+	bool down = t->server != NULL &&
+		    t->server->health.error_code == ERR_UNREACHABLE;
+
+	if (down && t->in->policy.restart_hook && hook == NULL &&
+	    !record_is_paused(t->record, t->w->now))
+		turn_act(t, JOB_HOOK, "RestartProcesses", KEY_NONE);
+	else
+		turn_wait(t,
+		    "Waiting for %s to start. MySQL stops after a clone; if no "
+		    "supervisor restarts it, start it",
+		    t->name);
+}
+
+/* The result of the statement says little: it is 3707 after a success. */
+static void
+copy_by_clone(struct turn *t)
+{
+	const struct job_report *server = &t->in->report[REPORT_SERVER];
+	const struct job_result *sent = turn_result(t, "CLONE");
+	struct clone_status s = clone_status(t);
+	bool canceled = t->job->canceled_by[0] != '\0';
+
+	if (server->error != NULL) {
+		await_start(t);
+	} else if (server->clone == NULL) {
+		turn_wait(t,
+		    "Cannot read performance_schema.clone_status on %s. Check "
+		    "that the clone plugin is loaded after a restart",
+		    t->name);
+	} else if (s.state[0] == '\0' ||
+		   strcmp(s.began, t->job->clone_mark) == 0) {
+		bool refused = sent != NULL && sent->err.code != ERR_NONE &&
+			       sent->err.code != ERR_UNREACHABLE;
+
+		if (canceled || refused)
+			keep_data(t);
+		if (refused)
+			turn_fail(t, "CLONE failed on %s: %s", t->name,
+			    sent->err.text);
+		else if (!canceled)
+			start_clone(t);
+	} else if (strcmp(s.state, "Completed") == 0) {
+		turn_enter(t, "verify");
+	} else if (strcmp(s.state, "Failed") != 0) {
+		note_progress(t);
+		turn_wait(t, "Cloning %s from %s", t->name, t->job->other);
+		if (canceled) {
+			turn_statement(t, "KILL QUERY %" PRIu64, s.session);
+			t->out->action = JOB_SQL;
+			t->out->what = "KILL QUERY";
+		}
+	} else if (s.dropped || t->job->damaged ||
+		   strcmp(server->executed, t->job->history) != 0) {
+		copy_failed(t, s.error, s.errnum == ERROR_CLONE_DISK_SPACE);
+	} else {
+		keep_data(t);
+		turn_fail(t,
+		    "CLONE failed, and the data of %s is unchanged: %s",
+		    t->name, s.error);
+	}
+}
+
+void
+job_step_copy(struct turn *t)
+{
+	if (t->job->by_hook)
+		copy_by_hook(t);
+	else
+		copy_by_clone(t);
+}
+
+static struct history
+parse_history(const struct turn *t, const char *text)
+{
+	return sql_is_mariadb(t->server->in)
+		   ? history_parse_position(text, t->a)
+		   : history_parse_set(text, t->a);
+}
+
+void
+job_step_verify(struct turn *t)
+{
+	const struct job_report *server = &t->in->report[REPORT_SERVER];
+	const char *has, *extra;
+
+	if (!turn_reachable(t) || !turn_has_report(t, REPORT_SERVER) ||
+	    !turn_has_report(t, REPORT_PRIMARY))
+		return;
+	has = arena_printf(t->a, "%s%s%s", server->executed,
+	    server->replicated[0] != '\0' ? "," : "", server->replicated);
+	extra = rebuild_extra(t);
+	if (VIOLATED("copy_complete", !history_contains(parse_history(t, has),
+					  parse_history(t, t->job->target)))) {
+		turn_fail(t,
+		    "After the copy, %s lacks transactions that the donor %s "
+		    "had. A hook must set gtid_purged or gtid_slave_pos",
+		    t->name, t->job->other);
+	} else if (VIOLATED("copy_subset", extra == NULL || extra[0] != '\0')) {
+		turn_fail(t,
+		    "After the copy, %s has transactions that the primary "
+		    "lacks: %.300s",
+		    t->name, extra != NULL ? extra : "");
+	} else {
+		t->job->identity = server->identity;
+		t->job->history = has;
+		t->job->hold = HOLD_COPIED;
+		turn_enter(t, "attach");
+	}
+}

@@ -1,0 +1,350 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The steps of a rolling restart, and of a scheduled switchover. */
+#include "config.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "plan/sql.h"
+#include "recovery/job_turn.h"
+#include "topology/version.h"
+
+#define HOOK_KEY "RestartProcesses"
+#define TAKEOVER "graceful-master-takeover"
+#define TAKEOVER_AUTO "graceful-master-takeover-auto"
+
+/* ---- the switchover ---- */
+
+/* Plans it as things stand. Returns the candidate, or KEY_NONE and the error.
+ */
+static struct key
+plan_switchover(const struct turn *t, struct key target, bool start_old,
+    bool force, struct err *err)
+{
+	struct plan_request q = { .op = "graceful-takeover",
+		.server = t->record->primary,
+		.target = target,
+		.number = start_old,
+		.force = force,
+		.at = { .file = "" },
+		.pattern = "",
+		.text = "",
+		.user = "",
+		.password = "" };
+	struct key chosen = KEY_NONE;
+	struct plan p;
+
+	plan_init(&p);
+	if (plan_make_whole(&p, &q, t->w, err) == ERR_NONE)
+		chosen = key_dup(p.chosen, t->a);
+	plan_fini(&p);
+	return chosen;
+}
+
+static struct key
+named_candidate(const struct turn *t)
+{
+	return t->job->named ? key_of_text(t->job->other, t->a) : KEY_NONE;
+}
+
+/*
+ * During an upgrade the former primary is older than the candidate, and must
+ * not replicate from it before its own restart.
+ */
+static const char *
+choose_takeover(const struct turn *t, struct key *candidate, struct err *err)
+{
+	const struct member *m;
+	bool start_old;
+
+	*candidate = plan_switchover(t, named_candidate(t), true, true, err);
+	m = world_find(t->w, *candidate);
+	if (m == NULL)
+		return NULL;
+	start_old = t->job->kind == JOB_SWITCHOVER ||
+		    may_replicate(t->w, t->primary, m, NULL, NULL) == ERR_NONE;
+	if (key_is_none(plan_switchover(t, *candidate, start_old, false, err)))
+		return NULL;
+	return start_old ? TAKEOVER_AUTO : TAKEOVER;
+}
+
+static bool
+check_switchover(struct turn *t)
+{
+	struct err err = ERR_INIT;
+	struct key candidate;
+
+	return choose_takeover(t, &candidate, &err) != NULL ||
+	       turn_fail(t, "The switchover would be refused: %s", err.text);
+}
+
+static bool
+is_same_primary(struct turn *t)
+{
+	return !VIOLATED("same_primary", t->job->epoch != t->record->epoch) ||
+	       turn_fail(t,
+		   "A promotion has taken place since the job was requested. "
+		   "The primary is %s",
+		   turn_name(t, t->record->primary));
+}
+
+static bool
+is_in_window(struct turn *t)
+{
+	char end[WALL_TEXT_MAX];
+
+	if (!VIOLATED("window", t->job->not_after.us != 0 &&
+				    t->w->now.us > t->job->not_after.us))
+		return true;
+	return turn_fail(t, "The time window ended at %s%s%s",
+	    wall_text(t->job->not_after, end),
+	    t->job->message[0] != '\0' ? ". Last state: " : "",
+	    t->job->message);
+}
+
+void
+job_step_await_window(struct turn *t)
+{
+	const struct control_job *other =
+	    job_of_cluster(t->c, t->record->id, JOB_RUNNING);
+	char start[WALL_TEXT_MAX];
+
+	if (!is_in_window(t) || !is_same_primary(t))
+		return;
+	if (t->job->id == 0) {
+		if (t->primary != NULL ? check_switchover(t) : turn_may_act(t))
+			turn_enter(t, "wait");
+	} else if (t->w->now.us < t->job->not_before.us) {
+		turn_wait(t, "Waiting until %s",
+		    wall_text(t->job->not_before, start));
+	} else if (other != NULL) {
+		turn_wait(t, "Waiting for job %" PRIu64 " to end", other->id);
+	} else {
+		t->job->state = JOB_RUNNING;
+		turn_enter(t, "switchover");
+	}
+}
+
+static void
+finish_switchover(struct turn *t)
+{
+	t->job->other = turn_name(t, t->record->primary);
+	t->job->epoch = t->record->epoch;
+	if (t->job->kind == JOB_SWITCHOVER)
+		turn_succeed(t);
+	else
+		turn_enter(t, "check");
+}
+
+void
+job_step_switchover(struct turn *t)
+{
+	const struct control_cluster_tenure *tenure =
+	    record_tenure(t->c, t->record);
+	const struct job_result *last = &t->in->result;
+	struct err err = ERR_INIT;
+	struct key candidate;
+	const char *command;
+
+	if (t->record->recovery != 0) {
+		turn_wait(t, "A failover or switchover is running");
+	} else if (tenure->epoch > t->job->epoch &&
+		   tenure->cause == CAUSE_SWITCHOVER &&
+		   key_eq(tenure->predecessor, t->job->server)) {
+		finish_switchover(t);
+	} else if (last->attempted) {
+		turn_fail(t, "The switchover failed: %s", last->err.text);
+	} else if (is_same_primary(t) && is_in_window(t) && turn_may_act(t)) {
+		command = choose_takeover(t, &candidate, &err);
+		if (command != NULL)
+			turn_act(t, JOB_TAKEOVER, command, candidate);
+		else if (t->job->kind == JOB_SWITCHOVER || err.code == ERR_BUSY)
+			turn_wait(t, "The switchover is refused: %s", err.text);
+		else
+			turn_fail(t, "The switchover is refused: %s", err.text);
+	}
+}
+
+/* ---- the order of a rolling restart ---- */
+
+/* In an upgrade, a replica must never be older than its source. */
+static const struct member *
+next_replica(const struct world *w, const struct control_cluster_record *r,
+    const char *done)
+{
+	const struct member *next = NULL;
+	char name[KEY_TEXT_MAX];
+
+	for (size_t i = 0; i < w->n; i++) {
+		const struct member *m = w->at[i];
+
+		if (record_of(w->control, m->in->key) == r &&
+		    record_has_role(w->control, m->in->key, ROLE_REPLICA) &&
+		    !instance_is_binlog_server(m->in) &&
+		    !control_lists(done, key_text(m->in->key, name)) &&
+		    (next == NULL || VIOLATED("deepest_first",
+					 m->in->replication_depth >
+					     next->in->replication_depth)))
+			next = m;
+	}
+	return next;
+}
+
+const struct member *
+restart_next(const struct turn *t, const char *done)
+{
+	return next_replica(t->w, t->record, done);
+}
+
+struct key
+job_first_restart(const struct world *w, const struct control_cluster_record *r)
+{
+	const struct member *m = next_replica(w, r, "");
+
+	return m != NULL ? m->in->key : KEY_NONE;
+}
+
+static bool
+has_switched_over(const struct turn *t)
+{
+	return control_lists(t->job->done, turn_name(t, t->record->primary));
+}
+
+void
+restart_advance(struct turn *t)
+{
+	struct control_job *job = t->job;
+	const struct member *next;
+
+	job->done = arena_printf(t->a, "%s%s%s", job->done,
+	    job->done[0] != '\0' ? "," : "", t->name);
+	job->hold = HOLD_NONE;
+	next = restart_next(t, job->done);
+	if (has_switched_over(t)) {
+		turn_succeed(t);
+		return;
+	}
+	job->server = next != NULL ? next->in->key : t->record->primary;
+	turn_enter(t, next != NULL ? "check" : "switchover");
+}
+
+/* ---- one server ---- */
+
+static bool
+check_restartable(struct turn *t, const struct member *m)
+{
+	const struct instance *in = m->in;
+	const char *name = turn_name(t, in->key);
+
+	if (instance_is_group_member(in) || in->wsrep_on || in->is_co_primary ||
+	    in->channels > 1)
+		return turn_fail(t,
+		    "%s is a co-primary, or uses Group Replication, Galera or "
+		    "several channels, which a rolling restart does not "
+		    "support",
+		    name);
+	if (VIOLATED("restart_hook",
+		!t->in->policy.restart_hook &&
+		    (sql_is_mariadb(in) ||
+			!version_at_least(
+			    version_parse(in->version), 8, 0, 4))))
+		return turn_fail(t,
+		    "%s (%s) has no RESTART statement. Set RestartProcesses",
+		    name, in->version);
+	if (m == t->primary)
+		return true;
+	if (VIOLATED("all_healthy", !world_is_fresh(t->w, m) ||
+					!instance_is_running(in) ||
+					server_excluded(t->c, in) != NULL))
+		return turn_fail(t,
+		    "%s is unreachable or is not replicating. Repair or forget "
+		    "it first",
+		    name);
+	return turn_can_spare(t, m);
+}
+
+/* At the request: whatever would stop the job half way. */
+static bool
+check_cluster(struct turn *t)
+{
+	for (size_t i = 0; i < t->w->n; i++) {
+		const struct member *m = t->w->at[i];
+		const struct control_cluster_member *row = turn_member(t, m);
+
+		if (row == NULL || instance_is_binlog_server(m->in))
+			continue;
+		if (row->role != ROLE_REPLICA && m != t->primary)
+			turn_warn(t, "%s is not restarted: its role is %s",
+			    turn_name(t, m->in->key), role_name(row->role));
+		else if (!check_restartable(t, m))
+			return false;
+	}
+	if (!t->in->policy.restart_hook)
+		turn_warn(t, "RESTART needs a supervisor such as systemd or "
+			     "mysqld_safe, "
+			     "which cannot be checked in advance");
+	return check_switchover(t);
+}
+
+void
+job_step_check_restart(struct turn *t)
+{
+	if (!is_same_primary(t) || !turn_may_act(t) ||
+	    (t->job->id == 0 && !check_cluster(t)) || !turn_reachable(t) ||
+	    !turn_has_report(t, REPORT_SERVER) ||
+	    (!t->in->policy.restart_hook &&
+		!turn_has_privilege(t, REPORT_SERVER, "SHUTDOWN")) ||
+	    !turn_can_spare(t, t->server))
+		return;
+	t->job->identity = t->in->report[REPORT_SERVER].identity;
+	t->job->replicating = true;
+	t->job->acknowledging = t->server->in->semi_sync_replica_enabled;
+	t->job->hold = HOLD_DRAINED;
+	turn_enter(t, "drain");
+}
+
+void
+job_step_drain(struct turn *t)
+{
+	if (!is_same_primary(t) || !turn_may_act(t) || !turn_reachable(t))
+		return;
+	/* A shorter uptime would hide the restart. */
+	if (VIOLATED("drain", wall_sub(t->w->now, t->job->step_began).us <
+				  t->in->policy.drain.us) ||
+	    t->server->health.uptime < UPTIME_MIN_S)
+		return;
+	if (turn_acknowledges(t, t->server)) {
+		if (turn_can_spare(t, t->server))
+			turn_act(t, JOB_OPERATION, "stop-replica", KEY_NONE);
+	} else if (turn_handed_over(t)) {
+		t->job->booted = server_booted(t->server);
+		t->job->hold = HOLD_RESTARTING;
+		turn_enter(t, "restart");
+	}
+}
+
+void
+job_step_restart(struct turn *t)
+{
+	bool by_hook = t->in->policy.restart_hook;
+	const struct job_result *last = &t->in->result;
+	bool running = t->server != NULL && world_is_fresh(t->w, t->server);
+
+	if (last->err.code != ERR_NONE &&
+	    (by_hook || last->err.code != ERR_UNREACHABLE)) {
+		turn_fail(t, "Cannot restart %s: %s", t->name, last->err.text);
+	} else if (running && server_restarted(t->server, t->job->booted)) {
+		t->job->hold = HOLD_DRAINED;
+		turn_enter(t, "attach");
+	} else if (last->what != NULL || !running) {
+		turn_wait(t, "Waiting for %s to restart", t->name);
+	} else if (t->primary == NULL || !world_is_fresh(t->w, t->primary)) {
+		/* The hold would keep a failover from promoting the server. */
+		turn_fail(t, "The primary is unreachable");
+	} else if (is_same_primary(t) && turn_may_act(t)) {
+		if (!by_hook)
+			turn_statement(t, "RESTART");
+		turn_act(t, by_hook ? JOB_HOOK : JOB_SQL,
+		    by_hook ? HOOK_KEY : "RESTART", KEY_NONE);
+	}
+}

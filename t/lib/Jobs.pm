@@ -1,0 +1,250 @@
+# SPDX-License-Identifier: Apache-2.0
+#
+# Jobs: a semi-sync cluster that is set up as doc/rebuild.md says.
+#
+#	my $j = Jobs->new('mysql', config => { AutoRebuild => JSON::PP::true });
+#	$j->supervise;				# restarts servers that exit
+#	my $job = $j->await($j->request('rebuild/{b}'));
+#
+# "{b}" in a path is the host and port of that server.
+package Jobs;
+
+use strict;
+use warnings;
+
+use Cwd ();
+use Daemon;
+use Group;
+use JSON::PP ();
+use POSIX ();
+use Time::HiRes qw(sleep);
+use Topology;
+
+my $SOURCE = $ENV{top_srcdir} || '.';
+
+# The grants of the manual, for that flavor.
+sub grants {
+	my ($flavour) = @_;
+	my $name = $flavour eq 'mysql' ? 'MySQL 8.0 and later' : 'MariaDB and MySQL 5.7';
+	my ($sql) = Topology::read_file("$SOURCE/doc/rebuild.md")
+	    =~ /^-- \Q$name\E:\n(.*?)^(?:--|```)/ms;
+	return $sql;
+}
+
+# Options: drawing, servers => {...}, config => {...}, nodes => 3 for a raft group.
+sub new {
+	my ($class, $flavour, %option) = @_;
+	my $side = $flavour eq 'mysql' ? 'source' : 'master';
+	my $t = Topology->new($option{drawing} || 'a > b c', flavour => $flavour,
+	    semisync => 1, read_only => 1, connect_retry => 1,
+	    "rpl_semi_sync_${side}_enabled" => 0,
+	    "rpl_semi_sync_${side}_timeout" => 1_000_000_000,
+	    "rpl_semi_sync_${side}_wait_point" => 'AFTER_SYNC',
+	    $flavour eq 'mysql' ? ('plugin-load-add' => 'mysql_clone.so') : (),
+	    %{ $option{servers} || {} });
+	my $self = bless { t => $t, flavour => $flavour }, $class;
+	$t->sql('a', "SET GLOBAL read_only = 0, rpl_semi_sync_${side}_enabled = 1");
+	$t->sql('a', grants($flavour) . "GRANT SHUTDOWN ON *.* TO 'orchestrator'\@'%';"
+	    . "CREATE USER app IDENTIFIED BY 'app-password'; CREATE DATABASE trial;"
+	    . 'GRANT SELECT, INSERT ON trial.* TO app;'
+	    . 'CREATE TABLE trial.written (id BIGINT PRIMARY KEY, server INT)');
+	$self->write_hooks;
+	my %config = (DiscoverySeeds => [ map { $t->addr($_) } $t->names ],
+	    RecoverMasterClusterFilters => ['*'], RecoveryPeriodBlockSeconds => 1,
+	    RestartDrainSeconds => 0,
+	    MySQLReplicationUser => $Topology::REPL_USER,
+	    MySQLReplicationPassword => $Topology::REPL_PASSWORD,
+	    $flavour eq 'mysql' ? () : (RebuildProcesses => [ $self->backup_hook ]),
+	    %{ $option{config} || {} });
+	$self->{group} = Group->new($option{nodes}, %config) if $option{nodes};
+	$self->{d} = Daemon->new(%config) if !$option{nodes};
+	$self->await_healthy;
+	return $self;
+}
+
+sub topology { my ($self) = @_; return $self->{t} }
+sub group { my ($self) = @_; return $self->{group} }
+sub daemon { my ($self) = @_; return $self->{d} || $self->{group}->leader }
+
+sub backup_hook {
+	my ($self) = @_;
+	return "$SOURCE/contrib/hooks/rebuild-mariadb-backup " . $self->{t}->dir . '/settings';
+}
+
+sub restart_hook {
+	my ($self) = @_;
+	my $control = $self->{t}->dir . '/control';
+	return "$control stop {serverPort} && $control start {serverPort}";
+}
+
+# "control start|stop|socket|directory PORT" takes the place of systemctl.
+sub write_hooks {
+	my ($self) = @_;
+	my $dir = $self->{t}->dir;
+	my $lib = Cwd::abs_path("$SOURCE/t/lib");
+	Topology::write_file("$dir/control", <<"END");
+#!$^X -I$lib
+use Topology;
+my (\$what, \$port) = \@ARGV;
+my \$t = Topology->load('$dir');
+my (\$name) = grep { \$t->port(\$_) == \$port } \$t->names;
+\$what eq 'socket' ? print \$t->socket(\$name)
+    : \$what eq 'directory' ? print "$dir/\$name" : \$t->\$what(\$name);
+END
+	chmod 0700, "$dir/control";
+	Topology::write_file("$dir/settings", <<"END");
+remote() { sh -c "\$2"; }
+client_options() { echo --no-defaults --user=root --socket="\$($dir/control socket "\$1")"; }
+stop_server() { $dir/control stop "\$1"; }
+start_server() { $dir/control start "\$1"; }
+data_directory() { $dir/control directory "\$1"; }
+END
+	return;
+}
+
+# Starts each server that has exited, until the topology ends.
+sub supervise {
+	my ($self) = @_;
+	my $dir = $self->{t}->dir;
+	my $pid = fork // die "jobs: fork: $!\n";
+	return $self->{supervisor} = $pid if $pid;
+	Topology::detach_stdio("$dir/supervisor.log");
+	Topology::record_pid("$dir/supervisor.pid", $$);
+	while (my $t = eval { Topology->load($dir) }) {
+		$t->pid($_) || $t->spawn($_) for $t->names;
+		sleep 0.1;
+	}
+	return POSIX::_exit(0);
+}
+
+# ---- the API ----
+
+sub api {
+	my ($self, $path) = @_;
+	$path =~ s{\{(\w+)\}}{$self->{t}->addr($1) =~ tr{:}{/}r}ge;
+	$path =~ s{<(\w+)>}{$self->{t}->addr($1)}ge;
+	return scalar $self->daemon->get("/api/$path");
+}
+
+# Returns the id of the new job.
+sub request {
+	my ($self, $path) = @_;
+	my $answer = $self->api($path);
+	return $answer->{Details}{Id} if $answer->{Code} eq 'OK';
+	die "jobs: $path: $answer->{Message}\n";
+}
+
+sub await_job {
+	my ($self, $id, $what, $condition) = @_;
+	my $job;
+	return $job if eval {
+		Topology::wait_for("job $id $what", sub {
+			$job = $self->api("job/$id");
+			return $job && $job->{Id} && ($condition->($job) || $job->{Ended});
+		});
+	};
+	die $@, $job->{Summary} // '', "\n", Topology::tail($self->daemon->dir . '/log', 30);
+}
+
+sub await { my ($self, $id) = @_; return $self->await_job($id, 'to end', sub { 0 }) }
+
+sub name_of {
+	my ($self, $key) = @_;
+	my $t = $self->{t};
+	return (grep { $t->port($_) == $key->{Port} } $t->names)[0];
+}
+
+sub state_of_cluster {
+	my ($self) = @_;
+	return $self->api('cluster-state/<a>');
+}
+
+sub primary {
+	my ($self) = @_;
+	return $self->name_of($self->state_of_cluster->{Primary});
+}
+
+# All servers of the cluster replicate, and no job runs.
+sub await_healthy {
+	my ($self) = @_;
+	my $count = 1 + @{ $self->{t}{edge} };
+	return if eval {
+		Topology::wait_for('a healthy cluster', sub {
+			my $members = $self->state_of_cluster->{Members} || [];
+			my $all = $self->api('all-instances');
+			return ref $all eq 'ARRAY'
+			    && $count - 1 == grep({ $_->{Role} eq 'replica' } @$members)
+			    && $count - 1 == grep({ $_->{IsLastCheckValid}
+				&& $_->{Slave_IO_Running} && $_->{Slave_SQL_Running} } @$all)
+			    && grep({ $_->{IsLastCheckValid} && !$_->{ReadOnly} } @$all)
+			    && !grep { $_->{State} eq 'running' } @{ $self->api('jobs') };
+		});
+	};
+	die $@, $self->daemon->client('-c', 'cluster-status'),
+	    Topology::tail($self->daemon->dir . '/log', 40);
+}
+
+# ---- data ----
+
+# Commits rows that only this replica has.
+sub write_errant {
+	my ($self, $name, @ids) = @_;
+	$self->{t}->sql($name, 'SET GLOBAL super_read_only = 0') if $self->{flavour} eq 'mysql';
+	$self->{t}->sql($name, "INSERT INTO trial.written VALUES ($_, 0)") for @ids;
+	return;
+}
+
+# Kills the primary while a commit of that row waits for its replicas.
+sub crash_diverged {
+	my ($self, $id) = @_;
+	my ($t, $primary) = ($self->{t}, $self->primary);
+	my @replicas = grep { $_ ne $primary } map { @$_ } @{ $t->{edge} };
+	my %seen;
+	@replicas = grep { !$seen{$_}++ } @replicas;
+	$t->sql($_, $t->words($_)->{stop} . ' IO_THREAD') for @replicas;
+	my $client = fork // die "jobs: fork: $!\n";
+	if (!$client) {
+		my $done = eval { $t->sql($primary, "INSERT INTO trial.written VALUES ($id, 0)"); 1 };
+		POSIX::_exit($done ? 0 : 1);
+	}
+	Topology::wait_for('the commit to wait',
+	    sub { grep { "@$_" =~ /semi-sync ACK/ } $t->sql($primary, 'SHOW PROCESSLIST') });
+	$t->kill($primary);
+	waitpid $client, 0;
+	$t->sql($_, $t->words($_)->{start} . ' IO_THREAD') for @replicas;
+	Topology::wait_for('the failover', sub { $self->primary ne $primary });
+	return $primary;
+}
+
+# Whether the servers come to have equal tables.
+sub equal_data {
+	my ($self, @names) = @_;
+	return eval {
+		Topology::wait_for('equal checksums', sub {
+			my %sum = map { ($self->{t}->sql($_, 'CHECKSUM TABLE trial.written'))[0][1] => 1 }
+			    @names ? @names : $self->{t}->names;
+			return keys %sum == 1;
+		});
+	};
+}
+
+sub saved_file {
+	my ($self, $id, $node) = @_;
+	return (($node || $self->daemon)->get("/api/saved-transactions/$id"))[2];
+}
+
+# The ids in the row events of a binary log file that write to trial.written.
+sub saved_rows {
+	my ($file) = @_;
+	my ($at, @ids) = (4);
+	return if substr($file, 0, 4) ne "\xfebin";
+	while ($at < length $file) {
+		my ($type, $size) = unpack 'x4 C x4 V', substr $file, $at, 19;
+		my $header = { 23 => 8, 30 => 10 }->{$type};
+		push @ids, unpack 'q<', substr $file, $at + 19 + $header + 3, 8 if $header;
+		$at += $size;
+	}
+	return @ids;
+}
+
+1;

@@ -1,0 +1,147 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# Rebuilds by CLONE and by the mariadb-backup hook. t/unit/job.c has each check,
+# and t/real/healing.t the long runs.
+#
+#	t/real/rebuild.t [FLAVOR...]
+use strict;
+use warnings;
+use lib "$ENV{top_srcdir}/t/lib";
+use Digest::SHA qw(sha256_hex);
+use Jobs;
+use Test::More;
+
+sub saved_rows {
+	my ($j, $id) = @_;
+	return [ Jobs::saved_rows($j->saved_file($id)) ];
+}
+
+sub test_errant_replica {
+	my ($j, $flavour) = @_;
+	my $t = $j->topology;
+	like($j->api('rebuild/{a}')->{Message}, qr/is the primary/, 'the primary is refused');
+	$j->write_errant('c', 101);
+	$t->sql('c', 'FLUSH BINARY LOGS');
+	$t->sql('a', 'INSERT INTO trial.written VALUES (1, 0)');
+	$j->write_errant('c', 102);
+	my @errant = (101, 102);
+	if ($flavour eq 'mysql' && Topology::version('mysql') > 8) {
+		$t->sql('c', "SET gtid_next = 'AUTOMATIC:by_hand';"
+		    . 'INSERT INTO trial.written VALUES (103, 0)');
+		push @errant, 103;
+	}
+	like($j->daemon->client('-c', 'rebuild', '-i', $t->addr('c'), '--dry-run'),
+	    qr/Replace all data.*from \Q${\ $t->addr('b') }\E/, 'the dry run names a replica as the donor');
+	is_deeply($j->api('jobs'), [], 'and creates no job');
+
+	my $id = $j->request('rebuild/{c}');
+	if ($flavour eq 'mysql') {
+		like($j->await_job($id, 'to wait', sub { $_[0]{Message} =~ /to start/ })->{Message},
+		    qr/Waiting for .* to start/, 'without a supervisor the job waits');
+		$j->daemon->kill;
+		$j->daemon->start;
+		Topology::wait_for('c to stop', sub { !$t->pid('c') });
+		$t->start('c');
+	}
+	my $job = $j->await($id);
+	is("$job->{State} $job->{Error}", 'succeeded ', 'the rebuild succeeds');
+	ok($j->equal_data, 'all servers have the same rows');
+	is_deeply(saved_rows($j, $id), \@errant, 'the file has exactly the errant rows');
+	is(sha256_hex($j->saved_file($id)), $job->{Saved}{Sha256}, 'and its checksum');
+	ok(!$job->{Saved}{Unacknowledged}, 'it will not expire');
+	my ($file) = glob $j->daemon->dir . '/saved-transactions/*';
+	is((stat $file)[2] & oct 777, oct 600, 'only the daemon can read it');
+	$j->api("delete-saved-transactions/$id");
+	ok(Topology::wait_for('the deletion', sub { !-e $file }), 'it can be deleted');
+	return;
+}
+
+sub condition {
+	my ($j, $code) = @_;
+	my ($found) = grep { $_->{Code} eq $code } @{ $j->api('cluster-status/<a>')->{Conditions} };
+	return $found;
+}
+
+sub test_unready {
+	my ($j) = @_;
+	$j->daemon->configure(RebuildProcesses => []);
+	$j->api('reload-configuration');
+	ok(Topology::wait_for('the notice', sub { condition($j, 'rebuild-unready') }),
+	    'the status names a missing hook');
+	$j->daemon->configure(RebuildProcesses => ['exit 1']);
+	$j->api('reload-configuration');
+	like($j->await($j->request('rebuild/{c}?force=true'))->{Error}, qr/stays out of service/,
+	    'a hook that fails may have dropped data');
+	ok(condition($j, 'out-of-service'), 'the status reports the server');
+	like($j->api('graceful-master-takeover/<a>/{c}?force=true')->{Message}, qr/incomplete data/,
+	    'it is not promoted');
+	like($j->api('rejoin/{c}')->{Message}, qr/incomplete data/, 'nor rejoined');
+	$j->daemon->configure(RebuildProcesses => [ $j->backup_hook ]);
+	$j->api('reload-configuration');
+	return;
+}
+
+# The errant row must survive a job that cannot save it.
+sub test_unsaved {
+	my ($j) = @_;
+	my $t = $j->topology;
+	$j->write_errant('c', 201);
+	$j->daemon->configure(RebuildSaveMaxMB => 0);
+	$j->api('reload-configuration');
+	like($j->await($j->request('rebuild/{c}'))->{Error}, qr/larger than RebuildSaveMaxMB/,
+	    'a file above the limit fails the job');
+	ok($t->is_replicating('c'), 'replication is started again') or diag $j->api('jobs')->[0]{Error};
+	$j->daemon->configure(RebuildSaveMaxMB => 1);
+	$j->api('reload-configuration');
+
+	Topology::wait_for('the purge', sub {
+		$t->sql('c', 'FLUSH BINARY LOGS');
+		$t->sql('c', "PURGE BINARY LOGS TO '" . ($t->sql('c', 'SHOW BINARY LOGS'))[-1][0] . "'");
+		return 1 == (() = $t->sql('c', 'SHOW BINARY LOGS'));
+	});
+	my $answer = $j->api('rebuild/{c}');
+	like($answer->{Code} eq 'OK' ? $j->await($answer->{Details}{Id})->{Error} : $answer->{Message},
+	    qr/binary logs.*use --force/, 'purged transactions need force');
+	is(($t->sql('c', 'SELECT COUNT(*) FROM trial.written WHERE id = 201'))[0][0], 1,
+	    'the row is still there');
+	test_unready($j);
+	is($j->await($j->request('rebuild/{c}?force=true'))->{State}, 'succeeded', 'force discards it');
+	ok(!condition($j, 'out-of-service'), 'a rebuild returns the server to service');
+	return;
+}
+
+sub test_automatic {
+	my ($j) = @_;
+	my $old = $j->crash_diverged(301);
+	$j->topology->start($old);
+	$j->await_healthy;
+	my $job = $j->api('jobs')->[0];
+	ok($job->{Automatic}, 'AutoRebuild starts a job');
+	is("$job->{State} $job->{Error}", 'succeeded ', 'a diverged former primary is rebuilt');
+	is_deeply(saved_rows($j, $job->{Id}), [301], 'its waiting commit is saved');
+	ok($job->{Saved}{Unacknowledged}, 'as one that was never acknowledged');
+	ok($j->equal_data, 'all servers have the same rows');
+	return;
+}
+
+for my $flavour (@ARGV ? @ARGV : qw(mariadb mysql)) {
+	SKIP: {
+		my $missing = Daemon->missing || Topology->missing($flavour);
+		$missing ||= 'needs mysql 8.0' if Topology::is_mysql_57($flavour);
+		$missing ||= 'no mariadb-backup of that version' if $flavour eq 'mariadb'
+		    && (!Topology::find_program('mariadb-backup')
+			|| Topology::version('mariadb') ne Topology::installed_mariadb());
+		skip $missing, 1 if $missing;
+		note $flavour;
+		my $j = Jobs->new($flavour, config => { AutoRebuild => JSON::PP::true });
+		test_errant_replica($j, $flavour);
+		$j->daemon->configure(RestartProcesses =>
+		    [ $j->topology->dir . '/control start {serverPort}' ]);
+		test_unsaved($j) if $flavour eq 'mariadb';
+		$j->api('reload-configuration');
+		test_automatic($j);
+		note $j->daemon->log if $ENV{ORCHESTRATOR_TEST_LOG};
+	}
+}
+done_testing();
