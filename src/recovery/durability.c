@@ -114,7 +114,8 @@ static bool
 is_awaited(const struct durability_facts *f, const struct census *c,
     const struct durability_replica *r)
 {
-	return r->may_rejoin && r->allowed && c->usable < f->configured;
+	return r->may_rejoin && r->allowed && c->usable < f->configured &&
+	       f->clients < f->configured;
 }
 
 /* A replica is recorded before it is made to acknowledge. */
@@ -124,9 +125,9 @@ grow(const struct durability_facts *f, const struct census *c)
 	for (size_t i = 0; i < f->replicas; i++) {
 		const struct durability_replica *r = &f->replica[i];
 
-		if (!r->recorded &&
-		    ((r->receiving && r->suitable && r->allowed) ||
-			is_awaited(f, c, r)))
+		if (!r->recorded && r->receiving && r->suitable && r->allowed)
+			return with_replica(DURABILITY_ADD, r);
+		if (!r->recorded && is_awaited(f, c, r))
 			return with_replica(DURABILITY_ADD, r);
 		if (needs_enabling(r) && r->operable)
 			return with_replica(DURABILITY_ENABLE, r);

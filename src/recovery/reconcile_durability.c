@@ -535,3 +535,27 @@ rule_apply_durability(struct pass *p)
 			pass_wake(p, WAKE_LATER);
 	return take_step(&v, step);
 }
+
+/*
+ * A replica that does not acknowledge receives the waiting commits of an
+ * isolated primary, and diverges with it. The failover could not detach it, and
+ * it must not follow that server back into the cluster after a rebuild.
+ */
+bool
+rule_detach_diverged(struct pass *p, const struct subject *s)
+{
+	if (ack_set_established(p->c, p->primary.key) == NULL ||
+	    !p->w->policy->recover.detach_lost || !s->seen ||
+	    s->row->role != ROLE_LOST ||
+	    s->row->divergence != DIVERGENCE_DIVERGED ||
+	    !instance_is_running(s->in) ||
+	    !subject_left_behind(pass_find(p, s->in->source_key)) ||
+	    pass_operate(p, s, FOR_DISCONNECT, "detach-replica-master-host",
+		KEY_NONE) == NULL)
+		return false;
+	pass_log(p, LOG_NOTICE,
+	    "Detaching the lost replica %s, which has diverged together with "
+	    "its source",
+	    s->name);
+	return true;
+}

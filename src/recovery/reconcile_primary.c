@@ -199,6 +199,9 @@ was_in_service(const struct pass *p)
 
 	if (p->tenure->cause != CAUSE_DISCOVERY)
 		return true;
+	/* The recorded set proves it, also when no replica is left. */
+	if (ack_set_established(p->c, p->primary.key) != NULL)
+		return server_restarted(p->primary.m, p->tenure->booted);
 	for (size_t i = 0; i < p->others; i++) {
 		const struct subject *s = &p->other[i];
 

@@ -734,6 +734,7 @@ void
 status_check_primary(struct status *s)
 {
 	const struct status_member *p = s->primary;
+	bool managed;
 
 	check_alias(s);
 	if (p == NULL) {
@@ -750,11 +751,12 @@ status_check_primary(struct status *s)
 	}
 	if (s->c.record != NULL)
 		check_lost_transactions(s);
+	managed = status_check_durability(s);
 	if (!p->reachable) {
 		check_unreachable(s);
 		return;
 	}
-	if (!status_check_durability(s))
+	if (!managed)
 		check_semi_sync(s);
 	if (p->m->in->read_only)
 		check_read_only(s);

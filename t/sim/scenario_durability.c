@@ -199,6 +199,10 @@ alone_blocks_failover(struct scene *s)
 	scene_restart(s, s->b, true);
 	write_for(s, 20000);
 	EXPECT(s, s->b->read_only && scene_phase(s) == PHASE_BLOCKED);
+	scene_kill(s->b);
+	restart_stock(s, s->a, true);
+	write_for(s, 10000);
+	EXPECT(s, commits(s, s->a));
 }
 
 /* The replica's lost connection is noticed before the failure of the primary.
@@ -306,10 +310,15 @@ another_data_center(struct scene *s)
 	stage_wait(s->st, stage_ask_takeover(s->st, "c", "a", true), DUR_S(60));
 	EXPECT(s, is_recorded(s, s->a, 1, "c:3306") && !s->b->acks);
 	write_for(s, 10000);
-	scene_kill(s->a);
-	scene_kill(s->b);
-	write_for(s, 10000);
-	EXPECT(s, scene_is_primary(s, s->c) && has_commits(s->c, s->a));
+	stage_cut(s->st, "a", true);
+	stage_cut(s->st, "b", true);
+	model_cut(s->st->world, s->c, s->a, false);
+	write_for(s, 15000);
+	EXPECT(s, !s->c->read_only && has_commits(s->c, s->a));
+	stage_cut(s->st, "a", false);
+	stage_cut(s->st, "b", false);
+	write_for(s, 20000);
+	EXPECT(s, scene_is_primary(s, s->c) && !scene_follows(s->b, s->a));
 }
 
 static void
@@ -353,7 +362,7 @@ const struct scenario durability_scenarios[] = {
 	{ "a pair waits for its replica", pair_waits_for_replica, "", WAIT,
 	    true },
 	{ "a primary that ran alone is not failed over", alone_blocks_failover,
-	    "", ALONE, true },
+	    "", ALONE "\"RecoverNonWriteableMaster\": true, ", true },
 	{ "a pair goes on without its primary", pair_loses_primary,
 	    "confirm_before_alone", ALONE, true },
 	{ "a pair goes on while its replica is frozen",
@@ -366,7 +375,8 @@ const struct scenario durability_scenarios[] = {
 	    false },
 	{ "the wait count follows the number of replicas", two_acknowledgements,
 	    "", ALONE "\"DurabilityAcknowledgements\": 2, ", true },
-	{ "only another data center acknowledges", another_data_center, "",
+	{ "only another data center acknowledges", another_data_center,
+	    "detach_diverged",
 	    WAIT "\"DurabilityAcrossDataCenters\": true, "
 		 "\"DetectDataCenterQuery\": \"site\", ",
 	    true },

@@ -285,7 +285,9 @@ promise_accounts_for(const struct failover *f, const struct succession *s,
 
 	if (i < s->n)
 		return is_asked(f, s, i);
-	return r != NULL && world_is_fresh(f->m->w, r) && is_had(f, s, r);
+	/* A server that was left behind is recorded before it has rejoined. */
+	return r != NULL && world_is_fresh(f->m->w, r) &&
+	    (is_had(f, s, r) || record_is_left_behind(f->m->w->control, key));
 }
 
 /*
