@@ -125,15 +125,19 @@ void
 job_step_restore(struct turn *t)
 {
 	const struct job_result *last = &t->in->result;
-	const char *error = t->job->error;
+	const char *error = t->job->error, *cause = last->err.text;
+	bool reachable = t->server != NULL && world_is_fresh(t->w, t->server);
 
-	if (t->server != NULL && world_is_fresh(t->w, t->server) &&
-	    instance_is_running(t->server->in))
+	if (reachable && cause[0] == '\0')
+		cause = t->server->in->last_sql_error[0] != '\0'
+			    ? t->server->in->last_sql_error
+			    : t->server->in->last_io_error;
+	if (reachable && instance_is_running(t->server->in))
 		turn_fail(t, "%s", error);
-	else if (last->what != NULL ||
+	else if ((last->what != NULL && cause[0] != '\0') ||
 		 wall_sub(t->w->now, t->job->step_began).us > RESTORE_LIMIT.us)
 		turn_fail(t, "%s. %s is not replicating%s%s", error, t->name,
-		    last->err.code != ERR_NONE ? ": " : "", last->err.text);
-	else if (turn_reachable(t) && turn_may_act(t))
+		    cause[0] != '\0' ? ": " : "", cause);
+	else if (last->what == NULL && turn_reachable(t) && turn_may_act(t))
 		start_replication(t);
 }

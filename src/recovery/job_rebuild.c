@@ -15,6 +15,9 @@
 enum { COPY_ATTEMPTS = 3, ERROR_CLONE_DISK_SPACE = 3873 };
 
 #define HOOK_KEY "RebuildProcesses"
+/* MySQL closes its port before it exits, and a supervisor may then start it. */
+#define EXIT_TIME DUR_S(3)
+#define START_AGAIN DUR_S(15)
 
 /* ---- before data is dropped ---- */
 
@@ -423,10 +426,14 @@ static void
 await_start(struct turn *t)
 {
 	const struct job_result *hook = turn_result(t, "RestartProcesses");
-	bool down = t->server != NULL &&
-		    t->server->health.error_code == ERR_UNREACHABLE;
+	bool down =
+	    t->server != NULL &&
+	    t->server->health.error_code == ERR_UNREACHABLE &&
+	    wall_sub(t->w->now, t->server->health.last_seen).us > EXIT_TIME.us;
 
-	if (down && t->in->policy.restart_hook && hook == NULL &&
+	if (down && t->in->policy.restart_hook &&
+	    (hook == NULL ||
+		wall_sub(t->w->now, hook->at).us > START_AGAIN.us) &&
 	    !record_is_paused(t->record, t->w->now))
 		turn_act(t, JOB_HOOK, "RestartProcesses", KEY_NONE);
 	else

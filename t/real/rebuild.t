@@ -71,12 +71,15 @@ sub test_unready {
 	    'the status names a missing hook');
 	$j->daemon->configure(RebuildProcesses => ['exit 1']);
 	$j->api('reload-configuration');
-	like($j->await($j->request('rebuild/{c}?force=true'))->{Error}, qr/stays out of service/,
+	like($j->await($j->request('rebuild/{b}?force=true'))->{Error}, qr/stays out of service/,
 	    'a hook that fails may have dropped data');
 	ok(condition($j, 'out-of-service'), 'the status reports the server');
-	like($j->api('graceful-master-takeover/<a>/{c}?force=true')->{Message}, qr/incomplete data/,
+	$j->topology->sql('b', 'START SLAVE');
+	ok(Topology::wait_for('b to be stopped', sub { !$j->topology->is_replicating('b') }),
+	    'it may not acknowledge commits');
+	like($j->api('force-master-takeover/<a>/{b}?dry-run=true')->{Message}, qr/incomplete data/,
 	    'it is not promoted');
-	like($j->api('rejoin/{c}')->{Message}, qr/incomplete data/, 'nor rejoined');
+	like($j->api('rejoin/{b}')->{Message}, qr/incomplete data/, 'nor rejoined');
 	$j->daemon->configure(RebuildProcesses => [ $j->backup_hook ]);
 	$j->api('reload-configuration');
 	return;
@@ -86,27 +89,27 @@ sub test_unready {
 sub test_unsaved {
 	my ($j) = @_;
 	my $t = $j->topology;
-	$j->write_errant('c', 201);
+	$j->write_errant('b', 201);
 	$j->daemon->configure(RebuildSaveMaxMB => 0);
 	$j->api('reload-configuration');
-	like($j->await($j->request('rebuild/{c}'))->{Error}, qr/larger than RebuildSaveMaxMB/,
+	like($j->await($j->request('rebuild/{b}'))->{Error}, qr/larger than RebuildSaveMaxMB/,
 	    'a file above the limit fails the job');
-	ok($t->is_replicating('c'), 'replication is started again') or diag $j->api('jobs')->[0]{Error};
+	ok($t->is_replicating('b'), 'replication is started again') or diag $j->api('jobs')->[0]{Error};
 	$j->daemon->configure(RebuildSaveMaxMB => 1);
 	$j->api('reload-configuration');
 
 	Topology::wait_for('the purge', sub {
-		$t->sql('c', 'FLUSH BINARY LOGS');
-		$t->sql('c', "PURGE BINARY LOGS TO '" . ($t->sql('c', 'SHOW BINARY LOGS'))[-1][0] . "'");
-		return 1 == (() = $t->sql('c', 'SHOW BINARY LOGS'));
+		$t->sql('b', 'FLUSH BINARY LOGS');
+		$t->sql('b', "PURGE BINARY LOGS TO '" . ($t->sql('b', 'SHOW BINARY LOGS'))[-1][0] . "'");
+		return 1 == (() = $t->sql('b', 'SHOW BINARY LOGS'));
 	});
-	my $answer = $j->api('rebuild/{c}');
+	my $answer = $j->api('rebuild/{b}');
 	like($answer->{Code} eq 'OK' ? $j->await($answer->{Details}{Id})->{Error} : $answer->{Message},
 	    qr/binary logs.*use --force/, 'purged transactions need force');
-	is(($t->sql('c', 'SELECT COUNT(*) FROM trial.written WHERE id = 201'))[0][0], 1,
+	is(($t->sql('b', 'SELECT COUNT(*) FROM trial.written WHERE id = 201'))[0][0], 1,
 	    'the row is still there');
 	test_unready($j);
-	is($j->await($j->request('rebuild/{c}?force=true'))->{State}, 'succeeded', 'force discards it');
+	is($j->await($j->request('rebuild/{b}?force=true'))->{State}, 'succeeded', 'force discards it');
 	ok(!condition($j, 'out-of-service'), 'a rebuild returns the server to service');
 	return;
 }

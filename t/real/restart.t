@@ -1,0 +1,69 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# Rolling restart and scheduled switchover.
+#
+#	t/real/restart.t [FLAVOR]	MariaDB by a hook; MySQL by RESTART
+use strict;
+use warnings;
+use lib "$ENV{top_srcdir}/t/lib";
+use Jobs;
+use POSIX qw(strftime);
+use Test::More;
+
+my $flavour = $ARGV[0] || 'mariadb';
+my $missing = Daemon->missing || Topology->missing($flavour);
+plan skip_all => $missing if $missing;
+
+local $ENV{MYSQLD_PARENT_PID} = $$;    # RESTART then expects a supervisor
+my $j = Jobs->new($flavour);
+my $t = $j->topology;
+
+sub set_hook {
+	$j->daemon->configure(RestartProcesses => [@_]);
+	return $j->api('reload-configuration');
+}
+
+sub in_seconds { return strftime('%Y-%m-%dT%H:%M:%SZ', gmtime(time + $_[0])) }
+
+like($j->api('rolling-restart/<a>')->{Message}, qr/has no RESTART statement/,
+    'MariaDB needs a hook') if $flavour eq 'mariadb';
+
+set_hook('exit 1');
+like($j->await($j->request('rolling-restart/<a>'))->{Error}, qr/Cannot restart.*status 1/,
+    'the job stops at the first failure');
+$j->await_healthy;
+is_deeply($j->api('downtimed'), [], 'and returns the replica to service');
+
+set_hook($flavour eq 'mariadb' ? $j->restart_hook : ());
+$j->supervise if $flavour eq 'mysql';
+my %pid = map { $_ => $t->pid($_) } $t->names;
+my $id = $j->request('rolling-restart/<a>/{c}');
+like($j->api('rebuild/{b}')->{Message}, qr/already running/, 'a cluster runs one job');
+my $job = $j->await($id);
+is("$job->{State} $job->{Error}", 'succeeded ', 'a rolling restart succeeds');
+is_deeply([ grep { $pid{$_} == $t->pid($_) } $t->names ], [], 'every server has restarted');
+is($j->primary, 'c', 'the candidate is the primary');
+is($j->state_of_cluster->{Epoch}, 2, 'after one switchover');
+$j->await_healthy;
+
+like($j->api('schedule-switchover/<a>?duration=1s&at=' . in_seconds(-5))->{Message},
+    qr/window ended/, 'a window in the past is refused');
+$id = $j->request('schedule-switchover/<a>?at=' . in_seconds(3600));
+is($j->api("job/$id")->{State}, 'scheduled', 'a switchover waits for its window');
+$j->api("cancel-job/$id");
+is($j->await($id)->{State}, 'canceled', 'and can be canceled');
+
+$id = $j->request('schedule-switchover/<a>?duration=2s&at=' . in_seconds(1));
+$j->api('pause-cluster/<a>/dba/work');
+like($j->await($id)->{Error}, qr/window ended/, 'it fails if the window passes');
+is($j->primary, 'c', 'without a promotion');
+$j->api('resume-cluster/<a>');
+
+$id = $j->request('schedule-switchover/<a>/{b}?at=' . in_seconds(2));
+$j->daemon->kill;
+$j->daemon->start;
+is($j->await($id)->{State}, 'succeeded', 'it outlasts a restart of the daemon');
+is($j->primary, 'b', 'and promotes the candidate');
+note $j->daemon->log if $ENV{ORCHESTRATOR_TEST_LOG};
+done_testing();
