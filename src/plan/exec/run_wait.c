@@ -152,12 +152,24 @@ is_catch_up_late(struct lane *l)
 	    mono_sub(l->run->now, l->began).us >= RUN_LEVEL.us;
 }
 
+static bool
+fails_without_answer(struct lane *l)
+{
+	if (l->reply->code != ERR_TIMEOUT || !run_blocks_writes(l->run))
+		return false;
+	lane_fail(l, ERR_TIMEOUT,
+	    "the server does not respond while writes are blocked");
+	return true;
+}
+
 /* The process list also shows the workers of a parallel applier. */
 static void
 on_appliers_listed(struct lane *l)
 {
 	struct rows rows;
 
+	if (fails_without_answer(l))
+		return;
 	rows_init(&rows, l->reply->rows);
 	while (l->reply->code == ERR_NONE && rows_next_result(&rows))
 		while (rows_next(&rows)) {
@@ -234,11 +246,8 @@ on_waited(struct lane *l)
 		    goal_text(l), l->reply->error);
 		return;
 	}
-	if (l->reply->code == ERR_TIMEOUT && run_blocks_writes(l->run)) {
-		lane_fail(l, ERR_TIMEOUT,
-		    "the server does not respond while writes are blocked");
+	if (fails_without_answer(l))
 		return;
-	}
 	if (value == NULL) {
 		if (lane_left(l).us <= 0)
 			fail_late(l);
