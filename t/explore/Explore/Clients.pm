@@ -17,6 +17,9 @@ use Topology;
 my $INTERVAL = 0.125;    # seconds between two rows
 my $TIMEOUT = 2;         # seconds for anything but a commit
 
+my $HAPROXY_PORT = 6446;
+our $HAPROXY = q{*};     # in place of a server's name
+
 # $semi_sync is an SQL expression that is 1 while commits wait for a replica.
 sub new {
 	my ($class, $topology, $semi_sync) = @_;
@@ -49,6 +52,12 @@ sub insert {
 	return $before->{enabled} && $after && $after->{enabled} ? 1 : 0;
 }
 
+sub server_name {
+	my ($connection) = @_;
+	my ($row) = $connection->query('SELECT @@general_log_file AS file');
+	return $row->{file} =~ s{.*/|[.]general$}{}gr;
+}
+
 sub serve {
 	my ($topology, $semi_sync, $orders, $reports) = @_;
 	my ($server, $id, $connection) = (q{-}, 0);
@@ -60,9 +69,11 @@ sub serve {
 		}
 		next if $server eq q{-};
 		eval {
-			$connection //= Explore::Connection->new($topology->socket($server), 'app', $TIMEOUT);
+			$connection //= Explore::Connection->new(
+			    $server eq $HAPROXY ? $HAPROXY_PORT : $topology->socket($server), 'app', $TIMEOUT);
+			my $reached = $server eq $HAPROXY ? server_name($connection) : $server;
 			my $lossless = insert($connection, ++$id, $semi_sync, $orders);
-			print {$reports} join(q{ }, $id, $server, $lossless, time), "\n";
+			print {$reports} join(q{ }, $id, $reached, $lossless, time), "\n";
 		} or undef $connection;
 	}
 	return;

@@ -15,12 +15,13 @@ use strict;
 use warnings;
 
 use Explore::Actions;
+use Explore::Clients;
 use List::Util qw(all any first min);
 use Topology;
 
 our %DEFAULT_SETUP = (flavor => 'mariadb', version => undef, servers => 3, spares => 0,
     settings => 'stock', replication => 'gtid', daemons => 1, hook => 0, schedule => 1,
-    history => 0, namespaces => 0, durability => 'off', acks => 1);
+    history => 0, namespaces => 0, proxy => 'none', durability => 'off', acks => 1);
 my $DEADLINE = 40;    # seconds
 
 sub new {
@@ -70,7 +71,18 @@ sub start_daemon {
 	$self->await('DurabilityPolicy to take effect', sub {
 		$self->status->{DurabilityPolicy}{State} ne 'starting';
 	}) if $setup->{durability} ne 'off' && @members > 1;
+	$self->start_proxy(@members) if $setup->{proxy} ne 'none';
 	return Explore::Actions::await_polls($self, 2);
+}
+
+sub start_proxy {
+	my ($self, @members) = @_;
+	die "proxy=$self->{setup}{proxy}: only haproxy is known, and only on real servers\n"
+	    if $self->{setup}{proxy} ne 'haproxy' || !$self->{backend}->can('start_haproxy');
+	$self->{backend}->start_haproxy;
+	$self->{proxied} = { map { $_ => 1 } @members };
+	$self->move_clients($self->{production});
+	return Explore::Actions::await_rows($self, 2);
 }
 
 sub names { my ($self) = @_; return @{ $self->{names} } }
@@ -123,9 +135,16 @@ sub notify {
 
 # ---- observation ----
 
+# The operator's own decisions, and servers that HAProxy does not know, bypass it.
+sub route_to {
+	my ($self, $name) = @_;
+	return $self->{proxied}{$name} && $self->name_of_key($self->{record}{Primary}) eq $name
+	    ? $Explore::Clients::HAPROXY : $name;
+}
+
 sub move_clients {
 	my ($self, $name) = @_;
-	$self->{backend}->direct_clients($self->{idle} ? undef : $name);
+	$self->{backend}->direct_clients($self->{idle} ? undef : $self->route_to($name));
 	$self->collect_commits;
 	$self->note("  the clients move to $name");
 	$self->{production} = $name;

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Explore::Connection: a session on a test server's Unix socket, with a timeout.
+# Explore::Connection: a session on a test server's Unix socket or a local TCP port, with a timeout.
 # Any statement can hang during exploration: servers freeze, and commits wait for
 # semi-sync replicas. The accounts have no password.
 package Explore::Connection;
@@ -8,6 +8,7 @@ package Explore::Connection;
 use strict;
 use warnings;
 
+use IO::Socket::INET;
 use IO::Socket::UNIX;
 use Query;
 use Socket qw(SOL_SOCKET SO_RCVTIMEO);
@@ -19,7 +20,8 @@ my ($OK, $AUTH_SWITCH) = (0x00, 0xfe);
 
 sub new {
 	my ($class, $path, $user, $timeout_seconds) = @_;
-	my $socket = IO::Socket::UNIX->new(Peer => $path) or die "cannot connect: $!\n";
+	my $socket = ($path =~ /^\d+$/ ? IO::Socket::INET->new("127.0.0.1:$path")
+	    : IO::Socket::UNIX->new(Peer => $path)) or die "cannot connect: $!\n";
 	$socket->setsockopt(SOL_SOCKET, SO_RCVTIMEO, pack 'l!l!', $timeout_seconds, 0);
 	my ($plugin) = Query::read_packet($socket) =~ /([a-z0-9_]+)\0$/;
 	Query::write_packet($socket, 1,

@@ -12,6 +12,7 @@ use Explore::Clients;
 use Explore::Connection;
 use File::Path qw(remove_tree);
 use Group;
+use Helper;
 use Net;
 use Time::HiRes ();
 use Topology;
@@ -28,12 +29,15 @@ CREATE TABLE IF NOT EXISTS shop.orders (id INT PRIMARY KEY);
 CREATE TABLE IF NOT EXISTS shop.notes (id INT PRIMARY KEY);
 CREATE USER IF NOT EXISTS app@localhost;
 GRANT INSERT ON shop.* TO app@localhost;
+CREATE USER IF NOT EXISTS app@'%';
+GRANT INSERT ON shop.* TO app@'%';
 SQL
 
 sub missing {
 	my ($class, $setup) = @_;
 	return Daemon->missing || Topology->missing(@{$setup}{qw(flavor version)})
-	    || $setup->{namespaces} && Net->missing;
+	    || $setup->{namespaces} && Net->missing
+	    || $setup->{proxy} eq 'haproxy' && !Topology::find_program('haproxy') && 'no haproxy';
 }
 
 # The my.cnf of doc/guarantees.md.
@@ -213,6 +217,13 @@ sub create_daemons {
 		$self->{daemons} = [ Daemon->new(%config) ];
 	}
 	return;
+}
+
+sub start_haproxy {
+	my ($self) = @_;
+	Topology::write_file("$self->{dir}/haproxy.cfg", ($self->client('-c', 'haproxy-config', '-a', 'id:1'))[1]);
+	return Helper::start($self->{home}, 'haproxy', Topology::find_program('haproxy'), '-db', '-f',
+	    "$self->{dir}/haproxy.cfg");
 }
 
 sub running_daemons { my ($self) = @_; return grep { $_->pid } @{ $self->{daemons} } }
