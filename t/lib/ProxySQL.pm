@@ -89,6 +89,19 @@ sub stop {
 	return waitpid $self->{pid}, 0;
 }
 
+# The keys of a daemon that routes the cluster "shop" through hostgroups 10 and 20.
+sub daemon_config {
+	my ($self, $host) = @_;
+	return (ProxySQLAdminAddresses => ["$host:$self->{port}"], ProxySQLAdminUser => $self->{user},
+	    ProxySQLAdminPassword => $self->{password}, ProxySQLHostgroups => { shop => '10,20' });
+}
+
+sub add_user {
+	my ($self, $user, $password) = @_;
+	return $self->sql("INSERT INTO mysql_users (username, password, default_hostgroup) VALUES ('$user', "
+	    . "'$password', 10); LOAD MYSQL USERS TO RUNTIME; SAVE MYSQL USERS TO DISK");
+}
+
 sub set_variables {
 	my ($self, %value) = @_;
 	return $self->sql(join(q{}, map { "UPDATE global_variables SET variable_value = '$value{$_}' "

@@ -2,12 +2,14 @@
 #
 # RoutedTrial: a Trial with three raft nodes and HAProxy. Besides the clients of each
 # server, some clients write through the proxy; their rows have the server "proxy".
+# With the option "proxysql", the proxy is ProxySQL->real.
 package RoutedTrial;
 use strict;
 use warnings;
 use parent 'Trial';
 use Group;
 use Helper;
+use ProxySQL;
 use Time::HiRes qw(time sleep);
 
 sub missing {
@@ -25,26 +27,46 @@ sub start_daemon {
 
 sub new {
 	my ($class, %option) = @_;
+	my $proxysql = $option{proxysql} && ProxySQL->real('10.77.0.1');
+	$option{config} = { %{ $option{config} // {} }, $proxysql->daemon_config('10.77.0.1') } if $proxysql;
 	my $self = $class->SUPER::new(%option, semisync => 1, clients => 1, benchmark => 1);
-	my $file = $self->{t}->dir . '/haproxy.cfg';
 	Topology::wait_for('every node to know all replicas', sub {
 		return !grep { @{ $_->get('/api/routing/shop')->{Readers} // [] } !=
 		    $self->{t}->names - 1 } $self->{group}->nodes;
 	});
-	Topology::write_file($file, $self->{d}->client('-c', 'haproxy-config', '-a', 'shop'));
-	Helper::start($self->{t}, 'haproxy', Topology::find_program('haproxy'), '-db', '-f', $file);
-	$self->await_route(6446, $self->{primary});
+	$self->{port} = $proxysql ? $self->use_proxysql($proxysql) : $self->start_haproxy;
+	$self->await_route($self->{port}, $self->{primary});
 	return $self;
 }
+
+# Each returns the writer port.
+sub start_haproxy {
+	my ($self) = @_;
+	my $file = $self->{t}->dir . '/haproxy.cfg';
+	$self->{d}->client('-c', 'haproxy-config', '-a', 'shop', '--output', $file);
+	$self->{haproxy} = Helper::start($self->{t}, 'haproxy', Topology::find_program('haproxy'),
+	    '-W', '-db', '-f', $file);
+	return 6446;
+}
+
+sub use_proxysql {
+	my ($self, $proxy) = @_;
+	$self->{proxysql} = $proxy;
+	$proxy->add_user('app', 'app-password');
+	$proxy->set_variables(query_retries_on_failure => 0);
+	return $proxy->{client_port};
+}
+
+sub reload_haproxy { my ($self) = @_; return kill 'USR2', $self->{haproxy} }
 
 sub group { my ($self) = @_; return $self->{group} }
 
 sub targets {
 	my ($self) = @_;
-	return ($self->SUPER::targets, [ 'proxy', '127.0.0.1:6446' ]);
+	return ($self->SUPER::targets, [ 'proxy', "127.0.0.1:$self->{port}" ]);
 }
 
-# The server that a new connection to a port of HAProxy reaches; or ''.
+# The server that a new connection to a port of the proxy reaches; or ''.
 sub routed_to {
 	my ($self, $port) = @_;
 	my $id = Helper::sql($port, 'app', 'app-password', 'SELECT @@server_id');

@@ -65,6 +65,9 @@ $leader->get('/api/begin-downtime/' . path('e') . '/test/test');
 soon('and use the primary when no replica is left', sub { $trial->routed_to(6447) eq 'a' });
 $leader->get('/api/end-downtime/' . path($_)) for qw(b c d e);
 
+soon('every node knows the proxy and its servers', sub {
+	!grep { 5 != @{ $_->get('/api/routing/shop')->{LoadBalancers}[0]{Servers} // [] } } $group->nodes });
+
 survives('switchover', sub { $leader->get('/api/graceful-master-takeover-auto/shop/' . path('b')) });
 
 $trial->begin_writing;
@@ -102,7 +105,7 @@ $net->mend($_) for 'b', $leader->{name};
 
 await_readiness();
 my $hung = $trial->{primary};
-survives('hang', sub { $t->freeze($hung) });
+survives('hang after a reload', sub { $trial->reload_haproxy; $t->freeze($hung) });
 $t->kill($hung);
 await_readiness();
 survives('crash', sub { kill 'KILL', $t->running_pid($trial->{primary}) });

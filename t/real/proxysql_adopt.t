@@ -134,7 +134,10 @@ soon('and the writer is restored', sub { online(10) eq 'a' });
 close $lock;
 
 $proxy->sql("UPDATE mysql_servers SET weight = 0 WHERE port = $pb");
-is($d->get($request)->{Code}, 'OK', 'the next switchover succeeds');
+$proxy->sql('INSERT INTO stats_mysql_connection_pool VALUES (10, 4)');
+reconfigure(ProxySQLDrainMilliseconds => 500);
+is($d->get($request)->{Code}, 'OK', 'a switchover succeeds despite pinned connections');
+like($d->log, qr/ProxySQL \S+ was not drained: ProxySQLDrainMilliseconds has passed/, 'which are logged');
 soon('the proxy follows it under the old alias', sub { online(10) eq 'b' });
 is($proxy->sql("SELECT weight FROM runtime_mysql_servers WHERE hostgroup_id = 10 AND port = $pb"), 1,
     'and the new writer has a weight');

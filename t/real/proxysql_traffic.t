@@ -31,14 +31,12 @@ $t->sql('a', "CREATE USER monitor IDENTIFIED BY 'monitor'; GRANT REPLICATION CLI
 $proxy->sql('INSERT INTO mysql_servers (hostgroup_id, hostname, port) VALUES '
     . join(', ', map { sprintf q{(%d, '%s', %d)}, $_ eq 'b' ? 10 : 20, $t->host($_), $t->port($_) } $t->names)
     . '; INSERT INTO mysql_replication_hostgroups (writer_hostgroup, reader_hostgroup) VALUES (10, 20)'
-    . "; INSERT INTO mysql_users (username, password, default_hostgroup) VALUES ('$Traffic::USER', '$Traffic::PASSWORD', 10)"
-    . '; LOAD MYSQL USERS TO RUNTIME; LOAD MYSQL SERVERS TO RUNTIME');
+    . '; LOAD MYSQL SERVERS TO RUNTIME');
+$proxy->add_user($Traffic::USER, $Traffic::PASSWORD);
 $proxy->set_variables(monitor_enabled => 'true', query_retries_on_failure => 0, auto_increment_delay_multiplex => 0);
 
 my $group = Group->new(3, net => $net, DiscoverySeeds => [ $t->addr('a') ], RecoverMasterClusterFilters => ['*'],
-    RecoveryPeriodBlockSeconds => 1, ProxySQLAdminAddresses => ["10.77.0.1:$proxy->{port}"],
-    ProxySQLAdminUser => $proxy->{user},
-    ProxySQLAdminPassword => $proxy->{password}, ProxySQLHostgroups => { shop => '10,20' },
+    RecoveryPeriodBlockSeconds => 1, $proxy->daemon_config('10.77.0.1'),
     ReplicationCredentialsQuery => "SELECT '$Topology::REPL_USER', '$Topology::REPL_PASSWORD'");
 $group->whole(3);
 
@@ -105,14 +103,19 @@ unnoticed('twenty switchovers', sub {
 	is_deeply([ map { $_->{Message} } grep { $_->{Code} ne 'OK' } @answers ], [], 'all of them succeed');
 });
 
-my $refused = unnoticed('a refused switchover', sub {
-	my ($traffic) = @_;
-	my $lock = Query::log_in($t->socket('b'));
-	Traffic::run($lock, 'LOCK TABLES shop.t READ');
-	$traffic->await_rows;
-	like(switch_to('b')->{Message}, qr/not catching up/, 'a locked candidate is refused');
-});
-cmp_ok($refused->{stall}, '<', 1, 'and writes do not stall');
+for my $statement ('LOCK TABLES shop.t READ', 'SELECT COUNT(*) FROM shop.t LOCK IN SHARE MODE') {
+	my $refused = unnoticed("a switchover after $statement", sub {
+		my ($traffic) = @_;
+		my $lock = Query::log_in($t->socket('b'));
+		Traffic::run($lock, $_) for 'BEGIN', $statement;
+		$traffic->await_rows;
+		like(switch_to('b')->{Message}, qr/not catching up/, 'the locked candidate is refused');
+	});
+	cmp_ok($refused->{stall}, '<', 1, 'and writes do not stall');
+}
+
+$proxy->sql('SAVE MYSQL VARIABLES TO DISK');
+under_traffic('a restart of ProxySQL', sub { $proxy->stop; $proxy->start });
 
 fails_over('crash', sub { my ($old) = @_; kill 'KILL', $t->running_pid($old) });
 my $hung = writer();

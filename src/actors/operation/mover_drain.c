@@ -11,7 +11,7 @@
 #include "actors/routing/proxysql.h"
 
 /* A proxy answers at the limit; this leaves time for that answer to arrive. */
-#define ANSWER_SLACK DUR_MS(100)
+#define ANSWER_SLACK DUR_MS(250)
 
 static void
 finish(struct mover *mv, struct ctx *ctx)
@@ -45,7 +45,7 @@ mover_drain(struct mover *mv, struct ctx *ctx, const struct run_order *o)
 			    act_request(ctx, s->actor, proxysql_drain, o->limit,
 				.cluster = mv->cluster, .host = writer.host,
 				.port = writer.port),
-			    ASK_DRAIN, o->ticket, o->server);
+			    ASK_DRAIN, o->ticket, (unsigned)i);
 			mv->holds_writes = true;
 			mv->draining++;
 		}
@@ -84,10 +84,21 @@ mover_on_drained(struct mover *mv, struct ctx *ctx, const struct msg *m)
 void
 mover_on_drain_over(struct mover *mv, struct ctx *ctx)
 {
+	const struct config_shared *c;
+
 	if (mv->drain_ticket == 0 || mv->state != MOVER_RUNNING)
 		return;
-	err_set(&mv->drain_error, ERR_TIMEOUT,
-	    "A ProxySQL did not answer within ProxySQLDrainMilliseconds");
+	c = config_ref(ctx);
+	/* The "server" of such a request is the index of its proxy. */
+	for (const struct mover_ask *a = mv->asks; a != NULL; a = a->hh.next)
+		if (a->what == ASK_DRAIN)
+			err_set(&mv->drain_error, ERR_TIMEOUT,
+			    "ProxySQL %s was not drained: "
+			    "ProxySQLDrainMilliseconds has passed without an "
+			    "answer",
+			    c->config->proxysql_admin_addresses
+				.item[a->server]);
+	shared_unref(c);
 	finish(mv, ctx);
 	mover_drive(mv, ctx);
 }

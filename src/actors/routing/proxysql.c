@@ -391,8 +391,8 @@ answer_drain(struct proxysql *p, struct ctx *ctx, struct drain *d)
 		return;
 	else
 		error = arena_printf(a,
-		    "%" PRIu64 " connections are still in use after "
-		    "ProxySQLDrainMilliseconds%s",
+		    "ProxySQLDrainMilliseconds has passed, and %" PRIu64
+		    " connections are still in use%s",
 		    used, proxy_drain_advice(&p->settings, a));
 	act_answer(ctx, d->ask, proxysql_drained,
 	    .error = error[0] == '\0'

@@ -127,14 +127,15 @@ add_news(const struct run *r, size_t i, struct buf *out)
 {
 	const struct step *s = &r->plan->step[i];
 	const struct step_log *log = &r->log[i];
+	bool has_error = log->error != NULL && log->error[0] != '\0' &&
+	    (log->state == STEP_FAILED || s->verb == DO_DRAIN_PROXIES);
 	char key[KEY_TEXT_MAX];
 
 	buf_printf(out, "%s: ", key_text(r->plan->server[s->server].key, key));
 	words_step(r->plan, s, out);
 	buf_printf(out, ": %s, %.3f s%s%s\n", step_names[log->state],
 	    (double)mono_sub(log->ended, log->began).us / 1e6,
-	    log->state == STEP_FAILED ? ": " : "",
-	    log->state == STEP_FAILED && log->error != NULL ? log->error : "");
+	    has_error ? ": " : "", has_error ? log->error : "");
 }
 
 size_t
