@@ -547,6 +547,7 @@ main(int argc, char **argv)
 		return 2;
 	}
 	sim.stage = stage_new_in_memory(strtoull(argv[1], NULL, 10), "{}");
+	sim.stage->resumes = true;
 	sim.version = argv[2];
 	sim.recommended = strcmp(argv[3], "recommended") == 0;
 	sim.stage->world->appliers_wait = true;

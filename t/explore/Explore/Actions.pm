@@ -406,6 +406,25 @@ sub cluster_command {
 	return sub { my ($c) = @_; command($c, $path =~ s/CLUSTER/primary_hint($c)/er) };
 }
 
+sub set_policy {
+	my ($c, $setting) = @_;
+	return command($c, 'set-cluster-policy/' . primary_hint($c) . "/$setting");
+}
+
+# Freezes production for most of the failover delay. The oracle is not told, so a
+# failover counts as harm.
+sub stutter {
+	my ($c) = @_;
+	my $name = $c->production;
+	my $policy = $c->api("cluster-policy/{" . $name . ":}") // {};
+	my ($delay) = map { $_->{Value} }
+	    grep { $_->{Key} eq 'FailoverDelayMilliseconds' } @{ $policy->{Settings} // [] };
+	die "$name is not running, or has no failover delay\n" if !$delay || !$c->is_up($name);
+	$c->{backend}->freeze_server($name);
+	$c->{backend}->pass_time(0.7 * $delay / 1000);
+	return $c->{backend}->thaw_server($name);
+}
+
 # NAME => [ PARAMETERS, CODE ]. A parameter is "server" (in any state), "up" (a running
 # server), "other" (a running server except the production server), "word", or "word?".
 # "daemon" is not a parameter: the action needs a running daemon.
@@ -434,6 +453,7 @@ my %ACTION = (
 	kill => [ 'server', sub { end_server(@_, 'kill_server') } ],
 	stop => [ 'up', sub { end_server(@_, 'stop_server') } ],
 	freeze => [ 'up', sub { set_host(@_, 'frozen'); $_[0]{backend}->freeze_server($_[1]) } ],
+	stutter => [ 'daemon', \&stutter ],
 	isolate => [ 'up', \&isolate ],
 	start => [ 'server', \&start_servers ],
 	'start-all' => [ q{}, sub { start_servers($_[0], $_[0]->names) } ],
@@ -487,6 +507,8 @@ my %ACTION = (
 	'end-downtime' => [ 'daemon server', server_command('end-downtime/SERVER') ],
 	pause => [ 'daemon', cluster_command('pause-cluster/CLUSTER/dba/work/1h') ],
 	resume => [ 'daemon', cluster_command('resume-cluster/CLUSTER') ],
+	policy => [ 'daemon word', \&set_policy ],
+	'reset-policy' => [ 'daemon', cluster_command('reset-cluster-policy/CLUSTER/all') ],
 	'follow-advice' => [ 'daemon', \&follow_advice ],
 	acknowledge => [ 'daemon', cluster_command('ack-all-recoveries?comment=seen') ],
 

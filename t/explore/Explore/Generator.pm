@@ -200,6 +200,22 @@ sub draw_policy {
 	return;
 }
 
+# Inserts overrides, and freezes below the failover delay, into half of the lists.
+sub draw_overrides {
+	my ($g) = @_;
+	return if $g->random < 0.5;
+	my $actions = $g->{actions};
+	for (1 .. $g->any_of(1, 2, 3)) {
+		my $action = $g->weighted(stutter => 8, 'reset-policy' => 1, map { ("policy $_" => 1) } qw(
+		    FailoverDelayMilliseconds=1000 AutomaticFailover=off AutoRejoinOldPrimary=true
+		    AutoRejoinOldPrimary=false RecoveryPeriodBlockSeconds=5
+		    ReasonableReplicationLagSeconds=1 StalledPrimaryFailoverSeconds=10));
+		splice @{$actions}, @{$actions} * $g->random, 0, $action;
+	}
+	unshift @{$actions}, 'policy FailoverDelayMilliseconds=' . $g->any_of(500, 500, 2000);
+	return;
+}
+
 # Returns the setup and the actions. %fixed overrides keys of the setup; a fixed flavor
 # has its default version.
 sub generate {
@@ -226,6 +242,7 @@ sub generate {
 		$g->add_action($g->repairs) for 1 .. $g->any_of(0, 1, 2, 3);
 	}
 	$g->draw_policy(\%setup);
+	$g->draw_overrides;
 	return (\%setup, $g->{actions});
 }
 

@@ -199,6 +199,7 @@ sub client {
 	my ($self, %flag) = @_;
 	my ($command, $server) = @flag{qw(-c -i)};
 	my $path = $command eq 'ack-cluster-recoveries' ? "ack-recovery/cluster/$server?comment=seen"
+	    : $flag{-k} ? "$command/$server/$flag{-k}"
 	    : !$server ? $command
 	    : $command =~ /^(?:pause|resume)-cluster$/ ? "$command/$server"
 	    : "$command/" . $server =~ tr{:}{/}r;
