@@ -10,6 +10,7 @@
 #include "actors/cluster_config.h"
 #include "actors/consensus/consensus.h"
 #include "analysis/outage.h"
+#include "analysis/stall.h"
 #include "config/conf.h"
 
 /* A server that a new process has not reached by then may be gone for good. */
@@ -133,6 +134,7 @@ dur_t
 failure_delay_left(const struct failure *f, wall_t now)
 {
 	if (f->an == NULL || f->an->code == ANALYSIS_HANGING_COMMITS ||
+	    stall_state(f->control->control, f->key) == STALL_ISOLATED ||
 	    !(f->an->facts.primary || f->an->facts.co_primary))
 		return DUR_ZERO;
 	return outage_delay_left(&f->m->health,

@@ -33,6 +33,20 @@ stall_is_due(const struct member *m, dur_t limit)
 	       !instance_is_group_member(m->in) && !m->in->is_co_primary;
 }
 
+/*
+ * On a full disk, the end of the clients also ends their wait. That says
+ * nothing about the disk, so the failover goes on.
+ */
+bool
+stall_hides(const struct control *c, struct key server, bool commits_hang)
+{
+	const struct control_cluster_record *r = record_of(c, server);
+
+	return stall_state(c, server) == STALL_ISOLATED &&
+	       (commits_hang || record_has_role(c, server, ROLE_PRIMARY) ||
+		   (r != NULL && r->recovery != 0));
+}
+
 enum stall_action
 stall_next(const struct control *c, const struct member *m, bool wanted)
 {
@@ -47,7 +61,7 @@ stall_next(const struct control *c, const struct member *m, bool wanted)
 			return STALL_ISOLATE;
 		return healthy ? STALL_RESTORE : STALL_WAIT;
 	}
-	if (!healthy || (r != NULL && r->recovery != 0))
+	if (wanted || m->health.commits_hang || (r != NULL && r->recovery != 0))
 		return STALL_SWEEP;
 	return replaced && !m->in->read_only ? STALL_SWEEP : STALL_REVOKE;
 }

@@ -4,7 +4,7 @@
  *
  * read_only would wait for the stalled commits, so such a primary is isolated
  * instead: new sessions start read-only, and all clients are disconnected. From
- * then on it counts as unreachable while the stall lasts, and is failed over
+ * then on it counts as unreachable, and is failed over
  * like a hung primary. The tag STALL_TAG has the progress, so that it is
  * replicated.
  */
@@ -38,6 +38,9 @@ const char *stall_state_name(enum stall_state state); /* the tag's value */
 /* Whether the server has stalled for the limit; a limit of zero is never
  * reached. */
 bool stall_is_due(const struct member *m, dur_t limit);
+
+/* Whether the server counts as unreachable, although it answers. */
+bool stall_hides(const struct control *c, struct key server, bool commits_hang);
 
 /*
  * What to do with a server that has the tag.

@@ -9,6 +9,7 @@
 use strict;
 use warnings;
 use lib "$ENV{top_srcdir}/t/lib";
+use File::Find ();
 use Test::More;
 use Time::HiRes qw(time);
 use Disk;
@@ -37,12 +38,12 @@ sub await_restored {
 		!grep { /^stalled-primary/ } @{ $trial->daemon->get($path) // [] };
 	}, 60);
 	my $variable = $flavour eq 'mysql' ? 'transaction_read_only' : 'init_connect';
-	ok(!($trial->topology->sql('a', "SELECT \@\@global.$variable"))[0][0], "$variable is restored");
+	is(($trial->topology->sql('a', "SELECT \@\@global.$variable NOT IN ('', '0')"))[0][0], 0, "$variable is restored");
 	return;
 }
 
 sub fail_over {
-	my ($stall, $resume) = @_;
+	my ($stall, $resume, $may_abort) = @_;
 	my $disk = Disk->new;
 	my $trial = start($disk);
 	$stall->($disk);
@@ -56,6 +57,7 @@ sub fail_over {
 	ok($replaced && $resumed > $began + 10, 'the primary is replaced, after the limit')
 	    or return diag($trial->daemon->log);
 	note(sprintf '%.1f s after the disk', $resumed - $began);
+	return $trial->end_writing if $may_abort && $flavour eq 'mysql';
 	await_restored($trial);
 	$trial->end_writing;
 	is(($trial->topology->sql('a', 'SELECT @@read_only + 0'))[0][0], 1, 'it is fenced');
@@ -65,12 +67,18 @@ sub fail_over {
 	return;
 }
 
+# A server crashes if it cannot write to a hole in its redo log or tablespaces.
+sub fill {
+	my ($disk) = @_;
+	File::Find::find({ no_chdir => 1, wanted => sub {
+		Disk::quietly('fallocate -l', -s $_, "'$_'") if -f && (-s $_) > 1 << 20;
+	} }, $disk->dir);
+	return Disk::quietly('dd if=/dev/zero bs=4k', 'of=' . $disk->dir . '/filler');
+}
+
 my %case = (
 	frozen => sub { fail_over(sub { $_[0]->hang }, sub { $_[0]->go_on }) },
-	full => sub {
-		fail_over(sub { Disk::quietly('dd if=/dev/zero bs=64k', 'of=' . $_[0]->dir . '/filler') },
-		    sub { unlink $_[0]->dir . '/filler' });
-	},
+	full => sub { fail_over(\&fill, sub { unlink $_[0]->dir . '/filler' }, 1) },
 	refused => sub {
 		my $disk = Disk->new;
 		my $trial = start($disk, PreFailoverProcesses => ['false']);

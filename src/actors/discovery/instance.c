@@ -287,7 +287,7 @@ finish_probe(struct inst *in, struct ctx *ctx)
 	isolated = err.code == ERR_NONE && instance_is_isolated(in, ctx);
 	if (isolated) {
 		probe_memory_distrust(&in->memory);
-		err_set(&err, ERR_UNREACHABLE, "its commits are stalled, and its "
+		err_set(&err, ERR_UNREACHABLE, "its commits have stalled, and its "
 		    "clients were disconnected for a failover");
 	}
 	if (err.code == ERR_BUSY) {
@@ -380,7 +380,7 @@ static bool
 can_be_quick(struct inst *in)
 {
 	return in->told.raw != NULL && in->health.failures == 0 &&
-	    !in->health.commits_hang && in->memory.fixed_known && !in->memory.renew &&
+	    !in->commits.may_be_isolated && in->memory.fixed_known && !in->memory.renew &&
 	    quick_ready(&in->memory.quick, in->config_version);
 }
 

@@ -21,6 +21,8 @@
 #include "mysql/rows.h"
 
 enum { HANGS_AFTER_S = 5, SMALL_INSERT_ROWS = 100, LARGE_COMMIT_ROWS = 10000 };
+#define DISK_FULL_STATES \
+	"'Waiting for disk space', 'Waiting for someone to free space'"
 #define STILL_AFTER DUR_S(2)
 /* One that was written to a moment ago, and one that nobody writes to. */
 #define BUSY_FOR DUR_S(60)
@@ -39,6 +41,7 @@ enum { STALLED_S, ACK_AGE, ACK_SESSION, LOCK_AGE, LARGE_COMMIT, COMMITS, INSERTS
 static void
 set_hang(struct inst *in, struct ctx *ctx, bool hang, long waited_s)
 {
+	in->commits.may_be_isolated |= hang;
 	if (in->health.commits_hang == hang)
 		return;
 	in->health.commits_hang = hang;
@@ -69,15 +72,18 @@ set_wait(struct inst *in, struct ctx *ctx, struct commit_wait wait)
 }
 
 bool
-instance_is_isolated(const struct inst *in, struct ctx *ctx)
+instance_is_isolated(struct inst *in, struct ctx *ctx)
 {
 	const struct control_shared *c;
 	bool isolated;
 
-	if (!in->health.commits_hang)
+	if (!in->commits.may_be_isolated)
 		return false;
 	c = control_shared_ref(ctx);
-	isolated = stall_state(c->control, instance_filed_key(in)) == STALL_ISOLATED;
+	isolated = stall_hides(c->control, instance_filed_key(in),
+	    in->health.commits_hang);
+	in->commits.may_be_isolated = in->health.commits_hang ||
+	    stall_state(c->control, instance_filed_key(in)) != STALL_NONE;
 	shared_unref(c);
 	return isolated;
 }
@@ -177,7 +183,7 @@ write_question(const struct inst *in, struct buf *b)
 	 */
 	buf_printf(b, "SELECT MAX(IF(NOT trx_state <=> 'ROLLING BACK' AND "
 	    "(STATE IN ('Commit', 'waiting for handler commit', "
-	    "'Waiting for disk space'%s) OR "
+	    DISK_FULL_STATES "%s) OR "
 	    "(STATE = 'update' AND NOT trx_state <=> 'LOCK WAIT' AND "
 	    "COALESCE(trx_rows_modified, 0) <= %d)), TIME, 0)), "
 	    "MAX(IF(STATE LIKE '%%semi-sync ACK%%', TIME + 1, 0)), "
@@ -186,7 +192,7 @@ write_question(const struct inst *in, struct buf *b)
 	    "MAX(STATE IN ('Commit', 'waiting for handler commit', 'query end', "
 	    "'starting', 'closing tables') AND trx_rows_modified > %d), "
 	    "SUM(TIME > 0 AND NOT trx_state <=> 'ROLLING BACK' AND STATE IN "
-	    "('Commit', 'waiting for handler commit', 'Waiting for disk space'%s)), "
+	    "('Commit', 'waiting for handler commit', " DISK_FULL_STATES "%s)), "
 	    "SUM(TIME > 0 AND STATE = 'update' AND NOT trx_state <=> 'LOCK WAIT') "
 	    "FROM %s LEFT JOIN "
 	    "information_schema.innodb_trx ON trx_mysql_thread_id = ID",

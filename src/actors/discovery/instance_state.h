@@ -114,6 +114,7 @@ struct inst {
 		enum commit_wait_kind waits_for; /* at the last check */
 		mono_t waits_since;
 		uint64_t semi_sync_clients;
+		bool may_be_isolated; /* commits hang, or did and it has the tag */
 		mono_t stalled_since; /* for health.stalled_for; unset: not */
 	} commits;
 
@@ -258,7 +259,7 @@ bool instance_asks_commits(const struct inst *in);
 /* false: that was no answer to it. */
 bool instance_on_commits(struct inst *in, struct ctx *ctx, const struct msg *m);
 /* It is stalled and isolated, and so counts as unreachable; see analysis/stall.h. */
-bool instance_is_isolated(const struct inst *in, struct ctx *ctx);
+bool instance_is_isolated(struct inst *in, struct ctx *ctx);
 void instance_leave_commits(struct inst *in, struct ctx *ctx);
 
 /* instance_address.c */

@@ -123,7 +123,7 @@ is_writing(const struct rows *r)
 {
 	static const char *const states[] = { "Commit", "query end", "update",
 		"updating", "waiting for handler commit",
-		"Waiting for disk space" };
+		"Waiting for disk space", "Waiting for someone to free space" };
 
 	for (size_t i = 0; i < MEM_COUNT(states); i++)
 		if (strcasecmp(column(r, "State"), states[i]) == 0)
@@ -379,7 +379,9 @@ stall_waits(struct recoveries *rs, struct ctx *ctx, struct failure *f,
 	struct judgement j;
 
 	*code = ANALYSIS_NO_PROBLEM;
-	if (f->an == NULL || f->an->code != ANALYSIS_HANGING_COMMITS ||
+	if (f->an == NULL ||
+	    (f->an->code != ANALYSIS_HANGING_COMMITS &&
+		state != STALL_ISOLATED) ||
 	    limit.us == 0 ||
 	    !record_has_role(f->control->control, f->key, ROLE_PRIMARY))
 		return false;
@@ -387,7 +389,8 @@ stall_waits(struct recoveries *rs, struct ctx *ctx, struct failure *f,
 	if (f->m->health.last_attempted.us <= f->m->health.last_checked.us)
 		act_request(ctx, app_of(ctx)->directory, server_probe,
 		    PROBE_LIMIT, .host = f->key.host, .port = f->key.port);
-	if (!stall_is_due(f->m, limit) || f->an->facts.valid == 0)
+	if ((state != STALL_ISOLATED && !stall_is_due(f->m, limit)) ||
+	    f->an->facts.valid == 0)
 		return true;
 	f->verdict.confirmed = true;
 	if (!failure_judge(f, ctx, ANALYSIS_DEAD_PRIMARY, false, &j)) {
