@@ -11,6 +11,7 @@
 #include "actors/job/jobs.h"
 #include "actors/kv/kv.h"
 #include "actors/routing/routing_status.h"
+#include "analysis/outage.h"
 #include "base/mem.h"
 
 /*
@@ -104,6 +105,18 @@ has_leader(struct ctx *ctx)
 	return leads;
 }
 
+static dur_t
+time_to_notice_hang(const struct config *c)
+{
+	dur_t delay = DUR_MS(c->failover_delay_milliseconds);
+
+	if (delay.us != 0)
+		return outage_expected_for_hang(delay);
+	return DUR_US(NOTICED.us + HANGS.us +
+		      DUR_S(c->instance_poll_seconds).us / 2 +
+		      DUR_S(c->reasonable_instance_check_seconds).us);
+}
+
 static bool
 judge(void *arg, enum analysis_code code, struct judgement *j)
 {
@@ -116,7 +129,10 @@ judge(void *arg, enum analysis_code code, struct judgement *j)
 			.why = "the cluster has not been analyzed yet" };
 		return false;
 	}
-	open = failure_judge(&o->failure, o->ctx, code, false, j);
+	failure_judge(&o->failure, o->ctx, code, false, j);
+	/* The delay postpones a failover, but does not prevent it. */
+	o->f.delay_left = failure_delay_left(&o->failure, act_wall(o->ctx));
+	open = judgement_open(j, GATE_DELAY);
 	if (o->failure.an->facts.sight == SIGHT_UNSEEN) {
 		j->gate[GATE_CONFIRMED].open = false;
 		j->gate[GATE_CONFIRMED].why =
@@ -205,11 +221,10 @@ open_topology(struct outlook *o, struct ctx *ctx,
 		.alias = alias,
 		.account = arena_printf(
 		    &o->f.arena, "'%s'@'%%'", config->mysql_topology_user),
-		.noticed = NOTICED,
-		.patience =
-		    DUR_US(NOTICED.us + HANGS.us +
-			   DUR_S(config->instance_poll_seconds).us / 2 +
-			   DUR_S(config->reasonable_instance_check_seconds).us),
+		.noticed =
+		    DUR_US(NOTICED.us +
+			   DUR_MS(config->failover_delay_milliseconds).us),
+		.patience = time_to_notice_hang(config),
 		.judge = judge,
 		.judge_arg = o });
 	routing_add_conditions(&o->f, ctx, w, r);

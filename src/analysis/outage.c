@@ -12,6 +12,7 @@
  * attempt is still open for a primary that resumes before the delay is over.
  */
 #define CHECK_AHEAD DUR_MS(700)
+#define CONNECTION_ATTEMPT DUR_S(1)
 #define CHECK_EARLIEST DUR_MS(150)
 #define PERIOD_SHORT DUR_MS(250)
 #define PERIOD_LONG DUR_MS(500)
@@ -47,6 +48,13 @@ dur_t
 outage_heartbeat_period(dur_t delay)
 {
 	return delay.us < LONG_DELAY.us ? PERIOD_SHORT : PERIOD_LONG;
+}
+
+dur_t
+outage_expected_for_hang(dur_t delay)
+{
+	return DUR_US(outage_heartbeat_period(delay).us / 2 +
+		      outage_check_after(delay).us + CONNECTION_ATTEMPT.us);
 }
 
 dur_t

@@ -80,6 +80,7 @@ struct forecast {
 	bool planned;	     /* plan is one */
 	struct plan plan;
 	dur_t within, within_hung; /* about; without hooks */
+	dur_t delay_left; /* of the failover delay, if the primary has failed */
 	const char *promise; /* what clients can rely on, in words */
 	struct forecast_concern *concern;
 	size_t concerns;

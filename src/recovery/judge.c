@@ -121,8 +121,9 @@ of_filter(const struct judge_case *c, enum recovery_kind kind, struct arena *a)
 	case RECOVERY_CO_PRIMARY:
 		if (c->rules.primary_off)
 			return arena_printf(a, "AutomaticFailover is off for this "
-			    "cluster. To see where it is set: orchestrator-client "
-			    "-c cluster-policy -i %s", c->cluster);
+			    "cluster. To switch it on: orchestrator-client -c "
+			    "set-cluster-policy -i %s -k AutomaticFailover=on",
+			    c->cluster);
 		key = "RecoverMasterClusterFilters";
 		match = c->rules.primary_filter;
 		break;

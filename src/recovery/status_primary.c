@@ -207,6 +207,11 @@ check_unreachable(struct status *s)
 		cure =
 		    "Start the Galera node. Until then, direct clients to "
 		    "another node, and relocate any remaining replicas there";
+	else if (obstacle == NULL && s->f->delay_left.us > 0)
+		outlook = arena_printf(&s->f->arena,
+		    "; it is failed over in %.1f s unless it returns "
+		    "(FailoverDelayMilliseconds)",
+		    (double)s->f->delay_left.us / 1e6);
 	else if (is_recovery_running(s) || obstacle == NULL)
 		outlook = "; a failover is running or about to start";
 	else if (obstacle->remedy == REMEDY_CLIENT)

@@ -32,6 +32,8 @@ Topology::wait_for('the override to be accepted', sub {
 	    ->{Code} eq 'OK';
 });
 
+cmp_ok($trial->verdict->{Seconds}, '>', $delay / 1000, 'the verdict includes the delay');
+
 # A loaded machine can make a freeze longer than it was meant to be.
 my $longest = 0;
 $trial->begin_writing;
@@ -47,7 +49,7 @@ for (1 .. $freezes) {
 }
 $trial->end_writing;
 note(sprintf '%d freezes; the longest took %.3f s', $freezes, $longest);
-is_deeply($d->get('/api/audit-recovery'), [], 'freezes below the delay cause no failover')
+is_deeply(scalar $d->get('/api/audit-recovery'), [], 'freezes below the delay cause no failover')
     or diag($d->log);
 $trial->await_well;
 
@@ -57,4 +59,17 @@ ok($r->{new} && $r->{until} >= $delay / 1000, 'a hang is failed over, after the 
 is($r->{lost}, 0, 'no acknowledged row is lost');
 like($d->client('-c', 'cluster-policy', '-i', $t->addr($r->{new})),
     qr/^FailoverDelayMilliseconds +$delay +override/m, 'the override follows the new primary');
+
+my $new = $t->addr($r->{new});
+$d->get("/api/set-cluster-policy/$new/FailoverDelayMilliseconds=60000");
+$d->get('/api/ack-all-recoveries?comment=seen');
+$t->kill($r->{new});
+Topology::wait_for('the status to announce the failover', sub {
+	$d->client('-c', 'cluster-status', '-i', $new) =~ /is failed over in [\d.]+ s unless it returns/;
+}, 30);
+$t->start($r->{new});
+Topology::wait_for('the replica to reconnect', sub {
+	$t->sql($r->{new}, "SELECT id FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%'");
+}, 30);
+is(scalar @{ $d->get('/api/audit-recovery') }, 1, 'a restart within the delay causes no failover');
 done_testing();

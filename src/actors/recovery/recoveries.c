@@ -376,6 +376,8 @@ recover(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
 		    rs->running);
 	else if (!failure_judge(f, ctx, code, false, &j) && !vacant_may(t, &j)) {
 		tell_why(t, ctx, f, &j);
+		if (j.first == GATE_DELAY)
+			doubt_delayed(rs, ctx, f);
 		brake_engage(rs, ctx, f, &j);
 		write_blocked(t, ctx, f, &j);
 		leave_rest(rs, ctx, t, f, &j);

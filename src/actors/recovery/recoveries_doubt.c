@@ -21,6 +21,7 @@
 #include "control/record.h"
 #include "plan/plan.h"
 #include "analysis/outage.h"
+#include "analysis/rewind.h"
 #include "analysis/witness.h"
 
 #define WITNESS_TIME DUR_MS(500) /* to connect */
@@ -65,6 +66,8 @@ struct doubt {
 	mono_t again;
 	wall_t outage;	/* unavailable_since, when the check began */
 	bool hurried;	/* the source has a failover delay */
+	bool everyone;	/* reconnect() also restarts replicas that were not asked */
+	mono_t reconnect_until;
 	mono_t began;	/* the witness was asked */
 	mono_t settled; /* if hurried: the replicas have had time to connect */
 	mono_t owed; /* when it is to be raised anew, for it could not be; unset: not */
@@ -396,7 +399,7 @@ was_asked(const struct doubt *d, const struct member *r)
 	for (size_t i = 0; i < d->others; i++)
 		if (strcmp(d->other[i].text, key) == 0)
 			return true;
-	return strcmp(d->witness, key) == 0;
+	return d->everyone || strcmp(d->witness, key) == 0;
 }
 
 /* false: the check has not released one of them yet. */
@@ -439,13 +442,28 @@ reconnect(struct recoveries *rs, struct ctx *ctx, struct doubt *d,
 
 	d->reconnect = (mono_t){ 0 };
 	if (failure_open(&f, ctx, key) &&
-	    mono_sub(act_now(ctx), d->again).us < RECONNECT_FOR.us &&
+	    (mono_sub(act_now(ctx), d->again).us < RECONNECT_FOR.us ||
+		act_now(ctx).us < d->reconnect_until.us) &&
+	    (!d->everyone || rewind_of(f.control->control, key) == NULL) &&
 	    !record_is_left_behind(f.control->control, key) &&
 	    (f.an->facts.sight != SIGHT_SEEN || is_missed(&f) ||
 		(t != NULL && t->state >= BEGINNING) ||
 		!restart_waiting(ctx, d, &f)))
 		reconnect_later(ctx, d);
+	else
+		d->everyone = false;
 	failure_close(&f);
+}
+
+void
+doubt_delayed(struct recoveries *rs, struct ctx *ctx, const struct failure *f)
+{
+	struct doubt *d = find_or_add(rs, f->key);
+
+	d->everyone = true;
+	d->reconnect_until = mono_add(act_now(ctx), RECONNECT_FOR);
+	if (d->reconnect.us == 0)
+		reconnect_later(ctx, d);
 }
 
 void

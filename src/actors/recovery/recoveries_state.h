@@ -171,6 +171,8 @@ void doubt_raised(struct recoveries *rs, struct ctx *ctx, struct failure *f);
 /* Until the failover delay is over, and the replicas have had time to connect. */
 dur_t doubt_time_left(const struct recoveries *rs, struct ctx *ctx,
     const struct failure *f);
+/* Its failover waits for the delay: if it returns, its replicas are reconnected. */
+void doubt_delayed(struct recoveries *rs, struct ctx *ctx, const struct failure *f);
 void on_recoveries_doubt(struct recoveries *rs, struct ctx *ctx);
 void doubt_looked(struct recoveries *rs, struct ctx *ctx,
     const struct msg *m);
