@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "analysis/analysis.h"
+#include "control/ack_set.h"
 #include "plan/exec/stopped.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/semi.h"
@@ -298,15 +299,20 @@ bool
 rule_unblock_applier(struct pass *p, const struct subject *s)
 {
 	const struct instance *in = s->in;
+	/* DurabilityPolicy owns the setting, and needs no evidence. */
+	bool own = ack_set_of(p->c, p->primary.key) != NULL &&
+		   s->row->role == ROLE_REPLICA;
 
-	if (!p->in->policy.repair_semi_sync || !p->in->policy.managed ||
+	if (!(own ||
+		(p->in->policy.repair_semi_sync && p->in->policy.managed)) ||
 	    !s->seen || !in->read_only || in->sql_state != THREAD_RUNNING ||
 	    !semi_blocks_applier(in) || s->row->role == ROLE_RELEASED)
 		return false;
 	pass_wake(p, p->w->policy->poll);
-	if (reach_is_applied(in) || in->sql_delay > 0 ||
-	    pass_still_for(p, s).us < APPLIER_BLOCKED.us ||
-	    pass_operate(p, s, FOR_SEMI_SYNC, "disable-semi-sync-master",
+	if (!own && (reach_is_applied(in) || in->sql_delay > 0 ||
+			pass_still_for(p, s).us < APPLIER_BLOCKED.us))
+		return false;
+	if (pass_operate(p, s, FOR_SEMI_SYNC, "disable-semi-sync-master",
 		KEY_NONE) == NULL)
 		return false;
 	pass_log(p, LOG_WARNING,

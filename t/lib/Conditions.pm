@@ -48,6 +48,8 @@ my @SIMULATED = (
 	'commits-blocked' => { @PAIR, @NO_REPAIR, make => "idle; wait 2; $FAILOVER; start a; wait 5" },
 	'running-alone' => { @PAIR, config => { DurabilityPolicy => 'continue-alone' }, make => 'kill b',
 		by_hand => 'start b' },
+	'running-alone' => { @PAIR, config => { DurabilityPolicy => 'continue-alone' },
+		make => 'kill b; wait 2; kill a; wait 2', by_hand => 'start-all' },
 	'durability-policy-unmet' => { @SEMI_SYNC, make => 'kill c', by_hand => 'start c',
 		config => { DurabilityPolicy => 'continue-alone', DurabilityAcknowledgements => 2 } },
 	'commits-may-block' => { @PAIR, make => 'freeze b', by_hand => 'start b' },

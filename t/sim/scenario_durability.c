@@ -282,6 +282,18 @@ switched_on_and_off(struct scene *s)
 }
 
 static void
+switched_by_hand(struct scene *s)
+{
+	begin(s);
+	s->a->read_only = true;
+	write_for(s, 200);
+	scene_switch_to(s, s->b);
+	write_for(s, 3000);
+	EXPECT(s, is_recorded(s, s->b, 1, "a:3306,c:3306") && commits(s, s->b));
+	EXPECT(s, !s->a->semi_sync_source);
+}
+
+static void
 two_acknowledgements(struct scene *s)
 {
 	uint64_t most = s->a->mariadb ? 1 : 2;
@@ -373,6 +385,8 @@ const struct scenario durability_scenarios[] = {
 	    primary_restarts_writable, "", WAIT, true },
 	{ "the policy is switched on and off", switched_on_and_off, "", "",
 	    false },
+	{ "an operator switches over by hand", switched_by_hand, "", WAIT,
+	    true },
 	{ "the wait count follows the number of replicas", two_acknowledgements,
 	    "", ALONE "\"DurabilityAcknowledgements\": 2, ", true },
 	{ "only another data center acknowledges", another_data_center,

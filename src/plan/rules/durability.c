@@ -4,7 +4,6 @@
 
 #include "plan/rules/durability.h"
 
-#include <inttypes.h>
 #include <string.h>
 
 #include "control/feature.h"
@@ -109,32 +108,4 @@ durability_is_allowed(const struct world *w, const struct instance *replica,
 {
 	return !w->policy->durability.remote || is_remote(replica, primary) ||
 	       !durability_has_remote(w, primary);
-}
-
-enum err_code
-durability_check_spare(
-    const struct world *w, const struct member *replica, struct err *err)
-{
-	const struct member *source = world_find(w, replica->in->source_key);
-	char name[KEY_TEXT_MAX], source_name[KEY_TEXT_MAX];
-	uint64_t others = 0, acks;
-
-	if (source == NULL || !durability_acknowledges(w, replica, source->in))
-		return ERR_NONE;
-	if (w->policy->durability.mode == DURABILITY_CONTINUE_ALONE &&
-	    ack_set_of(w->control, source->in->key) != NULL)
-		return ERR_NONE;
-	acks = server_durability(source->in).acks;
-	for (size_t i = 0; i < w->n; i++)
-		others += !key_eq(w->at[i]->in->key, replica->in->key) &&
-			  durability_acknowledges(w, w->at[i], source->in);
-	if (others >= acks)
-		return ERR_NONE;
-	return err_set(err, ERR_INVALID,
-	    "commits on %s wait for %" PRIu64
-	    " semi-sync replicas, and only %" PRIu64
-	    " would remain without %s. Add a semi-sync replica, or set "
-	    "DurabilityPolicy to continue-alone",
-	    key_text(source->in->key, source_name), acks, others,
-	    key_text(replica->in->key, name));
 }

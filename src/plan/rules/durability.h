@@ -40,11 +40,4 @@ durability_has_remote(const struct world *w, const struct instance *primary);
 bool durability_is_allowed(const struct world *w,
     const struct instance *replica, const struct instance *primary);
 
-/*
- * Whether commits on its source go on while the replica is away, with or
- * without a policy. If not, the error (INVALID) says why.
- */
-enum err_code durability_check_spare(
-    const struct world *w, const struct member *replica, struct err *err);
-
 #endif
