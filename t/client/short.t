@@ -120,6 +120,7 @@ subtest 'operands' => sub {
 		[ 'switchover db1 -y', 'graceful-master-takeover-auto/db1' ],
 		[ '-y failover shop --to db3', 'force-master-takeover/shop/db3/3306' ],
 		[ 'pause shop -u 2h -o me', 'pause-cluster/shop/me/no%20reason%20given/2h' ],
+		[ 'switchover shop --at T -y', 'schedule-switchover/shop?at=T&duration=' ],
 		[ 'policy', 'cluster-policy/shop?format=words' ],
 		[ 'policy A=1 -o me -r x', 'set-cluster-policy/shop/A%3D1?owner=me&reason=x' ],
 		[ 'policy db1 --reset A -o me -r x', 'reset-cluster-policy/db1/A?owner=me&reason=x' ],
@@ -130,6 +131,7 @@ subtest 'operands' => sub {
 		[ 'switchover db2 -y', 'switchover shop --to db2' ], [ 'switchover shop db2 -y', 'Unexpected argument' ],
 		[ 'switchover shop --to "" -y', 'the value is empty' ], [ 'failover "" -y', 'Unexpected argument' ],
 		[ 'failover', 'Add --yes' ], [ '-c failover', 'Add --yes' ], [ 'forget db1', 'Add --yes' ],
+		[ 'failover --at T -y', 'takes no --at' ], [ 'switchover --from db1 -y', 'takes no --from' ],
 		[ 'switchover -n', $title ], [ 'downtime db1 -r new disk', 'Unexpected argument "disk"' ],
 	) {
 		my $result = client($_->[0], %shop);
@@ -150,6 +152,25 @@ subtest 'confirmation' => sub {
 	    'nor does a confirmation of an outdated plan');
 	is(changes(on_terminal('n', '-c force-master-failover -a shop', %shop)), 'force-master-failover/shop',
 	    '-c never asks');
+};
+
+subtest 'jobs' => sub {
+	my %job = (Id => 7, Kind => 'rebuild', State => 'running', ClusterId => 1, Ended => q{}, Message => q{},
+	    Server => { Hostname => 'db1', Port => 3306 }, Step => 'copy', StepNumber => 6, StepCount => 9,
+	    Progress => { Bytes => 2**29, TotalBytes => 2**31, RemainingSeconds => 80 });
+	my @lines = ('Job 7: rebuild of db1:3306, step 6 of 9 (copy)',
+	    '[#####...............] 25%  512 MiB of 2 GiB, 1m 20s left');
+	like(client('status', 'cluster-status' => [ 200, [ { %{ status('ok') }, ClusterId => 1 } ] ],
+	    jobs => [ 200, [ \%job, { %job, Id => 6, Ended => 'x' }, { %job, Id => 5, ClusterId => 2 } ] ])->{text},
+	    qr/semi-sync\n  \Q$lines[0]\E\n    \Q$lines[1]\E\n\z/, 'status shows the running job of the cluster');
+	for my $end (qw(succeeded failed)) {
+		my @answers = ([ 200, \%job ], [ 502, 'down' ], [ 200, { %job, State => $end, Summary => $end } ]);
+		my $result = client('rebuild db1 -y', rebuild => done(\%job), job => sub { shift @answers });
+		is("$result->{text}$result->{exit}", join("\n", @lines, $end, $end eq 'failed' ? 1 : 0),
+		    "rebuild follows its job through an outage, until it has $end");
+	}
+	is(scalar @{ client("$_ -y", rebuild => done(\%job))->{paths} }, 1, "$_ does not")
+	    for 'rebuild db1 --detach', '-c rebuild -i db1';
 };
 
 subtest 'elections and foreign responses' => sub {
