@@ -23,7 +23,7 @@ dist_check_SCRIPTS += %D%/config_used.t %D%/manual.t
 TESTS += %D%/config_used.t %D%/manual.t
 
 # These build packages; "contrib/run-tests --full" runs them.
-EXTRA_DIST += %D%/packaging/roots.t %D%/packaging/rpm.t
+EXTRA_DIST += %D%/packaging/container.t %D%/packaging/roots.t %D%/packaging/rpm.t
 
 UNIT_TESTS = $(filter t/unit/%,$(TESTS))
 .PHONY: check-unit
