@@ -9,11 +9,13 @@ nobase_dist_doc_DATA = \
 	%D%/cluster-state.md \
 	%D%/concepts.md \
 	%D%/configuration.md \
+	%D%/container.md \
 	%D%/contributing.md \
 	%D%/design.md \
 	%D%/differences.md \
 	%D%/durability.md \
 	%D%/explorer.md \
+	%D%/first-cluster.md \
 	%D%/fleet.md \
 	%D%/guarantees.md \
 	%D%/hooks.md \
@@ -41,6 +43,7 @@ nobase_dist_doc_DATA = \
 	%D%/reference/configuration.md \
 	%D%/reference/hooks.md \
 	%D%/routing.md \
+	%D%/runbooks.md \
 	%D%/runtime.md \
 	%D%/security.md \
 	%D%/shared.md \
@@ -51,6 +54,7 @@ nobase_dist_doc_DATA = \
 	%D%/upgrade.md \
 	%D%/status.md \
 	%D%/verdict.md \
+	%D%/versions.md \
 	%D%/web.md
 
 # An earlier release installed these pages directly in docdir.

@@ -31,7 +31,7 @@ is_in_scope(const struct setup_server *server, struct scope scope)
 
 /* ---- accounts ---- */
 
-/* The same as in doc/install.md; t/real/setup.t compares the two. */
+/* As in doc/install.md, rebuild.md and jobs.md; t/real/setup.t compares. */
 static const struct {
 	struct scope scope;
 	const char *privileges;
@@ -60,6 +60,13 @@ static const struct {
 	{ { MARIADB, 1005, 0 },
 	    "REPLICATION SLAVE ADMIN, READ_ONLY ADMIN, CONNECTION ADMIN, "
 	    "RELOAD, BINLOG MONITOR, BINLOG ADMIN ON *.*" },
+	/* For rebuilds and rolling restarts. */
+	{ { MYSQL, 800, 0 },
+	    "CLONE_ADMIN, BACKUP_ADMIN, REFERENCES, EVENT ON *.*" },
+	{ { MYSQL, 800, 0 }, "SELECT ON performance_schema.*" },
+	{ { MYSQL, 800, 0 }, "SHUTDOWN ON *.*" },
+	{ { MYSQL, 0, 800 }, "REFERENCES, EVENT ON *.*" },
+	{ { MARIADB, 0, 0 }, "REFERENCES, EVENT ON *.*" },
 };
 
 const char *
@@ -255,6 +262,10 @@ setup_options(
 	if (server != s->primary)
 		require_option(server, "", "read_only", "ON", out);
 	semi_sync_options(s, server, out);
+	if (!server->is_mariadb &&
+	    version_at_least(server->version, 8, 0, 17) &&
+	    setup_variable(server, "clone_enable_compression") == NULL)
+		text_line(out, "plugin_load_add = mysql_clone.so");
 	warn_of_replication(s, server);
 }
 

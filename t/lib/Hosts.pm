@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Hosts: machines on which the shell blocks of the manual run as they are written.
-# Each has its own network, host name, /etc, /var/lib and /run, and a stand-in
-# for systemctl. The caller must have called Net->enter.
+# Each has its own network, host name, /etc, /var/lib and /run, and stand-ins
+# for systemctl and ssh. The caller must have called Net->enter.
 #
 #	my $hosts = Hosts->new('mysql', qw(orc1 db1 db2 db3));
 #	$hosts->follow('first-cluster.md');
@@ -28,6 +28,7 @@ sub missing {
 	my ($class, $flavour) = @_;
 	return 'the paths of the manual need root' if $> != 0;
 	return 'no script (Debian: bsdutils)' if !Topology::find_program('script');
+	return 'no mariadb-backup' if $flavour eq 'mariadb' && !Topology::find_program('mariadb-backup');
 	return Net->missing || Topology->missing($flavour);
 }
 
@@ -45,6 +46,14 @@ sub new {
 	my %programs = (orchestrator => "$ENV{top_builddir}/orchestrator",
 	    'orchestrator-client' => "$TOP/src/client/orchestrator-client",
 	    systemctl => "$TOP/t/lib/host-systemctl", mysql => Topology::find_program('mariadb', 'mysql'));
+	Topology::write_file("$self->{dir}/bin/ssh", join "\n", '#!/bin/sh', 'while [ "$1" = -o ]; do shift 2; done',
+	    'host=${1#root@}; shift', 'exec sh "$HOSTS_DIR/$host/enter" bash -c "$*"', q{});
+	# The tests have only the client programs of MariaDB, whose dump has no GTIDs.
+	Topology::write_file("$self->{dir}/bin/mysqldump",
+	    qq{#!/bin/bash\nexec mariadb-dump \${\@/--set-gtid-purged=OFF}\n});
+	chmod 0755, map { "$self->{dir}/bin/$_" } qw(ssh mysqldump);
+	make_path("$self->{dir}/share/orchestrator");
+	symlink Cwd::abs_path("$TOP/contrib/hooks"), "$self->{dir}/share/orchestrator/hooks";
 	symlink Cwd::abs_path($programs{$_}), "$self->{dir}/bin/$_" for keys %programs;
 	return $self;
 }
@@ -54,8 +63,13 @@ sub make_files {
 	my ($self, $name, $addresses) = @_;
 	my $root = "$self->{dir}/$name";
 	my $included = "/etc/mysql/$self->{flavour}.conf.d";
-	make_path(map { "$root/$_" } $included, qw(lib/mysql lib/orchestrator run/mysqld home));
+	make_path(map { "$root/$_" } $included, qw(lib/mysql lib/orchestrator run/mysqld home backups));
 	system 'cp', '-a', (grep { -e } map { "/etc/$_" } qw(passwd group alternatives ld.so.cache)), "$root/etc";
+	Topology::write_file("$root/enter", join q{ }, 'exec', Net->within($self->{pid}{$name}),
+	    "unshare --mount --uts sh -ec 'hostname $name;",
+	    (map { "mount --bind $root/" . s{.*/}{}r . " $_;" } qw(/var/lib /var/backups /run /etc)),
+	    $name =~ /^orc/ ? "mount -t overlay -o lowerdir=$self->{dir}/share:/usr/share overlay /usr/share;" : (),
+	    qq{export HOME=$root/home; cd; unset HOSTNAME; exec "\$@"' sh "\$@"\n});
 	Topology::write_file("$root/etc/hosts", $addresses);
 	Topology::write_file("$root/etc/nsswitch.conf", "hosts: files\n");
 	Topology::write_file("$root/etc/orchestrator.conf.json", "{}\n");
@@ -71,15 +85,13 @@ sub make_files {
 sub run {
 	my ($self, $name, $commands) = @_;
 	my $root = "$self->{dir}/$name";
-	my $shell = $name =~ /^orc/ ? "printf 'y\\ny\\n' | script -qec 'bash -e $root/commands' /dev/null"
+	my $shell = $name =~ /^orc/ ? "printf 'y\\n%.0s' 1 2 3 4 5 6 | script -qec 'bash -e $root/commands' /dev/null"
 	    : "bash -e $root/commands";
 	Topology::write_file("$root/commands", $commands);
 	delete local @ENV{ grep { /^(?:ORCHESTRATOR_(?!TEST)|MYSQL)|_proxy$/i } keys %ENV };
-	local @ENV{qw(PATH HOME SHELL NO_COLOR HOSTS_DIR HOSTS_FLAVOUR HOSTS_SERVER)} =
-	    ("$self->{dir}/bin:$ENV{PATH}", "$root/home", '/bin/sh', 1, $self->{dir}, $self->{flavour}, $self->server);
-	my $output = Topology::output(Net->within($self->{pid}{$name}), qw(unshare --mount --uts sh -ec),
-	    "hostname $name; mount --bind $root/lib /var/lib; mount --bind $root/run /run; "
-	    . "mount --bind $root/etc /etc; cd; unset HOSTNAME; $shell");
+	local @ENV{qw(PATH SHELL NO_COLOR HOSTS_DIR HOSTS_FLAVOUR HOSTS_SERVER)} =
+	    ("$self->{dir}/bin:$ENV{PATH}", '/bin/sh', 1, $self->{dir}, $self->{flavour}, $self->server);
+	my $output = Topology::output('sh', "$root/enter", 'sh', '-c', $shell);
 	return ($? == 0, $output =~ tr/\r//dr);
 }
 
@@ -113,14 +125,17 @@ sub check {
 	return 0;
 }
 
+# Runs a page or one section, perhaps on another host than it names.
 # Stops at the first failure, and returns whether there was none.
 sub follow {
-	my ($self, $page) = @_;
-	my @blocks = Topology::read_file("$TOP/doc/$page") =~ /^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```)?/msg;
+	my ($self, $page, $section, $instead) = @_;
+	my $text = Topology::read_file("$TOP/doc/$page");
+	($text) = $text =~ /^## \Q$section\E\n(.*?)(?:^## |\z)/ms or die "$page: no $section\n" if $section;
+	my @blocks = $text =~ /^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```)?/msg;
 	while (my ($commands, $expected) = splice @blocks, 0, 2) {
 		my ($flavour, $names) = $commands =~ /\A# (?:(\w+), on|On) (.*)/ or die "$page: no hosts: $commands\n";
 		next if defined $flavour && lc $flavour ne $self->{flavour};
-		for my $name (split /, /, $names) {
+		for my $name ($instead // split /, /, $names) {
 			$self->check($name, $commands, $expected) or return 0;
 		}
 	}

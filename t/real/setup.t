@@ -41,9 +41,12 @@ my $before = positions();
 my $report = setup('b');
 like($report, qr/^\Q${\ $t->addr('a') }\E .* primary$/m, 'from a replica, it finds the primary');
 is(scalar(() = $report =~ /replica of/g), 2, 'and a replica without report_host') or diag($report);
-is(join(q{}, $report =~ /^(GRANT .* TO 'orchestrator'@.*\n)/mg),
-    join(q{}, grep { /^GRANT/ && !/ EVENT | DROP / } split /^/m,
-	Grants::statements($flavour, Topology::version($flavour), 'x')), 'the grants are those of install.md');
+my @printed = $report =~ /^(GRANT .* TO 'orchestrator'@.*)/mg;
+my @required = grep { /^GRANT/ && !/ EVENT | DROP / } split /\n/,
+    Grants::statements($flavour, Topology::version($flavour), 'x');
+my $pages = join q{}, map { Topology::read_file("$ENV{top_srcdir}/doc/$_.md") } qw(rebuild jobs);
+is_deeply([ splice @printed, 0, scalar @required ], \@required, 'the grants are those of install.md');
+is_deeply([ grep { index($pages, $_) < 0 } @printed ], [], 'and of rebuild.md and jobs.md');
 like($report, qr/^sync_relay_log = 1$/m, 'my.cnf: a missing setting is listed');
 unlike($report, qr/^log_bin/m, 'my.cnf: one in effect is not');
 is_deeply(positions(), $before, 'nothing was changed');
