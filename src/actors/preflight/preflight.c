@@ -10,10 +10,12 @@
 
 #include "actors/consensus/consensus.h"
 #include "actors/discovery/cluster.h"
+#include "actors/discovery/directory.h"
 #include "actors/discovery/pacer.h"
 #include "actors/preflight/checker.h"
 #include "actors/cluster_config.h"
 #include "base/digest.h"
+#include "base/events.h"
 #include "base/mem.h"
 
 #define TICK DUR_S(1)
@@ -26,6 +28,11 @@
 #define LIMIT_PER_SERVER DUR_S(20)
 
 enum { SERVERS_PER_TICK = 250, WAITERS_MAX = 64, SWEEP_TICKS = 60 };
+/*
+ * A check costs as much as ten polls. A routine check, which only repeats one
+ * that found no fault, therefore has a rate that does not grow with the fleet.
+ */
+enum { ROUTINE_PER_TICK = 5, ROUTINE_BURST = 50, LIST_TICKS = 15 };
 
 struct entry {
 	UT_hash_handle hh;
@@ -35,6 +42,8 @@ struct entry {
 	uint64_t wanted, running_for, done_for;
 	size_t servers;
 	bool running, listed;
+	bool routine; /* the next check is, or the running one */
+	bool faulty;  /* the running or last check has found a fault */
 	char name[];
 };
 
@@ -60,6 +69,8 @@ struct scheduler {
 	unsigned waiters;
 	uint64_t requests;
 	int64_t budget; /* servers that scheduled checks may still take */
+	int64_t routine_budget;
+	uint64_t listed_for; /* digest of news and seed; 0: list again */
 	unsigned ticks;
 };
 
@@ -111,6 +122,7 @@ check_soon(struct entry *e)
 	mono_t soon = mono_add(
 	    e->ended, pause > PAUSE_MIN.us ? DUR_US(pause) : PAUSE_MIN);
 
+	e->routine = false;
 	if (soon.us < e->due.us)
 		e->due = soon;
 }
@@ -148,19 +160,29 @@ list_cluster(void *arg, const char *name, void *shared)
 
 	e->listed = true;
 	e->servers = snap->n;
-	if (digest == e->digest || e->running)
+	if (digest == e->digest)
 		return;
+	if (e->running) {
+		l->s->listed_for = 0;
+		return;
+	}
 	e->digest = digest;
 	check_soon(e);
 }
 
+/* It reads every server, so a tick skips it while only positions change. */
 static void
-list_clusters(struct scheduler *s, struct ctx *ctx)
+list_clusters(struct scheduler *s, struct ctx *ctx, bool always)
 {
 	struct listing l = { s,
 		cluster_credentials_version(ctx) * 2 + leads(ctx) };
+	uint64_t state = digest_num(
+	    digest_num(DIGEST_START, l.seed), event_total(EVENT_CLUSTER_NEWS));
 	struct entry *e, *next;
 
+	if (state == s->listed_for && !always)
+		return;
+	s->listed_for = state;
 	board_each(ctx, BOARD_CLUSTER, list_cluster, &l);
 	HASH_ITER(hh, s->entries, e, next)
 	{
@@ -205,7 +227,20 @@ is_requested(const struct entry *e)
 	return e->wanted > e->done_for;
 }
 
-/* A requested check first, then the one that is most overdue; or NULL. */
+/* After a start, the first probes of a large fleet have priority. */
+static bool
+is_discovering(struct ctx *ctx)
+{
+	const struct directory_snap *snap =
+	    board_get(ctx, BOARD_DIRECTORY, "directory");
+	bool yes =
+	    snap != NULL && snap->servers > snap->answered + SERVERS_PER_TICK;
+
+	shared_unref(snap);
+	return yes;
+}
+
+/* A requested check first, a routine one last, otherwise the most overdue. */
 static struct entry *
 next_entry(struct scheduler *s, struct ctx *ctx)
 {
@@ -216,12 +251,16 @@ next_entry(struct scheduler *s, struct ctx *ctx)
 			continue;
 		if (is_requested(e))
 			return e;
-		if (e->due.us <= act_now(ctx).us &&
-		    (next == NULL || e->due.us < next->due.us))
+		if (e->due.us > act_now(ctx).us ||
+		    (e->routine && s->routine_budget <= 0))
+			continue;
+		if (next == NULL || e->routine < next->routine ||
+		    (e->routine == next->routine && e->due.us < next->due.us))
 			next = e;
 	}
 	if (!is_periodic(ctx) || s->budget <= 0 ||
-	    s->busy >= PREFLIGHT_CHECKERS - 1 || pace_now(ctx).overloaded)
+	    s->busy >= PREFLIGHT_CHECKERS - 1 || pace_now(ctx).overloaded ||
+	    is_discovering(ctx))
 		return NULL;
 	return next;
 }
@@ -247,6 +286,9 @@ start_checks(struct scheduler *s, struct ctx *ctx)
 		l->entry->running = true;
 		l->entry->running_for = l->entry->wanted;
 		s->budget -= (int64_t)l->entry->servers;
+		if (l->entry->routine && !is_requested(l->entry))
+			s->routine_budget -= (int64_t)l->entry->servers;
+		l->entry->faulty = false;
 		s->busy++;
 	}
 }
@@ -292,7 +334,7 @@ on_preflight_run(struct scheduler *s, struct ctx *ctx, const struct msg *m)
 	    m->deadline.us - mono_sub(m->deadline, act_now(ctx)).us / 10;
 	snprintf(
 	    w.cluster, sizeof w.cluster, "%s", as_preflight_run(m)->cluster);
-	list_clusters(s, ctx);
+	list_clusters(s, ctx, true);
 	for (struct entry *e = s->entries; e != NULL; e = e->hh.next)
 		if (covers(&w, e))
 			e->wanted = w.request;
@@ -313,15 +355,40 @@ free_result(struct shared *s)
 	mem_free(s);
 }
 
-static void
-on_checker_result(struct ctx *ctx, const struct msg_checker_result *r)
+/* A denied replication login is none: the account may be for other hosts. */
+static bool
+is_fault(const struct preflight *p)
 {
+	for (unsigned i = 0; i < p->logins; i++)
+		if (p->login[i].state == LOGIN_FAILED ||
+		    p->login[i].state == LOGIN_NO_TLS)
+			return true;
+	return p->disk_full || p->topology.state == LOGIN_DENIED ||
+	       p->topology.state == LOGIN_FAILED;
+}
+
+static void
+on_checker_result(struct scheduler *s, struct ctx *ctx, const struct msg *m)
+{
+	const struct msg_checker_result *r = as_checker_result(m);
 	struct preflight_shared *p = mem_alloc(
 	    offsetof(struct preflight_shared, result) + r->result.len);
 
 	shared_init(&p->shared, free_result);
 	memcpy(&p->result, r->result.data, r->result.len);
+	for (unsigned i = 0; i < PREFLIGHT_CHECKERS; i++)
+		if (s->line[i].serial != 0 &&
+		    addr_eq(s->line[i].checker, m->from))
+			s->line[i].entry->faulty |= is_fault(&p->result);
 	board_put(ctx, BOARD_PREFLIGHT, r->server, p);
+}
+
+/* Clusters share accounts, so a new fault may affect all of them. */
+static void
+suspend_routine(struct scheduler *s)
+{
+	for (struct entry *e = s->entries; e != NULL; e = e->hh.next)
+		e->routine = false;
 }
 
 static void
@@ -339,6 +406,9 @@ end_check(struct scheduler *s, struct ctx *ctx, uint32_t serial, bool again)
 		e->ended = act_now(ctx);
 		e->due.us = e->ended.us + PERIOD_MIN.us +
 			    (int64_t)act_random_below(ctx, PERIOD_SPREAD.us);
+		if (e->faulty && e->routine)
+			suspend_routine(s);
+		e->routine = !e->faulty;
 		if (again)
 			check_soon(e);
 	}
@@ -355,7 +425,9 @@ on_tick(struct scheduler *s, struct ctx *ctx)
 	if (++s->ticks % SWEEP_TICKS == 0)
 		remove_forgotten_servers(ctx);
 	s->budget = (s->budget < 0 ? s->budget : 0) + SERVERS_PER_TICK;
-	list_clusters(s, ctx);
+	if (s->routine_budget < ROUTINE_BURST)
+		s->routine_budget += ROUTINE_PER_TICK;
+	list_clusters(s, ctx, s->ticks % LIST_TICKS == 0);
 	start_checks(s, ctx);
 	answer_waiters(s, ctx);
 	act_after(ctx, TICK, preflight_tick);
@@ -382,9 +454,7 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 	switch (m->type) {
 	case MSG_preflight_tick: on_tick(self, ctx); break;
 	case MSG_preflight_run: on_preflight_run(self, ctx, m); break;
-	case MSG_checker_result:
-		on_checker_result(ctx, as_checker_result(m));
-		break;
+	case MSG_checker_result: on_checker_result(self, ctx, m); break;
 	case MSG_checker_ran:
 		end_check(self, ctx, m->serial, as_checker_ran(m)->again);
 		start_checks(self, ctx);
