@@ -8,6 +8,8 @@
 
 #include "runtime/core.h"
 
+#include "base/mem.h"
+
 static struct timer *
 entry(struct ctx *ctx, uint32_t index)
 {
@@ -72,18 +74,40 @@ timer_settle(struct ctx *ctx, struct cell *c)
 	c->timer = 0;
 }
 
+/* Timers expire in batches, so that the cache misses of their actors overlap. */
+struct due {
+	struct ctx *ctx;
+	unsigned count;
+	uint32_t index[16];
+};
+
+static void
+expire_due(struct due *d)
+{
+	for (unsigned i = 0; i < d->count; i++)
+		expire(d->ctx, d->index[i]);
+	d->count = 0;
+}
+
 static void
 on_due(void *arg, uint32_t index)
 {
-	struct ctx *ctx = arg;
+	struct due *d = arg;
 
-	expire(ctx, index);
+	/* The bits of its ticks follow the actor. */
+	mem_prefetch(entry(d->ctx, index)->owner, sizeof(struct actor) + 64);
+	d->index[d->count++] = index;
+	if (d->count == MEM_COUNT(d->index))
+		expire_due(d);
 }
 
 void
 timers_run(struct ctx *ctx, struct wheel *w, int64_t now_ms)
 {
-	wheel_advance(w, now_ms, on_due, ctx);
+	struct due d = { .ctx = ctx };
+
+	wheel_advance(w, now_ms, on_due, &d);
+	expire_due(&d);
 }
 
 timer_ref
