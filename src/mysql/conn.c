@@ -345,6 +345,7 @@ take_sent(struct conn *c)
 	if (c->ret != 0)
 		return fail(c);
 	c->state = CONN_SENT;
+	set_stack(c, CONNECT_IDLE_STACK);
 	return MYSQL_WAIT_READ;
 }
 
@@ -358,17 +359,25 @@ run(struct conn *c, int wait)
 	return c->state == CONN_IDLE ? 0 : to_epoll(wait);
 }
 
+static int
+begin_reading(struct conn *c)
+{
+	set_stack(c, STACK_BYTES);
+	if (c->has_transport)
+		transport_acquire_buffer(c->m);
+	c->state = CONN_QUERY;
+	return mysql_read_query_result_start(&c->read_failed, c->m);
+}
+
 /* ---- polls that bypass the library ---- */
 
 static int
 hand_over(struct conn *c)
 {
-	set_stack(c, STACK_BYTES);
 	transport_hand_over(c->m, (struct bin){
 	    (const uint8_t *)c->received.data, c->received.len });
 	buf_fini(&c->received);
-	c->state = CONN_QUERY;
-	return mysql_read_query_result_start(&c->read_failed, c->m);
+	return begin_reading(c);
 }
 
 /* Decodes the response with n more bytes, and keeps it unless it is complete. */
@@ -447,8 +456,6 @@ start(struct conn *c, const char *text, size_t len)
 	if (send_poll(c, (struct bin){ (const uint8_t *)text, len }))
 		return c->state == CONN_IDLE ? 0 : EPOLLIN;
 	set_stack(c, STACK_BYTES);
-	if (c->has_transport)
-		transport_acquire_buffer(c->m);
 	c->state = CONN_SEND;
 	return run(c, mysql_send_query_start(&c->ret, c->m, text, len));
 }
@@ -480,9 +487,7 @@ resume(struct conn *c, int ready)
 	case CONN_BYPASS: return receive(c);
 	case CONN_SEND:
 		return mysql_send_query_cont(&c->ret, c->m, ready);
-	case CONN_SENT:
-		c->state = CONN_QUERY;
-		return mysql_read_query_result_start(&c->read_failed, c->m);
+	case CONN_SENT: return begin_reading(c);
 	case CONN_QUERY:
 		return mysql_read_query_result_cont(&c->read_failed, c->m, ready);
 	case CONN_NEXT:
