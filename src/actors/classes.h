@@ -48,6 +48,7 @@ struct instance_arg {
 	uint32_t port;
 	bool probe;		     /* false: only when someone asks */
 	bool known;		     /* inst_known follows */
+	unsigned depth; /* of a known one: 0 primary, 1 its replica, 2 lower */
 };
 
 #endif

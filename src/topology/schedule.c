@@ -13,6 +13,16 @@ schedule_first(const struct schedule *s, uint64_t random)
 	return DUR_US(random % (uint64_t)s->period.us);
 }
 
+dur_t
+schedule_restart(const struct schedule *s, unsigned depth, uint64_t random)
+{
+	int64_t all = s->period.us < DUR_S(1).us ? s->period.us : DUR_S(1).us;
+	int64_t each = all / (SCHEDULE_DEPTH_MAX + 1);
+
+	assert(each > 0 && depth <= SCHEDULE_DEPTH_MAX);
+	return DUR_US(each * depth + (int64_t)(random % (uint64_t)each));
+}
+
 mono_t
 schedule_poll_time(const struct schedule *s, mono_t base, uint64_t random)
 {

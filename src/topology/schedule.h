@@ -15,8 +15,17 @@ struct schedule {
 	dur_t dead_max; /* DeadInstancePollSecondsMax; >= period */
 };
 
-/* The first probe of a server: anywhere within the period. */
+/* The phase of the polls of a server: anywhere within the period. */
 dur_t schedule_first(const struct schedule *s, uint64_t random);
+
+/*
+ * The delay of the first probe after a restart, less than a period and than a
+ * second.  Connections are opened in this order, so it increases with the depth
+ * of a server below its primary, up to SCHEDULE_DEPTH_MAX.
+ */
+enum { SCHEDULE_DEPTH_MAX = 2 };
+dur_t schedule_restart(const struct schedule *s, unsigned depth,
+    uint64_t random);
 
 /*
  * The base of the next probe: one period after the last base, so that the rate

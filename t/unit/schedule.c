@@ -55,6 +55,15 @@ main(void)
 		}
 		ok(good, "a poll starts in a slot, up to a tenth of the "
 		    "period after its base");
+		good = true;
+		for (uint64_t a = 0; a < 3000000; a += 7919)
+			good &= schedule_restart(&s, 0, a).us <
+			    schedule_restart(&s, 1, 0).us &&
+			    schedule_restart(&s, 1, a).us <
+			    schedule_restart(&s, 2, 0).us &&
+			    schedule_restart(&s, 2, a).us < 1000000;
+		ok(good, "after a restart, primaries are probed first, then "
+		    "their replicas, and all within a second");
 	}
 	return tap_done();
 }

@@ -10,6 +10,7 @@
 #include "actors/discovery/announce.h"
 #include "base/mem.h"
 #include "topology/health.h"
+#include "topology/schedule.h"
 
 static char *
 keep(struct bin b, size_t *len)
@@ -45,11 +46,24 @@ place_known(struct directory *d, struct ctx *ctx)
 	}
 }
 
+/* A cluster is named after its primary. */
+static unsigned
+depth_of(const struct entry *e)
+{
+	char source[KEY_TEXT_MAX];
+
+	if (strcmp(e->key, e->cluster) == 0)
+		return 0;
+	return strcmp(key_text(e->edge.source_key, source), e->cluster) == 0 ?
+	    1 : SCHEDULE_DEPTH_MAX;
+}
+
 /* It has the facts that the store knew. */
 static void
 start_instance(struct directory *d, struct ctx *ctx, struct entry *e)
 {
-	struct instance_arg arg = { .probe = d->probing, .known = true };
+	struct instance_arg arg = { .probe = d->probing, .known = true,
+		.depth = depth_of(e) };
 	struct arena a;
 	struct key key;
 

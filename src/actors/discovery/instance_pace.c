@@ -32,13 +32,19 @@ instance_first_tick(struct inst *in, struct ctx *ctx)
 {
 	const struct config_shared *c = config_ref(ctx);
 	struct schedule s = schedule_of(c->config);
-	/* Probe a new server now; spread stored servers over a period. */
-	dur_t d = in->told.raw == NULL ? DUR_ZERO
-				       : schedule_first(&s, act_random(ctx));
+	dur_t d = DUR_ZERO;
 
 	shared_unref(c);
-	in->base = mono_add(act_now(ctx), d);
-	in->fast_until = mono_add(in->base, PACING_MEMORY);
+	in->base = act_now(ctx);
+	if (in->told.raw != NULL) {
+		uint64_t random = act_random(ctx);
+
+		/* The later polls of stored servers are spread over a period.
+		 */
+		d = schedule_restart(&s, in->arg.depth, random);
+		in->base.us += d.us - schedule_first(&s, random).us;
+	}
+	in->fast_until = mono_add(mono_add(act_now(ctx), d), PACING_MEMORY);
 	in->tick = act_after(ctx, d, probe_tick);
 }
 
