@@ -69,10 +69,17 @@ bench-fleet: orchestrator t/fleet/fleet %D%/probe_bare %D%/paced
 	top_srcdir=$(srcdir) top_builddir=. $(srcdir)/%D%/fleet --servers 10000
 .PHONY: bench-fleet
 
-# What a poll costs real servers and the daemon.
+# What discovery, polling and a restart cost the daemon.
+EXTRA_DIST += %D%/polls
+bench: bench-polls
+bench-polls: orchestrator t/fleet/fleet %D%/probe_bare
+	top_srcdir=$(srcdir) top_builddir=. $(srcdir)/%D%/polls
+.PHONY: bench-polls
+
+# What a poll costs real servers.
 EXTRA_DIST += %D%/probe_cost
 bench: bench-probe-cost
-bench-probe-cost: orchestrator t/fleet/fleet
+bench-probe-cost: orchestrator
 	top_srcdir=$(srcdir) top_builddir=. $(srcdir)/%D%/probe_cost
 .PHONY: bench-probe-cost
 
