@@ -320,11 +320,25 @@ add_global(struct haproxy *h, bool first)
 	buf_chr(&h->out, '\n');
 }
 
+#define WAIT_FOR_SERVER "    tcp-request content accept if WAIT_END\n"
+
+static void
+add_frontend(struct haproxy *h, const char *role, struct key address)
+{
+	buf_printf(&h->out,
+	    "\nfrontend %s-%s\n"
+	    "    bind %s\n"
+	    "    option tcplog\n"
+	    "    # Without a server, as just after a reload, wait for the next "
+	    "check.\n"
+	    "    tcp-request inspect-delay 100ms\n"
+	    "    tcp-request content accept if { nbsrv(%s-writer) gt 0 }\n",
+	    h->name, role, address_text(address, &h->call->arena), h->name);
+}
+
 static void
 add_frontends(struct haproxy *h)
 {
-	struct arena *a = &h->call->arena;
-
 	buf_str(&h->out, "defaults\n"
 			 "    mode tcp\n"
 			 "    log stdout format short daemon\n"
@@ -335,15 +349,16 @@ add_frontends(struct haproxy *h)
 			 "    timeout check 1s\n"
 			 "    timeout client 8h\n"
 			 "    timeout server 8h\n");
+	add_frontend(h, "writes", h->writer);
+	buf_printf(&h->out, WAIT_FOR_SERVER "    default_backend %s-writer\n",
+	    h->name);
+	add_frontend(h, "reads", h->reader);
 	buf_printf(&h->out,
-	    "\nfrontend %s-writes\n    bind %s\n    option tcplog\n"
-	    "    default_backend %s-writer\n",
-	    h->name, address_text(h->writer, a), h->name);
-	buf_printf(&h->out,
-	    "\nfrontend %s-reads\n    bind %s\n    option tcplog\n"
+	    "    tcp-request content accept if { nbsrv(%s-reader) gt 0 "
+	    "}\n" WAIT_FOR_SERVER
 	    "    use_backend %s-writer if { nbsrv(%s-reader) eq 0 }\n"
 	    "    default_backend %s-reader\n",
-	    h->name, address_text(h->reader, a), h->name, h->name, h->name);
+	    h->name, h->name, h->name, h->name);
 }
 
 static void
