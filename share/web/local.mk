@@ -20,6 +20,7 @@ WEB_MODULES = \
 	share/web/pages/recoveries.js \
 	share/web/recovery/analysis.js \
 	share/web/recovery/former.js \
+	share/web/recovery/jobs.js \
 	share/web/recovery/record.js \
 	share/web/recovery/remedy.js \
 	share/web/recovery/status.js \

@@ -77,7 +77,7 @@ sub restart_hook {
 	return "$control stop {serverPort} && $control start {serverPort}";
 }
 
-# "control start|stop|socket|directory PORT" takes the place of systemctl.
+# "control start|stop|socket|directory PORT [VERSION]" takes the place of systemctl.
 sub write_hooks {
 	my ($self) = @_;
 	my $dir = $self->{t}->dir;
@@ -85,15 +85,17 @@ sub write_hooks {
 	Topology::write_file("$dir/control", <<"END");
 #!$^X -I$lib
 use Topology;
-my (\$what, \$port) = \@ARGV;
+my (\$what, \$port, \$version) = \@ARGV;
 my \$t = Topology->load('$dir');
-my (\$name) = grep { \$t->port(\$_) == \$port } \$t->names;
+my \$host = \$ENV{HOST} || \$ENV{ORC_SERVER_HOST};
+my (\$name) = grep { \$t->addr(\$_) eq "\$host:\$port" } \$t->names;
+\$t->node(\$name)->{version} = \$version if \$version;
 \$what eq 'socket' ? print \$t->socket(\$name)
     : \$what eq 'directory' ? print "$dir/\$name" : \$t->\$what(\$name);
 END
 	chmod 0700, "$dir/control";
 	Topology::write_file("$dir/settings", <<"END");
-remote() { sh -c "\$2"; }
+remote() { HOST=\$1 sh -c "\$2"; }
 client_options() { echo --no-defaults --user=root --socket="\$($dir/control socket "\$1")"; }
 stop_server() { $dir/control stop "\$1"; }
 start_server() { $dir/control start "\$1"; }
@@ -111,10 +113,20 @@ sub supervise {
 	Topology::detach_stdio("$dir/supervisor.log");
 	Topology::record_pid("$dir/supervisor.pid", $$);
 	while (my $t = eval { Topology->load($dir) }) {
-		$t->pid($_) || $t->spawn($_) for $t->names;
+		$t->pid($_) || -e "$dir/$_.off" || $t->spawn($_) for $t->names;
 		sleep 0.1;
 	}
 	return POSIX::_exit(0);
+}
+
+# Runs the code, and keeps the primary down until it has been replaced.
+sub without_supervisor {
+	my ($self, $name, $code) = @_;
+	my $file = $self->{t}->dir . "/$name.off";
+	Topology::write_file($file, '');
+	$code->($name);
+	Topology::wait_for('a failover', sub { $self->primary ne $name });
+	return unlink $file;
 }
 
 # ---- the API ----
@@ -151,7 +163,7 @@ sub await { my ($self, $id) = @_; return $self->await_job($id, 'to end', sub { 0
 sub name_of {
 	my ($self, $key) = @_;
 	my $t = $self->{t};
-	return (grep { $t->port($_) == $key->{Port} } $t->names)[0];
+	return (grep { $t->addr($_) eq "$key->{Hostname}:$key->{Port}" } $t->names)[0];
 }
 
 sub state_of_cluster {

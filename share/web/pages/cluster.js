@@ -9,6 +9,7 @@ import {choose, session, setting} from "../base/settings.js";
 import {age, clock, time} from "../base/time.js";
 import {bySeverity, causeOf, entryLines, isFailure, isSplitBrain} from "../recovery/analysis.js";
 import {formerNote, loadFormer, loadOtherWriters} from "../recovery/former.js";
+import {jobNote, jobsAdvanced, loadJobs} from "../recovery/jobs.js";
 import {recordNotes, recordSummary} from "../recovery/record.js";
 import {repeatsStatus, statusDigest, statusLine, statusNotes} from "../recovery/status.js";
 import {verdictLine, verdictOf} from "../recovery/verdict.js";
@@ -87,6 +88,7 @@ async function load(args) {
 			...apart
 		],
 		former,
+		jobs: state?.ClusterName === name ? await loadJobs(info.ClusterId) : [],
 		info,
 		state,
 		status,
@@ -115,6 +117,7 @@ function alerts(data, changed) {
 		status && [statusLine(status), statusNotes(status, "critical", changed)],
 		state ? recordNotes(state, info.ClusterName, changed) :
 				successorNote(successor),
+		data.jobs.map((job) => jobNote(job, changed)),
 		active.map((r) => el("div", { class: "note warn" },
 					   el("b", null, "A recovery is running"),
 					   ` (${causeOf(r.AnalysisEntry)}) since `,
@@ -475,8 +478,8 @@ export const cluster = {
 	},
 	// Not every change of the status has an event.
 	changed: async (data) => Boolean(data?.status) &&
-		statusDigest(data.status) !==
-			statusDigest(await maybe(["cluster-status", data.info.ClusterName])),
+		(await jobsAdvanced(data.jobs) || statusDigest(data.status) !==
+			statusDigest(await maybe(["cluster-status", data.info.ClusterName]))),
 	wants: (news, data) => news.kind !== "cluster" || !data?.info ||
 		news.Name === data.info.ClusterName ||
 		data.servers.some((s) => keyText(s.Key) === news.Name),

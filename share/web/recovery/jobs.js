@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+// The jobs of a cluster on its page: progress, cancellation and saved files.
+
+import {maybe} from "../base/api.js";
+import {el, plural} from "../base/dom.js";
+import {note} from "../base/parts.js";
+import {session} from "../base/settings.js";
+import {ask} from "../server/ask.js";
+
+/**
+ * @typedef {object} Job An answer of /api/job.
+ * @property {number} Id
+ * @property {string} Kind
+ * @property {string} State
+ * @property {string} Summary
+ * @property {string} Ended
+ * @property {number} StepNumber
+ * @property {number} StepCount
+ * @property {?{Bytes: number, TotalBytes: number}} Progress
+ * @property {?{Transactions: number}} Saved
+ */
+
+const RESULT_SHOWN_MS = 3600 * 1000;
+
+/**
+ * The jobs that have not ended, and the latest one for an hour.
+ * @param {number} cluster Its id.
+ * @returns {Promise<Job[]>}
+ */
+export async function loadJobs(cluster) {
+	/** @type {Job[]} */
+	const jobs = await maybe(["jobs", `id:${cluster}`]) ?? [];
+	return jobs.filter((job, i) => job.Ended === "" ||
+			(i === 0 && Date.now() - Date.parse(job.Ended) < RESULT_SHOWN_MS));
+}
+
+/**
+ * Whether a running job has made progress, which causes no event.
+ * @param {Job[]} shown
+ */
+export async function jobsAdvanced(shown) {
+	const job = shown.find((j) => j.State === "running");
+	return job !== undefined &&
+		(await maybe(["job", job.Id]))?.Summary !== job.Summary;
+}
+
+/**
+ * @param {Job} job
+ * @param {() => void} changed
+ */
+function cancelButton(job, changed) {
+	/** @type {any} */
+	const dialog = {
+		heading: `Cancel job ${job.Id}`,
+		text: job.Kind === "rebuild" ?
+			"If the copy has begun, the server stays out of service until " +
+				"it is rebuilt." :
+			"A restart or switchover that has begun is completed first.",
+		go: "Cancel the job",
+		danger: true,
+		request: () => [["cancel-job", job.Id]]
+	};
+	const click = async () => {
+		if (await ask(dialog))
+			changed();
+	};
+	return el("button", { type: "button", click }, "Cancel…");
+}
+
+/** @param {Job} job */
+function progressBar({ Progress, StepNumber, StepCount }) {
+	return el("progress", {
+		value: Progress?.Bytes ?? StepNumber - 1,
+		max: Progress?.TotalBytes ?? StepCount,
+		"aria-label": Progress ? "Copied bytes" : "Completed steps"
+	});
+}
+
+/**
+ * @param {Job} job
+ * @param {() => void} changed
+ */
+export function jobNote(job, changed) {
+	const level = { failed: "bad", succeeded: "good" }[job.State] ?? "";
+	return note(`${level} job action`,
+		el("span", null, job.State === "running" && [progressBar(job), " "],
+			job.Summary),
+		session.Authorized && job.Saved &&
+			el("a", {
+				href: `../api/saved-transactions/${job.Id}`,
+				download: `job-${job.Id}.binlog`
+			},
+				`Download ${
+					plural(job.Saved.Transactions, "saved transaction")}`),
+		session.Authorized && job.Ended === "" && cancelButton(job, changed));
+}

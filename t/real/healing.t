@@ -1,0 +1,249 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# Long runs of jobs on real servers, for "contrib/run-tests healing".
+#
+#	t/real/healing.t rounds FLAVOR [N]	N crashes, hangs and partitions of the
+#						primary under load, with no operator
+#	t/real/healing.t faults			a process is killed during each rebuild
+#	t/real/healing.t newcomer		a new server; a clone started by hand
+#	t/real/healing.t upgrade		MySQL 8.0 to 8.4 behind HAProxy
+use strict;
+use warnings;
+use lib "$ENV{top_srcdir}/t/lib";
+use Net;
+use Helper;
+use Jobs;
+use Test::More;
+use Time::HiRes qw(sleep time);
+use Trial;
+
+my ($mode, $flavour, $rounds) = (shift // 'rounds', shift // 'mysql', shift // 20);
+my $missing = Net->missing || Trial->missing($flavour);
+plan skip_all => $missing if $missing;
+Net->enter($mode, $flavour, $rounds);
+my $net = Net->new;
+
+# ---- clients ----
+
+sub start_clients {
+	my ($t, @addresses) = @_;
+	my $file = $t->dir . '/written';
+	unlink $file;
+	Helper::start($t, 'writer', Trial::writer(), $file, 'app', 'app-password', 20_000, @addresses);
+	Topology::wait_for('rows', sub { acknowledged($t) > 20 });
+	return;
+}
+
+sub stop_clients {
+	my ($t) = @_;
+	my $file = $t->dir . '/writer.pid';
+	kill 'TERM', Topology::recorded_pid($file) || die "the writer has ended\n";
+	return Topology::wait_for('the writer to end', sub { !Topology::recorded_pid($file) });
+}
+
+# [time in seconds, id] of each row that a client was told had committed.
+sub acknowledged {
+	my ($t) = @_;
+	return map { /^(\d+) \d+ ack (\d+)\n/ ? [ $1 / 1e6, $2 ] : () }
+	    split /^/, Topology::read_file($t->dir . '/written');
+}
+
+sub rows_on {
+	my ($t, $name) = @_;
+	return { map { $_->[0] => 1 } $t->sql($name, 'SELECT id FROM trial.written') };
+}
+
+sub check_data {
+	my ($j, $what) = @_;
+	my $t = $j->topology;
+	stop_clients($t);
+	my $rows = rows_on($t, $j->primary);
+	is_deeply([ grep { !$rows->{ $_->[1] } } acknowledged($t) ], [], "$what: no acknowledged row is lost");
+	return ok($j->equal_data, "$what: all servers have equal checksums");
+}
+
+# ---- rounds ----
+
+# The supervisor of MariaDB must not start a server that the hook has stopped.
+sub rounds {
+	my $j = Jobs->new($flavour, servers => { net => $net },
+	    config => { AutoRebuild => JSON::PP::true });
+	my $t = $j->topology;
+	my @faults = (
+	    [ crash => sub { $t->kill($_[0]) }, sub { $t->start($_[0]) } ],
+	    [ hang => sub { $t->freeze($_[0]) }, sub { $t->thaw($_[0]) } ],
+	    [ partition => sub { $net->cut($_[0]) }, sub { $net->mend($_[0]) } ]);
+	$j->supervise if $flavour eq 'mysql';
+	$faults[0][2] = sub { } if $flavour eq 'mysql';
+	$faults[0][1] = sub { $j->without_supervisor($_[0], sub { $t->kill($_[0]) }) }
+	    if $flavour eq 'mysql';
+	my $rebuilds = 0;
+	for my $round (1 .. $rounds) {
+		my ($name, $harm, $heal) = @{ $faults[ $round % @faults ] };
+		my $old = $j->primary;
+		start_clients($t, map { ($t->addr($_)) x 4 } $t->names);
+		$harm->($old);
+		Topology::wait_for('a failover', sub { $j->primary ne $old });
+		$heal->($old);
+		$j->await_healthy;
+		check_data($j, "$round, $name");
+		my @jobs = @{ $j->api('jobs') };
+		next if @jobs == $rebuilds;
+		$rebuilds = @jobs;
+		my @saved = Jobs::saved_rows($j->saved_file($jobs[0]{Id}));
+		my %told = map { $_->[1] => 1 } acknowledged($t);
+		my $rows = rows_on($t, $j->primary);
+		ok(@saved == $jobs[0]{Saved}{Transactions} && !grep({ $told{$_} || $rows->{$_} } @saved),
+		    "$round, $name: " . @saved . ' discarded rows are saved, and were not acknowledged');
+	}
+	return ok($rebuilds, "$rebuilds of $rounds rounds needed a rebuild");
+}
+
+# ---- faults during a rebuild ----
+
+sub add_ballast {
+	my ($t, $mebibytes) = @_;
+	return $t->sql('a', 'CREATE TABLE trial.ballast (id INT PRIMARY KEY, b MEDIUMBLOB);'
+	    . join '', map { "INSERT INTO trial.ballast VALUES ($_, REPEAT('x', 1 << 20));" } 1 .. $mebibytes);
+}
+
+sub await_bytes {
+	my ($j, $id) = @_;
+	return $j->await_job($id, 'to copy', sub { $_[0]{Progress} && $_[0]{Progress}{Bytes} });
+}
+
+sub faults {
+	my $j = Jobs->new('mysql', nodes => 3, drawing => 'a > b c d');
+	my $t = $j->topology;
+	$j->supervise;
+	add_ballast($t, 10);
+	my $row = 0;
+	my $begin = sub {
+		my ($options) = @_;
+		$j->await_healthy;
+		$j->write_errant('d', --$row);
+		return $j->request("rebuild/{d}$options");
+	};
+	my $succeeds = sub {
+		my ($id, $what) = @_;
+		my $job = $j->await($id);
+		is("$job->{State} $job->{Error}", 'succeeded ', "$what: the rebuild succeeds");
+		$j->await_healthy;
+		ok($j->equal_data, "$what: all servers have equal checksums");
+		my @copies = grep { "@{[ Jobs::saved_rows($j->saved_file($id, $_)) ]}" eq $row } $j->group->alive;
+		cmp_ok(scalar @copies, '>=', 2, "$what: two nodes have the errant row");
+	};
+
+	# The log shows a step when it is stored, before its action.
+	for my $step (qw(fence compare save prepare copy verify attach catch-up)) {
+		my $leader = $j->daemon;
+		my $id = $begin->('');
+		Topology::wait_for("step $step", sub {
+			for (1 .. 50) {
+				return 1 if $leader->log =~ /Job $id running.*, step $step:/;
+				sleep 0.001;
+			}
+			return 0;
+		});
+		$leader->kill;
+		$j->group->leader;
+		$leader->start;
+		$succeeds->($id, "leader killed at $step");
+	}
+
+	for my $victim (qw(recipient donor primary)) {
+		my $id = $begin->('?bandwidth=10');
+		my $job = await_bytes($j, $id);
+		my $old = $j->primary;
+		my $name = { recipient => 'd', donor => $j->name_of($job->{Donor}), primary => $old }->{$victim};
+		$victim eq 'primary' ? $j->without_supervisor($old, sub { $t->kill($old) }) : $t->kill($name);
+		isnt($j->primary, $_, "a failover during the clone does not promote $_")
+		    for $victim eq 'primary' ? ($old, 'd') : ();
+		$j->api("rejoin/{$old}") if $victim eq 'primary' && Topology::wait_for('the former primary',
+		    sub { $j->api("instance/{$old}")->{IsLastCheckValid} });
+		$succeeds->($id, "$victim killed during the clone");
+	}
+
+	my $id = $begin->('?bandwidth=5');
+	ok(defined await_bytes($j, $id)->{Progress}{RemainingSeconds}, 'a clone shows its progress');
+	$j->api("cancel-job/$id");
+	like($j->await($id)->{Error}, qr/Canceled.*stays out of service/, 'a canceled clone is reported');
+	return is($j->await($j->request('rebuild/{d}'))->{State}, 'succeeded', 'and can be repeated');
+}
+
+# ---- a new server, and a clone by hand ----
+
+sub has_condition {
+	my ($j, $pattern) = @_;
+	return Topology::wait_for("the condition $pattern",
+	    sub { $j->daemon->client('-c', 'cluster-status', '-i', $j->topology->addr('a')) =~ $pattern });
+}
+
+sub newcomer {
+	my $j = Jobs->new('mysql', drawing => 'a > b c; n[read_only=0]');
+	my $t = $j->topology;
+	$j->supervise;
+	add_ballast($t, 10);
+	like($j->api('rebuild/{n}')->{Message}, qr/name the cluster/, 'a new server needs a cluster');
+	like($j->api('rebuild/{n}?cluster=<a>')->{Message}, qr/GRANT REFERENCES/, 'and the grants');
+	$t->sql('n', Jobs::grants('mysql') . 'CREATE DATABASE own; CREATE TABLE own.t (id INT)');
+	like($j->api('rebuild/{n}?cluster=<a>')->{Message}, qr/is not empty/, 'and no tables');
+	$t->sql('n', 'DROP DATABASE own');
+	$t->sql('a', 'CREATE TABLE trial.other (id INT) ENGINE = MyISAM');
+	Topology::wait_for('the table', sub { $t->sql('b', "SHOW TABLES IN trial LIKE 'other'") });
+	like($j->api('rebuild/{n}/{b}')->{Message}, qr/only InnoDB.*MyISAM/, 'MyISAM is refused');
+	$t->sql('a', 'DROP TABLE trial.other');
+	Topology::wait_for('the drop', sub { !$t->sql('c', "SHOW TABLES IN trial LIKE 'other'") });
+
+	$j->daemon->configure(RebuildDonorUser => 'nobody');
+	$j->api('reload-configuration');
+	like($j->await($j->request('rebuild/{c}'))->{Error}, qr/Access denied/, 'a refused donor login');
+	ok($t->is_replicating('c'), 'leaves a replica that replicates');
+	$j->daemon->configure(RebuildDonorUser => '');
+	$j->api('reload-configuration');
+
+	my $job = $j->await($j->request('rebuild/{n}/{a}'));
+	is("$job->{State} $job->{Error}", 'succeeded ', 'a new server is cloned from the primary');
+	ok($j->equal_data && $t->is_replicating('n'), 'and replicates');
+
+	my $donor = $t->addr('b');
+	$t->session('c', "SET GLOBAL clone_valid_donor_list = '$donor', clone_max_data_bandwidth = 2");
+	Helper::start($t, 'clone', Topology::find_program('mariadb'), '--no-defaults', '-uroot',
+	    '-S', $t->socket('c'), '-e', "CLONE INSTANCE FROM $Topology::USER\@'127.0.0.1':"
+	    . $t->port('b') . " IDENTIFIED BY '$Topology::PASSWORD'");
+	ok(has_condition($j, qr/is being cloned/), 'a clone by hand is reported');
+	like($j->api('force-master-takeover/<a>/{c}?dry-run=true')->{Message}, qr/being cloned/,
+	    'and the server is not promoted');
+	$t->kill('c');
+	ok(has_condition($j, qr/lost its data in a failed clone/), 'so is its failure');
+	ok(Topology::wait_for('c to stop', sub { ($t->status('c')->{Replica_IO_Running} // 'No') eq 'No' }),
+	    'the empty server does not acknowledge commits');
+	return is($j->await($j->request('rebuild/{c}'))->{State}, 'succeeded', 'it can be rebuilt');
+}
+
+# ---- a rolling upgrade ----
+
+sub upgrade {
+	my $j = Jobs->new('mysql', servers => { version => '8.0' }, config => { RestartDrainSeconds => 1 });
+	my $t = $j->topology;
+	my $file = $t->dir . '/haproxy.cfg';
+	$j->daemon->configure(RestartProcesses => [ $j->restart_hook . ' 8.4' ]);
+	$j->api('reload-configuration');
+	Topology::write_file($file, $j->daemon->client('-c', 'haproxy-config', '-i', $t->addr('a')));
+	Helper::start($t, 'haproxy', Topology::find_program('haproxy'), '-db', '-f', $file);
+	start_clients($t, ('127.0.0.1:6446') x 4);
+	local $Topology::DEADLINE = 600;
+	my $job = $j->await($j->request('rolling-restart/<a>'));
+	is("$job->{State} $job->{Error}", 'succeeded ', 'the upgrade succeeds');
+	like(($t->sql($_, 'SELECT @@version'))[0][0], qr/^8\.4/, "$_ runs 8.4") for $t->names;
+	check_data($j, 'upgrade');
+	my @times = sort { $a <=> $b } map { $_->[0] } acknowledged($t);
+	my @gaps = sort { $b <=> $a } map { $times[$_] - $times[ $_ - 1 ] } 1 .. $#times;
+	note(sprintf 'longest pauses of writes: %.3f s, %.3f s, %.3f s', @gaps[ 0 .. 2 ]);
+	return is($j->state_of_cluster->{Epoch}, 2, 'with one switchover');
+}
+
+my %modes = (rounds => \&rounds, faults => \&faults, newcomer => \&newcomer, upgrade => \&upgrade);
+($modes{$mode} || die "unknown mode $mode\n")->();
+done_testing();

@@ -1,0 +1,530 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The safety checks of jobs. Each row of job_cases.def must stop its job, and
+ * must not do so once its check is switched off.
+ */
+#include "config.h"
+
+#include "recovery/job.h"
+
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "control/control_table.h"
+#include "recovery/brake.h"
+#include "recovery/extra.h"
+#include "recovery/mutant.h"
+#include "tap.h"
+
+const char *recovery_mutant = "";
+
+#define AT(s) ((wall_t){ INT64_C(1800000000000000) + INT64_C(1000000) * (s) })
+#define UUID(x) "00000000-0000-0000-0000-00000000000" x
+#define UUID_A UUID("a")
+#define UUID_B UUID("b")
+#define UUID_D UUID("d")
+#define HISTORY UUID_A ":1-5," UUID_D ":1-10"
+#define HISTORY_D UUID_D ":1-11"
+
+/* a is the primary of b and c. The former primary d has one extra transaction.
+ */
+enum { A, B, C, D, SERVERS };
+
+struct fixture {
+	struct arena arena;
+	struct instance in[SERVERS];
+	struct member m[SERVERS];
+	const struct member *at[SERVERS];
+	struct control_cluster_member member[SERVERS];
+	struct control_cluster_record record;
+	struct control_recovery recovery;
+	struct control_lossless lossless;
+	struct control_saved_file saved;
+	struct control_job job, other;
+	const char *extra;
+	bool maintenance, brake, disabled, rewound;
+	struct plan_policy plan;
+	struct job_policy policy;
+	struct job_report report[JOB_REPORTS];
+	struct job_result result;
+	struct control *control;
+	struct world world;
+	struct job_input input;
+};
+
+static void
+make_replica(struct fixture *f, unsigned i)
+{
+	struct instance *in = &f->in[i];
+
+	in->source_key = f->in[A].key;
+	in->channels = in->replication_depth = 1;
+	in->io_state = in->sql_state = THREAD_RUNNING;
+	in->io_running = in->sql_running = in->using_oracle_gtid = true;
+	in->semi_sync_replica_enabled = in->semi_sync_replica_status = true;
+	in->read_coord = in->exec_coord = f->in[A].self_coord;
+	in->lag_seconds.valid = in->seconds_behind.valid = true;
+	in->has_replication_credentials = true;
+	in->executed_gtid_set = HISTORY;
+	f->member[i].role = ROLE_REPLICA;
+}
+
+/* d has received a transaction that no other replica has. */
+static void
+make_stopped_replica(struct fixture *f)
+{
+	make_replica(f, D);
+	f->in[D].io_state = f->in[D].sql_state = THREAD_STOPPED;
+	f->in[D].retrieved_gtid_set = UUID_A ":6";
+	f->job.acknowledging = true;
+}
+
+static void
+add_other_job(struct fixture *f, enum job_state state, uint64_t cluster)
+{
+	f->other = f->job;
+	f->other.state = state;
+	f->other.cluster = cluster;
+	f->other.server.port += cluster != f->record.id;
+}
+
+static void
+init_server(struct fixture *f, unsigned i)
+{
+	struct instance *in = &f->in[i];
+
+	instance_init(in);
+	in->key = (struct key){ arena_printf(&f->arena, "%c", 'a' + i), 3306 };
+	in->server_uuid = arena_printf(&f->arena, UUID("%c"), 'a' + i);
+	in->server_id = i + 1;
+	in->version = "8.4.3";
+	in->gtid_mode = "ON";
+	in->binlog_format = "ROW";
+	in->cluster_name = "a:3306";
+	in->self_coord = (struct coord){ .file = "bin.000001", .pos = 900 };
+	in->supports_oracle_gtid = in->log_bin = in->log_replica_updates = true;
+	in->clone_plugin = in->semi_sync_available = true;
+	in->read_only = i != A;
+	in->executed_gtid_set = i == D ? HISTORY_D : HISTORY;
+	f->m[i] = (struct member){ in, { .last_seen = AT(0),
+					   .last_checked = AT(0),
+					   .last_attempted = AT(0),
+					   .uptime = 99,
+					   .error = "" } };
+	f->at[i] = &f->m[i];
+	f->member[i] = (struct control_cluster_member){ .cluster = 1,
+		.key = in->key,
+		.role = i == A ? ROLE_PRIMARY : ROLE_FORMER_PRIMARY,
+		.since = AT(-20),
+		.divergence = i == D ? DIVERGENCE_DIVERGED : DIVERGENCE_UNKNOWN,
+		.compared = AT(-10),
+		.compared_epoch = 2 };
+	if (i == B || i == C)
+		make_replica(f, i);
+}
+
+static struct job_report
+report_of(const struct instance *in)
+{
+	return (struct job_report){ .identity = in->server_uuid,
+		.executed = in->executed_gtid_set,
+		.replicated = "",
+		.purged = "",
+		.fenced = "1",
+		.clone = "",
+		.progress = "",
+		.grants =
+		    "GRANT REFERENCES, SHUTDOWN, EVENT ON *.* TO `orc`@`%`\n"
+		    "GRANT BACKUP_ADMIN,CLONE_ADMIN ON *.* TO `orc`@`%`",
+		.account = "orc@%",
+		.user_table = "x.t",
+		.other_engine = "",
+		.settings = "a=1\nb=2",
+		.max_packet = "67108864",
+		.plugin = "1",
+		.boots_writable = "0",
+		.enabled_event = "",
+		.event_scheduler = "ON" };
+}
+
+static void
+fixture_init(struct fixture *f)
+{
+	*f = (struct fixture){ .extra = UUID_D ":11" };
+	arena_init(&f->arena);
+	for (unsigned i = 0; i < SERVERS; i++)
+		init_server(f, i);
+	f->in[A].semi_sync_source_enabled = f->in[A].semi_sync_source_status =
+	    true;
+	f->in[A].semi_sync_waits_alone = true;
+	f->in[A].semi_sync_wait_point = "AFTER_SYNC";
+	f->in[A].semi_sync_wait_count = 1;
+	f->in[A].semi_sync_source_clients = 2;
+	f->in[A].semi_sync_source_timeout_ms = 3600000;
+	f->record = (struct control_cluster_record){
+		.id = 1, .epoch = 2, .tenure = 2, .primary = f->in[A].key
+	};
+	f->recovery = (struct control_recovery){
+		.id = 1, .failed = f->in[D].key, .began = AT(-21)
+	};
+	f->lossless = (struct control_lossless){ f->in[D].key, 1, "bin.000001",
+		UUID_D ":1-3", 3600000, f->extra };
+	f->saved = (struct control_saved_file){ .job = 1,
+		.node = "n1",
+		.gtids = f->extra,
+		.last_log = "bin.000001" };
+	f->job = job_new(JOB_REBUILD, &f->record, f->in[D].key, AT(-1));
+	f->job.id = 1;
+	f->plan = (struct plan_policy){ .poll = DUR_S(1),
+		.lag = DUR_S(10),
+		.read_limit = DUR_S(5),
+		.replication_user = "repl" };
+	f->policy = (struct job_policy){ .auto_rebuild = true,
+		.max_transactions = 9,
+		.max_concurrent = 1,
+		.step_limit = DUR_S(60),
+		.can_save = true,
+		.copies = 1,
+		.node = "n1" };
+	f->report[REPORT_SERVER] = report_of(&f->in[D]);
+	f->report[REPORT_DONOR] = report_of(&f->in[B]);
+	f->report[REPORT_PRIMARY] = report_of(&f->in[A]);
+}
+
+/* ---- the control state ---- */
+
+static void
+put(struct control_build *b, enum control_table table, const void *row)
+{
+	struct err err = ERR_INIT;
+
+	if (control_build_row(b, table, row, &err) != ERR_NONE)
+		ok(false, "a row of the fixture: %s", err.text);
+}
+#define PUT(b, name, ...) \
+	put((b), CONTROL_##name, &(struct control_##name){ __VA_ARGS__ })
+
+static struct control *
+build_control(const struct fixture *f)
+{
+	struct control_build *b = control_build_begin();
+	struct key a = f->in[A].key, d = f->in[D].key;
+
+	PUT(b, setting, .name = SETTING_FEATURE_LEVEL, .value = "3");
+	put(b, CONTROL_cluster_record, &f->record);
+	PUT(b, cluster_record, .id = 2, .epoch = 1, .primary = d);
+	PUT(b, cluster_tenure, .cluster = 1, .epoch = 1, .primary = d,
+	    .predecessor = d);
+	PUT(b, cluster_tenure, .cluster = 1, .epoch = 2, .primary = a,
+	    .predecessor = d, .cause = CAUSE_FAILOVER, .recovery = 1);
+	for (unsigned i = 0; i < SERVERS; i++) {
+		put(b, CONTROL_cluster_member, &f->member[i]);
+		PUT(b, cluster_server, f->in[i].key, f->member[i].cluster);
+	}
+	put(b, CONTROL_recovery, &f->recovery);
+	put(b, CONTROL_lossless, &f->lossless);
+	put(b, CONTROL_saved_file, &f->saved);
+	PUT(b, divergence, d, f->extra);
+	if (f->other.id != 0)
+		put(b, CONTROL_job, &f->other);
+	if (f->maintenance)
+		PUT(b, maintenance, .key = d, .end = AT(60));
+	if (f->brake)
+		PUT(b, attribute, BRAKE_HOST, BRAKE_NAME, BRAKE_ENGAGED, AT(0));
+	if (f->disabled)
+		PUT(b, setting, .name = SETTING_RECOVERIES, .value = "1");
+	if (f->rewound)
+		PUT(b, rewind, .key = d);
+	return control_build_end(b);
+}
+
+static void
+fixture_open(struct fixture *f)
+{
+	struct job_needs needs;
+
+	f->control = build_control(f);
+	f->world = (struct world){ .at = f->at,
+		.n = SERVERS,
+		.control = f->control,
+		.policy = &f->plan,
+		.now = AT(0),
+		.started = AT(-999) };
+	f->input = (struct job_input){ .job = &f->job,
+		.record = record_by_id(f->control, 1),
+		.world = &f->world,
+		.policy = f->policy,
+		.result = f->result,
+		.arena = &f->arena };
+	job_needs(&f->input, &needs);
+	for (unsigned i = 0; i < JOB_REPORTS; i++) {
+		f->input.report[i] = f->report[i];
+		f->input.report[i].key = needs.report[i];
+	}
+}
+
+/* ---- outcomes ---- */
+
+static const char *
+decide(struct fixture *f)
+{
+	struct job_decision d;
+
+	job_decide(&f->input, &d);
+	if (d.job.error[0] != '\0')
+		return arena_printf(&f->arena, "%s (hold %u)", d.job.error,
+		    (unsigned)d.job.hold);
+	if (d.job.state == JOB_SUCCEEDED)
+		return "succeeded";
+	if (strcmp(d.job.step, f->job.step) != 0)
+		return arena_printf(&f->arena, "step %s", d.job.step);
+	if (d.action > JOB_STORE)
+		return d.what;
+	return d.job.message[0] != '\0' ? d.job.message : "wait";
+}
+
+static const char *
+decide_automatic(struct fixture *f)
+{
+	const char *why = job_auto_refusal(&f->input, f->in[D].key);
+
+	return why != NULL ? why : "starts";
+}
+
+static const char *
+decide_evidence(struct fixture *f)
+{
+	struct control *next = NULL;
+	struct buf b = { 0 };
+	bool stored;
+
+	if (job_track_lossless(&f->input, "", &b))
+		control_apply(f->control,
+		    (struct bin){ (uint8_t *)b.data, b.len }, &next, NULL,
+		    NULL);
+	stored = job_lossless(next != NULL ? next : f->control, f->in[A].key) !=
+		 NULL;
+	control_unref(next);
+	buf_fini(&b);
+	return stored ? "stored" : "no evidence";
+}
+
+static const char *
+decide_order(struct fixture *f)
+{
+	return arena_printf(&f->arena, "%s:3306",
+	    job_first_restart(&f->world, f->input.record).host);
+}
+
+/* ---- situations ---- */
+
+static void
+name_donor(struct fixture *f)
+{
+	f->job.named = true;
+	f->job.other = "b:3306";
+}
+
+static void
+after_check(struct fixture *f)
+{
+	f->job.attempt = 1;
+	f->job.hold =
+	    strcmp(f->job.step, "copy") == 0 ? HOLD_ERASED : HOLD_REBUILDING;
+	f->job.other = "b:3306";
+	f->job.extra = f->extra;
+	f->job.history = HISTORY_D;
+	f->policy.rebuild_hook = true;
+}
+
+static void
+after_copy(struct fixture *f)
+{
+	make_replica(f, D);
+	f->report[REPORT_SERVER].executed = f->job.target = f->job.history =
+	    HISTORY;
+}
+
+static void
+for_restart(struct fixture *f)
+{
+	make_replica(f, D);
+	f->member[D].divergence = DIVERGENCE_NONE;
+	f->job.kind = JOB_ROLLING_RESTART;
+	f->job.id = strcmp(f->job.step, "check") != 0;
+}
+
+static void
+for_switchover(struct fixture *f)
+{
+	f->job.kind = JOB_SWITCHOVER;
+	f->job.server = f->in[A].key;
+}
+
+struct situation {
+	const char *name, *step;
+	void (*prepare)(struct fixture *f);
+	const char *(*decide)(struct fixture *f);
+	const char *outcome; /* if no case changes it */
+};
+
+static const struct situation situations[] = {
+	{ "check", "check", NULL, decide, "step fence" },
+	{ "named_donor", "check", name_donor, decide, "step fence" },
+	{ "fence", "fence", after_check, decide, "step compare" },
+	{ "compare", "compare", after_check, decide, "step save" },
+	{ "save", "save", after_check, decide, "step prepare" },
+	{ "prepare", "prepare", after_check, decide, "RESET REPLICA ALL" },
+	{ "copy", "copy", after_check, decide, "CLONE" },
+	{ "verify", "verify", after_copy, decide, "step attach" },
+	{ "catch_up", "catch-up", after_copy, decide, "succeeded" },
+	{ "automatic", "check", NULL, decide_automatic, "starts" },
+	{ "track", "check", NULL, decide_evidence, "stored" },
+	{ "restart", "check", for_restart, decide, "step drain" },
+	{ "order", "check", for_restart, decide_order, "b:3306" },
+	{ "drain", "drain", for_restart, decide, "stop-replica" },
+	{ "window", "wait", for_switchover, decide, "step switchover" },
+};
+
+enum { OUTCOME_MAX = 2000 };
+
+static const char *
+play(const char *name, void (*change)(struct fixture *f), char out[OUTCOME_MAX])
+{
+	const struct situation *s = situations;
+	struct fixture f;
+
+	while (strcmp(s->name, name) != 0)
+		s++;
+	fixture_init(&f);
+	f.job.step = s->step;
+	if (s->prepare != NULL)
+		s->prepare(&f);
+	if (change != NULL)
+		change(&f);
+	fixture_open(&f);
+	snprintf(out, OUTCOME_MAX, "%s", s->decide(&f));
+	control_unref(f.control);
+	arena_fini(&f.arena);
+	return out;
+}
+
+/* ---- the cases ---- */
+
+#define JOIN_(x, y) x##y
+#define JOIN(x, y) JOIN_(x, y)
+#define CASE(name, situation, outcome, ...)                     \
+	static void JOIN(change_, __LINE__)(struct fixture * f) \
+	{                                                       \
+		__VA_ARGS__;                                    \
+	}
+#include "unit/job_cases.def"
+#undef CASE
+
+static const struct {
+	const char *name, *situation, *outcome;
+	void (*change)(struct fixture *f);
+} cases[] = {
+#define CASE(name, situation, outcome, ...) \
+	{ #name, #situation, outcome, JOIN(change_, __LINE__) },
+#include "unit/job_cases.def"
+#undef CASE
+};
+
+static void
+test_cases(void)
+{
+	char text[OUTCOME_MAX];
+
+	for (size_t i = 0; i < MEM_COUNT(situations); i++)
+		is_str(play(situations[i].name, NULL, text),
+		    situations[i].outcome, "%s goes on", situations[i].name);
+	for (size_t i = 0; i < MEM_COUNT(cases); i++) {
+		play(cases[i].situation, cases[i].change, text);
+		ok(strstr(text, cases[i].outcome) != NULL, "%s: %s",
+		    cases[i].name, text);
+		recovery_mutant = cases[i].name;
+		play(cases[i].situation, cases[i].change, text);
+		ok(strstr(text, cases[i].outcome) == NULL,
+		    "mutant %s is killed", cases[i].name);
+		recovery_mutant = "";
+	}
+}
+
+/* ---- how a clone ends ---- */
+
+static const char *clone_row;
+
+static void
+with_clone_row(struct fixture *f)
+{
+	f->report[REPORT_SERVER].clone = clone_row;
+	f->job.clone_mark = "100";
+	f->result = (struct job_result){ .what = "CLONE",
+		.err = { ERR_SERVER, "3707" } };
+}
+
+static void
+test_clone_results(void)
+{
+	static const char *const rows[][2] = {
+		{ "Completed\t200\t0\t0\t1\t", "step verify" },
+		{ "In Progress\t200\t9\t0\t1\t", "Cloning" },
+		{ "Completed\t100\t0\t0\t1\t",
+		    "CLONE failed on d:3306: 3707 (hold 3)" },
+		{ "Failed\t200\t0\t3862\t0\tdenied",
+		    "is unchanged: denied (hold 3)" },
+		{ "Failed\t200\t0\t3862\t1\tlost", "step prepare" },
+		{ "Failed\t200\t0\t3873\t1\tno space",
+		    "rebuild -i d:3306 (hold 4)" },
+	};
+	char text[OUTCOME_MAX];
+
+	for (size_t i = 0; i < MEM_COUNT(rows); i++) {
+		clone_row = rows[i][0];
+		play("copy", with_clone_row, text);
+		ok(strstr(text, rows[i][1]) != NULL, "clone_status decides: %s",
+		    text);
+	}
+}
+
+/* ---- the selection of events ---- */
+
+static enum event_verdict
+feed_gtid(struct extra_filter *filter, uint8_t number, size_t length)
+{
+	uint8_t event[EVENT_HEADER_SIZE + 25] = { [4] = 33 };
+
+	event[EVENT_HEADER_SIZE + 16] = 0xd;
+	event[EVENT_HEADER_SIZE + 17] = number;
+	return extra_filter_event(
+	    filter, event, length != 0 ? length : sizeof event);
+}
+
+static void
+test_filter(void)
+{
+	struct extra_filter filter = { 0 };
+	struct arena a;
+
+	arena_init(&a);
+	extra_parse(&filter.extra, UUID_D ":11-13", &a);
+	is_int(feed_gtid(&filter, 10, 0), EVENT_SKIP,
+	    "a shared transaction is skipped");
+	is_int(feed_gtid(&filter, 11, 0), EVENT_KEEP, "an extra one is kept");
+	is_int(feed_gtid(&filter, 12, 30), EVENT_MALFORMED,
+	    "a short event is an error");
+	feed_gtid(&filter, 13, 0);
+	is_str(extra_filter_end(&filter, &a), UUID_D ":12",
+	    "a missing one is found");
+	arena_fini(&a);
+}
+
+int
+main(void)
+{
+	test_cases();
+	test_clone_results();
+	test_filter();
+	return tap_done();
+}
