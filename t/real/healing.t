@@ -208,7 +208,7 @@ sub newcomer {
 	ok($j->equal_data && $t->is_replicating('n'), 'and replicates');
 
 	my $donor = $t->addr('b');
-	$t->session('c', "SET GLOBAL clone_valid_donor_list = '$donor', clone_max_data_bandwidth = 2");
+	$t->sql('c', "SET GLOBAL super_read_only = 0, clone_valid_donor_list = '$donor', clone_max_data_bandwidth = 2");
 	Helper::start($t, 'clone', Topology::find_program('mariadb'), '--no-defaults', '-uroot',
 	    '-S', $t->socket('c'), '-e', "CLONE INSTANCE FROM $Topology::USER\@'127.0.0.1':"
 	    . $t->port('b') . " IDENTIFIED BY '$Topology::PASSWORD'");
