@@ -111,7 +111,8 @@ time_to_notice_hang(const struct config *c)
 	dur_t delay = DUR_MS(c->failover_delay_milliseconds);
 
 	if (delay.us != 0)
-		return outage_expected_for_hang(delay);
+		return outage_expected_for_hang(
+		    delay, DUR_S(c->instance_poll_seconds));
 	return DUR_US(NOTICED.us + HANGS.us +
 		      DUR_S(c->instance_poll_seconds).us / 2 +
 		      DUR_S(c->reasonable_instance_check_seconds).us);

@@ -16,6 +16,10 @@
 #define CHECK_EARLIEST DUR_MS(150)
 #define PERIOD_SHORT DUR_MS(250)
 #define PERIOD_LONG DUR_MS(500)
+/* Two heartbeats divide the second between frequent polls; a third would be
+ * wasted. */
+#define PERIOD_BETWEEN_POLLS DUR_MS(400)
+#define FREQUENT_POLL DUR_S(1)
 #define LONG_DELAY DUR_S(1)
 
 dur_t
@@ -45,15 +49,18 @@ outage_check_after(dur_t delay)
 }
 
 dur_t
-outage_heartbeat_period(dur_t delay)
+outage_heartbeat_period(dur_t delay, dur_t poll)
 {
-	return delay.us < LONG_DELAY.us ? PERIOD_SHORT : PERIOD_LONG;
+	if (delay.us >= LONG_DELAY.us)
+		return PERIOD_LONG;
+	return poll.us <= FREQUENT_POLL.us ? PERIOD_BETWEEN_POLLS
+					   : PERIOD_SHORT;
 }
 
 dur_t
-outage_expected_for_hang(dur_t delay)
+outage_expected_for_hang(dur_t delay, dur_t poll)
 {
-	return DUR_US(outage_heartbeat_period(delay).us / 2 +
+	return DUR_US(outage_heartbeat_period(delay, poll).us / 2 +
 		      outage_check_after(delay).us + CONNECTION_ATTEMPT.us);
 }
 

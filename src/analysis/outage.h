@@ -21,11 +21,12 @@ dur_t outage_delay_left(const struct health *h, dur_t delay, wall_t now);
  */
 dur_t outage_check_after(dur_t delay);
 
-dur_t outage_heartbeat_period(dur_t delay);
+/* The longest time between two statements to the primary; polls count too. */
+dur_t outage_heartbeat_period(dur_t delay, dur_t poll);
 
 /* The mean time from a hang until the I/O threads of MySQL replicas have
  * stopped. */
-dur_t outage_expected_for_hang(dur_t delay);
+dur_t outage_expected_for_hang(dur_t delay, dur_t poll);
 
 /* After how long an unanswered statement is a hang; at most "usual". */
 dur_t outage_patience(const struct health *h, dur_t usual);

@@ -179,6 +179,13 @@ check_vacancy(struct status *s)
 }
 
 static void
+add_primary_stalled(struct status *s)
+{
+	status_add(s, CONCERN_PRIMARY_STALLED, s->primary->key, "",
+	    "is the primary and responds, but its commits do not complete");
+}
+
+static void
 check_unreachable(struct status *s)
 {
 	const struct status_member *p = s->primary;
@@ -192,6 +199,13 @@ check_unreachable(struct status *s)
 
 	if (error == NULL || error[0] == '\0')
 		error = "no recent health check";
+	/* The health check of a stalled server can hang; that of its commits
+	 * not. */
+	if (facts != NULL && facts->commits_hang &&
+	    (facts->sight != SIGHT_GONE || analysis_is_heard(facts))) {
+		add_primary_stalled(s);
+		return;
+	}
 	if (facts == NULL || analysis_is_heard(facts) ||
 	    (facts->sight != SIGHT_GONE && facts->sight != SIGHT_UNSEEN)) {
 		status_add(s, CONCERN_PRIMARY_UNCHECKED, p->key, "",
@@ -529,9 +543,7 @@ check_commits(struct status *s)
 		    "SET GLOBAL offline_mode = OFF",
 		    "is the primary and refuses clients (offline_mode=ON)");
 	if (p->m->health.commits_hang)
-		status_add(s, CONCERN_PRIMARY_STALLED, p->key, "",
-		    "is the primary and responds, but its commits do not "
-		    "complete");
+		add_primary_stalled(s);
 	if (p->m->health.commit_wait.kind == COMMIT_WAIT_LOCK)
 		add_primary_locked(s);
 	if (alert_commits_blocked(in))

@@ -60,7 +60,7 @@ for my $case ('mariadb', 'mariadb before the commit', 'mysql') {
 		ok($told, 'it is told that commits hang') or diag(codes($trial));
 		note(sprintf '%.1f s after the disk', $told) if $told;
 		like($trial->daemon->client('-c', 'cluster-status'),
-		    qr/ primary-stalled: | primary-unchecked: /, 'and the status agrees');
+		    Topology::is_mysql_57($flavour) ? qr/ primary-unchecked: / : qr/ primary-stalled: /, 'and the status agrees');
 		$disk->go_on;
 		my $since = time;
 		$trial->begin_writing if $client;

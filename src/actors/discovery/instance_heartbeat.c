@@ -42,6 +42,13 @@ time_until(struct ctx *ctx, mono_t due)
 }
 
 static dur_t
+period(const struct inst *in)
+{
+	return outage_heartbeat_period(in->health.failover_delay,
+	    DUR_S(in->config->config->instance_poll_seconds));
+}
+
+static dur_t
 heartbeat_limit(const struct inst *in)
 {
 	dur_t delay = in->health.failover_delay;
@@ -158,9 +165,7 @@ arm_for_failed(struct inst *in, struct ctx *ctx)
 	dur_t delay = in->health.failover_delay;
 	dur_t left = { delay.us -
 		       outage_length(&in->health, act_wall(ctx)).us };
-	dur_t pause = in->health.error_code == ERR_TIMEOUT
-			  ? SLOT
-			  : outage_heartbeat_period(delay);
+	dur_t pause = in->health.error_code == ERR_TIMEOUT ? SLOT : period(in);
 
 	if (in->health.unavailable_since.us != 0 && left.us > 0)
 		in->slow = act_after(ctx, shorter(left, pause), probe_slow);
@@ -182,7 +187,7 @@ arm(struct inst *in, struct ctx *ctx)
 	if (in->heartbeat.serial != 0) {
 		due = mono_add(due, heartbeat_limit(in));
 	} else {
-		due = mono_add(due, outage_heartbeat_period(delay));
+		due = mono_add(due, period(in));
 		due.us -= due.us % SLOT.us;
 	}
 	in->slow = act_after(ctx, time_until(ctx, due), probe_slow);

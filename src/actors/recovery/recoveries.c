@@ -439,7 +439,7 @@ consider(struct recoveries *rs, struct ctx *ctx, struct trouble *t)
 		if (!still)
 			still = vacant_waits(t, ctx, &f, &code);
 		if (!still)
-			still = stall_waits(rs, ctx, &f, &code);
+			still = stall_waits(rs, ctx, t, &f, &code);
 		if (!still)
 			still = deaf_waits(rs, ctx, &f, &code);
 		if (code != ANALYSIS_NO_PROBLEM)

@@ -17,6 +17,7 @@
 
 #include "actors/classes.h"
 #include "actors/consensus/consensus.h"
+#include "actors/outlook.h"
 #include "actors/recovery/recoveries_state.h"
 #include "analysis/stall.h"
 #include "base/mem.h"
@@ -369,9 +370,29 @@ stall_tick(struct recoveries *rs, struct ctx *ctx)
 
 /* ---- the failover ---- */
 
+/* Isolation can harm a server whose disk is full, so a failover must be
+ * possible. */
+static bool
+has_candidate(struct ctx *ctx, struct trouble *t, const struct failure *f)
+{
+	struct outlook o;
+	bool possible;
+
+	outlook_open(&o, ctx, f->snap, NULL);
+	possible = o.f.planned && o.f.refusal[0] == '\0';
+	if (!possible && strncmp(t->why, o.f.refusal, sizeof t->why - 1) != 0) {
+		snprintf(t->why, sizeof t->why, "%s", o.f.refusal);
+		act_log(ctx, LOG_NOTICE,
+		    "No recovery of %s (StalledMaster): %s", t->text,
+		    o.f.refusal);
+	}
+	outlook_close(&o);
+	return possible;
+}
+
 bool
-stall_waits(struct recoveries *rs, struct ctx *ctx, struct failure *f,
-    enum analysis_code *code)
+stall_waits(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
+    struct failure *f, enum analysis_code *code)
 {
 	dur_t limit =
 	    DUR_S(f->config->config->stalled_primary_failover_seconds);
@@ -397,6 +418,8 @@ stall_waits(struct recoveries *rs, struct ctx *ctx, struct failure *f,
 		*code = ANALYSIS_DEAD_PRIMARY; /* for the log */
 		return true;
 	}
+	if (state != STALL_ISOLATED && !has_candidate(ctx, t, f))
+		return true;
 	if (state == STALL_NONE)
 		set_state(ctx, f->key, STALL_PENDING);
 	find_or_add(rs, ctx, f->key)->wanted = act_now(ctx);

@@ -181,8 +181,8 @@ void doubt_free(struct recoveries *rs);
 
 /* recoveries_stall.c */
 /* As resume_waits(): f is a stalled primary that is to be failed over. */
-bool stall_waits(struct recoveries *rs, struct ctx *ctx, struct failure *f,
-    enum analysis_code *code);
+bool stall_waits(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
+    struct failure *f, enum analysis_code *code);
 /* This process begins to act: it takes over the isolations of earlier ones. */
 void stall_resume(struct recoveries *rs, struct ctx *ctx);
 void stall_tick(struct recoveries *rs, struct ctx *ctx);
