@@ -12,6 +12,7 @@ REAL_TESTS += %D%/web.t %D%/channel.t
 REAL_TESTS += %D%/readiness.t %D%/readiness_hosts.t %D%/readiness_replicas.t
 REAL_TESTS += %D%/backup.t %D%/bypass.t %D%/host_names.t
 REAL_TESTS += %D%/haproxy.t %D%/proxysql.t %D%/monitoring.t %D%/openapi.t
+REAL_TESTS += %D%/haproxy_file.t %D%/haproxy_stale.t %D%/proxysql_adopt.t %D%/proxysql_traffic.t
 REAL_TESTS += %D%/web_cluster_state.t
 REAL_TESTS += %D%/policy.t %D%/stall.t
 REAL_TESTS += %D%/rejoin.t %D%/galera.t
