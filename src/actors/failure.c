@@ -208,7 +208,7 @@ failure_judge(struct failure *f, struct ctx *ctx, enum analysis_code code,
 		.token = acting_owner(ctx, raft_acting(ctx), owner),
 		.elsewhere = app->noop ? "this node runs with -noop" :
 		    raft_acting(ctx) == RAFT_NOT_ACTING ?
-		    "another node is the leader" : NULL,
+		    "this node is not the leader" : NULL,
 		.now = act_wall(ctx),
 	};
 
