@@ -123,6 +123,7 @@ subtest 'operands' => sub {
 		[ 'switchover shop --at T -y', 'schedule-switchover/shop?at=T&duration=' ],
 		[ 'policy', 'cluster-policy/shop?format=words' ],
 		[ 'policy A=1 -o me -r x', 'set-cluster-policy/shop/A%3D1?owner=me&reason=x' ],
+		[ 'policy A=1 B=2 -o me -r x', join q{ }, map { "set-cluster-policy/shop/$_?owner=me&reason=x" } qw(A%3D1 B%3D2) ],
 		[ 'policy db1 --reset A -o me -r x', 'reset-cluster-policy/db1/A?owner=me&reason=x' ],
 		[ 'alias db1 shop', 'set-cluster-alias/db1?alias=shop' ],
 		[ 'register-candidate db2 prefer', 'register-candidate/db2/3306/prefer' ],
