@@ -131,6 +131,10 @@ grow(const struct durability_facts *f, const struct census *c)
 			return with_replica(DURABILITY_ADD, r);
 		if (needs_enabling(r) && r->operable)
 			return with_replica(DURABILITY_ENABLE, r);
+		/* By default, its next attempt is up to a minute away. */
+		if (r->retrying && r->allowed && r->operable &&
+		    c->usable < f->wanted)
+			return with_replica(DURABILITY_RECONNECT, r);
 	}
 	return nothing;
 }

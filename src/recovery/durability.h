@@ -18,9 +18,11 @@ struct durability_replica {
 	struct key key;
 	bool recorded;
 	bool reachable;
-	bool direct;	   /* reachable, and its source is the primary */
-	bool receiving;	   /* direct, and its I/O thread is connected */
-	bool enabled;	   /* the replica side of semi-sync, when last seen */
+	bool direct;	/* reachable, and its source is the primary */
+	bool receiving; /* direct, and its I/O thread is connected */
+	bool
+	    retrying; /* direct, and disconnected by a restart of the primary */
+	bool enabled; /* the replica side of semi-sync, when last seen */
 	bool acknowledges; /* receiving, with semi-sync in effect */
 	bool listed;	   /* the primary has a connection from it */
 	bool silent;	   /* unreachable, but may be running */
@@ -69,6 +71,7 @@ enum durability_action {
 	DURABILITY_SET_PRIMARY, /* commits wait for "acks" replicas */
 	DURABILITY_ENABLE,	/* semi-sync on the replica */
 	DURABILITY_DISABLE,	/* likewise */
+	DURABILITY_RECONNECT,	/* restart its I/O thread */
 	DURABILITY_DISCONNECT,	/* end the replica's connection */
 	DURABILITY_RELEASE_COMMITS,
 };

@@ -207,7 +207,7 @@ look_primary(struct view *v)
 		    world_is_fresh(v->c->w, v->c->member[i]) &&
 		    !key_eq(v->c->member[i]->in->key, in->key);
 	if (left < in->semi_sync_wait_count + 1 &&
-	    !v->c->w->policy->durability.remote)
+	    v->c->w->policy->durability.mode == DURABILITY_OFF)
 		ADD(v, FEW_ACKS, "add a semi-sync replica",
 		    "has a wait count of %" PRIu64 ", and its successor would "
 		    "have %" PRIu64 " semi-sync replicas", in->semi_sync_wait_count,

@@ -30,6 +30,7 @@ struct durability_checkpoint {
 	wall_t since;	    /* they have held since; unset: there are none */
 	wall_t booted;	    /* the start time of the primary then */
 	wall_t probed;	    /* when probes were last requested */
+	wall_t watched;	    /* likewise, of the last acknowledging replicas */
 	wall_t taken;	    /* when the position was; unset: not yet */
 	char *file, *history;
 	int64_t position;

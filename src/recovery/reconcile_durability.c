@@ -29,6 +29,8 @@
 #define LINGERS_AFTER DUR_MS(500)
 /* Restarts of an I/O thread that did not put semi-sync into effect. */
 enum { ENABLINGS_MAX = 3 };
+/* The default interval between the connection attempts of a replica. */
+enum { RESTARTED_WITHIN_S = 60 };
 
 struct survey {
 	struct pass *p;
@@ -49,6 +51,19 @@ is_listed(const struct instance *primary, struct key key)
 		if (key_eq(primary->replicas.at[i], key))
 			return true;
 	return false;
+}
+
+/* Once for each start of the primary, so that a partition causes no loop. */
+static bool
+is_retrying(
+    const struct survey *v, const struct subject *s, const struct attempt *a)
+{
+	const struct member *primary = v->p->primary.m;
+
+	return v->set->established && s->in->io_state == THREAD_OTHER &&
+	       s->in->last_io_errno != 0 && s->in->sql_running &&
+	       primary->health.uptime <= RESTARTED_WITHIN_S &&
+	       server_restarted(primary, a->reconnected);
 }
 
 static void
@@ -73,6 +88,7 @@ add_known(struct survey *v, const struct subject *s)
 		.reachable = s->seen,
 		.direct = direct,
 		.receiving = direct && s->in->io_running,
+		.retrying = direct && is_retrying(v, s, a),
 		.enabled = s->in->semi_sync_replica_enabled,
 		.acknowledges =
 		    s->seen && durability_acknowledges(p->w, s->m, v->primary),
@@ -301,6 +317,15 @@ confirm(struct survey *v)
 		    v->replica[i].direct && has_position(v, v->subject[i]->in);
 }
 
+/* A probe during a crash can fail without showing that the server is down. */
+static bool
+is_unsettled(const struct pass *p, const struct subject *s)
+{
+	return s != NULL &&
+	       (s->m->health.last_checked.us <= p->w->started.us ||
+		   (s->m->health.failures == 1 && !subject_is_down(s)));
+}
+
 static void
 request_probes(struct survey *v)
 {
@@ -317,10 +342,7 @@ request_probes(struct survey *v)
 	c->probed = p->w->now;
 	pass_add(p, ACTION_PROBE, p->primary.key);
 	for (size_t i = 0; i < v->facts.replicas; i++)
-		if (v->replica[i].direct ||
-		    (v->subject[i] != NULL &&
-			v->subject[i]->m->health.last_checked.us <=
-			    p->w->started.us))
+		if (v->replica[i].direct || is_unsettled(p, v->subject[i]))
 			pass_add(p, ACTION_PROBE, v->replica[i].key);
 }
 
@@ -353,6 +375,29 @@ watch_for_return(struct survey *v)
 	for (size_t i = 0; i < v->facts.replicas; i++)
 		if (v->subject[i] != NULL && subject_is_down(v->subject[i]) &&
 		    (stranger || v->replica[i].listed))
+			pass_add(p, ACTION_PROBE, v->replica[i].key);
+}
+
+/* Without a spare replica, commits wait until a stopped one has been noticed.
+ */
+static void
+watch_last_replicas(struct survey *v)
+{
+	struct pass *p = v->p;
+	uint64_t acknowledging = 0;
+
+	for (size_t i = 0; i < v->facts.replicas; i++)
+		acknowledging += v->replica[i].acknowledges;
+	if (v->facts.mode != DURABILITY_CONTINUE_ALONE || acknowledging == 0 ||
+	    acknowledging > v->facts.configured ||
+	    p->w->policy->poll.us <= WAKE_LATER.us)
+		return;
+	pass_wake(p, WAKE_LATER);
+	if (wall_sub(p->w->now, v->checkpoint->watched).us < WAKE_LATER.us)
+		return;
+	v->checkpoint->watched = p->w->now;
+	for (size_t i = 0; i < v->facts.replicas; i++)
+		if (v->replica[i].acknowledges)
 			pass_add(p, ACTION_PROBE, v->replica[i].key);
 }
 
@@ -454,6 +499,12 @@ take_step(struct survey *v, struct durability_step step)
 		pass_operate(
 		    p, s, FOR_SEMI_SYNC, "disable-semi-sync-replica", KEY_NONE);
 		break;
+	case DURABILITY_RECONNECT:
+		if (pass_operate(
+			p, s, FOR_START, "restart-receiver", KEY_NONE) != NULL)
+			pass_attempt(p, s)->reconnected =
+			    server_booted(p->primary.m);
+		break;
 	case DURABILITY_DISCONNECT:
 		pass_attempt(p, s)->disconnected =
 		    pass_operate(p, &p->primary, FOR_DISCONNECT,
@@ -525,6 +576,7 @@ rule_apply_durability(struct pass *p)
 	if (!survey_open(&v, p) || is_restart_unchecked(p) ||
 	    durability_obstacle(p->w, v.primary) != NULL)
 		return false;
+	watch_last_replicas(&v);
 	confirm(&v);
 	step = durability_decide(&v.facts);
 	if (step.needs_probes)

@@ -34,6 +34,7 @@ struct attempt {
 	bool running;
 	bool obsolete; /* the running operation began in an earlier epoch */
 	unsigned enablings; /* of semi-sync, since it last acknowledged */
+	wall_t reconnected; /* to the primary that had started at this time */
 	bool disconnected;  /* its dump thread was ended during this outage */
 	enum purpose purpose;
 	wall_t began;

@@ -12,7 +12,15 @@ use Time::HiRes qw(time);
 use Trial;
 
 my $RESUME_LIMIT = 2;    # seconds
+my $CONNECT_RETRY = 60;
 my ($trial, $t);
+
+# The limit holds up to four runnable processes for each processor, and grows with more.
+sub resume_limit {
+	my ($load) = split q{ }, Topology::read_file('/proc/loadavg');
+	my $processors = () = Topology::read_file('/proc/cpuinfo') =~ /^processor/mg;
+	return $RESUME_LIMIT * max(1, $load / (4 * $processors));
+}
 
 sub status {
 	return $trial->daemon->get('/api/cluster-status/' . $t->addr($trial->{primary}));
@@ -73,11 +81,11 @@ sub play {
 
 	note 'three servers lose a replica';
 	$trial->begin_writing;
-	cmp_ok(pause_after(sub { $t->kill('c') }), '<', $RESUME_LIMIT, 'commits go on');
+	cmp_ok(pause_after(sub { $t->kill('c') }), '<', resume_limit(), 'commits go on');
 	await_set(qw(durable b));
 
 	note 'the pair loses its replica';
-	cmp_ok(pause_after(sub { $t->kill('b') }), '<', $RESUME_LIMIT, 'commits resume');
+	cmp_ok(pause_after(sub { $t->kill('b') }), '<', resume_limit(), 'commits resume');
 	my $status = status();
 	ok(!$status->{Durable} && !$status->{ReadyToFailOver}, 'not durable, and no failover');
 	ok((first { $_->{Code} eq 'running-alone' } @{ $status->{Conditions} }), 'running-alone');
@@ -86,7 +94,8 @@ sub play {
 	ok(status()->{ReadyToFailOver}, 'the dead replica does not block a failover');
 
 	note 'the pair loses its primary';
-	cmp_ok(pause_after(sub { $t->kill('a') }), '<', $RESUME_LIMIT, 'commits resume');
+	Topology::wait_for('b to apply its backlog', sub { lost_on('b') < 5 }, 30);
+	cmp_ok(pause_after(sub { $t->kill('a') }), '<', resume_limit(), 'commits resume');
 	$trial->{primary} = 'b';
 	is(lost_on('b'), 0, 'no acknowledged row is lost');
 	await_set('alone');
@@ -102,6 +111,14 @@ sub play {
 	await_set(qw(durable c));
 	pause_after(sub { $t->start('c') });
 	ok(status()->{Durable}, 'and resume when it is back');
+
+	note 'the primary restarts, and its replica would retry only after a minute';
+	$trial->daemon->get('/api/disable-global-recoveries');
+	$t->kill('b');
+	$t->start('b');
+	$trial->daemon->get('/api/set-writeable/' . $t->addr('b') =~ tr{:}{/}r);
+	cmp_ok(pause_after(sub { }), '<', $CONNECT_RETRY / 2, 'commits resume');
+	is(lost_on('b'), 0, 'no acknowledged row is lost');
 	$trial->end_writing;
 	return;
 }

@@ -207,9 +207,12 @@ check_not_alone(const struct failover *f, const struct control_ack_set *set)
 		return ERR_NONE;
 	return err_set(m->err, ERR_INVALID,
 	    "%s runs alone (DurabilityPolicy), so it may have the only copy of "
-	    "committed transactions. Bring it back, or accept the loss with "
-	    "force-master-failover (FailoverMayLoseAcknowledged)",
-	    make_name(m, f->old->in->key));
+	    "committed transactions. %s",
+	    make_name(m, f->old->in->key),
+	    m->w->failure_assumed
+		? "Repair or add a replica"
+		: "Bring it back, or accept the loss with "
+		  "force-master-failover (FailoverMayLoseAcknowledged)");
 }
 
 /* Replicas that may have acknowledged, and cannot be asked. */
