@@ -749,6 +749,28 @@ op_who_set(struct op_call *call, const struct op_who *who)
 	snprintf(call->client, sizeof call->client, "%s", who->client);
 }
 
+/* No operation here is a proxy's check; t/real/haproxy_stale.t covers those. */
+bool
+op_is_proxy_check(const struct op_call *call)
+{
+	(void)call;
+	return false;
+}
+
+void
+op_assume_haproxy(struct op_call *call)
+{
+	(void)call;
+	abort();
+}
+
+void
+op_proxy_check_denied(struct op_call *call)
+{
+	(void)call;
+	abort();
+}
+
 void
 op_header_add(struct op_call *call, const char *name, size_t name_len,
     const char *value, size_t value_len)

@@ -141,5 +141,5 @@ like($d->log, qr/ProxySQL \S+ was not drained: ProxySQLDrainMilliseconds has pas
 soon('the proxy follows it under the old alias', sub { online(10) eq 'b' });
 is($proxy->sql("SELECT weight FROM runtime_mysql_servers WHERE hostgroup_id = 10 AND port = $pb"), 1,
     'and the new writer has a weight');
-unlike($d->log =~ s/.*now manages|.*Starting a switchover//sr, qr/no known cluster/, 'without losing the cluster meanwhile');
+unlike($d->log =~ s/.*Adopted the hostgroups//sr, qr/no known cluster/, 'without losing the cluster meanwhile');
 done_testing();

@@ -146,6 +146,9 @@ proxysql_on_adopt(struct proxysql *p, struct ctx *ctx, const struct msg *m)
 	else
 		adopt(&d, c->config);
 	shared_unref(c);
+	if (!d.dry_run && d.err.code == ERR_NONE)
+		act_log(ctx, LOG_NOTICE, "Adopted the hostgroups of cluster %s",
+		    d.cluster->alias);
 	proxysql_run_pass(p, ctx);
 	act_answer(ctx, ask_of(m), proxysql_adopted, .code = d.err.code,
 	    .error = d.err.text, .report = buf_text(&d.report));
