@@ -57,7 +57,10 @@ binlog_dump(struct st_mysql *m, const char *file, bool mariadb,
 	enum err_code code;
 
 	connect_allow(PACKET_LIMIT);
-	if (mysql_query(m,
+	/* With a schema, discovery does not take this connection for a replica.
+	 */
+	if (mysql_select_db(m, "information_schema") != 0 ||
+	    mysql_query(m,
 		"SET @master_binlog_checksum = @@global.binlog_checksum, "
 		"@source_binlog_checksum = @@global.binlog_checksum, "
 		"@mariadb_slave_capability = 4") != 0)

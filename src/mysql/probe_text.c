@@ -177,7 +177,9 @@ text_process_list(const struct probe *p, struct buf *b)
 {
 	buf_str(b, "SELECT USER, HOST FROM ");
 	buf_str(b, dialect_word(&p->memory->dialect, WORD_PROCESS_LIST));
-	buf_str(b, " WHERE COMMAND IN ('Binlog Dump','Binlog Dump GTID')");
+	/* A rebuild that saves transactions has selected a schema; see binlog_dump.c. */
+	buf_str(b, " WHERE COMMAND IN ('Binlog Dump','Binlog Dump GTID')"
+	    " AND DB IS NULL");
 }
 
 static bool
@@ -238,12 +240,16 @@ want_clone(struct probe *p)
 	    p->memory->fixed.performance_schema;
 }
 
-/* A clone to another directory leaves the server's own data alone. */
+/*
+ * A clone to another directory leaves the server's own data alone. After a crash,
+ * the state is still "In Progress", but without a session.
+ */
 static void
 text_clone(const struct probe *p, struct buf *b)
 {
 	(void)p;
-	buf_str(b, "SELECT s.STATE FROM performance_schema.clone_status s"
+	buf_str(b, "SELECT IF(s.PID = 0 AND s.ERROR_NO <> 0, 'Failed', s.STATE)"
+	    " AS STATE FROM performance_schema.clone_status s"
 	    " JOIN performance_schema.clone_progress p ON p.STAGE = 'DROP DATA'"
 	    " WHERE s.DESTINATION = 'LOCAL INSTANCE'"
 	    " AND p.STATE <> 'Not Started'");

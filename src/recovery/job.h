@@ -128,9 +128,10 @@ bool job_can_clone(const struct instance *in);
 /* Packs a command that updates the table "lossless". false: it is up to date.
  */
 bool job_track_lossless(
-    const struct job_input *in, const char *owner, struct buf *command);
+    const struct job_input *cluster, const char *owner, struct buf *command);
 /* Why AutoRebuild does not start for a diverged member now; NULL: it does. */
-const char *job_auto_refusal(const struct job_input *in, struct key server);
+const char *
+job_auto_refusal(const struct job_input *cluster, struct key server);
 
 /* ---- job_show.c ---- */
 

@@ -302,6 +302,7 @@ job_step_prepare(struct turn *t)
 		job->target = arena_printf(t->a, "%s%s%s", donor->executed,
 		    donor->replicated[0] != '\0' ? "," : "", donor->replicated);
 		job->clone_mark = clone_status(t).began;
+		job->booted = server_booted(t->server);
 		job->hold = HOLD_ERASED;
 		turn_enter(t, "copy");
 	}
@@ -309,11 +310,21 @@ job_step_prepare(struct turn *t)
 
 /* ---- the copy ---- */
 
-/* This attempt has not touched the data of the server. */
+/* A crash while a clone drops the data leaves no row in clone_status. */
+static bool
+is_intact(const struct turn *t)
+{
+	return !t->job->damaged && t->server != NULL &&
+	       !VIOLATED(
+		   "crashed", server_restarted(t->server, t->job->booted));
+}
+
+/* As far as can be seen, this attempt has not touched the data of the server.
+ */
 static void
 keep_data(struct turn *t)
 {
-	if (!t->job->damaged)
+	if (is_intact(t))
 		t->job->hold = HOLD_REBUILDING;
 }
 
@@ -358,7 +369,7 @@ copy_by_hook(struct turn *t)
 	} else if (hook->err.code == ERR_NONE) {
 		turn_enter(t, "verify");
 	} else if (hook->exit_status == JOB_EXIT_UNCHANGED &&
-		   server->error == NULL && !t->job->damaged &&
+		   server->error == NULL && is_intact(t) &&
 		   strcmp(server->executed, t->job->history) == 0) {
 		keep_data(t);
 		turn_fail(t, "%s. The data of %s is unchanged", hook->err.text,
@@ -481,7 +492,7 @@ copy_by_clone(struct turn *t)
 			t->out->action = JOB_SQL;
 			t->out->what = "KILL QUERY";
 		}
-	} else if (s.dropped || t->job->damaged ||
+	} else if (s.dropped || !is_intact(t) ||
 		   strcmp(server->executed, t->job->history) != 0) {
 		copy_failed(t, s.error, s.errnum == ERROR_CLONE_DISK_SPACE);
 	} else {

@@ -114,11 +114,11 @@ const char *rebuild_extra(struct turn *t);
 
 /*
  * Why a client may have been told that one of the server's extra transactions
- * had committed; NULL if that is impossible. last_log is the binary log with
- * the last of them, or NULL if that is not known yet.
+ * (text) had committed; NULL if that is impossible. last_log is the binary log
+ * with the last of them, or NULL if that is not known yet.
  */
 const char *
-auto_doubt(const struct turn *t, const char *extra, const char *last_log);
+auto_doubt(const struct turn *t, const char *text, const char *last_log);
 
 /* ---- job_restart.c ---- */
 

@@ -215,6 +215,8 @@ sub newcomer {
 	ok(has_condition($j, qr/is being cloned/), 'a clone by hand is reported');
 	like($j->api('force-master-takeover/<a>/{c}?dry-run=true')->{Message}, qr/being cloned/,
 	    'and the server is not promoted');
+	Topology::wait_for('the copy',
+	    sub { $t->sql('c', 'SELECT 1 FROM performance_schema.clone_progress WHERE DATA > 0') });
 	$t->kill('c');
 	ok(has_condition($j, qr/lost its data in a failed clone/), 'so is its failure');
 	ok(Topology::wait_for('c to stop', sub { ($t->status('c')->{Replica_IO_Running} // 'No') eq 'No' }),

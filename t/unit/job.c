@@ -334,6 +334,7 @@ after_check(struct fixture *f)
 	f->job.other = "b:3306";
 	f->job.extra = f->extra;
 	f->job.history = HISTORY_D;
+	f->job.booted = server_booted(&f->m[D]);
 	f->policy.rebuild_hook = true;
 }
 
