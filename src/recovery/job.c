@@ -303,18 +303,30 @@ turn_has_privilege(struct turn *t, unsigned which, const char *privilege)
 	const struct job_report *r = &t->in->report[which];
 	const char *grants = r->grants != NULL ? r->grants : "";
 	const char *account = r->account != NULL ? r->account : "";
-	const char *host = strrchr(account, '@');
+	const char *host = strrchr(account, '@'), *sql;
 
 	if (is_granted(grants, privilege, t->a) ||
 	    is_granted(grants, "ALL PRIVILEGES", t->a) || MUTATED(privilege))
 		return true;
+	if (host != NULL)
+		account = arena_printf(t->a, "'%.*s'@'%s'",
+		    (int)(host - account), account, host + 1);
+	/* All that the job needs, so that one refusal is enough. */
+	if (t->job->kind != JOB_REBUILD)
+		sql = privilege;
+	else if (t->job->by_hook)
+		sql = "REFERENCES, EVENT";
+	else
+		sql = arena_printf(t->a,
+		    "SELECT ON performance_schema.* TO %s; GRANT CLONE_ADMIN, "
+		    "BACKUP_ADMIN, REFERENCES, EVENT",
+		    account);
 	return turn_fail(t,
-	    "The topology account lacks a privilege on %s. Run on the primary, "
-	    "or with sql_log_bin=0 on a server that does not replicate: GRANT "
-	    "%s ON *.* TO '%.*s'@'%s'",
-	    turn_name(t, r->key), privilege,
-	    host != NULL ? (int)(host - account) : 0, account,
-	    host != NULL ? host + 1 : "");
+	    "The topology account lacks %s on %s. Run on the primary (if the "
+	    "server "
+	    "does not replicate, also there, with super_read_only=OFF and "
+	    "sql_log_bin=0): GRANT %s ON *.* TO %s",
+	    privilege, turn_name(t, r->key), sql, account);
 }
 
 /* ---- semi-sync ---- */

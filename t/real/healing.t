@@ -186,8 +186,10 @@ sub newcomer {
 	$j->supervise;
 	add_ballast($t, 10);
 	like($j->api('rebuild/{n}')->{Message}, qr/name the cluster/, 'a new server needs a cluster');
-	like($j->api('rebuild/{n}?cluster=<a>')->{Message}, qr/GRANT REFERENCES/, 'and the grants');
-	$t->sql('n', Jobs::grants('mysql') . 'CREATE DATABASE own; CREATE TABLE own.t (id INT)');
+	my ($grants) = $j->daemon->client('-c', 'rebuild', '-i', $t->addr('n'), '-d', $t->addr('b'))
+	    =~ /lacks REFERENCES.*: (GRANT .*)/;
+	ok($grants && eval { $t->sql('n', $grants); 1 }, 'and the grants, which run as printed');
+	$t->sql('n', 'CREATE DATABASE own; CREATE TABLE own.t (id INT)');
 	like($j->api('rebuild/{n}?cluster=<a>')->{Message}, qr/is not empty/, 'and no tables');
 	$t->sql('n', 'DROP DATABASE own');
 	$t->sql('a', 'CREATE TABLE trial.other (id INT) ENGINE = MyISAM');
