@@ -201,7 +201,8 @@ was_in_service(const struct pass *p)
 		return true;
 	/* The recorded set proves it, also when no replica is left. */
 	if (ack_set_established(p->c, p->primary.key) != NULL)
-		return server_restarted(p->primary.m, p->tenure->booted);
+		return p->in->memory->verified &&
+		       server_restarted(p->primary.m, p->tenure->booted);
 	for (size_t i = 0; i < p->others; i++) {
 		const struct subject *s = &p->other[i];
 
