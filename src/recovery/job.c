@@ -446,6 +446,35 @@ has_moved_on(const struct turn *t)
 	       strcmp(t->job->step, t->in->job->step) != 0;
 }
 
+/*
+ * A failover may need a replica that still has its data, or has them again. The
+ * job then only keeps it from the readers, and ends if it is promoted.
+ */
+static bool
+yields_to_failover(struct turn *t)
+{
+	struct control_job *job = t->job;
+	bool primary_down =
+	    t->primary != NULL && t->primary->health.failures > 0;
+
+	if (VIOLATED("promoted", job->hold != HOLD_NONE &&
+				     key_eq(job->server, t->record->primary))) {
+		job->hold = HOLD_NONE;
+		return !turn_fail(t, "%s has been promoted", t->name);
+	}
+	if (!VIOLATED("yield", primary_down) || t->server == NULL ||
+	    !instance_is_replica(t->server->in))
+		return false;
+	if (job->hold == HOLD_REBUILDING && job->replicating)
+		turn_enter(t, "check");
+	else if (job->hold == HOLD_COPIED && strcmp(job->step, "catch-up") == 0)
+		turn_enter(t, "attach");
+	else
+		return false;
+	job->hold = HOLD_DRAINED;
+	return true;
+}
+
 void
 job_decide(const struct job_input *in, struct job_decision *out)
 {
@@ -460,6 +489,8 @@ job_decide(const struct job_input *in, struct job_decision *out)
 				 : "The cluster was forgotten");
 		return;
 	}
+	if (yields_to_failover(&t))
+		return;
 	if (!canceled || (step->flags & OBSERVES))
 		step->run(&t);
 	if (has_moved_on(&t) || (step->flags & HIDDEN))

@@ -119,6 +119,9 @@ struct key job_first_restart(
 /* Whether this node is to save the job's extra transactions now. */
 bool job_wants_copy(
     const struct control *c, const struct control_job *job, const char *node);
+/* Whether they are to be deleted. life: RebuildSaveExpireHours. */
+bool
+job_saved_is_obsolete(const struct control_job *job, dur_t life, wall_t now);
 /* Whether the server is rebuilt by CLONE unless the operator asks for the hook.
  */
 bool job_can_clone(const struct instance *in);

@@ -171,6 +171,14 @@ job_wants_copy(
 	       !is_current_copy(job_saved_file(c, job->id, node), job);
 }
 
+bool
+job_saved_is_obsolete(const struct control_job *job, dur_t life, wall_t now)
+{
+	return job->discarded ||
+	       (job->unacknowledged && job->state > JOB_RUNNING &&
+		   life.us > 0 && wall_sub(now, job->ended).us > life.us);
+}
+
 void
 job_step_save(struct turn *t)
 {

@@ -7,6 +7,7 @@
 #						primary under load, with no operator
 #	t/real/healing.t faults			a process is killed during each rebuild
 #	t/real/healing.t newcomer		a new server; a clone started by hand
+#	t/real/healing.t memory mariadb		1 GB of extra transactions is saved
 #	t/real/healing.t upgrade		MySQL 8.0 to 8.4 behind HAProxy
 use strict;
 use warnings;
@@ -226,6 +227,23 @@ sub newcomer {
 	return is($j->await($j->request('rebuild/{c}'))->{State}, 'succeeded', 'it can be rebuilt');
 }
 
+# ---- a large saved file ----
+
+sub memory {
+	my $j = Jobs->new($flavour, config => { RebuildProcesses => ['exit 3'] });
+	my $t = $j->topology;
+	my $peak = sub { (Topology::read_file('/proc/' . $j->daemon->pid . '/status') =~ /VmHWM:\s+(\d+)/)[0] };
+	$t->sql('c', 'CREATE TABLE trial.large (id INT PRIMARY KEY, b MEDIUMBLOB); INSERT INTO trial.large VALUES (1, "")');
+	$t->sql('c', "UPDATE trial.large SET b = CONCAT($_, REPEAT('x', 1 << 20))") for 1 .. 513;
+	my $before = $peak->();
+	my $job = $j->await($j->request('rebuild/{c}?method=hook'));
+	cmp_ok($job->{Saved}{Bytes}, '>', 1 << 30, 'the file has more than 1 GB');
+	my $url = $j->daemon->url . "/api/saved-transactions/$job->{Id}";
+	like(Topology::output('sh', '-c', "curl -s $url | sha256sum"), qr/^$job->{Saved}{Sha256}/, 'and can be downloaded');
+	my $added = $peak->() - $before;
+	return cmp_ok($added, '<', 50_000, "the peak memory of the daemon grows by $added kB");
+}
+
 # ---- a rolling upgrade ----
 
 sub upgrade {
@@ -248,6 +266,7 @@ sub upgrade {
 	return is($j->state_of_cluster->{Epoch}, 2, 'with one switchover');
 }
 
-my %modes = (rounds => \&rounds, faults => \&faults, newcomer => \&newcomer, upgrade => \&upgrade);
+my %modes = (rounds => \&rounds, faults => \&faults, newcomer => \&newcomer,
+    memory => \&memory, upgrade => \&upgrade);
 ($modes{$mode} || die "unknown mode $mode\n")->();
 done_testing();

@@ -52,6 +52,13 @@ sub test_errant_replica {
 	ok(!$job->{Saved}{Unacknowledged}, 'it will not expire');
 	my ($file) = glob $j->daemon->dir . '/saved-transactions/*';
 	is((stat $file)[2] & oct 777, oct 600, 'only the daemon can read it');
+	$j->daemon->configure(ReadOnly => JSON::PP::true);
+	$j->daemon->kill;
+	$j->daemon->start;
+	like($j->saved_file($id), qr/Unauthorized/, 'the download needs write access');
+	$j->daemon->configure(ReadOnly => JSON::PP::false);
+	$j->daemon->kill;
+	$j->daemon->start;
 	$j->api("delete-saved-transactions/$id");
 	ok(Topology::wait_for('the deletion', sub { !-e $file }), 'it can be deleted');
 	return;

@@ -521,11 +521,25 @@ test_filter(void)
 	arena_fini(&a);
 }
 
+static void
+test_expiry(void)
+{
+	struct control_job job = { .state = JOB_SUCCEEDED, .ended = AT(0) };
+
+	ok(!job_saved_is_obsolete(&job, DUR_S(1), AT(99999)),
+	    "transactions that may have been acknowledged never expire");
+	job.unacknowledged = true;
+	ok(!job_saved_is_obsolete(&job, DUR_S(9), AT(8)) &&
+		job_saved_is_obsolete(&job, DUR_S(9), AT(10)),
+	    "others expire after their lifetime");
+}
+
 int
 main(void)
 {
 	test_cases();
 	test_clone_results();
 	test_filter();
+	test_expiry();
 	return tap_done();
 }

@@ -742,6 +742,8 @@ dispatch_answer(struct jobs *self, struct ctx *ctx, const struct msg *m)
 		on_answer(self, ctx, run, m);
 	else if (m->serial == self->file_request)
 		jobs_file_done(self, ctx, m);
+	else if (m->type == MSG_control_ran) /* it may have added a job */
+		act_send(ctx, act_self(ctx), jobs_tick);
 }
 
 static void

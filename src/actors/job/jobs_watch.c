@@ -20,15 +20,14 @@ enum { COMMANDS_PER_SCAN = 32 };
 /* ---- saved transactions ---- */
 
 static bool
-is_expired(const struct control_job *job, struct ctx *ctx)
+is_obsolete(const struct control_job *job, struct ctx *ctx)
 {
 	const struct config_shared *c = config_ref(ctx);
 	dur_t life =
 	    DUR_S((int64_t)c->config->rebuild_save_expire_hours * 3600);
 
 	shared_unref(c);
-	return job->unacknowledged && job->state > JOB_RUNNING && life.us > 0 &&
-	       wall_sub(act_wall(ctx), job->ended).us > life.us;
+	return job_saved_is_obsolete(job, life, act_wall(ctx));
 }
 
 /* The leader's own copy is an action of its job. */
@@ -52,7 +51,7 @@ watch_files(struct jobs *self, struct ctx *ctx, const struct control *c)
 			self->file_request = act_request(ctx, self->worker[0],
 			    worker_save, FILE_LIMIT, .job = job->id);
 		else if (job_saved_file(c, job->id, node) != NULL &&
-			 (job->discarded || is_expired(job, ctx)))
+			 is_obsolete(job, ctx))
 			self->file_request = act_request(ctx, self->worker[0],
 			    worker_delete, FILE_LIMIT, .job = job->id);
 	}
