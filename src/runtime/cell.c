@@ -56,6 +56,10 @@ cell_take(struct ctx *ctx)
 
 		ctx->pool.head = c->next;
 		ctx->pool.count--;
+		/* A burst takes cells that were last used long ago. */
+		if (c->next != NULL)
+			mem_prefetch(c->next, sizeof *c);
+		__builtin_prefetch(body.data, 1);
 		*c = (struct cell){ .body = body };
 		c->body.len = 0;
 	} else {

@@ -21,9 +21,16 @@ enum {
 
 struct rings {
 	int threads;
-	ck_ring_t *ring;	   /* [from * threads + to] */
+	ck_ring_t *ring;	   /* by ring_index() */
 	ck_ring_buffer_t *buffer;  /* RING_SIZE of each; touched when used */
 };
+
+/* A thread reads all its incoming rings at each wake-up: they are adjacent. */
+static size_t
+ring_index(const struct rings *r, int from, int to)
+{
+	return (size_t)to * (size_t)r->threads + (size_t)from;
+}
 
 struct rings *
 rings_new(int threads)
@@ -50,7 +57,7 @@ rings_free(struct rings *r)
 bool
 ring_push(struct rings *r, int from, int to, void *p)
 {
-	size_t i = (size_t)from * (size_t)r->threads + (size_t)to;
+	size_t i = ring_index(r, from, to);
 
 	return ck_ring_enqueue_spsc(&r->ring[i], r->buffer + i * RING_SIZE, p);
 }
@@ -63,7 +70,7 @@ ring_push(struct rings *r, int from, int to, void *p)
 unsigned
 ring_pop(struct rings *r, int from, int to, void **out, unsigned max)
 {
-	size_t i = (size_t)from * (size_t)r->threads + (size_t)to;
+	size_t i = ring_index(r, from, to);
 	ck_ring_t *ring = &r->ring[i];
 	ck_ring_buffer_t *buffer = r->buffer + i * RING_SIZE;
 	unsigned head = ring->c_head;
@@ -85,7 +92,7 @@ bool
 rings_waiting(const struct rings *r, int to)
 {
 	for (int from = 0; from < r->threads; from++) {
-		size_t i = (size_t)from * (size_t)r->threads + (size_t)to;
+		size_t i = ring_index(r, from, to);
 
 		if (ck_ring_size(&r->ring[i]) > 0)
 			return true;
@@ -116,7 +123,7 @@ rings_spin(const struct rings *r, int to, struct patience *p)
 unsigned
 ring_count(const struct rings *r, int from, int to)
 {
-	size_t i = (size_t)from * (size_t)r->threads + (size_t)to;
+	size_t i = ring_index(r, from, to);
 
 	return ck_ring_size(&r->ring[i]);
 }

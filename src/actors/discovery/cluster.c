@@ -670,6 +670,8 @@ on_inst_moved(struct cluster *cl, struct ctx *ctx, const struct msg *msg)
 		m->asked = true;
 		return;
 	}
+	if (r->values.len > 0)
+		mem_prefetch(latest(m), sizeof(struct instance));
 	before = m->health;
 	take_times(m, r);
 	cl->stale_errant |= cl->doubts;
