@@ -79,6 +79,7 @@ struct json_t;
 enum err_code config_read_sections(struct config *c, enum config_key key,
     struct json_t *value, struct err *err);
 enum err_code config_check_sections(struct config *c, struct err *err);
+bool config_is_credential(enum config_key key);
 void config_sections_fini(struct config_sections *all);
 /* NULL: there is none of that name. */
 struct config_section *config_section_find(const struct config_sections *all,

@@ -43,8 +43,9 @@ config_policy_key(const char *name, struct err *err)
 	if (key != CONFIG_KEYS) {
 		err_set(err, ERR_INVALID,
 		    "%s cannot be set per cluster. Set it at the top level of "
-		    "the configuration file",
-		    config_info(key)->name);
+		    "the configuration file%s",
+		    config_info(key)->name,
+		    config_is_credential(key) ? ", or in CredentialSets" : "");
 		return CONFIG_KEYS;
 	}
 	near = config_key_suggest(name);

@@ -36,15 +36,22 @@ config_sections_fini(struct config_sections *all)
 		cluster_filter_free(all->item[i].filter);
 }
 
+bool
+config_is_credential(enum config_key key)
+{
+	for (size_t i = 0; i < MEM_COUNT(credential_keys); i++)
+		if (credential_keys[i] == key)
+			return true;
+	return false;
+}
+
 /* ---- reading ---- */
 
 static enum config_key
 credential_key(const char *name, struct err *err)
 {
-	for (size_t i = 0; i < MEM_COUNT(credential_keys); i++)
-		if (strcasecmp(config_info(credential_keys[i])->name, name) ==
-		    0)
-			return credential_keys[i];
+	if (config_is_credential(config_key_find(name)))
+		return config_key_find(name);
 	err_set(err, ERR_INVALID,
 	    "\"%.80s\" is not allowed here. Use MySQLTopologyUser, "
 	    "MySQLTopologyPassword, MySQLTopologyCredentialsConfigFile, or the "

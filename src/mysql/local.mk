@@ -7,6 +7,7 @@ src_mysql_libmysql_orc_a_SOURCES = \
 	%D%/blocking.c %D%/blocking.h \
 	%D%/packets.c %D%/packets.h \
 	%D%/partial.c %D%/partial.h \
+	%D%/commit_waits.c %D%/commit_waits.h \
 	%D%/conn.c %D%/conn.h \
 	%D%/connect.c %D%/connect.h \
 	%D%/dialect.c %D%/dialect.h %D%/dialect.def %D%/rights.def \

@@ -185,6 +185,7 @@ for my $flavor (@flavors) {
 	$d = Daemon->new(DiscoverySeeds => [ $t->addr('a') ], RecoverMasterClusterFilters => ['*']);
 	Topology::wait_for('the cluster', sub { status()->{Redundant} && status()->{ClusterId} });
 	check_successor_without_replica() if $flavor eq 'mariadb';
+	check_lock('LOCK TABLES shop.t READ');
 	check_lock('FLUSH TABLES WITH READ LOCK');
 	check_connection_limit();
 	if ($flavor eq 'mariadb') {

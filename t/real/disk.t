@@ -43,9 +43,6 @@ for my $case ('mariadb', 'mariadb before the commit', 'mysql') {
 		    drawing => Trial::drawing($flavour, 1) =~ s/^a/'a[disk='
 			. $disk->dir . ']'/er);
 		my $told;
-		# MySQL 5.7 also stops answering probes.
-		my $expected = Topology::is_mysql_57($flavour) ?
-		    'UnreachableMaster' : 'StalledMaster';
 
 		my $client = $before_commit && hang_before_commit($disk, $trial);
 		if (!$client) {
@@ -55,12 +52,12 @@ for my $case ('mariadb', 'mariadb before the commit', 'mysql') {
 		my $began = time;
 		while (!$told && time < $began + $WITHIN) {
 			select undef, undef, undef, 0.2;
-			$told = codes($trial) =~ /$expected/ && time - $began;
+			$told = codes($trial) =~ /StalledMaster/ && time - $began;
 		}
 		ok($told, 'it is told that commits hang') or diag(codes($trial));
 		note(sprintf '%.1f s after the disk', $told) if $told;
 		like($trial->daemon->client('-c', 'cluster-status'),
-		    Topology::is_mysql_57($flavour) ? qr/ primary-unchecked: / : qr/ primary-stalled: /, 'and the status agrees');
+		    qr/ primary-stalled: /, 'and the status agrees');
 		$disk->go_on;
 		my $since = time;
 		$trial->begin_writing if $client;

@@ -19,13 +19,13 @@ plan skip_all => Disk->missing if Disk->missing;
 Disk->enter(@ARGV);
 my ($flavour, @cases) = (shift // 'mariadb', @ARGV);
 plan skip_all => Trial->missing($flavour) if Trial->missing($flavour);
-plan skip_all => 'MySQL 5.7 does not reveal a stall' if Topology::is_mysql_57($flavour);
 
 sub start {
 	my ($disk, %config) = @_;
+	chmod 01777, $disk->dir;    # it is the tmpdir too, as on a host with one disk
 	my $trial = Trial->new(flavour => $flavour, benchmark => 1, semisync => $ENV{SEMISYNC},
 	    drawing => Trial::drawing($flavour, $ENV{SEMISYNC}) =~ s/ d\S+$//r
-		=~ s/^a/'a[disk=' . $disk->dir . ']'/er,
+		=~ s/^a/'a[disk=' . $disk->dir . ',tmpdir=' . $disk->dir . ']'/er,
 	    config => { StalledPrimaryFailoverSeconds => 10, %config });
 	$trial->begin_writing;
 	return $trial;

@@ -89,7 +89,7 @@ freeze_repeatedly(struct scene *s, dur_t length)
 {
 	s->st->resumes = true;
 	for (int i = 0; i < 20; i++) {
-		stage_run(s->st, DUR_US(phase.us + i * 137000));
+		stage_run(s->st, DUR_US(phase.us + i * 137000L));
 		model_freeze(s->a);
 		stage_run(s->st, length);
 		model_thaw(s->a);

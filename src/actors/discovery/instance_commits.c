@@ -18,9 +18,9 @@
 
 #include "actors/state/control.h"
 #include "analysis/stall.h"
-#include "mysql/rows.h"
+#include "mysql/commit_waits.h"
 
-enum { HANGS_AFTER_S = 5, SMALL_INSERT_ROWS = 100, LARGE_COMMIT_ROWS = 10000 };
+enum { HANGS_AFTER_S = 5 };
 #define DISK_FULL_STATES \
 	"'Waiting for disk space', 'Waiting for someone to free space'"
 #define STILL_AFTER DUR_S(2)
@@ -31,10 +31,6 @@ enum { HANGS_AFTER_S = 5, SMALL_INSERT_ROWS = 100, LARGE_COMMIT_ROWS = 10000 };
 #define LIMIT DUR_MS(500)
 /* Checks must agree for this long, so that a brief lock is not reported. */
 #define CONFIRM_WAIT DUR_S(3)
-
-/* The first result of a check. An age is TIME + 1, or 0 if no session waits. */
-enum { STALLED_S, ACK_AGE, ACK_SESSION, LOCK_AGE, LARGE_COMMIT, COMMITS, INSERTS,
-	WAIT_COLUMNS };
 
 /* ---- what is known ---- */
 
@@ -67,7 +63,7 @@ set_wait(struct inst *in, struct ctx *ctx, struct commit_wait wait)
 	else if (wait.kind != was.kind)
 		act_log(ctx, LOG_WARNING, "Writes are waiting for %s",
 		    wait.kind == COMMIT_WAIT_ACK ? "a semi-sync acknowledgement" :
-		    "a global read lock or a backup lock");
+		    "a global read lock, a backup lock or a table lock");
 	instance_send_report(in, ctx, NULL, false);
 }
 
@@ -125,17 +121,22 @@ moves(struct inst *in, struct ctx *ctx)
 
 /* ---- asking ---- */
 
+#define WRITE_WAITS_FOR_TABLE \
+	"STATE IN ('Waiting for table metadata lock', " \
+	"'Waiting for table level lock') AND UPPER(COALESCE(INFO, '')) REGEXP " \
+	"'^[[:space:]]*(INSERT|UPDATE|DELETE|REPLACE)'"
+
 /* MariaDB has one state for all backup stages, and the early ones block only DDL. */
 static const char *
 waits_for_lock(const struct dialect *d)
 {
 	return dialect_is_oracle(d) ?
-	    "STATE IN ('Waiting for global read lock', 'Waiting for commit lock', "
-	    "'Waiting for binlog lock')" :
+	    "(STATE IN ('Waiting for global read lock', 'Waiting for commit lock', "
+	    "'Waiting for binlog lock') OR " WRITE_WAITS_FOR_TABLE ")" :
 	    "(STATE IN ('Waiting for global read lock', 'Waiting for commit lock', "
 	    "'Waiting for backup lock') AND COALESCE(INFO, '') NOT REGEXP "
 	    "'^[[:space:]]*(ALTER|ANALYZE|BACKUP|CREATE|DROP|FLUSH|OPTIMIZE|RENAME|"
-	    "REPAIR|TRUNCATE)')";
+	    "REPAIR|TRUNCATE)' OR " WRITE_WAITS_FOR_TABLE ")";
 }
 
 /*
@@ -167,14 +168,20 @@ write_holder_question(const struct dialect *d, struct buf *b)
 	    "'MDL_BACKUP_WAIT_COMMIT') LIMIT 1");
 }
 
+/* From MySQL 8.0 on, "query end" is the rollback of a failed statement. */
+static bool
+has_commits_in_query_end(const struct dialect *d)
+{
+	return !dialect_is_oracle(d) || !version_at_least(d->version, 8, 0, 0);
+}
+
+/* The first result has the columns of enum commit_waits_column. */
 static void
 write_question(const struct inst *in, struct buf *b)
 {
 	const struct dialect *d = &in->memory.dialect;
 	const char *list = dialect_word(d, WORD_PROCESS_LIST);
-	/* From MySQL 8.0 on, "query end" is the rollback of a failed statement. */
-	bool commits_in_query_end = !dialect_is_oracle(d) ||
-	    !version_at_least(d->version, 8, 0, 0);
+	bool commits_in_query_end = has_commits_in_query_end(d);
 
 	/*
 	 * A write can also hang before its commit, on a page that is being flushed:
@@ -227,7 +234,10 @@ ask(struct inst *in, struct ctx *ctx)
 			    app_of(ctx)->session_class, &arg, HOME_SELF);
 		to = in->commits.session;
 	}
-	write_question(in, &b);
+	if (in->commits.plain)
+		buf_str(&b, COMMIT_WAITS_SQL);
+	else
+		write_question(in, &b);
 	in->commits.serial = act_request(ctx, to, session_run, LIMIT,
 	    .generation = in->state == IDLE ? in->memory.generation :
 	    in->commits.generation, .text = buf_text(&b), .limit_us = LIMIT.us);
@@ -238,14 +248,20 @@ void
 instance_watch_commits(struct inst *in, struct ctx *ctx)
 {
 	bool mute = in->state != IDLE;
+	bool watched = is_source(in) || instance_is_isolated(in, ctx);
+	bool moved = watched && !mute && moves(in, ctx);
+	/* On MySQL, commits reach the log while earlier ones wait for their ACK. */
+	bool awaits_ack = watched && in->commits.waits_for == COMMIT_WAIT_ACK;
 	dur_t still;
 
-	if ((!is_source(in) && !instance_is_isolated(in, ctx)) ||
-	    (!mute && moves(in, ctx))) {
+	if (!watched || moved) {
 		in->commits.seen_waiting = false;
-		in->commits.waits_for = COMMIT_WAIT_NONE;
+		in->commits.log_moved = moved && awaits_ack;
 		set_hang(in, ctx, false, 0);
 		note_stall(in, ctx, false);
+	}
+	if (!watched || (moved && !awaits_ack)) {
+		in->commits.waits_for = COMMIT_WAIT_NONE;
 		set_wait(in, ctx, (struct commit_wait){ 0 });
 		return;
 	}
@@ -256,7 +272,7 @@ instance_watch_commits(struct inst *in, struct ctx *ctx)
 	still = mono_sub(act_now(ctx), in->commits.moved);
 	if (in->commits.serial != 0 || in->commits.moved.us == 0 ||
 	    act_now(ctx).us < in->commits.due.us ||
-	    (!mute && still.us < STILL_AFTER.us))
+	    (!mute && !awaits_ack && still.us < STILL_AFTER.us))
 		return;
 	in->commits.due = mono_add(act_now(ctx), mute ||
 	    in->health.commits_hang || still.us < BUSY_FOR.us ? LOOK_AGAIN :
@@ -283,6 +299,24 @@ read_numbers(struct rows *rows, uint64_t *number, size_t count)
 		    strtoull(rows->value[i], NULL, 10) : 0;
 }
 
+/* The plain question is repeated for as long as it finds a stall. */
+static void
+read_answer(struct inst *in, struct bin answer, uint64_t *found, uint64_t *holder)
+{
+	struct rows rows;
+
+	if (in->commits.plain) {
+		commit_waits_read(found, answer,
+		    has_commits_in_query_end(&in->memory.dialect));
+		in->commits.plain = found[STALLED_S] > 0 && found[ACK_AGE] == 0;
+		return;
+	}
+	rows_init(&rows, answer);
+	read_numbers(&rows, found, WAIT_COLUMNS);
+	read_numbers(&rows, holder, 2);
+	read_numbers(&rows, holder, 2);
+}
+
 /* holder is a session and the number of suspects. */
 static void
 note_wait(struct inst *in, struct ctx *ctx, const uint64_t *found,
@@ -292,7 +326,8 @@ note_wait(struct inst *in, struct ctx *ctx, const uint64_t *found,
 	uint64_t age = 0;
 	dur_t seen;
 
-	if (found[ACK_AGE] > 0) {
+	/* A busy server always has a commit that has just begun to wait. */
+	if (found[ACK_AGE] > (in->commits.log_moved ? 1 : 0)) {
 		wait = (struct commit_wait){ .kind = COMMIT_WAIT_ACK,
 			.session = found[ACK_SESSION] };
 		age = found[ACK_AGE];
@@ -304,6 +339,7 @@ note_wait(struct inst *in, struct ctx *ctx, const uint64_t *found,
 	if (wait.kind != in->commits.waits_for)
 		in->commits.waits_since = act_now(ctx);
 	in->commits.waits_for = wait.kind;
+	in->commits.log_moved = false;
 	seen = mono_sub(act_now(ctx), in->commits.waits_since);
 	/* Clients with a short timeout never wait long, but are replaced. */
 	if (seen.us < (age > HANGS_AFTER_S ? CONFIRM_WAIT :
@@ -317,7 +353,6 @@ instance_on_commits(struct inst *in, struct ctx *ctx, const struct msg *m)
 {
 	const struct msg_session_reply *r = m->type == MSG_session_reply ?
 	    as_session_reply(m) : NULL;
-	struct rows rows;
 	uint64_t found[WAIT_COLUMNS] = { 0 }, holder[2] = { 0 };
 	long waited;
 
@@ -333,10 +368,12 @@ instance_on_commits(struct inst *in, struct ctx *ctx, const struct msg *m)
 	}
 	/* A statement that fails leaves the results of those before it. */
 	if (r != NULL && !r->stale && r->rows.len > 0) {
-		rows_init(&rows, r->rows);
-		read_numbers(&rows, found, WAIT_COLUMNS);
-		read_numbers(&rows, holder, 2);
-		read_numbers(&rows, holder, 2);
+		read_answer(in, r->rows, found, holder);
+	} else if (r != NULL && !r->stale && !in->commits.plain) {
+		in->commits.plain = true;
+		in->commits.due = act_now(ctx);
+		close_spare(in, ctx);
+		return true;
 	} else if (instance_is_isolated(in, ctx)) {
 		/* Only an answer shows that the stall is over. */
 		close_spare(in, ctx);

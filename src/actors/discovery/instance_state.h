@@ -114,6 +114,8 @@ struct inst {
 		enum commit_wait_kind waits_for; /* at the last check */
 		mono_t waits_since;
 		uint64_t semi_sync_clients;
+		bool plain; /* the question is COMMIT_WAITS_SQL */
+		bool log_moved; /* since the last answer */
 		bool may_be_isolated; /* commits hang, or did and it has the tag */
 		mono_t stalled_since; /* for health.stalled_for; unset: not */
 	} commits;
