@@ -67,7 +67,8 @@ write_job(struct op_call *c, struct json *w, const struct control_job *job,
 		: NULL;
 
 	if (as_text)
-		json_str(w, job_summary(job, progress, &c->arena));
+		json_str(
+		    w, job_summary(view_control(c), job, progress, &c->arena));
 	else
 		job_json(w, view_control(c), job, progress);
 }

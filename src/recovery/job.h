@@ -142,7 +142,7 @@ job_auto_refusal(const struct job_input *cluster, struct key server);
 void job_json(struct json *w, const struct control *c,
     const struct control_job *job, const struct job_progress *progress);
 /* One line, in a. */
-const char *job_summary(const struct control_job *job,
+const char *job_summary(const struct control *c, const struct control_job *job,
     const struct job_progress *progress, struct arena *a);
 /* The dry run of an accepted request, in the forms of a plan. */
 void job_plan_json(

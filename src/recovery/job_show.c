@@ -40,17 +40,41 @@ title(const struct control_job *job, struct arena *a)
 	    job->other[0] != '\0' ? " from " : "", job->other);
 }
 
+/* The saved file may be the only copy of acknowledged transactions. */
+static const char *
+saved_note(
+    const struct control *c, const struct control_job *job, struct arena *a)
+{
+	const struct control_saved_file *file;
+	struct control_iter it;
+
+	job_saved_files(c, job->id, &it);
+	file = control_next(&it);
+	if (file == NULL || job->discarded)
+		return "";
+	return arena_printf(a,
+	    ". Saved transactions: %" PRIu64
+	    " (%s), at /api/saved-transactions/%" PRIu64,
+	    file->count,
+	    job->unacknowledged ? "never acknowledged"
+				: "may have been acknowledged",
+	    job->id);
+}
+
 const char *
-job_summary(const struct control_job *job, const struct job_progress *progress,
-    struct arena *a)
+job_summary(const struct control *c, const struct control_job *job,
+    const struct job_progress *progress, struct arena *a)
 {
 	const char *text = arena_printf(a, "Job %" PRIu64 " %s: %s", job->id,
 	    job_state_name(job->state), title(job, a));
 	char server[KEY_TEXT_MAX];
 
 	if (job->state > JOB_RUNNING)
-		return arena_printf(a, "%s%s%s", text,
-		    job->error[0] != '\0' ? ": " : "", job->error);
+		return arena_printf(a, "%s%s%s%s", text,
+		    job->error[0] != '\0' ? ": " : "", job->error,
+		    saved_note(c, job, a));
+	if (job->error[0] != '\0')
+		text = arena_printf(a, "%s (failing: %s)", text, job->error);
 	if (job->kind == JOB_ROLLING_RESTART)
 		text = arena_printf(
 		    a, "%s, at %s", text, key_text(job->server, server));
@@ -179,7 +203,7 @@ job_json(struct json *w, const struct control *c, const struct control_job *job,
 	add_time(w, "NotAfter", job->not_after);
 	add_progress(w, progress);
 	add_saved(w, c, job);
-	json_kstr(w, "Summary", job_summary(job, progress, &a));
+	json_kstr(w, "Summary", job_summary(c, job, progress, &a));
 	json_end(w);
 	arena_fini(&a);
 }

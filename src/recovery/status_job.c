@@ -45,7 +45,7 @@ status_check_held(struct status *s, const struct status_member *member)
 		status_add(s, CONCERN_OUT_OF_SERVICE, member->key,
 		    "Wait for the job, or do what its message asks for",
 		    "is out of service. %s",
-		    job_summary(job, NULL, &s->f->arena));
+		    job_summary(c, job, NULL, &s->f->arena));
 	else if (incomplete != NULL)
 		status_add(s, CONCERN_OUT_OF_SERVICE, member->key,
 		    member->m->in->clone_running

@@ -8,7 +8,7 @@
 #	t/real/healing.t faults			a process is killed during each rebuild
 #	t/real/healing.t newcomer		a new server; a clone started by hand
 #	t/real/healing.t memory mariadb		1 GB of extra transactions is saved
-#	t/real/healing.t upgrade		MySQL 8.0 to 8.4 behind HAProxy
+#	t/real/healing.t upgrade FLAVOR	to the next version, behind HAProxy
 use strict;
 use warnings;
 use lib "$ENV{top_srcdir}/t/lib";
@@ -31,7 +31,7 @@ sub start_clients {
 	my ($t, @addresses) = @_;
 	my $file = $t->dir . '/written';
 	unlink $file;
-	Helper::start($t, 'writer', Trial::writer(), $file, 'app', 'app-password', 20_000, @addresses);
+	Helper::start($t, 'writer', Trial::writer(), $file, 'app', 'app-password', 100_000, @addresses);
 	Topology::wait_for('rows', sub { acknowledged($t) > 20 });
 	return;
 }
@@ -247,10 +247,11 @@ sub memory {
 # ---- a rolling upgrade ----
 
 sub upgrade {
-	my $j = Jobs->new('mysql', servers => { version => '8.0' }, config => { RestartDrainSeconds => 1 });
+	my ($from, $to) = $flavour eq 'mysql' ? qw(8.0 8.4) : (Topology::installed_mariadb(), '11.8');
+	my $j = Jobs->new($flavour, servers => { version => $from }, config => { RestartDrainSeconds => 1 });
 	my $t = $j->topology;
 	my $file = $t->dir . '/haproxy.cfg';
-	$j->daemon->configure(RestartProcesses => [ $j->restart_hook . ' 8.4' ]);
+	$j->daemon->configure(RestartProcesses => [ $j->restart_hook . " $to" ]);
 	$j->api('reload-configuration');
 	Topology::write_file($file, $j->daemon->client('-c', 'haproxy-config', '-i', $t->addr('a')));
 	Helper::start($t, 'haproxy', Topology::find_program('haproxy'), '-db', '-f', $file);
@@ -258,7 +259,7 @@ sub upgrade {
 	local $Topology::DEADLINE = 600;
 	my $job = $j->await($j->request('rolling-restart/<a>'));
 	is("$job->{State} $job->{Error}", 'succeeded ', 'the upgrade succeeds');
-	like(($t->sql($_, 'SELECT @@version'))[0][0], qr/^8\.4/, "$_ runs 8.4") for $t->names;
+	like(($t->sql($_, 'SELECT @@version'))[0][0], qr/^\Q$to/, "$_ runs $to") for $t->names;
 	check_data($j, 'upgrade');
 	my @times = sort { $a <=> $b } map { $_->[0] } acknowledged($t);
 	my @gaps = sort { $b <=> $a } map { $times[$_] - $times[ $_ - 1 ] } 1 .. $#times;

@@ -50,6 +50,7 @@ sub test_errant_replica {
 	is_deeply(saved_rows($j, $id), \@errant, 'the file has exactly the errant rows');
 	is(sha256_hex($j->saved_file($id)), $job->{Saved}{Sha256}, 'and its checksum');
 	ok(!$job->{Saved}{Unacknowledged}, 'it will not expire');
+	like($job->{Summary}, qr/Saved transactions: ${\ scalar @errant} /, 'the summary names the file');
 	my ($file) = glob $j->daemon->dir . '/saved-transactions/*';
 	is((stat $file)[2] & oct 777, oct 600, 'only the daemon can read it');
 	$j->daemon->configure(ReadOnly => JSON::PP::true);

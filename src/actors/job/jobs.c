@@ -181,7 +181,7 @@ jobs_report(struct ctx *ctx, const struct control_job *job)
 	struct arena a;
 
 	arena_init(&a);
-	text = job_summary(job, NULL, &a);
+	text = job_summary(c->control, job, NULL, &a);
 	act_log(
 	    ctx, job->state == JOB_FAILED ? LOG_ERROR : LOG_NOTICE, "%s", text);
 	act_send(ctx, app_of(ctx)->audit, audit_add,
