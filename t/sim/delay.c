@@ -122,6 +122,14 @@ daemon_cut_off(struct scene *s)
 	EXPECT(s, !has_recovery(s) && replicas_are_connected(s));
 }
 
+/* Between STOP and START, the check itself keeps a replica from connecting. */
+static void
+daemon_cut_off_and_distant(struct scene *s)
+{
+	s->b->latency = s->c->latency = DUR_MS(120);
+	daemon_cut_off(s);
+}
+
 static void
 override_at_run_time(struct scene *s)
 {
@@ -210,6 +218,8 @@ main(void)
 		{ "or below a long one", long_freezes, "", DELAY(20000), true },
 		{ "the replicas must confirm the failure", daemon_cut_off, "",
 		    DELAY(500), true },
+		{ "also if their statements are slow",
+		    daemon_cut_off_and_distant, "", DELAY(500), true },
 		{ "an override starts the heartbeat at once",
 		    override_at_run_time, "", "\"InstancePollSeconds\": 5,",
 		    true },

@@ -20,6 +20,7 @@
 #include "base/mem.h"
 #include "control/record.h"
 #include "plan/plan.h"
+#include "plan/sql.h"
 #include "analysis/outage.h"
 #include "analysis/rewind.h"
 #include "analysis/witness.h"
@@ -295,9 +296,6 @@ ask_others(struct ctx *ctx, struct doubt *d, const struct failure *f)
 	}
 	if (d->others == 0)
 		return;
-	if (d->hurried)
-		d->settled = mono_add(act_now(ctx),
-		    DUR_US(WITNESS_TIME.us - WITNESS_HEAD_START.us));
 	d->insist = mono_add(act_now(ctx), REFUSED_AGAIN);
 	act_after(ctx, REFUSED_AGAIN, recoveries_doubt);
 }
@@ -547,9 +545,11 @@ is_undecided(struct ctx *ctx, struct doubt *d, bool alive)
 
 /* The stop of a semi-sync I/O thread on MariaDB 11 waits for a silent source. */
 static bool
-is_slow_to_stop(struct ctx *ctx, const struct doubt *d)
+is_slow_to_stop(struct ctx *ctx, const struct doubt *d,
+    const struct instance *witness)
 {
 	return d->hurried && d->asked != 0 && !d->refused &&
+	    sql_is_mariadb(witness) && sql_stop_waits_for_connect(witness) &&
 	    mono_sub(act_now(ctx), d->began).us >= WITNESS_STOPS.us;
 }
 
@@ -560,6 +560,10 @@ take_testimony(struct ctx *ctx, struct doubt *d, const struct instance *witness,
 	bool connected = witness->io_state == THREAD_RUNNING;
 	struct failure f;
 
+	/* A witness that the check has only stopped has not failed to connect. */
+	if (d->hurried)
+		d->settled = mono_add(act_now(ctx),
+		    DUR_US(WITNESS_TIME.us - WITNESS_HEAD_START.us));
 	/* Restarting the other replicas could break them in the same way. */
 	if (d->refused && witness->io_state == THREAD_STOPPED &&
 	    witness->last_io_error[0] != '\0' &&
@@ -574,9 +578,10 @@ take_testimony(struct ctx *ctx, struct doubt *d, const struct instance *witness,
 		    "replica %s, so it is running and is not failed over. Fix "
 		    "the cause, or that replica stays disconnected: %s", d->text,
 		    d->witness, witness->last_io_error);
-	} else if (connected && is_slow_to_stop(ctx, d)) {
+	} else if (connected && is_slow_to_stop(ctx, d, witness)) {
 		connected = false;
-	} else if (is_undecided(ctx, d, connected)) {
+	} else if (is_undecided(ctx, d, connected || (d->hurried &&
+	    witness->io_state == THREAD_STOPPED))) {
 		return;
 	} else if (d->hurried && !connected) {
 		act_log(ctx, LOG_NOTICE, "%s has not connected to %s yet. "
