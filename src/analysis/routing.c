@@ -8,6 +8,7 @@
 
 #include "analysis/note.h"
 #include "analysis/rewind.h"
+#include "topology/position/coord.h"
 #include "control/job.h"
 
 static struct route_verdict
@@ -61,9 +62,18 @@ routing_check_writer(const struct control *c,
 	return admit("is the primary");
 }
 
+/* A hung server counts before its probe has timed out. */
+static bool
+is_down(const struct member *m)
+{
+	return m != NULL && (!note_is_valid(&m->health) ||
+				m->health.unavailable_since.us != 0);
+}
+
 /*
  * A replica reports no lag while it is disconnected. If the primary is down
- * too, the replica has missed at most the time since the primary was seen.
+ * too, a replica that was receiving has missed at most the time since the
+ * primary was seen.
  */
 static struct route_verdict
 check_lag(const struct reader_case *c)
@@ -72,13 +82,24 @@ check_lag(const struct reader_case *c)
 	dur_t lag = DUR_S(in->lag_seconds.v);
 
 	if (!in->lag_seconds.valid || in->io_state != THREAD_RUNNING) {
-		if (c->primary == NULL || note_is_valid(&c->primary->health))
+		if (!is_down(c->primary) ||
+		    !record_member(c->control, c->key)->receiving)
 			return drain("is not replicating");
 		lag = wall_sub(c->now, c->primary->health.last_seen);
 	}
 	if (lag.us > c->max_lag.us)
 		return drain("lags by more than the limit");
 	return admit("is a healthy replica");
+}
+
+/* It has applied all that the failed primary sent. */
+static bool
+is_stopped_by_failover(const struct reader_case *c)
+{
+	const struct instance *in = c->server->in;
+
+	return c->record->recovery != 0 && is_down(c->primary) &&
+	       coord_eq(&in->read_coord, &in->exec_coord);
 }
 
 static bool
@@ -131,7 +152,8 @@ routing_check_reader(const struct reader_case *c)
 		return strcmp(c->server->in->group_member_state, "ONLINE") == 0
 			   ? admit("is an online group member")
 			   : refuse("is not an online group member");
-	if (c->server->in->sql_state != THREAD_RUNNING)
+	if (c->server->in->sql_state != THREAD_RUNNING &&
+	    !is_stopped_by_failover(c))
 		return drain("is not replicating");
 	return check_lag(c);
 }

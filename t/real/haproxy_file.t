@@ -104,7 +104,13 @@ my ($worker) = statistics('show info') =~ /^Pid: (\d+)/m;
 kill 'USR2', $master;
 soon('HAProxy reloads', sub { statistics('show info') =~ /^Pid: (?!$worker\b)/m });
 $t->freeze('a');
-soon('the primary hangs and is replaced', sub { routed_to(6446) eq 'b' });
+my %answers;
+soon('the primary hangs and is replaced', sub {
+	my $answer = ($d->get('/api/check-reader/shop/b.test/' . $t->port('b') . '?lag=600'))[2];
+	$answers{$answer} = 1 if $d->log !~ /starting recovery/;
+	return $answer !~ /epoch 1/;
+});
+is_deeply([ grep { /is not replicating/ } keys %answers ], [], 'a replica stays a reader while it tests the primary');
 ok(eval { $traffic->await_rows; 1 } // 0, 'clients from before the reload reach the new primary');
 $t->thaw('a');
 my $r = $traffic->stop('b');
