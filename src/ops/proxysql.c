@@ -81,7 +81,8 @@ ask_next(struct op_call *c)
 	}
 	s = board_get(op_ctx(c), BOARD_PROXY, d->address[d->next]);
 	if (s == NULL) {
-		reply_failed(c, "the daemon has not contacted it yet");
+		reply_failed(c, "the daemon has not contacted it. A change of "
+				"ProxySQLAdminAddresses needs a restart");
 		return;
 	}
 	actor = s->actor;

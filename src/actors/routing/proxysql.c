@@ -211,18 +211,61 @@ read_servers(struct proxysql *p)
 	p->runtime = admin_servers(&p->admin, "runtime_mysql_servers");
 }
 
+static bool
+records_have_changed(const struct proxysql *p, struct ctx *ctx)
+{
+	const struct control_shared *c = control_shared_ref(ctx);
+	bool changed = false;
+
+	for (size_t i = 0; i < p->clusters; i++) {
+		const struct control_cluster_record *r =
+		    record_by_id(c->control, p->cluster[i].routing.cluster);
+
+		changed |=
+		    r != NULL && (r->revision != p->cluster[i].revision ||
+				     !key_eq(routing_writer(c->control, r),
+					 p->cluster[i].writer));
+	}
+	shared_unref(c);
+	return changed;
+}
+
+static void
+read_monitors(struct proxysql *p, mono_t now)
+{
+	struct proxy_monitors all = admin_monitors(&p->admin);
+
+	if (p->admin.err.code != ERR_NONE)
+		return;
+	p->monitors.at = mem_resize(p->monitors.at, all.n + 1, sizeof *all.at);
+	p->monitors.n = all.n;
+	for (size_t i = 0; i < all.n; i++)
+		p->monitors.at[i] = all.at[i];
+	p->next_monitors = mono_add(now, PASS_EVERY);
+}
+
+static void
+read_settings(struct proxysql *p, mono_t now)
+{
+	proxy_settings_read(&p->settings, &p->admin);
+	if (p->admin.err.code == ERR_NONE)
+		p->next_settings = mono_add(now, SETTINGS_EVERY);
+}
+
 void
 proxysql_read(struct proxysql *p, struct ctx *ctx, const struct config *config)
 {
+	mono_t now = act_now(ctx);
+	bool urgent = p->drains != NULL || records_have_changed(p, ctx);
+
 	admin_begin(&p->admin, config, p->address);
-	p->monitors = admin_monitors(&p->admin);
+	if (p->next_monitors.us == 0 ||
+	    (!urgent && now.us >= p->next_monitors.us))
+		read_monitors(p, now);
 	read_servers(p);
-	if (p->drains == NULL && act_now(ctx).us >= p->next_settings.us) {
-		proxy_settings_read(&p->settings, &p->admin);
-		if (p->admin.err.code == ERR_NONE)
-			p->next_settings =
-			    mono_add(act_now(ctx), SETTINGS_EVERY);
-	}
+	if (p->next_settings.us == 0 ||
+	    (!urgent && !p->admin.patient && now.us >= p->next_settings.us))
+		read_settings(p, now);
 	p->cluster =
 	    routed_clusters(ctx, config, p->configured, &p->admin.arena);
 	p->clusters = config->proxysql_hostgroups.count;
@@ -350,25 +393,6 @@ proxysql_run_pass(struct proxysql *p, struct ctx *ctx)
 		: RECONNECT_EVERY);
 	p->was_leader = raft_is_certain(ctx);
 	shared_unref(c);
-}
-
-static bool
-records_have_changed(const struct proxysql *p, struct ctx *ctx)
-{
-	const struct control_shared *c = control_shared_ref(ctx);
-	bool changed = false;
-
-	for (size_t i = 0; i < p->clusters; i++) {
-		const struct control_cluster_record *r =
-		    record_by_id(c->control, p->cluster[i].routing.cluster);
-
-		changed |=
-		    r != NULL && (r->revision != p->cluster[i].revision ||
-				     !key_eq(routing_writer(c->control, r),
-					 p->cluster[i].writer));
-	}
-	shared_unref(c);
-	return changed;
 }
 
 /* ---- drains ---- */
@@ -516,6 +540,7 @@ fini(void *self, struct ctx *ctx)
 		p->fallbacks = f->next;
 		mem_free(f);
 	}
+	mem_free(p->monitors.at);
 	admin_close(&p->admin);
 	arena_fini(&p->admin.arena);
 	mem_free(p->address);

@@ -8,7 +8,9 @@
 #include <string.h>
 #include <strings.h>
 
+/* A dead connection is given up early; an overloaded proxy then gets longer. */
 #define STATEMENT_LIMIT DUR_S(2)
+#define PATIENT_LIMIT DUR_S(8)
 
 enum { SERVER_COLUMNS = 11, FIRST_SETTING = 6 };
 
@@ -26,6 +28,7 @@ admin_begin(struct admin *a, const struct config *c, const char *address)
 	struct key key;
 
 	arena_reset(&a->arena);
+	a->patient = a->err.code == ERR_IO || a->err.code == ERR_TIMEOUT;
 	err_clear(&a->err);
 	if (a->connection != NULL ||
 	    key_parse(&key, address, PROXYSQL_ADMIN_PORT, &a->arena, &a->err) !=
@@ -37,7 +40,7 @@ admin_begin(struct admin *a, const struct config *c, const char *address)
 		.user = c->proxysql_admin_user,
 		.password = c->proxysql_admin_password,
 		.connect_limit = DUR_S(1),
-		.limit = STATEMENT_LIMIT,
+		.limit = PATIENT_LIMIT,
 		.tls = c->proxysql_admin_use_tls ? TLS_ALWAYS : TLS_NEVER,
 		.verify = !c->proxysql_admin_ssl_skip_verify,
 		.ca_file = c->proxysql_admin_ssl_ca_file,
@@ -52,13 +55,18 @@ admin_begin(struct admin *a, const struct config *c, const char *address)
 static struct text_table
 query(struct admin *a, const char *sql, size_t columns)
 {
+	dur_t limit = a->patient ? PATIENT_LIMIT : STATEMENT_LIMIT;
 	struct text_table t = { 0 };
 
 	if (a->err.code != ERR_NONE)
 		return t;
-	if (blocking_query(a->connection, sql, STATEMENT_LIMIT, &t, &a->arena,
-		&a->err) == ERR_IO)
+	if (blocking_query(a->connection, sql, limit, &t, &a->arena, &a->err) ==
+	    ERR_IO) {
 		admin_close(a);
+		err_set(&a->err, ERR_IO, "%s, or no answer within %d s",
+		    arena_strdup(&a->arena, a->err.text),
+		    (int)(limit.us / DUR_S(1).us));
+	}
 	if (a->err.code == ERR_NONE && t.columns != columns) {
 		err_set(&a->err, ERR_MALFORMED,
 		    "expected %zu columns and received %zu. Check that this is "

@@ -12,6 +12,7 @@ struct admin {
 	struct st_mysql *connection;
 	struct arena arena; /* results; emptied by admin_begin() */
 	struct err err;
+	bool patient; /* the previous pass lost its connection */
 };
 
 /* Connects if necessary. */

@@ -113,6 +113,9 @@ adopt(struct adoption *d, const struct config *config)
 	for (size_t i = 0; !d->dry_run && i < plan.statements; i++)
 		admin_run(&p->admin, plan.statement[i]);
 	remove_monitors(d);
+	if (plan.statements > 0)
+		buf_str(&d->report, "  Update mysql_servers to the current "
+				    "writer and readers\n");
 	for (size_t i = 0; i < plan.differences; i++)
 		buf_printf(&d->report, "  Correct: %s\n", plan.difference[i]);
 	if (d->report.len == 0)
@@ -135,7 +138,7 @@ proxysql_on_adopt(struct proxysql *p, struct ctx *ctx, const struct msg *m)
 	};
 	const char *why;
 
-	p->next_settings = act_now(ctx);
+	p->next_settings = p->next_monitors = (mono_t){ 0 };
 	proxysql_read(p, ctx, c->config);
 	for (size_t i = 0; i < p->clusters; i++)
 		if (p->cluster[i].routing.cluster == request->cluster)
@@ -149,6 +152,7 @@ proxysql_on_adopt(struct proxysql *p, struct ctx *ctx, const struct msg *m)
 	if (!d.dry_run && d.err.code == ERR_NONE)
 		act_log(ctx, LOG_NOTICE, "Adopted the hostgroups of cluster %s",
 		    d.cluster->alias);
+	p->next_monitors = (mono_t){ 0 };
 	proxysql_run_pass(p, ctx);
 	act_answer(ctx, ask_of(m), proxysql_adopted, .code = d.err.code,
 	    .error = d.err.text, .report = buf_text(&d.report));

@@ -10,6 +10,8 @@ struct proxysql {
 	char *address;
 	struct admin admin;
 	struct proxy_settings settings;
+	struct proxy_monitors monitors; /* owned */
+	mono_t next_monitors;
 	struct drain *drains;
 	struct fallback *fallbacks;
 	mono_t next_pass, next_settings;
@@ -17,13 +19,15 @@ struct proxysql {
 	bool unsaved;	 /* a change is not on the disk of the proxy yet */
 
 	/* Of the last pass, in admin.arena. */
-	struct proxy_monitors monitors;
 	struct proxy_rows configured, runtime;
 	struct routed_cluster *cluster;
 	size_t clusters;
 };
 
-/* Reads the proxy and the cluster records, and changes nothing. */
+/*
+ * Reads the proxy and the cluster records, and changes nothing. Monitors and
+ * variables are read only when they are due, so that they delay no promotion.
+ */
 void
 proxysql_read(struct proxysql *p, struct ctx *ctx, const struct config *config);
 /*
