@@ -117,7 +117,7 @@ function condition({ IsLastCheckValid, ReadOnly, Member }) {
 	return {
 		level: "bad",
 		status: `${fenced}, diverged`,
-		advice: `${Member.Detail}.`,
+		advice: "It has, or may have, transactions that the primary lacks.",
 		action: "rebuild"
 	};
 }

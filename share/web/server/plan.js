@@ -24,15 +24,19 @@ function step(s) {
 // Used for recoveries, too: those say what would be lost.
 export function planBody(plan) {
 	const steps = plan.Steps ?? [];
+	const rebuilds = plan.Operation === "rebuild";
 	const left = [...(plan.LeftOut ?? []), ...(plan.Lost ?? [])];
 	return [
 		el("p", null, el("b", null, plan.Title),
 			plan.Method && `, ${plan.Method}`),
-		plan.Chosen && el("p", null, "Candidate: ", el("b", null, plan.Chosen)),
+		plan.Chosen &&
+			el("p", null, rebuilds ? "Donor: " : "Candidate: ", el("b", null, plan.Chosen)),
 		reasons("Warnings", plan.Warnings, "warn"),
 		reasons("Not moved", left.map((l) => `${l.Server}: ${l.Why}`), "warn"),
 		plan.Loss ?
-			el("p", { class: "note bad" }, `Transactions that would be lost: ${plan.Loss}`) :
+			el("p", { class: "note bad" },
+				`Transactions that would be ${
+					rebuilds ? "removed from the server" : "lost"}: ${plan.Loss}`) :
 			plan.LossUnknown &&
 				el("p", { class: "note warn" },
 					`Data loss is unknown: ${plan.LossUnknown}`),
