@@ -240,6 +240,11 @@ look_threads(struct view *v)
 		c->fix = "The source cannot send the binary logs that the replica "
 		    "needs. If they are purged, rebuild the replica, or relocate "
 		    "it below a server that still has them";
+	else if (!in->sql_running && in->last_sql_error[0] != '\0')
+		c->fix = arena_printf(&v->f->arena, "If the replica was written "
+		    "to, or its data differs, replace its data: %s. Otherwise "
+		    "remove the cause of the error, and start replication",
+		    forecast_command(v->f, "rebuild", in->key));
 }
 
 static void

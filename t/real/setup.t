@@ -82,6 +82,11 @@ $daemon->client('alias', $t->addr('a'), 'shop');
 like($daemon->client(qw(-c which-master -i shop)), qr/shop is the alias of a cluster, but this command needs a server/,
     'an alias in place of a server is explained');
 
+$t->sql($_, 'CREATE DATABASE twice') for qw(b a);
+ok(eval { Topology::wait_for('the advice', sub {
+	($status = $daemon->client('status')) =~ /stopped SQL thread.*\n +Fix: .*-c rebuild -i \Q${\ $t->addr('b') }/;
+}, 30) }, 'the status recommends a rebuild for a replica that a write has broken') or diag($status);
+
 $t->kill('a');
 like(setup('b', '-apply'), qr/\Aexit 1\n.*primary is unreachable/s, 'without its primary, a replica is not changed');
 done_testing();
