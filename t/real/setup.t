@@ -82,7 +82,9 @@ $daemon->client('alias', $t->addr('a'), 'shop');
 like($daemon->client(qw(-c which-master -i shop)), qr/shop is the alias of a cluster, but this command needs a server/,
     'an alias in place of a server is explained');
 
-$t->sql($_, 'CREATE DATABASE twice') for qw(b a);
+$t->sql('a', 'CREATE DATABASE shop; CREATE TABLE shop.t (id INT PRIMARY KEY)');
+Topology::wait_for('the table', sub { eval { $t->sql('b', 'INSERT INTO shop.t VALUES (1)'); 1 } });
+$t->sql('a', 'INSERT INTO shop.t VALUES (1)');
 ok(eval { Topology::wait_for('the advice', sub {
 	($status = $daemon->client('status')) =~ /stopped SQL thread.*\n +Fix: .*-c rebuild -i \Q${\ $t->addr('b') }/;
 }, 30) }, 'the status recommends a rebuild for a replica that a write has broken') or diag($status);
