@@ -504,7 +504,7 @@ rebuild_check(struct turn *t)
 		return turn_fail(t,
 		    "%s is the primary of its cluster, and is never rebuilt. "
 		    "For a new, empty server, name the cluster that it is to "
-		    "join",
+		    "join by a donor: -d HOST:PORT",
 		    t->name);
 	if (!turn_may_act(t) || !turn_reachable(t) ||
 	    !turn_has_report(t, REPORT_SERVER) ||

@@ -71,7 +71,9 @@ check($_) for qw(discover/A async-discover/A refresh/A begin-maintenance/D/o/r m
     release-failover-brake relocate/D/C?dry-run=true relocate/D/C?dry-run=words relocate/D/C
     move-replicas-gtid/C/B relocate-replicas/B/A regroup-replicas/A?dry-run=true
     relocate/D/C?details=report move-replicas-gtid/C/A?details=moved ack-recovery/instance/A?comment=x
-    delay-replication/D/0 graceful-master-takeover-auto/shop/B ack-recovery/1?comment=x
+    delay-replication/D/0 schedule-switchover/shop/B?at=2099-01-01T00:00:00Z&dry-run=true
+    schedule-switchover/shop/B?at=2099-01-01T00:00:00Z cancel-job/1
+    graceful-master-takeover-auto/shop/B ack-recovery/1?comment=x
     ack-all-recoveries?comment=x reload-configuration reset-hostname-resolve-cache raft-snapshot
     submit-masters-to-kv-stores master-equivalent/A/binlog.000001/4 cluster-states?format=words
     failover-verdict?format=words recovery-plan/shop?format=words),
@@ -88,7 +90,7 @@ for my $template (sort grep { !$paths->{$_}{post} } keys %{$paths}) {
 	$call =~ s{/C\b}{/db} if $call =~ /agent/;
 	$call =~ s{/C\b}{/B} if $call =~ /candidate/;
 	$call .= '?tag=x' if $call =~ /tag/;
-	check($call, $call =~ m{^/api/(?:agent|seed|raft-follower)} ? 500 : $call =~ /check-writer/ ? 409 : 200);
+	check($call, $call =~ m{^/api/(?:agent|seed|raft-follower|saved-)} ? 500 : $call =~ /check-writer/ ? 409 : 200);
 }
 
 my $url = $d->url . '/api/tag/' . $t->addr('b') =~ tr{:}{/}r;
