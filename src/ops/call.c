@@ -5,6 +5,7 @@
 #include "ops/view.h"
 
 #include <assert.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -394,27 +395,35 @@ add_identity(struct op_call *c, struct buf *text)
 	buf_printf(text, "Orchestrator %s says: ", name);
 }
 
-/* Advice if the request gives the alias of a cluster as a server; or NULL. */
+/*
+ * Advice if the request gives the alias of a cluster as a server; or NULL. It
+ * must not use view_cluster_by_alias(): at the end of a call the view may be
+ * outdated, and would enter the index that later calls share.
+ */
 static const char *
 alias_advice(struct op_call *c)
 {
-	static const char *const parameters[] = { "host", "belowHost" };
+	static const char *const parameters[][2] = { { "host", "port" },
+		{ "belowHost", "belowPort" } };
 
 	for (size_t i = 0; i < MEM_COUNT(parameters); i++) {
-		const char *host = op_arg(c, parameters[i]);
-		const struct cluster_snap *snap =
-		    host != NULL ? view_cluster_by_alias(c, host) : NULL;
-		size_t m = 0;
+		const char *host = op_arg(c, parameters[i][0]);
+		const char *port = op_arg(c, parameters[i][1]);
+		const struct cluster_snap **snap;
+		struct found known;
+		size_t n;
 
-		if (snap == NULL)
+		if (host == NULL || port == NULL || view_find(c, (struct key){
+		    host, (uint32_t)strtoul(port, NULL, 10) }, &known))
 			continue;
-		while (m < snap->n &&
-		    strcasecmp(snap->members[m].in->key.host, host) != 0)
-			m++;
-		if (m == snap->n)
-			return arena_printf(&c->arena, "%s is the alias of a "
-			    "cluster, but this command needs a server, such "
-			    "as %s", host, snap->name);
+		snap = view_clusters(c, &n);
+		for (size_t k = 0; k < n; k++)
+			if (strcmp(view_alias(c, snap[k]), host) == 0 &&
+			    strcmp(key_of_text(snap[k]->name, &c->arena).host,
+				host) != 0)
+				return arena_printf(&c->arena, "%s is the alias "
+				    "of a cluster, but this command needs a "
+				    "server, such as %s", host, snap[k]->name);
 	}
 	return NULL;
 }
