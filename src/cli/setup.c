@@ -405,7 +405,7 @@ inspect(struct setup *s, const struct flags *f, struct err *err)
 		return err->code;
 	if (setup_inspect(s, first, err) == ERR_DENIED)
 		text_line(&s->warnings,
-		    "Name the administrator with -user. The password comes "
+		    "Check -user and its password. The password comes "
 		    "from "
 		    "-defaults-file, MYSQL_PWD or the terminal");
 	if (err->code != ERR_NONE ||
