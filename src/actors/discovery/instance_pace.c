@@ -39,8 +39,7 @@ instance_first_tick(struct inst *in, struct ctx *ctx)
 	if (in->told.raw != NULL) {
 		uint64_t random = act_random(ctx);
 
-		/* The later polls of stored servers are spread over a period.
-		 */
+		/* Later polls are spread over a period. */
 		d = schedule_restart(&s, in->arg.depth, random);
 		in->base.us += d.us - schedule_first(&s, random).us;
 	}

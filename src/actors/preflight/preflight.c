@@ -29,8 +29,8 @@
 
 enum { SERVERS_PER_TICK = 250, WAITERS_MAX = 64, SWEEP_TICKS = 60 };
 /*
- * A check costs as much as ten polls. A routine check, which only repeats one
- * that found no fault, therefore has a rate that does not grow with the fleet.
+ * A check opens connections, which cost far more than a poll. A routine check,
+ * which repeats one that found no fault, has a rate independent of the fleet.
  */
 enum { ROUTINE_PER_TICK = 5, ROUTINE_BURST = 50, LIST_TICKS = 15 };
 
