@@ -222,7 +222,8 @@ sub newcomer {
 	    sub { $t->sql('c', 'SELECT 1 FROM performance_schema.clone_progress WHERE DATA > 0') });
 	$t->kill('c');
 	ok(has_condition($j, qr/lost its data in a failed clone/), 'so is its failure');
-	ok(Topology::wait_for('c to stop', sub { ($t->status('c')->{Replica_IO_Running} // 'No') eq 'No' }),
+	ok(Topology::wait_for('c to stop', sub { $j->daemon->log =~ /Stopping replication on/
+	    && $t->status('c')->{Replica_IO_Running} eq 'No' }),
 	    'the empty server does not acknowledge commits');
 	return is($j->await($j->request('rebuild/{c}'))->{State}, 'succeeded', 'it can be rebuilt');
 }

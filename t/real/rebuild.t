@@ -83,10 +83,12 @@ sub test_unready {
 	    'a hook that fails may have dropped data');
 	ok(condition($j, 'out-of-service'), 'the status reports the server');
 	$j->topology->sql('b', 'START SLAVE');
-	ok(Topology::wait_for('b to be stopped', sub { !$j->topology->is_replicating('b') }),
+	ok(Topology::wait_for('b to be stopped', sub { $j->daemon->log =~ /Stopping replication on/
+	    && !$j->topology->is_replicating('b') }),
 	    'it may not acknowledge commits');
 	like($j->api('force-master-takeover/<a>/{b}?dry-run=true')->{Message}, qr/incomplete data/,
 	    'it is not promoted');
+	Topology::wait_for('the lock to end', sub { !@{ $j->api('maintenance') } });
 	like($j->api('rejoin/{b}')->{Message}, qr/incomplete data/, 'nor rejoined');
 	$j->daemon->configure(RebuildProcesses => [ $j->backup_hook ]);
 	$j->api('reload-configuration');

@@ -15,7 +15,8 @@ my $absent = Browser::missing() || Topology->missing('mariadb');
 plan skip_all => $absent if $absent;
 
 my $m = Moves->new('a > b[read_only=1] c[read_only=1]',
-    config => { AuditToBackendDB => JSON::PP::true });
+    config => { AuditToBackendDB => JSON::PP::true, MySQLReplicationUser => $Topology::REPL_USER,
+	MySQLReplicationPassword => $Topology::REPL_PASSWORD });
 my $d = $m->daemon;
 my ($old, $new, $spare) = map { $m->addr($_) } qw(a b c);
 my $browser = Browser->start;
@@ -57,6 +58,11 @@ $d->get("/api/set-cluster-alias/$old?alias=shop");
 $browser->open($d->url . "/web/cluster/$old");
 shows('.record', "id:$id", 'the page shows the cluster id');
 shows('.record', 'stable', 'and the phase');
+is($d->get("/api/schedule-switchover/$old?at=2099-01-01T00:00:00Z")->{Message}, q{Job 1 was created},
+    q{a switchover is scheduled});
+shows('.job', 'Waiting until 2099', 'a job is shown');
+submit('.job button');
+shows('.job', 'canceled', 'and can be canceled');
 submit('.record button', owner => 'ann', reason => '<b>a/b</b>');
 shows('.paused', 'by ann: <b>a/b</b>', 'the pause is shown, as text');
 like($d->client(qw(-c cluster-state -a shop)), qr/^Paused: .* by ann/m,
