@@ -221,20 +221,28 @@ serve(const struct flags *f, const struct config_source *source, bool http)
 		.command = http ? "http" : "continuous", .probe = f->discovery,
 		.workers = worker_count(), .ports = HTTP_THREADS_MAX };
 	struct err err = ERR_INIT;
+	struct err unclaimed = ERR_INIT;
 	int status = 1;
 
 	if (config == NULL)
 		return 1;
 	log_start(config);
 	block_signals();
-	if (prepare_raft(&arg, &err) != ERR_NONE) {
+	/*
+	 * Opening the store can upgrade it, so the lock comes first. If the lock
+	 * file cannot be created, the store has the better error message.
+	 */
+	if (claim_store(config, &unclaimed) == ERR_EXISTS)
+		err = unclaimed;
+	if (err.code != ERR_NONE || prepare_raft(&arg, &err) != ERR_NONE) {
 		log_line(LOG_ERROR, "%s", err.text);
 		config_free(config);
 		return 1;
 	}
 	daemon_start(&d, &arg);
 	if (daemon_wait_up(&d, asked_to_stop, &err) == ERR_NONE &&
-	    claim_store(config, &err) == ERR_NONE) {
+	    (unclaimed.code == ERR_NONE ||
+		claim_store(config, &err) == ERR_NONE)) {
 		if (f->grab_election)
 			daemon_grab_election(&d);
 		status = serve_until_stopped(&d, http);

@@ -354,6 +354,7 @@ is(rung(), 'READY=1', 'continuous: systemd hears that it is ready');
 my ($second, undef, $refusal) = command('continuous');
 is($second, 1, 'a second daemon on the same store is refused');
 like($refusal, qr/another daemon is using .*\. Stop it/, 'and told why');
+unlike((command('continuous', '-verbose'))[2], qr/Loaded/, 'before it opens the store');
 kill 'TERM', $pid;
 is(rung(), 'STOPPING=1', 'and that it stops');
 waitpid $pid, 0;
