@@ -128,8 +128,9 @@ read_time(const char *p, struct tm *tm, int *us)
 enum err_code
 wall_parse(wall_t *t, const char *text, struct err *err)
 {
-	struct tm tm = { 0 };
+	struct tm tm = { 0 }, given;
 	const char *end;
+	time_t seconds;
 	int us;
 
 	t->us = 0;
@@ -141,7 +142,14 @@ wall_parse(wall_t *t, const char *text, struct err *err)
 		    text);
 	tm.tm_year -= 1900;
 	tm.tm_mon -= 1;
-	t->us = (int64_t)timegm(&tm) * 1000000 + us;
+	given = tm;
+	seconds = timegm(&tm);
+	/* timegm() turns February 30 into a day of March. */
+	if (tm.tm_mon != given.tm_mon || tm.tm_mday != given.tm_mday ||
+	    tm.tm_hour != given.tm_hour || tm.tm_min != given.tm_min)
+		return err_set(err, ERR_MALFORMED, "invalid time: \"%.64s\"",
+		    text);
+	t->us = (int64_t)seconds * 1000000 + us;
 	return ERR_NONE;
 }
 

@@ -65,7 +65,8 @@ refused(@$_) for (
 	(map { [ "$failover -r $_", 'is followed by a flag' ] }
 	    qw(-n --dry-run -idb2 --), "\xe2\x80\x93n", "disk\xc2\xa0-n"),
 	(map { [ "$takeover $_", 'Unknown flag' ] }
-	    qw(-dryrun -dry_run -dry-run=true --dry-run=false -noop -test --force=false -instance=db2 --=x --d)),
+	    qw(-dryrun -dry_run -dry-run=true -noop -test -instance=db2 --=x --d)),
+	(map { [ "$takeover $_", 'takes no value' ] } qw(--dry-run=false --force=false)),
 	[ '-c stop-replica -i db1 -u 10m', 'takes no duration' ],
 	[ '-c begin-downtime -i db1 -r x -u ""', '-u must have a value' ],
 	[ '-c stop-replica -i a:1,b:2', 'takes one server' ],
