@@ -317,6 +317,7 @@ test_multiple_writers(void)
 	report("a:3306", &orphan);
 	world_wait(&w, DUR_S(100));
 	world_report_failure(&w, "a:3306", &a);
+	report("b:3306", &b);
 	set_writers("b:3306", true);
 	text = get("replication-analysis/shop");
 	contains(text, "\"DeadMaster\"", "DeadMaster is still reported");
