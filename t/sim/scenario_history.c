@@ -328,6 +328,16 @@ replica_discovered_first(struct scene *s)
 }
 
 static void
+errant_is_not_progress(struct scene *s)
+{
+	model_write(s->b, 1);
+	scene_run(s, 5);
+	scene_kill(s->a);
+	scene_run(s, 10);
+	EXPECT(s, is_recorded(s, s->c));
+}
+
+static void
 returns_behind(struct scene *s)
 {
 	const struct model_server *backup = backup_of(s, "x", s->a);
@@ -539,6 +549,8 @@ const struct scenario history_scenarios[] = {
 	{ "a writable replica that is discovered first does not stay the "
 	  "primary",
 	    replica_discovered_first, "", "", false },
+	{ "an errant transaction does not make a replica the most advanced",
+	    errant_is_not_progress, "", "", true },
 	{ "the old source of a restored primary is not adopted",
 	    returns_with_old_source, "", REOPEN, false },
 	{ "a loss that no replica can cover waits for an operator",

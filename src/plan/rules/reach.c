@@ -181,17 +181,25 @@ void
 reach_init(struct reach *r, const struct instance *in,
     const struct instance *old, const struct instance *heir, struct arena *a)
 {
+	struct instance replicated = *in;
+
 	r->set = received_set(in, a);
-	if (in->gtid_errant[0] != '\0')
-		r->set = history_without(r->set, errant_of(in, old, heir, a), a);
+	if (in->gtid_errant[0] != '\0') {
+		struct history errant = errant_of(in, old, heir, a);
+
+		r->set = history_without(r->set, errant, a);
+		/* An errant GTID must not count as progress of the replica. */
+		if (!history_is_empty(errant) && in->mariadb_slave_pos[0] != '\0')
+			replicated.mariadb_binlog_pos = "";
+	}
 	r->pos = r->has = r->own = (struct mariadb_pos){ NULL, 0 };
 	if (heir != NULL && key_eq(heir->key, in->key))
 		r->own = written(in, a);
 	r->old = old->server_id;
 	r->waits = !reach_is_applied(in);
 	*(in->using_mariadb_gtid ? &r->pos : &r->has) = in->channels > 1 ?
-	    in_domains_of(positions(in, a), old, a) :
-	    in_used_domains(positions(in, a), in, old, a);
+	    in_domains_of(positions(&replicated, a), old, a) :
+	    in_used_domains(positions(&replicated, a), in, old, a);
 	r->at = furthest(in);
 	r->by_gtid = in->using_oracle_gtid || in->using_mariadb_gtid;
 }
