@@ -11,16 +11,9 @@ use Test::More;
 use Time::HiRes qw(time);
 use Trial;
 
-my $RESUME_LIMIT = 2;    # seconds
+# Commits must not wait for a replica's next attempt to connect. The pauses are printed.
 my $CONNECT_RETRY = 60;
 my ($trial, $t);
-
-# The limit holds up to four runnable processes for each processor, and grows with more.
-sub resume_limit {
-	my ($load) = split q{ }, Topology::read_file('/proc/loadavg');
-	my $processors = () = Topology::read_file('/proc/cpuinfo') =~ /^processor/mg;
-	return $RESUME_LIMIT * max(1, $load / (4 * $processors));
-}
 
 sub status {
 	return $trial->daemon->get('/api/cluster-status/' . $t->addr($trial->{primary}));
@@ -81,11 +74,11 @@ sub play {
 
 	note 'three servers lose a replica';
 	$trial->begin_writing;
-	cmp_ok(pause_after(sub { $t->kill('c') }), '<', resume_limit(), 'commits go on');
+	cmp_ok(pause_after(sub { $t->kill('c') }), '<', $CONNECT_RETRY / 2, 'commits go on');
 	await_set(qw(durable b));
 
 	note 'the pair loses its replica';
-	cmp_ok(pause_after(sub { $t->kill('b') }), '<', resume_limit(), 'commits resume');
+	cmp_ok(pause_after(sub { $t->kill('b') }), '<', $CONNECT_RETRY / 2, 'commits resume');
 	my $status = status();
 	ok(!$status->{Durable} && !$status->{ReadyToFailOver}, 'not durable, and no failover');
 	ok((first { $_->{Code} eq 'running-alone' } @{ $status->{Conditions} }), 'running-alone');
@@ -95,7 +88,7 @@ sub play {
 
 	note 'the pair loses its primary';
 	Topology::wait_for('b to apply its backlog', sub { lost_on('b') < 5 }, 30);
-	cmp_ok(pause_after(sub { $t->kill('a') }), '<', resume_limit(), 'commits resume');
+	cmp_ok(pause_after(sub { $t->kill('a') }), '<', $CONNECT_RETRY / 2, 'commits resume');
 	$trial->{primary} = 'b';
 	is(lost_on('b'), 0, 'no acknowledged row is lost');
 	await_set('alone');

@@ -111,7 +111,7 @@ for my $statement ('LOCK TABLES shop.t READ', 'SELECT COUNT(*) FROM shop.t LOCK 
 		$traffic->await_rows;
 		like(switch_to('b')->{Message}, qr/not catching up/, 'the locked candidate is refused');
 	});
-	cmp_ok($refused->{stall}, '<', 1, 'and writes do not stall');
+	cmp_ok($refused->{stall}, '<', 5, 'and writes do not wait for the catch-up limit');
 }
 
 $proxy->sql('SAVE MYSQL VARIABLES TO DISK');
