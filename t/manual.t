@@ -1,14 +1,17 @@
 #!/usr/bin/env perl
 # SPDX-License-Identifier: Apache-2.0
 #
-# The generated pages of the manual are current, and its links lead somewhere.
+# The generated pages of the manual are current, its links lead somewhere, and the
+# pages for installing and operating the product stay short.
 use strict;
 use warnings;
 use File::Basename qw(dirname);
 use File::Compare qw(compare);
+use File::Find qw(find);
 use File::Temp qw(tempdir);
 use Test::More;
 
+my $MAX_USER_WORDS = 15_000;
 my $top = $ENV{top_srcdir};
 my $fresh = tempdir(CLEANUP => 1);
 
@@ -36,11 +39,23 @@ for my $name (map { s{^\Q$fresh\E/}{}r } glob "$fresh/*.[15] $fresh/reference/*"
 	is(compare("$fresh/$name", "$top/doc/$name"), 0, "doc/$name is current")
 	    or diag('Run contrib/make-reference');
 }
-for my $page (glob "$top/README.md $top/doc/*.md $top/doc/reference/*.md") {
+my @pages;
+find({ no_chdir => 1, wanted => sub { push @pages, $_ if /[.]md$/ } }, "$top/doc");
+for my $page ("$top/README.md", sort @pages) {
 	is_deeply([ grep { is_broken($page, $_) } slurp($page) =~ /\]\((?!https?:)([^)]+)\)/g ],
 	    [], 'links of ' . $page =~ s{^\Q$top\E/}{}r);
 }
-my $index = slurp("$top/README.md");
-is_deeply([ grep { index($index, s{^\Q$top\E/}{(}r) < 0 } glob "$top/doc/*.md" ], [],
-    'the README lists every page');
+
+my $readme = slurp("$top/README.md");
+my %listed = map { ("$top/$_" => 1) } $readme =~ /\]\(([^)#]+)/g,
+    map { "doc/reference/$_" } slurp("$top/doc/reference/index.md") =~ /\]\(([^)#]+)/g;
+is_deeply([ grep { !$listed{$_} } @pages ], [],
+    'the README or the index of the reference lists every page');
+
+# Words are counted as by wc -w.
+my ($manual) = $readme =~ /^## Manual\n(.*?)^## /ms;
+my %user_pages = map { $_ => 1 } $manual =~ /\]\(([^)#]+)/g;
+ok($user_pages{'doc/first-cluster.md'}, 'the README lists the user pages');
+my $words = () = join("\n", $readme, map { slurp("$top/$_") } keys %user_pages) =~ /\S+/ag;
+cmp_ok($words, '<=', $MAX_USER_WORDS, "the README and the user pages have $words words");
 done_testing();

@@ -75,7 +75,7 @@ my $text = metrics();
 succeeds('promtool accepts the metrics', $text, qw(promtool check metrics));
 succeeds('the alert rules pass their tests', q{}, qw(promtool test rules), "$top/t/monitoring/alerts_test.yml");
 my %known = map { $_ => 1 } $text =~ /^(?:# TYPE )?(orchestrator_\w+)/mg;
-for my $file (qw(contrib/monitoring/alerts.yml contrib/monitoring/dashboard.json doc/monitoring.md)) {
+for my $file (qw(contrib/monitoring/alerts.yml contrib/monitoring/dashboard.json doc/reference/metrics.md)) {
 	my @used = Topology::read_file("$top/$file") =~ /(orchestrator_\w+)/g;
 	is_deeply([ @used ? grep { !$known{$_} } @used : 'none' ], [], "$file names existing metrics");
 }

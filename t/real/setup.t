@@ -44,9 +44,9 @@ is(scalar(() = $report =~ /replica of/g), 2, 'and a replica without report_host'
 my @printed = $report =~ /^(GRANT .* TO 'orchestrator'@.*)/mg;
 my @required = grep { /^GRANT/ && !/ EVENT | DROP / } split /\n/,
     Grants::statements($flavour, Topology::version($flavour), 'x');
-my $pages = join q{}, map { Topology::read_file("$ENV{top_srcdir}/doc/$_.md") } qw(rebuild jobs);
+my $page = Topology::read_file("$ENV{top_srcdir}/doc/rebuild.md");
 is_deeply([ splice @printed, 0, scalar @required ], \@required, 'the grants are those of install.md');
-is_deeply([ grep { index($pages, $_) < 0 } @printed ], [], 'and of rebuild.md and jobs.md');
+is_deeply([ grep { index($page, $_) < 0 } @printed ], [], 'and of rebuild.md');
 like($report, qr/^sync_relay_log = 1$/m, 'my.cnf: a missing setting is listed');
 unlike($report, qr/^log_bin/m, 'my.cnf: one in effect is not');
 is_deeply(positions(), $before, 'nothing was changed');

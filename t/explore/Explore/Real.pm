@@ -40,7 +40,7 @@ sub missing {
 	    || $setup->{proxy} eq 'haproxy' && !Topology::find_program('haproxy') && 'no haproxy';
 }
 
-# The my.cnf of doc/guarantees.md.
+# The my.cnf of doc/reference/guarantees.md.
 sub recommended_options {
 	my ($flavor) = @_;
 	my $source = 'rpl_semi_sync_' . ($flavor eq 'mysql' ? 'source' : 'master');
