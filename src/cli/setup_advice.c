@@ -31,7 +31,7 @@ is_in_scope(const struct setup_server *server, struct scope scope)
 
 /* ---- accounts ---- */
 
-/* As in doc/install.md, rebuild.md and jobs.md; t/real/setup.t compares. */
+/* As in doc/install.md and doc/rebuild.md; t/real/setup.t compares. */
 static const struct {
 	struct scope scope;
 	const char *privileges;

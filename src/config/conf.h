@@ -10,7 +10,8 @@
  *
  * (This file is not called config.h, because that is the build's.)
  *
- * From: go/config/config.go, 3.2.6 and Percona's fork; doc/differences.md.
+ * From: go/config/config.go, 3.2.6 and Percona's fork;
+ * doc/reference/differences.md.
  */
 #ifndef ORC_CONFIG_CONF_H
 #define ORC_CONFIG_CONF_H

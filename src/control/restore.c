@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The restore command: which tables a backup replaces. See doc/backup.md. */
+/* Which tables the restore command replaces; see doc/reference/backup.md. */
 #include "config.h"
 
 #include <stdlib.h>

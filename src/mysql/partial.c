@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Partial probes; see partial.h. doc/probing.md lists how stale facts can be.
+/*
+ * Partial probes; see partial.h. doc/reference/probing.md lists how stale facts
+ * can be.
  */
 #include "config.h"
 

@@ -16,7 +16,8 @@
  * statement more for each that the server refused in the middle of a batch;
  * the memory keeps these at the end of later batches, one of them a probe.
  *
- * From: inst/instance_dao.go, 3.2.6; doc/probing.md has the statements.
+ * From: inst/instance_dao.go, 3.2.6; doc/reference/probing.md has the
+ * statements.
  */
 #ifndef ORC_MYSQL_PROBE_H
 #define ORC_MYSQL_PROBE_H

@@ -28,7 +28,7 @@ struct promotion {
 
 /* All three texts are "" after a complete success. */
 struct outcome {
-	const char *code; /* stable; doc/recovery.md lists them */
+	const char *code; /* stable; doc/reference/recovery.md lists them */
 	const char *cause, *action;
 	bool may_settle; /* a later probe may show that nothing is wrong */
 };

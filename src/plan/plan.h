@@ -469,7 +469,8 @@ enum err_code may_replicate_gtid(const struct world *w, const struct member *a,
  */
 void plan_words(const struct plan *p, struct buf *out);
 /* {"Operation", "Title", "Method", "Servers", "Steps", "LeftOut", "Chosen",
- * "Lost", "Loss", "LossUnknown", "Warnings"}; doc/refactoring.md has the shape. */
+ * "Lost", "Loss", "LossUnknown", "Warnings"}; doc/reference/refactoring.md has
+ * the shape. */
 void plan_json(const struct plan *p, struct json *w);
 
 const char *verb_wire(enum verb v);

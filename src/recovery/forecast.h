@@ -112,7 +112,7 @@ const char *concern_text(enum concern what);
 /* Does it touch what clients were promised? */
 bool concern_breaks_promise(enum concern what);
 
-/* One object; doc/recovery.md has its members. */
+/* One object; doc/reference/verdict.md lists its fields. */
 void forecast_json(const struct forecast *f, struct json *w);
 /* A line for the cluster, and one for each gate and concern below it. */
 void forecast_words(const struct forecast *f, struct buf *out);

@@ -138,7 +138,7 @@ job_auto_refusal(const struct job_input *cluster, struct key server);
 
 /* ---- job_show.c ---- */
 
-/* One object; doc/jobs.md lists its fields. progress may be NULL. */
+/* One object; doc/reference/jobs.md has its fields. progress may be NULL. */
 void job_json(struct json *w, const struct control *c,
     const struct control_job *job, const struct job_progress *progress);
 /* One line, in a. */
