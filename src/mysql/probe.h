@@ -168,6 +168,7 @@ struct probe {
 	bool renewed; /* probe_take_renewal() has returned true */
 	bool was_quick; /* quick.h was usable until the memory expired */
 	uint64_t fixed_digest; /* of the memory then */
+	bool list_is_complete; /* SHOW SLAVE HOSTS has named every replica */
 	bool urgent_only; /* ASK_SETTINGS is written for a liveness poll */
 };
 

@@ -417,6 +417,13 @@ read_list_replicas(struct probe *p, struct rows *r)
 		probe_note(p, "%u of %u replicas do not report host and port "
 		    "(report_host, report_port)", unusable, unusable + usable);
 	p->memory->lists_replicas = usable > 0;
+	/*
+	 * Every MariaDB replica is in this list. Another dump thread belongs to a
+	 * binlog client, or to a replica that is just connecting or leaving.
+	 */
+	p->list_is_complete = unusable == 0 &&
+	    !dialect_is_oracle(&p->memory->dialect) &&
+	    p->memory->fixed.maxscale[0] == '\0';
 }
 
 /* The host of "host:port"; an IPv6 address keeps its colons. */
@@ -426,7 +433,8 @@ read_process_list(struct probe *p, struct rows *r)
 	unsigned n = 0;
 
 	/* The list of the same batch, which knows their ports, named some. */
-	if (p->options->list_replicas && p->memory->lists_replicas)
+	if (p->list_is_complete ||
+	    (p->options->list_replicas && p->memory->lists_replicas))
 		return;
 	for (; rows_next(r); n++) {
 		const char *user = rows_get(r, "USER");

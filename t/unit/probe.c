@@ -510,8 +510,13 @@ test_mariadb(void)
 	    { "SHOW SLAVE HOSTS", "Server_id|Host|Port|Master_id\n"
 	    "2||3306|1\n3|m3|3310|1\n", 0 },
 	    { "SELECT USER, HOST FROM information", "USER|HOST\n", 0 });
-	struct server none = SERVER(MARIADB_COMMON,
+	struct server empty = SERVER(MARIADB_COMMON,
 	    { "SHOW SLAVE HOSTS", "Server_id|Host|Port|Master_id\n", 0 },
+	    { "SELECT USER, HOST FROM information", "USER|HOST\n"
+	    "repl|m5:4\n", 0 });
+	struct server none = SERVER(MARIADB_COMMON,
+	    { "SHOW SLAVE HOSTS", "Server_id|Host|Port|Master_id\n"
+	    "2||3306|1\n", 0 },
 	    { "SELECT USER, HOST FROM information", "USER|HOST\n"
 	    "repl|m5:4\n", 0 });
 	const struct instance *in;
@@ -549,6 +554,12 @@ test_mariadb(void)
 	run(&none);
 	is_str(probe_facts(&probe)->replicas.at[0].host, "m5",
 	    "no list: the process list");
+	fresh();
+	options.list_replicas = true;
+	run(&empty);
+	is_int((int64_t)probe_facts(&probe)->replicas.n, 0,
+	    "a dump thread that is not in the list is no replica");
+	buf_fini(&empty.log);
 	fresh();
 	run(&s);
 	ok(has_note("PROCESS ON *.*"), "nothing seen, and no right to see");
