@@ -192,7 +192,7 @@ for my $flavor (@flavors) {
 		check_full_candidates();
 		check_lock('BACKUP STAGE START; BACKUP STAGE BLOCK_COMMIT');
 		check_lost_acknowledgement($_) for qw(AFTER_COMMIT AFTER_SYNC);
-		set_semi_sync_replica('b', 1);
+		set_semi_sync_replica($_, 1) for qw(b c);
 		check_chain();
 		check_missing_binary_log();
 	} else {

@@ -92,5 +92,7 @@ my %case = (
 		is(scalar $trial->acked(sub { $_[0]{server} ne 'a' }), 0, 'the primary serves again');
 	});
 
-subtest $_ => $case{$_} for @cases ? @cases : 'frozen';
+for my $name (@cases ? @cases : 'frozen') {
+	subtest $name => $case{$name};
+}
 done_testing();
