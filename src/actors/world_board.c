@@ -317,6 +317,7 @@ add_proxies(struct world_board *b, struct ctx *ctx,
 		return;
 	b->proxies = proxy_checks_ref(ctx, r->id);
 	b->world.proxy_without = proxy_checks_omitting;
+	b->world.proxy_stale = proxy_checks_stale;
 	b->world.proxy_arg = b->proxies;
 	for (size_t i = 0; i < c->proxysql_admin_addresses.count; i++) {
 		const struct proxysql_shared *s = board_get(ctx, BOARD_PROXY,

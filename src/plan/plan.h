@@ -356,6 +356,8 @@ struct world {
 	dur_t drain;
 	/* A proxy whose configuration lacks the server, or NULL. May be NULL. */
 	const char *(*proxy_without)(const void *arg, struct key key);
+	/* A proxy whose checks are rejected, or else have stopped; likewise. */
+	const char *(*proxy_stale)(const void *arg, bool *rejected);
 	const void *proxy_arg;
 	/* See rules/preflight.h. The value may be NULL, and so may the function. */
 	const struct preflight *(*preflight)(const void *arg, struct key key);

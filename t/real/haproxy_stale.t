@@ -72,8 +72,13 @@ $d->get('/api/set-cluster-alias/' . $t->addr('a') . '?alias=store');
 soon('a file of release 4.0 is reported after a change of alias',
     sub { verdict() =~ /^NO.* proxy-checks-rejected: HAProxy at 127.0.0.1 .*unknown cluster/s });
 like($d->log, qr/The checks of HAProxy at 127.0.0.1 .* are rejected/, 'and logged');
+like($d->get('/api/graceful-master-takeover-auto/store/' . path('c'))->{Message},
+    qr/its checks are rejected/, 'a switchover is refused');
 kill 'KILL', $released;
 soon('a proxy that has stopped is reported', sub { verdict() =~ / proxy-checks-stopped: HAProxy at 127.0.0.1:7010/ });
+soon('the plan of a switchover warns about it', sub {
+	($d->get('/api/graceful-master-takeover-auto/store/' . path('c') . '?dry-run=words'))[2] =~ /checks have stopped/;
+});
 $d->configure(ProxyCheckExpirySeconds => 0);
 $d->get('/api/reload-configuration');
 soon('until it expires', sub { verdict() !~ /HAProxy/ });

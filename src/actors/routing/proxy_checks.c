@@ -119,6 +119,21 @@ proxy_checks_omitting(const void *checks, struct key server)
 	return NULL;
 }
 
+const char *
+proxy_checks_stale(const void *checks, bool *rejected)
+{
+	const struct proxy_checks_shared *s = checks;
+	const char *name = NULL;
+
+	*rejected = false;
+	for (size_t i = 0; s != NULL && i < s->proxies && !*rejected; i++)
+		if (s->proxy[i].state != PROXY_CHECKING) {
+			name = s->proxy[i].name;
+			*rejected = s->proxy[i].state == PROXY_REJECTED;
+		}
+	return name;
+}
+
 /* ---- recording checks ---- */
 
 static bool

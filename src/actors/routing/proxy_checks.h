@@ -45,5 +45,8 @@ bool proxy_is_in_sync(const struct checking_proxy *p,
     const struct control *control, const struct control_cluster_record *r);
 /* The name of a proxy that never asks about the server, or NULL. */
 const char *proxy_checks_omitting(const void *checks, struct key server);
+/* The name of a proxy whose checks are rejected, or else have stopped; or NULL.
+ */
+const char *proxy_checks_stale(const void *checks, bool *rejected);
 
 #endif

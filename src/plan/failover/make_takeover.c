@@ -135,7 +135,17 @@ check_proxies(struct takeover *k)
 	const struct world *w = k->m->w;
 	const char *proxy = w->proxy_without == NULL ? NULL :
 	    w->proxy_without(w->proxy_arg, k->t->in->key);
+	bool rejected = false;
+	const char *stale = w->proxy_stale == NULL ? NULL :
+	    w->proxy_stale(w->proxy_arg, &rejected);
 
+	if (rejected && !k->m->r->force)
+		return NO(k, "%s would not follow the switchover, because its checks "
+		    "are rejected. Correct its configuration and reload it, or add "
+		    "--force (API: force=true)", stale);
+	if (stale != NULL)
+		plan_warn(k->m->p, "%s may not follow the switchover, because its "
+		    "checks %s", stale, rejected ? "are rejected" : "have stopped");
 	if (proxy == NULL || k->m->r->force)
 		return ERR_NONE;
 	return NO(k, "%s does not check %s, and would have no writer after the "
