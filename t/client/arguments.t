@@ -80,7 +80,7 @@ refused(@$_) for (
 	[ '-c stop-replica -i :3306', 'Invalid instance' ],
 	[ '-c submit-masters-to-kv-stores -a ""', 'the value is empty' ],
 	[ "$takeover -d db2 -s db3", '-d is given twice' ],
-	[ "$takeover --alias=blog", '-a is given twice' ],
+	[ "$takeover --alias=blog", '--alias is given twice' ],
 	[ "-c topology $takeover", '-c is given twice' ],
 	[ '-h db1 -c stop-replica -i db2', '-h takes no value' ],
 	(map { [ "-c $_ -n", 'has no dry run' ] } 'forget -i db1', 'which-api', 'raft-elect-leader -H n2'),

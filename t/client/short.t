@@ -133,6 +133,7 @@ subtest 'operands' => sub {
 		[ 'switchover shop --to "" -y', 'the value is empty' ], [ 'failover "" -y', 'Unexpected argument' ],
 		[ 'failover', 'Add --yes' ], [ '-c failover', 'Add --yes' ], [ 'forget db1', 'Add --yes' ],
 		[ 'failover --at T -y', 'takes no --at' ], [ 'switchover --from db1 -y', 'takes no --from' ],
+		[ 'rebuild db3 --to db1 -y', 'takes no --to' ],
 		[ 'switchover -n', $title ], [ 'downtime db1 -r new disk', 'Unexpected argument "disk"' ],
 	) {
 		my $result = client($_->[0], %shop);
