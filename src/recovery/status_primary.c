@@ -261,6 +261,11 @@ why_keep_read_only(struct status *s)
 	if (lock != NULL && lock->holder[0] != '\0')
 		return arena_printf(&s->f->arena,
 		    "an operation is running (%.200s)", lock->reason);
+	if (key_is_detached(in->source_key) && s->c.record != NULL &&
+	    record_tenure(s->c.world->control, s->c.record)->cause ==
+		CAUSE_DISCOVERY)
+		return "it is a detached replica. To undo that, use "
+		       "reattach-replica-master-host";
 	if (instance_is_group_member(in))
 		return "Group Replication decides which member is writable";
 	if (instance_is_replica(in) && !in->is_co_primary)
