@@ -63,7 +63,10 @@ $d->client('-c', 'force-master-takeover', '-i', $old, '-d', $new) if Topology::w
 	($d->get("/api/failover-verdict/$old") // [])->[0]{Successor};
 });
 my ($forced) = @{ $d->get('/api/audit-recovery') };
-is_deeply([ map { [ @{$_}{qw(Id RelatedRecoveryId)} ] } @{ $d->get('/api/audit-failure-detection') } ],
+# The successor has no replica, so its blocked commits may have been detected already.
+my @detections = grep { $_->{AnalysisEntry}{Analysis} ne 'LockedSemiSyncMaster' }
+    @{ $d->get('/api/audit-failure-detection') };
+is_deeply([ map { [ @{$_}{qw(Id RelatedRecoveryId)} ] } @detections ],
     [ [ $forced->{LastDetectionId}, $forced->{Id} ] ], 'a forced failover and its detection name each other');
 
 has_condition('former-primary', $old);
