@@ -126,6 +126,7 @@ rule_release(struct pass *p, const struct subject *s)
 		     : "the primary has stayed in service");
 	row.role = ROLE_RELEASED;
 	row.source = "";
+	row.receiving = false;
 	row.read_only = s->in->read_only;
 	return pass_update_member(p, s, &row);
 }

@@ -230,8 +230,9 @@ rule_note_topology(struct pass *p, const struct subject *s)
 			 ? key_text(s->in->source_key, source)
 			 : "";
 	row.read_only = s->in->read_only;
-	row.receiving =
-	    s->in->io_state != THREAD_STOPPED && !analysis_is_refused(s->in);
+	row.receiving = instance_is_replica(s->in) &&
+			s->in->io_state != THREAD_STOPPED &&
+			!analysis_is_refused(s->in);
 	/* The veto outlasts a moment in which the server is read-only. */
 	if (row.source[0] == '\0' && subject_wrote_beside_primary(s))
 		return false;

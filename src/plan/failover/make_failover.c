@@ -23,6 +23,7 @@
 #include "analysis/rewind.h"
 #include "plan/failover/make_failover.h"
 #include "plan/rules/reach.h"
+#include "plan/rules/relay_log.h"
 #include "plan/sql.h"
 #include "plan/rules/successor.h"
 #include "control/record.h"
@@ -192,14 +193,18 @@ failover_lost_why(const struct plan *p, struct key k)
 	return NULL;
 }
 
-/* False if it was down, or its I/O thread stopped, while the primary was in service. */
+/*
+ * False if it was down, or its I/O thread stopped, while the primary was in service;
+ * or if it became a replica only after the primary was last seen.
+ */
 static bool
-was_receiving(const struct making *m, const struct member *r)
+was_receiving(const struct failover *f, const struct member *r)
 {
-	const struct control_cluster_member *row = record_member(m->w->control,
+	const struct control_cluster_member *row = record_member(f->m->w->control,
 	    r->in->key);
 
-	return row == NULL || row->receiving || row->role == ROLE_PRIMARY;
+	return row == NULL || row->role == ROLE_PRIMARY || (row->receiving &&
+	    row->since.us <= f->old->health.last_seen.us);
 }
 
 /* After a reset of the primary's logs, higher GTIDs can be the older ones. */
@@ -207,10 +212,10 @@ static bool
 has_obsolete_gtids(const struct failover *f, const struct member *r)
 {
 	if (f->rewound || rewind_of(f->m->w->control, f->old->in->key) == NULL ||
-	    was_receiving(f->m, r))
+	    was_receiving(f, r))
 		return false;
 	for (size_t i = 0; i < f->list.n; i++)
-		if (was_receiving(f->m, f->list.at[i]))
+		if (was_receiving(f, f->list.at[i]))
 			return true;
 	return false;
 }
@@ -450,6 +455,16 @@ check_none_returned(const struct failover *f)
 	return ERR_NONE;
 }
 
+/* The replica that the successor catches up with, without a relay log that is lost. */
+static const struct instance *
+most_advanced(const struct failover *f, const struct heirs *h)
+{
+	const struct instance *in = (h->giver != NULL ? h->giver : h->chosen)->in;
+
+	return relay_log_is_stranded(in) ?
+	    relay_log_discarded(in, &f->m->p->arena) : in;
+}
+
 /*
  * Asynchronous replication accepts the loss of the last moments. A replica that had
  * stopped receiving while the primary was in service lacks much more.
@@ -458,7 +473,7 @@ static enum err_code
 check_was_receiving(const struct failover *f, const struct succession *s,
     const struct heirs *h)
 {
-	const struct instance *best = (h->giver != NULL ? h->giver : h->chosen)->in;
+	const struct instance *best = most_advanced(f, h);
 	struct making *m = f->m;
 	struct arena *a = &m->p->arena;
 	struct history_gap gap;
@@ -467,7 +482,7 @@ check_was_receiving(const struct failover *f, const struct succession *s,
 		return ERR_NONE;
 	for (size_t i = 0; i < s->n; i++)
 		if (s->barred[i] == NULL && s->replica[i] != h->stuck &&
-		    was_receiving(m, s->replica[i]))
+		    was_receiving(f, s->replica[i]))
 			return ERR_NONE;
 	if (!f->rewound && rewind_of(m->w->control, f->old->in->key) != NULL)
 		return err_set(m->err, ERR_INVALID, "no eligible replica has "
@@ -491,7 +506,7 @@ check_was_receiving(const struct failover *f, const struct succession *s,
 static enum err_code
 check_most_history(const struct failover *f, const struct heirs *h)
 {
-	const struct instance *best = (h->giver != NULL ? h->giver : h->chosen)->in;
+	const struct instance *best = most_advanced(f, h);
 	struct making *m = f->m;
 	const struct control_rewind *rewind = rewind_of(m->w->control,
 	    f->old->in->key);

@@ -77,10 +77,26 @@ kept_waiting(const struct member *old, dur_t unseen)
 	    (int64_t)old->in->semi_sync_source_timeout_ms > unseen.us / 1000;
 }
 
+/* Whether the I/O thread of every replica was stopped before the failover began. */
+static bool
+had_no_receiver(const struct losing *l)
+{
+	for (size_t i = 0; i < l->n; i++) {
+		const struct member *r = plan_found(l->m->p, l->m->w,
+		    l->replica[i]->in->key)->known;
+
+		if (r == NULL || r->in->io_state != THREAD_STOPPED)
+			return false;
+	}
+	return true;
+}
+
 /* No loss is known. That is not "none" if commits may have gone unobserved. */
 static void
-doubt(struct making *m, const struct member *old)
+doubt(const struct losing *l)
 {
+	const struct member *old = l->old;
+	struct making *m = l->m;
 	dur_t unseen = wall_sub(m->w->now, old->health.last_seen);
 	/* A refusal takes no time. Slower failures mean that it was silent first. */
 	bool crashed = old->health.error_code == ERR_UNREACHABLE &&
@@ -93,7 +109,8 @@ doubt(struct making *m, const struct member *old)
 	/* The stored state of a server can be a minute old. */
 	if (wall_sub(old->health.last_seen, m->w->started).us < 0)
 		why = "has not been reachable since orchestrator started";
-	else if (!world_is_fresh(m->w, old) && !crashed && !kept_waiting(old, unseen))
+	else if (!world_is_fresh(m->w, old) && (!crashed || had_no_receiver(l)) &&
+	    !kept_waiting(old, unseen))
 		why = "may have committed transactions after its last health check "
 		    "that no replica has received";
 	else
@@ -136,6 +153,6 @@ make_loss(struct making *m, const struct member *old,
 		p->loss_why = plan_text(p, "%s has replication filters, and may "
 		    "have skipped transactions", make_name(m, successor->in->key));
 	}
-	doubt(m, old);
+	doubt(&l);
 	return none;
 }
