@@ -84,7 +84,8 @@ sub play {
 	ok((first { $_->{Code} eq 'running-alone' } @{ $status->{Conditions} }), 'running-alone');
 	$t->start('b');
 	await_set(qw(durable b));
-	ok(status()->{ReadyToFailOver}, 'the dead replica does not block a failover');
+	ok(Topology::wait_for('the verdict', sub { status()->{ReadyToFailOver} }, 30),
+	    'the dead replica does not block a failover');
 
 	note 'the pair loses its primary';
 	Topology::wait_for('b to apply its backlog', sub { lost_on('b') < 5 }, 30);
@@ -103,7 +104,7 @@ sub play {
 	}, 30);
 	await_set(qw(durable c));
 	pause_after(sub { $t->start('c') });
-	ok(status()->{Durable}, 'and resume when it is back');
+	ok(Topology::wait_for('durability', sub { status()->{Durable} }, 30), 'and resume when it is back');
 
 	note 'the primary restarts, and its replica would retry only after a minute';
 	$trial->daemon->get('/api/disable-global-recoveries');

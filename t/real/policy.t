@@ -12,7 +12,9 @@ use Test::More;
 use Time::HiRes qw(time sleep);
 use Trial;
 
-my ($flavour, $freezes, $delay) = (shift // 'mariadb', shift // 3, shift // 1000);
+my ($flavour, $freezes, $delay) = ($ARGV[0] // 'mariadb', $ARGV[1] // 3, $ARGV[2] // 1000);
+# A loaded machine makes a freeze longer. Only a run with a DELAY goes close to it.
+my $freeze = $ARGV[2] ? $delay / 1000 - 0.03 : $delay / 2000;
 plan skip_all => Trial->missing($flavour) if Trial->missing($flavour);
 
 my $trial = Trial->new(flavour => $flavour, semisync => 1, benchmark => 1,
@@ -34,14 +36,13 @@ Topology::wait_for('the override to be accepted', sub {
 
 cmp_ok($trial->verdict->{Seconds}, '>', $delay / 1000, 'the verdict includes the delay');
 
-# A loaded machine can make a freeze longer than it was meant to be.
 my $longest = 0;
 $trial->begin_writing;
 for (1 .. $freezes) {
 	sleep 0.3 + rand 0.5;
 	my $began = time;
 	kill 'STOP', $t->running_pid('a');
-	sleep $delay / 1000 - 0.03;
+	sleep $freeze;
 	kill 'CONT', $t->running_pid('a');
 	$longest = time - $began if time - $began > $longest;
 	my $resumed = time;

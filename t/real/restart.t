@@ -54,8 +54,8 @@ is($j->api("job/$id")->{State}, 'scheduled', 'a switchover waits for its window'
 $j->api("cancel-job/$id");
 is($j->await($id)->{State}, 'canceled', 'and can be canceled');
 
-$id = $j->request('schedule-switchover/<a>?duration=2s&at=' . in_seconds(1));
 $j->api('pause-cluster/<a>/dba/work');
+$id = $j->request('schedule-switchover/<a>?duration=3s&at=' . in_seconds(1));
 like($j->await($id)->{Error}, qr/window ended/, 'it fails if the window passes');
 is($j->primary, 'c', 'without a promotion');
 $j->api('resume-cluster/<a>');
