@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "control/control_recovery.h"
+#include "control/feature.h"
 #include "control/job.h"
 #include "control/record_change.h"
 
@@ -66,6 +67,17 @@ demote(struct change *ch, const struct control_cluster_record *r,
 
 	if (m == NULL || m->cluster != r->id || key_eq(key, c->primary))
 		return ERR_NONE;
+	/*
+	 * A former primary that was opened by hand competes with a read-only
+	 * primary. The operator's choice ends that, like a first demotion.
+	 */
+	if (c->cause == CAUSE_OPERATOR && m->role == ROLE_FORMER_PRIMARY &&
+	    feature_level(ch->c) >= FEATURE_4_1) {
+		struct control_cluster_member row = *m;
+
+		row.booted = (wall_t){ 0 };
+		return change_put(ch, CONTROL_cluster_member, &row);
+	}
 	return record_set_role(
 	    ch, r, key, c->fence ? ROLE_FORMER_PRIMARY : ROLE_REPLICA, c->at);
 }
