@@ -128,10 +128,13 @@ holds_off(const struct control_recovery *r,
 		strcmp(r->cluster, want->cluster) == 0);
 }
 
+/* The server that failed in r may have left the cluster of "blocked" since. */
 static void
-name_blocker(const struct control_recovery *r, struct err *err)
+name_blocker(const struct control_recovery *r, struct key blocked,
+    struct err *err)
 {
 	char failed[KEY_TEXT_MAX], since[WALL_TEXT_MAX], until[WALL_TEXT_MAX];
+	char member[KEY_TEXT_MAX];
 
 	key_text(r->failed, failed);
 	wall_text(r->began, since);
@@ -147,7 +150,7 @@ name_blocker(const struct control_recovery *r, struct err *err)
 		    "orchestrator-client -c ack-cluster-recoveries -i %.128s -r "
 		    "REASON, or /api/ack-recovery/%" PRIu64, until, r->id, r->code,
 		    failed, r->successful ? "ran within RecoveryPeriodBlockSeconds" :
-		    "failed", failed, r->id);
+		    "failed", key_text(blocked, member), r->id);
 }
 
 const struct control_recovery *
@@ -168,7 +171,7 @@ control_recovery_blocker(const struct control *c,
 			found = r;
 	}
 	if (found != NULL)
-		name_blocker(found, err);
+		name_blocker(found, want->failed, err);
 	return found;
 }
 
