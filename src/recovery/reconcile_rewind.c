@@ -130,6 +130,24 @@ members_agree(const struct pass *p)
 }
 
 /*
+ * A crash loses only the last transactions, which no replica may have received.
+ * All members had the older ones, even if a reset of their logs hides that.
+ */
+static bool
+has_lost_shared_history(
+    const struct pass *p, const struct control_rewind *rewind)
+{
+	struct arena *a = p->arena;
+	struct history inherited = history_without_origin(
+	    history_parse(rewind->history, a), p->record->identity, a);
+
+	return rewind->restarted &&
+	       (rewind->wiped ||
+		   history_lacks(
+		       history_executed(p->primary.in, a), inherited));
+}
+
+/*
  * Whether no member has the lost transactions any more. Reused GTIDs hide them,
  * so members that had them must also have restarted, as they do in a restore.
  */
@@ -137,6 +155,7 @@ static bool
 is_gone_everywhere(const struct pass *p, const struct control_rewind *rewind)
 {
 	wall_t since = { rewind->found.us - 2 * p->w->policy->poll.us };
+	bool had_more = rewind->kept || has_lost_shared_history(p, rewind);
 
 	for (size_t i = 0; i < p->others; i++) {
 		const struct control_rewind *own =
@@ -151,7 +170,7 @@ is_gone_everywhere(const struct pass *p, const struct control_rewind *rewind)
 	 * originals. */
 	if (rewind->kept && !rewind_lacks(p->primary.in, rewind->history))
 		return false;
-	for (size_t i = 0; rewind->kept && i < p->others; i++)
+	for (size_t i = 0; had_more && i < p->others; i++)
 		if (p->other[i].seen &&
 		    p->other[i].row->role != ROLE_RELEASED &&
 		    server_booted(p->other[i].m).us < since.us)

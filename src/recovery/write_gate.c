@@ -157,10 +157,24 @@ reopens_empty(const struct write_request *q)
 	return q->kind == WRITE_REOPEN && empty;
 }
 
+static bool
+may_be_wiped(const struct write_request *q)
+{
+	struct arena a;
+	bool has_gtids;
+
+	arena_init(&a);
+	has_gtids =
+	    history_executed(q->server->in, &a).kind != HISTORY_WITHOUT_GTID;
+	arena_fini(&a);
+	return has_gtids && reopens_empty(q);
+}
+
 /*
  * A primary that is read-only without a restart may have been fenced after the
  * record was written, by the promotion of a replica that this store never saw.
- * Only such a replica can show that a primary without transactions was wiped.
+ * Only a member that this store never saw, of any role that has had the
+ * cluster's data, can show that a primary without transactions was wiped.
  */
 static enum err_code
 check_replicas_known(const struct write_request *q, struct err *err)
@@ -173,14 +187,23 @@ check_replicas_known(const struct write_request *q, struct err *err)
 	if (!reopens_without_restart(q) && !reopens_empty(q))
 		return ERR_NONE;
 	for (record_members(c, q->record->id, &it);
-	     (row = control_next(&it)) != NULL;)
-		if (row->role == ROLE_REPLICA &&
-		    world_find(q->world, row->key) == NULL)
+	     (row = control_next(&it)) != NULL;) {
+		if (world_find(q->world, row->key) != NULL)
+			continue;
+		if (record_is_left_behind(c, row->key) && may_be_wiped(q))
+			return err_set(err, ERR_DENIED,
+			    "it has no transactions, and orchestrator has "
+			    "never "
+			    "connected to %s, which may have the data of the "
+			    "cluster. Start that server, or use set-writeable",
+			    key_text(row->key, name));
+		if (row->role == ROLE_REPLICA)
 			return err_set(err, ERR_DENIED,
 			    "orchestrator has never connected to its replica "
 			    "%s, which may have been promoted. Start that "
 			    "server, or use set-writeable",
 			    key_text(row->key, name));
+	}
 	return ERR_NONE;
 }
 

@@ -4,6 +4,9 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/Explore/Cluster.pm %D%/Explore/Connection.pm \
 	%D%/Explore/Generator.pm %D%/Explore/Oracle.pm %D%/Explore/Real.pm \
 	%D%/Explore/Run.pm %D%/Explore/Sim.pm %D%/explore \
+	%D%/lists/blocker-has-left.actions %D%/lists/chosen-while-read-only.actions \
+	%D%/lists/empty-successor-after-restore.actions \
+	%D%/lists/reset-member-keeps-rows.actions \
 	%D%/lists/copy-at-primary-address.actions \
 	%D%/lists/forgotten-primary.actions %D%/lists/restored-with-source.actions \
 	%D%/lists/empty-after-restore.actions %D%/lists/partition-heals.actions
