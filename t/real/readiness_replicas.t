@@ -60,6 +60,15 @@ sub backup_lock {
 	like(switch_to('b'), qr/not catching up.*Waiting for backup lock.*primary is unchanged/, 'or promoted');
 	syswrite $backup, "BACKUP STAGE END;\n";
 	soon('the verdict is yes after the backup', sub { verdict =~ /^yes/ });
+
+	$t->sql('b', 'STOP SLAVE; SET GLOBAL slave_parallel_threads = 2; START SLAVE');
+	$t->sql('a', 'CREATE TABLE during_backup.t (id INT PRIMARY KEY)');
+	Topology::wait_for('the table', sub { eval { $t->sql('b', 'SELECT * FROM during_backup.t'); 1 } });
+	my $reader = $t->session('b', 'BEGIN; SELECT * FROM during_backup.t');
+	$t->sql('a', 'ALTER TABLE during_backup.t ADD x INT');
+	soon('a lock on a parallel worker is seen', sub { verdict =~ /^NO .*table metadata lock/ });
+	syswrite $reader, "COMMIT;\n";
+	soon('until it is released', sub { verdict =~ /^yes/ && !condition('sql-thread-locked', 'b') });
 	return;
 }
 

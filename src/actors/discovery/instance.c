@@ -185,6 +185,7 @@ check_facts(struct inst *in, struct ctx *ctx, struct err *err)
 		    "different name: %s", in->arg.host, in->arg.port,
 		    key_text(filed, text));
 	}
+	instance_add_worker_state(in, facts);
 	take_facts(in, ctx, filed);
 	return ERR_NONE;
 }
@@ -258,8 +259,10 @@ finish_quickly(struct inst *in, struct ctx *ctx, const struct quick_news *news)
 	instance_sync_asks(in, ctx);
 	instance_next_tick(in, ctx, in->config->config);
 	release_probe(in, ctx);
-	if (own)
+	if (own) {
 		instance_watch_commits(in, ctx);
+		instance_watch_applier(in, ctx);
+	}
 	instance_plan_heartbeat(in, ctx);
 }
 
@@ -319,6 +322,8 @@ finish_probe(struct inst *in, struct ctx *ctx)
 		instance_next_address(in, ctx);
 	if (err.code == ERR_NONE || isolated)
 		instance_watch_commits(in, ctx);
+	if (err.code == ERR_NONE)
+		instance_watch_applier(in, ctx);
 	instance_plan_heartbeat(in, ctx);
 }
 
@@ -624,7 +629,7 @@ took_heartbeat(struct inst *in, struct ctx *ctx, const struct msg *m)
 static bool
 took_commits(struct inst *in, struct ctx *ctx, const struct msg *m)
 {
-	if (!instance_on_commits(in, ctx, m))
+	if (!instance_on_commits(in, ctx, m) && !instance_on_applier(in, m))
 		return false;
 	if (in->commits.then_probe)
 		begin_probe(in, ctx);

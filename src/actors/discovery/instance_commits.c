@@ -270,7 +270,8 @@ instance_watch_commits(struct inst *in, struct ctx *ctx)
 		in->commits.due = act_now(ctx);
 	in->commits.semi_sync_clients = in->told.raw->semi_sync_source_clients;
 	still = mono_sub(act_now(ctx), in->commits.moved);
-	if (in->commits.serial != 0 || in->commits.moved.us == 0 ||
+	if (in->commits.serial != 0 || in->applier.serial != 0 ||
+	    in->commits.moved.us == 0 ||
 	    act_now(ctx).us < in->commits.due.us ||
 	    (!mute && !awaits_ack && still.us < STILL_AFTER.us))
 		return;
@@ -283,7 +284,8 @@ instance_watch_commits(struct inst *in, struct ctx *ctx)
 bool
 instance_asks_commits(const struct inst *in)
 {
-	return in->commits.serial != 0 && addr_is_none(in->commits.session);
+	return in->applier.serial != 0 ||
+	    (in->commits.serial != 0 && addr_is_none(in->commits.session));
 }
 
 /* ---- the answer ---- */

@@ -121,6 +121,13 @@ struct inst {
 	} commits;
 
 	struct {
+		int64_t position; /* executed, at the previous probe */
+		mono_t due;	  /* of the next query */
+		uint32_t serial;  /* of the unanswered query; 0: none */
+		const char *lock_wait; /* the state of a blocked worker, or NULL */
+	} applier;
+
+	struct {
 		uint32_t serial; /* of the unanswered one; 0: none */
 		mono_t sent;	 /* the last one, or the last probe */
 		dur_t latency;	 /* the recent peak */
@@ -251,6 +258,14 @@ void instance_on_mute(struct inst *in, struct ctx *ctx,
 void instance_note_answer(struct inst *in, struct ctx *ctx);
 /* How long the present statement may be unanswered before that is reported. */
 dur_t instance_silence_limit(const struct inst *in);
+
+/* instance_applier.c */
+
+/* After a good probe. */
+void instance_watch_applier(struct inst *in, struct ctx *ctx);
+/* False if the message is not the answer to its query. */
+bool instance_on_applier(struct inst *in, const struct msg *m);
+void instance_add_worker_state(const struct inst *in, struct instance *facts);
 
 /* instance_commits.c */
 

@@ -18,6 +18,7 @@ src_actors_libactors_a_SOURCES += \
 	%D%/directory_state.h \
 	%D%/instance.c \
 	%D%/instance_address.c \
+	%D%/instance_applier.c \
 	%D%/instance_commits.c \
 	%D%/instance_heartbeat.c \
 	%D%/instance_pace.c \
