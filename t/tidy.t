@@ -168,15 +168,16 @@ my %role = (ops => 'http', http => 'http', cli => 'main');
 for my $path (grep { m{^src/(actors|ops|http|cli)/[\w/]+\.c$} } @file) {
 	my ($folder, $actor) = $path =~ m{^src/(\w+)/(?:\w+/)?([a-z]+)};
 	my $text = bare(slurp("$src/$path"));
-	$speaks{$role{$folder} || $actor} .= $text if $path !~ /messages\.c$/;
+	next if $path =~ /messages\.c$/;
+	$speaks{$role{$folder} || $actor}{$_} = 1
+	    for $text =~ /\b(?:as_|MSG_|msg_pack_)(\w+)/g, $text =~ /[\s(](\w+)(?=[,)])/g;
 }
 my @row = slurp("$src/src/actors/messages.def") =~
     /^MSG\((\w+),\s*\w+,\s*"([a-z ]+)",\s*"([a-z ]+)"/mg;
 cmp_ok(scalar @row, '>', 150, 'the messages are found');
 while (my ($name, $from, $to) = splice @row, 0, 3) {
-	my $used = qr/\b(?:as_|MSG_|msg_pack_)$name\b|[\s(]$name(?=[,)])/;
 	my %want = map { $_ => 1 } split / /, "$from $to";
-	my %has = map { $_ => 1 } grep { $speaks{$_} =~ $used } keys %speaks;
+	my %has = map { $_ => 1 } grep { $speaks{$_}{$name} } keys %speaks;
 	push @graph, map { "$name: $_" . ($has{$_} ? ' is not in its row'
 	    : ' does not know it') }
 	    grep { !$has{$_} || !$want{$_} } sort keys %{ { %has, %want } };
@@ -187,7 +188,9 @@ none('messages.def tells who sends what to whom', @graph);
 
 my @legacy;
 for my $path (grep { m{^src/.*\.(c|h|def)$} } @file) {
-	my @bare = split /\n/, bare(slurp("$src/$path"));
+	my $text = bare(slurp("$src/$path"));
+	next if $text !~ /master|slave/i;
+	my @bare = split /\n/, $text;
 	# Names of others: a variable of MariaDB, a branch of h2o.
 	s/\b(gtid|mariadb)_slave_pos\b//g for @bare;
 	push @legacy, map { $bare[$_] =~ /(\w*(?:master|slave)\w*)/i
@@ -223,6 +226,7 @@ for my $path (@file) {
 	next if $text =~ /\0/;    # corpus files
 	push @license, $path if $text !~ /SPDX-License-Identifier/
 	    && $path =~ /\.([chtm]|mk|def|m4|pm|sql|sh|css|js)$/;
+	next if $text !~ /$machine|$unfinished/;
 	my $n = 0;
 	for (split /\n/, $text) {
 		$n++;
