@@ -11,9 +11,8 @@
 
 #include "analysis/note.h"
 #include "analysis/primary_alert.h"
-#include "topology/position/history.h"
-#include "analysis/primary_alert.h"
 #include "base/mem.h"
+#include "topology/position/history.h"
 
 struct forecast_concern *
 status_add(struct status *s, enum concern what, struct key server,
@@ -130,6 +129,25 @@ collect_members(struct status *s)
 
 /* ---- redundant ---- */
 
+/* The next step for a server whose comparison or rejoin has failed. */
+static const char *
+advise_on_failed_rejoin(struct status *s, const struct status_member *member)
+{
+	struct arena *a = &s->f->arena;
+	const char *rebuild = forecast_command(s->f, "rebuild", member->key);
+
+	if (history_lacks(history_received(member->m->in, a),
+		history_parse(s->primary->m->in->gtid_purged, a)))
+		return arena_printf(a,
+		    "The primary has purged binary logs that the server needs. "
+		    "Replace its data: %s",
+		    rebuild);
+	return arena_printf(a,
+	    "Remove the cause that the message names, and run %s. If that is "
+	    "impossible, as with purged binary logs, replace its data: %s",
+	    forecast_command(s->f, "rejoin", member->key), rebuild);
+}
+
 static void
 check_left_behind(struct status *s, const struct status_member *member)
 {
@@ -137,6 +155,7 @@ check_left_behind(struct status *s, const struct status_member *member)
 	enum concern what = former ? CONCERN_FORMER : CONCERN_LOST;
 	const char *noun = former ? "a former primary" : "a lost replica";
 	const char *command = "";
+	struct forecast_concern *c;
 
 	if (member->divergence >= DIVERGENCE_POSSIBLE) {
 		status_add_diverged(s, member, noun);
@@ -157,9 +176,12 @@ check_left_behind(struct status *s, const struct status_member *member)
 	    status_is_writable(s->primary) && member->m->in->read_only &&
 	    !key_eq(member->m->in->source_key, s->primary->key))
 		command = forecast_command(s->f, "rejoin", member->key);
-	status_add(s, what, member->key, command,
+	c = status_add(s, what, member->key, command,
 	    "is %s and has not rejoined%s%.400s", noun,
 	    member->detail[0] != '\0' ? ": " : "", member->detail);
+	if (command[0] == '\0' && member->detail[0] != '\0' &&
+	    status_is_writable(s->primary))
+		c->cure = advise_on_failed_rejoin(s, member);
 }
 
 const char *
