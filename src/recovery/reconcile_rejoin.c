@@ -17,9 +17,6 @@
 #define TAG_FOLLOWS "follows the new primary"
 #define TAG_CANNOT_FOLLOW "cannot follow: "
 
-/* A lost-in-recovery downtime lasts at least this long, as in orchestrator 3.
- */
-#define MARKED_MIN DUR_S(60)
 /* An operator whose change was adopted may still be repointing servers. */
 #define OPERATOR_FIRST DUR_S(30)
 /* A diverged server that replicates is compared again at this interval. */
@@ -247,7 +244,6 @@ rule_unmark_primary(struct pass *p)
 bool
 rule_mark(struct pass *p, const struct subject *s)
 {
-	dur_t left = wall_sub(wall_add(s->row->since, MARKED_MIN), p->w->now);
 	struct control_cluster_member row = *s->row;
 
 	if (p->record->recovery != 0)
@@ -260,10 +256,6 @@ rule_mark(struct pass *p, const struct subject *s)
 	if (row.role != ROLE_REPLICA ||
 	    !(row.marked || control_is_lost(p->c, s->key)))
 		return false;
-	if (left.us > 0) {
-		pass_wake(p, left);
-		return false;
-	}
 	pass_remove_marks(p, s);
 	row.marked = false;
 	return pass_update_member(p, s, &row);
