@@ -34,7 +34,8 @@ log_config_review(const struct config *c)
 }
 
 enum err_code
-reload_config(struct ctx *ctx, const char *extra, struct err *err)
+reload_config(struct ctx *ctx, const char *extra, struct buf *advice,
+    struct err *err)
 {
 	const struct config_shared *old = config_ref(ctx);
 	struct config_source src = app_of(ctx)->config_source;
@@ -54,6 +55,9 @@ reload_config(struct ctx *ctx, const char *extra, struct err *err)
 	for (size_t i = 0; i < restart.count; i++)
 		act_log(ctx, LOG_NOTICE, "%s has changed. Restart orchestrator "
 		    "to apply it", config_info(restart.key[i])->name);
+	for (size_t i = 0; i < restart.count; i++)
+		buf_printf(advice, "%s%s", i > 0 ? ", " : "Restart orchestrator to apply ",
+		    config_info(restart.key[i])->name);
 	shared = config_share(fresh);
 	shared->reloads = reloads;
 	board_put(ctx, BOARD_CONFIG, "config", shared);

@@ -11,10 +11,10 @@
 /*
  * Load, compare, publish.  extra: one file more, NULL or "" for none.  On error
  * the published configuration stays.  Changed keys that need a restart are
- * logged by name.  (Files of a few kB: the only file reads in a worker.)
+ * logged, and named in advice.  (Files of a few kB: the only file reads in a worker.)
  */
 enum err_code reload_config(struct ctx *ctx, const char *extra,
-    struct err *err);
+    struct buf *advice, struct err *err);
 
 /*
  * Log what a loaded configuration has to say: unknown keys (WARNING), keys not

@@ -171,30 +171,29 @@ on_directory_started(struct root *r, struct ctx *ctx,
 
 /* ---- reload ---- */
 
-static enum err_code
-reload(struct ctx *ctx, const char *extra, struct err *err)
+/* m is a request, or a signal, which gets no answer. */
+static void
+reload(struct ctx *ctx, const struct msg *m)
 {
-	enum err_code code = reload_config(ctx, extra, err);
+	bool asked = m->type == MSG_root_reload;
+	struct err err = ERR_INIT;
+	struct buf advice = { 0 };
+	enum err_code code = reload_config(ctx,
+	    asked ? as_root_reload(m)->extra_file : NULL, &advice, &err);
 
 	if (code != ERR_NONE)
 		act_log(ctx, LOG_ERROR, "Configuration reload failed, and the "
-		    "previous configuration stays in effect: %s", err->text);
+		    "previous configuration stays in effect: %s", err.text);
 	else
 		act_log(ctx, LOG_NOTICE, "Configuration reloaded");
 	act_send(ctx, app_of(ctx)->audit, audit_add,
 	    .type = "reload-configuration", .host = "", .cluster = "",
-	    .message = code == ERR_NONE ? "Triggered" : err->text);
-	return code;
-}
-
-static void
-on_root_reload(struct ctx *ctx, const struct msg *m)
-{
-	struct err err = ERR_INIT;
-	enum err_code code = reload(ctx, as_root_reload(m)->extra_file, &err);
-
-	act_answer(ctx, ask_of(m), root_reloaded, .code = code,
-	    .error = code != ERR_NONE ? err.text : NULL);
+	    .message = code == ERR_NONE ? "Triggered" : err.text);
+	if (asked)
+		act_answer(ctx, ask_of(m), root_reloaded, .code = code,
+		    .error = code != ERR_NONE ? err.text : NULL,
+		    .advice = buf_text(&advice));
+	buf_fini(&advice);
 }
 
 /* ---- upkeep ---- */
@@ -239,11 +238,9 @@ on_refused(struct root *r, struct ctx *ctx)
 static void
 handle(void *self, struct ctx *ctx, struct msg *m)
 {
-	struct err err = ERR_INIT;
-
 	switch (m->type) {
 	case MSG_root_wait: on_root_wait(self, ctx, m); break;
-	case MSG_root_reload: on_root_reload(ctx, m); break;
+	case MSG_root_reload: reload(ctx, m); break;
 	case MSG_root_upkeep: on_root_upkeep(self, ctx); break;
 	case MSG_store_loaded:
 		on_store_loaded(self, ctx, as_store_loaded(m));
@@ -253,7 +250,7 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 		on_directory_started(self, ctx, as_directory_started(m));
 		break;
 	case MSG_control_up: placed_one(self, ctx); break;
-	case SYS_SIGNAL: reload(ctx, NULL, &err); break;
+	case SYS_SIGNAL: reload(ctx, m); break;
 	case SYS_REFUSED: on_refused(self, ctx); break;
 	default: act_unexpected(ctx, m);
 	}

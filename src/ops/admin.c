@@ -19,6 +19,8 @@ on_reloaded(struct op_call *c, const struct msg *m)
 		reply_error(c, "%s", r->error);
 		return;
 	}
+	if (r->advice != NULL && r->advice[0] != '\0')
+		c->warning = arena_strdup(&c->arena, r->advice);
 	json_str(reply_ok(c, "Config reloaded"), op_arg(c, "config"));
 	reply_end(c);
 }
