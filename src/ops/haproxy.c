@@ -152,6 +152,10 @@ add_backend(struct haproxy *h, const char *role, const char *interval,
 
 /* ---- orchestrator nodes ---- */
 
+/* orchestrator-client also prints these comments on standard error. */
+#define WARNING "    # Warning: "
+#define AGAIN "Generate this file again when that node runs\n"
+
 /* uri: SCHEME://HOST:PORT */
 static void
 add_daemon(struct haproxy *h, const char *uri, unsigned number)
@@ -166,7 +170,9 @@ add_daemon(struct haproxy *h, const char *uri, unsigned number)
 		ERR_NONE ||
 	    !is_address(key.host)) {
 		buf_printf(&h->out,
-		    "    # Add node %u here: its address is unknown\n", number);
+		    WARNING "The HTTP address of orchestrator node %u is "
+			    "unknown. " AGAIN,
+		    number);
 		return;
 	}
 	add_server(h, arena_printf(a, "node%u", number), key, "",
@@ -209,6 +215,10 @@ add_daemons(struct haproxy *h)
 		add_daemon(h, raft->member[i].uri, i + 1);
 	if (raft == NULL || raft->n == 0)
 		add_this_daemon(h);
+	else if (!raft->by_lease &&
+		 raft->n < view_config(h->call)->raft_nodes.count)
+		buf_str(&h->out, WARNING "A node of RaftNodes is not a member "
+					 "of the raft group. " AGAIN);
 	shared_unref(raft);
 }
 
@@ -538,20 +548,6 @@ read_options(struct haproxy *h)
 	return false;
 }
 
-/* NULL: the error was answered. */
-static const struct control_cluster_record *
-find_cluster(struct op_call *c, const char *hint)
-{
-	const struct control_cluster_record *r = view_record_by_hint(c, hint);
-	const struct cluster_snap *snap = view_cluster_by_hint(c, hint);
-
-	if (r == NULL && snap != NULL)
-		r = view_record(c, snap);
-	if (r == NULL)
-		reply_error(c, "Unknown cluster: %.200s", hint);
-	return r;
-}
-
 /* The hint is a list, unless a cluster has it as its alias. */
 static bool
 add_clusters(struct haproxy *h)
@@ -576,7 +572,7 @@ add_clusters(struct haproxy *h)
 			return false;
 		}
 		h->record =
-		    find_cluster(c, arena_strndup(&c->arena, list, len));
+		    view_record_named(c, arena_strndup(&c->arena, list, len));
 		if (h->record == NULL || !choose_addresses(h, i) ||
 		    !add_cluster(h, i == 0))
 			return false;

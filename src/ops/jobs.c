@@ -205,20 +205,6 @@ request(struct op_call *c, struct msg_job_request *q)
 	    c, op_app(c)->jobs, MSG_job_request, REQUEST_LIMIT, on_requested);
 }
 
-/* NULL: the error was answered. */
-static const struct control_cluster_record *
-find_cluster(struct op_call *c, const char *hint)
-{
-	const struct control_cluster_record *r = view_record_by_hint(c, hint);
-	const struct cluster_snap *snap = view_cluster_by_hint(c, hint);
-
-	if (r == NULL && snap != NULL)
-		r = view_record(c, snap);
-	if (r == NULL)
-		reply_error(c, "Unknown cluster: %.255s", hint);
-	return r;
-}
-
 /* That of ?cluster, else of the donor, else of the server. NULL: answered. */
 static const struct control_cluster_record *
 cluster_to_join(struct op_call *c, struct key server)
@@ -226,7 +212,7 @@ cluster_to_join(struct op_call *c, struct key server)
 	struct key donor;
 
 	if (op_arg(c, "cluster") != NULL)
-		return find_cluster(c, op_arg(c, "cluster"));
+		return view_record_named(c, op_arg(c, "cluster"));
 	if (op_arg(c, "belowHost") == NULL)
 		return view_record_required(c, server);
 	return view_key_arg(c, "belowHost", "belowPort", &donor)

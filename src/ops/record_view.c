@@ -153,6 +153,36 @@ view_record_arg(struct op_call *c)
 	return r;
 }
 
+static void
+reply_unknown_cluster(struct op_call *c, const char *hint)
+{
+	enum { LISTED_MAX = 10 };
+	struct buf known = { 0 };
+	size_t n;
+	const struct cluster_snap **snap = view_listed_clusters(c, &n);
+
+	for (size_t i = 0; i < n && i < LISTED_MAX; i++)
+		buf_printf(&known, "%s%s", i > 0 ? ", " : ". Known clusters: ",
+		    view_alias(c, snap[i]));
+	if (n > LISTED_MAX)
+		buf_printf(&known, " and %zu more", n - LISTED_MAX);
+	reply_error(c, "Unknown cluster: %.255s%s", hint, buf_text(&known));
+	buf_fini(&known);
+}
+
+const struct control_cluster_record *
+view_record_named(struct op_call *c, const char *hint)
+{
+	const struct control_cluster_record *r = view_record_by_hint(c, hint);
+	const struct cluster_snap *snap = view_cluster_by_hint(c, hint);
+
+	if (r == NULL && snap != NULL)
+		r = view_record(c, snap);
+	if (r == NULL)
+		reply_unknown_cluster(c, hint);
+	return r;
+}
+
 struct cluster_info
 view_record_info(struct op_call *c, const struct control_cluster_record *r)
 {

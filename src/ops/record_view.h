@@ -41,6 +41,11 @@ bool view_format_arg(struct op_call *c, bool *as_text);
 /* The record that clusterHint names. NULL: the error was answered. */
 const struct control_cluster_record *view_record_arg(struct op_call *c);
 
+/* The record of an alias, id, cluster name or member. NULL: the error was
+ * answered. */
+const struct control_cluster_record *
+view_record_named(struct op_call *c, const char *hint);
+
 /* The record of a server. NULL: the error was answered. */
 const struct control_cluster_record *
 view_record_required(struct op_call *c, struct key key);
