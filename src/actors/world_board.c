@@ -8,9 +8,8 @@
 #include <string.h>
 
 #include "actors/cluster_config.h"
+#include "actors/failure.h"
 #include "actors/preflight/preflight.h"
-#include "actors/routing/proxy_checks.h"
-#include "actors/routing/proxysql.h"
 #include "analysis/rewind.h"
 #include "base/mem.h"
 
@@ -315,18 +314,14 @@ add_proxies(struct world_board *b, struct ctx *ctx,
 
 	if (r == NULL)
 		return;
-	b->proxies = proxy_checks_ref(ctx, r->id);
-	b->world.proxy_without = proxy_checks_omitting;
-	b->world.proxy_stale = proxy_checks_stale;
-	b->world.proxy_arg = b->proxies;
-	for (size_t i = 0; i < c->proxysql_admin_addresses.count; i++) {
-		const struct proxysql_shared *s = board_get(ctx, BOARD_PROXY,
-		    c->proxysql_admin_addresses.item[i]);
-
-		if (proxysql_can_drain(s, r->id))
+	cluster_proxies_open(&b->proxies, ctx, r->id,
+	    b->snaps > 0 ? failure_alias(b->world.control, b->snap[0]) : NULL);
+	b->world.proxy_omits = cluster_proxies_omit;
+	b->world.proxy_risks = cluster_proxies_risks;
+	b->world.proxy_arg = &b->proxies;
+	for (size_t i = 0; i < b->proxies.proxysqls; i++)
+		if (proxysql_can_drain(b->proxies.proxysql[i].shared, r->id))
 			b->world.drain = DUR_MS(c->proxysql_drain_milliseconds);
-		shared_unref(s);
-	}
 }
 
 /* ---- the whole ---- */
@@ -407,7 +402,7 @@ world_board_close(struct world_board *b)
 	mem_free(b->checked);
 	mem_free(b->snap);
 	mem_free(b->at);
-	shared_unref(b->proxies);
+	cluster_proxies_close(&b->proxies);
 	shared_unref(b->past);
 	shared_unref(b->config);
 	shared_unref(b->control);

@@ -18,6 +18,7 @@
 #include "actors/state/control.h"
 #include "actors/pgtid/logpos.h"
 #include "actors/pgtid/markers.h"
+#include "actors/routing/cluster_proxies.h"
 #include "plan/plan.h"
 
 struct world_board {
@@ -30,7 +31,7 @@ struct world_board {
 	struct markers markers;
 	const struct logpos_snap *past;
 	const struct preflight_shared **checked; /* as at; references, or NULL */
-	const struct proxy_checks_shared *proxies;
+	struct cluster_proxies proxies;
 	const struct config_shared *config;
 	const struct control_shared *control;
 };

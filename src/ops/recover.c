@@ -9,8 +9,10 @@
 
 #include "actors/discovery/cluster_watch.h"
 #include "actors/recovery/recoveries.h"
+#include "actors/routing/cluster_proxies.h"
 #include "ops/move.h"
 #include "ops/record.h"
+#include "ops/record_view.h"
 #include "recovery/judge.h"
 #include "control/record.h"
 
@@ -60,12 +62,30 @@ warn_if_degraded(struct op_call *c, const struct msg_recover_ran *ran)
 		    "%s. %s", r->successor, o->cause, o->action);
 }
 
+static void
+warn_of_proxies(struct op_call *c, struct key promoted)
+{
+	const struct control_cluster_record *r = record_of(view_control(c), promoted);
+	struct cluster_proxies proxies;
+	struct proxy_risks risks;
+
+	if (r == NULL || !key_eq(r->primary, promoted))
+		return;
+	cluster_proxies_open(&proxies, op_ctx(c), r->id, view_record_info(c, r).alias);
+	risks = cluster_proxies_risks(&proxies, promoted, &c->arena);
+	cluster_proxies_close(&proxies);
+	for (size_t i = 0; i < risks.n; i++)
+		c->warning = c->warning == NULL ? risks.at[i].text :
+		    arena_printf(&c->arena, "%s. %s", c->warning, risks.at[i].text);
+}
+
 /* A promotion that took place is no error, whatever failed besides. */
 static struct json *
 begin_fine(struct op_call *c, const struct msg_recover_ran *ran,
     const char *text)
 {
 	warn_if_degraded(c, ran);
+	warn_of_proxies(c, chosen_of(ran));
 	if (ran->code == ERR_NONE)
 		return reply_ok(c, "%s", text);
 	c->reply.warning = arena_printf(&c->arena, "%s; 1 errors: [%s]", text,

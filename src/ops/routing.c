@@ -8,8 +8,7 @@
 
 #include "actors/cluster_config.h"
 #include "actors/consensus/current.h"
-#include "actors/routing/proxy_checks.h"
-#include "actors/routing/proxysql.h"
+#include "actors/routing/cluster_proxies.h"
 #include "actors/routing/readers.h"
 #include "analysis/primary_alert.h"
 #include "analysis/routing.h"
@@ -125,20 +124,21 @@ readers_json(struct op_call *c, struct json *w,
 }
 
 static void
-proxy_json(struct json *w, const char *address, const struct proxysql_shared *s,
-    const struct proxysql_cluster *cluster)
+proxy_json(struct json *w, const struct cluster_proxysql *p, struct arena *a)
 {
+	const struct proxysql_cluster *cluster = p->cluster;
+
 	json_obj(w);
-	json_kstr(w, "Address", address);
-	json_kbool(w, "InSync", cluster->problem[0] == '\0');
-	json_kstr(w, "Problem", cluster->problem);
+	json_kstr(w, "Address", p->address);
+	json_kbool(w, "InSync", cluster->problem.text[0] == '\0');
+	json_kstr(w, "Problem", proxy_problem_text(cluster->problem, a));
 	json_kbool(w, "Managed", cluster->managed);
 	json_key(w, "Warnings");
 	json_arr(w);
-	if (cluster->warning[0] != '\0')
-		json_str(w, cluster->warning);
-	for (size_t i = 0; i < s->settings; i++)
-		json_str(w, s->setting[i]);
+	if (cluster->warning.text[0] != '\0')
+		json_str(w, proxy_problem_text(cluster->warning, a));
+	for (size_t i = 0; p->shared != NULL && i < p->shared->settings; i++)
+		json_str(w, p->shared->setting[i]);
 	json_end(w);
 	json_end(w);
 }
@@ -146,20 +146,14 @@ proxy_json(struct json *w, const char *address, const struct proxysql_shared *s,
 static void
 proxies_json(struct op_call *c, struct json *w, uint64_t id, const char *alias)
 {
-	const struct str_list *all = &view_config(c)->proxysql_admin_addresses;
+	struct cluster_proxies p;
 
+	cluster_proxies_open(&p, op_ctx(c), id, alias);
 	json_arr(w);
-	for (size_t i = 0; i < all->count; i++) {
-		const struct proxysql_shared *s =
-		    board_get(op_ctx(c), BOARD_PROXY, all->item[i]);
-		const struct proxysql_cluster *cluster =
-		    proxysql_cluster_of(s, id, alias);
-
-		if (cluster != NULL)
-			proxy_json(w, all->item[i], s, cluster);
-		shared_unref(s);
-	}
+	for (size_t i = 0; i < p.proxysqls; i++)
+		proxy_json(w, &p.proxysql[i], &c->arena);
 	json_end(w);
+	cluster_proxies_close(&p);
 }
 
 static void

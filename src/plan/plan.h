@@ -324,6 +324,16 @@ struct plan_policy {
 /* Whether the configuration supplies replication credentials, either way. */
 bool policy_has_credentials(const struct plan_policy *p);
 
+struct proxy_risk {
+	const char *text; /* the proxy, the cause and the fix */
+	bool certain;	  /* the proxy is known not to follow */
+};
+
+struct proxy_risks {
+	struct proxy_risk *at;
+	size_t n;
+};
+
 /*
  * The servers that could matter, from published snapshots or read afresh; a
  * server's facts are member.in, of a plan's later stages with what was read.
@@ -354,10 +364,11 @@ struct world {
 	const void *equivalent_arg;
 	/* For ProxySQL before a switchover; 0: no proxy can be drained. */
 	dur_t drain;
-	/* A proxy whose configuration lacks the server, or NULL. May be NULL. */
-	const char *(*proxy_without)(const void *arg, struct key key);
-	/* A proxy whose checks are rejected, or else have stopped; likewise. */
-	const char *(*proxy_stale)(const void *arg, bool *rejected);
+	/* Whether the configuration of a proxy lacks the server. May be NULL. */
+	bool (*proxy_omits)(const void *arg, struct key key);
+	/* The proxies that might not follow its promotion. May be NULL. */
+	struct proxy_risks (*proxy_risks)(const void *arg, struct key key,
+	    struct arena *a);
 	const void *proxy_arg;
 	/* See rules/preflight.h. The value may be NULL, and so may the function. */
 	const struct preflight *(*preflight)(const void *arg, struct key key);

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # ProxySQL: a stand-in for the admin interface. Like the real one, it speaks the MySQL
-# protocol and hands statements to SQLite. It routes nothing, and accepts any password.
+# protocol and hands statements to SQLite. It routes nothing, and accepts any password
+# until refuse_logins() is called.
 # It has the stock variables, keeps a server SHUNNED, lets a monitor change only the
 # runtime table, and starts from its saved rows.
 #
@@ -123,6 +124,13 @@ sub monitor_swaps {
 	    . 'runtime_mysql_replication_hostgroups UNION SELECT reader_hostgroup FROM runtime_mysql_replication_hostgroups)');
 }
 
+# Of a stand-in: new connections of other users than the test's get "Access denied", or are accepted again.
+sub refuse_logins {
+	my ($self, $refuses) = @_;
+	my $marker = $self->{home}->dir . '/refuses';
+	return $refuses ? Topology::write_file($marker, q{}) : unlink $marker;
+}
+
 sub address { my ($self) = @_; return "127.0.0.1:$self->{port}" }
 sub sql { my ($self, $sql) = @_; return Helper::sql(@{$self}{qw(port user password)}, $sql) }
 sub statements { my ($self) = @_; return Topology::read_file($self->{home}->dir . '/proxysql.log') }
@@ -165,7 +173,9 @@ sub converse {
 	Query::write_packet($socket, 0, pack 'C Z* V a8 x v C v v C x10 Z* Z*', 10, '5.5.30', $$,
 	    'x' x 8, $capabilities & 0xffff, 45, 2, $capabilities >> 16, 21, 'x' x 12,
 	    'mysql_native_password');
-	Query::read_packet($socket);
+	my $login = Query::read_packet($socket);
+	return Query::write_packet($socket, 2, pack 'C v a*', 0xff, 1045, '#28000ProxySQL Error: Access denied')
+	    if -e $self->{home}->dir . '/refuses' && $login !~ /\0$self->{user}\0/;
 	Query::write_packet($socket, 2, pack 'C C C v v', 0, 0, 0, 2, 0);
 	while ((my $packet = Query::read_packet($socket)) =~ /^\x03/) {
 		my $sql = substr($packet, 1) =~ s/\s+/ /gr;

@@ -63,7 +63,7 @@ soon('a proxy that omits a replica is reported',
 like(verdict(), qr/^yes.*:${\ $t->port('c')}\b/, 'the successor is the replica that all proxies know');
 unlike(verdict(), qr/:7000\b/, 'a current proxy is not reported');
 like($d->get('/api/graceful-master-takeover-auto/shop/' . path('b'))->{Message},
-    qr/HAProxy at 127.0.0.1:7010 does not check/, 'a switchover to the omitted replica is refused');
+    qr/HAProxy at 127.0.0.1:7010 will not send writes to \S+ it does not check/, 'a switchover to the omitted replica is refused');
 like(($d->get('/metrics'))[2], qr/^orchestrator_routing_in_sync\{target="haproxy",address="127.0.0.1:7010".* 0$/m,
     'a metric shows it');
 

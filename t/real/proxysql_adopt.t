@@ -52,6 +52,13 @@ sub status { return $d->get('/api/routing/id:1')->{ProxySQL}[0] // { Problem => 
 sub adopt { my (@flags) = @_; return $d->client('-c', 'adopt-proxysql', '-a', 'shop', @flags) }
 sub readers { return join q{ }, sort map { $name{ $_->{Port} } } @{ $d->get('/api/routing/id:1')->{Readers} // [] } }
 
+sub verdict { return $d->get('/api/failover-verdict/id:1?format=words')->[0] }
+
+sub plan_for {
+	my @names = @_;
+	return ($d->get(join('/', '/api/graceful-master-takeover-auto/id:1', map { path($_) } @names) . '?dry-run=words'))[2];
+}
+
 # Each call makes the daemon read the proxy at once.
 sub refresh { return $d->get('/api/adopt-proxysql/id:1?dry-run=true')->{Message} }
 
@@ -60,6 +67,16 @@ $d->get('/api/set-cluster-alias/' . $t->addr('a') . '?alias=shop');
 like(adopt('--dry-run'), qr/Remove hostgroups 10 and 20 from mysql_replication_hostgroups.*write twice.*nothing was changed/s,
     'a dry run shows the change and the unsafe variables');
 like(status()->{Warnings}[0], qr/still has \S+:$pb in hostgroup 10/, 'the stale configured writer is reported');
+$proxy->sqlite("INSERT INTO runtime_mysql_servers (hostgroup_id, hostname, port) VALUES (20, '127.0.0.1', $pa)");
+refresh();
+is(status()->{Problem}, q{}, 'the writer may be among the readers of an observed proxy');
+$proxy->sqlite("UPDATE runtime_mysql_servers SET status = 'OFFLINE_SOFT' WHERE port = $pb");
+refresh();
+like(plan_for('b'), qr/will not send writes to \S+ its monitor has no ONLINE row.*--force/,
+    'a switchover to a server that the monitor ignores is refused');
+like(verdict(), qr/proxy-omits-server: \S+:$pb .*the monitor of ProxySQL/, 'and the verdict names that server');
+like(plan_for(), qr/^\{"Code":"OK","Message":"[^"]*:$pc/, 'the other replica is preferred');
+$proxy->sqlite("UPDATE runtime_mysql_servers SET status = 'ONLINE'");
 like(adopt(), qr/Remove ProxySQLObserveOnly/, 'observe-only mode refuses the adoption');
 reconfigure(ProxySQLObserveOnly => \0);
 refresh();
@@ -97,9 +114,22 @@ is(readers() . ' / ' . online(20), 'a b c / a b c', 'ReadersIncludeWriter');
 reconfigure(ReadersIncludeWriter => \0);
 refresh();
 
+my $added = reconfigure(ProxySQLAdminAddresses => [ $proxy->address, 'localhost:' . $proxy->{port} ]);
+like($added->{Warning}, qr/Restart orchestrator to apply ProxySQLAdminAddresses/, 'a further proxy needs a restart');
+like(plan_for('b'), qr/ProxySQL localhost\S+ will not send writes.*Restart orchestrator/, 'and until then stops a switchover');
+reconfigure(ProxySQLAdminAddresses => [ $proxy->address ]);
+
 $proxy->stop;
+refresh();
+like(plan_for('b'), qr/"OK".*warning: ProxySQL \S+ may not send writes/, 'a switchover warns about a proxy that is down');
 $proxy->sqlite("UPDATE saved SET status = 'ONLINE'");
+$proxy->refuse_logins(1);
 $proxy->start;
+refresh();
+like(plan_for('b'), qr/will not send writes.*Access denied.*ProxySQLAdminPassword.*--force/,
+    'and is refused if the proxy rejects the login');
+like(verdict(), qr/^NO.*would not follow a new primary/s, 'which makes the verdict "no"');
+$proxy->refuse_logins(0);
 soon('a restarted proxy is corrected', sub { online(10) eq 'a' && online(20) eq 'b c' });
 
 $proxy->sql("UPDATE mysql_servers SET weight = 0 WHERE port = $pc");
@@ -142,4 +172,10 @@ soon('the proxy follows it under the old alias', sub { online(10) eq 'b' });
 is($proxy->sql("SELECT weight FROM runtime_mysql_servers WHERE hostgroup_id = 10 AND port = $pb"), 1,
     'and the new writer has a weight');
 unlike($d->log =~ s/.*Adopted the hostgroups//sr, qr/no known cluster/, 'without losing the cluster meanwhile');
+
+$t->wait_replicating($_) for qw(a c);
+$proxy->stop;
+refresh();
+like($d->get('/api/graceful-master-takeover-auto/store/' . path('a'))->{Message}, qr/promoted.* ProxySQL \S+ may not send writes/i,
+    'the result of a switchover names a proxy that is down');
 done_testing();

@@ -117,6 +117,28 @@ for my $statement ('LOCK TABLES shop.t READ', 'SELECT COUNT(*) FROM shop.t LOCK 
 $proxy->sql('SAVE MYSQL VARIABLES TO DISK');
 under_traffic('a restart of ProxySQL', sub { $proxy->stop; $proxy->start });
 
+# The statements of the manual, with an offline row for each earlier primary.
+my ($hand_back) = Topology::read_file("$ENV{top_srcdir}/doc/reference/routing.md") =~ /```sql\n(DELETE FROM mysql_servers.*?)```/s;
+my $observe = sub {
+	my ($only) = @_;
+	$_->configure(ProxySQLObserveOnly => $only ? \1 : \0) for $group->nodes;
+	return map { $_->get('/api/reload-configuration') } $group->nodes;
+};
+unnoticed('returning the hostgroups', sub {
+	$observe->(1);
+	is($proxy->sql($hand_back), q{}, 'ProxySQL accepts the statements of the manual');
+});
+for my $name (qw(b a)) {
+	under_traffic("a switchover to $name under ProxySQL's monitor", sub {
+		is(switch_to($name)->{Code}, 'OK', 'the switchover succeeds');
+		Topology::wait_for('the monitor to follow', sub { writer() eq $name });
+	});
+}
+unnoticed('a second adoption', sub {
+	$observe->(0);
+	like($group->leader->client('-c', 'adopt-proxysql', '-a', 'shop'), qr/now manages/, 'it succeeds');
+});
+
 fails_over('crash', sub { my ($old) = @_; kill 'KILL', $t->running_pid($old) });
 my $hung = writer();
 fails_over('hang', sub { $t->freeze($hung) });

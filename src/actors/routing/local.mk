@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 src_actors_libactors_a_SOURCES += \
+	%D%/cluster_proxies.c \
+	%D%/cluster_proxies.h \
 	%D%/proxy_checks.c \
 	%D%/proxy_checks.h \
 	%D%/proxysql.c \

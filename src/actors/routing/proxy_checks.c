@@ -75,7 +75,7 @@ proxy_checks_ref(struct ctx *ctx, uint64_t cluster)
 	return board_get(ctx, BOARD_PROXY_CHECKS, id_text(cluster, text));
 }
 
-static bool
+bool
 proxy_omits(const struct checking_proxy *p, struct key server)
 {
 	for (size_t i = 0; i < p->servers; i++)
@@ -85,13 +85,13 @@ proxy_omits(const struct checking_proxy *p, struct key server)
 }
 
 bool
-proxy_omits_member(const struct checking_proxy *p,
+proxy_needs_member(
     const struct control *control, const struct control_cluster_member *m)
 {
-	return (m->role == ROLE_PRIMARY ||
+	return m != NULL &&
+	       (m->role == ROLE_PRIMARY ||
 		   (m->role == ROLE_REPLICA &&
-		       control_rule(control, m->key) != RULE_MUST_NOT)) &&
-	       proxy_omits(p, m->key);
+		       control_rule(control, m->key) != RULE_MUST_NOT));
 }
 
 bool
@@ -103,35 +103,9 @@ proxy_is_in_sync(const struct checking_proxy *p, const struct control *control,
 
 	record_members(control, r->id, &it);
 	while ((m = control_next(&it)) != NULL)
-		if (proxy_omits_member(p, control, m))
+		if (proxy_needs_member(control, m) && proxy_omits(p, m->key))
 			return false;
 	return p->state == PROXY_CHECKING;
-}
-
-const char *
-proxy_checks_omitting(const void *checks, struct key server)
-{
-	const struct proxy_checks_shared *s = checks;
-
-	for (size_t i = 0; s != NULL && i < s->proxies; i++)
-		if (proxy_omits(&s->proxy[i], server))
-			return s->proxy[i].name;
-	return NULL;
-}
-
-const char *
-proxy_checks_stale(const void *checks, bool *rejected)
-{
-	const struct proxy_checks_shared *s = checks;
-	const char *name = NULL;
-
-	*rejected = false;
-	for (size_t i = 0; s != NULL && i < s->proxies && !*rejected; i++)
-		if (s->proxy[i].state != PROXY_CHECKING) {
-			name = s->proxy[i].name;
-			*rejected = s->proxy[i].state == PROXY_REJECTED;
-		}
-	return name;
 }
 
 /* ---- recording checks ---- */

@@ -38,15 +38,12 @@ struct proxy_checks_shared {
 const struct proxy_checks_shared *
 proxy_checks_ref(struct ctx *ctx, uint64_t cluster);
 
-/* Whether the member is or can become the primary, but the proxy never asks. */
-bool proxy_omits_member(const struct checking_proxy *p,
+/* Whether the proxy asks about other servers, but never about this one. */
+bool proxy_omits(const struct checking_proxy *p, struct key server);
+/* Whether the member is or can become the primary. m may be NULL. */
+bool proxy_needs_member(
     const struct control *control, const struct control_cluster_member *m);
 bool proxy_is_in_sync(const struct checking_proxy *p,
     const struct control *control, const struct control_cluster_record *r);
-/* The name of a proxy that never asks about the server, or NULL. */
-const char *proxy_checks_omitting(const void *checks, struct key server);
-/* The name of a proxy whose checks are rejected, or else have stopped; or NULL.
- */
-const char *proxy_checks_stale(const void *checks, bool *rejected);
 
 #endif

@@ -61,6 +61,15 @@ proxysql_cluster_of(
 }
 
 bool
+proxysql_omits(const struct proxysql_cluster *c, struct key server)
+{
+	for (size_t i = 0; i < c->omissions; i++)
+		if (key_eq(c->omitted[i], server))
+			return true;
+	return false;
+}
+
+bool
 proxysql_can_drain(const struct proxysql_shared *s, uint64_t id)
 {
 	const struct proxysql_cluster *c = proxysql_cluster_of(s, id, NULL);
@@ -75,21 +84,26 @@ free_shared(struct shared *s)
 	mem_free(s);
 }
 
-static void
-log_change(struct ctx *ctx, const struct proxysql_shared *before,
-    const struct routed_cluster *c)
+/* NULL: the entry of ProxySQLHostgroups is new. */
+static const struct proxysql_cluster *
+published_before(const struct proxysql_shared *before, const char *alias)
 {
-	const char *was = "";
-
 	for (size_t i = 0; before != NULL && i < before->clusters; i++)
-		if (strcmp(before->cluster[i].alias, c->alias) == 0)
-			was = before->cluster[i].problem;
-	if (strcmp(was, c->problem) == 0)
+		if (strcmp(before->cluster[i].alias, alias) == 0)
+			return &before->cluster[i];
+	return NULL;
+}
+
+static void
+log_change(struct ctx *ctx, const char *was, const struct routed_cluster *c,
+    bool observes)
+{
+	if (strcmp(was, c->problem.text) == 0)
 		return;
-	if (c->problem[0] != '\0')
-		act_log(ctx, LOG_WARNING,
-		    "Routing of cluster %s is out of date: %s", c->alias,
-		    c->problem);
+	if (c->problem.text[0] != '\0')
+		act_log(ctx, observes ? LOG_NOTICE : LOG_WARNING,
+		    "Routing of cluster %s is out of date: %s. %s", c->alias,
+		    c->problem.text, c->problem.fix);
 	else
 		act_log(ctx, LOG_NOTICE, "Routing of cluster %s is up to date",
 		    c->alias);
@@ -99,6 +113,33 @@ static bool
 observes_only(struct ctx *ctx, const struct config *config)
 {
 	return config->proxysql_observe_only || app_of(ctx)->noop;
+}
+
+/* A monitor of ProxySQL chooses the writer among its ONLINE rows. */
+static void
+list_omitted(struct proxysql_cluster *out, const struct proxysql *p,
+    const struct routed_cluster *c, struct arena *a)
+{
+	const struct proxy_monitor *m = monitor_of(p->monitors, &c->routing);
+	const struct proxy_rows *wanted = &c->routing.wanted;
+
+	/* Without a row for the primary, ProxySQL uses other host names. */
+	if (m == NULL || key_is_none(c->writer) ||
+	    !monitor_watches(m, p->runtime, c->writer))
+		return;
+	out->omitted = arena_alloc(a, (wanted->n + 1) * sizeof *out->omitted);
+	for (size_t i = 0; i < wanted->n; i++)
+		if (wanted->at[i].hostgroup == c->routing.writer_hostgroup &&
+		    !monitor_watches(m, p->runtime, wanted->at[i].key))
+			out->omitted[out->omissions++] =
+			    key_dup(wanted->at[i].key, a);
+}
+
+static struct proxy_problem
+copy_problem(struct proxy_problem problem, struct arena *a)
+{
+	return (struct proxy_problem){ arena_strdup(a, problem.text),
+		arena_strdup(a, problem.fix) };
 }
 
 static void
@@ -126,11 +167,20 @@ publish(struct proxysql *p, struct ctx *ctx, const struct config *config)
 	s->cluster = arena_alloc(a, (s->clusters + 1) * sizeof *s->cluster);
 	for (size_t i = 0; i < p->clusters; i++) {
 		const struct routed_cluster *c = &p->cluster[i];
+		const struct proxysql_cluster *old =
+		    published_before(before, c->alias);
 
 		s->cluster[i] = (struct proxysql_cluster){ c->routing.cluster,
-			arena_strdup(a, c->alias), arena_strdup(a, c->problem),
-			arena_strdup(a, c->warning), c->managed };
-		log_change(ctx, before, c);
+			arena_strdup(a, c->alias), copy_problem(c->problem, a),
+			copy_problem(c->warning, a), c->managed,
+			.follows = c->follows };
+		list_omitted(&s->cluster[i], p, c, a);
+		/* After a change of alias, only the rows name the cluster. */
+		if (c->routing.cluster == 0 && old != NULL &&
+		    p->admin.err.code != ERR_NONE)
+			s->cluster[i].id = old->id;
+		log_change(ctx, old != NULL ? old->problem.text : "", c,
+		    s->observed_only);
 	}
 	shared_unref(before);
 	board_put(ctx, BOARD_PROXY, p->address, s);
@@ -184,24 +234,29 @@ check_monitor(struct proxysql *p, struct routed_cluster *c, bool observes)
 	const struct proxy_row *stale;
 	char name[KEY_TEXT_MAX];
 
-	c->managed = c->problem[0] == '\0' && m == NULL && !observes;
-	if (m == NULL || c->problem[0] != '\0')
+	c->managed = c->routing.cluster != 0 && m == NULL && !observes;
+	if (m == NULL || c->routing.cluster == 0)
 		return;
 	if (!observes)
-		c->problem = arena_printf(a,
-		    "its hostgroups are also listed in %s%s, so orchestrator "
-		    "does not "
-		    "change them. Run adopt-proxysql, or set "
-		    "ProxySQLObserveOnly",
-		    m->loaded ? "runtime_" : "", m->table->name);
+		c->problem = (struct proxy_problem){
+			arena_printf(a,
+			    "its hostgroups are also listed in %s%s, so "
+			    "orchestrator "
+			    "does not change them",
+			    m->loaded ? "runtime_" : "", m->table->name),
+			"Run adopt-proxysql, or set ProxySQLObserveOnly"
+		};
 	stale = monitor_stale_writer(m, p->configured, p->runtime);
 	if (stale != NULL)
-		c->warning = arena_printf(a,
-		    "mysql_servers still has %s in hostgroup %u, so LOAD MYSQL "
-		    "SERVERS TO "
-		    "RUNTIME would send writes to it. Run adopt-proxysql, or "
-		    "SAVE MYSQL SERVERS FROM RUNTIME",
-		    key_text(stale->key, name), stale->hostgroup);
+		c->warning = (struct proxy_problem){
+			arena_printf(a,
+			    "mysql_servers still has %s in hostgroup %u, so "
+			    "LOAD MYSQL "
+			    "SERVERS TO RUNTIME would send writes to it",
+			    key_text(stale->key, name), stale->hostgroup),
+			"Run adopt-proxysql, or SAVE MYSQL SERVERS FROM "
+			"RUNTIME in ProxySQL"
+		};
 }
 
 static void
@@ -317,7 +372,7 @@ make_plans(struct proxysql *p)
 		const struct routed_cluster *c = &p->cluster[i];
 
 		plan[i] = (struct proxy_plan){ .obstacle = c->problem };
-		if (c->problem[0] == '\0')
+		if (c->problem.text[0] == '\0')
 			plan[i] = proxy_plan(
 			    &c->routing, p->configured, p->runtime, a);
 	}
@@ -345,12 +400,75 @@ apply_plans(struct proxysql *p, struct ctx *ctx, const struct proxy_plan *plan)
 	return changed;
 }
 
+static const char *
+admin_fix(const struct err *err)
+{
+	return err->code == ERR_DENIED
+		   ? "Check ProxySQLAdminUser and ProxySQLAdminPassword, and "
+		     "admin-admin_credentials in ProxySQL"
+		   : "Check that ProxySQL runs, and that orchestrator can "
+		     "connect to its admin interface";
+}
+
+/* Sets what is reported about the cluster, from the plan that remains. */
+static void
+conclude(struct proxysql *p, struct routed_cluster *c,
+    const struct proxy_plan *plan, bool observes)
+{
+	const struct err *err = &p->admin.err;
+	bool monitored = monitor_of(p->monitors, &c->routing) != NULL;
+
+	c->applied = c->managed && err->code == ERR_NONE &&
+		     plan->difference != NULL && plan->differences == 0;
+	if (err->code != ERR_NONE)
+		c->problem = (struct proxy_problem){
+			arena_strdup(&p->admin.arena, err->text), admin_fix(err)
+		};
+	else if (plan->differences > 0 && !plan->misroutes)
+		c->problem = (struct proxy_problem){ plan->difference[0],
+			observes
+			    ? "Correct the row, or remove ProxySQLObserveOnly "
+			      "so that orchestrator does"
+			    : "The leader corrects this within seconds. "
+			      "Otherwise, see its log" };
+	else
+		c->problem = plan->obstacle;
+
+	if (monitored)
+		c->follows =
+		    err->code == ERR_NONE ? FOLLOWS_YES : FOLLOWS_UNKNOWN;
+	else if (observes)
+		c->follows = FOLLOWS_UNKNOWN;
+	else if (err->code != ERR_NONE)
+		c->follows =
+		    err->code == ERR_DENIED ? FOLLOWS_NOT : FOLLOWS_UNKNOWN;
+	else
+		c->follows =
+		    plan->misroutes || !c->managed ? FOLLOWS_NOT : FOLLOWS_YES;
+}
+
+/* ProxySQL's monitor leaves the writer among the readers by default. */
+static void
+accept_writer_as_reader(struct proxysql *p)
+{
+	for (size_t i = 0; i < p->clusters; i++) {
+		struct proxy_row *row = p->cluster[i].routing.fallback;
+
+		if (row != NULL && row->status == PROXY_SOFT)
+			row->status = PROXY_KEEP;
+	}
+}
+
 static void
 reconcile(struct proxysql *p, struct ctx *ctx, const struct config *config)
 {
-	const struct proxy_plan *plan = make_plans(p);
-	bool writes = !observes_only(ctx, config) && raft_is_certain(ctx);
+	bool observes = observes_only(ctx, config);
+	bool writes = !observes && raft_is_certain(ctx);
+	const struct proxy_plan *plan;
 
+	if (observes)
+		accept_writer_as_reader(p);
+	plan = make_plans(p);
 	if (writes && apply_plans(p, ctx, plan)) {
 		read_servers(p);
 		plan = make_plans(p);
@@ -360,18 +478,8 @@ reconcile(struct proxysql *p, struct ctx *ctx, const struct config *config)
 		admin_run(&p->admin, "SAVE MYSQL SERVERS TO DISK");
 		p->unsaved = p->admin.err.code != ERR_NONE;
 	}
-	for (size_t i = 0; i < p->clusters; i++) {
-		struct routed_cluster *c = &p->cluster[i];
-		bool failed = p->admin.err.code != ERR_NONE;
-
-		c->applied = c->managed && !failed &&
-			     plan[i].difference != NULL &&
-			     plan[i].differences == 0;
-		c->problem =
-		    failed ? arena_strdup(&p->admin.arena, p->admin.err.text)
-		    : plan[i].differences > 0 ? plan[i].difference[0]
-					      : plan[i].obstacle;
-	}
+	for (size_t i = 0; i < p->clusters; i++)
+		conclude(p, &p->cluster[i], &plan[i], observes);
 }
 
 void
@@ -384,7 +492,9 @@ proxysql_run_pass(struct proxysql *p, struct ctx *ctx)
 		reconcile(p, ctx, c->config);
 	else
 		for (size_t i = 0; i < p->clusters; i++)
-			p->cluster[i].problem = STATE_NOT_CURRENT;
+			p->cluster[i].problem =
+			    (struct proxy_problem){ STATE_NOT_CURRENT,
+				    "Ask the leader" };
 	publish(p, ctx, c->config);
 	p->next_pass = mono_add(act_now(ctx),
 	    p->admin.err.code == ERR_NONE || p->admin.err.code == ERR_DENIED ||
@@ -407,7 +517,8 @@ answer_drain(struct proxysql *p, struct ctx *ctx, struct drain *d)
 	uint64_t used;
 
 	if (c == NULL || !c->applied)
-		error = c != NULL ? c->problem : "the server is not its writer";
+		error = c != NULL ? c->problem.text
+				  : "the server is not its writer";
 	else if ((used = admin_connections_used(
 		      &p->admin, c->routing.writer_hostgroup)) == 0)
 		error = p->admin.err.code != ERR_NONE ? p->admin.err.text : "";
@@ -519,8 +630,9 @@ init(void *self, struct ctx *ctx, const void *arg)
 
 	p->address =
 	    mem_strdup(c->config->proxysql_admin_addresses.item[which->index]);
-	shared_unref(c);
 	arena_init(&p->admin.arena);
+	publish(p, ctx, c->config);
+	shared_unref(c);
 	act_after(ctx, TICK_EVERY, proxysql_tick);
 }
 

@@ -8,6 +8,11 @@
 #define ORC_ACTORS_ROUTING_PROXYSQL_H
 
 #include "actors/app.h"
+#include "actors/routing/proxysql_plan.h"
+
+#define PROXYSQL_OMITS_FIX                                                   \
+	"Add the server to the reader hostgroup with status ONLINE, or run " \
+	"adopt-proxysql"
 
 extern const struct actor_class proxysql_class;
 
@@ -15,12 +20,19 @@ struct proxysql_arg {
 	size_t index; /* in ProxySQLAdminAddresses */
 };
 
+/* Whether a proxy would send writes to a new primary. */
+enum proxy_follows { FOLLOWS_YES, FOLLOWS_UNKNOWN, FOLLOWS_NOT };
+
 struct proxysql_cluster {
-	uint64_t id;	     /* 0: the alias names no cluster */
-	const char *alias;   /* as in ProxySQLHostgroups */
-	const char *problem; /* "": in sync */
-	const char *warning; /* about the configuration; "": none */
-	bool managed;	     /* orchestrator may change its rows */
+	uint64_t id;		      /* 0: the alias names no cluster */
+	const char *alias;	      /* as in ProxySQLHostgroups */
+	struct proxy_problem problem; /* why it is not in sync */
+	struct proxy_problem warning; /* about the configuration */
+	bool managed;		      /* orchestrator may change its rows */
+	enum proxy_follows follows;
+	struct key *omitted; /* members that its own monitor would not make the
+				writer */
+	size_t omissions;
 };
 
 /* BOARD_PROXY, by admin address */
@@ -39,6 +51,8 @@ struct proxysql_shared {
 /* NULL: the proxy does not route that cluster. s and alias may be NULL. */
 const struct proxysql_cluster *proxysql_cluster_of(
     const struct proxysql_shared *s, uint64_t id, const char *alias);
+
+bool proxysql_omits(const struct proxysql_cluster *c, struct key server);
 
 /* Whether a switchover of the cluster can drain that proxy. s may be NULL. */
 bool proxysql_can_drain(const struct proxysql_shared *s, uint64_t id);

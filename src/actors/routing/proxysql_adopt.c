@@ -105,8 +105,9 @@ adopt(struct adoption *d, const struct config *config)
 	struct proxy_plan plan = proxy_plan(
 	    &d->cluster->routing, p->configured, p->runtime, &p->admin.arena);
 
-	if (plan.obstacle[0] != '\0') {
-		err_set(&d->err, ERR_INVALID, "%s", plan.obstacle);
+	if (plan.obstacle.text[0] != '\0') {
+		err_set(&d->err, ERR_INVALID, "%s",
+		    proxy_problem_text(plan.obstacle, &p->admin.arena));
 		return;
 	}
 	/* The monitor stays in charge if one of these fails. */

@@ -40,6 +40,18 @@ monitor_of(struct proxy_monitors all, const struct proxy_routing *routing)
 	return NULL;
 }
 
+bool
+monitor_watches(
+    const struct proxy_monitor *m, struct proxy_rows runtime, struct key server)
+{
+	for (size_t i = 0; i < runtime.n; i++)
+		if (uses(m, runtime.at[i].hostgroup) &&
+		    runtime.at[i].status == PROXY_ONLINE &&
+		    key_eq(runtime.at[i].key, server))
+			return true;
+	return false;
+}
+
 /* The other table has the server only in other hostgroups of the monitor. */
 static bool
 has_moved(const struct proxy_monitor *m, const struct proxy_row *row,

@@ -51,4 +51,8 @@ monitor_keep_moves(const struct proxy_monitor *m, struct proxy_rows configured,
 const struct proxy_row *monitor_stale_writer(const struct proxy_monitor *m,
     struct proxy_rows configured, struct proxy_rows runtime);
 
+/* Whether the server has a row that the monitor would make the writer. */
+bool monitor_watches(const struct proxy_monitor *m, struct proxy_rows runtime,
+    struct key server);
+
 #endif

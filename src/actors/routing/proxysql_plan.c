@@ -27,6 +27,14 @@ struct planner {
 };
 
 const char *
+proxy_problem_text(struct proxy_problem problem, struct arena *a)
+{
+	return problem.fix[0] == '\0'
+		   ? problem.text
+		   : arena_printf(a, "%s. %s", problem.text, problem.fix);
+}
+
+const char *
 proxy_status_name(enum proxy_status status)
 {
 	static const char *const names[] = { "ONLINE", "OFFLINE_SOFT",
@@ -242,15 +250,21 @@ check_usable(struct planner *p, const struct proxy_row *wanted)
 	const struct proxy_row *live = proxy_find_row(p->runtime, wanted);
 
 	if (live == NULL || live->status != PROXY_ONLINE || is_usable(live) ||
-	    p->plan.obstacle[0] != '\0')
+	    p->plan.obstacle.text[0] != '\0')
 		return;
-	if (wanted->hostgroup == p->routing->writer_hostgroup ||
-	    (wanted == p->routing->fallback && !has_other_reader(p)))
-		p->plan.obstacle = arena_printf(p->arena,
-		    live->shunned
-			? "%s. Check that ProxySQL can connect to the server"
-			: "%s, but has weight 0. Give it a weight",
-		    describe(p, live, live->shunned ? "SHUNNED" : "ONLINE"));
+	if (wanted->hostgroup != p->routing->writer_hostgroup &&
+	    (wanted != p->routing->fallback || has_other_reader(p)))
+		return;
+	if (live->shunned)
+		p->plan.obstacle =
+		    (struct proxy_problem){ describe(p, live, "SHUNNED"),
+			    "Check that ProxySQL can connect to the server" };
+	else
+		p->plan.obstacle = (struct proxy_problem){
+			arena_printf(p->arena, "%s, but has weight 0",
+			    describe(p, live, "ONLINE")),
+			"Give the row a weight"
+		};
 }
 
 static void
@@ -278,12 +292,17 @@ plan_stranger(struct planner *p, const struct proxy_row *row)
 		    arena_printf(p->arena, "DELETE FROM mysql_servers WHERE %s",
 			where_row(p, row)));
 	} else if (row->hostgroup == p->routing->writer_hostgroup &&
-		   row->status == PROXY_ONLINE)
-		p->plan.obstacle = arena_printf(p->arena,
-		    "%s, but is not a member of the cluster and can receive "
-		    "writes. Remove the row, or use the host name that "
-		    "orchestrator shows",
-		    describe(p, row, "ONLINE"));
+		   row->status == PROXY_ONLINE) {
+		p->plan.obstacle = (struct proxy_problem){
+			arena_printf(p->arena,
+			    "%s, but is not a member of the cluster and can "
+			    "receive writes",
+			    describe(p, row, "ONLINE")),
+			"Remove the row, or use the host name that "
+			"orchestrator shows"
+		};
+		p->plan.misroutes = true;
+	}
 }
 
 static const struct proxy_row *
@@ -330,7 +349,7 @@ proxy_plan(const struct proxy_routing *routing, struct proxy_rows configured,
     struct proxy_rows runtime, struct arena *a)
 {
 	struct planner p = { routing, configured, runtime, a,
-		.plan = { .obstacle = "" } };
+		.plan = { .obstacle = PROXY_NO_PROBLEM } };
 	const size_t size =
 	    (routing->wanted.n + configured.n + 1) * sizeof(const char *);
 	const struct proxy_row *later;
@@ -340,10 +359,12 @@ proxy_plan(const struct proxy_routing *routing, struct proxy_rows configured,
 	p.guard = epoch_guard(&p);
 	later = find_later_epoch(&p);
 	if (later != NULL) {
-		p.plan.obstacle = arena_printf(a,
-		    "%s. If the state of orchestrator was reset, clear the "
-		    "comments in that hostgroup",
-		    describe(&p, later, "marked with a later epoch"));
+		p.plan.obstacle = (struct proxy_problem){
+			describe(&p, later, "marked with a later epoch"),
+			"If the state of orchestrator was reset, clear the "
+			"comments in that hostgroup"
+		};
+		p.plan.misroutes = true;
 		return p.plan;
 	}
 	p.plan.statement = arena_alloc(a, size);

@@ -45,13 +45,24 @@ struct proxy_routing {
 	struct proxy_row *fallback; /* the writer's row as a reader; or NULL */
 };
 
+/* Both texts are "" if there is no problem. */
+struct proxy_problem {
+	const char *text, *fix;
+};
+
+#define PROXY_NO_PROBLEM ((struct proxy_problem){ "", "" })
+
 struct proxy_plan {
 	const char **statement;
 	size_t statements;
 	const char **difference; /* from the runtime table */
 	size_t differences;
-	const char *obstacle; /* needs an operator; "": none */
+	struct proxy_problem obstacle; /* needs an operator */
+	bool misroutes; /* the obstacle would outlast a change of the primary */
 };
+
+/* The text and the fix as sentences; "" if there is no problem. */
+const char *proxy_problem_text(struct proxy_problem problem, struct arena *a);
 
 const char *proxy_status_name(enum proxy_status status);
 /* SHUNNED is ProxySQL's own temporary state of an ONLINE server. */

@@ -12,6 +12,9 @@
 #include "actors/routing/readers.h"
 #include "actors/world_board.h"
 
+#define ALIAS_FIX \
+	"Correct ProxySQLHostgroups, or the alias with set-cluster-alias"
+
 struct alias_search {
 	const struct control *control;
 	struct routed_cluster *cluster;
@@ -136,7 +139,7 @@ fill_cluster(struct routed_cluster *out, struct ctx *ctx, struct arena *a)
 	    world_board_open_record(&b, ctx, out->routing.cluster);
 
 	if (r != NULL) {
-		out->problem = "";
+		out->problem = PROXY_NO_PROBLEM;
 		out->revision = r->revision;
 		out->writer = key_dup(routing_writer(b.control->control, r), a);
 		out->routing.epoch = r->epoch;
@@ -168,7 +171,7 @@ routed_clusters(struct ctx *ctx, const struct config *config,
 		struct routed_cluster *c = &s.cluster[i];
 
 		*c = (struct routed_cluster){ arena_strdup(a, map->item[i].key),
-			.warning = "", .writer = KEY_NONE };
+			.warning = PROXY_NO_PROBLEM, .writer = KEY_NONE };
 		config_parse_hostgroups(map->item[i].value,
 		    &c->routing.writer_hostgroup, &c->routing.reader_hostgroup);
 		s.ambiguous[i] = false;
@@ -177,22 +180,28 @@ routed_clusters(struct ctx *ctx, const struct config *config,
 	for (size_t i = 0; i < s.n; i++) {
 		struct routed_cluster *c = &s.cluster[i];
 
-		c->problem = s.ambiguous[i] ? "several clusters have this "
-					      "alias. Use set-cluster-alias"
-					    : "no known cluster has this alias";
+		c->problem = (struct proxy_problem){
+			s.ambiguous[i] ? "several clusters have this alias"
+				       : "no known cluster has this alias",
+			ALIAS_FIX
+		};
 		if (s.ambiguous[i] || c->routing.cluster == 0) {
 			c->routing.cluster =
 			    marked_cluster(s.control, c, configured);
 			if (c->routing.cluster != 0)
-				c->warning = arena_printf(a,
-				    "ProxySQLHostgroups names the alias %s, "
-				    "which %s. The hostgroups "
-				    "still follow cluster id:%" PRIu64
-				    ". Correct the alias or ProxySQLHostgroups",
-				    c->alias,
-				    s.ambiguous[i] ? "several clusters have"
-						   : "no cluster has",
-				    c->routing.cluster);
+				c->warning = (struct proxy_problem){
+					arena_printf(a,
+					    "ProxySQLHostgroups names the "
+					    "alias %s, "
+					    "which %s. The hostgroups "
+					    "still follow cluster id:%" PRIu64,
+					    c->alias,
+					    s.ambiguous[i]
+						? "several clusters have"
+						: "no cluster has",
+					    c->routing.cluster),
+					ALIAS_FIX
+				};
 		}
 		if (c->routing.cluster != 0)
 			fill_cluster(c, ctx, a);

@@ -3,13 +3,13 @@
 #ifndef ORC_ACTORS_ROUTING_PROXYSQL_ROUTING_H
 #define ORC_ACTORS_ROUTING_PROXYSQL_ROUTING_H
 
-#include "actors/app.h"
-#include "actors/routing/proxysql_plan.h"
+#include "actors/routing/proxysql.h"
 
 struct routed_cluster {
-	const char *alias;   /* as in ProxySQLHostgroups */
-	const char *problem; /* "": none. If routing.cluster is 0, why */
-	const char *warning; /* about the configuration; "": none */
+	const char *alias;	      /* as in ProxySQLHostgroups */
+	struct proxy_problem problem; /* if routing.cluster is 0, why */
+	struct proxy_problem warning; /* about the configuration */
+	enum proxy_follows follows;
 	struct proxy_routing routing;
 	uint64_t revision; /* of the cluster record */
 	struct key writer; /* KEY_NONE during a promotion */

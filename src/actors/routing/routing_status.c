@@ -4,31 +4,57 @@
 
 #include "actors/routing/routing_status.h"
 
-#include "actors/routing/proxy_checks.h"
-#include "actors/routing/proxysql.h"
+#include "actors/routing/cluster_proxies.h"
+
+/* It is a warning for the primary and the successor. */
+static void
+add_omission(struct forecast *f, const struct control_cluster_record *r,
+    struct key server, const char *proxy, const char *fix)
+{
+	bool writes = key_eq(server, r->primary);
+	struct forecast_concern *c =
+	    forecast_add(f, CONCERN_PROXY_OMITS, server,
+		arena_printf(&f->arena, "is not checked by %s, which %s", proxy,
+		    writes ? "therefore has no writer"
+			   : "would have no writer after its promotion"),
+		fix);
+
+	if (writes || (f->planned && key_eq(server, f->plan.chosen)))
+		c->severity = SEVERITY_WARNING;
+}
 
 static void
-add_proxysql(struct forecast *f, const char *address,
-    const struct proxysql_shared *s, uint64_t id)
+add_proxysql(struct forecast *f, const struct cluster_proxysql *p,
+    const struct world *w, const struct control_cluster_record *r)
 {
-	const struct proxysql_cluster *c = proxysql_cluster_of(s, id, f->alias);
+	const struct proxysql_cluster *c = p->cluster;
 	struct arena *a = &f->arena;
+	const char *name = arena_printf(a, "ProxySQL %s", p->address);
 
-	if (c == NULL)
-		return;
-	if (c->problem[0] != '\0')
+	if (c->follows == FOLLOWS_NOT)
 		forecast_add(f, CONCERN_PROXYSQL, KEY_NONE,
-		    arena_printf(a, "ProxySQL %s is out of date: %s", address,
-			c->problem),
-		    "");
-	if (c->warning[0] != '\0')
+		    arena_printf(a, "%s would not follow a new primary: %s",
+			name, c->problem.text),
+		    c->problem.fix)
+		    ->severity = SEVERITY_WARNING;
+	else if (c->problem.text[0] != '\0')
+		forecast_add(f, CONCERN_PROXYSQL, KEY_NONE,
+		    arena_printf(
+			a, "%s is out of date: %s", name, c->problem.text),
+		    c->problem.fix);
+	for (size_t i = 0; r != NULL && i < c->omissions; i++)
+		if (proxy_needs_member(
+			w->control, record_member(w->control, c->omitted[i])))
+			add_omission(f, r, c->omitted[i],
+			    arena_printf(a, "the monitor of %s", name),
+			    PROXYSQL_OMITS_FIX);
+	if (c->warning.text[0] != '\0')
 		forecast_add(f, CONCERN_PROXYSQL_SETTINGS, KEY_NONE,
-		    arena_printf(a, "ProxySQL %s: %s", address, c->warning),
-		    "Correct what the message names");
-	for (size_t i = 0; i < s->settings; i++)
+		    arena_printf(a, "%s: %s", name, c->warning.text),
+		    c->warning.fix);
+	for (size_t i = 0; p->shared != NULL && i < p->shared->settings; i++)
 		forecast_add(f, CONCERN_PROXYSQL_SETTINGS, KEY_NONE,
-		    arena_printf(a, "ProxySQL %s: %s", address, s->setting[i]),
-		    "");
+		    arena_printf(a, "%s: %s", name, p->shared->setting[i]), "");
 }
 
 static void
@@ -39,22 +65,9 @@ add_omissions(struct forecast *f, const struct checking_proxy *p,
 	struct control_iter it;
 
 	record_members(w->control, r->id, &it);
-	while ((m = control_next(&it)) != NULL) {
-		bool writes = key_eq(m->key, r->primary);
-		bool is_next = f->planned && key_eq(m->key, f->plan.chosen);
-		struct forecast_concern *c;
-
-		if (!proxy_omits_member(p, w->control, m))
-			continue;
-		c = forecast_add(f, CONCERN_PROXY_OMITS, m->key,
-		    arena_printf(&f->arena, "is not checked by %s, which %s",
-			p->name,
-			writes ? "therefore has no writer"
-			       : "would have no writer after its promotion"),
-		    "");
-		if (writes || is_next)
-			c->severity = SEVERITY_WARNING;
-	}
+	while ((m = control_next(&it)) != NULL)
+		if (proxy_needs_member(w->control, m) && proxy_omits(p, m->key))
+			add_omission(f, r, m->key, p->name, "");
 }
 
 static void
@@ -89,21 +102,14 @@ void
 routing_add_conditions(struct forecast *f, struct ctx *ctx,
     const struct world *w, const struct control_cluster_record *r)
 {
-	const struct config_shared *config = config_ref(ctx);
-	const struct str_list *all = &config->config->proxysql_admin_addresses;
-	const struct proxy_checks_shared *checks =
-	    r != NULL ? proxy_checks_ref(ctx, r->id) : NULL;
+	struct cluster_proxies p;
 
-	for (size_t i = 0; i < all->count; i++) {
-		const struct proxysql_shared *s =
-		    board_get(ctx, BOARD_PROXY, all->item[i]);
-
-		add_proxysql(f, all->item[i], s, r != NULL ? r->id : 0);
-		shared_unref(s);
-	}
-	for (size_t i = 0; checks != NULL && i < checks->proxies; i++)
-		add_load_balancer(f, &checks->proxy[i], w, r);
+	cluster_proxies_open(&p, ctx, r != NULL ? r->id : 0, f->alias);
+	for (size_t i = 0; i < p.proxysqls; i++)
+		add_proxysql(f, &p.proxysql[i], w, r);
+	for (size_t i = 0;
+	     r != NULL && p.checks != NULL && i < p.checks->proxies; i++)
+		add_load_balancer(f, &p.checks->proxy[i], w, r);
 	f->fails_over &= forecast_obstacle(f, DIMENSION_FAILOVER) == NULL;
-	shared_unref(checks);
-	shared_unref(config);
+	cluster_proxies_close(&p);
 }

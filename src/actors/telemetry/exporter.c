@@ -148,7 +148,7 @@ write_proxy(void *arg, const char *address, void *shared)
 		if (s->observed_only)
 			prom_label(arg, "mode", "observe");
 		prom_label(arg, "alias", s->cluster[i].alias);
-		prom_value(arg, s->cluster[i].problem[0] == '\0');
+		prom_value(arg, s->cluster[i].problem.text[0] == '\0');
 	}
 }
 

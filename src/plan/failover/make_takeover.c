@@ -128,29 +128,22 @@ check_errant(struct takeover *k, const char *errant)
 	    may_is_mariadb(k->t->in) ? "" : "gtid-errant-inject-empty or ");
 }
 
-/* A proxy that does not know the candidate would be left without a writer. */
+/* The clients of a proxy that does not follow would be left without a writer. */
 static enum err_code
 check_proxies(struct takeover *k)
 {
 	const struct world *w = k->m->w;
-	const char *proxy = w->proxy_without == NULL ? NULL :
-	    w->proxy_without(w->proxy_arg, k->t->in->key);
-	bool rejected = false;
-	const char *stale = w->proxy_stale == NULL ? NULL :
-	    w->proxy_stale(w->proxy_arg, &rejected);
+	struct proxy_risks risks = { 0 };
 
-	if (rejected && !k->m->r->force)
-		return NO(k, "%s would not follow the switchover, because its checks "
-		    "are rejected. Correct its configuration and reload it, or add "
-		    "--force (API: force=true)", stale);
-	if (stale != NULL)
-		plan_warn(k->m->p, "%s may not follow the switchover, because its "
-		    "checks %s", stale, rejected ? "are rejected" : "have stopped");
-	if (proxy == NULL || k->m->r->force)
-		return ERR_NONE;
-	return NO(k, "%s does not check %s, and would have no writer after the "
-	    "switchover. Generate its configuration again and reload it, or add "
-	    "--force (API: force=true)", proxy, name(k, k->t));
+	if (w->proxy_risks != NULL)
+		risks = w->proxy_risks(w->proxy_arg, k->t->in->key, &k->m->p->arena);
+	for (size_t i = 0; i < risks.n; i++) {
+		if (risks.at[i].certain && !k->m->r->force)
+			return NO(k, "%.440s. To switch over anyway, add --force "
+			    "(API: force=true)", risks.at[i].text);
+		plan_warn(k->m->p, "%s", risks.at[i].text);
+	}
+	return ERR_NONE;
 }
 
 /* It is named; or there is one only; or the best is wanted. */

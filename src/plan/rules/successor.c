@@ -295,8 +295,8 @@ rate(const struct choosing *c, struct rated *r, size_t i)
 	r->rank[RANK_FULL] = preflight_is_full(c->s->w, r->m);
 	r->rank[RANK_NO_PLUGIN] = old->semi_sync_source_enabled &&
 	    !in->semi_sync_available;
-	r->rank[RANK_UNROUTED] = c->s->w->proxy_without != NULL &&
-	    c->s->w->proxy_without(c->s->w->proxy_arg, in->key) != NULL;
+	r->rank[RANK_UNROUTED] = c->s->w->proxy_omits != NULL &&
+	    c->s->w->proxy_omits(c->s->w->proxy_arg, in->key);
 	r->rank[RANK_DOWNTIMED] = is_downtimed(c, in->key);
 	r->rank[RANK_LATE] = note_lags((struct nullint){ lag_of(r), true },
 	    in->sql_delay, c->s->w->policy->maintenance_lag);
