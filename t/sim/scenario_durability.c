@@ -333,6 +333,30 @@ another_data_center(struct scene *s)
 	EXPECT(s, scene_is_primary(s, s->c) && !scene_follows(s->b, s->a));
 }
 
+/* MariaDB would discard the relay log if the I/O thread had been stopped. */
+static void
+applier_fails_then_primary(struct scene *s)
+{
+	struct model_session session;
+	struct model_result result;
+	struct buf rows = { 0 };
+
+	begin_pair(s);
+	model_fail(s->b, MODEL_APPLIER, 1062, "Duplicate entry");
+	write_for(s, 2000);
+	scene_kill(s->a);
+	write_for(s, 3000);
+	EXPECT(s, s->b->read_only);
+	model_session_init(&session);
+	model_query(s->st->world, s->b, &session, stage_now(s->st),
+	    s->b->mariadb ? "START SLAVE SQL_THREAD"
+			  : "START REPLICA SQL_THREAD",
+	    &rows, &result);
+	buf_fini(&rows);
+	write_for(s, 15000);
+	EXPECT(s, scene_is_primary(s, s->b) && has_commits(s->b, s->a));
+}
+
 static void
 die_after_statement(struct stage *st, unsigned n, struct model_server *server)
 {
@@ -377,6 +401,8 @@ const struct scenario durability_scenarios[] = {
 	    "", ALONE "\"RecoverNonWriteableMaster\": true, ", true },
 	{ "a pair goes on without its primary", pair_loses_primary,
 	    "confirm_before_alone", ALONE, true },
+	{ "a refused failover keeps the relay log of a broken replica",
+	    applier_fails_then_primary, "", ALONE, true },
 	{ "a pair goes on while its replica is frozen",
 	    pair_with_frozen_replica, "", ALONE, true },
 	{ "a removed replica that reconnects is recorded again",

@@ -873,6 +873,8 @@ make_replace(struct making *m, const struct make_other *co)
 		    co != NULL ? "co-primary" : "primary",
 		    make_name(m, m->r->server));
 		code = check_old(&f);
+		if (code == ERR_NONE)
+			code = promise_check_before_stop(&f, stop_all);
 		return code != ERR_NONE ? code : stop_all(&f);
 	case 1: return choose(&f);
 	case 2:

@@ -40,6 +40,12 @@ enum err_code promise_check(const struct failover *f,
     const struct succession *s);
 enum err_code promise_check_heirs(const struct failover *f,
     const struct heirs *h);
+/*
+ * Stopping the last thread of a MariaDB replica cannot be rolled back: any START
+ * would discard its relay log. Returns a refusal that would follow stop_all().
+ */
+enum err_code promise_check_before_stop(const struct failover *f,
+    enum err_code (*stop_all)(struct failover *));
 /* Fills plan.loss, too; t is the successor. */
 enum err_code promise_check_loss(const struct failover *f,
     const struct member *t);

@@ -81,3 +81,30 @@ promise_check_stranded(
 	}
 	return ERR_NONE;
 }
+
+enum err_code
+promise_check_before_stop(
+    const struct failover *f, enum err_code (*stop_all)(struct failover *))
+{
+	struct making m = *f->m;
+	struct failover trial = *f;
+	enum err_code code;
+	bool strands = false;
+	struct plan plan;
+
+	for (size_t i = 0; i < f->list.n; i++)
+		strands |= world_is_fresh(m.w, f->list.at[i]) &&
+			   relay_log_needs_receiver(f->list.at[i]->in);
+	if (!strands)
+		return ERR_NONE;
+	plan_init(&plan);
+	plan.way = m.p->way;
+	m.p = &plan;
+	trial.m = &m;
+	code = stop_all(&trial);
+	if (code == ERR_NONE)
+		code = plan_make(
+		    &plan, m.r, plan_foresee(&plan, m.w, &plan.arena), m.err);
+	plan_fini(&plan);
+	return code;
+}

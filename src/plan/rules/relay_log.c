@@ -56,6 +56,14 @@ relay_log_needs_applier(const struct world *w, const struct instance *in)
 	       relay_log_is_volatile(in) && !relay_log_has_copy(w, in);
 }
 
+bool
+relay_log_needs_receiver(const struct instance *in)
+{
+	return in->io_state > THREAD_STOPPED &&
+	       in->sql_state == THREAD_STOPPED &&
+	       in->last_sql_error[0] != '\0' && relay_log_is_volatile(in);
+}
+
 const struct instance *
 relay_log_discarded(const struct instance *in, struct arena *a)
 {

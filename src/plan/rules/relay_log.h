@@ -30,6 +30,9 @@ bool relay_log_has_copy(const struct world *w, const struct instance *in);
  */
 bool relay_log_needs_applier(const struct world *w, const struct instance *in);
 
+/* Its applier has failed, so only the running receiver keeps the relay log. */
+bool relay_log_needs_receiver(const struct instance *in);
+
 /* "in" as it is after it has discarded its relay log; allocated in a. */
 const struct instance *
 relay_log_discarded(const struct instance *in, struct arena *a);
