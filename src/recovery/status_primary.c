@@ -202,7 +202,8 @@ check_unreachable(struct status *s)
 	/* The health check of a stalled server can hang; that of its commits
 	 * not. */
 	if (facts != NULL && facts->commits_hang &&
-	    (facts->sight != SIGHT_GONE || analysis_is_heard(facts))) {
+	    (facts->sight != SIGHT_GONE || analysis_is_heard(facts) ||
+		facts->valid == 0)) {
 		add_primary_stalled(s);
 		return;
 	}

@@ -96,14 +96,15 @@ note_stall(struct inst *in, struct ctx *ctx, bool stalled)
 		instance_send_report(in, ctx, NULL, false);
 }
 
-/* Clients write to it, and others replicate that. */
+/* Clients write to it, and it has replicas, or has lost them since it was watched. */
 static bool
 is_source(const struct inst *in)
 {
 	const struct instance *raw = in->told.raw;
 
 	return raw != NULL && raw->log_bin && !raw->read_only &&
-	    raw->replicas.n > 0;
+	    (raw->replicas.n > 0 ||
+		(in->commits.moved.us != 0 && !instance_is_replica(raw)));
 }
 
 /* Its log went on since the last probe. */
