@@ -137,6 +137,10 @@ failure_delay_left(const struct failure *f, wall_t now)
 	    stall_state(f->control->control, f->key) == STALL_ISOLATED ||
 	    !(f->an->facts.primary || f->an->facts.co_primary))
 		return DUR_ZERO;
+	/* A server that is back counts as gone until its health check has ended. */
+	if (f->m->health.unavailable_since.us == 0 &&
+	    f->an->facts.sight != SIGHT_GONE)
+		return DUR_ZERO;
 	return outage_delay_left(&f->m->health,
 	    DUR_MS(f->config->config->failover_delay_milliseconds), now);
 }

@@ -106,13 +106,15 @@ has_leader(struct ctx *ctx)
 }
 
 static dur_t
-time_to_notice_hang(const struct config *c)
+time_to_notice_hang(const struct config *c, const struct control *control)
 {
 	dur_t delay = DUR_MS(c->failover_delay_milliseconds);
 
 	if (delay.us != 0)
 		return outage_expected_for_hang(
-		    delay, DUR_S(c->instance_poll_seconds));
+		    delay, outage_heartbeat_period(delay,
+			       DUR_S(c->instance_poll_seconds),
+			       control_count(control, CONTROL_cluster_record)));
 	return DUR_US(NOTICED.us + HANGS.us +
 		      DUR_S(c->instance_poll_seconds).us / 2 +
 		      DUR_S(c->reasonable_instance_check_seconds).us);
@@ -225,7 +227,7 @@ open_topology(struct outlook *o, struct ctx *ctx,
 		.noticed =
 		    DUR_US(NOTICED.us +
 			   DUR_MS(config->failover_delay_milliseconds).us),
-		.patience = time_to_notice_hang(config),
+		.patience = time_to_notice_hang(config, w->control),
 		.judge = judge,
 		.judge_arg = o });
 	routing_add_conditions(&o->f, ctx, w, r);

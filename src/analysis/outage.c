@@ -14,11 +14,11 @@
 #define CHECK_AHEAD DUR_MS(700)
 #define CONNECTION_ATTEMPT DUR_S(1)
 #define CHECK_EARLIEST DUR_MS(150)
+#define PERIOD_SHORTEST DUR_MS(100)
 #define PERIOD_SHORT DUR_MS(250)
 #define PERIOD_LONG DUR_MS(500)
-/* Two heartbeats divide the second between frequent polls; a third would be
- * wasted. */
-#define PERIOD_BETWEEN_POLLS DUR_MS(400)
+/* Between those limits, a node sends at most 500 heartbeats per second. */
+#define PERIOD_PER_CLUSTER DUR_MS(2)
 #define FREQUENT_POLL DUR_S(1)
 #define LONG_DELAY DUR_S(1)
 
@@ -35,7 +35,7 @@ outage_delay_left(const struct health *h, dur_t delay, wall_t now)
 {
 	int64_t left = delay.us + ANSWER_MARGIN.us - outage_length(h, now).us;
 
-	if (delay.us == 0 || h->unavailable_since.us == 0 || left < 0)
+	if (delay.us == 0 || left < 0)
 		return DUR_ZERO;
 	return DUR_US(left);
 }
@@ -49,19 +49,24 @@ outage_check_after(dur_t delay)
 }
 
 dur_t
-outage_heartbeat_period(dur_t delay, dur_t poll)
+outage_heartbeat_period(dur_t delay, dur_t poll, size_t clusters)
 {
+	dur_t period = { PERIOD_PER_CLUSTER.us * (int64_t)clusters };
+	dur_t longest =
+	    poll.us <= FREQUENT_POLL.us ? PERIOD_LONG : PERIOD_SHORT;
+
 	if (delay.us >= LONG_DELAY.us)
 		return PERIOD_LONG;
-	return poll.us <= FREQUENT_POLL.us ? PERIOD_BETWEEN_POLLS
-					   : PERIOD_SHORT;
+	if (period.us < PERIOD_SHORTEST.us)
+		return PERIOD_SHORTEST;
+	return period.us < longest.us ? period : longest;
 }
 
 dur_t
-outage_expected_for_hang(dur_t delay, dur_t poll)
+outage_expected_for_hang(dur_t delay, dur_t period)
 {
-	return DUR_US(outage_heartbeat_period(delay, poll).us / 2 +
-		      outage_check_after(delay).us + CONNECTION_ATTEMPT.us);
+	return DUR_US(period.us / 2 + outage_check_after(delay).us +
+		      CONNECTION_ATTEMPT.us);
 }
 
 dur_t

@@ -14,7 +14,10 @@
 /* Zero if the server is available. */
 dur_t outage_length(const struct health *h, wall_t now);
 
-/* The time until the delay allows a failover; zero: it does. */
+/*
+ * The time until the delay allows a failover; zero: it does. A server that has
+ * answered since it failed has the whole delay left.
+ */
 dur_t outage_delay_left(const struct health *h, dur_t delay, wall_t now);
 
 /* The length of an outage at which the reconnect check of the replicas starts.
@@ -22,11 +25,11 @@ dur_t outage_delay_left(const struct health *h, dur_t delay, wall_t now);
 dur_t outage_check_after(dur_t delay);
 
 /* The longest time between two statements to the primary; polls count too. */
-dur_t outage_heartbeat_period(dur_t delay, dur_t poll);
+dur_t outage_heartbeat_period(dur_t delay, dur_t poll, size_t clusters);
 
 /* The mean time from a hang until the I/O threads of MySQL replicas have
  * stopped. */
-dur_t outage_expected_for_hang(dur_t delay, dur_t poll);
+dur_t outage_expected_for_hang(dur_t delay, dur_t period);
 
 /* After how long an unanswered statement is a hang; at most "usual". */
 dur_t outage_patience(const struct health *h, dur_t usual);

@@ -50,7 +50,7 @@ hang(struct scene *s, dur_t delay)
 {
 	stage_run(s->st, phase);
 	model_freeze(s->a);
-	expect_failover(s, delay, DUR_MS(1400));
+	expect_failover(s, delay, DUR_S(1));
 }
 
 static void
@@ -81,6 +81,18 @@ restart_within_delay(struct scene *s)
 	stage_run(s->st, DUR_MS(2990));
 	scene_restart(s, s->a, false);
 	scene_run(s, 10);
+	EXPECT(s, !has_recovery(s));
+}
+
+/* Until its first health check has ended, it still counts as failed. */
+static void
+slow_return_within_delay(struct scene *s)
+{
+	scene_kill(s->a);
+	stage_run(s->st, DUR_US(1000000 + phase.us));
+	s->a->latency = DUR_MS(700);
+	scene_restart(s, s->a, false);
+	scene_run(s, 30);
 	EXPECT(s, !has_recovery(s));
 }
 
@@ -213,6 +225,8 @@ main(void)
 		    false },
 		{ "a restart within the delay is no failure",
 		    restart_within_delay, "", DELAY(3000), false },
+		{ "also if the server answers slowly at first",
+		    slow_return_within_delay, "", DELAY(15000), false },
 		{ "nor are freezes just below the shortest delay",
 		    short_freezes, "", DELAY(500), true },
 		{ "or below a long one", long_freezes, "", DELAY(20000), true },

@@ -42,13 +42,6 @@ time_until(struct ctx *ctx, mono_t due)
 }
 
 static dur_t
-period(const struct inst *in)
-{
-	return outage_heartbeat_period(in->health.failover_delay,
-	    DUR_S(in->config->config->instance_poll_seconds));
-}
-
-static dur_t
 heartbeat_limit(const struct inst *in)
 {
 	dur_t delay = in->health.failover_delay;
@@ -126,23 +119,22 @@ instance_note_answer(struct inst *in, struct ctx *ctx)
 /* ---- the heartbeat ---- */
 
 static bool
-is_primary(const struct inst *in, struct ctx *ctx)
+is_primary(const struct inst *in, const struct control *c)
 {
-	const struct control_shared *c = control_shared_ref(ctx);
 	const struct control_cluster_member *m =
-	    record_member(c->control, instance_filed_key(in));
-	bool primary = m == NULL || m->role == ROLE_RELEASED
-			   ? !instance_is_replica(in->told.raw)
-			   : m->role == ROLE_PRIMARY;
+	    record_member(c, instance_filed_key(in));
 
-	shared_unref(c);
-	return primary;
+	return m == NULL || m->role == ROLE_RELEASED
+		   ? !instance_is_replica(in->told.raw)
+		   : m->role == ROLE_PRIMARY;
 }
 
+/* Returns the failover delay of this server, and sets the heartbeat period. */
 static dur_t
-configured_delay(const struct inst *in, struct ctx *ctx)
+read_policy(struct inst *in, struct ctx *ctx)
 {
 	const struct instance *raw = in->told.raw;
+	const struct control_shared *control;
 	const struct config_shared *c;
 	dur_t delay;
 
@@ -152,7 +144,16 @@ configured_delay(const struct inst *in, struct ctx *ctx)
 	c = cluster_config_ref(ctx, instance_filed_key(in));
 	delay = DUR_MS(c->config->failover_delay_milliseconds);
 	shared_unref(c);
-	return delay.us != 0 && is_primary(in, ctx) ? delay : DUR_ZERO;
+	if (delay.us == 0)
+		return DUR_ZERO;
+	control = control_shared_ref(ctx);
+	in->heartbeat.period = outage_heartbeat_period(delay,
+	    DUR_S(in->config->config->instance_poll_seconds),
+	    control_count(control->control, CONTROL_cluster_record));
+	if (!is_primary(in, control->control))
+		delay = DUR_ZERO;
+	shared_unref(control);
+	return delay;
 }
 
 /*
@@ -165,7 +166,8 @@ arm_for_failed(struct inst *in, struct ctx *ctx)
 	dur_t delay = in->health.failover_delay;
 	dur_t left = { delay.us -
 		       outage_length(&in->health, act_wall(ctx)).us };
-	dur_t pause = in->health.error_code == ERR_TIMEOUT ? SLOT : period(in);
+	dur_t pause =
+	    in->health.error_code == ERR_TIMEOUT ? SLOT : in->heartbeat.period;
 
 	if (in->health.unavailable_since.us != 0 && left.us > 0)
 		in->slow = act_after(ctx, shorter(left, pause), probe_slow);
@@ -175,7 +177,7 @@ static void
 arm(struct inst *in, struct ctx *ctx)
 {
 	dur_t delay = in->health.failover_delay;
-	mono_t due = in->heartbeat.sent;
+	mono_t due = in->heartbeat.sent, poll = in->next_poll;
 
 	act_cancel(ctx, &in->slow);
 	if (delay.us == 0)
@@ -187,8 +189,13 @@ arm(struct inst *in, struct ctx *ctx)
 	if (in->heartbeat.serial != 0) {
 		due = mono_add(due, heartbeat_limit(in));
 	} else {
-		due = mono_add(due, period(in));
+		/* The nearest slot, but none just before the next poll. */
+		due = mono_add(due, in->heartbeat.period);
+		due.us += SLOT.us / 2;
 		due.us -= due.us % SLOT.us;
+		if (due.us < poll.us &&
+		    due.us > poll.us - in->heartbeat.period.us / 4)
+			due = mono_add(poll, SLOT);
 	}
 	in->slow = act_after(ctx, time_until(ctx, due), probe_slow);
 }
@@ -196,7 +203,7 @@ arm(struct inst *in, struct ctx *ctx)
 void
 instance_plan_heartbeat(struct inst *in, struct ctx *ctx)
 {
-	dur_t delay = configured_delay(in, ctx);
+	dur_t delay = read_policy(in, ctx);
 
 	if (delay.us != in->health.failover_delay.us) {
 		in->health.failover_delay = delay;

@@ -73,6 +73,7 @@ instance_next_tick(struct inst *in, struct ctx *ctx, const struct config *c)
 		    schedule_next(&s, in->base, now, in->health.failures);
 	}
 	at = schedule_poll_time(&s, in->base, act_random(ctx));
+	in->next_poll = at;
 	in->tick = act_after(ctx, mono_sub(at, now), probe_tick);
 }
 

@@ -73,6 +73,7 @@ struct inst {
 	wall_t attempted; /* when it began, for health once it is asked */
 
 	mono_t base; /* of the schedule */
+	mono_t next_poll; /* when the tick is due */
 	timer_ref tick, slow;
 	struct health health;
 	uint32_t health_told; /* what of it makes news, at the last report */
@@ -130,6 +131,7 @@ struct inst {
 	struct {
 		uint32_t serial; /* of the unanswered one; 0: none */
 		mono_t sent;	 /* the last one, or the last probe */
+		dur_t period;
 		dur_t latency;	 /* the recent peak */
 		bool awaited;	 /* by the probe that is running */
 		bool scheduled;	 /* that probe is a scheduled poll */

@@ -150,6 +150,7 @@ struct lane {
 	seen_fn *seen;	/* of that look */
 	unsigned looked;
 	mono_t looked_since;
+	bool looks_often; /* see look_often_until() */
 	bool want_io, want_sql; /* threads that should run, and others not */
 	bool lenient; /* a receiver that connects is one that runs */
 	lane_fn *threads_end;
@@ -319,6 +320,8 @@ void list_skip(struct lane *l, lane_fn *end);
 /* Look at the server until it is as wanted, then after; or fail with words,
  * which are l->trouble when seen says no. */
 void look_until(struct lane *l, seen_fn *seen, lane_fn *after);
+/* The same without growing pauses, for a short wait that delays a promotion. */
+void look_often_until(struct lane *l, seen_fn *seen, lane_fn *after);
 /* The value of the first column of the last result, "NULL" as NULL. */
 const char *reply_value(struct lane *l, bool *any);
 

@@ -307,7 +307,7 @@ wait_more(struct lane *l)
 	/* Polling adds at most a quarter to the time that the server needs. */
 	dur_t pause = { mono_sub(l->run->now, l->looked_since).us / 4 };
 
-	if (pause.us < LOOK_PAUSE_MIN.us)
+	if (pause.us < LOOK_PAUSE_MIN.us || l->looks_often)
 		pause = LOOK_PAUSE_MIN;
 	lane_pause(l, pause.us < LOOK_PAUSE_MAX.us ? pause : LOOK_PAUSE_MAX,
 	    on_pause_over);
@@ -327,6 +327,7 @@ on_looked_again(struct lane *l)
 		return;
 	}
 	if (l->reply->code != ERR_NONE) {
+		l->looks_often = false;
 		wait_more(l);
 		return;
 	}
@@ -347,8 +348,8 @@ look_again(struct lane *l)
 	lane_look(l, l->server, on_looked_again);
 }
 
-void
-look_until(struct lane *l, seen_fn *seen, lane_fn *after)
+static void
+begin_looking(struct lane *l, seen_fn *seen, lane_fn *after)
 {
 	l->seen = seen;
 	l->after = after;
@@ -357,6 +358,20 @@ look_until(struct lane *l, seen_fn *seen, lane_fn *after)
 	/* What was done must be looked at, even when time is up. */
 	lane_time_to_decide(l);
 	look_again(l);
+}
+
+void
+look_until(struct lane *l, seen_fn *seen, lane_fn *after)
+{
+	l->looks_often = false;
+	begin_looking(l, seen, after);
+}
+
+void
+look_often_until(struct lane *l, seen_fn *seen, lane_fn *after)
+{
+	l->looks_often = true;
+	begin_looking(l, seen, after);
 }
 
 /* ---- a plain step ---- */

@@ -523,7 +523,7 @@ begin_stop_receiver(struct lane *l)
 		return;
 	}
 	l->deadline = mono_add(l->deadline, GIVES_UP);
-	look_until(l, seen_given_up, stop_receiver);
+	look_often_until(l, seen_given_up, stop_receiver);
 }
 
 void
