@@ -43,38 +43,28 @@ control_unref(const struct control *c)
 	mem_free(counted);
 }
 
-static const void *
-find(const struct control *c, enum control_table t, const void *probe)
-{
-	return table_find(c->table[t], control_schema(t), probe);
-}
-
-#define FIND(c, name, ...) \
-	((const struct control_##name *)find((c), CONTROL_##name, \
-	    &(struct control_##name){ __VA_ARGS__ }))
-
 const struct control_downtime *
 control_downtime(const struct control *c, struct key key)
 {
-	return FIND(c, downtime, .key = key);
+	return ROW_FIND(c, downtime, .key = key);
 }
 
 const struct control_maintenance *
 control_maintenance(const struct control *c, struct key key)
 {
-	return FIND(c, maintenance, .key = key);
+	return ROW_FIND(c, maintenance, .key = key);
 }
 
 const struct control_candidate *
 control_candidate(const struct control *c, struct key key)
 {
-	return FIND(c, candidate, .key = key);
+	return ROW_FIND(c, candidate, .key = key);
 }
 
 bool
 control_knows(const struct control *c, struct key key)
 {
-	return FIND(c, server, .key = key) != NULL;
+	return ROW_FIND(c, server, .key = key) != NULL;
 }
 
 enum promotion_rule
@@ -89,7 +79,7 @@ const char *
 control_alias_override(const struct control *c, const char *cluster)
 {
 	const struct control_alias_override *row =
-	    FIND(c, alias_override, .cluster = cluster);
+	    ROW_FIND(c, alias_override, .cluster = cluster);
 
 	return row != NULL ? row->alias : NULL;
 }
@@ -111,7 +101,7 @@ control_cluster_of_alias(const struct control *c, const char *alias)
 const char *
 control_domain(const struct control *c, const char *cluster)
 {
-	const struct control_domain *row = FIND(c, domain, .cluster = cluster);
+	const struct control_domain *row = ROW_FIND(c, domain, .cluster = cluster);
 
 	return row != NULL ? row->domain : NULL;
 }
@@ -119,7 +109,7 @@ control_domain(const struct control *c, const char *cluster)
 const char *
 control_tag(const struct control *c, struct key key, const char *name)
 {
-	const struct control_tag *row = FIND(c, tag, .key = key, .name = name);
+	const struct control_tag *row = ROW_FIND(c, tag, .key = key, .name = name);
 
 	return row != NULL ? row->value : NULL;
 }
@@ -144,7 +134,7 @@ control_found_back(const struct control *c, struct key key)
 const char *
 control_unresolve(const struct control *c, const char *host)
 {
-	const struct control_unresolve *row = FIND(c, unresolve, .host = host);
+	const struct control_unresolve *row = ROW_FIND(c, unresolve, .host = host);
 
 	return row != NULL ? row->name : NULL;
 }
@@ -152,14 +142,14 @@ control_unresolve(const struct control *c, const char *host)
 const struct control_attribute *
 control_attribute(const struct control *c, const char *host, const char *name)
 {
-	return FIND(c, attribute, .host = host, .name = name);
+	return ROW_FIND(c, attribute, .host = host, .name = name);
 }
 
 wall_t
 control_pseudo_gtid(const struct control *c, const char *cluster)
 {
 	const struct control_pseudo_gtid *row =
-	    FIND(c, pseudo_gtid, .cluster = cluster);
+	    ROW_FIND(c, pseudo_gtid, .cluster = cluster);
 
 	return row != NULL ? row->injected : (wall_t){ 0 };
 }
@@ -167,7 +157,7 @@ control_pseudo_gtid(const struct control *c, const char *cluster)
 const struct control_writer *
 control_writer(const struct control *c, const char *alias)
 {
-	return FIND(c, writer, .alias = alias);
+	return ROW_FIND(c, writer, .alias = alias);
 }
 
 const struct control_equivalence *
@@ -177,7 +167,7 @@ control_equivalent(const struct control *c, struct key key, const char *file,
 	const struct control_equivalence *e;
 	char text[KEY_TEXT_MAX];
 
-	e = FIND(c, equivalence, .key = key, .file = file, .pos = pos,
+	e = ROW_FIND(c, equivalence, .key = key, .file = file, .pos = pos,
 	    .target = key_text(target, text));
 	return e != NULL && e->target_file[0] != '\0' ? e : NULL;
 }
@@ -186,7 +176,7 @@ bool
 control_recoveries_disabled(const struct control *c)
 {
 	const struct control_setting *row =
-	    FIND(c, setting, .name = SETTING_RECOVERIES);
+	    ROW_FIND(c, setting, .name = SETTING_RECOVERIES);
 
 	return row != NULL && strcmp(row->value, "1") == 0;
 }
@@ -195,7 +185,7 @@ bool
 control_is_over(const struct control *c, const char *name)
 {
 	const struct control_setting *row =
-	    FIND(c, setting, .name = SETTING_TERM);
+	    ROW_FIND(c, setting, .name = SETTING_TERM);
 	uint64_t term;
 
 	return owner_term(name, &term) && row != NULL &&
@@ -226,7 +216,7 @@ control_token_valid(const struct control *c, const char *public,
 		public = token_cookie_key(public, secret, &a);
 		secret = TOKEN_HASHED;
 	}
-	row = FIND(c, token, .public = public);
+	row = ROW_FIND(c, token, .public = public);
 	arena_fini(&a);
 	if (row == NULL || row->secret[0] == '\0')
 		return false;

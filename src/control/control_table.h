@@ -122,6 +122,13 @@ struct control {
 	struct table *table[CONTROL_TABLES];
 };
 
+/* The row with these key columns, or NULL. c may be NULL. */
+#define ROW_FIND(c, name, ...) \
+	((const struct control_##name *)((c) == NULL ? NULL : \
+	    table_find((c)->table[CONTROL_##name], \
+		control_schema(CONTROL_##name), \
+		&(struct control_##name){ __VA_ARGS__ })))
+
 /* Iterates over the rows whose first column equals that of probe. */
 void control_seek_like(const struct control *c, enum control_table t,
     const void *probe, struct control_iter *it);

@@ -13,12 +13,6 @@
 #define RESTART_DOWNTIME "rolling-restart"
 #define RESTART_DOWNTIME_MAX DUR_S(86400)
 
-#define FIND(c, name, ...)                                    \
-	((c) == NULL ? NULL                                   \
-		     : table_find((c)->table[CONTROL_##name], \
-			   control_schema(CONTROL_##name),    \
-			   &(struct control_##name){ __VA_ARGS__ }))
-
 /* ---- readers ---- */
 
 const char *
@@ -42,7 +36,7 @@ job_state_name(uint64_t state)
 const struct control_job *
 job_by_id(const struct control *c, uint64_t id)
 {
-	return FIND(c, job, .id = id);
+	return ROW_FIND(c, job, .id = id);
 }
 
 const struct control_job *
@@ -71,19 +65,19 @@ job_saved_files(const struct control *c, uint64_t id, struct control_iter *it)
 const struct control_saved_file *
 job_saved_file(const struct control *c, uint64_t id, const char *node)
 {
-	return FIND(c, saved_file, .job = id, .node = node);
+	return ROW_FIND(c, saved_file, .job = id, .node = node);
 }
 
 const struct control_lossless *
 job_lossless(const struct control *c, struct key key)
 {
-	return FIND(c, lossless, .key = key);
+	return ROW_FIND(c, lossless, .key = key);
 }
 
 enum hold
 server_hold(const struct control *c, struct key key)
 {
-	const struct control_hold *row = FIND(c, hold, .key = key);
+	const struct control_hold *row = ROW_FIND(c, hold, .key = key);
 
 	return row != NULL ? (enum hold)row->hold : HOLD_NONE;
 }

@@ -13,12 +13,6 @@
 /* Uptime has whole seconds, and a probe takes time. */
 #define BOOT_TOLERANCE DUR_S(2)
 
-#define FIND(c, name, ...)                                    \
-	((c) == NULL ? NULL                                   \
-		     : table_find((c)->table[CONTROL_##name], \
-			   control_schema(CONTROL_##name),    \
-			   &(struct control_##name){ __VA_ARGS__ }))
-
 const char *
 role_name(uint64_t role)
 {
@@ -64,14 +58,14 @@ record_is_replicated(const struct control *c)
 const struct control_cluster_record *
 record_by_id(const struct control *c, uint64_t id)
 {
-	return FIND(c, cluster_record, .id = id);
+	return ROW_FIND(c, cluster_record, .id = id);
 }
 
 const struct control_cluster_record *
 record_of(const struct control *c, struct key key)
 {
 	const struct control_cluster_server *s =
-	    FIND(c, cluster_server, .key = key);
+	    ROW_FIND(c, cluster_server, .key = key);
 
 	return s == NULL ? NULL : record_by_id(c, s->cluster);
 }
@@ -83,7 +77,7 @@ record_member(const struct control *c, struct key key)
 
 	return r == NULL
 		   ? NULL
-		   : FIND(c, cluster_member, .cluster = r->id, .key = key);
+		   : ROW_FIND(c, cluster_member, .cluster = r->id, .key = key);
 }
 
 void
@@ -112,7 +106,7 @@ record_tenure(const struct control *c, const struct control_cluster_record *r)
 		.undo_identity = "",
 		.completed = true };
 	const struct control_cluster_tenure *t =
-	    FIND(c, cluster_tenure, .cluster = r->id, .epoch = r->tenure);
+	    ROW_FIND(c, cluster_tenure, .cluster = r->id, .epoch = r->tenure);
 
 	return t != NULL ? t : &missing;
 }
