@@ -266,7 +266,11 @@ look_replica(struct view *v)
 	if (in->gtid_errant[0] != '\0')
 		ADD(v, ERRANT, forecast_command(v->f, in->supports_oracle_gtid ?
 		    "gtid-errant-inject-empty" : "gtid-errant-reset-master", in->key),
-		    "has errant transactions: %.400s", in->gtid_errant);
+		    "has errant transactions: %.400s", in->gtid_errant)
+		    ->fix = arena_printf(&v->f->arena, "If the transactions changed "
+		    "data, save them and replace the replica's data: %s. Only if "
+		    "they did not, reconcile the GTIDs",
+		    forecast_command(v->f, "rebuild", in->key));
 	if (in->offline_mode)
 		ADD(v, OFFLINE, "SET GLOBAL offline_mode = OFF",
 		    "has offline_mode=ON");

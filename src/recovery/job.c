@@ -426,6 +426,7 @@ job_needs(const struct job_input *in, struct job_needs *out)
 	*out = (struct job_needs){ .report = { KEY_NONE, KEY_NONE, KEY_NONE },
 		.full = (flags & CHECKS) != 0,
 		.probe_server = in->job->kind != JOB_SWITCHOVER,
+		.probe_thoroughly = (flags & (SETTINGS | CHECKS)) != 0,
 		.probe_members = (flags & (REPLICAS | CHECKS)) != 0 };
 	if ((flags & (REPORTS | CHECKS)) == 0)
 		return;

@@ -78,7 +78,7 @@ struct job_input {
 struct job_needs {
 	struct key report[JOB_REPORTS]; /* KEY_NONE: that one is not needed */
 	bool full;
-	bool probe_server, probe_members;
+	bool probe_server, probe_thoroughly, probe_members;
 };
 
 struct job_progress {
@@ -132,6 +132,11 @@ bool job_can_clone(const struct instance *in);
  */
 bool job_track_lossless(
     const struct job_input *cluster, const char *owner, struct buf *command);
+/*
+ * Whether a former primary shows that its commits have stopped waiting for
+ * replicas since that evidence was stored. Only meaningful before its fence.
+ */
+bool job_lossless_has_ended(const struct control *c, const struct instance *in);
 /* Why AutoRebuild does not start for a diverged member now; NULL: it does. */
 const char *
 job_auto_refusal(const struct job_input *cluster, struct key server);

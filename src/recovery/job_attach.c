@@ -2,7 +2,9 @@
 /* The steps that return a rebuilt or restarted server to service. */
 #include "config.h"
 
+#include <inttypes.h>
 #include <string.h>
+#include <strings.h>
 
 #include "analysis/note.h"
 #include "plan/sql.h"
@@ -32,6 +34,38 @@ start_replication(struct turn *t)
 		turn_act(t, JOB_OPERATION, "rejoin", t->record->primary);
 }
 
+/*
+ * Adds the statements that make a rebuilt server wait for replicas as strictly
+ * as the primary does, once it is promoted. Returns whether there are any.
+ */
+static bool
+add_semi_sync_settings(struct turn *t)
+{
+	const struct instance *in = t->server->in, *primary = t->primary->in;
+
+	if (t->job->kind != JOB_REBUILD || !in->semi_sync_available ||
+	    !primary->semi_sync_source_enabled)
+		return false;
+	if (in->semi_sync_source_timeout_ms <
+	    primary->semi_sync_source_timeout_ms)
+		turn_statement(t, "SET GLOBAL %s = %" PRIu64,
+		    sql_semi_sync_timeout(in),
+		    primary->semi_sync_source_timeout_ms);
+	if (primary->semi_sync_waits_alone && !in->semi_sync_waits_alone)
+		turn_statement(
+		    t, "SET GLOBAL %s = ON", sql_semi_sync_waits_alone(in));
+	if (in->semi_sync_wait_count < primary->semi_sync_wait_count &&
+	    !sql_is_mariadb(in))
+		turn_statement(t, "SET GLOBAL %s = %" PRIu64,
+		    sql_semi_sync_count(in), primary->semi_sync_wait_count);
+	if (strcasecmp(primary->semi_sync_wait_point, "AFTER_SYNC") == 0 &&
+	    strcasecmp(in->semi_sync_wait_point, "AFTER_SYNC") != 0)
+		turn_statement(t,
+		    "SET GLOBAL rpl_semi_sync_%s_wait_point = AFTER_SYNC",
+		    in->semi_sync_source_new ? "source" : "master");
+	return t->out->statements > 0;
+}
+
 /* Settings from SET GLOBAL were lost in the restart. */
 void
 job_step_attach(struct turn *t)
@@ -57,6 +91,8 @@ job_step_attach(struct turn *t)
 		   !in->semi_sync_replica_enabled) {
 		turn_act(
 		    t, JOB_OPERATION, "enable-semi-sync-replica", KEY_NONE);
+	} else if (add_semi_sync_settings(t)) {
+		turn_act(t, JOB_SQL, "Setting semi-sync variables", KEY_NONE);
 	} else {
 		t->job->target =
 		    history_text(history_committed(t->primary->in, t->a), t->a);

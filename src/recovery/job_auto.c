@@ -139,6 +139,16 @@ job_track_lossless(
 	return false;
 }
 
+bool
+job_lossless_has_ended(const struct control *c, const struct instance *in)
+{
+	const struct control_lossless *row = job_lossless(c, in->key);
+
+	return VIOLATED("until_fence",
+	    row != NULL && strcmp(row->log, in->self_coord.file) == 0 &&
+		!in->semi_sync_source_status);
+}
+
 /* ---- the proof ---- */
 
 /* The failover that ended the tenure; NULL if something else did. */
@@ -200,8 +210,8 @@ auto_doubt(const struct turn *t, const char *text, const char *last_log)
 	    member->role != ROLE_FORMER_PRIMARY)
 		return "it is not a former primary";
 	if (row == NULL)
-		return "its last probe as the primary did not show lossless "
-		       "semi-sync with a timeout of at least an hour";
+		return "lossless semi-sync with a timeout of at least an hour "
+		       "was not seen on it up to its fence";
 	failover = find_failover(t, row);
 	if (failover == NULL ||
 	    VIOLATED(

@@ -60,6 +60,28 @@ warn_of_changes(struct turn *t)
 		    "so");
 }
 
+/*
+ * Whether the server is to be a semi-sync replica afterwards. A crash or an
+ * earlier rebuild may have reset a value from SET GLOBAL.
+ */
+static bool
+is_to_acknowledge(const struct turn *t)
+{
+	const struct control_job *job;
+	struct control_iter it;
+	bool was = false;
+
+	control_each(t->c, CONTROL_job, &it);
+	while (t->job->damaged && (job = control_next(&it)) != NULL)
+		if (job->id != t->job->id && job->kind == JOB_REBUILD &&
+		    key_eq(job->server, t->job->server))
+			was = job->acknowledging;
+	return was || t->server->in->semi_sync_replica_enabled ||
+	       (record_has_role(t->c, t->job->server, ROLE_FORMER_PRIMARY) &&
+		   t->primary != NULL &&
+		   t->primary->in->semi_sync_source_enabled);
+}
+
 void
 job_step_check_rebuild(struct turn *t)
 {
@@ -69,7 +91,7 @@ job_step_check_rebuild(struct turn *t)
 		job->damaged = server_incomplete(t->c, t->server->in) != NULL;
 		job->replicating = t->server->in->io_state == THREAD_RUNNING ||
 				   t->server->in->sql_state == THREAD_RUNNING;
-		job->acknowledging = t->server->in->semi_sync_replica_enabled;
+		job->acknowledging = is_to_acknowledge(t);
 	}
 	if (!rebuild_check(t))
 		return;
@@ -81,7 +103,8 @@ job_step_check_rebuild(struct turn *t)
 	job->epoch = t->record->epoch;
 	job->identity = t->in->report[REPORT_SERVER].identity;
 	job->other = turn_name(t, t->in->report[REPORT_DONOR].key);
-	job->hold = job->damaged ? HOLD_ERASED : HOLD_REBUILDING;
+	if (!MUTATED("hold"))
+		job->hold = job->damaged ? HOLD_ERASED : HOLD_REBUILDING;
 	turn_enter(t, "fence");
 }
 
@@ -175,8 +198,9 @@ bool
 job_saved_is_obsolete(const struct control_job *job, dur_t life, wall_t now)
 {
 	return job->discarded ||
-	       (job->unacknowledged && job->state > JOB_RUNNING &&
-		   life.us > 0 && wall_sub(now, job->ended).us > life.us);
+	       ((job->unacknowledged || MUTATED("keep_file")) &&
+		   job->state > JOB_RUNNING && life.us > 0 &&
+		   wall_sub(now, job->ended).us > life.us);
 }
 
 void
@@ -276,8 +300,9 @@ remove_channel(struct turn *t)
 	struct buf stop = { 0 }, reset = { 0 };
 
 	set_read_only(t);
-	turn_statement(t, "SET PERSIST read_only = ON");
-	if (in->channels > 0) {
+	if (!MUTATED("persist"))
+		turn_statement(t, "SET PERSIST read_only = ON");
+	if (VIOLATED("old_channel", in->channels > 0)) {
 		sql_threads(&stop, in, SQL_STOP);
 		sql_threads(&reset, in, SQL_RESET_ALL);
 		turn_statement(t, "%s", buf_text(&stop));
@@ -297,7 +322,9 @@ job_step_prepare(struct turn *t)
 
 	if (!is_same_epoch(t) || !rebuild_check(t))
 		return;
-	if (job->attempt == 1 && !is_stopped(t->server->in)) {
+	if (VIOLATED("refence",
+		job->attempt == 1 && (!is_stopped(t->server->in) ||
+					 (job->by_hook && !is_fenced(t))))) {
 		turn_enter(t, "fence");
 	} else if (!is_all_saved(t)) {
 		refuse_unsaved(t);
@@ -311,7 +338,8 @@ job_step_prepare(struct turn *t)
 		    donor->replicated[0] != '\0' ? "," : "", donor->replicated);
 		job->clone_mark = clone_status(t).began;
 		job->booted = server_booted(t->server);
-		job->hold = HOLD_ERASED;
+		if (!MUTATED("erased"))
+			job->hold = HOLD_ERASED;
 		turn_enter(t, "copy");
 	}
 }
@@ -478,8 +506,9 @@ copy_by_clone(struct turn *t)
 		    "Cannot read performance_schema.clone_status on %s. Check "
 		    "that the clone plugin is loaded after a restart",
 		    t->name);
-	} else if (s.state[0] == '\0' ||
-		   strcmp(s.began, t->job->clone_mark) == 0) {
+	} else if (s.state[0] == '\0' || MUTATED("by_status") ||
+		   VIOLATED("earlier_clone",
+		       strcmp(s.began, t->job->clone_mark) == 0)) {
 		bool refused = sent != NULL && sent->err.code != ERR_NONE &&
 			       sent->err.code != ERR_UNREACHABLE;
 

@@ -17,6 +17,7 @@ enum step_flags {
 	UNLIMITED = 1 << 3,
 	OBSERVES = 1 << 4,
 	HIDDEN = 1 << 5,
+	SETTINGS = 1 << 6,
 };
 
 struct turn {

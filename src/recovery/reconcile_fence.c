@@ -3,6 +3,7 @@
 #include "config.h"
 
 #include "plan/sql.h"
+#include "recovery/job.h"
 #include "recovery/reconcile_pass.h"
 
 /*
@@ -101,15 +102,37 @@ fence(struct pass *p, const struct subject *s)
 	return true;
 }
 
+/*
+ * An operator may have disabled semi-sync on an isolated primary to unblock its
+ * clients. The fencing operation disables it too, so this must come first.
+ */
+static void
+note_released_commits(struct pass *p, const struct subject *s)
+{
+	if (pass_attempt(p, s)->began.us != 0 ||
+	    s->row->compared.us >= s->row->since.us ||
+	    !job_lossless_has_ended(p->c, s->in))
+		return;
+	pass_log(p, LOG_WARNING,
+	    "Semi-sync was turned off on former primary %s while it was "
+	    "unreachable. It may have the only copy of acknowledged "
+	    "transactions",
+	    s->name);
+	PASS_COMMAND(p, note_lossless, .key = s->key, .log = "", .history = "",
+	    .extra = "", .owner = p->in->owner);
+}
+
 bool
 rule_fence(struct pass *p, const struct subject *s)
 {
 	if (s->row->role != ROLE_FORMER_PRIMARY ||
 	    instance_is_group_member(s->in))
 		return false;
-	if (s->seen)
+	if (s->seen) {
+		note_released_commits(p, s);
 		return !s->in->read_only &&
 		       (may_be_adopted(p, s) || fence(p, s));
+	}
 	if (wall_sub(p->w->now, s->row->since).us > WATCH_CLOSELY.us)
 		return false;
 	pass_wake(p, WAKE_SOON);

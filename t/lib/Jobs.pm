@@ -31,24 +31,31 @@ sub grants {
 	return $sql;
 }
 
-# Options: drawing, servers => {...}, config => {...}, nodes => 3 for a raft group.
+# Options: drawing, servers => {...}, config => {...}, nodes => 3 for a raft group,
+# at_run_time => 1 for semi-sync settings that a restart resets.
 sub new {
 	my ($class, $flavour, %option) = @_;
 	my $side = $flavour eq 'mysql' ? 'source' : 'master';
+	my $replica = $flavour eq 'mysql' ? 'replica' : 'slave';
+	my %semi_sync = ("rpl_semi_sync_${side}_timeout" => 1_000_000_000,
+	    "rpl_semi_sync_${side}_wait_point" => 'AFTER_SYNC', "rpl_semi_sync_${replica}_enabled" => 1);
 	my $t = Topology->new($option{drawing} || 'a > b c', flavour => $flavour,
 	    semisync => 1, read_only => 1, connect_retry => 1,
 	    "rpl_semi_sync_${side}_enabled" => 0,
-	    "rpl_semi_sync_${side}_timeout" => 1_000_000_000,
-	    "rpl_semi_sync_${side}_wait_point" => 'AFTER_SYNC',
+	    $option{at_run_time} ? ("rpl_semi_sync_${replica}_enabled" => 0) : %semi_sync,
 	    $flavour eq 'mysql' ? ('plugin-load-add' => 'mysql_clone.so') : (),
 	    %{ $option{servers} || {} });
-	my $self = bless { t => $t, flavour => $flavour }, $class;
+	my $self = $class->with_hooks($t);
+	$self->{flavour} = $flavour;
+	for my $name ($option{at_run_time} ? $t->names : ()) {
+		$t->sql($name, join '', map { "SET GLOBAL $_ = $semi_sync{$_};" } keys %semi_sync);
+		$t->sql($name, join ';', @{ $t->words($name) }{qw(stop start)}) if $name ne 'a';
+	}
 	$t->sql('a', "SET GLOBAL read_only = 0, rpl_semi_sync_${side}_enabled = 1");
 	$t->sql('a', grants($flavour) . "GRANT SHUTDOWN ON *.* TO 'orchestrator'\@'%';"
 	    . "CREATE USER app IDENTIFIED BY 'app-password'; CREATE DATABASE trial;"
 	    . 'GRANT SELECT, INSERT ON trial.* TO app;'
 	    . 'CREATE TABLE trial.written (id BIGINT PRIMARY KEY, server INT)');
-	$self->write_hooks;
 	my %config = (DiscoverySeeds => [ map { $t->addr($_) } $t->names ],
 	    RecoverMasterClusterFilters => ['*'], RecoveryPeriodBlockSeconds => 1,
 	    RestartDrainSeconds => 0,
@@ -59,6 +66,14 @@ sub new {
 	$self->{group} = Group->new($option{nodes}, %config) if $option{nodes};
 	$self->{d} = Daemon->new(%config) if !$option{nodes};
 	$self->await_healthy;
+	return $self;
+}
+
+# For servers that the caller has started.
+sub with_hooks {
+	my ($class, $t) = @_;
+	my $self = bless { t => $t }, $class;
+	$self->write_hooks;
 	return $self;
 }
 
@@ -171,6 +186,12 @@ sub state_of_cluster {
 	return $self->api('cluster-state/<a>');
 }
 
+sub condition {
+	my ($self, $code) = @_;
+	my ($found) = grep { $_->{Code} eq $code } @{ $self->api('cluster-status/<a>')->{Conditions} };
+	return $found;
+}
+
 sub primary {
 	my ($self) = @_;
 	return $self->name_of($self->state_of_cluster->{Primary});
@@ -245,15 +266,19 @@ sub saved_file {
 	return (($node || $self->daemon)->get("/api/saved-transactions/$id"))[2];
 }
 
-# The ids in the row events of a binary log file that write to trial.written.
+# The ids in the row events of a binary log file that write to a table, by default
+# trial.written. $format unpacks its first column.
 sub saved_rows {
-	my ($file) = @_;
-	my ($at, @ids) = (4);
+	my ($file, $table, $format) = @_;
+	my ($at, $mapped, @ids) = (4);
+	$table //= 'written';
 	return if substr($file, 0, 4) ne "\xfebin";
 	while ($at < length $file) {
 		my ($type, $size) = unpack 'x4 C x4 V', substr $file, $at, 19;
 		my $header = { 23 => 8, 30 => 10 }->{$type};
-		push @ids, unpack 'q<', substr $file, $at + 19 + $header + 3, 8 if $header;
+		$mapped = substr($file, $at, $size) =~ /$table\0/ if $type == 19;
+		push @ids, unpack $format // 'q<', substr $file, $at + 19 + $header + 3, 8
+		    if $header && $mapped;
 		$at += $size;
 	}
 	return @ids;

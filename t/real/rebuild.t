@@ -17,6 +17,13 @@ sub saved_rows {
 	return [ Jobs::saved_rows($j->saved_file($id)) ];
 }
 
+sub semi_sync {
+	my ($j, $name) = @_;
+	my %value = map { $_->[0] =~ s/^rpl_semi_sync_(?:(?:source|master)_)?//r =~ s/slave/replica/r => $_->[1] }
+	    $j->topology->sql($name, "SHOW GLOBAL VARIABLES LIKE 'rpl_semi_sync%'");
+	return "@value{qw(replica_enabled wait_point timeout)}";
+}
+
 sub test_errant_replica {
 	my ($j, $flavour) = @_;
 	my $t = $j->topology;
@@ -34,6 +41,8 @@ sub test_errant_replica {
 	like($j->daemon->client('-c', 'rebuild', '-i', $t->addr('c'), '--dry-run'),
 	    qr/Replace all data.*from \Q${\ $t->addr('b') }\E/, 'the dry run names a replica as the donor');
 	is_deeply($j->api('jobs'), [], 'and creates no job');
+	like(Topology::wait_for('the notice', sub { $j->condition('errant-transactions') })->{Fix},
+	    qr/-c rebuild -i \Q${\ $t->addr('c') }/, 'the status gives the command');
 
 	my $id = $j->request('rebuild/{c}');
 	if ($flavour eq 'mysql') {
@@ -47,6 +56,7 @@ sub test_errant_replica {
 	my $job = $j->await($id);
 	is("$job->{State} $job->{Error}", 'succeeded ', 'the rebuild succeeds');
 	ok($j->equal_data, 'all servers have the same rows');
+	is(semi_sync($j, 'c'), 'ON AFTER_SYNC 1000000000', 'semi-sync is set as before');
 	is_deeply(saved_rows($j, $id), \@errant, 'the file has exactly the errant rows');
 	is(sha256_hex($j->saved_file($id)), $job->{Saved}{Sha256}, 'and its checksum');
 	ok(!$job->{Saved}{Unacknowledged}, 'it will not expire');
@@ -65,23 +75,17 @@ sub test_errant_replica {
 	return;
 }
 
-sub condition {
-	my ($j, $code) = @_;
-	my ($found) = grep { $_->{Code} eq $code } @{ $j->api('cluster-status/<a>')->{Conditions} };
-	return $found;
-}
-
 sub test_unready {
 	my ($j) = @_;
 	$j->daemon->configure(RebuildProcesses => []);
 	$j->api('reload-configuration');
-	ok(Topology::wait_for('the notice', sub { condition($j, 'rebuild-unready') }),
+	ok(Topology::wait_for('the notice', sub { $j->condition('rebuild-unready') }),
 	    'the status names a missing hook');
 	$j->daemon->configure(RebuildProcesses => ['exit 1']);
 	$j->api('reload-configuration');
 	like($j->await($j->request('rebuild/{b}?force=true'))->{Error}, qr/stays out of service/,
 	    'a hook that fails may have dropped data');
-	ok(condition($j, 'out-of-service'), 'the status reports the server');
+	ok($j->condition('out-of-service'), 'the status reports the server');
 	$j->topology->sql('b', 'START SLAVE');
 	ok(Topology::wait_for('b to be stopped', sub { $j->daemon->log =~ /Stopping replication on/
 	    && !$j->topology->is_replicating('b') }),
@@ -120,7 +124,7 @@ sub test_unsaved {
 	    'the row is still there');
 	test_unready($j);
 	is($j->await($j->request('rebuild/{b}?force=true'))->{State}, 'succeeded', 'force discards it');
-	ok(!condition($j, 'out-of-service'), 'a rebuild returns the server to service');
+	ok(!$j->condition('out-of-service'), 'a rebuild returns the server to service');
 	return;
 }
 
@@ -145,6 +149,7 @@ sub test_automatic {
 	is("$job->{State} $job->{Error}", 'succeeded ', 'a diverged former primary is rebuilt');
 	is_deeply(saved_rows($j, $job->{Id}), [301], 'its waiting commit is saved');
 	ok($job->{Saved}{Unacknowledged}, 'as one that was never acknowledged');
+	is(semi_sync($j, $old), 'ON AFTER_SYNC 1000000000', 'it has the semi-sync settings of the cluster');
 	ok($j->equal_data, 'all servers have the same rows');
 	return;
 }
@@ -158,7 +163,7 @@ for my $flavour (@ARGV ? @ARGV : qw(mariadb mysql)) {
 			|| Topology::version('mariadb') ne Topology::installed_mariadb());
 		skip $missing, 1 if $missing;
 		note $flavour;
-		my $j = Jobs->new($flavour, config => { AutoRebuild => JSON::PP::true });
+		my $j = Jobs->new($flavour, at_run_time => 1, config => { AutoRebuild => JSON::PP::true });
 		test_errant_replica($j, $flavour);
 		$j->daemon->configure(RestartProcesses =>
 		    [ $j->topology->dir . '/control start {serverPort}' ]);

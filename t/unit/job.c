@@ -9,8 +9,11 @@
 
 #include <stdlib.h>
 
+#include "analysis/routing.h"
 #include "base/mem.h"
 #include "control/control_table.h"
+#include "plan/rules/candidate.h"
+#include "plan/rules/durability.h"
 #include "recovery/brake.h"
 #include "recovery/extra.h"
 #include "recovery/mutant.h"
@@ -284,6 +287,67 @@ decide(struct fixture *f)
 }
 
 static const char *
+decide_statements(struct fixture *f)
+{
+	const char *text = "";
+	struct job_decision d;
+
+	job_decide(&f->input, &d);
+	for (unsigned i = 0; i < d.statements; i++)
+		text = arena_printf(&f->arena, "%s%s;", text, d.statement[i]);
+	return text;
+}
+
+/* Stores the next row of the job, and lists what its server may then do. */
+static const char *
+decide_duties(struct fixture *f)
+{
+	struct control *next = NULL;
+	struct world w = f->world;
+	struct job_decision d;
+	struct buf b = { 0 };
+	const char *text;
+
+	job_decide(&f->input, &d);
+	d.job.id = 0;
+	job_command(&b, &d.job, w.now, "");
+	control_apply(f->control, (struct bin){ (uint8_t *)b.data, b.len },
+	    &next, NULL, NULL);
+	w.control = next;
+	text = arena_printf(&f->arena, "may%s%s%s%s.",
+	    candidate_unfit(&w, &f->m[D]) == NULL ? " promote" : "",
+	    routing_check_reader(&(struct reader_case){ next, f->input.record,
+				     f->in[D].key, &f->m[D], &f->m[A], w.now,
+				     w.started, DUR_S(9), NULL, false })
+			.answer == ROUTE_YES
+		? " read"
+		: "",
+	    durability_is_suitable(&w, &f->in[D]) ? " acknowledge" : "",
+	    may_replicate(&w, &f->m[D], &f->m[A], NULL, NULL) == ERR_NONE
+		? " replicate"
+		: "");
+	control_unref(next);
+	buf_fini(&b);
+	return text;
+}
+
+static const char *
+decide_semi_sync(struct fixture *f)
+{
+	struct job_decision d;
+
+	job_decide(&f->input, &d);
+	return d.job.acknowledging ? "semi-sync replica" : "asynchronous";
+}
+
+static const char *
+decide_expiry(struct fixture *f)
+{
+	return job_saved_is_obsolete(&f->job, DUR_S(9), AT(0)) ? "expires"
+							       : "stays";
+}
+
+static const char *
 decide_automatic(struct fixture *f)
 {
 	const char *why = job_auto_refusal(&f->input, f->in[D].key);
@@ -307,6 +371,13 @@ decide_evidence(struct fixture *f)
 	control_unref(next);
 	buf_fini(&b);
 	return stored ? "stored" : "no evidence";
+}
+
+static const char *
+decide_returned(struct fixture *f)
+{
+	return job_lossless_has_ended(f->control, &f->in[D]) ? "no evidence"
+							     : "stored";
 }
 
 static const char *
@@ -347,10 +418,39 @@ after_copy(struct fixture *f)
 }
 
 static void
-for_restart(struct fixture *f)
+as_replica(struct fixture *f)
 {
 	make_replica(f, D);
 	f->member[D].divergence = DIVERGENCE_NONE;
+}
+
+static void
+before_hook(struct fixture *f)
+{
+	after_check(f);
+	as_replica(f);
+	f->in[D].io_state = f->in[D].sql_state = THREAD_STOPPED;
+	f->job.by_hook = true;
+}
+
+static void
+after_restart(struct fixture *f)
+{
+	f->in[D].self_coord.file = "bin.000002";
+}
+
+static void
+after_job(struct fixture *f)
+{
+	f->job.state = JOB_SUCCEEDED;
+	f->job.ended = AT(-10);
+	f->job.unacknowledged = true;
+}
+
+static void
+for_restart(struct fixture *f)
+{
+	as_replica(f);
 	f->job.kind = JOB_ROLLING_RESTART;
 	f->job.id = strcmp(f->job.step, "check") != 0;
 }
@@ -379,8 +479,20 @@ static const struct situation situations[] = {
 	{ "copy", "copy", after_check, decide, "CLONE" },
 	{ "verify", "verify", after_copy, decide, "step attach" },
 	{ "catch_up", "catch-up", after_copy, decide, "succeeded" },
+	{ "held", "check", as_replica, decide_duties, "may replicate." },
+	{ "emptied", "prepare", before_hook, decide_duties, "may." },
+	{ "reset", "prepare", after_check, decide_statements,
+	    "SET GLOBAL super_read_only = ON;SET PERSIST read_only = ON;" },
+	{ "attach", "attach", after_copy, decide_statements,
+	    "SET GLOBAL rpl_semi_sync_master_timeout = 3600000;"
+	    "SET GLOBAL rpl_semi_sync_master_wait_no_slave = ON;"
+	    "SET GLOBAL rpl_semi_sync_master_wait_for_slave_count = 1;"
+	    "SET GLOBAL rpl_semi_sync_master_wait_point = AFTER_SYNC;" },
+	{ "former", "check", NULL, decide_semi_sync, "semi-sync replica" },
+	{ "ended", "check", after_job, decide_expiry, "expires" },
 	{ "automatic", "check", NULL, decide_automatic, "starts" },
 	{ "track", "check", NULL, decide_evidence, "stored" },
+	{ "returned", "check", after_restart, decide_returned, "stored" },
 	{ "restart", "check", for_restart, decide, "step drain" },
 	{ "order", "check", for_restart, decide_order, "b:3306" },
 	{ "drain", "drain", for_restart, decide, "stop-replica" },
@@ -521,25 +633,11 @@ test_filter(void)
 	arena_fini(&a);
 }
 
-static void
-test_expiry(void)
-{
-	struct control_job job = { .state = JOB_SUCCEEDED, .ended = AT(0) };
-
-	ok(!job_saved_is_obsolete(&job, DUR_S(1), AT(99999)),
-	    "transactions that may have been acknowledged never expire");
-	job.unacknowledged = true;
-	ok(!job_saved_is_obsolete(&job, DUR_S(9), AT(8)) &&
-		job_saved_is_obsolete(&job, DUR_S(9), AT(10)),
-	    "others expire after their lifetime");
-}
-
 int
 main(void)
 {
 	test_cases();
 	test_clone_results();
 	test_filter();
-	test_expiry();
 	return tap_done();
 }

@@ -509,7 +509,8 @@ advance(struct jobs *self, struct ctx *ctx, struct run *run, struct bin reports)
 		run->phase = PROBING;
 		run->serial = act_request(ctx, app_of(ctx)->directory,
 		    server_probe, PROBE_LIMIT, .host = v.in.job->server.host,
-		    .port = v.in.job->server.port, .thorough = needs.full);
+		    .port = v.in.job->server.port,
+		    .thorough = needs.probe_thoroughly);
 	} else if (run->phase != INSPECTING &&
 		   !key_is_none(needs.report[REPORT_SERVER])) {
 		run->phase = INSPECTING;
