@@ -3,6 +3,7 @@
 EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/Explore/Cluster.pm %D%/Explore/Connection.pm \
 	%D%/Explore/Generator.pm %D%/Explore/Oracle.pm %D%/Explore/Real.pm \
+	%D%/Explore/Jobs.pm %D%/Explore/JobsBackend.pm %D%/Explore/JobsOracle.pm \
 	%D%/Explore/Run.pm %D%/Explore/Sim.pm %D%/explore \
 	%D%/lists/blocker-has-left.actions %D%/lists/chosen-while-read-only.actions \
 	%D%/lists/empty-successor-after-restore.actions \

@@ -526,6 +526,13 @@ my %ACTION = (
 	'await-failover' => [ 'daemon', \&await_failover ],
 );
 
+# Adds the actions of another module.
+sub define {
+	my (%actions) = @_;
+	@ACTION{ keys %actions } = values %actions;
+	return;
+}
+
 sub parameters {
 	my ($verb) = @_;
 	my $action = $ACTION{$verb} or die "unknown action \"$verb\"\n";

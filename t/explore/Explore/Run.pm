@@ -9,6 +9,9 @@ use warnings;
 
 use Explore::Actions;
 use Explore::Cluster;
+use Explore::Jobs;
+use Explore::JobsBackend;
+use Explore::JobsOracle;
 use Explore::Oracle;
 use List::Util qw(any);
 
@@ -57,8 +60,10 @@ sub attempt {
 # Returns { violations, performed (the actions up to the end of the run), report }.
 sub execute {
 	my ($backend, $script) = @_;
-	my $c = Explore::Cluster->new($backend, %{ $script->{setup} });
-	my $oracle = $c->{oracle} = Explore::Oracle->new($c);
+	my $healing = $script->{setup}{healing};
+	die "healing=1 needs real servers\n" if $healing && $backend ne 'Explore::Real';
+	my $c = Explore::Cluster->new($healing ? 'Explore::JobsBackend' : $backend, %{ $script->{setup} });
+	my $oracle = $c->{oracle} = ($healing ? 'Explore::JobsOracle' : 'Explore::Oracle')->new($c);
 	my @performed;
 	for my $action (@{ $script->{actions} }) {
 		last if has_critical($oracle);
