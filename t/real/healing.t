@@ -5,7 +5,10 @@
 #
 #	t/real/healing.t rounds FLAVOR [N]	N crashes, hangs and partitions of the
 #						primary under load, with no operator
-#	t/real/healing.t faults			a process is killed during each rebuild
+#	t/real/healing.t faults FLAVOR [VICTIM]	the leader, donor or recipient is
+#						killed at each step of a rebuild
+#	t/real/healing.t clone			faults in the middle of a clone
+#	t/real/healing.t disk FLAVOR		full disks
 #	t/real/healing.t newcomer		a new server; a clone started by hand
 #	t/real/healing.t memory mariadb		1 GB of extra transactions is saved
 #	t/real/healing.t upgrade FLAVOR	to the next version, behind HAProxy
@@ -15,14 +18,15 @@ use lib "$ENV{top_srcdir}/t/lib";
 use Net;
 use Helper;
 use Jobs;
+use List::Util qw(first);
 use Test::More;
 use Time::HiRes qw(sleep time);
 use Trial;
 
-my ($mode, $flavour, $rounds) = (shift // 'rounds', shift // 'mysql', shift // 20);
+my ($mode, $flavour, $argument) = ($ARGV[0] // 'rounds', $ARGV[1] // 'mysql', $ARGV[2]);
 my $missing = Net->missing || Trial->missing($flavour);
 plan skip_all => $missing if $missing;
-Net->enter($mode, $flavour, $rounds);
+Net->enter(@ARGV);
 my $net = Net->new;
 
 # ---- clients ----
@@ -79,7 +83,7 @@ sub rounds {
 	$faults[0][2] = sub { } if $flavour eq 'mysql';
 	$faults[0][1] = sub { $j->without_supervisor($_[0], sub { $t->kill($_[0]) }) }
 	    if $flavour eq 'mysql';
-	my $rebuilds = 0;
+	my ($rounds, $rebuilds) = ($argument // 20, 0);
 	for my $round (1 .. $rounds) {
 		my ($name, $harm, $heal) = @{ $faults[ $round % @faults ] };
 		my $old = $j->primary;
@@ -103,74 +107,209 @@ sub rounds {
 
 # ---- faults during a rebuild ----
 
-sub add_ballast {
-	my ($t, $mebibytes) = @_;
-	return $t->sql('a', 'CREATE TABLE trial.ballast (id INT PRIMARY KEY, b MEDIUMBLOB);'
-	    . join '', map { "INSERT INTO trial.ballast VALUES ($_, REPEAT('x', 1 << 20));" } 1 .. $mebibytes);
+sub ballast {
+	my ($mebibytes) = @_;
+	return 'CREATE TABLE trial.ballast (id INT PRIMARY KEY, b MEDIUMBLOB);'
+	    . join '', map { "INSERT INTO trial.ballast VALUES ($_, REPEAT('x', 1 << 20));" } 1 .. $mebibytes;
 }
+
+sub add_ballast { my ($t, $mebibytes) = @_; return $t->sql('a', ballast($mebibytes)) }
 
 sub await_bytes {
 	my ($j, $id) = @_;
 	return $j->await_job($id, 'to copy', sub { $_[0]{Progress} && $_[0]{Progress}{Bytes} });
 }
 
-sub faults {
-	my $j = Jobs->new('mysql', nodes => 3, drawing => 'a > b c d');
-	my $t = $j->topology;
-	$j->supervise;
-	add_ballast($t, 10);
-	my $row = 0;
-	my $begin = sub {
-		my ($options) = @_;
-		$j->await_healthy;
-		$j->write_errant('d', --$row);
-		return $j->request("rebuild/{d}$options");
-	};
-	my $succeeds = sub {
-		my ($id, $what) = @_;
-		my $job = $j->await($id);
-		is("$job->{State} $job->{Error}", 'succeeded ', "$what: the rebuild succeeds");
-		$j->await_healthy;
-		ok($j->equal_data, "$what: all servers have equal checksums");
-		my @copies = grep { "@{[ Jobs::saved_rows($j->saved_file($id, $_)) ]}" eq $row } $j->group->alive;
-		cmp_ok(scalar @copies, '>=', 2, "$what: two nodes have the errant row");
-	};
+my $errant_row = 0;
 
-	# The log shows a step when it is stored, before its action.
-	for my $step (qw(fence compare save prepare copy verify attach catch-up)) {
-		my $leader = $j->daemon;
-		my $id = $begin->('');
-		Topology::wait_for("step $step", sub {
-			for (1 .. 50) {
-				return 1 if $leader->log =~ /Job $id running.*, step $step:/;
-				sleep 0.001;
-			}
-			return 0;
-		});
+sub begin_rebuild {
+	my ($j, $name, $options) = @_;
+	$j->await_healthy;
+	$j->write_errant($name, --$errant_row);
+	return $j->request("rebuild/{$name}$options");
+}
+
+sub has_errant_row {
+	my ($j, $id, $node) = @_;
+	return scalar grep { $_ == $errant_row } Jobs::saved_rows($j->saved_file($id, $node));
+}
+
+# A job may fail only if its server is then unchanged, or reported as out of service.
+sub check_failure {
+	my ($j, $job, $what) = @_;
+	my $t = $j->topology;
+	my $name = $j->name_of($job->{Server});
+	note("$what: $job->{Error}");
+	$t->await($name);
+	if ($job->{Error} =~ /stays out of service/) {
+		ok(has_errant_row($j, $job->{Id}) && $j->condition('out-of-service'),
+		    "$what: the errant row is saved, and the server is out of service");
+	} else {
+		ok(rows_on($t, $name)->{$errant_row}, "$what: the server keeps its data");
+	}
+	return;
+}
+
+sub rebuild_again {
+	my ($j, $name) = @_;
+	Topology::wait_for('a rebuild to be possible',
+	    sub { ($j->api("rebuild/{$name}?dry-run=true")->{Code} // 'OK') eq 'OK' });
+	return $j->await($j->request("rebuild/{$name}"));
+}
+
+sub check_end {
+	my ($j, $id, $what, $may_fail) = @_;
+	my $job = $j->await($id);
+	if ($may_fail && $job->{State} eq 'failed') {
+		check_failure($j, $job, $what);
+		$job = rebuild_again($j, $j->name_of($job->{Server}));
+	}
+	is("$job->{State} $job->{Error}", 'succeeded ', "$what: a rebuild succeeds");
+	$j->await_healthy;
+	ok($j->equal_data, "$what: all servers have equal checksums");
+	my @nodes = $j->group ? $j->group->alive : $j->daemon;
+	my @copies = grep { has_errant_row($j, $id, $_) || has_errant_row($j, $job->{Id}, $_) } @nodes;
+	return cmp_ok(scalar @copies, '>', @nodes / 2, "$what: the errant row is saved");
+}
+
+# The log shows a step when it is stored, before its action. Freezes the leader there,
+# and returns the step that it has reached.
+sub freeze_at {
+	my ($leader, $id, $step) = @_;
+	Topology::wait_for("step $step", sub {
+		for (1 .. 2000) {
+			return 1 if $leader->log =~ /Job $id running.*, step $step:/;
+			sleep 0.0005;
+		}
+		return 0;
+	});
+	kill 'STOP', $leader->pid;
+	return ($leader->log =~ /Job $id running.*, step ([\w-]+):/g)[-1];
+}
+
+sub crash {
+	my ($j, $name) = @_;
+	$j->topology->kill($name);
+	return $flavour eq 'mysql' || $j->topology->spawn($name);
+}
+
+sub kill_at_step {
+	my ($j, $victim, $step) = @_;
+	my $leader = $j->daemon;
+	my $id = begin_rebuild($j, 'd', '/{b}');
+	my $reached = freeze_at($leader, $id, $step);
+	if ($victim eq 'leader') {
 		$leader->kill;
 		$j->group->leader;
 		$leader->start;
-		$succeeds->($id, "leader killed at $step");
+	} else {
+		crash($j, $victim eq 'donor' ? 'b' : 'd');
+		kill 'CONT', $leader->pid;
 	}
+	check_end($j, $id, "$victim killed at $reached", $victim ne 'leader' && $flavour ne 'mysql');
+	return $reached eq $step;
+}
 
-	for my $victim (qw(recipient donor primary)) {
-		my $id = $begin->('?bandwidth=10');
-		my $job = await_bytes($j, $id);
+sub kill_during_clone {
+	my ($j, $victim) = @_;
+	my $t = $j->topology;
+	my $id = begin_rebuild($j, 'd', '?bandwidth=10');
+	my $job = await_bytes($j, $id);
+	if ($victim eq 'primary') {
 		my $old = $j->primary;
-		my $name = { recipient => 'd', donor => $j->name_of($job->{Donor}), primary => $old }->{$victim};
-		$victim eq 'primary' ? $j->without_supervisor($old, sub { $t->kill($old) }) : $t->kill($name);
-		isnt($j->primary, $_, "a failover during the clone does not promote $_")
-		    for $victim eq 'primary' ? ($old, 'd') : ();
-		$j->api("rejoin/{$old}") if $victim eq 'primary' && Topology::wait_for('the former primary',
-		    sub { $j->api("instance/{$old}")->{IsLastCheckValid} });
-		$succeeds->($id, "$victim killed during the clone");
+		$j->without_supervisor($old, sub { $t->kill($old) });
+		isnt($j->primary, 'd', 'a failover during the clone does not promote the recipient');
+		Topology::wait_for('the rejoin', sub { $j->api("rejoin/{$old}")->{Code} eq 'OK' });
+	} else {
+		$t->kill($victim eq 'donor' ? $j->name_of($job->{Donor}) : 'd');
 	}
+	return check_end($j, $id, "$victim killed during the clone");
+}
 
-	my $id = $begin->('?bandwidth=5');
+sub faults {
+	my $j = Jobs->new($flavour, nodes => 3, drawing => 'a > b c d');
+	$j->supervise if $flavour eq 'mysql';
+	add_ballast($j->topology, 10);
+	for my $victim ($argument // qw(leader donor recipient)) {
+		for my $step (qw(fence compare save prepare copy verify attach catch-up)) {
+			# A short step can be over before the leader is frozen.
+			ok(scalar(first { kill_at_step($j, $victim, $step) } 1 .. 5), "$victim: $step was hit");
+		}
+	}
+	return;
+}
+
+sub clone {
+	my $j = Jobs->new('mysql', nodes => 3, drawing => 'a > b c d');
+	$j->supervise;
+	add_ballast($j->topology, 10);
+	kill_during_clone($j, $_) for qw(recipient donor primary);
+	my $id = begin_rebuild($j, 'd', '?bandwidth=5');
 	ok(defined await_bytes($j, $id)->{Progress}{RemainingSeconds}, 'a clone shows its progress');
 	$j->api("cancel-job/$id");
 	like($j->await($id)->{Error}, qr/Canceled.*stays out of service/, 'a canceled clone is reported');
 	return is($j->await($j->request('rebuild/{d}'))->{State}, 'succeeded', 'and can be repeated');
+}
+
+# ---- a full disk ----
+
+# The mount is private to the namespace of the test.
+sub mount_disk {
+	my ($path) = @_;
+	mkdir $path or die "$path: $!\n";
+	Net::run(qw(mount -t tmpfs -o size=2g none), $path);
+	return $path;
+}
+
+sub leave_free {
+	my ($path, $kibibytes) = @_;
+	my ($used) = Net::run(qw(df -k --output=used), $path) =~ /(\d+)/;
+	return Net::run(qw(mount -o), 'remount,size=' . ($used + $kibibytes) . 'k', $path);
+}
+
+sub fill_disk {
+	my ($path) = @_;
+	return Topology::output(qw(dd if=/dev/zero bs=1M), "of=$path/filler");
+}
+
+sub check_full_disk {
+	my ($j, $id, $disk, $what) = @_;
+	my $job = $j->await($id);
+	like("$job->{State} $job->{Error}", qr/^failed .*(?:space|disk)/is, "$what: the job names the cause");
+	isnt($j->api('force-master-takeover/<a>/{c}?dry-run=true')->{Code}, 'OK', "$what: c is not promoted")
+	    if $job->{Error} =~ /stays out of service/;
+	$j->topology->sql('a', "INSERT INTO trial.written VALUES ($id, 0)");
+	unlink "$disk/filler";
+	leave_free($disk, 1 << 20);
+	return check_end($j, $id, $what, 1);
+}
+
+sub disk {
+	my $home = Topology->folder;
+	my ($disk, $saved) = map { mount_disk($home->dir . "/$_") } qw(disk saved);
+	my $j = Jobs->new($flavour, drawing => "a > b c[disk=$disk]", config => { RebuildSaveDirectory => $saved });
+	my $t = $j->topology;
+	$j->supervise if $flavour eq 'mysql';
+
+	leave_free($saved, 4);
+	fill_disk($saved);
+	check_full_disk($j, begin_rebuild($j, 'c', ''), $saved, 'no space for the saved file');
+
+	# Only the donor has the ballast.
+	$t->sql('b', ($flavour eq 'mysql' ? 'SET GLOBAL super_read_only = 0;' : '')
+	    . 'SET sql_log_bin = 0;' . ballast(200));
+	leave_free($disk, 10_000);
+	check_full_disk($j, begin_rebuild($j, 'c', '/{b}'), $disk, 'the copy does not fit');
+
+	if ($flavour eq 'mysql') {
+		my $id = begin_rebuild($j, 'c', '/{b}?bandwidth=20');
+		await_bytes($j, $id);
+		leave_free($disk, 10_000);
+		fill_disk($disk);
+		check_full_disk($j, $id, $disk, 'the disk fills during the clone');
+	}
+	$t->down;
+	return Net::run(qw(umount --lazy), $disk, $saved);
 }
 
 # ---- a new server, and a clone by hand ----
@@ -268,7 +407,7 @@ sub upgrade {
 	return is($j->state_of_cluster->{Epoch}, 2, 'with one switchover');
 }
 
-my %modes = (rounds => \&rounds, faults => \&faults, newcomer => \&newcomer,
-    memory => \&memory, upgrade => \&upgrade);
+my %modes = (rounds => \&rounds, faults => \&faults, clone => \&clone, disk => \&disk,
+    newcomer => \&newcomer, memory => \&memory, upgrade => \&upgrade);
 ($modes{$mode} || die "unknown mode $mode\n")->();
 done_testing();
