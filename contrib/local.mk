@@ -2,7 +2,8 @@
 EXTRA_DIST += %D%/quickstart %D%/run-tests %D%/install-packages %D%/screenshots \
 	%D%/run-seeds %D%/debian-packages %D%/debian-packages-test \
 	%D%/orchestrator.service.in
-EXTRA_DIST += %D%/build-release %D%/make-reference %D%/debian-packages-proxy
+EXTRA_DIST += %D%/build-release %D%/make-reference %D%/debian-packages-proxy \
+	%D%/debian-packages-heal
 EXTRA_DIST += Containerfile %D%/container/kubernetes.yaml
 monitoringdir = $(pkgdatadir)/monitoring
 dist_monitoring_DATA = %D%/monitoring/alerts.yml %D%/monitoring/dashboard.json

@@ -88,6 +88,25 @@ end('demo', $pid, 'TERM', 143);
 ok(!HTTP::Tiny->new->get("$url/api/lb-check")->{success},
     'nothing answers any more') if $url;
 
+SKIP: {
+	skip 'no mariadb-backup of that version', 1 if !Topology::find_program('mariadb-backup')
+	    || Topology::version('mariadb') ne Topology::installed_mariadb();
+	($pid, $text) = quickstart('heal', {}, '--heal');
+	my ($log) = $text =~ /^  log: (\S+)/m;
+	my $demo = sub {
+		Topology::output('bash', '-c', '. "$0"; ' . $_[0], $log =~ s/node0.log$/demo.env/r);
+	};
+	$demo->('crash_primary');
+	ok(eval { Topology::wait_for('the rebuild', sub {
+		Topology::read_file($home->dir . '/heal.out')
+		    =~ /Job 1 succeeded: automatic rebuild.*Saved transactions: 1 /;
+	}) }, 'the demo shows how a diverged primary is rebuilt') or diag(Topology::read_file($log));
+	ok(eval { Topology::wait_for('redundancy', sub {
+		$demo->('orchestrator-client status') =~ /redundant yes(?:.*replicating){3}/s;
+	}) }, 'and has three replicas again');
+	end('heal', $pid, 'INT', 130);
+}
+
 my $t = Topology->new('a > b');
 ($pid, $text) = quickstart('mine',
     { ORCHESTRATOR_TOPOLOGY_USER => $Topology::USER,
