@@ -19,6 +19,7 @@
 #include "actors/state/control.h"
 #include "base/mem.h"
 #include "config/conf.h"
+#include "control/record.h"
 
 enum { WAITING_MAX = 4 };
 
@@ -117,7 +118,10 @@ add_seeds(struct ctx *ctx)
 	shared_unref(c);
 }
 
-/* After a restore, a record can name servers that were never reached. */
+/*
+ * After a restore, a record can name servers that were never reached. The history
+ * of an earlier release also names former primaries that were forgotten.
+ */
 static void
 add_recorded_members(struct ctx *ctx)
 {
@@ -131,7 +135,7 @@ add_recorded_members(struct ctx *ctx)
 		const void *place = board_get(ctx, BOARD_PLACE,
 		    key_text(m->key, name));
 
-		if (place == NULL)
+		if (place == NULL && !record_is_imported_former(state->control, m))
 			act_send(ctx, app_of(ctx)->directory, server_found,
 			    .host = m->key.host, .port = m->key.port, .by = "seed");
 		shared_unref(place);

@@ -104,6 +104,17 @@ bool
 record_has_role(const struct control *c, struct key key, enum member_role role);
 /* Whether the server is a former primary or a lost replica. */
 bool record_is_left_behind(const struct control *c, struct key key);
+/* Whether it is a former primary only by the history of feature level 1. */
+bool record_is_imported_former(
+    const struct control *c, const struct control_cluster_member *m);
+/*
+ * The name under which a cluster without a record has its alias. For
+ * co-primaries it may be that of the other one; the rename of the new record
+ * moves the alias.
+ */
+const char *
+record_imported_name(const struct control *c, const struct member *root,
+    const struct member *members, size_t n, struct arena *a);
 /* Whether the daemon may set read_only on the server without being asked. */
 bool record_may_fence(const struct control *c, struct key key, wall_t now);
 /* The current tenure, if the server is a former primary. */

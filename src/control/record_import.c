@@ -148,6 +148,22 @@ settle_tenure(void *arg, void *row)
 	return true;
 }
 
+/* Only settle_tenure() gives a tenure a start time after its end. */
+bool
+record_is_imported_former(
+    const struct control *c, const struct control_cluster_member *m)
+{
+	const struct control_cluster_tenure *t;
+	struct control_iter it;
+
+	record_tenures(c, m->cluster, &it);
+	while (
+	    m->role == ROLE_FORMER_PRIMARY && (t = control_next(&it)) != NULL)
+		if (key_eq(t->primary, m->key) && t->booted.us > m->since.us)
+			return true;
+	return false;
+}
+
 static bool
 settle_record(void *arg, void *row)
 {
@@ -274,4 +290,21 @@ record_import_again(struct change *ch, wall_t at)
 	if (code != ERR_NONE || level <= FEATURE_RECORDS)
 		return code;
 	return feature_set_level(ch, level, at);
+}
+
+const char *
+record_imported_name(const struct control *c, const struct member *root,
+    const struct member *members, size_t n, struct arena *a)
+{
+	char name[KEY_TEXT_MAX];
+
+	if (control_alias_override(c, root->in->cluster_name) != NULL)
+		return root->in->cluster_name;
+	for (size_t i = 0; i < n; i++)
+		if (members[i].in->is_co_primary &&
+		    record_of(c, members[i].in->key) == NULL &&
+		    control_alias_override(
+			c, key_text(members[i].in->key, name)) != NULL)
+			return arena_strdup(a, name);
+	return root->in->cluster_name;
 }

@@ -111,6 +111,7 @@ uint32_t
 trouble_create_record(struct ctx *ctx, const struct cluster_snap *snap,
     const struct member *root, bool split)
 {
+	const struct control_shared *state = control_shared_ref(ctx);
 	struct command_create_cluster c;
 	char owner[OWNER_MAX];
 	struct buf b = { 0 };
@@ -119,6 +120,9 @@ trouble_create_record(struct ctx *ctx, const struct cluster_snap *snap,
 	arena_init(&a);
 	c = record_create_command(root, snap->members, snap->n, act_wall(ctx),
 	    &a);
+	c.name = record_imported_name(state->control, root, snap->members,
+	    snap->n, &a);
+	shared_unref(state);
 	c.split = split;
 	c.owner = acting_owner(ctx, raft_acting(ctx), owner);
 	command_pack_create_cluster(&b, &c);
