@@ -107,6 +107,12 @@ sub missing_plugin {
 	$t->sql('b', 'CREATE DATABASE acknowledged');
 	is($t->sql('b', q{SELECT VARIABLE_VALUE FROM performance_schema.global_status }
 	    . q{WHERE VARIABLE_NAME LIKE 'Rpl_semi_sync_%_yes_tx'}), 1, 'a commit is acknowledged');
+
+	$t->sql('c', 'SET GLOBAL super_read_only = 0; SET sql_log_bin = 0; CREATE DATABASE twice');
+	$t->sql('b', 'CREATE DATABASE twice');
+	soon('the error of a parallel worker is named', sub {
+		((condition('replication-stopped', 'c') // {})->{Message} // q{}) =~ /database exists/;
+	});
 	return;
 }
 

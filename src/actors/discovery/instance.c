@@ -855,6 +855,7 @@ fini(void *self, struct ctx *ctx)
 	if (in->state == PROBING)
 		release_probe(in, ctx);
 	instance_leave_commits(in, ctx);
+	mem_free(in->applier.error);
 	instance_close_session(in, ctx);
 	told_fini(&in->told);
 	shared_unref(in->config);

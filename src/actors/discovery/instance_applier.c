@@ -1,21 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The instance actor: does a worker of a parallel applier wait for a lock?
+ * The instance actor: the state and errors of the workers of a parallel
+ * applier.
  *
  * SHOW REPLICA STATUS has only the state of the coordinator. So the process
  * list is read while a replica lags and its position stands still. The state
- * of a waiting worker is then reported as that of the SQL thread.
+ * of a waiting worker is then reported as that of the SQL thread. Likewise, the
+ * error of a failed worker is added to that of the coordinator.
  */
 #include "config.h"
 
 #include "actors/discovery/instance_state.h"
 
+#include <string.h>
+
+#include "base/mem.h"
 #include "mysql/probe_impl.h"
 #include "mysql/rows.h"
 #include "plan/rules/applier_lock.h"
 
 #define CHECK_INTERVAL DUR_S(2)
 #define QUERY_TIMEOUT DUR_MS(500)
+/* The end of the coordinator's error on MySQL, in place of the cause. */
+#define SEE_WORKER_TABLE " See error log and/or performance_schema."
 
 /* The state reaches the cluster with the next probe, which is a full one. */
 static void
@@ -38,47 +45,111 @@ stands_still(struct inst *in)
 		   (int64_t)raw->sql_delay + APPLIER_LOCK_MIN_S;
 }
 
+static void
+write_query(const struct inst *in, struct buf *query)
+{
+	if (in->applier.asks_error)
+		buf_str(query,
+		    "SELECT LAST_ERROR_MESSAGE FROM performance_schema."
+		    "replication_applier_status_by_worker WHERE "
+		    "LAST_ERROR_NUMBER <> 0 "
+		    "ORDER BY LAST_ERROR_TIMESTAMP DESC");
+	else
+		buf_printf(query,
+		    "SELECT STATE FROM %s WHERE USER = 'system user' AND "
+		    "STATE LIKE 'Waiting for %% lock'",
+		    dialect_word(&in->memory.dialect, WORD_PROCESS_LIST));
+}
+
 void
 instance_watch_applier(struct inst *in, struct ctx *ctx)
 {
+	const char *error = in->told.raw->last_sql_error;
+	bool blocked = stands_still(in);
 	struct buf query = { 0 };
 
-	if (!stands_still(in)) {
+	if (!blocked)
 		set_worker_state(in, NULL);
-		return;
+	if (error[0] == '\0' && in->applier.error != NULL) {
+		mem_free(in->applier.error);
+		in->applier.error = NULL;
 	}
-	if (in->state != IDLE || in->commits.serial != 0 ||
+	if ((!blocked &&
+		(error[0] == '\0' || strstr(error, SEE_WORKER_TABLE) == NULL ||
+		    (in->applier.error != NULL &&
+			in->applier.error[0] == '\0'))) ||
+	    in->state != IDLE || in->commits.serial != 0 ||
 	    in->applier.serial != 0 || act_now(ctx).us < in->applier.due.us)
 		return;
 	in->applier.due = mono_add(act_now(ctx), CHECK_INTERVAL);
-	buf_printf(&query,
-	    "SELECT STATE FROM %s WHERE USER = 'system user' AND "
-	    "STATE LIKE 'Waiting for %% lock'",
-	    dialect_word(&in->memory.dialect, WORD_PROCESS_LIST));
+	in->applier.asks_error = !blocked;
+	write_query(in, &query);
 	in->applier.serial = act_request(ctx, in->session, session_run,
 	    QUERY_TIMEOUT, .generation = in->memory.generation,
 	    .text = buf_text(&query), .limit_us = QUERY_TIMEOUT.us);
 	buf_fini(&query);
 }
 
+static void
+read_worker_error(struct inst *in, struct rows *rows)
+{
+	const char *error =
+	    rows_next_result(rows) && rows->columns > 0 && rows_next(rows)
+		? rows->value[0]
+		: NULL;
+
+	mem_free(in->applier.error);
+	in->applier.error = mem_strdup(error != NULL ? error : "");
+	probe_memory_distrust(&in->memory);
+}
+
+static void
+read_worker_states(struct inst *in, struct rows *rows)
+{
+	const char *state = "";
+
+	if (!rows_next_result(rows) || rows->columns == 0)
+		return;
+	while (state[0] == '\0' && rows_next(rows))
+		state = state_lock_wait(rows->value[0]);
+	set_worker_state(in, state[0] != '\0' ? state : NULL);
+}
+
 bool
 instance_on_applier(struct inst *in, const struct msg *m)
 {
-	const char *state = "";
 	struct rows rows;
 
 	if (m->serial == 0 || m->serial != in->applier.serial)
 		return false;
 	in->applier.serial = 0;
-	if (m->type != MSG_session_reply || as_session_reply(m)->rows.len == 0)
+	if (m->type != MSG_session_reply || as_session_reply(m)->stale)
 		return true;
 	rows_init(&rows, as_session_reply(m)->rows);
-	if (!rows_next_result(&rows) || rows.columns == 0)
-		return true;
-	while (state[0] == '\0' && rows_next(&rows))
-		state = state_lock_wait(rows.value[0]);
-	set_worker_state(in, state[0] != '\0' ? state : NULL);
+	if (in->applier.asks_error)
+		read_worker_error(in, &rows);
+	else
+		read_worker_states(in, &rows);
 	return true;
+}
+
+/*
+ * The worker's text is "Worker N failed executing transaction ...; CAUSE", and
+ * the coordinator's repeats the first part. Another first part is another
+ * error.
+ */
+static const char *
+with_cause(const char *coordinator, const char *worker, struct arena *a)
+{
+	const char *end = strstr(coordinator, SEE_WORKER_TABLE);
+	const char *cause = worker != NULL ? strstr(worker, "; ") : NULL;
+
+	if (end == NULL || cause == NULL ||
+	    strstr(coordinator,
+		arena_strndup(a, worker, (size_t)(cause - worker))) == NULL)
+		return coordinator;
+	return arena_printf(
+	    a, "%.*s%s", (int)(end - coordinator), coordinator, cause + 1);
 }
 
 void
@@ -88,4 +159,6 @@ instance_add_worker_state(const struct inst *in, struct instance *facts)
 	    facts->exec_coord.pos == in->applier.position &&
 	    facts->sql_lock_wait[0] == '\0')
 		facts->sql_lock_wait = in->applier.lock_wait;
+	facts->last_sql_error = with_cause(
+	    facts->last_sql_error, in->applier.error, in->probe->arena);
 }

@@ -126,6 +126,8 @@ struct inst {
 		mono_t due;	  /* of the next query */
 		uint32_t serial;  /* of the unanswered query; 0: none */
 		const char *lock_wait; /* the state of a blocked worker, or NULL */
+		bool asks_error;  /* the query is for the error of a worker */
+		char *error;	  /* that error, "" if it is unreadable; or NULL */
 	} applier;
 
 	struct {
