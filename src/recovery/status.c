@@ -251,6 +251,28 @@ is_working_replica(const struct status_member *member)
 	return in->io_running && in->sql_running;
 }
 
+/* A released server that could rejoin matters if no other replica is left. */
+static void
+check_released(struct status *s, const struct status_member *member)
+{
+	struct arena *a = &s->f->arena;
+	struct history has;
+
+	if (member->role != ROLE_RELEASED || !member->reachable ||
+	    !member->m->in->read_only ||
+	    !key_is_none(member->m->in->source_key) ||
+	    !status_is_writable(s->primary))
+		return;
+	has = history_executed(member->m->in, a);
+	if (!history_is_empty(has) &&
+	    history_contains(history_executed(s->primary->m->in, a), has))
+		status_add(s, CONCERN_STOPPED, member->key,
+		    forecast_command(s->f, "rejoin", member->key),
+		    "has no source, and has no transaction that the primary "
+		    "lacks")
+		    ->fix = "Make it a replica of the primary again";
+}
+
 static void
 check_redundancy(struct status *s)
 {
@@ -268,9 +290,12 @@ check_redundancy(struct status *s)
 			check_replica(s, member);
 		has_replica |= is_working_replica(member);
 	}
-	if (!has_replica)
-		status_add(s, CONCERN_NO_REPLICA, KEY_NONE, "",
-		    "No replica is replicating");
+	if (has_replica)
+		return;
+	status_add(
+	    s, CONCERN_NO_REPLICA, KEY_NONE, "", "No replica is replicating");
+	for (size_t i = 0; i < s->members; i++)
+		check_released(s, &s->member[i]);
 }
 
 /* ---- ready to fail over ---- */
@@ -306,8 +331,11 @@ add_block(struct status *s, struct key root)
 	    arena_printf(&s->f->arena, "%s -r reviewed",
 		forecast_command(s->f, "ack-cluster-recoveries", root)),
 	    "Automatic failover is blocked until %s, because recovery %" PRIu64
-	    " has not been acknowledged",
-	    until, s->f->judgement.blocker);
+	    " %s",
+	    until, s->f->judgement.blocker,
+	    r != NULL && !r->successful
+		? "has failed. Acknowledging it allows the next attempt at once"
+		: "has not been acknowledged");
 }
 
 static void
