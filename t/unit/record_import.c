@@ -39,10 +39,37 @@ test_failover(void)
 	ok(record_member(now_state, DB(1))->marked, "the downtime is noted");
 	is_str(divergence_name(record_member(now_state, DB(1))->divergence),
 	    "diverged", "the tag gives the divergence");
+	ok(record_is_imported_former(
+	       now_state, record_member(now_state, DB(1))),
+	    "it is not discovered again, because it may have been forgotten");
 	DO(end_downtime, .at = AT(99), .key = DB(1));
 	DO(end_downtime, .at = AT(99), .key = DB(3));
 	is_str(imported_at(100), "replica primary replica",
 	    "rejoined or released servers are not fenced");
+}
+
+static void
+test_co_primary_alias(void)
+{
+	struct instance in[] = {
+		{ .key = DB(1),
+		    .cluster_name = "db1:3306",
+		    .is_co_primary = true },
+		{ .key = DB(2),
+		    .cluster_name = "db1:3306",
+		    .is_co_primary = true },
+	};
+	struct member members[] = { { .in = &in[0] }, { .in = &in[1] } };
+	struct arena a;
+
+	reset();
+	arena_init(&a);
+	DO(set_alias_override, .at = AT(1), .cluster = "db2:3306",
+	    .alias = "shop");
+	is_str(record_imported_name(now_state, members, members, 2, &a),
+	    "db2:3306",
+	    "a record of co-primaries begins with the name that has the alias");
+	arena_fini(&a);
 }
 
 static void
@@ -241,6 +268,7 @@ int
 main(void)
 {
 	test_failover();
+	test_co_primary_alias();
 	test_replaced_downtime();
 	test_unfinished();
 	test_second_failover();
