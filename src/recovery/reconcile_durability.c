@@ -29,8 +29,6 @@
 #define LINGERS_AFTER DUR_MS(500)
 /* Restarts of an I/O thread that did not put semi-sync into effect. */
 enum { ENABLINGS_MAX = 3 };
-/* The default interval between the connection attempts of a replica. */
-enum { RESTARTED_WITHIN_S = 60 };
 
 struct survey {
 	struct pass *p;
@@ -51,19 +49,6 @@ is_listed(const struct instance *primary, struct key key)
 		if (key_eq(primary->replicas.at[i], key))
 			return true;
 	return false;
-}
-
-/* Once for each start of the primary, so that a partition causes no loop. */
-static bool
-is_retrying(
-    const struct survey *v, const struct subject *s, const struct attempt *a)
-{
-	const struct member *primary = v->p->primary.m;
-
-	return v->set->established && s->in->io_state == THREAD_OTHER &&
-	       s->in->last_io_errno != 0 && s->in->sql_running &&
-	       primary->health.uptime <= RESTARTED_WITHIN_S &&
-	       server_restarted(primary, a->reconnected);
 }
 
 static void
@@ -88,7 +73,8 @@ add_known(struct survey *v, const struct subject *s)
 		.reachable = s->seen,
 		.direct = direct,
 		.receiving = direct && s->in->io_running,
-		.retrying = direct && is_retrying(v, s, a),
+		.retrying = direct && v->set->established &&
+			    subject_awaits_retry(v->p, s),
 		.enabled = s->in->semi_sync_replica_enabled,
 		.acknowledges =
 		    s->seen && durability_acknowledges(p->w, s->m, v->primary),
@@ -499,12 +485,7 @@ take_step(struct survey *v, struct durability_step step)
 		pass_operate(
 		    p, s, FOR_SEMI_SYNC, "disable-semi-sync-replica", KEY_NONE);
 		break;
-	case DURABILITY_RECONNECT:
-		if (pass_operate(
-			p, s, FOR_START, "restart-receiver", KEY_NONE) != NULL)
-			pass_attempt(p, s)->reconnected =
-			    server_booted(p->primary.m);
-		break;
+	case DURABILITY_RECONNECT: pass_restart_receiver(p, s); break;
 	case DURABILITY_DISCONNECT:
 		pass_attempt(p, s)->disconnected =
 		    pass_operate(p, &p->primary, FOR_DISCONNECT,

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "analysis/analysis.h"
+#include "analysis/rewind.h"
 #include "control/ack_set.h"
 #include "plan/exec/stopped.h"
 #include "plan/rules/reach.h"
@@ -16,6 +17,8 @@
 #define DISCOVERY_DONE DUR_S(600)
 /* An applier that has a backlog and stands still for this long is blocked. */
 #define APPLIER_BLOCKED DUR_S(1)
+/* The default interval between the connection attempts of a replica. */
+enum { CONNECT_RETRY_S = 60 };
 
 const struct member *
 reconcile_unrecorded_root(
@@ -264,6 +267,45 @@ warn_not_restarted(struct pass *p, const struct subject *s)
 		    "operation, and cannot be started automatically. Check "
 		    "SHOW REPLICA STATUS",
 		    s->name);
+}
+
+/* Once for each start of the primary, so that a partition causes no loop. */
+bool
+subject_awaits_retry(struct pass *p, const struct subject *s)
+{
+	return s->in->io_state == THREAD_OTHER && s->in->last_io_errno != 0 &&
+	       s->in->sql_running &&
+	       p->primary.m->health.uptime <= CONNECT_RETRY_S &&
+	       server_restarted(p->primary.m, pass_attempt(p, s)->reconnected);
+}
+
+bool
+pass_restart_receiver(struct pass *p, const struct subject *s)
+{
+	if (pass_operate(p, s, FOR_START, "restart-receiver", KEY_NONE) == NULL)
+		return false;
+	pass_attempt(p, s)->reconnected = server_booted(p->primary.m);
+	return true;
+}
+
+/* A connected replica would hide that the primary has lost transactions. */
+bool
+rule_hasten_retry(struct pass *p, const struct subject *s)
+{
+	if (!p->in->policy.managed || !p->primary.seen || !s->seen ||
+	    s->row->role != ROLE_REPLICA ||
+	    !key_eq(s->in->source_key, p->primary.key) ||
+	    ack_set_established(p->c, p->primary.key) != NULL ||
+	    control_downtime(p->c, s->key) != NULL ||
+	    !subject_awaits_retry(p, s) || p->undecided ||
+	    rewind_of(p->c, p->primary.key) != NULL || !pass_confirmed(p) ||
+	    !pass_restart_receiver(p, s))
+		return false;
+	pass_log(p, LOG_NOTICE,
+	    "Restarting the I/O thread of %s, because the primary %s is "
+	    "running again",
+	    s->name, p->primary.name);
+	return true;
 }
 
 bool

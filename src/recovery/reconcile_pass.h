@@ -133,8 +133,15 @@ bool subject_left_behind(const struct subject *s);
 bool subject_opened_by_hand(const struct subject *s);
 /* Whether it is a replica that a promotion has left below a former primary. */
 bool subject_stranded(const struct pass *p, const struct subject *s);
+/* Whether a restart of the primary has disconnected it until its next attempt.
+ */
+bool subject_awaits_retry(struct pass *p, const struct subject *s);
 
 /* ---- actions ---- */
+
+/* Makes a replica that awaits its next attempt connect now; false: not begun.
+ */
+bool pass_restart_receiver(struct pass *p, const struct subject *s);
 
 struct action *
 pass_add(struct pass *p, enum action_kind kind, struct key server);

@@ -423,6 +423,13 @@ do_hook_seconds(struct simulation *sim, const struct request *r)
 }
 
 static void
+do_receivers_sleep(struct simulation *sim, const struct request *r)
+{
+	(void)r;
+	sim->stage->world->receivers_sleep = true;
+}
+
+static void
 do_log(struct simulation *sim, const struct request *r)
 {
 	(void)r;
@@ -497,6 +504,7 @@ static const struct {
 	{ "kill-daemon", do_kill_daemon },
 	{ "erase-store", do_erase_store },
 	{ "hook-seconds", do_hook_seconds },
+	{ "receivers-sleep", do_receivers_sleep },
 	{ "log", do_log },
 };
 

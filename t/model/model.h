@@ -225,6 +225,7 @@ struct model_server {
 	uint64_t source_id; /* of the last source connected to; 0 after a restart */
 	bool acks;		     /* and as a semi-sync replica */
 	uint64_t dials_for; /* net_timeout when its receiver was started */
+	mono_t last_attempt; /* to connect */
 	mono_t dials;	    /* to a source that says nothing, since; 0: no */
 	const struct model_server *feed;
 	uint32_t feed_incarnation, feed_log_life;
@@ -282,6 +283,8 @@ struct model {
 	mono_t now;
 	/* Appliers wait for semi-sync acknowledgements, as clients do. */
 	bool appliers_wait;
+	/* After a failed attempt to connect, a receiver sleeps for connect_retry. */
+	bool receivers_sleep;
 	/* Optional; called after each attempt of a statement to change a server. */
 	void (*on_change)(void *arg, const struct model_server *s,
 	    const char *statement, bool made_writable);

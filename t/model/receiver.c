@@ -355,8 +355,13 @@ model_connect(struct model *m, struct model_server *s)
 	const struct model_server *source = model_source(m, s);
 
 	s->connected = false;
+	if (m->receivers_sleep && s->io_errno != 0 && s->last_attempt.us > s->started.us &&
+	    mono_sub(m->now, s->last_attempt).us <
+		DUR_S((int64_t)s->channel.connect_retry).us)
+		return;
 	if (source != NULL && dials(m, s, source))
 		return;
+	s->last_attempt = m->now;
 	if (source == NULL) {
 		model_fail(s, MODEL_RECEIVER, 2005,
 		    "error connecting to source: Unknown "

@@ -187,6 +187,20 @@ semi_sync_off(struct scene *s)
 }
 
 static void
+slow_retry(struct scene *s)
+{
+	s->st->world->receivers_sleep = true;
+	SCENE_COMMAND(s, begin_downtime, .key = key_of(s->a), .owner = "dba",
+	    .reason = "patch");
+	scene_kill(s->a);
+	scene_run(s, 10);
+	scene_restart(s, s->a, false);
+	scene_run(s, 6);
+	EXPECT(
+	    s, s->b->connected && s->c->connected && scene_is_primary(s, s->a));
+}
+
+static void
 blocked_applier(struct scene *s)
 {
 	s->st->world->appliers_wait = true;
@@ -308,6 +322,8 @@ const struct scenario repair_scenarios[] = {
 	    "\"RepairSemiSyncSettings\": false,", true },
 	{ "semi-sync that an operator disabled stays off", semi_sync_off,
 	    "track_durability", "\"RecoverNonWriteableMaster\": true,", true },
+	{ "replicas reconnect to a restarted primary at once", slow_retry,
+	    "hasten_retry", "", false },
 	{ "a replica that restarts with the source side on is unblocked",
 	    blocked_applier, "unblock_applier", "", true },
 	{ "a former primary with extra transactions is reported", diverged,

@@ -11,7 +11,6 @@ use warnings;
 use List::Util qw(all any);
 use Topology;
 
-my $CONNECT_RETRY = 1;    # seconds
 my $CATCH_UP = 5;         # seconds that an operator waits for a replica
 
 sub is_mariadb { my ($c) = @_; return $c->{setup}{flavor} eq 'mariadb' }
@@ -44,7 +43,7 @@ sub repoint {
 	set_semi_sync($c, $name, 0);
 	$c->sql($name, "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '$host', SOURCE_PORT = $port, "
 	    . "SOURCE_USER = '$Topology::REPL_USER', SOURCE_PASSWORD = '$Topology::REPL_PASSWORD', "
-	    . "SOURCE_CONNECT_RETRY = $CONNECT_RETRY, $by_gtid; START REPLICA");
+	    . "SOURCE_CONNECT_RETRY = $c->{setup}{retry}, $by_gtid; START REPLICA");
 	$c->observe_server($name);
 	return if $c->{setup}{replication} eq 'gtid';
 	await_caught_up($c, $name, $source);

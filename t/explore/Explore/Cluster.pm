@@ -21,7 +21,7 @@ use Topology;
 
 our %DEFAULT_SETUP = (flavor => 'mariadb', version => undef, servers => 3, spares => 0,
     settings => 'stock', replication => 'gtid', daemons => 1, hook => 0, schedule => 1,
-    history => 0, namespaces => 0, proxy => 'none', durability => 'off', acks => 1, healing => 0);
+    history => 0, retry => 1, namespaces => 0, proxy => 'none', durability => 'off', acks => 1, healing => 0);
 my $DEADLINE = 40;    # seconds
 
 sub new {

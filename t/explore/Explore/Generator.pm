@@ -243,6 +243,7 @@ sub generate {
 	}
 	$g->draw_policy(\%setup);
 	$g->draw_overrides;
+	$setup{retry} //= $g->any_of(1, 60);
 	return (\%setup, $g->{actions});
 }
 

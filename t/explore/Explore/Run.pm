@@ -97,7 +97,7 @@ sub reduce {
 			$try->(actions => \@actions) or $first += $size;
 		}
 	}
-	for my $key (qw(daemons hook replication)) {
+	for my $key (qw(daemons hook retry replication)) {
 		my $plain = $Explore::Cluster::DEFAULT_SETUP{$key};
 		next if ($script->{setup}{$key} // $plain) eq $plain;
 		$try->(setup => { %{ $script->{setup} }, $key => $plain });
