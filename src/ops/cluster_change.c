@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "analysis/primary_alert.h"
+#include "control/ack_set.h"
 #include "ops/order.h"
 #include "ops/record_view.h"
 
@@ -143,9 +144,13 @@ op_run_pause_cluster(struct op_call *c)
 	o = outcome_new(c, r);
 	o->summary = arena_printf(&c->arena,
 	    "Cluster %s is paused until %s (%s: %s). Automatic failover, "
-	    "repairs and fencing are off",
+	    "repairs and fencing are off%s",
 	    o->cluster.alias, wall_text(wall_add(view_now(c), duration), until),
-	    owner, reason);
+	    owner, reason,
+	    ack_set_of(view_control(c), r->primary) != NULL
+		? ". So is DurabilityPolicy: commits wait if too few replicas "
+		  "remain"
+		: "");
 	op_order(c, on_changed, pause_cluster, .key = any_member(c, r),
 	    .owner = owner, .reason = reason, .duration = duration);
 }

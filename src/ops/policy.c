@@ -11,8 +11,13 @@
 #include "actors/cluster_config.h"
 #include "base/text.h"
 #include "config/policy.h"
+#include "control/ack_set.h"
 #include "control/record_policy.h"
 #include "ops/order.h"
+
+#define SEMI_SYNC_STAYS                                                        \
+	"semi-sync stays as it is: commits can wait without a limit when the " \
+	"last replica is lost"
 
 /* The effective value of a key, and where it comes from. */
 struct setting {
@@ -327,8 +332,12 @@ op_run_set_cluster_policy(struct op_call *c)
 		return;
 	}
 	name = config_info(key)->name;
-	change->summary = arena_printf(&c->arena, "Cluster %s now has %s=%s",
-	    alias, name, value_text(value));
+	change->summary = arena_printf(&c->arena, "Cluster %s now has %s=%s%s",
+	    alias, name, value_text(value),
+	    ack_set_of(view_control(c), change->primary) != NULL &&
+		    key == CFG_durability_policy && strcmp(value, "off") == 0
+		? ". The policy no longer acts, but " SEMI_SYNC_STAYS
+		: "");
 	op_order(c, on_changed, set_policy, .key = change->primary,
 	    .cluster = change->cluster, .id = change->id, .name = name,
 	    .value = value, .owner = change->owner, .reason = change->reason);
@@ -361,8 +370,12 @@ op_run_reset_cluster_policy(struct op_call *c)
 	if (name[0] != '\0')
 		what = arena_printf(&c->arena, "override of %s", name);
 	change->summary = arena_printf(&c->arena,
-	    "Removed the %s from cluster %s. The configuration file applies",
-	    what, alias);
+	    "Removed the %s from cluster %s. The configuration file applies%s",
+	    what, alias,
+	    ack_set_of(view_control(c), change->primary) != NULL &&
+		    (name[0] == '\0' || strcmp(name, "DurabilityPolicy") == 0)
+		? ". If DurabilityPolicy is then off, " SEMI_SYNC_STAYS
+		: "");
 	change->unchanged = arena_printf(
 	    &c->arena, "Cluster %s has no run-time %s", alias, what);
 	op_order(c, on_changed, reset_policy, .key = change->primary,

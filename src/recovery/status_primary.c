@@ -413,13 +413,21 @@ static void
 add_commits_blocked(struct status *s, uint64_t clients)
 {
 	const struct instance *in = s->primary->m->in;
-	const char *command = add_semi_sync_replica(s);
+	bool paused =
+	    s->c.world->policy->durability.mode == DURABILITY_CONTINUE_ALONE &&
+	    record_is_paused(s->c.record, s->c.world->now);
+	const char *command =
+	    paused ? forecast_command(s->f, "resume-cluster", in->key)
+		   : add_semi_sync_replica(s);
 	struct forecast_concern *c =
 	    status_add(s, CONCERN_COMMITS_BLOCKED, in->key, command,
 		"blocks all commits: it has %" PRIu64 " of the %" PRIu64
 		" semi-sync replicas that it waits for",
 		clients, in->semi_sync_wait_count);
 
+	if (paused)
+		c->fix = "End the pause, which keeps DurabilityPolicy from "
+			 "letting the primary go on";
 	if (command[0] != '\0')
 		return;
 	if (clients > 0) {

@@ -347,6 +347,12 @@ applier_fails_then_primary(struct scene *s)
 	scene_kill(s->a);
 	write_for(s, 3000);
 	EXPECT(s, s->b->read_only);
+	if (s->b->mariadb)
+		EXPECT(s, stage_wait(s->st,
+			      stage_ask_move(
+				  s->st, "restart-replica", "b", "", "ann"),
+			      DUR_S(30))
+				  ->code != ERR_NONE);
 	model_session_init(&session);
 	model_query(s->st->world, s->b, &session, stage_now(s->st),
 	    s->b->mariadb ? "START SLAVE SQL_THREAD"
@@ -355,6 +361,23 @@ applier_fails_then_primary(struct scene *s)
 	buf_fini(&rows);
 	write_for(s, 15000);
 	EXPECT(s, scene_is_primary(s, s->b) && has_commits(s->b, s->a));
+}
+
+/* After its restart, the replica no longer shows that it acknowledged. */
+static void
+power_fails_with_backlog(struct scene *s)
+{
+	begin_pair(s);
+	s->b->lag_s = 3;
+	write_for(s, 5000);
+	stage_crash(s->st);
+	scene_kill(s->a);
+	scene_kill(s->b);
+	s->b->lag_s = 0;
+	restart_stock(s, s->b, true);
+	stage_restart(s->st, DUR_S(1));
+	write_for(s, 20000);
+	EXPECT(s, s->b->read_only ? s->b->mariadb : has_commits(s->b, s->a));
 }
 
 static void
@@ -403,6 +426,9 @@ const struct scenario durability_scenarios[] = {
 	    "confirm_before_alone", ALONE, true },
 	{ "a refused failover keeps the relay log of a broken replica",
 	    applier_fails_then_primary, "", ALONE, true },
+	{ "a replica that lost its relay log in a power failure is not "
+	  "promoted",
+	    power_fails_with_backlog, "", ALONE, true },
 	{ "a pair goes on while its replica is frozen",
 	    pair_with_frozen_replica, "", ALONE, true },
 	{ "a removed replica that reconnects is recorded again",

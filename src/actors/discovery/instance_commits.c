@@ -266,8 +266,9 @@ instance_watch_commits(struct inst *in, struct ctx *ctx)
 		set_wait(in, ctx, (struct commit_wait){ 0 });
 		return;
 	}
-	/* A replica that reconnects may leave a commit waiting. */
-	if (in->commits.semi_sync_clients != in->told.raw->semi_sync_source_clients)
+	/* A replica that reconnects may leave a commit waiting, or release it. */
+	if (in->commits.semi_sync_clients != in->told.raw->semi_sync_source_clients ||
+	    (moved && in->health.commit_wait.kind == COMMIT_WAIT_ACK))
 		in->commits.due = act_now(ctx);
 	in->commits.semi_sync_clients = in->told.raw->semi_sync_source_clients;
 	still = mono_sub(act_now(ctx), in->commits.moved);

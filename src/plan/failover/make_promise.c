@@ -42,6 +42,29 @@ static bool is_had(const struct failover *f, const struct succession *s,
     const struct member *x);
 
 /*
+ * A restart can disable semi-sync on a replica, so its own setting does not prove
+ * that it has not acknowledged. The recorded set or the primary's count does.
+ */
+bool
+promise_may_have_acknowledged(const struct failover *f, const struct member *r)
+{
+	const struct control_ack_set *set = ack_set_established(f->m->w->control,
+	    f->old->in->key);
+	uint64_t known = 0;
+
+	if (r->in->semi_sync_replica_enabled)
+		return true;
+	if (set != NULL)
+		return ack_list_has(set->members, r->in->key);
+	for (size_t i = 0; i < f->list.n; i++)
+		known += f->list.at[i]->in->semi_sync_replica_enabled;
+	return known < f->old->in->semi_sync_source_clients &&
+	    r->in->semi_sync_available &&
+	    wall_sub(server_booted(r), f->old->health.last_seen).us >
+		-DUR_S(1).us;
+}
+
+/*
  * It restarted and discarded its relay log. That does no harm if it was probed
  * between the primary's death and the restart, and had nothing that others lack.
  */
@@ -50,7 +73,7 @@ forgot_acknowledged(const struct failover *f, const struct succession *s, size_t
 {
 	const struct member *before = s->before[i];
 
-	return s->replica[i]->in->semi_sync_replica_enabled &&
+	return promise_may_have_acknowledged(f, s->replica[i]) &&
 	    relay_log_lost_at_restart(s->replica[i], f->old) &&
 	    (relay_log_lost_at_restart(before, f->old) ||
 		!promise_said_all(f, before) || !is_had(f, s, before));
@@ -426,7 +449,7 @@ promise_check_loss(const struct failover *f, const struct member *t)
 
 		if ((!world_is_fresh(m->w, r) ||
 			failover_lost_why(m->p, r->in->key) != NULL) &&
-		    r->in->semi_sync_replica_enabled && !promise_excludes(f, r))
+		    promise_may_have_acknowledged(f, r) && !promise_excludes(f, r))
 			return err_set(m->err, ERR_INVALID,
 			    "%s may have acknowledged transactions that %s "
 			    "lacks, and cannot pass them on: %.200s. To accept "

@@ -67,7 +67,8 @@ promise_check_stranded(
 		    !make_is_source(f->old, s->replica[i]) ||
 		    reach_has_received(best, in->mariadb_io_pos))
 			continue;
-		if (promise_given(f) && in->semi_sync_replica_enabled)
+		if (promise_given(f) &&
+		    promise_may_have_acknowledged(f, s->replica[i]))
 			return err_set(m->err, ERR_INVALID,
 			    "The relay log of %s has the only copy of "
 			    "transactions up to %.100s, and START SLAVE would "

@@ -28,10 +28,30 @@ only(struct making *m, struct step s, const char *title)
 	return ERR_NONE;
 }
 
+/* Refuses a START that would destroy transactions; "stops": after a STOP. */
+static enum err_code
+check_relay_log_kept(struct making *m, bool stops)
+{
+	const struct member *r = world_find(m->w, m->r->server);
+
+	if (r == NULL || !world_is_fresh(m->w, r) ||
+	    !(stops || relay_log_is_stranded(r->in)) ||
+	    !relay_log_is_last_copy(m->w, r->in))
+		return ERR_NONE;
+	return err_set(m->err, ERR_INVALID, "The relay log of %s has the only "
+	    "reachable copy of transactions up to %.100s, and %s would discard it. "
+	    "%s", make_name(m, r->in->key), r->in->mariadb_io_pos,
+	    stops ? "a restart of replication" : "START SLAVE",
+	    relay_log_is_stranded(r->in) ? RELAY_LOG_ADVICE :
+	    "Start the source, or let the SQL thread apply it first");
+}
+
 enum err_code
 make_start(struct making *m)
 {
-	return only(m, (struct step){ .verb = DO_START,
+	enum err_code code = check_relay_log_kept(m, false);
+
+	return code != ERR_NONE ? code : only(m, (struct step){ .verb = DO_START,
 		.why = "requested" }, "start replication on");
 }
 
@@ -55,9 +75,11 @@ make_stop_nicely(struct making *m)
 enum err_code
 make_restart(struct making *m)
 {
-	enum err_code code = only(m, (struct step){ .verb = DO_STOP,
-		.why = "restart" }, "restart replication on");
+	enum err_code code = check_relay_log_kept(m, true);
 
+	if (code == ERR_NONE)
+		code = only(m, (struct step){ .verb = DO_STOP,
+			.why = "restart" }, "restart replication on");
 	if (code != ERR_NONE)
 		return code;
 	make_step(m, (struct step){ .verb = DO_START, .server = 0,
