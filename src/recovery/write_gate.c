@@ -170,6 +170,15 @@ may_be_wiped(const struct write_request *q)
 	return has_gtids && reopens_empty(q);
 }
 
+/* A source that only its replicas have named is in the world too. */
+static bool
+was_reached(const struct world *w, struct key key)
+{
+	const struct member *m = world_find(w, key);
+
+	return m != NULL && m->health.last_seen.us != 0;
+}
+
 /*
  * A primary that is read-only without a restart may have been fenced after the
  * record was written, by the promotion of a replica that this store never saw.
@@ -188,7 +197,7 @@ check_replicas_known(const struct write_request *q, struct err *err)
 		return ERR_NONE;
 	for (record_members(c, q->record->id, &it);
 	     (row = control_next(&it)) != NULL;) {
-		if (world_find(q->world, row->key) != NULL)
+		if (was_reached(q->world, row->key))
 			continue;
 		if (record_is_left_behind(c, row->key) && may_be_wiped(q))
 			return err_set(err, ERR_DENIED,

@@ -9,6 +9,7 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/empty-successor-after-restore.actions \
 	%D%/lists/reset-member-keeps-rows.actions \
 	%D%/lists/released-replica-returns.actions %D%/lists/stranded-relay-log.actions \
+	%D%/lists/promoted-after-backup.actions \
 	%D%/lists/copy-at-primary-address.actions \
 	%D%/lists/forgotten-primary.actions %D%/lists/restored-with-source.actions \
 	%D%/lists/empty-after-restore.actions %D%/lists/partition-heals.actions
