@@ -88,7 +88,7 @@ had_no_receiver(const struct losing *l)
 		if (r == NULL || r->in->io_state != THREAD_STOPPED)
 			return false;
 	}
-	return true;
+	return l->n > 0;
 }
 
 /* No loss is known. That is not "none" if commits may have gone unobserved. */
