@@ -219,7 +219,8 @@ sub review_decision {
 	return delete $self->{decision} if $old eq $new;
 	my $reopened = $c->is_writable($old) && !$c->seen($old)->{source} && !$self->{replaced}{$old}
 	    && ($c->replicas_of($old) || ($c->{host_changed}{$old} // $NEVER) < $decision->{time});
-	my $vanished = (!$c->is_writable($new) || $self->{rewound}{$new}) && !$c->replicas_of($new);
+	my $vanished = (!$c->is_writable($new) || $self->{rewound}{$new}) && !$c->replicas_of($new)
+	    && !$self->{replaced}{$old};
 	if ($reopened || $vanished) {
 		delete $self->{decision};
 		$self->{disturbed}{$old} = $c->now;
@@ -250,7 +251,8 @@ sub on_daemon_end {
 	my $production = $c->production;
 	$self->{interrupted} = !$c->is_up($production)
 	    || $self->age($self->{disturbed}{$production}) < $NOTICE;
-	$self->{restart} = 1 if $self->is_healthy && $self->age($self->{changed}) >= $NOTICE - 1
+	$self->{restart} = 1 if $self->is_healthy && !$self->{forgotten}
+	    && $self->age($self->{changed}) >= $NOTICE - 1
 	    && $c->{record}{Phase} =~ /^(?:stable|conflict)$/
 	    && !(any { $_->{Detail} =~ /^cannot follow/ } @{ $c->{record}{Members} })
 	    && !any { $self->age($self->{disturbed}{$_}) < $NOTICE - 1 } $c->names;
@@ -419,7 +421,9 @@ sub on_routing {
 	my $production = $c->production;
 	$self->violate('no-harm/replaces-primary', "the daemon replaces $production by $name")
 	    if $name ne $production && $self->is_healthy && !$self->is_requested;
-	$self->check_complete('routes-to', $name);
+	# The clients were there already, and no poll has shown its new data yet.
+	$self->check_complete('routes-to', $name)
+	    if $name ne $production || $self->age($self->{disturbed}{$name}) >= $POLL;
 	my ($tenure) = grep { $_->{Epoch} == $c->{record}{Epoch} } @{ $c->{record}{Tenures} };
 	my @lost = $self->missing_rows($name);
 	$self->{loss} = { recovery => $tenure->{RecoveryId}, rows => scalar @lost, time => $c->now }
