@@ -140,6 +140,8 @@ cluster_arg(struct op_call *c, struct ack *a)
 		return false;
 	a->command.cluster = a->details = snap->name;
 	a->command.alias = view_alias(c, snap);
+	/* Its own earlier failure blocks too, whatever the cluster's name was. */
+	a->command.key = key_of_text(snap->name, &c->arena);
 	return true;
 }
 
