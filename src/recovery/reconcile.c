@@ -120,6 +120,11 @@ reconcile_result(const struct reconcile_input *in,
 	a->running = false;
 	if (a->obsolete)
 		return;
+	/* Another operation had the lock. The next attempt waits only for that.
+	 */
+	if (result->code == ERR_EXISTS &&
+	    (a->purpose == FOR_FEWER_ACKS || a->purpose == FOR_MORE_ACKS))
+		return;
 	back_off(a, result->code != ERR_NONE, p.w->now);
 	s = pass_find(&p, result->server);
 	if (s == NULL || !subject_left_behind(s))

@@ -368,6 +368,7 @@ static void
 power_fails_with_backlog(struct scene *s)
 {
 	begin_pair(s);
+	s->st->world->receivers_sleep = true;
 	s->b->lag_s = 3;
 	write_for(s, 5000);
 	stage_crash(s->st);
@@ -378,6 +379,11 @@ power_fails_with_backlog(struct scene *s)
 	stage_restart(s->st, DUR_S(1));
 	write_for(s, 20000);
 	EXPECT(s, s->b->read_only ? s->b->mariadb : has_commits(s->b, s->a));
+	if (!s->b->read_only)
+		return;
+	restart_stock(s, s->a, true);
+	write_for(s, 10000);
+	EXPECT(s, is_recorded(s, s->a, 1, "b:3306") && commits(s, s->a));
 }
 
 static void
@@ -428,7 +434,8 @@ const struct scenario durability_scenarios[] = {
 	    applier_fails_then_primary, "", ALONE, true },
 	{ "a replica that lost its relay log in a power failure is not "
 	  "promoted",
-	    power_fails_with_backlog, "", ALONE, true },
+	    power_fails_with_backlog, "",
+	    ALONE "\"RecoverNonWriteableMaster\": true, ", true },
 	{ "a pair goes on while its replica is frozen",
 	    pair_with_frozen_replica, "", ALONE, true },
 	{ "a removed replica that reconnects is recorded again",

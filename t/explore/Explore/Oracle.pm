@@ -254,6 +254,8 @@ sub on_daemon_end {
 	$self->{restart} = 1 if $self->is_healthy && !$self->{forgotten}
 	    && $self->age($self->{changed}) >= $NOTICE - 1
 	    && $c->{record}{Phase} =~ /^(?:stable|conflict)$/
+	    # A new process discovers forgotten replicas again, and the policy then applies to them.
+	    && !($self->{forgotten} && $c->{setup}{durability} ne 'off')
 	    && !(any { $_->{Detail} =~ /^cannot follow/ } @{ $c->{record}{Members} })
 	    && !any { $self->age($self->{disturbed}{$_}) < $NOTICE - 1 } $c->names;
 	return;
