@@ -106,6 +106,13 @@ groups:
         annotations:
           summary: The checks of {{ $labels.address }} are rejected, missing or incomplete
           description: Run orchestrator-client -c cluster-status for the cause and the fix.
+      - alert: MySQLProxySettingsUnsafe
+        expr: max by (job, alias) (orchestrator_cluster_condition{code="proxysql-settings"})
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: A ProxySQL of cluster {{ $labels.alias }} can duplicate, fail or misroute statements
+          description: Run orchestrator-client -c cluster-status for the cause and the fix.
       - alert: OrchestratorHasNoLeader
         # The last term finds a group of which no node answers, among other groups.
         expr: max by (job) (orchestrator_leader) == 0 or absent(orchestrator_leader)

@@ -219,7 +219,17 @@ tests:
         values: 1x12
       - series: 'orchestrator_cluster_condition{alias="shop",code="proxy-checks-stopped",severity="notice"}'
         values: 1x12
+      - series: 'orchestrator_cluster_condition{alias="shop",code="proxysql-settings",severity="notice"}'
+        values: 1x70
     alert_rule_test:
+      - {eval_time: 2m, alertname: MySQLProxySettingsUnsafe}
+      - eval_time: 16m
+        alertname: MySQLProxySettingsUnsafe
+        exp_alerts:
+          - exp_labels: {severity: warning, alias: shop}
+            exp_annotations:
+              summary: A ProxySQL of cluster shop can duplicate, fail or misroute statements
+              description: Run orchestrator-client -c cluster-status for the cause and the fix.
       - {eval_time: 2m, alertname: MySQLRoutingOutOfDate}
       - {eval_time: 30s, alertname: MySQLProxyOutOfDate}
       - eval_time: 2m

@@ -62,6 +62,9 @@ like(($d->get('/metrics'))[2], qr/^orchestrator_routing_in_sync\{target="proxysq
 reconfigure(ProxySQLObserveOnly => \0);
 soon('both proxies route to the primary', sub { 2 == grep { online($_, 9010) eq 'a' } $proxy, $standin });
 soon('replicas are readers, beside a foreign row', sub { online($proxy, 9020) eq '1 b c' });
+soon('which is reported', sub {
+	grep { /:1 is ONLINE in hostgroup 9020, but is not a member/ } @{ $d->get('/api/routing/id:1')->{ProxySQL}[1]{Warnings} };
+});
 is(online($proxy, 9030), 'a', 'another hostgroup is left alone');
 is($proxy->sql('SELECT max_connections FROM mysql_servers WHERE hostgroup_id = 9010'), "77\n77",
     'a new row inherits the settings of its hostgroup');

@@ -81,6 +81,12 @@ like(adopt(), qr/Remove ProxySQLObserveOnly/, 'observe-only mode refuses the ado
 reconfigure(ProxySQLObserveOnly => \0);
 refresh();
 like(status()->{Problem}, qr/mysql_replication_hostgroups.*adopt-proxysql/, 'the monitor is reported');
+reconfigure(ProxySQLHostgroups => { shpo => '10,20' });
+refresh();
+like(verdict(), qr/names the alias shpo, which no cluster has/, 'a mistyped alias is reported with the cluster of the rows');
+reconfigure(ProxySQLHostgroups => { shop => '20,10' });
+like(adopt(), qr/has the writer hostgroup 10.*20,10.*Nothing was changed/, 'swapped hostgroups refuse it');
+reconfigure(ProxySQLHostgroups => { shop => '10,20' });
 $proxy->sql(q{INSERT INTO mysql_servers (hostgroup_id, hostname) VALUES (10, 'other-name')});
 like(adopt(), qr/other-name.*not a member.*Nothing was changed/, 'a writer under another name refuses it');
 $proxy->sql(q{DELETE FROM mysql_servers WHERE hostname = 'other-name'});
@@ -91,6 +97,12 @@ is(scalar(() = $proxy->statements =~ /^LOAD/mg), 2, 'loads the servers once');
 is(online(10) . ' / ' . online(20), 'a / b c', 'with the current writer');
 is(online(30), '2', 'and keeps the writer that the monitor of another cluster chose');
 is(status()->{Problem}, q{}, 'the proxy is in sync');
+
+reconfigure(ProxySQLHostgroups => { shop => '20,10' });
+refresh();
+like(status()->{Problem}, qr/seem to be swapped/, 'swapped hostgroups are reported without a monitor too');
+is(online(10), 'a', 'and are not applied');
+reconfigure(ProxySQLHostgroups => { shop => '10,20' });
 
 for my $table (qw(runtime_mysql_replication mysql_group_replication mysql_galera mysql_aws_aurora)) {
 	$proxy->sql("INSERT INTO ${table}_hostgroups (writer_hostgroup, reader_hostgroup) VALUES (11, 20)");
@@ -171,7 +183,7 @@ like($d->log, qr/ProxySQL \S+ was not drained: ProxySQLDrainMilliseconds has pas
 soon('the proxy follows it under the old alias', sub { online(10) eq 'b' });
 is($proxy->sql("SELECT weight FROM runtime_mysql_servers WHERE hostgroup_id = 10 AND port = $pb"), 1,
     'and the new writer has a weight');
-unlike($d->log =~ s/.*Adopted the hostgroups//sr, qr/no known cluster/, 'without losing the cluster meanwhile');
+unlike($d->log =~ s/.*Adopted the hostgroups//sr, qr/out of date: ProxySQLHostgroups names/, 'without losing the cluster meanwhile');
 
 $t->wait_replicating($_) for qw(a c);
 $proxy->stop;

@@ -19,6 +19,8 @@
 #define PASS_EVERY DUR_S(2)
 /* A restarted ProxySQL serves its saved rows until it is reached again. */
 #define RECONNECT_EVERY DUR_MS(200)
+/* A downtime, a tag or a job can change the readers. */
+#define AFTER_CHANGE DUR_MS(200)
 #define SETTINGS_EVERY DUR_S(5)
 /* Ends a drain before ProxySQL fails the held statements, by default after 10
  * s. */
@@ -175,10 +177,12 @@ publish(struct proxysql *p, struct ctx *ctx, const struct config *config)
 			copy_problem(c->warning, a), c->managed,
 			.follows = c->follows };
 		list_omitted(&s->cluster[i], p, c, a);
-		/* After a change of alias, only the rows name the cluster. */
-		if (c->routing.cluster == 0 && old != NULL &&
-		    p->admin.err.code != ERR_NONE)
-			s->cluster[i].id = old->id;
+		/* If the alias is wrong, only the rows name the cluster. */
+		if (c->routing.cluster == 0)
+			s->cluster[i].id =
+			    old != NULL && p->admin.err.code != ERR_NONE
+				? old->id
+				: c->suspected;
 		log_change(ctx, old != NULL ? old->problem.text : "", c,
 		    s->observed_only);
 	}
@@ -487,6 +491,7 @@ proxysql_run_pass(struct proxysql *p, struct ctx *ctx)
 {
 	const struct config_shared *c = config_ref(ctx);
 
+	p->control_version = board_version(ctx, BOARD_CONTROL);
 	proxysql_read(p, ctx, c->config);
 	if (state_is_current(ctx))
 		reconcile(p, ctx, c->config);
@@ -599,10 +604,15 @@ on_drain_end(struct proxysql *p, struct ctx *ctx, const struct msg *m)
 static void
 on_tick(struct proxysql *p, struct ctx *ctx)
 {
-	if (board_version(ctx, BOARD_CONTROL) > 0 &&
-	    (act_now(ctx).us >= p->next_pass.us ||
-		(!p->was_leader && raft_is_certain(ctx)) ||
-		records_have_changed(p, ctx)))
+	uint64_t version = board_version(ctx, BOARD_CONTROL);
+	mono_t soon = mono_add(act_now(ctx), AFTER_CHANGE);
+
+	if (version != p->control_version && p->was_leader &&
+	    p->admin.err.code == ERR_NONE && soon.us < p->next_pass.us)
+		p->next_pass = soon;
+	if (version > 0 && (act_now(ctx).us >= p->next_pass.us ||
+			       (!p->was_leader && raft_is_certain(ctx)) ||
+			       records_have_changed(p, ctx)))
 		proxysql_run_pass(p, ctx);
 	advance_drains(p, ctx);
 	act_after(ctx, p->drains != NULL ? TICK_WHILE_DRAINING : TICK_EVERY,

@@ -78,6 +78,30 @@ add_warnings(struct adoption *d, const struct config *config)
 	}
 }
 
+/* Clients use the hostgroups in the roles that the monitor has given them. */
+static const char *
+role_mismatch(const struct adoption *d)
+{
+	const struct proxy_routing *routing = &d->cluster->routing;
+
+	for (size_t i = 0; i < d->p->monitors.n; i++) {
+		const struct proxy_monitor *m = &d->p->monitors.at[i];
+
+		if (monitor_competes(m, routing) &&
+		    (m->hostgroup[0] != routing->writer_hostgroup ||
+			m->hostgroup[1] != routing->reader_hostgroup))
+			return arena_printf(&d->p->admin.arena,
+			    "%s has the writer hostgroup %u and the reader "
+			    "hostgroup %u, but ProxySQLHostgroups has "
+			    "%u,%u. "
+			    "Correct that key, and reload the configuration",
+			    m->table->name, m->hostgroup[0], m->hostgroup[1],
+			    routing->writer_hostgroup,
+			    routing->reader_hostgroup);
+	}
+	return NULL;
+}
+
 /* Why the adoption must not begin; "" if it may. */
 static const char *
 refusal(const struct adoption *d, struct ctx *ctx, const struct config *config)
@@ -87,10 +111,13 @@ refusal(const struct adoption *d, struct ctx *ctx, const struct config *config)
 	if (!state_is_current(ctx))
 		return STATE_NOT_CURRENT;
 	if (d->cluster == NULL)
-		return "ProxySQLHostgroups has no entry for this cluster";
+		return "ProxySQLHostgroups has no entry for this cluster. "
+		       "Check the spelling of its alias there";
 	if (d->cluster->recovering || key_is_none(d->cluster->writer))
 		return "a failover or switchover is running. Try again when it "
 		       "has ended";
+	if (role_mismatch(d) != NULL)
+		return role_mismatch(d);
 	if (d->dry_run)
 		return "";
 	if (config->proxysql_observe_only || app_of(ctx)->noop)

@@ -320,6 +320,39 @@ find_later_epoch(const struct planner *p)
 	return NULL;
 }
 
+/*
+ * The reader hostgroup has only the primary, and the writer hostgroup several
+ * servers, among them a healthy replica. Stale routing never looks like that.
+ */
+static bool
+looks_swapped(const struct planner *p)
+{
+	const struct proxy_routing *routing = p->routing;
+	size_t writers = 0, readers = 0;
+	bool primary_reads = false, replica_writes = false;
+
+	for (size_t i = 0; routing->fallback != NULL && i < p->runtime.n; i++) {
+		const struct proxy_row *row = &p->runtime.at[i];
+		const struct proxy_row *as_reader = proxy_find_row(
+		    routing->wanted,
+		    &(struct proxy_row){ .hostgroup = routing->reader_hostgroup,
+			.key = row->key });
+
+		if (row->status != PROXY_ONLINE || as_reader == NULL)
+			continue;
+		if (row->hostgroup == routing->reader_hostgroup) {
+			readers++;
+			primary_reads |= as_reader == routing->fallback;
+		} else if (row->hostgroup == routing->writer_hostgroup) {
+			writers++;
+			replica_writes |= as_reader != routing->fallback &&
+					  as_reader->status != PROXY_SOFT &&
+					  as_reader->status != PROXY_HARD;
+		}
+	}
+	return readers == 1 && primary_reads && writers > 1 && replica_writes;
+}
+
 static const char *
 epoch_guard(const struct planner *p)
 {
@@ -361,8 +394,26 @@ proxy_plan(const struct proxy_routing *routing, struct proxy_rows configured,
 	if (later != NULL) {
 		p.plan.obstacle = (struct proxy_problem){
 			describe(&p, later, "marked with a later epoch"),
-			"If the state of orchestrator was reset, clear the "
-			"comments in that hostgroup"
+			arena_printf(a,
+			    "If the state of orchestrator was reset, run in "
+			    "ProxySQL: UPDATE mysql_servers SET comment = '' "
+			    "WHERE hostgroup_id IN (%u, %u)",
+			    routing->writer_hostgroup,
+			    routing->reader_hostgroup)
+		};
+		p.plan.misroutes = true;
+		return p.plan;
+	}
+	if (looks_swapped(&p)) {
+		p.plan.obstacle = (struct proxy_problem){
+			arena_printf(a,
+			    "the writer hostgroup %u has replicas, and the "
+			    "reader hostgroup %u only the primary, so they "
+			    "seem to be swapped",
+			    routing->writer_hostgroup,
+			    routing->reader_hostgroup),
+			"Write ProxySQLHostgroups as WRITER,READER. If it is "
+			"correct, take the replicas out of the writer hostgroup"
 		};
 		p.plan.misroutes = true;
 		return p.plan;

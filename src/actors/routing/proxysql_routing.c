@@ -54,10 +54,11 @@ match_alias(void *arg, const char *name, void *shared)
 	}
 }
 
-/* The cluster that the writer hostgroup was last routed to; or 0. */
+/* The cluster of a row in the writer hostgroup, perhaps only by its marker; or
+ * 0. */
 static uint64_t
-marked_cluster(const struct control *control, const struct routed_cluster *c,
-    struct proxy_rows configured)
+cluster_of_rows(const struct control *control, const struct routed_cluster *c,
+    struct proxy_rows configured, bool marked)
 {
 	for (size_t i = 0; i < configured.n; i++) {
 		const struct proxy_row *row = &configured.at[i];
@@ -66,10 +67,39 @@ marked_cluster(const struct control *control, const struct routed_cluster *c,
 		if (row->hostgroup != c->routing.writer_hostgroup)
 			continue;
 		r = record_of(control, row->key);
-		if (r != NULL && r->id == proxy_marked_cluster(row))
+		if (r != NULL &&
+		    (!marked || r->id == proxy_marked_cluster(row)))
 			return r->id;
 	}
 	return 0;
+}
+
+/* Such a row may be a member under another name, which then reads while it
+ * should not. */
+static void
+warn_of_foreign_reader(
+    struct routed_cluster *c, struct proxy_rows configured, struct arena *a)
+{
+	char name[KEY_TEXT_MAX];
+
+	for (size_t i = 0; i < configured.n && c->warning.text[0] == '\0';
+	     i++) {
+		const struct proxy_row *row = &configured.at[i];
+
+		if (row->hostgroup == c->routing.reader_hostgroup &&
+		    row->status == PROXY_ONLINE &&
+		    proxy_marked_cluster(row) == 0 &&
+		    proxy_find_row(c->routing.wanted, row) == NULL)
+			c->warning = (struct proxy_problem){
+				arena_printf(a,
+				    "%s is ONLINE in hostgroup %u, but is not "
+				    "a member of the cluster, so orchestrator "
+				    "never takes it out of service",
+				    key_text(row->key, name), row->hostgroup),
+				"Remove the row, or use the host name that "
+				"orchestrator shows"
+			};
+	}
 }
 
 static enum proxy_status
@@ -181,30 +211,32 @@ routed_clusters(struct ctx *ctx, const struct config *config,
 		struct routed_cluster *c = &s.cluster[i];
 
 		c->problem = (struct proxy_problem){
-			s.ambiguous[i] ? "several clusters have this alias"
-				       : "no known cluster has this alias",
+			arena_printf(a,
+			    "ProxySQLHostgroups names the alias %s, which %s",
+			    c->alias,
+			    s.ambiguous[i] ? "several clusters have"
+					   : "no cluster has"),
 			ALIAS_FIX
 		};
 		if (s.ambiguous[i] || c->routing.cluster == 0) {
+			c->suspected =
+			    cluster_of_rows(s.control, c, configured, false);
 			c->routing.cluster =
-			    marked_cluster(s.control, c, configured);
+			    cluster_of_rows(s.control, c, configured, true);
 			if (c->routing.cluster != 0)
 				c->warning = (struct proxy_problem){
 					arena_printf(a,
-					    "ProxySQLHostgroups names the "
-					    "alias %s, "
-					    "which %s. The hostgroups "
-					    "still follow cluster id:%" PRIu64,
-					    c->alias,
-					    s.ambiguous[i]
-						? "several clusters have"
-						: "no cluster has",
+					    "%s. The hostgroups still follow "
+					    "cluster id:%" PRIu64,
+					    c->problem.text,
 					    c->routing.cluster),
 					ALIAS_FIX
 				};
 		}
 		if (c->routing.cluster != 0)
 			fill_cluster(c, ctx, a);
+		if (c->routing.cluster != 0)
+			warn_of_foreign_reader(c, configured, a);
 	}
 	shared_unref(control);
 	return s.cluster;

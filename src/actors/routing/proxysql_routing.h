@@ -11,11 +11,13 @@ struct routed_cluster {
 	struct proxy_problem warning; /* about the configuration */
 	enum proxy_follows follows;
 	struct proxy_routing routing;
-	uint64_t revision; /* of the cluster record */
-	struct key writer; /* KEY_NONE during a promotion */
-	bool recovering;   /* a failover or switchover runs */
-	bool managed;	   /* orchestrator may change its rows */
-	bool applied;	   /* the runtime table has the wanted statuses */
+	uint64_t suspected; /* if routing.cluster is 0: the cluster of a writer
+			       row, or 0 */
+	uint64_t revision;  /* of the cluster record */
+	struct key writer;  /* KEY_NONE during a promotion */
+	bool recovering;    /* a failover or switchover runs */
+	bool managed;	    /* orchestrator may change its rows */
+	bool applied;	    /* the runtime table has the wanted statuses */
 };
 
 /*

@@ -15,8 +15,9 @@ struct proxysql {
 	struct drain *drains;
 	struct fallback *fallbacks;
 	mono_t next_pass, next_settings;
-	bool was_leader; /* in the last pass */
-	bool unsaved;	 /* a change is not on the disk of the proxy yet */
+	uint64_t control_version; /* at the start of the last pass */
+	bool was_leader;	  /* in the last pass */
+	bool unsaved; /* a change is not on the disk of the proxy yet */
 
 	/* Of the last pass, in admin.arena. */
 	struct proxy_rows configured, runtime;
