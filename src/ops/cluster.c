@@ -82,17 +82,29 @@ head_of(const struct cluster_snap *snap, struct found *f)
 	return f->m != NULL;
 }
 
+/* Of two writers, clients belong on the recorded primary, as with check-writer. */
+static void
+prefer_recorded_writer(struct op_call *c, struct found *f)
+{
+	const struct control_cluster_record *r = view_record(c, f->snap);
+	struct found recorded;
+
+	if (r != NULL && view_find(c, r->primary, &recorded) && !recorded.m->in->read_only &&
+	    ((f->m->in->is_co_primary && recorded.m->in->is_co_primary) ||
+	     (r->conflict && strcmp(recorded.snap->name, f->snap->name) == 0)))
+		*f = recorded;
+}
+
 /*
  * Replaces the observed primary in f by the recorded one, if clients would
- * otherwise be sent to a former primary or to the second of two writable
- * co-primaries. false: the recorded primary is not known.
+ * otherwise be sent to a former primary or to the second of two writers.
+ * false: the recorded primary is not known.
  */
 static bool
 prefer_recorded(struct op_call *c, struct found *f)
 {
 	const struct control_cluster_record *r = view_record(c, f->snap);
 	const char *hint = op_arg(c, "clusterHint");
-	struct found recorded;
 
 	/* A hint that names a server asks about that server's own topology. */
 	if (r == NULL || hint == NULL || strcmp(hint, f->snap->name) == 0 ||
@@ -101,9 +113,7 @@ prefer_recorded(struct op_call *c, struct found *f)
 		return true;
 	if (record_is_left_behind(view_control(c), f->m->in->key))
 		return view_find(c, r->primary, f);
-	if (f->m->in->is_co_primary && view_find(c, r->primary, &recorded) &&
-	    recorded.m->in->is_co_primary && !recorded.m->in->read_only)
-		*f = recorded;
+	prefer_recorded_writer(c, f);
 	return true;
 }
 
@@ -135,6 +145,7 @@ op_run_primaries(struct op_call *c)
 	for (size_t i = 0; i < n; i++) {
 		if (!head_of(snap[i], &f) || f.m->in->read_only)
 			continue;
+		prefer_recorded_writer(c, &f);
 		if (heads++ == 0)
 			json_arr(w);
 		view_instance_json(c, w, &f);

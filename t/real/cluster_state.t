@@ -188,6 +188,15 @@ sub conflict {
 	$s->await_probes(3);
 	is($s->changes, '', 'no server is changed');
 
+	my ($t, $word) = ($s->topology, $s->is_mysql ? 'SOURCE' : 'MASTER');
+	$s->sql('a', sprintf q{CHANGE %s TO %s_HOST = '%s', %s_PORT = %d},
+	    $s->is_mysql ? 'REPLICATION SOURCE' : 'MASTER', $word, $t->host('b'), $word, $t->port('b'));
+	$s->await_probes(2);
+	is($s->name_of($s->api("master/id:$before->{ClusterId}")->{Key}), 'a',
+	    'master names the recorded primary, also if the other writer is its source');
+	$t->isolate('a');
+	$s->await_probes(2);
+
 	$s->api('set-cluster-primary/{b}');
 	$s->await_fenced('a');
 	is($s->writable, 'b', 'only b is writable');
