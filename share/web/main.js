@@ -13,6 +13,7 @@ const CALM_MS = 700;	 // news that come together are one
 const URGENT_MS = 100;	 // the same, for a failure or a recovery
 const PAUSE_MAX_MS = 1000;
 const PULSE_MS = 700;
+const PRESS_MAX_MS = 1000;
 const OUTDATED_MS = 1700;  // a change that is not shown by then is announced
 const root = new URL(".", document.baseURI);  // ".../web/"
 const main = el("main", { id: "main", tabindex: -1 });
@@ -20,6 +21,15 @@ const lost = el("div", { class: "lost", role: "alert", hidden: true });
 // { page, args, box, data, timer, busy, late, took, due, changedAt, loadingFor }
 // changedAt: the first change that no load covers; loadingFor: that of the load.
 let shown = null;
+let pressEnded = Promise.resolve();
+
+// A button that is replaced or moved while it is pressed loses its click.
+function onPress() {
+	pressEnded = new Promise((end) => {
+		setTimeout(end, PRESS_MAX_MS);
+		addEventListener("pointerup", () => setTimeout(end), { once: true, capture: true });
+	});
+}
 
 function fail(error) {
 	if (shown.data === undefined)
@@ -42,6 +52,7 @@ async function refresh() {
 	const began = performance.now();
 	try {
 		const data = await now.page.load(now.args);
+		await pressEnded;
 		if (now !== shown)
 			return;
 		now.page.draw(now.box, data, now.args, refresh);
@@ -138,6 +149,8 @@ function isPage(url) {
 
 // Links and forms lead from page to page without a new start.
 function onClick(event) {
+	for (const menu of document.querySelectorAll("details.more[open]"))
+		menu.open = menu.contains(event.target);
 	const link = event.target.closest?.("a[href]");
 	if (link === null || event.button !== 0 || event.ctrlKey || event.metaKey ||
 		event.shiftKey || event.altKey || event.defaultPrevented || link.hash)
@@ -184,6 +197,7 @@ function tellLost() {
 }
 
 document.body.replaceChildren(header(), lost, messages, main);
+addEventListener("pointerdown", onPress, { capture: true });
 document.addEventListener("click", onClick);
 document.addEventListener("submit", onSubmit);
 document.addEventListener("keydown", onKey);

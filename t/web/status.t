@@ -38,8 +38,16 @@ $browser->click('dialog .buttons button');
 
 $d->client('disable-global-recoveries');
 shows(text('.condition button') . ' === "Enable recoveries\u2026"', 'a problem has a button');
-$browser->click('.condition button');
-$browser->until('document.querySelector("dialog[open]")');
+my @button = $browser->place('.condition button');
+$browser->value('window.pressed = document.querySelector(".condition button"); window.wait = setTimeout; '
+    . 'window.setTimeout = (f, ms) => ms === 1000 && /native/.test(f) ? 0 : wait(f, ms); 0');    # the press does not time out
+$browser->mouse('mousePressed', @button);
+$browser->value('window.setTimeout = wait; 0');
+$fleet->send('fault', $fleet->address(6), 'gone');
+$browser->until('document.body.matches(".stale") || !pressed.isConnected');
+$browser->mouse('mouseReleased', @button);
+shows('document.querySelector("dialog[open]")', 'its click is not lost when the status changes meanwhile');
+$fleet->send('heal', 'all');
 $browser->click('dialog .primary');
 shows('!document.querySelector(".condition, dialog")', 'which fixes it');
 

@@ -25,7 +25,7 @@ import {follow, successorNote, successorOf} from "./follow.js";
 
 const SPLIT = "multiple_writable_primaries";
 const MEMBERS_MAX = 12;
-const WARNINGS_MAX = 3;
+const WARNINGS_MAX = 2;
 
 const wordsOf = ({ name, alias, host, port }) => alias ? ["alias", alias] :
 	host ? ["instance", host, port] :
@@ -111,13 +111,15 @@ function alerts(data, changed) {
 		...data.former.map((server) => formerNote(server, info, changed)),
 		...status ? statusNotes(status, "warning", changed) : []
 	];
+	const jobNotes = (ended) => data.jobs.filter((job) => ended === (job.State === "succeeded"))
+		.map((job) => jobNote(job, changed));
 	// Most warnings are consequences of a critical problem.
 	const folds = status?.Severity === "critical" && warnings.length > WARNINGS_MAX;
 	return [
 		status && [statusLine(status), statusNotes(status, "critical", changed)],
 		state ? recordNotes(state, info.ClusterName, changed) :
 				successorNote(successor),
-		data.jobs.map((job) => jobNote(job, changed)),
+		jobNotes(false),
 		active.map((r) => el("div", { class: "note warn" },
 					   el("b", null, "A recovery is running"),
 					   ` (${causeOf(r.AnalysisEntry)}) since `,
@@ -129,6 +131,7 @@ function alerts(data, changed) {
 					el("summary", null, `${warnings.length} less urgent problems`),
 					warnings) :
 				warnings,
+		jobNotes(true),
 		verdict && successor === null ? verdictLine(verdict, advisories) :
 										advisories,
 	];
@@ -237,6 +240,8 @@ class Other {
 		}
 		this.show(asItWouldBe(plan, servers, dead),
 			el("b", null, `Topology after a simulated failure of ${dead}`),
+			this.page.data.verdict?.FailsOver === false &&
+				". This needs a manual failover: an automatic one would not run now",
 			el("details", null, el("summary", null, "Failover plan"),
 				planBody(plan)));
 	}
@@ -300,10 +305,15 @@ class Page {
 			(d) => d.className);
 		if (text === this.alertsText)
 			return;
+		const buttons = () => [...this.alerts.querySelectorAll("button")];
+		const focused = buttons().findIndex((b) => b === document.activeElement);
+		const label = buttons()[focused]?.textContent;
 		this.alertsText = text;
 		this.alerts.replaceChildren(...fresh.children);
 		for (const d of this.alerts.querySelectorAll("details"))
 			d.open = unfolded.includes(d.className);
+		if (focused >= 0 && buttons()[focused]?.textContent === label)
+			buttons()[focused].focus();
 	}
 
 	tools() {

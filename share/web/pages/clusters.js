@@ -116,7 +116,7 @@ function readiness(info, verdict) {
 	if (!info.HasAutomatedMasterRecovery || (verdict && isByHand(verdict)))
 		return el("p", { class: "verdict" }, "Manual failover only");
 	return el("p", { class: `verdict ${verdict ? verdictLevel(verdict) : ""}` },
-		verdict ? verdictText(verdict) : "Automatic failover is configured");
+		verdict ? verdictText(verdict).split(". ")[0] : "Automatic failover is configured");
 }
 
 function card({ info, entries, problems, remarks, verdict }) {

@@ -21,9 +21,15 @@ import {ask} from "../server/ask.js";
  */
 
 const RESULT_SHOWN_MS = 3600 * 1000;
+const SUCCESS_SHOWN_MS = 300 * 1000;
+
+/** @param {Job} job */
+const shownFor = (job) => job.State === "succeeded" && !job.Saved ?
+	SUCCESS_SHOWN_MS :
+	RESULT_SHOWN_MS;
 
 /**
- * The jobs that have not ended, and the latest one for an hour.
+ * The jobs that have not ended, and the latest one for a while.
  * @param {number} cluster Its id.
  * @returns {Promise<Job[]>}
  */
@@ -31,7 +37,7 @@ export async function loadJobs(cluster) {
 	/** @type {Job[]} */
 	const jobs = await maybe(["jobs", `id:${cluster}`]) ?? [];
 	return jobs.filter((job, i) => job.Ended === "" ||
-			(i === 0 && Date.now() - Date.parse(job.Ended) < RESULT_SHOWN_MS));
+			(i === 0 && Date.now() - Date.parse(job.Ended) < shownFor(job)));
 }
 
 /**

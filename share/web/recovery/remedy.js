@@ -32,6 +32,9 @@ const COMMANDS = {
 	rejoin: ["Rejoin", "plan"],
 };
 
+// A fix names this command if it is one of several remedies.
+const REBUILD = /orchestrator-client -c rebuild -i \S+:\d+/;
+
 /**
  * @param {Condition} c
  * @param {string} cluster
@@ -63,9 +66,9 @@ function acknowledge(c, cluster) {
 function actionOf(c, cluster) {
 	const [, name, host, port] =
 		/^orchestrator-client -c (\S+)(?: -i \[?(\S+?)\]?:(\d+))?$/.exec(
-			c.Command) ??
+			c.Command || (REBUILD.exec(c.Fix)?.[0] ?? "")) ??
 		[];
-	if (c.Code === "failover-blocked")
+	if (c.Command.startsWith("orchestrator-client -c ack-cluster-recoveries "))
 		return ["Acknowledge", () => acknowledge(c, cluster)];
 	if (!Object.hasOwn(COMMANDS, name))
 		return undefined;
@@ -74,7 +77,7 @@ function actionOf(c, cluster) {
 	/** @type {any} */
 	const dialog = {
 		heading: host ? `${label}: ${host}:${port}` : label,
-		text: `${c.Message}. ${c.Fix}.`,
+		text: `${c.Message.replace(/\.$/, "")}. ${c.Fix}.`,
 		cluster,
 		danger: kind === "risky-plan",
 		choices: [{ label: "", words }],
@@ -89,7 +92,7 @@ function showFix(c) {
 	/** @type {any} */
 	const command =
 		[[c.RunOn && `On ${c.RunOn}: `, el("code", null, c.Command)]];
-	tell(c.Code, `${c.Message}. ${c.Fix}.`, c.Command ? command : []);
+	tell(c.Code, `${c.Message.replace(/\.$/, "")}. ${c.Fix}.`, c.Command ? command : []);
 }
 
 /**

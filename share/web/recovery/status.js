@@ -92,7 +92,7 @@ export function statusLine(status) {
  * @param {string} message
  */
 function sentence(message) {
-	return `${message}.`
+	return `${message.replace(/\.$/, "")}.`
 		.split(/(\d{4}-\d\d-\d\dT[\d:]{8}Z)/)
 		.map((part, i) => i % 2 === 1 ? time(part) : part);
 }
@@ -128,7 +128,9 @@ export function conditionNotes(status, conditions, changed) {
 		groups.set(c.Code, [...groups.get(c.Code) ?? [], c]);
 	const line = (/** @type {Condition} */ c, /** @type {unknown} */ text) =>
 		note(`${levelOf(c)} condition action`,
-			el("span", { title: c.Code }, text),
+			el("span", { title: c.Code }, text,
+				c.Severity === "critical" &&
+					el("small", { class: "fix" }, `${c.Fix}.`)),
 			remedyButton(c, status.ClusterAlias, changed));
 	return [...groups.values()].flatMap(
 		(group) => group.length > SINGLE_MAX && group[0].Server !== "" ?
@@ -144,8 +146,13 @@ export function conditionNotes(status, conditions, changed) {
  * @param {() => void} changed
  */
 export function statusNotes(status, severity, changed) {
+	const isDown = status.Conditions.some((c) => c.Code === "primary-down");
+	// What prevents the failover of a dead primary is as urgent as the failure.
+	const urgency = (/** @type {Condition} */ c) =>
+		isDown && c.Dimension === "ready-to-fail-over" ? "critical" :
+														 c.Severity;
 	return conditionNotes(status,
-		problemsOf(status).filter((c) => c.Severity === severity &&
+		problemsOf(status).filter((c) => urgency(c) === severity &&
 				!SHOWN_SEPARATELY.includes(c.Code)),
 		changed);
 }

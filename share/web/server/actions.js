@@ -254,6 +254,13 @@ export const ACTIONS = [
 	},
 	{
 		group: "Recovery",
+		label: "Rebuild (replace all data)",
+		danger: true,
+		fits: (s) => isWell(s) && (isReplica(s) || Boolean(s.Member)),
+		words: plan("rebuild")
+	},
+	{
+		group: "Recovery",
 		label: "Switch over…",
 		fits: (s, see) => isWell(s) && isPrimaryOf(s, see),
 		run: switchover

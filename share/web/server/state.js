@@ -170,11 +170,12 @@ export function badgesOf(server, more = {}) {
 	if (wasNeverReached(server))
 		return [];
 	return [
-		server.ReadOnly ? { text: "RO", title: "Read-only" } : {
-			text: "RW",
-			title: "Writable",
-			level: hasSource(server) && !server.IsCoMaster ? "warn" : "good"
-		},
+		server.IsLastCheckValid &&
+			(server.ReadOnly ? { text: "RO", title: "Read-only" } : {
+				text: "RW",
+				title: "Writable",
+				level: hasSource(server) && !server.IsCoMaster ? "warn" : "good"
+			}),
 		server.Member && {
 			text: roleOf(server),
 			level: "warn",

@@ -17,6 +17,7 @@ const MAP = {
 	least: 50
 };
 const READABLE = 0.75;	// smaller than that, and names are none
+const READABLE_NARROW = 0.6;  // a primary and its replicas fit on a phone
 
 export class View {
 	constructor() {
@@ -125,7 +126,7 @@ export class View {
 	}
 
 	// All of it, but no smaller than least: then the first box is in the middle.
-	fit(least = READABLE) {
+	fit(least = this.svg.clientWidth < NARROW ? READABLE_NARROW : READABLE) {
 		const { clientWidth: w, clientHeight: h } = this.svg;
 		const { width, height } = this.size;
 		const margin = w < NARROW ? MARGIN / 6 : MARGIN;
