@@ -16,6 +16,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "config/conf.h"
 #include "config/option_file.h"
 
 #define TOPOLOGY_PASSWORD "ORCHESTRATOR_TOPOLOGY_PASSWORD"
@@ -106,6 +107,29 @@ random_password(struct setup *s)
 	return arena_printf(&s->arena, "%.*s-Az7", RANDOM_CHARACTERS, text);
 }
 
+/* From the file that is replaced, which may have the only copy; or NULL. */
+static const char *
+previous_password(struct setup *s, const char *user)
+{
+	struct err ignored = ERR_INIT;
+	struct config *c =
+	    s->file[0] != '\0'
+		? config_load(
+		      &(struct config_source){ .file = s->file }, &ignored)
+		: NULL;
+	const char *password = "";
+
+	if (c == NULL)
+		return NULL;
+	if (strcmp(c->mysql_topology_user, user) == 0)
+		password = arena_strdup(&s->arena, c->mysql_topology_password);
+	else if (strcmp(c->mysql_replication_user, user) == 0)
+		password =
+		    arena_strdup(&s->arena, c->mysql_replication_password);
+	config_free(c);
+	return password[0] != '\0' ? password : NULL;
+}
+
 /* An existing account keeps its password. */
 static enum err_code
 choose_account(struct setup *s, struct setup_account *a, const char *user,
@@ -123,6 +147,8 @@ choose_account(struct setup *s, struct setup_account *a, const char *user,
 		    setup_quote(s, user)),
 		&a->hosts, err) != ERR_NONE)
 		return err_wrap(err, "%s must be an administrator", s->user);
+	if (a->password == NULL && a->hosts.rows > 0)
+		a->password = previous_password(s, user);
 	if (a->password != NULL)
 		return ERR_NONE;
 	if (a->hosts.rows > 0)
@@ -263,9 +289,12 @@ write_configuration(
 		if (!S_ISREG(status.st_mode))
 			return err_set(
 			    err, ERR_INVALID, "%s is not a regular file", path);
+		for (unsigned n = 2; lstat(old, &status) == 0; n++)
+			old = arena_printf(&s->arena, "%s.old%u", path, n);
 		if (link(path, old) != 0 || unlink(path) != 0)
 			return err_set(err, ERR_IO,
 			    "cannot rename %s to %s: %m", path, old);
+		printf("# The previous %s is now %s\n", path, old);
 	}
 	fd = open(
 	    path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
@@ -342,8 +371,9 @@ report_next_steps(struct setup *s, struct buf *out)
 	if (s->servers < 3)
 		text_line(&s->warnings,
 		    "Fewer than three servers were found. With semi-sync, "
-		    "commits "
-		    "wait while the primary has no replica");
+		    "commits wait while the primary has no replica. "
+		    "If a replica is missing above, it is not connected: check "
+		    "SHOW REPLICA STATUS on it, and run setup again");
 	if (s->needs_tls)
 		text_line(&s->warnings,
 		    "The servers require TLS. To verify their certificates, "
@@ -398,6 +428,7 @@ inspect(struct setup *s, const struct flags *f, struct err *err)
 	const char *obstacle;
 	struct key first;
 
+	s->file = f->file;
 	if (check_arguments(f, err) != ERR_NONE ||
 	    key_parse(&first, f->word[1], DEFAULT_PORT, &s->arena, err) !=
 		ERR_NONE ||

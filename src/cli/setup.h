@@ -42,6 +42,7 @@ struct setup {
 	struct arena arena;
 	const char *user, *password; /* of the administrator */
 	const char *account_host;
+	const char *file; /* -file; "": none */
 	struct setup_server *server;
 	size_t servers;
 	const struct setup_server *primary; /* NULL: unknown or ambiguous */

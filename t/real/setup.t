@@ -66,6 +66,8 @@ is_deeply(positions(), $before, 'before any change');
 local $ENV{ORCHESTRATOR_TOPOLOGY_PASSWORD} = $password;
 like(setup('c', '-apply', '-force', '-file', $file), qr/\Aexit 0\n.*ready on 3 of 3/s, '-apply, through a replica');
 is(Topology::read_file("$file.old"), 'mine', '-force keeps the old file');
+like(setup('a', '-apply', '-force', '-file', $file), qr/\Aexit 0\n.*is now \Q$file\E.old2\n/s, 'and can be repeated');
+is(Topology::read_file("$file.old"), 'mine', 'without replacing that copy');
 is((stat $file)[2] & oct 7, 0, 'the new one is not readable by others');
 my $configuration = JSON::PP->new->decode(Topology::read_file($file));
 is($configuration->{MySQLTopologyPassword}, $password, 'a password stays text');
