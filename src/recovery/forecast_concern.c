@@ -221,6 +221,7 @@ look_threads(struct view *v)
 	const struct instance *in = v->in;
 	const char *error = !in->sql_running && in->last_sql_error[0] != '\0' ?
 	    in->last_sql_error : in->io_running ? "" : in->last_io_error;
+	const struct member *source = world_find(v->c->w, in->source_key);
 	bool connecting = in->io_state == THREAD_OTHER;
 	bool can_start = error[0] == '\0' && !connecting &&
 	    !in->is_detached_source && world_is_fresh(v->c->w, v->m);
@@ -240,6 +241,13 @@ look_threads(struct view *v)
 		c->fix = "The source cannot send the binary logs that the replica "
 		    "needs. If they are purged, rebuild the replica, or relocate "
 		    "it below a server that still has them";
+	/* While the source is down, a restart could discard the relay log. */
+	else if (connecting && in->sql_running && source != NULL &&
+	    world_is_fresh(v->c->w, source) && source->health.failures == 0)
+		c->fix = arena_printf(&v->f->arena, "Check the network "
+		    "and the replication account. The replica retries every %" PRIu64
+		    " s; to retry now: %s", in->connect_retry,
+		    forecast_command(v->f, "restart-replica", in->key));
 	else if (!in->sql_running && in->last_sql_error[0] != '\0')
 		c->fix = arena_printf(&v->f->arena, "If the replica was written "
 		    "to, or its data differs, replace its data: %s. Otherwise "

@@ -514,7 +514,8 @@ rebuild_check(struct turn *t)
 	if (VIOLATED("hook", t->job->by_hook && !t->in->policy.rebuild_hook))
 		return turn_fail(t,
 		    "%s (%s) is rebuilt by a hook, and RebuildProcesses is "
-		    "empty",
+		    "empty. Set it to a program that copies the data, and "
+		    "reload the configuration",
 		    t->name, t->server->in->version);
 	return check_server(t) && turn_can_spare(t, t->server) &&
 	       check_donor(t) && (t->job->by_hook || check_clone(t)) &&

@@ -95,6 +95,34 @@ check_policy(
 	return NULL;
 }
 
+/* semi-sync-inactive covers a primary that is recorded as semi-sync. */
+static void
+check_disabled(struct status *s)
+{
+	const struct instance *in = s->primary->m->in;
+	const struct world *w = s->c.world;
+	uint64_t ready = 0;
+
+	if (!status_is_writable(s->primary) || in->semi_sync_source_enabled ||
+	    !in->semi_sync_available ||
+	    (s->c.record != NULL &&
+		record_tenure(w->control, s->c.record)->acks > 0))
+		return;
+	for (size_t i = 0; i < w->n; i++)
+		ready += world_is_fresh(w, w->at[i]) &&
+			 w->at[i]->in->semi_sync_replica_enabled &&
+			 w->at[i]->in->io_running &&
+			 key_eq(w->at[i]->in->source_key, in->key);
+	if (ready > 0)
+		status_add(s, CONCERN_SEMI_SYNC_DISABLED, in->key,
+		    ready > 1 && ready > in->semi_sync_wait_count
+			? forecast_command(
+			      s->f, "enable-semi-sync-master", in->key)
+			: "",
+		    "has semi-sync disabled, unlike its replicas, so a "
+		    "failover can lose acknowledged transactions");
+}
+
 bool
 status_check_durability(struct status *s)
 {
@@ -104,8 +132,10 @@ status_check_durability(struct status *s)
 	struct forecast_concern *c;
 	struct ack_counts n;
 
-	if (w->policy->durability.mode == DURABILITY_OFF)
+	if (w->policy->durability.mode == DURABILITY_OFF) {
+		check_disabled(s);
 		return false;
+	}
 	if (set == NULL || !in->semi_sync_available) {
 		add_not_in_force(s);
 		return false;

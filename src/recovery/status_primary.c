@@ -195,6 +195,7 @@ check_unreachable(struct status *s)
 	const char *error = p->m->health.error;
 	const struct forecast_concern *obstacle = failover_obstacle(s);
 	const char *command = "", *outlook = "", *cure = NULL;
+	const char *fix = NULL;
 	struct forecast_concern *c;
 
 	if (error == NULL || error[0] == '\0')
@@ -229,9 +230,12 @@ check_unreachable(struct status *s)
 		    (double)s->f->delay_left.us / 1e6);
 	else if (is_recovery_running(s) || obstacle == NULL)
 		outlook = "; a failover is running or about to start";
-	else if (obstacle->remedy == REMEDY_CLIENT)
+	else if (obstacle->remedy == REMEDY_CLIENT) {
 		command = obstacle->command;
-	else if (has_writable_former_primary(s))
+		fix = arena_printf(&s->f->arena,
+		    "Start the primary, or allow the failover. %s",
+		    concern_text(obstacle->what));
+	} else if (has_writable_former_primary(s))
 		cure = "Start the primary. A failover needs the former primary "
 		       "to be read-only first";
 	else if (s->f->planned && s->f->refusal[0] != '\0')
@@ -247,6 +251,8 @@ check_unreachable(struct status *s)
 	    "is the primary and is unreachable (%s)%s", error, outlook);
 	if (cure != NULL)
 		c->cure = cure;
+	if (fix != NULL)
+		c->fix = fix;
 }
 
 /* Why set-writeable must not be recommended; NULL if it is safe. */

@@ -87,6 +87,12 @@ shop: writable yes, durable yes, redundant NO, ready to fail over yes
   WARNING db2:3306?[2J stopped [replication-stopped]
     Run: start
 TEXT
+	{
+		local $stopped->{Command} = 'orchestrator-client -c ack-cluster-recoveries -i db1:3306 -r REASON';
+		like(on_terminal('n', 'status shop', %warning)->{text}, qr/Run: orchestrator-client ack db1:3306 -r REASON/,
+		    'a terminal gets the short form');
+		like(client('status shop', %warning)->{text}, qr/Run: \Q$stopped->{Command}/, 'and a script the form with -c');
+	}
 	is($json->decode(client('status shop --json', %warning)->{text})->[0]{Severity}, 'warning', '--json is a list');
 	is(client('-c list', 'cluster-status' => [ 200, [ map { status($_) } @{ $_->[1] } ] ])->{exit}, $_->[0],
 	    "exit status $_->[0] for [@{ $_->[1] }]")

@@ -591,8 +591,12 @@ refuse(const struct choosing *c, struct err *err)
 			    "%s", key_text(c->s->wanted, name), old,
 			    c->at[i].unfit);
 	if (!key_is_none(c->s->wanted))
-		return err_set(err, ERR_INVALID, WIRE_NOT_DIRECT,
-		    key_text(c->s->wanted, name), old);
+		return err_set(err, ERR_INVALID, WIRE_NOT_DIRECT "%s",
+		    key_text(c->s->wanted, name), old,
+		    key_eq(c->s->wanted, c->s->old->in->key) ?
+		    ". It is already the primary" :
+		    world_find(c->s->w, c->s->wanted) == NULL ?
+		    ". The cluster has no server with that name" : "");
 	return err_set(err, ERR_NOT_FOUND, "no replica can replace %s. %s: %s",
 	    old, key_text(c->at[0].m->in->key, name),
 	    c->at[0].unfit);
