@@ -273,7 +273,8 @@ count_replicas(struct counting *c, uint32_t i)
 static bool
 is_confirmed_by_replicas(const struct analysis_facts *f, const struct health *h)
 {
-	return f->sight == SIGHT_UNSEEN && f->primary && !f->detached &&
+	return f->sight == SIGHT_UNSEEN && (f->primary || f->co_primary) &&
+	    !f->detached &&
 	    h->last_seen.us != 0 && f->valid == f->replicas && f->failing > 0 &&
 	    f->listening == 0 && !analysis_is_heard(f);
 }

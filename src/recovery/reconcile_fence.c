@@ -5,6 +5,7 @@
 #include "plan/sql.h"
 #include "recovery/job.h"
 #include "recovery/reconcile_pass.h"
+#include "topology/position/history.h"
 
 /*
  * For this long, a dedicated connection waits for an unreachable former
@@ -144,13 +145,36 @@ rule_fence(struct pass *p, const struct subject *s)
 	return false;
 }
 
+/*
+ * A snapshot from its time as the primary has no source. It would prevent the
+ * failover to a replica that has all its transactions, and more.
+ */
+static bool
+is_old_snapshot(const struct pass *p, const struct subject *s)
+{
+	bool behind = false;
+
+	for (size_t i = 0; i < p->others; i++) {
+		const struct subject *r = &p->other[i];
+
+		if (!r->seen || r->row->role != ROLE_REPLICA)
+			continue;
+		if (key_eq(r->in->source_key, s->key))
+			return false;
+		behind |=
+		    key_eq(r->in->source_key, p->primary.key) &&
+		    history_compare(s->in, r->in, p->arena) == HISTORY_BEHIND;
+	}
+	return behind && s->row->booted.us != 0 && subject_is_down(&p->primary);
+}
+
 bool
 rule_fence_restarted(struct pass *p, const struct subject *s)
 {
 	if (!s->row->demoted || s->row->role == ROLE_RELEASED ||
 	    s->row->role == ROLE_FORMER_PRIMARY || !s->seen ||
-	    s->in->read_only || !instance_is_replica(s->in) ||
-	    subject_opened_by_hand(s))
+	    s->in->read_only || subject_opened_by_hand(s) ||
+	    (!instance_is_replica(s->in) && !is_old_snapshot(p, s)))
 		return false;
 	return may_be_adopted(p, s) || fence(p, s);
 }

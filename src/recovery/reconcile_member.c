@@ -59,6 +59,19 @@ is_member(const struct pass *p, struct key key)
 }
 
 /* Whether the record is that of one discovered server, and nothing more. */
+/* A primary that has booted writable, and has no replica left, was retired. */
+static bool
+is_out_of_service(const struct pass *p)
+{
+	if (!pass_primary_writable(p))
+		return true;
+	for (size_t i = 0; i < p->others; i++)
+		if (p->other[i].m != NULL &&
+		    key_eq(p->other[i].in->source_key, p->primary.key))
+			return false;
+	return server_restarted(p->primary.m, p->tenure->booted);
+}
+
 static bool
 is_single_server(
     const struct control *c, const struct control_cluster_record *r)
@@ -137,7 +150,7 @@ rule_follow_new_root(struct pass *p, const struct subject *s)
 	    !is_single_server(p->c, other) || !pass_confirmed(p))
 		return false;
 	restored = p->primary.row != NULL && !top->in->wsrep_on &&
-		   !pass_primary_writable(p) && s->row->role == ROLE_REPLICA &&
+		   is_out_of_service(p) && s->row->role == ROLE_REPLICA &&
 		   world_is_fresh(p->w, top) &&
 		   !subject_is_stranger(p, &(struct subject){ .in = top->in });
 	PASS_COMMAND(p, join_cluster,

@@ -256,4 +256,31 @@ scenario 'deleted-domain: DELETE_DOMAIN_ID is not a loss', [ only => 'mariadb', 
 	ok($c->status->{Durable}, 'the cluster is durable');
 };
 
+scenario 'unseen-successor: it has died before the daemon starts again', [], sub {
+	my ($c) = @_;
+	$c->run('stop-daemon; manual-switchover b; rows 3');
+	drain($c, 'a', 'c');
+	$c->run('kill b; busy; start-daemon');
+	fails_over_to($c, 'a');
+};
+
+scenario 'old-snapshot: an earlier primary does not prevent a failover', [], sub {
+	my ($c) = @_;
+	$c->run('snapshot a; switchover b; rows 3; wait 6');
+	drain($c, 'c');
+	$c->run('stop-daemon; kill b; restart-old a; busy; start-daemon');
+	fails_over_to($c, 'c');
+	ok(!$c->is_writable('a'), 'a is fenced');
+};
+
+scenario 'migration: the retired primary boots before the daemon', [ spares => 1 ], sub {
+	my ($c) = @_;
+	my $id = $c->{record}{ClusterId};
+	$c->run('wait 3; stop-daemon; restart-copy d b; repoint d a; catch-up d; manual-cutover d');
+	$c->run('repoint b d; repoint c d; rows 3; restart a; start-daemon');
+	stays_primary($c, 'd');
+	is($c->{record}{ClusterId}, $id, 'it is the same cluster');
+	ok(!$c->is_writable('a'), 'a is fenced');
+};
+
 done_testing();
