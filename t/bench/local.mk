@@ -103,3 +103,9 @@ bench-routing: orchestrator t/fleet/fleet t/real/writer %D%/paced
 	top_srcdir=$(srcdir) top_builddir=. $(srcdir)/%D%/routing 20
 	top_srcdir=$(srcdir) top_builddir=. $(srcdir)/%D%/scrape
 .PHONY: bench-routing
+
+# A rebuild of 1 GiB, against a manual CLONE.
+EXTRA_DIST += %D%/rebuild
+bench-rebuild: orchestrator
+	top_srcdir=$(srcdir) top_builddir=. $(srcdir)/%D%/rebuild
+.PHONY: bench-rebuild
