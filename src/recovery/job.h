@@ -140,6 +140,9 @@ bool job_lossless_has_ended(const struct control *c, const struct instance *in);
 /* Why AutoRebuild does not start for a diverged member now; NULL: it does. */
 const char *
 job_auto_refusal(const struct job_input *cluster, struct key server);
+/* Why a rebuild of the server would have no donor now; NULL: it has one. */
+const char *
+job_missing_donor(const struct job_input *cluster, struct key server);
 
 /* ---- job_show.c ---- */
 

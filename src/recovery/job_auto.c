@@ -273,6 +273,20 @@ check_limits(const struct turn *t, const struct control_cluster_member *member)
 }
 
 const char *
+job_missing_donor(const struct job_input *cluster, struct key server)
+{
+	struct job_decision scratch;
+	struct job_input in;
+	struct turn t;
+
+	open_cluster(&t, cluster, &in, &scratch, server);
+	return t.server != NULL && t.primary != NULL &&
+		       key_is_none(rebuild_donor(&t))
+		   ? rebuild_no_donor(&t)
+		   : NULL;
+}
+
+const char *
 job_auto_refusal(const struct job_input *cluster, struct key server)
 {
 	const struct control_cluster_member *member;
@@ -295,5 +309,8 @@ job_auto_refusal(const struct job_input *cluster, struct key server)
 		why = auto_doubt(&t, extra, NULL);
 	if (why == NULL && (!turn_may_act(&t) || !turn_reachable(&t)))
 		why = decision.job.error;
+	if (VIOLATED(
+		"has_donor", why == NULL && key_is_none(rebuild_donor(&t))))
+		why = "it waits for a donor";
 	return why;
 }

@@ -98,10 +98,12 @@ why_not_donor(const struct turn *t, const struct member *m)
 	if (VIOLATED("donor_waits", in->semi_sync_source_status &&
 					turn_other_acknowledgers(t, t->server) <
 					    server_durability(in).acks))
-		return "is the primary, and a copy would hang while its "
-		       "commits "
-		       "wait for a semi-sync replica. Disable semi-sync on it "
-		       "for the time of the rebuild";
+		return arena_printf(t->a,
+		    "is the primary, and a copy would hang while its commits "
+		    "wait for a semi-sync replica. Disable semi-sync on it "
+		    "until the rebuild has ended: orchestrator-client -c "
+		    "disable-semi-sync-master -i %s",
+		    turn_name(t, in->key));
 	return NULL;
 }
 
@@ -135,12 +137,26 @@ rebuild_donor(const struct turn *t)
 	return best != NULL ? best->in->key : KEY_NONE;
 }
 
+const char *
+rebuild_no_donor(const struct turn *t)
+{
+	const char *reasons = "No server can be the donor";
+
+	for (size_t i = 0; i < t->w->n; i++) {
+		const struct member *m = t->w->at[i];
+
+		if (m != t->server && why_not_donor(t, m) != NULL)
+			reasons = arena_printf(t->a, "%.1500s. %s %s", reasons,
+			    turn_name(t, m->in->key), why_not_donor(t, m));
+	}
+	return reasons;
+}
+
 static bool
 check_donor(struct turn *t)
 {
 	struct key key = t->in->report[REPORT_DONOR].key;
 	const struct member *donor = world_find(t->w, key);
-	const char *reasons = "";
 
 	if (donor != NULL && why_not_donor(t, donor) == NULL)
 		return turn_has_report(t, REPORT_DONOR);
@@ -149,14 +165,7 @@ check_donor(struct turn *t)
 		    t->job->other,
 		    donor != NULL ? why_not_donor(t, donor)
 				  : "is not a member of the cluster");
-	for (size_t i = 0; i < t->w->n; i++) {
-		const struct member *m = t->w->at[i];
-
-		if (m != t->server && why_not_donor(t, m) != NULL)
-			reasons = arena_printf(t->a, "%.1500s. %s %s", reasons,
-			    turn_name(t, m->in->key), why_not_donor(t, m));
-	}
-	return turn_wait(t, "No server can be the donor%s", reasons);
+	return turn_wait(t, "%s", rebuild_no_donor(t));
 }
 
 /* ---- the server ---- */

@@ -21,12 +21,19 @@ enum { COPY_ATTEMPTS = 3, ERROR_CLONE_DISK_SPACE = 3873 };
 
 /* ---- before data is dropped ---- */
 
-/* Everything up to the first copy was decided for one primary. */
+/* Whether no copy of this job has changed the server yet. */
+static bool
+is_untouched(const struct control_job *job)
+{
+	return job->attempt == 1 || !job->damaged;
+}
+
+/* Everything up to then was decided for one primary. */
 static bool
 is_same_epoch(struct turn *t)
 {
 	if (!VIOLATED("epoch",
-		t->job->epoch != t->record->epoch && t->job->attempt == 1))
+		t->job->epoch != t->record->epoch && is_untouched(t->job)))
 		return true;
 	turn_enter(t, "check");
 	return false;
@@ -288,7 +295,9 @@ clone_status(const struct turn *t)
 	s.session = strtoull(next_field(&text, t->a), NULL, 10);
 	s.errnum = strtoull(next_field(&text, t->a), NULL, 10);
 	s.dropped = strtoull(next_field(&text, t->a), NULL, 10) > 0;
-	s.error = text;
+	/* Without the final period, because a message goes on after it. */
+	s.error = arena_strndup(t->a, text,
+	    strlen(text) - (text[0] != '\0' && text[strlen(text) - 1] == '.'));
 	return s;
 }
 
@@ -323,7 +332,7 @@ job_step_prepare(struct turn *t)
 	if (!is_same_epoch(t) || !rebuild_check(t))
 		return;
 	if (VIOLATED("refence",
-		job->attempt == 1 && (!is_stopped(t->server->in) ||
+		is_untouched(job) && (!is_stopped(t->server->in) ||
 					 (job->by_hook && !is_fenced(t))))) {
 		turn_enter(t, "fence");
 	} else if (!is_all_saved(t)) {
@@ -365,6 +374,18 @@ keep_data(struct turn *t)
 }
 
 static void
+repeat_copy(struct turn *t, const char *error)
+{
+	struct control_job *job = t->job;
+
+	job->attempt++;
+	turn_enter(t, "prepare");
+	job->message = arena_printf(t->a,
+	    "The copy from %s failed, and is repeated: %.500s", job->other,
+	    error);
+}
+
+static void
 copy_failed(struct turn *t, const char *error, bool hopeless)
 {
 	struct control_job *job = t->job;
@@ -375,11 +396,7 @@ copy_failed(struct turn *t, const char *error, bool hopeless)
 	} else if (hopeless || job->attempt >= COPY_ATTEMPTS) {
 		turn_fail(t, "The copy from %s failed: %s", job->other, error);
 	} else {
-		job->attempt++;
-		turn_enter(t, "prepare");
-		job->message = arena_printf(t->a,
-		    "The copy from %s failed, and is repeated: %.500s",
-		    job->other, error);
+		repeat_copy(t, error);
 	}
 }
 
@@ -411,7 +428,8 @@ copy_by_hook(struct turn *t)
 		turn_fail(t, "%s. The data of %s is unchanged", hook->err.text,
 		    t->name);
 	} else {
-		copy_failed(t, hook->err.text, true);
+		copy_failed(
+		    t, hook->err.text, hook->exit_status != JOB_EXIT_UNCHANGED);
 	}
 }
 
@@ -490,6 +508,19 @@ await_start(struct turn *t)
 		    t->name);
 }
 
+/* For example, the donor has failed since its check. */
+static void
+clone_not_begun(struct turn *t, const char *error)
+{
+	keep_data(t);
+	if (t->job->canceled_by[0] == '\0' && t->job->attempt < COPY_ATTEMPTS)
+		repeat_copy(t, error);
+	else
+		turn_fail(t,
+		    "CLONE failed, and the data of %s is unchanged: %s",
+		    t->name, error);
+}
+
 /* The result of the statement says little: it is 3707 after a success. */
 static void
 copy_by_clone(struct turn *t)
@@ -533,10 +564,7 @@ copy_by_clone(struct turn *t)
 		   strcmp(server->executed, t->job->history) != 0) {
 		copy_failed(t, s.error, s.errnum == ERROR_CLONE_DISK_SPACE);
 	} else {
-		keep_data(t);
-		turn_fail(t,
-		    "CLONE failed, and the data of %s is unchanged: %s",
-		    t->name, s.error);
+		clone_not_begun(t, s.error);
 	}
 }
 

@@ -106,6 +106,8 @@ uint64_t turn_other_acknowledgers(const struct turn *t, const struct member *m);
 
 /* The named donor, or the best one; KEY_NONE if there is none. */
 struct key rebuild_donor(const struct turn *t);
+/* In that case, why each member is unfit. */
+const char *rebuild_no_donor(const struct turn *t);
 /* Everything that can be checked before data is dropped; needs full reports. */
 bool rebuild_check(struct turn *t);
 /* The transactions of the server that the primary lacks; needs reports. */

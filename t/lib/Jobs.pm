@@ -170,7 +170,9 @@ sub await_job {
 			return $job && $job->{Id} && ($condition->($job) || $job->{Ended});
 		});
 	};
-	die $@, $job->{Summary} // '', "\n", Topology::tail($self->daemon->dir . '/log', 30);
+	my $name = $job->{Server} && $self->name_of($job->{Server});
+	die $@, $job->{Summary} // '', "\n", Topology::tail($self->daemon->dir . '/log', 30),
+	    $name ? Topology::tail($self->{t}->node($name)->{log}, 80) : ();
 }
 
 sub await { my ($self, $id) = @_; return $self->await_job($id, 'to end', sub { 0 }) }
@@ -217,7 +219,41 @@ sub await_healthy {
 	    Topology::tail($self->daemon->dir . '/log', 40);
 }
 
+# The daemon stores the evidence of lossless semi-sync within a second of a probe.
+sub await_evidence {
+	my ($self) = @_;
+	my ($primary, %seen) = $self->primary;
+	return Topology::wait_for('probes of the primary in four seconds', sub {
+		$seen{ $self->api("instance/{$primary}")->{LastSeenTimestamp} =~ s/\.\d+//r } = 1;
+		return keys %seen > 3;
+	});
+}
+
 # ---- data ----
+
+sub ballast {
+	my ($mebibytes) = @_;
+	return 'CREATE TABLE trial.ballast (id INT PRIMARY KEY, b MEDIUMBLOB);'
+	    . join '', map { "INSERT INTO trial.ballast VALUES ($_, REPEAT('x', 1 << 20));" } 1 .. $mebibytes;
+}
+
+# Saves and downloads 1 GiB of errant transactions; RebuildProcesses must be "exit 3".
+# Returns the job, and by how many kB the peak memory of the daemon has grown.
+sub save_gibibyte {
+	my ($self, $name) = @_;
+	my $status = '/proc/' . $self->daemon->pid . '/status';
+	my $peak = sub { (Topology::read_file($status) =~ /VmHWM:\s+(\d+)/)[0] };
+	$self->write_errant($name);
+	$self->{t}->sql($name, 'CREATE TABLE trial.large (id INT PRIMARY KEY, b MEDIUMBLOB);'
+	    . q{INSERT INTO trial.large VALUES (1, '');}
+	    . join '', map { "UPDATE trial.large SET b = CONCAT($_, REPEAT('x', 1 << 20));" } 1 .. 513);
+	my $before = $peak->();
+	my $job = $self->await($self->request("rebuild/{$name}?method=hook"));
+	my $url = $self->daemon->url . "/api/saved-transactions/$job->{Id}";
+	die "jobs: the download differs from the file\n"
+	    if Topology::output('sh', '-c', "curl -s $url | sha256sum") !~ /^$job->{Saved}{Sha256} /;
+	return ($job, $peak->() - $before);
+}
 
 # Commits rows that only this replica has.
 sub write_errant {

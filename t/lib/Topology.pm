@@ -965,7 +965,8 @@ sub end_with {
 	$self->{before_fault}->($self, $name) if $self->{before_fault};
 	CORE::kill('CONT', $pid);
 	CORE::kill($signal, $pid);
-	wait_for("$name to end", sub { !$self->pid($name) });
+	# A supervisor may start the next process at once.
+	wait_for("$name to end", sub { $self->pid($name) != $pid });
 }
 
 sub stop { $_[0]->end_with($_[1], 'TERM') }

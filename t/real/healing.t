@@ -10,6 +10,7 @@
 #	t/real/healing.t clone			faults in the middle of a clone
 #	t/real/healing.t disk FLAVOR		full disks
 #	t/real/healing.t newcomer		a new server; a clone started by hand
+#	t/real/healing.t pair FLAVOR		the only donor waits for semi-sync
 #	t/real/healing.t memory mariadb		1 GB of extra transactions is saved
 #	t/real/healing.t upgrade FLAVOR	to the next version, behind HAProxy
 use strict;
@@ -107,13 +108,7 @@ sub rounds {
 
 # ---- faults during a rebuild ----
 
-sub ballast {
-	my ($mebibytes) = @_;
-	return 'CREATE TABLE trial.ballast (id INT PRIMARY KEY, b MEDIUMBLOB);'
-	    . join '', map { "INSERT INTO trial.ballast VALUES ($_, REPEAT('x', 1 << 20));" } 1 .. $mebibytes;
-}
-
-sub add_ballast { my ($t, $mebibytes) = @_; return $t->sql('a', ballast($mebibytes)) }
+sub add_ballast { my ($t, $mebibytes) = @_; return $t->sql('a', Jobs::ballast($mebibytes)) }
 
 sub await_bytes {
 	my ($j, $id) = @_;
@@ -297,7 +292,7 @@ sub disk {
 
 	# Only the donor has the ballast.
 	$t->sql('b', ($flavour eq 'mysql' ? 'SET GLOBAL super_read_only = 0;' : '')
-	    . 'SET sql_log_bin = 0;' . ballast(200));
+	    . 'SET sql_log_bin = 0;' . Jobs::ballast(200));
 	leave_free($disk, 10_000);
 	check_full_disk($j, begin_rebuild($j, 'c', '/{b}'), $disk, 'the copy does not fit');
 
@@ -338,7 +333,7 @@ sub newcomer {
 	$t->sql('a', 'DROP TABLE trial.other');
 	Topology::wait_for('the drop', sub { !$t->sql('c', "SHOW TABLES IN trial LIKE 'other'") });
 
-	$j->daemon->configure(RebuildDonorUser => 'nobody');
+	$j->daemon->configure(RebuildDonorUser => $Topology::USER, RebuildDonorPassword => 'wrong');
 	$j->api('reload-configuration');
 	like($j->await($j->request('rebuild/{c}'))->{Error}, qr/Access denied/, 'a refused donor login');
 	ok($t->is_replicating('c'), 'leaves a replica that replicates');
@@ -367,20 +362,34 @@ sub newcomer {
 	return is($j->await($j->request('rebuild/{c}'))->{State}, 'succeeded', 'it can be rebuilt');
 }
 
+# ---- two servers ----
+
+sub pair {
+	my $j = Jobs->new($flavour, drawing => 'a > b', config => { AutoRebuild => JSON::PP::true,
+	    DurabilityPolicy => 'wait' });
+	my $t = $j->topology;
+	$j->await_evidence;
+	$t->start($j->crash_diverged(1));
+	$j->supervise if $flavour eq 'mysql';
+	my $diverged = Topology::wait_for('the status to explain the wait', sub {
+		my $found = $j->condition('diverged');
+		return $found && $found->{Message} =~ /waits for a donor/ && $found;
+	});
+	my ($command) = $diverged->{Fix} =~ /orchestrator-client (-c \S+ -i \S+)[.] Then save/;
+	ok($command, $diverged->{Fix});
+	$j->daemon->client(split q{ }, $command);
+	$j->await_healthy;
+	is($j->api('jobs')->[0]{State}, 'succeeded', 'after the first command, the server is rebuilt');
+	return ok(Topology::wait_for('semi-sync', sub { $j->api('instance/{b}')->{SemiSyncMasterStatus} }),
+	    'and commits wait for it again');
+}
+
 # ---- a large saved file ----
 
 sub memory {
 	my $j = Jobs->new($flavour, config => { RebuildProcesses => ['exit 3'] });
-	my $t = $j->topology;
-	my $peak = sub { (Topology::read_file('/proc/' . $j->daemon->pid . '/status') =~ /VmHWM:\s+(\d+)/)[0] };
-	$t->sql('c', 'CREATE TABLE trial.large (id INT PRIMARY KEY, b MEDIUMBLOB); INSERT INTO trial.large VALUES (1, "")');
-	$t->sql('c', "UPDATE trial.large SET b = CONCAT($_, REPEAT('x', 1 << 20))") for 1 .. 513;
-	my $before = $peak->();
-	my $job = $j->await($j->request('rebuild/{c}?method=hook'));
+	my ($job, $added) = $j->save_gibibyte('c');
 	cmp_ok($job->{Saved}{Bytes}, '>', 1 << 30, 'the file has more than 1 GB');
-	my $url = $j->daemon->url . "/api/saved-transactions/$job->{Id}";
-	like(Topology::output('sh', '-c', "curl -s $url | sha256sum"), qr/^$job->{Saved}{Sha256}/, 'and can be downloaded');
-	my $added = $peak->() - $before;
 	return cmp_ok($added, '<', 50_000, "the peak memory of the daemon grows by $added kB");
 }
 
@@ -408,6 +417,6 @@ sub upgrade {
 }
 
 my %modes = (rounds => \&rounds, faults => \&faults, clone => \&clone, disk => \&disk,
-    newcomer => \&newcomer, memory => \&memory, upgrade => \&upgrade);
+    newcomer => \&newcomer, pair => \&pair, memory => \&memory, upgrade => \&upgrade);
 ($modes{$mode} || die "unknown mode $mode\n")->();
 done_testing();

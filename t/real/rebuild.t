@@ -128,19 +128,9 @@ sub test_unsaved {
 	return;
 }
 
-# The daemon stores the evidence of lossless semi-sync within a second of a probe.
-sub await_evidence {
-	my ($j) = @_;
-	my %seen;
-	return Topology::wait_for('probes of the primary in four seconds', sub {
-		$seen{ $j->api('instance/{a}')->{LastSeenTimestamp} =~ s/\.\d+//r } = 1;
-		return keys %seen > 3;
-	});
-}
-
 sub test_automatic {
 	my ($j) = @_;
-	await_evidence($j);
+	$j->await_evidence;
 	my $old = $j->crash_diverged(301);
 	$j->topology->start($old);
 	$j->await_healthy;

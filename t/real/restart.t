@@ -29,9 +29,10 @@ sub in_seconds { return strftime('%Y-%m-%dT%H:%M:%SZ', gmtime(time + $_[0])) }
 like($j->api('rolling-restart/<a>')->{Message}, qr/has no RESTART statement/,
     'MariaDB needs a hook') if $flavour eq 'mariadb';
 
-set_hook('exit 1');
-like($j->await($j->request('rolling-restart/<a>'))->{Error}, qr/Cannot restart.*status 1/,
-    'the job stops at the first failure');
+$j->api('set-cluster-alias/<a>?alias=shop');
+set_hook('echo {failureClusterAlias} >&2; exit 1');
+like($j->await($j->request('rolling-restart/<a>'))->{Error}, qr/Cannot restart.*status 1.* shop/,
+    'the job stops at the first failure of its hook, which knows the cluster');
 $j->await_healthy;
 is_deeply($j->api('downtimed'), [], 'and returns the replica to service');
 

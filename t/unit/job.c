@@ -573,6 +573,7 @@ with_clone_row(struct fixture *f)
 {
 	f->report[REPORT_SERVER].clone = clone_row;
 	f->job.clone_mark = "100";
+	f->job.attempt = strstr(clone_row, "denied") != NULL ? 3 : 1;
 	f->result = (struct job_result){ .what = "CLONE",
 		.err = { ERR_SERVER, "3707" } };
 }
@@ -587,6 +588,7 @@ test_clone_results(void)
 		    "CLONE failed on d:3306: 3707 (hold 3)" },
 		{ "Failed\t200\t0\t3862\t0\tdenied",
 		    "is unchanged: denied (hold 3)" },
+		{ "Failed\t200\t0\t3862\t0\tcannot connect", "step prepare" },
 		{ "Failed\t200\t0\t3862\t1\tlost", "step prepare" },
 		{ "Failed\t200\t0\t3873\t1\tno space",
 		    "rebuild -i d:3306 (hold 4)" },

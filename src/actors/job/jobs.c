@@ -12,6 +12,7 @@
 #include <utlist.h>
 
 #include "actors/consensus/consensus.h"
+#include "actors/failure.h"
 #include "actors/job/jobs_state.h"
 #include "actors/job/worker.h"
 #include "actors/world_board.h"
@@ -296,12 +297,17 @@ worker_of(const struct jobs *self, const struct control_job *job)
 /* ---- actions ---- */
 
 static uint32_t
-run_hook(struct ctx *ctx, const struct job_decision *d, struct arena *a)
+run_hook(struct ctx *ctx, const struct view *v, const struct job_decision *d)
 {
+	struct arena *a = v->in.arena;
+	struct failure f;
 	struct hook_values values = { { 0 } };
 	struct buf b = { 0 };
 	uint32_t serial;
 
+	failure_open(&f, ctx, v->in.record->primary);
+	values.at[HOOK_FAILURE_CLUSTER] = f.cluster;
+	values.at[HOOK_FAILURE_CLUSTER_ALIAS] = f.alias;
 	values.at[HOOK_NODE] = app_of(ctx)->hostname;
 	values.at[HOOK_JOB] = arena_printf(a, "%" PRIu64, d->job.id);
 	values.at[HOOK_SERVER_HOST] = d->job.server.host;
@@ -315,6 +321,7 @@ run_hook(struct ctx *ctx, const struct job_decision *d, struct arena *a)
 		    arena_printf(a, "%" PRIu64, d->job.bandwidth);
 	}
 	hook_values_pack(&b, &values);
+	failure_close(&f);
 	serial = act_request(ctx, app_of(ctx)->hooks, hooks_run, ACTION_LIMIT,
 	    .key = d->what, .values = { (const uint8_t *)b.data, b.len });
 	buf_fini(&b);
@@ -368,7 +375,7 @@ perform(struct jobs *self, struct ctx *ctx, const struct view *v,
 		return jobs_operation(ctx, d->what, d->job.server, d->target);
 	case JOB_SQL:
 	case JOB_CLONE: return change_server(self, ctx, d);
-	case JOB_HOOK: return run_hook(ctx, d, v->in.arena);
+	case JOB_HOOK: return run_hook(ctx, v, d);
 	case JOB_TAKEOVER: return take_over(ctx, v, d);
 	case JOB_SAVE:
 		return act_request(ctx, self->worker[0], worker_save,
