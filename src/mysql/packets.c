@@ -20,8 +20,10 @@ enum {
 	VALUE_NULL = 0xfb,
 	VALUE_LONG = 0xfc, /* a length of two bytes follows */
 	EOF_MARK = 0xfe,
-	EOF_BYTES = 5,	   /* the mark, warnings, status flags */
-	EOF_STATUS = 3,	   /* offset */
+	EOF_BYTES = 5,	/* the mark, warnings, status flags */
+	EOF_STATUS = 3, /* offset */
+	OK_BYTES = 7,	/* the mark, rows, insert id, status flags, warnings */
+	AUTOCOMMIT = 2, /* a status flag */
 	MORE_RESULTS = 8,  /* a status flag */
 	NAME_FIELD = 4,	   /* after catalog, schema, table, original table */
 	COLUMN_FIELDS = 7, /* without extended metadata */
@@ -214,6 +216,21 @@ read_result(
 	return false;
 }
 
+/* The answer to a heartbeat: one OK packet that reports no rows or warnings. */
+static bool
+is_plain_ok(struct bin response)
+{
+	static const uint8_t head[] = { OK_BYTES, 0, 0, 1, 0, 0, 0 };
+	const uint8_t *status;
+
+	if (response.len != HEADER_BYTES + OK_BYTES ||
+	    memcmp(response.data, head, sizeof head) != 0)
+		return false;
+	status = response.data + sizeof head;
+	return (status[0] & ~AUTOCOMMIT) == 0 &&
+	       (status[1] | status[2] | status[3]) == 0;
+}
+
 enum packets_state
 packets_decode(
     const struct packets_expected *e, struct bin response, struct buf *rows)
@@ -223,6 +240,10 @@ packets_decode(
 	size_t begin = rows->len;
 	bool good = response.len <= PACKETS_BYTES_MAX, more = true;
 
+	if (is_plain_ok(response)) {
+		rows_put_ok(rows);
+		return PACKETS_COMPLETE;
+	}
 	for (unsigned i = 0; good && more; i++)
 		good = i < PACKETS_RESULTS_MAX &&
 		       read_result(&r, e->names[i], rows, &more);

@@ -2,8 +2,8 @@
 /*
  * Decodes the packets of a poll response without the client library.
  *
- * It accepts one form only: complete result sets whose column names equal those
- * of an earlier response that the library has read on the same connection.
+ * It accepts a single plain OK packet, or complete result sets whose column
+ * names equal those that the library has read earlier on the same connection.
  * Values are never carried over; each comes from the bytes at hand.  The output
  * is byte for byte what conn.c writes for the library's result.
  */

@@ -12,6 +12,7 @@
 #include "analysis/primary_alert.h"
 #include "plan/rules/applier_lock.h"
 #include "plan/rules/semi.h"
+#include "plan/rules/relay_log.h"
 #include "plan/sql.h"
 
 /* A source that waits for longer than this does not give up in practice. */
@@ -223,7 +224,9 @@ look_threads(struct view *v)
 	    in->last_sql_error : in->io_running ? "" : in->last_io_error;
 	const struct member *source = world_find(v->c->w, in->source_key);
 	bool connecting = in->io_state == THREAD_OTHER;
+	bool last_copy = !in->sql_running && relay_log_is_last_copy(v->c->w, in);
 	bool can_start = error[0] == '\0' && !connecting &&
+	    !(last_copy && relay_log_is_stranded(in)) &&
 	    !in->is_detached_source && world_is_fresh(v->c->w, v->m);
 	struct forecast_concern *c;
 
@@ -236,7 +239,16 @@ look_threads(struct view *v)
 	    in->io_running || connecting ? "has a stopped SQL thread" :
 					   "has stopped I/O and SQL threads",
 	    error[0] != '\0' ? ": " : "", error);
-	if (!in->io_running && (in->last_io_errno == ERROR_BINLOG_UNREADABLE ||
+	if (last_copy)
+		c->fix = relay_log_is_stranded(in) ?
+		    "Its relay log has the only reachable copy of some "
+		    "transactions, and START SLAVE would discard it. "
+		    RELAY_LOG_ADVICE :
+		    "Its relay log has the only reachable copy of some "
+		    "transactions. Remove the cause of any error, and run START "
+		    "SLAVE SQL_THREAD. Do not run STOP SLAVE or restart the server: "
+		    "MariaDB would discard the relay log";
+	else if (!in->io_running && (in->last_io_errno == ERROR_BINLOG_UNREADABLE ||
 	    in->last_io_errno == ERROR_BINLOG_UNREADABLE_8))
 		c->fix = "The source cannot send the binary logs that the replica "
 		    "needs. If they are purged, rebuild the replica, or relocate "

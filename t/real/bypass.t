@@ -20,6 +20,8 @@ my @STATEMENTS = (
 	[ q{SELECT REPEAT('x', 70000) a}, 'library 0' ],
 	[ "SELECT a.n, b.n FROM ($ROWS) a, ($ROWS) b ORDER BY 1, 2", 'bypassed 0' ],
 	[ 'SELECT 1 a FROM DUAL WHERE 0; SELECT SLEEP(0.02) b; SELECT 1 / 0 c', 'bypassed 0' ],
+	[ 'DO 1', 'bypassed 0' ],
+	[ 'DO 1 / 0', 'library 0' ],
 	[ 'SELECT 1 a; DO 1', 'library 0' ],
 	[ 'SELECT 1 a; SELECT @@no_such_variable', 'library 1193' ],
 	[ "SELECT (SELECT n FROM ($ROWS) b WHERE b.n <= a.n) a FROM ($ROWS) a", 'library 1242' ],

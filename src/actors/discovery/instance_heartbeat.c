@@ -17,6 +17,7 @@
 #include "actors/state/control.h"
 #include "analysis/outage.h"
 #include "control/record.h"
+#include "mysql/intern.h"
 
 #define HEARTBEAT_SQL "DO 1"
 /* Heartbeats that are due within one slot share a wake-up of their thread. */
@@ -218,6 +219,7 @@ instance_heartbeat_due(struct inst *in, struct ctx *ctx)
 	const struct config *c = in->config->config;
 	dur_t limit = DUR_S(c->mysql_connect_timeout_seconds +
 			    c->mysql_discovery_read_timeout_seconds);
+	uint32_t known = intern(HEARTBEAT_SQL, sizeof HEARTBEAT_SQL - 1);
 
 	if (in->heartbeat.serial != 0 || in->health.failures > 0)
 		return true;
@@ -225,7 +227,8 @@ instance_heartbeat_due(struct inst *in, struct ctx *ctx)
 	if (!instance_asks_commits(in) && !pace_now(ctx).overloaded)
 		in->heartbeat.serial = act_request(ctx, in->session,
 		    session_run, limit, .generation = in->memory.generation,
-		    .text = HEARTBEAT_SQL, .limit_us = limit.us);
+		    .known = known, .text = known == 0 ? HEARTBEAT_SQL : NULL,
+		    .limit_us = limit.us);
 	arm(in, ctx);
 	return false;
 }
