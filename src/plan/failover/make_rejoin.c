@@ -517,9 +517,12 @@ static enum err_code
 check_not_rewound(const struct rejoin *j)
 {
 	struct making *m = j->m;
+	struct history has = history_executed(j->old->in, &m->p->arena);
+	bool was_reset = has.kind != HISTORY_WITHOUT_GTID && history_is_empty(has) &&
+	    found_before(j)[0] != '\0';
 
 	if (m->r->force || j->follows ||
-	    rewind_of(m->w->control, j->old->in->key) == NULL)
+	    (!was_reset && rewind_of(m->w->control, j->old->in->key) == NULL))
 		return ERR_NONE;
 	m->p->divergence = DIVERGENCE_POSSIBLE;
 	m->p->divergence_detail = plan_text(m->p, "may have diverged: its history "

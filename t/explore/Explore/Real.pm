@@ -37,7 +37,7 @@ sub missing {
 	my ($class, $setup) = @_;
 	return Daemon->missing || Topology->missing(@{$setup}{qw(flavor version)})
 	    || $setup->{namespaces} && Net->missing
-	    || $setup->{proxy} eq 'haproxy' && !Topology::find_program('haproxy') && 'no haproxy';
+	    || ($setup->{proxy} // q{}) eq 'haproxy' && !Topology::find_program('haproxy') && 'no haproxy';
 }
 
 # The my.cnf of doc/reference/guarantees.md.
