@@ -90,10 +90,10 @@ gate_allows_promotion(const struct status *s, struct key candidate)
 }
 
 static bool
-can_force(const struct status *s, const char *operation, struct key target)
+can_force_root(const struct status *s, const char *operation, struct key target)
 {
 	struct plan_request request = { .op = operation,
-		.server = s->primary->key,
+		.server = s->f->primary,
 		.target = target,
 		.at = { .file = "" },
 		.pattern = "",
@@ -105,7 +105,7 @@ can_force(const struct status *s, const char *operation, struct key target)
 	struct plan plan;
 	bool possible;
 
-	if (!key_eq(s->f->primary, s->primary->key) || !gates_allow_request(s))
+	if (!gates_allow_request(s))
 		return false;
 	plan_init(&plan);
 	possible =
@@ -113,6 +113,13 @@ can_force(const struct status *s, const char *operation, struct key target)
 	    gate_allows_promotion(s, plan.chosen);
 	plan_fini(&plan);
 	return possible;
+}
+
+static bool
+can_force(const struct status *s, const char *operation, struct key target)
+{
+	return key_eq(s->f->primary, s->primary->key) &&
+	       can_force_root(s, operation, target);
 }
 
 /* force-master-failover, or "" if it would be refused. */
@@ -291,6 +298,41 @@ why_keep_read_only(struct status *s)
 	return NULL;
 }
 
+/* A successor that was promoted by hand has lost its data before it was
+ * adopted. */
+static bool
+check_source_is_behind(struct status *s)
+{
+	const struct instance *in = s->primary->m->in;
+	const struct status_member *source = status_find(s, in->source_key);
+	struct arena *a = &s->f->arena;
+	struct history_gap gap;
+	struct history wanted;
+
+	if (source == NULL || !source->reachable || is_recovery_running(s) ||
+	    !key_eq(source->key, s->f->primary) || in->is_co_primary)
+		return false;
+	wanted = history_committed(in, a);
+	/* A connected replica can be ahead of the last probe of its source. */
+	if (in->io_running &&
+	    !history_is_empty(history_executed(source->m->in, a)))
+		wanted = history_without_origin(
+		    wanted, server_identity(source->m->in, a), a);
+	gap = history_missing(wanted, history_executed(source->m->in, a), a);
+	if (gap.count == 0)
+		return false;
+	status_add(s, CONCERN_PRIMARY_READ_ONLY, in->key,
+	    can_force_root(s, recovery_op(RECOVERY_PRIMARY), KEY_NONE)
+		? forecast_command(s->f, "force-master-failover", source->key)
+		: "",
+	    "is the primary and is read-only. Its source %s lacks its "
+	    "transactions %.100s, and is not adopted",
+	    name_of(s, source->key), gap.text)
+	    ->fix = "Replace that source by its most advanced replica, and "
+		    "then rebuild it";
+	return true;
+}
+
 static void
 check_read_only(struct status *s)
 {
@@ -304,7 +346,11 @@ check_read_only(struct status *s)
 	    obstacle == NULL ? forecast_command(s->f, "set-writeable", p->key)
 			     : "",
 	    "is the primary and is read-only%s%s", why != NULL ? ": " : "",
-	    why != NULL ? why : "");
+	    why != NULL ? why : "")
+	    ->fix = obstacle != NULL
+			? "Remove the cause that the message names before you "
+			  "make the primary writable"
+			: NULL;
 }
 
 /* A command that makes this replica acknowledge the primary's commits; or "".
@@ -346,6 +392,8 @@ add_semi_sync_replica(struct status *s)
 		    !m->in->semi_sync_replica_enabled)
 			continue;
 		if (c->what == CONCERN_FORMER || c->what == CONCERN_LOST ||
+		    (c->what == CONCERN_STOPPED &&
+			!instance_is_replica(m->in)) ||
 		    (c->what == CONCERN_STOPPED &&
 			m->in->io_state == THREAD_STOPPED &&
 			key_eq(m->in->source_key, s->primary->key)))
@@ -708,6 +756,9 @@ resolve_writers(struct status *s, const struct status_member *writer)
 
 	if (writer == NULL || writer->m == NULL || is_recovery_running(s))
 		return "";
+	if (!s->c.record->conflict && !writer->reachable &&
+	    writer->role != ROLE_RELEASED)
+		return "";
 	if (!s->c.record->conflict)
 		return forecast_command(s->f,
 		    writer->role == ROLE_RELEASED ? "split-cluster"
@@ -750,8 +801,11 @@ check_other_writers(struct status *s)
 		if (!has_own_condition(s, w))
 			status_add(s, CONCERN_MULTIPLE_PRIMARIES, writers.at[i],
 			    resolve_writers(s, w),
-			    "is writable, and does not replicate from the "
+			    "%s, and does not replicate from the "
 			    "recorded primary %s%s%.100s",
+			    w == NULL || w->reachable
+				? "is writable"
+				: "was writable when it was last reachable",
 			    name_of(s, r->primary),
 			    gap.count > 0 ? ". It lacks " : "",
 			    gap.count > 0 ? gap.text : "");
@@ -795,8 +849,8 @@ status_check_primary(struct status *s)
 	}
 	if (!managed)
 		check_semi_sync(s);
-	if (p->m->in->read_only)
-		check_read_only(s);
-	else
+	if (!p->m->in->read_only)
 		check_commits(s);
+	else if (!check_source_is_behind(s))
+		check_read_only(s);
 }

@@ -264,6 +264,14 @@ scenario 'unseen-successor: it has died before the daemon starts again', [], sub
 	fails_over_to($c, 'a');
 };
 
+scenario 'unseen-wipe: the status names the command that replaces the successor', [ history => 50 ], sub {
+	my ($c) = @_;
+	$c->run('stop-daemon; manual-switchover b; rows 3');
+	drain($c, 'a', 'c');
+	$c->run('restart-empty b; close b; busy; start-daemon; polls 2; follow-advice');
+	fails_over_to($c, 'a', 'c');
+};
+
 scenario 'old-snapshot: an earlier primary does not prevent a failover', [], sub {
 	my ($c) = @_;
 	$c->run('snapshot a; switchover b; rows 3; wait 6');
@@ -281,6 +289,17 @@ scenario 'migration: the retired primary boots before the daemon', [ spares => 1
 	stays_primary($c, 'd');
 	is($c->{record}{ClusterId}, $id, 'it is the same cluster');
 	ok(!$c->is_writable('a'), 'a is fenced');
+};
+
+scenario 'reset-logs: a diverged former primary does not become rejoinable', [], sub {
+	my ($c) = @_;
+	my $detail = sub { (map { $_->{Detail} } grep { $c->name_of_key($_->{Key}) eq 'a' } @{ $c->{record}{Members} })[0] };
+	$c->run('stop-io b; stop-io c; rows 2; kill a; force-failover; await-failover; start a');
+	$c->await('the comparison', sub { $detail->() =~ /diverged by/ });
+	$c->run('repoint a primary; polls 2');
+	$c->sql('a', 'STOP REPLICA; RESET REPLICA ALL; RESET BINARY LOGS AND GTIDS');
+	$c->run('polls 4');
+	like($detail->(), qr/diverged/, 'it still needs a rebuild');
 };
 
 done_testing();

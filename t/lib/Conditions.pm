@@ -80,6 +80,7 @@ my @SIMULATED = (
 	unreachable => { make => 'kill c', by_hand => 'start c' },
 	'replication-stopped' => { make => 'stop-io c' },
 	'replication-stopped' => { make => 'stop-sql c' },
+	'replication-stopped' => { setup => { servers => 2 }, make => 'detach b; wait 5' },
 	'no-candidate' => { setup => { servers => 2 }, make => 'kill b', by_hand => 'start b' },
 	'failover-not-configured' => { make => 'wait 1', config => { RecoverMasterClusterFilters => [] },
 		by_hand => sub { reconfigure($_[0], RecoverMasterClusterFilters => ['*']) } },
