@@ -221,8 +221,10 @@ sub kill_during_clone {
 	return check_end($j, $id, "$victim killed during the clone");
 }
 
+# See the limits in doc/reference/rebuild.md for the doublewrite files.
 sub faults {
-	my $j = Jobs->new($flavour, nodes => 3, drawing => 'a > b c d');
+	my $j = Jobs->new($flavour, nodes => 3,
+	    drawing => 'a > b c d' . ($flavour eq 'mysql' ? '[innodb_doublewrite=OFF]' : ''));
 	$j->supervise if $flavour eq 'mysql';
 	add_ballast($j->topology, 10);
 	for my $victim ($argument // qw(leader donor recipient)) {
