@@ -81,6 +81,8 @@ struct forecast {
 	struct plan plan;
 	dur_t within, within_hung; /* about; without hooks */
 	dur_t delay_left; /* of the failover delay, if the primary has failed */
+	bool checked;	 /* a server has had a readiness check */
+	dur_t check_age; /* of the oldest one */
 	const char *promise; /* what clients can rely on, in words */
 	struct forecast_concern *concern;
 	size_t concerns;

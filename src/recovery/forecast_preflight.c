@@ -75,6 +75,20 @@ forecast_uncontrollable(
 /* ---- each server ---- */
 
 static void
+note_check_age(struct review *v, const struct member *m)
+{
+	const struct preflight *p = preflight_of(v->w, m);
+	dur_t age;
+
+	if (p == NULL)
+		return;
+	age = wall_sub(v->w->now, p->began);
+	v->f->checked = true;
+	if (age.us > v->f->check_age.us)
+		v->f->check_age = age;
+}
+
+static void
 review_server(struct review *v, const struct member *m)
 {
 	const char *error = preflight_topology_error(v->w, m);
@@ -466,6 +480,7 @@ forecast_preflight(struct forecast *f, const struct forecast_case *c)
 	for (size_t i = 0; i < c->members; i++) {
 		const struct member *m = c->member[i];
 
+		note_check_age(&v, m);
 		review_server(&v, m);
 		if (!is_candidate(&v, m))
 			continue;

@@ -6,6 +6,9 @@
 
 #include "base/text.h"
 
+/* Readiness checks get this old only in a large fleet or during an overload. */
+#define OLD_CHECK DUR_S(120)
+
 /* ---- JSON ---- */
 
 static void
@@ -107,6 +110,11 @@ forecast_json(const struct forecast *f, struct json *w)
 	text(w, "Refusal", f->refusal);
 	seconds(w, "Seconds", f, f->within);
 	seconds(w, "SecondsWhenHung", f, f->within_hung);
+	json_key(w, "CheckAgeSeconds");
+	if (f->checked)
+		json_uint(w, (uint64_t)(f->check_age.us / DUR_S(1).us));
+	else
+		json_nil(w);
 	text(w, "Promise", f->promise);
 	gates_json(f, w);
 	lost_json(f, w);
@@ -161,6 +169,11 @@ forecast_words(const struct forecast *f, struct buf *out)
 		text_line(out, "%s", why_not(f));
 	if (f->promise[0] != '\0')
 		text_line(out, "    %s", f->promise);
+	if (f->check_age.us >= OLD_CHECK.us && !key_is_none(f->primary))
+		text_line(out, "    test logins are %d minutes old. To repeat "
+		    "them: orchestrator-client -c refresh -i %s",
+		    (int)(f->check_age.us / DUR_S(60).us),
+		    key_text(f->primary, from));
 	for (int g = 0; !key_is_none(f->primary) && g < GATES; g++) {
 		const struct gate_state *s = &f->judgement.gate[g];
 

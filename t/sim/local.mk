@@ -112,6 +112,13 @@ t_sim_remember_t_CPPFLAGS = $(AM_CPPFLAGS) $(SQLITE_CFLAGS) \
 t_sim_remember_t_LDADD = src/actors/libactors.a src/recovery/librecovery.a \
 	src/plan/libplan.a $(LIBS_RUNTIME) $(LIBS_STORE) $(LIBS_PROBE) $(LIBS_CONFIG)
 
+# The schedule of readiness checks in a large fleet.
+check_PROGRAMS += %D%/readiness.t
+TESTS += %D%/readiness.t
+t_sim_readiness_t_SOURCES = %D%/readiness.c
+t_sim_readiness_t_CPPFLAGS = $(t_sim_remember_t_CPPFLAGS)
+t_sim_readiness_t_LDADD = $(t_sim_remember_t_LDADD) $(LIBS_MYSQL)
+
 # 118 seeds, 2 s; many more by hand: --seeds N --from K
 check_PROGRAMS += %D%/failover.t
 TESTS += %D%/failover.t

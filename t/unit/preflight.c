@@ -94,10 +94,49 @@ check(const struct row *r)
 	scene_fini(&c);
 }
 
+/* The older of two results is that many seconds old. */
+static bool
+verdict_contains(int64_t seconds, const char *text)
+{
+	struct preflight result[2] = { 0 };
+	char drawing[] = "a > b";
+	struct buf words = { 0 };
+	struct forecast f;
+	struct scene c;
+	bool found;
+
+	scene_init(&c);
+	scene_draw(&c, drawing);
+	scene_place(&c);
+	result[0].began = c.world.now;
+	result[1].began.us = c.world.now.us - DUR_S(seconds).us;
+	c.world.preflight = find_result;
+	c.world.preflight_arg = result;
+	forecast_init(&f);
+	f.alias = "shop";
+	f.primary = c.world.at[0]->in->key;
+	forecast_preflight(&f, &(struct forecast_case){ .w = &c.world,
+				   .member = c.world.at,
+				   .members = c.world.n,
+				   .primary = c.world.at[0] });
+	f.refusal = "no candidate";
+	for (int g = 0; g < GATES; g++)
+		f.judgement.gate[g].open = true;
+	forecast_words(&f, &words);
+	found = strstr(buf_text(&words), text) != NULL;
+	buf_fini(&words);
+	forecast_fini(&f);
+	scene_fini(&c);
+	return found;
+}
+
 int
 main(void)
 {
 	for (size_t i = 0; i < MEM_COUNT(rows); i++)
 		check(&rows[i]);
+	ok(verdict_contains(450, "test logins are 7 minutes old"),
+	    "the verdict gives the age of an old check");
+	ok(!verdict_contains(100, "minutes old"), "but not of a recent one");
 	return tap_done();
 }

@@ -93,6 +93,10 @@ export function verdictLine(v, more) {
 			remarks > 0 && ` · ${plural(remarks, "notice")}`),
 		!v.FailsOver && !isByHand(v) && el("p", null, verdictText(v)), more,
 		v.Promise && el("p", null, v.Promise),
+		v.CheckAgeSeconds >= 120 &&
+			el("p", { class: "quiet" },
+				`Test logins are ${
+					plural(Math.floor(v.CheckAgeSeconds / 60), "minute")} old`),
 		v.SecondsWhenHung > v.Seconds &&
 			el("p", { class: "quiet" },
 				`If the primary hangs: about ${
