@@ -456,6 +456,8 @@ start(struct conn *c, const char *text, size_t len)
 	if (send_poll(c, (struct bin){ (const uint8_t *)text, len }))
 		return c->state == CONN_IDLE ? 0 : EPOLLIN;
 	set_stack(c, STACK_BYTES);
+	if (c->has_transport)
+		transport_prepare_send(c->m);
 	c->state = CONN_SEND;
 	return run(c, mysql_send_query_start(&c->ret, c->m, text, len));
 }

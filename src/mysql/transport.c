@@ -18,6 +18,8 @@
 #include "base/mem.h"
 
 enum { HEADER_BYTES = 4 };
+/* The library enlarges its packet buffer by itself if a packet needs that. */
+enum { PACKET_BYTES_IDLE = 64, PACKET_BYTES_BUSY = 4096 };
 
 /* The first members of MARIADB_TLS; ma_tls.h needs headers of the library. */
 struct library_tls {
@@ -118,6 +120,25 @@ transport_receive(const struct transport *t, void *buffer, size_t *n)
 	return waits ? TRANSPORT_WAIT : TRANSPORT_FAILED;
 }
 
+/* The library allocates some bytes more than it records as the size. */
+static void
+set_packet_buffer(NET *net, size_t size)
+{
+	if (net->buff == NULL || net->max_packet == size)
+		return;
+	mem_free(net->buff);
+	net->buff = mem_alloc(size + NET_HEADER_SIZE + COMP_HEADER_SIZE);
+	net->read_pos = net->write_pos = net->buff;
+	net->buff_end = net->buff + size;
+	net->max_packet = size;
+}
+
+void
+transport_prepare_send(struct st_mysql *m)
+{
+	set_packet_buffer(&m->net, PACKET_BYTES_BUSY);
+}
+
 /* The library frees its buffer with free(), and refills it at its full size. */
 static void
 set_buffer(MARIADB_PVIO *pvio, struct bin content)
@@ -156,5 +177,7 @@ transport_release_buffer(struct st_mysql *m)
 	mem_free(pvio->cache);
 	pvio->cache = pvio->cache_pos = NULL;
 	pvio->cache_size = 0;
+	set_packet_buffer(&m->net, PACKET_BYTES_IDLE);
+	m->info = NULL; /* it may point into the packet buffer */
 	return true;
 }

@@ -51,9 +51,11 @@ transport_receive(const struct transport *t, void *buffer, size_t *n);
 void transport_hand_over(struct st_mysql *m, struct bin received);
 
 /*
- * The library's read buffer of 16 KiB exists only while the library reads.
- * Releasing fails, and returns false, if the buffer has unread bytes.
+ * The library's read buffer of 16 KiB exists only while the library reads, and
+ * its packet buffer is small between queries.  Releasing fails, and returns
+ * false, if the read buffer has unread bytes.
  */
+void transport_prepare_send(struct st_mysql *m);
 void transport_acquire_buffer(struct st_mysql *m);
 bool transport_release_buffer(struct st_mysql *m);
 
