@@ -21,7 +21,7 @@
 enum {
 	BATCH_MAX = 64,		/* messages of one actor in one turn */
 	INBOX_DEFAULT = 1024,	/* requests that may wait */
-	POOL_MAX = 4096,	/* free cells a thread keeps */
+	POOL_MAX = 1024,	/* free cells a thread keeps */
 	RETURN_MAX = 64,	/* free cells sent home together */
 	BODY_KEEP_MAX = 2048,	/* a larger body is freed with its message */
 	SLOT_CHUNK = 1024,
