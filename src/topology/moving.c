@@ -194,9 +194,14 @@ own_texts(struct instance *in, const struct instance *base, struct arena *a)
 	return sum;
 }
 
+size_t
+moving_bytes(struct instance *in, const struct instance *base)
+{
+	return own_texts(in, base, NULL);
+}
+
 void
 moving_own(struct instance *in, const struct instance *base, struct arena *a)
 {
-	arena_reserve(a, own_texts(in, base, NULL));
 	own_texts(in, base, a);
 }

@@ -50,8 +50,10 @@ bool moving_unpack(struct pcur *c, struct instance *in, uint32_t *rows);
 
 /*
  * Texts of rows, and those that follow from its place, that are not the very
- * ones of base are copied into a, in one block; base NULL: all of them.
+ * ones of base are copied into a; base NULL: all of them.  moving_bytes() is
+ * what that takes of the arena.
  */
+size_t moving_bytes(struct instance *in, const struct instance *base);
 void moving_own(struct instance *in, const struct instance *base,
     struct arena *a);
 

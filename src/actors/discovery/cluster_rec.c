@@ -6,26 +6,30 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "topology/moving.h"
 
 static void
 free_rec(struct shared *s)
 {
 	struct inst_rec *rec = (struct inst_rec *)s;
+	struct arena arena = rec->arena;
 
-	arena_fini(&rec->arena);
 	shared_unref(rec->base);
-	mem_free(rec);
+	arena_fini(&arena);
 }
 
+/* The record is in its own arena, in one block with text_bytes for texts. */
 static struct inst_rec *
-make(const struct instance *in, const struct inst_rec *base)
+make(const struct instance *in, const struct inst_rec *base, size_t text_bytes)
 {
-	struct inst_rec *rec = mem_alloc(sizeof *rec);
+	struct inst_rec *rec;
+	struct arena arena;
 
+	arena_init(&arena);
+	arena_reserve(&arena, arena_bytes(sizeof *rec) + text_bytes);
+	rec = arena_alloc(&arena, sizeof *rec);
 	shared_init(&rec->shared, free_rec);
-	arena_init(&rec->arena);
+	rec->arena = arena;
 	rec->base = base != NULL ? shared_ref(base) : NULL;
 	rec->in = *in;
 	return rec;
@@ -34,41 +38,43 @@ make(const struct instance *in, const struct inst_rec *base)
 struct inst_rec *
 rec_new(const struct instance *in)
 {
-	struct inst_rec *rec = make(in, NULL);
+	struct inst_rec *rec = make(in, NULL, 0);
 
 	instance_own(&rec->in, &rec->arena);
 	return rec;
 }
 
-/* Of a copy it takes the base: they do not pile up. */
-static const struct inst_rec *
-base_of(const struct inst_rec *rec)
+/* A copy of a copy refers to the same base, so that records do not pile up. */
+static struct inst_rec *
+derive(const struct inst_rec *from, struct instance *in)
 {
-	return rec->base != NULL ? rec->base : rec;
+	const struct inst_rec *base = from->base != NULL ? from->base : from;
+	struct inst_rec *rec = make(in, base, moving_bytes(in, &base->in));
+
+	moving_own(&rec->in, &base->in, &rec->arena);
+	return rec;
 }
 
 struct inst_rec *
 rec_copy(const struct inst_rec *rec)
 {
-	struct inst_rec *to = make(&rec->in, base_of(rec));
+	struct instance in = rec->in;
 
-	moving_own(&to->in, &to->base->in, &to->arena);
-	return to;
+	return derive(rec, &in);
 }
 
 struct inst_rec *
 rec_moved(const struct inst_rec *rec, struct bin values)
 {
-	struct inst_rec *to = make(&rec->in, base_of(rec));
+	struct instance in = rec->in;
 	struct pcur c;
 	uint32_t rows;
 	bool good;
 
 	pcur_init(&c, values.data, values.len);
-	good = moving_unpack(&c, &to->in, &rows);
+	good = moving_unpack(&c, &in, &rows);
 	assert(good);
-	moving_own(&to->in, &to->base->in, &to->arena);
-	return to;
+	return derive(rec, &in);
 }
 
 bool

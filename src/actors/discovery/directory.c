@@ -214,6 +214,7 @@ on_cluster_empty(struct directory *d, struct ctx *ctx,
 struct mover {
 	struct directory *d;
 	struct ctx *ctx;
+	struct buf newcomers; /* keys, each with its NUL */
 };
 
 void
@@ -232,37 +233,30 @@ move_to(void *arg, struct entry *e, const char *cluster)
 	leave_group(mv->d, e->cluster);
 	mem_free(e->cluster);
 	e->cluster = mem_strdup(cluster);
-	e->moved = true;
-	if (mv->d->started)
-		directory_send_place(mv->ctx, e, g);
+	if (!mv->d->started)
+		return;
+	directory_send_place(mv->ctx, e, g);
+	if (strncmp(e->identity, "sid:", 4) == 0)
+		buf_add(&mv->newcomers, e->key, strlen(e->key) + 1);
 }
 
-/* Whose identity means something within a cluster only: who is there now? */
+/* A server id is unique only within a cluster, so a new member may be a twin. */
 static void
-check_newcomers(struct directory *d, struct ctx *ctx)
+check_newcomers(struct directory *d, struct ctx *ctx, const struct buf *keys)
 {
-	size_t most = HASH_COUNT(d->roster.by_key), n = 0;
-	char **key = mem_alloc(most * sizeof *key);
-	struct entry *e, *tmp;
+	for (size_t at = 0; at < keys->len; at += strlen(keys->data + at) + 1) {
+		struct entry *e;
 
-	HASH_ITER(hh, d->roster.by_key, e, tmp) {
-		if (e->moved && strncmp(e->identity, "sid:", 4) == 0)
-			key[n++] = mem_strdup(e->key);
-		e->moved = false;
-	}
-	for (size_t i = 0; i < n; i++) {
-		HASH_FIND_STR(d->roster.by_key, key[i], e);
+		HASH_FIND_STR(d->roster.by_key, keys->data + at, e);
 		if (e != NULL)
 			directory_check_twin(d, ctx, e);
-		mem_free(key[i]);
 	}
-	mem_free(key);
 }
 
 void
 directory_replace(struct directory *d, struct ctx *ctx)
 {
-	struct mover mv = { d, ctx };
+	struct mover mv = { .d = d, .ctx = ctx };
 
 	d->places_dirty = false;
 	if (d->names_dirty) {
@@ -272,8 +266,8 @@ directory_replace(struct directory *d, struct ctx *ctx)
 		directory_publish(d, ctx);
 	}
 	roster_replace(&d->roster, move_to, &mv);
-	if (d->started)
-		check_newcomers(d, ctx);
+	check_newcomers(d, ctx, &mv.newcomers);
+	buf_fini(&mv.newcomers);
 }
 
 /* ---- servers come and go ---- */

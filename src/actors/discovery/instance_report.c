@@ -116,12 +116,16 @@ store(struct inst *in, struct ctx *ctx, uint64_t steady,
     const struct buf *facts)
 {
 	struct key key = { in->shown_host, in->shown_port };
-	bool due = act_now(ctx).us >= in->store_due.us;
+	bool is_stored = key_eq(key, address_key(&in->stored_as));
 	struct buf health;
 
-	if (!key_eq(key, address_key(&in->stored_as)))
+	/* After a restart, the row that was just loaded is not due yet. */
+	if (is_stored && in->store_due.us == 0)
+		note_stored(in, ctx);
+	if (!is_stored)
 		instance_forget_stored(in, ctx);
-	else if (steady == in->told.steady && !due)
+	else if (steady == in->told.steady &&
+	    act_now(ctx).us < in->store_due.us)
 		return;
 	in->told.steady = steady;
 	in->moved = false;

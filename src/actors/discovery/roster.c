@@ -57,6 +57,7 @@ roster_remove(struct roster *r, struct entry *e)
 	HASH_DEL(r->by_key, e);
 	arena_fini(&e->arena);
 	mem_free(e->cluster);
+	mem_free(e->was_source);
 	mem_free(e->facts);
 	mem_free(e->health);
 	mem_free(e);
@@ -314,7 +315,7 @@ share_replica(const struct roster *r, const struct entry *a,
 	struct entry *e, *tmp;
 
 	HASH_ITER(hh, r->by_key, e, tmp) {
-		if (e->was_source[0] == '\0')
+		if (e->was_source == NULL)
 			continue;
 		if (key_eq(e->edge.source_key, a->edge.key) &&
 		    strcmp(e->was_source, b->key) == 0)
@@ -387,20 +388,37 @@ same_edge(const struct entry *e, const struct instance *in)
 	    e->edge.server_id == in->server_id;
 }
 
+/* The fields of same_edge() and the version; all others stay empty. */
+static void
+copy_edge(struct instance *edge, const struct instance *in)
+{
+	edge->version = in->version;
+	edge->source_key = in->source_key;
+	edge->group_primary = in->group_primary;
+	edge->group_name = in->group_name;
+	edge->group_member_role = in->group_member_role;
+	edge->group_member_state = in->group_member_state;
+	edge->read_coord.file = in->read_coord.file;
+	edge->using_oracle_gtid = in->using_oracle_gtid;
+	edge->using_mariadb_gtid = in->using_mariadb_gtid;
+	edge->server_id = in->server_id;
+}
+
 bool
 roster_set_edge(struct roster *r, struct entry *e, const struct instance *in)
 {
-	struct key own;
+	char text[KEY_TEXT_MAX];
 	struct arena old = e->arena;
 
 	if (e->edge.version[0] != '\0' && same_edge(e, in))
 		return false;
-	if (key_valid(e->raw_source) && !key_eq(e->raw_source, in->source_key))
-		key_text(roster_filed(r, e->raw_source), e->was_source);
+	if (key_valid(e->raw_source) && !key_eq(e->raw_source, in->source_key)) {
+		mem_free(e->was_source);
+		e->was_source = mem_strdup(
+		    key_text(roster_filed(r, e->raw_source), text));
+	}
 	arena_init(&e->arena);
-	own = e->edge.key;
-	e->edge = *in;
-	e->edge.key = own;
+	copy_edge(&e->edge, in);
 	instance_own(&e->edge, &e->arena);
 	e->raw_source = e->edge.source_key;
 	e->raw_group_primary = e->edge.group_primary;

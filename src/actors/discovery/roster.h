@@ -46,13 +46,12 @@ struct entry {
 	bool answered; /* a probe ended since the start */
 	bool fresh;    /* and one of them well */
 	bool cloned;   /* another one that says it is the same is alive too */
-	bool moved;    /* its cluster is another since roster_replace() began */
 	wall_t known_from, known_to; /* when it was seen, by the store */
 	struct arena arena;   /* of edge and health */
-	struct instance edge; /* facts; its keys are filed ones */
+	struct instance edge; /* what decides its cluster; keys are filed ones */
 	struct key raw_source; /* as the server names them */
 	struct key raw_group_primary;
-	char was_source[KEY_TEXT_MAX]; /* filed key of the source before; "" */
+	char *was_source; /* filed key of the previous source; or NULL */
 	char *cluster; /* name; "" while it has no place */
 	char *facts;   /* packed, only between load and start; NULL */
 	size_t facts_len;
