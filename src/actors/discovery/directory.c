@@ -18,6 +18,7 @@
 
 #include "actors/discovery/cluster.h"
 #include "actors/discovery/directory_state.h"
+#include "base/digest.h"
 #include "base/mem.h"
 
 /* The earlier of two ticks counts. */
@@ -96,14 +97,33 @@ tell_progress(struct directory *d, struct ctx *ctx)
 	d->progress_shown = d->discovering = !over;
 }
 
+static uint64_t
+digest_names(const struct directory_snap *snap)
+{
+	uint64_t h = 0;
+
+	for (size_t i = 0; i < snap->n; i++) {
+		const struct other_name *o = &snap->names[i];
+
+		h = digest_num(digest_str(h, o->asked.host), o->asked.port);
+		h = digest_num(digest_str(h, o->filed.host), o->filed.port);
+	}
+	return h;
+}
+
 void
 directory_publish(struct directory *d, struct ctx *ctx)
 {
 	struct directory_snap *snap = mem_zalloc(sizeof *snap);
+	uint64_t digest;
 
 	shared_init(&snap->shared, free_snap);
 	arena_init(&snap->arena);
 	snap->n = roster_names(&d->roster, &snap->arena, &snap->names);
+	digest = digest_names(snap);
+	d->names_version += digest != d->names_digest;
+	d->names_digest = digest;
+	snap->names_version = d->names_version;
 	snap->servers = HASH_COUNT(d->roster.by_key);
 	snap->reached = d->reached;
 	snap->answered = d->answered;

@@ -20,6 +20,7 @@ struct directory_snap {
 	struct arena arena;
 	struct other_name *names; /* sorted by asked */
 	size_t n;
+	uint64_t names_version; /* grows when the names change */
 	/* Progress: grows to equality while a fleet is being discovered. */
 	uint32_t servers;  /* known */
 	uint32_t reached;  /* of them probed well since the start */

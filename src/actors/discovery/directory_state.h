@@ -82,6 +82,7 @@ struct directory {
 	timer_ref tick;
 	mono_t tick_due; /* 0: none */
 	mono_t published;
+	uint64_t names_digest, names_version; /* as published */
 	uint32_t loaded;     /* server_known so far */
 	uint32_t expected;
 	struct ask start;    /* of directory_start */

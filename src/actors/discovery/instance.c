@@ -194,7 +194,7 @@ check_facts(struct inst *in, struct ctx *ctx, struct err *err)
 static void
 tell_all(struct inst *in, struct ctx *ctx, bool news, uint32_t moved)
 {
-	uint64_t names = board_version(ctx, BOARD_DIRECTORY);
+	bool renamed = instance_names_changed(in, ctx);
 
 	if (news || in->told.edge == 0)
 		instance_report_edge(in, ctx);
@@ -202,13 +202,12 @@ tell_all(struct inst *in, struct ctx *ctx, bool news, uint32_t moved)
 	if (++in->since_announced >= ANNOUNCE_EVERY ||
 	    (news && in->told.near_digest != in->near_announced))
 		instance_announce(in, ctx);
-	if (news || names != in->names_version) {
+	if (news || renamed) {
 		instance_report(in, ctx, false);
 	} else {
 		instance_report_moved(in, ctx, moved);
 		instance_store_times(in, ctx);
 	}
-	in->names_version = names;
 }
 
 static void

@@ -222,6 +222,24 @@ instance_report(struct inst *in, struct ctx *ctx, bool whole)
 	arena_fini(&a);
 }
 
+/* The directory also publishes whenever any server fails or recovers. */
+bool
+instance_names_changed(struct inst *in, struct ctx *ctx)
+{
+	uint64_t version = board_version(ctx, BOARD_DIRECTORY);
+	uint64_t before = in->names_version;
+	const struct directory_snap *snap;
+
+	if (version == in->directory_version)
+		return false;
+	in->directory_version = version;
+	snap = board_get(ctx, BOARD_DIRECTORY, "directory");
+	if (snap != NULL)
+		in->names_version = snap->names_version;
+	shared_unref(snap);
+	return in->names_version != before;
+}
+
 void
 instance_report_unreached(struct inst *in, struct ctx *ctx)
 {

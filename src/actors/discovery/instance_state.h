@@ -81,7 +81,8 @@ struct inst {
 	char *error; /* of the last failure; NULL: it went well */
 	uint64_t notes_digest; /* of the probe's notes logged last */
 	struct told told;
-	uint64_t names_version; /* of BOARD_DIRECTORY, at the last report */
+	uint64_t directory_version; /* of BOARD_DIRECTORY, at the last report */
+	uint64_t names_version;	    /* of its snapshot */
 	uint32_t since_announced; /* probes */
 	uint64_t near_announced;  /* digest of the neighbours named */
 	mono_t store_due;    /* times are written again */
@@ -184,6 +185,8 @@ bytes(const struct buf *b)
 
 /* Facts as others are filed now; what has no place yet keeps quiet. */
 void instance_report(struct inst *in, struct ctx *ctx, bool whole);
+/* Whether other names of servers have changed since the last call. */
+bool instance_names_changed(struct inst *in, struct ctx *ctx);
 /* A server that was never reached, but that others stand on. */
 void instance_report_unreached(struct inst *in, struct ctx *ctx);
 /* Times, and facts unless NULL, to its cluster.  calm: these are no news. */
