@@ -67,6 +67,7 @@ board_new(int homes)
 		struct board_home *h = line_alloc(sizeof *h);
 
 		h->board = b;
+		h->index = (unsigned)i;
 		ck_epoch_register(&b->epoch, &h->record, NULL);
 		b->home[i] = h;
 	}
@@ -187,20 +188,20 @@ find_newest(struct board *b, unsigned kind, const char *key, uintptr_t hash)
 {
 	struct post *best = NULL;
 
-	for (int i = 0; i < b->homes; i++) {
-		struct board_home *h = b->home[i];
-		struct entry *e;
-		struct post *p;
+	for (int word = 0; word * 64 < b->homes; word++) {
+		uint64_t bits = atomic_load_explicit(&b->writers[kind][word],
+		    memory_order_acquire);
 
-		/* Most threads never put anything of a kind. */
-		if (atomic_load_explicit(&h->first[kind],
-		    memory_order_acquire) == NULL)
-			continue;
-		e = board_find(h, kind, key, hash);
-		p = e == NULL ? NULL :
-		    atomic_load_explicit(&e->newest, memory_order_acquire);
-		if (p != NULL && (best == NULL || p->number > best->number))
-			best = p;
+		for (; bits != 0; bits &= bits - 1) {
+			struct entry *e = board_find(
+			    b->home[word * 64 + __builtin_ctzll(bits)], kind, key,
+			    hash);
+			struct post *p = e == NULL ? NULL :
+			    atomic_load_explicit(&e->newest, memory_order_acquire);
+
+			if (p != NULL && (best == NULL || p->number > best->number))
+				best = p;
+		}
 	}
 	return best;
 }

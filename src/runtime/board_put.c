@@ -107,6 +107,9 @@ entry_link(struct board_home *h, struct entry *e)
 	struct entry *first = atomic_load_explicit(&h->first[e->kind],
 	    memory_order_relaxed);
 
+	if (first == NULL)
+		atomic_fetch_or(&h->board->writers[e->kind][h->index / 64],
+		    UINT64_C(1) << h->index % 64);
 	atomic_init(&e->same, board_first(h, e->hash));
 	table_set(h, e, e->hash);
 	atomic_init(&e->next, first);

@@ -36,6 +36,7 @@ struct post {
 struct board_home {
 	ck_epoch_record_t record;
 	struct board *board;
+	unsigned index; /* in board->home */
 	ck_ht_t table; /* (kind, key)'s hash to struct entry; once used */
 	_Atomic bool used;
 	_Atomic(struct entry *) first[BOARD_KINDS_MAX];
@@ -46,6 +47,8 @@ struct board {
 	int homes;
 	_Atomic uint64_t number;
 	_Atomic uint64_t version[BOARD_KINDS_MAX];
+	/* A bit for each thread that has ever put that kind; most never do. */
+	_Atomic uint64_t writers[BOARD_KINDS_MAX][HOMES_MAX / 64];
 	struct board_home *home[];
 };
 
