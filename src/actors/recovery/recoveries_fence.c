@@ -26,6 +26,7 @@ struct fence {
 	mono_t done;   /* it was made read-only; 0: not yet */
 	mono_t wanted; /* when it was last requested */
 	unsigned reported; /* the error number that was last logged */
+	const struct control *allowed_by; /* a reference; NULL: not checked yet */
 };
 
 static struct fence *
@@ -115,24 +116,45 @@ fence_said(struct recoveries *rs, struct ctx *ctx, const struct msg *m)
 		is_fenced(ctx, e);
 }
 
+/* With many failed primaries this is asked far more often than c changes. */
+static bool
+is_allowed(struct fence *e, struct ctx *ctx, const struct control *c)
+{
+	struct arena a;
+	bool allowed;
+
+	if (e->allowed_by == c)
+		return true;
+	arena_init(&a);
+	allowed = record_may_fence(c, key_of_text(e->text, &a), act_wall(ctx));
+	arena_fini(&a);
+	control_unref(e->allowed_by);
+	e->allowed_by = allowed ? control_ref(c) : NULL;
+	return allowed;
+}
+
+static void
+remove_fence(struct recoveries *rs, struct fence *e)
+{
+	HASH_DEL(rs->fences, e);
+	control_unref(e->allowed_by);
+	mem_free(e);
+}
+
 /* A statement that is still on its way must not reach a promoted server. */
 void
 fence_drop_unwanted(struct recoveries *rs, struct ctx *ctx,
     const struct control *c)
 {
 	struct fence *e, *next;
-	struct arena a;
 
-	arena_init(&a);
 	HASH_ITER (hh, rs->fences, e, next) {
 		if (mono_sub(act_now(ctx), e->wanted).us < FENCE_WANTED.us &&
-		    record_may_fence(c, key_of_text(e->text, &a), act_wall(ctx)))
+		    is_allowed(e, ctx, c))
 			continue;
 		guard_close(&e->guard, ctx);
-		HASH_DEL(rs->fences, e);
-		mem_free(e);
+		remove_fence(rs, e);
 	}
-	arena_fini(&a);
 }
 
 void
@@ -140,8 +162,6 @@ fence_free(struct recoveries *rs)
 {
 	struct fence *e, *next;
 
-	HASH_ITER (hh, rs->fences, e, next) {
-		HASH_DEL(rs->fences, e);
-		mem_free(e);
-	}
+	HASH_ITER (hh, rs->fences, e, next)
+		remove_fence(rs, e);
 }
