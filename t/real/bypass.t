@@ -64,6 +64,10 @@ sub settle {
 	my $position = $t->flavour('a') eq 'mysql' ? 'SELECT @@global.gtid_executed' : 'SELECT @@gtid_current_pos';
 	return Topology::wait_for('idle replication threads', sub {
 		return 0 if ($t->sql('a', $position) // q{}) ne ($t->sql('b', $position) // q{});
+		# A parallel applier updates its position only at its next checkpoint.
+		my $status = $t->status('b');
+		my ($read, $applied) = map { $status->{"${_}_Source_Log_Pos"} // $status->{"${_}_Master_Log_Pos"} } qw(Read Exec);
+		return 0 if $read != $applied;
 		my $states = join "\n", map { $_->[6] // q{} } $t->sql('b', 'SHOW PROCESSLIST');
 		return $states =~ /has read all relay log/ && $states =~ /Waiting for \w+ to send event/;
 	});
