@@ -5,6 +5,7 @@
 # programs of this build, and runs three "pods" from it. Each is replaced in turn,
 # with a new address: once as in kubernetes.yaml, and once with the raft names and
 # empty volumes of Percona's operator. No container engine takes part.
+# With ORCHESTRATOR_TEST_CONTAINER_BUILD=1, the first stage builds the programs from the last commit.
 use strict;
 use warnings;
 use lib "$ENV{top_srcdir}/t/lib";
@@ -17,17 +18,38 @@ plan skip_all => 'needs root and debootstrap' if $> != 0 || !Topology::find_prog
 plan skip_all => Net->missing if Net->missing;
 
 my $top = $ENV{top_srcdir};
-my $stage = Topology::read_file("$top/Containerfile") =~ s/.*^FROM //msr =~ s/\\\n//gr;
+my (undef, $build_stage, $stage) = split /^FROM /m, Topology::read_file("$top/Containerfile") =~ s/\\\n//gr;
 my ($user) = $stage =~ /^USER (\d+)/m;
+
+sub make_root {
+	my ($directory) = @_;
+	Net::run(qw(debootstrap --variant=minbase bookworm), $directory, $ENV{ORCHESTRATOR_TEST_MIRROR} // ());
+	return Net::run(qw(cp -L /etc/hosts /etc/resolv.conf), "$directory/etc");
+}
+
+sub run_in {
+	my ($directory, $command) = @_;
+	return Net::run('chroot', $directory, qw(env DEBIAN_FRONTEND=noninteractive sh -c), $command);
+}
+
+# Returns the paths of the programs.
+sub build_programs {
+	my ($directory) = @_;
+	return (orchestrator => "$ENV{top_builddir}/orchestrator", 'orchestrator-client' => "$top/src/client/orchestrator-client")
+	    if !$ENV{ORCHESTRATOR_TEST_CONTAINER_BUILD};
+	make_root($directory);
+	Net::run('git', '-C', $top, qw(archive --prefix=src/ -o), "$directory/src.tar", 'HEAD');
+	run_in($directory, 'tar -xf /src.tar');
+	run_in($directory, "cd /src && $_") for $build_stage =~ /^RUN (.*)/mg;
+	return map { $_ => "$directory/stage/usr/bin/$_" } qw(orchestrator orchestrator-client);
+}
 
 sub build_image {
 	my ($directory) = @_;
-	my %built = (orchestrator => "$ENV{top_builddir}/orchestrator",
-	    'orchestrator-client' => "$top/src/client/orchestrator-client");
-	Net::run(qw(debootstrap --variant=minbase bookworm), $directory, $ENV{ORCHESTRATOR_TEST_MIRROR} // ());
-	Net::run(qw(cp -L /etc/hosts /etc/resolv.conf), "$directory/etc");
+	my %built = build_programs("$directory.build");
+	make_root($directory);
 	for (split /\n/, $stage) {
-		Net::run('chroot', $directory, qw(env DEBIAN_FRONTEND=noninteractive sh -c), $1) if /^RUN (.*)/;
+		run_in($directory, $1) if /^RUN (.*)/;
 		Net::run('cp', $built{$1}, "$directory$2") if m{^COPY --from=build /stage/usr/bin/(\S+) (\S+)};
 	}
 	return;
