@@ -33,14 +33,20 @@ static enum err_code
 check_relay_log_kept(struct making *m, bool stops)
 {
 	const struct member *r = world_find(m->w, m->r->server);
+	const struct member *source = r != NULL ?
+	    world_find(m->w, r->in->source_key) : NULL;
 
-	if (r == NULL || !world_is_fresh(m->w, r) ||
-	    !(stops || relay_log_is_stranded(r->in)) ||
-	    !relay_log_is_last_copy(m->w, r->in))
+	if (source == NULL || !world_is_fresh(m->w, r))
 		return ERR_NONE;
-	return err_set(m->err, ERR_INVALID, "The relay log of %s has the only "
+	/* Another relay log is no safe copy: that replica may be restarted too. */
+	if (stops ? !relay_log_is_volatile(r->in) || world_is_fresh(m->w, source) :
+	    !relay_log_is_stranded(r->in) || !relay_log_is_last_copy(m->w, r->in))
+		return ERR_NONE;
+	return err_set(m->err, ERR_INVALID, "The relay log of %s %s the only "
 	    "reachable copy of transactions up to %.100s, and %s would discard it. "
-	    "%s", make_name(m, r->in->key), r->in->mariadb_io_pos,
+	    "%s", make_name(m, r->in->key),
+	    relay_log_is_last_copy(m->w, r->in) ? "has" : "may have",
+	    r->in->mariadb_io_pos,
 	    stops ? "a restart of replication" : "START SLAVE",
 	    relay_log_is_stranded(r->in) ? RELAY_LOG_ADVICE :
 	    "Start the source, or let the SQL thread apply it first");
