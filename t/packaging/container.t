@@ -29,7 +29,8 @@ sub make_root {
 
 sub run_in {
 	my ($directory, $command) = @_;
-	return Net::run('chroot', $directory, qw(env DEBIAN_FRONTEND=noninteractive sh -c), $command);
+	return Net::run(qw(unshare --mount sh -c), 'mount -t proc proc "$0/proc" && exec chroot "$0" "$@"', $directory,
+	    qw(env DEBIAN_FRONTEND=noninteractive sh -c), $command);
 }
 
 # Returns the paths of the programs.
