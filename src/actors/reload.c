@@ -33,6 +33,20 @@ log_config_review(const struct config *c)
 	buf_fini(&lines);
 }
 
+/* Such as a mistyped key. Warnings that the running configuration has too are left out. */
+static void
+add_new_warnings(struct buf *advice, const struct config *fresh, const struct config *old)
+{
+	for (size_t i = 0; i < fresh->notes; i++) {
+		bool is_new = fresh->note[i].level <= LOG_WARNING;
+
+		for (size_t k = 0; is_new && k < old->notes; k++)
+			is_new = strcmp(fresh->note[i].text, old->note[k].text) != 0;
+		if (is_new)
+			buf_printf(advice, "%s%s", advice->len > 0 ? ". " : "", fresh->note[i].text);
+	}
+}
+
 enum err_code
 reload_config(struct ctx *ctx, const char *extra, struct buf *advice,
     struct err *err)
@@ -47,6 +61,8 @@ reload_config(struct ctx *ctx, const char *extra, struct buf *advice,
 	if (extra != NULL && extra[0] != '\0')
 		src.extra = extra;
 	fresh = config_reload(old->config, &src, &restart, err);
+	if (fresh != NULL)
+		add_new_warnings(advice, fresh, old->config);
 	shared_unref(old);
 	if (fresh == NULL)
 		return err->code;
@@ -56,8 +72,8 @@ reload_config(struct ctx *ctx, const char *extra, struct buf *advice,
 		act_log(ctx, LOG_NOTICE, "%s has changed. Restart orchestrator "
 		    "to apply it", config_info(restart.key[i])->name);
 	for (size_t i = 0; i < restart.count; i++)
-		buf_printf(advice, "%s%s", i > 0 ? ", " : "Restart orchestrator to apply ",
-		    config_info(restart.key[i])->name);
+		buf_printf(advice, "%s%s%s", i > 0 ? ", " : advice->len > 0 ? ". " : "",
+		    i > 0 ? "" : "Restart orchestrator to apply ", config_info(restart.key[i])->name);
 	shared = config_share(fresh);
 	shared->reloads = reloads;
 	board_put(ctx, BOARD_CONFIG, "config", shared);

@@ -11,7 +11,8 @@
 /*
  * Load, compare, publish.  extra: one file more, NULL or "" for none.  On error
  * the published configuration stays.  Changed keys that need a restart are
- * logged, and named in advice.  (Files of a few kB: the only file reads in a worker.)
+ * logged, and named in advice, as are new warnings.
+ *  (Files of a few kB: the only file reads in a worker.)
  */
 enum err_code reload_config(struct ctx *ctx, const char *extra,
     struct buf *advice, struct err *err);

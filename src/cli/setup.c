@@ -372,8 +372,8 @@ report_next_steps(struct setup *s, struct buf *out)
 		text_line(&s->warnings,
 		    "Fewer than three servers were found. With semi-sync, "
 		    "commits wait while the primary has no replica. "
-		    "If a replica is missing above, it is not connected: check "
-		    "SHOW REPLICA STATUS on it, and run setup again");
+		    "If a replica is missing above, check its server_id and "
+		    "SHOW REPLICA STATUS, and run setup again");
 	if (s->needs_tls)
 		text_line(&s->warnings,
 		    "The servers require TLS. To verify their certificates, "

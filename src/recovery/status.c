@@ -391,6 +391,35 @@ add_closed_gate(struct status *s, enum gate gate, struct key root)
 	}
 }
 
+/* The refusal was written for a failed primary, and may name a forced failover.
+ */
+static void
+add_no_candidate(struct status *s)
+{
+	bool primary_runs = s->primary != NULL && s->primary->reachable;
+	struct forecast_concern *c = status_add(s, CONCERN_NO_CANDIDATE,
+	    KEY_NONE, "", "No failover %s possible: %s",
+	    primary_runs ? "would be" : "is", s->f->refusal);
+
+	if (!primary_runs)
+		return;
+	c->fix =
+	    "The primary is running, so do not force a failover. Repair or "
+	    "rebuild the server that the message names, or add a replica";
+	for (size_t i = 0; i < s->members; i++) {
+		const struct status_member *member = &s->member[i];
+
+		if (member->role == ROLE_REPLICA && member->reachable &&
+		    member->m->in->gtid_errant[0] != '\0')
+			c->fix = arena_printf(&s->f->arena,
+			    "The primary is running, so do not force a "
+			    "failover. If the cause is the errant transactions "
+			    "of %s, replace its data: %s",
+			    alert_server_text(member->key, &s->f->arena),
+			    forecast_command(s->f, "rebuild", member->key));
+	}
+}
+
 static void
 check_failover(struct status *s)
 {
@@ -403,8 +432,7 @@ check_failover(struct status *s)
 		f->fails_over = false;
 	}
 	if (f->refusal[0] != '\0')
-		status_add(s, CONCERN_NO_CANDIDATE, KEY_NONE, "",
-		    "No failover is possible: %s", f->refusal);
+		add_no_candidate(s);
 	for (int g = 0; !key_is_none(f->primary) && g < GATES; g++)
 		if (!f->judgement.gate[g].open && f->judgement.gate[g].counts)
 			add_closed_gate(s, (enum gate)g, f->primary);

@@ -128,6 +128,7 @@ refresh();
 
 my $added = reconfigure(ProxySQLAdminAddresses => [ $proxy->address, 'localhost:' . $proxy->{port} ]);
 like($added->{Warning}, qr/Restart orchestrator to apply ProxySQLAdminAddresses/, 'a further proxy needs a restart');
+like(reconfigure(ProxySQLHostgroup => {})->{Warning}, qr/ProxySQLHostgroup\b/, 'a reload names a mistyped key');
 like(plan_for('b'), qr/ProxySQL localhost\S+ will not send writes.*Restart orchestrator/, 'and until then stops a switchover');
 reconfigure(ProxySQLAdminAddresses => [ $proxy->address ]);
 

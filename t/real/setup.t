@@ -90,6 +90,8 @@ $t->sql('a', 'INSERT INTO shop.t VALUES (1)');
 ok(eval { Topology::wait_for('the advice', sub {
 	($status = $daemon->client('status')) =~ /stopped SQL thread.*\n +Fix: .*-c rebuild -i \Q${\ $t->addr('b') }/;
 }, 30) }, 'the status recommends a rebuild for a replica that a write has broken') or diag($status);
+unlike($status, qr/No failover is possible|force-master-takeover.*\n +Fix: (?!The primary is running)/,
+    'and no forced failover while the primary runs');
 
 $t->kill('a');
 like(setup('b', '-apply'), qr/\Aexit 1\n.*primary is unreachable/s, 'without its primary, a replica is not changed');
