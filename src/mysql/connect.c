@@ -221,7 +221,8 @@ set_outcome(struct connect_outcome *out, MYSQL *m,
 	if (out->errnum == SRV_ACCESS_DENIED)
 		snprintf(out->text + strlen(out->text),
 		    sizeof out->text - strlen(out->text),
-		    CONNECT_ADVICE "%sUser and %sPassword", keys, keys);
+		    CONNECT_ADVICE "%sUser and %sPassword, and that the account "
+		    "exists on this server", keys, keys);
 	if (out->errnum == CR_SSL_CONNECTION_ERROR && o->verify &&
 	    strstr(out->text, "certificate") != NULL)
 		snprintf(out->text + strlen(out->text),

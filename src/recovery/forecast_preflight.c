@@ -211,9 +211,12 @@ review_channel(struct review *v, const struct member *m)
 		    "source cannot be tested");
 	else if (p->channel_account == 0)
 		ADD(v, UNCHECKED, m,
-		    "set MySQLReplicationUser and MySQLReplicationPassword, "
-		    "and "
-		    "leave CheckReplicationLogin on",
+		    p->rejoin_account != 0
+			? "to have it tested, use the account of "
+			  "MySQLReplicationUser for replication"
+			: "set MySQLReplicationUser and "
+			  "MySQLReplicationPassword, and leave "
+			  "CheckReplicationLogin on",
 		    "replicates as %s, whose login to a new source was not "
 		    "tested",
 		    in->replication_user);
@@ -434,12 +437,12 @@ review_commits(struct review *v, const struct member *successor)
 		fix = "Add or repair a replica, or set DurabilityPolicy to "
 		      "continue-alone";
 	if (managed || timeout_ms > (uint64_t)TOLERABLE_WAIT.us / 1000) {
-		struct forecast_concern *c =
-		    ADD(v, NO_COMMITS, successor, command,
-			"would have %" PRIu64
-			" semi-sync replicas, and its commits "
-			"would wait for %" PRIu64 "%s",
-			acks, f->plan.acks, example);
+		struct forecast_concern *c = ADD(v, NO_COMMITS, successor,
+		    command,
+		    "would have %" PRIu64
+		    " semi-sync replicas after its promotion, and its commits "
+		    "would wait for %" PRIu64 "%s",
+		    acks, f->plan.acks, example);
 
 		if (command[0] == '\0')
 			c->cure = fix;

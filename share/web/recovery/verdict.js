@@ -45,7 +45,7 @@ export function verdictText(v) {
 		return `Would fail over to ${v.Successor}` +
 			(v.Seconds > 0 ? ` in about ${seconds(v.Seconds)}` : "");
 	if (isByHand(v))
-		return "Manual failover only: the cluster does not match RecoverMasterClusterFilters";
+		return `Manual failover only: ${closed(v)[0].Why.split(". ")[0]}`;
 	const blocked =
 		v.Concerns?.find((c) => c.Concern === "writes-would-not-resume");
 	if (blocked && !v.Refusal && closed(v).length === 0)
