@@ -218,7 +218,13 @@ set_outcome(struct connect_outcome *out, MYSQL *m,
 		    out->code == ERR_TIMEOUT ? "i/o timeout: " :
 		    out->errnum == CR_UNKNOWN_HOST ? "no such host: " : "",
 		    mysql_error(m));
-	if (out->errnum == SRV_ACCESS_DENIED)
+	if (out->errnum == SRV_ACCESS_DENIED && o->credential_set != NULL &&
+	    o->credential_set[0] != '\0')
+		snprintf(out->text + strlen(out->text),
+		    sizeof out->text - strlen(out->text),
+		    CONNECT_ADVICE "the credential set \"%.64s\". cluster-policy "
+		    "shows where CredentialSet selects it", o->credential_set);
+	else if (out->errnum == SRV_ACCESS_DENIED)
 		snprintf(out->text + strlen(out->text),
 		    sizeof out->text - strlen(out->text),
 		    CONNECT_ADVICE "%sUser and %sPassword, and that the account "

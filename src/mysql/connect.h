@@ -38,6 +38,7 @@ struct connect_options {
 	size_t packet_max;    /* bytes of one packet; 0: PACKET_MAX */
 	bool own_session;     /* override inherited session variables */
 	const char *keys;     /* how its settings begin; NULL: MySQLTopology */
+	const char *credential_set; /* where the account is from; NULL or "": none */
 };
 
 enum { PACKET_MAX = 16 << 20 };

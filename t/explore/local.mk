@@ -7,6 +7,7 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/Explore/Run.pm %D%/Explore/Sim.pm %D%/explore \
 	%D%/lists/blocker-has-left.actions %D%/lists/chosen-while-read-only.actions \
 	%D%/lists/empty-successor-after-restore.actions \
+	%D%/lists/promoted-by-hand-unseen.actions \
 	%D%/lists/block-under-old-name.actions %D%/lists/reset-member-keeps-rows.actions \
 	%D%/lists/released-replica-returns.actions %D%/lists/stranded-relay-log.actions \
 	%D%/lists/promoted-after-backup.actions \

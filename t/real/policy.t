@@ -23,7 +23,8 @@ my $trial = Trial->new(flavour => $flavour, semisync => 1, benchmark => 1,
 	InstancePollSeconds => 5, RecoverMasterClusterFilters => [],
 	MySQLTopologyPassword => 'wrong',
 	CredentialSets => { own => { MySQLTopologyUser => $Topology::USER,
-	    MySQLTopologyPassword => $Topology::PASSWORD } },
+	    MySQLTopologyPassword => $Topology::PASSWORD },
+	    old => { MySQLTopologyUser => $Topology::USER, MySQLTopologyPassword => 'old' } },
 	ClusterPolicies => { all => { Clusters => ['*'], CredentialSet => 'own',
 	    AutomaticFailover => 'on' } } });
 my ($t, $d) = ($trial->topology, $trial->daemon);
@@ -52,6 +53,14 @@ $trial->end_writing;
 note(sprintf '%d freezes; the longest took %.3f s', $freezes, $longest);
 is_deeply(scalar $d->get('/api/audit-recovery'), [], 'freezes below the delay cause no failover')
     or diag($d->log);
+$trial->await_well;
+
+my $policy = '/api/set-cluster-policy/' . $t->addr('a');
+$d->get("$policy/CredentialSet=old");
+Topology::wait_for('the verdict to name the credential set', sub {
+	$d->client('-c', 'failover-verdict', '-i', $t->addr('a')) =~ /Access denied.*credential set "old"/;
+}, 30);
+$d->get("$policy/CredentialSet=own");
 $trial->await_well;
 
 my $r = $trial->failover('hang');

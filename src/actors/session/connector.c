@@ -53,6 +53,7 @@ connector_options(const struct config *c, struct key address, bool needs_tls)
 		.port = address.port,
 		.user = c->mysql_topology_user,
 		.password = c->mysql_topology_password,
+		.credential_set = c->credential_set,
 		.connect_limit = DUR_S(c->mysql_connect_timeout_seconds),
 		.tls = tls_mode(c, needs_tls),
 		.verify = !c->mysql_topology_ssl_skip_verify,

@@ -69,11 +69,14 @@ by_gtid(const struct losing *l)
 
 /* ---- the whole ---- */
 
-/* Whether every commit since the last probe had to wait for a replica. */
+/*
+ * Whether every commit since the last probe had to wait for a replica. A server
+ * that was read-only then may have been opened with other settings.
+ */
 static bool
 kept_waiting(const struct member *old, dur_t unseen)
 {
-	return old->in->semi_sync_source_status &&
+	return old->in->semi_sync_source_status && !old->in->read_only &&
 	    (int64_t)old->in->semi_sync_source_timeout_ms > unseen.us / 1000;
 }
 
