@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "ops/order.h"
+#include "ops/policy.h"
 #include "ops/record_view.h"
 
 void
@@ -252,9 +253,7 @@ on_alias_set(struct op_call *c, const struct msg *m)
 {
 	if (order_failed(c, m, NULL))
 		return;
-	reply_done(c, "Cluster %s now has alias '%s'",
-	    (const char *)c->memo,
-	    op_arg(c, "alias") != NULL ? op_arg(c, "alias") : "");
+	reply_done(c, "%s", (const char *)c->memo);
 }
 
 /* db1:3306 must not select db10:3306 by a match of part of the host name. */
@@ -324,7 +323,10 @@ op_run_set_cluster_alias(struct op_call *c)
 	cluster = alias_target(c, name != NULL ? name : "", alias);
 	if (cluster == NULL)
 		return;
-	c->memo = arena_strdup(&c->arena, cluster);
+	c->memo = arena_printf(&c->arena, "Cluster %s now has alias '%s'%s", cluster,
+	    alias != NULL ? alias : "",
+	    alias != NULL && view_cluster(c, cluster) != NULL ?
+	    policy_effect_of_alias(c, cluster, alias) : "");
 	op_order(c, on_alias_set, set_alias_override, .cluster = cluster,
 	    .alias = alias);
 }

@@ -382,3 +382,54 @@ op_run_reset_cluster_policy(struct op_call *c)
 	    .cluster = change->cluster, .id = change->id, .name = name,
 	    .owner = change->owner, .reason = change->reason);
 }
+
+static void
+add_changed_keys(struct buf *b, const struct config *now,
+    const struct config *next, struct arena *a)
+{
+	for (enum config_key key = 0; key < CONFIG_KEYS; key++) {
+		const struct config_override *origin =
+		    config_policy_origin(now, key);
+		struct err ignored = ERR_INIT;
+		const char *from, *to;
+
+		if (config_policy_key(config_info(key)->name, &ignored) !=
+			key ||
+		    (origin != NULL && origin->policy == NULL))
+			continue;
+		from = config_policy_text(now, key, a);
+		to = config_policy_text(next, key, a);
+		if (strcmp(from, to) != 0)
+			buf_printf(b, "%s%s from %s to %s",
+			    b->len > 0 ? ", " : "", config_info(key)->name,
+			    value_text(from), value_text(to));
+	}
+}
+
+const char *
+policy_effect_of_alias(
+    struct op_call *c, const char *cluster, const char *alias)
+{
+	const struct config_shared *now =
+	    cluster_config_ref(op_ctx(c), key_of_text(cluster, &c->arena));
+	struct config *next = config_for_cluster(
+	    view_config(c), cluster, alias, &(struct str_map){ 0 });
+	const char *text = "";
+	struct buf b = { 0 };
+
+	add_changed_keys(
+	    &b, now->config, next != NULL ? next : view_config(c), &c->arena);
+	if (b.len > 0)
+		text = arena_printf(&c->arena,
+		    ". Warning: other entries of ClusterPolicies match this "
+		    "alias, "
+		    "which changes %s. To keep the values, add the alias to "
+		    "the "
+		    "policy and reload, or use set-cluster-policy",
+		    buf_text(&b));
+	buf_fini(&b);
+	if (next != NULL)
+		config_free(next);
+	shared_unref(now);
+	return text;
+}

@@ -15,4 +15,8 @@ void policy_overrides_text(struct op_call *c, struct buf *out,
 /* ReasonableReplicationLagSeconds in the cluster of that server. */
 dur_t policy_lag_limit(struct op_call *c, struct key server);
 
+/* A sentence about the settings that a new alias would change; or "". */
+const char *policy_effect_of_alias(
+    struct op_call *c, const char *cluster, const char *alias);
+
 #endif

@@ -43,17 +43,41 @@ advise_plugin(
 	c->fix = "Install the semi-sync plugins, and load them in my.cnf";
 }
 
+/* The installed plugins are read about once a minute, and at a refresh. */
+static void
+add_lacks_plugin(
+    struct status *s, const struct instance *in, const char *effect)
+{
+	advise_plugin(s,
+	    status_add(s, CONCERN_POLICY_UNMET, in->key, "",
+		"%s: it lacks a semi-sync plugin. After the installation, wait "
+		"a "
+		"minute or run %s",
+		effect, forecast_command(s->f, "refresh", in->key)),
+	    in);
+}
+
 static void
 add_not_in_force(struct status *s)
 {
 	const struct instance *in = s->primary->m->in;
 	const char *obstacle = durability_obstacle(s->c.world, in);
-	struct forecast_concern *c = status_add(s, CONCERN_POLICY_UNMET,
-	    in->key, "", "is not managed by DurabilityPolicy: %s",
-	    obstacle != NULL ? obstacle : "nothing is recorded yet");
+	const struct world *w = s->c.world;
 
-	if (!in->semi_sync_available)
-		advise_plugin(s, c, in);
+	if (in->semi_sync_available || instance_is_group_member(in) ||
+	    in->wsrep_on) {
+		status_add(s, CONCERN_POLICY_UNMET, in->key, "",
+		    "is not managed by DurabilityPolicy: %s",
+		    obstacle != NULL ? obstacle : "nothing is recorded yet");
+		return;
+	}
+	add_lacks_plugin(s, in, "is not managed by DurabilityPolicy");
+	for (size_t i = 0; i < w->n; i++)
+		if (world_is_fresh(w, w->at[i]) &&
+		    !w->at[i]->in->semi_sync_available &&
+		    key_eq(w->at[i]->in->source_key, in->key))
+			add_lacks_plugin(
+			    s, w->at[i]->in, "cannot acknowledge commits");
 }
 
 /* Returns the condition, or NULL if the policy is met. */
@@ -143,7 +167,8 @@ status_check_durability(struct status *s)
 	n = count_acks(s);
 	c = check_policy(s, set, n);
 	if (c != NULL && n.without_plugin != NULL)
-		advise_plugin(s, c, n.without_plugin);
+		add_lacks_plugin(
+		    s, n.without_plugin, "cannot acknowledge commits");
 	if (!set->established)
 		return false;
 	if (set->acks == 0)

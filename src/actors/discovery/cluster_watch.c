@@ -147,13 +147,19 @@ refresh_config(struct watch *w, struct ctx *ctx, const struct cluster_snap *snap
 	uint64_t config = board_version(ctx, BOARD_CONFIG);
 	uint64_t control = board_version(ctx, BOARD_CONTROL);
 	const struct config_shared *old = w->config;
+	struct watched *d, *tmp;
 
 	if (!w->news && config == w->config_version &&
 	    control == w->control_version)
 		return;
 	w->config = cluster_config_of_snap(ctx, snap);
-	w->news = w->news || config != w->config_version ||
-	    !config_policy_equal(old->config, w->config->config);
+	w->news = w->news || config != w->config_version;
+	/* A failure that the previous policy ignored is reported again. */
+	if (old != NULL && !config_policy_equal(old->config, w->config->config)) {
+		w->news = true;
+		HASH_ITER (hh, w->all, d, tmp)
+			d->detect = (mono_t){ 0 };
+	}
 	w->config_version = config;
 	w->control_version = control;
 	shared_unref(old);
