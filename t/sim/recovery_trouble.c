@@ -312,7 +312,9 @@ replica_back(uint64_t seed, const char *config, int written, const char *want)
 	stage_run(st, DUR_S(20));
 	tag = control_tag(control(st), (struct key){ "c", 3306 },
 	    "lost-replica");
-	ok(tag != NULL && strncmp(tag, want, strlen(want)) == 0,
+	/* The tag ends with the downtime, as soon as it replicates. */
+	ok(strstr(want, "follows") != NULL ? tag == NULL :
+	    tag != NULL && strncmp(tag, want, strlen(want)) == 0,
 	    "a lost replica is back: %s", tag != NULL ? tag : "no tag");
 	is_str(c->source.host, strstr(want, "follows") != NULL ? "b" : "a",
 	    "it replicates from that one");
