@@ -18,7 +18,7 @@ src_recovery_librecovery_a_SOURCES += %D%/mutant.h \
 	%D%/reconcile_rewind.c %D%/known_history.c %D%/known_history.h \
 	%D%/former_identity.c %D%/former_identity.h \
 	%D%/durability.c %D%/durability.h %D%/reconcile_durability.c \
-	%D%/status_durability.c \
+	%D%/status_commits.c %D%/status_durability.c \
 	%D%/write_gate.c %D%/write_gate.def %D%/write_gate.h
 src_recovery_librecovery_a_SOURCES += %D%/extra.c %D%/extra.h \
 	%D%/job.c %D%/job.h %D%/job_attach.c %D%/job_auto.c %D%/job_check.c \

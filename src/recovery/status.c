@@ -48,6 +48,15 @@ status_is_writable(const struct status_member *member)
 	return member != NULL && member->reachable && !member->m->in->read_only;
 }
 
+bool
+status_takes_writes(const struct status_member *member)
+{
+	return member->role == ROLE_REPLICA && status_is_writable(member) &&
+	       instance_is_replica(member->m->in) &&
+	       !member->m->in->is_co_primary &&
+	       member->m->in->gtid_errant[0] != '\0';
+}
+
 /* Among co-primaries and in a group, the writable server has the role. */
 static struct key
 primary_key(const struct status_case *c)
@@ -198,23 +207,29 @@ add_other_source(struct status *s, const struct status_member *member)
 {
 	const struct instance *in = member->m->in;
 	struct arena *a = &s->f->arena;
+	const char *command = "";
 
-	if (!member->reachable || !instance_is_running(in) ||
-	    !status_is_writable(s->primary)) {
+	if (!member->reachable || !status_is_writable(s->primary)) {
 		status_add(s, CONCERN_STOPPED, member->key, "",
 		    "does not replicate from the primary");
 		return;
 	}
-	status_add(s, CONCERN_STOPPED, member->key,
-	    history_contains(
-		history_executed(s->primary->m->in, a), history_executed(in, a))
-		? status_relocate_command(s, member->key)
-		: "",
-	    "replicates from %s, which does not replicate from the primary",
+	if (history_contains(history_executed(s->primary->m->in, a),
+		history_executed(in, a)))
+		command = instance_is_running(in)
+			      ? status_relocate_command(s, member->key)
+			      : forecast_command(s->f, "rejoin", member->key);
+	if (!instance_is_replica(in)) {
+		status_add(s, CONCERN_STOPPED, member->key,
+		    in->read_only ? command : "",
+		    "does not replicate from the primary");
+		return;
+	}
+	status_add(s, CONCERN_STOPPED, member->key, command,
+	    "has the source %s, which does not replicate from the primary",
 	    alert_server_text(in->source_key, a))
-	    ->fix =
-	    "Relocate the replica below the primary, or rebuild it if it "
-	    "has transactions that the primary lacks";
+	    ->fix = "Make it a replica of the primary, or rebuild it if it "
+		    "has transactions that the primary lacks";
 }
 
 /* The forecast has checked the servers in the topology of the primary. */
@@ -288,6 +303,13 @@ check_redundancy(struct status *s)
 			check_left_behind(s, member);
 		else if (member->role == ROLE_REPLICA)
 			check_replica(s, member);
+		if (status_takes_writes(member))
+			status_add(s, CONCERN_REPLICA_WRITES, member->key,
+			    forecast_command(
+				s->f, "set-read-only", member->key),
+			    "is a writable replica, and has transactions that "
+			    "the primary lacks: %.100s",
+			    member->m->in->gtid_errant);
 		has_replica |= is_working_replica(member);
 	}
 	if (has_replica)

@@ -89,6 +89,12 @@ bool status_check_durability(struct status *s);
 void status_durability_json(const struct status *s, struct json *w);
 /* The conditions of the primary; those of the failover must exist already. */
 void status_check_primary(struct status *s);
+void status_check_commits(struct status *s);
+void status_add_stalled(struct status *s);
+/* A command that gives the primary one more semi-sync replica; or "". */
+const char *status_semi_sync_command(struct status *s);
+/* Whether it is a writable replica with transactions of its own. */
+bool status_takes_writes(const struct status_member *member);
 void status_add_diverged(
     struct status *s, const struct status_member *member, const char *noun);
 /* Adds a condition, and returns true, if it is in a job or lacks its data. */

@@ -128,6 +128,8 @@ my @REAL = (
 	'semi-sync-timeout' => { make => sub { set_semi_sync($_[0], '%wait_no%' => 0) } },
 	'relay-log-sync' => { make => sql_on('b', 'SET GLOBAL sync_relay_log = 100') },
 	'binary-log-sync' => { make => sql_on('a', 'SET GLOBAL sync_binlog = 0') },
+	'replica-takes-writes' => { make => 'open c; write c' },
+	'replication-stopped' => { make => "snapshot c; $FAILOVER; wait 2; restart-old c; stop-replica c; close c; wait 3" },
 	'writable-replica' => { make => sql_on('c', 'SET GLOBAL read_only = 0') },
 	privilege => { make => sql_on('c', "SET sql_log_bin = 0; REVOKE RELOAD ON *.* FROM $Topology::USER") },
 	'offline-mode' => { flavor => 'mysql', make => sql_on('c', 'SET GLOBAL offline_mode = ON') },

@@ -1,0 +1,332 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The conditions of a writable primary whose commits do not return; see
+ * status.h. */
+#include "config.h"
+
+#include "recovery/status.h"
+
+#include <inttypes.h>
+#include <string.h>
+#include <strings.h>
+
+#include "analysis/analysis.h"
+#include "analysis/primary_alert.h"
+#include "analysis/rewind.h"
+#include "plan/rules/durability.h"
+#include "plan/make.h"
+#include "plan/rules/preflight.h"
+#include "plan/sql.h"
+#include "topology/position/history.h"
+
+/* CR_AUTH_PLUGIN_ERR: "Authentication requires secure connection". */
+enum { ERROR_AUTH_PLUGIN = 2061 };
+
+void
+status_add_stalled(struct status *s)
+{
+	status_add(s, CONCERN_PRIMARY_STALLED, s->primary->key, "",
+	    "is the primary and responds, but its commits do not complete");
+}
+
+/* The condition of a disconnected replica that cannot log in without TLS; or
+ * NULL. */
+static const struct forecast_concern *
+lacks_public_key(const struct status *s, struct key replica)
+{
+	const struct member *m = world_find(s->c.world, replica);
+
+	for (size_t i = 0;
+	     m != NULL && m->in->last_io_errno == ERROR_AUTH_PLUGIN &&
+	     i < s->f->concerns;
+	     i++)
+		if (s->f->concern[i].what == CONCERN_PUBLIC_KEY &&
+		    key_eq(s->f->concern[i].server, replica))
+			return &s->f->concern[i];
+	return NULL;
+}
+
+/* A command that makes this replica acknowledge the primary's commits; or "".
+ */
+static const char *
+make_acknowledge(struct status *s, const struct status_member *r)
+{
+	const struct instance *in = r->reachable ? r->m->in : NULL;
+	const struct instance *primary = s->primary->m->in;
+
+	if (in == NULL || r->role != ROLE_REPLICA || !in->semi_sync_available ||
+	    in->io_state == THREAD_STOPPED || !instance_is_replica(in) ||
+	    !durability_is_allowed(s->c.world, in, primary))
+		return "";
+	if (!key_eq(in->source_key, primary->key))
+		return in->semi_sync_replica_enabled &&
+			       may_speak(in, primary) != MAY_NO_GTID
+			   ? status_relocate_command(s, r->key)
+			   : "";
+	if (!in->semi_sync_replica_enabled)
+		return in->io_running ? forecast_command(s->f,
+					    "enable-semi-sync-replica", r->key)
+				      : "";
+	/* It may wait a minute for its next attempt to connect. */
+	return in->io_running || lacks_public_key(s, r->key) != NULL ||
+		       analysis_is_refused(in)
+		   ? ""
+		   : forecast_command(s->f, "restart-replica", r->key);
+}
+
+const char *
+status_semi_sync_command(struct status *s)
+{
+	for (size_t i = 0; i < s->f->concerns; i++) {
+		const struct forecast_concern *c = &s->f->concern[i];
+		const struct member *m = world_find(s->c.world, c->server);
+
+		if (c->remedy != REMEDY_CLIENT || m == NULL ||
+		    !m->in->semi_sync_replica_enabled)
+			continue;
+		if (c->what == CONCERN_FORMER || c->what == CONCERN_LOST ||
+		    (c->what == CONCERN_STOPPED &&
+			strcmp(m->in->cluster_name,
+			    s->primary->m->in->cluster_name) != 0) ||
+		    (c->what == CONCERN_STOPPED &&
+			m->in->io_state == THREAD_STOPPED &&
+			key_eq(m->in->source_key, s->primary->key)))
+			return c->command;
+	}
+	for (size_t i = 1; i < s->members; i++) {
+		const char *command = make_acknowledge(s, &s->member[i]);
+
+		if (command[0] != '\0')
+			return command;
+	}
+	return "";
+}
+
+/*
+ * A source counts a replica that hangs as connected until a network timeout.
+ * Returns such a replica if commits depend on it, or KEY_NONE.
+ */
+static struct key
+find_silent_replica(const struct status *s, uint64_t *receiving)
+{
+	const struct instance *in = s->primary->m->in;
+	struct key example = KEY_NONE;
+	uint64_t silent = 0;
+
+	*receiving = 0;
+	for (size_t i = 0; i < in->replicas.n; i++) {
+		struct key key = in->replicas.at[i];
+		const struct member *m = world_find(s->c.world, key);
+
+		if (m != NULL ? !m->in->semi_sync_replica_enabled
+			      : status_find(s, key) == NULL)
+			continue;
+		if (m != NULL && world_is_fresh(s->c.world, m) &&
+		    m->in->io_running && key_eq(m->in->source_key, in->key)) {
+			++*receiving;
+		} else {
+			silent++;
+			example = key;
+		}
+	}
+	return in->semi_sync_source_status &&
+		       *receiving < in->semi_sync_wait_count &&
+		       in->semi_sync_source_clients <
+			   in->semi_sync_wait_count + silent
+		   ? example
+		   : KEY_NONE;
+}
+
+static void
+add_commits_may_block(struct status *s, struct key silent)
+{
+	const char *command = status_semi_sync_command(s);
+	struct forecast_concern *c =
+	    status_add(s, CONCERN_COMMITS_UNCHECKED, s->primary->key, command,
+		"may block all commits: it waits for %s, which is "
+		"unreachable or no longer receives",
+		alert_server_text(silent, &s->f->arena));
+
+	if (command[0] != '\0')
+		c->remedy = REMEDY_CLIENT;
+	else
+		c->cure = arena_printf(&s->f->arena,
+		    "Repair the replica, or connect another semi-sync replica. "
+		    "If clients are waiting, the last resort is %s",
+		    forecast_command(
+			s->f, "disable-semi-sync-master", s->primary->key));
+}
+
+static void
+add_commits_blocked(struct status *s, uint64_t clients)
+{
+	const struct instance *in = s->primary->m->in;
+	const struct forecast_concern *login = NULL;
+	bool paused =
+	    s->c.world->policy->durability.mode == DURABILITY_CONTINUE_ALONE &&
+	    record_is_paused(s->c.record, s->c.world->now);
+	const char *command =
+	    paused ? forecast_command(s->f, "resume-cluster", in->key)
+		   : status_semi_sync_command(s);
+	struct forecast_concern *c =
+	    status_add(s, CONCERN_COMMITS_BLOCKED, in->key, command,
+		"blocks all commits: it has %" PRIu64 " of the %" PRIu64
+		" semi-sync replicas that it waits for",
+		clients, in->semi_sync_wait_count);
+
+	if (paused)
+		c->fix = "End the pause, which keeps DurabilityPolicy from "
+			 "letting the primary go on";
+	if (command[0] != '\0')
+		return;
+	for (size_t i = 0; login == NULL && i < s->members; i++)
+		login = lacks_public_key(s, s->member[i].key);
+	if (login != NULL) {
+		c->remedy = REMEDY_SQL;
+		c->command = login->command;
+		c->run_on = login->server;
+		c->fix = "Let the replica request the public key of its "
+			 "source, so that it can log in";
+	} else if (clients > 0) {
+		c->remedy = REMEDY_SQL;
+		c->command = arena_printf(&s->f->arena,
+		    "SET GLOBAL rpl_semi_sync_%s_count = %" PRIu64,
+		    in->semi_sync_source_new ? "source_wait_for_replica"
+					     : "master_wait_for_slave",
+		    clients);
+		c->fix =
+		    "Connect a semi-sync replica, or lower the wait count, "
+		    "which keeps semi-sync with fewer copies of each commit";
+	} else {
+		c->remedy = REMEDY_CLIENT;
+		c->command =
+		    forecast_command(s->f, "disable-semi-sync-master", in->key);
+		c->fix =
+		    "Connect a semi-sync replica. As a last resort, disable "
+		    "semi-sync; a failover can then lose acknowledged "
+		    "transactions";
+	}
+	c->cure = c->command;
+}
+
+/* Whether enough semi-sync replicas have all that the primary has logged. */
+static bool
+replicas_have_binary_log(struct status *s)
+{
+	const struct instance *in = s->primary->m->in;
+	struct arena *a = &s->f->arena;
+	uint64_t complete = 0;
+
+	for (size_t i = 1; i < s->members; i++) {
+		const struct instance *r =
+		    s->member[i].reachable ? s->member[i].m->in : NULL;
+
+		complete += r != NULL && r->io_running &&
+			    r->semi_sync_replica_enabled &&
+			    key_eq(r->source_key, in->key) &&
+			    history_contains(history_received(r, a),
+				history_executed(in, a));
+	}
+	return complete >= in->semi_sync_wait_count;
+}
+
+/*
+ * A replica that reconnects does not acknowledge what it had received before.
+ * The acknowledgement of a later event releases the commit. On MariaDB with
+ * AFTER_SYNC, queued commits prevent such an event. KILL releases the whole
+ * commit group unacknowledged, so the replicas must be known to have it.
+ */
+static void
+add_commits_stuck(struct status *s)
+{
+	const struct instance *in = s->primary->m->in;
+	uint64_t session = s->primary->m->health.commit_wait.session;
+	const char *command = "", *fix = NULL;
+
+	if (replicas_have_binary_log(s)) {
+		command = "FLUSH PRIVILEGES";
+		fix = "Log an empty event. Its acknowledgement releases the "
+		      "waiting commits";
+		if (sql_is_mariadb(in) &&
+		    strcasecmp(in->semi_sync_wait_point, "AFTER_SYNC") == 0) {
+			command = arena_printf(&s->f->arena,
+			    "KILL %" PRIu64 "; %s", session, command);
+			fix = "End the waiting session, and log an empty event "
+			      "to release the others. Its transaction commits, "
+			      "and the semi-sync replicas already have it";
+		}
+	}
+	status_add(s, CONCERN_COMMITS_STUCK, in->key, command,
+	    "blocks commits: session %" PRIu64 " waits for a semi-sync "
+	    "acknowledgement that no connected replica has sent",
+	    session)
+	    ->fix = fix;
+}
+
+/* A guess among several sessions is named, but is not given as a command. */
+static void
+add_primary_locked(struct status *s)
+{
+	const struct member *m = s->primary->m;
+	struct commit_wait wait = m->health.commit_wait;
+	struct arena *a = &s->f->arena;
+	const char *kill = arena_printf(a, "KILL %" PRIu64, wait.session);
+	struct forecast_concern *c = status_add(s, CONCERN_PRIMARY_LOCKED,
+	    m->in->key, wait.session != 0 && wait.suspects <= 1 ? kill : "",
+	    "blocks writes: they wait for a global read lock, a backup lock or "
+	    "a table lock%s",
+	    wait.session == 0
+		? ""
+		: arena_printf(a, ", %sheld by session %" PRIu64,
+		      wait.suspects > 0 ? "probably " : "", wait.session));
+
+	if (wait.suspects > 1)
+		c->fix = arena_printf(a,
+		    "Check in SHOW PROCESSLIST that this session is the backup "
+		    "or has locked tables. Release the lock "
+		    "there, or run %s",
+		    kill);
+}
+
+static void
+check_connections(struct status *s)
+{
+	const struct preflight *p = preflight_of(s->c.world, s->primary->m);
+
+	if (p == NULL || !p->connections_exhausted)
+		return;
+	status_add(s, CONCERN_CONNECTIONS, s->primary->key,
+	    preflight_more_connections(p, &s->f->arena),
+	    "has reached max_connections, and refuses new clients with error "
+	    "1040");
+}
+
+void
+status_check_commits(struct status *s)
+{
+	const struct status_member *p = s->primary;
+	const struct instance *in = p->m->in;
+	uint64_t receiving;
+	struct key silent = find_silent_replica(s, &receiving);
+
+	if (in->offline_mode)
+		status_add(s, CONCERN_PRIMARY_OFFLINE, p->key,
+		    "SET GLOBAL offline_mode = OFF",
+		    "is the primary and refuses clients (offline_mode=ON)");
+	if (p->m->health.commits_hang)
+		status_add_stalled(s);
+	if (p->m->health.commit_wait.kind == COMMIT_WAIT_LOCK)
+		add_primary_locked(s);
+	if (alert_commits_blocked(in))
+		add_commits_blocked(s, in->semi_sync_source_clients);
+	/* After a reset of the logs, connected replicas receive nothing. */
+	else if (alert_commit_is_stuck(p->m) &&
+		 rewind_of(s->c.world->control, p->key) != NULL)
+		add_commits_blocked(s, 0);
+	else if (alert_commit_is_stuck(p->m) && !key_is_none(silent))
+		add_commits_blocked(s, receiving);
+	else if (alert_commit_is_stuck(p->m))
+		add_commits_stuck(s);
+	else if (!key_is_none(silent))
+		add_commits_may_block(s, silent);
+	check_connections(s);
+}
