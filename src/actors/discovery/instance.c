@@ -450,6 +450,10 @@ begin_probe_or_poll(struct inst *in, struct ctx *ctx, bool scheduled)
 			return;
 		}
 	}
+	if (in->memory.generation == 0) {
+		instance_await_connection(in, ctx);
+		return;
+	}
 	start_probe(in);
 	run_next(in, ctx);
 }

@@ -20,6 +20,21 @@ instance_open_session(struct inst *in, struct ctx *ctx)
 	probe_memory_init(&in->memory);
 }
 
+/*
+ * The session opens its first connection and answers "stale", and only then does
+ * the probe start. After a restart, thousands of servers wait here at once.
+ */
+void
+instance_await_connection(struct inst *in, struct ctx *ctx)
+{
+	dur_t limit = mono_sub(in->deadline, act_now(ctx));
+
+	if (limit.us < 1000)
+		limit = DUR_MS(1);
+	in->serial = act_request(ctx, in->session, session_run, limit,
+	    .text = "DO 1", .limit_us = limit.us);
+}
+
 void
 instance_close_session(struct inst *in, struct ctx *ctx)
 {

@@ -288,6 +288,7 @@ void instance_leave_commits(struct inst *in, struct ctx *ctx);
 
 /* instance_address.c */
 void instance_open_session(struct inst *in, struct ctx *ctx);
+void instance_await_connection(struct inst *in, struct ctx *ctx);
 void instance_close_session(struct inst *in, struct ctx *ctx);
 /* Of several ones: the next probe tries another. */
 void instance_next_address(struct inst *in, struct ctx *ctx);
