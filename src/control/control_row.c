@@ -92,6 +92,25 @@ row_equal(const struct control_schema *s, const void *a, const void *b)
 	return a == b || row_cmp(s, a, b, s->n) == 0;
 }
 
+size_t
+row_bytes(const struct control_schema *s, const void *row)
+{
+	size_t sum = arena_bytes(s->size);
+
+	for (unsigned i = 0; i < s->n; i++) {
+		const void *p = (const char *)row + s->columns[i].offset;
+
+		switch (s->columns[i].kind) {
+		case COLUMN_STR:
+		case COLUMN_TEXT:
+		case COLUMN_LONG: sum += arena_bytes(strlen(text_at(p)) + 1); break;
+		case COLUMN_KEY: sum += arena_bytes(strlen(key_at(p).host) + 1); break;
+		default: break;
+		}
+	}
+	return sum;
+}
+
 void *
 row_copy(const struct control_schema *s, const void *row, struct arena *a)
 {

@@ -211,13 +211,16 @@ flush(struct draft *d)
 	size_t chunks = (d->n + CHUNK_MAX - 1) / CHUNK_MAX, at = 0;
 
 	for (size_t i = 0; i < chunks; i++) {
-		size_t end = d->n * (i + 1) / chunks;
+		size_t end = d->n * (i + 1) / chunks, bytes = 0;
 		struct chunk *c = mem_alloc(sizeof *c);
 
 		assert(end > at && end - at <= CHUNK_MAX);
 		c->refs = 1;
 		c->n = 0;
 		arena_init(&c->arena);
+		for (size_t k = at; k < end; k++)
+			bytes += row_bytes(d->s, d->pending[k]);
+		arena_reserve(&c->arena, bytes);
 		for (; at < end; at++)
 			c->row[c->n++] = row_copy(d->s, d->pending[at],
 			    &c->arena);

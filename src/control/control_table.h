@@ -26,6 +26,8 @@ void row_init(const struct control_schema *s, void *row);
 int row_cmp(const struct control_schema *s, const void *a, const void *b,
     unsigned columns);
 bool row_equal(const struct control_schema *s, const void *a, const void *b);
+/* What row_copy() takes of its arena. */
+size_t row_bytes(const struct control_schema *s, const void *row);
 void *row_copy(const struct control_schema *s, const void *row,
     struct arena *a);
 /* INVALID names the column; keys must be valid ones. */

@@ -51,7 +51,6 @@ enum {
 
 struct mem {
 	UT_hash_handle hh;
-	char key[KEY_TEXT_MAX];
 	addr_t from;	    /* who reported last */
 	uint32_t base;	    /* number of the facts, with whoever that is */
 	bool asked;	    /* was asked to tell all again */
@@ -64,6 +63,7 @@ struct mem {
 	struct rewind *rewind; /* the latest, with its text; NULL: none */
 	struct inst_rec *rec;  /* as published; NULL: not yet */
 	struct inst_rec *next; /* newer facts, perhaps without a place; or NULL */
+	char key[];
 };
 
 struct cluster {
@@ -510,9 +510,11 @@ on_cluster_sync(struct cluster *cl, struct ctx *ctx, const struct msg *m)
 static struct mem *
 add(struct cluster *cl, struct key key)
 {
-	struct mem *m = mem_zalloc(sizeof *m);
+	char text[KEY_TEXT_MAX];
+	size_t size = strlen(key_text(key, text)) + 1;
+	struct mem *m = mem_zalloc(sizeof *m + size);
 
-	key_text(key, m->key);
+	memcpy(m->key, text, size);
 	HASH_ADD_STR(cl->members, key, m);
 	cl->n++;
 	return m;
