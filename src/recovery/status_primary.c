@@ -251,6 +251,10 @@ check_unreachable(struct status *s)
 	    "is the primary and is unreachable (%s)%s", error, outlook);
 	if (cure != NULL)
 		c->cure = cure;
+	if (obstacle == NULL && s->f->delay_left.us > 0)
+		c->fix = arena_printf(&s->f->arena,
+		    "Start the primary, or wait. To skip the delay: %s",
+		    forecast_command(s->f, "recover", p->key));
 	if (fix != NULL)
 		c->fix = fix;
 }

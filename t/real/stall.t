@@ -45,17 +45,25 @@ sub await_restored {
 sub fail_over {
 	my ($stall, $resume, $may_abort) = @_;
 	my $disk = Disk->new;
-	my $trial = start($disk);
+	my $trial = start($disk, StalledPrimaryFailoverSeconds => 0);
+	my ($d, $primary) = ($trial->daemon, $trial->topology->addr('a'));
 	$stall->($disk);
 	my $began = time;
 	my $replaced = eval {
+		# An operator can set the key during the stall.
+		Topology::wait_for('the detection of the stall', sub {
+			grep { $_->{Analysis} eq 'StalledMaster' }
+			    @{ $d->get('/api/replication-analysis')->{Details} };
+		}, 30);
+		sleep 2;    # the failure is reported, and ignored
+		$d->get("/api/set-cluster-policy/$primary/StalledPrimaryFailoverSeconds=10");
 		$trial->await_row(sub { $trial->acked(sub { $_[0]{server} ne 'a' }) }, 'a new primary');
 		1;
 	};
 	my $resumed = time;
 	$resume->($disk);
 	ok($replaced && $resumed > $began + 10, 'the primary is replaced, after the limit')
-	    or return diag($trial->daemon->log);
+	    or return diag($@, $trial->daemon->log);
 	note(sprintf '%.1f s after the disk', $resumed - $began);
 	return $trial->end_writing if $may_abort && $flavour eq 'mysql';
 	await_restored($trial);

@@ -198,6 +198,18 @@ test_bad_requests(void)
 }
 
 static void
+test_new_alias(void)
+{
+	get("set-cluster-policy/a/AutomaticFailover=off");
+	contains(get("set-cluster-alias/a:3306?alias=store"),
+	    "changes ReasonableReplicationLagSeconds from 30 to 20. To keep",
+	    "a new alias lists the values that change, without overrides");
+	ok(strstr(get("set-cluster-alias/x:3306?alias=news"), "Warning") ==
+		NULL,
+	    "and nothing if the same policies match");
+}
+
+static void
 test_bad_files(void)
 {
 	static const char *const cases[][2] = {
@@ -246,7 +258,7 @@ int
 main(void)
 {
 	static void (*const tests[])(void) = { test_precedence, test_identity,
-		test_credentials, test_bad_requests };
+		test_credentials, test_bad_requests, test_new_alias };
 
 	arena_init(&arena);
 	for (size_t i = 0; i < MEM_COUNT(tests); i++) {
