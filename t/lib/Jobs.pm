@@ -263,13 +263,16 @@ sub write_errant {
 	return;
 }
 
-# Kills the primary while a commit of that row waits for its replicas.
+# Kills the primary while a commit of that row waits for its replicas. The daemon is
+# frozen meanwhile, because a probe of that state would make it refuse the failover.
 sub crash_diverged {
 	my ($self, $id) = @_;
 	my ($t, $primary) = ($self->{t}, $self->primary);
 	my @replicas = grep { $_ ne $primary } map { @$_ } @{ $t->{edge} };
 	my %seen;
 	@replicas = grep { !$seen{$_}++ } @replicas;
+	my $daemon = $self->daemon->pid;
+	kill 'STOP', $daemon;
 	$t->sql($_, $t->words($_)->{stop} . ' IO_THREAD') for @replicas;
 	my $client = fork // die "jobs: fork: $!\n";
 	if (!$client) {
@@ -281,6 +284,7 @@ sub crash_diverged {
 	$t->kill($primary);
 	waitpid $client, 0;
 	$t->sql($_, $t->words($_)->{start} . ' IO_THREAD') for @replicas;
+	kill 'CONT', $daemon;
 	Topology::wait_for('the failover', sub { $self->primary ne $primary });
 	return $primary;
 }
