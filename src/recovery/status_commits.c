@@ -136,10 +136,24 @@ find_silent_replica(const struct status *s, uint64_t *receiving)
 		   : KEY_NONE;
 }
 
+/* DurabilityPolicy would revert a wait count that is set on the server. */
+static const char *
+lower_policy_count(struct status *s, uint64_t receiving)
+{
+	if (receiving == 0 ||
+	    s->c.world->policy->durability.mode != DURABILITY_WAIT)
+		return "";
+	return arena_printf(&s->f->arena,
+	    "%s -k DurabilityAcknowledgements=%" PRIu64,
+	    forecast_command(s->f, "set-cluster-policy", s->primary->key),
+	    receiving);
+}
+
 static void
-add_commits_may_block(struct status *s, struct key silent)
+add_commits_may_block(struct status *s, struct key silent, uint64_t receiving)
 {
 	const char *command = status_semi_sync_command(s);
+	const char *lower = lower_policy_count(s, receiving);
 	struct forecast_concern *c =
 	    status_add(s, CONCERN_COMMITS_UNCHECKED, s->primary->key, command,
 		"may block all commits: it waits for %s, which is "
@@ -152,8 +166,10 @@ add_commits_may_block(struct status *s, struct key silent)
 		c->cure = arena_printf(&s->f->arena,
 		    "Repair the replica, or connect another semi-sync replica. "
 		    "If clients are waiting, the last resort is %s",
-		    forecast_command(
-			s->f, "disable-semi-sync-master", s->primary->key));
+		    lower[0] != '\0'
+			? lower
+			: forecast_command(s->f, "disable-semi-sync-master",
+			      s->primary->key));
 }
 
 static void
@@ -193,6 +209,10 @@ add_commits_blocked(struct status *s, uint64_t clients)
 		    in->semi_sync_source_new ? "source_wait_for_replica"
 					     : "master_wait_for_slave",
 		    clients);
+		if (lower_policy_count(s, clients)[0] != '\0') {
+			c->remedy = REMEDY_CLIENT;
+			c->command = lower_policy_count(s, clients);
+		}
 		c->fix =
 		    "Connect a semi-sync replica, or lower the wait count, "
 		    "which keeps semi-sync with fewer copies of each commit";
@@ -327,6 +347,6 @@ status_check_commits(struct status *s)
 	else if (alert_commit_is_stuck(p->m))
 		add_commits_stuck(s);
 	else if (!key_is_none(silent))
-		add_commits_may_block(s, silent);
+		add_commits_may_block(s, silent, receiving);
 	check_connections(s);
 }
