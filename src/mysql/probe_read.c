@@ -418,11 +418,10 @@ read_list_replicas(struct probe *p, struct rows *r)
 		    "(report_host, report_port)", unusable, unusable + usable);
 	p->memory->lists_replicas = usable > 0;
 	/*
-	 * Every MariaDB replica is in this list. Another dump thread belongs to a
+	 * Every replica is in this list. Another dump thread belongs to a
 	 * binlog client, or to a replica that is just connecting or leaving.
 	 */
 	p->list_is_complete = unusable == 0 &&
-	    !dialect_is_oracle(&p->memory->dialect) &&
 	    p->memory->fixed.maxscale[0] == '\0';
 }
 

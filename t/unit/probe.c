@@ -206,6 +206,23 @@ has_note(const char *part)
 	{ "SELECT COUNT(NULLIF", "users|heartbeat\n1|30.000\n", 0 }
 
 static void
+test_unlisted_dump_thread(void)
+{
+	struct server s = SERVER(
+	    { "SHOW REPLICAS", "Server_Id|Host|Port|Source_Id\n", 0 },
+	    { "SELECT USER, HOST FROM", "USER|HOST\nrepl|db5:4\n", 0 },
+	    MYSQL_COMMON,
+	    { "SHOW REPLICA STATUS", MYSQL_STATUS MYSQL_ROW("db0", ""), 0 });
+
+	fresh();
+	options.list_replicas = true;
+	run(&s);
+	ok(probe.err.code == ERR_NONE && probe_facts(&probe)->replicas.n == 0,
+	    "MySQL: a dump thread that is not in the list is no replica");
+	buf_fini(&s.log);
+}
+
+static void
 test_mysql(void)
 {
 	struct server s = SERVER(MYSQL_COMMON,
@@ -769,6 +786,7 @@ main(void)
 	arena_init(&arena);
 	probe_memory_init(&memory);
 	test_mysql();
+	test_unlisted_dump_thread();
 	test_unchanged();
 	test_expiry();
 	test_channels();
