@@ -250,9 +250,12 @@ look_threads(struct view *v)
 		    "MariaDB would discard the relay log";
 	else if (!in->io_running && (in->last_io_errno == ERROR_BINLOG_UNREADABLE ||
 	    in->last_io_errno == ERROR_BINLOG_UNREADABLE_8))
-		c->fix = "The source cannot send the binary logs that the replica "
-		    "needs. If they are purged, rebuild the replica, or relocate "
-		    "it below a server that still has them";
+		c->fix = arena_printf(&v->f->arena, "A source could not send the "
+		    "binary logs that the replica needs. If they are purged, "
+		    "relocate it below a server that still has them, and then run "
+		    "%s; the error stays until then. Otherwise replace its data: %s",
+		    forecast_command(v->f, "start-replica", in->key),
+		    forecast_command(v->f, "rebuild", in->key));
 	/* While the source is down, a restart could discard the relay log. */
 	else if (connecting && in->sql_running && source != NULL &&
 	    world_is_fresh(v->c->w, source) && source->health.failures == 0)

@@ -18,7 +18,7 @@ const STRUCTURE = {
 	DifferentGTIDModesStructureWarning: "GTID modes differ",
 	ErrantGTIDStructureWarning: "replicas have errant transactions",
 	NoFailoverSupportStructureWarning:
-		"no failover support: neither GTID nor Pseudo-GTID is in use",
+		"a replica uses neither GTID nor Pseudo-GTID, and can be lost in a failover",
 	NoWriteableMasterStructureWarning: "no primary is writable",
 	NotEnoughValidSemiSyncReplicasStructureWarning:
 		"too few healthy semi-sync replicas",

@@ -273,9 +273,11 @@ check_ackers(const struct failover *f, const struct succession *s)
 		    "with force-master-failover (FailoverMayLoseAcknowledged)", who,
 		    make_name(m, old->key));
 	return err_set(m->err, ERR_INVALID, "%s may have the only copy of "
-	    "acknowledged transactions, and may acknowledge more: %.200s. Bring "
-	    "it back, or accept the loss with force-master-failover "
-	    "(FailoverMayLoseAcknowledged)", who, why);
+	    "acknowledged transactions, and may acknowledge more: %.200s. %s, "
+	    "or accept the loss with force-master-failover "
+	    "(FailoverMayLoseAcknowledged)", who, why, !may_is_mariadb(old) ?
+	    "Bring it back" : "Start the primary (a MariaDB replica that restarts "
+	    "discards its relay log)");
 }
 
 /* Somebody who can be asked has all that x was seen to have. */
