@@ -92,7 +92,8 @@ function showFix(c) {
 	/** @type {any} */
 	const command =
 		[[c.RunOn && `On ${c.RunOn}: `, el("code", null, c.Command)]];
-	tell(c.Code, `${c.Message.replace(/\.$/, "")}. ${c.Fix}.`, c.Command ? command : []);
+	tell(c.Code, `${c.Message.replace(/\.$/, "")}. ${c.Fix}.`,
+		c.Command ? command : []);
 }
 
 /**
