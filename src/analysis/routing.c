@@ -11,6 +11,9 @@
 #include "topology/position/coord.h"
 #include "control/job.h"
 
+/* Ends the walk through a replication ring. */
+enum { HOPS_MAX = 16 };
+
 static struct route_verdict
 refuse(const char *reason)
 {
@@ -73,7 +76,8 @@ is_down(const struct member *m)
 /*
  * A replica reports no lag while it is disconnected. If the primary is down
  * too, a replica that was receiving has missed at most the time since the
- * primary was seen.
+ * primary was seen. Once it has applied its relay log, no reachable server has
+ * newer data, so it stays a reader.
  */
 static struct route_verdict
 check_lag(const struct reader_case *c)
@@ -85,7 +89,9 @@ check_lag(const struct reader_case *c)
 		if (!is_down(c->primary) ||
 		    !record_member(c->control, c->key)->receiving)
 			return drain("is not replicating");
-		lag = wall_sub(c->now, c->primary->health.last_seen);
+		lag = coord_eq(&in->read_coord, &in->exec_coord)
+			  ? DUR_ZERO
+			  : wall_sub(c->now, c->primary->health.last_seen);
 	}
 	if (lag.us > c->max_lag.us)
 		return drain("lags by more than the limit");
@@ -108,6 +114,36 @@ is_downtimed(const struct reader_case *c)
 	const struct control_downtime *d = control_downtime(c->control, c->key);
 
 	return d != NULL && d->end.us > c->now.us;
+}
+
+static struct route_verdict
+check_replication(const struct reader_case *c)
+{
+	if (c->server->in->sql_state != THREAD_RUNNING &&
+	    !is_stopped_by_failover(c))
+		return drain("is not replicating");
+	return check_lag(c);
+}
+
+/* A replica reports no lag behind an intermediate source that receives nothing.
+ */
+static bool
+has_stale_source(const struct reader_case *c)
+{
+	struct reader_case source = *c;
+
+	for (unsigned hops = 0; c->find != NULL && hops < HOPS_MAX; hops++) {
+		source.key = source.server->in->source_key;
+		source.server = c->find(c->find_arg, source.key);
+		if (source.server == NULL || is_down(source.server) ||
+		    !record_has_role(c->control, source.key, ROLE_REPLICA) ||
+		    !instance_is_replica(source.server->in) ||
+		    instance_is_binlog_server(source.server->in))
+			return false;
+		if (check_replication(&source).answer == ROUTE_NO)
+			return true;
+	}
+	return false;
 }
 
 struct route_verdict
@@ -152,8 +188,7 @@ routing_check_reader(const struct reader_case *c)
 		return strcmp(c->server->in->group_member_state, "ONLINE") == 0
 			   ? admit("is an online group member")
 			   : refuse("is not an online group member");
-	if (c->server->in->sql_state != THREAD_RUNNING &&
-	    !is_stopped_by_failover(c))
-		return drain("is not replicating");
-	return check_lag(c);
+	if (has_stale_source(c))
+		return drain("has a source that lags or is not replicating");
+	return check_replication(c);
 }

@@ -30,6 +30,9 @@ struct reader_case {
 	const char
 	    *excluded; /* static reason from the configuration; or NULL */
 	bool includes_writer;
+	/* Finds an intermediate source, or returns NULL. May be NULL. */
+	const struct member *(*find)(void *arg, struct key key);
+	void *find_arg;
 };
 
 /* KEY_NONE from the start of an epoch until its primary is promoted. */

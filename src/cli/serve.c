@@ -18,8 +18,10 @@
 #include <sys/file.h>
 #include <sys/socket.h>
 #include <sys/un.h>
+#include <time.h>
 #include <unistd.h>
 
+#include "actors/routing/proxy_checks.h"
 #include "actors/consensus/consensus.h"
 #include "actors/reload.h"
 #include "actors/consensus/stream.h"
@@ -133,6 +135,24 @@ token_holds(void *ops, const char *public_part, const char *secret)
 	return ops_token_valid(ops, public_part, secret);
 }
 
+/* A load balancer that gets no answer would stay on the former primary. */
+static void
+await_load_balancers(struct daemon *d)
+{
+	enum { STEPS_MAX = 300 };
+	const struct timespec step = { .tv_nsec = 100 * 1000 * 1000 }, check = { 1, 0 };
+	unsigned steps = 0;
+
+	while (steps < STEPS_MAX && proxy_checks_await_recovery(port_ctx(d->port))) {
+		if (steps++ == 0)
+			log_line(LOG_NOTICE, "Answering load balancers until the "
+			    "running failover or switchover has ended");
+		nanosleep(&step, NULL);
+	}
+	if (steps > 0)
+		nanosleep(&check, NULL);
+}
+
 /* Listeners up, or not wanted; then wait for the end. */
 static int
 serve_until_stopped(struct daemon *d, bool http)
@@ -151,8 +171,10 @@ serve_until_stopped(struct daemon *d, bool http)
 	log_line(LOG_NOTICE, "Received %s, shutting down",
 	    wait_for_signal(port_ctx(d->port)));
 	notify("STOPPING=1");
-	if (http)
+	if (http) {
+		await_load_balancers(d);
 		http_stop(listener);
+	}
 	daemon_audit(d, "shutdown", "Triggered via SIGTERM or SIGINT");
 	if (daemon_sync(d, &err) != ERR_NONE)
 		log_line(LOG_ERROR, "The change was not saved: %s", err.text);

@@ -54,11 +54,11 @@ reply_verdict(struct op_call *c, const struct control_cluster_record *r,
 }
 
 static const struct member *
-find_member(struct op_call *c, struct key key)
+find_member(void *call, struct key key)
 {
 	struct found f;
 
-	return view_find(c, key, &f) ? f.m : NULL;
+	return view_find(call, key, &f) ? f.m : NULL;
 }
 
 static struct route_verdict
@@ -75,7 +75,9 @@ check_reader(struct op_call *c, const struct control_cluster_record *r,
 			      .primary = find_member(c, r->primary),
 			      .now = view_now(c),
 			      .started = op_app(c)->started,
-			      .max_lag = lag },
+			      .max_lag = lag,
+			      .find = find_member,
+			      .find_arg = c },
 		config->config);
 
 	shared_unref(config);

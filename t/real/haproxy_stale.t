@@ -98,4 +98,23 @@ waitpid $current, 0;
 local $ENV{ORCHESTRATOR_BASIC_AUTH} = encode_base64('dba:secret', q{});
 haproxy(7000);
 soon('a new file with the password ends that', sub { routed_to(7000) eq 'b' && verdict() !~ /HAProxy/ });
+
+my $gate = $t->dir . '/gate';
+$d->configure(PreGracefulTakeoverProcesses => ["touch $gate; while [ -e $gate ]; do sleep 0.1; done"]);
+$d->get('/api/reload-configuration');
+$t->wait_replicating($_) for qw(a c);
+Helper::start($t, 'switchover', sub { $d->get('/api/graceful-master-takeover-auto/store/' . path('a')) });
+soon('another switchover begins', sub { -e $gate });
+kill 'TERM', $d->pid;
+soon('a daemon that is stopped meanwhile keeps answering', sub { $d->log =~ /Answering load balancers/ });
+unlink $gate;
+soon('until the proxy has followed', sub { routed_to(7000) eq 'a' });
+
+$d->stop;
+$d->configure(RecoverMasterClusterFilters => []);
+$d->start;
+soon('the replicas are readers', sub { @{ $d->get('/api/routing/id:1')->{Readers} // [] } == 2 });
+$t->kill('a');
+soon('and lose their primary', sub { $d->get('/api/instance/' . path('c'))->{LastIOError} =~ /connecting/ });
+soon('one that has applied its relay log stays a reader', sub { @{ $d->get('/api/routing/id:1?lag=0')->{Readers} // [] } });
 done_testing();

@@ -85,6 +85,16 @@ soon('a stopped replica is no reader', sub { online($proxy, 9020) eq '1 b' });
 $t->sql('c', 'START SLAVE');
 soon('until it replicates again', sub { online($proxy, 9020) eq '1 b c' });
 
+sub relocate_c { my ($source) = @_; return $d->client('-c', 'relocate', '-i', $t->addr('c'), '-d', $t->addr($source)) }
+relocate_c('b');
+soon('c replicates from b', sub { $d->client('-c', 'which-master', '-i', $t->addr('c')) =~ /:${\ $t->port('b')}$/ });
+$t->sql('b', 'STOP SLAVE SQL_THREAD');
+soon('a replica below a stopped source is no reader', sub { online($proxy, 9020) eq '1 a' });
+$t->sql('b', 'START SLAVE');
+soon('until its source replicates again', sub { online($proxy, 9020) eq '1 b c' });
+relocate_c('a');
+soon('c replicates from a', sub { @{ $d->get('/api/instance-replicas/' . $t->addr('a') =~ tr{:}{/}r) } == 2 });
+
 $standin->sql('INSERT INTO stats_mysql_connection_pool VALUES (9010, 1)');
 my $switchover = Helper::start($t, 'switchover',
     sub { $d->client('-c', 'graceful-master-takeover-auto', '-i', $t->addr('a'), '-d', $t->addr('b')) });

@@ -6,10 +6,12 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <uthash.h>
 
 #include "actors/consensus/consensus.h"
+#include "actors/state/control.h"
 #include "base/mem.h"
 
 #define TICK_EVERY DUR_MS(500)
@@ -73,6 +75,33 @@ proxy_checks_ref(struct ctx *ctx, uint64_t cluster)
 	char text[ID_TEXT_MAX];
 
 	return board_get(ctx, BOARD_PROXY_CHECKS, id_text(cluster, text));
+}
+
+struct recovery_search {
+	const struct control *control;
+	bool found;
+};
+
+static void
+find_recovery(void *arg, const char *id, void *shared)
+{
+	struct recovery_search *s = arg;
+	const struct control_cluster_record *r =
+	    record_by_id(s->control, strtoull(id, NULL, 10));
+
+	(void)shared;
+	s->found |= r != NULL && r->recovery != 0;
+}
+
+bool
+proxy_checks_await_recovery(struct ctx *ctx)
+{
+	const struct control_shared *c = control_shared_ref(ctx);
+	struct recovery_search s = { c->control, false };
+
+	board_each(ctx, BOARD_PROXY_CHECKS, find_recovery, &s);
+	shared_unref(c);
+	return s.found;
 }
 
 bool

@@ -38,6 +38,10 @@ struct proxy_checks_shared {
 const struct proxy_checks_shared *
 proxy_checks_ref(struct ctx *ctx, uint64_t cluster);
 
+/* Whether a failover or switchover runs in a cluster that a load balancer
+ * checks. */
+bool proxy_checks_await_recovery(struct ctx *ctx);
+
 /* Whether the proxy asks about other servers, but never about this one. */
 bool proxy_omits(const struct checking_proxy *p, struct key server);
 /* Whether the member is or can become the primary. m may be NULL. */

@@ -161,6 +161,12 @@ add_members(struct proxy_routing *routing, struct reader_case c,
 		routing->fallback->status = PROXY_ONLINE;
 }
 
+static const struct member *
+find_member(void *world, struct key key)
+{
+	return world_find(world, key);
+}
+
 static void
 fill_cluster(struct routed_cluster *out, struct ctx *ctx, struct arena *a)
 {
@@ -180,7 +186,9 @@ fill_cluster(struct routed_cluster *out, struct ctx *ctx, struct arena *a)
 			.primary = world_find(&b.world, r->primary),
 			.now = act_wall(ctx),
 			.started = app_of(ctx)->started,
-			.max_lag = b.policy.lag },
+			.max_lag = b.policy.lag,
+			.find = find_member,
+			.find_arg = &b.world },
 		    &b, a);
 	} else
 		out->routing.cluster = 0;
