@@ -163,6 +163,25 @@ choose_account(struct setup *s, struct setup_account *a, const char *user,
 	return ERR_NONE;
 }
 
+/* The password of an account for any host can be tested from here. */
+static void
+check_replication_password(struct setup *s)
+{
+	const struct setup_account *a = &s->replication;
+	struct connect_outcome outcome;
+
+	if (a->password == NULL || a->hosts.rows != 1 ||
+	    strcmp(a->hosts.cell[0], "%") != 0 || s->primary == NULL)
+		return;
+	connect_drop(
+	    setup_connect(s->primary->key, a->user, a->password, &outcome));
+	if (outcome.code == ERR_DENIED)
+		text_line(&s->warnings,
+		    "The replication account cannot log in from this host: %s. "
+		    "Check " REPLICATION_PASSWORD ", and run setup again",
+		    outcome.text);
+}
+
 /*
  * A former primary needs replication credentials. The daemon copies them from a
  * replica where it can read them; otherwise they must be configured.
@@ -444,6 +463,7 @@ inspect(struct setup *s, const struct flags *f, struct err *err)
 		err) != ERR_NONE ||
 	    choose_replication_account(s, err) != ERR_NONE)
 		return err->code;
+	check_replication_password(s);
 	obstacle = why_not_applicable(s);
 	if (obstacle != NULL && f->apply)
 		return err_set(err, ERR_INVALID,

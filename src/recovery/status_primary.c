@@ -340,6 +340,19 @@ check_read_only(struct status *s)
 	    alert_read_only_cause(s->c.world->control, p->m->in, &s->f->arena);
 	const char *why = obstacle != NULL ? obstacle : cause;
 
+	/* Without a record of it, a former primary looks like a new cluster. */
+	if (obstacle == NULL && s->members == 1 && s->c.record != NULL &&
+	    record_tenure(s->c.world->control, s->c.record)->cause ==
+		CAUSE_DISCOVERY) {
+		status_add(s, CONCERN_PRIMARY_READ_ONLY, p->key, "",
+		    "is read-only, and has neither a source nor a replica")
+		    ->fix =
+		    "If it is a former primary or a new replica of another "
+		    "cluster, use rejoin or rebuild with a server of that "
+		    "cluster as -d. "
+		    "Use set-writeable only if it is a cluster of its own";
+		return;
+	}
 	status_add(s, CONCERN_PRIMARY_READ_ONLY, p->key,
 	    obstacle == NULL ? forecast_command(s->f, "set-writeable", p->key)
 			     : "",

@@ -117,7 +117,7 @@ my %shop = ('clusters-info' => [ 200, [ { ClusterAlias => 'shop' } ] ], 'cluster
 
 sub changes {
 	my ($result) = @_;
-	return join q{ }, grep { !/dry-run|^(?:clusters-info|cluster-status|operations)/ } @{ $result->{paths} };
+	return join q{ }, grep { !/dry-run|^(?:clusters-info|cluster-status|operations|instance\/)/ } @{ $result->{paths} };
 }
 
 subtest 'operands' => sub {

@@ -63,6 +63,11 @@ is_deeply(positions(), $before, 'before any change');
 	like(setup('a'), qr/\Aexit 1\n.*-user.*Access denied/s, 'a wrong password');
 }
 
+{
+	local $ENV{ORCHESTRATOR_REPLICATION_PASSWORD} = 'mistyped';
+	like(setup('a'), qr/Warning: The replication account cannot log in/, 'a wrong replication password is noticed');
+}
+
 local $ENV{ORCHESTRATOR_TOPOLOGY_PASSWORD} = $password;
 like(setup('c', '-apply', '-force', '-file', $file), qr/\Aexit 0\n.*ready on 3 of 3/s, '-apply, through a replica');
 is(Topology::read_file("$file.old"), 'mine', '-force keeps the old file');
@@ -80,6 +85,7 @@ ok(eval { Topology::wait_for('the status', sub {
 unlike($status, qr/\[(?:errant-transactions|privilege|rejoin-credentials)\]/, 'without errant transactions');
 
 like($daemon->client(qw(-c which-master -i), $t->addr('b')), qr/\Q${\ $t->addr('a') }/, 'b is known');
+like($daemon->client(qw(downtime 127.0.0.1:1)), qr/Cannot read instance/, 'the downtime of an unknown server is refused');
 $daemon->client('alias', $t->addr('a'), 'shop');
 like($daemon->client(qw(-c which-master -i shop)), qr/shop is the alias of a cluster, but this command needs a server/,
     'an alias in place of a server is explained');

@@ -95,6 +95,14 @@ class Proposal {
 			show(this.body, runBody(mine.Run));
 	}
 
+	// The cluster may have changed while the dialog was open.
+	async checkPlan() {
+		const { words, query } = this.choice;
+		const { Details: plan } = await get(words, {...query, "dry-run": "true" });
+		if (plan.Title !== this.title)
+			throw new Error(`Nothing was changed, because the plan is now: ${plan.Title}`);
+	}
+
 	async run() {
 		const { words, query } = this.choice;
 		this.running = true;
@@ -105,6 +113,7 @@ class Proposal {
 		const timer = setInterval(() => this.look(), LOOK_MS);
 		let note, report;
 		try {
+			await this.checkPlan();
 			const answer = await change(words, {...query, details: "report" });
 			note = el("p", { class: answer.Warning ? "note warn" : "note good" },
 				answer.Message ?? "Done");
