@@ -172,7 +172,7 @@ sub check_successor_without_replica {
 sub check_missing_binary_log {
 	$t->sql('c', q{STOP REPLICA; SET GLOBAL gtid_slave_pos = '0-999-999999'; START REPLICA});
 	Topology::wait_for('error 1236', sub { grep { $_->{Message} =~ /error 1236/ } @{ status()->{Conditions} } });
-	return like(condition('replication-stopped', qr/\A\z/)->{Fix}, qr/rebuild the replica/,
+	return like(condition('replication-stopped', qr/\A\z/)->{Fix}, qr/purged.*-c rebuild/,
 	    'the advice for error 1236 is not to start replication');
 }
 
