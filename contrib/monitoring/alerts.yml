@@ -93,7 +93,7 @@ groups:
           summary: Routing in {{ $labels.target }} is out of date
           description: Clients may use the wrong server. See /api/routing/CLUSTER.
       - alert: MySQLProxyWouldNotFollow
-        expr: max by (job, alias, code) (orchestrator_cluster_condition{code=~"proxy-.*", severity="warning"})
+        expr: max by (job, alias, code) (orchestrator_cluster_condition{code=~"proxy-.*|proxysql", severity="warning"})
         for: 1m
         labels: {severity: critical}
         annotations:

@@ -103,6 +103,12 @@ refresh();
 like(status()->{Problem}, qr/seem to be swapped/, 'swapped hostgroups are reported without a monitor too');
 is(online(10), 'a', 'and are not applied');
 reconfigure(ProxySQLHostgroups => { shop => '10,20' });
+reconfigure(ProxySQLHostgroups => { shop => '50,60' });
+refresh();
+like(status()->{Warnings}[0], qr/hostgroup [12]0 is no longer in ProxySQLHostgroups/, 'abandoned hostgroups are reported');
+reconfigure(ProxySQLHostgroups => { shop => '10,20' });
+refresh();
+$proxy->sql('DELETE FROM mysql_servers WHERE hostgroup_id > 40');
 
 for my $table (qw(runtime_mysql_replication mysql_group_replication mysql_galera mysql_aws_aurora)) {
 	$proxy->sql("INSERT INTO ${table}_hostgroups (writer_hostgroup, reader_hostgroup) VALUES (11, 20)");
@@ -191,4 +197,11 @@ $proxy->stop;
 refresh();
 like($d->get('/api/graceful-master-takeover-auto/store/' . path('a'))->{Message}, qr/promoted.* ProxySQL \S+ may not send writes/i,
     'the result of a switchover names a proxy that is down');
+
+$proxy->start;
+soon('the proxy follows when it is back', sub { online(10) eq 'a' });
+my $before = length $proxy->statements;
+$d->get('/api/forget/' . path('a'));
+refresh() for 1 .. 2;
+unlike(substr($proxy->statements, $before), qr/^DELETE.*hostgroup_id = 10 /m, 'a forgotten primary stays the writer');
 done_testing();

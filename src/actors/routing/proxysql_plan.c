@@ -286,6 +286,9 @@ plan_member(struct planner *p, const struct proxy_row *wanted)
 static void
 plan_stranger(struct planner *p, const struct proxy_row *row)
 {
+	if (p->routing->lacks_primary &&
+	    row->hostgroup == p->routing->writer_hostgroup)
+		return;
 	if (marker_of(row) != NULL) {
 		compare_runtime(p, row, PROXY_HARD);
 		add_statement(p,

@@ -41,7 +41,9 @@ struct proxy_rows {
 struct proxy_routing {
 	uint64_t cluster, epoch;
 	uint32_t writer_hostgroup, reader_hostgroup;
-	struct proxy_rows wanted;   /* each member in both hostgroups */
+	struct proxy_rows wanted; /* each member in both hostgroups */
+	bool
+	    lacks_primary; /* it was forgotten, and may still take the writes */
 	struct proxy_row *fallback; /* the writer's row as a reader; or NULL */
 };
 

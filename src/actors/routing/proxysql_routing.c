@@ -102,6 +102,40 @@ warn_of_foreign_reader(
 	}
 }
 
+static bool
+is_configured(const struct alias_search *s, uint32_t hostgroup)
+{
+	for (size_t i = 0; i < s->n; i++)
+		if (s->cluster[i].routing.writer_hostgroup == hostgroup ||
+		    s->cluster[i].routing.reader_hostgroup == hostgroup)
+			return true;
+	return false;
+}
+
+/* After a change of ProxySQLHostgroups, clients may still use the old ones. */
+static void
+warn_of_abandoned_rows(struct routed_cluster *c, const struct alias_search *s,
+    struct proxy_rows configured, struct arena *a)
+{
+	for (size_t i = 0; i < configured.n && c->warning.text[0] == '\0';
+	     i++) {
+		const struct proxy_row *row = &configured.at[i];
+
+		if (row->status == PROXY_ONLINE &&
+		    proxy_marked_cluster(row) == c->routing.cluster &&
+		    !is_configured(s, row->hostgroup))
+			c->warning = (struct proxy_problem){
+				arena_printf(a,
+				    "hostgroup %u is no longer in "
+				    "ProxySQLHostgroups, so its clients would "
+				    "not follow a new primary",
+				    row->hostgroup),
+				"Move its users and query rules to the new "
+				"hostgroups, and delete its rows"
+			};
+	}
+}
+
 static enum proxy_status
 reader_status(
     const struct reader_case *c, const struct config *config, uint64_t role)
@@ -180,6 +214,9 @@ fill_cluster(struct routed_cluster *out, struct ctx *ctx, struct arena *a)
 		out->writer = key_dup(routing_writer(b.control->control, r), a);
 		out->routing.epoch = r->epoch;
 		out->recovering = r->recovery != 0;
+		out->routing.lacks_primary =
+		    !out->recovering &&
+		    record_member(b.control->control, r->primary) == NULL;
 		add_members(&out->routing,
 		    (struct reader_case){ .control = b.control->control,
 			.record = r,
@@ -243,8 +280,10 @@ routed_clusters(struct ctx *ctx, const struct config *config,
 		}
 		if (c->routing.cluster != 0)
 			fill_cluster(c, ctx, a);
-		if (c->routing.cluster != 0)
+		if (c->routing.cluster != 0) {
+			warn_of_abandoned_rows(c, &s, configured, a);
 			warn_of_foreign_reader(c, configured, a);
+		}
 	}
 	shared_unref(control);
 	return s.cluster;
