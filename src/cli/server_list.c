@@ -28,8 +28,13 @@ server_list_check(const char *list, unsigned default_port, struct err *err)
 	while (code == ERR_NONE && *list != '\0') {
 		size_t n = strcspn(list, SERVER_LIST_SEPARATORS);
 
-		code = key_parse(
-		    &key, arena_strndup(&a, list, n), default_port, &a, err);
+		if (strspn(list, "0123456789") == n)
+			code = err_set(err, ERR_INVALID,
+			    "\"%.*s\" is a number, not a server. Use HOST:PORT",
+			    (int)n, list);
+		else
+			code = key_parse(&key, arena_strndup(&a, list, n),
+			    default_port, &a, err);
 		list += n;
 		list += strspn(list, SERVER_LIST_SEPARATORS);
 	}

@@ -140,6 +140,9 @@ for (
 }
 like(join(q{ }, client('-c end-downtime -i db1 -u 1h -r x')), qr/\A0 .*ignores -r\n.*ignores -u\n end-downtime/,
     'unused flags cause warnings');
+like(join(q{ }, client($_)), qr/\A1 .*(?:Use -i HOST:PORT|by tag)/, "refused: $_")
+    for '-c set-read-only -i db1 -P 3307', '-c set-read-only -i db1 -S /run/mysqld.sock',
+    '-c relocate-replicas -i db1 -d db2 -t role';
 is((client($takeover, { Code => 'ERROR', Message => 'refused', Details => { Id => 1 } }))[1], "refused\n",
     'a failed switchover prints only its message');
 is((client('-c discover -i db1', { Code => 'ERROR', Message => 'Invalid host: "db1  "' }))[1],
