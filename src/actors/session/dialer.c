@@ -21,6 +21,8 @@
 
 #include "actors/app.h"
 #include "actors/classes.h"
+#include "actors/discovery/cluster.h"
+#include "actors/discovery/directory.h"
 #include "actors/session/connector.h"
 #include "actors/session/dialer.h"
 #include "base/mem.h"
@@ -231,6 +233,36 @@ pump(struct dialer *d, struct ctx *ctx)
 	tell_later(d, ctx);
 }
 
+/*
+ * Whether polls find the server silent. The new session of an operation does not
+ * know that, and after a partition such attempts would occupy all lines.
+ */
+static bool
+is_silent(struct ctx *ctx, struct key address)
+{
+	const struct directory_snap *names = board_get(ctx, BOARD_DIRECTORY,
+	    "directory");
+	struct key key = directory_filed(names, address);
+	char text[KEY_TEXT_MAX];
+	const struct place *place = board_get(ctx, BOARD_PLACE,
+	    key_text(key, text));
+	const struct cluster_snap *snap = place == NULL ? NULL :
+	    board_get(ctx, BOARD_CLUSTER, place->cluster);
+	bool silent = false;
+
+	for (size_t i = 0; snap != NULL && i < snap->n; i++) {
+		const struct health *h = &snap->members[i].health;
+
+		if (key_eq(snap->members[i].in->key, key))
+			silent = h->error_code == ERR_TIMEOUT ||
+			    h->last_attempted.us > h->last_checked.us;
+	}
+	shared_unref(snap);
+	shared_unref(place);
+	shared_unref(names);
+	return silent;
+}
+
 static void
 on_dial(struct dialer *d, struct ctx *ctx, const struct msg *m)
 {
@@ -243,7 +275,7 @@ on_dial(struct dialer *d, struct ctx *ctx, const struct msg *m)
 	w->until = mono_add(act_now(ctx), DUR_US(r->limit_us));
 	w->start_by = mono_add(act_now(ctx), DUR_US(r->limit_us / 2));
 	w->tls = r->tls;
-	w->hung = r->hung;
+	w->hung = r->hung || is_silent(ctx, (struct key){ r->host, r->port });
 	w->quick = r->quick;
 	DL_APPEND(d->queue[w->hung], w);
 	d->waiting++;
