@@ -235,11 +235,17 @@ probe_all(struct mover *mv, struct ctx *ctx)
 	if (mv->run == NULL)
 		return;
 	for (size_t i = 0; i < p->servers; i++) {
+		uint32_t serial;
+
 		if (!p->server[i].locked)
 			continue;
-		mover_ask(mv, act_request(ctx, app_of(ctx)->directory,
-		    server_probe, MOVER_ASK, .host = p->server[i].key.host,
-		    .port = p->server[i].key.port), ASK_PROBE, 0, (unsigned)i);
+		serial = act_request(ctx, app_of(ctx)->directory, server_probe,
+		    MOVER_ASK, .host = p->server[i].key.host,
+		    .port = p->server[i].key.port);
+		/* It may hang, and a recovery may be waiting for its lock. */
+		if (mv->cancelled != NULL && run_facts(mv->run, (unsigned)i) == NULL)
+			continue;
+		mover_ask(mv, serial, ASK_PROBE, 0, (unsigned)i);
 		mv->ending++;
 	}
 }

@@ -584,10 +584,22 @@ run_stage(struct run *r, unsigned ticket, const struct world *w, mono_t now)
 	go_on(r);
 }
 
+/* Nothing depends on that probe yet, and a hung server delays it for seconds. */
+static bool
+awaits_first_probe(const struct lane *l)
+{
+	const struct run_server *s;
+
+	if (l->order.want != RUN_LOOK)
+		return false;
+	s = run_server(l->run, l->order.server);
+	return !s->was_read && !s->touched;
+}
+
 static void
 cancel_lane(struct lane *l)
 {
-	bool waits = l->ordered && l->handed &&
+	bool waits = l->ordered && l->handed && !awaits_first_probe(l) &&
 	    (l->order.want == RUN_QUERY || l->order.want == RUN_LOOK ||
 	    l->order.want == RUN_KEEP || l->order.want == RUN_HOOK ||
 	    l->order.want == RUN_AUTHORIZE);
