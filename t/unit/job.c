@@ -316,9 +316,10 @@ decide_duties(struct fixture *f)
 	w.control = next;
 	text = arena_printf(&f->arena, "may%s%s%s%s.",
 	    candidate_unfit(&w, &f->m[D]) == NULL ? " promote" : "",
-	    routing_check_reader(&(struct reader_case){ next, f->input.record,
-				     f->in[D].key, &f->m[D], &f->m[A], w.now,
-				     w.started, DUR_S(9), NULL, false })
+	    routing_check_reader(
+		&(struct reader_case){ next, f->input.record, f->in[D].key,
+		    &f->m[D], &f->m[A], w.now, w.started, DUR_S(9), NULL, false,
+		    NULL, NULL })
 			.answer == ROUTE_YES
 		? " read"
 		: "",
