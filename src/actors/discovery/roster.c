@@ -419,6 +419,8 @@ roster_set_edge(struct roster *r, struct entry *e, const struct instance *in)
 	}
 	arena_init(&e->arena);
 	copy_edge(&e->edge, in);
+	/* find_shown() lends this field a name that may have been freed since. */
+	e->edge.cluster_name = "";
 	instance_own(&e->edge, &e->arena);
 	e->raw_source = e->edge.source_key;
 	e->raw_group_primary = e->edge.group_primary;
