@@ -451,6 +451,7 @@ begin_probe_or_poll(struct inst *in, struct ctx *ctx, bool scheduled)
 		}
 	}
 	if (in->memory.generation == 0) {
+		in->depth = DEPTH_FULL;
 		instance_await_connection(in, ctx);
 		return;
 	}
@@ -577,7 +578,8 @@ take_reply(struct inst *in, struct ctx *ctx, const struct probe_reply *r)
 		expire_memory(in, ctx);
 		start_probe(in);
 	} else if (in->probe == NULL) {
-		bool failed = r->stale ||
+		/* Without a connection yet, an error is that of the login. */
+		bool failed = r->stale || in->memory.generation == 0 ||
 		    (r->code != ERR_NONE && r->code != ERR_SERVER);
 
 		if (taken_quickly(in, ctx, r))
