@@ -21,6 +21,9 @@ sub check {
 	$t->sql('b', "SET sql_log_bin = 0; REVOKE SELECT ON mysql.slave_master_info FROM $Topology::USER")
 	    if $flavour eq 'mysql';
 	$t->sql('b', 'SET GLOBAL read_only = 1');
+	# An applier that waits for semi-sync would be looked up in the process list.
+	my $source = $t->sql('b', q{SHOW GLOBAL VARIABLES LIKE 'rpl\_semi\_sync\_______\_enabled'});
+	$t->sql('b', "SET GLOBAL $source = 0");
 	$t->sql('a', 'CREATE DATABASE shop');
 	my $d = Daemon->new(DiscoverySeeds => [ $t->addr('a') ]);
 	my $path = sub { $t->addr($_[0]) =~ tr{:}{/}r };
