@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "recovery/brake.h"
+#include "control/ack_set.h"
 #include "recovery/job_turn.h"
 #include "topology/position/coord.h"
 
@@ -354,18 +355,27 @@ turn_other_acknowledgers(const struct turn *t, const struct member *m)
 	return n;
 }
 
+/* DurabilityPolicy records and lowers the wait count when a replica stops. */
+static bool
+may_run_alone(const struct turn *t)
+{
+	return t->w->policy->durability.mode == DURABILITY_CONTINUE_ALONE &&
+	       ack_set_established(t->c, t->record->primary) != NULL;
+}
+
 bool
 turn_can_spare(struct turn *t, const struct member *m)
 {
 	uint64_t wanted = server_durability(t->primary->in).acks;
 	uint64_t others = turn_other_acknowledgers(t, m);
 
-	if (!VIOLATED("spare", turn_acknowledges(t, m) && others < wanted))
+	if (may_run_alone(t) ||
+	    !VIOLATED("spare", turn_acknowledges(t, m) && others < wanted))
 		return true;
 	return turn_wait(t,
 	    "Commits on %s need %" PRIu64 " semi-sync replicas, and without %s "
-	    "there are %" PRIu64 ". Add a semi-sync replica, or disable "
-	    "semi-sync on the primary",
+	    "there are %" PRIu64 ". Add a semi-sync replica, or set "
+	    "DurabilityPolicy to continue-alone",
 	    turn_name(t, t->record->primary), wanted, turn_name(t, m->in->key),
 	    others);
 }

@@ -66,5 +66,18 @@ $j->daemon->kill;
 $j->daemon->start;
 is($j->await($id)->{State}, 'succeeded', 'it outlasts a restart of the daemon');
 is($j->primary, 'b', 'and promotes the candidate');
+
+subtest 'a pair that may run alone' => sub {
+	my $pair = Jobs->new($flavour, drawing => 'a > b', config => { DurabilityPolicy => 'continue-alone' });
+	my $durable = sub { $pair->api('cluster-status/<a>')->{DurabilityPolicy}{State} eq 'durable' };
+	$pair->daemon->configure(RestartProcesses => [ $flavour eq 'mariadb' ? $pair->restart_hook : () ]);
+	$pair->api('reload-configuration');
+	$pair->supervise if $flavour eq 'mysql';
+	Topology::wait_for('durable commits', $durable);
+	my $ended = $pair->await($pair->request('rolling-restart/<a>'));
+	is("$ended->{State} $ended->{Error}", 'succeeded ', 'its rolling restart succeeds');
+	is($pair->primary, 'b', 'the replica is the primary');
+	ok(eval { Topology::wait_for('durable commits', $durable) }, 'commits are durable again');
+};
 note $j->daemon->log if $ENV{ORCHESTRATOR_TEST_LOG};
 done_testing();
