@@ -44,8 +44,10 @@ promise_check_commits(const struct failover *f, const struct succession *s)
 		if (has_all_commits(s->replica[i]->in, old))
 			return ERR_NONE;
 	return err_set(f->m->err, ERR_INVALID,
-	    "%s committed transactions with semi-sync that no replica has; a "
-	    "replica may have discarded its relay log. Restart %s. " OVERRIDE,
+	    "%s committed transactions with semi-sync that no replica has. A "
+	    "replica may have discarded its relay log, or a crash recovery may "
+	    "have committed them without an acknowledgement. Restart "
+	    "%s. " OVERRIDE,
 	    make_name(f->m, old->key), make_name(f->m, old->key));
 }
 
