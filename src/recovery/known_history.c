@@ -115,7 +115,7 @@ known_history_of_root(
 /*
  * A source sends a transaction before it commits it, so a connected replica can
  * be ahead of a healthy primary. That explains nothing if the primary is empty,
- * or is not the server that wrote the transaction.
+ * is not the server that wrote the transaction, or has skipped it in a ring.
  */
 static bool
 may_be_committing(const struct world *w, const struct control_cluster_record *r,
@@ -125,6 +125,8 @@ may_be_committing(const struct world *w, const struct control_cluster_record *r,
 	       replica->in->io_state == THREAD_RUNNING &&
 	       key_eq(replica->in->source_key, r->primary) &&
 	       !history_is_empty(history_executed(primary->in, a)) &&
+	       !history_lacks(history_executed(primary->in, a),
+		   history_parse(primary->in->mariadb_slave_pos, a)) &&
 	       strcmp(server_identity(primary->in, a), r->identity) == 0;
 }
 

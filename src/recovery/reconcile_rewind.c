@@ -73,6 +73,21 @@ has_outside_replica(const struct pass *p, const struct subject *s, wall_t since)
 
 /* ---- the primary ---- */
 
+/*
+ * A primary that has become a replica is left to rule_adopt_source(). A copy of
+ * a replica is not one: its source is its new host, or a replica of that host.
+ */
+static bool
+follows_another_root(const struct pass *p)
+{
+	const struct instance *in = p->primary.in;
+
+	if (!key_valid(in->source_key) || key_eq(in->source_key, in->key))
+		return false;
+	return !in->is_co_primary || p->tenure->co_primary ||
+	       !server_restarted(p->primary.m, p->tenure->booted);
+}
+
 bool
 rule_note_rewind(struct pass *p)
 {
@@ -85,9 +100,7 @@ rule_note_rewind(struct pass *p)
 	if (!s->seen || s->row == NULL ||
 	    (stored != NULL && stored->restarted) ||
 	    instance_is_group_member(s->in) || s->in->wsrep_on ||
-	    /* A copy of a replica names its new host as its source. */
-	    (key_valid(s->in->source_key) &&
-		!key_eq(s->in->source_key, s->key)) ||
+	    follows_another_root(p) ||
 	    !known_history_lost(&r, p->w, p->record, s->m, p->arena))
 		return false;
 	/* A later restart without its data is worse than a reset of its logs.
@@ -265,7 +278,8 @@ rule_replace_rewound(struct pass *p)
 	    (!s->in->read_only && s->m->health.uptime >= IN_SERVICE_AFTER_S) ||
 	    has_outside_replica(p, s, rewind->found))
 		return false;
-	replaceable = has_successor(p, rewind);
+	replaceable =
+	    has_successor(p, rewind) && !control_recoveries_disabled(p->c);
 	if (!replaceable && !is_kept(p, s->in, rewind->history))
 		return false;
 	pass_wake(p, WAKE_SOON);

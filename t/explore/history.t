@@ -302,4 +302,33 @@ scenario 'reset-logs: a diverged former primary does not become rejoinable', [],
 	like($detail->(), qr/diverged/, 'it still needs a rebuild');
 };
 
+scenario 'restored-ring: a primary that returns as the replica of its replica is replaced', [], sub {
+	my ($c) = @_;
+	$c->run('snapshot b; switchover b; rows 5');
+	drain($c, qw(a c));
+	$c->run('polls 2; kill-daemon; restart-old b; start-daemon');
+	ok($c->eventually(sub { $c->writable =~ /^[ac]$/ }, 20), 'only a complete server is writable');
+	fails_over_to($c, qw(a c));
+};
+
+scenario 'old-root: a snapshot of the former primary does not keep the primary read-only',
+    [ servers => 2, @RECOMMENDED ], sub {
+	my ($c) = @_;
+	$c->run('snapshot a; switchover b; rows 5; polls 2; kill-daemon; restart-old a; restart b; start-daemon');
+	ok($c->eventually(sub { $c->writable eq 'b' }, 20), 'the primary is reopened');
+};
+
+scenario 'empty-disabled: an empty primary is fenced while recoveries are disabled', [ servers => 2 ], sub {
+	my ($c) = @_;
+	drain($c, 'b');
+	$c->api('disable-global-recoveries');
+	$c->run('restart-empty a');
+	ok($c->eventually(sub { !$c->is_writable('a') }, 20), 'it is fenced');
+	$c->run('polls 3');
+	is($c->writable, q{}, 'and is not replaced');
+	$c->api('enable-global-recoveries');
+	$c->eventually(sub { $c->writable }, 20);
+	fails_over_to($c, 'b');
+};
+
 done_testing();

@@ -163,7 +163,10 @@ is_rewound(const struct trouble *t, struct ctx *ctx, const struct failure *f)
 static enum analysis_code
 detected_code(const struct trouble *t, struct ctx *ctx, const struct failure *f)
 {
-	return is_rewound(t, ctx, f) ? ANALYSIS_DEAD_PRIMARY : f->an->code;
+	if (!is_rewound(t, ctx, f))
+		return f->an->code;
+	return f->m->in->is_co_primary ? ANALYSIS_DEAD_CO_PRIMARY :
+	    ANALYSIS_DEAD_PRIMARY;
 }
 
 /* Once, until it is for another reason. */
@@ -433,7 +436,7 @@ consider(struct recoveries *rs, struct ctx *ctx, struct trouble *t)
 	still = failure_open(&f, ctx, trouble_key(t));
 	if (still && is_rewound(t, ctx, &f)) {
 		f.verdict.confirmed = true;
-		recover(rs, ctx, t, &f, ANALYSIS_DEAD_PRIMARY);
+		recover(rs, ctx, t, &f, detected_code(t, ctx, &f));
 	} else if (still && f.verdict.confirmed && analysis_acts(f.an->code)) {
 		t->vacant[0] = '\0'; /* who follows it can take its place */
 		t->unseen = false;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "plan/make.h"
+#include "topology/position/history.h"
 
 bool
 is_writable_root(const struct instance *in)
@@ -35,13 +36,36 @@ writer_is_related(const struct writer_search *q, const struct member *b)
 		   strcmp(alias, b->in->suggested_cluster_alias) == 0);
 }
 
+/* A server that never received a transaction of the primary cannot succeed it.
+ */
+static bool
+is_older_copy(const struct writer_search *q, const struct member *b)
+{
+	const struct instance *in = q->server->in;
+	const char *origin;
+	struct arena a;
+	bool older;
+
+	arena_init(&a);
+	origin = server_identity(in, &a);
+	older = history_compare(in, b->in, &a) == HISTORY_AHEAD &&
+		!history_is_empty(
+		    history_of_origin(history_executed(in, &a), origin, &a)) &&
+		history_is_empty(
+		    history_of_origin(history_executed(b->in, &a), origin, &a));
+	arena_fini(&a);
+	return older && record_member(q->world->control, b->in->key) != NULL &&
+	       record_member(q->world->control, b->in->key)->demoted;
+}
+
 static unsigned
 kind_of(const struct writer_search *q, const struct member *b)
 {
 	bool replica = instance_is_replica(b->in);
 
 	if (b->in->read_only || instance_is_binlog_server(b->in))
-		return replica ? 0 : WRITER_READ_ONLY_ROOT;
+		return replica || is_older_copy(q, b) ? 0
+						      : WRITER_READ_ONLY_ROOT;
 	if (is_writable_root(b->in))
 		return replica ? WRITER_DETACHED : WRITER_ROOT;
 	if (replica && (make_is_below(q->world, b, q->server) ||

@@ -87,6 +87,14 @@ history_committed(const struct instance *in, struct arena *a)
 struct history
 history_executed(const struct instance *in, struct arena *a)
 {
+	/* MariaDB skips its own events in a ring, but counts them as applied.
+	 */
+	if (in->is_co_primary && in->mariadb_binlog_pos[0] != '\0')
+		return history_union(history_committed(in, a),
+		    history_without_origin(
+			history_parse_position(in->mariadb_slave_pos, a),
+			arena_printf(a, "%" PRIu64, in->server_id), a),
+		    a);
 	return of_server(in, in->executed_gtid_set,
 	    arena_printf(
 		a, "%s,%s", in->mariadb_binlog_pos, in->mariadb_slave_pos),
