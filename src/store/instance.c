@@ -393,6 +393,8 @@ field_read(struct db_stmt *stmt, int at, const struct instance_field *f, void *p
 static int
 health_read(struct db_stmt *stmt, int at, struct health *h, struct arena *a)
 {
+	/* What is not stored is unknown until the next probe. */
+	*h = (struct health){ 0 };
 	h->first_known = db_time(stmt, at++);
 	h->last_attempted = db_time(stmt, at++);
 	h->last_checked = db_time(stmt, at++);
@@ -400,9 +402,6 @@ health_read(struct db_stmt *stmt, int at, struct health *h, struct arena *a)
 	h->latency.us = db_int(stmt, at++);
 	h->failures = (uint32_t)db_int(stmt, at++);
 	h->partial = db_int(stmt, at++) != 0;
-	h->commits_hang = false; /* it is asked again */
-	h->commit_wait = (struct commit_wait){ 0 };
-	h->uptime = 0;		 /* unknown until the next probe */
 	h->error = arena_strdup(a, db_text(stmt, at++));
 	h->error_code = (enum err_code)db_int(stmt, at++);
 	return at;

@@ -752,7 +752,7 @@ static void
 on_inst_known(struct inst *in, const struct msg_inst_known *k)
 {
 	struct instance facts;
-	struct health h;
+	struct health h = { 0 };
 	struct arena a;
 	struct pcur c;
 	bool good;

@@ -110,7 +110,7 @@ write_facts(struct store_actor *s, const struct row *row,
 static enum err_code
 write_row(struct store_actor *s, const struct row *row, struct err *err)
 {
-	struct health h;
+	struct health h = { 0 };
 	struct pcur c;
 	bool good;
 
