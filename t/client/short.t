@@ -39,7 +39,8 @@ sub shell {
 	open my $out, q{-|}, 'bash', '-c', "exec 2>&1 </dev/null; $line" or BAIL_OUT("bash: $!");
 	while (my ($ready) = IO::Select->new($listener, $out)->can_read(60)) {
 		if ($ready == $listener) {
-			push @paths, serve(\%responses);
+			# The lookup of a host's port is no part of any command.
+			push @paths, grep { !/^search[?]/ } serve(\%responses);
 		} elsif (!sysread $out, $text, 65_536, length $text) {
 			last;
 		}

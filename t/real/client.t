@@ -31,6 +31,13 @@ Topology::wait_for('the alias', sub {
 });
 Topology::wait_for('no problem', sub { !@{ $d->get('/api/problems') || [] } });
 
+{
+	my $alone = Topology->new('x');
+	my $watcher = Daemon->new(DiscoverySeeds => [ $alone->addr('x') ]);
+	Topology::wait_for('a server', sub { @{ $watcher->get('/api/cluster-status') || [] } });
+	like($watcher->client('downtime', '127.0.0.1'), qr/\Q${\ $alone->addr('x')}\E/,
+	    'a host without a port means its only known server');
+}
 sub lines { return join '', map { "$_\n" } @_ }
 
 # In any order where servers have none.
