@@ -70,7 +70,8 @@ groups:
           summary: Cluster {{ $labels.alias }} has failed over to a new primary
           description: Run orchestrator-client -c recoveries, and repair the former primary.
       - alert: MySQLServerUnreachable
-        expr: max by (job, alias, server) (orchestrator_cluster_condition{code=~"unreachable|primary-unchecked"}
+        expr: max by (job, alias, server) (orchestrator_cluster_condition{code=~"unreachable|primary-unchecked",
+          severity!="notice"}
           or orchestrator_former_primary_unfenced{state="unreachable"})
         for: 1m
         labels: {severity: warning}
@@ -115,7 +116,7 @@ groups:
           description: Run orchestrator-client -c cluster-status for the cause and the fix.
       - alert: OrchestratorHasNoLeader
         # The last term finds a group of which no node answers, among other groups.
-        expr: max by (job) (orchestrator_leader) == 0 or absent(orchestrator_leader)
+        expr: max by (job) (orchestrator_leader) == 0 or (absent(orchestrator_leader) unless on () up{job=~"orchestrator.*"} == 0)
           or (max by (job) (up) == 0 and on (job) (up{job=~"orchestrator.*"} or last_over_time(orchestrator_leader[7d])))
         for: 1m
         labels: {severity: critical}

@@ -251,6 +251,8 @@ tests:
     input_series:
       - {series: 'orchestrator_cluster_last_failover_time_seconds{cluster_id="1",alias="shop"}', values: 0x4 70x80}
       - {series: 'orchestrator_former_primary_unfenced{alias="shop",server="db1",state="unreachable"}', values: 1x12}
+      # A server in downtime raises no alert.
+      - {series: 'orchestrator_cluster_condition{alias="blog",code="unreachable",severity="notice"}', values: 1x12}
     alert_rule_test:
       - {eval_time: 1m, alertname: MySQLFailoverHappened}
       - eval_time: 90s
