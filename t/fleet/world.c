@@ -87,6 +87,7 @@ add_cluster(struct fleet *f, uint32_t cluster)
 		if (i > 0)
 			model_replicate(f->server[first + i].m,
 			    f->server[first + (i - 1) / each].m);
+		f->server[first + i].m->channel.ssl = i > 0 && f->o.tls == TLS_REQUIRED;
 	}
 	model_write(w->server[0], 1000);
 }
