@@ -96,7 +96,7 @@ my @SIMULATED = (
 	}, by_hand => 'close b; close c' },
 	'would-lose-replica' => { setup => { flavor => 'mysql' }, make => 'stop-replica c; rows 5; purge-logs b; prefer b',
 		by_hand => 'start-replica c' },
-	'replica-takes-writes' => { make => 'open c; write c' },
+	'replica-takes-writes' => { make => 'idle; open c; write c' },
 	'replication-stopped' => { make => "snapshot c; $FAILOVER; wait 2; restart-old c; stop-replica c; close c; wait 3" },
 	'semi-sync-replicas' => { @SEMI_SYNC, make => 'kill c', by_hand => 'start c' },
 	hook => { make => 'wait 1', config => { PreFailoverProcesses => ['/nonexistent/hook'] },

@@ -294,8 +294,11 @@ sub equal_data {
 	my ($self, @names) = @_;
 	return eval {
 		Topology::wait_for('equal checksums', sub {
-			my %sum = map { ($self->{t}->sql($_, 'CHECKSUM TABLE trial.written'))[0][1] => 1 }
-			    @names ? @names : $self->{t}->names;
+			# A server that has just crashed may still be starting.
+			my %sum = eval {
+				map { ($self->{t}->sql($_, 'CHECKSUM TABLE trial.written'))[0][1] => 1 }
+				    @names ? @names : $self->{t}->names;
+			};
 			return keys %sum == 1;
 		});
 	};

@@ -44,10 +44,17 @@ sub read_jobs {
 		$self->{noted}{ $job->{Id} } = "$job->{State} $job->{Step}";
 		$self->{c}->note("  $job->{Summary}");
 		$self->{changed} = $self->{c}->now;
-		$self->on_request('planned') if $job->{Step} eq 'switchover';
+		$self->on_request('planned') if $self->switches_over($job);
 		delete $self->{restart};
 	}
 	return $self->{jobs} = $jobs;
+}
+
+# The step of the switchover can begin and end between two readings.
+sub switches_over {
+	my ($self, $job) = @_;
+	return $job->{Step} eq 'switchover'
+	    || ($job->{Kind} ne 'rebuild' && $self->{c}->name_of_key($job->{Server}) eq $self->{c}->production);
 }
 
 # A job continues after a restart of the daemon, and switches over at a time of its own.
