@@ -65,6 +65,7 @@ struct doubt {
 	unsigned rounds; /* in which these were asked */
 	mono_t insist;	 /* on those who refused; unset: not */
 	mono_t again;
+	uint64_t epoch; /* of the cluster, when the check began */
 	wall_t outage;	/* unavailable_since, when the check began */
 	bool hurried;	/* the source has a failover delay */
 	bool everyone;	/* reconnect() also restarts replicas that were not asked */
@@ -199,6 +200,15 @@ delay_of(const struct failure *f)
 	    DUR_MS(f->config->config->failover_delay_milliseconds) : DUR_ZERO;
 }
 
+static uint64_t
+epoch_of(const struct failure *f)
+{
+	const struct control_cluster_record *r = record_of(f->control->control,
+	    f->key);
+
+	return r != NULL ? r->epoch : 0;
+}
+
 /*
  * The time until the check may begin; none if not positive. Under a failover delay
  * each outage gets a check, but only one in DOUBT_AGAIN begins within the delay.
@@ -207,7 +217,7 @@ static dur_t
 time_until_check(struct ctx *ctx, const struct doubt *d, const struct failure *f)
 {
 	const struct health *h = &f->m->health;
-	bool recent = act_now(ctx).us < d->again.us;
+	bool recent = act_now(ctx).us < d->again.us && d->epoch == epoch_of(f);
 	dur_t delay = delay_of(f), wait;
 
 	if (delay.us == 0 || h->unavailable_since.us == 0 ||
@@ -241,6 +251,7 @@ doubt_raised(struct recoveries *rs, struct ctx *ctx, struct failure *f)
 		return;
 	}
 	d->again = mono_add(act_now(ctx), DOUBT_AGAIN);
+	d->epoch = epoch_of(f);
 	d->outage = f->m->health.unavailable_since;
 	d->hurried = delay_of(f).us != 0;
 	d->refusals = d->next = 0;
