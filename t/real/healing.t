@@ -239,13 +239,14 @@ sub faults {
 sub clone {
 	my $j = Jobs->new('mysql', nodes => 3, drawing => 'a > b c d');
 	$j->supervise;
-	add_ballast($j->topology, 10);
+	# MySQL sends the first tens of mebibytes faster than its limit.
+	add_ballast($j->topology, 60);
 	kill_during_clone($j, $_) for qw(recipient donor primary);
 	my $id = begin_rebuild($j, 'd', '?bandwidth=5');
 	ok(defined await_bytes($j, $id)->{Progress}{RemainingSeconds}, 'a clone shows its progress');
 	$j->api("cancel-job/$id");
 	like($j->await($id)->{Error}, qr/Canceled.*stays out of service/, 'a canceled clone is reported');
-	return is($j->await($j->request('rebuild/{d}'))->{State}, 'succeeded', 'and can be repeated');
+	return is(rebuild_again($j, 'd')->{State}, 'succeeded', 'and can be repeated');
 }
 
 # ---- a full disk ----
