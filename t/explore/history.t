@@ -331,4 +331,13 @@ scenario 'empty-disabled: an empty primary is fenced while recoveries are disabl
 	fails_over_to($c, 'b');
 };
 
+scenario 'second-hang: a hang after a failback does not wait for the pause between reconnect checks', [], sub {
+	my ($c) = @_;
+	drain($c, qw(b c));
+	$c->run('freeze a; await-failover; start a; polls 2; rejoin a; polls 2; switchover a; acknowledge; polls 1');
+	is($c->recorded_primary, 'a', 'the failback succeeds');
+	$c->run('freeze a');
+	ok($c->eventually(sub { $c->recorded_primary ne 'a' }, 18), 'a is replaced again');
+};
+
 done_testing();

@@ -12,7 +12,6 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/released-replica-returns.actions %D%/lists/stranded-relay-log.actions \
 	%D%/lists/promoted-after-backup.actions \
 	%D%/lists/copy-at-primary-address.actions \
-	%D%/lists/hangs-in-two-tenures.actions \
 	%D%/lists/forgotten-primary.actions %D%/lists/restored-with-source.actions \
 	%D%/lists/empty-after-restore.actions %D%/lists/partition-heals.actions
 dist_check_SCRIPTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/real.t %D%/sim.t

@@ -239,8 +239,8 @@ sub faults {
 sub clone {
 	my $j = Jobs->new('mysql', nodes => 3, drawing => 'a > b c d');
 	$j->supervise;
-	# MySQL sends the first tens of mebibytes faster than its limit.
-	add_ballast($j->topology, 60);
+	# MySQL applies its limit only after 0.1 s, in which it can copy 150 MiB.
+	add_ballast($j->topology, 300);
 	kill_during_clone($j, $_) for qw(recipient donor primary);
 	my $id = begin_rebuild($j, 'd', '?bandwidth=5');
 	ok(defined await_bytes($j, $id)->{Progress}{RemainingSeconds}, 'a clone shows its progress');
