@@ -419,9 +419,12 @@ static void
 add_no_candidate(struct status *s)
 {
 	bool primary_runs = s->primary != NULL && s->primary->reachable;
-	struct forecast_concern *c = status_add(s, CONCERN_NO_CANDIDATE,
-	    KEY_NONE, "", "No failover %s possible: %s",
-	    primary_runs ? "would be" : "is", s->f->refusal);
+	struct forecast_concern *c =
+	    status_add(s, CONCERN_NO_CANDIDATE, KEY_NONE, "",
+		primary_runs ? "No failover would be possible. If the primary "
+			       "failed, the error would be \"%s\""
+			     : "No failover is possible: %s",
+		s->f->refusal);
 
 	if (!primary_runs)
 		return;

@@ -36,7 +36,9 @@ export function planBody(plan) {
 		plan.Loss ?
 			el("p", { class: "note bad" },
 				`Transactions that would be ${
-					rebuilds ? "removed from the server" : "lost"}: ${plan.Loss}`) :
+					rebuilds ? "removed from the server" : "lost"}: ${plan.Loss}${
+					rebuilds && plan.Loss.includes(" to ") ?
+						". A MariaDB range can be wider than the transactions in it; the rebuild counts them." : ""}`) :
 			plan.LossUnknown &&
 				el("p", { class: "note warn" },
 					`Data loss is unknown: ${plan.LossUnknown}`),
