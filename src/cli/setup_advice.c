@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/digest.h"
 #include "base/json.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -242,6 +243,21 @@ warn_of_replication(struct setup *s, const struct setup_server *server)
 					    : "MASTER_AUTO_POSITION = 1");
 }
 
+/* A stock server without replicas may become a primary or a replica. */
+static void
+new_server_options(
+    struct setup *s, const struct setup_server *server, struct buf *out)
+{
+	uint64_t digest = digest_str(DIGEST_START, setup_name(s, server->key));
+
+	text_line(out, "# server_id must differ between all servers");
+	text_line(
+	    out, "server_id = %u", (unsigned)(2 + digest % (INT32_MAX - 2)));
+	text_line(out, "# After the restart, run SET GLOBAL read_only = OFF on "
+		       "the primary only");
+	text_line(out, "read_only = ON");
+}
+
 void
 setup_options(
     struct setup *s, const struct setup_server *server, struct buf *out)
@@ -261,6 +277,8 @@ setup_options(
 	/* The option file of the primary cannot be read through SQL. */
 	if (server != s->primary)
 		require_option(server, "", "read_only", "ON", out);
+	else if (s->servers == 1 && setup_has_value(server, "server_id", "1"))
+		new_server_options(s, server, out);
 	semi_sync_options(s, server, out);
 	if (!server->is_mariadb &&
 	    version_at_least(server->version, 8, 0, 17) &&

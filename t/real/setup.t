@@ -37,6 +37,14 @@ my @hosts = map { $_->[0] } $t->sql('a', q{SELECT host FROM mysql.user WHERE use
 $t->sql('a', "DROP USER 'orchestrator'\@'$_'") for @hosts;
 Topology::wait_for('the replicas', sub { my $p = positions(); $p->[0] eq $p->[1] && $p->[0] eq $p->[2] });
 
+{
+	my $new = Topology->new('x', flavour => $flavour);
+	$new->sql('x', 'SET GLOBAL server_id = 1');
+	like(Topology::output(Daemon::binary(), 'setup', $new->addr('x'), '-user', $Topology::ADMIN),
+	    qr/^server_id = (?!1\n)\d+\n.*^read_only = ON$/ms,
+	    'a stock server gets a server_id and read_only');
+}
+
 my $before = positions();
 my $report = setup('b');
 like($report, qr/^\Q${\ $t->addr('a') }\E .* primary$/m, 'from a replica, it finds the primary');
