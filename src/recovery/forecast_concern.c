@@ -270,6 +270,22 @@ look_threads(struct view *v)
 		    forecast_command(v->f, "rebuild", in->key));
 }
 
+/* Only the operator knows which of the two remedies applies. */
+static void
+add_errant(struct view *v)
+{
+	const struct instance *in = v->in;
+	struct forecast_concern *c = ADD(v, ERRANT, "",
+	    "has errant transactions: %.400s", in->gtid_errant);
+
+	c->cure = c->fix = arena_printf(&v->f->arena, "If the transactions "
+	    "changed data, save them and replace the replica's data: %s. Only "
+	    "if they did not, reconcile the GTIDs: %s",
+	    forecast_command(v->f, "rebuild", in->key),
+	    forecast_command(v->f, in->supports_oracle_gtid ?
+		"gtid-errant-inject-empty" : "gtid-errant-reset-master", in->key));
+}
+
 static void
 look_replica(struct view *v)
 {
@@ -287,13 +303,7 @@ look_replica(struct view *v)
 		    "and restart the server", setting), "has %s=OFF", setting);
 	/* Transactions from another channel only look errant. */
 	if (in->gtid_errant[0] != '\0')
-		ADD(v, ERRANT, forecast_command(v->f, in->supports_oracle_gtid ?
-		    "gtid-errant-inject-empty" : "gtid-errant-reset-master", in->key),
-		    "has errant transactions: %.400s", in->gtid_errant)
-		    ->fix = arena_printf(&v->f->arena, "If the transactions changed "
-		    "data, save them and replace the replica's data: %s. Only if "
-		    "they did not, reconcile the GTIDs",
-		    forecast_command(v->f, "rebuild", in->key));
+		add_errant(v);
 	if (in->offline_mode)
 		ADD(v, OFFLINE, "SET GLOBAL offline_mode = OFF",
 		    "has offline_mode=ON");

@@ -349,6 +349,8 @@ why_no_ack(const struct review *v, const struct member *m,
 		return arena_strdup(a, err.text);
 	if (forecast_uncontrollable(v->w, m, a) != NULL)
 		return forecast_uncontrollable(v->w, m, a);
+	if (is_lost(v, m) && in->gtid_errant[0] != '\0')
+		return "it has errant transactions, and could not follow";
 	/* A replica that is lost only for its position is rejoined at once. */
 	if (is_lost(v, m) &&
 	    (may_replicate(v->w, m, successor, NULL, &err) != ERR_NONE ||

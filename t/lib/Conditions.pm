@@ -141,7 +141,11 @@ my @REAL = (
 		$t->{lock} = $t->session('c', 'LOCK TABLES lagging.t READ');
 		$t->sql('a', 'SET timestamp = UNIX_TIMESTAMP() - 100; INSERT INTO lagging.t VALUES (1)');
 	}, by_hand => sub { syswrite $_[0]{lock}, "UNLOCK TABLES;\n" } },
-	'errant-transactions' => { make => sql_on('c', 'CREATE DATABASE errant') },
+	'errant-transactions' => { make => sql_on('c', 'CREATE DATABASE errant'), by_hand => sub {
+		my ($t, $d) = @_;
+		my $command = $t->sql('c', 'SELECT @@version') =~ /MariaDB/ ? 'reset-master' : 'inject-empty';
+		$d->client('-c', "gtid-errant-$command", '-i', $t->addr('c'));
+	} },
 	'semi-sync-inactive' => { make => sub {
 		my ($t) = @_;
 		set_semi_sync($t, '______\_timeout' => 1);

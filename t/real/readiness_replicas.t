@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Replicas that replicate, but could not keep commits flowing and durable after a
-# promotion: one that a backup has locked, and one without the semi-sync source plugin.
+# promotion: one that a backup has locked, one without the semi-sync source plugin, and
+# one with an errant transaction.
 use strict;
 use warnings;
 use lib "$ENV{top_srcdir}/t/lib";
@@ -42,6 +43,17 @@ sub run_advice {
 	my $command = condition($code, $name)->{Command};
 	Query::rows($t->socket($name), $command);
 	return soon("$code clears: $command", sub { $d->get('/api/refresh/' . path($name)); !condition($code, $name) });
+}
+
+sub errant_replica {
+	my $replica = 'read_only=1,rpl_semi_sync_master_enabled=0';
+	$t = Topology->new("a > b[$replica] c[$replica]", flavour => 'mariadb', semisync => 1,
+	    rpl_semi_sync_master_timeout => $FOREVER);
+	start_daemon(MySQLReplicationUser => $Topology::REPL_USER, MySQLReplicationPassword => $Topology::REPL_PASSWORD);
+	soon('the verdict is yes', sub { verdict =~ /^yes/ });
+	$t->sql('c', 'CREATE DATABASE errant');
+	soon('the only other replica could not acknowledge', sub { verdict =~ /^NO .*would not resume.*errant/ });
+	return is(condition('errant-transactions', 'c')->{Command}, q{}, 'no ready command hides the changed data');
 }
 
 sub backup_lock {
@@ -126,4 +138,8 @@ for my $flavour (@ARGV ? @ARGV : sort keys %case) {
 		undef $t;
 	};
 }
+subtest 'errant transaction' => sub {
+	plan skip_all => Topology->missing('mariadb') if Topology->missing('mariadb');
+	errant_replica();
+};
 done_testing();
