@@ -51,6 +51,10 @@ sub errant_replica {
 	    rpl_semi_sync_master_timeout => $FOREVER);
 	start_daemon(MySQLReplicationUser => $Topology::REPL_USER, MySQLReplicationPassword => $Topology::REPL_PASSWORD);
 	soon('the verdict is yes', sub { verdict =~ /^yes/ });
+	$t->sql($_, 'SET GLOBAL gtid_strict_mode = 1') for qw(a b c);
+	$t->sql('c', 'STOP SLAVE; CHANGE MASTER TO MASTER_USE_GTID = current_pos; START SLAVE');
+	$t->sql('a', 'CREATE DATABASE shop');
+	Topology::wait_for('c to apply it', sub { $t->sql('c', q{SHOW DATABASES LIKE 'shop'}) });
 	$t->sql('c', 'CREATE DATABASE errant');
 	soon('the only other replica could not acknowledge', sub { verdict =~ /^NO .*would not resume.*errant/ });
 	return is(condition('errant-transactions', 'c')->{Command}, q{}, 'no ready command hides the changed data');
