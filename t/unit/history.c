@@ -91,6 +91,26 @@ test_algebra(struct arena *a)
 	    "histories that do not compare prove nothing");
 }
 
+static void
+test_narrow_gap(struct arena *a)
+{
+	struct instance source, former;
+	struct history_gap gap;
+
+	instance_init(&source);
+	instance_init(&former);
+	source.server_id = 1;
+	source.mariadb_binlog_pos = "0-1-104";
+	source.mariadb_slave_pos = "0-2-103";
+	former.server_id = 2;
+	former.mariadb_binlog_pos = "0-2-103";
+	former.mariadb_slave_pos = "0-1-82";
+	gap = history_missing(
+	    history_committed(&source, a), history_received(&former, a), a);
+	is_str(history_narrow_gap(gap, &source, &former, a).text, "0-1-104",
+	    "a former primary does not lack the numbers that it used");
+}
+
 int
 main(void)
 {
@@ -110,6 +130,7 @@ main(void)
 		    rows[i].what);
 	}
 	test_algebra(&a);
+	test_narrow_gap(&a);
 	arena_fini(&a);
 	return tap_done();
 }

@@ -494,6 +494,7 @@ check_was_receiving(const struct failover *f, const struct succession *s,
 	    history_received(best, a), a);
 	if (gap.count == 0)
 		return ERR_NONE;
+	gap = history_narrow_gap(gap, f->old->in, best, a);
 	return err_set(m->err, ERR_INVALID, "no eligible replica was receiving "
 	    "from %s, and %s lacks %llu of its transactions (%.100s). Start the "
 	    "primary or repair replication, or accept the loss with "

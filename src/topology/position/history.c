@@ -290,6 +290,20 @@ history_without_origin(struct history h, const char *identity, struct arena *a)
 /* ---- comparison ---- */
 
 struct history_gap
+history_narrow_gap(struct history_gap gap, const struct instance *source,
+    const struct instance *replica, struct arena *a)
+{
+	struct history has = history_received(replica, a);
+	struct history_gap narrow;
+
+	if (!history_contains(history_executed(source, a), has))
+		return gap;
+	has.server_id = 0;
+	narrow = history_missing(history_committed(source, a), has, a);
+	return narrow.count > 0 ? narrow : gap;
+}
+
+struct history_gap
 history_missing(struct history wanted, struct history has, struct arena *a)
 {
 	struct history_gap gap = { .text = "" };

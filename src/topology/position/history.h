@@ -99,4 +99,12 @@ bool history_lacks(struct history has, struct history wanted);
 enum history_order history_compare(
     const struct instance *x, const struct instance *y, struct arena *a);
 
+/*
+ * For messages. A MariaDB replica that was the primary before its source does
+ * not lack the sequence numbers that it used itself.
+ */
+struct history_gap
+history_narrow_gap(struct history_gap gap, const struct instance *source,
+    const struct instance *replica, struct arena *a);
+
 #endif
