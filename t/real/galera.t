@@ -64,7 +64,8 @@ sub start_node {
 	@{ $t->node($name) }{ keys %options } = values %options;
 	$t->start($name);
 	return soon("$name is synced", sub {
-		($t->sql($name, q{SHOW STATUS LIKE 'wsrep_local_state'}))[0][1] == 4;
+		my %status = map { @{$_} } $t->sql($name, q{SHOW STATUS LIKE 'wsrep%'});
+		return $status{wsrep_local_state} == 4 && $status{wsrep_ready} eq 'ON';
 	});
 }
 
@@ -79,6 +80,7 @@ start_node('b', 2);
 start_node('a', 1, 'b');
 $t->replicate('d', 'a');
 $t->sql('b', 'CREATE DATABASE shop; CREATE TABLE shop.orders (id INT PRIMARY KEY)');
+soon('a has the table', sub { rows_on('a') == 0 });
 $t->sql($_->[0], "INSERT INTO shop.orders VALUES ($_->[1])") for [ a => 1 ], [ b => 2 ];
 soon('d has the rows of both nodes', sub { rows_on('d') == 2 });
 

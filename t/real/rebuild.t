@@ -31,6 +31,8 @@ sub test_errant_replica {
 	$j->write_errant('c', 101);
 	$t->sql('c', 'FLUSH BINARY LOGS');
 	$t->sql('a', 'INSERT INTO trial.written VALUES (1, 0)');
+	Topology::wait_for('c to apply the row',
+	    sub { scalar $t->sql('c', 'SELECT COUNT(*) FROM trial.written WHERE id = 1') });
 	$j->write_errant('c', 102);
 	my @errant = (101, 102);
 	if ($flavour eq 'mysql' && Topology::version('mysql') > 8) {

@@ -157,7 +157,7 @@ for my $release (Upgrade::releases()) {
 subtest 'new raft group' => sub {
 	my $g = Group->new(3);
 	$g->whole(3);
-	is(feature_level($g->leader)->{Active}, 3, 'the group starts at level 3');
+	reaches_level(3, $g->nodes);
 };
 
 done_testing;
