@@ -15,7 +15,6 @@
 
 enum {
 	FIRST_EVENT = 4,
-	DUMP_NON_BLOCKING = 1,
 	DUMP_ANNOTATIONS = 2,
 	PACKET_END = 0xfe,
 };
@@ -68,13 +67,17 @@ binlog_dump(struct st_mysql *m, const char *file, bool mariadb,
 	request = mariadb_rpl_init(m);
 	if (request == NULL)
 		return fail(m, err);
-	/* With server id 0, the dump does not replace that of a replica. */
+	/*
+	 * With server id 0, the dump ends at the end of the logs, and does not
+	 * disconnect another dump. The non-blocking flag must not be set: the
+	 * library would then send server id 1.
+	 */
 	mariadb_rpl_optionsv(request, MARIADB_RPL_FILENAME, file, strlen(file));
 	mariadb_rpl_optionsv(
 	    request, MARIADB_RPL_START, (unsigned long)FIRST_EVENT);
 	mariadb_rpl_optionsv(request, MARIADB_RPL_SERVER_ID, 0U);
 	mariadb_rpl_optionsv(request, MARIADB_RPL_FLAGS,
-	    (unsigned)(DUMP_NON_BLOCKING | (mariadb ? DUMP_ANNOTATIONS : 0)));
+	    (unsigned)(mariadb ? DUMP_ANNOTATIONS : 0));
 	code = mariadb_rpl_open(request) != 0 ? fail(m, err)
 					      : read_events(m, fn, arg, err);
 	mariadb_rpl_close(request);
