@@ -65,6 +65,13 @@ struct job_result {
 /* With this exit status, RebuildProcesses report that they changed nothing. */
 enum { JOB_EXIT_UNCHANGED = 3 };
 
+/* The next action if a rebuild needs RebuildProcesses, and that key is empty.
+ */
+#define JOB_HOOK_ADVICE                                                       \
+	"Set RebuildProcesses to a program that copies the data, and reload " \
+	"the configuration. For MariaDB, use "                                \
+	"/usr/share/orchestrator/hooks/rebuild-mariadb-backup"
+
 struct job_input {
 	const struct control_job *job; /* id 0: it is only requested */
 	const struct control_cluster_record *record; /* NULL: it is gone */

@@ -157,6 +157,22 @@ job_step_catch_up(struct turn *t)
 	}
 }
 
+static const char *
+thread_text(enum thread_state state)
+{
+	if (state == THREAD_RUNNING)
+		return "running";
+	return state == THREAD_OTHER ? "connecting" : "stopped";
+}
+
+static const char *
+threads_text(const struct turn *t)
+{
+	return arena_printf(t->a, " (I/O thread %s, SQL thread %s)",
+	    thread_text(t->server->in->io_state),
+	    thread_text(t->server->in->sql_state));
+}
+
 void
 job_step_restore(struct turn *t)
 {
@@ -172,7 +188,8 @@ job_step_restore(struct turn *t)
 		turn_fail(t, "%s", error);
 	else if ((last->what != NULL && cause[0] != '\0') ||
 		 wall_sub(t->w->now, t->job->step_began).us > RESTORE_LIMIT.us)
-		turn_fail(t, "%s. %s is not replicating%s%s", error, t->name,
+		turn_fail(t, "%s. %s is not replicating%s%s%s", error, t->name,
+		    reachable ? threads_text(t) : "",
 		    cause[0] != '\0' ? ": " : "", cause);
 	else if (last->what == NULL && turn_reachable(t) && turn_may_act(t))
 		start_replication(t);

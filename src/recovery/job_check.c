@@ -513,7 +513,7 @@ rebuild_check(struct turn *t)
 		return turn_fail(t,
 		    "%s is the primary of its cluster, and is never rebuilt. "
 		    "For a new, empty server, name the cluster that it is to "
-		    "join by a donor: -d HOST:PORT",
+		    "join by a donor: --from HOST:PORT",
 		    t->name);
 	if (!turn_may_act(t) || !turn_reachable(t) ||
 	    !turn_has_report(t, REPORT_SERVER) ||
@@ -523,8 +523,7 @@ rebuild_check(struct turn *t)
 	if (VIOLATED("hook", t->job->by_hook && !t->in->policy.rebuild_hook))
 		return turn_fail(t,
 		    "%s (%s) is rebuilt by a hook, and RebuildProcesses is "
-		    "empty. Set it to a program that copies the data, and "
-		    "reload the configuration",
+		    "empty. " JOB_HOOK_ADVICE,
 		    t->name, t->server->in->version);
 	return check_server(t) && turn_can_spare(t, t->server) &&
 	       check_donor(t) && (t->job->by_hook || check_clone(t)) &&

@@ -23,15 +23,28 @@ method_name(const struct control_job *job)
 	return job->by_hook ? "hook" : "clone";
 }
 
+/* The stored alias, else the cluster name; the id of a forgotten cluster. */
 static const char *
-title(const struct control_job *job, struct arena *a)
+cluster_label(const struct control *c, uint64_t id, struct arena *a)
+{
+	const struct control_cluster_record *r = record_by_id(c, id);
+	const char *alias;
+
+	if (r == NULL)
+		return arena_printf(a, "id:%" PRIu64, id);
+	alias = control_alias_override(c, r->name);
+	return alias != NULL ? alias : r->name;
+}
+
+static const char *
+title(const struct control *c, const struct control_job *job, struct arena *a)
 {
 	char server[KEY_TEXT_MAX];
 
 	key_text(job->server, server);
 	if (job->kind == JOB_ROLLING_RESTART)
-		return arena_printf(
-		    a, "rolling restart of cluster id:%" PRIu64, job->cluster);
+		return arena_printf(a, "rolling restart of cluster %s",
+		    cluster_label(c, job->cluster, a));
 	if (job->kind == JOB_SWITCHOVER)
 		return arena_printf(a, "switchover from %s%s%s", server,
 		    job->other[0] != '\0' ? " to " : "", job->other);
@@ -66,7 +79,7 @@ job_summary(const struct control *c, const struct control_job *job,
     const struct job_progress *progress, struct arena *a)
 {
 	const char *text = arena_printf(a, "Job %" PRIu64 " %s: %s", job->id,
-	    job_state_name(job->state), title(job, a));
+	    job_state_name(job->state), title(c, job, a));
 	char server[KEY_TEXT_MAX];
 
 	if (job->state > JOB_RUNNING)
@@ -293,7 +306,7 @@ job_plan_words(
 	struct outline o;
 
 	outline(&o, in, d);
-	buf_printf(out, "%s\n", title(&d->job, in->arena));
+	buf_printf(out, "%s\n", title(o.t.c, &d->job, in->arena));
 	for (size_t i = 0; i < o.n; i++)
 		buf_printf(out, "%2zu. %s: %s%s%s\n", i + 1, o.at[i].server,
 		    o.at[i].step->does, o.at[i].detail[0] != '\0' ? ": " : "",
@@ -337,7 +350,7 @@ job_plan_json(
 	outline(&o, in, d);
 	json_obj(w);
 	json_kstr(w, "Operation", job_kind_name(d->job.kind));
-	json_kstr(w, "Title", title(&d->job, in->arena));
+	json_kstr(w, "Title", title(o.t.c, &d->job, in->arena));
 	json_kstr(w, "Method", method_name(&d->job));
 	add_empty_list(w, "Servers");
 	json_key(w, "Steps");

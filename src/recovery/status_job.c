@@ -119,5 +119,5 @@ status_check_rebuild(struct status *s)
 		add_unready(s, KEY_NONE,
 		    "MariaDB and MySQL 5.7 are rebuilt by a hook, and "
 		    "RebuildProcesses is empty",
-		    "Set RebuildProcesses, and reload the configuration");
+		    JOB_HOOK_ADVICE);
 }

@@ -213,6 +213,7 @@ subtest 'help' => sub {
 	cmp_ok(scalar(() = $examples =~ /^  orchestrator-client /mg), '>', 140, 'each command has an example');
 	is($accepted->{text}, q{}, 'which is accepted');
 	is(client('-c relocate -h')->{text}, client('help relocate')->{text}, '-h with a command');
+	unlike(client('help rebuild')->{text}, qr/[\s[]-d\b/, 'the donor is always called --from');
 	like(client('help recovery')->{text}, qr/\AFailover and switchover:\n  recover /, 'a topic');
 	my ($version) = shell("cat $top/configure.ac")->{text} =~ /AC_INIT\(\[orchestrator\], \[(.*?)\]/;
 	is(client('--version')->{text}, "$version\n", '--version');

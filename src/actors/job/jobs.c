@@ -15,6 +15,7 @@
 #include "actors/failure.h"
 #include "actors/job/jobs_state.h"
 #include "actors/job/worker.h"
+#include "actors/operation/moves.h"
 #include "actors/world_board.h"
 #include "base/mem.h"
 #include "recovery/hook.h"
@@ -539,6 +540,22 @@ begin_cycle(struct jobs *self, struct ctx *ctx, struct run *run)
 
 /* ---- answers ---- */
 
+/*
+ * The error of an operation, without the remark that all changes were rolled
+ * back. In the error of a job, that would seem to include its earlier steps.
+ */
+static const char *
+operation_error(const struct msg_move_ran *ran)
+{
+	struct pcur tracks = move_tracks(ran->tracks);
+	struct move_track first;
+
+	return move_track_next(&tracks, &first) && first.end == TRACK_FAILED &&
+		       first.undone
+		   ? first.why
+		   : ran->error;
+}
+
 static void
 take_result(struct job_result *r, const struct msg *m)
 {
@@ -550,7 +567,7 @@ take_result(struct job_result *r, const struct msg *m)
 		error = as_control_ran(m)->error;
 	} else if (m->type == MSG_move_ran) {
 		code = as_move_ran(m)->code;
-		error = as_move_ran(m)->error;
+		error = operation_error(as_move_ran(m));
 	} else if (m->type == MSG_worker_done) {
 		code = as_worker_done(m)->code;
 		error = as_worker_done(m)->error;
