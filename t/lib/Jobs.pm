@@ -56,6 +56,7 @@ sub new {
 	    . "CREATE USER app IDENTIFIED BY 'app-password'; CREATE DATABASE trial;"
 	    . 'GRANT SELECT, INSERT ON trial.* TO app;'
 	    . 'CREATE TABLE trial.written (id BIGINT PRIMARY KEY, server INT)');
+	$self->await_table('written');
 	my %config = (DiscoverySeeds => [ map { $t->addr($_) } $t->names ],
 	    RecoverMasterClusterFilters => ['*'], RecoveryPeriodBlockSeconds => 1,
 	    RestartDrainSeconds => 0,
@@ -80,6 +81,16 @@ sub with_hooks {
 sub topology { my ($self) = @_; return $self->{t} }
 sub group { my ($self) = @_; return $self->{group} }
 sub daemon { my ($self) = @_; return $self->{d} || $self->{group}->leader }
+
+# Kills the daemon, and waits until the new process has probed every server.
+sub restart_daemon {
+	my ($self) = @_;
+	$self->daemon->kill;
+	$self->daemon->start;
+	Topology::wait_for("a probe of $_", sub { $self->api("refresh/{$_}")->{Code} eq 'OK' })
+	    for $self->{t}->names;
+	return;
+}
 
 sub backup_hook {
 	my ($self) = @_;
@@ -194,12 +205,17 @@ sub condition {
 	return $found;
 }
 
+sub await_condition {
+	my ($self, $code) = @_;
+	return Topology::wait_for("the condition $code", sub { $self->condition($code) });
+}
+
 sub primary {
 	my ($self) = @_;
 	return $self->name_of($self->state_of_cluster->{Primary});
 }
 
-# All servers of the cluster replicate, and no job runs.
+# All servers of the cluster replicate, with semi-sync if it is enabled, and no job runs.
 sub await_healthy {
 	my ($self) = @_;
 	my $count = 1 + @{ $self->{t}{edge} };
@@ -210,7 +226,8 @@ sub await_healthy {
 			return ref $all eq 'ARRAY'
 			    && $count - 1 == grep({ $_->{Role} eq 'replica' } @$members)
 			    && $count - 1 == grep({ $_->{IsLastCheckValid}
-				&& $_->{Slave_IO_Running} && $_->{Slave_SQL_Running} } @$all)
+				&& $_->{Slave_IO_Running} && $_->{Slave_SQL_Running}
+				&& ($_->{SemiSyncReplicaStatus} || !$_->{SemiSyncReplicaEnabled}) } @$all)
 			    && grep({ $_->{IsLastCheckValid} && !$_->{ReadOnly} } @$all)
 			    && !grep { $_->{State} eq 'running' } @{ $self->api('jobs') };
 		});
@@ -230,6 +247,18 @@ sub await_evidence {
 }
 
 # ---- data ----
+
+# Waits until every replica has that table of "trial", with at least that many rows.
+sub await_table {
+	my ($self, $table, $rows) = @_;
+	my $t = $self->{t};
+	for my $name (map { @$_ } @{ $t->{edge} }) {
+		Topology::wait_for("trial.$table on $name", sub {
+			return (eval { $t->sql($name, "SELECT COUNT(*) FROM trial.$table") } // -1) >= ($rows // 0);
+		});
+	}
+	return;
+}
 
 sub ballast {
 	my ($mebibytes) = @_;

@@ -32,11 +32,14 @@ my $net = Net->new;
 
 # ---- clients ----
 
+# The command that runs clients on a host of their own; empty for that of the daemon.
+my @client_host;
+
 sub start_clients {
 	my ($t, @addresses) = @_;
 	my $file = $t->dir . '/written';
 	unlink $file;
-	Helper::start($t, 'writer', Trial::writer(), $file, 'app', 'app-password', 100_000, @addresses);
+	Helper::start($t, 'writer', @client_host, Trial::writer(), $file, 'app', 'app-password', 100_000, @addresses);
 	Topology::wait_for('rows', sub { acknowledged($t) > 20 });
 	return;
 }
@@ -84,13 +87,20 @@ sub rounds {
 	$faults[0][2] = sub { } if $flavour eq 'mysql';
 	$faults[0][1] = sub { $j->without_supervisor($_[0], sub { $t->kill($_[0]) }) }
 	    if $flavour eq 'mysql';
+	# A hung server counts the connections that clients abandon against their host
+	# (max_connect_errors), and would then refuse the daemon too.
+	@client_host = Net->within(($net->place('clients'))[2]);
 	my ($rounds, $rebuilds) = ($argument // 20, 0);
 	for my $round (1 .. $rounds) {
 		my ($name, $harm, $heal) = @{ $faults[ $round % @faults ] };
 		my $old = $j->primary;
 		start_clients($t, map { ($t->addr($_)) x 4 } $t->names);
+		my ($began, $logged) = (time, length $j->daemon->log);
 		$harm->($old);
 		Topology::wait_for('a failover', sub { $j->primary ne $old });
+		my $seconds = sprintf '%.1f', time - $began;
+		cmp_ok($seconds, '<', 20, "$round, $name: the failover takes $seconds s")
+		    or diag substr $j->daemon->log, $logged;
 		$heal->($old);
 		$j->await_healthy;
 		check_data($j, "$round, $name");
@@ -108,7 +118,11 @@ sub rounds {
 
 # ---- faults during a rebuild ----
 
-sub add_ballast { my ($t, $mebibytes) = @_; return $t->sql('a', Jobs::ballast($mebibytes)) }
+sub add_ballast {
+	my ($j, $mebibytes) = @_;
+	$j->topology->sql('a', Jobs::ballast($mebibytes));
+	return $j->await_table('ballast', $mebibytes);
+}
 
 sub await_bytes {
 	my ($j, $id) = @_;
@@ -226,7 +240,7 @@ sub faults {
 	my $j = Jobs->new($flavour, nodes => 3,
 	    drawing => 'a > b c d' . ($flavour eq 'mysql' ? '[innodb_doublewrite=OFF]' : ''));
 	$j->supervise if $flavour eq 'mysql';
-	add_ballast($j->topology, 10);
+	add_ballast($j, 10);
 	for my $victim ($argument // qw(leader donor recipient)) {
 		for my $step (qw(fence compare save prepare copy verify attach catch-up)) {
 			# A short step can be over before the leader is frozen.
@@ -240,7 +254,7 @@ sub clone {
 	my $j = Jobs->new('mysql', nodes => 3, drawing => 'a > b c d');
 	$j->supervise;
 	# MySQL applies its limit only after 0.1 s, in which it can copy 150 MiB.
-	add_ballast($j->topology, 300);
+	add_ballast($j, 300);
 	kill_during_clone($j, $_) for qw(recipient donor primary);
 	my $id = begin_rebuild($j, 'd', '?bandwidth=5');
 	ok(defined await_bytes($j, $id)->{Progress}{RemainingSeconds}, 'a clone shows its progress');
@@ -322,7 +336,7 @@ sub newcomer {
 	my $j = Jobs->new('mysql', drawing => 'a > b c; n[read_only=0]');
 	my $t = $j->topology;
 	$j->supervise;
-	add_ballast($t, 10);
+	add_ballast($j, 10);
 	like($j->api('rebuild/{n}')->{Message}, qr/name the cluster/, 'a new server needs a cluster');
 	my ($grants) = $j->daemon->client('-c', 'rebuild', '-i', $t->addr('n'), '-d', $t->addr('b'))
 	    =~ /lacks REFERENCES.*: (GRANT .*)/;

@@ -27,12 +27,14 @@ sub semi_sync {
 sub test_errant_replica {
 	my ($j, $flavour) = @_;
 	my $t = $j->topology;
-	like($j->api('rebuild/{a}')->{Message}, qr/is the primary/, 'the primary is refused');
+	like($j->api('rebuild/{a}')->{Message}, qr/is the primary.* --from HOST:PORT/, 'the primary is refused');
 	$j->write_errant('c', 101);
 	$t->sql('c', 'FLUSH BINARY LOGS');
 	$t->sql('a', 'INSERT INTO trial.written VALUES (1, 0)');
-	Topology::wait_for('c to apply the row',
-	    sub { scalar $t->sql('c', 'SELECT COUNT(*) FROM trial.written WHERE id = 1') });
+	for my $name (qw(b c)) {
+		Topology::wait_for("$name to apply the row",
+		    sub { scalar $t->sql($name, 'SELECT COUNT(*) FROM trial.written WHERE id = 1') });
+	}
 	$j->write_errant('c', 102);
 	my @errant = (101, 102);
 	if ($flavour eq 'mysql' && Topology::version('mysql') > 8) {
@@ -43,7 +45,7 @@ sub test_errant_replica {
 	like($j->daemon->client('-c', 'rebuild', '-i', $t->addr('c'), '--dry-run'),
 	    qr/Replace all data.*from \Q${\ $t->addr('b') }\E/, 'the dry run names a replica as the donor');
 	is_deeply($j->api('jobs'), [], 'and creates no job');
-	like(Topology::wait_for('the notice', sub { $j->condition('errant-transactions') })->{Fix},
+	like($j->await_condition('errant-transactions')->{Fix},
 	    qr/-c rebuild -i \Q${\ $t->addr('c') }/, 'the status gives the command');
 
 	my $id = $j->request('rebuild/{c}');
@@ -60,6 +62,9 @@ sub test_errant_replica {
 	ok($j->equal_data, 'all servers have the same rows');
 	is(semi_sync($j, 'c'), 'ON AFTER_SYNC 1000000000', 'semi-sync is set as before');
 	is_deeply(saved_rows($j, $id), \@errant, 'the file has exactly the errant rows');
+	like(Topology::read_file($t->node('c')->{log}), qr/binlog_dump to slave_server\(0\)/,
+	    'they were read with server id 0, so that raft nodes do not disconnect each other')
+	    if $flavour eq 'mariadb';
 	is(sha256_hex($j->saved_file($id)), $job->{Saved}{Sha256}, 'and its checksum');
 	ok(!$job->{Saved}{Unacknowledged}, 'it will not expire');
 	like($job->{Summary}, qr/Saved transactions: ${\ scalar @errant} /, 'the summary names the file');
@@ -70,8 +75,8 @@ sub test_errant_replica {
 	$j->daemon->start;
 	like($j->saved_file($id), qr/Unauthorized/, 'the download needs write access');
 	$j->daemon->configure(ReadOnly => JSON::PP::false);
-	$j->daemon->kill;
-	$j->daemon->start;
+	$j->restart_daemon;
+	$j->await_healthy;
 	$j->api("delete-saved-transactions/$id");
 	ok(Topology::wait_for('the deletion', sub { !-e $file }), 'it can be deleted');
 	return;
@@ -81,16 +86,17 @@ sub test_unready {
 	my ($j) = @_;
 	$j->daemon->configure(RebuildProcesses => []);
 	$j->api('reload-configuration');
-	ok(Topology::wait_for('the notice', sub { $j->condition('rebuild-unready') }),
-	    'the status names a missing hook');
+	like($j->await_condition('rebuild-unready')->{Fix}, qr{hooks/rebuild-mariadb-backup},
+	    'the status names the shipped hook if none is set');
+	like($j->api('rebuild/{b}')->{Message}, qr{hooks/rebuild-mariadb-backup}, 'so does the refusal');
 	$j->daemon->configure(RebuildProcesses => ['exit 1']);
 	$j->api('reload-configuration');
 	like($j->await($j->request('rebuild/{b}?force=true'))->{Error}, qr/stays out of service/,
 	    'a hook that fails may have dropped data');
-	ok($j->condition('out-of-service'), 'the status reports the server');
+	ok($j->await_condition('out-of-service'), 'the status reports the server');
 	$j->topology->sql('b', 'START SLAVE');
 	ok(Topology::wait_for('b to be stopped', sub { $j->daemon->log =~ /Stopping replication on/
-	    && !$j->topology->is_replicating('b') }),
+	    && $j->topology->status('b')->{Slave_IO_Running} eq 'No' }),
 	    'it may not acknowledge commits');
 	like($j->api('force-master-takeover/<a>/{b}?dry-run=true')->{Message}, qr/incomplete data/,
 	    'it is not promoted');
@@ -111,6 +117,7 @@ sub test_unsaved {
 	like($j->await($j->request('rebuild/{b}'))->{Error}, qr/larger than RebuildSaveMaxMB/,
 	    'a file above the limit fails the job');
 	ok($t->is_replicating('b'), 'replication is started again') or diag $j->api('jobs')->[0]{Error};
+	$j->await_healthy;
 	$j->daemon->configure(RebuildSaveMaxMB => 1);
 	$j->api('reload-configuration');
 
@@ -126,12 +133,34 @@ sub test_unsaved {
 	    'the row is still there');
 	test_unready($j);
 	is($j->await($j->request('rebuild/{b}?force=true'))->{State}, 'succeeded', 'force discards it');
-	ok(!$j->condition('out-of-service'), 'a rebuild returns the server to service');
+	ok(Topology::wait_for('the condition to end', sub { !$j->condition('out-of-service') }),
+	    'a rebuild returns the server to service');
 	return;
+}
+
+# The job stops an I/O thread that it cannot start again, because the SQL thread fails.
+sub test_broken_replica {
+	my ($j) = @_;
+	my $t = $j->topology;
+	$j->await_healthy;
+	$t->sql('b', 'SET sql_log_bin = 0; INSERT INTO trial.written VALUES (2, 0)');
+	$t->sql('a', 'INSERT INTO trial.written VALUES (2, 0)');
+	Topology::wait_for('the SQL thread to fail', sub { $t->status('b')->{Last_SQL_Errno} });
+	$j->daemon->configure(RebuildProcesses => ['exit 3']);
+	$j->api('reload-configuration');
+	my $error = $j->await($j->request('rebuild/{b}'))->{Error};
+	like($error, qr/is unchanged.*not replicating \(I\/O thread stopped, SQL thread stopped\).*Duplicate entry/,
+	    'a failed job reports the threads that it leaves stopped');
+	is($t->status('b')->{Slave_IO_Running}, 'No', 'as the server does');
+	unlike($error, qr/rolled back/, 'and claims no rollback');
+	$j->daemon->configure(RebuildProcesses => [ $j->backup_hook ]);
+	$j->api('reload-configuration');
+	return is($j->await($j->request('rebuild/{b}'))->{State}, 'succeeded', 'a broken replica is rebuilt');
 }
 
 sub test_automatic {
 	my ($j) = @_;
+	$j->await_healthy;
 	$j->await_evidence;
 	my $old = $j->crash_diverged(301);
 	$j->topology->start($old);
@@ -160,6 +189,7 @@ for my $flavour (@ARGV ? @ARGV : qw(mariadb mysql)) {
 		$j->daemon->configure(RestartProcesses =>
 		    [ $j->topology->dir . '/control start {serverPort}' ]);
 		test_unsaved($j) if $flavour eq 'mariadb';
+		test_broken_replica($j) if $flavour eq 'mariadb';
 		$j->api('reload-configuration');
 		test_automatic($j);
 		note $j->daemon->log if $ENV{ORCHESTRATOR_TEST_LOG};

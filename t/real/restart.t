@@ -33,14 +33,18 @@ $j->api('set-cluster-alias/<a>?alias=shop');
 set_hook('echo {failureClusterAlias} >&2; exit 1');
 like($j->await($j->request('rolling-restart/<a>'))->{Error}, qr/Cannot restart.*status 1.* shop/,
     'the job stops at the first failure of its hook, which knows the cluster');
+like($j->api('jobs')->[0]{Summary}, qr/rolling restart of cluster shop:/, 'the summary names the cluster');
 $j->await_healthy;
 is_deeply($j->api('downtimed'), [], 'and returns the replica to service');
 
-set_hook($flavour eq 'mariadb' ? $j->restart_hook : ());
-$j->supervise if $flavour eq 'mysql';
+# The job cannot end before the hook finds this file, or the supervisor runs.
+my $gate = $t->dir . '/may-restart';
+set_hook($flavour eq 'mariadb' ? "until [ -e $gate ]; do sleep 0.1; done; " . $j->restart_hook : ());
 my %pid = map { $_ => $t->pid($_) } $t->names;
 my $id = $j->request('rolling-restart/<a>/{c}');
 like($j->api('rebuild/{b}')->{Message}, qr/already running/, 'a cluster runs one job');
+Topology::write_file($gate, '');
+$j->supervise if $flavour eq 'mysql';
 my $job = $j->await($id);
 is("$job->{State} $job->{Error}", 'succeeded ', 'a rolling restart succeeds');
 is_deeply([ grep { $pid{$_} == $t->pid($_) } $t->names ], [], 'every server has restarted');
@@ -59,11 +63,11 @@ $j->api('pause-cluster/<a>/dba/work');
 $id = $j->request('schedule-switchover/<a>?duration=3s&at=' . in_seconds(1));
 like($j->await($id)->{Error}, qr/window ended/, 'it fails if the window passes');
 is($j->primary, 'c', 'without a promotion');
-$j->api('resume-cluster/<a>');
 
+# The pause keeps the switchover from beginning before the daemon is killed.
 $id = $j->request('schedule-switchover/<a>/{b}?at=' . in_seconds(2));
-$j->daemon->kill;
-$j->daemon->start;
+$j->restart_daemon;
+$j->api('resume-cluster/<a>');
 is($j->await($id)->{State}, 'succeeded', 'it outlasts a restart of the daemon');
 is($j->primary, 'b', 'and promotes the candidate');
 
