@@ -15,6 +15,7 @@ use JSON::PP ();
 use Topology;
 
 my $JSON = JSON::PP->new->allow_nonref->canonical;
+my $DECODER = eval { require Cpanel::JSON::XS } ? Cpanel::JSON::XS->new->allow_nonref : $JSON;
 my %VERSION = (mariadb => '10.11', mysql => '8.4');
 
 sub program { return ($ENV{top_builddir} // q{.}) . '/t/explore/simulator' }
@@ -192,7 +193,7 @@ sub request {
 sub api {
 	my ($self, $path) = @_;
 	my ($status, $body) = $self->request($path);
-	return ($status == 200, $self->{decoded}{$body} //= eval { $JSON->decode($body) });
+	return ($status == 200, $self->{decoded}{$body} //= eval { $DECODER->decode($body) });
 }
 
 # Translates a command of orchestrator-client to its API path.
