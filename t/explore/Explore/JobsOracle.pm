@@ -40,8 +40,10 @@ sub read_jobs {
 	my ($self) = @_;
 	my $jobs = $self->{c}{daemon_runs} && $self->{c}->api('jobs') or return 0;
 	for my $job (@{$jobs}) {
-		next if ($self->{noted}{ $job->{Id} } // q{}) eq "$job->{State} $job->{Step}";
-		$self->{noted}{ $job->{Id} } = "$job->{State} $job->{Step}";
+		# A rolling restart repeats its steps on each server.
+		my $stage = "$job->{State} $job->{Step} " . $self->{c}->name_of_key($job->{Server});
+		next if ($self->{noted}{ $job->{Id} } // q{}) eq $stage;
+		$self->{noted}{ $job->{Id} } = $stage;
 		$self->{c}->note("  $job->{Summary}");
 		$self->{changed} = $self->{c}->now;
 		$self->on_request('planned') if $self->switches_over($job);
