@@ -188,6 +188,8 @@ sub conflict {
 	$s->await_probes(3);
 	is($s->changes, '', 'no server is changed');
 
+	# If b had all transactions of a, it would be adopted as the source of a.
+	$s->sql('a', q{INSERT INTO shop.orders VALUES (9000, 'only on a')});
 	my ($t, $word) = ($s->topology, $s->is_mysql ? 'SOURCE' : 'MASTER');
 	$s->sql('a', sprintf q{CHANGE %s TO %s_HOST = '%s', %s_PORT = %d},
 	    $s->is_mysql ? 'REPLICATION SOURCE' : 'MASTER', $word, $t->host('b'), $word, $t->port('b'));
