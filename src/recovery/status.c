@@ -507,7 +507,7 @@ summarize(struct status *s)
 		const struct status_member *of = status_find(s, c.server);
 		enum dimension dimension = concern_row(c.what)->dimension;
 
-		if (c.inherent || is_duplicate(&c, of))
+		if (is_duplicate(&c, of))
 			continue;
 		/* An operator has announced the outage of this replica. */
 		if (dimension == DIMENSION_REDUNDANT && of != NULL &&
