@@ -33,6 +33,7 @@ observed_rewind(const struct world *w, const struct control_cluster_record *r)
 	    m->health.rewind->found.us <= t->began.us ||
 	    (t->cause != CAUSE_DISCOVERY && t->cause != CAUSE_ADOPTION &&
 		m->health.rewind->before.us < t->began.us &&
+		server_booted(m).us <= t->began.us &&
 		!server_restarted(m, t->booted)))
 		return NULL;
 	return m->health.rewind;
@@ -154,6 +155,8 @@ find_unrelated(const struct world *w, const struct control_cluster_record *r,
 	const struct control_cluster_tenure *t = record_tenure(w->control, r);
 	const char *own = server_identity(primary->in, a);
 	struct history has = history_executed(primary->in, a);
+	/* A MariaDB position names only the latest writer of each domain. */
+	bool names_all = has.kind != HISTORY_MARIADB || history_is_empty(has);
 
 	if (key_eq(t->predecessor, r->primary) || t->cause == CAUSE_OPERATOR ||
 	    !history_contains(history_of_origin(has, own, a), has))
@@ -163,7 +166,9 @@ find_unrelated(const struct world *w, const struct control_cluster_record *r,
 		struct history kept = history_executed(m->in, a);
 
 		if ((key_eq(m->in->key, t->predecessor) ||
-			is_replica_of(w, r, m)) &&
+			is_replica_of(w, r, m) ||
+			(names_all && t->cause == CAUSE_FAILOVER &&
+			    record_is_left_behind(w->control, m->in->key))) &&
 		    history_lacks(has, kept) &&
 		    history_is_empty(history_common(kept, has, a)))
 			return m;

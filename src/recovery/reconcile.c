@@ -123,7 +123,8 @@ reconcile_result(const struct reconcile_input *in,
 	/* Another operation had the lock. The next attempt waits only for that.
 	 */
 	if (result->code == ERR_EXISTS &&
-	    (a->purpose == FOR_FEWER_ACKS || a->purpose == FOR_MORE_ACKS))
+	    (a->purpose == FOR_FENCE || a->purpose == FOR_FEWER_ACKS ||
+		a->purpose == FOR_MORE_ACKS))
 		return;
 	back_off(a, result->code != ERR_NONE, p.w->now);
 	s = pass_find(&p, result->server);

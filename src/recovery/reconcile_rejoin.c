@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "analysis/rewind.h"
 #include "base/digest.h"
 #include "plan/rules/durability.h"
 #include "recovery/reconcile_pass.h"
@@ -127,12 +128,15 @@ is_unused_replica(struct pass *p, const struct subject *s)
 		   history_executed(s->in, p->arena));
 }
 
-/* A server that still applies a former primary's transactions has no result
- * yet. */
+/*
+ * A server that still applies a former primary's transactions has no result
+ * yet. What a rewound primary lacks is lost data, not divergence.
+ */
 static bool
 can_compare(struct pass *p, const struct subject *s)
 {
 	if (!subject_left_behind(s) || !s->seen || !p->primary.seen ||
+	    rewind_of(p->c, p->primary.key) != NULL ||
 	    (!s->in->read_only && !is_unused_replica(p, s)) ||
 	    (key_valid(p->primary.in->source_key) &&
 		p->record->progress == PROGRESS_PROMOTING))

@@ -278,6 +278,31 @@ empty_without_replicas(struct scene *s)
 }
 
 static void
+wipe_when_recorded(struct stage *st, unsigned n, struct model_server *server)
+{
+	struct scene *s = st->arg;
+
+	(void)n;
+	if (server != s->c ||
+	    !record_has_role(st->store.control, key_of(server), ROLE_PRIMARY))
+		return;
+	st->before_order = NULL;
+	model_detach(server);
+	restart_from(s, server, backup_of(s, "x", NULL), true);
+}
+
+/* Its predecessor is empty too, so only the first primary names the history. */
+static void
+wiped_during_promotion(struct scene *s)
+{
+	scene_fail_over(s);
+	s->st->before_order = wipe_when_recorded;
+	restart_from(s, s->b, backup_of(s, "y", NULL), true);
+	scene_run(s, 60);
+	EXPECT(s, s->st->before_order == NULL && s->c->read_only);
+}
+
+static void
 returns_with_old_source(struct scene *s)
 {
 	const struct model_server *backup = backup_of(s, "x", s->b);
@@ -516,6 +541,9 @@ const struct scenario history_scenarios[] = {
 	    stale_source, "", REOPEN, false },
 	{ "an empty primary is fenced if only a former primary has the data",
 	    empty_without_replicas, "", "", false },
+	{ "a candidate that loses its data during the promotion is not opened",
+	    wiped_during_promotion, "", "\"RecoveryPeriodBlockSeconds\": 1,",
+	    false },
 	{ "a daemon restart does not adopt a detached, read-only pair",
 	    rehearsal, "", "", false },
 	{ "a staging copy is not adopted, even while production is idle",

@@ -7,7 +7,9 @@
 
 #include <inttypes.h>
 
+#include "control/record.h"
 #include "plan/exec/run_impl.h"
+#include "topology/position/history.h"
 
 #define GATE_PAUSE DUR_MS(200)
 /* The step keeps this much of its time for the statement. */
@@ -98,9 +100,27 @@ on_answer(struct lane *l)
 	}
 }
 
+/* The plan was made for the data that the server had at the first probe. */
+static bool
+has_lost_data(struct lane *l)
+{
+	const struct run_server *s = run_server(l->run, l->server);
+
+	return s->was_read &&
+	       server_restarted(&s->now, server_booted(&s->was)) &&
+	       history_lacks(history_executed(s->now.in, &l->arena),
+		   history_executed(s->was.in, &l->arena));
+}
+
 void
 lane_authorize(struct lane *l, lane_fn *then)
 {
+	if (has_lost_data(l)) {
+		lane_fail(l, ERR_DENIED,
+		    "it has restarted during the operation and lacks "
+		    "transactions that it had, so it stays read-only");
+		return;
+	}
 	if (!l->run->world->gated) {
 		then(l);
 		return;

@@ -405,6 +405,12 @@ on_decided(struct lane *l)
 		lane_done(l);
 }
 
+static void
+send_list_again(struct lane *l)
+{
+	list_send_unkept(l, on_list_end);
+}
+
 /* Nobody knows whether it arrived: the server does. */
 static void
 on_looked_for_outcome(struct lane *l)
@@ -428,8 +434,11 @@ on_looked_for_outcome(struct lane *l)
 		l->list_at = 0;
 		if (way->repeat != NULL)
 			way->repeat(l);
+		/* A restart may have lost its data or its semi-sync settings. */
+		else if (lane_step(l)->verb == DO_WRITABLE)
+			lane_authorize(l, send_list_again);
 		else
-			list_send_unkept(l, on_list_end);
+			send_list_again(l);
 		return;
 	}
 	lane_fail(l, l->trouble.code, "%s", l->trouble.text);

@@ -210,7 +210,9 @@ sub observe {
 	my $announced = $self->{announced};
 	if ($announced && $self->is_writable($announced)) {
 		$self->notify(on_routing => $announced);
-		$self->move_clients($announced);
+		$self->{oracle} && $self->{oracle}->predates_restart($announced)
+		    ? delete $self->{announced}
+		    : $self->move_clients($announced);
 	}
 	return $self->notify('on_observation');
 }

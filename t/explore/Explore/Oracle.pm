@@ -417,6 +417,13 @@ sub on_announcement {
 	return;
 }
 
+# Whether an announcement of production was made before its data was replaced.
+sub predates_restart {
+	my ($self, $name) = @_;
+	return $name eq $self->{c}->production && $self->{rewound}{$name}
+	    && $self->age($self->{disturbed}{$name}) < $POLL / 4;
+}
+
 sub on_routing {
 	my ($self, $name) = @_;
 	my $c = $self->{c};
