@@ -14,9 +14,11 @@
  */
 #include "config.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
+#include <unistd.h>
 #include <uthash.h>
 
 #include "actors/classes.h"
@@ -67,6 +69,8 @@ struct job {
 	dur_t limit;
 	size_t at; /* how many were begun */
 	uint32_t child;
+	int lifeline; /* write end of the child's lifeline; 0: none */
+	bool stopped; /* by hooks_stop */
 	mono_t began;
 	uint32_t step; /* the last step's request; 0: answered */
 	bool over;
@@ -180,7 +184,8 @@ add_end(struct buf *b, const struct sys_child *ch, dur_t took)
 
 /* $1 and $2 for those who want them. */
 static uint32_t
-start(const struct job *j, struct ctx *ctx, const char *text, dur_t limit)
+start(const struct job *j, struct ctx *ctx, const char *text, dur_t limit,
+    int lifeline)
 {
 	bool old = j->list->how == OLD_WAY;
 	const char *const argv[] = {
@@ -193,7 +198,7 @@ start(const struct job *j, struct ctx *ctx, const char *text, dur_t limit)
 	arena_init(&a);
 	child = act_exec(ctx, &(struct exec_arg){ .argv = argv,
 	    .envp = hook_environment(&j->values, environ, &a),
-	    .limit = limit, .output_max = OUTPUT_MAX });
+	    .limit = limit, .output_max = OUTPUT_MAX, .lifeline = lifeline });
 	arena_fini(&a);
 	return child;
 }
@@ -206,8 +211,32 @@ let_loose(struct hooks *h, struct ctx *ctx, const struct job *j,
 
 	snprintf(l->name, sizeof l->name, "%s %zu", j->list->key, j->at);
 	l->child = start(j, ctx, text, DUR_S(
-	    j->config->config->post_processes_timeout_seconds + 1));
+	    j->config->config->post_processes_timeout_seconds + 1), 0);
 	HASH_ADD(hh, h->loose, child, sizeof l->child, l);
+}
+
+/*
+ * Returns the read end for the next program; 0 if it gets no lifeline. Only a copy
+ * is interrupted: RestartProcesses may be upgrading packages.
+ */
+static int
+open_lifeline(struct job *j)
+{
+	int end[2];
+
+	if (programs(j) != &j->config->config->rebuild_processes ||
+	    pipe2(end, O_CLOEXEC) != 0)
+		return 0;
+	j->lifeline = end[1];
+	return end[0];
+}
+
+static void
+close_lifeline(struct job *j)
+{
+	if (j->lifeline > 0)
+		close(j->lifeline);
+	j->lifeline = 0;
 }
 
 /* true: it runs, and is waited for. */
@@ -238,7 +267,8 @@ begin_program(struct hooks *h, struct ctx *ctx, struct job *j)
 	if (background)
 		let_loose(h, ctx, j, buf_text(&shell));
 	else
-		j->child = start(j, ctx, buf_text(&shell), j->limit);
+		j->child = start(j, ctx, buf_text(&shell), j->limit,
+		    open_lifeline(j));
 	buf_fini(&whole);
 	buf_fini(&shell);
 	buf_fini(&line);
@@ -255,6 +285,7 @@ free_job(struct hooks *h, struct job *j)
 	while (*at != j)
 		at = &(*at)->next;
 	*at = j->next;
+	close_lifeline(j);
 	shared_unref(j->config);
 	buf_fini(&j->bytes);
 	mem_free(j);
@@ -278,6 +309,11 @@ go_on(struct hooks *h, struct ctx *ctx, struct job *j)
 	bool stop = (j->list->how == HOLDS_UP || j->list->how == OF_JOB) &&
 	    j->err.code != ERR_NONE;
 
+	if (!stop && j->stopped && j->at < programs(j)->count) {
+		err_set(&j->err, ERR_CLOSED, "%s were stopped after %zu of %zu",
+		    j->list->key, j->at, programs(j)->count);
+		stop = true;
+	}
 	while (!stop && j->at < programs(j)->count)
 		if (begin_program(h, ctx, j))
 			return;
@@ -335,6 +371,19 @@ on_hooks_run(struct hooks *h, struct ctx *ctx, const struct msg *m)
 	go_on(h, ctx, j);
 }
 
+static void
+on_hooks_stop(struct hooks *h, struct ctx *ctx, const char *id)
+{
+	for (struct job *j = h->jobs; j != NULL; j = j->next) {
+		if (j->lifeline == 0 || strcmp(j->values.at[HOOK_JOB], id) != 0)
+			continue;
+		act_log(ctx, LOG_NOTICE, "Sending SIGTERM to %s of job %s",
+		    j->list->key, id);
+		j->stopped = true;
+		close_lifeline(j);
+	}
+}
+
 /* ---- ends ---- */
 
 static bool
@@ -375,6 +424,7 @@ on_child(struct hooks *h, struct ctx *ctx, const struct msg *m)
 		j = j->next;
 	assert(j != NULL);
 	j->child = 0;
+	close_lifeline(j);
 	buf_init(&b);
 	buf_printf(&b, "%s %zu ", j->list->key, j->at);
 	add_end(&b, &ch, mono_sub(act_now(ctx), j->began));
@@ -431,6 +481,9 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 {
 	switch (m->type) {
 	case MSG_hooks_run: on_hooks_run(self, ctx, m); break;
+	case MSG_hooks_stop:
+		on_hooks_stop(self, ctx, as_hooks_stop(m)->job);
+		break;
 	case MSG_hooks_drain: on_hooks_drain(self, ctx, m); break;
 	case MSG_hooks_drain_check: check_drain(self, ctx); break;
 	case MSG_control_ran:

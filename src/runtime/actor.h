@@ -206,6 +206,11 @@ struct exec_arg {
 	const char *const *envp; /* complete environment, NULL-ended */
 	dur_t limit;		 /* > 0; then the process group gets KILL */
 	size_t output_max;	 /* bytes of stdout and stderr kept, together */
+	/*
+	 * 0, or the read end of a pipe, which the runtime takes over. The process
+	 * group gets TERM when the write end is closed, also by our own death.
+	 */
+	int lifeline;
 };
 
 /*

@@ -30,6 +30,7 @@ struct child {
 	struct ask ask; /* who started it, under which number */
 	pid_t pid;	/* its group too; 0: not started */
 	int out;	/* stdout and stderr come here; -1: closed */
+	pid_t watcher;	/* of the lifeline; 0: none */
 	bool timed_out;
 	size_t output_max;
 	struct buf output;
@@ -105,7 +106,48 @@ spawn(struct child *ch, const char **argv, const char **envp)
 	return 0;
 }
 
+/*
+ * Starts a member of the child's process group that sends TERM to the group at
+ * the end of the lifeline. Returns 0, or an errno.
+ */
+static int
+start_watcher(struct child *ch, int lifeline)
+{
+	static const char *const argv[] = { "sh", "-c",
+		"read -r line; kill -TERM 0", NULL };
+	posix_spawn_file_actions_t fa;
+	posix_spawnattr_t attr;
+	int error;
+
+	set_attributes(&attr);
+	posix_spawnattr_setpgroup(&attr, ch->pid);
+	posix_spawn_file_actions_init(&fa);
+	posix_spawn_file_actions_adddup2(&fa, lifeline, 0);
+#ifdef HAVE_POSIX_SPAWN_FILE_ACTIONS_ADDCLOSEFROM_NP
+	posix_spawn_file_actions_addclosefrom_np(&fa, 3);
+#endif
+	error = posix_spawn(&ch->watcher, "/bin/sh", &fa, &attr,
+	    (char *const *)(uintptr_t)argv, environ);
+	posix_spawn_file_actions_destroy(&fa);
+	posix_spawnattr_destroy(&attr);
+	if (error != 0)
+		ch->watcher = 0;
+	return error;
+}
+
 /* ---- its end ---- */
+
+/* What the child has left in the background may keep running. */
+static void
+end_watcher(struct child *ch)
+{
+	if (ch->watcher == 0)
+		return;
+	kill(ch->watcher, SIGKILL);
+	while (waitpid(ch->watcher, NULL, 0) < 0 && errno == EINTR)
+		;
+	ch->watcher = 0;
+}
 
 static void
 report(struct child *ch, struct ctx *ctx, int status)
@@ -166,18 +208,23 @@ on_exec(struct child *ch, struct ctx *ctx, const struct msg *m)
 	const char **argv, **envp;
 	struct pcur c;
 	dur_t limit;
-	int error;
+	int error, lifeline;
 
 	pcur_init(&c, m->body.data, m->body.len);
 	pcur_array(&c);
 	limit = DUR_US(pcur_int(&c));
 	ch->output_max = pcur_uint(&c);
+	lifeline = (int)pcur_int(&c);
 	argv = read_words(&c);
 	envp = read_words(&c);
 	assert(pcur_done(&c) && argv[0] != NULL);
 	ch->ask = ask_of(m);
 	act_signal(ctx, SIGCHLD);
 	error = spawn(ch, argv, envp);
+	if (error == 0 && lifeline > 0 && start_watcher(ch, lifeline) != 0)
+		kill(-ch->pid, SIGKILL);
+	if (lifeline > 0)
+		close(lifeline);
 	mem_free(argv);
 	mem_free(envp);
 	if (error != 0) {
@@ -246,6 +293,7 @@ on_ended(struct child *ch, struct ctx *ctx)
 	if (ch->pid == 0 || waitpid(ch->pid, &status, WNOHANG) != ch->pid)
 		return;
 	ch->pid = 0;
+	end_watcher(ch);
 	if (ch->out >= 0 && read_some(ch))
 		discard_output(ch->out);
 	close_output(ch, ctx);
@@ -291,6 +339,7 @@ child_fini(void *self, struct ctx *ctx)
 		while (waitpid(ch->pid, NULL, 0) < 0 && errno == EINTR)
 			;
 	}
+	end_watcher(ch);
 	buf_fini(&ch->output);
 }
 
@@ -326,9 +375,10 @@ child_exec(struct ctx *ctx, const struct exec_arg *arg)
 	struct cell *c;
 
 	assert(arg->limit.us > 0);
-	pack_array(b, 4);
+	pack_array(b, 5);
 	pack_int(b, arg->limit.us);
 	pack_uint(b, arg->output_max);
+	pack_int(b, arg->lifeline);
 	pack_words(b, arg->argv);
 	pack_words(b, arg->envp);
 	c = ctx->draft;

@@ -38,6 +38,9 @@ struct run {
 	mono_t due, members_probed;
 	wall_t step_began; /* of the step that "result" belongs to */
 	struct job_result result;
+	/* Of the running action: whether it is a hook, and why that was
+	 * stopped. */
+	enum { NO_HOOK, HOOK_RUNS, HOOK_CANCELED, HOOK_ABANDONED } hook;
 	bool reported; /* the store that is awaited begins a step, or ends the
 			  job */
 
@@ -465,6 +468,7 @@ decide(struct jobs *self, struct ctx *ctx, struct run *run, struct view *v)
 				d.job.state != was->state;
 		if (d.action != JOB_STORE)
 			run->result = (struct job_result){ .what = d.what };
+		run->hook = d.action == JOB_HOOK ? HOOK_RUNS : NO_HOOK;
 		run->serial = perform(self, ctx, v, &d);
 	}
 }
@@ -629,6 +633,12 @@ on_answer(
 	} else if (run->phase == ACTING || run->phase == SAVING) {
 		take_result(&run->result, m);
 		run->result.at = act_wall(ctx);
+		/* If this node leads again, it repeats the hook as any leader.
+		 */
+		if (run->hook == HOOK_ABANDONED &&
+		    run->result.err.code != ERR_NONE)
+			run->result = (struct job_result){ 0 };
+		run->hook = NO_HOOK;
 		begin_cycle(self, ctx, run);
 	} else {
 		advance(self, ctx, run,
@@ -731,6 +741,25 @@ add_active_jobs(struct jobs *self, const struct control *c)
 	}
 }
 
+/* A copy ends with its job, and with the leadership of this node. */
+static void
+stop_unwanted_hook(struct ctx *ctx, struct run *run, const struct control *c)
+{
+	const struct control_job *job = row_of(run, c);
+	char id[24];
+
+	if (job != NULL && !job->by_hook)
+		return;
+	if (job == NULL || !jobs_may_act(ctx))
+		run->hook = HOOK_ABANDONED;
+	else if (job->canceled_by[0] != '\0')
+		run->hook = HOOK_CANCELED;
+	else
+		return;
+	act_send(
+	    ctx, app_of(ctx)->hooks, hooks_stop, .job = board_key(run->id, id));
+}
+
 static void
 on_jobs_tick(struct jobs *self, struct ctx *ctx)
 {
@@ -746,6 +775,8 @@ on_jobs_tick(struct jobs *self, struct ctx *ctx)
 			drop_run(self, ctx, run);
 		else if (run->phase == IDLE && run->due.us <= act_now(ctx).us)
 			begin_cycle(self, ctx, run);
+		else if (run->hook == HOOK_RUNS && c != NULL)
+			stop_unwanted_hook(ctx, run, c->control);
 	}
 	if (c != NULL && self->next_watch.us <= act_now(ctx).us) {
 		self->next_watch = mono_add(act_now(ctx), TICK_IDLE);

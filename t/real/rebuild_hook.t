@@ -1,0 +1,110 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# How the mariadb-backup hook is limited, canceled and interrupted.
+use strict;
+use warnings;
+use lib "$ENV{top_srcdir}/t/lib";
+use Jobs;
+use Test::More;
+use Time::HiRes qw(time);
+
+my $missing = Daemon->missing || Topology->missing('mariadb');
+$missing ||= 'no pv' if !Topology::find_program('pv');
+$missing ||= 'no mariadb-backup of that version' if !Topology::find_program('mariadb-backup')
+    || Topology::version('mariadb') ne Topology::installed_mariadb();
+plan skip_all => $missing if $missing;
+
+my $j = Jobs->new('mariadb', nodes => 3);
+my $t = $j->topology;
+my $dir = $t->dir;
+my $settings = Topology::read_file("$dir/settings");
+
+# As with ssh, no signal for the hook reaches the commands on the database hosts.
+my $AS_SSH = 'remote() { HOST=$1 setsid -w sh -c "$2"; }';
+
+sub set_functions { return Topology::write_file("$dir/settings", join "\n", $settings, @_) }
+
+sub has_local_table { return 0 + (() = $t->sql('c', q{SHOW TABLES IN trial LIKE 'local'})) }
+
+sub backup_is_locked {
+	return !eval { $t->sql('b', 'SET lock_wait_timeout = 0; BACKUP STAGE START; BACKUP STAGE END'); 1 };
+}
+
+# At 1 MiB/s, the copy outlasts the deadline of every wait.
+sub start_slow_copy {
+	my $id = $j->request('rebuild/{c}/{b}?bandwidth=1');
+	Topology::wait_for('the copy to begin', sub { scalar(() = glob "$dir/c.rebuild/*") });
+	return $id;
+}
+
+sub copy_has_ended {
+	return eval { Topology::wait_for('the end of the copy', sub { !-e "$dir/c.rebuild" && !backup_is_locked() }) };
+}
+
+$t->sql('a', Jobs::ballast(130));
+$j->await_table('ballast', 130);
+$t->sql('c', 'SET sql_log_bin = 0; CREATE TABLE trial.local (id INT)');
+
+for my $transport ('local', 'ssh') {
+	set_functions($transport eq 'ssh' ? $AS_SSH : ());
+	my $id = start_slow_copy();
+	ok(backup_is_locked(), "$transport: the copy holds the backup lock");
+	ok(!$j->condition('replication-stopped'), 'the status does not recommend start-replica');
+	$j->api("cancel-job/$id");
+	like($j->await($id)->{Summary}, qr/canceled:.*Canceled by \w+\. The data of \S+ is unchanged$/,
+	    'a cancellation stops the hook');
+	ok(has_local_table(), 'the data is unchanged');
+	ok(copy_has_ended(), 'the backup lock and the staging directory are gone');
+	$j->await_healthy;
+}
+
+subtest 'another backup of the donor' => sub {
+	my $session = $t->session('b', 'BACKUP STAGE START');
+	like($j->await($j->request('rebuild/{c}/{b}'))->{Error}, qr/holds the backup lock.*is unchanged/,
+	    'is reported');
+	syswrite $session, "BACKUP STAGE END;\n";
+	close $session;
+	$j->await_healthy;
+};
+
+subtest 'a cancellation while the data is replaced' => sub {
+	set_functions("stop_server() { touch $dir/stopping; until [ -e $dir/may-stop ]; do sleep 0.1; done;"
+	    . " $dir/control stop \$1; }");
+	my $began = time;
+	my $id = $j->request('rebuild/{c}/{b}?bandwidth=50');
+	Topology::wait_for('the end of the copy', sub { -e "$dir/stopping" });
+	cmp_ok(time - $began, '>', 130 / 50, 'a copy with a bandwidth limit ends, and takes its time');
+	my $signals = () = $j->daemon->log =~ /Sending SIGTERM/g;
+	$j->api("cancel-job/$id");
+	Topology::wait_for('SIGTERM', sub { $signals < (() = $j->daemon->log =~ /Sending SIGTERM/g) });
+	like($j->daemon->client(@$_), qr/being canceled by/, "$_->[0] shows the pending cancellation")
+	    for [ 'job', $id ], ['status'];
+	Topology::write_file("$dir/may-stop", '');
+	like($j->await($id)->{Summary}, qr/canceled:.*already been replaced/, 'the report is true');
+	ok(!has_local_table(), 'the data is replaced');
+	ok($t->is_replicating('c'), 'the server replicates');
+	$j->await_healthy;
+};
+
+subtest 'the leader is killed' => sub {
+	set_functions($AS_SSH);
+	my $id = start_slow_copy();
+	my $leader = $j->daemon;
+	set_functions($AS_SSH, 'limit_bandwidth() { cat; }', "until [ -e $dir/may-copy ]; do sleep 0.1; done");
+	$leader->kill;
+	ok(copy_has_ended(), 'its hook ends, and releases the backup lock');
+	Topology::write_file("$dir/may-copy", '');
+	my $job = $j->await($id);
+	is("$job->{State} $job->{Error}", 'succeeded ', 'the new leader repeats the copy');
+	$leader->start;
+	$j->await_healthy;
+};
+
+subtest 'a server that does not start' => sub {
+	set_functions();
+	$t->kill('c');
+	like($j->api('rebuild/{c}')->{Message}, qr/If the server cannot start, move its data directory/,
+	    'the refusal has the next action');
+};
+done_testing();
