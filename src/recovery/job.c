@@ -13,6 +13,8 @@
 #include "topology/position/coord.h"
 
 #define REPEAT_PAUSE DUR_S(2)
+/* How long a step with the flag FINISHES may defer a cancellation. */
+#define FINISH_LIMIT DUR_S(30)
 
 const struct job_step job_steps[] = {
 #define STEP(kind, name, function, flags, does) \
@@ -139,6 +141,26 @@ turn_succeed(struct turn *t)
 	end_job(t, JOB_SUCCEEDED);
 }
 
+/* What a rebuild that ends early has done to the data of its server. */
+static const char *
+data_outcome(const struct turn *t)
+{
+	const struct control_job *job = t->job;
+
+	if (job->hold == HOLD_ERASED)
+		return arena_printf(t->a,
+		    "%s stays out of service, because its data may be "
+		    "incomplete. Run: orchestrator-client -c rebuild -i %s",
+		    t->name, t->name);
+	if (strcmp(job->step, "attach") == 0 ||
+	    strcmp(job->step, "catch-up") == 0)
+		return arena_printf(t->a,
+		    "The data of %s has already been replaced by a complete "
+		    "copy of %s",
+		    t->name, job->other);
+	return arena_printf(t->a, "The data of %s is unchanged", t->name);
+}
+
 bool
 turn_fail(struct turn *t, const char *format, ...)
 {
@@ -146,11 +168,9 @@ turn_fail(struct turn *t, const char *format, ...)
 	bool restoring = strcmp(job->step, "restore") == 0;
 
 	FORMAT_ARGUMENTS(job->error, t, format);
-	if (job->id != 0 && job->hold == HOLD_ERASED)
-		job->error = arena_printf(t->a,
-		    "%s. %s stays out of service, because its data may be "
-		    "incomplete. Run: orchestrator-client -c rebuild -i %s",
-		    job->error, t->name, t->name);
+	if (job->id != 0 && job->kind == JOB_REBUILD && !restoring)
+		job->error =
+		    arena_printf(t->a, "%s. %s", job->error, data_outcome(t));
 	if (job->id != 0 && !restoring && job->replicating &&
 	    job->hold != HOLD_NONE && job->hold < HOLD_ERASED &&
 	    t->record != NULL) {
@@ -417,8 +437,8 @@ turn_handed_over(struct turn *t)
 			return true;
 	}
 	return turn_wait(t,
-	    "No other replica has received all transactions that %s may have "
-	    "acknowledged",
+	    "Waiting until another replica has received all transactions that "
+	    "%s may have acknowledged",
 	    t->name);
 }
 
@@ -502,6 +522,10 @@ job_decide(const struct job_input *in, struct job_decision *out)
 	}
 	if (yields_to_failover(&t))
 		return;
+	if ((step->flags & FINISHES) &&
+	    VIOLATED("finishes",
+		wall_sub(t.w->now, in->job->step_began).us < FINISH_LIMIT.us))
+		canceled = false;
 	if (!canceled || (step->flags & OBSERVES))
 		step->run(&t);
 	if (has_moved_on(&t) || (step->flags & HIDDEN))

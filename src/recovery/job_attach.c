@@ -186,6 +186,13 @@ job_step_restore(struct turn *t)
 			    : t->server->in->last_io_error;
 	if (reachable && instance_is_running(t->server->in))
 		turn_fail(t, "%s", error);
+	else if (VIOLATED("failed_restart",
+		     !reachable && t->job->kind == JOB_ROLLING_RESTART &&
+			 t->job->canceled_by[0] == '\0'))
+		turn_fail(t,
+		    "%s. %s is unreachable. Start the server, check that it "
+		    "replicates, and repeat the rolling restart",
+		    error, t->name);
 	else if ((last->what != NULL && cause[0] != '\0') ||
 		 wall_sub(t->w->now, t->job->step_began).us > RESTORE_LIMIT.us)
 		turn_fail(t, "%s. %s is not replicating%s%s%s", error, t->name,

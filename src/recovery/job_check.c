@@ -161,10 +161,15 @@ check_donor(struct turn *t)
 	if (donor != NULL && why_not_donor(t, donor) == NULL)
 		return turn_has_report(t, REPORT_DONOR);
 	if (t->job->named)
-		return turn_wait(t, "%s cannot be the donor: it %s",
+		return turn_wait(t, "%s cannot be the donor: it %s. %s",
 		    t->job->other,
 		    donor != NULL ? why_not_donor(t, donor)
-				  : "is not a member of the cluster");
+				  : "is not a member of the cluster",
+		    t->job->id == 0
+			? "Name another donor with --from"
+			: "The job keeps the donor that --from named. Repair "
+			  "the "
+			  "donor, or cancel the job and run rebuild again");
 	return turn_wait(t, "%s", rebuild_no_donor(t));
 }
 
@@ -222,8 +227,11 @@ check_no_replicas(struct turn *t)
 			replica = t->w->at[i]->in->key;
 	if (!VIOLATED("has_replicas", !key_is_none(replica)))
 		return true;
-	return turn_wait(t, "%s replicates from %s. Relocate it first",
-	    turn_name(t, replica), t->name);
+	return turn_wait(t,
+	    "%s replicates from %s. Relocate it first: orchestrator-client -c "
+	    "relocate-replicas -i %s -d %s",
+	    turn_name(t, replica), t->name, t->name,
+	    turn_name(t, t->record->primary));
 }
 
 static bool
@@ -505,6 +513,21 @@ check_losses(struct turn *t)
 	return true;
 }
 
+static bool
+check_running(struct turn *t)
+{
+	if (!VIOLATED(
+		"running", t->server != NULL && t->server->health.failures > 0))
+		return turn_reachable(t);
+	return turn_wait(t,
+	    "%s is unreachable (%.200s), and a rebuild needs it running. If "
+	    "the "
+	    "server cannot start, move its data directory aside, start it with "
+	    "an empty one, create the topology account there, and run rebuild "
+	    "again. See \"A server that does not start\" in rebuild.md",
+	    t->name, t->server->health.error);
+}
+
 bool
 rebuild_check(struct turn *t)
 {
@@ -515,7 +538,7 @@ rebuild_check(struct turn *t)
 		    "For a new, empty server, name the cluster that it is to "
 		    "join by a donor: --from HOST:PORT",
 		    t->name);
-	if (!turn_may_act(t) || !turn_reachable(t) ||
+	if (!turn_may_act(t) || !check_running(t) ||
 	    !turn_has_report(t, REPORT_SERVER) ||
 	    !turn_has_report(t, REPORT_PRIMARY))
 		return false;

@@ -425,8 +425,8 @@ copy_by_hook(struct turn *t)
 		   server->error == NULL && is_intact(t) &&
 		   strcmp(server->executed, t->job->history) == 0) {
 		keep_data(t);
-		turn_fail(t, "%s. The data of %s is unchanged", hook->err.text,
-		    t->name);
+		if (t->job->canceled_by[0] == '\0')
+			turn_fail(t, "%s", hook->err.text);
 	} else {
 		copy_failed(
 		    t, hook->err.text, hook->exit_status != JOB_EXIT_UNCHANGED);
@@ -486,6 +486,26 @@ note_progress(struct turn *t)
 				      (double)p->bytes);
 }
 
+static void
+await_clone(struct turn *t)
+{
+	const struct member *donor =
+	    world_find(t->w, key_of_text(t->job->other, t->a));
+
+	note_progress(t);
+	if (!VIOLATED(
+		"donor_down", donor != NULL && donor->health.failures > 0)) {
+		turn_wait(t, "Cloning %s from %s", t->name, t->job->other);
+		return;
+	}
+	t->out->progress.remaining_s = -1;
+	turn_wait(t,
+	    "The donor %s is unreachable, and CLONE waits for it "
+	    "(clone_donor_timeout_after_network_failure). Start the donor, or "
+	    "cancel the job and run rebuild again",
+	    t->job->other);
+}
+
 /* Without a supervisor, MySQL exits after a clone. */
 static void
 await_start(struct turn *t)
@@ -516,9 +536,7 @@ clone_not_begun(struct turn *t, const char *error)
 	if (t->job->canceled_by[0] == '\0' && t->job->attempt < COPY_ATTEMPTS)
 		repeat_copy(t, error);
 	else
-		turn_fail(t,
-		    "CLONE failed, and the data of %s is unchanged: %s",
-		    t->name, error);
+		turn_fail(t, "CLONE failed on %s: %s", t->name, error);
 }
 
 /* The result of the statement says little: it is 3707 after a success. */
@@ -553,8 +571,7 @@ copy_by_clone(struct turn *t)
 	} else if (strcmp(s.state, "Completed") == 0) {
 		turn_enter(t, "verify");
 	} else if (strcmp(s.state, "Failed") != 0) {
-		note_progress(t);
-		turn_wait(t, "Cloning %s from %s", t->name, t->job->other);
+		await_clone(t);
 		if (canceled) {
 			turn_statement(t, "KILL QUERY %" PRIu64, s.session);
 			t->out->action = JOB_SQL;

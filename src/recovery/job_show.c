@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "recovery/extra.h"
 #include "recovery/job_turn.h"
 
 #define MEBIBYTE 1048576.0
@@ -53,6 +54,24 @@ title(const struct control *c, const struct control_job *job, struct arena *a)
 	    job->other[0] != '\0' ? " from " : "", job->other);
 }
 
+/* The extra transactions that force has dropped, because the file lacks them.
+ */
+static const char *
+discarded_note(const struct control_job *job,
+    const struct control_saved_file *file, struct arena *a)
+{
+	struct extra extra;
+
+	if (!job->force ||
+	    (job->state != JOB_SUCCEEDED && job->hold < HOLD_ERASED) ||
+	    !extra_parse(&extra, file->gtids, a) || extra.count <= file->count)
+		return "";
+	return arena_printf(a,
+	    ". Transactions discarded without a saved copy (--force): up to "
+	    "%" PRIu64 " of %.200s",
+	    extra.count - file->count, file->gtids);
+}
+
 /* The saved file may be the only copy of acknowledged transactions. */
 static const char *
 saved_note(
@@ -65,10 +84,12 @@ saved_note(
 	file = control_next(&it);
 	if (file == NULL || job->discarded)
 		return "";
+	if (file->count == 0)
+		return discarded_note(job, file, a);
 	return arena_printf(a,
-	    ". Saved transactions: %" PRIu64
+	    "%s. Saved transactions: %" PRIu64
 	    " (%s), at /api/saved-transactions/%" PRIu64,
-	    file->count,
+	    discarded_note(job, file, a), file->count,
 	    job->unacknowledged ? "never acknowledged"
 				: "may have been acknowledged",
 	    job->id);
@@ -88,6 +109,9 @@ job_summary(const struct control *c, const struct control_job *job,
 		    saved_note(c, job, a));
 	if (job->error[0] != '\0')
 		text = arena_printf(a, "%s (failing: %s)", text, job->error);
+	else if (job->canceled_by[0] != '\0')
+		text = arena_printf(
+		    a, "%s (being canceled by %s)", text, job->canceled_by);
 	if (job->kind == JOB_ROLLING_RESTART)
 		text = arena_printf(
 		    a, "%s, at %s", text, key_text(job->server, server));
@@ -207,6 +231,7 @@ job_json(struct json *w, const struct control *c, const struct control_job *job,
 	json_kstr(w, "Method", method_name(job));
 	json_kbool(w, "Automatic", job->automatic);
 	json_kstr(w, "User", job->user);
+	json_kstr(w, "CanceledBy", job->canceled_by);
 	add_step(w, job);
 	json_kstr(w, "Message", job->message);
 	json_kstr(w, "Error", job->error);

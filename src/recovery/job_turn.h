@@ -18,6 +18,7 @@ enum step_flags {
 	OBSERVES = 1 << 4,
 	HIDDEN = 1 << 5,
 	SETTINGS = 1 << 6,
+	FINISHES = 1 << 7,
 };
 
 struct turn {

@@ -507,7 +507,7 @@ summarize(struct status *s)
 		const struct status_member *of = status_find(s, c.server);
 		enum dimension dimension = concern_row(c.what)->dimension;
 
-		if (is_duplicate(&c, of))
+		if (is_duplicate(&c, of) || status_job_explains(s, &c))
 			continue;
 		/* An operator has announced the outage of this replica. */
 		if (dimension == DIMENSION_REDUNDANT && of != NULL &&
@@ -530,6 +530,7 @@ status_make(struct status *s, struct forecast *f, const struct status_case *c)
 	check_failover(s);
 	check_redundancy(s);
 	status_check_rebuild(s);
+	status_check_failed_job(s);
 	status_check_primary(s);
 	summarize(s);
 }

@@ -101,5 +101,10 @@ void status_add_diverged(
 bool status_check_held(struct status *s, const struct status_member *member);
 /* What a rebuild would lack. */
 void status_check_rebuild(struct status *s);
+void status_check_failed_job(struct status *s);
+/* Whether the condition only follows from "out-of-service", whose fix applies.
+ */
+bool
+status_job_explains(const struct status *s, const struct forecast_concern *c);
 
 #endif

@@ -6,6 +6,9 @@
 
 #include "recovery/job.h"
 #include "recovery/status.h"
+#include "topology/position/history.h"
+
+#define FAILURE_SHOWN DUR_S(3600)
 
 void
 status_add_diverged(
@@ -62,6 +65,71 @@ status_check_held(struct status *s, const struct status_member *member)
 	return true;
 }
 
+bool
+status_job_explains(const struct status *s, const struct forecast_concern *c)
+{
+	return c->what == CONCERN_STOPPED && !key_is_none(c->server) &&
+	       server_hold(s->c.world->control, c->server) != HOLD_NONE;
+}
+
+/* The running job of the cluster, or else the one that has ended last. */
+static const struct control_job *
+last_job(const struct control *c, uint64_t cluster)
+{
+	const struct control_job *job, *last = NULL;
+	struct control_iter it;
+
+	control_each(c, CONTROL_job, &it);
+	while ((job = control_next(&it)) != NULL) {
+		if (job->cluster != cluster)
+			continue;
+		if (job->state == JOB_RUNNING)
+			return job;
+		if (last == NULL || job->ended.us >= last->ended.us)
+			last = job;
+	}
+	return last;
+}
+
+void
+status_check_failed_job(struct status *s)
+{
+	const struct world *w = s->c.world;
+	const struct control_job *job =
+	    s->c.record != NULL ? last_job(w->control, s->c.record->id) : NULL;
+	const struct status_member *member;
+	struct forecast_concern *c;
+
+	if (job == NULL || job->state != JOB_FAILED ||
+	    wall_sub(w->now, job->ended).us > FAILURE_SHOWN.us)
+		return;
+	member = status_find(s, job->server);
+	c = status_add(s, CONCERN_JOB_FAILED, KEY_NONE, "", "%s",
+	    job_summary(w->control, job, NULL, &s->f->arena));
+	if (member == NULL || member == s->primary ||
+	    (member->reachable && instance_is_running(member->m->in)))
+		c->severity = SEVERITY_NOTICE;
+}
+
+/* A member that has returned with an empty data directory is released. */
+static void
+check_emptied(struct status *s, const struct status_member *member)
+{
+	struct arena *a = &s->f->arena;
+
+	if (member->role != ROLE_RELEASED || !member->reachable ||
+	    instance_is_replica(member->m->in) ||
+	    !status_is_writable(s->primary) ||
+	    !history_is_empty(history_executed(member->m->in, a)) ||
+	    history_is_empty(history_executed(s->primary->m->in, a)))
+		return;
+	status_add(s, CONCERN_STOPPED, member->key,
+	    forecast_command(s->f, "rebuild", member->key),
+	    "has no source and no transactions, as after the loss of its data "
+	    "directory")
+	    ->fix = "Rebuild the server, or forget it if it is retired";
+}
+
 /* Whether the cluster depends on rebuilds, or has been partly set up for them.
  */
 static bool
@@ -88,6 +156,8 @@ status_check_rebuild(struct status *s)
 	struct arena *a = &s->f->arena;
 	bool wanted = wants_rebuilds(s), needs_hook = false;
 
+	for (size_t i = 0; i < s->members; i++)
+		check_emptied(s, &s->member[i]);
 	for (size_t i = 0; wanted && i < s->members; i++) {
 		const struct status_member *member = &s->member[i];
 		const struct instance *in =

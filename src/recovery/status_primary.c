@@ -348,8 +348,8 @@ check_read_only(struct status *s)
 		    "is read-only, and has neither a source nor a replica")
 		    ->fix =
 		    "If it is a former primary or a new replica of another "
-		    "cluster, use rejoin or rebuild with a server of that "
-		    "cluster as -d. "
+		    "cluster, name a server of that cluster in rejoin -d or "
+		    "rebuild --from. "
 		    "Use set-writeable only if it is a cluster of its own";
 		return;
 	}

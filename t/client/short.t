@@ -178,6 +178,13 @@ subtest 'jobs' => sub {
 		is("$result->{text}$result->{exit}", join("\n", @lines, $end, $end eq 'failed' ? 1 : 0),
 		    "rebuild follows its job through an outage, until it has $end");
 	}
+	my @answers = map { [ 200, { %job, Progress => undef, %$_ } ] } { CanceledBy => 'ann' },
+	    { Kind => 'rolling-restart', Step => 'restore', Error => 'status 100' },
+	    { State => 'failed', Summary => 'failed' };
+	is(client('job 7 --watch', job => sub { shift @answers })->{text},
+	    "$lines[0]. The job is being canceled by ann\n"
+	    . "Job 7: rolling-restart of db1:3306, step restore. The job is ending: status 100\nfailed\n",
+	    'a pending cancellation and an error are shown before the job ends');
 	is(scalar @{ client("$_ -y", rebuild => done(\%job))->{paths} }, 1, "$_ does not")
 	    for 'rebuild db1 --detach', '-c rebuild -i db1';
 };

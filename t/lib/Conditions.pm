@@ -163,6 +163,7 @@ my @REAL = (
 # These need a setup that another test has already. That test also runs the command, if any.
 my %ELSEWHERE = (
 	(map { $_ => 't/real/rebuild.t' } qw(out-of-service rebuild-unready)),
+	'job-failed' => 't/real/restart.t',
 	'primary-stalled' => 't/real/disk.t',
 	(map { $_ => 't/real/commit_waits.t' } qw(commits-stuck primary-locked too-many-connections
 	    writes-would-not-resume)),

@@ -132,7 +132,8 @@ sub test_unsaved {
 	is(($t->sql('b', 'SELECT COUNT(*) FROM trial.written WHERE id = 201'))[0][0], 1,
 	    'the row is still there');
 	test_unready($j);
-	is($j->await($j->request('rebuild/{b}?force=true'))->{State}, 'succeeded', 'force discards it');
+	like($j->await($j->request('rebuild/{b}?force=true'))->{Summary},
+	    qr/succeeded.*discarded without a saved copy \(--force\): up to \d/, 'force discards it, and says so');
 	ok(Topology::wait_for('the condition to end', sub { !$j->condition('out-of-service') }),
 	    'a rebuild returns the server to service');
 	return;

@@ -36,6 +36,15 @@ like($j->await($j->request('rolling-restart/<a>'))->{Error}, qr/Cannot restart.*
 like($j->api('jobs')->[0]{Summary}, qr/rolling restart of cluster shop:/, 'the summary names the cluster');
 $j->await_healthy;
 is_deeply($j->api('downtimed'), [], 'and returns the replica to service');
+is($j->condition('job-failed')->{Severity}, 'notice', 'the status has the failure');
+
+set_hook($t->dir . '/control stop {serverPort}; echo dpkg was interrupted; exit 100');
+like($j->daemon->client('restart', 'shop', '--yes'), qr/failed:.*dpkg was interrupted.*Start the server/,
+    'the client reports a hook that leaves the server down');
+is($j->condition('job-failed')->{Severity}, 'warning', 'the status warns of it');
+like($j->daemon->client('status'), qr/WARNING Job 2 failed.*dpkg was interrupted/, 'with the error');
+$t->start($j->name_of($j->api('job/2')->{Server}));
+$j->await_healthy;
 
 # The job cannot end before the hook finds this file, or the supervisor runs.
 my $gate = $t->dir . '/may-restart';

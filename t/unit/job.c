@@ -586,9 +586,9 @@ test_clone_results(void)
 		{ "Completed\t200\t0\t0\t1\t", "step verify" },
 		{ "In Progress\t200\t9\t0\t1\t", "Cloning" },
 		{ "Completed\t100\t0\t0\t1\t",
-		    "CLONE failed on d:3306: 3707 (hold 3)" },
+		    "3707. The data of d:3306 is unchanged (hold 3)" },
 		{ "Failed\t200\t0\t3862\t0\tdenied",
-		    "is unchanged: denied (hold 3)" },
+		    "denied. The data of d:3306 is unchanged (hold 3)" },
 		{ "Failed\t200\t0\t3862\t0\tcannot connect", "step prepare" },
 		{ "Failed\t200\t0\t3862\t1\tlost", "step prepare" },
 		{ "Failed\t200\t0\t3873\t1\tno space",
@@ -602,6 +602,38 @@ test_clone_results(void)
 		ok(strstr(text, rows[i][1]) != NULL, "clone_status decides: %s",
 		    text);
 	}
+}
+
+/* ---- what a cancellation reports ---- */
+
+static void
+cancel(struct fixture *f)
+{
+	f->job.canceled_by = "ann";
+}
+
+static void
+cancel_hook(struct fixture *f)
+{
+	cancel(f);
+	f->job.by_hook = true;
+	f->result = (struct job_result){ .what = "RebuildProcesses",
+		.err = { ERR_DENIED, "was terminated" } };
+}
+
+static void
+test_cancellations(void)
+{
+	char text[OUTCOME_MAX];
+
+	is_str(play("save", cancel, text),
+	    "Canceled by ann. The data of d:3306 is unchanged (hold 3)",
+	    "before the copy, the data is unchanged");
+	ok(strstr(play("copy", cancel_hook, text), "may be incomplete") != NULL,
+	    "a hook that SIGTERM has ended may have dropped it");
+	ok(strstr(play("catch_up", cancel, text), "already been replaced") !=
+		NULL,
+	    "after the copy, it is replaced");
 }
 
 /* ---- the selection of events ---- */
@@ -641,6 +673,7 @@ main(void)
 {
 	test_cases();
 	test_clone_results();
+	test_cancellations();
 	test_filter();
 	return tap_done();
 }
