@@ -158,9 +158,7 @@ source_continues(const struct pass *p, const struct subject *root)
 	       (root->row->role != ROLE_FORMER_PRIMARY ||
 		   subject_opened_by_hand(root) ||
 		   !is_behind_a_replica(p, root)) &&
-	       !subject_is_stranger(p, root) &&
-	       (!p->record->conflict ||
-		   strcmp(p->record->writers, root->name) == 0);
+	       !subject_is_stranger(p, root);
 }
 
 /* A writable replica that is discovered before its source looks like a primary.
@@ -213,6 +211,9 @@ rule_adopt_source(struct pass *p)
 		(!root->seen &&
 		    server_restarted(p->primary.m, p->tenure->booted))) &&
 	    is_behind_a_replica(p, root))
+		return false;
+	/* Another writer may be the one that the clients use. */
+	if (p->record->conflict && strcmp(p->record->writers, root->name) != 0)
 		return false;
 	if (!source_continues(p, root))
 		return false;

@@ -32,6 +32,18 @@ has_more_than_primary(const struct pass *p, const struct subject *s)
 	return order == HISTORY_AHEAD || order == HISTORY_DIVERGED;
 }
 
+/* A replica keeps what its source wrote, also if that source is wiped. */
+static bool
+branch_has_more(const struct pass *p, const struct subject *root)
+{
+	for (size_t i = 0; i < p->others; i++)
+		if (p->other[i].m != NULL &&
+		    pass_top(p, p->other[i].m) == root->m &&
+		    has_more_than_primary(p, &p->other[i]))
+			return true;
+	return false;
+}
+
 /* Whether no reachable member is writable, or has transactions that s lacks. */
 static bool
 is_only_choice(const struct pass *p, const struct subject *s)
@@ -157,7 +169,7 @@ stays_in_conflict(const struct pass *p, const struct subject *s)
 		       !pass_primary_writable(p);
 	return s->row->role == ROLE_REPLICA && !instance_is_replica(s->in) &&
 	       !pass_primary_writable(p) &&
-	       (p->primary.m == NULL || has_more_than_primary(p, s));
+	       (p->primary.m == NULL || branch_has_more(p, s));
 }
 
 static void

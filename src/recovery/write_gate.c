@@ -146,28 +146,30 @@ reopens_without_restart(const struct write_request *q)
 }
 
 static bool
-reopens_empty(const struct write_request *q)
+reopens_without_gtids(const struct write_request *q)
 {
+	struct arena a;
+	struct history has;
+
+	arena_init(&a);
+	has = history_executed(q->server->in, &a);
+	arena_fini(&a);
+	return q->kind == WRITE_REOPEN && has.kind == HISTORY_WITHOUT_GTID;
+}
+
+/* Whether the server uses GTIDs, and has no transaction. */
+static bool
+is_empty(const struct instance *in)
+{
+	struct history has;
 	struct arena a;
 	bool empty;
 
 	arena_init(&a);
-	empty = history_is_empty(history_executed(q->server->in, &a));
+	has = history_executed(in, &a);
+	empty = has.kind != HISTORY_WITHOUT_GTID && history_is_empty(has);
 	arena_fini(&a);
-	return q->kind == WRITE_REOPEN && empty;
-}
-
-static bool
-may_be_wiped(const struct write_request *q)
-{
-	struct arena a;
-	bool has_gtids;
-
-	arena_init(&a);
-	has_gtids =
-	    history_executed(q->server->in, &a).kind != HISTORY_WITHOUT_GTID;
-	arena_fini(&a);
-	return has_gtids && reopens_empty(q);
+	return empty;
 }
 
 /* A source that only its replicas have named is in the world too. */
@@ -180,39 +182,54 @@ was_reached(const struct world *w, struct key key)
 }
 
 /*
- * A primary that is read-only without a restart may have been fenced after the
- * record was written, by the promotion of a replica that this store never saw.
- * Only a member that this store never saw, of any role that has had the
- * cluster's data, can show that a primary without transactions was wiped.
+ * A primary without transactions may have been wiped while the daemon did not
+ * watch it. check_complete_history() compares it with its replicas.
  */
 static enum err_code
-check_replicas_known(const struct write_request *q, struct err *err)
+check_not_wiped(const struct write_request *q, struct err *err)
 {
-	const struct control *c = q->world->control;
 	const struct control_cluster_member *row;
 	char name[KEY_TEXT_MAX];
 	struct control_iter it;
 
-	if (!reopens_without_restart(q) && !reopens_empty(q))
+	if (q->kind != WRITE_REOPEN || !is_empty(q->server->in))
 		return ERR_NONE;
-	for (record_members(c, q->record->id, &it);
-	     (row = control_next(&it)) != NULL;) {
-		if (was_reached(q->world, row->key))
-			continue;
-		if (record_is_left_behind(c, row->key) && may_be_wiped(q))
+	for (record_members(q->world->control, q->record->id, &it);
+	     (row = control_next(&it)) != NULL;)
+		if (!was_reached(q->world, row->key) ||
+		    (row->role != ROLE_REPLICA &&
+			!is_empty(world_find(q->world, row->key)->in)))
 			return err_set(err, ERR_DENIED,
-			    "it has no transactions, and orchestrator has "
-			    "never "
-			    "connected to %s, which may have the data of the "
-			    "cluster. Start that server, or use set-writeable",
+			    "it has no transactions, and %s may have the data "
+			    "of the cluster. Choose the primary with "
+			    "set-cluster-primary, or use set-writeable",
 			    key_text(row->key, name));
-		if (row->role == ROLE_REPLICA)
+	return ERR_NONE;
+}
+
+/*
+ * A primary that is read-only without a restart may have been fenced after the
+ * record was written, by the promotion of a replica that this store never saw.
+ * Without GTIDs, only a replica shows that a restarted primary was wiped.
+ */
+static enum err_code
+check_replicas_known(const struct write_request *q, struct err *err)
+{
+	const struct control_cluster_member *row;
+	char name[KEY_TEXT_MAX];
+	struct control_iter it;
+
+	if (!reopens_without_restart(q) && !reopens_without_gtids(q))
+		return ERR_NONE;
+	for (record_members(q->world->control, q->record->id, &it);
+	     (row = control_next(&it)) != NULL;)
+		if (row->role == ROLE_REPLICA &&
+		    !was_reached(q->world, row->key))
 			return err_set(err, ERR_DENIED,
 			    "orchestrator has never connected to its replica "
 			    "%s, which may have been promoted. Start that "
 			    "server, or use set-writeable",
 			    key_text(row->key, name));
-	}
 	return ERR_NONE;
 }
 

@@ -14,6 +14,10 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/copy-at-primary-address.actions \
 	%D%/lists/forgotten-primary.actions %D%/lists/restored-with-source.actions \
 	%D%/lists/empty-after-restore.actions %D%/lists/partition-heals.actions \
+	%D%/lists/wiped-beside-former-primary.actions \
+	%D%/lists/wiped-writer-of-conflict.actions \
+	%D%/lists/third-root-in-conflict.actions \
+	%D%/lists/wiped-before-failback.actions \
 	%D%/lists/wiped-after-adoption.actions
 dist_check_SCRIPTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/real.t %D%/sim.t
 TESTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/real.t %D%/sim.t

@@ -83,6 +83,23 @@ same_data(struct scene *s)
 	EXPECT(s, ask_gate(s, s->a, 2) == ERR_DENIED);
 }
 
+/* The new epoch takes the place of a record that was restored after the wipe.
+ */
+static void
+wiped(struct scene *s)
+{
+	scene_fail_over(s);
+	scene_kill(s->c);
+	SCENE_COMMAND(s, release_member, .key = key_of(s->c));
+	model_reset_logs(s->b);
+	memset(s->b->replica_pos, 0, sizeof s->b->replica_pos);
+	scene_restart(s, s->b, true);
+	scene_run(s, 5);
+	SCENE_COMMAND(s, promote, .primary = key_of(s->b), .epoch = 2,
+	    .cause = CAUSE_OPERATOR, .established = true);
+	EXPECT(s, ask_gate(s, s->b, 3) == ERR_DENIED);
+}
+
 static void
 in_conflict(struct scene *s)
 {
@@ -148,6 +165,8 @@ const struct scenario gate_scenarios[] = {
 	    other_identity, "", "\"RecoverNonWriteableMaster\": true,", false },
 	{ "also if it has the same transactions", same_data, "same_identity",
 	    "", false },
+	{ "an empty primary is not reopened while another member has data",
+	    wiped, "not_wiped", "", false },
 	{ "a conflict closes the gate even when the other writer is out of "
 	  "sight",
 	    in_conflict, "no_conflict", "", false },

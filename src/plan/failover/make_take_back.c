@@ -139,8 +139,8 @@ check_acknowledged(const struct taking_back *k)
 			code = check_has_all(k, w->at[i]);
 	if (code != ERR_NONE)
 		return code;
-	if (history_lacks(history_executed(k->old->in, a), history_of_origin(
-		history_executed(heir, a), server_identity(k->old->in, a), a)) ||
+	if (history_lacks(history_executed(k->old->in, a), history_without_origin(
+		history_executed(heir, a), server_identity(heir, a), a)) ||
 	    rewind_of(w->control, k->old->in->key) != NULL)
 		return NO(k, "%s has lost transactions that it had committed",
 		    k->name);

@@ -421,7 +421,9 @@ sub stutter {
 	die "$name is not running, or has no failover delay\n" if !$delay || !$c->is_up($name);
 	$c->{backend}->freeze_server($name);
 	$c->{backend}->pass_time(0.7 * $delay / 1000);
-	return $c->{backend}->thaw_server($name);
+	$c->{backend}->thaw_server($name);
+	# Two freezes without a pause between them are one.
+	return $c->{backend}->pass_time(0.3 * $delay / 1000);
 }
 
 # NAME => [ PARAMETERS, CODE ]. A parameter is "server" (in any state), "up" (a running

@@ -260,6 +260,12 @@ sub leads_other_cluster {
 	    @{ $self->{records} };
 }
 
+sub is_in_other_cluster {
+	my ($self, $name) = @_;
+	return any { $self->name_of_key($_->{Key}) eq $name }
+	    map { @{ $_->{Members} } } grep { $_ != $self->{record} } @{ $self->{records} };
+}
+
 sub replicas_of {
 	my ($self, $source) = @_;
 	return grep { ($self->seen($_)->{source} // q{}) eq $source } $self->names;

@@ -140,7 +140,12 @@ sub on_manual_closing {
 
 sub on_manual_opening {
 	my ($self, $name) = @_;
+	my $c = $self->{c};
 	$self->{opened_by}{$name} = 'operator';
+	return if $name ne $c->production || $c->is_writable($name);
+	$self->{disturbed}{$name} = $c->now;
+	# The adoption of another writer may have begun.
+	$self->{accepted} = max($self->{accepted}, $c->now - $NOTICE + 1) if $self->writers;
 	return;
 }
 
@@ -390,6 +395,7 @@ sub on_statement {
 	my ($self, $name, $statement) = @_;
 	my $c = $self->{c};
 	my $production = $c->production;
+	return if $name ne $production && $c->is_in_other_cluster($name);
 	$self->{changed} = $c->now;
 	$self->violate('restart-changes-nothing/statement', "the daemon sends to $name: $statement")
 	    if $self->{restart};
@@ -399,7 +405,7 @@ sub on_statement {
 		    if $name eq $production && $self->is_healthy && !$self->is_requested;
 		return;
 	}
-	return if !$c->is_writable($name) || $c->leads_other_cluster($name);
+	return if !$c->is_writable($name);
 	$self->check_complete('opens', $name);
 	$self->{opened_by}{$name} = 'daemon';
 	$self->violate('one-writer/opens-second', "the daemon opens $name while $production serves")
