@@ -336,8 +336,15 @@ job_step_restart(struct turn *t)
 	} else if (running && server_restarted(t->server, t->job->booted)) {
 		t->job->hold = HOLD_DRAINED;
 		turn_enter(t, "attach");
-	} else if (last->what != NULL || !running) {
-		turn_wait(t, "Waiting for %s to restart", t->name);
+	} else if (!running) {
+		turn_wait(t,
+		    "Waiting for %s to start. If nothing starts it, start it",
+		    t->name);
+	} else if (last->what != NULL) {
+		turn_wait(t,
+		    "%s has succeeded, and %s has not restarted yet. If it "
+		    "does not, restart it or cancel the job",
+		    last->what, t->name);
 	} else if (t->primary == NULL || !world_is_fresh(t->w, t->primary)) {
 		/* The hold would keep a failover from promoting the server. */
 		turn_fail(t, "The primary is unreachable");

@@ -178,7 +178,7 @@ subtest 'jobs' => sub {
 		is("$result->{text}$result->{exit}", join("\n", @lines, $end, $end eq 'failed' ? 1 : 0),
 		    "rebuild follows its job through an outage, until it has $end");
 	}
-	my @answers = map { [ 200, { %job, Progress => undef, %$_ } ] } { CanceledBy => 'ann' },
+	my @answers = map { [ 200, { %job, Progress => undef, %$_ } ] } ({ CanceledBy => 'ann' }) x 2,
 	    { Kind => 'rolling-restart', Step => 'restore', Error => 'status 100' },
 	    { State => 'failed', Summary => 'failed' };
 	is(client('job 7 --watch', job => sub { shift @answers })->{text},

@@ -106,5 +106,13 @@ subtest 'a server that does not start' => sub {
 	$t->kill('c');
 	like($j->api('rebuild/{c}')->{Message}, qr/If the server cannot start, move its data directory/,
 	    'the refusal has the next action');
+	rename "$dir/c", "$dir/c.corrupt" or die "rename: $!\n";
+	Topology::copy_tree(Topology::template('mariadb', Topology::version('mariadb')), "$dir/c");
+	$t->start('c');
+	$t->sql('c', 'SET sql_log_bin = 0; GRANT ALL ON *.* TO orchestrator');
+	ok(Topology::wait_for('the advice', sub {
+		$j->daemon->client('status') =~ /loss of its data directory.*\n.*-c rebuild -i/
+	}), 'the status recommends rebuild for the empty server');
+	is($j->await($j->request('rebuild/{c}'))->{State}, 'succeeded', 'which succeeds');
 };
 done_testing();
