@@ -242,8 +242,7 @@ struct evidence {
 	struct history_gap gap; /* the known history that the candidate lacks */
 	bool ahead;		/* it has that, and transactions of its own */
 	bool withheld;		/* another replica has some of what it lacks */
-	bool contested; /* another new, writable root has transactions that it
-			   lacks */
+	bool contested; /* another new root has transactions that it lacks */
 	/* The other members, since the primary was last seen writable: */
 	unsigned moved;	 /* were made replicas of the candidate */
 	unsigned stayed; /* receive from the primary, or try to */
@@ -300,7 +299,8 @@ gather_evidence(struct pass *p, const struct subject *s)
 			      history_lacks(has, known_part_of(p, known, r, s));
 		e.contested |=
 		    r->seen && r->row->role == ROLE_REPLICA &&
-		    is_writable_root(r->in) && !instance_is_replica(r->in) &&
+		    (is_writable_root(r->in) || r->in->replicas.n > 0) &&
+		    !instance_is_replica(r->in) &&
 		    r->row->source[0] != '\0' && !subject_is_stranger(p, r) &&
 		    history_lacks(has, history_committed(r->in, p->arena));
 		if (key_eq(r->in->source_key, p->primary.key)) {

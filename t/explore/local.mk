@@ -18,6 +18,8 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/wiped-writer-of-conflict.actions \
 	%D%/lists/third-root-in-conflict.actions \
 	%D%/lists/wiped-before-failback.actions \
+	%D%/lists/switchover-from-wiped.actions \
+	%D%/lists/copy-beside-closed-root.actions \
 	%D%/lists/wiped-after-adoption.actions
 dist_check_SCRIPTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/real.t %D%/sim.t
 TESTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/real.t %D%/sim.t
