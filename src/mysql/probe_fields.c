@@ -27,6 +27,7 @@ const struct field variable_fields[] = {
 	{ "group_replication_single_primary_mode", AT(single_primary), V_STR,
 	    CHANGING },
 	{ "gtid_binlog_pos", IN(mariadb_binlog_pos), V_STR, URGENT },
+	{ "gtid_binlog_state", IN(mariadb_binlog_state), V_STR, FIXED },
 	{ "gtid_current_pos", IN(mariadb_current_pos), V_STR, URGENT },
 	{ "gtid_domain_id", IN(mariadb_domain_id), V_UINT, CHANGING },
 	{ "gtid_executed", IN(executed_gtid_set), V_STR, URGENT },

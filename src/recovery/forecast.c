@@ -193,6 +193,8 @@ estimate(struct forecast *f, const struct forecast_case *c)
 static const char *
 promise(const struct forecast *f, const struct instance *p)
 {
+	bool discards = false;
+
 	if (!p->semi_sync_source_enabled)
 		return "asynchronous replication: transactions that no replica "
 		    "has received are lost in a failover";
@@ -200,10 +202,18 @@ promise(const struct forecast *f, const struct instance *p)
 	    p->semi_sync_source_clients < p->semi_sync_wait_count))
 		return "semi-sync is enabled but inactive: transactions that no "
 		    "replica has received are lost in a failover";
-	for (size_t i = 0; i < f->concerns; i++)
-		if (concern_breaks_promise(f->concern[i].what))
+	for (size_t i = 0; i < f->concerns; i++) {
+		if (!concern_breaks_promise(f->concern[i].what))
+			continue;
+		if (!f->concern[i].inherent)
 			return "semi-sync: acknowledged transactions are "
 			    "preserved, except for the risks below";
+		discards |= f->concern[i].what == CONCERN_RELAY_RECOVERY;
+	}
+	if (discards)
+		return "semi-sync: acknowledged transactions are preserved, unless "
+		    "a replica restarts while the primary is down; automatic "
+		    "failover is then refused";
 	return "semi-sync: acknowledged transactions are preserved";
 }
 

@@ -322,14 +322,14 @@ look_replica(struct view *v)
 static void
 look_acknowledger(struct view *v)
 {
-	if (v->in->relay_log_recovery)
+	if (v->in->using_mariadb_gtid)
+		ADD(v, RELAY_RECOVERY, "", "discards its relay log at a restart "
+		    "(MariaDB with GTID); if the primary is down then, automatic "
+		    "failover is refused")->inherent = true;
+	else if (v->in->relay_log_recovery)
 		ADD(v, RELAY_RECOVERY, "set relay_log_recovery=OFF",
 		    "has relay_log_recovery=ON and discards its relay log at a "
 		    "restart");
-	else if (v->in->using_mariadb_gtid)
-		ADD(v, RELAY_RECOVERY, "", "discards its relay log at a restart "
-		    "(MariaDB with GTID); if the primary is down then, automatic "
-		    "failover is refused");
 	if (v->in->sync_relay_log != 1)
 		ADD(v, RELAY_SYNC, "SET GLOBAL sync_relay_log = 1",
 		    "has sync_relay_log=%" PRIu64 " and can lose acknowledged "

@@ -224,7 +224,8 @@ review_channel(struct review *v, const struct member *m)
 		ADD(v, UNCHECKED, m, "",
 		    "does not expose its replication password; logins of %s "
 		    "were tested with the configured one",
-		    in->replication_user);
+		    in->replication_user)
+		    ->inherent = true;
 	if (in->allow_tls && in->ssl_verify.v &&
 	    (in->ssl_ca[0] != '\0' || in->ssl_capath[0] != '\0'))
 		ADD(v, UNCHECKED, m, "",
@@ -474,6 +475,33 @@ review_connections(struct review *v, const struct member *successor)
 		c->cure = c->fix;
 }
 
+/* A failover to a stopped replica works, under conditions that can change. */
+static void
+review_threads(struct review *v, const struct member *successor)
+{
+	const struct instance *in = successor->in;
+	const char *fix = "Start replication on the replica";
+	bool any_receiver = false;
+
+	for (size_t i = 0; i < v->c->members; i++)
+		any_receiver |= is_candidate(v, v->c->member[i]) &&
+				v->c->member[i]->in->io_state != THREAD_STOPPED;
+	if (!world_is_fresh(v->w, v->c->primary))
+		return;
+	if (in->sql_state == THREAD_STOPPED)
+		ADD(v, UNCHECKED, successor, fix,
+		    "has a stopped SQL thread. A failover would first apply "
+		    "its "
+		    "relay log, which can fail, and is not in the time "
+		    "estimate");
+	if (!any_receiver && !v->w->policy->recover.may_lose)
+		ADD(v, UNCHECKED, successor, fix,
+		    "has a stopped I/O thread, and no other replica receives. "
+		    "A "
+		    "failover is refused once the primary commits its next "
+		    "transaction");
+}
+
 void
 forecast_preflight(struct forecast *f, const struct forecast_case *c)
 {
@@ -507,6 +535,7 @@ forecast_preflight(struct forecast *f, const struct forecast_case *c)
 		    "has not had its first test logins yet");
 	if (successor != NULL) {
 		review_rejoin(&v, successor);
+		review_threads(&v, successor);
 		review_connections(&v, successor);
 		review_commits(&v, successor);
 		if (applier_is_locked(successor->in))

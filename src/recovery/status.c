@@ -507,7 +507,8 @@ summarize(struct status *s)
 		const struct status_member *of = status_find(s, c.server);
 		enum dimension dimension = concern_row(c.what)->dimension;
 
-		if (is_duplicate(&c, of) || status_job_explains(s, &c))
+		if (c.inherent || is_duplicate(&c, of) ||
+		    status_job_explains(s, &c))
 			continue;
 		/* An operator has announced the outage of this replica. */
 		if (dimension == DIMENSION_REDUNDANT && of != NULL &&

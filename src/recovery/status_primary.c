@@ -331,6 +331,36 @@ check_source_is_behind(struct status *s)
 	return true;
 }
 
+/* Without GTIDs, an empty history says nothing about the data. */
+static bool
+has_no_transactions(const struct instance *in, struct arena *a)
+{
+	return in->log_bin &&
+	       (sql_is_mariadb(in) || strcasecmp(in->gtid_mode, "ON") == 0) &&
+	       history_is_empty(history_executed(in, a));
+}
+
+/* A new server that waits for its data has no clients, so it is not critical.
+ */
+static void
+add_lone_read_only(struct status *s)
+{
+	const struct status_member *p = s->primary;
+	bool is_new = has_no_transactions(p->m->in, &s->f->arena) &&
+		      rewind_of(s->c.world->control, p->key) == NULL;
+	struct forecast_concern *c =
+	    status_add(s, CONCERN_PRIMARY_READ_ONLY, p->key, "",
+		"is read-only, and has neither a source nor a replica%s",
+		is_new ? ". It has no GTIDs, like a new server" : "");
+
+	c->fix = "If it is a former primary or a new replica of another "
+		 "cluster, name a server of that cluster in rejoin -d or "
+		 "rebuild --from. "
+		 "Use set-writeable only if it is a cluster of its own";
+	if (is_new)
+		c->severity = SEVERITY_WARNING;
+}
+
 static void
 check_read_only(struct status *s)
 {
@@ -344,13 +374,7 @@ check_read_only(struct status *s)
 	if (obstacle == NULL && s->members == 1 && s->c.record != NULL &&
 	    record_tenure(s->c.world->control, s->c.record)->cause ==
 		CAUSE_DISCOVERY) {
-		status_add(s, CONCERN_PRIMARY_READ_ONLY, p->key, "",
-		    "is read-only, and has neither a source nor a replica")
-		    ->fix =
-		    "If it is a former primary or a new replica of another "
-		    "cluster, name a server of that cluster in rejoin -d or "
-		    "rebuild --from. "
-		    "Use set-writeable only if it is a cluster of its own";
+		add_lone_read_only(s);
 		return;
 	}
 	status_add(s, CONCERN_PRIMARY_READ_ONLY, p->key,

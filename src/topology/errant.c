@@ -22,7 +22,7 @@
  *
  * MariaDB has positions, not sets: the last transaction of a domain, judged by
  * the same rules with server ids for uuids.  One that was hidden by a later
- * transaction of the same domain cannot be seen in a position.
+ * transaction of the same domain is found in gtid_binlog_state (errant_local.h).
  */
 #include "config.h"
 
@@ -30,6 +30,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "topology/errant_local.h"
 #include "topology/position/gtid_build.h"
 #include "topology/position/gtid_mariadb.h"
 #include "topology/place.h"
@@ -259,6 +260,8 @@ struct by_id {
 struct positions {
 	const struct placing *pl;
 	struct mariadb_pos *binlog, *current; /* of each member */
+	struct mariadb_pos *local; /* errant_local_writes() of each member */
+	bool any_local;
 	struct by_id *by_id;
 	struct arena arena;
 };
@@ -282,6 +285,8 @@ positions_init(struct positions *ps, const struct placing *pl)
 	arena_init(a);
 	ps->binlog = arena_alloc(a, pl->n * sizeof *ps->binlog);
 	ps->current = arena_alloc(a, pl->n * sizeof *ps->current);
+	ps->local = arena_alloc(a, pl->n * sizeof *ps->local);
+	ps->any_local = false;
 	ps->by_id = arena_alloc(a, pl->n * sizeof *ps->by_id);
 	for (uint32_t i = 0; i < pl->n; i++) {
 		const struct instance *in = pl->at[i].in;
@@ -291,6 +296,8 @@ positions_init(struct positions *ps, const struct placing *pl)
 		    NULL);
 		mariadb_pos_parse(&ps->current[i], in->mariadb_current_pos, a,
 		    NULL);
+		ps->local[i] = errant_local_writes(in, a);
+		ps->any_local |= ps->local[i].n > 0;
 	}
 	qsort(ps->by_id, pl->n, sizeof *ps->by_id, by_id);
 }
@@ -375,6 +382,65 @@ is_judged(const struct positions *ps, uint32_t i)
 	    ps->current[p->head].n + ps->binlog[p->head].n > 0;
 }
 
+/*
+ * A higher sequence number proves nothing here. If the head has replicated that
+ * far, only a binary log that has those transactions can show that g is missing.
+ */
+static bool
+head_lacks(struct positions *ps, uint32_t head, const struct mariadb_gtid *g)
+{
+	const struct instance *in = ps->pl->at[head].in;
+	struct mariadb_pos state = errant_state(in, &ps->arena), replicated;
+
+	if (errant_origin_reached(state, *g) ||
+	    errant_origin_reached(ps->binlog[head], *g) ||
+	    mariadb_pos_parse(&replicated, in->mariadb_slave_pos, &ps->arena,
+		NULL) != ERR_NONE || errant_origin_reached(replicated, *g))
+		return false;
+	return !mariadb_pos_reached(replicated, *g) ||
+	    (in->log_replica_updates && mariadb_pos_reached(state, *g));
+}
+
+/* g is from the state of i: a local write of i, or of a server above it. */
+static bool
+is_errant_local_write(struct positions *ps, uint32_t i,
+    const struct mariadb_gtid *g)
+{
+	uint32_t maker = find_id(ps, i, g->server), head = ps->pl->at[i].head;
+
+	if (maker == PLACE_NOBODY || !may_settle(ps->pl, i) ||
+	    g->server == ps->pl->at[head].in->server_id)
+		return false;
+	for (size_t k = 0; k < ps->local[maker].n; k++) {
+		const struct mariadb_gtid *local = &ps->local[maker].at[k];
+
+		if (local->domain == g->domain && local->seq == g->seq)
+			return head_lacks(ps, head, g);
+	}
+	return false;
+}
+
+/* The errant GTIDs of i, at most one for each domain and server. */
+static struct mariadb_pos
+errant_gtids(struct positions *ps, uint32_t i)
+{
+	struct mariadb_pos last = ps->binlog[i], state = { NULL, 0 };
+	struct mariadb_gtid *at;
+	size_t n = 0;
+
+	if (ps->any_local)
+		state = errant_state(ps->pl->at[i].in, &ps->arena);
+	at = arena_alloc(&ps->arena, (last.n + state.n) * sizeof *at);
+	for (size_t k = 0; k < last.n; k++)
+		if (gtid_counts(ps, i, &last.at[k]))
+			at[n++] = last.at[k];
+	for (size_t k = 0; k < state.n; k++)
+		if (!errant_origin_reached((struct mariadb_pos){ at, n },
+			state.at[k]) && is_errant_local_write(ps, i, &state.at[k]))
+			at[n++] = state.at[k];
+	return (struct mariadb_pos){ at, n };
+}
+
 static void
 find_mariadb(const struct placing *pl, const char **errant, struct arena *a)
 {
@@ -387,15 +453,7 @@ find_mariadb(const struct placing *pl, const char **errant, struct arena *a)
 		if (!is_judged(&ps, i))
 			continue;
 		buf_reset(&b);
-		for (size_t k = 0; k < ps.binlog[i].n; k++) {
-			const struct mariadb_gtid *g = &ps.binlog[i].at[k];
-
-			if (!gtid_counts(&ps, i, g))
-				continue;
-			if (b.len > 0)
-				buf_chr(&b, ',');
-			mariadb_pos_text((struct mariadb_pos){ g, 1 }, &b);
-		}
+		mariadb_pos_text(errant_gtids(&ps, i), &b);
 		if (b.len > 0)
 			errant[i] = arena_strdup(a, buf_text(&b));
 	}

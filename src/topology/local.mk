@@ -9,6 +9,7 @@ src_topology_libtopology_a_SOURCES = \
 	%D%/durability_mode.h \
 	%D%/errant.c \
 	%D%/errant_doubt.c \
+	%D%/errant_local.c %D%/errant_local.h \
 	%D%/gtid_origin.c \
 	%D%/gtid_origin.h \
 	%D%/health.c \

@@ -245,7 +245,7 @@ told_steady(const struct instance *in)
 	    (struct coord){ "", 0, false };
 	s.executed_gtid_set = s.retrieved_gtid_set = s.gtid_purged = "";
 	s.mariadb_binlog_pos = s.mariadb_slave_pos = s.mariadb_current_pos =
-	    s.mariadb_io_pos = "";
+	    s.mariadb_io_pos = s.mariadb_binlog_state = "";
 	s.seconds_behind = s.lag_seconds = (struct nullint){ 0, false };
 	return instance_digest(&s);
 }

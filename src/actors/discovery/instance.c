@@ -30,6 +30,7 @@
 #include "mysql/rows.h"
 #include "base/events.h"
 #include "base/mem.h"
+#include "topology/errant_local.h"
 
 /*
  * Privileges and rarely changed settings are read again after a random time, so
@@ -186,6 +187,10 @@ check_facts(struct inst *in, struct ctx *ctx, struct err *err)
 		    key_text(filed, text));
 	}
 	instance_add_worker_state(in, facts);
+	if (errant_track_baseline(facts, in->told.raw, &in->arena)) {
+		probe_memory_expire(&in->memory);
+		probe_memory_distrust(&in->memory);
+	}
 	take_facts(in, ctx, filed);
 	return ERR_NONE;
 }
@@ -440,7 +445,8 @@ begin_probe_or_poll(struct inst *in, struct ctx *ctx, bool scheduled)
 	}
 	in->heartbeat.sent = in->began;
 	in->slow = act_after(ctx, instance_silence_limit(in), probe_slow);
-	if (in->thorough || in->began.us >= in->memory_expires.us)
+	if (in->thorough || in->began.us >= in->memory_expires.us ||
+	    (in->told.raw != NULL && errant_needs_state(in->told.raw, !scheduled)))
 		expire_memory(in, ctx);
 	if (can_be_quick(in)) {
 		in->depth = scheduled ? instance_poll_depth(in) : DEPTH_FULL;

@@ -482,7 +482,8 @@ check_was_receiving(const struct failover *f, const struct succession *s,
 		return ERR_NONE;
 	for (size_t i = 0; i < s->n; i++)
 		if (s->barred[i] == NULL && s->replica[i] != h->stuck &&
-		    was_receiving(f, s->replica[i]))
+		    was_receiving(f, s->replica[i]) &&
+		    !relay_log_is_lost(s->replica[i]->in, best))
 			return ERR_NONE;
 	if (!f->rewound && rewind_of(m->w->control, f->old->in->key) != NULL)
 		return err_set(m->err, ERR_INVALID, "no eligible replica has "

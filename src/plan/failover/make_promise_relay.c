@@ -65,9 +65,8 @@ promise_check_stranded(
 		const struct instance *in = s->replica[i]->in;
 		const char *name = make_name(m, in->key);
 
-		if (!relay_log_is_stranded(in) ||
-		    !make_is_source(f->old, s->replica[i]) ||
-		    reach_has_received(best, in->mariadb_io_pos))
+		if (!relay_log_is_lost(in, best) ||
+		    !make_is_source(f->old, s->replica[i]))
 			continue;
 		if (promise_given(f) &&
 		    promise_may_have_acknowledged(f, s->replica[i]))

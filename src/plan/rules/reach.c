@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "topology/errant_local.h"
 #include "topology/position/coord.h"
 
 /* ---- MySQL ---- */
@@ -36,10 +37,15 @@ static struct history
 errant_of(const struct instance *in, const struct instance *old,
     const struct instance *promoted, struct arena *a)
 {
-	struct history h = history_parse(in->gtid_errant, a);
-
-	h = history_without(h, h.kind == HISTORY_MYSQL ? executed_set(old, a) :
+	struct history all = history_parse(in->gtid_errant, a);
+	struct history h = history_without(all, all.kind == HISTORY_MYSQL ?
+	    executed_set(old, a) :
 	    history_parse_position(old->mariadb_binlog_pos, a), a);
+
+	/* A source that has passed the number of a local write still lacks it. */
+	if (errant_has_local_writes(in))
+		h = history_union(h,
+		    history_of_origin(all, identity_in(all, in, a), a), a);
 	h = history_without_origin(h, identity_in(h, old, a), a);
 	return promoted == NULL ? h :
 	    history_without_origin(h, identity_in(h, promoted, a), a);

@@ -22,6 +22,13 @@ relay_log_is_stranded(const struct instance *in)
 	       in->sql_state == THREAD_STOPPED && relay_log_is_volatile(in);
 }
 
+bool
+relay_log_is_lost(const struct instance *in, const struct instance *successor)
+{
+	return relay_log_is_stranded(in) &&
+	       !reach_has_received(successor, in->mariadb_io_pos);
+}
+
 static bool
 will_have(const struct instance *in, const char *position)
 {

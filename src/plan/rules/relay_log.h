@@ -18,6 +18,10 @@ bool relay_log_is_volatile(const struct instance *in);
 /* It has unapplied transactions, and starting a thread would discard them. */
 bool relay_log_is_stranded(const struct instance *in);
 
+/* It is stranded, and has transactions that the successor has not received. */
+bool
+relay_log_is_lost(const struct instance *in, const struct instance *successor);
+
 /*
  * Whether another reachable server has applied, or is applying, all that "in"
  * has received. For MariaDB with GTID only.
