@@ -261,6 +261,18 @@ section_on(struct run *r)
 	}
 }
 
+/* Reports put the name of a lost server before its reason, so it is removed here. */
+static void
+lose_server(struct run *r, struct key key, const char *why)
+{
+	char name[KEY_TEXT_MAX];
+	size_t len = strlen(key_text(key, name));
+
+	if (strncmp(why, name, len) == 0 && strncmp(why + len, ": ", 2) == 0)
+		why += len + 2;
+	plan_lose(r->plan, key, "%s", why);
+}
+
 /* Whose track failed does not follow the new primary, unless it is that itself.
  * Who has received more than that may be needed yet. */
 static void
@@ -274,7 +286,7 @@ lose_failed(struct run *r, bool more)
 		if (r->result[t].end == TRACK_FAILED &&
 		    (more || r->result[t].code != ERR_BUSY) &&
 		    !key_eq(k, r->request.server) && !key_eq(k, p->chosen))
-			plan_lose(r->plan, k, "%s", r->result[t].why);
+			lose_server(r, k, r->result[t].why);
 	}
 }
 
@@ -383,7 +395,7 @@ choose_another(struct run *r)
 	r->another = false;
 	undo_again(r);
 	if (r->out != PLAN_NOBODY)
-		plan_lose(p, p->server[r->out].key, "%s", trunk->why);
+		lose_server(r, p->server[r->out].key, trunk->why);
 	run_say(r, r->out != PLAN_NOBODY ? "Choosing another candidate" :
 	    "Repeating the candidate selection");
 	for (size_t t = 1; t < r->tracks; t++)

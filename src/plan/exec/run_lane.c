@@ -110,8 +110,10 @@ is_dead_primary(const struct lane *l)
 bool
 lane_is_blind(struct lane *l)
 {
+	/* A recovery may be waiting for the locks of a canceled operation. */
+	bool canceled = l->run->cancelled && l->state == LANE_STEP;
 	dur_t limit = is_dead_primary(l) ? RUN_GONE :
-	    has_time_to_decide(l) ? RUN_DECIDE : RUN_HASTE;
+	    has_time_to_decide(l) && !canceled ? RUN_DECIDE : RUN_HASTE;
 
 	if (l->blind_since.us == 0)
 		l->blind_since = l->run->now;
@@ -352,21 +354,12 @@ veto(struct lane *l, const char *why)
 	    key_text(r->plan->chosen, chosen), why);
 }
 
-void
-lane_fail(struct lane *l, enum err_code code, const char *fmt, ...)
+/* "full" is "text" with the name of the server that it is about. */
+static void
+fail_step(struct lane *l, enum err_code code, const char *text, const char *full)
 {
-	char text[ERR_TEXT_MAX], name[KEY_TEXT_MAX];
 	bool alone = l->run->result[l->track].end != TRACK_FAILED;
-	const char *full;
-	va_list args;
 
-	va_start(args, fmt);
-	vsnprintf(text, sizeof text, fmt, args);
-	va_end(args);
-	key_text(l->run->plan->server[l->server].key, name);
-	full = strncmp(text, name, strlen(name)) == 0 ?
-	    arena_strdup(&l->run->arena, text) :
-	    arena_printf(&l->run->arena, "%s: %s", name, text);
 	if (l->state == LANE_UNDO) {
 		undo_failed(l, text);
 		return;
@@ -407,6 +400,22 @@ lane_fail(struct lane *l, enum err_code code, const char *fmt, ...)
 }
 
 void
+lane_fail(struct lane *l, enum err_code code, const char *fmt, ...)
+{
+	char text[ERR_TEXT_MAX], name[KEY_TEXT_MAX];
+	va_list args;
+
+	va_start(args, fmt);
+	vsnprintf(text, sizeof text, fmt, args);
+	va_end(args);
+	key_text(l->run->plan->server[l->server].key, name);
+	fail_step(l, code, text, strncmp(text, name, strlen(name)) == 0 ?
+	    arena_strdup(&l->run->arena, text) :
+	    arena_printf(&l->run->arena, "%s: %s", name, text));
+}
+
+/* A refusal of the planner names its servers; that of the lane is unrelated. */
+void
 lane_refused(struct lane *l, enum err_code code, const char *text)
 {
 	struct run *r = l->run;
@@ -414,7 +423,7 @@ lane_refused(struct lane *l, enum err_code code, const char *text)
 	/* Not asked for again, also where nothing is undone. */
 	r->plan->stage = 0;
 	if (r->back == RETURN_OPEN) {
-		lane_fail(l, code, "%s", text);
+		fail_step(l, code, text, arena_strdup(&r->arena, text));
 		return;
 	}
 	run_say(r, "Failed: %s", text);
