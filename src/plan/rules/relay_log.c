@@ -4,10 +4,18 @@
 
 #include "plan/rules/relay_log.h"
 
+#include <strings.h>
+
 #include "plan/rules/reach.h"
+#include "plan/rules/semi.h"
+#include "topology/position/coord.h"
+#include "topology/position/history.h"
 
 /* A start time that is computed from Uptime can be this much too early. */
 #define UPTIME_ERROR DUR_S(1)
+
+/* The default semi-sync timeout, which a failover can wait for. */
+enum { SHORT_TIMEOUT_MS = 10000 };
 
 bool
 relay_log_is_volatile(const struct instance *in)
@@ -101,4 +109,81 @@ relay_log_lost_at_restart(
 	       key_eq(in->source_key, source->in->key) &&
 	       wall_sub(source->health.last_seen, server_booted(replica)).us <
 		   UPTIME_ERROR.us;
+}
+
+/*
+ * MySQL: the relay log is applied, but its GTIDs are not in gtid_executed. Only
+ * the first GTID is checked, because a probe reads the two at different times.
+ */
+static bool
+has_lost_applied_gtids(const struct instance *in, struct arena *a)
+{
+	struct history retrieved = history_parse_set(in->retrieved_gtid_set, a);
+	struct gtid_source source;
+	struct gtid_range range;
+
+	if (history_is_empty(retrieved) || coord_is_none(&in->read_coord) ||
+	    !coord_eq(&in->read_coord, &in->exec_coord))
+		return false;
+	source = retrieved.set.source[0];
+	range.lo = range.hi = retrieved.set.range[source.first].lo;
+	source.first = 0;
+	source.n = 1;
+	retrieved.set = (struct gtid_set){
+		.source = &source, .range = &range, .nsources = 1, .nranges = 1
+	};
+	return history_lacks(
+	    history_parse_set(in->executed_gtid_set, a), retrieved);
+}
+
+/* MariaDB: a local write has taken the next sequence number of the relay log.
+ */
+static bool
+violates_strict_mode(const struct instance *in, struct arena *a)
+{
+	struct mariadb_pos logged, applied, received;
+
+	if (!in->mariadb_strict_mode || !in->log_replica_updates ||
+	    strcasecmp(in->using_gtid_text, "Slave_Pos") != 0)
+		return false;
+	logged = history_parse_position(in->mariadb_binlog_pos, a).pos;
+	applied = history_parse_position(in->mariadb_slave_pos, a).pos;
+	received = history_parse_position(in->mariadb_io_pos, a).pos;
+	for (size_t i = 0; i < applied.n; i++) {
+		struct mariadb_gtid last = applied.at[i];
+		const struct mariadb_gtid *own =
+		    mariadb_pos_find(logged, last.domain);
+		const struct mariadb_gtid *end =
+		    mariadb_pos_find(received, last.domain);
+
+		if (own != NULL && own->server == in->server_id &&
+		    own->seq > last.seq && end != NULL && end->seq > last.seq &&
+		    end->server != in->server_id)
+			return true;
+	}
+	return false;
+}
+
+const char *
+relay_log_obstacle(const struct instance *in, struct arena *a)
+{
+	char name[KEY_TEXT_MAX];
+
+	if (reach_is_applied(in) || relay_log_is_stranded(in))
+		return NULL;
+	if (has_lost_applied_gtids(in, a))
+		return "gtid_executed lacks transactions that it has applied, "
+		       "as after a reset of its binary logs";
+	if (violates_strict_mode(in, a))
+		return "its relay log conflicts with an errant transaction "
+		       "(gtid_strict_mode)";
+	/* On a read-only replica, the failover disables that itself. */
+	if (!in->read_only && semi_blocks_applier(in) &&
+	    in->semi_sync_source_timeout_ms > SHORT_TIMEOUT_MS)
+		return arena_printf(a,
+		    "is writable, and its SQL thread waits for a semi-sync "
+		    "replica. If no client writes to it, run "
+		    "orchestrator-client -c disable-semi-sync-master -i %s",
+		    key_text(in->key, name));
+	return NULL;
 }

@@ -55,4 +55,10 @@ relay_log_discarded(const struct instance *in, struct arena *a);
 bool relay_log_lost_at_restart(
     const struct member *replica, const struct member *source);
 
+/*
+ * Why a failover would time out or fail waiting for the replica to apply its
+ * relay log, although the SQL thread reports no error; or NULL.
+ */
+const char *relay_log_obstacle(const struct instance *in, struct arena *a);
+
 #endif

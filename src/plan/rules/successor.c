@@ -132,10 +132,10 @@ static const char *
 why_never(const struct choosing *c, const struct rated *r)
 {
 	const struct instance *in = r->m->in;
-	const char *excluded = server_excluded(c->s->w->control, in);
+	const char *why = server_excluded(c->s->w->control, in);
 
-	if (excluded != NULL)
-		return excluded;
+	if (why != NULL)
+		return why;
 	if (instance_is_binlog_server(in))
 		return "is a binlog server";
 	if (!in->log_bin)
@@ -153,6 +153,10 @@ why_never(const struct choosing *c, const struct rated *r)
 	if (is_broken(in))
 		return arena_printf(c->a, "the SQL thread has stopped: %.300s",
 		    in->last_sql_error);
+	/* A promoted server has source-side semi-sync on purpose. */
+	if ((c->s->heir == NULL || !key_eq(c->s->heir->key, in->key)) &&
+	    (why = relay_log_obstacle(in, c->a)) != NULL)
+		return why;
 	return c->s->relay == NULL ? NULL :
 	    make_cannot_go_on(r->m, c->s->relay, c->a);
 }
@@ -581,6 +585,7 @@ static enum err_code
 refuse(const struct choosing *c, struct err *err)
 {
 	char name[KEY_TEXT_MAX], old[KEY_TEXT_MAX];
+	const struct rated *example = c->at;
 
 	key_text(c->s->old->in->key, old);
 	if (c->n == 0)
@@ -597,9 +602,12 @@ refuse(const struct choosing *c, struct err *err)
 		    ". It is already the primary" :
 		    world_find(c->s->w, c->s->wanted) == NULL ?
 		    ". The cluster has no server with that name" : "");
+	/* The reason of a reachable replica is the one that is not obvious. */
+	for (size_t i = c->n; i-- > 0;)
+		if (world_is_fresh(c->s->w, c->at[i].m))
+			example = &c->at[i];
 	return err_set(err, ERR_NOT_FOUND, "no replica can replace %s. %s: %s",
-	    old, key_text(c->at[0].m->in->key, name),
-	    c->at[0].unfit);
+	    old, key_text(example->m->in->key, name), example->unfit);
 }
 
 static enum err_code
