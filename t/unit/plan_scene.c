@@ -70,6 +70,7 @@ find_or_add(struct scene *c, const char *name)
 	    k.host), 1000, false };
 	in->has_replication_credentials = true;
 	s->m.health = (struct health){ .last_checked = NOW, .last_seen = NOW,
+		.uptime = 86400,
 		.last_attempted = NOW, .error = "" };
 	return s;
 }

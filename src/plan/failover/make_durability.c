@@ -195,6 +195,21 @@ promise_excludes(const struct failover *f, const struct member *r)
 	       !is_listed(f->old->in, r->in->key);
 }
 
+bool
+promise_may_have_been_connected(
+    const struct world *w, const struct member *old, const struct member *r)
+{
+	const struct control_ack_set *set =
+	    ack_set_established(w->control, old->in->key);
+
+	/* The set does not follow the connections during a pause. */
+	return r->in->semi_sync_replica_enabled &&
+	       (set == NULL || ack_list_has(set->members, r->in->key) ||
+		   r->health.last_seen.us >= set->since.us ||
+		   record_is_paused(
+		       record_of(w->control, old->in->key), w->now));
+}
+
 /* The last probe may be newer than the record. */
 static enum err_code
 check_not_alone(const struct failover *f, const struct control_ack_set *set)

@@ -817,7 +817,7 @@ before_rewind(struct making *m, const struct member *old,
 	in->self_coord = (struct coord){ .file = "" };
 	for (size_t i = 0; i < m->w->n; i++)
 		if (make_is_source(old, m->w->at[i]) &&
-		    m->w->at[i]->in->semi_sync_replica_enabled)
+		    promise_may_have_been_connected(m->w, old, m->w->at[i]))
 			keys[n++] = m->w->at[i]->in->key;
 	in->replicas = keys_sorted(keys, n, a);
 	*was = *old;

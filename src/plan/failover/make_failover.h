@@ -73,4 +73,11 @@ enum err_code promise_check_commits(const struct failover *f,
 enum err_code promise_check_stranded(const struct failover *f,
     const struct succession *s, const struct heirs *h);
 
+/*
+ * Whether r may have been a semi-sync replica of a primary whose last probe is
+ * lost. Not if r was removed from the recorded set, and has not been seen since.
+ */
+bool promise_may_have_been_connected(const struct world *w,
+    const struct member *old, const struct member *r);
+
 #endif

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "analysis/rewind.h"
+#include "control/record.h"
 #include "plan/make.h"
 #include "topology/position/coord.h"
 #include "topology/position/history.h"
@@ -80,17 +81,29 @@ kept_waiting(const struct member *old, dur_t unseen)
 	    (int64_t)old->in->semi_sync_source_timeout_ms > unseen.us / 1000;
 }
 
-/* Whether the I/O thread of every replica was stopped before the failover began. */
+/* Whether r is known to have received from the primary until that failed. */
+static bool
+received_until_failure(const struct losing *l, const struct member *r)
+{
+	const struct world *w = l->m->w;
+	const struct member *before = plan_found(l->m->p, w, r->in->key)->known;
+	const struct control_cluster_member *row = record_member(w->control,
+	    r->in->key);
+	/* The server id of the source is 0 until the first connection. */
+	bool restarted = r->in->source_server_id == 0 &&
+	    wall_sub(server_booted(r), l->old->health.last_seen).us > -DUR_S(1).us;
+
+	return world_is_fresh(w, r) && !restarted &&
+	    (before == NULL || before->in->io_state != THREAD_STOPPED) &&
+	    (row == NULL || row->role == ROLE_PRIMARY || row->receiving);
+}
+
 static bool
 had_no_receiver(const struct losing *l)
 {
-	for (size_t i = 0; i < l->n; i++) {
-		const struct member *r = plan_found(l->m->p, l->m->w,
-		    l->replica[i]->in->key)->known;
-
-		if (r == NULL || r->in->io_state != THREAD_STOPPED)
+	for (size_t i = 0; i < l->n; i++)
+		if (received_until_failure(l, l->replica[i]))
 			return false;
-	}
 	return l->n > 0;
 }
 
