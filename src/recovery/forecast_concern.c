@@ -236,6 +236,8 @@ look_threads(struct view *v)
 	    forecast_command(v->f, "start-replica", in->key) : "", "%s%s%.400s",
 	    connecting && in->sql_running ? "cannot connect to its source" :
 	    in->sql_running ? "has a stopped I/O thread" :
+	    connecting && in->last_sql_error[0] == '\0' ?
+		"has a stopped SQL thread, and cannot connect to its source" :
 	    in->io_running || connecting ? "has a stopped SQL thread" :
 					   "has stopped I/O and SQL threads",
 	    error[0] != '\0' ? ": " : "", error);

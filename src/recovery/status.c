@@ -11,6 +11,7 @@
 
 #include "analysis/note.h"
 #include "analysis/primary_alert.h"
+#include "analysis/rewind.h"
 #include "base/mem.h"
 #include "topology/position/history.h"
 
@@ -413,12 +414,23 @@ add_closed_gate(struct status *s, enum gate gate, struct key root)
 	}
 }
 
+/* A primary that has restarted without its transactions counts as failed. */
+static bool
+is_primary_rewound(const struct status *s)
+{
+	const struct control_rewind *row =
+	    rewind_of(s->c.world->control, s->primary->key);
+
+	return row != NULL && row->restarted;
+}
+
 /* The refusal was written for a failed primary, and may name a forced failover.
  */
 static void
 add_no_candidate(struct status *s)
 {
-	bool primary_runs = s->primary != NULL && s->primary->reachable;
+	bool primary_runs = s->primary != NULL && s->primary->reachable &&
+			    !is_primary_rewound(s);
 	struct forecast_concern *c =
 	    status_add(s, CONCERN_NO_CANDIDATE, KEY_NONE, "",
 		primary_runs ? "No failover would be possible. If the primary "
@@ -445,15 +457,49 @@ add_no_candidate(struct status *s)
 	}
 }
 
+/* The error of the last attempt to replace the failed primary; or "". */
+static const char *
+failed_attempt(const struct status *s)
+{
+	const struct control *control = s->c.world->control;
+	const struct control_recovery *r;
+
+	if (s->c.record == NULL || s->primary == NULL)
+		return "";
+	if (!s->primary->reachable)
+		return s->c.record->blocked;
+	/* The record has no error while a rewound primary is reachable. */
+	r = control_recovery(control, s->f->judgement.blocker);
+	return r != NULL && !r->successful &&
+		       key_eq(r->failed, s->primary->key) &&
+		       is_primary_rewound(s)
+		   ? r->errors
+		   : "";
+}
+
+static void
+add_would_lose(struct status *s, struct key key, const char *why)
+{
+	const struct member *m = world_find(s->c.world, key);
+
+	if (m != NULL && !world_is_fresh(s->c.world, m))
+		status_add(s, CONCERN_WOULD_LOSE, key, "",
+		    "is unreachable, so a failover would not repoint it")
+		    ->fix = "Start the server or restore its network. After a "
+			    "failover, it has to rejoin";
+	else
+		status_add(s, CONCERN_WOULD_LOSE, key, "",
+		    "would be left behind by a failover: %s", why);
+}
+
 static void
 check_failover(struct status *s)
 {
 	struct forecast *f = s->f;
 
 	/* A real attempt has found what the plan could not foresee. */
-	if (f->planned && s->c.record != NULL &&
-	    s->c.record->blocked[0] != '\0' && !s->primary->reachable) {
-		f->refusal = arena_strdup(&f->arena, s->c.record->blocked);
+	if (f->planned && failed_attempt(s)[0] != '\0') {
+		f->refusal = arena_strdup(&f->arena, failed_attempt(s));
 		f->fails_over = false;
 	}
 	if (f->refusal[0] != '\0')
@@ -462,9 +508,7 @@ check_failover(struct status *s)
 		if (!f->judgement.gate[g].open && f->judgement.gate[g].counts)
 			add_closed_gate(s, (enum gate)g, f->primary);
 	for (size_t i = 0; f->planned && i < f->plan.losts; i++)
-		status_add(s, CONCERN_WOULD_LOSE, f->plan.lost[i].key, "",
-		    "could not follow the new primary after a failover: %s",
-		    f->plan.lost[i].why);
+		add_would_lose(s, f->plan.lost[i].key, f->plan.lost[i].why);
 }
 
 /* ---- the whole ---- */

@@ -508,6 +508,50 @@ writer_lacks(struct status *s, const struct status_member *writer)
 }
 
 /*
+ * SET read_only waits for commits, which may wait for a semi-sync replica. The
+ * fence of a former primary ends those sessions, but not during a pause.
+ */
+static const char *
+read_only_command(struct status *s, const struct status_member *writer)
+{
+	if (!alert_commits_blocked(writer->m->in))
+		return forecast_command(s->f, "set-read-only", writer->key);
+	if (writer->role == ROLE_FORMER_PRIMARY &&
+	    record_is_paused(s->c.record, s->c.world->now))
+		return forecast_command(
+		    s->f, "resume-cluster", s->primary->key);
+	return "";
+}
+
+static void
+add_former_writable(struct status *s, const struct status_member *former)
+{
+	struct forecast_concern *c = status_add(s, CONCERN_FORMER_WRITABLE,
+	    former->key, read_only_command(s, former),
+	    "is a former primary and is writable; the primary is %s",
+	    name_of(s, s->c.record->primary));
+
+	if (alert_commits_blocked(former->m->in))
+		c->fix = c->command[0] != '\0'
+			     ? "End the pause, so that orchestrator fences it"
+			     : "KILL the sessions that wait for a semi-sync "
+			       "acknowledgement, and set read_only=1";
+}
+
+/* split-cluster is refused for a replica, and for a source of the primary. */
+static const char *
+split_command(struct status *s, const struct status_member *writer)
+{
+	const struct instance *in = writer->m->in;
+
+	if ((in->replication_depth > 0 && !in->is_co_primary) ||
+	    (s->primary->m != NULL &&
+		strcmp(in->cluster_name, s->primary->m->in->cluster_name) == 0))
+		return "";
+	return forecast_command(s->f, "split-cluster", in->key);
+}
+
+/*
  * A reachable primary keeps its role if it is writable or has more, and so does
  * an unreachable one whose replicas can replace it. Otherwise the other writer
  * is the better primary.
@@ -523,16 +567,15 @@ resolve_writers(struct status *s, const struct status_member *writer)
 	    writer->role != ROLE_RELEASED)
 		return "";
 	if (!s->c.record->conflict)
-		return forecast_command(s->f,
-		    writer->role == ROLE_RELEASED ? "split-cluster"
-						  : "set-read-only",
-		    writer->key);
+		return writer->role == ROLE_RELEASED
+			   ? split_command(s, writer)
+			   : read_only_command(s, writer);
 	if (p->reachable && !instance_is_replica(p->m->in) &&
 	    rewind_of(s->c.world->control, p->key) == NULL &&
 	    (status_is_writable(p) || writer_lacks(s, writer).count > 0))
 		return forecast_command(s->f, "set-cluster-primary", p->key);
 	if (!p->reachable && s->f->planned)
-		return forecast_command(s->f, "split-cluster", writer->key);
+		return split_command(s, writer);
 	if (p->reachable && writer_lacks(s, writer).count > 0)
 		return "";
 	return writer->reachable
@@ -576,12 +619,7 @@ check_other_writers(struct status *s)
 	for (size_t i = 0; !r->conflict && i < s->members; i++)
 		if (s->member[i].role == ROLE_FORMER_PRIMARY &&
 		    status_is_writable(&s->member[i]))
-			status_add(s, CONCERN_FORMER_WRITABLE, s->member[i].key,
-			    forecast_command(
-				s->f, "set-read-only", s->member[i].key),
-			    "is a former primary and is writable; the primary "
-			    "is %s",
-			    name_of(s, r->primary));
+			add_former_writable(s, &s->member[i]);
 }
 
 void
