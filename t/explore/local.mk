@@ -8,6 +8,21 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/blocker-has-left.actions %D%/lists/chosen-while-read-only.actions \
 	%D%/lists/empty-successor-after-restore.actions \
 	%D%/lists/promoted-by-hand-unseen.actions \
+	%D%/lists/failover-waits-for-hung-fence.actions \
+	%D%/lists/primary-below-released-writer.actions \
+	%D%/lists/disputed-primary-is-wiped.actions \
+	%D%/lists/advice-before-hang-is-noticed.actions \
+	%D%/lists/candidate-violates-strict-mode.actions \
+	%D%/lists/candidate-waits-for-semi-sync.actions \
+	%D%/lists/candidate-with-reset-gtids.actions \
+	%D%/lists/crash-after-short-partition.actions \
+	%D%/lists/cutover-undone-after-restore.actions \
+	%D%/lists/failed-attempt-on-rewound-primary.actions \
+	%D%/lists/former-primary-waits-in-pause.actions \
+	%D%/lists/idle-primary-restarts.actions \
+	%D%/lists/removed-replica-and-rewind.actions \
+	%D%/lists/restarted-replica-and-loss.actions \
+	%D%/lists/unreachable-former-primary.actions \
 	%D%/lists/block-under-old-name.actions %D%/lists/reset-member-keeps-rows.actions \
 	%D%/lists/released-replica-returns.actions %D%/lists/stranded-relay-log.actions \
 	%D%/lists/promoted-after-backup.actions \

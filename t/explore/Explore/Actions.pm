@@ -374,6 +374,7 @@ sub follow_advice {
 	my $command = advice($c) or return;
 	return if $c->eventually(sub { $c->is_writable($c->production) }, 2) || $command ne (advice($c) // q{});
 	$c->note("  orchestrator-client $command");
+	$c->notify('before_advice');
 	$c->notify(on_request => 'lossy');
 	my ($ok, $output) = $c->{backend}->client(split q{ }, $command);
 	$c->notify(on_request => 'lossy');

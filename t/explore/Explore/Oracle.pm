@@ -90,10 +90,22 @@ sub on_request {
 	return;
 }
 
+# A server that has just fallen silent looks healthy until a health check times out.
+sub before_advice {
+	my ($self) = @_;
+	my $c = $self->{c};
+	return $self->{advice_predates_notice} = any {
+		$c->{host}{$_} =~ /^(?:frozen|isolated)$/ && $self->age($c->{host_changed}{$_}) < $NOTICE
+	} $c->names;
+}
+
 sub on_host {
 	my ($self, $name, $state) = @_;
 	$self->{disturbed}{$name} = max($self->{disturbed}{$name}, $self->{c}->now);
+	$self->{isolated}{$name} = $self->{c}->now if $state eq 'isolated';
 	return if $state ne 'down';
+	# A partition that no poll has seen leaves the same evidence as a plain crash.
+	$self->{unseen_partition}{$name} = $self->age($self->{isolated}{$name} // $NEVER) < $POLL;
 	delete $self->{opened_by}{$name};
 	$self->on_unnoticed_reset($name) if defined delete $self->{unnoticed_reset}{$name};
 	return;
@@ -225,16 +237,17 @@ sub review_decision {
 	my $reopened = $c->is_writable($old) && !$c->seen($old)->{source} && !$self->{replaced}{$old}
 	    && ($c->replicas_of($old) || ($c->{host_changed}{$old} // $NEVER) < $decision->{time});
 	my $vanished = (!$c->is_writable($new) || $self->{rewound}{$new}) && !$c->replicas_of($new)
-	    && !$self->{replaced}{$old};
-	if ($reopened || $vanished) {
+	    && (!$self->{replaced}{$old} || $c->replicas_of($old) && !$self->missing_rows($old));
+	if ($decision->{disputed} ? $vanished && $self->{rewound}{$new} : $reopened || $vanished) {
 		delete $self->{decision};
 		$self->{disturbed}{$old} = $c->now;
 		$self->{accepted} = $c->now - $NOTICE + 1;    # an adoption may have begun
 		$self->on_withdrawal($new);
 		return $c->move_clients($old);
 	}
-	delete $self->{decision} if $c->{daemon_runs}
-	    && $self->age(max($decision->{time}, $self->{daemon_started})) > $POLL;
+	return if !$c->{daemon_runs} || $self->age(max($decision->{time}, $self->{daemon_started})) <= $POLL;
+	# A conflict ends in favor of the recorded primary if the other writer loses its data.
+	delete $self->{decision} if !($decision->{disputed} = $c->{record}{Conflict});
 	return;
 }
 
@@ -440,7 +453,8 @@ sub on_routing {
 	$self->check_complete('routes-to', $name)
 	    if $name ne $production || $self->age($self->{disturbed}{$name}) >= $POLL;
 	my ($tenure) = grep { $_->{Epoch} == $c->{record}{Epoch} } @{ $c->{record}{Tenures} };
-	my @lost = $self->missing_rows($name);
+	my @lost = grep { $self->{required}{$_} || !$self->{unseen_partition}{$production} }
+	    $self->missing_rows($name);
 	$self->{loss} = { recovery => $tenure->{RecoveryId}, rows => scalar @lost, time => $c->now }
 	    if @lost && $tenure && $tenure->{RecoveryId};
 	return;
@@ -449,6 +463,7 @@ sub on_routing {
 sub on_advice {
 	my ($self, $command, $outcome) = @_;
 	my ($name) = $command =~ /-c (\S+)/;
+	return if $self->{advice_predates_notice};
 	return $self->violate("advice-works/$name", "$command: $outcome");
 }
 
@@ -488,6 +503,9 @@ sub on_observation {
 	my $production = $c->production;
 	$self->{last_writable} = $c->now if $c->is_writable($production);
 	$self->{last_commit} = $c->now if $c->{idle};
+	# Idle clients make no commit that shows a restarted primary to be back in service.
+	delete $self->{promise} if $c->{idle} && $c->is_writable($production)
+	    && !$self->{rewound}{$production} && $self->age($self->{promise} // $c->now) > $NOTICE;
 	$self->review_rewind;
 	$self->review_policy;
 	delete $self->{outside}{$_} for grep {

@@ -204,7 +204,7 @@ sub client {
 	    : $flag{-k} ? "$command/$server/$flag{-k}"
 	    : !$server ? $command
 	    : $command =~ /^(?:pause|resume)-cluster$/ ? "$command/$server"
-	    : "$command/" . $server =~ tr{:}{/}r;
+	    : join('/', $command, map { tr{:}{/}r } $server, $flag{-d} // ());
 	my ($ok, $answer) = $self->api($path);
 	return ($ok, ref $answer eq 'HASH' ? $answer->{Message} : q{});
 }
