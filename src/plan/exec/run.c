@@ -89,6 +89,9 @@ run_feed(struct run *r, unsigned ticket, const struct run_reply *reply,
 	if (l == NULL)
 		return; /* it was given up */
 	l->ordered = false;
+	if (l->order.want == RUN_LOOK || l->order.want == RUN_QUERY)
+		run_server(r, l->order.server)->hangs =
+		    reply->code == ERR_TIMEOUT || reply->code == ERR_CLOSED;
 	if (l->order.want == RUN_LOOK) {
 		take_look(r, l->order.server, reply);
 		if (reply->code == ERR_NONE)
@@ -596,22 +599,22 @@ run_stage(struct run *r, unsigned ticket, const struct world *w, mono_t now)
 	go_on(r);
 }
 
-/* Nothing depends on that probe yet, and a hung server delays it for seconds. */
+/* A hung server delays a probe for seconds, and nothing depends on the first one. */
 static bool
-awaits_first_probe(const struct lane *l)
+may_abandon_probe(const struct lane *l)
 {
 	const struct run_server *s;
 
 	if (l->order.want != RUN_LOOK)
 		return false;
 	s = run_server(l->run, l->order.server);
-	return !s->was_read && !s->touched;
+	return s->hangs || (!s->was_read && !s->touched);
 }
 
 static void
 cancel_lane(struct lane *l)
 {
-	bool waits = l->ordered && l->handed && !awaits_first_probe(l) &&
+	bool waits = l->ordered && l->handed && !may_abandon_probe(l) &&
 	    (l->order.want == RUN_QUERY || l->order.want == RUN_LOOK ||
 	    l->order.want == RUN_KEEP || l->order.want == RUN_HOOK ||
 	    l->order.want == RUN_AUTHORIZE);

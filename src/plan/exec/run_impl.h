@@ -110,6 +110,7 @@ struct run_server {
 	mono_t read_at;
 	bool touched; /* something was sent since */
 	bool unanswered; /* an order to its channel: it may work on that yet */
+	bool hangs; /* its last statement or probe got no answer */
 	struct arena was_arena;
 	struct member was; /* at the first look */
 	bool was_read;

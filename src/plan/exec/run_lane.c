@@ -110,10 +110,8 @@ is_dead_primary(const struct lane *l)
 bool
 lane_is_blind(struct lane *l)
 {
-	/* A recovery may be waiting for the locks of a canceled operation. */
-	bool canceled = l->run->cancelled && l->state == LANE_STEP;
 	dur_t limit = is_dead_primary(l) ? RUN_GONE :
-	    has_time_to_decide(l) && !canceled ? RUN_DECIDE : RUN_HASTE;
+	    has_time_to_decide(l) ? RUN_DECIDE : RUN_HASTE;
 
 	if (l->blind_since.us == 0)
 		l->blind_since = l->run->now;

@@ -718,12 +718,19 @@ waited(const struct lane *l)
 		lane_left(l).us };
 }
 
+/* A recovery may be waiting for the lock of that server. */
+static bool
+is_canceled_on_hang(const struct lane *l)
+{
+	return l->run->cancelled && run_server(l->run, l->server)->hangs;
+}
+
 /* Somebody waits for the answer, unless the process that was asked is dead. */
 static bool
 is_given_up(const struct lane *l)
 {
-	return lane_left(l).us <= 0 || (l->run->recovered == NULL &&
-		waited(l).us >= RUN_UNDO_GONE.us);
+	return lane_left(l).us <= 0 || is_canceled_on_hang(l) ||
+	    (l->run->recovered == NULL && waited(l).us >= RUN_UNDO_GONE.us);
 }
 
 static void
@@ -749,6 +756,8 @@ static void
 look_first(struct lane *l)
 {
 	lane_look(l, l->server, on_looked_first);
+	if (l->ordered && is_canceled_on_hang(l) && l->order.limit.us > RUN_HASTE.us)
+		l->order.limit = RUN_HASTE;
 }
 
 static bool
