@@ -103,9 +103,10 @@ sub on_host {
 	my ($self, $name, $state) = @_;
 	$self->{disturbed}{$name} = max($self->{disturbed}{$name}, $self->{c}->now);
 	$self->{isolated}{$name} = $self->{c}->now if $state eq 'isolated';
+	$self->{unseen_commits}{$name} = 1 if $state eq 'up' && $self->{c}{record}{Phase} eq 'preparing';
 	return if $state ne 'down';
 	# A partition that no poll has seen leaves the same evidence as a plain crash.
-	$self->{unseen_partition}{$name} = $self->age($self->{isolated}{$name} // $NEVER) < $POLL;
+	$self->{unseen_commits}{$name} = $self->age($self->{isolated}{$name} // $NEVER) < $POLL;
 	delete $self->{opened_by}{$name};
 	$self->on_unnoticed_reset($name) if defined delete $self->{unnoticed_reset}{$name};
 	return;
@@ -238,7 +239,9 @@ sub review_decision {
 	    && ($c->replicas_of($old) || ($c->{host_changed}{$old} // $NEVER) < $decision->{time});
 	my $vanished = (!$c->is_writable($new) || $self->{rewound}{$new}) && !$c->replicas_of($new)
 	    && (!$self->{replaced}{$old} || $c->replicas_of($old) && !$self->missing_rows($old));
-	if ($decision->{disputed} ? $vanished && $self->{rewound}{$new} : $reopened || $vanished) {
+	my $overruled = $vanished
+	    && ($self->{rewound}{$new} || !$c->{record}{Conflict} && $c->is_writable($old));
+	if ($decision->{disputed} ? $overruled : $reopened || $vanished) {
 		delete $self->{decision};
 		$self->{disturbed}{$old} = $c->now;
 		$self->{accepted} = $c->now - $NOTICE + 1;    # an adoption may have begun
@@ -246,7 +249,7 @@ sub review_decision {
 		return $c->move_clients($old);
 	}
 	return if !$c->{daemon_runs} || $self->age(max($decision->{time}, $self->{daemon_started})) <= $POLL;
-	# A conflict ends in favor of the recorded primary if the other writer loses its data.
+	# A conflict ends in favor of the recorded primary if the other writer fails.
 	delete $self->{decision} if !($decision->{disputed} = $c->{record}{Conflict});
 	return;
 }
@@ -453,10 +456,10 @@ sub on_routing {
 	$self->check_complete('routes-to', $name)
 	    if $name ne $production || $self->age($self->{disturbed}{$name}) >= $POLL;
 	my ($tenure) = grep { $_->{Epoch} == $c->{record}{Epoch} } @{ $c->{record}{Tenures} };
-	my @lost = grep { $self->{required}{$_} || !$self->{unseen_partition}{$production} }
+	my @lost = grep { $self->{required}{$_} || !$self->{unseen_commits}{$production} }
 	    $self->missing_rows($name);
 	$self->{loss} = { recovery => $tenure->{RecoveryId}, rows => scalar @lost, time => $c->now }
-	    if @lost && $tenure && $tenure->{RecoveryId};
+	    if @lost && $tenure && $tenure->{RecoveryId} && !($self->{forgotten} // {})->{$production};
 	return;
 }
 
