@@ -191,6 +191,22 @@ is_gone_everywhere(const struct pass *p, const struct control_rewind *rewind)
 	return members_agree(p) && !is_kept(p, p->primary.in, rewind->history);
 }
 
+/* Like is_kept(), but the relay log of the replica counts as its own. */
+static bool
+is_surpassed(
+    const struct pass *p, const struct instance *in, const char *history)
+{
+	struct history received = history_received(in, p->arena);
+
+	for (size_t i = 0; i < p->others; i++)
+		if (p->other[i].seen &&
+		    rewind_is_kept_by(in, p->other[i].in, history) &&
+		    !history_contains(
+			received, history_received(p->other[i].in, p->arena)))
+			return true;
+	return false;
+}
+
 /* Whether a replica has more than the primary, and no other member has more
  * still. */
 static bool
@@ -202,7 +218,7 @@ has_successor(const struct pass *p, const struct control_rewind *rewind)
 		if (s->seen && s->row->role == ROLE_REPLICA &&
 		    pass_top(p, s->m) == p->primary.m &&
 		    rewind_is_kept_by(p->primary.in, s->in, rewind->history) &&
-		    !is_kept(p, s->in, rewind->history))
+		    !is_surpassed(p, s->in, rewind->history))
 			return true;
 	}
 	return false;
