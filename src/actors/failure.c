@@ -154,6 +154,13 @@ failure_is_managed(const struct failure *f)
 }
 
 bool
+failure_matches_filter(const struct failure *f)
+{
+	return !rules_of(f).host_ignored && cluster_filter_match(
+	    f->config->config->rules.recover_primary, f->cluster, f->alias);
+}
+
+bool
 failure_members_probed(const struct failure *f, struct ctx *ctx)
 {
 	wall_t started = app_of(ctx)->started;

@@ -49,6 +49,8 @@ dur_t failure_delay_left(const struct failure *f, wall_t now);
 
 /* Whether the filters allow its automatic failover as a primary. */
 bool failure_is_managed(const struct failure *f);
+/* Whether RecoverMasterClusterFilters matches, whatever AutomaticFailover says. */
+bool failure_matches_filter(const struct failure *f);
 
 /*
  * False while a new process has not yet reached all servers of the cluster: one of

@@ -13,7 +13,8 @@
 
 struct reconcile_policy {
 	bool noop;		   /* -noop */
-	bool managed;		   /* RecoverMasterClusterFilters matches */
+	bool fails_over;	   /* automatic failover is configured */
+	bool managed;		   /* that, or the recovery filter matches */
 	bool reopen;		   /* RecoverNonWriteableMaster */
 	bool rejoin;		   /* AutoRejoinOldPrimary */
 	bool rejoin_if_alone;	   /* the same key is absent */

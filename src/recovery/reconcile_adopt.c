@@ -462,7 +462,7 @@ is_unrecorded_failover(
 	       p->record->progress == PROGRESS_STABLE &&
 	       s->row->role == ROLE_REPLICA &&
 	       (e->primary == PRIMARY_DOWN || e->restarted) &&
-	       p->in->policy.managed && !p->in->policy.noop &&
+	       p->in->policy.fails_over && !p->in->policy.noop &&
 	       !control_recoveries_disabled(p->c) &&
 	       !record_is_paused(p->record, p->w->now);
 }

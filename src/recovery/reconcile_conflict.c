@@ -70,8 +70,11 @@ subject_is_disputed(const struct pass *p, const struct subject *s)
 	    !is_writable_root(s->in) || p->primary.row == NULL ||
 	    MUTATED("doubt_restored_record"))
 		return false;
-	/* A record whose primary this store has never seen was restored. */
-	if (p->primary.m == NULL || p->primary.m->health.last_seen.us == 0)
+	/* The record was restored: this store never saw the primary's data. */
+	if (p->primary.m == NULL || p->primary.m->health.last_seen.us == 0 ||
+	    (!p->in->memory->verified && p->primary.in->read_only &&
+		rewind_of(p->c, p->primary.key) == NULL &&
+		history_is_empty(history_executed(p->primary.in, p->arena))))
 		return is_only_choice(p, s);
 	return is_listed(p, s) && has_more_than_primary(p, s) &&
 	       pass_count_replicas(p, false) == 0;

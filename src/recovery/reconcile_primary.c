@@ -117,7 +117,7 @@ expects_retry(struct pass *p)
 
 	if (a->back_since.us == 0)
 		a->back_since = p->w->now;
-	return tenure_is_interrupted(p->tenure) && p->in->policy.managed &&
+	return tenure_is_interrupted(p->tenure) && p->in->policy.fails_over &&
 	       !control_recoveries_disabled(p->c) && p->primary.in->read_only &&
 	       old != NULL && !old->seen &&
 	       wall_sub(p->w->now, a->back_since).us < RETRY_FIRST.us;
@@ -189,32 +189,36 @@ rule_rearm_reopen(struct pass *p)
 
 /*
  * A discovered root can be a standalone server that is meant to be read-only.
- * It needs to have been seen writable, and a replica that can confirm its
- * history. A replica that is reconnecting leaves the decision to the analysis.
+ * Sources and releases of other members are recorded only beside a writable
+ * primary. A replica that is reconnecting leaves the decision to the analysis.
  */
 static bool
 was_in_service(const struct pass *p)
 {
-	bool stopped = false;
+	bool verified = p->in->memory->verified, evidence = false;
 
 	if (p->tenure->cause != CAUSE_DISCOVERY)
 		return true;
+	if (!server_restarted(p->primary.m, p->tenure->booted))
+		return false;
 	/* The recorded set proves it, also when no replica is left. */
-	if (ack_set_established(p->c, p->primary.key) != NULL)
-		return p->in->memory->verified &&
-		       server_restarted(p->primary.m, p->tenure->booted);
+	if (ack_set_established(p->c, p->primary.key) != NULL && verified)
+		return true;
 	for (size_t i = 0; i < p->others; i++) {
 		const struct subject *s = &p->other[i];
 
-		if (!s->seen || !key_eq(s->in->source_key, p->primary.key))
-			continue;
-		if (s->in->io_state != THREAD_STOPPED &&
+		/* It may have been promoted, or have more than the primary. */
+		if (!s->seen && s->row->role != ROLE_RELEASED &&
+		    (s->row->receiving || !verified))
+			return false;
+		if (s->seen && key_eq(s->in->source_key, p->primary.key) &&
+		    s->in->io_state != THREAD_STOPPED &&
 		    s->in->sql_state != THREAD_STOPPED)
 			return false;
-		stopped = true;
+		evidence |= verified || s->row->source[0] != '\0' ||
+			    s->row->role == ROLE_RELEASED;
 	}
-	return stopped && p->in->memory->verified &&
-	       server_restarted(p->primary.m, p->tenure->booted);
+	return evidence;
 }
 
 /* With running replicas, the analysis starts a recovery that does this. */

@@ -303,7 +303,7 @@ rule_replace_rewound(struct pass *p)
 		return true;
 	/* Its new transactions would take the numbers of those it has lost. */
 	if (!s->in->read_only && p->in->policy.managed &&
-	    (replaceable || rewind->wiped) &&
+	    ((replaceable && p->in->policy.fails_over) || rewind->wiped) &&
 	    control_downtime(p->c, s->key) == NULL &&
 	    pass_operate(p, s, FOR_FENCE, "set-read-only", KEY_NONE) != NULL)
 		pass_log(p, LOG_WARNING,
@@ -370,6 +370,13 @@ subject_is_stranger(const struct pass *p, const struct subject *s)
 	if (p->primary.m != NULL && rewind_of(p->c, p->primary.key) == NULL)
 		known = history_union(
 		    known, history_executed(p->primary.in, p->arena), p->arena);
+	/* A primary that was forgotten leaves only the other members. */
+	for (size_t i = 0; p->primary.m == NULL && i < p->others; i++)
+		if (p->other[i].m != NULL && p->other[i].in != s->in &&
+		    p->other[i].row->role != ROLE_RELEASED)
+			known = history_union(known,
+			    history_executed(p->other[i].in, p->arena),
+			    p->arena);
 	common = history_common(
 	    known, known_history_of_root(p->w, s->in, p->arena), p->arena);
 	return !history_is_empty(known) &&

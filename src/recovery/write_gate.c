@@ -145,18 +145,6 @@ reopens_without_restart(const struct write_request *q)
 		   record_tenure(q->world->control, q->record)->booted);
 }
 
-static bool
-reopens_without_gtids(const struct write_request *q)
-{
-	struct arena a;
-	struct history has;
-
-	arena_init(&a);
-	has = history_executed(q->server->in, &a);
-	arena_fini(&a);
-	return q->kind == WRITE_REOPEN && has.kind == HISTORY_WITHOUT_GTID;
-}
-
 /* Whether the server uses GTIDs, and has no transaction. */
 static bool
 is_empty(const struct instance *in)
@@ -208,9 +196,8 @@ check_not_wiped(const struct write_request *q, struct err *err)
 }
 
 /*
- * A primary that is read-only without a restart may have been fenced after the
- * record was written, by the promotion of a replica that this store never saw.
- * Without GTIDs, only a replica shows that a restarted primary was wiped.
+ * After a restore of the record, a replica that this store never saw may have
+ * been promoted, or may show that the primary has lost transactions.
  */
 static enum err_code
 check_replicas_known(const struct write_request *q, struct err *err)
@@ -219,7 +206,7 @@ check_replicas_known(const struct write_request *q, struct err *err)
 	char name[KEY_TEXT_MAX];
 	struct control_iter it;
 
-	if (!reopens_without_restart(q) && !reopens_without_gtids(q))
+	if (q->kind != WRITE_REOPEN || q->record->progress != PROGRESS_STABLE)
 		return ERR_NONE;
 	for (record_members(q->world->control, q->record->id, &it);
 	     (row = control_next(&it)) != NULL;)

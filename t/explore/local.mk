@@ -37,6 +37,9 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/wiped-before-failback.actions \
 	%D%/lists/switchover-from-wiped.actions \
 	%D%/lists/copy-beside-closed-root.actions \
+	%D%/lists/forgotten-with-wiped-replica.actions \
+	%D%/lists/restored-beside-wiped-primary.actions \
+	%D%/lists/restored-with-unseen-replica.actions \
 	%D%/lists/wiped-after-adoption.actions
 dist_check_SCRIPTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/real.t %D%/sim.t
 TESTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/real.t %D%/sim.t

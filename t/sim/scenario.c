@@ -44,9 +44,11 @@ scene_play(
 
 	snprintf(config, sizeof config,
 	    "{" STAGE_HASTY
-	    "%s \"ReplicationCredentialsQuery\": \"credentials\", "
-	    "%s\"RecoverMasterClusterFilters\": [\"alias=shop\"]}",
+	    "%s %s%s\"ReplicationCredentialsQuery\": \"credentials\"}",
 	    scenario->config,
+	    strstr(scenario->config, "RecoverMasterClusterFilters") != NULL
+		? ""
+		: "\"RecoverMasterClusterFilters\": [\"alias=shop\"], ",
 	    strstr(scenario->config, "RecoveryPeriodBlockSeconds") != NULL
 		? ""
 		: "\"RecoveryPeriodBlockSeconds\": 5, ");

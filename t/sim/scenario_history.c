@@ -480,6 +480,62 @@ dies_unwatched(struct scene *s)
 }
 
 static void
+restart_in_downtime(struct scene *s)
+{
+	SCENE_COMMAND(s, begin_downtime, .key = key_of(s->a), .owner = "dba",
+	    .reason = "restart", .duration = DUR_S(600));
+	scene_kill(s->a);
+	scene_run(s, 10);
+	scene_restart(s, s->a, true);
+	SCENE_COMMAND(s, end_downtime, .key = key_of(s->a));
+	scene_run(s, 15);
+	EXPECT(s, scene_is_primary(s, s->a));
+}
+
+static void
+restart_without_replicas(struct scene *s)
+{
+	model_detach(s->b);
+	restart_from(s, s->b, backup_of(s, "x", NULL), true);
+	scene_kill(s->c);
+	scene_run(s, 10);
+	scene_restart(s, s->a, true);
+	scene_run(s, 15);
+	EXPECT(s, scene_is_primary(s, s->a));
+}
+
+static void
+fail_over_by_hand(struct scene *s)
+{
+	scene_kill(s->a);
+	scene_run(s, 5);
+	scene_switch_to(s, s->b);
+	write_rows(s, s->b);
+	scene_run(s, 5);
+}
+
+static void
+manual_failover_fences(struct scene *s)
+{
+	fail_over_by_hand(s);
+	scene_restart(s, s->a, false);
+	scene_run(s, 10);
+	EXPECT(s, scene_is_primary(s, s->b));
+}
+
+static void
+unmanaged_successor_restarts(struct scene *s)
+{
+	fail_over_by_hand(s);
+	scene_kill(s->b);
+	scene_restart(s, s->a, true);
+	scene_run(s, 5);
+	scene_restart(s, s->b, true);
+	scene_run(s, 15);
+	EXPECT(s, scene_is_primary(s, s->b));
+}
+
+static void
 second_boot(struct scene *s)
 {
 	for (int boot = 0; boot < 2; boot++) {
@@ -594,6 +650,16 @@ const struct scenario history_scenarios[] = {
 	    reused_address, "separate_stranger", "", false },
 	{ "a primary that died during a daemon restart is failed over",
 	    dies_unwatched, "", "", true },
+	{ "a primary that was restarted in a downtime is reopened at its end",
+	    restart_in_downtime, "", REOPEN, false },
+	{ "a primary whose replicas were wiped or down is reopened",
+	    restart_without_replicas, "", REOPEN, false },
+	{ "with AutomaticFailover off, a manual failover fences the primary",
+	    manual_failover_fences, "", "\"AutomaticFailover\": \"off\",",
+	    false },
+	{ "an unfenced, older root does not keep the primary read-only",
+	    unmanaged_successor_restarts, "",
+	    REOPEN "\"RecoverMasterClusterFilters\": [],", false },
 	{ "the primary is reopened after each boot, but not twice in one",
 	    second_boot, "rearm_reopen",
 	    REOPEN "\"RecoveryPeriodBlockSeconds\": 3600,", false },

@@ -232,11 +232,14 @@ policy_of(
 {
 	const struct config *c = shared->config;
 	struct failure f;
-	bool managed = failure_open(&f, ctx, primary) && failure_is_managed(&f);
+	bool known = failure_open(&f, ctx, primary);
+	bool fails_over = known && failure_is_managed(&f);
+	bool managed = fails_over || (known && failure_matches_filter(&f));
 
 	failure_close(&f);
 	return (struct reconcile_policy){ .noop = app_of(ctx)->noop,
 		.managed = managed,
+		.fails_over = fails_over,
 		.reopen = c->recover_non_writeable_primary,
 		.rejoin = config_given(c, CFG_auto_rejoin_old_primary)
 			      ? c->auto_rejoin_old_primary

@@ -73,6 +73,7 @@ struct trouble {
 	char vacant[KEY_TEXT_MAX];
 	bool was_planned; /* somebody had asked for that */
 	mono_t rewound_until; /* the reconciler asks for its failover till then */
+	mono_t rechecked; /* when a health check was last requested for it */
 	bool unregistered; /* seen while another node led the raft group */
 };
 

@@ -36,26 +36,23 @@ writer_is_related(const struct writer_search *q, const struct member *b)
 		   strcmp(alias, b->in->suggested_cluster_alias) == 0);
 }
 
-/* A server that never received a transaction of the primary cannot succeed it.
+/*
+ * A read-only root that lacks transactions of the primary, and has no others,
+ * has not succeeded it. An operator may be promoting one that has replicas.
  */
 static bool
 is_older_copy(const struct writer_search *q, const struct member *b)
 {
-	const struct instance *in = q->server->in;
-	const char *origin;
+	const struct control_cluster_member *row =
+	    record_member(q->world->control, b->in->key);
 	struct arena a;
 	bool older;
 
 	arena_init(&a);
-	origin = server_identity(in, &a);
-	older = history_compare(in, b->in, &a) == HISTORY_AHEAD &&
-		!history_is_empty(
-		    history_of_origin(history_executed(in, &a), origin, &a)) &&
-		history_is_empty(
-		    history_of_origin(history_executed(b->in, &a), origin, &a));
+	older = history_compare(q->server->in, b->in, &a) == HISTORY_AHEAD;
 	arena_fini(&a);
-	return older && record_member(q->world->control, b->in->key) != NULL &&
-	       record_member(q->world->control, b->in->key)->demoted;
+	return older && row != NULL && b->in->replicas.n == 0 &&
+	       (row->demoted || world_is_fresh(q->world, b));
 }
 
 static unsigned

@@ -452,9 +452,12 @@ sub on_routing {
 	my $production = $c->production;
 	$self->violate('no-harm/replaces-primary', "the daemon replaces $production by $name")
 	    if $name ne $production && $self->is_healthy && !$self->is_requested;
+	# The operator has closed production, made it a replica of that server, and opened that.
+	my $decided = ($self->{opened_by}{$name} // q{}) eq 'operator' && !$self->{replaced}{$name}
+	    && !$c->is_writable($production) && $c->is_below($production, $name);
 	# The clients were there already, and no poll has shown its new data yet.
-	$self->check_complete('routes-to', $name)
-	    if $name ne $production || $self->age($self->{disturbed}{$name}) >= $POLL;
+	my $unseen = $name eq $production && $self->age($self->{disturbed}{$name}) < $POLL;
+	$self->check_complete('routes-to', $name) if !$decided && !$unseen;
 	my ($tenure) = grep { $_->{Epoch} == $c->{record}{Epoch} } @{ $c->{record}{Tenures} };
 	my @lost = grep { $self->{required}{$_} || !$self->{unseen_commits}{$production} }
 	    $self->missing_rows($name);
