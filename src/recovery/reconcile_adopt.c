@@ -300,8 +300,8 @@ gather_evidence(struct pass *p, const struct subject *s)
 		e.contested |=
 		    r->seen && r->row->role == ROLE_REPLICA &&
 		    (is_writable_root(r->in) || r->in->replicas.n > 0) &&
-		    !instance_is_replica(r->in) &&
-		    r->row->source[0] != '\0' && !subject_is_stranger(p, r) &&
+		    !instance_is_replica(r->in) && r->row->source[0] != '\0' &&
+		    !subject_is_stranger(p, r) &&
 		    history_lacks(has, history_committed(r->in, p->arena));
 		if (key_eq(r->in->source_key, p->primary.key)) {
 			e.stayed += r->seen && receives;
