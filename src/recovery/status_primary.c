@@ -259,19 +259,30 @@ check_unreachable(struct status *s)
 		c->fix = fix;
 }
 
-/* Why set-writeable must not be recommended; NULL if it is safe. */
+/* Why a command on the primary would be refused for now; or NULL. */
 static const char *
-why_keep_read_only(struct status *s)
+why_busy(struct status *s)
 {
-	const struct instance *in = s->primary->m->in;
 	const struct control_maintenance *lock =
-	    control_maintenance(s->c.world->control, in->key);
+	    control_maintenance(s->c.world->control, s->primary->key);
 
 	if (is_recovery_running(s))
 		return "a failover or switchover is running";
 	if (lock != NULL && lock->holder[0] != '\0')
 		return arena_printf(&s->f->arena,
 		    "an operation is running (%.200s)", lock->reason);
+	return NULL;
+}
+
+/* Why set-writeable must not be recommended; NULL if it is safe. */
+static const char *
+why_keep_read_only(struct status *s)
+{
+	const struct instance *in = s->primary->m->in;
+	const char *busy = why_busy(s);
+
+	if (busy != NULL)
+		return busy;
 	if (key_is_detached(in->source_key) && s->c.record != NULL &&
 	    record_tenure(s->c.world->control, s->c.record)->cause ==
 		CAUSE_DISCOVERY)
@@ -432,7 +443,8 @@ advise_on_loss(struct status *s, const struct control_rewind *row)
 
 	if (keeper == NULL) {
 		if (p->reachable && p->m->in->read_only &&
-		    !s->c.record->conflict && s->c.record->writers[0] == '\0')
+		    why_busy(s) == NULL && !s->c.record->conflict &&
+		    s->c.record->writers[0] == '\0')
 			advice.command =
 			    forecast_command(s->f, "set-writeable", p->key);
 		return advice;

@@ -8,6 +8,9 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/blocker-has-left.actions %D%/lists/chosen-while-read-only.actions \
 	%D%/lists/empty-successor-after-restore.actions \
 	%D%/lists/promoted-by-hand-unseen.actions \
+	%D%/lists/hang-after-power-loss.actions \
+	%D%/lists/writable-replica-with-sql-error.actions \
+	%D%/lists/rewound-primary-is-locked.actions \
 	%D%/lists/wiped-primary-and-unapplied-relay-log.actions \
 	%D%/lists/relocate-with-extra-transactions.actions \
 	%D%/lists/failover-waits-for-hung-fence.actions \

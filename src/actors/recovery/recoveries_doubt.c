@@ -256,6 +256,9 @@ doubt_raised(struct recoveries *rs, struct ctx *ctx, struct failure *f)
 	d->hurried = delay_of(f).us != 0;
 	d->refusals = d->next = 0;
 	ask_witness(ctx, d, f);
+	/* No replica was restarted, so the next outage need not wait for its check. */
+	if (d->asked == 0)
+		d->again = act_now(ctx);
 }
 
 dur_t

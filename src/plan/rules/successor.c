@@ -463,7 +463,9 @@ reigns(const struct choosing *c, const struct rated *t)
 {
 	const struct instance *was = t->before->in;
 
-	if (t->barred || t->m->in->read_only || was->io_state != THREAD_STOPPED || was->sql_state != THREAD_STOPPED)
+	if (t->barred || t->m->in->read_only || was->io_state != THREAD_STOPPED ||
+	    was->sql_state != THREAD_STOPPED ||
+	    (is_broken(t->m->in) && !reach_is_applied(t->m->in)))
 		return false;
 	for (size_t i = 0; i < c->n; i++) {
 		const struct rated *r = &c->at[i];
