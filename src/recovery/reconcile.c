@@ -126,7 +126,9 @@ reconcile_result(const struct reconcile_input *in,
 	    (a->purpose == FOR_FENCE || a->purpose == FOR_FEWER_ACKS ||
 		a->purpose == FOR_MORE_ACKS))
 		return;
-	back_off(a, result->code != ERR_NONE, p.w->now);
+	/* Equal backoffs would make two operations collide every time. */
+	back_off(a, result->code != ERR_NONE && result->code != ERR_EXISTS,
+	    p.w->now);
 	s = pass_find(&p, result->server);
 	if (s == NULL || !subject_left_behind(s))
 		return;

@@ -416,7 +416,9 @@ judge_candidate(
 			return moved;
 		/* A server that boots from an old copy is writable too. */
 		if (!complete && e->gap.known && p->primary.m != NULL &&
-		    server_booted(s->m).us > p->primary.m->health.last_seen.us)
+		    wall_sub(
+			p->primary.m->health.last_seen, server_booted(s->m))
+			    .us < 2 * p->w->policy->poll.us)
 			return NULL;
 		return e->stayed == 0 && (subject_is_down(&p->primary) ||
 					     (e->halted > 0 && e->unsure == 0))

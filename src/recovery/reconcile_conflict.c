@@ -63,6 +63,24 @@ is_only_choice(const struct pass *p, const struct subject *s)
 	       !history_lacks(has, known_history(p->w, p->record, p->arena));
 }
 
+/*
+ * Whether the data shows that s became the primary after the record was
+ * written: the primary is empty, or s has continued what the primary wrote.
+ */
+static bool
+has_outlived_record(const struct pass *p, const struct subject *s)
+{
+	struct arena *a = p->arena;
+	struct history own = history_of_origin(
+	    history_executed(s->in, a), p->record->identity, a);
+
+	if (p->in->memory->verified || !p->primary.in->read_only ||
+	    rewind_of(p->c, p->primary.key) != NULL)
+		return false;
+	return history_is_empty(history_executed(p->primary.in, a)) ||
+	       (!history_is_empty(own) && has_more_than_primary(p, s));
+}
+
 bool
 subject_is_disputed(const struct pass *p, const struct subject *s)
 {
@@ -70,11 +88,9 @@ subject_is_disputed(const struct pass *p, const struct subject *s)
 	    !is_writable_root(s->in) || p->primary.row == NULL ||
 	    MUTATED("doubt_restored_record"))
 		return false;
-	/* The record was restored: this store never saw the primary's data. */
+	/* A record whose primary this store has never seen was restored. */
 	if (p->primary.m == NULL || p->primary.m->health.last_seen.us == 0 ||
-	    (!p->in->memory->verified && p->primary.in->read_only &&
-		rewind_of(p->c, p->primary.key) == NULL &&
-		history_is_empty(history_executed(p->primary.in, p->arena))))
+	    has_outlived_record(p, s))
 		return is_only_choice(p, s);
 	return is_listed(p, s) && has_more_than_primary(p, s) &&
 	       pass_count_replicas(p, false) == 0;

@@ -370,8 +370,11 @@ subject_is_stranger(const struct pass *p, const struct subject *s)
 	if (p->primary.m != NULL && rewind_of(p->c, p->primary.key) == NULL)
 		known = history_union(
 		    known, history_executed(p->primary.in, p->arena), p->arena);
-	/* A primary that was forgotten leaves only the other members. */
-	for (size_t i = 0; p->primary.m == NULL && i < p->others; i++)
+	/* A primary that was forgotten or never seen leaves only the others. */
+	for (size_t i = 0;
+	     (p->primary.m == NULL || p->primary.m->health.last_seen.us == 0) &&
+	     i < p->others;
+	     i++)
 		if (p->other[i].m != NULL && p->other[i].in != s->in &&
 		    p->other[i].row->role != ROLE_RELEASED)
 			known = history_union(known,

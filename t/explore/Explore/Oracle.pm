@@ -121,6 +121,7 @@ sub on_silence_end {
 sub on_log_reset {
 	my ($self, $name) = @_;
 	$self->{reset}{$name} = $self->{unnoticed_reset}{$name} = $self->{c}->now;
+	$self->on_unnoticed_reset($name) if $self->age($self->{c}{host_changed}{$name} // $NEVER) < $POLL;
 	return $name eq $self->{c}->production || $self->on_withdrawal($name);
 }
 
@@ -528,7 +529,7 @@ sub on_observation {
 	$self->check_promise;
 	my @writers = $self->writers;
 	$self->violate('one-writer/unreported', "@writers are writable, and the API reports no problem")
-	    if $self->has_lasted(writers => @writers > 1, $REPORT) && !$self->reports_emergency;
+	    if $self->has_lasted(writers => (grep { $self->is_steady($_) } @writers) > 1, $REPORT) && !$self->reports_emergency;
 	my $holder = $self->{rewound}{$production} && $c->is_writable($production)
 	    && $self->holder_of($self->missing_rows($production));
 	$self->violate('no-stale-primary/unreported',
