@@ -381,6 +381,7 @@ power_fails_with_backlog(struct scene *s)
 	EXPECT(s, s->b->read_only ? s->b->mariadb : has_commits(s->b, s->a));
 	if (!s->b->read_only)
 		return;
+	EXPECT(s, stage_logged(s->st, "Start that primary again") > 0);
 	restart_stock(s, s->a, true);
 	write_for(s, 10000);
 	EXPECT(s, is_recorded(s, s->a, 1, "b:3306") && commits(s, s->a));

@@ -9,6 +9,8 @@
 
 #include "plan/failover/make_failover.h"
 #include "plan/rules/durability.h"
+#include "plan/rules/relay_log.h"
+#include "plan/sql.h"
 #include "plan/rules/semi.h"
 
 #define RELEASE_LIMIT DUR_S(5)
@@ -233,8 +235,49 @@ check_not_alone(const struct failover *f, const struct control_ack_set *set)
 /* Replicas that may have acknowledged, and cannot be asked. */
 struct missing {
 	uint64_t count;
-	const char *example;
+	const char *example; /* one that may still have its relay log */
+	uint64_t discarded;  /* those that restarted and discarded it */
+	const char *restarted; /* one of those */
 };
+
+static void
+add_missing(const struct failover *f, struct key key, struct missing *missing)
+{
+	const struct member *r = world_find(f->m->w, key);
+
+	missing->count++;
+	if (r != NULL && relay_log_lost_at_restart(r, f->old)) {
+		missing->discarded++;
+		missing->restarted = make_name(f->m, key);
+	} else {
+		missing->example = make_name(f->m, key);
+	}
+}
+
+static enum err_code
+refuse_missing(
+    const struct failover *f, const struct missing *missing, uint64_t acks)
+{
+	struct making *m = f->m;
+	const char *primary = make_name(m, f->old->in->key);
+
+	if (missing->discarded >= acks)
+		return err_set(m->err, ERR_INVALID,
+		    "%s restarted and discarded its relay log, so %s may have "
+		    "the only copy of acknowledged transactions. Start that "
+		    "primary again, or accept the loss with "
+		    "force-master-failover (FailoverMayLoseAcknowledged)",
+		    missing->restarted, primary);
+	return err_set(m->err, ERR_INVALID,
+	    "%s may have the only copy of transactions that it acknowledged to "
+	    "%s, and cannot be checked. %s, or accept the loss with "
+	    "force-master-failover (FailoverMayLoseAcknowledged)",
+	    missing->example, primary,
+	    sql_is_mariadb(f->old->in)
+		? "Start the primary (a MariaDB replica with GTID discards its "
+		  "relay log when it restarts)"
+		: "Bring that replica or the primary back");
+}
 
 /* Those that the last probe of the primary showed, before they were recorded.
  */
@@ -254,10 +297,8 @@ add_unrecorded(const struct failover *f, const struct succession *s,
 		    ack_list_has(set->members, in->key))
 			continue;
 		known++;
-		if (promise_accounts_for(f, s, in->key))
-			continue;
-		missing->count++;
-		missing->example = make_name(m, in->key);
+		if (!promise_accounts_for(f, s, in->key))
+			add_missing(f, in->key, missing);
 	}
 	if (old->semi_sync_source_clients <= known)
 		return;
@@ -296,21 +337,13 @@ promise_check_ack_set(const struct failover *f, const struct succession *s,
 		return ERR_NONE;
 	if (check_not_alone(f, set) != ERR_NONE)
 		return m->err->code;
-	for (size_t i = 0; i < members.n; i++) {
-		if (promise_accounts_for(f, s, members.at[i]))
-			continue;
-		missing.count++;
-		missing.example = make_name(m, members.at[i]);
-	}
+	for (size_t i = 0; i < members.n; i++)
+		if (!promise_accounts_for(f, s, members.at[i]))
+			add_missing(f, members.at[i], &missing);
 	add_unrecorded(f, s, set, &missing);
 	if (missing.count < set->acks) {
 		warn_of_removed(f, s);
 		return ERR_NONE;
 	}
-	return err_set(m->err, ERR_INVALID,
-	    "%s may have the only copy of transactions that it acknowledged to "
-	    "%s, and is unreachable or has discarded its relay log. Bring one "
-	    "of the two back, or accept the loss with force-master-failover "
-	    "(FailoverMayLoseAcknowledged)",
-	    missing.example, make_name(m, f->old->in->key));
+	return refuse_missing(f, &missing, set->acks);
 }
