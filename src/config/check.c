@@ -224,9 +224,11 @@ check_word(struct config *c, enum config_key key, const struct word *words,
 		return ERR_NONE;
 	buf_init(&known);
 	for (; words->text != NULL; words++)
-		buf_printf(&known, " \"%s\"", words->text);
+		if (words->text[0] != '\0')
+			buf_printf(&known, "%s \"%s\"", known.len > 0 ? "," : "",
+			    words->text);
 	if (w->value < 0)
-		config_fail(c, key, err, "must be one of%s, is \"%.80s\"",
+		config_fail(c, key, err, "must be one of%s; found \"%.80s\"",
 		    buf_text(&known), text);
 	else
 		config_note(c, LOG_WARNING,

@@ -286,11 +286,11 @@ static const struct row {
 
 	/* words */
 	{ "'AuthenticationMethod':'oauth'", NULL, NULL,
-	    "AuthenticationMethod: must be one of \"\" \"none\" \"basic\" "
-	    "\"multi\" \"proxy\" \"token\", is \"oauth\"", NULL },
+	    "AuthenticationMethod: must be one of \"none\", \"basic\", "
+	    "\"multi\", \"proxy\", \"token\"; found \"oauth\"", NULL },
 	{ "'DurabilityPolicy':'continue'", NULL, NULL,
-	    "DurabilityPolicy: must be one of \"off\" \"wait\" "
-	    "\"continue-alone\" \"\", is \"continue\"", NULL },
+	    "DurabilityPolicy: must be one of \"off\", \"wait\", "
+	    "\"continue-alone\"; found \"continue\"", NULL },
 	{ "'DurabilityPolicy':'Wait'", "DurabilityPolicy", "\"Wait\"", NULL, NULL },
 	{ "'AuthenticationMethod':'Proxy'", "AuthenticationMethod",
 	    "\"Proxy\"", NULL, NULL },
@@ -303,11 +303,11 @@ static const struct row {
 	    "HTTPAuthUser: empty, though AuthenticationMethod is basic" },
 	{ "'HostnameResolveMethod':'dns'", "HostnameResolveMethod", "\"dns\"",
 	    NULL,
-	    "HostnameResolveMethod: \"dns\" is not one of \"none\" \"default\" "
-	    "\"\" \"cname\" \"ip\"; using \"default\"" },
+	    "HostnameResolveMethod: \"dns\" is not one of \"none\", \"default\", "
+	    "\"cname\", \"ip\"; using \"default\"" },
 	{ "'ConsulScheme':'https'", "ConsulScheme", "\"https\"", NULL, NULL },
 	{ "'ConsulScheme':'ftp'", NULL, NULL,
-	    "ConsulScheme: must be one of \"http\" \"https\", is \"ftp\"",
+	    "ConsulScheme: must be one of \"http\", \"https\"; found \"ftp\"",
 	    NULL },
 
 	/* unreachable servers */

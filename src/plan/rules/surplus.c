@@ -200,11 +200,11 @@ enum { SHOWN_MAX = 250 }; /* bytes of the list in a message */
 const char *
 surplus_detail(const struct surplus *s, const char *other, struct arena *a)
 {
-	return arena_printf(a, "%sdiverged by %s%llu transactions that %s %s: "
+	return arena_printf(a, "%sdiverged by %s%llu transaction%s that %s %s: "
 	    "%.*s%s. Copy any changes that you need, then rebuild the server",
 	    s->or_none ? "may have " : "",
 	    s->or_none || s->at_most ? "at most " : "",
-	    (unsigned long long)s->count, other,
+	    (unsigned long long)s->count, s->count == 1 ? "" : "s", other,
 	    s->or_none ? "may lack" : "lacks", SHOWN_MAX, s->text,
 	    strlen(s->text) > SHOWN_MAX ? " (list truncated)" : "");
 }
