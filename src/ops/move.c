@@ -12,8 +12,10 @@
 #include <strings.h>
 
 #include "actors/world_board.h"
+#include "analysis/primary_alert.h"
 #include "base/wire.h"
 #include "ops/record_view.h"
+#include "recovery/member_ahead.h"
 #include "topology/position/coord.h"
 
 /* ---- arguments ---- */
@@ -152,13 +154,41 @@ op_plan_show(struct op_call *c, const struct plan_request *r)
 	world_board_close(&b);
 }
 
+/* For set-writeable on a primary that lacks transactions of another member. */
+static void
+warn_of_member_ahead(struct op_call *c, struct key key)
+{
+	const struct control_cluster_record *r = record_of(view_control(c), key);
+	struct member_ahead ahead = { 0 };
+	const struct member *primary;
+	struct world_board b;
+
+	if (r == NULL || !key_eq(r->primary, key))
+		return;
+	r = world_board_open_record(&b, op_ctx(c), r->id);
+	primary = r != NULL ? world_find(&b.world, key) : NULL;
+	if (primary != NULL)
+		ahead = find_member_ahead(&b.world, r, primary, &c->arena);
+	if (ahead.m != NULL)
+		c->warning = arena_printf(&c->arena,
+		    "%s%s%s has transactions that %s lacks (%.100s). To keep "
+		    "them, run set-read-only before clients write, and see "
+		    "cluster-status", c->warning != NULL ? c->warning : "",
+		    c->warning != NULL ? ". " : "",
+		    alert_server_text(ahead.m->in->key, &c->arena),
+		    alert_server_text(key, &c->arena), ahead.gtids);
+	world_board_close(&b);
+}
+
 static void
 carry_out(struct op_call *c, const struct move *v)
 {
 	struct buf request = { 0 };
 
-	if (plan_has_flag(v->r.op, PLAN_OVERRIDES_GATE))
+	if (plan_has_flag(v->r.op, PLAN_OVERRIDES_GATE)) {
 		view_warn_of_release(c, v->r.server);
+		warn_of_member_ahead(c, v->r.server);
+	}
 	plan_request_pack(&request, &v->r);
 	op_ask(c, op_app(c)->moves, move_run, MOVE_LIMIT, op_move_answer,
 	    .request = { (const uint8_t *)request.data, request.len },

@@ -17,6 +17,7 @@ src_recovery_librecovery_a_SOURCES += %D%/mutant.h \
 	%D%/reconcile_conflict.c %D%/reconcile_rejoin.c \
 	%D%/reconcile_rewind.c %D%/known_history.c %D%/known_history.h \
 	%D%/former_identity.c %D%/former_identity.h \
+	%D%/member_ahead.c %D%/member_ahead.h \
 	%D%/durability.c %D%/durability.h %D%/reconcile_durability.c \
 	%D%/status_commits.c %D%/status_durability.c \
 	%D%/write_gate.c %D%/write_gate.def %D%/write_gate.h

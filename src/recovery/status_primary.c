@@ -19,6 +19,7 @@
 #include "plan/rules/preflight.h"
 #include "plan/sql.h"
 #include "recovery/known_history.h"
+#include "recovery/member_ahead.h"
 #include "recovery/vacancy.h"
 #include "recovery/write_gate.h"
 #include "topology/position/history.h"
@@ -129,6 +130,16 @@ forced_failover(struct status *s)
 	if (!can_force(s, recovery_op(s->f->judgement.kind), KEY_NONE))
 		return "";
 	return forecast_command(s->f, "force-master-failover", s->primary->key);
+}
+
+/* Whether "recover", which does not accept a loss, would promote a replica. */
+static bool
+can_recover(const struct status *s)
+{
+	return s->f->planned && key_eq(s->f->primary, s->primary->key) &&
+	       recovery_kind_promotes(recovery_kind_of(s->c.analysis->code)) &&
+	       gates_allow_request(s) &&
+	       gate_allows_promotion(s, s->f->plan.chosen);
 }
 
 /* ---- writable ---- */
@@ -242,7 +253,10 @@ check_unreachable(struct status *s)
 		cure = "Remove the cause of the failed attempt, or start the "
 		       "primary. force-master-failover helps only if the "
 		       "attempt was refused to avoid a loss";
-	else if ((command = forced_failover(s))[0] == '\0')
+	else if (can_recover(s)) {
+		command = forecast_command(s->f, "recover", p->key);
+		outlook = "; there is no automatic failover";
+	} else if ((command = forced_failover(s))[0] == '\0')
 		cure = CHOOSE_BY_HAND;
 	else
 		outlook = "; there is no automatic failover, and a forced one "
@@ -274,7 +288,90 @@ why_busy(struct status *s)
 	return NULL;
 }
 
-/* Why set-writeable must not be recommended; NULL if it is safe. */
+/* Without GTIDs, an empty history says nothing about the data. */
+static bool
+has_no_transactions(const struct instance *in, struct arena *a)
+{
+	return in->log_bin &&
+	       (sql_is_mariadb(in) || strcasecmp(in->gtid_mode, "ON") == 0) &&
+	       history_is_empty(history_executed(in, a));
+}
+
+/* The end of a sentence about the primary, and what to do. */
+struct advice {
+	const char *finding, *command, *fix;
+};
+
+/* A primary without transactions may have been wiped. */
+static struct advice
+advise_on_unseen_member(struct status *s)
+{
+	struct arena *a = &s->f->arena;
+
+	if (!has_no_transactions(s->primary->m->in, a))
+		return (struct advice){ 0 };
+	for (size_t i = 1; i < s->members; i++)
+		if (s->member[i].m == NULL ||
+		    s->member[i].m->health.last_seen.us == 0)
+			return (struct advice){
+				arena_printf(a,
+				    "it has no transactions, and %s may have "
+				    "the data of the cluster",
+				    name_of(s, s->member[i].key)),
+				"",
+				"Start that server. If it is permanently lost, "
+				"accept the loss with set-writeable"
+			};
+	return (struct advice){ 0 };
+}
+
+/* "finding" is NULL unless a member has more data than the primary. */
+static struct advice
+advise_on_member_ahead(struct status *s)
+{
+	struct arena *a = &s->f->arena;
+	struct advice advice = { .command = "" };
+	struct member_ahead ahead;
+	const struct instance *in;
+	const char *step;
+
+	if (s->c.record == NULL)
+		return (struct advice){ 0 };
+	ahead = find_member_ahead(s->c.world, s->c.record, s->primary->m, a);
+	if (ahead.m == NULL)
+		return advise_on_unseen_member(s);
+	in = ahead.m->in;
+	if (!world_is_fresh(s->c.world, ahead.m))
+		step = "Start that server";
+	else if (!ahead.can_replace ||
+		 record_has_role(s->c.world->control, in->key, ROLE_RELEASED))
+		step = "Compare the data of both servers, and choose the "
+		       "primary with set-cluster-primary. If that server is a "
+		       "test copy, use split-cluster";
+	else if (instance_is_replica(in))
+		step = arena_printf(a,
+		    "Start its source %s if that is down. Otherwise let it "
+		    "apply its relay log, and run reset-replica and "
+		    "set-cluster-primary on it",
+		    name_of(s, in->source_key));
+	else {
+		step = "Make that server the primary. If it is a test copy, "
+		       "use split-cluster instead";
+		if (s->primary->reachable && s->primary->m->in->read_only &&
+		    why_busy(s) == NULL && !s->c.record->conflict)
+			advice.command = forecast_command(
+			    s->f, "set-cluster-primary", in->key);
+	}
+	advice.finding = arena_printf(a,
+	    "%s has transactions that the primary lacks (%.100s)",
+	    name_of(s, in->key), ahead.gtids);
+	advice.fix = arena_printf(a,
+	    "%s. Making %s writable gives up those transactions", step,
+	    name_of(s, s->primary->key));
+	return advice;
+}
+
+/* What forbids set-writeable, apart from a member that is ahead; or NULL. */
 static const char *
 why_keep_read_only(struct status *s)
 {
@@ -342,15 +439,6 @@ check_source_is_behind(struct status *s)
 	return true;
 }
 
-/* Without GTIDs, an empty history says nothing about the data. */
-static bool
-has_no_transactions(const struct instance *in, struct arena *a)
-{
-	return in->log_bin &&
-	       (sql_is_mariadb(in) || strcasecmp(in->gtid_mode, "ON") == 0) &&
-	       history_is_empty(history_executed(in, a));
-}
-
 /* A new server that waits for its data has no clients, so it is not critical.
  */
 static void
@@ -380,7 +468,15 @@ check_read_only(struct status *s)
 	const char *cause =
 	    alert_read_only_cause(s->c.world->control, p->m->in, &s->f->arena);
 	const char *why = obstacle != NULL ? obstacle : cause;
+	struct advice ahead =
+	    obstacle == NULL ? advise_on_member_ahead(s) : (struct advice){ 0 };
 
+	if (ahead.finding != NULL) {
+		status_add(s, CONCERN_PRIMARY_READ_ONLY, p->key, ahead.command,
+		    "is the primary and is read-only: %s", ahead.finding)
+		    ->fix = ahead.fix;
+		return;
+	}
 	/* Without a record of it, a former primary looks like a new cluster. */
 	if (obstacle == NULL && s->members == 1 && s->c.record != NULL &&
 	    record_tenure(s->c.world->control, s->c.record)->cause ==
@@ -422,12 +518,7 @@ check_semi_sync(struct status *s)
 	}
 }
 
-/* The end of the sentence about a rewound primary, and what to do. */
-struct loss_advice {
-	const char *finding, *command, *fix;
-};
-
-static struct loss_advice
+static struct advice
 advise_on_loss(struct status *s, const struct control_rewind *row)
 {
 	const struct status_member *p = s->primary;
@@ -436,12 +527,16 @@ advise_on_loss(struct status *s, const struct control_rewind *row)
 	    row->restarted ? known_history_keeper(s->c.world, s->c.record,
 				 p->m->in, row->history)
 			   : NULL;
-	struct loss_advice advice = { "no reachable replica has more", "",
+	struct advice advice = { "no reachable replica has more", "",
 		"Start any member that may have the transactions. Otherwise "
 		"accept the loss with set-writeable, and rebuild each replica "
 		"that cannot replicate afterwards" };
 
 	if (keeper == NULL) {
+		struct advice ahead = advise_on_member_ahead(s);
+
+		if (ahead.finding != NULL)
+			return ahead;
 		if (p->reachable && p->m->in->read_only &&
 		    why_busy(s) == NULL && !s->c.record->conflict &&
 		    s->c.record->writers[0] == '\0')
@@ -470,7 +565,7 @@ check_lost_transactions(struct status *s)
 	const struct control_rewind *row =
 	    rewind_of(s->c.world->control, p->key);
 	struct arena *a = &s->f->arena;
-	struct loss_advice advice;
+	struct advice advice;
 	struct history_gap gap;
 
 	if (row == NULL)
@@ -582,6 +677,9 @@ resolve_writers(struct status *s, const struct status_member *writer)
 		return writer->role == ROLE_RELEASED
 			   ? split_command(s, writer)
 			   : read_only_command(s, writer);
+	/* A stored probe does not show that the primary still responds. */
+	if (p->reachable && p->m->health.last_seen.us < s->c.world->started.us)
+		return "";
 	if (p->reachable && !instance_is_replica(p->m->in) &&
 	    rewind_of(s->c.world->control, p->key) == NULL &&
 	    (status_is_writable(p) || writer_lacks(s, writer).count > 0))
@@ -593,6 +691,25 @@ resolve_writers(struct status *s, const struct status_member *writer)
 	return writer->reachable
 		   ? forecast_command(s->f, "set-cluster-primary", writer->key)
 		   : "";
+}
+
+/* Only the operator knows whether the writer is a test copy; or NULL. */
+static const char *
+conflict_choices(struct status *s, const struct status_member *writer)
+{
+	const char *split;
+
+	if (!s->c.record->conflict || writer == NULL || writer->m == NULL)
+		return NULL;
+	split = split_command(s, writer);
+	if (split[0] == '\0')
+		return NULL;
+	return arena_printf(&s->f->arena,
+	    "Check which server the clients use. If %s is a test copy, keep it "
+	    "as a separate cluster: %s. Otherwise choose the primary, which "
+	    "fences the other server: orchestrator-client -c "
+	    "set-cluster-primary -i HOST:PORT",
+	    name_of(s, writer->key), split);
 }
 
 /* A former primary and a detached lost replica have conditions of their own. */
@@ -626,7 +743,8 @@ check_other_writers(struct status *s)
 				: "was writable when it was last reachable",
 			    name_of(s, r->primary),
 			    gap.count > 0 ? ". It lacks " : "",
-			    gap.count > 0 ? gap.text : "");
+			    gap.count > 0 ? gap.text : "")
+			    ->fix = conflict_choices(s, w);
 	}
 	for (size_t i = 0; !r->conflict && i < s->members; i++)
 		if (s->member[i].role == ROLE_FORMER_PRIMARY &&

@@ -57,4 +57,46 @@ for my $producer (grep { $_->{code} =~ ($ARGV[0] // q{.}) } Conditions::simulate
 	fail("$producer->{code}: $@") if $@;
 	diag($c->report) if !$passed;
 }
+
+sub condition_after {
+	my ($c, $actions, $code) = @_;
+	$c->run($actions);
+	my ($condition) = grep { $_->{Code} eq $code } @{ status($c)->{Conditions} };
+	return { map { $_ => $c->named($condition->{$_} // q{}) } qw(Message Fix Command) };
+}
+
+sub check_advice {
+	my ($flavor) = @_;
+	my $cluster = sub { Explore::Cluster->new('Explore::Sim', flavor => $flavor, history => 500, @_) };
+	my $c = $cluster->(settings => 'recommended');
+	my $found = condition_after($c, 'stop-daemon; manual-switchover b; detach a; rows 5; wait 1; kill b; '
+	    . 'start-daemon; wait 15', 'primary-read-only');
+	like($found->{Message}, qr/: c has transactions that the primary lacks/, 'the replica of a promoted server');
+	is($found->{Command}, q{}, '... cannot be chosen while it has a source');
+
+	my $power_loss = 'stop-daemon; manual-cutover b; rows 5; kill b; start b; close b; start-daemon; wait 15';
+	$c = $cluster->(servers => 2);
+	$found = condition_after($c, $power_loss, 'primary-read-only');
+	like($found->{Command}, qr/set-cluster-primary -i b$/, 'a promoted server is recommended');
+	like($c->named($c->api('set-writeable/{a}')->{Warning} // q{}), qr/^b has transactions that a lacks/,
+	    '... and set-writeable warns');
+
+	$c = $cluster->(servers => 2, settings => 'stock');
+	$found = condition_after($c, 'kill a; await-failover; wait 3; pause; start a; close a; restart-empty b; '
+	    . 'close b; resume; wait 10', 'primary-lost-transactions');
+	like($found->{Command}, qr/set-cluster-primary -i a$/, 'the former primary of a wiped primary');
+
+	$found = condition_after($cluster->(), 'idle; open c; write c; close c; close a; wait 3', 'primary-read-only');
+	like($found->{Command}, qr/set-writeable -i a$/, 'errant transactions do not count');
+
+	$found = condition_after($cluster->(servers => 2), 'idle; detach b; open b; wait 5', 'multiple-primaries');
+	like($found->{Fix}, qr/-c split-cluster -i b\b.*-c set-cluster-primary/, 'a conflict has both choices');
+
+	$found = condition_after($cluster->(), 'policy AutomaticFailover=off; kill a; wait 5', 'primary-down');
+	return like($found->{Command}, qr/-c recover -i a$/, 'without automatic failover: recover');
+}
+
+for my $flavor (grep { 'advice' =~ ($ARGV[0] // q{.}) } qw(mariadb mysql)) {
+	subtest "advice on $flavor" => sub { check_advice($flavor) };
+}
 done_testing();

@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* See member_ahead.h. */
+#include "config.h"
+
+#include "recovery/member_ahead.h"
+
+#include "analysis/rewind.h"
+#include "plan/make.h"
+#include "topology/position/history.h"
+
+struct search {
+	const struct world *world;
+	const struct member *primary;
+	const struct control_rewind *loss; /* NULL: it has kept its data */
+	struct history has;		   /* of the primary */
+	struct arena *arena;
+};
+
+/* What a server has committed, and what waits in its relay log. */
+static struct history
+data_of(const struct member *m, struct arena *a)
+{
+	return history_union(history_committed(m->in, a),
+	    history_without(
+		history_received(m->in, a), history_executed(m->in, a), a),
+	    a);
+}
+
+static bool
+contains_data_of(
+    const struct member *m, const struct member *other, struct arena *a)
+{
+	return history_contains(history_received(m->in, a), data_of(other, a));
+}
+
+/* An unreachable intermediate source may have been promoted since its probe. */
+static bool
+has_unreachable_source(const struct search *q, const struct member *m)
+{
+	for (size_t hops = 0; hops < q->world->n; hops++) {
+		m = world_find(q->world, m->in->source_key);
+		if (m == NULL || key_eq(m->in->key, q->primary->in->key))
+			break;
+		if (!world_is_fresh(q->world, m))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Not the cluster's data: errant transactions below the primary, the writes of
+ * a released copy, and a branch that a promotion has given up.
+ */
+static bool
+has_more(const struct search *q, const struct member *m, uint64_t role)
+{
+	if (!history_lacks(q->has, data_of(m, q->arena)))
+		return false;
+	if (q->loss != NULL &&
+	    rewind_is_kept_by(q->primary->in, m->in, q->loss->history))
+		return true;
+	if (make_is_below(q->world, m, q->primary))
+		return has_unreachable_source(q, m) &&
+		       history_lacks(q->has,
+			   history_without_origin(data_of(m, q->arena),
+			       server_identity(m->in, q->arena), q->arena));
+	if (role == ROLE_REPLICA || history_is_empty(q->has))
+		return true;
+	return role != ROLE_RELEASED &&
+	       contains_data_of(m, q->primary, q->arena);
+}
+
+/* Among equals, a reachable topology root is the easiest to promote. */
+static int
+rank_of(const struct search *q, const struct member *m)
+{
+	return world_is_fresh(q->world, m) ? 1 + !instance_is_replica(m->in)
+					   : 0;
+}
+
+static bool
+is_better(
+    const struct search *q, const struct member *m, const struct member *best)
+{
+	return contains_data_of(m, best, q->arena) &&
+	       (!contains_data_of(best, m, q->arena) ||
+		   rank_of(q, m) > rank_of(q, best));
+}
+
+struct member_ahead
+find_member_ahead(const struct world *w, const struct control_cluster_record *r,
+    const struct member *primary, struct arena *a)
+{
+	const struct control_rewind *rewind =
+	    rewind_of(w->control, primary->in->key);
+	struct search q = { .world = w,
+		.primary = primary,
+		.has = history_executed(primary->in, a),
+		.arena = a };
+	const struct member *best = NULL;
+
+	/* A reset of the binary logs removes GTIDs, but no data. */
+	if (rewind != NULL && !rewind->restarted)
+		q.has =
+		    history_union(q.has, history_parse(rewind->history, a), a);
+	else
+		q.loss = rewind;
+	for (size_t i = 0; i < w->n; i++) {
+		const struct member *m = w->at[i];
+		const struct control_cluster_member *row =
+		    record_member(w->control, m->in->key);
+
+		if (row != NULL && row->cluster == r->id &&
+		    !key_eq(m->in->key, primary->in->key) &&
+		    has_more(&q, m, row->role) &&
+		    (best == NULL || is_better(&q, m, best)))
+			best = m;
+	}
+	if (best == NULL)
+		return (struct member_ahead){ .gtids = "" };
+	return (struct member_ahead){ .m = best,
+		.gtids = history_missing(data_of(best, a), q.has, a).text,
+		.can_replace =
+		    q.loss != NULL || contains_data_of(best, primary, a) };
+}

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The search for a member that has more of the cluster's data than the primary.
+ * Opening the primary would give up those transactions. Pure.
+ */
+#ifndef ORC_RECOVERY_MEMBER_AHEAD_H
+#define ORC_RECOVERY_MEMBER_AHEAD_H
+
+#include "control/record.h"
+#include "plan/plan.h"
+
+struct member_ahead {
+	const struct member *m; /* NULL: there is none */
+	const char *gtids;	/* that it has and the primary lacks */
+	/* The primary has nothing to keep that the member lacks. */
+	bool can_replace;
+};
+
+/*
+ * The most advanced such member, by its last probe: it may be unreachable now.
+ * The world must have every topology that contains a member.
+ */
+struct member_ahead
+find_member_ahead(const struct world *w, const struct control_cluster_record *r,
+    const struct member *primary, struct arena *a);
+
+#endif
