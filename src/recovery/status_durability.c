@@ -119,6 +119,33 @@ check_policy(
 	return NULL;
 }
 
+/* A replica that was down during a switchover returns to its old source. */
+static void
+check_below_former(struct status *s)
+{
+	const struct instance *primary = s->primary->m->in;
+	const struct world *w = s->c.world;
+	const struct status_member *former =
+	    status_find(s, record_tenure(w->control, s->c.record)->predecessor);
+
+	if (former == NULL || former == s->primary || !former->reachable ||
+	    former->role != ROLE_REPLICA || !status_is_writable(s->primary))
+		return;
+	for (size_t i = 0; i < s->members; i++) {
+		const struct status_member *r = &s->member[i];
+
+		if (r->role == ROLE_REPLICA && r->reachable &&
+		    key_eq(r->m->in->source_key, former->key) &&
+		    instance_is_running(r->m->in) &&
+		    durability_is_suitable(w, r->m->in) &&
+		    durability_is_allowed(w, r->m->in, primary))
+			status_add(s, CONCERN_BELOW_FORMER, r->key,
+			    status_relocate_command(s, r->key),
+			    "replicates from the former primary, so it cannot "
+			    "acknowledge commits");
+	}
+}
+
 /* semi-sync-inactive covers a primary that is recorded as semi-sync. */
 static void
 check_disabled(struct status *s)
@@ -164,6 +191,8 @@ status_check_durability(struct status *s)
 		add_not_in_force(s);
 		return false;
 	}
+	if (s->c.record != NULL)
+		check_below_former(s);
 	n = count_acks(s);
 	c = check_policy(s, set, n);
 	if (c != NULL && n.without_plugin != NULL)

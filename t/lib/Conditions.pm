@@ -53,6 +53,8 @@ my @SIMULATED = (
 		make => 'kill b; wait 2; kill a; wait 2', by_hand => 'start-all' },
 	'durability-policy-unmet' => { @SEMI_SYNC, make => 'kill c', by_hand => 'start c',
 		config => { DurabilityPolicy => 'continue-alone', DurabilityAcknowledgements => 2 } },
+	'below-former-primary' => { @SEMI_SYNC, config => { DurabilityPolicy => 'wait' },
+		make => 'kill c; wait 3; downtime c; switchover b; start c; end-downtime c; wait 5' },
 	'commits-may-block' => { @PAIR, make => 'freeze b', by_hand => 'start b' },
 	'multiple-primaries' => { make => 'detach c; open c; wait 5' },
 	'multiple-primaries' => { setup => { servers => 2 }, make => 'idle; detach b; open b; wait 5' },
