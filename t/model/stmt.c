@@ -189,6 +189,7 @@ static const struct {
 	{ "SHOW REPLICAS", stmt_list_replicas },
 	{ "SELECT USER, HOST FROM", stmt_process_list },
 	{ "SELECT ID AS thread_id", no_rows },
+	{ "SELECT trx_mysql_thread_id", no_rows },
 	{ "SELECT MEMBER_ID", stmt_group_members },
 	{ "SELECT COUNT(NULLIF(User_name", stmt_has_credentials },
 };
