@@ -302,26 +302,31 @@ struct advice {
 	const char *finding, *command, *fix;
 };
 
-/* A primary without transactions may have been wiped. */
+/*
+ * After a restore of the record, a replica that this store never saw may have
+ * been promoted. Any such member may have the data of a wiped primary.
+ */
 static struct advice
 advise_on_unseen_member(struct status *s)
 {
 	struct arena *a = &s->f->arena;
+	bool empty = has_no_transactions(s->primary->m->in, a);
 
-	if (!has_no_transactions(s->primary->m->in, a))
-		return (struct advice){ 0 };
-	for (size_t i = 1; i < s->members; i++)
-		if (s->member[i].m == NULL ||
-		    s->member[i].m->health.last_seen.us == 0)
+	for (size_t i = 1; i < s->members; i++) {
+		const struct status_member *member = &s->member[i];
+
+		if ((empty || member->role == ROLE_REPLICA) &&
+		    (member->m == NULL || member->m->health.last_seen.us == 0))
 			return (struct advice){
 				arena_printf(a,
-				    "it has no transactions, and %s may have "
-				    "the data of the cluster",
-				    name_of(s, s->member[i].key)),
+				    "orchestrator has never connected to %s, "
+				    "which may have more transactions",
+				    name_of(s, member->key)),
 				"",
 				"Start that server. If it is permanently lost, "
-				"accept the loss with set-writeable"
+				"use set-writeable"
 			};
+	}
 	return (struct advice){ 0 };
 }
 
@@ -404,6 +409,20 @@ why_keep_read_only(struct status *s)
 	return NULL;
 }
 
+/* A failover of the primary's topology would not consider such a member. */
+static bool
+is_other_topology_ahead(struct status *s)
+{
+	const struct member *p = s->primary->m;
+	const struct member *ahead =
+	    s->c.record != NULL
+		? find_member_ahead(s->c.world, s->c.record, p, &s->f->arena).m
+		: NULL;
+
+	return ahead != NULL &&
+	       strcmp(ahead->in->cluster_name, p->in->cluster_name) != 0;
+}
+
 /* A successor that was promoted by hand has lost its data before it was
  * adopted. */
 static bool
@@ -425,7 +444,7 @@ check_source_is_behind(struct status *s)
 		wanted = history_without_origin(
 		    wanted, server_identity(source->m->in, a), a);
 	gap = history_missing(wanted, history_executed(source->m->in, a), a);
-	if (gap.count == 0)
+	if (gap.count == 0 || is_other_topology_ahead(s))
 		return false;
 	status_add(s, CONCERN_PRIMARY_READ_ONLY, in->key,
 	    can_force_root(s, recovery_op(RECOVERY_PRIMARY), KEY_NONE)
@@ -468,12 +487,16 @@ check_read_only(struct status *s)
 	const char *cause =
 	    alert_read_only_cause(s->c.world->control, p->m->in, &s->f->arena);
 	const char *why = obstacle != NULL ? obstacle : cause;
-	struct advice ahead =
-	    obstacle == NULL ? advise_on_member_ahead(s) : (struct advice){ 0 };
+	struct advice ahead = obstacle == NULL || is_other_topology_ahead(s)
+				  ? advise_on_member_ahead(s)
+				  : (struct advice){ 0 };
 
 	if (ahead.finding != NULL) {
-		status_add(s, CONCERN_PRIMARY_READ_ONLY, p->key, ahead.command,
-		    "is the primary and is read-only: %s", ahead.finding)
+		status_add(s, CONCERN_PRIMARY_READ_ONLY, p->key,
+		    obstacle == NULL ? ahead.command : "",
+		    "is the primary and is read-only: %s%s%s",
+		    obstacle != NULL ? obstacle : "",
+		    obstacle != NULL ? ", and " : "", ahead.finding)
 		    ->fix = ahead.fix;
 		return;
 	}
