@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "recovery/known_history.h"
+#include "recovery/member_ahead.h"
 #include "recovery/mutant.h"
 
 static enum err_code
@@ -218,6 +219,28 @@ check_replicas_known(const struct write_request *q, struct err *err)
 			    "server, or use set-writeable",
 			    key_text(row->key, name));
 	return ERR_NONE;
+}
+
+/* A replica that was promoted by hand may have restarted read-only since. */
+static enum err_code
+check_not_superseded(const struct write_request *q, struct err *err)
+{
+	const struct member *m;
+	char name[KEY_TEXT_MAX];
+	struct arena a;
+
+	if (!reopens_without_restart(q))
+		return ERR_NONE;
+	arena_init(&a);
+	m = find_member_ahead(q->world, q->record, q->server, &a).m;
+	arena_fini(&a);
+	if (m == NULL ||
+	    !record_has_role(q->world->control, m->in->key, ROLE_REPLICA))
+		return ERR_NONE;
+	return err_set(err, ERR_DENIED,
+	    "%s has transactions that it lacks, and may have been promoted. "
+	    "Choose the primary with set-cluster-primary, or use set-writeable",
+	    key_text(m->in->key, name));
 }
 
 /*

@@ -231,6 +231,16 @@ unseen_replica(struct scene *s)
 }
 
 static void
+superseded_primary(struct scene *s)
+{
+	s->a->read_only = true;
+	model_detach(s->c);
+	model_write(s->c, 5);
+	scene_run(s, 15);
+	EXPECT(s, s->a->read_only);
+}
+
+static void
 stale_source(struct scene *s)
 {
 	model_detach(s->c);
@@ -593,6 +603,8 @@ const struct scenario history_scenarios[] = {
 	    errant_but_current, "", "", false },
 	{ "a closed primary is not reopened while a replica was never seen",
 	    unseen_replica, "replicas_known", REOPEN, false },
+	{ "a closed primary is not reopened while a detached replica has more",
+	    superseded_primary, "not_superseded", REOPEN, false },
 	{ "a stale, read-only source of the primary is not adopted",
 	    stale_source, "", REOPEN, false },
 	{ "an empty primary is fenced if only a former primary has the data",
