@@ -9,6 +9,15 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/empty-successor-after-restore.actions \
 	%D%/lists/promoted-by-hand-unseen.actions \
 	%D%/lists/hang-after-power-loss.actions \
+	%D%/lists/loss-beside-manual-cutover.actions \
+	%D%/lists/boot-between-polls.actions \
+	%D%/lists/outage-ends-with-request.actions \
+	%D%/lists/conflict-ends-before-reopening.actions \
+	%D%/lists/promoted-unseen-and-restarted.actions \
+	%D%/lists/commit-waits-in-pause.actions \
+	%D%/lists/advice-from-stored-probe.actions \
+	%D%/lists/advice-with-member-ahead.actions \
+	%D%/lists/advice-with-unseen-replica.actions \
 	%D%/lists/writable-replica-with-sql-error.actions \
 	%D%/lists/rewound-primary-is-locked.actions \
 	%D%/lists/wiped-primary-and-unapplied-relay-log.actions \

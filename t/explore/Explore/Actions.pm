@@ -372,6 +372,7 @@ sub follow_advice {
 	my ($c) = @_;
 	return if $c->is_writable($c->production);
 	my $command = advice($c) or return;
+	return if $command =~ /^-c rebuild / && $c->{backend}->isa('Explore::Sim');    # it has no jobs
 	return if $c->eventually(sub { $c->is_writable($c->production) }, 2) || $command ne (advice($c) // q{});
 	$c->note("  orchestrator-client $command");
 	$c->notify('before_advice');

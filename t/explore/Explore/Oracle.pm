@@ -104,9 +104,12 @@ sub on_host {
 	$self->{disturbed}{$name} = max($self->{disturbed}{$name}, $self->{c}->now);
 	$self->{isolated}{$name} = $self->{c}->now if $state eq 'isolated';
 	$self->{unseen_commits}{$name} = 1 if $state eq 'up' && $self->{c}{record}{Phase} eq 'preparing';
+	$self->{booted}{$name} = $self->{c}->now if $state eq 'up' && delete $self->{down}{$name};
 	return if $state ne 'down';
-	# A partition that no poll has seen leaves the same evidence as a plain crash.
-	$self->{unseen_commits}{$name} = $self->age($self->{isolated}{$name} // $NEVER) < $POLL;
+	$self->{down}{$name} = 1;
+	# A partition or a boot that no poll has seen leaves the same evidence as a plain crash.
+	$self->{unseen_commits}{$name} = $self->age($self->{isolated}{$name} // $NEVER) < $POLL
+	    || $self->age($self->{booted}{$name} // $NEVER) < $POLL / 2;
 	delete $self->{opened_by}{$name};
 	$self->on_unnoticed_reset($name) if defined delete $self->{unnoticed_reset}{$name};
 	return;
@@ -251,7 +254,7 @@ sub review_decision {
 	}
 	return if !$c->{daemon_runs} || $self->age(max($decision->{time}, $self->{daemon_started})) <= $POLL;
 	# A conflict ends in favor of the recorded primary if the other writer fails.
-	delete $self->{decision} if !($decision->{disputed} = $c->{record}{Conflict});
+	delete $self->{decision} if !($decision->{disputed} ||= $c->{record}{Conflict});
 	return;
 }
 
@@ -462,7 +465,8 @@ sub on_routing {
 	my ($tenure) = grep { $_->{Epoch} == $c->{record}{Epoch} } @{ $c->{record}{Tenures} };
 	my @lost = grep { $self->{required}{$_} || !$self->{unseen_commits}{$production} }
 	    $self->missing_rows($name);
-	$self->{loss} = { recovery => $tenure->{RecoveryId}, rows => scalar @lost, time => $c->now }
+	$self->{loss} = { recovery => $tenure->{RecoveryId}, rows => scalar @lost, time => $c->now,
+	    server => $production }
 	    if @lost && $tenure && $tenure->{RecoveryId} && !($self->{forgotten} // {})->{$production};
 	return;
 }
@@ -483,6 +487,8 @@ sub check_loss_report {
 	my $loss = delete $self->{loss};
 	my $recovery = first { $_->{Id} == $loss->{recovery} } @{ $c->api('audit-recovery') // [] };
 	return if !$recovery || !defined $recovery->{Loss} || $recovery->{Loss} ne q{};
+	# Loss describes the failed server, not one that was promoted by hand beside it.
+	return if $c->name_of_key($recovery->{AnalysisEntry}{AnalyzedInstanceKey}) ne $loss->{server};
 	return $self->violate('true-reports/loss-none',
 	    "recovery $loss->{recovery} reports no loss, but $loss->{rows} acknowledged rows are gone");
 }
@@ -537,7 +543,7 @@ sub on_observation {
 	    if $self->has_lasted(stale => $holder, $REPORT) && !$self->reports_problem;
 	$self->violate('no-silent-outage/unreported', 'the clients cannot commit, and the API reports no problem')
 	    if $self->has_lasted(outage => $self->age($self->{last_commit}) > 1, $OUTAGE - 1)
-	    && !$self->reports_emergency;
+	    && !$self->is_requested && !$self->reports_emergency;
 	return;
 }
 
