@@ -34,9 +34,6 @@
 /* The reconciler repeats a request for a failover within this time. */
 #define REQUESTED_FOR DUR_S(3)
 #define FOLLOW_AGAIN DUR_S(10)
-/* A refused connection is evidence for so long; a new check gets as long. */
-#define RECHECK_AFTER DUR_MS(250)
-#define RECHECK_TICK DUR_MS(10)
 #define BLOCKED_AGAIN DUR_S(CONTROL_BLOCKED_S / 2)
 /* A hook that forbids to go on is asked again after so long. */
 #define VETO_PAUSE DUR_S(60)
@@ -79,7 +76,7 @@ trouble_drop(struct recoveries *rs, struct trouble *t)
 }
 
 /* Or sooner, when that was said before. */
-static void
+void
 tick_within(struct recoveries *rs, struct ctx *ctx, dur_t d)
 {
 	mono_t due = mono_add(act_now(ctx), d);
@@ -370,28 +367,6 @@ leave_rest(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
 	}
 }
 
-/*
- * A gate can open long after the last health check, as at the end of a downtime in
- * which the server was restarted.  Returns true while a new check is awaited.
- */
-static bool
-awaits_recheck(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
-    const struct failure *f)
-{
-	const struct health *h = &f->m->health;
-
-	if (h->error_code != ERR_UNREACHABLE ||
-	    wall_sub(act_wall(ctx), h->last_checked).us < RECHECK_AFTER.us)
-		return false;
-	if (mono_sub(act_now(ctx), t->rechecked).us >= AGREED_FOR.us) {
-		t->rechecked = act_now(ctx);
-		act_request(ctx, app_of(ctx)->directory, server_probe, ASK_LIMIT,
-		    .host = f->key.host, .port = f->key.port);
-	}
-	tick_within(rs, ctx, RECHECK_TICK);
-	return mono_sub(act_now(ctx), t->rechecked).us < RECHECK_AFTER.us;
-}
-
 static void
 recover(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
     struct failure *f, enum analysis_code code)
@@ -419,7 +394,7 @@ recover(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
 		    "whether one of its replicas was already promoted", t->text);
 	} else if (is_rewound(t, ctx, f) || (wait.us == 0 &&
 	    !(recovery_kind_promotes(j.kind) && (is_untried(t, ctx, f) ||
-		awaits_recheck(rs, ctx, t, f))) &&
+		recheck_is_pending(rs, ctx, t, f))) &&
 		(!needs_votes(ctx, f, j.kind) || !ask_others(t, ctx, f)))) {
 		trouble_begin(t, ctx, f, code, j.kind);
 	}

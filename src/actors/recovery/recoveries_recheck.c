@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A gate can open long after the last health check, as at the end of a downtime
+ * in which the server was restarted. The check is then repeated before the
+ * recovery begins.
+ */
+#include "config.h"
+
+#include "actors/recovery/recoveries_state.h"
+
+/* A refused connection is evidence for so long; a new check gets as long. */
+#define EVIDENCE_FOR DUR_MS(250)
+/* A recovery waits for at most one check in this time. */
+#define RECHECK_EVERY DUR_S(5)
+#define RECHECK_TICK DUR_MS(10)
+#define PROBE_LIMIT DUR_S(20)
+
+bool
+recheck_is_pending(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
+    const struct failure *f)
+{
+	const struct health *h = &f->m->health;
+
+	if (h->error_code != ERR_UNREACHABLE ||
+	    wall_sub(act_wall(ctx), h->last_checked).us < EVIDENCE_FOR.us)
+		return false;
+	if (mono_sub(act_now(ctx), t->rechecked).us >= RECHECK_EVERY.us) {
+		t->rechecked = act_now(ctx);
+		act_request(ctx, app_of(ctx)->directory, server_probe,
+		    PROBE_LIMIT, .host = f->key.host, .port = f->key.port);
+	}
+	tick_within(rs, ctx, RECHECK_TICK);
+	return mono_sub(act_now(ctx), t->rechecked).us < EVIDENCE_FOR.us;
+}
