@@ -178,9 +178,8 @@ review_login(
 	case CONNECT_REFUSED:
 		ADD(v, LOGIN_UNCHECKED, source, "",
 		    "%s the login of the replication user %s from the host of "
-		    "orchestrator: either the password is wrong, or the "
-		    "account "
-		    "is restricted by host (%s)",
+		    "orchestrator: the password is wrong, or the account "
+		    "requires TLS or is restricted by host (%s)",
 		    l->was_accepted ? "no longer accepts" : "refuses", user,
 		    l->error);
 		break;

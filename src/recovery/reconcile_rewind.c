@@ -185,7 +185,8 @@ is_gone_everywhere(const struct pass *p, const struct control_rewind *rewind)
 		return false;
 	for (size_t i = 0; had_more && i < p->others; i++)
 		if (p->other[i].seen &&
-		    p->other[i].row->role != ROLE_RELEASED &&
+		    (p->other[i].row->role != ROLE_RELEASED ||
+			pass_top(p, p->other[i].m) == p->primary.m) &&
 		    server_booted(p->other[i].m).us < since.us)
 			return false;
 	return members_agree(p) && !is_kept(p, p->primary.in, rewind->history);

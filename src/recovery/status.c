@@ -454,6 +454,14 @@ add_no_candidate(struct status *s)
 			    "of %s, replace its data: %s",
 			    alert_server_text(member->key, &s->f->arena),
 			    forecast_command(s->f, "rebuild", member->key));
+		if (member->role == ROLE_REPLICA && member->reachable &&
+		    member->m->in->lacks_failover_rights) {
+			c->fix = arena_printf(&s->f->arena,
+			    "On the primary, GRANT %s ON *.* to the topology "
+			    "account",
+			    member->m->in->missing_rights);
+			return;
+		}
 	}
 }
 

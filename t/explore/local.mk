@@ -55,6 +55,7 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/snapshot-boots-before-crash.actions \
 	%D%/lists/wiped-replica-after-restore.actions \
 	%D%/lists/failback-after-backup.actions \
+	%D%/lists/released-replica-has-originals.actions \
 	%D%/lists/wiped-after-adoption.actions
 dist_check_SCRIPTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/real.t %D%/sim.t
 TESTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/real.t %D%/sim.t

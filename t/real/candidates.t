@@ -72,12 +72,30 @@ sub filter {
 	    : "STOP SLAVE; SET GLOBAL replicate_ignore_table = '$table'; START SLAVE");
 }
 
+sub missing_privilege {
+	my ($s) = @_;
+	my $privileges = $s->is_mysql_8 ? 'REPLICATION_SLAVE_ADMIN, SUPER'
+	    : $s->is_mysql ? 'SUPER' : 'REPLICATION SLAVE ADMIN, SUPER';
+	$s->begin;
+	$s->sql('a', "GRANT $privileges ON *.* TO $Topology::USER; REVOKE $privileges ON *.* FROM $Topology::USER");
+	$s->soon('without a candidate, the fix is the missing GRANT', sub {
+		$s->api("refresh/{$_}") for qw(b c);
+		grep { $_->{Code} eq 'no-candidate' && $_->{Fix} =~ /GRANT .+ ON/ }
+		    map { @{ $_->{Conditions} } } @{ $s->api('cluster-status') };
+	});
+	return;
+}
+
 sub filters {
 	my ($s) = @_;
 	$s->begin;
 	filter($s, 'shop.orders');
 	$s->write_row('c');
 	my $rows = $s->rows('a');
+	$s->soon('a switchover to b warns of its filters', sub {
+		$s->api('graceful-master-takeover-auto/{a}/{b}?dry-run=words')->{Details}
+		    =~ /has replication filters, and may lack/;
+	});
 	c_is_promoted($s, 'replication-filters');
 	is($s->rows('c'), $rows, 'the new primary has every row');
 	return filter($s, '');
@@ -252,4 +270,6 @@ Scenario->run(
 	'a failed switchover' => \&failed_switchover,
 	'scheduled events' => \&scheduled_events,
 	'mysql 8.0: channel name and options' => \&named_channel,
+	# Last, because the privileges stay revoked.
+	'a missing privilege' => \&missing_privilege,
 );

@@ -118,11 +118,12 @@ trouble_key(const struct trouble *t)
 struct trouble *trouble_find(struct recoveries *rs, struct key key);
 struct trouble *trouble_add(struct recoveries *rs, struct key key);
 void trouble_drop(struct recoveries *rs, struct trouble *t);
-/* Until the next tick, or news. */
+/* The troubles are judged again no later than after d. */
 void tick_within(struct recoveries *rs, struct ctx *ctx, dur_t d);
 /* recoveries_recheck.c: whether the recovery waits for a new health check. */
 bool recheck_is_pending(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
     const struct failure *f);
+/* Until the next tick, or news. */
 void trouble_wait(struct recoveries *rs, struct ctx *ctx, struct trouble *t);
 uint32_t trouble_command(struct ctx *ctx, struct buf *command);
 /* target: KEY_NONE for an operation that needs no more than its server. */

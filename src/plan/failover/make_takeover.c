@@ -281,6 +281,9 @@ check(struct takeover *k)
 	enum err_code code = make_can_move(m, k->t);
 	struct err why = ERR_INIT;
 
+	if (k->t->in->has_filters)
+		plan_warn(m->p, "%s has replication filters, and may lack data that "
+		    "%s has", name(k, k->t), name(k, k->old));
 	if (leaves_old_behind(k, &why))
 		plan_warn(m->p, "%s stays read-only and without a source: %s. "
 		    "Run rejoin on it when that is fixed", name(k, k->old),
