@@ -400,6 +400,20 @@ copy_failed(struct turn *t, const char *error, bool hopeless)
 	}
 }
 
+bool
+job_blocks_commits(const struct control *c, const struct control_job *job)
+{
+	const struct control_cluster_record *r = record_of(c, job->server);
+	const struct control_outcome *outcome =
+	    r != NULL ? control_outcome(c, record_tenure(c, r)->recovery)
+		      : NULL;
+	char primary[KEY_TEXT_MAX];
+
+	return outcome != NULL && r->epoch != job->epoch &&
+	       strcmp(outcome->code, "commits-blocked") == 0 &&
+	       strcmp(key_text(r->primary, primary), job->other) == 0;
+}
+
 static void
 copy_by_hook(struct turn *t)
 {
@@ -425,7 +439,15 @@ copy_by_hook(struct turn *t)
 		   server->error == NULL && is_intact(t) &&
 		   strcmp(server->executed, t->job->history) == 0) {
 		keep_data(t);
-		if (t->job->canceled_by[0] == '\0')
+		if (t->job->canceled_by[0] != '\0')
+			return;
+		if (job_blocks_commits(t->c, t->job))
+			turn_fail(t,
+			    "The copy was stopped, because the donor %s has "
+			    "become the primary and needs a semi-sync replica. "
+			    "Repeat the rebuild when another replica is back",
+			    t->job->other);
+		else
 			turn_fail(t, "%s", hook->err.text);
 	} else {
 		copy_failed(

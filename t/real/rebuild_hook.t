@@ -115,4 +115,13 @@ subtest 'a server that does not start' => sub {
 	}), 'the status recommends rebuild for the empty server');
 	is($j->await($j->request('rebuild/{c}'))->{State}, 'succeeded', 'which succeeds');
 };
+
+subtest 'the donor is promoted' => sub {
+	$j->await_healthy;
+	my $id = start_slow_copy();
+	$t->kill('a');
+	like($j->await($id)->{Error}, qr/has become the primary.*is unchanged/, 'the copy is stopped');
+	ok(Topology::wait_for('a semi-sync replica', sub { $j->api('cluster-status/<a>')->{Writable} }),
+	    'commits return, because the server replicates again');
+};
 done_testing();

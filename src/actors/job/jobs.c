@@ -741,7 +741,10 @@ add_active_jobs(struct jobs *self, const struct control *c)
 	}
 }
 
-/* A copy ends with its job, and with the leadership of this node. */
+/*
+ * A copy ends with its job, and with the leadership of this node. It also ends
+ * if it would wait for commits that need the server as their semi-sync replica.
+ */
 static void
 stop_unwanted_hook(struct ctx *ctx, struct run *run, const struct control *c)
 {
@@ -752,7 +755,7 @@ stop_unwanted_hook(struct ctx *ctx, struct run *run, const struct control *c)
 		return;
 	if (job == NULL || !jobs_may_act(ctx))
 		run->hook = HOOK_ABANDONED;
-	else if (job->canceled_by[0] != '\0')
+	else if (job->canceled_by[0] != '\0' || job_blocks_commits(c, job))
 		run->hook = HOOK_CANCELED;
 	else
 		return;
