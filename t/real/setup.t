@@ -107,6 +107,8 @@ ok(eval { Topology::wait_for('the advice', sub {
 unlike($status, qr/No failover is possible|force-master-takeover.*\n +Fix: (?!The primary is running)/,
     'and no forced failover while the primary runs');
 
+# The daemon would give b another primary.
+$daemon->stop;
 $t->kill('a');
 like(setup('b', '-apply'), qr/\Aexit 1\n.*primary is unreachable/s, 'without its primary, a replica is not changed');
 done_testing();
