@@ -409,9 +409,10 @@ job_blocks_commits(const struct control *c, const struct control_job *job)
 		      : NULL;
 	char primary[KEY_TEXT_MAX];
 
-	return outcome != NULL && r->epoch != job->epoch &&
-	       strcmp(outcome->code, "commits-blocked") == 0 &&
-	       strcmp(key_text(r->primary, primary), job->other) == 0;
+	return VIOLATED("blocks_commits",
+	    outcome != NULL && r->epoch != job->epoch &&
+		strcmp(outcome->code, "commits-blocked") == 0 &&
+		strcmp(key_text(r->primary, primary), job->other) == 0);
 }
 
 static void

@@ -44,7 +44,7 @@ struct fixture {
 	struct control_lossless lossless;
 	struct control_saved_file saved;
 	struct control_job job, other;
-	const char *extra;
+	const char *extra, *outcome;
 	bool maintenance, brake, disabled, rewound;
 	struct plan_policy plan;
 	struct job_policy policy;
@@ -230,6 +230,8 @@ build_control(const struct fixture *f)
 	PUT(b, divergence, d, f->extra);
 	if (f->other.id != 0)
 		put(b, CONTROL_job, &f->other);
+	if (f->outcome != NULL)
+		PUT(b, outcome, 1, f->outcome, "", "");
 	if (f->maintenance)
 		PUT(b, maintenance, .key = d, .end = AT(60));
 	if (f->brake)
@@ -382,6 +384,12 @@ decide_returned(struct fixture *f)
 }
 
 static const char *
+decide_hook(struct fixture *f)
+{
+	return job_blocks_commits(f->control, &f->job) ? "is stopped" : "runs";
+}
+
+static const char *
 decide_order(struct fixture *f)
 {
 	return arena_printf(&f->arena, "%s:3306",
@@ -434,6 +442,15 @@ before_hook(struct fixture *f)
 	f->job.by_hook = true;
 }
 
+/* A failover has left commits waiting, but has not promoted the donor. */
+static void
+during_hook(struct fixture *f)
+{
+	before_hook(f);
+	f->job.epoch = 1;
+	f->outcome = "commits-blocked";
+}
+
 static void
 after_restart(struct fixture *f)
 {
@@ -478,6 +495,7 @@ static const struct situation situations[] = {
 	{ "save", "save", after_check, decide, "step prepare" },
 	{ "prepare", "prepare", after_check, decide, "RESET REPLICA ALL" },
 	{ "copy", "copy", after_check, decide, "CLONE" },
+	{ "hook", "copy", during_hook, decide_hook, "runs" },
 	{ "verify", "verify", after_copy, decide, "step attach" },
 	{ "catch_up", "catch-up", after_copy, decide, "succeeded" },
 	{ "held", "check", as_replica, decide_duties, "may replicate." },
