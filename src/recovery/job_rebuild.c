@@ -261,8 +261,8 @@ static void
 refuse_unsaved(struct turn *t)
 {
 	turn_fail(t,
-	    "The extra transactions of %s have changed since they were saved. "
-	    "Stop the clients that write to it, and repeat the rebuild",
+	    "%s has extra transactions that this job has not saved. Stop the "
+	    "clients that write to it, and repeat the rebuild",
 	    t->name);
 }
 
@@ -415,6 +415,31 @@ job_blocks_commits(const struct control *c, const struct control_job *job)
 		strcmp(key_text(r->primary, primary), job->other) == 0);
 }
 
+static struct history
+parse_history(const struct turn *t, const char *text)
+{
+	return sql_is_mariadb(t->server->in)
+		   ? history_parse_position(text, t->a)
+		   : history_parse_set(text, t->a);
+}
+
+/*
+ * Whether the server has the GTIDs from before the copy, and beyond those only
+ * its own. An earlier run of the hook would have reset them, or added others.
+ */
+static bool
+has_kept_history(const struct turn *t)
+{
+	const struct job_report *server = &t->in->report[REPORT_SERVER];
+	struct history before = parse_history(t, t->job->history);
+	struct history now = parse_history(t, server->executed);
+
+	return MUTATED("kept_history") ||
+	       (history_contains(now, before) &&
+		   history_contains(before,
+		       history_without_origin(now, server->identity, t->a)));
+}
+
 static void
 copy_by_hook(struct turn *t)
 {
@@ -438,7 +463,7 @@ copy_by_hook(struct turn *t)
 		turn_enter(t, "verify");
 	} else if (hook->exit_status == JOB_EXIT_UNCHANGED &&
 		   server->error == NULL && is_intact(t) &&
-		   strcmp(server->executed, t->job->history) == 0) {
+		   has_kept_history(t)) {
 		keep_data(t);
 		if (t->job->canceled_by[0] != '\0')
 			return;
@@ -448,6 +473,8 @@ copy_by_hook(struct turn *t)
 			    "become the primary and needs a semi-sync replica. "
 			    "Repeat the rebuild when another replica is back",
 			    t->job->other);
+		else if (strcmp(server->executed, t->job->history) != 0)
+			refuse_unsaved(t);
 		else
 			turn_fail(t, "%s", hook->err.text);
 	} else {
@@ -615,14 +642,6 @@ job_step_copy(struct turn *t)
 		copy_by_hook(t);
 	else
 		copy_by_clone(t);
-}
-
-static struct history
-parse_history(const struct turn *t, const char *text)
-{
-	return sql_is_mariadb(t->server->in)
-		   ? history_parse_position(text, t->a)
-		   : history_parse_set(text, t->a);
 }
 
 void

@@ -68,6 +68,15 @@ subtest 'another backup of the donor' => sub {
 	$j->await_healthy;
 };
 
+subtest 'root writes to the server during the copy' => sub {
+	my $port = $t->addr('c') =~ s/.*://r;
+	set_functions("check_space() { sql $port 'CREATE TABLE trial.errant (id INT)'; }");
+	like($j->await($j->request('rebuild/{c}/{b}'))->{Error}, qr/has not saved.*is unchanged$/,
+	    'the job fails, and the report is true');
+	ok(has_local_table(), 'the data is unchanged');
+	$j->await_healthy;
+};
+
 subtest 'a cancellation while the data is replaced' => sub {
 	set_functions("stop_server() { touch $dir/stopping; until [ -e $dir/may-stop ]; do sleep 0.1; done;"
 	    . " $dir/control stop \$1; }");

@@ -451,6 +451,17 @@ during_hook(struct fixture *f)
 	f->outcome = "commits-blocked";
 }
 
+/* The hook has found that root has written to the server during the copy. */
+static void
+after_write(struct fixture *f)
+{
+	before_hook(f);
+	f->report[REPORT_SERVER].executed = UUID_D ":1-12";
+	f->result = (struct job_result){ .what = "RebuildProcesses",
+		.err = { ERR_DENIED, "exited with status 3" },
+		.exit_status = JOB_EXIT_UNCHANGED };
+}
+
 static void
 after_restart(struct fixture *f)
 {
@@ -496,6 +507,10 @@ static const struct situation situations[] = {
 	{ "prepare", "prepare", after_check, decide, "RESET REPLICA ALL" },
 	{ "copy", "copy", after_check, decide, "CLONE" },
 	{ "hook", "copy", during_hook, decide_hook, "runs" },
+	{ "written", "copy", after_write, decide,
+	    "d:3306 has extra transactions that this job has not saved. Stop "
+	    "the clients that write to it, and repeat the rebuild. The data of "
+	    "d:3306 is unchanged (hold 3)" },
 	{ "verify", "verify", after_copy, decide, "step attach" },
 	{ "catch_up", "catch-up", after_copy, decide, "succeeded" },
 	{ "held", "check", as_replica, decide_duties, "may replicate." },
