@@ -44,7 +44,9 @@ check_automatic(struct turn *t, const char *extra, const char *last_log)
 {
 	const char *doubt = auto_doubt(t, extra, last_log);
 
-	t->job->unacknowledged = doubt == NULL;
+	/* The proof is complete only when the binary logs have been read. */
+	t->job->unacknowledged =
+	    doubt == NULL && !VIOLATED("proof_complete", last_log == NULL);
 	if (!VIOLATED("automatic", t->job->automatic && doubt != NULL))
 		return true;
 	return turn_fail(t,

@@ -344,6 +344,15 @@ decide_semi_sync(struct fixture *f)
 }
 
 static const char *
+decide_proof(struct fixture *f)
+{
+	struct job_decision d;
+
+	job_decide(&f->input, &d);
+	return d.job.unacknowledged ? "never acknowledged" : "unproven";
+}
+
+static const char *
 decide_expiry(struct fixture *f)
 {
 	return job_saved_is_obsolete(&f->job, DUR_S(9), AT(0)) ? "expires"
@@ -523,6 +532,8 @@ static const struct situation situations[] = {
 	    "SET GLOBAL rpl_semi_sync_master_wait_for_slave_count = 1;"
 	    "SET GLOBAL rpl_semi_sync_master_wait_point = AFTER_SYNC;" },
 	{ "former", "check", NULL, decide_semi_sync, "semi-sync replica" },
+	{ "unread", "check", NULL, decide_proof, "unproven" },
+	{ "read", "save", after_check, decide_proof, "never acknowledged" },
 	{ "ended", "check", after_job, decide_expiry, "expires" },
 	{ "automatic", "check", NULL, decide_automatic, "starts" },
 	{ "track", "check", NULL, decide_evidence, "stored" },

@@ -104,9 +104,9 @@ start_rebuild(struct ctx *ctx, const struct job_input *in, const char *owner)
 	job.user = "orchestrator";
 	job.bandwidth = in->policy.bandwidth;
 	act_log(ctx, LOG_NOTICE,
-	    "Rebuilding former primary %s (AutoRebuild): no client was told "
-	    "that "
-	    "its extra transactions had committed",
+	    "Starting a rebuild of former primary %s (AutoRebuild). Its data is "
+	    "replaced only if its binary log shows that no extra transaction "
+	    "was acknowledged",
 	    key_text(member->key, name));
 	job_command(&command, &job, act_wall(ctx), owner);
 	jobs_command(ctx, &command);
