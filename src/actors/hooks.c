@@ -90,6 +90,7 @@ struct hooks {
 	struct job *jobs;
 	struct loose *loose;
 	struct ask drain; /* of the shutdown */
+	bool stopping;	  /* the shutdown has begun */
 	bool was_busy;	  /* at the last check of a shutdown */
 };
 
@@ -215,6 +216,12 @@ let_loose(struct hooks *h, struct ctx *ctx, const struct job *j,
 	HASH_ADD(hh, h->loose, child, sizeof l->child, l);
 }
 
+static bool
+is_copy(const struct job *j)
+{
+	return programs(j) == &j->config->config->rebuild_processes;
+}
+
 /*
  * Returns the read end for the next program; 0 if it gets no lifeline. Only a copy
  * is interrupted: RestartProcesses may be upgrading packages.
@@ -224,8 +231,7 @@ open_lifeline(struct job *j)
 {
 	int end[2];
 
-	if (programs(j) != &j->config->config->rebuild_processes ||
-	    pipe2(end, O_CLOEXEC) != 0)
+	if (!is_copy(j) || pipe2(end, O_CLOEXEC) != 0)
 		return 0;
 	j->lifeline = end[1];
 	return end[0];
@@ -309,6 +315,15 @@ go_on(struct hooks *h, struct ctx *ctx, struct job *j)
 	bool stop = (j->list->how == HOLDS_UP || j->list->how == OF_JOB) &&
 	    j->err.code != ERR_NONE;
 
+	/*
+	 * A shutdown leaves an unfinished copy without an answer. Its job stays in
+	 * that step, and the next leader runs the hook again.
+	 */
+	if (h->stopping && is_copy(j) && !j->stopped &&
+	    (stop || j->at < programs(j)->count)) {
+		free_job(h, j);
+		return;
+	}
 	if (!stop && j->stopped && j->at < programs(j)->count) {
 		err_set(&j->err, ERR_CLOSED, "%s were stopped after %zu of %zu",
 		    j->list->key, j->at, programs(j)->count);
@@ -473,6 +488,15 @@ static void
 on_hooks_drain(struct hooks *h, struct ctx *ctx, const struct msg *m)
 {
 	h->drain = ask_of(m);
+	h->stopping = true;
+	for (struct job *j = h->jobs; j != NULL; j = j->next) {
+		if (j->lifeline == 0)
+			continue;
+		act_log(ctx, LOG_NOTICE, "Sending SIGTERM to %s of job %s. The "
+		    "next leader or the restarted daemon repeats the copy",
+		    j->list->key, j->values.at[HOOK_JOB]);
+		close_lifeline(j);
+	}
 	check_drain(h, ctx);
 }
 

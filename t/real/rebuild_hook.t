@@ -96,10 +96,15 @@ subtest 'a cancellation while the data is replaced' => sub {
 	$j->await_healthy;
 };
 
-subtest 'the leader is killed' => sub {
+subtest 'the leader is stopped, and the next one is killed' => sub {
 	set_functions($AS_SSH);
 	my $id = start_slow_copy();
 	my $leader = $j->daemon;
+	$leader->stop;
+	like($leader->log, qr/repeats the copy.*exited with status 3/s, 'SIGTERM ends the copy');
+	$leader->start;
+	Topology::wait_for('the next copy', sub { scalar(() = glob "$dir/c.rebuild/*") });
+	$leader = $j->daemon;
 	set_functions($AS_SSH, 'limit_bandwidth() { cat; }', "until [ -e $dir/may-copy ]; do sleep 0.1; done");
 	$leader->kill;
 	ok(copy_has_ended(), 'its hook ends, and releases the backup lock');
