@@ -26,6 +26,7 @@
 #include "base/mem.h"
 #include "config/conf.h"
 #include "recovery/hook.h"
+#include "recovery/job.h"
 #include "control/control.h"
 
 extern char **environ;
@@ -118,6 +119,12 @@ programs(const struct job *j)
 	return all[j->list - lists];
 }
 
+static bool
+is_copy(const struct job *j)
+{
+	return programs(j) == &j->config->config->rebuild_processes;
+}
+
 static dur_t
 limit_of(const struct list *l, const struct config *c)
 {
@@ -199,7 +206,8 @@ start(const struct job *j, struct ctx *ctx, const char *text, dur_t limit,
 	arena_init(&a);
 	child = act_exec(ctx, &(struct exec_arg){ .argv = argv,
 	    .envp = hook_environment(&j->values, environ, &a),
-	    .limit = limit, .output_max = OUTPUT_MAX, .lifeline = lifeline });
+	    .limit = limit, .output_max = OUTPUT_MAX, .lifeline = lifeline,
+	    .report_prefix = lifeline > 0 ? JOB_PROGRESS_PREFIX : NULL });
 	arena_fini(&a);
 	return child;
 }
@@ -214,12 +222,6 @@ let_loose(struct hooks *h, struct ctx *ctx, const struct job *j,
 	l->child = start(j, ctx, text, DUR_S(
 	    j->config->config->post_processes_timeout_seconds + 1), 0);
 	HASH_ADD(hh, h->loose, child, sizeof l->child, l);
-}
-
-static bool
-is_copy(const struct job *j)
-{
-	return programs(j) == &j->config->config->rebuild_processes;
 }
 
 /*
@@ -438,9 +440,16 @@ on_child(struct hooks *h, struct ctx *ctx, const struct msg *m)
 	while (j != NULL && j->child != ch.id)
 		j = j->next;
 	assert(j != NULL);
+	buf_init(&b);
+	if (ch.running) {
+		buf_add(&b, ch.output.data, ch.output.len);
+		act_send(ctx, j->ask.from, hooks_progress,
+		    .job = j->values.at[HOOK_JOB], .line = buf_text(&b));
+		buf_fini(&b);
+		return;
+	}
 	j->child = 0;
 	close_lifeline(j);
-	buf_init(&b);
 	buf_printf(&b, "%s %zu ", j->list->key, j->at);
 	add_end(&b, &ch, mono_sub(act_now(ctx), j->began));
 	tell(j, ctx, good ? LOG_INFO : LOG_WARNING, buf_text(&b));

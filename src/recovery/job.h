@@ -94,6 +94,17 @@ struct job_progress {
 	int64_t remaining_s;   /* -1: unknown */
 };
 
+/* RebuildProcesses may print lines of this, and "BYTES TOTAL [STAGE]". */
+#define JOB_PROGRESS_PREFIX "ORC_PROGRESS "
+
+/* The progress of one run of a hook. All zero before its first line. */
+struct job_meter {
+	struct job_progress progress;
+	/* The line from which the speed is measured. */
+	mono_t first_at;
+	uint64_t first_bytes;
+};
+
 enum { JOB_STATEMENTS_MAX = 6, JOB_WARNINGS_MAX = 8 };
 
 /* Its texts are static, or in the arena or the rows of the input. */
@@ -154,6 +165,9 @@ const char *
 job_missing_donor(const struct job_input *cluster, struct key server);
 
 /* ---- job_show.c ---- */
+
+/* Takes a line without its prefix. A malformed one is ignored. */
+void job_meter_read(struct job_meter *meter, const char *line, mono_t now);
 
 /* One object; doc/reference/jobs.md has its fields. progress may be NULL. */
 void job_json(struct json *w, const struct control *c,

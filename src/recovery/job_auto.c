@@ -263,7 +263,8 @@ check_limits(const struct turn *t, const struct control_cluster_member *member)
 					 key_eq(job->server, member->key) &&
 					 job->created.us >= member->since.us))
 			return arena_printf(t->a,
-			    "job %" PRIu64 " has tried it already. For its result, "
+			    "job %" PRIu64
+			    " has tried it already. For its result, "
 			    "run: orchestrator-client job %" PRIu64,
 			    job->id, job->id);
 		running +=

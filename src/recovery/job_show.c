@@ -3,6 +3,8 @@
 #include "config.h"
 
 #include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "recovery/extra.h"
@@ -126,6 +128,52 @@ job_summary(const struct control *c, const struct control_job *job,
 		   ? arena_printf(a, "%s)", text)
 		   : arena_printf(a, "%s, %" PRId64 " s left)", text,
 			 progress->remaining_s);
+}
+
+/* ---- the progress of a hook ---- */
+
+/* Reads a number, and the spaces after it. */
+static bool
+read_count(const char **text, uint64_t *count)
+{
+	enum { DIGITS_MAX = 18 };
+	size_t n = strspn(*text, "0123456789");
+
+	if (n == 0 || n > DIGITS_MAX ||
+	    ((*text)[n] != '\0' && strchr(" \r", (*text)[n]) == NULL))
+		return false;
+	*count = strtoull(*text, NULL, 10);
+	*text += n + strspn(*text + n, " ");
+	return true;
+}
+
+void
+job_meter_read(struct job_meter *meter, const char *line, mono_t now)
+{
+	static const char name[] = "abcdefghijklmnopqrstuvwxyz"
+				   "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789 _-";
+	const double year_s = 365 * 86400.0;
+	struct job_progress p = { .remaining_s = -1 };
+	double left;
+
+	if (!read_count(&line, &p.bytes) || !read_count(&line, &p.total))
+		return;
+	snprintf(
+	    p.stage, sizeof p.stage, "%.*s", (int)strspn(line, name), line);
+	if (meter->first_at.us == 0 || p.bytes < meter->progress.bytes) {
+		meter->first_at = now;
+		meter->first_bytes = p.bytes;
+	}
+	/* The total is an estimate, and more work can follow the last byte. */
+	if (p.total <= p.bytes) {
+		p.total = p.bytes;
+	} else if (p.bytes > meter->first_bytes) {
+		left = (double)mono_sub(now, meter->first_at).us / 1e6 *
+		       (double)(p.total - p.bytes) /
+		       (double)(p.bytes - meter->first_bytes);
+		p.remaining_s = left < year_s ? (int64_t)left : -1;
+	}
+	meter->progress = p;
 }
 
 /* ---- a job ---- */

@@ -250,6 +250,7 @@ sys_child(const struct msg *m)
 	child.id = (uint32_t)pcur_uint(&c);
 	child.status = (int)pcur_int(&c);
 	child.timed_out = pcur_bool(&c);
+	child.running = pcur_bool(&c);
 	child.output = pcur_bin(&c);
 	assert(pcur_done(&c));
 	return child;

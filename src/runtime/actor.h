@@ -211,6 +211,11 @@ struct exec_arg {
 	 * group gets TERM when the write end is closed, also by our own death.
 	 */
 	int lifeline;
+	/*
+	 * NULL, or the prefix of output lines that are reports. They are left out of
+	 * the output. The latest one is sent early, in a SYS_CHILD with "running".
+	 */
+	const char *report_prefix;
 };
 
 /*
@@ -237,6 +242,7 @@ struct sys_child {
 	uint32_t id;	/* what act_exec() gave */
 	int status;	/* as waitpid(); -1: could not be started */
 	bool timed_out;
+	bool running; /* not its end: "output" is a report, without the prefix */
 	struct bin output;
 };
 struct sys_child sys_child(const struct msg *m);

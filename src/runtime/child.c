@@ -23,6 +23,7 @@
 enum {
 	READ_BYTES = 16384,
 	READS_MAX = 16,	    /* in one turn */
+	REPORT_MAX = 256,   /* a longer line is ordinary output */
 	WORDS_MAX = 65536,  /* argv or envp */
 };
 
@@ -34,6 +35,10 @@ struct child {
 	bool timed_out;
 	size_t output_max;
 	struct buf output;
+	char *prefix;	   /* of reports; NULL: there are none */
+	struct buf line;   /* the current line, while it may be a report */
+	bool ordinary;	   /* the current line is not a report */
+	struct buf report; /* the latest one that has not been sent */
 };
 
 /* ---- starting ---- */
@@ -150,8 +155,9 @@ end_watcher(struct child *ch)
 }
 
 static void
-report(struct child *ch, struct ctx *ctx, int status)
+send_state(struct child *ch, struct ctx *ctx, int status, bool running)
 {
+	const struct buf *text = running ? &ch->report : &ch->output;
 	struct cell *c = cell_take(ctx);
 
 	c->to = ch->ask.from;
@@ -160,13 +166,71 @@ report(struct child *ch, struct ctx *ctx, int status)
 	c->type = SYS_CHILD;
 	c->kind = MSG_ANS;
 	buf_reset(&c->body);
-	pack_array(&c->body, 4);
+	pack_array(&c->body, 5);
 	pack_uint(&c->body, ch->ask.serial);
 	pack_int(&c->body, status);
 	pack_bool(&c->body, ch->timed_out);
-	pack_bin(&c->body, ch->output.data, ch->output.len);
+	pack_bool(&c->body, running);
+	pack_bin(&c->body, text->data, text->len);
 	core_send(ctx, c);
+}
+
+/* What is beyond the bound is dropped: the child must not hang on a full pipe. */
+static void
+keep_output(struct child *ch, const char *bytes, size_t n)
+{
+	size_t room = ch->output_max - ch->output.len;
+
+	if (n > 0)
+		buf_add(&ch->output, bytes, n < room ? n : room);
+}
+
+static void
+report(struct child *ch, struct ctx *ctx, int status)
+{
+	keep_output(ch, ch->line.data, ch->line.len);
+	send_state(ch, ctx, status, false);
 	act_exit(ctx);
+}
+
+/* Takes a part of one line; "ends": it includes the newline. */
+static void
+sort_line(struct child *ch, const char *bytes, size_t n, bool ends)
+{
+	size_t prefix = strlen(ch->prefix);
+
+	buf_add(&ch->line, bytes, n);
+	ch->ordinary |= ch->line.len > REPORT_MAX ||
+	    strncmp(buf_text(&ch->line), ch->prefix,
+		ch->line.len < prefix ? ch->line.len : prefix) != 0;
+	if (ch->ordinary) {
+		keep_output(ch, ch->line.data, ch->line.len);
+	} else if (ends) {
+		buf_reset(&ch->report);
+		buf_add(&ch->report, ch->line.data + prefix,
+		    ch->line.len - prefix - 1);
+	} else {
+		return;
+	}
+	buf_reset(&ch->line);
+	ch->ordinary = !ends;
+}
+
+static void
+take_output(struct child *ch, const char *bytes, size_t n)
+{
+	if (ch->prefix == NULL) {
+		keep_output(ch, bytes, n);
+		return;
+	}
+	while (n > 0) {
+		const char *end = memchr(bytes, '\n', n);
+		size_t part = end != NULL ? (size_t)(end + 1 - bytes) : n;
+
+		sort_line(ch, bytes, part, end != NULL);
+		bytes += part;
+		n -= part;
+	}
 }
 
 /* True when more may come. */
@@ -177,15 +241,10 @@ read_some(struct child *ch)
 	ssize_t n = 0;
 
 	for (int i = 0; i < READS_MAX; i++) {
-		size_t room = ch->output_max - ch->output.len;
-
 		n = read(ch->out, bytes, sizeof bytes);
 		if (n <= 0)
 			break;
-		/* What is beyond the bound is read all the same: the child
-		 * must not hang on a full pipe. */
-		buf_add(&ch->output, bytes,
-		    (size_t)n < room ? (size_t)n : room);
+		take_output(ch, bytes, (size_t)n);
 	}
 	return n > 0 || (n < 0 && (errno == EAGAIN || errno == EINTR));
 }
@@ -205,7 +264,7 @@ close_output(struct child *ch, struct ctx *ctx)
 static void
 on_exec(struct child *ch, struct ctx *ctx, const struct msg *m)
 {
-	const char **argv, **envp;
+	const char **argv, **envp, *prefix;
 	struct pcur c;
 	dur_t limit;
 	int error, lifeline;
@@ -215,6 +274,8 @@ on_exec(struct child *ch, struct ctx *ctx, const struct msg *m)
 	limit = DUR_US(pcur_int(&c));
 	ch->output_max = pcur_uint(&c);
 	lifeline = (int)pcur_int(&c);
+	prefix = pcur_cstr(&c);
+	ch->prefix = prefix != NULL ? mem_strdup(prefix) : NULL;
 	argv = read_words(&c);
 	envp = read_words(&c);
 	assert(pcur_done(&c) && argv[0] != NULL);
@@ -243,6 +304,9 @@ on_output(struct child *ch, struct ctx *ctx)
 		act_io(ctx, ch->out, EPOLLIN);
 	else
 		close_output(ch, ctx);
+	if (ch->report.len > 0)
+		send_state(ch, ctx, 0, true);
+	buf_reset(&ch->report);
 }
 
 static void
@@ -323,6 +387,8 @@ child_init(void *self, struct ctx *ctx, const void *arg)
 	(void)arg;
 	ch->out = -1;
 	buf_init(&ch->output);
+	buf_init(&ch->line);
+	buf_init(&ch->report);
 }
 
 /* Stopping: nobody would enforce its limit any more. */
@@ -341,6 +407,9 @@ child_fini(void *self, struct ctx *ctx)
 	}
 	end_watcher(ch);
 	buf_fini(&ch->output);
+	buf_fini(&ch->line);
+	buf_fini(&ch->report);
+	mem_free(ch->prefix);
 }
 
 static const struct actor_class child_class = {
@@ -375,10 +444,11 @@ child_exec(struct ctx *ctx, const struct exec_arg *arg)
 	struct cell *c;
 
 	assert(arg->limit.us > 0);
-	pack_array(b, 5);
+	pack_array(b, 6);
 	pack_int(b, arg->limit.us);
 	pack_uint(b, arg->output_max);
 	pack_int(b, arg->lifeline);
+	pack_cstr(b, arg->report_prefix);
 	pack_words(b, arg->argv);
 	pack_words(b, arg->envp);
 	c = ctx->draft;

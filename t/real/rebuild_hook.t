@@ -50,6 +50,9 @@ for my $transport ('local', 'ssh') {
 	set_functions($transport eq 'ssh' ? $AS_SSH : ());
 	my $id = start_slow_copy();
 	ok(backup_is_locked(), "$transport: the copy holds the backup lock");
+	my $progress = $j->await_job($id, 'to report progress', sub { $_[0]{Progress} && $_[0]{Progress}{RemainingSeconds} })->{Progress};
+	ok($progress->{Bytes} > 0 && $progress->{TotalBytes} > 130 << 20, 'the job shows bytes and the remaining time')
+	    or diag(explain $progress);
 	ok(!$j->condition('replication-stopped'), 'the status does not recommend start-replica');
 	$j->api("cancel-job/$id");
 	like($j->await($id)->{Summary}, qr/canceled:.*Canceled by \w+\. The data of \S+ is unchanged$/,
@@ -61,7 +64,7 @@ for my $transport ('local', 'ssh') {
 
 subtest 'another backup of the donor' => sub {
 	my $session = $t->session('b', 'BACKUP STAGE START');
-	like($j->await($j->request('rebuild/{c}/{b}'))->{Error}, qr/holds the backup lock.*is unchanged/,
+	like($j->await($j->request('rebuild/{c}/{b}'))->{Error}, qr/ s: Another backup holds the backup lock.*is unchanged/,
 	    'is reported');
 	syswrite $session, "BACKUP STAGE END;\n";
 	close $session;

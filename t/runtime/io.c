@@ -223,7 +223,8 @@ boss_init(void *self, struct ctx *ctx, const void *arg)
 
 	*b = *(const struct boss *)arg;
 	act_exec(ctx, &(struct exec_arg){ .argv = b->argv, .envp = env,
-	    .limit = b->limit, .output_max = b->output_max });
+	    .limit = b->limit, .output_max = b->output_max,
+	    .report_prefix = "AT " });
 }
 
 static void
@@ -233,6 +234,10 @@ boss_handle(void *self, struct ctx *ctx, struct msg *m)
 	struct sys_child c = sys_child(m);
 
 	assert(c.id != 0 && c.id == m->serial);
+	if (c.running) {
+		report(ctx, b->to, T_ANSWER, 0, c.output.data, c.output.len);
+		return;
+	}
 	report(ctx, b->to, c.timed_out ? T_TICK : T_NOTE, c.status,
 	    c.output.data, c.output.len);
 	act_exit(ctx);
@@ -284,6 +289,11 @@ test_programs(struct rt *rt, struct port *port)
 	ok(s.type == T_TICK && WIFSIGNALED(s.n) && WTERMSIG(s.n) == SIGKILL,
 	    "the time limit kills");
 	is_str(s.text, "on\n", "what it wrote before is kept");
+	s = run(rt, port, DUR_S(60), 100,
+	    "printf 'A\\n\\nxAT 0\\nA'; sleep 0.05; printf 'T 1\\nAT'");
+	if (s.type == T_ANSWER) /* unless the end has overtaken the report */
+		s = strcmp(s.text, "1") == 0 ? next(port) : s;
+	is_str(s.text, "A\n\nxAT 0\nAT", "a report is left out of the output");
 	rt_spawn(rt, &boss_class, &none, HOME_ANY);
 	s = next(port);
 	ok(s.n == -1 && s.len > 0, "cannot be started: %s", s.text);

@@ -7,6 +7,7 @@
 
 #include "recovery/job.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 #include "analysis/routing.h"
@@ -680,6 +681,37 @@ test_cancellations(void)
 	    "after the copy, it is replaced");
 }
 
+/* ---- the progress of a hook ---- */
+
+static void
+test_meter(void)
+{
+	/* One line every ten seconds, and what the job then shows. */
+	static const char *const rows[][2] = {
+		{ "100 1000 copy", "100 1000 -1 copy" },
+		{ "200 1000\r", "200 1000 80 " },
+		{ "-1 1000", "200 1000 80 " },
+		{ "300 1k", "200 1000 80 " },
+		{ "300", "200 1000 80 " },
+		{ "1 99999999999999999999", "200 1000 80 " },
+		{ "1200 1000 redo log\033[1m", "1200 1200 -1 redo log" },
+		{ "0 50 again", "0 50 -1 again" },
+		{ "25 50 again", "25 50 10 again" },
+	};
+	struct job_meter meter = { 0 };
+	const struct job_progress *p = &meter.progress;
+	char text[OUTCOME_MAX];
+
+	for (size_t i = 0; i < MEM_COUNT(rows); i++) {
+		job_meter_read(&meter, rows[i][0],
+		    (mono_t){ DUR_S(10 * (int64_t)i + 1).us });
+		snprintf(text, sizeof text,
+		    "%" PRIu64 " %" PRIu64 " %" PRId64 " %s", p->bytes,
+		    p->total, p->remaining_s, p->stage);
+		is_str(text, rows[i][1], "progress line %zu", i + 1);
+	}
+}
+
 /* ---- the selection of events ---- */
 
 static enum event_verdict
@@ -718,6 +750,7 @@ main(void)
 	test_cases();
 	test_clone_results();
 	test_cancellations();
+	test_meter();
 	test_filter();
 	return tap_done();
 }

@@ -8,6 +8,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <utlist.h>
 
@@ -41,6 +42,7 @@ struct run {
 	/* Of the running action: whether it is a hook, and why that was
 	 * stopped. */
 	enum { NO_HOOK, HOOK_RUNS, HOOK_CANCELED, HOOK_ABANDONED } hook;
+	struct job_meter meter; /* of that hook */
 	bool reported; /* the store that is awaited begins a step, or ends the
 			  job */
 
@@ -469,6 +471,7 @@ decide(struct jobs *self, struct ctx *ctx, struct run *run, struct view *v)
 		if (d.action != JOB_STORE)
 			run->result = (struct job_result){ .what = d.what };
 		run->hook = d.action == JOB_HOOK ? HOOK_RUNS : NO_HOOK;
+		run->meter = (struct job_meter){ 0 };
 		run->serial = perform(self, ctx, v, &d);
 	}
 }
@@ -648,6 +651,20 @@ on_answer(
 	}
 }
 
+static void
+on_hooks_progress(
+    struct jobs *self, struct ctx *ctx, const struct msg_hooks_progress *m)
+{
+	uint64_t id = strtoull(m->job, NULL, 10);
+	struct run *run;
+
+	LL_SEARCH_SCALAR(self->runs, run, id, id);
+	if (run == NULL || run->hook == NO_HOOK)
+		return;
+	job_meter_read(&run->meter, m->line, act_now(ctx));
+	publish_progress(ctx, id, &run->meter.progress);
+}
+
 /* ---- the actor ---- */
 
 static struct run *
@@ -811,6 +828,9 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 	switch (m->type) {
 	case MSG_jobs_tick: on_jobs_tick(self, ctx); break;
 	case MSG_job_request: on_job_request(self, ctx, m); break;
+	case MSG_hooks_progress:
+		on_hooks_progress(self, ctx, as_hooks_progress(m));
+		break;
 	case MSG_control_ran:
 	case MSG_hooks_ran:
 	case MSG_move_ran:
