@@ -165,6 +165,11 @@ find_unrelated(const struct world *w, const struct control_cluster_record *r,
 		const struct member *m = w->at[i];
 		struct history kept = history_executed(m->in, a);
 
+		/* An errant GTID can hide all others in a MariaDB position. */
+		if (is_replica_of(w, r, m) &&
+		    !record_member(w->control, m->in->key)->demoted)
+			kept = history_without_origin(
+			    kept, server_identity(m->in, a), a);
 		if ((key_eq(m->in->key, t->predecessor) ||
 			is_replica_of(w, r, m) ||
 			(names_all && t->cause == CAUSE_FAILOVER &&
@@ -181,6 +186,7 @@ known_history_lost(struct rewind *out, const struct world *w,
     const struct control_cluster_record *r, const struct member *primary,
     struct arena *a)
 {
+	const struct control_cluster_tenure *t = record_tenure(w->control, r);
 	const struct rewind *observed = observed_rewind(w, r);
 	struct history has = history_executed(primary->in, a), seen, had;
 	const struct member *holder;
@@ -190,6 +196,10 @@ known_history_lost(struct rewind *out, const struct world *w,
 	    (observed->restarted ||
 		rewind_lacks(primary->in, observed->history))) {
 		*out = *observed;
+		/* After that probe, it was seen complete in its present run. */
+		out->restarted &= observed->before.us > w->started.us ||
+				  observed->before.us >= t->booted.us ||
+				  server_restarted(primary, t->booted);
 		if (history_parse(out->history, a).kind != HISTORY_WITHOUT_GTID)
 			out->history = history_text(
 			    history_union(history_parse(out->history, a),
@@ -197,7 +207,7 @@ known_history_lost(struct rewind *out, const struct world *w,
 			    a);
 		return true;
 	}
-	if (!server_restarted(primary, record_tenure(w->control, r)->booted))
+	if (!server_restarted(primary, t->booted))
 		return false;
 	seen = seen_on_primary(w, r, a);
 	holder = find_unrelated(w, r, primary, a);

@@ -25,6 +25,8 @@
 bool
 pass_may_adopt(struct pass *p, const struct subject *s)
 {
+	if (pass_find_more_complete(p, s) != NULL)
+		return false;
 	p->undecided = true;
 	return p->record->recovery == 0 && !pass_locked(p, &p->primary) &&
 	       !pass_locked(p, s) && pass_confirmed(p);
@@ -41,6 +43,7 @@ pass_adopt(
 
 	assert(p->record->recovery == 0);
 	assert(!fence || !s->in->read_only);
+	assert(pass_find_more_complete(p, s) == NULL);
 	c.owner = p->in->owner;
 	c.fence = fence && (p->in->policy.managed || p->tenure->recovery != 0);
 	c.established = !fence || !instance_is_replica(s->in);
@@ -241,32 +244,12 @@ struct evidence {
 	bool restarted;		/* the primary, since it was last in service */
 	struct history_gap gap; /* the known history that the candidate lacks */
 	bool ahead;		/* it has that, and transactions of its own */
-	bool withheld;		/* another replica has some of what it lacks */
-	bool contested; /* another new root has transactions that it lacks */
 	/* The other members, since the primary was last seen writable: */
 	unsigned moved;	 /* were made replicas of the candidate */
 	unsigned stayed; /* receive from the primary, or try to */
 	unsigned unsure; /* did so when they were last seen */
 	unsigned halted; /* did so, and were stopped */
 };
-
-/*
- * The part of the known history that the member r has. On MariaDB, a GTID of
- * the candidate says nothing about lower sequence numbers of the primary.
- */
-static struct history
-known_part_of(const struct pass *p, struct history known,
-    const struct subject *r, const struct subject *candidate)
-{
-	struct history has =
-	    history_without_origin(history_received(r->in, p->arena),
-		server_identity(candidate->in, p->arena), p->arena);
-
-	return r->row->role == ROLE_FORMER_PRIMARY &&
-		       r->row->divergence == DIVERGENCE_NONE
-		   ? history_shared(known, has, p->arena)
-		   : history_common(known, has, p->arena);
-}
 
 static struct evidence
 gather_evidence(struct pass *p, const struct subject *s)
@@ -295,14 +278,6 @@ gather_evidence(struct pass *p, const struct subject *s)
 		if (r == s || r->m == NULL)
 			continue;
 		receives = r->in->io_state != THREAD_STOPPED;
-		e.withheld |= r->seen && r->row->role != ROLE_RELEASED &&
-			      history_lacks(has, known_part_of(p, known, r, s));
-		e.contested |=
-		    r->seen && r->row->role == ROLE_REPLICA &&
-		    (is_writable_root(r->in) || r->in->replicas.n > 0) &&
-		    !instance_is_replica(r->in) && r->row->source[0] != '\0' &&
-		    !subject_is_stranger(p, r) &&
-		    history_lacks(has, history_committed(r->in, p->arena));
 		if (key_eq(r->in->source_key, p->primary.key)) {
 			e.stayed += r->seen && receives;
 			e.unsure += !r->seen && receives;
@@ -376,7 +351,7 @@ judge_candidate(
 	/* The data decides first. */
 	if (MUTATED("adopt_continuation"))
 		complete = true;
-	else if (e->withheld || e->contested ||
+	else if (pass_find_more_complete(p, s) != NULL ||
 		 (!complete && e->stayed + e->unsure > 0))
 		return NULL;
 
@@ -527,7 +502,7 @@ is_replacement(struct pass *p, const struct subject *s)
 		   0 ||
 	       (p->primary.row == NULL && !s->in->read_only &&
 		   !subject_wrote_beside_primary(s) &&
-		   !subject_is_stranger(p, s) && !is_behind_a_replica(p, s) &&
+		   !subject_is_stranger(p, s) &&
 		   rewind_of(p->c, s->key) == NULL &&
 		   (!subject_left_behind(s) || subject_opened_by_hand(s)));
 }

@@ -121,6 +121,7 @@ topology_shape(const struct pass *p)
 
 		shape = digest_num(digest_str(shape, in->source_key.host),
 		    (uint64_t)in->source_key.port * 2 + in->read_only);
+		shape = digest_num(shape, p->w->at[i]->health.failures > 0);
 	}
 	return shape;
 }

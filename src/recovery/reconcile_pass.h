@@ -162,7 +162,13 @@ bool pass_update_cluster(struct pass *p, const struct control_cluster_record *r,
 bool pass_update_member(struct pass *p, const struct subject *s,
     const struct control_cluster_member *row);
 
-/* Whether the topology is confirmed, and no operation is changing it. */
+/* A reachable member with data of the cluster that s lacks; or NULL. */
+const struct subject *
+pass_find_more_complete(const struct pass *p, const struct subject *s);
+/*
+ * Whether no member is more complete, the topology is confirmed, and no
+ * operation is changing it.
+ */
 bool pass_may_adopt(struct pass *p, const struct subject *s);
 /* Starts an epoch with s. "fence": the previous primary must not accept writes.
  */

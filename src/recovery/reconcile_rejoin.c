@@ -137,6 +137,9 @@ can_compare(struct pass *p, const struct subject *s)
 {
 	if (!subject_left_behind(s) || !s->seen || !p->primary.seen ||
 	    rewind_of(p->c, p->primary.key) != NULL ||
+	    (p->record->identity[0] != '\0' &&
+		strcmp(server_identity(p->primary.in, p->arena),
+		    p->record->identity) != 0) ||
 	    (!s->in->read_only && !is_unused_replica(p, s)) ||
 	    (key_valid(p->primary.in->source_key) &&
 		p->record->progress == PROGRESS_PROMOTING))
@@ -303,7 +306,10 @@ is_rejoin_enabled(const struct pass *p, const struct subject *s)
 	       !has_replica_members(p);
 }
 
-/* A server whose source is the primary already was stopped by an operator. */
+/*
+ * A server whose source is the primary already was stopped by an operator, and
+ * one whose source is a released server was moved there.
+ */
 bool
 rule_rejoin(struct pass *p, const struct subject *s)
 {
@@ -311,13 +317,15 @@ rule_rejoin(struct pass *p, const struct subject *s)
 
 	if (!can_compare(p, s) || !pass_primary_writable(p) || follows(p, s) ||
 	    key_eq(s->in->source_key, p->primary.key) ||
+	    (instance_is_running(s->in) &&
+		record_has_role(p->c, s->in->source_key, ROLE_RELEASED)) ||
 	    !is_rejoin_enabled(p, s) ||
 	    (p->tenure->cause == CAUSE_ADOPTION &&
 		wall_sub(p->w->now, p->tenure->began).us < OPERATOR_FIRST.us))
 		return false;
 	/* The veto outlasts a restart of the daemon. rule_compare() lifts it.
 	 */
-	if (s->in->read_only && s->row->divergence == DIVERGENCE_DIVERGED &&
+	if (s->in->read_only && s->row->divergence > DIVERGENCE_NONE &&
 	    s->row->compared_epoch == p->record->epoch)
 		return false;
 	a = current_attempt(p, s);

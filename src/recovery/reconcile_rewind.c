@@ -180,8 +180,9 @@ is_gone_everywhere(const struct pass *p, const struct control_rewind *rewind)
 			return false;
 	}
 	/* Once the primary has reused the GTIDs, a member may have the
-	 * originals. */
-	if (rewind->kept && !rewind_lacks(p->primary.in, rewind->history))
+	 * originals. So may one that has left the cluster. */
+	if (rewind->kept &&
+	    (p->others == 0 || !rewind_lacks(p->primary.in, rewind->history)))
 		return false;
 	for (size_t i = 0; had_more && i < p->others; i++)
 		if (p->other[i].seen &&
@@ -284,6 +285,16 @@ rule_accept_history(struct pass *p)
 		gap.count > 0 ? gap.text : rewind->history));
 }
 
+/* Replicas may then have new transactions under the GTIDs of the lost ones. */
+static bool
+was_reset_since(const struct subject *s, const struct control_rewind *rewind)
+{
+	const struct rewind *last = s->m->health.rewind;
+
+	return last != NULL && !last->restarted &&
+	       last->before.us > rewind->found.us;
+}
+
 bool
 rule_replace_rewound(struct pass *p)
 {
@@ -293,6 +304,7 @@ rule_replace_rewound(struct pass *p)
 
 	if (rewind == NULL || !rewind->restarted || !s->seen ||
 	    (!s->in->read_only && s->m->health.uptime >= IN_SERVICE_AFTER_S) ||
+	    was_reset_since(s, rewind) ||
 	    has_outside_replica(p, s, rewind->found))
 		return false;
 	replaceable =

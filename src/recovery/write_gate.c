@@ -221,7 +221,31 @@ check_replicas_known(const struct write_request *q, struct err *err)
 	return ERR_NONE;
 }
 
-/* A replica that was promoted by hand may have restarted read-only since. */
+/*
+ * A released server that has everything of the primary, and more, is a test
+ * copy only if it was seen to be writable while the primary was.
+ */
+static const struct member *
+find_released_successor(const struct write_request *q, struct arena *a)
+{
+	for (size_t i = 0; i < q->world->n; i++) {
+		const struct member *m = q->world->at[i];
+		const struct control_cluster_member *row =
+		    record_member(q->world->control, m->in->key);
+
+		if (row != NULL && row->cluster == q->record->id &&
+		    row->role == ROLE_RELEASED && row->read_only &&
+		    is_writable_root(m->in) &&
+		    history_compare(m->in, q->server->in, a) == HISTORY_AHEAD)
+			return m;
+	}
+	return NULL;
+}
+
+/*
+ * A replica may have been promoted by hand, or after the backup from which the
+ * record was restored. It may have restarted read-only since.
+ */
 static enum err_code
 check_not_superseded(const struct write_request *q, struct err *err)
 {
@@ -229,13 +253,15 @@ check_not_superseded(const struct write_request *q, struct err *err)
 	char name[KEY_TEXT_MAX];
 	struct arena a;
 
-	if (!reopens_without_restart(q))
+	if (q->kind != WRITE_REOPEN || q->record->progress != PROGRESS_STABLE)
 		return ERR_NONE;
 	arena_init(&a);
 	m = find_member_ahead(q->world, q->record, q->server, &a).m;
-	arena_fini(&a);
 	if (m == NULL ||
 	    !record_has_role(q->world->control, m->in->key, ROLE_REPLICA))
+		m = find_released_successor(q, &a);
+	arena_fini(&a);
+	if (m == NULL)
 		return ERR_NONE;
 	return err_set(err, ERR_DENIED,
 	    "%s has transactions that it lacks, and may have been promoted. "

@@ -56,6 +56,11 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/wiped-replica-after-restore.actions \
 	%D%/lists/failback-after-backup.actions \
 	%D%/lists/released-replica-has-originals.actions \
+	%D%/lists/wiped-unrecorded-primary.actions \
+	%D%/lists/restored-record-reopens.actions \
+	%D%/lists/two-new-roots.actions \
+	%D%/lists/wiped-former-primary.actions \
+	%D%/lists/unapplied-by-position.actions \
 	%D%/lists/wiped-after-adoption.actions
 dist_check_SCRIPTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/real.t %D%/sim.t
 TESTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/real.t %D%/sim.t

@@ -558,6 +558,16 @@ take_health(struct mem *m, struct bin health)
 	m->health.error = "";
 }
 
+static void
+store_rewind(struct cluster *cl, struct mem *m, struct rewind r)
+{
+	mem_free(m->rewind);
+	m->rewind = mem_alloc(sizeof r + strlen(r.history) + 1);
+	r.history = strcpy((char *)(m->rewind + 1), r.history);
+	*m->rewind = r;
+	watch_news(cl->watch);
+}
+
 /* Compares the new facts of a topology root with the previous ones. */
 static void
 note_rewind(struct cluster *cl, struct ctx *ctx, struct mem *m,
@@ -571,14 +581,30 @@ note_rewind(struct cluster *cl, struct ctx *ctx, struct mem *m,
 	arena_init(&a);
 	if (rewind_detect(&r, was,
 		&(struct member){ .in = latest(m), .health = m->health },
-		app_of(ctx)->started, &a)) {
-		mem_free(m->rewind);
-		m->rewind = mem_alloc(sizeof r + strlen(r.history) + 1);
-		r.history = strcpy((char *)(m->rewind + 1), r.history);
-		*m->rewind = r;
-		watch_news(cl->watch);
-	}
+		app_of(ctx)->started, &a))
+		store_rewind(cl, m, r);
 	arena_fini(&a);
+}
+
+/* A wipe removes the source, so the server moves to another cluster actor. */
+static void
+inherit_rewind(struct cluster *cl, struct ctx *ctx, struct mem *m)
+{
+	struct place *place = board_get(ctx, BOARD_PLACE, m->key);
+	const struct cluster_snap *snap = place == NULL ? NULL :
+	    board_get(ctx, BOARD_CLUSTER, place->cluster);
+
+	for (size_t i = 0; snap != NULL && i < snap->n; i++) {
+		const struct member *was = &snap->members[i];
+
+		if (!key_eq(was->in->key, latest(m)->key))
+			continue;
+		if (was->health.rewind != NULL)
+			store_rewind(cl, m, *was->health.rewind);
+		note_rewind(cl, ctx, m, was);
+	}
+	shared_unref(snap);
+	shared_unref(place);
 }
 
 static void
@@ -615,6 +641,8 @@ on_inst_report(struct cluster *cl, struct ctx *ctx, const struct msg *msg)
 	if (was != NULL)
 		note_rewind(cl, ctx, m,
 		    &(struct member){ .in = &was->in, .health = was_health });
+	else if (m->rec == NULL && r->facts.len > 0)
+		inherit_rewind(cl, ctx, m);
 	shared_unref(was);
 	cl->stale_errant |= cl->doubts;
 	if (!r->calm)

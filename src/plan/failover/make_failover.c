@@ -532,7 +532,7 @@ check_most_history(const struct failover *f, const struct heirs *h)
 			    "it back, or accept the loss with force-master-failover",
 			    make_name(m, r->in->key), make_name(m, f->old->in->key),
 			    make_name(m, best->key));
-		if (world_is_fresh(m->w, r) && r != h->stuck &&
+		if (world_is_fresh(m->w, r) &&
 		    history_lacks(history_received(best, a), kept))
 			return err_set(m->err, ERR_INVALID, "%s has transactions "
 			    "that %s has lost and %s lacks. Make it a replica of "

@@ -550,6 +550,10 @@ tell_stuck(const struct choosing *c, const struct rated *best,
 		enum reach_order o = r == end || r == best ? REACH_SAME :
 		    order_of(r, end);
 
+		/* No GTID shows what its relay log has. */
+		if (o == REACH_UNTOLD && !r->barred && r->stuck != NULL &&
+		    r->reach.waits)
+			o = REACH_MORE;
 		if (r == best || (o != REACH_MORE && o != REACH_APART))
 			continue;
 		out->stuck = r->m;

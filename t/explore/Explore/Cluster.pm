@@ -177,7 +177,7 @@ sub observe_server {
 	return $self->{seen}{$name} = { %{$state}, reachable => 1 };
 }
 
-# A new epoch of the production cluster announces a primary. A restored record does not.
+# A new epoch of the production cluster announces a primary. An older record does not.
 sub observe_record {
 	my ($self) = @_;
 	my $records = $self->{daemon_runs} && $self->api('cluster-states') or return;
@@ -192,7 +192,7 @@ sub observe_record {
 	$self->note("  record: $summary") if $summary ne ($self->{summary} // q{});
 	$self->{summary} = $summary;
 	my $restored = delete $self->{restored};
-	return if !$previous || $restored || !$primary || $record->{Epoch} == $previous->{Epoch}
+	return if !$previous || $restored || !$primary || $record->{Epoch} <= $previous->{Epoch}
 	    || $record->{ClusterId} != $previous->{ClusterId};
 	$self->{announced} = $primary;
 	return $self->notify(on_announcement => $primary);

@@ -124,7 +124,7 @@ sub on_silence_end {
 sub on_log_reset {
 	my ($self, $name) = @_;
 	$self->{reset}{$name} = $self->{unnoticed_reset}{$name} = $self->{c}->now;
-	$self->on_unnoticed_reset($name) if $self->age($self->{c}{host_changed}{$name} // $NEVER) < $POLL;
+	$self->on_unnoticed_reset($name) if $self->age($self->{c}{host_changed}{$name} // $NEVER) < $NOTICE;
 	return $name eq $self->{c}->production || $self->on_withdrawal($name);
 }
 
@@ -243,8 +243,8 @@ sub review_decision {
 	    && ($c->replicas_of($old) || ($c->{host_changed}{$old} // $NEVER) < $decision->{time});
 	my $vanished = (!$c->is_writable($new) || $self->{rewound}{$new}) && !$c->replicas_of($new)
 	    && (!$self->{replaced}{$old} || $c->replicas_of($old) && !$self->missing_rows($old));
-	my $overruled = $vanished
-	    && ($self->{rewound}{$new} || !$c->{record}{Conflict} && $c->is_writable($old));
+	my $overruled = $vanished && $self->{rewound}{$new}
+	    || ($vanished || $reopened) && !$c->{record}{Conflict} && $c->is_writable($old);
 	if ($decision->{disputed} ? $overruled : $reopened || $vanished) {
 		delete $self->{decision};
 		$self->{disturbed}{$old} = $c->now;

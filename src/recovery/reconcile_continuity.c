@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The condition of every adoption: no reachable member has data of the cluster
+ * that the adopted server lacks. The record may be out of date, so this is
+ * decided by where the transactions come from, not by the known history alone.
+ */
+#include "config.h"
+
+#include "plan/rules/writers.h"
+#include "recovery/known_history.h"
+#include "recovery/mutant.h"
+#include "recovery/reconcile_pass.h"
+
+/* A connected replica may have been probed after its source's next commit. */
+static bool
+receives_from(
+    const struct pass *p, const struct member *m, const struct subject *root)
+{
+	for (size_t hops = 0; m != NULL && hops < p->w->n; hops++) {
+		if (m->in->io_state != THREAD_RUNNING)
+			return false;
+		m = world_find(p->w, m->in->source_key);
+		if (m == root->m)
+			return true;
+	}
+	return false;
+}
+
+/* Whether a replica has left its source, and may be the primary itself. */
+static bool
+is_new_root(const struct pass *p, const struct subject *r)
+{
+	return r->row->role == ROLE_REPLICA && !instance_is_replica(r->in) &&
+	       (is_writable_root(r->in) || r->in->replicas.n > 0) &&
+	       r->row->source[0] != '\0' && !subject_is_stranger(p, r);
+}
+
+/* The transactions of the member r that the candidate must have. */
+static struct history
+owed_by(const struct pass *p, const struct subject *candidate,
+    const struct subject *r)
+{
+	struct arena *a = p->arena;
+	const char *own = server_identity(candidate->in, a);
+	struct history all = history_received(r->in, a);
+	struct history known = known_history(p->w, p->record, a);
+	/* On MariaDB, its GTID says nothing about lower ones of the primary. */
+	struct history others = history_without_origin(all, own, a);
+	/* A server that lacks what it wrote itself has lost its data. */
+	struct history owed = history_of_origin(all, own, a);
+
+	if (r->row->role == ROLE_RELEASED)
+		return owed;
+	owed = history_union(owed, history_common(known, others, a), a);
+	if (r->row->divergence > DIVERGENCE_NONE)
+		return owed;
+	/* A former primary that was not compared may have diverged. */
+	if (is_new_root(p, r) ||
+	    (subject_left_behind(r) &&
+		(r->row->divergence == DIVERGENCE_NONE ||
+		    (candidate->row->role == ROLE_RELEASED &&
+			p->primary.m == NULL))))
+		return history_union(owed, history_committed(r->in, a), a);
+	return owed;
+}
+
+const struct subject *
+pass_find_more_complete(const struct pass *p, const struct subject *s)
+{
+	struct history has = known_history_of_root(p->w, s->in, p->arena);
+
+	for (size_t i = 0; !MUTATED("adopt_continuation") && i < p->others;
+	     i++) {
+		const struct subject *r = &p->other[i];
+
+		if (r != s && r->seen && !receives_from(p, r->m, s) &&
+		    history_lacks(has, owed_by(p, s, r)))
+			return r;
+	}
+	return NULL;
+}
