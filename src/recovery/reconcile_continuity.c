@@ -49,11 +49,12 @@ owed_by(const struct pass *p, const struct subject *candidate,
 	/* A server that lacks what it wrote itself has lost its data. */
 	struct history owed = history_of_origin(all, own, a);
 
-	if (r->row->role == ROLE_RELEASED)
-		return owed;
 	owed = history_union(owed, history_common(known, others, a), a);
 	if (r->row->divergence > DIVERGENCE_NONE)
 		return owed;
+	if (!subject_left_behind(r))
+		owed = history_union(
+		    owed, history_of_origin(all, p->record->identity, a), a);
 	/* A former primary that was not compared may have diverged. */
 	if (is_new_root(p, r) ||
 	    (subject_left_behind(r) &&

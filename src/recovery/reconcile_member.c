@@ -301,18 +301,13 @@ pass_restart_receiver(struct pass *p, const struct subject *s)
 	return true;
 }
 
-/*
- * A connected replica would hide that the primary has lost transactions.
- * DurabilityPolicy reconnects the replicas of a writable primary itself.
- */
+/* A connected replica would hide that the primary has lost transactions. */
 bool
 rule_hasten_retry(struct pass *p, const struct subject *s)
 {
 	if (!p->in->policy.managed || !p->primary.seen || !s->seen ||
 	    s->row->role != ROLE_REPLICA ||
 	    !key_eq(s->in->source_key, p->primary.key) ||
-	    (ack_set_established(p->c, p->primary.key) != NULL &&
-		pass_primary_writable(p)) ||
 	    control_downtime(p->c, s->key) != NULL ||
 	    !subject_awaits_retry(p, s) || p->undecided ||
 	    rewind_of(p->c, p->primary.key) != NULL || !pass_confirmed(p) ||

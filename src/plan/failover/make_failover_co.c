@@ -9,6 +9,7 @@
  */
 #include "config.h"
 
+#include "control/record.h"
 #include "plan/make.h"
 
 /* Both follow each other; later stages have undone that already. */
@@ -32,7 +33,15 @@ static enum err_code
 check(struct making *m, const struct make_other *co)
 {
 	const char *name = make_name(m, co->m->in->key);
+	const struct control_cluster_record *r = record_of(m->w->control,
+	    m->r->server);
 
+	if (r != NULL && !m->r->force && !key_eq(r->primary, m->r->server) &&
+	    !key_eq(r->primary, co->m->in->key))
+		return err_set(m->err, ERR_INVALID, "neither %s nor %s is the "
+		    "primary of the cluster, which is %s. To change that, use "
+		    "set-cluster-primary", make_name(m, m->r->server), name,
+		    make_name(m, r->primary));
 	if (!world_is_fresh(m->w, co->m) && co->only && !m->r->force)
 		return err_set(m->err, ERR_UNREACHABLE, "the other co-primary %s "
 		    "is unreachable, and no other server may be promoted: %s",
