@@ -131,6 +131,7 @@ struct plan_server {
 	bool reached; /* must answer; else what is known of it will do */
 	unsigned track; /* the one that is about moving it; 0: none */
 	bool silent; /* it did not answer when it was looked at last */
+	bool timed_out; /* that check ended with a timeout, not with a refusal */
 	bool deaf;   /* its receiver was told something, and works on that yet */
 };
 

@@ -31,6 +31,7 @@ struct health {
 	uint64_t uptime;       /* of the server, s, at last_seen; 0: unknown */
 	uint32_t failures;     /* in a row */
 	bool partial;	       /* the last one read something before it failed */
+	bool timed_out;	       /* one of the failures in a row was a timeout */
 	bool commits_hang;     /* of its clients: its disk does, or is full */
 	const char *error;     /* of the last one; "" when it was good */
 	enum err_code error_code;

@@ -4,7 +4,12 @@
 
 #include "topology/health.h"
 
-enum { FIELDS = 17, FIELDS_WITH_WAIT = 14, FIELDS_AT_LEAST = 10 };
+enum {
+	FIELDS = 18,
+	FIELDS_WITH_DELAY = 17,
+	FIELDS_WITH_WAIT = 14,
+	FIELDS_AT_LEAST = 10
+};
 
 void
 health_pack(struct buf *b, const struct health *h)
@@ -27,6 +32,7 @@ health_pack(struct buf *b, const struct health *h)
 	pack_int(b, h->unavailable_since.us);
 	pack_int(b, h->failover_delay.us);
 	pack_int(b, h->stalled_for.us);
+	pack_bool(b, h->timed_out);
 }
 
 bool
@@ -53,9 +59,10 @@ health_unpack(struct pcur *c, struct health *h)
 		h->commit_wait.suspects = (uint32_t)pcur_uint(c);
 		h->commit_wait.session = pcur_uint(c);
 	}
-	h->unavailable_since.us = n >= FIELDS ? pcur_int(c) : 0;
-	h->failover_delay.us = n >= FIELDS ? pcur_int(c) : 0;
-	h->stalled_for.us = n >= FIELDS ? pcur_int(c) : 0;
+	h->unavailable_since.us = n >= FIELDS_WITH_DELAY ? pcur_int(c) : 0;
+	h->failover_delay.us = n >= FIELDS_WITH_DELAY ? pcur_int(c) : 0;
+	h->stalled_for.us = n >= FIELDS_WITH_DELAY ? pcur_int(c) : 0;
+	h->timed_out = n >= FIELDS && pcur_bool(c);
 	for (; n > FIELDS; n--)
 		pcur_skip(c);
 	if (h->error == NULL)

@@ -68,6 +68,8 @@ note_failure(struct inst *in, struct ctx *ctx, const struct err *err)
 
 	in->health.failures++;
 	in->health.error_code = err->code;
+	in->health.timed_out =
+	    err->code == ERR_TIMEOUT || (!first && in->health.timed_out);
 	if (err->code == ERR_DENIED)
 		event_count(EVENT_ACCESS_DENIED);
 	in->health.partial = in->probe->partial;

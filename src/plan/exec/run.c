@@ -65,6 +65,7 @@ take_look(struct run *r, unsigned server, const struct run_reply *reply)
 	struct run_server *s = run_server(r, server);
 
 	r->plan->server[server].silent = reply->code != ERR_NONE;
+	r->plan->server[server].timed_out = reply->code == ERR_TIMEOUT;
 	if (reply->code != ERR_NONE || reply->facts == NULL)
 		return;
 	if (!s->was_read) {

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What a failed primary is known to have had and its successor lacks: from the
- * last good look at it, and from what anybody received of it.
+ * The transactions that a failed primary is known to have had and its successor
+ * lacks, from its last probe and from what its replicas have received. "None" is
+ * reported only with one of the proofs below; otherwise the loss is unknown.
  */
 #include "config.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "analysis/rewind.h"
 #include "control/record.h"
@@ -68,71 +70,185 @@ by_gtid(const struct losing *l)
 	return history_missing(had, has, a).text;
 }
 
-/* ---- the whole ---- */
+/* ---- proofs that no commit followed the last probe unobserved ---- */
 
-/*
- * Whether every commit since the last probe had to wait for a replica. A server
- * that was read-only then may have been opened with other settings.
- */
+/* The failed primary as it was probed, without the assumptions of the plan. */
+struct evidence {
+	const struct world *w;
+	const struct member *old;
+	const struct instance *probed; /* the facts of its last successful probe */
+	dur_t unseen;	/* since its last successful probe */
+	bool timed_out; /* the failover's own check of it */
+	/* Reachable replicas that were connected at that probe, and still run. */
+	uint64_t semi_sync; /* those that acknowledge */
+	uint64_t receiving; /* those whose I/O thread had not been stopped */
+	/* Replicas by the cluster record that have failed, restarted or left since. */
+	uint64_t gone;
+};
+
 static bool
-kept_waiting(const struct member *old, dur_t unseen)
+is_recorded_replica(const struct evidence *e,
+    const struct control_cluster_member *row)
 {
-	return old->in->semi_sync_source_status && !old->in->read_only &&
-	    (int64_t)old->in->semi_sync_source_timeout_ms > unseen.us / 1000;
+	char name[KEY_TEXT_MAX];
+
+	return row != NULL && row->role == ROLE_REPLICA && row->receiving &&
+	    record_of(e->w->control, row->key) ==
+		record_of(e->w->control, e->old->in->key) &&
+	    strcmp(row->source, key_text(e->old->in->key, name)) == 0;
 }
 
-/* Whether r is known to have received from the primary until that failed. */
+/* A name in the primary's list that is not in the inventory can be any replica. */
 static bool
-received_until_failure(const struct losing *l, const struct member *r)
+was_listed(const struct evidence *e, struct key replica)
 {
-	const struct world *w = l->m->w;
-	const struct member *before = plan_found(l->m->p, w, r->in->key)->known;
-	const struct control_cluster_member *row = record_member(w->control,
-	    r->in->key);
-	/* The server id of the source is 0 until the first connection. */
-	bool restarted = r->in->source_server_id == 0 &&
-	    wall_sub(server_booted(r), l->old->health.last_seen).us > -DUR_S(1).us;
+	const struct keys *listed = &e->probed->replicas;
 
-	return world_is_fresh(w, r) && !restarted &&
-	    (before == NULL || before->in->io_state != THREAD_STOPPED) &&
+	for (size_t i = 0; i < listed->n; i++)
+		if (key_eq(listed->at[i], replica))
+			return true;
+	for (size_t i = 0; i < listed->n; i++)
+		if (world_find(e->w, listed->at[i]) == NULL &&
+		    record_member(e->w->control, listed->at[i]) == NULL)
+			return true;
+	return false;
+}
+
+/* "found" is the replica as it was before the failover changed it. */
+static void
+count_replica(struct evidence *e, const struct member *found)
+{
+	const struct instance *in = found->in;
+	const struct control_cluster_member *row = record_member(e->w->control,
+	    in->key);
+	dur_t started_after = wall_sub(server_booted(found),
+	    e->old->health.last_seen);
+	/* Uptime is imprecise. The source's server id is 0 until a connection. */
+	bool restarted = started_after.us >
+	    (in->source_server_id == 0 ? -DUR_S(1).us : 0);
+
+	if (restarted)
+		return;
+	e->gone -= is_recorded_replica(e, row);
+	if (!was_listed(e, in->key))
+		return;
+	e->semi_sync += in->semi_sync_replica_enabled;
+	e->receiving += in->io_state != THREAD_STOPPED &&
 	    (row == NULL || row->role == ROLE_PRIMARY || row->receiving);
 }
 
-static bool
-had_no_receiver(const struct losing *l)
+static struct evidence
+gather_evidence(struct making *m, struct key old)
 {
-	for (size_t i = 0; i < l->n; i++)
-		if (received_until_failure(l, l->replica[i]))
-			return false;
-	return l->n > 0;
+	struct evidence e = { .w = m->w, .old = world_find(m->w, old) };
+	const struct plan_server *failed = plan_found(m->p, m->w, old);
+	const struct control_cluster_record *r = record_of(m->w->control, old);
+	const struct control_cluster_member *row;
+	struct control_iter it;
+
+	e.timed_out = failed->timed_out;
+	/* The preview of a plan has already applied its steps to e.old. */
+	e.probed = failed->known != NULL &&
+		failed->known->health.last_seen.us == e.old->health.last_seen.us ?
+	    failed->known->in : e.old->in;
+	if (r != NULL) {
+		record_members(m->w->control, r->id, &it);
+		while ((row = control_next(&it)) != NULL)
+			e.gone += is_recorded_replica(&e, row);
+	}
+	e.unseen = wall_sub(m->w->now, e.old->health.last_seen);
+	for (size_t i = 0; i < m->p->servers; i++) {
+		const struct plan_server *s = &m->p->server[i];
+		const struct member *now = world_find(m->w, s->key);
+
+		if (s->known != NULL && now != NULL && world_is_fresh(m->w, now) &&
+		    make_is_source(e.old, s->known))
+			count_replica(&e, s->known);
+	}
+	return e;
 }
 
-/* No loss is known. That is not "none" if commits may have gone unobserved. */
-static void
-doubt(const struct losing *l)
+/* The primary was compared as it is now, and is read-only. */
+static bool
+is_fenced(const struct evidence *e)
 {
-	const struct member *old = l->old;
-	struct making *m = l->m;
-	dur_t unseen = wall_sub(m->w->now, old->health.last_seen);
-	/* A refusal takes no time. Slower failures mean that it was silent first. */
-	bool crashed = old->health.error_code == ERR_UNREACHABLE &&
-	    !world_hangs(m->w, old) &&
-	    unseen.us <= ((int64_t)old->health.failures + 2) * m->w->policy->poll.us;
-	const char *why;
+	return world_is_fresh(e->w, e->old) && e->old->in->read_only;
+}
 
-	if (m->p->loss == NULL || m->p->loss[0] != '\0')
-		return;
+/* Whether each acknowledged commit is on a replica that was compared. */
+static bool
+has_all_acknowledgements(const struct evidence *e)
+{
+	const struct instance *in = e->probed;
+	uint64_t wanted = in->semi_sync_wait_count > 0 ?
+	    in->semi_sync_wait_count : 1;
+
+	return !in->semi_sync_source_status ||
+	    (in->semi_sync_source_clients < e->semi_sync + wanted &&
+		e->gone < wanted);
+}
+
+/*
+ * Every commit has waited for a replica that was compared. A server that was
+ * read-only at its last probe may have been opened with other settings.
+ */
+static bool
+kept_waiting(const struct evidence *e)
+{
+	const struct instance *in = e->probed;
+
+	return in->semi_sync_source_status && !in->read_only &&
+	    in->semi_sync_waits_alone &&
+	    (int64_t)in->semi_sync_source_timeout_ms > e->unseen.us / 1000;
+}
+
+/*
+ * The primary has crashed while a replica received from it: each check since
+ * then was refused at once. A timeout or a gap means that it may have run.
+ */
+static bool
+crashed_while_connected(const struct evidence *e)
+{
+	const struct health *h = &e->old->health;
+
+	return e->receiving > 0 && !e->probed->read_only &&
+	    h->error_code == ERR_UNREACHABLE && !h->timed_out && !e->timed_out &&
+	    !world_hangs(e->w, e->old) &&
+	    e->unseen.us <= ((int64_t)h->failures + 2) * e->w->policy->poll.us;
+}
+
+/* NULL if there is a proof; otherwise the rest of a sentence about the server. */
+static const char *
+why_unproven(struct making *m, struct key old)
+{
+	struct evidence e = gather_evidence(m, old);
+
 	/* The stored state of a server can be a minute old. */
-	if (wall_sub(old->health.last_seen, m->w->started).us < 0)
-		why = "has not been reachable since orchestrator started";
-	else if (!world_is_fresh(m->w, old) && (!crashed || had_no_receiver(l)) &&
-	    !kept_waiting(old, unseen))
-		why = "may have committed transactions after its last health check "
-		    "that no replica has received";
-	else
-		return;
-	m->p->loss = NULL;
-	m->p->loss_why = plan_text(m->p, "%s %s", make_name(m, old->in->key), why);
+	if (wall_sub(e.old->health.last_seen, m->w->started).us < 0)
+		return "has not been reachable since orchestrator started";
+	if (is_fenced(&e))
+		return NULL;
+	if (!has_all_acknowledgements(&e))
+		return "had a semi-sync replica that has failed, restarted or left "
+		    "since its last health check";
+	if (kept_waiting(&e) || crashed_while_connected(&e))
+		return NULL;
+	return "may have committed transactions after its last health check "
+	    "that no replica has received";
+}
+
+/* ---- the whole ---- */
+
+/* The record of a rewind can be a moment later than the probe that found it. */
+static bool
+is_rewound(struct making *m, struct key key)
+{
+	const struct member *found = plan_found(m->p, m->w, key)->known;
+	struct rewind rewind;
+
+	return rewind_of(m->w->control, key) != NULL ||
+	    (found != NULL && rewind_detect(&rewind, found, world_find(m->w, key),
+		m->w->started, &m->p->arena));
 }
 
 bool
@@ -140,35 +256,37 @@ make_loss(struct making *m, const struct member *old,
     const struct member *successor)
 {
 	struct losing l = { .m = m, .old = old, .successor = successor };
+	const char *name = make_name(m, old->in->key), *why;
 	struct plan *p = m->p;
-	bool none;
 
 	l.replica = arena_alloc(&p->arena, (m->w->n + 1) * sizeof *l.replica);
 	l.n = world_replicas(m->w, old->in->key, true, l.replica);
+	p->loss = NULL;
 	if (old->health.last_seen.us == 0) {
 		p->loss_why = plan_text(p, "orchestrator has never connected to %s",
-		    make_name(m, old->in->key));
+		    name);
 		return false;
 	}
-	if (rewind_of(m->w->control, old->in->key) != NULL) {
-		p->loss = NULL;
+	if (is_rewound(m, old->in->key)) {
 		p->loss_why = plan_text(p, "the history of %s went backwards, so "
 		    "the transactions that it committed afterwards cannot be "
-		    "compared", make_name(m, old->in->key));
+		    "compared", name);
 		return false;
 	}
 	p->loss = by_gtid(&l);
 	if (p->loss == NULL)
 		p->loss_why = plan_text(p, "the position of %s in the binary log "
-		    "of %s is unknown", make_name(m, successor->in->key),
-		    make_name(m, old->in->key));
-	none = p->loss != NULL && p->loss[0] == '\0';
+		    "of %s is unknown", make_name(m, successor->in->key), name);
+	if (p->loss == NULL || p->loss[0] != '\0')
+		return false;
+	p->loss = NULL;
 	/* A filtered transaction advances the position like an applied one. */
-	if (none && successor->in->has_filters) {
-		p->loss = NULL;
+	if (successor->in->has_filters)
 		p->loss_why = plan_text(p, "%s has replication filters, and may "
 		    "have skipped transactions", make_name(m, successor->in->key));
-	}
-	doubt(&l);
-	return none;
+	else if ((why = why_unproven(m, old->in->key)) != NULL)
+		p->loss_why = plan_text(p, "%s %s", name, why);
+	else
+		p->loss = "";
+	return true;
 }

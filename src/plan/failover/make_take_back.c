@@ -269,10 +269,11 @@ write_here(const struct taking_back *k)
 		.to = PLAN_NOBODY, .needs = MUST(NO_REPLICA),
 		.limit = MAKE_HASTE, .why = "failback" });
 	m->p->chosen = key_dup(k->old->in->key, &m->p->arena);
-	if (make_loss(m, k->heir, k->old) && !k->r->waits_alone) {
-		m->p->loss = NULL;
-		m->p->loss_why = plan_text(m->p, "%s may have accepted writes "
-		    "after its last health check", k->lost);
+	/* Only check_acknowledged() shows that no commit on it has returned. */
+	if (make_loss(m, k->heir, k->old) && !k->old->in->has_filters) {
+		m->p->loss = m->r->force || m->w->policy->recover.may_lose ? NULL : "";
+		m->p->loss_why = m->p->loss != NULL ? "" : plan_text(m->p, "%s may "
+		    "have accepted writes after its last health check", k->lost);
 	}
 	return ERR_NONE;
 }
