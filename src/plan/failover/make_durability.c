@@ -7,6 +7,7 @@
 
 #include <inttypes.h>
 
+#include "analysis/rewind.h"
 #include "plan/failover/make_failover.h"
 #include "plan/rules/durability.h"
 #include "plan/rules/relay_log.h"
@@ -198,6 +199,22 @@ promise_excludes(const struct failover *f, const struct member *r)
 }
 
 bool
+promise_down_before_rewind(
+    const struct world *w, const struct member *old, const struct member *r)
+{
+	const struct control_rewind *row = rewind_of(w->control, old->in->key);
+	const struct rewind *probes = old->health.rewind;
+
+	/* The probes of a second rewind say nothing about the stored one. */
+	return row != NULL && probes != NULL &&
+	       probes->found.us <= row->found.us &&
+	       r->health.error_code == ERR_UNREACHABLE &&
+	       !r->health.timed_out && r->health.last_seen.us > w->started.us &&
+	       wall_sub(probes->before, r->health.last_seen).us >
+		   2 * w->policy->poll.us;
+}
+
+bool
 promise_may_have_been_connected(
     const struct world *w, const struct member *old, const struct member *r)
 {
@@ -206,6 +223,7 @@ promise_may_have_been_connected(
 
 	/* The set does not follow the connections during a pause. */
 	return r->in->semi_sync_replica_enabled &&
+	       !promise_down_before_rewind(w, old, r) &&
 	       (set == NULL || ack_list_has(set->members, r->in->key) ||
 		   r->health.last_seen.us >= set->since.us ||
 		   record_is_paused(

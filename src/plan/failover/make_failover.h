@@ -79,5 +79,8 @@ enum err_code promise_check_stranded(const struct failover *f,
  */
 bool promise_may_have_been_connected(const struct world *w,
     const struct member *old, const struct member *r);
+/* Whether r was down at the last probe of "old" before that lost its data. */
+bool promise_down_before_rewind(const struct world *w, const struct member *old,
+    const struct member *r);
 
 #endif

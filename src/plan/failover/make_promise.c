@@ -9,6 +9,7 @@
 #include "plan/rules/reach.h"
 #include "plan/rules/relay_log.h"
 #include "control/ack_set.h"
+#include "topology/position/history.h"
 
 /*
  * Was anybody promised that no commit is lost, and is that to be kept?  A new primary
@@ -443,12 +444,19 @@ enum err_code
 promise_check_loss(const struct failover *f, const struct member *t)
 {
 	struct making *m = f->m;
+	bool complete;
 
 	if (make_loss(m, f->old, t) || !promise_given(f))
 		return ERR_NONE;
+	/* The history of a rewound primary is that of its last earlier probe. */
+	complete = f->rewound &&
+	    history_contains(history_executed(t->in, &m->p->arena),
+		history_committed(f->old->in, &m->p->arena));
 	for (size_t i = 0; i < f->list.n; i++) {
 		const struct member *r = f->list.at[i];
 
+		if (complete && promise_down_before_rewind(m->w, f->old, r))
+			continue;
 		if ((!world_is_fresh(m->w, r) ||
 			failover_lost_why(m->p, r->in->key) != NULL) &&
 		    promise_may_have_acknowledged(f, r) && !promise_excludes(f, r))
