@@ -217,12 +217,14 @@ others_at_work(const struct recovery *r, struct ctx *ctx, bool cancel)
 static bool
 begin_clear(struct recovery *r, struct ctx *ctx)
 {
-	size_t n = others_at_work(r, ctx, true);
+	/* The operation on a read-only primary may be an operator's set-writeable. */
+	bool cancel = r->kind != RECOVERY_READ_ONLY;
+	size_t n = others_at_work(r, ctx, cancel);
 
 	if (n == 0)
 		return false;
-	recovery_say(r, ctx, "Canceling running operations on %zu servers of the "
-	    "cluster", n);
+	recovery_say(r, ctx, "%s running operations on %zu servers of the cluster",
+	    cancel ? "Canceling" : "Waiting for", n);
 	r->clear_until = mono_add(act_now(ctx), CLEAR_LIMIT);
 	act_after(ctx, CLEAR_LOOK, recovery_tick);
 	return true;
