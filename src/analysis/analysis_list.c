@@ -72,7 +72,7 @@ analysis_list_add(struct analysis_list *l, const char *cluster,
 		const struct analysis *an = &all->at[i];
 		bool read_only = alert_is_read_only_primary(c, &m[i]);
 		bool rewound = alert_is_rewound_primary(c, m[i].in);
-		bool writers = alert_has_multiple_writers(c, m[i].in);
+		bool writers = alert_has_multiple_writers(c, &m[i]);
 		bool hidden = !read_only && (
 		    (l->reduced && is_reduced(&an->facts) &&
 			an->code == ANALYSIS_NO_PROBLEM) ||

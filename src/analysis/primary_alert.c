@@ -49,9 +49,21 @@ alert_other_writers(const struct control *c,
 	return (struct keys){ .at = at, .n = n };
 }
 
-bool
-alert_has_multiple_writers(const struct control *c, const struct instance *in)
+static bool
+is_released_writer(const struct control *c, const struct member *m)
 {
+	const struct instance *in = m->in;
+
+	return !in->read_only && !key_valid(in->source_key) &&
+	       !instance_is_group_member(in) && !in->wsrep_on &&
+	       note_is_valid(&m->health) &&
+	       record_has_role(c, in->key, ROLE_RELEASED);
+}
+
+bool
+alert_has_multiple_writers(const struct control *c, const struct member *m)
+{
+	const struct instance *in = m->in;
 	const struct control_cluster_record *r;
 	struct keys writers;
 	struct arena a;
@@ -61,6 +73,9 @@ alert_has_multiple_writers(const struct control *c, const struct instance *in)
 	if (in->replication_depth > 0 && !in->is_co_primary)
 		return false;
 	r = record_of(c, in->key);
+	/* The record's list is not maintained while a recovery runs. */
+	if (r != NULL && is_released_writer(c, m))
+		return true;
 	if (r == NULL || r->writers[0] == '\0')
 		return false;
 	arena_init(&a);
@@ -162,9 +177,13 @@ alert_problem(const struct control *c, const struct member *m)
 		return NULL;
 	if (alert_is_rewound_primary(c, in))
 		return "primary_lost_transactions";
+	/* That includes a recorded primary whose source is not adopted. */
 	if (in->read_only)
-		return alert_is_read_only_primary(c, m) ? "primary_read_only"
-							: NULL;
+		return row != NULL && !in->is_co_primary &&
+			       (in->replication_depth == 0 ||
+				   !instance_is_group_member(in))
+			   ? "primary_read_only"
+			   : NULL;
 	if (in->offline_mode)
 		return "primary_offline";
 	if (m->health.commits_hang)

@@ -14,7 +14,7 @@ struct keys alert_other_writers(const struct control *c,
 
 /* Whether the server is such a root, or the recorded primary beside one. */
 bool
-alert_has_multiple_writers(const struct control *c, const struct instance *in);
+alert_has_multiple_writers(const struct control *c, const struct member *m);
 
 /* Names those servers and the resolving command; NULL if there are none. */
 const char *alert_multiple_writers_text(const struct control *c,

@@ -124,7 +124,7 @@ is_problem(struct op_call *c, const struct found *f, void *arg)
 
 	(void)arg;
 	/* Neither downtime nor a filter hides the state of a primary. */
-	if (alert_has_multiple_writers(view_control(c), f->m->in) ||
+	if (alert_has_multiple_writers(view_control(c), f->m) ||
 	    alert_problem(view_control(c), f->m) != NULL)
 		return true;
 	return view_is_problem(c, f->m) &&

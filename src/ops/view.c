@@ -303,7 +303,7 @@ view_notes(struct op_call *c, const struct member *m, struct instance *out)
 	struct note_input n;
 
 	input_of(c, m, &n);
-	n.multiple_writers = alert_has_multiple_writers(view_control(c), m->in);
+	n.multiple_writers = alert_has_multiple_writers(view_control(c), m);
 	n.role_problem = alert_problem(view_control(c), m);
 	note_fill(out, m, &n, &c->arena);
 }

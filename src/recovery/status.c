@@ -50,6 +50,25 @@ status_is_writable(const struct status_member *member)
 }
 
 bool
+status_is_from_store(const struct status *s)
+{
+	return s->primary != NULL && s->primary->reachable &&
+	       s->primary->m->health.last_seen.us < s->c.world->started.us;
+}
+
+/* The primary's own transactions can be newer than its last probe. */
+bool
+status_has_extra(struct status *s, const struct instance *in)
+{
+	const struct instance *primary = s->primary->m->in;
+	struct arena *a = &s->f->arena;
+
+	return history_lacks(history_executed(primary, a),
+	    history_without_origin(
+		history_executed(in, a), server_identity(primary, a), a));
+}
+
+bool
 status_takes_writes(const struct status_member *member)
 {
 	return member->role == ROLE_REPLICA && status_is_writable(member) &&
@@ -289,6 +308,31 @@ check_released(struct status *s, const struct status_member *member)
 		    ->fix = "Make it a replica of the primary again";
 }
 
+/*
+ * Clients may have used a released server, as after a promotion by hand. While
+ * it is writable, it is reported as a second primary.
+ */
+static void
+check_released_data(struct status *s, const struct status_member *member)
+{
+	struct arena *a = &s->f->arena;
+
+	if (!member->reachable || !member->m->in->read_only ||
+	    instance_is_replica(member->m->in) ||
+	    !status_is_writable(s->primary) ||
+	    !status_has_extra(s, member->m->in))
+		return;
+	status_add(s, CONCERN_DIVERGED, member->key,
+	    arena_printf(a,
+		"Check that no client uses it. If it is a test copy, keep it "
+		"as a separate cluster: %s. Otherwise save those transactions "
+		"and replace its data: %s",
+		forecast_command(s->f, "split-cluster", member->key),
+		forecast_command(s->f, "rebuild", member->key)),
+	    "is read-only, has no source, and has transactions that the "
+	    "primary lacks");
+}
+
 static void
 check_redundancy(struct status *s)
 {
@@ -304,6 +348,8 @@ check_redundancy(struct status *s)
 			check_left_behind(s, member);
 		else if (member->role == ROLE_REPLICA)
 			check_replica(s, member);
+		else if (member->role == ROLE_RELEASED)
+			check_released_data(s, member);
 		if (status_takes_writes(member))
 			status_add(s, CONCERN_REPLICA_WRITES, member->key,
 			    forecast_command(
@@ -545,6 +591,21 @@ is_duplicate(const struct forecast_concern *c, const struct status_member *of)
 	       of->role != ROLE_REPLICA;
 }
 
+/* A stored probe does not show that a command on the servers can work. */
+static void
+withhold_commands(struct status *s)
+{
+	for (size_t i = 0; i < s->f->concerns; i++) {
+		struct forecast_concern *c = &s->f->concern[i];
+
+		if (c->severity < SEVERITY_CRITICAL)
+			continue;
+		c->remedy = REMEDY_MANUAL;
+		c->command = c->cure = "";
+		c->fix = "Wait for the first health check of the primary";
+	}
+}
+
 static void
 summarize(struct status *s)
 {
@@ -585,5 +646,7 @@ status_make(struct status *s, struct forecast *f, const struct status_case *c)
 	status_check_rebuild(s);
 	status_check_failed_job(s);
 	status_check_primary(s);
+	if (status_is_from_store(s))
+		withhold_commands(s);
 	summarize(s);
 }

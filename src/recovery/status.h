@@ -80,9 +80,13 @@ struct forecast_concern *status_add(struct status *s, enum concern what,
     __attribute__((format(printf, 5, 6)));
 /* The record's member, or NULL. */
 const struct status_member *status_find(const struct status *s, struct key key);
-/* Whether the member is reachable and has read_only=OFF. */
+/* Whether the primary counts as reachable only by a probe of an earlier run. */
+bool status_is_from_store(const struct status *s);
+/* Whether the server has transactions that the primary lacks. */
+bool status_has_extra(struct status *s, const struct instance *in);
 /* The command that moves the replica below the primary. */
 const char *status_relocate_command(struct status *s, struct key replica);
+/* Whether the member is reachable and has read_only=OFF. */
 bool status_is_writable(const struct status_member *member);
 /* The conditions of DurabilityPolicy. True if the policy is in force. */
 bool status_check_durability(struct status *s);

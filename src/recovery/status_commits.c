@@ -45,18 +45,6 @@ lacks_public_key(const struct status *s, struct key replica)
 	return NULL;
 }
 
-/* The primary's own transactions can be newer than its last probe. */
-static bool
-has_extra_transactions(struct status *s, const struct instance *replica)
-{
-	const struct instance *primary = s->primary->m->in;
-	struct arena *a = &s->f->arena;
-
-	return history_lacks(history_executed(primary, a),
-	    history_without_origin(
-		history_executed(replica, a), server_identity(primary, a), a));
-}
-
 /* A command that makes this replica acknowledge the primary's commits; or "".
  */
 static const char *
@@ -72,7 +60,7 @@ make_acknowledge(struct status *s, const struct status_member *r)
 	if (!key_eq(in->source_key, primary->key))
 		return in->semi_sync_replica_enabled &&
 			       may_speak(in, primary) != MAY_NO_GTID &&
-			       !has_extra_transactions(s, in)
+			       !status_has_extra(s, in)
 			   ? status_relocate_command(s, r->key)
 			   : "";
 	if (!in->semi_sync_replica_enabled)

@@ -17,6 +17,7 @@
 #include "plan/make.h"
 #include "plan/rules/durability.h"
 #include "plan/rules/preflight.h"
+#include "plan/rules/reach.h"
 #include "plan/sql.h"
 #include "recovery/known_history.h"
 #include "recovery/member_ahead.h"
@@ -26,9 +27,9 @@
 
 #define CHOOSE_BY_HAND                                                      \
 	"Start the primary. If it is permanently lost, choose the server "  \
-	"with "                                                             \
-	"the most transactions, and run reset-replica if it has a source, " \
-	"set-cluster-primary and set-writeable on it"
+	"with the most transactions, and let it apply its relay log. Then " \
+	"run reset-replica if it has a source, set-cluster-primary and "    \
+	"set-writeable on it"
 
 static const char *
 name_of(struct status *s, struct key key)
@@ -90,6 +91,37 @@ gate_allows_promotion(const struct status *s, struct key candidate)
 	       (code == ERR_BUSY && !has_writable_former_primary(s));
 }
 
+/*
+ * A plan assumes that a stopped SQL thread will start. Nothing shows that, so a
+ * candidate must be applying, or have nothing left to apply or to fetch.
+ */
+static bool
+candidate_is_ready(const struct status *s, struct key key)
+{
+	const struct member *m = world_find(s->c.world, key);
+	struct arena *a = &s->f->arena;
+
+	if (m == NULL || m->in->sql_running || !instance_is_replica(m->in))
+		return m != NULL;
+	for (size_t i = 0; i < s->members; i++) {
+		const struct status_member *other = &s->member[i];
+
+		if (other->reachable &&
+		    key_eq(other->m->in->source_key, m->in->source_key) &&
+		    history_lacks(history_executed(m->in, a),
+			history_received(other->m->in, a)))
+			return false;
+	}
+	return reach_is_applied(m->in);
+}
+
+/* If so, the cause is one that no plan foresees, also not a forced one. */
+static bool
+has_failed_despite_plan(const struct status *s)
+{
+	return s->f->planned && s->f->refusal[0] != '\0';
+}
+
 static bool
 can_force_root(const struct status *s, const char *operation, struct key target)
 {
@@ -106,12 +138,13 @@ can_force_root(const struct status *s, const char *operation, struct key target)
 	struct plan plan;
 	bool possible;
 
-	if (!gates_allow_request(s))
+	if (!gates_allow_request(s) || has_failed_despite_plan(s))
 		return false;
 	plan_init(&plan);
 	possible =
 	    plan_make_whole(&plan, &request, s->c.world, &err) == ERR_NONE &&
-	    gate_allows_promotion(s, plan.chosen);
+	    gate_allows_promotion(s, plan.chosen) &&
+	    candidate_is_ready(s, plan.chosen);
 	plan_fini(&plan);
 	return possible;
 }
@@ -139,7 +172,8 @@ can_recover(const struct status *s)
 	return s->f->planned && key_eq(s->f->primary, s->primary->key) &&
 	       recovery_kind_promotes(recovery_kind_of(s->c.analysis->code)) &&
 	       gates_allow_request(s) &&
-	       gate_allows_promotion(s, s->f->plan.chosen);
+	       gate_allows_promotion(s, s->f->plan.chosen) &&
+	       candidate_is_ready(s, s->f->plan.chosen);
 }
 
 /* ---- writable ---- */
@@ -249,7 +283,7 @@ check_unreachable(struct status *s)
 	} else if (has_writable_former_primary(s))
 		cure = "Start the primary. A failover needs the former primary "
 		       "to be read-only first";
-	else if (s->f->planned && s->f->refusal[0] != '\0')
+	else if (has_failed_despite_plan(s))
 		cure = "Remove the cause of the failed attempt, or start the "
 		       "primary. force-master-failover helps only if the "
 		       "attempt was refused to avoid a loss";
@@ -700,9 +734,6 @@ resolve_writers(struct status *s, const struct status_member *writer)
 		return writer->role == ROLE_RELEASED
 			   ? split_command(s, writer)
 			   : read_only_command(s, writer);
-	/* A stored probe does not show that the primary still responds. */
-	if (p->reachable && p->m->health.last_seen.us < s->c.world->started.us)
-		return "";
 	if (p->reachable && !instance_is_replica(p->m->in) &&
 	    rewind_of(s->c.world->control, p->key) == NULL &&
 	    (status_is_writable(p) || writer_lacks(s, writer).count > 0))
@@ -745,12 +776,41 @@ has_own_condition(const struct status *s, const struct status_member *writer)
 		       key_is_detached(writer->m->in->source_key)));
 }
 
+/*
+ * The record's list of writers is not maintained while a recovery runs, and
+ * needs a confirmation afterwards. The last probe is enough for a report.
+ */
+static struct keys
+find_other_writers(struct status *s)
+{
+	struct arena *a = &s->f->arena;
+	struct keys listed =
+	    alert_other_writers(s->c.world->control, s->c.record, a);
+	struct key *at = arena_alloc(a, (listed.n + s->members) * sizeof *at);
+	size_t n = 0;
+
+	for (; n < listed.n; n++)
+		at[n] = listed.at[n];
+	for (size_t i = 1; i < s->members; i++) {
+		const struct status_member *w = &s->member[i];
+		bool add = w->reachable && is_writable_root(w->m->in) &&
+			   (w->role == ROLE_RELEASED ||
+			       (is_recovery_running(s) &&
+				   status_is_writable(s->primary)));
+
+		for (size_t k = 0; add && k < listed.n; k++)
+			add = !key_eq(listed.at[k], w->key);
+		if (add)
+			at[n++] = w->key;
+	}
+	return (struct keys){ .at = at, .n = n };
+}
+
 static void
 check_other_writers(struct status *s)
 {
 	const struct control_cluster_record *r = s->c.record;
-	struct keys writers =
-	    alert_other_writers(s->c.world->control, r, &s->f->arena);
+	struct keys writers = find_other_writers(s);
 
 	for (size_t i = 0; i < writers.n; i++) {
 		const struct status_member *w = status_find(s, writers.at[i]);
@@ -801,6 +861,11 @@ status_check_primary(struct status *s)
 		check_unreachable(s);
 		return;
 	}
+	if (status_is_from_store(s))
+		status_add(s, CONCERN_PRIMARY_UNCHECKED, p->key, "",
+		    "is the primary, and has not answered since orchestrator "
+		    "started")
+		    ->fix = "Wait for the first health check";
 	if (!managed)
 		check_semi_sync(s);
 	if (!p->m->in->read_only)
