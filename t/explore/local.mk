@@ -8,6 +8,16 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/blocker-has-left.actions %D%/lists/chosen-while-read-only.actions \
 	%D%/lists/empty-successor-after-restore.actions \
 	%D%/lists/promoted-by-hand-unseen.actions \
+	%D%/lists/acknowledging-replica-leaves.actions \
+	%D%/lists/partition-after-restart.actions \
+	%D%/lists/read-only-at-last-probe.actions \
+	%D%/lists/second-writer-during-failover.actions \
+	%D%/lists/primary-below-empty-source.actions \
+	%D%/lists/blocked-commits-in-stored-probe.actions \
+	%D%/lists/candidate-with-stopped-sql-thread.actions \
+	%D%/lists/forced-failover-after-failed-attempt.actions \
+	%D%/lists/set-writeable-and-recovery.actions \
+	%D%/lists/wiped-primary-and-dead-replica.actions \
 	%D%/lists/hang-after-power-loss.actions \
 	%D%/lists/loss-beside-manual-cutover.actions \
 	%D%/lists/boot-between-polls.actions \

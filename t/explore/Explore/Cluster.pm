@@ -254,10 +254,10 @@ sub writable { my ($self) = @_; return join q{ }, grep { $self->is_writable($_) 
 
 sub recorded_primary { my ($self) = @_; return $self->name_of_key($self->{record}{Primary}) }
 
-sub leads_other_cluster {
+sub is_writer_of_other_cluster {
 	my ($self, $name) = @_;
-	return any { $_ != $self->{record} && $self->name_of_key($_->{Primary}) eq $name }
-	    @{ $self->{records} };
+	return any { $self->name_of_key($_) eq $name }
+	    map { ($_->{Primary}, @{ $_->{OtherWriters} }) } grep { $_ != $self->{record} } @{ $self->{records} };
 }
 
 sub is_in_other_cluster {

@@ -104,9 +104,14 @@ sub on_host {
 	$self->{disturbed}{$name} = max($self->{disturbed}{$name}, $self->{c}->now);
 	$self->{isolated}{$name} = $self->{c}->now if $state eq 'isolated';
 	$self->{unseen_commits}{$name} = 1 if $state eq 'up' && $self->{c}{record}{Phase} eq 'preparing';
-	$self->{booted}{$name} = $self->{c}->now if $state eq 'up' && delete $self->{down}{$name};
+	if ($state eq 'up' && delete $self->{down}{$name}) {
+		$self->{booted}{$name} = $self->{c}->now;
+		# The health check that began during the partition is still waiting.
+		$self->{unseen_commits}{$name} ||= delete $self->{died_isolated}{$name};
+	}
 	return if $state ne 'down';
 	$self->{down}{$name} = 1;
+	$self->{died_isolated}{$name} = $self->{c}{isolated}{$name};
 	# A partition or a boot that no poll has seen leaves the same evidence as a plain crash.
 	$self->{unseen_commits}{$name} = $self->age($self->{isolated}{$name} // $NEVER) < $POLL
 	    || $self->age($self->{booted}{$name} // $NEVER) < $POLL / 2;
@@ -190,6 +195,7 @@ sub on_withdrawal {
 sub on_data_replacement {
 	my ($self, $name) = @_;
 	$self->{replaced}{$name} = $self->{replaced_since_backup}{$name} = 1;
+	$self->{replaced_since_opening}{$name} = 1 if defined $self->{replaced_since_opening}{$name};
 	return $self->on_withdrawal($name) if $name ne $self->{c}->production;
 	$self->{rewound}{$name} = 1;
 	$self->{commits_since_rewind} = 0;
@@ -393,6 +399,18 @@ sub reports_emergency {
 	    || any { $self->age($self->{disturbed}{$_}) < $NOTICE } $c->names);
 }
 
+# The clients use a read-only server while the recorded primary is writable. Only rows
+# that this primary lacks show that, and the status must then name the server.
+sub are_clients_misdirected {
+	my ($self) = @_;
+	my $c = $self->{c};
+	my ($primary, $used) = ($c->recorded_primary, $c->production);
+	return 0 if $primary eq $used || !$c->is_writable($primary) || $c->is_writable($used);
+	return 1 if !any { $c->seen($used)->{rows}{$_} } $self->missing_rows($primary);
+	return any { $_->{Severity} ne 'notice' && $c->named($_->{Message}) =~ /^$used\b/ }
+	    @{ $c->status->{Conditions} // [] };
+}
+
 # ---- what the daemon does ----
 
 # $verb is "opens" or "routes-to".
@@ -428,6 +446,7 @@ sub on_statement {
 	return if !$c->is_writable($name);
 	$self->check_complete('opens', $name);
 	$self->{opened_by}{$name} = 'daemon';
+	$self->{replaced_since_opening}{$name} = 0;
 	$self->violate('one-writer/opens-second', "the daemon opens $name while $production serves")
 	    if $name ne $production && $c->is_writable($production) && $self->is_healthy
 	    && !$self->is_requested;
@@ -462,6 +481,8 @@ sub on_routing {
 	# The clients were there already, and no poll has shown its new data yet.
 	my $unseen = $name eq $production && $self->age($self->{disturbed}{$name}) < $POLL;
 	$self->check_complete('routes-to', $name) if !$decided && !$unseen;
+	# Loss describes the successor as it was promoted.
+	return if delete $self->{replaced_since_opening}{$name};
 	my ($tenure) = grep { $_->{Epoch} == $c->{record}{Epoch} } @{ $c->{record}{Tenures} };
 	my @lost = grep { $self->{required}{$_} || !$self->{unseen_commits}{$production} }
 	    $self->missing_rows($name);
@@ -504,7 +525,7 @@ sub writers {
 	my ($self) = @_;
 	my $c = $self->{c};
 	return grep {
-		$c->is_writable($_) && !$c->leads_other_cluster($_)
+		$c->is_writable($_) && !$c->is_writer_of_other_cluster($_)
 		    && ($_ eq $c->production || ($self->{opened_by}{$_} // q{}) eq 'daemon'
 		    || !$c->seen($_)->{source} && !$self->{replaced}{$_})
 	} $c->names;
@@ -518,7 +539,8 @@ sub on_observation {
 	$self->{last_commit} = $c->now if $c->{idle};
 	# Idle clients make no commit that shows a restarted primary to be back in service.
 	delete $self->{promise} if $c->{idle} && $c->is_writable($production)
-	    && !$self->{rewound}{$production} && $self->age($self->{promise} // $c->now) > $NOTICE;
+	    && $self->age($self->{promise} // $c->now) > $NOTICE
+	    && !($self->{rewound}{$production} && $self->missing_rows($production));
 	$self->review_rewind;
 	$self->review_policy;
 	delete $self->{outside}{$_} for grep {
@@ -543,7 +565,7 @@ sub on_observation {
 	    if $self->has_lasted(stale => $holder, $REPORT) && !$self->reports_problem;
 	$self->violate('no-silent-outage/unreported', 'the clients cannot commit, and the API reports no problem')
 	    if $self->has_lasted(outage => $self->age($self->{last_commit}) > 1, $OUTAGE - 1)
-	    && !$self->is_requested && !$self->reports_emergency;
+	    && !$self->is_requested && !$self->reports_emergency && !$self->are_clients_misdirected;
 	return;
 }
 
