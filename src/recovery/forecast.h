@@ -83,6 +83,7 @@ struct forecast {
 	dur_t within, within_hung; /* about; without hooks */
 	dur_t delay_left; /* of the failover delay, if the primary has failed */
 	bool checked;	 /* a server has had a readiness check */
+	bool checks_pending; /* a candidate has not had one */
 	dur_t check_age; /* of the oldest one */
 	const char *promise; /* what clients can rely on, in words */
 	struct forecast_concern *concern;

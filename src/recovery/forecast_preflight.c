@@ -18,6 +18,9 @@
 /* A longer wait for the semi-sync timeout is an outage, not a slow failover. */
 #define TOLERABLE_WAIT DUR_S(60)
 
+#define AWAIT_CHECK \
+	"Wait a few seconds, or run orchestrator-client -c refresh on the server"
+
 enum { CHANNELS_MAX = 8 };
 
 struct review {
@@ -88,6 +91,16 @@ note_check_age(struct review *v, const struct member *m)
 		v->f->check_age = age;
 }
 
+/* A server that was unreachable during a check has a result without a login. */
+static bool
+awaits_first_check(const struct review *v, const struct member *m)
+{
+	const struct preflight *p = preflight_of(v->w, m);
+
+	return p == NULL ||
+	       (p->name == NAME_UNTRIED && p->topology.state == LOGIN_UNTRIED);
+}
+
 static void
 review_server(struct review *v, const struct member *m)
 {
@@ -109,9 +122,18 @@ review_name(struct review *v, const struct member *m)
 	const struct preflight *p = preflight_of(v->w, m);
 	const char *host = preflight_source_host(v->w, m);
 
-	if (p == NULL || host != m->in->key.host ||
+	if (host != m->in->key.host ||
 	    (v->w->control != NULL &&
 		control_unresolve(v->w->control, host) != NULL))
+		return;
+	if (preflight_name_state(v->w, m) == NAME_UNTRIED && v->f->planned &&
+	    key_eq(m->in->key, v->f->plan.chosen))
+		ADD(v, SOURCE_NAME, m, AWAIT_CHECK,
+		    "would be named %s as a source, and that name has not been "
+		    "tested yet",
+		    host)
+		    ->severity = SEVERITY_WARNING;
+	if (p == NULL)
 		return;
 	if (p->name == NAME_FAILS)
 		ADD(v, SOURCE_NAME, m, "",
@@ -520,7 +542,7 @@ forecast_preflight(struct forecast *f, const struct forecast_case *c)
 		review_name(&v, m);
 		review_public_key(&v, m);
 		review_plugin(&v, m);
-		if (preflight_of(c->w, m) == NULL)
+		if (awaits_first_check(&v, m))
 			unchecked = m;
 	}
 	for (size_t k = 0; k < v.channels; k++) {
@@ -529,8 +551,9 @@ forecast_preflight(struct forecast *f, const struct forecast_case *c)
 			if (is_candidate(&v, c->member[i]))
 				review_login(&v, v.channel[k], c->member[i]);
 	}
-	if (unchecked != NULL && c->w->preflight != NULL)
-		ADD(&v, UNCHECKED, unchecked, "",
+	f->checks_pending = unchecked != NULL && c->w->preflight != NULL;
+	if (f->checks_pending)
+		ADD(&v, UNCHECKED, unchecked, AWAIT_CHECK,
 		    "has not had its first test logins yet");
 	if (successor != NULL) {
 		review_rejoin(&v, successor);

@@ -141,7 +141,7 @@ caveat(const struct forecast *f)
 	for (size_t i = 0; i < f->concerns; i++)
 		if (f->concern[i].what == CONCERN_LOGIN_UNCHECKED)
 			return "; whether replicas can log in is unchecked";
-	return "";
+	return f->checks_pending ? "; logins and names are not checked yet" : "";
 }
 
 void

@@ -29,9 +29,11 @@ static const struct row {
 	{ "the polled address is next", "a.test", "10.0.0.2", NAME_FAILS,
 	    NAME_FAILS, "", "10.0.0.2", CONCERNS },
 	{ "also before the first check", "a.test", "b.test", NAME_UNTRIED,
-	    NAME_UNTRIED, "", "b.test", CONCERNS },
+	    NAME_UNTRIED, "", "b.test", CONCERN_UNCHECKED },
 	{ "unless replicas use keys", "a", "b.test", NAME_UNTRIED, NAME_UNTRIED,
-	    "", "b", CONCERNS },
+	    "", "b", CONCERN_SOURCE_NAME },
+	{ "which orchestrator is not known to resolve", "a", "b.test",
+	    NAME_WORKS, NAME_UNTRIED, "", "b.test", CONCERN_UNCHECKED },
 	{ "names that only replicas resolve are kept", "a", "10.0.0.2",
 	    NAME_FAILS, NAME_FAILS, "b.test", "b", CONCERN_SOURCE_NAME },
 	{ "one name that is missing is replaced", "a", "10.0.0.2", NAME_WORKS,
@@ -57,6 +59,8 @@ concern_about_name(const struct scene *c)
 	forecast_init(&f);
 	f.primary = c->world.at[0]->in->key;
 	f.plan.chosen = c->world.at[1]->in->key;
+	f.planned =
+	    preflight_name_state(&c->world, c->world.at[1]) == NAME_UNTRIED;
 	forecast_preflight(&f, &(struct forecast_case){ .w = &c->world,
 				   .member = c->world.at,
 				   .members = c->world.n,
@@ -86,6 +90,8 @@ check(const struct row *r)
 	b->source_host_raw = r->replica_uses;
 	b->source_server_id = 1;
 	b->asked_key = (struct key){ r->polled, b->key.port };
+	scene_find(&c, scene_key(&c, "a"))->in.asked_key =
+	    (struct key){ "10.0.0.1", b->key.port };
 	c.world.preflight = find_result;
 	c.world.preflight_arg = result;
 	host = preflight_source_host(&c.world, c.world.at[1]);

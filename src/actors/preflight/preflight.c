@@ -38,6 +38,7 @@ struct entry {
 	UT_hash_handle hh;
 	mono_t due, ended;
 	uint64_t digest; /* of what the last check was based on */
+	size_t digested; /* servers in that digest */
 	/* Numbers of the last requests that want it, began it and ended it. */
 	uint64_t wanted, running_for, done_for;
 	size_t servers;
@@ -116,11 +117,11 @@ entry_of(struct scheduler *s, const char *name)
 }
 
 static void
-check_soon(struct entry *e)
+check_soon(struct entry *e, dur_t pause_min)
 {
 	int64_t pause = PAUSE_PER_SERVER.us * (int64_t)e->servers;
 	mono_t soon = mono_add(
-	    e->ended, pause > PAUSE_MIN.us ? DUR_US(pause) : PAUSE_MIN);
+	    e->ended, pause > pause_min.us ? DUR_US(pause) : pause_min);
 
 	e->routine = false;
 	if (soon.us < e->due.us)
@@ -166,8 +167,10 @@ list_cluster(void *arg, const char *name, void *shared)
 		l->s->listed_for = 0;
 		return;
 	}
+	/* Nothing is known about a new member until it is checked. */
+	check_soon(e, snap->n > e->digested ? DUR_ZERO : PAUSE_MIN);
 	e->digest = digest;
-	check_soon(e);
+	e->digested = snap->n;
 }
 
 /* It reads every server, so a tick skips it while only positions change. */
@@ -410,7 +413,7 @@ end_check(struct scheduler *s, struct ctx *ctx, uint32_t serial, bool again)
 			suspend_routine(s);
 		e->routine = !e->faulty;
 		if (again)
-			check_soon(e);
+			check_soon(e, PAUSE_MIN);
 	}
 	answer_waiters(s, ctx);
 }

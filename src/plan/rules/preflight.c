@@ -203,9 +203,14 @@ replicas_use_loopback(const struct world *w, const struct member *m)
 	return false;
 }
 
-static enum name_state
-name_state(const struct preflight *p)
+enum name_state
+preflight_name_state(const struct world *w, const struct member *m)
 {
+	const struct preflight *p = preflight_of(w, m);
+
+	if (w->preflight == NULL || !key_valid(m->in->asked_key) ||
+	    strcasecmp(m->in->asked_key.host, m->in->key.host) == 0)
+		return NAME_WORKS;
 	return p != NULL ? p->name : NAME_UNTRIED;
 }
 
@@ -213,15 +218,12 @@ const char *
 preflight_source_host(const struct world *w, const struct member *m)
 {
 	const struct instance *in = m->in;
-	const struct preflight *p;
+	const struct preflight *p = preflight_of(w, m);
+	enum name_state state = preflight_name_state(w, m);
 	const struct member *precedent;
 	const char *other = in->asked_key.host;
 
-	if (w->preflight == NULL || !key_valid(in->asked_key) ||
-	    strcasecmp(other, in->key.host) == 0)
-		return in->key.host;
-	p = preflight_of(w, m);
-	if (name_state(p) == NAME_WORKS)
+	if (state == NAME_WORKS)
 		return in->key.host;
 	/*
 	 * Replicas may resolve names that orchestrator cannot. Only if it
@@ -229,10 +231,9 @@ preflight_source_host(const struct world *w, const struct member *m)
 	 */
 	precedent = source_named_by_key(w, m);
 	if (precedent != NULL &&
-	    (name_state(p) == NAME_UNTRIED ||
-		name_state(preflight_of(w, precedent)) != NAME_WORKS))
+	    preflight_name_state(w, precedent) != NAME_WORKS)
 		return in->key.host;
-	if (name_state(p) == NAME_FAILS && p->other_host[0] != '\0')
+	if (state == NAME_FAILS && p->other_host[0] != '\0')
 		other = p->other_host;
 	return is_loopback(other) && !replicas_use_loopback(w, m) ? in->key.host
 								  : other;

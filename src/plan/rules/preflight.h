@@ -108,6 +108,9 @@ preflight_connect(const struct world *w, const struct member *replica,
 enum err_code preflight_may_follow(const struct world *w,
     const struct member *replica, const struct member *source, struct err *err);
 
+/* Whether the host of the key of m leads to m. A polled address does. */
+enum name_state
+preflight_name_state(const struct world *w, const struct member *m);
 /*
  * The host name that replicas of m are given: that of its key, unless another
  * name is better known to work. It lives as long as w.
