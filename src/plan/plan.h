@@ -204,6 +204,11 @@ struct plan {
 	/* The channel of a promoted server, to be stored; or NULL. */
 	const char *saved_channel;
 	unsigned saved_channel_of;
+	/* A replication login that the chosen server has denied, for the verdict. */
+	struct plan_denial {
+		const char *user, *error; /* NULL: there was none */
+		bool configured; /* the credentials for the former primary */
+	} denial;
 };
 
 /* ---- what is asked ---- */

@@ -166,6 +166,10 @@ is_same_channel(
 
 	return (x != NULL ? x->channel_account : 0) ==
 		   (y != NULL ? y->channel_account : 0) &&
+	       (x != NULL ? x->proven_account : 0) ==
+		   (y != NULL ? y->proven_account : 0) &&
+	       (x != NULL ? x->evidence : EVIDENCE_NONE) ==
+		   (y != NULL ? y->evidence : EVIDENCE_NONE) &&
 	       a->in->allow_tls == b->in->allow_tls &&
 	       a->in->ssl_verify.v == b->in->ssl_verify.v;
 }

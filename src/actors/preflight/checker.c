@@ -193,6 +193,7 @@ check_cluster(
 		else if (s->logged_in)
 			check_accounts(c, s);
 	}
+	check_evidence(c);
 	if (primary != NULL)
 		check_primary(c, &c->server[primary - snap->members]);
 	for (size_t i = 0; i < c->servers; i++) {
@@ -225,6 +226,9 @@ on_checker_run(
 		.place = self->place,
 		.watch = m->serial,
 		.requested = r->requested,
+		.denied_user = r->denied_user,
+		.denied_error = r->denied_error,
+		.denied_configured = r->denied_configured,
 		.replication =
 		    r->leads && config->config->check_replication_login };
 

@@ -4,8 +4,9 @@
  * connection at a time. Passwords never leave its thread.
  *
  *	checker.c		the actor, and connections
- *	checker_server.c	the topology account, the server's name, its
- *disk checker_replication.c	replication accounts
+ *	checker_server.c	the topology account, name, disk and filters
+ *	checker_replication.c	replication accounts
+ *	checker_evidence.c	what test logins cannot show about a channel
  */
 #ifndef ORC_ACTORS_PREFLIGHT_CHECKER_H
 #define ORC_ACTORS_PREFLIGHT_CHECKER_H
@@ -46,7 +47,7 @@ struct checked_server {
 	bool is_candidate; /* a direct replica of the primary */
 	bool is_primary;
 	bool may_lock;		  /* failed logins may lock an account */
-	uint64_t account_changes; /* as in struct login_result */
+	bool channel_changed;	  /* since the last check, possibly */
 };
 
 struct check {
@@ -59,6 +60,9 @@ struct check {
 	bool requested;
 	bool replication; /* replication accounts are checked too */
 	bool again;	  /* a suspected failure needs a second check */
+	/* A login that has failed in an operation; denied_error is "" if none. */
+	const char *denied_user, *denied_error;
+	bool denied_configured; /* it was not that of a replica's own channel */
 	struct checked_server *server;
 	size_t servers;
 	struct account account[PREFLIGHT_ACCOUNTS_MAX];
@@ -90,5 +94,11 @@ void check_read_accounts(
 /* Logs in to a candidate with each account. */
 void check_accounts(struct check *c, struct checked_server *s);
 bool check_replicas_are_local(struct check *c, struct st_mysql *primary);
+
+/* Notes whether the channel of a candidate has changed. */
+void check_read_channel(
+    struct check *c, struct checked_server *s, struct st_mysql *my);
+/* After the test logins: sets the evidence of each candidate. */
+void check_evidence(struct check *c);
 
 #endif

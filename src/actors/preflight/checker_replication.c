@@ -95,7 +95,8 @@ check_read_accounts(
 	const struct instance *in = s->m->in;
 	struct preflight *p = &s->now;
 
-	s->account_changes = count_account_changes(c, my);
+	s->now.account_changes = count_account_changes(c, my);
+	check_read_channel(c, s, my);
 	p->channel_account = read_stored_account(c, in, my);
 	p->channel_assumed = false;
 	p->rejoin_account = p->channel_account;
@@ -201,7 +202,7 @@ static bool
 may_try(const struct check *c, const struct checked_server *s,
     const struct login_result *l)
 {
-	bool changed = l->account_changes != s->account_changes;
+	bool changed = l->account_changes != s->now.account_changes;
 	bool reloaded = s->was.config_version != c->config_version;
 
 	if (l->state != LOGIN_DENIED)
@@ -222,7 +223,7 @@ try_account(struct check *c, const struct checked_server *s,
 	struct st_mysql *my;
 
 	if (!may_try(c, s, l)) {
-		l->outdated = l->account_changes != s->account_changes;
+		l->outdated = l->account_changes != s->now.account_changes;
 		return;
 	}
 	o.user = a->user;
@@ -234,7 +235,7 @@ try_account(struct check *c, const struct checked_server *s,
 	 */
 	o.verify &= s->now.needs_tls;
 	my = connect_server(&o, c->place, c->watch, &out);
-	l->account_changes = s->account_changes;
+	l->account_changes = s->now.account_changes;
 	l->outdated = false;
 	if (my == NULL)
 		note_refusal(l, &out);

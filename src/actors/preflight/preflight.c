@@ -28,11 +28,18 @@
 #define LIMIT_PER_SERVER DUR_S(20)
 
 enum { SERVERS_PER_TICK = 250, WAITERS_MAX = 64, SWEEP_TICKS = 60 };
+enum { USER_MAX = 512 };
 /*
  * A check opens connections, which cost far more than a poll. A routine check,
  * which repeats one that found no fault, has a rate independent of the fleet.
  */
 enum { ROUTINE_PER_TICK = 5, ROUTINE_BURST = 50, LIST_TICKS = 15 };
+
+/* A replication login that has failed in an operation. */
+struct denial {
+	bool configured;
+	char user[USER_MAX], error[PREFLIGHT_ERROR_MAX];
+};
 
 struct entry {
 	UT_hash_handle hh;
@@ -45,6 +52,7 @@ struct entry {
 	bool running, listed;
 	bool routine; /* the next check is, or the running one */
 	bool faulty;  /* the running or last check has found a fault */
+	struct denial *denial; /* for the next check; or NULL */
 	char name[];
 };
 
@@ -194,6 +202,7 @@ list_clusters(struct scheduler *s, struct ctx *ctx, bool always)
 			continue;
 		}
 		HASH_DEL(s->entries, e);
+		mem_free(e->denial);
 		mem_free(e);
 	}
 }
@@ -273,6 +282,7 @@ start_checks(struct scheduler *s, struct ctx *ctx)
 {
 	for (unsigned i = 0; i < PREFLIGHT_CHECKERS; i++) {
 		struct line *l = &s->line[i];
+		const struct denial *d;
 		dur_t limit;
 
 		if (l->serial != 0)
@@ -283,9 +293,15 @@ start_checks(struct scheduler *s, struct ctx *ctx)
 		limit = DUR_US(
 		    LIMIT_PER_SERVER.us * (int64_t)(l->entry->servers + 1));
 		l->limit = mono_add(act_now(ctx), limit);
+		d = l->entry->denial;
 		l->serial = act_request(ctx, l->checker, checker_run, limit,
 		    .cluster = l->entry->name,
-		    .requested = is_requested(l->entry), .leads = leads(ctx));
+		    .requested = is_requested(l->entry), .leads = leads(ctx),
+		    .denied_user = d != NULL ? d->user : "",
+		    .denied_error = d != NULL ? d->error : "",
+		    .denied_configured = d != NULL && d->configured);
+		mem_free(l->entry->denial);
+		l->entry->denial = NULL;
 		l->entry->running = true;
 		l->entry->running_for = l->entry->wanted;
 		s->budget -= (int64_t)l->entry->servers;
@@ -350,6 +366,24 @@ on_preflight_run(struct scheduler *s, struct ctx *ctx, const struct msg *m)
 		s->waiter[s->waiters++] = w;
 }
 
+static void
+on_preflight_denied(struct scheduler *s, struct ctx *ctx, const struct msg *m)
+{
+	const struct msg_preflight_denied *r = as_preflight_denied(m);
+	struct entry *e;
+
+	HASH_FIND_STR(s->entries, r->cluster, e);
+	if (e == NULL)
+		return;
+	if (e->denial == NULL)
+		e->denial = mem_alloc(sizeof *e->denial);
+	e->denial->configured = r->configured;
+	snprintf(e->denial->user, sizeof e->denial->user, "%s", r->user);
+	snprintf(e->denial->error, sizeof e->denial->error, "%s", r->error);
+	e->wanted = ++s->requests;
+	start_checks(s, ctx);
+}
+
 /* ---- results ---- */
 
 static void
@@ -366,7 +400,7 @@ is_fault(const struct preflight *p)
 		if (p->login[i].state == LOGIN_FAILED ||
 		    p->login[i].state == LOGIN_NO_TLS)
 			return true;
-	return p->disk_full || p->topology.state == LOGIN_DENIED ||
+	return p->evidence != EVIDENCE_NONE || p->disk_full || p->topology.state == LOGIN_DENIED ||
 	       p->topology.state == LOGIN_FAILED;
 }
 
@@ -457,6 +491,7 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 	switch (m->type) {
 	case MSG_preflight_tick: on_tick(self, ctx); break;
 	case MSG_preflight_run: on_preflight_run(self, ctx, m); break;
+	case MSG_preflight_denied: on_preflight_denied(self, ctx, m); break;
 	case MSG_checker_result: on_checker_result(self, ctx, m); break;
 	case MSG_checker_ran:
 		end_check(self, ctx, m->serial, as_checker_ran(m)->again);
@@ -477,6 +512,7 @@ fini(void *self, struct ctx *ctx)
 	HASH_CLEAR(hh, s->entries);
 	for (; e != NULL; e = next) {
 		next = e->hh.next;
+		mem_free(e->denial);
 		mem_free(e);
 	}
 }

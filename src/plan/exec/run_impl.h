@@ -485,4 +485,8 @@ void undo_leave(struct lane *l, unsigned track, unsigned server,
     const char *why);
 void journal_pack(const struct run *r, struct buf *b);
 
+/* Sets plan.denial, if that error of an I/O thread is a refused login. */
+void run_note_denial(struct lane *l, uint64_t errnum, const char *user,
+    const char *error, bool configured);
+
 #endif

@@ -11,6 +11,7 @@
 
 #include "pgtid/pgtid.h"
 #include "topology/version.h"
+#include "plan/rules/preflight.h"
 
 /* ---- looking things up ---- */
 
@@ -338,13 +339,28 @@ try_another(struct lane *l, enum err_code code)
 	return true;
 }
 
+void
+run_note_denial(struct lane *l, uint64_t errnum, const char *user,
+    const char *error, bool configured)
+{
+	struct plan *p = l->run->plan;
+
+	if (preflight_is_login_error(errnum))
+		p->denial = (struct plan_denial){ plan_text(p, "%s", user),
+			plan_text(p, "in a switchover, %s reported: %s",
+			    run_name(l->run, l->server), error), configured };
+}
+
 /* The plan is rolled back when the section ends; the value is its error. */
 static const char *
 veto(struct lane *l, const char *why)
 {
 	struct run *r = l->run;
+	const struct instance *in = run_in(r, l->server);
 	char chosen[KEY_TEXT_MAX];
 
+	run_note_denial(l, in->last_io_errno, in->replication_user,
+	    in->last_io_error, false);
 	r->vetoed = true;
 	err_clear(&r->first);
 	return arena_printf(&r->arena, "%s cannot replicate from %s: %.400s. "

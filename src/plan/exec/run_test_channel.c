@@ -95,7 +95,7 @@ refuse(struct lane *l, const char *why)
 
 /* The last I/O error of the test channel in the reply; 0: none yet. */
 static unsigned long
-read_io_error(struct lane *l, const char **text)
+read_io_error(struct lane *l, const char **text, const char **user)
 {
 	struct rows rows;
 
@@ -110,6 +110,10 @@ read_io_error(struct lane *l, const char **text)
 				continue;
 			*text = arena_strdup(
 			    &l->arena, clients_get(&rows, "Last_IO_Error"));
+			*user = arena_strdup(&l->arena,
+			    clients_get(&rows, rows_has(&rows, "Source_User")
+						   ? "Source_User"
+						   : "Master_User"));
 			return strtoul(
 			    clients_get(&rows, "Last_IO_Errno"), NULL, 10);
 		}
@@ -121,7 +125,7 @@ static lane_fn poll_channel;
 static void
 on_polled(struct lane *l)
 {
-	const char *text = "";
+	const char *text = "", *user = "";
 	unsigned long number;
 
 	if (l->reply->code != ERR_NONE) {
@@ -129,7 +133,8 @@ on_polled(struct lane *l)
 		    l->reply->error);
 		return;
 	}
-	number = read_io_error(l, &text);
+	number = read_io_error(l, &text, &user);
+	run_note_denial(l, number, user, text, true);
 	if (number == ERROR_READING_BINLOG || number == ERROR_READING_BINLOG_8)
 		remove_channel(l);
 	else if (number != 0)

@@ -94,6 +94,19 @@ lacks_tls(const struct instance *source, const struct login_result *login)
 	       (login != NULL && login->state == LOGIN_NO_TLS);
 }
 
+bool
+preflight_is_login_error(uint64_t errnum)
+{
+	enum {
+		ERROR_ACCESS_DENIED = 1045,
+		ERROR_HOST_NOT_PRIVILEGED = 1130,
+		ERROR_NO_PASSWORD = 1698,
+	};
+
+	return errnum == ERROR_ACCESS_DENIED || errnum == ERROR_NO_PASSWORD ||
+	       errnum == ERROR_HOST_NOT_PRIVILEGED;
+}
+
 enum connect_outlook
 preflight_connect(const struct world *w, const struct member *replica,
     const struct member *source, const struct login_result **login)
@@ -109,6 +122,10 @@ preflight_connect(const struct world *w, const struct member *replica,
 	*login = l;
 	if (requires_tls(replica->in) && lacks_tls(source->in, l))
 		return CONNECT_NO_TLS;
+	if (own != NULL && own->evidence != EVIDENCE_NONE) {
+		*login = &own->channel_login;
+		return CONNECT_FAILS;
+	}
 	if (l == NULL || l->state == LOGIN_UNTRIED)
 		return CONNECT_UNKNOWN;
 	if (l->state == LOGIN_ACCEPTED || l->state == LOGIN_NO_TLS)
@@ -118,8 +135,9 @@ preflight_connect(const struct world *w, const struct member *replica,
 	if (l->state == LOGIN_FAILED)
 		return CONNECT_FAILS;
 	/* The same password from the same address gets the same answer. */
-	return !own->channel_assumed && primary != NULL &&
-		       primary->replicas_are_local
+	return (!own->channel_assumed ||
+		   own->proven_account == own->channel_account) &&
+		       primary != NULL && primary->replicas_are_local
 		   ? CONNECT_FAILS
 		   : CONNECT_REFUSED;
 }
@@ -148,7 +166,7 @@ preflight_may_follow(const struct world *w, const struct member *replica,
 		    "disabled");
 	case CONNECT_FAILS:
 		return err_set(err, ERR_DENIED,
-		    "a test login with its replication account failed: %s",
+		    "its replication account cannot log in: %s",
 		    login->error);
 	default: return ERR_NONE;
 	}

@@ -31,6 +31,13 @@ struct login_result {
 	char error[PREFLIGHT_ERROR_MAX];
 };
 
+enum channel_evidence {
+	EVIDENCE_NONE,
+	EVIDENCE_IO_THREAD,    /* its present source denies it */
+	EVIDENCE_OLD_PASSWORD, /* the account has another password by now */
+	EVIDENCE_OPERATION,    /* a candidate has denied it in a switchover */
+};
+
 enum name_state { NAME_UNTRIED, NAME_WORKS, NAME_FAILS };
 
 /* One server. It has no pointers, so it can be copied as bytes. */
@@ -63,6 +70,22 @@ struct preflight {
 	    rejoin_account; /* for a former primary that replicates from it */
 	bool rejoin_same_user; /* it differs from the channel only in the
 				  password */
+
+	/*
+	 * The configured account that was accepted while the channel was
+	 * connected, and so is the one in the channel; 0: none. It holds until
+	 * the channel is changed or the server restarts.
+	 */
+	uint64_t proven_account;
+	uint64_t account_changes; /* as in struct login_result */
+	uint64_t channel_changes; /* CHANGE REPLICATION SOURCE statements */
+	wall_t booted;
+	/* Digest of the configuration and of all candidates' account changes. */
+	uint64_t accounts_version;
+	/* Why its channel cannot log in, whatever the test logins show. */
+	enum channel_evidence evidence;
+	struct login_result channel_login;
+
 	unsigned logins;
 	struct login_result login[PREFLIGHT_ACCOUNTS_MAX];
 };
@@ -104,6 +127,8 @@ enum connect_outlook {
 enum connect_outlook
 preflight_connect(const struct world *w, const struct member *replica,
     const struct member *source, const struct login_result **login);
+/* Whether Last_IO_Errno says that the source has refused the account. */
+bool preflight_is_login_error(uint64_t errnum);
 /* ERR_DENIED only if repointing replica to source is known to fail. */
 enum err_code preflight_may_follow(const struct world *w,
     const struct member *replica, const struct member *source, struct err *err);
