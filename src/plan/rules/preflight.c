@@ -87,10 +87,13 @@ requires_tls(const struct instance *replica)
 	       (!sql_is_mariadb(replica) || replica->ssl_verify.v);
 }
 
+/* MySQL 8.4 has no have_ssl. An empty tls_version turns its TLS off. */
 static bool
 lacks_tls(const struct instance *source, const struct login_result *login)
 {
-	return (source->have_ssl.valid && !source->have_ssl.v) ||
+	return (source->have_ssl.valid ? !source->have_ssl.v
+				       : !source->has_tls_version && login != NULL &&
+					     login->state != LOGIN_ACCEPTED) ||
 	       (login != NULL && login->state == LOGIN_NO_TLS);
 }
 
@@ -140,6 +143,21 @@ preflight_connect(const struct world *w, const struct member *replica,
 		       primary != NULL && primary->replicas_are_local
 		   ? CONNECT_FAILS
 		   : CONNECT_REFUSED;
+}
+
+bool
+preflight_rejects(const struct world *w, const struct member *source,
+    const struct member *replica)
+{
+	const struct login_result *login;
+	enum connect_outlook outlook =
+	    preflight_connect(w, replica, source, &login);
+
+	/* The replica has the same accounts, and accepts the same login. */
+	if (outlook == CONNECT_REFUSED)
+		return preflight_connect(w, replica, replica, &login) ==
+		       CONNECT_WORKS;
+	return outlook == CONNECT_NO_TLS || outlook == CONNECT_FAILS;
 }
 
 enum err_code

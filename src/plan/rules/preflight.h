@@ -129,6 +129,9 @@ preflight_connect(const struct world *w, const struct member *replica,
     const struct member *source, const struct login_result **login);
 /* Whether Last_IO_Errno says that the source has refused the account. */
 bool preflight_is_login_error(uint64_t errnum);
+/* For ranking candidates: whether replica probably cannot log in to source. */
+bool preflight_rejects(const struct world *w, const struct member *source,
+    const struct member *replica);
 /* ERR_DENIED only if repointing replica to source is known to fail. */
 enum err_code preflight_may_follow(const struct world *w,
     const struct member *replica, const struct member *source, struct err *err);

@@ -423,7 +423,8 @@ count_followers(const struct choosing *c, struct rated *t)
 	for (size_t i = 0; c->s->relay == NULL && i < c->n; i++)
 		if (!c->at[i].barred && c->at[i].m != t->m &&
 		    (may_replicate(c->s->w, c->at[i].m, t->m, NULL, NULL) !=
-			ERR_NONE || has_purged_for(c, t, &c->at[i])))
+			ERR_NONE || has_purged_for(c, t, &c->at[i]) ||
+			preflight_rejects(c->s->w, t->m, c->at[i].m)))
 			t->rank[RANK_CUTS_OFF]++;
 }
 
