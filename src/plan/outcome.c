@@ -8,6 +8,7 @@
 
 #include "control/ack_set.h"
 #include "plan/rules/applier_lock.h"
+#include "plan/rules/reach.h"
 #include "plan/rules/semi.h"
 
 static const char *
@@ -90,6 +91,10 @@ why_not_following(
 		return arena_printf(a, "%s: %s", name,
 		    in->last_io_error[0] != '\0' ? in->last_io_error
 						 : in->last_sql_error);
+	if (!in->sql_running && in->gtid_errant[0] != '\0')
+		return arena_printf(a,
+		    "%s has errant transactions, and its SQL thread is stopped",
+		    name);
 	if (former || in->io_state == THREAD_OTHER)
 		return arena_printf(a, "%s has not connected", name);
 	return NULL;
@@ -128,8 +133,24 @@ replica_action(
 		    "End the backup or transaction that blocks the SQL thread "
 		    "of %s (%s), %s %s",
 		    name, m->in->sql_lock_wait, then, run);
-	return arena_printf(a, "Remove the cause on %s (%.160s), %s %s", name,
-	    why_not_following(p, m, a), then, run);
+	if (!m->in->sql_running && key_eq(m->in->source_key, p->primary) &&
+	    (m->in->io_running || m->in->last_sql_error[0] != '\0'))
+		return arena_printf(a,
+		    "If %s was written to, or its data differs, replace its "
+		    "data: %s. Otherwise remove the cause, then run %s",
+		    name, command("rebuild", m->in->key, a), run);
+	return arena_printf(
+	    a, "Remove the cause on %s, %s %s", name, then, run);
+}
+
+/* The SQL thread of a diverged replica can fail just after it has started. */
+static bool
+may_yet_fail(const struct promotion *p, const struct instance *in)
+{
+	return key_eq(in->source_key, p->primary) && in->sql_running &&
+	       (in->gtid_errant[0] != '\0' ||
+		   repoint_error_of(p, in->key) != NULL) &&
+	       !reach_is_applied(in);
 }
 
 /* Names the first server that does not follow, and counts the others. */
@@ -144,6 +165,8 @@ check_replicas(const struct promotion *p, struct arena *a)
 		const char *why = why_not_following(p, m, a);
 		bool fresh = world_is_fresh(p->world, m);
 
+		if (why == NULL && count == 0)
+			o.may_settle |= fresh && may_yet_fail(p, m->in);
 		if (why == NULL || count++ > 0)
 			continue;
 		o.code = "replicas-not-following";
@@ -155,10 +178,9 @@ check_replicas(const struct promotion *p, struct arena *a)
 			       m->in->io_state == THREAD_OTHER;
 	}
 	if (count > 0)
-		o.cause =
-		    arena_printf(a, "%zu %s not replicate from %s (%.400s)",
-			count, count == 1 ? "server does" : "servers do",
-			name_of(p->primary, a), o.cause);
+		o.cause = arena_printf(a, "%zu %s not replicate from %s (%s)",
+		    count, count == 1 ? "server does" : "servers do",
+		    name_of(p->primary, a), o.cause);
 	return o;
 }
 

@@ -9,7 +9,7 @@
 
 #include "plan/plan.h"
 
-/* The error of a step that was to repoint a server. */
+/* The error of a step that was to repoint a server, or one that it erased. */
 struct repoint_error {
 	const struct repoint_error *next;
 	struct key key;
@@ -30,7 +30,7 @@ struct promotion {
 struct outcome {
 	const char *code; /* stable; doc/reference/recovery.md lists them */
 	const char *cause, *action;
-	bool may_settle; /* a later probe may show that nothing is wrong */
+	bool may_settle; /* a later probe may give another outcome */
 };
 
 struct outcome promotion_outcome(const struct promotion *p, struct arena *a);

@@ -328,6 +328,7 @@ begin_plan(struct recovery *r, struct ctx *ctx)
 
 	plan_request_pack(&b, &q);
 	r->method = method_of(r, ctx);
+	recovery_note_sql_errors(r, ctx);
 	r->tried = r->moving = true;
 	r->serial = act_request(ctx, app_of(ctx)->moves, move_run, PLAN_LIMIT,
 	    .request = { (uint8_t *)b.data, b.len },

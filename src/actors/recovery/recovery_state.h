@@ -135,4 +135,7 @@ const char *recovery_left_behind(struct recovery *r, struct ctx *ctx);
 /* Of move_ran. */
 void recovery_take_tracks(struct recovery *r, struct bin tracks);
 
+/* Before the plan: repointing a replica erases its Last_SQL_Error. */
+void recovery_note_sql_errors(struct recovery *r, struct ctx *ctx);
+
 #endif

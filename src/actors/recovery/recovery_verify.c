@@ -110,6 +110,31 @@ store(struct recovery *r, struct ctx *ctx)
 	shared_unref(c);
 }
 
+void
+recovery_note_sql_errors(struct recovery *r, struct ctx *ctx)
+{
+	struct failure f;
+	size_t n = failure_open(&f, ctx, r->failed) ? f.snap->n : 0;
+	char name[KEY_TEXT_MAX];
+
+	for (size_t i = 0; i < n; i++) {
+		const struct instance *in = f.snap->members[i].in;
+		struct repoint_error *e;
+
+		if (!key_eq(in->source_key, r->failed) || in->sql_running ||
+		    in->last_sql_error[0] == '\0')
+			continue;
+		e = arena_alloc(&r->arena, sizeof *e);
+		*e = (struct repoint_error){ r->repoint_errors,
+			key_dup(in->key, &r->arena),
+			arena_printf(&r->arena,
+			    "%s: the SQL thread has stopped: %s",
+			    key_text(in->key, name), in->last_sql_error) };
+		r->repoint_errors = e;
+	}
+	failure_close(&f);
+}
+
 bool
 recovery_verify_begin(struct recovery *r, struct ctx *ctx)
 {
