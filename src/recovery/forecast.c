@@ -112,6 +112,24 @@ without_primary(const struct world *w, struct key primary, bool in_control,
 	return out;
 }
 
+const struct world *
+forecast_controllable(struct forecast *f, const struct world *w)
+{
+	const struct member **at = arena_alloc(&f->arena, (w->n + 1) * sizeof *at);
+	struct world *out = arena_alloc(&f->arena, sizeof *out);
+
+	*out = *w;
+	out->at = at;
+	for (size_t i = 0; i < w->n; i++) {
+		const char *why = key_eq(w->at[i]->in->key, f->primary) ? NULL :
+		    forecast_uncontrollable(w, w->at[i], &f->arena);
+
+		at[i] = why != NULL ? uncontrollable(w->at[i], why, &f->arena) :
+		    w->at[i];
+	}
+	return out;
+}
+
 /* ---- who, and how soon ---- */
 
 /* Why a replica cannot be controlled, if that prevents the failover; or NULL. */
@@ -158,6 +176,7 @@ make_plan(struct forecast *f, const struct forecast_case *c)
 	if (f->planned)
 		return;
 	f->refusal = why_denied(f, c, &r);
+	f->denied = f->refusal != NULL;
 	if (f->refusal == NULL)
 		f->refusal = arena_strdup(&f->arena, err.text[0] != '\0' ?
 		    err.text : "no replica is eligible for promotion");

@@ -78,6 +78,7 @@ struct forecast {
 	enum analysis_code code; /* that it would have */
 	struct judgement judgement;
 	const char *refusal; /* why nobody can take over; "": plan has who */
+	bool denied; /* the refusal is that a replica cannot be controlled */
 	bool planned;	     /* plan is one */
 	struct plan plan;
 	dur_t within, within_hung; /* about; without hooks */
@@ -94,6 +95,13 @@ void forecast_init(struct forecast *f);
 void forecast_fini(struct forecast *f);
 /* f borrows from the world until forecast_fini(). */
 void forecast_make(struct forecast *f, const struct forecast_case *c);
+
+/*
+ * w, in which the replicas that orchestrator cannot stop or promote count as
+ * unreachable. It is in the arena of f.
+ */
+const struct world *forecast_controllable(struct forecast *f,
+    const struct world *w);
 
 /*
  * Copies the texts. The other fields follow from the row; the caller may change

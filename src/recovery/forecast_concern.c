@@ -129,13 +129,34 @@ look_reach(struct view *v)
 		ADD(v, UNREACHABLE, "", "is unreachable%s%s",
 		    error != NULL && error[0] != '\0' ? ": " : "",
 		    error != NULL ? error : "");
-	/* On a replica, GRANT would be an errant transaction. */
-	if (v->in->missing_rights[0] != '\0')
-		ADD(v, PRIVILEGE, arena_printf(&v->f->arena,
-		    "GRANT %s ON *.* TO %s", v->in->missing_rights,
-		    v->c->account), "does not grant %s to the topology account",
-		    v->in->missing_rights)->run_on =
-		    v->c->primary != NULL ? v->c->primary->in->key : v->in->key;
+}
+
+/* On a replica, a logged GRANT would be an errant transaction. */
+static void
+look_privileges(struct view *v)
+{
+	const struct member *primary = v->c->primary;
+	const struct instance *in = v->in;
+	bool local = primary != NULL && !v->is_primary &&
+	    !world_is_fresh(v->c->w, primary) && world_is_fresh(v->c->w, v->m);
+	bool unlock = in->super_read_only && !sql_is_mariadb(in);
+	struct forecast_concern *c;
+	const char *sql;
+
+	if (in->missing_rights[0] == '\0')
+		return;
+	sql = arena_printf(&v->f->arena, "GRANT %s ON *.* TO %s",
+	    in->missing_rights, v->c->account);
+	if (local)
+		sql = arena_printf(&v->f->arena, "SET sql_log_bin = 0; %s%s%s",
+		    unlock ? "SET GLOBAL super_read_only = 0; " : "", sql,
+		    unlock ? "; SET GLOBAL super_read_only = 1" : "");
+	c = ADD(v, PRIVILEGE, sql, "does not grant %s to the topology account",
+	    in->missing_rights);
+	if (!local && primary != NULL)
+		c->run_on = primary->in->key;
+	if (local && in->lacks_failover_rights)
+		c->severity = SEVERITY_WARNING;
 }
 
 /* The lowest server_id above the server's own that no member has. */
@@ -350,6 +371,7 @@ forecast_look(struct forecast *f, const struct forecast_case *c)
 			.is_primary = m == c->primary };
 
 		look_reach(&v);
+		look_privileges(&v);
 		look_ids(&v);
 		if (v.is_primary)
 			look_primary(&v);

@@ -30,6 +30,9 @@
 	"with the most transactions, and let it apply its relay log. Then " \
 	"run reset-replica if it has a source, set-cluster-primary and "    \
 	"set-writeable on it"
+#define RESTORE_CONTROL                                              \
+	"Start the primary, or remove the cause that the condition " \
+	"no-candidate names. Until then, no command can promote a replica"
 
 static const char *
 name_of(struct status *s, struct key key)
@@ -142,7 +145,8 @@ can_force_root(const struct status *s, const char *operation, struct key target)
 		return false;
 	plan_init(&plan);
 	possible =
-	    plan_make_whole(&plan, &request, s->c.world, &err) == ERR_NONE &&
+	    plan_make_whole(&plan, &request,
+		forecast_controllable(s->f, s->c.world), &err) == ERR_NONE &&
 	    gate_allows_promotion(s, plan.chosen) &&
 	    candidate_is_ready(s, plan.chosen);
 	plan_fini(&plan);
@@ -291,7 +295,7 @@ check_unreachable(struct status *s)
 		command = forecast_command(s->f, "recover", p->key);
 		outlook = "; there is no automatic failover";
 	} else if ((command = forced_failover(s))[0] == '\0')
-		cure = CHOOSE_BY_HAND;
+		cure = s->f->denied ? RESTORE_CONTROL : CHOOSE_BY_HAND;
 	else
 		outlook = "; there is no automatic failover, and a forced one "
 			  "can lose transactions";
