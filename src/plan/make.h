@@ -229,6 +229,10 @@ enum err_code make_takeover_seen(struct making *m);
 enum err_code make_no_second(struct making *m, const struct member *old,
     const struct member *heir);
 
+/* Refuses a switchover to t if filters may have kept data of old from t. */
+enum err_code make_check_filters(struct making *m, const struct member *old,
+    const struct member *t, const struct making_list *others);
+
 /* Repoints the channels from old that multi-source replicas have besides the one
  * that is shown. */
 void make_other_channels_follow(struct making *m, const struct member *old,

@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "plan/make.h"
+#include "plan/rules/preflight.h"
 #include "recovery/forecast_preflight.h"
 
 /* Of each step until the promotion: a look, a statement, a look. */
@@ -276,8 +277,8 @@ forecast_make(struct forecast *f, const struct forecast_case *c)
 		estimate(f, c);
 	forecast_preflight(f, c);
 	successor = f->planned ? world_find(c->w, f->plan.chosen) : NULL;
-	if (successor != NULL && successor->in->has_filters)
-		f->promise = "the candidate has replication filters: "
+	if (successor != NULL && preflight_was_filtered(c->w, successor))
+		f->promise = "the candidate has or had replication filters: "
 			     "transactions that it skipped are lost in a failover";
 	f->fails_over = open && f->planned &&
 	    forecast_obstacle(f, DIMENSION_FAILOVER) == NULL;

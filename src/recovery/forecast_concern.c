@@ -11,6 +11,7 @@
 #include "analysis/note.h"
 #include "analysis/primary_alert.h"
 #include "plan/rules/applier_lock.h"
+#include "plan/rules/preflight.h"
 #include "plan/rules/semi.h"
 #include "plan/rules/relay_log.h"
 #include "plan/sql.h"
@@ -335,8 +336,9 @@ look_replica(struct view *v)
 		    "has %" PRIu64 " scheduled events that replication has "
 		    "disabled",
 		    in->disabled_events);
-	if (in->has_filters)
-		ADD(v, FILTERS, "", "has replication filters");
+	if (preflight_was_filtered(v->c->w, v->m))
+		ADD(v, FILTERS, "", "%s replication filters",
+		    in->has_filters ? "has" : "may lack data, because it had");
 	if (!in->read_only)
 		ADD(v, WRITABLE, "SET GLOBAL read_only = 1",
 		    "is a writable replica (read_only=OFF)");

@@ -106,6 +106,8 @@ list_servers(struct check *c, const struct cluster_snap *snap,
 		s->now.began = act_wall(c->ctx);
 		s->now.disk_full = false;
 		s->now.connections_exhausted = false;
+		c->filters |= s->is_candidate && m->in->has_filters;
+		check_filter_history(c, s);
 	}
 }
 
@@ -145,6 +147,8 @@ check_server(struct check *c, struct checked_server *s)
 	report_host = check_value(c, my, "SELECT @@report_host");
 	if (s->is_primary || s->is_candidate)
 		check_connection_limit(c, s, my);
+	if (c->filters && (s->is_primary || s->m->in->has_filters))
+		check_filter_settings(c, s, my);
 	if (s->is_candidate && c->replication)
 		check_read_accounts(c, s, my);
 	connect_drop(my);

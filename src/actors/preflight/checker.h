@@ -46,8 +46,8 @@ struct checked_server {
 	bool logged_in;
 	bool is_candidate; /* a direct replica of the primary */
 	bool is_primary;
-	bool may_lock;		  /* failed logins may lock an account */
-	bool channel_changed;	  /* since the last check, possibly */
+	bool may_lock;	      /* failed logins may lock an account */
+	bool channel_changed; /* since the last check, possibly */
 };
 
 struct check {
@@ -59,8 +59,10 @@ struct check {
 	uint32_t watch;
 	bool requested;
 	bool replication; /* replication accounts are checked too */
+	bool filters;	  /* a candidate has replication filters */
 	bool again;	  /* a suspected failure needs a second check */
-	/* A login that has failed in an operation; denied_error is "" if none. */
+	/* A login that has failed in an operation; denied_error is "" if none.
+	 */
 	const char *denied_user, *denied_error;
 	bool denied_configured; /* it was not that of a replica's own channel */
 	struct checked_server *server;
@@ -85,6 +87,10 @@ struct st_mysql *check_login(struct check *c, struct checked_server *s);
 void
 check_name(struct check *c, struct checked_server *s, const char *report_host);
 void check_connection_limit(
+    struct check *c, struct checked_server *s, struct st_mysql *my);
+/* Remembers that a replica has filters. It needs no connection. */
+void check_filter_history(struct check *c, struct checked_server *s);
+void check_filter_settings(
     struct check *c, struct checked_server *s, struct st_mysql *my);
 bool check_disk_full(struct check *c, struct st_mysql *my);
 

@@ -10,6 +10,9 @@
 #include <string.h>
 #include <strings.h>
 
+#include "actors/state/control.h"
+#include "base/digest.h"
+#include "control/job.h"
 #include "plan/sql.h"
 #include "topology/host.h"
 #include "topology/version.h"
@@ -208,6 +211,73 @@ check_name(struct check *c, struct checked_server *s, const char *report_host)
 	    leads_to_server(c, s, report_host))
 		snprintf(
 		    p->other_host, sizeof p->other_host, "%s", report_host);
+}
+
+/* ---- replication filters ---- */
+
+static bool
+was_rebuilt_since(struct check *c, struct key key, wall_t since)
+{
+	const struct control_shared *shared = control_shared_ref(c->ctx);
+	bool rebuilt = job_last_rebuild(shared->control, key).us > since.us;
+
+	shared_unref(shared);
+	return rebuilt;
+}
+
+/* Skipped rows stay missing when a filter is removed, as by a restart. */
+void
+check_filter_history(struct check *c, struct checked_server *s)
+{
+	struct preflight *p = &s->now;
+	const struct instance *in = s->m->in;
+
+	if (in->has_filters)
+		p->filters_seen = p->began;
+	else if (p->filters_seen.us != 0 &&
+		 ((s->is_primary && !in->read_only) ||
+		     was_rebuilt_since(c, in->key, p->filters_seen)))
+		p->filters_seen.us = 0;
+}
+
+static uint64_t
+digest_cells(uint64_t digest, const struct text_table *t)
+{
+	for (size_t i = 0; i < t->rows * t->columns; i++)
+		digest = digest_str(digest, t->cell[i]);
+	return digest;
+}
+
+/* A primary has no replica status, so its settings are read instead. */
+void
+check_filter_settings(
+    struct check *c, struct checked_server *s, struct st_mysql *my)
+{
+	enum { DO_DB_COLUMN = 2, IGNORE_DB_COLUMN = 3 };
+	bool mariadb = sql_is_mariadb(s->m->in);
+	struct text_table t = check_query(c, my,
+	    "SHOW GLOBAL VARIABLES WHERE Variable_name RLIKE "
+	    "'^replicate_(do|ignore|wild|rewrite|events)_|"
+	    "^(slave|replica)_(exec_mode|skip_errors)$' AND "
+	    "Value NOT IN ('', 'OFF', 'STRICT', 'REPLICATE')");
+	uint64_t digest = digest_cells(DIGEST_START, &t);
+
+	if (!mariadb) {
+		t = check_query(c, my,
+		    "SELECT FILTER_NAME, FILTER_RULE FROM performance_schema."
+		    "replication_applier_global_filters WHERE FILTER_RULE <> "
+		    "'' "
+		    "ORDER BY 1");
+		digest = digest_cells(digest, &t);
+	}
+	s->now.filters_hidden = !mariadb && t.errnum != 0;
+	t = check_query(c, my, sql_word(s->m->in, SQL_OWN_POSITION));
+	if (t.rows > 0 && t.columns > IGNORE_DB_COLUMN &&
+	    (t.cell[DO_DB_COLUMN][0] != '\0' ||
+		t.cell[IGNORE_DB_COLUMN][0] != '\0'))
+		digest = digest_str(digest_str(digest, t.cell[DO_DB_COLUMN]),
+		    t.cell[IGNORE_DB_COLUMN]);
+	s->now.filter_settings = digest != DIGEST_START ? digest : 0;
 }
 
 /* ---- the disk ---- */

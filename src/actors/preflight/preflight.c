@@ -50,8 +50,8 @@ struct entry {
 	uint64_t wanted, running_for, done_for;
 	size_t servers;
 	bool running, listed;
-	bool routine; /* the next check is, or the running one */
-	bool faulty;  /* the running or last check has found a fault */
+	bool routine;	       /* the next check is, or the running one */
+	bool faulty;	       /* the running or last check has found a fault */
 	struct denial *denial; /* for the next check; or NULL */
 	char name[];
 };
@@ -150,6 +150,7 @@ digest_members(uint64_t digest, const struct cluster_snap *snap)
 		digest = digest_num(digest, checker_reach(m));
 		digest = digest_num(digest, m->in->io_running);
 		digest = digest_num(digest, m->in->allow_tls);
+		digest = digest_num(digest, m->in->has_filters);
 	}
 	return digest;
 }
@@ -400,7 +401,8 @@ is_fault(const struct preflight *p)
 		if (p->login[i].state == LOGIN_FAILED ||
 		    p->login[i].state == LOGIN_NO_TLS)
 			return true;
-	return p->evidence != EVIDENCE_NONE || p->disk_full || p->topology.state == LOGIN_DENIED ||
+	return p->evidence != EVIDENCE_NONE || p->disk_full ||
+	       p->topology.state == LOGIN_DENIED ||
 	       p->topology.state == LOGIN_FAILED;
 }
 

@@ -12,6 +12,7 @@
 #include "analysis/rewind.h"
 #include "control/record.h"
 #include "plan/make.h"
+#include "plan/rules/preflight.h"
 #include "topology/position/coord.h"
 #include "topology/position/history.h"
 
@@ -281,9 +282,10 @@ make_loss(struct making *m, const struct member *old,
 		return false;
 	p->loss = NULL;
 	/* A filtered transaction advances the position like an applied one. */
-	if (successor->in->has_filters)
-		p->loss_why = plan_text(p, "%s has replication filters, and may "
-		    "have skipped transactions", make_name(m, successor->in->key));
+	if (preflight_was_filtered(m->w, successor))
+		p->loss_why = plan_text(p, "%s %s replication filters, and may "
+		    "have skipped transactions", make_name(m, successor->in->key),
+		    successor->in->has_filters ? "has" : "had");
 	else if ((why = why_unproven(m, old->in->key)) != NULL)
 		p->loss_why = plan_text(p, "%s %s", name, why);
 	else

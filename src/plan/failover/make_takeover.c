@@ -281,9 +281,8 @@ check(struct takeover *k)
 	enum err_code code = make_can_move(m, k->t);
 	struct err why = ERR_INIT;
 
-	if (k->t->in->has_filters)
-		plan_warn(m->p, "%s has replication filters, and may lack data that "
-		    "%s has", name(k, k->t), name(k, k->old));
+	if (code == ERR_NONE)
+		code = make_check_filters(m, k->old, k->t, &k->others);
 	if (leaves_old_behind(k, &why))
 		plan_warn(m->p, "%s stays read-only and without a source: %s. "
 		    "Run rejoin on it when that is fixed", name(k, k->old),

@@ -77,6 +77,33 @@ preflight_more_connections(const struct preflight *p, struct arena *a)
 			 limit + limit / 4 + MORE_MIN);
 }
 
+/* ---- replication filters ---- */
+
+bool
+preflight_was_filtered(const struct world *w, const struct member *m)
+{
+	const struct preflight *p = preflight_of(w, m);
+
+	return m->in->has_filters || (p != NULL && p->filters_seen.us != 0);
+}
+
+enum filter_match
+preflight_compare_filters(const struct world *w, const struct member *replica,
+    const struct member *primary)
+{
+	const struct preflight *r = preflight_of(w, replica);
+	const struct preflight *p = preflight_of(w, primary);
+
+	if (r == NULL || p == NULL)
+		return FILTERS_UNKNOWN;
+	if (r->filter_settings != p->filter_settings)
+		return FILTERS_DIFFER;
+	if (r->filter_settings != 0)
+		return FILTERS_SAME;
+	/* Otherwise the filter is one of the channel, which a primary lacks. */
+	return p->filters_hidden ? FILTERS_UNKNOWN : FILTERS_DIFFER;
+}
+
 /* ---- replication logins ---- */
 
 /* MariaDB falls back to plain text, unless it verifies the certificate. */
@@ -91,9 +118,10 @@ requires_tls(const struct instance *replica)
 static bool
 lacks_tls(const struct instance *source, const struct login_result *login)
 {
-	return (source->have_ssl.valid ? !source->have_ssl.v
-				       : !source->has_tls_version && login != NULL &&
-					     login->state != LOGIN_ACCEPTED) ||
+	return (source->have_ssl.valid
+		       ? !source->have_ssl.v
+		       : !source->has_tls_version && login != NULL &&
+			     login->state != LOGIN_ACCEPTED) ||
 	       (login != NULL && login->state == LOGIN_NO_TLS);
 }
 
@@ -184,8 +212,7 @@ preflight_may_follow(const struct world *w, const struct member *replica,
 		    "disabled");
 	case CONNECT_FAILS:
 		return err_set(err, ERR_DENIED,
-		    "its replication account cannot log in: %s",
-		    login->error);
+		    "its replication account cannot log in: %s", login->error);
 	default: return ERR_NONE;
 	}
 }

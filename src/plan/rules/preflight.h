@@ -59,6 +59,16 @@ struct preflight {
 	wall_t name_checked;
 	char other_host[KEY_HOST_MAX + 1];
 
+	/* When it last had replication filters; 0: never, or before a rebuild.
+	 */
+	wall_t filters_seen;
+	/*
+	 * Digest of its server-wide filter settings; 0: it has none. They are
+	 * read only while a candidate has filters.
+	 */
+	uint64_t filter_settings;
+	bool filters_hidden; /* MySQL: its replicate-* options are unreadable */
+
 	/* As a primary: all replicas connect from orchestrator's own address.
 	 */
 	bool replicas_are_local;
@@ -80,7 +90,8 @@ struct preflight {
 	uint64_t account_changes; /* as in struct login_result */
 	uint64_t channel_changes; /* CHANGE REPLICATION SOURCE statements */
 	wall_t booted;
-	/* Digest of the configuration and of all candidates' account changes. */
+	/* Digest of the configuration and of all candidates' account changes.
+	 */
 	uint64_t accounts_version;
 	/* Why its channel cannot log in, whatever the test logins show. */
 	enum channel_evidence evidence;
@@ -111,6 +122,15 @@ bool preflight_is_full(const struct world *w, const struct member *m);
 /* SQL that raises max_connections; "" if the limit is unknown. */
 const char *
 preflight_more_connections(const struct preflight *p, struct arena *a);
+
+/* Whether m has replication filters, or has had them since its last rebuild. */
+bool preflight_was_filtered(const struct world *w, const struct member *m);
+
+enum filter_match { FILTERS_DIFFER, FILTERS_SAME, FILTERS_UNKNOWN };
+
+/* Compares the filters of a replica with the settings of its primary. */
+enum filter_match preflight_compare_filters(const struct world *w,
+    const struct member *replica, const struct member *primary);
 
 enum connect_outlook {
 	CONNECT_WORKS,

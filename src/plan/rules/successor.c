@@ -293,7 +293,8 @@ rate(const struct choosing *c, struct rated *r, size_t i)
 	 * acknowledged transactions would be lost without it. */
 	r->rank[RANK_ERRANT] = r->errant[0] != '\0' &&
 	    !old->semi_sync_source_enabled && any_current(c);
-	r->rank[RANK_FILTERED] = in->has_filters;
+	r->rank[RANK_FILTERED] = in->has_filters +
+	    preflight_was_filtered(c->s->w, r->m);
 	r->rank[RANK_ODD] = r->errant[0] != '\0';
 	r->rank[RANK_LOCKED] = applier_is_locked(r->before->in);
 	r->rank[RANK_FULL] = preflight_is_full(c->s->w, r->m);

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A switchover to a replica with replication filters. Its position is that of
+ * the primary, but the rows that it has skipped would be lost to the clients.
+ */
+#include "config.h"
+
+#include "plan/make.h"
+#include "plan/rules/preflight.h"
+
+/* Filters on each of several replicas suggest one my.cnf for all servers. */
+static bool
+all_have_filters(const struct making_list *others)
+{
+	for (size_t i = 0; i < others->n; i++)
+		if (!others->at[i]->in->has_filters)
+			return false;
+	return others->n > 0;
+}
+
+static bool
+shares_filters(const struct making *m, const struct member *old,
+    const struct member *t, const struct making_list *others)
+{
+	enum filter_match match = preflight_compare_filters(m->w, t, old);
+
+	if (match != FILTERS_UNKNOWN)
+		return match == FILTERS_SAME;
+	return old->in->has_filters || all_have_filters(others);
+}
+
+enum err_code
+make_check_filters(struct making *m, const struct member *old,
+    const struct member *t, const struct making_list *others)
+{
+	const char *name = make_name(m, t->in->key);
+	const char *primary = make_name(m, old->in->key);
+
+	if (!preflight_was_filtered(m->w, t))
+		return ERR_NONE;
+	if (t->in->has_filters && !m->r->force &&
+	    !shares_filters(m, old, t, others))
+		return err_set(m->err, ERR_INVALID,
+		    "%s has replication filters that %s is not known to have, "
+		    "and may lack data. Choose or rebuild a replica without "
+		    "filters, or add --force (API: force=true)",
+		    name, primary);
+	plan_warn(m->p,
+	    "%s %s replication filters, and may lack data that %s has", name,
+	    t->in->has_filters ? "has" : "had", primary);
+	return ERR_NONE;
+}
