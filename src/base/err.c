@@ -18,6 +18,22 @@ one_line(char *text)
 			*text = ' ';
 }
 
+/* Ends a text that did not fit after its last complete word, with "...". */
+static void
+mark_truncated(char text[ERR_TEXT_MAX])
+{
+	enum { WORD_MAX = 40 };
+	static const char mark[] = " ...";
+	size_t last = ERR_TEXT_MAX - sizeof mark, end = last;
+
+	while (end > last - WORD_MAX && text[end] != ' ')
+		end--;
+	/* Not within a UTF-8 sequence either. */
+	while (end > 0 && ((unsigned char)text[end] & 0xc0) == 0x80)
+		end--;
+	memcpy(text + end, mark, sizeof mark);
+}
+
 enum err_code
 err_set(struct err *err, enum err_code code, const char *fmt, ...)
 {
@@ -28,7 +44,8 @@ err_set(struct err *err, enum err_code code, const char *fmt, ...)
 		return code;
 	err->code = code;
 	va_start(ap, fmt);
-	vsnprintf(err->text, sizeof err->text, fmt, ap);
+	if (vsnprintf(err->text, sizeof err->text, fmt, ap) >= ERR_TEXT_MAX)
+		mark_truncated(err->text);
 	va_end(ap);
 	one_line(err->text);
 	return code;
@@ -49,6 +66,8 @@ err_wrap(struct err *err, const char *fmt, ...)
 	if (n >= 0 && (size_t)n < sizeof err->text)
 		snprintf(err->text + n, sizeof err->text - (size_t)n, ": %.*s",
 		    (int)(sizeof err->text - (size_t)n), old);
+	if (n >= 0 && (size_t)n + strlen(": ") + strlen(old) >= ERR_TEXT_MAX)
+		mark_truncated(err->text);
 	one_line(err->text);
 	return err->code;
 }

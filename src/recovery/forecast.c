@@ -264,6 +264,8 @@ forecast_make(struct forecast *f, const struct forecast_case *c)
 	f->code = code_of(c->primary->in);
 	open = c->judge(c->judge_arg, f->code, &f->judgement);
 	f->promise = promise(f, c->primary->in);
+	f->asynchronous = !c->primary->in->semi_sync_source_enabled &&
+	    c->primary->in->group_name[0] == '\0' && !c->primary->in->wsrep_on;
 	if (c->primary->in->group_name[0] != '\0') {
 		f->refusal = "Group Replication elects a new primary itself";
 		return;

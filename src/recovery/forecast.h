@@ -86,6 +86,7 @@ struct forecast {
 	bool checked;	 /* a server has had a readiness check */
 	bool checks_pending; /* a candidate has not had one */
 	dur_t check_age; /* of the oldest one */
+	bool asynchronous;   /* the primary does not use semi-sync */
 	const char *promise; /* what clients can rely on, in words */
 	struct forecast_concern *concern;
 	size_t concerns;

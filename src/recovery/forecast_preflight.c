@@ -12,14 +12,16 @@
 #include "plan/make.h"
 #include "plan/rules/applier_lock.h"
 #include "plan/rules/preflight.h"
+#include "plan/rules/relay_log.h"
 #include "plan/rules/semi.h"
 #include "plan/sql.h"
 
 /* A longer wait for the semi-sync timeout is an outage, not a slow failover. */
 #define TOLERABLE_WAIT DUR_S(60)
 
-#define AWAIT_CHECK \
-	"Wait a few seconds, or run orchestrator-client -c refresh on the server"
+#define AWAIT_CHECK                                                         \
+	"Wait a few seconds, or run orchestrator-client -c refresh on the " \
+	"server"
 
 enum { CHANNELS_MAX = 8 };
 
@@ -394,6 +396,17 @@ lacks_only_semi_sync(const struct review *v, const struct member *m)
 	       !m->in->semi_sync_replica_enabled && !is_lost(v, m);
 }
 
+static bool
+is_only_stopped(const struct review *v, const struct member *m)
+{
+	const struct instance *in = m->in;
+
+	return world_is_fresh(v->w, m) && in->io_state == THREAD_STOPPED &&
+	       in->last_io_error[0] == '\0' && in->last_sql_error[0] == '\0' &&
+	       in->semi_sync_replica_enabled && in->gtid_errant[0] == '\0' &&
+	       !relay_log_is_last_copy(v->w, in);
+}
+
 /* How to make a replica acknowledge; "" for the general advice. */
 static const char *
 ack_fix(const struct review *v, const struct member *m,
@@ -456,14 +469,27 @@ review_commits(struct review *v, const struct member *successor)
 		if (lacks_only_semi_sync(v, m))
 			command = forecast_command(
 			    f, "enable-semi-sync-replica", m->in->key);
+		else if (is_only_stopped(v, m))
+			command =
+			    forecast_command(f, "start-replica", m->in->key);
 	}
 	if (acks >= f->plan.acks ||
 	    (managed ? v->w->policy->durability.mode != DURABILITY_WAIT
 		     : !successor->in->semi_sync_waits_alone))
 		return;
-	if (managed)
+	if (managed && fix[0] == '\0')
 		fix = "Add or repair a replica, or set DurabilityPolicy to "
 		      "continue-alone";
+	/* No replica is there to be repaired. */
+	if (example[0] == '\0') {
+		command = arena_printf(&f->arena,
+		    "%s -k DurabilityPolicy=continue-alone",
+		    forecast_command(f, "set-cluster-policy", f->primary));
+		fix =
+		    "Add a semi-sync replica. Or let a primary commit without "
+		    "replicas until one has caught up; such commits have no "
+		    "second copy";
+	}
 	if (managed || timeout_ms > (uint64_t)TOLERABLE_WAIT.us / 1000) {
 		struct forecast_concern *c = ADD(v, NO_COMMITS, successor,
 		    command,
@@ -474,6 +500,8 @@ review_commits(struct review *v, const struct member *successor)
 
 		if (command[0] == '\0')
 			c->cure = fix;
+		else if (example[0] == '\0')
+			c->fix = fix;
 		return;
 	}
 	f->within.us += (int64_t)timeout_ms * 1000;

@@ -176,6 +176,7 @@ status_json(const struct status *s, struct json *w)
 	json_kbool(w, "Redundant", s->holds[DIMENSION_REDUNDANT]);
 	json_kbool(w, "ReadyToFailOver", s->holds[DIMENSION_FAILOVER]);
 	json_kstr(w, "Durability", f->promise);
+	json_kbool(w, "Asynchronous", f->asynchronous);
 	json_key(w, "DurabilityPolicy");
 	status_durability_json(s, w);
 	json_kstr(
@@ -228,7 +229,9 @@ status_text(const struct status *s, struct buf *out)
 	text_line(out,
 	    "%s: writable %s, durable %s, redundant %s, ready to fail over %s",
 	    s->f->alias, answer[s->holds[DIMENSION_WRITABLE]],
-	    answer[s->holds[DIMENSION_DURABLE]],
+	    s->holds[DIMENSION_DURABLE] && s->f->asynchronous
+		? "async"
+		: answer[s->holds[DIMENSION_DURABLE]],
 	    answer[s->holds[DIMENSION_REDUNDANT]],
 	    answer[s->holds[DIMENSION_FAILOVER]]);
 	members_text(s, out);

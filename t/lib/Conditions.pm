@@ -67,7 +67,7 @@ my @SIMULATED = (
 		$c->run('detach c; open c; wait 5');
 		$c->api('split-cluster/{c}');
 	}, by_hand => sub { $_[0]->api('set-cluster-alias/id:2?alias=staging') } },
-	'writes-would-not-resume' => { @SEMI_SYNC, make => 'stop-replica c', by_hand => 'start-replica c' },
+	'writes-would-not-resume' => { @PAIR, make => 'wait 1' },
 	'no-replica' => { setup => { servers => 2 }, make => 'stop-sql b', by_hand => 'start-replica b' },
 	'former-primary' => { make => "idle; wait 2; $FAILOVER; start a; wait 5",
 		config => { AutoRejoinOldPrimary => \0 } },

@@ -24,6 +24,7 @@ import {remedyButton} from "./remedy.js";
  * @property {string} ClusterAlias
  * @property {string} Severity
  * @property {string} Primary
+ * @property {boolean} Asynchronous
  * @property {Condition[]} Conditions
  * @property {{Server: string, Key: object, Role: string, State: string}[]} Members
  */
@@ -82,6 +83,8 @@ export function problemsOf(status) {
 export function statusLine(status) {
 	return el("p", { class: "status" }, DIMENSIONS.map(([name, yes, no]) => {
 		const first = obstacles(status).find((c) => c.Dimension === name);
+		if (first === undefined && name === "durable" && status.Asynchronous)
+			return el("span", { class: "off" }, light("off"), "Asynchronous");
 		return el("span", { class: levelOf(first) }, light(levelOf(first)),
 			first === undefined ? yes : no);
 	}));

@@ -297,6 +297,7 @@ check(struct takeover *k)
 	if (k->start_old && !m->r->force)
 		return err_set(m->err, ERR_UNSUPPORTED, "%s has no replication "
 		    "credentials, and those of %s cannot be read. Set "
+		    "MySQLReplicationUser and MySQLReplicationPassword, or "
 		    "ReplicationCredentialsQuery", name(k, k->old),
 		    name(k, k->t));
 	plan_warn(m->p, "%s has no replication credentials, and those of %s "
