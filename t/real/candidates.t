@@ -66,10 +66,21 @@ sub changes_between_polls {
 
 sub filter {
 	my ($s, $table) = @_;
-	return $s->sql('b', $s->is_mysql
+	$s->sql('b', $s->is_mysql
 	    ? 'STOP REPLICA; CHANGE REPLICATION FILTER REPLICATE_IGNORE_TABLE = '
 		. "($table); START REPLICA"
 	    : "STOP SLAVE; SET GLOBAL replicate_ignore_table = '$table'; START SLAVE");
+	$s->topology->wait_replicating('b');
+	$s->api('refresh/{b}');
+	$s->soon('the change of filters is seen', sub {
+		!$table == !grep { $_->{Why} eq 'has replication filters' } @{ $s->verdict->{Concerns} };
+	});
+	return $s->api('failover-verdict/' . $s->addr('a') . '?refresh=true');
+}
+
+sub conditions {
+	my ($s, $code) = @_;
+	return grep { $_->{Code} eq $code } map { @{ $_->{Conditions} } } @{ $s->api('cluster-status') };
 }
 
 sub missing_privilege {
@@ -83,7 +94,64 @@ sub missing_privilege {
 		grep { $_->{Code} eq 'no-candidate' && $_->{Fix} =~ /GRANT .+ ON/ }
 		    map { @{ $_->{Conditions} } } @{ $s->api('cluster-status') };
 	});
-	return;
+	return if $s->is_mysql && !$s->is_mysql_8;    # without SUPER, it cannot write to a replica
+
+	$s->set($_, super_read_only => 1) for $s->is_mysql ? qw(b c) : ();
+	$s->topology->kill('a');
+	my $down;
+	$s->soon('the primary is down, and its failover has failed', sub {
+		($down) = conditions($s, 'primary-down');
+		$down && $down->{Message} !~ /running or about to start/ && conditions($s, 'failover-blocked');
+	});
+	unlike("$down->{Command} $down->{Fix}", qr/force-master-failover|set-writeable/, 'no futile command is advised');
+	for my $grant (grep { $s->named($_->{Server}) ne 'a' } conditions($s, 'privilege')) {
+		$s->sql($s->named($grant->{RunOn}), $grant->{Command});
+		$s->api('refresh/' . $grant->{Server} =~ tr{:}{/}r);
+	}
+	$s->api('ack-all-recoveries?comment=granted');
+	delete $s->topology->{verdict};
+	return $s->await_promotion('b');
+}
+
+# The plan is examined from the start, before and after the first test logins.
+sub unresolvable_name {
+	my ($s) = @_;
+	my $t = $s->topology;
+	delete $s->{d};
+	$s->start(qw(a b c));
+	$t->stop('b');
+	$t->node('b')->{report_host} = 'old.invalid';
+	$s->begin;
+	my $d = $s->{d} = Daemon->new(DiscoverySeeds => [ $t->addr('a') ], RecoverMasterClusterFilters => ['*'],
+	    MySQLHostnameResolveMethod => '@@report_host');
+	my ($plan, $wrong);
+	$s->soon('the first test logins have ended', sub {
+		$d->get('/api/discover/127.0.0.1/' . $t->port($_)) for qw(b c);
+		$d->get('/api/register-candidate/old.invalid/' . $t->port('b') . '/prefer');
+		my $verdict = ($d->get('/api/failover-verdict/' . $t->addr('a') . '?format=words'))[2];
+		$plan = ($d->get('/api/recovery-plan/' . $t->addr('a') . '?format=words'))[2];
+		$wrong ||= $plan =~ /_HOST = 'old.invalid'/;
+		return $verdict =~ /yes .* to old.invalid/ && $verdict !~ /first test logins/;
+	});
+	ok(!$wrong, 'no plan has used the name that does not resolve');
+	like($plan, qr/_HOST = '127.0.0.1'/, 'but the address that is polled');
+	delete $s->{d};
+	$t->stop('b');
+	return $t->node('b')->{report_host} = '127.0.0.1';
+}
+
+sub diverged_replica {
+	my ($s) = @_;
+	$s->begin;
+	$s->sql('c', q{INSERT INTO shop.orders VALUES (5000, 'stray')});
+	$s->sql('a', q{INSERT INTO shop.orders VALUES (5000, 'row')});
+	$s->write_row('b');
+	$s->soon('the SQL thread of c has failed', sub { $s->api('instance/{c}')->{LastSQLError} =~ /\w/ });
+	$s->topology->kill('a');
+	$s->await_promotion('b');
+	my $recovery = $s->api('audit-recovery')->[0];
+	is($recovery->{Outcome}, 'degraded', 'the outcome is degraded');
+	return like($s->named($recovery->{Degraded}{Action} // q{}), qr/rebuild -i c/, 'and advises a rebuild');
 }
 
 sub filters {
@@ -92,13 +160,24 @@ sub filters {
 	filter($s, 'shop.orders');
 	$s->write_row('c');
 	my $rows = $s->rows('a');
-	$s->soon('a switchover to b warns of its filters', sub {
-		$s->api('graceful-master-takeover-auto/{a}/{b}?dry-run=words')->{Details}
-		    =~ /has replication filters, and may lack/;
-	});
+	$s->refused('a switchover to b', '/api/graceful-master-takeover-auto/{a}/{b}', qr/has replication filters/);
+	like($s->api('graceful-master-takeover-auto/{a}/{b}?dry-run=words&force=true')->{Details},
+	    qr/has replication filters, and may lack/, 'a forced one warns');
+
+	# The rows stay missing, as after a restart that drops a dynamic filter.
+	filter($s, '');
 	c_is_promoted($s, 'replication-filters');
-	is($s->rows('c'), $rows, 'the new primary has every row');
-	return filter($s, '');
+	return is($s->rows('c'), $rows, 'the new primary has every row');
+}
+
+sub shared_filters {
+	my ($s) = @_;
+	$s->begin;
+	$s->sql('a', q{SET GLOBAL replicate_ignore_table = 'shop.local'});
+	filter($s, 'shop.local');
+	$s->ok('a switchover to a replica with the filters of the primary', '/api/graceful-master-takeover/{a}/{b}');
+	$s->sql($_, q{STOP SLAVE; SET GLOBAL replicate_ignore_table = ''}) for qw(a b);
+	return;
 }
 
 # The first attempt must wait for it: 12 s exceed the limit for a stuck applier.
@@ -266,6 +345,9 @@ Scenario->run(
 	'mysql: offline_mode' => \&offline_mode,
 	'changes between polls' => \&changes_between_polls,
 	'replication filters' => \&filters,
+	'mariadb: filters that the primary has too' => \&shared_filters,
+	'mariadb: a name that does not resolve' => \&unresolvable_name,
+	'a diverged replica' => \&diverged_replica,
 	'mariadb: a long transaction' => \&long_transaction,
 	'a failed switchover' => \&failed_switchover,
 	'scheduled events' => \&scheduled_events,

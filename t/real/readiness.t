@@ -65,6 +65,36 @@ sub topology_password {
 	return;
 }
 
+# MariaDB does not expose the password of a channel.
+sub hidden_password {
+	change('ALTER USER repl REQUIRE SSL');
+	like(first_line, qr/^NO .*Access denied/, 'REQUIRE SSL for channels without TLS');
+	change("ALTER USER repl IDENTIFIED BY 'changed' REQUIRE NONE");
+	reload(MySQLReplicationPassword => 'changed');
+	like(first_line, qr/^NO .*password/, 'a password that was changed everywhere but in the channels');
+	change("ALTER USER repl IDENTIFIED BY '$Topology::REPL_PASSWORD'");
+	reload(MySQLReplicationPassword => $Topology::REPL_PASSWORD);
+	like(first_line, qr/^yes /, 'is cleared by the old password');
+
+	# A new process has never seen the login work.
+	change("RENAME USER repl TO 'repl'\@'192.0.2.1'");
+	my $first = $d;
+	$first->stop;
+	$d = Daemon->new(RecoverMasterClusterFilters => ['*'], DiscoverySeeds => [ map { $t->addr($_) } qw(a b c) ],
+	    MySQLReplicationUser => $Topology::REPL_USER, MySQLReplicationPassword => $Topology::REPL_PASSWORD);
+	Topology::wait_for('the cluster', sub { @{ $d->get('/api/all-instances') } == 3 && verdict->{Successor} });
+	soon('an account for other hosts is unchecked, and no reason for a no', sub { first_line =~ /^yes .*log in is unchecked/ });
+	ok(found('replication-login-unchecked')->{Server}, 'it is a concern');
+	like(switch_over->{Message}, qr/cannot replicate from .*Access denied/, 'a switchover fails on that login');
+	soon('which makes the verdict no', sub { first_line =~ /^NO .*Access denied/ });
+	change("RENAME USER 'repl'\@'192.0.2.1' TO repl");
+	like(first_line, qr/^yes /, 'until the account changes');
+	$d->stop;
+	$d = $first;
+	$d->start;
+	return soon('the first daemon agrees', sub { verdict->{FailsOver} });
+}
+
 sub run_mariadb {
 	set_up('mariadb');
 	# The difference does not depend on the load of this machine.
@@ -79,10 +109,8 @@ sub run_mariadb {
 	reload(MySQLReplicationUser => $Topology::REPL_USER, MySQLReplicationPassword => $Topology::REPL_PASSWORD);
 	is_deeply(found('rejoin-credentials'), {}, 'configured credentials are accepted');
 
-	change("RENAME USER repl TO 'repl'\@'192.0.2.1'");
-	like(first_line, qr/^yes .*unchecked/, 'an account for other hosts is unchecked, and no reason for a no');
-	ok(found('replication-login-unchecked')->{Server}, 'it is a concern');
-	change("RENAME USER 'repl'\@'192.0.2.1' TO repl; REVOKE REPLICATION SLAVE ON *.* FROM repl");
+	hidden_password();
+	change('REVOKE REPLICATION SLAVE ON *.* FROM repl');
 	like(first_line, qr/^NO .*Writes would not resume.*lacks the privilege REPLICATION SLAVE/, 'a revoked privilege');
 	ok(found('replication-login')->{Server}, 'is a concern too');
 	change('GRANT REPLICATION SLAVE ON *.* TO repl');
@@ -92,6 +120,7 @@ sub run_mariadb {
 	$t->sql('c', 'STOP SLAVE');
 	soon('a successor without a semi-sync replica', sub { first_line =~ /^NO .*Writes would not resume.* 0 semi-sync/ });
 	is(is_ready, 0, 'shows in the metric');
+	like(found('writes-would-not-resume')->{Cure}, qr/-c start-replica -i \Q${\ $t->addr('c')}\E/, 'and has a command');
 	$t->sql('b', 'SET GLOBAL rpl_semi_sync_master_timeout = 10000');
 	soon('a short timeout only adds to the estimate', sub { verdict->{FailsOver} && $verdict->{Seconds} > 10 });
 	$t->sql('b', "SET GLOBAL rpl_semi_sync_master_timeout = $FOREVER");
@@ -135,6 +164,11 @@ sub run_mysql {
 	$t->sql('c', 'STOP REPLICA; CHANGE REPLICATION SOURCE TO SOURCE_SSL = 1; START REPLICA');
 	soon('a candidate without the TLS that a replica requires',
 	    sub { (found('replication-tls')->{Server} // '') eq $t->addr('b') });
+	is($verdict->{Successor}, $t->addr('c'), 'is not the successor, although it is preferred');
+	# Without a cached password, a login that wants TLS is denied instead.
+	$t->sql('b', 'FLUSH LOCAL PRIVILEGES');
+	$d->get('/api/refresh/127.0.0.1/' . $t->port('b'));
+	is(found('replication-tls')->{Server}, $t->addr('b'), 'also with an empty password cache');
 
 	my $written = $d->log . ($d->get('/api/failover-verdict'))[2] . join '',
 	    map { Topology::read_file($_) } glob $d->dir . '/store.sqlite3*';
