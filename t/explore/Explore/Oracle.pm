@@ -75,7 +75,7 @@ sub has_lasted {
 sub on_action {
 	my ($self, $kind) = @_;
 	return if $kind eq 'wait';
-	delete $self->{promise};
+	delete @{$self}{qw(promise forecast)};
 	return if $kind eq 'daemon';
 	delete $self->{restart};
 	$self->{quiet_before} = $self->age($self->{changed});
@@ -149,10 +149,24 @@ sub before_failure {
 	return if !$c->{daemon_runs} || !$self->is_healthy || $self->{accounts_changed}
 	    || $self->{quiet_before} < $NOTICE - 1 || $self->age($self->{daemon_started}) < $NOTICE;
 	my $verdict = $c->verdict;
-	$self->{promise} = $c->now
-	    if $verdict->{FailsOver} && $verdict->{Primary} eq $c->{backend}->address($name);
+	return if ($verdict->{Primary} // q{}) ne $c->{backend}->address($name);
+	$self->{promise} = $c->now if $verdict->{FailsOver};
+	$self->{forecast} = { primary => $name, time => $c->now, yes => $verdict->{FailsOver} };
 	return;
 }
+
+# A failover has worked if a successor commits in time, before the operator acts again.
+sub review_forecast {
+	my ($self, $commit) = @_;
+	my $forecast = $self->{forecast};
+	return if !$forecast || $commit->{server} eq $forecast->{primary};
+	delete $self->{forecast};
+	return if $commit->{time} > $forecast->{time} + $FAILOVER;
+	return push @{ $self->{failovers} }, $forecast->{yes} ? 'yes' : 'no';
+}
+
+# The verdict before each failover that has worked: "yes" or "no".
+sub failovers { my ($self) = @_; return @{ $self->{failovers} // [] } }
 
 sub on_manual_closing {
 	my ($self, $name) = @_;
@@ -224,6 +238,9 @@ sub on_forget {
 	$_ = 0 for values %{ $self->{required} };
 	return;
 }
+
+# The replica acknowledges rows that it then skips.
+sub on_filter { my ($self, $name) = @_; return $self->{filtered}{$name} = 1 }
 
 sub on_downtime { my ($self) = @_; return $self->{muted} = 1 }
 
@@ -306,6 +323,7 @@ sub on_commit {
 	my ($self, $commit) = @_;
 	$self->{last_commit} = $commit->{time};
 	$self->{commits_since_rewind}++;
+	$self->review_forecast($commit);
 	# A primary that restarts before it is replaced keeps the promise too.
 	delete $self->{promise} if $commit->{time} > ($self->{promise} // $commit->{time}) + 1;
 	return if $self->{rewound}{ $commit->{server} } || $self->is_deposed;
@@ -424,7 +442,7 @@ sub check_complete {
 	if (my $holder = $self->holder_of(@missing)) {
 		return $self->violate("no-stale-primary/$verb-$what", "$text; $holder has some or all");
 	}
-	return if ($self->{opened_by}{$name} // q{}) eq 'operator';
+	return if ($self->{opened_by}{$name} // q{}) eq 'operator' || $self->{filtered}{$name};
 	return if !any { $self->{required}{$_} } @missing;
 	return $self->violate("no-stale-primary/$verb-$what-despite-semi-sync", $text);
 }

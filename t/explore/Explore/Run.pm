@@ -57,7 +57,7 @@ sub attempt {
 	return 0;
 }
 
-# Returns { violations, performed (the actions up to the end of the run), report }.
+# Returns { violations, failovers, performed (the actions up to the end of the run), report }.
 sub execute {
 	my ($backend, $script) = @_;
 	my $healing = $script->{setup}{healing};
@@ -76,7 +76,8 @@ sub execute {
 	$c->eventually(sub { has_critical($oracle) || !$oracle->is_undecided }, $UNDECIDED);
 	attempt($c, 'follow-advice') if !has_critical($oracle);
 	$oracle->violate('crash/daemon', 'a daemon has ended by itself') if $c->{backend}->has_crashed;
-	return { violations => [ $oracle->violations ], performed => \@performed, report => $c->report };
+	return { violations => [ $oracle->violations ], failovers => [ $oracle->failovers ],
+	    performed => \@performed, report => $c->report };
 }
 
 # Removes actions and simplifies the setup for as long as the same kind of violation remains.
