@@ -26,13 +26,19 @@ receives_from(
 	return false;
 }
 
-/* Whether a replica has left its source, and may be the primary itself. */
+/* Whether r is, or is below, a replica that has become a root of its own. */
 static bool
-is_new_root(const struct pass *p, const struct subject *r)
+is_on_new_branch(const struct pass *p, const struct subject *r)
 {
-	return r->row->role == ROLE_REPLICA && !instance_is_replica(r->in) &&
-	       (is_writable_root(r->in) || r->in->replicas.n > 0) &&
-	       r->row->source[0] != '\0' && !subject_is_stranger(p, r);
+	const struct member *top = pass_top(p, r->m);
+	const struct subject *root =
+	    top != NULL ? pass_find(p, top->in->key) : NULL;
+
+	return root != NULL && root->row->role == ROLE_REPLICA &&
+	       r->row->role == ROLE_REPLICA && !instance_is_replica(root->in) &&
+	       (root != r || is_writable_root(r->in) ||
+		   r->in->replicas.n > 0) &&
+	       root->row->source[0] != '\0' && !subject_is_stranger(p, r);
 }
 
 /* The transactions of the member r that the candidate must have. */
@@ -56,7 +62,7 @@ owed_by(const struct pass *p, const struct subject *candidate,
 		owed = history_union(
 		    owed, history_of_origin(all, p->record->identity, a), a);
 	/* A former primary that was not compared may have diverged. */
-	if (is_new_root(p, r) ||
+	if (is_on_new_branch(p, r) ||
 	    (subject_left_behind(r) &&
 		(r->row->divergence == DIVERGENCE_NONE ||
 		    (candidate->row->role == ROLE_RELEASED &&

@@ -15,6 +15,8 @@
 /* A writable primary that has been up for longer is in service, whatever it
  * lacks. Only an operator replaces it. */
 enum { IN_SERVICE_AFTER_S = 600 };
+/* A member that is unknown for longer after the start was forgotten. */
+#define DISCOVERING DUR_S(60)
 
 /* Whether a reachable member, of any role, has a part of "history" that "in"
  * lacks. */
@@ -28,12 +30,17 @@ is_kept(const struct pass *p, const struct instance *in, const char *history)
 	return false;
 }
 
-/* Whether every member that was not released is reachable. */
+/*
+ * Whether every member that was not released is reachable. After a restore of
+ * the record, a member may not have been discovered yet.
+ */
 static bool
 all_reachable(const struct pass *p)
 {
+	bool starting = wall_sub(p->w->now, p->w->started).us < DISCOVERING.us;
+
 	for (size_t i = 0; i < p->others; i++)
-		if (p->other[i].m != NULL && !p->other[i].seen &&
+		if ((p->other[i].m != NULL || starting) && !p->other[i].seen &&
 		    p->other[i].row->role != ROLE_RELEASED)
 			return false;
 	return true;

@@ -331,6 +331,19 @@ scenario 'empty-disabled: an empty primary is fenced while recoveries are disabl
 	fails_over_to($c, 'b');
 };
 
+scenario 'snapshot-rejoin: a snapshot of the primary does not apply its transactions twice',
+    [ only => 'mariadb' ], sub {
+	my ($c) = @_;
+	drain($c, qw(b c));
+	$c->run('kill a; await-failover; busy; rows 3; restart-copy a primary; polls 2');
+	my (undef, $answer) = $c->api('rejoin/{a}');
+	my ($statement) = $answer->{Message} =~ /Run (SET GLOBAL gtid_slave_pos = \S+)/;
+	ok($statement, 'the rejoin is refused with a statement') or return diag($answer->{Message});
+	$c->sql('a', $statement);
+	$c->run('rejoin a; idle; catch-up a');
+	is($c->lacks('a'), 0, 'after which the server replicates');
+};
+
 scenario 'second-hang: a hang after a failback does not wait for the pause between reconnect checks', [], sub {
 	my ($c) = @_;
 	drain($c, qw(b c));
