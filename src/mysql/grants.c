@@ -10,6 +10,17 @@
 #include "mysql/probe.h"
 #include "mysql/rows.h"
 
+/* MySQL lists SELECT first, and includes the privileges of active roles. */
+static bool
+grants_error_log(const char *line)
+{
+	return strncmp(line, "GRANT SELECT", strlen("GRANT SELECT")) == 0 &&
+	       (strstr(line, " ON *.* ") != NULL ||
+		   strstr(line, " ON `performance_schema`.* ") != NULL ||
+		   strstr(line, " ON `performance_schema`.`error_log` ") !=
+		       NULL);
+}
+
 bool
 grants_changed(struct grants *g, const struct rows *result)
 {
@@ -22,6 +33,7 @@ grants_changed(struct grants *g, const struct rows *result)
 		now.digest = digest_str(now.digest, r.value[0]);
 		/* "GRANT role TO user" names no object. */
 		now.has_role |= strstr(r.value[0], " ON ") == NULL;
+		now.reads_error_log |= grants_error_log(r.value[0]);
 	}
 	if (!g->known)
 		*g = now;

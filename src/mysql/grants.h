@@ -16,6 +16,7 @@ struct grants {
 	uint64_t digest;
 	bool known;
 	bool has_role;
+	bool reads_error_log; /* has SELECT on performance_schema.error_log */
 };
 
 struct probe_memory;

@@ -11,6 +11,8 @@ src_mysql_libmysql_orc_a_SOURCES = \
 	%D%/conn.c %D%/conn.h \
 	%D%/connect.c %D%/connect.h \
 	%D%/dialect.c %D%/dialect.h %D%/dialect.def %D%/rights.def \
+	%D%/disk_errors.c \
+	%D%/disk_errors.h \
 	%D%/grants.c \
 	%D%/grants.h \
 	%D%/handles.c %D%/handles.h \

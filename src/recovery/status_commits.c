@@ -24,8 +24,14 @@ enum { ERROR_AUTH_PLUGIN = 2061 };
 void
 status_add_stalled(struct status *s)
 {
-	status_add(s, CONCERN_PRIMARY_STALLED, s->primary->key, "",
-	    "is the primary and responds, but its commits do not complete");
+	if (s->primary->m->health.disk_full)
+		status_add(s, CONCERN_PRIMARY_DISK_FULL, s->primary->key, "",
+		    "is the primary, and writes fail because its disk is full "
+		    "(error 1114, The table is full)");
+	else
+		status_add(s, CONCERN_PRIMARY_STALLED, s->primary->key, "",
+		    "is the primary and responds, but its commits do not "
+		    "complete");
 }
 
 /* The condition of a disconnected replica that cannot log in without TLS; or
@@ -333,7 +339,7 @@ status_check_commits(struct status *s)
 		status_add(s, CONCERN_PRIMARY_OFFLINE, p->key,
 		    "SET GLOBAL offline_mode = OFF",
 		    "is the primary and refuses clients (offline_mode=ON)");
-	if (p->m->health.commits_hang)
+	if (p->m->health.commits_hang || p->m->health.disk_full)
 		status_add_stalled(s);
 	if (p->m->health.commit_wait.kind == COMMIT_WAIT_LOCK)
 		add_primary_locked(s);

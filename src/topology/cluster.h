@@ -33,6 +33,7 @@ struct health {
 	bool partial;	       /* the last one read something before it failed */
 	bool timed_out;	       /* one of the failures in a row was a timeout */
 	bool commits_hang;     /* of its clients: its disk does, or is full */
+	bool disk_full;	       /* writes fail for that reason; others may commit */
 	const char *error;     /* of the last one; "" when it was good */
 	enum err_code error_code;
 	struct commit_wait commit_wait;

@@ -5,7 +5,8 @@
 #include "topology/health.h"
 
 enum {
-	FIELDS = 18,
+	FIELDS = 19,
+	FIELDS_WITH_TIMEOUT = 18,
 	FIELDS_WITH_DELAY = 17,
 	FIELDS_WITH_WAIT = 14,
 	FIELDS_AT_LEAST = 10
@@ -33,6 +34,7 @@ health_pack(struct buf *b, const struct health *h)
 	pack_int(b, h->failover_delay.us);
 	pack_int(b, h->stalled_for.us);
 	pack_bool(b, h->timed_out);
+	pack_bool(b, h->disk_full);
 }
 
 bool
@@ -62,7 +64,8 @@ health_unpack(struct pcur *c, struct health *h)
 	h->unavailable_since.us = n >= FIELDS_WITH_DELAY ? pcur_int(c) : 0;
 	h->failover_delay.us = n >= FIELDS_WITH_DELAY ? pcur_int(c) : 0;
 	h->stalled_for.us = n >= FIELDS_WITH_DELAY ? pcur_int(c) : 0;
-	h->timed_out = n >= FIELDS && pcur_bool(c);
+	h->timed_out = n >= FIELDS_WITH_TIMEOUT && pcur_bool(c);
+	h->disk_full = n >= FIELDS && pcur_bool(c);
 	for (; n > FIELDS; n--)
 		pcur_skip(c);
 	if (h->error == NULL)

@@ -167,6 +167,7 @@ my %ELSEWHERE = (
 	(map { $_ => 't/real/rebuild.t' } qw(out-of-service rebuild-unready)),
 	'job-failed' => 't/real/restart.t',
 	'primary-stalled' => 't/real/disk.t',
+	'primary-disk-full' => 't/real/disk_full.t',
 	(map { $_ => 't/real/commit_waits.t' } qw(commits-stuck primary-locked too-many-connections
 	    writes-would-not-resume)),
 	'relay-log-recovery' => 't/unit/forecast.c',

@@ -79,7 +79,7 @@ instance_watch_applier(struct inst *in, struct ctx *ctx)
 		    (in->applier.error != NULL &&
 			in->applier.error[0] == '\0'))) ||
 	    in->state != IDLE || in->commits.serial != 0 ||
-	    in->applier.serial != 0 || act_now(ctx).us < in->applier.due.us)
+	    instance_asks_commits(in) || act_now(ctx).us < in->applier.due.us)
 		return;
 	in->applier.due = mono_add(act_now(ctx), CHECK_INTERVAL);
 	in->applier.asks_error = !blocked;

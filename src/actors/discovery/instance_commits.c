@@ -9,6 +9,9 @@
  *
  * The same query finds writes that wait for a semi-sync acknowledgement or for a
  * global lock. Those are reported as health.commit_wait, not as a stalled disk.
+ *
+ * Writes that fail on a full disk (instance_disk.c) count as waiting commits, for
+ * as long as no other write commits.
  */
 #include "config.h"
 
@@ -41,7 +44,10 @@ set_hang(struct inst *in, struct ctx *ctx, bool hang, long waited_s)
 	if (in->health.commits_hang == hang)
 		return;
 	in->health.commits_hang = hang;
-	if (hang)
+	if (hang && in->health.disk_full)
+		act_log(ctx, LOG_WARNING, "No write has committed for %ld s, and "
+		    "the disk is full", waited_s);
+	else if (hang)
 		act_log(ctx, LOG_WARNING, "A commit has been waiting for %ld s. "
 		    "Check whether the disk is stalled or full", waited_s);
 	else
@@ -86,12 +92,14 @@ instance_is_isolated(struct inst *in, struct ctx *ctx)
 
 /* Counts only observed time: TIME also includes the work before the commit. */
 static void
-note_stall(struct inst *in, struct ctx *ctx, bool stalled)
+note_stall(struct inst *in, struct ctx *ctx, bool stalled, dur_t failing)
 {
 	if (!stalled || in->commits.stalled_since.us == 0)
 		in->commits.stalled_since = stalled ? act_now(ctx) : (mono_t){ 0 };
 	in->health.stalled_for = !stalled ? DUR_ZERO :
 	    mono_sub(act_now(ctx), in->commits.stalled_since);
+	if (in->health.stalled_for.us < failing.us)
+		in->health.stalled_for = failing;
 	if (in->health.commits_hang)
 		instance_send_report(in, ctx, NULL, false);
 }
@@ -245,11 +253,16 @@ ask(struct inst *in, struct ctx *ctx)
 	buf_fini(&b);
 }
 
-void
-instance_watch_commits(struct inst *in, struct ctx *ctx)
+static bool
+is_watched(struct inst *in, struct ctx *ctx)
+{
+	return is_source(in) || instance_is_isolated(in, ctx);
+}
+
+static void
+watch_waits(struct inst *in, struct ctx *ctx, bool watched)
 {
 	bool mute = in->state != IDLE;
-	bool watched = is_source(in) || instance_is_isolated(in, ctx);
 	bool moved = watched && !mute && moves(in, ctx);
 	/* On MySQL, commits reach the log while earlier ones wait for their ACK. */
 	bool awaits_ack = watched && in->commits.waits_for == COMMIT_WAIT_ACK;
@@ -259,7 +272,7 @@ instance_watch_commits(struct inst *in, struct ctx *ctx)
 		in->commits.seen_waiting = false;
 		in->commits.log_moved = moved && awaits_ack;
 		set_hang(in, ctx, false, 0);
-		note_stall(in, ctx, false);
+		note_stall(in, ctx, false, DUR_ZERO);
 	}
 	if (!watched || (moved && !awaits_ack)) {
 		in->commits.waits_for = COMMIT_WAIT_NONE;
@@ -270,9 +283,12 @@ instance_watch_commits(struct inst *in, struct ctx *ctx)
 	if (in->commits.semi_sync_clients != in->told.raw->semi_sync_source_clients ||
 	    (moved && in->health.commit_wait.kind == COMMIT_WAIT_ACK))
 		in->commits.due = act_now(ctx);
+	if (in->health.disk_full &&
+	    mono_sub(in->commits.due, act_now(ctx)).us > LOOK_AGAIN.us)
+		in->commits.due = act_now(ctx);
 	in->commits.semi_sync_clients = in->told.raw->semi_sync_source_clients;
 	still = mono_sub(act_now(ctx), in->commits.moved);
-	if (in->commits.serial != 0 || in->applier.serial != 0 ||
+	if (in->commits.serial != 0 || instance_asks_commits(in) ||
 	    in->commits.moved.us == 0 ||
 	    act_now(ctx).us < in->commits.due.us ||
 	    (!mute && !awaits_ack && still.us < STILL_AFTER.us))
@@ -283,10 +299,19 @@ instance_watch_commits(struct inst *in, struct ctx *ctx)
 	ask(in, ctx);
 }
 
+void
+instance_watch_commits(struct inst *in, struct ctx *ctx)
+{
+	bool watched = is_watched(in, ctx);
+
+	watch_waits(in, ctx, watched);
+	instance_watch_disk(in, ctx, watched);
+}
+
 bool
 instance_asks_commits(const struct inst *in)
 {
-	return in->applier.serial != 0 ||
+	return in->applier.serial != 0 || in->disk.serial != 0 ||
 	    (in->commits.serial != 0 && addr_is_none(in->commits.session));
 }
 
@@ -358,8 +383,11 @@ instance_on_commits(struct inst *in, struct ctx *ctx, const struct msg *m)
 	const struct msg_session_reply *r = m->type == MSG_session_reply ?
 	    as_session_reply(m) : NULL;
 	uint64_t found[WAIT_COLUMNS] = { 0 }, holder[2] = { 0 };
+	dur_t failing = DUR_ZERO;
 	long waited;
 
+	if (instance_on_disk(in, ctx, m))
+		return true;
 	if (m->serial == 0 || m->serial != in->commits.serial)
 		return false;
 	in->commits.serial = 0;
@@ -385,24 +413,31 @@ instance_on_commits(struct inst *in, struct ctx *ctx, const struct msg *m)
 	}
 	note_wait(in, ctx, found, holder);
 	waited = found[ACK_AGE] > 0 ? 0 : (long)found[STALLED_S];
+	if (in->commits.waits_for == COMMIT_WAIT_NONE && found[LARGE_COMMIT] == 0)
+		failing = disk_errors_since(&in->disk.errors, in->commits.moved);
 	/*
 	 * TIME is the age of the whole statement, so one reading cannot tell a
 	 * stalled commit from a long statement that has just begun to commit. A
 	 * server that does not answer is reported by the probe.
 	 */
-	set_hang(in, ctx, waited >= HANGS_AFTER_S && in->commits.seen_waiting,
-	    waited);
+	if (failing.us >= DUR_S(HANGS_AFTER_S).us)
+		set_hang(in, ctx, true, (long)(failing.us / DUR_S(1).us));
+	else
+		set_hang(in, ctx, waited >= HANGS_AFTER_S &&
+		    in->commits.seen_waiting, waited);
 	/*
 	 * A large transaction needs time to reach the binary log, and a single INSERT
 	 * may be computing its values. Neither justifies a failover.
 	 */
 	note_stall(in, ctx, waited > 0 && found[LARGE_COMMIT] == 0 &&
-	    (found[COMMITS] > 0 || found[INSERTS] > 1));
+	    (found[COMMITS] > 0 || found[INSERTS] > 1), failing);
 	in->commits.seen_waiting = waited > 0;
 	if ((waited > 0 || in->commits.waits_for != COMMIT_WAIT_NONE) &&
 	    mono_sub(in->commits.due, act_now(ctx)).us > LOOK_AGAIN.us)
 		in->commits.due = mono_add(act_now(ctx), LOOK_AGAIN);
 	close_spare(in, ctx);
+	/* With a long poll interval, this check takes the session after each probe. */
+	instance_watch_disk(in, ctx, is_watched(in, ctx));
 	return true;
 }
 

@@ -20,6 +20,7 @@
 #include "actors/classes.h"
 #include "actors/discovery/cluster.h"
 #include "topology/health.h"
+#include "mysql/disk_errors.h"
 
 enum {
 	ASKS_MAX = 64,	      /* people waiting for the probe under way */
@@ -121,6 +122,12 @@ struct inst {
 		bool may_be_isolated; /* commits hang, or did and it has the tag */
 		mono_t stalled_since; /* for health.stalled_for; unset: not */
 	} commits;
+
+	struct {
+		struct disk_errors errors;
+		mono_t due;	 /* of the next query */
+		uint32_t serial; /* of the unanswered query; 0: none */
+	} disk;
 
 	struct {
 		int64_t position; /* executed, at the previous probe */
@@ -273,6 +280,13 @@ void instance_watch_applier(struct inst *in, struct ctx *ctx);
 /* False if the message is not the answer to its query. */
 bool instance_on_applier(struct inst *in, const struct msg *m);
 void instance_add_worker_state(const struct inst *in, struct instance *facts);
+
+/* instance_disk.c */
+
+/* After a probe. watched: it is a source that clients write to. */
+void instance_watch_disk(struct inst *in, struct ctx *ctx, bool watched);
+/* False if the message is not the answer to its query. */
+bool instance_on_disk(struct inst *in, struct ctx *ctx, const struct msg *m);
 
 /* instance_commits.c */
 

@@ -20,6 +20,7 @@ src_actors_libactors_a_SOURCES += \
 	%D%/instance_address.c \
 	%D%/instance_applier.c \
 	%D%/instance_commits.c \
+	%D%/instance_disk.c \
 	%D%/instance_heartbeat.c \
 	%D%/instance_pace.c \
 	%D%/instance_place.c \
