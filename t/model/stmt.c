@@ -171,6 +171,7 @@ static const struct {
 	const char *prefix;
 	void (*run)(struct stmt *st);
 } asked[] = {
+	{ "DO 1", stmt_ok }, /* the heartbeat */
 	{ "SHOW VARIABLES LIKE 'maxscale%'", no_rows },
 	{ "SHOW GLOBAL VARIABLES WHERE", stmt_show_variables },
 	{ "SHOW GLOBAL STATUS WHERE", stmt_show_status },
@@ -213,7 +214,6 @@ static const struct {
 	{ "SET", any, stmt_set },
 	{ "BEGIN NOT ATOMIC DECLARE t", any, start_briefly },
 	{ "BEGIN NOT ATOMIC", any, stmt_ok }, /* ends a receiver, before STOP */
-	{ "DO 1", any, stmt_ok }, /* the heartbeat */
 	{ "DO SLEEP", any, stmt_ok }, /* a moment for a receiver to begin */
 	{ "BEGIN", any, stmt_begin },
 	{ "START TRANSACTION", any, stmt_begin },
