@@ -16,7 +16,7 @@ control_do_note_rewind(struct change *ch, const struct command_note_rewind *c)
 		return record_stale(ch, r->id);
 	code = CHANGE_PUT(ch, rewind, .key = c->key, .found = c->at,
 	    .restarted = c->restarted, .wiped = c->wiped, .kept = c->kept,
-	    .history = c->history);
+	    .history = c->history, .intact = c->intact);
 	return code != ERR_NONE ? code : record_put(ch, r);
 }
 

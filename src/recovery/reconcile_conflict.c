@@ -211,6 +211,18 @@ log_writers(
 		    "Conflict resolved: %s remains the primary",
 		    p->primary.name)
 		    ->audit_type = "cluster-conflict";
+	for (size_t i = 0; r->conflict && i < p->others; i++) {
+		const struct subject *s = &p->other[i], *ahead;
+
+		if (s->seen && control_lists(r->writers, s->name) &&
+		    (ahead = pass_find_more_complete(p, s)) != NULL)
+			pass_log(p, LOG_WARNING,
+			    "%s lacks transactions that %s has, which "
+			    "set-cluster-primary would give up. If it is a "
+			    "test copy: orchestrator-client -c split-cluster "
+			    "-i %s",
+			    s->name, ahead->name, s->name);
+	}
 	if (r->conflict || r->writers[0] == '\0')
 		return;
 	if (all_former)

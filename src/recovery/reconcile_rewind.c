@@ -60,7 +60,7 @@ store_rewind(struct pass *p, const struct subject *s, const struct rewind *r)
 		     history_is_empty(history_common(
 			 had, history_executed(s->in, p->arena), p->arena)),
 	    .kept = !all_reachable(p) || is_kept(p, s->in, r->history),
-	    .history = r->history, .owner = p->in->owner);
+	    .history = r->history, .owner = p->in->owner, .intact = r->before);
 	return true;
 }
 
@@ -177,6 +177,9 @@ is_gone_everywhere(const struct pass *p, const struct control_rewind *rewind)
 	wall_t since = { rewind->found.us - 2 * p->w->policy->poll.us };
 	bool had_more = rewind->kept || has_lost_shared_history(p, rewind);
 
+	/* A restore can start the replicas long before the primary. */
+	if (rewind->intact.us != 0 && rewind->intact.us < since.us)
+		since = rewind->intact;
 	for (size_t i = 0; i < p->others; i++) {
 		const struct control_rewind *own =
 		    rewind_of(p->c, p->other[i].key);

@@ -436,6 +436,26 @@ whole_restore(struct scene *s)
 }
 
 static void
+slow_restore(struct scene *s)
+{
+	const struct model_server *backup = backup_of(s, "x", s->a);
+
+	write_rows(s, s->a);
+	SCENE_COMMAND(s, disable_recoveries, );
+	scene_kill(s->a);
+	scene_kill(s->c);
+	scene_run(s, 3);
+	restart_from(s, s->b, backup, true);
+	scene_run(s, 20);
+	restart_from(s, s->a, backup, false);
+	scene_run(s, 3);
+	restart_from(s, s->c, backup, true);
+	scene_switch_to(s, s->a);
+	scene_run(s, 15);
+	EXPECT(s, scene_record(s)->epoch == 2 && !is_rewound(s, s->a));
+}
+
+static void
 reset_logs(struct scene *s)
 {
 	s->changes = 0;
@@ -653,6 +673,8 @@ const struct scenario history_scenarios[] = {
 	    nobody_has_more, "complete_history", REOPEN, false },
 	{ "a restore of the whole cluster starts a new history", whole_restore,
 	    "accept_history", "", false },
+	{ "also if a replica is restored long before the primary", slow_restore,
+	    "", "", false },
 	{ "a reset of the binary logs is reported, and stops no commit",
 	    reset_logs, "", "", false },
 	{ "an empty former primary rejoins only after its rebuild",
