@@ -32,6 +32,7 @@ struct health {
 	uint32_t failures;     /* in a row */
 	bool partial;	       /* the last one read something before it failed */
 	bool timed_out;	       /* one of the failures in a row was a timeout */
+	bool refused;	       /* one of them found no server listening */
 	bool commits_hang;     /* of its clients: its disk does, or is full */
 	bool disk_full;	       /* writes fail for that reason; others may commit */
 	const char *error;     /* of the last one; "" when it was good */

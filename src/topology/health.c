@@ -5,7 +5,8 @@
 #include "topology/health.h"
 
 enum {
-	FIELDS = 19,
+	FIELDS = 20,
+	FIELDS_WITH_DISK = 19,
 	FIELDS_WITH_TIMEOUT = 18,
 	FIELDS_WITH_DELAY = 17,
 	FIELDS_WITH_WAIT = 14,
@@ -35,6 +36,7 @@ health_pack(struct buf *b, const struct health *h)
 	pack_int(b, h->stalled_for.us);
 	pack_bool(b, h->timed_out);
 	pack_bool(b, h->disk_full);
+	pack_bool(b, h->refused);
 }
 
 bool
@@ -65,7 +67,8 @@ health_unpack(struct pcur *c, struct health *h)
 	h->failover_delay.us = n >= FIELDS_WITH_DELAY ? pcur_int(c) : 0;
 	h->stalled_for.us = n >= FIELDS_WITH_DELAY ? pcur_int(c) : 0;
 	h->timed_out = n >= FIELDS_WITH_TIMEOUT && pcur_bool(c);
-	h->disk_full = n >= FIELDS && pcur_bool(c);
+	h->disk_full = n >= FIELDS_WITH_DISK && pcur_bool(c);
+	h->refused = n >= FIELDS && pcur_bool(c);
 	for (; n > FIELDS; n--)
 		pcur_skip(c);
 	if (h->error == NULL)

@@ -70,6 +70,8 @@ note_failure(struct inst *in, struct ctx *ctx, const struct err *err)
 	in->health.error_code = err->code;
 	in->health.timed_out =
 	    err->code == ERR_TIMEOUT || (!first && in->health.timed_out);
+	in->health.refused =
+	    err->code == ERR_UNREACHABLE || (!first && in->health.refused);
 	if (err->code == ERR_DENIED)
 		event_count(EVENT_ACCESS_DENIED);
 	in->health.partial = in->probe->partial;

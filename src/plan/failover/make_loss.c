@@ -189,9 +189,19 @@ has_all_acknowledgements(const struct evidence *e)
 		e->gone < wanted);
 }
 
+/* It refused a connection, so its process had ended, and it no longer does. */
+static bool
+may_have_restarted(const struct evidence *e)
+{
+	const struct health *h = &e->old->health;
+
+	return h->failures > 0 && h->refused && (e->timed_out ||
+	    h->error_code != ERR_UNREACHABLE || world_hangs(e->w, e->old));
+}
+
 /*
  * Every commit has waited for a replica that was compared. A server that was
- * read-only at its last probe may have been opened with other settings.
+ * read-only at its last probe, or has restarted, may have other settings.
  */
 static bool
 kept_waiting(const struct evidence *e)
@@ -199,8 +209,9 @@ kept_waiting(const struct evidence *e)
 	const struct instance *in = e->probed;
 
 	return in->semi_sync_source_status && !in->read_only &&
-	    in->semi_sync_waits_alone &&
-	    (int64_t)in->semi_sync_source_timeout_ms > e->unseen.us / 1000;
+	    in->semi_sync_waits_alone && !may_have_restarted(e) &&
+	    (e->unseen.us < 0 ||
+		in->semi_sync_source_timeout_ms > (uint64_t)e->unseen.us / 1000);
 }
 
 /*
