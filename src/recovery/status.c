@@ -252,6 +252,27 @@ add_other_source(struct status *s, const struct status_member *member)
 		    "has transactions that the primary lacks";
 }
 
+/* MariaDB replicates without an error from a source that has no GTIDs. */
+static bool
+has_data_of_empty_primary(struct status *s, const struct instance *in)
+{
+	struct arena *a = &s->f->arena;
+	const struct instance *primary;
+	struct history has;
+
+	if (!status_is_writable(s->primary))
+		return false;
+	primary = s->primary->m->in;
+	if (instance_is_replica(primary) || primary->wsrep_on ||
+	    !key_eq(in->source_key, primary->key) ||
+	    !history_is_empty(history_executed(primary, a)))
+		return false;
+	has = history_without_origin(
+	    history_executed(in, a), server_identity(in, a), a);
+	return history_lacks(history_executed(primary, a),
+	    history_without_origin(has, server_identity(primary, a), a));
+}
+
 /* The forecast has checked the servers in the topology of the primary. */
 static void
 check_replica(struct status *s, const struct status_member *member)
@@ -265,6 +286,13 @@ check_replica(struct status *s, const struct status_member *member)
 		return;
 	else if (strcmp(in->cluster_name, s->c.root->in->cluster_name) != 0)
 		add_other_source(s, member);
+	else if (member->reachable && has_data_of_empty_primary(s, in))
+		status_add(s, CONCERN_DIVERGED, member->key,
+		    "Check whether the primary has lost its data. If so, run "
+		    "reset-replica on the most advanced replica, and choose it "
+		    "with set-cluster-primary",
+		    "has transactions of another server, but the primary has "
+		    "no transactions");
 	else if (member->reachable &&
 		 in->lag_seconds.v > (int64_t)in->sql_delay &&
 		 note_lags(
