@@ -18,6 +18,8 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/forced-failover-after-failed-attempt.actions \
 	%D%/lists/set-writeable-and-recovery.actions \
 	%D%/lists/wiped-primary-and-dead-replica.actions \
+	%D%/lists/semi-sync-lost-in-restart.actions \
+	%D%/lists/replicas-of-empty-primary.actions \
 	%D%/lists/hang-after-power-loss.actions \
 	%D%/lists/loss-beside-manual-cutover.actions \
 	%D%/lists/boot-between-polls.actions \

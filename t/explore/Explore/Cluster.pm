@@ -185,6 +185,7 @@ sub observe_record {
 	$self->{records} = $records;
 	my $record = (first { $self->name_of_key($_->{Primary}) eq $self->{production} } @{$records})
 	    // (first { $previous && $_->{ClusterId} == $previous->{ClusterId} } @{$records})
+	    // (first { $self->has_member($_, $self->{production}) } @{$records})    # after a merge
 	    // return;
 	$self->{record} = $record;
 	my $primary = $self->name_of_key($record->{Primary});
@@ -260,10 +261,14 @@ sub is_writer_of_other_cluster {
 	    map { ($_->{Primary}, @{ $_->{OtherWriters} }) } grep { $_ != $self->{record} } @{ $self->{records} };
 }
 
+sub has_member {
+	my ($self, $record, $name) = @_;
+	return any { $self->name_of_key($_->{Key}) eq $name } @{ $record->{Members} };
+}
+
 sub is_in_other_cluster {
 	my ($self, $name) = @_;
-	return any { $self->name_of_key($_->{Key}) eq $name }
-	    map { @{ $_->{Members} } } grep { $_ != $self->{record} } @{ $self->{records} };
+	return any { $_ != $self->{record} && $self->has_member($_, $name) } @{ $self->{records} };
 }
 
 sub replicas_of {

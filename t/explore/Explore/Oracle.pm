@@ -502,8 +502,10 @@ sub on_routing {
 	# Loss describes the successor as it was promoted.
 	return if delete $self->{replaced_since_opening}{$name};
 	my ($tenure) = grep { $_->{Epoch} == $c->{record}{Epoch} } @{ $c->{record}{Tenures} };
-	my @lost = grep { $self->{required}{$_} || !$self->{unseen_commits}{$production} }
-	    $self->missing_rows($name);
+	# A failover can begin and end between two observations.
+	my $unobserved = $self->{unseen_commits}{$production}
+	    || $self->age($self->{booted}{$production} // $NEVER) < $POLL / 2;
+	my @lost = grep { $self->{required}{$_} || !$unobserved } $self->missing_rows($name);
 	$self->{loss} = { recovery => $tenure->{RecoveryId}, rows => scalar @lost, time => $c->now,
 	    server => $production }
 	    if @lost && $tenure && $tenure->{RecoveryId} && !($self->{forgotten} // {})->{$production};
