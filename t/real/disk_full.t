@@ -58,6 +58,8 @@ Disk::quietly('dd if=/dev/zero bs=4k', 'of=' . $disk->dir . '/filler');
 
 ok(write_until('the report', \&is_reported, $INSERT, 'UPDATE trial.counter SET n = n + 1'),
     'the status reports failing writes, although others commit');
+like($d->get('/api/graceful-master-takeover-auto/' . $t->addr('a'))->{Message}, qr/has a full disk/,
+    'a switchover, which would hang, is refused');
 my $last_commit = time;
 $t->sql('a', 'UPDATE trial.counter SET n = 0');
 ok(write_until('a failover', sub { !$t->sql('b', 'SELECT @@read_only') }, $INSERT),

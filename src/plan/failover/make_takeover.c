@@ -111,6 +111,11 @@ check_primary(struct takeover *k)
 	if (k->old->in->read_only)
 		return NO(k, "%s is read-only, and a switchover requires a "
 		    "writable primary", name(k, k->old));
+	/* A new channel waits for space for its relay log, and blocks all probes. */
+	if (k->old->health.disk_full && !k->m->r->force)
+		return NO(k, "%s has a full disk, and would hang when it creates a "
+		    "relay log. Free disk space, and repeat the switchover",
+		    name(k, k->old));
 	return k->twin == NULL ? ERR_NONE : check_twin(k);
 }
 
