@@ -28,7 +28,8 @@ sub text { return "(document.querySelector('$_[0]')?.innerText ?? '')" }
 
 Topology::wait_for('the servers', sub { @{ $d->get('/api/all-instances') } == 7 });
 $browser->open($d->url . "/web/cluster/$primary");
-shows('document.querySelectorAll(".status > .good").length === 4', 'a healthy cluster has four times yes');
+shows('document.querySelectorAll(".status > .good").length === 3 && ' . text('.status > .off') . '.includes("Asynchronous")',
+    'a healthy cluster has no obstacle, and is named as asynchronous');
 
 $browser->click('.bar > button');
 shows('document.querySelector("dialog details:not([open]) .steps li")', 'the steps of a switchover are collapsed');
