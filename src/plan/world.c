@@ -137,6 +137,7 @@ read_since(const struct member *was, const struct member *read,
 	m = arena_alloc(a, sizeof *m);
 	*m = *read;
 	m->in = in;
+	m->health.rewind = was->health.rewind;
 	m->health.error = arena_strdup(a,
 	    m->health.error != NULL ? m->health.error : "");
 	return m;
