@@ -580,6 +580,7 @@ sub on_observation {
 	    if $self->has_lasted(writers => (grep { $self->is_steady($_) } @writers) > 1, $REPORT) && !$self->reports_emergency;
 	my $holder = $self->{rewound}{$production} && $c->is_writable($production)
 	    && $self->holder_of($self->missing_rows($production));
+	$holder = 0 if $holder && $c->is_in_other_cluster($holder);
 	$self->violate('no-stale-primary/unreported',
 	    "$production lacks rows that $holder has, and the API reports no problem")
 	    if $self->has_lasted(stale => $holder, $REPORT) && !$self->reports_problem;
