@@ -379,7 +379,8 @@ rule_track_rebuild(struct pass *p, const struct subject *s)
 			       .kind != HISTORY_WITHOUT_GTID &&
 		       history_is_empty(history_executed(s->in, p->arena)) &&
 		       store_rewind(p, s, s->m->health.rewind);
-	if (!p->primary.seen || !is_rebuilt(p, s, rewind))
+	if (!p->primary.seen || rewind_of(p->c, p->primary.key) != NULL ||
+	    !is_rebuilt(p, s, rewind))
 		return false;
 	PASS_COMMAND(p, end_rewind, .key = s->key, .owner = p->in->owner);
 	return true;

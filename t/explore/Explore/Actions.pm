@@ -382,6 +382,7 @@ sub follow_advice {
 	$c->notify(on_request => 'lossy');
 	return $c->notify(on_advice => $c->named($command), $c->named("refused: $output" =~ s/\s+/ /gr))
 	    if !$ok;
+	$c->notify(on_withdrawal => $1) if $c->named($command) =~ /^-c split-cluster -i (\w+)/;
 	return if $c->eventually(sub { $c->is_writable($c->production) }, $CATCH_UP)
 	    || $command ne (advice($c) // q{});
 	return $c->notify(on_advice => $c->named($command), 'no progress');
