@@ -64,7 +64,10 @@ store_rewind(struct pass *p, const struct subject *s, const struct rewind *r)
 	return true;
 }
 
-/* Whether a server that was not a member before "since" replicates from s. */
+/*
+ * Whether a server of another cluster replicates from s: it was not a member
+ * before "since", and has none of this cluster's transactions.
+ */
 static bool
 has_outside_replica(const struct pass *p, const struct subject *s, wall_t since)
 {
@@ -72,7 +75,8 @@ has_outside_replica(const struct pass *p, const struct subject *s, wall_t since)
 		const struct subject *r = pass_find(p, s->in->replicas.at[i]);
 
 		if (r != NULL && r->row->role == ROLE_REPLICA &&
-		    r->row->since.us > since.us && instance_is_running(r->in))
+		    r->row->since.us > since.us && instance_is_running(r->in) &&
+		    subject_is_stranger(p, r))
 			return true;
 	}
 	return false;
@@ -236,16 +240,21 @@ has_successor(const struct pass *p, const struct control_rewind *rewind)
 	return false;
 }
 
-/* Whether a replica was made a writable root, and has more than the primary. */
+/*
+ * Whether a replica was made a writable root, and has more than the primary. A
+ * wiped primary has no better claim than a released server.
+ */
 static bool
-has_rival(const struct pass *p)
+has_rival(const struct pass *p, const struct control_rewind *rewind)
 {
 	struct history has = history_executed(p->primary.in, p->arena);
 
 	for (size_t i = 0; i < p->others; i++) {
 		const struct subject *s = &p->other[i];
 
-		if (s->seen && s->row->role == ROLE_REPLICA &&
+		if (s->seen &&
+		    (s->row->role == ROLE_REPLICA ||
+			(rewind != NULL && rewind->wiped)) &&
 		    is_writable_root(s->in) &&
 		    history_lacks(has, history_committed(s->in, p->arena)))
 			return true;
@@ -266,7 +275,7 @@ rule_accept_history(struct pass *p)
 	r.identity = server_identity(s->in, p->arena);
 	if (p->record->identity[0] == '\0' && r.identity[0] != '\0')
 		return pass_update_cluster(p, &r, p->tenure);
-	if (s->in->read_only || has_rival(p) ||
+	if (s->in->read_only || has_rival(p, rewind) ||
 	    (rewind == NULL &&
 		(p->undecided || strcmp(r.identity, p->record->identity) == 0)))
 		return false;

@@ -83,10 +83,13 @@ way_to(struct orphans *o, const struct member *r, const struct member *to)
 /* ---- is it to run there ---- */
 
 /* An earlier recovery of its source did not get to its end: it begins with
- * stopping all who replicate from that. */
+ * stopping all who replicate from that.  Not if that source has been in service since. */
 static bool
 was_stopped_by_us(const struct making *m, const struct instance *in)
 {
+	const struct member *source = world_find(m->w, in->source_key);
+	wall_t served = source != NULL && !source->in->read_only ?
+	    source->health.last_seen : (wall_t){ 0 };
 	const struct control_recovery *r;
 	struct control_iter it;
 
@@ -94,7 +97,7 @@ was_stopped_by_us(const struct making *m, const struct instance *in)
 		return false;
 	for (control_each(m->w->control, CONTROL_recovery, &it);
 	     (r = control_next(&it)) != NULL;)
-		if (r->ended.us != 0 && key_eq(r->failed, in->source_key))
+		if (r->ended.us > served.us && key_eq(r->failed, in->source_key))
 			return true;
 	return false;
 }
