@@ -149,9 +149,9 @@ rule_follow_new_root(struct pass *p, const struct subject *s)
 	if (!s->seen || other == NULL || other == p->record ||
 	    !is_single_server(p->c, other) || !pass_confirmed(p))
 		return false;
-	restored = p->primary.row != NULL && !top->in->wsrep_on &&
-		   is_out_of_service(p) && s->row->role == ROLE_REPLICA &&
-		   world_is_fresh(p->w, top) &&
+	restored = p->primary.row != NULL && other->id > p->record->id &&
+		   !top->in->wsrep_on && is_out_of_service(p) &&
+		   s->row->role == ROLE_REPLICA && world_is_fresh(p->w, top) &&
 		   !subject_is_stranger(p, &(struct subject){ .in = top->in });
 	PASS_COMMAND(p, join_cluster,
 	    .cluster = restored ? p->record->id : other->id,

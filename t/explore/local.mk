@@ -74,6 +74,7 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/wiped-former-primary.actions \
 	%D%/lists/unapplied-by-position.actions \
 	%D%/lists/rediscovered-replica.actions \
+	%D%/lists/discarded-relay-log.actions \
 	%D%/lists/wiped-after-adoption.actions
 dist_check_SCRIPTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/real.t %D%/sim.t
 TESTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/real.t %D%/sim.t

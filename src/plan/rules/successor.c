@@ -249,7 +249,10 @@ errant_of(const struct choosing *c, const struct instance *in)
 	    arena_strdup(c->a, row->detail) : errant;
 }
 
-/* Whether a replica without errant transactions was receiving until the failure. */
+/*
+ * Whether a replica without errant transactions was receiving until the failure, and
+ * still has what the last probe of the primary showed.
+ */
 static bool
 any_current(const struct choosing *c)
 {
@@ -258,7 +261,11 @@ any_current(const struct choosing *c)
 		const struct control_cluster_member *row = record_member(
 		    c->s->w->control, in->key);
 
-		if ((row == NULL || row->receiving) && errant_of(c, in)[0] == '\0')
+		if (relay_log_is_stranded(in))
+			in = relay_log_discarded(in, c->a);
+		if ((row == NULL || row->receiving) && errant_of(c, in)[0] == '\0' &&
+		    (!reach_is_applied(in) || !history_lacks(history_received(in, c->a),
+			history_committed(c->s->old->in, c->a))))
 			return true;
 	}
 	return false;
