@@ -74,11 +74,11 @@ has_outlived_record(const struct pass *p, const struct subject *s)
 	struct history own = history_of_origin(
 	    history_executed(s->in, a), p->record->identity, a);
 
-	if (p->in->memory->verified || !p->primary.in->read_only ||
-	    rewind_of(p->c, p->primary.key) != NULL)
+	if (p->in->memory->verified || rewind_of(p->c, p->primary.key) != NULL)
 		return false;
 	return history_is_empty(history_executed(p->primary.in, a)) ||
-	       (!history_is_empty(own) && has_more_than_primary(p, s));
+	       (p->primary.in->read_only && !history_is_empty(own) &&
+		   has_more_than_primary(p, s));
 }
 
 bool

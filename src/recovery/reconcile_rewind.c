@@ -276,6 +276,8 @@ rule_accept_history(struct pass *p)
 	if (p->record->identity[0] == '\0' && r.identity[0] != '\0')
 		return pass_update_cluster(p, &r, p->tenure);
 	if (s->in->read_only || has_rival(p, rewind) ||
+	    (pass_find(p, s->in->source_key) != NULL &&
+		!s->in->is_co_primary) ||
 	    (rewind == NULL &&
 		(p->undecided || strcmp(r.identity, p->record->identity) == 0)))
 		return false;

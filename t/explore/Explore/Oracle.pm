@@ -223,6 +223,8 @@ sub on_restore {
 	my ($self) = @_;
 	my $c = $self->{c};
 	$self->{rewound}{ $c->production } = 1 if $self->{replaced_since_backup}{ $c->production };
+	# Only the other servers then show what a restored production server has lost.
+	$_ &&= !$self->{rewound}{ $c->production } for values %{ $self->{required} };
 	$self->{decision} = { time => $c->now };
 	$self->on_unnoticed_reset($_) for keys %{ $self->{reset} };
 	return;
