@@ -13,6 +13,8 @@
 
 /* Ends the walk through a replication ring. */
 enum { HOPS_MAX = 16 };
+/* A replica that has not answered by then keeps no primary out of service. */
+#define FIRST_PROBES DUR_S(3)
 
 static struct route_verdict
 refuse(const char *reason)
@@ -63,6 +65,42 @@ routing_check_writer(const struct control *c,
 	    server->in->read_only)
 		return refuse("has restarted without committed transactions");
 	return admit("is the primary");
+}
+
+struct route_verdict
+routing_check_restarted(const struct reader_case *c)
+{
+	const struct control_cluster_member *row;
+	struct route_verdict v = admit("is the primary");
+	struct control_iter it;
+
+	if (c->primary == NULL || c->record->progress != PROGRESS_STABLE ||
+	    !server_restarted(
+		c->primary, record_tenure(c->control, c->record)->booted))
+		return v;
+	for (record_members(c->control, c->record->id, &it);
+	     (row = control_next(&it)) != NULL;) {
+		const struct member *m = c->find(c->find_arg, row->key);
+
+		if (row->role != ROLE_REPLICA || m == NULL)
+			continue;
+		if (m->health.last_checked.us < c->started.us) {
+			if (wall_sub(c->now, c->started).us < FIRST_PROBES.us)
+				v = (struct route_verdict){ .answer =
+								ROUTE_UNKNOWN,
+					.reason =
+					    "has restarted, and its replicas "
+					    "have not been probed yet" };
+		} else if (note_is_valid(&m->health) && !m->in->read_only &&
+			   row->source[0] != '\0' &&
+			   !key_valid(m->in->source_key) &&
+			   !instance_is_group_member(m->in) &&
+			   !m->in->wsrep_on) {
+			return refuse("has restarted, and a replica may have "
+				      "replaced it");
+		}
+	}
+	return v;
 }
 
 /* A hung server counts before its probe has timed out. */

@@ -3,8 +3,8 @@
  * Which servers of a cluster may receive client connections. Pure.
  *
  * The writer follows from the cluster record alone, so that neither a failed
- * probe nor a restart of the daemon takes it out of service. The exception is
- * a read-only primary that has restarted without its transactions.
+ * probe nor a restart of the daemon takes it out of service. The exceptions
+ * concern a primary that has restarted.
  */
 #ifndef ORC_ANALYSIS_ROUTING_H
 #define ORC_ANALYSIS_ROUTING_H
@@ -41,6 +41,12 @@ routing_writer(const struct control *c, const struct control_cluster_record *r);
 struct route_verdict routing_check_writer(const struct control *c,
     const struct control_cluster_record *r, struct key key,
     const struct member *server /* NULL: not in the inventory */);
+/*
+ * A further condition for the writer. After a restart it may be a former
+ * primary whose successor has not been adopted yet. That doubt ends when the
+ * reconciler stores its start time. c->find must not be NULL.
+ */
+struct route_verdict routing_check_restarted(const struct reader_case *c);
 struct route_verdict routing_check_reader(const struct reader_case *c);
 
 #endif

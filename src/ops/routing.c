@@ -17,6 +17,8 @@
 #include "ops/routing.h"
 
 enum { LAG_DIGITS_MAX = 9 };
+/* For this long after the start, a writer check waits for the first probe. */
+#define STARTING DUR_S(3)
 
 bool
 routing_lag_arg(struct op_call *c, struct key primary, dur_t *lag)
@@ -84,16 +86,56 @@ check_reader(struct op_call *c, const struct control_cluster_record *r,
 	return v;
 }
 
-void
-op_run_check_writer(struct op_call *c)
+static void
+reply_writer(
+    struct op_call *c, const struct control_cluster_record *r, struct key key)
+{
+	const struct member *server = find_member(c, key);
+	struct route_verdict v =
+	    routing_check_writer(view_control(c), r, key, server);
+
+	if (v.answer == ROUTE_YES)
+		v = routing_check_restarted(
+		    &(struct reader_case){ .control = view_control(c),
+			.record = r,
+			.primary = server,
+			.now = view_now(c),
+			.started = op_app(c)->started,
+			.find = find_member,
+			.find_arg = c });
+	reply_verdict(c, r, key, v);
+}
+
+static void
+on_writer_probed(struct op_call *c, const struct msg *m)
 {
 	const struct control_cluster_record *r = routing_checked_cluster(c);
 	struct key key;
 
+	(void)m;
 	if (r != NULL && view_key_arg(c, "host", "port", &key))
-		reply_verdict(c, r, key,
-		    routing_check_writer(
-			view_control(c), r, key, find_member(c, key)));
+		reply_writer(c, r, key);
+}
+
+void
+op_run_check_writer(struct op_call *c)
+{
+	const struct control_cluster_record *r = routing_checked_cluster(c);
+	const wall_t started = op_app(c)->started;
+	const struct member *m;
+	struct key key;
+
+	if (r == NULL || !view_key_arg(c, "host", "port", &key))
+		return;
+	/* Only a probe shows whether it has restarted while no daemon ran. */
+	if (op_app(c)->probe && key_eq(key, r->primary) &&
+	    wall_sub(view_now(c), started).us < STARTING.us &&
+	    (m = find_member(c, key)) != NULL &&
+	    m->health.last_checked.us < started.us)
+		op_ask(c, op_app(c)->directory, server_probe, OP_PROBE_LIMIT,
+		    on_writer_probed, .host = key.host, .port = key.port);
+	else
+		reply_writer(c, r, key);
 }
 
 void

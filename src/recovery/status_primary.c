@@ -720,6 +720,24 @@ split_command(struct status *s, const struct status_member *writer)
 }
 
 /*
+ * Whether an operator seems to have chosen the other writer although that gives
+ * up transactions, by closing the primary or by moving its replicas.
+ */
+static bool
+was_superseded(struct status *s, const struct status_member *writer)
+{
+	const struct member *p = s->primary->m;
+
+	if (writer_lacks(s, writer).count == 0)
+		return false;
+	if (p->in->read_only &&
+	    !server_restarted(
+		p, record_tenure(s->c.world->control, s->c.record)->booted))
+		return true;
+	return p->in->replicas.n == 0 && writer->m->in->replicas.n > 0;
+}
+
+/*
  * A reachable primary keeps its role if it is writable or has more, and so does
  * an unreachable one whose replicas can replace it. Otherwise the other writer
  * is the better primary.
@@ -738,6 +756,8 @@ resolve_writers(struct status *s, const struct status_member *writer)
 		return writer->role == ROLE_RELEASED
 			   ? split_command(s, writer)
 			   : read_only_command(s, writer);
+	if (p->reachable && writer->reachable && was_superseded(s, writer))
+		return "";
 	if (p->reachable && !instance_is_replica(p->m->in) &&
 	    rewind_of(s->c.world->control, p->key) == NULL &&
 	    (status_is_writable(p) || writer_lacks(s, writer).count > 0))

@@ -344,6 +344,20 @@ scenario 'snapshot-rejoin: a snapshot of the primary does not apply its transact
 	is($c->lacks('a'), 0, 'after which the server replicates');
 };
 
+scenario 'stale-writer: check-writer does not name a primary that was replaced while no daemon ran', [], sub {
+	my ($c) = @_;
+	my $path = "check-writer/id:$c->{record}{ClusterId}";
+	drain($c, qw(b c));
+	$c->run('polls 4; stop-daemon; kill a; manual-failover; start a; start-daemon');
+	my $admitted = 0;
+	$c->await('the adoption', sub {
+		$admitted++ if ($c->api("$path/{a}"))[0];
+		return $c->recorded_primary ne 'a';
+	});
+	is($admitted, 0, 'the former primary is never the writer');
+	ok(($c->api("$path/{" . $c->production . '}'))[0], 'the promoted server is');
+};
+
 scenario 'second-hang: a hang after a failback does not wait for the pause between reconnect checks', [], sub {
 	my ($c) = @_;
 	drain($c, qw(b c));
