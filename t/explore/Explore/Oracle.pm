@@ -129,7 +129,8 @@ sub on_silence_end {
 sub on_log_reset {
 	my ($self, $name) = @_;
 	$self->{reset}{$name} = $self->{unnoticed_reset}{$name} = $self->{c}->now;
-	$self->on_unnoticed_reset($name) if $self->age($self->{c}{host_changed}{$name} // $NEVER) < $NOTICE;
+	my $watched_until = $self->{c}{daemon_runs} ? $self->{c}->now : $self->{daemon_ended};
+	$self->on_unnoticed_reset($name) if $watched_until - ($self->{c}{host_changed}{$name} // $NEVER) < $NOTICE;
 	return $name eq $self->{c}->production || $self->on_withdrawal($name);
 }
 
@@ -299,6 +300,7 @@ sub on_daemon_end {
 	my ($self) = @_;
 	my $c = $self->{c};
 	my $production = $c->production;
+	$self->{daemon_ended} = $c->now;
 	$self->{interrupted} = !$c->is_up($production)
 	    || $self->age($self->{disturbed}{$production}) < $NOTICE;
 	$self->{restart} = 1 if $self->is_healthy && !$self->{forgotten}
