@@ -29,6 +29,7 @@ src_topology_libtopology_a_SOURCES += \
 	%D%/legacy.h \
 	%D%/level1_compat.c \
 	%D%/level1_compat.h \
+	%D%/loss.h \
 	%D%/owner.c \
 	%D%/owner.h \
 	%D%/record.c \

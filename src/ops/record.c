@@ -8,6 +8,7 @@
 
 #include <string.h>
 
+#include "control/loss.h"
 #include "control/recovery_kind.h"
 
 #include "analysis/analysis_list.h"
@@ -256,12 +257,17 @@ errors_json(struct op_call *c, struct json *w, const char *errors, bool direct)
 static void
 loss_json(struct json *w, const struct control_recovery *r)
 {
+	const char *list = loss_list(r);
+	struct buf why = { 0 };
+
 	json_key(w, "Loss");
-	if (r->loss_known)
-		json_str(w, r->loss);
+	if (list != NULL)
+		json_str(w, list);
 	else
 		json_nil(w);
-	json_kstr(w, "LossUnknown", r->loss_known ? "" : r->loss);
+	loss_reason(r, &why);
+	json_kstr(w, "LossUnknown", buf_text(&why));
+	buf_fini(&why);
 }
 
 /* A promotion by an earlier release, or in a mixed raft group, has no row. */

@@ -186,7 +186,8 @@ struct plan {
 	size_t losts;
 	/* What the failed server is known to have had and the successor lacks, in
 	 * words: a GTID set or coordinates.  "": nothing is known to be lost;
-	 * NULL: that cannot be told, and loss_why says why. */
+	 * NULL: that cannot be told, and loss_why says why.  With both, loss is a
+	 * lower bound. */
 	const char *loss;
 	const char *loss_why;
 	/* Index of the promotion: when that step has begun nothing is undone any

@@ -328,7 +328,10 @@ plan_words(const struct plan *p, struct buf *out)
 	for (size_t i = 0; i < p->losts; i++)
 		text_line(out, "lost replica: %s: %s",
 		    key_text(p->lost[i].key, name), p->lost[i].why);
-	if (p->loss != NULL)
+	if (p->loss != NULL && p->loss_why[0] != '\0')
+		text_line(out, "lost transactions: at least %s; %s", p->loss,
+		    p->loss_why);
+	else if (p->loss != NULL)
 		text_line(out, "lost transactions: %s",
 		    p->loss[0] != '\0' ? p->loss : "none known");
 	else if (p->loss_why[0] != '\0')
@@ -423,7 +426,7 @@ words_json_recovery(const struct plan *p, struct json *w)
 		json_str(w, p->loss);
 	else
 		json_nil(w);
-	json_kstr(w, "LossUnknown", p->loss != NULL ? "" : p->loss_why);
+	json_kstr(w, "LossUnknown", p->loss_why);
 }
 
 void

@@ -220,6 +220,7 @@ scenario 'known-loss: a replica that stopped receiving is not promoted automatic
 	is($c->writable, q{}, 'b is not promoted');
 	$c->run('force-failover; await-failover') if !$c->writable;
 	ok($c->promotion_of('b')->{Loss}, 'a forced failover lists the loss');
+	like($c->promotion_of('b')->{LossUnknown}, qr/may have committed/, 'as a lower bound');
 };
 
 scenario 'reset-logs: reused GTIDs do not hide a loss', [], sub {

@@ -11,6 +11,7 @@
 #include "actors/state/control.h"
 #include "base/mem.h"
 #include "topology/position/gtid.h"
+#include "control/loss.h"
 #include "control/recovery_kind.h"
 
 static const char *
@@ -228,8 +229,8 @@ told_check_loss(const struct told *t, struct stage *st,
 	struct loss l;
 	uint64_t n = 0;
 
-	if (r != NULL && r->loss_known) {
-		if (read_loss(&l, r->loss, old->mariadb))
+	if (r != NULL && loss_list(r) != NULL) {
+		if (read_loss(&l, loss_list(r), old->mariadb))
 			n = compare(t, &l, old, now, why);
 		else
 			buf_printf(why, "who can read that loss? \"%s\"\n",

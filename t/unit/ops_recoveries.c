@@ -130,6 +130,11 @@ test_audit(void)
 	    "\"At\":\"2026-11-23T12:00:02Z\"}]", "its steps");
 	is_str(world_get(&w, "/api/audit-recovery-steps/x"), "[]",
 	    "of no recovery");
+	WORLD_DO(&w, amend_recovery, .at = AT(5), .uid = "2:bb",
+	    .token = "00ff", .loss = "db9 hung\nuuid:8");
+	ok(strstr(get("/api/audit-recovery/uid/2:bb"),
+	    "\"Loss\":\"uuid:8\",\"LossUnknown\":\"db9 hung\"") != NULL,
+	    "a lower bound has a list and a reason");
 }
 
 static void

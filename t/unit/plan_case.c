@@ -187,7 +187,9 @@ write_plan(struct scene *c, const struct plan *p, struct buf *b)
 	for (size_t i = 0; i < p->losts; i++)
 		buf_printf(b, "lost: %s: %s\n", p->lost[i].key.host,
 		    p->lost[i].why);
-	if (p->loss != NULL || p->loss_why[0] != '\0')
+	if (p->loss != NULL && p->loss_why[0] != '\0')
+		buf_printf(b, "loss: at least %s; %s\n", p->loss, p->loss_why);
+	else if (p->loss != NULL || p->loss_why[0] != '\0')
 		buf_printf(b, "loss: %s\n", p->loss == NULL ? p->loss_why :
 		    p->loss[0] != '\0' ? p->loss : "none known");
 	if (p->no_return != PLAN_NOBODY)

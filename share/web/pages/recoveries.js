@@ -159,6 +159,9 @@ function loss(r) {
 	if (r.Loss === "")
 		return el("div", { class: "note good" },
 			"No transaction is known to be lost.");
+	if (r.Loss && r.LossUnknown)
+		return el("div", { class: "note bad" }, "Lost transactions: at least ",
+			el("b", null, r.Loss), `. More may be lost: ${r.LossUnknown}`);
 	return el("div", { class: "note bad" },
 		r.Loss === null ? `Data loss is unknown${
 							  r.LossUnknown && `: ${r.LossUnknown}`}` :

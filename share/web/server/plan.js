@@ -36,7 +36,8 @@ export function planBody(plan) {
 		plan.Loss ?
 			el("p", { class: "note bad" },
 				`Transactions that would be ${
-					rebuilds ? "removed from the server" : "lost"}: ${plan.Loss}${
+					rebuilds ? "removed from the server" : "lost"}: ${
+					plan.LossUnknown ? `at least ${plan.Loss}. More may be lost: ${plan.LossUnknown}` : plan.Loss}${
 					rebuilds && plan.Loss.includes(" to ") ?
 						". A MariaDB range can be wider than the transactions in it; the rebuild counts them." : ""}`) :
 			plan.LossUnknown &&

@@ -8,6 +8,7 @@
 
 #include "actors/operation/mover_state.h"
 #include "base/mem.h"
+#include "control/loss.h"
 
 void
 mover_list_lost(const struct plan *p, struct buf *b)
@@ -77,7 +78,8 @@ mover_news(struct mover *mv, struct ctx *ctx)
 	bool promoted = is_promoted(mv);
 	struct key key = promoted ? p->chosen : KEY_NONE;
 	const struct member *m = promoted ? facts_of(mv, key) : NULL;
-	struct buf lines = { 0 }, lost = { 0 }, took = { 0 };
+	struct buf lines = { 0 }, lost = { 0 }, took = { 0 }, loss = { 0 };
+	bool loss_known;
 	char at[COORD_TEXT_MAX] = "";
 
 	if (addr_is_none(mv->news) || mv->news_turns == run_turns(mv->run))
@@ -90,15 +92,16 @@ mover_news(struct mover *mv, struct ctx *ctx)
 		    &p->own, at);
 	mover_list_lost(p, &lost);
 	list_takers(mv, &took);
+	loss_known = loss_encode(&loss, p->loss, p->loss_why);
 	if (run_news(mv->run, &lines) > 0 || promoted ||
 	    p->losts != mv->losts)
 		act_send(ctx, mv->news, move_news, .lines = buf_text(&lines),
 		    .host = key.host, .port = key.port, .at = at, .acks = acks_of(m),
 		    .lost = buf_text(&lost), .took = buf_text(&took),
-		    .loss_known = p->loss != NULL,
-		    .loss = p->loss != NULL ? p->loss : p->loss_why);
+		    .loss_known = loss_known, .loss = buf_text(&loss));
 	mv->losts = p->losts;
 	buf_fini(&lines);
 	buf_fini(&lost);
 	buf_fini(&took);
+	buf_fini(&loss);
 }

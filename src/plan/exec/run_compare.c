@@ -25,6 +25,7 @@ run_compared(struct lane *l, const struct surplus *s)
 	struct surplus found = *s;
 
 	p->loss = arena_strdup(&p->arena, s->text);
+	p->loss_why = "";
 	l->run->result[l->track].count = s->count;
 	found.or_none |= (step->number & COMPARE_AT_MOST) != 0;
 	if (s->count > 0) {

@@ -497,8 +497,8 @@ check_was_receiving(const struct failover *f, const struct succession *s,
 		return ERR_NONE;
 	gap = history_narrow_gap(gap, f->old->in, best, a);
 	return err_set(m->err, ERR_INVALID, "no eligible replica was receiving "
-	    "from %s, and %s lacks %llu of its transactions (%.100s). Start the "
-	    "primary or repair replication, or accept the loss with "
+	    "from %s, and %s lacks at least %llu of its transactions (%.100s). "
+	    "Start the primary or repair replication, or accept the loss with "
 	    "force-master-failover (FailoverMayLoseAcknowledged)",
 	    make_name(m, f->old->in->key), make_name(m, best->key),
 	    (unsigned long long)gap.count, gap.text);

@@ -2,7 +2,8 @@
 /*
  * The transactions that a failed primary is known to have had and its successor
  * lacks, from its last probe and from what its replicas have received. "None" is
- * reported only with one of the proofs below; otherwise the loss is unknown.
+ * reported only with one of the proofs below; otherwise the loss is unknown, and a
+ * list of transactions is a lower bound.
  */
 #include "config.h"
 
@@ -274,6 +275,7 @@ make_loss(struct making *m, const struct member *old,
 	l.replica = arena_alloc(&p->arena, (m->w->n + 1) * sizeof *l.replica);
 	l.n = world_replicas(m->w, old->in->key, true, l.replica);
 	p->loss = NULL;
+	p->loss_why = "";
 	if (old->health.last_seen.us == 0) {
 		p->loss_why = plan_text(p, "orchestrator has never connected to %s",
 		    name);
@@ -286,12 +288,11 @@ make_loss(struct making *m, const struct member *old,
 		return false;
 	}
 	p->loss = by_gtid(&l);
-	if (p->loss == NULL)
+	if (p->loss == NULL) {
 		p->loss_why = plan_text(p, "the position of %s in the binary log "
 		    "of %s is unknown", make_name(m, successor->in->key), name);
-	if (p->loss == NULL || p->loss[0] != '\0')
 		return false;
-	p->loss = NULL;
+	}
 	/* A filtered transaction advances the position like an applied one. */
 	if (preflight_was_filtered(m->w, successor))
 		p->loss_why = plan_text(p, "%s %s replication filters, and may "
@@ -299,7 +300,9 @@ make_loss(struct making *m, const struct member *old,
 		    successor->in->has_filters ? "has" : "had");
 	else if ((why = why_unproven(m, old->in->key)) != NULL)
 		p->loss_why = plan_text(p, "%s %s", name, why);
-	else
-		p->loss = "";
+	if (p->loss[0] != '\0')
+		return false;
+	if (p->loss_why[0] != '\0')
+		p->loss = NULL;
 	return true;
 }

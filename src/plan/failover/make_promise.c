@@ -462,10 +462,12 @@ promise_check_loss(const struct failover *f, const struct member *t)
 		    promise_may_have_acknowledged(f, r) && !promise_excludes(f, r))
 			return err_set(m->err, ERR_INVALID,
 			    "%s may have acknowledged transactions that %s "
-			    "lacks, and cannot pass them on: %.200s. To accept "
+			    "lacks, and cannot pass them on: %s%.200s. To accept "
 			    "the loss, run force-master-failover "
 			    "(FailoverMayLoseAcknowledged)",
 			    make_name(m, r->in->key), make_name(m, t->in->key),
+			    m->p->loss != NULL && m->p->loss_why[0] != '\0' ?
+				"at least " : "",
 			    m->p->loss != NULL ? m->p->loss : m->p->loss_why);
 	}
 	return ERR_NONE;

@@ -757,7 +757,7 @@ hand_over(struct takeover *k, struct coord own)
 			.server = make_server(m, k->t), .to = PLAN_NOBODY,
 			.limit = MAKE_HASTE, .number = 1,
 			.why = "it must not reconnect to the former primary" });
-	m->p->loss = "";
+	m->p->loss = m->p->loss_why = "";
 	m->p->stage = 2;
 }
 
