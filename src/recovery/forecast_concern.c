@@ -10,6 +10,7 @@
 #include "recovery/forecast.h"
 #include "analysis/note.h"
 #include "analysis/primary_alert.h"
+#include "control/record.h"
 #include "plan/rules/applier_lock.h"
 #include "plan/rules/preflight.h"
 #include "plan/rules/semi.h"
@@ -237,13 +238,60 @@ look_primary(struct view *v)
 		    left > 0 ? left - 1 : 0);
 }
 
+/*
+ * Repointing a replica erases its SQL error, and leaves the SQL thread stopped.
+ * The outcome of the promotion has the error, after the name of the replica.
+ */
+static const char *
+erased_error(struct view *v)
+{
+	const struct control *c = v->c->w->control;
+	const struct instance *in = v->in;
+	const struct control_cluster_record *r = c != NULL ?
+	    record_of(c, in->key) : NULL;
+	const struct control_outcome *outcome = r != NULL ?
+	    control_outcome(c, record_tenure(c, r)->recovery) : NULL;
+	char name[KEY_TEXT_MAX];
+
+	if (outcome == NULL || !in->io_running || !coord_is_none(&in->exec_coord) ||
+	    strstr(outcome->cause, arena_printf(&v->f->arena, "(%s: ",
+		key_text(in->key, name))) == NULL)
+		return NULL;
+	return arena_printf(&v->f->arena, "after the last promotion, %s",
+	    outcome->cause);
+}
+
+/* Why a stopped SQL thread that shows no error would fail; NULL if unknown. */
+static const char *
+hidden_error(struct view *v)
+{
+	const struct control *c = v->c->w->control;
+	const struct control_cluster_member *row = c != NULL ?
+	    record_member(c, v->in->key) : NULL;
+	const char *erased;
+
+	if (v->in->sql_running || v->in->last_sql_error[0] != '\0')
+		return NULL;
+	if ((erased = erased_error(v)) != NULL)
+		return erased;
+	if (row != NULL && row->divergence == DIVERGENCE_DIVERGED)
+		return arena_printf(&v->f->arena, "it has %s", row->detail);
+	if (relay_log_violates_strict_mode(v->in, &v->f->arena))
+		return "its relay log conflicts with an errant transaction "
+		    "(gtid_strict_mode)";
+	return NULL;
+}
+
 /* start-replica helps only if no error stands in the way. */
 static void
 look_threads(struct view *v)
 {
 	const struct instance *in = v->in;
+	const char *hidden = hidden_error(v);
 	const char *error = !in->sql_running && in->last_sql_error[0] != '\0' ?
-	    in->last_sql_error : in->io_running ? "" : in->last_io_error;
+	    in->last_sql_error :
+	    !in->io_running && in->last_io_error[0] != '\0' ? in->last_io_error :
+	    hidden != NULL ? hidden : "";
 	const struct member *source = world_find(v->c->w, in->source_key);
 	bool connecting = in->io_state == THREAD_OTHER;
 	bool last_copy = !in->sql_running && relay_log_is_last_copy(v->c->w, in);
@@ -287,7 +335,8 @@ look_threads(struct view *v)
 		    "and the replication account. The replica retries every %" PRIu64
 		    " s; to retry now: %s", in->connect_retry,
 		    forecast_command(v->f, "restart-replica", in->key));
-	else if (!in->sql_running && in->last_sql_error[0] != '\0')
+	else if (hidden != NULL ||
+	    (!in->sql_running && in->last_sql_error[0] != '\0'))
 		c->fix = arena_printf(&v->f->arena, "If the replica was written "
 		    "to, or its data differs, replace its data: %s. Otherwise "
 		    "remove the cause of the error, and start replication",

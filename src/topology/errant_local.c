@@ -104,7 +104,10 @@ errant_track_baseline(
     struct instance *now, const struct instance *before, struct arena *a)
 {
 	now->mariadb_own_baseline = "";
-	if (!is_plain_replica(now) || !is_state_complete(now))
+	/* After a promotion, the other replicas are compared with this state. */
+	if (!is_plain_replica(now))
+		return before != NULL && is_plain_replica(before);
+	if (!is_state_complete(now))
 		return false;
 	/* The state may have been read before its last writes as a primary. */
 	if (before != NULL && !is_plain_replica(before))

@@ -136,10 +136,8 @@ has_lost_applied_gtids(const struct instance *in, struct arena *a)
 	    history_parse_set(in->executed_gtid_set, a), retrieved);
 }
 
-/* MariaDB: a local write has taken the next sequence number of the relay log.
- */
-static bool
-violates_strict_mode(const struct instance *in, struct arena *a)
+bool
+relay_log_violates_strict_mode(const struct instance *in, struct arena *a)
 {
 	struct mariadb_pos logged, applied, received;
 
@@ -174,7 +172,7 @@ relay_log_obstacle(const struct instance *in, struct arena *a)
 	if (has_lost_applied_gtids(in, a))
 		return "gtid_executed lacks transactions that it has applied, "
 		       "as after a reset of its binary logs";
-	if (violates_strict_mode(in, a))
+	if (relay_log_violates_strict_mode(in, a))
 		return "its relay log conflicts with an errant transaction "
 		       "(gtid_strict_mode)";
 	/* On a read-only replica, the failover disables that itself. */

@@ -41,6 +41,9 @@ bool relay_log_is_last_copy(const struct world *w, const struct instance *in);
 	"Start the source, or apply the relay log with MASTER_USE_GTID=no, " \
 	"RELAY_LOG_FILE and RELAY_LOG_POS"
 
+/* MariaDB: a local write has taken the next sequence number to be applied. */
+bool relay_log_violates_strict_mode(const struct instance *in, struct arena *a);
+
 /* Its applier has failed, so only the running receiver keeps the relay log. */
 bool relay_log_needs_receiver(const struct instance *in);
 
