@@ -289,29 +289,45 @@ add_commits_stuck(struct status *s)
 	    ->fix = fix;
 }
 
-/* A guess among several sessions is named, but is not given as a command. */
+/* The end of the message: the sessions that may hold the lock. */
+static const char *
+describe_holders(const struct commit_wait *wait, struct arena *a)
+{
+	const char *list = arena_printf(a, "%" PRIu64, wait->session);
+	uint32_t listed = 1;
+
+	if (wait->session == 0)
+		return "";
+	if (wait->suspects <= 1)
+		return arena_printf(a, ", %sheld by session %s",
+		    wait->suspects > 0 ? "probably " : "", list);
+	for (; listed <= OTHER_SUSPECTS_MAX && wait->other[listed - 1] != 0;
+	     listed++)
+		list = arena_printf(
+		    a, "%s, %" PRIu64, list, wait->other[listed - 1]);
+	return arena_printf(a,
+	    ". Any of %" PRIu32 " sessions may hold it%s: %s", wait->suspects,
+	    listed < wait->suspects ? ", most likely one of these" : "", list);
+}
+
+/* The server's process list cannot tell which of several sessions has it. */
 static void
 add_primary_locked(struct status *s)
 {
 	const struct member *m = s->primary->m;
-	struct commit_wait wait = m->health.commit_wait;
+	const struct commit_wait *wait = &m->health.commit_wait;
 	struct arena *a = &s->f->arena;
-	const char *kill = arena_printf(a, "KILL %" PRIu64, wait.session);
+	const char *kill = arena_printf(a, "KILL %" PRIu64, wait->session);
 	struct forecast_concern *c = status_add(s, CONCERN_PRIMARY_LOCKED,
-	    m->in->key, wait.session != 0 && wait.suspects <= 1 ? kill : "",
+	    m->in->key, wait->session != 0 && wait->suspects <= 1 ? kill : "",
 	    "blocks writes: they wait for a global read lock, a backup lock or "
 	    "a table lock%s",
-	    wait.session == 0
-		? ""
-		: arena_printf(a, ", %sheld by session %" PRIu64,
-		      wait.suspects > 0 ? "probably " : "", wait.session));
+	    describe_holders(wait, a));
 
-	if (wait.suspects > 1)
-		c->fix = arena_printf(a,
-		    "Check in SHOW PROCESSLIST that this session is the backup "
-		    "or has locked tables. Release the lock "
-		    "there, or run %s",
-		    kill);
+	if (wait->suspects > 1)
+		c->fix = "Find in SHOW PROCESSLIST which of these sessions is "
+			 "a backup or has locked tables. Release the lock "
+			 "there, or KILL that session";
 }
 
 static void

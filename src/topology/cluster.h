@@ -14,11 +14,14 @@ enum commit_wait_kind {
 	COMMIT_WAIT_LOCK, /* for a global read lock or a backup lock */
 };
 
+enum { OTHER_SUSPECTS_MAX = 4 };
+
 /* What the writes on a source have been waiting for, for seconds. */
 struct commit_wait {
 	enum commit_wait_kind kind;
 	uint32_t suspects; /* sessions that may hold the lock; 0: it is known */
 	uint64_t session;  /* that waits for the ACK, or holds the lock; or 0 */
+	uint64_t other[OTHER_SUSPECTS_MAX]; /* the next most likely holders; or 0 */
 };
 
 /* When a server was looked at, and how that went. */

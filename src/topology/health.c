@@ -5,7 +5,8 @@
 #include "topology/health.h"
 
 enum {
-	FIELDS = 20,
+	FIELDS_WITH_REFUSED = 20,
+	FIELDS = FIELDS_WITH_REFUSED + OTHER_SUSPECTS_MAX,
 	FIELDS_WITH_DISK = 19,
 	FIELDS_WITH_TIMEOUT = 18,
 	FIELDS_WITH_DELAY = 17,
@@ -37,6 +38,8 @@ health_pack(struct buf *b, const struct health *h)
 	pack_bool(b, h->timed_out);
 	pack_bool(b, h->disk_full);
 	pack_bool(b, h->refused);
+	for (size_t i = 0; i < OTHER_SUSPECTS_MAX; i++)
+		pack_uint(b, h->commit_wait.other[i]);
 }
 
 bool
@@ -68,7 +71,10 @@ health_unpack(struct pcur *c, struct health *h)
 	h->stalled_for.us = n >= FIELDS_WITH_DELAY ? pcur_int(c) : 0;
 	h->timed_out = n >= FIELDS_WITH_TIMEOUT && pcur_bool(c);
 	h->disk_full = n >= FIELDS_WITH_DISK && pcur_bool(c);
-	h->refused = n >= FIELDS && pcur_bool(c);
+	h->refused = n >= FIELDS_WITH_REFUSED && pcur_bool(c);
+	for (size_t i = 0; i < OTHER_SUSPECTS_MAX; i++)
+		if (n > FIELDS_WITH_REFUSED + i)
+			h->commit_wait.other[i] = pcur_uint(c);
 	for (; n > FIELDS; n--)
 		pcur_skip(c);
 	if (h->error == NULL)

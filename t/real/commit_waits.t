@@ -85,6 +85,22 @@ sub check_lock {
 	return commits_resume();
 }
 
+sub check_lock_candidates {
+	my @sessions = map { $t->session('a', $_) } 'DO 1', 'LOCK TABLES shop.t READ';
+	my @ids = split /,/, $t->sql('a', q{SELECT GROUP_CONCAT(ID) FROM information_schema.processlist }
+	    . q{WHERE USER = 'root' AND COMMAND = 'Sleep'});
+	my $writer = start_insert();
+	my $condition;
+	Topology::wait_for('the sessions', sub {
+		($condition) = grep { $_->{Message} =~ /sessions may hold it/ } @{ status()->{Conditions} };
+		return $condition;
+	}, 60);
+	like($condition->{Message}, qr/hold it.*\b$_\b/, "session $_ is a candidate") for @ids;
+	unlike("$condition->{Command} $condition->{Fix}", qr/KILL \d/, 'none of them is to be killed on a guess');
+	close $_ for reverse @sessions;
+	return commits_resume();
+}
+
 # The replicas receive two commits without acknowledging them, and then reconnect.
 sub check_lost_acknowledgement {
 	my ($wait_point) = @_;
@@ -185,7 +201,7 @@ for my $flavor (@flavors) {
 	$d = Daemon->new(DiscoverySeeds => [ $t->addr('a') ], RecoverMasterClusterFilters => ['*']);
 	Topology::wait_for('the cluster', sub { status()->{Redundant} && status()->{ClusterId} });
 	check_successor_without_replica() if $flavor eq 'mariadb';
-	check_lock('LOCK TABLES shop.t READ');
+	$flavor eq 'mariadb' ? check_lock_candidates() : check_lock('LOCK TABLES shop.t READ');
 	check_lock('FLUSH TABLES WITH READ LOCK');
 	check_connection_limit();
 	if ($flavor eq 'mariadb') {

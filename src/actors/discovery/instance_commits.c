@@ -18,6 +18,7 @@
 #include "actors/discovery/instance_state.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "actors/state/control.h"
 #include "analysis/stall.h"
@@ -61,7 +62,8 @@ set_wait(struct inst *in, struct ctx *ctx, struct commit_wait wait)
 	struct commit_wait was = in->health.commit_wait;
 
 	if (was.kind == wait.kind && was.session == wait.session &&
-	    was.suspects == wait.suspects)
+	    was.suspects == wait.suspects &&
+	    memcmp(was.other, wait.other, sizeof was.other) == 0)
 		return;
 	in->health.commit_wait = wait;
 	if (wait.kind == COMMIT_WAIT_NONE)
@@ -150,7 +152,7 @@ waits_for_lock(const struct dialect *d)
 
 /*
  * Two statements that each return the holder of the lock and the number of suspects.
- * The first guesses: a session that is still taking the lock, or else the one
+ * The first lists guesses: a session that is still taking the lock, then those
  * whose last statement came closest before the first wait. The second is exact, but
  * needs a privilege (MySQL) or a plugin (MariaDB) and may fail.
  */
@@ -161,12 +163,13 @@ write_holder_question(const struct dialect *d, struct buf *b)
 
 	buf_printf(b, "\n;\nSELECT SUBSTRING_INDEX(GROUP_CONCAT(ID ORDER BY "
 	    "COALESCE(INFO, '') REGEXP '^(FLUSH|BACKUP) ' DESC, TIME < oldest, "
-	    "ABS(CAST(TIME AS SIGNED) - oldest)), ',', 1), COUNT(*) FROM %s, "
+	    "ABS(CAST(TIME AS SIGNED) - oldest), ID DESC), ',', %d), COUNT(*) "
+	    "FROM %s, "
 	    "(SELECT CAST(MAX(TIME) AS SIGNED) AS oldest FROM %s WHERE %s) AS w "
 	    "WHERE COMMAND IN ('Sleep', 'Query', 'Execute') AND USER NOT IN "
 	    "('system user', SUBSTRING_INDEX(USER(), '@', 1)) AND "
-	    "NOT COALESCE(%s, 0)\n;\n", list, list, waits_for_lock(d),
-	    waits_for_lock(d));
+	    "NOT COALESCE(%s, 0)\n;\n", 1 + OTHER_SUSPECTS_MAX, list, list,
+	    waits_for_lock(d), waits_for_lock(d));
 	buf_str(b, dialect_is_oracle(d) ?
 	    "SELECT PROCESSLIST_ID, 0 FROM performance_schema.metadata_locks JOIN "
 	    "performance_schema.threads ON THREAD_ID = OWNER_THREAD_ID WHERE "
@@ -328,9 +331,26 @@ read_numbers(struct rows *rows, uint64_t *number, size_t count)
 		    strtoull(rows->value[i], NULL, 10) : 0;
 }
 
+/* A row of write_holder_question(); the holder stays as it is without one. */
+static void
+read_holder(struct rows *rows, struct commit_wait *holder)
+{
+	char *end;
+
+	if (!rows_next_result(rows) || !rows_next(rows) || rows->columns < 2 ||
+	    rows->value[0] == NULL || rows->value[1] == NULL)
+		return;
+	*holder = (struct commit_wait){
+		.session = strtoull(rows->value[0], &end, 10),
+		.suspects = (uint32_t)strtoul(rows->value[1], NULL, 10) };
+	for (size_t i = 0; i < OTHER_SUSPECTS_MAX && *end == ','; i++)
+		holder->other[i] = strtoull(end + 1, &end, 10);
+}
+
 /* The plain question is repeated for as long as it finds a stall. */
 static void
-read_answer(struct inst *in, struct bin answer, uint64_t *found, uint64_t *holder)
+read_answer(struct inst *in, struct bin answer, uint64_t *found,
+    struct commit_wait *holder)
 {
 	struct rows rows;
 
@@ -342,14 +362,13 @@ read_answer(struct inst *in, struct bin answer, uint64_t *found, uint64_t *holde
 	}
 	rows_init(&rows, answer);
 	read_numbers(&rows, found, WAIT_COLUMNS);
-	read_numbers(&rows, holder, 2);
-	read_numbers(&rows, holder, 2);
+	read_holder(&rows, holder);
+	read_holder(&rows, holder);
 }
 
-/* holder is a session and the number of suspects. */
 static void
 note_wait(struct inst *in, struct ctx *ctx, const uint64_t *found,
-    const uint64_t *holder)
+    const struct commit_wait *holder)
 {
 	struct commit_wait wait = { 0 };
 	uint64_t age = 0;
@@ -361,8 +380,8 @@ note_wait(struct inst *in, struct ctx *ctx, const uint64_t *found,
 			.session = found[ACK_SESSION] };
 		age = found[ACK_AGE];
 	} else if (found[LOCK_AGE] > 0) {
-		wait = (struct commit_wait){ .kind = COMMIT_WAIT_LOCK,
-			.session = holder[0], .suspects = (uint32_t)holder[1] };
+		wait = *holder;
+		wait.kind = COMMIT_WAIT_LOCK;
 		age = found[LOCK_AGE];
 	}
 	if (wait.kind != in->commits.waits_for)
@@ -382,7 +401,8 @@ instance_on_commits(struct inst *in, struct ctx *ctx, const struct msg *m)
 {
 	const struct msg_session_reply *r = m->type == MSG_session_reply ?
 	    as_session_reply(m) : NULL;
-	uint64_t found[WAIT_COLUMNS] = { 0 }, holder[2] = { 0 };
+	uint64_t found[WAIT_COLUMNS] = { 0 };
+	struct commit_wait holder = { 0 };
 	dur_t failing = DUR_ZERO;
 	long waited;
 
@@ -400,7 +420,7 @@ instance_on_commits(struct inst *in, struct ctx *ctx, const struct msg *m)
 	}
 	/* A statement that fails leaves the results of those before it. */
 	if (r != NULL && !r->stale && r->rows.len > 0) {
-		read_answer(in, r->rows, found, holder);
+		read_answer(in, r->rows, found, &holder);
 	} else if (r != NULL && !r->stale && !in->commits.plain) {
 		in->commits.plain = true;
 		in->commits.due = act_now(ctx);
@@ -411,7 +431,7 @@ instance_on_commits(struct inst *in, struct ctx *ctx, const struct msg *m)
 		close_spare(in, ctx);
 		return true;
 	}
-	note_wait(in, ctx, found, holder);
+	note_wait(in, ctx, found, &holder);
 	waited = found[ACK_AGE] > 0 ? 0 : (long)found[STALLED_S];
 	if (in->commits.waits_for == COMMIT_WAIT_NONE && found[LARGE_COMMIT] == 0)
 		failing = disk_errors_since(&in->disk.errors, in->commits.moved);
