@@ -190,11 +190,17 @@ classify(unsigned errnum)
 	}
 }
 
+static const char *
+key_prefix(const struct connect_options *o)
+{
+	return o->keys != NULL ? o->keys : "MySQLTopology";
+}
+
 static void
 set_outcome(struct connect_outcome *out, MYSQL *m,
     const struct connect_options *o)
 {
-	const char *keys = o->keys != NULL ? o->keys : "MySQLTopology";
+	const char *keys = key_prefix(o);
 
 	out->errnum = server_error_unwrap(mysql_errno(m), mysql_error(m));
 	out->code = classify(out->errnum);
@@ -229,6 +235,14 @@ set_outcome(struct connect_outcome *out, MYSQL *m,
 		    sizeof out->text - strlen(out->text),
 		    CONNECT_ADVICE "%sUser and %sPassword, and that the account "
 		    "exists on this server", keys, keys);
+}
+
+static void
+advise_on_certificate(struct connect_outcome *out,
+    const struct connect_options *o)
+{
+	const char *keys = key_prefix(o);
+
 	if (out->errnum == CR_SSL_CONNECTION_ERROR && o->verify &&
 	    strstr(out->text, "certificate") != NULL)
 		snprintf(out->text + strlen(out->text),
@@ -440,11 +454,14 @@ connect_server(const struct connect_options *o, unsigned place,
 		    second.errnum == CR_SSL_CONNECTION_ERROR)
 			snprintf(out->text + strlen(out->text),
 			    sizeof out->text - strlen(out->text),
-			    ". A retry with TLS also failed: %.250s", second.text);
+			    ". Only if the account requires TLS, check %sSSLCAFile: "
+			    "%.100s", key_prefix(o), second.text);
 		/* Denied both times: the first answer is the plainer one. */
 		else if (m != NULL || second.errnum != out->errnum)
 			*out = second;
 	}
+	if (m == NULL)
+		advise_on_certificate(out, o);
 	out->took = DUR_US(now_us() - start);
 	return m;
 }

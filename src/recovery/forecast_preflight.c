@@ -172,6 +172,7 @@ is_same_channel(
 		   (y != NULL ? y->proven_account : 0) &&
 	       (x != NULL ? x->evidence : EVIDENCE_NONE) ==
 		   (y != NULL ? y->evidence : EVIDENCE_NONE) &&
+	       sql_is_locked(a->in) == sql_is_locked(b->in) &&
 	       a->in->allow_tls == b->in->allow_tls &&
 	       a->in->ssl_verify.v == b->in->ssl_verify.v;
 }
@@ -196,8 +197,11 @@ review_login(
 	switch (preflight_connect(v->w, replica, source, &l)) {
 	case CONNECT_NO_TLS:
 		ADD(v, REPLICATION_TLS, source, "",
-		    "has TLS disabled, which the channel of %s requires",
-		    name_of(v, replica));
+		    "has TLS disabled, so %s could not replicate from it",
+		    replica == source ? "servers whose channel requires TLS"
+				      : arena_printf(&v->f->arena,
+					    "%s, whose channel requires TLS,",
+					    name_of(v, replica)));
 		break;
 	case CONNECT_FAILS:
 		ADD(v, REPLICATION_LOGIN, source, "",
@@ -229,7 +233,9 @@ review_channel(struct review *v, const struct member *m)
 	const struct preflight *p = preflight_of(v->w, m);
 	const struct instance *in = m->in;
 
-	if (p == NULL || p->topology.state != LOGIN_ACCEPTED)
+	/* A failover disables the user until it has repointed the replica. */
+	if (p == NULL || p->topology.state != LOGIN_ACCEPTED ||
+	    sql_is_locked(in))
 		return;
 	if (in->allow_tls && in->ssl_cert[0] != '\0')
 		ADD(v, UNCHECKED, m, "",

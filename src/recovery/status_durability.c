@@ -152,7 +152,9 @@ check_disabled(struct status *s)
 {
 	const struct instance *in = s->primary->m->in;
 	const struct world *w = s->c.world;
+	struct forecast_concern *c;
 	uint64_t ready = 0;
+	bool pair;
 
 	if (!status_is_writable(s->primary) || in->semi_sync_source_enabled ||
 	    !in->semi_sync_available ||
@@ -164,14 +166,22 @@ check_disabled(struct status *s)
 			 w->at[i]->in->semi_sync_replica_enabled &&
 			 w->at[i]->in->io_running &&
 			 key_eq(w->at[i]->in->source_key, in->key);
-	if (ready > 0)
-		status_add(s, CONCERN_SEMI_SYNC_DISABLED, in->key,
-		    ready > 1 && ready > in->semi_sync_wait_count
-			? forecast_command(
-			      s->f, "enable-semi-sync-master", in->key)
-			: "",
-		    "has semi-sync disabled, unlike its replicas, so a "
-		    "failover can lose acknowledged transactions");
+	if (ready == 0)
+		return;
+	pair = s->members == 2 && ready >= in->semi_sync_wait_count;
+	c = status_add(s, CONCERN_SEMI_SYNC_DISABLED, in->key,
+	    pair || (ready > 1 && ready > in->semi_sync_wait_count)
+		? forecast_command(s->f, "enable-semi-sync-master", in->key)
+		: "",
+	    "has semi-sync disabled, unlike its replicas, so a failover can "
+	    "lose acknowledged transactions%s",
+	    pair ? ". With semi-sync, commits wait while the only replica is "
+		   "down, unless DurabilityPolicy is continue-alone"
+		 : "");
+	if (pair)
+		c->fix = "Enable semi-sync on the primary. To stay "
+			 "asynchronous, disable semi-sync "
+			 "on the replica";
 }
 
 bool

@@ -104,7 +104,7 @@ errant_track_baseline(
     struct instance *now, const struct instance *before, struct arena *a)
 {
 	now->mariadb_own_baseline = "";
-	/* After a promotion, the other replicas are compared with this state. */
+	/* After a promotion, replicas are compared with this state. */
 	if (!is_plain_replica(now))
 		return before != NULL && is_plain_replica(before);
 	if (!is_state_complete(now))

@@ -47,6 +47,7 @@ my @SIMULATED = (
 	'commits-blocked' => { @PAIR, make => 'kill b' },
 	'commits-blocked' => { @PAIR, @NO_REPAIR, make => "idle; wait 2; $FAILOVER; start a; wait 5" },
 	'semi-sync-disabled' => { @SEMI_SYNC, make => sub { $_[0]->api('disable-semi-sync-master/{a}') } },
+	'semi-sync-disabled' => { @PAIR, make => sub { $_[0]->api('disable-semi-sync-master/{a}') } },
 	'running-alone' => { @PAIR, config => { DurabilityPolicy => 'continue-alone' }, make => 'kill b',
 		by_hand => 'start b' },
 	'running-alone' => { @PAIR, config => { DurabilityPolicy => 'continue-alone' },

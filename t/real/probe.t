@@ -185,6 +185,9 @@ sub tls {
 	like($r->{error}, qr/certificate.*MySQLTopologySSLCAFile/,
 	    "$f: an unknown one, and what to set");
 	ok($r->{alive}, "$f: which proves that a server is there");
+	like(ask($t, 'a', @safe, verify => 1)->{error},
+	    qr/\A(?=.{1,359}\z).*Access denied.*Only if the account requires TLS.*certificate/,
+	    "$f: a refused login has a short, conditional note on TLS");
 	$t->sql('a', 'SET GLOBAL require_secure_transport=ON');
 	ok(ask($t, 'a')->{tls}, "$f: TLS because the server wants it");
 	$t->sql('a', 'SET GLOBAL require_secure_transport=OFF');

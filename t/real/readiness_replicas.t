@@ -45,6 +45,11 @@ sub run_advice {
 	return soon("$code clears: $command", sub { $d->get('/api/refresh/' . path($name)); !condition($code, $name) });
 }
 
+sub stopped_message {
+	my ($name) = @_;
+	return (condition('replication-stopped', $name) // {})->{Message} // q{};
+}
+
 sub errant_replica {
 	my $replica = 'read_only=1,rpl_semi_sync_master_enabled=0';
 	$t = Topology->new("a > b[$replica] c[$replica]", flavour => 'mariadb', semisync => 1,
@@ -57,7 +62,17 @@ sub errant_replica {
 	Topology::wait_for('c to apply it', sub { $t->sql('c', q{SHOW DATABASES LIKE 'shop'}) });
 	$t->sql('c', 'CREATE DATABASE errant');
 	soon('the only other replica could not acknowledge', sub { verdict =~ /^NO .*would not resume.*errant/ });
-	return is(condition('errant-transactions', 'c')->{Command}, q{}, 'no ready command hides the changed data');
+	is(condition('errant-transactions', 'c')->{Command}, q{}, 'no ready command hides the changed data');
+
+	$t->sql('c', 'STOP SLAVE; CHANGE MASTER TO MASTER_USE_GTID = slave_pos; START SLAVE');
+	$t->sql('a', "CREATE DATABASE $_") for qw(errant later);
+	soon('the SQL thread fails', sub { stopped_message('c') =~ /out-of-order/ });
+	Topology::wait_for('b to apply it', sub { $t->sql('b', q{SHOW DATABASES LIKE 'later'}) });
+	$t->kill('a');
+	soon('the error outlasts a failover', sub { stopped_message('c') =~ /last promotion.*out-of-order/ });
+	like(condition('replication-stopped', 'c')->{Fix}, qr/-c rebuild/, 'with the advice to rebuild');
+	is(condition('replication-stopped', 'c')->{Command}, q{}, 'and not to start replication');
+	return soon('as does the errant transaction', sub { condition('errant-transactions', 'c') });
 }
 
 sub backup_lock {
@@ -91,7 +106,8 @@ sub backup_lock {
 sub changed_password {
 	$t->sql('a', "ALTER USER $Topology::REPL_USER IDENTIFIED BY 'changed'");
 	soon('a changed password is a no', sub { verdict =~ /^NO .*Access denied/ });
-	like(verdict, qr/writes-would-not-resume: .*Fix: Correct the replication account/, 'with the fix');
+	like(verdict, qr/writes-would-not-resume: .*Fix: Correct the replication account.*change-master-credentials/,
+	    'with the fix');
 	like(switch_to('c'), qr/Access denied.*Correct the replication account/, 'also in a switchover');
 	$t->sql('a', "ALTER USER $Topology::REPL_USER IDENTIFIED BY '$Topology::REPL_PASSWORD'");
 	soon('and a yes with the old one', sub { verdict =~ /^yes/ });

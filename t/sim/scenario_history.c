@@ -589,7 +589,8 @@ replicas_were_down(struct scene *s)
 	scene_restart(s, s->b, true);
 	scene_run(s, 15);
 	EXPECT(s, s->b->read_only);
-	EXPECT(s, stage_logged(s->st, "lacks at least 5 of its transactions") > 0);
+	EXPECT(
+	    s, stage_logged(s->st, "lacks at least 5 of its transactions") > 0);
 }
 
 static void
@@ -600,7 +601,8 @@ stopped_replicas(struct scene *s)
 	scene_kill(s->a);
 	scene_run(s, 15);
 	EXPECT(s, s->b->read_only && s->c->read_only);
-	EXPECT(s, stage_logged(s->st, "lacks at least 5 of its transactions") > 0);
+	EXPECT(
+	    s, stage_logged(s->st, "lacks at least 5 of its transactions") > 0);
 }
 
 static void

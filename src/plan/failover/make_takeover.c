@@ -221,7 +221,7 @@ advice_for(const struct takeover *k, const struct member *r)
 	if (world_is_fresh(k->m->w, r) &&
 	    preflight_connect(k->m->w, r, k->t, &login) == CONNECT_FAILS)
 		return "Correct the replication account, or its password on each "
-		    "replica";
+		    "replica with change-master-credentials";
 	return "To proceed without it, use begin-downtime";
 }
 
