@@ -64,6 +64,18 @@ store_rewind(struct pass *p, const struct subject *s, const struct rewind *r)
 	return true;
 }
 
+/* On MariaDB, a GTID of its source must not stand for those of the cluster. */
+static bool
+shares_history(const struct pass *p, const struct subject *replica,
+    const struct subject *source)
+{
+	struct history has = history_executed(replica->in, p->arena);
+
+	has.server_id = source->in->server_id;
+	return !history_is_empty(history_common(
+	    known_history(p->w, p->record, p->arena), has, p->arena));
+}
+
 /*
  * Whether a server of another cluster replicates from s: it was not a member
  * before "since", and has none of this cluster's transactions.
@@ -76,7 +88,7 @@ has_outside_replica(const struct pass *p, const struct subject *s, wall_t since)
 
 		if (r != NULL && r->row->role == ROLE_REPLICA &&
 		    r->row->since.us > since.us && instance_is_running(r->in) &&
-		    subject_is_stranger(p, r))
+		    !shares_history(p, r, s))
 			return true;
 	}
 	return false;

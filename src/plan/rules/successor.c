@@ -251,7 +251,7 @@ errant_of(const struct choosing *c, const struct instance *in)
 
 /*
  * Whether a replica without errant transactions was receiving until the failure, and
- * still has what the last probe of the primary showed.
+ * will not lose that with its relay log.
  */
 static bool
 any_current(const struct choosing *c)
@@ -261,11 +261,11 @@ any_current(const struct choosing *c)
 		const struct control_cluster_member *row = record_member(
 		    c->s->w->control, in->key);
 
-		if (relay_log_is_stranded(in))
-			in = relay_log_discarded(in, c->a);
-		if ((row == NULL || row->receiving) && errant_of(c, in)[0] == '\0' &&
-		    (!reach_is_applied(in) || !history_lacks(history_received(in, c->a),
-			history_committed(c->s->old->in, c->a))))
+		if (relay_log_is_stranded(in) && history_lacks(history_received(
+		    relay_log_discarded(in, c->a), c->a),
+		    history_committed(c->s->old->in, c->a)))
+			continue;
+		if ((row == NULL || row->receiving) && errant_of(c, in)[0] == '\0')
 			return true;
 	}
 	return false;

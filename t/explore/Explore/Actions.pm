@@ -117,7 +117,7 @@ sub add_filter {
 		    . 'CREATE TABLE archive.orders LIKE shop.orders');
 		$statement{rewrite} = q{SET GLOBAL replicate_rewrite_db = 'shop->archive'} if is_mariadb($c);
 	}
-	$c->{oracle}->on_filter($name);
+	$c->notify(on_filter => $name);
 	return reconfigure($c, $name, $statement{$kind} // die "unknown filter $kind\n");
 }
 
