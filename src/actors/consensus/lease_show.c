@@ -192,6 +192,7 @@ lease_on_ask(struct lease_actor *l, struct ctx *ctx, const struct msg *m)
 	if (strcmp(what, "grab") == 0 && l->epoch == 0) {
 		l->grab = true;
 		l->grabber = ask_of(m);
+		l->grab_epoch = l->row.epoch;
 		act_send(ctx, act_self(ctx), lease_tick);
 		return;
 	}
@@ -210,6 +211,10 @@ lease_answer_grab(struct lease_actor *l, struct ctx *ctx)
 	struct err err = ERR_INIT;
 
 	if (!l->grab)
+		return;
+	/* The last turn began before the request, or lost to a renewal. */
+	if (l->epoch == 0 && l->row.epoch == l->grab_epoch &&
+	    l->trouble[0] == '\0' && l->legacy_host[0] == '\0')
 		return;
 	l->grab = false;
 	if (l->epoch == 0)

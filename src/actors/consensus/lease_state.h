@@ -43,6 +43,7 @@ struct lease_actor {
 
 	bool grab; /* take it, whoever has it */
 	struct ask grabber;
+	uint64_t grab_epoch; /* of the lease that is to be taken */
 	char uri[LINK_TEXT_MAX];
 	char trouble[ERR_TEXT_MAX]; /* "": none */
 	timer_ref timer;
