@@ -20,6 +20,7 @@
 
 #include "analysis/rewind.h"
 #include "plan/make.h"
+#include "plan/rules/preflight.h"
 #include "control/recovery_kind.h"
 #include "control/record.h"
 #include "topology/position/history.h"
@@ -247,6 +248,24 @@ look(const struct taking_back *k)
 	m->p->stage = 1;
 }
 
+/*
+ * A failback has lost nothing only if check_acknowledged() has run, which proves
+ * that the failed primary has acknowledged no commit.
+ */
+static void
+report_failback_loss(struct making *m, const struct member *failed,
+    const struct member *former_primary)
+{
+	bool checked = !m->r->force && !m->w->policy->recover.may_lose;
+
+	if (!make_loss(m, failed, former_primary) ||
+	    preflight_was_filtered(m->w, former_primary))
+		return;
+	m->p->loss = checked ? "" : NULL;
+	m->p->loss_why = checked ? "" : plan_text(m->p, "%s may have accepted "
+	    "writes after its last health check", make_name(m, failed->in->key));
+}
+
 /* As it was before, semi-sync included. */
 static enum err_code
 write_here(const struct taking_back *k)
@@ -269,12 +288,7 @@ write_here(const struct taking_back *k)
 		.to = PLAN_NOBODY, .needs = MUST(NO_REPLICA),
 		.limit = MAKE_HASTE, .why = "failback" });
 	m->p->chosen = key_dup(k->old->in->key, &m->p->arena);
-	/* Only check_acknowledged() shows that no commit on it has returned. */
-	if (make_loss(m, k->heir, k->old) && !k->old->in->has_filters) {
-		m->p->loss = m->r->force || m->w->policy->recover.may_lose ? NULL : "";
-		m->p->loss_why = m->p->loss != NULL ? "" : plan_text(m->p, "%s may "
-		    "have accepted writes after its last health check", k->lost);
-	}
+	report_failback_loss(m, k->heir, k->old);
 	return ERR_NONE;
 }
 
