@@ -52,12 +52,8 @@ alert_other_writers(const struct control *c,
 static bool
 is_released_writer(const struct control *c, const struct member *m)
 {
-	const struct instance *in = m->in;
-
-	return !in->read_only && !key_valid(in->source_key) &&
-	       !instance_is_group_member(in) && !in->wsrep_on &&
-	       note_is_valid(&m->health) &&
-	       record_has_role(c, in->key, ROLE_RELEASED);
+	return is_writable_root(m->in) && note_is_valid(&m->health) &&
+	       record_has_role(c, m->in->key, ROLE_RELEASED);
 }
 
 bool

@@ -91,11 +91,8 @@ routing_check_restarted(const struct reader_case *c)
 					.reason =
 					    "has restarted, and its replicas "
 					    "have not been probed yet" };
-		} else if (note_is_valid(&m->health) && !m->in->read_only &&
-			   row->source[0] != '\0' &&
-			   !key_valid(m->in->source_key) &&
-			   !instance_is_group_member(m->in) &&
-			   !m->in->wsrep_on) {
+		} else if (note_is_valid(&m->health) &&
+			   is_writable_root(m->in) && row->source[0] != '\0') {
 			return refuse("has restarted, and a replica may have "
 				      "replaced it");
 		}

@@ -319,3 +319,11 @@ instance_is_binlog_server(const struct instance *in)
 	    FLAVOUR_MAXSCALE;
 }
 
+
+bool
+is_writable_root(const struct instance *in)
+{
+	return !in->read_only && !key_valid(in->source_key) &&
+	       !instance_is_group_member(in) && !in->wsrep_on &&
+	       !instance_is_binlog_server(in);
+}

@@ -10,14 +10,6 @@
 #include "topology/position/history.h"
 
 bool
-is_writable_root(const struct instance *in)
-{
-	return !in->read_only && !key_valid(in->source_key) &&
-	       !instance_is_group_member(in) && !in->wsrep_on &&
-	       !instance_is_binlog_server(in);
-}
-
-bool
 writer_is_related(const struct writer_search *q, const struct member *b)
 {
 	const struct control_cluster_record *r =

@@ -39,7 +39,4 @@ bool writer_is_related(const struct writer_search *q, const struct member *b);
 const struct member *find_other_writer(
     const struct writer_search *q, unsigned roles, unsigned kinds);
 
-/* Whether it accepts writes, and neither replicates nor belongs to a group. */
-bool is_writable_root(const struct instance *in);
-
 #endif
