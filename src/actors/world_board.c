@@ -47,6 +47,7 @@ recover_policy(const struct config *c)
 		.detach_promoted = c->primary_failover_detach_source_host,
 		.detach_lost = c->detach_lost_replicas_after_primary_failover,
 		.fewer_acks = c->lower_semi_sync_wait_count,
+		.rejoin_for_acks = c->rejoin_for_semi_sync,
 		.postpone_lag =
 		    DUR_S(60 * c->postpone_replica_recovery_on_lag_minutes),
 		.fence_hooks = hooks_take(&c->fence_processes,

@@ -279,6 +279,7 @@ struct recover_policy {
 	bool detach_lost;     /* DetachLostReplicasAfterMasterFailover */
 	bool fewer_acks;      /* LowerSemiSyncWaitCount: when fewer replicas can
 			       * acknowledge than commits wait for */
+	bool rejoin_for_acks; /* RejoinForSemiSync */
 	dur_t postpone_lag;   /* PostponeReplicaRecoveryOnLagMinutes; 0: never */
 	/* People's programs before a promotion, so long at most; 0: none. */
 	dur_t fence_hooks;   /* FenceProcesses */

@@ -9,12 +9,15 @@
 #include <strings.h>
 
 #include "control/ack_set.h"
+#include "control/job.h"
 #include "plan/make.h"
 #include "plan/rules/applier_lock.h"
+#include "plan/rules/durability.h"
 #include "plan/rules/preflight.h"
 #include "plan/rules/relay_log.h"
 #include "plan/rules/semi.h"
 #include "plan/sql.h"
+#include "topology/position/history.h"
 
 /* A longer wait for the semi-sync timeout is an outage, not a slow failover. */
 #define TOLERABLE_WAIT DUR_S(60)
@@ -394,6 +397,41 @@ why_no_ack(const struct review *v, const struct member *m,
 	return NULL;
 }
 
+/*
+ * Whether rule_rejoin() would attach a former primary or lost replica to the
+ * successor, and it would then acknowledge commits.
+ */
+static bool
+would_rejoin(const struct review *v, const struct member *m,
+    const struct member *successor)
+{
+	const struct world *w = v->w;
+	const struct instance *in = m->in;
+	const struct control_cluster_member *row;
+
+	if (!w->policy->recover.rejoin_for_acks || !world_is_fresh(w, m) ||
+	    !record_is_left_behind(w->control, in->key) || !in->read_only ||
+	    instance_is_replica(in) || server_excluded(w->control, in) != NULL)
+		return false;
+	row = record_member(w->control, in->key);
+	if (row->divergence != DIVERGENCE_NONE ||
+	    row->compared_epoch != record_of(w->control, in->key)->epoch ||
+	    control_maintenance(w->control, in->key) != NULL)
+		return false;
+	if (v->f->plan.ack_members != NULL
+		? !durability_is_suitable(w, in) ||
+		      !durability_is_allowed(w, in, successor->in)
+		: !in->semi_sync_replica_enabled)
+		return false;
+	return (policy_has_credentials(w->policy) ||
+		   successor->in->replication_credentials_available) &&
+	       forecast_uncontrollable(w, m, &v->f->arena) == NULL &&
+	       may_compare(in, successor->in) &&
+	       may_replicate(w, m, successor, NULL, NULL) == ERR_NONE &&
+	       !history_lacks(history_executed(in, &v->f->arena),
+		   history_parse_set(successor->in->gtid_purged, &v->f->arena));
+}
+
 static bool
 lacks_only_semi_sync(const struct review *v, const struct member *m)
 {
@@ -460,10 +498,13 @@ review_commits(struct review *v, const struct member *successor)
 		const struct member *m = v->c->member[i];
 		const char *why;
 
-		if (m == successor || m == v->c->primary ||
-		    (!key_eq(m->in->source_key, f->primary) &&
-			!key_eq(m->in->source_key, successor->in->key)))
+		if (m == successor || m == v->c->primary)
 			continue;
+		if (!key_eq(m->in->source_key, f->primary) &&
+		    !key_eq(m->in->source_key, successor->in->key)) {
+			acks += would_rejoin(v, m, successor);
+			continue;
+		}
 		why = why_no_ack(v, m, successor);
 		if (why == NULL) {
 			acks++;

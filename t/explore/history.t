@@ -368,4 +368,15 @@ scenario 'second-hang: a hang after a failback does not wait for the pause betwe
 	ok($c->eventually(sub { $c->recorded_primary ne 'a' }, 18), 'a is replaced again');
 };
 
+scenario 'rejoinable-acknowledges: the verdict counts a former primary that would be rejoined',
+    [@RECOMMENDED], sub {
+	my ($c) = @_;
+	$c->run('manual-cutover b; repoint c b; polls 4; prefer c; rows 3');
+	ok($c->eventually(sub { $c->verdict->{FailsOver} }, 10), 'the verdict is yes');
+	ok(!$c->seen('a')->{source}, 'although only c replicates');
+	$c->run('kill b');
+	fails_over_to($c, 'c');
+	ok($c->commits_on('c'), 'commits return');
+};
+
 done_testing();

@@ -157,12 +157,13 @@ sub before_failure {
 }
 
 # A failover has worked if a successor commits in time, before the operator acts again.
+# The verdict assumes that the primary does not return, so a restart is not counted.
 sub review_forecast {
 	my ($self, $commit) = @_;
 	my $forecast = $self->{forecast};
 	return if !$forecast || $commit->{server} eq $forecast->{primary};
 	delete $self->{forecast};
-	return if $commit->{time} > $forecast->{time} + $FAILOVER;
+	return if $commit->{time} > $forecast->{time} + $FAILOVER || $self->{c}->is_up($forecast->{primary});
 	return push @{ $self->{failovers} }, $forecast->{yes} ? 'yes' : 'no';
 }
 
