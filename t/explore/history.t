@@ -379,4 +379,14 @@ scenario 'rejoinable-acknowledges: the verdict counts a former primary that woul
 	ok($c->commits_on('c'), 'commits return');
 };
 
+scenario 'late-loss: Loss lists the transactions with which an asynchronous primary returns', [], sub {
+	my ($c) = @_;
+	drain($c, qw(b c));
+	$c->run('polls 2; kill a; await-failover; pause; start a; write a');
+	my $successor = $c->production;
+	$c->run('resume');
+	ok($c->eventually(sub { $c->promotion_of($successor)->{Loss} }), 'Loss is amended');
+	like($c->promotion_of($successor)->{LossUnknown}, qr/when the failed server returned/, 'with the origin of the list');
+};
+
 done_testing();
