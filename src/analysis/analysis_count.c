@@ -157,7 +157,7 @@ analysis_is_refused(const struct instance *in)
 static bool
 is_primary(const struct instance *in)
 {
-	return !key_valid(in->source_key) && (!instance_is_group_member(in) ||
+	return !instance_has_source(in) && (!instance_is_group_member(in) ||
 	    strcmp(in->group_member_role, "PRIMARY") == 0);
 }
 

@@ -7,6 +7,7 @@
 
 #include "analysis/rewind.h"
 #include "control/ack_set.h"
+#include "plan/rules/reach.h"
 #include "recovery/reconcile_pass.h"
 #include "recovery/vacancy.h"
 
@@ -149,6 +150,27 @@ rule_finish_promotion(struct pass *p)
 		    "Removing the replication source of the primary %s: its "
 		    "promotion was interrupted",
 		    p->primary.name);
+	return false;
+}
+
+/* Such a channel can never connect. Its relay log may still be applied. */
+bool
+rule_drop_own_source(struct pass *p)
+{
+	const struct subject *s = &p->primary;
+
+	if (!s->seen || !key_eq(s->in->source_key, s->key) ||
+	    !p->in->policy.managed || s->in->channels > 1 || p->undecided ||
+	    rewind_of(p->c, s->key) != NULL ||
+	    (!reach_is_applied(s->in) &&
+		(s->in->sql_running || s->in->read_only)) ||
+	    !pass_confirmed(p) ||
+	    pass_operate(p, s, FOR_RESET, "reset-replica", KEY_NONE) == NULL)
+		return false;
+	pass_log(p, LOG_NOTICE,
+	    "Removing the replication source of the primary %s: it is that "
+	    "server itself, as after a restore from a replica",
+	    s->name);
 	return false;
 }
 

@@ -105,7 +105,7 @@ follows_another_root(const struct pass *p)
 {
 	const struct instance *in = p->primary.in;
 
-	if (!key_valid(in->source_key) || key_eq(in->source_key, in->key))
+	if (!instance_has_source(in))
 		return false;
 	return !in->is_co_primary || p->tenure->co_primary ||
 	       !server_restarted(p->primary.m, p->tenure->booted);

@@ -15,7 +15,7 @@ cluster_parent(const struct instance *in)
 {
 	if (instance_is_group_secondary(in) && key_valid(in->group_primary))
 		return in->group_primary;
-	return key_valid(in->source_key) ? in->source_key : KEY_NONE;
+	return instance_has_source(in) ? in->source_key : KEY_NONE;
 }
 
 /* NULL: none, not known, or itself under another name. */

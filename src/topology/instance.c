@@ -280,6 +280,12 @@ instance_is_replica(const struct instance *in)
 }
 
 bool
+instance_has_source(const struct instance *in)
+{
+	return key_valid(in->source_key) && !key_eq(in->source_key, in->key);
+}
+
+bool
 instance_is_running(const struct instance *in)
 {
 	return instance_is_replica(in) && in->sql_state == THREAD_RUNNING &&
@@ -323,7 +329,7 @@ instance_is_binlog_server(const struct instance *in)
 bool
 is_writable_root(const struct instance *in)
 {
-	return !in->read_only && !key_valid(in->source_key) &&
+	return !in->read_only && !instance_has_source(in) &&
 	       !instance_is_group_member(in) && !in->wsrep_on &&
 	       !instance_is_binlog_server(in);
 }

@@ -135,6 +135,8 @@ void coord_json(struct json *w, const struct coord *c);
 /* Whether a channel other than the one that is shown replicates from source. */
 bool instance_has_other_source(const struct instance *in, struct key source);
 bool instance_is_replica(const struct instance *in);
+/* False also for a copy of a replica that runs at the address of its source. */
+bool instance_has_source(const struct instance *in);
 bool instance_is_running(const struct instance *in); /* both threads run */
 bool instance_is_group_member(const struct instance *in);
 bool instance_is_group_primary(const struct instance *in);

@@ -389,4 +389,15 @@ scenario 'late-loss: Loss lists the transactions with which an asynchronous prim
 	like($c->promotion_of($successor)->{LossUnknown}, qr/when the failed server returned/, 'with the origin of the list');
 };
 
+scenario 'own-source: a primary that was restored from a replica can be switched over', [@RECOMMENDED], sub {
+	my ($c) = @_;
+	drain($c, qw(b c));
+	$c->run('pause; restart-copy a b; open a; start-replica b; start-replica c; polls 3');
+	ok(!grep({ /Intermediate/ } $c->analysis), 'it is not an intermediate source');
+	$c->run('resume; busy; rows 3');
+	ok($c->eventually(sub { !$c->seen('a')->{source} }), 'its channel to itself is removed');
+	$c->run('switchover b');
+	fails_over_to($c, 'b');
+};
+
 done_testing();
