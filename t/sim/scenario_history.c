@@ -327,6 +327,16 @@ returns_with_old_source(struct scene *s)
 }
 
 static void
+own_source(struct scene *s)
+{
+	model_replicate(s->a, s->a);
+	scene_restart(s, s->a, true);
+	scene_run(s, 8);
+	EXPECT(s, scene_is_primary(s, s->a) && s->a->source.host[0] == '\0');
+	EXPECT(s, stage_logged(s->st, "Recovery failed") == 0);
+}
+
+static void
 repointed_by_mistake(struct scene *s)
 {
 	scene_fail_over(s);
@@ -671,6 +681,8 @@ const struct scenario history_scenarios[] = {
 	    errant_is_not_progress, "", "", true },
 	{ "the old source of a restored primary is not adopted",
 	    returns_with_old_source, "", REOPEN, false },
+	{ "a primary that is its own source is reset and reopened", own_source,
+	    "drop_own_source", REOPEN, false },
 	{ "a loss that no replica can cover waits for an operator",
 	    nobody_has_more, "complete_history", REOPEN, false },
 	{ "a restore of the whole cluster starts a new history", whole_restore,

@@ -17,6 +17,7 @@
 #include "config.h"
 
 #include "plan/make.h"
+#include "plan/rules/reach.h"
 #include "plan/rules/writers.h"
 #include "analysis/note.h"
 
@@ -31,9 +32,12 @@ is_head(struct making *m, const struct member *a)
 
 	if (a->in->is_detached_source || key_is_detached(a->in->source_key))
 		return NO(m, "%s is not a primary: it is a detached replica", name);
-	if (instance_is_replica(a->in))
+	if (instance_is_replica(a->in) && instance_has_source(a->in))
 		return NO(m, "%s replicates from %s", name,
 		    make_name(m, a->in->source_key));
+	if (instance_is_replica(a->in) && !reach_is_applied(a->in))
+		return NO(m, "%s was restored from a replica, and has not applied "
+		    "its relay log. Start its SQL thread", name);
 	if (instance_is_group_member(a->in))
 		return NO(m, "%s is a member of the Group Replication group %s, "
 		    "which controls read_only", name,

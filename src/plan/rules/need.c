@@ -39,7 +39,8 @@ check_NO_REPLICA(const struct check *c)
 {
 	char text[KEY_TEXT_MAX];
 
-	if (!instance_is_replica(c->server->in))
+	if (!instance_is_replica(c->server->in) ||
+	    key_eq(c->server->in->source_key, c->server->in->key))
 		return ERR_NONE;
 	return NO(c, "%s replicates from %s", c->name,
 	    key_text(c->server->in->source_key, text));
