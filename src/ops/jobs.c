@@ -187,7 +187,7 @@ request(struct op_call *c, struct msg_job_request *q)
 		reply_error(c, "%s is refused because of -noop", c->op->name);
 		return;
 	}
-	if (is_forced(c) && q->kind != JOB_REBUILD) {
+	if (is_forced(c) && q->kind == JOB_SWITCHOVER) {
 		reply_error(c, "%s takes no force", c->op->name);
 		return;
 	}
@@ -209,15 +209,24 @@ request(struct op_call *c, struct msg_job_request *q)
 static const struct control_cluster_record *
 cluster_to_join(struct op_call *c, struct key server)
 {
+	const struct control_cluster_record *r;
+	char name[KEY_TEXT_MAX];
 	struct key donor;
 
 	if (op_arg(c, "cluster") != NULL)
 		return view_record_named(c, op_arg(c, "cluster"));
 	if (op_arg(c, "belowHost") == NULL)
 		return view_record_required(c, server);
-	return view_key_arg(c, "belowHost", "belowPort", &donor)
-		   ? view_record_required(c, view_key_known(c, donor))
-		   : NULL;
+	if (!view_key_arg(c, "belowHost", "belowPort", &donor))
+		return NULL;
+	r = record_of(view_control(c), view_key_known(c, donor));
+	if (r == NULL)
+		reply_error(c,
+		    "The donor %s is not a member of a known cluster. Check "
+		    "its "
+		    "host and port, or run discover on it",
+		    key_text(donor, name));
+	return r;
 }
 
 void

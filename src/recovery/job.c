@@ -9,6 +9,7 @@
 
 #include "recovery/brake.h"
 #include "control/ack_set.h"
+#include "plan/sql.h"
 #include "recovery/job_turn.h"
 #include "topology/position/coord.h"
 
@@ -63,7 +64,9 @@ job_new(enum job_kind kind, const struct control_cluster_record *r,
 void
 turn_open(struct turn *t, const struct job_input *in, struct job_decision *out)
 {
-	*out = (struct job_decision){ .job = *in->job, .target = KEY_NONE };
+	*out = (struct job_decision){
+		.job = *in->job, .subject = in->job->server, .target = KEY_NONE
+	};
 	*t = (struct turn){ .in = in,
 		.out = out,
 		.job = &out->job,
@@ -275,6 +278,17 @@ turn_may_act(struct turn *t)
 }
 
 bool
+turn_has_same_primary(struct turn *t)
+{
+	return !VIOLATED("same_primary", t->job->epoch != t->record->epoch) ||
+	       turn_fail(t,
+		   "A promotion has taken place since the job was requested, "
+		   "and the primary is now %s. Check the cluster status before "
+		   "you repeat the job",
+		   turn_name(t, t->record->primary));
+}
+
+bool
 turn_reachable(struct turn *t)
 {
 	if (t->server == NULL)
@@ -375,6 +389,14 @@ turn_other_acknowledgers(const struct turn *t, const struct member *m)
 	return n;
 }
 
+bool
+turn_commits_wait(const struct turn *t)
+{
+	return t->primary->in->semi_sync_source_status &&
+	       turn_other_acknowledgers(t, t->server) <
+		   server_durability(t->primary->in).acks;
+}
+
 /* DurabilityPolicy records and lowers the wait count when a replica stops. */
 static bool
 may_run_alone(const struct turn *t)
@@ -467,6 +489,11 @@ job_needs(const struct job_input *in, struct job_needs *out)
 		out->report[REPORT_PRIMARY] = in->record->primary;
 	if (rebuild && out->full)
 		out->report[REPORT_DONOR] = rebuild_donor(&t);
+	/* The report of the primary is never full, so that of the donor is
+	 * used. */
+	if (!rebuild && in->job->id == 0 && t.primary != NULL &&
+	    !sql_has_super(t.primary->in))
+		out->report[REPORT_DONOR] = in->record->primary;
 }
 
 static bool

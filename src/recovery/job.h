@@ -60,6 +60,8 @@ struct job_result {
 	wall_t at;
 	unsigned exit_status; /* of a hook */
 	bool attempted;	      /* a switchover was registered */
+	/* No other leader, and no abandoned hook, has acted in this step. */
+	bool exclusive;
 };
 
 /* With this exit status, RebuildProcesses report that they changed nothing. */
@@ -111,7 +113,8 @@ enum { JOB_STATEMENTS_MAX = 6, JOB_WARNINGS_MAX = 8 };
 struct job_decision {
 	enum job_action action;
 	struct control_job job;
-	const char *what; /* static */
+	const char *what;   /* static */
+	struct key subject; /* of an operation; usually the job's server */
 	struct key target;
 	const char *statement[JOB_STATEMENTS_MAX];
 	unsigned statements;

@@ -66,6 +66,33 @@ add_semi_sync_settings(struct turn *t)
 	return t->out->statements > 0;
 }
 
+/* Why further attempts to start replication would fail too; or NULL. */
+static const char *
+lasting_failure(const struct turn *t)
+{
+	const struct instance *in = t->server->in;
+	const struct job_result *last = &t->in->result;
+
+	if (last->what == NULL)
+		return NULL;
+	if (in->last_sql_error[0] != '\0')
+		return arena_printf(t->a,
+		    "The SQL thread of %s has stopped: %s", t->name,
+		    in->last_sql_error);
+	if (last->err.code == ERR_NONE || instance_is_running(in))
+		return NULL;
+	if (VIOLATED("attach_diverged", in->gtid_errant[0] != '\0'))
+		return arena_printf(t->a,
+		    "%s cannot replicate, and has errant transactions: %.300s. "
+		    "To save them and replace its data, run rebuild on it",
+		    t->name, in->gtid_errant);
+	if (VIOLATED("attach_fatal", instance_cannot_read_source_log(in)))
+		return arena_printf(t->a,
+		    "The I/O thread of %s has stopped: %s", t->name,
+		    in->last_io_error);
+	return NULL;
+}
+
 /* Settings from SET GLOBAL were lost in the restart. */
 void
 job_step_attach(struct turn *t)
@@ -80,10 +107,8 @@ job_step_attach(struct turn *t)
 	} else if (in->semi_sync_source_enabled && in->replicas.n == 0) {
 		turn_act(
 		    t, JOB_OPERATION, "disable-semi-sync-master", KEY_NONE);
-	} else if (in->last_sql_error[0] != '\0' &&
-		   t->in->result.what != NULL) {
-		turn_fail(t, "The SQL thread of %s has stopped: %s", t->name,
-		    in->last_sql_error);
+	} else if (lasting_failure(t) != NULL) {
+		turn_fail(t, "%s", lasting_failure(t));
 	} else if (!has_channel(t) || !instance_is_running(in)) {
 		start_replication(t);
 	} else if (t->job->acknowledging && in->semi_sync_available &&
@@ -118,6 +143,58 @@ find_stranded(const struct turn *t)
 	return NULL;
 }
 
+/* A replica of the server, which would otherwise wait for its next retry. */
+static const struct member *
+find_disconnected(const struct turn *t)
+{
+	for (size_t i = 0; i < t->w->n; i++) {
+		const struct member *m = t->w->at[i];
+
+		if (key_eq(m->in->source_key, t->job->server) &&
+		    turn_member(t, m) != NULL && world_is_fresh(t->w, m) &&
+		    m->in->io_state != THREAD_RUNNING &&
+		    m->in->sql_state == THREAD_RUNNING &&
+		    (m->in->io_state == THREAD_OTHER ||
+			m->in->last_io_error[0] != '\0'))
+			return m;
+	}
+	return NULL;
+}
+
+/* The job has probed them in this step, so their state is after the restart. */
+static bool
+has_probed_replicas(const struct turn *t)
+{
+	for (size_t i = 0; i < t->w->n; i++) {
+		const struct member *m = t->w->at[i];
+
+		if (key_eq(m->in->source_key, t->job->server) &&
+		    world_is_fresh(t->w, m) &&
+		    m->health.last_seen.us < t->job->step_began.us)
+			return false;
+	}
+	return true;
+}
+
+static void
+finish_restart(struct turn *t)
+{
+	const struct member *replica = find_disconnected(t);
+	const struct job_result *last = &t->in->result;
+
+	if (VIOLATED("replicas_probed", !has_probed_replicas(t))) {
+		turn_wait(t, "Checking the replicas of %s", t->name);
+	} else if (!VIOLATED("reconnect", replica != NULL)) {
+		restart_advance(t);
+	} else if (last->err.code != ERR_NONE && last->err.code != ERR_BUSY) {
+		turn_fail(t, "%s cannot reconnect to %s: %s",
+		    turn_name(t, replica->in->key), t->name, last->err.text);
+	} else if (turn_may_act(t)) {
+		t->out->subject = replica->in->key;
+		turn_act(t, JOB_OPERATION, "restart-replica", KEY_NONE);
+	}
+}
+
 void
 job_step_catch_up(struct turn *t)
 {
@@ -133,10 +210,8 @@ job_step_catch_up(struct turn *t)
 		   t->job->epoch != t->record->epoch) {
 		if (t->job->kind == JOB_REBUILD)
 			t->job->epoch = t->record->epoch;
-		if (t->job->epoch == t->record->epoch)
+		if (turn_has_same_primary(t))
 			turn_enter(t, "attach");
-		else
-			turn_fail(t, "The primary has changed");
 	} else if (VIOLATED("caught_up",
 		       in->sql_delay == 0 &&
 			   (history_lacks(history_executed(in, t->a),
@@ -145,7 +220,7 @@ job_step_catch_up(struct turn *t)
 				   in->lag_seconds, 0, t->w->policy->lag)))) {
 		turn_wait(t, "Waiting for %s to catch up", t->name);
 	} else if (t->job->kind != JOB_REBUILD) {
-		restart_advance(t);
+		finish_restart(t);
 	} else if (VIOLATED("stranded", find_stranded(t) != NULL)) {
 		turn_wait(t,
 		    "Waiting for %s to receive the transactions that are not "

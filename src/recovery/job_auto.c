@@ -210,8 +210,10 @@ auto_doubt(const struct turn *t, const char *text, const char *last_log)
 	    member->role != ROLE_FORMER_PRIMARY)
 		return "it is not a former primary";
 	if (row == NULL)
-		return "lossless semi-sync with a timeout of at least an hour "
-		       "was not seen on it up to its fence";
+		return "orchestrator has no record that it used lossless "
+		       "semi-sync, with a timeout of at least an hour, until "
+		       "it "
+		       "failed";
 	failover = find_failover(t, row);
 	if (failover == NULL ||
 	    VIOLATED(

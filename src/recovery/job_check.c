@@ -95,9 +95,7 @@ why_not_donor(const struct turn *t, const struct member *m)
 		return "has an IPv6 address, which CLONE does not accept";
 	if (m != t->primary)
 		return why_not_replica_donor(t, m);
-	if (VIOLATED("donor_waits", in->semi_sync_source_status &&
-					turn_other_acknowledgers(t, t->server) <
-					    server_durability(in).acks))
+	if (VIOLATED("donor_waits", turn_commits_wait(t)))
 		return arena_printf(t->a,
 		    "is the primary, and a copy would hang while its commits "
 		    "wait for a semi-sync replica. Disable semi-sync on it "

@@ -337,6 +337,9 @@ job_step_prepare(struct turn *t)
 		is_untouched(job) && (!is_stopped(t->server->in) ||
 					 (job->by_hook && !is_fenced(t))))) {
 		turn_enter(t, "fence");
+	} else if (VIOLATED("stop_again", job->by_hook && !is_untouched(job) &&
+					      !is_stopped(t->server->in))) {
+		turn_act(t, JOB_OPERATION, "stop-replica", KEY_NONE);
 	} else if (!is_all_saved(t)) {
 		refuse_unsaved(t);
 	} else if (!job->by_hook &&
@@ -442,6 +445,58 @@ has_kept_history(const struct turn *t)
 		       history_without_origin(now, server->identity, t->a)));
 }
 
+static const struct member *
+find_donor(const struct turn *t)
+{
+	return world_find(t->w, key_of_text(t->job->other, t->a));
+}
+
+static bool
+is_donor_down(const struct turn *t)
+{
+	return find_donor(t) != NULL && find_donor(t)->health.failures > 0;
+}
+
+/*
+ * The exit status only speaks for one run of the hook. If another run may have
+ * preceded it, the server must show that it has not been replaced.
+ */
+static bool
+has_hook_kept_data(const struct turn *t, const struct job_result *hook)
+{
+	if (hook->exit_status != JOB_EXIT_UNCHANGED || t->job->damaged)
+		return false;
+	return VIOLATED("only_run", hook->exclusive) ||
+	       (t->in->report[REPORT_SERVER].error == NULL && is_intact(t) &&
+		   has_kept_history(t));
+}
+
+static void
+hook_kept_data(struct turn *t, const char *error)
+{
+	const struct job_report *server = &t->in->report[REPORT_SERVER];
+	const struct member *donor = find_donor(t);
+	bool interrupted =
+	    server->error != NULL || !is_intact(t) || is_donor_down(t) ||
+	    (donor != NULL && server_booted(donor).us > t->job->step_began.us);
+
+	t->job->hold = HOLD_REBUILDING;
+	if (t->job->canceled_by[0] != '\0')
+		return;
+	if (job_blocks_commits(t->c, t->job))
+		turn_fail(t,
+		    "The copy was stopped, because the donor %s has become the "
+		    "primary and needs a semi-sync replica. Repeat the rebuild "
+		    "when another replica is back",
+		    t->job->other);
+	else if (interrupted && t->job->attempt < COPY_ATTEMPTS)
+		repeat_copy(t, error);
+	else if (!interrupted && strcmp(server->executed, t->job->history) != 0)
+		refuse_unsaved(t);
+	else
+		turn_fail(t, "%s", error);
+}
+
 static void
 copy_by_hook(struct turn *t)
 {
@@ -463,22 +518,8 @@ copy_by_hook(struct turn *t)
 		    t, JOB_HOOK, HOOK_KEY, key_of_text(t->job->other, t->a));
 	} else if (hook->err.code == ERR_NONE) {
 		turn_enter(t, "verify");
-	} else if (hook->exit_status == JOB_EXIT_UNCHANGED &&
-		   server->error == NULL && is_intact(t) &&
-		   has_kept_history(t)) {
-		keep_data(t);
-		if (t->job->canceled_by[0] != '\0')
-			return;
-		if (job_blocks_commits(t->c, t->job))
-			turn_fail(t,
-			    "The copy was stopped, because the donor %s has "
-			    "become the primary and needs a semi-sync replica. "
-			    "Repeat the rebuild when another replica is back",
-			    t->job->other);
-		else if (strcmp(server->executed, t->job->history) != 0)
-			refuse_unsaved(t);
-		else
-			turn_fail(t, "%s", hook->err.text);
+	} else if (has_hook_kept_data(t, hook)) {
+		hook_kept_data(t, hook->err.text);
 	} else {
 		copy_failed(
 		    t, hook->err.text, hook->exit_status != JOB_EXIT_UNCHANGED);
@@ -488,8 +529,7 @@ copy_by_hook(struct turn *t)
 static void
 start_clone(struct turn *t)
 {
-	const struct member *donor =
-	    world_find(t->w, key_of_text(t->job->other, t->a));
+	const struct member *donor = find_donor(t);
 	struct buf address = { 0 };
 	struct key key;
 
@@ -541,21 +581,29 @@ note_progress(struct turn *t)
 static void
 await_clone(struct turn *t)
 {
-	const struct member *donor =
-	    world_find(t->w, key_of_text(t->job->other, t->a));
-
 	note_progress(t);
-	if (!VIOLATED(
-		"donor_down", donor != NULL && donor->health.failures > 0)) {
+	if (VIOLATED("donor_down", is_donor_down(t))) {
+		turn_wait(t,
+		    "The donor %s is unreachable, and CLONE waits for it "
+		    "(clone_donor_timeout_after_network_failure). Start the "
+		    "donor, or cancel the job and run rebuild again",
+		    t->job->other);
+	} else if (VIOLATED("donor_blocked", t->primary != NULL &&
+						 find_donor(t) == t->primary &&
+						 turn_commits_wait(t))) {
+		turn_wait(t,
+		    "CLONE cannot finish while commits on the donor %s wait "
+		    "for a semi-sync replica. Start or rejoin another replica. "
+		    "If there is none, accept asynchronous replication until "
+		    "the rebuild has ended, and then run "
+		    "enable-semi-sync-master. To do so, run: "
+		    "orchestrator-client -c disable-semi-sync-master -i %s",
+		    t->job->other, t->job->other);
+	} else {
 		turn_wait(t, "Cloning %s from %s", t->name, t->job->other);
 		return;
 	}
 	t->out->progress.remaining_s = -1;
-	turn_wait(t,
-	    "The donor %s is unreachable, and CLONE waits for it "
-	    "(clone_donor_timeout_after_network_failure). Start the donor, or "
-	    "cancel the job and run rebuild again",
-	    t->job->other);
 }
 
 /* Without a supervisor, MySQL exits after a clone. */

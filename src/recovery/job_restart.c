@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "control/ack_set.h"
 #include "plan/sql.h"
 #include "recovery/job_turn.h"
 #include "topology/version.h"
@@ -12,6 +13,7 @@
 #define HOOK_KEY "RestartProcesses"
 #define TAKEOVER "graceful-master-takeover"
 #define TAKEOVER_AUTO "graceful-master-takeover-auto"
+#define DEPARTURE_LIMIT DUR_S(3)
 
 /* ---- the switchover ---- */
 
@@ -79,16 +81,6 @@ check_switchover(struct turn *t)
 }
 
 static bool
-is_same_primary(struct turn *t)
-{
-	return !VIOLATED("same_primary", t->job->epoch != t->record->epoch) ||
-	       turn_fail(t,
-		   "A promotion has taken place since the job was requested. "
-		   "The primary is %s",
-		   turn_name(t, t->record->primary));
-}
-
-static bool
 is_in_window(struct turn *t)
 {
 	char end[WALL_TEXT_MAX];
@@ -109,7 +101,7 @@ job_step_await_window(struct turn *t)
 	    job_of_cluster(t->c, t->record->id, JOB_RUNNING);
 	char start[WALL_TEXT_MAX];
 
-	if (!is_in_window(t) || !is_same_primary(t))
+	if (!is_in_window(t) || !turn_has_same_primary(t))
 		return;
 	if (t->job->id == 0) {
 		if (t->primary != NULL ? check_switchover(t) : turn_may_act(t))
@@ -154,7 +146,8 @@ job_step_switchover(struct turn *t)
 		finish_switchover(t);
 	} else if (last->attempted) {
 		turn_fail(t, "The switchover failed: %s", last->err.text);
-	} else if (is_same_primary(t) && is_in_window(t) && turn_may_act(t)) {
+	} else if (turn_has_same_primary(t) && is_in_window(t) &&
+		   turn_may_act(t)) {
 		command = choose_takeover(t, &candidate, &err);
 		if (command != NULL)
 			turn_act(t, JOB_TAKEOVER, command, candidate);
@@ -263,6 +256,29 @@ check_restartable(struct turn *t, const struct member *m)
 	return turn_can_spare(t, m);
 }
 
+/* Without super_read_only, an event with a privileged definer can write. */
+static bool
+check_primary_events(struct turn *t)
+{
+	const struct job_report *r = &t->in->report[REPORT_DONOR];
+
+	if (t->job->force || key_is_none(r->key))
+		return true;
+	if (!turn_has_report(t, REPORT_DONOR))
+		return false;
+	if (r->event_scheduler == NULL || r->enabled_event == NULL ||
+	    !VIOLATED("primary_events", strcmp(r->event_scheduler, "ON") == 0 &&
+					    r->enabled_event[0] != '\0'))
+		return true;
+	return turn_fail(t,
+	    "The event %s would still run on %s after the switchover, and can "
+	    "write errant transactions despite read_only. Disable the events "
+	    "on the primary (ALTER EVENT ... DISABLE), and enable them on the "
+	    "new primary afterwards. If a hook does that, or if their definers "
+	    "cannot bypass read_only, use --force (API: force=true)",
+	    r->enabled_event, turn_name(t, r->key));
+}
+
 /* At the request: whatever would stop the job half way. */
 static bool
 check_cluster(struct turn *t)
@@ -283,13 +299,13 @@ check_cluster(struct turn *t)
 		turn_warn(t, "RESTART needs a supervisor such as systemd or "
 			     "mysqld_safe, "
 			     "which cannot be checked in advance");
-	return check_switchover(t);
+	return check_primary_events(t) && check_switchover(t);
 }
 
 void
 job_step_check_restart(struct turn *t)
 {
-	if (!is_same_primary(t) || !turn_may_act(t) ||
+	if (!turn_has_same_primary(t) || !turn_may_act(t) ||
 	    (t->job->id == 0 && !check_cluster(t)) || !turn_reachable(t) ||
 	    !turn_has_report(t, REPORT_SERVER) ||
 	    (!t->in->policy.restart_hook &&
@@ -303,10 +319,29 @@ job_step_check_restart(struct turn *t)
 	turn_enter(t, "drain");
 }
 
+/*
+ * A failover would wait for a restarting server that the last probe of the
+ * primary lists. An idle primary is slow to notice that a replica has left.
+ */
+static bool
+is_primary_still_counting(const struct turn *t)
+{
+	const struct job_result *stop = turn_result(t, "stop-replica");
+	const struct control_ack_set *set =
+	    ack_set_established(t->c, t->record->primary);
+	bool listed = set != NULL && ack_list_has(set->members, t->job->server);
+
+	for (size_t i = 0; i < t->primary->in->replicas.n; i++)
+		listed = listed ||
+			 key_eq(t->primary->in->replicas.at[i], t->job->server);
+	return listed && stop != NULL &&
+	       wall_sub(t->w->now, stop->at).us < DEPARTURE_LIMIT.us;
+}
+
 void
 job_step_drain(struct turn *t)
 {
-	if (!is_same_primary(t) || !turn_may_act(t) || !turn_reachable(t))
+	if (!turn_has_same_primary(t) || !turn_may_act(t) || !turn_reachable(t))
 		return;
 	/* A shorter uptime would hide the restart. */
 	if (VIOLATED("drain", wall_sub(t->w->now, t->job->step_began).us <
@@ -316,6 +351,11 @@ job_step_drain(struct turn *t)
 	if (turn_acknowledges(t, t->server)) {
 		if (turn_can_spare(t, t->server))
 			turn_act(t, JOB_OPERATION, "stop-replica", KEY_NONE);
+	} else if (VIOLATED("departed", is_primary_still_counting(t))) {
+		turn_wait(t,
+		    "Waiting until the primary no longer counts %s as a "
+		    "semi-sync replica",
+		    t->name);
 	} else if (turn_handed_over(t)) {
 		t->job->booted = server_booted(t->server);
 		t->job->hold = HOLD_RESTARTING;
@@ -348,7 +388,7 @@ job_step_restart(struct turn *t)
 	} else if (t->primary == NULL || !world_is_fresh(t->w, t->primary)) {
 		/* The hold would keep a failover from promoting the server. */
 		turn_fail(t, "The primary is unreachable");
-	} else if (is_same_primary(t) && turn_may_act(t)) {
+	} else if (turn_has_same_primary(t) && turn_may_act(t)) {
 		if (!by_hook)
 			turn_statement(t, "RESTART");
 		turn_act(t, by_hook ? JOB_HOOK : JOB_SQL,

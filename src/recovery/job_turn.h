@@ -87,6 +87,8 @@ const struct job_result *turn_result(const struct turn *t, const char *what);
 
 /* The cluster has a writable primary, and nothing forbids changes. */
 bool turn_may_act(struct turn *t);
+/* No promotion has taken place, except for the job's own switchover. */
+bool turn_has_same_primary(struct turn *t);
 /* The server is in the inventory, and has just been probed. */
 bool turn_reachable(struct turn *t);
 /* The report could be read. */
@@ -102,6 +104,8 @@ bool turn_has_privilege(struct turn *t, unsigned which, const char *privilege);
 /* Whether a member counts towards the acknowledgements of the primary. */
 bool turn_acknowledges(const struct turn *t, const struct member *m);
 uint64_t turn_other_acknowledgers(const struct turn *t, const struct member *m);
+/* Whether the primary lacks semi-sync replicas, apart from the job's server. */
+bool turn_commits_wait(const struct turn *t);
 
 /* ---- job_check.c ---- */
 

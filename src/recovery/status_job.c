@@ -21,15 +21,17 @@ status_add_diverged(
 		.arena = a };
 	const char *no_donor =
 	    s->c.record != NULL ? job_missing_donor(&in, member->key) : NULL;
+	bool empty = member->reachable &&
+		     history_is_empty(history_executed(member->m->in, a));
 	const char *why = NULL;
 
 	if (s->c.jobs.auto_rebuild && s->c.record != NULL)
 		why = job_auto_refusal(&in, member->key);
 	status_add(s, CONCERN_DIVERGED, member->key,
-	    arena_printf(a,
-		"%s%s its extra transactions and replace its data: %s",
-		no_donor != NULL ? no_donor : "",
-		no_donor != NULL ? ". Then save" : "Save",
+	    arena_printf(a, "%s%s%s: %s", no_donor != NULL ? no_donor : "",
+		no_donor != NULL ? ". Next step: " : "",
+		empty ? "Copy the data from another server"
+		      : "Save its extra transactions and replace its data",
 		forecast_command(s->f, "rebuild", member->key)),
 	    "is %s and cannot rejoin: %.400s%s%s", noun, member->detail,
 	    why != NULL ? ". It is not rebuilt automatically: " : "",

@@ -286,6 +286,13 @@ instance_has_source(const struct instance *in)
 }
 
 bool
+instance_cannot_read_source_log(const struct instance *in)
+{
+	/* MySQL 8.0 reports that error under a number of its own. */
+	return in->last_io_errno == 1236 || in->last_io_errno == 13114;
+}
+
+bool
 instance_is_running(const struct instance *in)
 {
 	return instance_is_replica(in) && in->sql_state == THREAD_RUNNING &&

@@ -137,6 +137,8 @@ bool instance_has_other_source(const struct instance *in, struct key source);
 bool instance_is_replica(const struct instance *in);
 /* False also for a copy of a replica that runs at the address of its source. */
 bool instance_has_source(const struct instance *in);
+/* Whether the I/O thread has stopped with error 1236 of its source. */
+bool instance_cannot_read_source_log(const struct instance *in);
 bool instance_is_running(const struct instance *in); /* both threads run */
 bool instance_is_group_member(const struct instance *in);
 bool instance_is_group_primary(const struct instance *in);

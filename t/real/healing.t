@@ -392,7 +392,7 @@ sub pair {
 		my $found = $j->condition('diverged');
 		return $found && $found->{Message} =~ /waits for a donor/ && $found;
 	});
-	my ($command) = $diverged->{Fix} =~ /orchestrator-client (-c \S+ -i \S+)[.] Then save/;
+	my ($command) = $diverged->{Fix} =~ /orchestrator-client (-c \S+ -i \S+)[.] Next step/;
 	ok($command, $diverged->{Fix});
 	$j->daemon->client(split q{ }, $command);
 	$j->await_healthy;

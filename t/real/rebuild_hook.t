@@ -80,6 +80,15 @@ subtest 'root writes to the server during the copy' => sub {
 	$j->await_healthy;
 };
 
+subtest 'the server restarts during the copy' => sub {
+	set_functions("check_space() { [ -e $dir/rebooted ] && return; touch $dir/rebooted;"
+	    . " stop_server \$ORC_SERVER_PORT; sleep 3; start_server \$ORC_SERVER_PORT 9>&-; unchanged rebooted; }");
+	is($j->await($j->request('rebuild/{c}/{b}'))->{State}, 'succeeded', 'the job repeats the copy');
+	like($j->daemon->log, qr/rebooted.*step fence/s, 'after it has stopped replication again');
+	$j->await_healthy;
+	$t->sql('c', 'SET sql_log_bin = 0; CREATE TABLE trial.local (id INT)');
+};
+
 subtest 'a cancellation while the data is replaced' => sub {
 	set_functions("stop_server() { touch $dir/stopping; until [ -e $dir/may-stop ]; do sleep 0.1; done;"
 	    . " $dir/control stop \$1; }");

@@ -80,6 +80,23 @@ $j->api('resume-cluster/<a>');
 is($j->await($id)->{State}, 'succeeded', 'it outlasts a restart of the daemon');
 is($j->primary, 'b', 'and promotes the candidate');
 
+subtest 'an intermediate source, and an event' => sub {
+	my $chain = Jobs->new($flavour, drawing => 'a > b c; c > d', servers => { connect_retry => 600 });
+	my $servers = $chain->topology;
+	$chain->daemon->configure(RestartProcesses => [ $flavour eq 'mariadb' ? $chain->restart_hook : () ]);
+	$chain->api('reload-configuration');
+	$chain->supervise if $flavour eq 'mysql';
+	$servers->sql('a', 'SET GLOBAL event_scheduler = ON; CREATE EVENT trial.tidy ON SCHEDULE EVERY 1 DAY DO DO 1');
+	if ($flavour eq 'mariadb') {
+		like($chain->api('rolling-restart/<a>')->{Message}, qr/trial\.tidy would still run/, 'an enabled event is refused');
+		is($chain->api('rolling-restart/<a>?force=true&dry-run=true')->{Code}, 'OK', 'unless that is forced');
+		$servers->sql('a', 'ALTER EVENT trial.tidy DISABLE');
+	}
+	my $ended = $chain->await($chain->request('rolling-restart/<a>/{b}'));
+	is("$ended->{State} $ended->{Error}", 'succeeded ', 'the rolling restart succeeds');
+	ok($servers->is_replicating('d'), 'the replica of the intermediate source has reconnected');
+};
+
 subtest 'a pair that may run alone' => sub {
 	my $pair = Jobs->new($flavour, drawing => 'a > b', config => { DurabilityPolicy => 'continue-alone' });
 	my $durable = sub { $pair->api('cluster-status/<a>')->{DurabilityPolicy}{State} eq 'durable' };

@@ -495,6 +495,23 @@ for_restart(struct fixture *f)
 }
 
 static void
+after_stop(struct fixture *f)
+{
+	for_restart(f);
+	f->in[D].io_state = f->in[D].sql_state = THREAD_STOPPED;
+	f->result = (struct job_result){ .what = "stop-replica", .at = AT(-1) };
+}
+
+static void
+after_failed_start(struct fixture *f)
+{
+	after_stop(f);
+	f->result = (struct job_result){ .what = "start-replica",
+		.err = { ERR_SERVER, "the I/O thread is not running" },
+		.at = AT(-9) };
+}
+
+static void
 for_switchover(struct fixture *f)
 {
 	f->job.kind = JOB_SWITCHOVER;
@@ -542,6 +559,9 @@ static const struct situation situations[] = {
 	{ "restart", "check", for_restart, decide, "step drain" },
 	{ "order", "check", for_restart, decide_order, "b:3306" },
 	{ "drain", "drain", for_restart, decide, "stop-replica" },
+	{ "stopped", "drain", after_stop, decide, "step restart" },
+	{ "refused", "attach", after_failed_start, decide, "start-replica" },
+	{ "restarted", "catch-up", for_restart, decide, "step check" },
 	{ "window", "wait", for_switchover, decide, "step switchover" },
 };
 

@@ -39,6 +39,7 @@ struct run {
 	mono_t due, members_probed;
 	wall_t step_began; /* of the step that "result" belongs to */
 	struct job_result result;
+	bool exclusive; /* as in job_result */
 	/* Of the running action: whether it is a hook, and why that was
 	 * stopped. */
 	enum { NO_HOOK, HOOK_RUNS, HOOK_CANCELED, HOOK_ABANDONED } hook;
@@ -255,11 +256,14 @@ view_open(struct view *v, struct ctx *ctx, struct run *run)
 	if (job == NULL)
 		return false;
 	if (run->step_began.us != job->step_began.us) {
+		/* A new run does not know what has happened in its step. */
+		run->exclusive = run->step_began.us != 0;
 		run->step_began = job->step_began;
 		run->result = (struct job_result){ 0 };
 		run->members_probed = (mono_t){ 0 };
 	}
 	v->in.result = run->result;
+	v->in.result.exclusive = run->exclusive;
 	v->in.policy = job_policy_of(ctx, v->board.config->config, &v->arena);
 	for (unsigned i = 0; i < JOB_REPORTS; i++)
 		v->in.report[i].key = KEY_NONE;
@@ -378,7 +382,7 @@ perform(struct jobs *self, struct ctx *ctx, const struct view *v,
 	acting_owner(ctx, raft_acting(ctx), owner);
 	switch (d->action) {
 	case JOB_OPERATION:
-		return jobs_operation(ctx, d->what, d->job.server, d->target);
+		return jobs_operation(ctx, d->what, d->subject, d->target);
 	case JOB_SQL:
 	case JOB_CLONE: return change_server(self, ctx, d);
 	case JOB_HOOK: return run_hook(ctx, v, d);
@@ -791,6 +795,7 @@ on_jobs_tick(struct jobs *self, struct ctx *ctx)
 		add_active_jobs(self, c->control);
 	LL_FOREACH_SAFE(self->runs, run, next)
 	{
+		run->exclusive = run->exclusive && acting;
 		if (run->phase == IDLE && !acting)
 			drop_run(self, ctx, run);
 		else if (run->phase == IDLE && run->due.us <= act_now(ctx).us)
