@@ -215,6 +215,8 @@ sub on_data_replacement {
 	return $self->on_withdrawal($name) if $name ne $self->{c}->production;
 	$self->{rewound}{$name} = 1;
 	$self->{commits_since_rewind} = 0;
+	# The daemon then has only a stored history, which can be older than the restored data.
+	$self->{unwatched_rewind} = !$self->{c}{daemon_runs} || $self->age($self->{daemon_started}) < $POLL / 2;
 	return $self->on_relay_log_reset($name);
 }
 
@@ -229,6 +231,8 @@ sub on_restore {
 	$_ &&= !$self->{rewound}{ $c->production } for values %{ $self->{required} };
 	$self->{decision} = { time => $c->now };
 	$self->on_unnoticed_reset($_) for keys %{ $self->{reset} };
+	# No GTID shows the rows of a server whose binary logs were reset.
+	$self->{hides_rows} = { %{ $self->{reset} } } if $self->{rewound}{ $c->production };
 	return;
 }
 
@@ -291,7 +295,8 @@ sub on_move {
 	my $rows = $self->{c}->seen($name)->{rows};
 	delete $self->{required}{$_} for grep { !$rows->{$_} } keys %{ $self->{required} };
 	delete $self->{$_}{$name} for qw(outside rewound replaced);
-	delete @{$self}{qw(promise chosen alone)};
+	delete @{$self}{qw(promise chosen alone unwatched_rewind hides_rows)};
+	delete $self->{since}{outage};
 	$self->{deposed} = delete $self->{unproven};
 	return;
 }
@@ -398,7 +403,8 @@ sub holder_of {
 	return first {
 		my $rows = $c->seen($_)->{rows};
 		!$self->{outside}{$_} && !($self->{forgotten} // {})->{$_}
-		    && !($self->{reset}{$_} && $self->{rewound}{$_}) && $self->is_steady($_)
+		    && !($self->{reset}{$_} && $self->{rewound}{$_}) && !$self->{hides_rows}{$_}
+		    && $self->is_steady($_)
 		    && any { $rows->{$_} } @ids;
 	} $c->names;
 }
@@ -509,6 +515,7 @@ sub on_routing {
 	my ($tenure) = grep { $_->{Epoch} == $c->{record}{Epoch} } @{ $c->{record}{Tenures} };
 	# A failover can begin and end between two observations.
 	my $unobserved = $self->{unseen_commits}{$production}
+	    || $self->{unwatched_rewind} && $c->{restored_data}{$production}
 	    || $self->age($self->{booted}{$production} // $NEVER) < $POLL / 2;
 	my @lost = grep { $self->{required}{$_} || !$unobserved } $self->missing_rows($name);
 	$self->{loss} = { recovery => $tenure->{RecoveryId}, rows => scalar @lost, time => $c->now,
