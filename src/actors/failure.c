@@ -9,7 +9,9 @@
 
 #include "actors/cluster_config.h"
 #include "actors/consensus/consensus.h"
+#include "analysis/note.h"
 #include "analysis/outage.h"
+#include "analysis/primary_alert.h"
 #include "analysis/stall.h"
 #include "config/conf.h"
 
@@ -199,6 +201,27 @@ successor_serves(const struct failure *f, struct ctx *ctx)
 	return serves;
 }
 
+/* Whether the cluster is in conflict with a server that is unreachable now. */
+static bool
+other_writer_down(struct failure *f, struct ctx *ctx)
+{
+	const struct control *c = f->control->control;
+	const struct control_cluster_record *r = record_of(c, f->key);
+	struct keys writers;
+	struct failure w;
+	bool down;
+
+	if (r == NULL || !r->conflict)
+		return false;
+	writers = alert_other_writers(c, r, &f->arena);
+	if (writers.n == 0)
+		return false;
+	down = !failure_open(&w, ctx, writers.at[0]) ||
+	    !note_is_valid(&w.m->health);
+	failure_close(&w);
+	return down;
+}
+
 bool
 failure_judge(struct failure *f, struct ctx *ctx, enum analysis_code code,
     bool forced, struct judgement *j)
@@ -211,6 +234,7 @@ failure_judge(struct failure *f, struct ctx *ctx, enum analysis_code code,
 		.confirmed = f->verdict.confirmed,
 		.forced = forced,
 		.successor_serves = successor_serves(f, ctx),
+		.other_writer_down = other_writer_down(f, ctx),
 		.failed = f->key,
 		.cluster = f->cluster,
 		.alias = f->alias,

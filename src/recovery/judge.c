@@ -190,6 +190,12 @@ of_conflict(const struct judge_case *c, enum recovery_kind kind,
 	if (r == NULL || !r->conflict ||
 	    (!recovery_kind_promotes(kind) && kind != RECOVERY_READ_ONLY))
 		return NULL;
+	if (c->other_writer_down)
+		return arena_printf(a, "the primary is ambiguous (recorded: %s; "
+		    "unreachable, and was writable: %.200s). Start the latter. "
+		    "To give up its writes instead, use set-cluster-primary on "
+		    "the recorded primary, or split-cluster on the latter",
+		    key_text(r->primary, primary), r->writers);
 	return arena_printf(a, "the primary is ambiguous (recorded: %s; "
 	    "writable: %.200s). To promote the latter: orchestrator-client "
 	    "-c set-cluster-primary -i %.*s. To keep it as a separate cluster "
@@ -244,7 +250,8 @@ of_record(const struct judge_case *c, enum recovery_kind kind, struct arena *a)
 	    c->failed);
 	const struct control_cluster_record *r = record_of(c->control, c->failed);
 
-	if (m == NULL || m->role == ROLE_RELEASED || kind == RECOVERY_NONE ||
+	if (m == NULL || kind == RECOVERY_NONE ||
+	    (m->role == ROLE_RELEASED && kind != RECOVERY_READ_ONLY) ||
 	    MUTATED("recover_recorded_primary"))
 		return NULL;
 	if (kind == RECOVERY_INTERMEDIATE || kind == RECOVERY_GROUP_MEMBER)

@@ -50,6 +50,7 @@ struct judge_case {
 	bool confirmed; /* was so twice */
 	bool forced;	/* a person asks */
 	bool successor_serves; /* of a former primary: the primary is available */
+	bool other_writer_down; /* of a conflict: the first one is unreachable */
 	bool downtimed; /* analysis_note.skippable */
 	dur_t delay_left; /* until the failover delay is over */
 	struct key failed;
