@@ -102,10 +102,15 @@ check_witnesses(const struct taking_back *k)
 		away++;
 		who = make_name(k->m, r->in->key);
 	}
-	if (away < k->r->acks)
-		return ERR_NONE;
-	return NO(k, "%s is also unreachable, and may have acknowledged writes "
-	    "on %s", who, k->lost);
+	if (away >= k->r->acks)
+		return NO(k, "%s is also unreachable, and may have acknowledged "
+		    "writes on %s", who, k->lost);
+	/* A replica that is detached or reprovisioned loses its relay log. */
+	if (!k->heir->in->read_only &&
+	    k->heir->in->semi_sync_source_clients >= k->r->acks)
+		return NO(k, "%s had semi-sync replicas that no longer replicate "
+		    "from it, and may have acknowledged writes", k->lost);
+	return ERR_NONE;
 }
 
 /* What r has of either's transactions. */
