@@ -334,6 +334,22 @@ primary_is_gone(struct pass *p)
 	return false;
 }
 
+/*
+ * Whether s may be a writable root for another reason than the primary's
+ * failure: it has booted from an old copy, or was one just before that failure.
+ */
+static bool
+was_already_writable(struct pass *p, const struct subject *s)
+{
+	int64_t since;
+
+	if (p->primary.m == NULL)
+		return false;
+	since = p->primary.m->health.last_seen.us - 2 * p->w->policy->poll.us;
+	return server_booted(s->m).us > since ||
+	       pass_attempt(p, s)->rival_until.us > since;
+}
+
 /* Why the writable server s has replaced the primary; NULL if it has not. */
 static const char *
 judge_candidate(
@@ -389,11 +405,7 @@ judge_candidate(
 		if (e->moved > 0 &&
 		    (e->stayed == 0 || subject_is_down(&p->primary)))
 			return moved;
-		/* A server that boots from an old copy is writable too. */
-		if (!complete && e->gap.known && p->primary.m != NULL &&
-		    wall_sub(
-			p->primary.m->health.last_seen, server_booted(s->m))
-			    .us < 2 * p->w->policy->poll.us)
+		if (!complete && e->gap.known && was_already_writable(p, s))
 			return NULL;
 		return e->stayed == 0 && (subject_is_down(&p->primary) ||
 					     (e->halted > 0 && e->unsure == 0))

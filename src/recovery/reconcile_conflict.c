@@ -120,6 +120,7 @@ primary_goes_on(struct pass *p, const struct subject *s)
 	a = pass_attempt(p, s);
 	if (a->rival_since.us == 0)
 		a->rival_since = p->w->now;
+	a->rival_until = p->w->now;
 	pass_wake(p, WAKE_LATER);
 	return pass_count_replicas(p, false) > 0 &&
 	       (wall_sub(p->primary.m->health.last_seen, a->rival_since).us >=

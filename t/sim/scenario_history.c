@@ -135,6 +135,22 @@ moved_long_ago(struct scene *s)
 	EXPECT(s, is_recorded(s, s->a));
 }
 
+/* The hanging b delays the confirmation that would store c as a copy. */
+static void
+copy_before_crash(struct scene *s)
+{
+	s->b->io_wanted = false;
+	scene_run(s, 3);
+	s->b->fault = MODEL_HANGS;
+	model_detach(s->c);
+	scene_set_writable(s->c);
+	model_write(s->a, 5);
+	scene_run(s, 2);
+	scene_kill(s->a);
+	scene_run(s, 20);
+	EXPECT(s, !is_recorded(s, s->c));
+}
+
 static void
 blue_green(struct scene *s)
 {
@@ -654,6 +670,8 @@ const struct scenario history_scenarios[] = {
 	    "", "", false },
 	{ "a replica that was moved beside a healthy primary proves nothing",
 	    moved_long_ago, "note_topology", "", false },
+	{ "a stale copy that was writable just before the crash is not adopted",
+	    copy_before_crash, "", "", false },
 	{ "a blue/green cutover is adopted at once", blue_green, "", "",
 	    false },
 	{ "a restore to a new host continues the cluster", restored_to_new_host,
