@@ -49,10 +49,12 @@ has_unreachable_source(const struct search *q, const struct member *m)
 
 /*
  * Not the cluster's data: errant transactions below the primary, the writes of
- * a released copy, and a branch that a promotion has given up.
+ * a released copy, and a branch that a promotion has given up. A released
+ * server is a copy only if it was seen to be writable while the primary was.
  */
 static bool
-has_more(const struct search *q, const struct member *m, uint64_t role)
+has_more(const struct search *q, const struct member *m,
+    const struct control_cluster_member *row)
 {
 	if (!history_lacks(q->has, data_of(m, q->arena)))
 		return false;
@@ -64,9 +66,10 @@ has_more(const struct search *q, const struct member *m, uint64_t role)
 		       history_lacks(q->has,
 			   history_without_origin(data_of(m, q->arena),
 			       server_identity(m->in, q->arena), q->arena));
-	if (role == ROLE_REPLICA || history_is_empty(q->has))
+	if (row->role == ROLE_REPLICA || history_is_empty(q->has))
 		return true;
-	return role != ROLE_RELEASED &&
+	return (row->role != ROLE_RELEASED ||
+		   (row->read_only && q->primary->in->read_only)) &&
 	       contains_data_of(m, q->primary, q->arena);
 }
 
@@ -112,7 +115,7 @@ find_member_ahead(const struct world *w, const struct control_cluster_record *r,
 
 		if (row != NULL && row->cluster == r->id &&
 		    !key_eq(m->in->key, primary->in->key) &&
-		    has_more(&q, m, row->role) &&
+		    has_more(&q, m, row) &&
 		    (best == NULL || is_better(&q, m, best)))
 			best = m;
 	}

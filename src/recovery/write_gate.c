@@ -170,30 +170,59 @@ was_reached(const struct world *w, struct key key)
 	return m != NULL && m->health.last_seen.us != 0;
 }
 
-/*
- * A primary without transactions may have been wiped while the daemon did not
- * watch it. check_complete_history() compares it with its replicas.
- */
-static enum err_code
-check_not_wiped(const struct write_request *q, struct err *err)
+/* Errant transactions of a replica do not show that its source had any. */
+static bool
+has_replicated(const struct instance *in)
+{
+	struct arena a;
+	bool has;
+
+	arena_init(&a);
+	has = !history_is_empty(history_without_origin(
+	    history_executed(in, &a), server_identity(in, &a), &a));
+	arena_fini(&a);
+	return has;
+}
+
+/* A server that may have data although the primary has none; or KEY_NONE. */
+static struct key
+find_data_holder(const struct write_request *q)
 {
 	const struct control_cluster_member *row;
-	char name[KEY_TEXT_MAX];
 	struct control_iter it;
 
-	if (q->kind != WRITE_REOPEN || !is_empty(q->server->in))
-		return ERR_NONE;
 	for (record_members(q->world->control, q->record->id, &it);
 	     (row = control_next(&it)) != NULL;)
 		if (!was_reached(q->world, row->key) ||
 		    (row->role != ROLE_REPLICA &&
 			!is_empty(world_find(q->world, row->key)->in)))
-			return err_set(err, ERR_DENIED,
-			    "it has no transactions, and %s may have the data "
-			    "of the cluster. Choose the primary with "
-			    "set-cluster-primary, or use set-writeable",
-			    key_text(row->key, name));
-	return ERR_NONE;
+			return row->key;
+	/* A replica of a newly discovered root may not be a member yet. */
+	for (size_t i = 0; i < q->world->n; i++)
+		if (key_eq(
+			q->world->at[i]->in->source_key, q->server->in->key) &&
+		    has_replicated(q->world->at[i]->in))
+			return q->world->at[i]->in->key;
+	return KEY_NONE;
+}
+
+/* A primary without transactions may have been wiped while it was not polled.
+ */
+static enum err_code
+check_not_wiped(const struct write_request *q, struct err *err)
+{
+	char name[KEY_TEXT_MAX];
+	struct key holder;
+
+	if (q->kind != WRITE_REOPEN || !is_empty(q->server->in))
+		return ERR_NONE;
+	holder = find_data_holder(q);
+	if (key_is_none(holder))
+		return ERR_NONE;
+	return err_set(err, ERR_DENIED,
+	    "it has no transactions, and %s may have the data of the cluster. "
+	    "Choose the primary with set-cluster-primary, or use set-writeable",
+	    key_text(holder, name));
 }
 
 /*
@@ -222,27 +251,6 @@ check_replicas_known(const struct write_request *q, struct err *err)
 }
 
 /*
- * A released server that has everything of the primary, and more, is a test
- * copy only if it was seen to be writable while the primary was.
- */
-static const struct member *
-find_released_successor(const struct write_request *q, struct arena *a)
-{
-	for (size_t i = 0; i < q->world->n; i++) {
-		const struct member *m = q->world->at[i];
-		const struct control_cluster_member *row =
-		    record_member(q->world->control, m->in->key);
-
-		if (row != NULL && row->cluster == q->record->id &&
-		    row->role == ROLE_RELEASED && row->read_only &&
-		    is_writable_root(m->in) &&
-		    history_compare(m->in, q->server->in, a) == HISTORY_AHEAD)
-			return m;
-	}
-	return NULL;
-}
-
-/*
  * A replica may have been promoted by hand, or after the backup from which the
  * record was restored. It may have restarted read-only since.
  */
@@ -257,16 +265,45 @@ check_not_superseded(const struct write_request *q, struct err *err)
 		return ERR_NONE;
 	arena_init(&a);
 	m = find_member_ahead(q->world, q->record, q->server, &a).m;
-	if (m == NULL ||
-	    !record_has_role(q->world->control, m->in->key, ROLE_REPLICA))
-		m = find_released_successor(q, &a);
 	arena_fini(&a);
-	if (m == NULL)
+	if (m == NULL || record_is_left_behind(q->world->control, m->in->key))
 		return ERR_NONE;
 	return err_set(err, ERR_DENIED,
 	    "%s has transactions that it lacks, and may have been promoted. "
 	    "Choose the primary with set-cluster-primary, or use set-writeable",
 	    key_text(m->in->key, name));
+}
+
+/*
+ * The writable root to which an operator has moved the reachable replicas since
+ * the primary was last seen writable; or NULL. Its GTIDs may have been reset.
+ */
+static const struct member *
+find_root_of_moved_replicas(const struct write_request *q)
+{
+	const struct control_cluster_member *row;
+	const struct member *root = NULL;
+	char primary[KEY_TEXT_MAX];
+	struct control_iter it;
+
+	key_text(q->server->in->key, primary);
+	for (record_members(q->world->control, q->record->id, &it);
+	     (row = control_next(&it)) != NULL;) {
+		const struct member *m = world_find(q->world, row->key),
+				    *source;
+
+		if (m == NULL || !world_is_fresh(q->world, m) ||
+		    row->role != ROLE_REPLICA)
+			continue;
+		if (key_eq(m->in->source_key, q->server->in->key))
+			return NULL;
+		source = world_find(q->world, m->in->source_key);
+		if (strcmp(row->source, primary) == 0 && source != NULL &&
+		    world_is_fresh(q->world, source) &&
+		    is_writable_root(source->in))
+			root = source;
+	}
+	return root;
 }
 
 /*
@@ -285,6 +322,8 @@ check_no_other_writer(const struct write_request *q, struct err *err)
 	    WRITER_ROOT);
 	char name[KEY_TEXT_MAX];
 
+	if (m == NULL && q->kind == WRITE_REOPEN)
+		m = find_root_of_moved_replicas(q);
 	if (m == NULL)
 		return ERR_NONE;
 	return err_set(err, ERR_DENIED,

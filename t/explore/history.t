@@ -400,4 +400,47 @@ scenario 'own-source: a primary that was restored from a replica can be switched
 	fails_over_to($c, 'b');
 };
 
+scenario 'moved-to-reset: a primary is not reopened after its replicas were moved to a root without GTIDs',
+    [ @RECOMMENDED, only => 'mysql' ], sub {
+	my ($c) = @_;
+	drain($c, qw(b c));
+	$c->run('polls 2; stop-daemon; kill a; detach b; reset-logs b; repoint c b; open b');
+	$c->run('start a; start-daemon; polls 5');
+	is($c->writable, 'b', 'there is one writer');
+};
+
+scenario 'released-successor: a primary is not reopened after a released server has continued its history',
+    [@RECOMMENDED], sub {
+	my ($c) = @_;
+	drain($c, qw(b c));
+	$c->run('detach b; polls 3; stop-daemon; kill a; open b; write b; restart b');
+	$c->run('start a; start-daemon; polls 5');
+	is($c->writable, q{}, 'a stays read-only, although b has restarted read-only too');
+	ok((grep { $c->named($_->{Message}) =~ /\bb has transactions that the primary lacks/ }
+	    @{ $c->status->{Conditions} }), 'the status names b');
+};
+
+scenario 'wiped-witness: no failback after the semi-sync replica of the new primary was wiped',
+    [@RECOMMENDED], sub {
+	my ($c) = @_;
+	drain($c, qw(b c));
+	$c->run('prefer b; kill a; await-failover; start a; polls 3; acknowledge; busy; rows 3');
+	$c->run('kill-daemon; kill b; restart-empty c; start-daemon; polls 8');
+	is($c->writable, q{}, 'a stays read-only');
+};
+
+scenario 'dead-writer: the verdict does not recommend an unreachable server in a conflict', [], sub {
+	my ($c) = @_;
+	$c->run('stop-daemon; detach c; rows 3; close a; open c; start-daemon; polls 3; kill c; polls 3');
+	my ($gate) = grep { ($_->{Why} // q{}) =~ /ambiguous/ } @{ $c->verdict->{Gates} };
+	like($c->named($gate->{Why}), qr/unreachable, and was writable: c/, 'it asks to start that server');
+};
+
+scenario 'empty-discovered: an empty root is not opened while its replica has data', [@RECOMMENDED], sub {
+	my ($c) = @_;
+	drain($c, qw(b c));
+	$c->run('forget b; manual-switchover b; restart-empty b; detach a; discover b; polls 6');
+	ok(!$c->is_writable('b'), 'the empty server stays read-only');
+};
+
 done_testing();
