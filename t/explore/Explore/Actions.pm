@@ -34,7 +34,7 @@ sub repoint {
 	    ? ('SOURCE_USE_GTID = slave_pos', 'SOURCE_USE_GTID = no')
 	    : ('GET_SOURCE_PUBLIC_KEY = 1, SOURCE_RETRY_COUNT = 86400, SOURCE_AUTO_POSITION = 1',
 		'SOURCE_AUTO_POSITION = 0');
-	$c->notify(on_withdrawal => $name);
+	$c->notify(on_repoint => $name, $source);
 	$c->sql($name, 'STOP REPLICA');
 	if (is_mariadb($c)) {
 		my ($own) = $c->sql($name, 'SELECT @@global.gtid_current_pos AS gtid_current_pos');

@@ -208,6 +208,14 @@ sub on_withdrawal {
 	return $self->on_relay_log_reset($name);
 }
 
+# A running failover does not know of a replica that is attached to the failed server.
+sub on_repoint {
+	my ($self, $name, $source) = @_;
+	my $c = $self->{c};
+	$self->{attached_in_failover} ||= $source eq $c->production && $c->{record}{Phase} eq 'preparing';
+	return $self->on_withdrawal($name);
+}
+
 sub on_data_replacement {
 	my ($self, $name) = @_;
 	$self->{replaced}{$name} = $self->{replaced_since_backup}{$name} = 1;
@@ -336,7 +344,7 @@ sub on_commit {
 	$self->review_forecast($commit);
 	# A primary that restarts before it is replaced keeps the promise too.
 	delete $self->{promise} if $commit->{time} > ($self->{promise} // $commit->{time}) + 1;
-	return if $self->{rewound}{ $commit->{server} } || $self->is_deposed;
+	return if $self->{rewound}{ $commit->{server} } || $self->is_deposed || $self->{attached_in_failover};
 	$self->{required}{ $commit->{id} } = ($commit->{lossless} || $self->{alone})
 	    && !$self->{forgotten} && $commit->{time} > $self->{withdrawn} + 1;
 	return;
@@ -573,6 +581,7 @@ sub on_observation {
 	delete $self->{promise} if $c->{idle} && $c->is_writable($production)
 	    && $self->age($self->{promise} // $c->now) > $NOTICE
 	    && !($self->{rewound}{$production} && $self->missing_rows($production));
+	delete $self->{attached_in_failover} if $c->{record}{Phase} ne 'preparing';
 	$self->review_rewind;
 	$self->review_policy;
 	delete $self->{outside}{$_} for grep {
