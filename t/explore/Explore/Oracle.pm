@@ -309,6 +309,15 @@ sub on_move {
 	return;
 }
 
+# Whether the automatic rejoin of a member of the record has failed, or has not run yet.
+sub awaits_rejoin {
+	my ($self, $member) = @_;
+	my $c = $self->{c};
+	return $member->{Detail} =~ /^cannot follow/
+	    || $member->{Role} eq 'lost' && $member->{Detail} eq q{}
+	    && $c->seen($c->name_of_key($member->{Key}))->{reachable};
+}
+
 # A failover may have been committed just before the daemon ended.
 sub on_daemon_end {
 	my ($self) = @_;
@@ -322,7 +331,7 @@ sub on_daemon_end {
 	    && $c->{record}{Phase} =~ /^(?:stable|conflict)$/
 	    # A new process discovers forgotten replicas again, and the policy then applies to them.
 	    && !($self->{forgotten} && $c->{setup}{durability} ne 'off')
-	    && !(any { $_->{Detail} =~ /^cannot follow/ } @{ $c->{record}{Members} })
+	    && !(any { $self->awaits_rejoin($_) } @{ $c->{record}{Members} })
 	    && !any { $self->age($self->{disturbed}{$_}) < $NOTICE - 1 } $c->names;
 	return;
 }
