@@ -443,4 +443,12 @@ scenario 'empty-discovered: an empty root is not opened while its replica has da
 	ok(!$c->is_writable('b'), 'the empty server stays read-only');
 };
 
+scenario 'wiped-source-relay-log: the failover of a wiped primary applies the only relay log',
+    [ only => 'mariadb', servers => 2, retry => 60 ], sub {
+	my ($c) = @_;
+	$c->run('stop-sql b; rows 5; idle; polls 2; pause; restart-empty a; polls 2; resume');
+	$c->eventually(sub { $c->production eq 'b' }, 8);
+	fails_over_to($c, 'b');
+};
+
 done_testing();

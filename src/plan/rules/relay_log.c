@@ -6,6 +6,7 @@
 
 #include <strings.h>
 
+#include "analysis/rewind.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/semi.h"
 #include "topology/position/coord.h"
@@ -48,6 +49,17 @@ will_have(const struct instance *in, const char *position)
 		   reach_has_pos(&applied, position));
 }
 
+/* The last probe of a source can be older than what its replica has received.
+ */
+static bool
+can_resend(const struct world *w, const struct instance *source,
+    const struct instance *in)
+{
+	return key_eq(source->key, in->source_key) &&
+	       (rewind_of(w->control, source->key) == NULL ||
+		   reach_has_pos(source, in->mariadb_io_pos));
+}
+
 bool
 relay_log_has_copy(const struct world *w, const struct instance *in)
 {
@@ -56,7 +68,7 @@ relay_log_has_copy(const struct world *w, const struct instance *in)
 
 		if (!key_eq(other->in->key, in->key) &&
 		    world_is_fresh(w, other) && other->in->log_bin &&
-		    (key_eq(other->in->key, in->source_key) ||
+		    (can_resend(w, other->in, in) ||
 			(other->in->log_replica_updates &&
 			    will_have(other->in, in->mariadb_io_pos))))
 			return true;
