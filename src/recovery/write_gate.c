@@ -247,6 +247,19 @@ check_replicas_known(const struct write_request *q, struct err *err)
 			    "%s, which may have been promoted. Start that "
 			    "server, or use set-writeable",
 			    key_text(row->key, name));
+	/* rule_follow_new_root() may be about to make it a member there. */
+	for (size_t i = 0; q->record->epoch == 1 && i < q->world->n; i++) {
+		const struct instance *in = q->world->at[i]->in;
+
+		row = record_member(q->world->control, in->key);
+		if (row != NULL && row->cluster != q->record->id &&
+		    key_eq(in->source_key, q->server->in->key))
+			return err_set(err, ERR_BUSY,
+			    "its replica %s is recorded in another cluster, "
+			    "which may have another primary. Check that with "
+			    "cluster-state, or use set-writeable",
+			    key_text(in->key, name));
+	}
 	return ERR_NONE;
 }
 

@@ -179,6 +179,22 @@ restored_to_new_host(struct scene *s)
 	EXPECT(s, s->a->read_only && !n->read_only);
 }
 
+/* The hanging c delays the decision that n belongs to the cluster. */
+static void
+read_only_new_root(struct scene *s)
+{
+	struct model_server *n = backup_of(s, "n", s->a);
+
+	s->b->io_wanted = false;
+	write_rows(s, s->a);
+	s->c->fault = MODEL_HANGS;
+	s->a->read_only = true;
+	scene_restart(s, n, true);
+	model_replicate(s->b, n);
+	scene_run(s, 15);
+	EXPECT(s, n->read_only);
+}
+
 static void
 moved_to_staging(struct scene *s)
 {
@@ -676,6 +692,8 @@ const struct scenario history_scenarios[] = {
 	    false },
 	{ "a restore to a new host continues the cluster", restored_to_new_host,
 	    "follow_new_root", "", false },
+	{ "a new root is not opened before its cluster is known",
+	    read_only_new_root, "", REOPEN, false },
 	{ "a replica that is moved to a copy of a healthy primary changes "
 	  "clusters",
 	    moved_to_staging, "", "", false },
