@@ -7,10 +7,14 @@
 #include <assert.h>
 #include <string.h>
 
+#include "analysis/rewind.h"
 #include "base/mem.h"
 #include "plan/make.h"
 #include "plan/rules/preflight.h"
+#include "plan/rules/reach.h"
 #include "recovery/forecast_preflight.h"
+#include "topology/position/coord.h"
+#include "topology/position/history.h"
 
 /* Of each step until the promotion: a look, a statement, a look. */
 enum { TRIPS_A_STEP = 3 };
@@ -87,28 +91,112 @@ bereft(const struct member *m, struct arena *a)
 	return out;
 }
 
+static bool
+keeps_up(const struct world *w, const struct member *m, struct key primary)
+{
+	return m->health.io_keeps_up && m->in->io_running &&
+	    key_eq(m->in->source_key, primary) && world_is_fresh(w, m) &&
+	    !m->in->io_waits_for_disk && !instance_is_binlog_server(m->in);
+}
+
+/* The MariaDB position that has the later GTID of each domain. */
+static const char *
+later_position(const char *x, const char *y, struct arena *a)
+{
+	return reach_position_text(&(struct instance){ .mariadb_binlog_pos = x,
+	    .mariadb_slave_pos = y, .mariadb_io_pos = "" }, a);
+}
+
+static const char *
+set_with(const char *set, struct history more, struct arena *a)
+{
+	return history_text(history_union(history_parse_set(set, a), more, a), a);
+}
+
+/* The replica after it has received the primary's binary log up to "end". */
+static const struct member *
+advanced(const struct member *m, struct coord end, struct history gtids,
+    struct arena *a)
+{
+	const char *text = history_text(gtids, a);
+	struct instance *in;
+	struct member *out = imagine(m, a, &in);
+	bool applies = in->sql_running && in->sql_delay == 0 &&
+	    in->gtid_errant[0] == '\0' && reach_is_applied(in);
+
+	in->read_coord = end;
+	if (applies)
+		in->exec_coord = end;
+	if (gtids.kind == HISTORY_MYSQL) {
+		gtids = history_without(gtids, history_received(in, a), a);
+		in->retrieved_gtid_set = set_with(in->retrieved_gtid_set, gtids, a);
+		if (applies)
+			in->executed_gtid_set = set_with(in->executed_gtid_set,
+			    gtids, a);
+	} else if (gtids.kind == HISTORY_MARIADB) {
+		if (in->using_mariadb_gtid)
+			in->mariadb_io_pos = later_position(in->mariadb_io_pos,
+			    text, a);
+		if (!applies)
+			return out;
+		in->mariadb_slave_pos = later_position(in->mariadb_slave_pos, text, a);
+		in->mariadb_current_pos = later_position(in->mariadb_current_pos,
+		    text, a);
+		if (in->log_bin && in->log_replica_updates)
+			in->mariadb_binlog_pos = later_position(
+			    in->mariadb_binlog_pos, text, a);
+	}
+	return out;
+}
+
+/*
+ * The replicas of a running primary are probed at different times, so the one
+ * that was probed last seems to be ahead. At a failure, those whose I/O threads
+ * keep up would all have received the same.
+ */
+static void
+align_replicas(const struct world *w, const struct member **at,
+    const struct instance *primary, struct arena *a)
+{
+	const struct instance *newest = NULL;
+	struct history gtids;
+
+	for (size_t i = 0; i < w->n; i++)
+		if (keeps_up(w, at[i], primary->key) && (newest == NULL ||
+		    coord_cmp(&at[i]->in->read_coord, &newest->read_coord) > 0))
+			newest = at[i]->in;
+	if (newest == NULL || rewind_of(w->control, primary->key) != NULL)
+		return;
+	gtids = history_of_origin(history_received(newest, a),
+	    server_identity(primary, a), a);
+	for (size_t i = 0; i < w->n; i++)
+		if (keeps_up(w, at[i], primary->key))
+			at[i] = advanced(at[i], newest->read_coord, gtids, a);
+}
+
 static const struct world *
 without_primary(const struct world *w, struct key primary, bool in_control,
     struct arena *a)
 {
 	const struct member **at = arena_alloc(a, (w->n + 1) * sizeof *at);
+	const struct member *old = world_find(w, primary);
 	struct world *out = arena_alloc(a, sizeof *out);
 
 	*out = *w;
-	out->at = at;
+	out->at = memcpy(at, w->at, w->n * sizeof *at);
+	out->failure_assumed = old->health.failures == 0;
+	if (out->failure_assumed)
+		align_replicas(w, at, old->in, a);
 	for (size_t i = 0; i < w->n; i++) {
 		const char *why = in_control ? NULL :
 		    forecast_uncontrollable(w, w->at[i], a);
 
-		at[i] = w->at[i];
-		if (key_eq(at[i]->in->key, primary)) {
-			out->failure_assumed = at[i]->health.failures == 0;
+		if (at[i] == old)
 			at[i] = dead(at[i], a);
-		} else if (why != NULL) {
+		else if (why != NULL)
 			at[i] = uncontrollable(at[i], why, a);
-		} else if (key_eq(at[i]->in->source_key, primary)) {
+		else if (key_eq(at[i]->in->source_key, primary))
 			at[i] = bereft(at[i], a);
-		}
 	}
 	return out;
 }

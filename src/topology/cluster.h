@@ -49,6 +49,11 @@ struct health {
 	dur_t stalled_for;
 	/* Only in a cluster snapshot: see analysis/rewind.h. NULL: none. */
 	const struct rewind *rewind;
+	/*
+	 * Only in a cluster snapshot: the I/O thread has received all that its
+	 * source was known to have logged at the replica's previous probe.
+	 */
+	bool io_keeps_up;
 };
 
 /* A server in its cluster. */

@@ -19,8 +19,22 @@ struct row {
 #define GTID "a gtid=@a:1-9 self=bin.000001:900\n" \
 	"b gtid=@a:1-9\nc gtid=@a:1-9\n"
 #define SAFE "a sync_binlog=1\nb read_only=1 lag=0\nc read_only=1 lag=0\n"
+#define SEMI_SYNC "a waits=1,2 semi_sync_source_status=1\nb semi=1+\nc semi=1+\n"
+/* c has a broken SQL thread, and was probed after b. */
+#define BROKEN_AHEAD SAFE SEMI_SYNC "b pos=bin.000001:900\n" \
+	"c broken pos=bin.000001:500 read=bin.000001:990 keeps_up\n"
+#define BROKEN_AHEAD_MYSQL GTID BROKEN_AHEAD "c gtid=@a:1-5 retrieved_gtid_set=@a:1-10\n"
 
 static const struct row rows[] = {
+	{ "a broken replica was probed last", "a > b c", BROKEN_AHEAD_MYSQL
+	    "b keeps_up\n", true, "yes shop: would fail over from a:3306 to b:3306",
+	    NULL, NULL },
+	{ "... on MariaDB", "a > b c", BROKEN_AHEAD "a mariadb=0-7-9 server_id=7\n"
+	    "b mariadb=0-7-9 mariadb_io_pos=0-7-9 keeps_up\n"
+	    "c mariadb=0-7-5 mariadb_io_pos=0-7-10\n", true,
+	    "yes shop: would fail over from a:3306 to b:3306", NULL, NULL },
+	{ "... and the I/O thread of the other lags", "a > b c", BROKEN_AHEAD_MYSQL,
+	    true, "NO  shop: c:3306 has the only copy", NULL, NULL },
 	{ "two good replicas", "a > b c", GTID SAFE, true,
 	    "yes shop: would fail over from a:3306 to b:3306 in about 0.5 s (4.5 "
 	    "s if the primary hangs)\n"

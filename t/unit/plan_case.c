@@ -40,6 +40,7 @@
  *	stale=N		looked at N seconds ago	group=NAME,PRIMARY
  *	hangs=N		has not answered for N seconds	up=N	since its start
  *	promoted	follows nobody, and is written to
+ *	keeps_up	its I/O thread had received what its source had one probe earlier
  *	late		not connected when its source was seen last
  * A plan is complete: later stages are made from what is foreseen.  With
  * PLAN_CASES_PRINT in the environment nothing is compared, and what came is

@@ -384,6 +384,8 @@ set_state(struct server *s, const char *word, const char *v)
 		set_health(s, atoll(v), false, false);
 	else if (strcmp(word, "hangs") == 0)
 		set_hanging(s, atoll(v));
+	else if (strcmp(word, "keeps_up") == 0)
+		s->m.health.io_keeps_up = true;
 	else if (strcmp(word, "late") == 0)
 		s->late = true;
 	else if (strcmp(word, "up") == 0)

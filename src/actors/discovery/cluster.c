@@ -38,6 +38,7 @@
 #include "config/conf.h"
 #include "topology/gtid_origin.h"
 #include "topology/health.h"
+#include "topology/position/coord.h"
 
 enum {
 	SYNC_MAX = 64, /* askers of cluster_sync waiting at once */
@@ -61,6 +62,9 @@ struct mem {
 	char *doubt;	      /* struct cluster_look; NULL: none */
 	wall_t since;
 	struct rewind *rewind; /* the latest, with its text; NULL: none */
+	/* The source as published at this member's last probe; or NULL. */
+	const struct inst_rec *source;
+	bool io_keeps_up;
 	struct inst_rec *rec;  /* as published; NULL: not yet */
 	struct inst_rec *next; /* newer facts, perhaps without a place; or NULL */
 	char key[];
@@ -324,6 +328,7 @@ show(struct cluster_snap *snap, struct mem *m)
 	to->health = m->health;
 	to->health.error = m->error_text != NULL ?
 	    arena_strdup(&snap->arena, m->error_text) : "";
+	to->health.io_keeps_up = m->io_keeps_up;
 	to->health.rewind = NULL;
 	if (m->rewind != NULL) {
 		struct rewind *r = arena_alloc(&snap->arena, sizeof *r);
@@ -375,6 +380,7 @@ free_mem(struct cluster *cl, struct mem *m)
 	HASH_DEL(cl->members, m);
 	shared_unref(m->rec);
 	shared_unref(m->next);
+	shared_unref(m->source);
 	mem_free(m->error_text);
 	mem_free(m->doubt);
 	mem_free(m->rewind);
@@ -607,6 +613,23 @@ inherit_rewind(struct cluster *cl, struct ctx *ctx, struct mem *m)
 	shared_unref(place);
 }
 
+/* Called after each successful probe; see health.io_keeps_up. */
+static void
+note_io_progress(struct cluster *cl, struct mem *m)
+{
+	const struct instance *in = latest(m);
+	const struct mem *source = in->io_running ? find(cl, in->source_key) : NULL;
+	const struct instance *was = m->source != NULL ? &m->source->in : NULL;
+
+	m->io_keeps_up = source != NULL && was != NULL &&
+	    key_eq(was->key, in->source_key) &&
+	    coord_comparable(&in->read_coord, &was->self_coord) &&
+	    coord_cmp(&in->read_coord, &was->self_coord) >= 0;
+	shared_unref(m->source);
+	m->source = source != NULL && source->rec != NULL ?
+	    shared_ref(source->rec) : NULL;
+}
+
 static void
 on_inst_report(struct cluster *cl, struct ctx *ctx, const struct msg *msg)
 {
@@ -644,6 +667,8 @@ on_inst_report(struct cluster *cl, struct ctx *ctx, const struct msg *msg)
 	else if (m->rec == NULL && r->facts.len > 0)
 		inherit_rewind(cl, ctx, m);
 	shared_unref(was);
+	if (m->health.last_seen.us != was_health.last_seen.us)
+		note_io_progress(cl, m);
 	cl->stale_errant |= cl->doubts;
 	if (!r->calm)
 		watch_news(cl->watch);
@@ -707,6 +732,7 @@ on_inst_moved(struct cluster *cl, struct ctx *ctx, const struct msg *msg)
 	cl->stale_errant |= cl->doubts;
 	if (r->values.len > 0)
 		take_moved(cl, ctx, m, r->values, &before);
+	note_io_progress(cl, m);
 	if (!r->calm)
 		watch_news(cl->watch);
 	publish_soon(cl, ctx, r->calm);
