@@ -11,6 +11,7 @@
 #include "analysis/note.h"
 #include "analysis/primary_alert.h"
 #include "control/record.h"
+#include "plan/make.h"
 #include "plan/rules/applier_lock.h"
 #include "plan/rules/preflight.h"
 #include "plan/rules/semi.h"
@@ -295,7 +296,10 @@ look_threads(struct view *v)
 	const struct member *source = world_find(v->c->w, in->source_key);
 	bool connecting = in->io_state == THREAD_OTHER;
 	bool last_copy = !in->sql_running && relay_log_is_last_copy(v->c->w, in);
-	bool can_start = error[0] == '\0' && !connecting &&
+	bool purged = in->io_state == THREAD_STOPPED && source != NULL &&
+	    may_speak(in, source->in) != MAY_NO_GTID &&
+	    preflight_has_purged(v->c->w, source, in, &v->f->arena);
+	bool can_start = error[0] == '\0' && !connecting && !purged &&
 	    !(last_copy && relay_log_is_stranded(in)) &&
 	    !in->is_detached_source && world_is_fresh(v->c->w, v->m);
 	struct forecast_concern *c;
@@ -320,6 +324,11 @@ look_threads(struct view *v)
 		    "transactions. Remove the cause of any error, and run START "
 		    "SLAVE SQL_THREAD. Do not run STOP SLAVE or restart the server: "
 		    "MariaDB would discard the relay log";
+	else if (purged)
+		c->fix = arena_printf(&v->f->arena, "Its source has purged binary "
+		    "logs that the replica needs. Relocate it below a server that "
+		    "still has them and start it, or replace its data: %s",
+		    forecast_command(v->f, "rebuild", in->key));
 	else if (!in->io_running && (in->last_io_errno == ERROR_BINLOG_UNREADABLE ||
 	    in->last_io_errno == ERROR_BINLOG_UNREADABLE_8))
 		c->fix = arena_printf(&v->f->arena, "A source could not send the "

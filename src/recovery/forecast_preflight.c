@@ -17,7 +17,6 @@
 #include "plan/rules/relay_log.h"
 #include "plan/rules/semi.h"
 #include "plan/sql.h"
-#include "topology/position/history.h"
 
 /* A longer wait for the semi-sync timeout is an outage, not a slow failover. */
 #define TOLERABLE_WAIT DUR_S(60)
@@ -428,8 +427,7 @@ would_rejoin(const struct review *v, const struct member *m,
 	       forecast_uncontrollable(w, m, &v->f->arena) == NULL &&
 	       may_compare(in, successor->in) &&
 	       may_replicate(w, m, successor, NULL, NULL) == ERR_NONE &&
-	       !history_lacks(history_executed(in, &v->f->arena),
-		   history_parse_set(successor->in->gtid_purged, &v->f->arena));
+	       !preflight_has_purged(w, successor, in, &v->f->arena);
 }
 
 static bool
@@ -448,7 +446,8 @@ is_only_stopped(const struct review *v, const struct member *m)
 	return world_is_fresh(v->w, m) && in->io_state == THREAD_STOPPED &&
 	       in->last_io_error[0] == '\0' && in->last_sql_error[0] == '\0' &&
 	       in->semi_sync_replica_enabled && in->gtid_errant[0] == '\0' &&
-	       !relay_log_is_last_copy(v->w, in);
+	       !relay_log_is_last_copy(v->w, in) &&
+	       !preflight_has_purged(v->w, v->c->primary, in, &v->f->arena);
 }
 
 /* How to make a replica acknowledge; "" for the general advice. */

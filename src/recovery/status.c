@@ -13,6 +13,7 @@
 #include "analysis/primary_alert.h"
 #include "analysis/rewind.h"
 #include "base/mem.h"
+#include "plan/rules/preflight.h"
 #include "topology/position/history.h"
 
 struct forecast_concern *
@@ -158,6 +159,13 @@ collect_members(struct status *s)
 
 /* ---- redundant ---- */
 
+static bool
+needs_purged_logs(struct status *s, const struct status_member *member)
+{
+	return preflight_has_purged(
+	    s->c.world, s->primary->m, member->m->in, &s->f->arena);
+}
+
 /* The next step for a server whose comparison or rejoin has failed. */
 static const char *
 advise_on_failed_rejoin(struct status *s, const struct status_member *member)
@@ -165,8 +173,7 @@ advise_on_failed_rejoin(struct status *s, const struct status_member *member)
 	struct arena *a = &s->f->arena;
 	const char *rebuild = forecast_command(s->f, "rebuild", member->key);
 
-	if (history_lacks(history_received(member->m->in, a),
-		history_parse(s->primary->m->in->gtid_purged, a)))
+	if (needs_purged_logs(s, member))
 		return arena_printf(a,
 		    "The primary has purged binary logs that the server needs. "
 		    "Replace its data: %s",
@@ -203,13 +210,14 @@ check_left_behind(struct status *s, const struct status_member *member)
 	}
 	if (member->divergence == DIVERGENCE_NONE &&
 	    status_is_writable(s->primary) && member->m->in->read_only &&
-	    !key_eq(member->m->in->source_key, s->primary->key))
+	    !key_eq(member->m->in->source_key, s->primary->key) &&
+	    !needs_purged_logs(s, member))
 		command = forecast_command(s->f, "rejoin", member->key);
 	c = status_add(s, what, member->key, command,
 	    "is %s and has not rejoined%s%.400s", noun,
 	    member->detail[0] != '\0' ? ": " : "", member->detail);
-	if (command[0] == '\0' && member->detail[0] != '\0' &&
-	    status_is_writable(s->primary))
+	if (command[0] == '\0' && status_is_writable(s->primary) &&
+	    (member->detail[0] != '\0' || needs_purged_logs(s, member)))
 		c->cure = advise_on_failed_rejoin(s, member);
 }
 

@@ -83,6 +83,20 @@ sub scenario {
 	};
 }
 
+sub purged_logs {
+	my ($s) = @_;
+	$s->begin;
+	stop_threads($s, 'IO_THREAD');
+	$s->sql('a', "$ROW; FLUSH BINARY LOGS");
+	my $newest = ($s->sql('a', 'SHOW BINARY LOGS'))[-1][0];
+	return $s->soon('the advice is a rebuild, not a start', sub {
+		$s->sql('a', "PURGE BINARY LOGS TO '$newest'");
+		$s->api('failover-verdict/' . $s->addr('a') . '?refresh=true');
+		2 == grep { $_->{Fix} =~ /has purged binary logs.*-c rebuild/ && !$_->{Command} }
+		    @{ $s->api('cluster-status')->[0]{Conditions} };
+	});
+}
+
 my $NEXT_COMMIT = qr/unchecked: b has a stopped I\/O thread.* next transaction/;
 my $APPLY = qr/unchecked: b has a stopped SQL thread.* relay log/;
 Scenario->run(
@@ -96,4 +110,5 @@ Scenario->run(
 	scenario('both stopped, unapplied', 1, { mysql => 'blocks', mariadb => 'refused' }),
 	(map { scenario('SQL stopped', $_, 'writes', $APPLY) } 0, 1),
 	(map { scenario('duplicate key', $_, 'refused') } 0, 1),
+	'mariadb: purged binary logs' => \&purged_logs,
 );

@@ -11,6 +11,7 @@
 #include "actors/session/connector.h"
 #include "actors/cluster_config.h"
 #include "base/sha256.h"
+#include "plan/sql.h"
 
 #define QUERY_LIMIT DUR_S(2)
 /* Added to MySQLConnectTimeoutSeconds, for the handshake. */
@@ -105,6 +106,7 @@ list_servers(struct check *c, const struct cluster_snap *snap,
 		s->now = s->was;
 		s->now.began = act_wall(c->ctx);
 		s->now.disk_full = false;
+		s->now.binlog_start = (struct binlog_start){ 0 };
 		s->now.connections_exhausted = false;
 		c->filters |= s->is_candidate && m->in->has_filters;
 		check_filter_history(c, s);
@@ -124,6 +126,22 @@ check_stalled(struct check *c, struct checked_server *s)
 		my = check_login(c, s);
 	s->now.disk_full = my != NULL && check_disk_full(c, my);
 	connect_drop(my);
+}
+
+static void
+check_binlog_start(
+    struct check *c, struct checked_server *s, struct st_mysql *my)
+{
+	enum { COLUMN_TYPE = 2, COLUMN_INFO = 5 };
+	struct text_table t = check_query(c, my, BINLOG_START_QUERY);
+
+	if (t.rows == 0 || t.columns <= COLUMN_INFO)
+		return;
+	for (size_t i = 0; i < t.rows; i++)
+		binlog_start_add_event(&s->now.binlog_start,
+		    t.cell[i * t.columns + COLUMN_TYPE],
+		    t.cell[i * t.columns + COLUMN_INFO]);
+	binlog_start_finish(&s->now.binlog_start, s->m->in);
 }
 
 static void
@@ -147,6 +165,9 @@ check_server(struct check *c, struct checked_server *s)
 	report_host = check_value(c, my, "SELECT @@report_host");
 	if (s->is_primary || s->is_candidate)
 		check_connection_limit(c, s, my);
+	if ((s->is_primary || s->is_candidate) && s->m->in->log_bin &&
+	    sql_is_mariadb(s->m->in))
+		check_binlog_start(c, s, my);
 	if (c->filters && (s->is_primary || s->m->in->has_filters))
 		check_filter_settings(c, s, my);
 	if (s->is_candidate && c->replication)

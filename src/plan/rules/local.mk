@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 src_plan_libplan_a_SOURCES += \
 	%D%/applier_lock.h \
+	%D%/binlog_start.c \
+	%D%/binlog_start.h \
 	%D%/candidate.c \
 	%D%/candidate.h \
 	%D%/durability.c \

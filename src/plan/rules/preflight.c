@@ -8,8 +8,12 @@
 #include <string.h>
 #include <strings.h>
 
+#include "plan/make.h"
 #include "plan/rules/applier_lock.h"
+#include "plan/rules/reach.h"
+#include "plan/rules/relay_log.h"
 #include "plan/sql.h"
+#include "topology/position/history.h"
 
 size_t
 preflight_size(const struct preflight *p)
@@ -123,6 +127,22 @@ lacks_tls(const struct instance *source, const struct login_result *login)
 		       : !source->has_tls_version && login != NULL &&
 			     login->state != LOGIN_ACCEPTED) ||
 	       (login != NULL && login->state == LOGIN_NO_TLS);
+}
+
+bool
+preflight_has_purged(const struct world *w, const struct member *source,
+    const struct instance *replica, struct arena *a)
+{
+	const struct preflight *p = preflight_of(w, source);
+
+	if (!may_is_mariadb(replica))
+		return history_lacks(history_received(replica, a),
+		    history_parse_set(source->in->gtid_purged, a));
+	if (replica->io_state <= THREAD_STOPPED &&
+	    replica->sql_state <= THREAD_STOPPED)
+		replica = relay_log_discarded(replica, a);
+	return p != NULL && binlog_start_is_after(&p->binlog_start,
+				reach_position_text(replica, a));
 }
 
 bool

@@ -8,6 +8,7 @@
 #define ORC_PLAN_RULES_PREFLIGHT_H
 
 #include "plan/plan.h"
+#include "plan/rules/binlog_start.h"
 
 enum { PREFLIGHT_ACCOUNTS_MAX = 4, PREFLIGHT_ERROR_MAX = 360 };
 
@@ -53,6 +54,9 @@ struct preflight {
 	 * unknown. */
 	bool connections_exhausted;
 	uint64_t max_connections;
+
+	/* MariaDB, as a primary or candidate. */
+	struct binlog_start binlog_start;
 
 	/* Whether the host of its key leads to it; else a name that does. */
 	enum name_state name;
@@ -122,6 +126,13 @@ bool preflight_is_full(const struct world *w, const struct member *m);
 /* SQL that raises max_connections; "" if the limit is unknown. */
 const char *
 preflight_more_connections(const struct preflight *p, struct arena *a);
+
+/*
+ * Whether the source is known to have purged transactions that the replica
+ * would request by GTID. On MariaDB, that is as old as the source's last check.
+ */
+bool preflight_has_purged(const struct world *w, const struct member *source,
+    const struct instance *replica, struct arena *a);
 
 /* Whether m has replication filters, or has had them since its last rebuild. */
 bool preflight_was_filtered(const struct world *w, const struct member *m);

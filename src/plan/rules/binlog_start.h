@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Where the binary logs of a MariaDB server begin. MariaDB has no gtid_purged,
+ * so the first events of its oldest binary log are read.
+ */
+#ifndef ORC_PLAN_RULES_BINLOG_START_H
+#define ORC_PLAN_RULES_BINLOG_START_H
+
+#include "topology/instance.h"
+#include "topology/position/gtid_mariadb.h"
+
+/* The header events of the oldest binary log, and its first GTID. */
+#define BINLOG_START_QUERY "SHOW BINLOG EVENTS LIMIT 6"
+
+/* Further domains are not checked. */
+enum { BINLOG_START_DOMAINS = 8 };
+
+/* For each domain, the first sequence number that the binary logs have. */
+struct binlog_start {
+	unsigned domains;
+	uint32_t domain[BINLOG_START_DOMAINS];
+	uint64_t sequence[BINLOG_START_DOMAINS];
+};
+
+/* Takes each row of the query in order. "start" must begin zeroed. */
+void binlog_start_add_event(
+    struct binlog_start *start, const char *type, const char *info);
+/* Called after the last row, with the server that was queried. */
+void binlog_start_finish(struct binlog_start *start, const struct instance *in);
+/* Whether a replica at that GTID position needs purged transactions. */
+bool
+binlog_start_is_after(const struct binlog_start *start, const char *position);
+
+#endif
