@@ -168,13 +168,12 @@ whole_cluster(struct outlook *o, const struct control_cluster_record *r)
 }
 
 static void
-make_status(struct outlook *o, uint64_t id)
+make_status(struct outlook *o, const struct world *whole, uint64_t id)
 {
-	const struct world *w = &o->board.world;
-	const struct control_cluster_record *r = record_by_id(w->control, id);
-	struct status_case c = { .analysis = o->failure.an };
+	const struct control_cluster_record *r =
+	    record_by_id(o->board.world.control, id);
+	struct status_case c = { .world = whole, .analysis = o->failure.an };
 
-	c.world = r != NULL ? whole_cluster(o, r) : w;
 	c.record = record_by_id(c.world->control, id);
 	c.root = key_is_none(o->f.primary) ? NULL
 					   : world_find(c.world, o->f.primary);
@@ -197,7 +196,7 @@ open_topology(struct outlook *o, struct ctx *ctx,
 	const struct member **member;
 	const char *alias;
 	size_t members = 0;
-	struct world *w = &o->board.world;
+	const struct world *w = &o->board.world, *whole;
 
 	o->ctx = ctx;
 	o->others = (struct world_board){ 0 };
@@ -213,10 +212,12 @@ open_topology(struct outlook *o, struct ctx *ctx,
 	for (size_t i = 0; i < w->n; i++)
 		if (strcmp(w->at[i]->in->cluster_name, snap->name) == 0)
 			member[members++] = w->at[i];
+	whole = r != NULL ? whole_cluster(o, r) : w;
 	look_all_hooks(o);
 	look_stores(o);
 	forecast_make(&o->f,
 	    &(struct forecast_case){ .w = w,
+		.whole = whole,
 		.member = member,
 		.members = members,
 		.primary = head != NULL ? world_find(w, key[0]) : NULL,
@@ -231,7 +232,7 @@ open_topology(struct outlook *o, struct ctx *ctx,
 		.judge = judge,
 		.judge_arg = o });
 	routing_add_conditions(&o->f, ctx, w, r);
-	make_status(o, r != NULL ? r->id : 0);
+	make_status(o, whole, r != NULL ? r->id : 0);
 }
 
 static void

@@ -57,7 +57,9 @@ struct forecast_concern {
 };
 
 struct forecast_case {
-	const struct world *w; /* the whole cluster */
+	const struct world *w; /* the topology of the primary */
+	/* Also has former primaries and lost replicas; NULL: the same as w. */
+	const struct world *whole;
 	const struct member *const *member; /* of it, without others */
 	size_t members;
 	const struct member *primary; /* NULL: the cluster has none */

@@ -25,12 +25,15 @@
 	"Wait a few seconds, or run orchestrator-client -c refresh on the " \
 	"server"
 
+/* A failover waits for the denied login, and a rejoin then replaces it. */
+#define PASSWORD_REPAIR DUR_S(4)
+
 enum { CHANNELS_MAX = 8 };
 
 struct review {
 	struct forecast *f;
 	const struct forecast_case *c;
-	const struct world *w;
+	const struct world *w, *whole;
 	/* One reachable direct replica for each kind of channel. */
 	const struct member *channel[CHANNELS_MAX];
 	size_t channels;
@@ -360,6 +363,30 @@ is_lost(const struct review *v, const struct member *m)
 	return false;
 }
 
+/*
+ * Whether the channel has an outdated password, which the rejoin after a
+ * failover would replace with a configured one that works.
+ */
+static bool
+would_get_password(const struct review *v, const struct member *m,
+    const struct member *successor)
+{
+	const struct preflight *p = preflight_of(v->w, m);
+	const struct login_result *own, *configured;
+
+	if (p == NULL || !v->w->policy->recover.rejoin_for_acks ||
+	    !p->rejoin_same_user || !m->in->read_only ||
+	    m->in->gtid_errant[0] != '\0' || applier_is_locked(m->in) ||
+	    !may_compare(m->in, successor->in) ||
+	    preflight_connect(v->w, m, successor, &own) != CONNECT_FAILS)
+		return false;
+	configured =
+	    preflight_login(preflight_of(v->w, successor), p->rejoin_account);
+	return configured != NULL && configured->state == LOGIN_ACCEPTED &&
+	       (p->evidence == EVIDENCE_NONE ||
+		   p->evidence == EVIDENCE_OLD_PASSWORD);
+}
+
 /* Why a replica would not acknowledge commits of the successor; or NULL. */
 static const char *
 why_no_ack(const struct review *v, const struct member *m,
@@ -381,7 +408,8 @@ why_no_ack(const struct review *v, const struct member *m,
 	if (in->io_state == THREAD_STOPPED &&
 	    !make_is_to_run(&(struct making){ .w = v->w }, in))
 		return "its I/O thread is stopped";
-	if (preflight_may_follow(v->w, m, successor, &err) != ERR_NONE)
+	if (!would_get_password(v, m, successor) &&
+	    preflight_may_follow(v->w, m, successor, &err) != ERR_NONE)
 		return arena_strdup(a, err.text);
 	if (forecast_uncontrollable(v->w, m, a) != NULL)
 		return forecast_uncontrollable(v->w, m, a);
@@ -396,6 +424,22 @@ why_no_ack(const struct review *v, const struct member *m,
 	return NULL;
 }
 
+/* Whether a review has found that a rejoin could not log in to the successor. */
+static bool
+denies_rejoin(const struct review *v, const struct member *successor)
+{
+	for (size_t i = 0; i < v->f->concerns; i++) {
+		const struct forecast_concern *c = &v->f->concern[i];
+
+		if (c->what == CONCERN_REJOIN_CREDENTIALS ||
+		    ((c->what == CONCERN_REPLICATION_LOGIN ||
+			 c->what == CONCERN_REPLICATION_TLS) &&
+			key_eq(c->server, successor->in->key)))
+			return true;
+	}
+	return false;
+}
+
 /*
  * Whether rule_rejoin() would attach a former primary or lost replica to the
  * successor, and it would then acknowledge commits.
@@ -404,7 +448,7 @@ static bool
 would_rejoin(const struct review *v, const struct member *m,
     const struct member *successor)
 {
-	const struct world *w = v->w;
+	const struct world *w = v->whole;
 	const struct instance *in = m->in;
 	const struct control_cluster_member *row;
 
@@ -413,7 +457,9 @@ would_rejoin(const struct review *v, const struct member *m,
 	    instance_is_replica(in) || server_excluded(w->control, in) != NULL)
 		return false;
 	row = record_member(w->control, in->key);
-	if (row->divergence != DIVERGENCE_NONE ||
+	if (record_of(w->control, in->key) !=
+		record_of(w->control, successor->in->key) ||
+	    row->divergence != DIVERGENCE_NONE ||
 	    row->compared_epoch != record_of(w->control, in->key)->epoch ||
 	    control_maintenance(w->control, in->key) != NULL)
 		return false;
@@ -424,6 +470,7 @@ would_rejoin(const struct review *v, const struct member *m,
 		return false;
 	return (policy_has_credentials(w->policy) ||
 		   successor->in->replication_credentials_available) &&
+	       !denies_rejoin(v, successor) &&
 	       forecast_uncontrollable(w, m, &v->f->arena) == NULL &&
 	       may_compare(in, successor->in) &&
 	       may_replicate(w, m, successor, NULL, NULL) == ERR_NONE &&
@@ -485,28 +532,37 @@ review_plugin(struct review *v, const struct member *m)
 }
 
 static void
+add_delay(struct forecast *f, dur_t delay)
+{
+	f->within.us += delay.us;
+	f->within_hung.us += delay.us;
+}
+
+static void
 review_commits(struct review *v, const struct member *successor)
 {
 	uint64_t timeout_ms = successor->in->semi_sync_source_timeout_ms;
 	const char *example = "", *command = "", *fix = "";
 	struct forecast *f = v->f;
 	bool managed = f->plan.ack_members != NULL;
-	uint64_t acks = 0;
+	uint64_t acks = 0, late = 0;
 
-	for (size_t i = 0; i < v->c->members && acks < f->plan.acks; i++) {
+	for (size_t i = 0; i < v->whole->n; i++)
+		acks += would_rejoin(v, v->whole->at[i], successor);
+	for (size_t i = 0; i < v->c->members && acks - late < f->plan.acks;
+	     i++) {
 		const struct member *m = v->c->member[i];
 		const char *why;
 
-		if (m == successor || m == v->c->primary)
+		if (m == successor ||
+		    (!key_eq(m->in->source_key, f->primary) &&
+			!key_eq(m->in->source_key, successor->in->key)) ||
+		    m == v->c->primary)
 			continue;
-		if (!key_eq(m->in->source_key, f->primary) &&
-		    !key_eq(m->in->source_key, successor->in->key)) {
-			acks += would_rejoin(v, m, successor);
-			continue;
-		}
 		why = why_no_ack(v, m, successor);
 		if (why == NULL) {
 			acks++;
+			late += would_get_password(v, m, successor);
 			continue;
 		}
 		example = arena_printf(&f->arena,
@@ -519,6 +575,8 @@ review_commits(struct review *v, const struct member *successor)
 			command =
 			    forecast_command(f, "start-replica", m->in->key);
 	}
+	if (acks >= f->plan.acks && acks - late < f->plan.acks)
+		add_delay(f, PASSWORD_REPAIR);
 	if (acks >= f->plan.acks ||
 	    (managed ? v->w->policy->durability.mode != DURABILITY_WAIT
 		     : !successor->in->semi_sync_waits_alone))
@@ -550,8 +608,7 @@ review_commits(struct review *v, const struct member *successor)
 			c->fix = fix;
 		return;
 	}
-	f->within.us += (int64_t)timeout_ms * 1000;
-	f->within_hung.us += (int64_t)timeout_ms * 1000;
+	add_delay(f, DUR_MS((int64_t)timeout_ms));
 }
 
 static void
@@ -604,7 +661,10 @@ review_threads(struct review *v, const struct member *successor)
 void
 forecast_preflight(struct forecast *f, const struct forecast_case *c)
 {
-	struct review v = { .f = f, .c = c, .w = c->w };
+	struct review v = { .f = f,
+		.c = c,
+		.w = c->w,
+		.whole = c->whole != NULL ? c->whole : c->w };
 	const struct member *successor =
 	    f->planned ? world_find(c->w, f->plan.chosen) : NULL;
 	const struct member *unchecked = NULL;

@@ -97,6 +97,10 @@ sub check_advice {
 	my @ready = map { $c->run('wait 0.3'); status($c)->{ReadyToFailOver} } 1 .. 20;
 	is(scalar(grep { !$_ } @ready), 0, 'a broken replica does not make the verdict alternate');
 
+	$c = $cluster->(settings => 'recommended');
+	$c->run('idle; wait 2; kill a; await-failover; start a; wait 5; acknowledge; wait 1');
+	ok(status($c)->{ReadyToFailOver} && !$c->seen('a')->{source}, 'a former primary would rejoin for semi-sync');
+
 	$found = condition_after($cluster->(), 'policy AutomaticFailover=off; kill a; wait 5', 'primary-down');
 	return like($found->{Command}, qr/-c recover -i a$/, 'without automatic failover: recover');
 }

@@ -71,10 +71,11 @@ sub hidden_password {
 	like(first_line, qr/^NO .*Access denied/, 'REQUIRE SSL for channels without TLS');
 	change("ALTER USER repl IDENTIFIED BY 'changed' REQUIRE NONE");
 	reload(MySQLReplicationPassword => 'changed');
-	like(first_line, qr/^NO .*password/, 'a password that was changed everywhere but in the channels');
+	like(found('replication-login')->{Why}, qr/previous password/, 'a password that was changed everywhere but in the channels');
+	ok($verdict->{FailsOver} && $verdict->{Seconds} > 4, 'delays the commits until a rejoin has replaced it');
 	change("ALTER USER repl IDENTIFIED BY '$Topology::REPL_PASSWORD'");
 	reload(MySQLReplicationPassword => $Topology::REPL_PASSWORD);
-	like(first_line, qr/^yes /, 'is cleared by the old password');
+	is_deeply(found('replication-login'), {}, 'and is cleared by the old password');
 
 	# A new process has never seen the login work.
 	change("RENAME USER repl TO 'repl'\@'192.0.2.1'");
