@@ -180,6 +180,8 @@ make_status(struct outlook *o, const struct world *whole, uint64_t id)
 	if (r != NULL && o->aliases != NULL)
 		c.namesake = duplicate_alias_of(o->aliases, id, o->f.alias);
 	c.jobs = job_policy_of(o->ctx, o->board.config->config, &o->f.arena);
+	c.stall_limit =
+	    DUR_S(o->board.config->config->stalled_primary_failover_seconds);
 	status_make(&o->status, &o->f, &c);
 }
 

@@ -148,6 +148,7 @@ rewind_advice(const struct control_rewind *row, const struct instance *primary,
 		    text);
 	return arena_printf(a,
 	    "%s. To keep the primary as it is: orchestrator-client -c "
-	    "set-writeable -i %s, then rebuild the replicas",
+	    "set-writeable -i %s and rebuild each replica that cannot "
+	    "replicate afterwards",
 	    text, name);
 }

@@ -209,6 +209,11 @@ look_primary(struct view *v)
 		ADD(v, PRIMARY_PLUGIN, semi_restore_sql(in, lost, &v->f->arena),
 		    "lacks a semi-sync plugin and commits without waiting for a "
 		    "replica, although the cluster used semi-sync");
+	if (in->disabled_events > 0)
+		ADD(v, EVENTS, "run ALTER EVENT ... ENABLE on the primary, also in "
+		    "PostMasterFailoverProcesses",
+		    "is the primary, and does not run %" PRIu64 " scheduled events "
+		    "that replication has disabled", in->disabled_events);
 	if (in->log_bin && in->sync_binlog != 1)
 		ADD(v, LOG_SYNC, "SET GLOBAL sync_binlog = 1", "has sync_binlog=%"
 		    PRIu64 " and can lose binlog events in a crash",
@@ -334,7 +339,7 @@ look_threads(struct view *v)
 		c->fix = arena_printf(&v->f->arena, "A source could not send the "
 		    "binary logs that the replica needs. If they are purged, "
 		    "relocate it below a server that still has them, and then run "
-		    "%s; the error stays until then. Otherwise replace its data: %s",
+		    "%s to clear the error. Otherwise replace its data: %s",
 		    forecast_command(v->f, "start-replica", in->key),
 		    forecast_command(v->f, "rebuild", in->key));
 	/* While the source is down, a restart could discard the relay log. */
@@ -344,11 +349,14 @@ look_threads(struct view *v)
 		    "and the replication account. The replica retries every %" PRIu64
 		    " s; to retry now: %s", in->connect_retry,
 		    forecast_command(v->f, "restart-replica", in->key));
+	else if (connecting && in->sql_running && source != NULL)
+		c->fix = "Start its source, or have the source replaced. The "
+		    "replica then reconnects";
 	else if (hidden != NULL ||
 	    (!in->sql_running && in->last_sql_error[0] != '\0'))
-		c->fix = arena_printf(&v->f->arena, "If the replica was written "
-		    "to, or its data differs, replace its data: %s. Otherwise "
-		    "remove the cause of the error, and start replication",
+		c->fix = arena_printf(&v->f->arena, "Remove the cause of the "
+		    "error, and start replication. If the replica was written to, "
+		    "or its data differs, replace its data instead: %s",
 		    forecast_command(v->f, "rebuild", in->key));
 }
 
@@ -361,8 +369,8 @@ add_errant(struct view *v)
 	    "has errant transactions: %.400s", in->gtid_errant);
 
 	c->cure = c->fix = arena_printf(&v->f->arena, "If the transactions "
-	    "changed data, save them and replace the replica's data: %s. Only "
-	    "if they did not, reconcile the GTIDs: %s",
+	    "changed data, run %s to save them and replace the replica's data. "
+	    "Only if they did not, reconcile the GTIDs: %s",
 	    forecast_command(v->f, "rebuild", in->key),
 	    forecast_command(v->f, in->supports_oracle_gtid ?
 		"gtid-errant-inject-empty" : "gtid-errant-reset-master", in->key));
@@ -389,7 +397,8 @@ look_replica(struct view *v)
 	if (in->offline_mode)
 		ADD(v, OFFLINE, "SET GLOBAL offline_mode = OFF",
 		    "has offline_mode=ON");
-	if (in->disabled_events > 0)
+	if (in->disabled_events > 0 &&
+	    (v->c->primary == NULL || v->c->primary->in->disabled_events == 0))
 		ADD(v, EVENTS, "ALTER EVENT ... ENABLE in PostMasterFailoverProcesses",
 		    "has %" PRIu64 " scheduled events that replication has "
 		    "disabled",

@@ -231,6 +231,19 @@ review_login(
 	}
 }
 
+static const char *
+advise_on_untested_login(const struct review *v, const struct preflight *p)
+{
+	if (p->rejoin_account != 0)
+		return "to have it tested, use the account of "
+		       "MySQLReplicationUser for replication";
+	if (policy_has_credentials(v->w->policy))
+		return "wait for the next readiness check. Only the leader "
+		       "tests logins, and only if CheckReplicationLogin is on";
+	return "set MySQLReplicationUser and MySQLReplicationPassword, and "
+	       "leave CheckReplicationLogin on";
+}
+
 /* What a login from orchestrator's host cannot show about this channel. */
 static void
 review_channel(struct review *v, const struct member *m)
@@ -248,13 +261,7 @@ review_channel(struct review *v, const struct member *m)
 		    "new "
 		    "source cannot be tested");
 	else if (p->channel_account == 0)
-		ADD(v, UNCHECKED, m,
-		    p->rejoin_account != 0
-			? "to have it tested, use the account of "
-			  "MySQLReplicationUser for replication"
-			: "set MySQLReplicationUser and "
-			  "MySQLReplicationPassword, and leave "
-			  "CheckReplicationLogin on",
+		ADD(v, UNCHECKED, m, advise_on_untested_login(v, p),
 		    "replicates as %s, whose login to a new source was not "
 		    "tested",
 		    in->replication_user);
@@ -424,7 +431,8 @@ why_no_ack(const struct review *v, const struct member *m,
 	return NULL;
 }
 
-/* Whether a review has found that a rejoin could not log in to the successor. */
+/* Whether a review has found that a rejoin could not log in to the successor.
+ */
 static bool
 denies_rejoin(const struct review *v, const struct member *successor)
 {

@@ -179,8 +179,9 @@ advise_on_failed_rejoin(struct status *s, const struct status_member *member)
 		    "Replace its data: %s",
 		    rebuild);
 	return arena_printf(a,
-	    "Remove the cause that the message names, and run %s. If that is "
-	    "impossible, as with purged binary logs, replace its data: %s",
+	    "Remove the cause that the message names, and run %s afterwards. "
+	    "If "
+	    "that is impossible, replace its data: %s",
 	    forecast_command(s->f, "rejoin", member->key), rebuild);
 }
 
@@ -360,9 +361,9 @@ check_released_data(struct status *s, const struct status_member *member)
 		return;
 	status_add(s, CONCERN_DIVERGED, member->key,
 	    arena_printf(a,
-		"Check that no client uses it. If it is a test copy, keep it "
-		"as a separate cluster: %s. Otherwise save those transactions "
-		"and replace its data: %s",
+		"Check that no client uses it. If it is a test copy, run %s to "
+		"keep it as a separate cluster. Otherwise save those "
+		"transactions and replace its data: %s",
 		forecast_command(s->f, "split-cluster", member->key),
 		forecast_command(s->f, "rebuild", member->key)),
 	    "is read-only, has no source, and has transactions that the "
@@ -398,7 +399,12 @@ check_redundancy(struct status *s)
 	if (has_replica)
 		return;
 	status_add(
-	    s, CONCERN_NO_REPLICA, KEY_NONE, "", "No replica is replicating");
+	    s, CONCERN_NO_REPLICA, KEY_NONE, "", "No replica is replicating")
+	    ->fix =
+	    s->members > 1 && s->primary != NULL && !s->primary->reachable
+		? "Start or replace the primary first. No replica can "
+		  "replicate while it is down"
+		: NULL;
 	for (size_t i = 0; i < s->members; i++)
 		check_released(s, &s->member[i]);
 }

@@ -32,6 +32,7 @@ struct status_case {
 	const struct analysis *analysis;
 	const struct status_namesake *namesake; /* NULL: none */
 	struct job_policy jobs;
+	dur_t stall_limit; /* StalledPrimaryFailoverSeconds */
 };
 
 struct status_member {

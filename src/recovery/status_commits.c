@@ -12,6 +12,7 @@
 #include "analysis/analysis.h"
 #include "analysis/primary_alert.h"
 #include "analysis/rewind.h"
+#include "analysis/stall.h"
 #include "plan/rules/durability.h"
 #include "plan/make.h"
 #include "plan/rules/preflight.h"
@@ -20,6 +21,24 @@
 
 /* CR_AUTH_PLUGIN_ERR: "Authentication requires secure connection". */
 enum { ERROR_AUTH_PLUGIN = 2061 };
+
+/* The end of the message: when StalledPrimaryFailoverSeconds is reached. */
+static const char *
+describe_stall_limit(struct status *s)
+{
+	struct member later = *s->primary->m;
+	int64_t left = s->c.stall_limit.us - later.health.stalled_for.us;
+
+	later.health.stalled_for = s->c.stall_limit;
+	if (!s->f->planned || s->primary->m->health.stalled_for.us == 0 ||
+	    !stall_is_due(&later, s->c.stall_limit))
+		return "";
+	if (left <= 0)
+		return "; StalledPrimaryFailoverSeconds has been reached";
+	return arena_printf(&s->f->arena,
+	    "; StalledPrimaryFailoverSeconds is reached in %" PRId64 " s",
+	    (left + DUR_S(1).us - 1) / DUR_S(1).us);
+}
 
 void
 status_add_stalled(struct status *s)
@@ -31,7 +50,13 @@ status_add_stalled(struct status *s)
 	else
 		status_add(s, CONCERN_PRIMARY_STALLED, s->primary->key, "",
 		    "is the primary and responds, but its commits do not "
-		    "complete");
+		    "complete%s",
+		    describe_stall_limit(s))
+		    ->fix = s->c.stall_limit.us != 0
+				? "Free space on the primary's disk or repair "
+				  "it. To have it failed over at once, stop "
+				  "the server"
+				: NULL;
 }
 
 /* The condition of a disconnected replica that cannot log in without TLS; or
@@ -179,6 +204,26 @@ add_commits_may_block(struct status *s, struct key silent, uint64_t receiving)
 			      s->primary->key));
 }
 
+/* Names a running semi-sync replica whose own condition has the cause. */
+static const char *
+advise_on_broken_replica(struct status *s)
+{
+	for (size_t i = 0; i < s->f->concerns; i++) {
+		const struct forecast_concern *c = &s->f->concern[i];
+		const struct status_member *r = status_find(s, c->server);
+
+		if ((c->what == CONCERN_LOST || c->what == CONCERN_STOPPED) &&
+		    r != NULL && r->reachable && !r->m->in->io_running &&
+		    r->m->in->semi_sync_replica_enabled)
+			return arena_printf(&s->f->arena,
+			    "Repair %s (see its condition %s), or connect "
+			    "another semi-sync replica",
+			    alert_server_text(r->key, &s->f->arena),
+			    concern_name(c->what));
+	}
+	return "Connect a semi-sync replica";
+}
+
 static void
 add_commits_blocked(struct status *s, uint64_t clients)
 {
@@ -227,10 +272,10 @@ add_commits_blocked(struct status *s, uint64_t clients)
 		c->remedy = REMEDY_CLIENT;
 		c->command =
 		    forecast_command(s->f, "disable-semi-sync-master", in->key);
-		c->fix =
-		    "Connect a semi-sync replica. As a last resort, disable "
-		    "semi-sync; a failover can then lose acknowledged "
-		    "transactions";
+		c->fix = arena_printf(&s->f->arena,
+		    "%s. As a last resort, disable semi-sync; a failover can "
+		    "then lose acknowledged transactions",
+		    advise_on_broken_replica(s));
 	}
 	c->cure = c->command;
 }

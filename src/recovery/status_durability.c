@@ -50,9 +50,8 @@ add_lacks_plugin(
 {
 	advise_plugin(s,
 	    status_add(s, CONCERN_POLICY_UNMET, in->key, "",
-		"%s: it lacks a semi-sync plugin. After the installation, wait "
-		"a "
-		"minute or run %s",
+		"%s: it lacks a semi-sync plugin. After the installation, run "
+		"%s or wait a minute",
 		effect, forecast_command(s->f, "refresh", in->key)),
 	    in);
 }
@@ -80,6 +79,23 @@ add_not_in_force(struct status *s)
 			    s, w->at[i]->in, "cannot acknowledge commits");
 }
 
+static struct forecast_concern *
+add_running_alone(struct status *s)
+{
+	struct forecast_concern *c;
+
+	if (s->primary->reachable)
+		return status_add(s, CONCERN_RUNNING_ALONE, s->primary->key, "",
+		    "runs alone: its commits are not durable, and automatic "
+		    "failover is blocked");
+	c = status_add(s, CONCERN_RUNNING_ALONE, s->primary->key, "",
+	    "was running alone when it became unreachable, so it may have the "
+	    "only copy of committed transactions");
+	c->fix = "Start the primary. A forced failover gives up those "
+		 "transactions";
+	return c;
+}
+
 /* Returns the condition, or NULL if the policy is met. */
 static struct forecast_concern *
 check_policy(
@@ -95,9 +111,7 @@ check_policy(
 		    "is not yet durable under DurabilityPolicy: no replica "
 		    "acknowledges and has caught up");
 	if (set->acks == 0 || (!in->read_only && durability_enforced(in) == 0))
-		return status_add(s, CONCERN_RUNNING_ALONE, in->key, "",
-		    "runs alone: its commits are not durable, and automatic "
-		    "failover is blocked");
+		return add_running_alone(s);
 	if (set->acks < wanted)
 		return status_add(s, CONCERN_POLICY_UNMET, in->key, "",
 		    "waits for %" PRIu64 " of the %" PRIu64
@@ -211,8 +225,12 @@ status_check_durability(struct status *s)
 	if (!set->established)
 		return false;
 	if (set->acks == 0)
-		s->f->promise = "not durable: the primary runs alone, and "
-				"automatic failover is blocked";
+		s->f->promise =
+		    s->primary->reachable
+			? "not durable: the primary runs alone, and "
+			  "automatic failover is blocked"
+			: "not durable: the primary was running alone, "
+			  "and automatic failover is blocked";
 	return true;
 }
 

@@ -249,8 +249,7 @@ check_unreachable(struct status *s)
 
 	if (error == NULL || error[0] == '\0')
 		error = "no recent health check";
-	/* The health check of a stalled server can hang; that of its commits
-	 * not. */
+	/* A stall can make the health check hang, but not the commit check. */
 	if (facts != NULL && facts->commits_hang &&
 	    (facts->sight != SIGHT_GONE || analysis_is_heard(facts) ||
 		facts->valid == 0)) {
@@ -261,8 +260,7 @@ check_unreachable(struct status *s)
 	    (facts->sight != SIGHT_GONE && facts->sight != SIGHT_UNSEEN)) {
 		status_add(s, CONCERN_PRIMARY_UNCHECKED, p->key, "",
 		    "is the primary and may be running, but orchestrator "
-		    "cannot "
-		    "check it: %s",
+		    "cannot check it: %s",
 		    error);
 		return;
 	}
@@ -550,10 +548,11 @@ check_read_only(struct status *s)
 			     : "",
 	    "is the primary and is read-only%s%s", why != NULL ? ": " : "",
 	    why != NULL ? why : "")
-	    ->fix = obstacle != NULL
-			? "Remove the cause that the message names before you "
-			  "make the primary writable"
-			: NULL;
+	    ->fix = obstacle == NULL ? NULL
+		    : rewind_of(s->c.world->control, p->key) != NULL
+			? "Follow the advice of primary-lost-transactions"
+			: "Remove the cause that the message names before you "
+			  "make the primary writable";
 }
 
 /* ---- durable ---- */
@@ -783,9 +782,9 @@ conflict_choices(struct status *s, const struct status_member *writer)
 	if (split[0] == '\0')
 		return NULL;
 	return arena_printf(&s->f->arena,
-	    "Check which server the clients use. If %s is a test copy, keep it "
-	    "as a separate cluster: %s. Otherwise choose the primary, which "
-	    "fences the other server: orchestrator-client -c "
+	    "Check which server the clients use. If %s is a test copy, run %s "
+	    "to keep it as a separate cluster. Otherwise choose the primary, "
+	    "which fences the other server: orchestrator-client -c "
 	    "set-cluster-primary -i HOST:PORT",
 	    name_of(s, writer->key), split);
 }

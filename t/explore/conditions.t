@@ -26,6 +26,8 @@ sub status {
 	my %no = map { $_->{Dimension} => 1 } grep { $_->{Severity} ne 'notice' } @{ $status->{Conditions} };
 	my @wrong = grep { !$no{$_} == !$status->{ $FIELD{$_} } } sort keys %FIELD;
 	die "no condition explains: @wrong\n" if @wrong;
+	@wrong = grep { /orchestrator-client -c \S+ -i \S+[.,;](?: |$)/ } map { $_->{Fix} } @{ $status->{Conditions} };
+	die "punctuation would be copied with the command: @wrong\n" if @wrong;
 	return $status;
 }
 
@@ -100,6 +102,11 @@ sub check_advice {
 	$c = $cluster->(settings => 'recommended');
 	$c->run('idle; wait 2; kill a; await-failover; start a; wait 5; acknowledge; wait 1');
 	ok(status($c)->{ReadyToFailOver} && !$c->seen('a')->{source}, 'a former primary would rejoin for semi-sync');
+
+	$c = $cluster->(durability => 'continue-alone', settings => 'recommended');
+	$found = condition_after($c, 'kill b; kill c; wait 8; kill a; start b; wait 5', 'running-alone');
+	like($found->{Message}, qr/was running alone/, 'a primary that is down does not run alone');
+	like(condition_after($c, 'wait 1', 'no-replica')->{Fix}, qr/primary first/, '... and its replicas need no repair');
 
 	$found = condition_after($cluster->(), 'policy AutomaticFailover=off; kill a; wait 5', 'primary-down');
 	return like($found->{Command}, qr/-c recover -i a$/, 'without automatic failover: recover');

@@ -107,7 +107,10 @@ sub run_mariadb {
 
 	like(found('rejoin-credentials')->{Why}, qr/no replication credentials/, 'missing rejoin credentials');
 	like(found('unchecked')->{Why}, qr/login to a new source was not tested/, 'an unknown password is unchecked');
-	reload(MySQLReplicationUser => $Topology::REPL_USER, MySQLReplicationPassword => $Topology::REPL_PASSWORD);
+	reload(MySQLReplicationUser => $Topology::REPL_USER, MySQLReplicationPassword => $Topology::REPL_PASSWORD,
+	    CheckReplicationLogin => \0);
+	unlike(found('unchecked')->{Cure}, qr/set MySQLReplicationUser/, 'the advice names no key that is set');
+	reload(CheckReplicationLogin => \1);
 	is_deeply(found('rejoin-credentials'), {}, 'configured credentials are accepted');
 
 	hidden_password();

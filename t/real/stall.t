@@ -57,6 +57,7 @@ sub fail_over {
 		}, 30);
 		sleep 2;    # the failure is reported, and ignored
 		$d->get("/api/set-cluster-policy/$primary/StalledPrimaryFailoverSeconds=10");
+		unlike($d->client('-c', 'cluster-status'), qr/Seconds automates/, 'the advice names no key that is set');
 		$trial->await_row(sub { $trial->acked(sub { $_[0]{server} ne 'a' }) }, 'a new primary');
 		1;
 	};

@@ -62,6 +62,12 @@ static const struct row rows[] = {
 	    "c version=10.11.6-MariaDB log_replica_updates=0\n", true,
 	    "    no-binary-log: c:3306 has log_slave_updates=OFF. Fix: enable "
 	    "log_slave_updates in my.cnf, and restart the server\n", NULL, NULL },
+	{ "disabled events of a promoted primary", "a > b c", GTID SAFE
+	    "a disabled_events=1\nb disabled_events=1\n", true,
+	    "    disabled-events: a:3306 is the primary", "disabled-events: b", NULL },
+	{ "no advice to start a running primary", "a > b", "a gtid=@a:1-9,@c:1-5 "
+	    "waits=1,1\nb gtid=@a:1-9 semi=1+\n", true, "NO  shop: before its "
+	    "promotion, a:3306 received", "Start", NULL },
 	{ "offline_mode", "a > b c", GTID SAFE "b offline_mode=1\n", true,
 	    "    offline-mode: b:3306", "to b:3306 in", NULL },
 	{ "replication filters", "a > b c", GTID SAFE "b has_filters=1\n", true,

@@ -241,9 +241,10 @@ check_not_alone(const struct failover *f, const struct control_ack_set *set)
 	    (seen->read_only || f->rewound || durability_enforced(seen) > 0))
 		return ERR_NONE;
 	return err_set(m->err, ERR_INVALID,
-	    "%s runs alone (DurabilityPolicy), so it may have the only copy of "
+	    "%s %s alone (DurabilityPolicy), so it may have the only copy of "
 	    "committed transactions. %s",
 	    make_name(m, f->old->in->key),
+	    m->w->failure_assumed ? "runs" : "was running",
 	    m->w->failure_assumed
 		? "Repair or add a replica"
 		: "Bring it back, or accept the loss with "
@@ -282,19 +283,21 @@ refuse_missing(
 	if (missing->discarded >= acks)
 		return err_set(m->err, ERR_INVALID,
 		    "%s restarted and discarded its relay log, so %s may have "
-		    "the only copy of acknowledged transactions. Start that "
-		    "primary again, or accept the loss with "
-		    "force-master-failover (FailoverMayLoseAcknowledged)",
-		    missing->restarted, primary);
+		    "the only copy of acknowledged transactions%s",
+		    missing->restarted, primary,
+		    promise_advice(
+			f, ". Start that primary again" OR_ACCEPT_LOSS));
 	return err_set(m->err, ERR_INVALID,
 	    "%s may have the only copy of transactions that it acknowledged to "
-	    "%s, and cannot be checked. %s, or accept the loss with "
-	    "force-master-failover (FailoverMayLoseAcknowledged)",
+	    "%s, and cannot be checked%s",
 	    missing->example, primary,
-	    sql_is_mariadb(f->old->in)
-		? "Start the primary (a MariaDB replica with GTID discards its "
-		  "relay log when it restarts)"
-		: "Bring that replica or the primary back");
+	    promise_advice(
+		f, sql_is_mariadb(f->old->in)
+		       ? ". Start the primary (a MariaDB replica with GTID "
+			 "discards "
+			 "its relay log when it restarts)" OR_ACCEPT_LOSS
+		       : ". Bring that replica or the primary "
+			 "back" OR_ACCEPT_LOSS));
 }
 
 /* Those that the last probe of the primary showed, before they were recorded.

@@ -487,21 +487,19 @@ check_was_receiving(const struct failover *f, const struct succession *s,
 			return ERR_NONE;
 	if (!f->rewound && rewind_of(m->w->control, f->old->in->key) != NULL)
 		return err_set(m->err, ERR_INVALID, "no eligible replica has "
-		    "received anything since the binary logs of %s were reset. "
-		    "Start the primary and rebuild its replicas, or accept the "
-		    "loss with force-master-failover (FailoverMayLoseAcknowledged)",
-		    make_name(m, f->old->in->key));
+		    "received anything since the binary logs of %s were reset%s",
+		    make_name(m, f->old->in->key), promise_advice(f, ". Start the "
+			"primary and rebuild its replicas" OR_ACCEPT_LOSS));
 	gap = history_missing(history_committed(f->old->in, a),
 	    history_received(best, a), a);
 	if (gap.count == 0)
 		return ERR_NONE;
 	gap = history_narrow_gap(gap, f->old->in, best, a);
 	return err_set(m->err, ERR_INVALID, "no eligible replica was receiving "
-	    "from %s, and %s lacks at least %llu of its transactions (%.100s). "
-	    "Start the primary or repair replication, or accept the loss with "
-	    "force-master-failover (FailoverMayLoseAcknowledged)",
+	    "from %s, and %s lacks at least %llu of its transactions (%.100s)%s",
 	    make_name(m, f->old->in->key), make_name(m, best->key),
-	    (unsigned long long)gap.count, gap.text);
+	    (unsigned long long)gap.count, gap.text, promise_advice(f,
+		". Start the primary or repair replication" OR_ACCEPT_LOSS));
 }
 
 /* The replicas of a rewound primary need not be the members that have its history. */

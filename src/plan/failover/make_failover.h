@@ -28,6 +28,13 @@ bool failover_was_promoted(const struct failover *f, struct key k);
 
 /* ---- make_promise.c ---- */
 
+/*
+ * The advice that ends a refusal, or "" if the failure is only assumed: a running
+ * primary needs neither a start nor a forced failover.
+ */
+const char *promise_advice(const struct failover *f, const char *advice);
+#define OR_ACCEPT_LOSS \
+	", or accept the loss with force-master-failover (FailoverMayLoseAcknowledged)"
 /* Was anybody promised that no commit is lost, and is that to be kept? */
 bool promise_given(const struct failover *f);
 /* r was seen behind the old one's end, and got nothing from it since. */

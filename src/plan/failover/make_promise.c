@@ -11,6 +11,12 @@
 #include "control/ack_set.h"
 #include "topology/position/history.h"
 
+const char *
+promise_advice(const struct failover *f, const char *advice)
+{
+	return f->m->w->failure_assumed && !f->rewound ? "" : advice;
+}
+
 /*
  * Was anybody promised that no commit is lost, and is that to be kept?  A new primary
  * asks for acknowledgements when it was to give them.
@@ -270,15 +276,13 @@ check_ackers(const struct failover *f, const struct succession *s)
 	if (discarded)
 		return err_set(m->err, ERR_INVALID, "%s restarted and discarded "
 		    "its relay log, so %s may have the only copy of acknowledged "
-		    "transactions. Start that primary again, or accept the loss "
-		    "with force-master-failover (FailoverMayLoseAcknowledged)", who,
-		    make_name(m, old->key));
+		    "transactions%s", who, make_name(m, old->key),
+		    promise_advice(f, ". Start that primary again" OR_ACCEPT_LOSS));
 	return err_set(m->err, ERR_INVALID, "%s may have the only copy of "
-	    "acknowledged transactions, and may acknowledge more: %.200s. %s, "
-	    "or accept the loss with force-master-failover "
-	    "(FailoverMayLoseAcknowledged)", who, why, !may_is_mariadb(old) ?
-	    "Bring it back" : "Start the primary (a MariaDB replica that restarts "
-	    "discards its relay log)");
+	    "acknowledged transactions, and may acknowledge more: %.200s%s", who, why,
+	    promise_advice(f, !may_is_mariadb(old) ? ". Bring it back" OR_ACCEPT_LOSS :
+		". Start the primary (a MariaDB replica that restarts discards its "
+		"relay log)" OR_ACCEPT_LOSS));
 }
 
 /* Somebody who can be asked has all that x was seen to have. */
@@ -391,11 +395,10 @@ check_inherited(const struct failover *f, const struct heirs *h)
 	    (!promise_given(f) && !inherits_promise(f)))
 		return ERR_NONE;
 	return err_set(m->err, ERR_INVALID, "before its promotion, %s received "
-	    "possibly acknowledged transactions that %s lacks. Start %s, or "
-	    "accept the loss with force-master-failover "
-	    "(FailoverMayLoseAcknowledged)",
+	    "possibly acknowledged transactions that %s lacks%s",
 	    make_name(m, f->old->in->key), make_name(m, x->in->key),
-	    make_name(m, f->old->in->key));
+	    promise_advice(f, plan_text(m->p, ". Start %s" OR_ACCEPT_LOSS,
+		make_name(m, f->old->in->key))));
 }
 
 /* It replicated from the old one, and was put below a server that had got less. */
