@@ -32,6 +32,21 @@ config_policy_keys(void)
 	return n;
 }
 
+/* A policy key that is spelled like "name" or begins with it; or NULL. */
+static const char *
+suggest_policy_key(const char *name)
+{
+	const char *near = config_key_suggest(name);
+
+	if (near != NULL && is_policy_key(config_key_find(near)))
+		return near;
+	for (unsigned key = 0; name[0] != '\0' && key < CONFIG_KEYS; key++)
+		if (is_policy_key(key) && strncasecmp(config_info(key)->name,
+					      name, strlen(name)) == 0)
+			return config_info(key)->name;
+	return NULL;
+}
+
 enum config_key
 config_policy_key(const char *name, struct err *err)
 {
@@ -48,12 +63,12 @@ config_policy_key(const char *name, struct err *err)
 		    config_is_credential(key) ? ", or in CredentialSets" : "");
 		return CONFIG_KEYS;
 	}
-	near = config_key_suggest(name);
-	if (near != NULL && is_policy_key(config_key_find(near)))
-		err_set(err, ERR_INVALID,
-		    "unknown key \"%.80s\" (did you mean %s?)", name, near);
-	else
-		err_set(err, ERR_INVALID, "unknown key \"%.80s\"", name);
+	near = suggest_policy_key(name);
+	err_set(err, ERR_INVALID,
+	    "unknown key \"%.80s\"%s%s%s. The command cluster-policy lists the "
+	    "valid keys",
+	    name, near != NULL ? " (did you mean " : "",
+	    near != NULL ? near : "", near != NULL ? "?)" : "");
 	return CONFIG_KEYS;
 }
 

@@ -108,6 +108,14 @@ sub check_advice {
 	like($found->{Message}, qr/was running alone/, 'a primary that is down does not run alone');
 	like(condition_after($c, 'wait 1', 'no-replica')->{Fix}, qr/primary first/, '... and its replicas need no repair');
 
+	$found = condition_after($cluster->(), 'kill a; await-failover; restart-empty a; wait 10', 'diverged');
+	like($found->{Message}, qr/Rebuild the server$/, 'an empty former primary is not offered a forced rejoin');
+
+	$c = $cluster->();
+	$c->run('kill c; wait 3');
+	my (undef, $refusal) = $c->{backend}->client(qw(-c graceful-master-takeover-auto -i a:3306 -d b:3306));
+	like($c->named($refusal), qr/-c begin-downtime -i c -r \w+/, 'a refused switchover has a complete command');
+
 	$found = condition_after($cluster->(), 'policy AutomaticFailover=off; kill a; wait 5', 'primary-down');
 	return like($found->{Command}, qr/-c recover -i a$/, 'without automatic failover: recover');
 }

@@ -179,6 +179,8 @@ test_bad_requests(void)
 	static const char *const cases[][2] = {
 		{ "PreFailoverProcesses=id", "cannot be set per cluster" },
 		{ "MySQLTopologyPassword=x", "cannot be set per cluster" },
+		{ "FailoverDelay=1", "did you mean FailoverDelayMilliseconds" },
+		{ "xyzzy=1", "cluster-policy lists the valid keys" },
 		{ "AutomaticFailovr=on", "did you mean AutomaticFailover" },
 		{ "AutomaticFailover=maybe", "must be one of" },
 		{ "AutomaticFailover", "expected KEY=VALUE" },

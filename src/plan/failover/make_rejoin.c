@@ -518,8 +518,8 @@ check_not_rewound(const struct rejoin *j)
 {
 	struct making *m = j->m;
 	struct history has = history_executed(j->old->in, &m->p->arena);
-	bool was_reset = has.kind != HISTORY_WITHOUT_GTID && history_is_empty(has) &&
-	    found_before(j)[0] != '\0';
+	bool empty = has.kind != HISTORY_WITHOUT_GTID && history_is_empty(has);
+	bool was_reset = empty && found_before(j)[0] != '\0';
 
 	if (m->r->force || j->follows ||
 	    (!was_reset && rewind_of(m->w->control, j->old->in->key) == NULL))
@@ -527,8 +527,8 @@ check_not_rewound(const struct rejoin *j)
 	m->p->divergence = DIVERGENCE_POSSIBLE;
 	m->p->divergence_detail = plan_text(m->p, "may have diverged: its history "
 	    "went backwards, so it cannot be compared with %s. Rebuild the "
-	    "server, or rejoin it with --force (API: force=true) if its data is "
-	    "known to be correct", make_name(m, j->now->in->key));
+	    "server%s", make_name(m, j->now->in->key), empty ? "" : ", or rejoin "
+	    "it with --force (API: force=true) if its data is known to be correct");
 	return err_set(m->err, ERR_INVALID, "%s %s",
 	    make_name(m, j->old->in->key), m->p->divergence_detail);
 }

@@ -222,7 +222,8 @@ advice_for(const struct takeover *k, const struct member *r)
 	    preflight_connect(k->m->w, r, k->t, &login) == CONNECT_FAILS)
 		return "Correct the replication account, or its password on each "
 		    "replica with change-master-credentials";
-	return "To proceed without it, use begin-downtime";
+	return plan_text(k->m->p, "To proceed without it: orchestrator-client -c "
+	    "begin-downtime -i %s -r switchover", make_name(k->m, r->in->key));
 }
 
 /* Who is left behind must be known to be of no use. */
