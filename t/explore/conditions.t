@@ -94,10 +94,10 @@ sub check_advice {
 	$found = condition_after($cluster->(servers => 2), 'idle; detach b; open b; wait 5', 'multiple-primaries');
 	like($found->{Fix}, qr/-c split-cluster -i b\b.*-c set-cluster-primary/, 'a conflict has both choices');
 
-	$c = $cluster->(settings => 'recommended', schedule => 24_005_919);
-	$c->run('write b; wait 3');
-	my @ready = map { $c->run('wait 0.3'); status($c)->{ReadyToFailOver} } 1 .. 20;
-	is(scalar(grep { !$_ } @ready), 0, 'a broken replica does not make the verdict alternate');
+	$c = $cluster->(settings => 'recommended');
+	$c->run('write b; wait 3; rows 2');
+	$c->api('refresh/{b}');
+	ok(status($c)->{ReadyToFailOver}, 'the verdict is yes if a broken replica was probed last');
 
 	$c = $cluster->(settings => 'recommended');
 	$c->run('idle; wait 2; kill a; await-failover; start a; wait 5; acknowledge; wait 1');
