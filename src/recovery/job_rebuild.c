@@ -599,6 +599,7 @@ await_clone(struct turn *t)
 		    "enable-semi-sync-master. To do so, run: "
 		    "orchestrator-client -c disable-semi-sync-master -i %s",
 		    t->job->other, t->job->other);
+		t->out->progress.total = 0;
 	} else {
 		turn_wait(t, "Cloning %s from %s", t->name, t->job->other);
 		return;
