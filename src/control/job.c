@@ -386,7 +386,8 @@ control_do_note_saved(struct change *ch, const struct command_note_saved *c)
 		    ch->err, ERR_NOT_FOUND, "there is no job %" PRIu64, c->job);
 	return CHANGE_PUT(ch, saved_file, .job = c->job, .node = c->node,
 	    .gtids = c->gtids, .count = c->count, .bytes = c->bytes,
-	    .sha256 = c->sha256, .path = c->path, .last_log = c->last_log);
+	    .sha256 = c->sha256, .path = c->path, .last_log = c->last_log,
+	    .shut_down = c->shut_down);
 }
 
 enum err_code

@@ -239,8 +239,13 @@ extra_filter_event(struct extra_filter *f, const uint8_t *event, size_t length)
 	case TYPE_HEARTBEAT:
 	case TYPE_HEARTBEAT_2:
 	case TYPE_CHECKPOINT: return EVENT_SKIP;
-	case TYPE_FORMAT: f->keeping = false; return EVENT_FORMAT;
+	case TYPE_FORMAT:
+		f->keeping = f->in_last_log = false;
+		return EVENT_FORMAT;
 	case TYPE_STOP:
+		f->shut_down = f->shut_down || f->in_last_log;
+		f->keeping = false;
+		return EVENT_SKIP;
 	case TYPE_ROTATE:
 	case TYPE_ANONYMOUS_GTID: f->keeping = false; return EVENT_SKIP;
 	case TYPE_GTID:
@@ -258,6 +263,10 @@ extra_filter_event(struct extra_filter *f, const uint8_t *event, size_t length)
 	default: return f->keeping ? EVENT_KEEP : EVENT_SKIP;
 	}
 	f->count += f->keeping;
+	if (f->keeping) {
+		f->in_last_log = true;
+		f->shut_down = false;
+	}
 	if (r.failed)
 		return EVENT_MALFORMED;
 	return f->keeping ? EVENT_KEEP : EVENT_SKIP;

@@ -43,7 +43,9 @@ enum event_verdict {
 struct extra_filter {
 	struct extra extra;
 	bool keeping;
-	uint64_t count; /* of the transactions that were kept */
+	bool in_last_log; /* of a kept transaction */
+	bool shut_down;	  /* that log ends with a Stop event */
+	uint64_t count;	  /* of the transactions that were kept */
 	/* MySQL: their GTIDs as text, without the last run of numbers. */
 	struct buf found;
 	struct gtid_source source;

@@ -9,7 +9,6 @@
 
 #include "recovery/brake.h"
 #include "control/ack_set.h"
-#include "plan/sql.h"
 #include "recovery/job_turn.h"
 #include "topology/position/coord.h"
 
@@ -491,8 +490,7 @@ job_needs(const struct job_input *in, struct job_needs *out)
 		out->report[REPORT_DONOR] = rebuild_donor(&t);
 	/* The report of the primary is never full, so that of the donor is
 	 * used. */
-	if (!rebuild && in->job->id == 0 && t.primary != NULL &&
-	    !sql_has_super(t.primary->in))
+	if (!rebuild && in->job->id == 0)
 		out->report[REPORT_DONOR] = in->record->primary;
 }
 
@@ -533,6 +531,30 @@ yields_to_failover(struct turn *t)
 	return true;
 }
 
+/*
+ * A replica that a rebuild has only stopped can release commits after another
+ * replica has failed. The primary's own count must agree.
+ */
+static bool
+yields_to_commits(struct turn *t)
+{
+	const struct control_job *job = t->job;
+
+	if (job->hold != HOLD_REBUILDING || !job->replicating ||
+	    !job->acknowledging || job->extra[0] != '\0' ||
+	    t->primary == NULL || !world_is_fresh(t->w, t->primary) ||
+	    may_run_alone(t) ||
+	    !VIOLATED("yield_to_commits",
+		turn_commits_wait(t) &&
+		    t->primary->in->semi_sync_source_clients <
+			server_durability(t->primary->in).acks))
+		return false;
+	return !turn_fail(t,
+	    "Commits on %s need %s as a semi-sync replica, because another "
+	    "replica has failed. Repeat the rebuild when that replica is back",
+	    turn_name(t, t->record->primary), t->name);
+}
+
 void
 job_decide(const struct job_input *in, struct job_decision *out)
 {
@@ -547,7 +569,7 @@ job_decide(const struct job_input *in, struct job_decision *out)
 				 : "The cluster was forgotten");
 		return;
 	}
-	if (yields_to_failover(&t))
+	if (yields_to_failover(&t) || yields_to_commits(&t))
 		return;
 	if ((step->flags & FINISHES) &&
 	    VIOLATED("finishes",

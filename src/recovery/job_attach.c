@@ -35,7 +35,7 @@ start_replication(struct turn *t)
 }
 
 /*
- * Adds the statements that make a rebuilt server wait for replicas as strictly
+ * Adds the statements that make the server wait for replicas as strictly
  * as the primary does, once it is promoted. Returns whether there are any.
  */
 static bool
@@ -43,8 +43,7 @@ add_semi_sync_settings(struct turn *t)
 {
 	const struct instance *in = t->server->in, *primary = t->primary->in;
 
-	if (t->job->kind != JOB_REBUILD || !in->semi_sync_available ||
-	    !primary->semi_sync_source_enabled)
+	if (!in->semi_sync_available || !primary->semi_sync_source_enabled)
 		return false;
 	if (in->semi_sync_source_timeout_ms <
 	    primary->semi_sync_source_timeout_ms)
@@ -259,7 +258,10 @@ job_step_restore(struct turn *t)
 		cause = t->server->in->last_sql_error[0] != '\0'
 			    ? t->server->in->last_sql_error
 			    : t->server->in->last_io_error;
-	if (reachable && instance_is_running(t->server->in))
+	if (reachable &&
+	    (instance_is_running(t->server->in) ||
+		(t->server->in->last_sql_error[0] != '\0' &&
+		    strstr(error, t->server->in->last_sql_error) != NULL)))
 		turn_fail(t, "%s", error);
 	else if (VIOLATED("failed_restart",
 		     !reachable && t->job->kind == JOB_ROLLING_RESTART &&

@@ -198,7 +198,8 @@ doubt_members(const struct turn *t, const struct extra *extra, wall_t fenced)
 }
 
 const char *
-auto_doubt(const struct turn *t, const char *text, const char *last_log)
+auto_doubt(const struct turn *t, const char *text,
+    const struct control_saved_file *file)
 {
 	const struct control_lossless *row = job_lossless(t->c, t->job->server);
 	const struct control_cluster_member *member =
@@ -212,8 +213,7 @@ auto_doubt(const struct turn *t, const char *text, const char *last_log)
 	if (row == NULL)
 		return "orchestrator has no record that it used lossless "
 		       "semi-sync, with a timeout of at least an hour, until "
-		       "it "
-		       "failed";
+		       "it failed";
 	failover = find_failover(t, row);
 	if (failover == NULL ||
 	    VIOLATED(
@@ -237,9 +237,12 @@ auto_doubt(const struct turn *t, const char *text, const char *last_log)
 		return "some extra transactions are older than its last "
 		       "tenure with lossless semi-sync";
 	if (VIOLATED("same_log",
-		last_log != NULL && strcmp(last_log, row->log) != 0))
+		file != NULL && strcmp(file->last_log, row->log) != 0))
 		return "some extra transactions were written after a restart "
 		       "or a rotation of its binary log";
+	if (VIOLATED("no_shutdown", file != NULL && file->shut_down))
+		return "it was shut down cleanly, and a shutdown can report "
+		       "success for commits that wait for a semi-sync replica";
 	if (VIOLATED("few", extra.count > t->in->policy.max_transactions))
 		return "it has more extra transactions than "
 		       "AutoRebuildMaxTransactions";

@@ -203,7 +203,8 @@ check_newcomer(struct turn *t)
 	if (VIOLATED("newcomer_empty", table == NULL || table[0] != '\0'))
 		return turn_fail(t,
 		    "%s is not a member of the cluster, and is not empty (%s). "
-		    "Drop its databases first",
+		    "Check the host name: it may serve another application. "
+		    "Only an empty server can be added by a rebuild",
 		    t->name, table != NULL ? table : "cannot list its tables");
 	return true;
 }

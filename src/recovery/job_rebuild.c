@@ -40,13 +40,14 @@ is_same_epoch(struct turn *t)
 }
 
 static bool
-check_automatic(struct turn *t, const char *extra, const char *last_log)
+check_automatic(
+    struct turn *t, const char *extra, const struct control_saved_file *file)
 {
-	const char *doubt = auto_doubt(t, extra, last_log);
+	const char *doubt = auto_doubt(t, extra, file);
 
 	/* The proof is complete only when the binary logs have been read. */
 	t->job->unacknowledged =
-	    doubt == NULL && !VIOLATED("proof_complete", last_log == NULL);
+	    doubt == NULL && !VIOLATED("proof_complete", file == NULL);
 	if (!VIOLATED("automatic", t->job->automatic && doubt != NULL))
 		return true;
 	return turn_fail(t,
@@ -241,7 +242,7 @@ job_step_save(struct turn *t)
 		turn_wait(t,
 		    "No other raft node has saved a copy of the extra "
 		    "transactions yet. The log of each node has its errors");
-	else if (check_automatic(t, t->job->extra, own->last_log))
+	else if (check_automatic(t, t->job->extra, own))
 		turn_enter(t, "prepare");
 }
 

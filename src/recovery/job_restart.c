@@ -13,6 +13,8 @@
 #define HOOK_KEY "RestartProcesses"
 #define TAKEOVER "graceful-master-takeover"
 #define TAKEOVER_AUTO "graceful-master-takeover-auto"
+#define READ_ONLY_ADVICE \
+	"Set read_only=1 in the my.cnf of every server, and then use --force"
 #define DEPARTURE_LIMIT DUR_S(3)
 
 /* ---- the switchover ---- */
@@ -217,6 +219,14 @@ restart_advance(struct turn *t)
 		turn_succeed(t);
 		return;
 	}
+	if (VIOLATED("booted_writable", job->booted_writable && !job->force)) {
+		turn_fail(t,
+		    "%s has restarted with read_only=OFF, and was made "
+		    "read-only. The former primary could accept writes after "
+		    "its restart too. " READ_ONLY_ADVICE,
+		    t->name);
+		return;
+	}
 	job->server = next != NULL ? next->in->key : t->record->primary;
 	turn_enter(t, next != NULL ? "check" : "switchover");
 }
@@ -256,27 +266,48 @@ check_restartable(struct turn *t, const struct member *m)
 	return turn_can_spare(t, m);
 }
 
-/* Without super_read_only, an event with a privileged definer can write. */
 static bool
-check_primary_events(struct turn *t)
+is_value(const char *value, const char *expected)
+{
+	return value != NULL && strcmp(value, expected) == 0;
+}
+
+/*
+ * Whatever would write to the former primary. All causes are named at once,
+ * because force accepts all of them.
+ */
+static bool
+check_former_primary_writes(struct turn *t)
 {
 	const struct job_report *r = &t->in->report[REPORT_DONOR];
+	const char *name = turn_name(t, r->key), *boot = "", *event = "";
 
-	if (t->job->force || key_is_none(r->key))
+	if (t->job->force)
 		return true;
 	if (!turn_has_report(t, REPORT_DONOR))
 		return false;
-	if (r->event_scheduler == NULL || r->enabled_event == NULL ||
-	    !VIOLATED("primary_events", strcmp(r->event_scheduler, "ON") == 0 &&
-					    r->enabled_event[0] != '\0'))
-		return true;
-	return turn_fail(t,
-	    "The event %s would still run on %s after the switchover, and can "
-	    "write errant transactions despite read_only. Disable the events "
-	    "on the primary (ALTER EVENT ... DISABLE), and enable them on the "
-	    "new primary afterwards. If a hook does that, or if their definers "
-	    "cannot bypass read_only, use --force (API: force=true)",
-	    r->enabled_event, turn_name(t, r->key));
+	if (VIOLATED("primary_boots", is_value(r->read_only_from_start, "1")))
+		boot = arena_printf(t->a,
+		    "%s has started with read_only=OFF, and would accept "
+		    "writes "
+		    "after its restart as a replica. " READ_ONLY_ADVICE ". ",
+		    name);
+	/* Without super_read_only, a privileged definer can write. */
+	if (VIOLATED("primary_events", !sql_has_super(t->primary->in) &&
+					   is_value(r->event_scheduler, "ON") &&
+					   r->enabled_event != NULL &&
+					   r->enabled_event[0] != '\0'))
+		event = arena_printf(t->a,
+		    "The event %s would still run on %s after the switchover, "
+		    "and can write despite read_only. Disable the events on "
+		    "the "
+		    "primary (ALTER EVENT ... DISABLE), and enable them on the "
+		    "new primary afterwards. ",
+		    r->enabled_event, name);
+	return (boot[0] == '\0' && event[0] == '\0') ||
+	       turn_fail(t,
+		   "%s%sTo skip this check, use --force (API: force=true)",
+		   boot, event);
 }
 
 /* At the request: whatever would stop the job half way. */
@@ -299,7 +330,7 @@ check_cluster(struct turn *t)
 		turn_warn(t, "RESTART needs a supervisor such as systemd or "
 			     "mysqld_safe, "
 			     "which cannot be checked in advance");
-	return check_primary_events(t) && check_switchover(t);
+	return check_former_primary_writes(t) && check_switchover(t);
 }
 
 void
@@ -375,10 +406,12 @@ job_step_restart(struct turn *t)
 		turn_fail(t, "Cannot restart %s: %s", t->name, last->err.text);
 	} else if (running && server_restarted(t->server, t->job->booted)) {
 		t->job->hold = HOLD_DRAINED;
+		t->job->booted_writable = !t->server->in->read_only;
 		turn_enter(t, "attach");
 	} else if (!running) {
 		turn_wait(t,
-		    "Waiting for %s to start. If nothing starts it, start it",
+		    "Waiting for %s to start. If no supervisor or hook starts "
+		    "it, start it by hand",
 		    t->name);
 	} else if (last->what != NULL) {
 		turn_wait(t,

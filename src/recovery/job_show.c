@@ -103,7 +103,7 @@ job_summary(const struct control *c, const struct control_job *job,
 {
 	const char *text = arena_printf(a, "Job %" PRIu64 " %s: %s", job->id,
 	    job_state_name(job->state), title(c, job, a));
-	char server[KEY_TEXT_MAX];
+	char server[KEY_TEXT_MAX], from[WALL_TEXT_MAX], to[WALL_TEXT_MAX];
 
 	if (job->state > JOB_RUNNING)
 		return arena_printf(a, "%s%s%s%s", text,
@@ -114,6 +114,10 @@ job_summary(const struct control *c, const struct control_job *job,
 	else if (job->canceled_by[0] != '\0')
 		text = arena_printf(
 		    a, "%s (being canceled by %s)", text, job->canceled_by);
+	if (job->kind == JOB_SWITCHOVER && job->not_after.us != 0)
+		text = arena_printf(a, "%s, between %s and %s", text,
+		    wall_text(job->not_before, from),
+		    wall_text(job->not_after, to));
 	if (job->kind == JOB_ROLLING_RESTART)
 		text = arena_printf(
 		    a, "%s, at %s", text, key_text(job->server, server));

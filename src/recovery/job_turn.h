@@ -122,11 +122,11 @@ const char *rebuild_extra(struct turn *t);
 
 /*
  * Why a client may have been told that one of the server's extra transactions
- * (text) had committed; NULL if that is impossible. last_log is the binary log
- * with the last of them, or NULL if that is not known yet.
+ * (text) had committed; NULL if that is impossible. file is their saved copy,
+ * or NULL if the binary logs have not been read yet.
  */
-const char *
-auto_doubt(const struct turn *t, const char *text, const char *last_log);
+const char *auto_doubt(const struct turn *t, const char *text,
+    const struct control_saved_file *file);
 
 /* ---- job_restart.c ---- */
 

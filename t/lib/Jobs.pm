@@ -295,7 +295,8 @@ sub write_errant {
 # Kills the primary while a commit of that row waits for its replicas. The daemon is
 # frozen meanwhile, because a probe of that state would make it refuse the failover.
 sub crash_diverged {
-	my ($self, $id) = @_;
+	my ($self, $id, $method) = @_;
+	$method //= 'kill';
 	my ($t, $primary) = ($self->{t}, $self->primary);
 	my @replicas = grep { $_ ne $primary } map { @$_ } @{ $t->{edge} };
 	my %seen;
@@ -310,7 +311,7 @@ sub crash_diverged {
 	}
 	Topology::wait_for('the commit to wait',
 	    sub { grep { "@$_" =~ /semi-sync ACK/ } $t->sql($primary, 'SHOW PROCESSLIST') });
-	$t->kill($primary);
+	$t->$method($primary);
 	waitpid $client, 0;
 	$t->sql($_, $t->words($_)->{start} . ' IO_THREAD') for @replicas;
 	kill 'CONT', $daemon;

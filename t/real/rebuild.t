@@ -176,6 +176,18 @@ sub test_automatic {
 	return;
 }
 
+# MySQL reports success for the commits that wait while it shuts down.
+sub test_shutdown {
+	my ($j) = @_;
+	$j->await_evidence;
+	my $last = $j->api('jobs')->[0]{Id};
+	$j->topology->start($j->crash_diverged(401, 'stop'));
+	Topology::wait_for('the next job', sub { $j->api('jobs')->[0]{Id} > $last });
+	my $job = $j->await($last + 1);
+	like($job->{Error}, qr/shut down cleanly.*is unchanged/, 'AutoRebuild keeps a commit that a shutdown has released');
+	return ok(!$job->{Saved}{Unacknowledged}, 'and its file does not expire');
+}
+
 for my $flavour (@ARGV ? @ARGV : qw(mariadb mysql)) {
 	SKIP: {
 		my $missing = Daemon->missing || Topology->missing($flavour);
@@ -193,6 +205,7 @@ for my $flavour (@ARGV ? @ARGV : qw(mariadb mysql)) {
 		test_broken_replica($j) if $flavour eq 'mariadb';
 		$j->api('reload-configuration');
 		test_automatic($j);
+		test_shutdown($j) if $flavour eq 'mysql';
 		note $j->daemon->log if $ENV{ORCHESTRATOR_TEST_LOG};
 	}
 }

@@ -81,10 +81,14 @@ subtest 'root writes to the server during the copy' => sub {
 };
 
 subtest 'the server restarts during the copy' => sub {
+	mkdir "$dir/c/keys";
+	Topology::write_file("$dir/c/$_", 'secret') for qw(server-key.pem keys/keyfile);
 	set_functions("check_space() { [ -e $dir/rebooted ] && return; touch $dir/rebooted;"
 	    . " stop_server \$ORC_SERVER_PORT; sleep 3; start_server \$ORC_SERVER_PORT 9>&-; unchanged rebooted; }");
 	is($j->await($j->request('rebuild/{c}/{b}'))->{State}, 'succeeded', 'the job repeats the copy');
 	like($j->daemon->log, qr/rebooted.*step fence/s, 'after it has stopped replication again');
+	ok(-e "$dir/c/$_", "$_ is kept") for qw(server-key.pem keys/keyfile);
+	ok(!has_local_table(), 'the data is replaced');
 	$j->await_healthy;
 	$t->sql('c', 'SET sql_log_bin = 0; CREATE TABLE trial.local (id INT)');
 };

@@ -41,6 +41,7 @@ struct saving {
 	struct text_table logs;
 	size_t formats;	      /* index of the current log, plus 1 */
 	const char *last_log; /* with an extra transaction */
+	bool shut_down;	      /* that log ends with a clean shutdown */
 	bool purged;	      /* some were in logs before the oldest one */
 	char sha256[SHA256_HEX_SIZE];
 };
@@ -178,6 +179,7 @@ write_file(struct saving *s, const char *path)
 		&err) == ERR_NONE &&
 	    s->bytes == MAGIC_SIZE)
 		write_bytes(s, s->format.data, s->format.len, &err);
+	s->shut_down = s->filter.shut_down;
 	extra_filter_end(&s->filter, &t->arena);
 	buf_fini(&s->format);
 	if (err.code != ERR_NONE)
@@ -335,7 +337,8 @@ task_save(struct task *t, const struct control_job *job, struct buf *command)
 		command_pack(command, note_saved, .at = act_wall(t->ctx),
 		    .job = job->id, .node = s.node, .gtids = job->extra,
 		    .count = s.filter.count, .bytes = s.bytes,
-		    .sha256 = s.sha256, .path = path, .last_log = s.last_log);
+		    .sha256 = s.sha256, .path = path, .last_log = s.last_log,
+		    .shut_down = s.shut_down);
 	fclose(s.file);
 	unlink(partial);
 }
