@@ -531,28 +531,37 @@ yields_to_failover(struct turn *t)
 	return true;
 }
 
-/*
- * A replica that a rebuild has only stopped can release commits after another
- * replica has failed. The primary's own count must agree.
- */
-static bool
-yields_to_commits(struct turn *t)
+/* The primary's own count must agree, because a replica may be unprobed. */
+bool
+job_blocks_commits(const struct job_input *in)
 {
-	const struct control_job *job = t->job;
+	const struct control_job *job = in->job;
+	struct job_decision scratch;
+	struct turn t;
 
-	if (job->hold != HOLD_REBUILDING || !job->replicating ||
-	    !job->acknowledging || job->extra[0] != '\0' ||
-	    t->primary == NULL || !world_is_fresh(t->w, t->primary) ||
-	    may_run_alone(t) ||
-	    !VIOLATED("yield_to_commits",
-		turn_commits_wait(t) &&
-		    t->primary->in->semi_sync_source_clients <
-			server_durability(t->primary->in).acks))
+	turn_open(&t, in, &scratch);
+	if (t.primary == NULL || !world_is_fresh(t.w, t.primary) ||
+	    t.record->recovery != 0 || may_run_alone(&t) ||
+	    !turn_commits_wait(&t) ||
+	    t.primary->in->semi_sync_source_clients >=
+		server_durability(t.primary->in).acks)
 		return false;
-	return !turn_fail(t,
-	    "Commits on %s need %s as a semi-sync replica, because another "
-	    "replica has failed. Repeat the rebuild when that replica is back",
-	    turn_name(t, t->record->primary), t->name);
+	return VIOLATED("could_acknowledge",
+		   job->replicating && job->acknowledging && !job->damaged &&
+		       job->extra[0] == '\0') ||
+	       VIOLATED("donor_commits",
+		   strcmp(job->step, "copy") == 0 &&
+		       strcmp(job->other, turn_name(&t, t.record->primary)) ==
+			   0);
+}
+
+void
+turn_yield_to_commits(struct turn *t)
+{
+	turn_fail(t,
+	    "The rebuild was stopped, because commits on %s wait for a "
+	    "semi-sync replica. Repeat it when another replica is back",
+	    turn_name(t, t->record->primary));
 }
 
 void
@@ -569,8 +578,12 @@ job_decide(const struct job_input *in, struct job_decision *out)
 				 : "The cluster was forgotten");
 		return;
 	}
-	if (yields_to_failover(&t) || yields_to_commits(&t))
+	if (yields_to_failover(&t))
 		return;
+	if (in->job->hold == HOLD_REBUILDING && job_blocks_commits(in)) {
+		turn_yield_to_commits(&t);
+		return;
+	}
 	if ((step->flags & FINISHES) &&
 	    VIOLATED("finishes",
 		wall_sub(t.w->now, in->job->step_began).us < FINISH_LIMIT.us))

@@ -406,21 +406,6 @@ copy_failed(struct turn *t, const char *error, bool hopeless)
 	}
 }
 
-bool
-job_blocks_commits(const struct control *c, const struct control_job *job)
-{
-	const struct control_cluster_record *r = record_of(c, job->server);
-	const struct control_outcome *outcome =
-	    r != NULL ? control_outcome(c, record_tenure(c, r)->recovery)
-		      : NULL;
-	char primary[KEY_TEXT_MAX];
-
-	return VIOLATED("blocks_commits",
-	    outcome != NULL && r->epoch != job->epoch &&
-		strcmp(outcome->code, "commits-blocked") == 0 &&
-		strcmp(key_text(r->primary, primary), job->other) == 0);
-}
-
 static struct history
 parse_history(const struct turn *t, const char *text)
 {
@@ -484,12 +469,8 @@ hook_kept_data(struct turn *t, const char *error)
 	t->job->hold = HOLD_REBUILDING;
 	if (t->job->canceled_by[0] != '\0')
 		return;
-	if (job_blocks_commits(t->c, t->job))
-		turn_fail(t,
-		    "The copy was stopped, because the donor %s has become the "
-		    "primary and needs a semi-sync replica. Repeat the rebuild "
-		    "when another replica is back",
-		    t->job->other);
+	if (job_blocks_commits(t->in))
+		turn_yield_to_commits(t);
 	else if (interrupted && t->job->attempt < COPY_ATTEMPTS)
 		repeat_copy(t, error);
 	else if (!interrupted && strcmp(server->executed, t->job->history) != 0)

@@ -76,6 +76,8 @@ bool turn_wait(struct turn *t, const char *format, ...) TURN_FORMAT;
 /* Ends the job, after starting replication again if the job stopped it. */
 bool turn_fail(struct turn *t, const char *format, ...) TURN_FORMAT;
 void turn_warn(struct turn *t, const char *format, ...) TURN_FORMAT;
+/* Fails a rebuild whose server still has its data; see job_blocks_commits(). */
+void turn_yield_to_commits(struct turn *t);
 /* Asks for an action, but pauses before it repeats one. */
 bool turn_act(struct turn *t, enum job_action action, const char *what,
     struct key target);

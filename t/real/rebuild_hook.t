@@ -150,7 +150,7 @@ subtest 'the donor is promoted' => sub {
 	$j->await_healthy;
 	my $id = start_slow_copy();
 	$t->kill('a');
-	like($j->await($id)->{Error}, qr/has become the primary.*is unchanged/, 'the copy is stopped');
+	like($j->await($id)->{Error}, qr/wait for a semi-sync replica.*is unchanged/, 'the copy is stopped');
 	ok(Topology::wait_for('a semi-sync replica', sub { $j->api('cluster-status/<a>')->{Writable} }),
 	    'commits return, because the server replicates again');
 };

@@ -45,7 +45,7 @@ struct fixture {
 	struct control_lossless lossless;
 	struct control_saved_file saved;
 	struct control_job job, other;
-	const char *extra, *outcome;
+	const char *extra;
 	bool maintenance, brake, disabled, rewound;
 	struct plan_policy plan;
 	struct job_policy policy;
@@ -231,8 +231,6 @@ build_control(const struct fixture *f)
 	PUT(b, divergence, d, f->extra);
 	if (f->other.id != 0)
 		put(b, CONTROL_job, &f->other);
-	if (f->outcome != NULL)
-		PUT(b, outcome, 1, f->outcome, "", "");
 	if (f->maintenance)
 		PUT(b, maintenance, .key = d, .end = AT(60));
 	if (f->brake)
@@ -396,7 +394,7 @@ decide_returned(struct fixture *f)
 static const char *
 decide_hook(struct fixture *f)
 {
-	return job_blocks_commits(f->control, &f->job) ? "is stopped" : "runs";
+	return job_blocks_commits(&f->input) ? "is stopped" : "runs";
 }
 
 static const char *
@@ -458,7 +456,7 @@ during_hook(struct fixture *f)
 {
 	before_hook(f);
 	f->job.epoch = 1;
-	f->outcome = "commits-blocked";
+	f->in[A].semi_sync_wait_count = 3;
 }
 
 /* The hook has found that root has written to the server during the copy. */

@@ -25,6 +25,8 @@
 #define TICK_BUSY DUR_MS(200)
 /* A step that has waited for longer is evaluated once a second. */
 #define STEP_YOUNG DUR_S(30)
+/* A replica that only reconnects must not end a copy. */
+#define BLOCKED_LIMIT DUR_S(3)
 #define PROBE_LIMIT DUR_S(5)
 /* Operations and hooks have limits of their own. */
 #define ACTION_LIMIT DUR_S(30 * 86400)
@@ -44,6 +46,7 @@ struct run {
 	 * stopped. */
 	enum { NO_HOOK, HOOK_RUNS, HOOK_CANCELED, HOOK_ABANDONED } hook;
 	struct job_meter meter; /* of that hook */
+	mono_t commits_seen;	/* when it was last seen not to block them */
 	bool reported; /* the store that is awaited begins a step, or ends the
 			  job */
 
@@ -87,56 +90,6 @@ job_progress_of(struct ctx *ctx, uint64_t id, struct job_progress *out)
 	*out = s->progress;
 	shared_unref(s);
 	return true;
-}
-
-const char *
-job_node_name(struct ctx *ctx, struct arena *a)
-{
-	const struct raft_shared *r = raft_shared_ref(ctx);
-	const char *name = arena_strdup(
-	    a, r != NULL && !r->by_lease ? r->address : app_of(ctx)->hostname);
-
-	shared_unref(r);
-	return name;
-}
-
-const char *
-job_save_directory(const struct config *c, struct arena *a)
-{
-	const char *file = c->sqlite3_data_file, *slash = strrchr(file, '/');
-
-	if (c->rebuild_save_directory[0] != '\0')
-		return c->rebuild_save_directory;
-	if (c->raft_enabled)
-		return arena_printf(
-		    a, "%s/saved-transactions", c->raft_data_dir);
-	if (c->rules.on_server || file[0] == '\0' ||
-	    strstr(file, ":memory:") != NULL)
-		return NULL;
-	return arena_printf(a, "%.*ssaved-transactions",
-	    slash != NULL ? (int)(slash + 1 - file) : 0, file);
-}
-
-struct job_policy
-job_policy_of(struct ctx *ctx, const struct config *c, struct arena *a)
-{
-	const struct raft_shared *r = raft_shared_ref(ctx);
-	bool group = r != NULL && !r->by_lease && r->n > 1;
-
-	shared_unref(r);
-	return (struct job_policy){ .auto_rebuild = c->auto_rebuild,
-		.max_transactions = c->auto_rebuild_max_transactions,
-		.max_concurrent = c->auto_rebuild_max_concurrent,
-		.bandwidth = c->rebuild_bandwidth_mb,
-		.rebuild_hook = c->rebuild_processes.count > 0,
-		.restart_hook = c->restart_processes.count > 0,
-		.donor_account = c->rebuild_donor_user[0] != '\0',
-		.tls = c->mysql_topology_use_mutual_tls,
-		.step_limit = DUR_S(c->job_step_timeout_seconds),
-		.drain = DUR_S(c->restart_drain_seconds),
-		.can_save = job_save_directory(c, a) != NULL,
-		.copies = group ? 2 : 1,
-		.node = job_node_name(ctx, a) };
 }
 
 uint32_t
@@ -476,6 +429,7 @@ decide(struct jobs *self, struct ctx *ctx, struct run *run, struct view *v)
 			run->result = (struct job_result){ .what = d.what };
 		run->hook = d.action == JOB_HOOK ? HOOK_RUNS : NO_HOOK;
 		run->meter = (struct job_meter){ 0 };
+		run->commits_seen = act_now(ctx);
 		run->serial = perform(self, ctx, v, &d);
 	}
 }
@@ -762,10 +716,20 @@ add_active_jobs(struct jobs *self, const struct control *c)
 	}
 }
 
-/*
- * A copy ends with its job, and with the leadership of this node. It also ends
- * if it would wait for commits that need the server as their semi-sync replica.
- */
+static bool
+has_blocked_commits(struct ctx *ctx, struct run *run)
+{
+	struct view v;
+
+	if (!view_open(&v, ctx, run))
+		return false;
+	if (!job_blocks_commits(&v.in))
+		run->commits_seen = act_now(ctx);
+	view_close(&v);
+	return mono_sub(act_now(ctx), run->commits_seen).us > BLOCKED_LIMIT.us;
+}
+
+/* A copy ends with its job, with the leadership, and if it blocks commits. */
 static void
 stop_unwanted_hook(struct ctx *ctx, struct run *run, const struct control *c)
 {
@@ -776,7 +740,7 @@ stop_unwanted_hook(struct ctx *ctx, struct run *run, const struct control *c)
 		return;
 	if (job == NULL || !jobs_may_act(ctx))
 		run->hook = HOOK_ABANDONED;
-	else if (job->canceled_by[0] != '\0' || job_blocks_commits(c, job))
+	else if (job->canceled_by[0] != '\0' || has_blocked_commits(ctx, run))
 		run->hook = HOOK_CANCELED;
 	else
 		return;
