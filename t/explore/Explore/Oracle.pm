@@ -326,8 +326,10 @@ sub on_daemon_end {
 	$self->{daemon_ended} = $c->now;
 	$self->{interrupted} = !$c->is_up($production)
 	    || $self->age($self->{disturbed}{$production}) < $NOTICE;
+	# A member that hangs delays the confirmation of an adoption.
+	my $settling = $c->recorded_primary eq $production ? $NOTICE - 1 : $NOTICE + 1;
 	$self->{restart} = 1 if $self->is_healthy && !$self->{forgotten}
-	    && $self->age($self->{changed}) >= $NOTICE - 1
+	    && $self->age($self->{changed}) >= $settling
 	    && $c->{record}{Phase} =~ /^(?:stable|conflict)$/
 	    # A new process discovers forgotten replicas again, and the policy then applies to them.
 	    && !($self->{forgotten} && $c->{setup}{durability} ne 'off')
