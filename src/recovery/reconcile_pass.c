@@ -19,7 +19,10 @@ static struct subject
 describe(const struct pass *p, struct key key,
     const struct control_cluster_member *row)
 {
-	const struct member *m = world_find(p->w, key);
+	/* A forgotten primary can be discovered again as a separate cluster. */
+	const struct member *m = row != NULL || record_of(p->c, key) == NULL
+				     ? world_find(p->w, key)
+				     : NULL;
 	char name[KEY_TEXT_MAX];
 
 	return (struct subject){ .row = row,

@@ -451,4 +451,11 @@ scenario 'wiped-source-relay-log: the failover of a wiped primary applies the on
 	fails_over_to($c, 'b');
 };
 
+scenario 'forgotten-wiped: a forgotten primary that returns empty is not reopened', [@RECOMMENDED], sub {
+	my ($c) = @_;
+	$c->run('manual-cutover c; polls 3; stop c; detach b; open b; polls 3');
+	$c->run('forget b; restart-empty b; discover b; polls 5');
+	ok(!$c->is_writable('b'), 'the empty server stays read-only');
+};
+
 done_testing();
