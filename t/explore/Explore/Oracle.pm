@@ -228,7 +228,7 @@ sub on_data_replacement {
 	return $self->on_relay_log_reset($name);
 }
 
-sub on_backup { my ($self) = @_; return delete $self->{replaced_since_backup} }
+sub on_backup { my ($self) = @_; return delete @{$self}{qw(replaced_since_backup opened_since_backup)} }
 
 # A backup does not contain the decisions that were made after it.
 sub on_restore {
@@ -238,6 +238,9 @@ sub on_restore {
 	# Only the other servers then show what a restored production server has lost.
 	$_ &&= !$self->{rewound}{ $c->production } for values %{ $self->{required} };
 	$self->{decision} = { time => $c->now };
+	# A promoted server that is a replica again then looks like any writable replica.
+	delete $self->{opened_by}{$_}
+	    for grep { ($self->{opened_by}{$_} // q{}) eq 'daemon' } keys %{ $self->{opened_since_backup} };
 	$self->on_unnoticed_reset($_) for keys %{ $self->{reset} };
 	# No GTID shows the rows of a server whose binary logs were reset.
 	$self->{hides_rows} = { %{ $self->{reset} } } if $self->{rewound}{ $c->production };
@@ -494,6 +497,7 @@ sub on_statement {
 	return if !$c->is_writable($name);
 	$self->check_complete('opens', $name);
 	$self->{opened_by}{$name} = 'daemon';
+	$self->{opened_since_backup}{$name} = 1;
 	$self->{replaced_since_opening}{$name} = 0;
 	$self->violate('one-writer/opens-second', "the daemon opens $name while $production serves")
 	    if $name ne $production && $c->is_writable($production) && $self->is_healthy
