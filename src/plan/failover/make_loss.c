@@ -252,6 +252,24 @@ why_unproven(struct making *m, struct key old)
 
 /* ---- the whole ---- */
 
+/*
+ * A read-only MariaDB server lacks GTIDs of its own that the successor has. It was
+ * reinitialized with the same server id, and has used the lower ones again.
+ */
+static bool
+has_reused_gtids(const struct losing *l)
+{
+	const struct instance *old = l->old->in;
+	struct arena *a = &l->m->p->arena;
+	struct history has = history_executed(old, a);
+
+	return has.kind == HISTORY_MARIADB && old->read_only &&
+	    world_is_fresh(l->m->w, l->old) &&
+	    history_lacks(has, history_in_domains(history_of_origin(
+		history_executed(l->successor->in, a), server_identity(old, a), a),
+		has, a));
+}
+
 /* The record of a rewind can be a moment later than the probe that found it. */
 static bool
 is_rewound(struct making *m, struct key key)
@@ -281,7 +299,7 @@ make_loss(struct making *m, const struct member *old,
 		    name);
 		return false;
 	}
-	if (is_rewound(m, old->in->key)) {
+	if (is_rewound(m, old->in->key) || has_reused_gtids(&l)) {
 		p->loss_why = plan_text(p, "the history of %s went backwards, so "
 		    "the transactions that it committed afterwards cannot be "
 		    "compared", name);
