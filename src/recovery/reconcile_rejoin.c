@@ -307,6 +307,28 @@ is_rejoin_enabled(const struct pass *p, const struct subject *s)
 }
 
 /*
+ * Whether s has lost the transactions that the cluster had before its present
+ * primary. A restored record does not contain that rewind.
+ */
+static bool
+is_wiped(const struct pass *p, const struct subject *s)
+{
+	struct arena *a = p->arena;
+	struct history has = history_executed(s->in, a);
+	const char *own = server_identity(s->in, a);
+
+	/* What it has written under a new server UUID is not the cluster's. */
+	if (has.kind == HISTORY_MYSQL &&
+	    key_eq(p->tenure->predecessor, s->key) &&
+	    p->tenure->undo_identity[0] != '\0' &&
+	    strcmp(p->tenure->undo_identity, own) != 0)
+		has = history_without_origin(has, own, a);
+	return history_is_empty(has) &&
+	       !history_is_empty(history_without_origin(
+		   history_executed(p->primary.in, a), p->record->identity, a));
+}
+
+/*
  * A server whose source is the primary already was stopped by an operator, and
  * one whose source is a released server was moved there.
  */
@@ -320,6 +342,7 @@ rule_rejoin(struct pass *p, const struct subject *s)
 	    (instance_is_running(s->in) &&
 		record_has_role(p->c, s->in->source_key, ROLE_RELEASED)) ||
 	    !is_rejoin_enabled(p, s) ||
+	    (rewind_of(p->c, s->key) == NULL && is_wiped(p, s)) ||
 	    (p->tenure->cause == CAUSE_ADOPTION &&
 		wall_sub(p->w->now, p->tenure->began).us < OPERATOR_FIRST.us))
 		return false;
