@@ -44,21 +44,25 @@ branch_has_more(const struct pass *p, const struct subject *root)
 	return false;
 }
 
-/* Whether no reachable member is writable, or has transactions that s lacks. */
+/*
+ * Whether s has the known history, and every other writable root is a stale
+ * copy: it lacks transactions that s has received from the recorded primary.
+ */
 static bool
 is_only_choice(const struct pass *p, const struct subject *s)
 {
 	struct history has = history_executed(s->in, p->arena);
-	struct writer_search q = { .world = p->w,
-		.record = p->record,
-		.server = s->m,
-		.seen_after = p->w->started };
+	struct history received =
+	    history_of_origin(has, p->record->identity, p->arena);
 
-	if (find_other_writer(&q,
-		ROLE_BIT(ROLE_REPLICA) | ROLE_BIT(ROLE_FORMER_PRIMARY) |
-		    ROLE_BIT(ROLE_LOST),
-		WRITER_ROOT | WRITER_DETACHED) != NULL)
-		return false;
+	for (size_t i = 0; i < p->others; i++) {
+		const struct subject *w = &p->other[i];
+
+		if (w != s && w->seen && w->row->role != ROLE_RELEASED &&
+		    is_writable_root(w->in) &&
+		    !history_lacks(history_executed(w->in, p->arena), received))
+			return false;
+	}
 	return !history_is_empty(has) &&
 	       !history_lacks(has, known_history(p->w, p->record, p->arena));
 }
