@@ -329,9 +329,8 @@ check_no_other_writer(const struct write_request *q, struct err *err)
 {
 	const struct member *m = find_writer(q,
 	    ROLE_BIT(ROLE_REPLICA) |
-		(reopens_without_restart(q)
-			? ROLE_BIT(ROLE_RELEASED) | ROLE_BIT(ROLE_LOST)
-			: 0),
+		(q->kind == WRITE_REOPEN ? ROLE_BIT(ROLE_LOST) : 0) |
+		(reopens_without_restart(q) ? ROLE_BIT(ROLE_RELEASED) : 0),
 	    WRITER_ROOT);
 	char name[KEY_TEXT_MAX];
 

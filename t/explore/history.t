@@ -458,4 +458,41 @@ scenario 'forgotten-wiped: a forgotten primary that returns empty is not reopene
 	ok(!$c->is_writable('b'), 'the empty server stays read-only');
 };
 
+scenario 'restore-beside-copy: a restored record does not fence the primary because of a stale copy',
+    [@RECOMMENDED], sub {
+	my ($c) = @_;
+	$c->run('manual-cutover c; polls 3; backup; detach b; repoint a c; open b; rows 3; polls 3');
+	$c->run('kill c; await-failover; restore empty; polls 4');
+	ok($c->is_writable('a'), 'a stays writable');
+};
+
+scenario 'lost-successor: a primary is not reopened after a lost replica was promoted by hand',
+    [@RECOMMENDED], sub {
+	my ($c) = @_;
+	drain($c, qw(b c));
+	$c->run('kill c; kill a; polls 2; force-failover; polls 2; pause; start c; start a; polls 2; kill b');
+	$c->run('detach c; open c; start b; resume; polls 5');
+	is($c->writable, 'c', 'there is one writer');
+};
+
+scenario 'restored-wiped-rejoin: a wiped former primary does not rejoin after a restore of the record',
+    [ only => 'mysql', servers => 2 ], sub {
+	my ($c) = @_;
+	drain($c, 'b');
+	$c->run('backup; restart-empty a');
+	$c->await('the failover', sub { $c->production eq 'b' });
+	$c->run('restore empty; polls 5');
+	is($c->recorded_primary, 'b', 'b is adopted');
+	ok(!$c->seen('a')->{source}, 'a stays outside');
+};
+
+scenario 'reused-gtids: Loss is unknown if the successor has GTIDs from before a wipe of the primary',
+    [ @RECOMMENDED, only => 'mariadb', servers => 2, history => 500 ], sub {
+	my ($c) = @_;
+	$c->run('detach b; forget b; restart-empty a; open a; rows 3; polls 4');
+	$c->run('repoint b a; discover b; polls 3; force-failover; polls 2');
+	is($c->recorded_primary, 'b', 'b is promoted');
+	is($c->promotion_of('b')->{Loss}, undef, 'Loss is null');
+};
+
 done_testing();
