@@ -54,6 +54,8 @@ enum {
 /* Tags of who is lost: what was found when it was compared with the primary of then. */
 #define CONTROL_OLD_PRIMARY "old-primary"
 #define CONTROL_LOST_REPLICA "lost-replica"
+/* Tag of a server that may lack rows, because it has or had replication filters. */
+#define CONTROL_FILTERED "had-replication-filters"
 
 /* Strings are never NULL in rows; a NULL in a command counts as "". */
 #define STR(f) const char *f;

@@ -54,23 +54,6 @@ job_of_cluster(const struct control *c, uint64_t cluster, enum job_state state)
 	return job;
 }
 
-wall_t
-job_last_rebuild(const struct control *c, struct key key)
-{
-	const struct control_job *job;
-	struct control_iter it;
-	wall_t last = { 0 };
-
-	if (c == NULL)
-		return last;
-	control_each(c, CONTROL_job, &it);
-	while ((job = control_next(&it)) != NULL)
-		if (job->kind == JOB_REBUILD && job->state == JOB_SUCCEEDED &&
-		    key_eq(job->server, key) && job->ended.us > last.us)
-			last = job->ended;
-	return last;
-}
-
 void
 job_saved_files(const struct control *c, uint64_t id, struct control_iter *it)
 {
@@ -253,6 +236,7 @@ forget_old_data(struct change *ch, struct key key)
 	CHANGE_TAKE(ch, lossless, .key = key);
 	CHANGE_TAKE(ch, tag, .key = key, .name = CONTROL_OLD_PRIMARY);
 	CHANGE_TAKE(ch, tag, .key = key, .name = CONTROL_LOST_REPLICA);
+	CHANGE_TAKE(ch, tag, .key = key, .name = CONTROL_FILTERED);
 	if (m == NULL)
 		return ERR_NONE;
 	m->divergence = DIVERGENCE_UNKNOWN;

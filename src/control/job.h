@@ -44,8 +44,6 @@ const struct control_job *job_by_id(const struct control *c, uint64_t id);
 /* The job of a cluster in the state JOB_SCHEDULED or JOB_RUNNING, or NULL. */
 const struct control_job *
 job_of_cluster(const struct control *c, uint64_t cluster, enum job_state state);
-/* When the last successful rebuild of a server ended; 0 if none is stored. */
-wall_t job_last_rebuild(const struct control *c, struct key key);
 /* The copies of a job's saved transactions, one for each node. */
 void
 job_saved_files(const struct control *c, uint64_t id, struct control_iter *it);

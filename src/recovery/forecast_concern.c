@@ -21,9 +21,6 @@
 /* A source that waits for longer than this does not give up in practice. */
 #define WAITS_FOR_EVER DUR_S(3600)
 
-/* Last_IO_Errno for error 1236 of the source; MySQL 8.0 has its own number. */
-enum { ERROR_BINLOG_UNREADABLE = 1236, ERROR_BINLOG_UNREADABLE_8 = 13114 };
-
 static const struct concern_row concerns[CONCERNS] = {
 #define CONCERN(symbol, name, dimension, severity, remedy, text, fix) \
 	[CONCERN_##symbol] = { name, text, fix, DIMENSION_##dimension, \
@@ -334,8 +331,7 @@ look_threads(struct view *v)
 		    "logs that the replica needs. Relocate it below a server that "
 		    "still has them and start it, or replace its data: %s",
 		    forecast_command(v->f, "rebuild", in->key));
-	else if (!in->io_running && (in->last_io_errno == ERROR_BINLOG_UNREADABLE ||
-	    in->last_io_errno == ERROR_BINLOG_UNREADABLE_8))
+	else if (!in->io_running && instance_cannot_read_source_log(in))
 		c->fix = arena_printf(&v->f->arena, "A source could not send the "
 		    "binary logs that the replica needs. If they are purged, "
 		    "relocate it below a server that still has them, and then run "

@@ -388,20 +388,20 @@ turn_other_acknowledgers(const struct turn *t, const struct member *m)
 	return n;
 }
 
-bool
-turn_commits_wait(const struct turn *t)
-{
-	return t->primary->in->semi_sync_source_status &&
-	       turn_other_acknowledgers(t, t->server) <
-		   server_durability(t->primary->in).acks;
-}
-
 /* DurabilityPolicy records and lowers the wait count when a replica stops. */
 static bool
 may_run_alone(const struct turn *t)
 {
 	return t->w->policy->durability.mode == DURABILITY_CONTINUE_ALONE &&
 	       ack_set_established(t->c, t->record->primary) != NULL;
+}
+
+bool
+turn_commits_wait(const struct turn *t)
+{
+	return t->primary->in->semi_sync_source_status && !may_run_alone(t) &&
+	       turn_other_acknowledgers(t, t->server) <
+		   server_durability(t->primary->in).acks;
 }
 
 bool
@@ -541,8 +541,7 @@ job_blocks_commits(const struct job_input *in)
 
 	turn_open(&t, in, &scratch);
 	if (t.primary == NULL || !world_is_fresh(t.w, t.primary) ||
-	    t.record->recovery != 0 || may_run_alone(&t) ||
-	    !turn_commits_wait(&t) ||
+	    t.record->recovery != 0 || !turn_commits_wait(&t) ||
 	    t.primary->in->semi_sync_source_clients >=
 		server_durability(t.primary->in).acks)
 		return false;

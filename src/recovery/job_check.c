@@ -7,6 +7,7 @@
 
 #include "analysis/note.h"
 #include "analysis/rewind.h"
+#include "plan/rules/preflight.h"
 #include "plan/rules/surplus.h"
 #include "plan/saved_channel.h"
 #include "plan/sql.h"
@@ -69,9 +70,11 @@ why_not_replica_donor(const struct turn *t, const struct member *m)
 		return "is not replicating, or lags";
 	if (VIOLATED("donor_errant", in->gtid_errant[0] != '\0'))
 		return "has errant transactions";
-	if (VIOLATED("donor_filters",
-		in->has_filters || in->sql_delay > 0 || in->channels > 1))
-		return "has replication filters, a delay or several channels";
+	if (VIOLATED("donor_filters", preflight_was_filtered(t->w, m)))
+		return "may lack data, because it has or had replication "
+		       "filters";
+	if (VIOLATED("donor_delay", in->sql_delay > 0 || in->channels > 1))
+		return "has a replication delay or several channels";
 	return NULL;
 }
 
@@ -98,8 +101,9 @@ why_not_donor(const struct turn *t, const struct member *m)
 	if (VIOLATED("donor_waits", turn_commits_wait(t)))
 		return arena_printf(t->a,
 		    "is the primary, and a copy would hang while its commits "
-		    "wait for a semi-sync replica. Disable semi-sync on it "
-		    "until the rebuild has ended: orchestrator-client -c "
+		    "wait for a semi-sync replica. Start or repair another "
+		    "replica. If there is none, disable semi-sync until the "
+		    "rebuild has ended: orchestrator-client -c "
 		    "disable-semi-sync-master -i %s",
 		    turn_name(t, in->key));
 	return NULL;

@@ -256,6 +256,11 @@ check_restartable(struct turn *t, const struct member *m)
 		    name, in->version);
 	if (m == t->primary)
 		return true;
+	if (in->has_filters)
+		turn_warn(t,
+		    "%s has replication filters. The restart removes those "
+		    "that are not in its my.cnf",
+		    name);
 	if (VIOLATED("all_healthy", !world_is_fresh(t->w, m) ||
 					!instance_is_running(in) ||
 					server_excluded(t->c, in) != NULL))

@@ -70,7 +70,7 @@ discarded_note(const struct control_job *job,
 		return "";
 	return arena_printf(a,
 	    ". Transactions discarded without a saved copy (--force): up to "
-	    "%" PRIu64 " of %.200s",
+	    "%" PRIu64 " of the GTID set %.200s",
 	    extra.count - file->count, file->gtids);
 }
 

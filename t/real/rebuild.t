@@ -159,6 +159,22 @@ sub test_broken_replica {
 	return is($j->await($j->request('rebuild/{b}'))->{State}, 'succeeded', 'a broken replica is rebuilt');
 }
 
+sub test_filtered_donor {
+	my ($j) = @_;
+	my $filter = sub { $j->topology->sql('b', "STOP SLAVE; SET GLOBAL replicate_ignore_db = '$_[0]'; START SLAVE") };
+	my $is_tagged = sub { grep { /^had-replication-filters/ } @{ $j->api('tags/{b}') || [] } };
+	$j->await_healthy;
+	$filter->('audit');
+	Topology::wait_for('the tag', $is_tagged);
+	$filter->('');
+	$j->restart_daemon;
+	$j->await_healthy;
+	like($j->api('rebuild/{c}/{b}')->{Message}, qr/had replication filters/,
+	    'a replica that had filters is no donor, also after a restart of the daemon');
+	is($j->await($j->request('rebuild/{b}'))->{State}, 'succeeded', 'it is rebuilt');
+	return ok(!$is_tagged->(), 'and then counts as complete');
+}
+
 sub test_automatic {
 	my ($j) = @_;
 	$j->await_healthy;
@@ -203,6 +219,7 @@ for my $flavour (@ARGV ? @ARGV : qw(mariadb mysql)) {
 		    [ $j->topology->dir . '/control start {serverPort}' ]);
 		test_unsaved($j) if $flavour eq 'mariadb';
 		test_broken_replica($j) if $flavour eq 'mariadb';
+		test_filtered_donor($j) if $flavour eq 'mariadb';
 		$j->api('reload-configuration');
 		test_automatic($j);
 		test_shutdown($j) if $flavour eq 'mysql';

@@ -108,6 +108,9 @@ subtest 'a pair that may run alone' => sub {
 	is("$ended->{State} $ended->{Error}", 'succeeded ', 'its rolling restart succeeds');
 	is($pair->primary, 'b', 'the replica is the primary');
 	ok(eval { Topology::wait_for('durable commits', $durable) }, 'commits are durable again');
+	$ended = $pair->await($pair->request('rebuild/{a}'));
+	is("$ended->{State} $ended->{Error}", 'succeeded ', 'its only replica can be rebuilt');
+	ok(eval { Topology::wait_for('durable commits', $durable) }, 'and acknowledges commits afterwards');
 };
 note $j->daemon->log if $ENV{ORCHESTRATOR_TEST_LOG};
 done_testing();

@@ -46,7 +46,7 @@ struct fixture {
 	struct control_saved_file saved;
 	struct control_job job, other;
 	const char *extra;
-	bool maintenance, brake, disabled, rewound;
+	bool maintenance, brake, disabled, rewound, filtered;
 	struct plan_policy plan;
 	struct job_policy policy;
 	struct job_report report[JOB_REPORTS];
@@ -237,6 +237,8 @@ build_control(const struct fixture *f)
 		PUT(b, attribute, BRAKE_HOST, BRAKE_NAME, BRAKE_ENGAGED, AT(0));
 	if (f->disabled)
 		PUT(b, setting, .name = SETTING_RECOVERIES, .value = "1");
+	if (f->filtered)
+		PUT(b, tag, f->in[B].key, CONTROL_FILTERED, "");
 	if (f->rewound)
 		PUT(b, rewind, .key = d);
 	return control_build_end(b);

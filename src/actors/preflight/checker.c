@@ -278,7 +278,8 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 {
 	if (m->type == MSG_checker_run)
 		on_checker_run(self, ctx, m);
-	else
+	/* A change of a tag that has failed is repeated by the next check. */
+	else if (m->type != MSG_control_ran && m->type != SYS_REFUSED)
 		act_unexpected(ctx, m);
 }
 

@@ -10,9 +10,9 @@
 #include <string.h>
 #include <strings.h>
 
+#include "actors/consensus/consensus.h"
 #include "actors/state/control.h"
 #include "base/digest.h"
-#include "control/job.h"
 #include "plan/sql.h"
 #include "topology/host.h"
 #include "topology/version.h"
@@ -215,29 +215,33 @@ check_name(struct check *c, struct checked_server *s, const char *report_host)
 
 /* ---- replication filters ---- */
 
-static bool
-was_rebuilt_since(struct check *c, struct key key, wall_t since)
-{
-	const struct control_shared *shared = control_shared_ref(c->ctx);
-	bool rebuilt = job_last_rebuild(shared->control, key).us > since.us;
-
-	shared_unref(shared);
-	return rebuilt;
-}
-
-/* Skipped rows stay missing when a filter is removed, as by a restart. */
+/*
+ * Skipped rows stay missing when a filter is removed, as by a restart. The data
+ * of a writable primary is complete by definition. A rebuild removes the tag
+ * too.
+ */
 void
 check_filter_history(struct check *c, struct checked_server *s)
 {
-	struct preflight *p = &s->now;
+	const struct control_shared *shared = control_shared_ref(c->ctx);
 	const struct instance *in = s->m->in;
+	bool tagged =
+	    control_tag(shared->control, in->key, CONTROL_FILTERED) != NULL;
+	struct buf command = { 0 };
 
-	if (in->has_filters)
-		p->filters_seen = p->began;
-	else if (p->filters_seen.us != 0 &&
-		 ((s->is_primary && !in->read_only) ||
-		     was_rebuilt_since(c, in->key, p->filters_seen)))
-		p->filters_seen.us = 0;
+	shared_unref(shared);
+	if (raft_acting(c->ctx) == RAFT_NOT_ACTING)
+		return;
+	if (in->has_filters && !tagged)
+		command_pack(&command, put_tag, .at = act_wall(c->ctx),
+		    .key = in->key, .name = CONTROL_FILTERED, .value = "");
+	else if (!in->has_filters && tagged && s->is_primary && !in->read_only)
+		command_pack(&command, untag, .at = act_wall(c->ctx),
+		    .key = in->key, .name = CONTROL_FILTERED);
+	if (command.len > 0)
+		act_send(c->ctx, app_of(c->ctx)->control, control_run,
+		    .command = { (const uint8_t *)command.data, command.len });
+	buf_fini(&command);
 }
 
 static uint64_t

@@ -86,9 +86,8 @@ preflight_more_connections(const struct preflight *p, struct arena *a)
 bool
 preflight_was_filtered(const struct world *w, const struct member *m)
 {
-	const struct preflight *p = preflight_of(w, m);
-
-	return m->in->has_filters || (p != NULL && p->filters_seen.us != 0);
+	return m->in->has_filters ||
+	       control_tag(w->control, m->in->key, CONTROL_FILTERED) != NULL;
 }
 
 enum filter_match

@@ -63,9 +63,6 @@ struct preflight {
 	wall_t name_checked;
 	char other_host[KEY_HOST_MAX + 1];
 
-	/* When it last had replication filters; 0: never, or before a rebuild.
-	 */
-	wall_t filters_seen;
 	/*
 	 * Digest of its server-wide filter settings; 0: it has none. They are
 	 * read only while a candidate has filters.
