@@ -235,6 +235,21 @@ is_surpassed(
 	return false;
 }
 
+/* Whether a replica that has become a root has continued the history of s. */
+static bool
+is_continued(const struct pass *p, const struct subject *s)
+{
+	for (size_t i = 0; i < p->others; i++)
+		if (p->other[i].seen && p->other[i].row->role == ROLE_REPLICA &&
+		    !instance_has_source(p->other[i].in) &&
+		    history_contains(history_executed(p->other[i].in, p->arena),
+			history_received(s->in, p->arena)) &&
+		    history_compare(p->other[i].in, s->in, p->arena) ==
+			HISTORY_AHEAD)
+			return true;
+	return false;
+}
+
 /* Whether a replica has more than the primary, and no other member has more
  * still. */
 static bool
@@ -246,7 +261,8 @@ has_successor(const struct pass *p, const struct control_rewind *rewind)
 		if (s->seen && s->row->role == ROLE_REPLICA &&
 		    pass_top(p, s->m) == p->primary.m &&
 		    rewind_is_kept_by(p->primary.in, s->in, rewind->history) &&
-		    !is_surpassed(p, s->in, rewind->history))
+		    !is_surpassed(p, s->in, rewind->history) &&
+		    !is_continued(p, s))
 			return true;
 	}
 	return false;
