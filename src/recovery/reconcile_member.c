@@ -15,6 +15,9 @@
 
 /* By then a daemon has loaded or discovered every server that it will know. */
 #define DISCOVERY_DONE DUR_S(600)
+/* Attempts to connect to a former primary that is not in the inventory. */
+#define REDISCOVER_EVERY DUR_S(5)
+#define REDISCOVER_FOR DUR_S(3600)
 /* An applier that has a backlog and stands still for this long is blocked. */
 #define APPLIER_BLOCKED DUR_S(1)
 /* The default interval between the connection attempts of a replica. */
@@ -178,6 +181,23 @@ has_new_name(const struct pass *p, const struct subject *s)
 	return false;
 }
 
+/* After a restore, a former primary that was unreachable is not monitored. */
+static void
+rediscover(struct pass *p, const struct subject *s)
+{
+	struct attempt *a = pass_attempt(p, s);
+
+	if (wall_sub(p->w->now, p->w->started).us >= REDISCOVER_FOR.us)
+		return;
+	pass_wake(p, REDISCOVER_EVERY);
+	if (p->w->now.us < a->rediscover_at.us)
+		return;
+	/* A server that is being forgotten loses its row a moment later. */
+	if (a->rediscover_at.us != 0)
+		pass_add(p, ACTION_PROBE, s->key);
+	a->rediscover_at = wall_add(p->w->now, REDISCOVER_EVERY);
+}
+
 /* A former primary keeps its row, so that it is fenced if it is rediscovered.
  */
 bool
@@ -196,6 +216,8 @@ rule_prune(struct pass *p)
 			if (has_new_name(p, s))
 				PASS_COMMAND(p, leave_cluster, .key = s->key,
 				    .owner = p->in->owner);
+			else
+				rediscover(p, s);
 			continue;
 		}
 		missing = true;

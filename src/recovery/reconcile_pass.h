@@ -55,6 +55,7 @@ struct attempt {
 	wall_t back_since;     /* of the primary: reachable again since */
 	wall_t rival_since;    /* a writable root beside the primary since */
 	wall_t rival_until;    /* and when that was last observed */
+	wall_t rediscover_at;  /* of a server that is not in the inventory */
 	wall_t read_only_boot; /* like "booted" of its row, but set at once */
 };
 

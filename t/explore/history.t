@@ -495,4 +495,18 @@ scenario 'reused-gtids: Loss is unknown if the successor has GTIDs from before a
 	is($c->promotion_of('b')->{Loss}, undef, 'Loss is null');
 };
 
+scenario 'restored-unseen-former: a former primary that was down during a restore is fenced', [], sub {
+	my ($c) = @_;
+	drain($c, qw(b c));
+	$c->run('backup; kill a; await-failover; restore empty; polls 8; start a');
+	ok($c->eventually(sub { $c->seen('a')->{reachable} && !$c->is_writable('a') }, 15), 'a is read-only');
+};
+
+scenario 'wiped-after-cutover: a stale replica does not replace a wiped primary beside a root that has more',
+    [@RECOMMENDED], sub {
+	my ($c) = @_;
+	$c->run('stop-daemon; manual-cutover c; rows 3; restart c; restart-empty a; start-daemon; polls 6');
+	ok(!$c->is_writable('b'), 'b is not promoted');
+};
+
 done_testing();

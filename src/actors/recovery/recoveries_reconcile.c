@@ -226,13 +226,22 @@ perform(struct recoveries *rs, struct ctx *ctx, struct tracked *t,
 
 /* ---- passes ---- */
 
-static struct reconcile_policy
-policy_of(
-    struct ctx *ctx, const struct config_shared *shared, struct key primary)
+/* After a restore, a primary that is down is not in the inventory. */
+static struct key
+policy_holder(const struct world *w, struct key primary)
 {
+	return world_find(w, primary) != NULL || w->n == 0 ? primary
+							   : w->at[0]->in->key;
+}
+
+static struct reconcile_policy
+policy_of(struct ctx *ctx, const struct world_board *b, struct key primary)
+{
+	const struct config_shared *shared = b->config;
 	const struct config *c = shared->config;
+	struct key holder = policy_holder(&b->world, primary);
 	struct failure f;
-	bool known = failure_open(&f, ctx, primary);
+	bool known = failure_open(&f, ctx, holder);
 	bool fails_over = known && failure_is_managed(&f);
 	bool managed = fails_over || (known && failure_matches_filter(&f));
 
@@ -269,7 +278,7 @@ run_pass(struct recoveries *rs, struct ctx *ctx, struct tracked *t,
 		return false;
 	}
 	in.world = &b.world;
-	in.policy = policy_of(ctx, b.config, in.record->primary);
+	in.policy = policy_of(ctx, &b, in.record->primary);
 	in.owner = acting_owner(ctx, rs->reconciler.term, owner);
 	if (result != NULL)
 		reconcile_result(&in, result, &out);
