@@ -173,6 +173,10 @@ turn_fail(struct turn *t, const char *format, ...)
 	if (job->id != 0 && job->kind == JOB_REBUILD && !restoring)
 		job->error =
 		    arena_printf(t->a, "%s. %s", job->error, data_outcome(t));
+	if (job->kind == JOB_ROLLING_RESTART && !restoring &&
+	    job->done[0] != '\0')
+		job->error = arena_printf(t->a, "%s. Already restarted: %.500s",
+		    job->error, job->done);
 	if (job->id != 0 && !restoring && job->replicating &&
 	    job->hold != HOLD_NONE && job->hold < HOLD_ERASED &&
 	    t->record != NULL) {
@@ -240,16 +244,45 @@ turn_act(
 
 /* ---- shared checks ---- */
 
+/* Why an operator has forbidden changes of the job's server; or NULL. */
+static const char *
+why_suspended(const struct turn *t)
+{
+	const struct control_maintenance *lock =
+	    control_maintenance(t->c, t->job->server);
+	const struct control_downtime *downtime =
+	    control_downtime(t->c, t->job->server);
+
+	if (VIOLATED("pause", record_is_paused(t->record, t->w->now)))
+		return "The cluster is paused. Run resume-cluster";
+	if (VIOLATED("maintenance", lock != NULL && lock->holder[0] == '\0'))
+		return arena_printf(
+		    t->a, "%s is in maintenance. Run end-maintenance", t->name);
+	if (VIOLATED("downtime", t->job->automatic && downtime != NULL &&
+				     downtime->end.us > t->w->now.us &&
+				     !control_is_lost(t->c, t->job->server)))
+		return arena_printf(t->a,
+		    "%s is in a downtime that an operator has begun", t->name);
+	return NULL;
+}
+
+bool
+job_is_suspended(const struct job_input *in)
+{
+	struct job_decision scratch;
+	struct turn t;
+
+	turn_open(&t, in, &scratch);
+	return in->record != NULL && why_suspended(&t) != NULL;
+}
+
 bool
 turn_may_act(struct turn *t)
 {
 	const struct control_cluster_record *r = t->record;
-	const struct control_maintenance *lock =
-	    control_maintenance(t->c, t->job->server);
 
-	if (VIOLATED("pause", record_is_paused(r, t->w->now)))
-		return turn_wait(
-		    t, "The cluster is paused. Run resume-cluster");
+	if (why_suspended(t) != NULL)
+		return turn_wait(t, "%s", why_suspended(t));
 	if (VIOLATED("conflict", r->conflict))
 		return turn_wait(t,
 		    "The cluster has more than one writable primary. Run "
@@ -263,9 +296,6 @@ turn_may_act(struct turn *t)
 		return turn_wait(t,
 		    "The primary %s is unreachable or read-only",
 		    turn_name(t, r->primary));
-	if (VIOLATED("maintenance", lock != NULL && lock->holder[0] == '\0'))
-		return turn_wait(
-		    t, "%s is in maintenance. Run end-maintenance", t->name);
 	if (VIOLATED("brake", t->job->automatic && brake_is_engaged(t->c)))
 		return turn_wait(t, "The failover brake is engaged. Run "
 				    "release-failover-brake");

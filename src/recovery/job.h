@@ -137,6 +137,8 @@ void job_decide(const struct job_input *in, struct job_decision *out);
 /* The server with which a rolling restart begins; KEY_NONE if there is none. */
 struct key job_first_restart(
     const struct world *w, const struct control_cluster_record *r);
+/* Whether a pause, a maintenance lock or a downtime makes the job wait. */
+bool job_is_suspended(const struct job_input *in);
 /* Whether commits wait for the server of a rebuild, or its copy for commits. */
 bool job_blocks_commits(const struct job_input *in);
 /* Whether this node is to save the job's extra transactions now. */

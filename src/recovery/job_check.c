@@ -196,10 +196,6 @@ check_newcomer(struct turn *t)
 
 	if (own == t->record)
 		return true;
-	if (VIOLATED(
-		"other_cluster", own != NULL && !is_only_member(t->c, own)))
-		return turn_fail(t, "%s belongs to the cluster of %s", t->name,
-		    turn_name(t, own->primary));
 	if (t->job->damaged)
 		return true;
 	if (!turn_has_privilege(t, REPORT_SERVER, "REFERENCES"))
@@ -534,6 +530,9 @@ check_running(struct turn *t)
 bool
 rebuild_check(struct turn *t)
 {
+	const struct control_cluster_record *own =
+	    record_of(t->c, t->job->server);
+
 	if (VIOLATED(
 		"recorded_primary", key_eq(t->job->server, t->record->primary)))
 		return turn_fail(t,
@@ -541,6 +540,13 @@ rebuild_check(struct turn *t)
 		    "For a new, empty server, name the cluster that it is to "
 		    "join by a donor: --from HOST:PORT",
 		    t->name);
+	if (VIOLATED("other_cluster",
+		own != NULL && own != t->record && !is_only_member(t->c, own)))
+		return turn_fail(t,
+		    "%s belongs to the cluster of %s, and cannot be copied "
+		    "from the cluster of %s",
+		    t->name, turn_name(t, own->primary),
+		    turn_name(t, t->record->primary));
 	if (!turn_may_act(t) || !check_running(t) ||
 	    !turn_has_report(t, REPORT_SERVER) ||
 	    !turn_has_report(t, REPORT_PRIMARY))

@@ -240,8 +240,9 @@ job_step_save(struct turn *t)
 		copies += is_current_copy(file, t->job);
 	if (VIOLATED("second_copy", copies < t->in->policy.copies))
 		turn_wait(t,
-		    "No other raft node has saved a copy of the extra "
-		    "transactions yet. The log of each node has its errors");
+		    "Waiting for another raft node to save a copy of the extra "
+		    "transactions. If that takes long, read the log of each "
+		    "node");
 	else if (check_automatic(t, t->job->extra, own))
 		turn_enter(t, "prepare");
 }
@@ -385,7 +386,7 @@ repeat_copy(struct turn *t, const char *error)
 	struct control_job *job = t->job;
 
 	job->attempt++;
-	turn_enter(t, "prepare");
+	turn_enter(t, job->by_hook && !job->damaged ? "compare" : "prepare");
 	job->message = arena_printf(t->a,
 	    "The copy from %s failed, and is repeated: %.500s", job->other,
 	    error);
@@ -457,13 +458,33 @@ has_hook_kept_data(const struct turn *t, const struct job_result *hook)
 		   has_kept_history(t));
 }
 
+/* Replication was started during the copy, and no client has written to the
+ * server. */
+static bool
+has_replicated_again(struct turn *t)
+{
+	const struct job_report *server = &t->in->report[REPORT_SERVER];
+	const struct job_report *primary = &t->in->report[REPORT_PRIMARY];
+	const char *extra;
+
+	if (server->error != NULL || key_is_none(primary->key) ||
+	    primary->error != NULL || t->server == NULL ||
+	    strcmp(server->executed, t->job->history) == 0)
+		return false;
+	extra = rebuild_extra(t);
+	return VIOLATED("replicated_again",
+	    extra != NULL &&
+		(extra[0] == '\0' || strcmp(extra, t->job->extra) == 0));
+}
+
 static void
 hook_kept_data(struct turn *t, const char *error)
 {
 	const struct job_report *server = &t->in->report[REPORT_SERVER];
 	const struct member *donor = find_donor(t);
 	bool interrupted =
-	    server->error != NULL || !is_intact(t) || is_donor_down(t) ||
+	    has_replicated_again(t) || server->error != NULL || !is_intact(t) ||
+	    is_donor_down(t) ||
 	    (donor != NULL && server_booted(donor).us > t->job->step_began.us);
 
 	t->job->hold = HOLD_REBUILDING;
@@ -471,6 +492,8 @@ hook_kept_data(struct turn *t, const char *error)
 		return;
 	if (job_blocks_commits(t->in))
 		turn_yield_to_commits(t);
+	else if (VIOLATED("suspended", job_is_suspended(t->in)))
+		turn_enter(t, "compare");
 	else if (interrupted && t->job->attempt < COPY_ATTEMPTS)
 		repeat_copy(t, error);
 	else if (!interrupted && strcmp(server->executed, t->job->history) != 0)
@@ -572,7 +595,7 @@ await_clone(struct turn *t)
 		    t->job->other);
 	} else if (VIOLATED("donor_blocked", t->primary != NULL &&
 						 find_donor(t) == t->primary &&
-						 turn_commits_wait(t))) {
+						 job_blocks_commits(t->in))) {
 		turn_wait(t,
 		    "CLONE cannot finish while commits on the donor %s wait "
 		    "for a semi-sync replica. Start or rejoin another replica. "

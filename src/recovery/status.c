@@ -13,6 +13,7 @@
 #include "analysis/primary_alert.h"
 #include "analysis/rewind.h"
 #include "base/mem.h"
+#include "control/job.h"
 #include "plan/rules/preflight.h"
 #include "topology/position/history.h"
 
@@ -378,6 +379,9 @@ check_redundancy(struct status *s)
 	for (size_t i = 0; i < s->members; i++) {
 		const struct status_member *member = &s->member[i];
 
+		has_replica |= is_working_replica(member) &&
+			       server_incomplete(
+				   s->c.world->control, member->m->in) == NULL;
 		if (status_check_held(s, member))
 			continue;
 		if (member->role == ROLE_FORMER_PRIMARY ||
@@ -394,7 +398,6 @@ check_redundancy(struct status *s)
 			    "is a writable replica, and has transactions that "
 			    "the primary lacks: %.100s",
 			    member->m->in->gtid_errant);
-		has_replica |= is_working_replica(member);
 	}
 	if (has_replica)
 		return;

@@ -93,6 +93,19 @@ subtest 'the server restarts during the copy' => sub {
 	$t->sql('c', 'SET sql_log_bin = 0; CREATE TABLE trial.local (id INT)');
 };
 
+subtest 'maintenance during the copy' => sub {
+	set_functions();
+	my $id = start_slow_copy();
+	$j->api('begin-maintenance/{c}/dba/inspection');
+	ok(copy_has_ended(), 'the copy is stopped');
+	is($j->await_job($id, 'to wait', sub { $_[0]{Message} =~ /maintenance/ })->{State}, 'running', 'and the job waits');
+	ok(has_local_table(), 'with the data unchanged');
+	set_functions('limit_bandwidth() { cat; }');
+	$j->api('end-maintenance/{c}');
+	is($j->await($id)->{State}, 'succeeded', 'the copy is then repeated');
+	$t->sql('c', 'SET sql_log_bin = 0; CREATE TABLE trial.local (id INT)');
+};
+
 subtest 'a cancellation while the data is replaced' => sub {
 	set_functions("stop_server() { touch $dir/stopping; until [ -e $dir/may-stop ]; do sleep 0.1; done;"
 	    . " $dir/control stop \$1; }");

@@ -46,7 +46,7 @@ struct fixture {
 	struct control_saved_file saved;
 	struct control_job job, other;
 	const char *extra;
-	bool maintenance, brake, disabled, rewound, filtered;
+	bool maintenance, downtime, brake, disabled, rewound, filtered;
 	struct plan_policy plan;
 	struct job_policy policy;
 	struct job_report report[JOB_REPORTS];
@@ -233,6 +233,9 @@ build_control(const struct fixture *f)
 		put(b, CONTROL_job, &f->other);
 	if (f->maintenance)
 		PUT(b, maintenance, .key = d, .end = AT(60));
+	if (f->downtime)
+		PUT(b, downtime, .key = d, .reason = "forensics",
+		    .end = AT(60));
 	if (f->brake)
 		PUT(b, attribute, BRAKE_HOST, BRAKE_NAME, BRAKE_ENGAGED, AT(0));
 	if (f->disabled)

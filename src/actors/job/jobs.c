@@ -717,19 +717,23 @@ add_active_jobs(struct jobs *self, const struct control *c)
 }
 
 static bool
-has_blocked_commits(struct ctx *ctx, struct run *run)
+must_copy_yield(struct ctx *ctx, struct run *run)
 {
 	struct view v;
+	bool suspended;
 
 	if (!view_open(&v, ctx, run))
 		return false;
+	suspended = job_is_suspended(&v.in);
 	if (!job_blocks_commits(&v.in))
 		run->commits_seen = act_now(ctx);
 	view_close(&v);
-	return mono_sub(act_now(ctx), run->commits_seen).us > BLOCKED_LIMIT.us;
+	return suspended ||
+	       mono_sub(act_now(ctx), run->commits_seen).us > BLOCKED_LIMIT.us;
 }
 
-/* A copy ends with its job, with the leadership, and if it blocks commits. */
+/* A copy ends with its job or the leadership, and yields to operators and
+ * commits. */
 static void
 stop_unwanted_hook(struct ctx *ctx, struct run *run, const struct control *c)
 {
@@ -740,7 +744,7 @@ stop_unwanted_hook(struct ctx *ctx, struct run *run, const struct control *c)
 		return;
 	if (job == NULL || !jobs_may_act(ctx))
 		run->hook = HOOK_ABANDONED;
-	else if (job->canceled_by[0] != '\0' || has_blocked_commits(ctx, run))
+	else if (job->canceled_by[0] != '\0' || must_copy_yield(ctx, run))
 		run->hook = HOOK_CANCELED;
 	else
 		return;
