@@ -495,6 +495,13 @@ add_closed_gate(struct status *s, enum gate gate, struct key root)
 		status_add(s, CONCERN_NOT_CONFIGURED, KEY_NONE, "",
 		    "No failover: %s", why);
 		break;
+	case GATE_NODE:
+		status_add(
+		    s, CONCERN_SUSPENDED, KEY_NONE, "", "No failover: %s", why)
+		    ->fix = "Ask the leader. If there is none, start a "
+			    "majority of the orchestrator nodes. A node that "
+			    "runs with -noop never fails over";
+		break;
 	case GATE_CONFLICT:
 		status_add(s, CONCERN_SUSPENDED, KEY_NONE, "",
 		    "No failover: the primary is ambiguous");

@@ -96,6 +96,11 @@ void status_durability_json(const struct status *s, struct json *w);
 void status_check_primary(struct status *s);
 void status_check_commits(struct status *s);
 void status_add_stalled(struct status *s);
+/* Needs a cluster record. */
+void status_check_other_writers(struct status *s);
+/* Whether a failure of the primary would be followed by an automatic failover.
+ */
+bool status_would_fail_over(const struct status *s);
 /* A command that gives the primary one more semi-sync replica; or "". */
 const char *status_semi_sync_command(struct status *s);
 /* Whether it is a writable replica with transactions of its own. */

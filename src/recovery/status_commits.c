@@ -52,10 +52,14 @@ status_add_stalled(struct status *s)
 		    "is the primary and responds, but its commits do not "
 		    "complete%s",
 		    describe_stall_limit(s))
-		    ->fix = s->c.stall_limit.us != 0
+		    ->fix = !status_would_fail_over(s)
 				? "Free space on the primary's disk or repair "
-				  "it. To have it failed over at once, stop "
-				  "the server"
+				  "it. Do not stop the server: no automatic "
+				  "failover would follow"
+			    : s->c.stall_limit.us != 0
+				? "Free space on the primary's disk or repair "
+				  "it. If you stop the server, it is failed "
+				  "over like any failed primary"
 				: NULL;
 }
 

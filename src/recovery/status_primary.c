@@ -204,6 +204,12 @@ failover_obstacle(const struct status *s)
 	return found;
 }
 
+bool
+status_would_fail_over(const struct status *s)
+{
+	return s->f->planned && failover_obstacle(s) == NULL;
+}
+
 /* The promoted server died before any replica followed it. */
 static bool
 check_vacancy(struct status *s)
@@ -260,8 +266,15 @@ check_unreachable(struct status *s)
 	    (facts->sight != SIGHT_GONE && facts->sight != SIGHT_UNSEEN)) {
 		status_add(s, CONCERN_PRIMARY_UNCHECKED, p->key, "",
 		    "is the primary and may be running, but orchestrator "
-		    "cannot check it: %s",
-		    error);
+		    "cannot check it: %s%s",
+		    error,
+		    obstacle == NULL && s->f->delay_left.us > 0
+			? arena_printf(&s->f->arena,
+			      "; if its replicas confirm the failure, it is "
+			      "failed over in %.1f s "
+			      "(FailoverDelayMilliseconds)",
+			      (double)s->f->delay_left.us / 1e6)
+			: "");
 		return;
 	}
 	if (check_vacancy(s))
@@ -662,202 +675,6 @@ check_alias(struct status *s)
 	}
 }
 
-/* The transactions of the primary that the other writer lacks. */
-static struct history_gap
-writer_lacks(struct status *s, const struct status_member *writer)
-{
-	struct arena *a = &s->f->arena;
-
-	if (writer == NULL || writer->m == NULL || s->primary->m == NULL)
-		return (struct history_gap){ .text = "" };
-	return history_missing(history_committed(s->primary->m->in, a),
-	    history_executed(writer->m->in, a), a);
-}
-
-/*
- * SET read_only waits for commits, which may wait for a semi-sync replica. The
- * fence of a former primary ends those sessions, but not during a pause.
- */
-static const char *
-read_only_command(struct status *s, const struct status_member *writer)
-{
-	if (!alert_commits_blocked(writer->m->in))
-		return forecast_command(s->f, "set-read-only", writer->key);
-	if (writer->role == ROLE_FORMER_PRIMARY &&
-	    record_is_paused(s->c.record, s->c.world->now))
-		return forecast_command(
-		    s->f, "resume-cluster", s->primary->key);
-	return "";
-}
-
-static void
-add_former_writable(struct status *s, const struct status_member *former)
-{
-	struct forecast_concern *c = status_add(s, CONCERN_FORMER_WRITABLE,
-	    former->key, read_only_command(s, former),
-	    "is a former primary and is writable; the primary is %s",
-	    name_of(s, s->c.record->primary));
-
-	if (alert_commits_blocked(former->m->in))
-		c->fix = c->command[0] != '\0'
-			     ? "End the pause, so that orchestrator fences it"
-			     : "KILL the sessions that wait for a semi-sync "
-			       "acknowledgement, and set read_only=1";
-}
-
-/* split-cluster is refused for a replica, and for a source of the primary. */
-static const char *
-split_command(struct status *s, const struct status_member *writer)
-{
-	const struct instance *in = writer->m->in;
-
-	if ((in->replication_depth > 0 && !in->is_co_primary) ||
-	    (s->primary->m != NULL &&
-		strcmp(in->cluster_name, s->primary->m->in->cluster_name) == 0))
-		return "";
-	return forecast_command(s->f, "split-cluster", in->key);
-}
-
-/*
- * Whether an operator seems to have chosen the other writer although that gives
- * up transactions, by closing the primary or by moving its replicas.
- */
-static bool
-was_superseded(struct status *s, const struct status_member *writer)
-{
-	const struct member *p = s->primary->m;
-
-	if (writer_lacks(s, writer).count == 0)
-		return false;
-	if (p->in->read_only &&
-	    !server_restarted(
-		p, record_tenure(s->c.world->control, s->c.record)->booted))
-		return true;
-	return p->in->replicas.n == 0 && writer->m->in->replicas.n > 0;
-}
-
-/*
- * A reachable primary keeps its role if it is writable or has more, and so does
- * an unreachable one whose replicas can replace it. Otherwise the other writer
- * is the better primary.
- */
-static const char *
-resolve_writers(struct status *s, const struct status_member *writer)
-{
-	const struct status_member *p = s->primary;
-
-	if (writer == NULL || writer->m == NULL || is_recovery_running(s))
-		return "";
-	if (!s->c.record->conflict && !writer->reachable &&
-	    writer->role != ROLE_RELEASED)
-		return "";
-	if (!s->c.record->conflict)
-		return writer->role == ROLE_RELEASED
-			   ? split_command(s, writer)
-			   : read_only_command(s, writer);
-	if (p->reachable && writer->reachable && was_superseded(s, writer))
-		return "";
-	if (p->reachable && !instance_is_replica(p->m->in) &&
-	    rewind_of(s->c.world->control, p->key) == NULL &&
-	    (status_is_writable(p) || writer_lacks(s, writer).count > 0))
-		return forecast_command(s->f, "set-cluster-primary", p->key);
-	if (!p->reachable && s->f->planned)
-		return split_command(s, writer);
-	if (p->reachable && writer_lacks(s, writer).count > 0)
-		return "";
-	return writer->reachable
-		   ? forecast_command(s->f, "set-cluster-primary", writer->key)
-		   : "";
-}
-
-/* Only the operator knows whether the writer is a test copy; or NULL. */
-static const char *
-conflict_choices(struct status *s, const struct status_member *writer)
-{
-	const char *split;
-
-	if (!s->c.record->conflict || writer == NULL || writer->m == NULL)
-		return NULL;
-	split = split_command(s, writer);
-	if (split[0] == '\0')
-		return NULL;
-	return arena_printf(&s->f->arena,
-	    "Check which server the clients use. If %s is a test copy, run %s "
-	    "to keep it as a separate cluster. Otherwise choose the primary, "
-	    "which fences the other server: orchestrator-client -c "
-	    "set-cluster-primary -i HOST:PORT",
-	    name_of(s, writer->key), split);
-}
-
-/* A former primary and a detached lost replica have conditions of their own. */
-static bool
-has_own_condition(const struct status *s, const struct status_member *writer)
-{
-	return writer != NULL && !s->c.record->conflict &&
-	       (writer->role == ROLE_FORMER_PRIMARY ||
-		   (writer->role == ROLE_LOST && writer->m != NULL &&
-		       key_is_detached(writer->m->in->source_key)));
-}
-
-/*
- * The record's list of writers is not maintained while a recovery runs, and
- * needs a confirmation afterwards. The last probe is enough for a report.
- */
-static struct keys
-find_other_writers(struct status *s)
-{
-	struct arena *a = &s->f->arena;
-	struct keys listed =
-	    alert_other_writers(s->c.world->control, s->c.record, a);
-	struct key *at = arena_alloc(a, (listed.n + s->members) * sizeof *at);
-	size_t n = 0;
-
-	for (; n < listed.n; n++)
-		at[n] = listed.at[n];
-	for (size_t i = 1; i < s->members; i++) {
-		const struct status_member *w = &s->member[i];
-		bool add = w->reachable && is_writable_root(w->m->in) &&
-			   (w->role == ROLE_RELEASED ||
-			       (is_recovery_running(s) &&
-				   status_is_writable(s->primary)));
-
-		for (size_t k = 0; add && k < listed.n; k++)
-			add = !key_eq(listed.at[k], w->key);
-		if (add)
-			at[n++] = w->key;
-	}
-	return (struct keys){ .at = at, .n = n };
-}
-
-static void
-check_other_writers(struct status *s)
-{
-	const struct control_cluster_record *r = s->c.record;
-	struct keys writers = find_other_writers(s);
-
-	for (size_t i = 0; i < writers.n; i++) {
-		const struct status_member *w = status_find(s, writers.at[i]);
-		struct history_gap gap = writer_lacks(s, w);
-
-		if (!has_own_condition(s, w))
-			status_add(s, CONCERN_MULTIPLE_PRIMARIES, writers.at[i],
-			    resolve_writers(s, w),
-			    "%s, and does not replicate from the "
-			    "recorded primary %s%s%.100s",
-			    w == NULL || w->reachable
-				? "is writable"
-				: "was writable when it was last reachable",
-			    name_of(s, r->primary),
-			    gap.count > 0 ? ". It lacks " : "",
-			    gap.count > 0 ? gap.text : "")
-			    ->fix = conflict_choices(s, w);
-	}
-	for (size_t i = 0; !r->conflict && i < s->members; i++)
-		if (s->member[i].role == ROLE_FORMER_PRIMARY &&
-		    status_is_writable(&s->member[i]))
-			add_former_writable(s, &s->member[i]);
-}
-
 void
 status_check_primary(struct status *s)
 {
@@ -871,7 +688,7 @@ status_check_primary(struct status *s)
 		return;
 	}
 	if (s->c.record != NULL)
-		check_other_writers(s);
+		status_check_other_writers(s);
 	if (p->m == NULL) {
 		status_add(s, CONCERN_PRIMARY_MISSING, p->key, "",
 		    "is the recorded primary, but is not in the inventory");

@@ -73,6 +73,10 @@ like($d->client('-c', 'cluster-policy', '-i', $t->addr($r->{new})),
 my $new = $t->addr($r->{new});
 $d->get("/api/set-cluster-policy/$new/FailoverDelayMilliseconds=60000");
 $d->get('/api/ack-all-recoveries?comment=seen');
+kill 'STOP', $t->pid($r->{new});
+ok(Topology::wait_for('the countdown', sub {
+	$d->client('-c', 'cluster-status', '-i', $new) =~ /is failed over in [\d.]+ s/;
+}, 30), 'the status shows the remaining delay of a frozen primary');
 $t->kill($r->{new});
 Topology::wait_for('the status to announce the failover', sub {
 	$d->client('-c', 'cluster-status', '-i', $new) =~ /is failed over in [\d.]+ s unless it returns/;
