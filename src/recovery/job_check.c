@@ -537,9 +537,13 @@ rebuild_check(struct turn *t)
 		"recorded_primary", key_eq(t->job->server, t->record->primary)))
 		return turn_fail(t,
 		    "%s is the primary of its cluster, and is never rebuilt. "
-		    "For a new, empty server, name the cluster that it is to "
-		    "join by a donor: --from HOST:PORT",
-		    t->name);
+		    "%s",
+		    t->name,
+		    is_only_member(t->c, t->record)
+			? "For a new, empty server, name the cluster that it "
+			  "is to "
+			  "join by a donor: --from HOST:PORT"
+			: "Switch over to a replica first");
 	if (VIOLATED("other_cluster",
 		own != NULL && own != t->record && !is_only_member(t->c, own)))
 		return turn_fail(t,

@@ -16,6 +16,8 @@
 #define READ_ONLY_ADVICE \
 	"Set read_only=1 in the my.cnf of every server, and then use --force"
 #define DEPARTURE_LIMIT DUR_S(3)
+/* A server still answers for a moment after RESTART. */
+#define SHUTDOWN_TIME DUR_S(5)
 
 /* ---- the switchover ---- */
 
@@ -408,12 +410,16 @@ job_step_restart(struct turn *t)
 
 	if (last->err.code != ERR_NONE &&
 	    (by_hook || last->err.code != ERR_UNREACHABLE)) {
-		turn_fail(t, "Cannot restart %s: %s", t->name, last->err.text);
+		turn_fail(t, "Cannot restart %s: %s%s", t->name, last->err.text,
+		    by_hook ? ""
+			    : " (without a supervisor, set RestartProcesses)");
 	} else if (running && server_restarted(t->server, t->job->booted)) {
 		t->job->hold = HOLD_DRAINED;
 		t->job->booted_writable = !t->server->in->read_only;
 		turn_enter(t, "attach");
-	} else if (!running) {
+	} else if (!running ||
+		   (last->what != NULL &&
+		       wall_sub(t->w->now, last->at).us < SHUTDOWN_TIME.us)) {
 		turn_wait(t,
 		    "Waiting for %s to start. If no supervisor or hook starts "
 		    "it, start it by hand",
