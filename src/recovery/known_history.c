@@ -165,6 +165,10 @@ find_unrelated(const struct world *w, const struct control_cluster_record *r,
 		const struct member *m = w->at[i];
 		struct history kept = history_executed(m->in, a);
 
+		/* What a wiped member has written since is not the cluster's.
+		 */
+		if (rewind_of(w->control, m->in->key) != NULL)
+			continue;
 		/* An errant GTID can hide all others in a MariaDB position. */
 		if (is_replica_of(w, r, m) &&
 		    !record_member(w->control, m->in->key)->demoted)

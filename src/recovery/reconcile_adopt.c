@@ -189,6 +189,7 @@ rule_adopt_source(struct pass *p)
 	bool too_early = was_recorded_too_early(p);
 	const struct subject *root = p->primary.seen ? find_new_root(p) : NULL;
 	const struct instance *in = p->primary.in;
+	bool restored;
 
 	if (root == NULL || root->m->health.last_seen.us == 0)
 		return false;
@@ -210,10 +211,10 @@ rule_adopt_source(struct pass *p)
 		return false;
 	/* A primary that is restored from a replica's backup has its old source
 	 * again. */
-	if ((root->in->read_only ||
-		(!root->seen &&
-		    server_restarted(p->primary.m, p->tenure->booted))) &&
-	    is_behind_a_replica(p, root))
+	restored =
+	    !root->seen && server_restarted(p->primary.m, p->tenure->booted);
+	if ((restored && subject_left_behind(root)) ||
+	    ((restored || root->in->read_only) && is_behind_a_replica(p, root)))
 		return false;
 	/* Another writer may be the one that the clients use. */
 	if (p->record->conflict && strcmp(p->record->writers, root->name) != 0)

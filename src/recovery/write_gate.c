@@ -11,6 +11,10 @@
 #include "recovery/member_ahead.h"
 #include "recovery/mutant.h"
 
+/* A member that is still unprobed this long after the first poll is not polled.
+ */
+#define FIRST_PROBES DUR_S(10)
+
 static enum err_code
 check_current_epoch(const struct write_request *q, struct err *err)
 {
@@ -259,6 +263,33 @@ check_replicas_known(const struct write_request *q, struct err *err)
 			    "which may have another primary. Check that with "
 			    "cluster-state, or use set-writeable",
 			    key_text(in->key, name));
+	}
+	return ERR_NONE;
+}
+
+/* A stored probe does not show what happened while no daemon was running. */
+static enum err_code
+check_members_probed(const struct write_request *q, struct err *err)
+{
+	const struct world *w = q->world;
+	const struct control_cluster_member *row;
+	char name[KEY_TEXT_MAX];
+	struct control_iter it;
+
+	if (q->kind != WRITE_REOPEN || q->record->progress != PROGRESS_STABLE ||
+	    wall_sub(w->now, w->started).us >
+		FIRST_PROBES.us + w->policy->poll.us)
+		return ERR_NONE;
+	for (record_members(w->control, q->record->id, &it);
+	     (row = control_next(&it)) != NULL;) {
+		const struct member *m = world_find(w, row->key);
+
+		if (m != NULL && !key_eq(row->key, q->server->in->key) &&
+		    m->health.last_checked.us <= w->started.us &&
+		    !world_hangs(w, m))
+			return err_set(err, ERR_BUSY,
+			    "%s has not been probed since orchestrator started",
+			    key_text(row->key, name));
 	}
 	return ERR_NONE;
 }

@@ -404,8 +404,8 @@ scenario 'moved-to-reset: a primary is not reopened after its replicas were move
     [ @RECOMMENDED, only => 'mysql' ], sub {
 	my ($c) = @_;
 	drain($c, qw(b c));
-	$c->run('polls 2; pause; stop-daemon; kill a; detach b; reset-logs b; repoint c b; open b');
-	$c->run('start a; start-daemon; polls 3; resume; polls 4');
+	$c->run('polls 2; stop-daemon; kill a; detach b; reset-logs b; repoint c b; open b');
+	$c->run('start a; start-daemon; polls 5');
 	is($c->writable, 'b', 'there is one writer');
 };
 
@@ -413,11 +413,18 @@ scenario 'released-successor: a primary is not reopened after a released server 
     [@RECOMMENDED], sub {
 	my ($c) = @_;
 	drain($c, qw(b c));
-	$c->run('detach b; polls 3; pause; stop-daemon; kill a; open b; write b; restart b');
-	$c->run('start a; start-daemon; polls 3; resume; polls 4');
+	$c->run('detach b; polls 3; stop-daemon; kill a; open b; write b; restart b');
+	$c->run('start a; start-daemon; polls 5');
 	is($c->writable, q{}, 'a stays read-only, although b has restarted read-only too');
 	ok((grep { $c->named($_->{Message}) =~ /\bb has transactions that the primary lacks/ }
 	    @{ $c->status->{Conditions} }), 'the status names b');
+};
+
+scenario 'restored-successor: a primary that is restored as a replica does not bring back its dead source',
+    [@RECOMMENDED], sub {
+	my ($c) = @_;
+	$c->run('detach b; snapshot c; polls 3; kill a; await-failover; polls 2; restart-old c; polls 3');
+	is($c->recorded_primary, 'c', 'the former primary is not adopted');
 };
 
 scenario 'wiped-witness: no failback after the semi-sync replica of the new primary was wiped',

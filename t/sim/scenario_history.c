@@ -272,6 +272,26 @@ superseded_primary(struct scene *s)
 	EXPECT(s, s->a->read_only);
 }
 
+/* c takes over while no daemon runs, and is slow to answer the first probe. */
+static void
+unprobed_successor(struct scene *s)
+{
+	model_detach(s->c);
+	scene_run(s, 15);
+	stage_crash(s->st);
+	scene_restart(s, s->a, true);
+	s->b->connected = false;
+	scene_set_writable(s->c);
+	model_write(s->c, 5);
+	s->c->read_only = true;
+	model_freeze(s->c);
+	stage_start(s->st);
+	stage_run(s->st, DUR_MS(1050));
+	model_thaw(s->c);
+	scene_run(s, 15);
+	EXPECT(s, s->a->read_only);
+}
+
 static void
 stale_source(struct scene *s)
 {
@@ -669,6 +689,8 @@ const struct scenario history_scenarios[] = {
 	    unseen_replica, "replicas_known", REOPEN, false },
 	{ "a closed primary is not reopened while a detached replica has more",
 	    superseded_primary, "not_superseded", REOPEN, false },
+	{ "a primary is not reopened before a released server has been probed",
+	    unprobed_successor, "members_probed", REOPEN, false },
 	{ "a stale, read-only source of the primary is not adopted",
 	    stale_source, "", REOPEN, false },
 	{ "an empty primary is fenced if only a former primary has the data",

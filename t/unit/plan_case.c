@@ -39,6 +39,7 @@
  *	fail		its last probe failed	unseen		all of them did
  *	stale=N		looked at N seconds ago	group=NAME,PRIMARY
  *	hangs=N		has not answered for N seconds	up=N	since its start
+ *	seen=N		its last successful probe was N seconds ago
  *	promoted	follows nobody, and is written to
  *	keeps_up	its I/O thread had received what its source had one probe earlier
  *	late		not connected when its source was seen last

@@ -21,6 +21,7 @@
 #include "analysis/rewind.h"
 #include "plan/make.h"
 #include "plan/rules/preflight.h"
+#include "control/ack_set.h"
 #include "control/recovery_kind.h"
 #include "control/record.h"
 #include "topology/position/history.h"
@@ -65,8 +66,14 @@ check_waited(const struct taking_back *k)
 {
 	int64_t timeout = (int64_t)k->heir->in->semi_sync_source_timeout_ms;
 	dur_t away = wall_sub(k->m->w->now, k->r->began);
+	const struct instance *in = k->heir->in;
+	const struct control_ack_set *set = ack_set_established(k->m->w->control,
+	    in->key);
 
-	if (!k->r->waits_alone)
+	/* The tenure only shows how it began. */
+	if (!k->r->waits_alone || (set != NULL && set->acks == 0) ||
+	    (!in->read_only && !in->semi_sync_source_status &&
+		k->heir->health.last_seen.us > k->r->began.us))
 		return NO(k, "%s accepted writes without waiting for semi-sync "
 		    "replicas", k->lost);
 	if (timeout < FOR_EVER_MS && (!is_dead(k) ||
