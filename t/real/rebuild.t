@@ -27,7 +27,7 @@ sub semi_sync {
 sub test_errant_replica {
 	my ($j, $flavour) = @_;
 	my $t = $j->topology;
-	like($j->api('rebuild/{a}')->{Message}, qr/is the primary.* --from HOST:PORT/, 'the primary is refused');
+	like($j->api('rebuild/{a}')->{Message}, qr/is the primary.*Switch over/, 'the primary is refused');
 	$j->write_errant('c', 101);
 	$t->sql('c', 'FLUSH BINARY LOGS');
 	$t->sql('a', 'INSERT INTO trial.written VALUES (1, 0)');
