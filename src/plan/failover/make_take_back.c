@@ -60,20 +60,27 @@ is_dead(const struct taking_back *k)
 	    !world_hangs(k->m->w, k->heir);
 }
 
+/* Whether commits on the promoted server no longer waited for semi-sync replicas. */
+static bool
+has_stopped_waiting(const struct world *w, const struct member *successor,
+    wall_t promoted)
+{
+	const struct control_ack_set *set = ack_set_established(w->control,
+	    successor->in->key);
+
+	return (set != NULL && set->acks == 0) ||
+	    (!successor->in->read_only && !successor->in->semi_sync_source_status &&
+		successor->health.last_seen.us > promoted.us);
+}
+
 /* Its commits waited, and did not cease to. */
 static enum err_code
 check_waited(const struct taking_back *k)
 {
 	int64_t timeout = (int64_t)k->heir->in->semi_sync_source_timeout_ms;
 	dur_t away = wall_sub(k->m->w->now, k->r->began);
-	const struct instance *in = k->heir->in;
-	const struct control_ack_set *set = ack_set_established(k->m->w->control,
-	    in->key);
 
-	/* The tenure only shows how it began. */
-	if (!k->r->waits_alone || (set != NULL && set->acks == 0) ||
-	    (!in->read_only && !in->semi_sync_source_status &&
-		k->heir->health.last_seen.us > k->r->began.us))
+	if (!k->r->waits_alone || has_stopped_waiting(k->m->w, k->heir, k->r->began))
 		return NO(k, "%s accepted writes without waiting for semi-sync "
 		    "replicas", k->lost);
 	if (timeout < FOR_EVER_MS && (!is_dead(k) ||
@@ -91,6 +98,14 @@ static bool
 is_other(const struct taking_back *k, const struct member *r)
 {
 	return r != k->old && r != k->heir && !make_is_bls(r);
+}
+
+/* Whether its last probe showed it writable, with enough semi-sync replicas. */
+static bool
+could_commit(const struct instance *successor, uint64_t wait_count)
+{
+	return !successor->read_only &&
+	    successor->semi_sync_source_clients >= wait_count;
 }
 
 static enum err_code
@@ -113,8 +128,7 @@ check_witnesses(const struct taking_back *k)
 		return NO(k, "%s is also unreachable, and may have acknowledged "
 		    "writes on %s", who, k->lost);
 	/* A replica that is detached or reprovisioned loses its relay log. */
-	if (!k->heir->in->read_only &&
-	    k->heir->in->semi_sync_source_clients >= k->r->acks)
+	if (could_commit(k->heir->in, k->r->acks))
 		return NO(k, "%s had semi-sync replicas that no longer replicate "
 		    "from it, and may have acknowledged writes", k->lost);
 	return ERR_NONE;
