@@ -8,6 +8,7 @@ use warnings;
 use lib "$ENV{top_srcdir}/t/lib";
 use Test::More;
 use Moves;
+use POSIX ();
 
 # A marker in between, so that there is something to find.
 sub marked {
@@ -17,6 +18,23 @@ sub marked {
 		$m->seen("$name has markers", $name,
 		    sub { $_[0]{UsingPseudoGTID} });
 	}
+}
+
+# Blocks the SQL thread of $slow for a moment, while $fast applies a row.
+sub lag_behind {
+	my ($m, $slow, $fast) = @_;
+	my $sleep = 'SELECT SLEEP(1.5)';
+	my $pid = fork // die "fork: $!\n";
+	if ($pid == 0) {
+		eval { $m->sql($slow, "LOCK TABLES shop.orders READ; $sleep") };
+		POSIX::_exit(0);
+	}
+	Topology::wait_for("the lock on $slow", sub {
+		waitpid($pid, POSIX::WNOHANG) != 0 || $m->sql($slow, 'SELECT COUNT(*) '
+		    . "FROM information_schema.processlist WHERE info = '$sleep'");
+	});
+	$m->flows($fast);
+	return $pid;
 }
 
 sub one {
@@ -31,9 +49,11 @@ sub one {
 	like($answer->{Message}, qr/ at \S+:\d+$/, 'answers the place');
 	$m->is_shape('a>b a>c c>e e>d');
 	marked($m);
+	my $locker = lag_behind($m, 'b', 'd');
 	is($d->client('-c', 'relocate', '-i', $m->addr('d'), '-d',
 	    $m->addr('b')), $m->addr('d') . '<' . $m->addr('b') . "\n",
-	    'relocate finds that way');
+	    'relocate finds that way, and waits for a target that is behind');
+	waitpid $locker, 0;
 	$m->is_shape('a>b a>c b>d c>e');
 	marked($m);
 	$m->ok('match-up', '/api/match-up/{d}');
@@ -75,6 +95,10 @@ sub places {
 	my ($m) = @_;
 	my $t = $m->topology;
 
+	# These commands refuse a replica that is one entry behind its sibling. A
+	# read-only primary gets no further entries.
+	$m->sql('a', 'SET GLOBAL read_only = 1');
+	$m->seen('a is read-only', 'a', sub { $_[0]{ReadOnly} });
 	my ($below) = map { /^a>(\w)/ } split ' ', $m->shape;
 	$m->ok('all up again', "/api/relocate-replicas/{$below}/{a}");
 	my $answer = $m->ok('regroup-replicas-pgtid',

@@ -9,6 +9,7 @@
 
 #include <string.h>
 
+#include "analysis/note.h"
 #include "topology/position/coord.h"
 #include "base/wire.h"
 
@@ -206,6 +207,48 @@ make_may_marked(struct making *m, const struct member *a,
 	return make_may_match(m, a, b);
 }
 
+/* Whether the replica is expected to reach the position of its source soon. */
+static bool
+keeps_up(const struct making *m, const struct member *r)
+{
+	const struct instance *in = r->in;
+
+	return world_is_fresh(m->w, r) && instance_is_running(in) &&
+	    in->sql_delay == 0 && in->channels <= 1 && !in->is_co_primary &&
+	    !note_lags(in->lag_seconds, 0, m->w->policy->maintenance_lag);
+}
+
+/*
+ * The search fails if the target lacks an event of the stopped replica. Such events
+ * come from their common source, so each server from there down to the target
+ * catches up first. A target that cannot do so soon is searched as it is.
+ */
+static void
+wait_for_target(struct making *m, const struct member *replica,
+    const struct member *target)
+{
+	const struct member *path[CLUSTER_ANCESTRY_MAX + 1] = { target };
+	size_t n = 0;
+
+	for (; !make_is_below(m->w, replica, path[n]); n++) {
+		if (n == CLUSTER_ANCESTRY_MAX || !keeps_up(m, path[n]))
+			return;
+		path[n + 1] = world_find(m->w, path[n]->in->source_key);
+		if (path[n + 1] == NULL || !world_is_fresh(m->w, path[n + 1]) ||
+		    make_is_bls(path[n + 1]))
+			return;
+	}
+	for (; n > 0; n--)
+		make_step(m, (struct step){ .verb = DO_WAIT_FOR,
+			.server = make_server(m, path[n - 1]), .to = PLAN_NOBODY,
+			.at = { .kind = AT_OWN_OF,
+				.server = make_server(m, path[n]) },
+			.limit = make_patience(m, path[n - 1]),
+			.why = plan_text(m->p, "a source must have all "
+			    "transactions of its replica %s",
+			    make_name(m, replica->in->key)) });
+}
+
 void
 make_by_match(struct making *m, const struct member *a, const struct member *b)
 {
@@ -214,6 +257,7 @@ make_by_match(struct making *m, const struct member *a, const struct member *b)
 	warn_leaves_gtid(m, a);
 	make_stop(m, a, MUST(NOT_IN_GROUP),
 	    "keep its position stable during the search");
+	wait_for_target(m, a, b);
 	make_step(m, (struct step){ .verb = DO_MATCH, .server = sa, .to = sb,
 		.needs = MUST(STOPPED) | MUST(MAY_REPLICATE),
 		.why = plan_text(m->p, "find its position on %s",
