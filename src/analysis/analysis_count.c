@@ -267,16 +267,29 @@ count_replicas(struct counting *c, uint32_t i)
 }
 
 /*
- * A primary that failed while the daemon was not running. Every replica must be
- * reachable, because one that is not may have been promoted in that time.
+ * A primary that has been unreachable since the daemon started is analyzed like any
+ * other once its replicas show that it is still their source. Each must have answered
+ * since the start, because one that has not may have been promoted before that.
  */
 static bool
-is_confirmed_by_replicas(const struct analysis_facts *f, const struct health *h)
+is_confirmed_by_replicas(const struct counting *c, uint32_t i)
 {
-	return f->sight == SIGHT_UNSEEN && (f->primary || f->co_primary) &&
-	    !f->detached &&
-	    h->last_seen.us != 0 && f->valid == f->replicas && f->failing > 0 &&
-	    f->listening == 0 && !analysis_is_heard(f);
+	const struct analysis *an = &c->out->at[i];
+	const struct analysis_facts *f = &an->facts;
+	bool in_use = false;
+
+	if (f->sight != SIGHT_UNSEEN || !(f->primary || f->co_primary) ||
+	    f->detached || c->m[i].health.last_seen.us == 0)
+		return false;
+	for (uint32_t k = 0; k < f->replicas; k++) {
+		const struct member *r = &c->m[c->out->replica[an->first + k]];
+
+		if (r->health.last_seen.us < c->rules->started.us)
+			return false;
+		in_use |= instance_is_running(r->in) ||
+		    r->in->io_state == THREAD_OTHER;
+	}
+	return in_use;
 }
 
 /* ---- time ---- */
@@ -343,7 +356,7 @@ analyse(struct analyses *out, const struct member *m, size_t n,
 		struct analysis *an = &out->at[i];
 
 		count_replicas(&c, i);
-		if (is_confirmed_by_replicas(&an->facts, &m[i].health))
+		if (is_confirmed_by_replicas(&c, i))
 			an->facts.sight = SIGHT_GONE;
 		watch_stand(&c, i, &stand[i]);
 		watch_probe(&c, i);

@@ -334,6 +334,19 @@ test_fresh(void)
 	stage_free(st);
 }
 
+static void
+test_silent_at_start(void)
+{
+	struct stage *st = running(9);
+
+	stage_crash(st);
+	server(st, A)->fault = MODEL_HANGS;
+	stage_restart(st, DUR_S(1));
+	ok(until_said(st, "UnreachableMaster", false, DUR_S(20)) >= 0,
+	    "a primary whose replicas report a connection is not unseen");
+	stage_free(st);
+}
+
 /* Nothing happens: nothing is analysed or said. */
 static void
 test_quiet(void)
@@ -368,6 +381,7 @@ main(void)
 	test_some_dead();
 	test_intermediate();
 	test_fresh();
+	test_silent_at_start();
 	test_settling();
 	test_quiet();
 	return tap_done();
