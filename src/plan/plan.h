@@ -82,6 +82,8 @@ enum { START_KEEPS_TIMEOUT = 1 };
 enum { DRAIN_NEEDS_RELAY_LOG = 1, DRAIN_MAY_DISCARD = 2 };
 /* Or, on MariaDB: do nothing unless "to" has purged those transactions. */
 enum { DRAIN_IF_PURGED = 3 };
+/* In step.number of WAIT_FOR: the plan goes on if that takes long, or fails. */
+enum { WAIT_OPTIONAL = -1 };
 /* In step.number of READ, on MariaDB: fail if "to" has purged what it needs. */
 enum { READ_CHECKS_PURGED = 1 };
 

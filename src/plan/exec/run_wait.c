@@ -233,14 +233,31 @@ on_looked_between(struct lane *l)
 		wait_slice(l);
 }
 
+#define OPTIONAL_WAIT DUR_S(10)
+
+static bool
+is_optional(const struct lane *l)
+{
+	return l->state == LANE_STEP && lane_step(l)->verb == DO_WAIT_FOR &&
+	    lane_step(l)->number == WAIT_OPTIONAL;
+}
+
 static void
 on_waited(struct lane *l)
 {
 	bool any, lost = l->reply->code != ERR_NONE &&
 	    l->reply->code != ERR_SERVER && l->reply->code != ERR_DENIED;
 	const char *value = lost ? NULL : reply_value(l, &any);
-	bool over;
+	bool over = value != NULL &&
+	    (value[0] == '-' || (l->wait_gtid != NULL && value[0] == '1'));
 
+	if (is_optional(l)) {
+		if (over && mono_sub(l->run->now, l->began).us < OPTIONAL_WAIT.us)
+			wait_slice(l);
+		else
+			lane_done(l);
+		return;
+	}
 	if (l->reply->code != ERR_NONE && !lost) {
 		lane_fail(l, l->reply->code, "cannot wait for %.200s: %s",
 		    goal_text(l), l->reply->error);
@@ -255,7 +272,6 @@ on_waited(struct lane *l)
 			look_why(l);
 		return;
 	}
-	over = value[0] == '-' || (l->wait_gtid != NULL && value[0] == '1');
 	if (!over)
 		l->wait_end(l);
 	else if (lane_left(l).us <= 0)
@@ -399,7 +415,7 @@ on_level(struct lane *l)
 	int64_t took = mono_sub(l->run->now, l->wait_since).us;
 	bool late = mono_sub(l->run->now, l->began).us >= RUN_LEVEL.us;
 
-	if (near == 0 || took <= near || (late &&
+	if (near <= 0 || took <= near || (late &&
 		(took <= RUN_LEVEL_ENOUGH.us || l->run->request.force)))
 		lane_done(l);
 	else if (late && l->count != 0 && took >= l->count)

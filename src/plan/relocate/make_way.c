@@ -228,8 +228,11 @@ wait_for_target(struct making *m, const struct member *replica,
     const struct member *target)
 {
 	const struct member *path[CLUSTER_ANCESTRY_MAX + 1] = { target };
+	const struct member *source = world_find(m->w, replica->in->source_key);
 	size_t n = 0;
 
+	if (source == NULL || !world_is_fresh(m->w, source))
+		return;
 	for (; !make_is_below(m->w, replica, path[n]); n++) {
 		if (n == CLUSTER_ANCESTRY_MAX || !keeps_up(m, path[n]))
 			return;
@@ -243,6 +246,7 @@ wait_for_target(struct making *m, const struct member *replica,
 			.server = make_server(m, path[n - 1]), .to = PLAN_NOBODY,
 			.at = { .kind = AT_OWN_OF,
 				.server = make_server(m, path[n]) },
+			.number = WAIT_OPTIONAL,
 			.limit = make_patience(m, path[n - 1]),
 			.why = plan_text(m->p, "a source must have all "
 			    "transactions of its replica %s",
