@@ -219,7 +219,9 @@ known_history_lost(struct rewind *out, const struct world *w,
 	if (holder != NULL)
 		had = history_union(had, history_committed(holder->in, a), a);
 	for (size_t i = 0; holder == NULL && i < w->n; i++)
-		if (is_replica_of(w, r, w->at[i]) &&
+		if ((is_replica_of(w, r, w->at[i]) ||
+			(world_is_fresh(w, w->at[i]) &&
+			    key_eq(w->at[i]->in->source_key, r->primary))) &&
 		    history_lacks(has, of_primary(r, seen, w->at[i]->in, a)) &&
 		    !is_fed(w, r, primary, w->at[i], a))
 			holder = w->at[i];

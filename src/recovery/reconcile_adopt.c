@@ -245,6 +245,7 @@ struct evidence {
 	bool restarted;		/* the primary, since it was last in service */
 	struct history_gap gap; /* the known history that the candidate lacks */
 	bool ahead;		/* it has that, and transactions of its own */
+	bool behind; /* the reachable primary has all that it has, and more */
 	/* The other members, since the primary was last seen writable: */
 	unsigned moved;	 /* were made replicas of the candidate */
 	unsigned stayed; /* receive from the primary, or try to */
@@ -261,11 +262,15 @@ gather_evidence(struct pass *p, const struct subject *s)
 	struct evidence e = { .gap = history_missing(known, has, p->arena) };
 
 	if (p->primary.seen) {
+		enum history_order order =
+		    history_compare(s->in, p->primary.in, p->arena);
+
 		e.primary = p->primary.in->read_only ? PRIMARY_READ_ONLY
 						     : PRIMARY_WRITABLE;
 		e.restarted = server_restarted(p->primary.m, p->tenure->booted);
-		e.ahead = history_compare(s->in, p->primary.in, p->arena) ==
-			  HISTORY_AHEAD;
+		e.ahead = order == HISTORY_AHEAD;
+		e.behind = order == HISTORY_BEHIND && rewind == NULL &&
+			   e.gap.count > 0;
 	}
 	/* A primary whose logs were reset has data that no GTID shows. */
 	if (rewind != NULL && !rewind->restarted) {
@@ -368,7 +373,7 @@ judge_candidate(
 	/* The data decides first. */
 	if (MUTATED("adopt_continuation"))
 		complete = true;
-	else if (pass_find_more_complete(p, s) != NULL ||
+	else if (pass_find_more_complete(p, s) != NULL || e->behind ||
 		 (!complete && e->stayed + e->unsure > 0))
 		return NULL;
 

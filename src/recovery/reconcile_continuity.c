@@ -26,6 +26,14 @@ receives_from(
 	return false;
 }
 
+/* Whether s is the recorded primary, or that replicates from it. */
+static bool
+is_with_primary(const struct pass *p, const struct subject *s)
+{
+	return s == &p->primary ||
+	       (p->primary.seen && receives_from(p, p->primary.m, s));
+}
+
 /* Whether r is, or is below, a replica that has become a root of its own. */
 static bool
 is_on_new_branch(const struct pass *p, const struct subject *r)
@@ -79,9 +87,17 @@ pass_find_more_complete(const struct pass *p, const struct subject *s)
 	for (size_t i = 0; !MUTATED("adopt_continuation") && i < p->others;
 	     i++) {
 		const struct subject *r = &p->other[i];
+		struct history owed;
 
-		if (r != s && r->seen && !receives_from(p, r->m, s) &&
-		    history_lacks(has, owed_by(p, s, r)))
+		if (r == s || !r->seen)
+			continue;
+		owed = owed_by(p, s, r);
+		if (receives_from(p, r->m, s))
+			owed = is_with_primary(p, s)
+				   ? (struct history){ 0 }
+				   : history_of_origin(
+					 owed, p->record->identity, p->arena);
+		if (history_lacks(has, owed))
 			return r;
 	}
 	return NULL;

@@ -348,7 +348,7 @@ rule_rejoin(struct pass *p, const struct subject *s)
 		return false;
 	/* The veto outlasts a restart of the daemon. rule_compare() lifts it.
 	 */
-	if (s->in->read_only && s->row->divergence > DIVERGENCE_NONE &&
+	if (s->row->divergence > DIVERGENCE_NONE &&
 	    s->row->compared_epoch == p->record->epoch)
 		return false;
 	a = current_attempt(p, s);

@@ -10,6 +10,7 @@
 #include "control/feature.h"
 #include "plan/rules/writers.h"
 #include "recovery/known_history.h"
+#include "recovery/member_ahead.h"
 #include "recovery/reconcile_pass.h"
 
 /* A writable primary that has been up for longer is in service, whatever it
@@ -314,6 +315,9 @@ rule_accept_history(struct pass *p)
 		if (history_executed(s->in, p->arena).kind ==
 			HISTORY_WITHOUT_GTID &&
 		    !members_agree(p))
+			return false;
+		if (find_member_ahead(p->w, p->record, s->m, p->arena).m !=
+		    NULL)
 			return false;
 		return pass_may_adopt(p, s) &&
 		       pass_adopt(p, s, false,

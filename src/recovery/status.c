@@ -14,6 +14,7 @@
 #include "analysis/rewind.h"
 #include "base/mem.h"
 #include "control/job.h"
+#include "plan/make.h"
 #include "plan/rules/preflight.h"
 #include "topology/position/history.h"
 
@@ -246,9 +247,11 @@ add_other_source(struct status *s, const struct status_member *member)
 	}
 	if (history_contains(history_executed(s->primary->m->in, a),
 		history_executed(in, a)))
-		command = instance_is_running(in)
-			      ? status_relocate_command(s, member->key)
-			      : forecast_command(s->f, "rejoin", member->key);
+		command =
+		    instance_is_running(in) &&
+			    may_speak(in, s->primary->m->in) != MAY_NO_GTID
+			? status_relocate_command(s, member->key)
+			: forecast_command(s->f, "rejoin", member->key);
 	if (!instance_is_replica(in)) {
 		status_add(s, CONCERN_STOPPED, member->key,
 		    in->read_only ? command : "",

@@ -182,8 +182,9 @@ has_replicated(const struct instance *in)
 	bool has;
 
 	arena_init(&a);
-	has = !history_is_empty(history_without_origin(
-	    history_executed(in, &a), server_identity(in, &a), &a));
+	has = in->mariadb_slave_pos[0] != '\0' ||
+	      !history_is_empty(history_without_origin(
+		  history_executed(in, &a), server_identity(in, &a), &a));
 	arena_fini(&a);
 	return has;
 }
@@ -351,7 +352,27 @@ find_root_of_moved_replicas(const struct write_request *q)
 }
 
 /*
- * A released server does not prevent a failover. It does prevent reopening a
+ * Whether an operator closed the failed primary in order to switch to the
+ * released server, which has continued its history since.
+ */
+static bool
+has_taken_over(const struct write_request *q, const struct member *released)
+{
+	const struct member *old = world_find(q->world, q->record->primary);
+	struct arena a;
+	bool ahead;
+
+	if (q->kind != WRITE_PROMOTE || old == NULL || !old->in->read_only ||
+	    world_is_fresh(q->world, old))
+		return false;
+	arena_init(&a);
+	ahead = history_compare(released->in, old->in, &a) == HISTORY_AHEAD;
+	arena_fini(&a);
+	return ahead;
+}
+
+/*
+ * A released copy does not prevent a failover. It does prevent reopening a
  * primary that has not restarted: an operator may have closed that in order to
  * switch to the released server.
  */
@@ -363,8 +384,12 @@ check_no_other_writer(const struct write_request *q, struct err *err)
 		(q->kind == WRITE_REOPEN ? ROLE_BIT(ROLE_LOST) : 0) |
 		(reopens_without_restart(q) ? ROLE_BIT(ROLE_RELEASED) : 0),
 	    WRITER_ROOT);
+	const struct member *released =
+	    find_writer(q, ROLE_BIT(ROLE_RELEASED), WRITER_ROOT);
 	char name[KEY_TEXT_MAX];
 
+	if (m == NULL && released != NULL && has_taken_over(q, released))
+		m = released;
 	if (m == NULL && q->kind == WRITE_REOPEN)
 		m = find_root_of_moved_replicas(q);
 	if (m == NULL)

@@ -7,6 +7,17 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/Explore/Run.pm %D%/Explore/Sim.pm %D%/explore \
 	%D%/lists/blocker-has-left.actions %D%/lists/chosen-while-read-only.actions \
 	%D%/lists/empty-successor-after-restore.actions \
+	%D%/lists/advice-without-gtid.actions \
+	%D%/lists/candidate-lacks-older-transactions.actions \
+	%D%/lists/cutover-to-released-server.actions \
+	%D%/lists/diverged-replica-opened.actions \
+	%D%/lists/empty-root-with-former-primary.actions \
+	%D%/lists/former-primary-shows-rewind.actions \
+	%D%/lists/moved-replica-has-more.actions \
+	%D%/lists/restart-beside-writable-replica.actions \
+	%D%/lists/restored-beside-unreachable-successor.actions \
+	%D%/lists/root-behind-restarted-primary.actions \
+	%D%/lists/wiped-with-unseen-replicas.actions \
 	%D%/lists/promoted-by-hand-unseen.actions \
 	%D%/lists/acknowledging-replica-leaves.actions \
 	%D%/lists/partition-after-restart.actions \

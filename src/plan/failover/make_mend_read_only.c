@@ -98,17 +98,22 @@ search_for(const struct making *m, const struct member *a)
 /*
  * The write gate judges released servers. A server that was left behind is
  * fenced when it returns, so it counts only while it is reachable and writable.
+ * A writable replica can be a manual switchover in progress, but not if the
+ * primary is read-only because it has restarted and that replica still receives.
  */
 static enum err_code
 check_other_writers(struct making *m, const struct member *a)
 {
 	struct writer_search q = search_for(m, a);
 	unsigned left = ROLE_BIT(ROLE_FORMER_PRIMARY) | ROLE_BIT(ROLE_LOST);
+	unsigned kinds = WRITER_ANY | WRITER_UNREACHABLE | WRITER_READ_ONLY_ROOT;
 	const struct member *b = find_other_writer(&q, left, WRITER_ANY);
 
+	if (q.record != NULL && q.record->progress == PROGRESS_STABLE &&
+	    server_restarted(a, record_tenure(m->w->control, q.record)->booted))
+		kinds |= WRITER_UNLESS_RECEIVING;
 	if (b == NULL)
-		b = find_other_writer(&q, ~(left | ROLE_BIT(ROLE_RELEASED)),
-		    WRITER_ANY | WRITER_UNREACHABLE | WRITER_READ_ONLY_ROOT);
+		b = find_other_writer(&q, ~(left | ROLE_BIT(ROLE_RELEASED)), kinds);
 	if (b == NULL)
 		return ERR_NONE;
 	return NO(m, "%s stays read-only: %s %s", make_name(m, a->in->key),

@@ -285,6 +285,36 @@ check_ackers(const struct failover *f, const struct succession *s)
 		"relay log)" OR_ACCEPT_LOSS));
 }
 
+/*
+ * After a restore of the record, nothing shows which replicas a rewound primary had.
+ * One that this store has never seen may have acknowledged its last commits.
+ */
+static enum err_code
+check_replicas_seen(const struct failover *f)
+{
+	struct making *m = f->m;
+	const struct control_cluster_record *record = record_of(m->w->control,
+	    f->old->in->key);
+	const struct control_cluster_member *row;
+	struct control_iter it;
+
+	if (!f->rewound || !promise_given(f) || record == NULL)
+		return ERR_NONE;
+	for (record_members(m->w->control, record->id, &it);
+	     (row = control_next(&it)) != NULL;) {
+		const struct member *r = world_find(m->w, row->key);
+
+		if (row->role == ROLE_REPLICA && row->receiving &&
+		    (r == NULL || r->health.last_seen.us == 0))
+			return err_set(m->err, ERR_INVALID, "orchestrator has never "
+			    "connected to the replica %s, which may have the only "
+			    "copy of acknowledged transactions%s",
+			    make_name(m, row->key),
+			    promise_advice(f, ". Bring it back" OR_ACCEPT_LOSS));
+	}
+	return ERR_NONE;
+}
+
 /* Somebody who can be asked has all that x was seen to have. */
 static bool
 is_had(const struct failover *f, const struct succession *s,
@@ -483,6 +513,8 @@ promise_check(const struct failover *f, const struct succession *s)
 	    f->old->in->key);
 	enum err_code code = check_heir(f, s);
 
+	if (code == ERR_NONE)
+		code = check_replicas_seen(f);
 	if (code == ERR_NONE && set != NULL)
 		return promise_check_ack_set(f, s, set);
 	if (code == ERR_NONE)

@@ -251,7 +251,7 @@ errant_of(const struct choosing *c, const struct instance *in)
 
 /*
  * Whether a replica without errant transactions was receiving until the failure, and
- * will not lose that with its relay log.
+ * will not lose that with its relay log, and lacks no older transactions.
  */
 static bool
 any_current(const struct choosing *c)
@@ -265,7 +265,8 @@ any_current(const struct choosing *c)
 		    relay_log_discarded(in, c->a), c->a),
 		    history_committed(c->s->old->in, c->a)))
 			continue;
-		if ((row == NULL || row->receiving) && errant_of(c, in)[0] == '\0')
+		if ((row == NULL || row->receiving) && errant_of(c, in)[0] == '\0' &&
+		    reach_has_inherited(in, c->s->old->in, true))
 			return true;
 	}
 	return false;

@@ -74,6 +74,10 @@ find_other_writer(const struct writer_search *q, unsigned roles, unsigned kinds)
 		bool reachable = world_is_fresh(q->world, b) &&
 				 b->health.last_seen.us > q->seen_after.us;
 
+		if ((kinds & WRITER_UNLESS_RECEIVING) != 0 && reachable &&
+		    b->in->io_state != THREAD_STOPPED &&
+		    kind_of(q, b) == WRITER_REPLICA)
+			continue;
 		if ((roles & ROLE_BIT(row != NULL ? row->role : ROLES)) != 0 &&
 		    (reachable || (kinds & WRITER_UNREACHABLE) != 0) &&
 		    (kinds & kind_of(q, b)) != 0 && writer_is_related(q, b))

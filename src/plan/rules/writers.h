@@ -17,6 +17,8 @@ enum writer_kind {
 	WRITER_ANY = (1 << 5) - 1,
 	WRITER_READ_ONLY_ROOT = 1 << 5, /* it may be a restarted primary */
 	WRITER_UNREACHABLE = 1 << 6,	/* also count the last known state */
+	/* Omit a reachable WRITER_REPLICA whose I/O thread is not stopped. */
+	WRITER_UNLESS_RECEIVING = 1 << 7,
 };
 
 /* A server without a record has the bit of ROLES. */

@@ -411,6 +411,7 @@ sub cluster_command {
 
 sub set_policy {
 	my ($c, $setting) = @_;
+	$c->notify('on_rejoin_policy') if $setting eq 'AutoRejoinOldPrimary=true';
 	return command($c, 'set-cluster-policy/' . primary_hint($c) . "/$setting");
 }
 

@@ -212,16 +212,24 @@ sub on_withdrawal {
 sub on_repoint {
 	my ($self, $name, $source) = @_;
 	my $c = $self->{c};
+	# MariaDB counts the server's own earlier transactions as applied, and skips them.
+	$self->{skips_own_rows}{$name} = 1 if $self->{replaced}{$name} && $c->{setup}{flavor} eq 'mariadb';
 	$self->{attached_in_failover} ||= $source eq $c->production && $c->{record}{Phase} eq 'preparing';
 	return $self->on_withdrawal($name);
 }
 
 sub on_data_replacement {
 	my ($self, $name) = @_;
+	delete $self->{skips_own_rows}{$name};
 	$self->{replaced}{$name} = $self->{replaced_since_backup}{$name} = 1;
 	$self->{replaced_since_opening}{$name} = 1 if defined $self->{replaced_since_opening}{$name};
 	return $self->on_withdrawal($name) if $name ne $self->{c}->production;
 	$self->{rewound}{$name} = 1;
+	# The verdict assumes that the primary stays down. A wiped one ends the I/O threads,
+	# and MariaDB cannot apply a relay log once both threads have stopped.
+	my $c = $self->{c};
+	delete $self->{promise}
+	    if $c->{setup}{flavor} eq 'mariadb' && any { !$c->seen($_)->{applying} } $c->replicas_of($name);
 	$self->{commits_since_rewind} = 0;
 	# The daemon then has only a stored history, which can be older than the restored data.
 	$self->{unwatched_rewind} = !$self->{c}{daemon_runs} || $self->age($self->{daemon_started}) < $POLL / 2;
@@ -261,6 +269,9 @@ sub on_forget {
 # The replica acknowledges rows that it then skips.
 sub on_filter { my ($self, $name) = @_; return $self->{filtered}{$name} = 1 }
 
+# An override can enable the automatic rejoin, which waits 30 s after an adoption.
+sub on_rejoin_policy { my ($self) = @_; return $self->{policy_changed} = 1 }
+
 sub on_downtime { my ($self) = @_; return $self->{muted} = 1 }
 
 # The manual says that a former primary is fenced until other servers prove its promotion.
@@ -278,15 +289,18 @@ sub on_decision {
 sub review_decision {
 	my ($self) = @_;
 	my $c = $self->{c};
-	my $decision = $self->{decision} or return;
 	my ($old, $new) = ($c->recorded_primary, $c->production);
+	# A member that hangs delays the report of a conflict.
+	$self->{decision} //= { time => $c->now, disputed => 1 } if $c->{record}{Conflict} && $old ne $new;
+	my $decision = $self->{decision} or return;
 	return delete $self->{decision} if $old eq $new;
 	my $reopened = $c->is_writable($old) && !$c->seen($old)->{source} && !$self->{replaced}{$old}
 	    && ($c->replicas_of($old) || ($c->{host_changed}{$old} // $NEVER) < $decision->{time});
 	my $vanished = (!$c->is_writable($new) || $self->{rewound}{$new}) && !$c->replicas_of($new)
 	    && (!$self->{replaced}{$old} || $c->replicas_of($old) && !$self->missing_rows($old));
 	my $overruled = $vanished && $self->{rewound}{$new}
-	    || ($vanished || $reopened) && !$c->{record}{Conflict} && $c->is_writable($old);
+	    || ($vanished && $c->is_writable($old) || ($decision->{reopened} ||= $reopened))
+	    && !$c->{record}{Conflict};
 	if ($decision->{disputed} ? $overruled : $reopened || $vanished) {
 		delete $self->{decision};
 		$self->{disturbed}{$old} = $c->now;
@@ -317,6 +331,7 @@ sub awaits_rejoin {
 	my ($self, $member) = @_;
 	my $c = $self->{c};
 	return $member->{Detail} =~ /^cannot follow/
+	    || $member->{Role} eq 'former-primary' && $self->{policy_changed}
 	    || $member->{Role} eq 'lost' && $member->{Detail} eq q{}
 	    && $c->seen($c->name_of_key($member->{Key}))->{reachable};
 }
@@ -426,7 +441,7 @@ sub holder_of {
 		my $rows = $c->seen($_)->{rows};
 		!$self->{outside}{$_} && !($self->{forgotten} // {})->{$_}
 		    && !($self->{reset}{$_} && $self->{rewound}{$_}) && !$self->{hides_rows}{$_}
-		    && $self->is_steady($_)
+		    && $self->is_steady($_) && $self->age($self->{attached}{$_} // $NEVER) >= $POLL / 2
 		    && any { $rows->{$_} } @ids;
 	} $c->names;
 }
@@ -469,7 +484,9 @@ sub check_complete {
 	my ($self, $verb, $name) = @_;
 	return if !$self->{c}->seen($name)->{reachable} || $self->age($self->{accepted}) < $NOTICE
 	    || ($self->{chosen} // q{}) eq $name;
-	my @missing = $self->missing_rows($name) or return;
+	my %skipped = map { $_->{id} => 1 }
+	    grep { $self->{skips_own_rows}{$name} && $_->{server} eq $name } @{ $self->{c}{commits} };
+	my @missing = grep { !$skipped{$_} } $self->missing_rows($name) or return;
 	my $what = $self->{replaced}{$name} ? 'replaced-data' : $self->{outside}{$name} ? 'copy' : 'member';
 	my $text = "the daemon $verb $name, which lacks " . @missing . ' acknowledged rows';
 	if (my $holder = $self->holder_of(@missing)) {
@@ -599,9 +616,11 @@ sub on_observation {
 	delete $self->{attached_in_failover} if $c->{record}{Phase} ne 'preparing';
 	$self->review_rewind;
 	$self->review_policy;
-	delete $self->{outside}{$_} for grep {
-		$c->seen($_)->{receiving} && $c->is_below($_, $production)
-	} keys %{ $self->{outside} };
+	for my $name (keys %{ $self->{outside} }) {
+		next if !$c->seen($name)->{receiving} || !$c->is_below($name, $production);
+		delete $self->{outside}{$name};
+		$self->{attached}{$name} = $c->now;
+	}
 	return if !$c->{daemon_runs};
 	delete $self->{unnoticed_reset}{$_} for grep {
 		$self->is_steady($_) && $self->age(max($self->{reset}{$_}, $self->{daemon_started})) > $POLL
