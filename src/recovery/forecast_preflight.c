@@ -708,7 +708,7 @@ forecast_preflight(struct forecast *f, const struct forecast_case *c)
 		review_commits(&v, successor);
 		if (applier_is_locked(successor->in))
 			ADD(&v, NO_COMMITS, successor, "",
-			    "could not apply its relay log: its SQL thread is "
+			    "would not apply its relay log: its SQL thread is "
 			    "in the state \"%s\"",
 			    successor->in->sql_lock_wait)
 			    ->cure = concern_row(CONCERN_SQL_LOCKED)->fix;

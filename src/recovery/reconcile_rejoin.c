@@ -10,6 +10,7 @@
 #include "analysis/rewind.h"
 #include "base/digest.h"
 #include "plan/rules/durability.h"
+#include "plan/rules/reach.h"
 #include "recovery/reconcile_pass.h"
 #include "topology/position/history.h"
 
@@ -146,6 +147,7 @@ can_compare(struct pass *p, const struct subject *s)
 		return false;
 	pass_wake(p, WAKE_LATER);
 	return s->in->sql_state != THREAD_RUNNING || follows(p, s) ||
+	       (s->in->io_state != THREAD_RUNNING && reach_is_applied(s->in)) ||
 	       pass_still_for(p, s).us >= p->w->policy->poll.us;
 }
 
@@ -359,8 +361,12 @@ rule_rejoin(struct pass *p, const struct subject *s)
 		return false;
 	a->rejoin_began = p->w->now;
 	pass_log(p, LOG_NOTICE,
-	    "Rejoining %s as a replica of %s, unless it has diverged", s->name,
-	    p->primary.name);
+	    "Rejoining %s as a replica of %s, unless it has diverged%s",
+	    s->name, p->primary.name,
+	    !p->in->policy.rejoin && p->in->policy.rejoin_for_semi_sync &&
+		    lacks_semi_sync_replicas(p)
+		? ". The primary lacks semi-sync replicas (RejoinForSemiSync)"
+		: "");
 	return true;
 }
 

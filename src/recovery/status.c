@@ -541,9 +541,8 @@ add_no_candidate(struct status *s)
 
 	if (!primary_runs)
 		return;
-	c->fix =
-	    "The primary is running, so do not force a failover. Repair or "
-	    "rebuild the server that the message names, or add a replica";
+	c->fix = "The primary is running, so do not force a failover. Repair, "
+		 "rebuild or add a replica";
 	for (size_t i = 0; i < s->members; i++) {
 		const struct status_member *member = &s->member[i];
 

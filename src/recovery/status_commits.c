@@ -13,6 +13,7 @@
 #include "analysis/primary_alert.h"
 #include "analysis/rewind.h"
 #include "analysis/stall.h"
+#include "control/ack_set.h"
 #include "plan/rules/durability.h"
 #include "plan/make.h"
 #include "plan/rules/preflight.h"
@@ -225,7 +226,10 @@ advise_on_broken_replica(struct status *s)
 			    alert_server_text(r->key, &s->f->arena),
 			    concern_name(c->what));
 	}
-	return "Connect a semi-sync replica";
+	return s->c.world->policy->durability.remote
+		   ? "Connect a semi-sync replica in another data center "
+		     "(DurabilityAcrossDataCenters)"
+		   : "Connect a semi-sync replica";
 }
 
 static void
@@ -392,6 +396,16 @@ check_connections(struct status *s)
 	    "1040");
 }
 
+/* The last probe of the primary can be older than the decision to run alone. */
+static bool
+is_released_by_policy(const struct status *s)
+{
+	const struct control_ack_set *set =
+	    ack_set_established(s->c.world->control, s->primary->key);
+
+	return set != NULL && set->acks == 0;
+}
+
 void
 status_check_commits(struct status *s)
 {
@@ -418,7 +432,7 @@ status_check_commits(struct status *s)
 		add_commits_blocked(s, receiving);
 	else if (alert_commit_is_stuck(p->m))
 		add_commits_stuck(s);
-	else if (!key_is_none(silent))
+	else if (!key_is_none(silent) && !is_released_by_policy(s))
 		add_commits_may_block(s, silent, receiving);
 	check_connections(s);
 }

@@ -84,10 +84,16 @@ add_running_alone(struct status *s)
 {
 	struct forecast_concern *c;
 
-	if (s->primary->reachable)
-		return status_add(s, CONCERN_RUNNING_ALONE, s->primary->key, "",
+	if (s->primary->reachable) {
+		c = status_add(s, CONCERN_RUNNING_ALONE, s->primary->key, "",
 		    "runs alone: its commits are not durable, and automatic "
 		    "failover is blocked");
+		if (s->c.world->policy->durability.remote)
+			c->fix =
+			    "Repair or add a replica in another data center "
+			    "(DurabilityAcrossDataCenters)";
+		return c;
+	}
 	c = status_add(s, CONCERN_RUNNING_ALONE, s->primary->key, "",
 	    "was running alone when it became unreachable, so it may have the "
 	    "only copy of committed transactions");
