@@ -120,6 +120,7 @@ struct analysis_rules {
 	dur_t locked;	/* ReasonableLockedSemiSyncMasterSeconds */
 	bool exact_semi_sync;
 	bool recovers_read_only;
+	const struct control *control; /* may be NULL */
 };
 
 /*

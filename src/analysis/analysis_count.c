@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "analysis/analysis.h"
 #include "analysis/outage.h"
+#include "control/record.h"
 #include "topology/server_error.h"
 #include "topology/version.h"
 
@@ -266,10 +267,23 @@ count_replicas(struct counting *c, uint32_t i)
 	}
 }
 
+/* Whether the replica was down or stopped while its primary was still in service. */
+static bool
+had_fallen_behind(const struct counting *c, const struct member *replica)
+{
+	const struct control_cluster_member *row = record_member(c->rules->control,
+	    replica->in->key);
+
+	return row != NULL && row->role == ROLE_REPLICA && row->source[0] != '\0' &&
+	    !row->receiving;
+}
+
 /*
  * A primary that has been unreachable since the daemon started is analyzed like any
  * other once its replicas show that it is still their source. Each must have answered
  * since the start, because one that has not may have been promoted before that.
+ * One that had fallen behind is no candidate for that, but with semi-sync it may have
+ * returned and acknowledged commits.
  */
 static bool
 is_confirmed_by_replicas(const struct counting *c, uint32_t i)
@@ -284,10 +298,11 @@ is_confirmed_by_replicas(const struct counting *c, uint32_t i)
 	for (uint32_t k = 0; k < f->replicas; k++) {
 		const struct member *r = &c->m[c->out->replica[an->first + k]];
 
-		if (r->health.last_seen.us < c->rules->started.us)
+		if (r->health.last_seen.us >= c->rules->started.us)
+			in_use |= instance_is_running(r->in) ||
+			    r->in->io_state == THREAD_OTHER;
+		else if (r->in->semi_sync_replica_enabled || !had_fallen_behind(c, r))
 			return false;
-		in_use |= instance_is_running(r->in) ||
-		    r->in->io_state == THREAD_OTHER;
 	}
 	return in_use;
 }

@@ -74,6 +74,8 @@ enum {
 	COMPARE_NO_WAY = 2,  /* it fails in any case: nothing tells where the server
 			      * could go on in the other one's log */
 	COMPARE_OWN = 4,     /* only what the server wrote itself: it replicates */
+	COMPARE_SKIPPED = 8, /* by GTID: it also fails if the server lacks
+			      * transactions that it wrote itself */
 };
 
 /* In step.number of START_RECEIVER: leave replica_net_timeout unchanged. */

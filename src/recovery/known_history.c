@@ -169,6 +169,10 @@ find_unrelated(const struct world *w, const struct control_cluster_record *r,
 		 */
 		if (rewind_of(w->control, m->in->key) != NULL)
 			continue;
+		/* A stored probe can be older than the replica's rejoin. */
+		if (!names_all && is_replica_of(w, r, m) &&
+		    m->health.last_seen.us < t->began.us)
+			continue;
 		/* An errant GTID can hide all others in a MariaDB position. */
 		if (is_replica_of(w, r, m) &&
 		    !record_member(w->control, m->in->key)->demoted)

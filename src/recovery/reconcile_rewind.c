@@ -251,17 +251,24 @@ is_continued(const struct pass *p, const struct subject *s)
 	return false;
 }
 
-/* Whether a replica has more than the primary, and no other member has more
- * still. */
+/*
+ * Whether a replica has more of the history than the primary still has, and no
+ * other member has more still.
+ */
 static bool
 has_successor(const struct pass *p, const struct control_rewind *rewind)
 {
+	struct arena *a = p->arena;
+	struct history left = history_common(history_parse(rewind->history, a),
+	    history_executed(p->primary.in, a), a);
+
 	for (size_t i = 0; i < p->others; i++) {
 		const struct subject *s = &p->other[i];
 
 		if (s->seen && s->row->role == ROLE_REPLICA &&
 		    pass_top(p, s->m) == p->primary.m &&
 		    rewind_is_kept_by(p->primary.in, s->in, rewind->history) &&
+		    !history_lacks(history_received(s->in, a), left) &&
 		    !is_surpassed(p, s->in, rewind->history) &&
 		    !is_continued(p, s))
 			return true;
@@ -362,7 +369,8 @@ rule_replace_rewound(struct pass *p)
 		return false;
 	replaceable =
 	    has_successor(p, rewind) && !control_recoveries_disabled(p->c);
-	if (!replaceable && !is_kept(p, s->in, rewind->history))
+	if (!replaceable && !is_kept(p, s->in, rewind->history) &&
+	    !(rewind->wiped && rewind->kept && !all_reachable(p)))
 		return false;
 	pass_wake(p, WAKE_SOON);
 	if (!pass_confirmed(p))

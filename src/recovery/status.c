@@ -507,7 +507,8 @@ add_closed_gate(struct status *s, enum gate gate, struct key root)
 		break;
 	case GATE_CONFLICT:
 		status_add(s, CONCERN_SUSPENDED, KEY_NONE, "",
-		    "No failover: the primary is ambiguous");
+		    "No failover: the primary is ambiguous")
+		    ->fix = "Resolve the condition multiple-primaries";
 		break;
 	default:
 		status_add(

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "analysis/rewind.h"
 #include "recovery/job.h"
 #include "recovery/status.h"
 #include "topology/position/history.h"
@@ -23,16 +24,25 @@ status_add_diverged(
 	    s->c.record != NULL ? job_missing_donor(&in, member->key) : NULL;
 	bool empty = member->reachable &&
 		     history_is_empty(history_executed(member->m->in, a));
-	const char *why = NULL;
+	const struct control_rewind *rewind =
+	    rewind_of(s->c.world->control, member->key);
+	const char *why = NULL,
+		   *step = "Save its extra transactions and replace its data";
+	const char *command = forecast_command(s->f, "rebuild", member->key);
 
+	if (rewind != NULL && !rewind->wiped) {
+		step =
+		    "Copy any changes that you need, because its extra "
+		    "transactions cannot be identified. Then replace its data";
+		command = arena_printf(a, "%s --force", command);
+	} else if (empty) {
+		step = "Copy the data from another server";
+	}
 	if (s->c.jobs.auto_rebuild && s->c.record != NULL)
 		why = job_auto_refusal(&in, member->key);
 	status_add(s, CONCERN_DIVERGED, member->key,
 	    arena_printf(a, "%s%s%s: %s", no_donor != NULL ? no_donor : "",
-		no_donor != NULL ? ". Next step: " : "",
-		empty ? "Copy the data from another server"
-		      : "Save its extra transactions and replace its data",
-		forecast_command(s->f, "rebuild", member->key)),
+		no_donor != NULL ? ". Next step: " : "", step, command),
 	    "is %s and cannot rejoin: %.400s%s%s", noun, member->detail,
 	    why != NULL ? ". It is not rebuilt automatically: " : "",
 	    why != NULL ? why : "");

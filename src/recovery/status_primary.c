@@ -396,7 +396,7 @@ advise_on_member_ahead(struct status *s)
 		return advise_on_unseen_member(s);
 	in = ahead.m->in;
 	if (!world_is_fresh(s->c.world, ahead.m))
-		step = "Start that server";
+		step = arena_printf(a, "Start %s", name_of(s, in->key));
 	else if (!ahead.can_replace ||
 		 record_has_role(s->c.world->control, in->key, ROLE_RELEASED))
 		step = "Compare the data of both servers, and choose the "
@@ -420,8 +420,10 @@ advise_on_member_ahead(struct status *s)
 	    "%s has transactions that the primary lacks (%.100s)",
 	    name_of(s, in->key), ahead.gtids);
 	advice.fix = arena_printf(a,
-	    "%s. Making %s writable gives up those transactions", step,
-	    name_of(s, s->primary->key));
+	    status_is_writable(s->primary)
+		? "%s. Keeping %s as the primary gives up those transactions"
+		: "%s. Making %s writable gives up those transactions",
+	    step, name_of(s, s->primary->key));
 	return advice;
 }
 

@@ -9,6 +9,7 @@
 
 #include "analysis/primary_alert.h"
 #include "analysis/rewind.h"
+#include "recovery/known_history.h"
 #include "topology/position/history.h"
 
 /* The transactions of the primary that the other writer lacks. */
@@ -85,10 +86,24 @@ was_superseded(struct status *s, const struct status_member *writer)
 	return p->in->replicas.n == 0 && writer->m->in->replicas.n > 0;
 }
 
+/* Whether the writer has the known history, and transactions of its own. */
+static bool
+has_continued(struct status *s, const struct status_member *writer)
+{
+	struct arena *a = &s->f->arena;
+	struct history known = known_history(s->c.world, s->c.record, a);
+	struct history has = history_executed(writer->m->in, a);
+
+	return s->primary->m != NULL && history_contains(has, known) &&
+	       history_lacks(history_executed(s->primary->m->in, a),
+		   history_of_origin(
+		       has, server_identity(writer->m->in, a), a));
+}
+
 /*
  * A reachable primary keeps its role if it is writable or has more, and so does
- * an unreachable one whose replicas can replace it. Otherwise the other writer
- * is the better primary.
+ * an unreachable one whose replicas can replace it, unless the other writer has
+ * continued its history. Otherwise the other writer is the better primary.
  */
 static const char *
 resolve_writers(struct status *s, const struct status_member *writer)
@@ -110,7 +125,7 @@ resolve_writers(struct status *s, const struct status_member *writer)
 	    rewind_of(s->c.world->control, p->key) == NULL &&
 	    (status_is_writable(p) || writer_lacks(s, writer).count > 0))
 		return forecast_command(s->f, "set-cluster-primary", p->key);
-	if (!p->reachable && s->f->planned)
+	if (!p->reachable && s->f->planned && !has_continued(s, writer))
 		return split_command(s, writer);
 	if (p->reachable && writer_lacks(s, writer).count > 0)
 		return "";

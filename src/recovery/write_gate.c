@@ -383,7 +383,7 @@ check_no_other_writer(const struct write_request *q, struct err *err)
 	    ROLE_BIT(ROLE_REPLICA) |
 		(q->kind == WRITE_REOPEN ? ROLE_BIT(ROLE_LOST) : 0) |
 		(reopens_without_restart(q) ? ROLE_BIT(ROLE_RELEASED) : 0),
-	    WRITER_ROOT);
+	    WRITER_ROOT | (q->kind == WRITE_PROMOTE ? WRITER_UNLESS_EMPTY : 0));
 	const struct member *released =
 	    find_writer(q, ROLE_BIT(ROLE_RELEASED), WRITER_ROOT);
 	char name[KEY_TEXT_MAX];

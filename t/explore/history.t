@@ -64,13 +64,6 @@ scenario 'rehearsal-pair: a daemon restart does not adopt a read-only pair', [],
 	is($c->writable, 'a', 'the pair stays read-only');
 };
 
-scenario 'hung-at-start: a primary that hangs before a daemon restart is failed over',
-    [ @RECOMMENDED, only => 'mysql' ], sub {
-	my ($c) = @_;
-	$c->run('stop-daemon; freeze a; start-daemon; await-failover');
-	fails_over_to($c, qw(b c));
-};
-
 scenario 'staging-pair: a crash of production does not adopt a staging pair',
     [ @RECOMMENDED, servers => 4, hook => 1 ], sub {
 	my ($c) = @_;

@@ -18,6 +18,12 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/restored-beside-unreachable-successor.actions \
 	%D%/lists/root-behind-restarted-primary.actions \
 	%D%/lists/wiped-with-unseen-replicas.actions \
+	%D%/lists/empty-writable-replica.actions \
+	%D%/lists/hang-after-short-partition.actions \
+	%D%/lists/relay-log-beside-unconnected-replica.actions \
+	%D%/lists/replica-behind-rewound-primary.actions \
+	%D%/lists/third-root-in-conflict.actions \
+	%D%/lists/two-new-roots.actions \
 	%D%/lists/promoted-by-hand-unseen.actions \
 	%D%/lists/acknowledging-replica-leaves.actions \
 	%D%/lists/partition-after-restart.actions \
@@ -68,7 +74,7 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/empty-after-restore.actions %D%/lists/partition-heals.actions \
 	%D%/lists/wiped-beside-former-primary.actions \
 	%D%/lists/wiped-writer-of-conflict.actions \
-	%D%/lists/third-root-in-conflict.actions \
+	%D%/lists.t %D%/outcomes.third-root-in-conflict.actions \
 	%D%/lists/wiped-before-failback.actions \
 	%D%/lists/switchover-from-wiped.actions \
 	%D%/lists/copy-beside-closed-root.actions \
@@ -81,14 +87,14 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/released-replica-has-originals.actions \
 	%D%/lists/wiped-unrecorded-primary.actions \
 	%D%/lists/restored-record-reopens.actions \
-	%D%/lists/two-new-roots.actions \
+	%D%/lists.t %D%/outcomes.two-new-roots.actions \
 	%D%/lists/wiped-former-primary.actions \
 	%D%/lists/unapplied-by-position.actions \
 	%D%/lists/rediscovered-replica.actions \
 	%D%/lists/discarded-relay-log.actions \
 	%D%/lists/wiped-after-adoption.actions
-dist_check_SCRIPTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/real.t %D%/sim.t
-TESTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/real.t %D%/sim.t
+dist_check_SCRIPTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/outcomes.t %D%/real.t %D%/sim.t
+TESTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/outcomes.t %D%/real.t %D%/sim.t
 
 check_PROGRAMS += %D%/simulator
 t_explore_simulator_SOURCES = %D%/simulator.c

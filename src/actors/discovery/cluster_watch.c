@@ -262,6 +262,7 @@ run(struct look *l, const struct config *c)
 {
 	struct cluster_analysis *an = mem_zalloc(sizeof *an);
 	struct analysis_rules rules = rules_of(l->ctx, c);
+	const struct control_shared *control = control_shared_ref(l->ctx);
 	size_t n = l->snap->n;
 	struct analysis_stand *stand = mem_alloc(n * sizeof *stand);
 
@@ -271,7 +272,9 @@ run(struct look *l, const struct config *c)
 		l->at[i] = find_or_add(l->w, l->snap->members[i].in->key);
 		stand[i] = l->at[i]->stand;
 	}
+	rules.control = control != NULL ? control->control : NULL;
 	analyse(&an->all, l->snap->members, n, &rules, stand, &an->arena);
+	shared_unref(control);
 	for (size_t i = 0; i < n; i++)
 		l->at[i]->stand = stand[i];
 	mem_free(stand);

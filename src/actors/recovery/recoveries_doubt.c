@@ -462,8 +462,12 @@ reconnect(struct recoveries *rs, struct ctx *ctx, struct doubt *d,
 		(t != NULL && t->state >= BEGINNING) ||
 		!restart_waiting(ctx, d, &f)))
 		reconnect_later(ctx, d);
-	else
+	else {
+		/* That outage was real, so the check of the next one need not wait. */
+		if (!d->everyone && !d->hurried)
+			d->again = act_now(ctx);
 		d->everyone = false;
+	}
 	failure_close(&f);
 }
 

@@ -12,6 +12,7 @@
 #include "plan/exec/run_impl.h"
 
 #include "control/feature.h"
+#include "plan/rules/own_transactions.h"
 #include "plan/rules/surplus.h"
 
 void
@@ -75,19 +76,43 @@ is_receiving(struct lane *l)
 	return false;
 }
 
+/* The two histories are those of the server and of its future source. */
+static void
+end_by_gtid(struct lane *l, const struct surplus *s, struct history has,
+    struct history source)
+{
+	struct plan *p = l->run->plan;
+	struct history_gap gap = own_transactions_missing(l->run->world->control,
+	    run_in(l->run, l->server), has, source, &l->arena);
+
+	if (s->count > 0 || gap.count == 0 ||
+	    (lane_step(l)->number & COMPARE_SKIPPED) == 0) {
+		run_compared(l, s);
+		return;
+	}
+	p->divergence = DIVERGENCE_POSSIBLE;
+	p->divergence_detail = plan_text(p, "would skip transactions that it wrote "
+	    "itself and has lost (%.200s), because they have its server_id. "
+	    "Rebuild the server, or change its server_id and rejoin it with "
+	    "--force (API: force=true)", gap.text);
+	lane_fail(l, ERR_INVALID, "it %s", p->divergence_detail);
+}
+
 static void
 compare_sets(struct lane *l)
 {
+	const struct instance *in = run_in(l->run, l->server);
 	const struct instance *to = run_in(l->run, lane_step(l)->to);
 	struct err err = ERR_INIT;
 	struct surplus s;
 
-	if (surplus_sets_except(&s, run_in(l->run, l->server)->executed_gtid_set,
+	if (surplus_sets_except(&s, in->executed_gtid_set,
 		to->executed_gtid_set, is_receiving(l) ? to->server_uuid : "",
 		&l->arena, &err) != ERR_NONE)
 		lane_fail(l, err.code, "%s", err.text);
 	else
-		run_compared(l, &s);
+		end_by_gtid(l, &s, history_received(in, &l->arena),
+		    history_executed(to, &l->arena));
 }
 
 /* ---- MariaDB ---- */
@@ -131,7 +156,10 @@ on_other_state(struct lane *l)
 		return;
 	}
 	surplus_recall(&more, s->text, &has, &other, &l->arena);
-	run_compared(l, &more);
+	end_by_gtid(l, &more, history_parse_position(arena_printf(&l->arena, "%s,%s",
+	    has.log, has.replicated), &l->arena), history_parse_position(
+		arena_printf(&l->arena, "%s,%s", other.log, other.replicated),
+		&l->arena));
 }
 
 static const char ask_state[] = "SELECT @@global.gtid_binlog_state";

@@ -252,6 +252,7 @@ by_gtid(struct rejoin *j)
 	accept(j);
 	make_step(j->m, (struct step){ .verb = DO_COMPARE,
 		.server = j->change.server, .to = j->change.to,
+		.number = j->follows || j->m->r->force ? 0 : COMPARE_SKIPPED,
 		.text = found_before(j), .needs = MUST(READ_ONLY),
 		.why = "extra transactions would be lost or break replication" });
 	j->change.gtid = GTID_FORCE;

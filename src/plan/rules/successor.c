@@ -404,6 +404,9 @@ find_giver(const struct choosing *c, struct rated *t)
 		const struct rated *r = &c->at[i];
 		enum reach_order o = r == t ? REACH_SAME : order_of(r, t);
 
+		/* No GTID shows what that relay log has, and t has received nothing. */
+		t->rank[RANK_LACKS] += o == REACH_UNTOLD && !r->barred &&
+		    r->reach.waits && coord_is_none(&t->reach.at);
 		if (o != REACH_MORE && o != REACH_APART)
 			continue;
 		t->rank[RANK_BEHIND] = 1;

@@ -64,6 +64,30 @@ kind_of(const struct writer_search *q, const struct member *b)
 	return instance_is_group_member(b->in) ? WRITER_GROUP : WRITER_OTHER;
 }
 
+static bool
+is_empty_beside(const struct member *b, const struct member *server)
+{
+	struct arena a;
+	bool empty;
+
+	arena_init(&a);
+	empty = history_is_empty(history_executed(b->in, &a)) &&
+		history_compare(server->in, b->in, &a) == HISTORY_AHEAD;
+	arena_fini(&a);
+	return empty;
+}
+
+static bool
+is_omitted(
+    const struct writer_search *q, const struct member *b, unsigned kinds)
+{
+	if ((kinds & WRITER_UNLESS_EMPTY) != 0 && is_empty_beside(b, q->server))
+		return true;
+	return (kinds & WRITER_UNLESS_RECEIVING) != 0 &&
+	       b->in->io_state != THREAD_STOPPED &&
+	       kind_of(q, b) == WRITER_REPLICA;
+}
+
 const struct member *
 find_other_writer(const struct writer_search *q, unsigned roles, unsigned kinds)
 {
@@ -74,13 +98,10 @@ find_other_writer(const struct writer_search *q, unsigned roles, unsigned kinds)
 		bool reachable = world_is_fresh(q->world, b) &&
 				 b->health.last_seen.us > q->seen_after.us;
 
-		if ((kinds & WRITER_UNLESS_RECEIVING) != 0 && reachable &&
-		    b->in->io_state != THREAD_STOPPED &&
-		    kind_of(q, b) == WRITER_REPLICA)
-			continue;
 		if ((roles & ROLE_BIT(row != NULL ? row->role : ROLES)) != 0 &&
 		    (reachable || (kinds & WRITER_UNREACHABLE) != 0) &&
-		    (kinds & kind_of(q, b)) != 0 && writer_is_related(q, b))
+		    (kinds & kind_of(q, b)) != 0 && writer_is_related(q, b) &&
+		    !(reachable && is_omitted(q, b, kinds)))
 			return b;
 	}
 	return NULL;

@@ -19,6 +19,8 @@ enum writer_kind {
 	WRITER_UNREACHABLE = 1 << 6,	/* also count the last known state */
 	/* Omit a reachable WRITER_REPLICA whose I/O thread is not stopped. */
 	WRITER_UNLESS_RECEIVING = 1 << 7,
+	/* Omit a server that has no transaction, if "server" has some. */
+	WRITER_UNLESS_EMPTY = 1 << 8,
 };
 
 /* A server without a record has the bit of ROLES. */

@@ -194,7 +194,7 @@ sub end_daemon {
 	my ($c, $signal) = @_;
 	$c->observe;
 	$c->{daemon_runs} = 0;
-	$c->notify('on_daemon_end');
+	$c->notify(on_daemon_end => $signal);
 	return $c->{backend}->end_daemons($signal);
 }
 

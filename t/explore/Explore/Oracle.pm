@@ -338,8 +338,10 @@ sub awaits_rejoin {
 
 # A failover may have been committed just before the daemon ended.
 sub on_daemon_end {
-	my ($self) = @_;
+	my ($self, $signal) = @_;
 	my $c = $self->{c};
+	# The stored probe is then the first one, which was made just after the boot.
+	$self->on_unnoticed_reset($_) for grep { ($signal // q{}) eq 'KILL' } keys %{ $self->{unnoticed_reset} };
 	my $production = $c->production;
 	$self->{daemon_ended} = $c->now;
 	$self->{interrupted} = !$c->is_up($production)

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A replica skips events that have its own server_id. A former primary that was
+ * restored from a backup therefore never receives what it wrote after that
+ * backup, and replication reports no error.
+ */
+#ifndef ORC_PLAN_RULES_OWN_TRANSACTIONS_H
+#define ORC_PLAN_RULES_OWN_TRANSACTIONS_H
+
+#include "control/control.h"
+#include "topology/position/history.h"
+
+/* The transactions in "source" that the server wrote, and that "has" lacks. */
+struct history_gap
+own_transactions_missing(const struct control *c, const struct instance *server,
+    struct history has, struct history source, struct arena *a);
+
+#endif

@@ -1,0 +1,68 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# Outcomes that the oracle does not require, such as a failover or a certain advice.
+# Usage: outcomes.t [sim|real [NAME]]. NAME is a pattern; the default is the simulator.
+use strict;
+use warnings;
+use lib map { "$ENV{top_srcdir}/t/$_" } qw(lib explore);
+use Explore::Cluster;
+use Explore::Real;
+use Explore::Sim;
+use Test::More;
+
+local $SIG{PIPE} = 'IGNORE';
+my $backend = ($ARGV[0] // q{}) eq 'real' ? 'Explore::Real' : 'Explore::Sim';
+my $names = $ARGV[1] // q{.};
+my @RECOMMENDED = (settings => 'recommended');
+
+sub scenario {
+	my ($name, $setup, $actions, $check) = @_;
+	return if $name !~ /$names/;
+	for my $flavor (qw(mariadb mysql)) {
+		my $c;
+		my $done = eval {
+			$c = Explore::Cluster->new($backend, flavor => $flavor, history => 500, @{$setup});
+			$c->run($actions);
+			$c->await('the outcome', sub { $check->($c) }, 20);
+		};
+		ok($done, "$flavor: $name") or diag($@, $c ? $c->report : ());
+	}
+	return;
+}
+
+# The message, the fix and the command of a condition of the status; or "".
+sub condition {
+	my ($c, $code) = @_;
+	return $c->named(join q{ }, map { @{$_}{qw(Message Fix Command)} }
+	    grep { $_->{Code} eq $code } @{ $c->status->{Conditions} // [] });
+}
+
+sub is_replaced { my ($c) = @_; return $c->production ne 'a' && $c->commits_on($c->production) }
+
+scenario 'a primary that hangs before the daemon starts is failed over', [@RECOMMENDED],
+    'stop-daemon; freeze a; start-daemon; await-failover', \&is_replaced;
+
+scenario 'an asynchronous replica that was down does not block a failover after a daemon restart', [],
+    'kill c; polls 4; stop-daemon; kill a; start-daemon', \&is_replaced;
+
+scenario 'a restarted primary is reopened beside a writable replica', [@RECOMMENDED],
+    'open b; polls 2; pause; restart a; polls 2; resume', sub { $_[0]->commits_on('a') };
+
+scenario 'a restored former primary that lacks its own transactions is not rejoinable', [],
+    'snapshot a; rows 5; catch-up b; catch-up c; kill a; await-failover; restart-old a',
+    sub { condition($_[0], 'diverged') =~ /^a .* would skip transactions .* -c rebuild -i a *$/ };
+
+scenario 'a restored primary needs a forced rebuild', [],
+    'snapshot a; rows 5; polls 2; stop-daemon; restart-old a; start-daemon',
+    sub { condition($_[0], 'diverged') =~ /-c rebuild -i a --force/ };
+
+scenario 'an incomplete manual failover is to be confirmed, not split off', [],
+    'idle; catch-up b; stop-daemon; kill a; detach b; open b; move-clients b; busy; rows 2; start-daemon',
+    sub { condition($_[0], 'multiple-primaries') =~ /-c set-cluster-primary -i b$/ };
+
+scenario 'an empty primary is fenced while its replicas are down', [],
+    'idle; stop-daemon; power-loss; restart-empty a; start-daemon',
+    sub { $_[0]->seen('a')->{reachable} && !$_[0]->is_writable('a') };
+
+done_testing();
