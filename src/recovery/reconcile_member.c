@@ -368,6 +368,24 @@ rule_restart_replication(struct pass *p, const struct subject *s)
 	return true;
 }
 
+/* A source counts a replica that has left as connected until a timeout. */
+static bool
+waits_for_replicas(const struct pass *p, const struct subject *s)
+{
+	struct instance in = *s->in;
+
+	for (size_t i = 0; i < in.replicas.n; i++) {
+		const struct member *r = world_find(p->w, in.replicas.at[i]);
+
+		if (in.semi_sync_source_clients > 0 && r != NULL &&
+		    world_is_fresh(p->w, r) &&
+		    r->in->semi_sync_replica_enabled &&
+		    !key_eq(r->in->source_key, s->key))
+			in.semi_sync_source_clients--;
+	}
+	return semi_blocks_applier(&in);
+}
+
 /*
  * With the source side of semi-sync enabled, as it is after a restart if my.cnf
  * says so, each applied transaction waits for a replica of this replica.
@@ -383,7 +401,7 @@ rule_unblock_applier(struct pass *p, const struct subject *s)
 	if (!(own ||
 		(p->in->policy.repair_semi_sync && p->in->policy.managed)) ||
 	    !s->seen || !in->read_only || in->sql_state != THREAD_RUNNING ||
-	    !semi_blocks_applier(in) || s->row->role == ROLE_RELEASED)
+	    !waits_for_replicas(p, s) || s->row->role == ROLE_RELEASED)
 		return false;
 	pass_wake(p, p->w->policy->poll);
 	if (!own && (reach_is_applied(in) || in->sql_delay > 0 ||
