@@ -18,11 +18,12 @@ my @RECOMMENDED = (settings => 'recommended');
 
 sub scenario {
 	my ($name, $setup, $actions, $check) = @_;
+	my %setup = (history => 500, @{$setup});
 	return if $name !~ /$names/;
-	for my $flavor (qw(mariadb mysql)) {
+	for my $flavor ($setup{flavor} // qw(mariadb mysql)) {
 		my $c;
 		my $done = eval {
-			$c = Explore::Cluster->new($backend, flavor => $flavor, history => 500, @{$setup});
+			$c = Explore::Cluster->new($backend, %setup, flavor => $flavor);
 			$c->run($actions);
 			$c->await('the outcome', sub { $check->($c) }, 20);
 		};
@@ -51,7 +52,12 @@ scenario 'a restarted primary is reopened beside a writable replica', [@RECOMMEN
 
 scenario 'a restored former primary that lacks its own transactions is not rejoinable', [],
     'snapshot a; rows 5; catch-up b; catch-up c; kill a; await-failover; restart-old a',
-    sub { condition($_[0], 'diverged') =~ /^a .* would skip transactions .* -c rebuild -i a *$/ };
+    sub { condition($_[0], 'diverged') =~ /^a .* skips transactions .* -c rebuild -i a *$/ };
+
+scenario 'a restored former primary that was attached by hand is reported', [ flavor => 'mysql' ],
+    'snapshot a; rows 5; catch-up b; catch-up c; kill a; await-failover; rows 2; stop-daemon; restart-old a; '
+    . 'close a; repoint a primary; wait 1; start-daemon',
+    sub { condition($_[0], 'diverged') =~ /^a .* skips transactions/ };
 
 scenario 'a restored primary needs a forced rebuild', [],
     'snapshot a; rows 5; polls 2; stop-daemon; restart-old a; start-daemon',

@@ -91,8 +91,9 @@ end_by_gtid(struct lane *l, const struct surplus *s, struct history has,
 		return;
 	}
 	p->divergence = DIVERGENCE_POSSIBLE;
-	p->divergence_detail = plan_text(p, "would skip transactions that it wrote "
-	    "itself and has lost (%.200s), because they have its server_id. "
+	p->divergence_detail = plan_text(p, "may have diverged: it skips "
+	    "transactions that it wrote itself and has lost (%.200s), because "
+	    "they have its server_id. "
 	    "Rebuild the server, or change its server_id and rejoin it with "
 	    "--force (API: force=true)", gap.text);
 	lane_fail(l, ERR_INVALID, "it %s", p->divergence_detail);

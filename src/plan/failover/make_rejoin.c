@@ -245,6 +245,20 @@ check_logs(struct rejoin *j)
 		.why = "check that it still has the required binary logs" });
 }
 
+/*
+ * A source sends transactions in order. A replica that has received the primary's own
+ * ones will not get earlier ones any more; only MySQL shows that gap.
+ */
+static bool
+must_have_own_transactions(const struct rejoin *j)
+{
+	struct arena *a = &j->m->p->arena;
+
+	return !j->m->r->force && (!j->follows || !history_is_empty(history_of_origin(
+	    history_parse_set(j->old->in->retrieved_gtid_set, a),
+	    j->now->in->server_uuid, a)));
+}
+
 static void
 by_gtid(struct rejoin *j)
 {
@@ -252,7 +266,7 @@ by_gtid(struct rejoin *j)
 	accept(j);
 	make_step(j->m, (struct step){ .verb = DO_COMPARE,
 		.server = j->change.server, .to = j->change.to,
-		.number = j->follows || j->m->r->force ? 0 : COMPARE_SKIPPED,
+		.number = must_have_own_transactions(j) ? COMPARE_SKIPPED : 0,
 		.text = found_before(j), .needs = MUST(READ_ONLY),
 		.why = "extra transactions would be lost or break replication" });
 	j->change.gtid = GTID_FORCE;
