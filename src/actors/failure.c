@@ -122,6 +122,7 @@ rules_of(const struct failure *f)
 		.host_ignored = pattern_list_match(c->rules.recovery_ignore,
 		    f->key.host),
 		.read_only = c->recover_non_writeable_primary,
+		.reopen_delay = DUR_S(c->reopen_delay_seconds),
 		.durability_policy = c->rules.durability != DURABILITY_OFF,
 		.semi_sync_exact = c->enforce_exact_semi_sync_replicas,
 		.semi_sync_enough = c->recover_locked_semi_sync_primary,
@@ -222,6 +223,17 @@ other_writer_down(struct failure *f, struct ctx *ctx)
 	return down;
 }
 
+/* When the analysis last changed; unset if the primary has restarted in its tenure. */
+static wall_t
+closed_since(const struct failure *f)
+{
+	const struct control *c = f->control->control;
+	const struct control_cluster_record *r = record_of(c, f->key);
+
+	return r != NULL && server_restarted(f->m, record_tenure(c, r)->booted) ?
+	    (wall_t){ 0 } : f->verdict.since;
+}
+
 bool
 failure_judge(struct failure *f, struct ctx *ctx, enum analysis_code code,
     bool forced, struct judgement *j)
@@ -235,6 +247,7 @@ failure_judge(struct failure *f, struct ctx *ctx, enum analysis_code code,
 		.forced = forced,
 		.successor_serves = successor_serves(f, ctx),
 		.other_writer_down = other_writer_down(f, ctx),
+		.closed = closed_since(f),
 		.failed = f->key,
 		.cluster = f->cluster,
 		.alias = f->alias,

@@ -335,6 +335,9 @@ void make_semi_source(struct making *m, const struct member *t, bool on);
  */
 const char *make_ahead(struct making *m, const struct member *r,
     const struct member *t, const struct member *old);
+/* Declares the replicas of the successor t lost that have more than t. */
+void make_lose_ahead(struct making *m, const struct member *t,
+    const struct member *old);
 /* INVALID: one of them replicates from old, which is to be replaced.  Who could not be
  * reached before may be back, and connected: then that one lives. */
 enum err_code make_no_witness(struct making *m, const struct member *old,

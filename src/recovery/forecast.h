@@ -124,6 +124,9 @@ void forecast_look(struct forecast *f, const struct forecast_case *c);
 const struct concern_row *concern_row(enum concern what);
 const char *concern_name(enum concern what);
 const char *concern_text(enum concern what);
+/* The SQL error of a replica that the last promotion erased; or NULL. */
+const char *forecast_erased_error(const struct world *w, const struct instance *in,
+    struct arena *a);
 /* Does it touch what clients were promised? */
 bool concern_breaks_promise(enum concern what);
 

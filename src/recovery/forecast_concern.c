@@ -245,11 +245,11 @@ look_primary(struct view *v)
  * Repointing a replica erases its SQL error, and leaves the SQL thread stopped.
  * The outcome of the promotion has the error, after the name of the replica.
  */
-static const char *
-erased_error(struct view *v)
+const char *
+forecast_erased_error(const struct world *w, const struct instance *in,
+    struct arena *a)
 {
-	const struct control *c = v->c->w->control;
-	const struct instance *in = v->in;
+	const struct control *c = w->control;
 	const struct control_cluster_record *r = c != NULL ?
 	    record_of(c, in->key) : NULL;
 	const struct control_outcome *outcome = r != NULL ?
@@ -257,11 +257,10 @@ erased_error(struct view *v)
 	char name[KEY_TEXT_MAX];
 
 	if (outcome == NULL || !in->io_running || !coord_is_none(&in->exec_coord) ||
-	    strstr(outcome->cause, arena_printf(&v->f->arena, "(%s: ",
+	    strstr(outcome->cause, arena_printf(a, "(%s: ",
 		key_text(in->key, name))) == NULL)
 		return NULL;
-	return arena_printf(&v->f->arena, "after the last promotion, %s",
-	    outcome->cause);
+	return arena_printf(a, "after the last promotion, %s", outcome->cause);
 }
 
 /* Why a stopped SQL thread that shows no error would fail; NULL if unknown. */
@@ -275,7 +274,7 @@ hidden_error(struct view *v)
 
 	if (v->in->sql_running || v->in->last_sql_error[0] != '\0')
 		return NULL;
-	if ((erased = erased_error(v)) != NULL)
+	if ((erased = forecast_erased_error(v->c->w, v->in, &v->f->arena)) != NULL)
 		return erased;
 	if (row != NULL && row->divergence == DIVERGENCE_DIVERGED)
 		return arena_printf(&v->f->arena, "it has %s", row->detail);

@@ -215,7 +215,8 @@ review_login(
 	case CONNECT_REFUSED:
 		ADD(v, LOGIN_UNCHECKED, source, "",
 		    "%s the login of the replication user %s from the host of "
-		    "orchestrator: the password is wrong, or the account "
+		    "orchestrator: the password is wrong, or the account is "
+		    "missing, "
 		    "requires TLS or is restricted by host (%s)",
 		    l->was_accepted ? "no longer accepts" : "refuses", user,
 		    l->error);
@@ -534,7 +535,9 @@ review_plugin(struct review *v, const struct member *m)
 		return;
 	c = ADD(v, CANDIDATE_PLUGIN, m, semi_install_sql(m->in, &v->f->arena),
 	    "lacks a semi-sync plugin: after its promotion, commits would not "
-	    "wait for replicas");
+	    "wait for replicas. After the installation, run %s or wait a "
+	    "minute",
+	    forecast_command(v->f, "refresh", m->in->key));
 	if (v->f->planned && key_eq(m->in->key, v->f->plan.chosen))
 		c->severity = SEVERITY_WARNING;
 }
@@ -601,6 +604,12 @@ review_commits(struct review *v, const struct member *successor)
 		    "Add a semi-sync replica. Or let a primary commit without "
 		    "replicas until one has caught up; such commits have no "
 		    "second copy";
+		if (!managed && f->plan.acks > 1)
+			fix = arena_printf(&f->arena,
+			    "%s. That policy replaces the wait count, so first "
+			    "set "
+			    "DurabilityAcknowledgements=%" PRIu64 " to keep it",
+			    fix, f->plan.acks);
 	}
 	if (managed || timeout_ms > (uint64_t)TOLERABLE_WAIT.us / 1000) {
 		struct forecast_concern *c = ADD(v, NO_COMMITS, successor,
@@ -645,14 +654,26 @@ review_threads(struct review *v, const struct member *successor)
 {
 	const struct instance *in = successor->in;
 	const char *fix = "Start replication on the replica";
-	bool any_receiver = false;
+	bool any_receiver = false, any_other = false;
 
-	for (size_t i = 0; i < v->c->members; i++)
-		any_receiver |= is_candidate(v, v->c->member[i]) &&
-				v->c->member[i]->in->io_state != THREAD_STOPPED;
+	for (size_t i = 0; i < v->c->members; i++) {
+		const struct member *m = v->c->member[i];
+
+		any_receiver |=
+		    is_candidate(v, m) && m->in->io_state != THREAD_STOPPED;
+		any_other |= is_candidate(v, m) && m->in->sql_running;
+	}
 	if (!world_is_fresh(v->w, v->c->primary))
 		return;
-	if (in->sql_state == THREAD_STOPPED)
+	if (!any_other && forecast_erased_error(v->w, in, &v->f->arena) != NULL)
+		ADD(v, NO_COMMITS, successor, "",
+		    "would not apply its relay log: its SQL thread failed "
+		    "before "
+		    "the last promotion")
+		    ->cure =
+		    "Remove the cause of that error and start replication, "
+		    "or rebuild the replica";
+	else if (in->sql_state == THREAD_STOPPED)
 		ADD(v, UNCHECKED, successor, fix,
 		    "has a stopped SQL thread. A failover would first apply "
 		    "its "

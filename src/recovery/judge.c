@@ -93,12 +93,18 @@ gate_text(enum gate g)
 /* ---- one gate after the other: NULL is open, else why not ---- */
 
 static const char *
-of_option(const struct judge_case *c, enum recovery_kind kind)
+of_option(const struct judge_case *c, enum recovery_kind kind, struct arena *a)
 {
 	const struct judge_rules *r = &c->rules;
 
 	if (kind == RECOVERY_READ_ONLY && !r->read_only)
 		return "RecoverNonWriteableMaster is off";
+	if (kind == RECOVERY_READ_ONLY && !c->forced && r->reopen_delay.us > 0 &&
+	    wall_sub(c->now, c->closed).us < r->reopen_delay.us)
+		return arena_printf(a, "waiting until %s:%u has been read-only for "
+		    "%lld s, in case this is a manual switchover (ReopenDelaySeconds)",
+		    c->failed.host, c->failed.port,
+		    (long long)(r->reopen_delay.us / 1000000));
 	if (kind == RECOVERY_SEMI_SYNC && r->durability_policy)
 		return "DurabilityPolicy manages semi-sync in this cluster";
 	if (kind != RECOVERY_SEMI_SYNC || r->semi_sync_exact)
@@ -321,7 +327,7 @@ recovery_judge(struct judgement *j, const struct judge_case *c,
 	put(j, GATE_EXISTS, j->kind != RECOVERY_NONE ? NULL :
 	    arena_printf(a, "there is no recovery for %s",
 		analysis_name(c->code)));
-	put(j, GATE_OPTION, of_option(c, j->kind));
+	put(j, GATE_OPTION, of_option(c, j->kind, a));
 	put(j, GATE_CONFIRMED, c->confirmed ? NULL :
 	    "the failure is not confirmed yet");
 	put(j, GATE_DELAY, of_delay(c, j->kind, a));

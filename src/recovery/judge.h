@@ -42,6 +42,7 @@ struct judge_rules {
 	bool semi_sync_exact;	  /* EnforceExactSemiSyncReplicas */
 	bool semi_sync_enough;	  /* RecoverLockedSemiSyncMaster */
 	dur_t delay;		  /* FailoverDelayMilliseconds */
+	dur_t reopen_delay;	  /* ReopenDelaySeconds */
 	struct brake brake;
 };
 
@@ -53,6 +54,7 @@ struct judge_case {
 	bool other_writer_down; /* of a conflict: the first one is unreachable */
 	bool downtimed; /* analysis_note.skippable */
 	dur_t delay_left; /* until the failover delay is over */
+	wall_t closed; /* since when it is read-only; unset if it booted so */
 	struct key failed;
 	const char *cluster; /* its name */
 	const char *alias;   /* or "" */

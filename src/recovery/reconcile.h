@@ -16,6 +16,7 @@ struct reconcile_policy {
 	bool fails_over;	   /* automatic failover is configured */
 	bool managed;		   /* that, or the recovery filter matches */
 	bool reopen;		   /* RecoverNonWriteableMaster */
+	dur_t reopen_delay;	   /* ReopenDelaySeconds */
 	bool rejoin;		   /* AutoRejoinOldPrimary */
 	bool rejoin_if_alone;	   /* the same key is absent */
 	bool rejoin_lost;	   /* RejoinLostReplicas */

@@ -144,6 +144,9 @@ rule_release(struct pass *p, const struct subject *s)
 	    instance_is_group_member(s->in) || p->undecided ||
 	    p->record->recovery != 0 || p->record->progress != PROGRESS_STABLE)
 		return false;
+	/* It is fenced first. */
+	if (subject_is_restored_writer(p, s))
+		return false;
 	/* As a cluster of its own, it would take the primary along. */
 	if (p->primary.m != NULL &&
 	    pass_top(p, world_find(p->w, p->primary.in->source_key)) == s->m)

@@ -2,6 +2,7 @@
 /* Rules that keep former primaries from accepting or acknowledging writes. */
 #include "config.h"
 
+#include "analysis/rewind.h"
 #include "plan/sql.h"
 #include "recovery/job.h"
 #include "recovery/reconcile_pass.h"
@@ -169,12 +170,24 @@ is_old_snapshot(const struct pass *p, const struct subject *s)
 }
 
 bool
+subject_is_restored_writer(const struct pass *p, const struct subject *s)
+{
+	return s->row->demoted && s->row->role == ROLE_REPLICA && s->seen &&
+	       is_writable_root(s->in) && s->in->replicas.n == 0 &&
+	       s->m->health.rewind != NULL && s->m->health.rewind->restarted &&
+	       s->m->health.rewind->found.us >= server_booted(s->m).us &&
+	       !subject_opened_by_hand(s) && pass_primary_writable(p) &&
+	       rewind_of(p->c, p->primary.key) == NULL && p->in->policy.managed;
+}
+
+bool
 rule_fence_restarted(struct pass *p, const struct subject *s)
 {
 	if (!s->row->demoted || s->row->role == ROLE_RELEASED ||
 	    s->row->role == ROLE_FORMER_PRIMARY || !s->seen ||
 	    s->in->read_only || subject_opened_by_hand(s) ||
-	    (!instance_is_replica(s->in) && !is_old_snapshot(p, s)))
+	    (!instance_is_replica(s->in) && !is_old_snapshot(p, s) &&
+		!subject_is_restored_writer(p, s)))
 		return false;
 	return may_be_adopted(p, s) || fence(p, s);
 }

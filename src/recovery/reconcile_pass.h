@@ -164,6 +164,11 @@ bool pass_update_cluster(struct pass *p, const struct control_cluster_record *r,
 bool pass_update_member(struct pass *p, const struct subject *s,
     const struct control_cluster_member *row);
 
+/*
+ * Whether a replica that was a primary has booted writable from older data,
+ * beside the primary. Clients may still know its address.
+ */
+bool subject_is_restored_writer(const struct pass *p, const struct subject *s);
 /* A reachable member with data of the cluster that s lacks; or NULL. */
 const struct subject *
 pass_find_more_complete(const struct pass *p, const struct subject *s);

@@ -243,6 +243,16 @@ was_in_service(const struct pass *p)
 	return evidence;
 }
 
+/* After pass_confirmed(). A change of the topology starts the delay again. */
+static bool
+is_reopen_due(struct pass *p)
+{
+	pass_wake(p, WAKE_LATER);
+	return server_restarted(p->primary.m, p->tenure->booted) ||
+	       wall_sub(p->w->now, p->in->memory->shape_since).us >=
+		   p->in->policy.reopen_delay.us;
+}
+
 /* With running replicas, the analysis starts a recovery that does this. */
 bool
 rule_reopen(struct pass *p)
@@ -255,7 +265,7 @@ rule_reopen(struct pass *p)
 	    control_downtime(p->c, s->key) == NULL &&
 	    rewind_of(p->c, s->key) == NULL &&
 	    (p->tenure->recovery == 0 || may_have_restarted(p)) &&
-	    pass_confirmed(p))
+	    pass_confirmed(p) && is_reopen_due(p))
 		make_writable(p, "it is read-only (RecoverNonWriteableMaster)");
 	return false;
 }

@@ -505,6 +505,13 @@ add_closed_gate(struct status *s, enum gate gate, struct key root)
 			    "majority of the orchestrator nodes. A node that "
 			    "runs with -noop never fails over";
 		break;
+	case GATE_CONFIRMED:
+		status_add(
+		    s, CONCERN_SUSPENDED, KEY_NONE, "", "No failover: %s", why)
+		    ->fix = "Start the primary, or the replicas that are "
+			    "unreachable or stopped. One of them may have "
+			    "acknowledged commits, or may have been promoted";
+		break;
 	case GATE_CONFLICT:
 		status_add(s, CONCERN_SUSPENDED, KEY_NONE, "",
 		    "No failover: the primary is ambiguous")
@@ -555,6 +562,9 @@ add_no_candidate(struct status *s)
 			    "of %s, replace its data: %s",
 			    alert_server_text(member->key, &s->f->arena),
 			    forecast_command(s->f, "rebuild", member->key));
+		if (member->role == ROLE_REPLICA && member->reachable &&
+		    preflight_topology_error(s->c.world, member->m) != NULL)
+			c->fix = concern_row(CONCERN_TOPOLOGY_LOGIN)->fix;
 		if (member->role == ROLE_REPLICA && member->reachable &&
 		    member->m->in->lacks_failover_rights) {
 			c->fix = arena_printf(&s->f->arena,

@@ -169,6 +169,20 @@ forced_failover(struct status *s)
 	return forecast_command(s->f, "force-master-failover", s->primary->key);
 }
 
+/* A primary that refuses orchestrator and has no replica may have been wiped.
+ */
+static void
+advise_on_unusable_primary(struct status *s, struct forecast_concern *c)
+{
+	c->severity = SEVERITY_CRITICAL;
+	c->status_only = false;
+	c->cure = arena_printf(&s->f->arena,
+	    "No replica is connected either. Check the accounts and "
+	    "max_connections on the primary. If it has lost its data, stop it, "
+	    "or run %s",
+	    forecast_command(s->f, "force-master-failover", s->primary->key));
+}
+
 /* Whether "recover", which does not accept a loss, would promote a replica. */
 static bool
 can_recover(const struct status *s)
@@ -264,7 +278,7 @@ check_unreachable(struct status *s)
 	}
 	if (facts == NULL || analysis_is_heard(facts) ||
 	    (facts->sight != SIGHT_GONE && facts->sight != SIGHT_UNSEEN)) {
-		status_add(s, CONCERN_PRIMARY_UNCHECKED, p->key, "",
+		c = status_add(s, CONCERN_PRIMARY_UNCHECKED, p->key, "",
 		    "is the primary and may be running, but orchestrator "
 		    "cannot check it: %s%s",
 		    error,
@@ -275,6 +289,9 @@ check_unreachable(struct status *s)
 			      "(FailoverDelayMilliseconds)",
 			      (double)s->f->delay_left.us / 1e6)
 			: "");
+		if (facts != NULL && facts->sight == SIGHT_REFUSED &&
+		    facts->failing > 0 && facts->listening == 0)
+			advise_on_unusable_primary(s, c);
 		return;
 	}
 	if (check_vacancy(s))
@@ -621,7 +638,9 @@ advise_on_loss(struct status *s, const struct control_rewind *row)
 	}
 	advice.finding = arena_printf(&s->f->arena,
 	    "%s has more than the primary%s%s", name_of(s, keeper->in->key),
-	    obstacle != NULL ? ", and automatic failover is prevented by " : "",
+	    obstacle != NULL
+		? ", and automatic failover is prevented by the condition "
+		: "",
 	    obstacle != NULL ? concern_name(obstacle->what) : "");
 	if (keeper->in->replication_depth > 0)
 		advice.command = forced_failover(s);

@@ -63,6 +63,19 @@ scenario 'a restored primary needs a forced rebuild', [],
     'snapshot a; rows 5; polls 2; stop-daemon; restart-old a; start-daemon',
     sub { condition($_[0], 'diverged') =~ /-c rebuild -i a --force/ };
 
+scenario 'a former primary that boots writable from an old snapshot is fenced', [],
+    'snapshot a; rows 5; switchover b; rows 5; polls 3; stop-daemon; restart-old a; start-daemon',
+    sub { $_[0]->seen('a')->{reachable} && $_[0]->writable eq 'b' };
+
+scenario 'ReopenDelaySeconds leaves time for a manual switchover', [ @RECOMMENDED, reopen => 60 ],
+    'idle; close a; wait 5; stop-replica b; stop-replica c; wait 5', sub { $_[0]->writable eq q{} };
+
+scenario 'a closed primary is reopened after ReopenDelaySeconds', [ @RECOMMENDED, reopen => 3 ],
+    'close a; wait 1', sub { $_[0]->writable eq 'a' };
+
+scenario 'ReopenDelaySeconds does not apply after a restart', [ @RECOMMENDED, reopen => 60 ],
+    'polls 3; pause; restart a; polls 2; resume', sub { $_[0]->writable eq 'a' };
+
 scenario 'an incomplete manual failover is to be confirmed, not split off', [],
     'idle; catch-up b; stop-daemon; kill a; detach b; open b; move-clients b; busy; rows 2; start-daemon',
     sub { condition($_[0], 'multiple-primaries') =~ /-c set-cluster-primary -i b$/ };

@@ -250,6 +250,7 @@ policy_of(struct ctx *ctx, const struct world_board *b, struct key primary)
 		.managed = managed,
 		.fails_over = fails_over,
 		.reopen = c->recover_non_writeable_primary,
+		.reopen_delay = DUR_S(c->reopen_delay_seconds),
 		.rejoin = config_given(c, CFG_auto_rejoin_old_primary)
 			      ? c->auto_rejoin_old_primary
 			      : c->auto_rebuild,

@@ -625,28 +625,6 @@ lock_out(const struct failover *f, const struct member *t)
 }
 
 /*
- * Who is below t already may have been below the old one for a while, and have got more of
- * it: it would go on behind the gap, and lack what t writes until then.
- */
-static void
-lose_ahead(const struct failover *f, const struct member *t)
-{
-	struct making *m = f->m;
-
-	for (size_t i = 0; i < m->w->n; i++) {
-		const struct member *r = m->w->at[i];
-		const char *has = !make_is_source(t, r) ||
-			!world_is_fresh(m->w, r) ? NULL :
-		    make_ahead(m, r, t, f->old);
-
-		if (has != NULL)
-			plan_lose(m->p, r->in->key,
-			    "has received transactions that %s lacks: %.300s",
-			    make_name(m, t->in->key), has);
-	}
-}
-
-/*
  * If t restarts between its first write and RESET SLAVE ALL, it fetches more from the
  * old primary and logs that after its own write with the same sequence number.  A
  * replica that connects at that position would skip the write.
@@ -674,7 +652,7 @@ prepare(struct failover *f, const struct member *t)
 		code = make_promote(f->m, f->old, t, &f->list,
 		    promised ? MAKE_ACKERS : MAKE_ALL);
 	if (code == ERR_NONE)
-		lose_ahead(f, t);
+		make_lose_ahead(f->m, t, f->old);
 	if (code == ERR_NONE && promised)
 		lock_out(f, t);
 	f->m->p->stage = promised ? 3 : 4;

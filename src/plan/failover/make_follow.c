@@ -41,6 +41,31 @@ make_ahead(struct making *m, const struct member *r, const struct member *t,
 	return text;
 }
 
+/*
+ * A replica of the successor may have replicated from the failed primary for a while,
+ * and have received more. It would continue after the gap, and lack what the successor
+ * writes until then. In a running chain, more only means that it was probed later.
+ */
+void
+make_lose_ahead(struct making *m, const struct member *t, const struct member *old)
+{
+	const struct member *before = plan_found(m->p, m->w, t->in->key)->known;
+
+	for (size_t i = 0; i < m->w->n; i++) {
+		const struct member *r = m->w->at[i];
+		bool later = r->in->io_running && before != NULL &&
+		    before->in->io_running &&
+		    r->health.last_seen.us > t->health.last_seen.us;
+		const char *has = later || !make_is_source(t, r) ||
+			!world_is_fresh(m->w, r) ? NULL : make_ahead(m, r, t, old);
+
+		if (has != NULL)
+			plan_lose(m->p, r->in->key,
+			    "has received transactions that %s lacks: %.300s",
+			    make_name(m, t->in->key), has);
+	}
+}
+
 /* While the old one serves, more only means that it was read later. */
 static bool
 is_ahead(const struct following *f)

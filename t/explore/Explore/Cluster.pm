@@ -21,7 +21,8 @@ use Topology;
 
 our %DEFAULT_SETUP = (flavor => 'mariadb', version => undef, servers => 3, spares => 0,
     settings => 'stock', replication => 'gtid', daemons => 1, hook => 0, schedule => 1,
-    history => 0, retry => 1, namespaces => 0, proxy => 'none', durability => 'off', acks => 1, healing => 0);
+    history => 0, retry => 1, namespaces => 0, proxy => 'none', durability => 'off', acks => 1, healing => 0,
+    reopen => 0);
 my $DEADLINE = 40;    # seconds
 
 sub new {
@@ -60,6 +61,7 @@ sub start_daemon {
 	    RecoverMasterClusterFilters => ['*'], RecoverIntermediateMasterClusterFilters => ['*'],
 	    ReplicationCredentialsQuery => "SELECT '$Topology::REPL_USER', '$Topology::REPL_PASSWORD'",
 	    $setup->{settings} eq 'recommended' ? (RecoverNonWriteableMaster => \1) : (),
+	    $setup->{reopen} ? (ReopenDelaySeconds => 0 + $setup->{reopen}) : (),
 	    $setup->{durability} eq 'off' ? ()
 		: (DurabilityPolicy => $setup->{durability}, DurabilityAcknowledgements => 0 + $setup->{acks}),
 	    $setup->{replication} eq 'positions' ? (AutoPseudoGTID => \1) : (),
