@@ -170,9 +170,14 @@ failure_members_probed(const struct failure *f, struct ctx *ctx)
 
 	if (wall_sub(act_wall(ctx), started).us >= MEMBERS_PROBED.us)
 		return true;
-	for (size_t i = 0; i < f->snap->n; i++)
-		if (f->snap->members[i].health.last_seen.us <= started.us)
+	for (size_t i = 0; i < f->snap->n; i++) {
+		const struct member *m = &f->snap->members[i];
+		bool was_down = m->health.last_checked.us > started.us &&
+		    record_had_fallen_behind(f->control->control, m->in->key);
+
+		if (m->health.last_seen.us <= started.us && !was_down)
 			return false;
+	}
 	return true;
 }
 

@@ -182,6 +182,8 @@ make_status(struct outlook *o, const struct world *whole, uint64_t id)
 	c.jobs = job_policy_of(o->ctx, o->board.config->config, &o->f.arena);
 	c.stall_limit =
 	    DUR_S(o->board.config->config->stalled_primary_failover_seconds);
+	c.no_leader =
+	    raft_acting(o->ctx) == RAFT_NOT_ACTING && !has_leader(o->ctx);
 	status_make(&o->status, &o->f, &c);
 }
 

@@ -267,17 +267,6 @@ count_replicas(struct counting *c, uint32_t i)
 	}
 }
 
-/* Whether the replica was down or stopped while its primary was still in service. */
-static bool
-had_fallen_behind(const struct counting *c, const struct member *replica)
-{
-	const struct control_cluster_member *row = record_member(c->rules->control,
-	    replica->in->key);
-
-	return row != NULL && row->role == ROLE_REPLICA && row->source[0] != '\0' &&
-	    !row->receiving;
-}
-
 /*
  * A primary that has been unreachable since the daemon started is analyzed like any
  * other once its replicas show that it is still their source. Each must have answered
@@ -301,7 +290,8 @@ is_confirmed_by_replicas(const struct counting *c, uint32_t i)
 		if (r->health.last_seen.us >= c->rules->started.us)
 			in_use |= instance_is_running(r->in) ||
 			    r->in->io_state == THREAD_OTHER;
-		else if (r->in->semi_sync_replica_enabled || !had_fallen_behind(c, r))
+		else if (r->in->semi_sync_replica_enabled ||
+		    !record_had_fallen_behind(c->rules->control, r->in->key))
 			return false;
 	}
 	return in_use;

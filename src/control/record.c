@@ -80,6 +80,15 @@ record_member(const struct control *c, struct key key)
 		   : ROW_FIND(c, cluster_member, .cluster = r->id, .key = key);
 }
 
+bool
+record_had_fallen_behind(const struct control *c, struct key key)
+{
+	const struct control_cluster_member *row = record_member(c, key);
+
+	return row != NULL && row->role == ROLE_REPLICA &&
+	       row->source[0] != '\0' && !row->receiving;
+}
+
 void
 record_members(const struct control *c, uint64_t id, struct control_iter *it)
 {

@@ -16,6 +16,8 @@
 /* A writable primary that has been up for longer is in service, whatever it
  * lacks. Only an operator replaces it. */
 enum { IN_SERVICE_AFTER_S = 600 };
+/* By then a rewound primary is fenced, if a reachable replica has more. */
+#define REPLACED_WITHIN DUR_S(5)
 /* A member that is unknown for longer after the start was forgotten. */
 #define DISCOVERING DUR_S(60)
 
@@ -355,6 +357,32 @@ was_reset_since(const struct subject *s, const struct control_rewind *rewind)
 	       last->before.us > rewind->found.us;
 }
 
+/*
+ * Whether the primary has been serving with a replica that lacks the lost
+ * transactions too, as after a restore. A failover would lose its new commits.
+ */
+static bool
+is_restored_with_replica(
+    const struct pass *p, const struct control_rewind *rewind)
+{
+	const struct instance *in = p->primary.in;
+
+	if (in->read_only ||
+	    (is_kept(p, in, rewind->history) &&
+		wall_sub(p->w->now, rewind->found).us < REPLACED_WITHIN.us))
+		return false;
+	for (size_t i = 0; i < p->others; i++) {
+		const struct subject *s = &p->other[i];
+
+		if (s->seen && key_eq(s->in->source_key, in->key) &&
+		    instance_is_running(s->in) &&
+		    server_booted(s->m).us > rewind->intact.us &&
+		    !rewind_is_kept_by(in, s->in, rewind->history))
+			return true;
+	}
+	return false;
+}
+
 bool
 rule_replace_rewound(struct pass *p)
 {
@@ -364,7 +392,7 @@ rule_replace_rewound(struct pass *p)
 
 	if (rewind == NULL || !rewind->restarted || !s->seen ||
 	    (!s->in->read_only && s->m->health.uptime >= IN_SERVICE_AFTER_S) ||
-	    was_reset_since(s, rewind) ||
+	    was_reset_since(s, rewind) || is_restored_with_replica(p, rewind) ||
 	    has_outside_replica(p, s, rewind->found))
 		return false;
 	replaceable =

@@ -255,7 +255,10 @@ add_other_source(struct status *s, const struct status_member *member)
 	if (!instance_is_replica(in)) {
 		status_add(s, CONCERN_STOPPED, member->key,
 		    in->read_only ? command : "",
-		    "does not replicate from the primary");
+		    "does not replicate from the primary")
+		    ->fix =
+		    "Make it read-only and rejoin it, or rebuild it if it "
+		    "has transactions that the primary lacks";
 		return;
 	}
 	status_add(s, CONCERN_STOPPED, member->key, command,
@@ -506,6 +509,9 @@ add_closed_gate(struct status *s, enum gate gate, struct key root)
 			    "runs with -noop never fails over";
 		break;
 	case GATE_CONFIRMED:
+		/* A running failover has stopped the replicas itself. */
+		if (s->c.record != NULL && s->c.record->recovery != 0)
+			break;
 		status_add(
 		    s, CONCERN_SUSPENDED, KEY_NONE, "", "No failover: %s", why)
 		    ->fix = "Start the primary, or the replicas that are "

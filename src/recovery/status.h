@@ -33,6 +33,7 @@ struct status_case {
 	const struct status_namesake *namesake; /* NULL: none */
 	struct job_policy jobs;
 	dur_t stall_limit; /* StalledPrimaryFailoverSeconds */
+	bool no_leader;	   /* the record may be out of date */
 };
 
 struct status_member {

@@ -438,7 +438,8 @@ advise_on_member_ahead(struct status *s)
 	    name_of(s, in->key), ahead.gtids);
 	advice.fix = arena_printf(a,
 	    status_is_writable(s->primary)
-		? "%s. Keeping %s as the primary gives up those transactions"
+		? "%s. To keep %s as the primary, which gives up those "
+		  "transactions, run set-writeable on it"
 		: "%s. Making %s writable gives up those transactions",
 	    step, name_of(s, s->primary->key));
 	return advice;
@@ -644,11 +645,17 @@ advise_on_loss(struct status *s, const struct control_rewind *row)
 	    obstacle != NULL ? concern_name(obstacle->what) : "");
 	if (keeper->in->replication_depth > 0)
 		advice.command = forced_failover(s);
-	advice.fix = advice.command[0] != '\0'
-			 ? "Promote the most advanced replica"
-			 : "Make that server the primary with "
-			   "set-cluster-primary, or accept the loss with "
-			   "set-writeable";
+	advice.fix =
+	    advice.command[0] != '\0' && status_is_writable(p)
+		? "If the primary was restored on purpose, keep it with "
+		  "set-writeable and rebuild that replica. Otherwise "
+		  "promote the most advanced replica, which gives up "
+		  "the commits since the restart"
+	    : advice.command[0] != '\0'
+		? "Promote the most advanced replica"
+		: "Make that server the primary with "
+		  "set-cluster-primary, or accept the loss with "
+		  "set-writeable";
 	return advice;
 }
 

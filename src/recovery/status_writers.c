@@ -20,7 +20,9 @@ writer_lacks(struct status *s, const struct status_member *writer)
 
 	if (writer == NULL || writer->m == NULL || s->primary->m == NULL)
 		return (struct history_gap){ .text = "" };
-	return history_missing(history_committed(s->primary->m->in, a),
+	return history_missing(s->primary->reachable
+				   ? history_committed(s->primary->m->in, a)
+				   : known_history(s->c.world, s->c.record, a),
 	    history_executed(writer->m->in, a), a);
 }
 
@@ -86,6 +88,15 @@ was_superseded(struct status *s, const struct status_member *writer)
 	return p->in->replicas.n == 0 && writer->m->in->replicas.n > 0;
 }
 
+/* An emptied replica is to be rebuilt, which a cluster of its own cannot be. */
+static bool
+is_empty(struct status *s, const struct status_member *writer)
+{
+	struct history has = history_executed(writer->m->in, &s->f->arena);
+
+	return has.kind != HISTORY_WITHOUT_GTID && history_is_empty(has);
+}
+
 /* Whether the writer has the known history, and transactions of its own. */
 static bool
 has_continued(struct status *s, const struct status_member *writer)
@@ -110,13 +121,14 @@ resolve_writers(struct status *s, const struct status_member *writer)
 {
 	const struct status_member *p = s->primary;
 
-	if (writer == NULL || writer->m == NULL || s->c.record->recovery != 0)
+	if (writer == NULL || writer->m == NULL || s->c.record->recovery != 0 ||
+	    s->c.no_leader)
 		return "";
 	if (!s->c.record->conflict && !writer->reachable &&
 	    writer->role != ROLE_RELEASED)
 		return "";
 	if (!s->c.record->conflict)
-		return writer->role == ROLE_RELEASED
+		return writer->role == ROLE_RELEASED && !is_empty(s, writer)
 			   ? split_command(s, writer)
 			   : read_only_command(s, writer);
 	if (p->reachable && writer->reachable && was_superseded(s, writer))
@@ -164,8 +176,9 @@ has_own_condition(const struct status *s, const struct status_member *writer)
 }
 
 /*
- * The record's list of writers is not maintained while a recovery runs, and
- * needs a confirmation afterwards. The last probe is enough for a report.
+ * The record's list of writers is not maintained while a recovery runs or
+ * without a leader, and needs a confirmation afterwards. The last probe is
+ * enough for a report.
  */
 static struct keys
 find_other_writers(struct status *s)
@@ -180,10 +193,11 @@ find_other_writers(struct status *s)
 		at[n] = listed.at[n];
 	for (size_t i = 1; i < s->members; i++) {
 		const struct status_member *w = &s->member[i];
-		bool add = w->reachable && is_writable_root(w->m->in) &&
-			   (w->role == ROLE_RELEASED ||
-			       (s->c.record->recovery != 0 &&
-				   status_is_writable(s->primary)));
+		bool add =
+		    w->reachable && is_writable_root(w->m->in) &&
+		    (w->role == ROLE_RELEASED ||
+			((s->c.record->recovery != 0 || s->c.no_leader) &&
+			    status_is_writable(s->primary)));
 
 		for (size_t k = 0; add && k < listed.n; k++)
 			add = !key_eq(listed.at[k], w->key);

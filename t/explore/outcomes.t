@@ -76,6 +76,17 @@ scenario 'a closed primary is reopened after ReopenDelaySeconds', [ @RECOMMENDED
 scenario 'ReopenDelaySeconds does not apply after a restart', [ @RECOMMENDED, reopen => 60 ],
     'polls 3; pause; restart a; polls 2; resume', sub { $_[0]->writable eq 'a' };
 
+scenario 'a restore is not undone when a replica that was down returns', [],
+    'snapshot a; snapshot b; rows 50; catch-up c; polls 2; pause; idle; power-loss; restart-old a; '
+    . 'restart-old b; close b; start-replica b; polls 3; resume; wait 5; busy; rows 2; start c; polls 4',
+    sub { $_[0]->commits_on('a') && condition($_[0], 'primary-lost-transactions') =~ /set-writeable/ };
+
+scenario 'a replica that was down does not delay the reopening after a daemon restart', [@RECOMMENDED],
+    'kill c; polls 4; stop-daemon; restart a; start-daemon', sub { $_[0]->commits_on('a') };
+
+scenario 'an emptied replica is not to become a cluster of its own', [], 'restart-empty c',
+    sub { condition($_[0], 'multiple-primaries') =~ /-c set-read-only -i c$/ };
+
 scenario 'an incomplete manual failover is to be confirmed, not split off', [],
     'idle; catch-up b; stop-daemon; kill a; detach b; open b; move-clients b; busy; rows 2; start-daemon',
     sub { condition($_[0], 'multiple-primaries') =~ /-c set-cluster-primary -i b$/ };
