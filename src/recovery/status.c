@@ -187,6 +187,21 @@ advise_on_failed_rejoin(struct status *s, const struct status_member *member)
 	    forecast_command(s->f, "rejoin", member->key), rebuild);
 }
 
+/* MariaDB does not expose the password of a channel. */
+static bool
+can_supply_credentials(
+    const struct status *s, const struct status_member *member)
+{
+	const struct world *w = s->c.world;
+	bool can = policy_has_credentials(w->policy) ||
+		   member->m->in->has_replication_credentials ||
+		   !may_is_mariadb(member->m->in);
+
+	for (size_t i = 0; !can && i < w->n; i++)
+		can = w->at[i]->in->replication_credentials_available;
+	return can;
+}
+
 static void
 check_left_behind(struct status *s, const struct status_member *member)
 {
@@ -219,6 +234,15 @@ check_left_behind(struct status *s, const struct status_member *member)
 	c = status_add(s, what, member->key, command,
 	    "is %s and has not rejoined%s%.400s", noun,
 	    member->detail[0] != '\0' ? ": " : "", member->detail);
+	if (command[0] != '\0' && !can_supply_credentials(s, member)) {
+		c->cure = arena_printf(&s->f->arena,
+		    "Set MySQLReplicationUser and MySQLReplicationPassword, "
+		    "reload "
+		    "the configuration, and run %s",
+		    command);
+		c->remedy = REMEDY_MANUAL;
+		c->command = "";
+	}
 	if (command[0] == '\0' && status_is_writable(s->primary) &&
 	    (member->detail[0] != '\0' || needs_purged_logs(s, member)))
 		c->cure = advise_on_failed_rejoin(s, member);

@@ -24,6 +24,7 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/replica-behind-rewound-primary.actions \
 	%D%/lists/third-root-in-conflict.actions \
 	%D%/lists/two-new-roots.actions \
+	%D%/lists/wiped-with-unseen-former-primary.actions \
 	%D%/lists/promoted-by-hand-unseen.actions \
 	%D%/lists/acknowledging-replica-leaves.actions \
 	%D%/lists/partition-after-restart.actions \

@@ -107,19 +107,25 @@ store_divergence(const struct mover *mv, struct ctx *ctx)
 	buf_fini(&b);
 }
 
-/* A login from a server's own host shows more than a readiness check can. */
+/*
+ * A login from a server's own host shows more than a readiness check can, and new
+ * credentials make the last check obsolete.
+ */
 static void
-report_denial(const struct mover *mv, struct ctx *ctx)
+update_readiness(const struct mover *mv, struct ctx *ctx)
 {
 	const struct plan *p = run_plan(mv->run);
 	const struct member *member = p->servers > 0 ? p->server[0].known : NULL;
 
-	if (p->denial.error == NULL || member == NULL ||
-	    addr_is_none(app_of(ctx)->preflight))
+	if (member == NULL || addr_is_none(app_of(ctx)->preflight))
 		return;
-	act_send(ctx, app_of(ctx)->preflight, preflight_denied,
-	    .cluster = member->in->cluster_name, .user = p->denial.user,
-	    .error = p->denial.error, .configured = p->denial.configured);
+	if (p->denial.error != NULL)
+		act_send(ctx, app_of(ctx)->preflight, preflight_denied,
+		    .cluster = member->in->cluster_name, .user = p->denial.user,
+		    .error = p->denial.error, .configured = p->denial.configured);
+	else if (strcmp(p->op, "change-master-credentials") == 0)
+		act_send(ctx, app_of(ctx)->preflight, preflight_run,
+		    .cluster = member->in->cluster_name);
 }
 
 /* As soon as it is known: the reset that follows removes the original. */
@@ -185,7 +191,7 @@ mover_drive(struct mover *mv, struct ctx *ctx)
 	if (!mover_abort_epoch(mv, ctx) && run_ended(mv->run) &&
 	    mv->state == MOVER_RUNNING) {
 		store_divergence(mv, ctx);
-		report_denial(mv, ctx);
+		update_readiness(mv, ctx);
 		mover_end(mv, ctx);
 	}
 }

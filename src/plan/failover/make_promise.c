@@ -287,7 +287,7 @@ check_ackers(const struct failover *f, const struct succession *s)
 
 /*
  * After a restore of the record, nothing shows which replicas a rewound primary had.
- * One that this store has never seen may have acknowledged its last commits.
+ * A replica or former primary that this store has never seen may have its commits.
  */
 static enum err_code
 check_replicas_seen(const struct failover *f)
@@ -304,10 +304,11 @@ check_replicas_seen(const struct failover *f)
 	     (row = control_next(&it)) != NULL;) {
 		const struct member *r = world_find(m->w, row->key);
 
-		if (row->role == ROLE_REPLICA && row->receiving &&
+		if ((row->role == ROLE_FORMER_PRIMARY ||
+			(row->role == ROLE_REPLICA && row->receiving)) &&
 		    (r == NULL || r->health.last_seen.us == 0))
 			return err_set(m->err, ERR_INVALID, "orchestrator has never "
-			    "connected to the replica %s, which may have the only "
+			    "connected to %s, which may have the only "
 			    "copy of acknowledged transactions%s",
 			    make_name(m, row->key),
 			    promise_advice(f, ". Bring it back" OR_ACCEPT_LOSS));
