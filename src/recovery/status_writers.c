@@ -152,6 +152,9 @@ conflict_choices(struct status *s, const struct status_member *writer)
 {
 	const char *split;
 
+	if (s->c.no_leader)
+		return "The record on this node may be out of date. Start a "
+		       "majority of the orchestrator nodes";
 	if (!s->c.record->conflict || writer == NULL || writer->m == NULL)
 		return NULL;
 	split = split_command(s, writer);
