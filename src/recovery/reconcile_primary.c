@@ -184,6 +184,38 @@ may_have_restarted(const struct pass *p)
 	       (uptime.us >= 0 && uptime.us < DUR_S(UPTIME_MIN_S).us);
 }
 
+/* A failed failover asks for the replicas that are down to be started. */
+bool
+rule_retry_failover(struct pass *p)
+{
+	const struct subject *latest = NULL;
+	const struct control_recovery *r;
+	struct control_iter it;
+
+	if (p->primary.seen && rewind_of(p->c, p->primary.key) == NULL)
+		return false;
+	for (size_t i = 0; i < p->others; i++) {
+		const struct subject *s = &p->other[i];
+
+		if (s->seen && s->row->role == ROLE_REPLICA &&
+		    (latest == NULL ||
+			server_booted(s->m).us > server_booted(latest->m).us))
+			latest = s;
+	}
+	control_each(p->c, CONTROL_recovery, &it);
+	while (latest != NULL && (r = control_next(&it)) != NULL)
+		if (key_eq(r->failed, p->primary.key) && r->ended.us != 0 &&
+		    !r->successful && !r->acknowledged &&
+		    r->blocks_until.us > p->w->now.us &&
+		    recovery_kind_promotes(recovery_kind_named(r->kind)) &&
+		    server_restarted(latest->m, r->began))
+			PASS_COMMAND(p, ack_recoveries, .id = r->id,
+			    .key = KEY_NONE, .by = "orchestrator",
+			    .comment = arena_printf(p->arena,
+				"the replica %s has started", latest->name));
+	return false;
+}
+
 /*
  * A reopening blocks the next one, so that the daemon does not keep undoing an
  * operator's read_only. After a restart, read_only comes from the option file.

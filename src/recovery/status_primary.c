@@ -653,8 +653,8 @@ advise_on_loss(struct status *s, const struct control_rewind *row)
 		  "the commits since the restart"
 	    : advice.command[0] != '\0'
 		? "Promote the most advanced replica"
-		: "Make that server the primary with "
-		  "set-cluster-primary, or accept the loss with "
+		: "Remove what prevents the failover. Or run reset-replica and "
+		  "set-cluster-primary on that server, or accept the loss with "
 		  "set-writeable";
 	return advice;
 }

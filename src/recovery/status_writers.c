@@ -9,6 +9,7 @@
 
 #include "analysis/primary_alert.h"
 #include "analysis/rewind.h"
+#include "plan/make.h"
 #include "recovery/known_history.h"
 #include "topology/position/history.h"
 
@@ -17,13 +18,25 @@ static struct history_gap
 writer_lacks(struct status *s, const struct status_member *writer)
 {
 	struct arena *a = &s->f->arena;
+	struct history_gap gap;
 
 	if (writer == NULL || writer->m == NULL || s->primary->m == NULL)
 		return (struct history_gap){ .text = "" };
-	return history_missing(s->primary->reachable
-				   ? history_committed(s->primary->m->in, a)
-				   : known_history(s->c.world, s->c.record, a),
+	gap = history_missing(s->primary->reachable
+				  ? history_committed(s->primary->m->in, a)
+				  : known_history(s->c.world, s->c.record, a),
 	    history_executed(writer->m->in, a), a);
+	/* A MariaDB range names one server, but earlier primaries wrote a part.
+	 */
+	if (gap.count > 0 && may_is_mariadb(writer->m->in) &&
+	    history_lacks(history_executed(writer->m->in, a),
+		history_parse_position(
+		    s->primary->m->in->mariadb_slave_pos, a)))
+		gap.text = arena_printf(a, "transactions up to %s",
+		    s->primary->m->in->mariadb_binlog_pos[0] != '\0'
+			? s->primary->m->in->mariadb_binlog_pos
+			: s->primary->m->in->mariadb_slave_pos);
+	return gap;
 }
 
 /*

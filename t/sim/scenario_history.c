@@ -640,6 +640,22 @@ second_boot(struct scene *s)
 	EXPECT(s, s->a->read_only);
 }
 
+/* The third attempt is made after 30 s, and the fourth is due after 70 s. */
+static void
+replica_returns(struct scene *s)
+{
+	scene_kill(s->b);
+	write_rows(s, s->a);
+	scene_kill(s->c);
+	scene_kill(s->a);
+	scene_restart(s, s->b, true);
+	scene_run(s, 40);
+	EXPECT(s, s->b->read_only);
+	scene_restart(s, s->c, true);
+	scene_run(s, 10);
+	EXPECT(s, !s->b->read_only || !s->c->read_only);
+}
+
 static void
 replicas_were_down(struct scene *s)
 {
@@ -769,6 +785,8 @@ const struct scenario history_scenarios[] = {
 	{ "the primary is reopened after each boot, but not twice in one",
 	    second_boot, "rearm_reopen",
 	    REOPEN "\"RecoveryPeriodBlockSeconds\": 3600,", false },
+	{ "a refused failover is retried when the missing replica has started",
+	    replica_returns, "retry_failover", "", false },
 	{ "a replica that was down while the primary wrote is not promoted",
 	    replicas_were_down, "", "", false },
 	{ "replicas that had stopped receiving are not promoted",
