@@ -468,7 +468,8 @@ rule_track_rebuild(struct pass *p, const struct subject *s)
 bool
 subject_is_stranger(const struct pass *p, const struct subject *s)
 {
-	struct history known = known_history(p->w, p->record, p->arena), common;
+	struct history known = known_history(p->w, p->record, p->arena), has,
+		       common;
 
 	if (p->primary.m != NULL && rewind_of(p->c, p->primary.key) == NULL)
 		known = history_union(
@@ -483,8 +484,13 @@ subject_is_stranger(const struct pass *p, const struct subject *s)
 			known = history_union(known,
 			    history_executed(p->other[i].in, p->arena),
 			    p->arena);
-	common = history_common(
-	    known, known_history_of_root(p->w, s->in, p->arena), p->arena);
+	has = known_history_of_root(p->w, s->in, p->arena);
+	/* Where nothing is known, an empty server is not presumed complete. */
+	if (has.kind != HISTORY_WITHOUT_GTID && history_is_empty(has) &&
+	    p->primary.row != NULL &&
+	    (p->primary.m == NULL || p->primary.m->health.last_seen.us == 0))
+		return true;
+	common = history_common(known, has, p->arena);
 	return !history_is_empty(known) &&
 	       common.kind != HISTORY_WITHOUT_GTID && history_is_empty(common);
 }
