@@ -53,7 +53,7 @@ sub survives {
 	diag(sprintf '%s: %d probes/s, %d servers not probed, longest interval %.1f s; normal after %.1f s',
 	    $what, @{$stats}{qw(probes_per_s unprobed)}, $stats->{gap_ms}{max} / 1000, time - $ended);
 	is_deeply([ grep { defined } (substr($d->log, $logged) =~ /(.*(?:Unreachable|Dead|failed:).*)/g)[ 0 .. 4 ] ],
-	    [], "$what: no server is suspected");
+	    [], "$what: no server is suspected") or diag(substr $d->log, -2000);
 	is_deeply(scalar $d->get('/api/audit-recovery'), [], "$what: no recovery");
 	return is(scalar(grep { $_->{MasterKey}{Port} && !($_->{Slave_IO_Running} && $_->{Slave_SQL_Running}) }
 	    @{ $d->get('/api/all-instances') }), 0, "$what: no replica is stopped");

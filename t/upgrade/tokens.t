@@ -124,6 +124,10 @@ subtest 'raft' => sub {
 		unlink glob "$_->{config}{RaftDataDir}/raft.db*" for $group->nodes;
 		$_->start for $group->nodes;
 		$group->whole(3);
+		# The leader counts a voter before that node has the tokens and knows the leader.
+		Topology::wait_for('each node to be ready', sub {
+			return $group->same && !grep { ($_->get('/api/routed-leader-check'))[0] != 200 } $group->nodes;
+		});
 		return $group;
 	});
 	my @cookies = roll($g, @public);
