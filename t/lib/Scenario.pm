@@ -138,10 +138,14 @@ sub set {
 	} pairs @settings);
 }
 
+# A fence disconnects every client once, this reader too.
 sub variable {
 	my ($self, $name, $variable) = @_;
-	return scalar $self->sql($name,
-	    'SELECT @@global.' . ($self->{$variable} // $variable));
+	my $sql = 'SELECT @@global.' . ($self->{$variable} // $variable);
+	my $value;
+	return $value if eval { $value = $self->sql($name, $sql); 1 };
+	die $@ if $@ !~ /ERROR (?:1927|2006|2013)\b/;
+	return scalar $self->sql($name, $sql);
 }
 
 # Makes a server a read-only replica, without the daemon.
