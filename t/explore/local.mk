@@ -76,7 +76,6 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/empty-after-restore.actions %D%/lists/partition-heals.actions \
 	%D%/lists/wiped-beside-former-primary.actions \
 	%D%/lists/wiped-writer-of-conflict.actions \
-	%D%/lists.t %D%/outcomes.third-root-in-conflict.actions \
 	%D%/lists/wiped-before-failback.actions \
 	%D%/lists/switchover-from-wiped.actions \
 	%D%/lists/copy-beside-closed-root.actions \
@@ -89,7 +88,6 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/released-replica-has-originals.actions \
 	%D%/lists/wiped-unrecorded-primary.actions \
 	%D%/lists/restored-record-reopens.actions \
-	%D%/lists.t %D%/outcomes.two-new-roots.actions \
 	%D%/lists/wiped-former-primary.actions \
 	%D%/lists/unapplied-by-position.actions \
 	%D%/lists/rediscovered-replica.actions \
