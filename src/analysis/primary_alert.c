@@ -184,6 +184,8 @@ alert_problem(const struct control *c, const struct member *m)
 		return "primary_offline";
 	if (m->health.commits_hang)
 		return "primary_stalled";
+	if (in->sessions_read_only)
+		return "primary_read_only";
 	if (alert_commits_blocked(in))
 		return "commits_blocked";
 	if (alert_commit_is_stuck(m))

@@ -135,7 +135,8 @@ rewind_advice(const struct control_rewind *row, const struct instance *primary,
 	    gap.count > 0 ? "it lacks" : "it had",
 	    gap.count > 0 ? gap.text : row->history);
 
-	if (keeper != NULL && row->restarted)
+	/* A failover does not promote a delayed replica. */
+	if (keeper != NULL && keeper->sql_delay == 0 && row->restarted)
 		text = arena_printf(a,
 		    "%s. %s has more than the primary. To promote the most "
 		    "advanced replica: orchestrator-client -c "

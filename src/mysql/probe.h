@@ -74,6 +74,7 @@ struct probe_seen {
 	struct instance in;
 	struct probe_names names;
 	bool performance_schema;
+	uint64_t connections, max_connections;
 	const char *credentials_repository; /* TABLE, FILE, "" where gone */
 	const char *single_primary;	    /* of group replication */
 	const char *group_name;

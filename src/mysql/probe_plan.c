@@ -310,6 +310,8 @@ collect(struct probe *p)
 	}
 	in->replicas = keys_sorted(replicas, r, p->arena);
 	in->group_members = keys_sorted(members, m, p->arena);
+	in->at_connection_limit = p->seen.max_connections > 0 &&
+	    p->seen.connections >= p->seen.max_connections;
 	in->asked_key = key_dup(p->asked, p->arena);
 	in->key = in->asked_key;
 	probe_filed_key(p, &in->key, NULL);

@@ -422,6 +422,8 @@ enum may_gtid { MAY_NO_GTID, MAY_ORACLE_GTID, MAY_MARIADB_GTID };
 /* Which GTID a and b have in common, a using it now. */
 enum may_gtid may_speak(const struct instance *a, const struct instance *b);
 bool may_is_mariadb(const struct instance *in);
+/* Whether a runs an earlier release series of the same flavor than b. */
+bool may_is_older(const struct instance *a, const struct instance *b);
 /* GTID tells what one has that the other lacks. */
 bool may_compare(const struct instance *a, const struct instance *b);
 

@@ -10,6 +10,7 @@
 #include "plan/rules/applier_lock.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/semi.h"
+#include "plan/sql.h"
 
 static const char *
 name_of(struct key key, struct arena *a)
@@ -302,6 +303,13 @@ promotion_outcome(const struct promotion *p, struct arena *a)
 			    "If no other server is writable, run %s",
 			    command("set-writeable", p->primary, a)),
 			true };
+	if (m->in->sessions_read_only && !p->stays_read_only)
+		return (struct outcome){ "primary-read-only",
+			arena_printf(
+			    a, "%s has transaction_read_only=ON", name),
+			arena_printf(a, "Run %s on it",
+			    sql_sessions_read_write(m->in)),
+			false };
 	if (count_connected(p, m->in) < acks)
 		return too_few_acks(p, m->in, replicas, a);
 	if (set != NULL && set->acks == 0)

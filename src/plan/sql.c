@@ -92,6 +92,15 @@ sql_has_strict_read_only(const struct instance *in)
 }
 
 const char *
+sql_sessions_read_write(const struct instance *in)
+{
+	return sql_is_mariadb(in) &&
+		!version_at_least(version_parse(in->version), 11, 1, 1) ?
+	    "SET GLOBAL tx_read_only = OFF" :
+	    "SET GLOBAL transaction_read_only = OFF";
+}
+
+const char *
 sql_strict_read_only(const struct instance *in)
 {
 	if (!sql_has_strict_read_only(in))

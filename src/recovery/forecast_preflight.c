@@ -321,6 +321,13 @@ review_rejoin(struct review *v, const struct member *successor)
 	const struct member *primary = v->c->primary;
 	const struct login_result *l, *stored;
 
+	if (may_is_older(primary->in, successor->in) &&
+	    !v->w->policy->lower_version_allowed)
+		ADD(v, REJOIN_VERSION, primary, "",
+		    "runs %s, and must be upgraded before it can rejoin %s, "
+		    "which runs %s",
+		    primary->in->version, name_of(v, successor),
+		    successor->in->version);
 	if (!policy_has_credentials(v->w->policy)) {
 		if (!successor->in->replication_credentials_available &&
 		    !primary->in->has_replication_credentials)
@@ -423,6 +430,9 @@ why_no_ack(const struct review *v, const struct member *m,
 		return forecast_uncontrollable(v->w, m, a);
 	if (is_lost(v, m) && in->gtid_errant[0] != '\0')
 		return "it has errant transactions, and could not follow";
+	if (is_lost(v, m) && !successor->in->log_replica_updates)
+		return "the successor has log_replica_updates=OFF, so a "
+		       "replica that is behind it cannot catch up";
 	/* A replica that is lost only for its position is rejoined at once. */
 	if (is_lost(v, m) &&
 	    (may_replicate(v->w, m, successor, NULL, &err) != ERR_NONE ||
@@ -517,6 +527,9 @@ ack_fix(const struct review *v, const struct member *m,
 		return "";
 	if (applier_blocks_repoint(m->in))
 		return concern_row(CONCERN_SQL_LOCKED)->fix;
+	if (!successor->in->log_replica_updates)
+		return "Enable log_replica_updates (log_slave_updates) in "
+		       "my.cnf on each replica, and restart it";
 	switch (preflight_connect(v->w, m, successor, &login)) {
 	case CONNECT_FAILS: return concern_row(CONCERN_REPLICATION_LOGIN)->fix;
 	case CONNECT_NO_TLS: return concern_row(CONCERN_REPLICATION_TLS)->fix;
@@ -648,6 +661,21 @@ review_connections(struct review *v, const struct member *successor)
 		c->cure = c->fix;
 }
 
+static void
+review_sessions(struct review *v, const struct member *m)
+{
+	bool chosen = v->f->planned && key_eq(m->in->key, v->f->plan.chosen);
+	struct forecast_concern *c;
+
+	if (!m->in->sessions_read_only)
+		return;
+	c = ADD(v, SESSIONS_READ_ONLY, m, sql_sessions_read_write(m->in),
+	    "has transaction_read_only=ON, so writes would fail with error "
+	    "1792 after its promotion");
+	if (chosen)
+		c->severity = SEVERITY_WARNING;
+}
+
 /* A failover to a stopped replica works, under conditions that can change. */
 static void
 review_threads(struct review *v, const struct member *successor)
@@ -709,6 +737,7 @@ forecast_preflight(struct forecast *f, const struct forecast_case *c)
 		review_name(&v, m);
 		review_public_key(&v, m);
 		review_plugin(&v, m);
+		review_sessions(&v, m);
 		if (awaits_first_check(&v, m))
 			unchecked = m;
 	}

@@ -243,11 +243,14 @@ known_history_keeper(const struct world *w,
     const struct control_cluster_record *r, const struct instance *primary,
     const char *history)
 {
+	const struct member *keeper = NULL;
+
 	for (size_t i = 0; i < w->n; i++)
-		if (is_replica_of(w, r, w->at[i]) &&
+		if ((keeper == NULL || keeper->in->sql_delay > 0) &&
+		    is_replica_of(w, r, w->at[i]) &&
 		    world_is_fresh(w, w->at[i]) &&
 		    key_valid(w->at[i]->in->source_key) &&
 		    rewind_is_kept_by(primary, w->at[i]->in, history))
-			return w->at[i];
-	return NULL;
+			keeper = w->at[i];
+	return keeper;
 }

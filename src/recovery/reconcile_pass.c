@@ -129,6 +129,14 @@ topology_shape(const struct pass *p)
 	return shape;
 }
 
+/* A server that has hung since its failover must not delay every fence. */
+static bool
+is_known_to_hang(const struct pass *p, const struct member *m)
+{
+	return pass_primary_writable(p) && !world_is_fresh(p->w, m) &&
+	       record_is_left_behind(p->c, m->in->key);
+}
+
 bool
 pass_confirmed(struct pass *p)
 {
@@ -147,7 +155,8 @@ pass_confirmed(struct pass *p)
 
 		if (changed)
 			pass_add(p, ACTION_PROBE, p->w->at[i]->in->key);
-		waiting |= h->last_checked.us <= memory->shape_since.us;
+		waiting |= h->last_checked.us <= memory->shape_since.us &&
+			   !is_known_to_hang(p, p->w->at[i]);
 	}
 	if (!waiting ||
 	    wall_sub(p->w->now, memory->shape_since).us >= CONFIRM_LIMIT.us)

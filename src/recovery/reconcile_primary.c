@@ -14,6 +14,8 @@
 /* A failover that is due to be retried gets this long to begin. */
 #define RETRY_FIRST DUR_S(10)
 enum { SWITCHOVER_ATTEMPTS = 3 };
+/* No failed failover blocks the next attempt for longer. */
+enum { RETRY_LONGEST_S = 900 };
 
 /* The former primary, if the rest of its switchover can be run now; or NULL. */
 static const struct subject *
@@ -184,35 +186,48 @@ may_have_restarted(const struct pass *p)
 	       (uptime.us >= 0 && uptime.us < DUR_S(UPTIME_MIN_S).us);
 }
 
-/* A failed failover asks for the replicas that are down to be started. */
-bool
-rule_retry_failover(struct pass *p)
+/* Why another attempt need not wait for the failed one; or NULL. */
+static const char *
+why_retry_at_once(struct pass *p, const struct control_recovery *failed)
 {
-	const struct subject *latest = NULL;
-	const struct control_recovery *r;
-	struct control_iter it;
-
 	if (p->primary.seen && rewind_of(p->c, p->primary.key) == NULL)
-		return false;
+		return pass_primary_writable(p) && !p->undecided &&
+			       server_restarted(p->primary.m, failed->began)
+			   ? "the primary is in service again"
+			   : NULL;
+	/* A failed failover asks for the replicas that are down to be started.
+	 */
 	for (size_t i = 0; i < p->others; i++) {
 		const struct subject *s = &p->other[i];
 
 		if (s->seen && s->row->role == ROLE_REPLICA &&
-		    (latest == NULL ||
-			server_booted(s->m).us > server_booted(latest->m).us))
-			latest = s;
+		    server_restarted(s->m, failed->began))
+			return arena_printf(
+			    p->arena, "the replica %s has started", s->name);
 	}
+	return NULL;
+}
+
+bool
+rule_retry_failover(struct pass *p)
+{
+	const struct control_recovery *r;
+	struct control_iter it;
+	const char *why;
+
+	if (p->primary.seen && rewind_of(p->c, p->primary.key) == NULL &&
+	    p->primary.m->health.uptime > RETRY_LONGEST_S)
+		return false;
 	control_each(p->c, CONTROL_recovery, &it);
-	while (latest != NULL && (r = control_next(&it)) != NULL)
-		if (key_eq(r->failed, p->primary.key) && r->ended.us != 0 &&
-		    !r->successful && !r->acknowledged &&
+	while ((r = control_next(&it)) != NULL)
+		if (!r->successful && !r->acknowledged && r->ended.us != 0 &&
 		    r->blocks_until.us > p->w->now.us &&
+		    key_eq(r->failed, p->primary.key) &&
 		    recovery_kind_promotes(recovery_kind_named(r->kind)) &&
-		    server_restarted(latest->m, r->began))
+		    (why = why_retry_at_once(p, r)) != NULL)
 			PASS_COMMAND(p, ack_recoveries, .id = r->id,
 			    .key = KEY_NONE, .by = "orchestrator",
-			    .comment = arena_printf(p->arena,
-				"the replica %s has started", latest->name));
+			    .comment = why);
 	return false;
 }
 

@@ -175,6 +175,13 @@ advise_on_failed_rejoin(struct status *s, const struct status_member *member)
 	struct arena *a = &s->f->arena;
 	const char *rebuild = forecast_command(s->f, "rebuild", member->key);
 
+	if (may_is_older(member->m->in, s->primary->m->in) &&
+	    !s->c.world->policy->lower_version_allowed)
+		return arena_printf(a,
+		    "Upgrade the server to the version of the primary, %s, and "
+		    "run %s afterwards",
+		    s->primary->m->in->version,
+		    forecast_command(s->f, "rejoin", member->key));
 	if (needs_purged_logs(s, member))
 		return arena_printf(a,
 		    "The primary has purged binary logs that the server needs. "
@@ -224,6 +231,14 @@ check_left_behind(struct status *s, const struct status_member *member)
 		status_add(s, what, member->key,
 		    forecast_command(s->f, "set-read-only", member->key),
 		    "is %s, and cannot rejoin while it is writable", noun);
+		return;
+	}
+	if (member->m->in->sql_lock_wait[0] != '\0') {
+		status_add(s, what, member->key, "",
+		    "is %s, and cannot rejoin while its SQL thread is in the "
+		    "state \"%s\"",
+		    noun, member->m->in->sql_lock_wait)
+		    ->fix = concern_row(CONCERN_SQL_LOCKED)->fix;
 		return;
 	}
 	if (member->divergence == DIVERGENCE_NONE &&
@@ -579,8 +594,8 @@ add_no_candidate(struct status *s)
 
 	if (!primary_runs)
 		return;
-	c->fix = "The primary is running, so do not force a failover. Repair, "
-		 "rebuild or add a replica";
+	c->fix = "The primary is running, so do not force a failover. Start, "
+		 "repair or add a replica";
 	for (size_t i = 0; i < s->members; i++) {
 		const struct status_member *member = &s->member[i];
 

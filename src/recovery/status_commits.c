@@ -384,6 +384,20 @@ add_primary_locked(struct status *s)
 }
 
 static void
+add_sessions_read_only(struct status *s)
+{
+	struct forecast_concern *c =
+	    status_add(s, CONCERN_PRIMARY_READ_ONLY, s->primary->key,
+		sql_sessions_read_write(s->primary->m->in),
+		"is the primary, and has transaction_read_only=ON: writes of "
+		"new sessions fail with error 1792");
+
+	c->remedy = REMEDY_SQL;
+	c->fix = "Turn the setting off, also in my.cnf, and reconnect the "
+		 "clients";
+}
+
+static void
 check_connections(struct status *s)
 {
 	const struct preflight *p = preflight_of(s->c.world, s->primary->m);
@@ -420,6 +434,8 @@ status_check_commits(struct status *s)
 		    "is the primary and refuses clients (offline_mode=ON)");
 	if (p->m->health.commits_hang || p->m->health.disk_full)
 		status_add_stalled(s);
+	else if (in->sessions_read_only)
+		add_sessions_read_only(s);
 	if (p->m->health.commit_wait.kind == COMMIT_WAIT_LOCK)
 		add_primary_locked(s);
 	if (alert_commits_blocked(in))

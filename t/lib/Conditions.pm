@@ -136,6 +136,10 @@ my @REAL = (
 	'writable-replica' => { make => sql_on('c', 'SET GLOBAL read_only = 0') },
 	privilege => { make => sql_on('c', "SET sql_log_bin = 0; REVOKE RELOAD ON *.* FROM $Topology::USER") },
 	'offline-mode' => { flavor => 'mysql', make => sql_on('c', 'SET GLOBAL offline_mode = ON') },
+	(map { (
+		'transaction-read-only' => { flavor => $_->[0], make => sql_on('c', "SET GLOBAL $_->[1] = ON") },
+		'primary-read-only' => { flavor => $_->[0], make => sql_on('a', "SET GLOBAL $_->[1] = ON") },
+	) } [ mysql => 'transaction_read_only' ], [ mariadb => 'tx_read_only' ]),
 	'primary-offline' => { flavor => 'mysql', make => sql_on('a', 'SET GLOBAL offline_mode = ON') },
 	'replication-lag' => { make => sub {
 		my ($t) = @_;
@@ -166,6 +170,7 @@ my @REAL = (
 # These need a setup that another test has already. That test also runs the command, if any.
 my %ELSEWHERE = (
 	(map { $_ => 't/real/rebuild.t' } qw(out-of-service rebuild-unready)),
+	'rejoin-version' => 't/real/versions.t',
 	'job-failed' => 't/real/restart.t',
 	'primary-stalled' => 't/real/disk.t',
 	'primary-disk-full' => 't/real/disk_full.t',

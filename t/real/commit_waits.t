@@ -135,7 +135,6 @@ sub check_connection_limit {
 		push @idle, $session;
 	}
 	shift @idle;    # the connection that is reserved for administrators
-	refresh('a');
 	my $condition = condition('too-many-connections', qr/max_connections/);
 	Query::write_packet($admin, 0, "\x03$condition->{Command}");
 	Query::read_result($admin, []);

@@ -40,6 +40,8 @@ sub rolling_upgrade {
 	my $m = Moves->new("a[version=$old] > b[read_only=1] c[read_only=1]",
 	    flavour => 'mysql', version => $new);
 	$m->flows;
+	like(($m->daemon->get(q{/api/failover-verdict?format=words}))[2], qr/rejoin-version: .* must be upgraded/,
+	    'the verdict says that a could not rejoin');
 	$m->refused('a switchover that starts replication on a',
 	    '/api/graceful-master-takeover-auto/{a}/{b}', qr/version/i);
 	$m->ok('a switchover', '/api/graceful-master-takeover/{a}/{b}');

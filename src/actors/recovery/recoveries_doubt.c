@@ -67,6 +67,8 @@ struct doubt {
 	mono_t again;
 	uint64_t epoch; /* of the cluster, when the check began */
 	wall_t outage;	/* unavailable_since, when the check began */
+	wall_t seen;	/* last_seen, when the check began */
+	bool connected; /* the witness has found the source running */
 	bool hurried;	/* the source has a failover delay */
 	bool everyone;	/* reconnect() also restarts replicas that were not asked */
 	mono_t reconnect_until;
@@ -210,14 +212,16 @@ epoch_of(const struct failure *f)
 }
 
 /*
- * The time until the check may begin; none if not positive. Under a failover delay
+ * The time until the check may begin; none if not positive. A new outage waits for
+ * DOUBT_AGAIN only if the last check was a false alarm. Under a failover delay
  * each outage gets a check, but only one in DOUBT_AGAIN begins within the delay.
  */
 static dur_t
 time_until_check(struct ctx *ctx, const struct doubt *d, const struct failure *f)
 {
 	const struct health *h = &f->m->health;
-	bool recent = act_now(ctx).us < d->again.us && d->epoch == epoch_of(f);
+	bool recent = act_now(ctx).us < d->again.us && d->epoch == epoch_of(f) &&
+	    (d->hurried || d->connected || h->last_seen.us == d->seen.us);
 	dur_t delay = delay_of(f), wait;
 
 	if (delay.us == 0 || h->unavailable_since.us == 0 ||
@@ -253,6 +257,8 @@ doubt_raised(struct recoveries *rs, struct ctx *ctx, struct failure *f)
 	d->again = mono_add(act_now(ctx), DOUBT_AGAIN);
 	d->epoch = epoch_of(f);
 	d->outage = f->m->health.unavailable_since;
+	d->seen = f->m->health.last_seen;
+	d->connected = false;
 	d->hurried = delay_of(f).us != 0;
 	d->refusals = d->next = 0;
 	ask_witness(ctx, d, f);
@@ -462,12 +468,8 @@ reconnect(struct recoveries *rs, struct ctx *ctx, struct doubt *d,
 		(t != NULL && t->state >= BEGINNING) ||
 		!restart_waiting(ctx, d, &f)))
 		reconnect_later(ctx, d);
-	else {
-		/* That outage was real, so the check of the next one need not wait. */
-		if (!d->everyone && !d->hurried)
-			d->again = act_now(ctx);
+	else
 		d->everyone = false;
-	}
 	failure_close(&f);
 }
 
@@ -608,6 +610,7 @@ take_testimony(struct ctx *ctx, struct doubt *d, const struct instance *witness,
 		act_log(ctx, LOG_NOTICE, "%s %s connect to %s%s", d->witness,
 		    connected ? "can" : "cannot", d->text, connected ?
 		    ". The source is running, so there is no failover" : "");
+	d->connected = connected || analysis_is_refused(witness);
 	if (connected)
 		return;
 	/* The error stays until its next attempt, even if the source dies. */

@@ -28,6 +28,7 @@
 #include "plan/make.h"
 #include "plan/rules/preflight.h"
 #include "plan/rules/successor.h"
+#include "plan/sql.h"
 #include "topology/position/coord.h"
 #include "base/wire.h"
 
@@ -186,6 +187,10 @@ choose(struct takeover *k, const struct making_list *list)
 	s.barred = barred;
 	code = successor_choose(&h, &s, &m->p->arena, m->err);
 	k->t = h.chosen;
+	if (code == ERR_NONE && k->t->in->sessions_read_only && !m->r->force)
+		return NO(k, "%s has transaction_read_only=ON, so writes would fail "
+		    "after the switchover. Run %s on it", name(k, k->t),
+		    sql_sessions_read_write(k->t->in));
 	if (code == ERR_NONE)
 		code = check_proxies(k);
 	return code == ERR_NONE ? check_errant(k, h.errant) : code;

@@ -128,17 +128,22 @@ check_flavour(const struct pair *p)
 	return ERR_NONE;
 }
 
+bool
+may_is_older(const struct instance *a, const struct instance *b)
+{
+	struct version x = version_parse(a->version);
+	struct version y = version_parse(b->version);
+
+	/* A series is two numbers; numbers of two makers say nothing. */
+	x.patch = y.patch = 0;
+	return !instance_is_binlog_server(a) && !instance_is_binlog_server(b) &&
+	    may_is_mariadb(a) == may_is_mariadb(b) && version_cmp(x, y) < 0;
+}
+
 static enum err_code
 check_version(const struct pair *p)
 {
-	struct version a = version_parse(p->a->version);
-	struct version b = version_parse(p->b->version);
-
-	/* A series is two numbers; numbers of two makers say nothing. */
-	a.patch = b.patch = 0;
-	if (instance_is_binlog_server(p->a) || instance_is_binlog_server(p->b)
-	    || may_is_mariadb(p->a) != may_is_mariadb(p->b)
-	    || version_cmp(a, b) >= 0)
+	if (!may_is_older(p->a, p->b))
 		return ERR_NONE;
 	if (!p->w->policy->lower_version_allowed)
 		return REFUSE(p, WIRE_LOWER_VERSION ", and "

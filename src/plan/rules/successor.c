@@ -36,6 +36,8 @@
 	    "fewer replicas could replicate from it") \
 	RANK(LOCKED, "the SQL threads of the other replicas wait for locks", \
 	    "its SQL thread waits for a lock") \
+	RANK(READ_ONLY, "the other replicas have transaction_read_only=ON", \
+	    "has transaction_read_only=ON") \
 	RANK(FULL, "the other replicas have reached max_connections", \
 	    "has reached max_connections") \
 	RANK(NO_PLUGIN, "the other replicas lack a semi-sync plugin", \
@@ -265,6 +267,10 @@ any_current(const struct choosing *c)
 		    relay_log_discarded(in, c->a), c->a),
 		    history_committed(c->s->old->in, c->a)))
 			continue;
+		/* The record misses a stop while no daemon was running. */
+		if (c->s->before != NULL && c->s->before[i] != NULL &&
+		    c->s->before[i]->in->io_state == THREAD_STOPPED)
+			continue;
 		if ((row == NULL || row->receiving) && errant_of(c, in)[0] == '\0' &&
 		    reach_has_inherited(in, c->s->old->in, true))
 			return true;
@@ -305,6 +311,7 @@ rate(const struct choosing *c, struct rated *r, size_t i)
 	    preflight_was_filtered(c->s->w, r->m);
 	r->rank[RANK_ODD] = r->errant[0] != '\0';
 	r->rank[RANK_LOCKED] = applier_is_locked(r->before->in);
+	r->rank[RANK_READ_ONLY] = in->sessions_read_only;
 	r->rank[RANK_FULL] = preflight_is_full(c->s->w, r->m);
 	r->rank[RANK_NO_PLUGIN] = old->semi_sync_source_enabled &&
 	    !in->semi_sync_available;
