@@ -221,6 +221,25 @@ test_default_ids(void)
 	stage_free(st);
 }
 
+static void
+test_replica_changes_cluster(void)
+{
+	struct stage *st = small(43, BY_ADDRESS, "10.11.6-MariaDB");
+	struct model_server *other = add(st, "x", "10.11.6-MariaDB", NULL);
+
+	other->server_id = st->world->server[0]->server_id;
+	stage_discover(st, "x", 3306);
+	stage_run(st, DUR_S(10));
+	point(st->world->server[2], "x");
+	stage_run(st, DUR_S(10));
+	st->world->server[0]->fault = MODEL_REFUSES;
+	stage_run(st, DUR_S(30));
+	is_str(stage_tree(st), "a:3306\n a:3306!\n  b:3306\n"
+	    "x:3306\n x:3306\n  c:3306\n",
+	    "a primary has not moved to another one that has its former replica");
+	stage_free(st);
+}
+
 /* ---- names ---- */
 
 static void
@@ -422,6 +441,7 @@ main(void)
 	test_address_reused(true);
 	test_address_reused(false);
 	test_clones();
+	test_replica_changes_cluster();
 	test_default_ids();
 	test_two_names();
 	test_address_changes();

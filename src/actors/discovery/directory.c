@@ -522,6 +522,7 @@ on_server_state(struct directory *d, struct ctx *ctx, const struct msg *m)
 	d->reached += s->reached && !e->fresh;
 	e->fresh = e->fresh || s->reached;
 	e->reached = e->reached || s->reached;
+	e->known_to = (wall_t){ s->last_seen_us };
 	directory_set_failing(d, e, !s->reached);
 	if (drop_doubt(d, ctx, e))
 		return;

@@ -169,6 +169,8 @@ directory_on_filed(struct directory *d, struct ctx *ctx, const struct msg *m)
 		directory_names_changed(d, ctx, asked, filed);
 	if (roster_unalias(&d->roster, e->edge.key))
 		directory_names_changed(d, ctx, filed, filed);
+	if (!e->reached || strcmp(e->identity, f->identity) != 0)
+		e->known_from = act_wall(ctx);
 	roster_set_identity(&d->roster, e, f->identity);
 	e->reached = true;
 	directory_set_failing(d, e, false);

@@ -266,7 +266,8 @@ instance_report_state(struct inst *in, struct ctx *ctx)
 	in->has_told = true;
 	in->told_state = reached;
 	act_send(ctx, app_of(ctx)->directory, server_state, .host = in->host,
-	    .port = in->port, .reached = reached);
+	    .port = in->port, .reached = reached,
+	    .last_seen_us = in->health.last_seen.us);
 }
 
 void

@@ -324,11 +324,20 @@ share_replica(const struct roster *r, const struct entry *a,
 	return false;
 }
 
+/* A server cannot have moved to one that was there while it still answered. */
+static bool
+has_outlived(const struct entry *stays, const struct entry *gone)
+{
+	return gone->failing && stays->known_from.us < gone->known_to.us;
+}
+
 /* A server id says little by itself: many have the default one. */
 static bool
 are_related(const struct roster *r, const struct entry *a,
     const struct entry *b)
 {
+	if (has_outlived(a, b) || has_outlived(b, a))
+		return false;
 	if (a->cluster[0] != '\0' && strcmp(a->cluster, b->cluster) == 0)
 		return true;
 	if (a->failing == b->failing)

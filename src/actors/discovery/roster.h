@@ -46,7 +46,7 @@ struct entry {
 	bool answered; /* a probe ended since the start */
 	bool fresh;    /* and one of them well */
 	bool cloned;   /* another one that says it is the same is alive too */
-	wall_t known_from, known_to; /* when it was seen, by the store */
+	wall_t known_from, known_to; /* first seen; last seen, if it is failing */
 	struct arena arena;   /* of edge and health */
 	struct instance edge; /* what decides its cluster; keys are filed ones */
 	struct key raw_source; /* as the server names them */
@@ -109,7 +109,7 @@ void roster_set_identity(struct roster *r, struct entry *e, const char *id);
  * Another entry that seems to be the same server, a failing one first; NULL:
  * none.  A uuid is unique everywhere.  A MariaDB server id ("sid:N") is so
  * within a cluster only: the other one is in the same, or what replicates from
- * the one did so from the other before.  Clones, which were seen alive at
+ * the one did so from the other before.  Servers that were seen alive at
  * the same time, are no twins.
  */
 struct entry *roster_twin(const struct roster *r, const struct entry *e);
