@@ -120,6 +120,19 @@ record_tenure(const struct control *c, const struct control_cluster_record *r)
 	return t != NULL ? t : &missing;
 }
 
+/* A failover can replace a server whose promotion was never recorded. */
+const char *
+record_predecessor_identity(
+    const struct control *c, const struct control_cluster_tenure *t)
+{
+	const struct control_cluster_tenure *before = ROW_FIND(
+	    c, cluster_tenure, .cluster = t->cluster, .epoch = t->epoch - 1);
+
+	return before == NULL || key_eq(before->primary, t->predecessor)
+		   ? t->undo_identity
+		   : "";
+}
+
 const struct control_cluster_tenure *
 record_promotion(const struct control *c, struct key key)
 {

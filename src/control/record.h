@@ -95,6 +95,9 @@ record_tenures(const struct control *c, uint64_t id, struct control_iter *it);
 /* The tenure of the current primary; never NULL. */
 const struct control_cluster_tenure *
 record_tenure(const struct control *c, const struct control_cluster_record *r);
+/* The identity that t->predecessor had as the primary; "" if not recorded. */
+const char *record_predecessor_identity(
+    const struct control *c, const struct control_cluster_tenure *t);
 /* The latest tenure of the server, if a failover or switchover began it. */
 const struct control_cluster_tenure *
 record_promotion(const struct control *c, struct key key);

@@ -424,6 +424,9 @@ enum may_gtid may_speak(const struct instance *a, const struct instance *b);
 bool may_is_mariadb(const struct instance *in);
 /* Whether a runs an earlier release series of the same flavor than b. */
 bool may_is_older(const struct instance *a, const struct instance *b);
+/* Refuses a copy of a MariaDB primary that would apply transactions twice. */
+enum err_code make_check_copy(const struct instance *in,
+    const struct instance *primary, struct err *err);
 /* GTID tells what one has that the other lacks. */
 bool may_compare(const struct instance *a, const struct instance *b);
 

@@ -307,8 +307,8 @@ promotion_outcome(const struct promotion *p, struct arena *a)
 		return (struct outcome){ "primary-read-only",
 			arena_printf(
 			    a, "%s has transaction_read_only=ON", name),
-			arena_printf(a, "Run %s on it",
-			    sql_sessions_read_write(m->in)),
+			arena_printf(
+			    a, "Run %s on it", sql_sessions_read_write(m->in)),
 			false };
 	if (count_connected(p, m->in) < acks)
 		return too_few_acks(p, m->in, replicas, a);

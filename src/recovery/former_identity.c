@@ -13,7 +13,8 @@ bool
 former_has_identity(const struct control *c,
     const struct control_cluster_tenure *t, const char *identity)
 {
-	return identity[0] != '\0' && strcmp(t->undo_identity, identity) == 0 &&
+	return identity[0] != '\0' &&
+	       strcmp(record_predecessor_identity(c, t), identity) == 0 &&
 	       record_has_role(c, t->predecessor, ROLE_FORMER_PRIMARY) &&
 	       record_of(c, t->predecessor)->id == t->cluster;
 }

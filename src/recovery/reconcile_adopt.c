@@ -47,9 +47,14 @@ pass_adopt(
 	c.owner = p->in->owner;
 	c.fence = fence && (p->in->policy.managed || p->tenure->recovery != 0);
 	c.established = !fence || !instance_is_replica(s->in);
-	/* Fencing disables semi-sync, so that is no sign of the operator's
+	/* A fence or a restore disables semi-sync without the operator's
 	 * intent. */
-	if (s->in->read_only && c.acks == 0 && s->in->semi_sync_available) {
+	if ((s->in->read_only || subject_was_restored(s)) && c.acks == 0 &&
+	    s->in->semi_sync_available) {
+		/* rule_restore_durability() acts on a primary that has
+		 * restarted. */
+		if (!s->in->read_only && p->tenure->acks > 0)
+			c.booted = (wall_t){ 0 };
 		c.acks = p->tenure->acks;
 		c.ack_timeout = p->tenure->ack_timeout;
 		c.waits_alone = p->tenure->waits_alone;

@@ -133,6 +133,24 @@ primary_goes_on(struct pass *p, const struct subject *s)
 		       history_committed(p->primary.in, p->arena)));
 }
 
+/* No operator has detached it, so nothing has ended its fence. */
+static bool
+resume_fence(struct pass *p, const struct subject *s)
+{
+	struct control_cluster_member row = *s->row;
+
+	pass_log(p, LOG_WARNING,
+	    "%s was restored to a state without a replication source. It is a "
+	    "former primary again, and is fenced whenever it is writable",
+	    s->name);
+	row.role = ROLE_FORMER_PRIMARY;
+	row.booted = (wall_t){ 0 };
+	row.divergence = DIVERGENCE_UNKNOWN;
+	row.detail = "";
+	row.compared_epoch = 0;
+	return pass_update_member(p, s, &row);
+}
+
 bool
 rule_release(struct pass *p, const struct subject *s)
 {
@@ -144,8 +162,10 @@ rule_release(struct pass *p, const struct subject *s)
 	    instance_is_group_member(s->in) || p->undecided ||
 	    p->record->recovery != 0 || p->record->progress != PROGRESS_STABLE)
 		return false;
-	/* It is fenced first. */
-	if (subject_is_restored_writer(p, s))
+	/* An empty server is fenced once, and then released. */
+	if (subject_is_restored_root(p, s) && !subject_is_stranger(p, s))
+		return pass_confirmed(p) && resume_fence(p, s);
+	if (subject_is_restored_root(p, s) && !s->in->read_only)
 		return false;
 	/* As a cluster of its own, it would take the primary along. */
 	if (p->primary.m != NULL &&

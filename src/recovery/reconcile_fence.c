@@ -170,13 +170,21 @@ is_old_snapshot(const struct pass *p, const struct subject *s)
 }
 
 bool
-subject_is_restored_writer(const struct pass *p, const struct subject *s)
+subject_was_restored(const struct subject *s)
+{
+	const struct rewind *rewind = s->m->health.rewind;
+
+	return rewind != NULL && rewind->restarted &&
+	       !server_restarted(s->m, rewind->found);
+}
+
+bool
+subject_is_restored_root(const struct pass *p, const struct subject *s)
 {
 	return s->row->demoted && s->row->role == ROLE_REPLICA && s->seen &&
-	       is_writable_root(s->in) && s->in->replicas.n == 0 &&
-	       s->m->health.rewind != NULL && s->m->health.rewind->restarted &&
-	       s->m->health.rewind->found.us >= server_booted(s->m).us &&
-	       !subject_opened_by_hand(s) && pass_primary_writable(p) &&
+	       !instance_is_replica(s->in) && s->in->replicas.n == 0 &&
+	       subject_was_restored(s) && !subject_opened_by_hand(s) &&
+	       pass_primary_writable(p) &&
 	       rewind_of(p->c, p->primary.key) == NULL && p->in->policy.managed;
 }
 
@@ -187,7 +195,7 @@ rule_fence_restarted(struct pass *p, const struct subject *s)
 	    s->row->role == ROLE_FORMER_PRIMARY || !s->seen ||
 	    s->in->read_only || subject_opened_by_hand(s) ||
 	    (!instance_is_replica(s->in) && !is_old_snapshot(p, s) &&
-		!subject_is_restored_writer(p, s)))
+		!subject_is_restored_root(p, s)))
 		return false;
 	return may_be_adopted(p, s) || fence(p, s);
 }

@@ -164,11 +164,13 @@ bool pass_update_cluster(struct pass *p, const struct control_cluster_record *r,
 bool pass_update_member(struct pass *p, const struct subject *s,
     const struct control_cluster_member *row);
 
+/* Whether this process has seen the server boot from older data. */
+bool subject_was_restored(const struct subject *s);
 /*
- * Whether a replica that was a primary has booted writable from older data,
- * beside the primary. Clients may still know its address.
+ * Whether a replica that was a primary has booted from older data without a
+ * source, beside the primary. Clients may still know its address.
  */
-bool subject_is_restored_writer(const struct pass *p, const struct subject *s);
+bool subject_is_restored_root(const struct pass *p, const struct subject *s);
 /* A reachable member with data of the cluster that s lacks; or NULL. */
 const struct subject *
 pass_find_more_complete(const struct pass *p, const struct subject *s);

@@ -318,12 +318,12 @@ is_wiped(const struct pass *p, const struct subject *s)
 	struct arena *a = p->arena;
 	struct history has = history_executed(s->in, a);
 	const char *own = server_identity(s->in, a);
+	const char *was = record_predecessor_identity(p->c, p->tenure);
 
 	/* What it has written under a new server UUID is not the cluster's. */
 	if (has.kind == HISTORY_MYSQL &&
-	    key_eq(p->tenure->predecessor, s->key) &&
-	    p->tenure->undo_identity[0] != '\0' &&
-	    strcmp(p->tenure->undo_identity, own) != 0)
+	    key_eq(p->tenure->predecessor, s->key) && was[0] != '\0' &&
+	    strcmp(was, own) != 0)
 		has = history_without_origin(has, own, a);
 	return history_is_empty(has) &&
 	       !history_is_empty(history_without_origin(

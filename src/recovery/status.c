@@ -168,6 +168,19 @@ needs_purged_logs(struct status *s, const struct status_member *member)
 	    s->c.world, s->primary->m, member->m->in, &s->f->arena);
 }
 
+/* Why the rejoin of a server without divergence would be refused; or NULL. */
+static const char *
+why_no_rejoin(struct status *s, const struct status_member *member)
+{
+	struct err err = ERR_INIT;
+
+	if (may_replicate(s->c.world, member->m, s->primary->m, NULL, &err) ==
+		ERR_NONE &&
+	    make_check_copy(member->m->in, s->primary->m->in, &err) == ERR_NONE)
+		return NULL;
+	return arena_strdup(&s->f->arena, err.text);
+}
+
 /* The next step for a server whose comparison or rejoin has failed. */
 static const char *
 advise_on_failed_rejoin(struct status *s, const struct status_member *member)
@@ -179,7 +192,7 @@ advise_on_failed_rejoin(struct status *s, const struct status_member *member)
 	    !s->c.world->policy->lower_version_allowed)
 		return arena_printf(a,
 		    "Upgrade the server to the version of the primary, %s, and "
-		    "run %s afterwards",
+		    "run %s afterwards. Or stop it for good, and forget it",
 		    s->primary->m->in->version,
 		    forecast_command(s->f, "rejoin", member->key));
 	if (needs_purged_logs(s, member))
@@ -215,7 +228,7 @@ check_left_behind(struct status *s, const struct status_member *member)
 	bool former = member->role == ROLE_FORMER_PRIMARY;
 	enum concern what = former ? CONCERN_FORMER : CONCERN_LOST;
 	const char *noun = former ? "a former primary" : "a lost replica";
-	const char *command = "";
+	const char *command = "", *detail = member->detail, *refusal;
 	struct forecast_concern *c;
 
 	if (member->divergence >= DIVERGENCE_POSSIBLE) {
@@ -241,14 +254,17 @@ check_left_behind(struct status *s, const struct status_member *member)
 		    ->fix = concern_row(CONCERN_SQL_LOCKED)->fix;
 		return;
 	}
-	if (member->divergence == DIVERGENCE_NONE &&
-	    status_is_writable(s->primary) && member->m->in->read_only &&
-	    !key_eq(member->m->in->source_key, s->primary->key) &&
-	    !needs_purged_logs(s, member))
+	if (detail[0] == '\0' && status_is_writable(s->primary) &&
+	    (refusal = why_no_rejoin(s, member)) != NULL)
+		detail = refusal;
+	else if (member->divergence == DIVERGENCE_NONE &&
+		 status_is_writable(s->primary) && member->m->in->read_only &&
+		 !key_eq(member->m->in->source_key, s->primary->key) &&
+		 !needs_purged_logs(s, member))
 		command = forecast_command(s->f, "rejoin", member->key);
 	c = status_add(s, what, member->key, command,
 	    "is %s and has not rejoined%s%.400s", noun,
-	    member->detail[0] != '\0' ? ": " : "", member->detail);
+	    detail[0] != '\0' ? ": " : "", detail);
 	if (command[0] != '\0' && !can_supply_credentials(s, member)) {
 		c->cure = arena_printf(&s->f->arena,
 		    "Set MySQLReplicationUser and MySQLReplicationPassword, "
@@ -259,7 +275,7 @@ check_left_behind(struct status *s, const struct status_member *member)
 		c->command = "";
 	}
 	if (command[0] == '\0' && status_is_writable(s->primary) &&
-	    (member->detail[0] != '\0' || needs_purged_logs(s, member)))
+	    (detail[0] != '\0' || needs_purged_logs(s, member)))
 		c->cure = advise_on_failed_rejoin(s, member);
 }
 
@@ -277,11 +293,17 @@ add_other_source(struct status *s, const struct status_member *member)
 {
 	const struct instance *in = member->m->in;
 	struct arena *a = &s->f->arena;
-	const char *command = "";
+	const char *command = "", *refusal;
 
 	if (!member->reachable || !status_is_writable(s->primary)) {
 		status_add(s, CONCERN_STOPPED, member->key, "",
 		    "does not replicate from the primary");
+		return;
+	}
+	if ((refusal = why_no_rejoin(s, member)) != NULL) {
+		status_add(s, CONCERN_STOPPED, member->key, "",
+		    "does not replicate from the primary: %.400s", refusal)
+		    ->fix = advise_on_failed_rejoin(s, member);
 		return;
 	}
 	if (history_contains(history_executed(s->primary->m->in, a),
@@ -382,8 +404,12 @@ check_released(struct status *s, const struct status_member *member)
 	    !status_is_writable(s->primary))
 		return;
 	has = history_executed(member->m->in, a);
-	if (!history_is_empty(has) &&
-	    history_contains(history_executed(s->primary->m->in, a), has))
+	if (history_is_empty(has) ||
+	    !history_contains(history_executed(s->primary->m->in, a), has))
+		return;
+	if (why_no_rejoin(s, member) != NULL)
+		add_other_source(s, member);
+	else
 		status_add(s, CONCERN_STOPPED, member->key,
 		    forecast_command(s->f, "rejoin", member->key),
 		    "has no source, and has no transaction that the primary "

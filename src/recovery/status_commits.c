@@ -386,11 +386,10 @@ add_primary_locked(struct status *s)
 static void
 add_sessions_read_only(struct status *s)
 {
-	struct forecast_concern *c =
-	    status_add(s, CONCERN_PRIMARY_READ_ONLY, s->primary->key,
-		sql_sessions_read_write(s->primary->m->in),
-		"is the primary, and has transaction_read_only=ON: writes of "
-		"new sessions fail with error 1792");
+	struct forecast_concern *c = status_add(s, CONCERN_PRIMARY_READ_ONLY,
+	    s->primary->key, sql_sessions_read_write(s->primary->m->in),
+	    "is the primary, and has transaction_read_only=ON: writes of "
+	    "new sessions fail with error 1792");
 
 	c->remedy = REMEDY_SQL;
 	c->fix = "Turn the setting off, also in my.cnf, and reconnect the "

@@ -17,7 +17,7 @@ my $names = $ARGV[1] // q{.};
 my @RECOMMENDED = (settings => 'recommended');
 
 sub scenario {
-	my ($name, $setup, $actions, $check) = @_;
+	my ($name, $setup, $actions, $check, $seconds) = @_;
 	my %setup = (history => 500, @{$setup});
 	return if $name !~ /$names/;
 	for my $flavor ($setup{flavor} // qw(mariadb mysql)) {
@@ -25,7 +25,7 @@ sub scenario {
 		my $done = eval {
 			$c = Explore::Cluster->new($backend, %setup, flavor => $flavor);
 			$c->run($actions);
-			$c->await('the outcome', sub { $check->($c) }, 20);
+			$c->await('the outcome', sub { $check->($c) }, $seconds // 20);
 		};
 		ok($done, "$flavor: $name") or diag($@, $c ? $c->report : ());
 	}
@@ -64,8 +64,25 @@ scenario 'a restored primary needs a forced rebuild', [],
     sub { condition($_[0], 'diverged') =~ /-c rebuild -i a --force/ };
 
 scenario 'a former primary that boots writable from an old snapshot is fenced', [],
-    'snapshot a; rows 5; switchover b; rows 5; polls 3; stop-daemon; restart-old a; start-daemon',
-    sub { $_[0]->seen('a')->{reachable} && $_[0]->writable eq 'b' };
+    'snapshot a; rows 5; switchover b; rows 5; polls 3; stop-daemon; restart-old a; start-daemon; polls 4; restart a',
+    sub { $_[0]->seen('a')->{reachable} && $_[0]->writable eq 'b' && condition($_[0], 'diverged') =~ /-c rebuild -i a/ };
+
+scenario 'a restore of the whole cluster keeps semi-sync', [@RECOMMENDED],
+    'idle; snapshot a; snapshot b; snapshot c; busy; switchover b; rows 5; polls 2; pause; idle; power-loss; '
+    . 'restart-old a; restart-old b; restart-old c; open a; polls 3; resume; polls 8',
+    sub { my $status = $_[0]->status; $_[0]->recorded_primary eq 'a' && $status->{Durability} =~ /^semi-sync: ack/ };
+
+scenario 'a primary whose manual promotion was never recorded can rejoin', [ @RECOMMENDED, flavor => 'mysql' ],
+    'stop-daemon; manual-switchover b; rows 3; idle; catch-up a; catch-up c; kill b; start-daemon; await-failover; '
+    . 'busy; rows 3; start b',
+    sub { condition($_[0], 'former-primary') =~ /-c rejoin -i b$/ || $_[0]->seen('b')->{receiving} };
+
+scenario 'a primary that hangs soon after its restart is failed over', [ @RECOMMENDED, servers => 4, durability => 'continue-alone' ],
+    'freeze c; restart a; wait 3; start c; wait 3; freeze a', \&is_replaced;
+
+scenario 'a failed failover does not block after the primary has returned', [ @RECOMMENDED, servers => 2, durability => 'continue-alone' ],
+    'kill b; polls 4; rows 2; kill a; start b; wait 14; start a; polls 4',
+    sub { $_[0]->commits_on('a') && $_[0]->status->{ReadyToFailOver} }, 5;
 
 scenario 'ReopenDelaySeconds leaves time for a manual switchover', [ @RECOMMENDED, reopen => 60 ],
     'idle; close a; wait 5; stop-replica b; stop-replica c; wait 5', sub { $_[0]->writable eq q{} };

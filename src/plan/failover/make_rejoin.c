@@ -552,25 +552,27 @@ check_not_rewound(const struct rejoin *j)
  * A snapshot of a MariaDB primary has that server's transactions only in its binary
  * log. Neither slave_pos nor current_pos counts them, so they would be applied again.
  */
-static enum err_code
-check_position_complete(const struct rejoin *j)
+enum err_code
+make_check_copy(const struct instance *in, const struct instance *primary,
+    struct err *err)
 {
-	const struct instance *in = j->old->in;
-	struct making *m = j->m;
-	struct arena *a = &m->p->arena;
+	char name[KEY_TEXT_MAX], original[KEY_TEXT_MAX];
+	struct arena a;
+	bool behind;
 
 	if (!may_is_mariadb(in) || in->sql_running || in->wsrep_on ||
-	    !may_compare(in, j->now->in) ||
-	    !history_lacks(history_parse_position(in->mariadb_slave_pos, a),
-		history_of_origin(history_parse_position(in->mariadb_binlog_pos, a),
-		    server_identity(j->now->in, a), a)) ||
-	    in->server_id == j->now->in->server_id)
+	    !may_compare(in, primary) || in->server_id == primary->server_id)
 		return ERR_NONE;
-	return err_set(m->err, ERR_INVALID, "%s is a copy of %s, and its "
-	    "gtid_slave_pos is behind its binary log, so it would apply "
+	arena_init(&a);
+	behind = history_lacks(history_parse_position(in->mariadb_slave_pos, &a),
+	    history_of_origin(history_parse_position(in->mariadb_binlog_pos, &a),
+		server_identity(primary, &a), &a));
+	arena_fini(&a);
+	return !behind ? ERR_NONE : err_set(err, ERR_INVALID, "%s is a copy of %s, "
+	    "and its gtid_slave_pos is behind its binary log, so it would apply "
 	    "transactions twice. Run SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos "
-	    "on it, then rejoin it", make_name(m, in->key),
-	    make_name(m, j->now->in->key));
+	    "on it, then rejoin it", key_text(in->key, name),
+	    key_text(primary->key, original));
 }
 
 enum err_code
@@ -605,7 +607,7 @@ make_rejoin(struct making *m)
 		instance_is_running(j.old->in)))
 		return ERR_NONE;
 	if (check_not_rewound(&j) != ERR_NONE ||
-	    check_position_complete(&j) != ERR_NONE)
+	    make_check_copy(j.old->in, j.now->in, m->err) != ERR_NONE)
 		return m->err->code;
 	/* Who has the new source already was interrupted. */
 	if (j.replica && !j.follows && !make_is_source(j.now, j.old)) {

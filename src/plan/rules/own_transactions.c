@@ -22,6 +22,8 @@ own_transactions_missing(const struct control *c, const struct instance *server,
 	for (record_tenures(c, r->id, &it); (t = control_next(&it)) != NULL;)
 		if (key_eq(t->predecessor, server->key))
 			own = history_union(own,
-			    history_of_origin(source, t->undo_identity, a), a);
+			    history_of_origin(
+				source, record_predecessor_identity(c, t), a),
+			    a);
 	return history_missing(own, has, a);
 }
