@@ -82,7 +82,7 @@ sub query {
 	my ($side, $name, $sql) = @_;
 	my ($host, $port) = @{ $side->{$name} };
 	return Topology::output(Topology::find_program('mariadb', 'mysql'),
-	    '--no-defaults', "--host=$host", "--port=$port", "--user=$Topology::ADMIN",
+	    '--no-defaults', '--skip-ssl', "--host=$host", "--port=$port", "--user=$Topology::ADMIN",
 	    "--password=$Topology::PASSWORD", '--vertical', '-e', $sql);
 }
 
