@@ -42,12 +42,13 @@ depth_of(const struct probe *p, const struct instance *in, unsigned statement)
 	case ASK_STATUS:
 		/* A changed replica setting takes effect at a later reconnect.
 		 */
-		return may_wait_for_replicas(in) ||
-			       (instance_is_replica(in) &&
-				   in->semi_sync_replica_enabled !=
-				       in->semi_sync_replica_status)
-			   ? DEPTH_LIVENESS
-			   : DEPTH_FULL;
+		if (may_wait_for_replicas(in) ||
+		    (instance_is_replica(in) &&
+			in->semi_sync_replica_enabled !=
+			    in->semi_sync_replica_status))
+			return DEPTH_LIVENESS;
+		/* A primary can reach max_connections. */
+		return instance_is_replica(in) ? DEPTH_FULL : DEPTH_NEIGHBOURS;
 	case ASK_LIST_REPLICAS:
 	case ASK_OWN_POSITION:
 		return is_leaf_replica(in) ? DEPTH_NEIGHBOURS : DEPTH_LIVENESS;

@@ -66,10 +66,17 @@ value_text(const uint8_t *p)
 	return (const char *)p + (p[0] == 0xd9 ? 2 : p[0] == 0xda ? 3 : 5);
 }
 
+static bool
+is_at_limit(const struct quick *q, const char *connections)
+{
+	return connections != NULL &&
+	    strtoull(connections, NULL, 10) >= q->max_connections;
+}
+
 /* false: it has to be read with care. */
 static bool
-note_value(struct quick_news *news, uint32_t what, const char *was,
-    const char *value)
+note_value(const struct quick *q, struct quick_news *news, uint32_t what,
+    const char *was, const char *value)
 {
 	unsigned lag = moving_find(offsetof(struct instance, lag_seconds));
 
@@ -85,6 +92,8 @@ note_value(struct quick_news *news, uint32_t what, const char *was,
 		return state_is_disk_wait(was) == state_is_disk_wait(value);
 	case SPOT_SQL_STATE:
 		return strcmp(state_lock_wait(was), state_lock_wait(value)) == 0;
+	case SPOT_CONNECTIONS:
+		return is_at_limit(q, was) == is_at_limit(q, value);
 	case SPOT_IGNORE: return true;
 	}
 	/* What there was none of, or is none of any more, is another answer. */
@@ -146,7 +155,7 @@ compare(const struct quick *q, struct pair *p, struct quick_news *news,
 		at[i] = (uint32_t)(p->new - new);
 		if ((was != is || memcmp(p->old, p->new, is) != 0 ||
 			s->what == SPOT_UPTIME) &&
-		    !note_value(news, s->what, value_text(p->old),
+		    !note_value(q, news, s->what, value_text(p->old),
 			value_text(p->new)))
 			return false;
 		p->old += was;
@@ -234,6 +243,8 @@ row_of(const struct field *f)
 		return SPOTS;
 	if (f->offset == in + offsetof(struct instance, uptime))
 		return SPOT_UPTIME;
+	if (f->offset == offsetof(struct probe_seen, connections))
+		return SPOT_CONNECTIONS;
 	row = moving_find(f->offset - in);
 	return row < moving_count ? row : SPOTS;
 }
@@ -293,7 +304,8 @@ spot_in_row(const struct finder *f, unsigned statement, const struct rows *r,
 		if (column != 1 || r->value[0] == NULL)
 			return SPOTS;
 		what = row_of(status_field(r->value[0]));
-		return what == SPOT_UPTIME ? what : SPOTS;
+		return what == SPOT_UPTIME || what == SPOT_CONNECTIONS ? what :
+		    SPOTS;
 	case ASK_OWN_POSITION:
 		return spot_in_position(r, row, column);
 	case ASK_QUERY + QUERY_LAG:
@@ -398,8 +410,10 @@ quick_keep(struct probe *p, struct bin answer)
 	struct finder f = { .p = p, .begin = answer.data };
 
 	q->ready = false;
-	if (!p->unchanged)
+	if (!p->unchanged) {
 		q->partial.results = 0;
+		q->max_connections = p->seen.max_connections;
+	}
 	if (answer.len > QUICK_BYTES_MAX || p->memory->one_by_one ||
 	    !all_plain(p) || !find_spots(&f, answer) || !keep_text(q, p))
 		return;

@@ -32,6 +32,7 @@ enum {
 	SPOT_LAG,    /* of ReplicationLagQuery */
 	SPOT_IO_STATE, /* only a wait for disk space matters */
 	SPOT_SQL_STATE, /* only a wait for a lock matters */
+	SPOT_CONNECTIONS, /* only whether max_connections is reached matters */
 	SPOT_IGNORE, /* not read, or of a channel that is not shown */
 	SPOTS,
 };
@@ -45,6 +46,7 @@ struct quick {
 	bool ready;
 	bool has_lag;	  /* lag comes from a query, not from the status */
 	uint64_t version; /* of the options that the text was made with */
+	uint64_t max_connections;
 	uint32_t text;	  /* number of it: interned() */
 	uint32_t len, cap;
 	uint8_t *answer;
