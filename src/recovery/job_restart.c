@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "control/ack_set.h"
+#include "plan/rules/durability.h"
 #include "plan/sql.h"
 #include "recovery/job_turn.h"
 #include "topology/version.h"
@@ -15,6 +16,8 @@
 #define TAKEOVER_AUTO "graceful-master-takeover-auto"
 #define READ_ONLY_ADVICE \
 	"Set read_only=1 in the my.cnf of every server, and then use --force"
+/* A policy that has not settled by then does not delay the switchover. */
+#define SETTLING_LIMIT DUR_S(15)
 #define DEPARTURE_LIMIT DUR_S(3)
 /* A server still answers for a moment after RESTART. */
 #define SHUTDOWN_TIME DUR_S(5)
@@ -132,6 +135,32 @@ finish_switchover(struct turn *t)
 		turn_enter(t, "check");
 }
 
+/* DurabilityPolicy restarts the I/O thread of a replica that has returned. */
+static bool
+is_policy_settling(const struct turn *t)
+{
+	const struct control_ack_set *set =
+	    ack_set_established(t->c, t->record->primary);
+	const struct instance *primary = t->primary->in;
+
+	if (set == NULL ||
+	    wall_sub(t->w->now, t->job->step_began).us >= SETTLING_LIMIT.us)
+		return false;
+	for (size_t i = 0; i < t->w->n; i++) {
+		const struct member *m = t->w->at[i];
+
+		if (key_eq(m->in->source_key, primary->key) &&
+		    world_is_fresh(t->w, m) &&
+		    durability_is_suitable(t->w, m->in) &&
+		    durability_is_allowed(t->w, m->in, primary) &&
+		    (set->acks == 0 ||
+			!durability_acknowledges(t->w, m, primary) ||
+			control_maintenance(t->c, m->in->key) != NULL))
+			return true;
+	}
+	return false;
+}
+
 void
 job_step_switchover(struct turn *t)
 {
@@ -153,7 +182,10 @@ job_step_switchover(struct turn *t)
 	} else if (turn_has_same_primary(t) && is_in_window(t) &&
 		   turn_may_act(t)) {
 		command = choose_takeover(t, &candidate, &err);
-		if (command != NULL)
+		if (is_policy_settling(t))
+			turn_wait(t, "Waiting until the replicas acknowledge "
+				     "commits (DurabilityPolicy)");
+		else if (command != NULL)
 			turn_act(t, JOB_TAKEOVER, command, candidate);
 		else if (t->job->kind == JOB_SWITCHOVER || err.code == ERR_BUSY)
 			turn_wait(t, "The switchover is refused: %s", err.text);

@@ -11,6 +11,7 @@
 #	t/real/healing.t disk FLAVOR		full disks
 #	t/real/healing.t newcomer		a new server; a clone started by hand
 #	t/real/healing.t pair FLAVOR		the only donor waits for semi-sync
+#	t/real/healing.t alone mariadb		jobs in a pair that may run alone
 #	t/real/healing.t memory mariadb		1 GB of extra transactions is saved
 #	t/real/healing.t upgrade FLAVOR	to the next version, behind HAProxy
 use strict;
@@ -401,6 +402,21 @@ sub pair {
 	    'and commits wait for it again');
 }
 
+sub alone {
+	my $j = Jobs->new($flavour, drawing => 'a > b', at_run_time => 1,
+	    config => { DurabilityPolicy => 'continue-alone' });
+	$j->daemon->configure(RestartProcesses => [ $j->restart_hook ]);
+	$j->api('reload-configuration');
+	Topology::wait_for('the policy', sub { ($j->api('cluster-status/<a>')->{DurabilityPolicy}{State} // q{}) eq 'durable' });
+	for my $job ('rebuild/{b}', ('rolling-restart/<a>') x 3) {
+		my $ended = $j->await($j->request($job));
+		is("$ended->{State} $ended->{Error}", 'succeeded ', "$job succeeds");
+		ok(eval { Topology::wait_for('durability', sub { $j->api('cluster-status/<a>')->{Durable} }, 5) } // 0,
+		    'and the pair is durable again');
+	}
+	return;
+}
+
 # ---- a large saved file ----
 
 sub memory {
@@ -434,6 +450,6 @@ sub upgrade {
 }
 
 my %modes = (rounds => \&rounds, faults => \&faults, clone => \&clone, disk => \&disk,
-    newcomer => \&newcomer, pair => \&pair, memory => \&memory, upgrade => \&upgrade);
+    newcomer => \&newcomer, pair => \&pair, alone => \&alone, memory => \&memory, upgrade => \&upgrade);
 ($modes{$mode} || die "unknown mode $mode\n")->();
 done_testing();

@@ -19,6 +19,9 @@
 
 /* The control state is checked for changes at this interval. */
 #define TICK DUR_S(1)
+/* Each cluster gets a pass at this interval, even if nothing has announced one.
+ */
+#define SWEEP DUR_S(10)
 #define PROBE_LIMIT DUR_S(5)
 /* Leaves room in the control actor's mailbox while a fleet is discovered. */
 enum { COMMANDS_MAX = 16 };
@@ -98,6 +101,8 @@ note_row(void *arg, enum control_table table, const void *was, const void *is)
 	else if (table == CONTROL_policy)
 		schedule(arg, ((const struct control_policy *)row)->cluster,
 		    (mono_t){ 0 });
+	else if (table == CONTROL_hold)
+		schedule_server(arg, ((const struct control_hold *)row)->key);
 	else if (table == CONTROL_tag)
 		schedule_server(arg, ((const struct control_tag *)row)->key);
 	else if (table == CONTROL_downtime)
@@ -387,6 +392,10 @@ reconciler_run(struct recoveries *rs, struct ctx *ctx)
 	if (rc->control == NULL || raft_acting(ctx) != rc->term)
 		return;
 	note_control(rc, ctx);
+	if (mono_sub(now, rc->swept).us >= SWEEP.us) {
+		rc->swept = now;
+		board_each(ctx, BOARD_CLUSTER, note_cluster, rc);
+	}
 	while ((c = rc->changed) != NULL && rc->commands < COMMANDS_MAX / 2) {
 		const struct cluster_snap *snap =
 		    board_get(ctx, BOARD_CLUSTER, c->name);
@@ -510,6 +519,7 @@ reconciler_start(struct recoveries *rs, struct ctx *ctx)
 	reconciler_free(rs);
 	rc->term = raft_acting(ctx);
 	rc->control = control_new();
+	rc->swept = act_now(ctx);
 	board_each(ctx, BOARD_CLUSTER, note_cluster, rc);
 }
 

@@ -93,6 +93,7 @@ struct reconciler {
 	unsigned commands;	  /* of these, control commands */
 	timer_ref timer;
 	mono_t due; /* of the timer; 0: it is not set */
+	mono_t swept; /* when all clusters were last scheduled */
 };
 
 struct recoveries {
