@@ -175,9 +175,8 @@ alert_problem(const struct control *c, const struct member *m)
 		return "primary_lost_transactions";
 	/* That includes a recorded primary whose source is not adopted. */
 	if (in->read_only)
-		return row != NULL && !in->is_co_primary &&
-			       (in->replication_depth == 0 ||
-				   !instance_is_group_member(in))
+		return row != NULL && (in->replication_depth == 0 ||
+					  !instance_is_group_member(in))
 			   ? "primary_read_only"
 			   : NULL;
 	if (in->offline_mode)

@@ -128,6 +128,23 @@ holds_off(const struct control_recovery *r,
 		strcmp(r->cluster, want->cluster) == 0);
 }
 
+/* Whether the server belongs to another cluster than the successor in r. */
+static bool
+has_left_cluster(const struct control *c, const struct control_recovery *r,
+    struct key key)
+{
+	const struct control_cluster_record *now = record_of(c, key), *then;
+	struct arena a;
+
+	if (now == NULL || r->successor[0] == '\0' ||
+	    feature_level(c) < FEATURE_4_1)
+		return false;
+	arena_init(&a);
+	then = record_of(c, key_of_text(r->successor, &a));
+	arena_fini(&a);
+	return then != NULL && then != now;
+}
+
 /* The server that failed in r may have left the cluster of "blocked" since. */
 static void
 name_blocker(const struct control_recovery *r, struct key blocked,
@@ -167,7 +184,8 @@ control_recovery_blocker(const struct control *c,
 			found = r;
 			break;
 		}
-		if (!want->forced && holds_off(r, want))
+		if (!want->forced && holds_off(r, want) &&
+		    !has_left_cluster(c, r, want->failed))
 			found = r;
 	}
 	if (found != NULL)

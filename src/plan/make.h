@@ -424,6 +424,11 @@ enum may_gtid may_speak(const struct instance *a, const struct instance *b);
 bool may_is_mariadb(const struct instance *in);
 /* Whether a runs an earlier release series of the same flavor than b. */
 bool may_is_older(const struct instance *a, const struct instance *b);
+/* Refuses a switchover to a server whose new sessions are read-only. */
+enum err_code make_check_sessions(struct making *m, const struct member *target);
+/* make_may_replicate(), with the advice for an upgrade. */
+enum err_code make_check_former_follows(struct making *m,
+    const struct member *former, const struct member *target);
 /* Refuses a copy of a MariaDB primary that would apply transactions twice. */
 enum err_code make_check_copy(const struct instance *in,
     const struct instance *primary, struct err *err);

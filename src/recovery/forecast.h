@@ -88,6 +88,7 @@ struct forecast {
 	bool checked;	 /* a server has had a readiness check */
 	bool checks_pending; /* a candidate has not had one */
 	dur_t check_age; /* of the oldest one */
+	bool recommends_rebuild; /* in the advice of a concern */
 	bool asynchronous;   /* the primary does not use semi-sync */
 	const char *promise; /* what clients can rely on, in words */
 	struct forecast_concern *concern;

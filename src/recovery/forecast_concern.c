@@ -10,6 +10,7 @@
 #include "recovery/forecast.h"
 #include "analysis/note.h"
 #include "analysis/primary_alert.h"
+#include "control/job.h"
 #include "control/record.h"
 #include "plan/make.h"
 #include "plan/rules/applier_lock.h"
@@ -60,6 +61,7 @@ forecast_command(struct forecast *f, const char *command, struct key server)
 	const char *name = alert_server_text(server, &f->arena);
 	const char *quote = name[0] == '[' ? "'" : ""; /* from the shell */
 
+	f->recommends_rebuild |= strcmp(command, "rebuild") == 0;
 	return arena_printf(&f->arena, "orchestrator-client -c %s -i %s%s%s",
 	    command, quote, name, quote);
 }
@@ -302,6 +304,7 @@ look_threads(struct view *v)
 	    preflight_has_purged(v->c->w, source, in, &v->f->arena);
 	bool can_start = error[0] == '\0' && !connecting && !purged &&
 	    !(last_copy && relay_log_is_stranded(in)) &&
+	    server_hold(v->c->w->control, in->key) == HOLD_NONE &&
 	    !in->is_detached_source && world_is_fresh(v->c->w, v->m);
 	struct forecast_concern *c;
 

@@ -420,6 +420,8 @@ why_no_ack(const struct review *v, const struct member *m,
 		return "semi-sync is not enabled on it";
 	if (key_eq(in->source_key, successor->in->key))
 		return in->io_running ? NULL : "its I/O thread is not running";
+	if (server_hold(v->w->control, in->key) != HOLD_NONE && !in->io_running)
+		return "a job has taken it out of service";
 	if (in->io_state == THREAD_STOPPED &&
 	    !make_is_to_run(&(struct making){ .w = v->w }, in))
 		return "its I/O thread is stopped";
@@ -512,6 +514,7 @@ is_only_stopped(const struct review *v, const struct member *m)
 	return world_is_fresh(v->w, m) && in->io_state == THREAD_STOPPED &&
 	       in->last_io_error[0] == '\0' && in->last_sql_error[0] == '\0' &&
 	       in->semi_sync_replica_enabled && in->gtid_errant[0] == '\0' &&
+	       server_hold(v->w->control, in->key) == HOLD_NONE &&
 	       !relay_log_is_last_copy(v->w, in) &&
 	       !preflight_has_purged(v->w, v->c->primary, in, &v->f->arena);
 }

@@ -90,6 +90,21 @@ is_better(
 		   rank_of(q, m) > rank_of(q, best));
 }
 
+/* A connected replica seems ahead of its source if it was probed later. */
+static const struct member *
+connected_root(const struct search *q, const struct member *m)
+{
+	const struct member *source = world_find(q->world, m->in->source_key);
+
+	return source != NULL && source != q->primary && m->in->io_running &&
+		       world_is_fresh(q->world, source) &&
+		       !instance_is_replica(source->in) &&
+		       !source->in->read_only &&
+		       history_lacks(q->has, data_of(source, q->arena))
+		   ? source
+		   : m;
+}
+
 struct member_ahead
 find_member_ahead(const struct world *w, const struct control_cluster_record *r,
     const struct member *primary, struct arena *a)
@@ -121,6 +136,7 @@ find_member_ahead(const struct world *w, const struct control_cluster_record *r,
 	}
 	if (best == NULL)
 		return (struct member_ahead){ .gtids = "" };
+	best = connected_root(&q, best);
 	return (struct member_ahead){ .m = best,
 		.gtids = history_missing(data_of(best, a), q.has, a).text,
 		.can_replace =

@@ -47,10 +47,11 @@ pass_adopt(
 	c.owner = p->in->owner;
 	c.fence = fence && (p->in->policy.managed || p->tenure->recovery != 0);
 	c.established = !fence || !instance_is_replica(s->in);
-	/* A fence or a restore disables semi-sync without the operator's
-	 * intent. */
-	if ((s->in->read_only || subject_was_restored(s)) && c.acks == 0 &&
-	    s->in->semi_sync_available) {
+	/* A fence, a restore or a move disables semi-sync without the
+	 * operator's intent. */
+	if ((s->in->read_only || subject_was_restored(s) ||
+		strcmp(c.identity, p->record->identity) == 0) &&
+	    c.acks == 0 && s->in->semi_sync_available) {
 		/* rule_restore_durability() acts on a primary that has
 		 * restarted. */
 		if (!s->in->read_only && p->tenure->acks > 0)

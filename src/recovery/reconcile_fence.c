@@ -112,6 +112,8 @@ static void
 note_released_commits(struct pass *p, const struct subject *s)
 {
 	if (pass_attempt(p, s)->began.us != 0 ||
+	    (p->tenure->cause == CAUSE_SWITCHOVER &&
+		key_eq(p->tenure->predecessor, s->key)) ||
 	    s->row->compared.us >= s->row->since.us ||
 	    !job_lossless_has_ended(p->c, s->in))
 		return;

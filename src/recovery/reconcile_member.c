@@ -61,7 +61,6 @@ is_member(const struct pass *p, struct key key)
 	return record_of(p->c, key) == p->record;
 }
 
-/* Whether the record is that of one discovered server, and nothing more. */
 /* A primary that has booted writable, and has no replica left, was retired. */
 static bool
 is_out_of_service(const struct pass *p)
@@ -75,6 +74,7 @@ is_out_of_service(const struct pass *p)
 	return server_restarted(p->primary.m, p->tenure->booted);
 }
 
+/* Whether the record is that of one discovered server, and nothing more. */
 static bool
 is_single_server(
     const struct control *c, const struct control_cluster_record *r)
@@ -84,6 +84,22 @@ is_single_server(
 	record_members(c, r->id, &it);
 	return r->epoch == 1 && control_next(&it) != NULL &&
 	       control_next(&it) == NULL;
+}
+
+/*
+ * Whether the primary of r stays in service, with replicas of its own, while it
+ * imports the data of a read-only root. Its cluster then remains.
+ */
+static bool
+is_importing(const struct pass *p, const struct control_cluster_record *r)
+{
+	const struct member *m = world_find(p->w, r->primary);
+	const struct member *source =
+	    m != NULL ? world_find(p->w, m->in->source_key) : NULL;
+
+	return source != NULL && !m->in->read_only && m->in->replicas.n > 0 &&
+	       !server_restarted(m, record_tenure(p->c, r)->booted) &&
+	       source->in->read_only && !instance_is_replica(source->in);
 }
 
 static bool
@@ -104,6 +120,12 @@ should_join(struct pass *p, const struct member *m)
 				     p->primary.in->cluster_name) == 0
 			       : strcmp(server_identity(m->in, p->arena),
 				     p->record->identity) == 0);
+	if (is_importing(p, other))
+		return false;
+	if (is_importing(p, p->record) &&
+	    key_eq(m->in->key, p->primary.in->source_key))
+		return key_eq(other->primary, m->in->key) &&
+		       other->recovery == 0;
 	/* rule_follow_new_root() decides, in the cluster that m has left. */
 	if (is_single_server(p->c, p->record) &&
 	    !key_eq(other->primary, m->in->key) &&
@@ -117,6 +139,21 @@ should_join(struct pass *p, const struct member *m)
 		   other->id < p->record->id);
 }
 
+static void
+log_merge(struct pass *p, struct key key)
+{
+	const struct control_cluster_record *other = record_of(p->c, key);
+
+	if (other != NULL && key_eq(other->primary, key) &&
+	    !is_single_server(p->c, other))
+		pass_log(p, LOG_WARNING,
+		    "The cluster of %s is merged into the cluster of %s, "
+		    "because one primary replicates from the other cluster. "
+		    "Its id, alias and policy no longer apply",
+		    other->name, p->primary.name)
+		    ->audit_type = "merge-cluster";
+}
+
 bool
 rule_join(struct pass *p)
 {
@@ -124,8 +161,10 @@ rule_join(struct pass *p)
 	size_t n = 0;
 
 	for (size_t i = 0; i < p->w->n; i++)
-		if (should_join(p, p->w->at[i]))
+		if (should_join(p, p->w->at[i])) {
 			keys[n++] = p->w->at[i]->in->key;
+			log_merge(p, keys[n - 1]);
+		}
 	if (n > 0)
 		PASS_COMMAND(p, join_cluster, .cluster = p->record->id,
 		    .members = { .at = keys, .n = n }, .owner = p->in->owner);
@@ -407,7 +446,7 @@ rule_unblock_applier(struct pass *p, const struct subject *s)
 	if (!own && (reach_is_applied(in) || in->sql_delay > 0 ||
 			pass_still_for(p, s).us < APPLIER_BLOCKED.us))
 		return false;
-	if (pass_operate(p, s, FOR_SEMI_SYNC, "disable-semi-sync-master",
+	if (pass_operate(p, s, FOR_FEWER_ACKS, "disable-semi-sync-master",
 		KEY_NONE) == NULL)
 		return false;
 	pass_log(p, LOG_WARNING,

@@ -7,12 +7,15 @@
 
 #include "analysis/rewind.h"
 #include "control/ack_set.h"
+#include "plan/make.h"
 #include "plan/rules/reach.h"
 #include "recovery/reconcile_pass.h"
 #include "recovery/vacancy.h"
 
 /* A failover that is due to be retried gets this long to begin. */
 #define RETRY_FIRST DUR_S(10)
+/* A start time that is computed from Uptime can be this much too late. */
+#define UPTIME_ROUNDING DUR_S(1)
 enum { SWITCHOVER_ATTEMPTS = 3 };
 /* No failed failover blocks the next attempt for longer. */
 enum { RETRY_LONGEST_S = 900 };
@@ -35,8 +38,13 @@ unfinished_switchover(struct pass *p)
 		return NULL;
 	if (instance_is_replica(in) && !key_eq(in->source_key, old->key))
 		return NULL;
+	/* In an upgrade, the former primary is left without a source. */
 	if (!instance_is_replica(old->in))
-		return old;
+		return may_is_older(old->in, in) && !in->read_only &&
+			       !instance_is_replica(in) &&
+			       !p->w->policy->lower_version_allowed
+			   ? NULL
+			   : old;
 	return key_eq(old->in->source_key, in->key) &&
 		       instance_is_replica(in) && in->read_only
 		   ? old
@@ -127,7 +135,7 @@ expects_retry(struct pass *p)
 }
 
 static void
-make_writable(struct pass *p, const char *why)
+open_primary(struct pass *p, const char *why)
 {
 	if (pass_operate(p, &p->primary, FOR_WRITES, "mend-read-only",
 		p->tenure->predecessor) != NULL)
@@ -145,7 +153,7 @@ rule_finish_promotion(struct pass *p)
 	    !pass_confirmed(p))
 		return false;
 	if (key_is_none(p->primary.in->source_key))
-		make_writable(p, "its promotion was interrupted");
+		open_primary(p, "its promotion was interrupted");
 	else if (!expects_retry(p) && pass_operate(p, &p->primary, FOR_RESET,
 					  "reset-replica", KEY_NONE) != NULL)
 		pass_log(p, LOG_NOTICE,
@@ -249,7 +257,8 @@ rule_rearm_reopen(struct pass *p)
 		if (key_eq(r->failed, p->primary.key) && r->successful &&
 		    !r->acknowledged && r->blocks_until.us > p->w->now.us &&
 		    recovery_kind_named(r->kind) == RECOVERY_READ_ONLY &&
-		    server_booted(p->primary.m).us > r->began.us)
+		    wall_sub(server_booted(p->primary.m), r->began).us >
+			UPTIME_ROUNDING.us)
 			PASS_COMMAND(p, ack_recoveries, .id = r->id,
 			    .key = KEY_NONE, .by = "orchestrator",
 			    .comment = "the primary has restarted again");
@@ -313,7 +322,7 @@ rule_reopen(struct pass *p)
 	    rewind_of(p->c, s->key) == NULL &&
 	    (p->tenure->recovery == 0 || may_have_restarted(p)) &&
 	    pass_confirmed(p) && is_reopen_due(p))
-		make_writable(p, "it is read-only (RecoverNonWriteableMaster)");
+		open_primary(p, "it is read-only (RecoverNonWriteableMaster)");
 	return false;
 }
 

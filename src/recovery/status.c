@@ -186,7 +186,7 @@ static const char *
 advise_on_failed_rejoin(struct status *s, const struct status_member *member)
 {
 	struct arena *a = &s->f->arena;
-	const char *rebuild = forecast_command(s->f, "rebuild", member->key);
+	const char *rebuild;
 
 	if (may_is_older(member->m->in, s->primary->m->in) &&
 	    !s->c.world->policy->lower_version_allowed)
@@ -195,6 +195,7 @@ advise_on_failed_rejoin(struct status *s, const struct status_member *member)
 		    "run %s afterwards. Or stop it for good, and forget it",
 		    s->primary->m->in->version,
 		    forecast_command(s->f, "rejoin", member->key));
+	rebuild = forecast_command(s->f, "rebuild", member->key);
 	if (needs_purged_logs(s, member))
 		return arena_printf(a,
 		    "The primary has purged binary logs that the server needs. "
@@ -297,7 +298,10 @@ add_other_source(struct status *s, const struct status_member *member)
 
 	if (!member->reachable || !status_is_writable(s->primary)) {
 		status_add(s, CONCERN_STOPPED, member->key, "",
-		    "does not replicate from the primary");
+		    "does not replicate from the primary")
+		    ->fix = member->reachable ? "Give the cluster a writable "
+						"primary first"
+					      : "Start the server";
 		return;
 	}
 	if ((refusal = why_no_rejoin(s, member)) != NULL) {
@@ -618,8 +622,11 @@ add_no_candidate(struct status *s)
 			     : "No failover is possible: %s",
 		s->f->refusal);
 
-	if (!primary_runs)
+	if (!primary_runs) {
+		c->fix = "Remove the cause that the message names, or follow "
+			 "the advice for the primary";
 		return;
+	}
 	c->fix = "The primary is running, so do not force a failover. Start, "
 		 "repair or add a replica";
 	for (size_t i = 0; i < s->members; i++) {

@@ -226,6 +226,15 @@ advise_on_broken_replica(struct status *s)
 			    alert_server_text(r->key, &s->f->arena),
 			    concern_name(c->what));
 	}
+	for (size_t i = 1; i < s->members; i++)
+		if (!s->member[i].reachable && s->member[i].m != NULL &&
+		    s->member[i].role != ROLE_RELEASED &&
+		    s->member[i].m->in->semi_sync_replica_enabled &&
+		    durability_is_allowed(
+			s->c.world, s->member[i].m->in, s->primary->m->in))
+			return arena_printf(&s->f->arena,
+			    "Start %s, or connect another semi-sync replica",
+			    alert_server_text(s->member[i].key, &s->f->arena));
 	return s->c.world->policy->durability.remote
 		   ? "Connect a semi-sync replica in another data center "
 		     "(DurabilityAcrossDataCenters)"
@@ -256,7 +265,14 @@ add_commits_blocked(struct status *s, uint64_t clients)
 		return;
 	for (size_t i = 0; login == NULL && i < s->members; i++)
 		login = lacks_public_key(s, s->member[i].key);
-	if (login != NULL) {
+	if (preflight_is_full(s->c.world, s->primary->m)) {
+		c->remedy = REMEDY_SQL;
+		c->command = preflight_more_connections(
+		    preflight_of(s->c.world, s->primary->m), &s->f->arena);
+		c->fix =
+		    "Raise max_connections, so that the semi-sync replicas "
+		    "can connect";
+	} else if (login != NULL) {
 		c->remedy = REMEDY_SQL;
 		c->command = login->command;
 		c->run_on = login->server;

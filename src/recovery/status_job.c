@@ -152,24 +152,29 @@ wants_rebuilds(const struct status *s)
 		    (s->member[i].m != NULL &&
 			s->member[i].m->in->clone_plugin))
 			return true;
-	return s->c.jobs.auto_rebuild;
+	return s->c.jobs.auto_rebuild || s->f->recommends_rebuild;
 }
 
 static void
 add_unready(
     struct status *s, struct key server, const char *why, const char *fix)
 {
-	forecast_add(s->f, CONCERN_REBUILD_UNREADY, server, why, fix);
+	bool needed = s->f->recommends_rebuild &&
+		      forecast_obstacle(s->f, DIMENSION_REDUNDANT) != NULL;
+
+	forecast_add(s->f, CONCERN_REBUILD_UNREADY, server, why, fix)
+	    ->severity = needed ? SEVERITY_WARNING : SEVERITY_NOTICE;
 }
 
 void
 status_check_rebuild(struct status *s)
 {
 	struct arena *a = &s->f->arena;
-	bool wanted = wants_rebuilds(s), needs_hook = false;
+	bool wanted, needs_hook = false;
 
 	for (size_t i = 0; i < s->members; i++)
 		check_emptied(s, &s->member[i]);
+	wanted = wants_rebuilds(s);
 	for (size_t i = 0; wanted && i < s->members; i++) {
 		const struct status_member *member = &s->member[i];
 		const struct instance *in =

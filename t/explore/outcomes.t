@@ -24,7 +24,7 @@ sub scenario {
 		my $c;
 		my $done = eval {
 			$c = Explore::Cluster->new($backend, %setup, flavor => $flavor);
-			$c->run($actions);
+			ref $actions ? $actions->($c) : $c->run($actions);
 			$c->await('the outcome', sub { $check->($c) }, $seconds // 20);
 		};
 		ok($done, "$flavor: $name") or diag($@, $c ? $c->report : ());
@@ -111,5 +111,26 @@ scenario 'an incomplete manual failover is to be confirmed, not split off', [],
 scenario 'an empty primary is fenced while its replicas are down', [],
     'idle; stop-daemon; power-loss; restart-empty a; start-daemon',
     sub { $_[0]->seen('a')->{reachable} && !$_[0]->is_writable('a') };
+
+scenario 'a cluster keeps its id when it imports from a read-only cluster', [ flavor => 'mysql', spares => 2 ],
+    sub {
+	my ($c) = @_;
+	$c->run('repoint e d; write d; discover d; polls 3; close d; polls 2');
+	Explore::Actions::repoint($c, 'a', 'd');
+	$c->run('polls 3');
+	$c->sql('a', $_) for 'STOP REPLICA', 'RESET REPLICA ALL';
+	$c->run('polls 1; repoint d a; polls 3');
+    },
+    sub { $_[0]->{record}{ClusterId} == 1 && $_[0]->recorded_primary eq 'a' && @{ $_[0]->{record}{Members} } == 5 };
+
+scenario 'a failover does not block the cluster that reuses the address', [ flavor => 'mysql', spares => 2 ],
+    'repoint e d; write d; discover d; kill a; await-failover; forget a; reimage a; close a; repoint a d; polls 4; '
+    . 'close d; detach a; open a; repoint d a; repoint e a; polls 4',
+    sub { my $status = $_[0]->api('cluster-status/{d:}');
+	$_[0]->named($status->{Primary}) eq 'a' && $status->{ReadyToFailOver} };
+
+scenario 'a former primary applies after a manual switchover under DurabilityPolicy',
+    [ flavor => 'mariadb', version => '11.8', servers => 4, replication => 'positions', durability => 'continue-alone' ],
+    'manual-switchover c; wait 3; switchover a', sub { $_[0]->recorded_primary eq 'a' };
 
 done_testing();

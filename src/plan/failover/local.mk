@@ -24,4 +24,5 @@ src_plan_libplan_a_SOURCES += \
 	%D%/make_take_back.c \
 	%D%/make_takeover.c \
 	%D%/make_takeover_filters.c \
+	%D%/make_takeover_settings.c \
 	%D%/make_witness.c

@@ -28,7 +28,6 @@
 #include "plan/make.h"
 #include "plan/rules/preflight.h"
 #include "plan/rules/successor.h"
-#include "plan/sql.h"
 #include "topology/position/coord.h"
 #include "base/wire.h"
 
@@ -187,10 +186,8 @@ choose(struct takeover *k, const struct making_list *list)
 	s.barred = barred;
 	code = successor_choose(&h, &s, &m->p->arena, m->err);
 	k->t = h.chosen;
-	if (code == ERR_NONE && k->t->in->sessions_read_only && !m->r->force)
-		return NO(k, "%s has transaction_read_only=ON, so writes would fail "
-		    "after the switchover. Run %s on it", name(k, k->t),
-		    sql_sessions_read_write(k->t->in));
+	if (code == ERR_NONE)
+		code = make_check_sessions(m, k->t);
 	if (code == ERR_NONE)
 		code = check_proxies(k);
 	return code == ERR_NONE ? check_errant(k, h.errant) : code;
@@ -299,7 +296,7 @@ check(struct takeover *k)
 		    "Run rejoin on it when that is fixed", name(k, k->old),
 		    why.text);
 	else if (code == ERR_NONE)
-		code = make_may_replicate(m, k->old, as_promoted(k));
+		code = make_check_former_follows(m, k->old, as_promoted(k));
 	for (size_t i = 0; code == ERR_NONE && i < k->others.n; i++)
 		code = check_other(k, k->others.at[i]);
 	if (code != ERR_NONE || can_tell_credentials(k) ||
