@@ -142,6 +142,18 @@ sub check_connection_limit {
 	return commits_resume();
 }
 
+sub check_read_only_sessions {
+	my $variable = $t->sql('b', 'SELECT @@version') =~ /^10[.]/ ? 'tx_read_only' : 'transaction_read_only';
+	$t->sql('b', "SET GLOBAL $variable = ON");
+	refresh('b');
+	ok(eval { Topology::wait_for('c', sub { status()->{Successor} eq $t->addr('c') }); 1 },
+	    "a replica with $variable is not the successor");
+	like($d->client('-c', 'graceful-master-takeover-auto', '-i', $t->addr('a'), '-d', $t->addr('b')),
+	    qr/writes would fail/, 'and a switchover to it is refused');
+	$t->sql('b', "SET GLOBAL $variable = OFF");
+	return refresh('b');
+}
+
 sub check_full_candidates {
 	my %idle;
 	for my $name (qw(b c)) {
@@ -203,6 +215,7 @@ for my $flavor (@flavors) {
 	$flavor eq 'mariadb' ? check_lock_candidates() : check_lock('LOCK TABLES shop.t READ');
 	check_lock('FLUSH TABLES WITH READ LOCK');
 	check_connection_limit();
+	check_read_only_sessions();
 	if ($flavor eq 'mariadb') {
 		check_full_candidates();
 		check_lock('BACKUP STAGE START; BACKUP STAGE BLOCK_COMMIT');
