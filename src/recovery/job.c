@@ -7,6 +7,7 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "analysis/primary_alert.h"
 #include "recovery/brake.h"
 #include "control/ack_set.h"
 #include "recovery/job_turn.h"
@@ -561,7 +562,10 @@ yields_to_failover(struct turn *t)
 	return true;
 }
 
-/* The primary's own count must agree, because a replica may be unprobed. */
+/*
+ * The primary must agree, because a replica may be unprobed. Its count includes
+ * a dead replica until a timeout, so a waiting commit is evidence too.
+ */
 bool
 job_blocks_commits(const struct job_input *in)
 {
@@ -572,8 +576,9 @@ job_blocks_commits(const struct job_input *in)
 	turn_open(&t, in, &scratch);
 	if (t.primary == NULL || !world_is_fresh(t.w, t.primary) ||
 	    t.record->recovery != 0 || !turn_commits_wait(&t) ||
-	    t.primary->in->semi_sync_source_clients >=
-		server_durability(t.primary->in).acks)
+	    (t.primary->in->semi_sync_source_clients >=
+		    server_durability(t.primary->in).acks &&
+		!alert_commit_is_stuck(t.primary)))
 		return false;
 	return VIOLATED("could_acknowledge",
 		   job->replicating && job->acknowledging && !job->damaged &&

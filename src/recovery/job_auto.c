@@ -213,7 +213,7 @@ auto_doubt(const struct turn *t, const char *text,
 	if (row == NULL)
 		return "orchestrator has no record that it used lossless "
 		       "semi-sync, with a timeout of at least an hour, until "
-		       "it failed";
+		       "it failed. A primary that runs alone does not";
 	failover = find_failover(t, row);
 	if (failover == NULL ||
 	    VIOLATED(

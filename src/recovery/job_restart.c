@@ -267,6 +267,35 @@ restart_advance(struct turn *t)
 
 /* ---- one server ---- */
 
+/* DurabilityPolicy does not enable semi-sync on a restarted delayed replica. */
+static bool
+can_spare_later(struct turn *t, const struct member *m)
+{
+	const struct member *unsuitable = NULL;
+	uint64_t others = turn_other_acknowledgers(t, m);
+
+	if (t->w->policy->durability.mode != DURABILITY_WAIT || t->job->force)
+		return true;
+	for (size_t i = 0; i < t->w->n; i++) {
+		const struct member *other = t->w->at[i];
+
+		if (other != m && others > 0 && turn_acknowledges(t, other) &&
+		    !durability_is_suitable(t->w, other->in)) {
+			unsuitable = other;
+			others--;
+		}
+	}
+	if (unsuitable == NULL || !turn_acknowledges(t, m) ||
+	    others >= server_durability(t->primary->in).acks)
+		return true;
+	return turn_fail(t,
+	    "Commits would depend on %s while %s restarts. It is delayed or "
+	    "has priority 0, so DurabilityPolicy does not enable semi-sync on "
+	    "it after its own restart. Add a replica, or use --force if its "
+	    "my.cnf enables semi-sync",
+	    turn_name(t, unsuitable->in->key), turn_name(t, m->in->key));
+}
+
 static bool
 check_restartable(struct turn *t, const struct member *m)
 {
@@ -302,7 +331,7 @@ check_restartable(struct turn *t, const struct member *m)
 		    "%s is unreachable or is not replicating. Repair or forget "
 		    "it first",
 		    name);
-	return turn_can_spare(t, m);
+	return turn_can_spare(t, m) && can_spare_later(t, m);
 }
 
 static bool

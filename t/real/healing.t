@@ -12,6 +12,7 @@
 #	t/real/healing.t newcomer		a new server; a clone started by hand
 #	t/real/healing.t pair FLAVOR		the only donor waits for semi-sync
 #	t/real/healing.t alone mariadb		jobs in a pair that may run alone
+#	t/real/healing.t delayed mariadb	a rolling restart with a delayed replica
 #	t/real/healing.t memory mariadb		1 GB of extra transactions is saved
 #	t/real/healing.t upgrade FLAVOR	to the next version, behind HAProxy
 use strict;
@@ -417,6 +418,15 @@ sub alone {
 	return;
 }
 
+sub delayed {
+	my $j = Jobs->new($flavour, config => { DurabilityPolicy => 'wait', RestartProcesses => ['true'] });
+	my $t = $j->topology;
+	$t->sql('c', 'STOP SLAVE; CHANGE MASTER TO MASTER_DELAY = 3600; START SLAVE');
+	$j->api("refresh/{$_}") for qw(a b c);
+	return like($j->api('rolling-restart/<a>')->{Message}, qr/Commits would depend on .* It is delayed/,
+	    'a rolling restart that would depend on a delayed replica is refused');
+}
+
 # ---- a large saved file ----
 
 sub memory {
@@ -450,6 +460,7 @@ sub upgrade {
 }
 
 my %modes = (rounds => \&rounds, faults => \&faults, clone => \&clone, disk => \&disk,
-    newcomer => \&newcomer, pair => \&pair, alone => \&alone, memory => \&memory, upgrade => \&upgrade);
+    newcomer => \&newcomer, pair => \&pair, alone => \&alone,
+    delayed => \&delayed, memory => \&memory, upgrade => \&upgrade);
 ($modes{$mode} || die "unknown mode $mode\n")->();
 done_testing();
