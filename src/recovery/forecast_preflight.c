@@ -402,6 +402,15 @@ would_get_password(const struct review *v, const struct member *m,
 		   p->evidence == EVIDENCE_OLD_PASSWORD);
 }
 
+/* Whether neither a failover nor a rejoin would get its relay log applied. */
+static bool
+cannot_drain(const struct review *v, const struct member *m)
+{
+	return preflight_is_long_delay(v->w, m->in) ||
+	       (!m->in->sql_running &&
+		   (sql_is_mariadb(m->in) || m->in->last_sql_error[0] != '\0'));
+}
+
 /* Why a replica would not acknowledge commits of the successor; or NULL. */
 static const char *
 why_no_ack(const struct review *v, const struct member *m,
@@ -415,7 +424,9 @@ why_no_ack(const struct review *v, const struct member *m,
 		return "it is unreachable";
 	if (v->f->plan.ack_members != NULL &&
 	    !ack_list_has(v->f->plan.ack_members, in->key))
-		return "DurabilityPolicy does not let it";
+		return in->sql_delay > 0
+			   ? "DurabilityPolicy does not use delayed replicas"
+			   : "DurabilityPolicy does not let it";
 	if (v->f->plan.ack_members == NULL && !semi_is_replica(in))
 		return "semi-sync is not enabled on it";
 	if (key_eq(in->source_key, successor->in->key))
@@ -430,6 +441,13 @@ why_no_ack(const struct review *v, const struct member *m,
 		return arena_strdup(a, err.text);
 	if (forecast_uncontrollable(v->w, m, a) != NULL)
 		return forecast_uncontrollable(v->w, m, a);
+	if (cannot_drain(v, m) &&
+	    preflight_has_purged_unapplied(v->w, successor, in, a))
+		return in->sql_delay > 0
+			   ? "it is delayed, and the successor has purged "
+			     "transactions that it has not applied"
+			   : "its SQL thread is stopped, and the successor has "
+			     "purged transactions that it has not applied";
 	if (is_lost(v, m) && in->gtid_errant[0] != '\0')
 		return "it has errant transactions, and could not follow";
 	if (is_lost(v, m) && !successor->in->log_replica_updates)
@@ -438,8 +456,9 @@ why_no_ack(const struct review *v, const struct member *m,
 	/* A replica that is lost only for its position is rejoined at once. */
 	if (is_lost(v, m) &&
 	    (may_replicate(v->w, m, successor, NULL, &err) != ERR_NONE ||
-		may_replicate_gtid(v->w, m, successor, NULL, &err) ==
-		    ERR_NOT_FOUND))
+		(preflight_has_purged(v->w, successor, in, a) &&
+		    may_replicate_gtid(v->w, m, successor, NULL, &err) ==
+			ERR_NOT_FOUND)))
 		return arena_strdup(a, err.text);
 	return NULL;
 }

@@ -247,6 +247,20 @@ check_left_behind(struct status *s, const struct status_member *member)
 		    "is %s, and cannot rejoin while it is writable", noun);
 		return;
 	}
+	if (status_is_writable(s->primary) && member->m->in->sql_running &&
+	    preflight_is_long_delay(s->c.world, member->m->in) &&
+	    preflight_has_purged_unapplied(
+		s->c.world, s->primary->m, member->m->in, &s->f->arena)) {
+		status_add(s, what, member->key, "",
+		    "is %s. It is delayed, and the primary has purged "
+		    "transactions that it has not applied",
+		    noun)
+		    ->fix =
+		    "It rejoins once it has applied its relay log. Do not "
+		    "stop its SQL thread until then, because MariaDB "
+		    "would discard that log. Or rebuild the server";
+		return;
+	}
 	if (member->m->in->sql_lock_wait[0] != '\0') {
 		status_add(s, what, member->key, "",
 		    "is %s, and cannot rejoin while its SQL thread is in the "
@@ -288,6 +302,34 @@ status_relocate_command(struct status *s, struct key replica)
 	    alert_server_text(s->primary->key, &s->f->arena));
 }
 
+/* A restored record can name a primary that was replaced after the backup. */
+static bool
+check_primary_is_behind(struct status *s, const struct status_member *member)
+{
+	const struct instance *in = member->m->in, *primary = s->primary->m->in;
+	struct arena *a = &s->f->arena;
+	struct history has = history_executed(in, a);
+	struct history_gap gap = history_missing(
+	    history_without_origin(has, server_identity(in, a), a),
+	    history_executed(primary, a), a);
+
+	if (gap.count == 0 || primary->replicas.n > 0 ||
+	    !instance_is_replica(in) ||
+	    !history_contains(has, history_committed(primary, a)))
+		return false;
+	status_add(s, CONCERN_LOST_TRANSACTIONS, primary->key, "",
+	    "is the recorded primary, but has no replica. %s has all its "
+	    "transactions, and also %.100s",
+	    alert_server_text(in->key, a), gap.text)
+	    ->fix = arena_printf(a,
+	    "Check which server the clients used last. If that was %s, choose "
+	    "it with set-cluster-primary. If it is lost, run reset-replica, "
+	    "set-cluster-primary and set-writeable on %s",
+	    alert_server_text(in->source_key, a),
+	    alert_server_text(in->key, a));
+	return true;
+}
+
 /* A replica of a former primary or of a detached server. */
 static void
 add_other_source(struct status *s, const struct status_member *member)
@@ -304,6 +346,8 @@ add_other_source(struct status *s, const struct status_member *member)
 					      : "Start the server";
 		return;
 	}
+	if (check_primary_is_behind(s, member))
+		return;
 	if ((refusal = why_no_rejoin(s, member)) != NULL) {
 		status_add(s, CONCERN_STOPPED, member->key, "",
 		    "does not replicate from the primary: %.400s", refusal)

@@ -421,10 +421,10 @@ advise_on_member_ahead(struct status *s)
 		       "test copy, use split-cluster";
 	else if (instance_is_replica(in))
 		step = arena_printf(a,
-		    "Start its source %s if that is down. Otherwise let it "
-		    "apply its relay log, and run reset-replica and "
-		    "set-cluster-primary on it",
-		    name_of(s, in->source_key));
+		    "Start %s if it is down. Otherwise let %s apply its relay "
+		    "log, and run reset-replica, set-cluster-primary and "
+		    "set-writeable there",
+		    name_of(s, in->source_key), name_of(s, in->key));
 	else {
 		step = "Make that server the primary. If it is a test copy, "
 		       "use split-cluster instead";
@@ -555,7 +555,10 @@ check_read_only(struct status *s)
 	const char *obstacle = why_keep_read_only(s);
 	const char *cause =
 	    alert_read_only_cause(s->c.world->control, p->m->in, &s->f->arena);
-	const char *why = obstacle != NULL ? obstacle : cause;
+	const char *why = obstacle != NULL ? obstacle
+			  : cause == NULL && p->downtimed
+			      ? "it is not made writable during its downtime"
+			      : cause;
 	struct advice ahead = obstacle == NULL || is_other_topology_ahead(s)
 				  ? advise_on_member_ahead(s)
 				  : (struct advice){ 0 };

@@ -146,6 +146,10 @@ resolve_writers(struct status *s, const struct status_member *writer)
 			   : read_only_command(s, writer);
 	if (p->reachable && writer->reachable && was_superseded(s, writer))
 		return "";
+	/* Choosing that primary would give up all that the writer has added. */
+	if (p->reachable && p->m->in->replicas.n == 0 &&
+	    status_is_writable(p) && has_continued(s, writer))
+		return "";
 	if (p->reachable && !instance_is_replica(p->m->in) &&
 	    rewind_of(s->c.world->control, p->key) == NULL &&
 	    (status_is_writable(p) || writer_lacks(s, writer).count > 0))

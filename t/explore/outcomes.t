@@ -133,4 +133,25 @@ scenario 'a former primary applies after a manual switchover under DurabilityPol
     [ flavor => 'mariadb', version => '11.8', servers => 4, replication => 'positions', durability => 'continue-alone' ],
     'manual-switchover c; wait 3; switchover a', sub { $_[0]->recorded_primary eq 'a' };
 
+# The model of MariaDB does not show where its binary logs begin.
+for my $action ('delay c 3600', 'stop-sql c') {
+	scenario "the verdict counts a replica after \"$action\" only if it can follow",
+	    [ @RECOMMENDED, $backend eq 'Explore::Sim' ? (flavor => 'mysql') : () ],
+	    "prefer b; $action; rows 5; catch-up b; purge-logs b; wait 2; purge-logs b; polls 5", sub {
+		my ($c) = @_;
+		$c->api(q{failover-verdict/{a:}?refresh=true});
+		return $c->verdict->{FailsOver} if $action =~ /stop/ && $c->{setup}{flavor} eq 'mysql';
+		return condition($c, 'writes-would-not-resume') =~ /purged transactions that it has not applied/;
+	    };
+}
+
+my $STALE_RECORD = 'idle; catch-up b; catch-up c; backup; prefer b; kill a; await-failover; busy; rows 5; idle; '
+    . 'catch-up c; stop-daemon; kill b; start-daemon; restore empty; start a; polls 5';
+
+scenario 'a restored record does not hide that its primary is behind a member', [], $STALE_RECORD,
+    sub { condition($_[0], 'primary-lost-transactions') =~ /c has all its transactions/ };
+
+scenario 'a primary that is behind another writer is not recommended', [], "$STALE_RECORD; start b; polls 5",
+    sub { $_[0]->recorded_primary eq 'b' || condition($_[0], 'multiple-primaries') =~ /HOST:PORT $/ };
+
 done_testing();

@@ -6,8 +6,11 @@
 #include "config.h"
 
 #include "plan/make.h"
+#include "plan/rules/preflight.h"
 #include "plan/rules/relay_log.h"
 #include "topology/position/history.h"
+
+#define DELAYED_LIMIT DUR_S(2)
 
 bool
 make_needs_relay_log(
@@ -28,12 +31,8 @@ make_needs_relay_log(
 static dur_t
 drain_limit(const struct making *m, const struct member *r)
 {
-	struct instance in = *r->in;
-	uint64_t most = (uint64_t)(m->w->policy->maintenance_lag.us / 1000000);
-
-	if (in.sql_delay > most)
-		in.sql_delay = 0;
-	return make_patience(m, &(struct member){ .in = &in });
+	return preflight_is_long_delay(m->w, r->in) ? DELAYED_LIMIT
+						    : make_patience(m, r);
 }
 
 void

@@ -145,6 +145,28 @@ preflight_has_purged(const struct world *w, const struct member *source,
 }
 
 bool
+preflight_has_purged_unapplied(const struct world *w,
+    const struct member *source, const struct instance *replica,
+    struct arena *a)
+{
+	const struct preflight *p = preflight_of(w, source);
+
+	if (may_speak(replica, source->in) == MAY_ORACLE_GTID)
+		return history_lacks(history_executed(replica, a),
+		    history_parse_set(source->in->gtid_purged, a));
+	return replica->using_mariadb_gtid && p != NULL &&
+	       binlog_start_is_after(
+		   &p->binlog_start, replica->mariadb_current_pos);
+}
+
+bool
+preflight_is_long_delay(const struct world *w, const struct instance *replica)
+{
+	return replica->sql_delay >
+	       (uint64_t)(w->policy->maintenance_lag.us / DUR_S(1).us);
+}
+
+bool
 preflight_is_login_error(uint64_t errnum)
 {
 	enum {

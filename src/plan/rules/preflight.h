@@ -120,6 +120,14 @@ bool preflight_disk_full(const struct world *w, const struct member *m);
 
 /* Whether the server had reached max_connections at its last check. */
 bool preflight_is_full(const struct world *w, const struct member *m);
+/* Whether the source has purged a transaction that the replica has not applied.
+ */
+bool preflight_has_purged_unapplied(const struct world *w,
+    const struct member *source, const struct instance *replica,
+    struct arena *a);
+/* Whether SOURCE_DELAY is too long for an operation to wait for. */
+bool
+preflight_is_long_delay(const struct world *w, const struct instance *replica);
 /* SQL that raises max_connections; "" if the limit is unknown. */
 const char *
 preflight_more_connections(const struct preflight *p, struct arena *a);
