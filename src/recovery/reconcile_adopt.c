@@ -32,6 +32,19 @@ pass_may_adopt(struct pass *p, const struct subject *s)
 	       !pass_locked(p, s) && pass_confirmed(p);
 }
 
+/* Whether s was restored or moved, together with a replica of its own. */
+static bool
+has_returned_with_replica(const struct pass *p, const struct subject *s)
+{
+	bool is_source = false;
+
+	for (size_t i = 0; i < p->w->n; i++)
+		is_source |= key_eq(p->w->at[i]->in->source_key, s->key);
+	return is_source && (subject_was_restored(s) ||
+				strcmp(server_identity(s->in, p->arena),
+				    p->record->identity) == 0);
+}
+
 bool
 pass_adopt(
     struct pass *p, const struct subject *s, bool fence, const char *evidence)
@@ -49,8 +62,7 @@ pass_adopt(
 	c.established = !fence || !instance_is_replica(s->in);
 	/* A fence, a restore or a move disables semi-sync without the
 	 * operator's intent. */
-	if ((s->in->read_only || subject_was_restored(s) ||
-		strcmp(c.identity, p->record->identity) == 0) &&
+	if ((s->in->read_only || has_returned_with_replica(p, s)) &&
 	    c.acks == 0 && s->in->semi_sync_available) {
 		/* rule_restore_durability() acts on a primary that has
 		 * restarted. */

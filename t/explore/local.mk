@@ -26,6 +26,7 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/two-new-roots.actions \
 	%D%/lists/wiped-with-unseen-former-primary.actions \
 	%D%/lists/empty-replica-after-restore.actions \
+	%D%/lists/released-replica-joins-wiped.actions \
 	%D%/lists/promoted-by-hand-unseen.actions \
 	%D%/lists/acknowledging-replica-leaves.actions \
 	%D%/lists/partition-after-restart.actions \
