@@ -13,7 +13,7 @@ use Test::More;
 use Time::HiRes qw(sleep);
 use BusyMoves;
 
-my ($only, $moves, $seed) = (@ARGV, ('', 24, 7)[@ARGV .. 2]);
+my ($only, $moves, $seed) = (@ARGV, ('', 40, 7)[@ARGV .. 2]);
 my @name = qw(a b c d e f g h);
 
 sub pick { return $_[int rand @_] }
