@@ -409,7 +409,8 @@ sub alone {
 	$j->daemon->configure(RestartProcesses => [ $j->restart_hook ]);
 	$j->api('reload-configuration');
 	Topology::wait_for('the policy', sub { ($j->api('cluster-status/<a>')->{DurabilityPolicy}{State} // q{}) eq 'durable' });
-	for my $job ('rebuild/{b}', ('rolling-restart/<a>') x 3) {
+	start_clients($j->topology, map { $j->topology->addr($_) } qw(a b));
+	for my $job ('rebuild/{b}', ('rolling-restart/<a>') x 4) {
 		my $ended = $j->await($j->request($job));
 		is("$ended->{State} $ended->{Error}", 'succeeded ', "$job succeeds");
 		ok(eval { Topology::wait_for('durability', sub { $j->api('cluster-status/<a>')->{Durable} }, 5) } // 0,
