@@ -7,6 +7,7 @@ use strict;
 use warnings;
 use lib "$ENV{top_srcdir}/t/lib";
 use IPC::Open2;
+use POSIX ();
 use Test::More;
 use Topology;
 
@@ -59,6 +60,22 @@ sub learn_polls {
 	return;
 }
 
+# Threads_connected then differs between the two connections.
+sub compare_beside_other_sessions {
+	my ($t, @clients) = @_;
+	my $pid = fork // die "fork: $!\n";
+	if ($pid == 0) {
+		eval { $t->sql('b', 'DO 1') for 1 .. 200; 1 } or POSIX::_exit(1);
+		POSIX::_exit(0);
+	}
+	my %outcomes;
+	do {
+		$outcomes{ ask($_, 'full') }++ for @clients;
+	} until waitpid $pid, POSIX::WNOHANG();
+	is($?, 0, 'other sessions were opened and closed');
+	return is_deeply([ keys %outcomes ], ['same bypassed 0'], 'the polls are equal meanwhile');
+}
+
 sub settle {
 	my ($t) = @_;
 	my $position = $t->flavour('a') eq 'mysql' ? 'SELECT @@global.gtid_executed' : 'SELECT @@gtid_current_pos';
@@ -84,6 +101,7 @@ sub run_version {
 	my @clients = (@of_replica, map { open_client($t, 'a', $_) } @transports);
 	learn_polls(@clients);
 	compare_polls('unchanged', @clients);
+	compare_beside_other_sessions($t, @of_replica);
 	$t->sql('a', "CREATE DATABASE d$_") for 1 .. 11;
 	settle($t);
 	compare_polls('longer positions', @clients);

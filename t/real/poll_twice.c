@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/digest.h"
 #include "mysql/conn.h"
 #include "mysql/connect.h"
 #include "mysql/intern.h"
@@ -78,13 +79,44 @@ text_of(const struct quick *q, const char *line)
 	return strcmp(line, "full") == 0 ? q->text : intern(line, strlen(line));
 }
 
-/* rows_digest() leaves out Uptime, which may advance between the two. */
+/* Whether the row is a status variable that changes on an idle server. */
+static bool
+is_volatile(const struct rows *r)
+{
+	return r->columns == 2 && r->value[0] != NULL &&
+	       (strcmp(r->value[0], "Uptime") == 0 ||
+		   strcmp(r->value[0], "Threads_connected") == 0);
+}
+
+/* The column names and values of all results, except the volatile values. */
+static uint64_t
+stable_digest(const struct conn *c)
+{
+	uint64_t digest = DIGEST_START;
+	struct rows r;
+
+	rows_init(&r, rows_of(c));
+	while (rows_next_result(&r)) {
+		digest = digest_num(digest_num(digest, r.columns), r.rows_left);
+		for (size_t i = 0; i < r.columns; i++)
+			digest = digest_str(digest, r.name[i]);
+		while (rows_next(&r))
+			for (size_t i = 0; i < r.columns - is_volatile(&r); i++)
+				digest = r.value[i] == NULL
+					     ? digest_num(digest, UINT64_MAX)
+					     : digest_bytes(digest_num(digest,
+								r.length[i]),
+						   r.value[i], r.length[i]);
+	}
+	return digest_num(digest, rows_ok(&r));
+}
+
 static bool
 is_same(const struct conn *a, const struct conn *b)
 {
 	return a->outcome.code == b->outcome.code &&
 	       a->outcome.errnum == b->outcome.errnum &&
-	       rows_digest(rows_of(a)) == rows_digest(rows_of(b));
+	       stable_digest(a) == stable_digest(b);
 }
 
 static void
