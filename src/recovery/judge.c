@@ -247,7 +247,8 @@ of_hook(const struct judge_case *c, struct arena *a)
 
 /*
  * The analysis takes any topology root for a primary. Of the other members, only a
- * former primary whose failover was interrupted may be failed over again.
+ * former primary whose failover was interrupted may be failed over again, and a
+ * released server that was writable: otherwise the failover would add a writer.
  */
 static const char *
 of_record(const struct judge_case *c, enum recovery_kind kind, struct arena *a)
@@ -257,7 +258,8 @@ of_record(const struct judge_case *c, enum recovery_kind kind, struct arena *a)
 	const struct control_cluster_record *r = record_of(c->control, c->failed);
 
 	if (m == NULL || kind == RECOVERY_NONE ||
-	    (m->role == ROLE_RELEASED && kind != RECOVERY_READ_ONLY) ||
+	    (m->role == ROLE_RELEASED && kind != RECOVERY_READ_ONLY &&
+		!(m->read_only && recovery_kind_promotes(kind))) ||
 	    MUTATED("recover_recorded_primary"))
 		return NULL;
 	if (kind == RECOVERY_INTERMEDIATE || kind == RECOVERY_GROUP_MEMBER)

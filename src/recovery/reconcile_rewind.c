@@ -407,7 +407,7 @@ rule_replace_rewound(struct pass *p)
 	if (!s->in->read_only && p->in->policy.managed &&
 	    ((replaceable && p->in->policy.fails_over) || rewind->wiped) &&
 	    control_downtime(p->c, s->key) == NULL &&
-	    pass_operate(p, s, FOR_FENCE, "set-read-only", KEY_NONE) != NULL)
+	    pass_operate(p, s, FOR_FENCE, "fence-primary", KEY_NONE) != NULL)
 		pass_log(p, LOG_WARNING,
 		    "Fencing the primary %s: it lacks transactions that other "
 		    "members have",

@@ -92,6 +92,7 @@ primary_key(const struct status_case *c)
 	if (c->root != NULL && recorded != NULL &&
 	    (instance_is_group_member(recorded->in) ||
 		(recorded->in->is_co_primary && recorded->in->read_only &&
+		    rewind_of(c->world->control, recorded->in->key) == NULL &&
 		    !c->root->in->read_only)))
 		return c->root->in->key;
 	return c->record->primary;

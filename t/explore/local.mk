@@ -27,6 +27,10 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/wiped-with-unseen-former-primary.actions \
 	%D%/lists/empty-replica-after-restore.actions \
 	%D%/lists/released-replica-joins-wiped.actions \
+	%D%/lists/fence-not-rolled-back.actions \
+	%D%/lists/fenced-co-primary-down.actions \
+	%D%/lists/released-read-only-root.actions \
+	%D%/lists/repair-yields-to-failover.actions \
 	%D%/lists/promoted-by-hand-unseen.actions \
 	%D%/lists/acknowledging-replica-leaves.actions \
 	%D%/lists/partition-after-restart.actions \

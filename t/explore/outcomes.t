@@ -84,6 +84,10 @@ scenario 'a failed failover does not block after the primary has returned', [ @R
     'kill b; polls 4; rows 2; kill a; start b; wait 14; start a; polls 4',
     sub { $_[0]->commits_on('a') && $_[0]->status->{ReadyToFailOver} }, 5;
 
+scenario 'a wiped primary is fenced although its commits wait for a replica', [@RECOMMENDED],
+    'polls 2; policy AutomaticFailover=off; restart-empty a; polls 3; open a; wait 2',
+    sub { $_[0]->seen('a')->{reachable} && $_[0]->writable eq q{} }, 5;
+
 scenario 'ReopenDelaySeconds leaves time for a manual switchover', [ @RECOMMENDED, reopen => 60 ],
     'idle; close a; wait 5; stop-replica b; stop-replica c; wait 5', sub { $_[0]->writable eq q{} };
 

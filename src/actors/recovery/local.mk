@@ -7,6 +7,7 @@ src_actors_libactors_a_SOURCES += \
 	%D%/recoveries_recheck.c \
 	%D%/recoveries_brake.c \
 	%D%/recoveries_doubt.c \
+	%D%/recoveries_preempt.c \
 	%D%/recoveries_fence.c \
 	%D%/recoveries_reconcile.c \
 	%D%/recoveries_resume.c \

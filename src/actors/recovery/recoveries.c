@@ -542,8 +542,10 @@ on_recovery_wanted(struct recoveries *rs, struct ctx *ctx,
 	struct trouble *t = trouble_find(rs, key);
 	struct failure f;
 
-	if (t != NULL && t->state != WAITING)
+	if (t != NULL && t->state != WAITING) {
+		preempt_own_repair(t, ctx);
 		return;
+	}
 	if (raft_acting(ctx) == RAFT_NOT_ACTING) {
 		if (t == NULL)
 			t = trouble_add(rs, key);
@@ -645,19 +647,6 @@ on_hooks_ran(struct recoveries *rs, struct ctx *ctx, const struct msg *m)
 
 /* ---- recoveries ---- */
 
-/* Those of less weight in that cluster end now; the new one waits for them. */
-static void
-stop_lesser(struct recoveries *rs, struct ctx *ctx, const struct trouble *by)
-{
-	struct trouble *t, *next;
-
-	HASH_ITER (hh, rs->all, t, next)
-		if (t != by && t->state == RUNNING &&
-		    strcmp(t->cluster, by->cluster) == 0)
-			act_send(ctx, t->actor, recovery_stop,
-			    .why = "a recovery with higher priority is starting");
-}
-
 static void
 start(struct recoveries *rs, struct ctx *ctx, struct trouble *t)
 {
@@ -684,7 +673,7 @@ start(struct recoveries *rs, struct ctx *ctx, struct trouble *t)
 	    .hooks = w == NULL || w->hooks, .user = w != NULL ? w->user : "",
 	    .client = w != NULL ? w->client : "");
 	arena_fini(&a);
-	stop_lesser(rs, ctx, t);
+	preempt_in_cluster(rs, ctx, t);
 }
 
 /* Others have looked: it is judged once more, or waits. */

@@ -74,7 +74,7 @@ struct trouble {
 	bool was_planned; /* somebody had asked for that */
 	mono_t rewound_until; /* the reconciler asks for its failover till then */
 	mono_t rechecked; /* when a health check was last requested for it */
-	bool unregistered; /* seen while another node led the raft group */
+	bool unregistered; /* seen during its repair, or while another node led */
 };
 
 struct fence;
@@ -185,6 +185,13 @@ void doubt_looked(struct recoveries *rs, struct ctx *ctx,
     const struct msg *m);
 void doubt_asked(struct recoveries *rs, struct ctx *ctx, const struct msg *m);
 void doubt_free(struct recoveries *rs);
+
+/* recoveries_preempt.c */
+/* Stops the other recoveries in the cluster of "by", which waits for them. */
+void preempt_in_cluster(struct recoveries *rs, struct ctx *ctx,
+    const struct trouble *by);
+/* Stops the running repair of a server that has failed since it began. */
+void preempt_own_repair(struct trouble *t, struct ctx *ctx);
 
 /* recoveries_stall.c */
 /* As resume_waits(): f is a stalled primary that is to be failed over. */

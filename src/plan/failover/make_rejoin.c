@@ -76,6 +76,23 @@ fence(struct rejoin *j)
 			.why = "it no longer accepts writes" });
 }
 
+/* Unlike set-read-only, it ends commits that wait, and is never rolled back. */
+enum err_code
+make_fence_primary(struct making *m)
+{
+	const struct member *primary;
+	enum err_code code = make_seen(m, m->r->server, &primary);
+
+	if (code != ERR_NONE)
+		return code;
+	m->p->title = plan_text(m->p, "fence the primary %s",
+	    make_name(m, m->r->server));
+	make_step(m, (struct step){ .verb = DO_FENCE,
+		.server = make_held(m, primary), .to = PLAN_NOBODY, .stays = true,
+		.why = "it lacks transactions that other members have" });
+	return ERR_NONE;
+}
+
 /* ---- 1: it follows ---- */
 
 void
