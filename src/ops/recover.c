@@ -13,6 +13,7 @@
 #include "ops/move.h"
 #include "ops/record.h"
 #include "ops/record_view.h"
+#include "plan/make.h"
 #include "recovery/judge.h"
 #include "control/record.h"
 
@@ -63,6 +64,24 @@ warn_if_degraded(struct op_call *c, const struct msg_recover_ran *ran)
 }
 
 static void
+add_warning(struct op_call *c, const char *text)
+{
+	if (text != NULL)
+		c->warning = c->warning == NULL ? text :
+		    arena_printf(&c->arena, "%s. %s", c->warning, text);
+}
+
+static void
+warn_of_events(struct op_call *c, const struct msg_recover_ran *ran)
+{
+	const struct recover *v = c->memo;
+	struct found promoted;
+
+	if (view_find(c, chosen_of(ran), &promoted))
+		add_warning(c, make_events_warning(v->failed, promoted.m->in, &c->arena));
+}
+
+static void
 warn_of_proxies(struct op_call *c, struct key promoted)
 {
 	const struct control_cluster_record *r = record_of(view_control(c), promoted);
@@ -75,8 +94,7 @@ warn_of_proxies(struct op_call *c, struct key promoted)
 	risks = cluster_proxies_risks(&proxies, promoted, &c->arena);
 	cluster_proxies_close(&proxies);
 	for (size_t i = 0; i < risks.n; i++)
-		c->warning = c->warning == NULL ? risks.at[i].text :
-		    arena_printf(&c->arena, "%s. %s", c->warning, risks.at[i].text);
+		add_warning(c, risks.at[i].text);
 }
 
 /* A promotion that took place is no error, whatever failed besides. */
@@ -86,6 +104,7 @@ begin_fine(struct op_call *c, const struct msg_recover_ran *ran,
 {
 	warn_if_degraded(c, ran);
 	warn_of_proxies(c, chosen_of(ran));
+	warn_of_events(c, ran);
 	if (ran->code == ERR_NONE)
 		return reply_ok(c, "%s", text);
 	c->reply.warning = arena_printf(&c->arena, "%s; 1 errors: [%s]", text,

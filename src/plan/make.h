@@ -426,6 +426,11 @@ bool may_is_mariadb(const struct instance *in);
 bool may_is_older(const struct instance *a, const struct instance *b);
 /* Refuses a switchover to a server whose new sessions are read-only. */
 enum err_code make_check_sessions(struct making *m, const struct member *target);
+/* About scheduled events that would write to the former primary; or NULL. */
+const char *make_events_warning(struct key former, const struct instance *target,
+    struct arena *a);
+void make_warn_events(struct making *m, const struct member *former,
+    const struct member *target);
 /* make_may_replicate(), with the advice for an upgrade. */
 enum err_code make_check_former_follows(struct making *m,
     const struct member *former, const struct member *target);

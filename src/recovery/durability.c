@@ -10,7 +10,8 @@
 struct census {
 	uint64_t acknowledging;
 	uint64_t usable;    /* of those, allowed by the data center rule */
-	uint64_t caught_up; /* of those, with all earlier commits */
+	uint64_t wanted;    /* of the usable ones, not unwanted */
+	uint64_t caught_up; /* of the usable ones, with all earlier commits */
 	uint64_t uncertain; /* may be acknowledging, or about to */
 	uint64_t joining;   /* allowed, and about to acknowledge */
 };
@@ -18,7 +19,7 @@ struct census {
 static bool
 needs_enabling(const struct durability_replica *r)
 {
-	return r->recorded && r->allowed && r->receiving &&
+	return r->recorded && r->allowed && !r->unwanted && r->receiving &&
 	       !(r->enabled && r->acknowledges);
 }
 
@@ -34,6 +35,7 @@ take_census(const struct durability_facts *f)
 			continue;
 		c.acknowledging += r->acknowledges;
 		c.usable += r->acknowledges && r->allowed;
+		c.wanted += r->acknowledges && r->allowed && !r->unwanted;
 		c.caught_up += r->acknowledges && r->allowed && r->caught_up;
 		c.uncertain += !r->acknowledges && (r->silent || r->locked);
 		c.joining += r->allowed && !r->acknowledges && r->locked;
@@ -157,6 +159,19 @@ exclude_local(const struct durability_facts *f, const struct census *c)
 	return nothing;
 }
 
+/* A replica that has got a delay acknowledges only until others can. */
+static struct durability_step
+exclude_unwanted(const struct durability_facts *f, const struct census *c)
+{
+	for (size_t i = 0; c->wanted >= f->wanted && i < f->replicas; i++) {
+		const struct durability_replica *r = &f->replica[i];
+
+		if (r->unwanted && r->direct && r->operable && r->enabled)
+			return with_replica(DURABILITY_DISABLE, r);
+	}
+	return nothing;
+}
+
 /* Commits start to wait only for replicas that keep up with the primary. */
 static struct durability_step
 strengthen_primary(const struct durability_facts *f, const struct census *c)
@@ -204,7 +219,7 @@ shrink(const struct durability_facts *f, const struct census *c)
 
 		if (!r->recorded || r->locked || r->acknowledges ||
 		    is_awaited(f, c, r) ||
-		    (r->direct && (r->allowed || r->enabled)))
+		    (r->direct && ((r->allowed && !r->unwanted) || r->enabled)))
 			continue;
 		if (MUTATED("keep_connected"))
 			connected = false;
@@ -243,6 +258,7 @@ durability_decide(const struct durability_facts *f)
 		weaken,
 		grow,
 		exclude_local,
+		exclude_unwanted,
 		strengthen_primary,
 		strengthen_record,
 		shrink,

@@ -28,6 +28,7 @@ struct durability_replica {
 	bool silent;	   /* unreachable, but may be running */
 	bool suitable;	   /* healthy enough to be given semi-sync */
 	bool allowed;	   /* by the data center rule */
+	bool unwanted;	   /* by its settings, such as a delay */
 	bool may_rejoin;   /* left behind, read-only and not diverged */
 	bool locked;	   /* an operation is changing it */
 	bool operable;	   /* an operation can be started on it now */

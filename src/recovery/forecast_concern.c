@@ -133,14 +133,18 @@ look_reach(struct view *v)
 		    error != NULL ? error : "");
 }
 
-/* On a replica, a logged GRANT would be an errant transaction. */
+/*
+ * On a replica, a logged GRANT would be an errant transaction. A primary of an older
+ * release series may not know the privilege.
+ */
 static void
 look_privileges(struct view *v)
 {
 	const struct member *primary = v->c->primary;
 	const struct instance *in = v->in;
-	bool local = primary != NULL && !v->is_primary &&
+	bool primary_down = primary != NULL && !v->is_primary &&
 	    !world_is_fresh(v->c->w, primary) && world_is_fresh(v->c->w, v->m);
+	bool local = primary_down || (primary != NULL && may_is_older(primary->in, in));
 	bool unlock = in->super_read_only && !sql_is_mariadb(in);
 	struct forecast_concern *c;
 	const char *sql;
@@ -157,7 +161,7 @@ look_privileges(struct view *v)
 	    in->missing_rights);
 	if (!local && primary != NULL)
 		c->run_on = primary->in->key;
-	if (local && in->lacks_failover_rights)
+	if (primary_down && in->lacks_failover_rights)
 		c->severity = SEVERITY_WARNING;
 }
 
@@ -353,8 +357,9 @@ look_threads(struct view *v)
 	else if (hidden != NULL ||
 	    (!in->sql_running && in->last_sql_error[0] != '\0'))
 		c->fix = arena_printf(&v->f->arena, "Remove the cause of the "
-		    "error, and start replication. If the replica was written to, "
-		    "or its data differs, replace its data instead: %s",
+		    "error, and start replication with %s. If the replica was written "
+		    "to, or its data differs, replace its data instead: %s",
+		    forecast_command(v->f, "start-replica", in->key),
 		    forecast_command(v->f, "rebuild", in->key));
 }
 
@@ -397,7 +402,11 @@ look_replica(struct view *v)
 		    "has offline_mode=ON");
 	if (in->disabled_events > 0 &&
 	    (v->c->primary == NULL || v->c->primary->in->disabled_events == 0))
-		ADD(v, EVENTS, "ALTER EVENT ... ENABLE in PostMasterFailoverProcesses",
+		ADD(v, EVENTS, sql_has_super(in) ?
+		    "ALTER EVENT ... ENABLE in PostMasterFailoverProcesses" :
+		    "ALTER EVENT ... ENABLE in PostMasterFailoverProcesses. Before a "
+		    "switchover, run ALTER EVENT ... DISABLE on the primary, where "
+		    "events can write despite read_only",
 		    "has %" PRIu64 " scheduled events that replication has "
 		    "disabled",
 		    in->disabled_events);

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "analysis/analysis.h"
 #include "control/ack_set.h"
 #include "control/job.h"
 #include "plan/make.h"
@@ -411,6 +412,62 @@ cannot_drain(const struct review *v, const struct member *m)
 		   (sql_is_mariadb(m->in) || m->in->last_sql_error[0] != '\0'));
 }
 
+/*
+ * Whether the I/O thread has stopped with an error that would recur with any
+ * source, as when an event exceeds replica_max_allowed_packet.
+ */
+static bool
+has_own_io_error(const struct instance *in)
+{
+	return in->io_state == THREAD_STOPPED && in->last_io_errno != 0 &&
+	       !analysis_failed_to_connect(in) &&
+	       !preflight_is_login_error(in->last_io_errno) &&
+	       !instance_cannot_read_source_log(in);
+}
+
+/* A plan does not know where the binary logs of a MariaDB server begin. */
+static bool
+needs_purged_logs(const struct review *v, const struct member *m,
+    const struct member *successor)
+{
+	return m != successor && is_candidate(v, m) && !m->in->io_running &&
+	       may_speak(m->in, successor->in) == MAY_MARIADB_GTID &&
+	       preflight_has_purged(v->w, successor, m->in, &v->f->arena);
+}
+
+static void
+review_purged_logs(struct review *v, const struct member *successor)
+{
+	for (size_t i = 0; i < v->c->members; i++) {
+		const struct member *m = v->c->member[i];
+
+		if (!is_lost(v, m) && needs_purged_logs(v, m, successor))
+			plan_lose(&v->f->plan, m->in->key,
+			    "%s has purged binary logs that the replica needs",
+			    name_of(v, successor));
+	}
+}
+
+/* Why DurabilityPolicy would not enable semi-sync on the replica; or NULL. */
+static const char *
+why_not_recorded(const struct review *v, const struct member *m,
+    const struct member *successor)
+{
+	if (m->in->sql_delay > 0)
+		return "DurabilityPolicy does not use delayed replicas";
+	if (!durability_is_allowed(v->w, m->in, successor->in))
+		return "it is not in another data center "
+		       "(DurabilityAcrossDataCenters)";
+	/* The policy enables semi-sync on it right after the promotion. */
+	if (key_eq(m->in->source_key, successor->in->key) &&
+	    durability_is_suitable(v->w, m->in))
+		return instance_is_running(m->in)
+			   ? NULL
+			   : "its replication is not running";
+	return "DurabilityPolicy does not use a replica with several channels, "
+	       "without the plugin or with semi-sync priority 0";
+}
+
 /* Why a replica would not acknowledge commits of the successor; or NULL. */
 static const char *
 why_no_ack(const struct review *v, const struct member *m,
@@ -424,9 +481,7 @@ why_no_ack(const struct review *v, const struct member *m,
 		return "it is unreachable";
 	if (v->f->plan.ack_members != NULL &&
 	    !ack_list_has(v->f->plan.ack_members, in->key))
-		return in->sql_delay > 0
-			   ? "DurabilityPolicy does not use delayed replicas"
-			   : "DurabilityPolicy does not let it";
+		return why_not_recorded(v, m, successor);
 	if (v->f->plan.ack_members == NULL && !semi_is_replica(in))
 		return "semi-sync is not enabled on it";
 	if (key_eq(in->source_key, successor->in->key))
@@ -441,6 +496,11 @@ why_no_ack(const struct review *v, const struct member *m,
 		return arena_strdup(a, err.text);
 	if (forecast_uncontrollable(v->w, m, a) != NULL)
 		return forecast_uncontrollable(v->w, m, a);
+	if (has_own_io_error(in))
+		return arena_printf(
+		    a, "its I/O thread has failed: %.200s", in->last_io_error);
+	if (needs_purged_logs(v, m, successor))
+		return "the successor has purged binary logs that it needs";
 	if (cannot_drain(v, m) &&
 	    preflight_has_purged_unapplied(v->w, successor, in, a))
 		return in->sql_delay > 0
@@ -777,6 +837,7 @@ forecast_preflight(struct forecast *f, const struct forecast_case *c)
 		review_rejoin(&v, successor);
 		review_threads(&v, successor);
 		review_connections(&v, successor);
+		review_purged_logs(&v, successor);
 		review_commits(&v, successor);
 		if (applier_is_locked(successor->in))
 			ADD(&v, NO_COMMITS, successor, "",

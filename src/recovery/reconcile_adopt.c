@@ -209,7 +209,9 @@ rule_adopt_source(struct pass *p)
 	const struct instance *in = p->primary.in;
 	bool restored;
 
-	if (root == NULL || root->m->health.last_seen.us == 0)
+	if (root == NULL || root->m->health.last_seen.us == 0 ||
+	    (root->row->role == ROLE_REPLICA &&
+		rewind_of(p->c, root->key) != NULL))
 		return false;
 	if (too_early && !root->in->read_only)
 		return pass_may_adopt(p, root) &&

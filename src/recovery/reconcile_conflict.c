@@ -78,9 +78,10 @@ has_outlived_record(const struct pass *p, const struct subject *s)
 	struct history own = history_of_origin(
 	    history_executed(s->in, a), p->record->identity, a);
 
-	if (p->in->memory->verified || rewind_of(p->c, p->primary.key) != NULL)
+	if (p->in->memory->verified)
 		return false;
-	return history_is_empty(history_executed(p->primary.in, a)) ||
+	return (history_is_empty(history_executed(p->primary.in, a)) &&
+		   rewind_of(p->c, p->primary.key) == NULL) ||
 	       (p->primary.in->read_only && !history_is_empty(own) &&
 		   has_more_than_primary(p, s));
 }

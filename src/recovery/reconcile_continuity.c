@@ -6,6 +6,8 @@
  */
 #include "config.h"
 
+#include <string.h>
+
 #include "plan/rules/writers.h"
 #include "recovery/known_history.h"
 #include "recovery/mutant.h"
@@ -49,6 +51,19 @@ is_on_new_branch(const struct pass *p, const struct subject *r)
 	       root->row->source[0] != '\0' && !subject_is_stranger(p, r);
 }
 
+/* Whether r was moved to a replica that may have been promoted since its probe.
+ */
+static bool
+was_moved_to_unreachable(const struct pass *p, const struct subject *r)
+{
+	const struct subject *source = pass_find(p, r->in->source_key);
+
+	return source != NULL && !source->seen &&
+	       source->row->role == ROLE_REPLICA &&
+	       r->row->role == ROLE_REPLICA &&
+	       strcmp(r->row->source, p->primary.name) == 0;
+}
+
 /* The transactions of the member r that the candidate must have. */
 static struct history
 owed_by(const struct pass *p, const struct subject *candidate,
@@ -70,7 +85,7 @@ owed_by(const struct pass *p, const struct subject *candidate,
 		owed = history_union(
 		    owed, history_of_origin(all, p->record->identity, a), a);
 	/* A former primary that was not compared may have diverged. */
-	if (is_on_new_branch(p, r) ||
+	if (is_on_new_branch(p, r) || was_moved_to_unreachable(p, r) ||
 	    (subject_left_behind(r) &&
 		(r->row->divergence == DIVERGENCE_NONE ||
 		    (candidate->row->role == ROLE_RELEASED &&

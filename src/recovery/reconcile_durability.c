@@ -83,6 +83,7 @@ add_known(struct survey *v, const struct subject *s)
 		.suitable = suitable && s->in->sql_running &&
 			    s->row->divergence <= DIVERGENCE_NONE,
 		.allowed = durability_is_allowed(p->w, s->in, v->primary),
+		.unwanted = durability_is_unwanted(p->w, s->in),
 		.may_rejoin = s->seen && suitable && subject_left_behind(s) &&
 			      s->in->read_only &&
 			      s->row->divergence <= DIVERGENCE_NONE,
@@ -260,6 +261,16 @@ is_releasable(const struct survey *v)
 	return false;
 }
 
+static uint64_t
+count_acknowledging(const struct survey *v)
+{
+	uint64_t n = 0;
+
+	for (size_t i = 0; i < v->facts.replicas; i++)
+		n += v->replica[i].acknowledges;
+	return n;
+}
+
 /* Fills in the facts that need probes from after the situation arose. */
 static void
 confirm(struct survey *v)
@@ -282,6 +293,7 @@ confirm(struct survey *v)
 		c->still_since = now;
 	}
 	c->was_blocked = alert_commits_blocked(v->primary) ||
+			 count_acknowledging(v) < v->facts.configured ||
 			 (c->was_blocked && c->still_since.us == c->since.us);
 	v->facts.was_blocked = c->was_blocked;
 	if (!probed_since(primary, c->since))
@@ -370,10 +382,8 @@ static void
 watch_last_replicas(struct survey *v)
 {
 	struct pass *p = v->p;
-	uint64_t acknowledging = 0;
+	uint64_t acknowledging = count_acknowledging(v);
 
-	for (size_t i = 0; i < v->facts.replicas; i++)
-		acknowledging += v->replica[i].acknowledges;
 	if (v->facts.mode != DURABILITY_CONTINUE_ALONE || acknowledging == 0 ||
 	    acknowledging > v->facts.configured ||
 	    p->w->policy->poll.us <= WAKE_LATER.us)

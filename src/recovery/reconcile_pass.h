@@ -52,10 +52,11 @@ struct attempt {
 	uint64_t
 	    position; /* digest of its log positions, since "still_since" */
 	wall_t still_since;
-	wall_t back_since;     /* of the primary: reachable again since */
-	wall_t rival_since;    /* a writable root beside the primary since */
-	wall_t rival_until;    /* and when that was last observed */
-	wall_t rediscover_at;  /* of a server that is not in the inventory */
+	uint64_t missed_recovery; /* it was unreachable when that one failed */
+	wall_t back_since;	  /* of the primary: reachable again since */
+	wall_t rival_since;	  /* a writable root beside the primary since */
+	wall_t rival_until;	  /* and when that was last observed */
+	wall_t rediscover_at;	  /* of a server that is not in the inventory */
 	wall_t read_only_boot; /* like "booted" of its row, but set at once */
 };
 

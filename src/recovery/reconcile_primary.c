@@ -208,10 +208,15 @@ why_retry_at_once(struct pass *p, const struct control_recovery *failed)
 	for (size_t i = 0; i < p->others; i++) {
 		const struct subject *s = &p->other[i];
 
-		if (s->seen && s->row->role == ROLE_REPLICA &&
-		    server_restarted(s->m, failed->began))
-			return arena_printf(
-			    p->arena, "the replica %s has started", s->name);
+		if (s->m == NULL || s->row->role != ROLE_REPLICA)
+			continue;
+		if (s->m->health.failures > 0)
+			pass_attempt(p, s)->missed_recovery = failed->id;
+		else if (s->seen &&
+			 (server_restarted(s->m, failed->began) ||
+			     pass_attempt(p, s)->missed_recovery == failed->id))
+			return arena_printf(p->arena,
+			    "the replica %s is reachable again", s->name);
 	}
 	return NULL;
 }

@@ -433,13 +433,49 @@ is_rebuilt(
 
 	if (instance_is_running(s->in) && pass_top(p, s->m) == p->primary.m)
 		return true;
-	if (history_is_empty(shared))
+	/* A writable root reaches the GTIDs that it has lost by reusing them.
+	 */
+	if (history_is_empty(shared) ||
+	    (s->row->role == ROLE_REPLICA && !s->in->read_only &&
+		pass_top(p, s->m) == s->m))
 		return false;
 	if (r->wiped && history_lacks(history_of_origin(has, own, a), has))
 		return true;
 	return history_contains(has, cluster) ||
 	       history_lacks(
 		   had, history_of_origin(has, p->record->identity, a));
+}
+
+/*
+ * A server that was promoted by hand and restored before it was adopted lacks
+ * transactions that it wrote. Only the recorded primary, now its replica, shows
+ * that, and only until the server has reused their GTIDs.
+ */
+static bool
+note_rewound_source(struct pass *p, const struct subject *s)
+{
+	const struct member *primary = p->primary.m;
+	struct history wrote;
+
+	if (!p->primary.seen || s->row->role != ROLE_REPLICA ||
+	    s->in->read_only || !key_eq(primary->in->source_key, s->key) ||
+	    primary->in->io_running || primary->in->is_co_primary)
+		return false;
+	wrote = history_of_origin(history_executed(primary->in, p->arena),
+	    server_identity(s->in, p->arena), p->arena);
+	if (!history_lacks(history_executed(s->in, p->arena), wrote))
+		return false;
+	/* A replica that was probed later than its source proves nothing. */
+	if (s->m->health.last_seen.us - s->m->health.latency.us <
+	    primary->health.last_seen.us) {
+		pass_add(p, ACTION_PROBE, s->key);
+		pass_wake(p, WAKE_SOON);
+		return false;
+	}
+	return store_rewind(p, s,
+	    &(struct rewind){ .history = history_text(wrote, p->arena),
+		.before = primary->health.last_seen,
+		.restarted = true });
 }
 
 /* A copy from an older backup is a rebuild; an empty server is not yet one. */
@@ -450,8 +486,10 @@ rule_track_rebuild(struct pass *p, const struct subject *s)
 
 	if (!s->seen)
 		return false;
+	if (rewind == NULL && !subject_left_behind(s))
+		return note_rewound_source(p, s);
 	if (rewind == NULL)
-		return subject_left_behind(s) && s->m->health.rewind != NULL &&
+		return s->m->health.rewind != NULL &&
 		       s->m->health.rewind->found.us > s->row->since.us &&
 		       !instance_is_running(s->in) &&
 		       history_parse(s->m->health.rewind->history, p->arena)

@@ -339,6 +339,10 @@ add_other_source(struct status *s, const struct status_member *member)
 	struct arena *a = &s->f->arena;
 	const char *command = "", *refusal;
 
+	/* The condition multiple-primaries covers it. */
+	if (s->c.record != NULL && s->c.record->conflict &&
+	    status_is_writable(member) && !instance_is_replica(in))
+		return;
 	if (!member->reachable || !status_is_writable(s->primary)) {
 		status_add(s, CONCERN_STOPPED, member->key, "",
 		    "does not replicate from the primary")
@@ -678,6 +682,7 @@ add_no_candidate(struct status *s)
 		const struct status_member *member = &s->member[i];
 
 		if (member->role == ROLE_REPLICA && member->reachable &&
+		    key_eq(member->m->in->source_key, s->primary->key) &&
 		    member->m->in->gtid_errant[0] != '\0')
 			c->fix = arena_printf(&s->f->arena,
 			    "The primary is running, so do not force a "

@@ -94,7 +94,10 @@ make_acknowledge(struct status *s, const struct status_member *r)
 	    !durability_is_allowed(s->c.world, in, primary))
 		return "";
 	if (!key_eq(in->source_key, primary->key))
-		return in->semi_sync_replica_enabled &&
+		return (in->semi_sync_replica_enabled ||
+			   (ack_set_of(s->c.world->control, primary->key) !=
+				   NULL &&
+			       durability_is_suitable(s->c.world, in))) &&
 			       may_speak(in, primary) != MAY_NO_GTID &&
 			       !status_has_extra(s, in)
 			   ? status_relocate_command(s, r->key)
@@ -348,7 +351,8 @@ add_commits_stuck(struct status *s)
 			    "KILL %" PRIu64 "; %s", session, command);
 			fix = "End the waiting session, and log an empty event "
 			      "to release the others. Its transaction commits, "
-			      "and the semi-sync replicas already have it";
+			      "and the semi-sync replicas have received it "
+			      "without acknowledging it";
 		}
 	}
 	status_add(s, CONCERN_COMMITS_STUCK, in->key, command,

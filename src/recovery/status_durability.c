@@ -133,8 +133,10 @@ check_policy(
 		   (n.local > 0 || !durability_has_remote(w, in))) {
 		c = status_add(s, CONCERN_POLICY_UNMET, in->key, "",
 		    "accepts acknowledgements from its own data center");
-		c->fix = "Connect a replica in another data center, and check "
-			 "DataCenterPattern or DetectDataCenterQuery";
+		c->fix =
+		    "Make a server in another data center a direct replica of "
+		    "the primary, with relocate. If there is one, check "
+		    "DataCenterPattern or DetectDataCenterQuery";
 	}
 	return NULL;
 }

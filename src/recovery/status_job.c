@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "analysis/rewind.h"
+#include "plan/make.h"
 #include "recovery/job.h"
 #include "recovery/status.h"
 #include "topology/position/history.h"
@@ -198,8 +199,13 @@ status_check_rebuild(struct status *s)
 				"rebuild needs: %s",
 				in->missing_clone_rights),
 			    arena_printf(a,
-				"On the primary, grant %s ON *.* and SELECT ON "
+				"%s, grant %s ON *.* and SELECT ON "
 				"performance_schema.* to the topology account",
+				s->primary != NULL && s->primary->m != NULL &&
+					may_is_older(s->primary->m->in, in)
+				    ? "On that server, with sql_log_bin=0 and "
+				      "super_read_only=OFF"
+				    : "On the primary",
 				in->missing_clone_rights));
 	}
 	if (needs_hook && !s->c.jobs.rebuild_hook)

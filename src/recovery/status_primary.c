@@ -324,9 +324,12 @@ check_unreachable(struct status *s)
 		outlook = "; there is no automatic failover";
 	} else if ((command = forced_failover(s))[0] == '\0')
 		cure = s->f->denied ? RESTORE_CONTROL : CHOOSE_BY_HAND;
-	else
+	else {
 		outlook = "; there is no automatic failover, and a forced one "
 			  "can lose transactions";
+		fix = "Start the primary. Only if it is permanently lost, "
+		      "force the failover and accept the loss";
+	}
 	c = status_add(s, CONCERN_PRIMARY_DOWN, p->key, command,
 	    "is the primary and is unreachable (%s)%s", error, outlook);
 	if (cure != NULL)
@@ -548,6 +551,29 @@ add_lone_read_only(struct status *s)
 		c->severity = SEVERITY_WARNING;
 }
 
+/* Why the primary is not reopened after a start of the daemon; or NULL. */
+static const char *
+why_reopening_waits(struct status *s)
+{
+	const struct world *w = s->c.world;
+
+	for (size_t i = 1; i < s->members; i++) {
+		const struct status_member *member = &s->member[i];
+		const struct control_cluster_member *row =
+		    record_member(w->control, member->key);
+
+		if (row != NULL && row->role == ROLE_REPLICA &&
+		    row->receiving && member->m != NULL &&
+		    member->m->health.last_seen.us < w->started.us)
+			return arena_printf(&s->f->arena,
+			    "it is not made writable automatically, because %s "
+			    "has not answered since orchestrator started, and "
+			    "may have been promoted",
+			    name_of(s, member->key));
+	}
+	return NULL;
+}
+
 static void
 check_read_only(struct status *s)
 {
@@ -558,7 +584,8 @@ check_read_only(struct status *s)
 	const char *why = obstacle != NULL ? obstacle
 			  : cause == NULL && p->downtimed
 			      ? "it is not made writable during its downtime"
-			      : cause;
+			  : cause != NULL ? cause
+					  : why_reopening_waits(s);
 	struct advice ahead = obstacle == NULL || is_other_topology_ahead(s)
 				  ? advise_on_member_ahead(s)
 				  : (struct advice){ 0 };

@@ -180,9 +180,11 @@ conflict_choices(struct status *s, const struct status_member *writer)
 	return arena_printf(&s->f->arena,
 	    "Check which server the clients use. If %s is a test copy, run %s "
 	    "to keep it as a separate cluster. Otherwise choose the primary, "
-	    "which fences the other server: orchestrator-client -c "
-	    "set-cluster-primary -i HOST:PORT",
-	    alert_server_text(writer->key, &s->f->arena), split);
+	    "which fences the other server: %s",
+	    alert_server_text(writer->key, &s->f->arena), split,
+	    writer->reachable && !status_is_writable(s->primary)
+		? forecast_command(s->f, "set-cluster-primary", writer->key)
+		: "orchestrator-client -c set-cluster-primary -i HOST:PORT");
 }
 
 /* A former primary and a detached lost replica have conditions of their own. */

@@ -31,6 +31,11 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/fenced-co-primary-down.actions \
 	%D%/lists/released-read-only-root.actions \
 	%D%/lists/repair-yields-to-failover.actions \
+	%D%/lists/errant-replica-is-no-copy.actions \
+	%D%/lists/restored-record-wiped-primary.actions \
+	%D%/lists/restored-replica-or-errant.actions \
+	%D%/lists/promoted-by-hand-hangs.actions \
+	%D%/lists/successor-restored-unseen.actions \
 	%D%/lists/promoted-by-hand-unseen.actions \
 	%D%/lists/acknowledging-replica-leaves.actions \
 	%D%/lists/partition-after-restart.actions \
@@ -98,8 +103,10 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/rediscovered-replica.actions \
 	%D%/lists/discarded-relay-log.actions \
 	%D%/lists/wiped-after-adoption.actions
-dist_check_SCRIPTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/outcomes.t %D%/real.t %D%/sim.t
-TESTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/outcomes.t %D%/real.t %D%/sim.t
+dist_check_SCRIPTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/outcomes.t %D%/real.t \
+	%D%/real_outcomes.t %D%/sim.t
+TESTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/outcomes.t %D%/real.t \
+	%D%/real_outcomes.t %D%/sim.t
 
 check_PROGRAMS += %D%/simulator
 t_explore_simulator_SOURCES = %D%/simulator.c

@@ -9,6 +9,7 @@ use lib map { "$ENV{top_srcdir}/t/$_" } qw(lib explore);
 use Explore::Cluster;
 use Explore::Real;
 use Explore::Sim;
+use JSON::PP ();
 use Test::More;
 
 local $SIG{PIPE} = 'IGNORE';
@@ -22,6 +23,10 @@ sub scenario {
 	return if $name !~ /$names/;
 	for my $flavor ($setup{flavor} // qw(mariadb mysql)) {
 		my $c;
+		if (my $missing = $backend eq 'Explore::Real' && $backend->missing({ flavor => $flavor })) {
+			SKIP: { skip $missing, 1 }
+			next;
+		}
 		my $done = eval {
 			$c = Explore::Cluster->new($backend, %setup, flavor => $flavor);
 			ref $actions ? $actions->($c) : $c->run($actions);
@@ -87,6 +92,25 @@ scenario 'a failed failover does not block after the primary has returned', [ @R
 scenario 'a wiped primary is fenced although its commits wait for a replica', [@RECOMMENDED],
     'polls 2; policy AutomaticFailover=off; restart-empty a; polls 3; open a; wait 2',
     sub { $_[0]->seen('a')->{reachable} && $_[0]->writable eq q{} }, 5;
+
+scenario 'the replica of a dead acknowledging source is moved to the primary',
+    [ @RECOMMENDED, flavor => 'mysql', servers => 4, durability => 'wait', acks => 2 ],
+    'relocate d b; polls 4; kill b; wait 1', sub { $_[0]->commits_on('a') && $_[0]->seen('d')->{source} eq 'a' };
+
+sub recorded_set { my ($c) = @_; return $c->named("@{ $c->status->{DurabilityPolicy}{Replicas} }") }
+
+scenario 'a replica that gets a delay leaves the recorded set', [ @RECOMMENDED, durability => 'wait' ],
+    'polls 3; delay c 3600', sub { recorded_set($_[0]) eq 'b' && $_[0]->commits_on('a') };
+
+scenario 'the only replica still acknowledges when it gets a delay', [ @RECOMMENDED, servers => 2, durability => 'wait' ],
+    'polls 3; delay b 3600; polls 6', sub { recorded_set($_[0]) eq 'b' && $_[0]->commits_on('a') }, 5;
+
+scenario 'a refused failover is retried when a replica answers again', [@RECOMMENDED],
+    'freeze c; kill a; wait 35; start c', \&is_replaced, 6;
+
+scenario 'the status names the replica that keeps a restarted primary read-only', [@RECOMMENDED],
+    'polls 2; stop-daemon; kill c; restart a; start-daemon',
+    sub { condition($_[0], 'primary-read-only') =~ /because c has not answered/ };
 
 scenario 'ReopenDelaySeconds leaves time for a manual switchover', [ @RECOMMENDED, reopen => 60 ],
     'idle; close a; wait 5; stop-replica b; stop-replica c; wait 5', sub { $_[0]->writable eq q{} };
@@ -157,5 +181,48 @@ scenario 'a restored record does not hide that its primary is behind a member', 
 
 scenario 'a primary that is behind another writer is not recommended', [], "$STALE_RECORD; start b; polls 5",
     sub { $_[0]->recorded_primary eq 'b' || condition($_[0], 'multiple-primaries') =~ /HOST:PORT $/ };
+
+scenario 'the verdict counts a replica of the successor that the policy would enable',
+    [ @RECOMMENDED, durability => 'wait' ], sub {
+	my ($c) = @_;
+	$c->run('relocate c b; polls 3');
+	$c->api('disable-semi-sync-replica/{c}');
+	$c->run('polls 3');
+    },
+    sub { $_[0]->verdict->{FailsOver} };
+
+# The model has no packet limits, events or Gtid_list. real_outcomes.t runs these.
+sub real_scenario {
+	my ($name, @rest) = @_;
+	return $backend eq 'Explore::Real' && scenario("real only: $name", @rest);
+}
+
+real_scenario 'the verdict does not count a replica whose I/O thread fails with any source',
+    [ @RECOMMENDED, flavor => 'mariadb' ], sub {
+	my ($c) = @_;
+	$c->sql('c', $_) for 'STOP REPLICA', 'SET GLOBAL slave_max_allowed_packet = 1048576', 'START REPLICA';
+	$c->sql('a', $_) for 'CREATE DATABASE big', q{CREATE TABLE big.t AS SELECT REPEAT('x', 4000000) AS v};
+    },
+    sub { condition($_[0], 'writes-would-not-resume') =~ /c would not acknowledge: its I.O thread has failed/ };
+
+real_scenario 'the verdict names a stopped replica that needs logs which the successor has purged',
+    [ @RECOMMENDED, flavor => 'mariadb' ], 'stop-replica c; rows 5; catch-up b; purge-logs b; wait 2; purge-logs b', sub {
+	my ($c) = @_;
+	$c->api(q{failover-verdict/{a:}?refresh=true});
+	return condition($c, 'would-lose-replica') =~ /^c .*b has purged binary logs/;
+    };
+
+real_scenario 'a switchover warns of events that would write to the former primary', [ flavor => 'mariadb' ], sub {
+	my ($c) = @_;
+	$c->sql('a', $_) for "GRANT EVENT ON *.* TO '$Topology::USER'\@'%'", 'CREATE DATABASE jobs',
+	    'CREATE EVENT jobs.tidy ON SCHEDULE EVERY 1 DAY DO DO 1';
+	$c->run('catch-up b');
+    }, sub {
+	my ($c) = @_;
+	$c->api('refresh/{b}');
+	my $warns = sub { JSON::PP->new->encode(scalar $c->api(@_)) =~ /can write despite read_only after/ };
+	return $warns->('graceful-master-takeover-auto/{a}/{b}?dry-run=true')
+	    && $warns->('graceful-master-takeover-auto/{a}/{b}');
+    };
 
 done_testing();

@@ -51,6 +51,9 @@ static const struct row rows[] = {
 	    "b missing_rights=RELOAD\n", true, "    privilege: b:3306 does not "
 	    "grant RELOAD to the topology account. Fix: GRANT RELOAD ON *.* TO "
 	    "'orc'@'%'\n", "privilege: c", NULL },
+	{ "a privilege that the older primary may not know", "a > b c", GTID SAFE
+	    "a version=5.7.44\nb version=8.0.36 missing_rights=SYSTEM_USER\n", true,
+	    "Fix: SET sql_log_bin = 0; GRANT SYSTEM_USER ON", NULL, NULL },
 	{ "no replica can be controlled", "a > b", "a gtid=@a:1-9\n"
 	    "b gtid=@a:1-9 missing_rights=SUPER lacks_failover_rights=1\n", true,
 	    "NO  shop: the topology account lacks SUPER on b:3306\n",

@@ -36,6 +36,7 @@ enum { HOLD_S = 4, HOLD_SURE_S = HOLD_S - 2 };
 #define RELEASE_LIMIT DUR_S(2 * (HOLD_S + 1))
 #define PENDING_LIMIT DUR_S(1)
 #define RELEASE_LOOK DUR_MS(20)
+#define STUCK_SHOWS_WITHIN DUR_MS(1200)
 
 /* ---- who is there ---- */
 
@@ -298,6 +299,14 @@ has_sent_all(const struct rows *r)
 	return is_in_state(r, "has sent all binlog");
 }
 
+/* The process list counts whole seconds. FLUSH would queue behind a young wait. */
+static bool
+may_be_stuck_behind(struct lane *l)
+{
+	return l->reply->code == ERR_NONE && lane_step(l)->number == RELEASE_IF_STUCK &&
+	    is_mariadb(l) && find(l, is_queued) != 0;
+}
+
 /*
  * On MariaDB the commit behind the one that waits holds the log's lock: no event can be
  * written that replicas would acknowledge.  Once they have all there is, the one that
@@ -311,6 +320,11 @@ on_queue(struct lane *l)
 	if (l->reply->code == ERR_NONE && find(l, is_waiting) == 0 &&
 	    lane_step(l)->number == RELEASE_IF_STUCK) {
 		lane_nothing(l);
+	} else if (first == 0 && may_be_stuck_behind(l)) {
+		if (lane_left(l).us > lane_step(l)->limit.us - STUCK_SHOWS_WITHIN.us)
+			lane_pause(l, RELEASE_LOOK, begin_release);
+		else
+			lane_nothing(l);
 	} else if (first == 0 || !is_mariadb(l) || find(l, is_queued) == 0) {
 		step_plain(l);
 	} else if (find(l, has_sent_all) == 0) {

@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "plan/rules/candidate.h"
+#include "plan/rules/durability.h"
 #include "plan/make.h"
 #include "topology/position/coord.h"
 #include "analysis/note.h"
@@ -118,7 +119,9 @@ find_places(struct failover *f)
 			k--;
 		insert_place(f, k, w->at[i]);
 	}
-	if (f->places > 0 && !is_behind(f, f->place[0]))
+	/* Below a sibling, no replica could acknowledge commits. */
+	if (f->places > 0 && !is_behind(f, f->place[0]) &&
+	    (f->above == NULL || !durability_depends_on(w, f->above->in, f->dead)))
 		f->sibling = f->place[0];
 	if (f->above != NULL)
 		insert_place(f, f->sibling != NULL, f->above);

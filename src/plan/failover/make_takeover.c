@@ -189,6 +189,8 @@ choose(struct takeover *k, const struct making_list *list)
 	if (code == ERR_NONE)
 		code = make_check_sessions(m, k->t);
 	if (code == ERR_NONE)
+		make_warn_events(m, k->old, k->t);
+	if (code == ERR_NONE)
 		code = check_proxies(k);
 	return code == ERR_NONE ? check_errant(k, h.errant) : code;
 }

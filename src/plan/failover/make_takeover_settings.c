@@ -16,6 +16,36 @@ make_check_sessions(struct making *m, const struct member *target)
 	    make_name(m, target->in->key), sql_sessions_read_write(target->in));
 }
 
+/* Without super_read_only, an event with a privileged definer goes on writing.
+ */
+const char *
+make_events_warning(
+    struct key former, const struct instance *target, struct arena *a)
+{
+	char old[KEY_TEXT_MAX], name[KEY_TEXT_MAX];
+
+	if (sql_has_super(target) || target->disabled_events == 0)
+		return NULL;
+	return arena_printf(a,
+	    "Scheduled events that are enabled on %s can write despite "
+	    "read_only after a switchover, which breaks its replication. Run "
+	    "ALTER EVENT ... DISABLE there (with sql_log_bin=0 once it is a "
+	    "replica), and ALTER EVENT ... ENABLE on %s once that is the "
+	    "primary",
+	    key_text(former, old), key_text(target->key, name));
+}
+
+void
+make_warn_events(
+    struct making *m, const struct member *former, const struct member *target)
+{
+	const char *warning =
+	    make_events_warning(former->in->key, target->in, &m->p->arena);
+
+	if (warning != NULL)
+		plan_warn(m->p, "%s", warning);
+}
+
 enum err_code
 make_check_former_follows(
     struct making *m, const struct member *former, const struct member *target)

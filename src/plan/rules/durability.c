@@ -66,16 +66,20 @@ durability_acknowledges(const struct world *w, const struct member *replica,
 /* Priority 0 excludes a server only if DetectSemiSyncEnforcedQuery is in use.
  */
 bool
-durability_is_suitable(const struct world *w, const struct instance *in)
+durability_is_unwanted(const struct world *w, const struct instance *in)
 {
-	if (!in->semi_sync_available || in->sql_delay > 0 || in->channels > 1 ||
-	    record_has_role(w->control, in->key, ROLE_RELEASED) ||
-	    server_excluded(w->control, in) != NULL)
-		return false;
 	for (size_t i = 0; in->semi_sync_priority == 0 && i < w->n; i++)
 		if (w->at[i]->in->semi_sync_priority > 0)
-			return false;
-	return true;
+			return true;
+	return in->sql_delay > 0 || in->channels > 1;
+}
+
+bool
+durability_is_suitable(const struct world *w, const struct instance *in)
+{
+	return in->semi_sync_available && !durability_is_unwanted(w, in) &&
+	       !record_has_role(w->control, in->key, ROLE_RELEASED) &&
+	       server_excluded(w->control, in) == NULL;
 }
 
 static bool
@@ -108,4 +112,21 @@ durability_is_allowed(const struct world *w, const struct instance *replica,
 {
 	return !w->policy->durability.remote || is_remote(replica, primary) ||
 	       !durability_has_remote(w, primary);
+}
+
+bool
+durability_depends_on(const struct world *w, const struct instance *primary,
+    const struct member *replica)
+{
+	uint64_t others = 0, needed = server_durability(primary).acks;
+
+	if (w->policy->durability.mode != DURABILITY_OFF)
+		needed = durability_wanted(w, primary);
+	for (size_t i = 0; i < w->n; i++)
+		others += w->at[i] != replica &&
+			  durability_acknowledges(w, w->at[i], primary) &&
+			  durability_is_allowed(w, w->at[i]->in, primary);
+	return others < needed && replica->in->semi_sync_replica_enabled &&
+	       !primary->read_only &&
+	       key_eq(replica->in->source_key, primary->key);
 }

@@ -28,6 +28,11 @@ uint64_t durability_enforced(const struct instance *primary);
 /* Whether the replica is reachable, and connected to it with semi-sync. */
 bool durability_acknowledges(const struct world *w,
     const struct member *replica, const struct instance *primary);
+/* Whether the primary lacks acknowledgements without this direct replica. */
+bool durability_depends_on(const struct world *w,
+    const struct instance *primary, const struct member *replica);
+/* Whether a delay, several channels or priority 0 exclude it from semi-sync. */
+bool durability_is_unwanted(const struct world *w, const struct instance *in);
 /* Whether the policy would enable semi-sync on it, wherever it is located. */
 bool durability_is_suitable(const struct world *w, const struct instance *in);
 /* Whether the cluster has a server that could acknowledge from elsewhere. */

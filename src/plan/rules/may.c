@@ -166,6 +166,16 @@ format_rank(const char *format)
 	return -1;
 }
 
+/* MIXED can log row events, as a replica of a source with ROW shows. */
+static bool
+takes_row_events(const struct pair *p)
+{
+	const struct member *source = world_find(p->w, p->a->source_key);
+
+	return strcasecmp(p->a->binlog_format, "MIXED") == 0 && source != NULL &&
+	    strcasecmp(source->in->binlog_format, "ROW") == 0;
+}
+
 /* What it logs again must be able to hold what it is sent. */
 static enum err_code
 check_format(const struct pair *p)
@@ -174,7 +184,7 @@ check_format(const struct pair *p)
 	int b = format_rank(p->b->binlog_format);
 
 	if (!p->a->log_bin || !p->a->log_replica_updates || a < 0 || b < 0 ||
-	    a >= b)
+	    a >= b || takes_row_events(p))
 		return ERR_NONE;
 	return REFUSE(p, WIRE_FORMAT, p->b->binlog_format, p->b_name,
 	    p->a->binlog_format, p->a_name);

@@ -60,6 +60,15 @@ can_resend(const struct world *w, const struct instance *source,
 		   reach_has_pos(source, in->mariadb_io_pos));
 }
 
+/* A successor fetches nothing from a replica with errant transactions or
+ * filters. */
+static bool
+can_pass_on(const struct instance *in)
+{
+	return in->log_replica_updates && in->gtid_errant[0] == '\0' &&
+	       !in->has_filters;
+}
+
 bool
 relay_log_has_copy(const struct world *w, const struct instance *in)
 {
@@ -69,7 +78,7 @@ relay_log_has_copy(const struct world *w, const struct instance *in)
 		if (!key_eq(other->in->key, in->key) &&
 		    world_is_fresh(w, other) && other->in->log_bin &&
 		    (can_resend(w, other->in, in) ||
-			(other->in->log_replica_updates &&
+			(can_pass_on(other->in) &&
 			    will_have(other->in, in->mariadb_io_pos))))
 			return true;
 	}

@@ -253,7 +253,7 @@ errant_of(const struct choosing *c, const struct instance *in)
 
 /*
  * Whether a replica without errant transactions was receiving until the failure, and
- * will not lose that with its relay log, and lacks no older transactions.
+ * keeps all that the primary was last seen to have.
  */
 static bool
 any_current(const struct choosing *c)
@@ -262,10 +262,13 @@ any_current(const struct choosing *c)
 		const struct instance *in = c->s->replica[i]->in;
 		const struct control_cluster_member *row = record_member(
 		    c->s->w->control, in->key);
+		bool stranded = relay_log_is_stranded(in);
 
-		if (relay_log_is_stranded(in) && history_lacks(history_received(
-		    relay_log_discarded(in, c->a), c->a),
-		    history_committed(c->s->old->in, c->a)))
+		/* A running primary may have been probed later than its replica. */
+		if ((stranded || !c->s->w->failure_assumed) &&
+		    history_lacks(history_received(stranded ?
+			relay_log_discarded(in, c->a) : in, c->a),
+			history_committed(c->s->old->in, c->a)))
 			continue;
 		/* The record misses a stop while no daemon was running. */
 		if (c->s->before != NULL && c->s->before[i] != NULL &&
