@@ -445,6 +445,14 @@ review_purged_logs(struct review *v, const struct member *successor)
 			plan_lose(&v->f->plan, m->in->key,
 			    "%s has purged binary logs that the replica needs",
 			    name_of(v, successor));
+		if (!is_lost(v, m) && m != successor && is_candidate(v, m) &&
+		    preflight_is_long_delay(v->w, m->in) &&
+		    preflight_has_purged_unapplied(
+			v->w, successor, m->in, &v->f->arena))
+			plan_lose(&v->f->plan, m->in->key,
+			    "it is delayed, and could rejoin only after it has "
+			    "applied the transactions that %s has purged",
+			    name_of(v, successor));
 	}
 }
 

@@ -175,9 +175,9 @@ turn_fail(struct turn *t, const char *format, ...)
 		job->error =
 		    arena_printf(t->a, "%s. %s", job->error, data_outcome(t));
 	if (job->kind == JOB_ROLLING_RESTART && !restoring &&
-	    job->done[0] != '\0')
+	    restart_done(t)[0] != '\0')
 		job->error = arena_printf(t->a, "%s. Already restarted: %.500s",
-		    job->error, job->done);
+		    job->error, restart_done(t));
 	if (job->id != 0 && !restoring && job->replicating &&
 	    job->hold != HOLD_NONE && job->hold < HOLD_ERASED &&
 	    t->record != NULL) {

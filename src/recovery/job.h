@@ -141,6 +141,9 @@ struct key job_first_restart(
 bool job_is_suspended(const struct job_input *in);
 /* Whether commits wait for the server of a rebuild, or its copy for commits. */
 bool job_blocks_commits(const struct job_input *in);
+/* Whether commits wait for the running replica that a rolling restart has
+ * stopped. */
+bool job_must_resume(const struct job_input *in);
 /* Whether this node is to save the job's extra transactions now. */
 bool job_wants_copy(
     const struct control *c, const struct control_job *job, const char *node);

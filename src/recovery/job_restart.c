@@ -239,6 +239,22 @@ has_switched_over(const struct turn *t)
 	return control_lists(t->job->done, turn_name(t, t->record->primary));
 }
 
+const char *
+restart_done(const struct turn *t)
+{
+	const struct control_job *job = t->job;
+	bool restarted =
+	    strcmp(job->step, "attach") == 0 ||
+	    strcmp(job->step, "catch-up") == 0 ||
+	    (strcmp(job->step, "restart") == 0 && t->server != NULL &&
+		server_restarted(t->server, job->booted));
+
+	return !restarted || control_lists(job->done, t->name)
+		   ? job->done
+		   : arena_printf(t->a, "%s%s%s", job->done,
+			 job->done[0] != '\0' ? "," : "", t->name);
+}
+
 void
 restart_advance(struct turn *t)
 {
@@ -382,6 +398,9 @@ check_former_primary_writes(struct turn *t)
 static bool
 check_cluster(struct turn *t)
 {
+	const struct control_job *scheduled =
+	    job_of_cluster(t->c, t->record->id, JOB_SCHEDULED);
+
 	for (size_t i = 0; i < t->w->n; i++) {
 		const struct member *m = t->w->at[i];
 		const struct control_cluster_member *row = turn_member(t, m);
@@ -394,6 +413,11 @@ check_cluster(struct turn *t)
 		else if (!check_restartable(t, m))
 			return false;
 	}
+	if (scheduled != NULL)
+		turn_warn(t,
+		    "Job %" PRIu64 ", a scheduled switchover, will fail after "
+				   "the switchover of this job",
+		    scheduled->id);
 	if (!t->in->policy.restart_hook)
 		turn_warn(t, "RESTART needs a supervisor such as systemd or "
 			     "mysqld_safe, "
@@ -462,6 +486,20 @@ job_step_drain(struct turn *t)
 	}
 }
 
+/* A hook can take minutes before it stops the server, as in a package upgrade.
+ */
+bool
+job_must_resume(const struct job_input *in)
+{
+	const struct member *m = world_find(in->world, in->job->server);
+
+	return in->job->hold == HOLD_RESTARTING && in->record != NULL &&
+	       m != NULL && world_is_fresh(in->world, m) && m->in->read_only &&
+	       m->in->io_state == THREAD_STOPPED &&
+	       key_eq(m->in->source_key, in->record->primary) &&
+	       job_blocks_commits(in) && !job_is_suspended(in);
+}
+
 void
 job_step_restart(struct turn *t)
 {
@@ -471,25 +509,35 @@ job_step_restart(struct turn *t)
 
 	if (last->err.code != ERR_NONE &&
 	    (by_hook || last->err.code != ERR_UNREACHABLE)) {
-		turn_fail(t, "Cannot restart %s: %s%s", t->name, last->err.text,
+		turn_fail(t, "Cannot restart %s%s: %s", t->name,
 		    by_hook ? ""
-			    : " (without a supervisor, set RestartProcesses)");
+			    : " with RESTART (without a supervisor, set "
+			      "RestartProcesses)",
+		    last->err.text);
 	} else if (running && server_restarted(t->server, t->job->booted)) {
 		t->job->hold = HOLD_DRAINED;
 		t->job->booted_writable = !t->server->in->read_only;
 		turn_enter(t, "attach");
-	} else if (!running ||
-		   (last->what != NULL &&
-		       wall_sub(t->w->now, last->at).us < SHUTDOWN_TIME.us)) {
+	} else if (!running) {
 		turn_wait(t,
 		    "Waiting for %s to start. If no supervisor or hook starts "
 		    "it, start it by hand",
 		    t->name);
+	} else if (last->what != NULL &&
+		   wall_sub(t->w->now, last->at).us < SHUTDOWN_TIME.us) {
+		turn_wait(t, "Waiting for %s to restart", t->name);
+	} else if (VIOLATED("restart_yields", job_must_resume(t->in))) {
+		turn_fail(t,
+		    "%s has not restarted, and commits on %s wait for it as a "
+		    "semi-sync replica",
+		    t->name, turn_name(t, t->record->primary));
 	} else if (last->what != NULL) {
-		turn_wait(t,
-		    "%s has succeeded, and %s has not restarted yet. If it "
-		    "does not, restart it or cancel the job",
-		    last->what, t->name);
+		if (turn_has_same_primary(t))
+			turn_wait(t,
+			    "%s has succeeded, and %s has not restarted yet. "
+			    "If it "
+			    "does not, restart it or cancel the job",
+			    last->what, t->name);
 	} else if (t->primary == NULL || !world_is_fresh(t->w, t->primary)) {
 		/* The hold would keep a failover from promoting the server. */
 		turn_fail(t, "The primary is unreachable");

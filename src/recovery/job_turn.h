@@ -134,6 +134,8 @@ const char *auto_doubt(const struct turn *t, const char *text,
 
 /* The next server of a rolling restart that is not in "done"; or NULL. */
 const struct member *restart_next(const struct turn *t, const char *done);
+/* The servers that have restarted so far, separated by commas. */
+const char *restart_done(const struct turn *t);
 /* The server has caught up: goes on to the next one, or to the switchover. */
 void restart_advance(struct turn *t);
 

@@ -173,6 +173,14 @@ for my $action ('delay c 3600', 'stop-sql c') {
 	    };
 }
 
+scenario 'a candidate that has purged what a delayed replica needs ranks lower',
+    [ servers => 4, $backend eq 'Explore::Sim' ? (flavor => 'mysql') : () ],
+    'prefer b; delay d 3600; rows 5; catch-up b; purge-logs b; wait 2; purge-logs b; polls 5', sub {
+	my ($c) = @_;
+	$c->api(q{failover-verdict/{a:}?refresh=true});
+	return $c->named($c->verdict->{Successor}) eq 'c';
+    };
+
 my $STALE_RECORD = 'idle; catch-up b; catch-up c; backup; prefer b; kill a; await-failover; busy; rows 5; idle; '
     . 'catch-up c; stop-daemon; kill b; start-daemon; restore empty; start a; polls 5';
 

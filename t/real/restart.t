@@ -97,6 +97,25 @@ subtest 'an intermediate source, and an event' => sub {
 	ok($servers->is_replicating('d'), 'the replica of the intermediate source has reconnected');
 };
 
+for my $policy (qw(off wait)) {
+	subtest "a failover during a slow hook, with DurabilityPolicy $policy" => sub {
+		my $slow = Jobs->new($flavour, config => { DurabilityPolicy => $policy });
+		my $servers = $slow->topology;
+		my ($began, $may_end) = map { $servers->dir . "/$_" } qw(began may-end);
+		$slow->daemon->configure(RestartProcesses => ["touch $began; until [ -e $may_end ]; do sleep 0.1; done"]);
+		$slow->api('reload-configuration');
+		Topology::wait_for('durable commits', sub { $slow->api('cluster-status/<a>')->{Durable} });
+		my $slow_id = $slow->request('rolling-restart/<a>');
+		Topology::wait_for('the hook', sub { -e $began });
+		my $stopped = $slow->name_of($slow->api("job/$slow_id")->{Server});
+		$servers->kill('a');
+		my $resumed = sub { $slow->primary ne 'a' && $slow->api("cluster-status/<$stopped>")->{Writable} && $servers->is_replicating($stopped) };
+		ok(eval { Topology::wait_for('commits', $resumed, 30) }, 'the stopped replica acknowledges commits of the new primary');
+		Topology::write_file($may_end, '');
+		like($slow->await($slow_id)->{Error}, qr/A promotion has taken place/, 'the job ends after its hook');
+	};
+}
+
 subtest 'a pair that may run alone' => sub {
 	my $pair = Jobs->new($flavour, drawing => 'a > b', config => { DurabilityPolicy => 'continue-alone' });
 	my $durable = sub { $pair->api('cluster-status/<a>')->{DurabilityPolicy}{State} eq 'durable' };

@@ -732,16 +732,35 @@ must_copy_yield(struct ctx *ctx, struct run *run)
 	       mono_sub(act_now(ctx), run->commits_seen).us > BLOCKED_LIMIT.us;
 }
 
+/* RestartProcesses is never interrupted, so its server is started beside it. */
+static void
+resume_for_commits(struct ctx *ctx, struct run *run)
+{
+	struct view v;
+
+	if (!jobs_may_act(ctx) || act_now(ctx).us < run->due.us ||
+	    !view_open(&v, ctx, run))
+		return;
+	if (job_must_resume(&v.in)) {
+		run->due = mono_add(act_now(ctx), BLOCKED_LIMIT);
+		jobs_operation(
+		    ctx, "start-replica", v.in.job->server, KEY_NONE);
+	}
+	view_close(&v);
+}
+
 /* A copy ends with its job or the leadership, and yields to operators and
  * commits. */
 static void
-stop_unwanted_hook(struct ctx *ctx, struct run *run, const struct control *c)
+watch_hook(struct ctx *ctx, struct run *run, const struct control *c)
 {
 	const struct control_job *job = row_of(run, c);
 	char id[24];
 
-	if (job != NULL && !job->by_hook)
+	if (job != NULL && !job->by_hook) {
+		resume_for_commits(ctx, run);
 		return;
+	}
 	if (job == NULL || !jobs_may_act(ctx))
 		run->hook = HOOK_ABANDONED;
 	else if (job->canceled_by[0] != '\0' || must_copy_yield(ctx, run))
@@ -769,7 +788,7 @@ on_jobs_tick(struct jobs *self, struct ctx *ctx)
 		else if (run->phase == IDLE && run->due.us <= act_now(ctx).us)
 			begin_cycle(self, ctx, run);
 		else if (run->hook == HOOK_RUNS && c != NULL)
-			stop_unwanted_hook(ctx, run, c->control);
+			watch_hook(ctx, run, c->control);
 	}
 	if (c != NULL && self->next_watch.us <= act_now(ctx).us) {
 		self->next_watch = mono_add(act_now(ctx), TICK_IDLE);

@@ -434,6 +434,8 @@ static bool
 has_purged_for(const struct choosing *c, const struct rated *t,
     const struct rated *r)
 {
+	if (preflight_is_long_delay(c->s->w, r->m->in))
+		return preflight_has_purged_unapplied(c->s->w, t->m, r->m->in, c->a);
 	return t->m->in->gtid_purged[0] != '\0' &&
 	    history_lacks(history_received(r->m->in, c->a),
 		history_parse_set(t->m->in->gtid_purged, c->a));
