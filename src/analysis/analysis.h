@@ -72,6 +72,7 @@ struct analysis_facts {
 	uint32_t replicating; /* and valid: both threads run */
 	uint32_t listening;   /* and valid: their receivers run */
 	uint32_t refused;     /* and valid: it refuses their connection */
+	uint32_t connecting;  /* and valid: wait for a connection to it */
 	uint32_t failing;     /* and valid: cannot connect to it */
 	uint32_t lagging;     /* beyond ReasonableReplicationLagSeconds */
 	uint32_t delayed;     /* on purpose */

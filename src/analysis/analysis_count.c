@@ -225,6 +225,7 @@ count_valid(struct analysis_facts *f, const struct instance *in, bool binlog,
 	f->listening += in->io_running;
 	f->refused += analysis_is_refused(in);
 	f->failing += failing;
+	f->connecting += in->io_state == THREAD_OTHER && in->sql_running;
 	f->oracle_gtid = (first || f->oracle_gtid) && in->using_oracle_gtid;
 	f->mariadb_gtid = (first || f->mariadb_gtid) && in->using_mariadb_gtid;
 	f->binlog_servers = (first || f->binlog_servers) && binlog;

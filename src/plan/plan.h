@@ -231,6 +231,8 @@ enum plan_flags {
 	PLAN_OVERRIDES_GATE = 1 << 5,
 	/* Removes the server from the cluster record. */
 	PLAN_LEAVES_CLUSTER = 1 << 6,
+	/* A recovery that an operator's lock on a replica must not prevent. */
+	PLAN_IGNORES_MAINTENANCE = 1 << 7,
 };
 
 /* "number" of the operation rejoin. The values are stored in journals. */

@@ -301,6 +301,8 @@ look_threads(struct view *v)
 	    !in->io_running && in->last_io_error[0] != '\0' ? in->last_io_error :
 	    hidden != NULL ? hidden : "";
 	const struct member *source = world_find(v->c->w, in->source_key);
+	const struct control_cluster_record *record = record_of(v->c->w->control,
+	    in->key);
 	bool connecting = in->io_state == THREAD_OTHER;
 	bool last_copy = !in->sql_running && relay_log_is_last_copy(v->c->w, in);
 	bool purged = in->io_state == THREAD_STOPPED && source != NULL &&
@@ -323,7 +325,12 @@ look_threads(struct view *v)
 	    in->io_running || connecting ? "has a stopped SQL thread" :
 					   "has stopped I/O and SQL threads",
 	    error[0] != '\0' ? ": " : "", error);
-	if (last_copy)
+	if (error[0] == '\0' && record != NULL && record->recovery != 0) {
+		c->remedy = REMEDY_MANUAL;
+		c->cure = c->command = "";
+		c->fix = "Wait for the running failover or switchover, which stops "
+		    "replication for a time";
+	} else if (last_copy)
 		c->fix = relay_log_is_stranded(in) ?
 		    "Its relay log has the only reachable copy of some "
 		    "transactions, and START SLAVE would discard it. "

@@ -416,7 +416,7 @@ check_cluster(struct turn *t)
 	if (scheduled != NULL)
 		turn_warn(t,
 		    "Job %" PRIu64 ", a scheduled switchover, will fail after "
-				   "the switchover of this job",
+		    "the switchover of this job",
 		    scheduled->id);
 	if (!t->in->policy.restart_hook)
 		turn_warn(t, "RESTART needs a supervisor such as systemd or "

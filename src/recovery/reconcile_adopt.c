@@ -236,6 +236,13 @@ rule_adopt_source(struct pass *p)
 	if ((restored && subject_left_behind(root)) ||
 	    ((restored || root->in->read_only) && is_behind_a_replica(p, root)))
 		return false;
+	/* No operator has opened the source that the backup happened to have.
+	 */
+	if (root->row->role == ROLE_RELEASED && root->in->read_only &&
+	    subject_was_restored(&p->primary) &&
+	    history_lacks(history_executed(root->in, p->arena),
+		known_history(p->w, p->record, p->arena)))
+		return false;
 	/* Another writer may be the one that the clients use. */
 	if (p->record->conflict && strcmp(p->record->writers, root->name) != 0)
 		return false;
@@ -293,7 +300,8 @@ gather_evidence(struct pass *p, const struct subject *s)
 			   e.gap.count > 0;
 	}
 	/* A primary whose logs were reset has data that no GTID shows. */
-	if (rewind != NULL && !rewind->restarted) {
+	if (rewind != NULL && !rewind->restarted &&
+	    (s->row->role != ROLE_RELEASED || e.gap.count == 0)) {
 		e.gap = (struct history_gap){ .text = "" };
 		e.ahead = false;
 	}

@@ -257,9 +257,13 @@ check_left_behind(struct status *s, const struct status_member *member)
 		    "transactions that it has not applied",
 		    noun)
 		    ->fix =
-		    "It rejoins once it has applied its relay log. Do not "
-		    "stop its SQL thread until then, because MariaDB "
-		    "would discard that log. Or rebuild the server";
+		    may_is_mariadb(member->m->in)
+			? "It rejoins once it has applied its relay log. Do "
+			  "not "
+			  "stop its SQL thread until then, because MariaDB "
+			  "would discard that log. Or rebuild the server"
+			: "It rejoins once it has applied its relay log. Or "
+			  "rebuild the server";
 		return;
 	}
 	if (member->m->in->sql_lock_wait[0] != '\0') {

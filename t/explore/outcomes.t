@@ -10,6 +10,7 @@ use Explore::Cluster;
 use Explore::Real;
 use Explore::Sim;
 use JSON::PP ();
+use Query;
 use Test::More;
 
 local $SIG{PIPE} = 'IGNORE';
@@ -111,6 +112,20 @@ scenario 'a refused failover is retried when a replica answers again', [@RECOMME
 scenario 'the status names the replica that keeps a restarted primary read-only', [@RECOMMENDED],
     'polls 2; stop-daemon; kill c; restart a; start-daemon',
     sub { condition($_[0], 'primary-read-only') =~ /because c has not answered/ };
+
+scenario 'a replica in maintenance follows a failover, and keeps its lock', [@RECOMMENDED], sub {
+	my ($c) = @_;
+	$c->api('begin-maintenance/{b}/dba/work');
+	$c->run('prefer b; kill a; await-failover');
+    },
+    sub { $_[0]->commits_on('c') && $_[0]->seen('b')->{source} eq 'c' && $_[0]->api('maintenance')->[0]{Owner} eq 'dba' };
+
+scenario 'the only replica of a hung intermediate source is moved', [],
+    'relocate c b; polls 3; freeze b', sub { $_[0]->seen('c')->{source} eq 'a' };
+
+scenario 'a replica that hangs with the primary does not delay the failover', [ servers => 4 ],
+    'policy FailoverDelayMilliseconds=1000; polls 3; freeze a; freeze d', sub { $_[0]->recorded_primary ne 'a' },
+    $backend eq 'Explore::Sim' ? 6 : 30;
 
 scenario 'ReopenDelaySeconds leaves time for a manual switchover', [ @RECOMMENDED, reopen => 60 ],
     'idle; close a; wait 5; stop-replica b; stop-replica c; wait 5', sub { $_[0]->writable eq q{} };
@@ -219,6 +234,19 @@ real_scenario 'the verdict names a stopped replica that needs logs which the suc
 	$c->api(q{failover-verdict/{a:}?refresh=true});
 	return condition($c, 'would-lose-replica') =~ /^c .*b has purged binary logs/;
     };
+
+real_scenario 'a rejoin keeps the relay log of a delayed replica while commits are blocked',
+    [ @RECOMMENDED, flavor => 'mariadb' ], sub {
+	my ($c) = @_;
+	$c->run('delay c 3600; rows 5; catch-up b; purge-logs b; wait 2; purge-logs b');
+	$c->api(q{failover-verdict/{a:}?refresh=true});
+	$c->run('kill a; await-failover');
+	# Queued commits hold the lock of the binary log.
+	my @sessions = map { Query::log_in($c->{backend}{topology}->socket('b')) } 1 .. 3;
+	Query::write_packet($sessions[$_], 0, "\x03INSERT INTO shop.notes VALUES (100$_)") for 0 .. 2;
+	$c->await('two attempts', sub { 2 <= (() = $c->report =~ /operation rejoin: rejoin c /g) }, 60);
+    },
+    sub { $_[0]->report !~ /error 1236/ && condition($_[0], 'lost-replica') =~ /applied its relay log/ };
 
 real_scenario 'a switchover warns of events that would write to the former primary', [ flavor => 'mariadb' ], sub {
 	my ($c) = @_;

@@ -54,6 +54,12 @@ static const struct row rows[] = {
 	{ "a privilege that the older primary may not know", "a > b c", GTID SAFE
 	    "a version=5.7.44\nb version=8.0.36 missing_rights=SYSTEM_USER\n", true,
 	    "Fix: SET sql_log_bin = 0; GRANT SYSTEM_USER ON", NULL, NULL },
+	{ "only one candidate has two replicas in other data centers", "a > b c d",
+	    GTID SAFE "d gtid=@a:1-9 read_only=1 lag=0 data_center=z\na data_center=x\n"
+	    "b,c data_center=y\nb,c,d semi=1+\n", true, "from a:3306 to d:3306", NULL,
+	    "across\n" },
+	{ "a replica in a chain was probed before its source", "a > b; b > c", GTID SAFE
+	    "c gtid=@a:1-10 seen=1\n", true, "from a:3306 to b:3306", "would lose", NULL },
 	{ "no replica can be controlled", "a > b", "a gtid=@a:1-9\n"
 	    "b gtid=@a:1-9 missing_rights=SUPER lacks_failover_rights=1\n", true,
 	    "NO  shop: the topology account lacks SUPER on b:3306\n",

@@ -589,6 +589,9 @@ scene_rules(struct scene *c, char *line)
 			continue;
 		if (strcmp(word[i], "pseudo_gtid") == 0)
 			c->policy.pseudo_gtid = true;
+		else if (strcmp(word[i], "across") == 0)
+			c->policy.durability = (struct durability_policy){
+				.mode = DURABILITY_WAIT, .acks = 2, .remote = true };
 		else if (strcmp(word[i], "restarted") == 0)
 			c->restarted = true;
 		else if (strcmp(word[i], "lower_version") == 0)

@@ -230,18 +230,20 @@ is_soon_free(const struct mover *mv, struct ctx *ctx)
 	    wall_sub(act_wall(ctx), mv->began).us < MOVER_LOCK_WAIT.us;
 }
 
-/* An operator takes a lock in order to do this kind of work on the server. */
+/* Whether the server has an operator's lock, and that allows this operation. */
 static bool
 is_maintenance_work(const struct mover *mv, struct ctx *ctx, unsigned i)
 {
 	const struct control_shared *c = control_shared_ref(ctx);
 	const struct control_maintenance *m = i < mv->locks ?
 	    control_maintenance(c->control, mv->lock[i]) : NULL;
-	bool by_operator = m != NULL && m->holder[0] == '\0' &&
-	    mv->client[0] != '\0'; /* automatic actions have no client */
+	bool by_operator = m != NULL && m->holder[0] == '\0';
+	const char *op = plan_of(mv)->op;
 
 	shared_unref(c);
-	return by_operator && plan_has_flag(plan_of(mv)->op, PLAN_MAINTENANCE);
+	/* Automatic actions have no client. */
+	return by_operator && (plan_has_flag(op, PLAN_IGNORES_MAINTENANCE) ||
+	    (mv->client[0] != '\0' && plan_has_flag(op, PLAN_MAINTENANCE)));
 }
 
 static void

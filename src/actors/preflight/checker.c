@@ -135,8 +135,11 @@ check_binlog_start(
 	enum { COLUMN_TYPE = 2, COLUMN_INFO = 5 };
 	struct text_table t = check_query(c, my, BINLOG_START_QUERY);
 
-	if (t.rows == 0 || t.columns <= COLUMN_INFO)
+	/* The statement hangs while commits wait for a semi-sync replica. */
+	if (t.rows == 0 || t.columns <= COLUMN_INFO) {
+		s->now.binlog_start = s->was.binlog_start;
 		return;
+	}
 	for (size_t i = 0; i < t.rows; i++)
 		binlog_start_add_event(&s->now.binlog_start,
 		    t.cell[i * t.columns + COLUMN_TYPE],

@@ -205,7 +205,10 @@ others_at_work(const struct recovery *r, struct ctx *ctx, bool cancel)
 		if (m == NULL || m->holder[0] == '\0' ||
 		    !is_in_the_way(r, &f, i))
 			continue;
-		n++;
+		/* An operation on a silent replica ends only at its timeout. */
+		n += f.snap->analysis->all.at[i].facts.sight == SIGHT_SEEN ||
+		    key_eq(f.snap->members[i].in->key, r->failed) ||
+		    !recovery_kind_promotes(r->kind);
 		if (cancel && strcmp(m->holder, last) != 0)
 			cancel_move(ctx, m->holder);
 		last = m->holder;

@@ -5,16 +5,26 @@
 #include "mysql/rows.h"
 #include "plan/exec/run_impl.h"
 #include "plan/rules/binlog_start.h"
+#include "plan/rules/preflight.h"
 #include "plan/rules/relay_log.h"
 
 #define READ_LIMIT DUR_S(2)
 
+/*
+ * The statement hangs while commits wait for a semi-sync replica. The last
+ * readiness check then decides.
+ */
 static bool
 is_purged(struct lane *l, const char *position)
 {
+	const struct preflight *checked = preflight_of(
+	    l->run->world, l->run->plan->server[lane_step(l)->to].known);
 	struct binlog_start start = { 0 };
 	struct rows rows;
 
+	if (l->reply->code != ERR_NONE)
+		return checked != NULL &&
+		       binlog_start_is_after(&checked->binlog_start, position);
 	rows_init(&rows, l->reply->rows);
 	while (rows_next_result(&rows))
 		while (rows_next(&rows))
@@ -33,7 +43,7 @@ on_events_read(struct lane *l)
 	const char *executed = in->mariadb_current_pos;
 
 	l->server = s->server;
-	if (l->reply->code != ERR_NONE || !is_purged(l, executed))
+	if (!is_purged(l, executed))
 		lane_nothing(l);
 	else if (relay_log_is_volatile(in) && !relay_log_is_stranded(in) &&
 		 s->verb == DO_STOP_NICELY && !is_purged(l, in->mariadb_io_pos))

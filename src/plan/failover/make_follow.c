@@ -53,9 +53,9 @@ make_lose_ahead(struct making *m, const struct member *t, const struct member *o
 
 	for (size_t i = 0; i < m->w->n; i++) {
 		const struct member *r = m->w->at[i];
-		bool later = r->in->io_running && before != NULL &&
-		    before->in->io_running &&
-		    r->health.last_seen.us > t->health.last_seen.us;
+		bool later = r->in->io_running && (m->w->failure_assumed ||
+		    (before != NULL && before->in->io_running &&
+			r->health.last_seen.us > t->health.last_seen.us));
 		const char *has = later || !make_is_source(t, r) ||
 			!world_is_fresh(m->w, r) ? NULL : make_ahead(m, r, t, old);
 

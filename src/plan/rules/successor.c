@@ -11,6 +11,7 @@
 #include "base/wire.h"
 #include "control/job.h"
 #include "plan/make.h"
+#include "plan/rules/durability.h"
 #include "plan/rules/preflight.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/relay_log.h"
@@ -32,6 +33,10 @@
 	    "another replica can obtain more of the received transactions") \
 	RANK(ODD, "the other replicas have errant transactions", \
 	    "has errant transactions") \
+	RANK(MAINTAINED, "the other replicas are in maintenance", \
+	    "is in maintenance") \
+	RANK(FEW_ACKS, "it has the most replicas in other data centers", \
+	    "it would have too few replicas in other data centers") \
 	RANK(CUTS_OFF, "the most replicas can replicate from it", \
 	    "fewer replicas could replicate from it") \
 	RANK(LOCKED, "the SQL threads of the other replicas wait for locks", \
@@ -235,6 +240,15 @@ is_downtimed(const struct choosing *c, struct key k)
 	return d != NULL && wall_sub(d->end, c->s->w->now).us > 0;
 }
 
+static bool
+is_maintained(const struct choosing *c, struct key k)
+{
+	const struct control_maintenance *lock = c->s->w->control == NULL ? NULL :
+	    control_maintenance(c->s->w->control, k);
+
+	return lock != NULL && lock->holder[0] == '\0';
+}
+
 /*
  * Its own transactions.  On MariaDB later ones of the same domain may hide them, and
  * people were told of them when it was compared with the primary.
@@ -313,6 +327,7 @@ rate(const struct choosing *c, struct rated *r, size_t i)
 	r->rank[RANK_FILTERED] = in->has_filters +
 	    preflight_was_filtered(c->s->w, r->m);
 	r->rank[RANK_ODD] = r->errant[0] != '\0';
+	r->rank[RANK_MAINTAINED] = is_maintained(c, in->key);
 	r->rank[RANK_LOCKED] = applier_is_locked(r->before->in);
 	r->rank[RANK_READ_ONLY] = in->sessions_read_only;
 	r->rank[RANK_FULL] = preflight_is_full(c->s->w, r->m);
@@ -450,6 +465,27 @@ count_followers(const struct choosing *c, struct rated *t)
 			ERR_NONE || has_purged_for(c, t, &c->at[i]) ||
 			preflight_rejects(c->s->w, t->m, c->at[i].m)))
 			t->rank[RANK_CUTS_OFF]++;
+}
+
+/* Under DurabilityAcrossDataCenters, each candidate has other replicas that count. */
+static void
+count_missing_acks(const struct choosing *c, struct rated *t)
+{
+	const struct world *w = c->s->w;
+	int64_t missing = (int64_t)durability_wanted(w, t->m->in);
+
+	if (w->policy->durability.mode == DURABILITY_OFF || !w->policy->durability.remote)
+		return;
+	for (size_t i = 0; i < w->n && missing > 0; i++) {
+		const struct instance *in = w->at[i]->in;
+
+		missing -= !key_eq(in->key, t->m->in->key) && world_is_fresh(w, w->at[i]) &&
+		    (key_eq(in->key, c->s->old->in->key) ||
+			key_eq(in->source_key, c->s->old->in->key) ||
+			key_eq(in->source_key, t->m->in->key)) &&
+		    durability_is_suitable(w, in) && durability_is_allowed(w, in, t->m->in);
+	}
+	t->rank[RANK_FEW_ACKS] = missing;
 }
 
 /* ---- who is best ---- */
@@ -666,6 +702,7 @@ decide(struct choosing *c, struct heirs *out, struct err *err)
 	for (size_t i = 0; i < c->n; i++) {
 		find_giver(c, &c->at[i]);
 		count_followers(c, &c->at[i]);
+		count_missing_acks(c, &c->at[i]);
 	}
 	if (c->n > 1)
 		qsort(c->at, c->n, sizeof *c->at, by_rank);
