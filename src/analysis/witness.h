@@ -18,9 +18,9 @@
  * It can be asked to connect anew.  MariaDB drops what was not applied: there is always
  * some where that is delayed on purpose.  Credentials from START REPLICA USER= are not
  * stored, so that I/O thread could not be started again.  One that waits for disk space
- * could not be stopped.
+ * could not be stopped. One in maintenance cannot be locked.
  */
-bool witness_can_be_asked(const struct instance *in);
+bool witness_can_be_asked(const struct control *c, const struct instance *in);
 /*
  * What is wrong with m[i] when deaf replicas are not believed; NO_PROBLEM when that
  * calls for no recovery.  Another one must have tried to connect, and failed: where all

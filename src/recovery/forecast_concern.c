@@ -261,12 +261,13 @@ forecast_erased_error(const struct world *w, const struct instance *in,
 	const struct control_outcome *outcome = r != NULL ?
 	    control_outcome(c, record_tenure(c, r)->recovery) : NULL;
 	char name[KEY_TEXT_MAX];
+	const char *label = arena_printf(a, "(%s: ", key_text(in->key, name)), *error;
 
 	if (outcome == NULL || !in->io_running || !coord_is_none(&in->exec_coord) ||
-	    strstr(outcome->cause, arena_printf(a, "(%s: ",
-		key_text(in->key, name))) == NULL)
+	    (error = strstr(outcome->cause, label)) == NULL)
 		return NULL;
-	return arena_printf(a, "after the last promotion, %s", outcome->cause);
+	return arena_printf(a, "its error at the last promotion was (%s",
+	    error + strlen(label));
 }
 
 /* Why a stopped SQL thread that shows no error would fail; NULL if unknown. */
@@ -364,7 +365,7 @@ look_threads(struct view *v)
 	else if (hidden != NULL ||
 	    (!in->sql_running && in->last_sql_error[0] != '\0'))
 		c->fix = arena_printf(&v->f->arena, "Remove the cause of the "
-		    "error, and start replication with %s. If the replica was written "
+		    "error, and run %s afterwards. If the replica was written "
 		    "to, or its data differs, replace its data instead: %s",
 		    forecast_command(v->f, "start-replica", in->key),
 		    forecast_command(v->f, "rebuild", in->key));

@@ -226,8 +226,6 @@ rediscover(struct pass *p, const struct subject *s)
 {
 	struct attempt *a = pass_attempt(p, s);
 
-	if (wall_sub(p->w->now, p->w->started).us >= REDISCOVER_FOR.us)
-		return;
 	pass_wake(p, REDISCOVER_EVERY);
 	if (p->w->now.us < a->rediscover_at.us)
 		return;
@@ -235,6 +233,27 @@ rediscover(struct pass *p, const struct subject *s)
 	if (a->rediscover_at.us != 0)
 		pass_add(p, ACTION_PROBE, s->key);
 	a->rediscover_at = wall_add(p->w->now, REDISCOVER_EVERY);
+}
+
+/* A failover must check each recorded semi-sync replica, also a forgotten one.
+ */
+static void
+rediscover_acknowledgers(struct pass *p)
+{
+	const struct control_ack_set *set =
+	    ack_set_established(p->c, p->primary.key);
+	struct keys recorded;
+	char name[KEY_TEXT_MAX];
+
+	if (set == NULL || p->primary.m == NULL ||
+	    p->primary.m->health.failures == 0)
+		return;
+	recorded = ack_list_keys(set->members, p->arena);
+	for (size_t i = 0; i < recorded.n; i++)
+		if (record_member(p->c, recorded.at[i]) == NULL)
+			rediscover(
+			    p, &(struct subject){ .key = recorded.at[i],
+				   .name = key_text(recorded.at[i], name) });
 }
 
 /* A former primary keeps its row, so that it is fenced if it is rediscovered.
@@ -255,7 +274,8 @@ rule_prune(struct pass *p)
 			if (has_new_name(p, s))
 				PASS_COMMAND(p, leave_cluster, .key = s->key,
 				    .owner = p->in->owner);
-			else
+			else if (wall_sub(p->w->now, p->w->started).us <
+				 REDISCOVER_FOR.us)
 				rediscover(p, s);
 			continue;
 		}
@@ -268,6 +288,7 @@ rule_prune(struct pass *p)
 			    .owner = p->in->owner);
 		pass_wake(p, DISCOVERY_DONE);
 	}
+	rediscover_acknowledgers(p);
 	if (!missing)
 		memory->missing_since = (wall_t){ 0 };
 	return false;

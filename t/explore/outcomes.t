@@ -120,6 +120,19 @@ scenario 'a replica in maintenance follows a failover, and keeps its lock', [@RE
     },
     sub { $_[0]->commits_on('c') && $_[0]->seen('b')->{source} eq 'c' && $_[0]->api('maintenance')->[0]{Owner} eq 'dba' };
 
+scenario 'a replica in maintenance does not hide that the primary hangs', [@RECOMMENDED], sub {
+	my ($c) = @_;
+	$c->api('begin-maintenance/{b}/dba/work');
+	$c->run('freeze a');
+    }, \&is_replaced;
+
+scenario 'a recorded replica that was forgotten is discovered again for a failover',
+    [ @RECOMMENDED, durability => 'wait' ], 'idle; freeze c; forget c; kill a; wait 3; start c; busy',
+    sub { $_[0]->recorded_primary ne 'a' }, 60;
+
+scenario 'a preferred replica that was stopped ranks lower', [ servers => 4 ],
+    'prefer b; stop-replica b; polls 3; kill a; await-failover', sub { $_[0]->recorded_primary =~ /^[cd]$/ };
+
 scenario 'the only replica of a hung intermediate source is moved', [],
     'relocate c b; polls 3; freeze b', sub { $_[0]->seen('c')->{source} eq 'a' };
 
@@ -247,6 +260,15 @@ real_scenario 'a rejoin keeps the relay log of a delayed replica while commits a
 	$c->await('two attempts', sub { 2 <= (() = $c->report =~ /operation rejoin: rejoin c /g) }, 60);
     },
     sub { $_[0]->report !~ /error 1236/ && condition($_[0], 'lost-replica') =~ /applied its relay log/ };
+
+real_scenario 'a promotion does not wait for a replica with a backup lock',
+    [ @RECOMMENDED, flavor => 'mariadb', servers => 4 ], sub {
+	my ($c) = @_;
+	$c->run('prefer b');
+	$c->{backup} = $c->{backend}{topology}->session('c', 'BACKUP STAGE START; BACKUP STAGE BLOCK_COMMIT');
+	$c->run('rows 2; kill a');
+    },
+    sub { $_[0]->commits_on('b') && $_[0]->report !~ /daemon to c: STOP SLAVE SQL.*daemon to b: GLOBAL read_only = 0/s };
 
 real_scenario 'a switchover warns of events that would write to the former primary', [ flavor => 'mariadb' ], sub {
 	my ($c) = @_;

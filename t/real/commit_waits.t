@@ -27,9 +27,10 @@ sub refresh {
 
 # Waits for the condition with a command that matches, and returns it.
 sub condition {
-	my ($code, $command) = @_;
+	my ($code, $command, $keep_cause) = @_;
 	my ($status, $found);
 	my $find = sub {
+		$keep_cause->() if $keep_cause;
 		$status = status();
 		($found) = grep { $_->{Code} =~ /^$code/ && $_->{Command} =~ $command } @{ $status->{Conditions} };
 		return $found;
@@ -127,15 +128,24 @@ sub check_wait_count {
 	return commits_resume();
 }
 
+# Takes all free connections, except the one that is reserved for administrators.
+# A short session, such as a readiness check, leaves another one free when it ends.
+sub fill_connections {
+	my ($name, $idle) = @_;
+	my @new;
+	while (my $session = eval { Query::log_in($t->socket($name)) }) {
+		push @new, $session;
+	}
+	pop @new;
+	push @{$idle}, @new;
+	return;
+}
+
 sub check_connection_limit {
 	$t->sql('a', 'SET GLOBAL max_connections = 10');
 	my $admin = Query::log_in($t->socket('a'));
 	my @idle;
-	while (my $session = eval { Query::log_in($t->socket('a')) }) {
-		push @idle, $session;
-	}
-	shift @idle;    # the connection that is reserved for administrators
-	my $condition = condition('too-many-connections', qr/max_connections/);
+	my $condition = condition('too-many-connections', qr/max_connections/, sub { fill_connections('a', \@idle) });
 	Query::write_packet($admin, 0, "\x03$condition->{Command}");
 	Query::read_result($admin, []);
 	refresh('a');
@@ -155,19 +165,13 @@ sub check_read_only_sessions {
 }
 
 sub check_full_candidates {
-	my %idle;
-	for my $name (qw(b c)) {
-		$t->sql($name, 'SET GLOBAL max_connections = 10');
-		while (my $session = eval { Query::log_in($t->socket($name)) }) {
-			push @{ $idle{$name} }, $session;
-		}
-		pop @{ $idle{$name} };    # the connection that is reserved for administrators
-		refresh($name);
-		next if $name eq 'c';
-		ok(eval { Topology::wait_for('c', sub { status()->{Successor} eq $t->addr('c') }); 1 },
-		    'a replica at max_connections is not the successor');
-	}
-	like(condition('writes-would-not-resume', qr/max_connections/)->{Message}, qr/error 1040/,
+	my %idle = (b => [], c => []);
+	my $fill = sub { fill_connections($_, $idle{$_}) for @_ };
+	$t->sql($_, 'SET GLOBAL max_connections = 10') for qw(b c);
+	ok(eval { Topology::wait_for('c', sub { $fill->('b'); refresh('b'); status()->{Successor} eq $t->addr('c') }); 1 },
+	    'a replica at max_connections is not the successor');
+	like(condition('writes-would-not-resume', qr/max_connections/, sub { $fill->(qw(b c)); refresh($_) for qw(b c) })->{Message},
+	    qr/error 1040/,
 	    'the verdict is no if all replicas are');
 	for my $name (qw(b c)) {
 		Query::write_packet($idle{$name}[0], 0, "\x03SET GLOBAL max_connections = 151");

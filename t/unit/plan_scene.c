@@ -380,6 +380,8 @@ set_state(struct server *s, const char *word, const char *v)
 		set_health(s, 0, true, false);
 	else if (strcmp(word, "seen") == 0)
 		s->m.health.last_seen = wall_add(NOW, DUR_S(-atoll(v)));
+	else if (strcmp(word, "down") == 0)
+		s->m.health.unavailable_since = wall_add(NOW, DUR_S(-atoll(v)));
 	else if (strcmp(word, "unseen") == 0)
 		set_health(s, 0, true, true);
 	else if (strcmp(word, "stale") == 0)

@@ -115,10 +115,10 @@ is_silent(struct deaf *d, const struct ctx *ctx, const struct failure *f,
 
 /* It says that it replicates, and would not let itself be asked. */
 static bool
-is_shy(const struct member *r)
+is_shy(const struct failure *f, const struct member *r)
 {
 	return r->health.failures == 0 && instance_is_running(r->in) &&
-	    !witness_can_be_asked(r->in);
+	    !witness_can_be_asked(f->control->control, r->in);
 }
 
 static const struct member *
@@ -143,7 +143,7 @@ deaf_waits(struct recoveries *rs, struct ctx *ctx, struct failure *f,
 	deaf = arena_alloc(&f->arena, (n + 1) * sizeof *deaf);
 	for (uint32_t k = 0; k < n; k++) {
 		const struct member *r = replica(f, k);
-		bool shy = is_shy(r);
+		bool shy = is_shy(f, r);
 
 		key_text(r->in->key, key);
 		watching |= shy;

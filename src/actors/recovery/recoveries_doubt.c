@@ -97,10 +97,11 @@ dead_code(const struct analysis_facts *f)
 
 /* The replica reports a connection to its source, and can be made to reconnect. */
 static bool
-can_tell(const struct member *r)
+can_tell(const struct failure *f, const struct member *r)
 {
 	return r->health.failures == 0 && (analysis_is_refused(r->in) ||
-	    (instance_is_running(r->in) && witness_can_be_asked(r->in)));
+	    (instance_is_running(r->in) &&
+		witness_can_be_asked(f->control->control, r->in)));
 }
 
 static const struct member *
@@ -141,7 +142,7 @@ ask_witness(struct ctx *ctx, struct doubt *d, const struct failure *f)
 	uint32_t n = f->an->facts.replicas;
 
 	for (uint32_t i = 0; d->refusals == 0 && i < n; i++)
-		if (can_tell(replica(f, i)) &&
+		if (can_tell(f, replica(f, i)) &&
 		    analysis_is_refused(replica(f, i)->in))
 			d->next = i;
 	d->refused = false;
@@ -149,7 +150,7 @@ ask_witness(struct ctx *ctx, struct doubt *d, const struct failure *f)
 	for (uint32_t i = 0; i < n; i++) {
 		const struct member *r = replica(f, d->next++ % n);
 
-		if (!can_tell(r))
+		if (!can_tell(f, r))
 			continue;
 		key_text(r->in->key, d->witness);
 		d->asked = restart_receiver(ctx, f, r);
@@ -307,7 +308,7 @@ ask_others(struct ctx *ctx, struct doubt *d, const struct failure *f)
 		const struct member *r = replica(f, i);
 		struct other *o = &d->other[d->others];
 
-		if (!can_tell(r) ||
+		if (!can_tell(f, r) ||
 		    strcmp(key_text(r->in->key, key), d->witness) == 0)
 			continue;
 		*o = (struct other){ .asked = restart_receiver(ctx, f, r) };
@@ -336,7 +337,7 @@ insist_on(struct ctx *ctx, const struct failure *f, struct other *o)
 	for (uint32_t i = 0; o->asked == 0 && i < f->an->facts.replicas; i++) {
 		const struct member *r = replica(f, i);
 
-		if (can_tell(r) &&
+		if (can_tell(f, r) &&
 		    strcmp(key_text(r->in->key, key), o->text) == 0)
 			o->asked = restart_receiver(ctx, f, r);
 	}

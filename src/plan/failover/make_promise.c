@@ -5,6 +5,7 @@
  */
 #include "config.h"
 
+#include "analysis/analysis.h"
 #include "plan/failover/make_failover.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/relay_log.h"
@@ -35,14 +36,17 @@ promise_given(const struct failover *f)
  * It was seen behind the old one's end, and not connected to it any more.  Unless
  * the old one's host says that nothing listens there, it may only hang or be cut
  * off, also while nobody has waited for its answer long enough; and be connected
- * again since.
+ * again since. A replica that was only stopped may have been started again, unless
+ * the primary was already known to be down then.
  */
 bool
 promise_said_all(const struct failover *f, const struct member *r)
 {
 	return f->old->health.error_code == ERR_UNREACHABLE &&
 	    r->in->io_state != THREAD_RUNNING &&
-	    wall_sub(r->health.last_seen, f->old->health.last_seen).us > 0;
+	    wall_sub(r->health.last_seen, f->old->health.last_seen).us > 0 &&
+	    (r->health.last_seen.us >= f->old->health.unavailable_since.us ||
+		analysis_failed_to_connect(r->in));
 }
 
 static bool is_had(const struct failover *f, const struct succession *s,

@@ -50,6 +50,14 @@ is_soon_there(const struct member *r)
 	    reach_is_applied(r->in);
 }
 
+/* Nothing arrives from a failed source, so a wait for a lock is not a short one. */
+static bool
+cannot_be_stopped(const struct making *m, const struct member *r)
+{
+	return m->p->leaves_source && r->in->sql_lock_wait[0] != '\0' &&
+	    r->in->sql_state == THREAD_RUNNING && !r->in->using_oracle_gtid;
+}
+
 static bool
 can_acknowledge(const struct making *m, const struct member *r,
     const struct member *t)
@@ -61,7 +69,7 @@ can_acknowledge(const struct making *m, const struct member *r,
 	    !was->io_waits_for_disk && !applier_blocks_repoint(was) &&
 	    !note_lags(was->lag_seconds, was->sql_delay,
 		m->w->policy->maintenance_lag) && was->sql_delay == 0 &&
-	    is_soon_there(r) &&
+	    is_soon_there(r) && !cannot_be_stopped(m, r) &&
 	    was->io_state != THREAD_STOPPED && was->sql_state != THREAD_STOPPED;
 }
 
@@ -358,7 +366,8 @@ turn_soon(struct making *m, const struct member *r, const struct member *t,
 {
 	bool gtid = may_speak(r->in, t->in) != MAY_NO_GTID;
 
-	if (!r->in->semi_sync_replica_enabled || make_needs_relay_log(m, r, t))
+	if (!r->in->semi_sync_replica_enabled || make_needs_relay_log(m, r, t) ||
+	    cannot_be_stopped(m, r))
 		return ERR_NONE;
 	if (!gtid && !coord_eq(&r->in->exec_coord, &spot->in_old)) {
 		cut_off(m, r);

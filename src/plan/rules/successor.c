@@ -240,6 +240,17 @@ is_downtimed(const struct choosing *c, struct key k)
 	return d != NULL && wall_sub(d->end, c->s->w->now).us > 0;
 }
 
+/* It did not receive while the primary was in service, and shows no lag. */
+static bool
+was_stopped(const struct choosing *c, const struct rated *r)
+{
+	const struct control_cluster_member *row = record_member(c->s->w->control,
+	    r->m->in->key);
+
+	return row != NULL && row->role == ROLE_REPLICA && !row->receiving &&
+	    r->before->in->io_state == THREAD_STOPPED;
+}
+
 static bool
 is_maintained(const struct choosing *c, struct key k)
 {
@@ -337,7 +348,8 @@ rate(const struct choosing *c, struct rated *r, size_t i)
 	    c->s->w->proxy_omits(c->s->w->proxy_arg, in->key);
 	r->rank[RANK_DOWNTIMED] = is_downtimed(c, in->key);
 	r->rank[RANK_LATE] = note_lags((struct nullint){ lag_of(r), true },
-	    in->sql_delay, c->s->w->policy->maintenance_lag);
+	    in->sql_delay, c->s->w->policy->maintenance_lag) ||
+	    was_stopped(c, r);
 	r->rank[RANK_CLASS] = r->rule <= RULE_PREFER ? 0 :
 	    r->rule == RULE_NEUTRAL ? 1 : 2;
 	r->rank[RANK_FAR] = strcmp(in->data_center, old->data_center) != 0 ||
