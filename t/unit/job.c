@@ -506,6 +506,18 @@ after_stop(struct fixture *f)
 }
 
 static void
+after_restart_hook(struct fixture *f)
+{
+	after_stop(f);
+	f->job.hold = HOLD_RESTARTING;
+	f->job.replicating = f->job.acknowledging = true;
+	f->job.extra = "";
+	f->job.booted = server_booted(&f->m[D]);
+	f->result =
+	    (struct job_result){ .what = "RestartProcesses", .at = AT(-9) };
+}
+
+static void
 after_failed_start(struct fixture *f)
 {
 	after_stop(f);
@@ -563,6 +575,8 @@ static const struct situation situations[] = {
 	{ "order", "check", for_restart, decide_order, "b:3306" },
 	{ "drain", "drain", for_restart, decide, "stop-replica" },
 	{ "stopped", "drain", after_stop, decide, "step restart" },
+	{ "hooked", "restart", after_restart_hook, decide,
+	    "has not restarted yet" },
 	{ "refused", "attach", after_failed_start, decide, "start-replica" },
 	{ "restarted", "catch-up", for_restart, decide, "step check" },
 	{ "window", "wait", for_switchover, decide, "step switchover" },
