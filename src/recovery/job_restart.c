@@ -344,9 +344,11 @@ check_restartable(struct turn *t, const struct member *m)
 					!instance_is_running(in) ||
 					server_excluded(t->c, in) != NULL))
 		return turn_fail(t,
-		    "%s is unreachable or is not replicating. Repair or forget "
-		    "it first",
-		    name);
+		    "%s %s. Repair or forget it first; the status names the "
+		    "fix",
+		    name,
+		    world_is_fresh(t->w, m) ? "is not replicating"
+					    : "is unreachable");
 	return turn_can_spare(t, m) && can_spare_later(t, m);
 }
 

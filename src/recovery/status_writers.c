@@ -124,6 +124,24 @@ has_continued(struct status *s, const struct status_member *writer)
 		       has, server_identity(writer->m->in, a), a));
 }
 
+/* Whether a reachable replica has transactions of the primary that the writer
+ * lacks. */
+static bool
+is_behind_a_replica(struct status *s, const struct status_member *writer)
+{
+	struct arena *a = &s->f->arena;
+
+	for (size_t i = 0; i < s->members; i++)
+		if (s->member[i].reachable &&
+		    s->member[i].role == ROLE_REPLICA &&
+		    &s->member[i] != writer &&
+		    history_lacks(history_executed(writer->m->in, a),
+			known_history_on(
+			    s->c.world, s->c.record, s->member[i].m->in, a)))
+			return true;
+	return false;
+}
+
 /*
  * A reachable primary keeps its role if it is writable or has more, and so does
  * an unreachable one whose replicas can replace it, unless the other writer has
@@ -156,7 +174,8 @@ resolve_writers(struct status *s, const struct status_member *writer)
 		return forecast_command(s->f, "set-cluster-primary", p->key);
 	if (!p->reachable && s->f->planned && !has_continued(s, writer))
 		return split_command(s, writer);
-	if (p->reachable && writer_lacks(s, writer).count > 0)
+	if ((p->reachable && writer_lacks(s, writer).count > 0) ||
+	    is_behind_a_replica(s, writer))
 		return "";
 	return writer->reachable
 		   ? forecast_command(s->f, "set-cluster-primary", writer->key)
@@ -182,7 +201,8 @@ conflict_choices(struct status *s, const struct status_member *writer)
 	    "to keep it as a separate cluster. Otherwise choose the primary, "
 	    "which fences the other server: %s",
 	    alert_server_text(writer->key, &s->f->arena), split,
-	    writer->reachable && !status_is_writable(s->primary)
+	    writer->reachable && !status_is_writable(s->primary) &&
+		    !is_behind_a_replica(s, writer)
 		? forecast_command(s->f, "set-cluster-primary", writer->key)
 		: "orchestrator-client -c set-cluster-primary -i HOST:PORT");
 }

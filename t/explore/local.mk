@@ -38,6 +38,7 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/successor-restored-unseen.actions \
 	%D%/lists/primary-restored-below-copy.actions \
 	%D%/lists/released-copy-after-reset.actions \
+	%D%/lists/rejoin-overtaken-by-failover.actions \
 	%D%/lists/promoted-by-hand-unseen.actions \
 	%D%/lists/acknowledging-replica-leaves.actions \
 	%D%/lists/partition-after-restart.actions \

@@ -45,6 +45,11 @@ sub condition {
 	    grep { $_->{Code} eq $code } @{ $c->status->{Conditions} // [] });
 }
 
+sub steps_of_recovery {
+	my ($c) = @_;
+	return JSON::PP->new->encode(scalar $c->api('audit-recovery-steps/' . $c->api('audit-recovery')->[0]{UID}));
+}
+
 sub is_replaced { my ($c) = @_; return $c->production ne 'a' && $c->commits_on($c->production) }
 
 scenario 'a primary that hangs before the daemon starts is failed over', [@RECOMMENDED],
@@ -129,6 +134,10 @@ scenario 'a replica in maintenance does not hide that the primary hangs', [@RECO
 scenario 'a recorded replica that was forgotten is discovered again for a failover',
     [ @RECOMMENDED, durability => 'wait' ], 'idle; freeze c; forget c; kill a; wait 3; start c; busy',
     sub { $_[0]->recorded_primary ne 'a' }, 60;
+
+scenario 'a copy that is behind a stopped replica is not recommended', [],
+    'detach b; open b; rows 2; stop-replica c; wait 1; kill a; polls 3',
+    sub { my $advice = condition($_[0], 'multiple-primaries'); $advice =~ /split-cluster/ && $advice !~ /set-cluster-primary -i b/ };
 
 scenario 'a preferred replica that was stopped ranks lower', [ servers => 4 ],
     'prefer b; stop-replica b; polls 3; kill a; await-failover', sub { $_[0]->recorded_primary =~ /^[cd]$/ };
@@ -269,6 +278,16 @@ real_scenario 'a promotion does not wait for a replica with a backup lock',
 	$c->run('rows 2; kill a');
     },
     sub { $_[0]->commits_on('b') && $_[0]->report !~ /daemon to c: STOP SLAVE SQL.*daemon to b: GLOBAL read_only = 0/s };
+
+real_scenario 'a preferred replica that waits for a lock is not tried',
+    [ @RECOMMENDED, flavor => 'mariadb', servers => 4 ], sub {
+	my ($c) = @_;
+	$c->run('prefer b');
+	$c->{backup} = $c->{backend}{topology}->session('b', 'LOCK TABLES shop.orders READ');
+	$c->await('the lock', sub { condition($c, 'sql-thread-locked') });
+	$c->run('kill a');
+    },
+    sub { $_[0]->commits_on(qw(c d)) && steps_of_recovery($_[0]) !~ /no progress/ };
 
 real_scenario 'a switchover warns of events that would write to the former primary', [ flavor => 'mariadb' ], sub {
 	my ($c) = @_;

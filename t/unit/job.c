@@ -576,7 +576,8 @@ static const struct situation situations[] = {
 	{ "drain", "drain", for_restart, decide, "stop-replica" },
 	{ "stopped", "drain", after_stop, decide, "step restart" },
 	{ "hooked", "restart", after_restart_hook, decide,
-	    "has not restarted yet" },
+	    "RestartProcesses has succeeded, and d:3306 has not restarted yet. "
+	    "If it does not, restart it or cancel the job" },
 	{ "refused", "attach", after_failed_start, decide, "start-replica" },
 	{ "restarted", "catch-up", for_restart, decide, "step check" },
 	{ "window", "wait", for_switchover, decide, "step switchover" },

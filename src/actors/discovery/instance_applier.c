@@ -40,9 +40,13 @@ stands_still(struct inst *in)
 	bool moved = in->applier.position != raw->exec_coord.pos;
 
 	in->applier.position = raw->exec_coord.pos;
-	return !moved && raw->sql_running && raw->seconds_behind.valid &&
-	       raw->seconds_behind.v >=
-		   (int64_t)raw->sql_delay + APPLIER_LOCK_MIN_S;
+	if (moved || !raw->sql_running)
+		return false;
+	/* A replica that has lost its source shows no lag. */
+	if (!raw->seconds_behind.valid)
+		return in->applier.lock_wait != NULL;
+	return raw->seconds_behind.v >=
+	       (int64_t)raw->sql_delay + APPLIER_LOCK_MIN_S;
 }
 
 static void

@@ -50,12 +50,12 @@ is_soon_there(const struct member *r)
 	    reach_is_applied(r->in);
 }
 
-/* Nothing arrives from a failed source, so a wait for a lock is not a short one. */
 static bool
 cannot_be_stopped(const struct making *m, const struct member *r)
 {
-	return m->p->leaves_source && r->in->sql_lock_wait[0] != '\0' &&
-	    r->in->sql_state == THREAD_RUNNING && !r->in->using_oracle_gtid;
+	/* Only the polls show the state of parallel workers. */
+	return m->p->leaves_source && (applier_blocks_repoint(r->in) ||
+	    (applier_blocks_repoint(before(m, r)) && !reach_is_applied(r->in)));
 }
 
 static bool

@@ -531,6 +531,12 @@ find(struct rejoin *j)
 		return err_set(m->err, ERR_INVALID,
 		    "%s has since replaced %s", make_name(m, m->r->server),
 		    make_name(m, m->r->target));
+	/* It would acknowledge the commits that wait there. */
+	if (m->r->number == REJOIN_FULL && !j->now->in->read_only &&
+	    record_has_role(c, m->r->target, ROLE_FORMER_PRIMARY))
+		return err_set(m->err, ERR_INVALID, "%s is no longer the primary. "
+		    "Repeat the rejoin with the new primary",
+		    make_name(m, m->r->target));
 	/* Seen before it was promoted, and lost since: the old one is fenced. */
 	if (make_is_below(m->w, j->now, j->old) && (!primary ||
 		m->r->number != REJOIN_FENCE))
