@@ -423,8 +423,11 @@ sub delayed {
 	my $j = Jobs->new($flavour, config => { DurabilityPolicy => 'wait', RestartProcesses => ['true'] });
 	my $t = $j->topology;
 	$t->sql('c', 'STOP SLAVE; CHANGE MASTER TO MASTER_DELAY = 3600; START SLAVE');
-	$j->api("refresh/{$_}") for qw(a b c);
-	return like($j->api('rolling-restart/<a>')->{Message}, qr/Commits would depend on .* It is delayed/,
+	Topology::wait_for('c to leave the recorded set', sub {
+		my $status = $j->api('cluster-status/<a>');
+		return "@{ $status->{DurabilityPolicy}{Replicas} }" eq $t->addr('b') && $status->{Redundant} && $status->{Durable};
+	});
+	return like($j->api('rolling-restart/<a>')->{Message}, qr/need 1 semi-sync replicas, and without .* there are 0/,
 	    'a rolling restart that would depend on a delayed replica is refused');
 }
 
