@@ -274,7 +274,7 @@ state_lock_wait(const char *state)
 {
 	static const char *const waits[] = { "Waiting for backup lock",
 		"Waiting for commit lock", "Waiting for global read lock",
-		"Waiting for schema metadata lock",
+		STATE_ROW_LOCK, "Waiting for schema metadata lock",
 		"Waiting for table level lock",
 		"Waiting for table metadata lock" };
 

@@ -166,6 +166,8 @@ bool text_is_true(const char *s);
 bool state_is_disk_wait(const char *state);
 /* A static copy of the state if it is a wait for a lock; otherwise "". */
 const char *state_lock_wait(const char *state);
+/* Stands for trx_state LOCK WAIT in INNODB_TRX: servers have no such thread state. */
+#define STATE_ROW_LOCK "Waiting for row lock"
 /* Seconds behind: NULL stays NULL, negative ones are 0. */
 struct nullint seconds_of(const char *s);
 /* What ReplicationLagQuery gave; false: that is no number. */

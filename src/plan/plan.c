@@ -45,7 +45,8 @@ plan_init(struct plan *p)
 {
 	*p = (struct plan){ .op = "", .title = "", .method = "",
 	    .chosen = KEY_NONE, .own = { .file = "" }, .side_by_side = 1,
-	    .loss_why = "", .no_return = PLAN_NOBODY };
+	    .loss_why = "", .no_return = PLAN_NOBODY,
+	    .substitute = PLAN_NOBODY };
 	arena_init(&p->arena);
 	plan_track(p, PLAN_NOBODY);
 }

@@ -137,6 +137,7 @@ struct plan_server {
 	bool silent; /* it did not answer when it was looked at last */
 	bool timed_out; /* that check ended with a timeout, not with a refusal */
 	bool deaf;   /* its receiver was told something, and works on that yet */
+	bool stalled; /* its SQL thread made no progress, so stage 1 was repeated */
 };
 
 /* A server that the request is about moving, for the report. */
@@ -184,6 +185,9 @@ struct plan {
 	size_t warnings;
 	struct key chosen; /* regroup: the server that takes the others;
 			    * recovery: the successor */
+	/* Index of a server that can replace the replica whose relay log a failover
+	 * waits for (heirs.substitute); PLAN_NOBODY: none. */
+	unsigned substitute;
 	struct coord own; /* its log, right before it is written to; or none */
 	/* A recovery's. Replicas that cannot follow the successor, and why. */
 	struct plan_left_out *lost;

@@ -289,6 +289,33 @@ real_scenario 'a preferred replica that waits for a lock is not tried',
     },
     sub { $_[0]->commits_on(qw(c d)) && steps_of_recovery($_[0]) !~ /no progress/ };
 
+# An open transaction on b holds a row that the primary then changes.
+sub lock_row {
+	my ($c) = @_;
+	$c->sql('a', 'INSERT INTO shop.notes VALUES (1000)');
+	$c->run('prefer b; catch-up b');
+	$c->{backend}->hold_session('b', 'BEGIN; SELECT id FROM shop.notes WHERE id = 1000 LOCK IN SHARE MODE');
+	$c->sql('a', 'DELETE FROM shop.notes WHERE id = 1000');
+	return;
+}
+
+real_scenario 'the verdict skips a preferred replica that waits for a row lock', [ @RECOMMENDED, servers => 4 ], \&lock_row,
+    sub { condition($_[0], 'sql-thread-locked') =~ /^b .*row lock/ && $_[0]->named($_[0]->verdict->{Successor}) =~ /^[cd]$/ };
+
+real_scenario 'a row lock that no poll has seen does not hold up a failover', [ @RECOMMENDED, servers => 4 ],
+    sub { $_[0]->run('idle'); lock_row($_[0]); $_[0]->run('catch-up c; catch-up d; kill a; busy') },
+    sub { $_[0]->commits_on(qw(c d)) };
+
+real_scenario 'a candidate does not catch up with a stalled replica if another has the same',
+    [ servers => 4, flavor => 'mariadb' ], sub {
+	my ($c) = @_;
+	$c->run('idle; stop-replica c');
+	lock_row($c);
+	$c->api("register-candidate/{$_}/must_not") for qw(b d);
+	$c->run('catch-up d; kill a; busy');
+    },
+    sub { $_[0]->commits_on('c') && steps_of_recovery($_[0]) =~ /has applied the same transactions/ };
+
 real_scenario 'a switchover warns of events that would write to the former primary', [ flavor => 'mariadb' ], sub {
 	my ($c) = @_;
 	$c->sql('a', $_) for "GRANT EVENT ON *.* TO '$Topology::USER'\@'%'", 'CREATE DATABASE jobs',

@@ -7,6 +7,9 @@
  * list is read while a replica lags and its position stands still. The state
  * of a waiting worker is then reported as that of the SQL thread. Likewise, the
  * error of a failed worker is added to that of the coordinator.
+ *
+ * Only INNODB_TRX shows a wait for a row lock. It counts if a transaction of a
+ * client holds row locks, because workers also wait for each other.
  */
 #include "config.h"
 
@@ -52,6 +55,8 @@ stands_still(struct inst *in)
 static void
 write_query(const struct inst *in, struct buf *query)
 {
+	const char *list = dialect_word(&in->memory.dialect, WORD_PROCESS_LIST);
+
 	if (in->applier.asks_error)
 		buf_str(query,
 		    "SELECT LAST_ERROR_MESSAGE FROM performance_schema."
@@ -61,8 +66,14 @@ write_query(const struct inst *in, struct buf *query)
 	else
 		buf_printf(query,
 		    "SELECT STATE FROM %s WHERE USER = 'system user' AND "
-		    "STATE LIKE 'Waiting for %% lock'",
-		    dialect_word(&in->memory.dialect, WORD_PROCESS_LIST));
+		    "STATE LIKE 'Waiting for %% lock' UNION ALL "
+		    "SELECT MAX('" STATE_ROW_LOCK "') FROM "
+		    "information_schema.INNODB_TRX LEFT JOIN %s "
+		    "ON ID = trx_mysql_thread_id HAVING "
+		    "MAX(USER <=> 'system user' AND trx_state = 'LOCK WAIT') "
+		    "AND MAX(NOT (USER <=> 'system user') AND "
+		    "trx_rows_locked > 0)",
+		    list, list);
 }
 
 void

@@ -2,7 +2,8 @@
 /*
  * While a server applies what it has received, to become the primary: does it get
  * on?  One that does not for as long as lag is reasonable is given up, unless it
- * is executing a long transaction.
+ * is executing a long transaction.  Whatever it does, the failover does not wait for
+ * it once a replica with the same transactions has applied them all.
  *
  * When a source dies under a transaction, replicas have received a part of it: by
  * file and position the applier never gets to where the receiver was.  When it
@@ -17,6 +18,7 @@
 
 #include "base/mem.h"
 #include "mysql/rows.h"
+#include "plan/rules/reach.h"
 #include "topology/position/coord.h"
 
 #define STALL_MIN DUR_S(10)
@@ -41,6 +43,7 @@ drain_stands_still(struct lane *l)
 	l->stood = in->exec_coord;
 	l->stood.file = arena_strdup(&l->arena, in->exec_coord.file);
 	l->stood_since = l->run->now;
+	l->substitute_ready = false;
 	return false;
 }
 
@@ -86,6 +89,35 @@ count_appliers(const struct lane *l)
 	return n;
 }
 
+/* The second check gives a replica that is only a little slower time to finish. */
+static void
+on_substitute_probed(struct lane *l)
+{
+	struct plan *p = l->run->plan;
+	bool was_ready = l->substitute_ready;
+
+	l->substitute_ready = l->reply->code == ERR_NONE &&
+	    reach_is_applied(run_in(l->run, p->substitute));
+	if (!was_ready || !l->substitute_ready) {
+		wait_on(l);
+		return;
+	}
+	p->server[l->server].stalled = true;
+	lane_fail(l, ERR_BUSY, "the SQL thread makes no progress, and %s has "
+	    "applied the same transactions", run_name(l->run, p->substitute));
+}
+
+/* ERR_BUSY on the trunk repeats the candidate selection; see try_another(). */
+static bool
+has_substitute(const struct lane *l)
+{
+	const struct run *r = l->run;
+
+	return l->track == 0 && r->plan->substitute != PLAN_NOBODY &&
+	    !r->plan->server[r->plan->substitute].silent &&
+	    key_is_none(r->request.target) && r->anew < RUN_ANEW_MAX;
+}
+
 static void
 on_threads_told(struct lane *l)
 {
@@ -101,6 +133,8 @@ on_threads_told(struct lane *l)
 	else if (stood.us >= most.us && n.working == 0)
 		lane_fail(l, ERR_TIMEOUT, "the SQL thread has made no progress "
 		    "for %lld s", (long long)(stood.us / 1000000));
+	else if (has_substitute(l))
+		lane_look(l, l->run->plan->substitute, on_substitute_probed);
 	else
 		wait_on(l);
 }

@@ -163,6 +163,7 @@ struct lane {
 	struct coord stood; /* of a drain: since when it stands there */
 	const char *stood_set; /* NULL: not looked at */
 	mono_t stood_since;
+	bool substitute_ready; /* since then, it was seen with all applied */
 	mono_t wait_since;
 	const char *wait_gtid; /* NULL: wait for "at" */
 

@@ -115,6 +115,8 @@ fence_others(struct making *m, const struct succession *s,
 static void
 complete(struct making *m, const struct succession *s, const struct heirs *h)
 {
+	m->p->substitute = h->substitute != NULL ?
+	    make_named(m, h->substitute->in->key) : PLAN_NOBODY;
 	if (h->giver == NULL && instance_is_replica(h->chosen->in))
 		drain(m, h->chosen, "apply the relay log");
 	else if (h->giver == NULL)

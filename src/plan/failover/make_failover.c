@@ -302,6 +302,7 @@ gather(struct failover *f, struct succession *s)
 	struct plan *p = f->m->p;
 	const struct member **who, **before;
 	const char **barred;
+	bool *stalled = arena_alloc(&p->arena, most * sizeof *stalled);
 
 	who = arena_alloc(&p->arena, most * sizeof *who);
 	before = arena_alloc(&p->arena, most * sizeof *before);
@@ -312,6 +313,7 @@ gather(struct failover *f, struct succession *s)
 		before[i] = plan_found(p, f->m->w, r->in->key)->known;
 		if (before[i] == NULL)
 			before[i] = r; /* nobody had seen it yet */
+		stalled[i] = plan_found(p, f->m->w, r->in->key)->stalled;
 		barred[i] = why_barred(f, r);
 		if (barred[i] != NULL && !is_fed(f, r))
 			plan_lose(p, r->in->key, "%s", barred[i]);
@@ -320,6 +322,7 @@ gather(struct failover *f, struct succession *s)
 	s->replica = who;
 	s->n = f->list.n;
 	s->before = before;
+	s->stalled = stalled;
 	s->barred = barred;
 	gather_gone(f, s, who, before, barred);
 }

@@ -53,9 +53,13 @@ is_soon_there(const struct member *r)
 static bool
 cannot_be_stopped(const struct making *m, const struct member *r)
 {
-	/* Only the polls show the state of parallel workers. */
+	/* Only the polls show row locks and the state of parallel workers. */
+	bool was_blocked = applier_blocks_repoint(before(m, r)) ||
+	    (plan_found(m->p, m->w, r->in->key)->stalled &&
+		!r->in->using_oracle_gtid);
+
 	return m->p->leaves_source && (applier_blocks_repoint(r->in) ||
-	    (applier_blocks_repoint(before(m, r)) && !reach_is_applied(r->in)));
+	    (was_blocked && !reach_is_applied(r->in)));
 }
 
 static bool

@@ -39,8 +39,8 @@
 	    "it would have too few replicas in other data centers") \
 	RANK(CUTS_OFF, "the most replicas can replicate from it", \
 	    "fewer replicas could replicate from it") \
-	RANK(LOCKED, "the SQL threads of the other replicas wait for locks", \
-	    "its SQL thread waits for a lock") \
+	RANK(LOCKED, "the SQL threads of the other replicas are blocked", \
+	    "its SQL thread waits for a lock, or makes no progress") \
 	RANK(READ_ONLY, "the other replicas have transaction_read_only=ON", \
 	    "has transaction_read_only=ON") \
 	RANK(FULL, "the other replicas have reached max_connections", \
@@ -339,7 +339,8 @@ rate(const struct choosing *c, struct rated *r, size_t i)
 	    preflight_was_filtered(c->s->w, r->m);
 	r->rank[RANK_ODD] = r->errant[0] != '\0';
 	r->rank[RANK_MAINTAINED] = is_maintained(c, in->key);
-	r->rank[RANK_LOCKED] = applier_is_locked(r->before->in);
+	r->rank[RANK_LOCKED] = applier_is_locked(r->before->in) ||
+	    (c->s->stalled != NULL && c->s->stalled[i] && !reach_is_applied(in));
 	r->rank[RANK_READ_ONLY] = in->sessions_read_only;
 	r->rank[RANK_FULL] = preflight_is_full(c->s->w, r->m);
 	r->rank[RANK_NO_PLUGIN] = old->semi_sync_source_enabled &&
@@ -367,6 +368,22 @@ order_of(const struct rated *a, const struct rated *b)
 	return reach_cmp(&a->reach, &b->reach);
 }
 
+static bool
+applies_late(const struct rated *r)
+{
+	return r->rank[RANK_LOCKED] != 0 || r->m->in->sql_delay > 0;
+}
+
+/* Of two replicas that have received the same, the faster one is the better giver. */
+static bool
+precedes(const struct rated *a, const struct rated *b)
+{
+	enum reach_order o = order_of(a, b);
+
+	return o == REACH_MORE ||
+	    (o == REACH_SAME && !applies_late(a) && applies_late(b));
+}
+
 /* Most first, as far as they can be compared. */
 static void
 sort_by_reach(struct choosing *c)
@@ -375,7 +392,7 @@ sort_by_reach(struct choosing *c)
 		struct rated r = c->at[i];
 		size_t k = i;
 
-		while (k > 0 && order_of(&r, &c->at[k - 1]) == REACH_MORE) {
+		while (k > 0 && precedes(&r, &c->at[k - 1])) {
 			c->at[k] = c->at[k - 1];
 			k--;
 		}
@@ -569,6 +586,42 @@ choose(const struct choosing *c)
 	return NULL;
 }
 
+/* Whether r would replace "awaited" if that replica were marked as stalled. */
+static bool
+can_substitute(const struct choosing *c, const struct rated *best,
+    const struct rated *awaited, const struct rated *r)
+{
+	if (r == awaited || r->barred || applies_late(r) ||
+	    order_of(r, awaited) != REACH_SAME)
+		return false;
+	if (awaited != best)
+		return r->stuck == NULL &&
+		    successor_can_get(c->s->w, best->m, r->m, NULL);
+	return key_is_none(c->s->wanted) && !reigns(c, best) &&
+	    r->unfit == NULL && differ(best, r) >= RANK_LOCKED;
+}
+
+/* The best substitute; one that has applied its relay log comes first. */
+static const struct member *
+find_substitute(const struct choosing *c, const struct rated *best)
+{
+	const struct rated *awaited = best;
+	const struct member *found = NULL;
+
+	for (size_t i = 0; i < c->n; i++)
+		if (c->at[i].m == best->giver)
+			awaited = &c->at[i];
+	for (size_t i = 0; c->s->relay == NULL && i < c->n; i++) {
+		if (!can_substitute(c, best, awaited, &c->at[i]))
+			continue;
+		if (reach_is_applied(c->at[i].m->in))
+			return c->at[i].m;
+		if (found == NULL)
+			found = c->at[i].m;
+	}
+	return found;
+}
+
 /* ---- words ---- */
 
 /* Compared with who would be taken without it. */
@@ -655,6 +708,7 @@ tell(const struct choosing *c, const struct rated *best, struct heirs *out)
 	out->reigns = reigns(c, best);
 	out->why = why_taken(c, best);
 	out->giver = best->giver;
+	out->substitute = find_substitute(c, best);
 	tell_stuck(c, best, out);
 }
 

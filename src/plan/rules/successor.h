@@ -25,6 +25,8 @@ struct succession {
 	const char *const *barred;
 	/* Each as it was before replication was stopped: its lag. NULL: as now. */
 	const struct member *const *before;
+	/* Whether its SQL thread has held up this failover. NULL: none has. */
+	const bool *stalled;
 	size_t n;
 	/* A binlog server that goes on with the chosen one's log, and has most
 	 * of all replicas: whoever lacks anything gets it there.  NULL: none
@@ -53,6 +55,9 @@ struct heirs {
 	/* It has more than the chosen one, which can get that from it; NULL: the
 	 * chosen one has all that can be had. */
 	const struct member *giver;
+	/* It has received the same as the giver (without one, as the chosen replica),
+	 * and can replace that replica if its SQL thread stalls; or NULL. */
+	const struct member *substitute;
 	/* It received what nobody else has, and the chosen one cannot get that:
 	 * who and why; NULL: nobody did. */
 	const struct member *stuck;
