@@ -271,14 +271,39 @@ make_plan(struct forecast *f, const struct forecast_case *c)
 		    err.text : "no replica is eligible for promotion");
 }
 
-/*
- * Tracks side by side count once.  What the successor has to apply takes about
- * as long as it lags.
- */
+/* A replica needs about its lag. The last transaction waits for the whole delay. */
+static int64_t
+seconds_to_apply(const struct member *m)
+{
+	int64_t lag = m != NULL && m->in->lag_seconds.valid ?
+	    m->in->lag_seconds.v : 0;
+	int64_t delay = m != NULL && m->in->sql_delay <= INT32_MAX ?
+	    (int64_t)m->in->sql_delay : 0;
+
+	return lag > delay ? lag : delay;
+}
+
+/* The successor and the replica that it catches up with apply at the same time. */
+static dur_t
+time_to_apply(const struct plan *p, const struct world *w, size_t end)
+{
+	int64_t longest = seconds_to_apply(world_find(w, p->chosen));
+
+	for (size_t i = 0; i < end; i++) {
+		const struct step *s = &p->step[i];
+		int64_t own = s->verb == DO_STOP_NICELY && s->track == 0 ?
+		    seconds_to_apply(world_find(w, p->server[s->server].key)) : 0;
+
+		if (own > longest)
+			longest = own;
+	}
+	return DUR_S(longest);
+}
+
+/* Tracks side by side count once. */
 static void
 estimate(struct forecast *f, const struct forecast_case *c)
 {
-	const struct member *m = world_find(c->w, f->plan.chosen);
 	size_t end = f->plan.no_return < f->plan.steps ? f->plan.no_return + 1 :
 							 f->plan.steps;
 	int64_t trips = 0, slowest = 0;
@@ -290,9 +315,8 @@ estimate(struct forecast *f, const struct forecast_case *c)
 		if (c->member[i]->health.failures == 0 &&
 		    c->member[i]->health.latency.us > slowest)
 			slowest = c->member[i]->health.latency.us;
-	f->within = DUR_US(c->noticed.us + trips * TRIPS_A_STEP * slowest);
-	if (m != NULL && m->in->lag_seconds.valid)
-		f->within.us += m->in->lag_seconds.v * 1000000;
+	f->within = DUR_US(c->noticed.us + trips * TRIPS_A_STEP * slowest +
+	    time_to_apply(&f->plan, c->w, end).us);
 	f->within_hung = DUR_US(f->within.us - c->noticed.us + c->patience.us);
 }
 

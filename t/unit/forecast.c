@@ -47,6 +47,12 @@ static const struct row rows[] = {
 	{ "nobody below it", "a", "", true, "NO  shop: ", "in about", NULL },
 	{ "who lags has to apply first", "a > b", "a gtid=@a:1-9\n"
 	    "b gtid=@a:1-9 lag=7 read_only=1\n", true, "in about 7.5 s", NULL, NULL },
+	{ "the successor must catch up with a delayed replica", "a > b c", GTID SAFE
+	    "b stopped gtid=@a:1-5\nc sql_delay=15 lag=2\n", true,
+	    "to b:3306 in about 15.5 s", NULL, NULL },
+	{ "... unless another replica has the same transactions", "a > b c d", GTID SAFE
+	    "b stopped gtid=@a:1-5\nc sql_delay=15 lag=2\nd gtid=@a:1-9 read_only=1 lag=0\n",
+	    true, "to b:3306 in about 0.5 s", NULL, "d=must_not\n" },
 	{ "a right that is missing, with the statement", "a > b c", GTID SAFE
 	    "b missing_rights=RELOAD\n", true, "    privilege: b:3306 does not "
 	    "grant RELOAD to the topology account. Fix: GRANT RELOAD ON *.* TO "
