@@ -9,11 +9,8 @@
 bool
 witness_can_be_asked(const struct control *c, const struct instance *in)
 {
-	const struct control_maintenance *lock = c != NULL ?
-	    control_maintenance(c, in->key) : NULL;
-
-	return (lock == NULL || lock->holder[0] != '\0') && in->channels <= 1 && !in->user_not_stored &&
-	    !in->io_waits_for_disk &&
+	return control_operator_lock(c, in->key) == NULL && in->channels <= 1 &&
+	    !in->user_not_stored && !in->io_waits_for_disk &&
 	    (in->sql_delay == 0 || version_flavour(in->version,
 		in->version_comment) != FLAVOUR_MARIADB);
 }

@@ -55,6 +55,15 @@ control_maintenance(const struct control *c, struct key key)
 	return ROW_FIND(c, maintenance, .key = key);
 }
 
+const struct control_maintenance *
+control_operator_lock(const struct control *c, struct key key)
+{
+	const struct control_maintenance *m = c != NULL ?
+	    control_maintenance(c, key) : NULL;
+
+	return m != NULL && m->holder[0] == '\0' ? m : NULL;
+}
+
 const struct control_candidate *
 control_candidate(const struct control *c, struct key key)
 {

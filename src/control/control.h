@@ -172,6 +172,9 @@ const struct control_downtime *control_downtime(const struct control *c,
     struct key key);
 const struct control_maintenance *control_maintenance(const struct control *c,
     struct key key);
+/* The lock of begin-maintenance, not that of an operation. c may be NULL. */
+const struct control_maintenance *control_operator_lock(const struct control *c,
+    struct key key);
 const struct control_candidate *control_candidate(const struct control *c,
     struct key key);
 /* All members of the raft group are to know it. */

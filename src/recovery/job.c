@@ -249,14 +249,13 @@ turn_act(
 static const char *
 why_suspended(const struct turn *t)
 {
-	const struct control_maintenance *lock =
-	    control_maintenance(t->c, t->job->server);
 	const struct control_downtime *downtime =
 	    control_downtime(t->c, t->job->server);
 
 	if (VIOLATED("pause", record_is_paused(t->record, t->w->now)))
 		return "The cluster is paused. Run resume-cluster";
-	if (VIOLATED("maintenance", lock != NULL && lock->holder[0] == '\0'))
+	if (VIOLATED("maintenance",
+		control_operator_lock(t->c, t->job->server) != NULL))
 		return arena_printf(
 		    t->a, "%s is in maintenance. Run end-maintenance", t->name);
 	if (VIOLATED("downtime", t->job->automatic && downtime != NULL &&

@@ -223,10 +223,10 @@ of_brake(const struct judge_case *c, enum recovery_kind kind, struct arena *a)
 static const char *
 of_maintenance(const struct judge_case *c, struct arena *a)
 {
-	const struct control_maintenance *m = c->control == NULL ? NULL :
-	    control_maintenance(c->control, c->failed);
+	const struct control_maintenance *m = control_operator_lock(c->control,
+	    c->failed);
 
-	if (m == NULL || m->holder[0] != '\0')
+	if (m == NULL)
 		return NULL;
 	return arena_printf(a, "%s:%u is in maintenance (owner %s: %s). Run "
 	    "end-maintenance to allow the recovery",

@@ -221,9 +221,7 @@ static bool
 is_soon_free(const struct mover *mv, struct ctx *ctx)
 {
 	const struct control_shared *c = control_shared_ref(ctx);
-	const struct control_maintenance *m = control_maintenance(c->control,
-	    mv->lock[mv->locked]);
-	bool free = m == NULL || m->holder[0] != '\0';
+	bool free = control_operator_lock(c->control, mv->lock[mv->locked]) == NULL;
 
 	shared_unref(c);
 	return free && plan_has_flag(mv->request.op, PLAN_WAITS_FOR_LOCK) &&
@@ -235,9 +233,8 @@ static bool
 is_maintenance_work(const struct mover *mv, struct ctx *ctx, unsigned i)
 {
 	const struct control_shared *c = control_shared_ref(ctx);
-	const struct control_maintenance *m = i < mv->locks ?
-	    control_maintenance(c->control, mv->lock[i]) : NULL;
-	bool by_operator = m != NULL && m->holder[0] == '\0';
+	bool by_operator = i < mv->locks &&
+	    control_operator_lock(c->control, mv->lock[i]) != NULL;
 	const char *op = plan_of(mv)->op;
 
 	shared_unref(c);

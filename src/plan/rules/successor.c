@@ -251,15 +251,6 @@ was_stopped(const struct choosing *c, const struct rated *r)
 	    r->before->in->io_state == THREAD_STOPPED;
 }
 
-static bool
-is_maintained(const struct choosing *c, struct key k)
-{
-	const struct control_maintenance *lock = c->s->w->control == NULL ? NULL :
-	    control_maintenance(c->s->w->control, k);
-
-	return lock != NULL && lock->holder[0] == '\0';
-}
-
 /*
  * Its own transactions.  On MariaDB later ones of the same domain may hide them, and
  * people were told of them when it was compared with the primary.
@@ -338,7 +329,8 @@ rate(const struct choosing *c, struct rated *r, size_t i)
 	r->rank[RANK_FILTERED] = in->has_filters +
 	    preflight_was_filtered(c->s->w, r->m);
 	r->rank[RANK_ODD] = r->errant[0] != '\0';
-	r->rank[RANK_MAINTAINED] = is_maintained(c, in->key);
+	r->rank[RANK_MAINTAINED] = control_operator_lock(c->s->w->control,
+	    in->key) != NULL;
 	r->rank[RANK_LOCKED] = applier_is_locked(r->before->in) ||
 	    (c->s->stalled != NULL && c->s->stalled[i] && !reach_is_applied(in));
 	r->rank[RANK_READ_ONLY] = in->sessions_read_only;
