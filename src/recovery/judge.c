@@ -364,3 +364,31 @@ judgement_open(struct judgement *j, enum gate g)
 	j->gate[g].why = "";
 	return find_closed(j);
 }
+
+/* ---- other recoveries and operations ---- */
+
+bool
+recovery_is_preempted(enum recovery_kind running, enum analysis_code failure)
+{
+	return !recovery_kind_promotes(running) &&
+	    recovery_kind_rank(recovery_kind_of(failure)) >
+	    recovery_kind_rank(running);
+}
+
+struct clearance
+recovery_clearance(enum recovery_kind kind, struct key failed,
+    const struct instance *locked, enum analysis_sight sight)
+{
+	bool is_failed = key_eq(locked->key, failed);
+
+	if (!recovery_kind_whole(kind) && !is_failed &&
+	    !key_eq(locked->source_key, failed))
+		return (struct clearance){ 0 };
+	return (struct clearance){
+		/* On a read-only primary it may be an operator's set-writeable. */
+		.cancel = kind != RECOVERY_READ_ONLY,
+		/* An operation on a silent replica ends only at its timeout. */
+		.wait = sight == SIGHT_SEEN || is_failed ||
+		    !recovery_kind_promotes(kind),
+	};
+}

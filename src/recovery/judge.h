@@ -31,6 +31,16 @@ const char *recovery_op(enum recovery_kind kind);
 /* "master", "co-master", "intermediate-master", "group-member": for hooks. */
 const char *recovery_instance_type(enum recovery_kind kind);
 
+/* Whether a confirmed failure of a server stops the running repair of that server. */
+bool recovery_is_preempted(enum recovery_kind running, enum analysis_code failure);
+
+/* What a recovery does about an operation that has locked a server of its cluster. */
+struct clearance {
+	bool cancel, wait;
+};
+struct clearance recovery_clearance(enum recovery_kind kind, struct key failed,
+    const struct instance *locked, enum analysis_sight sight);
+
 /* What the configuration says about this server and cluster. */
 struct judge_rules {
 	bool primary_filter;	  /* AutomaticFailover, or its filters match */

@@ -30,11 +30,10 @@ preempt_own_repair(struct trouble *t, struct ctx *ctx)
 {
 	struct failure f;
 
-	if (t->state != RUNNING || recovery_kind_promotes(t->kind))
+	if (t->state != RUNNING)
 		return;
 	if (failure_open(&f, ctx, trouble_key(t)) && f.verdict.confirmed &&
-	    recovery_kind_rank(recovery_kind_of(f.an->code)) >
-		recovery_kind_rank(t->kind)) {
+	    recovery_is_preempted(t->kind, f.an->code)) {
 		t->unregistered = t->is_next = true;
 		stop(ctx, t);
 	}

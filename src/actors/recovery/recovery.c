@@ -165,16 +165,6 @@ run_hooks(const struct recovery *r, struct ctx *ctx, const char *key)
 
 static void next_phase(struct recovery *r, struct ctx *ctx);
 
-/* It would change what this recovery is about to change. */
-static bool
-is_in_the_way(const struct recovery *r, const struct failure *f, size_t i)
-{
-	const struct instance *in = f->snap->members[i].in;
-
-	return recovery_kind_whole(r->kind) || key_eq(in->key, r->failed) ||
-	    key_eq(in->source_key, r->failed);
-}
-
 static void
 cancel_move(struct ctx *ctx, const char *holder)
 {
@@ -186,9 +176,12 @@ cancel_move(struct ctx *ctx, const char *holder)
 		    .user = "a recovery");
 }
 
-/* Operations that hold servers are ended; how many do. */
+/*
+ * Counts the locked servers that the recovery waits for. With "canceled", it also
+ * cancels operations, and sets that flag if there were any.
+ */
 static size_t
-others_at_work(const struct recovery *r, struct ctx *ctx, bool cancel)
+others_at_work(const struct recovery *r, struct ctx *ctx, bool *canceled)
 {
 	const char *last = "";
 	struct failure f;
@@ -201,16 +194,17 @@ others_at_work(const struct recovery *r, struct ctx *ctx, bool cancel)
 	for (size_t i = 0; i < f.snap->n; i++) {
 		const struct control_maintenance *m = control_maintenance(
 		    f.control->control, f.snap->members[i].in->key);
+		struct clearance todo;
 
-		if (m == NULL || m->holder[0] == '\0' ||
-		    !is_in_the_way(r, &f, i))
+		if (m == NULL || m->holder[0] == '\0')
 			continue;
-		/* An operation on a silent replica ends only at its timeout. */
-		n += f.snap->analysis->all.at[i].facts.sight == SIGHT_SEEN ||
-		    key_eq(f.snap->members[i].in->key, r->failed) ||
-		    !recovery_kind_promotes(r->kind);
-		if (cancel && strcmp(m->holder, last) != 0)
-			cancel_move(ctx, m->holder);
+		todo = recovery_clearance(r->kind, r->failed, f.snap->members[i].in,
+		    f.snap->analysis->all.at[i].facts.sight);
+		n += todo.wait;
+		if (canceled == NULL || !todo.cancel || strcmp(m->holder, last) == 0)
+			continue;
+		cancel_move(ctx, m->holder);
+		*canceled = true;
 		last = m->holder;
 	}
 	failure_close(&f);
@@ -220,14 +214,13 @@ others_at_work(const struct recovery *r, struct ctx *ctx, bool cancel)
 static bool
 begin_clear(struct recovery *r, struct ctx *ctx)
 {
-	/* The operation on a read-only primary may be an operator's set-writeable. */
-	bool cancel = r->kind != RECOVERY_READ_ONLY;
-	size_t n = others_at_work(r, ctx, cancel);
+	bool canceled = false;
+	size_t n = others_at_work(r, ctx, &canceled);
 
 	if (n == 0)
 		return false;
 	recovery_say(r, ctx, "%s running operations on %zu servers of the cluster",
-	    cancel ? "Canceling" : "Waiting for", n);
+	    canceled ? "Canceling" : "Waiting for", n);
 	r->clear_until = mono_add(act_now(ctx), CLEAR_LIMIT);
 	act_after(ctx, CLEAR_LOOK, recovery_tick);
 	return true;
@@ -260,7 +253,7 @@ on_recovery_tick(struct recovery *r, struct ctx *ctx)
 	if (r->phase != CLEAR)
 		return;
 	if (act_now(ctx).us < r->clear_until.us &&
-	    others_at_work(r, ctx, false) > 0)
+	    others_at_work(r, ctx, NULL) > 0)
 		act_after(ctx, CLEAR_LOOK, recovery_tick);
 	else
 		next_phase(r, ctx);
