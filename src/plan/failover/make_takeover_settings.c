@@ -28,7 +28,7 @@ make_events_warning(
 		return NULL;
 	return arena_printf(a,
 	    "Scheduled events that are enabled on %s can write despite "
-	    "read_only after a switchover, which breaks its replication. Run "
+	    "read_only after its demotion, which breaks its replication. Run "
 	    "ALTER EVENT ... DISABLE there (with sql_log_bin=0 once it is a "
 	    "replica), and ALTER EVENT ... ENABLE on %s once that is the "
 	    "primary",
