@@ -36,7 +36,9 @@ control_do_note_outcome(struct change *ch, const struct command_note_outcome *c)
 	arena_init(&a);
 	code = CHANGE_PUT(ch, outcome, .recovery = id, .code = c->code,
 	    .cause = text_fit(c->cause, CONTROL_TEXT_MAX, &a),
-	    .action = text_fit(c->action, CONTROL_TEXT_MAX, &a));
+	    .action = text_fit(c->action, CONTROL_TEXT_MAX, &a),
+	    .replica = c->replica,
+	    .replica_error = text_fit(c->replica_error, CONTROL_TEXT_MAX, &a));
 	arena_fini(&a);
 	return code;
 }

@@ -158,7 +158,11 @@ may_yet_fail(const struct promotion *p, const struct instance *in)
 static struct outcome
 check_replicas(const struct promotion *p, struct arena *a)
 {
-	struct outcome o = { "", "", "", false };
+	struct outcome o = { .code = "",
+		.cause = "",
+		.action = "",
+		.replica = "",
+		.replica_error = "" };
 	size_t count = 0;
 
 	for (size_t i = 0; i < p->world->n; i++) {
@@ -172,6 +176,10 @@ check_replicas(const struct promotion *p, struct arena *a)
 			continue;
 		o.code = "replicas-not-following";
 		o.cause = why;
+		o.replica = name_of(m->in->key, a);
+		if (repoint_error_of(p, m->in->key) != NULL ||
+		    m->in->last_sql_error[0] != '\0')
+			o.replica_error = why;
 		o.action = replica_action(p, m, a);
 		o.may_settle = fresh &&
 			       repoint_error_of(p, m->in->key) == NULL &&
@@ -278,6 +286,18 @@ runs_alone(const struct promotion *p, struct outcome o, struct arena *a)
 	return o;
 }
 
+/* A fault of the primary takes precedence over those of the replicas in "o". */
+static struct outcome
+with_fault(struct outcome o, const char *code, const char *cause,
+    const char *action, bool may_settle)
+{
+	o.code = code;
+	o.cause = cause;
+	o.action = action;
+	o.may_settle = may_settle;
+	return o;
+}
+
 struct outcome
 promotion_outcome(const struct promotion *p, struct arena *a)
 {
@@ -291,46 +311,44 @@ promotion_outcome(const struct promotion *p, struct arena *a)
 	    m != NULL ? semi_lost_tenure(p->world, m->in) : NULL;
 
 	if (m == NULL || !world_is_fresh(p->world, m))
-		return (struct outcome){ "primary-unreachable",
-			arena_printf(a, "%s is unreachable", name),
-			arena_printf(a, "Start %s, or run %s", name,
-			    command("recover", p->primary, a)),
-			false };
+		return with_fault(replicas, "primary-unreachable",
+		    arena_printf(a, "%s is unreachable", name),
+		    arena_printf(a, "Start %s, or run %s", name,
+			command("recover", p->primary, a)),
+		    false);
 	if (m->in->read_only && !p->stays_read_only)
-		return (struct outcome){ "primary-read-only",
-			arena_printf(a, "%s is read-only", name),
-			arena_printf(a,
-			    "If no other server is writable, run %s",
-			    command("set-writeable", p->primary, a)),
-			true };
+		return with_fault(replicas, "primary-read-only",
+		    arena_printf(a, "%s is read-only", name),
+		    arena_printf(a, "If no other server is writable, run %s",
+			command("set-writeable", p->primary, a)),
+		    true);
 	if (m->in->sessions_read_only && !p->stays_read_only)
-		return (struct outcome){ "primary-read-only",
-			arena_printf(
-			    a, "%s has transaction_read_only=ON", name),
-			arena_printf(
-			    a, "Run %s on it", sql_sessions_read_write(m->in)),
-			false };
+		return with_fault(replicas, "primary-read-only",
+		    arena_printf(a, "%s has transaction_read_only=ON", name),
+		    arena_printf(
+			a, "Run %s on it", sql_sessions_read_write(m->in)),
+		    false);
 	if (count_connected(p, m->in) < acks)
 		return too_few_acks(p, m->in, replicas, a);
 	if (set != NULL && set->acks == 0)
 		return runs_alone(p, replicas, a);
 	if (lost != NULL)
-		return (struct outcome){ "not-durable",
-			arena_printf(a,
-			    "%s lacks a semi-sync plugin, so its commits do "
-			    "not wait for replicas%s%s",
-			    name, replicas.cause[0] != '\0' ? "; " : "",
-			    replicas.cause),
-			arena_printf(a,
-			    "Install the plugin with the statements that %s "
-			    "prints",
-			    command("cluster-status", p->primary, a)),
-			replicas.may_settle };
+		return with_fault(replicas, "not-durable",
+		    arena_printf(a,
+			"%s lacks a semi-sync plugin, so its commits do "
+			"not wait for replicas%s%s",
+			name, replicas.cause[0] != '\0' ? "; " : "",
+			replicas.cause),
+		    arena_printf(a,
+			"Install the plugin with the statements that %s "
+			"prints",
+			command("cluster-status", p->primary, a)),
+		    replicas.may_settle);
 	if (acks == 0 && p->acks > 0 && !p->stays_read_only)
-		return (struct outcome){ "not-durable",
-			arena_printf(a, "semi-sync is off on %s", name),
-			arena_printf(a, "Run %s",
-			    command("enable-semi-sync-master", p->primary, a)),
-			true };
+		return with_fault(replicas, "not-durable",
+		    arena_printf(a, "semi-sync is off on %s", name),
+		    arena_printf(a, "Run %s",
+			command("enable-semi-sync-master", p->primary, a)),
+		    true);
 	return replicas;
 }

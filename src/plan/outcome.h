@@ -26,11 +26,14 @@ struct promotion {
 	const struct repoint_error *errors;
 };
 
-/* All three texts are "" after a complete success. */
+/* All texts are "" after a complete success. */
 struct outcome {
 	const char *code; /* stable; doc/reference/recovery.md lists them */
 	const char *cause, *action;
 	bool may_settle; /* a later probe may give another outcome */
+	/* The first server that does not replicate from the primary, as
+	 * host:port, and its error if it had one. */
+	const char *replica, *replica_error;
 };
 
 struct outcome promotion_outcome(const struct promotion *p, struct arena *a);

@@ -249,7 +249,7 @@ look_primary(struct view *v)
 
 /*
  * Repointing a replica erases its SQL error, and leaves the SQL thread stopped.
- * The outcome of the promotion has the error, after the name of the replica.
+ * The outcome of the promotion has the error.
  */
 const char *
 forecast_erased_error(const struct world *w, const struct instance *in,
@@ -261,13 +261,13 @@ forecast_erased_error(const struct world *w, const struct instance *in,
 	const struct control_outcome *outcome = r != NULL ?
 	    control_outcome(c, record_tenure(c, r)->recovery) : NULL;
 	char name[KEY_TEXT_MAX];
-	const char *label = arena_printf(a, "(%s: ", key_text(in->key, name)), *error;
 
 	if (outcome == NULL || !in->io_running || !coord_is_none(&in->exec_coord) ||
-	    (error = strstr(outcome->cause, label)) == NULL)
+	    outcome->replica_error[0] == '\0' ||
+	    strcmp(outcome->replica, key_text(in->key, name)) != 0)
 		return NULL;
-	return arena_printf(a, "its error at the last promotion was (%s",
-	    error + strlen(label));
+	return arena_printf(a, "the last promotion reported \"%s\"",
+	    outcome->replica_error);
 }
 
 /* Why a stopped SQL thread that shows no error would fail; NULL if unknown. */

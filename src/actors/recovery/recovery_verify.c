@@ -100,7 +100,9 @@ store(struct recovery *r, struct ctx *ctx)
 	if (feature_level(c->control) >= FEATURE_4_1) {
 		command_pack(&b, note_outcome, .at = act_wall(ctx),
 		    .uid = r->uid, .code = r->outcome.code,
-		    .cause = r->outcome.cause, .action = r->outcome.action);
+		    .cause = r->outcome.cause, .action = r->outcome.action,
+		    .replica = r->outcome.replica,
+		    .replica_error = r->outcome.replica_error);
 		recovery_command(ctx, &b);
 	} else if (recovery_is_degraded(r)) {
 		r->failed_steps =
