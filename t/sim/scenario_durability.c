@@ -189,6 +189,26 @@ pair_waits_for_replica(struct scene *s)
 	EXPECT(s, commits(s, s->a));
 }
 
+/*
+ * The replica restarts with a commit that it has not acknowledged. No probe of
+ * the primary shows too few semi-sync replicas.
+ */
+static void
+acknowledgement_is_lost(struct scene *s)
+{
+	begin_pair(s);
+	model_cut_acks(s->st->world, s->b, s->a);
+	write_for(s, 2 * STEP_MS);
+	stage_discover(s->st, "a", 3306);
+	write_for(s, STEP_MS);
+	EXPECT(s, s->a->acked < s->a->written);
+	restart_stock(s, s->b, true);
+	model_mend(s->st->world);
+	stage_discover(s->st, "b", 3306);
+	write_for(s, 2000);
+	EXPECT(s, commits(s, s->a) && is_recorded(s, s->a, 1, "b:3306"));
+}
+
 static void
 alone_blocks_failover(struct scene *s)
 {
@@ -427,6 +447,8 @@ const struct scenario durability_scenarios[] = {
 	    pair_loses_replica, "record_before_alone", ALONE, true },
 	{ "a pair waits for its replica", pair_waits_for_replica, "", WAIT,
 	    true },
+	{ "a commit whose acknowledgement was lost is released at once",
+	    acknowledgement_is_lost, "", ALONE, true },
 	{ "a primary that ran alone is not failed over", alone_blocks_failover,
 	    "", ALONE "\"RecoverNonWriteableMaster\": true, ", true },
 	{ "a pair goes on without its primary", pair_loses_primary,

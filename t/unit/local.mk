@@ -277,7 +277,8 @@ t_unit_watch_t_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/t
 t_unit_watch_t_LDADD = $(LIBS_PLAN)
 
 # recovery
-UNIT_RECOVERY = %D%/preflight.t %D%/forecast.t %D%/hook.t %D%/judge.t
+UNIT_RECOVERY = %D%/preflight.t %D%/forecast.t %D%/hook.t %D%/judge.t \
+	%D%/release.t
 check_PROGRAMS += $(UNIT_RECOVERY)
 TESTS += $(UNIT_RECOVERY)
 RECOVERY_TEST_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/t $(PCRE2_CFLAGS)
@@ -287,6 +288,9 @@ t_unit_forecast_t_LDADD = src/recovery/librecovery.a $(LIBS_PLAN)
 t_unit_preflight_t_SOURCES = %D%/preflight.c %D%/plan_scene.c %D%/plan_scene.h
 t_unit_preflight_t_CPPFLAGS = $(RECOVERY_TEST_CPPFLAGS)
 t_unit_preflight_t_LDADD = src/recovery/librecovery.a $(LIBS_PLAN)
+t_unit_release_t_SOURCES = %D%/release.c %D%/plan_scene.c %D%/plan_scene.h
+t_unit_release_t_CPPFLAGS = $(RECOVERY_TEST_CPPFLAGS)
+t_unit_release_t_LDADD = $(LIBS_PLAN)
 t_unit_hook_t_SOURCES = %D%/hook.c
 t_unit_hook_t_CPPFLAGS = $(RECOVERY_TEST_CPPFLAGS)
 t_unit_hook_t_LDADD = src/recovery/librecovery.a src/base/libbase.a \
