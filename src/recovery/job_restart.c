@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "control/ack_set.h"
+#include "plan/outcome.h"
 #include "plan/rules/durability.h"
 #include "plan/sql.h"
 #include "recovery/job_turn.h"
@@ -124,15 +125,37 @@ job_step_await_window(struct turn *t)
 	}
 }
 
+/* The outcome of the last promotion if it was degraded; otherwise NULL. */
+static const struct control_outcome *
+degraded_outcome(const struct turn *t)
+{
+	const struct control_outcome *o =
+	    control_outcome(t->c, record_tenure(t->c, t->record)->recovery);
+
+	return o != NULL && o->code[0] != '\0' ? o : NULL;
+}
+
+static const char *
+degraded_text(const struct turn *t, const char *cause, const char *action)
+{
+	return arena_printf(t->a, "Promoted %s, but degraded: %.700s. %.500s",
+	    turn_name(t, t->record->primary), cause, action);
+}
+
 static void
 finish_switchover(struct turn *t)
 {
+	const struct control_outcome *o = degraded_outcome(t);
+
 	t->job->other = turn_name(t, t->record->primary);
 	t->job->epoch = t->record->epoch;
-	if (t->job->kind == JOB_SWITCHOVER)
-		turn_succeed(t);
-	else
+	if (t->job->kind != JOB_SWITCHOVER) {
 		turn_enter(t, "check");
+		return;
+	}
+	turn_succeed(t);
+	if (o != NULL)
+		t->job->message = degraded_text(t, o->cause, o->action);
 }
 
 /* DurabilityPolicy restarts the I/O thread of a replica that has returned. */
@@ -301,8 +324,9 @@ can_spare_later(struct turn *t, const struct member *m)
 			others--;
 		}
 	}
-	if (unsuitable == NULL || !turn_acknowledges(t, m) ||
-	    others >= server_durability(t->primary->in).acks)
+	if (!VIOLATED("spare_later",
+		unsuitable != NULL && turn_acknowledges(t, m) &&
+		    others < server_durability(t->primary->in).acks))
 		return true;
 	return turn_fail(t,
 	    "Commits would depend on %s while %s restarts. It is delayed or "
@@ -427,12 +451,48 @@ check_cluster(struct turn *t)
 	return check_former_primary_writes(t) && check_switchover(t);
 }
 
+/*
+ * After a degraded switchover, the former primary is restarted only when the
+ * cluster works again. In an upgrade it cannot replicate before its restart, so
+ * the job does not wait for its acknowledgements.
+ */
+static bool
+check_not_degraded(struct turn *t)
+{
+	const struct control_outcome *stored = degraded_outcome(t);
+	const struct member *replica;
+	struct promotion p = { .world = t->w,
+		.primary = t->record->primary,
+		.former = t->job->server,
+		.lost = "" };
+	struct outcome now;
+
+	if (stored == NULL || !has_switched_over(t))
+		return true;
+	/* A probe shows neither an erased SQL error nor a lost replica. */
+	replica = stored->replica[0] != '\0'
+		      ? world_find(t->w, key_of_text(stored->replica, t->a))
+		      : NULL;
+	if (VIOLATED("degraded_replica",
+		replica != NULL && !(world_is_fresh(t->w, replica) &&
+				       instance_is_running(replica->in))))
+		return turn_wait(
+		    t, "%s", degraded_text(t, stored->cause, stored->action));
+	p.former_follows =
+	    may_replicate(t->w, t->server, t->primary, NULL, NULL) == ERR_NONE;
+	now = promotion_outcome(&p, t->a);
+	return !VIOLATED("degraded",
+		   now.code[0] != '\0' &&
+		       (p.former_follows || now.replica[0] != '\0')) ||
+	       turn_wait(t, "%s", degraded_text(t, now.cause, now.action));
+}
+
 void
 job_step_check_restart(struct turn *t)
 {
 	if (!turn_has_same_primary(t) || !turn_may_act(t) ||
 	    (t->job->id == 0 && !check_cluster(t)) || !turn_reachable(t) ||
-	    !turn_has_report(t, REPORT_SERVER) ||
+	    !check_not_degraded(t) || !turn_has_report(t, REPORT_SERVER) ||
 	    (!t->in->policy.restart_hook &&
 		!turn_has_privilege(t, REPORT_SERVER, "SHUTDOWN")) ||
 	    !turn_can_spare(t, t->server))

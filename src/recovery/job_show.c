@@ -105,6 +105,8 @@ job_summary(const struct control *c, const struct control_job *job,
 	    job_state_name(job->state), title(c, job, a));
 	char server[KEY_TEXT_MAX], from[WALL_TEXT_MAX], to[WALL_TEXT_MAX];
 
+	if (job->state == JOB_SUCCEEDED && job->message[0] != '\0')
+		return arena_printf(a, "%s: %s", text, job->message);
 	if (job->state > JOB_RUNNING)
 		return arena_printf(a, "%s%s%s%s", text,
 		    job->error[0] != '\0' ? ": " : "", job->error,

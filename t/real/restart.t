@@ -116,6 +116,24 @@ for my $policy (qw(off wait)) {
 	};
 }
 
+subtest 'a degraded switchover' => sub {
+	my $degraded = Jobs->new($flavour, drawing => 'a > b c d');
+	my $servers = $degraded->topology;
+	my ($host, $port) = split /:/, $servers->addr('d');
+	my $stop_d = "HOST=$host " . $servers->dir . "/control stop $port";
+	$degraded->daemon->configure(RestartProcesses => [ $degraded->restart_hook ],
+	    PostMasterFailoverProcesses => [$stop_d]);
+	$degraded->api('reload-configuration');
+	my $former_pid = $servers->pid('a');
+	my $job_id = $degraded->request('rolling-restart/<a>/{b}');
+	my $waiting = $degraded->await_job($job_id, 'to wait', sub { $_[0]{Message} =~ /degraded/ });
+	like("$waiting->{State}: $waiting->{Message}", qr/^running: .*degraded.*:$port is unreachable/, 'the job reports it');
+	is($servers->pid('a'), $former_pid, 'and does not restart the former primary');
+	$servers->start('d');
+	$degraded->api('relocate/{d}/{b}');
+	is($degraded->await($job_id)->{State}, 'succeeded', 'until the cluster is repaired');
+};
+
 subtest 'a pair that may run alone' => sub {
 	my $pair = Jobs->new($flavour, drawing => 'a > b', config => { DurabilityPolicy => 'continue-alone' });
 	my $durable = sub { $pair->api('cluster-status/<a>')->{DurabilityPolicy}{State} eq 'durable' };

@@ -45,6 +45,7 @@ struct fixture {
 	struct control_lossless lossless;
 	struct control_saved_file saved;
 	struct control_job job, other;
+	struct control_outcome outcome;
 	const char *extra;
 	bool maintenance, downtime, brake, disabled, rewound, filtered;
 	struct plan_policy plan;
@@ -226,6 +227,8 @@ build_control(const struct fixture *f)
 		PUT(b, cluster_server, f->in[i].key, f->member[i].cluster);
 	}
 	put(b, CONTROL_recovery, &f->recovery);
+	if (f->outcome.recovery != 0)
+		put(b, CONTROL_outcome, &f->outcome);
 	put(b, CONTROL_lossless, &f->lossless);
 	put(b, CONTROL_saved_file, &f->saved);
 	PUT(b, divergence, d, f->extra);
@@ -497,6 +500,27 @@ for_restart(struct fixture *f)
 	f->job.id = strcmp(f->job.step, "check") != 0;
 }
 
+/* The switchover from d to a had left c behind, which now replicates again. */
+static void
+after_switchover(struct fixture *f)
+{
+	for_restart(f);
+	f->job.id = 1;
+	f->job.done = "a:3306,b:3306,c:3306";
+	f->outcome = (struct control_outcome){ .recovery = 1,
+		.code = "replicas-not-following",
+		.cause = "c:3306 has failed",
+		.replica = "c:3306" };
+}
+
+/* Only d would acknowledge after the restarts of b and c. */
+static void
+delay_two_replicas(struct fixture *f)
+{
+	f->plan.durability.mode = DURABILITY_WAIT;
+	f->in[B].sql_delay = f->in[C].sql_delay = 3600;
+}
+
 static void
 after_stop(struct fixture *f)
 {
@@ -572,6 +596,7 @@ static const struct situation situations[] = {
 	{ "track", "check", NULL, decide_evidence, "stored" },
 	{ "returned", "check", after_restart, decide_returned, "stored" },
 	{ "restart", "check", for_restart, decide, "step drain" },
+	{ "switched", "check", after_switchover, decide, "step drain" },
 	{ "order", "check", for_restart, decide_order, "b:3306" },
 	{ "drain", "drain", for_restart, decide, "stop-replica" },
 	{ "stopped", "drain", after_stop, decide, "step restart" },
