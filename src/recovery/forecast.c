@@ -13,6 +13,7 @@
 #include "plan/rules/preflight.h"
 #include "plan/rules/reach.h"
 #include "recovery/forecast_preflight.h"
+#include "recovery/write_gate.h"
 #include "topology/position/coord.h"
 #include "topology/position/history.h"
 
@@ -250,6 +251,24 @@ why_denied(struct forecast *f, const struct forecast_case *c,
 	return decisive ? why : NULL;
 }
 
+/* The record reports a second writer only after it has been confirmed. */
+static enum err_code
+check_write_gate(struct forecast *f, const struct forecast_case *c,
+    struct err *err)
+{
+	struct write_request q = { .kind = WRITE_PROMOTE,
+		.record = record_of(c->w->control, f->primary) };
+
+	if (c->whole == NULL || c->whole == c->w || q.record == NULL ||
+	    q.record->conflict || c->primary->health.failures > 0 ||
+	    world_find(c->whole, f->primary) == NULL ||
+	    (q.server = world_find(c->whole, f->plan.chosen)) == NULL)
+		return ERR_NONE;
+	q.world = without_primary(c->whole, f->primary, true, &f->arena);
+	q.epoch = q.record->epoch;
+	return may_make_writable(&q, err) == ERR_DENIED ? ERR_DENIED : ERR_NONE;
+}
+
 static void
 make_plan(struct forecast *f, const struct forecast_case *c)
 {
@@ -261,7 +280,7 @@ make_plan(struct forecast *f, const struct forecast_case *c)
 	    &f->arena);
 
 	f->planned = plan_make_whole(&f->plan, &r, w, &err) == ERR_NONE &&
-	    !key_is_none(f->plan.chosen);
+	    !key_is_none(f->plan.chosen) && check_write_gate(f, c, &err) == ERR_NONE;
 	if (f->planned)
 		return;
 	f->refusal = why_denied(f, c, &r);

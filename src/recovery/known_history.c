@@ -6,6 +6,27 @@
 
 #include <string.h>
 
+/*
+ * An epoch in which the primary succeeds itself has given up transactions, and
+ * uses their GTIDs again. A replica has the new ones only if it has connected.
+ */
+static bool
+has_given_up_history(const struct world *w,
+    const struct control_cluster_record *r, const struct member *m)
+{
+	const struct control_cluster_member *row =
+	    record_member(w->control, m->in->key);
+	const struct control_cluster_tenure *t = record_tenure(w->control, r);
+
+	if (t->cause == CAUSE_DISCOVERY ||
+	    !key_eq(t->predecessor, r->primary) ||
+	    m->in->io_state == THREAD_RUNNING ||
+	    rewind_of(w->control, r->primary) != NULL)
+		return false;
+	/* A new row says "receiving" until it is checked beside the primary. */
+	return row == NULL || !row->receiving || row->since.us > w->started.us;
+}
+
 /* Released and lost servers can have transactions that were given up. */
 static bool
 is_replica_of(const struct world *w, const struct control_cluster_record *r,
@@ -16,7 +37,8 @@ is_replica_of(const struct world *w, const struct control_cluster_record *r,
 
 	return row != NULL && row->cluster == r->id &&
 	       row->role == ROLE_REPLICA && m->health.last_seen.us != 0 &&
-	       row->divergence <= DIVERGENCE_NONE;
+	       row->divergence <= DIVERGENCE_NONE &&
+	       !has_given_up_history(w, r, m);
 }
 
 /*
@@ -225,12 +247,14 @@ known_history_lost(struct rewind *out, const struct world *w,
 	for (size_t i = 0; holder == NULL && i < w->n; i++)
 		if ((is_replica_of(w, r, w->at[i]) ||
 			(world_is_fresh(w, w->at[i]) &&
-			    key_eq(w->at[i]->in->source_key, r->primary))) &&
+			    key_eq(w->at[i]->in->source_key, r->primary) &&
+			    !has_given_up_history(w, r, w->at[i]))) &&
 		    history_lacks(has, of_primary(r, seen, w->at[i]->in, a)) &&
 		    !is_fed(w, r, primary, w->at[i], a))
 			holder = w->at[i];
 	if (holder == NULL)
 		return false;
+	had = history_union(had, of_primary(r, seen, holder->in, a), a);
 	*out = (struct rewind){ .history = history_text(had, a),
 		.before = holder->health.last_seen,
 		.found = primary->health.last_seen,

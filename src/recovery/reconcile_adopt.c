@@ -304,6 +304,9 @@ gather_evidence(struct pass *p, const struct subject *s)
 	    (s->row->role != ROLE_RELEASED || e.gap.count == 0)) {
 		e.gap = (struct history_gap){ .text = "" };
 		e.ahead = false;
+		e.behind = p->primary.seen &&
+			   !history_is_empty(
+			       history_committed(p->primary.in, p->arena));
 	}
 	for (size_t i = 0; i < p->others; i++) {
 		const struct subject *r = &p->other[i];
@@ -391,7 +394,7 @@ judge_candidate(
 {
 	static const char moved[] = "replicas were moved to it";
 	bool complete = e->gap.known && e->gap.count == 0;
-	bool all_moved = e->moved > 0 && e->stayed == 0;
+	bool all_moved = e->moved > 0 && e->stayed == 0, continues;
 	bool rival = subject_wrote_beside_primary(s) && !MUTATED("store_veto");
 	/* set-writeable releases a former primary. */
 	bool opened_by_command =
@@ -453,13 +456,14 @@ judge_candidate(
 		return NULL;
 	if (complete && e->moved > 0)
 		return moved;
-	if (complete && e->stayed == 0 && (e->ahead || e->halted > 0))
-		return "it continues the history of the previous primary, "
-		       "which has restarted";
-	return all_moved &&
-		       (e->primary == PRIMARY_READ_ONLY || primary_is_idle(p))
-		   ? moved
-		   : NULL;
+	continues = complete && e->stayed == 0 && (e->ahead || e->halted > 0);
+	/* A primary that commits is in service, whatever the other one has. */
+	if ((!continues && !all_moved) ||
+	    (e->primary == PRIMARY_WRITABLE && !primary_is_idle(p)))
+		return NULL;
+	return continues ? "it continues the history of the previous primary, "
+			   "which has restarted"
+			 : moved;
 }
 
 /* A promotion makes the server writable before it removes its source. */

@@ -54,7 +54,11 @@ is_only_choice(const struct pass *p, const struct subject *s)
 	struct history has = history_executed(s->in, p->arena);
 	struct history received =
 	    history_of_origin(has, p->record->identity, p->arena);
+	struct history known = known_history(p->w, p->record, p->arena);
 
+	/* A primary that has become a replica of s may have errant GTIDs. */
+	if (p->primary.seen && key_eq(p->primary.in->source_key, s->key))
+		known = history_of_origin(known, p->record->identity, p->arena);
 	for (size_t i = 0; i < p->others; i++) {
 		const struct subject *w = &p->other[i];
 
@@ -63,13 +67,26 @@ is_only_choice(const struct pass *p, const struct subject *s)
 		    !history_lacks(history_executed(w->in, p->arena), received))
 			return false;
 	}
+	/* A rewound primary has lost the known history too. */
 	return !history_is_empty(has) &&
-	       !history_lacks(has, known_history(p->w, p->record, p->arena));
+	       ((!p->primary.seen && rewind_of(p->c, p->primary.key) != NULL) ||
+		   !history_lacks(has, known));
+}
+
+static bool
+primary_follows_former(const struct pass *p)
+{
+	const struct subject *source = pass_find(p, p->primary.in->source_key);
+
+	return p->record->progress == PROGRESS_STABLE && source != NULL &&
+	       source->row->role == ROLE_FORMER_PRIMARY &&
+	       p->primary.in->io_state == THREAD_RUNNING;
 }
 
 /*
  * Whether the data shows that s became the primary after the record was
- * written: the primary is empty, or s has continued what the primary wrote.
+ * written: the primary is empty or receives from s, or s has continued what the
+ * primary wrote.
  */
 static bool
 has_outlived_record(const struct pass *p, const struct subject *s)
@@ -80,6 +97,9 @@ has_outlived_record(const struct pass *p, const struct subject *s)
 
 	if (p->in->memory->verified)
 		return false;
+	if (primary_follows_former(p) && !history_is_empty(own) &&
+	    key_eq(p->primary.in->source_key, s->key))
+		return true;
 	return (history_is_empty(history_executed(p->primary.in, a)) &&
 		   rewind_of(p->c, p->primary.key) == NULL) ||
 	       (p->primary.in->read_only && !history_is_empty(own) &&
@@ -299,7 +319,8 @@ rule_report_writers(struct pass *p)
 		    r.writers[0] != '\0' ? "," : "", s->name);
 	}
 	memory->verified |= pass_primary_writable(p) && !unprobed &&
-			    !p->undecided && !p->confirming;
+			    !p->undecided && !p->confirming &&
+			    !primary_follows_former(p);
 	if ((r.conflict == p->record->conflict &&
 		strcmp(r.writers, p->record->writers) == 0) ||
 	    !pass_confirmed(p))

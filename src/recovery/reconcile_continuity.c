@@ -51,17 +51,27 @@ is_on_new_branch(const struct pass *p, const struct subject *r)
 	       root->row->source[0] != '\0' && !subject_is_stranger(p, r);
 }
 
-/* Whether r was moved to a replica that may have been promoted since its probe.
+/*
+ * Whether r has left the primary for a member that may have been promoted, and
+ * has failed or lost its data since.
  */
 static bool
-was_moved_to_unreachable(const struct pass *p, const struct subject *r)
+was_moved_to_lost_source(const struct pass *p, const struct subject *r)
 {
 	const struct subject *source = pass_find(p, r->in->source_key);
 
-	return source != NULL && !source->seen &&
-	       source->row->role == ROLE_REPLICA &&
-	       r->row->role == ROLE_REPLICA &&
-	       strcmp(r->row->source, p->primary.name) == 0;
+	return source != NULL && r->row->role == ROLE_REPLICA &&
+	       strcmp(r->row->source, p->primary.name) == 0 &&
+	       (source->seen ? subject_is_stranger(p, source)
+			     : source->row->role == ROLE_REPLICA);
+}
+
+/* Clients may be writing to each server that a conflict names. */
+static bool
+is_in_conflict(const struct pass *p, const struct subject *r)
+{
+	return p->record->conflict && r->row->role != ROLE_RELEASED &&
+	       control_lists(p->record->writers, r->name);
 }
 
 /* The transactions of the member r that the candidate must have. */
@@ -85,7 +95,8 @@ owed_by(const struct pass *p, const struct subject *candidate,
 		owed = history_union(
 		    owed, history_of_origin(all, p->record->identity, a), a);
 	/* A former primary that was not compared may have diverged. */
-	if (is_on_new_branch(p, r) || was_moved_to_unreachable(p, r) ||
+	if (is_on_new_branch(p, r) || was_moved_to_lost_source(p, r) ||
+	    is_in_conflict(p, r) ||
 	    (subject_left_behind(r) &&
 		(r->row->divergence == DIVERGENCE_NONE ||
 		    (candidate->row->role == ROLE_RELEASED &&

@@ -61,6 +61,8 @@ add_known(struct survey *v, const struct subject *s)
 	bool direct = s->seen && key_eq(s->in->source_key, v->primary->key);
 	bool suitable = durability_is_suitable(p->w, s->in);
 
+	if (p->w->now.us < a->backoff[FOR_SEMI_SYNC].until.us)
+		pass_wake(p, WAKE_LATER);
 	if (s->seen)
 		a->disconnected = false;
 	if (!a->running &&

@@ -330,7 +330,10 @@ rule_note_topology(struct pass *p, const struct subject *s)
 	row.read_only = s->in->read_only;
 	row.receiving = instance_is_replica(s->in) &&
 			s->in->io_state != THREAD_STOPPED &&
-			!analysis_is_refused(s->in);
+			!analysis_is_refused(s->in) &&
+			/* After a rewind, the next attempt may be refused. */
+			(s->in->io_state == THREAD_RUNNING ||
+			    rewind_of(p->c, p->primary.key) == NULL);
 	/* The veto outlasts a moment in which the server is read-only. */
 	if (row.source[0] == '\0' && subject_wrote_beside_primary(s))
 		return false;
@@ -428,7 +431,7 @@ rule_restart_replication(struct pass *p, const struct subject *s)
 	return true;
 }
 
-/* A source counts a replica that has left as connected until a timeout. */
+/* Until a timeout, a source counts a replica that has left or hangs. */
 static bool
 waits_for_replicas(const struct pass *p, const struct subject *s)
 {
@@ -438,9 +441,9 @@ waits_for_replicas(const struct pass *p, const struct subject *s)
 		const struct member *r = world_find(p->w, in.replicas.at[i]);
 
 		if (in.semi_sync_source_clients > 0 && r != NULL &&
-		    world_is_fresh(p->w, r) &&
 		    r->in->semi_sync_replica_enabled &&
-		    !key_eq(r->in->source_key, s->key))
+		    (!world_is_fresh(p->w, r) ||
+			!key_eq(r->in->source_key, s->key)))
 			in.semi_sync_source_clients--;
 	}
 	return semi_blocks_applier(&in);

@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "analysis/rewind.h"
+#include "base/digest.h"
+#include "base/mem.h"
 #include "control/ack_set.h"
 #include "plan/make.h"
 #include "plan/rules/reach.h"
@@ -194,6 +196,34 @@ may_have_restarted(const struct pass *p)
 	       (uptime.us >= 0 && uptime.us < DUR_S(UPTIME_MIN_S).us);
 }
 
+/*
+ * Whether an operator has changed something that can make a replica ineligible.
+ * Only probes after the rollback of the failed failover are compared.
+ */
+static bool
+was_repaired(struct pass *p, const struct subject *s,
+    const struct control_recovery *failed)
+{
+	const struct instance *in = s->in;
+	const uint64_t facts[] = { in->sql_running, in->sql_delay,
+		in->semi_sync_source_enabled, in->offline_mode, in->has_filters,
+		in->channels, control_rule(p->c, s->key) };
+	struct attempt *a = pass_attempt(p, s);
+	uint64_t digest = DIGEST_START;
+
+	pass_wake(p, WAKE_LATER);
+	if (s->m->health.last_seen.us - s->m->health.latency.us <=
+	    failed->ended.us)
+		return false;
+	for (size_t i = 0; i < MEM_COUNT(facts); i++)
+		digest = digest_num(digest, facts[i]);
+	if (a->blocked_recovery != failed->id) {
+		a->blocked_recovery = failed->id;
+		a->eligibility = digest;
+	}
+	return in->sql_running && a->eligibility != digest;
+}
+
 /* Why another attempt need not wait for the failed one; or NULL. */
 static const char *
 why_retry_at_once(struct pass *p, const struct control_recovery *failed)
@@ -217,6 +247,9 @@ why_retry_at_once(struct pass *p, const struct control_recovery *failed)
 			     pass_attempt(p, s)->missed_recovery == failed->id))
 			return arena_printf(p->arena,
 			    "the replica %s is reachable again", s->name);
+		else if (s->seen && was_repaired(p, s, failed))
+			return arena_printf(
+			    p->arena, "the replica %s was changed", s->name);
 	}
 	return NULL;
 }
@@ -344,6 +377,20 @@ pass_lost_durability(const struct pass *p)
 		   d.timeout_ms < p->tenure->ack_timeout);
 }
 
+/* After a restore of the record, such a replica may have more than the primary.
+ */
+static bool
+has_unknown_replica(const struct pass *p)
+{
+	for (size_t i = 0; i < p->others; i++)
+		if (p->other[i].row->role == ROLE_REPLICA &&
+		    p->other[i].row->receiving &&
+		    (p->other[i].m == NULL ||
+			p->other[i].m->health.last_seen.us == 0))
+			return true;
+	return false;
+}
+
 bool
 rule_track_durability(struct pass *p)
 {
@@ -356,7 +403,7 @@ rule_track_durability(struct pass *p)
 	/* Other rules compare a restarted primary until its start is stored. */
 	if (server_restarted(p->primary.m, t.booted) &&
 	    (p->primary.m->health.uptime < UPTIME_MIN_S || p->undecided ||
-		!pass_confirmed(p))) {
+		has_unknown_replica(p) || !pass_confirmed(p))) {
 		pass_wake(p, WAKE_LATER);
 		return false;
 	}

@@ -114,27 +114,49 @@ follows_another_root(const struct pass *p)
 	       !server_restarted(p->primary.m, p->tenure->booted);
 }
 
+/* After a reset of its logs, a primary may have no GTID left to lose. */
+static bool
+was_replaced_after_reset(
+    struct pass *p, const struct control_rewind *stored, struct rewind *out)
+{
+	*out = (struct rewind){ .history = stored->history,
+		.before = stored->found,
+		.restarted = true };
+	return strcmp(server_identity(p->primary.in, p->arena),
+		   p->record->identity) != 0;
+}
+
+/* Whether the primary has lost transactions, and that is not stored yet. */
+static bool
+find_new_rewind(struct pass *p, struct rewind *out)
+{
+	const struct control_rewind *stored = rewind_of(p->c, p->primary.key);
+	const struct rewind *last = p->primary.m->health.rewind;
+
+	if (stored == NULL)
+		return known_history_lost(
+		    out, p->w, p->record, p->primary.m, p->arena);
+	if (stored->restarted)
+		return false;
+	/* A restart without its data is worse than the reset of its logs. */
+	if (last != NULL && last->restarted &&
+	    last->before.us >= stored->found.us - p->w->policy->poll.us &&
+	    known_history_lost(out, p->w, p->record, p->primary.m, p->arena))
+		return true;
+	return was_replaced_after_reset(p, stored, out);
+}
+
 bool
 rule_note_rewind(struct pass *p)
 {
 	const struct subject *s = &p->primary;
-	const struct control_rewind *stored = rewind_of(p->c, s->key);
 	const struct member *keeper;
 	struct action *log;
 	struct rewind r;
 
-	if (!s->seen || s->row == NULL ||
-	    (stored != NULL && stored->restarted) ||
-	    instance_is_group_member(s->in) || s->in->wsrep_on ||
-	    follows_another_root(p) ||
-	    !known_history_lost(&r, p->w, p->record, s->m, p->arena))
-		return false;
-	/* A later restart without its data is worse than a reset of its logs.
-	 */
-	if (stored != NULL &&
-	    (s->m->health.rewind == NULL || !s->m->health.rewind->restarted ||
-		s->m->health.rewind->before.us <
-		    stored->found.us - p->w->policy->poll.us))
+	if (!s->seen || s->row == NULL || instance_is_group_member(s->in) ||
+	    s->in->wsrep_on || follows_another_root(p) ||
+	    !find_new_rewind(p, &r))
 		return false;
 	p->undecided = true;
 	/* A replica that was probed later than the primary proves nothing. */
@@ -187,15 +209,43 @@ has_lost_shared_history(
 }
 
 /*
+ * Whether a member was seen with lost transactions, and has not restarted
+ * since. It has them also while it is unreachable, and after their GTIDs were
+ * reused.
+ */
+static bool
+has_known_keeper(struct pass *p, const struct control_rewind *rewind)
+{
+	bool found = false;
+
+	for (size_t i = 0; i < p->others; i++) {
+		const struct subject *s = &p->other[i];
+		struct attempt *a = pass_attempt(p, s);
+
+		if (s->m == NULL)
+			continue;
+		if (rewind_is_kept_by(p->primary.in, s->in, rewind->history))
+			a->keeper_boot = server_booted(s->m);
+		else if (subject_was_restored(s) ||
+			 server_restarted(s->m, a->keeper_boot))
+			a->keeper_boot = (wall_t){ 0 };
+		found |= a->keeper_boot.us != 0;
+	}
+	return found;
+}
+
+/*
  * Whether no member has the lost transactions any more. Reused GTIDs hide them,
  * so members that had them must also have restarted, as they do in a restore.
  */
 static bool
-is_gone_everywhere(const struct pass *p, const struct control_rewind *rewind)
+is_gone_everywhere(struct pass *p, const struct control_rewind *rewind)
 {
 	wall_t since = { rewind->found.us - 2 * p->w->policy->poll.us };
 	bool had_more = rewind->kept || has_lost_shared_history(p, rewind);
 
+	if (has_known_keeper(p, rewind))
+		return false;
 	/* A restore can start the replicas long before the primary. */
 	if (rewind->intact.us != 0 && rewind->intact.us < since.us)
 		since = rewind->intact;
@@ -219,7 +269,7 @@ is_gone_everywhere(const struct pass *p, const struct control_rewind *rewind)
 			pass_top(p, p->other[i].m) == p->primary.m) &&
 		    server_booted(p->other[i].m).us < since.us)
 			return false;
-	return members_agree(p) && !is_kept(p, p->primary.in, rewind->history);
+	return members_agree(p);
 }
 
 /* Like is_kept(), but the relay log of the replica counts as its own. */

@@ -46,6 +46,9 @@ writer_lacks(struct status *s, const struct status_member *writer)
 static const char *
 read_only_command(struct status *s, const struct status_member *writer)
 {
+	if (writer->m->health.last_seen.us <= s->c.world->started.us &&
+	    world_hangs(s->c.world, writer->m))
+		return "";
 	if (!alert_commits_blocked(writer->m->in))
 		return forecast_command(s->f, "set-read-only", writer->key);
 	if (writer->role == ROLE_FORMER_PRIMARY &&

@@ -93,6 +93,9 @@ check_complete_history(const struct write_request *q, struct err *err)
 		err_set(err, ERR_DENIED,
 		    "its history went backwards, so its data is unknown. "
 		    "Rebuild it, or use set-cluster-primary");
+	} else if (lost && q->kind == WRITE_ROLLBACK) {
+		err_set(err, ERR_DENIED,
+		    "it has restarted without committed transactions");
 	} else if (lost) {
 		keeper =
 		    known_history_keeper(q->world, q->record, in, row.history);
@@ -362,8 +365,13 @@ has_taken_over(const struct write_request *q, const struct member *released)
 	struct arena a;
 	bool ahead;
 
-	if (q->kind != WRITE_PROMOTE || old == NULL || !old->in->read_only ||
-	    world_is_fresh(q->world, old))
+	if (q->kind != WRITE_PROMOTE || old == NULL || !old->in->read_only)
+		return false;
+	/* The history of a rewound primary is continued by its successor. */
+	if (rewind_of(q->world->control, old->in->key) != NULL &&
+	    record_member(q->world->control, released->in->key)->read_only)
+		old = q->server;
+	else if (world_is_fresh(q->world, old))
 		return false;
 	arena_init(&a);
 	ahead = history_compare(released->in, old->in, &a) == HISTORY_AHEAD;

@@ -428,7 +428,8 @@ void
 store_take_pulse(struct health *h, wall_t pulse)
 {
 	bool well = h->failures == 0 && h->last_seen.us != 0 &&
-	    h->last_checked.us == h->last_seen.us;
+	    h->last_checked.us == h->last_seen.us &&
+	    h->last_attempted.us <= h->last_checked.us;
 
 	if (!well || pulse.us <= h->last_checked.us ||
 	    wall_sub(pulse, h->last_checked).us > DUR_S(STORE_PULSE_S).us)

@@ -39,6 +39,32 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/primary-restored-below-copy.actions \
 	%D%/lists/released-copy-after-reset.actions \
 	%D%/lists/rejoin-overtaken-by-failover.actions \
+	%D%/lists/adoption-after-reset.actions \
+	%D%/lists/applier-waits-for-hung-replica.actions \
+	%D%/lists/committing-after-restart.actions \
+	%D%/lists/conflict-writer-has-more.actions \
+	%D%/lists/delay-after-adoption.actions \
+	%D%/lists/empty-candidate.actions \
+	%D%/lists/former-primary-proves-loss.actions \
+	%D%/lists/given-up-history.actions \
+	%D%/lists/hang-across-daemon-restart.actions \
+	%D%/lists/hung-former-primary-advice.actions \
+	%D%/lists/keeper-after-reuse.actions \
+	%D%/lists/loss-of-empty-source.actions \
+	%D%/lists/never-reconnected-after-reset.actions \
+	%D%/lists/reconnect-during-hook.actions \
+	%D%/lists/reimaged-during-rejoin.actions \
+	%D%/lists/released-successor-of-rewound.actions \
+	%D%/lists/replicas-unseen-after-restore.actions \
+	%D%/lists/restored-primary-is-replica.actions \
+	%D%/lists/restored-rewound-primary.actions \
+	%D%/lists/restored-with-new-server-id.actions \
+	%D%/lists/retry-after-repair.actions \
+	%D%/lists/rewound-in-conflict.actions \
+	%D%/lists/rewound-with-source.actions \
+	%D%/lists/second-writer-before-conflict.actions \
+	%D%/lists/stopped-while-unwatched.actions \
+	%D%/lists/wiped-after-reset.actions \
 	%D%/lists/promoted-by-hand-unseen.actions \
 	%D%/lists/acknowledging-replica-leaves.actions \
 	%D%/lists/partition-after-restart.actions \

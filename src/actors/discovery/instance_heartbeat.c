@@ -104,6 +104,7 @@ instance_on_mute(
 	if (in->health.unavailable_since.us == 0)
 		in->health.unavailable_since = in->health.last_attempted;
 	instance_send_report(in, ctx, NULL, true);
+	instance_store_times(in, ctx);
 }
 
 void

@@ -93,6 +93,18 @@ instance_forget_stored(struct inst *in, struct ctx *ctx)
 	in->stored_as.host[0] = '\0';
 }
 
+/*
+ * The pulse must not vouch for a primary whose probe is overdue: the next process
+ * compares its last answer with the restarts of its replicas.
+ */
+static bool
+is_failing(const struct inst *in)
+{
+	return in->health.failures > 0 ||
+	    (in->health.last_attempted.us > in->health.last_checked.us &&
+	    in->told.raw != NULL && in->told.raw->replicas.n > 0);
+}
+
 static void
 note_stored(struct inst *in, struct ctx *ctx)
 {
@@ -101,7 +113,7 @@ note_stored(struct inst *in, struct ctx *ctx)
 	    STORE_PERIODS);
 
 	shared_unref(c);
-	in->stored_failing = in->health.failures > 0;
+	in->stored_failing = is_failing(in);
 	if (d.us > STORE_EVERY.us || !in->stored_failing)
 		d = STORE_EVERY;
 	if (in->store_due.us == 0)
@@ -178,7 +190,7 @@ instance_store_times(struct inst *in, struct ctx *ctx)
 	}
 	if (in->stored_as.host[0] == '\0' ||
 	    (act_now(ctx).us < in->store_due.us &&
-	    in->stored_failing == (in->health.failures > 0)))
+	    in->stored_failing == is_failing(in)))
 		return;
 	note_stored(in, ctx);
 	pack_health(in, &health);

@@ -60,8 +60,11 @@ fence_expect(struct recoveries *rs, struct ctx *ctx, const struct failure *f)
 	 */
 	if (addr_is_none(e->guard.session))
 		guard_open(&e->guard, ctx, f->m->in, true);
-	if (e->guard.said == 0)
-		guard_say(&e->guard, ctx);
+	if (e->guard.said != 0)
+		return;
+	/* The server may have been reprovisioned since the connection was opened. */
+	guard_expect(&e->guard, f->m->in);
+	guard_say(&e->guard, ctx);
 }
 
 static void

@@ -311,6 +311,33 @@ method_of(const struct recovery *r, struct ctx *ctx)
 	return method;
 }
 
+/* The replicas that contradict the failure of an unreachable primary. */
+static uint32_t
+connected_replicas(const struct recovery *r, struct ctx *ctx)
+{
+	struct failure f;
+	uint32_t n = failure_open(&f, ctx, r->failed) &&
+	    f.an->code == ANALYSIS_UNREACHABLE_PRIMARY ? f.an->facts.replicating : 0;
+
+	failure_close(&f);
+	return n;
+}
+
+/* Hooks can take long, and a health check can hang after the server is back. */
+static bool
+has_returned(struct recovery *r, struct ctx *ctx)
+{
+	char name[KEY_TEXT_MAX];
+
+	if (r->forced || r->kind != RECOVERY_PRIMARY ||
+	    connected_replicas(r, ctx) <= r->connected)
+		return false;
+	recovery_fail(r, ctx, ERR_INVALID, arena_printf(&r->arena,
+	    "%s has not failed: a replica has reconnected to it",
+	    key_text(r->failed, name)));
+	return true;
+}
+
 static bool
 begin_plan(struct recovery *r, struct ctx *ctx)
 {
@@ -322,10 +349,13 @@ begin_plan(struct recovery *r, struct ctx *ctx)
 		.force = graceful ? r->force : r->forced };
 	struct buf b = { 0 };
 
+	r->tried = true;
+	if (has_returned(r, ctx))
+		return false;
 	plan_request_pack(&b, &q);
 	r->method = method_of(r, ctx);
 	recovery_note_sql_errors(r, ctx);
-	r->tried = r->moving = true;
+	r->moving = true;
 	r->serial = act_request(ctx, app_of(ctx)->moves, move_run, PLAN_LIMIT,
 	    .request = { (uint8_t *)b.data, b.len },
 	    .user = r->user[0] != '\0' ? r->user : "orchestrator",
@@ -599,6 +629,7 @@ on_recovery_begin(struct recovery *r, struct ctx *ctx,
 	r->target = key_dup((struct key){ b->target_host, b->target_port }, a);
 	r->force = b->force;
 	r->hooks = b->hooks;
+	r->connected = connected_replicas(r, ctx);
 	count(r, ctx, 0);
 	if (recovery_is_graceful(r))
 		recovery_say(r, ctx, "Starting a switchover from %s (cluster %s), "

@@ -49,6 +49,7 @@ struct recovery {
 	bool vetoed; /* a hook failed before the plan */
 	bool loss_written; /* by a process that died */
 
+	uint32_t connected; /* replicas of the failed server, at the beginning */
 	bool new_detection;
 	bool tried;  /* the plan was begun */
 	bool moving; /* and did not end yet */

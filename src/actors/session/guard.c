@@ -15,6 +15,16 @@
 enum { ERROR_NO_PRIVILEGE = 1227 };
 
 void
+guard_expect(struct guard *g, const struct instance *in)
+{
+	g->uses_uuid = in->server_uuid[0] != '\0';
+	if (g->uses_uuid)
+		snprintf(g->who, sizeof g->who, "%s", in->server_uuid);
+	else
+		snprintf(g->who, sizeof g->who, "%" PRIu64, in->server_id);
+}
+
+void
 guard_open(struct guard *g, struct ctx *ctx, const struct instance *in,
     bool leads)
 {
@@ -22,14 +32,10 @@ guard_open(struct guard *g, struct ctx *ctx, const struct instance *in,
 	struct session_arg arg = { .port = at.port, .owner = act_self(ctx) };
 
 	snprintf(arg.host, sizeof arg.host, "%s", at.host);
-	*g = (struct guard){ .uses_uuid = in->server_uuid[0] != '\0',
-		.setting = sql_strict_read_only(in), .leads = leads,
+	*g = (struct guard){ .setting = sql_strict_read_only(in), .leads = leads,
 		.session = act_spawn(ctx, app_of(ctx)->session_class, &arg,
 		    HOME_SELF) };
-	if (g->uses_uuid)
-		snprintf(g->who, sizeof g->who, "%s", in->server_uuid);
-	else
-		snprintf(g->who, sizeof g->who, "%" PRIu64, in->server_id);
+	guard_expect(g, in);
 }
 
 void

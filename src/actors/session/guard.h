@@ -24,6 +24,8 @@ struct guard {
 /* leads: only while nobody else can lead the raft group */
 void guard_open(struct guard *g, struct ctx *ctx, const struct instance *in,
     bool leads);
+/* Only the server with the identity of "in" is made read-only from now on. */
+void guard_expect(struct guard *g, const struct instance *in);
 void guard_close(struct guard *g, struct ctx *ctx);
 /* When nothing is under way. */
 void guard_say(struct guard *g, struct ctx *ctx);

@@ -10,6 +10,7 @@ src_plan_libplan_a_SOURCES += \
 	%D%/make_finish_takeover.c \
 	%D%/make_follow.c \
 	%D%/make_galera.c \
+	%D%/make_history.c \
 	%D%/make_level.c \
 	%D%/make_loss.c \
 	%D%/make_mend_read_only.c \

@@ -58,12 +58,16 @@ static const struct member *
 find_above(const struct failover *f)
 {
 	const struct instance *in = f->old->in;
+	const struct member *above = world_find(f->m->w, in->source_key);
 
+	/* A restored primary can have any source. A read-only one has not replaced it. */
+	if (f->rewound && above != NULL && above->in->read_only)
+		return NULL;
 	if (!instance_is_replica(in) || failover_unseen(f) ||
 	    key_eq(in->source_key, in->key) ||
 	    (!in->read_only && in->io_state == THREAD_STOPPED))
 		return NULL;
-	return world_find(f->m->w, in->source_key);
+	return above;
 }
 
 /* A replica that could not follow, and was detached: it only looks like a primary. */
@@ -193,33 +197,6 @@ failover_lost_why(const struct plan *p, struct key k)
 	return NULL;
 }
 
-/*
- * False if it was down, or its I/O thread stopped, while the primary was in service;
- * or if it became a replica only after the primary was last seen.
- */
-static bool
-was_receiving(const struct failover *f, const struct member *r)
-{
-	const struct control_cluster_member *row = record_member(f->m->w->control,
-	    r->in->key);
-
-	return row == NULL || row->role == ROLE_PRIMARY || (row->receiving &&
-	    row->since.us <= f->old->health.last_seen.us);
-}
-
-/* After a reset of the primary's logs, higher GTIDs can be the older ones. */
-static bool
-has_obsolete_gtids(const struct failover *f, const struct member *r)
-{
-	if (f->rewound || rewind_of(f->m->w->control, f->old->in->key) == NULL ||
-	    was_receiving(f, r))
-		return false;
-	for (size_t i = 0; i < f->list.n; i++)
-		if (was_receiving(f, f->list.at[i]))
-			return true;
-	return false;
-}
-
 /* Who does not stand still is none of those who are chosen from. */
 static const char *
 why_barred(const struct failover *f, const struct member *r)
@@ -234,7 +211,7 @@ why_barred(const struct failover *f, const struct member *r)
 	if (r->in->io_state != THREAD_STOPPED &&
 	    r->in->io_state != THREAD_NONE && !is_fed(f, r))
 		return "the I/O thread could not be stopped";
-	if (has_obsolete_gtids(f, r))
+	if (failover_has_obsolete_gtids(f, r))
 		return "has not received anything since the binary logs of the "
 		    "primary were reset";
 	return NULL;
@@ -458,92 +435,6 @@ check_none_returned(const struct failover *f)
 	return ERR_NONE;
 }
 
-/* The replica that the successor catches up with, without a relay log that is lost. */
-static const struct instance *
-most_advanced(const struct failover *f, const struct heirs *h)
-{
-	const struct instance *in = (h->giver != NULL ? h->giver : h->chosen)->in;
-
-	return relay_log_is_stranded(in) ?
-	    relay_log_discarded(in, &f->m->p->arena) : in;
-}
-
-/*
- * Asynchronous replication accepts the loss of the last moments. A replica that had
- * stopped receiving while the primary was in service lacks much more.
- */
-static enum err_code
-check_was_receiving(const struct failover *f, const struct succession *s,
-    const struct heirs *h)
-{
-	const struct instance *best = most_advanced(f, h);
-	struct making *m = f->m;
-	struct arena *a = &m->p->arena;
-	struct history_gap gap;
-
-	if (m->r->force || m->w->policy->recover.may_lose)
-		return ERR_NONE;
-	for (size_t i = 0; i < s->n; i++)
-		if (s->barred[i] == NULL && s->replica[i] != h->stuck &&
-		    was_receiving(f, s->replica[i]) &&
-		    !relay_log_is_lost(s->replica[i]->in, best))
-			return ERR_NONE;
-	if (!f->rewound && rewind_of(m->w->control, f->old->in->key) != NULL)
-		return err_set(m->err, ERR_INVALID, "no eligible replica has "
-		    "received anything since the binary logs of %s were reset%s",
-		    make_name(m, f->old->in->key), promise_advice(f, ". Start the "
-			"primary and rebuild its replicas" OR_ACCEPT_LOSS));
-	gap = history_missing(history_committed(f->old->in, a),
-	    history_received(best, a), a);
-	if (gap.count == 0)
-		return ERR_NONE;
-	gap = history_narrow_gap(gap, f->old->in, best, a);
-	return err_set(m->err, ERR_INVALID, "no eligible replica was receiving "
-	    "from %s, and %s lacks at least %llu of its transactions (%.100s)%s",
-	    make_name(m, f->old->in->key), make_name(m, best->key),
-	    (unsigned long long)gap.count, gap.text, promise_advice(f,
-		". Start the primary or repair replication" OR_ACCEPT_LOSS));
-}
-
-/* The replicas of a rewound primary need not be the members that have its history. */
-static enum err_code
-check_most_history(const struct failover *f, const struct heirs *h)
-{
-	const struct instance *best = most_advanced(f, h);
-	struct making *m = f->m;
-	const struct control_rewind *rewind = rewind_of(m->w->control,
-	    f->old->in->key);
-	struct arena *a = &m->p->arena;
-
-	for (size_t i = 0; f->rewound && !m->r->force && i < m->w->n; i++) {
-		const struct member *r = m->w->at[i];
-		struct history had = history_parse(rewind->history, a);
-		struct history own = history_executed(r->in, a);
-		struct history kept = history_union(history_common(had, own, a),
-		    history_of_origin(own, server_identity(f->old->in, a), a), a);
-
-		if (key_eq(r->in->key, f->old->in->key))
-			continue;
-		/* An earlier primary has more than its last probe showed. */
-		if (!world_is_fresh(m->w, r) && promise_given(f) &&
-		    history_lacks(history_received(best, a), history_union(kept,
-			history_of_origin(had, server_identity(r->in, a), a), a)))
-			return err_set(m->err, ERR_INVALID, "%s is unreachable and "
-			    "has transactions that %s has lost and %s lacks. Bring "
-			    "it back, or accept the loss with force-master-failover",
-			    make_name(m, r->in->key), make_name(m, f->old->in->key),
-			    make_name(m, best->key));
-		if (world_is_fresh(m->w, r) &&
-		    history_lacks(history_received(best, a), kept))
-			return err_set(m->err, ERR_INVALID, "%s has transactions "
-			    "that %s has lost and %s lacks. Make it a replica of "
-			    "%s, or accept the loss with force-master-failover",
-			    make_name(m, r->in->key), make_name(m, f->old->in->key),
-			    make_name(m, best->key), make_name(m, f->old->in->key));
-	}
-	return ERR_NONE;
-}
-
 static enum err_code
 choose(struct failover *f)
 {
@@ -580,9 +471,7 @@ choose(struct failover *f)
 	if (code == ERR_NONE)
 		code = promise_check_commits(f, &s);
 	if (code == ERR_NONE)
-		code = check_was_receiving(f, &s, &h);
-	if (code == ERR_NONE)
-		code = check_most_history(f, &h);
+		code = failover_check_history(f, &s, &h);
 	if (code != ERR_NONE)
 		return code;
 	m->p->chosen = key_dup(h.chosen->in->key, &m->p->arena);

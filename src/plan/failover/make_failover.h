@@ -26,6 +26,14 @@ size_t failover_find(const struct succession *s, struct key k);
 /* An earlier attempt promoted it, and did not end well. */
 bool failover_was_promoted(const struct failover *f, struct key k);
 
+/* ---- make_history.c ---- */
+
+/* After a reset of the primary's logs, higher GTIDs can be the older ones. */
+bool failover_has_obsolete_gtids(const struct failover *f, const struct member *r);
+/* INVALID: the candidate lacks more than the last moments of the primary. */
+enum err_code failover_check_history(const struct failover *f,
+    const struct succession *s, const struct heirs *h);
+
 /* ---- make_promise.c ---- */
 
 /*

@@ -270,6 +270,18 @@ has_reused_gtids(const struct losing *l)
 		has, a));
 }
 
+/* A server that has none of the transactions of its replica was wiped. */
+static bool
+is_unrelated(const struct losing *l)
+{
+	struct arena *a = &l->m->p->arena;
+	struct history has = history_executed(l->old->in, a);
+	struct history kept = history_executed(l->successor->in, a);
+
+	return world_is_fresh(l->m->w, l->old) && history_lacks(has, kept) &&
+	    history_is_empty(history_common(kept, has, a));
+}
+
 /* The record of a rewind can be a moment later than the probe that found it. */
 static bool
 is_rewound(struct making *m, struct key key)
@@ -299,7 +311,7 @@ make_loss(struct making *m, const struct member *old,
 		    name);
 		return false;
 	}
-	if (is_rewound(m, old->in->key) || has_reused_gtids(&l)) {
+	if (is_rewound(m, old->in->key) || has_reused_gtids(&l) || is_unrelated(&l)) {
 		p->loss_why = plan_text(p, "the history of %s went backwards, so "
 		    "the transactions that it committed afterwards cannot be "
 		    "compared", name);

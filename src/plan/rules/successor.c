@@ -134,6 +134,19 @@ any_logs(const struct succession *s)
 	return false;
 }
 
+/* It would need the whole history of the cluster from a binary log. */
+static bool
+is_empty_among_others(const struct choosing *c, const struct instance *in)
+{
+	struct history has = history_received(in, c->a);
+
+	for (size_t i = 0; history_is_empty(has) && i < c->s->n; i++)
+		if (history_lacks(has, history_executed(c->s->replica[i]->in, c->a)) &&
+		    history_lacks(has, history_committed(c->s->old->in, c->a)))
+			return true;
+	return false;
+}
+
 /* Nothing that a person says changes it. */
 static const char *
 why_never(const struct choosing *c, const struct rated *r)
@@ -157,6 +170,9 @@ why_never(const struct choosing *c, const struct rated *r)
 		return "its disk is full";
 	if (in->channels > 1)
 		return "has several replication channels";
+	if (in->using_oracle_gtid + in->using_mariadb_gtid > 0 &&
+	    is_empty_among_others(c, in))
+		return "has no transactions";
 	if (is_broken(in))
 		return arena_printf(c->a, "the SQL thread has stopped: %.300s",
 		    in->last_sql_error);

@@ -192,6 +192,7 @@ sub restart_with {
 
 sub end_daemon {
 	my ($c, $signal) = @_;
+	$c->{backend}->await_shutdown($signal);
 	$c->observe;
 	$c->{daemon_runs} = 0;
 	$c->notify(on_daemon_end => $signal);
@@ -428,7 +429,8 @@ sub stutter {
 	$c->{backend}->pass_time(0.7 * $delay / 1000);
 	$c->{backend}->thaw_server($name);
 	# Two freezes without a pause between them are one.
-	return $c->{backend}->pass_time(0.3 * $delay / 1000);
+	$c->{backend}->pass_time(0.3 * $delay / 1000);
+	return $c->notify(on_observation_gap => $delay / 1000);
 }
 
 # NAME => [ PARAMETERS, CODE ]. A parameter is "server" (in any state), "up" (a running

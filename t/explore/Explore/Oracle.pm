@@ -218,6 +218,15 @@ sub on_repoint {
 	return $self->on_withdrawal($name);
 }
 
+# On other members, the rows of a primary that was never recorded look like errant transactions.
+sub forget_unrecorded_rows {
+	my ($self, $name) = @_;
+	my $c = $self->{c};
+	return if $c->recorded_primary eq $name || $c->{record}{Conflict};
+	delete $self->{required}{ $_->{id} } for grep { $_->{server} eq $name } @{ $c->{commits} };
+	return;
+}
+
 sub on_data_replacement {
 	my ($self, $name) = @_;
 	delete $self->{skips_own_rows}{$name};
@@ -225,6 +234,7 @@ sub on_data_replacement {
 	$self->{replaced_since_opening}{$name} = 1 if defined $self->{replaced_since_opening}{$name};
 	return $self->on_withdrawal($name) if $name ne $self->{c}->production;
 	$self->{rewound}{$name} = 1;
+	$self->forget_unrecorded_rows($name);
 	# The verdict assumes that the primary stays down. A wiped one ends the I/O threads,
 	# and MariaDB cannot apply a relay log once both threads have stopped.
 	my $c = $self->{c};
@@ -236,7 +246,12 @@ sub on_data_replacement {
 	return $self->on_relay_log_reset($name);
 }
 
-sub on_backup { my ($self) = @_; return delete @{$self}{qw(replaced_since_backup opened_since_backup)} }
+sub on_backup {
+	my ($self) = @_;
+	delete $self->{opened_since_backup};
+	# The backup does not contain a later acceptance of replaced data.
+	return $self->{replaced_since_backup} = { %{ $self->{rewound} } };
+}
 
 # A backup does not contain the decisions that were made after it.
 sub on_restore {
@@ -244,7 +259,8 @@ sub on_restore {
 	my $c = $self->{c};
 	$self->{rewound}{ $c->production } = 1 if $self->{replaced_since_backup}{ $c->production };
 	# Only the other servers then show what a restored production server has lost.
-	$_ &&= !$self->{rewound}{ $c->production } for values %{ $self->{required} };
+	# The same holds for a conflict, which the restore ends.
+	$_ &&= !$self->{rewound}{ $c->production } && !$c->{record}{Conflict} for values %{ $self->{required} };
 	$self->{decision} = { time => $c->now };
 	# A promoted server that is a replica again then looks like any writable replica.
 	delete $self->{opened_by}{$_}
@@ -280,7 +296,22 @@ sub on_decision {
 	my $c = $self->{c};
 	$self->{unproven} = any { $c->name_of_key($_->{Key}) eq $name && $_->{Role} eq 'former-primary' }
 	    @{ $c->{record}{Members} };
-	$self->{decision} = { time => $c->now };
+	$self->{decision} = { time => $c->now, unrelated => $self->{reset}{$name} || $self->{replaced}{$name} };
+	$self->allow_begun_adoption($name) if $name eq $c->recorded_primary;
+	return;
+}
+
+# The operator returns to the recorded primary while its successor may be about to be adopted.
+sub allow_begun_adoption {
+	my ($self, $name) = @_;
+	$self->{disturbed}{$name} = $self->{c}->now;
+	return $self->{accepted} = $self->{c}->now - $NOTICE + 1;
+}
+
+# Nothing was observed for so long, so an adoption is seen later than it happened.
+sub on_observation_gap {
+	my ($self, $seconds) = @_;
+	$self->{accepted} += $seconds if $self->age($self->{accepted}) < $NOTICE + $seconds;
 	return;
 }
 
@@ -296,6 +327,8 @@ sub review_decision {
 	return delete $self->{decision} if $old eq $new;
 	my $reopened = $c->is_writable($old) && !$c->seen($old)->{source} && !$self->{replaced}{$old}
 	    && ($c->replicas_of($old) || ($c->{host_changed}{$old} // $NEVER) < $decision->{time});
+	# A promoted server without the cluster's GTIDs is no rival of a replaced primary.
+	$reopened ||= $decision->{unrelated} && $self->{replaced}{$old} && $c->is_writable($old);
 	my $vanished = (!$c->is_writable($new) || $self->{rewound}{$new}) && !$c->replicas_of($new)
 	    && (!$self->{replaced}{$old} || $c->replicas_of($old) && !$self->missing_rows($old));
 	my $overruled = $vanished && $self->{rewound}{$new}
@@ -303,8 +336,7 @@ sub review_decision {
 	    && !$c->{record}{Conflict};
 	if ($decision->{disputed} ? $overruled : $reopened || $vanished) {
 		delete $self->{decision};
-		$self->{disturbed}{$old} = $c->now;
-		$self->{accepted} = $c->now - $NOTICE + 1;    # an adoption may have begun
+		$self->allow_begun_adoption($old);
 		$self->on_withdrawal($new);
 		return $c->move_clients($old);
 	}
@@ -336,12 +368,22 @@ sub awaits_rejoin {
 	    && $c->seen($c->name_of_key($member->{Key}))->{reachable};
 }
 
+# Whether a former primary is writable, or is silent and no health check has timed out yet.
+sub awaits_fence {
+	my ($self, $member) = @_;
+	my $c = $self->{c};
+	my $name = $c->name_of_key($member->{Key});
+	return $member->{Role} eq 'former-primary' && ($c->is_writable($name)
+	    || $c->{host}{$name} =~ /^(?:frozen|isolated)$/ && $self->age($c->{host_changed}{$name}) < $REPORT + $POLL);
+}
+
 # A failover may have been committed just before the daemon ended.
 sub on_daemon_end {
 	my ($self, $signal) = @_;
 	my $c = $self->{c};
 	# The stored probe is then the first one, which was made just after the boot.
-	$self->on_unnoticed_reset($_) for grep { ($signal // q{}) eq 'KILL' } keys %{ $self->{unnoticed_reset} };
+	$self->on_unnoticed_reset($_) for grep { ($signal // q{}) eq 'KILL' || $c->{backend}->isa('Explore::Sim') }
+	    keys %{ $self->{unnoticed_reset} };
 	my $production = $c->production;
 	$self->{daemon_ended} = $c->now;
 	$self->{interrupted} = !$c->is_up($production)
@@ -353,7 +395,7 @@ sub on_daemon_end {
 	    && $c->{record}{Phase} =~ /^(?:stable|conflict)$/
 	    # A new process discovers forgotten replicas again, and the policy then applies to them.
 	    && !($self->{forgotten} && $c->{setup}{durability} ne 'off')
-	    && !(any { $self->awaits_rejoin($_) } @{ $c->{record}{Members} })
+	    && !(any { $self->awaits_rejoin($_) || $self->awaits_fence($_) } @{ $c->{record}{Members} })
 	    && !any { $self->age($self->{disturbed}{$_}) < $NOTICE - 1 } $c->names;
 	return;
 }
@@ -611,8 +653,10 @@ sub on_observation {
 	my $production = $c->production;
 	$self->{last_writable} = $c->now if $c->is_writable($production);
 	$self->{last_commit} = $c->now if $c->{idle};
-	# Idle clients make no commit that shows a restarted primary to be back in service.
-	delete $self->{promise} if $c->{idle} && $c->is_writable($production)
+	# Idle clients make no commit that shows a restarted primary to be back in service. Nor
+	# do clients that wait for replicas whose binary log positions a copy has made invalid.
+	delete $self->{promise} if $c->is_writable($production)
+	    && ($c->{idle} || $c->{setup}{replication} eq 'positions' && $c->{restored_data}{$production})
 	    && $self->age($self->{promise} // $c->now) > $NOTICE
 	    && !($self->{rewound}{$production} && $self->missing_rows($production));
 	delete $self->{attached_in_failover} if $c->{record}{Phase} ne 'preparing';

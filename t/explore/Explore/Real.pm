@@ -231,6 +231,8 @@ sub running_daemons { my ($self) = @_; return grep { $_->pid } @{ $self->{daemon
 # Call this only while all daemons should be running.
 sub has_crashed { my ($self) = @_; return $self->running_daemons < @{ $self->{daemons} } }
 
+sub await_shutdown { return }
+
 sub end_daemons {
 	my ($self, $signal) = @_;
 	$_->ended_by($signal) for $self->running_daemons;

@@ -169,11 +169,8 @@ sub start_daemons {
 }
 
 # The simulator has no orderly shutdown; the store gets time to write instead.
-sub end_daemons {
-	my ($self, $signal) = @_;
-	$self->pass_time(0.2) if $signal eq 'TERM';
-	return $self->call('kill-daemon');
-}
+sub await_shutdown { my ($self, $signal) = @_; return $signal eq 'TERM' && $self->pass_time(0.2) }
+sub end_daemons { my ($self) = @_; return $self->call('kill-daemon') }
 
 sub has_crashed { return 0 }
 

@@ -1,0 +1,171 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Checks that the candidate of a failover has the history of the cluster. They
+ * apply with and without semi-sync.
+ */
+#include "config.h"
+
+#include "analysis/rewind.h"
+#include "control/record.h"
+#include "plan/failover/make_failover.h"
+#include "plan/rules/relay_log.h"
+#include "topology/position/history.h"
+
+/*
+ * False if it was down, or its I/O thread stopped, while the primary was in
+ * service; or if it became a replica only after the primary was last seen.
+ */
+static bool
+was_receiving(const struct failover *f, const struct member *r)
+{
+	const struct control_cluster_member *row =
+	    record_member(f->m->w->control, r->in->key);
+
+	return row == NULL || row->role == ROLE_PRIMARY ||
+	       (row->receiving && row->since.us <= f->old->health.last_seen.us);
+}
+
+bool
+failover_has_obsolete_gtids(const struct failover *f, const struct member *r)
+{
+	if (f->rewound ||
+	    rewind_of(f->m->w->control, f->old->in->key) == NULL ||
+	    was_receiving(f, r))
+		return false;
+	for (size_t i = 0; i < f->list.n; i++)
+		if (was_receiving(f, f->list.at[i]))
+			return true;
+	return false;
+}
+
+/* The replica that the successor catches up with, without a relay log that is
+ * lost. */
+static const struct instance *
+most_advanced(const struct failover *f, const struct heirs *h)
+{
+	const struct instance *in =
+	    (h->giver != NULL ? h->giver : h->chosen)->in;
+
+	return relay_log_is_stranded(in)
+		   ? relay_log_discarded(in, &f->m->p->arena)
+		   : in;
+}
+
+/* The record misses a STOP REPLICA while no daemon was running. */
+static bool
+was_stopped_unseen(const struct failover *f, const struct member *before)
+{
+	return f->old->health.last_seen.us < f->m->w->started.us &&
+	       before->in->io_state == THREAD_STOPPED &&
+	       before->in->last_io_errno == 0;
+}
+
+/*
+ * Asynchronous replication accepts the loss of the last moments. A replica that
+ * had stopped receiving while the primary was in service lacks much more.
+ */
+static enum err_code
+check_was_receiving(
+    const struct failover *f, const struct succession *s, const struct heirs *h)
+{
+	const struct instance *best = most_advanced(f, h);
+	struct making *m = f->m;
+	struct arena *a = &m->p->arena;
+	struct history had = history_committed(f->old->in, a);
+	struct history_gap gap;
+
+	if (m->r->force || m->w->policy->recover.may_lose)
+		return ERR_NONE;
+	for (size_t i = 0; i < s->n; i++)
+		if (s->barred[i] == NULL && s->replica[i] != h->stuck &&
+		    was_receiving(f, s->replica[i]) &&
+		    (h->stuck == NULL ||
+			!was_stopped_unseen(f, s->before[i])) &&
+		    !relay_log_is_lost(s->replica[i]->in, best))
+			return ERR_NONE;
+	if (!f->rewound && rewind_of(m->w->control, f->old->in->key) != NULL)
+		return err_set(m->err, ERR_INVALID,
+		    "no eligible replica has received anything since the "
+		    "binary logs of %s were reset%s",
+		    make_name(m, f->old->in->key),
+		    promise_advice(f, ". Start the primary and rebuild its "
+				      "replicas" OR_ACCEPT_LOSS));
+	if (h->stuck != NULL)
+		had = history_union(had,
+		    history_of_origin(history_received(h->stuck->in, a),
+			server_identity(f->old->in, a), a),
+		    a);
+	gap = history_missing(had, history_received(best, a), a);
+	if (gap.count == 0)
+		return ERR_NONE;
+	gap = history_narrow_gap(gap, f->old->in, best, a);
+	return err_set(m->err, ERR_INVALID,
+	    "no eligible replica was receiving from %s, and %s lacks at least "
+	    "%llu of its transactions (%.100s)%s",
+	    make_name(m, f->old->in->key), make_name(m, best->key),
+	    (unsigned long long)gap.count, gap.text,
+	    promise_advice(
+		f, ". Start the primary or repair replication" OR_ACCEPT_LOSS));
+}
+
+/* Compares the candidate with one member of a rewound primary's cluster. */
+static enum err_code
+check_member(const struct failover *f, const struct instance *best,
+    const struct member *r)
+{
+	struct making *m = f->m;
+	struct arena *a = &m->p->arena;
+	const struct instance *old = f->old->in;
+	const char *primary = make_name(m, old->key);
+	const char *candidate = make_name(m, best->key);
+	uint64_t present_id = world_find(m->w, old->key)->in->server_id;
+	struct history had =
+	    history_parse(rewind_of(m->w->control, old->key)->history, a);
+	struct history own = history_executed(r->in, a);
+	struct history kept = history_common(had, own, a);
+	struct history has = history_received(best, a);
+
+	if (key_eq(r->in->key, old->key) && history_lacks(has, kept))
+		return err_set(m->err, ERR_INVALID,
+		    "%s has lost transactions, but %s lacks even more. To keep "
+		    "the primary, run set-writeable",
+		    primary, candidate);
+	if (key_eq(r->in->key, old->key) || key_eq(r->in->key, best->key))
+		return ERR_NONE;
+	/* On MariaDB, GTIDs of a new server id replace no lost ones. */
+	if (present_id != old->server_id)
+		has.server_id = present_id;
+	kept = history_union(
+	    kept, history_of_origin(own, server_identity(old, a), a), a);
+	if (world_is_fresh(m->w, r) && history_lacks(has, kept))
+		return err_set(m->err, ERR_INVALID,
+		    "%s has transactions that %s has lost and %s lacks. Make "
+		    "it a replica of %s, or accept the loss with "
+		    "force-master-failover",
+		    make_name(m, r->in->key), primary, candidate, primary);
+	/* An earlier primary has more than its last probe showed. */
+	kept = history_union(
+	    kept, history_of_origin(had, server_identity(r->in, a), a), a);
+	if (!world_is_fresh(m->w, r) && promise_given(f) &&
+	    history_lacks(has, kept))
+		return err_set(m->err, ERR_INVALID,
+		    "%s is unreachable and has transactions that %s has lost "
+		    "and %s lacks. Bring it back, or accept the loss with "
+		    "force-master-failover",
+		    make_name(m, r->in->key), primary, candidate);
+	return ERR_NONE;
+}
+
+enum err_code
+failover_check_history(
+    const struct failover *f, const struct succession *s, const struct heirs *h)
+{
+	enum err_code code = check_was_receiving(f, s, h);
+
+	if (!f->rewound || f->m->r->force)
+		return code;
+	/* Its replicas need not be the members that have its history. */
+	for (size_t i = 0; code == ERR_NONE && i < f->m->w->n; i++)
+		code = check_member(f, most_advanced(f, h), f->m->w->at[i]);
+	return code;
+}
