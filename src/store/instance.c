@@ -431,6 +431,9 @@ store_take_pulse(struct health *h, wall_t pulse)
 	    h->last_checked.us == h->last_seen.us &&
 	    h->last_attempted.us <= h->last_checked.us;
 
+	/* No probe of an earlier process is still running. */
+	if (h->last_attempted.us > h->last_checked.us)
+		h->last_attempted = h->last_checked;
 	if (!well || pulse.us <= h->last_checked.us ||
 	    wall_sub(pulse, h->last_checked).us > DUR_S(STORE_PULSE_S).us)
 		return;

@@ -65,6 +65,7 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/second-writer-before-conflict.actions \
 	%D%/lists/stopped-while-unwatched.actions \
 	%D%/lists/wiped-after-reset.actions \
+	%D%/lists/moved-to-wiped-source.actions \
 	%D%/lists/promoted-by-hand-unseen.actions \
 	%D%/lists/acknowledging-replica-leaves.actions \
 	%D%/lists/partition-after-restart.actions \

@@ -52,8 +52,9 @@ sub steps_of_recovery {
 
 sub is_replaced { my ($c) = @_; return $c->production ne 'a' && $c->commits_on($c->production) }
 
-scenario 'a primary that hangs before the daemon starts is failed over', [@RECOMMENDED],
-    'stop-daemon; freeze a; start-daemon; await-failover', \&is_replaced;
+# One health check has to time out, not three.
+scenario 'a primary that hangs before the daemon starts is failed over', [ @RECOMMENDED, retry => 60 ],
+    'stop-daemon; freeze a; start-daemon', \&is_replaced, $backend eq 'Explore::Sim' ? 16 : 60;
 
 scenario 'an asynchronous replica that was down does not block a failover after a daemon restart', [],
     'kill c; polls 4; stop-daemon; kill a; start-daemon', \&is_replaced;

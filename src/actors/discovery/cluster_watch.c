@@ -21,6 +21,7 @@
 /* ... and for so long: then its own schedule will do. */
 #define REREAD_FOR DUR_S(60)
 /* All but the mildest is asked for once more after so long ... */
+#define LONG_SILENCE DUR_S(5)
 #define CONFIRM_AFTER DUR_MS(100)
 /* ... and looked at this often until the answers came, for a while. */
 #define CONFIRM_EVERY DUR_MS(20)
@@ -351,12 +352,16 @@ probed_since(const struct health *h, wall_t since)
 	    h->last_checked.us >= h->last_attempted.us;
 }
 
-/* Under a failover delay, one connection attempt follows another closely. */
+/*
+ * A probe that has timed out counts like one that hangs: the next connection attempt
+ * follows closely, and is not reported until it has timed out too.
+ */
 static bool
 is_awaited(const struct health *h)
 {
-	return h->failover_delay.us != 0 && h->unavailable_since.us != 0 &&
-	    h->error_code == ERR_TIMEOUT;
+	return h->error_code == ERR_TIMEOUT &&
+	    (h->failover_delay.us != 0 ? h->unavailable_since.us != 0 :
+		h->latency.us >= LONG_SILENCE.us);
 }
 
 static bool

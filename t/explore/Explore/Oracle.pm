@@ -222,7 +222,7 @@ sub on_repoint {
 sub forget_unrecorded_rows {
 	my ($self, $name) = @_;
 	my $c = $self->{c};
-	return if $c->recorded_primary eq $name || $c->{record}{Conflict};
+	return if !$self->{unrecorded}{$name} || $c->recorded_primary eq $name || $c->{record}{Conflict};
 	delete $self->{required}{ $_->{id} } for grep { $_->{server} eq $name } @{ $c->{commits} };
 	return;
 }
@@ -297,6 +297,7 @@ sub on_decision {
 	$self->{unproven} = any { $c->name_of_key($_->{Key}) eq $name && $_->{Role} eq 'former-primary' }
 	    @{ $c->{record}{Members} };
 	$self->{decision} = { time => $c->now, unrelated => $self->{reset}{$name} || $self->{replaced}{$name} };
+	$self->{unrecorded}{$name} = 1;
 	$self->allow_begun_adoption($name) if $name eq $c->recorded_primary;
 	return;
 }
@@ -569,6 +570,7 @@ sub on_statement {
 sub on_announcement {
 	my ($self, $name) = @_;
 	$self->{changed} = $self->{c}->now;
+	delete $self->{unrecorded}{$name};
 	$self->{chosen} = $self->age($self->{accepted}) < $NOTICE ? $name : undef;
 	return if $name eq $self->{c}->production;
 	$self->{deposed} = 1 if !$self->is_healthy || $self->is_requested;
