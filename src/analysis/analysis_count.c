@@ -291,7 +291,7 @@ is_confirmed_by_replicas(const struct counting *c, uint32_t i)
 		if (r->health.last_seen.us >= c->rules->started.us)
 			in_use |= instance_is_running(r->in) ||
 			    r->in->io_state == THREAD_OTHER;
-		else if (r->in->semi_sync_replica_enabled ||
+		else if ((f->semi_sync && r->in->semi_sync_replica_enabled) ||
 		    !record_had_fallen_behind(c->rules->control, r->in->key))
 			return false;
 	}

@@ -85,6 +85,8 @@ rewind_detect(struct rewind *out, const struct member *was,
 		had = history_in_domains(had, has, a);
 	if (!out->restarted && history_contains(has, had))
 		return false;
+	if (out->restarted && history_contains(history_logged(now->in, a), had))
+		return false;
 	return rewind_lacks(now->in, out->history);
 }
 

@@ -5,8 +5,14 @@
 #include <string.h>
 
 #include "actors/outlook.h"
+#include "actors/preflight/preflight.h"
 #include "ops/move.h"
 #include "ops/record_view.h"
+
+/* A verdict as text waits briefly for new readiness checks, unless they are recent. */
+#define RECENT DUR_S(10)
+#define BRIEF_WAIT DUR_S(2)
+enum { FEW_CLUSTERS = 5 };
 
 /* Writes the verdict, and closes the outlook. */
 static void
@@ -91,23 +97,47 @@ on_checked(struct op_call *c, const struct msg *m)
 	reply_verdicts(c);
 }
 
+/* Whether the readiness checks of the cluster, or of a small fleet, are not recent. */
+static bool
+has_old_checks(struct op_call *c, const struct cluster_snap *one)
+{
+	size_t n = 1;
+	const struct cluster_snap **all = one != NULL ? &one : view_clusters(c, &n);
+	bool old = false;
+
+	for (size_t i = 0; n <= FEW_CLUSTERS && i < n; i++)
+		for (size_t k = 0; k < all[i]->n; k++) {
+			const struct preflight_shared *p = preflight_ref(op_ctx(c),
+			    all[i]->members[k].in->key);
+
+			old |= p != NULL && all[i]->members[k].health.failures == 0 &&
+			    wall_sub(act_wall(op_ctx(c)), p->result.began).us > RECENT.us;
+			shared_unref(p);
+		}
+	return old;
+}
+
 void
 op_run_failover_verdict(struct op_call *c)
 {
-	const char *refresh = op_arg(c, "refresh");
+	const char *refresh = op_arg(c, "refresh"), *format = op_arg(c, "format");
+	/* The process of a single command has no scheduled checks. */
+	bool requested = !op_app(c)->daemon ||
+	    (refresh != NULL && strcmp(refresh, "true") == 0);
+	/* Text is for an operator, who may just have changed an account. */
+	bool words = format != NULL && strcmp(format, "words") == 0;
 	const struct cluster_snap *one = NULL;
 
-	/* The process of a single command has no scheduled checks. */
-	if (addr_is_none(op_app(c)->preflight) || (op_app(c)->daemon &&
-	    (refresh == NULL || strcmp(refresh, "true") != 0))) {
-		reply_verdicts(c);
-		return;
-	}
 	if (op_arg(c, "clusterHint") != NULL &&
 	    (one = view_cluster_arg(c)) == NULL)
 		return;
-	op_ask(c, op_app(c)->preflight, preflight_run, OP_PROBE_LIMIT, on_checked,
-	    .cluster = one != NULL ? one->name : "");
+	if (addr_is_none(op_app(c)->preflight) ||
+	    !(requested || (words && has_old_checks(c, one))))
+		reply_verdicts(c);
+	else
+		op_ask(c, op_app(c)->preflight, preflight_run,
+		    requested ? OP_PROBE_LIMIT : BRIEF_WAIT, on_checked,
+		    .cluster = one != NULL ? one->name : "");
 }
 
 void

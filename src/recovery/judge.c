@@ -203,7 +203,8 @@ of_conflict(const struct judge_case *c, enum recovery_kind kind,
 		    "the recorded primary, or split-cluster on the latter",
 		    key_text(r->primary, primary), r->writers);
 	return arena_printf(a, "the primary is ambiguous (recorded: %s; "
-	    "writable: %.200s). To promote the latter: orchestrator-client "
+	    "writable: %.200s). To promote the latter, and give up what it "
+	    "lacks: orchestrator-client "
 	    "-c set-cluster-primary -i %.*s. To keep it as a separate cluster "
 	    "instead: orchestrator-client -c split-cluster -i %.*s",
 	    key_text(r->primary, primary), r->writers,

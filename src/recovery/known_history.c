@@ -176,7 +176,7 @@ find_unrelated(const struct world *w, const struct control_cluster_record *r,
 {
 	const struct control_cluster_tenure *t = record_tenure(w->control, r);
 	const char *own = server_identity(primary->in, a);
-	struct history has = history_executed(primary->in, a);
+	struct history has = history_logged(primary->in, a);
 	/* A MariaDB position names only the latest writer of each domain. */
 	bool names_all = has.kind != HISTORY_MARIADB || history_is_empty(has);
 

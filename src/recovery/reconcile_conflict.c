@@ -127,11 +127,24 @@ subject_wrote_beside_primary(const struct subject *s)
 	return s->row->source[0] == '\0' && !s->row->read_only;
 }
 
+/* A restart of the primary may have been the reason to stop its replicas. */
+static bool
+has_stopped_replica(const struct pass *p)
+{
+	for (size_t i = 0; i < p->others; i++)
+		if (p->other[i].seen &&
+		    key_eq(p->other[i].in->source_key, p->primary.key))
+			return !server_restarted(
+			    p->primary.m, p->tenure->booted);
+	return false;
+}
+
 /* Whether the primary has shown that it is in service without the root s. */
 static bool
 primary_goes_on(struct pass *p, const struct subject *s)
 {
 	struct attempt *a;
+	bool lasted, committed;
 
 	if (!pass_primary_writable(p) ||
 	    rewind_of(p->c, p->primary.key) != NULL)
@@ -147,11 +160,14 @@ primary_goes_on(struct pass *p, const struct subject *s)
 		a->rival_since = p->w->now;
 	a->rival_until = p->w->now;
 	pass_wake(p, WAKE_LATER);
-	return pass_count_replicas(p, false) > 0 &&
-	       (wall_sub(p->primary.m->health.last_seen, a->rival_since).us >=
-		       SWITCHING_OVER.us ||
-		   history_lacks(history_executed(s->in, p->arena),
-		       history_committed(p->primary.in, p->arena)));
+	lasted = wall_sub(p->primary.m->health.last_seen, a->rival_since).us >=
+		 SWITCHING_OVER.us;
+	committed = history_lacks(history_executed(s->in, p->arena),
+	    history_committed(p->primary.in, p->arena));
+	if (pass_count_replicas(p, false) > 0)
+		return lasted || committed;
+	return lasted && committed && has_stopped_replica(p) &&
+	       s->in->replicas.n == 0;
 }
 
 /* No operator has detached it, so nothing has ended its fence. */

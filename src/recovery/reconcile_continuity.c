@@ -52,16 +52,15 @@ is_on_new_branch(const struct pass *p, const struct subject *r)
 }
 
 /*
- * Whether r has left the primary for a member that may have been promoted, and
- * has failed or lost its data since.
+ * Whether the source of r is a member that may have been promoted, and has
+ * failed or lost its data since.
  */
 static bool
-was_moved_to_lost_source(const struct pass *p, const struct subject *r)
+has_lost_source(const struct pass *p, const struct subject *r)
 {
 	const struct subject *source = pass_find(p, r->in->source_key);
 
 	return source != NULL && r->row->role == ROLE_REPLICA &&
-	       strcmp(r->row->source, p->primary.name) == 0 &&
 	       (source->seen ? subject_is_stranger(p, source)
 			     : source->row->role == ROLE_REPLICA);
 }
@@ -94,9 +93,13 @@ owed_by(const struct pass *p, const struct subject *candidate,
 	if (!subject_left_behind(r))
 		owed = history_union(
 		    owed, history_of_origin(all, p->record->identity, a), a);
+	if (has_lost_source(p, r))
+		owed = history_union(owed,
+		    history_without_origin(history_committed(r->in, a),
+			server_identity(r->in, a), a),
+		    a);
 	/* A former primary that was not compared may have diverged. */
-	if (is_on_new_branch(p, r) || was_moved_to_lost_source(p, r) ||
-	    is_in_conflict(p, r) ||
+	if (is_on_new_branch(p, r) || is_in_conflict(p, r) ||
 	    (subject_left_behind(r) &&
 		(r->row->divergence == DIVERGENCE_NONE ||
 		    (candidate->row->role == ROLE_RELEASED &&

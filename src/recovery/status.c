@@ -15,8 +15,12 @@
 #include "base/mem.h"
 #include "control/job.h"
 #include "plan/make.h"
+#include "plan/rules/applier_lock.h"
 #include "plan/rules/preflight.h"
 #include "topology/position/history.h"
+
+/* A command waits for the lock of a shorter operation. */
+#define LONG_LOCK DUR_S(2)
 
 struct forecast_concern *
 status_add(struct status *s, enum concern what, struct key server,
@@ -377,6 +381,14 @@ add_other_source(struct status *s, const struct status_member *member)
 		    ->fix =
 		    "Make it read-only and rejoin it, or rebuild it if it "
 		    "has transactions that the primary lacks";
+		return;
+	}
+	if (applier_blocks_repoint(in)) {
+		status_add(s, CONCERN_STOPPED, member->key, "",
+		    "cannot be repointed to the primary while its SQL thread "
+		    "is in the state \"%s\"",
+		    in->sql_lock_wait)
+		    ->fix = concern_row(CONCERN_SQL_LOCKED)->fix;
 		return;
 	}
 	status_add(s, CONCERN_STOPPED, member->key, command,
@@ -803,6 +815,31 @@ withhold_commands(struct status *s)
 	}
 }
 
+/* A command would be refused while an operation holds the lock of its server.
+ */
+static void
+withhold_from_locked(struct status *s)
+{
+	for (size_t i = 0; i < s->f->concerns; i++) {
+		struct forecast_concern *c = &s->f->concern[i];
+		const struct control_maintenance *lock =
+		    control_maintenance(s->c.world->control, c->server);
+		const struct member *m = world_find(s->c.world, c->server);
+
+		if (c->remedy != REMEDY_CLIENT || m == NULL || lock == NULL ||
+		    lock->holder[0] == '\0' ||
+		    wall_sub(s->c.world->now, lock->begin).us < LONG_LOCK.us)
+			continue;
+		c->remedy = REMEDY_MANUAL;
+		c->command = c->cure = "";
+		c->fix = m->in->sql_lock_wait[0] != '\0'
+			     ? concern_row(CONCERN_SQL_LOCKED)->fix
+			     : arena_printf(&s->f->arena,
+				   "Wait for the running operation (%.200s)",
+				   lock->reason);
+	}
+}
+
 static void
 summarize(struct status *s)
 {
@@ -840,6 +877,7 @@ status_make(struct status *s, struct forecast *f, const struct status_case *c)
 	collect_members(s);
 	check_failover(s);
 	check_redundancy(s);
+	withhold_from_locked(s);
 	status_check_rebuild(s);
 	status_check_failed_job(s);
 	status_check_primary(s);

@@ -629,6 +629,7 @@ check_semi_sync(struct status *s)
 	    record_tenure(s->c.world->control, s->c.record)->acks > 0;
 
 	if (in->read_only) {
+		s->f->asynchronous &= !recorded;
 		if (recorded && !in->semi_sync_source_enabled)
 			s->f->promise = "semi-sync: it is enabled again before "
 					"the primary is made writable";

@@ -46,8 +46,8 @@ writer_lacks(struct status *s, const struct status_member *writer)
 static const char *
 read_only_command(struct status *s, const struct status_member *writer)
 {
-	if (writer->m->health.last_seen.us <= s->c.world->started.us &&
-	    world_hangs(s->c.world, writer->m))
+	if (!writer->reachable ||
+	    writer->m->health.last_seen.us <= s->c.world->started.us)
 		return "";
 	if (!alert_commits_blocked(writer->m->in))
 		return forecast_command(s->f, "set-read-only", writer->key);
@@ -205,7 +205,8 @@ conflict_choices(struct status *s, const struct status_member *writer)
 	    "which fences the other server: %s",
 	    alert_server_text(writer->key, &s->f->arena), split,
 	    writer->reachable && !status_is_writable(s->primary) &&
-		    !is_behind_a_replica(s, writer)
+		    !is_behind_a_replica(s, writer) &&
+		    writer_lacks(s, writer).count == 0
 		? forecast_command(s->f, "set-cluster-primary", writer->key)
 		: "orchestrator-client -c set-cluster-primary -i HOST:PORT");
 }

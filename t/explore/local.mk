@@ -66,6 +66,8 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/stopped-while-unwatched.actions \
 	%D%/lists/wiped-after-reset.actions \
 	%D%/lists/moved-to-wiped-source.actions \
+	%D%/lists/source-promoted-and-dead.actions \
+	%D%/lists/unreachable-second-writer.actions \
 	%D%/lists/promoted-by-hand-unseen.actions \
 	%D%/lists/acknowledging-replica-leaves.actions \
 	%D%/lists/partition-after-restart.actions \

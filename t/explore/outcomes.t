@@ -56,6 +56,29 @@ sub is_replaced { my ($c) = @_; return $c->production ne 'a' && $c->commits_on($
 scenario 'a primary that hangs before the daemon starts is failed over', [ @RECOMMENDED, retry => 60 ],
     'stop-daemon; freeze a; start-daemon', \&is_replaced, $backend eq 'Explore::Sim' ? 16 : 60;
 
+scenario 'a semi-sync replica that was down does not block the failover of an asynchronous primary', [@RECOMMENDED], sub {
+	my ($c) = @_;
+	Explore::Actions::set_semi_sync($c, 'a', 0);
+	$c->run('polls 2; kill c; polls 4; stop-daemon; kill a; start-daemon');
+}, \&is_replaced;
+
+scenario 'a primary with a stopped replica is reopened beside a reporting copy', [@RECOMMENDED], sub {
+	my ($c) = @_;
+	Explore::Actions::set_semi_sync($c, 'a', 0);
+	$c->run('polls 2; stop-replica b; detach c; open c; write c');
+	$c->await('the release', sub { grep { $_->{Role} eq 'released' } @{ $c->{record}{Members} } });
+	$c->run('restart a');
+}, sub { $_[0]->is_writable('a') && !$_[0]{record}{Conflict} };
+
+scenario 'a copy of the former primary has not lost the transactions that it does not name',
+    [ @RECOMMENDED, flavor => 'mariadb' ], sub {
+	my ($c) = @_;
+	$c->run('idle; catch-up c; pause; close a; restart-copy b a; open b; move-clients b; repoint a b');
+	$c->run('repoint c b; open b; resume');
+	$c->await('the adoption', sub { $c->recorded_primary eq 'b' });
+	$c->run('polls 2; busy; rows 3; stop-daemon; restart b; start-daemon; polls 3');
+}, sub { $_[0]->is_writable('b') };
+
 scenario 'an asynchronous replica that was down does not block a failover after a daemon restart', [],
     'kill c; polls 4; stop-daemon; kill a; start-daemon', \&is_replaced;
 
@@ -242,6 +265,14 @@ sub real_scenario {
 	my ($name, @rest) = @_;
 	return $backend eq 'Explore::Real' && scenario("real only: $name", @rest);
 }
+
+real_scenario 'the status names the lock that keeps a replica from following a promotion',
+    [ @RECOMMENDED, flavor => 'mariadb' ], 'lock c; polls 5; kill a',
+    sub {
+	my ($c) = @_;
+	return condition($c, 'replication-stopped') =~ /^c cannot be repointed .*lock/
+	    && condition($c, 'commits-blocked') =~ /Repair c .*disable-semi-sync-master/;
+};
 
 real_scenario 'the verdict does not count a replica whose I/O thread fails with any source',
     [ @RECOMMENDED, flavor => 'mariadb' ], sub {

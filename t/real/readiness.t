@@ -149,6 +149,7 @@ sub run_mysql {
 	soon('is cured by the printed statements', sub { !found('replication-public-key')->{Cure} });
 
 	change("ALTER USER repl IDENTIFIED BY 'changed' $lock");
+	soon('the verdict as text repeats old checks', sub { verdict('?format=words') =~ /^NO / });
 	like(first_line, qr/^NO .*Writes would not resume.*Access denied for user 'repl'/, 'a changed replication password');
 	verdict for 1 .. 4;
 	like(switch_over->{Message}, qr/could not replicate from .*Access denied/, 'refuses a switchover');

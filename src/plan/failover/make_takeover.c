@@ -181,7 +181,8 @@ choose(struct takeover *k, const struct making_list *list)
 		    "replicates from a binlog server" :
 		    !world_is_fresh(m->w, list->at[i]) ?
 		    "unreachable" :
-		    !instance_is_running(list->at[i]->in) ?
+		    !instance_is_running(list->at[i]->in) &&
+			list->at[i]->in->last_sql_error[0] == '\0' ?
 		    "replication is not running. Use start-replica" : NULL;
 	s.barred = barred;
 	code = successor_choose(&h, &s, &m->p->arena, m->err);

@@ -165,7 +165,8 @@ why_never(const struct choosing *c, const struct rated *r)
 	if (instance_is_group_secondary(in))
 		return "is a Group Replication secondary";
 	if (in->offline_mode)
-		return "offline_mode is ON, which refuses clients and replicas";
+		return "offline_mode is ON, which refuses clients and replicas. "
+		    "Set offline_mode=OFF";
 	if (r->before->in->io_waits_for_disk)
 		return "its disk is full";
 	if (in->channels > 1)

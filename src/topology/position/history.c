@@ -102,6 +102,13 @@ history_executed(const struct instance *in, struct arena *a)
 }
 
 struct history
+history_logged(const struct instance *in, struct arena *a)
+{
+	return history_union(history_executed(in, a),
+	    history_parse(in->mariadb_binlog_state, a), a);
+}
+
+struct history
 history_received(const struct instance *in, struct arena *a)
 {
 	return history_union(history_executed(in, a),

@@ -50,7 +50,13 @@ struct history_gap {
 struct history history_committed(const struct instance *in, struct arena *a);
 /* Everything that the server has executed. */
 struct history history_executed(const struct instance *in, struct arena *a);
-/* The same, with the complete transactions of its relay log. */
+/*
+ * The same, with MariaDB's gtid_binlog_state, which names earlier primaries
+ * too. That is read after each restart, but late after a reset of the binary
+ * logs.
+ */
+struct history history_logged(const struct instance *in, struct arena *a);
+/* What it has executed, with the complete transactions of its relay log. */
 struct history history_received(const struct instance *in, struct arena *a);
 
 /* The text is that of GTIDs of either flavor; "" has no flavor. */
