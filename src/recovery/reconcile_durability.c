@@ -293,10 +293,12 @@ confirm(struct survey *v)
 	if (c->progress != progress) {
 		c->progress = progress;
 		c->still_since = now;
+		/* Until "taken", the commits may be from before the situation.
+		 */
+		c->was_blocked &= c->taken.us == 0;
 	}
-	c->was_blocked = alert_commits_blocked(v->primary) ||
-			 count_acknowledging(v) < v->facts.configured ||
-			 (c->was_blocked && c->still_since.us == c->since.us);
+	c->was_blocked |= alert_commits_blocked(v->primary) ||
+			  count_acknowledging(v) < v->facts.configured;
 	v->facts.was_blocked = c->was_blocked;
 	if (!probed_since(primary, c->since))
 		return;

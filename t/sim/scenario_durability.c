@@ -435,6 +435,22 @@ daemon_dies_at_each_step(struct scene *s)
 	}
 }
 
+static void
+replica_restarts_quickly(struct scene *s)
+{
+	enum { PHASES = 10, PHASE_MS = 100 };
+
+	begin_pair(s);
+	for (int phase = 0; phase < PHASES; phase++) {
+		scene_kill(s->b);
+		write_for(s, STEP_MS);
+		restart_stock(s, s->b, true);
+		write_for(s, 2500);
+		EXPECT(s, commits(s, s->a));
+		write_for(s, 12300 + PHASE_MS);
+	}
+}
+
 const struct scenario durability_scenarios[] = {
 	{ "three servers lose a replica, and later the primary",
 	    replica_then_primary, "begin_ack_set,apply_durability", WAIT,
@@ -449,6 +465,8 @@ const struct scenario durability_scenarios[] = {
 	    true },
 	{ "a commit whose acknowledgement was lost is released at once",
 	    acknowledgement_is_lost, "", ALONE, true },
+	{ "commits resume after a quick restart of the replica",
+	    replica_restarts_quickly, "", ALONE, true },
 	{ "a primary that ran alone is not failed over", alone_blocks_failover,
 	    "", ALONE "\"RecoverNonWriteableMaster\": true, ", true },
 	{ "a pair goes on without its primary", pair_loses_primary,

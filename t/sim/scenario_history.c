@@ -211,7 +211,7 @@ moved_to_staging(struct scene *s)
 static void
 dead_rival(struct scene *s)
 {
-	s->b->io_wanted = false;
+	model_detach(s->b);
 	model_detach(s->c);
 	scene_set_writable(s->c);
 	write_rows(s, s->a);
