@@ -31,13 +31,14 @@ add_one(struct outlook *o, struct json *w, bool words)
 	outlook_close(o);
 }
 
-/* A released server can be failed over; other roots of a record cannot. */
+/* A released server that is in use can be failed over; other roots of a record cannot. */
 static bool
 has_own_verdict(struct op_call *c, const struct cluster_snap *snap)
 {
 	return snap->n > 0 && (view_record(c, snap) == NULL ||
-	    view_primary_record(c, snap) != NULL || record_has_role(
-		view_control(c), snap->members[0].in->key, ROLE_RELEASED));
+	    view_primary_record(c, snap) != NULL ||
+	    ((snap->n > 1 || !snap->members[0].in->read_only) && record_has_role(
+		view_control(c), snap->members[0].in->key, ROLE_RELEASED)));
 }
 
 static void

@@ -136,7 +136,9 @@ grow(const struct durability_facts *f, const struct census *c)
 		/* By default, its next attempt is up to a minute away. */
 		if (r->retrying && r->allowed && r->operable &&
 		    c->usable < f->wanted)
-			return with_replica(DURABILITY_RECONNECT, r);
+			return f->confirmed
+				   ? with_replica(DURABILITY_RECONNECT, r)
+				   : probe_again;
 	}
 	return nothing;
 }

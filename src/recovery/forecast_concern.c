@@ -10,6 +10,7 @@
 #include "recovery/forecast.h"
 #include "analysis/note.h"
 #include "analysis/primary_alert.h"
+#include "analysis/rewind.h"
 #include "control/job.h"
 #include "control/record.h"
 #include "plan/make.h"
@@ -353,6 +354,13 @@ look_threads(struct view *v)
 		    forecast_command(v->f, "start-replica", in->key),
 		    forecast_command(v->f, "rebuild", in->key));
 	/* While the source is down, a restart could discard the relay log. */
+	else if (connecting && in->sql_running && source != NULL &&
+	    rewind_of(v->c->w->control, source->in->key) != NULL)
+		c->fix = "Its source has lost transactions. Follow the advice of "
+		    "primary-lost-transactions";
+	else if (connecting && in->sql_running && analysis_is_refused(in) &&
+	    source != NULL && source->health.failures > 0)
+		c->fix = "Check the replication account on its source";
 	else if (connecting && in->sql_running && source != NULL &&
 	    world_is_fresh(v->c->w, source) && source->health.failures == 0)
 		c->fix = arena_printf(&v->f->arena, "Check the network "

@@ -511,6 +511,21 @@ check_released_data(struct status *s, const struct status_member *member)
 	    "primary lacks");
 }
 
+/* A primary that was replaced by hand is released, unless it is fenced. */
+static void
+mention_released(struct status *s)
+{
+	size_t first = s->f->concerns;
+
+	for (size_t i = 0; s->c.record != NULL && i < s->members; i++)
+		if (key_eq(s->member[i].key,
+			record_tenure(s->c.world->control, s->c.record)
+			    ->predecessor))
+			check_released(s, &s->member[i]);
+	for (size_t i = first; i < s->f->concerns; i++)
+		s->f->concern[i].severity = SEVERITY_NOTICE;
+}
+
 static void
 check_redundancy(struct status *s)
 {
@@ -539,8 +554,10 @@ check_redundancy(struct status *s)
 			    "the primary lacks: %.100s",
 			    member->m->in->gtid_errant);
 	}
-	if (has_replica)
+	if (has_replica) {
+		mention_released(s);
 		return;
+	}
 	status_add(
 	    s, CONCERN_NO_REPLICA, KEY_NONE, "", "No replica is replicating")
 	    ->fix =

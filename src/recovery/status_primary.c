@@ -181,6 +181,11 @@ advise_on_unusable_primary(struct status *s, struct forecast_concern *c)
 	    "max_connections on the primary. If it has lost its data, stop it, "
 	    "or run %s",
 	    forecast_command(s->f, "force-master-failover", s->primary->key));
+	s->f->fails_over = false;
+	status_add(s, CONCERN_SUSPENDED, KEY_NONE, "",
+	    "No failover: the primary is running, and cannot be fenced while "
+	    "it refuses orchestrator")
+	    ->fix = "Follow the advice of primary-unchecked";
 }
 
 /* Whether "recover", which does not accept a loss, would promote a replica. */
@@ -457,6 +462,9 @@ why_keep_read_only(struct status *s)
 
 	if (busy != NULL)
 		return busy;
+	if (record_has_role(s->c.world->control, in->key, ROLE_RELEASED))
+		return "it was released from a cluster that has another "
+		       "primary. Use rejoin, or split-cluster";
 	if (key_is_detached(in->source_key) && s->c.record != NULL &&
 	    record_tenure(s->c.world->control, s->c.record)->cause ==
 		CAUSE_DISCOVERY)

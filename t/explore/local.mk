@@ -68,6 +68,7 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/moved-to-wiped-source.actions \
 	%D%/lists/source-promoted-and-dead.actions \
 	%D%/lists/unreachable-second-writer.actions \
+	%D%/lists/reconnect-after-daemon-restart.actions \
 	%D%/lists/promoted-by-hand-unseen.actions \
 	%D%/lists/acknowledging-replica-leaves.actions \
 	%D%/lists/partition-after-restart.actions \

@@ -79,6 +79,13 @@ scenario 'a copy of the former primary has not lost the transactions that it doe
 	$c->run('polls 2; busy; rows 3; stop-daemon; restart b; start-daemon; polls 3');
 }, sub { $_[0]->is_writable('b') };
 
+scenario 'a primary that was replaced by hand without a fence is to rejoin, not to be opened',
+    [ @RECOMMENDED, failover => 0 ], 'kill a; wait 6; manual-failover; polls 2; start a', sub {
+	my ($c) = @_;
+	return condition($c, 'replication-stopped') =~ /-c rejoin -i a$/
+	    && !grep { /set-writeable/ } @{ $c->api('failover-verdict?format=words') };
+};
+
 scenario 'an asynchronous replica that was down does not block a failover after a daemon restart', [],
     'kill c; polls 4; stop-daemon; kill a; start-daemon', \&is_replaced;
 

@@ -88,6 +88,17 @@ keeps_operation_evidence(const struct check *c, struct checked_server *s)
 	return p->evidence == EVIDENCE_OPERATION && !s->channel_changed;
 }
 
+/* A source that also refuses orchestrator has other accounts than its replica.
+ */
+static bool
+has_foreign_source(const struct check *c, const struct instance *in)
+{
+	for (size_t i = 0; i < c->servers; i++)
+		if (key_eq(c->server[i].m->in->key, in->source_key))
+			return c->server[i].m->health.error_code == ERR_DENIED;
+	return false;
+}
+
 static void
 weigh_evidence(const struct check *c, struct checked_server *s)
 {
@@ -98,7 +109,8 @@ weigh_evidence(const struct check *c, struct checked_server *s)
 	if (keeps_operation_evidence(c, s))
 		return;
 	if (!in->io_running && preflight_is_login_error(in->last_io_errno) &&
-	    (p->channel_assumed || !is_accepted(p)))
+	    (p->channel_assumed || !is_accepted(p)) &&
+	    !has_foreign_source(c, in))
 		set_evidence(p, EVIDENCE_IO_THREAD, in->last_io_error);
 	else if (p->proven_account != 0 &&
 		 p->proven_account != p->channel_account && is_accepted(p))

@@ -123,14 +123,15 @@ sub on_host {
 # A statement that was sent to a silent server may stay unanswered until its timeout.
 sub on_silence_end {
 	my ($self, $name) = @_;
-	return $self->{disturbed}{$name} = $self->{c}->now + $self->{c}{backend}->reconnect_delay;
+	return $self->{disturbed}{$name} = $self->{silent_until}{$name} = $self->{c}->now + $self->{c}{backend}->reconnect_delay;
 }
 
 sub on_log_reset {
 	my ($self, $name) = @_;
 	$self->{reset}{$name} = $self->{unnoticed_reset}{$name} = $self->{c}->now;
 	my $watched_until = $self->{c}{daemon_runs} ? $self->{c}->now : $self->{daemon_ended};
-	$self->on_unnoticed_reset($name) if $watched_until - ($self->{c}{host_changed}{$name} // $NEVER) < $NOTICE;
+	my $returned = max map { $_->{$name} // $NEVER } $self->{c}{host_changed} // {}, $self->{silent_until} // {};
+	$self->on_unnoticed_reset($name) if $watched_until - $returned < $NOTICE;
 	return $name eq $self->{c}->production || $self->on_withdrawal($name);
 }
 
