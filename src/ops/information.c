@@ -125,7 +125,9 @@ is_problem(struct op_call *c, const struct found *f, void *arg)
 	(void)arg;
 	/* Neither downtime nor a filter hides the state of a primary. */
 	if (alert_has_multiple_writers(view_control(c), f->m) ||
-	    alert_problem(view_control(c), f->m) != NULL)
+	    alert_problem(view_control(c), f->m) != NULL ||
+	    (f->m->health.failures > 0 &&
+		record_has_role(view_control(c), key, ROLE_PRIMARY)))
 		return true;
 	return view_is_problem(c, f->m) &&
 	    !host_filter_match(rules->problem_ignore, key.host, key.port);

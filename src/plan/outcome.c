@@ -229,7 +229,8 @@ how_to_add_replica(const struct promotion *p, struct arena *a)
 	if (former == NULL || instance_is_running(former->in))
 		return "Add a semi-sync replica";
 	if (!world_is_fresh(p->world, former))
-		return arena_printf(a, "Start %s and run %s",
+		return arena_printf(a,
+		    "Start %s. If it does not rejoin by itself, run %s",
 		    name_of(p->former, a), command("rejoin", p->former, a));
 	return arena_printf(a, "Run %s", attach_command(p, former, a));
 }

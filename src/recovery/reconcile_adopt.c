@@ -387,6 +387,22 @@ was_already_writable(struct pass *p, const struct subject *s)
 	       pass_attempt(p, s)->rival_until.us > since;
 }
 
+/* The operator may have closed the primary in favor of such a server. */
+static bool
+has_released_successor(const struct pass *p, const struct subject *candidate)
+{
+	for (size_t i = 0; i < p->others; i++) {
+		const struct subject *s = &p->other[i];
+
+		if (s != candidate && s->seen &&
+		    s->row->role == ROLE_RELEASED && is_writable_root(s->in) &&
+		    history_compare(s->in, p->primary.in, p->arena) ==
+			HISTORY_AHEAD)
+			return true;
+	}
+	return false;
+}
+
 /* Why the writable server s has replaced the primary; NULL if it has not. */
 static const char *
 judge_candidate(
@@ -421,6 +437,8 @@ judge_candidate(
 	/* The primary was closed while it ran, so it has made its last commit.
 	 */
 	if (e->primary == PRIMARY_READ_ONLY && !e->restarted) {
+		if (e->moved == 0 && has_released_successor(p, s))
+			return NULL;
 		if (complete)
 			return "the previous primary is read-only, and has no "
 			       "transaction that it lacks";

@@ -5,9 +5,11 @@
 #include <string.h>
 
 #include "analysis/analysis.h"
+#include "analysis/primary_alert.h"
 #include "analysis/rewind.h"
 #include "control/ack_set.h"
 #include "plan/exec/stopped.h"
+#include "plan/rules/preflight.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/semi.h"
 #include "recovery/former_identity.h"
@@ -386,22 +388,40 @@ pass_restart_receiver(struct pass *p, const struct subject *s)
 	return true;
 }
 
+/*
+ * Whether commits wait for a replica that the primary could accept again. A
+ * denied login is not repeated, because that could lock the account.
+ */
+static bool
+is_awaited_by_commits(const struct pass *p, const struct subject *s)
+{
+	const struct instance *primary = p->primary.in;
+
+	return !primary->read_only && alert_commits_blocked(primary) &&
+	       !primary->offline_mode && !primary->at_connection_limit &&
+	       s->in->semi_sync_replica_enabled && s->in->sql_running &&
+	       s->in->io_state == THREAD_OTHER && s->in->last_io_errno != 0 &&
+	       !preflight_is_login_error(s->in->last_io_errno);
+}
+
 /* A connected replica would hide that the primary has lost transactions. */
 bool
 rule_hasten_retry(struct pass *p, const struct subject *s)
 {
+	bool restarted = p->primary.seen && subject_awaits_retry(p, s);
+
 	if (!p->in->policy.managed || !p->primary.seen || !s->seen ||
 	    s->row->role != ROLE_REPLICA ||
 	    !key_eq(s->in->source_key, p->primary.key) ||
 	    control_downtime(p->c, s->key) != NULL ||
-	    !subject_awaits_retry(p, s) || p->undecided ||
+	    !(restarted || is_awaited_by_commits(p, s)) || p->undecided ||
 	    rewind_of(p->c, p->primary.key) != NULL || !pass_confirmed(p) ||
 	    !pass_restart_receiver(p, s))
 		return false;
 	pass_log(p, LOG_NOTICE,
-	    "Restarting the I/O thread of %s, because the primary %s is "
-	    "running again",
-	    s->name, p->primary.name);
+	    "Restarting the I/O thread of %s, because the primary %s %s",
+	    s->name, p->primary.name,
+	    restarted ? "is running again" : "waits for a semi-sync replica");
 	return true;
 }
 

@@ -232,6 +232,10 @@ status_check_durability(struct status *s)
 		    s, n.without_plugin, "cannot acknowledge commits");
 	if (!set->established)
 		return false;
+	s->f->asynchronous = false;
+	if (set->acks > 0 && !in->semi_sync_source_enabled && in->read_only)
+		s->f->promise = "semi-sync: it is enabled again before the "
+				"primary is made writable";
 	if (set->acks == 0)
 		s->f->promise =
 		    s->primary->reachable

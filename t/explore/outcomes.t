@@ -281,6 +281,17 @@ real_scenario 'the status names the lock that keeps a replica from following a p
 	    && condition($c, 'commits-blocked') =~ /Repair c .*disable-semi-sync-master/;
 };
 
+real_scenario 'commits resume soon after offline_mode has disconnected the replicas',
+    [ @RECOMMENDED, flavor => 'mysql', retry => 60 ], sub {
+	my ($c) = @_;
+	$c->sql('a', 'SET GLOBAL offline_mode = ON');
+	$c->await('the replicas to be refused', sub { condition($c, 'replication-stopped') =~ /offline mode/ });
+	$c->sql('a', 'SET GLOBAL offline_mode = OFF');
+}, sub { $_[0]->seen('b')->{receiving} || $_[0]->seen('c')->{receiving} };
+
+scenario 'problems lists a dead primary in downtime', [], 'downtime a; kill a',
+    sub { grep { $_[0]->name_of_key($_->{Key}) eq 'a' } @{ $_[0]->api('problems') // [] } };
+
 real_scenario 'the verdict does not count a replica whose I/O thread fails with any source',
     [ @RECOMMENDED, flavor => 'mariadb' ], sub {
 	my ($c) = @_;

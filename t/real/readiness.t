@@ -54,7 +54,16 @@ sub set_up {
 	return;
 }
 
+sub topology_privilege {
+	my ($privilege) = @_;
+	change("REVOKE $privilege ON *.* FROM orchestrator");
+	soon('a revoked privilege is noticed by the next check', sub { found('privilege')->{Server} });
+	change("GRANT $privilege ON *.* TO orchestrator");
+	return soon('and so is its grant', sub { !found('privilege')->{Server} });
+}
+
 sub topology_password {
+	topology_privilege('RELOAD');
 	change("ALTER USER orchestrator IDENTIFIED BY 'changed'");
 	like(first_line, qr/^NO .*topology account cannot log in.*Access denied/, 'a changed topology password');
 	ok(found('topology-login')->{Server}, 'is a concern');

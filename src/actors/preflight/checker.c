@@ -147,6 +147,17 @@ check_binlog_start(
 	binlog_start_finish(&s->now.binlog_start, s->m->in);
 }
 
+/* Polls read the privileges of the topology account only once a minute. */
+static void
+reread_privileges(struct check *c)
+{
+	for (size_t i = 0; !c->accounts_changed && i < c->servers; i++)
+		act_request(c->ctx, app_of(c->ctx)->directory, server_probe,
+		    DUR_S(5), .host = c->server[i].m->in->key.host,
+		    .port = c->server[i].m->in->key.port, .thorough = true);
+	c->accounts_changed = true;
+}
+
 static void
 check_server(struct check *c, struct checked_server *s)
 {
@@ -175,6 +186,9 @@ check_server(struct check *c, struct checked_server *s)
 		check_filter_settings(c, s, my);
 	if (s->is_candidate && c->replication)
 		check_read_accounts(c, s, my);
+	if (s->was.booted.us != 0 &&
+	    s->now.account_changes > s->was.account_changes)
+		reread_privileges(c);
 	connect_drop(my);
 	check_name(c, s, report_host);
 }
@@ -282,7 +296,8 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 	if (m->type == MSG_checker_run)
 		on_checker_run(self, ctx, m);
 	/* A change of a tag that has failed is repeated by the next check. */
-	else if (m->type != MSG_control_ran && m->type != SYS_REFUSED)
+	else if (m->type != MSG_control_ran && m->type != MSG_server_probed &&
+		 m->type != SYS_REFUSED)
 		act_unexpected(ctx, m);
 }
 

@@ -58,9 +58,10 @@ struct check {
 	unsigned place;
 	uint32_t watch;
 	bool requested;
-	bool replication; /* replication accounts are checked too */
-	bool filters;	  /* a candidate has replication filters */
-	bool again;	  /* a suspected failure needs a second check */
+	bool replication;      /* replication accounts are checked too */
+	bool filters;	       /* a candidate has replication filters */
+	bool accounts_changed; /* on a server, since its last check */
+	bool again;	       /* a suspected failure needs a second check */
 	/* A login that has failed in an operation; denied_error is "" if none.
 	 */
 	const char *denied_user, *denied_error;

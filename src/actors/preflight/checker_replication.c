@@ -77,7 +77,8 @@ count_account_changes(struct check *c, struct st_mysql *my)
 	struct text_table t = check_query(c, my,
 	    "SHOW GLOBAL STATUS WHERE Variable_name IN ('Com_alter_user', "
 	    "'Com_create_user', 'Com_drop_user', 'Com_grant', "
-	    "'Com_rename_user', 'Com_set_password')");
+	    "'Com_rename_user', 'Com_set_password', 'Com_revoke', "
+	    "'Com_revoke_all', 'Com_revoke_role', 'Com_revoke_roles')");
 	uint64_t sum = 0;
 
 	for (size_t i = 0; t.columns == 2 && i < t.rows; i++)

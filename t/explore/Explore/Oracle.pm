@@ -231,6 +231,7 @@ sub forget_unrecorded_rows {
 sub on_data_replacement {
 	my ($self, $name) = @_;
 	delete $self->{skips_own_rows}{$name};
+	$self->{replaced_at}{$name} = $self->{c}->now;
 	$self->{replaced}{$name} = $self->{replaced_since_backup}{$name} = 1;
 	$self->{replaced_since_opening}{$name} = 1 if defined $self->{replaced_since_opening}{$name};
 	return $self->on_withdrawal($name) if $name ne $self->{c}->production;
@@ -258,7 +259,11 @@ sub on_backup {
 sub on_restore {
 	my ($self) = @_;
 	my $c = $self->{c};
-	$self->{rewound}{ $c->production } = 1 if $self->{replaced_since_backup}{ $c->production };
+	if ($self->{replaced_since_backup}{ $c->production }) {
+		$self->{rewound}{ $c->production } = 1;
+		delete $self->{required}{ $_->{id} }
+		    for grep { $_->{time} > $self->{replaced_at}{ $c->production } } @{ $c->{commits} };
+	}
 	# Only the other servers then show what a restored production server has lost.
 	# The same holds for a conflict, which the restore ends.
 	$_ &&= !$self->{rewound}{ $c->production } && !$c->{record}{Conflict} for values %{ $self->{required} };
