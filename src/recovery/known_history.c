@@ -185,7 +185,7 @@ find_unrelated(const struct world *w, const struct control_cluster_record *r,
 		return NULL;
 	for (size_t i = 0; i < w->n; i++) {
 		const struct member *m = w->at[i];
-		struct history kept = history_executed(m->in, a);
+		struct history kept = history_executed(m->in, a), shared;
 
 		/* What a wiped member has written since is not the cluster's.
 		 */
@@ -194,6 +194,11 @@ find_unrelated(const struct world *w, const struct control_cluster_record *r,
 		/* A stored probe can be older than the replica's rejoin. */
 		if (!names_all && is_replica_of(w, r, m) &&
 		    m->health.last_seen.us < t->began.us)
+			continue;
+		/* A diverged MariaDB server names the primary only in its
+		 * state. */
+		shared = history_of_origin(history_logged(m->in, a), own, a);
+		if (!history_is_empty(shared) && history_contains(has, shared))
 			continue;
 		/* An errant GTID can hide all others in a MariaDB position. */
 		if (is_replica_of(w, r, m) &&

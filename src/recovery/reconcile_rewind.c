@@ -140,6 +140,7 @@ find_new_rewind(struct pass *p, struct rewind *out)
 		return false;
 	/* A restart without its data is worse than the reset of its logs. */
 	if (last != NULL && last->restarted &&
+	    last->before.us > p->w->started.us &&
 	    last->before.us >= stored->found.us - p->w->policy->poll.us &&
 	    known_history_lost(out, p->w, p->record, p->primary.m, p->arena))
 		return true;
@@ -154,9 +155,11 @@ rule_note_rewind(struct pass *p)
 	struct action *log;
 	struct rewind r;
 
-	if (!s->seen || s->row == NULL || instance_is_group_member(s->in) ||
-	    s->in->wsrep_on || follows_another_root(p) ||
-	    !find_new_rewind(p, &r))
+	/* The last probe counts even if the primary has failed since. */
+	if (s->m == NULL || s->m->health.last_seen.us <= p->w->started.us ||
+	    (!s->seen && s->m->health.rewind == NULL) || s->row == NULL ||
+	    instance_is_group_member(s->in) || s->in->wsrep_on ||
+	    follows_another_root(p) || !find_new_rewind(p, &r))
 		return false;
 	p->undecided = true;
 	/* A replica that was probed later than the primary proves nothing. */
@@ -165,7 +168,8 @@ rule_note_rewind(struct pass *p)
 		pass_wake(p, WAKE_SOON);
 		return false;
 	}
-	if ((!r.restarted && !pass_confirmed(p)) || !store_rewind(p, s, &r))
+	if ((!r.restarted && s->seen && !pass_confirmed(p)) ||
+	    !store_rewind(p, s, &r))
 		return false;
 	keeper = known_history_keeper(p->w, p->record, s->in, r.history);
 	log = pass_log(p, LOG_ERROR, "%s",

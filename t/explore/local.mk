@@ -70,6 +70,8 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/unreachable-second-writer.actions \
 	%D%/lists/reconnect-after-daemon-restart.actions \
 	%D%/lists/released-successor-of-closed.actions \
+	%D%/lists/diverged-former-primary.actions \
+	%D%/lists/reset-then-two-restarts.actions \
 	%D%/lists/promoted-by-hand-unseen.actions \
 	%D%/lists/acknowledging-replica-leaves.actions \
 	%D%/lists/partition-after-restart.actions \

@@ -748,6 +748,11 @@ refuse(const struct choosing *c, struct err *err)
 	for (size_t i = c->n; i-- > 0;)
 		if (world_is_fresh(c->s->w, c->at[i].m))
 			example = &c->at[i];
+	/* One that this failover has tried has the most specific reason. */
+	for (size_t i = c->n; i-- > 0;)
+		if (world_is_fresh(c->s->w, c->at[i].m) && c->at[i].barred &&
+		    c->s->before != NULL && example->m->in->sql_delay > 0)
+			example = &c->at[i];
 	return err_set(err, ERR_NOT_FOUND, "no replica can replace %s. %s: %s",
 	    old, key_text(example->m->in->key, name), example->unfit);
 }
