@@ -431,6 +431,12 @@ const char *make_events_warning(struct key former, const struct instance *target
     struct arena *a);
 void make_warn_events(struct making *m, const struct member *former,
     const struct member *target);
+/* Fails if repointing would discard a relay log that the target cannot resend. */
+enum err_code make_check_delayed(struct making *m, const struct member *replica,
+    const struct member *target, struct err *err);
+/* Fails if a running replica needs binary logs that the target has purged. */
+enum err_code make_check_purged(struct making *m, const struct member *replica,
+    const struct member *target, struct err *err);
 /* make_may_replicate(), with the advice for an upgrade. */
 enum err_code make_check_former_follows(struct making *m,
     const struct member *former, const struct member *target);

@@ -136,6 +136,46 @@ verdict_contains(int64_t seconds, const char *text)
 	return found;
 }
 
+static void
+set_facts(struct scene *c, const char *facts)
+{
+	char line[256];
+
+	snprintf(line, sizeof line, "%s", facts);
+	scene_set(c, line);
+}
+
+/* The binary logs of b begin after the position of the delayed replica c. */
+static void
+test_delayed_replica(bool force)
+{
+	struct preflight result[3] = { 0 };
+	char drawing[] = "a > b c";
+	struct err err = ERR_INIT;
+	struct scene c;
+	struct plan p;
+
+	scene_init(&c);
+	scene_draw(&c, drawing);
+	set_facts(&c, "a,b mariadb=0-1-100");
+	set_facts(&c, "c mariadb=0-1-10 sql_delay=3600");
+	scene_place(&c);
+	binlog_start_add_event(&result[1].binlog_start, "Gtid_list", "[0-1-50]");
+	c.world.preflight = find_result;
+	c.world.preflight_arg = result;
+	plan_init(&p);
+	plan_make_whole(&p, &(struct plan_request){ .op = "graceful-takeover",
+	    .server = scene_key(&c, "a"), .target = scene_key(&c, "b"), .force = force }, &c.world, &err);
+	if (force)
+		ok(err.code == ERR_NONE && p.left_outs == 1,
+		    "a forced switchover leaves it with its source %s", err.text);
+	else
+		ok(strstr(err.text, "has purged") != NULL,
+		    "a delayed replica prevents a switchover: %s", err.text);
+	plan_fini(&p);
+	scene_fini(&c);
+}
+
 int
 main(void)
 {
@@ -144,5 +184,7 @@ main(void)
 	ok(verdict_contains(450, "test logins are 7 minutes old"),
 	    "the verdict gives the age of an old check");
 	ok(!verdict_contains(100, "minutes old"), "but not of a recent one");
+	test_delayed_replica(false);
+	test_delayed_replica(true);
 	return tap_done();
 }

@@ -208,15 +208,6 @@ is_downtimed(const struct takeover *k, const struct member *r)
 	return d != NULL && wall_sub(d->end, k->m->w->now).us > 0;
 }
 
-/* Only for a replica that works now: one that is broken already loses nothing. */
-static void
-check_purged(const struct takeover *k, const struct member *r, struct err *err)
-{
-	if (instance_is_running(r->in) &&
-	    may_replicate_gtid(k->m->w, r, k->t, NULL, err) != ERR_NOT_FOUND)
-		err_clear(err);
-}
-
 /* Other replicas share a refused account, so leaving one out does not help. */
 static const char *
 advice_for(const struct takeover *k, const struct member *r)
@@ -243,7 +234,7 @@ check_other(struct takeover *k, const struct member *r)
 	    !k->m->r->force && r->in->io_running)
 		preflight_may_follow(k->m->w, r, k->t, &err);
 	if (err.code == ERR_NONE && !k->m->r->force)
-		check_purged(k, r, &err);
+		make_check_purged(k->m, r, k->t, &err);
 	if (err.code == ERR_NONE)
 		return ERR_NONE;
 	if (!is_downtimed(k, r) && !k->m->r->force)
@@ -457,10 +448,8 @@ count_future_acks(const struct takeover *k)
 		if (make_is_source(k->t, r))
 			n++;
 		else if (make_is_source(k->old, r) &&
-		    may_replicate(k->m->w, r, k->t, NULL, &err) == ERR_NONE) {
-			check_purged(k, r, &err);
-			n += err.code == ERR_NONE;
-		}
+		    may_replicate(k->m->w, r, k->t, NULL, &err) == ERR_NONE)
+			n += make_check_purged(k->m, r, k->t, &err) == ERR_NONE;
 	}
 	return n;
 }
@@ -688,7 +677,8 @@ others_follow(struct takeover *k, const struct make_spot *spot)
 		make_track(m, r);
 		quiet.err = &err;
 		quiet.track = m->track;
-		if (make_follow(&quiet, r, k->t, spot) != ERR_NONE)
+		if (make_check_delayed(m, r, k->t, &err) != ERR_NONE ||
+		    make_follow(&quiet, r, k->t, spot) != ERR_NONE)
 			plan_leave_out(m->p, r->in->key, "%s", err.text);
 	}
 }

@@ -3,6 +3,7 @@
 #include "config.h"
 
 #include "plan/make.h"
+#include "plan/rules/preflight.h"
 #include "plan/sql.h"
 
 enum err_code
@@ -60,4 +61,29 @@ make_check_former_follows(
 	    "%.350s. For an upgrade, use graceful-master-takeover, which "
 	    "leaves %s without a source",
 	    why.text, make_name(m, former->in->key));
+}
+
+enum err_code
+make_check_delayed(struct making *m, const struct member *replica,
+    const struct member *target, struct err *err)
+{
+	if (!preflight_is_long_delay(m->w, replica->in) ||
+	    !preflight_has_purged_unapplied(m->w, target, replica->in, &m->p->arena))
+		return ERR_NONE;
+	return err_set(err, ERR_NOT_FOUND,
+	    "it is delayed, and has not applied transactions that %s has "
+	    "purged from its binary logs",
+	    make_name(m, target->in->key));
+}
+
+enum err_code
+make_check_purged(struct making *m, const struct member *replica,
+    const struct member *target, struct err *err)
+{
+	if (!instance_is_running(replica->in))
+		return ERR_NONE;
+	if (may_replicate_gtid(m->w, replica, target, NULL, err) == ERR_NOT_FOUND)
+		return ERR_NOT_FOUND;
+	err_clear(err);
+	return make_check_delayed(m, replica, target, err);
 }
