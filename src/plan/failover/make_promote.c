@@ -126,19 +126,25 @@ acks_wanted(struct making *m, const struct instance *old,
 	return t->semi_sync_wait_count > 0 ? t->semi_sync_wait_count : 1;
 }
 
-/* Fewer can acknowledge than must: the policy decides what gives way. */
+/*
+ * Fewer can acknowledge than must: the policy decides what gives way.
+ * old_acks: the former primary becomes a semi-sync replica in the same plan.
+ */
 static void
-fit_acks(struct making *m, const struct instance *t, struct make_acks *acks)
+fit_acks(struct making *m, const struct instance *t, struct make_acks *acks,
+    bool old_acks)
 {
 	const char *name = make_name(m, t->key);
 
 	if (acks->can >= acks->wanted)
 		return;
 	if (!m->w->policy->recover.fewer_acks) {
+		if (acks->can + old_acks >= acks->wanted)
+			return;
 		plan_warn(m->p, "commits on %s wait for %llu semi-sync replicas, "
 		    "but only %zu are available: each commit waits up to %llu ms "
 		    "until there are more", name, (unsigned long long)acks->wanted,
-		    acks->can,
+		    acks->can + old_acks,
 		    (unsigned long long)t->semi_sync_source_timeout_ms);
 		return;
 	}
@@ -161,7 +167,9 @@ make_semi_sync(struct making *m, const struct member *old,
 		    (old_follows && make_will_acknowledge(m, old->in, t)));
 	} else if ((acks.wanted = acks_wanted(m, old->in, t->in)) > 0) {
 		acks.can = put_ackers_first(m, t, others);
-		fit_acks(m, t->in, &acks);
+		fit_acks(m, t->in, &acks, old_follows &&
+		    (make_will_acknowledge(m, old->in, t) ||
+			t->in->semi_sync_replica_enabled));
 	}
 	if (acks.wanted > 0 && t->in->semi_sync_wait_count > 0 &&
 	    t->in->semi_sync_wait_count != acks.wanted)

@@ -227,18 +227,21 @@ static enum err_code
 check_other(struct takeover *k, const struct member *r)
 {
 	struct err err = ERR_INIT;
+	bool names_both = false; /* the error begins with the two servers */
 
 	if (!world_is_fresh(k->m->w, r))
 		err_set(&err, ERR_UNREACHABLE, "unreachable");
-	else if (may_replicate(k->m->w, r, k->t, NULL, &err) == ERR_NONE &&
-	    !k->m->r->force && r->in->io_running)
+	else if (may_replicate(k->m->w, r, k->t, NULL, &err) != ERR_NONE)
+		names_both = true;
+	else if (!k->m->r->force && r->in->io_running)
 		preflight_may_follow(k->m->w, r, k->t, &err);
 	if (err.code == ERR_NONE && !k->m->r->force)
 		make_check_purged(k->m, r, k->t, &err);
 	if (err.code == ERR_NONE)
 		return ERR_NONE;
 	if (!is_downtimed(k, r) && !k->m->r->force)
-		return NO(k, "%s could not replicate from %s: %.300s. %s",
+		return names_both ? NO(k, "%.350s. %s", err.text, advice_for(k, r)) :
+		    NO(k, "%s could not replicate from %s: %.300s. %s",
 		    name(k, r), name(k, k->t), err.text, advice_for(k, r));
 	plan_leave_out(k->m->p, r->in->key, "%s", err.text);
 	return ERR_NONE;
@@ -475,7 +478,8 @@ check_acks(struct takeover *k, uint64_t wanted)
 	return NO(k, "commits on %s would block: it would have %llu of %llu required "
 	    "semi-sync replicas. %s, or add --force (API: force=true)", name(k, k->t),
 	    (unsigned long long)future, (unsigned long long)wanted,
-	    !k->start_old && k->twin == NULL && future + 1 >= wanted ?
+	    !k->start_old && k->twin == NULL && future + 1 >= wanted &&
+	    !leaves_old_behind(k, NULL) ?
 	    "Use graceful-master-takeover-auto" : "Add a semi-sync replica");
 }
 

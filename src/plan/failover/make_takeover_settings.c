@@ -47,16 +47,36 @@ make_warn_events(
 		plan_warn(m->p, "%s", warning);
 }
 
+/* Plans the switchover that does not start replication on the former primary. */
+static enum err_code
+try_without_start(struct making *m, const struct member *target, struct err *err)
+{
+	struct plan_request request = *m->r;
+	enum err_code code;
+	struct plan p;
+
+	request.number = 0;
+	request.target = target->in->key;
+	plan_init(&p);
+	code = plan_make(&p, &request, m->w, err);
+	plan_fini(&p);
+	return code;
+}
+
 enum err_code
 make_check_former_follows(
     struct making *m, const struct member *former, const struct member *target)
 {
-	struct err why = ERR_INIT;
+	struct err why = ERR_INIT, other = ERR_INIT;
 
-	if (former->in->is_co_primary ||
+	if (former->in->is_co_primary || m->r->number == 0 ||
 	    !may_is_older(former->in, target->in) ||
 	    may_replicate(m->w, former, target, NULL, &why) == ERR_NONE)
 		return make_may_replicate(m, former, target);
+	if (try_without_start(m, target, &other) != ERR_NONE)
+		return err_set(m->err, ERR_INVALID,
+		    "%s is older than %s, and graceful-master-takeover is refused too: %s",
+		    make_name(m, former->in->key), make_name(m, target->in->key), other.text);
 	return err_set(m->err, ERR_INVALID,
 	    "%.350s. For an upgrade, use graceful-master-takeover, which "
 	    "leaves %s without a source",
