@@ -24,6 +24,7 @@ sub cluster {
 	    ? (master_info_repository => 'TABLE', relay_log_info_repository => 'TABLE') : (),
 	    config => {
 		AuditToBackendDB => JSON::PP::true, RecoverMasterClusterFilters => ['*'],
+		PreGracefulTakeoverProcesses => ['true'],
 		PostFailoverProcesses => ['echo "outcome=$ORC_OUTCOME/$ORC_DEGRADED_CODE"'],
 		$flavour eq 'mysql' && !Topology::is_mysql_57($flavour) ? () : (ReplicationCredentialsQuery =>
 		    "SELECT '$Topology::REPL_USER', '$Topology::REPL_PASSWORD'") });
@@ -57,6 +58,7 @@ sub changed_password {
 	my $answer = $m->refused('a switchover after a change of the password', "$SWITCH/{a}/{b}",
 	    qr/not replicate from .*$DENIED/s);
 	is_unchanged($m, $answer, 'a>b a>c');
+	unlike(steps_of($m, $answer->{Details}), qr/PreGraceful/, 'no hook has run');
 	ok($m->topology->is_replicating('c'), 'no replica has lost its connection');
 	$m->sql('a', "ALTER USER $ACCOUNT IDENTIFIED BY '$Topology::REPL_PASSWORD'");
 	return $m->flows;

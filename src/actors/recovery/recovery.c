@@ -338,29 +338,51 @@ has_returned(struct recovery *r, struct ctx *ctx)
 	return true;
 }
 
-static bool
-begin_plan(struct recovery *r, struct ctx *ctx)
+static void
+request_move(struct recovery *r, struct ctx *ctx, const char *op)
 {
 	bool graceful = recovery_is_graceful(r);
-	struct plan_request q = { .op = r->op, .server = r->failed,
+	struct plan_request q = { .op = op, .server = r->failed,
 		.target = r->target, .at = { .file = "" }, .pattern = "",
 		.text = r->uid, .user = "", .password = "",
 		.number = recovery_starts_former(r),
 		.force = graceful ? r->force : r->forced };
 	struct buf b = { 0 };
 
-	r->tried = true;
-	if (has_returned(r, ctx))
-		return false;
 	plan_request_pack(&b, &q);
-	r->method = method_of(r, ctx);
-	recovery_note_sql_errors(r, ctx);
-	r->moving = true;
 	r->serial = act_request(ctx, app_of(ctx)->moves, move_run, PLAN_LIMIT,
 	    .request = { (uint8_t *)b.data, b.len },
 	    .user = r->user[0] != '\0' ? r->user : "orchestrator",
-	    .client = r->client, .news = true);
+	    .client = r->client, .news = r->phase == PLAN);
 	buf_fini(&b);
+}
+
+/* Hooks may drain clients, so a switchover that will be refused runs none. */
+static bool
+begin_check(struct recovery *r, struct ctx *ctx)
+{
+	const struct config_shared *c = config_ref(ctx);
+	bool wanted = recovery_is_graceful(r) && !r->force && r->hooks &&
+	    (c->config->pre_graceful_takeover_processes.count > 0 ||
+		c->config->on_failure_detection_processes.count > 0 ||
+		c->config->pre_failover_processes.count > 0);
+
+	shared_unref(c);
+	if (wanted)
+		request_move(r, ctx, "check-takeover");
+	return wanted;
+}
+
+static bool
+begin_plan(struct recovery *r, struct ctx *ctx)
+{
+	r->tried = true;
+	if (has_returned(r, ctx))
+		return false;
+	r->method = method_of(r, ctx);
+	recovery_note_sql_errors(r, ctx);
+	r->moving = true;
+	request_move(r, ctx, r->op);
 	return true;
 }
 
@@ -474,6 +496,7 @@ begin_phase(struct recovery *r, struct ctx *ctx)
 		r->serial = run_hooks(r, ctx, key);
 	switch (r->phase) {
 	case CLEAR: return begin_clear(r, ctx);
+	case CHECK: return begin_check(r, ctx);
 	case DETECT: return begin_detect(r, ctx);
 	case REFRESH: return begin_refresh(r, ctx);
 	case PLAN: return begin_plan(r, ctx);
@@ -575,6 +598,12 @@ on_move_ran(struct recovery *r, struct ctx *ctx, const struct msg *m)
 
 	if (m->serial != r->serial)
 		return;
+	if (r->phase == CHECK) {
+		if (ran->code != ERR_NONE)
+			recovery_fail(r, ctx, (enum err_code)ran->code, ran->error);
+		next_phase(r, ctx);
+		return;
+	}
 	r->moving = false;
 	r->json = arena_strdup(&r->arena, ran->json);
 	if (ran->code == ERR_NONE && ran->error != NULL)

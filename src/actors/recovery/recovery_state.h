@@ -11,6 +11,7 @@
 /* In this order; those that have nothing to do are passed. */
 enum phase {
 	CLEAR,		/* operations in the way end */
+	CHECK,		/* the login test of a switchover, if it has hooks */
 	TAKEOVER_HOOKS, /* PreGracefulTakeoverProcesses */
 	DETECT,		/* forced ones are registered as detected, too */
 	DETECTION_HOOKS,

@@ -14,6 +14,7 @@
  *
  * Before writes are blocked, a test channel of the old primary and the moved replicas
  * show that servers can connect to the candidate.  A failure ends the switchover.
+ * The operation check-takeover ends after the test channel, and precedes the hooks.
  *
  * Of two co-primaries the one that is read-only takes over from the other, and they
  * go on replicating from each other.
@@ -516,6 +517,15 @@ freeze(struct takeover *k, struct make_acks acks)
 	m->p->stage = 1;
 }
 
+static void
+list_others(struct takeover *k, const struct making_list *list)
+{
+	for (size_t i = 0; i < list->n; i++)
+		if (!key_eq(list->at[i]->in->key, k->t->in->key) &&
+		    make_is_source(k->old, list->at[i]))
+			k->others.at[k->others.n++] = list->at[i];
+}
+
 static enum err_code
 begin(struct takeover *k, const struct making_list *list)
 {
@@ -527,12 +537,16 @@ begin(struct takeover *k, const struct making_list *list)
 		code = choose(k, list);
 	if (code != ERR_NONE)
 		return code;
-	for (size_t i = 0; i < list->n; i++)
-		if (list->at[i] != k->t && make_is_source(k->old, list->at[i]))
-			k->others.at[k->others.n++] = list->at[i];
+	list_others(k, list);
 	code = check(k);
 	if (code != ERR_NONE)
 		return code;
+	test_old_channel(k);
+	if (!plan_has_flag(m->r->op, PLAN_SWITCHOVER)) {
+		m->p->title = plan_text(m->p, "check the switchover to %s from "
+		    "the primary %s", name(k, k->t), name(k, k->old));
+		return ERR_NONE;
+	}
 	m->p->chosen = key_dup(k->t->in->key, &m->p->arena);
 	m->p->title = plan_text(m->p, "switch over to %s from the primary %s",
 	    name(k, k->t), name(k, k->old));
@@ -541,7 +555,6 @@ begin(struct takeover *k, const struct making_list *list)
 	make_bulk(m, MAKE_BULK_MAX);
 	make_held(m, k->old);
 	make_held(m, k->t);
-	test_old_channel(k);
 	acks = make_semi_sync(m, k->old, k->t, &k->others,
 	    k->start_old && !leaves_old_behind(k, NULL));
 	code = check_acks(k, acks.wanted);
@@ -685,15 +698,6 @@ others_follow(struct takeover *k, const struct make_spot *spot)
 		    make_follow(&quiet, r, k->t, spot) != ERR_NONE)
 			plan_leave_out(m->p, r->in->key, "%s", err.text);
 	}
-}
-
-static void
-list_others(struct takeover *k, const struct making_list *list)
-{
-	for (size_t i = 0; i < list->n; i++)
-		if (!key_eq(list->at[i]->in->key, k->t->in->key) &&
-		    make_is_source(k->old, list->at[i]))
-			k->others.at[k->others.n++] = list->at[i];
 }
 
 /*
