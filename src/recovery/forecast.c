@@ -375,7 +375,7 @@ code_of(const struct instance *p)
 {
 	if (p->is_co_primary)
 		return ANALYSIS_DEAD_CO_PRIMARY;
-	return ANALYSIS_DEAD_PRIMARY;
+	return p->wsrep_on ? ANALYSIS_DEAD_GROUP_MEMBER : ANALYSIS_DEAD_PRIMARY;
 }
 
 void

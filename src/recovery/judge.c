@@ -369,6 +369,12 @@ judgement_open(struct judgement *j, enum gate g)
 /* ---- other recoveries and operations ---- */
 
 bool
+recovery_blocks_next(enum recovery_kind kind, const struct instance *failed)
+{
+	return kind != RECOVERY_GROUP_MEMBER || !failed->wsrep_on;
+}
+
+bool
 recovery_is_preempted(enum recovery_kind running, enum analysis_code failure)
 {
 	return !recovery_kind_promotes(running) &&

@@ -98,4 +98,10 @@ bool judgement_open(struct judgement *j, enum gate g);
 const char *gate_name(enum gate g); /* "cluster-filter" */
 const char *gate_text(enum gate g);
 
+/*
+ * Whether RecoveryPeriodBlockSeconds applies after the recovery. Replicas of a
+ * Galera node move without a promotion, once per node in a rolling restart.
+ */
+bool recovery_blocks_next(enum recovery_kind kind, const struct instance *failed);
+
 #endif

@@ -112,4 +112,10 @@ soon('d belongs to the cluster of b', sub {
 });
 is_deeply([ map { $_->{Role} } @{ $d->get('/api/cluster-state/' . $t->addr('a'))->{Members} } ],
     ['primary'], 'a is not a former primary, which would be fenced');
+
+$t->kill('b');
+soon('the failure of b is not blocked by that of a', sub {
+	grep { $_->{AnalysisEntry}{AnalyzedInstanceKey}{Port} == $t->port('b') }
+	    @{ $d->get('/api/audit-recovery') };
+});
 done_testing();

@@ -204,9 +204,11 @@ write_blocked(struct trouble *t, struct ctx *ctx, const struct failure *f,
 
 /* What was planned says nothing of the next failure. */
 static dur_t
-period_of(const struct trouble *t, const struct config *c)
+period_of(const struct trouble *t, const struct member *failed,
+    const struct config *c)
 {
-	return t->wish != NULL && wish_op(t->wish) != NULL ? DUR_ZERO :
+	return (t->wish != NULL && wish_op(t->wish) != NULL) ||
+	    !recovery_blocks_next(t->kind, failed->in) ? DUR_ZERO :
 	    DUR_S(c->recovery_period_block_seconds);
 }
 
@@ -256,7 +258,7 @@ trouble_begin(struct trouble *t, struct ctx *ctx, struct failure *f,
 	    .replicas = f->replicas,
 	    .hint = t->wish != NULL ? t->wish->command : "",
 	    .forced = t->wish != NULL,
-	    .period = period_of(t, c),
+	    .period = period_of(t, f->m, c),
 	    .node = app_of(ctx)->hostname,
 	    .token = acting_owner(ctx, t->term, owner),
 	    .apart = apart,
