@@ -30,12 +30,18 @@ command(const char *name, struct key key, struct arena *a)
 /* ---- replicas ---- */
 
 static const char *
-repoint_error_of(const struct promotion *p, struct key key)
+find_error(const struct repoint_error *e, struct key key)
 {
-	for (const struct repoint_error *e = p->errors; e != NULL; e = e->next)
+	for (; e != NULL; e = e->next)
 		if (key_eq(e->key, key))
 			return e->text;
 	return NULL;
+}
+
+static const char *
+repoint_error_of(const struct promotion *p, struct key key)
+{
+	return find_error(p->errors, key);
 }
 
 static bool
@@ -86,6 +92,9 @@ why_not_following(
 		return error;
 	if (!fresh)
 		return arena_printf(a, "%s is unreachable", name);
+	if (!repointed && find_error(p->left_out, in->key) != NULL)
+		return arena_printf(a, "%s could not be repointed: %s", name,
+		    find_error(p->left_out, in->key));
 	if (!repointed)
 		return arena_printf(a, "%s could not be repointed", name);
 	if (in->last_io_error[0] != '\0' || in->last_sql_error[0] != '\0')
@@ -140,6 +149,9 @@ replica_action(
 		    "If %s was written to, or its data differs, replace its "
 		    "data: %s. Otherwise remove the cause, then run %s",
 		    name, command("rebuild", m->in->key, a), run);
+	if (!key_eq(m->in->source_key, p->primary) &&
+	    repoint_error_of(p, m->in->key) == NULL)
+		return arena_printf(a, "If %s does not follow within a minute, run %s", name, run);
 	return arena_printf(
 	    a, "Remove the cause on %s, %s %s", name, then, run);
 }

@@ -67,6 +67,21 @@ test_intermediate(void)
 	stage_free(st);
 }
 
+static void
+test_second_choice(void)
+{
+	struct stage *st = five(1, "{" ALL "}", "8.4.3");
+
+	model_cut(st->world, the(st, "d"), the(st, "c"), false);
+	model_cut(st->world, the(st, "e"), the(st, "c"), false);
+	kill_server(st, "b");
+	ok(stage_until(st, DUR_S(60), is_over, st), "replicas that cannot "
+	    "connect to the first new source move to the second");
+	is_str(record(st)->successor, "a:3306", "which is the successor");
+	is_str(record(st)->errors, "", "the first attempt is not an error");
+	stage_free(st);
+}
+
 /* b and c are below the binlog server s, d below t. */
 static void
 test_binlog_servers(void)
@@ -372,6 +387,7 @@ main(int argc, char **argv)
 	if (argc < 2 || strcmp(argv[1], "late") == 0) test_late();
 	if (argc < 2 || strcmp(argv[1], "primary") == 0) test_primary();
 	if (argc < 2 || strcmp(argv[1], "intermediate") == 0) test_intermediate();
+	if (argc < 2 || strcmp(argv[1], "second") == 0) test_second_choice();
 	if (argc < 2 || strcmp(argv[1], "relays") == 0) test_binlog_servers();
 	if (argc < 2 || strcmp(argv[1], "hangs") == 0) test_hangs();
 	if (argc < 2 || strcmp(argv[1], "later") == 0) test_hangs_later();

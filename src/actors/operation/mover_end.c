@@ -111,23 +111,38 @@ pack_track(struct buf *b, struct key key, const struct track_result *t)
 	pack_uint(b, t->count);
 }
 
-/* Without tracks of its own it is about the server that was named. */
+static void
+pack_untried(struct buf *b, const struct plan_left_out *server, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		pack_track(b, server[i].key, &(struct track_result){
+		    .end = TRACK_NOT_TRIED, .why = server[i].why,
+		    .left = "", .found = { .file = "" } });
+}
+
+/*
+ * Without tracks of its own it is about the server that was named. A recovery
+ * also gets the lost replicas, but not a failed move that was followed by a
+ * successful one.
+ */
 static void
 pack_tracks(const struct mover *mv, struct buf *b)
 {
 	const struct plan *p = plan_of(mv);
+	bool recovery = !addr_is_none(mv->news);
 
 	if (mv->run == NULL)
 		return;
 	if (p->tracks == 1 && mv->request.op != NULL)
 		pack_track(b, mv->request.server, run_track(mv->run, 0));
 	for (size_t i = 1; i < p->tracks; i++)
-		pack_track(b, p->server[p->track[i].server].key,
-		    run_track(mv->run, (unsigned)i));
-	for (size_t i = 0; i < p->left_outs; i++)
-		pack_track(b, p->left_out[i].key, &(struct track_result){
-		    .end = TRACK_NOT_TRIED, .why = p->left_out[i].why,
-		    .left = "", .found = { .file = "" } });
+		if (!recovery || run_is_promoted(mv->run) ||
+		    !run_is_superseded(mv->run, (unsigned)i))
+			pack_track(b, p->server[p->track[i].server].key,
+			    run_track(mv->run, (unsigned)i));
+	pack_untried(b, p->left_out, p->left_outs);
+	if (recovery)
+		pack_untried(b, p->lost, p->losts);
 }
 
 static void

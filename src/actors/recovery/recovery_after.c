@@ -164,6 +164,17 @@ has_source(struct ctx *ctx, struct key key, struct key source, bool *seen)
 	return yes;
 }
 
+static void
+add_repoint_error(struct recovery *r, const struct repoint_error **list,
+    const struct move_track *t)
+{
+	struct repoint_error *e = arena_alloc(&r->arena, sizeof *e);
+
+	*e = (struct repoint_error){ *list, key_dup(t->key, &r->arena),
+		arena_strdup(&r->arena, t->why) };
+	*list = e;
+}
+
 /* What kept it from that may take its source from it yet: a statement that hangs. */
 void
 recovery_take_tracks(struct recovery *r, struct bin tracks)
@@ -176,13 +187,10 @@ recovery_take_tracks(struct recovery *r, struct bin tracks)
 
 		r->not_turned |= t.end == TRACK_FAILED &&
 		    key_eq(t.key, r->failed);
-		if (t.end == TRACK_FAILED) {
-			struct repoint_error *e = arena_alloc(&r->arena, sizeof *e);
-
-			*e = (struct repoint_error){ r->repoint_errors,
-				key_dup(t.key, &r->arena), arena_strdup(&r->arena, why) };
-			r->repoint_errors = e;
-		}
+		if (t.end == TRACK_FAILED)
+			add_repoint_error(r, &r->repoint_errors, &t);
+		else if (t.end == TRACK_NOT_TRIED && t.why[0] != '\0')
+			add_repoint_error(r, &r->left_out, &t);
 		if (why[0] != '\0' && strstr(r->failed_steps, why) == NULL)
 			r->failed_steps = arena_printf(&r->arena, "%s%s%s",
 			    r->failed_steps, r->failed_steps[0] != '\0' ? "; " : "",

@@ -73,7 +73,7 @@ struct recovery {
 	const char *took; /* others: host:port, by commas */
 	bool not_turned;  /* who failed, or handed over, to the new primary */
 	const char *failed_steps; /* of a plan that succeeded as a whole; or "" */
-	const struct repoint_error *repoint_errors;
+	const struct repoint_error *repoint_errors, *left_out;
 	struct outcome outcome; /* of VERIFY; its texts are NULL until then */
 	struct err err;
 };

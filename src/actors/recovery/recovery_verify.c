@@ -83,7 +83,8 @@ evaluate(struct recovery *r, struct ctx *ctx)
 		.stays_read_only = !graceful && !board.policy.recover.promote,
 		.acks = r->acks,
 		.lost = recovery_left_behind(r, ctx),
-		.errors = r->repoint_errors },
+		.errors = r->repoint_errors,
+		.left_out = r->left_out },
 	    &r->arena);
 	world_board_close(&board);
 	shared_unref(c);

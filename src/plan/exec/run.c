@@ -709,6 +709,22 @@ run_failed(const struct run *r, struct err *err)
 	return true;
 }
 
+bool
+run_is_superseded(const struct run *r, unsigned track)
+{
+	const struct plan *p = r->plan;
+
+	for (size_t i = 0; i < p->steps; i++) {
+		const struct step *s = &p->step[i];
+
+		if (s->verb == DO_CHANGE_SOURCE && s->track > track &&
+		    s->server == p->track[track].server && run_step_done(r, i) &&
+		    r->result[s->track].end == TRACK_DONE)
+			return true;
+	}
+	return false;
+}
+
 const struct track_result *
 run_track(const struct run *r, unsigned track)
 {

@@ -124,6 +124,8 @@ bool run_has_restored_writes(struct run *r);
 /* Ended, and not as the plan says; err: the first failure. */
 bool run_failed(const struct run *r, struct err *err);
 const struct track_result *run_track(const struct run *r, unsigned track);
+/* Whether a later track has repointed the server of this one. */
+bool run_is_superseded(const struct run *r, unsigned track);
 /*
  * Places in two servers' logs that a move by file and position showed to be the
  * same: where a server stood on its old source, and where it was put on the new

@@ -221,16 +221,51 @@ sort(struct making_list *list)
 	}
 }
 
+/* The replicas that move to a new source now, or did in an earlier stage. */
+static size_t
+count_taken(const struct orphans *o, size_t place)
+{
+	const struct plan *p = o->m->p;
+	size_t n = o->took[place];
+
+	for (size_t i = 0; i < p->servers; i++) {
+		const struct member *r = world_find(o->m->w, p->server[i].key);
+
+		n += r != NULL && make_is_source(o->place[place], r) &&
+		    was_tried(p, r, o->place[place]);
+	}
+	return n;
+}
+
+static bool
+was_destination(const struct plan *p, struct key key)
+{
+	for (size_t i = 0; i < p->steps; i++)
+		if (p->step[i].verb == DO_CHANGE_SOURCE &&
+		    key_eq(p->server[p->step[i].to].key, key))
+			return true;
+	return false;
+}
+
+/* An earlier choice stands, unless every move to that source has failed. */
 static void
 name_chosen(struct orphans *o)
 {
 	struct plan *p = o->m->p;
-	size_t most = 0;
+	bool open = key_is_none(p->chosen);
+	size_t most = 0, most_taken = 0;
 
-	for (size_t i = 1; i < o->places; i++)
-		if (o->took[i] > o->took[most])
+	for (size_t i = 0; i < o->places; i++) {
+		size_t taken = count_taken(o, i);
+
+		open |= taken == 0 && key_eq(p->chosen, o->place[i]->in->key) &&
+		    was_destination(p, p->chosen);
+		if (taken > most_taken) {
 			most = i;
-	if (key_is_none(p->chosen))
+			most_taken = taken;
+		}
+	}
+	if (open && most_taken > 0)
 		p->chosen = key_dup(o->place[most]->in->key, &p->arena);
 }
 
@@ -307,8 +342,7 @@ make_orphans(struct making *m, const struct member *gone,
 			list.at[stay++] = list.at[i];
 	}
 	make_bulk(m, m->w->policy->side_by_side);
-	if (stay < list.n)
-		name_chosen(&o);
+	name_chosen(&o);
 	if (stay < list.n && m->stage + 1 < PLAN_STAGES_MAX) {
 		m->p->stage = m->stage + 1;
 		return ERR_NONE;
