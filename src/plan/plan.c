@@ -13,6 +13,7 @@
 #include "base/digest.h"
 #include "base/mem.h"
 #include "plan/rules/preflight.h"
+#include "plan/saved_channel.h"
 
 /* All bits set, as memset() makes it. */
 #define FREE_SEAT UINT_MAX
@@ -130,8 +131,24 @@ plan_server(struct plan *p, const struct world *w, struct key key)
 	    control_unresolve(w->control, key.host) != NULL)
 		s->virtual_host = arena_strdup(&p->arena,
 		    control_unresolve(w->control, key.host));
+	s->verified_host = channel_verified_name(w, key.host, &p->arena);
 	s->reached = true;
 	return *seat;
+}
+
+/* A server without a channel gets the TLS settings of another replica. */
+const char *
+plan_source_host(const struct plan *p, const struct step *s,
+    const struct instance *in)
+{
+	const struct plan_server *to = &p->server[s->to];
+
+	if (!s->unresolved && to->virtual_host != NULL)
+		return to->virtual_host;
+	if (to->verified_host != NULL &&
+	    (!instance_is_replica(in) || channel_verifies_source(in)))
+		return to->verified_host;
+	return to->source_host;
 }
 
 struct plan_server *

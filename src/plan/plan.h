@@ -131,6 +131,7 @@ struct plan_server {
 	const struct member *known; /* in the world; NULL: not known */
 	const char *source_host; /* the name that its replicas are given */
 	const char *virtual_host; /* register-hostname-unresolve; NULL: none */
+	const char *verified_host; /* channel_verified_name(); NULL: none */
 	bool locked;  /* changed by a step, or must not change meanwhile */
 	bool reached; /* must answer; else what is known of it will do */
 	unsigned track; /* the one that is about moving it; 0: none */
@@ -442,6 +443,10 @@ enum err_code plan_make_whole(struct plan *p, const struct plan_request *r,
 bool plan_knows(const char *op);
 /* False if op is NULL or not a row of plans.def. */
 bool plan_has_flag(const char *op, enum plan_flags flag);
+
+/* The host that the step gives the replica "in" for its new source. */
+const char *plan_source_host(const struct plan *p, const struct step *s,
+    const struct instance *in);
 
 /* For those who make plans (everything is copied to the plan's arena). */
 unsigned plan_server(struct plan *p, const struct world *w, struct key key);

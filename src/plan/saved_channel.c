@@ -8,6 +8,7 @@
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/mem.h"
 
@@ -79,11 +80,63 @@ write_field(struct buf *b, const struct field *f, const void *member)
 		buf_printf(b, "%s=%d\n", f->name, flag->v);
 }
 
+bool
+channel_verifies_source(const struct instance *in)
+{
+	return in->allow_tls && in->ssl_verify.v;
+}
+
 void
 saved_channel_text(struct buf *b, const struct instance *in)
 {
 	for (size_t i = 0; i < MEM_COUNT(fields); i++)
 		write_field(b, &fields[i], (const char *)in + fields[i].offset);
+}
+
+/* Whether the channel has verified its source under a name other than the key. */
+static bool
+has_verified_name(const struct instance *in)
+{
+	return channel_verifies_source(in) && !in->is_detached_source &&
+	       in->source_server_id != 0 &&
+	       strcasecmp(in->source_host_raw, in->source_key.host) != 0;
+}
+
+void
+saved_channel_add_name(struct buf *b, const struct instance *in)
+{
+	if (!has_verified_name(in))
+		return;
+	channel_setting_add(b, "verified_host", in->source_key.host);
+	channel_setting_add(b, "verified_name", in->source_host_raw);
+}
+
+const char *
+channel_verified_name(const struct world *w, const char *host, struct arena *a)
+{
+	const char *found = NULL;
+
+	for (size_t i = 0; i < w->n; i++) {
+		const struct instance *in = w->at[i]->in;
+		const char *saved = saved_channel_settings(w->control, in);
+		const char *saved_host = saved == NULL ? NULL : channel_setting(saved, "verified_host", a);
+
+		if (has_verified_name(in) && strcmp(in->source_key.host, host) == 0)
+			return arena_strdup(a, in->source_host_raw);
+		if (saved_host != NULL && strcmp(saved_host, host) == 0)
+			found = channel_setting(saved, "verified_name", a);
+	}
+	return found;
+}
+
+const char *
+channel_error_advice(const struct instance *in, uint64_t errnum)
+{
+	enum { ERROR_SSL_CONNECTION = 2026 };
+
+	return errnum == ERROR_SSL_CONNECTION && (in == NULL || channel_verifies_source(in))
+	    ? ". If the certificate of the source is for another host name, "
+	      "set that name with register-hostname-unresolve" : "";
 }
 
 const char *

@@ -20,6 +20,18 @@ channel_setting(const char *settings, const char *name, struct arena *a);
 /* Appends the settings that a probe of the replica has read. */
 void saved_channel_text(struct buf *b, const struct instance *in);
 
+/* Whether the channel checks the host name in the certificate of its source. */
+bool channel_verifies_source(const struct instance *in);
+/* Appends the name that the channel has verified, if that is not the key. */
+void saved_channel_add_name(struct buf *b, const struct instance *in);
+/*
+ * Another name under which a current or saved channel has verified the
+ * certificate of the host, in the arena; NULL: none.
+ */
+const char *channel_verified_name(const struct world *w, const char *host, struct arena *a);
+/* A sentence to append to an I/O thread error, or "". "in" may be NULL. */
+const char *channel_error_advice(const struct instance *in, uint64_t errnum);
+
 /* NULL if the server is a replica now, or no channel was saved for it. */
 const char *
 saved_channel_settings(const struct control *c, const struct instance *in);

@@ -214,10 +214,7 @@ statements(const struct plan *p, const struct step *s, struct buf *out)
 	channel_choose(s, in, &to.by);
 	to.key = s->to != PLAN_NOBODY ? p->server[s->to].key : in->source_key;
 	if (s->to != PLAN_NOBODY)
-		to.key.host = p->server[s->to].source_host;
-	if (s->to != PLAN_NOBODY && !s->unresolved &&
-	    p->server[s->to].virtual_host != NULL)
-		to.key.host = p->server[s->to].virtual_host;
+		to.key.host = plan_source_host(p, s, in);
 	if (s->verb == DO_DETACH) {
 		snprintf(host, sizeof host, "//%s", in->source_host_raw);
 		to.key.host = host;

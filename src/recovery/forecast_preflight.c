@@ -17,6 +17,7 @@
 #include "plan/rules/preflight.h"
 #include "plan/rules/relay_log.h"
 #include "plan/rules/semi.h"
+#include "plan/saved_channel.h"
 #include "plan/sql.h"
 
 /* A longer wait for the semi-sync timeout is an outage, not a slow failover. */
@@ -131,6 +132,7 @@ review_name(struct review *v, const struct member *m)
 	const char *host = preflight_source_host(v->w, m);
 
 	if (host != m->in->key.host ||
+	    channel_verified_name(v->w, host, &v->f->arena) != NULL ||
 	    (v->w->control != NULL &&
 		control_unresolve(v->w->control, host) != NULL))
 		return;

@@ -176,6 +176,33 @@ test_delayed_replica(bool force)
 	scene_fini(&c);
 }
 
+/* The channel of b has verified the certificate of a under another name. */
+static void
+test_verified_name(void)
+{
+	char drawing[] = "a > b c; d";
+	struct instance *b;
+	struct step step = { 0 };
+	struct scene c;
+	struct plan p;
+
+	scene_init(&c);
+	scene_draw(&c, drawing);
+	scene_place(&c);
+	b = &scene_find(&c, scene_key(&c, "b"))->in;
+	b->source_host_raw = "a.test";
+	b->source_server_id = 1;
+	b->allow_tls = b->ssl_verify.v = true;
+	plan_init(&p);
+	step.to = plan_server(&p, &c.world, scene_key(&c, "a"));
+	is_str(plan_source_host(&p, &step, c.world.at[3]->in), "a.test",
+	    "a new channel gets the verified name");
+	is_str(plan_source_host(&p, &step, c.world.at[2]->in), "a",
+	    "a channel without verification gets the key");
+	plan_fini(&p);
+	scene_fini(&c);
+}
+
 int
 main(void)
 {
@@ -186,5 +213,6 @@ main(void)
 	ok(!verdict_contains(100, "minutes old"), "but not of a recent one");
 	test_delayed_replica(false);
 	test_delayed_replica(true);
+	test_verified_name();
 	return tap_done();
 }

@@ -431,7 +431,7 @@ host_for(struct lane *l, const struct step *s, struct key key)
 	    l->run->world->policy->skip_unresolve ? NULL :
 	    control_unresolve(c, key.host);
 
-	return name != NULL ? name : l->run->plan->server[s->to].source_host;
+	return name != NULL ? name : plan_source_host(l->run->plan, s, in_of(l));
 }
 
 bool
@@ -480,7 +480,16 @@ static void
 on_virtual_looked(struct lane *l)
 {
 	bool skip = l->run->world->policy->skip_unresolve_check;
+	const struct plan_server *to = &l->run->plan->server[lane_step(l)->to];
 
+	/* The name that a channel has verified may lead to another server now. */
+	if (l->reply->code != ERR_NONE && to->virtual_host == NULL &&
+	    to->verified_host != NULL &&
+	    strcmp(l->target.key.host, to->verified_host) == 0) {
+		l->target.key.host = arena_strdup(&l->run->arena, to->source_host);
+		read_channel(l, on_channel_read);
+		return;
+	}
 	if (l->reply->code != ERR_NONE && skip)
 		l->target.key.host = arena_strdup(&l->run->arena,
 		    l->run->plan->server[lane_step(l)->to].key.host);

@@ -71,6 +71,9 @@ save_settings(struct lane *l, const struct run_reply *options)
 	struct buf b = { 0 };
 
 	saved_channel_text(&b, server_of(l));
+	/* Only in the snapshot is the source resolved to its key. */
+	if (p->server[l->server].known != NULL)
+		saved_channel_add_name(&b, p->server[l->server].known->in);
 	if (options != NULL && options->code == ERR_NONE)
 		channel_options_read(&b, options->rows);
 	p->saved_channel = arena_strdup(&p->arena, buf_text(&b));

@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "mysql/rows.h"
+#include "plan/saved_channel.h"
 
 /* It sorts before every real log, so it could not acknowledge a commit. */
 #define NO_SUCH_LOG "!orchestrator-test.000001"
@@ -138,7 +139,7 @@ on_polled(struct lane *l)
 	if (number == ERROR_READING_BINLOG || number == ERROR_READING_BINLOG_8)
 		remove_channel(l);
 	else if (number != 0)
-		refuse(l, text);
+		refuse(l, arena_printf(&l->arena, "%s%s", text, channel_error_advice(NULL, number)));
 	else if (mono_sub(l->run->now, l->wait_since).us >= CONNECT_LIMIT.us)
 		refuse(l, "the connection attempt timed out");
 	else

@@ -14,6 +14,7 @@
 
 #include "mysql/rows.h"
 #include "plan/rules/relay_log.h"
+#include "plan/saved_channel.h"
 #include "topology/key.h"
 #include "analysis/note.h"
 
@@ -86,7 +87,9 @@ seen_receiver(struct lane *l, const struct instance *in)
 		return named || mono_sub(l->run->now, l->looked_since).us >=
 		    RUN_ERROR_PATIENCE.us ? SEEN_YES : SEEN_NOT_YET;
 	if (named)
-		return not_running(l, "the I/O thread", in->last_io_error,
+		return not_running(l, "the I/O thread",
+		    arena_printf(&l->run->arena, "%s%s", in->last_io_error,
+			channel_error_advice(in, in->last_io_errno)),
 		    in->io_state == THREAD_STOPPED ? DUR_ZERO :
 		    RUN_ERROR_PATIENCE);
 	return not_running(l, "the I/O thread", in->io_state == THREAD_OTHER ?
