@@ -403,6 +403,8 @@ forecast_make(struct forecast *f, const struct forecast_case *c)
 	}
 	if (c->primary->in->wsrep_on) {
 		f->refusal = galera_outlook(c->w, c->primary);
+		f->refusal_fix = "Do not force a failover while any Galera node "
+		    "runs. No other action is needed, unless the message names one";
 		return;
 	}
 	make_plan(f, c);

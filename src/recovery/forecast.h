@@ -80,6 +80,7 @@ struct forecast {
 	enum analysis_code code; /* that it would have */
 	struct judgement judgement;
 	const char *refusal; /* why nobody can take over; "": plan has who */
+	const char *refusal_fix; /* NULL: the status derives it from the replicas */
 	bool denied; /* the refusal is that a replica cannot be controlled */
 	bool planned;	     /* plan is one */
 	struct plan plan;

@@ -704,11 +704,12 @@ add_no_candidate(struct status *s)
 			     : "No failover is possible: %s",
 		s->f->refusal);
 
-	if (!primary_runs) {
+	c->fix = s->f->refusal_fix;
+	if (c->fix == NULL && !primary_runs)
 		c->fix = "Remove the cause that the message names, or follow "
 			 "the advice for the primary";
+	if (c->fix != NULL)
 		return;
-	}
 	c->fix = "The primary is running, so do not force a failover. Start, "
 		 "repair or add a replica";
 	for (size_t i = 0; i < s->members; i++) {

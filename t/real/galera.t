@@ -94,6 +94,8 @@ soon('all servers are known', sub {
 
 like($d->client('-c', 'failover-verdict', '-i', $t->addr('a')),
     qr/^NO .*Galera node.*replicas move to another node/, 'the verdict promises no promotion');
+like($d->client('status', $t->addr('a')), qr/Fix: Do not force a failover while any Galera/,
+    'the status does not ask for another replica');
 for my $operation (qw(graceful-master-takeover-auto force-master-failover)) {
 	my (undef, $answer) = $d->get("/api/$operation/$path{a}");
 	like($answer->{Message}, qr/Galera cluster is running/, "$operation is refused");
