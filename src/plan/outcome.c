@@ -151,7 +151,8 @@ replica_action(
 		    name, command("rebuild", m->in->key, a), run);
 	if (!key_eq(m->in->source_key, p->primary) &&
 	    repoint_error_of(p, m->in->key) == NULL)
-		return arena_printf(a, "If %s does not follow within a minute, run %s", name, run);
+		return arena_printf(a,
+		    "If %s does not follow within a minute, run %s", name, run);
 	return arena_printf(
 	    a, "Remove the cause on %s, %s %s", name, then, run);
 }

@@ -24,7 +24,8 @@ struct promotion {
 	uint64_t acks;	      /* semi-sync replicas that were planned */
 	const char *lost;     /* replicas left behind: host:port, by commas */
 	const struct repoint_error *errors;
-	const struct repoint_error *left_out; /* why the plan omitted a server */
+	const struct repoint_error
+	    *left_out; /* why the plan omitted a server */
 };
 
 /* All texts are "" after a complete success. */

@@ -93,7 +93,8 @@ saved_channel_text(struct buf *b, const struct instance *in)
 		write_field(b, &fields[i], (const char *)in + fields[i].offset);
 }
 
-/* Whether the channel has verified its source under a name other than the key. */
+/* Whether the channel has verified its source under a name other than the key.
+ */
 static bool
 has_verified_name(const struct instance *in)
 {
@@ -119,9 +120,12 @@ channel_verified_name(const struct world *w, const char *host, struct arena *a)
 	for (size_t i = 0; i < w->n; i++) {
 		const struct instance *in = w->at[i]->in;
 		const char *saved = saved_channel_settings(w->control, in);
-		const char *saved_host = saved == NULL ? NULL : channel_setting(saved, "verified_host", a);
+		const char *saved_host =
+		    saved == NULL ? NULL
+				  : channel_setting(saved, "verified_host", a);
 
-		if (has_verified_name(in) && strcmp(in->source_key.host, host) == 0)
+		if (has_verified_name(in) &&
+		    strcmp(in->source_key.host, host) == 0)
 			return arena_strdup(a, in->source_host_raw);
 		if (saved_host != NULL && strcmp(saved_host, host) == 0)
 			found = channel_setting(saved, "verified_name", a);
@@ -134,9 +138,12 @@ channel_error_advice(const struct instance *in, uint64_t errnum)
 {
 	enum { ERROR_SSL_CONNECTION = 2026 };
 
-	return errnum == ERROR_SSL_CONNECTION && (in == NULL || channel_verifies_source(in))
-	    ? ". If the certificate of the source is for another host name, "
-	      "set that name with register-hostname-unresolve" : "";
+	return errnum == ERROR_SSL_CONNECTION &&
+		       (in == NULL || channel_verifies_source(in))
+		   ? ". If the certificate of the source is for another host "
+		     "name, "
+		     "set that name with register-hostname-unresolve"
+		   : "";
 }
 
 const char *

@@ -28,7 +28,8 @@ void saved_channel_add_name(struct buf *b, const struct instance *in);
  * Another name under which a current or saved channel has verified the
  * certificate of the host, in the arena; NULL: none.
  */
-const char *channel_verified_name(const struct world *w, const char *host, struct arena *a);
+const char *
+channel_verified_name(const struct world *w, const char *host, struct arena *a);
 /* A sentence to append to an I/O thread error, or "". "in" may be NULL. */
 const char *channel_error_advice(const struct instance *in, uint64_t errnum);
 

@@ -160,15 +160,21 @@ test_delayed_replica(bool force)
 	set_facts(&c, "a,b mariadb=0-1-100");
 	set_facts(&c, "c mariadb=0-1-10 sql_delay=3600");
 	scene_place(&c);
-	binlog_start_add_event(&result[1].binlog_start, "Gtid_list", "[0-1-50]");
+	binlog_start_add_event(
+	    &result[1].binlog_start, "Gtid_list", "[0-1-50]");
 	c.world.preflight = find_result;
 	c.world.preflight_arg = result;
 	plan_init(&p);
-	plan_make_whole(&p, &(struct plan_request){ .op = "graceful-takeover",
-	    .server = scene_key(&c, "a"), .target = scene_key(&c, "b"), .force = force }, &c.world, &err);
+	plan_make_whole(&p,
+	    &(struct plan_request){ .op = "graceful-takeover",
+		.server = scene_key(&c, "a"),
+		.target = scene_key(&c, "b"),
+		.force = force },
+	    &c.world, &err);
 	if (force)
 		ok(err.code == ERR_NONE && p.left_outs == 1,
-		    "a forced switchover leaves it with its source %s", err.text);
+		    "a forced switchover leaves it with its source %s",
+		    err.text);
 	else
 		ok(strstr(err.text, "has purged") != NULL,
 		    "a delayed replica prevents a switchover: %s", err.text);

@@ -139,7 +139,8 @@ on_polled(struct lane *l)
 	if (number == ERROR_READING_BINLOG || number == ERROR_READING_BINLOG_8)
 		remove_channel(l);
 	else if (number != 0)
-		refuse(l, arena_printf(&l->arena, "%s%s", text, channel_error_advice(NULL, number)));
+		refuse(l, arena_printf(&l->arena, "%s%s", text,
+			      channel_error_advice(NULL, number)));
 	else if (mono_sub(l->run->now, l->wait_since).us >= CONNECT_LIMIT.us)
 		refuse(l, "the connection attempt timed out");
 	else

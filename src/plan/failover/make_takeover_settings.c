@@ -47,9 +47,11 @@ make_warn_events(
 		plan_warn(m->p, "%s", warning);
 }
 
-/* Plans the switchover that does not start replication on the former primary. */
+/* Plans the switchover that does not start replication on the former primary.
+ */
 static enum err_code
-try_without_start(struct making *m, const struct member *target, struct err *err)
+try_without_start(
+    struct making *m, const struct member *target, struct err *err)
 {
 	struct plan_request request = *m->r;
 	enum err_code code;
@@ -75,8 +77,10 @@ make_check_former_follows(
 		return make_may_replicate(m, former, target);
 	if (try_without_start(m, target, &other) != ERR_NONE)
 		return err_set(m->err, ERR_INVALID,
-		    "%s is older than %s, and graceful-master-takeover is refused too: %s",
-		    make_name(m, former->in->key), make_name(m, target->in->key), other.text);
+		    "%s is older than %s, and graceful-master-takeover is "
+		    "refused too: %s",
+		    make_name(m, former->in->key),
+		    make_name(m, target->in->key), other.text);
 	return err_set(m->err, ERR_INVALID,
 	    "%.350s. For an upgrade, use graceful-master-takeover, which "
 	    "leaves %s without a source",
@@ -88,7 +92,8 @@ make_check_delayed(struct making *m, const struct member *replica,
     const struct member *target, struct err *err)
 {
 	if (!preflight_is_long_delay(m->w, replica->in) ||
-	    !preflight_has_purged_unapplied(m->w, target, replica->in, &m->p->arena))
+	    !preflight_has_purged_unapplied(
+		m->w, target, replica->in, &m->p->arena))
 		return ERR_NONE;
 	return err_set(err, ERR_NOT_FOUND,
 	    "it is delayed, and has not applied transactions that %s has "
@@ -102,7 +107,8 @@ make_check_purged(struct making *m, const struct member *replica,
 {
 	if (!instance_is_running(replica->in))
 		return ERR_NONE;
-	if (may_replicate_gtid(m->w, replica, target, NULL, err) == ERR_NOT_FOUND)
+	if (may_replicate_gtid(m->w, replica, target, NULL, err) ==
+	    ERR_NOT_FOUND)
 		return ERR_NOT_FOUND;
 	err_clear(err);
 	return make_check_delayed(m, replica, target, err);
