@@ -82,6 +82,24 @@ test_second_choice(void)
 	stage_free(st);
 }
 
+static void
+test_cause_of_lost_replica(void)
+{
+	struct stage *st = five(1, "{" ALL "}", "8.4.3");
+	const struct control_outcome *o;
+
+	the(st, "b")->log_replica_updates = false;
+	the(st, "c")->log_replica_updates = false;
+	stage_run(st, DUR_S(70));
+	kill_server(st, "a");
+	stage_until(st, DUR_S(60), is_over, st);
+	o = control_outcome(control(st), record(st)->id);
+	ok(o != NULL && strstr(o->cause, "log_slave_updates") != NULL,
+	    "the outcome says why a replica was not repointed: %s",
+	    o != NULL ? o->cause : record(st)->errors);
+	stage_free(st);
+}
+
 /* b and c are below the binlog server s, d below t. */
 static void
 test_binlog_servers(void)
@@ -388,6 +406,7 @@ main(int argc, char **argv)
 	if (argc < 2 || strcmp(argv[1], "primary") == 0) test_primary();
 	if (argc < 2 || strcmp(argv[1], "intermediate") == 0) test_intermediate();
 	if (argc < 2 || strcmp(argv[1], "second") == 0) test_second_choice();
+	if (argc < 2 || strcmp(argv[1], "cause") == 0) test_cause_of_lost_replica();
 	if (argc < 2 || strcmp(argv[1], "relays") == 0) test_binlog_servers();
 	if (argc < 2 || strcmp(argv[1], "hangs") == 0) test_hangs();
 	if (argc < 2 || strcmp(argv[1], "later") == 0) test_hangs_later();
