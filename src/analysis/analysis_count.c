@@ -248,6 +248,7 @@ count_replicas(struct counting *c, uint32_t i)
 	struct analysis *an = &c->out->at[i];
 	struct analysis_facts *f = &an->facts;
 	struct version seen[VERSIONS_MAX];
+	uint64_t silent = 0;
 
 	for (uint32_t k = 0; k < f->replicas; k++) {
 		uint32_t r = c->out->replica[an->first + k];
@@ -265,7 +266,13 @@ count_replicas(struct counting *c, uint32_t i)
 		f->semi_sync_replicas += in->semi_sync_replica_enabled;
 		count_logging(f, in, seen);
 		count_texts(f, in, k == 0);
+		silent += in->semi_sync_replica_enabled &&
+		    (rf->sight != SIGHT_SEEN || !in->io_running);
 	}
+	/* A source counts a dead replica until a timeout. Waiting commits show that. */
+	if (c->m[i].health.commit_wait.kind == COMMIT_WAIT_ACK && silent > 0 &&
+	    f->semi_sync_clients > f->semi_sync_replicas - silent)
+		f->semi_sync_clients = f->semi_sync_replicas - silent;
 }
 
 /*

@@ -189,6 +189,7 @@ alert_problem(const struct control *c, const struct member *m)
 		return "commits_blocked";
 	if (alert_commit_is_stuck(m))
 		return "commits_stuck";
-	return m->health.commit_wait.kind == COMMIT_WAIT_LOCK ? "primary_locked"
-							      : NULL;
+	if (m->health.commit_wait.kind == COMMIT_WAIT_LOCK)
+		return "primary_locked";
+	return in->at_connection_limit ? "too_many_connections" : NULL;
 }

@@ -11,7 +11,7 @@
 
 /* A verdict as text waits briefly for new readiness checks, unless they are recent. */
 #define RECENT DUR_S(10)
-#define BRIEF_WAIT DUR_S(2)
+#define BRIEF_WAIT DUR_MS(2500)
 enum { FEW_CLUSTERS = 5 };
 
 /* Writes the verdict, and closes the outlook. */
@@ -108,10 +108,14 @@ has_old_checks(struct op_call *c, const struct cluster_snap *one)
 
 	for (size_t i = 0; n <= FEW_CLUSTERS && i < n; i++)
 		for (size_t k = 0; k < all[i]->n; k++) {
-			const struct preflight_shared *p = preflight_ref(op_ctx(c),
-			    all[i]->members[k].in->key);
+			const struct member *m = &all[i]->members[k];
+			const struct preflight_shared *p;
 
-			old |= p != NULL && all[i]->members[k].health.failures == 0 &&
+			/* A check would wait for a server that hangs. */
+			if (m->health.last_attempted.us > m->health.last_checked.us)
+				return false;
+			p = preflight_ref(op_ctx(c), m->in->key);
+			old |= p != NULL && m->health.failures == 0 &&
 			    wall_sub(act_wall(op_ctx(c)), p->result.began).us > RECENT.us;
 			shared_unref(p);
 		}

@@ -310,7 +310,11 @@ look_threads(struct view *v)
 	bool purged = in->io_state == THREAD_STOPPED && source != NULL &&
 	    may_speak(in, source->in) != MAY_NO_GTID &&
 	    preflight_has_purged(v->c->w, source, in, &v->f->arena);
-	bool can_start = error[0] == '\0' && !connecting && !purged &&
+	/* A stopped I/O thread keeps the error of its last attempt to connect. */
+	bool outdated = error == in->last_io_error && analysis_failed_to_connect(in) &&
+	    source != NULL && world_is_fresh(v->c->w, source) &&
+	    !preflight_is_login_error(in->last_io_errno);
+	bool can_start = (error[0] == '\0' || outdated) && !connecting && !purged &&
 	    !(last_copy && relay_log_is_stranded(in)) &&
 	    server_hold(v->c->w->control, in->key) == HOLD_NONE &&
 	    !in->is_detached_source && world_is_fresh(v->c->w, v->m);

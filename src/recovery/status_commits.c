@@ -399,8 +399,10 @@ add_primary_locked(struct status *s)
 
 	if (wait->suspects > 1)
 		c->fix = "Find in SHOW PROCESSLIST which of these sessions is "
-			 "a backup or has locked tables. Release the lock "
-			 "there, or KILL that session";
+			 "a backup, has locked tables, or has an open "
+			 "transaction that an ALTER TABLE waits for. Release "
+			 "the lock there, or KILL that session. KILL QUERY on "
+			 "a waiting ALTER TABLE also releases the writes";
 }
 
 static void

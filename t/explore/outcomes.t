@@ -289,6 +289,23 @@ real_scenario 'commits resume soon after offline_mode has disconnected the repli
 	$c->sql('a', 'SET GLOBAL offline_mode = OFF');
 }, sub { $_[0]->seen('b')->{receiving} || $_[0]->seen('c')->{receiving} };
 
+scenario 'a replica that was stopped during an outage of its source is to be started', [ failover => 0 ],
+    'kill a; polls 2; stop-replica b; start a',
+    sub { condition($_[0], 'replication-stopped') =~ /-c start-replica -i b\b/ };
+
+real_scenario 'a promoted server without replicas is watched for locks', [ flavor => 'mariadb', servers => 2 ], sub {
+	my ($c) = @_;
+	$c->run('kill a; await-failover; rows 2');
+	$c->{backend}->hold_session('b', 'FLUSH TABLES WITH READ LOCK');
+}, sub { condition($_[0], 'primary-locked') }, 40;
+
+real_scenario 'the analysis and the verdict report replicas that hang', [ @RECOMMENDED, flavor => 'mariadb' ],
+    'freeze b; freeze c', sub {
+	my ($c) = @_;
+	$c->api('failover-verdict?format=words') or die "the verdict is an error\n";
+	return grep { /^a LockedSemiSyncMaster/ } $c->analysis;
+}, 40;
+
 scenario 'problems lists a dead primary in downtime', [], 'downtime a; kill a',
     sub { grep { $_[0]->name_of_key($_->{Key}) eq 'a' } @{ $_[0]->api('problems') // [] } };
 

@@ -16,6 +16,7 @@
 #include "config.h"
 
 #include "actors/discovery/instance_state.h"
+#include "control/record.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -106,15 +107,34 @@ note_stall(struct inst *in, struct ctx *ctx, bool stalled, dur_t failing)
 		instance_send_report(in, ctx, NULL, false);
 }
 
-/* Clients write to it, and it has replicas, or has lost them since it was watched. */
+/* Whether it is the recorded primary of a cluster that has other members. */
 static bool
-is_source(const struct inst *in)
+has_members(const struct inst *in, struct ctx *ctx)
+{
+	const struct control_shared *c = control_shared_ref(ctx);
+	struct key key = instance_filed_key(in);
+	const struct control_cluster_record *r = c != NULL ?
+	    record_of(c->control, key) : NULL;
+	struct control_iter it;
+	bool yes = r != NULL && key_eq(r->primary, key);
+
+	if (yes) {
+		record_members(c->control, r->id, &it);
+		yes = control_next(&it) != NULL && control_next(&it) != NULL;
+	}
+	shared_unref(c);
+	return yes;
+}
+
+/* Clients write to it, and it has replicas, or had some. */
+static bool
+is_source(const struct inst *in, struct ctx *ctx)
 {
 	const struct instance *raw = in->told.raw;
 
 	return raw != NULL && raw->log_bin && !raw->read_only &&
-	    (raw->replicas.n > 0 ||
-		(in->commits.moved.us != 0 && !instance_is_replica(raw)));
+	    (raw->replicas.n > 0 || (!instance_is_replica(raw) &&
+		(in->commits.moved.us != 0 || has_members(in, ctx))));
 }
 
 /* Its log went on since the last probe. */
@@ -259,7 +279,7 @@ ask(struct inst *in, struct ctx *ctx)
 static bool
 is_watched(struct inst *in, struct ctx *ctx)
 {
-	return is_source(in) || instance_is_isolated(in, ctx);
+	return is_source(in, ctx) || instance_is_isolated(in, ctx);
 }
 
 static void

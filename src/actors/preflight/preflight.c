@@ -351,8 +351,9 @@ on_preflight_run(struct scheduler *s, struct ctx *ctx, const struct msg *m)
 {
 	struct waiter w = { .ask = ask_of(m), .request = ++s->requests };
 
-	w.until.us =
-	    m->deadline.us - mono_sub(m->deadline, act_now(ctx)).us / 10;
+	/* Waiters are answered at a tick. */
+	w.until.us = m->deadline.us - TICK.us -
+		     mono_sub(m->deadline, act_now(ctx)).us / 10;
 	snprintf(
 	    w.cluster, sizeof w.cluster, "%s", as_preflight_run(m)->cluster);
 	list_clusters(s, ctx, true);
