@@ -73,6 +73,7 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/diverged-former-primary.actions \
 	%D%/lists/reset-then-two-restarts.actions \
 	%D%/lists/reset-just-before-crash.actions \
+	%D%/lists/errant-beside-wiped-primary.actions \
 	%D%/lists/promoted-by-hand-unseen.actions \
 	%D%/lists/acknowledging-replica-leaves.actions \
 	%D%/lists/partition-after-restart.actions \

@@ -722,8 +722,10 @@ make_replace(struct making *m, const struct make_other *co)
 	enum err_code code = make_seen(m, m->r->server, &f.old);
 
 	f.rewound = rewind != NULL && rewind->restarted;
-	if (code == ERR_NONE && f.rewound)
+	if (code == ERR_NONE && f.rewound) {
 		f.old = before_rewind(m, f.old, rewind);
+		m->w = failover_with_errant(m->w, f.old->in, &m->p->arena);
+	}
 	if (code == ERR_NONE)
 		f.old = as_it_reigned(m, f.old);
 	if (code == ERR_NONE)

@@ -30,6 +30,12 @@ bool failover_was_promoted(const struct failover *f, struct key k);
 
 /* After a reset of the primary's logs, higher GTIDs can be the older ones. */
 bool failover_has_obsolete_gtids(const struct failover *f, const struct member *r);
+/*
+ * Polls cannot find errant transactions by comparison with a rewound primary. Returns
+ * a world in which its MySQL replicas have them; "old" has its earlier history.
+ */
+const struct world *failover_with_errant(const struct world *w,
+    const struct instance *old, struct arena *a);
 /* INVALID: the candidate lacks more than the last moments of the primary. */
 enum err_code failover_check_history(const struct failover *f,
     const struct succession *s, const struct heirs *h);

@@ -38,6 +38,41 @@ failover_has_obsolete_gtids(const struct failover *f, const struct member *r)
 	return false;
 }
 
+const struct world *
+failover_with_errant(
+    const struct world *w, const struct instance *old, struct arena *a)
+{
+	const struct member **at =
+	    arena_alloc(a, (w->n + 1) * sizeof(const struct member *));
+	struct world *out = arena_alloc(a, sizeof *out);
+
+	for (size_t i = 0; i < w->n; i++) {
+		const struct instance *in = w->at[i]->in;
+		struct history own =
+		    history_without(history_of_origin(history_executed(in, a),
+					in->server_uuid, a),
+			history_executed(old, a), a);
+		struct instance *copy;
+		struct member *m;
+
+		at[i] = w->at[i];
+		if (own.kind != HISTORY_MYSQL || history_is_empty(own) ||
+		    in->gtid_errant[0] != '\0' ||
+		    !key_eq(in->source_key, old->key) ||
+		    key_eq(in->key, old->key))
+			continue;
+		copy = arena_alloc(a, sizeof *copy);
+		*copy = *in;
+		copy->gtid_errant = history_text(own, a);
+		at[i] = m = arena_alloc(a, sizeof *m);
+		*m = *w->at[i];
+		m->in = copy;
+	}
+	*out = *w;
+	out->at = at;
+	return out;
+}
+
 /* The replica that the successor catches up with, without a relay log that is
  * lost. */
 static const struct instance *
