@@ -27,4 +27,4 @@ src_recovery_librecovery_a_SOURCES += %D%/extra.c %D%/extra.h \
 	%D%/job.c %D%/job.h %D%/job_attach.c %D%/job_auto.c %D%/job_check.c \
 	%D%/job_rebuild.c %D%/job_report.def %D%/job_restart.c %D%/job_show.c \
 	%D%/job_steps.def %D%/job_turn.h
-src_recovery_librecovery_a_SOURCES += %D%/status_job.c
+src_recovery_librecovery_a_SOURCES += %D%/status_failover.c %D%/status_job.c

@@ -93,8 +93,8 @@ bool status_is_writable(const struct status_member *member);
 /* The conditions of DurabilityPolicy. True if the policy is in force. */
 bool status_check_durability(struct status *s);
 void status_durability_json(const struct status *s, struct json *w);
-/* The conditions of the primary; those of the failover must exist already. */
 void status_check_failover(struct status *s);
+/* The conditions of the primary; those of the failover must exist already. */
 void status_check_primary(struct status *s);
 void status_check_commits(struct status *s);
 void status_add_stalled(struct status *s);

@@ -154,10 +154,10 @@ check_member(const struct failover *f, const struct instance *best,
 	const char *primary = make_name(m, old->key);
 	const char *candidate = make_name(m, best->key);
 	uint64_t present_id = world_find(m->w, old->key)->in->server_id;
-	struct history had =
+	struct history lost =
 	    history_parse(rewind_of(m->w->control, old->key)->history, a);
 	struct history own = history_executed(r->in, a);
-	struct history kept = history_common(had, own, a);
+	struct history kept = history_common(lost, own, a);
 	struct history has = history_received(best, a);
 
 	if (key_eq(r->in->key, old->key) && history_lacks(has, kept))
@@ -180,7 +180,7 @@ check_member(const struct failover *f, const struct instance *best,
 		    make_name(m, r->in->key), primary, candidate, primary);
 	/* An earlier primary has more than its last probe showed. */
 	kept = history_union(
-	    kept, history_of_origin(had, server_identity(r->in, a), a), a);
+	    kept, history_of_origin(lost, server_identity(r->in, a), a), a);
 	if (!world_is_fresh(m->w, r) && promise_given(f) &&
 	    history_lacks(has, kept))
 		return err_set(m->err, ERR_INVALID,
