@@ -135,23 +135,22 @@ fit_acks(struct making *m, const struct instance *t, struct make_acks *acks,
     bool old_acks)
 {
 	const char *name = make_name(m, t->key);
+	size_t available = acks->can + old_acks;
 
-	if (acks->can >= acks->wanted)
+	if (available >= acks->wanted)
 		return;
 	if (!m->w->policy->recover.fewer_acks) {
-		if (acks->can + old_acks >= acks->wanted)
-			return;
 		plan_warn(m->p, "commits on %s wait for %llu semi-sync replicas, "
 		    "but only %zu are available: each commit waits up to %llu ms "
 		    "until there are more", name, (unsigned long long)acks->wanted,
-		    acks->can + old_acks,
+		    available,
 		    (unsigned long long)t->semi_sync_source_timeout_ms);
 		return;
 	}
 	plan_warn(m->p, "only %zu semi-sync replicas are available: the wait "
 	    "count on %s is lowered from %llu (LowerSemiSyncWaitCount)",
-	    acks->can, name, (unsigned long long)acks->wanted);
-	acks->wanted = acks->can;
+	    available, name, (unsigned long long)acks->wanted);
+	acks->wanted = available;
 }
 
 struct make_acks
