@@ -429,6 +429,9 @@ enum err_code make_check_sessions(struct making *m, const struct member *target)
 /* About scheduled events that would write to the former primary; or NULL. */
 const char *make_events_warning(struct key former, const struct instance *target,
     struct arena *a);
+/* Refuses a switchover that a missing privilege or a denied login would break. */
+enum err_code make_check_accounts(struct making *m, const struct member *old,
+    const struct member *target, bool old_follows);
 void make_warn_events(struct making *m, const struct member *former,
     const struct member *target);
 /* Fails if repointing would discard a relay log that the target cannot resend. */

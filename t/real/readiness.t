@@ -58,6 +58,7 @@ sub topology_privilege {
 	my ($privilege) = @_;
 	change("REVOKE $privilege ON *.* FROM orchestrator");
 	soon('a revoked privilege is noticed by the next check', sub { found('privilege')->{Server} });
+	like(switch_over->{Message}, qr/lacks $privilege on/, 'and refuses a switchover');
 	change("GRANT $privilege ON *.* TO orchestrator");
 	return soon('and so is its grant', sub { !found('privilege')->{Server} });
 }

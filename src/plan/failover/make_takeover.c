@@ -289,6 +289,8 @@ check(struct takeover *k)
 
 	if (code == ERR_NONE)
 		code = make_check_filters(m, k->old, k->t, &k->others);
+	if (code == ERR_NONE)
+		code = make_check_accounts(m, k->old, k->t, k->start_old);
 	if (leaves_old_behind(k, &why))
 		plan_warn(m->p, "%s stays read-only and without a source: %s. "
 		    "Run rejoin on it when that is fixed", name(k, k->old),

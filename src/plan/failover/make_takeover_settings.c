@@ -2,6 +2,8 @@
 /* Settings and versions that would leave a switchover incomplete. */
 #include "config.h"
 
+#include <string.h>
+
 #include "plan/make.h"
 #include "plan/rules/preflight.h"
 #include "plan/sql.h"
@@ -34,6 +36,61 @@ make_events_warning(
 	    "replica), and ALTER EVENT ... ENABLE on %s once that is the "
 	    "primary",
 	    key_text(former, old), key_text(target->key, name));
+}
+
+/* RESET REPLICA ALL removes the test channel, and the source of the target. */
+static enum err_code
+check_reload(struct making *m, const struct member *server)
+{
+	if (strstr(server->in->missing_rights, "RELOAD") == NULL)
+		return ERR_NONE;
+	return err_set(m->err, ERR_DENIED,
+	    "the topology account lacks RELOAD on %s, which the switchover "
+	    "needs. GRANT it, or add --force (API: force=true)",
+	    make_name(m, server->in->key));
+}
+
+/* With stock settings, MySQL 5.7 cannot test the login on a second channel. */
+static enum err_code
+check_login_without_channel(
+    struct making *m, const struct member *old, const struct member *target)
+{
+	const struct preflight *own = preflight_of(m->w, old);
+	const struct preflight *p = preflight_of(m->w, target);
+	const struct login_result *l =
+	    p != NULL ? preflight_login(p, p->rejoin_account) : NULL;
+
+	if (strncmp(old->in->version, "5.", 2) != 0 || own == NULL ||
+	    l == NULL || l->state != LOGIN_DENIED || l->outdated)
+		return ERR_NONE;
+	if (own->replicas_are_local)
+		return err_set(m->err, ERR_DENIED,
+		    "%s could not replicate from %s: %.300s. Repair the "
+		    "replication account, or add --force (API: force=true)",
+		    make_name(m, old->in->key), make_name(m, target->in->key),
+		    l->error);
+	plan_warn(m->p,
+	    "%s refuses the replication account from the host of orchestrator, "
+	    "and %s may be unable to test it: %.300s",
+	    make_name(m, target->in->key), make_name(m, old->in->key),
+	    l->error);
+	return ERR_NONE;
+}
+
+enum err_code
+make_check_accounts(struct making *m, const struct member *old,
+    const struct member *target, bool old_follows)
+{
+	enum err_code code;
+
+	if (m->r->force)
+		return ERR_NONE;
+	code = check_reload(m, target);
+	if (code == ERR_NONE)
+		code = check_reload(m, old);
+	return code == ERR_NONE && old_follows
+		   ? check_login_without_channel(m, old, target)
+		   : code;
 }
 
 void
