@@ -268,7 +268,12 @@ add_commits_blocked(struct status *s, uint64_t clients)
 		return;
 	for (size_t i = 0; login == NULL && i < s->members; i++)
 		login = lacks_public_key(s, s->member[i].key);
-	if (preflight_is_full(s->c.world, s->primary->m)) {
+	if (in->offline_mode) {
+		c->remedy = REMEDY_SQL;
+		c->command = "SET GLOBAL offline_mode = OFF";
+		c->fix =
+		    "Turn off offline_mode, which refuses the replicas too";
+	} else if (preflight_is_full(s->c.world, s->primary->m)) {
 		c->remedy = REMEDY_SQL;
 		c->command = preflight_more_connections(
 		    preflight_of(s->c.world, s->primary->m), &s->f->arena);

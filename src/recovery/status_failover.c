@@ -130,11 +130,30 @@ is_primary_rewound(const struct status *s)
 	return row != NULL && row->restarted;
 }
 
+/* The condition of a replica whose SQL would make that replica eligible; or
+ * NULL. */
+static const struct forecast_concern *
+find_curable_cause(const struct status *s)
+{
+	for (size_t i = 0; !s->f->planned && i < s->f->concerns; i++) {
+		const struct forecast_concern *c = &s->f->concern[i];
+		const struct status_member *r = status_find(s, c->server);
+
+		if (r != NULL && r->role == ROLE_REPLICA && r->reachable &&
+		    (c->what == CONCERN_OFFLINE ||
+			(c->what == CONCERN_PRIVILEGE &&
+			    r->m->in->lacks_failover_rights)))
+			return c;
+	}
+	return NULL;
+}
+
 /* The refusal was written for a failed primary, and may name a forced failover.
  */
 static void
 add_no_candidate(struct status *s)
 {
+	const struct forecast_concern *cause = find_curable_cause(s);
 	bool primary_runs = s->primary != NULL && s->primary->reachable &&
 			    !is_primary_rewound(s);
 	struct forecast_concern *c =
@@ -144,6 +163,17 @@ add_no_candidate(struct status *s)
 			     : "No failover is possible: %s",
 		s->f->refusal);
 
+	if (cause != NULL) {
+		c->remedy = REMEDY_SQL;
+		c->command = c->cure = cause->command;
+		c->run_on =
+		    key_is_none(cause->run_on) ? cause->server : cause->run_on;
+		c->fix = cause->what == CONCERN_OFFLINE
+			     ? "Set offline_mode=OFF on a replica"
+			     : "GRANT the missing privileges ON *.* to the "
+			       "topology account";
+		return;
+	}
 	c->fix = s->f->refusal_fix;
 	if (c->fix == NULL && !primary_runs)
 		c->fix = "Remove the cause that the message names, or follow "
@@ -167,14 +197,6 @@ add_no_candidate(struct status *s)
 		if (member->role == ROLE_REPLICA && member->reachable &&
 		    preflight_topology_error(s->c.world, member->m) != NULL)
 			c->fix = concern_row(CONCERN_TOPOLOGY_LOGIN)->fix;
-		if (member->role == ROLE_REPLICA && member->reachable &&
-		    member->m->in->lacks_failover_rights) {
-			c->fix = arena_printf(&s->f->arena,
-			    "On the primary, GRANT %s ON *.* to the topology "
-			    "account",
-			    member->m->in->missing_rights);
-			return;
-		}
 	}
 }
 

@@ -74,6 +74,8 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/reset-then-two-restarts.actions \
 	%D%/lists/reset-just-before-crash.actions \
 	%D%/lists/errant-beside-wiped-primary.actions \
+	%D%/lists/receiving-replica-without-history.actions \
+	%D%/lists/relay-log-lost-after-primary-restart.actions \
 	%D%/lists/promoted-by-hand-unseen.actions \
 	%D%/lists/acknowledging-replica-leaves.actions \
 	%D%/lists/partition-after-restart.actions \

@@ -91,7 +91,7 @@ sub missing_privilege {
 	$s->sql('a', "GRANT $privileges ON *.* TO $Topology::USER; REVOKE $privileges ON *.* FROM $Topology::USER");
 	$s->soon('without a candidate, the fix is the missing GRANT', sub {
 		$s->api("refresh/{$_}") for qw(b c);
-		grep { $_->{Code} eq 'no-candidate' && $_->{Fix} =~ /GRANT .+ ON/ }
+		grep { $_->{Code} eq 'no-candidate' && $_->{Command} =~ /GRANT .+ ON .+ TO/ }
 		    map { @{ $_->{Conditions} } } @{ $s->api('cluster-status') };
 	});
 	return if $s->is_mysql && !$s->is_mysql_8;    # without SUPER, it cannot write to a replica

@@ -86,6 +86,16 @@ most_advanced(const struct failover *f, const struct heirs *h)
 		   : in;
 }
 
+/* After a reset of its logs, a replica cannot pass on what it has received. */
+static bool
+shows_no_history(
+    const struct instance *in, struct history wanted, struct arena *a)
+{
+	struct history has = history_received(in, a);
+
+	return history_is_empty(has) && history_lacks(has, wanted);
+}
+
 /* The record misses a STOP REPLICA while no daemon was running. */
 static bool
 was_stopped_unseen(const struct failover *f, const struct member *before)
@@ -114,6 +124,7 @@ check_was_receiving(
 	for (size_t i = 0; i < s->n; i++)
 		if (s->barred[i] == NULL && s->replica[i] != h->stuck &&
 		    was_receiving(f, s->replica[i]) &&
+		    !shows_no_history(s->replica[i]->in, had, a) &&
 		    (h->stuck == NULL ||
 			!was_stopped_unseen(f, s->before[i])) &&
 		    !relay_log_is_lost(s->replica[i]->in, best))

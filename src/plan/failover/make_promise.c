@@ -476,6 +476,19 @@ check_below(const struct failover *f, const struct heirs *h)
 	return ERR_NONE;
 }
 
+/*
+ * check_ackers() covers the replicas that were connected at the last probe. After a
+ * restart of the primary, that list omits those that had acknowledged before.
+ */
+static bool
+discarded_earlier_commits(const struct failover *f, const struct member *r)
+{
+	const char *loss = f->m->p->loss;
+
+	return loss != NULL && loss[0] != '\0' && f->old->in->replicas.n == 0 &&
+	    relay_log_lost_at_restart(r, f->old);
+}
+
 /* What the old one had, and the successor lacks, may have been received by one who
  * died before it, or who could not give it. */
 enum err_code
@@ -495,7 +508,7 @@ promise_check_loss(const struct failover *f, const struct member *t)
 
 		if (complete && promise_down_before_rewind(m->w, f->old, r))
 			continue;
-		if ((!world_is_fresh(m->w, r) ||
+		if ((!world_is_fresh(m->w, r) || discarded_earlier_commits(f, r) ||
 			failover_lost_why(m->p, r->in->key) != NULL) &&
 		    promise_may_have_acknowledged(f, r) && !promise_excludes(f, r))
 			return err_set(m->err, ERR_INVALID,
