@@ -293,8 +293,7 @@ confirm(struct survey *v)
 	if (c->progress != progress) {
 		c->progress = progress;
 		c->still_since = now;
-		/* Until "taken", the commits may be from before the situation.
-		 */
+		/* Until "taken", the commits may predate the situation. */
 		c->was_blocked &= c->taken.us == 0;
 	}
 	c->was_blocked |= alert_commits_blocked(v->primary) ||

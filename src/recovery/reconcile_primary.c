@@ -377,8 +377,7 @@ pass_lost_durability(const struct pass *p)
 		   d.timeout_ms < p->tenure->ack_timeout);
 }
 
-/* After a restore of the record, such a replica may have more than the primary.
- */
+/* After a restore of the record, such a replica may prove a loss. */
 static bool
 has_unknown_replica(const struct pass *p)
 {

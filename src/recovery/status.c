@@ -610,8 +610,7 @@ withhold_commands(struct status *s)
 	}
 }
 
-/* A command would be refused while an operation holds the lock of its server.
- */
+/* A command is refused while an operation holds the lock of its server. */
 static void
 withhold_from_locked(struct status *s)
 {

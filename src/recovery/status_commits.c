@@ -108,7 +108,8 @@ make_acknowledge(struct status *s, const struct status_member *r)
 				      : "";
 	/* It may wait a minute for its next attempt to connect. */
 	return in->io_running || lacks_public_key(s, r->key) != NULL ||
-		       analysis_is_refused(in)
+		       analysis_is_refused(in) ||
+		       rewind_of(s->c.world->control, primary->key) != NULL
 		   ? ""
 		   : forecast_command(s->f, "restart-replica", r->key);
 }

@@ -88,8 +88,7 @@ keeps_operation_evidence(const struct check *c, struct checked_server *s)
 	return p->evidence == EVIDENCE_OPERATION && !s->channel_changed;
 }
 
-/* A source that also refuses orchestrator has other accounts than its replica.
- */
+/* A source that also refuses orchestrator has different accounts. */
 static bool
 has_foreign_source(const struct check *c, const struct instance *in)
 {
