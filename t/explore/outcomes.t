@@ -356,14 +356,26 @@ real_scenario 'a preferred replica that waits for a lock is not tried',
     },
     sub { $_[0]->commits_on(qw(c d)) && steps_of_recovery($_[0]) !~ /no progress/ };
 
-# An open transaction on b holds a row that the primary then changes.
+sub has_note {
+	my ($c, $name) = @_;
+	return scalar(() = $c->sql($name, 'SELECT id FROM shop.notes WHERE id = 1000'));
+}
+
+sub received_position {
+	my ($c, $name) = @_;
+	return ($c->sql($name, 'SHOW REPLICA STATUS'))[0]{Gtid_IO_Pos} // die "$name has no position\n";
+}
+
+# An open transaction on one replica holds a row that the primary then changes.
 sub lock_row {
-	my ($c) = @_;
+	my ($c, @names) = @_;
+	my ($locked, $free) = @names ? @names : qw(b d);
 	$c->sql('a', 'INSERT INTO shop.notes VALUES (1000)');
-	$c->run('prefer b; catch-up b');
-	$c->{backend}->hold_session('b', 'BEGIN; SELECT id FROM shop.notes WHERE id = 1000 LOCK IN SHARE MODE');
+	$c->run("prefer $locked");
+	$c->await('the row on b and d', sub { has_note($c, 'b') && has_note($c, 'd') });
+	$c->{backend}->hold_session($locked, 'BEGIN; SELECT id FROM shop.notes WHERE id = 1000 LOCK IN SHARE MODE');
 	$c->sql('a', 'DELETE FROM shop.notes WHERE id = 1000');
-	return;
+	return $c->await("$free to delete the row", sub { !has_note($c, $free) });
 }
 
 real_scenario 'the verdict skips a preferred replica that waits for a row lock', [ @RECOMMENDED, servers => 4 ], \&lock_row,
@@ -377,9 +389,12 @@ real_scenario 'a candidate does not catch up with a stalled replica if another h
     [ servers => 4, flavor => 'mariadb' ], sub {
 	my ($c) = @_;
 	$c->run('idle; stop-replica c');
-	lock_row($c);
+	# Among equal replicas, the one with the lowest port is tried first.
+	my %port = map { $_ => $c->{backend}->address($_) =~ s/.*://r } qw(b d);
+	lock_row($c, sort { $port{$a} <=> $port{$b} } keys %port);
 	$c->api("register-candidate/{$_}/must_not") for qw(b d);
-	$c->run('catch-up d; kill a; busy');
+	$c->await('b and d to receive the same', sub { received_position($c, 'b') eq received_position($c, 'd') });
+	$c->run('kill a; busy');
     },
     sub { $_[0]->commits_on('c') && steps_of_recovery($_[0]) =~ /has applied the same transactions/ };
 
