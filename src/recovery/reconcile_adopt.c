@@ -475,7 +475,10 @@ judge_candidate(
 	if (complete && e->moved > 0)
 		return moved;
 	continues = complete && e->stayed == 0 && (e->ahead || e->halted > 0);
-	/* A primary that commits is in service, whatever the other one has. */
+	/*
+	 * Keep a writable primary that is committing transactions, even if
+	 * the other server has transactions that the primary lacks.
+	 */
 	if ((!continues && !all_moved) ||
 	    (e->primary == PRIMARY_WRITABLE && !primary_is_idle(p)))
 		return NULL;

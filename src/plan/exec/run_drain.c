@@ -107,7 +107,11 @@ on_substitute_probed(struct lane *l)
 	    "applied the same transactions", run_name(l->run, p->substitute));
 }
 
-/* ERR_BUSY on the trunk repeats the candidate selection; see try_another(). */
+/*
+ * True if the failover can promote another replica instead. ERR_BUSY makes
+ * try_another() repeat the candidate selection, at most RUN_ANEW_MAX times;
+ * r->anew counts the repetitions.
+ */
 static bool
 has_substitute(const struct lane *l)
 {
