@@ -20,8 +20,9 @@
 #define REREAD_EVERY DUR_S(1)
 /* ... and for so long: then its own schedule will do. */
 #define REREAD_FOR DUR_S(60)
-/* All but the mildest is asked for once more after so long ... */
+/* A probe that times out after this long counts as one that hangs. */
 #define LONG_SILENCE DUR_S(5)
+/* All but the mildest is asked for once more after so long ... */
 #define CONFIRM_AFTER DUR_MS(100)
 /* ... and looked at this often until the answers came, for a while. */
 #define CONFIRM_EVERY DUR_MS(20)
