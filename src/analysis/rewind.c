@@ -55,18 +55,40 @@ has_restarted(const struct member *was, const struct member *now,
 		   server_identity(now->in, a)) != 0;
 }
 
+struct history
+rewind_losable(const struct instance *in, struct arena *a)
+{
+	return history_in_domains(
+	    history_executed(in, a), history_committed(in, a), a);
+}
+
+bool
+rewind_is_loss(struct history had, const struct instance *in, bool restarted,
+    struct arena *a)
+{
+	struct history has = history_executed(in, a);
+	bool lacks = history_lacks(has, had);
+
+	/* A MariaDB server's own GTID replaces that of a restored backup. */
+	has.server_id = 0;
+	/* DELETE_DOMAIN_ID removes a whole domain, and the others continue. */
+	if (!history_is_empty(history_in_domains(had, has, a)))
+		had = history_in_domains(had, has, a);
+	return lacks &&
+	       !history_contains(restarted ? history_logged(in, a) : has, had);
+}
+
 bool
 rewind_detect(struct rewind *out, const struct member *was,
     const struct member *now, wall_t started, struct arena *a)
 {
 	char position[COORD_TEXT_MAX];
-	struct history had, has;
+	struct history had;
 
 	if (was->health.last_seen.us == 0 ||
 	    now->health.last_seen.us <= was->health.last_seen.us)
 		return false;
-	had = history_in_domains(
-	    history_executed(was->in, a), history_committed(was->in, a), a);
+	had = rewind_losable(was->in, a);
 	*out = (struct rewind){
 		.history =
 		    had.kind != HISTORY_WITHOUT_GTID
@@ -77,17 +99,9 @@ rewind_detect(struct rewind *out, const struct member *was,
 		.found = now->health.last_seen,
 		.restarted = has_restarted(was, now, started, a)
 	};
-	/* A MariaDB server's own GTID replaces that of a restored backup. */
-	has = history_executed(now->in, a);
-	has.server_id = 0;
-	/* DELETE_DOMAIN_ID removes a whole domain, and the others continue. */
-	if (!history_is_empty(history_in_domains(had, has, a)))
-		had = history_in_domains(had, has, a);
-	if (!out->restarted && history_contains(has, had))
-		return false;
-	if (out->restarted && history_contains(history_logged(now->in, a), had))
-		return false;
-	return rewind_lacks(now->in, out->history);
+	return had.kind != HISTORY_WITHOUT_GTID
+		   ? rewind_is_loss(had, now->in, out->restarted, a)
+		   : rewind_lacks(now->in, out->history);
 }
 
 bool

@@ -9,6 +9,7 @@
 #define ORC_ANALYSIS_REWIND_H
 
 #include "control/record.h"
+#include "topology/position/history.h"
 
 /* What two successive probes of a topology root have shown. */
 struct rewind {
@@ -25,6 +26,12 @@ struct rewind {
 bool rewind_detect(struct rewind *out, const struct member *was,
     const struct member *now, wall_t started, struct arena *a);
 
+/* What a server has executed, without MariaDB domains that it no longer logs.
+ */
+struct history rewind_losable(const struct instance *in, struct arena *a);
+/* Whether a server that once had these GTIDs has lost some of them. */
+bool rewind_is_loss(struct history had, const struct instance *in,
+    bool restarted, struct arena *a);
 /* Whether the server still lacks part of that history. */
 bool rewind_lacks(const struct instance *in, const char *history);
 /* Whether "replica" has a part of that history that "server" lacks. */

@@ -67,6 +67,7 @@ record_remove_member(struct change *ch, struct key key)
 	if (control_next(&it) != NULL)
 		return;
 	CHANGE_TAKE(ch, cluster_record, .id = r->id);
+	CHANGE_TAKE(ch, baseline, .cluster = r->id);
 	record_drop_policy(ch, r->id);
 	for (;;) {
 		record_tenures(ch->c, r->id, &it);

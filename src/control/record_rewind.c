@@ -21,6 +21,21 @@ control_do_note_rewind(struct change *ch, const struct command_note_rewind *c)
 }
 
 enum err_code
+control_do_note_baseline(
+    struct change *ch, const struct command_note_baseline *c)
+{
+	struct control_cluster_record *r;
+	enum err_code code = record_open(ch, c->key, c->owner, &r);
+
+	if (code != ERR_NONE)
+		return code;
+	if (r->epoch != c->epoch)
+		return record_stale(ch, r->id);
+	return CHANGE_PUT(ch, baseline, .cluster = r->id, .epoch = c->epoch,
+	    .history = c->history);
+}
+
+enum err_code
 control_do_end_rewind(struct change *ch, const struct command_end_rewind *c)
 {
 	struct control_cluster_record *r;

@@ -23,7 +23,7 @@ static const enum control_table history_tables[] = { CONTROL_alias_override,
 static const enum control_table record_tables[] = { CONTROL_cluster_record,
 	CONTROL_cluster_member, CONTROL_cluster_server, CONTROL_cluster_tenure,
 	CONTROL_rewind, CONTROL_divergence, CONTROL_policy, CONTROL_ack_set,
-	CONTROL_saved_channel };
+	CONTROL_saved_channel, CONTROL_baseline };
 
 static const char *const counters[] = { SETTING_MAINTENANCE_ID,
 	SETTING_RECOVERY_ID, SETTING_DETECTION_ID, SETTING_CLUSTER_ID };

@@ -6,6 +6,8 @@
 
 #include <string.h>
 
+#include "control/control_table.h"
+
 /*
  * An epoch in which the primary succeeds itself has given up transactions, and
  * uses their GTIDs again. A replica has the new ones only if it has connected.
@@ -216,6 +218,18 @@ find_unrelated(const struct world *w, const struct control_cluster_record *r,
 	return NULL;
 }
 
+struct history
+known_history_baseline(const struct control *c,
+    const struct control_cluster_record *r, struct arena *a)
+{
+	const struct control_baseline *row = table_find(
+	    c->table[CONTROL_baseline], control_schema(CONTROL_baseline),
+	    &(struct control_baseline){ .cluster = r->id });
+
+	return history_parse(
+	    row != NULL && row->epoch == r->epoch ? row->history : "", a);
+}
+
 bool
 known_history_lost(struct rewind *out, const struct world *w,
     const struct control_cluster_record *r, const struct member *primary,
@@ -224,6 +238,7 @@ known_history_lost(struct rewind *out, const struct world *w,
 	const struct control_cluster_tenure *t = record_tenure(w->control, r);
 	const struct rewind *observed = observed_rewind(w, r);
 	struct history has = history_executed(primary->in, a), seen, had;
+	struct history baseline;
 	const struct member *holder;
 
 	/* Without a restart, probes of two raft nodes may have been swapped. */
@@ -244,6 +259,8 @@ known_history_lost(struct rewind *out, const struct world *w,
 	}
 	if (!server_restarted(primary, t->booted))
 		return false;
+	/* After a restore of the record, no earlier probe exists. */
+	baseline = known_history_baseline(w->control, r, a);
 	seen = seen_on_primary(w, r, a);
 	holder = find_unrelated(w, r, primary, a);
 	had = known_history(w, r, a);
@@ -257,11 +274,13 @@ known_history_lost(struct rewind *out, const struct world *w,
 		    history_lacks(has, of_primary(r, seen, w->at[i]->in, a)) &&
 		    !is_fed(w, r, primary, w->at[i], a))
 			holder = w->at[i];
-	if (holder == NULL)
+	if (holder != NULL)
+		had = history_union(had, of_primary(r, seen, holder->in, a), a);
+	else if (!rewind_is_loss(baseline, primary->in, true, a))
 		return false;
-	had = history_union(had, of_primary(r, seen, holder->in, a), a);
-	*out = (struct rewind){ .history = history_text(had, a),
-		.before = holder->health.last_seen,
+	*out = (struct rewind){ .history = history_text(
+				    history_union(had, baseline, a), a),
+		.before = holder != NULL ? holder->health.last_seen : t->began,
 		.found = primary->health.last_seen,
 		.restarted = true };
 	return true;

@@ -137,7 +137,7 @@ static bool
 can_compare(struct pass *p, const struct subject *s)
 {
 	if (!subject_left_behind(s) || !s->seen || !p->primary.seen ||
-	    rewind_of(p->c, p->primary.key) != NULL ||
+	    p->undecided || rewind_of(p->c, p->primary.key) != NULL ||
 	    (p->record->identity[0] != '\0' &&
 		strcmp(server_identity(p->primary.in, p->arena),
 		    p->record->identity) != 0) ||
@@ -196,7 +196,7 @@ rule_readmit(struct pass *p, const struct subject *s)
 	    p->primary.m == NULL)
 		return false;
 	if (row.role == ROLE_RELEASED)
-		admit = pass_top(p, s->m) == p->primary.m && !pass_locked(p, s);
+		admit = pass_top(p, s->m) == p->primary.m;
 	else if (!s->in->read_only)
 		admit = row.role == ROLE_LOST && follows(p, s) &&
 			row.divergence <= DIVERGENCE_NONE;

@@ -181,6 +181,28 @@ rule_note_rewind(struct pass *p)
 	return true;
 }
 
+bool
+rule_note_baseline(struct pass *p)
+{
+	const char *history;
+
+	if (!history_is_empty(
+		known_history_baseline(p->c, p->record, p->arena)) ||
+	    feature_level(p->c) < FEATURE_4_1 || !pass_primary_writable(p) ||
+	    p->primary.row == NULL || p->undecided ||
+	    p->record->progress == PROGRESS_PROMOTING ||
+	    rewind_of(p->c, p->primary.key) != NULL)
+		return false;
+	history =
+	    history_text(rewind_losable(p->primary.in, p->arena), p->arena);
+	if (history[0] == '\0' || strlen(history) > CONTROL_LONG_MAX)
+		return false;
+	PASS_COMMAND(p, note_baseline, .key = p->primary.key,
+	    .epoch = p->record->epoch, .history = history,
+	    .owner = p->in->owner);
+	return false;
+}
+
 /* Whether every member is reachable, and the primary's replicas are connected.
  */
 static bool

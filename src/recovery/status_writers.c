@@ -235,8 +235,13 @@ find_other_writers(struct status *s)
 	struct key *at = arena_alloc(a, (listed.n + s->members) * sizeof *at);
 	size_t n = 0;
 
-	for (; n < listed.n; n++)
-		at[n] = listed.at[n];
+	for (size_t k = 0; k < listed.n; k++) {
+		const struct status_member *w = status_find(s, listed.at[k]);
+
+		if (s->c.record->conflict || w == NULL || !w->reachable ||
+		    !w->m->in->read_only)
+			at[n++] = listed.at[k];
+	}
 	for (size_t i = 1; i < s->members; i++) {
 		const struct status_member *w = &s->member[i];
 		bool add =

@@ -354,43 +354,68 @@ find_root_of_moved_replicas(const struct write_request *q)
 	return root;
 }
 
+static bool
+is_ahead(const struct member *x, const struct member *y)
+{
+	struct arena a;
+	bool ahead;
+
+	arena_init(&a);
+	ahead = history_compare(x->in, y->in, &a) == HISTORY_AHEAD;
+	arena_fini(&a);
+	return ahead;
+}
+
+/* Whether x has data in common with y, and transactions that y lacks. */
+static bool
+has_own_transactions(const struct member *x, const struct member *y)
+{
+	struct history other;
+	struct arena a;
+	bool has;
+
+	arena_init(&a);
+	other = history_executed(y->in, &a);
+	has = history_lacks(other, history_committed(x->in, &a)) &&
+	      !history_is_empty(
+		  history_common(other, history_executed(x->in, &a), &a));
+	arena_fini(&a);
+	return has;
+}
+
 /*
- * Whether an operator closed the failed primary in order to switch to the
- * released server, which has continued its history since.
+ * Whether an operator may have switched to a released server that is a writable
+ * root. Otherwise it is a copy, which prevents nothing.
  */
 static bool
 has_taken_over(const struct write_request *q, const struct member *released)
 {
 	const struct member *old = world_find(q->world, q->record->primary);
-	struct arena a;
-	bool ahead;
+	/* It was not seen to be writable while the primary was. */
+	bool opened_since =
+	    record_member(q->world->control, released->in->key)->read_only;
 
+	/* The primary was closed while it ran. */
+	if (reopens_without_restart(q))
+		return true;
+	/* It took writes while the primary was out of service. */
+	if (q->kind == WRITE_REOPEN)
+		return opened_since &&
+		       has_own_transactions(released, q->server);
 	if (q->kind != WRITE_PROMOTE || old == NULL || !old->in->read_only)
 		return false;
 	/* The history of a rewound primary is continued by its successor. */
-	if (rewind_of(q->world->control, old->in->key) != NULL &&
-	    record_member(q->world->control, released->in->key)->read_only)
-		old = q->server;
-	else if (world_is_fresh(q->world, old))
-		return false;
-	arena_init(&a);
-	ahead = history_compare(released->in, old->in, &a) == HISTORY_AHEAD;
-	arena_fini(&a);
-	return ahead;
+	if (rewind_of(q->world->control, old->in->key) != NULL && opened_since)
+		return is_ahead(released, q->server);
+	return !world_is_fresh(q->world, old) && is_ahead(released, old);
 }
 
-/*
- * A released copy does not prevent a failover. It does prevent reopening a
- * primary that has not restarted: an operator may have closed that in order to
- * switch to the released server.
- */
 static enum err_code
 check_no_other_writer(const struct write_request *q, struct err *err)
 {
 	const struct member *m = find_writer(q,
 	    ROLE_BIT(ROLE_REPLICA) |
-		(q->kind == WRITE_REOPEN ? ROLE_BIT(ROLE_LOST) : 0) |
-		(reopens_without_restart(q) ? ROLE_BIT(ROLE_RELEASED) : 0),
+		(q->kind == WRITE_REOPEN ? ROLE_BIT(ROLE_LOST) : 0),
 	    WRITER_ROOT | (q->kind == WRITE_PROMOTE ? WRITER_UNLESS_EMPTY : 0));
 	const struct member *released =
 	    find_writer(q, ROLE_BIT(ROLE_RELEASED), WRITER_ROOT);

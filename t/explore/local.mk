@@ -76,6 +76,12 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/errant-beside-wiped-primary.actions \
 	%D%/lists/receiving-replica-without-history.actions \
 	%D%/lists/relay-log-lost-after-primary-restart.actions \
+	%D%/lists/backup-names-inherited-history.actions \
+	%D%/lists/backup-shows-wipe.actions \
+	%D%/lists/closed-writer-in-recovery.actions \
+	%D%/lists/discarded-backlog.actions \
+	%D%/lists/forgotten-primary-is-wiped.actions \
+	%D%/lists/released-root-opened-in-outage.actions \
 	%D%/lists/promoted-by-hand-unseen.actions \
 	%D%/lists/acknowledging-replica-leaves.actions \
 	%D%/lists/partition-after-restart.actions \

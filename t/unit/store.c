@@ -356,6 +356,8 @@ test_control(void)
 	DO(c, note_divergence, .at = AT(6), .key = k, .gtids = "0-1-9");
 	DO(c, note_rewind, .at = AT(6), .key = k, .epoch = record_of(c, k)->epoch,
 	    .history = "0-1-9");
+	DO(c, note_baseline, .at = AT(6), .key = k, .epoch = record_of(c, k)->epoch,
+	    .history = "0-1-9");
 	job_command(&job, &(struct control_job){ .server = k, .step = "copy",
 	    .state = JOB_RUNNING, .hold = HOLD_ERASED }, AT(6), "");
 	control_apply(c, (struct bin){ (uint8_t *)job.data, job.len }, &back, NULL,

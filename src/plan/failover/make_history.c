@@ -8,6 +8,7 @@
 #include "analysis/rewind.h"
 #include "control/record.h"
 #include "plan/failover/make_failover.h"
+#include "plan/rules/reach.h"
 #include "plan/rules/relay_log.h"
 #include "topology/position/history.h"
 
@@ -96,6 +97,16 @@ shows_no_history(
 	return history_is_empty(has) && history_lacks(has, wanted);
 }
 
+/* If it received anything after its SQL thread stopped, it has discarded that.
+ */
+static bool
+lacks_backlog(const struct member *before)
+{
+	return before->in->sql_state == THREAD_STOPPED &&
+	       before->in->io_state != THREAD_STOPPED &&
+	       reach_is_applied(before->in);
+}
+
 /* The record misses a STOP REPLICA while no daemon was running. */
 static bool
 was_stopped_unseen(const struct failover *f, const struct member *before)
@@ -125,6 +136,7 @@ check_was_receiving(
 		if (s->barred[i] == NULL && s->replica[i] != h->stuck &&
 		    was_receiving(f, s->replica[i]) &&
 		    !shows_no_history(s->replica[i]->in, had, a) &&
+		    !lacks_backlog(s->before[i]) &&
 		    (h->stuck == NULL ||
 			!was_stopped_unseen(f, s->before[i])) &&
 		    !relay_log_is_lost(s->replica[i]->in, best))

@@ -587,7 +587,7 @@ sub on_announcement {
 sub predates_restart {
 	my ($self, $name) = @_;
 	return $name eq $self->{c}->production && $self->{rewound}{$name}
-	    && $self->age($self->{disturbed}{$name}) < $POLL / 4;
+	    && $self->age($self->{c}{host_changed}{$name} // $NEVER) < $POLL / 4;
 }
 
 sub on_routing {
