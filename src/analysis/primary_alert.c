@@ -156,6 +156,21 @@ alert_is_read_only_primary(const struct control *c, const struct member *m)
 	       record_has_role(c, in->key, ROLE_PRIMARY);
 }
 
+/* A primary counts a dead replica as connected until a network timeout. */
+static bool
+has_too_few_replicas(const struct control *c, const struct instance *in)
+{
+	uint64_t receiving = 0;
+
+	for (size_t i = 0; i < in->replicas.n; i++) {
+		const struct control_cluster_member *row =
+		    record_member(c, in->replicas.at[i]);
+
+		receiving += row == NULL || row->receiving;
+	}
+	return receiving < in->semi_sync_wait_count;
+}
+
 const char *
 alert_problem(const struct control *c, const struct member *m)
 {
@@ -188,7 +203,8 @@ alert_problem(const struct control *c, const struct member *m)
 	if (alert_commits_blocked(in))
 		return "commits_blocked";
 	if (alert_commit_is_stuck(m))
-		return "commits_stuck";
+		return has_too_few_replicas(c, in) ? "commits_blocked"
+						   : "commits_stuck";
 	if (m->health.commit_wait.kind == COMMIT_WAIT_LOCK)
 		return "primary_locked";
 	return in->at_connection_limit ? "too_many_connections" : NULL;

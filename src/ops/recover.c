@@ -10,6 +10,7 @@
 #include "actors/discovery/cluster_watch.h"
 #include "actors/recovery/recoveries.h"
 #include "actors/routing/cluster_proxies.h"
+#include "analysis/primary_alert.h"
 #include "ops/move.h"
 #include "ops/record.h"
 #include "ops/record_view.h"
@@ -82,6 +83,30 @@ warn_of_events(struct op_call *c, const struct msg_recover_ran *ran)
 }
 
 static void
+warn_of_downtimed(struct op_call *c, const struct msg_recover_ran *ran)
+{
+	const struct recover *v = c->memo;
+	struct found former, replica;
+
+	if (!view_find(c, v->failed, &former) ||
+	    !key_eq(former.m->in->source_key, chosen_of(ran)))
+		return;
+	for (size_t i = 0; i < former.m->in->replicas.n; i++) {
+		struct key key = former.m->in->replicas.at[i];
+		const char *name = alert_server_text(key, &c->arena);
+
+		if (control_downtime(view_control(c), key) != NULL &&
+		    view_find(c, key, &replica) &&
+		    key_eq(replica.m->in->source_key, v->failed))
+			add_warning(c, arena_printf(&c->arena, "%s is in downtime, "
+			    "and still replicates from the former primary. "
+			    "Afterwards, run orchestrator-client -c relocate -i %s "
+			    "-d %s", name, name,
+			    alert_server_text(chosen_of(ran), &c->arena)));
+	}
+}
+
+static void
 warn_of_proxies(struct op_call *c, struct key promoted)
 {
 	const struct control_cluster_record *r = record_of(view_control(c), promoted);
@@ -105,6 +130,7 @@ begin_fine(struct op_call *c, const struct msg_recover_ran *ran,
 	warn_if_degraded(c, ran);
 	warn_of_proxies(c, chosen_of(ran));
 	warn_of_events(c, ran);
+	warn_of_downtimed(c, ran);
 	if (ran->code == ERR_NONE)
 		return reply_ok(c, "%s", text);
 	c->reply.warning = arena_printf(&c->arena, "%s; 1 errors: [%s]", text,

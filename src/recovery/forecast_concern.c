@@ -314,7 +314,10 @@ look_threads(struct view *v)
 	bool outdated = error == in->last_io_error && analysis_failed_to_connect(in) &&
 	    source != NULL && world_is_fresh(v->c->w, source) &&
 	    !preflight_is_login_error(in->last_io_errno);
+	bool source_down = !in->io_running && source != NULL &&
+	    source->health.error_code == ERR_UNREACHABLE;
 	bool can_start = (error[0] == '\0' || outdated) && !connecting && !purged &&
+	    !source_down &&
 	    !(last_copy && relay_log_is_stranded(in)) &&
 	    server_hold(v->c->w->control, in->key) == HOLD_NONE &&
 	    !in->is_detached_source && world_is_fresh(v->c->w, v->m);
@@ -323,7 +326,7 @@ look_threads(struct view *v)
 	if (in->io_running && in->sql_running)
 		return;
 	c = ADD(v, STOPPED, can_start ?
-	    forecast_command(v->f, "start-replica", in->key) : "", "%s%s%.400s",
+	    forecast_command(v->f, "start-replica", in->key) : "", "%s%s%.700s",
 	    connecting && in->sql_running ? "cannot connect to its source" :
 	    in->sql_running ? "has a stopped I/O thread" :
 	    connecting && in->last_sql_error[0] == '\0' ?
@@ -374,6 +377,9 @@ look_threads(struct view *v)
 	else if (connecting && in->sql_running && source != NULL)
 		c->fix = "Start its source, or have the source replaced. The "
 		    "replica then reconnects";
+	else if (source_down && in->last_sql_error[0] == '\0')
+		c->fix = "Start its source, or have the source replaced. "
+		    "Replication cannot be started before that";
 	else if (hidden != NULL ||
 	    (!in->sql_running && in->last_sql_error[0] != '\0'))
 		c->fix = arena_printf(&v->f->arena, "Remove the cause of the "

@@ -654,6 +654,38 @@ add_delay(struct forecast *f, dur_t delay)
 	f->within_hung.us += delay.us;
 }
 
+/*
+ * The successor would have no other replica. Running alone weakens durability,
+ * so it is the command only if nothing else is known to help.
+ */
+static const char *
+advise_without_replicas(struct review *v, const char **command)
+{
+	struct forecast *f = v->f;
+	const char *alone =
+	    arena_printf(&f->arena, "%s -k DurabilityPolicy=continue-alone",
+		forecast_command(f, "set-cluster-policy", f->primary));
+
+	for (size_t i = 0; i < v->whole->n; i++)
+		if (record_is_left_behind(
+			v->w->control, v->whole->at[i]->in->key))
+			return arena_printf(&f->arena,
+			    "Bring %s back as a replica, or add a semi-sync "
+			    "replica",
+			    name_of(v, v->whole->at[i]));
+	if (f->plan.ack_members == NULL && f->plan.acks > 1)
+		return arena_printf(&f->arena,
+		    "Add a semi-sync replica. Or set "
+		    "DurabilityAcknowledgements=%" PRIu64
+		    ", which replaces the wait count, and let a primary commit "
+		    "with fewer replicas until more have caught up: %s",
+		    f->plan.acks, alone);
+	*command = alone;
+	return "Add a semi-sync replica. Or let a primary commit without "
+	       "replicas until one has caught up; such commits have no "
+	       "second copy";
+}
+
 static void
 review_commits(struct review *v, const struct member *successor)
 {
@@ -700,22 +732,8 @@ review_commits(struct review *v, const struct member *successor)
 	if (managed && fix[0] == '\0')
 		fix = "Add or repair a replica, or set DurabilityPolicy to "
 		      "continue-alone";
-	/* No replica is there to be repaired. */
-	if (example[0] == '\0') {
-		command = arena_printf(&f->arena,
-		    "%s -k DurabilityPolicy=continue-alone",
-		    forecast_command(f, "set-cluster-policy", f->primary));
-		fix =
-		    "Add a semi-sync replica. Or let a primary commit without "
-		    "replicas until one has caught up; such commits have no "
-		    "second copy";
-		if (!managed && f->plan.acks > 1)
-			fix = arena_printf(&f->arena,
-			    "%s. That policy replaces the wait count, so first "
-			    "set "
-			    "DurabilityAcknowledgements=%" PRIu64 " to keep it",
-			    fix, f->plan.acks);
-	}
+	if (example[0] == '\0')
+		fix = advise_without_replicas(v, &command);
 	if (managed || timeout_ms > (uint64_t)TOLERABLE_WAIT.us / 1000) {
 		struct forecast_concern *c = ADD(v, NO_COMMITS, successor,
 		    command,

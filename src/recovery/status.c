@@ -595,18 +595,34 @@ is_duplicate(const struct forecast_concern *c, const struct status_member *of)
 	       of->role != ROLE_REPLICA;
 }
 
-/* A stored probe does not show that a command on the servers can work. */
+/* What has to happen before the advice of a condition can work; or NULL. */
+static const char *
+precondition_of(const struct status *s, const struct forecast_concern *c)
+{
+	if (s->c.no_leader &&
+	    (c->remedy == REMEDY_CLIENT || c->what == CONCERN_PRIMARY_DOWN))
+		return "Start a majority of the orchestrator nodes. Without a "
+		       "raft leader, orchestrator does not fail over and "
+		       "refuses commands";
+	/* A stored probe does not show that a command on the servers can work.
+	 */
+	if (c->severity >= SEVERITY_CRITICAL && status_is_from_store(s))
+		return "Wait for the first health check of the primary";
+	return NULL;
+}
+
 static void
 withhold_commands(struct status *s)
 {
 	for (size_t i = 0; i < s->f->concerns; i++) {
 		struct forecast_concern *c = &s->f->concern[i];
+		const char *first = precondition_of(s, c);
 
-		if (c->severity < SEVERITY_CRITICAL)
+		if (first == NULL)
 			continue;
 		c->remedy = REMEDY_MANUAL;
 		c->command = c->cure = "";
-		c->fix = "Wait for the first health check of the primary";
+		c->fix = first;
 	}
 }
 
@@ -675,7 +691,6 @@ status_make(struct status *s, struct forecast *f, const struct status_case *c)
 	status_check_rebuild(s);
 	status_check_failed_job(s);
 	status_check_primary(s);
-	if (status_is_from_store(s))
-		withhold_commands(s);
+	withhold_commands(s);
 	summarize(s);
 }

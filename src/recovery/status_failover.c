@@ -95,9 +95,11 @@ add_closed_gate(struct status *s, enum gate gate, struct key root)
 	case GATE_NODE:
 		status_add(
 		    s, CONCERN_SUSPENDED, KEY_NONE, "", "No failover: %s", why)
-		    ->fix = "Ask the leader. If there is none, start a "
-			    "majority of the orchestrator nodes. A node that "
-			    "runs with -noop never fails over";
+		    ->fix = s->c.no_leader
+				? "The raft group has no leader. Start a "
+				  "majority of the orchestrator nodes"
+				: "Ask the leader. A node that "
+				  "runs with -noop never fails over";
 		break;
 	case GATE_CONFIRMED:
 		/* A running failover has stopped the replicas itself. */

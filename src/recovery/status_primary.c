@@ -629,6 +629,23 @@ check_read_only(struct status *s)
 /* ---- durable ---- */
 
 static void
+add_semi_sync_inactive(struct status *s)
+{
+	if (s->primary->reachable)
+		status_add(s, CONCERN_SEMI_SYNC_INACTIVE, s->primary->key,
+		    status_semi_sync_command(s),
+		    "commits without waiting for a replica, although the "
+		    "cluster uses semi-sync");
+	else
+		status_add(s, CONCERN_SEMI_SYNC_INACTIVE, s->primary->key, "",
+		    "was committing without waiting for a replica when it "
+		    "became unreachable, so it may have the only copy of "
+		    "acknowledged transactions")
+		    ->fix = "Start the primary. A failover gives up those "
+			    "transactions";
+}
+
+static void
 check_semi_sync(struct status *s)
 {
 	const struct instance *in = s->primary->m->in;
@@ -643,10 +660,7 @@ check_semi_sync(struct status *s)
 					"the primary is made writable";
 	} else if (in->semi_sync_source_enabled ? !in->semi_sync_source_status
 						: recorded) {
-		status_add(s, CONCERN_SEMI_SYNC_INACTIVE, in->key,
-		    status_semi_sync_command(s),
-		    "commits without waiting for a replica, although the "
-		    "cluster uses semi-sync");
+		add_semi_sync_inactive(s);
 	}
 }
 
@@ -764,6 +778,10 @@ status_check_primary(struct status *s)
 	if (s->c.record != NULL)
 		check_lost_transactions(s);
 	managed = status_check_durability(s);
+	/* Its last probe shows whether a dead primary has the only copy of
+	 * commits. */
+	if (!managed && p->m->health.last_seen.us != 0)
+		check_semi_sync(s);
 	if (!p->reachable) {
 		check_unreachable(s);
 		return;
@@ -773,8 +791,6 @@ status_check_primary(struct status *s)
 		    "is the primary, and has not answered since orchestrator "
 		    "started")
 		    ->fix = "Wait for the first health check";
-	if (!managed)
-		check_semi_sync(s);
 	if (!p->m->in->read_only)
 		status_check_commits(s);
 	else if (!check_source_is_behind(s))

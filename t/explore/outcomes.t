@@ -398,6 +398,47 @@ real_scenario 'a candidate does not catch up with a stalled replica if another h
     },
     sub { $_[0]->commits_on('c') && steps_of_recovery($_[0]) =~ /has applied the same transactions/ };
 
+scenario 'a primary that dies while it commits without semi-sync is not durable', [@RECOMMENDED], sub {
+	my ($c) = @_;
+	$c->sql('a', 'SET GLOBAL rpl_semi_sync_source_timeout = 500');
+	$c->run('polls 2; stop-io b; stop-io c');
+	$c->await('the fallback', sub { condition($c, 'semi-sync-inactive') });
+	$c->run('kill a');
+    }, sub {
+	my ($c) = @_;
+	return condition($c, 'primary-down') && !$c->status->{Durable}
+	    && condition($c, 'replication-stopped') =~ /Start its source/
+	    && condition($c, 'replication-stopped') !~ /start-replica/;
+    };
+
+scenario 'running alone is not recommended while the former primary can be started', [ @RECOMMENDED, durability => 'wait' ],
+    'kill a; await-failover', sub {
+	my $advice = condition($_[0], 'writes-would-not-resume');
+	return $advice =~ /Bring a back/ && $advice !~ /continue-alone/;
+    };
+
+real_scenario 'problems and the status agree while the only replica hangs', [ @RECOMMENDED, servers => 2 ],
+    sub { $_[0]->run('freeze b') }, sub {
+	my ($c) = @_;
+	return condition($c, 'commits-blocked')
+	    && grep { $_ eq 'commits_blocked' } map { @{ $_->{Problems} } } @{ $c->api('problems') };
+    };
+
+real_scenario 'a switchover does not wait for a locked replica in downtime', [ flavor => 'mariadb' ], sub {
+	my ($c) = @_;
+	$c->run('lock b; downtime b');
+	$c->await('the lock', sub { condition($c, 'sql-thread-locked') });
+	my ($ok, $output) = $c->{backend}->client(qw(-c graceful-master-takeover-auto),
+	    '-i', $c->{backend}->address('a'), '-d', $c->{backend}->address('c'));
+	die "$output\n" if !$ok || $output =~ /errors/ || $c->named($output) !~ /b is in downtime.* -c relocate -i b -d c/;
+    }, sub { $_[0]->commits_on('c') };
+
+real_scenario 'without a raft leader, the status recommends no command', [ flavor => 'mariadb', daemons => 3 ], sub {
+	my ($c) = @_;
+	$_->ended_by('KILL') for ($c->{backend}->running_daemons)[ 0, 1 ];
+	$c->run('kill a');
+    }, sub { condition($_[0], 'primary-down') =~ /Start a majority of the orchestrator nodes(?!.*orchestrator-client)/ };
+
 real_scenario 'a switchover warns of events that would write to the former primary', [ flavor => 'mariadb' ], sub {
 	my ($c) = @_;
 	$c->sql('a', $_) for "GRANT EVENT ON *.* TO '$Topology::USER'\@'%'", 'CREATE DATABASE jobs',

@@ -27,6 +27,7 @@
 
 #include "analysis/rewind.h"
 #include "plan/make.h"
+#include "plan/rules/applier_lock.h"
 #include "plan/rules/preflight.h"
 #include "plan/rules/successor.h"
 #include "topology/position/coord.h"
@@ -693,6 +694,11 @@ others_follow(struct takeover *k, const struct make_spot *spot)
 
 		if (!world_is_fresh(m->w, r))
 			continue;
+		if (applier_blocks_repoint(r->in)) {
+			plan_leave_out(m->p, r->in->key,
+			    "its SQL thread waits for a lock");
+			continue;
+		}
 		make_track(m, r);
 		quiet.err = &err;
 		quiet.track = m->track;
