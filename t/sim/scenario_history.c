@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "analysis/rewind.h"
+#include "recovery/known_history.h"
 #include "sim/scenario.h"
 
 #define REOPEN "\"RecoverNonWriteableMaster\": true,"
@@ -248,6 +249,31 @@ restored_record(struct scene *s)
 	    .cause = CAUSE_OPERATOR, .fence = true, .established = true);
 	scene_run(s, 15);
 	EXPECT(s, !s->a->read_only && scene_phase(s) == PHASE_CONFLICT);
+}
+
+static struct history
+baseline(struct scene *s, struct arena *a)
+{
+	return known_history_baseline(scene_control(s), scene_record(s), a);
+}
+
+/* The explorer's list backup-shows-wipe uses this history after a restore. */
+static void
+history_in_record(struct scene *s)
+{
+	struct history first;
+	struct arena a;
+
+	arena_init(&a);
+	write_rows(s, s->a);
+	first = baseline(s, &a);
+	EXPECT(s, !history_is_empty(first));
+	write_rows(s, s->a);
+	EXPECT(s, history_contains(first, baseline(s, &a)));
+	scene_fail_over(s);
+	scene_run(s, 3);
+	EXPECT(s, history_lacks(first, baseline(s, &a)));
+	arena_fini(&a);
 }
 
 static void
@@ -741,6 +767,8 @@ const struct scenario history_scenarios[] = {
 	    open_former_primary, "fence_on_adoption", "", false },
 	{ "a record that no server confirms does not fence the only writer",
 	    restored_record, "doubt_restored_record", "", false },
+	{ "the history of the primary is stored once in each epoch",
+	    history_in_record, "note_baseline", "", false },
 	{ "a primary that returns behind its replicas is replaced",
 	    returns_behind, "note_rewind,replace_rewound",
 	    "\"AutoRejoinOldPrimary\": true,", false },
