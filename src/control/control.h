@@ -56,6 +56,8 @@ enum {
 #define CONTROL_LOST_REPLICA "lost-replica"
 /* Tag of a server that may lack rows, because it has or had replication filters. */
 #define CONTROL_FILTERED "had-replication-filters"
+/* Tag of a candidate that other replicas cannot log in to; the value is the error. */
+#define CONTROL_REFUSES_LOGIN "refuses-replication-login"
 
 /* Strings are never NULL in rows; a NULL in a command counts as "". */
 #define STR(f) const char *f;

@@ -213,7 +213,9 @@ review_login(
 		break;
 	case CONNECT_FAILS:
 		ADD(v, REPLICATION_LOGIN, source, "",
-		    "refuses the replication user %s: %s", user, l->error);
+		    "refuses the replication user %s: %s", user,
+		    l != NULL ? l->error
+			      : preflight_shared_refusal(v->w, source));
 		break;
 	case CONNECT_REFUSED:
 		ADD(v, LOGIN_UNCHECKED, source, "",
@@ -242,7 +244,8 @@ advise_on_untested_login(const struct review *v, const struct preflight *p)
 		return "to have it tested, use the account of "
 		       "MySQLReplicationUser for replication";
 	if (policy_has_credentials(v->w->policy))
-		return "wait for the next readiness check. Only the leader "
+		return "ask the leader, or wait for its next readiness check. "
+		       "Only the leader "
 		       "tests logins, and only if CheckReplicationLogin is on";
 	return "set MySQLReplicationUser and MySQLReplicationPassword, and "
 	       "leave CheckReplicationLogin on";
@@ -675,10 +678,13 @@ advise_without_replicas(struct review *v, const char **command)
 			    name_of(v, v->whole->at[i]));
 	if (f->plan.ack_members == NULL && f->plan.acks > 1)
 		return arena_printf(&f->arena,
-		    "Add a semi-sync replica. Or set "
-		    "DurabilityAcknowledgements=%" PRIu64
-		    ", which replaces the wait count, and let a primary commit "
-		    "with fewer replicas until more have caught up: %s",
+		    "Add a semi-sync replica. Or let a primary commit with "
+		    "fewer "
+		    "replicas until more have caught up. To keep the wait "
+		    "count, "
+		    "run both %s -k DurabilityAcknowledgements=%" PRIu64
+		    " and %s",
+		    forecast_command(f, "set-cluster-policy", f->primary),
 		    f->plan.acks, alone);
 	*command = alone;
 	return "Add a semi-sync replica. Or let a primary commit without "

@@ -439,6 +439,24 @@ real_scenario 'without a raft leader, the status recommends no command', [ flavo
 	$c->run('kill a');
     }, sub { condition($_[0], 'primary-down') =~ /Start a majority of the orchestrator nodes(?!.*orchestrator-client)/ };
 
+sub nodes_that_say_yes {
+	my ($c) = @_;
+	return scalar grep { $_->get('/api/failover-verdict')->[0]{FailsOver} } $c->{backend}->running_daemons;
+}
+
+real_scenario 'all raft nodes say no while the replication account is locked', [ @RECOMMENDED, daemons => 3, flavor => 'mariadb' ], sub {
+	my ($c) = @_;
+	my $change = sub {
+		$c->sql('a', "ALTER USER $Topology::REPL_USER ACCOUNT $_[0]");
+		$c->run('rows 2; catch-up b; catch-up c');
+		$_->get('/api/failover-verdict?refresh=true') for $c->{backend}->running_daemons;
+	};
+	$c->await('yes on all nodes', sub { nodes_that_say_yes($c) == 3 });
+	$change->('LOCK');
+	$c->await('no on all nodes', sub { nodes_that_say_yes($c) == 0 });
+	$change->('UNLOCK');
+    }, sub { nodes_that_say_yes($_[0]) == 3 };
+
 real_scenario 'a switchover warns of events that would write to the former primary', [ flavor => 'mariadb' ], sub {
 	my ($c) = @_;
 	$c->sql('a', $_) for "GRANT EVENT ON *.* TO '$Topology::USER'\@'%'", 'CREATE DATABASE jobs',

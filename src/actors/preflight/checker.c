@@ -238,6 +238,8 @@ check_cluster(
 	check_evidence(c);
 	if (primary != NULL)
 		check_primary(c, &c->server[primary - snap->members]);
+	if (c->leads)
+		check_share_refusals(c);
 	for (size_t i = 0; i < c->servers; i++) {
 		struct checked_server *s = &c->server[i];
 
@@ -268,6 +270,7 @@ on_checker_run(
 		.place = self->place,
 		.watch = m->serial,
 		.requested = r->requested,
+		.leads = r->leads,
 		.denied_user = r->denied_user,
 		.denied_error = r->denied_error,
 		.denied_configured = r->denied_configured,

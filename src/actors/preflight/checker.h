@@ -7,6 +7,7 @@
  *	checker_server.c	the topology account, name, disk and filters
  *	checker_replication.c	replication accounts
  *	checker_evidence.c	what test logins cannot show about a channel
+ *	checker_share.c		results that other nodes need
  */
 #ifndef ORC_ACTORS_PREFLIGHT_CHECKER_H
 #define ORC_ACTORS_PREFLIGHT_CHECKER_H
@@ -58,6 +59,7 @@ struct check {
 	unsigned place;
 	uint32_t watch;
 	bool requested;
+	bool leads;
 	bool replication;      /* replication accounts are checked too */
 	bool filters;	       /* a candidate has replication filters */
 	bool accounts_changed; /* on a server, since its last check */
@@ -107,5 +109,8 @@ void check_read_channel(
     struct check *c, struct checked_server *s, struct st_mysql *my);
 /* After the test logins: sets the evidence of each candidate. */
 void check_evidence(struct check *c);
+
+/* On the leader, after all tests: updates the tag CONTROL_REFUSES_LOGIN. */
+void check_share_refusals(struct check *c);
 
 #endif

@@ -5,5 +5,6 @@ src_actors_libactors_a_SOURCES += \
 	%D%/checker_evidence.c \
 	%D%/checker_replication.c \
 	%D%/checker_server.c \
+	%D%/checker_share.c \
 	%D%/preflight.c \
 	%D%/preflight.h

@@ -218,8 +218,9 @@ advice_for(const struct takeover *k, const struct member *r)
 
 	if (world_is_fresh(k->m->w, r) &&
 	    preflight_connect(k->m->w, r, k->t, &login) == CONNECT_FAILS)
-		return "Correct the replication account, or its password on each "
-		    "replica with change-master-credentials";
+		return "Correct the replication account (lock, privileges, REQUIRE "
+		    "SSL), or its password on each replica with "
+		    "change-master-credentials";
 	return plan_text(k->m->p, "To proceed without it: orchestrator-client -c "
 	    "begin-downtime -i %s -r switchover", make_name(k->m, r->in->key));
 }

@@ -179,6 +179,15 @@ preflight_is_login_error(uint64_t errnum)
 	       errnum == ERROR_HOST_NOT_PRIVILEGED;
 }
 
+const char *
+preflight_shared_refusal(const struct world *w, const struct member *source)
+{
+	return w->control != NULL && instance_is_replica(source->in)
+		   ? control_tag(
+			 w->control, source->in->key, CONTROL_REFUSES_LOGIN)
+		   : NULL;
+}
+
 enum connect_outlook
 preflight_connect(const struct world *w, const struct member *replica,
     const struct member *source, const struct login_result **login)
@@ -198,6 +207,8 @@ preflight_connect(const struct world *w, const struct member *replica,
 		*login = &own->channel_login;
 		return CONNECT_FAILS;
 	}
+	if (l == NULL && preflight_shared_refusal(w, source) != NULL)
+		return CONNECT_FAILS;
 	if (l == NULL || l->state == LOGIN_UNTRIED)
 		return CONNECT_UNKNOWN;
 	if (l->state == LOGIN_ACCEPTED || l->state == LOGIN_NO_TLS)
@@ -253,7 +264,9 @@ preflight_may_follow(const struct world *w, const struct member *replica,
 		    "disabled");
 	case CONNECT_FAILS:
 		return err_set(err, ERR_DENIED,
-		    "its replication account cannot log in: %s", login->error);
+		    "its replication account cannot log in: %s",
+		    login != NULL ? login->error
+				  : preflight_shared_refusal(w, source));
 	default: return ERR_NONE;
 	}
 }

@@ -156,9 +156,13 @@ enum connect_outlook {
 	CONNECT_NO_TLS, /* fails, because the source has no TLS */
 };
 
+/* The error of the leader's test logins on a candidate that refuses all; or
+ * NULL. */
+const char *
+preflight_shared_refusal(const struct world *w, const struct member *source);
 /*
  * Whether replica, with its present channel, could connect to its sibling
- * source. *login is the evidence, or NULL.
+ * source. *login is the evidence of this node, or NULL.
  */
 enum connect_outlook
 preflight_connect(const struct world *w, const struct member *replica,

@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Only the leader tests replication accounts. It tags a candidate that refuses
+ * them, so that every node gives the same verdict.
+ */
+#include "config.h"
+
+#include "actors/preflight/checker.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "actors/state/control.h"
+
+static const struct preflight *
+result_of(const void *arg, struct key key)
+{
+	const struct check *c = arg;
+
+	for (size_t i = 0; i < c->servers; i++)
+		if (key_eq(c->server[i].m->in->key, key))
+			return &c->server[i].now;
+	return NULL;
+}
+
+/*
+ * The error with which a candidate refuses all other replicas; or NULL. The
+ * only replica is tested with its own channel, which the former primary would
+ * get.
+ */
+static const char *
+refusal_of(const struct check *c, const struct world *w,
+    const struct checked_server *candidate)
+{
+	const struct login_result *login = NULL;
+
+	if (!candidate->is_candidate)
+		return NULL;
+	for (size_t i = 0; i < c->servers; i++)
+		if (c->server[i].is_candidate && &c->server[i] != candidate &&
+		    preflight_connect(w, c->server[i].m, candidate->m,
+			&login) != CONNECT_FAILS)
+			return NULL;
+	if (login == NULL && preflight_connect(w, candidate->m, candidate->m,
+				 &login) != CONNECT_FAILS)
+		return NULL;
+	return login->error;
+}
+
+static void
+set_tag(struct check *c, const struct control *control, struct key key,
+    const char *error)
+{
+	const char *stored = control_tag(control, key, CONTROL_REFUSES_LOGIN);
+	struct buf command = { 0 };
+
+	if (error != NULL && (stored == NULL || strcmp(stored, error) != 0))
+		command_pack(&command, put_tag, .at = act_wall(c->ctx),
+		    .key = key, .name = CONTROL_REFUSES_LOGIN, .value = error);
+	else if (error == NULL && stored != NULL)
+		command_pack(&command, untag, .at = act_wall(c->ctx),
+		    .key = key, .name = CONTROL_REFUSES_LOGIN);
+	if (command.len > 0)
+		act_send(c->ctx, app_of(c->ctx)->control, control_run,
+		    .command = { (const uint8_t *)command.data, command.len });
+	buf_fini(&command);
+}
+
+static int
+compare_keys(const void *x, const void *y)
+{
+	const struct member *const *a = x, *const *b = y;
+
+	return key_cmp((*a)->in->key, (*b)->in->key);
+}
+
+void
+check_share_refusals(struct check *c)
+{
+	const struct member **at = arena_alloc(
+	    &c->arena, (c->servers + 1) * sizeof(const struct member *));
+	/* Without the control state, an existing tag is no evidence. */
+	struct world w = { .at = at,
+		.n = c->servers,
+		.preflight = result_of,
+		.preflight_arg = c };
+	const struct control_shared *shared = control_shared_ref(c->ctx);
+
+	for (size_t i = 0; i < c->servers; i++)
+		at[i] = c->server[i].m;
+	qsort(at, c->servers, sizeof(const struct member *), compare_keys);
+	for (size_t i = 0; i < c->servers; i++)
+		set_tag(c, shared->control, c->server[i].m->in->key,
+		    c->replication ? refusal_of(c, &w, &c->server[i]) : NULL);
+	shared_unref(shared);
+}
