@@ -23,6 +23,8 @@
 #define PROBE_FAST DUR_MS(40)
 #define PROBE_SLOW DUR_MS(500)
 #define FAST_FOR DUR_S(1)
+/* The longest poll interval of a recorded replica. */
+#define WATCH_SPARE DUR_S(5)
 /* A replica that takes longer to reach a position is not keeping up. */
 #define POSITION_LIFETIME DUR_S(2)
 #define STILL_AFTER DUR_S(1)
@@ -379,20 +381,24 @@ watch_for_return(struct survey *v)
 			pass_add(p, ACTION_PROBE, v->replica[i].key);
 }
 
-/* Without a spare replica, commits wait until a stopped one has been noticed.
+/*
+ * A replica that hangs unnoticed stays recorded, and blocks a failover. Without
+ * a spare replica, commits wait for it too.
  */
 static void
-watch_last_replicas(struct survey *v)
+watch_acknowledging(struct survey *v)
 {
 	struct pass *p = v->p;
 	uint64_t acknowledging = count_acknowledging(v);
+	dur_t every = v->facts.mode == DURABILITY_CONTINUE_ALONE &&
+			      acknowledging <= v->facts.configured
+			  ? WAKE_LATER
+			  : WATCH_SPARE;
 
-	if (v->facts.mode != DURABILITY_CONTINUE_ALONE || acknowledging == 0 ||
-	    acknowledging > v->facts.configured ||
-	    p->w->policy->poll.us <= WAKE_LATER.us)
+	if (acknowledging == 0 || p->w->policy->poll.us <= every.us)
 		return;
-	pass_wake(p, WAKE_LATER);
-	if (wall_sub(p->w->now, v->checkpoint->watched).us < WAKE_LATER.us)
+	pass_wake(p, every);
+	if (wall_sub(p->w->now, v->checkpoint->watched).us < every.us)
 		return;
 	v->checkpoint->watched = p->w->now;
 	for (size_t i = 0; i < v->facts.replicas; i++)
@@ -570,7 +576,7 @@ rule_apply_durability(struct pass *p)
 	if (!survey_open(&v, p) || is_restart_unchecked(p) ||
 	    durability_obstacle(p->w, v.primary) != NULL)
 		return false;
-	watch_last_replicas(&v);
+	watch_acknowledging(&v);
 	confirm(&v);
 	step = durability_decide(&v.facts);
 	if (step.needs_probes)

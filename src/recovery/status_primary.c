@@ -434,8 +434,10 @@ advise_on_member_ahead(struct status *s)
 		    "set-writeable there",
 		    name_of(s, in->source_key), name_of(s, in->key));
 	else {
-		step = "Make that server the primary. If it is a test copy, "
-		       "use split-cluster instead";
+		step = arena_printf(a,
+		    "Make %s the primary. If it is a test copy, "
+		    "use split-cluster instead",
+		    name_of(s, in->key));
 		if (s->primary->reachable && s->primary->m->in->read_only &&
 		    why_busy(s) == NULL && !s->c.record->conflict)
 			advice.command = forecast_command(

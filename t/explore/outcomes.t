@@ -439,6 +439,17 @@ real_scenario 'without a raft leader, the status recommends no command', [ flavo
 	$c->run('kill a');
     }, sub { condition($_[0], 'primary-down') =~ /Start a majority of the orchestrator nodes(?!.*orchestrator-client)/ };
 
+scenario 'a hung replica leaves the recorded set long before its next poll', [ @RECOMMENDED, durability => 'continue-alone', poll => 30 ],
+    'wait 3; freeze c; wait 10; kill a', \&is_replaced, 40;
+
+scenario 'a replica that was seen connecting is probed again long before its next poll', [ poll => 30 ], sub {
+	my ($c) = @_;
+	$c->run('idle; stop-io b; freeze a');
+	$c->sql('b', 'START REPLICA');
+	$c->api('refresh/{b}');
+	$c->run('start a');
+    }, sub { $_[0]->api('instance/{b}')->{ReplicationIOThreadRuning} }, 5;
+
 sub nodes_that_say_yes {
 	my ($c) = @_;
 	return scalar grep { $_->get('/api/failover-verdict')->[0]{FailsOver} } $c->{backend}->running_daemons;

@@ -526,7 +526,7 @@ stmt_kill(struct stmt *st)
 		stmt_syntax(st);
 		return;
 	}
-	if (id == 0 || id > st->s->connects) {
+	if (!stmt_end_dump_thread(st, id) && (id == 0 || id > st->s->connects)) {
 		stmt_fail(st, 1094, "Unknown thread id: %llu",
 		    (unsigned long long)id);
 		return;

@@ -302,6 +302,8 @@ stmt_own_position(struct stmt *st)
 	stmt_put(st, "");
 }
 
+enum { FIRST_DUMP_THREAD = 1000001 };
+
 /* Replicas whose receivers are connected to this server. */
 static size_t
 connected(const struct stmt *st, const struct model_server **out, size_t most)
@@ -318,6 +320,21 @@ connected(const struct stmt *st, const struct model_server **out, size_t most)
 			out[n++] = s;
 	}
 	return n;
+}
+
+bool
+stmt_end_dump_thread(struct stmt *st, uint64_t id)
+{
+	for (uint32_t i = 0; i < st->m->n; i++) {
+		struct model_server *s = st->m->server[i];
+
+		if (id == FIRST_DUMP_THREAD + s->origin && s->feed == st->s &&
+		    model_io_running(st->m, s)) {
+			s->connected = false;
+			return true;
+		}
+	}
+	return false;
 }
 
 void
@@ -425,9 +442,13 @@ stmt_show_process_list(struct stmt *st)
 	put_connection(st, stmt_connection(st), "orchestrator", "Query");
 	for (unsigned i = 0; i < s->busies; i++)
 		put_connection(st, s->busy[i], "orchestrator", "Query");
-	for (size_t i = 0; i < n; i++)
-		put_connection(st, 1000001 + i, at[i]->channel.user,
+	/* MariaDB lists them in the opposite order of SHOW SLAVE HOSTS. */
+	for (size_t i = 0; i < n; i++) {
+		const struct model_server *r = at[s->mariadb ? n - 1 - i : i];
+
+		put_connection(st, FIRST_DUMP_THREAD + r->origin, r->channel.user,
 		    "Binlog Dump");
+	}
 	if (waits)
 		put_working(st, s->waiter, "app", s->dropped == s->written ?
 		    "Killed" : "Query", s->waits_since,

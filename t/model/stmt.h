@@ -88,6 +88,8 @@ void stmt_commit(struct stmt *st);
 void stmt_rollback(struct stmt *st);
 void stmt_drop_view(struct stmt *st);
 void stmt_kill(struct stmt *st);
+/* KILL of a dump thread; false if the server has none with that id. */
+bool stmt_end_dump_thread(struct stmt *st, uint64_t id);
 
 /* ---- select.c ---- */
 void stmt_select(struct stmt *st);

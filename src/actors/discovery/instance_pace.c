@@ -14,6 +14,9 @@
 /* A start time that differs by more is a restart, or a change of the clock. */
 #define START_TOLERANCE DUR_S(2)
 #define FORGET_LIMIT DUR_S(10)
+/* The longest poll interval during the first connection attempt of a replica.
+ */
+#define CONNECTING_POLL DUR_S(1)
 
 enum { NEIGHBOURS_EVERY = 4 }; /* polls */
 
@@ -55,6 +58,17 @@ keeps_plan(const struct inst *in, mono_t now, dur_t period)
 	       in->base.us - now.us <= period.us;
 }
 
+/* The probe at the end of an operation can precede the replica's first login.
+ */
+static bool
+is_connecting(const struct inst *in)
+{
+	const struct instance *raw = in->told.raw;
+
+	return in->health.failures == 0 && raw != NULL &&
+	       raw->io_state == THREAD_OTHER && raw->last_io_errno == 0;
+}
+
 void
 instance_next_tick(struct inst *in, struct ctx *ctx, const struct config *c)
 {
@@ -73,6 +87,9 @@ instance_next_tick(struct inst *in, struct ctx *ctx, const struct config *c)
 		    schedule_next(&s, in->base, now, in->health.failures);
 	}
 	at = schedule_poll_time(&s, in->base, act_random(ctx));
+	if (is_connecting(in) && s.period.us > CONNECTING_POLL.us &&
+	    mono_sub(at, now).us > CONNECTING_POLL.us)
+		at = mono_add(now, CONNECTING_POLL);
 	in->next_poll = at;
 	in->tick = act_after(ctx, mono_sub(at, now), probe_tick);
 }

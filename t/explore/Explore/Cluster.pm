@@ -22,7 +22,7 @@ use Topology;
 our %DEFAULT_SETUP = (flavor => 'mariadb', version => undef, servers => 3, spares => 0,
     settings => 'stock', replication => 'gtid', daemons => 1, hook => 0, schedule => 1,
     history => 0, retry => 1, namespaces => 0, proxy => 'none', durability => 'off', acks => 1, healing => 0,
-    reopen => 0, failover => 1);
+    reopen => 0, failover => 1, poll => 1);
 my $DEADLINE = 40;    # seconds
 
 sub new {
@@ -59,7 +59,7 @@ sub start_daemon {
 	$self->{backend}->create_daemons(
 	    DiscoverySeeds => [ map { $self->{backend}->address($_) } @members ],
 	    RecoverMasterClusterFilters => $setup->{failover} ? ['*'] : [],
-	    RecoverIntermediateMasterClusterFilters => ['*'],
+	    RecoverIntermediateMasterClusterFilters => ['*'], InstancePollSeconds => 0 + $setup->{poll},
 	    ReplicationCredentialsQuery => "SELECT '$Topology::REPL_USER', '$Topology::REPL_PASSWORD'",
 	    $setup->{settings} eq 'recommended' ? (RecoverNonWriteableMaster => \1) : (),
 	    $setup->{reopen} ? (ReopenDelaySeconds => 0 + $setup->{reopen}) : (),

@@ -158,7 +158,7 @@ sub create_daemons {
 	$self->{config} = { %config, MySQLTopologyUser => 'o', BackendDB => 'sqlite',
 	    SQLite3DataFile => ':memory:', HostnameResolveMethod => 'none',
 	    MySQLHostnameResolveMethod => 'none', DiscoverByShowSlaveHosts => \1,
-	    InstancePollSeconds => 1, ReplicationCredentialsQuery => 'SELECT credentials' };
+	    ReplicationCredentialsQuery => 'SELECT credentials' };
 	return $self->start_daemons;
 }
 
