@@ -136,6 +136,18 @@ rewind_of(const struct control *c, struct key key)
 			       &(struct control_rewind){ .key = key });
 }
 
+struct history
+rewind_baseline(const struct control *c, const struct control_cluster_record *r,
+    struct arena *a)
+{
+	const struct control_baseline *row = table_find(
+	    c->table[CONTROL_baseline], control_schema(CONTROL_baseline),
+	    &(struct control_baseline){ .cluster = r->id });
+
+	return history_parse(
+	    row != NULL && row->epoch == r->epoch ? row->history : "", a);
+}
+
 const char *
 rewind_advice(const struct control_rewind *row, const struct instance *primary,
     const struct instance *keeper, struct arena *a)

@@ -41,6 +41,11 @@ bool rewind_is_kept_by(const struct instance *server,
 /* The stored rewind of a member of a cluster; NULL if there is none. */
 const struct control_rewind *rewind_of(const struct control *c, struct key key);
 
+/* What the primary had executed early in this epoch; empty until it is stored.
+ */
+struct history rewind_baseline(const struct control *c,
+    const struct control_cluster_record *r, struct arena *a);
+
 /*
  * Says what a rewound primary has lost, and names the commands that resolve it.
  * "keeper" is a replica that has some of it, or NULL.

@@ -6,8 +6,6 @@
 
 #include <string.h>
 
-#include "control/control_table.h"
-
 /*
  * An epoch in which the primary succeeds itself has given up transactions, and
  * uses their GTIDs again. A replica has the new ones only if it has connected.
@@ -218,18 +216,6 @@ find_unrelated(const struct world *w, const struct control_cluster_record *r,
 	return NULL;
 }
 
-struct history
-known_history_baseline(const struct control *c,
-    const struct control_cluster_record *r, struct arena *a)
-{
-	const struct control_baseline *row = table_find(
-	    c->table[CONTROL_baseline], control_schema(CONTROL_baseline),
-	    &(struct control_baseline){ .cluster = r->id });
-
-	return history_parse(
-	    row != NULL && row->epoch == r->epoch ? row->history : "", a);
-}
-
 bool
 known_history_lost(struct rewind *out, const struct world *w,
     const struct control_cluster_record *r, const struct member *primary,
@@ -260,7 +246,7 @@ known_history_lost(struct rewind *out, const struct world *w,
 	if (!server_restarted(primary, t->booted))
 		return false;
 	/* After a restore of the record, no earlier probe exists. */
-	baseline = known_history_baseline(w->control, r, a);
+	baseline = rewind_baseline(w->control, r, a);
 	seen = seen_on_primary(w, r, a);
 	holder = find_unrelated(w, r, primary, a);
 	had = known_history(w, r, a);

@@ -14,11 +14,6 @@
 struct history known_history(const struct world *w,
     const struct control_cluster_record *r, struct arena *a);
 
-/* What the primary had executed early in this epoch; empty until it is stored.
- */
-struct history known_history_baseline(const struct control *c,
-    const struct control_cluster_record *r, struct arena *a);
-
 /* The transactions of the recorded primary that a member has. */
 struct history
 known_history_on(const struct world *w, const struct control_cluster_record *r,

@@ -572,8 +572,8 @@ is_replacement(struct pass *p, const struct subject *s)
 	/* A wiped or restored server can keep its identity. */
 	if (strcmp(server_identity(s->in, p->arena), p->record->identity) == 0)
 		return !rewind_is_loss(
-		    known_history_baseline(p->c, p->record, p->arena), s->in,
-		    true, p->arena);
+		    rewind_baseline(p->c, p->record, p->arena), s->in, true,
+		    p->arena);
 	return p->primary.row == NULL && !s->in->read_only &&
 	       !subject_wrote_beside_primary(s) && !subject_is_stranger(p, s) &&
 	       rewind_of(p->c, s->key) == NULL &&

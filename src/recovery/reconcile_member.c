@@ -12,6 +12,7 @@
 #include "plan/rules/preflight.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/semi.h"
+#include "plan/rules/writers.h"
 #include "recovery/former_identity.h"
 #include "recovery/reconcile_pass.h"
 
@@ -318,6 +319,7 @@ bool
 rule_note_topology(struct pass *p, const struct subject *s)
 {
 	struct control_cluster_member row = *s->row;
+	const struct control_rewind *rewind = rewind_of(p->c, p->primary.key);
 	char source[KEY_TEXT_MAX];
 
 	if (!p->in->memory->verified || !pass_primary_writable(p) ||
@@ -334,10 +336,13 @@ rule_note_topology(struct pass *p, const struct subject *s)
 			s->in->io_state != THREAD_STOPPED &&
 			!analysis_is_refused(s->in) &&
 			/* After a rewind, the next attempt may be refused. */
-			(s->in->io_state == THREAD_RUNNING ||
-			    rewind_of(p->c, p->primary.key) == NULL);
+			(s->in->io_state == THREAD_RUNNING || rewind == NULL);
 	/* The veto outlasts a moment in which the server is read-only. */
 	if (row.source[0] == '\0' && subject_wrote_beside_primary(s))
+		return false;
+	/* A primary that has lost its data does not make other writers copies.
+	 */
+	if (is_writable_root(s->in) && rewind != NULL && rewind->restarted)
 		return false;
 	return (strcmp(row.source, s->row->source) != 0 ||
 		   row.read_only != s->row->read_only ||

@@ -186,8 +186,7 @@ rule_note_baseline(struct pass *p)
 {
 	const char *history;
 
-	if (!history_is_empty(
-		known_history_baseline(p->c, p->record, p->arena)) ||
+	if (!history_is_empty(rewind_baseline(p->c, p->record, p->arena)) ||
 	    feature_level(p->c) < FEATURE_4_1 || !pass_primary_writable(p) ||
 	    p->primary.row == NULL || p->undecided ||
 	    p->record->progress == PROGRESS_PROMOTING ||

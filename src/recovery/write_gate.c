@@ -398,15 +398,13 @@ has_taken_over(const struct write_request *q, const struct member *released)
 	/* The primary was closed while it ran. */
 	if (reopens_without_restart(q))
 		return true;
-	/* It took writes while the primary was out of service. */
-	if (q->kind == WRITE_REOPEN)
-		return opened_since &&
-		       has_own_transactions(released, q->server);
-	if (q->kind != WRITE_PROMOTE || old == NULL || !old->in->read_only)
+	if (q->kind == WRITE_ROLLBACK || old == NULL || !old->in->read_only)
 		return false;
-	/* The history of a rewound primary is continued by its successor. */
-	if (rewind_of(q->world->control, old->in->key) != NULL && opened_since)
-		return is_ahead(released, q->server);
+	/* It took writes while the primary was down, or lacked its data. */
+	if (opened_since &&
+	    (q->kind == WRITE_REOPEN ||
+		rewind_of(q->world->control, old->in->key) != NULL))
+		return has_own_transactions(released, q->server);
 	return !world_is_fresh(q->world, old) && is_ahead(released, old);
 }
 

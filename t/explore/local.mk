@@ -82,6 +82,8 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/discarded-backlog.actions \
 	%D%/lists/forgotten-primary-is-wiped.actions \
 	%D%/lists/released-root-opened-in-outage.actions \
+	%D%/lists/replica-restored-after-crash.actions \
+	%D%/lists/writer-beside-wiped-primary.actions \
 	%D%/lists/promoted-by-hand-unseen.actions \
 	%D%/lists/acknowledging-replica-leaves.actions \
 	%D%/lists/partition-after-restart.actions \

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "analysis/rewind.h"
-#include "recovery/known_history.h"
 #include "sim/scenario.h"
 
 #define REOPEN "\"RecoverNonWriteableMaster\": true,"
@@ -254,7 +253,7 @@ restored_record(struct scene *s)
 static struct history
 baseline(struct scene *s, struct arena *a)
 {
-	return known_history_baseline(scene_control(s), scene_record(s), a);
+	return rewind_baseline(scene_control(s), scene_record(s), a);
 }
 
 /* The explorer's list backup-shows-wipe uses this history after a restore. */

@@ -107,6 +107,24 @@ lacks_backlog(const struct member *before)
 	       reach_is_applied(before->in);
 }
 
+/* The record describes the data that the replica had before its restart. */
+static bool
+was_restored(const struct failover *f, const struct member *r)
+{
+	const struct control *c = f->m->w->control;
+	const struct control_cluster_record *record =
+	    record_of(c, f->old->in->key);
+	struct arena *a = &f->m->p->arena;
+
+	return record != NULL && !f->rewound &&
+	       key_eq(record->primary, f->old->in->key) &&
+	       wall_sub(f->old->health.last_seen, server_booted(r)).us <
+		   DUR_S(1).us &&
+	       r->in->source_server_id == 0 &&
+	       history_lacks(
+		   history_received(r->in, a), rewind_baseline(c, record, a));
+}
+
 /* The record misses a STOP REPLICA while no daemon was running. */
 static bool
 was_stopped_unseen(const struct failover *f, const struct member *before)
@@ -137,6 +155,7 @@ check_was_receiving(
 		    was_receiving(f, s->replica[i]) &&
 		    !shows_no_history(s->replica[i]->in, had, a) &&
 		    !lacks_backlog(s->before[i]) &&
+		    !was_restored(f, s->before[i]) &&
 		    (h->stuck == NULL ||
 			!was_stopped_unseen(f, s->before[i])) &&
 		    !relay_log_is_lost(s->replica[i]->in, best))
