@@ -84,6 +84,8 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/released-root-opened-in-outage.actions \
 	%D%/lists/replica-restored-after-crash.actions \
 	%D%/lists/writer-beside-wiped-primary.actions \
+	%D%/lists/adoption-lacks-inherited-history.actions \
+	%D%/lists/unrecorded-successor-is-down.actions \
 	%D%/lists/promoted-by-hand-unseen.actions \
 	%D%/lists/acknowledging-replica-leaves.actions \
 	%D%/lists/partition-after-restart.actions \

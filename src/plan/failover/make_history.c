@@ -185,6 +185,18 @@ check_was_receiving(
 		f, ". Start the primary or repair replication" OR_ACCEPT_LOSS));
 }
 
+/* An unreachable member with replicas may have been promoted without a record.
+ */
+static bool
+has_missing_source(const struct failover *f, const struct member *r)
+{
+	const struct world *w = f->m->w;
+	const struct member *source = world_find(w, r->in->source_key);
+
+	return record_has_role(w->control, r->in->source_key, ROLE_REPLICA) &&
+	       (source == NULL || !world_is_fresh(w, source));
+}
+
 /* Compares the candidate with one member of a rewound primary's cluster. */
 static enum err_code
 check_member(const struct failover *f, const struct instance *best,
@@ -214,6 +226,10 @@ check_member(const struct failover *f, const struct instance *best,
 		has.server_id = present_id;
 	kept = history_union(
 	    kept, history_of_origin(own, server_identity(old, a), a), a);
+	if (has_missing_source(f, r))
+		kept = history_union(kept,
+		    history_without_origin(own, server_identity(r->in, a), a),
+		    a);
 	if (world_is_fresh(m->w, r) && history_lacks(has, kept))
 		return err_set(m->err, ERR_INVALID,
 		    "%s has transactions that %s has lost and %s lacks. Make "
