@@ -136,6 +136,38 @@ rewind_of(const struct control *c, struct key key)
 			       &(struct control_rewind){ .key = key });
 }
 
+/* Only a primary that has reused all lost GTIDs can have sent later ones. */
+static bool
+has_later_gtids(const struct instance *in, struct history lost,
+    const char *identity, struct arena *a)
+{
+	return history_lacks(
+	    lost, history_of_origin(history_received(in, a), identity, a));
+}
+
+bool
+rewind_may_hide(const struct control *c, const struct instance *primary,
+    const struct instance *replica, const struct instance *other,
+    struct arena *a)
+{
+	const struct control_rewind *row = rewind_of(c, primary->key);
+	const struct control_cluster_record *r = record_of(c, primary->key);
+	struct history lost;
+
+	if (row == NULL || !row->restarted || !row->kept || r == NULL ||
+	    strcmp(r->identity, server_identity(primary, a)) != 0)
+		return false;
+	lost =
+	    history_of_origin(history_parse(row->history, a), r->identity, a);
+	return !primary->read_only && !history_is_empty(lost) &&
+	       !key_eq(replica->key, other->key) &&
+	       has_later_gtids(replica, lost, r->identity, a) &&
+	       record_has_role(c, other->key, ROLE_REPLICA) &&
+	       history_contains(history_executed(other, a), lost) &&
+	       (!key_eq(other->source_key, primary->key) ||
+		   !has_later_gtids(other, lost, r->identity, a));
+}
+
 struct history
 rewind_baseline(const struct control *c, const struct control_cluster_record *r,
     struct arena *a)

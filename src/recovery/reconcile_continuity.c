@@ -129,7 +129,10 @@ pass_find_more_complete(const struct pass *p, const struct subject *s)
 				   ? (struct history){ 0 }
 				   : history_of_origin(
 					 owed, p->record->identity, p->arena);
-		if (history_lacks(has, owed))
+		if (history_lacks(has, owed) ||
+		    (s != &p->primary && p->primary.m != NULL &&
+			rewind_may_hide(
+			    p->c, p->primary.in, s->in, r->in, p->arena)))
 			return r;
 	}
 	return NULL;

@@ -15,6 +15,7 @@
 #include "analysis/primary_alert.h"
 #include "analysis/rewind.h"
 #include "plan/make.h"
+#include "plan/rules/applier_lock.h"
 #include "plan/rules/durability.h"
 #include "plan/rules/preflight.h"
 #include "plan/rules/reach.h"
@@ -105,7 +106,7 @@ candidate_is_ready(const struct status *s, struct key key)
 	struct arena *a = &s->f->arena;
 
 	if (m == NULL || m->in->sql_running || !instance_is_replica(m->in))
-		return m != NULL;
+		return m != NULL && !applier_is_locked(m->in);
 	for (size_t i = 0; i < s->members; i++) {
 		const struct status_member *other = &s->member[i];
 
@@ -116,6 +117,15 @@ candidate_is_ready(const struct status *s, struct key key)
 			return false;
 	}
 	return reach_is_applied(m->in);
+}
+
+static bool
+is_successor_locked(const struct status *s)
+{
+	const struct member *m =
+	    s->f->planned ? world_find(s->c.world, s->f->plan.chosen) : NULL;
+
+	return m != NULL && applier_is_locked(m->in);
 }
 
 /* If so, the cause is one that no plan foresees, also not a forced one. */
@@ -320,6 +330,11 @@ check_unreachable(struct status *s)
 	} else if (has_writable_former_primary(s))
 		cure = "Start the primary. A failover needs the former primary "
 		       "to be read-only first";
+	else if (is_successor_locked(s))
+		cure = arena_printf(&s->f->arena,
+		    "Start the primary, or end the lock that blocks "
+		    "the SQL thread of %s. It cannot be promoted before that",
+		    name_of(s, s->f->plan.chosen));
 	else if (has_failed_despite_plan(s))
 		cure = "Remove the cause of the failed attempt, or start the "
 		       "primary. force-master-failover helps only if the "

@@ -237,6 +237,19 @@ scenario 'reset-logs: reused GTIDs do not hide a loss', [], sub {
 	ok(!$rejoined, 'rejoin refuses the former primary');
 };
 
+scenario 'reused-after-restore: a replica with reused GTIDs does not replace one with the originals', [ only => 'mysql' ], sub {
+	my ($c) = @_;
+	$c->run('detach b; polls 3; snapshot a; rows 10');
+	drain($c, 'c');
+	$c->run('polls 2; repoint c b; restart-old a');
+	$c->await('the loss to be found', sub { grep { /MasterLostTransactions/ } $c->analysis });
+	$c->run('busy; rows 40; repoint b a; catch-up b; polls 2; kill a');
+	$c->await('the refusal', sub { $c->{record}{Blocked} });
+	like($c->named($c->{record}{Blocked}), qr/c may have transactions that a has lost/, 'the refusal names c');
+	$c->run('force-failover; await-failover');
+	ok($c->commits_on('b'), 'a forced failover promotes b');
+};
+
 scenario 'unused-domain: a position without transactions is not divergence', [ only => 'mariadb' ], sub {
 	my ($c) = @_;
 	$c->sql('a', q{SET GLOBAL gtid_slave_pos = '5-50-1234'});

@@ -86,6 +86,7 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/writer-beside-wiped-primary.actions \
 	%D%/lists/adoption-lacks-inherited-history.actions \
 	%D%/lists/unrecorded-successor-is-down.actions \
+	%D%/lists/reused-gtids-then-crash.actions \
 	%D%/lists/promoted-by-hand-unseen.actions \
 	%D%/lists/acknowledging-replica-leaves.actions \
 	%D%/lists/partition-after-restart.actions \

@@ -450,6 +450,13 @@ scenario 'a replica that was seen connecting is probed again long before its nex
 	$c->run('start a');
     }, sub { $_[0]->api('instance/{b}')->{ReplicationIOThreadRuning} }, 5;
 
+real_scenario 'recover is not recommended while the only replica is locked', [ servers => 2, flavor => 'mysql', failover => 0 ], sub {
+	my ($c) = @_;
+	$c->run('lock b');
+	$c->await('the lock', sub { condition($c, 'sql-thread-locked') });
+	$c->run('kill a');
+    }, sub { condition($_[0], 'primary-down') =~ /end the lock that blocks the SQL thread of b(?!.*orchestrator-client)/ };
+
 sub nodes_that_say_yes {
 	my ($c) = @_;
 	return scalar grep { $_->get('/api/failover-verdict')->[0]{FailsOver} } $c->{backend}->running_daemons;

@@ -249,6 +249,31 @@ check_member(const struct failover *f, const struct instance *best,
 	return ERR_NONE;
 }
 
+static enum err_code
+check_reused_gtids(const struct failover *f, const struct instance *best)
+{
+	struct making *m = f->m;
+	const struct instance *present = world_find(m->w, f->old->in->key)->in;
+	const char *primary = make_name(m, present->key);
+
+	for (size_t i = 0; i < m->w->n; i++) {
+		const struct member *r = m->w->at[i];
+
+		if (world_is_fresh(m->w, r) &&
+		    rewind_may_hide(
+			m->w->control, present, best, r->in, &m->p->arena))
+			return err_set(m->err, ERR_INVALID,
+			    "%s may have transactions that %s has lost, and %s "
+			    "may have "
+			    "different ones with the same GTIDs. Accept that "
+			    "loss with "
+			    "force-master-failover, and rebuild %s",
+			    make_name(m, r->in->key), primary,
+			    make_name(m, best->key), make_name(m, r->in->key));
+	}
+	return ERR_NONE;
+}
+
 enum err_code
 failover_check_history(
     const struct failover *f, const struct succession *s, const struct heirs *h)
@@ -257,6 +282,8 @@ failover_check_history(
 
 	if (!f->rewound || f->m->r->force)
 		return code;
+	if (code == ERR_NONE)
+		code = check_reused_gtids(f, most_advanced(f, h));
 	/* Its replicas need not be the members that have its history. */
 	for (size_t i = 0; code == ERR_NONE && i < f->m->w->n; i++)
 		code = check_member(f, most_advanced(f, h), f->m->w->at[i]);
