@@ -263,6 +263,13 @@ of_record(const struct judge_case *c, enum recovery_kind kind, struct arena *a)
 		!(m->read_only && recovery_kind_promotes(kind))) ||
 	    MUTATED("recover_recorded_primary"))
 		return NULL;
+	/* A primary that is restored from a replica's backup has a source again. */
+	if (kind == RECOVERY_INTERMEDIATE && m->role == ROLE_PRIMARY &&
+	    (c->code == ANALYSIS_ALL_INTERMEDIATE_REPLICAS_FAILING ||
+		rewind_of(c->control, c->failed) != NULL))
+		return arena_printf(a, "%s:%u is the primary of its cluster, so its "
+		    "replicas are not moved to its source", c->failed.host,
+		    c->failed.port);
 	if (kind == RECOVERY_INTERMEDIATE || kind == RECOVERY_GROUP_MEMBER)
 		return m->role != ROLE_PRIMARY ||
 		    r->progress != PROGRESS_PROMOTING ? NULL : arena_printf(a,

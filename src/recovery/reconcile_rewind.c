@@ -101,17 +101,23 @@ has_outside_replica(const struct pass *p, const struct subject *s, wall_t since)
 
 /*
  * A primary that has become a replica is left to rule_adopt_source(). A copy of
- * a replica is not one: its source is its new host, or a replica of that host.
+ * a replica is not one: its source is its new host, a replica of that host, or
+ * a read-only server that has left the cluster since.
  */
 static bool
 follows_another_root(const struct pass *p)
 {
 	const struct instance *in = p->primary.in;
+	const struct subject *source = pass_find(p, in->source_key);
 
 	if (!instance_has_source(in))
 		return false;
-	return !in->is_co_primary || p->tenure->co_primary ||
-	       !server_restarted(p->primary.m, p->tenure->booted);
+	if (p->tenure->co_primary ||
+	    !server_restarted(p->primary.m, p->tenure->booted))
+		return true;
+	return !in->is_co_primary &&
+	       !(source != NULL && source->seen && source->in->read_only &&
+		   source->row->role != ROLE_REPLICA);
 }
 
 /* After a reset of its logs, a primary may have no GTID left to lose. */

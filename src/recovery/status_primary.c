@@ -532,7 +532,8 @@ check_source_is_behind(struct status *s)
 	struct history wanted;
 
 	if (source == NULL || !source->reachable || is_recovery_running(s) ||
-	    !key_eq(source->key, s->f->primary) || in->is_co_primary)
+	    !key_eq(source->key, s->f->primary) || in->is_co_primary ||
+	    rewind_of(s->c.world->control, in->key) != NULL)
 		return false;
 	wanted = history_committed(in, a);
 	/* A connected replica can be ahead of the last probe of its source. */
@@ -707,6 +708,20 @@ advise_on_loss(struct status *s, const struct control_rewind *row)
 			    forecast_command(s->f, "set-writeable", p->key);
 		return advice;
 	}
+	/* A forced failover would apply to the root above a primary with a
+	 * source. */
+	for (size_t i = 0; !key_eq(s->f->primary, p->key) && i < s->f->concerns;
+	     i++)
+		if (s->f->concern[i].what == CONCERN_BLOCKED)
+			return (struct advice){
+				arena_printf(&s->f->arena,
+				    "%s has more than the primary, and "
+				    "automatic failover is blocked",
+				    name_of(s, keeper->in->key)),
+				s->f->concern[i].command,
+				"Allow the failover, which promotes the most "
+				"advanced replica"
+			};
 	advice.finding = arena_printf(&s->f->arena,
 	    "%s has more than the primary%s%s", name_of(s, keeper->in->key),
 	    obstacle != NULL

@@ -457,6 +457,10 @@ real_scenario 'recover is not recommended while the only replica is locked', [ s
 	$c->run('kill a');
     }, sub { condition($_[0], 'primary-down') =~ /end the lock that blocks the SQL thread of b(?!.*orchestrator-client)/ };
 
+scenario 'a primary that is restored as a replica of its wiped predecessor is replaced', [ @RECOMMENDED, servers => 4 ],
+    'prefer b; snapshot b; kill a; await-failover; restart-empty a; wait 3; restart-old b; wait 5; follow-advice',
+    sub { $_[0]->commits_on(qw(c d)) };
+
 sub nodes_that_say_yes {
 	my ($c) = @_;
 	return scalar grep { $_->get('/api/failover-verdict')->[0]{FailsOver} } $c->{backend}->running_daemons;
