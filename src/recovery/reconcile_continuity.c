@@ -88,7 +88,7 @@ owed_by(const struct pass *p, const struct subject *candidate,
 	struct history owed = history_of_origin(all, own, a);
 
 	owed = history_union(owed, history_common(known, others, a), a);
-	/* On MariaDB, only this names what the primary has inherited. */
+	/* On MariaDB, only the baseline has the GTIDs of earlier primaries. */
 	owed = history_union(owed,
 	    history_common(rewind_baseline(p->c, p->record, a), others, a), a);
 	if (r->row->divergence > DIVERGENCE_NONE)

@@ -340,8 +340,7 @@ rule_note_topology(struct pass *p, const struct subject *s)
 	/* The veto outlasts a moment in which the server is read-only. */
 	if (row.source[0] == '\0' && subject_wrote_beside_primary(s))
 		return false;
-	/* A primary that has lost its data does not make other writers copies.
-	 */
+	/* A writable root beside a rewound primary may be its successor. */
 	if (is_writable_root(s->in) && rewind != NULL && rewind->restarted)
 		return false;
 	return (strcmp(row.source, s->row->source) != 0 ||

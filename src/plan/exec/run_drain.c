@@ -109,8 +109,7 @@ on_substitute_probed(struct lane *l)
 
 /*
  * True if the failover can promote another replica instead. ERR_BUSY makes
- * try_another() repeat the candidate selection, at most RUN_ANEW_MAX times;
- * r->anew counts the repetitions.
+ * try_another() repeat the candidate selection, at most RUN_ANEW_MAX times.
  */
 static bool
 has_substitute(const struct lane *l)

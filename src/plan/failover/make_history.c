@@ -97,7 +97,9 @@ shows_no_history(
 	return history_is_empty(has) && history_lacks(has, wanted);
 }
 
-/* If it received anything after its SQL thread stopped, it has discarded that.
+/*
+ * A replica whose SQL thread is stopped and whose relay log is empty has
+ * discarded any transactions that its I/O thread received since.
  */
 static bool
 lacks_backlog(const struct member *before)
@@ -107,7 +109,10 @@ lacks_backlog(const struct member *before)
 	       reach_is_applied(before->in);
 }
 
-/* The record describes the data that the replica had before its restart. */
+/*
+ * Whether the replica has restarted since the primary failed, and lacks
+ * transactions that the primary had early in this epoch.
+ */
 static bool
 was_restored(const struct failover *f, const struct member *r)
 {
