@@ -33,6 +33,7 @@ struct session {
 	bool put; /* the server has the question */
 	struct ask ask;
 	mono_t began;
+	timer_ref timer; /* of the next session_limit */
 	uint32_t asked_generation;
 	char *text;
 	bool known; /* it came by its number */
@@ -112,7 +113,7 @@ wait_for(struct session *s, struct ctx *ctx, dur_t d)
 		s->errnum = 0;
 		strcpy(s->error, "no answer within the limit");
 	}
-	act_after(ctx, d, session_limit);
+	s->timer = act_after(ctx, d, session_limit);
 }
 
 static void
@@ -510,6 +511,15 @@ close_session(struct session *s, struct ctx *ctx)
 }
 
 static void
+on_session_reconnect(struct session *s, struct ctx *ctx)
+{
+	if (s->state == IDLE || !s->put)
+		return;
+	act_cancel(ctx, &s->timer);
+	begin_connect(s, ctx);
+}
+
+static void
 on_session_slow(const struct session *s, struct ctx *ctx)
 {
 	if (s->state != IDLE && s->put)
@@ -524,6 +534,7 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 	case MSG_session_run: on_session_run(self, ctx, m); break;
 	case MSG_session_limit: on_session_limit(self, ctx); break;
 	case MSG_session_slow: on_session_slow(self, ctx); break;
+	case MSG_session_reconnect: on_session_reconnect(self, ctx); break;
 	case MSG_session_idle: on_session_idle(self, ctx); break;
 	case MSG_session_close: close_session(self, ctx); break;
 	default: act_unexpected(ctx, m);

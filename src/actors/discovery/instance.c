@@ -68,7 +68,7 @@ note_failure(struct inst *in, struct ctx *ctx, const struct err *err)
 
 	in->health.failures++;
 	in->health.error_code = err->code;
-	in->health.timed_out =
+	in->health.timed_out = in->restart_check.found ||
 	    err->code == ERR_TIMEOUT || (!first && in->health.timed_out);
 	in->health.refused =
 	    err->code == ERR_UNREACHABLE || (!first && in->health.refused);
@@ -238,7 +238,8 @@ release_probe(struct inst *in, struct ctx *ctx)
 	in->serial = 0;
 	if (in->counted)
 		event_count(EVENT_POLL_END);
-	in->heartbeat.awaited = false;
+	instance_end_restart_check(in, ctx);
+	in->heartbeat.awaited = in->restart_check.found = false;
 	in->shares_not = in->needs_full = in->counted = in->restarted = false;
 	in->depth = DEPTH_FULL;
 	in->state = IDLE;
@@ -644,6 +645,8 @@ took_heartbeat(struct inst *in, struct ctx *ctx, const struct msg *m)
 static bool
 took_commits(struct inst *in, struct ctx *ctx, const struct msg *m)
 {
+	if (instance_on_restart_check(in, ctx, m))
+		return true;
 	if (!instance_on_commits(in, ctx, m) && !instance_on_applier(in, m))
 		return false;
 	if (in->commits.then_probe)
@@ -756,6 +759,8 @@ on_probe_now(struct inst *in, struct ctx *ctx, const struct msg *m)
 	in->needs_full = in->state == PROBING;
 	if (in->state == IDLE)
 		begin_probe(in, ctx);
+	else
+		instance_check_restart(in, ctx);
 }
 
 static void

@@ -66,8 +66,8 @@ instance_silence_limit(const struct inst *in)
 
 /* ---- silence ---- */
 
-static bool
-is_reported_silent(const struct inst *in)
+bool
+instance_is_silent(const struct inst *in)
 {
 	return in->health.last_attempted.us > in->health.last_checked.us;
 }
@@ -77,8 +77,10 @@ void
 instance_check_silence(struct inst *in, struct ctx *ctx)
 {
 	act_send(ctx, in->session, session_slow);
-	if (is_reported_silent(in))
+	if (instance_is_silent(in))
 		instance_watch_commits(in, ctx);
+	if (in->restart_check.serial == 0)
+		instance_check_restart(in, ctx);
 	in->slow = act_after(ctx, instance_silence_limit(in), probe_slow);
 }
 
@@ -88,7 +90,7 @@ instance_on_mute(
 {
 	dur_t early = { instance_silence_limit(in).us - m->for_us };
 
-	if (in->state != PROBING || is_reported_silent(in) ||
+	if (in->state != PROBING || instance_is_silent(in) ||
 	    instance_excuses_silence(in, ctx))
 		return;
 	if (in->health.failover_delay.us != 0 && early.us > 0) {
@@ -110,10 +112,10 @@ instance_on_mute(
 void
 instance_note_answer(struct inst *in, struct ctx *ctx)
 {
-	if (!is_reported_silent(in) && in->health.unavailable_since.us == 0)
+	if (!instance_is_silent(in) && in->health.unavailable_since.us == 0)
 		return;
 	in->health.unavailable_since.us = 0;
-	if (is_reported_silent(in))
+	if (instance_is_silent(in))
 		in->health.last_attempted = in->health.last_checked;
 	instance_send_report(in, ctx, NULL, true);
 }

@@ -9,6 +9,7 @@
  *	instance_share.c  probes by other nodes of the group
  *	instance_pace.c   partial polls, and overload
  *	instance_heartbeat.c heartbeats, and unanswered statements
+ *	instance_restart.c restarts that an unanswered probe would hide
  *	instance_commits.c do clients wait for their commits?
  */
 #ifndef ORC_ACTORS_DISCOVERY_INSTANCE_STATE_H
@@ -147,6 +148,12 @@ struct inst {
 		bool scheduled;	 /* that probe is a scheduled poll */
 	} heartbeat;
 
+	struct {
+		addr_t session;	 /* ADDR_NONE: none */
+		uint32_t serial; /* of the unanswered query; 0: none */
+		bool found;	 /* a restart, during the probe that is running */
+	} restart_check;
+
 	addr_t cluster; /* ADDR_NONE: no place yet */
 	struct left *leaving; /* LEAVING_MAX; NULL: none yet */
 	size_t leavings;
@@ -272,6 +279,18 @@ void instance_on_mute(struct inst *in, struct ctx *ctx,
 void instance_note_answer(struct inst *in, struct ctx *ctx);
 /* How long the present statement may be unanswered before that is reported. */
 dur_t instance_silence_limit(const struct inst *in);
+
+/* Whether the running probe was reported as unanswered. */
+bool instance_is_silent(const struct inst *in);
+
+/* instance_restart.c */
+
+/* Starts a check if the probe of a primary is unanswered. */
+void instance_check_restart(struct inst *in, struct ctx *ctx);
+/* False if the message is not the answer to that check. */
+bool instance_on_restart_check(struct inst *in, struct ctx *ctx,
+    const struct msg *m);
+void instance_end_restart_check(struct inst *in, struct ctx *ctx);
 
 /* instance_applier.c */
 

@@ -22,6 +22,7 @@ src_actors_libactors_a_SOURCES += \
 	%D%/instance_commits.c \
 	%D%/instance_disk.c \
 	%D%/instance_heartbeat.c \
+	%D%/instance_restart.c \
 	%D%/instance_pace.c \
 	%D%/instance_place.c \
 	%D%/instance_report.c \

@@ -424,6 +424,16 @@ on_session_slow(const struct session *s, struct ctx *ctx)
 		    .for_us = mono_sub(act_now(ctx), s->began).us);
 }
 
+static void
+on_session_reconnect(struct session *s, struct ctx *ctx)
+{
+	if (!s->asked || !s->running)
+		return;
+	drop_connection(s, ctx);
+	s->sent = true;
+	dial(s, ctx);
+}
+
 /* ---- ends ---- */
 
 /* One that is in use then is closed by the next request. */
@@ -467,6 +477,7 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 	case MSG_session_run: on_session_run(s, ctx, m); break;
 	case MSG_session_limit: on_session_limit(s, ctx); break;
 	case MSG_session_slow: on_session_slow(s, ctx); break;
+	case MSG_session_reconnect: on_session_reconnect(s, ctx); break;
 	case MSG_session_idle: on_session_idle(s, ctx); break;
 	case MSG_session_close: close_session(s, ctx); break;
 	case MSG_dial_done: on_dial_done(s, ctx, m); break;

@@ -190,13 +190,13 @@ has_all_acknowledgements(const struct evidence *e)
 		e->gone < wanted);
 }
 
-/* It refused a connection, so its process had ended, and it no longer does. */
+/* Its process has ended, and it was silent before or after that. */
 static bool
 may_have_restarted(const struct evidence *e)
 {
 	const struct health *h = &e->old->health;
 
-	return h->failures > 0 && h->refused && (e->timed_out ||
+	return h->failures > 0 && h->refused && (e->timed_out || h->timed_out ||
 	    h->error_code != ERR_UNREACHABLE || world_hangs(e->w, e->old));
 }
 
