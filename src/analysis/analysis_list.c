@@ -73,6 +73,7 @@ analysis_list_add(struct analysis_list *l, const char *cluster,
 		bool read_only = alert_is_read_only_primary(c, &m[i]);
 		bool rewound = alert_is_rewound_primary(c, m[i].in);
 		bool writers = alert_has_multiple_writers(c, &m[i]);
+		bool blocked = alert_is_blocked_primary(c, &m[i]);
 		bool hidden = !read_only && (
 		    (l->reduced && is_reduced(&an->facts) &&
 			an->code == ANALYSIS_NO_PROBLEM) ||
@@ -81,7 +82,7 @@ analysis_list_add(struct analysis_list *l, const char *cluster,
 		const struct control_downtime *d;
 		struct analysis_entry e;
 
-		if (hidden && !writers && !rewound)
+		if (hidden && !writers && !rewound && !blocked)
 			continue;
 		e = (struct analysis_entry){ .cluster = cluster, .of = of,
 			.m = &m[i], .an = an,
@@ -94,7 +95,7 @@ analysis_list_add(struct analysis_list *l, const char *cluster,
 			e.note.structure |= UINT32_C(1) << STRUCTURE_READ_ONLY;
 		hidden |= (e.note.skippable && !l->downtimed) ||
 		    (an->code == ANALYSIS_NO_PROBLEM && e.note.structure == 0);
-		if (hidden && !writers && !rewound)
+		if (hidden && !writers && !rewound && !blocked)
 			continue;
 		e.replicas = replicas_of(all, an, m, l->a);
 		d = control_downtime(c, m[i].in->key);
@@ -106,6 +107,8 @@ analysis_list_add(struct analysis_list *l, const char *cluster,
 			add_alert(l, e, ANALYSIS_MULTIPLE_WRITERS);
 		if (rewound)
 			add_alert(l, e, ANALYSIS_REWOUND_PRIMARY);
+		if (blocked)
+			add_alert(l, e, ANALYSIS_BLOCKED_PRIMARY);
 	}
 }
 
@@ -256,6 +259,7 @@ description_json(struct json *w, const struct analysis_entry *e,
 
 	if (e->advice != NULL && (e->an->code == ANALYSIS_NO_PROBLEM ||
 		e->an->code == ANALYSIS_MULTIPLE_WRITERS ||
+		e->an->code == ANALYSIS_BLOCKED_PRIMARY ||
 		e->an->code == ANALYSIS_REWOUND_PRIMARY)) {
 		json_kstr(w, "Description", e->advice);
 		return;

@@ -156,6 +156,18 @@ alert_is_read_only_primary(const struct control *c, const struct member *m)
 	       record_has_role(c, in->key, ROLE_PRIMARY);
 }
 
+bool
+alert_is_blocked_primary(const struct control *c, const struct member *m)
+{
+	const struct instance *in = m->in;
+
+	return !in->read_only && note_is_valid(&m->health) &&
+	       (in->offline_mode || in->sessions_read_only ||
+		   in->at_connection_limit || alert_commit_is_stuck(m) ||
+		   m->health.commit_wait.kind == COMMIT_WAIT_LOCK) &&
+	       record_has_role(c, in->key, ROLE_PRIMARY);
+}
+
 /* A primary counts a dead replica as connected until a network timeout. */
 static bool
 has_too_few_replicas(const struct control *c, const struct instance *in)

@@ -32,6 +32,8 @@ bool
 alert_is_rewound_primary(const struct control *c, const struct instance *in);
 bool
 alert_is_read_only_primary(const struct control *c, const struct member *m);
+/* Whether read_only is off, and something else keeps clients from writing. */
+bool alert_is_blocked_primary(const struct control *c, const struct member *m);
 
 /*
  * The entry for "Problems" of a primary, former primary or lost replica; NULL

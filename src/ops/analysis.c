@@ -99,6 +99,7 @@ drop_ignored(struct op_call *c, struct analysis_list *l)
 	for (size_t i = 0; i < l->n; i++)
 		if (l->at[i].an->code == ANALYSIS_MULTIPLE_WRITERS ||
 		    l->at[i].an->code == ANALYSIS_REWOUND_PRIMARY ||
+		    l->at[i].an->code == ANALYSIS_BLOCKED_PRIMARY ||
 		    !pattern_list_match(ignore, l->at[i].m->in->key.host))
 			l->at[n++] = l->at[i];
 	l->n = n;

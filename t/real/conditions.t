@@ -36,6 +36,12 @@ sub status {
 	return $d->get('/api/cluster-status/' . $t->addr('a'));
 }
 
+# The analysis has an entry for a cluster that is not writable.
+sub analysis_agrees {
+	my ($t, $d) = @_;
+	return status($t, $d)->{Writable} || @{ $d->get('/api/replication-analysis')->{Details} };
+}
+
 for my $flavor (@flavors) {
 	note($flavor);
 	my $replica = 'read_only=1,connect_retry=1';    # offline_mode disconnects replicas
@@ -47,7 +53,12 @@ for my $flavor (@flavors) {
 	for my $producer (grep { ($_->{flavor} // $flavor) eq $flavor } Conditions::real()) {
 		Conditions::check($producer, {
 			status => sub { status($t, $d) },
-			await => sub { my ($holds) = @_; eval { Topology::wait_for($producer->{code}, $holds, 30) } },
+			await => sub {
+				my ($holds) = @_;
+				return eval {
+					Topology::wait_for($producer->{code}, sub { $holds->() && analysis_agrees($t, $d) }, 30);
+				};
+			},
 			perform => sub { $_[0]->($t, $d) },
 			run => sub { run_command($t, $d, @_) } });
 	}
