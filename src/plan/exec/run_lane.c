@@ -437,6 +437,13 @@ lane_refused(struct lane *l, enum err_code code, const char *text)
 	/* Not asked for again, also where nothing is undone. */
 	r->plan->stage = 0;
 	if (r->back == RETURN_OPEN) {
+		/* The error of one replica did not end the operation; this does. */
+		if (r->plan->any_track_is_enough && r->first.code != ERR_NONE &&
+		    strstr(text, r->first.text) == NULL) {
+			text = arena_printf(&r->arena, "%s (before that, %s)", text,
+			    r->first.text);
+			err_clear(&r->first);
+		}
 		fail_step(l, code, text, arena_strdup(&r->arena, text));
 		return;
 	}
