@@ -145,6 +145,30 @@ has_later_gtids(const struct instance *in, struct history lost,
 	    lost, history_of_origin(history_received(in, a), identity, a));
 }
 
+/* Beside a rewound primary, the record has this only for a connected replica.
+ */
+static bool
+was_connected(const struct control *c, const struct instance *in)
+{
+	const struct control_cluster_member *row = record_member(c, in->key);
+
+	return row != NULL && row->receiving &&
+	       !instance_cannot_read_source_log(in);
+}
+
+/*
+ * A replica is known to have the lost transactions themselves only if the
+ * primary refuses it because of them, or still lacks their GTIDs.
+ */
+static bool
+has_originals(const struct control *c, const struct instance *primary,
+    const struct instance *in, const char *history)
+{
+	return instance_cannot_read_source_log(in) ||
+	       (!was_connected(c, in) &&
+		   rewind_is_kept_by(primary, in, history));
+}
+
 bool
 rewind_may_hide(const struct control *c, const struct instance *primary,
     const struct instance *replica, const struct instance *other,
@@ -152,32 +176,36 @@ rewind_may_hide(const struct control *c, const struct instance *primary,
 {
 	const struct control_rewind *row = rewind_of(c, primary->key);
 	const struct control_cluster_record *r = record_of(c, primary->key);
-	struct history lost;
+	struct history had, lost;
+	bool has_reused;
 
 	if (row == NULL || !row->restarted || !row->kept || r == NULL ||
-	    strcmp(r->identity, server_identity(primary, a)) != 0)
+	    strcmp(r->identity, server_identity(primary, a)) != 0 ||
+	    primary->read_only || key_eq(other->key, replica->key) ||
+	    key_eq(other->key, primary->key))
 		return false;
-	lost =
-	    history_of_origin(history_parse(row->history, a), r->identity, a);
-	return !primary->read_only && !history_is_empty(lost) &&
-	       !key_eq(replica->key, other->key) &&
-	       has_later_gtids(replica, lost, r->identity, a) &&
-	       record_has_role(c, other->key, ROLE_REPLICA) &&
-	       history_contains(history_executed(other, a), lost) &&
-	       (!key_eq(other->source_key, primary->key) ||
-		   !has_later_gtids(other, lost, r->identity, a));
+	had = history_parse(row->history, a);
+	lost = history_of_origin(had, r->identity, a);
+	has_reused = has_later_gtids(replica, lost, r->identity, a);
+	if (history_is_empty(lost) ||
+	    (!has_reused && has_originals(c, primary, replica, row->history)))
+		return false;
+	/* Both have received the same. */
+	if (key_eq(other->source_key, primary->key) &&
+	    (has_later_gtids(other, lost, r->identity, a) ||
+		(!has_reused && was_connected(c, other))))
+		return false;
+	return !history_is_empty(
+	    history_shared(had, history_executed(other, a), a));
 }
 
 struct history
 rewind_baseline(const struct control *c, const struct control_cluster_record *r,
     struct arena *a)
 {
-	const struct control_baseline *row = table_find(
-	    c->table[CONTROL_baseline], control_schema(CONTROL_baseline),
-	    &(struct control_baseline){ .cluster = r->id });
+	const struct control_baseline *row = record_baseline(c, r);
 
-	return history_parse(
-	    row != NULL && row->epoch == r->epoch ? row->history : "", a);
+	return history_parse(row != NULL ? row->history : "", a);
 }
 
 const char *

@@ -109,6 +109,13 @@ bool
 record_has_role(const struct control *c, struct key key, enum member_role role);
 /* Whether the server is a former primary or a lost replica. */
 bool record_is_left_behind(const struct control *c, struct key key);
+/* The row of the record's current epoch, or NULL. */
+const struct control_baseline *record_baseline(
+    const struct control *c, const struct control_cluster_record *r);
+/* Whether the record is from a backup, and the servers have not confirmed it.
+ */
+bool record_is_restored(
+    const struct control *c, const struct control_cluster_record *r);
 /* Whether it is a former primary only by the history of feature level 1. */
 bool record_is_imported_former(
     const struct control *c, const struct control_cluster_member *m);

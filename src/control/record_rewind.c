@@ -2,7 +2,27 @@
 /* The commands for rewound servers; see analysis/rewind.h. */
 #include "config.h"
 
+#include "control/control_table.h"
 #include "control/record_change.h"
+
+const struct control_baseline *
+record_baseline(const struct control *c, const struct control_cluster_record *r)
+{
+	const struct control_baseline *row = table_find(
+	    c->table[CONTROL_baseline], control_schema(CONTROL_baseline),
+	    &(struct control_baseline){ .cluster = r->id });
+
+	return row != NULL && row->epoch == r->epoch ? row : NULL;
+}
+
+bool
+record_is_restored(
+    const struct control *c, const struct control_cluster_record *r)
+{
+	const struct control_baseline *row = record_baseline(c, r);
+
+	return row != NULL && row->restored.us != 0;
+}
 
 enum err_code
 control_do_note_rewind(struct change *ch, const struct command_note_rewind *c)

@@ -143,6 +143,25 @@ restore_servers(struct change *ch, const struct control *from, wall_t now)
 	    &(struct command_know_servers){ .at = now, .keys = { keys, n } });
 }
 
+/* Any number of promotions may have followed the backup. */
+static enum err_code
+mark_restored(struct change *ch, const struct control *from, wall_t now)
+{
+	const struct control_cluster_record *r;
+	const struct control_baseline *old;
+	enum err_code code = ERR_NONE;
+	struct control_iter it;
+
+	control_each(from, CONTROL_cluster_record, &it);
+	while (code == ERR_NONE && (r = control_next(&it)) != NULL) {
+		old = record_baseline(from, r);
+		code = CHANGE_PUT(ch, baseline, .cluster = r->id,
+		    .epoch = r->epoch, .restored = now,
+		    .history = old != NULL ? old->history : "");
+	}
+	return code;
+}
+
 static enum err_code
 restore_history(struct change *ch, const struct control *from, wall_t now)
 {
@@ -158,6 +177,8 @@ restore_history(struct change *ch, const struct control *from, wall_t now)
 		    .at = now, .token = "restore", .others = true, .uid = "" });
 	if (code == ERR_NONE && !record_is_replicated(from))
 		code = record_import_again(ch, now);
+	else if (code == ERR_NONE && feature_level(ch->c) >= FEATURE_4_1)
+		code = mark_restored(ch, from, now);
 	ch->result = result;
 	return code;
 }

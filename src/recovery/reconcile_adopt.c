@@ -515,6 +515,31 @@ is_unrecorded_failover(
 	       !record_is_paused(p->record, p->w->now);
 }
 
+/*
+ * Whether clients may be using another writable root than s, and the data does
+ * not decide between the two. A restored record does not show which replicas
+ * were moved, or which servers were released, since its backup.
+ */
+static bool
+is_contested(const struct pass *p, const struct subject *s)
+{
+	bool restored = record_is_restored(p->c, p->record);
+
+	for (size_t i = 0; i < p->others; i++) {
+		const struct subject *w = &p->other[i];
+
+		if (w != s && w->seen && is_writable_root(w->in) &&
+		    (w->row->role == ROLE_REPLICA || restored) &&
+		    !subject_is_stranger(p, w) &&
+		    history_compare(s->in, w->in, p->arena) != HISTORY_AHEAD)
+			return true;
+	}
+	return restored && pass_primary_writable(p) &&
+	       rewind_of(p->c, p->primary.key) == NULL &&
+	       history_lacks(history_executed(s->in, p->arena),
+		   history_committed(p->primary.in, p->arena));
+}
+
 bool
 rule_adopt_successor(struct pass *p)
 {
@@ -543,7 +568,8 @@ rule_adopt_successor(struct pass *p)
 		reason = why;
 		proof = e;
 	}
-	if (found == NULL || !pass_may_adopt(p, found))
+	if (found == NULL || is_contested(p, found) ||
+	    !pass_may_adopt(p, found))
 		return false;
 	reason = with_loss(p, reason, proof.gap);
 	if (!is_unrecorded_failover(p, found, &proof))

@@ -46,7 +46,8 @@ branch_has_more(const struct pass *p, const struct subject *root)
 
 /*
  * Whether s has the known history, and every other writable root is a stale
- * copy: it lacks transactions that s has received from the recorded primary.
+ * copy: it is behind s, or lacks transactions that s has received from the
+ * recorded primary.
  */
 static bool
 is_only_choice(const struct pass *p, const struct subject *s)
@@ -64,6 +65,7 @@ is_only_choice(const struct pass *p, const struct subject *s)
 
 		if (w != s && w->seen && w->row->role != ROLE_RELEASED &&
 		    is_writable_root(w->in) &&
+		    history_compare(s->in, w->in, p->arena) != HISTORY_AHEAD &&
 		    !history_lacks(history_executed(w->in, p->arena), received))
 			return false;
 	}

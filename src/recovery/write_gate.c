@@ -393,7 +393,8 @@ has_taken_over(const struct write_request *q, const struct member *released)
 	const struct member *old = world_find(q->world, q->record->primary);
 	/* It was not seen to be writable while the primary was. */
 	bool opened_since =
-	    record_member(q->world->control, released->in->key)->read_only;
+	    record_member(q->world->control, released->in->key)->read_only ||
+	    record_is_restored(q->world->control, q->record);
 
 	/* The primary was closed while it ran. */
 	if (reopens_without_restart(q))
@@ -408,6 +409,24 @@ has_taken_over(const struct write_request *q, const struct member *released)
 	return !world_is_fresh(q->world, old) && is_ahead(released, old);
 }
 
+static const struct member *
+find_released_successor(const struct write_request *q)
+{
+	for (size_t i = 0; i < q->world->n; i++) {
+		const struct member *m = q->world->at[i];
+		const struct control_cluster_member *row =
+		    record_member(q->world->control, m->in->key);
+
+		if (row != NULL && row->cluster == q->record->id &&
+		    row->role == ROLE_RELEASED &&
+		    !key_eq(row->key, q->server->in->key) &&
+		    world_is_fresh(q->world, m) && is_writable_root(m->in) &&
+		    !instance_is_replica(m->in) && has_taken_over(q, m))
+			return m;
+	}
+	return NULL;
+}
+
 static enum err_code
 check_no_other_writer(const struct write_request *q, struct err *err)
 {
@@ -415,12 +434,10 @@ check_no_other_writer(const struct write_request *q, struct err *err)
 	    ROLE_BIT(ROLE_REPLICA) |
 		(q->kind == WRITE_REOPEN ? ROLE_BIT(ROLE_LOST) : 0),
 	    WRITER_ROOT | (q->kind == WRITE_PROMOTE ? WRITER_UNLESS_EMPTY : 0));
-	const struct member *released =
-	    find_writer(q, ROLE_BIT(ROLE_RELEASED), WRITER_ROOT);
 	char name[KEY_TEXT_MAX];
 
-	if (m == NULL && released != NULL && has_taken_over(q, released))
-		m = released;
+	if (m == NULL)
+		m = find_released_successor(q);
 	if (m == NULL && q->kind == WRITE_REOPEN)
 		m = find_root_of_moved_replicas(q);
 	if (m == NULL)

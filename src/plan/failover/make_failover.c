@@ -211,10 +211,7 @@ why_barred(const struct failover *f, const struct member *r)
 	if (r->in->io_state != THREAD_STOPPED &&
 	    r->in->io_state != THREAD_NONE && !is_fed(f, r))
 		return "the I/O thread could not be stopped";
-	if (failover_has_obsolete_gtids(f, r))
-		return "has not received anything since the binary logs of the "
-		    "primary were reset";
-	return NULL;
+	return failover_why_incomparable(f, r);
 }
 
 size_t

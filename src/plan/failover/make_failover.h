@@ -28,8 +28,9 @@ bool failover_was_promoted(const struct failover *f, struct key k);
 
 /* ---- make_history.c ---- */
 
-/* After a reset of the primary's logs, higher GTIDs can be the older ones. */
-bool failover_has_obsolete_gtids(const struct failover *f, const struct member *r);
+/* Why the replica's GTIDs do not show what it has of the primary; or NULL. */
+const char *failover_why_incomparable(const struct failover *f,
+    const struct member *r);
 /*
  * Polls cannot find errant transactions by comparison with a rewound primary. Returns
  * a world in which its MySQL replicas have them; "old" has its earlier history.

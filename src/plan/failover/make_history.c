@@ -26,17 +26,38 @@ was_receiving(const struct failover *f, const struct member *r)
 	       (row->receiving && row->since.us <= f->old->health.last_seen.us);
 }
 
-bool
-failover_has_obsolete_gtids(const struct failover *f, const struct member *r)
+/* After a reset of the primary's logs, higher GTIDs can be the older ones. */
+static bool
+has_obsolete_gtids(const struct failover *f, const struct member *r)
 {
 	if (f->rewound ||
 	    rewind_of(f->m->w->control, f->old->in->key) == NULL ||
 	    was_receiving(f, r))
 		return false;
 	for (size_t i = 0; i < f->list.n; i++)
-		if (was_receiving(f, f->list.at[i]))
+		if (was_receiving(f, f->list.at[i]) &&
+		    failover_lost_why(f->m->p, f->list.at[i]->in->key) == NULL)
 			return true;
 	return false;
+}
+
+const char *
+failover_why_incomparable(const struct failover *f, const struct member *r)
+{
+	const struct control *c = f->m->w->control;
+	const struct control_cluster_member *row = record_member(c, r->in->key);
+
+	if (has_obsolete_gtids(f, r))
+		return "has not received anything since the binary logs of the "
+		       "primary were reset";
+	if (rewind_of(c, r->in->key) != NULL)
+		return "has lost committed transactions. Rebuild it";
+	/* On MariaDB, its higher GTID would make it the most advanced replica.
+	 */
+	if (row != NULL && row->divergence > DIVERGENCE_NONE &&
+	    record_is_left_behind(c, row->key) && !f->m->r->force)
+		return "had diverged from the primary. Rebuild it";
+	return NULL;
 }
 
 const struct world *
@@ -130,12 +151,14 @@ was_restored(const struct failover *f, const struct member *r)
 		   history_received(r->in, a), rewind_baseline(c, record, a));
 }
 
-/* The record misses a STOP REPLICA while no daemon was running. */
+/*
+ * The record misses a STOP REPLICA while no daemon was running, or after its
+ * backup. An I/O thread that has lost its source has an error.
+ */
 static bool
-was_stopped_unseen(const struct failover *f, const struct member *before)
+was_stopped_before_failure(const struct member *before)
 {
-	return f->old->health.last_seen.us < f->m->w->started.us &&
-	       before->in->io_state == THREAD_STOPPED &&
+	return before->in->io_state == THREAD_STOPPED &&
 	       before->in->last_io_errno == 0;
 }
 
@@ -161,8 +184,7 @@ check_was_receiving(
 		    !shows_no_history(s->replica[i]->in, had, a) &&
 		    !lacks_backlog(s->before[i]) &&
 		    !was_restored(f, s->before[i]) &&
-		    (h->stuck == NULL ||
-			!was_stopped_unseen(f, s->before[i])) &&
+		    !was_stopped_before_failure(s->before[i]) &&
 		    !relay_log_is_lost(s->replica[i]->in, best))
 			return ERR_NONE;
 	if (!f->rewound && rewind_of(m->w->control, f->old->in->key) != NULL)
@@ -279,12 +301,45 @@ check_reused_gtids(const struct failover *f, const struct instance *best)
 	return ERR_NONE;
 }
 
+/* A restored record does not contain the promotions after its backup. */
+static enum err_code
+check_later_primaries(const struct failover *f, const struct instance *best)
+{
+	struct making *m = f->m;
+	struct arena *a = &m->p->arena;
+	const struct control_cluster_record *record =
+	    record_of(m->w->control, f->old->in->key);
+
+	if (record == NULL || !record_is_restored(m->w->control, record))
+		return ERR_NONE;
+	for (size_t i = 0; i < m->w->n; i++) {
+		const struct instance *in = m->w->at[i]->in;
+		struct history replicated = history_without_origin(
+		    history_committed(in, a), server_identity(in, a), a);
+
+		if (world_is_fresh(m->w, m->w->at[i]) &&
+		    record_has_role(m->w->control, in->key, ROLE_REPLICA) &&
+		    !make_is_below(m->w, m->w->at[i], f->old) &&
+		    history_lacks(history_received(best, a), replicated))
+			return err_set(m->err, ERR_INVALID,
+			    "the cluster record was restored from a backup, "
+			    "and "
+			    "%s has replicated transactions that %s lacks. "
+			    "Choose the primary with set-cluster-primary, or "
+			    "accept the loss with force-master-failover",
+			    make_name(m, in->key), make_name(m, best->key));
+	}
+	return ERR_NONE;
+}
+
 enum err_code
 failover_check_history(
     const struct failover *f, const struct succession *s, const struct heirs *h)
 {
 	enum err_code code = check_was_receiving(f, s, h);
 
+	if (code == ERR_NONE && !f->m->r->force)
+		code = check_later_primaries(f, most_advanced(f, h));
 	if (!f->rewound || f->m->r->force)
 		return code;
 	if (code == ERR_NONE)
