@@ -199,6 +199,9 @@ sub observe_record {
 	return if !$previous || $restored || !$primary || $record->{Epoch} <= $previous->{Epoch}
 	    || $record->{ClusterId} != $previous->{ClusterId};
 	$self->{announced} = $primary;
+	$self->{skipped_epoch} = any {
+		$_->{Epoch} > $previous->{Epoch} && $self->name_of_key($_->{Primary}) eq $self->{production}
+	} @{ $record->{Tenures} };
 	return $self->notify(on_announcement => $primary);
 }
 

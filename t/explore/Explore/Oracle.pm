@@ -260,7 +260,7 @@ sub on_restore {
 	my ($self) = @_;
 	my $c = $self->{c};
 	if ($self->{replaced_since_backup}{ $c->production }) {
-		$self->{rewound}{ $c->production } = 1;
+		$self->{rewound}{ $c->production } = $self->{unwatched_rewind} = 1;
 		delete $self->{required}{ $_->{id} }
 		    for grep { $_->{time} > $self->{replaced_at}{ $c->production } } @{ $c->{commits} };
 	}
@@ -610,6 +610,9 @@ sub on_routing {
 	    || $self->{unwatched_rewind} && $c->{restored_data}{$production}
 	    || $self->age($self->{booted}{$production} // $NEVER) < $POLL / 2;
 	my @lost = grep { $self->{required}{$_} || !$unobserved } $self->missing_rows($name);
+	# The epoch in which production's own loss was accepted and audited has passed unobserved.
+	@lost = grep { $c->seen($production)->{rows}{$_} } @lost
+	    if $c->{skipped_epoch} && $self->{rewound}{$production} && $c->is_up($production);
 	$self->{loss} = { recovery => $tenure->{RecoveryId}, rows => scalar @lost, time => $c->now,
 	    server => $production }
 	    if @lost && $tenure && $tenure->{RecoveryId} && !($self->{forgotten} // {})->{$production};
