@@ -208,13 +208,20 @@ rewind_baseline(const struct control *c, const struct control_cluster_record *r,
 	return history_parse(row != NULL ? row->history : "", a);
 }
 
+struct history
+rewind_left(const struct control_rewind *row, const struct instance *in,
+    struct arena *a)
+{
+	return row->restarted ? history_logged(in, a) : history_executed(in, a);
+}
+
 const char *
 rewind_advice(const struct control_rewind *row, const struct instance *primary,
     const struct instance *keeper, struct arena *a)
 {
 	const char *name = alert_server_text(primary->key, a);
 	struct history_gap gap = history_missing(
-	    history_parse(row->history, a), history_executed(primary, a), a);
+	    history_parse(row->history, a), rewind_left(row, primary, a), a);
 	const char *text = arena_printf(a, "The primary %s %s (%s %.100s)",
 	    name,
 	    row->restarted ? "has restarted without committed transactions"

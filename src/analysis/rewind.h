@@ -54,6 +54,10 @@ bool rewind_may_hide(const struct control *c, const struct instance *primary,
 struct history rewind_baseline(const struct control *c,
     const struct control_cluster_record *r, struct arena *a);
 
+/* For messages: what a rewound server still has, also of earlier primaries. */
+struct history rewind_left(const struct control_rewind *row,
+    const struct instance *in, struct arena *a);
+
 /*
  * Says what a rewound primary has lost, and names the commands that resolve it.
  * "keeper" is a replica that has some of it, or NULL.

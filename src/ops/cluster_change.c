@@ -8,10 +8,12 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "actors/world_board.h"
 #include "analysis/primary_alert.h"
 #include "control/ack_set.h"
 #include "ops/order.h"
 #include "ops/record_view.h"
+#include "topology/position/history.h"
 
 #define DEFAULT_PAUSE DUR_S(3600)
 
@@ -231,6 +233,38 @@ demoted_servers(struct op_call *c, const struct control_cluster_record *r,
 	return (struct keys){ .at = at, .n = n };
 }
 
+/* A sentence for each demoted server that has more than the new primary. */
+static const char *
+describe_loss(struct op_call *c, const struct control_cluster_record *r,
+    struct keys demoted, const struct instance *chosen)
+{
+	struct arena *a = &c->arena;
+	const char *text = "";
+	struct world_board b;
+
+	world_board_open_record(&b, op_ctx(c), r->id);
+	for (size_t i = 0; i < demoted.n; i++) {
+		const struct member *m = world_find(&b.world, demoted.at[i]);
+		struct history_gap gap;
+
+		/* Its last probe can be later than that of its source. */
+		if (m == NULL || (m->in->io_running &&
+				     key_eq(m->in->source_key, chosen->key)))
+			continue;
+		gap = history_missing(
+		    history_committed(m->in, a), history_logged(chosen, a), a);
+		if (gap.count > 0)
+			text = arena_printf(a,
+			    "%s. %s has transactions that %s lacks (%.100s); "
+			    "copy any changes that you need before you rebuild "
+			    "it",
+			    text, alert_server_text(demoted.at[i], a),
+			    alert_server_text(chosen->key, a), gap.text);
+	}
+	world_board_close(&b);
+	return text;
+}
+
 static const char *
 promotion_summary(struct op_call *c, const struct control_cluster_record *r,
     const struct instance *in)
@@ -251,6 +285,7 @@ promotion_summary(struct op_call *c, const struct control_cluster_record *r,
 			? " only after resume-cluster, because the cluster is "
 			  "paused"
 			: "");
+	text = arena_printf(a, "%s%s", text, describe_loss(c, r, demoted, in));
 	if (in->read_only)
 		text = arena_printf(a,
 		    "%s. %s is read-only. Next: orchestrator-client -c "

@@ -96,7 +96,7 @@ owed_by(const struct pass *p, const struct subject *candidate,
 	if (!subject_left_behind(r))
 		owed = history_union(
 		    owed, history_of_origin(all, p->record->identity, a), a);
-	if (has_lost_source(p, r))
+	if (has_lost_source(p, r) || record_is_restored(p->c, p->record))
 		owed = history_union(owed,
 		    history_without_origin(history_committed(r->in, a),
 			server_identity(r->in, a), a),

@@ -560,11 +560,13 @@ check_redundancy(struct status *s)
 	}
 	status_add(
 	    s, CONCERN_NO_REPLICA, KEY_NONE, "", "No replica is replicating")
-	    ->fix =
-	    s->members > 1 && s->primary != NULL && !s->primary->reachable
-		? "Start or replace the primary first. No replica can "
-		  "replicate while it is down"
-		: NULL;
+	    ->fix = s->members > 1 && s->primary != NULL &&
+			    !s->primary->reachable &&
+			    !(s->primary->m != NULL &&
+				s->primary->m->health.commits_hang)
+			? "Start or replace the primary first. No replica can "
+			  "replicate while it is down"
+			: NULL;
 	for (size_t i = 0; i < s->members; i++)
 		check_released(s, &s->member[i]);
 }

@@ -757,7 +757,7 @@ check_lost_transactions(struct status *s)
 	if (row == NULL)
 		return;
 	gap = history_missing(
-	    history_parse(row->history, a), history_executed(p->m->in, a), a);
+	    history_parse(row->history, a), rewind_left(row, p->m->in, a), a);
 	advice = advise_on_loss(s, row);
 	status_add(s, CONCERN_LOST_TRANSACTIONS, p->key, advice.command,
 	    "%s (%s %.100s); %s",

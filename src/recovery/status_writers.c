@@ -26,12 +26,15 @@ writer_lacks(struct status *s, const struct status_member *writer)
 				  ? history_committed(s->primary->m->in, a)
 				  : known_history(s->c.world, s->c.record, a),
 	    history_executed(writer->m->in, a), a);
-	/* A MariaDB range names one server, but earlier primaries wrote a part.
+	/*
+	 * A MariaDB range names one server, but earlier primaries wrote a part.
+	 * A restored server's own GTID hides where the range begins.
 	 */
 	if (gap.count > 0 && may_is_mariadb(writer->m->in) &&
-	    history_lacks(history_executed(writer->m->in, a),
-		history_parse_position(
-		    s->primary->m->in->mariadb_slave_pos, a)))
+	    (writer->m->in->mariadb_slave_pos[0] == '\0' ||
+		history_lacks(history_executed(writer->m->in, a),
+		    history_parse_position(
+			s->primary->m->in->mariadb_slave_pos, a))))
 		gap.text = arena_printf(a, "transactions up to %s",
 		    s->primary->m->in->mariadb_binlog_pos[0] != '\0'
 			? s->primary->m->in->mariadb_binlog_pos
@@ -46,7 +49,10 @@ writer_lacks(struct status *s, const struct status_member *writer)
 static const char *
 read_only_command(struct status *s, const struct status_member *writer)
 {
-	if (!writer->reachable ||
+	const struct control_maintenance *lock =
+	    control_maintenance(s->c.world->control, writer->key);
+
+	if (!writer->reachable || (lock != NULL && lock->holder[0] != '\0') ||
 	    writer->m->health.last_seen.us <= s->c.world->started.us)
 		return "";
 	if (!alert_commits_blocked(writer->m->in))
@@ -113,18 +119,27 @@ is_empty(struct status *s, const struct status_member *writer)
 	return has.kind != HISTORY_WITHOUT_GTID && history_is_empty(has);
 }
 
+/* Whether the writer has committed transactions that the primary lacks. */
+static bool
+has_own_transactions(struct status *s, const struct status_member *writer)
+{
+	struct arena *a = &s->f->arena;
+
+	return s->primary->m != NULL &&
+	       history_lacks(history_executed(s->primary->m->in, a),
+		   history_of_origin(history_executed(writer->m->in, a),
+		       server_identity(writer->m->in, a), a));
+}
+
 /* Whether the writer has the known history, and transactions of its own. */
 static bool
 has_continued(struct status *s, const struct status_member *writer)
 {
 	struct arena *a = &s->f->arena;
-	struct history known = known_history(s->c.world, s->c.record, a);
-	struct history has = history_executed(writer->m->in, a);
 
-	return s->primary->m != NULL && history_contains(has, known) &&
-	       history_lacks(history_executed(s->primary->m->in, a),
-		   history_of_origin(
-		       has, server_identity(writer->m->in, a), a));
+	return has_own_transactions(s, writer) &&
+	       history_contains(history_executed(writer->m->in, a),
+		   known_history(s->c.world, s->c.record, a));
 }
 
 /* Whether a reachable replica has transactions of the primary that the writer
@@ -170,6 +185,12 @@ resolve_writers(struct status *s, const struct status_member *writer)
 	/* Choosing that primary would give up all that the writer has added. */
 	if (p->reachable && p->m->in->replicas.n == 0 &&
 	    status_is_writable(p) && has_continued(s, writer))
+		return "";
+	/* Either choice gives up data, and clients can only be on the writer.
+	 */
+	if (p->reachable && !status_is_writable(p) &&
+	    has_own_transactions(s, writer) &&
+	    writer_lacks(s, writer).count > 0)
 		return "";
 	if (p->reachable && !instance_is_replica(p->m->in) &&
 	    rewind_of(s->c.world->control, p->key) == NULL &&

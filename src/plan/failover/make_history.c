@@ -318,7 +318,7 @@ check_later_primaries(const struct failover *f, const struct instance *best)
 		    history_committed(in, a), server_identity(in, a), a);
 
 		if (world_is_fresh(m->w, m->w->at[i]) &&
-		    record_has_role(m->w->control, in->key, ROLE_REPLICA) &&
+		    !record_is_left_behind(m->w->control, in->key) &&
 		    !make_is_below(m->w, m->w->at[i], f->old) &&
 		    history_lacks(history_received(best, a), replicated))
 			return err_set(m->err, ERR_INVALID,
