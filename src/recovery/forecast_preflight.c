@@ -180,6 +180,8 @@ is_same_channel(
 		   (y != NULL ? y->proven_account : 0) &&
 	       (x != NULL ? x->evidence : EVIDENCE_NONE) ==
 		   (y != NULL ? y->evidence : EVIDENCE_NONE) &&
+	       (x == NULL || y == NULL ||
+		   memcmp(&x->offers, &y->offers, sizeof x->offers) == 0) &&
 	       sql_is_locked(a->in) == sql_is_locked(b->in) &&
 	       a->in->allow_tls == b->in->allow_tls &&
 	       a->in->ssl_verify.v == b->in->ssl_verify.v;
@@ -211,7 +213,25 @@ review_login(
 					    "%s, whose channel requires TLS,",
 					    name_of(v, replica)));
 		break;
+	case CONNECT_MISMATCH:
+		ADD(v, REPLICATION_PROTOCOL, source, "",
+		    "could not be a source: its %s allows nothing that the "
+		    "channel of %s offers",
+		    preflight_mismatch(v->w, replica, source),
+		    name_of(v, replica));
+		break;
 	case CONNECT_FAILS:
+		/* replication-stopped has the error of its present source. */
+		if (l != NULL &&
+		    l == &preflight_of(v->w, replica)->channel_login &&
+		    preflight_of(v->w, replica)->evidence ==
+			EVIDENCE_IO_THREAD) {
+			if (replica == source)
+				ADD(v, REPLICATION_LOGIN, replica, "",
+				    "cannot log in to its source as %s: %s",
+				    user, l->error);
+			break;
+		}
 		ADD(v, REPLICATION_LOGIN, source, "",
 		    "refuses the replication user %s: %s", user,
 		    l != NULL ? l->error
@@ -546,6 +566,7 @@ denies_rejoin(const struct review *v, const struct member *successor)
 
 		if (c->what == CONCERN_REJOIN_CREDENTIALS ||
 		    ((c->what == CONCERN_REPLICATION_LOGIN ||
+			 c->what == CONCERN_REPLICATION_PROTOCOL ||
 			 c->what == CONCERN_REPLICATION_TLS) &&
 			key_eq(c->server, successor->in->key)))
 			return true;
@@ -628,6 +649,8 @@ ack_fix(const struct review *v, const struct member *m,
 	switch (preflight_connect(v->w, m, successor, &login)) {
 	case CONNECT_FAILS: return concern_row(CONCERN_REPLICATION_LOGIN)->fix;
 	case CONNECT_NO_TLS: return concern_row(CONCERN_REPLICATION_TLS)->fix;
+	case CONNECT_MISMATCH:
+		return concern_row(CONCERN_REPLICATION_PROTOCOL)->fix;
 	default: return "";
 	}
 }

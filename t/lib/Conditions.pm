@@ -187,6 +187,7 @@ my %ELSEWHERE = (
 	'source-name' => 't/unit/preflight.c',
 	(map { $_ => 't/real/readiness_replicas.t' } qw(sql-thread-locked candidate-semi-sync-plugin
 	    primary-semi-sync-plugin)),
+	'replication-protocol' => 't/real/channel_limits.t',
 	(map { $_ => 't/real/readiness.t' } qw(topology-login replication-login replication-login-unchecked
 	    replication-tls replication-public-key rejoin-credentials unchecked)),
 );

@@ -6,5 +6,6 @@ src_actors_libactors_a_SOURCES += \
 	%D%/checker_replication.c \
 	%D%/checker_server.c \
 	%D%/checker_share.c \
+	%D%/checker_transport.c \
 	%D%/preflight.c \
 	%D%/preflight.h

@@ -188,6 +188,28 @@ preflight_shared_refusal(const struct world *w, const struct member *source)
 		   : NULL;
 }
 
+static bool
+is_disjoint(unsigned offered, unsigned accepted)
+{
+	return offered != 0 && accepted != 0 && (offered & accepted) == 0;
+}
+
+const char *
+preflight_mismatch(const struct world *w, const struct member *replica,
+    const struct member *source)
+{
+	const struct preflight *r = preflight_of(w, replica);
+	const struct preflight *s = preflight_of(w, source);
+
+	if (r == NULL || s == NULL)
+		return NULL;
+	if (is_disjoint(r->offers.tls_versions, s->accepts.tls_versions))
+		return "tls_version";
+	return is_disjoint(r->offers.compression, s->accepts.compression)
+		   ? "protocol_compression_algorithms"
+		   : NULL;
+}
+
 enum connect_outlook
 preflight_connect(const struct world *w, const struct member *replica,
     const struct member *source, const struct login_result **login)
@@ -203,6 +225,8 @@ preflight_connect(const struct world *w, const struct member *replica,
 	*login = l;
 	if (requires_tls(replica->in) && lacks_tls(source->in, l))
 		return CONNECT_NO_TLS;
+	if (preflight_mismatch(w, replica, source) != NULL)
+		return CONNECT_MISMATCH;
 	if (own != NULL && own->evidence != EVIDENCE_NONE) {
 		*login = &own->channel_login;
 		return CONNECT_FAILS;
@@ -237,7 +261,7 @@ preflight_rejects(const struct world *w, const struct member *source,
 	if (outlook == CONNECT_REFUSED)
 		return preflight_connect(w, replica, replica, &login) ==
 		       CONNECT_WORKS;
-	return outlook == CONNECT_NO_TLS || outlook == CONNECT_FAILS;
+	return outlook != CONNECT_WORKS && outlook != CONNECT_UNKNOWN;
 }
 
 enum err_code
@@ -262,6 +286,11 @@ preflight_may_follow(const struct world *w, const struct member *replica,
 		return err_set(err, ERR_DENIED,
 		    "its channel requires TLS, which the new source has "
 		    "disabled");
+	case CONNECT_MISMATCH:
+		return err_set(err, ERR_DENIED,
+		    "%s on the new source allows nothing that its channel "
+		    "offers",
+		    preflight_mismatch(w, replica, source));
 	case CONNECT_FAILS:
 		return err_set(err, ERR_DENIED,
 		    "its replication account cannot log in: %s",

@@ -41,6 +41,11 @@ enum channel_evidence {
 
 enum name_state { NAME_UNTRIED, NAME_WORKS, NAME_FAILS };
 
+/* Sets of bits; 0: unknown, or not restricted. */
+struct protocol_options {
+	unsigned tls_versions, compression;
+};
+
 /* One server. It has no pointers, so it can be copied as bytes. */
 struct preflight {
 	wall_t began;
@@ -54,6 +59,9 @@ struct preflight {
 	 * unknown. */
 	bool connections_exhausted;
 	uint64_t max_connections;
+
+	/* MySQL, as a candidate: its channel, and the server as a source. */
+	struct protocol_options offers, accepts;
 
 	/* MariaDB, as a primary or candidate. */
 	struct binlog_start binlog_start;
@@ -153,9 +161,13 @@ enum connect_outlook {
 	CONNECT_UNKNOWN, /* no login was tried */
 	CONNECT_REFUSED, /* from orchestrator's host, which proves nothing */
 	CONNECT_FAILS,
-	CONNECT_NO_TLS, /* fails, because the source has no TLS */
+	CONNECT_NO_TLS,	  /* fails, because the source has no TLS */
+	CONNECT_MISMATCH, /* fails; see preflight_mismatch() */
 };
 
+/* The setting of the source that excludes the replica's channel; or NULL. */
+const char *preflight_mismatch(const struct world *w,
+    const struct member *replica, const struct member *source);
 /* The error of the leader's test logins on a candidate that refuses all; or
  * NULL. */
 const char *

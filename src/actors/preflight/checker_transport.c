@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The TLS versions and compression algorithms that a MySQL channel offers, and
+ * those that its server would accept as a source. A test login uses the options
+ * of orchestrator's own connections, so it shows no mismatch between them.
+ */
+#include "config.h"
+
+#include "actors/preflight/checker.h"
+
+#include <string.h>
+#include <strings.h>
+
+#include "base/mem.h"
+#include "plan/sql.h"
+
+static const char *const words[] = { "TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3",
+	"uncompressed", "zlib", "zstd" };
+
+/* One bit for each known word of a list that is separated by commas. */
+static unsigned
+parse_list(const char *list)
+{
+	unsigned bits = 0;
+
+	while (*(list += strspn(list, ", ")) != '\0') {
+		size_t length = strcspn(list, ", ");
+
+		for (size_t i = 0; i < MEM_COUNT(words); i++)
+			if (strlen(words[i]) == length &&
+			    strncasecmp(list, words[i], length) == 0)
+				bits |= 1U << i;
+		list += length;
+	}
+	return bits;
+}
+
+/* A new tls_version takes effect only at ALTER INSTANCE RELOAD TLS. */
+static const char *
+read_tls_versions(struct check *c, struct st_mysql *my)
+{
+	struct text_table t =
+	    check_query(c, my, "SHOW GLOBAL STATUS LIKE 'Current_tls_version'");
+
+	return t.rows > 0 && t.columns == 2
+		   ? t.cell[1]
+		   : check_value(c, my, "SELECT @@tls_version");
+}
+
+/* MySQL 8.0.18 and later. */
+static void
+read_compression(struct check *c, struct checked_server *s, struct st_mysql *my)
+{
+	struct buf sql = { 0 };
+	struct text_table t;
+
+	buf_str(&sql, "SELECT @@protocol_compression_algorithms, "
+		      "IF(@@slave_compressed_protocol, '', "
+		      "Master_compression_algorithm) "
+		      "FROM mysql.slave_master_info WHERE Channel_name = ");
+	sql_quote(&sql, s->m->in->channel_name);
+	t = check_query(c, my, buf_text(&sql));
+	buf_fini(&sql);
+	if (t.rows == 0 || t.columns != 2)
+		return;
+	s->now.accepts.compression = parse_list(t.cell[0]);
+	s->now.offers.compression = parse_list(t.cell[1]);
+}
+
+void
+check_transport(struct check *c, struct checked_server *s, struct st_mysql *my)
+{
+	const struct instance *in = s->m->in;
+
+	s->now.offers = s->now.accepts = (struct protocol_options){ 0 };
+	if (!s->is_candidate || sql_is_mariadb(in))
+		return;
+	s->now.accepts.tls_versions = parse_list(read_tls_versions(c, my));
+	if (in->allow_tls)
+		s->now.offers.tls_versions = parse_list(in->tls_version);
+	if (in->replication_credentials_available)
+		read_compression(c, s, my);
+}
