@@ -23,6 +23,7 @@ enum purpose {
 	FOR_START,
 	FOR_SEMI_SYNC,
 	FOR_DISCONNECT,
+	FOR_CLEANUP,
 	PURPOSES,
 };
 

@@ -145,6 +145,33 @@ open_primary(struct pass *p, const char *why)
 		    p->primary.name, why);
 }
 
+/*
+ * LOCK INSTANCE FOR BACKUP prevents RESET REPLICA ALL, perhaps for hours. With
+ * a detached source, the server is the root of its topology in the meantime.
+ */
+static bool
+should_detach(struct pass *p)
+{
+	const struct attempt *a = pass_attempt(p, &p->primary);
+
+	return !p->primary.in->read_only && p->primary.in->using_oracle_gtid &&
+	       p->primary.in->sql_running &&
+	       key_eq(p->primary.in->source_key, p->tenure->predecessor) &&
+	       a->backoff[FOR_RESET].failures > 0 &&
+	       a->backoff[FOR_REPOINT].failures == 0;
+}
+
+static void
+detach_primary(struct pass *p)
+{
+	if (pass_operate(p, &p->primary, FOR_REPOINT,
+		"detach-replica-master-host", KEY_NONE) != NULL)
+		pass_log(p, LOG_NOTICE,
+		    "Detaching the primary %s from its former source, because "
+		    "its channel cannot be removed yet",
+		    p->primary.name);
+}
+
 bool
 rule_finish_promotion(struct pass *p)
 {
@@ -156,6 +183,8 @@ rule_finish_promotion(struct pass *p)
 		return false;
 	if (key_is_none(p->primary.in->source_key))
 		open_primary(p, "its promotion was interrupted");
+	else if (should_detach(p))
+		detach_primary(p);
 	else if (!expects_retry(p) && pass_operate(p, &p->primary, FOR_RESET,
 					  "reset-replica", KEY_NONE) != NULL)
 		pass_log(p, LOG_NOTICE,
@@ -165,24 +194,41 @@ rule_finish_promotion(struct pass *p)
 	return false;
 }
 
+/* Whether detach_primary() has left a channel. */
+static bool
+has_detached_channel(const struct pass *p)
+{
+	struct key source = p->primary.in->source_key;
+
+	return p->w->policy->recover.promote && p->tenure->recovery != 0 &&
+	       key_is_detached(source) &&
+	       key_eq((struct key){ source.host + strlen("//"), source.port },
+		   p->tenure->predecessor);
+}
+
 /* Such a channel can never connect. Its relay log may still be applied. */
 bool
 rule_drop_own_source(struct pass *p)
 {
 	const struct subject *s = &p->primary;
+	bool detached = s->seen && has_detached_channel(p);
 
-	if (!s->seen || !key_eq(s->in->source_key, s->key) ||
-	    !p->in->policy.managed || s->in->channels > 1 || p->undecided ||
+	if (!s->seen ||
+	    !(detached ||
+		(key_eq(s->in->source_key, s->key) && p->in->policy.managed)) ||
+	    s->in->channels > 1 || p->undecided ||
 	    rewind_of(p->c, s->key) != NULL ||
 	    (!reach_is_applied(s->in) &&
 		(s->in->sql_running || s->in->read_only)) ||
 	    !pass_confirmed(p) ||
-	    pass_operate(p, s, FOR_RESET, "reset-replica", KEY_NONE) == NULL)
+	    pass_operate(p, s, detached ? FOR_CLEANUP : FOR_RESET,
+		"reset-replica", KEY_NONE) == NULL)
 		return false;
 	pass_log(p, LOG_NOTICE,
-	    "Removing the replication source of the primary %s: it is that "
-	    "server itself, as after a restore from a replica",
-	    s->name);
+	    "Removing the replication source of the primary %s: %s", s->name,
+	    detached ? "its promotion had to keep the channel"
+		     : "it is that server itself, as after a restore from a "
+		       "replica");
 	return false;
 }
 

@@ -142,6 +142,12 @@ sub backup_on_successor {
 	$s->fail_over;
 	like("@{ $s->api('audit-recovery')->[0]{AllErrors} }", qr/locked for backup/,
 	    'the step that failed after the promotion is reported');
+	$s->soon('b is the root of its topology during the backup', sub {
+		my $status = $s->api('cluster-status')->[0];
+		return $s->api('instance/{b}')->{ReplicationDepth} == 0
+		    && !grep { $_->{Code} =~ /^(?:errant|writable-replica|replication-stopped|failover-suspended)/ }
+		    @{ $status->{Conditions} };
+	});
 	$s->end_sessions;
 	return $s->soon('b is reset after the backup',
 	    sub { !%{ $s->topology->status('b') } });

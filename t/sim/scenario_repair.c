@@ -201,6 +201,24 @@ slow_retry(struct scene *s)
 }
 
 static void
+end_retries(struct model_server *replica, const char *attempt)
+{
+	replica->io_wanted = false;
+	model_fail(replica, MODEL_RECEIVER, 2003,
+	    "Error reconnecting to source 'repl@a:3306'. This was attempt %s",
+	    attempt);
+}
+
+static void
+retries_used_up(struct scene *s)
+{
+	end_retries(s->b, "10/10");
+	end_retries(s->c, "3/10");
+	scene_run(s, 6);
+	EXPECT(s, s->b->connected && !s->c->io_wanted);
+}
+
+static void
 blocked_applier(struct scene *s)
 {
 	s->st->world->appliers_wait = true;
@@ -324,6 +342,8 @@ const struct scenario repair_scenarios[] = {
 	    "track_durability", "\"RecoverNonWriteableMaster\": true,", true },
 	{ "replicas reconnect to a restarted primary at once", slow_retry,
 	    "hasten_retry", "", false },
+	{ "a replica that has used up its retries is started", retries_used_up,
+	    "resume_retries", "", false },
 	{ "a replica that restarts with the source side on is unblocked",
 	    blocked_applier, "unblock_applier", "", true },
 	{ "a former primary with extra transactions is reported", diverged,

@@ -25,10 +25,14 @@
 static bool
 may_keep_running(struct lane *l)
 {
+	const struct instance *in = run_in(l->run, l->server);
 	const struct plan *p = l->run->plan;
+	bool detaches_primary = !in->read_only && l->step + 1 < p->steps &&
+				p->step[l->step + 1].verb == DO_DETACH;
 
-	return (p->leaves_source || !key_is_none(p->chosen)) &&
-	       run_in(l->run, l->server)->using_oracle_gtid;
+	return (p->leaves_source || !key_is_none(p->chosen) ||
+		   detaches_primary) &&
+	       in->using_oracle_gtid;
 }
 
 bool
