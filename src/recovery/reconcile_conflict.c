@@ -119,7 +119,11 @@ subject_is_disputed(const struct pass *p, const struct subject *s)
 	if (p->primary.m == NULL || p->primary.m->health.last_seen.us == 0 ||
 	    has_outlived_record(p, s))
 		return is_only_choice(p, s);
-	return is_listed(p, s) && has_more_than_primary(p, s) &&
+	/* The primary of a restored record may have been replaced since. */
+	return (is_listed(p, s) ||
+		   (record_is_restored(p->c, p->record) &&
+		       server_restarted(p->primary.m, p->tenure->booted))) &&
+	       has_more_than_primary(p, s) &&
 	       pass_count_replicas(p, false) == 0;
 }
 

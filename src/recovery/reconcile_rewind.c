@@ -550,35 +550,54 @@ is_rebuilt(
 		   had, history_of_origin(has, p->record->identity, a));
 }
 
+/* Whether w has stopped replicating from s, and has writes of s that s lacks.
+ */
+static bool
+has_lost_writes_of(
+    const struct pass *p, const struct subject *w, const struct subject *s)
+{
+	return w->seen && key_eq(w->in->source_key, s->key) &&
+	       !w->in->io_running && !w->in->is_co_primary &&
+	       (w == &p->primary ||
+		   server_booted(s->m).us > p->tenure->began.us) &&
+	       history_lacks(history_executed(s->in, p->arena),
+		   history_of_origin(history_executed(w->in, p->arena),
+		       server_identity(s->in, p->arena), p->arena));
+}
+
 /*
  * A server that was promoted by hand and restored before it was adopted lacks
- * transactions that it wrote. Only the recorded primary, now its replica, shows
- * that, and only until the server has reused their GTIDs.
+ * transactions that it wrote. Only its replicas show that, and only until the
+ * server has reused their GTIDs.
  */
 static bool
 note_rewound_source(struct pass *p, const struct subject *s)
 {
-	const struct member *primary = p->primary.m;
+	const struct subject *witness = NULL;
 	struct history wrote;
 
-	if (!p->primary.seen || s->row->role != ROLE_REPLICA ||
-	    s->in->read_only || !key_eq(primary->in->source_key, s->key) ||
-	    primary->in->io_running || primary->in->is_co_primary)
+	if (s->row->role != ROLE_REPLICA || s->in->read_only)
 		return false;
-	wrote = history_of_origin(history_executed(primary->in, p->arena),
-	    server_identity(s->in, p->arena), p->arena);
-	if (!history_lacks(history_executed(s->in, p->arena), wrote))
+	for (size_t i = 0; witness == NULL && i <= p->others; i++) {
+		const struct subject *w =
+		    i == 0 ? &p->primary : &p->other[i - 1];
+
+		witness = has_lost_writes_of(p, w, s) ? w : NULL;
+	}
+	if (witness == NULL)
 		return false;
 	/* A replica that was probed later than its source proves nothing. */
 	if (s->m->health.last_seen.us - s->m->health.latency.us <
-	    primary->health.last_seen.us) {
+	    witness->m->health.last_seen.us) {
 		pass_add(p, ACTION_PROBE, s->key);
 		pass_wake(p, WAKE_SOON);
 		return false;
 	}
+	wrote = history_of_origin(history_executed(witness->in, p->arena),
+	    server_identity(s->in, p->arena), p->arena);
 	return store_rewind(p, s,
 	    &(struct rewind){ .history = history_text(wrote, p->arena),
-		.before = primary->health.last_seen,
+		.before = witness->m->health.last_seen,
 		.restarted = true });
 }
 

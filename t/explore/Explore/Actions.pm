@@ -185,7 +185,12 @@ sub restart_with {
 	$c->{restored_data}{$name} = $snapshot;
 	delete $c->{announced} if ($c->{announced} // q{}) eq $name;
 	$c->{backend}->replace_data($name, $snapshot);
-	return start_servers($c, $name);
+	start_servers($c, $name);
+	return if !$c->{backend}->isa('Explore::Sim');
+	# No virtual time has passed since the boot, so an announcement is about the previous data.
+	$c->observe_record;
+	delete $c->{announced} if ($c->{announced} // q{}) eq $name;
+	return;
 }
 
 # ---- daemon ----
