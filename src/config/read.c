@@ -202,6 +202,9 @@ wrong_type(struct config *c, enum config_key key, const json_t *v,
 	describe(&b, v);
 	if (in->type == CONFIG_LIST || in->type == CONFIG_MAP)
 		describe_inside(&b, v);
+	/* "true" for a key that takes words such as "on". */
+	if (json_is_boolean(v) && in->type == CONFIG_STR)
+		buf_printf(&b, " (%s)", in->help);
 	code = config_fail(c, key, err, "expected %s, found %s",
 	    kind[in->type].expected, buf_text(&b));
 	buf_fini(&b);

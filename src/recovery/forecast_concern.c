@@ -181,11 +181,41 @@ unused_server_id(const struct view *v)
 	return id;
 }
 
+/* Another member that was copied together with its auto.cnf; or NULL. */
+static const struct instance *
+find_same_uuid(const struct view *v)
+{
+	for (size_t i = 0; v->in->server_uuid[0] != '\0' && i < v->c->members; i++) {
+		const struct member *other = v->c->member[i];
+
+		if (other != v->m && world_is_fresh(v->c->w, other) &&
+		    strcmp(other->in->server_uuid, v->in->server_uuid) == 0)
+			return other->in;
+	}
+	return NULL;
+}
+
+static bool
+shares_id(const struct view *v)
+{
+	for (size_t i = 0; v->in->server_id != 0 && i < v->c->members; i++)
+		if (v->c->member[i] != v->m && world_is_fresh(v->c->w, v->c->member[i]) &&
+		    v->c->member[i]->in->server_id == v->in->server_id)
+			return true;
+	return find_same_uuid(v) != NULL;
+}
+
 static void
 look_ids(struct view *v)
 {
+	const struct instance *copy = find_same_uuid(v);
 	char text[KEY_TEXT_MAX];
 
+	if (copy != NULL && key_cmp(v->in->key, copy->key) > 0 &&
+	    world_is_fresh(v->c->w, v->m))
+		ADD(v, SERVER_ID, "", "has the same server_uuid as %s",
+		    key_text(copy->key, text))->fix = "Stop the server that is the "
+		    "copy, delete auto.cnf in its data directory, and start it again";
 	for (size_t i = 0; i < v->c->members; i++) {
 		const struct instance *other = v->c->member[i]->in;
 
@@ -207,6 +237,7 @@ look_primary(struct view *v)
 	const struct instance *in = v->in;
 	const char *source = in->semi_sync_source_new ? "source" : "master";
 	const struct control_cluster_tenure *lost = semi_lost_tenure(v->c->w, in);
+	const char *more = "add a semi-sync replica";
 	uint64_t left = 0;
 
 	if (lost != NULL)
@@ -236,13 +267,21 @@ look_primary(struct view *v)
 		    in->semi_sync_source_new ? "replica" : "slave"),
 		    "falls back to asynchronous replication when too few "
 		    "semi-sync replicas are connected");
-	for (size_t i = 0; i < v->c->members; i++)
-		left += v->c->member[i]->in->semi_sync_replica_enabled &&
-		    world_is_fresh(v->c->w, v->c->member[i]) &&
-		    !key_eq(v->c->member[i]->in->key, in->key);
+	for (size_t i = 0; i < v->c->members; i++) {
+		const struct member *r = v->c->member[i];
+
+		if (r == v->m || !world_is_fresh(v->c->w, r))
+			continue;
+		left += r->in->semi_sync_replica_enabled;
+		if (!r->in->semi_sync_replica_enabled && r->in->semi_sync_available &&
+		    key_eq(r->in->source_key, in->key))
+			more = arena_printf(&v->f->arena, "add a semi-sync replica, "
+			    "or run %s", forecast_command(v->f,
+				"enable-semi-sync-replica", r->in->key));
+	}
 	if (left < in->semi_sync_wait_count + 1 &&
 	    v->c->w->policy->durability.mode == DURABILITY_OFF)
-		ADD(v, FEW_ACKS, "add a semi-sync replica",
+		ADD(v, FEW_ACKS, more,
 		    "has a wait count of %" PRIu64 ", and its successor would "
 		    "have %" PRIu64 " semi-sync replicas", in->semi_sync_wait_count,
 		    left > 0 ? left - 1 : 0);
@@ -290,6 +329,19 @@ hidden_error(struct view *v)
 		return "its relay log conflicts with an errant transaction "
 		    "(gtid_strict_mode)";
 	return NULL;
+}
+
+/* Whether the source denies the channel, whose user has a configured password. */
+static bool
+may_have_old_password(const struct view *v, const struct member *source)
+{
+	const struct preflight *p = preflight_of(v->c->w, v->m);
+
+	return !v->in->io_running && v->in->sql_running &&
+	    preflight_is_login_error(v->in->last_io_errno) && source != NULL &&
+	    world_is_fresh(v->c->w, source) &&
+	    rewind_of(v->c->w->control, source->in->key) == NULL &&
+	    p != NULL && p->rejoin_same_user;
 }
 
 /* start-replica helps only if no error stands in the way. */
@@ -353,6 +405,16 @@ look_threads(struct view *v)
 		    "logs that the replica needs. Relocate it below a server that "
 		    "still has them and start it, or replace its data: %s",
 		    forecast_command(v->f, "rebuild", in->key));
+	else if (in->io_state == THREAD_STOPPED && in->last_io_errno != 0 &&
+	    !analysis_failed_to_connect(in) && shares_id(v))
+		c->fix = arena_printf(&v->f->arena, "Another member has the same "
+		    "server_id or server_uuid. Follow the advice of server-id, and "
+		    "then run %s", forecast_command(v->f, "start-replica", in->key));
+	else if (may_have_old_password(v, source))
+		c->fix = arena_printf(&v->f->arena, "If the replica has an old "
+		    "password, run %s to give it the configured one. Otherwise check "
+		    "the replication account on its source",
+		    forecast_command(v->f, "change-master-credentials", in->key));
 	else if (!in->io_running && instance_cannot_read_source_log(in))
 		c->fix = arena_printf(&v->f->arena, "A source could not send the "
 		    "binary logs that the replica needs. If they are purged, "
@@ -461,6 +523,16 @@ look_acknowledger(struct view *v)
 		    "transactions in a crash", v->in->sync_relay_log);
 }
 
+/* A promoted server can keep its source for a time, as during a backup. */
+static bool
+is_being_promoted(const struct forecast_case *c, const struct member *m)
+{
+	const struct control_cluster_record *r = record_of(c->w->control, m->in->key);
+
+	return r != NULL && r->progress == PROGRESS_PROMOTING &&
+	    key_eq(r->primary, m->in->key) && !m->in->is_co_primary;
+}
+
 void
 forecast_look(struct forecast *f, const struct forecast_case *c)
 {
@@ -478,7 +550,7 @@ forecast_look(struct forecast *f, const struct forecast_case *c)
 		if (v.is_primary)
 			look_primary(&v);
 		else if (!instance_is_binlog_server(m->in) &&
-		    m->in->group_name[0] == '\0')
+		    m->in->group_name[0] == '\0' && !is_being_promoted(c, m))
 			look_replica(&v);
 		if (!v.is_primary && semi_sync &&
 		    m->in->semi_sync_replica_enabled)

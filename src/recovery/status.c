@@ -228,6 +228,22 @@ can_supply_credentials(
 	return can;
 }
 
+/* What kept the server from following the last promotion; or NULL. */
+static const char *
+error_at_promotion(const struct status *s, const struct status_member *member)
+{
+	const struct control *c = s->c.world->control;
+	const struct control_outcome *outcome =
+	    control_outcome(c, record_tenure(c, s->c.record)->recovery);
+	char name[KEY_TEXT_MAX];
+
+	return outcome != NULL && outcome->replica_error[0] != '\0' &&
+		       strcmp(outcome->replica, key_text(member->key, name)) ==
+			   0
+		   ? outcome->replica_error
+		   : NULL;
+}
+
 static void
 check_left_behind(struct status *s, const struct status_member *member)
 {
@@ -289,6 +305,12 @@ check_left_behind(struct status *s, const struct status_member *member)
 	c = status_add(s, what, member->key, command,
 	    "is %s and has not rejoined%s%.400s", noun,
 	    detail[0] != '\0' ? ": " : "", detail);
+	if (detail[0] == '\0' && error_at_promotion(s, member) != NULL) {
+		c->why = arena_printf(&s->f->arena,
+		    "%s: the last promotion reported \"%.400s\"", c->why,
+		    error_at_promotion(s, member));
+		c->fix = "Remove the cause of that error first, if it persists";
+	}
 	if (command[0] != '\0' && !can_supply_credentials(s, member)) {
 		c->cure = arena_printf(&s->f->arena,
 		    "Set MySQLReplicationUser and MySQLReplicationPassword, "

@@ -159,8 +159,11 @@ check_below_former(struct status *s)
 		if (r->role == ROLE_REPLICA && r->reachable &&
 		    key_eq(r->m->in->source_key, former->key) &&
 		    instance_is_running(r->m->in) &&
-		    durability_is_suitable(w, r->m->in) &&
-		    durability_is_allowed(w, r->m->in, primary))
+		    (w->policy->durability.mode == DURABILITY_OFF
+			    ? primary->semi_sync_source_enabled &&
+				  r->m->in->semi_sync_replica_enabled
+			    : durability_is_suitable(w, r->m->in) &&
+				  durability_is_allowed(w, r->m->in, primary)))
 			status_add(s, CONCERN_BELOW_FORMER, r->key,
 			    status_relocate_command(s, r->key),
 			    "replicates from the former primary, so it cannot "
@@ -215,6 +218,8 @@ status_check_durability(struct status *s)
 	struct forecast_concern *c;
 	struct ack_counts n;
 
+	if (s->c.record != NULL)
+		check_below_former(s);
 	if (w->policy->durability.mode == DURABILITY_OFF) {
 		check_disabled(s);
 		return false;
@@ -223,8 +228,6 @@ status_check_durability(struct status *s)
 		add_not_in_force(s);
 		return false;
 	}
-	if (s->c.record != NULL)
-		check_below_former(s);
 	n = count_acks(s);
 	c = check_policy(s, set, n);
 	if (c != NULL && n.without_plugin != NULL)

@@ -712,7 +712,8 @@ advise_on_loss(struct status *s, const struct control_rewind *row)
 	 * source. */
 	for (size_t i = 0; !key_eq(s->f->primary, p->key) && i < s->f->concerns;
 	     i++)
-		if (s->f->concern[i].what == CONCERN_BLOCKED)
+		if (s->f->concern[i].what == CONCERN_BLOCKED &&
+		    keeper->in->sql_delay == 0)
 			return (struct advice){
 				arena_printf(&s->f->arena,
 				    "%s has more than the primary, and "

@@ -154,6 +154,18 @@ stop_receiver(struct failover *f, const struct member *r, unsigned so)
 		    "failed primary" });
 }
 
+static bool
+has_reachable_peer(const struct failover *f)
+{
+	const struct world *w = f->m->w;
+
+	for (size_t i = 0; i < w->n; i++)
+		if (!key_eq(w->at[i]->in->key, f->old->in->key) &&
+		    world_is_fresh(w, w->at[i]))
+			return true;
+	return false;
+}
+
 static enum err_code
 stop_all(struct failover *f)
 {
@@ -182,7 +194,9 @@ stop_all(struct failover *f)
 	m->p->stage = 1;
 	if (n == 0)
 		return err_set(m->err, ERR_NOT_FOUND,
-		    "%s has no reachable replica", make_name(m, f->old->in->key));
+		    "%s has no reachable replica%s", make_name(m, f->old->in->key),
+		    has_reachable_peer(f) ? " (the other reachable servers do not "
+			"replicate from it)" : "");
 	return ERR_NONE;
 }
 
