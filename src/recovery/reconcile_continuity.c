@@ -124,12 +124,11 @@ pass_find_more_complete(const struct pass *p, const struct subject *s)
 		if (r == s || !r->seen)
 			continue;
 		owed = owed_by(p, s, r);
-		/* The baseline is too old to be ahead of a probe. */
+		/* MariaDB replicas connect to an empty source without an error.
+		 */
 		if (receives_from(p, r->m, s))
-			owed = is_with_primary(p, s)
-				   ? history_common(rewind_baseline(p->c,
-							p->record, p->arena),
-					 owed, p->arena)
+			owed = is_with_primary(p, s) && !history_is_empty(has)
+				   ? (struct history){ 0 }
 				   : history_of_origin(
 					 owed, p->record->identity, p->arena);
 		if (history_lacks(has, owed) ||

@@ -744,15 +744,8 @@ on_session_lost(struct inst *in, struct ctx *ctx)
 static void
 on_probe_now(struct inst *in, struct ctx *ctx, const struct msg *m)
 {
-	if (in->asks == ASKS_MAX) {
-		act_answer(ctx, ask_of(m), server_probed, .host = in->host,
-		    .port = in->port, .code = ERR_BUSY,
-		    .error = "too many requests are waiting for a probe of this "
-		    "server");
+	if (!instance_add_ask(in, ctx, m))
 		return;
-	}
-	in->ask = mem_resize(in->ask, in->asks + 1, sizeof *in->ask);
-	in->ask[in->asks++] = ask_of(m);
 	in->thorough |= as_probe_now(m)->thorough;
 	if (as_probe_now(m)->follow)
 		in->since_announced = ANNOUNCE_EVERY;

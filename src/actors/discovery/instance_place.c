@@ -30,6 +30,21 @@ leave_all(struct inst *in, struct ctx *ctx)
 
 /* ---- who waits ---- */
 
+bool
+instance_add_ask(struct inst *in, struct ctx *ctx, const struct msg *m)
+{
+	if (in->asks == ASKS_MAX) {
+		act_answer(ctx, ask_of(m), server_probed, .host = in->host,
+		    .port = in->port, .code = ERR_BUSY,
+		    .error = "too many requests are waiting for a probe of this "
+		    "server");
+		return false;
+	}
+	in->ask = mem_resize(in->ask, in->asks + 1, sizeof *in->ask);
+	in->ask[in->asks++] = ask_of(m);
+	return true;
+}
+
 void
 instance_answer_asks(struct inst *in, struct ctx *ctx, enum err_code code,
     const char *error)

@@ -229,6 +229,8 @@ void instance_on_place(struct inst *in, struct ctx *ctx,
     const struct msg_place_set *p);
 void instance_on_end(struct inst *in, struct ctx *ctx,
     const struct msg_inst_end *e);
+/* Queues a request for a probe. False: the queue is full, and it was refused. */
+bool instance_add_ask(struct inst *in, struct ctx *ctx, const struct msg *m);
 /* Whoever asked is answered once the server can be seen on the board. */
 void instance_sync_asks(struct inst *in, struct ctx *ctx);
 void instance_on_synced(struct inst *in, struct ctx *ctx, uint32_t serial);

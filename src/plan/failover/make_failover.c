@@ -117,6 +117,16 @@ check_silent(const struct failover *f)
 	    "failover would cause split brain", make_name(m, f->old->in->key));
 }
 
+/* During a failover delay, a probe that times out is repeated at once. */
+static bool
+is_being_asked(const struct failover *f)
+{
+	const struct health *h = &f->old->health;
+
+	return world_hangs(f->m->w, f->old) ||
+	    (h->failover_delay.us != 0 && h->error_code == ERR_TIMEOUT);
+}
+
 static void
 fence(struct failover *f, unsigned so)
 {
@@ -131,7 +141,7 @@ fence(struct failover *f, unsigned so)
 	else
 		make_step(m, (struct step){ .verb = DO_READ, .server = so,
 			.to = PLAN_NOBODY, .limit =
-			    world_hangs(m->w, f->old) ? HANGS_LIMIT : FENCE_LIMIT,
+			    is_being_asked(f) ? HANGS_LIMIT : FENCE_LIMIT,
 			.needs = MUST(UNREACHABLE), .spare = true,
 			.why = "abort if it is running" });
 }
@@ -159,9 +169,10 @@ has_reachable_peer(const struct failover *f)
 {
 	const struct world *w = f->m->w;
 
-	for (size_t i = 0; i < w->n; i++)
+	for (size_t i = 0; w->control != NULL && i < w->n; i++)
 		if (!key_eq(w->at[i]->in->key, f->old->in->key) &&
-		    world_is_fresh(w, w->at[i]))
+		    world_is_fresh(w, w->at[i]) &&
+		    record_of(w->control, w->at[i]->in->key) != NULL)
 			return true;
 	return false;
 }

@@ -55,7 +55,7 @@ failover_why_incomparable(const struct failover *f, const struct member *r)
 	/* On MariaDB, its higher GTID would make it the most advanced replica.
 	 */
 	if (row != NULL && row->divergence > DIVERGENCE_NONE &&
-	    record_is_left_behind(c, row->key) && !f->m->r->force)
+	    instance_cannot_read_source_log(r->in) && !f->m->r->force)
 		return "had diverged from the primary. Rebuild it";
 	return NULL;
 }

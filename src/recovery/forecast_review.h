@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What forecast_preflight.c and forecast_logins.c share. */
+#ifndef ORC_RECOVERY_FORECAST_REVIEW_H
+#define ORC_RECOVERY_FORECAST_REVIEW_H
+
+#include "recovery/forecast.h"
+
+enum { CHANNELS_MAX = 8 };
+
+struct review {
+	struct forecast *f;
+	const struct forecast_case *c;
+	const struct world *w, *whole;
+	/* One reachable direct replica for each kind of channel. */
+	const struct member *channel[CHANNELS_MAX];
+	size_t channels;
+};
+
+#define ADD(v, what, m, cure, ...)                         \
+	forecast_add((v)->f, CONCERN_##what, (m)->in->key, \
+	    arena_printf(&(v)->f->arena, __VA_ARGS__), (cure))
+
+static inline const char *
+name_of(const struct review *v, const struct member *m)
+{
+	char text[KEY_TEXT_MAX];
+
+	return arena_strdup(&v->f->arena, key_text(m->in->key, text));
+}
+
+static inline bool
+is_candidate(const struct review *v, const struct member *m)
+{
+	return m != v->c->primary && world_is_fresh(v->w, m) &&
+	       !instance_is_binlog_server(m->in) &&
+	       key_eq(m->in->source_key, v->c->primary->in->key);
+}
+
+/* Whether each kind of channel could log in to each candidate. */
+void review_logins(struct review *v);
+/* Whether the channel of m could log in to a source that has restarted. */
+void review_public_key(struct review *v, const struct member *m);
+/* Whether the primary could become a replica of its successor. */
+void review_rejoin(struct review *v, const struct member *successor);
+
+#endif
