@@ -87,6 +87,26 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/adoption-lacks-inherited-history.actions \
 	%D%/lists/unrecorded-successor-is-down.actions \
 	%D%/lists/reused-gtids-then-crash.actions \
+	%D%/lists/delayed-keeper-advice.actions \
+	%D%/lists/diverged-replica-not-promoted.actions \
+	%D%/lists/forced-failover-with-hung-replica.actions \
+	%D%/lists/loss-after-silence-and-refusal.actions \
+	%D%/lists/loss-after-unseen-restart.actions \
+	%D%/lists/restart-behind-hung-probe.actions \
+	%D%/lists/restored-record-empty-source.actions \
+	%D%/lists/restored-record-failback.actions \
+	%D%/lists/restored-record-later-primary.actions \
+	%D%/lists/restored-record-moved-replica.actions \
+	%D%/lists/restored-record-rejoined-replica.actions \
+	%D%/lists/restored-record-released-successor.actions \
+	%D%/lists/restored-record-stale-copy.actions \
+	%D%/lists/restored-record-two-writers.actions \
+	%D%/lists/reused-gtids-beside-former-primary.actions \
+	%D%/lists/reused-gtids-beside-released.actions \
+	%D%/lists/reused-gtids-not-adopted.actions \
+	%D%/lists/rewound-co-primary.actions \
+	%D%/lists/stopped-replica-after-restore.actions \
+	%D%/lists/unrecorded-primary-restored.actions \
 	%D%/lists/promoted-by-hand-unseen.actions \
 	%D%/lists/acknowledging-replica-leaves.actions \
 	%D%/lists/partition-after-restart.actions \
