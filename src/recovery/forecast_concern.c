@@ -181,6 +181,25 @@ unused_server_id(const struct view *v)
 	return id;
 }
 
+/* A source learns the server_id of a replica only when that connects. */
+static const char *
+change_server_id(const struct view *v)
+{
+	struct buf b = { 0 };
+	const char *sql;
+
+	buf_printf(&b, "SET GLOBAL server_id = %" PRIu32, unused_server_id(v));
+	if (!v->is_primary && v->in->io_state > THREAD_STOPPED && v->in->sql_running) {
+		buf_str(&b, "; ");
+		sql_threads(&b, v->in, SQL_STOP_RECEIVER);
+		buf_str(&b, "; ");
+		sql_threads(&b, v->in, SQL_START_RECEIVER);
+	}
+	sql = arena_strdup(&v->f->arena, buf_text(&b));
+	buf_fini(&b);
+	return sql;
+}
+
 /* Another member that was copied together with its auto.cnf; or NULL. */
 static const struct instance *
 find_same_uuid(const struct view *v)
@@ -223,8 +242,7 @@ look_ids(struct view *v)
 		    other->server_id == 0 ||
 		    key_cmp(v->in->key, other->key) <= 0)
 			continue;
-		ADD(v, SERVER_ID, arena_printf(&v->f->arena,
-		    "SET GLOBAL server_id = %" PRIu32, unused_server_id(v)),
+		ADD(v, SERVER_ID, change_server_id(v),
 		    "has server_id=%" PRIu64 ", like %s", v->in->server_id,
 		    key_text(other->key, text));
 		return;
@@ -449,6 +467,10 @@ look_threads(struct view *v)
 		    "to, or its data differs, replace its data instead: %s",
 		    forecast_command(v->f, "start-replica", in->key),
 		    forecast_command(v->f, "rebuild", in->key));
+	else if (!can_start && in->io_state == THREAD_STOPPED && error[0] != '\0')
+		c->fix = arena_printf(&v->f->arena, "Remove the cause of the "
+		    "error, and run %s afterwards",
+		    forecast_command(v->f, "start-replica", in->key));
 }
 
 /* Only the operator knows which of the two remedies applies. */

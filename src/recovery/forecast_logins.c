@@ -28,6 +28,7 @@ is_same_channel(
 		   memcmp(&x->offers, &y->offers, sizeof x->offers) == 0) &&
 	       sql_is_locked(a->in) == sql_is_locked(b->in) &&
 	       a->in->allow_tls == b->in->allow_tls &&
+	       strcmp(a->in->ssl_ca, b->in->ssl_ca) == 0 &&
 	       a->in->ssl_verify.v == b->in->ssl_verify.v;
 }
 
@@ -142,11 +143,12 @@ review_channel(struct review *v, const struct member *m)
 		    "were tested with the configured one",
 		    in->replication_user)
 		    ->inherent = true;
-	if (in->allow_tls && in->ssl_verify.v &&
+	if (in->allow_tls &&
 	    (in->ssl_ca[0] != '\0' || in->ssl_capath[0] != '\0'))
 		ADD(v, UNCHECKED, m, "",
-		    "would verify the certificate and name of a new source "
-		    "against a CA file on its own host");
+		    "would verify the certificate%s of a new source "
+		    "against a CA file on its own host",
+		    in->ssl_verify.v ? " and name" : "");
 }
 
 void

@@ -81,6 +81,17 @@ lacks_public_key(const struct status *s, struct key replica)
 	return NULL;
 }
 
+/* The condition of a server whose server_id disconnects a replica; or NULL. */
+static const struct forecast_concern *
+find_duplicate_id(const struct status *s)
+{
+	for (size_t i = 0; i < s->f->concerns; i++)
+		if (s->f->concern[i].what == CONCERN_SERVER_ID &&
+		    s->f->concern[i].remedy == REMEDY_SQL)
+			return &s->f->concern[i];
+	return NULL;
+}
+
 /* A command that makes this replica acknowledge the primary's commits; or "".
  */
 static const char *
@@ -106,6 +117,12 @@ make_acknowledge(struct status *s, const struct status_member *r)
 		return in->io_running ? forecast_command(s->f,
 					    "enable-semi-sync-replica", r->key)
 				      : "";
+	/* The primary does not count it, as after a duplicate server_id. */
+	if (instance_is_running(in) && primary->semi_sync_source_enabled &&
+	    primary->semi_sync_source_clients == 0 && !in->io_waits_for_disk &&
+	    !primary->offline_mode && find_duplicate_id(s) == NULL &&
+	    rewind_of(s->c.world->control, primary->key) == NULL)
+		return forecast_command(s->f, "restart-replica", r->key);
 	/* It may wait a minute for its next attempt to connect. */
 	return in->io_running || lacks_public_key(s, r->key) != NULL ||
 		       analysis_is_refused(in) ||
@@ -287,6 +304,12 @@ add_commits_blocked(struct status *s, uint64_t clients)
 		c->run_on = login->server;
 		c->fix = "Let the replica request the public key of its "
 			 "source, so that it can log in";
+	} else if (find_duplicate_id(s) != NULL) {
+		c->remedy = REMEDY_SQL;
+		c->command = find_duplicate_id(s)->command;
+		c->run_on = find_duplicate_id(s)->server;
+		c->fix = "Give the replica its own server_id, also in my.cnf. "
+			 "Replicas with the same one disconnect each other";
 	} else if (clients > 0) {
 		c->remedy = REMEDY_SQL;
 		c->command = arena_printf(&s->f->arena,

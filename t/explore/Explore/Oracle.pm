@@ -345,7 +345,11 @@ sub review_decision {
 		delete $self->{decision};
 		$self->allow_begun_adoption($old);
 		$self->on_withdrawal($new);
-		return $c->move_clients($old);
+		# The return of the clients is no decision to accept replaced data.
+		my $replaced = $self->{replaced}{$old};
+		$c->move_clients($old);
+		$self->{replaced}{$old} = $self->{rewound}{$old} = 1 if $replaced;
+		return;
 	}
 	return if !$c->{daemon_runs} || $self->age(max($decision->{time}, $self->{daemon_started})) <= $POLL;
 	# A conflict ends in favor of the recorded primary if the other writer fails.
