@@ -381,6 +381,14 @@ struct world {
 	bool (*equivalent)(const void *arg, struct key source,
 	    const struct coord *at, struct key target, struct coord *out);
 	const void *equivalent_arg;
+	/*
+	 * Visits the root of every monitored topology, also outside this world.
+	 * Only during the message in which the world was opened. May be NULL.
+	 */
+	void (*each_root)(void *arg,
+	    void (*visit)(void *visit_arg, const struct member *root),
+	    void *visit_arg);
+	void *each_root_arg;
 	/* For ProxySQL before a switchover; 0: no proxy can be drained. */
 	dur_t drain;
 	/* Whether the configuration of a proxy lacks the server. May be NULL. */

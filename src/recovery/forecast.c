@@ -259,7 +259,8 @@ check_write_gate(struct forecast *f, const struct forecast_case *c,
 	struct write_request q = { .kind = WRITE_PROMOTE,
 		.record = record_of(c->w->control, f->primary) };
 
-	if (c->whole == NULL || c->whole == c->w || q.record == NULL ||
+	if (c->whole == NULL || q.record == NULL ||
+	    (c->whole == c->w && !c->primary->in->read_only) ||
 	    q.record->conflict || c->primary->health.failures > 0 ||
 	    world_find(c->whole, f->primary) == NULL ||
 	    (q.server = world_find(c->whole, f->plan.chosen)) == NULL)

@@ -22,6 +22,7 @@
 #include "plan/sql.h"
 #include "recovery/known_history.h"
 #include "recovery/member_ahead.h"
+#include "recovery/outside_successor.h"
 #include "recovery/vacancy.h"
 #include "recovery/write_gate.h"
 #include "topology/position/history.h"
@@ -600,6 +601,31 @@ why_reopening_waits(struct status *s)
 	return NULL;
 }
 
+static bool
+check_retired(struct status *s)
+{
+	struct arena *a = &s->f->arena;
+	struct key successor =
+	    s->c.record != NULL
+		? find_outside_successor(s->c.world, s->c.record, a)
+		: KEY_NONE;
+
+	if (key_is_none(successor))
+		return false;
+	status_add(s, CONCERN_PRIMARY_READ_ONLY, s->primary->key, "",
+	    "is the primary and is read-only: %s, which is writable and in "
+	    "another cluster, has replicated all its transactions and may have "
+	    "replaced it",
+	    name_of(s, successor))
+	    ->fix = arena_printf(a,
+	    "Check which server the clients use. If it is %s, give its cluster "
+	    "the alias, and forget this cluster or make it a replica of that "
+	    "one. Only if it is a copy, run %s",
+	    name_of(s, successor),
+	    forecast_command(s->f, "set-writeable", s->primary->key));
+	return true;
+}
+
 static void
 check_read_only(struct status *s)
 {
@@ -826,6 +852,6 @@ status_check_primary(struct status *s)
 		    ->fix = "Wait for the first health check";
 	if (!p->m->in->read_only)
 		status_check_commits(s);
-	else if (!check_source_is_behind(s))
+	else if (!check_source_is_behind(s) && !check_retired(s))
 		check_read_only(s);
 }

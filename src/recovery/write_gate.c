@@ -10,6 +10,7 @@
 #include "recovery/known_history.h"
 #include "recovery/member_ahead.h"
 #include "recovery/mutant.h"
+#include "recovery/outside_successor.h"
 
 /* A member that is still unprobed this long after the first poll is not polled.
  */
@@ -446,6 +447,29 @@ check_no_other_writer(const struct write_request *q, struct err *err)
 	    "%s is a writable root of the same cluster. Use "
 	    "set-cluster-primary or split-cluster",
 	    key_text(m->in->key, name));
+}
+
+static enum err_code
+check_not_retired(const struct write_request *q, struct err *err)
+{
+	char name[KEY_TEXT_MAX], primary[KEY_TEXT_MAX];
+	enum err_code code = ERR_NONE;
+	struct key successor;
+	struct arena a;
+
+	if (q->kind == WRITE_ROLLBACK)
+		return ERR_NONE;
+	arena_init(&a);
+	successor = find_outside_successor(q->world, q->record, &a);
+	if (!key_is_none(successor))
+		code = err_set(err, ERR_DENIED,
+		    "%s is writable and has replicated all transactions of %s, "
+		    "so it may have replaced that primary. If it is only a "
+		    "copy, use set-writeable or set-cluster-primary",
+		    key_text(successor, name),
+		    key_text(q->record->primary, primary));
+	arena_fini(&a);
+	return code;
 }
 
 /* A rollback may restore any member that was not a primary to what it was. */

@@ -584,6 +584,26 @@ reused_address(struct scene *s)
 	EXPECT(s, !s->a->read_only && !s->b->read_only);
 }
 
+static void
+cutover_before_new_store(struct scene *s)
+{
+	stage_crash(s->st);
+	s->a->read_only = true;
+	model_detach(s->c);
+	scene_set_writable(s->c);
+	model_write(s->c, 5);
+	stage_store_clear(&s->st->store);
+	s->st->store = (struct stage_store){ 0 };
+	stage_restart(s->st, DUR_S(1));
+	stage_discover(s->st, "a", 3306);
+	stage_discover(s->st, "c", 3306);
+	scene_run(s, 120);
+	EXPECT(s, s->a->read_only && !s->c->read_only);
+	scene_kill(s->a);
+	scene_run(s, 15);
+	EXPECT(s, s->b->read_only);
+}
+
 /* ---- safe recoveries ---- */
 
 static void
@@ -797,6 +817,9 @@ const struct scenario history_scenarios[] = {
 	    "\"AutoRejoinOldPrimary\": true,", false },
 	{ "another cluster at the address of a former primary is left alone",
 	    reused_address, "separate_stranger", "", false },
+	{ "a new store does not reopen or fail over a retired primary",
+	    cutover_before_new_store, "not_retired",
+	    REOPEN "\"RecoverMasterClusterFilters\": [\"*\"],", false },
 	{ "a primary that died during a daemon restart is failed over",
 	    dies_unwatched, "", "", true },
 	{ "a primary that was restarted in a downtime is reopened at its end",

@@ -75,6 +75,11 @@ recovery_news(struct recovery *r, struct ctx *ctx, const struct msg_move_news *n
 	r->at = arena_strdup(&r->arena, n->at);
 	r->acks = n->acks;
 	on_promoted(r, ctx, (struct key){ n->host, n->port });
+	if (n->loss != NULL && n->loss[0] != '\0' && !r->loss_logged)
+		act_log(ctx, LOG_WARNING, "The new primary %s:%u lacks these "
+		    "transactions of the former primary: %.1000s", n->host, n->port,
+		    n->loss);
+	r->loss_logged |= n->loss != NULL && n->loss[0] != '\0';
 	keep_chosen(r, ctx, n->loss_known, n->loss);
 }
 

@@ -49,6 +49,7 @@ struct recovery {
 	bool adopted; /* the promotion was found, not made */
 	bool vetoed; /* a hook failed before the plan */
 	bool loss_written; /* by a process that died */
+	bool loss_logged;
 
 	uint32_t connected; /* replicas of the failed server, at the beginning */
 	bool new_detection;
