@@ -708,6 +708,17 @@ check_semi_sync(struct status *s)
 	}
 }
 
+/* A failed attempt is repeated by itself, and acknowledging removes no cause.
+ */
+static bool
+is_blocked_by_failure(const struct status *s)
+{
+	const struct control_recovery *r =
+	    control_recovery(s->c.world->control, s->f->judgement.blocker);
+
+	return r != NULL && !r->successful;
+}
+
 static struct advice
 advise_on_loss(struct status *s, const struct control_rewind *row)
 {
@@ -739,7 +750,7 @@ advise_on_loss(struct status *s, const struct control_rewind *row)
 	for (size_t i = 0; !key_eq(s->f->primary, p->key) && i < s->f->concerns;
 	     i++)
 		if (s->f->concern[i].what == CONCERN_BLOCKED &&
-		    keeper->in->sql_delay == 0)
+		    keeper->in->sql_delay == 0 && !is_blocked_by_failure(s))
 			return (struct advice){
 				arena_printf(&s->f->arena,
 				    "%s has more than the primary, and "

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "actors/recovery/recovery_state.h"
+#include "control/loss.h"
 
 static const char *
 alias_of(struct ctx *ctx, struct key key, struct arena *a)
@@ -51,6 +52,21 @@ on_promoted(struct recovery *r, struct ctx *ctx, struct key chosen)
 	recovery_rename(r, ctx);
 }
 
+static void
+log_loss(struct recovery *r, struct ctx *ctx, const struct msg_move_news *n)
+{
+	const char *list = loss_list(&(struct control_recovery){
+	    .loss_known = n->loss_known, .loss = n->loss });
+	char name[KEY_TEXT_MAX];
+
+	if (r->loss_logged || list == NULL || list[0] == '\0')
+		return;
+	r->loss_logged = true;
+	act_log(ctx, LOG_WARNING, "The new primary %s lacks %sthese transactions of "
+	    "the former primary: %.1000s", key_text(r->chosen, name),
+	    n->loss_known ? "" : "at least ", list);
+}
+
 void
 recovery_news(struct recovery *r, struct ctx *ctx, const struct msg_move_news *n)
 {
@@ -75,11 +91,7 @@ recovery_news(struct recovery *r, struct ctx *ctx, const struct msg_move_news *n
 	r->at = arena_strdup(&r->arena, n->at);
 	r->acks = n->acks;
 	on_promoted(r, ctx, (struct key){ n->host, n->port });
-	if (n->loss != NULL && n->loss[0] != '\0' && !r->loss_logged)
-		act_log(ctx, LOG_WARNING, "The new primary %s:%u lacks these "
-		    "transactions of the former primary: %.1000s", n->host, n->port,
-		    n->loss);
-	r->loss_logged |= n->loss != NULL && n->loss[0] != '\0';
+	log_loss(r, ctx, n);
 	keep_chosen(r, ctx, n->loss_known, n->loss);
 }
 
