@@ -230,6 +230,9 @@ why_not_recorded(const struct review *v, const struct member *m,
 {
 	if (m->in->sql_delay > 0)
 		return "DurabilityPolicy does not use delayed replicas";
+	if (durability_is_partial(v->w, m->in))
+		return "DurabilityPolicy does not use a replica with "
+		       "replication filters";
 	if (!durability_is_allowed(v->w, m->in, successor->in))
 		return "it is not in another data center "
 		       "(DurabilityAcrossDataCenters)";

@@ -135,7 +135,8 @@ check_policy(
 		    "accepts acknowledgements from its own data center");
 		c->fix =
 		    "Make a server in another data center a direct replica of "
-		    "the primary, with relocate. If there is one, check "
+		    "the primary, with relocate. It must have no delay or "
+		    "replication filters. If there is one, check "
 		    "DataCenterPattern or DetectDataCenterQuery";
 	}
 	return NULL;

@@ -7,6 +7,7 @@
 
 #include "analysis/analysis.h"
 #include "plan/failover/make_failover.h"
+#include "plan/rules/durability.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/relay_log.h"
 #include "control/ack_set.h"
@@ -540,6 +541,20 @@ promise_check(const struct failover *f, const struct succession *s)
 	return code == ERR_NONE ? check_past(f, s) : code;
 }
 
+/* A filtered replica acknowledges transactions that it then skips. */
+static enum err_code
+check_unfiltered(const struct failover *f, const struct heirs *h)
+{
+	struct making *m = f->m;
+
+	if (!promise_given(f) || !durability_is_partial(m->w, h->chosen->in))
+		return ERR_NONE;
+	return err_set(m->err, ERR_INVALID, "%s has replication filters and may "
+	    "lack acknowledged transactions, and no replica without filters can be "
+	    "promoted%s", make_name(m, h->chosen->in->key),
+	    promise_advice(f, ". Start or repair such a replica" OR_ACCEPT_LOSS));
+}
+
 enum err_code
 promise_check_heirs(const struct failover *f, const struct heirs *h)
 {
@@ -547,5 +562,7 @@ promise_check_heirs(const struct failover *f, const struct heirs *h)
 
 	if (code == ERR_NONE)
 		code = check_below(f, h);
+	if (code == ERR_NONE)
+		code = check_unfiltered(f, h);
 	return code == ERR_NONE ? check_inherited(f, h) : code;
 }

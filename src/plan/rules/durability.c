@@ -63,6 +63,21 @@ durability_acknowledges(const struct world *w, const struct member *replica,
 	       server_incomplete(w->control, replica->in) == NULL;
 }
 
+bool
+durability_is_partial(const struct world *w, const struct instance *in)
+{
+	for (size_t i = 0; in->has_filters && i < w->n; i++) {
+		const struct instance *other = w->at[i]->in;
+
+		if (instance_is_replica(other) && !other->has_filters &&
+		    !instance_is_binlog_server(other) &&
+		    (w->control == NULL || !record_has_role(w->control,
+					       other->key, ROLE_RELEASED)))
+			return true;
+	}
+	return false;
+}
+
 /* Priority 0 excludes a server only if DetectSemiSyncEnforcedQuery is in use.
  */
 bool
@@ -71,7 +86,8 @@ durability_is_unwanted(const struct world *w, const struct instance *in)
 	for (size_t i = 0; in->semi_sync_priority == 0 && i < w->n; i++)
 		if (w->at[i]->in->semi_sync_priority > 0)
 			return true;
-	return in->sql_delay > 0 || in->channels > 1;
+	return in->sql_delay > 0 || in->channels > 1 ||
+	       durability_is_partial(w, in);
 }
 
 bool

@@ -33,6 +33,11 @@ bool durability_depends_on(const struct world *w,
     const struct instance *primary, const struct member *replica);
 /* Whether a delay, several channels or priority 0 exclude it from semi-sync. */
 bool durability_is_unwanted(const struct world *w, const struct instance *in);
+/*
+ * Whether the replica has replication filters, and another one has none.
+ * Filters that all replicas have are taken to skip nothing that matters.
+ */
+bool durability_is_partial(const struct world *w, const struct instance *in);
 /* Whether the policy would enable semi-sync on it, wherever it is located. */
 bool durability_is_suitable(const struct world *w, const struct instance *in);
 /* Whether the cluster has a server that could acknowledge from elsewhere. */
