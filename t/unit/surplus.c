@@ -64,6 +64,9 @@ test_unlogged(struct arena *a)
 	surplus_states(&s, &has, &(struct surplus_state){ "0-1-8", "", false }, a,
 	    NULL);
 	ok(!s.at_most && s.count == 1, "one is one");
+	surplus_states(&s, &(struct surplus_state){ "0-1-165", "0-1-165", false },
+	    &(struct surplus_state){ "0-1-61,0-3-268", "0-1-266", true }, a, NULL);
+	ok(s.count == 0, "a primary has what it applied without logging it");
 }
 
 /* What was found when it was compared with an earlier primary. */

@@ -144,7 +144,8 @@ on_other_state(struct lane *l)
 		.replicated = in->mariadb_slave_pos,
 		.unlogged = instance_is_replica(in) && !in->log_replica_updates };
 	struct surplus_state other = { .log = state_of(l, s->to),
-		.replicated = run_in(l->run, s->to)->mariadb_slave_pos };
+		.replicated = run_in(l->run, s->to)->mariadb_slave_pos,
+		.unlogged = !run_in(l->run, s->to)->log_replica_updates };
 	struct err err = ERR_INIT;
 	struct surplus more;
 

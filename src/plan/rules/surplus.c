@@ -178,10 +178,13 @@ surplus_states_except(struct surplus *out, const struct surplus_state *has,
 		const struct mariadb_gtid *g = &x.all.at[i],
 		    *logged = find(x.log, g);
 		uint64_t last = last_of(g, y.log, y.replicated);
+		const struct mariadb_gtid *applied = find(y.replicated, g);
 
 		if ((server_id != 0 && g->server == server_id) ||
 		    is_unused_domain(g, &x, &y, has->unlogged))
 			continue;
+		if (other->unlogged && applied != NULL && applied->seq > last)
+			last = applied->seq;
 		doubt(out, g, x.all, y.log, y.replicated, &last);
 		out->at_most |= takes_turns(g, last, x.all) ||
 		    (g->seq > last + 1 &&

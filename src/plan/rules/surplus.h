@@ -28,7 +28,7 @@ struct surplus_state {
 	const char *log;	/* gtid_binlog_state */
 	const char *replicated; /* gtid_slave_pos: what came before its log began, or
 				 * is not logged there, up to the last one only */
-	bool unlogged;		/* a replica with log_slave_updates=OFF */
+	bool unlogged;		/* it has replicated with log_slave_updates=OFF */
 };
 
 /*
