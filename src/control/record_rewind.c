@@ -52,7 +52,7 @@ control_do_note_baseline(
 	if (r->epoch != c->epoch)
 		return record_stale(ch, r->id);
 	return CHANGE_PUT(ch, baseline, .cluster = r->id, .epoch = c->epoch,
-	    .history = c->history);
+	    .history = c->history, .errant = c->errant);
 }
 
 enum err_code

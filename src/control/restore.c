@@ -157,7 +157,8 @@ mark_restored(struct change *ch, const struct control *from, wall_t now)
 		old = record_baseline(from, r);
 		code = CHANGE_PUT(ch, baseline, .cluster = r->id,
 		    .epoch = r->epoch, .restored = now,
-		    .history = old != NULL ? old->history : "");
+		    .history = old != NULL ? old->history : "",
+		    .errant = old != NULL ? old->errant : "");
 	}
 	return code;
 }

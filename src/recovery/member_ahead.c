@@ -12,7 +12,8 @@ struct search {
 	const struct world *world;
 	const struct member *primary;
 	const struct control_rewind *loss; /* NULL: it has kept its data */
-	struct history has;		   /* of the primary */
+	const struct control_baseline *baseline; /* may be NULL */
+	struct history has;			 /* of the primary */
 	struct arena *arena;
 };
 
@@ -31,6 +32,30 @@ contains_data_of(
     const struct member *m, const struct member *other, struct arena *a)
 {
 	return history_contains(history_received(m->in, a), data_of(other, a));
+}
+
+bool
+member_has_own_writes(
+    const struct instance *in, const struct instance *primary, struct arena *a)
+{
+	return history_lacks(history_executed(primary, a),
+	    history_of_origin(
+		history_committed(in, a), server_identity(in, a), a));
+}
+
+/*
+ * Whether a replica was first written to while the primary was out of service,
+ * as after a manual failover that has left its channel in place.
+ */
+static bool
+was_written_in_outage(const struct search *q, const struct member *m)
+{
+	char name[KEY_TEXT_MAX];
+
+	return q->primary->in->read_only && q->baseline != NULL &&
+	       !control_lists(
+		   q->baseline->errant, key_text(m->in->key, name)) &&
+	       member_has_own_writes(m->in, q->primary->in, q->arena);
 }
 
 /* An unreachable intermediate source may have been promoted since its probe. */
@@ -60,6 +85,8 @@ has_more(const struct search *q, const struct member *m,
 		return false;
 	if (q->loss != NULL &&
 	    rewind_is_kept_by(q->primary->in, m->in, q->loss->history))
+		return true;
+	if (row->role == ROLE_REPLICA && was_written_in_outage(q, m))
 		return true;
 	if (make_is_below(q->world, m, q->primary))
 		return has_unreachable_source(q, m) &&
@@ -113,6 +140,7 @@ find_member_ahead(const struct world *w, const struct control_cluster_record *r,
 	    rewind_of(w->control, primary->in->key);
 	struct search q = { .world = w,
 		.primary = primary,
+		.baseline = record_baseline(w->control, r),
 		.has = history_executed(primary->in, a),
 		.arena = a };
 	const struct member *best = NULL;

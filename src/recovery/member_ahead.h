@@ -24,4 +24,8 @@ struct member_ahead
 find_member_ahead(const struct world *w, const struct control_cluster_record *r,
     const struct member *primary, struct arena *a);
 
+/* Whether "in" has committed transactions of its own that the primary lacks. */
+bool member_has_own_writes(
+    const struct instance *in, const struct instance *primary, struct arena *a);
+
 #endif

@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "recovery/member_ahead.h"
 #include "topology/position/history.h"
 
 struct search {
@@ -44,8 +45,13 @@ consider(void *arg, const struct member *m)
 	const struct control *c = q->world->control;
 	const struct control_cluster_record *own;
 
-	if (!key_is_none(q->found) || !is_writable_root(m->in) ||
-	    !world_is_fresh(q->world, m) || !continues(m->in, q->primary))
+	if (!key_is_none(q->found) || instance_has_source(m->in) ||
+	    m->health.last_seen.us == 0 || !continues(m->in, q->primary))
+		return;
+	/* A successor that has restarted or failed is known by its own writes.
+	 */
+	if ((m->in->read_only || !world_is_fresh(q->world, m)) &&
+	    !member_has_own_writes(m->in, q->primary, q->arena))
 		return;
 	own = record_of(c, m->in->key);
 	/* A cluster of the same backup was a separate one already. */

@@ -117,7 +117,8 @@ subject_is_disputed(const struct pass *p, const struct subject *s)
 		return false;
 	/* A record whose primary this store has never seen was restored. */
 	if (p->primary.m == NULL || p->primary.m->health.last_seen.us == 0 ||
-	    has_outlived_record(p, s))
+	    has_outlived_record(p, s) ||
+	    (record_is_restored(p->c, p->record) && p->primary.in->read_only))
 		return is_only_choice(p, s);
 	/* The primary of a restored record may have been replaced since. */
 	return (is_listed(p, s) ||

@@ -18,9 +18,6 @@
 enum { IN_SERVICE_AFTER_S = 600 };
 /* By then a rewound primary is fenced, if a reachable replica has more. */
 #define REPLACED_WITHIN DUR_S(5)
-/* By then the members of a restored record have been discovered and compared.
- */
-#define RESTORE_SETTLES DUR_S(5)
 /* A member that is unknown for longer after the start was forgotten. */
 #define DISCOVERING DUR_S(60)
 
@@ -188,47 +185,6 @@ rule_note_rewind(struct pass *p)
 		s->in, keeper != NULL ? keeper->in : NULL, p->arena));
 	log->audit_type = "primary-lost-transactions";
 	return true;
-}
-
-/* Whether the members' rows have been brought up to date since a restore. */
-static bool
-is_restore_confirmed(struct pass *p)
-{
-	wall_t restored = record_baseline(p->c, p->record)->restored;
-
-	if (!pass_primary_writable(p) || p->record->conflict)
-		return false;
-	pass_wake(p, WAKE_LATER);
-	return p->in->memory->verified &&
-	       wall_sub(p->primary.m->health.last_seen, restored).us >
-		   RESTORE_SETTLES.us + p->w->policy->poll.us;
-}
-
-bool
-rule_note_baseline(struct pass *p)
-{
-	bool restored = record_is_restored(p->c, p->record);
-	const char *history;
-
-	if (restored
-		? !is_restore_confirmed(p)
-		: !history_is_empty(rewind_baseline(p->c, p->record, p->arena)))
-		return false;
-	if (feature_level(p->c) < FEATURE_4_1 || !pass_primary_writable(p) ||
-	    p->primary.row == NULL || p->undecided ||
-	    p->record->progress == PROGRESS_PROMOTING ||
-	    rewind_of(p->c, p->primary.key) != NULL)
-		return false;
-	history =
-	    history_text(rewind_losable(p->primary.in, p->arena), p->arena);
-	if (strlen(history) > CONTROL_LONG_MAX)
-		history = "";
-	if (history[0] == '\0' && !restored)
-		return false;
-	PASS_COMMAND(p, note_baseline, .key = p->primary.key,
-	    .epoch = p->record->epoch, .history = history,
-	    .owner = p->in->owner);
-	return false;
 }
 
 /* Whether every member is reachable, and the primary's replicas are connected.

@@ -443,6 +443,13 @@ advise_on_member_ahead(struct status *s)
 		step = "Compare the data of both servers, and choose the "
 		       "primary with set-cluster-primary. If that server is a "
 		       "test copy, use split-cluster";
+	else if (key_eq(in->source_key, s->primary->key) &&
+		 s->primary->reachable)
+		step = arena_printf(a,
+		    "If clients have used %s as the primary, run "
+		    "reset-replica, "
+		    "set-cluster-primary and set-writeable there",
+		    name_of(s, in->key));
 	else if (instance_is_replica(in))
 		step = arena_printf(a,
 		    "Start %s if it is down. Otherwise let %s apply its relay "
@@ -602,6 +609,14 @@ why_reopening_waits(struct status *s)
 }
 
 static bool
+has_other_identity(struct status *s)
+{
+	return s->c.record != NULL && s->c.record->identity[0] != '\0' &&
+	       strcmp(s->c.record->identity,
+		   server_identity(s->primary->m->in, &s->f->arena)) != 0;
+}
+
+static bool
 check_retired(struct status *s)
 {
 	struct arena *a = &s->f->arena;
@@ -613,15 +628,15 @@ check_retired(struct status *s)
 	if (key_is_none(successor))
 		return false;
 	status_add(s, CONCERN_PRIMARY_READ_ONLY, s->primary->key, "",
-	    "is the primary and is read-only: %s, which is writable and in "
+	    "is the primary and is read-only: %s, which is in "
 	    "another cluster, has replicated all its transactions and may have "
 	    "replaced it",
 	    name_of(s, successor))
 	    ->fix = arena_printf(a,
 	    "Check which server the clients use. If it is %s, give its cluster "
 	    "the alias, and forget this cluster or make it a replica of that "
-	    "one. Only if it is a copy, run %s",
-	    name_of(s, successor),
+	    "one. Only if %s is a copy, run %s",
+	    name_of(s, successor), name_of(s, successor),
 	    forecast_command(s->f, "set-writeable", s->primary->key));
 	return true;
 }
@@ -663,11 +678,15 @@ check_read_only(struct status *s)
 			     : "",
 	    "is the primary and is read-only%s%s", why != NULL ? ": " : "",
 	    why != NULL ? why : "")
-	    ->fix = obstacle == NULL ? NULL
-		    : rewind_of(s->c.world->control, p->key) != NULL
-			? "Follow the advice of primary-lost-transactions"
-			: "Remove the cause that the message names before you "
-			  "make the primary writable";
+	    ->fix =
+	    obstacle == NULL && has_other_identity(s)
+		? "Check that the server has the data of the cluster and that "
+		  "no other server is writable. Then make it writable"
+	    : obstacle == NULL ? NULL
+	    : rewind_of(s->c.world->control, p->key) != NULL
+		? "Follow the advice of primary-lost-transactions"
+		: "Remove the cause that the message names before you "
+		  "make the primary writable";
 }
 
 /* ---- durable ---- */

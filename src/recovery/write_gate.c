@@ -452,20 +452,23 @@ check_no_other_writer(const struct write_request *q, struct err *err)
 static enum err_code
 check_not_retired(const struct write_request *q, struct err *err)
 {
+	const struct control_recovery *running =
+	    control_recovery(q->world->control, q->record->recovery);
 	char name[KEY_TEXT_MAX], primary[KEY_TEXT_MAX];
 	enum err_code code = ERR_NONE;
 	struct key successor;
 	struct arena a;
 
-	if (q->kind == WRITE_ROLLBACK)
+	if (q->kind == WRITE_ROLLBACK || (running != NULL && running->forced))
 		return ERR_NONE;
 	arena_init(&a);
 	successor = find_outside_successor(q->world, q->record, &a);
 	if (!key_is_none(successor))
 		code = err_set(err, ERR_DENIED,
-		    "%s is writable and has replicated all transactions of %s, "
+		    "%s, of another cluster, has replicated all transactions "
+		    "of %s, "
 		    "so it may have replaced that primary. If it is only a "
-		    "copy, use set-writeable or set-cluster-primary",
+		    "copy, use set-writeable or force-master-failover",
 		    key_text(successor, name),
 		    key_text(q->record->primary, primary));
 	arena_fini(&a);

@@ -88,7 +88,7 @@ sub check_advice {
 	    . 'close b; resume; wait 10', 'primary-lost-transactions');
 	like($found->{Command}, qr/set-cluster-primary -i a$/, 'the former primary of a wiped primary');
 
-	$found = condition_after($cluster->(), 'idle; open c; write c; close c; close a; wait 3', 'primary-read-only');
+	$found = condition_after($cluster->(), 'idle; open c; write c; close c; wait 2; close a; wait 3', 'primary-read-only');
 	like($found->{Command}, qr/set-writeable -i a$/, 'errant transactions do not count');
 
 	$found = condition_after($cluster->(servers => 2), 'idle; detach b; open b; wait 5', 'multiple-primaries');

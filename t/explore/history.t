@@ -515,6 +515,23 @@ scenario 'reused-gtids: Loss is unknown if the successor has GTIDs from before a
 	is($c->promotion_of('b')->{Loss}, undef, 'Loss is null');
 };
 
+scenario 'filtered-acknowledger: a filtered replica neither makes commits durable nor is promoted',
+    [ @RECOMMENDED, durability => 'continue-alone' ], sub {
+	my ($c) = @_;
+	$c->run('filter c table; polls 2; kill b');
+	ok($c->eventually(sub { !$c->status->{Durable} }), 'the cluster is not durable without b');
+	$c->run('kill a');
+	$c->await('the refusal', sub { $c->{record}{Blocked} });
+	is($c->writable, q{}, 'c is not promoted');
+};
+
+scenario 'forget-cluster: the former primary is forgotten too', [], sub {
+	my ($c) = @_;
+	$c->run('kill a; await-failover; start a; polls 2');
+	like($c->api('forget-cluster/{' . $c->production . ':}')->{Warning}, qr/fence/, 'the answer names the fence');
+	ok($c->eventually(sub { !@{ $c->api('cluster-states') } }, 10), 'no record remains');
+};
+
 scenario 'restored-unseen-former: a former primary that was down during a restore is fenced', [], sub {
 	my ($c) = @_;
 	drain($c, qw(b c));

@@ -585,23 +585,60 @@ reused_address(struct scene *s)
 }
 
 static void
-cutover_before_new_store(struct scene *s)
+start_new_store_after_cutover(struct scene *s, bool successor_restarts)
 {
 	stage_crash(s->st);
 	s->a->read_only = true;
 	model_detach(s->c);
 	scene_set_writable(s->c);
 	model_write(s->c, 5);
+	s->c->read_only = successor_restarts;
 	stage_store_clear(&s->st->store);
 	s->st->store = (struct stage_store){ 0 };
 	stage_restart(s->st, DUR_S(1));
 	stage_discover(s->st, "a", 3306);
 	stage_discover(s->st, "c", 3306);
 	scene_run(s, 120);
+}
+
+static void
+cutover_and_restart(struct scene *s)
+{
+	start_new_store_after_cutover(s, true);
+	EXPECT(s, s->a->read_only);
+}
+
+static void
+cutover_before_new_store(struct scene *s)
+{
+	start_new_store_after_cutover(s, false);
 	EXPECT(s, s->a->read_only && !s->c->read_only);
 	scene_kill(s->a);
 	scene_run(s, 15);
 	EXPECT(s, s->b->read_only);
+}
+
+static void
+failover_without_reset(struct scene *s)
+{
+	stage_crash(s->st);
+	scene_kill(s->a);
+	scene_set_writable(s->b);
+	model_write(s->b, 5);
+	scene_restart(s, s->b, true);
+	scene_restart(s, s->a, true);
+	stage_restart(s->st, DUR_S(1));
+	scene_run(s, 30);
+	EXPECT(s, s->a->read_only);
+}
+
+static void
+restart_with_errant_replica(struct scene *s)
+{
+	write_rows(s, s->b);
+	scene_restart(s, s->a, true);
+	scene_run(s, 15);
+	EXPECT(s, scene_is_primary(s, s->a));
 }
 
 /* ---- safe recoveries ---- */
@@ -820,6 +857,12 @@ const struct scenario history_scenarios[] = {
 	{ "a new store does not reopen or fail over a retired primary",
 	    cutover_before_new_store, "not_retired",
 	    REOPEN "\"RecoverMasterClusterFilters\": [\"*\"],", false },
+	{ "nor if its successor has restarted read-only", cutover_and_restart,
+	    "", REOPEN "\"RecoverMasterClusterFilters\": [\"*\"],", false },
+	{ "a primary is not reopened if a replica was written to in its outage",
+	    failover_without_reset, "", REOPEN, false },
+	{ "earlier errant transactions do not prevent that",
+	    restart_with_errant_replica, "", REOPEN, false },
 	{ "a primary that died during a daemon restart is failed over",
 	    dies_unwatched, "", "", true },
 	{ "a primary that was restarted in a downtime is reopened at its end",

@@ -227,6 +227,11 @@ place_members(struct cluster *cl, bool told)
 	cluster_place_seen(cl->arg.name, at, look, n, &arena);
 	cl->doubts = false;
 	for (size_t i = 0; i < n; i++) {
+		const struct inst_rec *was = cl->order[i]->rec;
+
+		if (was != NULL &&
+		    (was->in.gtid_errant[0] == '\0') != (in[i].gtid_errant[0] == '\0'))
+			watch_news(cl->watch);
 		take_place(cl->order[i], &in[i]);
 		cl->doubts |= keep_doubt(cl->order[i], &look[i]);
 	}

@@ -403,6 +403,9 @@ report_end(struct recovery *r, struct ctx *ctx)
 		recovery_step(r, ctx, text);
 		audit(r, ctx, text);
 	} else {
+		if (r->kind == RECOVERY_READ_ONLY)
+			act_log(ctx, LOG_NOTICE, "The primary %s is writable again "
+			    "(RecoverNonWriteableMaster)", chosen);
 		recovery_say(r, ctx, "Successfully recovered. Successor: %s%s%s",
 		    chosen, r->err.code != ERR_NONE ? "; " : "", r->err.text);
 		audit(r, ctx, chosen);
