@@ -327,8 +327,8 @@ add_proxies(struct world_board *b, struct ctx *ctx,
 
 /* ---- the whole ---- */
 
-struct root_visitor {
-	void (*visit)(void *arg, const struct member *root);
+struct server_visitor {
+	void (*visit)(void *arg, const struct member *m);
 	void *arg;
 };
 
@@ -336,20 +336,19 @@ static void
 visit_topology(void *arg, const char *name, void *shared)
 {
 	const struct cluster_snap *snap = shared;
-	const struct member *root = cluster_primary(snap->members, snap->n);
-	const struct root_visitor *v = arg;
+	const struct server_visitor *v = arg;
 
 	(void)name;
-	if (root != NULL)
-		v->visit(v->arg, root);
+	for (size_t i = 0; i < snap->n; i++)
+		v->visit(v->arg, &snap->members[i]);
 }
 
 static void
-each_root(void *ctx, void (*visit)(void *arg, const struct member *root),
+each_server(void *ctx, void (*visit)(void *arg, const struct member *m),
     void *arg)
 {
 	board_each(ctx, BOARD_CLUSTER, visit_topology,
-	    &(struct root_visitor){ visit, arg });
+	    &(struct server_visitor){ visit, arg });
 }
 
 /* Opens an empty world, which takes over both references. */
@@ -375,8 +374,8 @@ open_empty(struct world_board *b, struct ctx *ctx,
 	b->world.now = act_wall(ctx);
 	b->world.started = app_of(ctx)->started;
 	b->world.gated = true;
-	b->world.each_root = each_root;
-	b->world.each_root_arg = ctx;
+	b->world.each_server = each_server;
+	b->world.each_server_arg = ctx;
 }
 
 void

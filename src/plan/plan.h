@@ -382,13 +382,13 @@ struct world {
 	    const struct coord *at, struct key target, struct coord *out);
 	const void *equivalent_arg;
 	/*
-	 * Visits the root of every monitored topology, also outside this world.
+	 * Visits every monitored server, also outside this world.
 	 * Only during the message in which the world was opened. May be NULL.
 	 */
-	void (*each_root)(void *arg,
-	    void (*visit)(void *visit_arg, const struct member *root),
+	void (*each_server)(void *arg,
+	    void (*visit)(void *visit_arg, const struct member *m),
 	    void *visit_arg);
-	void *each_root_arg;
+	void *each_server_arg;
 	/* For ProxySQL before a switchover; 0: no proxy can be drained. */
 	dur_t drain;
 	/* Whether the configuration of a proxy lacks the server. May be NULL. */

@@ -86,8 +86,7 @@ review_login(
 		ADD(v, LOGIN_UNCHECKED, source, "",
 		    "%s the login of the replication user %s from the host of "
 		    "orchestrator: the password is wrong, or the account is "
-		    "missing, "
-		    "requires TLS or is restricted by host (%s)",
+		    "missing, requires TLS or is restricted by host (%s)",
 		    l->was_accepted ? "no longer accepts" : "refuses", user,
 		    l->error);
 		break;
@@ -130,8 +129,7 @@ review_channel(struct review *v, const struct member *m)
 	if (in->allow_tls && in->ssl_cert[0] != '\0')
 		ADD(v, UNCHECKED, m, "",
 		    "replicates with a client certificate, so its login to a "
-		    "new "
-		    "source cannot be tested");
+		    "new source cannot be tested");
 	else if (p->channel_account == 0)
 		ADD(v, UNCHECKED, m, advise_on_untested_login(v, p),
 		    "replicates as %s, whose login to a new source was not "
@@ -233,8 +231,7 @@ review_rejoin(struct review *v, const struct member *successor)
 	if (l == NULL)
 		ADD(v, UNCHECKED, primary,
 		    "check that ReplicationCredentialsQuery returns a user and "
-		    "a "
-		    "password",
+		    "a password",
 		    "would rejoin with credentials that could not be tested on "
 		    "%s",
 		    name_of(v, successor));
@@ -250,7 +247,6 @@ review_rejoin(struct review *v, const struct member *successor)
 		ADD(v, UNCHECKED, primary,
 		    "test that login from the host of the primary",
 		    "would rejoin with configured credentials that %s refuses "
-		    "from "
-		    "the host of orchestrator (%s)",
+		    "from the host of orchestrator (%s)",
 		    name_of(v, successor), l->error);
 }

@@ -58,6 +58,18 @@ was_written_in_outage(const struct search *q, const struct member *m)
 	       member_has_own_writes(m->in, q->primary->in, q->arena);
 }
 
+/* A new store has no earlier probe that would show a restore or a wipe. */
+static bool
+has_outlived_source(const struct search *q, const struct member *m)
+{
+	return q->primary->in->read_only && q->baseline == NULL &&
+	       key_eq(m->in->source_key, q->primary->in->key) &&
+	       (!m->in->io_running || history_is_empty(q->has)) &&
+	       history_lacks(
+		   q->has, history_without_origin(data_of(m, q->arena),
+			       server_identity(m->in, q->arena), q->arena));
+}
+
 /* An unreachable intermediate source may have been promoted since its probe. */
 static bool
 has_unreachable_source(const struct search *q, const struct member *m)
@@ -86,7 +98,8 @@ has_more(const struct search *q, const struct member *m,
 	if (q->loss != NULL &&
 	    rewind_is_kept_by(q->primary->in, m->in, q->loss->history))
 		return true;
-	if (row->role == ROLE_REPLICA && was_written_in_outage(q, m))
+	if (row->role == ROLE_REPLICA &&
+	    (was_written_in_outage(q, m) || has_outlived_source(q, m)))
 		return true;
 	if (make_is_below(q->world, m, q->primary))
 		return has_unreachable_source(q, m) &&

@@ -6,38 +6,54 @@
 
 #include <string.h>
 
-#include "recovery/member_ahead.h"
 #include "topology/position/history.h"
 
 struct search {
 	const struct world *world;
 	const struct control_cluster_record *record;
 	const struct instance *primary;
+	const char
+	    *some_uuid; /* MySQL: of its GTIDs, to rule out servers quickly */
 	struct arena *arena;
 	struct key found;
 };
 
-/* Unrelated MariaDB clusters use the same GTIDs, so there they must be equal.
- */
+/* Unrelated MariaDB clusters use the same GTIDs, so these must be equal. */
 static bool
-continues(const struct instance *in, const struct instance *primary)
+has_stopped_at(const struct instance *in, const struct instance *primary)
 {
-	struct history wanted;
-	struct arena a;
-	bool has;
+	const char *last = primary->mariadb_binlog_pos;
 
-	if (primary->server_uuid[0] == '\0')
-		return primary->mariadb_binlog_pos[0] != '\0' &&
-		       strcmp(in->mariadb_slave_pos,
-			   primary->mariadb_binlog_pos) == 0;
-	arena_init(&a);
-	wanted = history_committed(primary, &a);
-	has = !history_is_empty(wanted) &&
-	      history_contains(history_executed(in, &a), wanted);
-	arena_fini(&a);
-	return has;
+	return last[0] != '\0' &&
+	       (strcmp(in->mariadb_slave_pos, last) == 0 ||
+		   control_lists(in->mariadb_binlog_state, last));
 }
 
+/* Whether m has the history of the primary, and takes or has later writes. */
+static bool
+continues(const struct search *q, const struct member *m)
+{
+	const struct instance *in = m->in, *primary = q->primary;
+	struct history has, wanted;
+	struct arena a;
+	bool yes;
+
+	if (primary->server_uuid[0] == '\0'
+		? !has_stopped_at(in, primary)
+		: strstr(in->executed_gtid_set, q->some_uuid) == NULL)
+		return false;
+	arena_init(&a);
+	has = history_logged(in, &a);
+	wanted = history_committed(primary, &a);
+	yes = !history_is_empty(wanted) && history_contains(has, wanted) &&
+	      ((is_writable_root(in) && world_is_fresh(q->world, m)) ||
+		  history_lacks(history_executed(primary, &a),
+		      history_committed(in, &a)));
+	arena_fini(&a);
+	return yes;
+}
+
+/* A replica shows the writes of a successor that is down. */
 static void
 consider(void *arg, const struct member *m)
 {
@@ -45,13 +61,8 @@ consider(void *arg, const struct member *m)
 	const struct control *c = q->world->control;
 	const struct control_cluster_record *own;
 
-	if (!key_is_none(q->found) || instance_has_source(m->in) ||
-	    m->health.last_seen.us == 0 || !continues(m->in, q->primary))
-		return;
-	/* A successor that has restarted or failed is known by its own writes.
-	 */
-	if ((m->in->read_only || !world_is_fresh(q->world, m)) &&
-	    !member_has_own_writes(m->in, q->primary, q->arena))
+	if (!key_is_none(q->found) ||
+	    world_find(q->world, m->in->key) != NULL || !continues(q, m))
 		return;
 	own = record_of(c, m->in->key);
 	/* A cluster of the same backup was a separate one already. */
@@ -78,10 +89,12 @@ find_outside_successor(const struct world *w,
 		.world = w, .record = r, .arena = a, .found = KEY_NONE
 	};
 
-	if (w->each_root == NULL || primary == NULL || w->n < 2 ||
+	if (w->each_server == NULL || primary == NULL || w->n < 2 ||
 	    !primary->in->read_only || was_seen_writable(w->control, r))
 		return KEY_NONE;
 	q.primary = primary->in;
-	w->each_root(w->each_root_arg, consider, &q);
+	q.some_uuid = arena_strndup(a, q.primary->executed_gtid_set,
+	    strcspn(q.primary->executed_gtid_set, ":"));
+	w->each_server(w->each_server_arg, consider, &q);
 	return q.found;
 }

@@ -11,7 +11,7 @@
 #include "plan/plan.h"
 
 /*
- * The primary of another cluster that has replicated everything from
+ * A server of another cluster that has replicated everything from
  * the recorded primary, if this store has only seen that one read-only.
  * Otherwise KEY_NONE. The key is in a.
  */

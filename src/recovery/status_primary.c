@@ -446,9 +446,9 @@ advise_on_member_ahead(struct status *s)
 	else if (key_eq(in->source_key, s->primary->key) &&
 		 s->primary->reachable)
 		step = arena_printf(a,
-		    "If clients have used %s as the primary, run "
-		    "reset-replica, "
-		    "set-cluster-primary and set-writeable there",
+		    "If %s has the data that clients wrote last, let it apply "
+		    "its relay log, and run reset-replica, set-cluster-primary "
+		    "and set-writeable there",
 		    name_of(s, in->key));
 	else if (instance_is_replica(in))
 		step = arena_printf(a,

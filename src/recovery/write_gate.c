@@ -466,9 +466,8 @@ check_not_retired(const struct write_request *q, struct err *err)
 	if (!key_is_none(successor))
 		code = err_set(err, ERR_DENIED,
 		    "%s, of another cluster, has replicated all transactions "
-		    "of %s, "
-		    "so it may have replaced that primary. If it is only a "
-		    "copy, use set-writeable or force-master-failover",
+		    "of %s, so it may have replaced that primary. If it is "
+		    "only a copy, use set-writeable or force-master-failover",
 		    key_text(successor, name),
 		    key_text(q->record->primary, primary));
 	arena_fini(&a);

@@ -91,6 +91,14 @@ sub check_advice {
 	$found = condition_after($cluster->(), 'idle; open c; write c; close c; wait 2; close a; wait 3', 'primary-read-only');
 	like($found->{Command}, qr/set-writeable -i a$/, 'errant transactions do not count');
 
+	$c = $cluster->(settings => 'recommended');
+	$c->run('stop-daemon; restart-empty a');
+	$c->{backend}->erase_store;
+	$c->run('start-daemon; discover b; wait 5');
+	$found = condition_after($c, 'wait 1', 'primary-read-only');
+	like($found->{Message}, qr/has transactions that the primary lacks/, 'a wiped primary in a new store');
+	is($found->{Command}, q{}, '... is not recommended for set-writeable');
+
 	$found = condition_after($cluster->(servers => 2), 'idle; detach b; open b; wait 5', 'multiple-primaries');
 	like($found->{Fix}, qr/-c split-cluster -i b\b.*-c set-cluster-primary/, 'a conflict has both choices');
 

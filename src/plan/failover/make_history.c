@@ -291,10 +291,9 @@ check_reused_gtids(const struct failover *f, const struct instance *best)
 			m->w->control, present, best, r->in, &m->p->arena))
 			return err_set(m->err, ERR_INVALID,
 			    "%s may have transactions that %s has lost, and %s "
-			    "may have "
-			    "different ones with the same GTIDs. Accept that "
-			    "loss with "
-			    "force-master-failover, and rebuild %s",
+			    "may have different ones with the same GTIDs. "
+			    "Accept that loss with force-master-failover, and "
+			    "rebuild %s",
 			    make_name(m, r->in->key), primary,
 			    make_name(m, best->key), make_name(m, r->in->key));
 	}
@@ -323,8 +322,7 @@ check_later_primaries(const struct failover *f, const struct instance *best)
 		    history_lacks(history_received(best, a), replicated))
 			return err_set(m->err, ERR_INVALID,
 			    "the cluster record was restored from a backup, "
-			    "and "
-			    "%s has replicated transactions that %s lacks. "
+			    "and %s has replicated transactions that %s lacks. "
 			    "Choose the primary with set-cluster-primary, or "
 			    "accept the loss with force-master-failover",
 			    make_name(m, in->key), make_name(m, best->key));
