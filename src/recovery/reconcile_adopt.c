@@ -32,6 +32,15 @@ pass_may_adopt(struct pass *p, const struct subject *s)
 	       !pass_locked(p, s) && pass_confirmed(p);
 }
 
+/* A snapshot from before the last promotion takes nothing from a former
+ * primary. */
+static bool
+was_restored_with_primary(const struct pass *p, const struct subject *s)
+{
+	return p->primary.m != NULL && subject_was_restored(&p->primary) &&
+	       server_booted(s->m).us > p->tenure->began.us;
+}
+
 /* Whether s was restored or moved, together with a replica of its own. */
 static bool
 has_returned_with_replica(const struct pass *p, const struct subject *s)
@@ -40,9 +49,10 @@ has_returned_with_replica(const struct pass *p, const struct subject *s)
 
 	for (size_t i = 0; i < p->w->n; i++)
 		is_source |= key_eq(p->w->at[i]->in->source_key, s->key);
-	return is_source && (subject_was_restored(s) ||
-				strcmp(server_identity(s->in, p->arena),
-				    p->record->identity) == 0);
+	return is_source &&
+	       (subject_was_restored(s) || was_restored_with_primary(p, s) ||
+		   strcmp(server_identity(s->in, p->arena),
+		       p->record->identity) == 0);
 }
 
 bool
@@ -259,7 +269,9 @@ rule_adopt_source(struct pass *p)
 		   with_loss(p, "the previous primary now replicates from it",
 		       history_missing(
 			   history_without_origin(
-			       history_committed(in, p->arena),
+			       history_union(history_committed(in, p->arena),
+				   known_history(p->w, p->record, p->arena),
+				   p->arena),
 			       server_identity(root->in, p->arena), p->arena),
 			   history_executed(root->in, p->arena), p->arena)));
 }

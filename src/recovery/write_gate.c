@@ -463,13 +463,14 @@ check_not_retired(const struct write_request *q, struct err *err)
 		return ERR_NONE;
 	arena_init(&a);
 	successor = find_outside_successor(q->world, q->record, &a);
+	key_text(successor, name);
 	if (!key_is_none(successor))
 		code = err_set(err, ERR_DENIED,
 		    "%s, of another cluster, has replicated all transactions "
-		    "of %s, so it may have replaced that primary. If it is "
-		    "only a copy, use set-writeable or force-master-failover",
-		    key_text(successor, name),
-		    key_text(q->record->primary, primary));
+		    "of %s and may have replaced it. Use set-writeable or "
+		    "force-master-failover only if no client uses %s as the "
+		    "primary",
+		    name, key_text(q->record->primary, primary), name);
 	arena_fini(&a);
 	return code;
 }
