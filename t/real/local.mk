@@ -10,7 +10,7 @@ REAL_TESTS += %D%/polls.t %D%/probe.t %D%/move.t %D%/operations.t %D%/outcome.t 
 	%D%/random.t
 REAL_TESTS += %D%/web.t %D%/channel.t
 REAL_TESTS += %D%/readiness.t %D%/readiness_hosts.t %D%/readiness_replicas.t
-REAL_TESTS += %D%/channel_limits.t %D%/silent_connection.t
+REAL_TESTS += %D%/channel_limits.t %D%/restored_cluster.t %D%/silent_connection.t
 REAL_TESTS += %D%/backup.t %D%/bypass.t %D%/host_names.t
 REAL_TESTS += %D%/haproxy.t %D%/proxysql.t %D%/monitoring.t %D%/openapi.t
 REAL_TESTS += %D%/haproxy_file.t %D%/haproxy_stale.t %D%/proxysql_adopt.t %D%/proxysql_traffic.t

@@ -1,0 +1,61 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# Every server of a cluster is restored from a snapshot that is older than the last failover.
+use strict;
+use warnings;
+use lib "$ENV{top_srcdir}/t/lib";
+use File::Path qw(remove_tree);
+use Test::More;
+use Daemon;
+use Topology;
+
+plan skip_all => Daemon->missing if Daemon->missing;
+plan skip_all => Topology->missing('mariadb') if Topology->missing('mariadb');
+
+my $replica = 'read_only=1,semisync';
+my $t = Topology->new("a[$replica] > b[$replica] c[$replica]", flavour => 'mariadb');
+$t->sql('a', 'SET GLOBAL read_only = 0; CREATE DATABASE shop; CREATE TABLE shop.orders (id INT PRIMARY KEY)');
+my $d = Daemon->new(AuditToBackendDB => \1, RecoverMasterClusterFilters => ['*'], DiscoverySeeds => [ $t->addr('a') ], DurabilityPolicy => 'wait',
+    MySQLReplicationUser => $Topology::REPL_USER, MySQLReplicationPassword => $Topology::REPL_PASSWORD);
+
+sub status { return $d->get('/api/cluster-status')->[0] // {} }
+sub is_primary { my ($name) = @_; return (status()->{Primary} // '') eq $t->addr($name) && status()->{Writable} }
+
+sub soon {
+	my ($what, $holds) = @_;
+	return ok(eval { Topology::wait_for($what, $holds, 30) }, $what)
+	    || diag(map { "$_->{Message}\n" } @{ status()->{Conditions} });
+}
+
+soon('the cluster can fail over', sub { status()->{Durable} && status()->{ReadyToFailOver} });
+for my $name ($t->names) {
+	$t->freeze($name);
+	Topology::copy_tree($t->dir . "/$name", $t->dir . "/$name.snapshot");
+	$t->thaw($name);
+}
+$t->kill('a');
+soon('a replica is promoted', sub { is_primary('b') || is_primary('c') });
+my $successor = is_primary('b') ? 'b' : 'c';
+$t->sql($successor, 'INSERT INTO shop.orders VALUES (1)');
+my $last_gtid = $t->sql($successor, 'SELECT @@gtid_binlog_pos');
+$d->get('/api/discover/' . $t->addr($successor) =~ tr{:}{/}r);
+
+$d->get('/api/pause-cluster/' . $t->addr($successor) . '/dba/restore/1h');
+$t->kill($_) for qw(b c);
+for my $name ($t->names) {
+	remove_tree($t->dir . "/$name");
+	rename $t->dir . "/$name.snapshot", $t->dir . "/$name" or die "rename: $!\n";
+	$t->start($name);
+}
+$t->sql('a', 'SET GLOBAL read_only = 0');
+$d->get('/api/discover/' . $t->addr($_) =~ tr{:}{/}r) for $t->names;
+$d->get('/api/resume-cluster/' . $t->addr($successor));
+
+soon('the restored primary is recorded', sub { is_primary('a') });
+soon('with semi-sync', sub { $t->sql('a', 'SELECT @@rpl_semi_sync_master_enabled') });
+my ($server_id, $sequence) = $last_gtid =~ /(\d+)-(\d+)$/;
+my @entries = map { $_->{Message} } @{ $d->get('/api/audit') };
+ok(scalar(grep { /replicates from it.*$server_id-$sequence/ } @entries), 'the audit log names the lost transaction')
+    or diag(map { "$_\n" } @entries);
+done_testing();
