@@ -497,7 +497,7 @@ apply(struct setup *s, const char *sql, struct err *err)
 		    "%u of %zu servers",
 		    failed, s->servers);
 	printf("\nThe account is ready on %zu of %zu servers.\n", s->servers,
-	    s->servers);
+	    s->servers + s->uninspected);
 	return ERR_NONE;
 }
 

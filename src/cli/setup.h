@@ -45,6 +45,7 @@ struct setup {
 	const char *file; /* -file; "": none */
 	struct setup_server *server;
 	size_t servers;
+	size_t uninspected; /* named by the topology, but the login failed */
 	const struct setup_server *primary; /* NULL: unknown or ambiguous */
 	bool needs_tls;
 	struct setup_account topology;

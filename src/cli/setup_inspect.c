@@ -208,11 +208,13 @@ visit_or_warn(struct setup *s, struct key key, const char *role)
 	struct err err = ERR_INIT;
 	struct setup_server *server = visit(s, key, &err);
 
-	if (server == NULL)
+	if (server == NULL) {
+		s->uninspected++;
 		text_line(
 		    &s->warnings, "A %s was not inspected: %s", role, err.text);
+	}
 	/* The topology's name for the first server replaces the typed one. */
-	else if (server == s->server)
+	if (server == s->server)
 		server->key = key;
 	return server;
 }

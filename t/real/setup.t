@@ -81,6 +81,10 @@ like(setup('c', '-apply', '-force', '-file', $file), qr/\Aexit 0\n.*ready on 3 o
 is(Topology::read_file("$file.old"), 'mine', '-force keeps the old file');
 like(setup('a', '-apply', '-force', '-file', $file), qr/\Aexit 0\n.*is now \Q$file\E.old2\n/s, 'and can be repeated');
 is(Topology::read_file("$file.old"), 'mine', 'without replacing that copy');
+$t->sql('a', "SET sql_log_bin = 0; CREATE USER late IDENTIFIED BY '$Topology::PASSWORD'; "
+    . 'GRANT ALL ON *.* TO late WITH GRANT OPTION');
+like(setup('a', '-apply', '-user', 'late'), qr/ready on 1 of 3 servers.*A replica was not inspected/s,
+    'a replica that refuses the administrator is not counted as ready');
 is((stat $file)[2] & oct 7, 0, 'the new one is not readable by others');
 my $configuration = JSON::PP->new->decode(Topology::read_file($file));
 is($configuration->{MySQLTopologyPassword}, $password, 'a password stays text');
