@@ -85,7 +85,7 @@ sub make_files {
 sub run {
 	my ($self, $name, $commands) = @_;
 	my $root = "$self->{dir}/$name";
-	my $shell = $name =~ /^orc/ ? "printf 'y\\n%.0s' 1 2 3 4 5 6 | script -qec 'bash -e $root/commands' /dev/null"
+	my $shell = $name =~ /^orc/ ? "printf 'y\\n%.0s' 1 2 3 4 5 6 | script -E never -qec 'bash -e $root/commands' /dev/null"
 	    : "bash -e $root/commands";
 	Topology::write_file("$root/commands", $commands);
 	delete local @ENV{ grep { /^(?:ORCHESTRATOR_(?!TEST)|MYSQL)|_proxy$/i } keys %ENV };
@@ -100,10 +100,10 @@ sub server {
 	return $self->{server} //= Topology::binary($self->{flavour}, Topology::version($self->{flavour}));
 }
 
-sub shows {
+sub absent_lines {
 	my ($output, $expected) = @_;
 	$output =~ s/ +/ /g;
-	return !grep {
+	return grep {
 		my $line = join '.*', map { quotemeta } split /[.]{3}/, s/ +/ /gr, -1;
 		$output !~ /^$line$/m;
 	} split /\n/, $expected;
@@ -114,14 +114,15 @@ sub check {
 	my ($succeeded, $output);
 	my $attempt = sub {
 		($succeeded, $output) = $self->run($name, $commands);
-		return shows($output, $expected // q{});
+		return !absent_lines($output, $expected // q{});
 	};
 	# The exit status of "status" reports the warnings that the page shows.
 	my $good = $commands =~ $READS ? eval { Topology::wait_for('the output', $attempt, 40) }
 	    : $attempt->() && $succeeded;
 	my ($first) = $commands =~ /^([^#].*)/m;
 	return 1 if ok($good, "$name: $first");
-	diag($output, map { Topology::read_file($_) =~ /((?:.*\n){0,25})\z/ } glob "$self->{dir}/orc*.log");
+	diag("expected: $_") for absent_lines($output, $expected // q{});
+	diag($output =~ /^((?:Warning|orchestrator.*?):.*\n)/mg, $output, map { Topology::read_file($_) =~ /((?:.*\n){0,25})\z/ } glob "$self->{dir}/orc*.log");
 	return 0;
 }
 
