@@ -485,7 +485,12 @@ step_plain(struct lane *l)
 	struct sql_ask ask = { 0 };
 
 	if (way->is_so != NULL && way->is_so(l)) {
-		lane_nothing(l);
+		/* A promotion is journaled even if it needs no statement. */
+		list_begin(l);
+		if (is_promotion(l))
+			list_send(l, lane_nothing);
+		else
+			lane_nothing(l);
 		return;
 	}
 	if (way->remember != NULL)
