@@ -305,7 +305,7 @@ note_unreachable(struct pass *p, const struct subject *s)
 	struct control_cluster_member row = *s->row;
 
 	if (row.role != ROLE_REPLICA || !row.receiving ||
-	    s->m->health.failures == 0)
+	    (s->m->health.failures == 0 && !world_hangs(p->w, s->m)))
 		return false;
 	pass_wake(p, WAKE_LATER);
 	row.receiving = false;
