@@ -19,6 +19,7 @@ enum { ORDERS_MAX = 1000 };
 struct primary {
 	bool stuck; /* otherwise each wait is a new one, as under load */
 	bool killed;
+	bool alone; /* the last replica leaves, so FLUSH does not return */
 	mono_t now; /* the first commit began to wait at 0 */
 	struct buf log;
 };
@@ -75,17 +76,23 @@ release(struct primary *p, const struct world *w)
 	ok(plan_make(&plan, &request, w, NULL) == ERR_NONE, "it is planned");
 	run = run_new(&plan, &request, w, p->now);
 	for (int i = 0; i < ORDERS_MAX && run_next(run, p->now, &order); i++) {
+		bool hangs = p->alone && order.want == RUN_QUERY &&
+			     strstr(order.text, "FLUSH") != NULL;
 		struct buf rows = { 0 };
 
 		obey(p, &order, &rows);
+		if (hangs)
+			p->now = mono_add(p->now, order.limit);
 		run_feed(run, order.ticket,
 		    &(struct run_reply){ .facts = m->in,
+			.code = hangs ? ERR_TIMEOUT : ERR_NONE,
 			.health = &m->health,
 			.rows = { (uint8_t *)rows.data, rows.len } },
 		    p->now);
 		buf_fini(&rows);
 	}
-	ok(run_ended(run) && !run_failed(run, NULL), "it succeeds");
+	ok(run_ended(run) && run_failed(run, NULL) == p->alone,
+	    "it ends, and fails only without a replica");
 	ok(p->now.us < DUR_S(2).us, "within 2 s");
 	run_free(run);
 	plan_fini(&plan);
@@ -96,6 +103,7 @@ main(void)
 {
 	char draw[] = "a > b", set[] = "a mariadb=0-7-9 waits=1,1";
 	struct primary stuck = { .stuck = true }, busy = { 0 };
+	struct primary alone = { .stuck = true, .alone = true };
 	struct scene scene;
 
 	scene_init(&scene);
@@ -108,7 +116,11 @@ main(void)
 	    "a commit that has just got stuck is ended before FLUSH");
 	release(&busy, &scene.world);
 	is_str(buf_text(&busy.log), "", "short waits are left alone");
+	release(&alone, &scene.world);
+	is_str(buf_text(&alone.log), "KILL;FLUSH;",
+	    "a FLUSH that waits is not repeated");
 
+	buf_fini(&alone.log);
 	buf_fini(&stuck.log);
 	buf_fini(&busy.log);
 	scene_fini(&scene);

@@ -37,6 +37,7 @@ enum { HOLD_S = 4, HOLD_SURE_S = HOLD_S - 2 };
 #define PENDING_LIMIT DUR_S(1)
 #define RELEASE_LOOK DUR_MS(20)
 #define STUCK_SHOWS_WITHIN DUR_MS(1200)
+#define FLUSH_LIMIT DUR_MS(700)
 
 /* ---- who is there ---- */
 
@@ -308,6 +309,18 @@ may_be_stuck_behind(struct lane *l)
 }
 
 /*
+ * FLUSH waits for an acknowledgement too. If the last replica has just left, that must
+ * not keep the primary locked: DurabilityPolicy has to act on it.
+ */
+static void
+send_flush(struct lane *l)
+{
+	if (lane_step(l)->number == RELEASE_IF_STUCK && lane_left(l).us > FLUSH_LIMIT.us)
+		l->deadline = mono_add(l->run->now, FLUSH_LIMIT);
+	step_plain(l);
+}
+
+/*
  * On MariaDB the commit behind the one that waits holds the log's lock: no event can be
  * written that replicas would acknowledge.  Once they have all there is, the one that
  * waits is ended, and its client is told nothing.
@@ -326,13 +339,13 @@ on_queue(struct lane *l)
 		else
 			lane_nothing(l);
 	} else if (first == 0 || !is_mariadb(l) || find(l, is_queued) == 0) {
-		step_plain(l);
+		send_flush(l);
 	} else if (find(l, has_sent_all) == 0) {
 		lane_pause(l, RELEASE_LOOK, begin_release);
 	} else {
 		list_begin(l);
 		list_kill(l, first);
-		list_send_unkept(l, step_plain);
+		list_send_unkept(l, send_flush);
 	}
 }
 

@@ -346,7 +346,7 @@ const struct verb_way verb_ways[VERBS] = {
 	[DO_END_DUMP] = { .begin = begin_end_dump },
 	[DO_FLUSH_LOGS] = { .begin = begin_flush },
 	[DO_PURGE_LOGS] = { .remember = run_remember_gone, .may_repeat = true },
-	[DO_RELEASE_COMMITS] = { .begin = begin_release, .may_repeat = true },
+	[DO_RELEASE_COMMITS] = { .begin = begin_release },
 	[DO_KILL_QUERY] = { .remember = run_remember_gone },
 	[DO_RESET_LOGS] = { .begin = begin_reset_logs,
 	    .remember = run_remember_gone, .may_repeat = true },
