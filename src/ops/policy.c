@@ -343,6 +343,29 @@ op_run_set_cluster_policy(struct op_call *c)
 	    .value = value, .owner = change->owner, .reason = change->reason);
 }
 
+/* The value of a key without run-time overrides, and its origin. */
+static const char *
+describe_fallback(struct op_call *c, const struct policy_change *change,
+    const char *alias, const char *name)
+{
+	struct err ignored = ERR_INIT;
+	enum config_key key = config_policy_key(name, &ignored);
+	struct config *config;
+	struct setting s;
+
+	if (key == CONFIG_KEYS)
+		return "The configuration file and the defaults apply";
+	config = config_for_cluster(
+	    view_config(c), change->cluster, alias, &(struct str_map){ 0 });
+	s = setting_of(
+	    c, change->id, config != NULL ? config : view_config(c), key);
+	name = arena_printf(&c->arena, "It now has %s=%s (%s)", s.name,
+	    value_text(s.value), origin_text(&s, &c->arena));
+	if (config != NULL)
+		config_free(config);
+	return name;
+}
+
 void
 op_run_reset_cluster_policy(struct op_call *c)
 {
@@ -370,8 +393,8 @@ op_run_reset_cluster_policy(struct op_call *c)
 	if (name[0] != '\0')
 		what = arena_printf(&c->arena, "override of %s", name);
 	change->summary = arena_printf(&c->arena,
-	    "Removed the %s from cluster %s. The configuration file applies%s",
-	    what, alias,
+	    "Removed the %s from cluster %s. %s%s", what, alias,
+	    describe_fallback(c, change, alias, name),
 	    ack_set_of(view_control(c), change->primary) != NULL &&
 		    (name[0] == '\0' || strcmp(name, "DurabilityPolicy") == 0)
 		? ". If DurabilityPolicy is then off, " SEMI_SYNC_STAYS

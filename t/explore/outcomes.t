@@ -52,6 +52,11 @@ sub steps_of_recovery {
 
 sub is_replaced { my ($c) = @_; return $c->production ne 'a' && $c->commits_on($c->production) }
 
+scenario 'the reset of an override names the value that applies', [], 'policy FailoverDelayMilliseconds=900', sub {
+	return $_[0]->api('reset-cluster-policy/{a:}/FailoverDelayMilliseconds')->{Message}
+	    =~ /now has FailoverDelayMilliseconds=0 [(]default[)]/;
+};
+
 # One health check has to time out, not three.
 scenario 'a primary that hangs before the daemon starts is failed over', [ @RECOMMENDED, retry => 60 ],
     'stop-daemon; freeze a; start-daemon', \&is_replaced, $backend eq 'Explore::Sim' ? 16 : 60;
