@@ -674,6 +674,16 @@ withhold_from_locked(struct status *s)
 	}
 }
 
+/* The two exceptions have a description of the durability of their own. */
+static bool
+contradicts_promise(const struct forecast *f, const struct forecast_concern *c)
+{
+	return concern_row(c->what)->dimension == DIMENSION_DURABLE &&
+	       c->severity >= SEVERITY_WARNING && !f->asynchronous &&
+	       c->what != CONCERN_RUNNING_ALONE &&
+	       c->what != CONCERN_SEMI_SYNC_INACTIVE;
+}
+
 static void
 summarize(struct status *s)
 {
@@ -697,6 +707,10 @@ summarize(struct status *s)
 			c.severity = SEVERITY_NOTICE;
 		s->holds[dimension] &= c.severity < SEVERITY_WARNING;
 		s->condition[s->conditions++] = c;
+		if (contradicts_promise(f, &c))
+			s->f->promise = arena_printf(&s->f->arena,
+			    "semi-sync, but not durable: see %s",
+			    concern_name(c.what));
 	}
 	qsort(
 	    s->condition, s->conditions, sizeof *s->condition, condition_order);

@@ -26,6 +26,7 @@ sub status {
 	my %no = map { $_->{Dimension} => 1 } grep { $_->{Severity} ne 'notice' } @{ $status->{Conditions} };
 	my @wrong = grep { !$no{$_} == !$status->{ $FIELD{$_} } } sort keys %FIELD;
 	die "no condition explains: @wrong\n" if @wrong;
+	die "not durable, but: $status->{Durability}\n" if !$status->{Durable} && $status->{Durability} =~ /preserved/;
 	@wrong = grep { /orchestrator-client -c \S+ -i \S+[.,;](?: |$)/ } map { $_->{Fix} } @{ $status->{Conditions} };
 	die "punctuation would be copied with the command: @wrong\n" if @wrong;
 	return $status;
