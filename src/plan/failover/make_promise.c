@@ -230,6 +230,24 @@ may_have_connected(const struct failover *f, const struct succession *s, size_t 
 		    JUST_NOW.us));
 }
 
+/* A former replica that is reachable, and has nothing of the primary that the others lack. */
+static bool
+has_left_without_more(const struct failover *f, const struct succession *s, struct key key)
+{
+	const struct member *r = world_find(f->m->w, key);
+	struct arena *a = &f->m->p->arena;
+	struct history had;
+
+	if (r == NULL || !world_is_fresh(f->m->w, r) || instance_has_source(r->in))
+		return false;
+	had = history_of_origin(history_logged(r->in, a), server_identity(f->old->in, a), a);
+	for (size_t i = 0; !history_is_empty(had) && i < s->n; i++)
+		if (s->barred[i] == NULL &&
+		    history_contains(history_received(s->replica[i]->in, a), had))
+			return true;
+	return false;
+}
+
 /*
  * A commit needed so many acknowledgements.  Are there as many replicas that
  * cannot be asked, they alone may have it; or give more, to an old primary that
@@ -255,7 +273,8 @@ check_ackers(const struct failover *f, const struct succession *s)
 		size_t k = failover_find(s, old->replicas.at[i]);
 		bool gone = k == s->n && has_gone(f, old->replicas.at[i]);
 
-		if (k < s->n && is_asked(f, s, k))
+		if (k < s->n ? is_asked(f, s, k) :
+		    has_left_without_more(f, s, old->replicas.at[i]))
 			continue;
 		away += k < s->n || gone;
 		strange += k == s->n && !gone;
