@@ -216,6 +216,40 @@ find_unrelated(const struct world *w, const struct control_cluster_record *r,
 	return NULL;
 }
 
+/* Whether the replica has transactions of the primary that this lacks. */
+static bool
+is_ahead_of_primary(const struct world *w,
+    const struct control_cluster_record *r, const struct member *primary,
+    const struct member *m, struct arena *a)
+{
+	return (is_replica_of(w, r, m) ||
+		   (world_is_fresh(w, m) &&
+		       key_eq(m->in->source_key, r->primary) &&
+		       !has_given_up_history(w, r, m))) &&
+	       history_lacks(history_executed(primary->in, a),
+		   known_history_on(w, r, m->in, a)) &&
+	       !is_fed(w, r, primary, m, a);
+}
+
+/*
+ * A replica that returns after a restarted primary was put back in service can
+ * still show a loss: the primary refuses it because it has more.
+ */
+static const struct member *
+find_late_witness(const struct world *w, const struct control_cluster_record *r,
+    const struct member *primary, struct arena *a)
+{
+	if (server_booted(primary).us <= record_tenure(w->control, r)->began.us)
+		return NULL;
+	for (size_t i = 0; i < w->n; i++)
+		if (world_is_fresh(w, w->at[i]) &&
+		    key_eq(w->at[i]->in->source_key, r->primary) &&
+		    instance_cannot_read_source_log(w->at[i]->in) &&
+		    is_ahead_of_primary(w, r, primary, w->at[i], a))
+			return w->at[i];
+	return NULL;
+}
+
 bool
 known_history_lost(struct rewind *out, const struct world *w,
     const struct control_cluster_record *r, const struct member *primary,
@@ -223,8 +257,7 @@ known_history_lost(struct rewind *out, const struct world *w,
 {
 	const struct control_cluster_tenure *t = record_tenure(w->control, r);
 	const struct rewind *observed = observed_rewind(w, r);
-	struct history has = history_executed(primary->in, a), seen, had;
-	struct history baseline;
+	struct history seen, had, baseline;
 	const struct member *holder;
 
 	/* Without a restart, probes of two raft nodes may have been swapped. */
@@ -243,7 +276,8 @@ known_history_lost(struct rewind *out, const struct world *w,
 			    a);
 		return true;
 	}
-	if (!server_restarted(primary, t->booted))
+	if (!server_restarted(primary, t->booted) &&
+	    find_late_witness(w, r, primary, a) == NULL)
 		return false;
 	/* After a restore of the record, no earlier probe exists. */
 	baseline = rewind_baseline(w->control, r, a);
@@ -253,12 +287,7 @@ known_history_lost(struct rewind *out, const struct world *w,
 	if (holder != NULL)
 		had = history_union(had, history_committed(holder->in, a), a);
 	for (size_t i = 0; holder == NULL && i < w->n; i++)
-		if ((is_replica_of(w, r, w->at[i]) ||
-			(world_is_fresh(w, w->at[i]) &&
-			    key_eq(w->at[i]->in->source_key, r->primary) &&
-			    !has_given_up_history(w, r, w->at[i]))) &&
-		    history_lacks(has, of_primary(r, seen, w->at[i]->in, a)) &&
-		    !is_fed(w, r, primary, w->at[i], a))
+		if (is_ahead_of_primary(w, r, primary, w->at[i], a))
 			holder = w->at[i];
 	if (holder != NULL)
 		had = history_union(had, of_primary(r, seen, holder->in, a), a);

@@ -57,6 +57,19 @@ scenario 'the reset of an override names the value that applies', [], 'policy Fa
 	    =~ /now has FailoverDelayMilliseconds=0 [(]default[)]/;
 };
 
+scenario 'a copy that was split off while no daemon ran does not block the failover', [ @RECOMMENDED, servers => 4 ], sub {
+	my ($c) = @_;
+	$c->run('stop-daemon; detach d; open d; write d; wait 3; kill a; start-daemon; wait 5');
+	$c->api('split-cluster/{d}');
+}, sub { is_replaced(@_) && $_[0]->production ne 'd' };
+
+scenario 'replicas that return late show that a reopened primary was restored', [@RECOMMENDED], sub {
+	my ($c) = @_;
+	$c->run('snapshot a; rows 20; idle; kill-daemon; power-loss; restart-old a; start-daemon; wait 3');
+	$c->api('set-writeable/{a}');
+	$c->run('wait 12; start-all; busy');
+}, \&is_replaced;
+
 # One health check has to time out, not three.
 scenario 'a primary that hangs before the daemon starts is failed over', [ @RECOMMENDED, retry => 60 ],
     'stop-daemon; freeze a; start-daemon', \&is_replaced, $backend eq 'Explore::Sim' ? 16 : 60;
