@@ -682,6 +682,10 @@ check_read_only(struct status *s)
 	    obstacle == NULL && has_other_identity(s)
 		? "Check that the server has the data of the cluster and that "
 		  "no other server is writable. Then make it writable"
+	    : obstacle == NULL && why_reopening_waits(s) != NULL
+		? "Start the replicas first: they may have transactions that "
+		  "the primary lacks, as after a restore. Otherwise check that "
+		  "no other server is writable, and make the primary writable"
 	    : obstacle == NULL ? NULL
 	    : rewind_of(s->c.world->control, p->key) != NULL
 		? "Follow the advice of primary-lost-transactions"

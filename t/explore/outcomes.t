@@ -66,6 +66,7 @@ scenario 'a copy that was split off while no daemon ran does not block the failo
 scenario 'replicas that return late show that a reopened primary was restored', [@RECOMMENDED], sub {
 	my ($c) = @_;
 	$c->run('snapshot a; rows 20; idle; kill-daemon; power-loss; restart-old a; start-daemon; wait 3');
+	like(condition($c, 'primary-read-only'), qr/Start the replicas first/, 'the advice names the risk');
 	$c->api('set-writeable/{a}');
 	$c->run('wait 12; start-all; busy');
 }, \&is_replaced;
