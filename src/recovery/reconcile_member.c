@@ -414,9 +414,16 @@ bool
 rule_hasten_retry(struct pass *p, const struct subject *s)
 {
 	bool restarted = p->primary.seen && subject_awaits_retry(p, s);
+	/* A primary is reopened only after its replicas have reconnected. */
+	bool delays_reopening =
+	    restarted && p->in->policy.reopen && p->primary.in->read_only;
 
-	if (!p->in->policy.managed || !p->primary.seen || !s->seen ||
-	    s->row->role != ROLE_REPLICA ||
+	/* Start times do not tell two quick restarts apart. */
+	if (p->primary.m != NULL && p->primary.m->health.failures > 0 &&
+	    p->primary.m->health.error_code == ERR_UNREACHABLE)
+		pass_attempt(p, s)->reconnected = (wall_t){ 0 };
+	if (!(p->in->policy.managed || delays_reopening) || !p->primary.seen ||
+	    !s->seen || s->row->role != ROLE_REPLICA ||
 	    !key_eq(s->in->source_key, p->primary.key) ||
 	    control_downtime(p->c, s->key) != NULL ||
 	    !(restarted || is_awaited_by_commits(p, s)) || p->undecided ||
