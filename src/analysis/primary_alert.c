@@ -8,6 +8,7 @@
 
 #include "analysis/note.h"
 #include "analysis/rewind.h"
+#include "control/ack_set.h"
 
 const char *
 alert_server_text(struct key key, struct arena *a)
@@ -190,6 +191,7 @@ alert_problem(const struct control *c, const struct member *m)
 	const struct control_cluster_member *row = record_member(c, in->key);
 	bool is_primary = row != NULL ? row->role == ROLE_PRIMARY
 				      : in->replication_depth == 0;
+	const struct control_ack_set *set;
 
 	if (row != NULL &&
 	    (row->role == ROLE_FORMER_PRIMARY || row->role == ROLE_LOST))
@@ -219,5 +221,8 @@ alert_problem(const struct control *c, const struct member *m)
 						   : "commits_stuck";
 	if (m->health.commit_wait.kind == COMMIT_WAIT_LOCK)
 		return "primary_locked";
-	return in->at_connection_limit ? "too_many_connections" : NULL;
+	if (in->at_connection_limit)
+		return "too_many_connections";
+	set = ack_set_established(c, in->key);
+	return set != NULL && set->acks == 0 ? "running_alone" : NULL;
 }

@@ -20,6 +20,7 @@ const ROLE_PROBLEMS = {
 	primary_offline: ["dead", "refusing clients (offline_mode)"],
 	primary_stalled: ["dead", "not completing commits"],
 	primary_lost_transactions: ["dead", "missing committed transactions"],
+	running_alone: ["warn", "committing without a replica"],
 	diverged: ["bad", "diverged from the primary"],
 	former_primary: ["warn", "replaced as the primary, not rejoined"],
 	lost_replica: ["warn", "lost in a failover, not rejoined"],
