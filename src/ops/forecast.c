@@ -10,7 +10,7 @@
 #include "ops/record_view.h"
 
 /* A verdict as text waits briefly for new readiness checks, unless they are recent. */
-#define RECENT DUR_S(10)
+#define RECENT DUR_S(2)
 #define BRIEF_WAIT DUR_MS(2500)
 enum { FEW_CLUSTERS = 5 };
 
