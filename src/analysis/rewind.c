@@ -227,7 +227,7 @@ rewind_advice(const struct control_rewind *row, const struct instance *primary,
 	    row->restarted ? "has restarted without committed transactions"
 			   : "has lost its history while running, as after a "
 			     "reset of its binary logs",
-	    gap.count > 0 ? "it lacks" : "it had",
+	    gap.count > 0 ? "it lacks at least" : "it had",
 	    gap.count > 0 ? gap.text : row->history);
 
 	/* A failover does not promote a delayed replica. */

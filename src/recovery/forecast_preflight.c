@@ -512,9 +512,9 @@ review_commits(struct review *v, const struct member *successor)
 		struct forecast_concern *c = ADD(v, NO_COMMITS, successor,
 		    command,
 		    "would have %" PRIu64
-		    " semi-sync replicas after its promotion, and its commits "
+		    " semi-sync replica%s after its promotion, and its commits "
 		    "would wait for %" PRIu64 "%s",
-		    acks, f->plan.acks, example);
+		    acks, acks == 1 ? "" : "s", f->plan.acks, example);
 
 		if (command[0] == '\0')
 			c->cure = fix;

@@ -77,6 +77,16 @@ has_writable_former_primary(const struct status *s)
 	return false;
 }
 
+static bool
+has_unreachable_replica(const struct status *s)
+{
+	for (size_t i = 0; i < s->members; i++)
+		if (s->member[i].role == ROLE_REPLICA &&
+		    !s->member[i].reachable)
+			return true;
+	return false;
+}
+
 /* BUSY: a server is not fenced yet. The plan fences only the primary itself. */
 static bool
 gate_allows_promotion(const struct status *s, struct key candidate)
@@ -348,8 +358,13 @@ check_unreachable(struct status *s)
 	else {
 		outlook = "; there is no automatic failover, and a forced one "
 			  "can lose transactions";
-		fix = "Start the primary. Only if it is permanently lost, "
-		      "force the failover and accept the loss";
+		fix = arena_printf(&s->f->arena,
+		    "Start the primary%s. Only if it is permanently lost, "
+		    "force the failover and accept the loss",
+		    has_unreachable_replica(s)
+			? " or the unreachable replicas, which may have its "
+			  "transactions"
+			: "");
 	}
 	c = status_add(s, CONCERN_PRIMARY_DOWN, p->key, command,
 	    "is the primary and is unreachable (%s)%s", error, outlook);

@@ -6,6 +6,7 @@
 use strict;
 use warnings;
 use lib map { "$ENV{top_srcdir}/t/$_" } qw(lib explore);
+use Conditions;
 use Explore::Cluster;
 use Explore::Real;
 use Explore::Sim;
@@ -70,6 +71,21 @@ scenario 'replicas that return late show that a reopened primary was restored', 
 	$c->api('set-writeable/{a}');
 	$c->run('wait 12; start-all; busy');
 }, \&is_replaced;
+
+scenario 'without automatic failover, a restarted primary is reopened before the replicas retry',
+    [ @RECOMMENDED, retry => 60 ], sub {
+	my ($c) = @_;
+	Conditions::reconfigure($c, RecoverMasterClusterFilters => []);
+	$c->run('kill a; wait 3; start a');
+}, sub { $_[0]->is_writable('a') }, 10;
+
+scenario 'a primary that runs alone is listed as a problem', [ @RECOMMENDED, servers => 2, durability => 'continue-alone' ],
+    'detach b', sub {
+	grep { $_ eq 'running_alone' } map { @{ $_->{Problems} } } @{ $_[0]->api('problems') // [] };
+};
+
+scenario 'an unreachable replica is named as a way to a failover without loss', [@RECOMMENDED],
+    'stop-io c; wait 3; kill b; kill a', sub { condition($_[0], 'primary-down') =~ /or the unreachable replicas/ };
 
 # One health check has to time out, not three.
 scenario 'a primary that hangs before the daemon starts is failed over', [ @RECOMMENDED, retry => 60 ],

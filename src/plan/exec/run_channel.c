@@ -671,7 +671,7 @@ set_credentials(struct lane *l, const struct sql_account *account)
 		return;
 	}
 	run_before(l, BEFORE_GONE, l->server)->text =
-	    "the replication user and password were changed";
+	    "its channel keeps the new replication user and password";
 	if (wanted.like != NULL && wanted.like->channels > 0)
 		run_server(l->run, l->server)->heartbeat =
 		    arena_strdup(&l->run->arena, wanted.like->heartbeat_period);
