@@ -92,6 +92,8 @@ const char *status_relocate_command(struct status *s, struct key replica);
 bool status_is_writable(const struct status_member *member);
 /* The conditions of DurabilityPolicy. True if the policy is in force. */
 bool status_check_durability(struct status *s);
+/* The conditions of semi-sync without that policy. */
+void status_check_semi_sync(struct status *s);
 void status_durability_json(const struct status *s, struct json *w);
 void status_check_failover(struct status *s);
 /* The conditions of the primary; those of the failover must exist already. */

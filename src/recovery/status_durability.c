@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* DurabilityPolicy in the status of a cluster; see status.h. */
+/* Semi-sync and DurabilityPolicy in the status of a cluster; see status.h. */
 #include "config.h"
 
 #include <inttypes.h>
@@ -248,6 +248,42 @@ status_check_durability(struct status *s)
 			: "not durable: the primary was running alone, "
 			  "and automatic failover is blocked";
 	return true;
+}
+
+static void
+add_semi_sync_inactive(struct status *s)
+{
+	if (s->primary->reachable)
+		status_add(s, CONCERN_SEMI_SYNC_INACTIVE, s->primary->key,
+		    status_semi_sync_command(s),
+		    "commits without waiting for a replica, although the "
+		    "cluster uses semi-sync");
+	else
+		status_add(s, CONCERN_SEMI_SYNC_INACTIVE, s->primary->key, "",
+		    "was committing without waiting for a replica when it "
+		    "became unreachable, so it may have the only copy of "
+		    "acknowledged transactions")
+		    ->fix = "Start the primary. A failover gives up those "
+			    "transactions";
+}
+
+void
+status_check_semi_sync(struct status *s)
+{
+	const struct instance *in = s->primary->m->in;
+	bool recorded =
+	    s->c.record != NULL &&
+	    record_tenure(s->c.world->control, s->c.record)->acks > 0;
+
+	if (in->read_only) {
+		s->f->asynchronous &= !recorded;
+		if (recorded && !in->semi_sync_source_enabled)
+			s->f->promise = "semi-sync: it is enabled again before "
+					"the primary is made writable";
+	} else if (in->semi_sync_source_enabled ? !in->semi_sync_source_status
+						: recorded) {
+		add_semi_sync_inactive(s);
+	}
 }
 
 void

@@ -710,42 +710,6 @@ check_read_only(struct status *s)
 
 /* ---- durable ---- */
 
-static void
-add_semi_sync_inactive(struct status *s)
-{
-	if (s->primary->reachable)
-		status_add(s, CONCERN_SEMI_SYNC_INACTIVE, s->primary->key,
-		    status_semi_sync_command(s),
-		    "commits without waiting for a replica, although the "
-		    "cluster uses semi-sync");
-	else
-		status_add(s, CONCERN_SEMI_SYNC_INACTIVE, s->primary->key, "",
-		    "was committing without waiting for a replica when it "
-		    "became unreachable, so it may have the only copy of "
-		    "acknowledged transactions")
-		    ->fix = "Start the primary. A failover gives up those "
-			    "transactions";
-}
-
-static void
-check_semi_sync(struct status *s)
-{
-	const struct instance *in = s->primary->m->in;
-	bool recorded =
-	    s->c.record != NULL &&
-	    record_tenure(s->c.world->control, s->c.record)->acks > 0;
-
-	if (in->read_only) {
-		s->f->asynchronous &= !recorded;
-		if (recorded && !in->semi_sync_source_enabled)
-			s->f->promise = "semi-sync: it is enabled again before "
-					"the primary is made writable";
-	} else if (in->semi_sync_source_enabled ? !in->semi_sync_source_status
-						: recorded) {
-		add_semi_sync_inactive(s);
-	}
-}
-
 /* A failed attempt is repeated by itself, and acknowledging removes no cause.
  */
 static bool
@@ -889,7 +853,7 @@ status_check_primary(struct status *s)
 	/* Its last probe shows whether a dead primary has the only copy of
 	 * commits. */
 	if (!managed && p->m->health.last_seen.us != 0)
-		check_semi_sync(s);
+		status_check_semi_sync(s);
 	if (!p->reachable) {
 		check_unreachable(s);
 		return;
