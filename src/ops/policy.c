@@ -22,8 +22,9 @@
 /* The effective value of a key, and where it comes from. */
 struct setting {
 	const char *name, *value;
-	const char *origin;  /* "default", "file", "policy" or "override" */
-	const char *source;  /* the file, or the name of the policy; else "" */
+	const char *origin; /* "default", "file", "policy" or "override" */
+	const char
+	    *source; /* the file, the policy, or a default's rule; or "" */
 	const char *ignored; /* why the override has no effect; else "" */
 	const struct control_policy *row; /* of the override; else NULL */
 };
@@ -80,6 +81,10 @@ setting_of(struct op_call *c, uint64_t id, const struct config *config,
 		s.origin = "file";
 		s.source = arena_strdup(
 		    &c->arena, config->file[config->from[key] - 1]);
+	} else if (key == CFG_auto_rejoin_old_primary) {
+		s.value =
+		    config_policy_text(config, CFG_auto_rebuild, &c->arena);
+		s.source = "from AutoRebuild, but true for a pair";
 	}
 	return s;
 }
@@ -397,7 +402,7 @@ op_run_reset_cluster_policy(struct op_call *c)
 	    describe_fallback(c, change, alias, name),
 	    ack_set_of(view_control(c), change->primary) != NULL &&
 		    (name[0] == '\0' || strcmp(name, "DurabilityPolicy") == 0)
-		? ". If DurabilityPolicy is then off, " SEMI_SYNC_STAYS
+		? ". Without DurabilityPolicy, " SEMI_SYNC_STAYS
 		: "");
 	change->unchanged = arena_printf(
 	    &c->arena, "Cluster %s has no run-time %s", alias, what);
