@@ -230,6 +230,34 @@ add_commits_may_block(struct status *s, struct key silent, uint64_t receiving)
 			      s->primary->key));
 }
 
+static const char *
+required_place(const struct status *s)
+{
+	return s->c.world->policy->durability.remote
+		   ? " in another data center (DurabilityAcrossDataCenters)"
+		   : "";
+}
+
+/* Whether only DurabilityAcrossDataCenters keeps a replica from acknowledging.
+ */
+static bool
+has_local_replica(const struct status *s)
+{
+	const struct instance *primary = s->primary->m->in;
+
+	for (size_t i = 1; i < s->members; i++) {
+		const struct status_member *r = &s->member[i];
+
+		if (r->role == ROLE_REPLICA && r->reachable &&
+		    key_eq(r->m->in->source_key, primary->key) &&
+		    instance_is_running(r->m->in) &&
+		    durability_is_suitable(s->c.world, r->m->in) &&
+		    !durability_is_allowed(s->c.world, r->m->in, primary))
+			return true;
+	}
+	return false;
+}
+
 /* Names a running semi-sync replica whose own condition has the cause. */
 static const char *
 advise_on_broken_replica(struct status *s)
@@ -243,9 +271,9 @@ advise_on_broken_replica(struct status *s)
 		    r->m->in->semi_sync_replica_enabled)
 			return arena_printf(&s->f->arena,
 			    "Repair %s (see its condition %s), or connect "
-			    "another semi-sync replica",
+			    "another semi-sync replica%s",
 			    alert_server_text(r->key, &s->f->arena),
-			    concern_name(c->what));
+			    concern_name(c->what), required_place(s));
 	}
 	for (size_t i = 1; i < s->members; i++)
 		if (!s->member[i].reachable && s->member[i].m != NULL &&
@@ -254,12 +282,11 @@ advise_on_broken_replica(struct status *s)
 		    durability_is_allowed(
 			s->c.world, s->member[i].m->in, s->primary->m->in))
 			return arena_printf(&s->f->arena,
-			    "Start %s, or connect another semi-sync replica",
-			    alert_server_text(s->member[i].key, &s->f->arena));
-	return s->c.world->policy->durability.remote
-		   ? "Connect a semi-sync replica in another data center "
-		     "(DurabilityAcrossDataCenters)"
-		   : "Connect a semi-sync replica";
+			    "Start %s, or connect another semi-sync replica%s",
+			    alert_server_text(s->member[i].key, &s->f->arena),
+			    required_place(s));
+	return arena_printf(
+	    &s->f->arena, "Connect a semi-sync replica%s", required_place(s));
 }
 
 static void
@@ -324,6 +351,16 @@ add_commits_blocked(struct status *s, uint64_t clients)
 		c->fix =
 		    "Connect a semi-sync replica, or lower the wait count, "
 		    "which keeps semi-sync with fewer copies of each commit";
+	} else if (has_local_replica(s)) {
+		c->remedy = REMEDY_CLIENT;
+		c->command = arena_printf(&s->f->arena,
+		    "%s -k DurabilityAcrossDataCenters=false",
+		    forecast_command(s->f, "set-cluster-policy", in->key));
+		c->fix = arena_printf(&s->f->arena,
+		    "%s. Otherwise let a local replica acknowledge; the loss "
+		    "of "
+		    "this data center can then lose acknowledged transactions",
+		    advise_on_broken_replica(s));
 	} else {
 		c->remedy = REMEDY_CLIENT;
 		c->command =

@@ -87,6 +87,19 @@ scenario 'a primary that runs alone is listed as a problem', [ @RECOMMENDED, ser
 scenario 'an unreachable replica is named as a way to a failover without loss', [@RECOMMENDED],
     'stop-io c; wait 3; kill b; kill a', sub { condition($_[0], 'primary-down') =~ /or the unreachable replicas/ };
 
+scenario 'the policy shows that a pair rejoins by default', [], 'wait 1', sub {
+	grep { $_->{Key} eq 'AutoRejoinOldPrimary' && $_->{Source} =~ /true for a pair/ }
+	    @{ $_[0]->api('cluster-policy/{a:}')->{Settings} };
+};
+
+scenario 'commits that wait for another data center are released by a local replica', [ @RECOMMENDED, durability => 'wait' ], sub {
+	my ($c) = @_;
+	Conditions::reconfigure($c, DataCenterPattern => '([ac])');
+	$c->run('policy DurabilityAcrossDataCenters=true; wait 5; kill c');
+	$c->await('the advice', sub { condition($c, 'commits-blocked') =~ /-k DurabilityAcrossDataCenters=false/ });
+	$c->run('policy DurabilityAcrossDataCenters=false; rows 5');
+}, sub { $_[0]->status->{Durable} && $_[0]->status->{Writable} } if $backend eq 'Explore::Sim';
+
 # One health check has to time out, not three.
 scenario 'a primary that hangs before the daemon starts is failed over', [ @RECOMMENDED, retry => 60 ],
     'stop-daemon; freeze a; start-daemon', \&is_replaced, $backend eq 'Explore::Sim' ? 16 : 60;
