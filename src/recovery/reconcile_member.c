@@ -10,6 +10,7 @@
 #include "analysis/rewind.h"
 #include "control/ack_set.h"
 #include "plan/exec/stopped.h"
+#include "plan/rules/durability.h"
 #include "plan/rules/preflight.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/semi.h"
@@ -394,17 +395,24 @@ pass_restart_receiver(struct pass *p, const struct subject *s)
 }
 
 /*
- * Whether commits wait for a replica that the primary could accept again. A
- * denied login is not repeated, because that could lock the account.
+ * Whether commits wait for a replica that the primary could accept again, or
+ * are not durable without it. A denied login is not repeated, because that
+ * could lock the account.
  */
 static bool
 is_awaited_by_commits(const struct pass *p, const struct subject *s)
 {
 	const struct instance *primary = p->primary.in;
+	const struct control_ack_set *set =
+	    ack_set_established(p->c, primary->key);
+	bool is_needed = set != NULL && set->acks == 0
+			     ? durability_is_suitable(p->w, s->in) &&
+				   durability_is_allowed(p->w, s->in, primary)
+			     : alert_commits_blocked(primary) &&
+				   s->in->semi_sync_replica_enabled;
 
-	return !primary->read_only && alert_commits_blocked(primary) &&
-	       !primary->offline_mode && !primary->at_connection_limit &&
-	       s->in->semi_sync_replica_enabled && s->in->sql_running &&
+	return is_needed && !primary->read_only && !primary->offline_mode &&
+	       !primary->at_connection_limit && s->in->sql_running &&
 	       s->in->io_state == THREAD_OTHER && s->in->last_io_errno != 0 &&
 	       !preflight_is_login_error(s->in->last_io_errno);
 }
@@ -433,7 +441,7 @@ rule_hasten_retry(struct pass *p, const struct subject *s)
 	pass_log(p, LOG_NOTICE,
 	    "Restarting the I/O thread of %s, because the primary %s %s",
 	    s->name, p->primary.name,
-	    restarted ? "is running again" : "waits for a semi-sync replica");
+	    restarted ? "has started recently" : "lacks a semi-sync replica");
 	return true;
 }
 
