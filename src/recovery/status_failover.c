@@ -45,7 +45,9 @@ add_block(struct status *s, struct key root)
 	    " %s",
 	    until, s->f->judgement.blocker,
 	    r != NULL && !r->successful
-		? "has failed. Acknowledging it allows the next attempt at once"
+		? "has failed. Acknowledging it allows the next attempt at "
+		  "once, but "
+		  "does not remove the cause of that failure"
 		: "has not been acknowledged");
 }
 
