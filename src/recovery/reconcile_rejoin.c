@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "analysis/analysis.h"
 #include "analysis/rewind.h"
 #include "base/digest.h"
 #include "plan/rules/durability.h"
@@ -367,6 +368,39 @@ rule_rejoin(struct pass *p, const struct subject *s)
 		    lacks_semi_sync_replicas(p)
 		? ". The primary lacks semi-sync replicas (RejoinForSemiSync)"
 		: "");
+	return true;
+}
+
+/* A replica that was down during a switchover returns to its old source. */
+bool
+rule_complete_switchover(struct pass *p, const struct subject *s)
+{
+	const struct subject *source = pass_find(p, s->in->source_key);
+
+	if (!p->in->policy.rejoin_for_semi_sync || !pass_primary_writable(p) ||
+	    !lacks_semi_sync_replicas(p) || p->undecided ||
+	    rewind_of(p->c, p->primary.key) != NULL)
+		return false;
+	if (p->tenure->cause != CAUSE_SWITCHOVER || source == NULL ||
+	    !key_eq(source->key, p->tenure->predecessor) || source->seen)
+		return false;
+	if (!s->seen || s->row->role != ROLE_REPLICA || !s->in->read_only ||
+	    !analysis_failed_to_connect(s->in) ||
+	    control_downtime(p->c, s->key) != NULL)
+		return false;
+	if (ack_set_of(p->c, p->primary.key) != NULL
+		? !durability_is_suitable(p->w, s->in) ||
+		      !durability_is_allowed(p->w, s->in, p->primary.in)
+		: !s->in->semi_sync_replica_enabled)
+		return false;
+	if (!pass_confirmed(p) ||
+	    pass_operate(p, s, FOR_REPOINT, "relocate", p->primary.key) == NULL)
+		return false;
+	pass_log(p, LOG_NOTICE,
+	    "Repointing %s from former primary %s, which is unreachable, to "
+	    "%s. "
+	    "The primary lacks semi-sync replicas (RejoinForSemiSync)",
+	    s->name, source->name, p->primary.name);
 	return true;
 }
 

@@ -100,6 +100,18 @@ scenario 'commits that wait for another data center are released by a local repl
 	$c->run('policy DurabilityAcrossDataCenters=false; rows 5');
 }, sub { $_[0]->status->{Durable} && $_[0]->status->{Writable} } if $backend eq 'Explore::Sim';
 
+scenario 'commits resume through a replica that missed a switchover', [ @RECOMMENDED, durability => 'wait' ],
+    'downtime c; stop c; wait 3; switchover b; wait 3; stop a; wait 3; start c; end-downtime c', sub { $_[0]->commits_on('b') };
+
+scenario 'a primary that runs alone does not wait for the next retry of its replica',
+    [ @RECOMMENDED, servers => 2, durability => 'continue-alone', retry => 60, flavor => 'mysql' ], sub {
+	my ($c) = @_;
+	$c->sql('a', 'SET GLOBAL offline_mode = 1');
+	$c->await('the primary to run alone', sub { $c->status->{DurabilityPolicy}{State} eq 'alone' });
+	$c->run('wait 5');
+	$c->sql('a', 'SET GLOBAL offline_mode = 0');
+}, sub { $_[0]->status->{Durable} }, 15 if $backend eq 'Explore::Real';
+
 # One health check has to time out, not three.
 scenario 'a primary that hangs before the daemon starts is failed over', [ @RECOMMENDED, retry => 60 ],
     'stop-daemon; freeze a; start-daemon', \&is_replaced, $backend eq 'Explore::Sim' ? 16 : 60;

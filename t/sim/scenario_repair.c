@@ -304,6 +304,23 @@ stays_out(struct scene *s)
 	EXPECT(s, !scene_follows(s->a, s->b));
 }
 
+static void
+missed_switchover(struct scene *s)
+{
+	SCENE_COMMAND(s, begin_downtime, .key = key_of(s->c), .owner = "dba",
+	    .reason = "patch");
+	scene_kill(s->c);
+	scene_run(s, 3);
+	stage_wait(s->st, stage_ask_takeover(s->st, "a", "b", true), DUR_S(60));
+	scene_run(s, 3);
+	EXPECT(s, scene_is_primary(s, s->b));
+	scene_kill(s->a);
+	scene_restart(s, s->c, true);
+	SCENE_COMMAND(s, end_downtime, .key = key_of(s->c));
+	scene_run(s, 10);
+	EXPECT(s, scene_is_primary(s, s->b) && scene_follows(s->c, s->b));
+}
+
 const struct scenario repair_scenarios[] = {
 	{ "a demoted primary is fenced after a restart, not after SET GLOBAL",
 	    restart_as_replica, "fence_restarted,note_read_only", "", false },
@@ -356,6 +373,9 @@ const struct scenario repair_scenarios[] = {
 	    "", "", true },
 	{ "RejoinForSemiSync switches that off", stays_out, "",
 	    "\"RejoinForSemiSync\": false,", true },
+	{ "a replica that missed a switchover is repointed when semi-sync "
+	  "needs it",
+	    missed_switchover, "complete_switchover", "", true },
 	{ "a replica of a diverged server is reported too", below_diverged,
 	    "suspect", "", false },
 	{ 0 },
