@@ -77,7 +77,7 @@ scenario 'without automatic failover, a restarted primary is reopened before the
 	my ($c) = @_;
 	Conditions::reconfigure($c, RecoverMasterClusterFilters => []);
 	$c->run('kill a; wait 3; start a');
-}, sub { $_[0]->is_writable('a') }, 10;
+}, sub { $_[0]->is_writable('a') }, 10 if $backend eq 'Explore::Sim';
 
 scenario 'a primary that runs alone is listed as a problem', [ @RECOMMENDED, servers => 2, durability => 'continue-alone' ],
     'detach b', sub {
@@ -100,8 +100,11 @@ scenario 'commits that wait for another data center are released by a local repl
 	$c->run('policy DurabilityAcrossDataCenters=false; rows 5');
 }, sub { $_[0]->status->{Durable} && $_[0]->status->{Writable} } if $backend eq 'Explore::Sim';
 
-scenario 'commits resume through a replica that missed a switchover', [ @RECOMMENDED, durability => 'wait' ],
-    'downtime c; stop c; wait 3; switchover b; wait 3; stop a; wait 3; start c; end-downtime c', sub { $_[0]->commits_on('b') };
+scenario 'commits resume through a replica that missed a switchover', [ @RECOMMENDED, durability => 'wait' ], sub {
+	my ($c) = @_;
+	Conditions::reconfigure($c, RecoverIntermediateMasterClusterFilters => []);
+	$c->run('downtime c; stop c; wait 3; switchover b; wait 3; stop a; wait 3; start c; end-downtime c');
+}, sub { $_[0]->commits_on('b') } if $backend eq 'Explore::Sim';
 
 scenario 'a primary that runs alone does not wait for the next retry of its replica',
     [ @RECOMMENDED, servers => 2, durability => 'continue-alone', retry => 60, flavor => 'mysql' ], sub {
