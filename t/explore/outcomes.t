@@ -64,6 +64,10 @@ scenario 'a copy that was split off while no daemon ran does not block the failo
 	$c->api('split-cluster/{d}');
 }, sub { is_replaced(@_) && $_[0]->production ne 'd' };
 
+scenario 'a server that was promoted by hand and restarted read-only blocks the failover', [@RECOMMENDED],
+    'stop-daemon; kill a; detach b; open b; write b; restart b; start-daemon; wait 15',
+    sub { !$_[0]->is_writable('c') };
+
 scenario 'replicas that return late show that a reopened primary was restored', [@RECOMMENDED], sub {
 	my ($c) = @_;
 	$c->run('snapshot a; rows 20; idle; kill-daemon; power-loss; restart-old a; start-daemon; wait 3');
@@ -106,7 +110,7 @@ scenario 'commits resume through a replica that missed a switchover', [ @RECOMME
 	$c->run('downtime c; stop c; wait 3; switchover b; wait 3; stop a; wait 3; start c; end-downtime c');
 }, sub { $_[0]->commits_on('b') } if $backend eq 'Explore::Sim';
 
-scenario 'a primary that runs alone does not wait for the next retry of its replica',
+scenario 'real only: a primary that runs alone does not wait for the next retry of its replica',
     [ @RECOMMENDED, servers => 2, durability => 'continue-alone', retry => 60, flavor => 'mysql' ], sub {
 	my ($c) = @_;
 	$c->sql('a', 'SET GLOBAL offline_mode = 1');

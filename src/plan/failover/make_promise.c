@@ -230,7 +230,10 @@ may_have_connected(const struct failover *f, const struct succession *s, size_t 
 		    JUST_NOW.us));
 }
 
-/* A former replica that is reachable, and has nothing of the primary that the others lack. */
+/*
+ * Whether a detached replica is reachable, and has nothing that the others lack. Its own
+ * writes count until it is released or split off, because it may have been promoted.
+ */
 static bool
 has_left_without_more(const struct failover *f, const struct succession *s, struct key key)
 {
@@ -240,7 +243,9 @@ has_left_without_more(const struct failover *f, const struct succession *s, stru
 
 	if (r == NULL || !world_is_fresh(f->m->w, r) || instance_has_source(r->in))
 		return false;
-	had = history_of_origin(history_logged(r->in, a), server_identity(f->old->in, a), a);
+	had = history_logged(r->in, a);
+	if (!record_has_role(f->m->w->control, key, ROLE_REPLICA))
+		had = history_of_origin(had, server_identity(f->old->in, a), a);
 	for (size_t i = 0; !history_is_empty(had) && i < s->n; i++)
 		if (s->barred[i] == NULL &&
 		    history_contains(history_received(s->replica[i]->in, a), had))
