@@ -22,9 +22,8 @@
 /* The effective value of a key, and where it comes from. */
 struct setting {
 	const char *name, *value;
-	const char *origin; /* "default", "file", "policy" or "override" */
-	const char
-	    *source; /* the file, the policy, or a default's rule; or "" */
+	const char *origin;  /* "default", "file", "policy" or "override" */
+	const char *source;  /* the file, policy or rule of a default; or "" */
 	const char *ignored; /* why the override has no effect; else "" */
 	const struct control_policy *row; /* of the override; else NULL */
 };

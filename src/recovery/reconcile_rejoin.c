@@ -398,8 +398,7 @@ rule_complete_switchover(struct pass *p, const struct subject *s)
 		return false;
 	pass_log(p, LOG_NOTICE,
 	    "Repointing %s from former primary %s, which is unreachable, to "
-	    "%s. "
-	    "The primary lacks semi-sync replicas (RejoinForSemiSync)",
+	    "%s. The primary lacks semi-sync replicas (RejoinForSemiSync)",
 	    s->name, source->name, p->primary.name);
 	return true;
 }

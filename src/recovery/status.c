@@ -674,7 +674,10 @@ withhold_from_locked(struct status *s)
 	}
 }
 
-/* The two exceptions have a description of the durability of their own. */
+/*
+ * Whether the condition contradicts "transactions are preserved". With
+ * running-alone and semi-sync-inactive, the description says so already.
+ */
 static bool
 contradicts_promise(const struct forecast *f, const struct forecast_concern *c)
 {

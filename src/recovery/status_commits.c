@@ -231,15 +231,14 @@ add_commits_may_block(struct status *s, struct key silent, uint64_t receiving)
 }
 
 static const char *
-required_place(const struct status *s)
+data_center_clause(const struct status *s)
 {
 	return s->c.world->policy->durability.remote
 		   ? " in another data center (DurabilityAcrossDataCenters)"
 		   : "";
 }
 
-/* Whether only DurabilityAcrossDataCenters keeps a replica from acknowledging.
- */
+/* Whether a replica could acknowledge without DurabilityAcrossDataCenters. */
 static bool
 has_local_replica(const struct status *s)
 {
@@ -273,7 +272,7 @@ advise_on_broken_replica(struct status *s)
 			    "Repair %s (see its condition %s), or connect "
 			    "another semi-sync replica%s",
 			    alert_server_text(r->key, &s->f->arena),
-			    concern_name(c->what), required_place(s));
+			    concern_name(c->what), data_center_clause(s));
 	}
 	for (size_t i = 1; i < s->members; i++)
 		if (!s->member[i].reachable && s->member[i].m != NULL &&
@@ -284,9 +283,9 @@ advise_on_broken_replica(struct status *s)
 			return arena_printf(&s->f->arena,
 			    "Start %s, or connect another semi-sync replica%s",
 			    alert_server_text(s->member[i].key, &s->f->arena),
-			    required_place(s));
-	return arena_printf(
-	    &s->f->arena, "Connect a semi-sync replica%s", required_place(s));
+			    data_center_clause(s));
+	return arena_printf(&s->f->arena, "Connect a semi-sync replica%s",
+	    data_center_clause(s));
 }
 
 static void
