@@ -230,12 +230,13 @@ on_sent(struct lane *l)
 static void
 send_next(struct lane *l)
 {
-	const char *text = l->list.data + l->list_at;
+	const char *text;
 
 	if (l->list_at >= l->list.len) {
 		l->list_end(l);
 		return;
 	}
+	text = l->list.data + l->list_at;
 	run_said(l, text);
 	if (is_promotion(l) && lane_left(l).us > 0)
 		l->run->back = RETURN_UNSURE;
