@@ -16,6 +16,9 @@ plan skip_all => 'MySQL 5.7 lacks these options' if Topology::is_mysql_57('mysql
 
 my $replica = 'read_only=1,semisync';
 my $t = Topology->new("a[semisync] > b[$replica] c[$replica]", flavour => 'mysql');
+change_channel($_, q{SOURCE_SSL = 1, SOURCE_TLS_VERSION = 'TLSv1.2', SOURCE_COMPRESSION_ALGORITHMS = 'zstd'}) for qw(b c);
+# A replica that the daemon has just seen stopped is not the successor.
+$t->wait_replicating($_) for qw(b c);
 my $d = Daemon->new(RecoverMasterClusterFilters => ['*'], DiscoverySeeds => [ $t->addr('a') ],
     MySQLReplicationUser => $Topology::REPL_USER, MySQLReplicationPassword => $Topology::REPL_PASSWORD);
 
@@ -50,7 +53,6 @@ sub check_mismatch {
 }
 
 Topology::wait_for('the cluster', sub { @{ $d->get('/api/all-instances') } == 3 });
-change_channel($_, q{SOURCE_SSL = 1, SOURCE_TLS_VERSION = 'TLSv1.2', SOURCE_COMPRESSION_ALGORITHMS = 'zstd'}) for qw(b c);
 check_mismatch('tls_version', 'TLSv1.3', 'TLSv1.2,TLSv1.3');
 check_mismatch('protocol_compression_algorithms', 'zlib,uncompressed', 'zstd,uncompressed');
 
