@@ -101,13 +101,14 @@ sub run_version {
 	my @clients = (@of_replica, map { open_client($t, 'a', $_) } @transports);
 	learn_polls(@clients);
 	compare_polls('unchanged', @clients);
-	compare_beside_other_sessions($t, @of_replica);
 	$t->sql('a', "CREATE DATABASE d$_") for 1 .. 11;
 	settle($t);
 	compare_polls('longer positions', @clients);
 	$t->sql('a', 'SET GLOBAL read_only = 1');
 	$t->sql('b', "STOP $replica SQL_THREAD");
 	compare_polls('read_only, and a stopped thread', @clients);
+	# A parallel applier wakes up for its checkpoints, also on an idle server.
+	compare_beside_other_sessions($t, @of_replica);
 	$t->sql('b', "STOP $replica; RESET $replica ALL");
 	compare_polls('no source', @of_replica);
 

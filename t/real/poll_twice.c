@@ -119,6 +119,30 @@ is_same(const struct conn *a, const struct conn *b)
 	       stable_digest(a) == stable_digest(b);
 }
 
+/* Logs the values that differ, as far as both replies have the same form. */
+static void
+log_differences(const struct conn *a, const struct conn *b)
+{
+	struct rows x, y;
+
+	rows_init(&x, rows_of(a));
+	rows_init(&y, rows_of(b));
+	while (rows_next_result(&x) && rows_next_result(&y))
+		while (x.columns == y.columns && rows_next(&x) && rows_next(&y))
+			for (size_t i = 0; i < x.columns - is_volatile(&x);
+			     i++) {
+				const char *p =
+				    x.value[i] ? x.value[i] : "NULL";
+				const char *q =
+				    y.value[i] ? y.value[i] : "NULL";
+
+				if (strcmp(p, q) != 0)
+					fprintf(stderr,
+					    "# %s: \"%.80s\" and \"%.80s\"\n",
+					    x.name[i], p, q);
+			}
+}
+
 static void
 compare_lines(struct conn c[2], struct key key)
 {
@@ -133,6 +157,8 @@ compare_lines(struct conn c[2], struct key key)
 		line[strcspn(line, "\n")] = '\0';
 		query(&c[0], text_of(&memory.quick, line));
 		query(&c[1], text_of(&memory.quick, line));
+		if (!is_same(&c[0], &c[1]))
+			log_differences(&c[0], &c[1]);
 		printf("%s %s %u %zu\n",
 		    is_same(&c[0], &c[1]) ? "same" : "different",
 		    c[0].bypassed ? "bypassed" : "library", c[0].outcome.errnum,
