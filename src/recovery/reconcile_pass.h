@@ -59,6 +59,9 @@ struct attempt {
 	wall_t rival_until;	  /* and when that was last observed */
 	wall_t rediscover_at;	  /* of a server that is not in the inventory */
 	wall_t keeper_boot; /* it had what the primary has lost, in that run */
+	/* When a released server last lacked transactions, and what it had. */
+	wall_t behind_at;
+	uint64_t behind_with;
 	uint64_t blocked_recovery; /* the failed one that "eligibility" is of */
 	uint64_t eligibility;	   /* digest of what a promotion depends on */
 	wall_t read_only_boot; /* like "booted" of its row, but set at once */

@@ -12,6 +12,7 @@
 #include "base/digest.h"
 #include "plan/rules/durability.h"
 #include "plan/rules/reach.h"
+#include "recovery/known_history.h"
 #include "recovery/reconcile_pass.h"
 #include "topology/position/history.h"
 
@@ -28,6 +29,8 @@
 #define REJOIN_AGAIN_MIN DUR_S(4)
 /* The longest backoff of a rejoin for which commits may be waiting. */
 #define REJOIN_AGAIN_URGENT DUR_S(16)
+/* Longer than the interval between two passes over a settled cluster. */
+#define JUST_BEHIND DUR_S(15)
 
 /* Whether it receives the primary's transactions, directly or not. */
 static bool
@@ -187,6 +190,32 @@ rule_suspect(struct pass *p, const struct subject *s)
 	return true;
 }
 
+/*
+ * Whether a released server has replicated from the primary between two polls,
+ * as in a scripted cutover: without a restart, it has gained all transactions
+ * of a primary that has just left service.
+ */
+static bool
+has_caught_up_unseen(struct pass *p, const struct subject *s)
+{
+	struct attempt *a = pass_attempt(p, s);
+	struct history has = history_executed(s->in, p->arena);
+	struct history known = known_history(p->w, p->record, p->arena);
+	uint64_t gained = digest_str(DIGEST_START,
+	    history_text(history_of_origin(has, p->record->identity, p->arena),
+		p->arena));
+
+	if (pass_primary_writable(p) && history_lacks(has, known)) {
+		a->behind_at = p->w->now;
+		a->behind_with = gained;
+	}
+	return !pass_primary_writable(p) && !instance_has_source(s->in) &&
+	       wall_sub(p->w->now, a->behind_at).us <
+		   JUST_BEHIND.us + p->w->policy->poll.us &&
+	       server_booted(s->m).us < a->behind_at.us &&
+	       gained != a->behind_with && history_contains(has, known);
+}
+
 bool
 rule_readmit(struct pass *p, const struct subject *s)
 {
@@ -196,7 +225,10 @@ rule_readmit(struct pass *p, const struct subject *s)
 	if (row.role == ROLE_REPLICA || !s->seen || p->record->recovery != 0 ||
 	    p->primary.m == NULL)
 		return false;
-	if (row.role == ROLE_RELEASED)
+	if (row.role == ROLE_RELEASED && has_caught_up_unseen(p, s)) {
+		row.source = p->primary.name;
+		admit = row.receiving = true;
+	} else if (row.role == ROLE_RELEASED)
 		admit = pass_top(p, s->m) == p->primary.m;
 	else if (!s->in->read_only)
 		admit = row.role == ROLE_LOST && follows(p, s) &&

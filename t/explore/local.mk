@@ -109,6 +109,7 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/unrecorded-primary-restored.actions \
 	%D%/lists/crash-after-promoting-writable-replica.actions \
 	%D%/lists/silent-replica-after-failback.actions \
+	%D%/lists/released-server-catches-up-unseen.actions \
 	%D%/lists/promoted-by-hand-unseen.actions \
 	%D%/lists/acknowledging-replica-leaves.actions \
 	%D%/lists/partition-after-restart.actions \
