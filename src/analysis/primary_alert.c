@@ -191,7 +191,6 @@ alert_problem(const struct control *c, const struct member *m)
 	const struct control_cluster_member *row = record_member(c, in->key);
 	bool is_primary = row != NULL ? row->role == ROLE_PRIMARY
 				      : in->replication_depth == 0;
-	const struct control_ack_set *set;
 
 	if (row != NULL &&
 	    (row->role == ROLE_FORMER_PRIMARY || row->role == ROLE_LOST))
@@ -223,6 +222,5 @@ alert_problem(const struct control *c, const struct member *m)
 		return "primary_locked";
 	if (in->at_connection_limit)
 		return "too_many_connections";
-	set = ack_set_established(c, in->key);
-	return set != NULL && set->acks == 0 ? "running_alone" : NULL;
+	return ack_set_runs_alone(c, in->key) ? "running_alone" : NULL;
 }

@@ -39,6 +39,14 @@ ack_set_established(const struct control *c, struct key primary)
 }
 
 bool
+ack_set_runs_alone(const struct control *c, struct key primary)
+{
+	const struct control_ack_set *set = ack_set_established(c, primary);
+
+	return set != NULL && set->acks == 0;
+}
+
+bool
 ack_list_has(const char *members, struct key key)
 {
 	char name[KEY_TEXT_MAX];

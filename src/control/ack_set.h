@@ -15,6 +15,8 @@ ack_set_of(const struct control *c, struct key primary);
 /* The same, but only if the guarantee has been in force in that tenure. */
 const struct control_ack_set *
 ack_set_established(const struct control *c, struct key primary);
+/* Whether the record allows the primary to commit without acknowledgements. */
+bool ack_set_runs_alone(const struct control *c, struct key primary);
 
 bool ack_list_has(const char *members, struct key key);
 struct keys ack_list_keys(const char *members, struct arena *a);

@@ -343,8 +343,7 @@ would_rejoin(const struct review *v, const struct member *m,
 	    control_maintenance(w->control, in->key) != NULL)
 		return false;
 	if (v->f->plan.ack_members != NULL
-		? !durability_is_suitable(w, in) ||
-		      !durability_is_allowed(w, in, successor->in)
+		? !durability_may_acknowledge(w, in, successor->in)
 		: !in->semi_sync_replica_enabled)
 		return false;
 	return (policy_has_credentials(w->policy) ||

@@ -174,8 +174,7 @@ is_policy_settling(const struct turn *t)
 
 		if (key_eq(m->in->source_key, primary->key) &&
 		    world_is_fresh(t->w, m) &&
-		    durability_is_suitable(t->w, m->in) &&
-		    durability_is_allowed(t->w, m->in, primary) &&
+		    durability_may_acknowledge(t->w, m->in, primary) &&
 		    (set->acks == 0 ||
 			!durability_acknowledges(t->w, m, primary) ||
 			control_maintenance(t->c, m->in->key) != NULL))

@@ -403,11 +403,8 @@ static bool
 is_awaited_by_commits(const struct pass *p, const struct subject *s)
 {
 	const struct instance *primary = p->primary.in;
-	const struct control_ack_set *set =
-	    ack_set_established(p->c, primary->key);
-	bool is_needed = set != NULL && set->acks == 0
-			     ? durability_is_suitable(p->w, s->in) &&
-				   durability_is_allowed(p->w, s->in, primary)
+	bool is_needed = ack_set_runs_alone(p->c, primary->key)
+			     ? durability_may_acknowledge(p->w, s->in, primary)
 			     : alert_commits_blocked(primary) &&
 				   s->in->semi_sync_replica_enabled;
 

@@ -421,8 +421,7 @@ rule_complete_switchover(struct pass *p, const struct subject *s)
 	    control_downtime(p->c, s->key) != NULL)
 		return false;
 	if (ack_set_of(p->c, p->primary.key) != NULL
-		? !durability_is_suitable(p->w, s->in) ||
-		      !durability_is_allowed(p->w, s->in, p->primary.in)
+		? !durability_may_acknowledge(p->w, s->in, p->primary.in)
 		: !s->in->semi_sync_replica_enabled)
 		return false;
 	if (!pass_confirmed(p) ||

@@ -496,16 +496,6 @@ check_connections(struct status *s)
 	    "1040");
 }
 
-/* The last probe of the primary can be older than the decision to run alone. */
-static bool
-is_released_by_policy(const struct status *s)
-{
-	const struct control_ack_set *set =
-	    ack_set_established(s->c.world->control, s->primary->key);
-
-	return set != NULL && set->acks == 0;
-}
-
 void
 status_check_commits(struct status *s)
 {
@@ -534,7 +524,9 @@ status_check_commits(struct status *s)
 		add_commits_blocked(s, receiving);
 	else if (alert_commit_is_stuck(p->m))
 		add_commits_stuck(s);
-	else if (!key_is_none(silent) && !is_released_by_policy(s))
+	/* The last probe can be older than the decision to run alone. */
+	else if (!key_is_none(silent) &&
+		 !ack_set_runs_alone(s->c.world->control, p->key))
 		add_commits_may_block(s, silent, receiving);
 	check_connections(s);
 }

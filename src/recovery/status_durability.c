@@ -163,8 +163,7 @@ check_below_former(struct status *s)
 		    (w->policy->durability.mode == DURABILITY_OFF
 			    ? primary->semi_sync_source_enabled &&
 				  r->m->in->semi_sync_replica_enabled
-			    : durability_is_suitable(w, r->m->in) &&
-				  durability_is_allowed(w, r->m->in, primary)))
+			    : durability_may_acknowledge(w, r->m->in, primary)))
 			status_add(s, CONCERN_BELOW_FORMER, r->key,
 			    status_relocate_command(s, r->key),
 			    "replicates from the former primary, so it cannot "

@@ -34,6 +34,9 @@ add_block(struct status *s, struct key root)
 {
 	const struct control_recovery *r =
 	    control_recovery(s->c.world->control, s->f->judgement.blocker);
+	static const char failed[] =
+	    "has failed. Acknowledging it allows the next attempt at once, but "
+	    "does not remove the cause of that failure";
 	char until[WALL_TEXT_MAX] = "";
 
 	if (r != NULL)
@@ -44,11 +47,7 @@ add_block(struct status *s, struct key root)
 	    "Automatic failover is blocked until %s, because recovery %" PRIu64
 	    " %s",
 	    until, s->f->judgement.blocker,
-	    r != NULL && !r->successful
-		? "has failed. Acknowledging it allows the next attempt at "
-		  "once, but "
-		  "does not remove the cause of that failure"
-		: "has not been acknowledged");
+	    r != NULL && !r->successful ? failed : "has not been acknowledged");
 }
 
 static void

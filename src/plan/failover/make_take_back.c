@@ -65,10 +65,7 @@ static bool
 has_stopped_waiting(const struct world *w, const struct member *successor,
     wall_t promoted)
 {
-	const struct control_ack_set *set = ack_set_established(w->control,
-	    successor->in->key);
-
-	return (set != NULL && set->acks == 0) ||
+	return ack_set_runs_alone(w->control, successor->in->key) ||
 	    (!successor->in->read_only && !successor->in->semi_sync_source_status &&
 		successor->health.last_seen.us > promoted.us);
 }

@@ -131,6 +131,14 @@ durability_is_allowed(const struct world *w, const struct instance *replica,
 }
 
 bool
+durability_may_acknowledge(const struct world *w,
+    const struct instance *replica, const struct instance *primary)
+{
+	return durability_is_suitable(w, replica) &&
+	       durability_is_allowed(w, replica, primary);
+}
+
+bool
 durability_depends_on(const struct world *w, const struct instance *primary,
     const struct member *replica)
 {

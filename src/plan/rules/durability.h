@@ -49,5 +49,8 @@ durability_has_remote(const struct world *w, const struct instance *primary);
  */
 bool durability_is_allowed(const struct world *w,
     const struct instance *replica, const struct instance *primary);
+/* Whether the replica is both suitable and allowed. */
+bool durability_may_acknowledge(const struct world *w,
+    const struct instance *replica, const struct instance *primary);
 
 #endif

@@ -521,7 +521,7 @@ count_missing_acks(const struct choosing *c, struct rated *t)
 		    (key_eq(in->key, c->s->old->in->key) ||
 			key_eq(in->source_key, c->s->old->in->key) ||
 			key_eq(in->source_key, t->m->in->key)) &&
-		    durability_is_suitable(w, in) && durability_is_allowed(w, in, t->m->in);
+		    durability_may_acknowledge(w, in, t->m->in);
 	}
 	t->rank[RANK_FEW_ACKS] = missing;
 }
