@@ -307,7 +307,9 @@ make_unlock_replica(struct making *m)
 		return code;
 	m->p->title = plan_text(m->p, "restore the replication user of %s",
 	    make_name(m, a->in->key));
-	make_step(m, (struct step){ .verb = DO_START,
+	/* The user stays restored, so that the replica shows why it cannot connect. */
+	m->p->step[m->p->steps - 1].last_resort = true;
+	make_step(m, (struct step){ .verb = DO_START, .last_resort = true,
 		.server = make_server(m, a), .to = PLAN_NOBODY,
 		.why = "the failover had stopped replication" });
 	return ERR_NONE;
