@@ -105,6 +105,18 @@ could_commit(const struct instance *successor, uint64_t wait_count)
 	    successor->semi_sync_source_clients >= wait_count;
 }
 
+/* Whether the record shows that the former primary has replicated from its successor. */
+static bool
+had_followed(const struct taking_back *k)
+{
+	const struct control_cluster_member *row = record_member(k->m->w->control,
+	    k->old->in->key);
+	char successor[KEY_TEXT_MAX];
+
+	return row != NULL &&
+	    strcmp(row->source, key_text(k->heir->in->key, successor)) == 0;
+}
+
 static enum err_code
 check_witnesses(const struct taking_back *k)
 {
@@ -125,7 +137,7 @@ check_witnesses(const struct taking_back *k)
 		return NO(k, "%s is also unreachable, and may have acknowledged "
 		    "writes on %s", who, k->lost);
 	/* A replica that is detached or reprovisioned loses its relay log. */
-	if (could_commit(k->heir->in, k->r->acks))
+	if (could_commit(k->heir->in, k->r->acks) || had_followed(k))
 		return NO(k, "%s had semi-sync replicas that no longer replicate "
 		    "from it, and may have acknowledged writes", k->lost);
 	return ERR_NONE;
