@@ -580,22 +580,27 @@ make_check_copy(const struct instance *in, const struct instance *primary,
     struct err *err)
 {
 	char name[KEY_TEXT_MAX], original[KEY_TEXT_MAX];
+	struct history applied, logged;
 	struct arena a;
-	bool behind;
+	bool behind, of_primary;
 
 	if (!may_is_mariadb(in) || in->sql_running || in->wsrep_on ||
 	    !may_compare(in, primary) || in->server_id == primary->server_id)
 		return ERR_NONE;
 	arena_init(&a);
-	behind = history_lacks(history_parse_position(in->mariadb_slave_pos, &a),
-	    history_of_origin(history_parse_position(in->mariadb_binlog_pos, &a),
-		server_identity(primary, &a), &a));
+	applied = history_parse_position(in->mariadb_slave_pos, &a);
+	logged = history_in_domains(history_without_origin(history_parse_position(
+	    in->mariadb_binlog_pos, &a), server_identity(in, &a), &a),
+	    history_committed(primary, &a), &a);
+	behind = history_lacks(applied, logged);
+	of_primary = history_lacks(applied, history_of_origin(logged,
+	    server_identity(primary, &a), &a));
 	arena_fini(&a);
 	return !behind ? ERR_NONE : err_set(err, ERR_INVALID, "%s is a copy of %s, "
 	    "and its gtid_slave_pos is behind its binary log, so it would apply "
 	    "transactions twice. Run SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos "
 	    "on it, then rejoin it", key_text(in->key, name),
-	    key_text(primary->key, original));
+	    of_primary ? key_text(primary->key, original) : "another server");
 }
 
 enum err_code
