@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "analysis/analysis.h"
+#include "analysis/primary_alert.h"
 #include "analysis/rewind.h"
 #include "base/digest.h"
 #include "plan/rules/durability.h"
@@ -311,8 +312,10 @@ lacks_semi_sync_replicas(const struct pass *p)
 	if (ack_set_established(p->c, in->key) != NULL &&
 	    in->semi_sync_source_clients < durability_wanted(p->w, in))
 		return true;
-	return in->semi_sync_source_enabled && in->semi_sync_source_status &&
-	       in->semi_sync_source_clients < in->semi_sync_wait_count;
+	/* The primary counts a dead replica until its next heartbeat fails. */
+	return alert_commits_blocked(in) ||
+	       (alert_commit_is_stuck(p->primary.m) &&
+		   pass_count_replicas(p, true) < in->semi_sync_wait_count);
 }
 
 static bool
