@@ -14,6 +14,7 @@ struct search {
 	const struct control_rewind *loss; /* NULL: it has kept its data */
 	const struct control_baseline *baseline; /* may be NULL */
 	struct history has;			 /* of the primary */
+	bool restarted; /* the primary, since it was last in service */
 	struct arena *arena;
 };
 
@@ -87,7 +88,8 @@ has_unreachable_source(const struct search *q, const struct member *m)
 /*
  * Not the cluster's data: errant transactions below the primary, the writes of
  * a released copy, and a branch that a promotion has given up. A released
- * server is a copy only if it was seen to be writable while the primary was.
+ * server is a copy only if it was seen to be writable while the primary was,
+ * and the primary was not closed afterwards.
  */
 static bool
 has_more(const struct search *q, const struct member *m,
@@ -109,7 +111,8 @@ has_more(const struct search *q, const struct member *m,
 	if (row->role == ROLE_REPLICA || history_is_empty(q->has))
 		return true;
 	return (row->role != ROLE_RELEASED ||
-		   (row->read_only && q->primary->in->read_only)) &&
+		   (q->primary->in->read_only &&
+		       (row->read_only || !q->restarted))) &&
 	       contains_data_of(m, q->primary, q->arena);
 }
 
@@ -155,6 +158,8 @@ find_member_ahead(const struct world *w, const struct control_cluster_record *r,
 		.primary = primary,
 		.baseline = record_baseline(w->control, r),
 		.has = history_executed(primary->in, a),
+		.restarted = server_restarted(
+		    primary, record_tenure(w->control, r)->booted),
 		.arena = a };
 	const struct member *best = NULL;
 

@@ -300,6 +300,31 @@ check_members_probed(const struct write_request *q, struct err *err)
 }
 
 /*
+ * An operator may have closed the primary in order to promote a replica whose
+ * connection from the daemon hangs. The second health check uses a new one.
+ */
+static enum err_code
+check_replicas_answer(const struct write_request *q, struct err *err)
+{
+	const struct world *w = q->world;
+	char name[KEY_TEXT_MAX];
+
+	for (size_t i = 0; reopens_without_restart(q) && i < w->n; i++) {
+		const struct member *m = w->at[i];
+
+		if (record_has_role(w->control, m->in->key, ROLE_REPLICA) &&
+		    !world_is_fresh(w, m) && m->health.failures < 2 &&
+		    m->health.error_code != ERR_UNREACHABLE)
+			return err_set(err, ERR_BUSY,
+			    "its replica %s does not answer, and may have been "
+			    "promoted. Wait for the next health check, or use "
+			    "set-writeable",
+			    key_text(m->in->key, name));
+	}
+	return ERR_NONE;
+}
+
+/*
  * A replica may have been promoted by hand, or after the backup from which the
  * record was restored. It may have restarted read-only since.
  */
@@ -500,6 +525,27 @@ may_make_writable(const struct write_request *q, struct err *err)
 		    key_text(q->server->in->key, server));
 #include "recovery/write_gate.def"
 #undef CONDITION
+	return ERR_NONE;
+}
+
+enum err_code
+may_switch_over(const struct world *w, const struct control_cluster_record *r,
+    struct key primary, struct err *err)
+{
+	struct write_request q = { .kind = WRITE_ROLLBACK,
+		.world = w,
+		.record = r,
+		.server = world_find(w, primary) };
+	char name[KEY_TEXT_MAX], recorded[KEY_TEXT_MAX];
+
+	key_text(primary, name);
+	if (record_has_role(w->control, primary, ROLE_RELEASED))
+		return err_set(err, ERR_DENIED,
+		    "%s has left the cluster of %s. To manage it as a separate "
+		    "cluster, run orchestrator-client -c split-cluster -i %s",
+		    name, key_text(r->primary, recorded), name);
+	if (q.server != NULL && check_no_other_writer(&q, err) != ERR_NONE)
+		return err_wrap(err, "no switchover from %s", name);
 	return ERR_NONE;
 }
 

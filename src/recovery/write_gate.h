@@ -26,6 +26,15 @@ struct write_request {
 enum err_code may_make_writable(const struct write_request *q, struct err *err);
 
 /*
+ * The conditions that would refuse the promotion of a switchover from
+ * "primary", and its rollback too. They are checked before that server is made
+ * read-only.
+ */
+enum err_code
+may_switch_over(const struct world *w, const struct control_cluster_record *r,
+    struct key primary, struct err *err);
+
+/*
  * The semi-sync settings of a server's new tenure. "acks" is what the plan
  * intended, which the server loses if it restarts.
  */

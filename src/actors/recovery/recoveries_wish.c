@@ -14,6 +14,7 @@
 #include "analysis/note.h"
 #include "base/mem.h"
 #include "base/wire.h"
+#include "recovery/write_gate.h"
 
 #define NEWS_WITHIN DUR_S(5)
 
@@ -151,6 +152,23 @@ check_target(const struct world *w, struct key failed, struct key target,
 	    "replicate from it", key_text(failed, b), key_text(target, a));
 }
 
+/* A server that has left the topology is found only through the cluster record. */
+static enum err_code
+check_write_gate(struct ctx *ctx, const struct control *c, struct key primary,
+    struct err *err)
+{
+	const struct control_cluster_record *r = record_of(c, primary);
+	struct world_board b;
+
+	if (r == NULL)
+		return ERR_NONE;
+	r = world_board_open_record(&b, ctx, r->id);
+	if (r != NULL)
+		may_switch_over(&b.world, r, primary, err);
+	world_board_close(&b);
+	return err->code;
+}
+
 /*
  * What is refused as things stand is not begun: there is no record of it, and no
  * program of anybody's is run.  A forced one tries.
@@ -171,9 +189,10 @@ check(const struct trouble *t, struct ctx *ctx, struct err *err)
 
 	world_board_open(&b, ctx, &q.server, 1);
 	plan_init(&p);
-	if (is_graceful(w->command))
-		plan_make(&p, &q, &b.world, err);
-	else if (key_valid(q.target))
+	if (is_graceful(w->command)) {
+		if (plan_make(&p, &q, &b.world, err) == ERR_NONE)
+			check_write_gate(ctx, b.world.control, q.server, err);
+	} else if (key_valid(q.target))
 		check_target(&b.world, q.server, q.target, err);
 	plan_fini(&p);
 	world_board_close(&b);
