@@ -306,7 +306,12 @@ gather_evidence(struct pass *p, const struct subject *s)
 
 		e.primary = p->primary.in->read_only ? PRIMARY_READ_ONLY
 						     : PRIMARY_WRITABLE;
-		e.restarted = server_restarted(p->primary.m, p->tenure->booted);
+		/* The tenure stores a new start time only after some seconds.
+		 */
+		e.restarted =
+		    server_restarted(p->primary.m, p->tenure->booted) &&
+		    (rewind != NULL || p->in->memory->sole_writer_at.us <
+					   server_booted(p->primary.m).us);
 		e.ahead = order == HISTORY_AHEAD;
 		e.behind = order == HISTORY_BEHIND && rewind == NULL &&
 			   e.gap.count > 0;

@@ -71,7 +71,8 @@ is_only_choice(const struct pass *p, const struct subject *s)
 	}
 	/* A rewound primary has lost the known history too. */
 	return !history_is_empty(has) &&
-	       ((!p->primary.seen && rewind_of(p->c, p->primary.key) != NULL) ||
+	       ((!pass_primary_writable(p) &&
+		    rewind_of(p->c, p->primary.key) != NULL) ||
 		   !history_lacks(has, known));
 }
 
@@ -344,6 +345,9 @@ rule_report_writers(struct pass *p)
 	memory->verified |= pass_primary_writable(p) && !unprobed &&
 			    !p->undecided && !p->confirming &&
 			    !primary_follows_former(p);
+	if (pass_primary_writable(p) && r.writers[0] == '\0' && !unprobed &&
+	    !p->undecided && pass_count_replicas(p, false) == p->others)
+		memory->sole_writer_at = p->primary.m->health.last_seen;
 	if ((r.conflict == p->record->conflict &&
 		strcmp(r.writers, p->record->writers) == 0) ||
 	    !pass_confirmed(p))

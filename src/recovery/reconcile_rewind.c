@@ -360,6 +360,24 @@ has_rival(const struct pass *p, const struct control_rewind *rewind)
 	return false;
 }
 
+/* Whether the replicas show that a complete copy has booted at the primary's
+ * address. */
+static bool
+is_complete_copy(const struct pass *p)
+{
+	for (size_t i = 0; i < p->others; i++)
+		if (p->other[i].row->role == ROLE_REPLICA &&
+		    !(p->other[i].seen && p->other[i].in->io_running))
+			return false;
+	return p->in->policy.reopen && p->record->progress == PROGRESS_STABLE &&
+	       rewind_of(p->c, p->primary.key) == NULL &&
+	       !instance_is_replica(p->primary.in) &&
+	       pass_count_replicas(p, false) > 0 &&
+	       !history_is_empty(history_executed(p->primary.in, p->arena)) &&
+	       history_contains(history_executed(p->primary.in, p->arena),
+		   known_history(p->w, p->record, p->arena));
+}
+
 bool
 rule_accept_history(struct pass *p)
 {
@@ -373,7 +391,8 @@ rule_accept_history(struct pass *p)
 	r.identity = server_identity(s->in, p->arena);
 	if (p->record->identity[0] == '\0' && r.identity[0] != '\0')
 		return pass_update_cluster(p, &r, p->tenure);
-	if (s->in->read_only || has_rival(p, rewind) ||
+	if ((s->in->read_only && !is_complete_copy(p)) ||
+	    has_rival(p, rewind) ||
 	    (pass_find(p, s->in->source_key) != NULL &&
 		!s->in->is_co_primary) ||
 	    (rewind == NULL &&
@@ -390,8 +409,8 @@ rule_accept_history(struct pass *p)
 			return false;
 		return pass_may_adopt(p, s) &&
 		       pass_adopt(p, s, false,
-			   "a different, writable server with the same data "
-			   "answers at its address");
+			   "a different server with the same data answers at "
+			   "its address");
 	}
 	pass_wake(p, WAKE_LATER);
 	if (!is_gone_everywhere(p, rewind) || !pass_may_adopt(p, s))

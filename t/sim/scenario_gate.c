@@ -65,6 +65,7 @@ other_identity(struct scene *s)
 	scene_restart(s, s->a, true);
 	s->a->server_id += 100;
 	s->a->uuid[0] = 'f';
+	scene_kill(s->c);
 	scene_run(s, 20);
 	EXPECT(s, s->a->read_only);
 	stage_ask_move(s->st, "set-writeable", "a", "", "dba");
@@ -138,6 +139,18 @@ other_writer(struct scene *s)
 	EXPECT(s, s->a->read_only);
 }
 
+/* c is promoted by hand, which the daemon cannot see. */
+static void
+hanging_replica(struct scene *s)
+{
+	s->a->read_only = true;
+	model_freeze(s->c);
+	scene_run(s, 4);
+	EXPECT(s, ask_gate(s, s->a, 1) == ERR_BUSY);
+	scene_run(s, 60);
+	EXPECT(s, ask_gate(s, s->a, 1) == ERR_NONE);
+}
+
 static void
 epoch_first(struct scene *s)
 {
@@ -161,7 +174,8 @@ refused(struct scene *s)
 const struct scenario gate_scenarios[] = {
 	{ "only the recorded primary may be opened, in the current epoch",
 	    only_primary, "current_epoch,recorded_primary", "", false },
-	{ "a different server at the address of the primary stays read-only",
+	{ "a different server stays read-only while a replica cannot confirm "
+	  "it",
 	    other_identity, "", "\"RecoverNonWriteableMaster\": true,", false },
 	{ "also if it has the same transactions", same_data, "same_identity",
 	    "", false },
@@ -175,6 +189,9 @@ const struct scenario gate_scenarios[] = {
 	{ "the primary is not reopened beside another writable root",
 	    other_writer, "no_other_writer",
 	    "\"RecoverNonWriteableMaster\": true,", false },
+	{ "a closed primary is not reopened until a replica's hang is "
+	  "confirmed",
+	    hanging_replica, "replicas_answer", "", false },
 	{ "the epoch is stored before the candidate becomes writable",
 	    epoch_first, "", "", false },
 	{ "a promotion that the candidate refuses is aborted and rolled back",
