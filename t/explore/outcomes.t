@@ -115,7 +115,7 @@ scenario 'real only: a primary that runs alone does not wait for the next retry 
 	my ($c) = @_;
 	$c->sql('a', 'SET GLOBAL offline_mode = 1');
 	$c->await('the primary to run alone', sub { $c->status->{DurabilityPolicy}{State} eq 'alone' });
-	$c->run('wait 5');
+	$c->await('a refused attempt', sub { $c->api('instance/{b}')->{LastIOError} =~ /offline/i });
 	$c->sql('a', 'SET GLOBAL offline_mode = 0');
 }, sub { $_[0]->status->{Durable} }, 15 if $backend eq 'Explore::Real';
 
@@ -558,5 +558,54 @@ real_scenario 'a switchover warns of events that would write to the former prima
 	return $warns->('graceful-master-takeover-auto/{a}/{b}?dry-run=true')
 	    && $warns->('graceful-master-takeover-auto/{a}/{b}');
     };
+
+scenario 'a switchover beside a writable root is refused before writes are blocked', [ @RECOMMENDED, servers => 4 ], sub {
+	my ($c) = @_;
+	$c->run('idle; detach d; open d');
+	my (undef, $answer) = $c->api('graceful-master-takeover-auto/{a}/{b}');
+	like($c->named($answer->{Message}), qr/no switchover from a: .*\bd\b/, 'the refusal names the writable root');
+	$c->run('busy');
+    }, sub { $_[0]->commits_on('a') };
+
+scenario 'a switchover below a released server is refused', [ servers => 4 ],
+    'detach c; repoint d c; open c; wait 5', sub {
+	my ($c) = @_;
+	my (undef, $answer) = $c->api('graceful-master-takeover-auto/{c}/{d}');
+	return $c->named($answer->{Message}) =~ /c has left the cluster of a.*split-cluster -i c/;
+    };
+
+scenario 'a staging pair that is made just after a restart of the primary is not adopted', [@RECOMMENDED], sub {
+	my ($c) = @_;
+	$c->run('policy FailoverDelayMilliseconds=5000; restart a');
+	$c->await('the reopening', sub { $c->commits_on('a') });
+	$c->run('polls 1; idle; catch-up b; catch-up c; detach c; open c; repoint b c; wait 8');
+    }, sub { $_[0]->is_writable('a') && $_[0]->recorded_primary eq 'a' };
+
+scenario 'a closed primary is not reopened beside a released server that has continued its history', [@RECOMMENDED],
+    'detach c; open c; wait 5; stop-daemon; repoint c a; manual-cutover c; rows 3; restart c; start-daemon; wait 25', sub { !$_[0]->is_writable('a') };
+
+scenario 'a complete copy of a replica is opened at the address of the primary', [@RECOMMENDED],
+    'policy FailoverDelayMilliseconds=60000; idle; catch-up b; catch-up c; restart-copy a b; busy',
+    sub { $_[0]->commits_on('a') }, 30;
+
+scenario 'a replica whose health check hangs no longer counts as receiving', [ servers => 2, flavor => 'mariadb' ],
+    'isolate b; wait 6; kill a; start b; wait 20', sub { !$_[0]->is_writable('b') };
+
+scenario 'no failback to a former primary that was restored after it had acknowledged commits', [ @RECOMMENDED, servers => 2 ],
+    'snapshot a; switchover b; wait 3; purge-logs b; restart-old a; wait 3; kill b; wait 15',
+    sub { !$_[0]->is_writable('a') };
+
+scenario 'a restored replication user stays restored if the replica cannot connect', [ flavor => 'mariadb' ], sub {
+	my ($c) = @_;
+	$c->run('stop-replica b; rows 5; purge-logs a');
+	$c->sql('b', "CHANGE REPLICATION SOURCE TO SOURCE_USER = '//$Topology::REPL_USER'");
+	$c->run('wait 8');
+    }, sub { my $b = $_[0]->api('instance/{b}'); $b->{LastIOError} =~ /1236/ };
+
+real_scenario 'a former primary rejoins for semi-sync while the primary still counts a dead replica', [@RECOMMENDED], sub {
+	my ($c) = @_;
+	$c->run('prefer b; policy AutoRejoinOldPrimary=false; idle; catch-up b; kill a; await-failover; busy; start a; polls 3; rows 2');
+	$c->run('kill c');
+    }, sub { $_[0]->is_below('a', 'b') && $_[0]->commits_on('b') }, 15;
 
 done_testing();

@@ -261,9 +261,8 @@ model_restart(struct model_server *s, mono_t now)
 	if (s->option_file.present)
 		read_option_file(s);
 	s->until = (struct model_place){ 0 };
-	if (s->source.host[0] != '\0')
-		s->io_wanted = s->sql_wanted = !s->skips_start &&
-		    s->relay_info != MODEL_TORN;
+	s->io_wanted = s->sql_wanted = s->source.host[0] != '\0' &&
+	    !s->skips_start && s->relay_info != MODEL_TORN;
 	s->relay_info = s->relay_info == MODEL_TORN ? MODEL_TORN_AND_BACK :
 						      MODEL_WHOLE;
 	if (s->log_bin && !s->binlog_server)
