@@ -309,7 +309,9 @@ read_other_channels(struct probe *p, struct rows *r, size_t shown)
 		if (!key_valid(source))
 			continue;
 		other[n++] = source;
-		probe_found(p, FOUND_SOURCE, source.host, source.port, "");
+		/* A stopped channel may be left over from a retired source. */
+		if (channel_thread_state(text[CHANNEL_IO_RUNNING]) != THREAD_STOPPED)
+			probe_found(p, FOUND_SOURCE, source.host, source.port, "");
 	}
 	p->seen.in.other_sources = keys_sorted(other, n, p->arena);
 	p->seen.in.other_channels = (struct strs){ all, texts };
