@@ -11,6 +11,7 @@
 
 /* A verdict as text waits briefly for new readiness checks, unless they are recent. */
 #define RECENT DUR_S(2)
+#define SLOW_PROBE DUR_MS(500)
 #define BRIEF_WAIT DUR_MS(2500)
 enum { FEW_CLUSTERS = 5 };
 
@@ -112,7 +113,9 @@ has_old_checks(struct op_call *c, const struct cluster_snap *one)
 			const struct preflight_shared *p;
 
 			/* A check would wait for a server that hangs. */
-			if (m->health.last_attempted.us > m->health.last_checked.us)
+			if (m->health.last_attempted.us > m->health.last_checked.us &&
+			    wall_sub(act_wall(op_ctx(c)), m->health.last_attempted).us >
+				SLOW_PROBE.us)
 				return false;
 			p = preflight_ref(op_ctx(c), m->in->key);
 			old |= p != NULL && m->health.failures == 0 &&

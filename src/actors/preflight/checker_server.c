@@ -15,6 +15,7 @@
 #include "base/digest.h"
 #include "plan/sql.h"
 #include "topology/host.h"
+#include "topology/server_error.h"
 #include "topology/version.h"
 
 #define NAME_LIFETIME DUR_S(600)
@@ -89,7 +90,9 @@ note_failure(struct check *c, struct checked_server *s,
 	    out->text);
 	if (out->code == ERR_DENIED)
 		l->state = LOGIN_DENIED;
-	else if (l->failures > 1 || (c->requested && out->code == ERR_SERVER))
+	else if (l->failures > 1 ||
+		 (c->requested && (out->code == ERR_SERVER ||
+				      server_error_proves_life(out->errnum))))
 		l->state = LOGIN_FAILED;
 	/* A timeout or a full server may be a matter of seconds. */
 	c->again |= healthy && out->code != ERR_DENIED && l->failures <= 3;
