@@ -636,6 +636,7 @@ take_row(struct recovery *r, const struct control_recovery *row)
 	r->uid = arena_strdup(a, row->uid);
 	r->kind = recovery_kind_named(row->kind);
 	r->failed = key_dup(row->failed, a);
+	key_text(r->failed, r->failed_name);
 	r->cluster = arena_strdup(a, row->cluster);
 	r->alias = arena_strdup(a, row->alias);
 	r->forced = row->forced;
@@ -846,8 +847,7 @@ key_of(const void *self)
 {
 	const struct recovery *r = self;
 
-	return r->failed.host != NULL && r->failed.host[0] != '\0' ?
-	    r->failed.host : "new";
+	return r->failed_name[0] != '\0' ? r->failed_name : "new";
 }
 
 static struct log_ids

@@ -44,6 +44,7 @@ struct recovery {
 	wall_t began;
 	enum recovery_kind kind;
 	struct key failed;
+	char failed_name[KEY_TEXT_MAX]; /* for the log; "" until it has begun */
 	const char *cluster, *alias;
 	bool forced;
 	bool adopted; /* the promotion was found, not made */
