@@ -7,6 +7,7 @@
 #include <inttypes.h>
 
 #include "control/ack_set.h"
+#include "plan/make.h"
 #include "plan/rules/applier_lock.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/semi.h"
@@ -125,6 +126,18 @@ attach_command(
 	return command("rejoin", m->in->key, a);
 }
 
+/* Whether the primary has purged binary logs that the server needs. */
+static bool
+lacks_purged_logs(const struct promotion *p, const struct member *m)
+{
+	const struct member *primary = world_find(p->world, p->primary);
+	struct err err = ERR_INIT;
+
+	return primary != NULL && !instance_is_running(m->in) &&
+	       may_replicate_gtid(p->world, m, primary, NULL, &err) ==
+		   ERR_NOT_FOUND;
+}
+
 static const char *
 replica_action(
     const struct promotion *p, const struct member *m, struct arena *a)
@@ -149,6 +162,9 @@ replica_action(
 		    "If %s was written to, or its data differs, replace its "
 		    "data: %s. Otherwise remove the cause, then run %s",
 		    name, command("rebuild", m->in->key, a), run);
+	if (lacks_purged_logs(p, m))
+		return arena_printf(a, "Replace the data of %s: %s", name,
+		    command("rebuild", m->in->key, a));
 	if (!key_eq(m->in->source_key, p->primary) &&
 	    repoint_error_of(p, m->in->key) == NULL)
 		return arena_printf(a,

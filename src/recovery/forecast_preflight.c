@@ -436,13 +436,17 @@ advise_without_replicas(struct review *v, const char **command)
 	    arena_printf(&f->arena, "%s -k DurabilityPolicy=continue-alone",
 		forecast_command(f, "set-cluster-policy", f->primary));
 
-	for (size_t i = 0; i < v->whole->n; i++)
-		if (record_is_left_behind(
-			v->w->control, v->whole->at[i]->in->key))
+	for (size_t i = 0; i < v->whole->n; i++) {
+		const struct instance *in = v->whole->at[i]->in;
+
+		if (record_is_left_behind(v->w->control, in->key) ||
+		    (in->read_only &&
+			record_has_role(v->w->control, in->key, ROLE_RELEASED)))
 			return arena_printf(&f->arena,
 			    "Bring %s back as a replica, or add a semi-sync "
 			    "replica",
 			    name_of(v, v->whole->at[i]));
+	}
 	if (f->plan.ack_members == NULL && f->plan.acks > 1)
 		return arena_printf(&f->arena,
 		    "Add a semi-sync replica. Or let a primary commit with "

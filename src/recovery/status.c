@@ -482,7 +482,7 @@ is_working_replica(const struct status_member *member)
 	return in->io_running && in->sql_running;
 }
 
-/* A released server that could rejoin matters if no other replica is left. */
+/* A released server that could rejoin. */
 static void
 check_released(struct status *s, const struct status_member *member)
 {
@@ -533,17 +533,15 @@ check_released_data(struct status *s, const struct status_member *member)
 	    "primary lacks");
 }
 
-/* A primary that was replaced by hand is released, unless it is fenced. */
+/* It may have been detached on purpose, so another replica makes it a notice.
+ */
 static void
 mention_released(struct status *s)
 {
 	size_t first = s->f->concerns;
 
-	for (size_t i = 0; s->c.record != NULL && i < s->members; i++)
-		if (key_eq(s->member[i].key,
-			record_tenure(s->c.world->control, s->c.record)
-			    ->predecessor))
-			check_released(s, &s->member[i]);
+	for (size_t i = 0; i < s->members; i++)
+		check_released(s, &s->member[i]);
 	for (size_t i = first; i < s->f->concerns; i++)
 		s->f->concern[i].severity = SEVERITY_NOTICE;
 }

@@ -280,104 +280,6 @@ check_vacancy(struct status *s)
 	return true;
 }
 
-static void
-check_unreachable(struct status *s)
-{
-	const struct status_member *p = s->primary;
-	const struct analysis_facts *facts =
-	    p->m == s->c.root && s->c.analysis != NULL ? &s->c.analysis->facts
-						       : NULL;
-	const char *error = p->m->health.error;
-	const struct forecast_concern *obstacle = failover_obstacle(s);
-	const char *command = "", *outlook = "", *cure = NULL;
-	const char *fix = NULL;
-	struct forecast_concern *c;
-
-	if (error == NULL || error[0] == '\0')
-		error = "no recent health check";
-	/* A stall can make the health check hang, but not the commit check. */
-	if (facts != NULL && facts->commits_hang &&
-	    (facts->sight != SIGHT_GONE || analysis_is_heard(facts) ||
-		facts->valid == 0)) {
-		status_add_stalled(s);
-		return;
-	}
-	if (facts == NULL || analysis_is_heard(facts) ||
-	    (facts->sight != SIGHT_GONE && facts->sight != SIGHT_UNSEEN)) {
-		c = status_add(s, CONCERN_PRIMARY_UNCHECKED, p->key, "",
-		    "is the primary and may be running, but orchestrator "
-		    "cannot check it: %s%s",
-		    error,
-		    obstacle == NULL && s->f->delay_left.us > 0
-			? arena_printf(&s->f->arena,
-			      "; if its replicas confirm the failure, it is "
-			      "failed over in %.1f s "
-			      "(FailoverDelayMilliseconds)",
-			      (double)s->f->delay_left.us / 1e6)
-			: "");
-		if (facts != NULL && facts->sight == SIGHT_REFUSED &&
-		    facts->failing > 0 && facts->listening == 0)
-			advise_on_unusable_primary(s, c);
-		return;
-	}
-	if (check_vacancy(s))
-		return;
-	if (s->primary->m->in->wsrep_on)
-		cure =
-		    "Start the Galera node. Until then, direct clients to "
-		    "another node, and relocate any remaining replicas there";
-	else if (obstacle == NULL && s->f->delay_left.us > 0)
-		outlook = arena_printf(&s->f->arena,
-		    "; it is failed over in %.1f s unless it returns "
-		    "(FailoverDelayMilliseconds)",
-		    (double)s->f->delay_left.us / 1e6);
-	else if (is_recovery_running(s) || obstacle == NULL)
-		outlook = "; a failover is running or about to start";
-	else if (obstacle->remedy == REMEDY_CLIENT) {
-		command = obstacle->command;
-		fix = arena_printf(&s->f->arena,
-		    "Start the primary, or allow the failover. %s",
-		    concern_text(obstacle->what));
-	} else if (has_writable_former_primary(s))
-		cure = "Start the primary. A failover needs the former primary "
-		       "to be read-only first";
-	else if (is_successor_locked(s))
-		cure = arena_printf(&s->f->arena,
-		    "Start the primary, or end the lock that blocks "
-		    "the SQL thread of %s. It cannot be promoted before that",
-		    name_of(s, s->f->plan.chosen));
-	else if (has_failed_despite_plan(s))
-		cure = "Remove the cause of the failed attempt, or start the "
-		       "primary. force-master-failover helps only if the "
-		       "attempt was refused to avoid a loss";
-	else if (can_recover(s)) {
-		command = forecast_command(s->f, "recover", p->key);
-		outlook = "; there is no automatic failover";
-	} else if ((command = forced_failover(s))[0] == '\0')
-		cure = s->f->denied ? RESTORE_CONTROL : CHOOSE_BY_HAND;
-	else {
-		outlook = "; there is no automatic failover, and a forced one "
-			  "can lose transactions";
-		fix = arena_printf(&s->f->arena,
-		    "Start the primary%s. Only if it is permanently lost, "
-		    "force the failover and accept the loss",
-		    has_unreachable_replica(s)
-			? " or the unreachable replicas, which may have its "
-			  "transactions"
-			: "");
-	}
-	c = status_add(s, CONCERN_PRIMARY_DOWN, p->key, command,
-	    "is the primary and is unreachable (%s)%s", error, outlook);
-	if (cure != NULL)
-		c->cure = cure;
-	if (obstacle == NULL && s->f->delay_left.us > 0)
-		c->fix = arena_printf(&s->f->arena,
-		    "Start the primary, or wait. To skip the delay: %s",
-		    forecast_command(s->f, "recover", p->key));
-	if (fix != NULL)
-		c->fix = fix;
-}
-
 /* Why a command on the primary would be refused for now; or NULL. */
 static const char *
 why_busy(struct status *s)
@@ -473,7 +375,8 @@ advise_on_member_ahead(struct status *s)
 		    name_of(s, in->source_key), name_of(s, in->key));
 	else {
 		step = arena_printf(a,
-		    "Make %s the primary. If it is a test copy, "
+		    "Make %s the primary with set-cluster-primary. If it is a "
+		    "test copy, "
 		    "use split-cluster instead",
 		    name_of(s, in->key));
 		if (s->primary->reachable && s->primary->m->in->read_only &&
@@ -491,6 +394,116 @@ advise_on_member_ahead(struct status *s)
 		: "%s. Making %s writable gives up those transactions",
 	    step, name_of(s, s->primary->key));
 	return advice;
+}
+
+/* A replica may have been promoted by hand, and have restarted read-only since.
+ */
+static const char *
+choose_by_hand(struct status *s)
+{
+	struct advice advice = advise_on_member_ahead(s);
+
+	return advice.finding == NULL ? CHOOSE_BY_HAND
+				      : arena_printf(&s->f->arena, "%s. %s",
+					    advice.finding, advice.fix);
+}
+
+static void
+check_unreachable(struct status *s)
+{
+	const struct status_member *p = s->primary;
+	const struct analysis_facts *facts =
+	    p->m == s->c.root && s->c.analysis != NULL ? &s->c.analysis->facts
+						       : NULL;
+	const char *error = p->m->health.error;
+	const struct forecast_concern *obstacle = failover_obstacle(s);
+	const char *command = "", *outlook = "", *cure = NULL;
+	const char *fix = NULL;
+	struct forecast_concern *c;
+
+	if (error == NULL || error[0] == '\0')
+		error = "no recent health check";
+	/* A stall can make the health check hang, but not the commit check. */
+	if (facts != NULL && facts->commits_hang &&
+	    (facts->sight != SIGHT_GONE || analysis_is_heard(facts) ||
+		facts->valid == 0)) {
+		status_add_stalled(s);
+		return;
+	}
+	if (facts == NULL || analysis_is_heard(facts) ||
+	    (facts->sight != SIGHT_GONE && facts->sight != SIGHT_UNSEEN)) {
+		c = status_add(s, CONCERN_PRIMARY_UNCHECKED, p->key, "",
+		    "is the primary and may be running, but orchestrator "
+		    "cannot check it: %s%s",
+		    error,
+		    obstacle == NULL && s->f->delay_left.us > 0
+			? arena_printf(&s->f->arena,
+			      "; if its replicas confirm the failure, it is "
+			      "failed over in %.1f s "
+			      "(FailoverDelayMilliseconds)",
+			      (double)s->f->delay_left.us / 1e6)
+			: "");
+		if (facts != NULL && facts->sight == SIGHT_REFUSED &&
+		    facts->failing > 0 && facts->listening == 0)
+			advise_on_unusable_primary(s, c);
+		return;
+	}
+	if (check_vacancy(s))
+		return;
+	if (s->primary->m->in->wsrep_on)
+		cure =
+		    "Start the Galera node. Until then, direct clients to "
+		    "another node, and relocate any remaining replicas there";
+	else if (obstacle == NULL && s->f->delay_left.us > 0)
+		outlook = arena_printf(&s->f->arena,
+		    "; it is failed over in %.1f s unless it returns "
+		    "(FailoverDelayMilliseconds)",
+		    (double)s->f->delay_left.us / 1e6);
+	else if (is_recovery_running(s) || obstacle == NULL)
+		outlook = "; a failover is running or about to start";
+	else if (obstacle->remedy == REMEDY_CLIENT) {
+		command = obstacle->command;
+		fix = arena_printf(&s->f->arena,
+		    "Start the primary, or allow the failover. %s",
+		    concern_text(obstacle->what));
+	} else if (has_writable_former_primary(s))
+		cure = "Start the primary. A failover needs the former primary "
+		       "to be read-only first";
+	else if (is_successor_locked(s))
+		cure = arena_printf(&s->f->arena,
+		    "Start the primary, or end the lock that blocks "
+		    "the SQL thread of %s. It cannot be promoted before that",
+		    name_of(s, s->f->plan.chosen));
+	else if (has_failed_despite_plan(s))
+		cure = "Remove the cause of the failed attempt, or start the "
+		       "primary. force-master-failover helps only if the "
+		       "attempt was refused to avoid a loss";
+	else if (can_recover(s)) {
+		command = forecast_command(s->f, "recover", p->key);
+		outlook = "; there is no automatic failover";
+	} else if ((command = forced_failover(s))[0] == '\0')
+		cure = s->f->denied ? RESTORE_CONTROL : choose_by_hand(s);
+	else {
+		outlook = "; there is no automatic failover, and a forced one "
+			  "can lose transactions";
+		fix = arena_printf(&s->f->arena,
+		    "Start the primary%s. Only if it is permanently lost, "
+		    "force the failover and accept the loss",
+		    has_unreachable_replica(s)
+			? " or the unreachable replicas, which may have its "
+			  "transactions"
+			: "");
+	}
+	c = status_add(s, CONCERN_PRIMARY_DOWN, p->key, command,
+	    "is the primary and is unreachable (%s)%s", error, outlook);
+	if (cure != NULL)
+		c->cure = cure;
+	if (obstacle == NULL && s->f->delay_left.us > 0)
+		c->fix = arena_printf(&s->f->arena,
+		    "Start the primary, or wait. To skip the delay: %s",
+		    forecast_command(s->f, "recover", p->key));
+	if (fix != NULL)
+		c->fix = fix;
 }
 
 /* What forbids set-writeable, apart from a member that is ahead; or NULL. */
