@@ -55,6 +55,17 @@ has_returned_with_replica(const struct pass *p, const struct subject *s)
 		       p->record->identity) == 0);
 }
 
+/* Whether read_only comes from a restart, and not from a manual switchover. */
+static bool
+has_booted_as_primary(const struct pass *p, const struct subject *s)
+{
+	wall_t booted = server_booted(s->m);
+
+	return s == &p->primary ||
+	       (!p->in->memory->verified && booted.us > p->tenure->began.us &&
+		   booted.us < p->w->started.us);
+}
+
 bool
 pass_adopt(
     struct pass *p, const struct subject *s, bool fence, const char *evidence)
@@ -82,6 +93,8 @@ pass_adopt(
 		c.ack_timeout = p->tenure->ack_timeout;
 		c.waits_alone = p->tenure->waits_alone;
 	}
+	if (s->in->read_only && has_booted_as_primary(p, s))
+		c.booted = (wall_t){ 0 };
 	command_pack_promote(&b, &c);
 	pass_command(p, &b);
 	if (s == &p->primary)

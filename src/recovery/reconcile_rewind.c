@@ -218,30 +218,62 @@ has_lost_shared_history(
 		       history_executed(p->primary.in, a), inherited));
 }
 
+/* What a member has of the transactions that the primary has lost. */
+enum holding { HOLDS_NONE, HOLDS_UNKNOWN, HOLDS_SOME };
+
 /*
- * Whether a member was seen with lost transactions, and has not restarted
- * since. It has them also while it is unreachable, and after their GTIDs were
- * reused.
+ * Only a comparison before the primary has reused the GTIDs is conclusive, so
+ * its result is remembered until the member restarts.
  */
-static bool
-has_known_keeper(struct pass *p, const struct control_rewind *rewind)
+static enum holding
+review_holding(struct pass *p, const struct subject *s,
+    const struct control_rewind *rewind)
 {
-	bool found = false;
+	struct attempt *a = pass_attempt(p, s);
+	bool more = rewind_is_kept_by(p->primary.in, s->in, rewind->history);
+	/* A connected replica may have been probed after the primary's next
+	 * commit. */
+	bool probed_later =
+	    s->in->io_state == THREAD_RUNNING && s->seen &&
+	    s->m->health.last_seen.us > p->primary.m->health.last_seen.us -
+					    p->primary.m->health.latency.us;
+
+	if (a->cleared_boot.us != 0 &&
+	    !server_restarted(s->m, a->cleared_boot) &&
+	    a->cleared_for.us == rewind->found.us && (!more || probed_later))
+		return HOLDS_NONE;
+	if (more && probed_later && a->keeper_boot.us == 0) {
+		pass_add(p, ACTION_PROBE, p->primary.key);
+		pass_wake(p, WAKE_SOON);
+		return HOLDS_SOME;
+	}
+	if (more)
+		a->keeper_boot = server_booted(s->m);
+	else if (subject_was_restored(s) ||
+		 server_restarted(s->m, a->keeper_boot))
+		a->keeper_boot = (wall_t){ 0 };
+	if (a->keeper_boot.us != 0)
+		return HOLDS_SOME;
+	if (!s->seen || !rewind_lacks(p->primary.in, rewind->history))
+		return HOLDS_UNKNOWN;
+	a->cleared_boot = server_booted(s->m);
+	a->cleared_for = rewind->found;
+	return HOLDS_NONE;
+}
+
+static enum holding
+review_members(struct pass *p, const struct control_rewind *rewind)
+{
+	enum holding most = p->others > 0 ? HOLDS_NONE : HOLDS_UNKNOWN;
 
 	for (size_t i = 0; i < p->others; i++) {
-		const struct subject *s = &p->other[i];
-		struct attempt *a = pass_attempt(p, s);
+		enum holding h = p->other[i].m != NULL
+				     ? review_holding(p, &p->other[i], rewind)
+				     : HOLDS_UNKNOWN;
 
-		if (s->m == NULL)
-			continue;
-		if (rewind_is_kept_by(p->primary.in, s->in, rewind->history))
-			a->keeper_boot = server_booted(s->m);
-		else if (subject_was_restored(s) ||
-			 server_restarted(s->m, a->keeper_boot))
-			a->keeper_boot = (wall_t){ 0 };
-		found |= a->keeper_boot.us != 0;
+		most = h > most ? h : most;
 	}
-	return found;
+	return most;
 }
 
 /*
@@ -249,12 +281,13 @@ has_known_keeper(struct pass *p, const struct control_rewind *rewind)
  * so members that had them must also have restarted, as they do in a restore.
  */
 static bool
-is_gone_everywhere(struct pass *p, const struct control_rewind *rewind)
+is_gone_everywhere(
+    struct pass *p, const struct control_rewind *rewind, enum holding held)
 {
 	wall_t since = { rewind->found.us - 2 * p->w->policy->poll.us };
 	bool had_more = rewind->kept || has_lost_shared_history(p, rewind);
 
-	if (has_known_keeper(p, rewind))
+	if (held == HOLDS_SOME)
 		return false;
 	/* A restore can start the replicas long before the primary. */
 	if (rewind->intact.us != 0 && rewind->intact.us < since.us)
@@ -270,7 +303,7 @@ is_gone_everywhere(struct pass *p, const struct control_rewind *rewind)
 	}
 	/* Once the primary has reused the GTIDs, a member may have the
 	 * originals. So may one that has left the cluster. */
-	if (rewind->kept &&
+	if (rewind->kept && held != HOLDS_NONE &&
 	    (p->others == 0 || !rewind_lacks(p->primary.in, rewind->history)))
 		return false;
 	for (size_t i = 0; had_more && i < p->others; i++)
@@ -385,9 +418,11 @@ rule_accept_history(struct pass *p)
 	const struct control_rewind *rewind = rewind_of(p->c, s->key);
 	struct control_cluster_record r = *p->record;
 	struct history_gap gap;
+	enum holding held;
 
 	if (!s->seen)
 		return false;
+	held = rewind != NULL ? review_members(p, rewind) : HOLDS_UNKNOWN;
 	r.identity = server_identity(s->in, p->arena);
 	if (p->record->identity[0] == '\0' && r.identity[0] != '\0')
 		return pass_update_cluster(p, &r, p->tenure);
@@ -413,7 +448,7 @@ rule_accept_history(struct pass *p)
 			   "its address");
 	}
 	pass_wake(p, WAKE_LATER);
-	if (!is_gone_everywhere(p, rewind) || !pass_may_adopt(p, s))
+	if (!is_gone_everywhere(p, rewind, held) || !pass_may_adopt(p, s))
 		return false;
 	gap = history_missing(history_parse(rewind->history, p->arena),
 	    history_executed(s->in, p->arena), p->arena);
@@ -601,12 +636,30 @@ rule_track_rebuild(struct pass *p, const struct subject *s)
 	return true;
 }
 
+/*
+ * Whether a replica has had its logs reset, which keeps its data, while an
+ * operator has closed the primary. Both can be steps of a manual cutover.
+ */
+static bool
+was_reset_in_cutover(const struct pass *p, const struct subject *s)
+{
+	const struct rewind *rewind = s->m != NULL ? s->m->health.rewind : NULL;
+
+	return rewind != NULL && !rewind->restarted &&
+	       s->row->role == ROLE_REPLICA &&
+	       !server_restarted(s->m, rewind->found) && p->primary.seen &&
+	       p->primary.in->read_only &&
+	       !server_restarted(p->primary.m, p->tenure->booted);
+}
+
 bool
 subject_is_stranger(const struct pass *p, const struct subject *s)
 {
 	struct history known = known_history(p->w, p->record, p->arena), has,
 		       common;
 
+	if (was_reset_in_cutover(p, s))
+		return false;
 	if (p->primary.m != NULL && rewind_of(p->c, p->primary.key) == NULL)
 		known = history_union(
 		    known, history_executed(p->primary.in, p->arena), p->arena);
