@@ -584,7 +584,7 @@ scenario 'a staging pair that is made just after a restart of the primary is not
 scenario 'a closed primary is not reopened beside a released server that has continued its history', [@RECOMMENDED],
     'detach c; open c; wait 5; stop-daemon; repoint c a; manual-cutover c; rows 3; restart c; start-daemon; wait 25', sub { !$_[0]->is_writable('a') };
 
-scenario 'a complete copy of a replica is opened at the address of the primary', [@RECOMMENDED],
+scenario 'a complete copy of a replica is opened at the address of the primary', [ @RECOMMENDED, reopen => 60 ],
     'policy FailoverDelayMilliseconds=60000; idle; catch-up b; catch-up c; restart-copy a b; busy',
     sub { $_[0]->commits_on('a') }, 30;
 
@@ -607,5 +607,41 @@ real_scenario 'a former primary rejoins for semi-sync while the primary still co
 	$c->run('prefer b; policy AutoRejoinOldPrimary=false; idle; catch-up b; kill a; await-failover; busy; start a; polls 3; rows 2');
 	$c->run('kill c');
     }, sub { $_[0]->is_below('a', 'b') && $_[0]->commits_on('b') }, 15;
+
+scenario 'a restore of the whole cluster is adopted although its replicas connect after GTIDs were reused', [@RECOMMENDED], sub {
+	my ($c) = @_;
+	$c->run('idle; catch-up b; catch-up c; snapshot a; snapshot b; snapshot c; busy; rows 5; pause; power-loss; restart-old a; polls 2');
+	$c->run('restart-old b; restart-old c; stop-io b; stop-io c; polls 2');
+	$c->sql('a', 'SET GLOBAL read_only = 0');
+	$c->run('rows 20; start-replica b; start-replica c; resume');
+    }, sub { $_[0]->{record}{Epoch} == 2 && $_[0]->commits_on('a') }, 30;
+
+scenario 'a primary that was promoted and restarted while no daemon ran is reopened at once', [ @RECOMMENDED, reopen => 60 ],
+    'stop-daemon; manual-switchover b; rows 3; restart b; wait 2; start-daemon', sub { $_[0]->commits_on('b') && $_[0]->is_writable('b') };
+
+scenario 'the status names a replica that has continued the history of a stopped primary', [@RECOMMENDED],
+    'stop-daemon; manual-cutover b; repoint c b; rows 3; stop a; restart b; start-daemon',
+    sub { condition($_[0], 'primary-down') =~ /b has transactions that the primary lacks.*set-cluster-primary/ };
+
+scenario 'the status offers to rejoin a replica that was detached by mistake', [@RECOMMENDED], 'detach c', sub {
+	my ($c) = @_;
+	return condition($c, 'replication-stopped') =~ /rejoin -i c/ && condition($c, 'writes-would-not-resume') =~ /Bring c back/;
+    };
+
+scenario 'a switchover recommends a rebuild for a replica that needs purged binary logs', [ flavor => 'mysql' ], sub {
+	my ($c) = @_;
+	$c->run('stop-replica c; rows 5; catch-up b; purge-logs a; purge-logs b; polls 2');
+	my (undef, $answer) = $c->api('graceful-master-takeover-auto/{a}/{b}');
+	like($c->named(JSON::PP->new->encode($answer)), qr/Replace the data of c: orchestrator-client -c rebuild/, 'the answer names rebuild');
+    }, sub { $_[0]->commits_on('b') };
+
+real_scenario 'the source of a stopped second channel is not discovered', [ flavor => 'mysql' ], sub {
+	my ($c) = @_;
+	$c->sql('c', q{CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = } . Topology::free_port() . q{ FOR CHANNEL 'retired'});
+	$c->run('polls 4');
+    }, sub { @{ $_[0]->api('cluster-status') } == 1 };
+
+scenario 'a closed primary is not reopened after a cutover that has reset the binary logs', [ @RECOMMENDED, flavor => 'mysql' ],
+    'manual-cutover b; reset-logs b; wait 3; close b; wait 25', sub { !$_[0]->is_writable('a') };
 
 done_testing();
