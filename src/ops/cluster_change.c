@@ -233,6 +233,23 @@ demoted_servers(struct op_call *c, const struct control_cluster_record *r,
 	return (struct keys){ .at = at, .n = n };
 }
 
+/* The replicas of a failed primary can have more than its last probe shows. */
+static const struct member *
+most_advanced_below(
+    const struct world *w, const struct member *primary, struct arena *a)
+{
+	const char *origin = server_identity(primary->in, a);
+	const struct member *best = primary;
+
+	for (size_t i = 0; !world_is_fresh(w, primary) && i < w->n; i++)
+		if (key_eq(w->at[i]->in->source_key, primary->in->key) &&
+		    history_lacks(history_executed(best->in, a),
+			history_of_origin(
+			    history_committed(w->at[i]->in, a), origin, a)))
+			best = w->at[i];
+	return best;
+}
+
 /* A sentence for each demoted server that has more than the new primary. */
 static const char *
 describe_loss(struct op_call *c, const struct control_cluster_record *r,
@@ -247,6 +264,9 @@ describe_loss(struct op_call *c, const struct control_cluster_record *r,
 		const struct member *m = world_find(&b.world, demoted.at[i]);
 		struct history_gap gap;
 
+		if (m != NULL && key_eq(m->in->key, r->primary))
+			m = most_advanced_below(&b.world, m, a);
+
 		/* Its last probe can be later than that of its source. */
 		if (m == NULL || (m->in->io_running &&
 				     key_eq(m->in->source_key, chosen->key)))
@@ -258,7 +278,7 @@ describe_loss(struct op_call *c, const struct control_cluster_record *r,
 			    "%s. %s has transactions that %s lacks (%.100s); "
 			    "copy any changes that you need before you rebuild "
 			    "it",
-			    text, alert_server_text(demoted.at[i], a),
+			    text, alert_server_text(m->in->key, a),
 			    alert_server_text(chosen->key, a), gap.text);
 	}
 	world_board_close(&b);

@@ -10,6 +10,7 @@
 
 #include "plan/rules/writers.h"
 #include "recovery/known_history.h"
+#include "recovery/member_ahead.h"
 #include "recovery/mutant.h"
 #include "recovery/reconcile_pass.h"
 
@@ -76,7 +77,9 @@ pass_adopt(
 	struct buf b = { 0 };
 
 	assert(p->record->recovery == 0);
-	assert(!fence || !s->in->read_only);
+	/* A fence never closes the only writable server. */
+	assert(!fence || !s->in->read_only ||
+	       (p->primary.seen && p->primary.in->read_only));
 	assert(pass_find_more_complete(p, s) == NULL);
 	c.owner = p->in->owner;
 	c.fence = fence && (p->in->policy.managed || p->tenure->recovery != 0);
@@ -517,6 +520,26 @@ judge_candidate(
 			 : moved;
 }
 
+/*
+ * Whether s was promoted while no daemon ran, has taken writes, and has booted
+ * read-only since. The recorded primary has no replica left, and less data.
+ */
+static bool
+has_rebooted_as_successor(struct pass *p, const struct subject *s)
+{
+	struct evidence e;
+
+	if (!s->seen || !s->in->read_only || s->row->role != ROLE_REPLICA ||
+	    instance_is_replica(s->in) || instance_is_group_member(s->in) ||
+	    rewind_of(p->c, s->key) != NULL || !has_booted_as_primary(p, s) ||
+	    !p->primary.seen || !p->primary.in->read_only ||
+	    record_is_restored(p->c, p->record))
+		return false;
+	e = gather_evidence(p, s);
+	return e.ahead && e.moved > 0 && e.stayed + e.unsure + e.halted == 0 &&
+	       member_has_own_writes(s->in, p->primary.in, p->arena);
+}
+
 /* A promotion makes the server writable before it removes its source. */
 static bool
 is_candidate(const struct pass *p, const struct subject *s)
@@ -537,7 +560,7 @@ is_unrecorded_failover(
     const struct pass *p, const struct subject *s, const struct evidence *e)
 {
 	return !p->in->memory->verified && p->primary.m != NULL &&
-	       p->record->progress == PROGRESS_STABLE &&
+	       !s->in->read_only && p->record->progress == PROGRESS_STABLE &&
 	       s->row->role == ROLE_REPLICA &&
 	       (e->primary == PRIMARY_DOWN || e->restarted) &&
 	       p->in->policy.fails_over && !p->in->policy.noop &&
@@ -582,7 +605,7 @@ rule_adopt_successor(struct pass *p)
 		struct evidence e;
 		const char *why;
 
-		if (!is_candidate(p, s))
+		if (!is_candidate(p, s) && !has_rebooted_as_successor(p, s))
 			continue;
 		e = gather_evidence(p, s);
 		if (instance_is_replica(s->in) &&

@@ -401,8 +401,15 @@ advise_on_member_ahead(struct status *s)
 static const char *
 choose_by_hand(struct status *s)
 {
-	struct advice advice = advise_on_member_ahead(s);
+	struct advice advice;
 
+	/* A replica of the primary may have transactions that such a server
+	 * lacks. */
+	for (size_t i = 1; i < s->members; i++)
+		if (s->member[i].m != NULL &&
+		    key_eq(s->member[i].m->in->source_key, s->primary->key))
+			return CHOOSE_BY_HAND;
+	advice = advise_on_member_ahead(s);
 	return advice.finding == NULL ? CHOOSE_BY_HAND
 				      : arena_printf(&s->f->arena, "%s. %s",
 					    advice.finding, advice.fix);

@@ -644,4 +644,15 @@ real_scenario 'the source of a stopped second channel is not discovered', [ flav
 scenario 'a closed primary is not reopened after a cutover that has reset the binary logs', [ @RECOMMENDED, flavor => 'mysql' ],
     'manual-cutover b; reset-logs b; wait 3; close b; wait 25', sub { !$_[0]->is_writable('a') };
 
+scenario 'a manual failover is adopted after all servers have rebooted while no daemon ran', [ @RECOMMENDED, reopen => 60 ],
+    'stop-daemon; idle; catch-up b; catch-up c; kill a; manual-failover; busy; rows 3; power-loss; start-all; wait 2; start-daemon',
+    sub { $_[0]->commits_on(qw(b c)) && $_[0]->recorded_primary eq $_[0]->production };
+
+scenario 'set-cluster-primary names the transactions that only a replica of the failed primary has', [@RECOMMENDED], sub {
+	my ($c) = @_;
+	$c->run('idle; catch-up c; polls 2; stop-daemon; detach c; open c; write c; busy; rows 3; catch-up b; kill a; start-daemon; wait 5');
+	unlike(condition($c, 'primary-down'), qr/Make c the primary/, 'the status does not recommend the copy');
+	like($c->named($c->api('set-cluster-primary/{c}')->{Message}), qr/b has transactions that c lacks/, 'the answer names the loss');
+    }, sub { $_[0]->recorded_primary eq 'c' };
+
 done_testing();
