@@ -655,4 +655,13 @@ scenario 'set-cluster-primary names the transactions that only a replica of the 
 	like($c->named($c->api('set-cluster-primary/{c}')->{Message}), qr/b has transactions that c lacks/, 'the answer names the loss');
     }, sub { $_[0]->recorded_primary eq 'c' };
 
+real_scenario 'an applier is started again if its STOP REPLICA has outlasted a switchover', [ @RECOMMENDED, flavor => 'mysql' ], sub {
+	my ($c) = @_;
+	$c->run('idle; catch-up b; catch-up c; lock c');
+	$c->sql('a', 'INSERT INTO shop.orders (id) VALUES (999999)');
+	$c->run('switchover b');
+	delete $c->{backend}{sessions};
+	$c->run('busy');
+    }, sub { $_[0]->seen('c')->{applying} && $_[0]->seen('c')->{receiving} && $_[0]->is_below('c', 'b') }, 40;
+
 done_testing();
