@@ -266,7 +266,6 @@ describe_loss(struct op_call *c, const struct control_cluster_record *r,
 
 		if (m != NULL && key_eq(m->in->key, r->primary))
 			m = most_advanced_below(&b.world, m, a);
-
 		/* Its last probe can be later than that of its source. */
 		if (m == NULL || (m->in->io_running &&
 				     key_eq(m->in->source_key, chosen->key)))

@@ -183,8 +183,7 @@ find_member_ahead(const struct world *w, const struct control_cluster_record *r,
 	if (best == NULL)
 		return (struct member_ahead){ .gtids = "" };
 	best = connected_root(&q, best);
-	/* On MariaDB, its sequence numbers then continue those of the primary.
-	 */
+	/* On MariaDB, its sequence numbers then continue the primary's. */
 	if (q.loss == NULL && contains_data_of(best, primary, a))
 		q.has.server_id = 0;
 	return (struct member_ahead){ .m = best,

@@ -322,8 +322,7 @@ gather_evidence(struct pass *p, const struct subject *s)
 
 		e.primary = p->primary.in->read_only ? PRIMARY_READ_ONLY
 						     : PRIMARY_WRITABLE;
-		/* The tenure stores a new start time only after some seconds.
-		 */
+		/* A new start time is stored only after some seconds. */
 		e.restarted =
 		    server_restarted(p->primary.m, p->tenure->booted) &&
 		    (rewind != NULL || p->in->memory->sole_writer_at.us <

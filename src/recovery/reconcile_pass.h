@@ -58,10 +58,10 @@ struct attempt {
 	wall_t rival_since;	  /* a writable root beside the primary since */
 	wall_t rival_until;	  /* and when that was last observed */
 	wall_t rediscover_at;	  /* of a server that is not in the inventory */
-	wall_t keeper_boot;  /* it had what the primary has lost, in that run */
-	wall_t cleared_boot; /* it was seen without that, in that run */
-	wall_t
-	    cleared_for; /* "found" of the rewind that it was compared with */
+	wall_t keeper_boot; /* it had what the primary has lost, in that run */
+	/* The run in which it lacked those transactions, and "found" of that
+	 * rewind. */
+	wall_t cleared_boot, cleared_for;
 	/* When a released server last lacked transactions, and what it had. */
 	wall_t behind_at;
 	uint64_t behind_with;

@@ -233,7 +233,8 @@ on_blockers_listed(struct lane *l)
 
 	if (listed && add_sessions(&ids, l, true) > 0)
 		lane_fail(l, l->trouble.code, "%s. Stop the server if its disk is stalled. "
-		    "Otherwise wait for the running writes, or KILL them: %s", l->trouble.text, buf_text(&ids));
+		    "Otherwise wait for the running writes, or KILL them: %s",
+		    l->trouble.text, buf_text(&ids));
 	else if (listed && add_sessions(&ids, l, false) > 0)
 		lane_fail(l, l->trouble.code, "%s. KILL the session that holds LOCK "
 		    "TABLES. Client sessions: %s", l->trouble.text, buf_text(&ids));

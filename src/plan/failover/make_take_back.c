@@ -113,7 +113,8 @@ had_followed(const struct taking_back *k)
 	    k->old->in->key);
 	char successor[KEY_TEXT_MAX];
 
-	return row != NULL &&
+	/* A row keeps the source that it had before an earlier promotion. */
+	return row != NULL && row->since.us > k->r->began.us &&
 	    strcmp(row->source, key_text(k->heir->in->key, successor)) == 0;
 }
 
