@@ -186,6 +186,12 @@ record_is_left_behind(const struct control *c, struct key key)
 	       (m->role == ROLE_FORMER_PRIMARY || m->role == ROLE_LOST);
 }
 
+bool
+record_was_behind(const struct control_cluster_member *m)
+{
+	return m->role == ROLE_RELEASED && m->compared.us > m->since.us;
+}
+
 const struct control_cluster_tenure *
 record_successor(const struct control *c, struct key key)
 {

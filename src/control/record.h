@@ -109,6 +109,11 @@ bool
 record_has_role(const struct control *c, struct key key, enum member_role role);
 /* Whether the server is a former primary or a lost replica. */
 bool record_is_left_behind(const struct control *c, struct key key);
+/*
+ * Whether a released server lacked transactions of the primary when the two
+ * were last compared while that was writable.
+ */
+bool record_was_behind(const struct control_cluster_member *m);
 /* The row of the record's current epoch, or NULL. */
 const struct control_baseline *record_baseline(
     const struct control *c, const struct control_cluster_record *r);

@@ -89,7 +89,8 @@ has_unreachable_source(const struct search *q, const struct member *m)
  * Not the cluster's data: errant transactions below the primary, the writes of
  * a released copy, and a branch that a promotion has given up. A released
  * server is a copy only if it was seen to be writable while the primary was,
- * and the primary was not closed afterwards.
+ * the primary was not closed afterwards, and the server has not caught up
+ * since.
  */
 static bool
 has_more(const struct search *q, const struct member *m,
@@ -112,7 +113,8 @@ has_more(const struct search *q, const struct member *m,
 		return true;
 	return (row->role != ROLE_RELEASED ||
 		   (q->primary->in->read_only &&
-		       (row->read_only || !q->restarted))) &&
+		       (row->read_only || !q->restarted ||
+			   record_was_behind(row)))) &&
 	       contains_data_of(m, q->primary, q->arena);
 }
 

@@ -62,9 +62,6 @@ struct attempt {
 	/* The run in which it lacked those transactions, and "found" of that
 	 * rewind. */
 	wall_t cleared_boot, cleared_for;
-	/* When a released server last lacked transactions, and what it had. */
-	wall_t behind_at;
-	uint64_t behind_with;
 	uint64_t blocked_recovery; /* the failed one that "eligibility" is of */
 	uint64_t eligibility;	   /* digest of what a promotion depends on */
 	wall_t read_only_boot; /* like "booted" of its row, but set at once */

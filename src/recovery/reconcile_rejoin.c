@@ -30,8 +30,6 @@
 #define REJOIN_AGAIN_MIN DUR_S(4)
 /* The longest backoff of a rejoin for which commits may be waiting. */
 #define REJOIN_AGAIN_URGENT DUR_S(16)
-/* Longer than the interval between two passes over a settled cluster. */
-#define JUST_BEHIND DUR_S(15)
 
 /* Whether it receives the primary's transactions, directly or not. */
 static bool
@@ -192,29 +190,37 @@ rule_suspect(struct pass *p, const struct subject *s)
 }
 
 /*
- * Whether a released server has replicated from the primary between two polls,
- * as in a scripted cutover: without a restart, it has gained all transactions
- * of a primary that has just left service.
+ * Whether a released server has replicated from the primary unseen, as in a
+ * scripted cutover: it lacked transactions while the primary was in service,
+ * and has all of them now, without a restart.
  */
 static bool
 has_caught_up_unseen(struct pass *p, const struct subject *s)
 {
-	struct attempt *a = pass_attempt(p, s);
-	struct history has = history_executed(s->in, p->arena);
-	struct history known = known_history(p->w, p->record, p->arena);
-	uint64_t gained = digest_str(DIGEST_START,
-	    history_text(history_of_origin(has, p->record->identity, p->arena),
-		p->arena));
+	return record_was_behind(s->row) && !pass_primary_writable(p) &&
+	       rewind_of(p->c, p->primary.key) == NULL && !p->undecided &&
+	       !instance_has_source(s->in) &&
+	       server_booted(s->m).us < s->row->compared.us &&
+	       history_contains(history_executed(s->in, p->arena),
+		   known_history(p->w, p->record, p->arena));
+}
 
-	if (pass_primary_writable(p) && history_lacks(has, known)) {
-		a->behind_at = p->w->now;
-		a->behind_with = gained;
-	}
-	return !pass_primary_writable(p) && !instance_has_source(s->in) &&
-	       wall_sub(p->w->now, a->behind_at).us <
-		   JUST_BEHIND.us + p->w->policy->poll.us &&
-	       server_booted(s->m).us < a->behind_at.us &&
-	       gained != a->behind_with && history_contains(has, known);
+/* Only a confirmed probe of the primary shows that it is still in service. */
+bool
+rule_note_behind(struct pass *p, const struct subject *s)
+{
+	struct control_cluster_member row = *s->row;
+	bool behind;
+
+	if (row.role != ROLE_RELEASED || !s->seen || !pass_primary_writable(p))
+		return false;
+	behind = history_lacks(history_executed(s->in, p->arena),
+	    known_history(p->w, p->record, p->arena));
+	if (behind == record_was_behind(&row) || p->w->now.us <= row.since.us ||
+	    (!behind && !pass_confirmed(p)))
+		return false;
+	row.compared = behind ? p->w->now : (wall_t){ 0 };
+	return pass_update_member(p, s, &row);
 }
 
 bool

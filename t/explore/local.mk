@@ -108,7 +108,6 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/stopped-replica-after-restore.actions \
 	%D%/lists/unrecorded-primary-restored.actions \
 	%D%/lists/crash-after-promoting-writable-replica.actions \
-	%D%/lists/released-server-catches-up-unseen.actions \
 	%D%/lists/promoted-by-hand-unseen.actions \
 	%D%/lists/acknowledging-replica-leaves.actions \
 	%D%/lists/partition-after-restart.actions \

@@ -664,4 +664,15 @@ real_scenario 'an applier is started again if its STOP REPLICA has outlasted a s
 	$c->run('busy');
     }, sub { $_[0]->seen('c')->{applying} && $_[0]->seen('c')->{receiving} && $_[0]->is_below('c', 'b') }, 40;
 
+scenario 'a restarted primary is not reopened beside a released server that has caught up unseen', [@RECOMMENDED],
+    'detach b; open b; wait 6; stop-daemon; repoint b a; manual-cutover b; rows 3; restart a; start-daemon; wait 25',
+    sub { $_[0]->writable eq 'b' };
+
+scenario 'a released server that catches up and is promoted between two polls is adopted', [@RECOMMENDED],
+    'detach b; open b; wait 6; repoint b a; manual-cutover b', sub { $_[0]->recorded_primary eq 'b' };
+
+scenario 'an idle primary is reopened beside a staging copy that has all its transactions', [@RECOMMENDED],
+    'idle; catch-up c; detach c; open c; write c; wait 8; policy FailoverDelayMilliseconds=60000; restart a; wait 1',
+    sub { $_[0]->is_writable('a') && $_[0]->recorded_primary eq 'a' };
+
 done_testing();

@@ -236,7 +236,28 @@ membership(struct scene *s)
 	EXPECT(s, record_member(scene_control(s), unknown) == NULL);
 }
 
+static void
+unseen_catch_up(struct scene *s)
+{
+	model_detach(s->c);
+	scene_set_writable(s->c);
+	model_write(s->a, 5);
+	scene_run(s, 10);
+	EXPECT(s, scene_has_role(s, s->c, ROLE_RELEASED));
+	stage_crash(s->st);
+	model_replicate(s->c, s->a);
+	scene_run(s, 2);
+	s->a->read_only = true;
+	model_detach(s->c);
+	model_write(s->c, 5);
+	stage_restart(s->st, DUR_S(1));
+	scene_run(s, 10);
+	EXPECT(s, scene_is_primary(s, s->c));
+}
+
 const struct scenario operator_scenarios[] = {
+	{ "a released server that has caught up unseen is adopted",
+	    unseen_catch_up, "note_behind", "", false },
 	{ "a manual switchover after a takeover is adopted", switch_back,
 	    "rename,advance", "", false },
 	{ "a manual failback is adopted without fencing", fail_back_by_hand,
