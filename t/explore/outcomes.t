@@ -675,4 +675,10 @@ scenario 'an idle primary is reopened beside a staging copy that has all its tra
     'idle; catch-up c; detach c; open c; write c; wait 8; policy FailoverDelayMilliseconds=60000; restart a; wait 1',
     sub { $_[0]->is_writable('a') && $_[0]->recorded_primary eq 'a' };
 
+scenario 'the recovery of an intermediate source does not wait for its hanging health check', [ servers => 4 ], sub {
+	my ($c) = @_;
+	$c->run('relocate d c; freeze c');
+	$c->await('the move', sub { !$c->is_below('d', 'c') });
+    }, sub { $_[0]->api('audit-recovery')->[0]{IsSuccessful} }, 4;
+
 done_testing();

@@ -257,8 +257,9 @@ probe_all(struct mover *mv, struct ctx *ctx)
 		serial = act_request(ctx, app_of(ctx)->directory, server_probe,
 		    MOVER_ASK, .host = p->server[i].key.host,
 		    .port = p->server[i].key.port);
-		/* It may hang, and a recovery may be waiting for its lock. */
-		if (mv->cancelled != NULL && run_facts(mv->run, (unsigned)i) == NULL)
+		/* It may hang, and a recovery may be waiting for its lock or for this end. */
+		if ((mv->cancelled != NULL || !p->server[i].reached) &&
+		    run_facts(mv->run, (unsigned)i) == NULL)
 			continue;
 		mover_ask(mv, serial, ASK_PROBE, 0, (unsigned)i);
 		mv->ending++;
