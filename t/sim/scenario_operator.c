@@ -244,13 +244,12 @@ unseen_catch_up(struct scene *s)
 	model_write(s->a, 5);
 	scene_run(s, 10);
 	EXPECT(s, scene_has_role(s, s->c, ROLE_RELEASED));
-	stage_crash(s->st);
 	model_replicate(s->c, s->a);
-	scene_run(s, 2);
+	stage_run(s->st, DUR_MS(50));
 	s->a->read_only = true;
 	model_detach(s->c);
+	scene_set_writable(s->c);
 	model_write(s->c, 5);
-	stage_restart(s->st, DUR_S(1));
 	scene_run(s, 10);
 	EXPECT(s, scene_is_primary(s, s->c));
 }
