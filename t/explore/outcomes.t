@@ -681,4 +681,7 @@ scenario 'the recovery of an intermediate source does not wait for its hanging h
 	$c->await('the move', sub { !$c->is_below('d', 'c') });
     }, sub { $_[0]->api('audit-recovery')->[0]{IsSuccessful} }, 4;
 
+scenario 'a replica that is attached just before the crash is not promoted without the earlier history', [ @RECOMMENDED, servers => 4, flavor => 'mariadb' ],
+    'write c; wait 3; manual-cutover b; wait 1; repoint c b; kill b; wait 10', sub { !$_[0]->is_writable('c') };
+
 done_testing();

@@ -5,6 +5,8 @@
  */
 #include "config.h"
 
+#include <string.h>
+
 #include "analysis/rewind.h"
 #include "control/record.h"
 #include "plan/failover/make_failover.h"
@@ -152,6 +154,26 @@ was_restored(const struct failover *f, const struct member *r)
 }
 
 /*
+ * Whether the replica was never seen below the primary, and lacks transactions
+ * that the primary had before its promotion.
+ */
+static bool
+missed_promotion(const struct failover *f, const struct member *r)
+{
+	const struct instance *old = f->old->in;
+	const struct control_cluster_member *row =
+	    record_member(f->m->w->control, r->in->key);
+	struct arena *a = &f->m->p->arena;
+	char primary[KEY_TEXT_MAX];
+
+	return row != NULL &&
+	       strcmp(row->source, key_text(old->key, primary)) != 0 &&
+	       history_lacks(history_received(r->in, a),
+		   history_without_origin(
+		       history_executed(old, a), server_identity(old, a), a));
+}
+
+/*
  * The record misses a STOP REPLICA while no daemon was running, or after its
  * backup. An I/O thread that has lost its source has an error.
  */
@@ -184,6 +206,7 @@ check_was_receiving(
 		    !shows_no_history(s->replica[i]->in, had, a) &&
 		    !lacks_backlog(s->before[i]) &&
 		    !was_restored(f, s->before[i]) &&
+		    !missed_promotion(f, s->replica[i]) &&
 		    !was_stopped_before_failure(s->before[i]) &&
 		    !relay_log_is_lost(s->replica[i]->in, best))
 			return ERR_NONE;
