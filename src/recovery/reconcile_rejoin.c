@@ -216,10 +216,14 @@ rule_note_behind(struct pass *p, const struct subject *s)
 		return false;
 	behind = history_lacks(history_executed(s->in, p->arena),
 	    known_history(p->w, p->record, p->arena));
-	if (behind == record_was_behind(&row) || p->w->now.us <= row.since.us ||
+	if (behind == record_was_behind(&row) ||
 	    (!behind && !pass_confirmed(p)))
 		return false;
-	row.compared = behind ? p->w->now : (wall_t){ 0 };
+	row.compared = (wall_t){ 0 };
+	if (behind)
+		row.compared.us = (p->w->now.us > row.since.us ? p->w->now.us
+							       : row.since.us) +
+				  1;
 	return pass_update_member(p, s, &row);
 }
 

@@ -245,7 +245,7 @@ unseen_catch_up(struct scene *s)
 	scene_run(s, 10);
 	EXPECT(s, scene_has_role(s, s->c, ROLE_RELEASED));
 	model_replicate(s->c, s->a);
-	stage_run(s->st, DUR_MS(50));
+	model_settle(s->st->world, stage_now(s->st));
 	s->a->read_only = true;
 	model_detach(s->c);
 	scene_set_writable(s->c);
