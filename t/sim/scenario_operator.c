@@ -246,11 +246,14 @@ unseen_catch_up(struct scene *s)
 	EXPECT(s, scene_has_role(s, s->c, ROLE_RELEASED));
 	model_replicate(s->c, s->a);
 	model_settle(s->st->world, stage_now(s->st));
+	stage_run(s->st, DUR_MS(20));
+	model_settle(s->st->world, stage_now(s->st));
 	s->a->read_only = true;
 	model_detach(s->c);
 	scene_set_writable(s->c);
 	model_write(s->c, 5);
-	scene_run(s, 10);
+	/* New transactions alone start no pass of the reconciler. */
+	scene_run(s, 25);
 	EXPECT(s, scene_is_primary(s, s->c));
 }
 
