@@ -528,6 +528,20 @@ may_make_writable(const struct write_request *q, struct err *err)
 	return ERR_NONE;
 }
 
+static bool
+lacks_data_of(const struct member *m, const struct member *other)
+{
+	struct arena a;
+	bool lacks;
+
+	arena_init(&a);
+	lacks = other != NULL && other != m &&
+		history_lacks(history_executed(m->in, &a),
+		    history_committed(other->in, &a));
+	arena_fini(&a);
+	return lacks;
+}
+
 enum err_code
 may_switch_over(const struct world *w, const struct control_cluster_record *r,
     struct key primary, struct err *err)
@@ -544,6 +558,14 @@ may_switch_over(const struct world *w, const struct control_cluster_record *r,
 		    "%s has left the cluster of %s. To manage it as a separate "
 		    "cluster, run orchestrator-client -c split-cluster -i %s",
 		    name, key_text(r->primary, recorded), name);
+	/* BUSY: after a manual switchover, its adoption may be pending. */
+	if (q.server != NULL &&
+	    lacks_data_of(q.server, world_find(w, r->primary)))
+		return err_set(err, ERR_BUSY,
+		    "%s lacks transactions of %s, the recorded primary of its "
+		    "cluster. Choose the primary with set-cluster-primary "
+		    "first",
+		    name, key_text(r->primary, recorded));
 	if (q.server != NULL && check_no_other_writer(&q, err) != ERR_NONE)
 		return err_wrap(err, "no switchover from %s", name);
 	return ERR_NONE;

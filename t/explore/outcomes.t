@@ -684,4 +684,20 @@ scenario 'the recovery of an intermediate source does not wait for its hanging h
 scenario 'a replica that is attached just before the crash is not promoted without the earlier history', [ @RECOMMENDED, servers => 4, flavor => 'mariadb' ],
     'write c; wait 3; manual-cutover b; wait 1; repoint c b; kill b; wait 10', sub { !$_[0]->is_writable('c') };
 
+scenario 'a switchover from a wiped root that was never adopted is refused', [ @RECOMMENDED, flavor => 'mariadb' ],
+    'policy AutomaticFailover=off; manual-switchover c; restart-empty c; wait 3; open c', sub {
+	my ($c) = @_;
+	my (undef, $answer) = $c->api('graceful-master-takeover-auto/{c}/{b}');
+	return $c->named($answer->{Message}) =~ /c lacks transactions of a/;
+    };
+
+real_scenario 'a switchover to a replica that has lost its filter in a restart is refused', [ flavor => 'mariadb' ], sub {
+	my ($c) = @_;
+	$c->run('filter b table');
+	$c->await('the tag', sub { JSON::PP->new->encode(scalar $c->api('tags/{b}')) =~ /had-replication-filters/ });
+	$c->run('restart b; polls 3');
+	my (undef, $answer) = $c->api('graceful-master-takeover-auto/{a}/{b}');
+	like($c->named($answer->{Message}), qr/b had replication filters.*untag/, 'the refusal names the remedy');
+    }, sub { $_[0]->commits_on('a') };
+
 done_testing();

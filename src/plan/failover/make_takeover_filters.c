@@ -10,10 +10,10 @@
 
 /* Filters on each of several replicas suggest one my.cnf for all servers. */
 static bool
-all_have_filters(const struct making_list *others)
+all_were_filtered(const struct world *w, const struct making_list *others)
 {
 	for (size_t i = 0; i < others->n; i++)
-		if (!others->at[i]->in->has_filters)
+		if (!preflight_was_filtered(w, others->at[i]))
 			return false;
 	return others->n > 0;
 }
@@ -26,7 +26,7 @@ shares_filters(const struct making *m, const struct member *old,
 
 	if (match != FILTERS_UNKNOWN)
 		return match == FILTERS_SAME;
-	return old->in->has_filters || all_have_filters(others);
+	return old->in->has_filters || all_were_filtered(m->w, others);
 }
 
 enum err_code
@@ -45,6 +45,13 @@ make_check_filters(struct making *m, const struct member *old,
 		    "and may lack data. Choose or rebuild a replica without "
 		    "filters, or add --force (API: force=true)",
 		    name, primary);
+	if (!t->in->has_filters && !m->r->force &&
+	    !all_were_filtered(m->w, others))
+		return err_set(m->err, ERR_INVALID,
+		    "%s had replication filters, and may lack data. If its "
+		    "data is complete, run orchestrator-client -c untag -i %s "
+		    "-t " CONTROL_FILTERED ", or add --force (API: force=true)",
+		    name, name);
 	plan_warn(m->p,
 	    "%s %s replication filters, and may lack data that %s has", name,
 	    t->in->has_filters ? "has" : "had", primary);
