@@ -684,12 +684,12 @@ scenario 'the recovery of an intermediate source does not wait for its hanging h
 scenario 'a replica that is attached just before the crash is not promoted without the earlier history', [ @RECOMMENDED, servers => 4, flavor => 'mariadb' ],
     'write c; wait 3; manual-cutover b; wait 1; repoint c b; kill b; wait 10', sub { !$_[0]->is_writable('c') };
 
-scenario 'a switchover from a wiped root that was never adopted is refused', [ @RECOMMENDED, flavor => 'mariadb' ],
+scenario 'a switchover from a wiped root that was never adopted is refused before it begins', [ @RECOMMENDED, flavor => 'mariadb', servers => 4 ],
     'policy AutomaticFailover=off; manual-switchover c; restart-empty c; wait 3; open c', sub {
 	my ($c) = @_;
-	my (undef, $answer) = $c->api('graceful-master-takeover-auto/{c}/{b}');
-	return $c->named($answer->{Message}) =~ /c lacks transactions of a/;
-    };
+	my ($ok) = $c->api('graceful-master-takeover-auto/{c}/{d}');
+	return !$ok && !@{ $c->api('audit-recovery') };
+    }, 1;
 
 real_scenario 'a switchover to a replica that has lost its filter in a restart is refused', [ flavor => 'mariadb' ], sub {
 	my ($c) = @_;
