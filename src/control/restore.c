@@ -143,9 +143,26 @@ restore_servers(struct change *ch, const struct control *from, wall_t now)
 	    &(struct command_know_servers){ .at = now, .keys = { keys, n } });
 }
 
+/* A backup is no evidence that another writer beside the primary has gone. */
+static enum err_code
+keep_conflict(struct change *ch, struct control_cluster_record restored,
+    const struct table *live)
+{
+	const struct control_cluster_record *was =
+	    table_find(live, control_schema(CONTROL_cluster_record), &restored);
+
+	if (was == NULL || !was->conflict ||
+	    !key_eq(was->primary, restored.primary))
+		return ERR_NONE;
+	restored.conflict = true;
+	restored.writers = was->writers;
+	return change_put(ch, CONTROL_cluster_record, &restored);
+}
+
 /* Any number of promotions may have followed the backup. */
 static enum err_code
-mark_restored(struct change *ch, const struct control *from, wall_t now)
+mark_restored(struct change *ch, const struct control *from,
+    const struct table *live, wall_t now)
 {
 	const struct control_cluster_record *r;
 	const struct control_baseline *old;
@@ -159,6 +176,8 @@ mark_restored(struct change *ch, const struct control *from, wall_t now)
 		    .epoch = r->epoch, .restored = now,
 		    .history = old != NULL ? old->history : "",
 		    .errant = old != NULL ? old->errant : "");
+		if (code == ERR_NONE)
+			code = keep_conflict(ch, *r, live);
 	}
 	return code;
 }
@@ -166,6 +185,7 @@ mark_restored(struct change *ch, const struct control *from, wall_t now)
 static enum err_code
 restore_history(struct change *ch, const struct control *from, wall_t now)
 {
+	struct table *live = table_ref(ch->c->table[CONTROL_cluster_record]);
 	struct buf *result = ch->result;
 	enum err_code code;
 
@@ -179,7 +199,8 @@ restore_history(struct change *ch, const struct control *from, wall_t now)
 	if (code == ERR_NONE && !record_is_replicated(from))
 		code = record_import_again(ch, now);
 	else if (code == ERR_NONE && feature_level(ch->c) >= FEATURE_4_1)
-		code = mark_restored(ch, from, now);
+		code = mark_restored(ch, from, live, now);
+	table_unref(live);
 	ch->result = result;
 	return code;
 }

@@ -288,8 +288,13 @@ sub save_backup {
 	return Topology::write_file("$self->{dir}/backup.json", ($daemon->get('/api/backup'))[2]);
 }
 
+# As doc/backup.md says, a new raft group must have activated its feature level first.
 sub restore_backup {
 	my ($self) = @_;
+	Topology::wait_for('the feature level', sub {
+		my $level = ($self->api('status'))[1]{Details}{FeatureLevel};
+		return $level && $level->{Active} == $level->{Supported};
+	});
 	return $self->api("restore?file=$self->{dir}/backup.json");
 }
 
