@@ -34,6 +34,7 @@
 /* After the end of DOUBT_AGAIN; by then a replica has tried again by itself. */
 #define RECONNECT_FOR DUR_S(40)
 #define DOUBT_AGAIN DUR_S(30)
+#define AFTER_FALSE_ALARM DUR_S(5) /* the next outage is checked at this length */
 #define REFUSAL_AGAIN DUR_S(5) /* the source has refused the witness */
 #define OWED_AGAIN DUR_S(1)
 /* It could not be asked to: it was locked, or there is something to lose. */
@@ -213,9 +214,9 @@ epoch_of(const struct failure *f)
 }
 
 /*
- * The time until the check may begin; none if not positive. A new outage waits for
- * DOUBT_AGAIN only if the last check was a false alarm. Under a failover delay
- * each outage gets a check, but only one in DOUBT_AGAIN begins within the delay.
+ * The time until the check may begin; none if not positive. An outage is checked once
+ * in DOUBT_AGAIN. Within that time after a false alarm, a new outage must first last
+ * for AFTER_FALSE_ALARM, or for the failover delay.
  */
 static dur_t
 time_until_check(struct ctx *ctx, const struct doubt *d, const struct failure *f)
@@ -225,6 +226,11 @@ time_until_check(struct ctx *ctx, const struct doubt *d, const struct failure *f
 	    (d->hurried || d->connected || h->last_seen.us == d->seen.us);
 	dur_t delay = delay_of(f), wait;
 
+	if (recent && delay.us == 0 && h->last_seen.us != d->seen.us)
+		return wall_sub(act_wall(ctx), h->last_seen).us <
+		    AFTER_FALSE_ALARM.us +
+			DUR_S(f->config->config->instance_poll_seconds).us ?
+		    OWED_AGAIN : DUR_ZERO;
 	if (delay.us == 0 || h->unavailable_since.us == 0 ||
 	    h->unavailable_since.us == d->outage.us)
 		return recent ? OWED_AGAIN : DUR_ZERO;
