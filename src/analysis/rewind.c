@@ -181,7 +181,8 @@ rewind_may_hide(const struct control *c, const struct instance *primary,
 
 	if (row == NULL || !row->restarted || !row->kept || r == NULL ||
 	    strcmp(r->identity, server_identity(primary, a)) != 0 ||
-	    primary->read_only || key_eq(other->key, replica->key) ||
+	    (primary->read_only && rewind_lacks(primary, row->history)) ||
+	    key_eq(other->key, replica->key) ||
 	    key_eq(other->key, primary->key))
 		return false;
 	had = history_parse(row->history, a);

@@ -134,10 +134,12 @@ lacks_backlog(const struct member *before)
 
 /*
  * Whether the replica has restarted since the primary failed, and lacks
- * transactions that the primary had early in this epoch.
+ * transactions that the primary had early in this epoch, or that another
+ * replica cannot pass on.
  */
 static bool
-was_restored(const struct failover *f, const struct member *r)
+was_restored(
+    const struct failover *f, const struct heirs *h, const struct member *r)
 {
 	const struct control *c = f->m->w->control;
 	const struct control_cluster_record *record =
@@ -149,8 +151,8 @@ was_restored(const struct failover *f, const struct member *r)
 	       wall_sub(f->old->health.last_seen, server_booted(r)).us <
 		   DUR_S(1).us &&
 	       r->in->source_server_id == 0 &&
-	       history_lacks(
-		   history_received(r->in, a), rewind_baseline(c, record, a));
+	       (h->stuck != NULL || history_lacks(history_received(r->in, a),
+					rewind_baseline(c, record, a)));
 }
 
 /*
@@ -205,7 +207,7 @@ check_was_receiving(
 		    was_receiving(f, s->replica[i]) &&
 		    !shows_no_history(s->replica[i]->in, had, a) &&
 		    !lacks_backlog(s->before[i]) &&
-		    !was_restored(f, s->before[i]) &&
+		    !was_restored(f, h, s->before[i]) &&
 		    !missed_promotion(f, s->replica[i]) &&
 		    !was_stopped_before_failure(s->before[i]) &&
 		    !relay_log_is_lost(s->replica[i]->in, best))
@@ -247,6 +249,19 @@ has_missing_source(const struct failover *f, const struct member *r)
 	       (source == NULL || !world_is_fresh(w, source));
 }
 
+/* A reset of the binary logs removes GTIDs, but no data. */
+static struct history
+data_despite_reset(const struct member *r, struct arena *a)
+{
+	const struct rewind *reset = r->health.rewind;
+	struct history has = history_executed(r->in, a);
+
+	if (reset == NULL || reset->restarted ||
+	    server_restarted(r, reset->found))
+		return has;
+	return history_union(has, history_parse(reset->history, a), a);
+}
+
 /* Compares the candidate with one member of a rewound primary's cluster. */
 static enum err_code
 check_member(const struct failover *f, const struct instance *best,
@@ -257,10 +272,11 @@ check_member(const struct failover *f, const struct instance *best,
 	const struct instance *old = f->old->in;
 	const char *primary = make_name(m, old->key);
 	const char *candidate = make_name(m, best->key);
-	uint64_t present_id = world_find(m->w, old->key)->in->server_id;
+	const char *origin = server_identity(old, a);
+	const struct instance *present = world_find(m->w, old->key)->in;
 	struct history lost =
 	    history_parse(rewind_of(m->w->control, old->key)->history, a);
-	struct history own = history_executed(r->in, a);
+	struct history own = data_despite_reset(r, a);
 	struct history kept = history_common(lost, own, a);
 	struct history has = history_received(best, a);
 
@@ -271,11 +287,12 @@ check_member(const struct failover *f, const struct instance *best,
 		    primary, candidate);
 	if (key_eq(r->in->key, old->key) || key_eq(r->in->key, best->key))
 		return ERR_NONE;
-	/* On MariaDB, GTIDs of a new server id replace no lost ones. */
-	if (present_id != old->server_id)
-		has.server_id = present_id;
-	kept = history_union(
-	    kept, history_of_origin(own, server_identity(old, a), a), a);
+	/* On MariaDB, GTIDs from after the restart replace no lost ones. */
+	if (present->server_id != old->server_id ||
+	    history_lacks(history_of_origin(lost, origin, a),
+		history_of_origin(history_executed(present, a), origin, a)))
+		has.server_id = present->server_id;
+	kept = history_union(kept, history_of_origin(own, origin, a), a);
 	if (has_missing_source(f, r))
 		kept = history_union(kept,
 		    history_without_origin(own, server_identity(r->in, a), a),
@@ -309,7 +326,7 @@ check_reused_gtids(const struct failover *f, const struct instance *best)
 	for (size_t i = 0; i < m->w->n; i++) {
 		const struct member *r = m->w->at[i];
 
-		if (world_is_fresh(m->w, r) &&
+		if ((world_is_fresh(m->w, r) || promise_given(f)) &&
 		    rewind_may_hide(
 			m->w->control, present, best, r->in, &m->p->arena))
 			return err_set(m->err, ERR_INVALID,
