@@ -207,25 +207,25 @@ successor_serves(const struct failure *f, struct ctx *ctx)
 	return serves;
 }
 
-/* Whether the cluster is in conflict with a server that is unreachable now. */
-static bool
-other_writer_down(struct failure *f, struct ctx *ctx)
+static enum other_writer
+other_writer_state(struct failure *f, struct ctx *ctx)
 {
 	const struct control *c = f->control->control;
 	const struct control_cluster_record *r = record_of(c, f->key);
 	struct keys writers;
 	struct failure w;
-	bool down;
+	enum other_writer state = OTHER_WRITER_DOWN;
 
 	if (r == NULL || !r->conflict)
-		return false;
+		return OTHER_WRITER_ROOT;
 	writers = alert_other_writers(c, r, &f->arena);
 	if (writers.n == 0)
-		return false;
-	down = !failure_open(&w, ctx, writers.at[0]) ||
-	    !note_is_valid(&w.m->health);
+		return OTHER_WRITER_ROOT;
+	if (failure_open(&w, ctx, writers.at[0]) && note_is_valid(&w.m->health))
+		state = w.m->in->replication_depth > 0 && !w.m->in->is_co_primary ?
+		    OTHER_WRITER_REPLICA : OTHER_WRITER_ROOT;
 	failure_close(&w);
-	return down;
+	return state;
 }
 
 /* When the analysis last changed; unset if the primary has restarted in its tenure. */
@@ -251,7 +251,7 @@ failure_judge(struct failure *f, struct ctx *ctx, enum analysis_code code,
 		.confirmed = f->verdict.confirmed,
 		.forced = forced,
 		.successor_serves = successor_serves(f, ctx),
-		.other_writer_down = other_writer_down(f, ctx),
+		.other_writer = other_writer_state(f, ctx),
 		.closed = closed_since(f),
 		.failed = f->key,
 		.cluster = f->cluster,

@@ -196,7 +196,11 @@ of_conflict(const struct judge_case *c, enum recovery_kind kind,
 	if (r == NULL || !r->conflict ||
 	    (!recovery_kind_promotes(kind) && kind != RECOVERY_READ_ONLY))
 		return NULL;
-	if (c->other_writer_down)
+	if (c->other_writer == OTHER_WRITER_REPLICA)
+		return arena_printf(a, "the primary is ambiguous (recorded: %s; "
+		    "was writable, and has a source now: %.200s). Wait for the "
+		    "next health checks", key_text(r->primary, primary), r->writers);
+	if (c->other_writer == OTHER_WRITER_DOWN)
 		return arena_printf(a, "the primary is ambiguous (recorded: %s; "
 		    "unreachable, and was writable: %.200s). Start the latter. "
 		    "To give up its writes instead, use set-cluster-primary on "
@@ -246,10 +250,27 @@ of_hook(const struct judge_case *c, struct arena *a)
 	    d->veto);
 }
 
+/* Whether the record shows that the server was writable, and had a replica. */
+static bool
+had_own_topology(const struct control *c, const struct control_cluster_member *m)
+{
+	const struct control_cluster_member *replica;
+	char name[KEY_TEXT_MAX];
+	struct control_iter it;
+
+	key_text(m->key, name);
+	for (record_members(c, m->cluster, &it);
+	     !m->read_only && (replica = control_next(&it)) != NULL;)
+		if (replica->receiving && strcmp(replica->source, name) == 0)
+			return true;
+	return false;
+}
+
 /*
  * The analysis takes any topology root for a primary. Of the other members, only a
  * former primary whose failover was interrupted may be failed over again, and a
- * released server that was writable: otherwise the failover would add a writer.
+ * released server with a topology of its own: otherwise the failover would add a
+ * writer.
  */
 static const char *
 of_record(const struct judge_case *c, enum recovery_kind kind, struct arena *a)
@@ -260,7 +281,8 @@ of_record(const struct judge_case *c, enum recovery_kind kind, struct arena *a)
 
 	if (m == NULL || kind == RECOVERY_NONE ||
 	    (m->role == ROLE_RELEASED && kind != RECOVERY_READ_ONLY &&
-		!(m->read_only && recovery_kind_promotes(kind))) ||
+		(!recovery_kind_promotes(kind) ||
+		    had_own_topology(c->control, m))) ||
 	    MUTATED("recover_recorded_primary"))
 		return NULL;
 	/* A primary that is restored from a replica's backup has a source again. */

@@ -56,12 +56,15 @@ struct judge_rules {
 	struct brake brake;
 };
 
+/* The state of the first server that a conflict names. */
+enum other_writer { OTHER_WRITER_ROOT, OTHER_WRITER_DOWN, OTHER_WRITER_REPLICA };
+
 struct judge_case {
 	enum analysis_code code;
 	bool confirmed; /* was so twice */
 	bool forced;	/* a person asks */
 	bool successor_serves; /* of a former primary: the primary is available */
-	bool other_writer_down; /* of a conflict: the first one is unreachable */
+	enum other_writer other_writer;
 	bool downtimed; /* analysis_note.skippable */
 	dur_t delay_left; /* until the failover delay is over */
 	wall_t closed; /* since when it is read-only; unset if it booted so */

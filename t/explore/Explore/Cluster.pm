@@ -180,13 +180,26 @@ sub observe_server {
 	return $self->{seen}{$name} = { %{$state}, reachable => 1 };
 }
 
+# The failover of a released production server makes it a new cluster first.
+sub record_of_split {
+	my ($self, $records) = @_;
+	my $previous = $self->{record} or return;
+	return first {
+		$_->{ClusterId} > $previous->{ClusterId} && $_->{Epoch} > 1
+		    && $self->has_member($previous, $self->{production}) && $self->has_member($_, $self->{production})
+		    && $self->name_of_key($_->{Primary}) ne $self->{production}
+	} @{$records};
+}
+
 # A new epoch of the production cluster announces a primary. An older record does not.
 sub observe_record {
 	my ($self) = @_;
 	my $records = $self->{daemon_runs} && $self->api('cluster-states') or return;
 	my $previous = $self->{record};
 	$self->{records} = $records;
+	my $split = $self->record_of_split($records);
 	my $record = (first { $self->name_of_key($_->{Primary}) eq $self->{production} } @{$records})
+	    // $split
 	    // (first { $previous && $_->{ClusterId} == $previous->{ClusterId} } @{$records})
 	    // (first { $self->has_member($_, $self->{production}) } @{$records})    # after a merge
 	    // return;
@@ -196,8 +209,9 @@ sub observe_record {
 	$self->note("  record: $summary") if $summary ne ($self->{summary} // q{});
 	$self->{summary} = $summary;
 	my $restored = delete $self->{restored};
-	return if !$previous || $restored || !$primary || $record->{Epoch} <= $previous->{Epoch}
-	    || $record->{ClusterId} != $previous->{ClusterId};
+	return if !$previous || $restored || !$primary;
+	return if $record != ($split // 0)
+	    && ($record->{Epoch} <= $previous->{Epoch} || $record->{ClusterId} != $previous->{ClusterId});
 	$self->{announced} = $primary;
 	$self->{skipped_epoch} = any {
 		$_->{Epoch} > $previous->{Epoch} && $self->name_of_key($_->{Primary}) eq $self->{production}
