@@ -119,6 +119,20 @@ add_unknown(struct survey *v, struct keys recorded)
 	}
 }
 
+/* Once semi-sync was on in this run, only an operator can have disabled it. */
+static bool
+was_disabled_by_restart(struct pass *p)
+{
+	struct attempt *a = pass_attempt(p, &p->primary);
+	const struct member *m = p->primary.m;
+
+	if (durability_enforced(m->in) > 0 && m->health.uptime >= UPTIME_MIN_S)
+		a->semi_sync_boot = server_booted(m);
+	return pass_lost_durability(p) &&
+	       (a->semi_sync_boot.us == 0 ||
+		   server_restarted(m, a->semi_sync_boot));
+}
+
 /* False while the policy has nothing to manage, or no record yet. */
 static bool
 survey_open(struct survey *v, struct pass *p)
@@ -148,7 +162,7 @@ survey_open(struct survey *v, struct pass *p)
 		.configured = server_durability(in).acks,
 		.enforced = durability_enforced(in),
 		.clients = in->semi_sync_source_clients,
-		.restarted = pass_lost_durability(p),
+		.restarted = was_disabled_by_restart(p),
 		.locked = pass_attempt(p, &p->primary)->running ||
 			  pass_locked(p, &p->primary),
 		.stuck =

@@ -64,6 +64,8 @@ struct attempt {
 	wall_t cleared_boot, cleared_for;
 	uint64_t blocked_recovery; /* the failed one that "eligibility" is of */
 	uint64_t eligibility;	   /* digest of what a promotion depends on */
+	wall_t
+	    semi_sync_boot; /* of the primary: semi-sync was on in that run */
 	wall_t read_only_boot; /* like "booted" of its row, but set at once */
 };
 
