@@ -13,6 +13,7 @@
 #include "control/ack_set.h"
 #include "ops/order.h"
 #include "ops/record_view.h"
+#include "recovery/member_ahead.h"
 #include "topology/position/history.h"
 
 #define DEFAULT_PAUSE DUR_S(3600)
@@ -231,23 +232,6 @@ demoted_servers(struct op_call *c, const struct control_cluster_record *r,
 			at[n++] = key;
 	}
 	return (struct keys){ .at = at, .n = n };
-}
-
-/* The replicas of a failed primary can have more than its last probe shows. */
-static const struct member *
-most_advanced_below(
-    const struct world *w, const struct member *primary, struct arena *a)
-{
-	const char *origin = server_identity(primary->in, a);
-	const struct member *best = primary;
-
-	for (size_t i = 0; !world_is_fresh(w, primary) && i < w->n; i++)
-		if (key_eq(w->at[i]->in->source_key, primary->in->key) &&
-		    history_lacks(history_executed(best->in, a),
-			history_of_origin(
-			    history_committed(w->at[i]->in, a), origin, a)))
-			best = w->at[i];
-	return best;
 }
 
 /* A sentence for each demoted server that has more than the new primary. */

@@ -193,3 +193,19 @@ find_member_ahead(const struct world *w, const struct control_cluster_record *r,
 		.can_replace =
 		    q.loss != NULL || contains_data_of(best, primary, a) };
 }
+
+const struct member *
+most_advanced_below(
+    const struct world *w, const struct member *primary, struct arena *a)
+{
+	const char *origin = server_identity(primary->in, a);
+	const struct member *best = primary;
+
+	for (size_t i = 0; !world_is_fresh(w, primary) && i < w->n; i++)
+		if (key_eq(w->at[i]->in->source_key, primary->in->key) &&
+		    history_lacks(history_executed(best->in, a),
+			history_of_origin(
+			    history_committed(w->at[i]->in, a), origin, a)))
+			best = w->at[i];
+	return best;
+}

@@ -28,4 +28,11 @@ find_member_ahead(const struct world *w, const struct control_cluster_record *r,
 bool member_has_own_writes(
     const struct instance *in, const struct instance *primary, struct arena *a);
 
+/*
+ * The primary, or if that has failed, the replica that has committed more of
+ * its transactions than its last probe shows.
+ */
+const struct member *most_advanced_below(
+    const struct world *w, const struct member *primary, struct arena *a);
+
 #endif
