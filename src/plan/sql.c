@@ -264,6 +264,12 @@ sql_option_prefix(const struct instance *in)
 	return says_source(in) ? "SOURCE" : "MASTER";
 }
 
+const char *
+sql_log_updates(const struct instance *in)
+{
+	return says_source(in) ? "log_replica_updates" : "log_slave_updates";
+}
+
 /* Begins the statement; the value is what options begin with. */
 static const char *
 change(struct buf *b, const struct instance *in)

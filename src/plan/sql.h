@@ -127,6 +127,8 @@ void sql_stop_briefly(struct buf *b, const struct instance *in);
 bool sql_stop_waits_for_connect(const struct instance *in);
 /* "SOURCE" or "MASTER", as options of the channel begin. */
 const char *sql_option_prefix(const struct instance *in);
+/* "log_replica_updates" or "log_slave_updates". */
+const char *sql_log_updates(const struct instance *in);
 /* Has super_read_only. */
 bool sql_has_super(const struct instance *in);
 /* The assignment that also blocks privileged users, where the server has one. */

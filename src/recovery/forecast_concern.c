@@ -493,9 +493,7 @@ static void
 look_replica(struct view *v)
 {
 	const struct instance *in = v->in;
-	const char *setting = !in->log_bin ? "log_bin" :
-	    strcmp(sql_option_prefix(in), "SOURCE") == 0 ? "log_replica_updates" :
-							   "log_slave_updates";
+	const char *setting = !in->log_bin ? "log_bin" : sql_log_updates(in);
 
 	look_threads(v);
 	if (applier_is_locked(in) && world_is_fresh(v->c->w, v->m))

@@ -3,6 +3,7 @@
 #include "config.h"
 
 #include "plan/rules/candidate.h"
+#include "plan/sql.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -226,7 +227,8 @@ candidate_unfit(const struct world *w, const struct member *m)
 	if (!in->log_bin)
 		return "binary logging is disabled";
 	if (!in->log_replica_updates)
-		return "log_replica_updates is OFF";
+		return sql_is_mariadb(in) ? "log_slave_updates is OFF" :
+					    "log_replica_updates is OFF";
 	if (w->control != NULL &&
 	    control_rule(w->control, in->key) == RULE_MUST_NOT)
 		return "promotion rule is must_not";
@@ -267,8 +269,8 @@ candidate_unwanted(const struct world *w, const struct member *m,
 	if (is_downtimed(w, in->key))
 		return "is in downtime";
 	if (in->sql_delay > 0)
-		return arena_printf(a, "is a delayed replica (SOURCE_DELAY=%llu)",
-		    (unsigned long long)in->sql_delay);
+		return arena_printf(a, "is a delayed replica (%s_DELAY=%llu)",
+		    sql_option_prefix(in), (unsigned long long)in->sql_delay);
 	if (in->gtid_errant[0] != '\0')
 		return arena_printf(a, "has errant transactions: %.200s",
 		    in->gtid_errant);

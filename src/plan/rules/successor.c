@@ -16,6 +16,7 @@
 #include "plan/rules/reach.h"
 #include "plan/rules/relay_log.h"
 #include "plan/rules/applier_lock.h"
+#include "plan/sql.h"
 #include "topology/position/coord.h"
 #include "topology/position/history.h"
 #include "analysis/note.h"
@@ -116,7 +117,7 @@ why_stuck(const struct choosing *c, const struct rated *r)
 		return arena_printf(c->a, "has errant transactions, which would "
 		    "be replicated too: %.200s", r->errant);
 	if (!in->log_bin || !in->log_replica_updates)
-		return "log_replica_updates is OFF";
+		return arena_printf(c->a, "%s is OFF", sql_log_updates(in));
 	if (in->offline_mode)
 		return "offline_mode is ON, which refuses replicas";
 	return NULL;
@@ -161,7 +162,7 @@ why_never(const struct choosing *c, const struct rated *r)
 	if (!in->log_bin)
 		return "binary logging is disabled";
 	if (c->s->relay == NULL && !in->log_replica_updates && any_logs(c->s))
-		return "log_replica_updates is OFF";
+		return arena_printf(c->a, "%s is OFF", sql_log_updates(in));
 	if (instance_is_group_secondary(in))
 		return "is a Group Replication secondary";
 	if (in->offline_mode)
@@ -243,7 +244,7 @@ why_unfit(const struct choosing *c, const struct rated *r)
 		return why;
 	if (in->sql_delay > 0)
 		return arena_printf(c->a,
-		    "is a delayed replica (SOURCE_DELAY=%llu)",
+		    "is a delayed replica (%s_DELAY=%llu)", sql_option_prefix(in),
 		    (unsigned long long)in->sql_delay);
 	return NULL;
 }
