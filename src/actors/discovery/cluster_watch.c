@@ -441,7 +441,9 @@ static bool
 is_unseen_former(struct look *l, size_t i)
 {
 	const struct control_shared *c = control_shared_ref(l->ctx);
-	bool former = c != NULL && l->at[i]->code == ANALYSIS_UNSEEN_PRIMARY &&
+	enum analysis_code code = l->at[i]->code;
+	bool former = c != NULL && (code == ANALYSIS_UNSEEN_PRIMARY ||
+		code == ANALYSIS_DEAD_PRIMARY_WITHOUT_REPLICAS) &&
 	    record_is_left_behind(c->control, l->snap->members[i].in->key);
 
 	shared_unref(c);

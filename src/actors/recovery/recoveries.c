@@ -728,7 +728,9 @@ on_begun(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
 	code = r->code != ERR_NONE ? (enum err_code)r->code : ERR_CLOSED;
 	error = r->code != ERR_NONE ? r->error :
 	    "another node has become the leader and continues the recovery";
-	act_log(ctx, LOG_WARNING, "No recovery of %s: %s", t->text, error);
+	if (strncmp(t->why, error, sizeof t->why - 1) != 0)
+		act_log(ctx, LOG_WARNING, "No recovery of %s: %s", t->text, error);
+	snprintf(t->why, sizeof t->why, "%s", error);
 	wish_refused(t, ctx, code, error);
 	trouble_wait(rs, ctx, t);
 }
