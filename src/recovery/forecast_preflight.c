@@ -519,6 +519,7 @@ review_commits(struct review *v, const struct member *successor)
 		    "would wait for %" PRIu64 "%s",
 		    acks, acks == 1 ? "" : "s", f->plan.acks, example);
 
+		c->lacks_replica = example[0] == '\0';
 		if (command[0] == '\0')
 			c->cure = fix;
 		else if (example[0] == '\0')

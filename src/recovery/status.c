@@ -179,6 +179,10 @@ why_no_rejoin(struct status *s, const struct status_member *member)
 {
 	struct err err = ERR_INIT;
 
+	if (member->m->health.rewind != NULL &&
+	    rewind_lacks(member->m->in, member->m->health.rewind->history) &&
+	    history_is_empty(history_executed(member->m->in, &s->f->arena)))
+		return "it has lost its transactions";
 	if (may_replicate(s->c.world, member->m, s->primary->m, NULL, &err) ==
 		ERR_NONE &&
 	    make_check_copy(member->m->in, s->primary->m->in, &err) == ERR_NONE)
@@ -300,7 +304,8 @@ check_left_behind(struct status *s, const struct status_member *member)
 	else if (member->divergence == DIVERGENCE_NONE &&
 		 status_is_writable(s->primary) && member->m->in->read_only &&
 		 !key_eq(member->m->in->source_key, s->primary->key) &&
-		 !needs_purged_logs(s, member))
+		 !needs_purged_logs(s, member) &&
+		 !status_has_extra(s, member->m->in))
 		command = forecast_command(s->f, "rejoin", member->key);
 	c = status_add(s, what, member->key, command,
 	    "is %s and has not rejoined%s%.400s", noun,
@@ -390,7 +395,7 @@ add_other_source(struct status *s, const struct status_member *member)
 		return;
 	}
 	if (history_contains(history_executed(s->primary->m->in, a),
-		history_executed(in, a)))
+		history_received(in, a)))
 		command =
 		    instance_is_running(in) &&
 			    may_speak(in, s->primary->m->in) != MAY_NO_GTID
@@ -591,6 +596,26 @@ check_redundancy(struct status *s)
 		check_released(s, &s->member[i]);
 }
 
+/* A successor that would lack a semi-sync replica may get one that can rejoin.
+ */
+static void
+recommend_rejoin(struct status *s)
+{
+	const struct forecast_concern *rejoinable = status_find_rejoinable(s);
+
+	for (size_t i = 0; rejoinable != NULL && i < s->f->concerns; i++) {
+		struct forecast_concern *c = &s->f->concern[i];
+
+		if (c->what != CONCERN_NO_COMMITS || !c->lacks_replica)
+			continue;
+		c->remedy = REMEDY_CLIENT;
+		c->cure = c->command = rejoinable->command;
+		c->fix = arena_printf(&s->f->arena,
+		    "Bring %s back as a replica, or add a semi-sync replica",
+		    alert_server_text(rejoinable->server, &s->f->arena));
+	}
+}
+
 /* ---- the whole ---- */
 
 static int
@@ -727,6 +752,8 @@ status_make(struct status *s, struct forecast *f, const struct status_case *c)
 	status_check_failover(s);
 	check_redundancy(s);
 	withhold_from_locked(s);
+	if (status_is_writable(s->primary))
+		recommend_rejoin(s);
 	status_check_rebuild(s);
 	status_check_failed_job(s);
 	status_check_primary(s);

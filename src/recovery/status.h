@@ -105,6 +105,18 @@ void status_check_other_writers(struct status *s);
 /* Whether a failure of the primary would be followed by an automatic failover.
  */
 bool status_would_fail_over(const struct status *s);
+bool status_has_writable_former(const struct status *s);
+/* If so, the cause is one that no plan foresees, also not a forced one. */
+bool status_failed_despite_plan(const struct status *s);
+/* A replica whose health check has neither succeeded nor failed; or NULL. */
+const struct status_member *status_unchecked_replica(const struct status *s);
+/* Whether the forced operation on the topology root would promote a server. */
+bool status_can_force(
+    const struct status *s, const char *operation, struct key target);
+/* Whether "recover", which does not accept a loss, would promote a replica. */
+bool status_can_recover(const struct status *s);
+/* A condition whose command reconnects a semi-sync replica; or NULL. */
+const struct forecast_concern *status_find_rejoinable(const struct status *s);
 /* A command that gives the primary one more semi-sync replica; or "". */
 const char *status_semi_sync_command(struct status *s);
 /* Whether it is a writable replica with transactions of its own. */

@@ -131,8 +131,8 @@ make_acknowledge(struct status *s, const struct status_member *r)
 		   : forecast_command(s->f, "restart-replica", r->key);
 }
 
-const char *
-status_semi_sync_command(struct status *s)
+const struct forecast_concern *
+status_find_rejoinable(const struct status *s)
 {
 	for (size_t i = 0; i < s->f->concerns; i++) {
 		const struct forecast_concern *c = &s->f->concern[i];
@@ -148,15 +148,20 @@ status_semi_sync_command(struct status *s)
 		    (c->what == CONCERN_STOPPED &&
 			m->in->io_state == THREAD_STOPPED &&
 			key_eq(m->in->source_key, s->primary->key)))
-			return c->command;
+			return c;
 	}
-	for (size_t i = 1; i < s->members; i++) {
-		const char *command = make_acknowledge(s, &s->member[i]);
+	return NULL;
+}
 
-		if (command[0] != '\0')
-			return command;
-	}
-	return "";
+const char *
+status_semi_sync_command(struct status *s)
+{
+	const struct forecast_concern *rejoinable = status_find_rejoinable(s);
+	const char *command = rejoinable != NULL ? rejoinable->command : "";
+
+	for (size_t i = 1; command[0] == '\0' && i < s->members; i++)
+		command = make_acknowledge(s, &s->member[i]);
+	return command;
 }
 
 /*

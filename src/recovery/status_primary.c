@@ -18,13 +18,11 @@
 #include "plan/rules/applier_lock.h"
 #include "plan/rules/durability.h"
 #include "plan/rules/preflight.h"
-#include "plan/rules/reach.h"
 #include "plan/sql.h"
 #include "recovery/known_history.h"
 #include "recovery/member_ahead.h"
 #include "recovery/outside_successor.h"
 #include "recovery/vacancy.h"
-#include "recovery/write_gate.h"
 #include "topology/position/history.h"
 
 #define CHOOSE_BY_HAND                                                      \
@@ -50,33 +48,6 @@ is_recovery_running(const struct status *s)
 
 /* ---- commands that replace the primary ---- */
 
-/* Whether the gates that also apply to an operator's request are open. */
-static bool
-gates_allow_request(const struct status *s)
-{
-	static const bool waived[GATES] = {
-#define GATE(symbol, name, forced, text) [GATE_##symbol] = (forced),
-#include "recovery/gates.def"
-#undef GATE
-	};
-
-	for (int g = 0; g < GATES; g++)
-		if (!waived[g] && g != GATE_NODE &&
-		    !s->f->judgement.gate[g].open)
-			return false;
-	return true;
-}
-
-static bool
-has_writable_former_primary(const struct status *s)
-{
-	for (size_t i = 0; i < s->members; i++)
-		if (s->member[i].role == ROLE_FORMER_PRIMARY &&
-		    status_is_writable(&s->member[i]))
-			return true;
-	return false;
-}
-
 static bool
 has_unreachable_replica(const struct status *s)
 {
@@ -85,49 +56,6 @@ has_unreachable_replica(const struct status *s)
 		    !s->member[i].reachable)
 			return true;
 	return false;
-}
-
-/* BUSY: a server is not fenced yet. The plan fences only the primary itself. */
-static bool
-gate_allows_promotion(const struct status *s, struct key candidate)
-{
-	struct write_request request = { .world = s->c.world,
-		.record = s->c.record,
-		.server = world_find(s->c.world, candidate),
-		.kind = WRITE_PROMOTE };
-	struct err err = ERR_INIT;
-	enum err_code code;
-
-	if (request.server == NULL || request.record == NULL)
-		return request.server != NULL;
-	request.epoch = request.record->epoch;
-	code = may_make_writable(&request, &err);
-	return code == ERR_NONE ||
-	       (code == ERR_BUSY && !has_writable_former_primary(s));
-}
-
-/*
- * A plan assumes that a stopped SQL thread will start. Nothing shows that, so a
- * candidate must be applying, or have nothing left to apply or to fetch.
- */
-static bool
-candidate_is_ready(const struct status *s, struct key key)
-{
-	const struct member *m = world_find(s->c.world, key);
-	struct arena *a = &s->f->arena;
-
-	if (m == NULL || m->in->sql_running || !instance_is_replica(m->in))
-		return m != NULL && !applier_is_locked(m->in);
-	for (size_t i = 0; i < s->members; i++) {
-		const struct status_member *other = &s->member[i];
-
-		if (other->reachable &&
-		    key_eq(other->m->in->source_key, m->in->source_key) &&
-		    history_lacks(history_executed(m->in, a),
-			history_received(other->m->in, a)))
-			return false;
-	}
-	return reach_is_applied(m->in);
 }
 
 static bool
@@ -139,46 +67,11 @@ is_successor_locked(const struct status *s)
 	return m != NULL && applier_is_locked(m->in);
 }
 
-/* If so, the cause is one that no plan foresees, also not a forced one. */
-static bool
-has_failed_despite_plan(const struct status *s)
-{
-	return s->f->planned && s->f->refusal[0] != '\0';
-}
-
-static bool
-can_force_root(const struct status *s, const char *operation, struct key target)
-{
-	struct plan_request request = { .op = operation,
-		.server = s->f->primary,
-		.target = target,
-		.at = { .file = "" },
-		.pattern = "",
-		.text = "",
-		.user = "",
-		.password = "",
-		.force = true };
-	struct err err = ERR_INIT;
-	struct plan plan;
-	bool possible;
-
-	if (!gates_allow_request(s) || has_failed_despite_plan(s))
-		return false;
-	plan_init(&plan);
-	possible =
-	    plan_make_whole(&plan, &request,
-		forecast_controllable(s->f, s->c.world), &err) == ERR_NONE &&
-	    gate_allows_promotion(s, plan.chosen) &&
-	    candidate_is_ready(s, plan.chosen);
-	plan_fini(&plan);
-	return possible;
-}
-
 static bool
 can_force(const struct status *s, const char *operation, struct key target)
 {
 	return key_eq(s->f->primary, s->primary->key) &&
-	       can_force_root(s, operation, target);
+	       status_can_force(s, operation, target);
 }
 
 /* force-master-failover, or "" if it would be refused. */
@@ -207,17 +100,6 @@ advise_on_unusable_primary(struct status *s, struct forecast_concern *c)
 	    "No failover: the primary is running, and cannot be fenced while "
 	    "it refuses orchestrator")
 	    ->fix = "Follow the advice of primary-unchecked";
-}
-
-/* Whether "recover", which does not accept a loss, would promote a replica. */
-static bool
-can_recover(const struct status *s)
-{
-	return s->f->planned && key_eq(s->f->primary, s->primary->key) &&
-	       recovery_kind_promotes(recovery_kind_of(s->c.analysis->code)) &&
-	       gates_allow_request(s) &&
-	       gate_allows_promotion(s, s->f->plan.chosen) &&
-	       candidate_is_ready(s, s->f->plan.chosen);
 }
 
 /* ---- writable ---- */
@@ -473,7 +355,7 @@ check_unreachable(struct status *s)
 		fix = arena_printf(&s->f->arena,
 		    "Start the primary, or allow the failover. %s",
 		    concern_text(obstacle->what));
-	} else if (has_writable_former_primary(s))
+	} else if (status_has_writable_former(s))
 		cure = "Start the primary. A failover needs the former primary "
 		       "to be read-only first";
 	else if (is_successor_locked(s))
@@ -481,11 +363,17 @@ check_unreachable(struct status *s)
 		    "Start the primary, or end the lock that blocks "
 		    "the SQL thread of %s. It cannot be promoted before that",
 		    name_of(s, s->f->plan.chosen));
-	else if (has_failed_despite_plan(s))
+	else if (status_failed_despite_plan(s))
 		cure = "Remove the cause of the failed attempt, or start the "
 		       "primary. force-master-failover helps only if the "
 		       "attempt was refused to avoid a loss";
-	else if (can_recover(s)) {
+	else if (status_unchecked_replica(s) != NULL)
+		cure = arena_printf(&s->f->arena,
+		    "Start the primary, or wait for the health check of %s. "
+		    "That replica may have been promoted, or have more "
+		    "transactions than the others",
+		    name_of(s, status_unchecked_replica(s)->key));
+	else if (status_can_recover(s)) {
 		command = forecast_command(s->f, "recover", p->key);
 		outlook = "; there is no automatic failover";
 	} else if ((command = forced_failover(s))[0] == '\0')
@@ -588,7 +476,7 @@ check_source_is_behind(struct status *s)
 	if (gap.count == 0 || is_other_topology_ahead(s))
 		return false;
 	status_add(s, CONCERN_PRIMARY_READ_ONLY, in->key,
-	    can_force_root(s, recovery_op(RECOVERY_PRIMARY), KEY_NONE)
+	    status_can_force(s, recovery_op(RECOVERY_PRIMARY), KEY_NONE)
 		? forecast_command(s->f, "force-master-failover", source->key)
 		: "",
 	    "is the primary and is read-only. Its source %s lacks its "

@@ -201,7 +201,7 @@ resolve_writers(struct status *s, const struct status_member *writer)
 	if ((p->reachable && writer_lacks(s, writer).count > 0) ||
 	    is_behind_a_replica(s, writer))
 		return "";
-	return writer->reachable
+	return writer->reachable && is_writable_root(writer->m->in)
 		   ? forecast_command(s->f, "set-cluster-primary", writer->key)
 		   : "";
 }

@@ -625,7 +625,7 @@ scenario 'the status names a replica that has continued the history of a stopped
 
 scenario 'the status offers to rejoin a replica that was detached by mistake', [@RECOMMENDED], 'detach c', sub {
 	my ($c) = @_;
-	return condition($c, 'replication-stopped') =~ /rejoin -i c/ && condition($c, 'writes-would-not-resume') =~ /Bring c back/;
+	return condition($c, 'replication-stopped') =~ /rejoin -i c/ && condition($c, 'writes-would-not-resume') =~ /Bring c back.* -c rejoin -i c/;
     };
 
 scenario 'a switchover recommends a rebuild for a replica that needs purged binary logs', [ flavor => 'mysql' ], sub {
@@ -699,5 +699,31 @@ real_scenario 'a switchover to a replica that has lost its filter in a restart i
 	my (undef, $answer) = $c->api('graceful-master-takeover-auto/{a}/{b}');
 	like($c->named($answer->{Message}), qr/b had replication filters.*untag/, 'the refusal names the remedy');
     }, sub { $_[0]->commits_on('a') };
+
+scenario 'a primary that hangs soon after a false alarm is replaced', [@RECOMMENDED],
+    'isolate a; kill a; wait 3; start a; wait 9; freeze a', \&is_replaced, 15 if $backend eq 'Explore::Sim';
+
+scenario 'a forced failover is not recommended if only a delayed replica has all transactions', [ @RECOMMENDED, flavor => 'mariadb' ],
+    'delay b 5; write c; wait 1; kill c; kill a; start c; wait 15',
+    sub { condition($_[0], 'primary-down') =~ /choose the server with the most transactions/ }, 1;
+
+scenario 'no promotion is recommended before each replica has been checked', [ servers => 2 ],
+    'freeze b; kill a; wait 3; restart-daemon; wait 1', sub { condition($_[0], 'primary-down') =~ /wait for the health check of b/ }, 1;
+
+scenario 'a wiped root is not failed over to a replica that never received from it', [ servers => 4, flavor => 'mariadb' ],
+    'detach b; wait 3; repoint c b; restart-empty b; wait 3; kill b; wait 8', sub { !$_[0]->is_writable('c') }, 1;
+
+scenario 'a restore of the record does not end a conflict', [ servers => 2 ],
+    'backup; manual-cutover b; open a; wait 3; restore', sub { $_[0]->api('cluster-states')->[0]{Conflict} }, 0;
+
+scenario 'new GTIDs of a restored primary do not stand for those of its predecessor', [ flavor => 'mariadb' ],
+    'detach b; wait 3; kill a; await-failover; restart-copy c b; start a; wait 3; acknowledge; repoint b c; kill c; wait 8',
+    sub { !$_[0]->is_writable('b') }, 1;
+
+scenario 'a restored replica is not promoted while an errant one has more', [ flavor => 'mariadb' ],
+    'snapshot b; wait 3; kill a; stop-daemon; restart-old b; write c; start-daemon; wait 8', sub { $_[0]->recorded_primary eq 'a' }, 1;
+
+scenario 'the verdict names a replica that an SQL error would keep from following', [ @RECOMMENDED, flavor => 'mariadb' ],
+    'write c; rows 3', sub { JSON::PP->new->encode($_[0]->verdict->{Concerns}) =~ /would-lose-replica/ };
 
 done_testing();
