@@ -78,9 +78,13 @@ review_login(
 			break;
 		}
 		ADD(v, REPLICATION_LOGIN, source, "",
-		    "refuses the replication user %s: %s", user,
+		    "refuses the replication user %s: %s%s", user,
 		    l != NULL ? l->error
-			      : preflight_shared_refusal(v->w, source));
+			      : preflight_shared_refusal(v->w, source),
+		    would_get_password(v, replica, source)
+			? ". A failover would give the replicas the configured "
+			  "password"
+			: "");
 		break;
 	case CONNECT_REFUSED:
 		ADD(v, LOGIN_UNCHECKED, source, "",

@@ -146,11 +146,7 @@ is_lost(const struct review *v, const struct member *m)
 	return false;
 }
 
-/*
- * Whether the channel has an outdated password, which the rejoin after a
- * failover would replace with a configured one that works.
- */
-static bool
+bool
 would_get_password(const struct review *v, const struct member *m,
     const struct member *successor)
 {
@@ -529,6 +525,40 @@ review_commits(struct review *v, const struct member *successor)
 	add_delay(f, DUR_MS((int64_t)timeout_ms));
 }
 
+/* Why a replica that the plan repoints would not replicate afterwards; or NULL.
+ */
+static const char *
+why_not_following(const struct review *v, const struct member *m,
+    const struct member *successor)
+{
+	struct err err = ERR_INIT;
+
+	for (size_t i = 0; i < v->f->plan.losts; i++)
+		if (key_eq(v->f->plan.lost[i].key, m->in->key))
+			return NULL;
+	if (!m->in->sql_running && m->in->last_sql_error[0] != '\0')
+		return "its SQL thread has stopped with an error";
+	if (would_get_password(v, m, successor) ||
+	    preflight_may_follow(v->w, m, successor, &err) == ERR_NONE)
+		return NULL;
+	return arena_strdup(&v->f->arena, err.text);
+}
+
+static void
+review_followers(struct review *v, const struct member *successor)
+{
+	for (size_t i = 0; i < v->c->members; i++) {
+		const struct member *m = v->c->member[i];
+		const char *why = m != successor && is_candidate(v, m)
+				      ? why_not_following(v, m, successor)
+				      : NULL;
+
+		if (why != NULL)
+			ADD(v, WOULD_LOSE, m, "",
+			    "would not replicate after a failover: %s", why);
+	}
+}
+
 static void
 review_connections(struct review *v, const struct member *successor)
 {
@@ -639,6 +669,7 @@ forecast_preflight(struct forecast *f, const struct forecast_case *c)
 		review_connections(&v, successor);
 		review_purged_logs(&v, successor);
 		review_commits(&v, successor);
+		review_followers(&v, successor);
 		if (applier_is_locked(successor->in))
 			ADD(&v, NO_COMMITS, successor, "",
 			    "would not apply its relay log: its SQL thread is "

@@ -36,6 +36,12 @@ is_candidate(const struct review *v, const struct member *m)
 	       key_eq(m->in->source_key, v->c->primary->in->key);
 }
 
+/*
+ * Whether the channel has an outdated password, which the rejoin after a
+ * failover would replace with a configured one that works.
+ */
+bool would_get_password(const struct review *v, const struct member *m,
+    const struct member *successor);
 /* Whether each kind of channel could log in to each candidate. */
 void review_logins(struct review *v);
 /* Whether the channel of m could log in to a source that has restarted. */

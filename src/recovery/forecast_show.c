@@ -167,6 +167,10 @@ forecast_words(const struct forecast *f, struct buf *out)
 		    key_is_none(obstacle->server) ? "" : " ", obstacle->why);
 	else
 		text_line(out, "%s", why_not(f));
+	if (!f->fails_over && why_not(f)[0] == '\0' && obstacle != NULL &&
+	    f->planned && obstacle->what == CONCERN_NO_COMMITS)
+		text_line(out, "    a failure of %s would still start a failover",
+		    key_text(f->primary, from));
 	if (f->promise[0] != '\0')
 		text_line(out, "    %s", f->promise);
 	if (f->check_age.us >= OLD_CHECK.us && !key_is_none(f->primary))

@@ -679,7 +679,10 @@ subject_is_stranger(const struct pass *p, const struct subject *s)
 	    p->primary.row != NULL &&
 	    (p->primary.m == NULL || p->primary.m->health.last_seen.us == 0))
 		return true;
-	common = history_common(known, has, p->arena);
+	/* A MariaDB position can consist of the server's own GTID alone. */
+	common = history_common(known,
+	    history_union(has, history_logged(s->in, p->arena), p->arena),
+	    p->arena);
 	return !history_is_empty(known) &&
 	       common.kind != HISTORY_WITHOUT_GTID && history_is_empty(common);
 }

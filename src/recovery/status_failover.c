@@ -238,40 +238,6 @@ add_would_lose(struct status *s, struct key key, const char *why)
 		    "would be left behind by a failover: %s", why);
 }
 
-static bool
-is_repointed(const struct plan *plan, struct key key)
-{
-	for (size_t i = 0; i < plan->losts; i++)
-		if (key_eq(plan->lost[i].key, key))
-			return false;
-	return !key_eq(key, plan->chosen);
-}
-
-/* The plan repoints such a replica, but that does not remove the error. */
-static void
-check_failed_appliers(struct status *s)
-{
-	for (size_t i = 0; i < s->members; i++) {
-		const struct status_member *r = &s->member[i];
-
-		if (r->role == ROLE_REPLICA && r->reachable &&
-		    r->m->in->last_sql_error[0] != '\0' &&
-		    !r->m->in->sql_running && is_repointed(&s->f->plan, r->key))
-			status_add(s, CONCERN_WOULD_LOSE, r->key, "",
-			    "would not replicate after a failover, because its "
-			    "SQL thread has stopped with an error")
-			    ->status_only = false;
-	}
-}
-
-/* A failover repoints the replicas only after it has opened its successor. */
-static bool
-is_being_completed(const struct status *s)
-{
-	return s->c.record != NULL && s->c.record->recovery != 0 &&
-	       status_is_writable(s->primary);
-}
-
 void
 status_check_failover(struct status *s)
 {
@@ -282,13 +248,14 @@ status_check_failover(struct status *s)
 		f->refusal = arena_strdup(&f->arena, failed_attempt(s));
 		f->fails_over = false;
 	}
-	if (f->refusal[0] != '\0' && !is_being_completed(s))
+	/* A running recovery changes the replicas that the forecast has read.
+	 */
+	if (f->refusal[0] != '\0' &&
+	    (s->c.record == NULL || s->c.record->recovery == 0))
 		add_no_candidate(s);
 	for (int g = 0; !key_is_none(f->primary) && g < GATES; g++)
 		if (!f->judgement.gate[g].open && f->judgement.gate[g].counts)
 			add_closed_gate(s, (enum gate)g, f->primary);
 	for (size_t i = 0; f->planned && i < f->plan.losts; i++)
 		add_would_lose(s, f->plan.lost[i].key, f->plan.lost[i].why);
-	if (f->planned)
-		check_failed_appliers(s);
 }

@@ -726,4 +726,7 @@ scenario 'a restored replica is not promoted while an errant one has more', [ fl
 scenario 'the verdict names a replica that an SQL error would keep from following', [ @RECOMMENDED, flavor => 'mariadb' ],
     'write c; rows 3', sub { JSON::PP->new->encode($_[0]->verdict->{Concerns}) =~ /would-lose-replica/ };
 
+scenario 'a manually promoted server whose position is its own GTID is no stranger', [ @RECOMMENDED, flavor => 'mariadb', servers => 2 ],
+    'write b; repoint b a; wait 3; kill a; wait 6; manual-failover; start a; wait 8', sub { $_[0]->writable eq 'b' }, 1;
+
 done_testing();
