@@ -604,7 +604,8 @@ check_turned(const struct failover *f, const struct member *t)
 		    plan_found(m->p, m->w, r->in->key)->silent)
 			away += was_connected(f, r) && !promise_said_all(f, r);
 		else if (r->in->io_state == THREAD_RUNNING ||
-		    (r->in->io_state == THREAD_OTHER && make_can_connect(r)) ||
+		    (r->in->io_state == THREAD_OTHER && make_can_connect(r) &&
+			!promise_said_all(f, r)) ||
 		    make_ahead(m, r, t, f->old) != NULL)
 			return err_set(m->err, ERR_BUSY, "%s kept replicating "
 			    "from %s during the failover, and may have "
