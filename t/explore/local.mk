@@ -7,6 +7,12 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/Explore/Run.pm %D%/Explore/Sim.pm %D%/explore \
 	%D%/lists/blocker-has-left.actions %D%/lists/chosen-while-read-only.actions \
 	%D%/lists/empty-successor-after-restore.actions \
+	%D%/lists/conflict-writer-became-replica.actions \
+	%D%/lists/fenced-primary-reused-gtids.actions \
+	%D%/lists/holder-with-reset-logs.actions \
+	%D%/lists/rejoin-advice-with-relay-log.actions \
+	%D%/lists/semi-sync-stays-disabled.actions \
+	%D%/lists/unreachable-holder-of-reused-gtids.actions \
 	%D%/lists/advice-without-gtid.actions \
 	%D%/lists/candidate-lacks-older-transactions.actions \
 	%D%/lists/cutover-to-released-server.actions \
