@@ -729,4 +729,7 @@ scenario 'the verdict names a replica that an SQL error would keep from followin
 scenario 'a manually promoted server whose position is its own GTID is no stranger', [ @RECOMMENDED, flavor => 'mariadb', servers => 2 ],
     'write b; repoint b a; wait 3; kill a; wait 6; manual-failover; start a; wait 8', sub { $_[0]->writable eq 'b' }, 1;
 
+scenario 'a restarted primary is reopened beside a writable replica that was stopped earlier', [@RECOMMENDED],
+    'policy FailoverDelayMilliseconds=60000; open c; stop-io c; wait 3; restart a', sub { $_[0]->is_writable('a') };
+
 done_testing();

@@ -77,6 +77,22 @@ is_empty_beside(const struct member *b, const struct member *server)
 	return empty;
 }
 
+/* Whether the replica was stopped and writable while the server kept
+ * committing. */
+static bool
+fell_behind_in_service(const struct writer_search *q, const struct member *b)
+{
+	const struct control_cluster_member *row =
+	    record_member(q->world->control, b->in->key);
+	struct arena a;
+	bool behind;
+
+	arena_init(&a);
+	behind = history_compare(q->server->in, b->in, &a) == HISTORY_AHEAD;
+	arena_fini(&a);
+	return behind && row != NULL && !row->receiving && !row->read_only;
+}
+
 static bool
 is_omitted(
     const struct writer_search *q, const struct member *b, unsigned kinds)
@@ -84,8 +100,9 @@ is_omitted(
 	if ((kinds & WRITER_UNLESS_EMPTY) != 0 && is_empty_beside(b, q->server))
 		return true;
 	return (kinds & WRITER_UNLESS_RECEIVING) != 0 &&
-	       b->in->io_state != THREAD_STOPPED &&
-	       kind_of(q, b) == WRITER_REPLICA;
+	       kind_of(q, b) == WRITER_REPLICA &&
+	       (b->in->io_state != THREAD_STOPPED ||
+		   fell_behind_in_service(q, b));
 }
 
 const struct member *

@@ -17,7 +17,10 @@ enum writer_kind {
 	WRITER_ANY = (1 << 5) - 1,
 	WRITER_READ_ONLY_ROOT = 1 << 5, /* it may be a restarted primary */
 	WRITER_UNREACHABLE = 1 << 6,	/* also count the last known state */
-	/* Omit a reachable WRITER_REPLICA whose I/O thread is not stopped. */
+	/*
+	 * Omit a reachable WRITER_REPLICA whose I/O thread is not stopped, or
+	 * that fell behind while the server was in service.
+	 */
 	WRITER_UNLESS_RECEIVING = 1 << 7,
 	/* Omit a server that has no transaction, if "server" has some. */
 	WRITER_UNLESS_EMPTY = 1 << 8,
