@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "analysis/analysis.h"
+#include "analysis/witness.h"
 #include "control/ack_set.h"
 #include "control/job.h"
 #include "plan/make.h"
@@ -633,6 +634,32 @@ review_threads(struct review *v, const struct member *successor)
 		    "transaction");
 }
 
+/* A hang is confirmed by a replica whose I/O thread can be restarted. */
+static void
+review_reconnect_check(struct review *v)
+{
+	const struct member *running = NULL;
+
+	for (size_t i = 0; i < v->c->members; i++) {
+		const struct member *m = v->c->member[i];
+
+		if (!is_candidate(v, m) || !instance_is_running(m->in))
+			continue;
+		if (witness_can_be_asked(v->w->control, m->in))
+			return;
+		running = m;
+	}
+	if (running != NULL)
+		ADD(v, UNCHECKED, running,
+		    "Start or add a replica without a delay, further channels "
+		    "or a maintenance lock",
+		    "cannot be used for a reconnect check, and no other "
+		    "replica "
+		    "can. A hang of the primary is confirmed only after the "
+		    "replica's network timeout, which is not in the time "
+		    "estimate");
+}
+
 void
 forecast_preflight(struct forecast *f, const struct forecast_case *c)
 {
@@ -670,6 +697,7 @@ forecast_preflight(struct forecast *f, const struct forecast_case *c)
 		review_purged_logs(&v, successor);
 		review_commits(&v, successor);
 		review_followers(&v, successor);
+		review_reconnect_check(&v);
 		if (applier_is_locked(successor->in))
 			ADD(&v, NO_COMMITS, successor, "",
 			    "would not apply its relay log: its SQL thread is "

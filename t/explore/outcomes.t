@@ -732,4 +732,7 @@ scenario 'a manually promoted server whose position is its own GTID is no strang
 scenario 'a restarted primary is reopened beside a writable replica that was stopped earlier', [@RECOMMENDED],
     'policy FailoverDelayMilliseconds=60000; open c; stop-io c; wait 3; restart a', sub { $_[0]->is_writable('a') };
 
+scenario 'the verdict says that no replica can confirm a hang quickly', [ flavor => 'mariadb' ],
+    'delay c 5; stop-io b', sub { condition($_[0], 'unchecked') =~ /c cannot be used for a reconnect check/ };
+
 done_testing();
