@@ -405,18 +405,21 @@ primary_is_gone(struct pass *p)
 
 /*
  * Whether s may be a writable root for another reason than the primary's
- * failure: it has booted from an old copy, or was one just before that failure.
+ * failure: it has booted writable since, or was one just before that failure.
+ * If it has the known history, a write of its own shows that clients use it.
  */
 static bool
-was_already_writable(struct pass *p, const struct subject *s)
+was_already_writable(struct pass *p, const struct subject *s, bool complete)
 {
 	int64_t since;
 
 	if (p->primary.m == NULL)
 		return false;
 	since = p->primary.m->health.last_seen.us - 2 * p->w->policy->poll.us;
-	return server_booted(s->m).us > since ||
-	       pass_attempt(p, s)->rival_until.us > since;
+	if (server_booted(s->m).us > since)
+		return !complete ||
+		       !member_has_own_writes(s->in, p->primary.in, p->arena);
+	return !complete && pass_attempt(p, s)->rival_until.us > since;
 }
 
 /* The operator may have closed the primary in favor of such a server. */
@@ -492,7 +495,7 @@ judge_candidate(
 		if (e->moved > 0 &&
 		    (e->stayed == 0 || subject_is_down(&p->primary)))
 			return moved;
-		if (!complete && e->gap.known && was_already_writable(p, s))
+		if (e->gap.known && was_already_writable(p, s, complete))
 			return NULL;
 		return e->stayed == 0 && (subject_is_down(&p->primary) ||
 					     (e->halted > 0 && e->unsure == 0))

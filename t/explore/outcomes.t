@@ -735,4 +735,11 @@ scenario 'a restarted primary is reopened beside a writable replica that was sto
 scenario 'the verdict says that no replica can confirm a hang quickly', [ flavor => 'mariadb' ],
     'delay c 5; stop-io b', sub { condition($_[0], 'unchecked') =~ /c cannot be used for a reconnect check/ };
 
+scenario 'a detached replica that boots writable is not adopted until it is written to', [ servers => 2 ], sub {
+	my ($c) = @_;
+	$c->run('idle; wait 5; detach b; kill a; restart b; wait 8');
+	is($c->recorded_primary, 'a', 'its boot is no promotion');
+	$c->run('write b');
+}, sub { $_[0]->recorded_primary eq 'b' };
+
 done_testing();
