@@ -287,11 +287,15 @@ errant_of(const struct choosing *c, const struct instance *in)
 
 /*
  * Whether a replica without errant transactions was receiving until the failure, and
- * keeps all that the primary was last seen to have.
+ * keeps all that the primary was last seen to have. A silent primary may have
+ * committed for any time since.
  */
 static bool
 any_current(const struct choosing *c)
 {
+	if (!c->s->w->failure_assumed &&
+	    (c->s->old->health.timed_out || world_hangs(c->s->w, c->s->old)))
+		return false;
 	for (size_t i = 0; i < c->s->n; i++) {
 		const struct instance *in = c->s->replica[i]->in;
 		const struct control_cluster_member *row = record_member(
