@@ -742,4 +742,7 @@ scenario 'a detached replica that boots writable is not adopted until it is writ
 	$c->run('write b');
 }, sub { $_[0]->recorded_primary eq 'b' };
 
+real_scenario 'a lock that blocks the applier from just before the crash is reported', [ flavor => 'mysql', servers => 2 ],
+    'policy AutomaticFailover=off; idle; wait 3; lock b; busy; rows 1; kill a', sub { condition($_[0], 'primary-down') =~ /end the lock that blocks/ };
+
 done_testing();

@@ -21,6 +21,7 @@
 #include "mysql/probe_impl.h"
 #include "mysql/rows.h"
 #include "plan/rules/applier_lock.h"
+#include "plan/rules/reach.h"
 
 #define CHECK_INTERVAL DUR_S(2)
 #define QUERY_TIMEOUT DUR_MS(500)
@@ -45,9 +46,10 @@ stands_still(struct inst *in)
 	in->applier.position = raw->exec_coord.pos;
 	if (moved || !raw->sql_running)
 		return false;
-	/* A replica that has lost its source shows no lag. */
-	if (!raw->seconds_behind.valid)
-		return in->applier.lock_wait != NULL;
+	/* A replica that has lost its source shows no lag, or a constant one.
+	 */
+	if (!raw->seconds_behind.valid || !raw->io_running)
+		return in->applier.lock_wait != NULL || !reach_is_applied(raw);
 	return raw->seconds_behind.v >=
 	       (int64_t)raw->sql_delay + APPLIER_LOCK_MIN_S;
 }

@@ -8,14 +8,15 @@
 /* A shorter wait is ordinary, as behind a query during ALTER TABLE. */
 enum { APPLIER_LOCK_MIN_S = 2 };
 
-/* A replica that has lost its source shows no lag, and gets no new events. */
+/* A replica that has lost its source shows no rising lag, and gets no new
+ * events. */
 static inline bool
 applier_is_locked(const struct instance *in)
 {
 	return in->sql_lock_wait[0] != '\0' &&
-	       (in->seconds_behind.valid
-		       ? in->seconds_behind.v >= APPLIER_LOCK_MIN_S
-		       : in->sql_running && !in->io_running);
+	       ((in->seconds_behind.valid &&
+		    in->seconds_behind.v >= APPLIER_LOCK_MIN_S) ||
+		   (in->sql_running && !in->io_running));
 }
 
 /*
