@@ -57,7 +57,8 @@ stands_still(struct inst *in)
 static void
 write_query(const struct inst *in, struct buf *query)
 {
-	const char *list = dialect_word(&in->memory.dialect, WORD_PROCESS_LIST);
+	/* performance_schema names the user who has started the threads. */
+	const char *list = "information_schema.processlist";
 
 	if (in->applier.asks_error)
 		buf_str(query,
