@@ -347,20 +347,18 @@ reach_has_inherited(const struct instance *in, const struct instance *old,
 	return all;
 }
 
-/* A MariaDB server's own transactions are not in gtid_slave_pos. */
+/* On MariaDB, a local write does not stand for a received transaction. */
 static bool
 has_applied_gtids(const struct instance *in)
 {
 	struct arena a;
 	bool all;
 
+	if (in->retrieved_gtid_set[0] == '\0')
+		return reach_has_pos(in, in->mariadb_io_pos);
 	arena_init(&a);
-	all = in->retrieved_gtid_set[0] != '\0' ?
-	    history_contains(executed_set(in, &a),
-		history_parse_set(in->retrieved_gtid_set, &a)) :
-	    history_contains(history_parse_position(arena_printf(&a, "%s,%s",
-		in->mariadb_slave_pos, in->mariadb_current_pos), &a),
-		history_parse_position(in->mariadb_io_pos, &a));
+	all = history_contains(executed_set(in, &a),
+	    history_parse_set(in->retrieved_gtid_set, &a));
 	arena_fini(&a);
 	return all;
 }

@@ -34,8 +34,17 @@ relay_log_is_stranded(const struct instance *in)
 bool
 relay_log_is_lost(const struct instance *in, const struct instance *successor)
 {
-	return relay_log_is_stranded(in) &&
-	       !reach_has_received(successor, in->mariadb_io_pos);
+	struct arena a;
+	bool lacks;
+
+	if (!relay_log_is_stranded(in))
+		return false;
+	/* The successor's own GTIDs do not stand for those of the relay log. */
+	arena_init(&a);
+	lacks = history_lacks(history_received(successor, &a),
+	    history_parse_position(in->mariadb_io_pos, &a));
+	arena_fini(&a);
+	return lacks;
 }
 
 static bool
