@@ -109,7 +109,8 @@ make_restart_receiver(struct making *m)
 		    "unapplied relay log", make_name(m, r->in->key));
 	if (code == ERR_NONE)
 		code = only(m, (struct step){ .verb = DO_STOP_RECEIVER,
-			.limit = MAKE_HASTE, .why = "force a new connection" },
+			.needs = MUST(RECEIVER_ON), .limit = MAKE_HASTE,
+			.why = "force a new connection" },
 		    "restart the I/O thread of");
 	if (code != ERR_NONE)
 		return code;

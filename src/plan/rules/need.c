@@ -100,6 +100,16 @@ check_STOPPED(const struct check *c)
 }
 
 static enum err_code
+check_RECEIVER_ON(const struct check *c)
+{
+	const struct instance *in = c->server->in;
+
+	if (!is_stopped(in->io_state) || in->last_io_errno != 0)
+		return ERR_NONE;
+	return NO(c, "the I/O thread of %s was stopped, and stays stopped", c->name);
+}
+
+static enum err_code
 check_LAG_OK(const struct check *c)
 {
 	const struct instance *in = c->server->in;
