@@ -43,6 +43,21 @@ has_obsolete_gtids(const struct failover *f, const struct member *r)
 	return false;
 }
 
+/* Whether the replica has transactions of a third server that the primary
+ * lacks. */
+static bool
+has_foreign_transactions(const struct failover *f, const struct member *r)
+{
+	struct arena *a = &f->m->p->arena;
+	struct history has = history_without_origin(
+	    history_committed(r->in, a), server_identity(r->in, a), a);
+
+	return !f->rewound && has.kind == HISTORY_MARIADB &&
+	       history_lacks(history_logged(f->old->in, a),
+		   history_without_origin(
+		       has, server_identity(f->old->in, a), a));
+}
+
 const char *
 failover_why_incomparable(const struct failover *f, const struct member *r)
 {
@@ -56,8 +71,9 @@ failover_why_incomparable(const struct failover *f, const struct member *r)
 		return "has lost committed transactions. Rebuild it";
 	/* On MariaDB, its higher GTID would make it the most advanced replica.
 	 */
-	if (row != NULL && row->divergence > DIVERGENCE_NONE &&
-	    instance_cannot_read_source_log(r->in) && !f->m->r->force)
+	if (instance_cannot_read_source_log(r->in) && !f->m->r->force &&
+	    ((row != NULL && row->divergence > DIVERGENCE_NONE) ||
+		has_foreign_transactions(f, r)))
 		return "had diverged from the primary. Rebuild it";
 	return NULL;
 }

@@ -474,17 +474,20 @@ is_ahead_of_source(const struct failover *f, const struct member *r)
 	    reach_has_more_of(r->in, up->in, f->old->in, &f->m->p->arena);
 }
 
-/* Those further down are not chosen from, and may have acknowledged all the same. */
+/* A replica further down is no candidate, but can have more than its source. */
 static enum err_code
 check_below(const struct failover *f, const struct heirs *h)
 {
 	const struct member *x = h->giver != NULL ? h->giver : h->chosen;
 	struct making *m = f->m;
 
-	for (size_t i = 0; promise_given(f) && i < m->w->n; i++) {
+	if (m->r->force || m->w->policy->recover.may_lose)
+		return ERR_NONE;
+	for (size_t i = 0; i < m->w->n; i++) {
 		const struct member *r = m->w->at[i];
 
-		if (r->in->semi_sync_replica_enabled &&
+		if ((world_is_fresh(m->w, r) ||
+			(promise_given(f) && r->in->semi_sync_replica_enabled)) &&
 		    !key_eq(r->in->key, f->old->in->key) &&
 		    is_ahead_of_source(f, r) &&
 		    reach_has_more_of(r->in, x->in, f->old->in, &m->p->arena))
