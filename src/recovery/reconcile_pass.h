@@ -58,7 +58,8 @@ struct attempt {
 	wall_t rival_since;	  /* a writable root beside the primary since */
 	wall_t rival_until;	  /* and when that was last observed */
 	wall_t rediscover_at;	  /* of a server that is not in the inventory */
-	wall_t keeper_boot; /* it had what the primary has lost, in that run */
+	wall_t keeper_boot;  /* it had what the primary has lost, in that run */
+	uint64_t keeper_gap; /* how many of those it lacked then */
 	/* The run in which it lacked those transactions, and "found" of that
 	 * rewind. */
 	wall_t cleared_boot, cleared_for;

@@ -223,7 +223,7 @@ enum holding { HOLDS_NONE, HOLDS_UNKNOWN, HOLDS_SOME };
 
 /*
  * Only a comparison before the primary has reused the GTIDs is conclusive, so
- * its result is remembered until the member restarts.
+ * its result is remembered until the member restarts with fewer of them.
  */
 static enum holding
 review_holding(struct pass *p, const struct subject *s,
@@ -231,6 +231,9 @@ review_holding(struct pass *p, const struct subject *s,
 {
 	struct attempt *a = pass_attempt(p, s);
 	bool more = rewind_is_kept_by(p->primary.in, s->in, rewind->history);
+	struct history_gap gap =
+	    history_missing(history_parse(rewind->history, p->arena),
+		history_executed(s->in, p->arena), p->arena);
 	/* A connected replica may have been probed after the primary's next
 	 * commit. */
 	bool probed_later =
@@ -247,11 +250,14 @@ review_holding(struct pass *p, const struct subject *s,
 		pass_wake(p, WAKE_SOON);
 		return HOLDS_SOME;
 	}
-	if (more)
+	if (more) {
 		a->keeper_boot = server_booted(s->m);
-	else if (subject_was_restored(s) ||
-		 server_restarted(s->m, a->keeper_boot))
+		a->keeper_gap = gap.count;
+	} else if (subject_was_restored(s) ||
+		   (server_restarted(s->m, a->keeper_boot) &&
+		       (!gap.known || gap.count > a->keeper_gap))) {
 		a->keeper_boot = (wall_t){ 0 };
+	}
 	if (a->keeper_boot.us != 0)
 		return HOLDS_SOME;
 	if (!s->seen || !rewind_lacks(p->primary.in, rewind->history))
@@ -372,8 +378,9 @@ has_successor(const struct pass *p, const struct control_rewind *rewind)
 }
 
 /*
- * Whether a replica was made a writable root, and has more than the primary. A
- * wiped primary has no better claim than a released server.
+ * Whether a replica was made a writable root, and has more than the primary, or
+ * competes with a copy at its address. A wiped primary has no better claim than
+ * a released server.
  */
 static bool
 has_rival(const struct pass *p, const struct control_rewind *rewind)
@@ -387,7 +394,8 @@ has_rival(const struct pass *p, const struct control_rewind *rewind)
 		    (s->row->role == ROLE_REPLICA ||
 			(rewind != NULL && rewind->wiped)) &&
 		    is_writable_root(s->in) &&
-		    history_lacks(has, history_committed(s->in, p->arena)))
+		    (rewind == NULL ||
+			history_lacks(has, history_committed(s->in, p->arena))))
 			return true;
 	}
 	return false;

@@ -742,7 +742,25 @@ scenario 'a detached replica that boots writable is not adopted until it is writ
 	$c->run('write b');
 }, sub { $_[0]->recorded_primary eq 'b' };
 
-real_scenario 'a lock that blocks the applier from just before the crash is reported', [ flavor => 'mysql', servers => 2 ],
-    'policy AutomaticFailover=off; idle; wait 3; lock b; busy; rows 1; kill a', sub { condition($_[0], 'primary-down') =~ /end the lock that blocks/ };
+real_scenario 'a lock on an applier that orchestrator has started is reported after a crash', [ flavor => 'mysql', servers => 2 ],
+    'policy AutomaticFailover=off; relocate b a; lock b; rows 1; kill a',
+    sub { condition($_[0], 'sql-thread-locked') };
+
+scenario 'a restart of a replica that has the lost transactions is no restore', [ flavor => 'mariadb', durability => 'continue-alone' ],
+    'detach c; wait 3; kill b; wait 3; restart-copy a c; wait 3; start b; wait 8',
+    sub { condition($_[0], 'primary-lost-transactions') }, 1;
+
+scenario 'a reconnect check does not start a replica that was just stopped', [ @RECOMMENDED, servers => 2 ],
+    'policy FailoverDelayMilliseconds=500; stop-replica b; stutter; wait 2', sub { !$_[0]->seen('b')->{receiving} }, 0;
+
+scenario 'a local write does not hide the unapplied relay log of a replica', [ @RECOMMENDED, servers => 2, flavor => 'mariadb' ],
+    'idle; catch-up b; stop-sql b; busy; rows 1; idle; write b; write b; write b; write b; wait 2; kill a; wait 8', sub { !$_[0]->is_writable('b') || !$_[0]->lacks('b') }, 0;
+
+scenario 'a disconnected replica is not promoted while its own replica has more', [ flavor => 'mysql', retry => 60, hook => 1 ],
+    'downtime b; restart a; wait 5; repoint c b; wait 3; kill a; wait 8',
+    sub { !$_[0]->is_writable('b') }, 0;
+
+scenario 'a copy at the address of the primary is not adopted beside a promoted replica', [ servers => 2, flavor => 'mysql' ],
+    'idle; catch-up b; detach b; restart-copy a b; open b; open a; wait 5', sub { $_[0]->{record}{Epoch} == 1 }, 0;
 
 done_testing();
