@@ -209,6 +209,21 @@ rewind_baseline(const struct control *c, const struct control_cluster_record *r,
 	return history_parse(row != NULL ? row->history : "", a);
 }
 
+bool
+rewind_has_skipped(
+    const struct control *c, const struct instance *replica, struct arena *a)
+{
+	const struct control_cluster_record *r = record_of(c, replica->key);
+	struct history has, early;
+
+	if (r == NULL)
+		return false;
+	has = history_received(replica, a);
+	early = rewind_baseline(c, r, a);
+	return history_lacks(has, early) &&
+	       history_lacks(early, history_of_origin(has, r->identity, a));
+}
+
 struct history
 rewind_left(const struct control_rewind *row, const struct instance *in,
     struct arena *a)

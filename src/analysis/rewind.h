@@ -54,6 +54,13 @@ bool rewind_may_hide(const struct control *c, const struct instance *primary,
 struct history rewind_baseline(const struct control *c,
     const struct control_cluster_record *r, struct arena *a);
 
+/*
+ * Whether a replica lacks part of that, and has later transactions of the
+ * primary. An emptied server skips those that have its own server id.
+ */
+bool rewind_has_skipped(
+    const struct control *c, const struct instance *replica, struct arena *a);
+
 /* For messages: what a rewound server still has, also of earlier primaries. */
 struct history rewind_left(const struct control_rewind *row,
     const struct instance *in, struct arena *a);

@@ -467,6 +467,13 @@ check_replica(struct status *s, const struct status_member *member)
 		    "has transactions of another server, but the primary has "
 		    "no transactions");
 	else if (member->reachable &&
+		 rewind_has_skipped(s->c.world->control, in, &s->f->arena))
+		status_add(s, CONCERN_DIVERGED, member->key,
+		    arena_printf(&s->f->arena, "Replace its data: %s",
+			forecast_command(s->f, "rebuild", member->key)),
+		    "replicates, but has skipped earlier transactions, as an "
+		    "emptied server does with those of its own server_id");
+	else if (member->reachable &&
 		 in->lag_seconds.v > (int64_t)in->sql_delay &&
 		 note_lags(
 		     in->lag_seconds, in->sql_delay, s->c.world->policy->lag))

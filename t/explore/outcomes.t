@@ -763,4 +763,12 @@ scenario 'a disconnected replica is not promoted while its own replica has more'
 scenario 'a copy at the address of the primary is not adopted beside a promoted replica', [ servers => 2, flavor => 'mysql' ],
     'idle; catch-up b; detach b; restart-copy a b; open b; open a; wait 5', sub { $_[0]->{record}{Epoch} == 1 }, 0;
 
+scenario 'an emptied former primary that has skipped its own transactions is not promoted', [ flavor => 'mysql', servers => 2 ],
+    sub {
+	my ($c) = @_;
+	$c->run('pause; restart-empty a; wait 1; manual-switchover b; wait 3');
+	like(condition($c, 'diverged'), qr/a replicates, but has skipped/, 'the status names the server');
+	$c->run('kill b; resume; wait 8');
+    }, sub { !$_[0]->is_writable('a') }, 0;
+
 done_testing();

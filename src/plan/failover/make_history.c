@@ -225,6 +225,8 @@ check_was_receiving(
 		    !lacks_backlog(s->before[i]) &&
 		    !was_restored(f, h, s->before[i]) &&
 		    !missed_promotion(f, s->replica[i]) &&
+		    (f->rewound || !rewind_has_skipped(
+				       m->w->control, s->replica[i]->in, a)) &&
 		    !was_stopped_before_failure(s->before[i]) &&
 		    !relay_log_is_lost(s->replica[i]->in, best))
 			return ERR_NONE;
