@@ -474,7 +474,10 @@ is_ahead_of_source(const struct failover *f, const struct member *r)
 	    reach_has_more_of(r->in, up->in, f->old->in, &f->m->p->arena);
 }
 
-/* A replica further down is no candidate, but can have more than its source. */
+/*
+ * A replica further down is no candidate, but can have more than its source. In a
+ * forecast that source is still receiving, so the probes do not prove it.
+ */
 static enum err_code
 check_below(const struct failover *f, const struct heirs *h)
 {
@@ -486,10 +489,10 @@ check_below(const struct failover *f, const struct heirs *h)
 	for (size_t i = 0; i < m->w->n; i++) {
 		const struct member *r = m->w->at[i];
 
-		if ((world_is_fresh(m->w, r) ||
-			(promise_given(f) && r->in->semi_sync_replica_enabled)) &&
-		    !key_eq(r->in->key, f->old->in->key) &&
+		if (!key_eq(r->in->key, f->old->in->key) &&
 		    is_ahead_of_source(f, r) &&
+		    ((promise_given(f) && r->in->semi_sync_replica_enabled) ||
+			(world_is_fresh(m->w, r) && !m->w->failure_assumed)) &&
 		    reach_has_more_of(r->in, x->in, f->old->in, &m->p->arena))
 			return err_set(m->err, ERR_INVALID,
 			    "%s, now a replica of %s, has possibly acknowledged "
