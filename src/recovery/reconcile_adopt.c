@@ -260,7 +260,9 @@ rule_adopt_source(struct pass *p)
 	restored =
 	    !root->seen && server_restarted(p->primary.m, p->tenure->booted);
 	if ((restored && subject_left_behind(root)) ||
-	    ((restored || root->in->read_only) && is_behind_a_replica(p, root)))
+	    ((restored || subject_was_restored(&p->primary) ||
+		 root->in->read_only) &&
+		is_behind_a_replica(p, root)))
 		return false;
 	/* No operator has opened the source that the backup happened to have.
 	 */

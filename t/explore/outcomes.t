@@ -771,4 +771,8 @@ scenario 'an emptied former primary that has skipped its own transactions is not
 	$c->run('kill b; resume; wait 8');
     }, sub { !$_[0]->is_writable('a') }, 0;
 
+scenario 'the source of a restored primary is not adopted while a replica has more', [ flavor => 'mysql', servers => 4 ],
+    'policy FailoverDelayMilliseconds=1000; repoint d c; stop-replica c; wait 3; restart d; detach d; repoint c d; restart-copy a c; stutter; wait 3',
+    sub { $_[0]->recorded_primary ne 'd' }, 0;
+
 done_testing();
