@@ -147,6 +147,7 @@ sub diverged_replica {
 	$s->sql('a', q{INSERT INTO shop.orders VALUES (5000, 'row')});
 	$s->write_row('b');
 	$s->soon('the SQL thread of c has failed', sub { $s->api('instance/{c}')->{LastSQLError} =~ /\w/ });
+	$s->soon('its errant transaction is known', sub { $s->api('instance/{c}')->{GtidErrant} =~ /\d/ });
 	$s->topology->kill('a');
 	$s->await_promotion('b');
 	my $recovery = $s->api('audit-recovery')->[0];
