@@ -35,6 +35,8 @@ for my $name ($t->names) {
 	$t->thaw($name);
 }
 $t->kill('a');
+# The new primary is writable before the failover has ended.
+soon('the failover is complete', sub { ($d->get('/api/audit-recovery')->[0] // {})->{RecoveryEndTimestamp} });
 soon('a replica is promoted', sub { is_primary('b') || is_primary('c') });
 my $successor = is_primary('b') ? 'b' : 'c';
 $t->sql($successor, 'INSERT INTO shop.orders VALUES (1)');
