@@ -490,13 +490,12 @@ judge_candidate(
 	if (e->primary == PRIMARY_DOWN) {
 		if (!primary_is_gone(p))
 			return NULL;
-		if (opened_by_command && e->stayed == 0)
-			return "an operator made it writable after the "
-			       "previous "
-			       "primary failed";
 		if (e->moved > 0 &&
 		    (e->stayed == 0 || subject_is_down(&p->primary)))
 			return moved;
+		if (opened_by_command && e->stayed == 0)
+			return "an operator made it writable after the "
+			       "previous primary failed";
 		if (e->gap.known && was_already_writable(p, s, complete))
 			return NULL;
 		return e->stayed == 0 && (subject_is_down(&p->primary) ||
