@@ -95,7 +95,8 @@ sub before_advice {
 	my ($self) = @_;
 	my $c = $self->{c};
 	return $self->{advice_predates_notice} = any {
-		$c->{host}{$_} =~ /^(?:frozen|isolated)$/ && $self->age($c->{host_changed}{$_}) < $NOTICE
+		$c->{host}{$_} eq 'frozen' && $self->age($c->{host_changed}{$_}) < $NOTICE
+		    || $c->{isolated}{$_} && $self->age($self->{isolated}{$_}) < $NOTICE
 	} $c->names;
 }
 
