@@ -283,6 +283,21 @@ review_members(struct pass *p, const struct control_rewind *rewind)
 }
 
 /*
+ * A reset of the primary's binary logs keeps its data. A replica that was
+ * behind at that time can never fetch the rest, although it may connect.
+ */
+static bool
+was_behind_at_reset(const struct subject *s,
+    const struct control_rewind *rewind, struct arena *a)
+{
+	return !rewind->restarted && s->m->health.rewind == NULL &&
+	       s->row->since.us < rewind->found.us &&
+	       !history_is_empty(
+		   history_shared(history_parse(rewind->history, a),
+		       history_executed(s->in, a), a));
+}
+
+/*
  * Whether no member has the lost transactions any more. Reused GTIDs hide them,
  * so members that had them must also have restarted, as they do in a restore.
  */
@@ -312,8 +327,10 @@ is_gone_everywhere(
 	if (rewind->kept && held != HOLDS_NONE &&
 	    (p->others == 0 || !rewind_lacks(p->primary.in, rewind->history)))
 		return false;
-	for (size_t i = 0; had_more && i < p->others; i++)
+	for (size_t i = 0; i < p->others; i++)
 		if (p->other[i].seen &&
+		    (had_more ||
+			was_behind_at_reset(&p->other[i], rewind, p->arena)) &&
 		    (p->other[i].row->role != ROLE_RELEASED ||
 			pass_top(p, p->other[i].m) == p->primary.m) &&
 		    server_booted(p->other[i].m).us < since.us)

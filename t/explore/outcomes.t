@@ -775,4 +775,11 @@ scenario 'the source of a restored primary is not adopted while a replica has mo
     'policy FailoverDelayMilliseconds=1000; repoint d c; stop-replica c; wait 3; restart d; detach d; repoint c d; restart-copy a c; stutter; wait 3',
     sub { $_[0]->recorded_primary ne 'd' }, 0;
 
+scenario 'a reset of the binary logs is not accepted while a replica lacks the earlier transactions', [ flavor => 'mariadb' ],
+    'manual-cutover c; wait 3; idle; reset-logs c; repoint b c; wait 5', sub { condition($_[0], 'primary-lost-transactions') }, 0;
+
+scenario 'the loss of a wiped root that was never recorded is unknown', [ flavor => 'mysql' ],
+    'stop-daemon; manual-cutover b; rows 5; restart-empty b; rows 5; repoint a b; close b; start-daemon; wait 3; follow-advice',
+    sub { my $recovery = $_[0]->promotion_of('a'); $recovery && !defined $recovery->{Loss} }, 5;
+
 done_testing();

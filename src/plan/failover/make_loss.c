@@ -282,6 +282,19 @@ is_unrelated(const struct losing *l)
 	    history_is_empty(history_common(kept, has, a));
 }
 
+/* A root that was never recorded as the primary has no stored rewind. */
+static bool
+lacks_baseline(const struct losing *l)
+{
+	const struct control *c = l->m->w->control;
+	const struct instance *old = l->old->in;
+	struct arena *a = &l->m->p->arena;
+
+	return record_has_role(c, old->key, ROLE_REPLICA) &&
+	    world_is_fresh(l->m->w, l->old) &&
+	    rewind_is_loss(rewind_baseline(c, record_of(c, old->key), a), old, true, a);
+}
+
 /* The record of a rewind can be a moment later than the probe that found it. */
 static bool
 is_rewound(struct making *m, struct key key)
@@ -311,7 +324,8 @@ make_loss(struct making *m, const struct member *old,
 		    name);
 		return false;
 	}
-	if (is_rewound(m, old->in->key) || has_reused_gtids(&l) || is_unrelated(&l)) {
+	if (is_rewound(m, old->in->key) || has_reused_gtids(&l) || is_unrelated(&l) ||
+	    lacks_baseline(&l)) {
 		p->loss_why = plan_text(p, "the history of %s went backwards, so "
 		    "the transactions that it committed afterwards cannot be "
 		    "compared", name);
