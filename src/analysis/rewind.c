@@ -104,6 +104,25 @@ rewind_detect(struct rewind *out, const struct member *was,
 		   : rewind_lacks(now->in, out->history);
 }
 
+/*
+ * A MariaDB co-primary skips its lost transactions when they return to it. Its
+ * next commit then has a GTID that seems to contain them.
+ */
+static bool
+has_skipped_in_ring(
+    const struct instance *in, struct history lost, struct arena *a)
+{
+	const char *own = server_identity(in, a);
+
+	lost = history_of_origin(lost, own, a);
+	return in->is_co_primary && !instance_applies_own_events(in) &&
+	       !history_is_empty(lost) &&
+	       history_contains(history_of_origin(history_parse_position(
+						      in->mariadb_slave_pos, a),
+				    own, a),
+		   lost);
+}
+
 bool
 rewind_is_kept_by(const struct instance *server, const struct instance *replica,
     const char *history)
@@ -116,6 +135,9 @@ rewind_is_kept_by(const struct instance *server, const struct instance *replica,
 	wanted = history_parse(history, &a);
 	has = history_executed(server, &a);
 	received = history_received(replica, &a);
+	if (!replica->io_running && has_skipped_in_ring(server, wanted, &a))
+		has = history_without_origin(
+		    has, server_identity(server, &a), &a);
 	if (wanted.kind != HISTORY_WITHOUT_GTID)
 		kept = history_lacks(has, received) &&
 		       history_lacks(has, history_shared(wanted, received, &a));

@@ -293,6 +293,12 @@ instance_cannot_read_source_log(const struct instance *in)
 }
 
 bool
+instance_applies_own_events(const struct instance *in)
+{
+	return in->semi_sync_replica_enabled && in->mariadb_strict_mode;
+}
+
+bool
 instance_is_running(const struct instance *in)
 {
 	return instance_is_replica(in) && in->sql_state == THREAD_RUNNING &&

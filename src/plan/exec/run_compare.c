@@ -12,8 +12,14 @@
 #include "plan/exec/run_impl.h"
 
 #include "control/feature.h"
+#include "mysql/rows.h"
+#include "plan/rules/binlog_start.h"
 #include "plan/rules/own_transactions.h"
 #include "plan/rules/surplus.h"
+#include "topology/position/coord.h"
+
+/* Each restart before the first transaction leaves an empty binary log. */
+enum { EMPTY_LOGS_MAX = 16 };
 
 void
 run_compared(struct lane *l, const struct surplus *s)
@@ -76,27 +82,95 @@ is_receiving(struct lane *l)
 	return false;
 }
 
-/* The two histories are those of the server and of its future source. */
 static void
-end_by_gtid(struct lane *l, const struct surplus *s, struct history has,
-    struct history source)
+fail_as_skipping(struct lane *l, const char *gtids)
 {
+	const struct control *c = l->run->world->control;
 	struct plan *p = l->run->plan;
-	struct history_gap gap = own_transactions_missing(l->run->world->control,
-	    run_in(l->run, l->server), has, source, &l->arena);
 
-	if (s->count > 0 || gap.count == 0 ||
-	    (lane_step(l)->number & COMPARE_SKIPPED) == 0) {
-		run_compared(l, s);
-		return;
+	/* The extra transactions of an earlier comparison are gone. */
+	if (c != NULL && control_divergent_gtids(c, run_in(l->run, l->server)->key) != NULL) {
+		p->divergent_gtids = "";
+		p->compared = l->server;
 	}
 	p->divergence = DIVERGENCE_POSSIBLE;
 	p->divergence_detail = plan_text(p, "may have diverged: it skips "
 	    "transactions that it wrote itself and has lost (%.200s), because "
 	    "they have its server_id. "
 	    "Rebuild the server, or change its server_id and rejoin it with "
-	    "--force (API: force=true)", gap.text);
+	    "--force (API: force=true)", gtids);
 	lane_fail(l, ERR_INVALID, "it %s", p->divergence_detail);
+}
+
+/* Queries the binary log after the one of the reply. False if there is none. */
+static bool
+read_next_log(struct lane *l, lane_fn *then)
+{
+	struct coord read = { 0 }, next;
+	struct buf name = { 0 };
+	struct rows rows;
+
+	rows_init(&rows, l->reply->rows);
+	while (read.file == NULL && rows_next_result(&rows))
+		if (rows_next(&rows))
+			read.file = rows_get(&rows, "Log_name");
+	if (read.file == NULL || l->phase++ >= EMPTY_LOGS_MAX ||
+	    coord_next_file(&next, &read, &l->arena, NULL) != ERR_NONE ||
+	    coord_cmp(&next, &run_in(l->run, l->server)->self_coord) > 0)
+		return false;
+	sql_quote(&name, next.file);
+	lane_query(l, l->server, arena_printf(&l->arena, BINLOG_START_QUERY_IN,
+	    buf_text(&name)), BINLOG_START_LIMIT, false, then);
+	buf_fini(&name);
+	return true;
+}
+
+/* l->wanted_set has the GTIDs of the server that its binary logs lack. */
+static void
+on_log_start(struct lane *l)
+{
+	struct mariadb_pos own = history_parse_position(l->wanted_set, &l->arena).pos;
+	struct binlog_start start = { 0 };
+	bool skipped = false;
+
+	if (l->reply->code == ERR_NONE) {
+		reply_binlog_start(l, &start);
+		if (start.domains == 0 && read_next_log(l, on_log_start))
+			return;
+	}
+	for (size_t i = 0; i < own.n; i++)
+		skipped |= binlog_start_precedes(&start, own.at[i]);
+	if (skipped)
+		fail_as_skipping(l, arena_printf(&l->arena, "up to %s", l->wanted_set));
+	else
+		run_compared(l, &(struct surplus){ .text = "" });
+}
+
+/*
+ * The two histories are those of the server and of its future source. MariaDB counts
+ * a skipped transaction as applied, so only a gap in its binary logs shows one.
+ */
+static void
+end_by_gtid(struct lane *l, const struct surplus *s, struct history has,
+    struct history source)
+{
+	const struct instance *in = run_in(l->run, l->server);
+	struct history_gap gap = own_transactions_missing(l->run->world->control,
+	    in, has, source, &l->arena);
+	bool checks = s->count == 0 && (lane_step(l)->number & COMPARE_SKIPPED) != 0;
+	struct history unlogged = { 0 };
+
+	if (has.kind == HISTORY_MARIADB)
+		unlogged = own_transactions_unlogged(in, l->wanted_set, source, &l->arena);
+	if (checks && gap.count > 0) {
+		fail_as_skipping(l, gap.text);
+	} else if (checks && !history_is_empty(unlogged)) {
+		l->wanted_set = history_text(unlogged, &l->arena);
+		lane_query(l, l->server, BINLOG_START_QUERY, BINLOG_START_LIMIT, false,
+		    on_log_start);
+	} else {
+		run_compared(l, s);
+	}
 }
 
 static void

@@ -456,6 +456,9 @@ lane_fn channel_keep_credentials;
 
 /* run_purged.c */
 lane_fn begin_check_purged;
+struct binlog_start;
+/* Reads the reply to BINLOG_START_QUERY. */
+void reply_binlog_start(const struct lane *l, struct binlog_start *start);
 
 /* run_test_channel.c; the source is in l->target. */
 void test_channel(struct lane *l, const struct sql_account *account);

@@ -8,45 +8,51 @@
 #include "plan/rules/preflight.h"
 #include "plan/rules/relay_log.h"
 
-#define READ_LIMIT DUR_S(2)
+void
+reply_binlog_start(const struct lane *l, struct binlog_start *start)
+{
+	struct rows rows;
+
+	rows_init(&rows, l->reply->rows);
+	while (rows_next_result(&rows))
+		while (rows_next(&rows))
+			binlog_start_add_event(start,
+			    rows_get(&rows, "Event_type"),
+			    rows_get(&rows, "Info"));
+}
 
 /*
  * The statement hangs while commits wait for a semi-sync replica. The last
  * readiness check then decides.
  */
 static bool
-is_purged(struct lane *l, const char *position)
+is_purged(struct lane *l, bool has_reply, const char *position)
 {
 	const struct preflight *checked = preflight_of(
 	    l->run->world, l->run->plan->server[lane_step(l)->to].known);
 	struct binlog_start start = { 0 };
-	struct rows rows;
 
-	if (l->reply->code != ERR_NONE)
+	if (!has_reply)
 		return checked != NULL &&
 		       binlog_start_is_after(&checked->binlog_start, position);
-	rows_init(&rows, l->reply->rows);
-	while (rows_next_result(&rows))
-		while (rows_next(&rows))
-			binlog_start_add_event(&start,
-			    rows_get(&rows, "Event_type"),
-			    rows_get(&rows, "Info"));
+	reply_binlog_start(l, &start);
 	binlog_start_finish(&start, run_in(l->run, lane_step(l)->to));
 	return binlog_start_is_after(&start, position);
 }
 
 static void
-on_events_read(struct lane *l)
+decide(struct lane *l, bool has_reply)
 {
 	const struct step *s = lane_step(l);
 	const struct instance *in = run_in(l->run, s->server);
 	const char *executed = in->mariadb_current_pos;
 
 	l->server = s->server;
-	if (!is_purged(l, executed))
+	if (!is_purged(l, has_reply, executed))
 		lane_nothing(l);
 	else if (relay_log_is_volatile(in) && !relay_log_is_stranded(in) &&
-		 s->verb == DO_STOP_NICELY && !is_purged(l, in->mariadb_io_pos))
+		 s->verb == DO_STOP_NICELY &&
+		 !is_purged(l, has_reply, in->mariadb_io_pos))
 		drain_relay_log(l);
 	else
 		lane_fail(l, ERR_NOT_FOUND,
@@ -55,9 +61,20 @@ on_events_read(struct lane *l)
 		    run_name(l->run, s->to), executed);
 }
 
+static void
+on_events_read(struct lane *l)
+{
+	decide(l, l->reply->code == ERR_NONE);
+}
+
 void
 begin_check_purged(struct lane *l)
 {
-	lane_query(l, lane_step(l)->to, BINLOG_START_QUERY, READ_LIMIT, false,
-	    on_events_read);
+	/* A hanging statement would keep the administrator's reserved session.
+	 */
+	if (run_in(l->run, lane_step(l)->to)->at_connection_limit)
+		decide(l, false);
+	else
+		lane_query(l, lane_step(l)->to, BINLOG_START_QUERY,
+		    BINLOG_START_LIMIT, false, on_events_read);
 }

@@ -263,17 +263,21 @@ check_logs(struct rejoin *j)
 }
 
 /*
- * A source sends transactions in order. A replica that has received the primary's own
- * ones will not get earlier ones any more; only MySQL shows that gap.
+ * A source sends transactions in order. A MySQL replica that has received the
+ * primary's own ones will not get earlier ones any more.
  */
 static bool
 must_have_own_transactions(const struct rejoin *j)
 {
 	struct arena *a = &j->m->p->arena;
 
-	return !j->m->r->force && (!j->follows || !history_is_empty(history_of_origin(
+	if (j->m->r->force || !j->follows)
+		return !j->m->r->force;
+	if (j->old->in->using_mariadb_gtid)
+		return !instance_applies_own_events(j->old->in);
+	return !history_is_empty(history_of_origin(
 	    history_parse_set(j->old->in->retrieved_gtid_set, a),
-	    j->now->in->server_uuid, a)));
+	    j->now->in->server_uuid, a));
 }
 
 static void

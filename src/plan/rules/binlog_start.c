@@ -40,8 +40,10 @@ set_start(struct binlog_start *start, const char *gtids, bool logged)
 			continue;
 		if (k == start->domains)
 			start->domain[start->domains++] = pos.at[i].domain;
-		if (first > start->sequence[k])
+		if (first > start->sequence[k]) {
 			start->sequence[k] = first;
+			start->server[k] = pos.at[i].server;
+		}
 	}
 	arena_fini(&a);
 }
@@ -83,4 +85,15 @@ binlog_start_is_after(const struct binlog_start *start, const char *position)
 	}
 	arena_fini(&a);
 	return after;
+}
+
+bool
+binlog_start_precedes(
+    const struct binlog_start *start, struct mariadb_gtid gtid)
+{
+	for (unsigned k = 0; k < start->domains; k++)
+		if (start->domain[k] == gtid.domain)
+			return start->server[k] != gtid.server &&
+			       start->sequence[k] <= gtid.seq;
+	return false;
 }

@@ -11,6 +11,8 @@
 
 /* The header events of the oldest binary log, and its first GTID. */
 #define BINLOG_START_QUERY "SHOW BINLOG EVENTS LIMIT 6"
+#define BINLOG_START_QUERY_IN "SHOW BINLOG EVENTS IN %s LIMIT 6"
+#define BINLOG_START_LIMIT DUR_S(2)
 
 /* Further domains are not checked. */
 enum { BINLOG_START_DOMAINS = 8 };
@@ -20,6 +22,8 @@ struct binlog_start {
 	unsigned domains;
 	uint32_t domain[BINLOG_START_DOMAINS];
 	uint64_t sequence[BINLOG_START_DOMAINS];
+	/* The server id of that GTID, or of the last purged one. */
+	uint32_t server[BINLOG_START_DOMAINS];
 };
 
 /* Takes each row of the query in order. "start" must begin zeroed. */
@@ -30,5 +34,11 @@ void binlog_start_finish(struct binlog_start *start, const struct instance *in);
 /* Whether a replica at that GTID position needs purged transactions. */
 bool
 binlog_start_is_after(const struct binlog_start *start, const char *position);
+/*
+ * Whether the binary logs begin before the GTID, with another server's. Earlier
+ * GTIDs of its own server prove nothing: the import of a dump creates them.
+ */
+bool binlog_start_precedes(
+    const struct binlog_start *start, struct mariadb_gtid gtid);
 
 #endif

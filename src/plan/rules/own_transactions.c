@@ -27,3 +27,16 @@ own_transactions_missing(const struct control *c, const struct instance *server,
 			    a);
 	return history_missing(own, has, a);
 }
+
+struct history
+own_transactions_unlogged(const struct instance *server,
+    const char *binlog_state, struct history source, struct arena *a)
+{
+	const char *own = server_identity(server, a);
+
+	if (!server->log_bin || !server->log_replica_updates)
+		return (struct history){ 0 };
+	return history_without(history_of_origin(source, own, a),
+	    history_of_origin(history_parse_position(binlog_state, a), own, a),
+	    a);
+}

@@ -14,5 +14,10 @@
 struct history_gap
 own_transactions_missing(const struct control *c, const struct instance *server,
     struct history has, struct history source, struct arena *a);
+/*
+ * MariaDB: those that its gtid_binlog_state lacks, if it logs what it applies.
+ */
+struct history own_transactions_unlogged(const struct instance *server,
+    const char *binlog_state, struct history source, struct arena *a);
 
 #endif

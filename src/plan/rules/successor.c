@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "base/wire.h"
+#include "control/feature.h"
 #include "control/job.h"
 #include "plan/make.h"
 #include "plan/rules/durability.h"
@@ -228,6 +229,16 @@ why_late(const struct choosing *c, const struct rated *r)
 	return NULL;
 }
 
+/* A comparison by GTID that fails without extra transactions has found lost ones. */
+static bool
+has_lost_transactions(const struct control *c, const struct instance *in)
+{
+	return record_is_left_behind(c, in->key) && feature_level(c) >= FEATURE_4_1 &&
+	    (in->using_oracle_gtid || in->using_mariadb_gtid) &&
+	    record_member(c, in->key)->divergence == DIVERGENCE_POSSIBLE &&
+	    control_divergent_gtids(c, in->key) == NULL;
+}
+
 static const char *
 why_unfit(const struct choosing *c, const struct rated *r)
 {
@@ -239,6 +250,8 @@ why_unfit(const struct choosing *c, const struct rated *r)
 		return "promotion rule is must_not";
 	if (p->banned != NULL && p->banned(p->banned_arg, in->key))
 		return "matches PromotionIgnoreHostnameFilters";
+	if (has_lost_transactions(c->s->w->control, in))
+		return "has lost committed transactions. Rebuild it";
 	if ((why = why_elsewhere(c, in)) != NULL ||
 	    (why = why_late(c, r)) != NULL)
 		return why;
