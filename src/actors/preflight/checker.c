@@ -133,9 +133,16 @@ check_binlog_start(
     struct check *c, struct checked_server *s, struct st_mysql *my)
 {
 	enum { COLUMN_TYPE = 2, COLUMN_INFO = 5 };
-	struct text_table t = check_query(c, my, BINLOG_START_QUERY);
+	struct text_table t = { 0 };
 
-	/* The statement hangs while commits wait for a semi-sync replica. */
+	/*
+	 * The statement hangs while commits wait for a semi-sync replica, and
+	 * keeps its session. That must not be the one that is reserved beyond
+	 * max_connections, because only that session can release the commits.
+	 */
+	if (!s->now.connections_exhausted &&
+	    s->m->health.commit_wait.kind != COMMIT_WAIT_ACK)
+		t = check_query(c, my, BINLOG_START_QUERY);
 	if (t.rows == 0 || t.columns <= COLUMN_INFO) {
 		s->now.binlog_start = s->was.binlog_start;
 		return;
