@@ -86,6 +86,8 @@ plan_make(struct plan *p, const struct plan_request *r, const struct world *w,
 	code = m.stage == 0 ? make_check_galera(&m) : ERR_NONE;
 	if (code == ERR_NONE)
 		code = make(&m);
+	if (code == ERR_NONE && m.stage == 0)
+		code = make_check_last_copy(&m);
 	if (code != ERR_NONE) {
 		/* Arrays that grew meanwhile stay in the arena. */
 		was.arena = p->arena;

@@ -416,6 +416,9 @@ const char *galera_outlook(const struct world *w, const struct member *node);
 /* Refuses an operation that would promote a replica beside a Galera cluster. */
 enum err_code make_check_galera(struct making *m);
 
+/* Refuses a plan that would discard a relay log while the primary is down. */
+enum err_code make_check_last_copy(struct making *m);
+
 /* ---- rules (may.c) ---- */
 
 enum may_gtid { MAY_NO_GTID, MAY_ORACLE_GTID, MAY_MARIADB_GTID };

@@ -372,7 +372,9 @@ begin_threads(struct lane *l, bool io, bool sql)
 		return;
 	}
 	run_note_threads(l, l->server);
-	threads_set(l, io, sql, key_is_detached(in->source_key), lane_done);
+	/* An I/O thread that was started earlier may be waiting to reconnect. */
+	threads_set(l, io, sql, key_is_detached(in->source_key) ||
+	    (thread_is_on(in->io_state) && l->run->plan->steps == 1), lane_done);
 }
 
 static const struct instance *

@@ -3,6 +3,7 @@ src_plan_libplan_a_SOURCES += \
 	%D%/make_bulk.c \
 	%D%/make_classic.c \
 	%D%/make_gtid.c \
+	%D%/make_last_copy.c \
 	%D%/make_lot.c \
 	%D%/make_match.c \
 	%D%/make_regroup.c \
