@@ -11,6 +11,7 @@
 #include "control/ack_set.h"
 #include "plan/make.h"
 #include "plan/rules/reach.h"
+#include "plan/rules/writers.h"
 #include "recovery/reconcile_pass.h"
 #include "recovery/vacancy.h"
 
@@ -393,19 +394,32 @@ is_reopen_due(struct pass *p)
 		   p->in->policy.reopen_delay.us;
 }
 
-/* With running replicas, the analysis starts a recovery that does this. */
+/*
+ * The analysis starts a recovery only for a root with running replicas. A
+ * baseline shows that a co-primary was the writable one before its restart.
+ */
+static bool
+is_reopened_by_rule(const struct pass *p)
+{
+	if (instance_is_replica(p->primary.in))
+		return server_restarted(p->primary.m, p->tenure->booted) &&
+		       record_baseline(p->c, p->record) != NULL &&
+		       pass_count_replicas(p, false) > 0 &&
+		       has_passive_co_primary(p->w, p->primary.m);
+	return pass_count_replicas(p, false) == 0 && was_in_service(p) &&
+	       (p->tenure->recovery == 0 || may_have_restarted(p));
+}
+
 bool
 rule_reopen(struct pass *p)
 {
 	const struct subject *s = &p->primary;
 
-	if (p->in->policy.reopen && p->primary.seen && was_in_service(p) &&
-	    p->record->progress != PROGRESS_PROMOTING && s->in->read_only &&
-	    !instance_is_replica(s->in) && pass_count_replicas(p, false) == 0 &&
-	    control_downtime(p->c, s->key) == NULL &&
-	    rewind_of(p->c, s->key) == NULL &&
-	    (p->tenure->recovery == 0 || may_have_restarted(p)) &&
-	    pass_confirmed(p) && is_reopen_due(p))
+	if (p->in->policy.reopen && s->seen && s->in->read_only &&
+	    p->record->progress != PROGRESS_PROMOTING &&
+	    is_reopened_by_rule(p) && control_downtime(p->c, s->key) == NULL &&
+	    rewind_of(p->c, s->key) == NULL && pass_confirmed(p) &&
+	    is_reopen_due(p))
 		open_primary(p, "it is read-only (RecoverNonWriteableMaster)");
 	return false;
 }

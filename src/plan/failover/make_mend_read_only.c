@@ -32,6 +32,9 @@ is_head(struct making *m, const struct member *a)
 
 	if (a->in->is_detached_source || key_is_detached(a->in->source_key))
 		return NO(m, "%s is not a primary: it is a detached replica", name);
+	if (record_has_role(m->w->control, a->in->key, ROLE_PRIMARY) &&
+	    has_passive_co_primary(m->w, a))
+		return ERR_NONE;
 	if (instance_is_replica(a->in) && instance_has_source(a->in))
 		return NO(m, "%s replicates from %s", name,
 		    make_name(m, a->in->source_key));
@@ -147,7 +150,7 @@ look(struct making *m, const struct member *a)
 
 	make_step(m, (struct step){ .verb = DO_READ,
 		.server = make_held(m, a), .to = PLAN_NOBODY,
-		.needs = MUST(NO_REPLICA),
+		.needs = a->in->is_co_primary ? 0 : MUST(NO_REPLICA),
 		.why = "check whether it is still read-only" });
 	for (size_t i = 0; i < m->w->n; i++) {
 		const struct member *b = m->w->at[i];

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "plan/make.h"
+#include "topology/position/coord.h"
 #include "topology/position/history.h"
 
 bool
@@ -122,4 +123,23 @@ find_other_writer(const struct writer_search *q, unsigned roles, unsigned kinds)
 			return b;
 	}
 	return NULL;
+}
+
+bool
+has_passive_co_primary(const struct world *w, const struct member *m)
+{
+	const struct member *other = world_find(w, m->in->source_key);
+	enum history_order order;
+	struct arena a;
+
+	if (other == NULL || other == m || !make_is_source(m, other) ||
+	    !world_is_fresh(w, other) || !other->in->read_only)
+		return false;
+	arena_init(&a);
+	order = history_compare(m->in, other->in, &a);
+	arena_fini(&a);
+	if (order != HISTORY_UNKNOWN)
+		return order == HISTORY_EQUAL || order == HISTORY_AHEAD;
+	return coord_comparable(&m->in->exec_coord, &other->in->self_coord) &&
+	       coord_cmp(&m->in->exec_coord, &other->in->self_coord) >= 0;
 }

@@ -46,4 +46,10 @@ bool writer_is_related(const struct writer_search *q, const struct member *b);
 const struct member *find_other_writer(
     const struct writer_search *q, unsigned roles, unsigned kinds);
 
+/*
+ * Whether m is a co-primary, and the other co-primary is reachable, read-only,
+ * and has no transaction that m lacks.
+ */
+bool has_passive_co_primary(const struct world *w, const struct member *m);
+
 #endif

@@ -513,6 +513,7 @@ my %ACTION = (
 	    sub { operation($_[0], 'lossy', 'force-master-failover/' . primary_hint($_[0])) } ],
 	relocate => [ 'daemon other up', sub { command($_[0], "relocate/{$_[1]}/{$_[2]}") } ],
 	rejoin => [ 'daemon other', server_command('rejoin/SERVER') ],
+	'make-co-primary' => [ 'daemon other', server_command('make-co-master/SERVER') ],
 	prefer => [ 'daemon other', server_command('register-candidate/SERVER/prefer') ],
 	discover => [ 'daemon up', server_command('discover/SERVER') ],
 	forget => [ 'daemon server', server_command('forget/SERVER', 'on_forget') ],
