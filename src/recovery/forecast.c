@@ -151,9 +151,9 @@ advanced(const struct member *m, struct coord end, struct history gtids,
 }
 
 /*
- * The replicas of a running primary are probed at different times, so the one
- * that was probed last seems to be ahead. At a failure, those whose I/O threads
- * keep up would all have received the same.
+ * A running primary and its replicas are probed at different times, so the server
+ * that was probed last seems to be ahead. At a failure, the replicas whose I/O
+ * threads keep up would all have received what any of those probes has shown.
  */
 static void
 align_replicas(const struct world *w, const struct member **at,
@@ -161,6 +161,7 @@ align_replicas(const struct world *w, const struct member **at,
 {
 	const struct instance *newest = NULL;
 	struct history gtids;
+	struct coord end;
 
 	for (size_t i = 0; i < w->n; i++)
 		if (keeps_up(w, at[i], primary->key) && (newest == NULL ||
@@ -168,11 +169,13 @@ align_replicas(const struct world *w, const struct member **at,
 			newest = at[i]->in;
 	if (newest == NULL || rewind_of(w->control, primary->key) != NULL)
 		return;
-	gtids = history_of_origin(history_received(newest, a),
-	    server_identity(primary, a), a);
+	end = coord_cmp(&primary->self_coord, &newest->read_coord) > 0 ?
+	    primary->self_coord : newest->read_coord;
+	gtids = history_of_origin(history_union(history_received(newest, a),
+	    history_committed(primary, a), a), server_identity(primary, a), a);
 	for (size_t i = 0; i < w->n; i++)
 		if (keeps_up(w, at[i], primary->key))
-			at[i] = advanced(at[i], newest->read_coord, gtids, a);
+			at[i] = advanced(at[i], end, gtids, a);
 }
 
 static const struct world *

@@ -330,6 +330,10 @@ has_inherited(const struct instance *in, const struct instance *old, bool wrote,
 	if (!in->using_mariadb_gtid && !reach_is_applied(in))
 		return true;
 	want = history_parse_position(old->mariadb_slave_pos, a);
+	/* In a ring, its own transactions return to it. */
+	if (old->is_co_primary)
+		want = history_without_origin(want, arena_printf(a, "%llu",
+		    (unsigned long long)old->server_id), a);
 	want.pos = in_used_domains(want.pos, old, in, a);
 	return !history_lacks(as_history(positions(in, a)), want);
 }
