@@ -10,12 +10,14 @@
 #include "base/mem.h"
 #include "analysis/analysis.h"
 #include "analysis/outage.h"
+#include "control/ack_set.h"
 #include "control/record.h"
 #include "topology/server_error.h"
 #include "topology/version.h"
 
 /* Major versions told apart among the replicas of one server. */
 enum { VERSIONS_MAX = 8 };
+#define UNWATCHED_MAX DUR_S(120)
 
 struct counting {
 	const struct member *m;
@@ -276,6 +278,22 @@ count_replicas(struct counting *c, uint32_t i)
 }
 
 /*
+ * DurabilityPolicy accepts that a removed replica can return unseen for a short time.
+ * That includes a restart of the daemon, whose stored probe can be a minute old.
+ */
+static bool
+is_removed(const struct counting *c, const struct member *primary,
+    const struct member *replica)
+{
+	const struct control_ack_set *set = ack_set_established(c->rules->control,
+	    primary->in->key);
+
+	return set != NULL && !ack_list_has(set->members, replica->in->key) &&
+	    wall_sub(c->rules->started, primary->health.last_seen).us <
+		UNWATCHED_MAX.us;
+}
+
+/*
  * A primary that has been unreachable since the daemon started is analyzed like any
  * other once its replicas show that it is still their source. Each must have answered
  * since the start, because one that has not may have been promoted before that.
@@ -298,7 +316,8 @@ is_confirmed_by_replicas(const struct counting *c, uint32_t i)
 		if (r->health.last_seen.us >= c->rules->started.us)
 			in_use |= instance_is_running(r->in) ||
 			    r->in->io_state == THREAD_OTHER;
-		else if ((f->semi_sync && r->in->semi_sync_replica_enabled) ||
+		else if ((f->semi_sync && r->in->semi_sync_replica_enabled &&
+			     !is_removed(c, &c->m[i], r)) ||
 		    !record_had_fallen_behind(c->rules->control, r->in->key))
 			return false;
 	}

@@ -357,8 +357,10 @@ recovery_judge(struct judgement *j, const struct judge_case *c,
 	*j = (struct judgement){ .kind = recovery_kind_of(c->code),
 		.first = GATES };
 	put(j, GATE_EXISTS, j->kind != RECOVERY_NONE ? NULL :
-	    arena_printf(a, "there is no recovery for %s",
-		analysis_name(c->code)));
+	    arena_printf(a, "there is no recovery for %s%s",
+		analysis_name(c->code), analysis_unseen(c->code) ? ". Start the "
+		"primary or its unreachable replicas, or accept a possible loss with "
+		"force-master-failover" : ""));
 	put(j, GATE_OPTION, of_option(c, j->kind, a));
 	put(j, GATE_CONFIRMED, c->confirmed ? NULL :
 	    "the failure is not confirmed yet");
