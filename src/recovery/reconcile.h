@@ -50,6 +50,7 @@ struct reconcile_memory {
 	struct durability_checkpoint checkpoint;
 	uint64_t shape;	    /* digest of the topology that is being confirmed */
 	wall_t shape_since; /* unset: none is */
+	wall_t rechecked;   /* when an adoption asked for a last probe */
 	wall_t missing_since; /* a member is not known; unset: all are */
 	bool probed;	      /* the first probe of the primary was requested */
 	bool was_root; /* the recorded primary was seen without a source */

@@ -22,6 +22,31 @@
 #define FOUND_WITHIN DUR_S(3)
 /* The sources of a newly discovered server are known by then. */
 #define SOURCES_FOUND_WITHIN DUR_S(60)
+/* The age of a probe that has just confirmed a topology. */
+#define JUST_PROBED DUR_MS(300)
+
+/*
+ * An unreachable member delays a confirmation. An operator may have reopened
+ * the primary meanwhile, so a read-only primary is probed once more.
+ */
+static bool
+is_primary_rechecked(struct pass *p)
+{
+	struct reconcile_memory *memory = p->in->memory;
+	wall_t seen;
+
+	if (!p->primary.seen || !p->primary.in->read_only)
+		return true;
+	seen = p->primary.m->health.last_seen;
+	if (wall_sub(p->w->now, seen).us <= JUST_PROBED.us)
+		return true;
+	if (memory->rechecked.us <= memory->shape_since.us) {
+		memory->rechecked = p->w->now;
+		pass_add(p, ACTION_PROBE, p->primary.key);
+	}
+	pass_wake(p, WAKE_SOON);
+	return seen.us > memory->rechecked.us;
+}
 
 bool
 pass_may_adopt(struct pass *p, const struct subject *s)
@@ -30,7 +55,8 @@ pass_may_adopt(struct pass *p, const struct subject *s)
 		return false;
 	p->undecided = true;
 	return p->record->recovery == 0 && !pass_locked(p, &p->primary) &&
-	       !pass_locked(p, s) && pass_confirmed(p);
+	       !pass_locked(p, s) && pass_confirmed(p) &&
+	       is_primary_rechecked(p);
 }
 
 /* A snapshot from before the last promotion takes nothing from a former
