@@ -295,6 +295,19 @@ lacks_baseline(const struct losing *l)
 	    rewind_is_loss(rewind_baseline(c, record_of(c, old->key), a), old, true, a);
 }
 
+/* If so, no replica shows where the binary log of an unreachable primary ends. */
+static bool
+is_ahead_of_replicas(const struct losing *l)
+{
+	struct arena *a = &l->m->p->arena;
+	struct history had = history_committed(l->old->in, a);
+	bool ahead = history_lacks(history_received(l->successor->in, a), had);
+
+	for (size_t i = 0; ahead && i < l->n; i++)
+		ahead = history_lacks(history_received(l->replica[i]->in, a), had);
+	return ahead && !world_is_fresh(l->m->w, l->old);
+}
+
 /* The record of a rewind can be a moment later than the probe that found it. */
 static bool
 is_rewound(struct making *m, struct key key)
@@ -344,6 +357,9 @@ make_loss(struct making *m, const struct member *old,
 		    successor->in->has_filters ? "has" : "had");
 	else if ((why = why_unproven(m, old->in->key)) != NULL)
 		p->loss_why = plan_text(p, "%s %s", name, why);
+	else if (is_ahead_of_replicas(&l))
+		p->loss_why = plan_text(p, "%s was ahead of all its replicas, and may "
+		    "have committed more after its last health check", name);
 	if (p->loss[0] != '\0')
 		return false;
 	if (p->loss_why[0] != '\0')
