@@ -112,6 +112,13 @@ add_closed_gate(struct status *s, enum gate gate, struct key root)
 			    "unreachable or stopped. One of them may have "
 			    "acknowledged commits, or may have been promoted";
 		break;
+	case GATE_RUNNING:
+		status_add(s, CONCERN_SUSPENDED, KEY_NONE, "",
+		    "No further failover can start: %s", why)
+		    ->fix =
+		    "Wait for that recovery. If it does not end, remove "
+		    "the causes that the other conditions name";
+		break;
 	case GATE_CONFLICT:
 		status_add(s, CONCERN_SUSPENDED, KEY_NONE, "",
 		    "No failover: the primary is ambiguous")

@@ -84,7 +84,11 @@ candidate_is_ready(const struct status *s, struct key key)
 	const struct member *m = world_find(s->c.world, key);
 	struct arena *a = &s->f->arena;
 
+	/* A recovery cancels a running rejoin, which detaches the server again.
+	 */
 	if (m == NULL || applier_is_locked(m->in) ||
+	    (record_is_left_behind(s->c.world->control, key) &&
+		control_maintenance(s->c.world->control, key) != NULL) ||
 	    status_unchecked_replica(s) != NULL)
 		return false;
 	if (!instance_is_replica(m->in))

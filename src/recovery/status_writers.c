@@ -184,7 +184,7 @@ resolve_writers(struct status *s, const struct status_member *writer)
 		return "";
 	/* Choosing that primary would give up all that the writer has added. */
 	if (p->reachable && p->m->in->replicas.n == 0 &&
-	    status_is_writable(p) && has_continued(s, writer))
+	    status_is_writable(p) && has_own_transactions(s, writer))
 		return "";
 	/* Either choice gives up data, and clients can only be on the writer.
 	 */
@@ -293,13 +293,18 @@ status_check_other_writers(struct status *s)
 			status_add(s, CONCERN_MULTIPLE_PRIMARIES, writers.at[i],
 			    resolve_writers(s, w),
 			    "%s, and does not replicate from the "
-			    "recorded primary %s%s%.100s",
+			    "recorded primary %s%s%.100s%s",
 			    w == NULL || w->reachable
 				? "is writable"
 				: "was writable when it was last reachable",
 			    alert_server_text(r->primary, &s->f->arena),
 			    gap.count > 0 ? ". It lacks " : "",
-			    gap.count > 0 ? gap.text : "")
+			    gap.count > 0 ? gap.text : "",
+			    w != NULL && w->m != NULL &&
+				    s->primary->reachable &&
+				    has_own_transactions(s, w)
+				? ". It has transactions that the primary lacks"
+				: "")
 			    ->fix = conflict_choices(s, w);
 	}
 	for (size_t i = 0; !r->conflict && i < s->members; i++)
