@@ -782,4 +782,81 @@ scenario 'the loss of a wiped root that was never recorded is unknown', [ flavor
     'stop-daemon; manual-cutover b; rows 5; restart-empty b; rows 5; repoint a b; close b; start-daemon; wait 3; follow-advice',
     sub { my $recovery = $_[0]->promotion_of('a'); $recovery && !defined $recovery->{Loss} }, 5;
 
+scenario 'the verdict beside a dead replica does not depend on the order of the probes', [ @RECOMMENDED, servers => 4 ], sub {
+	my ($c) = @_;
+	$c->run('kill d; wait 12');
+	my @refusals = grep { $_ } map { $c->run('wait 0.3; discover a'); $c->verdict->{Refusal} } 1 .. 6;
+	is("@refusals", q{}, 'no refusal is forecast');
+	$c->run('kill a');
+}, \&is_replaced;
+
+for my $replication (qw(gtid positions)) {
+	scenario "a co-primary is reopened after a power loss ($replication)", [ @RECOMMENDED, replication => $replication ],
+	    'make-co-primary b; wait 8; power-loss; start-all', sub { $_[0]->writable eq 'a' && $_[0]->commits_on('a') };
+}
+
+scenario 'a restarted co-primary stays read-only while the other one has more', [@RECOMMENDED], sub {
+	my ($c) = @_;
+	$c->run('make-co-primary b; wait 8; stop-daemon; restart a');
+	$c->sql('a', 'STOP REPLICA');
+	$c->run('open b; write b; close b; start-daemon; wait 10');
+}, sub { !$_[0]->is_writable('a') }, 0;
+
+scenario 'no routine command discards the last relay log of a dead primary', [ @RECOMMENDED, servers => 2, failover => 0 ], sub {
+	my ($c) = @_;
+	$c->run('stop-sql b; rows 5; kill a; wait 3');
+	for my $path ('delay-replication/{b}/5', 'repoint/{b}', 'detach-replica-master-host/{b}') {
+		like(($c->api($path))[1]{Message}, qr/would discard the relay log/, "$path is refused");
+	}
+	ok(($c->api('start-replica/{b}'))[0], 'start-replica starts the SQL thread');
+}, sub { !$_[0]->lacks('b') };
+
+scenario 'gtid-errant-reset-master keeps the last relay log of a dead primary', [ @RECOMMENDED, servers => 2, flavor => 'mariadb' ],
+    'write b; rows 10; kill a; wait 3',
+    sub { ($_[0]->api('gtid-errant-reset-master/{b}'))[1]{Message} =~ /would discard the relay log/ }, 0;
+
+scenario 'a removed replica does not block the failover after a restart of the daemon', [ @RECOMMENDED, durability => 'continue-alone' ],
+    'kill c; wait 6; kill-daemon; kill a; start-daemon', \&is_replaced;
+
+scenario 'a removed replica blocks the failover if no daemon ran for minutes', [ @RECOMMENDED, durability => 'continue-alone' ],
+    'kill c; wait 6; kill-daemon; wait 130; kill a; start-daemon; wait 15', sub { !$_[0]->writable }, 0;
+
+scenario 'no command is printed if both writers of a conflict have their own transactions', [ servers => 2 ],
+    'stop-daemon; kill a; manual-failover; rows 5; start a; write a; start-daemon; wait 8',
+    sub { condition($_[0], 'multiple-primaries') =~ /has transactions that the primary lacks.*HOST:PORT $/ }, 0;
+
+real_scenario 'a former primary that returns as a replica and skips its own transactions is not promoted',
+    [ flavor => 'mariadb', servers => 2 ], sub {
+	my ($c) = @_;
+	$c->run('stop-replica b');
+	$c->sql('b', 'RESET BINARY LOGS AND GTIDS; FLUSH BINARY LOGS; START REPLICA');
+	$c->run('rows 2; polls 2; snapshot b; switchover b; polls 2; rows 5; kill b; await-failover; restart-old b');
+	$c->await('the report', sub { condition($c, 'diverged') =~ /skips transactions that it wrote/ });
+	$c->run('acknowledge; kill a; polls 3');
+    }, sub { condition($_[0], 'no-candidate') && !$_[0]->writable };
+
+real_scenario 'a primary runs alone although its waiting clients have used up max_connections',
+    [ @RECOMMENDED, flavor => 'mariadb', servers => 2, durability => 'wait' ], sub {
+	my ($c) = @_;
+	my $socket = $c->{backend}{topology}->socket('a');
+	$c->sql('a', 'SET GLOBAL max_connections = 20');
+	$c->run('kill b');
+	$c->await('the connection limit', sub {
+		my @sessions;
+		while (my $session = eval { Query::log_in($socket) }) {
+			push @sessions, $session;
+		}
+		pop @sessions;    # the one that is reserved for an administrator
+		Query::write_packet($_, 0, "\x03INSERT INTO shop.notes VALUES (" . ++$c->{notes} . ')') for @sessions;
+		push @{ $c->{waiting} }, @sessions;
+		$c->api('failover-verdict/{a:}?refresh=true');
+		return condition($c, 'too-many-connections');
+	});
+	$c->run('policy DurabilityPolicy=continue-alone');
+    }, sub { $_[0]->commits_on('a') };
+
+scenario 'a primary that is reopened while a hanging member delays an adoption is not fenced', [ servers => 4 ],
+    'wait 5; freeze d; idle; catch-up c; close a; detach c; open c; discover a; discover c; wait 2.2; open a; busy; wait 8',
+    sub { $_[0]->recorded_primary eq 'a' && $_[0]->is_writable('a') }, 0;
+
 done_testing();
