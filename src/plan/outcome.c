@@ -358,6 +358,14 @@ promotion_outcome(const struct promotion *p, struct arena *a)
 		    arena_printf(
 			a, "Run %s on it", sql_sessions_read_write(m->in)),
 		    false);
+	/* The sessions of the promotion itself may be about to end. */
+	if (m->in->at_connection_limit)
+		return with_fault(replicas, "too-many-connections",
+		    arena_printf(a,
+			"%s has reached max_connections, and refuses new "
+			"clients and replicas",
+			name),
+		    "Close idle connections, or raise max_connections", true);
 	if (count_connected(p, m->in) < acks)
 		return too_few_acks(p, m->in, replicas, a);
 	if (set != NULL && set->acks == 0)

@@ -481,6 +481,11 @@ add_errant(struct view *v)
 	struct forecast_concern *c = ADD(v, ERRANT, "",
 	    "has errant transactions: %.400s", in->gtid_errant);
 
+	if (relay_log_is_last_copy(v->c->w, in)) {
+		c->cure = c->fix = "Start its source first. A repair would discard its "
+		    "relay log, which has the only reachable copy of some transactions";
+		return;
+	}
 	c->cure = c->fix = arena_printf(&v->f->arena, "If the transactions "
 	    "changed data, run %s to save them and replace the replica's data. "
 	    "Only if they did not, reconcile the GTIDs: %s",

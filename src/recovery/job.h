@@ -171,6 +171,9 @@ job_auto_refusal(const struct job_input *cluster, struct key server);
 /* Why a rebuild of the server would have no donor now; NULL: it has one. */
 const char *
 job_missing_donor(const struct job_input *cluster, struct key server);
+/* Whether commits need the server, so that its rebuild would be refused. */
+bool
+job_would_block_commits(const struct job_input *cluster, struct key server);
 
 /* ---- job_show.c ---- */
 

@@ -294,6 +294,18 @@ job_missing_donor(const struct job_input *cluster, struct key server)
 		   : NULL;
 }
 
+bool
+job_would_block_commits(const struct job_input *cluster, struct key server)
+{
+	struct job_decision scratch;
+	struct job_input in;
+	struct turn t;
+
+	open_cluster(&t, cluster, &in, &scratch, server);
+	return t.server != NULL && t.primary != NULL &&
+	       turn_acknowledges(&t, t.server) && turn_commits_wait(&t);
+}
+
 const char *
 job_auto_refusal(const struct job_input *cluster, struct key server)
 {

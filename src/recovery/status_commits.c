@@ -126,6 +126,7 @@ make_acknowledge(struct status *s, const struct status_member *r)
 	/* It may wait a minute for its next attempt to connect. */
 	return in->io_running || lacks_public_key(s, r->key) != NULL ||
 		       analysis_is_refused(in) ||
+		       in->last_sql_error[0] != '\0' ||
 		       rewind_of(s->c.world->control, primary->key) != NULL
 		   ? ""
 		   : forecast_command(s->f, "restart-replica", r->key);
@@ -262,10 +263,31 @@ has_local_replica(const struct status *s)
 	return false;
 }
 
+/* restart-replica would fail on such a replica. */
+static bool
+waits_to_reconnect(const struct status *s, const struct status_member *r)
+{
+	const struct instance *in = r->reachable ? r->m->in : NULL;
+
+	return in != NULL && key_eq(in->source_key, s->primary->key) &&
+	       in->semi_sync_replica_enabled && in->io_state == THREAD_OTHER &&
+	       in->last_sql_error[0] != '\0' && !analysis_is_refused(in) &&
+	       rewind_of(s->c.world->control, s->primary->key) == NULL;
+}
+
 /* Names a running semi-sync replica whose own condition has the cause. */
 static const char *
 advise_on_broken_replica(struct status *s)
 {
+	for (size_t i = 1; i < s->members; i++)
+		if (waits_to_reconnect(s, &s->member[i]))
+			return arena_printf(&s->f->arena,
+			    "%s tries to reconnect within %" PRIu64
+			    " s, and then "
+			    "acknowledges despite its SQL error. To retry now, "
+			    "stop and start its I/O thread",
+			    alert_server_text(s->member[i].key, &s->f->arena),
+			    s->member[i].m->in->connect_retry);
 	for (size_t i = 0; i < s->f->concerns; i++) {
 		const struct forecast_concern *c = &s->f->concern[i];
 		const struct status_member *r = status_find(s, c->server);

@@ -192,7 +192,8 @@ add_no_candidate(struct status *s)
 		return;
 	c->fix = "The primary is running, so do not force a failover. Start, "
 		 "repair or add a replica";
-	for (size_t i = 0; i < s->members; i++) {
+	/* Backwards, because the refusal begins with the first replica. */
+	for (size_t i = s->members; i-- > 0;) {
 		const struct status_member *member = &s->member[i];
 
 		if (member->role == ROLE_REPLICA && member->reachable &&

@@ -167,6 +167,28 @@ add_unready(
 	    ->severity = needed ? SEVERITY_WARNING : SEVERITY_NOTICE;
 }
 
+/* A replica with an SQL error or errant transactions still acknowledges. */
+static void
+check_needed_by_commits(struct status *s, const struct instance *replica)
+{
+	const struct job_input in = { .record = s->c.record,
+		.world = s->c.world,
+		.policy = s->c.jobs,
+		.arena = &s->f->arena };
+
+	if (s->c.record == NULL || !status_is_writable(s->primary) ||
+	    (replica->last_sql_error[0] == '\0' &&
+		replica->gtid_errant[0] == '\0') ||
+	    !job_would_block_commits(&in, replica->key))
+		return;
+	add_unready(s, replica->key,
+	    "cannot be rebuilt while commits need its acknowledgements",
+	    arena_printf(in.arena,
+		"First add a semi-sync replica, or let the primary run alone: "
+		"%s -k DurabilityPolicy=continue-alone",
+		forecast_command(s->f, "set-cluster-policy", s->primary->key)));
+}
+
 void
 status_check_rebuild(struct status *s)
 {
@@ -184,6 +206,7 @@ status_check_rebuild(struct status *s)
 		if (in == NULL || member->role == ROLE_RELEASED ||
 		    instance_is_group_member(in))
 			continue;
+		check_needed_by_commits(s, in);
 		if (!job_can_clone(in))
 			needs_hook = true;
 		else if (!in->clone_plugin)

@@ -835,18 +835,24 @@ real_scenario 'a former primary that returns as a replica and skips its own tran
 	$c->run('acknowledge; kill a; polls 3');
     }, sub { condition($_[0], 'no-candidate') && !$_[0]->writable };
 
+# Returns all free sessions, except the one that is reserved for an administrator.
+sub take_connections {
+	my ($c, $name) = @_;
+	my @sessions;
+	while (my $session = eval { Query::log_in($c->{backend}{topology}->socket($name)) }) {
+		push @sessions, $session;
+	}
+	pop @sessions;
+	return @sessions;
+}
+
 real_scenario 'a primary runs alone although its waiting clients have used up max_connections',
     [ @RECOMMENDED, flavor => 'mariadb', servers => 2, durability => 'wait' ], sub {
 	my ($c) = @_;
-	my $socket = $c->{backend}{topology}->socket('a');
 	$c->sql('a', 'SET GLOBAL max_connections = 20');
 	$c->run('kill b');
 	$c->await('the connection limit', sub {
-		my @sessions;
-		while (my $session = eval { Query::log_in($socket) }) {
-			push @sessions, $session;
-		}
-		pop @sessions;    # the one that is reserved for an administrator
+		my @sessions = take_connections($c, 'a');
 		Query::write_packet($_, 0, "\x03INSERT INTO shop.notes VALUES (" . ++$c->{notes} . ')') for @sessions;
 		push @{ $c->{waiting} }, @sessions;
 		$c->api('failover-verdict/{a:}?refresh=true');
@@ -858,5 +864,26 @@ real_scenario 'a primary runs alone although its waiting clients have used up ma
 scenario 'a primary that is reopened while a hanging member delays an adoption is not fenced', [ servers => 4 ],
     'wait 5; freeze d; idle; catch-up c; close a; detach c; open c; discover a; discover c; wait 2.2; open a; busy; wait 8',
     sub { $_[0]->recorded_primary eq 'a' && $_[0]->is_writable('a') }, 0;
+
+scenario 'the advice for the only semi-sync replica names what its repair needs first',
+    [ @RECOMMENDED, servers => 2, flavor => 'mariadb', retry => 60 ], sub {
+	my ($c) = @_;
+	$c->run('write b; rows 10; polls 3');
+	like(condition($c, 'rebuild-unready'), qr/b cannot be rebuilt.*continue-alone/, 'a rebuild would block commits');
+	$c->run('kill a; polls 3');
+	like(condition($c, 'errant-transactions'), qr/Start its source first/, 'a repair would discard the relay log');
+	$c->run('start a');
+}, sub { condition($_[0], 'commits-blocked') =~ /b tries to reconnect within 60 s/ };
+
+real_scenario 'the promotion of a replica at max_connections is degraded', [ flavor => 'mariadb', servers => 2 ], sub {
+	my ($c) = @_;
+	$c->run('idle');
+	$c->sql('b', 'SET GLOBAL max_connections = 20');
+	$c->await('the connection limit', sub {
+		push @{ $c->{idle_sessions} }, take_connections($c, 'b');
+		return $c->api('failover-verdict/{a:}?refresh=true')->[0]{FailsOver} == 0;
+	});
+	$c->run('kill a');
+    }, sub { $_[0]->report =~ /Promoted b, but degraded: b has reached max_connections/ };
 
 done_testing();
