@@ -301,6 +301,25 @@ why_retry_at_once(struct pass *p, const struct control_recovery *failed)
 	return NULL;
 }
 
+/* The recovery of the passive co-primary has kept the primary, so it is no
+ * flapping. */
+static void
+end_block_of_passive(struct pass *p)
+{
+	const struct control_recovery *r;
+
+	if (p->tenure->undo_role != ROLE_PRIMARY ||
+	    p->tenure->undo_progress != PROGRESS_STABLE)
+		return;
+	r = control_recovery(p->c, p->tenure->recovery);
+	if (r != NULL && r->successful && !r->acknowledged &&
+	    r->blocks_until.us > p->w->now.us &&
+	    recovery_kind_named(r->kind) == RECOVERY_CO_PRIMARY)
+		PASS_COMMAND(p, ack_recoveries, .id = r->id, .key = KEY_NONE,
+		    .by = "orchestrator",
+		    .comment = "the primary has not changed");
+}
+
 bool
 rule_retry_failover(struct pass *p)
 {
@@ -308,6 +327,7 @@ rule_retry_failover(struct pass *p)
 	struct control_iter it;
 	const char *why;
 
+	end_block_of_passive(p);
 	if (p->primary.seen && rewind_of(p->c, p->primary.key) == NULL &&
 	    p->primary.m->health.uptime > RETRY_LONGEST_S)
 		return false;

@@ -886,4 +886,10 @@ real_scenario 'the promotion of a replica at max_connections is degraded', [ fla
 	$c->run('kill a');
     }, sub { $_[0]->report =~ /Promoted b, but degraded: b has reached max_connections/ };
 
+scenario 'a restart of the passive co-primary does not block the next failover', [ servers => 2 ],
+    'make-co-primary b; wait 3; kill b; wait 3; start b; wait 5; kill a', \&is_replaced;
+
+scenario 'the failover of the active co-primary blocks the next one', [],
+    'make-co-primary b; wait 3; kill a; await-failover; wait 5', sub { condition($_[0], 'failover-blocked') }, 0;
+
 done_testing();
