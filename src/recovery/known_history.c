@@ -135,10 +135,21 @@ known_history_of_root(
 	return has;
 }
 
+/* A MariaDB server that was restored without binary logs has a position too. */
+static bool
+has_logged_nothing(const struct instance *in, struct arena *a)
+{
+	struct history has = history_executed(in, a);
+
+	return has.kind == HISTORY_MARIADB ? in->mariadb_binlog_pos[0] == '\0'
+					   : history_is_empty(has);
+}
+
 /*
  * A source sends a transaction before it commits it, so a connected replica can
- * be ahead of a healthy primary. That explains nothing if the primary is empty,
- * is not the server that wrote the transaction, or has skipped it in a ring.
+ * be ahead of a healthy primary. That explains nothing if the primary has
+ * logged nothing, is not the server that wrote the transaction, or has skipped
+ * it in a ring.
  */
 static bool
 may_be_committing(const struct world *w, const struct control_cluster_record *r,
@@ -147,7 +158,7 @@ may_be_committing(const struct world *w, const struct control_cluster_record *r,
 	return world_is_fresh(w, replica) &&
 	       replica->in->io_state == THREAD_RUNNING &&
 	       key_eq(replica->in->source_key, r->primary) &&
-	       !history_is_empty(history_executed(primary->in, a)) &&
+	       !has_logged_nothing(primary->in, a) &&
 	       !history_lacks(history_executed(primary->in, a),
 		   history_parse(primary->in->mariadb_slave_pos, a)) &&
 	       strcmp(server_identity(primary->in, a), r->identity) == 0;

@@ -892,4 +892,7 @@ scenario 'a restart of the passive co-primary does not block the next failover',
 scenario 'the failover of the active co-primary blocks the next one', [],
     'make-co-primary b; wait 3; kill a; await-failover; wait 5', sub { condition($_[0], 'failover-blocked') }, 0;
 
+scenario 'a primary that was restored without binary logs while no daemon ran is replaced', [ @RECOMMENDED, flavor => 'mariadb' ],
+    'stop-daemon; detach c; rows 5; reset-logs c; restart-copy a c; wait 2; start-daemon', sub { $_[0]->writable eq 'b' && !$_[0]->lacks('b') };
+
 done_testing();
