@@ -69,6 +69,15 @@ by_gtid(const struct losing *l)
 	for (size_t i = 0; i < l->n; i++)
 		had = history_union(had, history_of_origin(
 		    history_received(l->replica[i]->in, a), old, a), a);
+	/* An operator may have detached a replica since the failure. */
+	for (size_t i = 0; i < l->m->w->n; i++) {
+		const struct instance *in = l->m->w->at[i]->in;
+
+		if (!instance_is_replica(in) &&
+		    record_has_role(l->m->w->control, in->key, ROLE_REPLICA))
+			had = history_union(had, history_of_origin(
+			    history_executed(in, a), old, a), a);
+	}
 	return history_missing(had, has, a).text;
 }
 
