@@ -59,6 +59,34 @@ was_written_in_outage(const struct search *q, const struct member *m)
 	       member_has_own_writes(m->in, q->primary->in, q->arena);
 }
 
+/*
+ * Whether m has writes of an unreachable replica from the time in which an
+ * operator had closed the primary. Only m then shows that promotion, also after
+ * a recovery has moved m back below the primary.
+ */
+static bool
+has_writes_of_unreachable(const struct search *q, const struct member *m)
+{
+	char name[KEY_TEXT_MAX];
+
+	if (!q->primary->in->read_only || q->restarted || q->baseline == NULL)
+		return false;
+	for (size_t i = 0; i < q->world->n; i++) {
+		const struct instance *writer = q->world->at[i]->in;
+
+		if (!world_is_fresh(q->world, q->world->at[i]) &&
+		    record_has_role(
+			q->world->control, writer->key, ROLE_REPLICA) &&
+		    !control_lists(
+			q->baseline->errant, key_text(writer->key, name)) &&
+		    history_lacks(q->has,
+			history_of_origin(data_of(m, q->arena),
+			    server_identity(writer, q->arena), q->arena)))
+			return true;
+	}
+	return false;
+}
+
 /* A new store has no earlier probe that would show a restore or a wipe. */
 static bool
 has_outlived_source(const struct search *q, const struct member *m)
@@ -102,7 +130,8 @@ has_more(const struct search *q, const struct member *m,
 	    rewind_is_kept_by(q->primary->in, m->in, q->loss->history))
 		return true;
 	if (row->role == ROLE_REPLICA &&
-	    (was_written_in_outage(q, m) || has_outlived_source(q, m)))
+	    (was_written_in_outage(q, m) || has_writes_of_unreachable(q, m) ||
+		has_outlived_source(q, m)))
 		return true;
 	if (make_is_below(q->world, m, q->primary))
 		return has_unreachable_source(q, m) &&

@@ -895,4 +895,12 @@ scenario 'the failover of the active co-primary blocks the next one', [],
 scenario 'a primary that was restored without binary logs while no daemon ran is replaced', [ @RECOMMENDED, flavor => 'mariadb' ],
     'stop-daemon; detach c; rows 5; reset-logs c; restart-copy a c; wait 2; start-daemon', sub { $_[0]->writable eq 'b' && !$_[0]->lacks('b') };
 
+scenario 'a closed primary is not reopened while a replica has writes of an unreachable successor', [ @RECOMMENDED, flavor => 'mysql' ],
+    'repoint c b; polls 2; manual-cutover b; rows 1; isolate b; wait 40',
+    sub { !$_[0]->is_writable('a') }, 0;
+
+scenario 'Loss lists what only a replica has that was detached after the failure', [ failover => 0, poll => 5 ],
+    'stop-io c; rows 1; kill a; detach b; discover b; force-failover',
+    sub { ($_[0]->promotion_of('c') // {})->{Loss} }, 5;
+
 done_testing();
