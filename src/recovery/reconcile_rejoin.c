@@ -12,6 +12,7 @@
 #include "analysis/rewind.h"
 #include "base/digest.h"
 #include "plan/rules/durability.h"
+#include "plan/rules/own_transactions.h"
 #include "plan/rules/reach.h"
 #include "recovery/known_history.h"
 #include "recovery/reconcile_pass.h"
@@ -174,16 +175,40 @@ rule_repoint(struct pass *p, const struct subject *s)
 	return true;
 }
 
-bool
-rule_suspect(struct pass *p, const struct subject *s)
+static bool
+is_fed_by_diverged(const struct pass *p, const struct subject *s)
 {
 	const struct subject *source = pass_find(p, s->in->source_key);
 
+	return subject_left_behind(source) &&
+	       source->row->divergence > DIVERGENCE_NONE &&
+	       s->row->compared_epoch != p->record->epoch &&
+	       pass_top(p, s->m) == p->primary.m;
+}
+
+/*
+ * Whether a MariaDB replica has booted without the GTIDs that it wrote as a
+ * primary. Only a comparison tells a rebuild from a restore that skips them.
+ */
+static bool
+may_skip_own_transactions(const struct pass *p, const struct subject *s)
+{
+	return s->row->demoted && s->seen && s->in->using_mariadb_gtid &&
+	       server_booted(s->m).us > s->row->since.us &&
+	       !instance_applies_own_events(s->in) &&
+	       pass_primary_writable(p) && !p->undecided &&
+	       rewind_of(p->c, p->primary.key) == NULL && follows(p, s) &&
+	       !history_is_empty(
+		   own_transactions_unlogged(s->in, s->in->mariadb_binlog_state,
+		       history_logged(p->primary.in, p->arena), p->arena));
+}
+
+bool
+rule_suspect(struct pass *p, const struct subject *s)
+{
 	if (s->row->role != ROLE_REPLICA || !s->in->read_only ||
-	    p->record->recovery != 0 || !subject_left_behind(source) ||
-	    source->row->divergence <= DIVERGENCE_NONE ||
-	    s->row->compared_epoch == p->record->epoch ||
-	    pass_top(p, s->m) != p->primary.m)
+	    p->record->recovery != 0 ||
+	    !(is_fed_by_diverged(p, s) || may_skip_own_transactions(p, s)))
 		return false;
 	pass_add(p, ACTION_MARK_LOST, s->key);
 	return true;

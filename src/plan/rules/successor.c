@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "analysis/rewind.h"
 #include "base/mem.h"
 #include "base/wire.h"
 #include "control/feature.h"
@@ -252,6 +253,11 @@ why_unfit(const struct choosing *c, const struct rated *r)
 		return "matches PromotionIgnoreHostnameFilters";
 	if (has_lost_transactions(c->s->w->control, in))
 		return "has lost committed transactions. Rebuild it";
+	/* A switchover would wait for them until its timeout. */
+	if (in->using_oracle_gtid && world_is_fresh(c->s->w, c->s->old) &&
+	    rewind_of(c->s->w->control, c->s->old->in->key) == NULL &&
+	    rewind_has_skipped(c->s->w->control, in, c->a))
+		return "has skipped earlier transactions. Rebuild it";
 	if ((why = why_elsewhere(c, in)) != NULL ||
 	    (why = why_late(c, r)) != NULL)
 		return why;
