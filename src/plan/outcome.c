@@ -162,6 +162,14 @@ replica_action(
 		    "If %s was written to, or its data differs, replace its "
 		    "data: %s. Otherwise remove the cause, then run %s",
 		    name, command("rebuild", m->in->key, a), run);
+	if (lacks_purged_logs(p, m) && p->former_follows &&
+	    key_eq(m->in->source_key, p->former))
+		return arena_printf(a,
+		    "Let %s catch up below %s with %s and then relocate it. "
+		    "Only if that source has purged the logs too: %s",
+		    name, name_of(p->former, a),
+		    command("start-replica", m->in->key, a),
+		    command("rebuild", m->in->key, a));
 	if (lacks_purged_logs(p, m))
 		return arena_printf(a, "Replace the data of %s: %s", name,
 		    command("rebuild", m->in->key, a));

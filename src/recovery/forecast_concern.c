@@ -381,7 +381,8 @@ look_threads(struct view *v)
 	    may_speak(in, source->in) != MAY_NO_GTID &&
 	    preflight_has_purged(v->c->w, source, in, &v->f->arena);
 	/* A stopped I/O thread keeps the error of its last attempt to connect. */
-	bool outdated = error == in->last_io_error && analysis_failed_to_connect(in) &&
+	bool outdated = error == in->last_io_error && (analysis_failed_to_connect(in) ||
+		(strstr(error, "same server_uuid/server_id") != NULL && !shares_id(v))) &&
 	    source != NULL && world_is_fresh(v->c->w, source) &&
 	    !preflight_is_login_error(in->last_io_errno);
 	bool source_down = !in->io_running && source != NULL &&

@@ -433,6 +433,9 @@ advise_without_replicas(struct review *v, const char **command)
 	    arena_printf(&f->arena, "%s -k DurabilityPolicy=continue-alone",
 		forecast_command(f, "set-cluster-policy", f->primary));
 
+	/* DurabilityPolicy does not manage co-primaries. */
+	if (v->c->primary->in->is_co_primary)
+		return "Add a semi-sync replica";
 	for (size_t i = 0; i < v->whole->n; i++) {
 		const struct instance *in = v->whole->at[i]->in;
 

@@ -67,7 +67,12 @@ add_not_in_force(struct status *s)
 	    in->wsrep_on) {
 		status_add(s, CONCERN_POLICY_UNMET, in->key, "",
 		    "is not managed by DurabilityPolicy: %s",
-		    obstacle != NULL ? obstacle : "nothing is recorded yet");
+		    obstacle != NULL ? obstacle : "nothing is recorded yet")
+		    ->fix =
+		    in->is_co_primary
+			? "Set DurabilityPolicy to off for this cluster, or "
+			  "remove the replication source of the primary"
+			: NULL;
 		return;
 	}
 	add_lacks_plugin(s, in, "is not managed by DurabilityPolicy");

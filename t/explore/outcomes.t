@@ -903,4 +903,22 @@ scenario 'Loss lists what only a replica has that was detached after the failure
     'stop-io c; rows 1; kill a; detach b; discover b; force-failover',
     sub { ($_[0]->promotion_of('c') // {})->{Loss} }, 5;
 
+real_scenario 'a replica that was restored to a state before its time as the primary is refused', [ servers => 2 ], sub {
+	my ($c) = @_;
+	$c->run('snapshot b; switchover b; polls 2; rows 5; switchover a; polls 4; restart-old b');
+	$c->await('the report', sub { condition($c, 'diverged') });
+    }, sub { ($_[0]->api('graceful-master-takeover-auto/{a}/{b}'))[1]{Message} =~ /transactions[.] Rebuild it/ }, 0;
+
+real_scenario 'a former primary with new binary logs stays a replica after a restart', [ servers => 2, flavor => 'mariadb' ], sub {
+	my ($c) = @_;
+	$c->run('switchover b; polls 4; stop-replica a; reset-logs a; restart a; polls 6');
+	cmp_ok(scalar(() = $c->report =~ /a is back in service/g), '<=', 2, 'the comparison is not repeated at each poll');
+    }, sub { $_[0]->status->{Redundant} && !grep { $_->{Role} eq 'lost' } @{ $_[0]{record}{Members} } };
+
+scenario 'a stopped replica that needs purged logs is sent to the former primary', [ flavor => 'mysql' ],
+    'stop-replica c; rows 3; purge-logs b; discover b; polls 2; switchover b', sub { $_[0]->report =~ /Let c catch up below a/ }, 5;
+
+scenario 'DurabilityPolicy is not recommended for co-primaries', [ @RECOMMENDED, servers => 2 ], 'make-co-primary b; polls 3',
+    sub { condition($_[0], 'writes-would-not-resume') =~ /Add a semi-sync replica $/ }, 0;
+
 done_testing();
