@@ -126,15 +126,16 @@ attach_command(
 	return command("rejoin", m->in->key, a);
 }
 
-/* Whether the primary has purged binary logs that the server needs. */
+/* Whether the source has purged binary logs that the server needs. */
 static bool
-lacks_purged_logs(const struct promotion *p, const struct member *m)
+lacks_purged_logs(
+    const struct promotion *p, const struct member *m, struct key key)
 {
-	const struct member *primary = world_find(p->world, p->primary);
+	const struct member *source = world_find(p->world, key);
 	struct err err = ERR_INIT;
 
-	return primary != NULL && !instance_is_running(m->in) &&
-	       may_replicate_gtid(p->world, m, primary, NULL, &err) ==
+	return source != NULL && !instance_is_running(m->in) &&
+	       may_replicate_gtid(p->world, m, source, NULL, &err) ==
 		   ERR_NOT_FOUND;
 }
 
@@ -162,15 +163,14 @@ replica_action(
 		    "If %s was written to, or its data differs, replace its "
 		    "data: %s. Otherwise remove the cause, then run %s",
 		    name, command("rebuild", m->in->key, a), run);
-	if (lacks_purged_logs(p, m) && p->former_follows &&
-	    key_eq(m->in->source_key, p->former))
+	if (lacks_purged_logs(p, m, p->primary) && p->former_follows &&
+	    key_eq(m->in->source_key, p->former) &&
+	    !lacks_purged_logs(p, m, p->former))
 		return arena_printf(a,
-		    "Let %s catch up below %s with %s and then relocate it. "
-		    "Only if that source has purged the logs too: %s",
+		    "Let %s catch up below %s with %s and then relocate it",
 		    name, name_of(p->former, a),
-		    command("start-replica", m->in->key, a),
-		    command("rebuild", m->in->key, a));
-	if (lacks_purged_logs(p, m))
+		    command("start-replica", m->in->key, a));
+	if (lacks_purged_logs(p, m, p->primary))
 		return arena_printf(a, "Replace the data of %s: %s", name,
 		    command("rebuild", m->in->key, a));
 	if (!key_eq(m->in->source_key, p->primary) &&
