@@ -139,7 +139,8 @@ sub test_unsaved {
 	return;
 }
 
-# The job stops an I/O thread that it cannot start again, because the SQL thread fails.
+# The job stops threads that it cannot start again. The replication account is locked,
+# because a start succeeds if both threads run before the SQL thread reaches its error.
 sub test_broken_replica {
 	my ($j) = @_;
 	my $t = $j->topology;
@@ -147,13 +148,15 @@ sub test_broken_replica {
 	$t->sql('b', 'SET sql_log_bin = 0; INSERT INTO trial.written VALUES (2, 0)');
 	$t->sql('a', 'INSERT INTO trial.written VALUES (2, 0)');
 	Topology::wait_for('the SQL thread to fail', sub { $t->status('b')->{Last_SQL_Errno} });
+	$t->sql('a', "SET sql_log_bin = 0; ALTER USER $Topology::REPL_USER ACCOUNT LOCK");
 	$j->daemon->configure(RebuildProcesses => ['exit 3']);
 	$j->api('reload-configuration');
 	my $error = $j->await($j->request('rebuild/{b}'))->{Error};
-	like($error, qr/is unchanged.*not replicating \(I\/O thread stopped, SQL thread stopped\).*Duplicate entry/,
+	like($error, qr/is unchanged.*not replicating \(I\/O thread stopped, SQL thread stopped\).*(?:Duplicate entry|is locked)/,
 	    'a failed job reports the threads that it leaves stopped');
 	is($t->status('b')->{Slave_IO_Running}, 'No', 'as the server does');
 	unlike($error, qr/rolled back/, 'and claims no rollback');
+	$t->sql('a', "SET sql_log_bin = 0; ALTER USER $Topology::REPL_USER ACCOUNT UNLOCK");
 	$j->daemon->configure(RebuildProcesses => [ $j->backup_hook ]);
 	$j->api('reload-configuration');
 	return is($j->await($j->request('rebuild/{b}'))->{State}, 'succeeded', 'a broken replica is rebuilt');
