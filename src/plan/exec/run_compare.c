@@ -137,6 +137,10 @@ on_log_start(struct lane *l)
 		reply_binlog_start(l, &start);
 		if (start.domains == 0 && read_next_log(l, on_log_start))
 			return;
+	} else if (l->reply->code == ERR_TIMEOUT || l->reply->code == ERR_UNREACHABLE) {
+		lane_fail(l, l->reply->code, "cannot read the binary log of %s: %s",
+		    run_name(l->run, l->server), l->reply->error);
+		return;
 	}
 	for (size_t i = 0; i < own.n; i++)
 		skipped |= binlog_start_precedes(&start, own.at[i]);
