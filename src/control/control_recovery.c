@@ -152,6 +152,9 @@ name_blocker(const struct control_recovery *r, struct key blocked,
 {
 	char failed[KEY_TEXT_MAX], since[WALL_TEXT_MAX], until[WALL_TEXT_MAX];
 	char member[KEY_TEXT_MAX];
+	/* A switchover is stored with the code DeadMaster, as in orchestrator 3. */
+	const char *what = strstr(r->hint, "graceful-master-takeover") != NULL ?
+	    "switchover" : r->code;
 
 	key_text(r->failed, failed);
 	wall_text(r->began, since);
@@ -159,13 +162,13 @@ name_blocker(const struct control_recovery *r, struct key blocked,
 	if (r->ended.us == 0)
 		err_set(err, ERR_EXISTS, "recovery %" PRIu64 " (%s of %.128s) "
 		    "has been running on %.64s since %s",
-		    r->id, r->code, failed, r->node,
+		    r->id, what, failed, r->node,
 		    since);
 	else
 		err_set(err, ERR_EXISTS, "automatic recovery is blocked until %s, "
 		    "because recovery %" PRIu64 " (%s of %.128s) %s. To unblock: "
 		    "orchestrator-client -c ack-cluster-recoveries -i %.128s -r "
-		    "REASON, or /api/ack-recovery/%" PRIu64, until, r->id, r->code,
+		    "REASON, or /api/ack-recovery/%" PRIu64, until, r->id, what,
 		    failed, r->successful ? "ran within RecoveryPeriodBlockSeconds" :
 		    "failed", key_text(blocked, member), r->id);
 }
