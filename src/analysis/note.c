@@ -83,6 +83,13 @@ note_lags(struct nullint seconds, uint64_t sql_delay, dur_t lag)
 	return off > lag.us / 1000000 || off < -(lag.us / 1000000);
 }
 
+bool
+note_is_behind(struct nullint seconds, uint64_t sql_delay, dur_t lag)
+{
+	return note_lags(seconds, sql_delay, lag) &&
+	    (seconds.v < 0 || (uint64_t)seconds.v > sql_delay);
+}
+
 /* Its threads exist, but it is no running replica. */
 static bool
 has_stopped(const struct instance *in)
@@ -110,7 +117,7 @@ main_problem(const struct member *m, const struct note_input *n)
 		return "not_recently_checked";
 	if (has_stopped(in))
 		return "not_replicating";
-	if (note_lags(in->lag_seconds, in->sql_delay, n->lag))
+	if (note_is_behind(in->lag_seconds, in->sql_delay, n->lag))
 		return "replication_lag";
 	return NULL;
 }
@@ -218,6 +225,6 @@ note_is_problem(const struct member *m, const struct note_input *n)
 		return false;
 	return main_problem(m, n) != NULL || in->gtid_errant[0] != '\0' ||
 	    is_offline(in) || has_stopped(in) ||
-	    note_lags(in->lag_seconds, in->sql_delay, n->lag) ||
-	    note_lags(in->seconds_behind, in->sql_delay, n->lag);
+	    note_is_behind(in->lag_seconds, in->sql_delay, n->lag) ||
+	    note_is_behind(in->seconds_behind, in->sql_delay, n->lag);
 }

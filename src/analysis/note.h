@@ -65,5 +65,10 @@ bool note_is_problem(const struct member *m, const struct note_input *n);
 
 /* Is the replica's lag, its wanted delay taken off, beyond lag? */
 bool note_lags(struct nullint seconds, uint64_t sql_delay, dur_t lag);
+/*
+ * Like note_lags(), but false for a lag below the delay. A delayed replica reports
+ * such a lag whenever its source has been idle.
+ */
+bool note_is_behind(struct nullint seconds, uint64_t sql_delay, dur_t lag);
 
 #endif

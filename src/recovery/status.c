@@ -473,9 +473,8 @@ check_replica(struct status *s, const struct status_member *member)
 			forecast_command(s->f, "rebuild", member->key)),
 		    "replicates, but has skipped earlier transactions, as an "
 		    "emptied server does with those of its own server_id");
-	else if (member->reachable &&
-		 in->lag_seconds.v > (int64_t)in->sql_delay &&
-		 note_lags(
+	else if (member->reachable && in->lag_seconds.v > 0 &&
+		 note_is_behind(
 		     in->lag_seconds, in->sql_delay, s->c.world->policy->lag))
 		status_add(s, CONCERN_LAG, member->key, "",
 		    "is %" PRId64 " s behind its source", in->lag_seconds.v);

@@ -122,7 +122,7 @@ static const struct {
 	{ "delayed and lagging", 0, 0, 1, 1, NUM(3611), NUM(3600), 3600, "",
 	    NULL, "replication_lag", true },
 	{ "delayed but ahead of it", 0, 0, 1, 1, NUM(3589), NUM(3600), 3600,
-	    "", NULL, "replication_lag", true },
+	    "", NULL, "", false },
 	{ "lag by the server's count only", 0, 0, 1, 1, NUM(0), NUM(11), 0, "",
 	    NULL, "", true },
 	{ "errant", 0, 0, 1, 1, NUM(0), NUM(0), 0, "x:1", NULL, "errant_gtid",
