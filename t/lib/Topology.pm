@@ -355,7 +355,8 @@ sub mariadb_options {
 sub mysql_options {
 	my ($n) = @_;
 	my @o = ('--loose-mysqlx=OFF', '--secure-file-priv=NULL',
-	    mysql_redo_log($n->{version}),
+	    mysql_redo_log($n->{version}), '--innodb-log-buffer-size=4M',
+	    map({ "--loose-performance-schema-$_-size=0" } qw(error accounts hosts users digests)),
 	    '--table-definition-cache=400', '--log-replica-updates=ON',
 	    '--gtid-mode=ON', '--enforce-gtid-consistency=ON');
 	my $root = root('mysql', $n->{version});

@@ -34,6 +34,7 @@
 #include <mysql.h>
 
 enum { SERVERS_MAX = 16, AGAIN_US = 1000, CONNECT_S = 1, ANSWER_S = 2 };
+enum { RETRIES_PER_PAUSE = 15 };
 
 struct client {
 	unsigned index;
@@ -63,6 +64,15 @@ rest(long us)
 	struct timespec t = { us / 1000000, us % 1000000 * 1000 };
 
 	nanosleep(&t, NULL);
+}
+
+/* A slow client also retries slowly, so that refusals do not occupy the CPU. */
+static void
+rest_before_retry(void)
+{
+	long us = pause_us / RETRIES_PER_PAUSE;
+
+	rest(us > AGAIN_US ? us : AGAIN_US);
 }
 
 static void
@@ -139,7 +149,7 @@ insert(struct client *c)
 		return;
 	}
 	note_trouble(c, "failed", id, error);
-	rest(AGAIN_US);
+	rest_before_retry();
 }
 
 static void *
@@ -152,7 +162,7 @@ write_on(void *arg)
 		if (reach(c))
 			insert(c);
 		else
-			rest(AGAIN_US);
+			rest_before_retry();
 	}
 	mysql_thread_end();
 	return NULL;
