@@ -241,7 +241,8 @@ sub generate {
 		$g->add_action($g->failures) for 1 .. $g->any_of(1, 1, 2);
 		$g->add_action($g->repairs) for 1 .. $g->any_of(0, 1, 2, 3);
 	}
-	$g->draw_policy(\%setup);
+	unshift @{ $g->{actions} }, 'make-co-primary b', 'wait 3' if $setup{ring};
+	$g->draw_policy(\%setup) if !$setup{ring};
 	$g->draw_overrides;
 	$setup{retry} //= $g->any_of(1, 60);
 	return (\%setup, $g->{actions});
