@@ -189,13 +189,16 @@ is_fed_by_diverged(const struct pass *p, const struct subject *s)
 /*
  * Whether a MariaDB replica has booted without the GTIDs that it wrote as a
  * primary. Only a comparison tells a rebuild from a restore that skips them.
+ * Under DurabilityPolicy, semi-sync is enabled only after the replica has
+ * connected.
  */
 static bool
 may_skip_own_transactions(const struct pass *p, const struct subject *s)
 {
 	return s->row->demoted && s->seen && s->in->using_mariadb_gtid &&
 	       server_booted(s->m).us > s->row->since.us &&
-	       !instance_applies_own_events(s->in) &&
+	       (!instance_applies_own_events(s->in) ||
+		   ack_set_of(p->c, p->primary.key) != NULL) &&
 	       pass_primary_writable(p) && !p->undecided &&
 	       rewind_of(p->c, p->primary.key) == NULL && follows(p, s) &&
 	       !history_is_empty(

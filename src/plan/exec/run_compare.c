@@ -166,7 +166,13 @@ end_by_gtid(struct lane *l, const struct surplus *s, struct history has,
 
 	if (has.kind == HISTORY_MARIADB)
 		unlogged = own_transactions_unlogged(in, l->wanted_set, source, &l->arena);
-	if (checks && gap.count > 0) {
+	/* The setting may have been off when the I/O thread received them. */
+	if (checks && gap.count > 0 && is_receiving(l) &&
+	    instance_applies_own_events(in)) {
+		lane_fail(l, ERR_BUSY, "it has not yet applied transactions that it "
+		    "wrote itself and has lost (%.200s). Wait until it has caught up",
+		    gap.text);
+	} else if (checks && gap.count > 0) {
 		fail_as_skipping(l, gap.text);
 	} else if (checks && !history_is_empty(unlogged)) {
 		l->wanted_set = history_text(unlogged, &l->arena);

@@ -274,7 +274,7 @@ must_have_own_transactions(const struct rejoin *j)
 	if (j->m->r->force || !j->follows)
 		return !j->m->r->force;
 	if (j->old->in->using_mariadb_gtid)
-		return !instance_applies_own_events(j->old->in);
+		return true;
 	return !history_is_empty(history_of_origin(
 	    history_parse_set(j->old->in->retrieved_gtid_set, a),
 	    j->now->in->server_uuid, a));
