@@ -213,8 +213,11 @@ source_continues(const struct pass *p, const struct subject *root)
 		    history_of_origin(
 			wanted, server_identity(root->in, p->arena), p->arena),
 		    p->arena);
+	/* Every root, also a wiped one, has all GTIDs of a primary without any.
+	 */
 	if (!history_lacks(has, wanted))
-		return true;
+		return !history_is_empty(wanted) ||
+		       !subject_is_stranger(p, root);
 	/* MySQL replicas reconnect to a wiped root, and fetch its new
 	 * transactions. */
 	if (history_is_empty(history_without_origin(
