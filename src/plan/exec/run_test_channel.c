@@ -50,6 +50,9 @@ add_statement(struct lane *l, enum sql_word word)
 void
 test_channel_add_removal(struct lane *l)
 {
+	/* Under a backup lock, MySQL stops the I/O thread only on its own. */
+	if (!sql_is_mariadb(run_in(l->run, l->server)))
+		add_statement(l, SQL_STOP_RECEIVER);
 	add_statement(l, SQL_STOP);
 	add_statement(l, SQL_RESET_ALL);
 	list_mark_optional(l); /* it may not exist */
