@@ -123,7 +123,8 @@ advanced(const struct member *m, struct coord end, struct history gtids,
 	struct instance *in;
 	struct member *out = imagine(m, a, &in);
 	bool applies = in->sql_running && in->sql_delay == 0 &&
-	    in->gtid_errant[0] == '\0' && reach_is_applied(in);
+	    in->gtid_errant[0] == '\0' &&
+	    (reach_is_applied(in) || coord_eq(&in->read_coord, &in->exec_coord));
 
 	in->read_coord = end;
 	if (applies)

@@ -615,7 +615,14 @@ review_threads(struct review *v, const struct member *successor)
 	}
 	if (!world_is_fresh(v->w, v->c->primary))
 		return;
-	if (!any_other && forecast_erased_error(v->w, in, &v->f->arena) != NULL)
+	if (!in->io_running && record_is_left_behind(v->w->control, in->key) &&
+	    control_maintenance(v->w->control, in->key) != NULL)
+		ADD(v, NO_COMMITS, successor, "",
+		    "is rejoining, and has not connected to the primary")
+		    ->cure = "Wait for the rejoin. If it fails, remove the "
+			     "cause that the status names";
+	else if (!any_other &&
+		 forecast_erased_error(v->w, in, &v->f->arena) != NULL)
 		ADD(v, NO_COMMITS, successor, "",
 		    "would not apply its relay log: its SQL thread failed "
 		    "before "

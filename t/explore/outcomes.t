@@ -921,4 +921,31 @@ scenario 'a stopped replica that needs purged logs is sent to the former primary
 scenario 'DurabilityPolicy is not recommended for co-primaries', [ @RECOMMENDED, servers => 2 ], 'make-co-primary b; polls 3',
     sub { condition($_[0], 'writes-would-not-resume') =~ /Add a semi-sync replica $/ }, 0;
 
+real_scenario 'a restored primary that has skipped its own transactions stays out when the policy enables semi-sync',
+    [ flavor => 'mariadb', durability => 'wait', retry => 60 ], sub {
+	my ($c) = @_;
+	$c->run('snapshot b; switchover b; polls 2; rows 5; idle; stop-daemon; restart-old b; close b');
+	$c->sql('b', 'SET GLOBAL gtid_strict_mode = ON');
+	$c->run('start-daemon; busy; polls 8');
+    }, sub { condition($_[0], 'diverged') =~ /^b .*skips transactions/ && $_[0]->production ne 'b' };
+
+scenario 'a wiped source is not adopted after a reset of the logs of the primary',
+    [ @RECOMMENDED, servers => 2, durability => 'wait', flavor => 'mariadb' ],
+    'reset-logs a; manual-switchover b; kill b; wait 3; reimage b; wait 10', sub { !$_[0]->is_writable('b') }, 0;
+
+scenario 'the verdict is no for a candidate whose binary logs were reset', [ servers => 2, flavor => 'mysql' ], sub {
+	my ($c) = @_;
+	$c->run('rows 3; reset-logs b; polls 3');
+	is(scalar(grep { $c->run('rows 1; discover a'); $c->verdict->{FailsOver} } 1 .. 10), 0, 'whichever server was probed last');
+}, sub { condition($_[0], 'no-candidate') =~ /reset of its binary logs/ };
+
+real_scenario 'the verdict stays no while the only replica fails to rejoin', [ flavor => 'mariadb' ], sub {
+	my ($c) = @_;
+	$c->sql('a', "ALTER USER $Topology::REPL_USER ACCOUNT LOCK");
+	$c->run('idle; catch-up b; catch-up c; kill a; await-failover');
+	$c->await('a rejoin', sub { $c->report =~ /Rejoining [bc]/ });
+	$c->run('acknowledge');
+	is(scalar(grep { $c->run('wait 0.2'); $c->status->{ReadyToFailOver} } 1 .. 30), 0, 'also during each attempt');
+    }, sub { condition($_[0], 'lost-replica') };
+
 done_testing();
