@@ -102,6 +102,40 @@ sub check_lock_candidates {
 	return commits_resume();
 }
 
+# The idle session is newer than the holder, so a guess would name it first.
+sub check_lock_behind_ddl {
+	$t->sql('a', "GRANT SELECT ON performance_schema.$_ TO $Topology::USER") for qw(metadata_locks threads);
+	my $holder = $t->session('a', 'BEGIN; SELECT COUNT(*) FROM shop.t');
+	my $id = $t->sql('a', 'SELECT trx_mysql_thread_id FROM information_schema.innodb_trx WHERE trx_mysql_thread_id > 0');
+	my ($idle, $ddl) = map { Query::log_in($t->socket('a')) } 1, 2;
+	Query::write_packet($ddl, 0, "\x03ALTER TABLE shop.t COMMENT 'changed'");
+	Topology::wait_for('ALTER TABLE to wait', sub {
+		return scalar $t->sql('a', q{SELECT COUNT(*) FROM information_schema.processlist WHERE STATE LIKE '%metadata lock'});
+	});
+	my $writer = start_insert();
+	my $condition = condition('primary-locked', qr/KILL/);
+	is($condition->{Command}, "KILL $id", 'the command ends the transaction that ALTER TABLE waits for');
+	run_command($condition);
+	close $holder;
+	return commits_resume();
+}
+
+# The pause is longer than the interval of the checks, so that some of them find no write.
+sub check_lock_with_short_timeout {
+	my $holder = $t->session('a', 'FLUSH TABLES WITH READ LOCK');
+	my $client = Query::log_in($t->socket('a'));
+	Query::write_packet($client, 0, "\x03SET lock_wait_timeout = 3");
+	Query::read_result($client, []);
+	condition('primary-locked', qr/^/, sub {
+		Query::write_packet($client, 0, "\x03INSERT INTO shop.t VALUES (0)");
+		BAIL_OUT('the lock does not block writes') if eval { Query::read_result($client, []); 1 };
+		$t->sql('b', 'DO SLEEP(2)');
+	});
+	close $holder;
+	my $writer = start_insert();
+	return commits_resume();
+}
+
 # The replicas receive two commits without acknowledging them, and then reconnect.
 sub check_lost_acknowledgement {
 	my ($wait_point) = @_;
@@ -221,6 +255,7 @@ for my $flavor (@flavors) {
 	check_connection_limit();
 	check_read_only_sessions();
 	if ($flavor eq 'mariadb') {
+		check_lock_with_short_timeout();
 		check_full_candidates();
 		check_lock('BACKUP STAGE START; BACKUP STAGE BLOCK_COMMIT');
 		check_lost_acknowledgement($_) for qw(AFTER_COMMIT AFTER_SYNC);
@@ -228,6 +263,7 @@ for my $flavor (@flavors) {
 		check_chain();
 		check_missing_binary_log();
 	} else {
+		check_lock_behind_ddl();
 		check_wait_count();
 	}
 	undef $d;

@@ -25,7 +25,7 @@
 #include "analysis/stall.h"
 #include "mysql/commit_waits.h"
 
-enum { HANGS_AFTER_S = 5 };
+enum { HANGS_AFTER_S = 5, HOLDER_RESULTS_MAX = 3 };
 #define DISK_FULL_STATES \
 	"'Waiting for disk space', 'Waiting for someone to free space'"
 #define STILL_AFTER DUR_S(2)
@@ -36,6 +36,8 @@ enum { HANGS_AFTER_S = 5 };
 #define LIMIT DUR_MS(500)
 /* Checks must agree for this long, so that a brief lock is not reported. */
 #define CONFIRM_WAIT DUR_S(3)
+/* So many checks in a row may fall between a client's timeout and its next write. */
+enum { LOCK_MISSES_MAX = 2 };
 
 /* ---- what is known ---- */
 
@@ -170,11 +172,27 @@ waits_for_lock(const struct dialect *d)
 	    "REPAIR|TRUNCATE)' OR " WRITE_WAITS_FOR_TABLE ")";
 }
 
+/* The sessions that lock a table for which others wait, and do not wait themselves. */
+static void
+write_table_holder_question(struct buf *b)
+{
+	static const char pending[] =
+	    "FROM performance_schema.metadata_locks WHERE LOCK_STATUS = 'PENDING'";
+
+	buf_printf(b, "SELECT SUBSTRING_INDEX(GROUP_CONCAT(DISTINCT PROCESSLIST_ID), "
+	    "',', %d), IFNULL(NULLIF(COUNT(DISTINCT PROCESSLIST_ID), 1), 0) "
+	    "FROM performance_schema.metadata_locks JOIN performance_schema.threads "
+	    "ON THREAD_ID = OWNER_THREAD_ID WHERE OBJECT_TYPE = 'TABLE' AND "
+	    "(OBJECT_SCHEMA, OBJECT_NAME) IN (SELECT OBJECT_SCHEMA, OBJECT_NAME %s) "
+	    "AND THREAD_ID NOT IN (SELECT OWNER_THREAD_ID %s)\n;\n",
+	    1 + OTHER_SUSPECTS_MAX, pending, pending);
+}
+
 /*
- * Two statements that each return the holder of the lock and the number of suspects.
+ * Statements that each return the holder of the lock and the number of suspects.
  * The first lists guesses: a session that is still taking the lock, then those
- * whose last statement came closest before the first wait. The second is exact, but
- * needs a privilege (MySQL) or a plugin (MariaDB) and may fail.
+ * whose last statement came closest before the first wait. The others are exact, but
+ * need a privilege (MySQL) or a plugin (MariaDB) and may fail.
  */
 static void
 write_holder_question(const struct dialect *d, struct buf *b)
@@ -190,6 +208,8 @@ write_holder_question(const struct dialect *d, struct buf *b)
 	    "('system user', SUBSTRING_INDEX(USER(), '@', 1)) AND "
 	    "NOT COALESCE(%s, 0)\n;\n", 1 + OTHER_SUSPECTS_MAX, list, list,
 	    waits_for_lock(d), waits_for_lock(d));
+	if (dialect_is_oracle(d))
+		write_table_holder_question(b);
 	buf_str(b, dialect_is_oracle(d) ?
 	    "SELECT PROCESSLIST_ID, 0 FROM performance_schema.metadata_locks JOIN "
 	    "performance_schema.threads ON THREAD_ID = OWNER_THREAD_ID WHERE "
@@ -382,8 +402,8 @@ read_answer(struct inst *in, struct bin answer, uint64_t *found,
 	}
 	rows_init(&rows, answer);
 	read_numbers(&rows, found, WAIT_COLUMNS);
-	read_holder(&rows, holder);
-	read_holder(&rows, holder);
+	for (int i = 0; i < HOLDER_RESULTS_MAX; i++)
+		read_holder(&rows, holder);
 }
 
 static void
@@ -403,6 +423,10 @@ note_wait(struct inst *in, struct ctx *ctx, const uint64_t *found,
 		wait = *holder;
 		wait.kind = COMMIT_WAIT_LOCK;
 		age = found[LOCK_AGE];
+		in->commits.lock_misses = 0;
+	} else if (in->commits.waits_for == COMMIT_WAIT_LOCK &&
+	    in->commits.lock_misses++ < LOCK_MISSES_MAX) {
+		return; /* any commit ends the wait at once, in watch_waits() */
 	}
 	if (wait.kind != in->commits.waits_for)
 		in->commits.waits_since = act_now(ctx);

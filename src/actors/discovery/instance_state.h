@@ -117,6 +117,7 @@ struct inst {
 		uint32_t generation;
 		enum commit_wait_kind waits_for; /* at the last check */
 		mono_t waits_since;
+		unsigned lock_misses; /* checks since one found a lock wait */
 		uint64_t semi_sync_clients;
 		bool plain; /* the question is COMMIT_WAITS_SQL */
 		bool log_moved; /* since the last answer */
