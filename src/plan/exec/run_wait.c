@@ -21,6 +21,7 @@
 #include "plan/rules/relay_log.h"
 #include "topology/position/coord.h"
 #include "topology/position/gtid.h"
+#include "topology/position/history.h"
 
 /* While a switchover blocks writes, the target must make progress. */
 enum { BLOCKED_IDLE_SLICES = 3 };
@@ -428,6 +429,32 @@ on_level(struct lane *l)
 	}
 }
 
+/*
+ * Whether the last commit of a read-only MariaDB source has a lower sequence number
+ * than its replica had applied when the plan was made. A wait would end at once.
+ */
+static bool
+has_source_reused_gtids(struct lane *l, const struct instance *source)
+{
+	const struct member *before = world_find(l->run->world, in_of(l)->key);
+	struct mariadb_pos logged, applied;
+
+	if (before == NULL || !source->read_only)
+		return false;
+	logged = history_parse_position(source->mariadb_binlog_pos, &l->arena).pos;
+	applied = history_parse_position(before->in->mariadb_slave_pos, &l->arena).pos;
+	for (size_t i = 0; i < logged.n; i++) {
+		const struct mariadb_gtid *last = &logged.at[i];
+		const struct mariadb_gtid *had = mariadb_pos_find(applied, last->domain);
+
+		if (had != NULL && had->seq > last->seq &&
+		    last->server == source->server_id &&
+		    (had->server == last->server || source->log_replica_updates))
+			return true;
+	}
+	return false;
+}
+
 void
 begin_wait_for(struct lane *l)
 {
@@ -439,6 +466,12 @@ begin_wait_for(struct lane *l)
 	l->wait_since = l->run->now;
 	if (set != NULL && set[0] == '\0')
 		lane_nothing(l);
+	else if (set != NULL && in_of(l)->using_mariadb_gtid && s->at.kind == AT_OWN_OF &&
+	    run_blocks_writes(l->run) && !l->run->request.force &&
+	    has_source_reused_gtids(l, run_in(l->run, s->at.server)))
+		lane_fail(l, ERR_INVALID, "the GTIDs of %s went back to %.100s, as "
+		    "after RESET MASTER, so the replica may lack its latest commits. "
+		    "Rebuild the replica", run_name(l->run, s->at.server), set);
 	else if (set != NULL)
 		wait_for_gtid(l, set, on_level);
 	else if (run_place(l, &s->at, &at))
