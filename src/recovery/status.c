@@ -208,7 +208,11 @@ advise_on_failed_rejoin(struct status *s, const struct status_member *member)
 	if (needs_purged_logs(s, member))
 		return arena_printf(a,
 		    "The primary has purged binary logs that the server needs. "
-		    "Replace its data: %s",
+		    "%s its data: %s",
+		    alert_commits_blocked(s->primary->m->in)
+			? "Resolve the condition commits-blocked first, and "
+			  "then replace"
+			: "Replace",
 		    rebuild);
 	return arena_printf(a,
 	    "Remove the cause that the message names, and run %s afterwards. "

@@ -294,7 +294,9 @@ advise_on_broken_replica(struct status *s)
 
 		if ((c->what == CONCERN_LOST || c->what == CONCERN_STOPPED) &&
 		    r != NULL && r->reachable && !r->m->in->io_running &&
-		    r->m->in->semi_sync_replica_enabled)
+		    r->m->in->semi_sync_replica_enabled &&
+		    !preflight_has_purged(
+			s->c.world, s->primary->m, r->m->in, &s->f->arena))
 			return arena_printf(&s->f->arena,
 			    "Repair %s (see its condition %s), or connect "
 			    "another semi-sync replica%s",
