@@ -948,4 +948,17 @@ real_scenario 'the verdict stays no while the only replica fails to rejoin', [ f
 	is(scalar(grep { $c->run('wait 0.2'); $c->status->{ReadyToFailOver} } 1 .. 30), 0, 'also during each attempt');
     }, sub { condition($_[0], 'lost-replica') };
 
+scenario 'blocked commits are not to wait for a replica that needs a rebuild', [ @RECOMMENDED, flavor => 'mysql' ],
+    'stop-replica c; rows 3; purge-logs b; discover b; polls 2; kill a',
+    sub { condition($_[0], 'commits-blocked') =~ /Start a,/ && condition($_[0], 'lost-replica') =~ /commits-blocked first/ };
+
+real_scenario 'a switchover keeps the commits that follow a reset of the logs', [ flavor => 'mariadb' ],
+    'reset-logs a; rows 1', sub { ($_[0]->api('graceful-master-takeover-auto/{a}/{b}'))[1]{Code} eq 'ERROR' && $_[0]->commits_on('a') }, 0;
+
+real_scenario 'the status command repeats the test logins', [ @RECOMMENDED, flavor => 'mariadb' ], sub {
+	my ($c) = @_;
+	$c->api('failover-verdict/{a:}?refresh=true');
+	$c->sql('a', "ALTER USER $Topology::REPL_USER ACCOUNT LOCK");
+    }, sub { ($_[0]{backend}->client('status', $_[0]{backend}->address('a')))[1] =~ /ready to fail over NO/ };
+
 done_testing();
