@@ -189,6 +189,20 @@ is_behind_a_replica(const struct pass *p, const struct subject *root)
 	return false;
 }
 
+/* Whether root was not released, and all members are reachable and below it. */
+static bool
+is_whole_cluster_below(const struct pass *p, const struct subject *root)
+{
+	for (size_t i = 0; i < p->others; i++) {
+		const struct subject *s = &p->other[i];
+
+		if (s->row->role != ROLE_RELEASED &&
+		    (!s->seen || pass_top(p, s->m) != root->m))
+			return false;
+	}
+	return root->row->role != ROLE_RELEASED;
+}
+
 /* Whether the data allows the root that the primary replicates from to replace
  * it. */
 static bool
@@ -293,10 +307,9 @@ rule_adopt_source(struct pass *p)
 		 root->in->read_only) &&
 		is_behind_a_replica(p, root)))
 		return false;
-	/* No operator has opened the source that the backup happened to have.
-	 */
-	if (root->row->role == ROLE_RELEASED && root->in->read_only &&
-	    subject_was_restored(&p->primary) &&
+	/* An operator gives up transactions by opening the root, or by
+	 * restoring all members. */
+	if (root->in->read_only && !is_whole_cluster_below(p, root) &&
 	    history_lacks(history_executed(root->in, p->arena),
 		known_history(p->w, p->record, p->arena)))
 		return false;

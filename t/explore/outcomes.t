@@ -961,4 +961,12 @@ real_scenario 'the status command repeats the test logins', [ @RECOMMENDED, flav
 	$c->sql('a', "ALTER USER $Topology::REPL_USER ACCOUNT LOCK");
     }, sub { ($_[0]{backend}->client('status', $_[0]{backend}->address('a')))[1] =~ /ready to fail over NO/ };
 
+scenario 'a restored primary does not hand over to the stale source of its backup', [ @RECOMMENDED, servers => 4 ],
+    'repoint c b; manual-cutover b; wait 3; kill c; wait 2; restart-copy b d; wait 15',
+    sub { !$_[0]->is_writable('a') }, 0;
+
+scenario 'a restore of all servers to the roles before a switchover is adopted', [ @RECOMMENDED, servers => 2 ],
+    'idle; snapshot a; snapshot b; busy; switchover b; wait 3; power-loss; restart-old a; restart-old b',
+    sub { $_[0]->recorded_primary eq 'a' };
+
 done_testing();
