@@ -17,6 +17,8 @@ use List::Util qw(pairs sum0);
 # More transactions than a run commits, so that a wiped server does not reach the same GTIDs.
 my $HISTORY = 500;
 my %OTHER_VERSIONS = (mariadb => ['11.8'], mysql => [qw(5.7 8.0 9.7)]);
+# The actions whose weight the setup key "rare" multiplies. Most faults need one of them.
+my $RARE = qr/^(?:reset-logs|restart-copy|reimage|restart-empty OTHER)/;
 
 # A number in [0, 1) that depends only on the seed and on the number of earlier calls.
 sub random {
@@ -181,6 +183,7 @@ sub assume_failover {
 sub add_action {
 	my ($g, @weights) = @_;
 	my @words;
+	@weights = map { ($_->[0], $_->[1] * ($_->[0] =~ $RARE ? $g->{rare} : 1)) } pairs @weights;
 	@words = $g->fill_in($g->weighted(@weights)) until @words;
 	my ($verb, @arguments) = @words;
 	$EFFECT{$verb}->($g, @arguments) if $EFFECT{$verb};
@@ -234,6 +237,7 @@ sub generate {
 	my $version = $g->any_of(@{ $OTHER_VERSIONS{ $setup{flavor} } });
 	$setup{version} //= $version if $g->random < 0.2 && !$fixed{flavor};
 	$g->{flavor} = $setup{flavor};
+	$g->{rare} = $setup{rare} // 1;
 	$g->{names} = [ ('a' .. 'z')[ 0 .. $setup{servers} - 1 ] ];
 	$g->{haste} = $g->any_of(1, 3, 6);
 	for (1 .. $g->any_of(2, 2, 3)) {
