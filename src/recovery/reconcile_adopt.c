@@ -26,26 +26,31 @@
 #define JUST_PROBED DUR_MS(300)
 
 /*
- * An unreachable member delays a confirmation. An operator may have reopened
- * the primary meanwhile, so a read-only primary is probed once more.
+ * An unreachable member delays a confirmation. An operator may have changed the
+ * primary or the candidate meanwhile, so both are probed once more if they are
+ * reachable.
  */
 static bool
-is_primary_rechecked(struct pass *p)
+is_rechecked(struct pass *p, const struct subject *candidate)
 {
 	struct reconcile_memory *memory = p->in->memory;
-	wall_t seen;
+	const struct subject *both[] = { &p->primary, candidate };
+	bool requested = memory->rechecked.us > memory->shape_since.us;
+	wall_t oldest = p->w->now;
 
-	if (!p->primary.seen || !p->primary.in->read_only)
+	for (size_t i = 0; i < 2; i++)
+		if (both[i]->seen &&
+		    both[i]->m->health.last_seen.us < oldest.us)
+			oldest = both[i]->m->health.last_seen;
+	if (wall_sub(p->w->now, oldest).us <= JUST_PROBED.us)
 		return true;
-	seen = p->primary.m->health.last_seen;
-	if (wall_sub(p->w->now, seen).us <= JUST_PROBED.us)
-		return true;
-	if (memory->rechecked.us <= memory->shape_since.us) {
+	if (!requested)
 		memory->rechecked = p->w->now;
-		pass_add(p, ACTION_PROBE, p->primary.key);
-	}
+	for (size_t i = 0; !requested && i < 2; i++)
+		if (both[i]->seen)
+			pass_add(p, ACTION_PROBE, both[i]->key);
 	pass_wake(p, WAKE_SOON);
-	return seen.us > memory->rechecked.us;
+	return oldest.us > memory->rechecked.us;
 }
 
 bool
@@ -55,8 +60,7 @@ pass_may_adopt(struct pass *p, const struct subject *s)
 		return false;
 	p->undecided = true;
 	return p->record->recovery == 0 && !pass_locked(p, &p->primary) &&
-	       !pass_locked(p, s) && pass_confirmed(p) &&
-	       is_primary_rechecked(p);
+	       !pass_locked(p, s) && pass_confirmed(p) && is_rechecked(p, s);
 }
 
 /* A snapshot from before the last promotion takes nothing from a former

@@ -969,4 +969,8 @@ scenario 'a restore of all servers to the roles before a switchover is adopted',
     'idle; snapshot a; snapshot b; busy; switchover b; wait 3; power-loss; restart-old a; restart-old b',
     sub { $_[0]->recorded_primary eq 'a' };
 
+scenario 'a candidate that was closed during a delayed adoption is not adopted', [ flavor => 'mysql' ],
+    'manual-cutover c; repoint b c; freeze a; wait 3; close c; wait 2', sub { $_[0]->recorded_primary eq 'a' }, 0
+    if $backend eq 'Explore::Sim';
+
 done_testing();
