@@ -354,6 +354,11 @@ struct evidence {
 	unsigned stayed; /* receive from the primary, or try to */
 	unsigned unsure; /* did so when they were last seen */
 	unsigned halted; /* did so, and were stopped */
+	/*
+	 * The candidate has restarted, and only replicas that are down know
+	 * what the primary committed while no daemon ran.
+	 */
+	bool unobserved;
 };
 
 static struct evidence
@@ -398,6 +403,13 @@ gather_evidence(struct pass *p, const struct subject *s)
 		if (key_eq(r->in->source_key, p->primary.key)) {
 			e.stayed += r->seen && receives;
 			e.unsure += !r->seen && receives;
+			e.unobserved |=
+			    !r->seen && receives &&
+			    r->m->health.last_seen.us < p->w->started.us &&
+			    r->m->health.last_seen.us <
+				server_booted(s->m).us &&
+			    (rewind != NULL ||
+				(!p->primary.seen && r->row->receiving));
 			e.halted += r->seen && !receives && r->row->receiving;
 		} else if (key_eq(r->in->source_key, s->key)) {
 			e.moved += r->seen && r->row->role == ROLE_REPLICA &&
@@ -505,6 +517,10 @@ judge_candidate(
 		complete = true;
 	else if (pass_find_more_complete(p, s) != NULL || e->behind ||
 		 (!complete && e->stayed + e->unsure > 0))
+		return NULL;
+
+	/* A detached copy boots writable too. */
+	if (e->unobserved && e->moved == 0 && !opened_by_command)
 		return NULL;
 
 	/* A server that had left the cluster needs a deliberate act. */

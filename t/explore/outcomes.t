@@ -973,4 +973,8 @@ scenario 'a candidate that was closed during a delayed adoption is not adopted',
     'manual-cutover c; repoint b c; freeze a; wait 3; close c; wait 2', sub { $_[0]->recorded_primary eq 'a' }, 0
     if $backend eq 'Explore::Sim';
 
+scenario 'a test copy that boots first after an unobserved power loss is not adopted', [],
+    'stop-daemon; wait 1; detach c; open c; write c; wait 3; power-loss; start c; start-daemon; wait 8',
+    sub { $_[0]->recorded_primary eq 'a' }, 0;
+
 done_testing();
