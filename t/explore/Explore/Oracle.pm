@@ -374,8 +374,11 @@ sub on_move {
 sub awaits_rejoin {
 	my ($self, $member) = @_;
 	my $c = $self->{c};
+	# RejoinForSemiSync waits 30 s after an adoption, with or without a restart.
+	my $lacks_replicas = $c->{setup}{durability} ne 'off'
+	    && $c->{setup}{acks} > grep { $c->seen($_)->{receiving} } $c->replicas_of($c->production);
 	return $member->{Detail} =~ /^cannot follow/
-	    || $member->{Role} eq 'former-primary' && $self->{policy_changed}
+	    || $member->{Role} eq 'former-primary' && ($self->{policy_changed} || $lacks_replicas)
 	    || $member->{Role} eq 'lost' && $member->{Detail} eq q{}
 	    && $c->seen($c->name_of_key($member->{Key}))->{reachable};
 }
