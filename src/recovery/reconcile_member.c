@@ -375,12 +375,19 @@ warn_not_restarted(struct pass *p, const struct subject *s)
 		    s->name);
 }
 
+/* A denied login is not repeated, because that could lock the account. */
+static bool
+can_retry_now(const struct instance *in)
+{
+	return in->io_state == THREAD_OTHER && in->last_io_errno != 0 &&
+	       in->sql_running && !preflight_is_login_error(in->last_io_errno);
+}
+
 /* Once for each start of the primary, so that a partition causes no loop. */
 bool
 subject_awaits_retry(struct pass *p, const struct subject *s)
 {
-	return s->in->io_state == THREAD_OTHER && s->in->last_io_errno != 0 &&
-	       s->in->sql_running &&
+	return can_retry_now(s->in) &&
 	       p->primary.m->health.uptime <= CONNECT_RETRY_S &&
 	       server_restarted(p->primary.m, pass_attempt(p, s)->reconnected);
 }
@@ -396,8 +403,7 @@ pass_restart_receiver(struct pass *p, const struct subject *s)
 
 /*
  * Whether commits wait for a replica that the primary could accept again, or
- * are not durable without it. A denied login is not repeated, because that
- * could lock the account.
+ * are not durable without it.
  */
 static bool
 is_awaited_by_commits(const struct pass *p, const struct subject *s)
@@ -409,9 +415,7 @@ is_awaited_by_commits(const struct pass *p, const struct subject *s)
 				   s->in->semi_sync_replica_enabled;
 
 	return is_needed && !primary->read_only && !primary->offline_mode &&
-	       !primary->at_connection_limit && s->in->sql_running &&
-	       s->in->io_state == THREAD_OTHER && s->in->last_io_errno != 0 &&
-	       !preflight_is_login_error(s->in->last_io_errno);
+	       !primary->at_connection_limit && can_retry_now(s->in);
 }
 
 /* A connected replica would hide that the primary has lost transactions. */

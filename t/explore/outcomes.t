@@ -977,4 +977,12 @@ scenario 'a test copy that boots first after an unobserved power loss is not ado
     'stop-daemon; wait 1; detach c; open c; write c; wait 3; power-loss; start c; start-daemon; wait 8',
     sub { $_[0]->recorded_primary eq 'a' }, 0;
 
+real_scenario 'a restart of the daemon does not repeat a denied replication login',
+    [ flavor => 'mariadb', servers => 2, durability => 'continue-alone', retry => 60 ], sub {
+	my ($c) = @_;
+	$c->run('change-password; stop-daemon; stop-replica b; start-replica b');
+	$c->await('the denial', sub { $c->{backend}{topology}->status('b')->{Last_IO_Errno} });
+	$c->run('start-daemon; polls 4');
+    }, sub { $_[0]->report !~ /Restarting the I.O thread of b/ }, 0;
+
 done_testing();
