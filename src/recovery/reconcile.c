@@ -81,6 +81,9 @@ reconcile(const struct reconcile_input *in, struct actions *out)
 		pass_wake(&p, WAKE_LATER);
 	if (p.record->progress != PROGRESS_STABLE || p.record->conflict)
 		pass_wake(&p, WAKE_LATER);
+	/* New transactions can prove a cutover, but start no pass. */
+	if (p.record->writers[0] != '\0' && !pass_primary_writable(&p))
+		pass_wake(&p, WAKE_LATER);
 	for (size_t i = 0; i < MEM_COUNT(rules); i++)
 		if (rules[i].class <= allowed && !MUTATED(rules[i].name) &&
 		    apply(&p, &rules[i]))

@@ -985,4 +985,8 @@ real_scenario 'a restart of the daemon does not repeat a denied replication logi
 	$c->run('start-daemon; polls 4');
     }, sub { $_[0]->report !~ /Restarting the I.O thread of b/ }, 0;
 
+scenario 'a scripted cutover to a released, writable server is adopted within three polls', [ flavor => 'mysql', servers => 4 ],
+    'detach b; open b; wait 3; repoint b a; manual-cutover b; wait 3', sub { $_[0]->recorded_primary eq 'b' }, 0
+    if $backend eq 'Explore::Sim';
+
 done_testing();
