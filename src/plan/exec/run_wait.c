@@ -204,6 +204,9 @@ on_looked_between(struct lane *l)
 {
 	const struct instance *in = in_of(l);
 	const struct plan_at *at = &lane_step(l)->at;
+	/* A failover's candidate can skip events, such as those of its server_id. */
+	bool is_fetching = l->run->plan->leaves_source && at->kind == AT_OWN_OF &&
+	    in->io_state == THREAD_RUNNING;
 	bool stands_still;
 
 	if (l->reply->code != ERR_NONE) {
@@ -211,11 +214,12 @@ on_looked_between(struct lane *l)
 		return;
 	}
 	stands_still = drain_stands_still(l);
-	l->dry = is_dry(in) || (run_blocks_writes(l->run) &&
+	l->dry = is_dry(in) || ((run_blocks_writes(l->run) || is_fetching) &&
 	    is_starved(l, in)) ? l->dry + 1 : 0;
 	if (has_reached(l))
 		l->wait_end(l);
-	else if (l->dry >= BLOCKED_IDLE_SLICES && run_blocks_writes(l->run))
+	else if ((l->dry >= BLOCKED_IDLE_SLICES && run_blocks_writes(l->run)) ||
+	    (l->dry >= RUN_DRY_SLICES && is_fetching))
 		lane_fail(l, ERR_TIMEOUT, "the replica receives nothing from its "
 		    "source and lacks %.200s", goal_text(l));
 	else if (in->sql_state == THREAD_STOPPED && l->wait_gtid != NULL)
@@ -228,7 +232,8 @@ on_looked_between(struct lane *l)
 		    on_appliers_listed);
 	else if (l->dry >= RUN_DRY_SLICES)
 		fail_dry(l);
-	else if (l->dry >= RUN_DOUBT_SLICES && at->kind == AT_OWN_OF)
+	else if (l->dry >= RUN_DOUBT_SLICES && at->kind == AT_OWN_OF &&
+	    !is_fetching)
 		lane_look(l, at->server, on_looked_at_source);
 	else
 		wait_slice(l);
