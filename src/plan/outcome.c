@@ -263,6 +263,18 @@ how_to_add_replica(const struct promotion *p, struct arena *a)
 {
 	const struct member *former = world_find(p->world, p->former);
 
+	/* A promotion does not start a replica that an operator has stopped. */
+	for (size_t i = 0; i < p->world->n; i++) {
+		const struct instance *in = p->world->at[i]->in;
+
+		if (world_is_fresh(p->world, p->world->at[i]) &&
+		    key_eq(in->source_key, p->primary) &&
+		    in->semi_sync_replica_enabled &&
+		    in->io_state == THREAD_STOPPED && in->last_io_errno == 0 &&
+		    in->last_sql_error[0] == '\0')
+			return arena_printf(
+			    a, "Run %s", command("start-replica", in->key, a));
+	}
 	if (former == NULL || instance_is_running(former->in))
 		return "Add a semi-sync replica";
 	if (!world_is_fresh(p->world, former))

@@ -183,6 +183,11 @@ why_no_rejoin(struct status *s, const struct status_member *member)
 	    rewind_lacks(member->m->in, member->m->health.rewind->history) &&
 	    history_is_empty(history_executed(member->m->in, &s->f->arena)))
 		return "it has lost its transactions";
+	if (make_is_below(s->c.world, s->primary->m, member->m) &&
+	    !member->m->in->is_co_primary)
+		return "the primary replicates from it";
+	if (needs_purged_logs(s, member))
+		return "the primary has purged binary logs that it needs";
 	if (may_replicate(s->c.world, member->m, s->primary->m, NULL, &err) ==
 		ERR_NONE &&
 	    make_check_copy(member->m->in, s->primary->m->in, &err) == ERR_NONE)
@@ -337,6 +342,8 @@ check_left_behind(struct status *s, const struct status_member *member)
 const char *
 status_relocate_command(struct status *s, struct key replica)
 {
+	if (why_no_rejoin(s, status_find(s, replica)) != NULL)
+		return "";
 	return arena_printf(&s->f->arena, "%s -d %s",
 	    forecast_command(s->f, "relocate", replica),
 	    alert_server_text(s->primary->key, &s->f->arena));

@@ -138,7 +138,8 @@ count_replica(struct evidence *e, const struct member *found)
 	bool restarted = started_after.us >
 	    (in->source_server_id == 0 ? -DUR_S(1).us : 0);
 
-	if (restarted)
+	/* Its channel or its source was replaced, and its relay log may be gone. */
+	if (restarted || instance_cannot_read_source_log(in))
 		return;
 	e->gone -= is_recorded_replica(e, row);
 	if (!was_listed(e, in->key))
