@@ -16,6 +16,7 @@ use Scalar::Util qw(weaken);
 # All in seconds.
 my $NOTICE = 4;         # for the daemon to notice a change
 my $POLL = 2;           # for the daemon to poll each server once
+my $RECHECK = 1.5;      # for the daemon to poll a server that was down
 my $COMMIT_GAP = 2.5;   # a primary that has committed this recently is serving
 my $REPORT = 10;        # for the daemon to report two writers or a stale primary
 my $OUTAGE = 15;        # for the daemon to report an outage
@@ -115,7 +116,7 @@ sub on_host {
 	$self->{died_isolated}{$name} = $self->{c}{isolated}{$name};
 	# A partition or a boot that no poll has seen leaves the same evidence as a plain crash.
 	$self->{unseen_commits}{$name} = $self->age($self->{isolated}{$name} // $NEVER) < $POLL
-	    || $self->age($self->{booted}{$name} // $NEVER) < $POLL / 2;
+	    || $self->age($self->{booted}{$name} // $NEVER) < $RECHECK;
 	delete $self->{opened_by}{$name};
 	$self->on_unnoticed_reset($name) if defined delete $self->{unnoticed_reset}{$name};
 	return;
@@ -407,9 +408,8 @@ sub on_daemon_end {
 	my $settling = $c->recorded_primary eq $production ? $NOTICE - 1 : $NOTICE + 1;
 	$self->{restart} = 1 if $self->is_healthy && !$self->{forgotten}
 	    && $self->age($self->{changed}) >= $settling
-	    && $c->{record}{Phase} =~ /^(?:stable|conflict)$/
-	    # A new process discovers forgotten replicas again, and the policy then applies to them.
-	    && !($self->{forgotten} && $c->{setup}{durability} ne 'off')
+	    # A conflict defers the steps of DurabilityPolicy until it ends.
+	    && ($c->{record}{Phase} eq 'stable' || $c->{record}{Phase} eq 'conflict' && $c->{setup}{durability} eq 'off')
 	    && !(any { $self->awaits_rejoin($_) || $self->awaits_fence($_) } @{ $c->{record}{Members} })
 	    && !any { $self->age($self->{disturbed}{$_}) < $NOTICE - 1 } $c->names;
 	return;
