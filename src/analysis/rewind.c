@@ -202,12 +202,17 @@ rewind_may_hide(const struct control *c, const struct instance *primary,
 	bool has_reused;
 
 	if (row == NULL || !row->restarted || !row->kept || r == NULL ||
-	    strcmp(r->identity, server_identity(primary, a)) != 0 ||
-	    (primary->read_only && rewind_lacks(primary, row->history)) ||
 	    key_eq(other->key, replica->key) ||
 	    key_eq(other->key, primary->key))
 		return false;
 	had = history_parse(row->history, a);
+	/* No stored history shows what was written between two rewinds. */
+	if (row->repeated)
+		return !history_is_empty(
+		    history_shared(had, history_executed(other, a), a));
+	if (strcmp(r->identity, server_identity(primary, a)) != 0 ||
+	    (primary->read_only && rewind_lacks(primary, row->history)))
+		return false;
 	lost = history_of_origin(had, r->identity, a);
 	has_reused = has_later_gtids(replica, lost, r->identity, a);
 	if (history_is_empty(lost) ||

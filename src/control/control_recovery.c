@@ -114,9 +114,20 @@ is_in_the_way(const struct control *c, const struct control_recovery *r,
 	    control_lists(r->replicas, key_text(want->failed, failed));
 }
 
+/* A restored primary has its old source again, and the name of that topology. */
+static const char *
+recorded_name(const struct control *c, const struct command_begin_recovery *want)
+{
+	const struct control_cluster_record *r = record_of(c, want->failed);
+
+	return feature_level(c) >= FEATURE_4_1 && r != NULL &&
+	    r->progress == PROGRESS_STABLE && key_eq(r->primary, want->failed) ?
+	    r->name : want->cluster;
+}
+
 /* One that ended: the same trouble again is left to people for a while. */
 static bool
-holds_off(const struct control_recovery *r,
+holds_off(const struct control *c, const struct control_recovery *r,
     const struct command_begin_recovery *want)
 {
 	if (r->ended.us == 0 || r->acknowledged ||
@@ -125,7 +136,8 @@ holds_off(const struct control_recovery *r,
 		return false;
 	return is_about(r, want->failed) ||
 	    (recovery_kind_whole(recovery_kind_named(r->kind)) &&
-		strcmp(r->cluster, want->cluster) == 0);
+		strcmp(r->cluster, want->cluster) == 0 &&
+		strcmp(r->cluster, recorded_name(c, want)) == 0);
 }
 
 /* Whether the server belongs to another cluster than the successor in r. */
@@ -187,7 +199,7 @@ control_recovery_blocker(const struct control *c,
 			found = r;
 			break;
 		}
-		if (!want->forced && holds_off(r, want) &&
+		if (!want->forced && holds_off(c, r, want) &&
 		    !has_left_cluster(c, r, want->failed))
 			found = r;
 	}
@@ -225,7 +237,7 @@ give_way(void *arg, void *row)
 			r->preempted = c->uid;
 		return true;
 	}
-	if (!c->forced || !holds_off(r, c))
+	if (!c->forced || !holds_off(b->control, r, c))
 		return false;
 	r->acknowledged = true;
 	r->acknowledged_at = c->at;

@@ -27,6 +27,8 @@ record_is_restored(
 enum err_code
 control_do_note_rewind(struct change *ch, const struct command_note_rewind *c)
 {
+	const struct control_rewind *earlier =
+	    CHANGE_FIND(ch, rewind, .key = c->key);
 	struct control_cluster_record *r;
 	enum err_code code = record_open(ch, c->key, c->owner, &r);
 
@@ -36,7 +38,8 @@ control_do_note_rewind(struct change *ch, const struct command_note_rewind *c)
 		return record_stale(ch, r->id);
 	code = CHANGE_PUT(ch, rewind, .key = c->key, .found = c->at,
 	    .restarted = c->restarted, .wiped = c->wiped, .kept = c->kept,
-	    .history = c->history, .intact = c->intact);
+	    .history = c->history, .intact = c->intact,
+	    .repeated = earlier != NULL && !earlier->restarted && c->restarted);
 	return code != ERR_NONE ? code : record_put(ch, r);
 }
 

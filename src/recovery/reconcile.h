@@ -55,9 +55,6 @@ struct reconcile_memory {
 	bool probed;	      /* the first probe of the primary was requested */
 	bool was_root; /* the recorded primary was seen without a source */
 	bool verified; /* the servers have matched the record at least once */
-	/* When the primary was last seen writable, with all members as
-	 * replicas. */
-	wall_t sole_writer_at;
 	wall_t idle_since; /* the primary is watched for commits; unset: no */
 	int64_t idle_position; /* of its binary log then; -1: it has moved */
 };

@@ -378,7 +378,7 @@ gather_evidence(struct pass *p, const struct subject *s)
 		/* A new start time is stored only after some seconds. */
 		e.restarted =
 		    server_restarted(p->primary.m, p->tenure->booted) &&
-		    (rewind != NULL || p->in->memory->sole_writer_at.us <
+		    (rewind != NULL || pass_attempt(p, s)->fed_at.us <
 					   server_booted(p->primary.m).us);
 		e.ahead = order == HISTORY_AHEAD;
 		e.behind = order == HISTORY_BEHIND && rewind == NULL &&
@@ -570,7 +570,8 @@ judge_candidate(
 	/* The primary has returned from a failover that was not recorded. */
 	if (!e->restarted || (e->stayed > 0 && e->primary == PRIMARY_WRITABLE))
 		return NULL;
-	if (complete && e->moved > 0)
+	if (complete && e->moved > 0 &&
+	    (e->ahead || e->primary != PRIMARY_WRITABLE))
 		return moved;
 	continues = complete && e->stayed == 0 && (e->ahead || e->halted > 0);
 	/*

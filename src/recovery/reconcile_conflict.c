@@ -311,6 +311,21 @@ log_writers(
 		    p->primary.name, r->writers);
 }
 
+/* A member that receives from a restarted primary has not replaced it. */
+static void
+note_fed_members(struct pass *p)
+{
+	if (!pass_primary_writable(p) || p->undecided ||
+	    !server_restarted(p->primary.m, p->tenure->booted))
+		return;
+	for (size_t i = 0; i < p->others; i++) {
+		const struct subject *s = &p->other[i];
+
+		if (s->seen && pass_receives_from(p, s->m, &p->primary))
+			pass_attempt(p, s)->fed_at = s->m->health.last_seen;
+	}
+}
+
 bool
 rule_report_writers(struct pass *p)
 {
@@ -345,9 +360,7 @@ rule_report_writers(struct pass *p)
 	memory->verified |= pass_primary_writable(p) && !unprobed &&
 			    !p->undecided && !p->confirming &&
 			    !primary_follows_former(p);
-	if (pass_primary_writable(p) && r.writers[0] == '\0' && !unprobed &&
-	    !p->undecided && pass_count_replicas(p, false) == p->others)
-		memory->sole_writer_at = p->primary.m->health.last_seen;
+	note_fed_members(p);
 	if ((r.conflict == p->record->conflict &&
 		strcmp(r.writers, p->record->writers) == 0) ||
 	    !pass_confirmed(p))

@@ -13,32 +13,22 @@
 #include "recovery/mutant.h"
 #include "recovery/reconcile_pass.h"
 
-/* A connected replica may have been probed after its source's next commit. */
-static bool
-receives_from(
-    const struct pass *p, const struct member *m, const struct subject *root)
-{
-	for (size_t hops = 0; m != NULL && hops < p->w->n; hops++) {
-		if (m->in->io_state != THREAD_RUNNING)
-			return false;
-		m = world_find(p->w, m->in->source_key);
-		if (m == root->m)
-			return true;
-	}
-	return false;
-}
-
 /* Whether s is the recorded primary, or that replicates from it. */
 static bool
 is_with_primary(const struct pass *p, const struct subject *s)
 {
 	return s == &p->primary ||
-	       (p->primary.seen && receives_from(p, p->primary.m, s));
+	       (p->primary.seen && pass_receives_from(p, p->primary.m, s));
 }
 
-/* Whether r is, or is below, a replica that has become a root of its own. */
+/*
+ * Whether r is, or is below, a replica that has become a root of its own. A
+ * read-only root without replicas counts if it may have been a primary: the
+ * record is from a backup, or it has continued the history of the candidate.
+ */
 static bool
-is_on_new_branch(const struct pass *p, const struct subject *r)
+is_on_new_branch(const struct pass *p, const struct subject *candidate,
+    const struct subject *r)
 {
 	const struct member *top = pass_top(p, r->m);
 	const struct subject *root =
@@ -46,8 +36,10 @@ is_on_new_branch(const struct pass *p, const struct subject *r)
 
 	return root != NULL && root->row->role == ROLE_REPLICA &&
 	       r->row->role == ROLE_REPLICA && !instance_is_replica(root->in) &&
-	       (root != r || is_writable_root(r->in) ||
-		   r->in->replicas.n > 0) &&
+	       (root != r || is_writable_root(r->in) || r->in->replicas.n > 0 ||
+		   record_is_restored(p->c, p->record) ||
+		   history_compare(r->in, candidate->in, p->arena) ==
+		       HISTORY_AHEAD) &&
 	       root->row->source[0] != '\0' && !subject_is_stranger(p, r);
 }
 
@@ -102,7 +94,7 @@ owed_by(const struct pass *p, const struct subject *candidate,
 			server_identity(r->in, a), a),
 		    a);
 	/* A former primary that was not compared may have diverged. */
-	if (is_on_new_branch(p, r) || is_in_conflict(p, r) ||
+	if (is_on_new_branch(p, candidate, r) || is_in_conflict(p, r) ||
 	    (subject_left_behind(r) &&
 		(r->row->divergence == DIVERGENCE_NONE ||
 		    (candidate->row->role == ROLE_RELEASED &&
@@ -124,9 +116,12 @@ pass_find_more_complete(const struct pass *p, const struct subject *s)
 		if (r == s || !r->seen)
 			continue;
 		owed = owed_by(p, s, r);
-		/* MariaDB replicas connect to an empty source without an error.
+		/*
+		 * A connected replica may have been probed after its source's
+		 * next commit. MariaDB replicas also connect to an empty
+		 * source.
 		 */
-		if (receives_from(p, r->m, s))
+		if (pass_receives_from(p, r->m, s))
 			owed = is_with_primary(p, s) && !history_is_empty(has)
 				   ? (struct history){ 0 }
 				   : history_of_origin(

@@ -418,6 +418,17 @@ is_awaited_by_commits(const struct pass *p, const struct subject *s)
 	       !primary->at_connection_limit && can_retry_now(s->in);
 }
 
+/* A former primary or lost replica is readmitted only once it has connected. */
+static bool
+is_meant_to_replicate(const struct pass *p, const struct subject *s)
+{
+	if (subject_left_behind(s))
+		return s->row->divergence == DIVERGENCE_NONE &&
+		       s->in->read_only;
+	return s->row->role == ROLE_REPLICA &&
+	       control_downtime(p->c, s->key) == NULL;
+}
+
 /* A connected replica would hide that the primary has lost transactions. */
 bool
 rule_hasten_retry(struct pass *p, const struct subject *s)
@@ -432,9 +443,8 @@ rule_hasten_retry(struct pass *p, const struct subject *s)
 	    p->primary.m->health.error_code == ERR_UNREACHABLE)
 		pass_attempt(p, s)->reconnected = (wall_t){ 0 };
 	if (!(p->in->policy.managed || delays_reopening) || !p->primary.seen ||
-	    !s->seen || s->row->role != ROLE_REPLICA ||
+	    !s->seen || !is_meant_to_replicate(p, s) ||
 	    !key_eq(s->in->source_key, p->primary.key) ||
-	    control_downtime(p->c, s->key) != NULL ||
 	    !(restarted || is_awaited_by_commits(p, s)) || p->undecided ||
 	    rewind_of(p->c, p->primary.key) != NULL || !pass_confirmed(p) ||
 	    !pass_restart_receiver(p, s))

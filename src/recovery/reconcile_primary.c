@@ -370,6 +370,21 @@ rule_rearm_reopen(struct pass *p)
 	return false;
 }
 
+/* Such a replica may have been promoted while no daemon was running. */
+static bool
+has_unobserved_replica(const struct pass *p)
+{
+	for (size_t i = 0; i < p->others; i++) {
+		const struct subject *s = &p->other[i];
+
+		if (s->row->role == ROLE_REPLICA && s->row->receiving &&
+		    s->m != NULL &&
+		    s->m->health.last_seen.us < p->w->started.us)
+			return true;
+	}
+	return false;
+}
+
 /*
  * A discovered root can be a standalone server that is meant to be read-only.
  * Sources and releases of other members are recorded only beside a writable
@@ -381,7 +396,7 @@ was_in_service(const struct pass *p)
 	bool verified = p->in->memory->verified, evidence = false;
 
 	if (p->tenure->cause != CAUSE_DISCOVERY)
-		return true;
+		return verified || !has_unobserved_replica(p);
 	if (!server_restarted(p->primary.m, p->tenure->booted))
 		return false;
 	/* The recorded set proves it, also when no replica is left. */

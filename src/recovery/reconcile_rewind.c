@@ -102,7 +102,7 @@ has_outside_replica(const struct pass *p, const struct subject *s, wall_t since)
 /*
  * A primary that has become a replica is left to rule_adopt_source(). A copy of
  * a replica is not one: its source is its new host, a replica of that host, or
- * a read-only server that has left the cluster since.
+ * a read-only or stopped server that has left the cluster since.
  */
 static bool
 follows_another_root(const struct pass *p)
@@ -116,8 +116,10 @@ follows_another_root(const struct pass *p)
 	    !server_restarted(p->primary.m, p->tenure->booted))
 		return true;
 	return !in->is_co_primary &&
-	       !(source != NULL && source->seen && source->in->read_only &&
-		   source->row->role != ROLE_REPLICA);
+	       !(source != NULL && pass_top(p, source->m) == p->primary.m) &&
+	       !(source != NULL && source->row->role != ROLE_REPLICA &&
+		   (source->seen ? source->in->read_only
+				 : subject_is_down(source)));
 }
 
 /* After a reset of its logs, a primary may have no GTID left to lose. */
@@ -200,22 +202,17 @@ members_agree(const struct pass *p)
 	return all_reachable(p);
 }
 
-/*
- * A crash loses only the last transactions, which no replica may have received.
- * All members had the older ones, even if a reset of their logs hides that.
+/* Whether the primary has restarted without transactions of earlier primaries.
  */
 static bool
-has_lost_shared_history(
-    const struct pass *p, const struct control_rewind *rewind)
+has_lost_inherited(const struct pass *p, const struct control_rewind *rewind)
 {
 	struct arena *a = p->arena;
 	struct history inherited = history_without_origin(
 	    history_parse(rewind->history, a), p->record->identity, a);
 
 	return rewind->restarted &&
-	       (rewind->wiped ||
-		   history_lacks(
-		       history_executed(p->primary.in, a), inherited));
+	       history_lacks(history_executed(p->primary.in, a), inherited);
 }
 
 /* What a member has of the transactions that the primary has lost. */
@@ -267,10 +264,21 @@ review_holding(struct pass *p, const struct subject *s,
 	return HOLDS_NONE;
 }
 
+/* Whether the cluster has no other members than released ones. */
+static bool
+is_deserted(const struct pass *p)
+{
+	for (size_t i = 0; i < p->others; i++)
+		if (p->other[i].row->role != ROLE_RELEASED ||
+		    pass_top(p, p->other[i].m) == p->primary.m)
+			return false;
+	return true;
+}
+
 static enum holding
 review_members(struct pass *p, const struct control_rewind *rewind)
 {
-	enum holding most = p->others > 0 ? HOLDS_NONE : HOLDS_UNKNOWN;
+	enum holding most = is_deserted(p) ? HOLDS_UNKNOWN : HOLDS_NONE;
 
 	for (size_t i = 0; i < p->others; i++) {
 		enum holding h = p->other[i].m != NULL
@@ -279,6 +287,11 @@ review_members(struct pass *p, const struct control_rewind *rewind)
 
 		most = h > most ? h : most;
 	}
+	/* A server keeps the transactions when it leaves the cluster. */
+	for (const struct attempt *a = p->in->memory->attempts; a != NULL;
+	     a = a->next)
+		if (a->epoch == p->record->epoch && a->keeper_boot.us != 0)
+			return HOLDS_SOME;
 	return most;
 }
 
@@ -306,9 +319,16 @@ is_gone_everywhere(
     struct pass *p, const struct control_rewind *rewind, enum holding held)
 {
 	wall_t since = { rewind->found.us - 2 * p->w->policy->poll.us };
-	bool had_more = rewind->kept || has_lost_shared_history(p, rewind);
+	bool inherited = has_lost_inherited(p, rewind);
+	/*
+	 * A crash loses only the last transactions, which no replica may have
+	 * received. All members had the older ones, even if a reset of their
+	 * logs hides that.
+	 */
+	bool had_more =
+	    rewind->kept || inherited || (rewind->restarted && rewind->wiped);
 
-	if (held == HOLDS_SOME)
+	if (held == HOLDS_SOME || (inherited && is_deserted(p)))
 		return false;
 	/* A restore can start the replicas long before the primary. */
 	if (rewind->intact.us != 0 && rewind->intact.us < since.us)
@@ -325,7 +345,7 @@ is_gone_everywhere(
 	/* Once the primary has reused the GTIDs, a member may have the
 	 * originals. So may one that has left the cluster. */
 	if (rewind->kept && held != HOLDS_NONE &&
-	    (p->others == 0 || !rewind_lacks(p->primary.in, rewind->history)))
+	    (is_deserted(p) || !rewind_lacks(p->primary.in, rewind->history)))
 		return false;
 	for (size_t i = 0; i < p->others; i++)
 		if (p->other[i].seen &&

@@ -422,6 +422,10 @@ has_taken_over(const struct write_request *q, const struct member *released)
 	    record_member(q->world->control, released->in->key)->read_only ||
 	    record_is_restored(q->world->control, q->record);
 
+	/* Its failure does not undo the writes that it has taken. */
+	if (!world_is_fresh(q->world, released) &&
+	    !(opened_since && is_ahead(released, q->server)))
+		return false;
 	/* The primary was closed while it ran. */
 	if (reopens_without_restart(q))
 		return true;
@@ -446,8 +450,8 @@ find_released_successor(const struct write_request *q)
 		if (row != NULL && row->cluster == q->record->id &&
 		    row->role == ROLE_RELEASED &&
 		    !key_eq(row->key, q->server->in->key) &&
-		    world_is_fresh(q->world, m) && is_writable_root(m->in) &&
-		    !instance_is_replica(m->in) && has_taken_over(q, m))
+		    is_writable_root(m->in) && !instance_is_replica(m->in) &&
+		    has_taken_over(q, m))
 			return m;
 	}
 	return NULL;
@@ -469,9 +473,10 @@ check_no_other_writer(const struct write_request *q, struct err *err)
 	if (m == NULL)
 		return ERR_NONE;
 	return err_set(err, ERR_DENIED,
-	    "%s is a writable root of the same cluster. Use "
+	    "%s %s a writable root of the same cluster. Use "
 	    "set-cluster-primary or split-cluster",
-	    key_text(m->in->key, name));
+	    key_text(m->in->key, name),
+	    world_is_fresh(q->world, m) ? "is" : "is unreachable, and was");
 }
 
 static enum err_code

@@ -180,6 +180,20 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/unapplied-by-position.actions \
 	%D%/lists/rediscovered-replica.actions \
 	%D%/lists/discarded-relay-log.actions \
+	%D%/lists/acknowledger-repointed-unseen.actions \
+	%D%/lists/candidate-skips-own-server-id.actions \
+	%D%/lists/closed-root-after-restore.actions \
+	%D%/lists/copy-attached-to-wiped-primary.actions \
+	%D%/lists/keeper-leaves-wiped-primary.actions \
+	%D%/lists/lone-successor-is-wiped.actions \
+	%D%/lists/primary-rewound-twice.actions \
+	%D%/lists/released-server-needs-purged-logs.actions \
+	%D%/lists/released-successor-fails.actions \
+	%D%/lists/relocation-below-descendant.actions \
+	%D%/lists/reset-replica-has-more.actions \
+	%D%/lists/restore-closes-ring.actions \
+	%D%/lists/restored-primary-below-dead-source.actions \
+	%D%/lists/staging-pair-after-reopening.actions \
 	%D%/lists/wiped-after-adoption.actions
 dist_check_SCRIPTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/outcomes.t %D%/real.t \
 	%D%/real_outcomes.t %D%/sim.t

@@ -989,4 +989,18 @@ scenario 'a scripted cutover to a released, writable server is adopted within th
     'detach b; open b; wait 3; repoint b a; manual-cutover b; wait 3', sub { $_[0]->recorded_primary eq 'b' }, 0
     if $backend eq 'Explore::Sim';
 
+scenario 'a promoted primary is not reopened while its replicas are unobserved', [ @RECOMMENDED, servers => 4 ],
+    'switchover b; wait 3; stop-daemon; kill b; manual-failover; wait 3; power-loss; start b; start-daemon; wait 8',
+    sub { !$_[0]->is_writable('b') && condition($_[0], 'primary-read-only') =~ /Start the replicas first/ }, 0;
+
+scenario 'a former primary reconnects at once to a primary that has restarted', [ retry => 60 ],
+    'stop-daemon; manual-switchover b; kill b; restart a; start b; start-daemon', sub { $_[0]->seen('a')->{receiving} }, 15;
+
+scenario 'a restored primary whose old source is down is replaced', [@RECOMMENDED],
+    'snapshot c; prefer c; kill a; await-failover; wait 3; acknowledge; policy FailoverDelayMilliseconds=10000; restart-old c',
+    sub { $_[0]->recorded_primary eq 'b' }, 30;
+
+scenario 'a degraded failover names the stopped replica that would release the commits', [@RECOMMENDED],
+    'stop-replica c; wait 3; kill a', sub { $_[0]->report =~ /but degraded: .* -c start-replica -i c/ };
+
 done_testing();

@@ -60,8 +60,13 @@ find_above(const struct failover *f)
 	const struct instance *in = f->old->in;
 	const struct member *above = world_find(f->m->w, in->source_key);
 
-	/* A restored primary can have any source. A read-only one has not replaced it. */
-	if (f->rewound && above != NULL && above->in->read_only)
+	/*
+	 * A restored primary can have any source. Neither a read-only server nor a
+	 * failed former primary has replaced it.
+	 */
+	if (f->rewound && above != NULL && (above->in->read_only ||
+	    (!world_is_fresh(f->m->w, above) &&
+		record_is_left_behind(f->m->w->control, above->in->key))))
 		return NULL;
 	if (!instance_is_replica(in) || failover_unseen(f) ||
 	    key_eq(in->source_key, in->key) ||

@@ -16,16 +16,20 @@
 
 /*
  * False if it was down, or its I/O thread stopped, while the primary was in
- * service; or if it became a replica only after the primary was last seen.
+ * service; or if it became a replica only after the primary was last seen with
+ * its data.
  */
 static bool
 was_receiving(const struct failover *f, const struct member *r)
 {
 	const struct control_cluster_member *row =
 	    record_member(f->m->w->control, r->in->key);
+	wall_t intact =
+	    f->rewound ? rewind_of(f->m->w->control, f->old->in->key)->intact
+		       : f->old->health.last_seen;
 
 	return row == NULL || row->role == ROLE_PRIMARY ||
-	       (row->receiving && row->since.us <= f->old->health.last_seen.us);
+	       (row->receiving && row->since.us <= intact.us);
 }
 
 /* After a reset of the primary's logs, higher GTIDs can be the older ones. */
@@ -262,8 +266,13 @@ has_missing_source(const struct failover *f, const struct member *r)
 {
 	const struct world *w = f->m->w;
 	const struct member *source = world_find(w, r->in->source_key);
+	const struct control_cluster_member *row =
+	    record_member(w->control, r->in->source_key);
 
-	return record_has_role(w->control, r->in->source_key, ROLE_REPLICA) &&
+	/* A released server is a copy if it was writable beside the primary. */
+	return row != NULL &&
+	       (row->role == ROLE_REPLICA ||
+		   (row->role == ROLE_RELEASED && row->read_only)) &&
 	       (source == NULL || !world_is_fresh(w, source));
 }
 
@@ -274,6 +283,9 @@ data_despite_reset(const struct member *r, struct arena *a)
 	const struct rewind *reset = r->health.rewind;
 	struct history has = history_executed(r->in, a);
 
+	/* The reset of a MySQL replica leaves its Retrieved_Gtid_Set. */
+	if (has.kind == HISTORY_MYSQL)
+		has = history_received(r->in, a);
 	if (reset == NULL || reset->restarted ||
 	    server_restarted(r, reset->found))
 		return has;
