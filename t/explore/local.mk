@@ -194,6 +194,7 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/restore-closes-ring.actions \
 	%D%/lists/restored-primary-below-dead-source.actions \
 	%D%/lists/staging-pair-after-reopening.actions \
+	%D%/lists/primary-returns-with-more.actions \
 	%D%/lists/wiped-after-adoption.actions
 dist_check_SCRIPTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/outcomes.t %D%/real.t \
 	%D%/real_outcomes.t %D%/sim.t

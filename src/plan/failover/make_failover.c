@@ -556,6 +556,28 @@ may_log_out_of_order(const struct failover *f, const struct member *t)
 	    make_is_source(f->old, t);
 }
 
+/*
+ * A primary that has restarted during the failover no longer shows which replicas
+ * had acknowledged. If it has more than the candidate, it is the better primary.
+ */
+static enum err_code
+check_not_back_with_more(const struct failover *f, const struct member *t)
+{
+	struct making *m = f->m;
+	struct arena *a = &m->p->arena;
+	const struct member *before = plan_found(m->p, m->w, f->old->in->key)->known;
+
+	if (f->rewound || m->r->force || m->w->policy->recover.may_lose ||
+	    f->co != NULL || promise_heir(f) != NULL || before == NULL ||
+	    !world_is_fresh(m->w, f->old) ||
+	    !server_restarted(f->old, server_booted(before)) ||
+	    history_compare(f->old->in, t->in, a) != HISTORY_AHEAD)
+		return ERR_NONE;
+	return err_set(m->err, ERR_INVALID, "%s has restarted during the failover, "
+	    "and stays the primary because it has transactions that %s lacks",
+	    make_name(m, f->old->in->key), make_name(m, t->in->key));
+}
+
 static enum err_code
 prepare(struct failover *f, const struct member *t)
 {
@@ -563,6 +585,8 @@ prepare(struct failover *f, const struct member *t)
 	bool promised = promise_given(f) && f->m->p->way != MAKE_RELAYED;
 	enum err_code code = make_no_witness(f->m, f->old, &f->list);
 
+	if (code == ERR_NONE)
+		code = check_not_back_with_more(f, t);
 	if (code == ERR_NONE)
 		code = promise_check_loss(f, t);
 	if (code == ERR_NONE && !promised && may_log_out_of_order(f, t))
