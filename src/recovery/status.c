@@ -63,6 +63,19 @@ status_is_from_store(const struct status *s)
 	       s->primary->m->health.last_seen.us < s->c.world->started.us;
 }
 
+/* On MariaDB, a higher GTID that the primary has replicated would hide them. */
+bool
+status_has_writes_of(
+    struct status *s, const struct instance *in, const struct instance *writer)
+{
+	struct arena *a = &s->f->arena;
+	const char *origin = server_identity(writer, a);
+
+	return history_lacks(
+	    history_of_origin(history_logged(s->primary->m->in, a), origin, a),
+	    history_of_origin(history_executed(in, a), origin, a));
+}
+
 /* The primary's own transactions can be newer than its last probe. */
 bool
 status_has_extra(struct status *s, const struct instance *in)
@@ -70,6 +83,11 @@ status_has_extra(struct status *s, const struct instance *in)
 	const struct instance *primary = s->primary->m->in;
 	struct arena *a = &s->f->arena;
 
+	for (size_t i = 1; i < s->members; i++)
+		if (s->member[i].role == ROLE_RELEASED &&
+		    s->member[i].m != NULL &&
+		    status_has_writes_of(s, in, s->member[i].m->in))
+			return true;
 	return history_lacks(history_executed(primary, a),
 	    history_without_origin(
 		history_executed(in, a), server_identity(primary, a), a));
@@ -406,7 +424,8 @@ add_other_source(struct status *s, const struct status_member *member)
 		return;
 	}
 	if (history_contains(history_executed(s->primary->m->in, a),
-		history_received(in, a)))
+		history_received(in, a)) &&
+	    !status_has_extra(s, in))
 		command =
 		    instance_is_running(in) &&
 			    may_speak(in, s->primary->m->in) != MAY_NO_GTID
@@ -517,7 +536,7 @@ check_released(struct status *s, const struct status_member *member)
 	    !status_is_writable(s->primary))
 		return;
 	has = history_executed(member->m->in, a);
-	if (history_is_empty(has) ||
+	if (history_is_empty(has) || status_has_extra(s, member->m->in) ||
 	    !history_contains(history_executed(s->primary->m->in, a), has))
 		return;
 	if (why_no_rejoin(s, member) != NULL)

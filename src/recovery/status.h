@@ -86,6 +86,9 @@ const struct status_member *status_find(const struct status *s, struct key key);
 bool status_is_from_store(const struct status *s);
 /* Whether the server has transactions that the primary lacks. */
 bool status_has_extra(struct status *s, const struct instance *in);
+/* Whether "in" has transactions of that writer that the primary lacks. */
+bool status_has_writes_of(
+    struct status *s, const struct instance *in, const struct instance *writer);
 /* The command that moves the replica below the primary; "" if it would fail. */
 const char *status_relocate_command(struct status *s, struct key replica);
 /* Whether the member is reachable and has read_only=OFF. */

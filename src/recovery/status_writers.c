@@ -123,12 +123,8 @@ is_empty(struct status *s, const struct status_member *writer)
 static bool
 has_own_transactions(struct status *s, const struct status_member *writer)
 {
-	struct arena *a = &s->f->arena;
-
 	return s->primary->m != NULL &&
-	       history_lacks(history_executed(s->primary->m->in, a),
-		   history_of_origin(history_executed(writer->m->in, a),
-		       server_identity(writer->m->in, a), a));
+	       status_has_writes_of(s, writer->m->in, writer->m->in);
 }
 
 /* Whether the writer has the known history, and transactions of its own. */

@@ -1003,4 +1003,13 @@ scenario 'a restored primary whose old source is down is replaced', [@RECOMMENDE
 scenario 'a degraded failover names the stopped replica that would release the commits', [@RECOMMENDED],
     'stop-replica c; wait 3; kill a', sub { $_[0]->report =~ /but degraded: .* -c start-replica -i c/ };
 
+scenario 'a staging pair still counts as diverged after a failover', [ servers => 4 ],
+    'repoint d c; detach c; open c; write c; wait 6; kill a; await-failover; wait 3', sub {
+	condition($_[0], 'multiple-primaries') =~ /It has transactions that/ && condition($_[0], 'replication-stopped') !~ /-c re/;
+}, 0;
+
+scenario 'the loss in a restore names no GTID that never existed', [ @RECOMMENDED, flavor => 'mariadb', servers => 2 ],
+    'idle; snapshot a; snapshot b; busy; switchover b; wait 3; power-loss; restart-old a; restart-old b',
+    sub { $_[0]->report =~ /Adopted a .* transactions of b: all up to / };
+
 done_testing();

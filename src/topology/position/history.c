@@ -332,7 +332,10 @@ history_missing(struct history wanted, struct history has, struct arena *a)
 			continue;
 		if (b.len > 0)
 			buf_str(&b, ", ");
-		if (g.seq > last + 1)
+		/* A server's own GTID does not show where the other began. */
+		if (last == 0 && mariadb_pos_find(has.pos, g.domain) != NULL)
+			buf_str(&b, "all up to ");
+		else if (g.seq > last + 1)
 			buf_printf(&b, "%u-%u-%" PRIu64 " to ", g.domain,
 			    g.server, last + 1);
 		buf_printf(&b, "%u-%u-%" PRIu64, g.domain, g.server, g.seq);

@@ -39,7 +39,8 @@ enum history_order {
 struct history_gap {
 	bool known; /* false: the histories cannot be compared */
 	uint64_t count;
-	const char *text; /* a GTID set, or "0-1-5 to 0-1-9"; "" for none */
+	/* A GTID set, "0-1-5 to 0-1-9" or "all up to 0-1-9"; "" for none. */
+	const char *text;
 };
 
 /*
