@@ -28,7 +28,8 @@ my $value = $alias =~ s/'/''/gr;
 # Each adds a line: its name, then what it is told.
 sub line {
 	my ($name, @what) = @_;
-	return "printf '%s|' $name @what >> $out; echo >> $out";
+	# One write, so that the test never reads half a line.
+	return "printf '" . '%s|' x (1 + @what) . "\\n' $name @what >> $out";
 }
 
 my $d = Daemon->new(
