@@ -126,6 +126,18 @@ sub partial_transaction {
 	    "b has none of it");
 }
 
+sub follower_keeps_applier {
+	my ($s) = @_;
+	my $threads = 'SELECT GROUP_CONCAT(THREAD_ID ORDER BY THREAD_ID) '
+	    . 'FROM performance_schema.replication_applier_status_by_worker';
+	$s->begin(semi_sync => 1);
+	my $before = $s->sql('c', $threads);
+	$s->fail_over;
+	$s->write_row('b');
+	$s->soon('c applies new rows', sub { $s->rows('c') eq $s->rows('b') });
+	return is($s->sql('c', $threads), $before, 'its applier was not restarted');
+}
+
 sub backup_on_follower {
 	my ($s) = @_;
 	$s->begin(semi_sync => 1);
@@ -218,6 +230,7 @@ Scenario->run(
 	'mysql 8.0: the primary dies within a transaction' => \&partial_transaction,
 	'mysql 8.0: STOP REPLICA outlasts the daemon' => \&late_stop,
 	'mariadb: gtid_slave_pos has an unused domain' => \&unused_domain,
+	'mysql 8.0: an idle replica is repointed' => \&follower_keeps_applier,
 	'mysql 8.0: a backup runs on a replica' => \&backup_on_follower,
 	'mysql 8.0: a backup runs on the successor' => \&backup_on_successor,
 );

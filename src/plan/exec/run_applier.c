@@ -23,12 +23,19 @@
 #define PARTIAL_STOP_LIMIT DUR_S(70)
 
 static bool
+next_step_is(const struct lane *l, enum verb verb)
+{
+	const struct plan *p = l->run->plan;
+
+	return l->step + 1 < p->steps && p->step[l->step + 1].verb == verb;
+}
+
+static bool
 may_keep_running(struct lane *l)
 {
 	const struct instance *in = run_in(l->run, l->server);
 	const struct plan *p = l->run->plan;
-	bool detaches_primary = !in->read_only && l->step + 1 < p->steps &&
-				p->step[l->step + 1].verb == DO_DETACH;
+	bool detaches_primary = !in->read_only && next_step_is(l, DO_DETACH);
 
 	return (p->leaves_source || !key_is_none(p->chosen) ||
 		   detaches_primary) &&
@@ -49,15 +56,20 @@ applier_keep_if_locked(struct lane *l)
 	return true;
 }
 
+/*
+ * A busy applier may not stop in time. An idle one would take 0.1 s or more to
+ * start its workers again, while the promotion waits for the repointed replica.
+ */
 void
-applier_keep_if_busy(struct lane *l)
+applier_keep_in_failover(struct lane *l)
 {
 	const struct instance *in = run_in(l->run, l->server);
 
 	if (l->run->plan->leaves_source && l->track != 0 &&
 	    may_keep_running(l) && in->sql_state == THREAD_RUNNING &&
 	    in->io_state == THREAD_STOPPED &&
-	    !coord_eq(&in->read_coord, &in->exec_coord))
+	    (!coord_eq(&in->read_coord, &in->exec_coord) ||
+		next_step_is(l, DO_CHANGE_SOURCE)))
 		run_server(l->run, l->server)->keeps_applier = true;
 }
 

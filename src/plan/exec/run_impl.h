@@ -362,7 +362,7 @@ void threads_set(struct lane *l, bool io, bool sql, bool lenient,
 /* After a refused stop: whether the run goes on with the applier running. */
 bool applier_keep_if_locked(struct lane *l);
 /* Before a replica is stopped to follow the new primary. */
-void applier_keep_if_busy(struct lane *l);
+void applier_keep_in_failover(struct lane *l);
 /* Whether the lane's server is stopped enough to change its source. */
 bool lane_is_stopped(struct lane *l);
 /* Each stops an applier that has nothing more to apply, and ends the step. */

@@ -386,7 +386,7 @@ in_of(struct lane *l)
 void
 begin_stop(struct lane *l)
 {
-	applier_keep_if_busy(l);
+	applier_keep_in_failover(l);
 	begin_threads(l, false, false);
 }
 
