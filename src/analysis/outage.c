@@ -14,7 +14,7 @@
 #define CHECK_AHEAD DUR_MS(700)
 #define CONNECTION_ATTEMPT DUR_S(1)
 #define CHECK_EARLIEST DUR_MS(150)
-#define PERIOD_SHORTEST DUR_MS(100)
+#define PERIOD_SHORTEST DUR_MS(50)
 #define PERIOD_SHORT DUR_MS(250)
 #define PERIOD_LONG DUR_MS(500)
 /* Between those limits, a node sends at most 500 heartbeats per second. */
