@@ -238,3 +238,11 @@ most_advanced_below(
 			best = w->at[i];
 	return best;
 }
+
+bool
+member_is_unobserved(const struct world *w,
+    const struct control_cluster_member *row, const struct member *m)
+{
+	return row != NULL && row->role == ROLE_REPLICA && row->receiving &&
+	       m != NULL && m->health.last_seen.us < w->started.us;
+}

@@ -24,6 +24,13 @@ struct member_ahead
 find_member_ahead(const struct world *w, const struct control_cluster_record *r,
     const struct member *primary, struct arena *a);
 
+/*
+ * Whether a recorded replica has not answered since the daemon started. It may
+ * have been promoted while no daemon was running. "row" and "m" may be NULL.
+ */
+bool member_is_unobserved(const struct world *w,
+    const struct control_cluster_member *row, const struct member *m);
+
 /* Whether "in" has committed transactions of its own that the primary lacks. */
 bool member_has_own_writes(
     const struct instance *in, const struct instance *primary, struct arena *a);

@@ -12,6 +12,7 @@
 #include "plan/make.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/writers.h"
+#include "recovery/member_ahead.h"
 #include "recovery/reconcile_pass.h"
 #include "recovery/vacancy.h"
 
@@ -370,18 +371,12 @@ rule_rearm_reopen(struct pass *p)
 	return false;
 }
 
-/* Such a replica may have been promoted while no daemon was running. */
 static bool
 has_unobserved_replica(const struct pass *p)
 {
-	for (size_t i = 0; i < p->others; i++) {
-		const struct subject *s = &p->other[i];
-
-		if (s->row->role == ROLE_REPLICA && s->row->receiving &&
-		    s->m != NULL &&
-		    s->m->health.last_seen.us < p->w->started.us)
+	for (size_t i = 0; i < p->others; i++)
+		if (member_is_unobserved(p->w, p->other[i].row, p->other[i].m))
 			return true;
-	}
 	return false;
 }
 

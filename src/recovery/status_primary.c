@@ -519,9 +519,7 @@ why_reopening_waits(struct status *s)
 		const struct control_cluster_member *row =
 		    record_member(w->control, member->key);
 
-		if (row != NULL && row->role == ROLE_REPLICA &&
-		    row->receiving && member->m != NULL &&
-		    member->m->health.last_seen.us < w->started.us)
+		if (member_is_unobserved(w, row, member->m))
 			return arena_printf(&s->f->arena,
 			    "it is not made writable automatically, because %s "
 			    "has not answered since orchestrator started, and "
