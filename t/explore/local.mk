@@ -195,6 +195,9 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/restored-primary-below-dead-source.actions \
 	%D%/lists/staging-pair-after-reopening.actions \
 	%D%/lists/primary-returns-with-more.actions \
+	%D%/lists/reset-replica-of-two-primaries.actions \
+	%D%/lists/second-tier-has-more-than-copy.actions \
+	%D%/lists/wiped-successor-loss-unknown.actions \
 	%D%/lists/wiped-after-adoption.actions
 dist_check_SCRIPTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/outcomes.t %D%/real.t \
 	%D%/real_outcomes.t %D%/sim.t

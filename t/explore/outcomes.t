@@ -1012,4 +1012,12 @@ scenario 'the loss in a restore names no GTID that never existed', [ @RECOMMENDE
     'idle; snapshot a; snapshot b; busy; switchover b; wait 3; power-loss; restart-old a; restart-old b',
     sub { $_[0]->report =~ /Adopted a .* transactions of b: all up to / };
 
+scenario 'a restored primary that forms a ring with a diverged former primary is replaced by its replica',
+    [ @RECOMMENDED, flavor => 'mariadb' ], sub {
+	my ($c) = @_;
+	$c->run('snapshot b; prefer b; kill a; await-failover; start a; write a; repoint a b; wait 3; restart-old b');
+	$c->await('the advice', sub { condition($c, 'primary-lost-transactions') =~ /-c force-master-failover/ });
+	$c->api('force-master-failover/{b}');
+}, sub { $_[0]->recorded_primary eq 'c' };
+
 done_testing();

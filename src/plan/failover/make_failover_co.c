@@ -64,8 +64,10 @@ make_failover_co(struct making *m)
 
 	if (code != ERR_NONE)
 		return code;
+	/* A former primary that has not rejoined has no claim to the promotion. */
 	co.only = !co.m->in->read_only ||
 	    (m->w->policy->recover.other_co_primary_only &&
+		!record_is_left_behind(m->w->control, co.m->in->key) &&
 		(!m->r->force || key_is_none(m->r->target)));
 	if (m->stage == 0)
 		code = check(m, &co);

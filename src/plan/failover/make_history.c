@@ -207,6 +207,32 @@ was_stopped_before_failure(const struct member *before)
 }
 
 /*
+ * What the replicas of any tier have received from the recorded primary. If
+ * that was replaced by a copy just before it failed, its last probe shows less.
+ */
+static struct history
+received_by_members(const struct failover *f)
+{
+	const struct world *w = f->m->w;
+	const struct control_cluster_record *record =
+	    record_of(w->control, f->old->in->key);
+	struct arena *a = &f->m->p->arena;
+	struct history all = { 0 };
+
+	if (record == NULL || !key_eq(record->primary, f->old->in->key) ||
+	    strcmp(record->identity, server_identity(f->old->in, a)) == 0)
+		return all;
+	for (size_t i = 0; i < w->n; i++)
+		if (record_has_role(
+			w->control, w->at[i]->in->key, ROLE_REPLICA))
+			all = history_union(all,
+			    history_of_origin(history_received(w->at[i]->in, a),
+				record->identity, a),
+			    a);
+	return all;
+}
+
+/*
  * Asynchronous replication accepts the loss of the last moments. A replica that
  * had stopped receiving while the primary was in service lacks much more.
  */
@@ -246,6 +272,7 @@ check_was_receiving(
 		    history_of_origin(history_received(h->stuck->in, a),
 			server_identity(f->old->in, a), a),
 		    a);
+	had = history_union(had, received_by_members(f), a);
 	gap = history_missing(had, history_received(best, a), a);
 	if (gap.count == 0)
 		return ERR_NONE;

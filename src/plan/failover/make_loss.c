@@ -330,6 +330,19 @@ is_rewound(struct making *m, struct key key)
 		m->w->started, &m->p->arena));
 }
 
+/*
+ * A MariaDB server that has lost its data can replicate from a source whose binary
+ * logs begin later. Its GTID position then hides the gap.
+ */
+static bool
+may_have_gap(const struct member *m)
+{
+	const struct rewind *rewind = m->health.rewind;
+
+	return may_is_mariadb(m->in) && rewind != NULL && rewind->restarted &&
+	    !server_restarted(m, rewind->found);
+}
+
 bool
 make_loss(struct making *m, const struct member *old,
     const struct member *successor)
@@ -365,6 +378,10 @@ make_loss(struct making *m, const struct member *old,
 		p->loss_why = plan_text(p, "%s %s replication filters, and may "
 		    "have skipped transactions", make_name(m, successor->in->key),
 		    successor->in->has_filters ? "has" : "had");
+	else if (may_have_gap(successor))
+		p->loss_why = plan_text(p, "%s has lost transactions in its last "
+		    "restart, and its GTID position does not show whether it has all "
+		    "of them again", make_name(m, successor->in->key));
 	else if ((why = why_unproven(m, old->in->key)) != NULL)
 		p->loss_why = plan_text(p, "%s %s", name, why);
 	else if (is_ahead_of_replicas(&l))

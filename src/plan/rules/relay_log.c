@@ -143,27 +143,34 @@ relay_log_lost_at_restart(
 
 /*
  * MySQL: the relay log is applied, but its GTIDs are not in gtid_executed. Only
- * the first GTID is checked, because a probe reads the two at different times.
+ * the first GTID of each origin is checked, because a probe reads the two sets
+ * at different times.
  */
 static bool
 has_lost_applied_gtids(const struct instance *in, struct arena *a)
 {
 	struct history retrieved = history_parse_set(in->retrieved_gtid_set, a);
-	struct gtid_source source;
-	struct gtid_range range;
+	struct history executed = history_parse_set(in->executed_gtid_set, a);
 
 	if (history_is_empty(retrieved) || coord_is_none(&in->read_coord) ||
 	    !coord_eq(&in->read_coord, &in->exec_coord))
 		return false;
-	source = retrieved.set.source[0];
-	range.lo = range.hi = retrieved.set.range[source.first].lo;
-	source.first = 0;
-	source.n = 1;
-	retrieved.set = (struct gtid_set){
-		.source = &source, .range = &range, .nsources = 1, .nranges = 1
-	};
-	return history_lacks(
-	    history_parse_set(in->executed_gtid_set, a), retrieved);
+	for (size_t i = 0; i < retrieved.set.nsources; i++) {
+		struct gtid_source source = retrieved.set.source[i];
+		struct gtid_range range = retrieved.set.range[source.first];
+		struct history first = retrieved;
+
+		range.hi = range.lo;
+		source.first = 0;
+		source.n = 1;
+		first.set = (struct gtid_set){ .source = &source,
+			.range = &range,
+			.nsources = 1,
+			.nranges = 1 };
+		if (history_lacks(executed, first))
+			return true;
+	}
+	return false;
 }
 
 bool
