@@ -214,12 +214,22 @@ play(const struct scenario *scenario, const char *version)
 	is_str(s.failure, "", "%s: %s", version, scenario->title);
 }
 
+/* A scenario begins just before a poll. */
+static void
+hang_around_poll(struct scene *s)
+{
+	phase.us /= 50;
+	short_hang(s);
+}
+
 int
 main(void)
 {
 	static const struct scenario scenarios[] = {
 		{ "a hang is failed over soon after the shortest delay",
 		    short_hang, "", DELAY(500), true },
+		{ "also just before or after a poll", hang_around_poll, "",
+		    DELAY(500), true },
 		{ "and after a long one", long_hang, "", DELAY(30000), true },
 		{ "a crash waits for the delay too", crash, "", DELAY(3000),
 		    false },

@@ -697,10 +697,12 @@ on_probe_tick(struct inst *in, struct ctx *ctx)
 	if (in->state != IDLE)
 		return;
 	if (in->config != NULL &&
-	    (instance_leaves_probe(in, ctx) || instance_omits_poll(in, ctx)))
+	    (instance_leaves_probe(in, ctx) || instance_omits_poll(in, ctx))) {
 		instance_next_tick(in, ctx, in->config->config);
-	else
-		begin_probe_or_poll(in, ctx, true);
+		return;
+	}
+	instance_heartbeat_before_poll(in, ctx);
+	begin_probe_or_poll(in, ctx, true);
 }
 
 static void

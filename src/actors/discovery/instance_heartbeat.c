@@ -27,6 +27,7 @@
 enum {
 	LATENCY_FACTOR = 3, /* a distant server is not silent */
 	LATENCY_DECAY = 8,  /* each heartbeat takes this part off the peak */
+	MANY_PER_POLL = 10, /* one more heartbeat is then cheap */
 };
 
 static dur_t
@@ -234,6 +235,19 @@ instance_heartbeat_due(struct inst *in, struct ctx *ctx)
 		    .limit_us = limit.us);
 	arm(in, ctx);
 	return false;
+}
+
+/*
+ * The statements of a poll may take longer than a heartbeat, so a hang just
+ * before a poll would be found later than any other.
+ */
+void
+instance_heartbeat_before_poll(struct inst *in, struct ctx *ctx)
+{
+	if (in->health.failover_delay.us != 0 && in->config != NULL &&
+	    DUR_S(in->config->config->instance_poll_seconds).us >=
+		MANY_PER_POLL * in->heartbeat.period.us)
+		instance_heartbeat_due(in, ctx);
 }
 
 void

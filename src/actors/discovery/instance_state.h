@@ -269,6 +269,8 @@ void instance_forget_unseen(struct inst *in, struct ctx *ctx);
 void instance_plan_heartbeat(struct inst *in, struct ctx *ctx);
 /* The timer "slow" has expired between probes. true: a probe is to begin. */
 bool instance_heartbeat_due(struct inst *in, struct ctx *ctx);
+/* Sends a heartbeat for the scheduled poll to wait for, if that is worthwhile. */
+void instance_heartbeat_before_poll(struct inst *in, struct ctx *ctx);
 /* The answer to heartbeat.serial. false: it failed, and a probe is to begin. */
 bool instance_heartbeat_answered(struct inst *in, struct ctx *ctx,
     const struct msg *m);
