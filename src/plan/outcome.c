@@ -5,6 +5,7 @@
 #include "plan/outcome.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "control/ack_set.h"
 #include "plan/make.h"
@@ -43,6 +44,24 @@ static const char *
 repoint_error_of(const struct promotion *p, struct key key)
 {
 	return find_error(p->errors, key);
+}
+
+const char *
+outcome_erased_error(const struct control *c, const struct instance *in)
+{
+	const struct control_cluster_record *r =
+	    c != NULL ? record_of(c, in->key) : NULL;
+	const struct control_outcome *outcome =
+	    r != NULL ? control_outcome(c, record_tenure(c, r)->recovery)
+		      : NULL;
+	char name[KEY_TEXT_MAX];
+
+	if (outcome == NULL || in->io_state == THREAD_STOPPED ||
+	    !coord_is_none(&in->exec_coord) ||
+	    outcome->replica_error[0] == '\0' ||
+	    strcmp(outcome->replica, key_text(in->key, name)) != 0)
+		return NULL;
+	return outcome->replica_error;
 }
 
 static bool

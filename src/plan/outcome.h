@@ -40,4 +40,11 @@ struct outcome {
 
 struct outcome promotion_outcome(const struct promotion *p, struct arena *a);
 
+/*
+ * Repointing a replica erases its SQL error, and leaves the SQL thread stopped.
+ * Returns that error from the outcome of the last promotion, or NULL.
+ */
+const char *
+outcome_erased_error(const struct control *c, const struct instance *in);
+
 #endif

@@ -14,6 +14,7 @@
 #include "control/job.h"
 #include "control/record.h"
 #include "plan/make.h"
+#include "plan/outcome.h"
 #include "plan/rules/applier_lock.h"
 #include "plan/rules/preflight.h"
 #include "plan/rules/semi.h"
@@ -305,27 +306,14 @@ look_primary(struct view *v)
 		    left > 0 ? left - 1 : 0);
 }
 
-/*
- * Repointing a replica erases its SQL error, and leaves the SQL thread stopped.
- * The outcome of the promotion has the error.
- */
 const char *
 forecast_erased_error(const struct world *w, const struct instance *in,
     struct arena *a)
 {
-	const struct control *c = w->control;
-	const struct control_cluster_record *r = c != NULL ?
-	    record_of(c, in->key) : NULL;
-	const struct control_outcome *outcome = r != NULL ?
-	    control_outcome(c, record_tenure(c, r)->recovery) : NULL;
-	char name[KEY_TEXT_MAX];
+	const char *error = outcome_erased_error(w->control, in);
 
-	if (outcome == NULL || !in->io_running || !coord_is_none(&in->exec_coord) ||
-	    outcome->replica_error[0] == '\0' ||
-	    strcmp(outcome->replica, key_text(in->key, name)) != 0)
-		return NULL;
-	return arena_printf(a, "the last promotion reported \"%s\"",
-	    outcome->replica_error);
+	return error == NULL || !in->io_running ? NULL :
+	    arena_printf(a, "the last promotion reported \"%s\"", error);
 }
 
 /* Why a stopped SQL thread that shows no error would fail; NULL if unknown. */

@@ -64,15 +64,25 @@ sub errant_replica {
 	soon('the only other replica could not acknowledge', sub { verdict =~ /^NO .*would not resume.*errant/ });
 	is(condition('errant-transactions', 'c')->{Command}, q{}, 'no ready command hides the changed data');
 
-	$t->sql('c', 'STOP SLAVE; CHANGE MASTER TO MASTER_USE_GTID = slave_pos; START SLAVE');
 	$t->sql('a', "CREATE DATABASE $_") for qw(errant later);
-	soon('the SQL thread fails', sub { stopped_message('c') =~ /out-of-order/ });
 	Topology::wait_for('b to apply it', sub { $t->sql('b', q{SHOW DATABASES LIKE 'later'}) });
+	soon('nor once the primary has passed that sequence number', sub { verdict =~ /^NO .*current_pos/s });
+
+	$t->sql('c', 'STOP SLAVE; CHANGE MASTER TO MASTER_USE_GTID = slave_pos; START SLAVE');
+	soon('the SQL thread fails', sub { verdict =~ /^yes/ && stopped_message('c') =~ /out-of-order/ });
 	$t->kill('a');
 	soon('the error outlasts a failover', sub { stopped_message('c') =~ /last promotion.*out-of-order/ });
 	like(condition('replication-stopped', 'c')->{Fix}, qr/-c rebuild/, 'with the advice to rebuild');
 	is(condition('replication-stopped', 'c')->{Command}, q{}, 'and not to start replication');
-	return soon('as does the errant transaction', sub { condition('errant-transactions', 'c') });
+	soon('as does the errant transaction', sub { condition('errant-transactions', 'c') });
+
+	$t->start('a');
+	soon('a rejoins', sub { $d->get('/api/rejoin/' . path('a'))->{Code} eq 'OK' });
+	$d->get('/api/ack-all-recoveries?comment=test');
+	soon('and is ready', sub { verdict =~ /^yes/ });
+	$t->kill('b');
+	return soon('the error outlasts a second failover',
+	    sub { status->{Primary} eq $t->addr('a') && stopped_message('c') =~ /last promotion.*out-of-order/ });
 }
 
 sub backup_lock {

@@ -122,17 +122,21 @@ recovery_note_sql_errors(struct recovery *r, struct ctx *ctx)
 
 	for (size_t i = 0; i < n; i++) {
 		const struct instance *in = f.snap->members[i].in;
+		const char *error =
+		    in->last_sql_error[0] != '\0'
+			? arena_printf(&r->arena,
+			      "%s: the SQL thread has stopped: %s",
+			      key_text(in->key, name), in->last_sql_error)
+			: outcome_erased_error(f.control->control, in);
 		struct repoint_error *e;
 
 		if (!key_eq(in->source_key, r->failed) || in->sql_running ||
-		    in->last_sql_error[0] == '\0')
+		    error == NULL)
 			continue;
 		e = arena_alloc(&r->arena, sizeof *e);
 		*e = (struct repoint_error){ r->repoint_errors,
 			key_dup(in->key, &r->arena),
-			arena_printf(&r->arena,
-			    "%s: the SQL thread has stopped: %s",
-			    key_text(in->key, name), in->last_sql_error) };
+			arena_strdup(&r->arena, error) };
 		r->repoint_errors = e;
 	}
 	failure_close(&f);

@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "base/wire.h"
 #include "control/job.h"
+#include "topology/errant_local.h"
 #include "topology/position/history.h"
 
 struct pair {
@@ -485,6 +486,23 @@ is_leftover_domain(const struct instance *in, uint32_t domain)
 	return leftover;
 }
 
+/* A source that has passed the sequence number still refuses such a position. */
+static bool
+is_unshared_local_write(const struct pair *p, const struct mariadb_gtid *g)
+{
+	struct arena a;
+	bool unshared;
+
+	if (g->server != p->a->server_id || p->a->gtid_errant[0] == '\0')
+		return false;
+	arena_init(&a);
+	unshared = !errant_origin_reached(
+		history_parse_position(p->a->mariadb_slave_pos, &a).pos, *g) &&
+	    !errant_origin_reached(errant_state(p->b, &a), *g);
+	arena_fini(&a);
+	return unshared;
+}
+
 static enum err_code
 check_domain(const struct pair *p, const struct mariadb_gtid *g,
     struct mariadb_pos log, struct mariadb_pos replicated)
@@ -523,6 +541,10 @@ check_domain(const struct pair *p, const struct mariadb_gtid *g,
 		    at->domain, at->server, (unsigned long long)at->seq);
 	if (at->seq < g->seq)
 		return check_behind(p, g, at);
+	if (at->server != g->server && is_unshared_local_write(p, g))
+		return REFUSE(p, "with MASTER_USE_GTID=current_pos, the replica "
+		    "would start from its errant transaction %u-%u-%llu",
+		    g->domain, g->server, (unsigned long long)g->seq);
 	return ERR_NONE;
 }
 
