@@ -53,6 +53,7 @@ struct forecast_concern {
 	struct key run_on;   /* the server for SQL */
 	const char *fix;     /* replaces the fix of the row; or NULL */
 	bool status_only;    /* the verdict does not list it; see status.h */
+	bool last_resort;    /* the command gives up transactions or durability */
 	bool lacks_replica;  /* one more semi-sync replica would clear it */
 	bool inherent; /* no action clears it, so only the verdict lists it */
 };

@@ -393,6 +393,7 @@ add_commits_blocked(struct status *s, uint64_t clients)
 		c->remedy = REMEDY_CLIENT;
 		c->command =
 		    forecast_command(s->f, "disable-semi-sync-master", in->key);
+		c->last_resort = true;
 		c->fix = arena_printf(&s->f->arena,
 		    "%s. As a last resort, disable semi-sync; a failover can "
 		    "then lose acknowledged transactions",

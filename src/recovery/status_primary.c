@@ -154,6 +154,7 @@ check_vacancy(struct status *s)
 	    name_of(s, vacancy.lost),
 	    vacancy.code == ERR_NONE ? "failback is about to start"
 				     : vacancy.why);
+	c->last_resort = vacancy.code != ERR_NONE;
 	c->cure = c->remedy == REMEDY_MANUAL
 		      ? CHOOSE_BY_HAND
 		      : arena_printf(&s->f->arena,
@@ -308,6 +309,7 @@ check_unreachable(struct status *s)
 	const struct forecast_concern *obstacle = failover_obstacle(s);
 	const char *command = "", *outlook = "", *cure = NULL;
 	const char *fix = NULL;
+	bool last_resort = false;
 	struct forecast_concern *c;
 
 	if (error == NULL || error[0] == '\0')
@@ -381,6 +383,7 @@ check_unreachable(struct status *s)
 	else {
 		outlook = "; there is no automatic failover, and a forced one "
 			  "can lose transactions";
+		last_resort = true;
 		fix = arena_printf(&s->f->arena,
 		    "Start the primary%s. Only if it is permanently lost, "
 		    "force the failover and accept the loss",
@@ -391,6 +394,7 @@ check_unreachable(struct status *s)
 	}
 	c = status_add(s, CONCERN_PRIMARY_DOWN, p->key, command,
 	    "is the primary and is unreachable (%s)%s", error, outlook);
+	c->last_resort = last_resort;
 	if (cure != NULL)
 		c->cure = cure;
 	if (obstacle == NULL && s->f->delay_left.us > 0)

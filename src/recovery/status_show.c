@@ -72,7 +72,8 @@ run_text(const struct status *s, const struct forecast_concern *c)
 		return arena_printf(&s->f->arena, "Run on %s: %s",
 		    server_text(s, c->run_on), c->command);
 	if (c->remedy == REMEDY_CLIENT)
-		return arena_printf(&s->f->arena, "Run: %s", c->command);
+		return arena_printf(&s->f->arena, "%s: %s",
+		    c->last_resort ? "Last resort" : "Run", c->command);
 	return "";
 }
 
@@ -125,6 +126,8 @@ condition_json(
 	json_kstr(w, "RunOn",
 	    c->remedy == REMEDY_SQL ? server_text(s, c->run_on) : "");
 	json_kstr(w, "Fix", fix_of(c));
+	json_kbool(
+	    w, "LastResort", c->last_resort && c->remedy != REMEDY_MANUAL);
 	json_end(w);
 }
 

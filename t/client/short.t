@@ -93,6 +93,8 @@ TEXT
 		like(on_terminal('n', 'status shop', %warning)->{text}, qr/Run: orchestrator-client ack db1:3306 -r REASON/,
 		    'a terminal gets the short form');
 		like(client('status shop', %warning)->{text}, qr/Run: \Q$stopped->{Command}/, 'and a script the form with -c');
+		local $stopped->{LastResort} = \1;
+		like(client('status shop', %warning)->{text}, qr/Last resort: orchestrator-client/, 'a risky command has its own label');
 	}
 	is($json->decode(client('status shop --json', %warning)->{text})->[0]{Severity}, 'warning', '--json is a list');
 	is(client('-c list', 'cluster-status' => [ 200, [ map { status($_) } @{ $_->[1] } ] ])->{exit}, $_->[0],

@@ -1020,4 +1020,23 @@ scenario 'a restored primary that forms a ring with a diverged former primary is
 	$c->api('force-master-failover/{b}');
 }, sub { $_[0]->recorded_primary eq 'c' };
 
+scenario 'a command that can lose transactions is marked as the last resort', [@RECOMMENDED], 'stop-io c; wait 3; kill b; kill a', sub {
+	join(q{ }, map { $_->{Code} } grep { $_->{LastResort} } @{ $_[0]->status->{Conditions} }) eq 'primary-down';
+};
+
+real_scenario 'a refusal says how to keep the relay log of a delayed replica', [@RECOMMENDED], sub {
+	my ($c) = @_;
+	$c->run('delay c 3600; stop-replica b; rows 5; wait 3; kill a');
+	$c->await('the refusal', sub { $c->report =~ /Recovery failed: .*discards them/ });
+	if ($c->{setup}{flavor} eq 'mysql') {
+		$c->sql('c', $_) for 'STOP REPLICA SQL_THREAD', 'CHANGE REPLICATION SOURCE TO SOURCE_DELAY = 0', 'START REPLICA SQL_THREAD';
+		return;
+	}
+	$c->sql('c', 'STOP SLAVE');
+	my $stopped = $c->{backend}{topology}->status('c');
+	$c->sql('c', "CHANGE MASTER TO MASTER_DELAY = 0, MASTER_USE_GTID = no, RELAY_LOG_FILE = '$stopped->{Relay_Log_File}', "
+	    . "RELAY_LOG_POS = $stopped->{Relay_Log_Pos}");
+	$c->sql('c', 'START SLAVE SQL_THREAD');
+}, sub { $_[0]->recorded_primary ne 'a' }, 60;
+
 done_testing();

@@ -404,6 +404,22 @@ check_past(const struct failover *f, const struct succession *s)
 	return ERR_NONE;
 }
 
+/* The usual way to remove a delay, with both threads stopped, discards the relay log. */
+static const char *
+how_to_pass_on(const struct instance *in)
+{
+	if (in->has_filters)
+		return "Start the primary";
+	if (in->sql_delay == 0 || reach_is_applied(in))
+		return "Fix that";
+	return may_is_mariadb(in) ?
+	    "A plain CHANGE MASTER discards them. Start the primary, or "
+	    "apply the relay log with MASTER_DELAY=0, MASTER_USE_GTID=no, "
+	    "RELAY_LOG_FILE and RELAY_LOG_POS" :
+	    "A change with both threads stopped discards them. Start the primary, "
+	    "or stop only the SQL thread to remove the delay";
+}
+
 /* What a client was told is committed may be there and nowhere else. */
 static enum err_code
 check_stuck(const struct failover *f, const struct heirs *h)
@@ -417,9 +433,10 @@ check_stuck(const struct failover *f, const struct heirs *h)
 	if (promise_given(f))
 		return err_set(m->err, ERR_INVALID, "%s has the only copy of "
 		    "transactions that may have been acknowledged, and cannot "
-		    "pass them on: %.200s. Fix that, or accept the loss with "
+		    "pass them on: %.200s. %s, or accept the loss with "
 		    "force-master-failover (FailoverMayLoseAcknowledged)",
-		    who, h->stuck_why);
+		    who, h->stuck->in->sql_delay > 0 ? "it is a delayed replica" :
+		    h->stuck_why, how_to_pass_on(h->stuck->in));
 	plan_warn(m->p, "%s has the only copy of some transactions and cannot "
 	    "pass them on: %s", who, h->stuck_why);
 	return ERR_NONE;
