@@ -305,8 +305,9 @@ on_pause_over(struct lane *l)
 static void
 wait_more(struct lane *l)
 {
-	/* Polling adds at most a quarter to the time that the server needs. */
-	dur_t pause = { mono_sub(l->run->now, l->looked_since).us / 4 };
+	/* Polling adds at most this part to the time that the server needs. */
+	int64_t part = l->run->plan->leaves_source ? 16 : 4;
+	dur_t pause = { mono_sub(l->run->now, l->looked_since).us / part };
 
 	if (pause.us < LOOK_PAUSE_MIN.us || l->looks_often)
 		pause = LOOK_PAUSE_MIN;

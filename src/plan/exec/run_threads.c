@@ -60,13 +60,15 @@ not_running(struct lane *l, const char *who, const char *error, dur_t patience)
 
 /*
  * A semi-sync source on MySQL 5.7 sends nothing to its second replica for a
- * second. It refuses a position before that wait.
+ * second. It refuses a position before that wait. A failover checks its
+ * replicas again after the promotion.
  */
 static dur_t
-first_event_patience(const struct instance *in)
+first_event_patience(const struct lane *l, const struct instance *in)
 {
-	return in->semi_sync_replica_enabled && strncmp(in->version, "5.", 2) == 0 ?
-	    DUR_MS(100) : RUN_ERROR_PATIENCE;
+	if (!in->semi_sync_replica_enabled || strncmp(in->version, "5.", 2) != 0)
+		return RUN_ERROR_PATIENCE;
+	return l->run->plan->leaves_source ? DUR_MS(30) : DUR_MS(100);
 }
 
 static enum seen
@@ -80,7 +82,7 @@ seen_receiver(struct lane *l, const struct instance *in)
 	 */
 	if (in->io_state == THREAD_RUNNING)
 		return in->read_coord.file[0] != '\0' || mono_sub(l->run->now,
-		    l->looked_since).us >= first_event_patience(in).us ? SEEN_YES :
+		    l->looked_since).us >= first_event_patience(l, in).us ? SEEN_YES :
 		    SEEN_NOT_YET;
 	/* It was found like that, perhaps by chance: give it a moment. */
 	if (l->lenient && in->io_state == THREAD_OTHER)
