@@ -284,7 +284,10 @@ why_no_ack(const struct review *v, const struct member *m,
 			   : "its SQL thread is stopped, and the successor has "
 			     "purged transactions that it has not applied";
 	if (is_lost(v, m) && in->gtid_errant[0] != '\0')
-		return "it has errant transactions, and could not follow";
+		return preflight_has_purged(v->w, successor, in, a)
+			   ? "the successor has purged binary logs that it "
+			     "needs"
+			   : "it has errant transactions, and could not follow";
 	if (is_lost(v, m) && !successor->in->log_replica_updates)
 		return "the successor has log_replica_updates=OFF, so a "
 		       "replica that is behind it cannot catch up";

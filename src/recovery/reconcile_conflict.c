@@ -157,12 +157,12 @@ primary_goes_on(struct pass *p, const struct subject *s)
 	if (!pass_primary_writable(p) ||
 	    rewind_of(p->c, p->primary.key) != NULL)
 		return false;
-	if (s->in->read_only || instance_is_replica(s->in))
-		return true;
 	/* Another server at the primary's address has not stayed in service. */
 	if (strcmp(server_identity(p->primary.in, p->arena),
 		p->record->identity) != 0)
 		return false;
+	if (s->in->read_only || instance_is_replica(s->in))
+		return true;
 	a = pass_attempt(p, s);
 	if (a->rival_since.us == 0)
 		a->rival_since = p->w->now;

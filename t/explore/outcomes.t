@@ -1039,4 +1039,7 @@ real_scenario 'a refusal says how to keep the relay log of a delayed replica', [
 	$c->sql('c', 'START SLAVE SQL_THREAD');
 }, sub { $_[0]->recorded_primary ne 'a' }, 60;
 
+scenario 'a pair without a candidate names the rejoin', [ servers => 2 ], 'kill a; await-failover',
+    sub { condition($_[0], 'no-candidate') =~ /must rejoin first/ };
+
 done_testing();

@@ -182,6 +182,23 @@ has_reachable_peer(const struct failover *f)
 	return false;
 }
 
+/* A detached member is not in the world of the plan. */
+static bool
+has_member_left_behind(const struct failover *f)
+{
+	const struct control *c = f->m->w->control;
+	const struct control_cluster_record *r = record_of(c, f->old->in->key);
+	const struct control_cluster_member *row;
+	struct control_iter it;
+
+	if (r == NULL)
+		return false;
+	for (record_members(c, r->id, &it); (row = control_next(&it)) != NULL;)
+		if (record_is_left_behind(c, row->key))
+			return true;
+	return false;
+}
+
 static enum err_code
 stop_all(struct failover *f)
 {
@@ -212,7 +229,8 @@ stop_all(struct failover *f)
 		return err_set(m->err, ERR_NOT_FOUND,
 		    "%s has no reachable replica%s", make_name(m, f->old->in->key),
 		    has_reachable_peer(f) ? " (the other reachable servers do not "
-			"replicate from it)" : "");
+			"replicate from it)" : has_member_left_behind(f) ?
+			" (former primaries and lost replicas must rejoin first)" : "");
 	return ERR_NONE;
 }
 
