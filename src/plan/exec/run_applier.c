@@ -17,6 +17,7 @@
 #include <string.h>
 
 #include "mysql/rows.h"
+#include "plan/rules/reach.h"
 #include "topology/position/coord.h"
 
 /* The server's own wait for the rest of a transaction, and a margin. */
@@ -64,12 +65,15 @@ void
 applier_keep_in_failover(struct lane *l)
 {
 	const struct instance *in = run_in(l->run, l->server);
+	/* After a reset of its logs, the relay log would hide missing GTIDs. */
+	bool resumes = next_step_is(l, DO_CHANGE_SOURCE) &&
+		       run_server(l->run, l->server)->found_io &&
+		       reach_is_applied(in);
 
 	if (l->run->plan->leaves_source && l->track != 0 &&
 	    may_keep_running(l) && in->sql_state == THREAD_RUNNING &&
 	    in->io_state == THREAD_STOPPED &&
-	    (!coord_eq(&in->read_coord, &in->exec_coord) ||
-		next_step_is(l, DO_CHANGE_SOURCE)))
+	    (!coord_eq(&in->read_coord, &in->exec_coord) || resumes))
 		run_server(l->run, l->server)->keeps_applier = true;
 }
 

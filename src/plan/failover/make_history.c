@@ -175,6 +175,19 @@ was_restored(
 					rewind_baseline(c, record, a)));
 }
 
+/* Whether the member was repointed since the primary was last seen in service.
+ */
+static bool
+has_unrecorded_source(const struct failover *f, const struct instance *in)
+{
+	const struct control_cluster_member *row =
+	    record_member(f->m->w->control, in->key);
+	char source[KEY_TEXT_MAX];
+
+	return row != NULL &&
+	       strcmp(row->source, key_text(in->source_key, source)) != 0;
+}
+
 /*
  * Whether the replica was never seen below the primary, and lacks transactions
  * that the primary had before its promotion.
@@ -427,6 +440,37 @@ check_later_primaries(const struct failover *f, const struct instance *best)
 	return ERR_NONE;
 }
 
+/*
+ * A candidate that lacks its own transactions was promoted without a record,
+ * and restored since. A connected replica may only have been probed later.
+ */
+static enum err_code
+check_own_transactions(const struct failover *f, const struct instance *best)
+{
+	struct making *m = f->m;
+	struct arena *a = &m->p->arena;
+	struct history has = history_received(best, a);
+
+	for (size_t i = 0; i < m->w->n; i++) {
+		const struct instance *in = m->w->at[i]->in;
+
+		if (world_is_fresh(m->w, m->w->at[i]) &&
+		    key_eq(in->source_key, best->key) && !in->io_running &&
+		    record_has_role(m->w->control, in->key, ROLE_REPLICA) &&
+		    has_unrecorded_source(f, in) &&
+		    history_lacks(
+			has, history_of_origin(history_executed(in, a),
+				 server_identity(best, a), a)))
+			return err_set(m->err, ERR_INVALID,
+			    "%s has lost transactions of its own that its "
+			    "replica %s has. "
+			    "Choose the primary with set-cluster-primary, or "
+			    "accept the loss with force-master-failover",
+			    make_name(m, best->key), make_name(m, in->key));
+	}
+	return ERR_NONE;
+}
+
 enum err_code
 failover_check_history(
     const struct failover *f, const struct succession *s, const struct heirs *h)
@@ -435,6 +479,8 @@ failover_check_history(
 
 	if (code == ERR_NONE && !f->m->r->force)
 		code = check_later_primaries(f, most_advanced(f, h));
+	if (code == ERR_NONE && !f->m->r->force)
+		code = check_own_transactions(f, most_advanced(f, h));
 	if (!f->rewound || f->m->r->force)
 		return code;
 	if (code == ERR_NONE)
