@@ -20,7 +20,7 @@
 
 /* By then a daemon has loaded or discovered every server that it will know. */
 #define DISCOVERY_DONE DUR_S(600)
-/* Attempts to connect to a former primary that is not in the inventory. */
+/* Attempts to connect to a member that is not in the inventory. */
 #define REDISCOVER_EVERY DUR_S(5)
 #define REDISCOVER_FOR DUR_S(3600)
 /* An applier that has a backlog and stands still for this long is blocked. */
@@ -225,7 +225,7 @@ has_new_name(const struct pass *p, const struct subject *s)
 	return false;
 }
 
-/* After a restore, a former primary that was unreachable is not monitored. */
+/* After a restore, a member that was unreachable is not monitored. */
 static void
 rediscover(struct pass *p, const struct subject *s)
 {
@@ -285,6 +285,8 @@ rule_prune(struct pass *p)
 			continue;
 		}
 		missing = true;
+		if (record_is_restored(p->c, p->record))
+			rediscover(p, s);
 		if (memory->missing_since.us == 0)
 			memory->missing_since = p->w->now;
 		if (wall_sub(p->w->now, memory->missing_since).us >=

@@ -682,19 +682,18 @@ rule_track_rebuild(struct pass *p, const struct subject *s)
 }
 
 /*
- * Whether a replica has had its logs reset, which keeps its data, while an
- * operator has closed the primary. Both can be steps of a manual cutover.
+ * Whether a replica has had its logs reset, which keeps its data, while the
+ * primary is out of service. That can be a step of a manual promotion.
  */
 static bool
-was_reset_in_cutover(const struct pass *p, const struct subject *s)
+was_reset_in_outage(const struct pass *p, const struct subject *s)
 {
 	const struct rewind *rewind = s->m != NULL ? s->m->health.rewind : NULL;
 
 	return rewind != NULL && !rewind->restarted &&
 	       s->row->role == ROLE_REPLICA &&
-	       !server_restarted(s->m, rewind->found) && p->primary.seen &&
-	       p->primary.in->read_only &&
-	       !server_restarted(p->primary.m, p->tenure->booted);
+	       !server_restarted(s->m, rewind->found) &&
+	       !pass_primary_writable(p);
 }
 
 bool
@@ -703,7 +702,7 @@ subject_is_stranger(const struct pass *p, const struct subject *s)
 	struct history known = known_history(p->w, p->record, p->arena), has,
 		       common;
 
-	if (was_reset_in_cutover(p, s))
+	if (was_reset_in_outage(p, s))
 		return false;
 	if (p->primary.m != NULL && rewind_of(p->c, p->primary.key) == NULL)
 		known = history_union(

@@ -1042,4 +1042,12 @@ real_scenario 'a refusal says how to keep the relay log of a delayed replica', [
 scenario 'a pair without a candidate names the rejoin', [ servers => 2 ], 'kill a; await-failover',
     sub { condition($_[0], 'no-candidate') =~ /must rejoin first/ };
 
+scenario 'a server that was promoted by hand and had its logs reset keeps the old primary closed', [ @RECOMMENDED, servers => 2 ],
+    'stop-daemon; kill a; manual-failover; reset-logs b; start a; start-daemon; wait 8', sub { !$_[0]->is_writable('a') }, 0;
+
+scenario 'a primary without replicas that was down during a restore of the record is found again',
+    [ servers => 4, durability => 'continue-alone' ],
+    'policy FailoverDelayMilliseconds=500; manual-cutover c; wait 3; backup; freeze c; restore empty; wait 3; kill c; wait 1; start c',
+    sub { $_[0]->status->{Writable} }, 15;
+
 done_testing();
