@@ -88,6 +88,8 @@ enum { DRAIN_IF_PURGED = 3 };
 enum { WAIT_OPTIONAL = -1 };
 /* In step.number of READ, on MariaDB: fail if "to" has purged what it needs. */
 enum { READ_CHECKS_PURGED = 1 };
+/* In step.number of READ: a server that does not answer is no failure. */
+enum { READ_IF_REACHABLE = 2 };
 
 /*
  * In step.number of CHANGE_SOURCE: the channel of a multi-source replica that

@@ -201,6 +201,7 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/copy-does-not-release-successor.actions \
 	%D%/lists/candidate-lacks-own-transactions.actions \
 	%D%/lists/reset-replica-is-repointed.actions \
+	%D%/lists/cutover-to-released-between-polls.actions \
 	%D%/lists/wiped-after-adoption.actions
 dist_check_SCRIPTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/outcomes.t %D%/real.t \
 	%D%/real_outcomes.t %D%/sim.t

@@ -1050,4 +1050,7 @@ scenario 'a primary without replicas that was down during a restore of the recor
     'policy FailoverDelayMilliseconds=500; manual-cutover c; wait 3; backup; freeze c; restore empty; wait 3; kill c; wait 1; start c',
     sub { $_[0]->status->{Writable} }, 15;
 
+scenario 'a released server that hangs does not keep a restarted primary closed', [@RECOMMENDED],
+    'policy FailoverDelayMilliseconds=30000; detach c; wait 3; freeze c; restart a', sub { $_[0]->is_writable('a') }, 8;
+
 done_testing();

@@ -641,7 +641,8 @@ on_looked(struct lane *l)
 		return;
 	}
 	if (l->reply->code != ERR_NONE && server == s->server &&
-	    ((s->needs & gone) != 0 || s->verb == DO_FENCE)) {
+	    ((s->needs & gone) != 0 || s->verb == DO_FENCE ||
+		(s->verb == DO_READ && s->number == READ_IF_REACHABLE))) {
 		l->unseen = true;
 	} else if (l->reply->code != ERR_NONE) {
 		l->server = server;

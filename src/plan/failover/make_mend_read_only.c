@@ -21,6 +21,7 @@
 #include "plan/rules/writers.h"
 #include "analysis/note.h"
 
+#define RELEASED_LIMIT DUR_MS(500)
 #define NO(m, ...) err_set((m)->err, ERR_INVALID, __VA_ARGS__)
 
 /* ---- itself ---- */
@@ -143,6 +144,25 @@ is_followed(struct making *m, const struct member *a)
 
 /* ---- the operation ---- */
 
+/*
+ * A released server may have been promoted by hand since its last probe. It is in
+ * another topology, and the write gate judges it. It need not be reachable.
+ */
+static void
+look_at_released(struct making *m, const struct control_cluster_record *r)
+{
+	const struct control_cluster_member *row;
+	struct control_iter it;
+
+	for (record_members(m->w->control, r->id, &it);
+	     (row = control_next(&it)) != NULL;)
+		if (row->role == ROLE_RELEASED && row->read_only)
+			make_step(m, (struct step){ .verb = DO_READ,
+				.server = make_named(m, row->key), .to = PLAN_NOBODY,
+				.number = READ_IF_REACHABLE, .limit = RELEASED_LIMIT,
+				.why = "check whether it was promoted" });
+}
+
 static void
 look(struct making *m, const struct member *a)
 {
@@ -152,6 +172,8 @@ look(struct making *m, const struct member *a)
 		.server = make_held(m, a), .to = PLAN_NOBODY,
 		.needs = a->in->is_co_primary ? 0 : MUST(NO_REPLICA),
 		.why = "check whether it is still read-only" });
+	if (q.record != NULL)
+		look_at_released(m, q.record);
 	for (size_t i = 0; i < m->w->n; i++) {
 		const struct member *b = m->w->at[i];
 
