@@ -633,7 +633,14 @@ on_looked(struct lane *l)
 	unsigned server = l->order.server;
 	const struct step *s = lane_step(l);
 	uint64_t gone = UINT64_C(1) << NEED_UNREACHABLE;
+	bool optional = s->verb == DO_READ && s->number == READ_IF_REACHABLE;
 
+	/* The probe that has failed may have begun before this step. */
+	if (l->reply->code != ERR_NONE && optional && l->again++ == 0 &&
+	    lane_left(l).us > 0) {
+		lane_look(l, server, on_looked);
+		return;
+	}
 	if (l->reply->code != ERR_NONE && asks_for_primary(l) &&
 	    lane_left(l).us > 0) {
 		l->looked = 0;
@@ -641,8 +648,7 @@ on_looked(struct lane *l)
 		return;
 	}
 	if (l->reply->code != ERR_NONE && server == s->server &&
-	    ((s->needs & gone) != 0 || s->verb == DO_FENCE ||
-		(s->verb == DO_READ && s->number == READ_IF_REACHABLE))) {
+	    ((s->needs & gone) != 0 || s->verb == DO_FENCE || optional)) {
 		l->unseen = true;
 	} else if (l->reply->code != ERR_NONE) {
 		l->server = server;

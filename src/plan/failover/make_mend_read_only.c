@@ -21,7 +21,7 @@
 #include "plan/rules/writers.h"
 #include "analysis/note.h"
 
-#define RELEASED_LIMIT DUR_MS(500)
+#define RELEASED_LIMIT DUR_S(2)
 #define NO(m, ...) err_set((m)->err, ERR_INVALID, __VA_ARGS__)
 
 /* ---- itself ---- */
