@@ -1024,10 +1024,8 @@ scenario 'a command that can lose transactions is marked as the last resort', [@
 	join(q{ }, map { $_->{Code} } grep { $_->{LastResort} } @{ $_[0]->status->{Conditions} }) eq 'primary-down';
 };
 
-real_scenario 'a refusal says how to keep the relay log of a delayed replica', [@RECOMMENDED], sub {
+sub remove_delay_safely {
 	my ($c) = @_;
-	$c->run('delay c 3600; stop-replica b; rows 5; wait 3; kill a');
-	$c->await('the refusal', sub { $c->report =~ /Recovery failed: .*discards them/ });
 	if ($c->{setup}{flavor} eq 'mysql') {
 		$c->sql('c', $_) for 'STOP REPLICA SQL_THREAD', 'CHANGE REPLICATION SOURCE TO SOURCE_DELAY = 0', 'START REPLICA SQL_THREAD';
 		return;
@@ -1037,6 +1035,16 @@ real_scenario 'a refusal says how to keep the relay log of a delayed replica', [
 	$c->sql('c', "CHANGE MASTER TO MASTER_DELAY = 0, MASTER_USE_GTID = no, RELAY_LOG_FILE = '$stopped->{Relay_Log_File}', "
 	    . "RELAY_LOG_POS = $stopped->{Relay_Log_Pos}");
 	$c->sql('c', 'START SLAVE SQL_THREAD');
+	return;
+}
+
+real_scenario 'a refusal says how to keep the relay log of a delayed replica', [@RECOMMENDED], sub {
+	my ($c) = @_;
+	$c->run('delay c 3600; stop-replica b; rows 5; wait 3; kill a');
+	$c->await('the refusal', sub { $c->report =~ /Recovery failed: .*discards them/ });
+	$c->api('disable-global-recoveries');    # no attempt runs between the statements
+	remove_delay_safely($c);
+	$c->api('enable-global-recoveries');
 }, sub { $_[0]->recorded_primary ne 'a' }, 60;
 
 scenario 'a pair without a candidate names the rejoin', [ servers => 2 ], 'kill a; await-failover',

@@ -139,6 +139,20 @@ other_writer(struct scene *s)
 	EXPECT(s, s->a->read_only);
 }
 
+static void
+unprobed_member(struct scene *s)
+{
+	stage_crash(s->st);
+	scene_restart(s, s->a, true);
+	model_freeze(s->c);
+	stage_start(s->st);
+	stage_run(s->st, DUR_MS(900));
+	EXPECT(s, ask_gate(s, s->a, 1) == ERR_BUSY);
+	model_thaw(s->c);
+	scene_run(s, 5);
+	EXPECT(s, ask_gate(s, s->a, 1) == ERR_NONE);
+}
+
 /* c is promoted by hand, which the daemon cannot see. */
 static void
 hanging_replica(struct scene *s)
@@ -192,6 +206,8 @@ const struct scenario gate_scenarios[] = {
 	{ "a closed primary is not reopened until a replica's hang is "
 	  "confirmed",
 	    hanging_replica, "replicas_answer", "", false },
+	{ "the gate waits for the first probe of each member", unprobed_member,
+	    "members_probed", "", false },
 	{ "the epoch is stored before the candidate becomes writable",
 	    epoch_first, "", "", false },
 	{ "a promotion that the candidate refuses is aborted and rolled back",

@@ -788,7 +788,7 @@ const struct scenario history_scenarios[] = {
 	{ "a closed primary is not reopened while a detached replica has more",
 	    superseded_primary, "not_superseded", REOPEN, false },
 	{ "a primary is not reopened before a released server has been probed",
-	    unprobed_successor, "members_probed", REOPEN, false },
+	    unprobed_successor, "", REOPEN, false },
 	{ "a stale, read-only source of the primary is not adopted",
 	    stale_source, "", REOPEN, false },
 	{ "an empty primary is fenced if only a former primary has the data",
