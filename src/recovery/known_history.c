@@ -155,6 +155,12 @@ static bool
 may_be_committing(const struct world *w, const struct control_cluster_record *r,
     const struct member *primary, const struct member *replica, struct arena *a)
 {
+	/* A binlog position from before a restore can be valid again after it.
+	 */
+	if (primary->in->read_only &&
+	    primary->in->mariadb_binlog_pos[0] != '\0' &&
+	    !replica->in->using_mariadb_gtid)
+		return false;
 	return world_is_fresh(w, replica) &&
 	       replica->in->io_state == THREAD_RUNNING &&
 	       key_eq(replica->in->source_key, r->primary) &&

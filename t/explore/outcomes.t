@@ -1061,4 +1061,8 @@ scenario 'a primary without replicas that was down during a restore of the recor
 scenario 'a released server that hangs does not keep a restarted primary closed', [@RECOMMENDED],
     'policy FailoverDelayMilliseconds=30000; detach c; wait 3; freeze c; restart a', sub { $_[0]->is_writable('a') }, 8;
 
+scenario 'replicas that reconnect by binlog position do not vouch for a restored primary',
+    [ @RECOMMENDED, flavor => 'mariadb', replication => 'positions' ],
+    'snapshot a; kill-daemon; wait 3; restart a; wait 3; restart-old a; wait 2; start-daemon; wait 6', sub { !$_[0]->is_writable('a') }, 0;
+
 done_testing();
