@@ -64,8 +64,9 @@ sub start_node {
 	@{ $t->node($name) }{ keys %options } = values %options;
 	$t->start($name);
 	return soon("$name is synced", sub {
-		my %status = map { @{$_} } $t->sql($name, q{SHOW STATUS LIKE 'wsrep%'});
-		return $status{wsrep_local_state} == 4 && $status{wsrep_ready} eq 'ON';
+		# A node can close client connections while it joins.
+		my %status = map { @{$_} } eval { $t->sql($name, q{SHOW STATUS LIKE 'wsrep%'}) };
+		return %status && $status{wsrep_local_state} == 4 && $status{wsrep_ready} eq 'ON';
 	});
 }
 
