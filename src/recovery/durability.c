@@ -229,7 +229,7 @@ shrink(const struct durability_facts *f, const struct census *c)
 		if (connected &&
 		    (r->reachable || r->disconnected || f->acks == 0))
 			continue;
-		if (!f->confirmed || (connected && !f->lingering) ||
+		if (!f->confirmed || (connected && !r->lingering) ||
 		    (c->caught_up < f->acks && !MUTATED("keep_only_copy")))
 			step = probe_again;
 		else

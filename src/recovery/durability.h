@@ -33,6 +33,7 @@ struct durability_replica {
 	bool locked;	   /* an operation is changing it */
 	bool operable;	   /* an operation can be started on it now */
 	bool disconnected; /* its connection was ended during this outage */
+	bool lingering;	   /* its connection is not about to end by itself */
 	bool caught_up;	   /* it has all that was committed at "confirmed" */
 };
 
@@ -52,7 +53,6 @@ struct durability_facts {
 	bool locked;	     /* an operation is changing it */
 	bool stuck;	     /* a commit has waited for seconds */
 	bool was_blocked; /* it lacked replicas, and no commit was seen since */
-	bool lingering;	  /* connections have had time to end by themselves */
 	bool releasable;  /* ending that wait loses nothing */
 	bool still;	  /* no commit has been seen to complete for a while */
 

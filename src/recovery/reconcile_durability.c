@@ -290,6 +290,21 @@ count_acknowledging(const struct survey *v)
 	return n;
 }
 
+/*
+ * On MySQL, ending one dump thread can interrupt other replicas, so the
+ * connection of a crashed replica gets time to close. That of a hung replica
+ * stays open.
+ */
+static bool
+is_lingering(const struct survey *v, const struct subject *s)
+{
+	return sql_is_mariadb(v->primary) ||
+	       (s != NULL && (world_hangs(v->p->w, s->m) ||
+				 s->m->health.error_code == ERR_TIMEOUT)) ||
+	       wall_sub(v->p->w->now, v->checkpoint->since).us >=
+		   LINGERS_AFTER.us;
+}
+
 /* Fills in the facts that need probes from after the situation arose. */
 static void
 confirm(struct survey *v)
@@ -324,15 +339,14 @@ confirm(struct survey *v)
 	if (!replicas_probed_since(v, c->since))
 		return;
 	v->facts.confirmed = true;
-	/* On MySQL, ending one dump thread can interrupt other replicas. */
-	v->facts.lingering = sql_is_mariadb(v->primary) ||
-			     wall_sub(now, c->since).us >= LINGERS_AFTER.us;
 	v->facts.still =
 	    probed_since(primary, wall_add(c->still_since, STILL_AFTER));
 	v->facts.releasable = is_releasable(v);
-	for (size_t i = 0; i < v->facts.replicas; i++)
+	for (size_t i = 0; i < v->facts.replicas; i++) {
+		v->replica[i].lingering = is_lingering(v, v->subject[i]);
 		v->replica[i].caught_up =
 		    v->replica[i].direct && has_position(v, v->subject[i]->in);
+	}
 }
 
 /* A probe during a crash can fail without showing that the server is down. */
