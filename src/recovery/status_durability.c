@@ -10,7 +10,9 @@
 
 /* Among the replicas of the primary. */
 struct ack_counts {
-	uint64_t local; /* acknowledge against the data center rule */
+	uint64_t local;	   /* acknowledge against the data center rule */
+	uint64_t complete; /* acknowledge, and apply every transaction */
+	const struct instance *filtered; /* acknowledges, and skips some */
 	const struct instance *without_plugin;
 };
 
@@ -27,8 +29,13 @@ count_acks(const struct status *s)
 		if (world_is_fresh(w, m) && !m->in->semi_sync_available &&
 		    key_eq(m->in->source_key, primary->key))
 			n.without_plugin = m->in;
-		n.local += durability_acknowledges(w, m, primary) &&
-			   !durability_is_allowed(w, m->in, primary);
+		if (!durability_acknowledges(w, m, primary))
+			continue;
+		n.local += !durability_is_allowed(w, m->in, primary);
+		if (durability_is_partial(w, m->in))
+			n.filtered = m->in;
+		else
+			n.complete++;
 	}
 	return n;
 }
@@ -143,6 +150,11 @@ check_policy(
 		    "the primary, with relocate. It must have no delay or "
 		    "replication filters. If there is one, check "
 		    "DataCenterPattern or DetectDataCenterQuery";
+	} else if (n.filtered != NULL && n.complete < wanted) {
+		c = status_add(s, CONCERN_POLICY_UNMET, n.filtered->key, "",
+		    "acknowledges commits that its replication filters can "
+		    "skip, and too few other replicas acknowledge");
+		c->fix = "Repair or add a replica without replication filters";
 	}
 	return NULL;
 }
