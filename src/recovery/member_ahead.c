@@ -240,6 +240,17 @@ most_advanced_below(
 }
 
 bool
+member_may_be_promoted(const struct control *c, struct key key)
+{
+	const struct control_cluster_member *row = record_member(c, key);
+
+	return row != NULL &&
+	       (row->role == ROLE_REPLICA ||
+		   (row->role == ROLE_RELEASED && row->read_only &&
+		       record_is_restored(c, record_of(c, key))));
+}
+
+bool
 member_is_unobserved(const struct world *w,
     const struct control_cluster_member *row, const struct member *m)
 {

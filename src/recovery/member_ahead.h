@@ -31,6 +31,12 @@ find_member_ahead(const struct world *w, const struct control_cluster_record *r,
 bool member_is_unobserved(const struct world *w,
     const struct control_cluster_member *row, const struct member *m);
 
+/*
+ * Whether a member can have become the primary without a change of its row. A
+ * restored record also lacks the return of a released server.
+ */
+bool member_may_be_promoted(const struct control *c, struct key key);
+
 /* Whether "in" has committed transactions of its own that the primary lacks. */
 bool member_has_own_writes(
     const struct instance *in, const struct instance *primary, struct arena *a);

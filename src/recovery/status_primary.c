@@ -205,7 +205,8 @@ advise_on_unseen_member(struct status *s)
 	for (size_t i = 1; i < s->members; i++) {
 		const struct status_member *member = &s->member[i];
 
-		if ((empty || member->role == ROLE_REPLICA) &&
+		if ((empty || member_may_be_promoted(
+				  s->c.world->control, member->key)) &&
 		    (member->m == NULL || member->m->health.last_seen.us == 0))
 			return (struct advice){
 				arena_printf(a,

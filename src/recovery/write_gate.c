@@ -249,7 +249,7 @@ check_replicas_known(const struct write_request *q, struct err *err)
 		return ERR_NONE;
 	for (record_members(q->world->control, q->record->id, &it);
 	     (row = control_next(&it)) != NULL;)
-		if (row->role == ROLE_REPLICA &&
+		if (member_may_be_promoted(q->world->control, row->key) &&
 		    !was_reached(q->world, row->key))
 			return err_set(err, ERR_DENIED,
 			    "orchestrator has never connected to its replica "
