@@ -105,6 +105,14 @@ is_failing(const struct inst *in)
 	    in->told.raw != NULL && in->told.raw->replicas.n > 0);
 }
 
+/* The last probe of a failed server is the only record of what it had. */
+static bool
+is_store_due(const struct inst *in, struct ctx *ctx)
+{
+	return act_now(ctx).us >= in->store_due.us ||
+	    in->stored_failing != is_failing(in);
+}
+
 static void
 note_stored(struct inst *in, struct ctx *ctx)
 {
@@ -134,11 +142,12 @@ store(struct inst *in, struct ctx *ctx, uint64_t steady,
 	/* After a restart, the row that was just loaded is not due yet. */
 	if (is_stored && in->store_due.us == 0)
 		note_stored(in, ctx);
-	if (!is_stored)
+	if (!is_stored) {
 		instance_forget_stored(in, ctx);
-	else if (steady == in->told.steady &&
-	    act_now(ctx).us < in->store_due.us)
+	} else if (steady == in->told.steady && !is_store_due(in, ctx)) {
+		in->moved = true;
 		return;
+	}
 	in->told.steady = steady;
 	in->moved = false;
 	note_stored(in, ctx);
@@ -183,15 +192,12 @@ instance_store_times(struct inst *in, struct ctx *ctx)
 {
 	struct buf health;
 
-	if (in->moved && act_now(ctx).us >= in->store_due.us &&
-	    in->stored_as.host[0] != '\0' && !moving(in)) {
+	if (in->stored_as.host[0] == '\0' || !is_store_due(in, ctx))
+		return;
+	if (in->moved && !moving(in)) {
 		store_moved(in, ctx);
 		return;
 	}
-	if (in->stored_as.host[0] == '\0' ||
-	    (act_now(ctx).us < in->store_due.us &&
-	    in->stored_failing == is_failing(in)))
-		return;
 	note_stored(in, ctx);
 	pack_health(in, &health);
 	act_send(ctx, app_of(ctx)->store, store_health,
