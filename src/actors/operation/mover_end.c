@@ -173,6 +173,10 @@ audit(struct mover *mv, struct ctx *ctx, enum err_code code, const char *text)
 		buf_str(&b, code != ERR_NONE ? "failed: " :
 		    text[0] != '\0' ? "done. Warning: " : "done");
 	buf_str(&b, text);
+	/* No operator has read the plan of an automatic failover. */
+	if (mv->run != NULL && run_is_promoted(mv->run))
+		for (size_t i = 0; i < p->warnings; i++)
+			buf_printf(&b, ". Plan warning: %s", p->warning[i]);
 	act_send(ctx, app_of(ctx)->audit, audit_add, .type = audit_type(mv),
 	    .host = key.host, .port = key.port,
 	    .cluster = place != NULL ? place->cluster : "",
