@@ -175,17 +175,16 @@ was_restored(
 					rewind_baseline(c, record, a)));
 }
 
-/* Whether the member was repointed since the primary was last seen in service.
- */
+/* The record has the sources from when the primary was last seen in service. */
 static bool
-has_unrecorded_source(const struct failover *f, const struct instance *in)
+has_other_recorded_source(
+    const struct failover *f, struct key member, struct key source)
 {
 	const struct control_cluster_member *row =
-	    record_member(f->m->w->control, in->key);
-	char source[KEY_TEXT_MAX];
+	    record_member(f->m->w->control, member);
+	char name[KEY_TEXT_MAX];
 
-	return row != NULL &&
-	       strcmp(row->source, key_text(in->source_key, source)) != 0;
+	return row != NULL && strcmp(row->source, key_text(source, name)) != 0;
 }
 
 /*
@@ -196,13 +195,9 @@ static bool
 missed_promotion(const struct failover *f, const struct member *r)
 {
 	const struct instance *old = f->old->in;
-	const struct control_cluster_member *row =
-	    record_member(f->m->w->control, r->in->key);
 	struct arena *a = &f->m->p->arena;
-	char primary[KEY_TEXT_MAX];
 
-	return row != NULL &&
-	       strcmp(row->source, key_text(old->key, primary)) != 0 &&
+	return has_other_recorded_source(f, r->in->key, old->key) &&
 	       history_lacks(history_received(r->in, a),
 		   history_without_origin(
 		       history_executed(old, a), server_identity(old, a), a));
@@ -457,7 +452,7 @@ check_own_transactions(const struct failover *f, const struct instance *best)
 		if (world_is_fresh(m->w, m->w->at[i]) &&
 		    key_eq(in->source_key, best->key) && !in->io_running &&
 		    record_has_role(m->w->control, in->key, ROLE_REPLICA) &&
-		    has_unrecorded_source(f, in) &&
+		    has_other_recorded_source(f, in->key, best->key) &&
 		    history_lacks(
 			has, history_of_origin(history_executed(in, a),
 				 server_identity(best, a), a)))

@@ -125,9 +125,18 @@ was_listed(const struct evidence *e, struct key replica)
 	return false;
 }
 
+/* A source also lists a replica for a moment when it refuses its position. */
+static bool
+has_received_from(const struct instance *in, const struct instance *source,
+    struct arena *a)
+{
+	return !history_is_empty(history_of_origin(history_received(in, a),
+	    server_identity(source, a), a));
+}
+
 /* "found" is the replica as it was before the failover changed it. */
 static void
-count_replica(struct evidence *e, const struct member *found)
+count_replica(struct evidence *e, const struct member *found, struct arena *a)
 {
 	const struct instance *in = found->in;
 	const struct control_cluster_member *row = record_member(e->w->control,
@@ -146,7 +155,8 @@ count_replica(struct evidence *e, const struct member *found)
 		return;
 	e->semi_sync += in->semi_sync_replica_enabled;
 	e->receiving += in->io_state != THREAD_STOPPED &&
-	    (row == NULL || row->role == ROLE_PRIMARY || row->receiving);
+	    (row == NULL || row->role == ROLE_PRIMARY || is_recorded_replica(e, row) ||
+		(row->receiving && has_received_from(in, e->probed, a)));
 }
 
 static struct evidence
@@ -175,7 +185,7 @@ gather_evidence(struct making *m, struct key old)
 
 		if (s->known != NULL && now != NULL && world_is_fresh(m->w, now) &&
 		    make_is_source(e.old, s->known))
-			count_replica(&e, s->known);
+			count_replica(&e, s->known, &m->p->arena);
 	}
 	return e;
 }

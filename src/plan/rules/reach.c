@@ -250,6 +250,24 @@ has_gtids(const struct reach *r)
 	return !history_is_empty(r->set) || r->pos.n > 0;
 }
 
+/*
+ * Whether r has no transaction of the source, unlike the other replica. A later
+ * binlog position then only shows where an operator has attached r.
+ */
+static bool
+has_nothing_of_source(const struct reach *r, const struct reach *other)
+{
+	for (size_t i = 0; !r->waits && i < other->has.n; i++) {
+		const struct mariadb_gtid *g = &other->has.at[i];
+		const struct mariadb_gtid *last = mariadb_pos_find(r->has, g->domain);
+
+		if (g->server == r->old && last != NULL && last->server != r->old &&
+		    last->seq < g->seq)
+			return true;
+	}
+	return false;
+}
+
 enum reach_order
 reach_cmp(const struct reach *a, const struct reach *b)
 {
@@ -272,6 +290,8 @@ reach_cmp(const struct reach *a, const struct reach *b)
 		if (mixed != REACH_UNTOLD)
 			return mixed;
 	}
+	if (has_nothing_of_source(a, b) != has_nothing_of_source(b, a))
+		return has_nothing_of_source(a, b) ? REACH_LESS : REACH_MORE;
 	return cmp_places(a, b);
 }
 
