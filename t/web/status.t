@@ -73,5 +73,12 @@ ok($browser->until('/^No response.* \ds old/s.test(' . text('.lost') . ')'),
 kill 'CONT', $d->pid;
 shows('document.querySelector(".lost").hidden', 'until it responds');
 
+# The simulated servers have no semi-sync, so the field is changed in the response.
+$browser->value('window.fetch = async (url, options) => { const r = await real(url, options); '
+    . 'return /cluster-status/.test(url) && r.status === 200 ? '
+    . 'new Response((await r.text()).replace(/("LastResort": ?)false/g, "$1true"), r) : r; }; 0');
+$d->client('disable-global-recoveries');
+shows(text('body') . '.includes("Enable recoveries (last resort)")', 'the button of a last resort is marked');
+
 is_deeply([ $browser->errors ], [], 'no page logged an error');
 done_testing();

@@ -111,6 +111,7 @@ export function remedyButton(c, cluster, changed) {
 		await action[1]();
 		changed();
 	};
+	const caution = c.LastResort ? " (last resort)" : "";
 	return el("button", { type: "button", click },
-		action === undefined ? "How to fix" : `${action[0]}…`);
+		action === undefined ? "How to fix" : `${action[0]}${caution}…`);
 }

@@ -17,6 +17,7 @@ import {remedyButton} from "./remedy.js";
  * @property {string} Message
  * @property {string} Command
  * @property {string} RunOn
+ * @property {boolean} LastResort
  * @property {string} Fix
  *
  * @typedef {object} Status An answer of /api/cluster-status.
