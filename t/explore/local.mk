@@ -202,6 +202,10 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/candidate-lacks-own-transactions.actions \
 	%D%/lists/reset-replica-is-repointed.actions \
 	%D%/lists/cutover-to-released-between-polls.actions \
+	%D%/lists/hung-replica-before-daemon-restart.actions \
+	%D%/lists/released-in-backup-then-promoted.actions \
+	%D%/lists/replicas-refused-by-successor.actions \
+	%D%/lists/attached-at-later-position.actions \
 	%D%/lists/wiped-after-adoption.actions
 dist_check_SCRIPTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/outcomes.t %D%/real.t \
 	%D%/real_outcomes.t %D%/sim.t

@@ -721,7 +721,11 @@ scenario 'new GTIDs of a restored primary do not stand for those of its predeces
     sub { !$_[0]->is_writable('b') }, 1;
 
 scenario 'a restored replica is not promoted while an errant one has more', [ flavor => 'mariadb' ],
-    'snapshot b; wait 3; kill a; stop-daemon; restart-old b; write c; start-daemon; wait 8', sub { $_[0]->recorded_primary eq 'a' }, 1;
+    'snapshot b; wait 3; stop-daemon; kill a; restart-old b; write c; start-daemon; wait 8', sub { $_[0]->recorded_primary eq 'a' }, 1;
+
+scenario 'the errant replica is promoted if the stored probe shows that the restored one is behind', [ flavor => 'mariadb' ],
+    'snapshot b; wait 3; kill a; stop-daemon; restart-old b; write c; start-daemon; wait 8',
+    sub { $_[0]->recorded_primary eq 'c' && !$_[0]->lacks('c') && $_[0]->report =~ /Plan warning: c has errant/ }, 1;
 
 scenario 'the verdict names a replica that an SQL error would keep from following', [ @RECOMMENDED, flavor => 'mariadb' ],
     'write c; rows 3', sub { JSON::PP->new->encode($_[0]->verdict->{Concerns}) =~ /would-lose-replica/ };
@@ -1064,5 +1068,19 @@ scenario 'a released server that hangs does not keep a restarted primary closed'
 scenario 'replicas that reconnect by binlog position do not vouch for a restored primary',
     [ @RECOMMENDED, flavor => 'mariadb', replication => 'positions' ],
     'snapshot a; kill-daemon; wait 3; restart a; wait 3; restart-old a; wait 2; start-daemon; wait 6', sub { !$_[0]->is_writable('a') }, 0;
+
+real_scenario 'a cluster is not durable while only a replica with filters acknowledges', [ @RECOMMENDED, durability => 'wait' ], sub {
+	my ($c) = @_;
+	$c->run('stop-replica b; filter c table');
+	$c->await('the condition', sub { condition($c, 'durability-policy-unmet') =~ /^c .*replication filters/ && !$c->status->{Durable} });
+	$c->run('start-replica b');
+}, sub { $_[0]->status->{Durable} };
+
+scenario 'the last probe of a failed primary survives a crash of the daemon', [ servers => 2 ], sub {
+	my ($c) = @_;
+	$c->run('stop-replica b; polls 3; snapshot a; rows 10; idle; polls 2; kill a');
+	$c->await('the failure', sub { condition($c, 'primary-down') });
+	$c->run('polls 1; kill-daemon; restart-old a; start-daemon');
+}, sub { $_[0]->report =~ /a has restarted without committed transactions/ };
 
 done_testing();
