@@ -4,6 +4,8 @@
 
 #include "recovery/member_ahead.h"
 
+#include <assert.h>
+
 #include "analysis/rewind.h"
 #include "plan/make.h"
 #include "topology/position/history.h"
@@ -172,6 +174,8 @@ connected_root(const struct search *q, const struct member *m)
 
 	return source != NULL && source != q->primary && m->in->io_running &&
 		       world_is_fresh(q->world, source) &&
+		       record_of(q->world->control, source->in->key) ==
+			   record_of(q->world->control, m->in->key) &&
 		       !instance_is_replica(source->in) &&
 		       !source->in->read_only &&
 		       history_lacks(q->has, data_of(source, q->arena))
@@ -214,6 +218,9 @@ find_member_ahead(const struct world *w, const struct control_cluster_record *r,
 	if (best == NULL)
 		return (struct member_ahead){ .gtids = "" };
 	best = connected_root(&q, best);
+	/* set-cluster-primary on any other server would change another cluster.
+	 */
+	assert(record_member(w->control, best->in->key)->cluster == r->id);
 	/* On MariaDB, its sequence numbers then continue the primary's. */
 	if (q.loss == NULL && contains_data_of(best, primary, a))
 		q.has.server_id = 0;

@@ -206,6 +206,7 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/released-in-backup-then-promoted.actions \
 	%D%/lists/replicas-refused-by-successor.actions \
 	%D%/lists/attached-at-later-position.actions \
+	%D%/lists/source-in-another-cluster.actions \
 	%D%/lists/wiped-after-adoption.actions
 dist_check_SCRIPTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/outcomes.t %D%/real.t \
 	%D%/real_outcomes.t %D%/sim.t
