@@ -18,6 +18,8 @@
 /* Major versions told apart among the replicas of one server. */
 enum { VERSIONS_MAX = 8 };
 #define UNWATCHED_MAX DUR_S(120)
+/* By then, a healthy server has answered the first probe of a new daemon. */
+#define FIRST_ANSWERS DUR_S(3)
 
 struct counting {
 	const struct member *m;
@@ -244,6 +246,19 @@ count_texts(struct analysis_facts *f, const struct instance *in, bool first)
 		f->gtid_errant = in->gtid_errant;
 }
 
+/*
+ * The first probe of a hung replica ends only at its timeout. If the source was seen
+ * to fail, a replica that had stopped receiving earlier does not delay the analysis.
+ */
+static bool
+is_first_probe_awaited(const struct counting *c, uint32_t source, uint32_t replica)
+{
+	return c->out->at[replica].facts.sight == SIGHT_UNSETTLED &&
+	    !(c->out->at[source].facts.sight == SIGHT_GONE &&
+		wall_sub(c->rules->now, c->rules->started).us >= FIRST_ANSWERS.us &&
+		record_had_fallen_behind(c->rules->control, c->m[replica].in->key));
+}
+
 static void
 count_replicas(struct counting *c, uint32_t i)
 {
@@ -257,7 +272,7 @@ count_replicas(struct counting *c, uint32_t i)
 		const struct analysis_facts *rf = &c->out->at[r].facts;
 		const struct instance *in = c->m[r].in;
 
-		f->unsettled += rf->sight == SIGHT_UNSETTLED;
+		f->unsettled += is_first_probe_awaited(c, i, r);
 		if (rf->sight == SIGHT_SEEN)
 			count_valid(f, in, rf->binlog_server,
 			    rf->failing_to_connect);

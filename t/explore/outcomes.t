@@ -1083,4 +1083,11 @@ scenario 'the last probe of a failed primary survives a crash of the daemon', [ 
 	$c->run('polls 1; kill-daemon; restart-old a; start-daemon');
 }, sub { $_[0]->report =~ /a has restarted without committed transactions/ };
 
+real_scenario 'a failover does not wait for the first health check of a hung replica', [ @RECOMMENDED, servers => 4, durability => 'wait' ], sub {
+	my ($c) = @_;
+	$c->run('freeze d');
+	$c->await('the removal', sub { @{ $c->status->{DurabilityPolicy}{Replicas} } == 2 });
+	$c->run('polls 3; restart-daemon; polls 2; kill a');
+}, sub { is_replaced(@_) && $_[0]->report =~ /Starting orchestrator(?:(?!instance d: Health check failed|Starting orchestrator).)*Promoted/s };
+
 done_testing();
