@@ -256,11 +256,3 @@ member_may_be_promoted(const struct control *c, struct key key)
 		   (row->role == ROLE_RELEASED && row->read_only &&
 		       record_is_restored(c, record_of(c, key))));
 }
-
-bool
-member_is_unobserved(const struct world *w,
-    const struct control_cluster_member *row, const struct member *m)
-{
-	return row != NULL && row->role == ROLE_REPLICA && row->receiving &&
-	       m != NULL && m->health.last_seen.us < w->started.us;
-}

@@ -25,13 +25,6 @@ find_member_ahead(const struct world *w, const struct control_cluster_record *r,
     const struct member *primary, struct arena *a);
 
 /*
- * Whether a recorded replica has not answered since the daemon started. It may
- * have been promoted while no daemon was running. "row" and "m" may be NULL.
- */
-bool member_is_unobserved(const struct world *w,
-    const struct control_cluster_member *row, const struct member *m);
-
-/*
  * Whether a member can have become the primary without a change of its row. A
  * restored record also lacks the return of a released server.
  */

@@ -196,12 +196,25 @@ resume_fence(struct pass *p, const struct subject *s)
 	return pass_update_member(p, s, &row);
 }
 
+/* Clients may use a running replica that an operator has opened, whatever data
+ * it has. */
+static bool
+was_opened_in_outage(struct pass *p, const struct subject *s)
+{
+	return !pass_primary_writable(p) && !s->in->read_only &&
+	       pass_attempt(p, s)->replica_at.us >
+		   wall_add(server_booted(s->m), DUR_S(1)).us;
+}
+
 bool
 rule_release(struct pass *p, const struct subject *s)
 {
 	struct control_cluster_member row = *s->row;
 	bool stranger;
 
+	if (!pass_primary_writable(p) && s->seen && s->in->read_only &&
+	    instance_is_replica(s->in))
+		pass_attempt(p, s)->replica_at = s->m->health.last_seen;
 	if (row.role != ROLE_REPLICA || !(s->seen || is_listed(p, s)) ||
 	    key_valid(cluster_parent(s->in)) ||
 	    instance_is_group_member(s->in) || p->undecided ||
@@ -216,7 +229,8 @@ rule_release(struct pass *p, const struct subject *s)
 	if (p->primary.m != NULL &&
 	    pass_top(p, world_find(p->w, p->primary.in->source_key)) == s->m)
 		return false;
-	stranger = !is_listed(p, s) && subject_is_stranger(p, s);
+	stranger = !is_listed(p, s) && subject_is_stranger(p, s) &&
+		   !was_opened_in_outage(p, s);
 	if (!stranger && !primary_goes_on(p, s))
 		return false;
 	if (pass_locked(p, s) || !pass_confirmed(p))

@@ -69,6 +69,7 @@ struct attempt {
 	    semi_sync_boot; /* of the primary: semi-sync was on in that run */
 	wall_t
 	    fed_at; /* last connected below the restarted, writable primary */
+	wall_t replica_at;     /* a read-only replica during an outage */
 	wall_t read_only_boot; /* like "booted" of its row, but set at once */
 };
 

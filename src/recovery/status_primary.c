@@ -20,6 +20,7 @@
 #include "plan/rules/preflight.h"
 #include "plan/sql.h"
 #include "recovery/known_history.h"
+#include "plan/rules/writers.h"
 #include "recovery/member_ahead.h"
 #include "recovery/outside_successor.h"
 #include "recovery/vacancy.h"

@@ -11,6 +11,7 @@
 
 #include "control/record.h"
 #include "plan/make.h"
+#include "plan/rules/writers.h"
 
 /* Both follow each other; later stages have undone that already. */
 static enum err_code
@@ -29,13 +30,41 @@ find_other(struct making *m, const struct member **other)
 	    make_name(m, m->r->server));
 }
 
+/*
+ * The recorded primary was closed and made a replica while no daemon ran. Its
+ * replicas were probably repointed too, and have the commits of the new primary.
+ * Returns one that has not answered since, or NULL.
+ */
+static const struct member *
+find_unobserved(const struct making *m, const struct member *other)
+{
+	const struct world *w = m->w;
+
+	if (m->r->force || !other->in->read_only ||
+	    !record_has_role(w->control, other->in->key, ROLE_PRIMARY) ||
+	    world_find(w, m->r->server)->health.last_seen.us >= w->started.us)
+		return NULL;
+	for (size_t i = 0; i < w->n; i++)
+		if (!key_eq(w->at[i]->in->key, m->r->server) &&
+		    member_is_unobserved(w, record_member(w->control, w->at[i]->in->key),
+			w->at[i]))
+			return w->at[i];
+	return NULL;
+}
+
 static enum err_code
 check(struct making *m, const struct make_other *co)
 {
 	const char *name = make_name(m, co->m->in->key);
 	const struct control_cluster_record *r = record_of(m->w->control,
 	    m->r->server);
+	const struct member *unobserved = find_unobserved(m, co->m);
 
+	if (unobserved != NULL)
+		return err_set(m->err, ERR_UNREACHABLE, "%s became a replica while "
+		    "orchestrator was not running, and the unreachable %s may have "
+		    "later transactions. Start that server, or accept the loss with "
+		    "force-master-failover", name, make_name(m, unobserved->in->key));
 	if (r != NULL && !m->r->force && !key_eq(r->primary, m->r->server) &&
 	    !key_eq(r->primary, co->m->in->key))
 		return err_set(m->err, ERR_INVALID, "neither %s nor %s is the "

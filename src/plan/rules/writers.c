@@ -143,3 +143,11 @@ has_passive_co_primary(const struct world *w, const struct member *m)
 	return coord_comparable(&m->in->exec_coord, &other->in->self_coord) &&
 	       coord_cmp(&m->in->exec_coord, &other->in->self_coord) >= 0;
 }
+
+bool
+member_is_unobserved(const struct world *w,
+    const struct control_cluster_member *row, const struct member *m)
+{
+	return row != NULL && row->role == ROLE_REPLICA && row->receiving &&
+	       m != NULL && m->health.last_seen.us < w->started.us;
+}

@@ -52,4 +52,11 @@ const struct member *find_other_writer(
  */
 bool has_passive_co_primary(const struct world *w, const struct member *m);
 
+/*
+ * Whether a recorded replica has not answered since the daemon started. It may
+ * have been promoted while no daemon was running. "row" and "m" may be NULL.
+ */
+bool member_is_unobserved(const struct world *w,
+    const struct control_cluster_member *row, const struct member *m);
+
 #endif
