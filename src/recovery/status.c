@@ -608,12 +608,7 @@ check_redundancy(struct status *s)
 		else if (member->role == ROLE_RELEASED)
 			check_released_data(s, member);
 		if (status_takes_writes(member))
-			status_add(s, CONCERN_REPLICA_WRITES, member->key,
-			    forecast_command(
-				s->f, "set-read-only", member->key),
-			    "is a writable replica, and has transactions that "
-			    "the primary lacks: %.100s",
-			    member->m->in->gtid_errant);
+			status_add_replica_writes(s, member);
 	}
 	if (has_replica) {
 		mention_released(s);

@@ -105,6 +105,8 @@ void status_check_commits(struct status *s);
 void status_add_stalled(struct status *s);
 /* Needs a cluster record. */
 void status_check_other_writers(struct status *s);
+void status_add_replica_writes(
+    struct status *s, const struct status_member *replica);
 /* Whether a failure of the primary would be followed by an automatic failover.
  */
 bool status_would_fail_over(const struct status *s);

@@ -10,9 +10,7 @@
 
 /* Among the replicas of the primary. */
 struct ack_counts {
-	uint64_t local;	   /* acknowledge against the data center rule */
-	uint64_t complete; /* acknowledge, and apply every transaction */
-	const struct instance *filtered; /* acknowledges, and skips some */
+	uint64_t local; /* acknowledge against the data center rule */
 	const struct instance *without_plugin;
 };
 
@@ -29,13 +27,8 @@ count_acks(const struct status *s)
 		if (world_is_fresh(w, m) && !m->in->semi_sync_available &&
 		    key_eq(m->in->source_key, primary->key))
 			n.without_plugin = m->in;
-		if (!durability_acknowledges(w, m, primary))
-			continue;
-		n.local += !durability_is_allowed(w, m->in, primary);
-		if (durability_is_partial(w, m->in))
-			n.filtered = m->in;
-		else
-			n.complete++;
+		n.local += durability_acknowledges(w, m, primary) &&
+			   !durability_is_allowed(w, m->in, primary);
 	}
 	return n;
 }
@@ -150,11 +143,6 @@ check_policy(
 		    "the primary, with relocate. It must have no delay or "
 		    "replication filters. If there is one, check "
 		    "DataCenterPattern or DetectDataCenterQuery";
-	} else if (n.filtered != NULL && n.complete < wanted) {
-		c = status_add(s, CONCERN_POLICY_UNMET, n.filtered->key, "",
-		    "acknowledges commits that its replication filters can "
-		    "skip, and too few other replicas acknowledge");
-		c->fix = "Repair or add a replica without replication filters";
 	}
 	return NULL;
 }
@@ -226,6 +214,31 @@ check_disabled(struct status *s)
 			 "on the replica";
 }
 
+/* A replica with filters acknowledges transactions that it then skips. */
+static void
+check_filtered_acks(struct status *s)
+{
+	const struct instance *primary = s->primary->m->in, *filtered = NULL;
+	const struct world *w = s->c.world;
+	uint64_t complete = 0;
+
+	if (!status_is_writable(s->primary) ||
+	    !primary->semi_sync_source_status)
+		return;
+	for (size_t i = 0; i < w->n; i++) {
+		if (!durability_acknowledges(w, w->at[i], primary))
+			continue;
+		if (durability_is_partial(w, w->at[i]->in))
+			filtered = w->at[i]->in;
+		else
+			complete++;
+	}
+	if (filtered != NULL && complete < server_durability(primary).acks)
+		status_add(s, CONCERN_FILTERED_ACKS, filtered->key, "",
+		    "acknowledges commits that its replication filters can "
+		    "skip, and too few other replicas acknowledge");
+}
+
 bool
 status_check_durability(struct status *s)
 {
@@ -237,6 +250,7 @@ status_check_durability(struct status *s)
 
 	if (s->c.record != NULL)
 		check_below_former(s);
+	check_filtered_acks(s);
 	if (w->policy->durability.mode == DURABILITY_OFF) {
 		check_disabled(s);
 		return false;

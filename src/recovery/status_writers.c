@@ -308,3 +308,21 @@ status_check_other_writers(struct status *s)
 		    status_is_writable(&s->member[i]))
 			add_former_writable(s, &s->member[i]);
 }
+
+/* While the primary is unreachable, the replica may be the only writer. */
+void
+status_add_replica_writes(struct status *s, const struct status_member *replica)
+{
+	bool has_primary = s->primary != NULL && s->primary->reachable;
+	struct forecast_concern *c = status_add(s, CONCERN_REPLICA_WRITES,
+	    replica->key,
+	    has_primary ? forecast_command(s->f, "set-read-only", replica->key)
+			: "",
+	    "is a writable replica, and has transactions that "
+	    "the primary lacks: %.100s",
+	    replica->m->in->gtid_errant);
+
+	if (!has_primary)
+		c->fix = "If you have promoted this server, remove its source "
+			 "with reset-replica. Otherwise make it read-only";
+}

@@ -1069,12 +1069,13 @@ scenario 'replicas that reconnect by binlog position do not vouch for a restored
     [ @RECOMMENDED, flavor => 'mariadb', replication => 'positions' ],
     'snapshot a; kill-daemon; wait 3; restart a; wait 3; restart-old a; wait 2; start-daemon; wait 6', sub { !$_[0]->is_writable('a') }, 0;
 
-real_scenario 'a cluster is not durable while only a replica with filters acknowledges', [ @RECOMMENDED, durability => 'wait' ], sub {
+real_scenario "a cluster is not durable while only a replica with filters acknowledges (policy $_)", [ @RECOMMENDED, durability => $_ ], sub {
 	my ($c) = @_;
 	$c->run('stop-replica b; filter c table');
-	$c->await('the condition', sub { condition($c, 'durability-policy-unmet') =~ /^c .*replication filters/ && !$c->status->{Durable} });
+	$c->await('the condition', sub { condition($c, 'filtered-acknowledgements') =~ /^c / && !$c->status->{Durable} });
+	unlike($c->status->{Durability}, qr/are preserved/, 'the description promises nothing');
 	$c->run('start-replica b');
-}, sub { $_[0]->status->{Durable} };
+}, sub { $_[0]->status->{Durable} } for qw(off wait);
 
 scenario 'the last probe of a failed primary survives a crash of the daemon', [ servers => 2 ], sub {
 	my ($c) = @_;
@@ -1089,5 +1090,17 @@ real_scenario 'a failover does not wait for the first health check of a hung rep
 	$c->await('the removal', sub { @{ $c->status->{DurabilityPolicy}{Replicas} } == 2 });
 	$c->run('polls 3; restart-daemon; polls 2; kill a');
 }, sub { is_replaced(@_) && $_[0]->report =~ /Starting orchestrator(?:(?!instance d: Health check failed|Starting orchestrator).)*Promoted/s };
+
+scenario 'the advice does not close the only writer after an unfinished manual failover', [ failover => 0 ],
+    'kill a; stop-replica b; open b; write b; repoint c b', sub {
+	my $advice = condition($_[0], 'replica-takes-writes');
+	return $advice =~ /reset-replica/ && $advice !~ /-c set-read-only/;
+};
+
+scenario 'reset-replica finishes such a failover', [ failover => 0 ], sub {
+	my ($c) = @_;
+	$c->run('kill a; stop-replica b; open b; write b; repoint c b; polls 3');
+	$c->api('reset-replica/{b}');
+}, sub { $_[0]->recorded_primary eq 'b' && $_[0]->commits_on('b') };
 
 done_testing();

@@ -178,6 +178,7 @@ my %ELSEWHERE = (
 	    writes-would-not-resume)),
 	'relay-log-recovery' => 't/unit/forecast.c',
 	'replication-filters' => 't/real/candidates.t',
+	'filtered-acknowledgements' => 't/explore/outcomes.t',
 	'disabled-events' => 't/real/candidates.t',
 	'kv-store' => 't/kv/consul.t',
 	(map { $_ => 't/real/proxysql.t' } qw(proxysql proxysql-settings)),
