@@ -138,11 +138,28 @@ expects_retry(struct pass *p)
 	       wall_sub(p->w->now, a->back_since).us < RETRY_FIRST.us;
 }
 
+static bool
+is_fence_running(struct pass *p)
+{
+	for (size_t i = 0; i < p->others; i++) {
+		const struct subject *s = &p->other[i];
+
+		if (s->row->role == ROLE_FORMER_PRIMARY && s->seen &&
+		    !s->in->read_only && pass_attempt(p, s)->running)
+			return true;
+	}
+	return false;
+}
+
+/* During a fence the attempt would be refused, and its backoff would prolong
+ * the outage. */
 static void
 open_primary(struct pass *p, const char *why)
 {
-	if (pass_operate(p, &p->primary, FOR_WRITES, "mend-read-only",
-		p->tenure->predecessor) != NULL)
+	if (is_fence_running(p))
+		pass_wake(p, WAKE_SOON);
+	else if (pass_operate(p, &p->primary, FOR_WRITES, "mend-read-only",
+		     p->tenure->predecessor) != NULL)
 		pass_log(p, LOG_NOTICE, "Making the primary %s writable: %s",
 		    p->primary.name, why);
 }

@@ -485,6 +485,10 @@ rule_compare(struct pass *p, const struct subject *s)
 		(!follows(p, s) || wall_sub(p->w->now, s->row->compared).us <
 				       COMPARE_AGAIN.us)))
 		return false;
+	/* A comparison locks the primary, which would make its reopening fail.
+	 */
+	if (p->primary.in->read_only && pass_attempt(p, &p->primary)->running)
+		return false;
 	action = pass_operate(p, s, FOR_COMPARISON, "rejoin", p->primary.key);
 	if (action != NULL)
 		action->number = REJOIN_COMPARE;

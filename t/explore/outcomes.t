@@ -1103,4 +1103,8 @@ scenario 'reset-replica finishes such a failover', [ failover => 0 ], sub {
 	$c->api('reset-replica/{b}');
 }, sub { $_[0]->recorded_primary eq 'b' && $_[0]->commits_on('b') };
 
+scenario 'a restarted primary is reopened as soon as the former primary is fenced', [ @RECOMMENDED, flavor => 'mariadb' ],
+    'policy FailoverDelayMilliseconds=500; prefer c; isolate a; await-failover; wait 3; stop-daemon; stop-replica b; restart c; start a; start-daemon',
+    sub { $_[0]->writable eq 'c' && $_[0]->report !~ /mend-read-only: .*failed/ };
+
 done_testing();
