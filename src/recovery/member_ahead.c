@@ -8,6 +8,7 @@
 
 #include "analysis/rewind.h"
 #include "plan/make.h"
+#include "plan/rules/writers.h"
 #include "topology/position/history.h"
 
 struct search {
@@ -228,6 +229,38 @@ find_member_ahead(const struct world *w, const struct control_cluster_record *r,
 		.gtids = history_missing(data_of(best, a), q.has, a).text,
 		.can_replace =
 		    q.loss != NULL || contains_data_of(best, primary, a) };
+}
+
+const struct member *
+find_unadopted_branch(const struct world *w,
+    const struct control_cluster_record *r, const struct member *candidate,
+    struct arena *a)
+{
+	const struct member *primary = world_find(w, r->primary);
+	struct search q = { .world = w,
+		.primary = primary,
+		.baseline = record_baseline(w->control, r),
+		.arena = a };
+
+	if (primary == NULL || world_is_fresh(w, primary) ||
+	    !primary->in->read_only ||
+	    server_restarted(primary, record_tenure(w->control, r)->booted))
+		return NULL;
+	q.has = history_union(history_logged(primary->in, a),
+	    history_received(candidate->in, a), a);
+	for (size_t i = 0; i < w->n; i++) {
+		const struct member *m = w->at[i];
+
+		if (record_of(w->control, m->in->key) != r ||
+		    !record_has_role(w->control, m->in->key, ROLE_REPLICA) ||
+		    m->health.last_seen.us == 0 ||
+		    key_eq(m->in->key, candidate->in->key))
+			continue;
+		if (world_is_fresh(w, m) ? has_writes_of_unreachable(&q, m)
+					 : is_writable_root(m->in))
+			return m;
+	}
+	return NULL;
 }
 
 const struct member *

@@ -25,6 +25,15 @@ find_member_ahead(const struct world *w, const struct control_cluster_record *r,
     const struct member *primary, struct arena *a);
 
 /*
+ * For a failover to "candidate". An operator had closed the failed primary and
+ * opened a replica, which became unreachable before its adoption. Returns that
+ * replica, a member that has its writes, or NULL.
+ */
+const struct member *find_unadopted_branch(const struct world *w,
+    const struct control_cluster_record *r, const struct member *candidate,
+    struct arena *a);
+
+/*
  * Whether a member can have become the primary without a change of its row. A
  * restored record also lacks the return of a released server.
  */

@@ -479,17 +479,46 @@ check_no_other_writer(const struct write_request *q, struct err *err)
 	    world_is_fresh(q->world, m) ? "is" : "is unreachable, and was");
 }
 
-static enum err_code
-check_not_retired(const struct write_request *q, struct err *err)
+static bool
+is_forced(const struct write_request *q)
 {
 	const struct control_recovery *running =
 	    control_recovery(q->world->control, q->record->recovery);
+
+	return running != NULL && running->forced;
+}
+
+static enum err_code
+check_not_cut_over(const struct write_request *q, struct err *err)
+{
+	char name[KEY_TEXT_MAX], primary[KEY_TEXT_MAX];
+	const struct member *m;
+	struct arena a;
+
+	if (q->kind != WRITE_PROMOTE || is_forced(q))
+		return ERR_NONE;
+	arena_init(&a);
+	m = find_unadopted_branch(q->world, q->record, q->server, &a);
+	arena_fini(&a);
+	if (m == NULL)
+		return ERR_NONE;
+	return err_set(err, ERR_DENIED,
+	    "%s had been set read-only, and %s may have later transactions "
+	    "from a manual promotion. "
+	    "Start the unreachable servers, or accept the loss with "
+	    "force-master-failover",
+	    key_text(q->record->primary, primary), key_text(m->in->key, name));
+}
+
+static enum err_code
+check_not_retired(const struct write_request *q, struct err *err)
+{
 	char name[KEY_TEXT_MAX], primary[KEY_TEXT_MAX];
 	enum err_code code = ERR_NONE;
 	struct key successor;
 	struct arena a;
 
-	if (q->kind == WRITE_ROLLBACK || (running != NULL && running->forced))
+	if (q->kind == WRITE_ROLLBACK || is_forced(q))
 		return ERR_NONE;
 	arena_init(&a);
 	successor = find_outside_successor(q->world, q->record, &a);

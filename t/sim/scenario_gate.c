@@ -165,6 +165,23 @@ hanging_replica(struct scene *s)
 	EXPECT(s, ask_gate(s, s->a, 1) == ERR_NONE);
 }
 
+/* c is promoted by hand, and dies before its adoption. */
+static void
+unadopted_successor(struct scene *s)
+{
+	model_freeze(s->b); /* delays the adoption */
+	s->a->read_only = true;
+	model_detach(s->c);
+	scene_set_writable(s->c);
+	stage_run(s->st, DUR_MS(1200));
+	scene_kill(s->c);
+	model_thaw(s->b);
+	scene_run(s, 10);
+	scene_kill(s->a);
+	scene_run(s, 20);
+	EXPECT(s, scene_record(s)->epoch == 1 && s->b->read_only);
+}
+
 static void
 epoch_first(struct scene *s)
 {
@@ -208,6 +225,8 @@ const struct scenario gate_scenarios[] = {
 	    hanging_replica, "replicas_answer", "", false },
 	{ "the gate waits for the first probe of each member", unprobed_member,
 	    "members_probed", "", false },
+	{ "no failover while the successor of a closed primary is unreachable",
+	    unadopted_successor, "not_cut_over", "", false },
 	{ "the epoch is stored before the candidate becomes writable",
 	    epoch_first, "", "", false },
 	{ "a promotion that the candidate refuses is aborted and rolled back",
