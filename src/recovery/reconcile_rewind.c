@@ -590,6 +590,11 @@ is_rebuilt(
 	struct history shared = history_common(cluster, has, a);
 	const char *own = server_identity(s->in, a);
 
+	/* A restore brings back its old channel, which skips its own lost
+	 * writes. */
+	if (!s->in->read_only && key_eq(p->primary.in->source_key, s->key) &&
+	    !p->primary.in->io_running)
+		return false;
 	if (instance_is_running(s->in) && pass_top(p, s->m) == p->primary.m)
 		return true;
 	/* A writable root reaches the GTIDs that it has lost by reusing them.
