@@ -211,6 +211,7 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/incomplete-replica-opened-by-hand.actions \
 	%D%/lists/isolated-before-adoption.actions \
 	%D%/lists/restored-successor-with-old-channel.actions \
+	%D%/lists/stopped-replica-promoted-unseen.actions \
 	%D%/lists/wiped-after-adoption.actions
 dist_check_SCRIPTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/outcomes.t %D%/real.t \
 	%D%/real_outcomes.t %D%/sim.t

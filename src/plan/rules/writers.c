@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "control/ack_set.h"
 #include "plan/make.h"
 #include "topology/position/coord.h"
 #include "topology/position/history.h"
@@ -148,6 +149,16 @@ bool
 member_is_unobserved(const struct world *w,
     const struct control_cluster_member *row, const struct member *m)
 {
-	return row != NULL && row->role == ROLE_REPLICA && row->receiving &&
-	       m != NULL && m->health.last_seen.us < w->started.us;
+	const struct control_ack_set *set;
+
+	if (row == NULL || row->role != ROLE_REPLICA || m == NULL ||
+	    m->health.last_seen.us >= w->started.us)
+		return false;
+	/* A replica that was only stopped stays in the set; one that was down
+	 * leaves it. */
+	set = ack_set_established(
+	    w->control, record_of(w->control, row->key)->primary);
+	return row->receiving ||
+	       (m->in->io_state == THREAD_STOPPED && set != NULL &&
+		   ack_list_has(set->members, row->key));
 }
