@@ -212,6 +212,7 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/isolated-before-adoption.actions \
 	%D%/lists/restored-successor-with-old-channel.actions \
 	%D%/lists/stopped-replica-promoted-unseen.actions \
+	%D%/lists/logs-reset-before-restore.actions \
 	%D%/lists/wiped-after-adoption.actions
 dist_check_SCRIPTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/outcomes.t %D%/real.t \
 	%D%/real_outcomes.t %D%/sim.t

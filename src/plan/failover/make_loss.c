@@ -302,16 +302,23 @@ is_unrelated(const struct losing *l)
 	    history_is_empty(history_common(kept, has, a));
 }
 
-/* A root that was never recorded as the primary has no stored rewind. */
+/*
+ * No rewind is stored for a root that was never recorded as the primary, or for one
+ * that happened between the backup of the record and its restore.
+ */
 static bool
 lacks_baseline(const struct losing *l)
 {
 	const struct control *c = l->m->w->control;
 	const struct instance *old = l->old->in;
 	struct arena *a = &l->m->p->arena;
+	bool unrecorded = record_has_role(c, old->key, ROLE_REPLICA) &&
+	    world_is_fresh(l->m->w, l->old);
+	bool restored = record_has_role(c, old->key, ROLE_PRIMARY) &&
+	    record_is_restored(c, record_of(c, old->key)) &&
+	    l->old->health.last_seen.us > l->m->w->started.us;
 
-	return record_has_role(c, old->key, ROLE_REPLICA) &&
-	    world_is_fresh(l->m->w, l->old) &&
+	return (unrecorded || restored) &&
 	    rewind_is_loss(rewind_baseline(c, record_of(c, old->key), a), old, true, a);
 }
 
