@@ -243,7 +243,10 @@ find_unadopted_branch(const struct world *w,
 		.arena = a };
 
 	if (primary == NULL || world_is_fresh(w, primary) ||
-	    !primary->in->read_only ||
+	    !primary->in->read_only)
+		return NULL;
+	/* A stored probe has no uptime, so it does not show a restart. */
+	if (primary->health.last_seen.us > w->started.us &&
 	    server_restarted(primary, record_tenure(w->control, r)->booted))
 		return NULL;
 	q.has = history_union(history_logged(primary->in, a),

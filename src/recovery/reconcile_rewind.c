@@ -617,7 +617,8 @@ has_lost_writes_of(
     const struct pass *p, const struct subject *w, const struct subject *s)
 {
 	return w->seen && key_eq(w->in->source_key, s->key) &&
-	       !w->in->io_running && !w->in->is_co_primary &&
+	       !w->in->io_running &&
+	       (!w->in->is_co_primary || !p->tenure->co_primary) &&
 	       (w == &p->primary ||
 		   server_booted(s->m).us > p->tenure->began.us) &&
 	       history_lacks(history_executed(s->in, p->arena),

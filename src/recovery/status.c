@@ -360,7 +360,8 @@ check_left_behind(struct status *s, const struct status_member *member)
 const char *
 status_relocate_command(struct status *s, struct key replica)
 {
-	if (why_no_rejoin(s, status_find(s, replica)) != NULL)
+	if (why_no_rejoin(s, status_find(s, replica)) != NULL ||
+	    rewind_of(s->c.world->control, s->primary->key) != NULL)
 		return "";
 	return arena_printf(&s->f->arena, "%s -d %s",
 	    forecast_command(s->f, "relocate", replica),

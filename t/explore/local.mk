@@ -213,6 +213,11 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/restored-successor-with-old-channel.actions \
 	%D%/lists/stopped-replica-promoted-unseen.actions \
 	%D%/lists/logs-reset-before-restore.actions \
+	%D%/lists/diverged-replica-with-higher-gtid.actions \
+	%D%/lists/isolated-successor-and-daemon-restart.actions \
+	%D%/lists/restored-successor-in-pair.actions \
+	%D%/lists/relocate-below-reset-primary.actions \
+	%D%/lists/stopped-semi-sync-replica-promoted.actions \
 	%D%/lists/wiped-after-adoption.actions
 dist_check_SCRIPTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/outcomes.t %D%/real.t \
 	%D%/real_outcomes.t %D%/sim.t

@@ -402,6 +402,11 @@ send_known(struct ctx *ctx, const struct stage_row *row, wall_t pulse)
 	pcur_init(&c, row->health.data, row->health.len);
 	good = health_unpack(&c, &h);
 	assert(good);
+	/* The real store has only these columns; it has no uptime, for example. */
+	h = (struct health){ .first_known = h.first_known,
+		.last_attempted = h.last_attempted, .last_checked = h.last_checked,
+		.last_seen = h.last_seen, .latency = h.latency, .failures = h.failures,
+		.partial = h.partial, .error = h.error, .error_code = h.error_code };
 	store_take_pulse(&h, pulse);
 	buf_init(&b);
 	health_pack(&b, &h);

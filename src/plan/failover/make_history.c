@@ -47,19 +47,27 @@ has_obsolete_gtids(const struct failover *f, const struct member *r)
 	return false;
 }
 
-/* Whether the replica has transactions of a third server that the primary
- * lacks. */
+/*
+ * Whether the replica has transactions of a third server that the primary
+ * lacks. Its own count too if it has received none of those that the primary
+ * wrote.
+ */
 static bool
 has_foreign_transactions(const struct failover *f, const struct member *r)
 {
 	struct arena *a = &f->m->p->arena;
-	struct history has = history_without_origin(
-	    history_committed(r->in, a), server_identity(r->in, a), a);
+	const char *origin = server_identity(f->old->in, a);
+	struct history has = history_committed(r->in, a);
+	struct history all = history_union(
+	    history_logged(r->in, a), history_received(r->in, a), a);
 
+	if (history_is_empty(history_of_origin(
+		history_committed(f->old->in, a), origin, a)) ||
+	    !history_is_empty(history_of_origin(all, origin, a)))
+		has = history_without_origin(has, server_identity(r->in, a), a);
 	return !f->rewound && has.kind == HISTORY_MARIADB &&
 	       history_lacks(history_logged(f->old->in, a),
-		   history_without_origin(
-		       has, server_identity(f->old->in, a), a));
+		   history_without_origin(has, origin, a));
 }
 
 const char *

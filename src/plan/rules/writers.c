@@ -149,16 +149,19 @@ bool
 member_is_unobserved(const struct world *w,
     const struct control_cluster_member *row, const struct member *m)
 {
+	const struct control_cluster_record *r;
 	const struct control_ack_set *set;
 
 	if (row == NULL || row->role != ROLE_REPLICA || m == NULL ||
 	    m->health.last_seen.us >= w->started.us)
 		return false;
-	/* A replica that was only stopped stays in the set; one that was down
-	 * leaves it. */
-	set = ack_set_established(
-	    w->control, record_of(w->control, row->key)->primary);
-	return row->receiving ||
-	       (m->in->io_state == THREAD_STOPPED && set != NULL &&
-		   ack_list_has(set->members, row->key));
+	if (row->receiving || m->in->io_state != THREAD_STOPPED)
+		return row->receiving;
+	/* A stopped replica counts if commits depend on it. One that was down
+	 * has left the set. */
+	r = record_of(w->control, row->key);
+	set = ack_set_established(w->control, r->primary);
+	return set != NULL ? ack_list_has(set->members, row->key)
+			   : record_tenure(w->control, r)->acks > 0 &&
+				 m->in->semi_sync_replica_enabled;
 }
