@@ -99,11 +99,12 @@ sub restarted_threads {
 }
 
 sub partial_transaction {
-	my ($s) = @_;
+	my ($s, $prepare) = @_;
 	my $t = $s->topology;
 	$s->begin(AutoRejoinOldPrimary => \0);
 	$s->sql('a', 'CREATE TABLE IF NOT EXISTS shop.big (data LONGBLOB)');
 	$s->write_row(qw(b c));
+	$prepare->() if $prepare;
 	$s->changes;
 	# The replicas are frozen only to cut the transaction; they thaw for the failover.
 	Verdict::take($t, $s->daemon, 'a');
@@ -124,6 +125,17 @@ sub partial_transaction {
 	$s->write_row('c');
 	return is($s->sql("b", "SELECT COUNT(*) FROM shop.big"), 0,
 	    "b has none of it");
+}
+
+# A row lock keeps the only worker in the transaction, as a slow disk would.
+sub partial_transaction_in_progress {
+	my ($s) = @_;
+	partial_transaction($s, sub {
+		$s->sql('b', 'STOP REPLICA SQL_THREAD; SET GLOBAL replica_parallel_workers = 1; START REPLICA');
+		$s->session('b', 'BEGIN; SELECT * FROM shop.big FOR SHARE');
+		$s->await_probes(2);
+	});
+	return $s->set('b', replica_parallel_workers => 'DEFAULT');
 }
 
 sub follower_keeps_applier {
@@ -228,6 +240,7 @@ Scenario->run(
 	'mariadb: replicas restart with a backlog' => \&restart_with_backlog,
 	'mariadb: an operator restarts replication' => \&restarted_threads,
 	'mysql 8.0: the primary dies within a transaction' => \&partial_transaction,
+	'mysql 8.0: a worker is still applying that transaction' => \&partial_transaction_in_progress,
 	'mysql 8.0: STOP REPLICA outlasts the daemon' => \&late_stop,
 	'mariadb: gtid_slave_pos has an unused domain' => \&unused_domain,
 	'mysql 8.0: an idle replica is repointed' => \&follower_keeps_applier,

@@ -22,6 +22,11 @@
 
 /* The server's own wait for the rest of a transaction, and a margin. */
 #define PARTIAL_STOP_LIMIT DUR_S(70)
+/* After this time the KILL was denied, or the rollback has begun. */
+#define KILL_NOTICED_WITHIN DUR_S(10)
+/* A busy applier has begun its next transaction by then, or is idle. */
+#define SETTLED_WITHIN DUR_S(2)
+#define SETTLE_CHECK DUR_MS(10)
 
 static bool
 next_step_is(const struct lane *l, enum verb verb)
@@ -95,23 +100,55 @@ stop_applier(struct lane *l)
 	threads_set(l, false, false, true, lane_done);
 }
 
-static void
-on_workers_listed(struct lane *l)
+static enum seen
+seen_kill_noticed(struct lane *l)
 {
+	return run_in(l->run, l->server)->sql_state == THREAD_RUNNING &&
+		       mono_sub(l->run->now, l->looked_since).us <
+			   KILL_NOTICED_WITHIN.us
+		   ? SEEN_NOT_YET
+		   : SEEN_YES;
+}
+
+/* A STOP that arrives before the coordinator has seen the KILL waits a minute.
+ */
+static void
+on_appliers_killed(struct lane *l)
+{
+	look_often_until(l, seen_kill_noticed, stop_applier);
+}
+
+/* With several channels, a busy thread may belong to another one. */
+static bool
+is_to_be_killed(const struct instance *in, const struct rows *thread)
+{
+	return drain_is_applier(thread) &&
+	       (in->channels <= 1 || strstr(clients_get(thread, "State"),
+					 "event from Coordinator") != NULL);
+}
+
+static void
+on_appliers_listed(struct lane *l)
+{
+	const struct instance *in = run_in(l->run, l->server);
 	struct rows rows;
 
+	/* Only the parallel applier of MySQL waits for the rest. */
+	if (sql_is_mariadb(in) || drain_count_appliers(l).all < 2) {
+		stop_applier(l);
+		return;
+	}
 	list_begin(l);
 	rows_init(&rows, l->reply->rows);
 	while (rows_next_result(&rows))
 		while (rows_next(&rows))
-			if (strstr(clients_get(&rows, "State"),
-				"event from Coordinator") != NULL)
+			if (is_to_be_killed(in, &rows))
 				list_add(
 				    l, arena_printf(&l->arena, "KILL %llu",
 					   strtoull(clients_get(&rows, "Id"),
 					       NULL, 10)));
 	list_mark_optional(l);
-	list_send_unkept(l, stop_applier);
+	list_send_unkept(l, on_appliers_killed);
 }
 
 void
@@ -125,7 +162,20 @@ applier_drop_partial(struct lane *l)
 	l->patient = true;
 	if (lane_left(l).us < PARTIAL_STOP_LIMIT.us)
 		l->deadline = mono_add(l->run->now, PARTIAL_STOP_LIMIT);
-	clients_ask(l, on_workers_listed);
+	clients_ask(l, on_appliers_listed);
+}
+
+static lane_fn read_owned;
+
+/* Whether the applier may still begin a partial transaction. */
+static bool
+is_unsettled(const struct lane *l)
+{
+	const struct instance *in = run_in(l->run, l->server);
+	struct appliers n = drain_count_appliers(l);
+
+	return n.idle < n.all && in->sql_delay == 0 && in->channels <= 1 &&
+	       mono_sub(l->run->now, l->looked_since).us < SETTLED_WITHIN.us;
 }
 
 /* All complete transactions are applied, so an owned GTID is a partial one. */
@@ -138,8 +188,18 @@ on_owned_read(struct lane *l)
 
 	if (owned != NULL && owned[0] != '\0')
 		applier_drop_partial(l);
+	else if (is_unsettled(l))
+		lane_pause(l, SETTLE_CHECK, read_owned);
 	else
 		stop_applier(l);
+}
+
+static void
+read_owned(struct lane *l)
+{
+	lane_query(l, l->server,
+	    "SHOW PROCESSLIST\n;\nSELECT @@global.gtid_owned", lane_left(l),
+	    false, on_owned_read);
 }
 
 void
@@ -147,11 +207,11 @@ applier_stop_drained(struct lane *l)
 {
 	const struct instance *in = run_in(l->run, l->server);
 
+	l->looked_since = l->run->now;
 	if (l->run->plan->leaves_source && in->supports_oracle_gtid &&
 	    in->sql_state == THREAD_RUNNING &&
 	    !coord_eq(&in->read_coord, &in->exec_coord))
-		lane_query(l, l->server, "SELECT @@global.gtid_owned",
-		    lane_left(l), false, on_owned_read);
+		read_owned(l);
 	else
 		stop_applier(l);
 }

@@ -64,12 +64,15 @@ is_working(const char *state)
 	    strcasestr(state, "wait") == NULL && strcasecmp(state, "Commit") != 0;
 }
 
-struct appliers {
-	size_t all, idle, working;
-};
+bool
+drain_is_applier(const struct rows *thread)
+{
+	return strcmp(clients_get(thread, "User"), "system user") == 0 &&
+	    strcmp(clients_get(thread, "Command"), "Daemon") != 0;
+}
 
-static struct appliers
-count_appliers(const struct lane *l)
+struct appliers
+drain_count_appliers(const struct lane *l)
 {
 	struct appliers n = { 0 };
 	struct rows rows;
@@ -79,8 +82,7 @@ count_appliers(const struct lane *l)
 		while (rows_next(&rows)) {
 			const char *state = clients_get(&rows, "State");
 
-			if (strcmp(clients_get(&rows, "User"), "system user") != 0 ||
-			    strcmp(clients_get(&rows, "Command"), "Daemon") == 0)
+			if (!drain_is_applier(&rows))
 				continue;
 			n.all++;
 			n.idle += is_idle(state);
@@ -126,7 +128,7 @@ on_threads_told(struct lane *l)
 {
 	dur_t stood = mono_sub(l->run->now, l->stood_since);
 	dur_t most = l->run->world->policy->lag;
-	struct appliers n = count_appliers(l);
+	struct appliers n = drain_count_appliers(l);
 
 	if (most.us < STALL_MIN.us)
 		most = STALL_MIN;

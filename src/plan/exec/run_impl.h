@@ -358,6 +358,14 @@ void threads_add_word(struct lane *l, const struct instance *in, enum sql_word w
 void threads_set(struct lane *l, bool io, bool sql, bool lenient,
     lane_fn *after);
 
+/* run_drain.c: the process list of a server whose I/O thread is stopped. */
+struct rows;
+struct appliers {
+	size_t all, idle, working;
+};
+bool drain_is_applier(const struct rows *thread);
+struct appliers drain_count_appliers(const struct lane *l); /* in its reply */
+
 /* run_applier.c */
 /* After a refused stop: whether the run goes on with the applier running. */
 bool applier_keep_if_locked(struct lane *l);
@@ -394,7 +402,6 @@ void run_log_free(struct run_log *c); /* NULL is fine */
 /* run_clients.c, of the answer to SHOW PROCESSLIST */
 #define CLIENTS_QUERY "SELECT CONNECTION_ID() AS me\n;\nSHOW PROCESSLIST"
 enum { ERROR_NO_THREAD = 1094, ERROR_NOT_OWNER = 1095, ERROR_LOCK_WAIT = 1205 };
-struct rows;
 const char *clients_get(const struct rows *r, const char *column); /* NULL as "" */
 const char *clients_us(const struct lane *l); /* our account */
 bool clients_is_one(const struct rows *r, const char *us);
