@@ -143,6 +143,14 @@ grow(const struct durability_facts *f, const struct census *c)
 	return nothing;
 }
 
+/* The replicas that are to acknowledge instead may have stopped since their
+ * last probe. */
+static struct durability_step
+disable(const struct durability_facts *f, const struct durability_replica *r)
+{
+	return f->confirmed ? with_replica(DURABILITY_DISABLE, r) : probe_again;
+}
+
 /* Until the policy is established, commits must not start to block. */
 static struct durability_step
 exclude_local(const struct durability_facts *f, const struct census *c)
@@ -156,7 +164,9 @@ exclude_local(const struct durability_facts *f, const struct census *c)
 
 		if (!r->allowed && r->direct && r->operable &&
 		    (r->enabled || r->acknowledges))
-			return with_replica(DURABILITY_DISABLE, r);
+			return f->established
+				   ? with_replica(DURABILITY_DISABLE, r)
+				   : disable(f, r);
 	}
 	return nothing;
 }
@@ -169,7 +179,7 @@ exclude_unwanted(const struct durability_facts *f, const struct census *c)
 		const struct durability_replica *r = &f->replica[i];
 
 		if (r->unwanted && r->direct && r->operable && r->enabled)
-			return with_replica(DURABILITY_DISABLE, r);
+			return disable(f, r);
 	}
 	return nothing;
 }

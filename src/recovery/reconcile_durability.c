@@ -190,8 +190,9 @@ situation_of(const struct survey *v)
 	for (size_t i = 0; i < f->replicas; i++) {
 		const struct durability_replica *r = &f->replica[i];
 
-		d = digest_num(d, r->recorded * 8U + r->reachable * 4U +
-				      r->listed * 2U + r->acknowledges);
+		d = digest_num(d, r->unwanted * 16U + r->recorded * 8U +
+				      r->reachable * 4U + r->listed * 2U +
+				      r->acknowledges);
 	}
 	return d;
 }
