@@ -240,6 +240,8 @@ enum plan_flags {
 	PLAN_LEAVES_CLUSTER = 1 << 6,
 	/* A recovery that an operator's lock on a replica must not prevent. */
 	PLAN_IGNORES_MAINTENANCE = 1 << 7,
+	/* Like PLAN_WAITS_FOR_LOCK, for as long as its server stays the primary. */
+	PLAN_WAITS_AS_PRIMARY = 1 << 8,
 };
 
 /* "number" of the operation rejoin. The values are stored in journals. */

@@ -15,6 +15,7 @@
 
 #include "actors/state/control.h"
 #include "base/mem.h"
+#include "control/record.h"
 
 static int
 by_key(const void *a, const void *b)
@@ -171,6 +172,25 @@ mover_lacks_lock(const struct mover *mv, struct ctx *ctx, unsigned server)
 	return lacks;
 }
 
+/* Whether the server is the recorded primary, and nothing is replacing it. */
+static bool
+stays_primary(const struct control *c, struct key key)
+{
+	return record_has_role(c, key, ROLE_PRIMARY) &&
+	    record_of(c, key)->recovery == 0;
+}
+
+static bool
+was_replaced_while_waiting(const struct mover *mv, struct ctx *ctx)
+{
+	const struct control_shared *c = control_shared_ref(ctx);
+	bool replaced = plan_has_flag(mv->request.op, PLAN_WAITS_AS_PRIMARY) &&
+	    !stays_primary(c->control, mv->lock[mv->locked]);
+
+	shared_unref(c);
+	return replaced;
+}
+
 /* The same holder's lock is made longer. */
 void
 mover_extend(struct mover *mv, struct ctx *ctx)
@@ -181,6 +201,10 @@ mover_extend(struct mover *mv, struct ctx *ctx)
 	}
 	if (mv->state == MOVER_LOCKING && mv->cancelled != NULL)
 		mover_refuse(mv, ctx, ERR_CLOSED, mv->cancelled);
+	else if (mv->state == MOVER_LOCKING && was_replaced_while_waiting(mv, ctx))
+		mover_refuse(mv, ctx, ERR_BUSY, "a failover or switchover began while "
+		    "the command waited for another operation. Check which server is "
+		    "the primary");
 	else if (mv->state == MOVER_LOCKING)
 		send_lock(mv, ctx, mv->locked, 0);
 	if (mv->state != MOVER_RUNNING)
@@ -222,9 +246,12 @@ is_soon_free(const struct mover *mv, struct ctx *ctx)
 {
 	const struct control_shared *c = control_shared_ref(ctx);
 	bool free = control_operator_lock(c->control, mv->lock[mv->locked]) == NULL;
+	bool waits = plan_has_flag(mv->request.op, PLAN_WAITS_FOR_LOCK) ||
+	    (plan_has_flag(mv->request.op, PLAN_WAITS_AS_PRIMARY) &&
+		stays_primary(c->control, mv->lock[mv->locked]));
 
 	shared_unref(c);
-	return free && plan_has_flag(mv->request.op, PLAN_WAITS_FOR_LOCK) &&
+	return free && waits &&
 	    wall_sub(act_wall(ctx), mv->began).us < MOVER_LOCK_WAIT.us;
 }
 
