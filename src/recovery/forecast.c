@@ -12,6 +12,7 @@
 #include "plan/make.h"
 #include "plan/rules/preflight.h"
 #include "plan/rules/reach.h"
+#include "plan/rules/relay_log.h"
 #include "recovery/forecast_preflight.h"
 #include "recovery/write_gate.h"
 #include "topology/position/coord.h"
@@ -124,13 +125,14 @@ advanced(const struct member *m, struct coord end, struct history gtids,
 	struct member *out = imagine(m, a, &in);
 	bool applies = in->sql_running && in->sql_delay == 0 &&
 	    in->gtid_errant[0] == '\0' &&
-	    (reach_is_applied(in) || coord_eq(&in->read_coord, &in->exec_coord));
+	    (reach_is_applied(in) || coord_eq(&in->read_coord, &in->exec_coord) ||
+		relay_log_has_gap(in, a));
 
 	in->read_coord = end;
 	if (applies)
 		in->exec_coord = end;
 	if (gtids.kind == HISTORY_MYSQL) {
-		gtids = history_without(gtids, history_received(in, a), a);
+		gtids = history_after(gtids, history_received(in, a), a);
 		in->retrieved_gtid_set = set_with(in->retrieved_gtid_set, gtids, a);
 		if (applies)
 			in->executed_gtid_set = set_with(in->executed_gtid_set,

@@ -1107,4 +1107,31 @@ scenario 'a restarted primary is reopened as soon as the former primary is fence
     'policy FailoverDelayMilliseconds=500; prefer c; isolate a; await-failover; wait 3; stop-daemon; stop-replica b; restart c; start a; start-daemon',
     sub { $_[0]->writable eq 'c' && $_[0]->report !~ /mend-read-only: .*failed/ };
 
+scenario 'a delayed replica keeps acknowledging if the other one has stopped since its last poll',
+    [ @RECOMMENDED, durability => 'wait', poll => 5 ], sub {
+	my ($c) = @_;
+	$c->run('stop-replica b; delay c 5');
+	$c->await('the I/O thread of c', sub { $c->seen('c')->{receiving} });
+	$c->api('refresh/{c}');
+	$c->run('polls 2');
+}, sub { $_[0]->commits_on('a') && $_[0]->report !~ /daemon to c:/ };
+
+real_scenario "the verdict stays no after a reset of the logs of the only replica ($_)",
+    [ @RECOMMENDED, flavor => 'mysql', servers => 2, durability => 'continue-alone', replication => $_ ], sub {
+	my ($c) = @_;
+	$c->run('reset-logs b; polls 3');
+	$c->await('the verdict no', sub { !$c->verdict->{FailsOver} });
+	ok(!$c->eventually(sub { $c->verdict->{FailsOver} }, 4), 'it does not change while clients write');
+}, sub { $_[0]->verdict->{Refusal} =~ /reset of its binary logs/ } for qw(gtid positions);
+
+# Only virtual time can be stopped within the few milliseconds of that operation.
+scenario 'set-writeable waits for the automatic reopening of the primary', [@RECOMMENDED], sub {
+	my ($c) = @_;
+	$c->run('pause; restart a; wait 3; resume');
+	my $deadline = $c->now + 5;
+	$c->{backend}->pass_time(0) while !@{ $c->api('maintenance') } && $c->now < $deadline;
+	cmp_ok($c->now, '<', $deadline, 'the reopening holds the lock');
+	ok(scalar $c->api('set-writeable/{a}'), 'the command succeeds');
+}, sub { $_[0]->commits_on('a') } if $backend eq 'Explore::Sim';
+
 done_testing();

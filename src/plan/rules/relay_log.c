@@ -142,18 +142,17 @@ relay_log_lost_at_restart(
 }
 
 /*
- * MySQL: the relay log is applied, but its GTIDs are not in gtid_executed. Only
+ * MySQL: gtid_executed lacks the beginning of the relay log. Only
  * the first GTID of each origin is checked, because a probe reads the two sets
  * at different times.
  */
 static bool
-has_lost_applied_gtids(const struct instance *in, struct arena *a)
+lacks_first_gtid(const struct instance *in, struct arena *a)
 {
 	struct history retrieved = history_parse_set(in->retrieved_gtid_set, a);
 	struct history executed = history_parse_set(in->executed_gtid_set, a);
 
-	if (history_is_empty(retrieved) || coord_is_none(&in->read_coord) ||
-	    !coord_eq(&in->read_coord, &in->exec_coord))
+	if (history_is_empty(retrieved))
 		return false;
 	for (size_t i = 0; i < retrieved.set.nsources; i++) {
 		struct gtid_source source = retrieved.set.source[i];
@@ -171,6 +170,26 @@ has_lost_applied_gtids(const struct instance *in, struct arena *a)
 			return true;
 	}
 	return false;
+}
+
+bool
+relay_log_has_gap(const struct instance *in, struct arena *a)
+{
+	struct history retrieved = history_parse_set(in->retrieved_gtid_set, a);
+	struct history executed = history_parse_set(in->executed_gtid_set, a);
+	struct history pending = history_after(retrieved, executed, a);
+
+	return lacks_first_gtid(in, a) &&
+	       history_lacks(history_union(executed, pending, a), retrieved);
+}
+
+/* The relay log is applied, but its GTIDs are not in gtid_executed. */
+static bool
+has_lost_applied_gtids(const struct instance *in, struct arena *a)
+{
+	return !coord_is_none(&in->read_coord) &&
+	       coord_eq(&in->read_coord, &in->exec_coord) &&
+	       lacks_first_gtid(in, a);
 }
 
 bool

@@ -59,6 +59,13 @@ bool relay_log_lost_at_restart(
     const struct member *replica, const struct member *source);
 
 /*
+ * MySQL: whether gtid_executed has later transactions of the relay log, but not
+ * the first, as after a reset of the binary logs. Applying the rest leaves that
+ * gap.
+ */
+bool relay_log_has_gap(const struct instance *in, struct arena *a);
+
+/*
  * Why a failover would time out or fail waiting for the replica to apply its
  * relay log, although the SQL thread reports no error; or NULL.
  */

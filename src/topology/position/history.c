@@ -223,6 +223,26 @@ history_common(struct history wanted, struct history has, struct arena *a)
 }
 
 struct history
+history_after(struct history h, struct history other, struct arena *a)
+{
+	size_t n = other.set.nsources;
+	struct gtid_source *source = arena_alloc(a, (n + 1) * sizeof *source);
+	struct gtid_range *range = arena_alloc(a, (n + 1) * sizeof *range);
+
+	for (size_t i = 0; i < n; i++) {
+		source[i] = other.set.source[i];
+		range[i] = other.set.range[source[i].first + source[i].n - 1];
+		range[i].lo = 1;
+		source[i].first = (uint32_t)i;
+		source[i].n = 1;
+	}
+	other.set.source = source;
+	other.set.range = range;
+	other.set.nranges = other.set.nsources;
+	return history_without(h, other, a);
+}
+
+struct history
 history_shared(struct history known, struct history other, struct arena *a)
 {
 	known.server_id = 0;

@@ -114,4 +114,8 @@ struct history_gap
 history_narrow_gap(struct history_gap gap, const struct instance *source,
     const struct instance *replica, struct arena *a);
 
+/* Like history_without(), but GTIDs in the gaps of "other" are left out too. */
+struct history
+history_after(struct history h, struct history other, struct arena *a);
+
 #endif
