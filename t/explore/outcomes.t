@@ -1134,4 +1134,10 @@ scenario 'set-writeable waits for the automatic reopening of the primary', [@REC
 	ok(scalar $c->api('set-writeable/{a}'), 'the command succeeds');
 }, sub { $_[0]->commits_on('a') } if $backend eq 'Explore::Sim';
 
+scenario "a position in the new log of a wiped primary does not make a replica the most advanced ($_)",
+    [ flavor => 'mariadb', replication => 'positions' ],
+    "stop-daemon; $_; rows 10; idle; restart-empty a; repoint c a; start-daemon",
+    sub { $_[0]->production ne 'a' && !$_[0]->lacks($_[0]->production) }
+    for 'detach c', 'stop-io c', 'detach c; stop-sql b';
+
 done_testing();

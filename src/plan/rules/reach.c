@@ -198,7 +198,8 @@ reach_init(struct reach *r, const struct instance *in,
 		if (!history_is_empty(errant) && in->mariadb_slave_pos[0] != '\0')
 			replicated.mariadb_binlog_pos = "";
 	}
-	r->pos = r->has = r->own = (struct mariadb_pos){ NULL, 0 };
+	r->pos = r->has = r->own = r->replicated = (struct mariadb_pos){ NULL, 0 };
+	r->in_new_log = false;
 	if (heir != NULL && key_eq(heir->key, in->key))
 		r->own = written(in, a);
 	r->old = old->server_id;
@@ -251,21 +252,33 @@ has_gtids(const struct reach *r)
 }
 
 /*
- * Whether r has no transaction of the source, unlike the other replica. A later
- * binlog position then only shows where an operator has attached r.
+ * MariaDB: whether r has less than the other replica, whatever its binlog position.
+ * That may only show where an operator has attached r, or belong to the new logs of
+ * a source that was wiped or restored.
  */
 static bool
-has_nothing_of_source(const struct reach *r, const struct reach *other)
+is_behind_despite_position(const struct reach *r, const struct reach *other)
 {
+	enum mariadb_order o = mariadb_pos_cmp(r->replicated, other->replicated);
+	/* Within a file, the position can be newer than the GTIDs of the same probe. */
+	bool other_file = !coord_is_none(&r->at) && !coord_is_none(&other->at) &&
+	    strcmp(r->at.file, other->at.file) != 0;
+
 	for (size_t i = 0; !r->waits && i < other->has.n; i++) {
 		const struct mariadb_gtid *g = &other->has.at[i];
 		const struct mariadb_gtid *last = mariadb_pos_find(r->has, g->domain);
 
-		if (g->server == r->old && last != NULL && last->server != r->old &&
-		    last->seq < g->seq)
+		if (g->server == r->old && last != NULL && last->seq < g->seq &&
+		    (last->server != r->old || other_file))
 			return true;
 	}
-	return false;
+	/* The rest applies only if the source is known to have other logs now. */
+	if (r->replicated.n == 0 || other->replicated.n == 0 || !other_file)
+		return false;
+	if (o != MARIADB_BEHIND && !other->waits)
+		return false;
+	return (r->in_new_log && !other->in_new_log) ||
+	    (!r->waits && (o & MARIADB_AHEAD) == 0);
 }
 
 enum reach_order
@@ -290,8 +303,8 @@ reach_cmp(const struct reach *a, const struct reach *b)
 		if (mixed != REACH_UNTOLD)
 			return mixed;
 	}
-	if (has_nothing_of_source(a, b) != has_nothing_of_source(b, a))
-		return has_nothing_of_source(a, b) ? REACH_LESS : REACH_MORE;
+	if (is_behind_despite_position(a, b) != is_behind_despite_position(b, a))
+		return is_behind_despite_position(a, b) ? REACH_LESS : REACH_MORE;
 	return cmp_places(a, b);
 }
 

@@ -21,6 +21,9 @@ struct reach {
 	bool waits; /* there is more, of which only the place is known */
 	bool by_gtid; /* its channel positions by GTID */
 	struct coord at;     /* in the log of its source; no file: not known */
+	/* The caller sets these if the source has restarted with other binary logs: */
+	struct mariadb_pos replicated; /* gtid_slave_pos */
+	bool in_new_log;	       /* it has connected since */
 };
 
 /*

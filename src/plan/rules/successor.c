@@ -343,6 +343,7 @@ rate(const struct choosing *c, struct rated *r, size_t i)
 {
 	const struct instance *in = c->s->replica[i]->in;
 	const struct instance *old = c->s->old->in;
+	const struct control_rewind *rewind = rewind_of(c->s->w->control, old->key);
 
 	r->m = c->s->replica[i];
 	r->before = c->s->before != NULL && c->s->before[i] != NULL ?
@@ -353,6 +354,11 @@ rate(const struct choosing *c, struct rated *r, size_t i)
 	r->errant = errant_of(c, in);
 	reach_init(&r->reach, !r->barred && relay_log_is_stranded(in) ?
 	    relay_log_discarded(in, c->a) : in, old, c->s->heir, c->a);
+	if (rewind != NULL && rewind->restarted && !r->barred) {
+		r->reach.replicated = history_parse_position(in->mariadb_slave_pos,
+		    c->a).pos;
+		r->reach.in_new_log = r->before->in->io_running;
+	}
 	/* Places in another log tell nothing. */
 	if (r->barred && !key_eq(in->source_key, old->key))
 		r->reach.at.file = "";
