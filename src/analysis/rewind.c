@@ -70,7 +70,8 @@ rewind_is_loss(struct history had, const struct instance *in, bool restarted,
 	bool lacks = history_lacks(has, had);
 
 	/* A MariaDB server's own GTID replaces that of a restored backup. */
-	has.server_id = 0;
+	if (has.server_id == in->server_id)
+		has.server_id = 0;
 	/* DELETE_DOMAIN_ID removes a whole domain, and the others continue. */
 	if (!history_is_empty(history_in_domains(had, has, a)))
 		had = history_in_domains(had, has, a);

@@ -1140,4 +1140,12 @@ scenario "a position in the new log of a wiped primary does not make a replica t
     sub { $_[0]->production ne 'a' && !$_[0]->lacks($_[0]->production) }
     for 'detach c', 'stop-io c', 'detach c; stop-sql b';
 
+scenario 'a primary that is restored from a staging copy with higher GTIDs is replaced',
+    [ @RECOMMENDED, flavor => 'mariadb', servers => 4 ], sub {
+	my ($c) = @_;
+	$c->run('idle; detach d; open d; busy; rows 3; idle; polls 2');
+	$c->run('write d') for 0 .. $c->lacks('d');
+	$c->run('pause; restart-copy a d; polls 2; resume; busy');
+}, sub { is_replaced(@_) && !$_[0]->lacks($_[0]->production) };
+
 done_testing();

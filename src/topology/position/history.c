@@ -84,9 +84,42 @@ history_committed(const struct instance *in, struct arena *a)
 	    a);
 }
 
+/*
+ * MariaDB: if the last transaction of a former writer is neither its own nor a
+ * replicated one, it has the data directory of another primary. Returns the
+ * server id of that primary, or 0.
+ */
+static uint64_t
+copied_from(const struct instance *in, struct arena *a)
+{
+	struct history last;
+
+	if (in->mariadb_binlog_state[0] == '\0' || instance_has_source(in) ||
+	    in->wsrep_on)
+		return 0;
+	last = history_parse_position(in->mariadb_binlog_pos, a);
+	if (last.pos.n != 1 || last.pos.at[0].server == in->server_id ||
+	    history_contains(
+		history_parse_position(in->mariadb_slave_pos, a), last) ||
+	    history_is_empty(history_of_origin(
+		history_parse_position(in->mariadb_binlog_state, a),
+		arena_printf(a, "%" PRIu64, in->server_id), a)))
+		return 0;
+	return last.pos.at[0].server;
+}
+
 struct history
 history_executed(const struct instance *in, struct arena *a)
 {
+	uint64_t donor = copied_from(in, a);
+
+	/* As on the donor, its GTID does not stand for those of other servers.
+	 */
+	if (donor != 0)
+		return parse_mariadb(
+		    arena_printf(a, "%s,%s,%s", in->mariadb_binlog_pos,
+			in->mariadb_slave_pos, in->mariadb_binlog_state),
+		    donor, a);
 	/* MariaDB skips its own events in a ring, but counts them as applied.
 	 */
 	if (in->is_co_primary && in->mariadb_binlog_pos[0] != '\0')
