@@ -39,7 +39,9 @@ control_do_note_rewind(struct change *ch, const struct command_note_rewind *c)
 	code = CHANGE_PUT(ch, rewind, .key = c->key, .found = c->at,
 	    .restarted = c->restarted, .wiped = c->wiped, .kept = c->kept,
 	    .history = c->history, .intact = c->intact,
-	    .repeated = earlier != NULL && !earlier->restarted && c->restarted);
+	    .repeated = earlier != NULL && c->restarted &&
+			(!earlier->restarted || earlier->repeated ||
+			    c->intact.us > earlier->found.us));
 	return code != ERR_NONE ? code : record_put(ch, r);
 }
 

@@ -57,6 +57,8 @@ struct reconcile_memory {
 	bool verified; /* the servers have matched the record at least once */
 	wall_t idle_since; /* the primary is watched for commits; unset: no */
 	int64_t idle_position; /* of its binary log then; -1: it has moved */
+	/* "found" of a rewind after which the primary has stayed writable. */
+	wall_t reusing;
 };
 void reconcile_memory_fini(struct reconcile_memory *memory);
 

@@ -134,6 +134,29 @@ was_replaced_after_reset(
 		   p->record->identity) != 0;
 }
 
+/*
+ * A restored primary that stays writable uses the lost GTIDs again. After a
+ * second loss, its history no longer shows that.
+ */
+static bool
+was_rewound_after_reuse(
+    struct pass *p, const struct control_rewind *stored, struct rewind *out)
+{
+	const struct health *h = &p->primary.m->health;
+	wall_t *reusing = &p->in->memory->reusing;
+
+	if (h->rewind == NULL || h->rewind->before.us <= stored->found.us) {
+		if (!stored->wiped && !p->primary.in->read_only &&
+		    h->last_seen.us > stored->found.us)
+			*reusing = stored->found;
+		return false;
+	}
+	*out = *h->rewind;
+	out->history = stored->history;
+	return out->restarted && stored->kept &&
+	       reusing->us == stored->found.us;
+}
+
 /* Whether the primary has lost transactions, and that is not stored yet. */
 static bool
 find_new_rewind(struct pass *p, struct rewind *out)
@@ -145,7 +168,7 @@ find_new_rewind(struct pass *p, struct rewind *out)
 		return known_history_lost(
 		    out, p->w, p->record, p->primary.m, p->arena);
 	if (stored->restarted)
-		return false;
+		return was_rewound_after_reuse(p, stored, out);
 	/* A restart without its data is worse than the reset of its logs. */
 	if (last != NULL && last->restarted &&
 	    last->before.us > p->w->started.us &&
