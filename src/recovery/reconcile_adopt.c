@@ -479,7 +479,14 @@ was_already_writable(struct pass *p, const struct subject *s, bool complete)
 	if (server_booted(s->m).us > since)
 		return !complete ||
 		       !member_has_own_writes(s->in, p->primary.in, p->arena);
-	return !complete && pass_attempt(p, s)->rival_until.us > since;
+	if (complete)
+		return false;
+	/* Beside a rewound primary, a wiped server that boots writable is not
+	 * released. */
+	return pass_attempt(p, s)->rival_until.us > since ||
+	       (rewind_of(p->c, p->primary.key) != NULL &&
+		   history_lacks(history_executed(s->in, p->arena),
+		       rewind_baseline(p->c, p->record, p->arena)));
 }
 
 /* The operator may have closed the primary in favor of such a server. */

@@ -154,6 +154,9 @@ primary_goes_on(struct pass *p, const struct subject *s)
 	struct attempt *a;
 	bool lasted, committed;
 
+	if (pass_primary_writable(p) && !s->in->read_only &&
+	    !instance_is_replica(s->in))
+		pass_attempt(p, s)->rival_until = p->w->now;
 	if (!pass_primary_writable(p) ||
 	    rewind_of(p->c, p->primary.key) != NULL)
 		return false;
@@ -166,7 +169,6 @@ primary_goes_on(struct pass *p, const struct subject *s)
 	a = pass_attempt(p, s);
 	if (a->rival_since.us == 0)
 		a->rival_since = p->w->now;
-	a->rival_until = p->w->now;
 	pass_wake(p, WAKE_LATER);
 	lasted = wall_sub(p->primary.m->health.last_seen, a->rival_since).us >=
 		 SWITCHING_OVER.us;
