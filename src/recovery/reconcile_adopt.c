@@ -463,6 +463,22 @@ primary_is_gone(struct pass *p)
 	return false;
 }
 
+/* Whether the recorded sources of s lead to a server that has left the cluster.
+ */
+static bool
+was_below_released(const struct pass *p, const struct subject *s)
+{
+	for (size_t hops = 0; hops < p->others && s->row->source[0] != '\0';
+	     hops++) {
+		s = pass_find(p, key_of_text(s->row->source, p->arena));
+		if (s == NULL || s == &p->primary)
+			return false;
+		if (s->row->role == ROLE_RELEASED)
+			return true;
+	}
+	return false;
+}
+
 /*
  * Whether s may be a writable root for another reason than the primary's
  * failure: it has booted writable since, or was one just before that failure.
@@ -481,6 +497,8 @@ was_already_writable(struct pass *p, const struct subject *s, bool complete)
 		       !member_has_own_writes(s->in, p->primary.in, p->arena);
 	if (complete)
 		return false;
+	if (!s->row->read_only && was_below_released(p, s))
+		return true;
 	/* Beside a rewound primary, a wiped server that boots writable is not
 	 * released. */
 	return pass_attempt(p, s)->rival_until.us > since ||

@@ -618,6 +618,11 @@ is_rebuilt(
 	if (!s->in->read_only && key_eq(p->primary.in->source_key, s->key) &&
 	    !p->primary.in->io_running)
 		return false;
+	/* In a ring, it skips them although replication runs. */
+	if (s->in->is_co_primary &&
+	    history_lacks(has,
+		history_of_origin(history_common(had, cluster, a), own, a)))
+		return false;
 	if (instance_is_running(s->in) && pass_top(p, s->m) == p->primary.m)
 		return true;
 	/* A writable root reaches the GTIDs that it has lost by reusing them.
@@ -698,7 +703,8 @@ rule_track_rebuild(struct pass *p, const struct subject *s)
 	if (rewind == NULL)
 		return s->m->health.rewind != NULL &&
 		       s->m->health.rewind->found.us > s->row->since.us &&
-		       !instance_is_running(s->in) &&
+		       (!instance_is_running(s->in) ||
+			   rewind_of(p->c, p->primary.key) != NULL) &&
 		       history_parse(s->m->health.rewind->history, p->arena)
 			       .kind != HISTORY_WITHOUT_GTID &&
 		       history_is_empty(history_executed(s->in, p->arena)) &&
