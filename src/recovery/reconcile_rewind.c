@@ -752,6 +752,9 @@ subject_is_stranger(const struct pass *p, const struct subject *s)
 			known = history_union(known,
 			    history_executed(p->other[i].in, p->arena),
 			    p->arena);
+	if (history_is_empty(known))
+		known = history_union(known,
+		    rewind_baseline(p->c, p->record, p->arena), p->arena);
 	has = known_history_of_root(p->w, s->in, p->arena);
 	/* Where nothing is known, an empty server is not presumed complete. */
 	if (has.kind != HISTORY_WITHOUT_GTID && history_is_empty(has) &&

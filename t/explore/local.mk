@@ -10,8 +10,8 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/conflict-writer-became-replica.actions \
 	%D%/lists/fenced-primary-reused-gtids.actions \
 	%D%/lists/holder-with-reset-logs.actions \
+	%D%/lists/empty-server-beside-reset-primary.actions \
 	%D%/lists/restored-co-primary-skips-own-writes.actions \
-	%D%/lists/reset-replica-of-wiped-primary.actions \
 	%D%/lists/replica-of-copy-detached-at-failure.actions \
 	%D%/lists/wiped-primary-dies-in-conflict.actions \
 	%D%/lists/wiped-after-reuse-of-gtids.actions \

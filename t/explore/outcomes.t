@@ -1148,4 +1148,10 @@ scenario 'a primary that is restored from a staging copy with higher GTIDs is re
 	$c->run('pause; restart-copy a d; polls 2; resume; busy');
 }, sub { is_replaced(@_) && !$_[0]->lacks($_[0]->production) };
 
+scenario 'the advice does not promote a former primary without GTIDs that follows a wiped primary',
+    [ @RECOMMENDED, flavor => 'mariadb' ], 'manual-cutover c; wait 1; reset-logs a; restart-empty c; rejoin a; wait 2', sub {
+	my $advice = condition($_[0], 'primary-lost-transactions');
+	return $advice && $advice !~ /-c force-master-failover/;
+}, 1;
+
 done_testing();
