@@ -195,9 +195,25 @@ has_other_recorded_source(
 	return row != NULL && strcmp(row->source, key_text(source, name)) != 0;
 }
 
+/* Whether the previous primary has answered since its replacement, and has not
+ * rejoined. */
+static bool
+has_detached_predecessor(const struct failover *f)
+{
+	const struct control *c = f->m->w->control;
+	const struct control_cluster_record *record =
+	    record_of(c, f->old->in->key);
+	struct key previous =
+	    record != NULL ? record_tenure(c, record)->predecessor : KEY_NONE;
+
+	return record_has_role(c, previous, ROLE_FORMER_PRIMARY) &&
+	       record_member(c, previous)->divergence != DIVERGENCE_UNKNOWN;
+}
+
 /*
- * Whether the replica was never seen below the primary, and lacks transactions
- * that the primary had before its promotion.
+ * Whether the replica lacks transactions that the primary had before its
+ * promotion, and the previous primary still has them, or the replica was never
+ * seen below the primary.
  */
 static bool
 missed_promotion(const struct failover *f, const struct member *r)
@@ -205,6 +221,9 @@ missed_promotion(const struct failover *f, const struct member *r)
 	const struct instance *old = f->old->in;
 	struct arena *a = &f->m->p->arena;
 
+	if (has_detached_predecessor(f) &&
+	    !reach_has_inherited(r->in, old, true))
+		return true;
 	return has_other_recorded_source(f, r->in->key, old->key) &&
 	       history_lacks(history_received(r->in, a),
 		   history_without_origin(
