@@ -608,7 +608,7 @@ is_rebuilt(
 {
 	struct arena *a = p->arena;
 	struct history has = history_executed(s->in, a);
-	struct history had = history_parse(r->history, a);
+	struct history lost = history_parse(r->history, a);
 	struct history cluster = history_committed(p->primary.in, a);
 	struct history shared = history_common(cluster, has, a);
 	const char *own = server_identity(s->in, a);
@@ -621,7 +621,7 @@ is_rebuilt(
 	/* In a ring, it skips them although replication runs. */
 	if (s->in->is_co_primary &&
 	    history_lacks(has,
-		history_of_origin(history_common(had, cluster, a), own, a)))
+		history_of_origin(history_common(lost, cluster, a), own, a)))
 		return false;
 	if (instance_is_running(s->in) && pass_top(p, s->m) == p->primary.m)
 		return true;
@@ -635,7 +635,7 @@ is_rebuilt(
 		return true;
 	return history_contains(has, cluster) ||
 	       history_lacks(
-		   had, history_of_origin(has, p->record->identity, a));
+		   lost, history_of_origin(has, p->record->identity, a));
 }
 
 /* Whether w has stopped replicating from s, and has writes of s that s lacks.
