@@ -90,6 +90,9 @@ sub restarted_threads {
 	$s->api('disable-global-recoveries');
 	$s->sql($_, 'KILL ' . $s->sql($_, 'SELECT id FROM information_schema.'
 	    . "processlist WHERE command = 'Slave_SQL'")) for qw(b c);
+	my ($end) = $s->sql('a', 'SHOW MASTER STATUS');
+	$s->soon('a poll has seen the commits',
+	    sub { $s->api('instance/{a}')->{SelfBinlogCoordinates}{LogPos} == $end->[1] });
 	$s->await_probes(2);
 	$s->topology->kill('a');
 	$s->sql($_, 'STOP SLAVE; START SLAVE') for qw(b c);
