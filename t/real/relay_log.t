@@ -136,6 +136,8 @@ sub partial_transaction_in_progress {
 	partial_transaction($s, sub {
 		$s->sql('b', 'STOP REPLICA SQL_THREAD; SET GLOBAL replica_parallel_workers = 1; START REPLICA');
 		$s->session('b', 'BEGIN; SELECT * FROM shop.big FOR SHARE');
+		# Otherwise the failover prefers c if a probe has seen the lock.
+		$s->api('register-candidate/{c}/must_not');
 		$s->await_probes(2);
 	});
 	return $s->set('b', replica_parallel_workers => 'DEFAULT');
