@@ -82,6 +82,19 @@ applier_keep_in_failover(struct lane *l)
 		run_server(l->run, l->server)->keeps_applier = true;
 }
 
+/* A stop would wait for a long transaction, or for the end of a backup. */
+void
+applier_keep_in_switchover(struct lane *l)
+{
+	const struct instance *in = run_in(l->run, l->server);
+
+	if (!l->run->plan->leaves_source && l->track != 0 &&
+	    may_keep_running(l) && in->sql_state == THREAD_RUNNING &&
+	    !coord_eq(&in->read_coord, &in->exec_coord) &&
+	    !reach_is_applied(in))
+		run_server(l->run, l->server)->keeps_applier = true;
+}
+
 bool
 lane_is_stopped(struct lane *l)
 {

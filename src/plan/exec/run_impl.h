@@ -371,6 +371,7 @@ struct appliers drain_count_appliers(const struct lane *l); /* in its reply */
 bool applier_keep_if_locked(struct lane *l);
 /* Before a replica is stopped to follow the new primary. */
 void applier_keep_in_failover(struct lane *l);
+void applier_keep_in_switchover(struct lane *l);
 /* Whether the lane's server is stopped enough to change its source. */
 bool lane_is_stopped(struct lane *l);
 /* Each stops an applier that has nothing more to apply, and ends the step. */

@@ -389,6 +389,7 @@ void
 begin_stop(struct lane *l)
 {
 	applier_keep_in_failover(l);
+	applier_keep_in_switchover(l);
 	begin_threads(l, false, false);
 }
 
