@@ -92,6 +92,15 @@ find_duplicate_id(const struct status *s)
 	return NULL;
 }
 
+/* Whether semi-sync is enabled on a replica, or DurabilityPolicy will do so. */
+static bool
+will_use_semi_sync(const struct status *s, const struct instance *in)
+{
+	return in->semi_sync_replica_enabled ||
+	       (ack_set_of(s->c.world->control, s->primary->key) != NULL &&
+		   durability_is_suitable(s->c.world, in));
+}
+
 /* A command that makes this replica acknowledge the primary's commits; or "".
  */
 static const char *
@@ -105,10 +114,7 @@ make_acknowledge(struct status *s, const struct status_member *r)
 	    !durability_is_allowed(s->c.world, in, primary))
 		return "";
 	if (!key_eq(in->source_key, primary->key))
-		return (in->semi_sync_replica_enabled ||
-			   (ack_set_of(s->c.world->control, primary->key) !=
-				   NULL &&
-			       durability_is_suitable(s->c.world, in))) &&
+		return will_use_semi_sync(s, in) &&
 			       may_speak(in, primary) != MAY_NO_GTID &&
 			       !status_has_extra(s, in)
 			   ? status_relocate_command(s, r->key)
@@ -306,7 +312,7 @@ advise_on_broken_replica(struct status *s)
 	for (size_t i = 1; i < s->members; i++)
 		if (!s->member[i].reachable && s->member[i].m != NULL &&
 		    s->member[i].role != ROLE_RELEASED &&
-		    s->member[i].m->in->semi_sync_replica_enabled &&
+		    will_use_semi_sync(s, s->member[i].m->in) &&
 		    durability_is_allowed(
 			s->c.world, s->member[i].m->in, s->primary->m->in))
 			return arena_printf(&s->f->arena,
