@@ -22,13 +22,12 @@
 #define FOUND_WITHIN DUR_S(3)
 /* The sources of a newly discovered server are known by then. */
 #define SOURCES_FOUND_WITHIN DUR_S(60)
-/* The age of a probe that has just confirmed a topology. */
-#define JUST_PROBED DUR_MS(300)
+/* A probe of this age is not repeated before an adoption. */
+#define JUST_PROBED DUR_MS(20)
 
 /*
- * An unreachable member delays a confirmation. An operator may have changed the
- * primary or the candidate meanwhile, so both are probed once more if they are
- * reachable.
+ * An operator's script may have changed the primary or the candidate during the
+ * confirmation, so both are probed once more if they are reachable.
  */
 static bool
 is_rechecked(struct pass *p, const struct subject *candidate)
@@ -49,8 +48,12 @@ is_rechecked(struct pass *p, const struct subject *candidate)
 	for (size_t i = 0; !requested && i < 2; i++)
 		if (both[i]->seen)
 			pass_add(p, ACTION_PROBE, both[i]->key);
-	pass_wake(p, WAKE_SOON);
-	return oldest.us > memory->rechecked.us;
+	if (oldest.us > memory->rechecked.us)
+		return true;
+	p->about_to_adopt =
+	    wall_sub(p->w->now, memory->rechecked).us < WAKE_LATER.us;
+	pass_wake(p, p->about_to_adopt ? JUST_PROBED : WAKE_SOON);
+	return false;
 }
 
 bool

@@ -99,6 +99,7 @@ struct pass {
 	bool watching;	    /* a rule uses idle_since of the memory */
 	bool checkpointing; /* a rule uses the checkpoint of the memory */
 	bool confirming;    /* a rule has called pass_confirmed() */
+	bool about_to_adopt; /* only the last probes are awaited */
 };
 
 #define CLUSTER_RULE(name, class, text) bool rule_##name(struct pass *p);
