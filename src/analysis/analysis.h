@@ -149,7 +149,10 @@ bool analysis_failed_to_connect(const struct instance *in);
 bool analysis_fails_to_connect(const struct instance *in);
 /* Its I/O thread retries after an error that the source sent: the source lives. */
 bool analysis_is_refused(const struct instance *in);
-/* A replica of the server replicates from it, or is refused by it. */
+/*
+ * A replica of the server replicates from it, or is refused by it. A connected replica
+ * whose SQL thread is stopped counts unless another replica cannot connect.
+ */
 bool analysis_is_heard(const struct analysis_facts *f);
 /* The first row that holds. */
 enum analysis_code analysis_judge(const struct analysis_facts *f);

@@ -11,6 +11,7 @@ witness_can_be_asked(const struct control *c, const struct instance *in)
 {
 	return control_operator_lock(c, in->key) == NULL && in->channels <= 1 &&
 	    !in->user_not_stored && !in->io_waits_for_disk &&
+	    (in->sql_running || !in->using_mariadb_gtid) &&
 	    (in->sql_delay == 0 || version_flavour(in->version,
 		in->version_comment) != FLAVOUR_MARIADB);
 }
@@ -30,6 +31,7 @@ witness_judge(const struct analyses *all, size_t i, const struct member *m,
 	struct analysis_facts f = an->facts;
 	enum analysis_code code;
 	uint32_t tried = 0;
+	bool any_deaf = false;
 
 	for (uint32_t k = 0; k < an->facts.replicas; k++) {
 		uint32_t r = all->replica[an->first + k];
@@ -37,11 +39,18 @@ witness_judge(const struct analyses *all, size_t i, const struct member *m,
 
 		if (all->at[r].facts.sight != SIGHT_SEEN)
 			continue;
+		any_deaf |= deaf[k];
+		f.listening -= deaf[k] && in->io_running;
+		/* Without an SQL thread, its silence has to stand for a failed attempt. */
+		if (deaf[k] && in->io_running && !in->sql_running) {
+			tried++;
+			continue;
+		}
 		tried += !deaf[k] && tries_in_vain(in);
 		f.valid -= deaf[k];
 		f.replicating -= deaf[k] && in->io_running && in->sql_running;
 	}
-	if (f.valid == an->facts.valid || tried == 0)
+	if (!any_deaf || tried == 0)
 		return ANALYSIS_NO_PROBLEM;
 	code = analysis_judge(&f);
 	return analysis_acts(code) ? code : ANALYSIS_NO_PROBLEM;

@@ -18,7 +18,8 @@
  * It can be asked to connect anew.  MariaDB drops what was not applied: there is always
  * some where that is delayed on purpose.  Credentials from START REPLICA USER= are not
  * stored, so that I/O thread could not be started again.  One that waits for disk space
- * could not be stopped. One in maintenance cannot be locked.
+ * could not be stopped. One in maintenance cannot be locked. MariaDB with GTID also
+ * discards its relay log if its SQL thread is stopped.
  */
 bool witness_can_be_asked(const struct control *c, const struct instance *in);
 /*

@@ -349,6 +349,21 @@ v1_says(const struct analysis_facts *f)
 	return "NoProblem";
 }
 
+/*
+ * Unlike in v1, a connected replica with a stopped SQL thread shows that an unreachable
+ * source is running. Its lag says nothing about that source.
+ */
+static const char *
+expected_code(struct analysis_facts f)
+{
+	if (f.sight == SIGHT_GONE && f.replicating == 0 && f.listening > 0 &&
+	    f.connecting + f.failing == 0) {
+		f.replicating = f.listening;
+		f.lagging = 0;
+	}
+	return v1_says(&f);
+}
+
 static void
 test_v1(void)
 {
@@ -367,7 +382,7 @@ test_v1(void)
 			w.rules.locked = DUR_ZERO; /* at once */
 		analyse(&all, w.m, w.n, &w.rules, stand, &a);
 		for (size_t i = 0; i < w.n; i++) {
-			const char *want = v1_says(&all.at[i].facts);
+			const char *want = expected_code(all.at[i].facts);
 			const char *got = analysis_name(all.at[i].code);
 
 			if (strcmp(want, got) != 0 && differ++ < 3)

@@ -503,7 +503,7 @@ is_silent(struct look *l, size_t i)
 	/* With a heartbeat, the instance actor has waited already. */
 	if (left.us > 0 && h->failover_delay.us == 0) {
 		look_within(l, left);
-	} else if (f->replicating > 0 && d->silent.us != h->last_attempted.us) {
+	} else if (f->listening > 0 && d->silent.us != h->last_attempted.us) {
 		d->silent = h->last_attempted;
 		tell(l->w, i);
 	}

@@ -101,7 +101,7 @@ static bool
 can_tell(const struct failure *f, const struct member *r)
 {
 	return r->health.failures == 0 && (analysis_is_refused(r->in) ||
-	    (instance_is_running(r->in) &&
+	    (r->in->io_running &&
 		witness_can_be_asked(f->control->control, r->in)));
 }
 

@@ -317,7 +317,7 @@ connected_replicas(const struct recovery *r, struct ctx *ctx)
 {
 	struct failure f;
 	uint32_t n = failure_open(&f, ctx, r->failed) &&
-	    f.an->code == ANALYSIS_UNREACHABLE_PRIMARY ? f.an->facts.replicating : 0;
+	    f.an->code == ANALYSIS_UNREACHABLE_PRIMARY ? f.an->facts.listening : 0;
 
 	failure_close(&f);
 	return n;
