@@ -10,6 +10,8 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/conflict-writer-became-replica.actions \
 	%D%/lists/fenced-primary-reused-gtids.actions \
 	%D%/lists/holder-with-reset-logs.actions \
+	%D%/lists/hidden-primary-stopped-applier-mysql.actions \
+	%D%/lists/hidden-primary-stopped-applier-mariadb.actions \
 	%D%/lists/replica-hung-through-failback.actions \
 	%D%/lists/empty-server-beside-reset-primary.actions \
 	%D%/lists/restored-co-primary-skips-own-writes.actions \

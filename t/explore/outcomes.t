@@ -1154,4 +1154,34 @@ scenario 'the advice does not promote a former primary without GTIDs that follow
 	return $advice && $advice !~ /-c force-master-failover/;
 }, 1;
 
+real_scenario "a MySQL replica with a global read lock follows a switchover ($_ settings)",
+    [ flavor => 'mysql', settings => $_ ], sub {
+	my ($c) = @_;
+	$c->{backend}->hold_session('c', 'FLUSH TABLES WITH READ LOCK');
+	$c->run('rows 3; switchover b');
+	is_deeply($c->api('audit-recovery')->[0]{AllErrors}, [q{}], 'without errors');
+}, sub { $_[0]->commits_on('b') && $_[0]->replicas_of('b') == 2 && $_[0]->seen('c')->{receiving} }
+    for qw(stock recommended);
+
+scenario 'a blocked pair is told to start its former primary',
+    [ flavor => 'mariadb', servers => 2, durability => 'wait' ], 'kill a',
+    sub { condition($_[0], 'commits-blocked') =~ /Start a, or connect/ };
+
+# The offsets cover one poll interval and the confirmation. Only virtual time is that exact.
+for my $offset ($backend eq 'Explore::Sim' ? map { $_ / 10 } 0 .. 13 : ()) {
+	scenario "a successor whose logs are reset after $offset s is not adopted on older probes", [ flavor => 'mariadb' ], sub {
+		my ($c) = @_;
+		$c->run('manual-switchover b');
+		$c->{backend}->pass_time($offset);
+		$c->{backend}->sql('b', 'SET GLOBAL read_only = 1; RESET MASTER');
+		$c->{backend}->pass_time(0.03);
+		$c->observe;
+		$c->{expected_primary} = $c->recorded_primary;
+		$c->run('wait 1');
+	}, sub { $_[0]->recorded_primary eq $_[0]->{expected_primary} }, 1;
+}
+
+scenario 'a replica with a stopped SQL thread confirms a hang of the primary', [ servers => 2 ],
+    'stop-sql b; polls 2; freeze a', \&is_replaced;
+
 done_testing();

@@ -225,14 +225,15 @@ static void
 do_isolate(struct simulation *sim, const struct request *r)
 {
 	struct model *world = sim->stage->world;
+	bool from_servers = strcmp(r->text, "on") == 0;
 	unsigned kept = 0;
 
-	r->server->deaf = strcmp(r->text, "on") == 0;
+	r->server->deaf = from_servers || strcmp(r->text, "daemon") == 0;
 	for (unsigned i = 0; i < world->cuts; i++)
 		if (world->cut[i].by != r->server->origin)
 			world->cut[kept++] = world->cut[i];
 	world->cuts = kept;
-	for (uint32_t i = 0; r->server->deaf && i < world->n; i++) {
+	for (uint32_t i = 0; from_servers && i < world->n; i++) {
 		model_cut(world, r->server, world->server[i], true);
 		model_cut(world, world->server[i], r->server, true);
 		world->cut[world->cuts - 1].by = r->server->origin;

@@ -176,6 +176,14 @@ sub isolate {
 	return $c->{backend}->isolate_server($name);
 }
 
+# For longer than a failover takes, only the daemon cannot reach the server.
+sub hide {
+	my ($c, $name) = @_;
+	$c->{backend}->hide_server($name);
+	$c->run('wait 12');
+	return $c->{backend}->reconnect_server($name);
+}
+
 sub restart_with {
 	my ($c, $name, $snapshot) = @_;
 	end_server($c, $name, 'kill_server');
@@ -468,6 +476,7 @@ my %ACTION = (
 	freeze => [ 'up', sub { set_host(@_, 'frozen'); $_[0]{backend}->freeze_server($_[1]) } ],
 	stutter => [ 'daemon', \&stutter ],
 	isolate => [ 'up', \&isolate ],
+	hide => [ 'up', \&hide ],
 	start => [ 'server', \&start_servers ],
 	'start-all' => [ q{}, sub { start_servers($_[0], $_[0]->names) } ],
 	restart => [ 'up', sub { end_server(@_, 'stop_server'); start_servers(@_) } ],

@@ -164,6 +164,7 @@ sub freeze_server { my ($self, $name) = @_; return $self->{topology}->freeze($na
 sub thaw_server { my ($self, $name) = @_; return $self->{topology}->thaw($name) }
 
 sub isolate_server { my ($self, $name) = @_; return $self->{net}->cut($name) }
+sub hide_server { my ($self, $name) = @_; return $self->{net}->cut($name, from => 'test') }
 sub reconnect_server { my ($self, $name) = @_; return $self->{net}->mend($name) }
 
 # A shutdown can wait for a semi-sync replica; a service manager then kills the server.

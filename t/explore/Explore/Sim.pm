@@ -137,6 +137,7 @@ sub stop_server { my ($self, $name) = @_; return $self->call("kill $name") }
 sub freeze_server { my ($self, $name) = @_; return $self->call("freeze $name") }
 sub thaw_server { my ($self, $name) = @_; return $self->call("thaw $name") }
 sub isolate_server { my ($self, $name) = @_; return $self->call("isolate $name on") }
+sub hide_server { my ($self, $name) = @_; return $self->call("isolate $name daemon") }
 sub reconnect_server { my ($self, $name) = @_; return $self->call("isolate $name off") }
 sub change_server_id { my ($self, $name) = @_; return $self->call("change-server-id $name") }
 
