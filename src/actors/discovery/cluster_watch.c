@@ -51,6 +51,7 @@ struct watched {
 	mono_t began;  /* the same on the other clock */
 	bool asked;    /* it and its replicas, to confirm */
 	bool confirmed;
+	bool announced; /* the code was logged as a notice */
 	mono_t reread; /* not again before */
 	mono_t detect; /* likewise, its detection */
 	wall_t silent; /* the question it did not answer, that was told of */
@@ -454,7 +455,7 @@ static void
 tell_change(struct look *l, size_t i, enum analysis_code was)
 {
 	const struct analysis *an = &l->all->at[i];
-	const struct watched *d = l->at[i];
+	struct watched *d = l->at[i];
 	const struct key key = l->snap->members[i].in->key;
 	enum log_level level;
 
@@ -471,8 +472,9 @@ tell_change(struct look *l, size_t i, enum analysis_code was)
 		act_log(l->ctx, level, "%s: %s: %s", d->key,
 		    analysis_name(d->code), analysis_text(d->code));
 	else if (was != ANALYSIS_NO_PROBLEM)
-		act_log(l->ctx, level, "%s: %s has cleared", d->key,
-		    analysis_name(was));
+		act_log(l->ctx, d->announced ? level : LOG_INFO,
+		    "%s: %s has cleared", d->key, analysis_name(was));
+	d->announced = level == LOG_NOTICE;
 }
 
 /* ---- detections ---- */
