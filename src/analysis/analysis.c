@@ -144,7 +144,7 @@ is_gone(const struct analysis_facts *f)
 bool
 analysis_is_heard(const struct analysis_facts *f)
 {
-	return f->replicating > 0 || f->refused > 0 ||
+	return f->replicating > 0 || f->refused > 0 || f->partitioned ||
 	    (f->listening > 0 && f->connecting == 0 && f->failing == 0);
 }
 

@@ -12,6 +12,7 @@
 #ifndef ORC_ANALYSIS_ANALYSIS_H
 #define ORC_ANALYSIS_ANALYSIS_H
 
+#include "analysis/partition.h"
 #include "topology/cluster.h"
 
 enum analysis_code {
@@ -44,6 +45,7 @@ enum analysis_sight {
 struct analysis_facts {
 	enum analysis_sight sight;
 	bool hangs; /* a probe is under way for too long */
+	bool partitioned; /* replicas have shown it to run while it is unreachable */
 	bool commits_hang; /* it answers, and its clients' commits do not end */
 	bool primary; /* nobody above; of a group, only its primary */
 	bool detached; /* nobody above because it was detached */
@@ -111,6 +113,7 @@ struct analyses {
  */
 struct analysis_stand {
 	wall_t since; /* unset: it does not lack any */
+	struct partition partition;
 };
 
 struct analysis_rules {
@@ -151,7 +154,8 @@ bool analysis_fails_to_connect(const struct instance *in);
 bool analysis_is_refused(const struct instance *in);
 /*
  * A replica of the server replicates from it, or is refused by it. A connected replica
- * whose SQL thread is stopped counts unless another replica cannot connect.
+ * whose SQL thread is stopped counts unless another replica cannot connect. In a known
+ * partition, the server counts as running until a replica fails to connect.
  */
 bool analysis_is_heard(const struct analysis_facts *f);
 /* The first row that holds. */

@@ -360,7 +360,7 @@ watch_stand(struct counting *c, uint32_t i, struct analysis_stand *stand)
 
 	if (!f->semi_sync || !f->semi_sync_on ||
 	    f->semi_sync_clients >= f->acks_wanted) {
-		*stand = (struct analysis_stand){ 0 };
+		stand->since = (wall_t){ 0 };
 		return;
 	}
 	if (stand->since.us == 0)
@@ -378,6 +378,30 @@ watch_probe(struct counting *c, uint32_t i)
 	if (h->last_attempted.us > h->last_checked.us)
 		change_at(c->out, wall_add(h->last_attempted,
 		    outage_patience(h, c->rules->patience)), c->rules->now);
+}
+
+static void
+watch_partition(struct counting *c, uint32_t i, struct partition *p)
+{
+	struct analysis *an = &c->out->at[i];
+	const struct health *h = &c->m[i].health;
+	struct partition_replicas all = { 0 };
+
+	if (an->facts.sight != SIGHT_GONE &&
+	    h->last_attempted.us <= h->last_checked.us)
+		return;
+	if (p->began.us == 0 || p->last_seen.us != h->last_seen.us)
+		*p = partition_begin(h->last_seen, c->rules->now);
+	for (uint32_t k = 0; k < an->facts.replicas; k++) {
+		uint32_t r = c->out->replica[an->first + k];
+
+		if (c->out->at[r].facts.sight == SIGHT_SEEN)
+			partition_count(&all, p, c->m[r].in,
+			    c->m[r].health.last_seen);
+	}
+	partition_update(p, &all, c->rules->now);
+	an->facts.partitioned = p->proven && an->facts.valid > 0;
+	change_at(c->out, p->connect_deadline, c->rules->now);
 }
 
 /* ---- all of them ---- */
@@ -407,6 +431,7 @@ analyse(struct analyses *out, const struct member *m, size_t n,
 			an->facts.sight = SIGHT_GONE;
 		watch_stand(&c, i, &stand[i]);
 		watch_probe(&c, i);
+		watch_partition(&c, i, &stand[i].partition);
 		an->code = analysis_judge(&an->facts);
 		an->structure = analysis_structure(&an->facts);
 	}

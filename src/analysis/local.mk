@@ -9,6 +9,7 @@ src_topology_libtopology_a_SOURCES += \
 	%D%/analysis_list.c \
 	%D%/analysis_list.h \
 	%D%/outage.c %D%/outage.h \
+	%D%/partition.c %D%/partition.h \
 	%D%/stall.c %D%/stall.h \
 	%D%/note.c \
 	%D%/note.h \

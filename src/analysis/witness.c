@@ -52,6 +52,7 @@ witness_judge(const struct analyses *all, size_t i, const struct member *m,
 	}
 	if (!any_deaf || tried == 0)
 		return ANALYSIS_NO_PROBLEM;
+	f.partitioned = false;
 	code = analysis_judge(&f);
 	return analysis_acts(code) ? code : ANALYSIS_NO_PROBLEM;
 }

@@ -26,6 +26,7 @@
 #include "analysis/witness.h"
 
 #define WITNESS_TIME DUR_MS(500) /* to connect */
+#define WITNESS_FAILS DUR_S(1) /* without an error, its attempt may succeed until then */
 #define WITNESS_AGAIN DUR_MS(100) /* it was not asked to yet */
 /* Under a failover delay the others follow sooner, but get the same time in all. */
 #define WITNESS_HEAD_START DUR_MS(70)
@@ -274,6 +275,15 @@ doubt_raised(struct recoveries *rs, struct ctx *ctx, struct failure *f)
 		d->again = act_now(ctx);
 }
 
+/* The check's own connection attempt is no sign of a failure while it is running. */
+static bool
+is_witness_connecting(struct ctx *ctx, const struct doubt *d, const struct failure *f)
+{
+	return !d->hurried && d->asked != 0 && !d->refused && f->an != NULL &&
+	    f->an->facts.failing < f->an->facts.valid &&
+	    mono_sub(act_now(ctx), d->began).us < WITNESS_FAILS.us;
+}
+
 dur_t
 doubt_time_left(const struct recoveries *rs, struct ctx *ctx,
     const struct failure *f)
@@ -286,6 +296,8 @@ doubt_time_left(const struct recoveries *rs, struct ctx *ctx,
 	HASH_FIND_STR(rs->doubts, text, d);
 	if (d != NULL && d->settled.us - act_now(ctx).us > left.us)
 		return mono_sub(d->settled, act_now(ctx));
+	if (d != NULL && left.us == 0 && is_witness_connecting(ctx, d, f))
+		return WITNESS_AGAIN;
 	return left;
 }
 
