@@ -427,6 +427,13 @@ rule_rejoin(struct pass *p, const struct subject *s)
 	if (s->row->divergence > DIVERGENCE_NONE &&
 	    s->row->compared_epoch == p->record->epoch)
 		return false;
+	/* A rejoin locks the primary, and would delay its release from waiting.
+	 */
+	if (p->w->policy->durability.mode == DURABILITY_CONTINUE_ALONE &&
+	    lacks_semi_sync_replicas(p) &&
+	    p->primary.in->semi_sync_source_status &&
+	    (p->checkpointing || pass_attempt(p, &p->primary)->running))
+		return false;
 	a = current_attempt(p, s);
 	if (lacks_semi_sync_replicas(p))
 		shorten_backoff(a, REJOIN_AGAIN_URGENT);
