@@ -445,10 +445,11 @@ look_threads(struct view *v)
 		    forecast_command(v->f, "restart-replica", in->key));
 	else if (connecting && in->sql_running && source != NULL)
 		c->fix = "Start its source, or have the source replaced. The "
-		    "replica then reconnects";
+		    "replica then reconnects. If the source is running, check the "
+		    "network between the two";
 	else if (source_down && in->last_sql_error[0] == '\0')
 		c->fix = "Start its source, or have the source replaced. "
-		    "Replication cannot be started before that";
+		    "If only orchestrator cannot reach the source, run START REPLICA";
 	else if (hidden != NULL ||
 	    (!in->sql_running && in->last_sql_error[0] != '\0'))
 		c->fix = arena_printf(&v->f->arena, "Remove the cause of the "

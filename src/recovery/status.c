@@ -619,6 +619,8 @@ check_redundancy(struct status *s)
 	    s, CONCERN_NO_REPLICA, KEY_NONE, "", "No replica is replicating")
 	    ->fix = s->members > 1 && s->primary != NULL &&
 			    !s->primary->reachable &&
+			    !(s->c.analysis != NULL &&
+				analysis_is_heard(&s->c.analysis->facts)) &&
 			    !(s->primary->m != NULL &&
 				s->primary->m->health.commits_hang)
 			? "Start or replace the primary first. No replica can "

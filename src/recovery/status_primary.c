@@ -222,6 +222,14 @@ advise_on_unseen_member(struct status *s)
 	return (struct advice){ 0 };
 }
 
+static bool
+is_reachable(const struct status *s, struct key key)
+{
+	const struct member *m = world_find(s->c.world, key);
+
+	return m != NULL && world_is_fresh(s->c.world, m);
+}
+
 /* "finding" is NULL unless a member has more data than the primary. */
 static struct advice
 advise_on_member_ahead(struct status *s)
@@ -252,6 +260,11 @@ advise_on_member_ahead(struct status *s)
 		    "its relay log, and run reset-replica, set-cluster-primary "
 		    "and set-writeable there",
 		    name_of(s, in->key));
+	else if (in->io_running && !is_reachable(s, in->source_key))
+		step = arena_printf(a,
+		    "%s is connected to %s, which may be the primary that "
+		    "clients use. Restore orchestrator's access to that server",
+		    name_of(s, in->key), name_of(s, in->source_key));
 	else if (instance_is_replica(in))
 		step = arena_printf(a,
 		    "Start %s if it is down. Otherwise let %s apply its relay "
@@ -339,6 +352,12 @@ check_unreachable(struct status *s)
 		if (facts != NULL && facts->sight == SIGHT_REFUSED &&
 		    facts->failing > 0 && facts->listening == 0)
 			advise_on_unusable_primary(s, c);
+		else if (facts != NULL && facts->partitioned &&
+			 facts->listening == 0)
+			c->cure =
+			    "Restore orchestrator's access to the primary. If "
+			    "it has failed since, start replication on a "
+			    "replica, which then confirms the failure";
 		return;
 	}
 	if (check_vacancy(s))
