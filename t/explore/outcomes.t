@@ -1184,4 +1184,41 @@ for my $offset ($backend eq 'Explore::Sim' ? map { $_ / 10 } 0 .. 13 : ()) {
 scenario 'a replica with a stopped SQL thread confirms a hang of the primary', [ servers => 2 ],
     'stop-sql b; polls 2; freeze a', \&is_replaced;
 
+# On real servers, a partition needs the private network that only the explorer enters.
+sub partition_scenario {
+	my ($name, $setup, $actions, @rest) = @_;
+	return $backend eq 'Explore::Sim' && scenario("only the daemon cannot reach the primary: $name", $setup, sub {
+		$_[0]->{backend}->hide_server('a');
+		ref $actions ? $actions->(@_) : $_[0]->run($actions);
+	}, @rest);
+}
+
+sub is_kept { my ($c) = @_; return !@{ $c->api('audit-recovery') } && $c->commits_on('a') }
+
+partition_scenario "stopped replicas cause no failover ($_)", [], "$_; wait 5; stop-replica b; stop-io c; wait 20; busy",
+    sub { is_kept(@_) && condition($_[0], 'primary-unchecked') =~ /start replication on a replica/ } for qw(busy idle);
+
+partition_scenario "its later failure is confirmed ($_)", [], "wait 5; $_", \&is_replaced, 40
+    for 'kill a', 'freeze a', 'stop-replica b; stop-replica c; wait 3; kill a; start-replica b';
+
+partition_scenario 'a slow reconnect causes no failover', [ servers => 2 ], sub {
+	my ($c) = @_;
+	$c->run('wait 5; stop-io b; freeze a; start-replica b; wait 1; start a; wait 5');
+}, \&is_kept;
+
+scenario 'a successor runs alone before it tries to rejoin a replica that cannot connect',
+    [ @RECOMMENDED, durability => 'continue-alone' ], sub {
+	my ($c) = @_;
+	$c->run('prefer b; kill a');
+	$c->{backend}->call('isolate c servers');
+	$c->await('the promotion', sub { $c->production eq 'b' }, 30);
+}, sub { $_[0]->status->{DurabilityPolicy}{State} eq 'alone' }, 2 if $backend eq 'Explore::Sim';
+
+scenario 'the advice opens no second writer beside a successor that only the daemon cannot reach', [@RECOMMENDED], sub {
+	my ($c) = @_;
+	$c->{backend}->hide_server('b');
+	$c->run('wait 3; manual-switchover b; detach a; wait 3');
+}, sub { condition($_[0], 'primary-read-only') =~ /c is connected to b, which may be the primary/ }
+    if $backend eq 'Explore::Sim';
+
 done_testing();

@@ -225,10 +225,11 @@ static void
 do_isolate(struct simulation *sim, const struct request *r)
 {
 	struct model *world = sim->stage->world;
-	bool from_servers = strcmp(r->text, "on") == 0;
+	bool from_all = strcmp(r->text, "on") == 0;
+	bool from_servers = from_all || strcmp(r->text, "servers") == 0;
 	unsigned kept = 0;
 
-	r->server->deaf = from_servers || strcmp(r->text, "daemon") == 0;
+	r->server->deaf = from_all || strcmp(r->text, "daemon") == 0;
 	for (unsigned i = 0; i < world->cuts; i++)
 		if (world->cut[i].by != r->server->origin)
 			world->cut[kept++] = world->cut[i];
