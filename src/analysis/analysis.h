@@ -46,6 +46,7 @@ struct analysis_facts {
 	enum analysis_sight sight;
 	bool hangs; /* a probe is under way for too long */
 	bool partitioned; /* replicas have shown it to run while it is unreachable */
+	bool sending; /* and they still receive events from it */
 	bool commits_hang; /* it answers, and its clients' commits do not end */
 	bool primary; /* nobody above; of a group, only its primary */
 	bool detached; /* nobody above because it was detached */

@@ -386,12 +386,13 @@ watch_partition(struct counting *c, uint32_t i, struct partition *p)
 	struct analysis *an = &c->out->at[i];
 	const struct health *h = &c->m[i].health;
 	struct partition_replicas all = { 0 };
+	bool unanswered = h->last_attempted.us > h->last_checked.us;
 
-	if (an->facts.sight != SIGHT_GONE &&
-	    h->last_attempted.us <= h->last_checked.us)
+	if (an->facts.sight != SIGHT_GONE && !unanswered)
 		return;
 	if (p->began.us == 0 || p->last_seen.us != h->last_seen.us)
-		*p = partition_begin(h->last_seen, c->rules->now);
+		*p = partition_begin(h->last_seen,
+		    unanswered ? h->last_attempted : c->rules->now);
 	for (uint32_t k = 0; k < an->facts.replicas; k++) {
 		uint32_t r = c->out->replica[an->first + k];
 
@@ -401,7 +402,11 @@ watch_partition(struct counting *c, uint32_t i, struct partition *p)
 	}
 	partition_update(p, &all, c->rules->now);
 	an->facts.partitioned = p->proven && an->facts.valid > 0;
+	an->facts.sending = p->sending;
 	change_at(c->out, p->connect_deadline, c->rules->now);
+	/* New positions alone start no analysis. */
+	if (all.connected > 0)
+		change_at(c->out, wall_add(c->rules->now, DUR_S(1)), c->rules->now);
 }
 
 /* ---- all of them ---- */

@@ -8,12 +8,14 @@
 
 /* A connection attempt that lasts longer counts as failed. */
 #define CONNECTS_WITHIN DUR_S(2)
+/* A source that has sent no event for so long may have failed. */
+#define SILENT_AFTER DUR_S(2)
 
 struct partition
-partition_begin(wall_t last_seen, wall_t now)
+partition_begin(wall_t last_seen, wall_t began)
 {
 	return (struct partition){ .last_seen = last_seen,
-		.began = now,
+		.began = began,
 		.connected = UINT64_MAX,
 		.received = UINT64_MAX };
 }
@@ -25,6 +27,8 @@ partition_count(struct partition_replicas *all, const struct partition *p,
 	if (replica->io_running) {
 		all->connected++;
 		all->received += (uint64_t)replica->read_coord.pos;
+		if (probed.us > all->probed.us)
+			all->probed = probed;
 		all->outdated |= probed.us <= p->began.us;
 	} else if (replica->io_state == THREAD_OTHER) {
 		all->connecting++;
@@ -36,6 +40,10 @@ void
 partition_update(
     struct partition *p, const struct partition_replicas *all, wall_t now)
 {
+	if (all->connected == p->connected && all->received > p->received)
+		p->advanced = all->probed;
+	p->sending = all->connected > 0 && p->advanced.us != 0 &&
+		     wall_sub(all->probed, p->advanced).us < SILENT_AFTER.us;
 	p->proven |=
 	    all->connected > p->connected || all->received > p->received;
 	p->connected = all->connected;

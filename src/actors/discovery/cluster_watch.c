@@ -39,6 +39,11 @@
 /* Added to ReasonableInstanceCheckSeconds: then a probe hangs. */
 #define PATIENCE DUR_S(1)
 
+/* Probes of the replicas at the start of an outage show whether they still receive. */
+#define SAMPLE_FOR DUR_MS(500)
+#define SAMPLE_EVERY DUR_MS(130)
+#define SAMPLE_ANSWERED DUR_MS(15)
+
 /* What is remembered of one server. */
 struct watched {
 	UT_hash_handle hh;
@@ -55,6 +60,8 @@ struct watched {
 	mono_t reread; /* not again before */
 	mono_t detect; /* likewise, its detection */
 	wall_t silent; /* the question it did not answer, that was told of */
+	wall_t sampled_outage; /* partition.began */
+	mono_t first_sample, next_sample;
 };
 
 struct watch {
@@ -345,6 +352,26 @@ reread(struct look *l, size_t i)
 	look_within(l, REREAD_EVERY);
 }
 
+static void
+sample_replicas(struct look *l, size_t i)
+{
+	struct watched *d = l->at[i];
+	mono_t now = act_now(l->ctx);
+
+	if (d->sampled_outage.us != d->stand.partition.began.us) {
+		d->sampled_outage = d->stand.partition.began;
+		d->first_sample = d->next_sample = now;
+	}
+	if (d->first_sample.us == 0 || l->all->at[i].facts.listening == 0 ||
+	    mono_sub(now, d->first_sample).us >= SAMPLE_FOR.us)
+		return;
+	if (now.us >= d->next_sample.us) {
+		d->next_sample = mono_add(now, SAMPLE_EVERY);
+		probe_replicas(l, i, true, false);
+	}
+	look_within(l, SAMPLE_ANSWERED);
+}
+
 /* ---- is it so twice? ---- */
 
 static bool
@@ -505,7 +532,8 @@ is_silent(struct look *l, size_t i)
 	/* With a heartbeat, the instance actor has waited already. */
 	if (left.us > 0 && h->failover_delay.us == 0) {
 		look_within(l, left);
-	} else if (f->listening > 0 && d->silent.us != h->last_attempted.us) {
+	} else if (f->listening > 0 && d->silent.us != h->last_attempted.us &&
+	    mono_sub(act_now(l->ctx), d->first_sample).us >= SAMPLE_ANSWERED.us) {
 		d->silent = h->last_attempted;
 		tell(l->w, i);
 	}
@@ -601,6 +629,7 @@ judge(struct look *l, size_t i, struct verdict *v)
 		tell_change(l, i, was);
 	if (!app_of(l->ctx)->probe)
 		return;
+	sample_replicas(l, i);
 	reread(l, i);
 	d->confirmed = v->confirmed = confirm(l, i);
 	detect(l, i, v->confirmed);

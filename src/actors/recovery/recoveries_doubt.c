@@ -251,7 +251,8 @@ doubt_raised(struct recoveries *rs, struct ctx *ctx, struct failure *f)
 		return;
 	d = find_or_add(rs, f->key);
 	f->verdict.confirmed = true;
-	wait = time_until_check(ctx, d, f);
+	/* A working connection may be impossible to open again. */
+	wait = f->an->facts.sending ? OWED_AGAIN : time_until_check(ctx, d, f);
 	if (wait.us > 0) {
 		owe_in(ctx, d, wait);
 		return;
@@ -320,6 +321,11 @@ ask_others(struct ctx *ctx, struct doubt *d, const struct failure *f)
 	char key[KEY_TEXT_MAX];
 
 	d->others = d->rounds = 0;
+	if (f->an->facts.sending) {
+		d->again = act_now(ctx);
+		owe(ctx, d);
+		return;
+	}
 	d->other = mem_resize(d->other, f->an->facts.replicas + 1,
 	    sizeof *d->other);
 	for (uint32_t i = 0; i < f->an->facts.replicas; i++) {
