@@ -305,7 +305,7 @@ why_retry_at_once(struct pass *p, const struct control_recovery *failed)
 
 		if (s->m == NULL || s->row->role != ROLE_REPLICA)
 			continue;
-		if (s->m->health.failures > 0)
+		if (s->m->health.failures > 0 || world_hangs(p->w, s->m))
 			pass_attempt(p, s)->missed_recovery = failed->id;
 		else if (s->seen &&
 			 (server_restarted(s->m, failed->began) ||

@@ -1221,4 +1221,14 @@ scenario 'the advice opens no second writer beside a successor that only the dae
 }, sub { condition($_[0], 'primary-read-only') =~ /c is connected to b, which may be the primary/ }
     if $backend eq 'Explore::Sim';
 
+partition_scenario 'replicas that still receive are not restarted', [], 'wait 40',
+    sub { is_kept(@_) && $_[0]->report !~ /daemon to/ };
+
+scenario 'a failover is retried as soon as a silent replica answers', [@RECOMMENDED], sub {
+	my ($c) = @_;
+	$c->run('freeze c; kill a');
+	$c->await('the refusal', sub { $c->{record}{Phase} eq 'blocked' });
+	$c->run('start c');
+}, \&is_replaced, 4 if $backend eq 'Explore::Sim';
+
 done_testing();
