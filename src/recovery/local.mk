@@ -19,6 +19,7 @@ src_recovery_librecovery_a_SOURCES += %D%/mutant.h \
 	%D%/reconcile_adopt.c %D%/reconcile_fence.c %D%/reconcile_member.c \
 	%D%/reconcile_pass.c %D%/reconcile_pass.h %D%/reconcile_primary.c \
 	%D%/reconcile_conflict.c %D%/reconcile_continuity.c \
+	%D%/reconcile_receiver.c \
 	%D%/reconcile_rejoin.c \
 	%D%/reconcile_rewind.c %D%/known_history.c %D%/known_history.h \
 	%D%/former_identity.c %D%/former_identity.h \

@@ -17,6 +17,7 @@
 #include "plan/rules/durability.h"
 #include "plan/make.h"
 #include "plan/rules/preflight.h"
+#include "plan/rules/reach.h"
 #include "plan/sql.h"
 #include "topology/position/history.h"
 
@@ -408,6 +409,24 @@ add_commits_blocked(struct status *s, uint64_t clients)
 	c->cure = c->command;
 }
 
+/* A connected semi-sync replica that lacks the waiting commits; or NULL. */
+static const struct status_member *
+find_starved_replica(const struct status *s)
+{
+	for (size_t i = 1; i < s->members; i++) {
+		const struct status_member *r = &s->member[i];
+
+		if (r->reachable && instance_is_running(r->m->in) &&
+		    r->m->in->semi_sync_replica_enabled &&
+		    !r->m->in->io_waits_for_disk &&
+		    key_eq(r->m->in->source_key, s->primary->key) &&
+		    reach_lacks_logged(
+			r->m->in, s->primary->m->in, &s->f->arena))
+			return r;
+	}
+	return NULL;
+}
+
 /* Whether enough semi-sync replicas have all that the primary has logged. */
 static bool
 replicas_have_binary_log(struct status *s)
@@ -423,6 +442,7 @@ replicas_have_binary_log(struct status *s)
 		complete += r != NULL && r->io_running &&
 			    r->semi_sync_replica_enabled &&
 			    key_eq(r->source_key, in->key) &&
+			    !reach_lacks_logged(r, in, a) &&
 			    history_contains(history_received(r, a),
 				history_executed(in, a));
 	}
@@ -440,6 +460,7 @@ add_commits_stuck(struct status *s)
 {
 	const struct instance *in = s->primary->m->in;
 	uint64_t session = s->primary->m->health.commit_wait.session;
+	const struct status_member *starved = find_starved_replica(s);
 	const char *command = "", *fix = NULL;
 
 	if (replicas_have_binary_log(s)) {
@@ -455,6 +476,12 @@ add_commits_stuck(struct status *s)
 			      "and the semi-sync replicas have received it "
 			      "without acknowledging it";
 		}
+	} else if (starved != NULL) {
+		fix = arena_printf(&s->f->arena,
+		    "%s has not received the transaction. Check its network "
+		    "connection to the primary, and then run %s",
+		    alert_server_text(starved->key, &s->f->arena),
+		    forecast_command(s->f, "restart-replica", starved->key));
 	}
 	status_add(s, CONCERN_COMMITS_STUCK, in->key, command,
 	    "blocks commits: session %" PRIu64 " waits for a semi-sync "

@@ -201,6 +201,19 @@ slow_retry(struct scene *s)
 }
 
 static void
+silent_connection(struct scene *s)
+{
+	model_cut(s->st->world, s->b, s->a, true);
+	model_cut(s->st->world, s->c, s->a, true);
+	model_write(s->a, 1);
+	scene_run(s, 20);
+	EXPECT(s, !s->b->connected && !s->c->connected);
+	model_mend(s->st->world);
+	scene_run(s, 10);
+	EXPECT(s, s->b->connected && scene_is_primary(s, s->a));
+}
+
+static void
 end_retries(struct model_server *replica, const char *attempt)
 {
 	replica->io_wanted = false;
@@ -359,6 +372,8 @@ const struct scenario repair_scenarios[] = {
 	    "track_durability", "\"RecoverNonWriteableMaster\": true,", true },
 	{ "replicas reconnect to a restarted primary at once", slow_retry,
 	    "hasten_retry", "", false },
+	{ "a connection that delivers no waiting commit is renewed",
+	    silent_connection, "renew_connection", "", true },
 	{ "a replica that has used up its retries is started", retries_used_up,
 	    "resume_retries", "", false },
 	{ "a replica that restarts with the source side on is unblocked",

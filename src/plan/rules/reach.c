@@ -480,6 +480,16 @@ reach_is_applied(const struct instance *in)
 	return coord_eq(&in->read_coord, &in->exec_coord);
 }
 
+/* A commit that waits for semi-sync shows in MySQL's position, and in MariaDB's GTIDs. */
+bool
+reach_lacks_logged(const struct instance *replica, const struct instance *source,
+    struct arena *a)
+{
+	return (coord_comparable(&replica->read_coord, &source->self_coord) &&
+		coord_cmp(&replica->read_coord, &source->self_coord) < 0) ||
+	    history_lacks(history_received(replica, a), history_committed(source, a));
+}
+
 const char *
 reach_text(const struct reach *r, struct arena *a)
 {

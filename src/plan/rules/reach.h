@@ -76,6 +76,9 @@ bool reach_has_set_of(const struct instance *in, const struct instance *old);
 bool reach_has_position_of(const struct instance *in, const struct instance *old);
 /* Nothing that it received waits to be applied. */
 bool reach_is_applied(const struct instance *in);
+/* Whether a replica has not received all that its source has logged. */
+bool reach_lacks_logged(const struct instance *replica,
+    const struct instance *source, struct arena *a);
 
 /* For people: "aaa:1-90", "0-1-90", "bin.000003:120". */
 const char *reach_text(const struct reach *r, struct arena *a);

@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The rule for a replication connection that a network fault has broken
+ * silently. The replica itself notices that only after replica_net_timeout.
+ */
+#include "config.h"
+
+#include "analysis/primary_alert.h"
+#include "analysis/rewind.h"
+#include "analysis/witness.h"
+#include "base/digest.h"
+#include "control/ack_set.h"
+#include "plan/rules/reach.h"
+#include "recovery/reconcile_pass.h"
+
+#define STARVED_AFTER DUR_S(3)
+
+/* Whether commits wait for this replica, or are not durable without it. */
+static bool
+is_needed(const struct pass *p, const struct subject *s)
+{
+	return pass_primary_writable(p) && s->seen &&
+	       s->row->role == ROLE_REPLICA &&
+	       key_eq(s->in->source_key, p->primary.key) &&
+	       instance_is_running(s->in) && s->in->semi_sync_replica_enabled &&
+	       (alert_commits_blocked(p->primary.in) ||
+		   alert_commit_is_stuck(p->primary.m) ||
+		   ack_set_runs_alone(p->c, p->primary.key));
+}
+
+/* Once for each position, so that a large event can arrive on a slow link. */
+bool
+rule_renew_connection(struct pass *p, const struct subject *s)
+{
+	const struct coord *at = &s->in->read_coord;
+	struct attempt *a;
+	uint64_t received;
+
+	if (!p->in->policy.managed || !is_needed(p, s) || p->undecided ||
+	    rewind_of(p->c, p->primary.key) != NULL ||
+	    control_downtime(p->c, s->key) != NULL ||
+	    !witness_can_be_asked(p->c, s->in))
+		return false;
+	pass_wake(p, WAKE_LATER);
+	if (!reach_lacks_logged(s->in, p->primary.in, p->arena))
+		return false;
+	a = pass_attempt(p, s);
+	received =
+	    digest_num(digest_str(DIGEST_START, at->file), (uint64_t)at->pos);
+	if (a->received != received) {
+		a->received = received;
+		a->starved_since = p->w->now;
+		a->renewed = false;
+	}
+	if (a->renewed ||
+	    wall_sub(s->m->health.last_seen, a->starved_since).us <
+		STARVED_AFTER.us ||
+	    !pass_confirmed(p) || !pass_restart_receiver(p, s))
+		return false;
+	a->renewed = true;
+	pass_log(p, LOG_NOTICE,
+	    "Restarting the I/O thread of %s, which is connected to the "
+	    "primary %s but receives nothing",
+	    s->name, p->primary.name);
+	return true;
+}
