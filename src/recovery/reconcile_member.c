@@ -394,10 +394,22 @@ subject_awaits_retry(struct pass *p, const struct subject *s)
 	       server_restarted(p->primary.m, pass_attempt(p, s)->reconnected);
 }
 
+/* While commits wait, a failed start is repeated within seconds. */
+static enum purpose
+purpose_of_start(const struct pass *p)
+{
+	return pass_primary_writable(p) &&
+		       (alert_commits_blocked(p->primary.in) ||
+			   alert_commit_is_stuck(p->primary.m))
+		   ? FOR_WRITES
+		   : FOR_START;
+}
+
 bool
 pass_restart_receiver(struct pass *p, const struct subject *s)
 {
-	if (pass_operate(p, s, FOR_START, "restart-receiver", KEY_NONE) == NULL)
+	if (pass_operate(p, s, purpose_of_start(p), "restart-receiver",
+		KEY_NONE) == NULL)
 		return false;
 	pass_attempt(p, s)->reconnected = server_booted(p->primary.m);
 	return true;
@@ -413,7 +425,8 @@ is_awaited_by_commits(const struct pass *p, const struct subject *s)
 	const struct instance *primary = p->primary.in;
 	bool is_needed = ack_set_runs_alone(p->c, primary->key)
 			     ? durability_may_acknowledge(p->w, s->in, primary)
-			     : alert_commits_blocked(primary) &&
+			     : (alert_commits_blocked(primary) ||
+				   alert_commit_is_stuck(p->primary.m)) &&
 				   s->in->semi_sync_replica_enabled;
 
 	return is_needed && !primary->read_only && !primary->offline_mode &&
@@ -518,7 +531,8 @@ rule_restart_replication(struct pass *p, const struct subject *s)
 		warn_not_restarted(p, s);
 	}
 	if (state != STOPPED_START || !p->in->policy.restart_replicas ||
-	    pass_operate(p, s, FOR_START, "start-replica", KEY_NONE) == NULL)
+	    pass_operate(
+		p, s, purpose_of_start(p), "start-replica", KEY_NONE) == NULL)
 		return false;
 	pass_log(p, LOG_NOTICE,
 	    "Starting replication on %s, which an interrupted operation left "

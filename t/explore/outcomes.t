@@ -1231,4 +1231,21 @@ scenario 'a failover is retried as soon as a silent replica answers', [@RECOMMEN
 	$c->run('start c');
 }, \&is_replaced, 4 if $backend eq 'Explore::Sim';
 
+scenario 'a replica that could not connect to the successor follows once the network is repaired',
+    [ @RECOMMENDED, durability => 'wait', retry => 60 ], sub {
+	my ($c) = @_;
+	$c->run('prefer b; kill a');
+	$c->{backend}->call('isolate c servers');
+	$c->run('wait 40');
+	$c->{backend}->reconnect_server('c');
+}, sub { $_[0]->commits_on('b') }, 30 if $backend eq 'Explore::Sim';
+
+scenario "commits resume soon after a partition of $_ s between the servers of a pair",
+    [ @RECOMMENDED, durability => 'wait', retry => 60, servers => 2 ], sub {
+	my ($c) = @_;
+	$c->{backend}->call('isolate b servers');
+	$c->run("wait $_");
+	$c->{backend}->reconnect_server('b');
+}, sub { $_[0]->commits_on('a') }, 15 for $backend eq 'Explore::Sim' ? (20, 200) : ();
+
 done_testing();

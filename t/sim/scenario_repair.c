@@ -282,6 +282,28 @@ left_stopped(struct scene *s)
 	EXPECT(s, scene_follows(s->c, s->a));
 }
 
+/* As when the rollback of its change of source has timed out. */
+static void
+lost_and_left_stopped(struct scene *s)
+{
+	char at[WALL_TEXT_MAX], tag[100];
+
+	scene_kill(s->c);
+	scene_run(s, 3);
+	scene_fail_over(s);
+	scene_restart(s, s->c, true);
+	scene_switch_to(s, s->b);
+	s->c->io_wanted = s->c->connected = false;
+	snprintf(tag, sizeof tag, "%s,b:3306",
+	    wall_text(act_wall(port_ctx(s->st->port)), at));
+	scene_run(s, 10);
+	EXPECT(s, scene_has_role(s, s->c, ROLE_LOST) && !s->c->connected);
+	SCENE_COMMAND(s, put_tag, .key = key_of(s->c),
+	    .name = "stopped-in-move", .value = tag);
+	scene_run(s, 5);
+	EXPECT(s, s->c->connected && scene_follows(s->c, s->b));
+}
+
 static void
 stays_stopped(struct scene *s)
 {
@@ -374,6 +396,8 @@ const struct scenario repair_scenarios[] = {
 	    "hasten_retry", "", false },
 	{ "a connection that delivers no waiting commit is renewed",
 	    silent_connection, "renew_connection", "", true },
+	{ "a lost replica that a failover has left stopped is started",
+	    lost_and_left_stopped, "restart_replication", "", false },
 	{ "a replica that has used up its retries is started", retries_used_up,
 	    "resume_retries", "", false },
 	{ "a replica that restarts with the source side on is unblocked",

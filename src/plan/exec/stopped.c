@@ -100,6 +100,18 @@ stands_still(const struct instance *in)
 	    !has_applier_error(in) && !sql_is_locked(in);
 }
 
+/*
+ * A failover has repointed this lost replica, which then could not connect. Its
+ * downtime comes from that failover.
+ */
+static bool
+was_repointed(const struct control *c, const struct member *m)
+{
+	return m != NULL && record_has_role(c, m->in->key, ROLE_LOST) &&
+	    record_member(c, m->in->key)->divergence <= DIVERGENCE_NONE &&
+	    record_has_role(c, m->in->source_key, ROLE_PRIMARY);
+}
+
 enum stopped
 stopped_state(const struct control *c, const struct control_tag *t,
     const struct member *m, const struct member *source, wall_t now)
@@ -112,7 +124,7 @@ stopped_state(const struct control *c, const struct control_tag *t,
 		memcpy(at, t->value, n);
 	if (wall_parse(&since, at, NULL) != ERR_NONE ||
 	    wall_sub(now, since).us > EXPECTED.us ||
-	    record_is_left_behind(c, t->key) ||
+	    (record_is_left_behind(c, t->key) && !was_repointed(c, m)) ||
 	    /* Who listens to such a one could acknowledge to it. */
 	    (m != NULL && record_is_left_behind(c, m->in->source_key)))
 		return STOPPED_OVER;
@@ -126,6 +138,6 @@ stopped_state(const struct control *c, const struct control_tag *t,
 	return has_failed(source) || (relay_log_is_stranded(m->in) &&
 		!reach_has_pos(source->in, m->in->mariadb_io_pos)) ||
 	    control_maintenance(c, t->key) != NULL ||
-	    control_downtime(c, t->key) != NULL ?
+	    (control_downtime(c, t->key) != NULL && !was_repointed(c, m)) ?
 	    STOPPED_AWAY : STOPPED_START;
 }
