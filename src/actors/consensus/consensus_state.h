@@ -101,6 +101,7 @@ struct vote {
 	uint64_t serial;
 	unsigned gone, alive; /* say so */
 	bool known; /* to one of the former */
+	raft_id reached_by; /* one of the latter */
 	mono_t until;
 	struct buf text; /* who said what */
 };

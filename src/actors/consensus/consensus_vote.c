@@ -142,7 +142,9 @@ end(struct consensus *c, struct ctx *ctx, size_t i)
 	 */
 	act_answer(ctx, v->ask, raft_voted, .agreed = c->raft != NULL
 	    && v->gone * 2 > said && said * 2 > voters(c),
-	    .text = buf_text(&v->text), .known = v->known);
+	    .text = buf_text(&v->text), .known = v->known,
+	    .reached_by = c->raft != NULL && v->alive > 0 ?
+		name_of(c, v->reached_by) : "");
 	buf_fini(&v->text);
 	c->vote[i] = c->vote[--c->votes];
 }
@@ -198,6 +200,8 @@ vote_on_said(struct consensus *c, struct ctx *ctx, raft_id from,
 		v->gone += gone;
 		v->known |= gone && known;
 		v->alive += !gone;
+		if (!gone)
+			v->reached_by = from;
 		buf_printf(&v->text, ", %s: %s", name_of(c, from),
 		    gone ? "unreachable" : "reachable");
 		if (is_decided(v, voters(c)))

@@ -11,6 +11,7 @@ src_actors_libactors_a_SOURCES += \
 	%D%/recoveries_fence.c \
 	%D%/recoveries_reconcile.c \
 	%D%/recoveries_resume.c \
+	%D%/recoveries_transfer.c \
 	%D%/recoveries_state.h \
 	%D%/recoveries_stall.c \
 	%D%/recoveries_vacant.c \

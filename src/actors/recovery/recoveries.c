@@ -452,6 +452,8 @@ consider(struct recoveries *rs, struct ctx *ctx, struct trouble *t)
 			still = stall_waits(rs, ctx, t, &f, &code);
 		if (!still)
 			still = deaf_waits(rs, ctx, &f, &code);
+		if (!still)
+			still = transfer_waits(rs, ctx, t, &f);
 		if (code != ANALYSIS_NO_PROBLEM)
 			recover(rs, ctx, t, &f, code);
 	}
@@ -828,7 +830,9 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 	case MSG_hooks_ran: on_hooks_ran(self, ctx, m); break;
 	case MSG_raft_voted:
 		on_voted(self, ctx, m->serial, as_raft_voted(m));
+		transfer_voted(self, ctx, m);
 		break;
+	case MSG_raft_asked: transfer_answered(ctx, as_raft_asked(m)); break;
 	case MSG_recovery_over: on_recovery_over(self, ctx, m); break;
 	case MSG_recoveries_doubt:
 		on_recoveries_doubt(self, ctx);

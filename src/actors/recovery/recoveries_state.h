@@ -74,6 +74,12 @@ struct trouble {
 	bool was_planned; /* somebody had asked for that */
 	mono_t rewound_until; /* the reconciler asks for its failover till then */
 	mono_t rechecked; /* when a health check was last requested for it */
+	struct {
+		uint32_t serial; /* of the vote */
+		bool about_replica;
+		uint32_t round;
+		mono_t again;
+	} transfer; /* recoveries_transfer.c */
 	bool unregistered; /* seen during its repair, or while another node led */
 };
 
@@ -105,6 +111,7 @@ struct recoveries {
 	struct stall *stalls; /* recoveries_stall.c */
 	unsigned running;
 	timer_ref tick;
+	mono_t transfer_again; /* recoveries_transfer.c */
 	mono_t brake_retry; /* recoveries_brake.c */
 	mono_t due; /* when that comes; 0: it is not set */
 };
@@ -121,6 +128,11 @@ struct trouble *trouble_add(struct recoveries *rs, struct key key);
 void trouble_drop(struct recoveries *rs, struct trouble *t);
 /* The troubles are judged again no later than after d. */
 void tick_within(struct recoveries *rs, struct ctx *ctx, dur_t d);
+/* recoveries_transfer.c: whether another raft node may have to lead the failover. */
+bool transfer_waits(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
+    struct failure *f);
+void transfer_voted(struct recoveries *rs, struct ctx *ctx, const struct msg *m);
+void transfer_answered(struct ctx *ctx, const struct msg_raft_asked *answer);
 /* recoveries_recheck.c: whether the recovery waits for a new health check. */
 bool recheck_is_pending(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
     const struct failure *f);
