@@ -4,6 +4,9 @@
 
 #include "analysis/witness.h"
 
+#include <string.h>
+
+#include "base/wire.h"
 #include "topology/version.h"
 
 bool
@@ -14,6 +17,13 @@ witness_can_be_asked(const struct control *c, const struct instance *in)
 	    (in->sql_running || !in->using_mariadb_gtid) &&
 	    (in->sql_delay == 0 || version_flavour(in->version,
 		in->version_comment) != FLAVOUR_MARIADB);
+}
+
+bool
+witness_would_harm(const struct analysis_facts *f, const struct health *source)
+{
+	return f->sending || (f->listening > 0 && f->failing == 0 &&
+	    source->error != NULL && strstr(source->error, WIRE_NO_SUCH_HOST) != NULL);
 }
 
 /* Its receiver is on, and has no connection. */

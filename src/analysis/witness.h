@@ -23,6 +23,11 @@
  */
 bool witness_can_be_asked(const struct control *c, const struct instance *in);
 /*
+ * Whether a reconnect could break working replication: the source still sends events,
+ * or its name does not resolve. A new connection may then fail although it is running.
+ */
+bool witness_would_harm(const struct analysis_facts *f, const struct health *source);
+/*
  * What is wrong with m[i] when deaf replicas are not believed; NO_PROBLEM when that
  * calls for no recovery.  Another one must have tried to connect, and failed: where all
  * are deaf, or stopped by somebody, it may be us who are cut off.

@@ -99,10 +99,11 @@ sub short_stall {
 	    . "SOURCE_PASSWORD = ''; START REPLICA USER = "
 	    . "'$Topology::REPL_USER' PASSWORD = '$Topology::REPL_PASSWORD'");
 	$d->get('/api/refresh/' . $t->addr('c') =~ tr{:}{/}r);
-	$t->sql('a', 'CREATE EVENT trial.tick ON SCHEDULE EVERY 1 SECOND DO '
-	    . 'INSERT INTO trial.written VALUES (UNIX_TIMESTAMP(), 0)');
 	$t->{net}->cut('a', from => $_) for qw(test b);
 	await_log($d, qr/cannot connect to/);
+	# Earlier events would have made the reconnect check unnecessary.
+	$t->sql('a', 'CREATE EVENT trial.tick ON SCHEDULE EVERY 1 SECOND DO '
+	    . 'INSERT INTO trial.written VALUES (UNIX_TIMESTAMP(), 0)');
 	Topology::wait_for('the attempt of b to fail', sub { $t->status('b')->{Last_IO_Errno} });
 	$t->{net}->mend('a');
 	my $reconnected = sub {

@@ -182,6 +182,8 @@ check_facts(struct inst *in, struct ctx *ctx, struct err *err)
 		    "matches DiscoveryIgnoreReplicationUsernameFilters");
 	if (strayed(in, facts, filed)) {
 		in->strayed = true;
+		/* Only a new connection follows a corrected DNS record. */
+		in->memory.renew = true;
 		instance_add_address(in, in->told.raw->key);
 		act_send(ctx, app_of(ctx)->directory, server_strayed,
 		    .asked_host = in->arg.host, .asked_port = in->arg.port,

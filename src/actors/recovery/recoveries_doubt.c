@@ -251,8 +251,8 @@ doubt_raised(struct recoveries *rs, struct ctx *ctx, struct failure *f)
 		return;
 	d = find_or_add(rs, f->key);
 	f->verdict.confirmed = true;
-	/* A working connection may be impossible to open again. */
-	wait = f->an->facts.sending ? OWED_AGAIN : time_until_check(ctx, d, f);
+	wait = witness_would_harm(&f->an->facts, &f->m->health) ? OWED_AGAIN :
+	    time_until_check(ctx, d, f);
 	if (wait.us > 0) {
 		owe_in(ctx, d, wait);
 		return;
