@@ -19,6 +19,9 @@
 #include "plan/rules/preflight.h"
 #include "topology/position/history.h"
 
+/* A large event can take some seconds to arrive. */
+#define STARVED_AFTER DUR_S(10)
+
 /* A command waits for the lock of a shorter operation. */
 #define LONG_LOCK DUR_S(2)
 
@@ -477,6 +480,23 @@ has_data_of_empty_primary(struct status *s, const struct instance *in)
 	    history_without_origin(has, server_identity(primary, a), a));
 }
 
+/* The position of an idle replica can be out of date, so GTIDs must confirm it.
+ */
+static bool
+receives_nothing(const struct status *s, const struct member *replica)
+{
+	const struct instance *in = replica->in;
+	const struct member *source = world_find(s->c.world, in->source_key);
+	struct arena *a = &s->f->arena;
+
+	return replica->health.io_starved_for.us >= STARVED_AFTER.us &&
+	       instance_is_running(in) && !in->io_waits_for_disk &&
+	       source != NULL && world_is_fresh(s->c.world, source) &&
+	       rewind_of(s->c.world->control, in->source_key) == NULL &&
+	       history_lacks(
+		   history_received(in, a), history_committed(source->in, a));
+}
+
 /* The forecast has checked the servers in the topology of the primary. */
 static void
 check_replica(struct status *s, const struct status_member *member)
@@ -504,6 +524,14 @@ check_replica(struct status *s, const struct status_member *member)
 			forecast_command(s->f, "rebuild", member->key)),
 		    "replicates, but has skipped earlier transactions, as an "
 		    "emptied server does with those of its own server_id");
+	else if (member->reachable && receives_nothing(s, member->m))
+		status_add(s, CONCERN_STOPPED, member->key, "",
+		    "is connected to its source, but receives none of its new "
+		    "transactions")
+		    ->fix = arena_printf(&s->f->arena,
+		    "Check the network between the two, and "
+		    "relay_log_space_limit. Then run %s",
+		    forecast_command(s->f, "restart-replica", member->key));
 	else if (member->reachable && in->lag_seconds.v > 0 &&
 		 note_is_behind(
 		     in->lag_seconds, in->sql_delay, s->c.world->policy->lag))

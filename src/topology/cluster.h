@@ -54,6 +54,8 @@ struct health {
 	 * source was known to have logged at the replica's previous probe.
 	 */
 	bool io_keeps_up;
+	/* Likewise: how long it has been connected and behind at one position. */
+	dur_t io_starved_for;
 };
 
 /* A server in its cluster. */

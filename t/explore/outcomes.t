@@ -1248,4 +1248,8 @@ scenario "commits resume soon after a partition of $_ s between the servers of a
 	$c->{backend}->reconnect_server('b');
 }, sub { $_[0]->commits_on('a') }, 15 for $backend eq 'Explore::Sim' ? (20, 200) : ();
 
+scenario 'a replica whose connection is cut silently is reported', [], sub { $_[0]->{backend}->call('isolate c servers') },
+    sub { condition($_[0], 'replication-stopped') =~ /^c is connected to its source, but receives none/ }, 15
+    if $backend eq 'Explore::Sim';
+
 done_testing();

@@ -65,6 +65,8 @@ struct mem {
 	/* The source as published at this member's last probe; or NULL. */
 	const struct inst_rec *source;
 	bool io_keeps_up;
+	int64_t io_position;
+	wall_t io_fed; /* the last probe at which it did not wait for events */
 	struct inst_rec *rec;  /* as published; NULL: not yet */
 	struct inst_rec *next; /* newer facts, perhaps without a place; or NULL */
 	char key[];
@@ -334,6 +336,8 @@ show(struct cluster_snap *snap, struct mem *m)
 	to->health.error = m->error_text != NULL ?
 	    arena_strdup(&snap->arena, m->error_text) : "";
 	to->health.io_keeps_up = m->io_keeps_up;
+	to->health.io_starved_for = m->io_fed.us == 0 ? DUR_ZERO :
+	    wall_sub(m->health.last_seen, m->io_fed);
 	to->health.rewind = NULL;
 	if (m->rewind != NULL) {
 		struct rewind *r = arena_alloc(&snap->arena, sizeof *r);
@@ -630,6 +634,10 @@ note_io_progress(struct cluster *cl, struct mem *m)
 	    key_eq(was->key, in->source_key) &&
 	    coord_comparable(&in->read_coord, &was->self_coord) &&
 	    coord_cmp(&in->read_coord, &was->self_coord) >= 0;
+	if (m->io_keeps_up || source == NULL || was == NULL ||
+	    m->io_position != in->read_coord.pos)
+		m->io_fed = m->health.last_seen;
+	m->io_position = in->read_coord.pos;
 	shared_unref(m->source);
 	m->source = source != NULL && source->rec != NULL ?
 	    shared_ref(source->rec) : NULL;
