@@ -128,14 +128,15 @@ fleet_at(struct fleet *f, uint32_t address)
 	return address >= f->o.base && i < f->servers ? &f->server[i] : NULL;
 }
 
-/* Who has no source writes, if it runs. */
+/* Who has no source writes, if it runs. A hung server serves no client. */
 static void
 write_cluster(const struct model *w, uint64_t n)
 {
 	for (uint32_t i = 0; i < w->n; i++)
 		if (w->server[i]->source.host[0] == '\0' &&
 		    !w->server[i]->read_only &&
-		    w->server[i]->fault != MODEL_REFUSES)
+		    w->server[i]->fault != MODEL_REFUSES &&
+		    w->server[i]->fault != MODEL_HANGS)
 			model_write(w->server[i], n);
 }
 
