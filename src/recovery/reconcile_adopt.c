@@ -24,6 +24,8 @@
 #define SOURCES_FOUND_WITHIN DUR_S(60)
 /* A probe of this age is not repeated before an adoption. */
 #define JUST_PROBED DUR_MS(20)
+/* Other rules wait for at most this long for those probes. */
+#define RECHECK_LIMIT DUR_S(1)
 
 /*
  * An operator's script may have changed the primary or the candidate during the
@@ -51,7 +53,7 @@ is_rechecked(struct pass *p, const struct subject *candidate)
 	if (oldest.us > memory->rechecked.us)
 		return true;
 	p->about_to_adopt =
-	    wall_sub(p->w->now, memory->rechecked).us < WAKE_LATER.us;
+	    wall_sub(p->w->now, memory->rechecked).us < RECHECK_LIMIT.us;
 	pass_wake(p, p->about_to_adopt ? JUST_PROBED : WAKE_SOON);
 	return false;
 }

@@ -379,7 +379,7 @@ rule_report_writers(struct pass *p)
 	note_fed_members(p);
 	if ((r.conflict == p->record->conflict &&
 		strcmp(r.writers, p->record->writers) == 0) ||
-	    !pass_confirmed(p) || p->about_to_adopt)
+	    !pass_confirmed(p))
 		return false;
 	log_writers(p, &r, all_former);
 	return pass_update_cluster(p, &r, p->tenure);

@@ -160,6 +160,10 @@ pass_confirmed(struct pass *p)
 	bool waiting = false;
 
 	p->confirming = true;
+	/* No later rule may act on roles that an adoption is about to change.
+	 */
+	if (p->about_to_adopt)
+		return false;
 	if (changed) {
 		memory->shape = shape;
 		memory->shape_since = p->w->now;

@@ -1252,4 +1252,22 @@ scenario 'a replica whose connection is cut silently is reported', [], sub { $_[
     sub { condition($_[0], 'replication-stopped') =~ /^c is connected to its source, but receives none/ }, 15
     if $backend eq 'Explore::Sim';
 
+# A slow third server makes the probes of the other two old when the topology is confirmed.
+scenario "a restored former primary is not fenced during its adoption (a replica answers after $_ s)", [@RECOMMENDED], sub {
+	my ($c) = @_;
+	$c->run('idle; snapshot a; snapshot b; snapshot c; prefer b; kill a; await-failover; busy; rows 1; idle; polls 2; pause');
+	$c->run('kill b; kill c; restart-old a; open a; polls 2; restart-old c; freeze c; restart-old b');
+	$c->api('discover/{b}');
+	$c->api('resume-cluster/{b:}');
+	$c->{backend}->pass_time($_);
+	$c->run('start c; wait 3');
+}, sub { $_[0]->recorded_primary eq 'a' && $_[0]->writable eq 'a' && $_[0]->report !~ /Fencing former/ } for 0.1, 0.5, 5;
+
+partition_scenario "start-replica works while the primary is $_", [], sub {
+	my ($c) = @_;
+	$c->run('wait 5; idle; polls 1; stop-replica b; stop-replica c; wait 3' . ($_ eq 'dead' ? '; kill a' : q{}));
+	$c->api('start-replica/{b}');
+	$c->run('busy; wait 5');
+}, $_ eq 'dead' ? \&is_replaced : sub { is_kept(@_) && $_[0]->seen('b')->{receiving} } for qw(running dead);
+
 done_testing();
