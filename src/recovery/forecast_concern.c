@@ -448,8 +448,9 @@ look_threads(struct view *v)
 		    "replica then reconnects. If the source is running, check the "
 		    "network between the two";
 	else if (source_down && in->last_sql_error[0] == '\0')
-		c->fix = "Start its source, or have the source replaced. "
-		    "If only orchestrator cannot reach the source, run START REPLICA";
+		c->fix = arena_printf(&v->f->arena, "Start its source, or have "
+		    "the source replaced. If only orchestrator cannot reach the "
+		    "source: %s", forecast_command(v->f, "start-replica", in->key));
 	else if (hidden != NULL ||
 	    (!in->sql_running && in->last_sql_error[0] != '\0'))
 		c->fix = arena_printf(&v->f->arena, "Remove the cause of the "

@@ -357,7 +357,9 @@ check_unreachable(struct status *s)
 			c->cure =
 			    "Restore orchestrator's access to the primary. If "
 			    "it has failed since, start replication on a "
-			    "replica, which then confirms the failure";
+			    "replica with the start-replica command, which "
+			    "protects its relay log. The replica then confirms "
+			    "the failure";
 		return;
 	}
 	if (check_vacancy(s))
