@@ -100,10 +100,7 @@ stands_still(const struct instance *in)
 	    !has_applier_error(in) && !sql_is_locked(in);
 }
 
-/*
- * A failover has repointed this lost replica, which then could not connect. Its
- * downtime comes from that failover.
- */
+/* A failover has repointed this lost replica, which then could not connect. */
 static bool
 was_repointed(const struct control *c, const struct member *m)
 {
@@ -138,6 +135,7 @@ stopped_state(const struct control *c, const struct control_tag *t,
 	return has_failed(source) || (relay_log_is_stranded(m->in) &&
 		!reach_has_pos(source->in, m->in->mariadb_io_pos)) ||
 	    control_maintenance(c, t->key) != NULL ||
-	    (control_downtime(c, t->key) != NULL && !was_repointed(c, m)) ?
+	    (control_downtime(c, t->key) != NULL &&
+		!(was_repointed(c, m) && control_is_lost(c, t->key))) ?
 	    STOPPED_AWAY : STOPPED_START;
 }
