@@ -78,6 +78,7 @@ struct trouble {
 		uint32_t serial; /* of the vote */
 		bool about_replica;
 		uint32_t round;
+		uint32_t backoff; /* in units of VOTE_AGAIN */
 		mono_t again;
 	} transfer; /* recoveries_transfer.c */
 	bool unregistered; /* seen during its repair, or while another node led */

@@ -99,9 +99,11 @@ transfer_voted(struct recoveries *rs, struct ctx *ctx, const struct msg *m)
 	if (t == NULL)
 		return;
 	t->transfer.serial = 0;
-	/* With many clusters out of reach, each one gets its turn. */
+	/* A recent failure is retried soon, yet every cluster gets its turn. */
+	if (t->transfer.backoff < HASH_COUNT(rs->all))
+		t->transfer.backoff++;
 	t->transfer.again =
-	    mono_add(act_now(ctx), DUR_US(VOTE_AGAIN.us * HASH_COUNT(rs->all)));
+	    mono_add(act_now(ctx), DUR_US(VOTE_AGAIN.us * t->transfer.backoff));
 	if (failure_open(&f, ctx, trouble_key(t)) && is_out_of_reach(&f) &&
 	    may_transfer(rs, ctx)) {
 		if (!t->transfer.about_replica && vote->agreed)
