@@ -116,6 +116,16 @@ has_unreachable_source(const struct search *q, const struct member *m)
 	return false;
 }
 
+/* Whether m got transactions that the primary lacks from such a source. */
+static bool
+was_fed_by_unreachable(const struct search *q, const struct member *m)
+{
+	return has_unreachable_source(q, m) &&
+	       history_lacks(
+		   q->has, history_without_origin(data_of(m, q->arena),
+			       server_identity(m->in, q->arena), q->arena));
+}
+
 /*
  * Not the cluster's data: errant transactions below the primary, the writes of
  * a released copy, and a branch that a promotion has given up. A released
@@ -137,10 +147,7 @@ has_more(const struct search *q, const struct member *m,
 		has_outlived_source(q, m)))
 		return true;
 	if (make_is_below(q->world, m, q->primary))
-		return has_unreachable_source(q, m) &&
-		       history_lacks(q->has,
-			   history_without_origin(data_of(m, q->arena),
-			       server_identity(m->in, q->arena), q->arena));
+		return was_fed_by_unreachable(q, m);
 	if (row->role == ROLE_REPLICA || history_is_empty(q->has))
 		return true;
 	return (row->role != ROLE_RELEASED ||
@@ -261,6 +268,10 @@ find_unadopted_branch(const struct world *w,
 			continue;
 		if (world_is_fresh(w, m) ? has_writes_of_unreachable(&q, m)
 					 : is_writable_root(m->in))
+			return m;
+		/* A restored record lacks the promotions since its backup. */
+		if (record_is_restored(w->control, r) &&
+		    was_fed_by_unreachable(&q, m))
 			return m;
 	}
 	return NULL;
