@@ -356,6 +356,7 @@ setup_configuration(struct setup *s, struct buf *out)
 		     "  \"DiscoverByShowSlaveHosts\": true,\n"
 		     "  \"InstancePollSeconds\": 1,\n"
 		     "  \"RecoverMasterClusterFilters\": [\"*\"],\n"
+		     "  \"RecoverIntermediateMasterClusterFilters\": [\"*\"],\n"
 		     "  \"RecoverNonWriteableMaster\": true,\n"
 		     "  \"ReopenDelaySeconds\": 60\n"
 		     "}\n");
