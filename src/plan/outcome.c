@@ -316,6 +316,9 @@ too_few_acks(const struct promotion *p, const struct instance *in,
 	    " required semi-sync replicas are connected",
 	    name_of(in->key, a),
 	    !waits ? "are not acknowledged"
+	    : p->world->policy->durability.mode == DURABILITY_CONTINUE_ALONE
+		? "wait until a replica connects or it is recorded as running "
+		  "alone"
 	    : d.timeout_ms > INDEFINITE_WAIT_MS
 		? "wait indefinitely"
 		: arena_printf(a, "wait for up to %" PRIu64 " s",

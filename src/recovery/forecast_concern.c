@@ -354,6 +354,7 @@ may_have_old_password(const struct view *v, const struct member *source)
 static void
 look_threads(struct view *v)
 {
+	enum { ERROR_UNKNOWN_HOST = 2005 };
 	const struct instance *in = v->in;
 	const char *hidden = hidden_error(v);
 	const char *error = !in->sql_running && in->last_sql_error[0] != '\0' ?
@@ -439,9 +440,12 @@ look_threads(struct view *v)
 		c->fix = "Check the replication account on its source";
 	else if (connecting && in->sql_running && source != NULL &&
 	    world_is_fresh(v->c->w, source) && source->health.failures == 0)
-		c->fix = arena_printf(&v->f->arena, "Check the network "
-		    "and the replication account. The replica retries every %" PRIu64
-		    " s; to retry now: %s", in->connect_retry,
+		c->fix = arena_printf(&v->f->arena, "Check %s. The replica "
+		    "retries every %" PRIu64 " s; to retry now: %s",
+		    in->last_io_errno == ERROR_UNKNOWN_HOST ?
+			"that the name of its source resolves on its host" :
+			"the network and the replication account",
+		    in->connect_retry,
 		    forecast_command(v->f, "restart-replica", in->key));
 	else if (connecting && in->sql_running && source != NULL)
 		c->fix = "Start its source, or have the source replaced. The "

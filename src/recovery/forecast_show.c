@@ -198,4 +198,7 @@ forecast_words(const struct forecast *f, struct buf *out)
 		    key_is_none(c->server) ? "" : " ", c->why,
 		    c->cure[0] != '\0' ? ". Fix: " : "", c->cure);
 	}
+	if (f->fails_over)
+		text_line(out, "    not checked: firewalls and DNS between the "
+		    "other servers and %s. A switchover tests them", to);
 }

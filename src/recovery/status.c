@@ -619,11 +619,13 @@ mention_released(struct status *s)
 static void
 check_redundancy(struct status *s)
 {
-	bool has_replica = false;
+	bool has_replica = false, has_unreachable = false;
 
 	for (size_t i = 0; i < s->members; i++) {
 		const struct status_member *member = &s->member[i];
 
+		has_unreachable |=
+		    member->role == ROLE_REPLICA && !member->reachable;
 		has_replica |= is_working_replica(member) &&
 			       server_incomplete(
 				   s->c.world->control, member->m->in) == NULL;
@@ -643,8 +645,8 @@ check_redundancy(struct status *s)
 		mention_released(s);
 		return;
 	}
-	status_add(
-	    s, CONCERN_NO_REPLICA, KEY_NONE, "", "No replica is replicating")
+	status_add(s, CONCERN_NO_REPLICA, KEY_NONE, "",
+	    "No %sreplica is replicating", has_unreachable ? "reachable " : "")
 	    ->fix = s->members > 1 && s->primary != NULL &&
 			    !s->primary->reachable &&
 			    !(s->c.analysis != NULL &&

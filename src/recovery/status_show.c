@@ -224,6 +224,21 @@ members_text(const struct status *s, struct buf *out)
 	}
 }
 
+/* "NO" would claim an outage where orchestrator only lacks access. */
+static const char *
+writable_text(const struct status *s)
+{
+	for (size_t i = 0; i < s->conditions; i++) {
+		const struct forecast_concern *c = &s->condition[i];
+
+		if (concern_row(c->what)->dimension == DIMENSION_WRITABLE &&
+		    c->severity >= SEVERITY_WARNING &&
+		    c->what != CONCERN_PRIMARY_UNCHECKED)
+			return "NO";
+	}
+	return s->holds[DIMENSION_WRITABLE] ? "yes" : "UNKNOWN";
+}
+
 void
 status_text(const struct status *s, struct buf *out)
 {
@@ -231,7 +246,7 @@ status_text(const struct status *s, struct buf *out)
 
 	text_line(out,
 	    "%s: writable %s, durable %s, redundant %s, ready to fail over %s",
-	    s->f->alias, answer[s->holds[DIMENSION_WRITABLE]],
+	    s->f->alias, writable_text(s),
 	    s->holds[DIMENSION_DURABLE] && s->f->asynchronous
 		? "async"
 		: answer[s->holds[DIMENSION_DURABLE]],

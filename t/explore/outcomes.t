@@ -1270,4 +1270,11 @@ partition_scenario "start-replica works while the primary is $_", [], sub {
 	$c->run('busy; wait 5');
 }, $_ eq 'dead' ? \&is_replaced : sub { is_kept(@_) && $_[0]->seen('b')->{receiving} } for qw(running dead);
 
+partition_scenario 'the text of the status claims no outage', [], 'wait 5',
+    sub { $_[0]->api('cluster-status?format=words')->[0] =~ /writable UNKNOWN/ };
+
+scenario 'after a restore of the record, a failover keeps the writes of a promotion that it lacks', [ @RECOMMENDED, servers => 4 ],
+    'backup; prefer b; kill a; start a; repoint d a; wait 3; kill b; restore empty; restart-daemon; freeze a; wait 25',
+    sub { !$_[0]->is_writable('d') }, 0;
+
 done_testing();

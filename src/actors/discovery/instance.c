@@ -95,8 +95,8 @@ note_success(struct inst *in, struct ctx *ctx, uint64_t uptime)
 {
 	if (in->health.failures > 0)
 		act_log(ctx, LOG_NOTICE,
-		    "Reachable again after %u failed health checks",
-		    in->health.failures);
+		    "Reachable again after %u failed health check%s",
+		    in->health.failures, in->health.failures == 1 ? "" : "s");
 	in->health.failures = 0;
 	in->health.unavailable_since.us = 0;
 	in->health.last_seen = act_wall(ctx);

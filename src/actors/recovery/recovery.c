@@ -219,8 +219,8 @@ begin_clear(struct recovery *r, struct ctx *ctx)
 
 	if (n == 0)
 		return false;
-	recovery_say(r, ctx, "%s running operations on %zu servers of the cluster",
-	    canceled ? "Canceling" : "Waiting for", n);
+	recovery_say(r, ctx, "%s running operations on %zu server%s of the cluster",
+	    canceled ? "Canceling" : "Waiting for", n, n == 1 ? "" : "s");
 	r->clear_until = mono_add(act_now(ctx), CLEAR_LIMIT);
 	act_after(ctx, CLEAR_LOOK, recovery_tick);
 	return true;
