@@ -425,6 +425,13 @@ do_hook_seconds(struct simulation *sim, const struct request *r)
 }
 
 static void
+do_latency(struct simulation *sim, const struct request *r)
+{
+	(void)sim;
+	r->server->latency = DUR_MS(strtoll(r->text, NULL, 10));
+}
+
+static void
 do_receivers_sleep(struct simulation *sim, const struct request *r)
 {
 	(void)r;
@@ -506,6 +513,7 @@ static const struct {
 	{ "kill-daemon", do_kill_daemon },
 	{ "erase-store", do_erase_store },
 	{ "hook-seconds", do_hook_seconds },
+	{ "latency", do_latency },
 	{ "receivers-sleep", do_receivers_sleep },
 	{ "log", do_log },
 };

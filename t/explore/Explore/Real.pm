@@ -53,6 +53,7 @@ sub recommended_options {
 # Starts unconnected servers with an empty table.
 sub new {
 	my ($class, $setup, @names) = @_;
+	die "only the simulator has the setting latency\n" if $setup->{latency};
 	my $home = Topology->folder;
 	my $dir = $home->dir;
 	my $recommended = $setup->{settings} eq 'recommended';

@@ -29,6 +29,7 @@ sub new {
 	$self->{pid} = open2($self->{from}, $self->{to}, program(), $setup->{schedule},
 	    "$version.40" . ($setup->{flavor} eq 'mariadb' ? '-MariaDB' : q{}), $setup->{settings});
 	$self->call("add $_") for @names;
+	$self->call("latency $names[ $setup->{schedule} % @names ] $setup->{latency}") if $setup->{latency};
 	$self->call('receivers-sleep') if $setup->{retry} > 1;
 	$self->call("hook-seconds - $setup->{hook}");
 	return $self;
