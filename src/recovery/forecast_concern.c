@@ -350,6 +350,18 @@ may_have_old_password(const struct view *v, const struct member *source)
 	    p != NULL && p->rejoin_same_user;
 }
 
+static bool
+has_connected_sibling(const struct view *v)
+{
+	const struct world *w = v->c->w;
+
+	for (size_t i = 0; i < w->n; i++)
+		if (key_eq(w->at[i]->in->source_key, v->in->source_key) &&
+		    w->at[i]->in->io_running && world_is_fresh(w, w->at[i]))
+			return true;
+	return false;
+}
+
 /* start-replica helps only if no error stands in the way. */
 static void
 look_threads(struct view *v)
@@ -452,9 +464,11 @@ look_threads(struct view *v)
 		    "replica then reconnects. If the source is running, check the "
 		    "network between the two";
 	else if (source_down && in->last_sql_error[0] == '\0')
-		c->fix = arena_printf(&v->f->arena, "Start its source, or have "
-		    "the source replaced. If only orchestrator cannot reach the "
-		    "source: %s", forecast_command(v->f, "start-replica", in->key));
+		c->fix = !has_connected_sibling(v) ?
+		    "Start its source, or have the source replaced" :
+		    arena_printf(&v->f->arena, "Another replica is connected to "
+			"its source. If only orchestrator cannot reach that: %s",
+			forecast_command(v->f, "start-replica", in->key));
 	else if (hidden != NULL ||
 	    (!in->sql_running && in->last_sql_error[0] != '\0'))
 		c->fix = arena_printf(&v->f->arena, "Remove the cause of the "
