@@ -373,8 +373,9 @@ rule_report_writers(struct pass *p)
 		r.writers = arena_printf(p->arena, "%s%s%s", r.writers,
 		    r.writers[0] != '\0' ? "," : "", s->name);
 	}
-	memory->verified |= pass_primary_writable(p) && !unprobed &&
-			    !p->undecided && !p->confirming &&
+	memory->verified |= pass_primary_writable(p) &&
+			    rewind_of(p->c, p->primary.key) == NULL &&
+			    !unprobed && !p->undecided && !p->confirming &&
 			    !primary_follows_former(p);
 	note_fed_members(p);
 	if ((r.conflict == p->record->conflict &&

@@ -1277,4 +1277,19 @@ scenario 'after a restore of the record, a failover keeps the writes of a promot
     'backup; prefer b; kill a; start a; repoint d a; wait 3; kill b; restore empty; restart-daemon; freeze a; wait 25',
     sub { !$_[0]->is_writable('d') }, 0;
 
+partition_scenario 'a stopped replica is told to use start-replica', [], 'wait 5; stop-replica b; wait 10',
+    sub { condition($_[0], 'replication-stopped') =~ /-c start-replica -i b/ };
+
+# The servers are as an interrupted promotion of c leaves them. The latency delays the first probe of d.
+scenario 'a wiped primary that is writable does not confirm a restored record',
+    [ flavor => 'mariadb', servers => 4, latency => 60, schedule => 3 ], sub {
+	my ($c) = @_;
+	$c->run('repoint b d; polls 2; backup; stop-daemon; kill a; stop-replica c; stop-io d; restart-empty a');
+	$c->sql('c', "CHANGE REPLICATION SOURCE TO SOURCE_USER = '//$Topology::REPL_USER'");
+	$c->run('open c; move-clients c; rows 3');
+	$c->{backend}->erase_store;
+	$c->run('start-daemon; restore; wait 8');
+}, sub { $_[0]->recorded_primary eq 'c' && $_[0]->writable eq 'c' && $_[0]->report !~ /daemon to c: START/ }
+    if $backend eq 'Explore::Sim';
+
 done_testing();
