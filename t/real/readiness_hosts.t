@@ -92,6 +92,21 @@ subtest 'only fully qualified names resolve' => sub {
 	like(($d->get('/api/recovery-plan/a:3306?format=words'))[2], qr/MASTER_HOST = 'host[34]\.test'/,
 	    'the plan names the successor by report_host');
 
+	# The replicas connect from other addresses than orchestrator. The configured password
+	# counts as that of a channel after a check of a replica without lag.
+	soon('both replicas are seen without lag', sub {
+		2 == grep { $_->{SecondsBehindMaster}{Valid} && !$_->{SecondsBehindMaster}{Int64} } @{ $d->get('/api/all-instances') };
+	});
+	verdict;
+	$t->sql('a', "ALTER USER repl IDENTIFIED BY 'changed'");
+	soon('a changed replication password makes the verdict no', sub { verdict =~ /^NO .*Access denied/ });
+	$t->sql('a', "ALTER USER repl IDENTIFIED BY '$Topology::REPL_PASSWORD'");
+	soon('until it is changed back', sub { verdict =~ /^yes/ && $verdict !~ /replication-login/ });
+	$t->sql('a', q{RENAME USER repl TO 'repl'@'192.0.2.%'});
+	soon('a restriction by host is only unchecked', sub { verdict =~ /^yes .*log in is unchecked/ });
+	$t->sql('a', q{RENAME USER 'repl'@'192.0.2.%' TO repl});
+	soon('until it is removed', sub { verdict =~ /^yes/ && $verdict !~ /replication-login/ });
+
 	my $answer = $d->get('/api/graceful-master-takeover-auto/a:3306/b/3306');
 	is($answer->{Message}, 'graceful-master-takeover: successor promoted', 'a switchover has no errors');
 	is(source_of($_), $full{b}, "$_ replicates from the full name") for qw(a c);

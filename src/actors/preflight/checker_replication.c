@@ -71,19 +71,32 @@ read_stored_account(
 		   : 0;
 }
 
-static uint64_t
-count_account_changes(struct check *c, struct st_mysql *my)
+/* Such a statement can change the account that a client host matches. */
+static bool
+changes_hosts(const char *counter)
+{
+	return strcmp(counter, "Com_create_user") == 0 ||
+	       strcmp(counter, "Com_drop_user") == 0 ||
+	       strcmp(counter, "Com_rename_user") == 0;
+}
+
+static void
+count_account_changes(struct check *c, struct preflight *p, struct st_mysql *my)
 {
 	struct text_table t = check_query(c, my,
 	    "SHOW GLOBAL STATUS WHERE Variable_name IN ('Com_alter_user', "
 	    "'Com_create_user', 'Com_drop_user', 'Com_grant', "
 	    "'Com_rename_user', 'Com_set_password', 'Com_revoke', "
 	    "'Com_revoke_all', 'Com_revoke_role', 'Com_revoke_roles')");
-	uint64_t sum = 0;
 
-	for (size_t i = 0; t.columns == 2 && i < t.rows; i++)
-		sum += strtoull(t.cell[2 * i + 1], NULL, 10);
-	return sum;
+	p->account_changes = p->host_changes = 0;
+	for (size_t i = 0; t.columns == 2 && i < t.rows; i++) {
+		uint64_t n = strtoull(t.cell[2 * i + 1], NULL, 10);
+
+		p->account_changes += n;
+		if (changes_hosts(t.cell[2 * i]))
+			p->host_changes += n;
+	}
 }
 
 void
@@ -96,7 +109,7 @@ check_read_accounts(
 	const struct instance *in = s->m->in;
 	struct preflight *p = &s->now;
 
-	s->now.account_changes = count_account_changes(c, my);
+	count_account_changes(c, p, my);
 	check_read_channel(c, s, my);
 	p->channel_account = read_stored_account(c, in, my);
 	p->channel_assumed = false;
@@ -182,6 +195,10 @@ inspect_account(struct check *c, const struct checked_server *s,
 
 	l->failures = 0;
 	l->was_accepted = true;
+	l->shared_account =
+	    strpbrk(check_value(c, my,
+			"SELECT SUBSTRING_INDEX(CURRENT_USER(), '@', -1)"),
+		"%/") != NULL;
 	if (grants.errnum == ERROR_PASSWORD_EXPIRED)
 		set_state(l, LOGIN_FAILED, "the password has expired");
 	else if (grants.rows > 0 && !grants_replication(&grants))
@@ -223,6 +240,9 @@ try_account(struct check *c, const struct checked_server *s,
 	struct connect_outcome out;
 	struct st_mysql *my;
 
+	if (s->now.host_changes != s->was.host_changes ||
+	    server_restarted(s->m, s->was.booted))
+		l->shared_account = false;
 	if (!may_try(c, s, l)) {
 		l->outdated = l->account_changes != s->now.account_changes;
 		return;

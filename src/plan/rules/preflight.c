@@ -241,10 +241,11 @@ preflight_connect(const struct world *w, const struct member *replica,
 		return CONNECT_REFUSED;
 	if (l->state == LOGIN_FAILED)
 		return CONNECT_FAILS;
-	/* The same password from the same address gets the same answer. */
+	/* The same password for the same account gets the same answer. */
 	return (!own->channel_assumed ||
 		   own->proven_account == own->channel_account) &&
-		       primary != NULL && primary->replicas_are_local
+		       (l->shared_account ||
+			   (primary != NULL && primary->replicas_are_local))
 		   ? CONNECT_FAILS
 		   : CONNECT_REFUSED;
 }

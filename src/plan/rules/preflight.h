@@ -27,6 +27,9 @@ struct login_result {
 	enum login_state state;
 	unsigned failures; /* consecutive */
 	bool was_accepted; /* at some earlier time */
+	/* That account was for a host pattern, and no account was created,
+	 * dropped or renamed since. */
+	bool shared_account;
 	bool outdated; /* accounts changed, but a retry could lock this one */
 	bool caching_sha2; /* its authentication plugin */
 	char error[PREFLIGHT_ERROR_MAX];
@@ -97,6 +100,7 @@ struct preflight {
 	 */
 	uint64_t proven_account;
 	uint64_t account_changes; /* as in struct login_result */
+	uint64_t host_changes;	  /* CREATE, DROP and RENAME USER among those */
 	uint64_t channel_changes; /* CHANGE REPLICATION SOURCE statements */
 	wall_t booted;
 	/* Digest of the configuration and of all candidates' account changes.
