@@ -11,6 +11,7 @@
 #include "analysis/analysis.h"
 #include "analysis/witness.h"
 #include "control/ack_set.h"
+#include "control/control_recovery.h"
 #include "control/job.h"
 #include "plan/make.h"
 #include "plan/rules/applier_lock.h"
@@ -364,13 +365,17 @@ lacks_only_semi_sync(const struct review *v, const struct member *m)
 }
 
 static bool
-is_only_stopped(const struct review *v, const struct member *m)
+is_only_stopped(const struct review *v, const struct member *m,
+    const struct member *successor)
 {
 	const struct instance *in = m->in;
 
 	return world_is_fresh(v->w, m) && in->io_state == THREAD_STOPPED &&
 	       in->last_io_error[0] == '\0' && in->last_sql_error[0] == '\0' &&
-	       in->semi_sync_replica_enabled && in->gtid_errant[0] == '\0' &&
+	       (v->f->plan.ack_members != NULL
+		       ? durability_may_acknowledge(v->w, in, successor->in)
+		       : in->semi_sync_replica_enabled) &&
+	       in->gtid_errant[0] == '\0' &&
 	       server_hold(v->w->control, in->key) == HOLD_NONE &&
 	       !relay_log_is_last_copy(v->w, in) &&
 	       !preflight_has_purged(v->w, v->c->primary, in, &v->f->arena);
@@ -499,7 +504,7 @@ review_commits(struct review *v, const struct member *successor)
 		if (lacks_only_semi_sync(v, m))
 			command = forecast_command(
 			    f, "enable-semi-sync-replica", m->in->key);
-		else if (is_only_stopped(v, m))
+		else if (is_only_stopped(v, m, successor))
 			command =
 			    forecast_command(f, "start-replica", m->in->key);
 	}
@@ -673,6 +678,27 @@ review_reconnect_check(struct review *v)
 		    "estimate");
 }
 
+/* A switchover is the only test of the network between the replicas. */
+static void
+review_last_switchover(struct review *v)
+{
+	const struct control *c = v->w->control;
+	const struct control_recovery *r, *last = NULL;
+	struct control_iter it;
+
+	if (c == NULL)
+		return;
+	for (control_each(c, CONTROL_recovery, &it);
+	     (r = control_next(&it)) != NULL;)
+		if (key_eq(r->failed, v->c->primary->in->key))
+			last = r;
+	if (last != NULL && recovery_is_planned(last) && last->ended.us != 0 &&
+	    !last->successful && !last->acknowledged)
+		ADD(v, SWITCHOVER_FAILED, v->c->primary, "",
+		    "could not be switched over in recovery %" PRIu64 ": %.*s",
+		    last->id, (int)strcspn(last->errors, "\n"), last->errors);
+}
+
 void
 forecast_preflight(struct forecast *f, const struct forecast_case *c)
 {
@@ -711,6 +737,7 @@ forecast_preflight(struct forecast *f, const struct forecast_case *c)
 		review_commits(&v, successor);
 		review_followers(&v, successor);
 		review_reconnect_check(&v);
+		review_last_switchover(&v);
 		if (applier_is_locked(successor->in))
 			ADD(&v, NO_COMMITS, successor, "",
 			    "would not apply its relay log: its SQL thread is "

@@ -141,6 +141,8 @@ caveat(const struct forecast *f)
 	for (size_t i = 0; i < f->concerns; i++)
 		if (f->concern[i].what == CONCERN_LOGIN_UNCHECKED)
 			return "; whether replicas can log in is unchecked";
+		else if (f->concern[i].what == CONCERN_SWITCHOVER_FAILED)
+			return "; but the last switchover failed";
 	return f->checks_pending ? "; logins and names are not checked yet" : "";
 }
 

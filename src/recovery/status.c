@@ -670,7 +670,8 @@ recommend_rejoin(struct status *s)
 	for (size_t i = 0; rejoinable != NULL && i < s->f->concerns; i++) {
 		struct forecast_concern *c = &s->f->concern[i];
 
-		if (c->what != CONCERN_NO_COMMITS || !c->lacks_replica)
+		if (c->what != CONCERN_NO_COMMITS || !c->lacks_replica ||
+		    key_eq(c->server, rejoinable->server))
 			continue;
 		c->remedy = REMEDY_CLIENT;
 		c->cure = c->command = rejoinable->command;

@@ -147,7 +147,9 @@ status_find_rejoinable(const struct status *s)
 		const struct member *m = world_find(s->c.world, c->server);
 
 		if (c->remedy != REMEDY_CLIENT || m == NULL ||
-		    !m->in->semi_sync_replica_enabled)
+		    !(c->what == CONCERN_STOPPED
+			    ? will_use_semi_sync(s, m->in)
+			    : m->in->semi_sync_replica_enabled))
 			continue;
 		if (c->what == CONCERN_FORMER || c->what == CONCERN_LOST ||
 		    (c->what == CONCERN_STOPPED &&

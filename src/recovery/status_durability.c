@@ -176,6 +176,18 @@ check_below_former(struct status *s)
 	}
 }
 
+/* The client hides notices, so the warning repeats that advice. */
+static void
+advise_relocation(struct status *s, struct forecast_concern *c)
+{
+	for (size_t i = 0; i < s->f->concerns; i++)
+		if (s->f->concern[i].what == CONCERN_BELOW_FORMER)
+			c->fix = arena_printf(&s->f->arena,
+			    "Only a direct replica of the primary can "
+			    "acknowledge. Run %s",
+			    s->f->concern[i].command);
+}
+
 /* semi-sync-inactive covers a primary that is recorded as semi-sync. */
 static void
 check_disabled(struct status *s)
@@ -261,6 +273,8 @@ status_check_durability(struct status *s)
 	}
 	n = count_acks(s);
 	c = check_policy(s, set, n);
+	if (c != NULL)
+		advise_relocation(s, c);
 	if (c != NULL && n.without_plugin != NULL)
 		add_lacks_plugin(
 		    s, n.without_plugin, "cannot acknowledge commits");

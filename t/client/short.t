@@ -88,6 +88,10 @@ shop: writable yes, durable yes, redundant NO, ready to fail over yes
   WARNING db2:3306?[2J stopped [replication-stopped]
     Run: start
 TEXT
+	my $unchecked = { %{ status('warning', { %{$stopped}, Code => 'primary-unchecked', Dimension => 'writable' }) },
+	    Writable => \0 };
+	like(client('status shop', 'cluster-status' => [ 200, $unchecked ])->{text}, qr/^shop: writable UNKNOWN,/,
+	    'a primary that cannot be checked is no outage');
 	{
 		local $stopped->{Command} = 'orchestrator-client -c ack-cluster-recoveries -i db1:3306 -r REASON';
 		like(on_terminal('n', 'status shop', %warning)->{text}, qr/Run: orchestrator-client ack db1:3306 -r REASON/,

@@ -1292,4 +1292,27 @@ scenario 'a wiped primary that is writable does not confirm a restored record',
 }, sub { $_[0]->recorded_primary eq 'c' && $_[0]->writable eq 'c' && $_[0]->report !~ /daemon to c: START/ }
     if $backend eq 'Explore::Sim';
 
+scenario 'a switchover that the network has stopped is reported until it is acknowledged', [@RECOMMENDED], sub {
+	my ($c) = @_;
+	$c->run('idle; polls 2');
+	$c->{backend}->call('isolate c servers');
+	$c->api('graceful-master-takeover-auto/{a:}/{b}');
+	$c->await('the condition', sub { condition($c, 'switchover-failed') =~ /c cannot replicate from b/ });
+	$c->run('acknowledge');
+}, sub { !condition($_[0], 'switchover-failed') } if $backend eq 'Explore::Sim';
+
+scenario 'an unmet policy names the replica that is still below the former primary',
+    [ @RECOMMENDED, flavor => 'mysql', durability => 'continue-alone', acks => 2 ],
+    'kill c; wait 5; downtime c; switchover b; start c',
+    sub { condition($_[0], 'durability-policy-unmet') =~ /-c relocate -i c -d b/ };
+
+scenario 'blocked commits name a stopped replica on which the policy would enable semi-sync',
+    [ flavor => 'mariadb', durability => 'wait', servers => 2 ], sub {
+	my ($c) = @_;
+	$c->run('stop-daemon; restart b; stop-replica b; start-daemon');
+	$c->await('the advice', sub { condition($c, 'commits-blocked') =~ /-c start-replica -i b/ });
+	unlike(condition($c, 'writes-would-not-resume'), qr/start-replica/, 'which would not give that replica one of its own');
+	$c->api('start-replica/{b}');
+}, sub { $_[0]->commits_on('a') };
+
 done_testing();
