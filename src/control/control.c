@@ -131,6 +131,12 @@ control_is_lost(const struct control *c, struct key key)
 	return d != NULL && strcmp(d->reason, CONTROL_LOST_IN_RECOVERY) == 0;
 }
 
+bool
+control_has_operator_downtime(const struct control *c, struct key key)
+{
+	return control_downtime(c, key) != NULL && !control_is_lost(c, key);
+}
+
 const char *
 control_found_back(const struct control *c, struct key key)
 {

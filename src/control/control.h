@@ -192,6 +192,8 @@ const char *control_tag(const struct control *c, struct key key,
     const char *name); /* its value */
 /* In the downtime that a recovery began for it. */
 bool control_is_lost(const struct control *c, struct key key);
+/* The server has a downtime other than that of a recovery. */
+bool control_has_operator_downtime(const struct control *c, struct key key);
 /*
  * Whether ending the server's downtime releases it from its cluster. From feature
  * level 3 on, this applies only to a lost replica that was never a primary.

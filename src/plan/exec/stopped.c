@@ -135,7 +135,7 @@ stopped_state(const struct control *c, const struct control_tag *t,
 	return has_failed(source) || (relay_log_is_stranded(m->in) &&
 		!reach_has_pos(source->in, m->in->mariadb_io_pos)) ||
 	    control_maintenance(c, t->key) != NULL ||
-	    (control_downtime(c, t->key) != NULL &&
-		!(was_repointed(c, m) && control_is_lost(c, t->key))) ?
+	    control_has_operator_downtime(c, t->key) ||
+	    (control_downtime(c, t->key) != NULL && !was_repointed(c, m)) ?
 	    STOPPED_AWAY : STOPPED_START;
 }
