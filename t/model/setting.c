@@ -365,7 +365,10 @@ take_time_limit(struct stmt *st, const char **value)
 	return true;
 }
 
-/* The session's own, or IF(@@global.net_timeout = 1, n, @@global.net_timeout) */
+/*
+ * The session's own, or IF(@@global.net_timeout = 1, n, @@global.net_timeout).
+ * MySQL refuses that without a CAST, because its type is DECIMAL.
+ */
 static bool
 take_patience(struct stmt *st, const char **value)
 {
@@ -373,12 +376,13 @@ take_patience(struct stmt *st, const char **value)
 	uint64_t n = st->ss->patience;
 
 	if (!lex_take(&st->lex, "@patience")) {
-		if (!lex_takes(&st->lex, "IF (") ||
+		if (!lex_takes(&st->lex, "CAST ( IF (") ||
 		    !lex_name(&st->lex, &name) ||
 		    !lex_take(&st->lex, "=") || !lex_number(&st->lex, &n) ||
 		    !lex_take(&st->lex, ",") ||
 		    !lex_number(&st->lex, &n) || !lex_take(&st->lex, ",") ||
-		    !lex_name(&st->lex, &name) || !lex_take(&st->lex, ")"))
+		    !lex_name(&st->lex, &name) ||
+		    !lex_takes(&st->lex, ") AS UNSIGNED )"))
 			return false;
 		if (st->s->net_timeout != 1)
 			n = st->s->net_timeout;

@@ -542,9 +542,9 @@ undo_switch(struct lane *l)
 		/* Unless somebody has set it since. */
 		const char *name = sql_net_timeout(in);
 
-		snprintf(text, sizeof text, "SET GLOBAL %s = IF(@@global.%s = "
-		    "1, %" PRId64 ", @@global.%s)", name, name, b->number,
-		    name);
+		snprintf(text, sizeof text, "SET GLOBAL %s = CAST(IF(@@global.%s = "
+		    "1, %" PRId64 ", @@global.%s) AS UNSIGNED)", name, name,
+		    b->number, name);
 		list_add(l, text);
 	} else if (b->kind == BEFORE_TEST_CHANNEL) {
 		test_channel_add_removal(l);
