@@ -20,6 +20,8 @@
 
 /* Of each step until the promotion: a look, a statement, a look. */
 enum { TRIPS_A_STEP = 3 };
+/* Round trips of orchestrator's login, and of a semi-sync replica's connection. */
+enum { TRIPS_LOGIN = 5, TRIPS_REPLICA = 18 };
 
 void
 forecast_init(struct forecast *f)
@@ -341,7 +343,9 @@ estimate(struct forecast *f, const struct forecast_case *c)
 		if (c->member[i]->health.failures == 0 &&
 		    c->member[i]->health.latency.us > slowest)
 			slowest = c->member[i]->health.latency.us;
-	f->within = DUR_US(c->noticed.us + trips * TRIPS_A_STEP * slowest +
+	trips = TRIPS_LOGIN + trips * TRIPS_A_STEP +
+	    (f->plan.acks > 0 ? TRIPS_REPLICA : 0);
+	f->within = DUR_US(c->noticed.us + trips * slowest +
 	    time_to_apply(&f->plan, c->w, end).us);
 	f->within_hung = DUR_US(f->within.us - c->noticed.us + c->patience.us);
 }
