@@ -662,7 +662,9 @@ doubt_looked(struct recoveries *rs, struct ctx *ctx, const struct msg *m)
 		return;
 	d->serial = 0;
 	arena_init(&a);
-	if (failure_open(&w, ctx, key_of_text(d->witness, &a)))
+	/* A failover may have repointed the witness in the meantime. */
+	if (failure_open(&w, ctx, key_of_text(d->witness, &a)) &&
+	    key_eq(w.m->in->source_key, key_of_text(d->text, &a)))
 		take_testimony(ctx, d, w.m->in, &a);
 	failure_close(&w);
 	arena_fini(&a);
