@@ -308,9 +308,16 @@ advise_on_broken_replica(struct status *s)
 			s->c.world, s->primary->m, r->m->in, &s->f->arena))
 			return arena_printf(&s->f->arena,
 			    "Repair %s (see its condition %s), or connect "
-			    "another semi-sync replica%s",
+			    "another semi-sync replica%s%s",
 			    alert_server_text(r->key, &s->f->arena),
-			    concern_name(c->what), data_center_clause(s));
+			    concern_name(c->what), data_center_clause(s),
+			    preflight_is_login_error(r->m->in->last_io_errno)
+				? ". Run SET sql_log_bin=0 before any account "
+				  "statement, and repeat it on the other "
+				  "servers: "
+				  "a logged one would wait too, and block all "
+				  "logins"
+				: "");
 	}
 	for (size_t i = 1; i < s->members; i++)
 		if (!s->member[i].reachable && s->member[i].m != NULL &&

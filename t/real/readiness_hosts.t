@@ -127,6 +127,25 @@ subtest 'only fully qualified names resolve' => sub {
 	Net::run(qw(umount -l), $disk);
 };
 
+# The test login of orchestrator matches another account, and works.
+subtest "$_: the account of one replica's host is locked" => sub {
+	my ($flavour) = @_;
+	plan skip_all => Topology->missing($flavour) if Topology->missing($flavour);
+	set_up($flavour, 'a > b c', net => $net);
+	start_daemon(DiscoverySeeds => [ map { $t->addr($_) } qw(a b c) ]);
+	$t->sql('a', "CREATE USER repl\@'" . $t->host('c') . "' IDENTIFIED BY '$Topology::REPL_PASSWORD' ACCOUNT LOCK");
+	$t->sql('c', Topology::is_mysql_57($flavour) ? 'STOP SLAVE; START SLAVE' : 'STOP REPLICA; START REPLICA');
+	$t->sql('a', "INSERT INTO d.t (x) VALUES ('')");
+	my $denied = $t->addr('c');
+	soon('that replica would neither acknowledge nor catch up',
+	    sub { verdict =~ /^NO .*\Q$denied\E would not acknowledge.*locked/ });
+	$t->kill('a');
+	soon('blocked commits warn of a logged account statement',
+	    sub { $d->get('/api/cluster-status?format=words')->[0] =~ /commits-blocked.*\n.*sql_log_bin=0/ });
+	$d->stop;
+	$t->down;
+}, $_ for qw(mariadb mysql);
+
 subtest 'a replica with a full disk' => sub {
 	my $why = Topology->missing('mysql') || (Topology::is_mysql_57('mysql') && 'needs MySQL 8.0');
 	plan skip_all => $why if $why;

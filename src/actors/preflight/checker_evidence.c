@@ -98,6 +98,30 @@ has_foreign_source(const struct check *c, const struct instance *in)
 	return false;
 }
 
+/*
+ * An I/O thread keeps its error until its next attempt. A test login that works
+ * outweighs that error only after a possible repair, because the account of the
+ * replica's host may be another one.
+ */
+static bool
+is_denied_by_source(const struct check *c, struct checked_server *s)
+{
+	struct preflight *p = &s->now;
+	const struct instance *in = s->m->in;
+
+	if (in->io_running || !preflight_is_login_error(in->last_io_errno) ||
+	    has_foreign_source(c, in))
+		return false;
+	if (p->channel_assumed || !is_accepted(p))
+		return true;
+	if (p->evidence != EVIDENCE_NONE &&
+	    p->accounts_version != s->was.accounts_version)
+		p->retried_by = wall_add(
+		    act_wall(c->ctx), DUR_S((int64_t)in->connect_retry));
+	return in->io_state == THREAD_OTHER &&
+	       s->m->health.last_seen.us > p->retried_by.us;
+}
+
 static void
 weigh_evidence(const struct check *c, struct checked_server *s)
 {
@@ -107,9 +131,7 @@ weigh_evidence(const struct check *c, struct checked_server *s)
 	prove_account(s);
 	if (keeps_operation_evidence(c, s))
 		return;
-	if (!in->io_running && preflight_is_login_error(in->last_io_errno) &&
-	    (p->channel_assumed || !is_accepted(p)) &&
-	    !has_foreign_source(c, in))
+	if (is_denied_by_source(c, s))
 		set_evidence(p, EVIDENCE_IO_THREAD, in->last_io_error);
 	else if (p->proven_account != 0 &&
 		 p->proven_account != p->channel_account && is_accepted(p))

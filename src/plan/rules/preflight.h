@@ -109,6 +109,9 @@ struct preflight {
 	/* Why its channel cannot log in, whatever the test logins show. */
 	enum channel_evidence evidence;
 	struct login_result channel_login;
+	/* By then its I/O thread has tried again, after a change of accounts.
+	 */
+	wall_t retried_by;
 
 	unsigned logins;
 	struct login_result login[PREFLIGHT_ACCOUNTS_MAX];

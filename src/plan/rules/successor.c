@@ -36,6 +36,8 @@
 	    "another replica can obtain more of the received transactions") \
 	RANK(ODD, "the other replicas have errant transactions", \
 	    "has errant transactions") \
+	RANK(NO_LOGIN, "the other replicas cannot log in to catch up", \
+	    "cannot log in to another replica to catch up") \
 	RANK(MAINTAINED, "the other replicas are in maintenance", \
 	    "is in maintenance") \
 	RANK(FEW_ACKS, "it has the most replicas in other data centers", \
@@ -505,7 +507,11 @@ find_giver(const struct choosing *c, struct rated *t)
 		t->rank[RANK_BEHIND] = 1;
 		if (r->stuck == NULL &&
 		    successor_can_get(c->s->w, t->m, r->m, NULL)) {
+			const struct login_result *login;
+
 			t->giver = r->m;
+			t->rank[RANK_NO_LOGIN] = preflight_connect(c->s->w, t->m, r->m,
+			    &login) == CONNECT_FAILS;
 			return;
 		}
 		t->rank[RANK_LACKS]++;
