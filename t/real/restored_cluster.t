@@ -51,6 +51,7 @@ for my $name ($t->names) {
 	$t->start($name);
 }
 $t->sql('a', 'SET GLOBAL read_only = 0');
+$t->wait_replicating($_) for qw(b c);
 $d->get('/api/discover/' . $t->addr($_) =~ tr{:}{/}r) for $t->names;
 $d->get('/api/resume-cluster/' . $t->addr($successor));
 
