@@ -160,8 +160,7 @@ pass_confirmed(struct pass *p)
 	bool waiting = false;
 
 	p->confirming = true;
-	/* No later rule may act on roles that an adoption is about to change.
-	 */
+	/* No rule may act on roles that an adoption is about to change. */
 	if (p->about_to_adopt)
 		return false;
 	if (changed) {

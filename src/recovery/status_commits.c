@@ -99,7 +99,8 @@ will_use_semi_sync(const struct status *s, const struct instance *in)
 {
 	return in->semi_sync_replica_enabled ||
 	       (ack_set_of(s->c.world->control, s->primary->key) != NULL &&
-		   durability_is_suitable(s->c.world, in));
+		   durability_may_acknowledge(
+		       s->c.world, in, s->primary->m->in));
 }
 
 /* A command that makes this replica acknowledge the primary's commits; or "".
@@ -311,12 +312,11 @@ advise_on_broken_replica(struct status *s)
 			    "another semi-sync replica%s%s",
 			    alert_server_text(r->key, &s->f->arena),
 			    concern_name(c->what), data_center_clause(s),
-			    preflight_is_login_error(r->m->in->last_io_errno)
+			    preflight_is_account_error(r->m->in->last_io_errno)
 				? ". Run SET sql_log_bin=0 before any account "
 				  "statement, and repeat it on the other "
-				  "servers: "
-				  "a logged one would wait too, and block all "
-				  "logins"
+				  "servers: a logged one would wait too, and "
+				  "block all logins"
 				: "");
 	}
 	for (size_t i = 1; i < s->members; i++)

@@ -109,7 +109,7 @@ is_denied_by_source(const struct check *c, struct checked_server *s)
 	struct preflight *p = &s->now;
 	const struct instance *in = s->m->in;
 
-	if (in->io_running || !preflight_is_login_error(in->last_io_errno) ||
+	if (in->io_running || !preflight_is_account_error(in->last_io_errno) ||
 	    has_foreign_source(c, in))
 		return false;
 	if (p->channel_assumed || !is_accepted(p))

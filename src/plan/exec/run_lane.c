@@ -345,7 +345,7 @@ run_note_denial(struct lane *l, uint64_t errnum, const char *user,
 {
 	struct plan *p = l->run->plan;
 
-	if (preflight_is_login_error(errnum))
+	if (preflight_is_account_error(errnum))
 		p->denial = (struct plan_denial){ plan_text(p, "%s", user),
 			plan_text(p, "in a switchover, %s reported: %s",
 			    run_name(l->run, l->server), error), configured };

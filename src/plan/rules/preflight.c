@@ -173,14 +173,23 @@ preflight_is_login_error(uint64_t errnum)
 		ERROR_ACCESS_DENIED = 1045,
 		ERROR_HOST_NOT_PRIVILEGED = 1130,
 		ERROR_NO_PASSWORD = 1698,
+	};
+
+	return errnum == ERROR_ACCESS_DENIED || errnum == ERROR_NO_PASSWORD ||
+	       errnum == ERROR_HOST_NOT_PRIVILEGED;
+}
+
+bool
+preflight_is_account_error(uint64_t errnum)
+{
+	enum {
 		ERROR_PASSWORD_EXPIRED = 1862,
 		ERROR_ACCOUNT_LOCKED = 3118,
 		ERROR_ACCOUNT_BLOCKED = 3955,
 		ERROR_ACCOUNT_LOCKED_MARIADB = 4151,
 	};
 
-	return errnum == ERROR_ACCESS_DENIED || errnum == ERROR_NO_PASSWORD ||
-	       errnum == ERROR_HOST_NOT_PRIVILEGED ||
+	return preflight_is_login_error(errnum) ||
 	       errnum == ERROR_PASSWORD_EXPIRED ||
 	       errnum == ERROR_ACCOUNT_LOCKED ||
 	       errnum == ERROR_ACCOUNT_BLOCKED ||

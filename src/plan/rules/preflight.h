@@ -188,6 +188,8 @@ preflight_connect(const struct world *w, const struct member *replica,
     const struct member *source, const struct login_result **login);
 /* Whether Last_IO_Errno says that the source has refused the account. */
 bool preflight_is_login_error(uint64_t errnum);
+/* Such an error, or that of a locked or expired account. */
+bool preflight_is_account_error(uint64_t errnum);
 /* For ranking candidates: whether replica probably cannot log in to source. */
 bool preflight_rejects(const struct world *w, const struct member *source,
     const struct member *replica);
