@@ -678,6 +678,26 @@ review_reconnect_check(struct review *v)
 		    "estimate");
 }
 
+/* The verdict assumes that replicas are level, but a crash may leave one ahead.
+ */
+static void
+review_newer_replicas(struct review *v, const struct member *successor)
+{
+	for (size_t i = 0; i < v->c->members; i++) {
+		const struct member *m = v->c->member[i];
+
+		if (is_candidate(v, m) && m->in->io_running &&
+		    !v->w->policy->lower_version_allowed &&
+		    may_is_older(successor->in, m->in))
+			ADD(v, NEWER_REPLICA, m, "",
+			    "has a newer version than %s. If it is ahead at a "
+			    "failure, it is promoted instead, and older "
+			    "replicas can neither follow it nor acknowledge "
+			    "its commits",
+			    name_of(v, successor));
+	}
+}
+
 /* A switchover is the only test of the network between the replicas. */
 static void
 review_last_switchover(struct review *v)
@@ -737,6 +757,7 @@ forecast_preflight(struct forecast *f, const struct forecast_case *c)
 		review_commits(&v, successor);
 		review_followers(&v, successor);
 		review_reconnect_check(&v);
+		review_newer_replicas(&v, successor);
 		review_last_switchover(&v);
 		if (applier_is_locked(successor->in))
 			ADD(&v, NO_COMMITS, successor, "",

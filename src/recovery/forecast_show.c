@@ -4,6 +4,7 @@
 
 #include "recovery/forecast.h"
 
+#include "base/mem.h"
 #include "base/text.h"
 
 /* Readiness checks get this old only in a large fleet or during an overload. */
@@ -138,11 +139,19 @@ why_not(const struct forecast *f)
 static const char *
 caveat(const struct forecast *f)
 {
-	for (size_t i = 0; i < f->concerns; i++)
-		if (f->concern[i].what == CONCERN_LOGIN_UNCHECKED)
-			return "; whether replicas can log in is unchecked";
-		else if (f->concern[i].what == CONCERN_SWITCHOVER_FAILED)
-			return "; but the last switchover failed";
+	static const struct {
+		enum concern what;
+		const char *text;
+	} by_priority[] = {
+		{ CONCERN_SWITCHOVER_FAILED, "; but the last switchover failed" },
+		{ CONCERN_NEWER_REPLICA, "; unless a newer replica is ahead" },
+		{ CONCERN_LOGIN_UNCHECKED, "; whether replicas can log in is unchecked" },
+	};
+
+	for (size_t k = 0; k < MEM_COUNT(by_priority); k++)
+		for (size_t i = 0; i < f->concerns; i++)
+			if (f->concern[i].what == by_priority[k].what)
+				return by_priority[k].text;
 	return f->checks_pending ? "; logins and names are not checked yet" : "";
 }
 

@@ -185,6 +185,7 @@ my %ELSEWHERE = (
 	(map { $_ => 't/real/haproxy_stale.t' } qw(proxy-checks-rejected proxy-checks-stopped
 	    proxy-omits-server)),
 	'disk-full' => 't/real/readiness_hosts.t',
+	'newer-replica' => 't/unit/forecast.c',
 	'switchover-failed' => 't/explore/outcomes.t',
 	'source-name' => 't/unit/preflight.c',
 	(map { $_ => 't/real/readiness_replicas.t' } qw(sql-thread-locked candidate-semi-sync-plugin

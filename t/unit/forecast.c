@@ -60,6 +60,11 @@ static const struct row rows[] = {
 	{ "a privilege that the older primary may not know", "a > b c", GTID SAFE
 	    "a version=5.7.44\nb version=8.0.36 missing_rights=SYSTEM_USER\n", true,
 	    "Fix: SET sql_log_bin = 0; GRANT SYSTEM_USER ON", NULL, NULL },
+	{ "an upgraded replica may be ahead at a failure", "a > b c", GTID SAFE
+	    "a,b version=8.0.36\nc version=8.4.2\n", true,
+	    "    newer-replica: c:3306 has a newer version than b:3306", NULL, NULL },
+	{ "... but not below an older one", "a > b; b > c", GTID SAFE
+	    "a,b version=8.0.36\nc version=8.4.2\n", true, "yes shop", "newer", NULL },
 	{ "only one candidate has two replicas in other data centers", "a > b c d",
 	    GTID SAFE "d gtid=@a:1-9 read_only=1 lag=0 data_center=z\na data_center=x\n"
 	    "b,c data_center=y\nb,c,d semi=1+\n", true, "from a:3306 to d:3306", NULL,
