@@ -171,7 +171,7 @@ exclude_local(const struct durability_facts *f, const struct census *c)
 	return nothing;
 }
 
-/* A replica that has got a delay acknowledges only until others can. */
+/* A delayed or diverged replica acknowledges only until others can. */
 static struct durability_step
 exclude_unwanted(const struct durability_facts *f, const struct census *c)
 {

@@ -88,7 +88,8 @@ add_known(struct survey *v, const struct subject *s)
 		.suitable = suitable && s->in->sql_running &&
 			    s->row->divergence <= DIVERGENCE_NONE,
 		.allowed = durability_is_allowed(p->w, s->in, v->primary),
-		.unwanted = durability_is_unwanted(p->w, s->in),
+		.unwanted = durability_is_unwanted(p->w, s->in) ||
+			    s->row->divergence > DIVERGENCE_NONE,
 		.may_rejoin = s->seen && suitable && subject_left_behind(s) &&
 			      s->in->read_only &&
 			      s->row->divergence <= DIVERGENCE_NONE,

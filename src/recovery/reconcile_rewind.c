@@ -412,6 +412,15 @@ is_continued(const struct pass *p, const struct subject *s)
 	return false;
 }
 
+/* A server that has rejoined keeps its role until both its threads run. */
+static bool
+counts_as_replica(const struct subject *s)
+{
+	return s->row->role == ROLE_REPLICA ||
+	       (subject_left_behind(s) &&
+		   s->row->divergence == DIVERGENCE_NONE);
+}
+
 /*
  * Whether a replica has more of the history than the primary still has, and no
  * other member has more still.
@@ -426,7 +435,7 @@ has_successor(const struct pass *p, const struct control_rewind *rewind)
 	for (size_t i = 0; i < p->others; i++) {
 		const struct subject *s = &p->other[i];
 
-		if (s->seen && s->row->role == ROLE_REPLICA &&
+		if (s->seen && counts_as_replica(s) &&
 		    pass_top(p, s->m) == p->primary.m &&
 		    rewind_is_kept_by(p->primary.in, s->in, rewind->history) &&
 		    !history_lacks(history_received(s->in, a), left) &&

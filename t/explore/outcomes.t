@@ -1315,4 +1315,21 @@ scenario 'blocked commits name a stopped replica on which the policy would enabl
 	$c->api('start-replica/{b}');
 }, sub { $_[0]->commits_on('a') };
 
+scenario 'a wiped primary is replaced by a former primary that has just rejoined', [ flavor => 'mysql', servers => 2 ],
+    'policy FailoverDelayMilliseconds=2000; policy AutoRejoinOldPrimary=false; manual-cutover b; wait 3; rejoin a; stop-sql a; wait 3; restart-empty b',
+    sub { $_[0]->production eq 'a' && $_[0]->commits_on('a') };
+
+my $ATTACH_RESTORED = 'switchover c; snapshot c; wait 3; restart-old c; wait 15; acknowledge; repoint c primary; wait 5';
+
+scenario "a diverged semi-sync replica does not block the failover after $_", [ @RECOMMENDED, flavor => 'mysql', servers => 4 ],
+    "policy FailoverDelayMilliseconds=2000; $ATTACH_RESTORED; $_ primary", sub { $_[0]->{record}{Epoch} > 3 && is_replaced(@_) } for qw(freeze restart-empty);
+
+scenario 'the policy stops the acknowledgements of a diverged replica',
+    [ @RECOMMENDED, flavor => 'mysql', servers => 4, durability => 'wait' ],
+    $ATTACH_RESTORED, sub { !$_[0]->api('instance/{c}')->{SemiSyncReplicaEnabled} };
+
+scenario 'a replica that was removed after a restore does not block the failover of a wiped primary',
+    [ @RECOMMENDED, servers => 4, durability => 'wait' ],
+    'policy FailoverDelayMilliseconds=2000; backup; kill c; restore empty; wait 4; restart-empty a', \&is_replaced;
+
 done_testing();

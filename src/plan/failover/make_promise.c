@@ -6,6 +6,7 @@
 #include "config.h"
 
 #include "analysis/analysis.h"
+#include "analysis/rewind.h"
 #include "plan/failover/make_failover.h"
 #include "plan/rules/durability.h"
 #include "plan/rules/reach.h"
@@ -91,6 +92,15 @@ forgot_acknowledged(const struct failover *f, const struct succession *s, size_t
 		!promise_said_all(f, before) || !is_had(f, s, before));
 }
 
+/* Whether r cannot be a candidate, but is stopped and has no more than a candidate. */
+static bool
+is_stopped_without_more(const struct failover *f, const struct succession *s,
+    const struct member *r)
+{
+	return r->in->io_state == THREAD_STOPPED &&
+	    failover_why_incomparable(f, r) != NULL && is_had(f, s, r);
+}
+
 /* What it has of the old one's is known, and does not grow. */
 static bool
 is_asked(const struct failover *f, const struct succession *s, size_t i)
@@ -99,7 +109,8 @@ is_asked(const struct failover *f, const struct succession *s, size_t i)
 		return false;
 	return s->barred[i] == NULL || promise_said_all(f, s->replica[i]) ||
 	    (world_is_fresh(f->m->w, s->replica[i]) &&
-		!make_is_source(f->old, s->replica[i]));
+		(!make_is_source(f->old, s->replica[i]) ||
+		    is_stopped_without_more(f, s, s->replica[i])));
 }
 
 /*
@@ -314,6 +325,19 @@ check_ackers(const struct failover *f, const struct succession *s)
 		"relay log)" OR_ACCEPT_LOSS));
 }
 
+/* Whether this daemon has seen the primary in service without that acknowledging replica. */
+static bool
+was_removed_before_rewind(const struct failover *f, struct key replica)
+{
+	const struct world *w = f->m->w;
+	const struct control_ack_set *set = ack_set_established(w->control,
+	    f->old->in->key);
+
+	return set != NULL && !ack_list_has(set->members, replica) &&
+	    set->since.us > w->started.us &&
+	    set->since.us < rewind_of(w->control, f->old->in->key)->intact.us;
+}
+
 /*
  * After a restore of the record, nothing shows which replicas a rewound primary had.
  * A replica or former primary that this store has never seen may have its commits.
@@ -334,7 +358,8 @@ check_replicas_seen(const struct failover *f)
 		const struct member *r = world_find(m->w, row->key);
 
 		if ((row->role == ROLE_FORMER_PRIMARY ||
-			(row->role == ROLE_REPLICA && row->receiving)) &&
+			(row->role == ROLE_REPLICA && row->receiving &&
+			    !was_removed_before_rewind(f, row->key))) &&
 		    (r == NULL || r->health.last_seen.us == 0))
 			return err_set(m->err, ERR_INVALID, "orchestrator has never "
 			    "connected to %s, which may have the only "
@@ -537,6 +562,17 @@ discarded_earlier_commits(const struct failover *f, const struct member *r)
 	    relay_log_lost_at_restart(r, f->old);
 }
 
+/* Whether t has executed every transaction that the stopped replica r has received. */
+static bool
+is_contained_in(const struct failover *f, const struct member *r, const struct member *t)
+{
+	struct arena *a = &f->m->p->arena;
+
+	return world_is_fresh(f->m->w, r) && r->in->io_state == THREAD_STOPPED &&
+	    !relay_log_lost_at_restart(r, f->old) &&
+	    history_contains(history_executed(t->in, a), history_received(r->in, a));
+}
+
 /* What the old one had, and the successor lacks, may have been received by one who
  * died before it, or who could not give it. */
 enum err_code
@@ -554,7 +590,8 @@ promise_check_loss(const struct failover *f, const struct member *t)
 	for (size_t i = 0; i < f->list.n; i++) {
 		const struct member *r = f->list.at[i];
 
-		if (complete && promise_down_before_rewind(m->w, f->old, r))
+		if (complete && (promise_down_before_rewind(m->w, f->old, r) ||
+		    is_contained_in(f, r, t)))
 			continue;
 		if ((!world_is_fresh(m->w, r) || discarded_earlier_commits(f, r) ||
 			failover_lost_why(m->p, r->in->key) != NULL) &&
