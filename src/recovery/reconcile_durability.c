@@ -472,8 +472,22 @@ record_acks(struct survey *v, uint64_t acks)
 	return record(p, &set);
 }
 
+static const char *
+why_removed(const struct durability_replica *r)
+{
+	if (!r->reachable)
+		return ": the replica is unreachable";
+	if (!r->direct)
+		return ": the server no longer replicates from the primary";
+	if (!r->allowed)
+		return ": the replica is not in another data center";
+	return ": the replica is delayed, filtered, multi-source or diverged, "
+	       "or has semi-sync priority 0";
+}
+
 static bool
-record_replica(struct survey *v, struct key key, bool add)
+record_replica(
+    struct survey *v, const struct durability_replica *changed, bool add)
 {
 	struct control_ack_set set = *v->set;
 	struct pass *p = v->p;
@@ -483,13 +497,14 @@ record_replica(struct survey *v, struct key key, bool add)
 	for (size_t i = 0; i < v->facts.replicas; i++) {
 		const struct durability_replica *r = &v->replica[i];
 
-		if (key_eq(r->key, key) ? add : r->recorded)
+		if (r == changed ? add : r->recorded)
 			set.members =
 			    ack_list_add(set.members, r->key, p->arena);
 	}
-	pass_log(p, LOG_NOTICE, "%s %s %s the acknowledging replicas of %s",
-	    add ? "Adding" : "Removing", key_text(key, name),
-	    add ? "to" : "from", p->primary.name)
+	pass_log(p, LOG_NOTICE, "%s %s %s the acknowledging replicas of %s%s",
+	    add ? "Adding" : "Removing", key_text(changed->key, name),
+	    add ? "to" : "from", p->primary.name,
+	    add ? "" : why_removed(changed))
 	    ->audit_type = "durability";
 	return record(p, &set);
 }
@@ -522,8 +537,8 @@ take_step(struct survey *v, struct durability_step step)
 	switch (step.action) {
 	case DURABILITY_NOTHING: break;
 	case DURABILITY_RECORD_ACKS: return record_acks(v, step.acks);
-	case DURABILITY_ADD: return record_replica(v, key, true);
-	case DURABILITY_REMOVE: return record_replica(v, key, false);
+	case DURABILITY_ADD: return record_replica(v, step.replica, true);
+	case DURABILITY_REMOVE: return record_replica(v, step.replica, false);
 	case DURABILITY_SET_PRIMARY: set_primary(v, step.acks); break;
 	case DURABILITY_ENABLE:
 		pass_attempt(p, s)->enablings +=
