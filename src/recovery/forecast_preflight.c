@@ -691,9 +691,9 @@ review_newer_replicas(struct review *v, const struct member *successor)
 		    may_is_older(successor->in, m->in))
 			ADD(v, NEWER_REPLICA, m, "",
 			    "has a newer version than %s. If it is ahead at a "
-			    "failure, it is promoted instead, and older "
-			    "replicas can neither follow it nor acknowledge "
-			    "its commits",
+			    "failure, older replicas can neither get its "
+			    "transactions nor, after its promotion, "
+			    "acknowledge its commits",
 			    name_of(v, successor));
 	}
 }
