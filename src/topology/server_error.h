@@ -5,6 +5,21 @@
 
 #include <stdbool.h>
 
+/* Errors with which a server refuses an account. */
+enum {
+	ERROR_ACCESS_DENIED = 1045,
+	ERROR_HOST_NOT_PRIVILEGED = 1130,
+	/* MySQL treats an unknown user as if it had a random plugin. */
+	ERROR_PLUGIN_NOT_LOADED = 1524,
+	ERROR_NO_PASSWORD = 1698,
+	ERROR_PASSWORD_EXPIRED = 1820,
+	ERROR_PASSWORD_EXPIRED_AT_LOGIN = 1862,
+	ERROR_ACCOUNT_LOCKED = 3118,
+	ERROR_SECURE_TRANSPORT = 3159,
+	ERROR_ACCOUNT_BLOCKED = 3955,
+	ERROR_ACCOUNT_LOCKED_MARIADB = 4151,
+};
+
 /* Whether the client library raised the error, rather than the server. */
 bool server_error_is_local(unsigned errnum);
 

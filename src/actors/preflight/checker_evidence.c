@@ -43,15 +43,6 @@ set_evidence(
 	    l->error, sizeof l->error, "%.*s", (int)sizeof l->error - 1, error);
 }
 
-/* Whether the candidate has accepted the account of its own channel. */
-static bool
-is_accepted(const struct preflight *p)
-{
-	const struct login_result *l = preflight_login(p, p->channel_account);
-
-	return l != NULL && l->state == LOGIN_ACCEPTED;
-}
-
 /*
  * An account has one password. If the server accepts the configured password
  * while the channel is connected, the channel has that password too.
@@ -65,8 +56,9 @@ prove_account(struct checked_server *s)
 	if (s->channel_changed || !p->channel_assumed)
 		p->proven_account = 0;
 	/* A replica that lags may not have applied a new password yet. */
-	if (p->proven_account == 0 && p->channel_assumed && is_accepted(p) &&
-	    instance_is_running(in) && in->seconds_behind.v == 0)
+	if (p->proven_account == 0 && p->channel_assumed &&
+	    preflight_accepts_own_channel(p) && instance_is_running(in) &&
+	    in->seconds_behind.v == 0)
 		p->proven_account = p->channel_account;
 }
 
@@ -81,7 +73,8 @@ keeps_operation_evidence(const struct check *c, struct checked_server *s)
 	/* A password that was read from the channel has its own test login. */
 	if (c->denied_error[0] != '\0' &&
 	    strcmp(c->denied_user, s->m->in->replication_user) == 0 &&
-	    (p->channel_assumed || !is_accepted(p) || !c->denied_configured)) {
+	    (p->channel_assumed || !preflight_accepts_own_channel(p) ||
+		!c->denied_configured)) {
 		set_evidence(p, EVIDENCE_OPERATION, c->denied_error);
 		return true;
 	}
@@ -98,30 +91,6 @@ has_foreign_source(const struct check *c, const struct instance *in)
 	return false;
 }
 
-/*
- * An I/O thread keeps its error until its next attempt. A test login that works
- * outweighs that error only after a possible repair, because the account of the
- * replica's host may be another one.
- */
-static bool
-is_denied_by_source(const struct check *c, struct checked_server *s)
-{
-	struct preflight *p = &s->now;
-	const struct instance *in = s->m->in;
-
-	if (in->io_running || !preflight_is_account_error(in->last_io_errno) ||
-	    has_foreign_source(c, in))
-		return false;
-	if (p->channel_assumed || !is_accepted(p))
-		return true;
-	if (p->evidence != EVIDENCE_NONE &&
-	    p->accounts_version != s->was.accounts_version)
-		p->retried_by = wall_add(
-		    act_wall(c->ctx), DUR_S((int64_t)in->connect_retry));
-	return in->io_state == THREAD_OTHER &&
-	       s->m->health.last_seen.us > p->retried_by.us;
-}
-
 static void
 weigh_evidence(const struct check *c, struct checked_server *s)
 {
@@ -131,10 +100,14 @@ weigh_evidence(const struct check *c, struct checked_server *s)
 	prove_account(s);
 	if (keeps_operation_evidence(c, s))
 		return;
-	if (is_denied_by_source(c, s))
+	if (!has_foreign_source(c, in) &&
+	    preflight_review_denial(p, s->m,
+		p->accounts_version != s->was.accounts_version,
+		act_wall(c->ctx)))
 		set_evidence(p, EVIDENCE_IO_THREAD, in->last_io_error);
 	else if (p->proven_account != 0 &&
-		 p->proven_account != p->channel_account && is_accepted(p))
+		 p->proven_account != p->channel_account &&
+		 preflight_accepts_own_channel(p))
 		set_evidence(p, EVIDENCE_OLD_PASSWORD,
 		    "the password of the account has changed, and the channel "
 		    "still has the previous password");

@@ -9,21 +9,10 @@
 #include <string.h>
 
 #include "plan/sql.h"
+#include "topology/server_error.h"
 
-enum {
-	ERROR_ACCESS_DENIED = 1045,
-	/* MySQL treats an unknown user as if it had a random plugin. */
-	ERROR_PLUGIN_NOT_LOADED = 1524,
-	ERROR_NO_PASSWORD = 1698,
-	ERROR_PASSWORD_EXPIRED = 1820,
-	ERROR_PASSWORD_EXPIRED_AT_LOGIN = 1862,
-	ERROR_ACCOUNT_LOCKED = 3118,
-	ERROR_SECURE_TRANSPORT = 3159,
-	ERROR_ACCOUNT_BLOCKED = 3955,
-	ERROR_ACCOUNT_LOCKED_MARIADB = 4151,
-	/* Where failed logins may lock an account. */
-	FAILURES_MAX = 2,
-};
+/* Where failed logins may lock an account. */
+enum { FAILURES_MAX = 2 };
 
 /* ---- which accounts ---- */
 

@@ -22,7 +22,6 @@
 
 enum {
 	ERROR_TOO_MANY_CONNECTIONS = 1040,
-	ERROR_PASSWORD_EXPIRED = 1820,
 	/* Assumed until the account's real limit has been read. */
 	LOCK_AFTER_UNKNOWN = 2,
 	/* MariaDB's default for max_password_errors is far above this. */

@@ -28,9 +28,9 @@
 #include "plan/saved_channel.h"
 #include "plan/sql.h"
 #include "topology/position/coord.h"
+#include "topology/server_error.h"
 
 enum { END_CLIENTS_S = 3 };
-enum { ERROR_ACCESS_DENIED = 1045 };
 
 struct rejoin {
 	struct making *m;

@@ -14,6 +14,7 @@
 #include "plan/rules/relay_log.h"
 #include "plan/sql.h"
 #include "topology/position/history.h"
+#include "topology/server_error.h"
 
 size_t
 preflight_size(const struct preflight *p)
@@ -169,12 +170,6 @@ preflight_is_long_delay(const struct world *w, const struct instance *replica)
 bool
 preflight_is_login_error(uint64_t errnum)
 {
-	enum {
-		ERROR_ACCESS_DENIED = 1045,
-		ERROR_HOST_NOT_PRIVILEGED = 1130,
-		ERROR_NO_PASSWORD = 1698,
-	};
-
 	return errnum == ERROR_ACCESS_DENIED || errnum == ERROR_NO_PASSWORD ||
 	       errnum == ERROR_HOST_NOT_PRIVILEGED;
 }
@@ -182,18 +177,36 @@ preflight_is_login_error(uint64_t errnum)
 bool
 preflight_is_account_error(uint64_t errnum)
 {
-	enum {
-		ERROR_PASSWORD_EXPIRED = 1862,
-		ERROR_ACCOUNT_LOCKED = 3118,
-		ERROR_ACCOUNT_BLOCKED = 3955,
-		ERROR_ACCOUNT_LOCKED_MARIADB = 4151,
-	};
-
 	return preflight_is_login_error(errnum) ||
-	       errnum == ERROR_PASSWORD_EXPIRED ||
+	       errnum == ERROR_PASSWORD_EXPIRED_AT_LOGIN ||
 	       errnum == ERROR_ACCOUNT_LOCKED ||
 	       errnum == ERROR_ACCOUNT_BLOCKED ||
 	       errnum == ERROR_ACCOUNT_LOCKED_MARIADB;
+}
+
+bool
+preflight_accepts_own_channel(const struct preflight *p)
+{
+	const struct login_result *l = preflight_login(p, p->channel_account);
+
+	return l != NULL && l->state == LOGIN_ACCEPTED;
+}
+
+bool
+preflight_review_denial(struct preflight *p, const struct member *replica,
+    bool accounts_changed, wall_t now)
+{
+	const struct instance *in = replica->in;
+
+	if (in->io_running || !preflight_is_account_error(in->last_io_errno))
+		return false;
+	if (p->channel_assumed || !preflight_accepts_own_channel(p))
+		return true;
+	if (p->evidence != EVIDENCE_NONE && accounts_changed)
+		p->retried_by =
+		    wall_add(now, DUR_S((int64_t)in->connect_retry));
+	return in->io_state == THREAD_OTHER &&
+	       replica->health.last_seen.us > p->retried_by.us;
 }
 
 const char *

@@ -190,6 +190,16 @@ preflight_connect(const struct world *w, const struct member *replica,
 bool preflight_is_login_error(uint64_t errnum);
 /* Such an error, or that of a locked or expired account. */
 bool preflight_is_account_error(uint64_t errnum);
+/* Whether the candidate has accepted the account of its own channel. */
+bool preflight_accepts_own_channel(const struct preflight *p);
+/*
+ * Whether the source still refuses the account of the replica; updates
+ * p->retried_by. An I/O thread keeps its error until its next attempt. A test
+ * login that works outweighs that error only after a possible repair, because
+ * the account of the replica's host may be another one.
+ */
+bool preflight_review_denial(struct preflight *p, const struct member *replica,
+    bool accounts_changed, wall_t now);
 /* For ranking candidates: whether replica probably cannot log in to source. */
 bool preflight_rejects(const struct world *w, const struct member *source,
     const struct member *replica);
