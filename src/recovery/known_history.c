@@ -256,7 +256,10 @@ static const struct member *
 find_late_witness(const struct world *w, const struct control_cluster_record *r,
     const struct member *primary, struct arena *a)
 {
-	if (server_booted(primary).us <= record_tenure(w->control, r)->began.us)
+	const struct control_cluster_tenure *t = record_tenure(w->control, r);
+
+	/* The start time by a later probe varies by a second. */
+	if (t->booted.us <= t->began.us)
 		return NULL;
 	for (size_t i = 0; i < w->n; i++)
 		if (world_is_fresh(w, w->at[i]) &&
