@@ -196,7 +196,9 @@ strengthen_primary(const struct durability_facts *f, const struct census *c)
 	if (acks <= f->enforced || f->stuck)
 		return nothing;
 	acks = smaller(acks, c->caught_up);
-	if (acks <= f->enforced)
+	/* A replica whose acknowledgement was lost has the stuck commits. Only
+	 * later commits show whether it still receives. */
+	if (acks <= f->enforced || f->was_stuck)
 		return probe_again;
 	return with_acks(DURABILITY_SET_PRIMARY, acks);
 }

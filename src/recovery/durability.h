@@ -52,6 +52,7 @@ struct durability_facts {
 	bool restarted;	     /* and has lost its semi-sync settings */
 	bool locked;	     /* an operation is changing it */
 	bool stuck;	     /* a commit has waited for seconds */
+	bool was_stuck;	     /* "stuck" was true within the last seconds */
 	bool was_blocked; /* it lacked replicas, and no commit was seen since */
 	bool releasable;  /* ending that wait loses nothing */
 	bool still;	  /* no commit has been seen to complete for a while */

@@ -38,6 +38,7 @@ struct durability_checkpoint {
 	int64_t position;
 	uint64_t progress; /* of commits, unchanged since "still_since" */
 	wall_t still_since;
+	wall_t stuck;	  /* when a commit was last seen to be stuck */
 	bool was_blocked; /* commits lacked replicas, and may still wait */
 };
 

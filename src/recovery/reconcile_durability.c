@@ -29,6 +29,8 @@
 /* A replica that takes longer to reach a position is not keeping up. */
 #define POSITION_LIFETIME DUR_S(2)
 #define STILL_AFTER DUR_S(1)
+/* Released clients get this long to commit again. */
+#define AFTER_STUCK DUR_S(2)
 #define LINGERS_AFTER DUR_MS(500)
 /* Restarts of an I/O thread that did not put semi-sync into effect. */
 enum { ENABLINGS_MAX = 3 };
@@ -170,6 +172,10 @@ survey_open(struct survey *v, struct pass *p)
 		    p->primary.m->health.commit_wait.kind == COMMIT_WAIT_ACK,
 		.replica = v->replica,
 	};
+	if (v->facts.stuck)
+		v->checkpoint->stuck = p->w->now;
+	v->facts.was_stuck =
+	    wall_sub(p->w->now, v->checkpoint->stuck).us < AFTER_STUCK.us;
 	for (size_t i = 0; i < p->others; i++)
 		if (p->other[i].m != NULL)
 			add_known(v, &p->other[i]);
@@ -187,7 +193,8 @@ situation_of(const struct survey *v)
 	uint64_t d = digest_num(DIGEST_START, v->set->epoch);
 
 	d = digest_num(digest_num(d, f->configured), f->enforced);
-	d = digest_num(digest_num(d, f->clients), f->locked * 2U + f->stuck);
+	d = digest_num(digest_num(d, f->clients),
+	    f->was_stuck * 4U + f->locked * 2U + f->stuck);
 	for (size_t i = 0; i < f->replicas; i++) {
 		const struct durability_replica *r = &f->replica[i];
 
