@@ -482,8 +482,8 @@ has_data_of_empty_primary(struct status *s, const struct instance *in)
 
 /* The position of an idle replica can be out of date, so GTIDs must confirm it.
  */
-static bool
-receives_nothing(const struct status *s, const struct member *replica)
+bool
+status_receives_nothing(const struct status *s, const struct member *replica)
 {
 	const struct instance *in = replica->in;
 	const struct member *source = world_find(s->c.world, in->source_key);
@@ -524,7 +524,7 @@ check_replica(struct status *s, const struct status_member *member)
 			forecast_command(s->f, "rebuild", member->key)),
 		    "replicates, but has skipped earlier transactions, as an "
 		    "emptied server does with those of its own server_id");
-	else if (member->reachable && receives_nothing(s, member->m))
+	else if (member->reachable && status_receives_nothing(s, member->m))
 		status_add(s, CONCERN_STOPPED, member->key, "",
 		    "is connected to its source, but receives none of its new "
 		    "transactions")

@@ -124,6 +124,9 @@ bool status_can_recover(const struct status *s);
 const struct forecast_concern *status_find_rejoinable(const struct status *s);
 /* A command that gives the primary one more semi-sync replica; or "". */
 const char *status_semi_sync_command(struct status *s);
+/* Whether the replica is connected, but new transactions do not arrive. */
+bool
+status_receives_nothing(const struct status *s, const struct member *replica);
 /* Whether it is a writable replica with transactions of its own. */
 bool status_takes_writes(const struct status_member *member);
 void status_add_diverged(

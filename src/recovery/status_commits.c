@@ -195,7 +195,8 @@ find_silent_replica(const struct status *s, uint64_t *receiving)
 			      : status_find(s, key) == NULL)
 			continue;
 		if (m != NULL && world_is_fresh(s->c.world, m) &&
-		    m->in->io_running && key_eq(m->in->source_key, in->key)) {
+		    m->in->io_running && key_eq(m->in->source_key, in->key) &&
+		    !status_receives_nothing(s, m)) {
 			++*receiving;
 		} else {
 			silent++;
@@ -303,7 +304,9 @@ advise_on_broken_replica(struct status *s)
 		const struct status_member *r = status_find(s, c->server);
 
 		if ((c->what == CONCERN_LOST || c->what == CONCERN_STOPPED) &&
-		    r != NULL && r->reachable && !r->m->in->io_running &&
+		    r != NULL && r->reachable &&
+		    (!r->m->in->io_running ||
+			status_receives_nothing(s, r->m)) &&
 		    r->m->in->semi_sync_replica_enabled &&
 		    !preflight_has_purged(
 			s->c.world, s->primary->m, r->m->in, &s->f->arena))
@@ -400,6 +403,7 @@ add_commits_blocked(struct status *s, uint64_t clients)
 		c->command = arena_printf(&s->f->arena,
 		    "%s -k DurabilityAcrossDataCenters=false",
 		    forecast_command(s->f, "set-cluster-policy", in->key));
+		c->last_resort = true;
 		c->fix = arena_printf(&s->f->arena,
 		    "%s. Otherwise let a local replica acknowledge; the loss "
 		    "of "

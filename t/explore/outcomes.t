@@ -1332,4 +1332,11 @@ scenario 'a replica that was removed after a restore does not block the failover
     [ @RECOMMENDED, servers => 4, durability => 'wait' ],
     'policy FailoverDelayMilliseconds=2000; backup; kill c; restore empty; wait 4; restart-empty a', \&is_replaced;
 
+scenario 'a replica that is connected but receives nothing does not count as acknowledging', [@RECOMMENDED], sub {
+	my ($c) = @_;
+	$c->{backend}->call('isolate c servers');
+	$c->await('the condition', sub { condition($c, 'replication-stopped') =~ /receives none/ }, 20);
+	$c->run('idle; stop b');
+}, sub { condition($_[0], 'commits-may-block') }, 3 if $backend eq 'Explore::Sim';
+
 done_testing();
