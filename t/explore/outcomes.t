@@ -1339,4 +1339,25 @@ scenario 'a replica that is connected but receives nothing does not count as ack
 	$c->run('idle; stop b');
 }, sub { condition($_[0], 'commits-may-block') }, 3 if $backend eq 'Explore::Sim';
 
+scenario 'after a stuck commit, the primary runs alone until later commits have been received',
+    [ @RECOMMENDED, servers => 2, durability => 'continue-alone' ], sub {
+	my ($c) = @_;
+	$c->{backend}->call('isolate b servers');
+	$c->await('running alone', sub { $c->status->{DurabilityPolicy}{State} eq 'alone' }, 20);
+	$c->{backend}->reconnect_server('b');
+	$c->await('the end of the wait', sub { $c->report =~ /Writes are no longer waiting/ });
+	$c->run('wait 0.5');
+	ok(!$c->status->{Durable}, 'the stuck commit itself proves nothing');
+}, sub { $_[0]->status->{Durable} } if $backend eq 'Explore::Sim';
+
+# The phase of the polls decides how the start time of the primary is rounded.
+for my $phase ($backend eq 'Explore::Sim' ? (0.1, 0.3, 0.5, 0.7, 0.9) : ()) {
+	scenario "after a restore, a reset of the logs is not taken for a restart ($phase)", [ flavor => 'mariadb' ], sub {
+		my ($c) = @_;
+		$c->run("backup; idle; stop-daemon; reset-logs a; wait $phase");
+		$c->{backend}->erase_store;
+		$c->run('start-daemon; restore; wait 3; busy; wait 5');
+	}, sub { $_[0]->writable eq 'a' }, 0;
+}
+
 done_testing();
