@@ -79,6 +79,30 @@ rewind_is_loss(struct history had, const struct instance *in, bool restarted,
 	       !history_contains(restarted ? history_logged(in, a) : has, had);
 }
 
+/*
+ * A snapshot from before a reset of the logs has higher GTIDs than the data
+ * that it replaces. A server cannot commit most of its former history again
+ * between two probes, so such a jump is that snapshot.
+ */
+static bool
+has_undone_reset(struct history had, const struct member *now, struct arena *a)
+{
+	const struct rewind *reset = now->health.rewind;
+	struct history has = history_executed(now->in, a), former;
+	uint64_t lacked, lacks;
+
+	if (reset == NULL || reset->restarted)
+		return false;
+	former = history_parse(reset->history, a);
+	lacked = history_missing(former, had, a).count;
+	lacks = history_missing(former, has, a).count;
+	return lacks > 0 && lacked > lacks &&
+	       lacked - lacks > history_missing(former,
+				    (struct history){ .kind = former.kind }, a)
+					.count /
+				    2;
+}
+
 bool
 rewind_detect(struct rewind *out, const struct member *was,
     const struct member *now, wall_t started, struct arena *a)
@@ -100,6 +124,10 @@ rewind_detect(struct rewind *out, const struct member *was,
 		.found = now->health.last_seen,
 		.restarted = has_restarted(was, now, started, a)
 	};
+	if (out->restarted && has_undone_reset(had, now, a)) {
+		out->history = arena_strdup(a, now->health.rewind->history);
+		return true;
+	}
 	return had.kind != HISTORY_WITHOUT_GTID
 		   ? rewind_is_loss(had, now->in, out->restarted, a)
 		   : rewind_lacks(now->in, out->history);

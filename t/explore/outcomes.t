@@ -1360,4 +1360,12 @@ for my $phase ($backend eq 'Explore::Sim' ? (0.1, 0.3, 0.5, 0.7, 0.9) : ()) {
 	}, sub { $_[0]->writable eq 'a' }, 0;
 }
 
+scenario 'a snapshot from before a reset of the logs is a loss despite its higher GTIDs',
+    [ @RECOMMENDED, servers => 2, durability => 'continue-alone' ], sub {
+	my ($c) = @_;
+	$c->run('policy AutomaticFailover=off; snapshot a; wait 6; stop-replica b; reset-logs a; wait 3; restart a; wait 3');
+	$c->api('set-writeable/{a}');
+	$c->run('wait 5; restart-old a; wait 5');
+}, sub { !$_[0]->is_writable('a') && condition($_[0], 'primary-lost-transactions') } if $backend eq 'Explore::Sim';
+
 done_testing();

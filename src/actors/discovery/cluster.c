@@ -588,15 +588,15 @@ static void
 note_rewind(struct cluster *cl, struct ctx *ctx, struct mem *m,
     const struct member *was)
 {
+	struct member now = { .in = latest(m), .health = m->health };
 	struct rewind r;
 	struct arena a;
 
 	if (key_valid(was->in->source_key) && key_valid(latest(m)->source_key))
 		return;
 	arena_init(&a);
-	if (rewind_detect(&r, was,
-		&(struct member){ .in = latest(m), .health = m->health },
-		app_of(ctx)->started, &a))
+	now.health.rewind = m->rewind;
+	if (rewind_detect(&r, was, &now, app_of(ctx)->started, &a))
 		store_rewind(cl, m, r);
 	arena_fini(&a);
 }
