@@ -1368,4 +1368,10 @@ scenario 'a snapshot from before a reset of the logs is a loss despite its highe
 	$c->run('wait 5; restart-old a; wait 5');
 }, sub { !$_[0]->is_writable('a') && condition($_[0], 'primary-lost-transactions') } if $backend eq 'Explore::Sim';
 
+scenario 'a semi-sync replica that has booted while the primary was silent makes the loss unknown',
+    [ @RECOMMENDED, servers => 4, durability => 'wait' ],
+    'policy FailoverDelayMilliseconds=8000; kill d; wait 5; isolate a; wait 2; start d',
+    sub { is_replaced(@_) && $_[0]->api('audit-recovery')->[0]{LossUnknown} =~ /restarted/ }, 40
+    if $backend eq 'Explore::Sim';
+
 done_testing();

@@ -93,7 +93,7 @@ struct evidence {
 	/* Reachable replicas that were connected at that probe, and still run. */
 	uint64_t semi_sync; /* those that acknowledge */
 	uint64_t receiving; /* those whose I/O thread had not been stopped */
-	/* Replicas by the cluster record that have failed, restarted or left since. */
+	/* Replicas that may have acknowledged, and have failed, restarted or left since. */
 	uint64_t gone;
 };
 
@@ -147,6 +147,9 @@ count_replica(struct evidence *e, const struct member *found, struct arena *a)
 	bool restarted = started_after.us >
 	    (in->source_server_id == 0 ? -DUR_S(1).us : 0);
 
+	/* Before that restart, it may have returned and acknowledged to a silent primary. */
+	e->gone += restarted && in->semi_sync_replica_enabled &&
+	    !is_recorded_replica(e, row) && (e->timed_out || e->old->health.timed_out);
 	/* Its channel or its source was replaced, and its relay log may be gone. */
 	if (restarted || instance_cannot_read_source_log(in))
 		return;
