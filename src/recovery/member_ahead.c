@@ -21,9 +21,8 @@ struct search {
 	struct arena *arena;
 };
 
-/* What a server has committed, and what waits in its relay log. */
-static struct history
-data_of(const struct member *m, struct arena *a)
+struct history
+member_data(const struct member *m, struct arena *a)
 {
 	return history_union(history_committed(m->in, a),
 	    history_without(
@@ -35,7 +34,8 @@ static bool
 contains_data_of(
     const struct member *m, const struct member *other, struct arena *a)
 {
-	return history_contains(history_received(m->in, a), data_of(other, a));
+	return history_contains(
+	    history_received(m->in, a), member_data(other, a));
 }
 
 bool
@@ -83,7 +83,7 @@ has_writes_of_unreachable(const struct search *q, const struct member *m)
 		    !control_lists(
 			q->baseline->errant, key_text(writer->key, name)) &&
 		    history_lacks(q->has,
-			history_of_origin(data_of(m, q->arena),
+			history_of_origin(member_data(m, q->arena),
 			    server_identity(writer, q->arena), q->arena)))
 			return true;
 	}
@@ -98,7 +98,7 @@ has_outlived_source(const struct search *q, const struct member *m)
 	       key_eq(m->in->source_key, q->primary->in->key) &&
 	       (!m->in->io_running || history_is_empty(q->has)) &&
 	       history_lacks(
-		   q->has, history_without_origin(data_of(m, q->arena),
+		   q->has, history_without_origin(member_data(m, q->arena),
 			       server_identity(m->in, q->arena), q->arena));
 }
 
@@ -122,7 +122,7 @@ was_fed_by_unreachable(const struct search *q, const struct member *m)
 {
 	return has_unreachable_source(q, m) &&
 	       history_lacks(
-		   q->has, history_without_origin(data_of(m, q->arena),
+		   q->has, history_without_origin(member_data(m, q->arena),
 			       server_identity(m->in, q->arena), q->arena));
 }
 
@@ -137,7 +137,7 @@ static bool
 has_more(const struct search *q, const struct member *m,
     const struct control_cluster_member *row)
 {
-	if (!history_lacks(q->has, data_of(m, q->arena)))
+	if (!history_lacks(q->has, member_data(m, q->arena)))
 		return false;
 	if (q->loss != NULL &&
 	    rewind_is_kept_by(q->primary->in, m->in, q->loss->history))
@@ -186,7 +186,7 @@ connected_root(const struct search *q, const struct member *m)
 			   record_of(q->world->control, m->in->key) &&
 		       !instance_is_replica(source->in) &&
 		       !source->in->read_only &&
-		       history_lacks(q->has, data_of(source, q->arena))
+		       history_lacks(q->has, member_data(source, q->arena))
 		   ? source
 		   : m;
 }
@@ -233,7 +233,7 @@ find_member_ahead(const struct world *w, const struct control_cluster_record *r,
 	if (q.loss == NULL && contains_data_of(best, primary, a))
 		q.has.server_id = 0;
 	return (struct member_ahead){ .m = best,
-		.gtids = history_missing(data_of(best, a), q.has, a).text,
+		.gtids = history_missing(member_data(best, a), q.has, a).text,
 		.can_replace =
 		    q.loss != NULL || contains_data_of(best, primary, a) };
 }

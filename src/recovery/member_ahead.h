@@ -8,6 +8,7 @@
 
 #include "control/record.h"
 #include "plan/plan.h"
+#include "topology/position/history.h"
 
 struct member_ahead {
 	const struct member *m; /* NULL: there is none */
@@ -49,5 +50,8 @@ bool member_has_own_writes(
  */
 const struct member *most_advanced_below(
     const struct world *w, const struct member *primary, struct arena *a);
+
+/* What a server has committed, and what waits in its relay log. */
+struct history member_data(const struct member *m, struct arena *a);
 
 #endif

@@ -10,6 +10,7 @@
 
 #include "plan/rules/writers.h"
 #include "recovery/known_history.h"
+#include "recovery/member_ahead.h"
 #include "recovery/mutant.h"
 #include "recovery/reconcile_pass.h"
 
@@ -90,8 +91,8 @@ owed_by(const struct pass *p, const struct subject *candidate,
 		    owed, history_of_origin(all, p->record->identity, a), a);
 	if (has_lost_source(p, r) || record_is_restored(p->c, p->record))
 		owed = history_union(owed,
-		    history_without_origin(history_committed(r->in, a),
-			server_identity(r->in, a), a),
+		    history_without_origin(
+			member_data(r->m, a), server_identity(r->in, a), a),
 		    a);
 	/* A former primary that was not compared may have diverged. */
 	if (is_on_new_branch(p, candidate, r) || is_in_conflict(p, r) ||
