@@ -234,6 +234,7 @@ check_replicas(const struct promotion *p, struct arena *a)
 		o.cause = why;
 		o.replica = name_of(m->in->key, a);
 		if (repoint_error_of(p, m->in->key) != NULL ||
+		    (fresh && find_error(p->left_out, m->in->key) != NULL) ||
 		    m->in->last_sql_error[0] != '\0')
 			o.replica_error = why;
 		o.action = replica_action(p, m, a);

@@ -124,6 +124,20 @@ struct view {
 	forecast_add((v)->f, CONCERN_##what, (v)->in->key, \
 	    arena_printf(&(v)->f->arena, __VA_ARGS__), (cure))
 
+const char *
+forecast_unreachable_fix(struct forecast *f, const struct world *w,
+    const struct member *m)
+{
+	if (preflight_disk_full(w, m))
+		return concern_row(CONCERN_DISK_FULL)->fix;
+	if (m->health.error_code != ERR_DENIED)
+		return NULL;
+	return arena_printf(&f->arena, "The server is running, but refuses the "
+	    "topology account. Correct or create that account there, with "
+	    "sql_log_bin=0. If its data directory was replaced, then run %s",
+	    forecast_command(f, "rebuild", m->in->key));
+}
+
 static void
 look_reach(struct view *v)
 {
@@ -132,7 +146,8 @@ look_reach(struct view *v)
 	if (!world_is_fresh(v->c->w, v->m))
 		ADD(v, UNREACHABLE, "", "is unreachable%s%s",
 		    error != NULL && error[0] != '\0' ? ": " : "",
-		    error != NULL ? error : "");
+		    error != NULL ? error : "")->fix = v->is_primary ? NULL :
+		    forecast_unreachable_fix(v->f, v->c->w, v->m);
 }
 
 /*

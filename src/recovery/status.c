@@ -279,6 +279,19 @@ error_at_promotion(const struct status *s, const struct status_member *member)
 }
 
 static void
+add_left_behind_unreachable(struct status *s,
+    const struct status_member *member, enum concern what, const char *noun)
+{
+	const char *error = member->m != NULL ? member->m->health.error : "";
+
+	status_add(s, what, member->key, "", "is %s and is unreachable%s%s",
+	    noun, error[0] != '\0' ? ": " : "", error)
+	    ->fix = member->m != NULL
+			? forecast_unreachable_fix(s->f, s->c.world, member->m)
+			: NULL;
+}
+
+static void
 check_left_behind(struct status *s, const struct status_member *member)
 {
 	bool former = member->role == ROLE_FORMER_PRIMARY;
@@ -291,9 +304,14 @@ check_left_behind(struct status *s, const struct status_member *member)
 		status_add_diverged(s, member, noun);
 		return;
 	}
+	if (member->m != NULL && preflight_disk_full(s->c.world, member->m)) {
+		status_add(s, what, member->key, "",
+		    "is %s, and cannot rejoin while its disk is full", noun)
+		    ->fix = concern_row(CONCERN_DISK_FULL)->fix;
+		return;
+	}
 	if (!member->reachable) {
-		status_add(
-		    s, what, member->key, "", "is %s and is unreachable", noun);
+		add_left_behind_unreachable(s, member, what, noun);
 		return;
 	}
 	if (!former && !member->m->in->read_only) {
@@ -414,9 +432,10 @@ add_other_source(struct status *s, const struct status_member *member)
 	if (!member->reachable || !status_is_writable(s->primary)) {
 		status_add(s, CONCERN_STOPPED, member->key, "",
 		    "does not replicate from the primary")
-		    ->fix = member->reachable ? "Give the cluster a writable "
-						"primary first"
-					      : "Start the server";
+		    ->fix = member->reachable
+				? "Give the cluster a writable "
+				  "primary first"
+				: "Start the server or restore its network";
 		return;
 	}
 	if (check_primary_is_behind(s, member))
