@@ -58,6 +58,8 @@ enum {
 #define CONTROL_FILTERED "had-replication-filters"
 /* Tag of a candidate that other replicas cannot log in to; the value is the error. */
 #define CONTROL_REFUSES_LOGIN "refuses-replication-login"
+/* Tag of a replica whose connection failed in a switchover; the value is the candidate. */
+#define CONTROL_CANNOT_REACH "cannot-reach"
 
 /* Strings are never NULL in rows; a NULL in a command counts as "". */
 #define STR(f) const char *f;

@@ -221,6 +221,8 @@ struct plan {
 		const char *user, *error; /* NULL: there was none */
 		bool configured; /* the credentials for the former primary */
 	} denial;
+	/* Likewise, a replica that could not open a connection to it; or KEY_NONE. */
+	struct key cut_off;
 };
 
 /* ---- what is asked ---- */

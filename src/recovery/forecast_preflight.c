@@ -139,6 +139,9 @@ review_name(struct review *v, const struct member *m)
 
 /* ---- commits on the successor ---- */
 
+#define LINK_FAILED \
+	"the connection between it and the successor failed in a switchover"
+
 static bool
 is_lost(const struct review *v, const struct member *m)
 {
@@ -272,6 +275,8 @@ why_no_ack(const struct review *v, const struct member *m,
 		return arena_strdup(a, err.text);
 	if (forecast_uncontrollable(v->w, m, a) != NULL)
 		return forecast_uncontrollable(v->w, m, a);
+	if (preflight_failed_link(v->w, m, successor) != NULL)
+		return LINK_FAILED;
 	if (has_own_io_error(in))
 		return arena_printf(
 		    a, "its I/O thread has failed: %.200s", in->last_io_error);
@@ -386,8 +391,14 @@ static const char *
 ack_fix(const struct review *v, const struct member *m,
     const struct member *successor)
 {
+	const struct member *tagged = preflight_failed_link(v->w, m, successor);
 	const struct login_result *login;
 
+	if (tagged != NULL)
+		return arena_printf(&v->f->arena,
+		    "Repair the firewall or DNS between the two. Then repeat "
+		    "the switchover, or run %s -t " CONTROL_CANNOT_REACH,
+		    forecast_command(v->f, "untag", tagged->in->key));
 	if (!world_is_fresh(v->w, m) || !semi_is_replica(m->in))
 		return "";
 	if (applier_blocks_repoint(m->in))
@@ -550,6 +561,8 @@ why_not_following(const struct review *v, const struct member *m,
 			return NULL;
 	if (!m->in->sql_running && m->in->last_sql_error[0] != '\0')
 		return "its SQL thread has stopped with an error";
+	if (preflight_failed_link(v->w, m, successor) != NULL)
+		return LINK_FAILED;
 	if (would_get_password(v, m, successor) ||
 	    preflight_may_follow(v->w, m, successor, &err) == ERR_NONE)
 		return NULL;

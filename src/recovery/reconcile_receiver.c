@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The rule for a replication connection that a network fault has broken
- * silently. The replica itself notices that only after replica_net_timeout.
+ * Rules for replication connections that a network fault has broken. A replica
+ * itself notices a silent fault only after replica_net_timeout.
  */
 #include "config.h"
 
@@ -10,6 +10,7 @@
 #include "analysis/witness.h"
 #include "base/digest.h"
 #include "control/ack_set.h"
+#include "plan/rules/preflight.h"
 #include "plan/rules/reach.h"
 #include "recovery/reconcile_pass.h"
 
@@ -62,5 +63,15 @@ rule_renew_connection(struct pass *p, const struct subject *s)
 	    "Restarting the I/O thread of %s, which is connected to the "
 	    "primary %s but receives nothing",
 	    s->name, p->primary.name);
+	return true;
+}
+
+bool
+rule_note_working_link(struct pass *p, const struct subject *s)
+{
+	if (!s->seen || !s->in->io_running ||
+	    !preflight_cannot_reach(p->c, s->key, s->in->source_key))
+		return false;
+	PASS_COMMAND(p, untag, .key = s->key, .name = CONTROL_CANNOT_REACH);
 	return true;
 }

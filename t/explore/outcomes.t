@@ -1374,4 +1374,30 @@ scenario 'a semi-sync replica that has booted while the primary was silent makes
     sub { is_replaced(@_) && $_[0]->api('audit-recovery')->[0]{LossUnknown} =~ /restarted/ }, 40
     if $backend eq 'Explore::Sim';
 
+for my $remedy ($backend eq 'Explore::Sim' ? ('untag/{c}?tag=cannot-reach', 'graceful-master-takeover-auto/{a:}/{b}') : ()) {
+	scenario "a link that has failed in a switchover makes the verdict no until $remedy", [@RECOMMENDED], sub {
+		my ($c) = @_;
+		$c->run('idle; polls 2');
+		$c->{backend}->call('isolate c servers');
+		$c->api('graceful-master-takeover-auto/{a:}/{b}');
+		$c->{backend}->reconnect_server('c');
+		$c->run('busy; wait 10');
+		like(condition($c, 'writes-would-not-resume'), qr/-c untag -i c -t cannot-reach/, 'the advice');
+		$c->api($remedy);
+	}, sub { !condition($_[0], 'writes-would-not-resume') && !@{ $_[0]->api('tags/{c}') // [] } };
+}
+
+scenario 'the status has the error of an unreachable former primary', [], 'kill a',
+    sub { condition($_[0], 'former-primary') =~ /is unreachable: .*connect/ };
+
+scenario 'after a restore, a relay log shows that a writable server was replaced', [ @RECOMMENDED, servers => 4 ], sub {
+	my ($c) = @_;
+	$c->run('backup; prefer c; restart-empty a; wait 15; acknowledge; prefer d; freeze c');
+	$c->run('stop-sql b');
+	$c->await('the second failover', sub { $c->production eq 'd' }, 30);
+	$c->run('rows 5; stop-daemon; kill d; start c');
+	$c->{backend}->erase_store;
+	$c->run('start-daemon; restore; wait 10');
+}, sub { $_[0]->recorded_primary ne 'c' }, 0 if $backend eq 'Explore::Sim';
+
 done_testing();

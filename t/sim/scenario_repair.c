@@ -21,6 +21,22 @@ restart_as_replica(struct scene *s)
 }
 
 static void
+repaired_link(struct scene *s)
+{
+	model_cut(s->st->world, s->c, s->b, false);
+	stage_wait(s->st, stage_ask_takeover(s->st, "a", "b", true), DUR_S(60));
+	scene_run(s, 10);
+	EXPECT(s, control_tag(scene_control(s), key_of(s->c),
+		      CONTROL_CANNOT_REACH) != NULL);
+	model_mend(s->st->world);
+	stage_wait(s->st, stage_ask_takeover(s->st, "a", "b", true), DUR_S(60));
+	scene_run(s, 10);
+	EXPECT(s, scene_is_primary(s, s->b));
+	EXPECT(s, control_tag(scene_control(s), key_of(s->c),
+		      CONTROL_CANNOT_REACH) == NULL);
+}
+
+static void
 late_replica(struct scene *s)
 {
 	scene_kill(s->c);
@@ -396,6 +412,8 @@ const struct scenario repair_scenarios[] = {
 	    "hasten_retry", "", false },
 	{ "a connection that delivers no waiting commit is renewed",
 	    silent_connection, "renew_connection", "", true },
+	{ "a switchover removes the tag of a link that works again",
+	    repaired_link, "note_working_link", "", false },
 	{ "a lost replica that a failover has left stopped is started",
 	    lost_and_left_stopped, "restart_replication", "", false },
 	{ "a replica that has used up its retries is started", retries_used_up,

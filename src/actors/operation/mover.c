@@ -107,6 +107,23 @@ store_divergence(const struct mover *mv, struct ctx *ctx)
 	buf_fini(&b);
 }
 
+/* No readiness check tests the network between two replicas. */
+static void
+store_failed_link(const struct mover *mv, struct ctx *ctx)
+{
+	const struct plan *p = run_plan(mv->run);
+	char candidate[KEY_TEXT_MAX];
+	struct buf b = { 0 };
+
+	if (!key_valid(p->cut_off))
+		return;
+	command_pack(&b, put_tag, .at = act_wall(ctx), .key = p->cut_off,
+	    .name = CONTROL_CANNOT_REACH, .value = key_text(p->chosen, candidate));
+	act_request(ctx, app_of(ctx)->control, control_run, MOVER_ASK,
+	    .command = { (const uint8_t *)b.data, b.len });
+	buf_fini(&b);
+}
+
 /*
  * A login from a server's own host shows more than a readiness check can, and new
  * credentials make the last check obsolete.
@@ -191,6 +208,7 @@ mover_drive(struct mover *mv, struct ctx *ctx)
 	if (!mover_abort_epoch(mv, ctx) && run_ended(mv->run) &&
 	    mv->state == MOVER_RUNNING) {
 		store_divergence(mv, ctx);
+		store_failed_link(mv, ctx);
 		update_readiness(mv, ctx);
 		mover_end(mv, ctx);
 	}

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "pgtid/pgtid.h"
+#include "topology/server_error.h"
 #include "topology/version.h"
 #include "plan/rules/preflight.h"
 
@@ -361,6 +362,9 @@ veto(struct lane *l, const char *why)
 
 	run_note_denial(l, in->last_io_errno, in->replication_user,
 	    in->last_io_error, false);
+	if (in->io_state == THREAD_OTHER &&
+	    !server_error_proves_life((unsigned)in->last_io_errno))
+		r->plan->cut_off = r->plan->server[l->server].key;
 	r->vetoed = true;
 	err_clear(&r->first);
 	return arena_printf(&r->arena, "%s cannot replicate from %s: %.400s. "

@@ -281,6 +281,27 @@ preflight_connect(const struct world *w, const struct member *replica,
 }
 
 bool
+preflight_cannot_reach(const struct control *c, struct key from, struct key to)
+{
+	const char *value =
+	    c != NULL ? control_tag(c, from, CONTROL_CANNOT_REACH) : NULL;
+	char name[KEY_TEXT_MAX];
+
+	return value != NULL && strcmp(value, key_text(to, name)) == 0;
+}
+
+const struct member *
+preflight_failed_link(
+    const struct world *w, const struct member *x, const struct member *y)
+{
+	if (preflight_cannot_reach(w->control, x->in->key, y->in->key))
+		return x;
+	return preflight_cannot_reach(w->control, y->in->key, x->in->key)
+		   ? y
+		   : NULL;
+}
+
+bool
 preflight_rejects(const struct world *w, const struct member *source,
     const struct member *replica)
 {
@@ -288,6 +309,8 @@ preflight_rejects(const struct world *w, const struct member *source,
 	enum connect_outlook outlook =
 	    preflight_connect(w, replica, source, &login);
 
+	if (preflight_failed_link(w, replica, source) != NULL)
+		return true;
 	/* The replica has the same accounts, and accepts the same login. */
 	if (outlook == CONNECT_REFUSED)
 		return preflight_connect(w, replica, replica, &login) ==

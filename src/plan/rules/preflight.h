@@ -175,6 +175,13 @@ enum connect_outlook {
 /* The setting of the source that excludes the replica's channel; or NULL. */
 const char *preflight_mismatch(const struct world *w,
     const struct member *replica, const struct member *source);
+/* Whether "from" could not connect to "to" in a switchover. */
+bool
+preflight_cannot_reach(const struct control *c, struct key from, struct key to);
+/* The one of two servers that could not connect to the other; or NULL. A
+ * network fault usually affects both directions. */
+const struct member *preflight_failed_link(
+    const struct world *w, const struct member *x, const struct member *y);
 /* The error of the leader's test logins on a candidate that refuses all; or
  * NULL. */
 const char *
