@@ -588,7 +588,8 @@ judge_candidate(
 		if (opened_by_command && e->stayed == 0)
 			return "an operator made it writable after the "
 			       "previous primary failed";
-		if (e->gap.known && was_already_writable(p, s, complete))
+		if ((e->gap.known || rewind_of(p->c, p->primary.key) != NULL) &&
+		    was_already_writable(p, s, complete))
 			return NULL;
 		return e->stayed == 0 && (subject_is_down(&p->primary) ||
 					     (e->halted > 0 && e->unsure == 0))
