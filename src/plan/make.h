@@ -240,6 +240,11 @@ void make_other_channels_follow(struct making *m, const struct member *old,
 
 /* In step.number of RELEASE_COMMITS: do nothing unless a commit is waiting. */
 enum { RELEASE_IF_STUCK = 1 };
+/*
+ * A replica does not acknowledge what it had received before semi-sync was enabled on it.
+ * Adds the steps that release those commits, if its source needs only this replica.
+ */
+void make_release_received(struct making *m, const struct member *replica);
 
 /* A replica that does not answer is not waited for. */
 #define MAKE_HASTE DUR_S(3)

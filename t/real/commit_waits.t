@@ -138,7 +138,7 @@ sub check_lock_with_short_timeout {
 
 # The replicas receive two commits without acknowledging them, and then reconnect.
 sub check_lost_acknowledgement {
-	my ($wait_point) = @_;
+	my ($wait_point, $by_hand) = @_;
 	Conditions::set_semi_sync($t, '%wait_point' => $wait_point);
 	refresh('a');
 	set_semi_sync_replica($_, 0) for qw(b c);
@@ -147,8 +147,8 @@ sub check_lost_acknowledgement {
 		push @writers, start_insert();
 		Topology::wait_for('the row on b', sub { $t->sql('b', 'SELECT COUNT(*) FROM shop.t') == $rows });
 	}
-	run_command(condition('commits-blocked', qr/enable-semi-sync-replica/));
-	run_command(condition('commits-stuck', qr/FLUSH/));
+	set_semi_sync_replica('b', 1) if $by_hand;
+	run_command($by_hand ? condition('commits-stuck', qr/FLUSH/) : condition('commits-blocked', qr/enable-semi-sync-replica/));
 	commits_resume();
 	ok(status()->{Durable}, 'semi-sync is still active');
 	return;
@@ -258,7 +258,8 @@ for my $flavor (@flavors) {
 		check_lock_with_short_timeout();
 		check_full_candidates();
 		check_lock('BACKUP STAGE START; BACKUP STAGE BLOCK_COMMIT');
-		check_lost_acknowledgement($_) for qw(AFTER_COMMIT AFTER_SYNC);
+		check_lost_acknowledgement($_, 'by hand') for qw(AFTER_COMMIT AFTER_SYNC);
+		check_lost_acknowledgement('AFTER_SYNC');
 		set_semi_sync_replica($_, 1) for qw(b c);
 		check_chain();
 		check_missing_binary_log();

@@ -7,9 +7,11 @@
 
 #include <inttypes.h>
 
+#include "analysis/primary_alert.h"
 #include "analysis/rewind.h"
 #include "plan/failover/make_failover.h"
 #include "plan/rules/durability.h"
+#include "plan/rules/reach.h"
 #include "plan/rules/relay_log.h"
 #include "plan/sql.h"
 #include "plan/rules/semi.h"
@@ -71,6 +73,48 @@ make_release_commits(struct making *m)
 		.limit = RELEASE_LIMIT,
 		.why = "a replica does not acknowledge what it received before "
 		       "it reconnected" });
+}
+
+/* Under DurabilityPolicy, the reconciler releases the commits. */
+static bool
+waits_only_for(struct making *m, const struct member *source,
+    const struct instance *replica)
+{
+	const struct control *c = m->w->control;
+	const struct instance *in = source->in;
+	struct arena *a = &m->p->arena;
+
+	return record_has_role(c, in->key, ROLE_PRIMARY) &&
+	       ack_set_of(c, in->key) == NULL &&
+
+	       rewind_of(c, in->key) == NULL && world_is_fresh(m->w, source) &&
+	       !in->read_only && alert_commits_blocked(in) &&
+	       in->semi_sync_source_clients + 1 == server_durability(in).acks &&
+	       replica->io_running && !replica->semi_sync_replica_status &&
+	       !reach_lacks_logged(replica, in, a) &&
+	       history_contains(
+		   history_received(replica, a), history_committed(in, a));
+}
+
+void
+make_release_received(struct making *m, const struct member *replica)
+{
+	const struct member *source = world_find(m->w, replica->in->source_key);
+	struct step s = { .to = PLAN_NOBODY,
+		.limit = RELEASE_LIMIT,
+		.last_resort = true,
+		.why = "the waiting commits were received before semi-sync was "
+		       "enabled" };
+
+	if (source == NULL || !waits_only_for(m, source, replica->in))
+		return;
+	s.server = make_server(m, source);
+	s.verb = DO_WAIT_ACKS;
+	s.number = (int64_t)server_durability(source->in).acks;
+	make_step(m, s);
+	s.verb = DO_RELEASE_COMMITS;
+	s.number = RELEASE_IF_STUCK;
+	make_step(m, s);
 }
 
 enum err_code

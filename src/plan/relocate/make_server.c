@@ -111,8 +111,12 @@ make_semi_source_off(struct making *m)
 enum err_code
 make_semi_replica_on(struct making *m)
 {
-	return semi(m, DO_SEMI_SYNC_REPLICA, true,
+	enum err_code code = semi(m, DO_SEMI_SYNC_REPLICA, true,
 	    "enable semi-sync replica on");
+
+	if (code == ERR_NONE)
+		make_release_received(m, world_find(m->w, m->r->server));
+	return code;
 }
 
 enum err_code
