@@ -440,11 +440,13 @@ look_threads(struct view *v)
 		    "logs that the replica needs. Relocate it below a server that "
 		    "still has them and start it, or replace its data: %s",
 		    forecast_command(v->f, "rebuild", in->key));
-	else if (in->io_state == THREAD_STOPPED && in->last_io_errno != 0 &&
+	else if ((connecting ? !source_down : !in->io_running && in->last_io_errno != 0) &&
 	    !analysis_failed_to_connect(in) && shares_id(v))
 		c->fix = arena_printf(&v->f->arena, "Another member has the same "
-		    "server_id or server_uuid. Follow the advice of server-id, and "
-		    "then run %s", forecast_command(v->f, "start-replica", in->key));
+		    "server_id or server_uuid. Follow the advice of server-id in "
+		    "orchestrator-client problems, and then run %s",
+		    forecast_command(v->f, connecting ? "restart-replica" :
+			"start-replica", in->key));
 	else if (may_have_old_password(v, source))
 		c->fix = arena_printf(&v->f->arena, "If the replica has an old "
 		    "password, run %s to give it the configured one. Otherwise check "

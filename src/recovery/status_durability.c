@@ -226,6 +226,21 @@ check_disabled(struct status *s)
 			 "on the replica";
 }
 
+/* Whether the replica acknowledges, or did when the primary was last seen. */
+static bool
+was_acknowledging(const struct status *s, const struct member *m)
+{
+	const struct control_cluster_member *row =
+	    record_member(s->c.world->control, m->in->key);
+
+	if (s->primary->reachable)
+		return durability_acknowledges(
+		    s->c.world, m, s->primary->m->in);
+	return row != NULL && row->receiving &&
+	       m->in->semi_sync_replica_enabled &&
+	       key_eq(m->in->source_key, s->primary->key);
+}
+
 /* A replica with filters acknowledges transactions that it then skips. */
 static void
 check_filtered_acks(struct status *s)
@@ -234,11 +249,10 @@ check_filtered_acks(struct status *s)
 	const struct world *w = s->c.world;
 	uint64_t complete = 0;
 
-	if (!status_is_writable(s->primary) ||
-	    !primary->semi_sync_source_status)
+	if (primary->read_only || !primary->semi_sync_source_status)
 		return;
 	for (size_t i = 0; i < w->n; i++) {
-		if (!durability_acknowledges(w, w->at[i], primary))
+		if (!was_acknowledging(s, w->at[i]))
 			continue;
 		if (durability_is_partial(w, w->at[i]->in))
 			filtered = w->at[i]->in;
@@ -248,7 +262,11 @@ check_filtered_acks(struct status *s)
 	if (filtered != NULL && complete < server_durability(primary).acks)
 		status_add(s, CONCERN_FILTERED_ACKS, filtered->key, "",
 		    "acknowledges commits that its replication filters can "
-		    "skip, and too few other replicas acknowledge");
+		    "skip, and too few other replicas acknowledge")
+		    ->fix = s->primary->reachable
+				? NULL
+				: "Start the primary, which may have the only "
+				  "copy of those commits";
 }
 
 bool

@@ -27,7 +27,8 @@
 #include "topology/position/history.h"
 
 #define CHOOSE_BY_HAND                                                      \
-	"Start the primary. If it is permanently lost, choose the server "  \
+	"Start the primary. If it is permanently lost, try the advice of "  \
+	"no-candidate, if any. Otherwise choose the server "                \
 	"with the most transactions, and let it apply its relay log. Then " \
 	"run reset-replica if it has a source, set-cluster-primary and "    \
 	"set-writeable on it"

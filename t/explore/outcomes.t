@@ -1400,4 +1400,12 @@ scenario 'after a restore, a relay log shows that a writable server was replaced
 	$c->run('start-daemon; restore; wait 10');
 }, sub { $_[0]->recorded_primary ne 'c' }, 0 if $backend eq 'Explore::Sim';
 
+scenario 'a copy that boots writable is not adopted after a reset of the logs of the primary', [ servers => 2 ],
+    'backup; detach b; kill b; restore empty; reset-logs a; wait 3; kill a; start b; wait 10',
+    sub { $_[0]->recorded_primary eq 'a' }, 0 if $backend eq 'Explore::Sim';
+
+real_scenario 'a crash does not make commits durable that only a replica with filters has acknowledged', [@RECOMMENDED],
+    'stop-replica b; filter c table; wait 3; kill a; wait 3',
+    sub { condition($_[0], 'filtered-acknowledgements') =~ /Start the primary/ && !$_[0]->status->{Durable} };
+
 done_testing();

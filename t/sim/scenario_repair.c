@@ -413,7 +413,7 @@ const struct scenario repair_scenarios[] = {
 	{ "a connection that delivers no waiting commit is renewed",
 	    silent_connection, "renew_connection", "", true },
 	{ "a switchover removes the tag of a link that works again",
-	    repaired_link, "note_working_link", "", false },
+	    repaired_link, "note_working_link", "", true },
 	{ "a lost replica that a failover has left stopped is started",
 	    lost_and_left_stopped, "restart_replication", "", false },
 	{ "a replica that has used up its retries is started", retries_used_up,
