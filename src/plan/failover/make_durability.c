@@ -86,7 +86,6 @@ waits_only_for(struct making *m, const struct member *source,
 
 	return record_has_role(c, in->key, ROLE_PRIMARY) &&
 	       ack_set_of(c, in->key) == NULL &&
-
 	       rewind_of(c, in->key) == NULL && world_is_fresh(m->w, source) &&
 	       !in->read_only && alert_commits_blocked(in) &&
 	       in->semi_sync_source_clients + 1 == server_durability(in).acks &&
