@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "plan/rules/durability.h"
+#include "plan/rules/preflight.h"
 #include "plan/rules/semi.h"
 #include "recovery/status.h"
 
@@ -241,6 +242,17 @@ was_acknowledging(const struct status *s, const struct member *m)
 	       key_eq(m->in->source_key, s->primary->key);
 }
 
+/* A filter that the primary and all replicas have excludes local data on
+ * purpose. */
+static bool
+skips_cluster_data(const struct status *s, const struct member *replica)
+{
+	return durability_is_partial(s->c.world, replica->in) ||
+	       (replica->in->has_filters &&
+		   preflight_compare_filters(
+		       s->c.world, replica, s->primary->m) == FILTERS_DIFFER);
+}
+
 /* A replica with filters acknowledges transactions that it then skips. */
 static void
 check_filtered_acks(struct status *s)
@@ -254,7 +266,7 @@ check_filtered_acks(struct status *s)
 	for (size_t i = 0; i < w->n; i++) {
 		if (!was_acknowledging(s, w->at[i]))
 			continue;
-		if (durability_is_partial(w, w->at[i]->in))
+		if (skips_cluster_data(s, w->at[i]))
 			filtered = w->at[i]->in;
 		else
 			complete++;

@@ -1408,4 +1408,12 @@ real_scenario 'a crash does not make commits durable that only a replica with fi
     'stop-replica b; filter c table; wait 3; kill a; wait 3',
     sub { condition($_[0], 'filtered-acknowledgements') =~ /Start the primary/ && !$_[0]->status->{Durable} };
 
+real_scenario 'a filter of all replicas is not durable unless the primary has it too', [ @RECOMMENDED, flavor => 'mariadb' ], sub {
+	my ($c) = @_;
+	$c->run('idle; filter b table; filter c table');
+	$c->await('the condition', sub { $c->api('failover-verdict?refresh=true'); condition($c, 'filtered-acknowledgements') });
+	$c->sql('a', q{SET GLOBAL replicate_ignore_table = 'shop.orders'});
+	$c->api('failover-verdict?refresh=true');
+}, sub { $_[0]->status->{Durable} };
+
 done_testing();
