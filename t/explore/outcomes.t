@@ -1416,4 +1416,9 @@ real_scenario 'a filter of all replicas is not durable unless the primary has it
 	$c->api('failover-verdict?refresh=true');
 }, sub { $_[0]->status->{Durable} };
 
+scenario 'a replica that was attached at its own errant GTID is not the most advanced one', [ flavor => 'mariadb', durability => 'wait' ], sub {
+	my ($c) = @_;
+	$c->run('idle; wait 1; stop-daemon; detach c; ' . 'write c; ' x 30 . 'repoint c a; busy; rows 5; idle; start-daemon; wait 5; kill a');
+}, sub { $_[0]->production eq 'b' };
+
 done_testing();

@@ -183,6 +183,18 @@ furthest(const struct instance *in)
 	return *is;
 }
 
+/* An operator may have attached the replica at a GTID of its own that its source lacks. */
+static const char *
+without_own_writes(const char *position, const struct instance *in,
+    const struct instance *old, struct arena *a)
+{
+	struct history h = history_parse_position(position, a);
+	const char *own = identity_in(h, in, a);
+
+	return history_lacks(history_logged(old, a), history_of_origin(h, own, a)) ?
+	    history_text(history_without_origin(h, own, a), a) : position;
+}
+
 void
 reach_init(struct reach *r, const struct instance *in,
     const struct instance *old, const struct instance *heir, struct arena *a)
@@ -195,8 +207,13 @@ reach_init(struct reach *r, const struct instance *in,
 
 		r->set = history_without(r->set, errant, a);
 		/* An errant GTID must not count as progress of the replica. */
-		if (!history_is_empty(errant) && in->mariadb_slave_pos[0] != '\0')
+		if (!history_is_empty(errant) && in->mariadb_slave_pos[0] != '\0') {
 			replicated.mariadb_binlog_pos = "";
+			replicated.mariadb_slave_pos =
+			    without_own_writes(in->mariadb_slave_pos, in, old, a);
+			replicated.mariadb_io_pos =
+			    without_own_writes(in->mariadb_io_pos, in, old, a);
+		}
 	}
 	r->pos = r->has = r->own = r->replicated = (struct mariadb_pos){ NULL, 0 };
 	r->in_new_log = false;
