@@ -1421,4 +1421,8 @@ scenario 'a replica that was attached at its own errant GTID is not the most adv
 	$c->run('idle; wait 1; stop-daemon; detach c; ' . 'write c; ' x 30 . 'repoint c a; busy; rows 5; idle; start-daemon; wait 5; kill a');
 }, sub { $_[0]->production eq 'b' };
 
+scenario 'a second restore during the failover does not hide reused GTIDs', [ flavor => 'mariadb', hook => 1, durability => 'continue-alone' ],
+    'pause; snapshot a; detach b; wait 3; restart-copy a b; rejoin b; wait 3; resume; restart-old a; wait 25',
+    sub { !$_[0]->is_writable('b') }, 0 if $backend eq 'Explore::Sim';
+
 done_testing();

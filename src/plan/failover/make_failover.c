@@ -775,8 +775,9 @@ check_not_rewound(const struct failover *f)
 	const struct member *before = plan_found(m->p, m->w, f->old->in->key)->known;
 	struct rewind found;
 
-	if (f->rewound || m->r->force || before == NULL ||
-	    !rewind_detect(&found, before, f->old, m->w->started, &m->p->arena))
+	if (m->r->force || before == NULL ||
+	    !rewind_detect(&found, before, world_find(m->w, f->old->in->key),
+		m->w->started, &m->p->arena))
 		return ERR_NONE;
 	return err_set(m->err, ERR_BUSY, "%s has restarted without committed "
 	    "transactions during the failover, which must start again",
