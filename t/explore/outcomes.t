@@ -1425,4 +1425,8 @@ scenario 'a second restore during the failover does not hide reused GTIDs', [ fl
     'pause; snapshot a; detach b; wait 3; restart-copy a b; rejoin b; wait 3; resume; restart-old a; wait 25',
     sub { !$_[0]->is_writable('b') }, 0 if $backend eq 'Explore::Sim';
 
+scenario 'a replica that was receiving until its errant write is still the most advanced one', [ @RECOMMENDED, flavor => 'mariadb' ],
+    'policy FailoverDelayMilliseconds=2000; stop-io b; wait 3; write c; repoint c a; kill a; start-replica b',
+    sub { $_[0]->production eq 'c' } if $backend eq 'Explore::Sim';
+
 done_testing();

@@ -34,6 +34,7 @@ make_ahead(struct making *m, const struct member *r, const struct member *t,
 	struct reach x, y;
 
 	reach_init(&x, r->in, old->in, NULL, a);
+	reach_discount_own(&x, m->w, r->in, old->in, a);
 	reach_init(&y, t->in, old->in, NULL, a);
 	o = reach_cmp(&x, &y);
 	if (o == REACH_MORE || o == REACH_APART)

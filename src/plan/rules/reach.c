@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "control/record.h"
+#include "plan/plan.h"
 #include "topology/errant_local.h"
 #include "topology/position/coord.h"
 
@@ -183,18 +185,6 @@ furthest(const struct instance *in)
 	return *is;
 }
 
-/* An operator may have attached the replica at a GTID of its own that its source lacks. */
-static const char *
-without_own_writes(const char *position, const struct instance *in,
-    const struct instance *old, struct arena *a)
-{
-	struct history h = history_parse_position(position, a);
-	const char *own = identity_in(h, in, a);
-
-	return history_lacks(history_logged(old, a), history_of_origin(h, own, a)) ?
-	    history_text(history_without_origin(h, own, a), a) : position;
-}
-
 void
 reach_init(struct reach *r, const struct instance *in,
     const struct instance *old, const struct instance *heir, struct arena *a)
@@ -207,13 +197,8 @@ reach_init(struct reach *r, const struct instance *in,
 
 		r->set = history_without(r->set, errant, a);
 		/* An errant GTID must not count as progress of the replica. */
-		if (!history_is_empty(errant) && in->mariadb_slave_pos[0] != '\0') {
+		if (!history_is_empty(errant) && in->mariadb_slave_pos[0] != '\0')
 			replicated.mariadb_binlog_pos = "";
-			replicated.mariadb_slave_pos =
-			    without_own_writes(in->mariadb_slave_pos, in, old, a);
-			replicated.mariadb_io_pos =
-			    without_own_writes(in->mariadb_io_pos, in, old, a);
-		}
 	}
 	r->pos = r->has = r->own = r->replicated = (struct mariadb_pos){ NULL, 0 };
 	r->in_new_log = false;
@@ -226,6 +211,36 @@ reach_init(struct reach *r, const struct instance *in,
 	    in_used_domains(positions(&replicated, a), in, old, a);
 	r->at = furthest(in);
 	r->by_gtid = in->using_oracle_gtid || in->using_mariadb_gtid;
+}
+
+static bool
+has_current_replica(const struct world *w, const struct instance *old, struct arena *a)
+{
+	for (size_t i = 0; i < w->n; i++) {
+		const struct instance *in = w->at[i]->in;
+
+		if (world_is_fresh(w, w->at[i]) && key_eq(in->source_key, old->key) &&
+		    record_has_role(w->control, in->key, ROLE_REPLICA) &&
+		    record_member(w->control, in->key)->receiving &&
+		    history_contains(history_received(in, a), history_committed(old, a)))
+			return true;
+	}
+	return false;
+}
+
+void
+reach_discount_own(struct reach *r, const struct world *w, const struct instance *in,
+    const struct instance *old, struct arena *a)
+{
+	struct history at = as_history(r->pos);
+	const char *own = identity_in(at, in, a);
+
+	if (in->gtid_errant[0] != '\0' &&
+	    record_has_role(w->control, in->key, ROLE_REPLICA) &&
+	    !record_member(w->control, in->key)->receiving &&
+	    history_lacks(history_logged(old, a), history_of_origin(at, own, a)) &&
+	    has_current_replica(w, old, a))
+		r->pos = history_without_origin(at, own, a).pos;
 }
 
 static enum reach_order

@@ -38,6 +38,15 @@ const char *reach_errant(const struct instance *in, const struct instance *old,
 void reach_init(struct reach *r, const struct instance *in,
     const struct instance *old, const struct instance *heir, struct arena *a);
 
+struct world;
+/*
+ * An operator may have attached a MariaDB replica at its own errant GTID, which hides
+ * what it has of the primary. If it has not been receiving, that is no more than a
+ * current replica has, so the GTID is removed from r.
+ */
+void reach_discount_own(struct reach *r, const struct world *w,
+    const struct instance *in, const struct instance *old, struct arena *a);
+
 enum reach_order {
 	REACH_SAME,
 	REACH_LESS, /* a lacks something that b has */

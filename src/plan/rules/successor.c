@@ -356,6 +356,7 @@ rate(const struct choosing *c, struct rated *r, size_t i)
 	r->errant = errant_of(c, in);
 	reach_init(&r->reach, !r->barred && relay_log_is_stranded(in) ?
 	    relay_log_discarded(in, c->a) : in, old, c->s->heir, c->a);
+	reach_discount_own(&r->reach, c->s->w, in, old, c->a);
 	if (rewind != NULL && rewind->restarted && !r->barred) {
 		r->reach.replicated = history_parse_position(in->mariadb_slave_pos,
 		    c->a).pos;
