@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "analysis/analysis.h"
+#include "analysis/rewind.h"
 #include "analysis/witness.h"
 #include "control/ack_set.h"
 #include "control/control_recovery.h"
@@ -625,13 +626,11 @@ review_threads(struct review *v, const struct member *successor)
 {
 	const struct instance *in = successor->in;
 	const char *fix = "Start replication on the replica";
-	bool any_receiver = false, any_other = false;
+	bool any_other = false;
 
 	for (size_t i = 0; i < v->c->members; i++) {
 		const struct member *m = v->c->member[i];
 
-		any_receiver |=
-		    is_candidate(v, m) && m->in->io_state != THREAD_STOPPED;
 		any_other |= is_candidate(v, m) && m->in->sql_running;
 	}
 	if (!world_is_fresh(v->w, v->c->primary))
@@ -657,12 +656,27 @@ review_threads(struct review *v, const struct member *successor)
 		    "its "
 		    "relay log, which can fail, and is not in the time "
 		    "estimate");
-	if (!any_receiver && !v->w->policy->recover.may_lose)
-		ADD(v, UNCHECKED, successor, fix,
-		    "has a stopped I/O thread, and no other replica receives. "
-		    "A "
-		    "failover is refused once the primary commits its next "
-		    "transaction");
+}
+
+/* The plan works for the last probe, but the primary may have committed since.
+ */
+static void
+review_receivers(struct review *v, const struct member *successor)
+{
+	if (!world_is_fresh(v->w, v->c->primary) ||
+	    v->w->policy->recover.may_lose ||
+	    rewind_of(v->w->control, v->f->primary) != NULL ||
+	    forecast_obstacle(v->f, DIMENSION_FAILOVER) != NULL)
+		return;
+	for (size_t i = 0; i < v->c->members; i++)
+		if (is_candidate(v, v->c->member[i]) &&
+		    v->c->member[i]->in->io_state != THREAD_STOPPED)
+			return;
+	ADD(v, NO_COMMITS, successor, "",
+	    "has a stopped I/O thread, and no other replica receives. "
+	    "A failover is refused once the primary commits its next "
+	    "transaction")
+	    ->cure = "Start replication on a replica";
 }
 
 /* A hang is confirmed by a replica whose I/O thread can be restarted. */
@@ -768,6 +782,7 @@ forecast_preflight(struct forecast *f, const struct forecast_case *c)
 		review_connections(&v, successor);
 		review_purged_logs(&v, successor);
 		review_commits(&v, successor);
+		review_receivers(&v, successor);
 		review_followers(&v, successor);
 		review_reconnect_check(&v);
 		review_newer_replicas(&v, successor);

@@ -61,9 +61,11 @@ sub scenario {
 		});
 		# The cluster record learns of a stopped I/O thread after the probe.
 		$s->await_probes(3);
-		$s->soon("the status predicts: $expected", sub {
+		# Without a running I/O thread, the failover works only because no commit follows.
+		my $predicted = $expected eq 'writes' && $state =~ m{^(?:both|I/O) stopped} ? 'blocks' : $expected;
+		$s->soon("the status predicts: $predicted", sub {
 			$status = $s->api('cluster-status')->[0];
-			$expected eq ($status->{ReadyToFailOver} ? 'writes' : $status->{Successor} ? 'blocks' : 'refused');
+			$predicted eq ($status->{ReadyToFailOver} ? 'writes' : $status->{Successor} ? 'blocks' : 'refused');
 		});
 		like($s->client('failover-verdict'), $caveat, 'the verdict names its limit')
 		    if $caveat && $expected eq 'writes';
@@ -97,7 +99,7 @@ sub purged_logs {
 	});
 }
 
-my $NEXT_COMMIT = qr/unchecked: b has a stopped I\/O thread.* next transaction/;
+my $NEXT_COMMIT = qr/writes-would-not-resume: b has a stopped I\/O thread.* next transaction/;
 my $APPLY = qr/unchecked: b has a stopped SQL thread.* relay log/;
 Scenario->run(
 	scenario('both stopped, idle', 0, 'writes', $NEXT_COMMIT),
