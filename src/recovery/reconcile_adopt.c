@@ -366,6 +366,20 @@ struct evidence {
 	bool unobserved;
 };
 
+/*
+ * The record presumes that a new member replicates from the primary, and
+ * corrects that only while the primary is in service. A replica that was
+ * discovered after a promotion may never have left the former primary.
+ */
+static bool
+may_have_stayed_with(const struct pass *p, const struct subject *replica,
+    const struct subject *source)
+{
+	return subject_left_behind(source) && p->primary.seen &&
+	       server_restarted(p->primary.m, p->tenure->booted) &&
+	       replica->row->since.us > source->row->since.us;
+}
+
 static struct evidence
 gather_evidence(struct pass *p, const struct subject *s)
 {
@@ -416,7 +430,8 @@ gather_evidence(struct pass *p, const struct subject *s)
 			    (rewind != NULL ||
 				(!p->primary.seen && r->row->receiving));
 			e.halted += r->seen && !receives && r->row->receiving;
-		} else if (key_eq(r->in->source_key, s->key)) {
+		} else if (key_eq(r->in->source_key, s->key) &&
+			   !may_have_stayed_with(p, r, s)) {
 			e.moved += r->seen && r->row->role == ROLE_REPLICA &&
 				   (receives || r->row->receiving) &&
 				   strcmp(r->row->source, s->name) != 0;

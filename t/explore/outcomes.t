@@ -1429,4 +1429,8 @@ scenario 'a replica that was receiving until its errant write is still the most 
     'policy FailoverDelayMilliseconds=2000; stop-io b; wait 3; write c; repoint c a; kill a; start-replica b',
     sub { $_[0]->production eq 'c' } if $backend eq 'Explore::Sim';
 
+scenario 'a rediscovered replica of a former primary was not moved to it', [ @RECOMMENDED, servers => 4 ],
+    'manual-cutover c; forget d; wait 3; kill c; start c; write a; detach a; open a; wait 15',
+    sub { $_[0]->recorded_primary eq 'c' }, 0 if $backend eq 'Explore::Sim';
+
 done_testing();
