@@ -640,7 +640,11 @@ is_rebuilt(
 	    (s->row->role == ROLE_REPLICA && !s->in->read_only &&
 		pass_top(p, s->m) == s->m))
 		return false;
-	if (r->wiped && history_lacks(history_of_origin(has, own, a), has))
+	/* A wiped source passes on new transactions, but none of the lost ones.
+	 */
+	if (r->wiped && history_lacks(history_of_origin(has, own, a), has) &&
+	    (has.kind != HISTORY_MYSQL ||
+		!history_is_empty(history_common(lost, has, a))))
 		return true;
 	return history_contains(has, cluster) ||
 	       history_lacks(

@@ -1433,4 +1433,8 @@ scenario 'a rediscovered replica of a former primary was not moved to it', [ @RE
     'manual-cutover c; forget d; wait 3; kill c; start c; write a; detach a; open a; wait 15',
     sub { $_[0]->recorded_primary eq 'c' }, 0 if $backend eq 'Explore::Sim';
 
+scenario 'a wiped replica is not rebuilt by the new transactions of a wiped former primary', [ flavor => 'mysql', servers => 4 ],
+    'policy FailoverDelayMilliseconds=2000; restart-empty a; restart-empty b; wait 3; close b; repoint b a; wait 3; crash-daemon; wait 10',
+    sub { $_[0]->seen('b')->{source} eq 'a' }, 0 if $backend eq 'Explore::Sim';
+
 done_testing();
