@@ -53,6 +53,8 @@ sub fence_without_system_user {
 	$s->session('a');
 	if ($semi_sync) {
 		$s->sql($_, 'STOP REPLICA IO_THREAD') for qw(b c);
+		# If only the stop of b were recorded, c would be the better candidate.
+		$s->await_probes(3);
 	}
 	my $client = $s->background('a', 'UPDATE shop.orders SET what = '
 	    . ($semi_sync ? "'waits'" : 'SLEEP(50)'), 'app');
