@@ -51,7 +51,8 @@ struct health {
 	const struct rewind *rewind;
 	/*
 	 * Only in a cluster snapshot: the I/O thread has received all that its
-	 * source was known to have logged at the replica's previous probe.
+	 * source was known to have logged at the replica's previous probe, or
+	 * at this probe if it is the first below that source.
 	 */
 	bool io_keeps_up;
 	/* Likewise: how long it has been connected and behind at one position. */

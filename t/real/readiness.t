@@ -106,8 +106,22 @@ sub hidden_password {
 	return soon('the first daemon agrees', sub { verdict->{FailsOver} });
 }
 
+# The primary is probed after its first transaction, and the replicas only before it.
+sub first_poll {
+	my $polled = $d;
+	$d = Daemon->new(RecoverMasterClusterFilters => ['*'], DiscoverySeeds => [ $t->addr('a') ], InstancePollSeconds => 300);
+	Topology::wait_for('the cluster', sub { @{ $d->get('/api/all-instances') } == 3 && verdict->{FailsOver} });
+	change('DO 0');
+	$d->get('/api/refresh/127.0.0.1/' . $t->port('a'));
+	like(first_line, qr/^yes /, 'replicas that were probed only once are not taken to be behind');
+	$d->stop;
+	$d = $polled;
+	return verdict;
+}
+
 sub run_mariadb {
 	set_up('mariadb');
+	first_poll();
 	# The difference does not depend on the load of this machine.
 	my $hang = $verdict->{SecondsWhenHung} - $verdict->{Seconds};
 	ok($hang > 5.07 / 2 && $hang < 2.76 * 2, "$hang s more for a hang is within a factor of two of the benchmarks");

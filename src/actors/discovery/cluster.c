@@ -628,13 +628,14 @@ note_io_progress(struct cluster *cl, struct mem *m)
 {
 	const struct instance *in = latest(m);
 	const struct mem *source = in->io_running ? find(cl, in->source_key) : NULL;
-	const struct instance *was = m->source != NULL ? &m->source->in : NULL;
+	bool first = m->source == NULL || !key_eq(m->source->in.key, in->source_key);
+	const struct instance *was = source == NULL ? NULL :
+	    first ? latest(source) : &m->source->in;
 
-	m->io_keeps_up = source != NULL && was != NULL &&
-	    key_eq(was->key, in->source_key) &&
+	m->io_keeps_up = was != NULL &&
 	    coord_comparable(&in->read_coord, &was->self_coord) &&
 	    coord_cmp(&in->read_coord, &was->self_coord) >= 0;
-	if (m->io_keeps_up || source == NULL || was == NULL ||
+	if (m->io_keeps_up || was == NULL || first ||
 	    m->io_position != in->read_coord.pos)
 		m->io_fed = m->health.last_seen;
 	m->io_position = in->read_coord.pos;
