@@ -135,6 +135,13 @@ is_cut(const struct stage *st, const struct model_server *m)
 	return st->cut != 0 && (st->cut >> m->origin & 1) != 0;
 }
 
+/* TCP retransmits a query until the partition ends or the session times out. */
+static bool
+must_retransmit(const struct stage *st, const struct model_server *m)
+{
+	return is_cut(st, m) || (st->resumes && m->deaf);
+}
+
 /* As it looks from here. */
 static enum model_fault
 fault_of(const struct stage *st, const struct model_server *m)
@@ -224,7 +231,7 @@ begin_asking(struct session *s, struct ctx *ctx)
 
 	s->state = ASKING;
 	s->put = true;
-	wait_for(s, ctx, is_cut(stage_of(ctx), s->to) ? SEND_AGAIN :
+	wait_for(s, ctx, must_retransmit(stage_of(ctx), s->to) ? SEND_AGAIN :
 	    may_resume(ctx, s->to) ? RESUME_CHECK :
 	    mute ? DUR_S(1000000) : s->to->latency);
 }
@@ -468,7 +475,7 @@ end_asking(struct session *s, struct ctx *ctx)
 		begin_connect(s, ctx); /* it went meanwhile */
 	else if (s->answered)
 		give_answer(s, ctx);
-	else if (is_cut(stage_of(ctx), s->to))
+	else if (must_retransmit(stage_of(ctx), s->to))
 		wait_for(s, ctx, SEND_AGAIN);
 	else if (s->to->fault == MODEL_GARBAGE)
 		answer(s, ctx, &(struct msg_session_reply){
