@@ -102,19 +102,39 @@ sub check_lock_candidates {
 	return commits_resume();
 }
 
+sub start_ddl {
+	my $ddl = Query::log_in($t->socket('a'));
+	Query::write_packet($ddl, 0, "\x03ALTER TABLE shop.t COMMENT 'changed'");
+	Topology::wait_for('ALTER TABLE to wait', sub {
+		return scalar $t->sql('a', q{SELECT COUNT(*) FROM information_schema.processlist WHERE STATE LIKE '%metadata lock'});
+	});
+	return $ddl;
+}
+
 # The idle session is newer than the holder, so a guess would name it first.
 sub check_lock_behind_ddl {
 	$t->sql('a', "GRANT SELECT ON performance_schema.$_ TO $Topology::USER") for qw(metadata_locks threads);
 	my $holder = $t->session('a', 'BEGIN; SELECT COUNT(*) FROM shop.t');
 	my $id = $t->sql('a', 'SELECT trx_mysql_thread_id FROM information_schema.innodb_trx WHERE trx_mysql_thread_id > 0');
-	my ($idle, $ddl) = map { Query::log_in($t->socket('a')) } 1, 2;
-	Query::write_packet($ddl, 0, "\x03ALTER TABLE shop.t COMMENT 'changed'");
-	Topology::wait_for('ALTER TABLE to wait', sub {
-		return scalar $t->sql('a', q{SELECT COUNT(*) FROM information_schema.processlist WHERE STATE LIKE '%metadata lock'});
-	});
+	my $idle = Query::log_in($t->socket('a'));
+	my $ddl = start_ddl();
 	my $writer = start_insert();
 	my $condition = condition('primary-locked', qr/KILL/);
 	is($condition->{Command}, "KILL $id", 'the command ends the transaction that ALTER TABLE waits for');
+	run_command($condition);
+	close $holder;
+	return commits_resume();
+}
+
+# Without the lock tables, the holder is the only session that does not wait itself.
+sub check_guess_behind_ddl {
+	my $holder = $t->session('a', 'BEGIN; SELECT COUNT(*) FROM shop.t');
+	my $id = $t->sql('a', 'SELECT trx_mysql_thread_id FROM information_schema.innodb_trx WHERE trx_mysql_thread_id > 0');
+	my $ddl = start_ddl();
+	my $writer = start_insert();
+	my $condition = condition('primary-locked', qr/KILL/);
+	is($condition->{Command}, "KILL $id", 'the waiting ALTER TABLE is no suspect');
+	is(status()->{Members}[0]{State}, 'blocked', 'the primary is listed as blocked');
 	run_command($condition);
 	close $holder;
 	return commits_resume();
@@ -256,6 +276,7 @@ for my $flavor (@flavors) {
 	check_read_only_sessions();
 	if ($flavor eq 'mariadb') {
 		check_lock_with_short_timeout();
+		check_guess_behind_ddl();
 		check_full_candidates();
 		check_lock('BACKUP STAGE START; BACKUP STAGE BLOCK_COMMIT');
 		check_lost_acknowledgement($_, 'by hand') for qw(AFTER_COMMIT AFTER_SYNC);

@@ -206,6 +206,7 @@ write_holder_question(const struct dialect *d, struct buf *b)
 	    "(SELECT CAST(MAX(TIME) AS SIGNED) AS oldest FROM %s WHERE %s) AS w "
 	    "WHERE COMMAND IN ('Sleep', 'Query', 'Execute') AND USER NOT IN "
 	    "('system user', SUBSTRING_INDEX(USER(), '@', 1)) AND "
+	    "NOT STATE <=> 'Waiting for table metadata lock' AND "
 	    "NOT COALESCE(%s, 0)\n;\n", 1 + OTHER_SUSPECTS_MAX, list, list,
 	    waits_for_lock(d), waits_for_lock(d));
 	if (dialect_is_oracle(d))
