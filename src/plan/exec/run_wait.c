@@ -193,7 +193,8 @@ on_appliers_listed(struct lane *l)
 		lane_fail(l, ERR_BUSY, "the replica is not catching up: its SQL "
 		    "thread completes no transaction. The primary is unchanged. "
 		    "Look for row locks, large transactions and SOURCE_DELAY on "
-		    "the replica, or add --force (API: force=true)");
+		    "the replica, or add --force (API: force=true) to block "
+		    "writes while it catches up");
 	else
 		wait_slice(l);
 }
@@ -427,7 +428,8 @@ on_level(struct lane *l)
 	else if (late && l->count != 0 && took >= l->count)
 		lane_fail(l, ERR_BUSY, "the replica is not catching up: writes "
 		    "would be blocked for about %.1f s. Reduce the write load, "
-		    "or add --force (API: force=true)", (double)took / 1e6);
+		    "or add --force (API: force=true) to accept that",
+		    (double)took / 1e6);
 	else {
 		l->count = took;
 		lane_look(l, lane_step(l)->at.server, on_goal_looked);
