@@ -179,7 +179,8 @@ add_no_candidate(struct status *s)
 		c->run_on =
 		    key_is_none(cause->run_on) ? cause->server : cause->run_on;
 		c->fix = cause->what == CONCERN_OFFLINE
-			     ? "Set offline_mode=OFF on a replica"
+			     ? "Set offline_mode=OFF on a replica. Any one of "
+			       "them is enough"
 			     : "GRANT the missing privileges ON *.* to the "
 			       "topology account";
 		return;

@@ -84,28 +84,47 @@ status_advice(const struct status *s, const struct forecast_concern *c)
 	    fix_of(c), c->remedy != REMEDY_MANUAL ? ". " : "", run_text(s, c));
 }
 
+static bool
+blocks_writes(const struct status *s, const struct status_member *member)
+{
+	for (size_t i = 0; i < s->conditions; i++) {
+		const struct forecast_concern *c = &s->condition[i];
+
+		if (concern_row(c->what)->dimension == DIMENSION_WRITABLE &&
+		    c->severity == SEVERITY_CRITICAL &&
+		    key_eq(c->server, member->key))
+			return true;
+	}
+	return false;
+}
+
 static const char *
-state_of(const struct status_member *member)
+state_of(const struct status *s, const struct status_member *member)
 {
 	const struct instance *in;
 
 	if (!member->reachable)
 		return "unreachable";
 	in = member->m->in;
+	if (member == s->primary && !in->read_only && blocks_writes(s, member))
+		return "blocked";
 	if (member->role == ROLE_PRIMARY || !instance_is_replica(in) ||
 	    in->is_detached_source)
 		return in->read_only ? "read-only" : "writable";
 	if (in->io_running && in->sql_running)
-		return "replicating";
+		return status_receives_nothing(s, member->m) ? "stalled"
+							     : "replicating";
 	return in->io_state == THREAD_OTHER && in->sql_running ? "connecting"
 							       : "stopped";
 }
 
+/* A replica that receives nothing reports a lag of 0. */
 static bool
-has_lag(const struct status_member *member)
+has_lag(const struct status *s, const struct status_member *member)
 {
 	return member->reachable && member->m->in->lag_seconds.valid &&
-	       instance_is_replica(member->m->in);
+	       instance_is_replica(member->m->in) &&
+	       !status_receives_nothing(s, member->m);
 }
 
 /* ---- JSON ---- */
@@ -142,12 +161,12 @@ member_json(
 	json_key(w, "Key");
 	key_json(w, member->key);
 	json_kstr(w, "Role", role_name(member->role));
-	json_kstr(w, "State", state_of(member));
+	json_kstr(w, "State", state_of(s, member));
 	json_kstr(w, "Source",
 	    in != NULL && instance_is_replica(in)
 		? server_text(s, in->source_key)
 		: "");
-	if (has_lag(member))
+	if (has_lag(s, member))
 		json_kint(w, "LagSeconds", member->m->in->lag_seconds.v);
 	else
 		json_knull(w, "LagSeconds");
@@ -216,8 +235,8 @@ members_text(const struct status *s, struct buf *out)
 
 		text_line(out, "  %-*s  %-14s  %-11s  %s", width,
 		    server_text(s, member->key), role_name(member->role),
-		    state_of(member),
-		    has_lag(member)
+		    state_of(s, member),
+		    has_lag(s, member)
 			? arena_printf(&s->f->arena, "%" PRId64 " s",
 			      member->m->in->lag_seconds.v)
 			: "-");
