@@ -1249,7 +1249,8 @@ scenario "commits resume soon after a partition of $_ s between the servers of a
 }, sub { $_[0]->commits_on('a') }, 15 for $backend eq 'Explore::Sim' ? (20, 200) : ();
 
 scenario 'a replica whose connection is cut silently is reported', [], sub { $_[0]->{backend}->call('isolate c servers') },
-    sub { condition($_[0], 'replication-stopped') =~ /^c is connected to its source, but receives none/ }, 15
+    sub { condition($_[0], 'replication-stopped') =~ /^c is connected to its source, but receives none/
+	&& $_[0]->status->{Members}[2]{State} eq 'stalled' }, 15
     if $backend eq 'Explore::Sim';
 
 # A slow third server makes the probes of the other two old when the topology is confirmed.
@@ -1436,5 +1437,9 @@ scenario 'a rediscovered replica of a former primary was not moved to it', [ @RE
 scenario 'a wiped replica is not rebuilt by the new transactions of a wiped former primary', [ flavor => 'mysql', servers => 4 ],
     'policy FailoverDelayMilliseconds=2000; restart-empty a; restart-empty b; wait 3; close b; repoint b a; wait 3; crash-daemon; wait 10',
     sub { $_[0]->seen('b')->{source} eq 'a' }, 0 if $backend eq 'Explore::Sim';
+
+scenario 'a candidate with only the new GTIDs of a restored primary is not promoted', [ flavor => 'mariadb', durability => 'wait' ],
+    'force-failover; wait 3; manual-cutover c; wait 3; restart-copy c a; wait 3; repoint a c; wait 10',
+    sub { !$_[0]->is_writable('a') }, 0 if $backend eq 'Explore::Sim';
 
 done_testing();

@@ -371,6 +371,8 @@ check_member(const struct failover *f, const struct instance *best,
 	struct history own = data_despite_reset(r, a);
 	struct history kept = history_common(lost, own, a);
 	struct history has = history_received(best, a);
+	struct history written =
+	    history_of_origin(history_executed(present, a), origin, a);
 
 	if (key_eq(r->in->key, old->key) && history_lacks(has, kept))
 		return err_set(m->err, ERR_INVALID,
@@ -379,10 +381,14 @@ check_member(const struct failover *f, const struct instance *best,
 		    primary, candidate);
 	if (key_eq(r->in->key, old->key) || key_eq(r->in->key, best->key))
 		return ERR_NONE;
-	/* On MariaDB, GTIDs from after the restart replace no lost ones. */
+	/*
+	 * On MariaDB, GTIDs from after the restart replace no lost ones. Any
+	 * that the primary has now can be from after it.
+	 */
 	if (present->server_id != old->server_id ||
-	    history_lacks(history_of_origin(lost, origin, a),
-		history_of_origin(history_executed(present, a), origin, a)))
+	    history_lacks(history_of_origin(lost, origin, a), written) ||
+	    (!history_is_empty(written) &&
+		history_contains(written, history_of_origin(has, origin, a))))
 		has.server_id = present->server_id;
 	kept = history_union(kept, history_of_origin(own, origin, a), a);
 	if (has_missing_source(f, r))
