@@ -744,13 +744,31 @@ was_reset_in_outage(const struct pass *p, const struct subject *s)
 	       !pass_primary_writable(p);
 }
 
+/*
+ * Whether an earlier primary still has all that the cluster got from it. After
+ * two promotions, only gtid_binlog_state names those transactions on MariaDB.
+ */
+static bool
+has_own_tenure(const struct pass *p, const struct subject *s)
+{
+	struct history own;
+
+	if (p->primary.m == NULL || s->m == NULL || s->m->health.rewind != NULL)
+		return false;
+	own = history_of_origin(history_logged(p->primary.in, p->arena),
+	    server_identity(s->in, p->arena), p->arena);
+	return !history_is_empty(own) &&
+	       rewind_of(p->c, p->primary.key) == NULL &&
+	       history_contains(history_executed(s->in, p->arena), own);
+}
+
 bool
 subject_is_stranger(const struct pass *p, const struct subject *s)
 {
 	struct history known = known_history(p->w, p->record, p->arena), has,
 		       common;
 
-	if (was_reset_in_outage(p, s))
+	if (was_reset_in_outage(p, s) || has_own_tenure(p, s))
 		return false;
 	if (p->primary.m != NULL && rewind_of(p->c, p->primary.key) == NULL)
 		known = history_union(

@@ -1442,4 +1442,8 @@ scenario 'a candidate with only the new GTIDs of a restored primary is not promo
     'force-failover; wait 3; manual-cutover c; wait 3; restart-copy c a; wait 3; repoint a c; wait 10',
     sub { !$_[0]->is_writable('a') }, 0 if $backend eq 'Explore::Sim';
 
+scenario 'the first primary is no stranger after two promotions', [ @RECOMMENDED, flavor => 'mariadb' ],
+    'idle; wait 1; manual-switchover b; stop-replica a; busy; wait 5; kill b; wait 8; stop-daemon; kill c; manual-failover; start c; '
+    . 'start-daemon; wait 10', sub { !$_[0]->is_writable('c') }, 0;
+
 done_testing();
