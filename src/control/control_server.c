@@ -55,9 +55,10 @@ locked(struct change *ch, const struct control_maintenance *m)
 
 	return err_set(ch->err, ERR_EXISTS, WIRE_IN_MAINTENANCE
 	    ". It is locked for maintenance by"
-	    " %.64s (%.128s) since %s until %s", key_text(m->key, key),
+	    " %.64s (%.128s) since %s until %s%s", key_text(m->key, key),
 	    m->owner, m->reason, wall_text(m->begin, begin),
-	    wall_text(m->end, end));
+	    wall_text(m->end, end), m->holder[0] == '\0' ? "" :
+	    " at the latest. Wait for that operation, and check the status again");
 }
 
 static const char *

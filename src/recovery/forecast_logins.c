@@ -42,6 +42,19 @@ add_channel(struct review *v, const struct member *m)
 		v->channel[v->channels++] = m;
 }
 
+/* NULL if the configured password would not repair the channel. */
+static const char *
+advise_on_old_password(
+    struct review *v, const struct member *replica, const struct member *source)
+{
+	if (!would_get_password(v, replica, source))
+		return NULL;
+	return arena_printf(&v->f->arena,
+	    "Give each replica the configured password, one at a time: %s",
+	    forecast_command(
+		v->f, "change-master-credentials", replica->in->key));
+}
+
 static void
 review_login(
     struct review *v, const struct member *replica, const struct member *source)
@@ -84,7 +97,8 @@ review_login(
 		    would_get_password(v, replica, source)
 			? ". A failover would give the replicas the configured "
 			  "password"
-			: "");
+			: "")
+		    ->fix = advise_on_old_password(v, replica, source);
 		break;
 	case CONNECT_REFUSED:
 		ADD(v, LOGIN_UNCHECKED, source, "",

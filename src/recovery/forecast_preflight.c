@@ -477,6 +477,12 @@ advise_without_replicas(struct review *v, const char **command)
 		    " and %s",
 		    forecast_command(f, "set-cluster-policy", f->primary),
 		    f->plan.acks, alone);
+	if (f->plan.acks > 1)
+		return arena_printf(&f->arena,
+		    "Add a semi-sync replica, or lower "
+		    "DurabilityAcknowledgements. Or let a primary commit with "
+		    "fewer replicas until more have caught up: %s",
+		    alone);
 	*command = alone;
 	return "Add a semi-sync replica. Or let a primary commit without "
 	       "replicas until one has caught up; such commits have no "

@@ -124,12 +124,16 @@ check_policy(
 		    "acknowledges and has caught up");
 	if (set->acks == 0 || (!in->read_only && durability_enforced(in) == 0))
 		return add_running_alone(s);
-	if (set->acks < wanted)
-		return status_add(s, CONCERN_POLICY_UNMET, in->key, "",
+	if (set->acks < wanted) {
+		c = status_add(s, CONCERN_POLICY_UNMET, in->key, "",
 		    "waits for %" PRIu64 " of the %" PRIu64
 		    " acknowledgements that DurabilityAcknowledgements "
 		    "requires",
 		    set->acks, wanted);
+		c->fix = "Repair or add a replica that has the semi-sync "
+			 "plugins, or lower DurabilityAcknowledgements";
+		return c;
+	}
 	if (wanted < w->policy->durability.acks) {
 		c = status_add(s, CONCERN_POLICY_UNMET, in->key, "",
 		    "waits for only one acknowledgement, because MariaDB has "

@@ -118,12 +118,14 @@ state_of(const struct status *s, const struct status_member *member)
 							       : "stopped";
 }
 
-/* A replica that receives nothing reports a lag of 0. */
+/* A replica that receives nothing can report a lag of 0. */
 static bool
 has_lag(const struct status *s, const struct status_member *member)
 {
 	return member->reachable && member->m->in->lag_seconds.valid &&
 	       instance_is_replica(member->m->in) &&
+	       (member->m->in->io_running ||
+		   member->m->in->lag_seconds.v > 0) &&
 	       !status_receives_nothing(s, member->m);
 }
 

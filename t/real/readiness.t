@@ -82,6 +82,7 @@ sub hidden_password {
 	change("ALTER USER repl IDENTIFIED BY 'changed' REQUIRE NONE");
 	reload(MySQLReplicationPassword => 'changed');
 	like(found('replication-login')->{Why}, qr/previous password/, 'a password that was changed everywhere but in the channels');
+	like($d->get('/api/cluster-status?format=words')->[0], qr/Fix: Give .* -c change-master-credentials -i /, 'has a command');
 	ok($verdict->{FailsOver} && $verdict->{Seconds} > 4, 'delays the commits until a rejoin has replaced it');
 	change("ALTER USER repl IDENTIFIED BY '$Topology::REPL_PASSWORD'");
 	reload(MySQLReplicationPassword => $Topology::REPL_PASSWORD);

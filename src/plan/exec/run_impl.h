@@ -473,7 +473,7 @@ void test_channel(struct lane *l, const struct sql_account *account);
 void test_channel_add_removal(struct lane *l); /* to the list */
 #define TAKEOVER_REFUSED_ADVICE \
 	"The primary was not changed. Correct that error, or add --force " \
-	"(API: force=true) to switch over without that replica"
+	"(API: force=true) to switch over and leave that server behind"
 
 /* run_other_channel.c */
 lane_fn begin_other_channel;
