@@ -1446,4 +1446,8 @@ scenario 'the first primary is no stranger after two promotions', [ @RECOMMENDED
     'idle; wait 1; manual-switchover b; stop-replica a; busy; wait 5; kill b; wait 8; stop-daemon; kill c; manual-failover; start c; '
     . 'start-daemon; wait 10', sub { !$_[0]->is_writable('c') }, 0;
 
+scenario 'a reconnect check does not keep a hung replica in the acknowledging set', [ @RECOMMENDED, durability => 'wait' ],
+    'policy FailoverDelayMilliseconds=2000; wait 3; isolate b; stutter',
+    sub { "@{ $_[0]->status->{DurabilityPolicy}{Replicas} }" eq 'c:3306' }, 4 if $backend eq 'Explore::Sim';
+
 done_testing();
