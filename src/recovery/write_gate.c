@@ -325,8 +325,8 @@ check_replicas_answer(const struct write_request *q, struct err *err)
 }
 
 /*
- * A replica may have been promoted by hand, or after the backup from which the
- * record was restored. It may have restarted read-only since.
+ * A replica may have been promoted by hand, and any member after the backup
+ * from which the record was restored. It may have restarted read-only since.
  */
 static enum err_code
 check_not_superseded(const struct write_request *q, struct err *err)
@@ -340,7 +340,9 @@ check_not_superseded(const struct write_request *q, struct err *err)
 	arena_init(&a);
 	m = find_member_ahead(q->world, q->record, q->server, &a).m;
 	arena_fini(&a);
-	if (m == NULL || record_is_left_behind(q->world->control, m->in->key))
+	if (m == NULL ||
+	    (record_is_left_behind(q->world->control, m->in->key) &&
+		!record_is_restored(q->world->control, q->record)))
 		return ERR_NONE;
 	return err_set(err, ERR_DENIED,
 	    "%s has transactions that it lacks, and may have been promoted. "

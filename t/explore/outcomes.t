@@ -1450,4 +1450,8 @@ scenario 'a reconnect check does not keep a hung replica in the acknowledging se
     'policy FailoverDelayMilliseconds=2000; wait 3; isolate b; stutter',
     sub { "@{ $_[0]->status->{DurabilityPolicy}{Replicas} }" eq 'c:3306' }, 4 if $backend eq 'Explore::Sim';
 
+scenario 'a restored record does not reopen its primary if the former primary was promoted again', [@RECOMMENDED],
+    'kill a; await-failover; start a; wait 3; backup; rejoin a; wait 3; kill primary; wait 1; acknowledge; wait 8; power-loss; restore empty; start-all; wait 10',
+    sub { !$_[0]->is_writable('b') }, 0;
+
 done_testing();
