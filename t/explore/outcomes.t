@@ -1454,4 +1454,7 @@ scenario 'a restored record does not reopen its primary if the former primary wa
     'kill a; await-failover; start a; wait 3; backup; rejoin a; wait 3; kill primary; wait 1; acknowledge; wait 8; power-loss; restore empty; start-all; wait 10',
     sub { !$_[0]->is_writable('b') }, 0;
 
+real_scenario 'Pseudo-GTID entries do not hide a table lock', [ flavor => 'mariadb', replication => 'positions', servers => 2 ],
+    sub { $_[0]{backend}->hold_session('a', 'LOCK TABLES shop.orders READ') }, sub { condition($_[0], 'primary-locked') }, 30;
+
 done_testing();

@@ -303,29 +303,42 @@ is_watched(struct inst *in, struct ctx *ctx)
 	return is_source(in, ctx) || instance_is_isolated(in, ctx);
 }
 
+/*
+ * Whether the wait can last although the binary log grows. On MySQL, commits reach the
+ * log while earlier ones wait for their ACK. A table lock does not block Pseudo-GTID
+ * entries, which come seconds apart.
+ */
+static bool
+may_outlast_commit(const struct inst *in, struct ctx *ctx)
+{
+	return in->commits.waits_for == COMMIT_WAIT_ACK ||
+	    (in->commits.waits_for == COMMIT_WAIT_LOCK &&
+		mono_sub(act_now(ctx), in->commits.moved).us >=
+		    DUR_S(in->config->config->instance_poll_seconds).us + STILL_AFTER.us);
+}
+
 static void
 watch_waits(struct inst *in, struct ctx *ctx, bool watched)
 {
 	bool mute = in->state != IDLE;
+	bool may_last = watched && may_outlast_commit(in, ctx);
 	bool moved = watched && !mute && moves(in, ctx);
-	/* On MySQL, commits reach the log while earlier ones wait for their ACK. */
-	bool awaits_ack = watched && in->commits.waits_for == COMMIT_WAIT_ACK;
 	dur_t still;
 
 	if (!watched || moved) {
 		in->commits.seen_waiting = false;
-		in->commits.log_moved = moved && awaits_ack;
+		in->commits.log_moved = moved && may_last;
 		set_hang(in, ctx, false, 0);
 		note_stall(in, ctx, false, DUR_ZERO);
 	}
-	if (!watched || (moved && !awaits_ack)) {
+	if (!watched || (moved && !may_last)) {
 		in->commits.waits_for = COMMIT_WAIT_NONE;
 		set_wait(in, ctx, (struct commit_wait){ 0 });
 		return;
 	}
 	/* A replica that reconnects may leave a commit waiting, or release it. */
 	if (in->commits.semi_sync_clients != in->told.raw->semi_sync_source_clients ||
-	    (moved && in->health.commit_wait.kind == COMMIT_WAIT_ACK))
+	    (moved && in->health.commit_wait.kind != COMMIT_WAIT_NONE))
 		in->commits.due = act_now(ctx);
 	if (in->health.disk_full &&
 	    mono_sub(in->commits.due, act_now(ctx)).us > LOOK_AGAIN.us)
@@ -335,7 +348,7 @@ watch_waits(struct inst *in, struct ctx *ctx, bool watched)
 	if (in->commits.serial != 0 || instance_asks_commits(in) ||
 	    in->commits.moved.us == 0 ||
 	    act_now(ctx).us < in->commits.due.us ||
-	    (!mute && !awaits_ack && still.us < STILL_AFTER.us))
+	    (!mute && !may_last && still.us < STILL_AFTER.us))
 		return;
 	in->commits.due = mono_add(act_now(ctx), mute ||
 	    in->health.commits_hang || still.us < BUSY_FOR.us ? LOOK_AGAIN :
@@ -425,9 +438,9 @@ note_wait(struct inst *in, struct ctx *ctx, const uint64_t *found,
 		wait.kind = COMMIT_WAIT_LOCK;
 		age = found[LOCK_AGE];
 		in->commits.lock_misses = 0;
-	} else if (in->commits.waits_for == COMMIT_WAIT_LOCK &&
+	} else if (in->commits.waits_for == COMMIT_WAIT_LOCK && !in->commits.log_moved &&
 	    in->commits.lock_misses++ < LOCK_MISSES_MAX) {
-		return; /* any commit ends the wait at once, in watch_waits() */
+		return;
 	}
 	if (wait.kind != in->commits.waits_for)
 		in->commits.waits_since = act_now(ctx);
