@@ -102,6 +102,10 @@ sub check_lock_candidates {
 	return commits_resume();
 }
 
+# The user lock identifies the session; information_schema.innodb_trx is cached.
+my $OPEN_TRANSACTION = q{DO GET_LOCK('holder', 0); BEGIN; SELECT COUNT(*) FROM shop.t};
+sub id_of_holder { return scalar $t->sql('a', q{SELECT IS_USED_LOCK('holder')}) }
+
 sub start_ddl {
 	my $ddl = Query::log_in($t->socket('a'));
 	Query::write_packet($ddl, 0, "\x03ALTER TABLE shop.t COMMENT 'changed'");
@@ -114,8 +118,8 @@ sub start_ddl {
 # The idle session is newer than the holder, so a guess would name it first.
 sub check_lock_behind_ddl {
 	$t->sql('a', "GRANT SELECT ON performance_schema.$_ TO $Topology::USER") for qw(metadata_locks threads);
-	my $holder = $t->session('a', 'BEGIN; SELECT COUNT(*) FROM shop.t');
-	my $id = $t->sql('a', 'SELECT trx_mysql_thread_id FROM information_schema.innodb_trx WHERE trx_mysql_thread_id > 0');
+	my $holder = $t->session('a', $OPEN_TRANSACTION);
+	my $id = id_of_holder();
 	my $idle = Query::log_in($t->socket('a'));
 	my $ddl = start_ddl();
 	my $writer = start_insert();
@@ -128,8 +132,8 @@ sub check_lock_behind_ddl {
 
 # Without the lock tables, the holder is the only session that does not wait itself.
 sub check_guess_behind_ddl {
-	my $holder = $t->session('a', 'BEGIN; SELECT COUNT(*) FROM shop.t');
-	my $id = $t->sql('a', 'SELECT trx_mysql_thread_id FROM information_schema.innodb_trx WHERE trx_mysql_thread_id > 0');
+	my $holder = $t->session('a', $OPEN_TRANSACTION);
+	my $id = id_of_holder();
 	my $ddl = start_ddl();
 	my $writer = start_insert();
 	my $condition = condition('primary-locked', qr/KILL/);
