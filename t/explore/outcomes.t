@@ -1457,4 +1457,18 @@ scenario 'a restored record does not reopen its primary if the former primary wa
 real_scenario 'Pseudo-GTID entries do not hide a table lock', [ flavor => 'mariadb', replication => 'positions', servers => 2 ],
     sub { $_[0]{backend}->hold_session('a', 'LOCK TABLES shop.orders READ') }, sub { condition($_[0], 'primary-locked') }, 30;
 
+scenario 'a former primary can die while its fence ends a waiting commit', [ @RECOMMENDED, flavor => 'mariadb' ], sub {
+	my ($c) = @_;
+	my $servers = $c->{backend};
+	$c->run('isolate a; await-failover');
+	$servers->reconnect_server('a');
+	my $deadline = $c->now + 20;
+	until (grep { /^KILL/ } $servers->daemon_statements('a')) {
+		die "the fence has ended no session\n" if $c->now > $deadline;
+		$servers->pass_time(0.002);
+	}
+	$servers->pass_time(0.002);
+	$c->run('kill a; wait 30');
+}, \&is_replaced if $backend eq 'Explore::Sim';
+
 done_testing();

@@ -389,10 +389,14 @@ on_looked_fenced(struct lane *l)
 		lane_done(l);
 	else if (l->reply->code == ERR_NONE)
 		clients_ask(l, on_clients);
-	else if (lane_is_blind(l))
+	else if (!lane_is_blind(l))
+		lane_pause(l, DUR_MS(200), look_fenced);
+	else if (l->trouble.code != ERR_NONE)
 		lane_fail(l, l->trouble.code, "%s", l->trouble.text);
 	else
-		lane_pause(l, DUR_MS(200), look_fenced);
+		lane_fail(l, l->reply->code, "cannot read the server status: %s",
+		    l->reply->error != NULL ? l->reply->error :
+		    err_name(l->reply->code));
 }
 
 void
