@@ -95,7 +95,7 @@ on_store_loaded(struct root *r, struct ctx *ctx,
 	r->due = 2;
 	act_request(ctx, app_of(ctx)->control, control_wait, LOAD_LIMIT);
 	act_request(ctx, app_of(ctx)->directory, directory_start, LOAD_LIMIT,
-	    .expected = l->servers, .probe = app_of(ctx)->probe);
+	    .expected = l->servers);
 }
 
 static void

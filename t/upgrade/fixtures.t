@@ -109,7 +109,7 @@ sub shared_backend {
 		. 'seen_us = (UNIX_TIMESTAMP() + 3600) * 1000000');
 	my $g = shared_group(2, $db);
 	is_whole($g->leader, $dir);
-	is_fenced_after_restart($t, 'a');
+	is_fenced_after_restart($t, 'a') or diag(map { $_->log } $g->nodes);
 	is_blocked_by($g->leader, $level, 'orc runs the previous release');
 	is(scalar $db->sql('s', $schema), schema_of_level($level),
 	    'the schema version is unchanged');

@@ -112,7 +112,7 @@ forget_gone(void *arg, enum control_table table, const void *was,
 }
 
 static void
-on_tick(struct census *ce, struct ctx *ctx)
+compare_with_group(struct census *ce, struct ctx *ctx)
 {
 	const struct control_shared *c = control_shared_ref(ctx);
 	uint64_t places = board_version(ctx, BOARD_PLACE);
@@ -130,6 +130,14 @@ on_tick(struct census *ce, struct ctx *ctx)
 	ce->seen = control_ref(c->control);
 	ce->places = places;
 	shared_unref(c);
+}
+
+/* A server that is added before the store is loaded loses its last known state. */
+static void
+on_tick(struct census *ce, struct ctx *ctx)
+{
+	if (directory_is_loaded(ctx))
+		compare_with_group(ce, ctx);
 	act_after(ctx, LOOK_EVERY, census_tick);
 }
 

@@ -129,6 +129,7 @@ directory_publish(struct directory *d, struct ctx *ctx)
 	snap->answered = d->answered;
 	snap->failing = d->failing;
 	snap->clusters = HASH_COUNT(d->groups);
+	snap->started = d->started;
 	board_put(ctx, BOARD_DIRECTORY, "directory", snap);
 	d->snap_dirty = false;
 	d->published = act_now(ctx);
@@ -305,7 +306,8 @@ struct entry *
 directory_add(struct directory *d, struct ctx *ctx, struct key key,
     enum found_by by)
 {
-	struct instance_arg arg = { .port = key.port, .probe = d->probing };
+	struct instance_arg arg = { .port = key.port,
+		.probe = app_of(ctx)->probe };
 	struct entry *e = roster_add(&d->roster, key, by);
 
 	/* A listed replica is shown once it was reached; the rest at once. */

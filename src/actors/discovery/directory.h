@@ -27,9 +27,18 @@ struct directory_snap {
 	uint32_t answered; /* of them probed since the start, well or not */
 	uint32_t failing;  /* of them whose latest probe failed */
 	uint32_t clusters;
+	bool started; /* the stored servers are loaded and placed */
 };
 
 /* The key a name stands for: the filed one, else the name itself. */
 struct key directory_filed(const struct directory_snap *snap, struct key asked);
+
+struct ctx;
+
+/*
+ * False until the stored servers are published. A node can be elected before that,
+ * and must not act on an inventory that only appears to be empty.
+ */
+bool directory_is_loaded(struct ctx *ctx);
 
 #endif

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "actors/discovery/announce.h"
+#include "actors/discovery/directory.h"
 #include "base/mem.h"
 #include "topology/health.h"
 #include "topology/schedule.h"
@@ -62,7 +63,7 @@ depth_of(const struct entry *e)
 static void
 start_instance(struct directory *d, struct ctx *ctx, struct entry *e)
 {
-	struct instance_arg arg = { .probe = d->probing, .known = true,
+	struct instance_arg arg = { .probe = app_of(ctx)->probe, .known = true,
 		.depth = depth_of(e) };
 	struct arena a;
 	struct key key;
@@ -198,6 +199,16 @@ directory_on_start(struct directory *d, struct ctx *ctx, const struct msg *m)
 	assert(d->start.serial == 0);
 	d->start = ask_of(m);
 	d->expected = s->expected;
-	d->probing = s->probe;
 	start_when_loaded(d, ctx);
+}
+
+bool
+directory_is_loaded(struct ctx *ctx)
+{
+	const struct directory_snap *snap = board_get(ctx, BOARD_DIRECTORY,
+	    "directory");
+	bool loaded = snap != NULL && snap->started;
+
+	shared_unref(snap);
+	return loaded;
 }

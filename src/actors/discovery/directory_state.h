@@ -74,7 +74,6 @@ struct directory {
 	struct passed *probes;
 	struct lookup *lookups;
 	addr_t finder;	     /* the instance that names a server just now */
-	bool probing;	     /* instances run their schedules */
 	bool started;	     /* directory_start came and all are placed */
 	bool names_dirty; /* edges are to be translated again */
 	bool places_dirty;

@@ -13,6 +13,7 @@
 #include <utlist.h>
 
 #include "actors/consensus/consensus.h"
+#include "actors/discovery/directory.h"
 #include "actors/failure.h"
 #include "actors/job/jobs_state.h"
 #include "actors/job/worker.h"
@@ -129,7 +130,8 @@ jobs_operation(
 bool
 jobs_may_act(struct ctx *ctx)
 {
-	return !app_of(ctx)->noop && raft_acting(ctx) != RAFT_NOT_ACTING;
+	return !app_of(ctx)->noop && raft_acting(ctx) != RAFT_NOT_ACTING &&
+	       directory_is_loaded(ctx);
 }
 
 void

@@ -34,7 +34,8 @@ is_obsolete(const struct control_job *job, struct ctx *ctx)
 static void
 watch_files(struct jobs *self, struct ctx *ctx, const struct control *c)
 {
-	bool follows = in_raft_group(app_of(ctx)) && !jobs_may_act(ctx);
+	bool follows =
+	    in_raft_group(app_of(ctx)) && raft_acting(ctx) == RAFT_NOT_ACTING;
 	const struct control_job *job;
 	struct control_iter it;
 	const char *node;

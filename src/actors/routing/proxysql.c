@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "actors/consensus/consensus.h"
+#include "actors/discovery/directory.h"
 #include "actors/consensus/current.h"
 #include "actors/routing/proxysql_state.h"
 #include "analysis/routing.h"
@@ -610,9 +611,10 @@ on_tick(struct proxysql *p, struct ctx *ctx)
 	if (version != p->control_version && p->was_leader &&
 	    p->admin.err.code == ERR_NONE && soon.us < p->next_pass.us)
 		p->next_pass = soon;
-	if (version > 0 && (act_now(ctx).us >= p->next_pass.us ||
-			       (!p->was_leader && raft_is_certain(ctx)) ||
-			       records_have_changed(p, ctx)))
+	if (version > 0 && directory_is_loaded(ctx) &&
+	    (act_now(ctx).us >= p->next_pass.us ||
+		(!p->was_leader && raft_is_certain(ctx)) ||
+		records_have_changed(p, ctx)))
 		proxysql_run_pass(p, ctx);
 	advance_drains(p, ctx);
 	act_after(ctx, p->drains != NULL ? TICK_WHILE_DRAINING : TICK_EVERY,
