@@ -66,8 +66,7 @@ struct attempt {
 	/* The run in which it lacked those transactions, and "found" of that
 	 * rewind. */
 	wall_t cleared_boot, cleared_for;
-	uint64_t blocked_recovery; /* the failed one that "eligibility" is of */
-	uint64_t eligibility;	   /* digest of what a promotion depends on */
+	uint64_t eligibility; /* digest of what a promotion depends on */
 	wall_t
 	    semi_sync_boot; /* of the primary: semi-sync was on in that run */
 	wall_t

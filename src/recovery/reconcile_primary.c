@@ -262,31 +262,39 @@ may_have_restarted(const struct pass *p)
 }
 
 /*
- * Whether an operator has changed something that can make a replica ineligible.
- * Only probes after the rollback of the failed failover are compared.
+ * Stores the settings that can make a replica ineligible. Returns whether they
+ * differ from those that were stored before.
  */
 static bool
-was_repaired(struct pass *p, const struct subject *s,
-    const struct control_recovery *failed)
+note_eligibility(struct pass *p, const struct subject *s)
 {
 	const struct instance *in = s->in;
 	const uint64_t facts[] = { in->sql_running, in->sql_delay,
 		in->semi_sync_source_enabled, in->offline_mode, in->has_filters,
 		in->channels, control_rule(p->c, s->key) };
 	struct attempt *a = pass_attempt(p, s);
-	uint64_t digest = DIGEST_START;
+	uint64_t before = a->eligibility;
+
+	a->eligibility = DIGEST_START;
+	for (size_t i = 0; i < MEM_COUNT(facts); i++)
+		a->eligibility = digest_num(a->eligibility, facts[i]);
+	return before != 0 && before != a->eligibility;
+}
+
+/*
+ * Whether an operator has changed a replica during or after the failed
+ * failover. A probe from before the end of the rollback shows the failover's
+ * own changes.
+ */
+static bool
+was_repaired(struct pass *p, const struct subject *s,
+    const struct control_recovery *failed)
+{
+	const struct health *h = &s->m->health;
 
 	pass_wake(p, WAKE_LATER);
-	if (s->m->health.last_seen.us - s->m->health.latency.us <=
-	    failed->ended.us)
-		return false;
-	for (size_t i = 0; i < MEM_COUNT(facts); i++)
-		digest = digest_num(digest, facts[i]);
-	if (a->blocked_recovery != failed->id) {
-		a->blocked_recovery = failed->id;
-		a->eligibility = digest;
-	}
-	return in->sql_running && a->eligibility != digest;
+	return h->last_seen.us - h->latency.us > failed->ended.us &&
+	       note_eligibility(p, s) && s->in->sql_running;
 }
 
 /* Why another attempt need not wait for the failed one; or NULL. */
@@ -343,6 +351,7 @@ rule_retry_failover(struct pass *p)
 {
 	const struct control_recovery *r;
 	struct control_iter it;
+	bool blocked = false;
 	const char *why;
 
 	end_block_of_passive(p);
@@ -350,15 +359,22 @@ rule_retry_failover(struct pass *p)
 	    p->primary.m->health.uptime > RETRY_LONGEST_S)
 		return false;
 	control_each(p->c, CONTROL_recovery, &it);
-	while ((r = control_next(&it)) != NULL)
-		if (!r->successful && !r->acknowledged && r->ended.us != 0 &&
-		    r->blocks_until.us > p->w->now.us &&
-		    key_eq(r->failed, p->primary.key) &&
-		    recovery_kind_promotes(recovery_kind_named(r->kind)) &&
-		    (why = why_retry_at_once(p, r)) != NULL)
+	while ((r = control_next(&it)) != NULL) {
+		if (r->successful || r->acknowledged || r->ended.us == 0 ||
+		    r->blocks_until.us <= p->w->now.us ||
+		    !key_eq(r->failed, p->primary.key) ||
+		    !recovery_kind_promotes(recovery_kind_named(r->kind)))
+			continue;
+		blocked = true;
+		if ((why = why_retry_at_once(p, r)) != NULL)
 			PASS_COMMAND(p, ack_recoveries, .id = r->id,
 			    .key = KEY_NONE, .by = "orchestrator",
 			    .comment = why);
+	}
+	/* The next attempt starts from this state. */
+	for (size_t i = 0; !blocked && i < p->others; i++)
+		if (p->other[i].seen)
+			note_eligibility(p, &p->other[i]);
 	return false;
 }
 

@@ -1471,4 +1471,22 @@ scenario 'a former primary can die while its fence ends a waiting commit', [ @RE
 	$c->run('kill a; wait 30');
 }, \&is_replaced if $backend eq 'Explore::Sim';
 
+scenario 'a repair just after a refused failover ends the wait for the next attempt', [ @RECOMMENDED, servers => 2 ], sub {
+	my ($c) = @_;
+	$c->api('register-candidate/{b}/must_not');
+	$c->run('kill a');
+	my $deadline = $c->now + 20;
+	until (grep { $_->{RecoveryEndTimestamp} } @{ $c->api('audit-recovery') }) {
+		die "no failover was refused\n" if $c->now > $deadline;
+		$c->{backend}->pass_time(0.002);
+	}
+	$c->api('register-candidate/{b}/neutral');
+}, sub { $_[0]->is_writable('b') }, 5 if $backend eq 'Explore::Sim';
+
+scenario 'a refused failover is not repeated early because of its own changes', [ @RECOMMENDED, servers => 2 ], sub {
+	my ($c) = @_;
+	$c->api('register-candidate/{b}/must_not');
+	$c->run('stop-sql b; wait 2; kill a; wait 25');
+}, sub { @{ $_[0]->api('audit-recovery') } == 2 }, 0 if $backend eq 'Explore::Sim';
+
 done_testing();
