@@ -143,6 +143,8 @@ look_reach(struct view *v)
 {
 	const char *error = v->m->health.error;
 
+	if (v->m->health.failures == 0 && world_hangs(v->c->w, v->m))
+		error = "no answer to the health check";
 	if (!world_is_fresh(v->c->w, v->m))
 		ADD(v, UNREACHABLE, "", "is unreachable%s%s",
 		    error != NULL && error[0] != '\0' ? ": " : "",
