@@ -681,6 +681,28 @@ is_unrecorded_failover(
 }
 
 /*
+ * Whether s has all transactions of the root w, and more. A MariaDB replica
+ * that was opened while it lagged uses sequence numbers that s has passed, so
+ * s must have those writes under the server id of w.
+ */
+static bool
+supersedes(
+    const struct pass *p, const struct subject *s, const struct subject *w)
+{
+	struct arena *a = p->arena;
+	const char *origin = server_identity(w->in, a);
+
+	if (history_compare(s->in, w->in, a) != HISTORY_AHEAD)
+		return false;
+	/* The GTIDs of a former primary can date from its tenure. */
+	if (w->row->demoted && !subject_opened_by_hand(w))
+		return true;
+	return history_contains(
+	    history_of_origin(history_logged(s->in, a), origin, a),
+	    history_of_origin(history_committed(w->in, a), origin, a));
+}
+
+/*
  * Whether clients may be using another writable root than s, and the data does
  * not decide between the two. A restored record does not show which replicas
  * were moved, or which servers were released, since its backup.
@@ -695,8 +717,7 @@ is_contested(const struct pass *p, const struct subject *s)
 
 		if (w != s && w->seen && is_writable_root(w->in) &&
 		    (w->row->role == ROLE_REPLICA || restored) &&
-		    !subject_is_stranger(p, w) &&
-		    history_compare(s->in, w->in, p->arena) != HISTORY_AHEAD)
+		    !subject_is_stranger(p, w) && !supersedes(p, s, w))
 			return true;
 	}
 	return restored && pass_primary_writable(p) &&

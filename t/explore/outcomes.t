@@ -1489,4 +1489,9 @@ scenario 'a refused failover is not repeated early because of its own changes', 
 	$c->run('stop-sql b; wait 2; kill a; wait 25');
 }, sub { @{ $_[0]->api('audit-recovery') } == 2 }, 0 if $backend eq 'Explore::Sim';
 
+scenario 'the writes of a lagging replica that was promoted by hand prevent the adoption of another root',
+    [ flavor => 'mariadb', servers => 4 ],
+    'repoint d c; pause; wait 3; stop-replica d; rows 100; manual-cutover c; stop c; manual-failover; start c; polls 3',
+    sub { $_[0]->production eq 'd' && $_[0]{record}{Conflict} }, 0;
+
 done_testing();
