@@ -447,9 +447,9 @@ has_successor(const struct pass *p, const struct control_rewind *rewind)
 }
 
 /*
- * Whether a replica was made a writable root, and has more than the primary, or
+ * Whether a replica was made a writable root, and is not behind the primary, or
  * competes with a copy at its address. A wiped primary has no better claim than
- * a released server.
+ * a released server. Two empty servers do not compete.
  */
 static bool
 has_rival(const struct pass *p, const struct control_rewind *rewind)
@@ -464,7 +464,11 @@ has_rival(const struct pass *p, const struct control_rewind *rewind)
 			(rewind != NULL && rewind->wiped)) &&
 		    is_writable_root(s->in) &&
 		    (rewind == NULL ||
-			history_lacks(has, history_committed(s->in, p->arena))))
+			history_lacks(
+			    has, history_committed(s->in, p->arena)) ||
+			(!history_is_empty(has) &&
+			    history_compare(s->in, p->primary.in, p->arena) ==
+				HISTORY_EQUAL)))
 			return true;
 	}
 	return false;

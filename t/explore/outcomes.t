@@ -1494,4 +1494,8 @@ scenario 'the writes of a lagging replica that was promoted by hand prevent the 
     'repoint d c; pause; wait 3; stop-replica d; rows 100; manual-cutover c; stop c; manual-failover; start c; polls 3',
     sub { $_[0]->production eq 'd' && $_[0]{record}{Conflict} }, 0;
 
+scenario 'a restored primary gets no new epoch beside a writable root with the same data', [ flavor => 'mariadb', servers => 2 ],
+    'detach b; wait 3; idle; restart-copy a b; rejoin b; detach b; open b; polls 3',
+    sub { $_[0]{record}{Epoch} == 1 && $_[0]{record}{Conflict} }, 0 if $backend eq 'Explore::Sim';
+
 done_testing();
