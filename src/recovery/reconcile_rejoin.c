@@ -356,12 +356,18 @@ lacks_semi_sync_replicas(const struct pass *p)
 		   pass_count_replicas(p, true) < in->semi_sync_wait_count);
 }
 
+/* A running replica is LOST while it is compared (rule_suspect()). */
 static bool
 has_replica_members(const struct pass *p)
 {
-	for (size_t i = 0; i < p->others; i++)
-		if (p->other[i].row->role == ROLE_REPLICA)
+	for (size_t i = 0; i < p->others; i++) {
+		const struct subject *s = &p->other[i];
+
+		if (s->row->role == ROLE_REPLICA ||
+		    (s->row->role == ROLE_LOST && s->seen && follows(p, s) &&
+			s->row->divergence <= DIVERGENCE_NONE))
 			return true;
+	}
 	return false;
 }
 

@@ -1498,4 +1498,9 @@ scenario 'a restored primary gets no new epoch beside a writable root with the s
     'detach b; wait 3; idle; restart-copy a b; rejoin b; detach b; open b; polls 3',
     sub { $_[0]{record}{Epoch} == 1 && $_[0]{record}{Conflict} }, 0 if $backend eq 'Explore::Sim';
 
+scenario 'the comparison of the only replica does not start the rejoin of a former primary',
+    [ @RECOMMENDED, flavor => 'mariadb', durability => 'wait', latency => 20, schedule => 2 ],
+    'prefer b; restart-copy a b; wait 1; kill b; acknowledge; wait 3; start b; wait 3; reset-logs a; wait 3; restart-daemon; polls 3',
+    sub { $_[0]->production eq 'c' && !$_[0]->seen('b')->{receiving} }, 0 if $backend eq 'Explore::Sim';
+
 done_testing();
