@@ -13,6 +13,9 @@
 
 /* A start time from Uptime can be this much too early. */
 #define UPTIME_ERROR DUR_S(2)
+/* In the first probe of a process, that error is only the rounding of Uptime.
+ */
+#define UPTIME_ROUNDING DUR_S(1)
 
 static bool
 is_before(const struct coord *x, const struct coord *y)
@@ -44,11 +47,12 @@ static bool
 has_restarted(const struct member *was, const struct member *now,
     wall_t started, struct arena *a)
 {
-	bool watched =
-	    was->health.failures == 0 && was->health.last_seen.us > started.us;
+	dur_t error = was->health.failures > 0		       ? UPTIME_ERROR
+		      : was->health.last_seen.us <= started.us ? UPTIME_ROUNDING
+							       : DUR_ZERO;
 	dur_t ran_before = wall_sub(was->health.last_seen, server_booted(now));
 
-	return ran_before.us <= (watched ? 0 : UPTIME_ERROR.us) ||
+	return ran_before.us <= error.us ||
 	       server_restarted(now, server_booted(was)) ||
 	       now->health.uptime < was->health.uptime ||
 	       strcmp(server_identity(was->in, a),

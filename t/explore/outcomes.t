@@ -1503,4 +1503,7 @@ scenario 'the comparison of the only replica does not start the rejoin of a form
     'prefer b; restart-copy a b; wait 1; kill b; acknowledge; wait 3; start b; wait 3; reset-logs a; wait 3; restart-daemon; polls 3',
     sub { $_[0]->production eq 'c' && !$_[0]->seen('b')->{receiving} }, 0 if $backend eq 'Explore::Sim';
 
+scenario 'a log reset while no daemon runs is not taken for a restart of a young primary', [ @RECOMMENDED, flavor => 'mariadb' ],
+    'restart-empty c; kill-daemon; reset-logs a; start-daemon; polls 3', sub { $_[0]->is_writable('a') }, 0 if $backend eq 'Explore::Sim';
+
 done_testing();

@@ -17,6 +17,7 @@
  */
 #define STORE_EVERY DUR_S(60)
 #define STORE_SLOT DUR_S(10) /* rows that are due together share a commit */
+enum { STORED_UPTIME_MIN_S = 3 };
 #define STORE_PERIODS 3
 #define SAMPLES_EVERY DUR_S(4)
 #define RULE_LIMIT DUR_S(10)
@@ -122,6 +123,7 @@ note_stored(struct inst *in, struct ctx *ctx)
 
 	shared_unref(c);
 	in->stored_failing = is_failing(in);
+	in->stored_uptime = in->health.uptime;
 	if (d.us > STORE_EVERY.us || !in->stored_failing)
 		d = STORE_EVERY;
 	if (in->store_due.us == 0)
@@ -129,6 +131,29 @@ note_stored(struct inst *in, struct ctx *ctx)
 	in->store_due = mono_add(act_now(ctx), d);
 	if (!in->stored_failing)
 		in->store_due.us -= in->store_due.us % STORE_SLOT.us;
+}
+
+static void
+store_times(struct inst *in, struct ctx *ctx)
+{
+	struct buf health;
+
+	pack_health(in, &health);
+	act_send(ctx, app_of(ctx)->store, store_health,
+	    .host = in->stored_as.host, .port = in->stored_as.port,
+	    .health = bytes(&health));
+	buf_fini(&health);
+}
+
+/* The row of a server that had just started cannot rule out a later restart. */
+static void
+store_young_uptime(struct inst *in, struct ctx *ctx)
+{
+	if (in->stored_uptime >= STORED_UPTIME_MIN_S ||
+	    in->health.uptime <= in->stored_uptime)
+		return;
+	in->stored_uptime = in->health.uptime;
+	store_times(in, ctx);
 }
 
 static void
@@ -146,6 +171,7 @@ store(struct inst *in, struct ctx *ctx, uint64_t steady,
 		instance_forget_stored(in, ctx);
 	} else if (steady == in->told.steady && !is_store_due(in, ctx)) {
 		in->moved = true;
+		store_young_uptime(in, ctx);
 		return;
 	}
 	in->told.steady = steady;
@@ -190,20 +216,18 @@ store_moved(struct inst *in, struct ctx *ctx)
 void
 instance_store_times(struct inst *in, struct ctx *ctx)
 {
-	struct buf health;
-
-	if (in->stored_as.host[0] == '\0' || !is_store_due(in, ctx))
+	if (in->stored_as.host[0] == '\0')
 		return;
+	if (!is_store_due(in, ctx)) {
+		store_young_uptime(in, ctx);
+		return;
+	}
 	if (in->moved && !moving(in)) {
 		store_moved(in, ctx);
 		return;
 	}
 	note_stored(in, ctx);
-	pack_health(in, &health);
-	act_send(ctx, app_of(ctx)->store, store_health,
-	    .host = in->stored_as.host, .port = in->stored_as.port,
-	    .health = bytes(&health));
-	buf_fini(&health);
+	store_times(in, ctx);
 }
 
 void

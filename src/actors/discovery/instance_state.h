@@ -89,6 +89,7 @@ struct inst {
 	uint64_t near_announced;  /* digest of the neighbours named */
 	mono_t store_due;    /* times are written again */
 	bool stored_failing; /* what was written last */
+	uint64_t stored_uptime;
 	bool moved;	     /* since: positions are to be written, too */
 	struct address stored_as; /* its row in the store; "": none */
 	mono_t rule_until; /* the promotion rule is registered until then */
