@@ -681,7 +681,7 @@ is_unrecorded_failover(
 }
 
 /*
- * Whether s has all transactions of the root w, and more. A MariaDB replica
+ * Whether the root w is only an outdated copy of s. A MariaDB replica
  * that was opened while it lagged uses sequence numbers that s has passed, so
  * s must have those writes under the server id of w.
  */
@@ -693,6 +693,9 @@ supersedes(
 	const char *origin = server_identity(w->in, a);
 
 	if (history_compare(s->in, w->in, a) != HISTORY_AHEAD)
+		return false;
+	/* An operator has switched over to w, which may only be idle. */
+	if (p->primary.seen && pass_receives_from(p, p->primary.m, w))
 		return false;
 	/* The GTIDs of a former primary can date from its tenure. */
 	if (w->row->demoted && !subject_opened_by_hand(w))

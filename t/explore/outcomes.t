@@ -1506,4 +1506,8 @@ scenario 'the comparison of the only replica does not start the rejoin of a form
 scenario 'a log reset while no daemon runs is not taken for a restart of a young primary', [ @RECOMMENDED, flavor => 'mariadb' ],
     'restart-empty c; kill-daemon; reset-logs a; start-daemon; polls 3', sub { $_[0]->is_writable('a') }, 0 if $backend eq 'Explore::Sim';
 
+scenario 'an errant copy is not adopted while the primary replicates from another writable root', [@RECOMMENDED],
+    'idle; write c; stop-daemon; detach c; manual-switchover b; start-daemon; polls 3; open c; polls 3',
+    sub { $_[0]->recorded_primary ne 'c' }, 0;
+
 done_testing();
