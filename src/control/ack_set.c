@@ -15,7 +15,7 @@ ack_set_of(const struct control *c, struct key primary)
 	const struct control_cluster_tenure *t;
 	const struct control_ack_set *set;
 	struct control_iter it;
-	uint64_t epoch = 0;
+	uint64_t epoch = 0, primary_since = 0;
 
 	if (r == NULL)
 		return NULL;
@@ -24,9 +24,17 @@ ack_set_of(const struct control *c, struct key primary)
 	    &(struct control_ack_set){ .key = primary });
 	if (set == NULL)
 		return NULL;
-	for (record_tenures(c, r->id, &it); (t = control_next(&it)) != NULL;)
-		if (key_eq(t->primary, primary))
-			epoch = t->epoch;
+	for (record_tenures(c, r->id, &it); (t = control_next(&it)) != NULL;) {
+		if (!key_eq(t->primary, primary))
+			continue;
+		if (t->epoch != epoch + 1)
+			primary_since = t->epoch;
+		epoch = t->epoch;
+	}
+	/* A new epoch gives no replica what the primary has committed alone. */
+	if (set->established && set->acks == 0 && set->epoch >= primary_since &&
+	    set->epoch < epoch)
+		return set;
 	return set->epoch == epoch ? set : NULL;
 }
 

@@ -1510,4 +1510,16 @@ scenario 'an errant copy is not adopted while the primary replicates from anothe
     'idle; write c; stop-daemon; detach c; manual-switchover b; start-daemon; polls 3; open c; polls 3',
     sub { $_[0]->recorded_primary ne 'c' }, 0;
 
+scenario 'a primary that runs alone still does so in its next epoch', [ flavor => 'mariadb', durability => 'continue-alone' ], sub {
+	my ($c) = @_;
+	$c->run('kill b; kill c; wait 5; reset-logs a; close a; start-all; polls 3');
+	$c->api('set-writeable/{a}');
+	$c->run('polls 2');
+	is($c->{record}{Epoch}, 2, 'the reset history is accepted');
+	is($c->status->{DurabilityPolicy}{State}, 'alone', 'the primary runs alone');
+	$c->run('kill a; polls 4');
+	is($c->recorded_primary, 'a', 'there is no automatic failover');
+	$c->api('force-master-failover/{a}');
+}, sub { my $r = $_[0]->api('audit-recovery')->[0]; $r->{IsSuccessful} && $r->{LossUnknown} =~ /went backwards/ };
+
 done_testing();

@@ -293,6 +293,19 @@ has_reused_gtids(const struct losing *l)
 		has, a));
 }
 
+/* The primary had refused the successor for GTIDs that it no longer had itself. */
+static bool
+was_refused_as_ahead(const struct losing *l)
+{
+	const struct member *found = plan_found(l->m->p, l->m->w,
+	    l->successor->in->key)->known;
+	struct arena *a = &l->m->p->arena;
+
+	return found != NULL && instance_cannot_read_source_log(found->in) &&
+	    history_lacks(history_executed(l->old->in, a), history_of_origin(
+		history_executed(found->in, a), server_identity(l->old->in, a), a));
+}
+
 /* A server that has none of the transactions of its replica was wiped. */
 static bool
 is_unrelated(const struct losing *l)
@@ -381,7 +394,7 @@ make_loss(struct making *m, const struct member *old,
 		return false;
 	}
 	if (is_rewound(m, old->in->key) || has_reused_gtids(&l) || is_unrelated(&l) ||
-	    lacks_baseline(&l)) {
+	    lacks_baseline(&l) || was_refused_as_ahead(&l)) {
 		p->loss_why = plan_text(p, "the history of %s went backwards, so "
 		    "the transactions that it committed afterwards cannot be "
 		    "compared", name);
