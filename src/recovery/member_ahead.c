@@ -150,6 +150,12 @@ has_more(const struct search *q, const struct member *m,
 		return was_fed_by_unreachable(q, m);
 	if (row->role == ROLE_REPLICA || history_is_empty(q->has))
 		return true;
+	/* A restored record does not show which of two branches was given up.
+	 */
+	if (row->role != ROLE_RELEASED && q->primary->in->read_only &&
+	    record_is_restored(q->world->control,
+		record_by_id(q->world->control, row->cluster)))
+		return true;
 	return (row->role != ROLE_RELEASED ||
 		   (q->primary->in->read_only &&
 		       (row->read_only || !q->restarted ||

@@ -331,18 +331,19 @@ check_replicas_answer(const struct write_request *q, struct err *err)
 static enum err_code
 check_not_superseded(const struct write_request *q, struct err *err)
 {
+	bool restored = record_is_restored(q->world->control, q->record);
 	const struct member *m;
 	char name[KEY_TEXT_MAX];
 	struct arena a;
 
-	if (q->kind != WRITE_REOPEN || q->record->progress != PROGRESS_STABLE)
+	if (q->kind != WRITE_REOPEN ||
+	    (q->record->progress != PROGRESS_STABLE && !restored))
 		return ERR_NONE;
 	arena_init(&a);
 	m = find_member_ahead(q->world, q->record, q->server, &a).m;
 	arena_fini(&a);
 	if (m == NULL ||
-	    (record_is_left_behind(q->world->control, m->in->key) &&
-		!record_is_restored(q->world->control, q->record)))
+	    (record_is_left_behind(q->world->control, m->in->key) && !restored))
 		return ERR_NONE;
 	return err_set(err, ERR_DENIED,
 	    "%s has transactions that it lacks, and may have been promoted. "

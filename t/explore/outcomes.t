@@ -1522,4 +1522,9 @@ scenario 'a primary that runs alone still does so in its next epoch', [ flavor =
 	$c->api('force-master-failover/{a}');
 }, sub { my $r = $_[0]->api('audit-recovery')->[0]; $r->{IsSuccessful} && $r->{LossUnknown} =~ /went backwards/ };
 
+scenario 'a restored record does not reopen a primary that a forced failover has given up',
+    [ @RECOMMENDED, flavor => 'mariadb', hook => 1, schedule => 6 ],
+    'stop-sql c; kill a; wait 3; backup; start a; force-failover; wait 1; force-failover; wait 3; power-loss; restore empty; start-all; wait 10',
+    sub { !$_[0]->is_writable('b') && condition($_[0], 'primary-read-only') =~ /set-cluster-primary/ }, 0 if $backend eq 'Explore::Sim';
+
 done_testing();
