@@ -381,7 +381,15 @@ check_left_behind(struct status *s, const struct status_member *member)
 const char *
 status_relocate_command(struct status *s, struct key replica)
 {
-	if (why_no_rejoin(s, status_find(s, replica)) != NULL ||
+	const struct status_member *member = status_find(s, replica);
+	struct history has = history_executed(member->m->in, &s->f->arena);
+
+	/* After a reset of its GTIDs, it would apply all transactions again. */
+	if (history_is_empty(has) &&
+	    history_lacks(
+		has, history_committed(s->primary->m->in, &s->f->arena)))
+		return "";
+	if (why_no_rejoin(s, member) != NULL ||
 	    rewind_of(s->c.world->control, s->primary->key) != NULL)
 		return "";
 	return arena_printf(&s->f->arena, "%s -d %s",

@@ -1527,4 +1527,8 @@ scenario 'a restored record does not reopen a primary that a forced failover has
     'stop-sql c; kill a; wait 3; backup; start a; force-failover; wait 1; force-failover; wait 3; power-loss; restore empty; start-all; wait 10',
     sub { !$_[0]->is_writable('b') && condition($_[0], 'primary-read-only') =~ /set-cluster-primary/ }, 0 if $backend eq 'Explore::Sim';
 
+scenario 'relocate is not recommended for a replica whose GTIDs were reset', [ @RECOMMENDED, flavor => 'mysql' ],
+    'idle; repoint c b; polls 2; restart-empty b; reset-logs c; wait 10',
+    sub { my $advice = condition($_[0], 'replication-stopped'); $advice =~ /c has the source b/ && $advice !~ /-c relocate/ };
+
 done_testing();
