@@ -261,7 +261,7 @@ failure_judge(struct failure *f, struct ctx *ctx, enum analysis_code code,
 		.token = acting_owner(ctx, raft_acting(ctx), owner),
 		.elsewhere = app->noop ? "this node runs with -noop" :
 		    raft_acting(ctx) == RAFT_NOT_ACTING ?
-		    "this node is not the leader" : NULL,
+		    "this node is not the leader, or has no raft quorum" : NULL,
 		.now = act_wall(ctx),
 	};
 

@@ -13,9 +13,6 @@
 
 /* A start time from Uptime can be this much too early. */
 #define UPTIME_ERROR DUR_S(2)
-/* In the first probe of a process, that error is only the rounding of Uptime.
- */
-#define UPTIME_ROUNDING DUR_S(1)
 
 static bool
 is_before(const struct coord *x, const struct coord *y)
@@ -47,6 +44,7 @@ static bool
 has_restarted(const struct member *was, const struct member *now,
     wall_t started, struct arena *a)
 {
+	/* In the first probe of a process, the only error is the rounding. */
 	dur_t error = was->health.failures > 0		       ? UPTIME_ERROR
 		      : was->health.last_seen.us <= started.us ? UPTIME_ROUNDING
 							       : DUR_ZERO;

@@ -153,6 +153,8 @@ bool record_promoted_unseen(const struct control *c, const struct member *m);
 
 const char *server_identity(const struct instance *in, struct arena *a);
 struct durability server_durability(const struct instance *in);
+/* Uptime counts whole seconds. */
+#define UPTIME_ROUNDING DUR_S(1)
 /* The start time of the server process, to within about a second. */
 wall_t server_booted(const struct member *m);
 /* From this uptime on, a restart changes the start time detectably. */

@@ -113,9 +113,12 @@ bool
 subject_is_disputed(const struct pass *p, const struct subject *s)
 {
 	if (s->row->role != ROLE_FORMER_PRIMARY || !s->seen ||
-	    !is_writable_root(s->in) || p->primary.row == NULL ||
-	    MUTATED("doubt_restored_record"))
+	    !is_writable_root(s->in) || MUTATED("doubt_restored_record"))
 		return false;
+	/* It may have replaced a forgotten primary after the backup. */
+	if (p->primary.row == NULL)
+		return record_is_restored(p->c, p->record) &&
+		       subject_opened_by_hand(s);
 	/* A record whose primary this store has never seen was restored. */
 	if (p->primary.m == NULL || p->primary.m->health.last_seen.us == 0 ||
 	    has_outlived_record(p, s) ||

@@ -18,8 +18,6 @@
 
 /* A failover that is due to be retried gets this long to begin. */
 #define RETRY_FIRST DUR_S(10)
-/* A start time that is computed from Uptime can be this much too late. */
-#define UPTIME_ROUNDING DUR_S(1)
 enum { SWITCHOVER_ATTEMPTS = 3 };
 /* No failed failover blocks the next attempt for longer. */
 enum { RETRY_LONGEST_S = 900 };

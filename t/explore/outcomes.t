@@ -1531,4 +1531,8 @@ scenario 'relocate is not recommended for a replica whose GTIDs were reset', [ @
     'idle; repoint c b; polls 2; restart-empty b; reset-logs c; wait 10',
     sub { my $advice = condition($_[0], 'replication-stopped'); $advice =~ /c has the source b/ && $advice !~ /-c relocate/ };
 
+scenario 'a restored record does not fence the server that has replaced a forgotten primary', [ flavor => 'mysql' ],
+    'policy FailoverDelayMilliseconds=500; manual-cutover b; wait 3; forget b; backup; close b; open a; wait 3; restore empty; polls 3',
+    sub { $_[0]->is_writable('a') }, 0;
+
 done_testing();
