@@ -13,6 +13,8 @@
 
 /* A start time from Uptime can be this much too early. */
 #define UPTIME_ERROR DUR_S(2)
+/* The age of a stored probe after an immediate restart of the daemon. */
+#define UNOBSERVED_MAX DUR_S(15)
 
 static bool
 is_before(const struct coord *x, const struct coord *y)
@@ -103,6 +105,23 @@ has_undone_reset(struct history had, const struct member *now, struct arena *a)
 				    (struct history){ .kind = former.kind }, a)
 					.count /
 				    2;
+}
+
+bool
+rewind_infer_reset(struct rewind *out, const struct member *was,
+    const struct instance *replica, wall_t started, struct arena *a)
+{
+	/* The server may have committed any amount while no daemon ran. */
+	if (wall_sub(started, was->health.last_seen).us > UNOBSERVED_MAX.us ||
+	    !key_eq(replica->source_key, was->in->key) ||
+	    !instance_cannot_read_source_log(replica))
+		return false;
+	*out =
+	    (struct rewind){ .history = history_text(
+				 history_of_origin(history_executed(replica, a),
+				     server_identity(was->in, a), a),
+				 a) };
+	return rewind_lacks(was->in, out->history);
 }
 
 bool

@@ -20,6 +20,13 @@ struct rewind {
 };
 
 /*
+ * A process that has not seen a reset of the logs infers it from a replica that
+ * the server refuses. The result serves as health.rewind for rewind_detect().
+ */
+bool rewind_infer_reset(struct rewind *out, const struct member *was,
+    const struct instance *replica, wall_t started, struct arena *a);
+
+/*
  * Whether the server was rewound between two probes; the text is in a.
  * "started" is when this process began to probe.
  */

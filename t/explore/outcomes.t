@@ -1535,4 +1535,11 @@ scenario 'a restored record does not fence the server that has replaced a forgot
     'policy FailoverDelayMilliseconds=500; manual-cutover b; wait 3; forget b; backup; close b; open a; wait 3; restore empty; polls 3',
     sub { $_[0]->is_writable('a') }, 0;
 
+scenario 'a restarted daemon recognizes a snapshot from before an accepted log reset', [ @RECOMMENDED, flavor => 'mysql', history => 500 ], sub {
+	my ($c) = @_;
+	$c->run('snapshot a; wait 1; reset-logs a; polls 3; kill a; start a; polls 3');
+	$c->api('set-writeable/{a}');
+	$c->run('polls 1; restart-daemon; polls 1; restart-old a; wait 15');
+}, sub { !$_[0]->is_writable('a') }, 0;
+
 done_testing();

@@ -589,13 +589,18 @@ note_rewind(struct cluster *cl, struct ctx *ctx, struct mem *m,
     const struct member *was)
 {
 	struct member now = { .in = latest(m), .health = m->health };
-	struct rewind r;
+	struct rewind r, reset;
 	struct arena a;
 
 	if (key_valid(was->in->source_key) && key_valid(latest(m)->source_key))
 		return;
 	arena_init(&a);
 	now.health.rewind = m->rewind;
+	for (struct mem *other = cl->members;
+	    other != NULL && now.health.rewind == NULL; other = other->hh.next)
+		if (!other->gone && rewind_infer_reset(&reset, was,
+		    latest(other), app_of(ctx)->started, &a))
+			now.health.rewind = &reset;
 	if (rewind_detect(&r, was, &now, app_of(ctx)->started, &a))
 		store_rewind(cl, m, r);
 	arena_fini(&a);
