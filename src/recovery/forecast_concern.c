@@ -488,6 +488,14 @@ look_threads(struct view *v)
 		    arena_printf(&v->f->arena, "Another replica is connected to "
 			"its source. If only orchestrator cannot reach that: %s",
 			forecast_command(v->f, "start-replica", in->key));
+	else if (!in->sql_running && in->last_sql_error[0] != '\0' &&
+	    in->gtid_errant[0] != '\0')
+		c->fix = arena_printf(&v->f->arena, "The replica has errant "
+		    "transactions (%.200s). If they did not cause the error, remove "
+		    "its cause and run %s afterwards. Otherwise save them and "
+		    "replace its data: %s", in->gtid_errant,
+		    forecast_command(v->f, "start-replica", in->key),
+		    forecast_command(v->f, "rebuild", in->key));
 	else if (hidden != NULL ||
 	    (!in->sql_running && in->last_sql_error[0] != '\0'))
 		c->fix = arena_printf(&v->f->arena, "Remove the cause of the "

@@ -116,7 +116,7 @@ sub backup_lock {
 sub changed_password {
 	$t->sql('a', "ALTER USER $Topology::REPL_USER IDENTIFIED BY 'changed'");
 	soon('a changed password is a no', sub { verdict =~ /^NO .*Access denied/ });
-	like(verdict, qr/writes-would-not-resume: .*Fix: Correct the replication account.*change-master-credentials/,
+	like(verdict, qr/writes-would-not-resume: .*Fix: After a password change.*change-master-credentials/,
 	    'with the fix');
 	like(switch_to('c'), qr/Access denied.*Correct the replication account/, 'also in a switchover');
 	$t->sql('a', "ALTER USER $Topology::REPL_USER IDENTIFIED BY '$Topology::REPL_PASSWORD'");
