@@ -591,6 +591,29 @@ review_followers(struct review *v, const struct member *successor)
 	}
 }
 
+/* The clients of the primary will all connect to its successor. */
+static void
+review_connection_capacity(struct review *v, const struct member *successor)
+{
+	const struct preflight *primary = preflight_of(v->w, v->c->primary);
+	const struct preflight *next = preflight_of(v->w, successor);
+	struct forecast_concern *c;
+
+	if (primary == NULL || next == NULL || next->max_connections == 0 ||
+	    next->connections_exhausted ||
+	    next->max_connections >= primary->max_connections ||
+	    next->max_connections >= primary->connections)
+		return;
+	c = ADD(v, NO_COMMITS, successor,
+	    arena_printf(&v->f->arena, "SET GLOBAL max_connections = %" PRIu64,
+		primary->max_connections),
+	    "has max_connections=%" PRIu64 ", so some of the %" PRIu64
+	    " clients of the primary would get error 1040",
+	    next->max_connections, primary->connections);
+	c->fix = "Raise max_connections on the replica, also in my.cnf";
+	c->remedy = REMEDY_SQL;
+}
+
 static void
 review_connections(struct review *v, const struct member *successor)
 {
@@ -786,6 +809,7 @@ forecast_preflight(struct forecast *f, const struct forecast_case *c)
 		review_rejoin(&v, successor);
 		review_threads(&v, successor);
 		review_connections(&v, successor);
+		review_connection_capacity(&v, successor);
 		review_purged_logs(&v, successor);
 		review_commits(&v, successor);
 		review_receivers(&v, successor);

@@ -239,6 +239,18 @@ sub check_full_candidates {
 	return;
 }
 
+sub check_small_candidates {
+	$t->sql('a', 'SET GLOBAL max_connections = 151');
+	my @clients = map { Query::log_in($t->socket('a')) } 1 .. 25;
+	$t->sql($_, 'SET GLOBAL max_connections = 20') for qw(b c);
+	refresh('b');
+	my $condition = condition('writes-would-not-resume', qr/max_connections = 151/);
+	like($condition->{Message}, qr/max_connections=20, so some of the \d+ clients/, 'the successor cannot accept all clients');
+	$t->sql($_, $condition->{Command}) for qw(b c);
+	refresh('b');
+	return ok(eval { Topology::wait_for('the verdict', sub { status()->{ReadyToFailOver} }, 30); 1 }, 'until its limit is raised');
+}
+
 sub check_chain {
 	$d->client('-c', 'relocate', '-i', $t->addr('c'), '-d', $t->addr('b'));
 	$t->kill('b');
@@ -282,6 +294,7 @@ for my $flavor (@flavors) {
 		check_lock_with_short_timeout();
 		check_guess_behind_ddl();
 		check_full_candidates();
+		check_small_candidates();
 		check_lock('BACKUP STAGE START; BACKUP STAGE BLOCK_COMMIT');
 		check_lost_acknowledgement($_, 'by hand') for qw(AFTER_COMMIT AFTER_SYNC);
 		check_lost_acknowledgement('AFTER_SYNC');

@@ -154,9 +154,9 @@ check_connection_limit(
 	    check_query(c, my, "SHOW GLOBAL STATUS LIKE 'Threads_connected'");
 
 	s->now.max_connections = limit;
-	s->now.connections_exhausted = limit > 0 && t.rows > 0 &&
-				       t.columns > 1 &&
-				       strtoull(t.cell[1], NULL, 10) > limit;
+	s->now.connections =
+	    t.rows > 0 && t.columns > 1 ? strtoull(t.cell[1], NULL, 10) : 0;
+	s->now.connections_exhausted = limit > 0 && s->now.connections > limit;
 }
 
 /* ---- the name ---- */

@@ -61,7 +61,7 @@ struct preflight {
 	/* As a primary or candidate: clients get error 1040. The limit is 0 if
 	 * unknown. */
 	bool connections_exhausted;
-	uint64_t max_connections;
+	uint64_t connections, max_connections;
 
 	/* MySQL, as a candidate: its channel, and the server as a source. */
 	struct protocol_options offers, accepts;
