@@ -212,6 +212,25 @@ is_whole_cluster_below(const struct pass *p, const struct subject *root)
 	return root->row->role != ROLE_RELEASED;
 }
 
+/*
+ * Whether the primary was wiped while a member kept the data, and root has only
+ * transactions of its own. A MariaDB replica that applies those no longer shows
+ * its earlier position.
+ */
+static bool
+is_wiped_like_primary(const struct pass *p, const struct subject *root)
+{
+	const struct control_rewind *r = rewind_of(p->c, p->primary.key);
+	struct arena *a = p->arena;
+
+	return r != NULL && r->restarted && r->wiped && r->kept &&
+	       history_is_empty(
+		   history_without_origin(history_logged(root->in, a),
+		       server_identity(root->in, a), a)) &&
+	       history_lacks(known_history_of_root(p->w, root->in, a),
+		   history_parse(r->history, a));
+}
+
 /* Whether the data allows the root that the primary replicates from to replace
  * it. */
 static bool
@@ -325,7 +344,7 @@ rule_adopt_source(struct pass *p)
 	/* Another writer may be the one that the clients use. */
 	if (p->record->conflict && strcmp(p->record->writers, root->name) != 0)
 		return false;
-	if (!source_continues(p, root))
+	if (is_wiped_like_primary(p, root) || !source_continues(p, root))
 		return false;
 	return pass_may_adopt(p, root) &&
 	       pass_adopt(p, root,

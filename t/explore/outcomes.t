@@ -1542,4 +1542,8 @@ scenario 'a restarted daemon recognizes a snapshot from before an accepted log r
 	$c->run('polls 1; restart-daemon; polls 1; restart-old a; wait 15');
 }, sub { !$_[0]->is_writable('a') }, 0;
 
+scenario 'a wiped root is not adopted after a wiped primary has fetched its new transactions', [ flavor => 'mariadb', schedule => 3 ],
+    'idle; backup; restart-empty a; wait 5; restart-empty primary; restore empty; wait 1; repoint a primary; wait 6; busy; wait 5',
+    sub { $_[0]{record}{Epoch} == 1 }, 0 if $backend eq 'Explore::Sim';
+
 done_testing();
