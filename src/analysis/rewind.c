@@ -241,6 +241,15 @@ has_originals(const struct control *c, const struct instance *primary,
 		   rewind_is_kept_by(primary, in, history));
 }
 
+/* Such a replica has got its latest transactions from that source. */
+static bool
+has_caught_up_below(
+    const struct instance *in, const struct instance *source, struct arena *a)
+{
+	return key_eq(in->source_key, source->key) && instance_is_running(in) &&
+	       history_compare(in, source, a) == HISTORY_EQUAL;
+}
+
 bool
 rewind_may_hide(const struct control *c, const struct instance *primary,
     const struct instance *replica, const struct instance *other,
@@ -258,8 +267,9 @@ rewind_may_hide(const struct control *c, const struct instance *primary,
 	had = history_parse(row->history, a);
 	/* No stored history shows what was written between two rewinds. */
 	if (row->repeated)
-		return !history_is_empty(
-		    history_shared(had, history_executed(other, a), a));
+		return !has_caught_up_below(other, replica, a) &&
+		       !history_is_empty(
+			   history_shared(had, history_executed(other, a), a));
 	if (strcmp(r->identity, server_identity(primary, a)) != 0 ||
 	    (primary->read_only && rewind_lacks(primary, row->history)))
 		return false;

@@ -1546,4 +1546,8 @@ scenario 'a wiped root is not adopted after a wiped primary has fetched its new 
     'idle; backup; restart-empty a; wait 5; restart-empty primary; restore empty; wait 1; repoint a primary; wait 6; busy; wait 5',
     sub { $_[0]{record}{Epoch} == 1 }, 0 if $backend eq 'Explore::Sim';
 
+scenario 'a replica of the successor does not block the failover of a twice rewound primary', [ flavor => 'mariadb' ],
+    'policy FailoverDelayMilliseconds=500; manual-cutover b; wait 3; idle; repoint a b; wait 1; reset-logs b; wait 3; restart-empty b',
+    sub { $_[0]->recorded_primary eq 'a' };
+
 done_testing();
