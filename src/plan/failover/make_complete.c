@@ -14,14 +14,21 @@
 /* DelayMasterPromotionIfSQLThreadNotUpToDate: as long as it advances. */
 #define DRAIN_LIMIT DUR_S(86400)
 
+/* The source side of semi-sync would block the SQL thread that is awaited next. */
+static void
+unblock_applier(struct making *m, const struct member *r)
+{
+	if (r->in->read_only && semi_blocks_applier(r->in))
+		make_source_side_off(m, r);
+}
+
 static void
 drain(struct making *m, const struct member *t, const char *why)
 {
 	bool patient = m->w->policy->recover.wait_unapplied;
 
-	if (t->in->read_only && semi_blocks_applier(t->in) &&
-	    !reach_is_applied(t->in))
-		make_source_side_off(m, t);
+	if (!reach_is_applied(t->in))
+		unblock_applier(m, t);
 	make_step(m, (struct step){ .verb = DO_STOP_NICELY,
 		.server = make_server(m, t), .to = PLAN_NOBODY,
 		.number = relay_log_is_stranded(t->in) ? DRAIN_MAY_DISCARD :
@@ -117,6 +124,8 @@ complete(struct making *m, const struct succession *s, const struct heirs *h)
 {
 	m->p->substitute = h->substitute != NULL ?
 	    make_named(m, h->substitute->in->key) : PLAN_NOBODY;
+	if (h->giver != NULL)
+		unblock_applier(m, h->chosen);
 	if (h->giver == NULL && instance_is_replica(h->chosen->in))
 		drain(m, h->chosen, "apply the relay log");
 	else if (h->giver == NULL)
