@@ -27,9 +27,16 @@
 /* Other rules wait for at most this long for those probes. */
 #define RECHECK_LIMIT DUR_S(1)
 
+/* Whether a probe would end at once: the server answers, or is down. */
+static bool
+is_quick_to_probe(const struct pass *p, const struct subject *s)
+{
+	return s->seen || (subject_is_down(s) && !world_hangs(p->w, s->m));
+}
+
 /*
- * An operator's script may have changed the primary or the candidate during the
- * confirmation, so both are probed once more if they are reachable.
+ * During the confirmation, an operator's script may have changed the primary or
+ * the candidate, or the primary may have started. So both are probed once more.
  */
 static bool
 is_rechecked(struct pass *p, const struct subject *candidate)
@@ -40,15 +47,15 @@ is_rechecked(struct pass *p, const struct subject *candidate)
 	wall_t oldest = p->w->now;
 
 	for (size_t i = 0; i < 2; i++)
-		if (both[i]->seen &&
-		    both[i]->m->health.last_seen.us < oldest.us)
-			oldest = both[i]->m->health.last_seen;
+		if (is_quick_to_probe(p, both[i]) &&
+		    both[i]->m->health.last_checked.us < oldest.us)
+			oldest = both[i]->m->health.last_checked;
 	if (wall_sub(p->w->now, oldest).us <= JUST_PROBED.us)
 		return true;
 	if (!requested)
 		memory->rechecked = p->w->now;
 	for (size_t i = 0; !requested && i < 2; i++)
-		if (both[i]->seen)
+		if (is_quick_to_probe(p, both[i]))
 			pass_add(p, ACTION_PROBE, both[i]->key);
 	if (oldest.us > memory->rechecked.us)
 		return true;

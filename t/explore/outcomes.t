@@ -1550,4 +1550,17 @@ scenario 'a replica of the successor does not block the failover of a twice rewo
     'policy FailoverDelayMilliseconds=500; manual-cutover b; wait 3; idle; repoint a b; wait 1; reset-logs b; wait 3; restart-empty b',
     sub { $_[0]->recorded_primary eq 'a' };
 
+scenario 'the source side of semi-sync does not keep a candidate from catching up', [@RECOMMENDED], sub {
+	my ($c) = @_;
+	$c->run('stop-io b; polls 2');
+	$c->api('register-candidate/{c}/must_not');
+	$c->api('enable-semi-sync-master/{b}');
+	$c->run('rows 5; polls 1; kill a');
+}, sub { is_replaced(@_) && $_[0]->production eq 'b' };
+
+scenario 'a primary that starts while an adoption is confirmed is not replaced',
+    [ flavor => 'mariadb', servers => 4, durability => 'continue-alone', version => '11.8' ],
+    'policy FailoverDelayMilliseconds=500; detach c; open c; isolate a; repoint d c; wait 3; kill a; start-all; wait 3',
+    sub { $_[0]->recorded_primary eq 'a' }, 0 if $backend eq 'Explore::Sim';
+
 done_testing();
