@@ -429,9 +429,13 @@ gather_evidence(struct pass *p, const struct subject *s)
 		e.behind = order == HISTORY_BEHIND && rewind == NULL &&
 			   e.gap.count > 0;
 	}
-	/* A primary whose logs were reset has data that no GTID shows. */
+	/*
+	 * A primary whose logs were reset has data that no GTID shows. A server
+	 * that had stopped following it still lacks what it lacked before.
+	 */
 	if (rewind != NULL && !rewind->restarted &&
-	    (s->row->role != ROLE_RELEASED || e.gap.count == 0)) {
+	    ((s->row->role != ROLE_RELEASED && !p->record->conflict) ||
+		e.gap.count == 0)) {
 		e.gap = (struct history_gap){ .text = "" };
 		e.ahead = false;
 		e.behind = p->primary.seen &&

@@ -1563,4 +1563,8 @@ scenario 'a primary that starts while an adoption is confirmed is not replaced',
     'policy FailoverDelayMilliseconds=500; detach c; open c; isolate a; repoint d c; wait 3; kill a; start-all; wait 3',
     sub { $_[0]->recorded_primary eq 'a' }, 0 if $backend eq 'Explore::Sim';
 
+scenario 'a reset of the binary logs does not decide a conflict for the stale root', [ servers => 2 ],
+    'stop-daemon; detach b; open b; rows 5; close a; start-daemon; polls 3; reset-logs a; polls 4',
+    sub { $_[0]->recorded_primary eq 'a' && $_[0]{record}{Conflict} }, 0;
+
 done_testing();
