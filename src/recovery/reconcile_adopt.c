@@ -412,8 +412,14 @@ gather_evidence(struct pass *p, const struct subject *s)
 	struct history has = known_history_of_root(p->w, s->in, p->arena);
 	struct history known = known_history(p->w, p->record, p->arena);
 	const struct control_rewind *rewind = rewind_of(p->c, p->primary.key);
-	struct evidence e = { .gap = history_missing(known, has, p->arena) };
+	struct evidence e = { 0 };
 
+	/* No probe shows what the primary had before the restore of the record.
+	 */
+	if (p->primary.seen && record_is_restored(p->c, p->record))
+		known = history_union(known,
+		    rewind_baseline(p->c, p->record, p->arena), p->arena);
+	e.gap = history_missing(known, has, p->arena);
 	if (p->primary.seen) {
 		enum history_order order =
 		    history_compare(s->in, p->primary.in, p->arena);
@@ -599,7 +605,8 @@ judge_candidate(
 		return NULL;
 
 	/* A server that had left the cluster needs a deliberate act. */
-	if (subject_is_disputed(p, s) && e->ahead && e->stayed == 0)
+	if (subject_is_disputed(p, s) && e->ahead && e->gap.count == 0 &&
+	    e->stayed == 0)
 		return "it has all transactions of that server, and more";
 	if (subject_left_behind(s) && e->moved == 0)
 		return NULL;

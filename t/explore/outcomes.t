@@ -1567,4 +1567,8 @@ scenario 'a reset of the binary logs does not decide a conflict for the stale ro
     'stop-daemon; detach b; open b; rows 5; close a; start-daemon; polls 3; reset-logs a; polls 4',
     sub { $_[0]->recorded_primary eq 'a' && $_[0]{record}{Conflict} }, 0;
 
+scenario 'a former primary that is ahead only of a wiped primary is not adopted after a restore', [ flavor => 'mariadb' ],
+    'manual-cutover b; repoint c b; wait 3; idle; backup; power-loss; restore empty; start a; reimage b; wait 5',
+    sub { $_[0]->recorded_primary eq 'b' }, 0;
+
 done_testing();
