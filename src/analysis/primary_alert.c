@@ -9,6 +9,7 @@
 #include "analysis/note.h"
 #include "analysis/rewind.h"
 #include "control/ack_set.h"
+#include "topology/write_blocker.h"
 
 const char *
 alert_server_text(struct key key, struct arena *a)
@@ -164,7 +165,8 @@ alert_is_blocked_primary(const struct control *c, const struct member *m)
 
 	return !in->read_only && note_is_valid(&m->health) &&
 	       (in->offline_mode || in->sessions_read_only ||
-		   in->at_connection_limit || alert_commit_is_stuck(m) ||
+		   write_blocker_of(in) != NULL || in->at_connection_limit ||
+		   alert_commit_is_stuck(m) ||
 		   m->health.commit_wait.kind == COMMIT_WAIT_LOCK) &&
 	       record_has_role(c, in->key, ROLE_PRIMARY);
 }
@@ -211,7 +213,7 @@ alert_problem(const struct control *c, const struct member *m)
 		return "primary_offline";
 	if (m->health.commits_hang)
 		return "primary_stalled";
-	if (in->sessions_read_only)
+	if (in->sessions_read_only || write_blocker_of(in) != NULL)
 		return "primary_read_only";
 	if (alert_commits_blocked(in))
 		return "commits_blocked";

@@ -78,6 +78,7 @@ struct probe_seen {
 	const char *credentials_repository; /* TABLE, FILE, "" where gone */
 	const char *single_primary;	    /* of group replication */
 	const char *group_name;
+	const char *isolation;
 	const char *maxscale;		    /* its version; "" when it is none */
 };
 

@@ -21,6 +21,7 @@ seen_init(struct probe_seen *s)
 	s->names.report_host = "";
 	s->credentials_repository = "";
 	s->single_primary = "";
+	s->isolation = "";
 	s->group_name = "";
 	s->maxscale = "";
 }

@@ -272,6 +272,7 @@ probe_end_fixed(struct probe *p)
 		leave_instrumentation(&m->dialect, WORD_PROCESS_LIST);
 		leave_instrumentation(&m->dialect, WORD_STATUS);
 	}
+	in->isolation_needs_rows = strncmp(m->fixed.isolation, "READ-", 5) == 0;
 	find_missing(m);
 	m->fixed_known = true;
 	probe_begin_main(p);

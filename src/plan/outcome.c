@@ -13,6 +13,7 @@
 #include "plan/rules/reach.h"
 #include "plan/rules/semi.h"
 #include "plan/sql.h"
+#include "topology/write_blocker.h"
 
 static const char *
 name_of(struct key key, struct arena *a)
@@ -401,6 +402,11 @@ promotion_outcome(const struct promotion *p, struct arena *a)
 		    arena_printf(
 			a, "Run %s on it", sql_sessions_read_write(m->in)),
 		    false);
+	if (write_blocker_of(m->in) != NULL)
+		return with_fault(replicas, "primary-read-only",
+		    arena_printf(
+			a, "%s has %s", name, write_blocker_of(m->in)->setting),
+		    write_blocker_of(m->in)->fix, false);
 	/* The sessions of the promotion itself may be about to end. */
 	if (m->in->at_connection_limit)
 		return with_fault(replicas, "too-many-connections",

@@ -23,6 +23,7 @@
 #include "plan/saved_channel.h"
 #include "plan/sql.h"
 #include "recovery/forecast_review.h"
+#include "topology/write_blocker.h"
 
 /* A longer wait for the semi-sync timeout is an outage, not a slow failover. */
 #define TOLERABLE_WAIT DUR_S(60)
@@ -635,6 +636,20 @@ review_connections(struct review *v, const struct member *successor)
 }
 
 static void
+review_write_blocker(struct review *v, const struct member *successor)
+{
+	const struct write_blocker *blocker = write_blocker_of(successor->in);
+	struct forecast_concern *c;
+
+	if (blocker == NULL)
+		return;
+	c = ADD(v, NO_COMMITS, successor, "",
+	    "has %s, so writes to InnoDB tables would fail after its promotion",
+	    blocker->setting);
+	c->cure = c->fix = blocker->fix;
+}
+
+static void
 review_sessions(struct review *v, const struct member *m)
 {
 	bool chosen = v->f->planned && key_eq(m->in->key, v->f->plan.chosen);
@@ -808,6 +823,7 @@ forecast_preflight(struct forecast *f, const struct forecast_case *c)
 	if (successor != NULL) {
 		review_rejoin(&v, successor);
 		review_threads(&v, successor);
+		review_write_blocker(&v, successor);
 		review_connections(&v, successor);
 		review_connection_capacity(&v, successor);
 		review_purged_logs(&v, successor);

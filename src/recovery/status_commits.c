@@ -20,6 +20,7 @@
 #include "plan/rules/reach.h"
 #include "plan/sql.h"
 #include "topology/position/history.h"
+#include "topology/write_blocker.h"
 
 /* CR_AUTH_PLUGIN_ERR: "Authentication requires secure connection". */
 enum { ERROR_AUTH_PLUGIN = 2061 };
@@ -560,6 +561,21 @@ add_sessions_read_only(struct status *s)
 }
 
 static void
+check_write_blocker(struct status *s)
+{
+	const struct write_blocker *blocker =
+	    write_blocker_of(s->primary->m->in);
+	struct forecast_concern *c;
+
+	if (blocker == NULL)
+		return;
+	c = status_add(s, CONCERN_PRIMARY_READ_ONLY, s->primary->key, "",
+	    "is the primary, and has %s: writes to InnoDB tables fail",
+	    blocker->setting);
+	c->cure = c->fix = blocker->fix;
+}
+
+static void
 check_connections(struct status *s)
 {
 	const struct preflight *p = preflight_of(s->c.world, s->primary->m);
@@ -588,6 +604,8 @@ status_check_commits(struct status *s)
 		status_add_stalled(s);
 	else if (in->sessions_read_only)
 		add_sessions_read_only(s);
+	else
+		check_write_blocker(s);
 	if (p->m->health.commit_wait.kind == COMMIT_WAIT_LOCK)
 		add_primary_locked(s);
 	if (alert_commits_blocked(in))

@@ -38,4 +38,5 @@ src_topology_libtopology_a_SOURCES = \
 	%D%/share.c \
 	%D%/share.h \
 	%D%/version.c \
-	%D%/version.h
+	%D%/version.h \
+	%D%/write_blocker.c %D%/write_blocker.h

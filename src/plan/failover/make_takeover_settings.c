@@ -7,10 +7,18 @@
 #include "plan/make.h"
 #include "plan/rules/preflight.h"
 #include "plan/sql.h"
+#include "topology/write_blocker.h"
 
 enum err_code
 make_check_sessions(struct making *m, const struct member *target)
 {
+	const struct write_blocker *blocker = write_blocker_of(target->in);
+
+	if (blocker != NULL && !m->r->force)
+		return err_set(m->err, ERR_INVALID,
+		    "%s has %s, so writes would fail after the switchover. %s",
+		    make_name(m, target->in->key), blocker->setting,
+		    blocker->fix);
 	if (!target->in->sessions_read_only || m->r->force)
 		return ERR_NONE;
 	return err_set(m->err, ERR_INVALID,

@@ -22,6 +22,7 @@
 #include "topology/position/coord.h"
 #include "topology/position/history.h"
 #include "analysis/note.h"
+#include "topology/write_blocker.h"
 
 /*
  * What is looked at, the most important first; smaller is better.  In words: why
@@ -38,6 +39,8 @@
 	    "has errant transactions") \
 	RANK(NO_LOGIN, "the other replicas cannot log in to catch up", \
 	    "cannot log in to another replica to catch up") \
+	RANK(NO_WRITES, "InnoDB rejects writes on the other replicas", \
+	    "has a setting with which InnoDB rejects writes") \
 	RANK(MAINTAINED, "the other replicas are in maintenance", \
 	    "is in maintenance") \
 	RANK(FEW_ACKS, "it has the most replicas in other data centers", \
@@ -383,6 +386,7 @@ rate(const struct choosing *c, struct rated *r, size_t i)
 	    in->key) != NULL;
 	r->rank[RANK_LOCKED] = applier_is_locked(r->before->in) ||
 	    (c->s->stalled != NULL && c->s->stalled[i] && !reach_is_applied(in));
+	r->rank[RANK_NO_WRITES] = write_blocker_of(in) != NULL;
 	r->rank[RANK_READ_ONLY] = in->sessions_read_only;
 	r->rank[RANK_FULL] = preflight_is_full(c->s->w, r->m);
 	r->rank[RANK_NO_PLUGIN] = old->semi_sync_source_enabled &&
