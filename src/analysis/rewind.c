@@ -241,7 +241,7 @@ has_originals(const struct control *c, const struct instance *primary,
 		   rewind_is_kept_by(primary, in, history));
 }
 
-/* Such a replica has got its latest transactions from that source. */
+/* Whether a replica has applied exactly the transactions of its source. */
 static bool
 has_caught_up_below(
     const struct instance *in, const struct instance *source, struct arena *a)

@@ -209,7 +209,10 @@ forecast_words(const struct forecast *f, struct buf *out)
 		    key_is_none(c->server) ? "" : " ", c->why,
 		    c->cure[0] != '\0' ? ". Fix: " : "", c->cure);
 	}
-	if (f->fails_over)
-		text_line(out, "    not checked: firewalls and DNS between the "
-		    "other servers and %s. A switchover tests them", to);
+	if (!f->fails_over)
+		return;
+	text_line(out, "    not checked: firewalls and DNS between the "
+	    "other servers and %s. A switchover tests them", to);
+	text_line(out, "    not checked: application accounts, init_connect, "
+	    "read-only schemas and row locks");
 }

@@ -35,6 +35,8 @@ sub set_format {
 }
 
 sub check_candidates {
+	like(($d->get('/api/failover-verdict?format=words'))[2], qr/not checked: application accounts.*row locks/,
+	    'a yes names what can still block an application');
 	set_format('b', 'STATEMENT');
 	soon('a replica that would reject writes is not the successor', sub { status()->{Successor} eq $t->addr('c') });
 	like($d->client('-c', 'graceful-master-takeover-auto', '-i', $t->addr('a'), '-d', $t->addr('b')),
