@@ -319,8 +319,8 @@ look_primary(struct view *v)
 	    v->c->w->policy->durability.mode == DURABILITY_OFF)
 		ADD(v, FEW_ACKS, more,
 		    "has a wait count of %" PRIu64 ", and its successor would "
-		    "have %" PRIu64 " semi-sync replicas", in->semi_sync_wait_count,
-		    left > 0 ? left - 1 : 0);
+		    "have %" PRIu64 " semi-sync replica%s", in->semi_sync_wait_count,
+		    left > 0 ? left - 1 : 0, left == 2 ? "" : "s");
 }
 
 const char *

@@ -4,6 +4,8 @@
 
 #include "recovery/forecast.h"
 
+#include <string.h>
+
 #include "base/mem.h"
 #include "base/text.h"
 
@@ -155,6 +157,17 @@ caveat(const struct forecast *f)
 	return f->checks_pending ? "; logins and names are not checked yet" : "";
 }
 
+/* A message that quotes a server's error can already end with a period. */
+static const char *
+fix_separator(const struct forecast_concern *c)
+{
+	size_t n = strlen(c->why);
+
+	if (c->cure[0] == '\0')
+		return "";
+	return n > 0 && c->why[n - 1] == '.' ? " Fix: " : ". Fix: ";
+}
+
 void
 forecast_words(const struct forecast *f, struct buf *out)
 {
@@ -207,7 +220,7 @@ forecast_words(const struct forecast *f, struct buf *out)
 		text_line(out, "    %s: %s%s%s%s%s", concern_name(c->what),
 		    key_is_none(c->server) ? "" : key_text(c->server, from),
 		    key_is_none(c->server) ? "" : " ", c->why,
-		    c->cure[0] != '\0' ? ". Fix: " : "", c->cure);
+		    fix_separator(c), c->cure);
 	}
 	if (!f->fails_over)
 		return;
