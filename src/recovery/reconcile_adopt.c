@@ -190,10 +190,8 @@ find_new_root(const struct pass *p)
 	return pass_find(p, top->in->key);
 }
 
-/* Whether a reachable replica has transactions of the primary that root lacks.
- */
-static bool
-is_behind_a_replica(const struct pass *p, const struct subject *root)
+bool
+pass_is_behind_replica(const struct pass *p, const struct subject *root)
 {
 	struct history has = history_executed(root->in, p->arena);
 
@@ -282,7 +280,7 @@ source_continues(const struct pass *p, const struct subject *root)
 	       !root->in->read_only &&
 	       (root->row->role != ROLE_FORMER_PRIMARY ||
 		   subject_opened_by_hand(root) ||
-		   !is_behind_a_replica(p, root)) &&
+		   !pass_is_behind_replica(p, root)) &&
 	       !subject_is_stranger(p, root);
 }
 
@@ -340,7 +338,7 @@ rule_adopt_source(struct pass *p)
 	if ((restored && subject_left_behind(root)) ||
 	    ((restored || subject_was_restored(&p->primary) ||
 		 root->in->read_only) &&
-		is_behind_a_replica(p, root)))
+		pass_is_behind_replica(p, root)))
 		return false;
 	/* An operator gives up transactions by opening the root, or by
 	 * restoring all members. */

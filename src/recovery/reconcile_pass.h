@@ -191,6 +191,9 @@ bool subject_was_restored(const struct subject *s);
  * source, beside the primary. Clients may still know its address.
  */
 bool subject_is_restored_root(const struct pass *p, const struct subject *s);
+/* Whether a reachable replica has transactions of the primary that root lacks.
+ */
+bool pass_is_behind_replica(const struct pass *p, const struct subject *root);
 /* A reachable member with data of the cluster that s lacks; or NULL. */
 const struct subject *
 pass_find_more_complete(const struct pass *p, const struct subject *s);

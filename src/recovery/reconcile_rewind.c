@@ -102,7 +102,7 @@ has_outside_replica(const struct pass *p, const struct subject *s, wall_t since)
 /*
  * A primary that has become a replica is left to rule_adopt_source(). A copy of
  * a replica is not one: its source is its new host, a replica of that host, or
- * a read-only or stopped server that has left the cluster since.
+ * a server that has left the cluster and is read-only, stopped or outdated.
  */
 static bool
 follows_another_root(const struct pass *p)
@@ -118,7 +118,9 @@ follows_another_root(const struct pass *p)
 	return !in->is_co_primary &&
 	       !(source != NULL && pass_top(p, source->m) == p->primary.m) &&
 	       !(source != NULL && source->row->role != ROLE_REPLICA &&
-		   (source->seen ? source->in->read_only
+		   (source->seen ? source->in->read_only ||
+				       (subject_was_restored(&p->primary) &&
+					   pass_is_behind_replica(p, source))
 				 : subject_is_down(source)));
 }
 

@@ -1571,4 +1571,8 @@ scenario 'a former primary that is ahead only of a wiped primary is not adopted 
     'manual-cutover b; repoint c b; wait 3; idle; backup; power-loss; restore empty; start a; reimage b; wait 5',
     sub { $_[0]->recorded_primary eq 'b' }, 0;
 
+scenario 'a primary that is restored from a replica of a staging copy is replaced', [ @RECOMMENDED, servers => 5 ],
+    'policy FailoverDelayMilliseconds=60000; detach b; repoint c b; open b; polls 3; restart-copy a c; reset-policy',
+    sub { is_replaced(@_) && $_[0]->production =~ /^[de]$/ };
+
 done_testing();

@@ -61,10 +61,11 @@ find_above(const struct failover *f)
 	const struct member *above = world_find(f->m->w, in->source_key);
 
 	/*
-	 * A restored primary can have any source. Neither a read-only server nor a
-	 * failed former primary has replaced it.
+	 * A restored primary can have any source. Neither a read-only or released
+	 * server nor a failed former primary has replaced it.
 	 */
 	if (f->rewound && above != NULL && (above->in->read_only ||
+	    record_has_role(f->m->w->control, above->in->key, ROLE_RELEASED) ||
 	    (!world_is_fresh(f->m->w, above) &&
 		record_is_left_behind(f->m->w->control, above->in->key))))
 		return NULL;
