@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What forecast_preflight.c and forecast_logins.c share. */
+/* What the files that review readiness checks share. */
 #ifndef ORC_RECOVERY_FORECAST_REVIEW_H
 #define ORC_RECOVERY_FORECAST_REVIEW_H
 
@@ -48,5 +48,7 @@ void review_logins(struct review *v);
 void review_public_key(struct review *v, const struct member *m);
 /* Whether the primary could become a replica of its successor. */
 void review_rejoin(struct review *v, const struct member *successor);
+/* Whether m would stay read-only as a replica or former primary. */
+void review_fence(struct review *v, const struct member *m);
 
 #endif

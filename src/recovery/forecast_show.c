@@ -227,5 +227,5 @@ forecast_words(const struct forecast *f, struct buf *out)
 	text_line(out, "    not checked: firewalls and DNS between the "
 	    "other servers and %s. A switchover tests them", to);
 	text_line(out, "    not checked: application accounts, init_connect, "
-	    "read-only schemas and row locks");
+	    "read-only schemas, row locks and free space for tables");
 }

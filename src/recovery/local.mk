@@ -9,7 +9,7 @@ src_recovery_librecovery_a_SOURCES = \
 	%D%/status_promotion.c %D%/status_writers.c \
 	%D%/outside_successor.c %D%/outside_successor.h \
 	%D%/reconcile_baseline.c \
-	%D%/forecast_logins.c %D%/forecast_review.h \
+	%D%/forecast_fence.c %D%/forecast_logins.c %D%/forecast_review.h \
 	%D%/forecast_preflight.c %D%/forecast_preflight.h \
 	%D%/gates.def %D%/vacancy.c %D%/vacancy.h %D%/judge.c %D%/judge.h \
 	%D%/hook.def %D%/hook.h %D%/hook_impl.h %D%/hook_text.c \

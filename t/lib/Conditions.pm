@@ -134,6 +134,9 @@ my @REAL = (
 	'relay-log-sync' => { make => sql_on('b', 'SET GLOBAL sync_relay_log = 100') },
 	'binary-log-sync' => { make => sql_on('a', 'SET GLOBAL sync_binlog = 0') },
 	'writable-replica' => { make => sql_on('c', 'SET GLOBAL read_only = 0') },
+	'persisted-writable' => { flavor => 'mysql', make => sql_on('a', 'SET PERSIST read_only = 0') },
+	'running-events' => { flavor => 'mariadb', make => sql_on('c', 'SET GLOBAL event_scheduler = ON; '
+	    . 'SET sql_log_bin = 0; CREATE EVENT mysql.tidy ON SCHEDULE EVERY 1 DAY DO DO 1') },
 	privilege => { make => sql_on('c', "SET sql_log_bin = 0; REVOKE RELOAD ON *.* FROM $Topology::USER") },
 	'offline-mode' => { flavor => 'mysql', make => sql_on('c', 'SET GLOBAL offline_mode = ON') },
 	(map { (

@@ -219,7 +219,7 @@ sub scheduled_events {
 	ok((grep { $_->{Concern} eq 'disabled-events' } @{ $s->verdict->{Concerns} }),
 	    'the verdict names the event');
 	$s->fail_over;
-	like($s->daemon->log, qr/1 scheduled events stay disabled/, 'so does the recovery');
+	like($s->daemon->log, qr/events that stay disabled on the new primary \S+: 1[.]/, 'so does the recovery');
 	return;
 }
 

@@ -20,6 +20,7 @@ REAL_TESTS += %D%/rejoin.t %D%/galera.t
 REAL_TESTS += %D%/rebuild.t %D%/rebuild_hook.t %D%/restart.t
 EXTRA_DIST += %D%/healing.t
 REAL_TESTS += %D%/commit_waits.t %D%/conditions.t %D%/status.t %D%/write_blockers.t
+REAL_TESTS += %D%/events.t
 REAL_TESTS += %D%/status_history.t %D%/stopped_replicas.t
 REAL_TESTS += %D%/channel_tls.t %D%/filters.t %D%/regrant.t %D%/statements.t
 REAL_TESTS += %D%/cluster_state.t %D%/durability.t %D%/durability_policy.t %D%/switches.t

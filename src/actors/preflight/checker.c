@@ -192,6 +192,7 @@ check_server(struct check *c, struct checked_server *s)
 	if (c->filters && (s->is_primary || s->m->in->has_filters))
 		check_filter_settings(c, s, my);
 	check_transport(c, s, my);
+	check_fence(c, s, my);
 	if (s->is_candidate && c->replication)
 		check_read_accounts(c, s, my);
 	if (s->was.booted.us != 0 &&

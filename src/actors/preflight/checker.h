@@ -91,6 +91,9 @@ void
 check_name(struct check *c, struct checked_server *s, const char *report_host);
 void check_connection_limit(
     struct check *c, struct checked_server *s, struct st_mysql *my);
+/* Reads the settings that can defeat read_only. */
+void
+check_fence(struct check *c, struct checked_server *s, struct st_mysql *my);
 /* Remembers that a replica has filters. It needs no connection. */
 void check_filter_history(struct check *c, struct checked_server *s);
 void check_filter_settings(

@@ -159,6 +159,27 @@ check_connection_limit(
 	s->now.connections_exhausted = limit > 0 && s->now.connections > limit;
 }
 
+void
+check_fence(struct check *c, struct checked_server *s, struct st_mysql *my)
+{
+	static const char events[] =
+	    "SELECT 1 FROM information_schema.EVENTS WHERE STATUS = 'ENABLED' "
+	    "AND INSTR(EVENT_DEFINITION, 'read_only') = 0 LIMIT 1";
+	static const char persisted[] =
+	    "SELECT VARIABLE_VALUE FROM performance_schema.persisted_variables "
+	    "WHERE VARIABLE_NAME = 'read_only'";
+	bool mariadb = sql_is_mariadb(s->m->in);
+
+	s->now.runs_events =
+	    mariadb &&
+	    strcmp(check_value(c, my, "SELECT @@event_scheduler"), "ON") == 0 &&
+	    check_query(c, my, events).rows > 0;
+	s->now.persists_writable =
+	    !mariadb &&
+	    version_at_least(version_parse(s->m->in->version), 8, 0, 0) &&
+	    strcmp(check_value(c, my, persisted), "OFF") == 0;
+}
+
 /* ---- the name ---- */
 
 /* The client library would repeat a temporary failure until its timeout. */

@@ -51,10 +51,10 @@ recovery_report_events(struct recovery *r, struct ctx *ctx)
 	struct failure f;
 
 	if (failure_open(&f, ctx, r->chosen) && f.m->in->disabled_events > 0)
-		recovery_say(r, ctx, "%llu scheduled events stay disabled on the new "
-		    "primary %s. Enable them with ALTER EVENT ... ENABLE",
-		    (unsigned long long)f.m->in->disabled_events,
-		    key_text(r->chosen, name));
+		recovery_say(r, ctx, "Scheduled events that stay disabled on the new "
+		    "primary %s: %llu. Enable them with ALTER EVENT ... ENABLE",
+		    key_text(r->chosen, name),
+		    (unsigned long long)f.m->in->disabled_events);
 	failure_close(&f);
 }
 

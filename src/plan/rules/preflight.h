@@ -63,6 +63,11 @@ struct preflight {
 	bool connections_exhausted;
 	uint64_t connections, max_connections;
 
+	/* MariaDB: the scheduler runs events that do not test read_only. */
+	bool runs_events;
+	/* MySQL: mysqld-auto.cnf has read_only=OFF. */
+	bool persists_writable;
+
 	/* MySQL, as a candidate: its channel, and the server as a source. */
 	struct protocol_options offers, accepts;
 
