@@ -14,6 +14,7 @@
 #include "control/record.h"
 #include "plan/make.h"
 #include "plan/rules/preflight.h"
+#include "plan/rules/reach.h"
 #include "topology/position/coord.h"
 #include "topology/position/history.h"
 
@@ -351,6 +352,27 @@ is_ahead_of_replicas(const struct losing *l)
 	return ahead && !world_is_fresh(l->m->w, l->old);
 }
 
+/* With binlog positions, MariaDB does not report the GTIDs in a relay log. */
+static bool
+has_uncounted_relay_log(const struct losing *l)
+{
+	for (size_t i = 0; i < l->n; i++) {
+		const struct instance *in = l->replica[i]->in;
+		bool counted = !may_is_mariadb(in) || in->using_mariadb_gtid ||
+		    reach_is_applied(in);
+
+		for (size_t k = 0; !counted && k < l->n; k++) {
+			const struct coord *applied = &l->replica[k]->in->exec_coord;
+
+			counted = coord_comparable(applied, &in->read_coord) &&
+			    coord_cmp(applied, &in->read_coord) >= 0;
+		}
+		if (!counted)
+			return true;
+	}
+	return false;
+}
+
 /* The record of a rewind can be a moment later than the probe that found it. */
 static bool
 is_rewound(struct making *m, struct key key)
@@ -420,6 +442,9 @@ make_loss(struct making *m, const struct member *old,
 	else if (is_ahead_of_replicas(&l))
 		p->loss_why = plan_text(p, "%s was ahead of all its replicas, and may "
 		    "have committed more after its last health check", name);
+	else if (has_uncounted_relay_log(&l))
+		p->loss_why = plan_text(p, "a replica of %s has events in its relay "
+		    "log that no replica has applied", name);
 	if (p->loss[0] != '\0')
 		return false;
 	if (p->loss_why[0] != '\0')
