@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "plan/sql.h"
 #include "recovery/known_history.h"
 #include "recovery/mutant.h"
 #include "recovery/reconcile_pass.h"
@@ -109,11 +110,21 @@ has_outlived_record(const struct pass *p, const struct subject *s)
 		   has_more_than_primary(p, s));
 }
 
+/* A failover disables the replication user, clears read_only, and then removes
+ * the source. */
+static bool
+was_being_promoted(const struct pass *p, const struct subject *s)
+{
+	return record_is_restored(p->c, p->record) && !s->in->read_only &&
+	       s->in->io_state == THREAD_STOPPED && sql_is_locked(s->in);
+}
+
 bool
 subject_is_disputed(const struct pass *p, const struct subject *s)
 {
 	if (s->row->role != ROLE_FORMER_PRIMARY || !s->seen ||
-	    !is_writable_root(s->in) || MUTATED("doubt_restored_record"))
+	    !(is_writable_root(s->in) || was_being_promoted(p, s)) ||
+	    MUTATED("doubt_restored_record"))
 		return false;
 	/* It may have replaced a forgotten primary after the backup. */
 	if (p->primary.row == NULL)
@@ -358,7 +369,8 @@ rule_report_writers(struct pass *p)
 	r.conflict = false;
 	for (size_t i = 0; i < p->others; i++) {
 		const struct subject *s = &p->other[i];
-		bool writer = s->seen && is_writable_root(s->in);
+		bool writer = s->seen && (is_writable_root(s->in) ||
+					     subject_is_disputed(p, s));
 		bool ambiguous =
 		    (writer && is_ambiguous(p, s)) || stays_in_conflict(p, s);
 
