@@ -15,6 +15,7 @@
 #include "analysis/primary_alert.h"
 #include "base/wire.h"
 #include "ops/record_view.h"
+#include "plan/rules/semi.h"
 #include "recovery/member_ahead.h"
 #include "topology/position/coord.h"
 
@@ -180,6 +181,30 @@ warn_of_member_ahead(struct op_call *c, struct key key)
 	world_board_close(&b);
 }
 
+/* For set-writeable on a restarted primary whose replicas have not reconnected. */
+static void
+warn_of_awaited_replica(struct op_call *c, struct key key)
+{
+	const struct control_cluster_record *r = record_of(view_control(c), key);
+	const struct control_cluster_tenure *t = r != NULL && key_eq(r->primary, key) ?
+	    record_tenure(view_control(c), r) : NULL;
+	const struct member *replica;
+	struct world_board b;
+
+	/* A replica with more transactions must not be reconnected. */
+	if (t == NULL || c->warning != NULL)
+		return;
+	world_board_open_record(&b, op_ctx(c), r->id);
+	replica = semi_awaited_replica(&b.world, key, t->acks);
+	if (replica != NULL)
+		c->warning = arena_printf(&c->arena, "Commits on %s can wait until a "
+		    "semi-sync replica reconnects. To reconnect one now: "
+		    "orchestrator-client -c restart-replica -i %s",
+		    alert_server_text(key, &c->arena),
+		    alert_server_text(replica->in->key, &c->arena));
+	world_board_close(&b);
+}
+
 static void
 carry_out(struct op_call *c, const struct move *v)
 {
@@ -188,6 +213,7 @@ carry_out(struct op_call *c, const struct move *v)
 	if (plan_has_flag(v->r.op, PLAN_OVERRIDES_GATE)) {
 		view_warn_of_release(c, v->r.server);
 		warn_of_member_ahead(c, v->r.server);
+		warn_of_awaited_replica(c, v->r.server);
 	}
 	plan_request_pack(&request, &v->r);
 	op_ask(c, op_app(c)->moves, move_run, MOVE_LIMIT, op_move_answer,

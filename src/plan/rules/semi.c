@@ -137,3 +137,22 @@ semi_restore_sql(const struct instance *in,
 	    PRIu64 ", GLOBAL rpl_semi_sync_%s_enabled = 1",
 	    sql, count, role, (uint64_t)t->ack_timeout, role);
 }
+
+const struct member *
+semi_awaited_replica(const struct world *w, struct key primary, uint64_t acks)
+{
+	const struct member *waiting = NULL;
+	uint64_t connected = 0;
+
+	for (size_t i = 0; i < w->n; i++) {
+		const struct member *m = w->at[i];
+
+		if (!world_is_fresh(w, m) || !m->in->semi_sync_replica_enabled ||
+		    !key_eq(m->in->source_key, primary))
+			continue;
+		connected += m->in->io_state == THREAD_RUNNING;
+		if (m->in->io_state == THREAD_OTHER)
+			waiting = m;
+	}
+	return connected < acks ? waiting : NULL;
+}

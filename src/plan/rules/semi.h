@@ -28,6 +28,13 @@ bool semi_is_replica(const struct instance *in);
 const struct control_cluster_tenure *
 semi_lost_tenure(const struct world *w, const struct instance *primary);
 
+/*
+ * A semi-sync replica that waits for its next attempt to connect, if the primary
+ * has fewer than "acks" connected ones. Otherwise NULL.
+ */
+const struct member *semi_awaited_replica(const struct world *w,
+    struct key primary, uint64_t acks);
+
 /* The statements that install the missing semi-sync plugins. */
 const char *semi_install_sql(const struct instance *in, struct arena *a);
 /*
