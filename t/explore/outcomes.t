@@ -1575,4 +1575,30 @@ scenario 'a primary that is restored from a replica of a staging copy is replace
     'policy FailoverDelayMilliseconds=60000; detach b; repoint c b; open b; polls 3; restart-copy a c; reset-policy',
     sub { is_replaced(@_) && $_[0]->production =~ /^[de]$/ };
 
+scenario 'a promotion that a restore has interrupted is a conflict, and is not fenced', [ flavor => 'mariadb', servers => 2 ], sub {
+	my ($c) = @_;
+	$c->run('manual-cutover b; polls 3; backup; rejoin a; rows 5; polls 1; stop-daemon; kill b; stop-replica a');
+	$c->{backend}->sql('a', q{CHANGE MASTER TO MASTER_USER = '//repl'});
+	$c->{backend}->erase_store;
+	$c->run('open a; start-daemon; restore; wait 5');
+}, sub { $_[0]->is_writable('a') && $_[0]{record}{Conflict} }, 0;
+
+scenario 'Loss is not empty while a relay log without GTIDs has more',
+    [ @RECOMMENDED, flavor => 'mariadb', replication => 'positions', failover => 0, poll => 5 ], sub {
+	my ($c) = @_;
+	$c->run('write c; rows 3; idle; wait 1; stop-replica b; polls 2');
+	Explore::Actions::write_locally($c, 'a');
+	$c->run('wait 0.1; kill a; wait 2');
+	$c->api('force-master-failover/{a}');
+}, sub { ($_[0]->promotion_of('b') // {})->{LossUnknown} };
+
+scenario 'set-writeable names the replica that a restarted primary waits for', [ @RECOMMENDED, retry => 60 ], sub {
+	my ($c) = @_;
+	$c->run('pause; kill a; wait 2; start a; polls 2');
+	my ($replica) = $c->named($c->api('set-writeable/{a}')->{Warning} // q{}) =~ /restart-replica -i (\w)$/
+	    or die "no warning\n";
+	$c->api("restart-replica/{$replica}");
+	$c->run('rows 3');
+}, sub { $_[0]->status->{Writable} }, 5;
+
 done_testing();

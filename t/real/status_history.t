@@ -104,6 +104,17 @@ Scenario->run(
 		$s->await_probes(6);
 		ok(scalar conditions($s, 'a', 'semi-sync-inactive'), 'the cluster is not durable');
 	},
+	'a restarted read-only primary is not called asynchronous' => sub {
+		my ($s) = @_;
+		$s->begin(semi_sync => 1, RecoverMasterClusterFilters => [], RecoverNonWriteableMaster => \0);
+		$s->soon('a restart would be detectable',
+		    sub { ($s->sql('a', q{SHOW GLOBAL STATUS LIKE 'Uptime'}))[0][1] >= 4 });
+		$s->topology->stop('a');
+		local $s->topology->node('a')->{read_only} = 1;
+		$s->start('a');
+		$s->soon('it is read-only', sub { scalar conditions($s, 'a', 'primary-read-only') });
+		like($s->verdict->{Promise}, qr/^semi-sync/, 'the verdict names semi-sync');
+	},
 	'a new server is not critical' => sub {
 		my ($s) = @_;
 		$s->begin;
