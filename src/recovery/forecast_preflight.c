@@ -664,6 +664,20 @@ review_sessions(struct review *v, const struct member *m)
 		c->severity = SEVERITY_WARNING;
 }
 
+static void
+review_binlog(struct review *v, const struct member *m)
+{
+	struct forecast_concern *c;
+
+	if (!preflight_lacks_binlog(v->w, m))
+		return;
+	c = ADD(v, LOG_UNREADABLE, m, "FLUSH LOCAL BINARY LOGS",
+	    "cannot read its current binary log, which may have been deleted. "
+	    "No replica could follow it after its promotion");
+	if (v->f->planned && key_eq(m->in->key, v->f->plan.chosen))
+		c->severity = SEVERITY_WARNING;
+}
+
 /* A failover to a stopped replica works, under conditions that can change. */
 static void
 review_threads(struct review *v, const struct member *successor)
@@ -813,6 +827,7 @@ forecast_preflight(struct forecast *f, const struct forecast_case *c)
 		review_public_key(&v, m);
 		review_plugin(&v, m);
 		review_sessions(&v, m);
+		review_binlog(&v, m);
 		if (awaits_first_check(&v, m))
 			unchecked = m;
 	}

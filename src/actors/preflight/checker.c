@@ -106,6 +106,7 @@ list_servers(struct check *c, const struct cluster_snap *snap,
 		s->now = s->was;
 		s->now.began = act_wall(c->ctx);
 		s->now.disk_full = false;
+		s->now.binlog_unreadable = false;
 		s->now.binlog_start = (struct binlog_start){ 0 };
 		s->now.connections_exhausted = false;
 		c->filters |= s->is_candidate && m->in->has_filters;
@@ -128,6 +129,18 @@ check_stalled(struct check *c, struct checked_server *s)
 	connect_drop(my);
 }
 
+/*
+ * SHOW BINLOG EVENTS hangs while commits wait for a semi-sync replica, and
+ * keeps its session. That must not be the one that is reserved beyond
+ * max_connections, because only that session can release the commits.
+ */
+static bool
+may_read_binlog(const struct checked_server *s)
+{
+	return !s->now.connections_exhausted &&
+	       s->m->health.commit_wait.kind != COMMIT_WAIT_ACK;
+}
+
 static void
 check_binlog_start(
     struct check *c, struct checked_server *s, struct st_mysql *my)
@@ -135,13 +148,7 @@ check_binlog_start(
 	enum { COLUMN_TYPE = 2, COLUMN_INFO = 5 };
 	struct text_table t = { 0 };
 
-	/*
-	 * The statement hangs while commits wait for a semi-sync replica, and
-	 * keeps its session. That must not be the one that is reserved beyond
-	 * max_connections, because only that session can release the commits.
-	 */
-	if (!s->now.connections_exhausted &&
-	    s->m->health.commit_wait.kind != COMMIT_WAIT_ACK)
+	if (may_read_binlog(s))
 		t = check_query(c, my, BINLOG_START_QUERY);
 	if (t.rows == 0 || t.columns <= COLUMN_INFO) {
 		s->now.binlog_start = s->was.binlog_start;
@@ -152,6 +159,27 @@ check_binlog_start(
 		    t.cell[i * t.columns + COLUMN_TYPE],
 		    t.cell[i * t.columns + COLUMN_INFO]);
 	binlog_start_finish(&s->now.binlog_start, s->m->in);
+}
+
+/* A server goes on writing to a deleted binary log, which no replica can read.
+ */
+static void
+check_current_binlog(
+    struct check *c, struct checked_server *s, struct st_mysql *my)
+{
+	enum { ERROR_FILE_NOT_FOUND = 29 };
+	const char *file =
+	    check_value(c, my, sql_word(s->m->in, SQL_OWN_POSITION));
+	struct buf sql = { 0 };
+
+	if (file[0] == '\0')
+		return;
+	buf_str(&sql, "SHOW BINLOG EVENTS IN ");
+	sql_quote(&sql, file);
+	buf_str(&sql, " LIMIT 1");
+	s->now.binlog_unreadable =
+	    check_query(c, my, buf_text(&sql)).errnum == ERROR_FILE_NOT_FOUND;
+	buf_fini(&sql);
 }
 
 /* Polls read the privileges of the topology account only once a minute. */
@@ -189,6 +217,8 @@ check_server(struct check *c, struct checked_server *s)
 	if ((s->is_primary || s->is_candidate) && s->m->in->log_bin &&
 	    sql_is_mariadb(s->m->in))
 		check_binlog_start(c, s, my);
+	if (s->is_candidate && s->m->in->log_bin && may_read_binlog(s))
+		check_current_binlog(c, s, my);
 	if (c->filters && (s->is_primary || s->m->in->has_filters))
 		check_filter_settings(c, s, my);
 	check_transport(c, s, my);

@@ -19,6 +19,12 @@ make_check_sessions(struct making *m, const struct member *target)
 		    "%s has %s, so writes would fail after the switchover. %s",
 		    make_name(m, target->in->key), blocker->setting,
 		    blocker->fix);
+	if (preflight_lacks_binlog(m->w, target) && !m->r->force)
+		return err_set(m->err, ERR_INVALID,
+		    "%s cannot read its current binary log, so no replica "
+		    "could "
+		    "follow it. Run FLUSH LOCAL BINARY LOGS on it",
+		    make_name(m, target->in->key));
 	if (!target->in->sessions_read_only || m->r->force)
 		return ERR_NONE;
 	return err_set(m->err, ERR_INVALID,

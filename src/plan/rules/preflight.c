@@ -63,6 +63,14 @@ preflight_disk_full(const struct world *w, const struct member *m)
 }
 
 bool
+preflight_lacks_binlog(const struct world *w, const struct member *m)
+{
+	const struct preflight *p = preflight_of(w, m);
+
+	return p != NULL && p->binlog_unreadable;
+}
+
+bool
 preflight_is_full(const struct world *w, const struct member *m)
 {
 	const struct preflight *p = preflight_of(w, m);

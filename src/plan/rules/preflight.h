@@ -63,6 +63,9 @@ struct preflight {
 	bool connections_exhausted;
 	uint64_t connections, max_connections;
 
+	/* As a candidate: the file of its current binary log cannot be read. */
+	bool binlog_unreadable;
+
 	/* MariaDB: the scheduler runs events that do not test read_only. */
 	bool runs_events;
 	/* MySQL: mysqld-auto.cnf has read_only=OFF. */
@@ -138,6 +141,8 @@ preflight_topology_error(const struct world *w, const struct member *m);
 /* Whether a thread of the server waits for disk space. */
 bool preflight_disk_full(const struct world *w, const struct member *m);
 
+/* Whether the current binary log could not be read at the last check. */
+bool preflight_lacks_binlog(const struct world *w, const struct member *m);
 /* Whether the server had reached max_connections at its last check. */
 bool preflight_is_full(const struct world *w, const struct member *m);
 /* Whether the source has purged a transaction that the replica has not applied.

@@ -41,6 +41,8 @@
 	    "cannot log in to another replica to catch up") \
 	RANK(NO_WRITES, "InnoDB rejects writes on the other replicas", \
 	    "has a setting with which InnoDB rejects writes") \
+	RANK(NO_BINLOG, "the other replicas cannot read their binary logs", \
+	    "cannot read its current binary log") \
 	RANK(MAINTAINED, "the other replicas are in maintenance", \
 	    "is in maintenance") \
 	RANK(FEW_ACKS, "it has the most replicas in other data centers", \
@@ -387,6 +389,7 @@ rate(const struct choosing *c, struct rated *r, size_t i)
 	r->rank[RANK_LOCKED] = applier_is_locked(r->before->in) ||
 	    (c->s->stalled != NULL && c->s->stalled[i] && !reach_is_applied(in));
 	r->rank[RANK_NO_WRITES] = write_blocker_of(in) != NULL;
+	r->rank[RANK_NO_BINLOG] = preflight_lacks_binlog(c->s->w, r->m);
 	r->rank[RANK_READ_ONLY] = in->sessions_read_only;
 	r->rank[RANK_FULL] = preflight_is_full(c->s->w, r->m);
 	r->rank[RANK_NO_PLUGIN] = old->semi_sync_source_enabled &&

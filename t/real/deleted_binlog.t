@@ -1,0 +1,42 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# A replica whose current binary log was deleted cannot be the source of others.
+use strict;
+use warnings;
+use lib "$ENV{top_srcdir}/t/lib";
+use Scenario;
+use Test::More;
+
+sub delete_binlog {
+	my ($s, $name) = @_;
+	my @logs = $s->sql($name, 'SHOW BINARY LOGS');
+	my $file = $s->variable($name, 'datadir') . $logs[-1][0];
+	return unlink($file) || die "$file: $!\n";
+}
+
+sub status {
+	my ($s) = @_;
+	$s->api('failover-verdict/' . $s->addr('a') . '?refresh=true');
+	return $s->api('cluster-status/' . $s->addr('a'));
+}
+
+sub conditions {
+	my ($s) = @_;
+	return grep { $_->{Code} eq 'binary-log-unreadable' } @{ status($s)->{Conditions} };
+}
+
+Scenario->run('a deleted binary log' => sub {
+	my ($s) = @_;
+	$s->begin(semi_sync => 1);
+	delete_binlog($s, $_) for qw(b c);
+	$s->soon('both replicas are reported', sub { conditions($s) == 2 });
+	ok(!status($s)->{ReadyToFailOver}, 'and the verdict is no');
+	$s->refused('a switchover', '/api/graceful-master-takeover-auto/{a}/{b}', qr/cannot read its current binary log/);
+
+	$s->sql('c', (conditions($s))[0]{Command});
+	$s->soon('the command repairs c', sub { conditions($s) == 1 && status($s)->{ReadyToFailOver} });
+	$s->topology->kill('a');
+	$s->await_promotion('c');
+	$s->write_row('b');
+});
