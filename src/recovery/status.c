@@ -84,8 +84,15 @@ bool
 status_has_extra(struct status *s, const struct instance *in)
 {
 	const struct instance *primary = s->primary->m->in;
+	const struct control_cluster_member *row =
+	    record_member(s->c.world->control, in->key);
 	struct arena *a = &s->f->arena;
 
+	/* On MariaDB, a higher sequence number does not contain an errant GTID.
+	 */
+	if (row != NULL && row->role == ROLE_REPLICA && !row->demoted &&
+	    !in->is_co_primary && status_has_writes_of(s, in, in))
+		return true;
 	for (size_t i = 1; i < s->members; i++)
 		if (s->member[i].role == ROLE_RELEASED &&
 		    s->member[i].m != NULL &&

@@ -1601,4 +1601,10 @@ scenario 'set-writeable names the replica that a restarted primary waits for', [
 	$c->run('rows 3');
 }, sub { $_[0]->status->{Writable} }, 5;
 
+scenario 'a replica whose gtid_slave_pos is an errant GTID is not offered a rejoin', [ flavor => 'mariadb', servers => 4 ],
+    'detach d; stop-replica c; write c; repoint c d; rows 5; idle; switchover b; stop-replica c; polls 5', sub {
+	my ($stopped) = grep { $_->{Code} eq 'replication-stopped' && $_[0]->named($_->{Server}) eq 'c' } @{ $_[0]->status->{Conditions} };
+	return $stopped && $stopped->{Command} !~ /rejoin/;
+}, 0;
+
 done_testing();
