@@ -22,8 +22,7 @@ make_check_sessions(struct making *m, const struct member *target)
 	if (preflight_lacks_binlog(m->w, target) && !m->r->force)
 		return err_set(m->err, ERR_INVALID,
 		    "%s cannot read its current binary log, so no replica "
-		    "could "
-		    "follow it. Run FLUSH LOCAL BINARY LOGS on it",
+		    "could follow it. Run FLUSH LOCAL BINARY LOGS on it",
 		    make_name(m, target->in->key));
 	if (!target->in->sessions_read_only || m->r->force)
 		return ERR_NONE;
