@@ -40,6 +40,8 @@ struct run {
 	enum { IDLE, PROBING, INSPECTING, ACTING, SAVING, STORING } phase;
 	uint32_t serial; /* of the awaited answer */
 	mono_t due, members_probed;
+	uint32_t *probe; /* the serials of the probes that PROBING awaits */
+	size_t probes;
 	wall_t step_began; /* of the step that "result" belongs to */
 	struct job_result result;
 	bool exclusive; /* as in job_result */
@@ -226,14 +228,21 @@ view_open(struct view *v, struct ctx *ctx, struct run *run)
 }
 
 static void
+free_run(struct run *run)
+{
+	arena_fini(&run->arena);
+	mem_free(run->probe);
+	mem_free(run);
+}
+
+static void
 drop_run(struct jobs *self, struct ctx *ctx, struct run *run)
 {
 	char key[24];
 
 	board_remove(ctx, BOARD_JOB, board_key(run->id, key));
 	LL_DELETE(self->runs, run);
-	arena_fini(&run->arena);
-	mem_free(run);
+	free_run(run);
 }
 
 static void
@@ -437,6 +446,30 @@ decide(struct jobs *self, struct ctx *ctx, struct run *run, struct view *v)
 }
 
 static void
+await_probe(struct run *run, uint32_t serial)
+{
+	run->probe =
+	    mem_resize(run->probe, run->probes + 1, sizeof *run->probe);
+	run->probe[run->probes++] = serial;
+}
+
+/* Notes the answer to a probe; true if it was the last one that was awaited. */
+static bool
+ends_probing(struct run *run, uint32_t serial)
+{
+	for (size_t i = 0; i < run->probes; i++)
+		if (run->probe[i] == serial) {
+			run->probe[i] = run->probe[--run->probes];
+			return run->probes == 0;
+		}
+	return false;
+}
+
+/*
+ * A job sees the results in its next cycle. A request is decided only once, so
+ * it awaits them: an outdated poll of a member must not refuse it.
+ */
+static void
 probe_members(struct ctx *ctx, struct run *run, const struct view *v)
 {
 	if (mono_sub(act_now(ctx), run->members_probed).us < TICK_IDLE.us)
@@ -444,10 +477,14 @@ probe_members(struct ctx *ctx, struct run *run, const struct view *v)
 	run->members_probed = act_now(ctx);
 	for (size_t i = 0; i < v->in.world->n; i++) {
 		struct key key = v->in.world->at[i]->in->key;
+		uint32_t serial;
 
-		if (!key_eq(key, v->in.job->server))
-			act_request(ctx, app_of(ctx)->directory, server_probe,
-			    PROBE_LIMIT, .host = key.host, .port = key.port);
+		if (key_eq(key, v->in.job->server))
+			continue;
+		serial = act_request(ctx, app_of(ctx)->directory, server_probe,
+		    PROBE_LIMIT, .host = key.host, .port = key.port);
+		if (run->id == 0)
+			await_probe(run, serial);
 	}
 }
 
@@ -480,12 +517,14 @@ advance(struct jobs *self, struct ctx *ctx, struct run *run, struct bin reports)
 	if (run->phase == IDLE && needs.probe_members)
 		probe_members(ctx, run, &v);
 	if (run->phase == IDLE && needs.probe_server &&
-	    world_find(v.in.world, v.in.job->server) != NULL) {
+	    world_find(v.in.world, v.in.job->server) != NULL)
+		await_probe(
+		    run, act_request(ctx, app_of(ctx)->directory, server_probe,
+			     PROBE_LIMIT, .host = v.in.job->server.host,
+			     .port = v.in.job->server.port,
+			     .thorough = needs.probe_thoroughly));
+	if (run->probes > 0) {
 		run->phase = PROBING;
-		run->serial = act_request(ctx, app_of(ctx)->directory,
-		    server_probe, PROBE_LIMIT, .host = v.in.job->server.host,
-		    .port = v.in.job->server.port,
-		    .thorough = needs.probe_thoroughly);
 	} else if (run->phase != INSPECTING &&
 		   !key_is_none(needs.report[REPORT_SERVER])) {
 		run->phase = INSPECTING;
@@ -805,9 +844,11 @@ on_jobs_tick(struct jobs *self, struct ctx *ctx)
 static void
 dispatch_answer(struct jobs *self, struct ctx *ctx, const struct msg *m)
 {
-	struct run *run;
+	struct run *run = self->runs;
 
-	LL_SEARCH_SCALAR(self->runs, run, serial, m->serial);
+	while (run != NULL && run->serial != m->serial &&
+	       !ends_probing(run, m->serial))
+		run = run->next;
 	if (run != NULL && m->serial != 0)
 		on_answer(self, ctx, run, m);
 	else if (m->serial == self->file_request)
@@ -858,8 +899,7 @@ fini(void *state, struct ctx *ctx)
 	(void)ctx;
 	LL_FOREACH_SAFE(self->runs, run, next)
 	{
-		arena_fini(&run->arena);
-		mem_free(run);
+		free_run(run);
 	}
 }
 

@@ -1,0 +1,30 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# A request for a job is decided from new probes of all members, not from their last polls.
+use strict;
+use warnings;
+use lib "$ENV{top_srcdir}/t/lib";
+use Jobs;
+use Test::More;
+
+my $missing = Daemon->missing || Topology->missing('mariadb');
+plan skip_all => $missing if $missing;
+
+# Only requests cause probes, and those of b take longer than the others.
+my $j = Jobs->new('mariadb', drawing => 'a > b[server_id=2] c', config => { InstancePollSeconds => 3600,
+    RestartProcesses => ['true'], ReplicationLagQuery => 'SELECT SLEEP((@@server_id = 2) / 2)' });
+my $t = $j->topology;
+
+for my $request ('rebuild/{c}/{a}', 'rolling-restart/<a>') {
+	$t->sql('b', 'STOP SLAVE');
+	is($j->api("$request?dry-run=true")->{Code}, 'ERROR', "$request is refused as soon as b has stopped");
+	$j->api('refresh/{b}');
+	$t->sql('b', 'START SLAVE');
+	Topology::wait_for('b to acknowledge', sub {
+		$t->is_replicating('b') && ($t->sql('b', q{SHOW STATUS LIKE 'Rpl_semi_sync_slave_status'}))[0][1] eq 'ON';
+	});
+	my $answer = $j->api("$request?dry-run=true");
+	isnt($answer->{Code}, 'ERROR', 'and accepted as soon as b replicates') or diag($answer->{Message});
+}
+done_testing();
