@@ -89,7 +89,7 @@ spec:
                 matchLabels: {app: orchestrator}
       containers:
         - name: orchestrator
-          image: orchestrator:4.1.0
+          image: orchestrator:4.2.0
           command: [bash, /etc/orchestrator/custom/start]
           env:
             - {name: ORCHESTRATOR_AUTH_USER, value: admin}

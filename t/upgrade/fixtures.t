@@ -1,8 +1,8 @@
 #!/usr/bin/env perl
 # SPDX-License-Identifier: Apache-2.0
 #
-# State that an earlier release wrote opens whole, and its former primary stays
-# fenced, both before and after the feature level is raised.
+# fixtures.t [RELEASE...]: state that an earlier release wrote opens whole, and its
+# former primary stays fenced, both before and after the feature level is raised.
 use strict;
 use warnings;
 use lib ($ENV{top_srcdir} || q{.}) . '/t/lib';
@@ -39,6 +39,8 @@ sub is_whole {
 
 sub is_blocked_by {
 	my ($d, $level, $reason) = @_;
+	return is(feature_level($d)->{BlockedBy}, q{}, 'there is no level to raise')
+	    if $level == $Upgrade::LEVEL;
 	wait_until('health names the node that blocks the upgrade',
 	    sub { return index(feature_level($d)->{BlockedBy}, $reason) == 0 });
 	is(feature_level($d)->{Active}, $level, 'the feature level is unchanged');
@@ -82,6 +84,7 @@ sub sqlite {
 	my $d = Daemon->new(config(), SQLite3DataFile => "$dir/store.sqlite3",
 	    flags => ['-noop']);
 	is(feature_level($d)->{Active}, $level, '-noop does not raise the level');
+	is_whole($d, $dir);    # before a daemon can derive any state from the servers
 	$d->stop;
 	like($d->command(qw(-c clusters)), qr/:3302/xms, 'a command reads the store');
 	$d->start;
@@ -89,7 +92,7 @@ sub sqlite {
 	$d->stop;
 	$d->{flags} = [];
 	$d->start;
-	is(feature_level($d)->{Active}, 3, 'a daemon raises the level at startup');
+	is(feature_level($d)->{Active}, $Upgrade::LEVEL, 'a daemon raises the level at startup');
 	is_whole($d, $dir);
 	is_fenced_after_restart($t, 'a');
 	is_fenced_by_record($t, $d);
@@ -117,11 +120,11 @@ sub shared_backend {
 	    $level > 1 ? 1 : 0, 'only replicated records are stored');
 
 	$db->sql('s', 'DELETE FROM orchestrator.lease_node WHERE feature_level < 3');
-	reaches_level(3, $g->nodes);
+	reaches_level($Upgrade::LEVEL, $g->nodes);
 	wait_until('the schema version is raised',
 	    sub { return scalar $db->sql('s', $schema) == 10 });
 	is_fenced_by_record($t, $g->leader);
-	stops_at_later_level($g, $db) if $level > 1;
+	stops_at_later_level($g, $db) if $level > 1 && $level < $Upgrade::LEVEL;
 	return;
 }
 
@@ -139,7 +142,7 @@ sub raft_with_one_node_down {
 	ok($g->same, 'both nodes have the same state');
 
 	add_raft_node($g, 3, $dir);
-	reaches_level(3, $g->nodes);
+	reaches_level($Upgrade::LEVEL, $g->nodes);
 	ok($g->same, 'all nodes have the same state');
 	is_fenced_by_record($t, $g->leader);
 	is_fenced_after_restart($t, 'b');
@@ -147,7 +150,7 @@ sub raft_with_one_node_down {
 	return;
 }
 
-for my $release (Upgrade::releases()) {
+for my $release (@ARGV ? @ARGV : Upgrade::releases()) {
 	my @from = ($release, Upgrade::level_of($release));
 	subtest "$release: SQLite", \&sqlite, @from;
 	subtest "$release: shared MySQL backend", \&shared_backend, @from;
@@ -157,7 +160,7 @@ for my $release (Upgrade::releases()) {
 subtest 'new raft group' => sub {
 	my $g = Group->new(3);
 	$g->whole(3);
-	reaches_level(3, $g->nodes);
+	reaches_level($Upgrade::LEVEL, $g->nodes);
 };
 
 done_testing;

@@ -10,6 +10,7 @@ use Daemon;
 use File::Basename qw(basename);
 use Test::More;
 use Topology;
+use Upgrade ();
 
 my $absent = Daemon->missing || Topology->missing('mariadb');
 plan skip_all => $absent if $absent;
@@ -21,7 +22,7 @@ my %current = map { s/\n//r => 1 } <$in>;
 close $in or die "contrib/record-interface failed\n";
 
 my @records = glob "$srcdir/t/upgrade/interface/*.tsv";
-cmp_ok(scalar @records, '>=', 2, 'releases are on record');
+is(scalar @records, scalar Upgrade::releases(), 'each release is on record');
 for my $record (@records) {
 	my %missing;
 	for my $line (split /\n/, Topology::read_file($record)) {
@@ -31,5 +32,11 @@ for my $record (@records) {
 	is($missing{$_}, q{}, basename($record, '.tsv') . ": no $_ is removed or has another type")
 	    for sort keys %missing;
 }
+
+my $latest = (Upgrade::releases())[-1];
+my %added = %current;
+delete @added{ split /\n/, Topology::read_file("$srcdir/t/upgrade/interface/$latest.tsv") };
+is_deeply([ grep { /^replicated\tlevel (\d+)/ && $1 <= Upgrade::level_of($latest) } sort keys %added ],
+    [], 'new replicated state has a new feature level');
 
 done_testing;

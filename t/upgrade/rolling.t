@@ -16,6 +16,7 @@ Upgrade::enter();
 Upgrade::use_release($release);
 my $old_level = Upgrade::level_of($release);
 my $old_schema = schema_of_level($old_level);
+my $raises_level = $old_level < $Upgrade::LEVEL;
 
 sub restart {
 	my ($d) = @_;
@@ -34,12 +35,15 @@ sub make_leader {
 	return;
 }
 
-sub refuses_previous_release {
+# After the upgrade, a downgrade is possible only at the same feature level.
+sub check_downgrade {
 	my ($d) = @_;
 	$d->stop;
 	my $started = eval { previous_release(sub { $d->start }); 1 };
+	return ok($started, 'the previous release still starts') if !$raises_level;
+	my $schema = schema_of_level($Upgrade::LEVEL);
 	ok(!$started, 'the previous release does not start');
-	like($d->log, qr/version\ 10,\ [\w ]+\ $old_schema\b/xms,
+	like($d->log, qr/version\ $schema,\ [\w ]+\ $old_schema\b/xms,
 	    'its log gives the reason');
 	return;
 }
@@ -54,8 +58,9 @@ sub roll {
 	make_leader($new);
 	fail_over($t, $new, 'a', 'b');
 	is_fenced_after_restart($t, 'a');
-	like(feature_level($new)->{BlockedBy}, qr/\Qruns the previous release\E/xms,
-	    'the upgrade waits');
+	like(feature_level($new)->{BlockedBy},
+	    $raises_level ? qr/\Qruns the previous release\E/xms : qr/\A\z/xms,
+	    'only a new feature level waits for the other nodes');
 
 	make_leader($old[0]);
 	is_fenced_after_restart($t, 'a');
@@ -76,11 +81,11 @@ sub roll {
 	ok($g->same, 'and has the same state');
 
 	restart($_) for $new, @old;
-	reaches_level(3, $g->nodes);
+	reaches_level($Upgrade::LEVEL, $g->nodes);
 	is_fenced_after_restart($t, $_) for qw(a b);
 	is(scalar $t->sql('c', 'SELECT @@read_only'), 0, 'c is still writable');
 	ok($g->same, 'all nodes have the same state');
-	refuses_previous_release($old[-1]);
+	check_downgrade($old[-1]);
 	return $old[-1];
 }
 
@@ -91,13 +96,14 @@ subtest 'SQLite' => sub {
 	is($d->get('/api/check-global-recoveries')->{Details}, 'disabled',
 	    'the previous release still opens a store that a new command changed');
 	restart($d);
-	refuses_previous_release($d);
+	check_downgrade($d);
 };
 
 subtest 'raft' => sub {
 	my $g = previous_release(sub { Group->new(3, config()) });
 	$g->whole(3);
 	my $d = roll($g);
+	return ok($g->same, 'and has the state of the group') if !$raises_level;
 	$g->wipe($d);
 	previous_release(sub { $d->start });
 	wait_until('the group refuses the previous release with an empty disk', sub {
@@ -118,13 +124,13 @@ subtest 'a suspended daemon misses the upgrade of a shared backend' => sub {
 	$old->signal('STOP');
 	$db->sql('s', 'UPDATE orchestrator.lease_node SET seen_us = 0');
 	restart($new);
-	reaches_level(3, $new);
+	reaches_level($Upgrade::LEVEL, $new);
 	$old->signal('CONT');
 	$old->get('/api/grab-election');
 	wait_until('the upgraded daemon takes the lease back', sub {
 		return $new->log =~ /\QTaking over\E/xms
 		    && ($new->get('/api/leader-check'))[0] == 200;
 	});
-};
+} if $raises_level;
 
 done_testing;

@@ -116,7 +116,7 @@ sub after_failover {
 
 sub is_upgraded {
 	my ($t) = @_;
-	is(feature_level($service)->{Active}, 3, 'the new release runs');
+	is(feature_level($service)->{Active}, $Upgrade::LEVEL, 'the new release runs');
 	like(inside('grep ^orchestrator: /etc/passwd'), qr/\Q$STATE\E/xms, 'with a fixed user');
 	is(scalar @{ $service->get('/api/audit-recovery') || [] }, 1, 'it has the history');
 	is_fenced_after_restart($t, 'a') or diag(journal());
@@ -138,7 +138,7 @@ for my $release (Upgrade::releases()) {
 	};
 }
 
-subtest 'from both releases in turn' => sub {
+subtest 'from all releases in turn' => sub {
 	my $t = after_failover(Upgrade::releases());
 	switch_to('new');
 	is_upgraded($t);

@@ -1,8 +1,8 @@
 #!/usr/bin/env perl
 # SPDX-License-Identifier: Apache-2.0
 #
-# Access tokens are stored as hashes. Those of the latest earlier release work
-# during and after a rolling upgrade, and get hashed.
+# tokens.t [RELEASE]: access tokens are stored as hashes. Those of an earlier release,
+# by default the latest, work during and after a rolling upgrade, and get hashed.
 use strict;
 use warnings;
 use lib ($ENV{top_srcdir} || q{.}) . '/t/lib';
@@ -11,6 +11,7 @@ use HTTP::Tiny;
 use Test::More;
 use Upgrade qw(previous_release reaches_level shared_group wait_until);
 
+my $release = $ARGV[0] // (Upgrade::releases())[-1];
 Upgrade::enter();
 my %method = (AuthenticationMethod => 'token', AccessTokenUseExpirySeconds => 600);
 
@@ -93,7 +94,7 @@ sub roll {
 	works_on('a cookie works on both releases', $_, $g->nodes) for @cookies;
 	ok($g->same, 'both releases have the same state');
 	restart($_) for @old;
-	reaches_level(3, $g->nodes);
+	reaches_level($Upgrade::LEVEL, $g->nodes);
 	push @cookies, exchange($old[0], $public[2]);
 	works_on('a cookie works after the upgrade', $_, $g->nodes) for @cookies;
 	is(exchange($new, $public[0]), q{}, 'a used token stays used');
@@ -111,7 +112,7 @@ sub use_tokens {
 }
 
 subtest 'raft' => sub {
-	Upgrade::use_release((Upgrade::releases())[-1]);
+	Upgrade::use_release($release);
 	my @public;
 	my $g = previous_release(sub {
 		my $group = Group->new(3, %method);
@@ -136,14 +137,15 @@ subtest 'raft' => sub {
 };
 
 subtest 'shared MySQL backend' => sub {
-	Upgrade::use_release((Upgrade::releases())[-1]);
+	Upgrade::use_release($release);
 	my $db = Topology->new('s', flavour => 'mariadb');
 	my $g = previous_release(sub { shared_group(2, $db) });
 	my @public = previous_release(sub {
 		use_tokens($g);
 		return map { public_token(($g->nodes)[0]) } 1 .. 3;
 	});
-	is(scalar reveals(tables_of($db), @public), 3, 'the earlier release stores plain text');
+	is(scalar reveals(tables_of($db), @public), Upgrade::level_of($release) < 3 ? 3 : 0,
+	    'a release below feature level 3 stores plain text');
 	my @cookies = roll($g, @public);
 	wait_until('no plain text in any table', sub { return !reveals(tables_of($db), @cookies) });
 };
