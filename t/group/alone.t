@@ -20,6 +20,7 @@ plan skip_all => Net->missing if Net->missing;
 Net->enter(@ARGV);
 
 my $off = @ARGV && $ARGV[0] eq '--off';
+my $FENCE_SECONDS = 4;    # within which a node without a quorum would fence
 my $net = Net->new;
 my $t = Topology->new('a > b[read_only=1] c[read_only=1]',
     flavour => 'mariadb', net => $net);
@@ -30,24 +31,27 @@ sub writable {
 	return grep { scalar $t->sql($_, 'SELECT @@read_only') eq '0' } @_;
 }
 
+sub await_alone {
+	my ($d) = @_;
+	return Topology::wait_for('the loss of the quorum', sub { ($d->get('/api/raft-health'))[0] == 500 });
+}
+
 # The daemons lose each other; the servers are there for all.
 my ($one, @rest) = $g->nodes;
 $g->cut($one, @rest);
-sleep 6;
-my ($status) = $one->get('/api/raft-health');
-is($status, 500, 'a daemon that lost the others');
-is_deeply([ writable('a') ], ['a'],
+ok(await_alone($one), 'a daemon that lost the others');
+ok(Topology::holds_for($FENCE_SECONDS, sub { writable('a') }),
     'leaves a primary alone whose replicas it reaches');
 $g->mend;
 $g->whole(3);
 
 # A paused cluster is not fenced, although this daemon has lost its replicas.
 my $cluster = $t->addr('a');
-($status) = $g->leader->get("/api/pause-cluster/$cluster/ann/test/1h");
+my ($status) = $g->leader->get("/api/pause-cluster/$cluster/ann/test/1h");
 ok($status == 200 && $g->same, 'the cluster is paused');
 $net->cut($one->{name}, from => $_) for 'b', 'c', map { $_->{name} } @rest;
-sleep 6;
-is_deeply([ writable('a') ], ['a'], 'a paused primary stays writable');
+await_alone($one);
+ok(Topology::holds_for($FENCE_SECONDS, sub { writable('a') }), 'a paused primary stays writable');
 $net->mend($one->{name});
 $g->whole(3);
 ($status) = $g->leader->get("/api/resume-cluster/$cluster");
@@ -60,7 +64,7 @@ for my $here ('a', $one->{name}) {
 	$net->cut($here, from => $_) for @there;
 }
 my (%at, $both);
-while (time < $begun + 20 && !($at{fenced} && $at{promoted})) {
+while (time < $begun + ($off ? 20 : $Topology::DEADLINE) && !($at{fenced} && $at{promoted})) {
 	my $old = writable('a');
 	my @new = writable('b', 'c');
 	$at{fenced} ||= time - $begun if !$old;

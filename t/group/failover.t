@@ -67,10 +67,11 @@ sub one {
 		my $left = $stopped + $stop - time;
 		sleep $left if $left > 0;
 		$leader->signal('CONT');
-		sleep 3;
+		my $resumed = time;
+		$leader->await_probes($t->addr('b'), 4);
 		is_deeply([ map { scalar $t->sql($_, 'SELECT @@read_only') }
 		    qw(b c d) ], \@was, sprintf '%s: going on after %.0f s, it '
-		    . 'changes nothing', $what, time - 3 - $stopped);
+		    . 'changes nothing', $what, $resumed - $stopped);
 	} elsif ($after ne '-') {
 		$leader->start;
 	}

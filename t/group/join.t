@@ -20,7 +20,7 @@ my $first = $g->leader;
 $first->get('/api/tag/old/3306/from/before');
 is(scalar $first->get('/api/raft-state'), 'Leader', 'one node is a group');
 
-# A client that tries again when it is refused, for ten seconds at most.
+# A client that tries again when it is refused.
 my $failed = $first->dir . '/failed';
 my $writer;
 sub begin_writing {
@@ -32,7 +32,7 @@ sub begin_writing {
 	my $http = HTTP::Tiny->new(timeout => 5);
 	my $parent = getppid;
 	while (!$stop && getppid == $parent) {
-		my $until = time + 10;
+		my $until = time + $Topology::DEADLINE;
 		my $r;
 		$n++;
 		do {
@@ -58,7 +58,7 @@ is_deeply(scalar $more[1]->get('/api/tags/old/3306'), ['from=before'],
     'what was said before the others came, too');
 
 begin_writing();
-sleep 0.5;
+Topology::wait_for('the first write', sub { @{ $first->get('/api/tags/w1/3306') // [] } });
 my ($lost) = grep { $_ != $g->leader } $g->nodes;
 my $id = sub {
 	my ($d) = @_;
@@ -100,8 +100,8 @@ for my $d ($g->nodes) {
 	});
 }
 my $result = end_writing();
-like($result, qr/^0 of [1-9]/, 'all were restarted, and no client was refused '
-    . "for long ($result writes)");
+like($result, qr/^0 of [1-9]/, 'all were restarted, and every write succeeded '
+    . "($result failed)");
 ok($g->same, 'they have the same again');
 
 # ---- by hand ----

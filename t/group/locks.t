@@ -40,7 +40,7 @@ waitpid $pid, 0;
 my $next = $g->leader;
 my $begun = time;
 my $free = eval { Topology::wait_for('no locks', sub {
-	holders($next) == 0 }, 5) };
+	holders($next) == 0 }) };
 ok($free, sprintf 'the locks of a dead leader end %.2f s after the next one '
     . 'leads', time - $begun);
 $t->thaw('c');

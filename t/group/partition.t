@@ -25,10 +25,10 @@ my @rest = grep { $_ != $old } $g->nodes;
 my $begun = time;
 $g->cut($old, @rest);
 my ($ended, $led);
-while (time < $begun + 10 && !($ended && $led)) {
-	my ($mine) = $old->get('/api/leader-check');
+while (time < $begun + $Topology::DEADLINE && !($ended && $led)) {
 	my @other = grep { my ($s) = $_->get('/api/leader-check'); $s == 200 }
 	    @rest;
+	my ($mine) = $old->get('/api/leader-check');
 	fail('two lead at a time') if $mine == 200 && @other;
 	$ended ||= time - $begun if $mine != 200;
 	$led ||= time - $begun if @other;
@@ -60,9 +60,8 @@ my $leader = $g->leader;
 my ($one) = grep { $_ != $leader } $g->nodes;
 my $term = $leader->get('/api/raft-status')->{Term};
 $g->cut($one, $leader);
-sleep 3;
-is($g->leader, $leader, 'a follower that misses the leader alone does not '
-    . 'disturb it');
+ok(Topology::holds_for(3, sub { $g->leader == $leader }),
+    'a follower that misses the leader alone does not disturb it');
 is($leader->get('/api/raft-status')->{Term}, $term, 'nor raise the term');
 $g->mend;
 ok($g->same, 'healed again');

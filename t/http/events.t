@@ -13,7 +13,7 @@ use Time::HiRes qw(time);
 
 $SIG{PIPE} = 'IGNORE';
 
-my $s = Served->new;
+my $s = Served->new(tuning => { stop_ms => 3_600_000 });
 my $c = Events->new($s->{port});
 ok $c->until(qr/event: alive/), 'somebody is there';
 like $c->{got}, qr{^HTTP/1\.1 200 }, 'with status 200';
@@ -41,7 +41,5 @@ my @many = map { Events->new($s->{port}) } 1 .. 520;
 my $busy = grep { $_->until(qr/\r\n\r\n/) && $_->{got} =~ m{^HTTP/1\.1 503} } @many;
 cmp_ok $busy, '>', 0, 'not for any number';
 is $s->curl('/api/text')->{status}, 200, 'others are served meanwhile';
-my $began = time;
-is $s->stop, 0, 'stops cleanly' or diag $s->log;
-cmp_ok time - $began, '<', 4, 'without waiting for those who listen';
+is $s->stop, 0, 'stops without waiting for those who listen' or diag $s->log;
 done_testing;

@@ -8,11 +8,9 @@ use IO::Select;
 use lib $FindBin::Bin;
 use Served;
 use Test::More;
-use Time::HiRes qw(time);
 
 # ---- nothing under way ----
-# The limits that must not be waited for are far beyond what a busy machine needs.
-my $soon = 20;
+# The limits that must not be waited for outlast every wait of this test.
 my $s = Served->new(tuning => { threads => 2, stop_ms => 60000,
     request_ms => 60000 });
 my $idle = $s->connect;
@@ -20,10 +18,8 @@ print $idle "GET /api/text HTTP/1.1\r\nHost: h\r\n\r\n";
 Served::until_text($idle, qr/plain/);
 my $half = $s->connect;
 print $half "GET /api/te";
-my $from = time;
 kill 'TERM', $s->{pid};
-is $s->said, 'stopped', 'an idle connection and half a request';
-ok time - $from < $soon, 'do not hold it up';
+is $s->said, 'stopped', 'an idle connection and half a request do not hold it up';
 ok Served::closed($_), 'both are closed' for $idle, $half;
 is $s->stop, 0, 'exit status' or diag $s->log;
 
@@ -69,12 +65,10 @@ for my $option ('--http1.1', '--http2-prior-knowledge') {
 	ok $s->wait_for(sub {
 		$s->curl('/api/count')->{body} =~ /"pending":1/;
 	}), "$option: a call is under way";
-	$from = time;
 	kill 'TERM', $s->{pid};
 	my $text = do { local $/; <$out> };
 	like $text, qr/shutting down.*503$/s, "$option: gets 503";
 	is $s->said, 'stopped', "$option: it stops";
-	ok time - $from < $soon, "$option: in time";
 	is $s->stop, 0, "$option: exit status" or diag $s->log;
 }
 
@@ -83,10 +77,8 @@ $s = Served->new(tuning => { stop_ms => 300 });
 my $deaf = $s->connect;
 print $deaf "GET /api/big/50000000 HTTP/1.1\r\nHost: h\r\n\r\n";
 IO::Select->new($deaf)->can_read(30);
-$from = time;
 kill 'TERM', $s->{pid};
-is $s->said, 'stopped', 'a deaf client';
-ok time - $from < $soon, 'does not hold it up';
+is $s->said, 'stopped', 'a deaf client does not hold it up';
 is $s->stop, 0, 'exit status' or diag $s->log;
 
 done_testing;

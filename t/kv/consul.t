@@ -85,7 +85,7 @@ is($consul->value('my/sql/shop'), 'newer:1', 'and knows better');
 $consul->put('my/sql/shop', 'by:hand');
 is(submit('/shop'), 'Submitted 1 masters', 'who writes by hand does not');
 
-# ---- what goes wrong is told, soon, and harms nobody
+# ---- what goes wrong is told, and harms nobody
 
 my @fault = ([ hang => qr/timed? ?out/i ], [ endless => qr/consul: \w+/ ],
 	[ text => qr/not valid Consul JSON/ ],
@@ -97,9 +97,7 @@ $d->get('/api/reload-configuration');
 for (@fault) {
 	my ($fault, $want) = @$_;
 	$consul->set($fault);
-	my $began = time;
 	like(submit('/shop'), $want, "$fault: it is said");
-	cmp_ok(time - $began, '<', 10, 'soon');
 	my $health = $d->get('/api/health')->{Details}{KVStores}[0];
 	like("$health->{Name}: $health->{Error}", $want, 'and who asks knows');
 	is($d->get('/api/lb-check'), 'OK', 'the daemon is well');

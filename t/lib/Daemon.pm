@@ -149,6 +149,17 @@ sub get {
 	return wantarray ? ($r->{status}, $value, $r->{content}) : $value;
 }
 
+# Waits until the server at HOST:PORT has been probed in so many different seconds.
+sub await_probes {
+	my ($self, $address, $count) = @_;
+	my %seen;
+	return Topology::wait_for("$count probes of $address", sub {
+		my $server = $self->get('/api/instance/' . $address =~ tr{:}{/}r);
+		$seen{ $server->{LastSeenTimestamp} =~ s/\.\d+//r } = 1 if $server->{IsLastCheckValid};
+		return keys %seen >= $count;
+	});
+}
+
 # client(ARGS): what orchestrator-client prints, errors included.
 sub client {
 	my ($self, @args) = @_;

@@ -142,11 +142,11 @@ sub leads {
 
 sub leader {
 	my ($self, $limit) = @_;
-	my $end = time + ($limit || 20);
+	my $end = time + ($limit || $Topology::DEADLINE);
 	while (time < $end) {
 		my $d = $self->leads;
 		return $d if $d;
-		sleep 0.02;
+		sleep 0.05;
 	}
 	die "group: no leader:\n", map { "$_->{raft}:\n"
 	    . Topology::tail($_->dir . '/log', 10) } $self->nodes;
@@ -181,7 +181,7 @@ sub digest {
 sub same {
 	my ($self, $limit) = @_;
 	my %seen;
-	my $end = time + ($limit || 20);
+	my $end = time + ($limit || $Topology::DEADLINE);
 	while (time < $end) {
 		%seen = map { $self->digest($_) => 1 } $self->alive;
 		return (keys %seen)[0] if keys %seen == 1 && !$seen{none};

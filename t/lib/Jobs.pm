@@ -239,11 +239,7 @@ sub await_healthy {
 # The daemon stores the evidence of lossless semi-sync within a second of a probe.
 sub await_evidence {
 	my ($self) = @_;
-	my ($primary, %seen) = $self->primary;
-	return Topology::wait_for('probes of the primary in four seconds', sub {
-		$seen{ $self->api("instance/{$primary}")->{LastSeenTimestamp} =~ s/\.\d+//r } = 1;
-		return keys %seen > 3;
-	});
+	return $self->daemon->await_probes($self->{t}->addr($self->primary), 4);
 }
 
 # ---- data ----

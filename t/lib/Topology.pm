@@ -48,6 +48,7 @@ use Grants;
 use IO::Socket::INET;
 use IO::Socket::UNIX;
 use JSON::PP ();
+use List::Util qw(min);
 use Query;
 use POSIX qw(:sys_wait_h setsid);
 use Time::HiRes qw(time sleep);
@@ -61,6 +62,7 @@ our $DEADLINE = $ENV{ORCHESTRATOR_TEST_DEADLINE} || 120;    # seconds
 my $RECIPE = 2;                  # of templates: another one makes them anew
 my $TEMPLATE_DAYS = 7;           # unused for so long they go
 my $TICK = 0.03;                 # seconds between two looks at a condition
+my $TICK_MAX = 0.25;             # the same, in a long wait
 my $lib = dirname(abs_path(__FILE__));
 
 my @SMALL = qw(--innodb-buffer-pool-size=16M
@@ -676,13 +678,23 @@ sub spawn {
 
 sub wait_for {
 	my ($what, $condition, $deadline) = @_;
-	my $end = time + ($deadline || $DEADLINE);
-	while (time < $end) {
+	my $began = time;
+	while (time < $began + ($deadline || $DEADLINE)) {
 		my $value = $condition->();
 		return $value if $value;
-		sleep $TICK;
+		sleep min($TICK + (time - $began) / 10, $TICK_MAX);
 	}
 	die "topology: waited too long for $what\n";
+}
+
+# Whether a condition stays true for so many seconds. It shows that a timer of the
+# daemon has no effect; a slow machine cannot make it fail.
+sub holds_for {
+	my ($seconds, $condition) = @_;
+	for (my $end = time + $seconds; time < $end; sleep $TICK) {
+		return 0 if !$condition->();
+	}
+	return 1;
 }
 
 sub ready {

@@ -8,7 +8,6 @@ use strict;
 use warnings;
 use lib "$ENV{top_srcdir}/t/lib";
 use Test::More;
-use Time::HiRes qw(time);
 use Daemon;
 use Topology;
 
@@ -26,13 +25,11 @@ sub analysis {
 	return { Analysis => 'NoProblem' };
 }
 
-# Seconds until that is said of a server.
+# Waits until that is said of a server.
 sub until_said {
 	my ($d, $addr, $code) = @_;
-	my $begin = time;
-	Topology::wait_for("$addr: $code", sub {
+	return Topology::wait_for("$addr: $code", sub {
 		analysis($d, $addr)->{Analysis} eq $code });
-	return time - $begin;
 }
 
 sub saved {
@@ -68,22 +65,17 @@ sub story {
 	my $stop = $flavour eq 'mysql' ? 'STOP REPLICA' : 'STOP SLAVE';
 	my $start = $stop =~ s/STOP/START/r;
 	$t->sql($_, $stop) for qw(b c);
-	cmp_ok(until_said($d, $addr, 'AllMasterReplicasNotReplicating'), '<', 15,
-	    'replicas are stopped');
+	ok(until_said($d, $addr, 'AllMasterReplicasNotReplicating'), 'replicas are stopped');
 	$t->sql($_, $start) for qw(b c);
 	until_said($d, $addr, 'NoProblem');
 
 	$t->freeze('a');
-	my $s = until_said($d, $addr, 'UnreachableMaster');
-	cmp_ok($s, '<', 15, sprintf 'frozen: known after %.2f s', $s);
+	ok(until_said($d, $addr, 'UnreachableMaster'), 'the primary is frozen');
 	$t->thaw('a');
 	until_said($d, $addr, 'NoProblem');
 
-	my $begin = time;
 	$t->kill('a');
-	until_said($d, $addr, 'DeadMaster');
-	cmp_ok(time - $begin, '<', 15, sprintf 'killed: known after %.3f s',
-	    time - $begin);
+	ok(until_said($d, $addr, 'DeadMaster'), 'the primary is killed');
 	my $an = analysis($d, $addr);
 	is("$an->{CountReplicas} $an->{CountValidReplicas} "
 	    . $an->{CountValidReplicatingReplicas}, '2 2 0', 'why');

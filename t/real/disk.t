@@ -15,7 +15,6 @@ use Trial;
 plan skip_all => Disk->missing if Disk->missing;
 Disk->enter;
 
-my $WITHIN = 25;    # seconds; 5 to 8 on a machine with nothing else to do
 
 sub codes {
 	my ($trial) = @_;
@@ -42,7 +41,6 @@ for my $case ('mariadb', 'mariadb before the commit', 'mysql') {
 		my $trial = Trial->new(flavour => $flavour, semisync => 1,
 		    drawing => Trial::drawing($flavour, 1) =~ s/^a/'a[disk='
 			. $disk->dir . ']'/er);
-		my $told;
 
 		my $client = $before_commit && hang_before_commit($disk, $trial);
 		if (!$client) {
@@ -50,10 +48,8 @@ for my $case ('mariadb', 'mariadb before the commit', 'mysql') {
 			$disk->hang;
 		}
 		my $began = time;
-		while (!$told && time < $began + $WITHIN) {
-			select undef, undef, undef, 0.2;
-			$told = codes($trial) =~ /StalledMaster/ && time - $began;
-		}
+		my $told = eval { Topology::wait_for('StalledMaster', sub {
+			codes($trial) =~ /StalledMaster/ && time - $began }) };
 		ok($told, 'it is told that commits hang') or diag(codes($trial));
 		note(sprintf '%.1f s after the disk', $told) if $told;
 		like($trial->daemon->client('-c', 'cluster-status'),

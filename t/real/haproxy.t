@@ -9,7 +9,7 @@ use lib "$ENV{top_srcdir}/t/lib";
 use Net;
 use RoutedTrial;
 use Test::More;
-use Time::HiRes qw(time sleep);
+use Time::HiRes qw(time);
 
 my $why = Net->missing || RoutedTrial->missing('mariadb');
 plan skip_all => $why if $why;
@@ -78,7 +78,7 @@ $trial->await_row(sub { $trial->acked(sub { $_[0]{server} eq 'proxy' && $_[0]{at
 like($trial->routed_to(6447), qr/^[acde]$/, 'reads continue while all daemons are stopped');
 $_->start for $group->nodes;
 soon('all nodes are ready again', sub { !grep { ($_->get('/health/ready'))[0] != 200 } $group->nodes });
-sleep 1;
+$group->leader->await_probes($t->addr('a'), 3);
 $trial->end_writing;
 is_deeply([ map {"$_->{what} $_->{error}"} grep { $_->{server} eq 'proxy' && $_->{what} ne 'ack' } @{ $trial->{row} } ], [],
     'no write fails while the daemons stop and restart');

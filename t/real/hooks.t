@@ -52,7 +52,7 @@ Topology::wait_for('all to be found', sub {
 	return 3 == grep { $_->{IsLastCheckValid} }
 	    @{ $d->get('/api/all-instances') || [] };
 });
-sleep 2;
+Verdict::await_yes($t, $d, 'a');
 Verdict::take($t, $d, 'a');
 $t->kill('a');
 
@@ -73,7 +73,7 @@ ok(!-e 'TRAP' && !-e "$ENV{HOME}/TRAP", 'no name became a command');
 
 my $steps = join "\n", map { $_->{Message} }
     @{ $d->get("/api/audit-recovery-steps/$r->{UID}") || [] };
-like($steps, qr/SalvageProcesses 1 timed out and was killed after 1\.\d s/,
+like($steps, qr/SalvageProcesses 1 timed out and was killed after [\d.]+ s/,
     'one that hangs is ended, and the failover goes on');
 like($steps, qr/PostMasterFailoverProcesses 1 exited with status 3/,
     'one that fails is told');

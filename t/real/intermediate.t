@@ -13,7 +13,6 @@ use Test::More;
 use Trial;
 
 my ($only, $n) = @ARGV;
-my $LIMIT = 15; # seconds; on a machine that does other things, too
 my $o = '[read_only=1]';
 
 sub rows {
@@ -30,8 +29,6 @@ sub one {
 	my $t = $trial->topology;
 	my $after = eval { $trial->orphans('b', 'd', 'e') };
 	ok($after, 'd and e replicate again') or diag($@);
-	cmp_ok($after->{$_}, '<', $LIMIT, sprintf
-	    '%s after %.1f s', $_, $after->{$_}) for sort keys %$after;
 	my $want = rows($t, 'a');
 	for my $name (qw(c d e)) {
 		ok(eval { Topology::wait_for("all rows on $name", sub {

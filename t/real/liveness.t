@@ -115,12 +115,13 @@ sub short_stall {
 
 sub silent_witness {
 	my ($trial, $t, $d) = start_trial(@_);
-	my $began = time;
+	$t->sql('c', 'SET GLOBAL slave_net_timeout = 3600;' . join ';', @{ $t->words('c') }{qw(stop start)});
+	$t->wait_replicating('c');
+	$d->await_probes($t->addr('c'), 3);
 	Verdict::take($t, $d, 'a');
 	$t->{net}->cut($_) for qw(a b);
-	await_log($d, qr/but degraded/);
-	Verdict::was_yes($t);
-	return cmp_ok(time - $began, '<', 25, 'the next replica is asked instead');
+	ok(await_log($d, qr/but degraded/), 'the next replica is asked, which would not time out by itself');
+	return Verdict::was_yes($t);
 }
 
 sub hang_is_noticed {

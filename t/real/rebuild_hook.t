@@ -84,8 +84,13 @@ subtest 'the server restarts during the copy' => sub {
 	mkdir "$dir/c/keys";
 	Topology::write_file("$dir/c/$_", 'secret') for qw(server-key.pem keys/keyfile);
 	set_functions("check_space() { [ -e $dir/rebooted ] && return; touch $dir/rebooted;"
-	    . " stop_server \$ORC_SERVER_PORT; sleep 3; start_server \$ORC_SERVER_PORT 9>&-; unchanged rebooted; }");
-	is($j->await($j->request('rebuild/{c}/{b}'))->{State}, 'succeeded', 'the job repeats the copy');
+	    . " stop_server \$ORC_SERVER_PORT; until [ -e $dir/may-start ]; do sleep 0.1; done;"
+	    . " start_server \$ORC_SERVER_PORT 9>&-; unchanged rebooted; }");
+	my $id = $j->request('rebuild/{c}/{b}');
+	Topology::wait_for('a failed probe of c', sub { !$j->api('instance/{c}')->{IsLastCheckValid} });
+	$j->daemon->await_probes($t->addr('a'), 4);
+	Topology::write_file("$dir/may-start", '');
+	is($j->await($id)->{State}, 'succeeded', 'the job repeats the copy');
 	like($j->daemon->log, qr/rebooted.*step fence/s, 'after it has stopped replication again');
 	ok(-e "$dir/c/$_", "$_ is kept") for qw(server-key.pem keys/keyfile);
 	ok(!has_local_table(), 'the data is replaced');
@@ -103,6 +108,7 @@ subtest 'maintenance during the copy' => sub {
 	set_functions('limit_bandwidth() { cat; }');
 	$j->api('end-maintenance/{c}');
 	is($j->await($id)->{State}, 'succeeded', 'the copy is then repeated');
+	$j->await_healthy;
 	$t->sql('c', 'SET sql_log_bin = 0; CREATE TABLE trial.local (id INT)');
 };
 

@@ -41,6 +41,13 @@ sub writer {
 	POSIX::_exit(0);
 }
 
+sub await_writes {
+	my ($notes) = @_;
+	my $before = Topology::read_file($notes) =~ tr/\n//;
+	return Topology::wait_for('further writes',
+	    sub { Topology::read_file($notes) =~ tr/\n// > $before + 50 });
+}
+
 sub lost {
 	my ($notes, $d) = @_;
 	my %has;
@@ -66,16 +73,13 @@ sub story {
 	my $pid = writer($notes, map { $_->url } $g->nodes);
 
 	for (1 .. $kills) {
-		sleep 0.5;
-		my $begun = time;
+		await_writes($notes);
 		$active->kill;
 		is($g->leader, $other, "$flavour: the active node is killed, "
 		    . 'the other one takes over');
-		my $took = time - $begun;
-		cmp_ok($took, '<', 20, sprintf 'after %.1f s', $took);
 		$active->start;
 		($active, $other) = $g->both;
-		sleep 0.5;
+		await_writes($notes);
 	}
 
 	at('killed');

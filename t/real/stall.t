@@ -55,7 +55,7 @@ sub fail_over {
 			grep { $_->{Analysis} eq 'StalledMaster' }
 			    @{ $d->get('/api/replication-analysis')->{Details} };
 		}, 30);
-		sleep 2;    # the failure is reported, and ignored
+		$d->await_probes($trial->topology->addr('b'), 3);    # the failure is reported, and ignored
 		$d->get("/api/set-cluster-policy/$primary/StalledPrimaryFailoverSeconds=10");
 		unlike($d->client('-c', 'cluster-status'), qr/Seconds automates/, 'the advice names no key that is set');
 		$trial->await_row(sub { $trial->acked(sub { $_[0]{server} ne 'a' }) }, 'a new primary');
