@@ -14,6 +14,8 @@
 #include "topology/position/coord.h"
 
 #define REPEAT_PAUSE DUR_S(2)
+/* How long a request waits for the result of a replica's connection attempt. */
+#define CONNECTING_LIMIT DUR_S(10)
 /* How long a step with the flag FINISHES may defer a cancellation. */
 #define FINISH_LIMIT DUR_S(30)
 
@@ -597,6 +599,23 @@ turn_yield_to_commits(struct turn *t)
 	    turn_name(t, t->record->primary));
 }
 
+/*
+ * Healthy replicas reconnect, for example when an idle source has sent no
+ * heartbeat. That moment must not decide a request.
+ */
+static bool
+request_awaits_replica(const struct turn *t)
+{
+	if (t->job->id != 0 ||
+	    wall_sub(t->w->now, t->job->created).us >= CONNECTING_LIMIT.us)
+		return false;
+	for (size_t i = 0; i < t->w->n; i++)
+		if (world_is_fresh(t->w, t->w->at[i]) &&
+		    instance_is_connecting(t->w->at[i]->in))
+			return true;
+	return false;
+}
+
 void
 job_decide(const struct job_input *in, struct job_decision *out)
 {
@@ -611,7 +630,7 @@ job_decide(const struct job_input *in, struct job_decision *out)
 				 : "The cluster was forgotten");
 		return;
 	}
-	if (yields_to_failover(&t))
+	if (request_awaits_replica(&t) || yields_to_failover(&t))
 		return;
 	if (in->job->hold == HOLD_REBUILDING && job_blocks_commits(in)) {
 		turn_yield_to_commits(&t);

@@ -131,7 +131,8 @@ struct control_job job_new(enum job_kind kind,
     const struct control_cluster_record *r, struct key server, wall_t now);
 
 void job_needs(const struct job_input *in, struct job_needs *out);
-/* A requested job is either refused (JOB_FAILED), or is to be stored. */
+/* A requested job is refused (JOB_FAILED), is to be stored, or briefly waits.
+ */
 void job_decide(const struct job_input *in, struct job_decision *out);
 
 /* The server with which a rolling restart begins; KEY_NONE if there is none. */

@@ -299,6 +299,12 @@ instance_applies_own_events(const struct instance *in)
 }
 
 bool
+instance_is_connecting(const struct instance *in)
+{
+	return in->io_state == THREAD_OTHER && in->last_io_errno == 0;
+}
+
+bool
 instance_is_running(const struct instance *in)
 {
 	return instance_is_replica(in) && in->sql_state == THREAD_RUNNING &&

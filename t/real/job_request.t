@@ -1,7 +1,8 @@
 #!/usr/bin/env perl
 # SPDX-License-Identifier: Apache-2.0
 #
-# A request for a job is decided from new probes of all members, not from their last polls.
+# A request for a job is decided from new probes of all members, not from their last polls
+# or from the moment in which a replica reconnects.
 use strict;
 use warnings;
 use lib "$ENV{top_srcdir}/t/lib";
@@ -27,4 +28,17 @@ for my $request ('rebuild/{c}/{a}', 'rolling-restart/<a>') {
 	my $answer = $j->api("$request?dry-run=true");
 	isnt($answer->{Code}, 'ERROR', 'and accepted as soon as b replicates') or diag($answer->{Message});
 }
+
+# The primary holds the login of b until the daemon has seen b in that state.
+my $lock = Query::log_in($t->socket('a'));
+Query::write_packet($lock, 0, qq{\x03DO GET_LOCK('login', 0)});
+Query::read_packet($lock);
+$t->sql('a', q{SET GLOBAL init_connect = "DO GET_LOCK('login', 600)"});
+$t->sql('b', 'STOP SLAVE; START SLAVE');
+open my $client, '-|', 'curl', '-s', $j->daemon->url . '/api/rebuild/' . $t->addr('c') =~ tr{:}{/}r . '?dry-run=true'
+    or die "curl: $!\n";
+Topology::wait_for('a probe of b', sub { !$j->api('instance/{b}')->{Slave_IO_Running} });
+close $lock;
+like(join(q{}, <$client>), qr/Plan: rebuild/, 'a replica that only reconnects does not refuse a request');
+close $client;
 done_testing();

@@ -66,7 +66,7 @@ is_connecting(const struct inst *in)
 	const struct instance *raw = in->told.raw;
 
 	return in->health.failures == 0 && raw != NULL &&
-	       raw->io_state == THREAD_OTHER && raw->last_io_errno == 0;
+	       instance_is_connecting(raw);
 }
 
 void

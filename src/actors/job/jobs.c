@@ -14,13 +14,11 @@
 
 #include "actors/consensus/consensus.h"
 #include "actors/discovery/directory.h"
-#include "actors/failure.h"
 #include "actors/job/jobs_state.h"
 #include "actors/job/worker.h"
 #include "actors/operation/moves.h"
 #include "actors/world_board.h"
 #include "base/mem.h"
-#include "recovery/hook.h"
 
 #define TICK_IDLE DUR_S(1)
 #define TICK_BUSY DUR_MS(200)
@@ -29,8 +27,6 @@
 /* A replica that only reconnects must not end a copy. */
 #define BLOCKED_LIMIT DUR_S(3)
 #define PROBE_LIMIT DUR_S(5)
-/* Operations and hooks have limits of their own. */
-#define ACTION_LIMIT DUR_S(30 * 86400)
 
 enum { REQUESTS_MAX = 64 };
 
@@ -93,40 +89,6 @@ job_progress_of(struct ctx *ctx, uint64_t id, struct job_progress *out)
 	*out = s->progress;
 	shared_unref(s);
 	return true;
-}
-
-uint32_t
-jobs_command(struct ctx *ctx, struct buf *command)
-{
-	uint32_t serial =
-	    act_request(ctx, app_of(ctx)->control, control_run, JOBS_ASK_LIMIT,
-		.command = { (const uint8_t *)command->data, command->len });
-
-	buf_fini(command);
-	return serial;
-}
-
-uint32_t
-jobs_operation(
-    struct ctx *ctx, const char *op, struct key server, struct key target)
-{
-	struct plan_request q = { .op = op,
-		.server = server,
-		.target = target,
-		.at = { .file = "" },
-		.pattern = "",
-		.text = "",
-		.user = "",
-		.password = "" };
-	struct buf b = { 0 };
-	uint32_t serial;
-
-	plan_request_pack(&b, &q);
-	serial = act_request(ctx, app_of(ctx)->moves, move_run, ACTION_LIMIT,
-	    .request = { (const uint8_t *)b.data, b.len },
-	    .user = "orchestrator", .client = "");
-	buf_fini(&b);
-	return serial;
 }
 
 bool
@@ -262,110 +224,6 @@ pause_run(struct run *run, struct ctx *ctx, dur_t pause)
 	run->due = mono_add(act_now(ctx), pause);
 }
 
-static addr_t
-worker_of(const struct jobs *self, const struct control_job *job)
-{
-	return self->worker[1 + job->cluster % (JOB_WORKERS - 1)];
-}
-
-/* ---- actions ---- */
-
-static uint32_t
-run_hook(struct ctx *ctx, const struct view *v, const struct job_decision *d)
-{
-	struct arena *a = v->in.arena;
-	struct failure f;
-	struct hook_values values = { { 0 } };
-	struct buf b = { 0 };
-	uint32_t serial;
-
-	failure_open(&f, ctx, v->in.record->primary);
-	values.at[HOOK_FAILURE_CLUSTER] = f.cluster;
-	values.at[HOOK_FAILURE_CLUSTER_ALIAS] = f.alias;
-	values.at[HOOK_NODE] = app_of(ctx)->hostname;
-	values.at[HOOK_JOB] = arena_printf(a, "%" PRIu64, d->job.id);
-	values.at[HOOK_SERVER_HOST] = d->job.server.host;
-	values.at[HOOK_SERVER_PORT] = arena_printf(a, "%u", d->job.server.port);
-	if (!key_is_none(d->target)) {
-		values.at[HOOK_DONOR_HOST] = d->target.host;
-		values.at[HOOK_DONOR_PORT] =
-		    arena_printf(a, "%u", d->target.port);
-		values.at[HOOK_SERVER_GTIDS] = d->executed;
-		values.at[HOOK_BANDWIDTH] =
-		    arena_printf(a, "%" PRIu64, d->job.bandwidth);
-	}
-	hook_values_pack(&b, &values);
-	failure_close(&f);
-	serial = act_request(ctx, app_of(ctx)->hooks, hooks_run, ACTION_LIMIT,
-	    .key = d->what, .values = { (const uint8_t *)b.data, b.len });
-	buf_fini(&b);
-	return serial;
-}
-
-static uint32_t
-change_server(struct jobs *self, struct ctx *ctx, const struct job_decision *d)
-{
-	struct buf b = { 0 };
-	uint32_t serial;
-
-	pack_array(&b, d->statements);
-	for (unsigned i = 0; i < d->statements; i++)
-		pack_cstr(&b, d->statement[i]);
-	serial = act_request(ctx, worker_of(self, &d->job), worker_change,
-	    JOBS_ASK_LIMIT, .job = d->job.id, .revision = d->job.revision,
-	    .term = raft_acting(ctx),
-	    .statements = { (const uint8_t *)b.data, b.len },
-	    .executed = d->executed, .donor_host = d->target.host,
-	    .donor_port = d->action == JOB_CLONE ? d->target.port : 0,
-	    .tls = d->tls);
-	buf_fini(&b);
-	return serial;
-}
-
-static uint32_t
-take_over(struct ctx *ctx, const struct view *v, const struct job_decision *d)
-{
-	const struct member *primary =
-	    world_find(v->in.world, v->in.record->primary);
-
-	return act_request(ctx, app_of(ctx)->recoveries, recover_run,
-	    ACTION_LIMIT, .command = d->what,
-	    .cluster = primary->in->cluster_name, .host = "",
-	    .target_host = d->target.host, .target_port = d->target.port,
-	    .hooks = true, .user = d->job.user,
-	    .client = arena_printf(v->in.arena, "job %" PRIu64, d->job.id));
-}
-
-static uint32_t
-perform(struct jobs *self, struct ctx *ctx, const struct view *v,
-    const struct job_decision *d)
-{
-	char owner[OWNER_MAX];
-	struct buf b = { 0 };
-
-	acting_owner(ctx, raft_acting(ctx), owner);
-	switch (d->action) {
-	case JOB_OPERATION:
-		return jobs_operation(ctx, d->what, d->subject, d->target);
-	case JOB_SQL:
-	case JOB_CLONE: return change_server(self, ctx, d);
-	case JOB_HOOK: return run_hook(ctx, v, d);
-	case JOB_TAKEOVER: return take_over(ctx, v, d);
-	case JOB_SAVE:
-		return act_request(ctx, self->worker[0], worker_save,
-		    ACTION_LIMIT, .job = d->job.id);
-	case JOB_JOIN:
-		command_pack(&b, join_cluster, .at = act_wall(ctx),
-		    .cluster = d->job.cluster,
-		    .members = { .at = &d->job.server, .n = 1 },
-		    .owner = owner);
-		break;
-	case JOB_STORE:
-	case JOB_WAIT: job_command(&b, &d->job, act_wall(ctx), owner); break;
-	}
-	return jobs_command(ctx, &b);
-}
-
 /* ---- the cycle ---- */
 
 static void
@@ -417,6 +275,10 @@ decide(struct jobs *self, struct ctx *ctx, struct run *run, struct view *v)
 		answer(self, ctx, run, ERR_INVALID, d.job.error, 0);
 		return;
 	}
+	if (run->id == 0 && d.action == JOB_WAIT) {
+		pause_run(run, ctx, TICK_BUSY);
+		return;
+	}
 	if (run->dry_run != JOB_FOR_REAL) {
 		show_plan(self, ctx, run, v, &d);
 		return;
@@ -441,7 +303,7 @@ decide(struct jobs *self, struct ctx *ctx, struct run *run, struct view *v)
 		run->hook = d.action == JOB_HOOK ? HOOK_RUNS : NO_HOOK;
 		run->meter = (struct job_meter){ 0 };
 		run->commits_seen = act_now(ctx);
-		run->serial = perform(self, ctx, v, &d);
+		run->serial = jobs_perform(self, ctx, &v->in, &d);
 	}
 }
 
@@ -466,8 +328,8 @@ ends_probing(struct run *run, uint32_t serial)
 }
 
 /*
- * A job sees the results in its next cycle. A request is decided only once, so
- * it awaits them: an outdated poll of a member must not refuse it.
+ * A job sees the results in its next cycle. A request awaits them, because
+ * an outdated poll of a member must not refuse it.
  */
 static void
 probe_members(struct ctx *ctx, struct run *run, const struct view *v)
@@ -496,7 +358,7 @@ inspect(struct jobs *self, struct ctx *ctx, const struct view *v,
 
 	for (unsigned i = 0; i < JOB_REPORTS; i++)
 		key_text(needs->report[i], name[i]);
-	return act_request(ctx, worker_of(self, v->in.job), worker_inspect,
+	return act_request(ctx, jobs_worker_of(self, v->in.job), worker_inspect,
 	    JOBS_ASK_LIMIT, .server = name[REPORT_SERVER],
 	    .donor = name[REPORT_DONOR], .primary = name[REPORT_PRIMARY],
 	    .full = needs->full);
@@ -824,7 +686,7 @@ on_jobs_tick(struct jobs *self, struct ctx *ctx)
 	LL_FOREACH_SAFE(self->runs, run, next)
 	{
 		run->exclusive = run->exclusive && acting;
-		if (run->phase == IDLE && !acting)
+		if (run->phase == IDLE && !acting && run->id != 0)
 			drop_run(self, ctx, run);
 		else if (run->phase == IDLE && run->due.us <= act_now(ctx).us)
 			begin_cycle(self, ctx, run);

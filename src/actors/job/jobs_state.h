@@ -28,6 +28,11 @@ uint32_t jobs_command(struct ctx *ctx, struct buf *command);
 /* Requests a row of plans.def. Returns the serial. */
 uint32_t jobs_operation(
     struct ctx *ctx, const char *op, struct key server, struct key target);
+/* The worker that runs the statements of a job. */
+addr_t jobs_worker_of(const struct jobs *self, const struct control_job *job);
+/* Requests the action of a decision. Returns the serial. */
+uint32_t jobs_perform(struct jobs *self, struct ctx *ctx,
+    const struct job_input *in, const struct job_decision *d);
 /* Whether this node may change servers now. */
 bool jobs_may_act(struct ctx *ctx);
 /* Logs and audits a change of a job. */
