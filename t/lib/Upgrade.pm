@@ -89,6 +89,8 @@ sub config {
 		RecoverMasterClusterFilters => [q{*}],
 		RecoveryPeriodBlockSeconds => 1,
 		AutoRejoinOldPrimary => JSON::PP::false,
+		MySQLReplicationUser => $Topology::REPL_USER,
+		MySQLReplicationPassword => $Topology::REPL_PASSWORD,
 		AuditPurgeDays => $YEARS * 365,
 		UnseenInstanceForgetHours => $YEARS * 365 * 24,
 		MasterFailoverLostInstancesDowntimeMinutes =>

@@ -136,6 +136,10 @@ sub raft_with_one_node_down {
 	is_whole($g->leader(60), $dir);
 	is_fenced_after_restart($t, 'a');
 	wait_discovered($t, [qw(b c d)], $g->nodes);
+	wait_until('the stored policy makes the new servers durable', sub {
+		my $status = $g->leader->get('/api/cluster-status/shop');
+		return $status->{Durable} && $status->{ReadyToFailOver};
+	}) or diag($g->leader->client('status')) if $level > 2;
 	fail_over($t, $g->leader, 'b', 'c');
 	is_fenced_after_restart($t, 'b');
 	is_blocked_by($g->leader, $level, '127.0.0.1:10003 is not connected');
