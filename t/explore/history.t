@@ -2,15 +2,18 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Transaction history, not the shape of the topology, decides which server is the primary.
-# Usage: history.t [FLAVOR [NAME]]. Both are patterns; the default flavor is mariadb.
+# Usage: history.t [--sim] [FLAVOR [NAME]]. Both are patterns; the default flavor is mariadb.
+# With --sim, only the scenarios that the model cannot show run on real servers.
 use strict;
 use warnings;
 use lib map { "$ENV{top_srcdir}/t/$_" } qw(lib explore);
 use Explore::Cluster;
 use Explore::Real;
+use Explore::Sim;
 use Test::More;
 
 local $SIG{PIPE} = 'IGNORE';
+my $simulated = @ARGV && $ARGV[0] eq '--sim' && shift @ARGV;
 my ($flavors, $names) = ($ARGV[0] || 'mariadb', $ARGV[1] || q{.});
 my @RECOMMENDED = (settings => 'recommended');
 
@@ -18,6 +21,7 @@ sub scenario {
 	my ($name, $setup, $test) = @_;
 	my %setup = @{$setup};
 	my $only = delete $setup{only};
+	my $backend = delete $setup{real} || !$simulated ? 'Explore::Real' : 'Explore::Sim';
 	return if $name =~ s/:.*//r !~ /$names/;
 	for my $flavor (grep { /$flavors/ } $only // qw(mariadb mysql)) {
 		my $c;
@@ -25,7 +29,7 @@ sub scenario {
 			my $missing = Explore::Real->missing({ flavor => $flavor });
 			plan skip_all => $missing if $missing;
 			eval {
-				$c = Explore::Cluster->new('Explore::Real', flavor => $flavor, %setup);
+				$c = Explore::Cluster->new($backend, flavor => $flavor, %setup);
 				$test->($c);
 				1;
 			} or fail($@);
@@ -201,7 +205,7 @@ scenario 'lost-commits: a primary that returns behind a replica is replaced', [@
 # MySQL does not allow IGNORE_SERVER_IDS with GTIDs.
 for my $filter ([ 'server-id', 'mariadb' ], [ 'domain', 'mariadb' ], ['rewrite']) {
 	my ($kind, $only) = @{$filter};
-	scenario "filter-$kind: a filtered replica is not promoted", [ only => $only ], sub {
+	scenario "filter-$kind: a filtered replica is not promoted", [ real => 1, only => $only ], sub {
 		my ($c) = @_;
 		$c->run("filter b $kind; prefer b; rows 5; polls 2");
 		drain($c, 'c');
@@ -258,7 +262,7 @@ scenario 'unused-domain: a position without transactions is not divergence', [ o
 	    'the former primary replicates from b');
 };
 
-scenario 'deleted-domain: DELETE_DOMAIN_ID is not a loss', [ only => 'mariadb', servers => 2 ], sub {
+scenario 'deleted-domain: DELETE_DOMAIN_ID is not a loss', [ real => 1, only => 'mariadb', servers => 2 ], sub {
 	my ($c) = @_;
 	$c->sql('a', 'SET gtid_domain_id = 7; CREATE DATABASE retired');
 	$c->run('rows 2; polls 2');
@@ -346,7 +350,7 @@ scenario 'empty-disabled: an empty primary is fenced while recoveries are disabl
 };
 
 scenario 'snapshot-rejoin: a snapshot of the primary does not apply its transactions twice',
-    [ only => 'mariadb' ], sub {
+    [ real => 1, only => 'mariadb' ], sub {
 	my ($c) = @_;
 	drain($c, qw(b c));
 	$c->run('kill a; await-failover; busy; rows 3; restart-copy a primary; polls 2');
@@ -516,7 +520,7 @@ scenario 'reused-gtids: Loss is unknown if the successor has GTIDs from before a
 };
 
 scenario 'filtered-acknowledger: a filtered replica neither makes commits durable nor is promoted',
-    [ @RECOMMENDED, durability => 'continue-alone' ], sub {
+    [ real => 1, @RECOMMENDED, durability => 'continue-alone' ], sub {
 	my ($c) = @_;
 	$c->run('filter c table; polls 2; kill b');
 	ok($c->eventually(sub { !$c->status->{Durable} }), 'the cluster is not durable without b');

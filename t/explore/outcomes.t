@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Outcomes that the oracle does not require, such as a failover or a certain advice.
-# Usage: outcomes.t [sim|real [NAME]]. NAME is a pattern; the default is the simulator.
+# Usage: outcomes.t [sim|real [NAME [PART/PARTS]]]. NAME is a pattern; the default is the simulator.
 use strict;
 use warnings;
 use lib map { "$ENV{top_srcdir}/t/$_" } qw(lib explore);
@@ -11,19 +11,24 @@ use Explore::Cluster;
 use Explore::Real;
 use Explore::Sim;
 use JSON::PP ();
+use List::Util qw(max);
 use Query;
 use Test::More;
 
 local $SIG{PIPE} = 'IGNORE';
 my $backend = ($ARGV[0] // q{}) eq 'real' ? 'Explore::Real' : 'Explore::Sim';
 my $names = $ARGV[1] // q{.};
+my ($part, $parts) = split m{/}, $ARGV[2] // '1/1';
+my $selected = 0;
+# Real servers get all the time until a replica would reconnect by itself.
+my $MIN_SECONDS = $backend eq 'Explore::Real' ? 50 : 0;
 my @RECOMMENDED = (settings => 'recommended');
 
 sub scenario {
 	my ($name, $setup, $actions, $check, $seconds) = @_;
 	my %setup = (history => 500, @{$setup});
-	return if $name !~ /$names/;
-	for my $flavor ($setup{flavor} // qw(mariadb mysql)) {
+	return if $name !~ /$names/ || $selected++ % $parts != $part - 1;
+	for my $flavor ($setup{flavor} // Topology::flavours_for($name)) {
 		my $c;
 		if (my $missing = $backend eq 'Explore::Real' && $backend->missing({ flavor => $flavor })) {
 			SKIP: { skip $missing, 1 }
@@ -32,7 +37,7 @@ sub scenario {
 		my $done = eval {
 			$c = Explore::Cluster->new($backend, %setup, flavor => $flavor);
 			ref $actions ? $actions->($c) : $c->run($actions);
-			$c->await('the outcome', sub { $check->($c) }, $seconds // 20);
+			$c->await('the outcome', sub { $check->($c) }, max($seconds // 20, $MIN_SECONDS));
 		};
 		ok($done, "$flavor: $name") or diag($@, $c ? $c->report : ());
 	}
@@ -463,7 +468,7 @@ real_scenario 'a candidate does not catch up with a stalled replica if another h
 	$c->await('b and d to receive the same', sub { received_position($c, 'b') eq received_position($c, 'd') });
 	$c->run('kill a; busy');
     },
-    sub { $_[0]->commits_on('c') && steps_of_recovery($_[0]) =~ /has applied the same transactions/ };
+    sub { $_[0]->commits_on('c') && !has_note($_[0], 'c') && grep { has_note($_[0], $_) } qw(b d) };
 
 scenario 'a primary that dies while it commits without semi-sync is not durable', [@RECOMMENDED], sub {
 	my ($c) = @_;

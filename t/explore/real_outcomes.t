@@ -1,5 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-# The scenarios of outcomes.t that the model cannot show, on real servers.
-exec "${top_srcdir:?}/t/explore/outcomes.t" real '^real only'
+# real_outcomes.t [PART/PARTS]: the scenarios of outcomes.t that the model cannot show,
+# on real servers.
+exec "${top_srcdir:?}/t/explore/outcomes.t" real '^real only' "$@"

@@ -18,7 +18,7 @@ my $f;
 # What a probe of server n gives; options before.
 sub probe {
 	my ($n, @option) = @_;
-	open my $out, '-|', $probe, 'hosts=1', 'limit_ms=1500', @option,
+	open my $out, '-|', $probe, 'hosts=1', 'limit_ms=60000', @option,
 	    $f->address($n), $f->port or die "probe_one: $!";
 	local $/;
 	my $text = <$out>;
@@ -69,7 +69,7 @@ for (@fault) {
 	my ($kind, $code, $error) = @$_;
 	is($f->send('fault', $f->address(5), $kind)->{touched}, 1,
 	    "$kind: one server");
-	my $p = probe(5);
+	my $p = probe(5, $code eq 'timeout' ? 'limit_ms=1500' : ());
 	like($p->{code} || '', qr/^($code)/, "it is $code to a client");
 	like($p->{error} || '', $error, 'and why');
 	ok(probe(4)->{instance}, 'the next one is well');
@@ -89,7 +89,7 @@ cmp_ok(seconds_of(sub { ok(probe(5)->{instance}, 'a slow one answers') }),
     '>=', 0.4, 'after as many waits as there are answers');
 $f->send('heal', $f->address(5));
 $f->send('fault', $f->address(5), 'drip');
-is(probe(5)->{code}, 'timeout', 'a dripping one is not done in time');
+is(probe(5, 'limit_ms=1500')->{code}, 'timeout', 'a dripping one is not done in time');
 $f->send('heal', $f->address(5));
 $f->send('fault', $f->address(5), 'lag', 77);
 is(probe(5)->{instance}{SecondsBehindMaster}{Int64}, 77, 'one lags');
@@ -153,9 +153,9 @@ is($f->stats->{handshakes}, 1, 'which is counted');
 is(probe(0, 'tls=always', 'verify=1')->{code}, 'server error',
     'nobody vouches for the certificate');
 $f->send('fault', $f->address(1), 'drip');
-ok(probe(1, 'tls=always', 'limit_ms=60000')->{tls}, 'also byte by byte');
+ok(probe(1, 'tls=always')->{tls}, 'also byte by byte');
 $f->send('fault', $f->address(2), 'hang');
-is(probe(2, 'tls=always')->{code}, 'timeout', 'or not at all');
+is(probe(2, 'tls=always', 'limit_ms=1500')->{code}, 'timeout', 'or not at all');
 undef $f;
 $f = Fleet->new(clusters => 1, size => 3, tls => 'offered');
 ok(!probe(0)->{tls}, 'where it is offered only, it is not needed');
@@ -165,7 +165,7 @@ ok(probe(0, 'tls=always')->{tls}, 'but taken when asked for');
 undef $f;
 $f = Fleet->new(clusters => 1, size => 3, delay => 100);
 my $before_delay = Time::HiRes::time();
-is(found(probe(0, 'limit_ms=60000'), 'replica'), names(1), 'a probe with a network delay');
+is(found(probe(0), 'replica'), names(1), 'a probe with a network delay');
 cmp_ok(Time::HiRes::time() - $before_delay, '>=', 0.5, 'takes five round trips');
 
 SKIP: {

@@ -60,7 +60,8 @@ sub survives {
 }
 
 await_normal();
-sleep 3;    # every connection has had its first scheduled poll
+# Every connection has then had its first scheduled poll.
+$d->await_probes($fleet->address($servers - 1) . ':' . $fleet->port, 4);
 survives('slow fleet', $fleet->pid, 0.9, $servers / 200_000);
 survives('starved daemon', $d->pid, 2.5, 0.02);
 

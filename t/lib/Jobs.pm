@@ -103,7 +103,7 @@ sub restart_hook {
 	return "$control stop {serverPort} && $control start {serverPort}";
 }
 
-# "control start|stop|socket|directory PORT [VERSION]" takes the place of systemctl.
+# "control start|stop|directory PORT [VERSION]" takes the place of systemctl.
 sub write_hooks {
 	my ($self) = @_;
 	my $dir = $self->{t}->dir;
@@ -116,13 +116,13 @@ my \$t = Topology->load('$dir');
 my \$host = \$ENV{HOST} || \$ENV{ORC_SERVER_HOST};
 my (\$name) = grep { \$t->addr(\$_) eq "\$host:\$port" } \$t->names;
 \$t->node(\$name)->{version} = \$version if \$version;
-\$what eq 'socket' ? print \$t->socket(\$name)
-    : \$what eq 'directory' ? print "$dir/\$name" : \$t->\$what(\$name);
+\$what eq 'directory' ? print "$dir/\$name" : \$t->\$what(\$name);
 END
 	chmod 0700, "$dir/control";
+	symlink $self->{t}->socket($_), "$dir/" . $self->{t}->addr($_) for $self->{t}->names;
 	Topology::write_file("$dir/settings", <<"END");
 remote() { HOST=\$1 sh -c "\$2"; }
-client_options() { echo --no-defaults --user=root --socket="\$($dir/control socket "\$1")"; }
+client_options() { echo --no-defaults --user=root --socket="$dir/\${HOST:-\$ORC_SERVER_HOST}:\$1"; }
 stop_server() { $dir/control stop "\$1"; }
 start_server() { $dir/control start "\$1"; }
 data_directory() { $dir/control directory "\$1"; }

@@ -28,10 +28,11 @@ sub run {
 			Test::More->builder->skip($why);
 			next;
 		}
-		my $self = $class->new($flavour);
+		my $self;
 		for my $pair (grep { $_->[0] =~ /$names/ } pairs @scenarios) {
 			my ($name, $skip) = Topology::select_test($flavour, $pair->[0]) or next;
 			my $test = $pair->[1];
+			$self //= $class->new($flavour);
 			Test::More::subtest("$flavour: $name", sub {
 				Test::More::plan(skip_all => $skip) if $skip;
 				eval { $test->($self); 1 } or Test::More::fail($@);

@@ -29,7 +29,8 @@
 # GTID needs.  The doublewrite buffer must stay on: SIGKILL can tear a page.
 # ORCHESTRATOR_TEST_MYSQL and ORCHESTRATOR_TEST_MARIADB select a
 # version that t/lib/server-root has fetched, such as 5.7 or 11.8.
-# ORCHESTRATOR_TEST_FLAVOUR skips the tests that need the other flavour.
+# ORCHESTRATOR_TEST_FLAVOUR skips the tests that need the other flavour. With
+# "either", a scenario for both flavours runs on only one of them.
 #
 # Every server is ended, by its process id, when the object goes, and also
 # when the test is killed: a guard waits for the end of the owner.
@@ -197,13 +198,21 @@ sub all_versions {
 	    split ' ', output("$lib/server-root", '--list'));
 }
 
+# The flavours on which a scenario for both runs. Its name makes a lasting choice, and
+# MySQL gets a third of the scenarios, because its start costs ten times as much.
+sub flavours_for {
+	my ($name) = @_;
+	return qw(mariadb mysql) if ($ENV{ORCHESTRATOR_TEST_FLAVOUR} // '') ne 'either';
+	return unpack('%32C*', $name) % 3 ? 'mariadb' : 'mysql';
+}
+
 # Test names may begin with "mariadb: ", "mysql: " or, for a feature that older
 # versions lack, "mysql 8.0: ". Returns the name without that prefix and why the
 # test is skipped, or nothing if the test is for the other flavour.
 sub select_test {
 	my ($flavour, $text) = @_;
 	my ($for, $since, $name) = $text =~ /^(?:(\w+)(?: ([\d.]+))?: )?(.*)/s;
-	return if $for && $for ne $flavour;
+	return if !grep { $_ eq $flavour } $for // flavours_for($name);
 	return ($name, $since && version($flavour) < $since ? "needs $flavour $since" : undef);
 }
 
@@ -224,7 +233,7 @@ sub missing {
 	return 'switched off by ORCHESTRATOR_TEST_NO_SERVERS'
 	    if $ENV{ORCHESTRATOR_TEST_NO_SERVERS};
 	return 'ORCHESTRATOR_TEST_FLAVOUR selects the other flavour'
-	    if ($ENV{ORCHESTRATOR_TEST_FLAVOUR} || $flavour) ne $flavour;
+	    if ($ENV{ORCHESTRATOR_TEST_FLAVOUR} || $flavour) !~ /^(?:$flavour|either)$/;
 	return "no client program (Debian: mariadb-client-core)"
 	    if !find_program('mariadb', 'mysql');
 	$version ||= version($flavour);

@@ -29,7 +29,8 @@ use Verdict;
 
 my ($USER, $PASSWORD) = ('app', 'app-password');
 my $CLIENTS = $ENV{ORCHESTRATOR_TEST_CLIENTS} || 3;	# of each server, up to 4
-my $PAUSE_US = 1000;	# between two rows of a server's clients together
+# Between two rows of a server's clients together.
+my $PAUSE_US = $ENV{ORCHESTRATOR_TEST_PAUSE_US} || 1000;
 
 # With the option "paced".  A takeover is refused when the target cannot catch up, and
 # on a busy machine a replica is slower than a client that writes without a break.

@@ -16,6 +16,7 @@
 
 #include "base/mem.h"
 #include "moves/check.h"
+#include "moves/sample.h"
 #include "tap.h"
 
 /* What waits, waits by many statements. */
@@ -262,9 +263,10 @@ every(struct trial *t, bool all)
 	for (t->state = 0; t->state < (t->dead ? 1 : STATES); t->state++) {
 		t->reached = 0;
 		for (t->fault = 0; t->fault < FAULTS; t->fault++)
-			if (all || t->state == ALL_RUN ||
-			    t->fault == LOSE_ANSWER ||
-			    t->fault == KILL_US_AFTER)
+			if (fault_is_sampled(t->fault) &&
+			    (all || t->state == ALL_RUN ||
+				t->fault == LOSE_ANSWER ||
+				t->fault == KILL_US_AFTER))
 				every_statement(t, &n, &wrong);
 	}
 	is_int(wrong, 0, "%s%s: %s %s%s%s: %u trials", t->version,

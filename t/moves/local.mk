@@ -40,3 +40,4 @@ t_moves_stories_t_LDADD = $(MOVES_LDADD)
 t_moves_rollback_t_SOURCES = %D%/rollback.c
 t_moves_rollback_t_CPPFLAGS = $(MOVES_CPPFLAGS)
 t_moves_rollback_t_LDADD = $(MOVES_LDADD)
+EXTRA_DIST += %D%/sample.h

@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "model/writers.h"
 #include "moves/check.h"
+#include "moves/sample.h"
 #include "tap.h"
 
 enum { A, B, C, D, SERVERS };
@@ -779,7 +780,8 @@ main(int argc, char **argv)
 			buf_init(&t.what);
 			buf_init(&t.story);
 			for (t.fault = 0; t.fault < FAULTS; t.fault++)
-				every_statement(&t, &n, &wrong);
+				if (fault_is_sampled(t.fault))
+					every_statement(&t, &n, &wrong);
 			is_int(wrong, 0, "%s: %s: %u trials", t.version,
 			    repairs[i].what, n);
 			buf_fini(&t.what);

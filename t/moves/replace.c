@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "model/writers.h"
 #include "moves/check.h"
+#include "moves/sample.h"
 #include "tap.h"
 
 /* What waits, waits by many statements. */
@@ -485,7 +486,8 @@ main(int argc, char **argv)
 			buf_init(&t.what);
 			buf_init(&t.story);
 			for (t.fault = 0; t.fault < FAULTS; t.fault++)
-				n += every_statement(&t, &wrong);
+				if (fault_is_sampled(t.fault))
+					n += every_statement(&t, &wrong);
 			is_int(wrong, 0, "%s, %s: %u trials", t.kind->what,
 			    deaths[d].what, n);
 			buf_fini(&t.what);

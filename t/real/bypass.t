@@ -132,6 +132,7 @@ sub run_version {
 	return;
 }
 
+@ARGV = map { "$_-" . Topology::version($_) } qw(mariadb mysql) if "@ARGV" eq 'default';
 for my $name (@ARGV ? @ARGV : Topology::all_versions()) {
 	my ($flavour, $version) = split /-/, $name;
 	subtest $name => sub {

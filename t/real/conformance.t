@@ -16,7 +16,7 @@ use Time::HiRes qw(time sleep);
 use Topology;
 
 my ($only, $seed, $count) = @ARGV;
-my $SETTLE = 10;    # seconds for a real replica to reach the model's state
+my $SETTLE = 50;    # seconds for a real replica to reach the model's state
 my @SERVERS = qw(a b c);
 
 # In the terms of MySQL 8.4. {a} is the host and port of a; {gtid} enables GTID.

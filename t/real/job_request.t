@@ -13,7 +13,7 @@ my $missing = Daemon->missing || Topology->missing('mariadb');
 plan skip_all => $missing if $missing;
 
 # Only requests cause probes, and those of b take longer than the others.
-my $j = Jobs->new('mariadb', drawing => 'a > b[server_id=2] c', config => { InstancePollSeconds => 3600,
+my $j = Jobs->new('mariadb', drawing => 'a > b[server_id=2] c', config => { InstancePollSeconds => 300,
     RestartProcesses => ['true'], ReplicationLagQuery => 'SELECT SLEEP((@@server_id = 2) / 2)' });
 my $t = $j->topology;
 
@@ -35,9 +35,10 @@ Query::write_packet($lock, 0, qq{\x03DO GET_LOCK('login', 0)});
 Query::read_packet($lock);
 $t->sql('a', q{SET GLOBAL init_connect = "DO GET_LOCK('login', 600)"});
 $t->sql('b', 'STOP SLAVE; START SLAVE');
+$j->api('refresh/{b}');
 open my $client, '-|', 'curl', '-s', $j->daemon->url . '/api/rebuild/' . $t->addr('c') =~ tr{:}{/}r . '?dry-run=true'
     or die "curl: $!\n";
-Topology::wait_for('a probe of b', sub { !$j->api('instance/{b}')->{Slave_IO_Running} });
+$j->daemon->await_probes($t->addr('b'), 3);
 close $lock;
 like(join(q{}, <$client>), qr/Plan: rebuild/, 'a replica that only reconnects does not refuse a request');
 close $client;

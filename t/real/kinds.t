@@ -274,6 +274,7 @@ for (grep { !@ARGV || $_ eq $ARGV[0] } qw(mariadb mysql)) {
 	$flavour = $_;
 	my $why = Moves->missing($flavour);
 	for my $k (grep { @ARGV < 2 || $_->[0] eq $ARGV[1] } @kinds) {
+		next if !grep { $_ eq $flavour } $k->[0] eq 'group' ? 'mysql' : Topology::flavours_for($k->[0]);
 		subtest "$flavour: $k->[0]" => sub {
 			plan skip_all => $why if $why;
 			$k->[1]->();

@@ -97,7 +97,7 @@ set_option(const char *name, const char *value)
 		to.tls = (enum tls_mode)one_of(value, "never", "needed",
 		    "always");
 	else if (strcmp(name, "limit_ms") == 0)
-		to.limit = DUR_MS(atoi(value));
+		to.limit = to.connect_limit = DUR_MS(atoi(value));
 	else if (strcmp(name, "times") == 0)
 		times = atoi(value);
 	else if (strcmp(name, "hosts") == 0)

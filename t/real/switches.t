@@ -88,11 +88,12 @@ sub takeover_keys {
 	# The first counts as a write, but does not block read_only.
 	my @clients = map { $s->background('a', $_) }
 	    'SELECT SLEEP(60) FROM DUAL FOR UPDATE', 'SELECT SLEEP(60)';
-	$s->await_probes(3);
+	$s->soon('both statements have run for a second', sub { 2 == $s->sql('a', 'SELECT COUNT(*) FROM '
+	    . "information_schema.processlist WHERE state = 'User sleep' AND time > 1") });
+	$s->await_probes(2);
 	my ($write, $read) = map { $_->[0] } $s->sql('a', 'SELECT id FROM '
 	    . "information_schema.processlist WHERE state = 'User sleep' "
 	    . 'ORDER BY info DESC');
-	ok($write && $read, 'two clients are connected');
 	$s->changes;
 	$s->api('graceful-master-takeover/{a}/{b}');
 	my $changes = $s->changes;
