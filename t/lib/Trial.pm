@@ -161,7 +161,7 @@ sub begin_writing {
 	$self->{writer} = $pid;
 	$self->{read} = 0;
 	$self->{row} = [];
-	$self->await_row(sub { @{ $self->{row} } > 200 }, 'rows to be written');
+	$self->await_row(sub { $self->acked(sub { 1 }) > 40 }, 'rows to be written');
 }
 
 sub end_writing {

@@ -34,7 +34,7 @@
 #include <mysql.h>
 
 enum { SERVERS_MAX = 16, AGAIN_US = 1000, CONNECT_S = 1, ANSWER_S = 2 };
-enum { RETRIES_PER_PAUSE = 15 };
+enum { RETRIES_PER_PAUSE = 15, PRECISE_PAUSE_US = 20000 };
 
 struct client {
 	unsigned index;
@@ -70,7 +70,9 @@ rest(long us)
 static void
 rest_before_retry(void)
 {
-	long us = pause_us / RETRIES_PER_PAUSE;
+	/* A slow writer measures no gaps, and its retries only cost CPU time. */
+	long us = pause_us > PRECISE_PAUSE_US ? pause_us / 2 :
+	    pause_us / RETRIES_PER_PAUSE;
 
 	rest(us > AGAIN_US ? us : AGAIN_US);
 }

@@ -63,6 +63,14 @@ sub restart {
 	return;
 }
 
+# A group has a leader before each node has the tokens and knows that leader.
+sub await_ready {
+	my ($g) = @_;
+	return Topology::wait_for('each node to be ready', sub {
+		return $g->leads && $g->same && !grep { ($_->get('/api/routed-leader-check'))[0] != 200 } $g->nodes;
+	});
+}
+
 subtest 'a new token' => sub {
 	my $d = Daemon->new(%method);
 	$d->stop;
@@ -90,11 +98,13 @@ sub roll {
 		return;
 	}
 	restart($new);
+	await_ready($g);
 	push @cookies, exchange($new, $public[1]);
 	works_on('a cookie works on both releases', $_, $g->nodes) for @cookies;
 	ok($g->same, 'both releases have the same state');
 	restart($_) for @old;
 	reaches_level($Upgrade::LEVEL, $g->nodes);
+	await_ready($g);
 	push @cookies, exchange($old[0], $public[2]);
 	works_on('a cookie works after the upgrade', $_, $g->nodes) for @cookies;
 	is(exchange($new, $public[0]), q{}, 'a used token stays used');
@@ -125,10 +135,7 @@ subtest 'raft' => sub {
 		unlink glob "$_->{config}{RaftDataDir}/raft.db*" for $group->nodes;
 		$_->start for $group->nodes;
 		$group->whole(3);
-		# The leader counts a voter before that node has the tokens and knows the leader.
-		Topology::wait_for('each node to be ready', sub {
-			return $group->same && !grep { ($_->get('/api/routed-leader-check'))[0] != 200 } $group->nodes;
-		});
+		await_ready($group);
 		return $group;
 	});
 	my @cookies = roll($g, @public);
