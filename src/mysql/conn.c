@@ -8,6 +8,7 @@
 #include <errmsg.h>
 #include <fcntl.h>
 #include <mysql.h>
+#include <openssl/err.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/epoll.h>
@@ -443,6 +444,17 @@ send_poll(struct conn *c, struct bin text)
 
 /* ---- any query ---- */
 
+/*
+ * OpenSSL has one error queue per thread, and the client library does not clear it.
+ * An entry of another connection would turn "would block" into a failure.
+ */
+static void
+forget_tls_errors(const struct conn *c)
+{
+	if (!c->has_transport || c->transport.tls != NULL)
+		ERR_clear_error();
+}
+
 static uint32_t
 start(struct conn *c, const char *text, size_t len)
 {
@@ -453,6 +465,7 @@ start(struct conn *c, const char *text, size_t len)
 	c->outcome.text[0] = '\0';
 	c->results = 0;
 	c->bypassed = false;
+	forget_tls_errors(c);
 	if (send_poll(c, (struct bin){ (const uint8_t *)text, len }))
 		return c->state == CONN_IDLE ? 0 : EPOLLIN;
 	set_stack(c, STACK_BYTES);
@@ -505,6 +518,7 @@ resume(struct conn *c, int ready)
 uint32_t
 conn_continue(struct conn *c, uint32_t ready)
 {
+	forget_tls_errors(c);
 	return run(c, resume(c, from_epoll(ready)));
 }
 

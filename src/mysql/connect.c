@@ -51,7 +51,8 @@ enum { NET_BUFFER_BYTES = 4096 };
 
 /* Each flavour skips the other's conditional comment. */
 #define OWN_SESSION "SET SESSION autocommit = 1, sql_big_selects = 1, " \
-	"sql_select_limit = 18446744073709551615" \
+	"sql_select_limit = 18446744073709551615, " \
+	"wait_timeout = CAST(GREATEST(@@wait_timeout, 600) AS UNSIGNED)" \
 	" /*!50708 , max_execution_time = 0 */" \
 	" /*M!100101 , max_statement_time = 0 */"
 

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/digest.h"
+#include "base/mem.h"
 #include "mysql/probe.h"
 #include "mysql/rows.h"
 
@@ -14,11 +15,18 @@
 static bool
 grants_error_log(const char *line)
 {
-	return strncmp(line, "GRANT SELECT", strlen("GRANT SELECT")) == 0 &&
-	       (strstr(line, " ON *.* ") != NULL ||
-		   strstr(line, " ON `performance_schema`.* ") != NULL ||
-		   strstr(line, " ON `performance_schema`.`error_log` ") !=
-		       NULL);
+	/* With ANSI_QUOTES, the server puts names in double quotes. */
+	static const char *const objects[] = { " ON *.* ",
+		" ON `performance_schema`.* ",
+		" ON `performance_schema`.`error_log` ",
+		" ON \"performance_schema\".* ",
+		" ON \"performance_schema\".\"error_log\" " };
+
+	for (size_t i = 0; i < MEM_COUNT(objects); i++)
+		if (strstr(line, objects[i]) != NULL)
+			return strncmp(line, "GRANT SELECT",
+				   strlen("GRANT SELECT")) == 0;
+	return false;
 }
 
 bool

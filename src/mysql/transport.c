@@ -7,7 +7,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <mysql.h>
-#include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -88,7 +87,6 @@ transport_send(const struct transport *t, struct bin text)
 	if (t->tls != NULL) {
 		if (SSL_write(t->tls, packet, (int)n) == (int)n)
 			return TRANSPORT_DONE;
-		ERR_clear_error();
 		return TRANSPORT_BROKEN;
 	}
 	sent = send(t->fd, packet, n, MSG_DONTWAIT | MSG_NOSIGNAL);
@@ -107,8 +105,6 @@ transport_receive(const struct transport *t, void *buffer, size_t *n)
 		if (SSL_read_ex(t->tls, buffer, *n, n) == 1)
 			return TRANSPORT_DONE;
 		waits = SSL_get_error(t->tls, 0) == SSL_ERROR_WANT_READ;
-		if (!waits)
-			ERR_clear_error();
 	} else {
 		got = recv(t->fd, buffer, *n, MSG_DONTWAIT);
 		if (got > 0) {

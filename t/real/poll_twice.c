@@ -11,6 +11,7 @@
  */
 #include "config.h"
 
+#include <openssl/bio.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,11 +31,20 @@ rows_of(const struct conn *c)
 	return (struct bin){ (const uint8_t *)c->rows.data, c->rows.len };
 }
 
+/* Leaves an entry in OpenSSL's error queue, as another connection could. */
+static void
+cause_tls_error(void)
+{
+	BIO_free(BIO_new_file("", "r"));
+}
+
 static void
 query(struct conn *c, uint32_t text)
 {
-	uint32_t events = conn_start_known(c, text);
+	uint32_t events;
 
+	cause_tls_error();
+	events = conn_start_known(c, text);
 	while (events != 0) {
 		struct pollfd p = { conn_fd(c), (short)events, 0 };
 
@@ -42,6 +52,7 @@ query(struct conn *c, uint32_t text)
 			conn_abort(c, ERR_TIMEOUT, "timed out");
 			return;
 		}
+		cause_tls_error();
 		events = conn_continue(c, (uint32_t)(unsigned short)p.revents);
 	}
 }

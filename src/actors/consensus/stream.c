@@ -109,6 +109,7 @@ plain_result(ssize_t n, struct err *err)
 static ssize_t
 do_read(struct stream *s, void *p, size_t n, struct err *err)
 {
+	ERR_clear_error(); /* of other connections on this thread */
 	return s->ssl != NULL ? tls_result(s->ssl, SSL_read(s->ssl, p, (int)n),
 	    err) : plain_result(recv(s->fd, p, n, 0), err);
 }
@@ -118,6 +119,7 @@ do_write(struct stream *s, struct bin out, struct err *err)
 {
 	size_t n = out.len < INT32_MAX ? out.len : INT32_MAX;
 
+	ERR_clear_error();
 	return s->ssl != NULL ? tls_result(s->ssl,
 	    SSL_write(s->ssl, out.data, (int)n), err) :
 	    plain_result(send(s->fd, out.data, n, MSG_NOSIGNAL), err);
