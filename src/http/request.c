@@ -242,7 +242,7 @@ handle_op(struct conn *c, h2o_req_t *req, const struct target *target,
 	if (!who.challenge || target->len <= PUBLIC_PATH_MAX)
 		op = ops_open_path(t->ops, target->path, target->len);
 	flags = op != NULL ? op_flags(op_of(op)) : 0;
-	if (flags & OP_WRITE)
+	if ((flags & OP_WRITE) || (op != NULL && op_is_proxy_check(op)))
 		authorize(t, req, true, &who);
 	denied = who.challenge && !(flags & OP_PUBLIC);
 	why = busy(c, req, op);

@@ -68,6 +68,19 @@ record_of_servers(struct op_call *c, uint64_t id)
 	return NULL;
 }
 
+static bool
+is_trusted(struct op_call *c)
+{
+	const struct config_shared *s = config_ref(op_ctx(c));
+	const struct str_list *addresses = &s->config->proxy_check_addresses;
+	bool trusted = c->authorized;
+
+	for (size_t i = 0; i < addresses->count; i++)
+		trusted |= strcmp(addresses->item[i], c->client) == 0;
+	shared_unref(s);
+	return trusted;
+}
+
 /* Only a client that names itself with ?proxy= is watched. */
 static void
 record_check(struct op_call *c, const struct control_cluster_record *r,
@@ -87,7 +100,8 @@ record_check(struct op_call *c, const struct control_cluster_record *r,
 	    .cluster = r->id, .kind = kind, .client = c->client,
 	    .port = port <= PORT_MAX ? (uint32_t)port : 0,
 	    .servers = checked_servers(c),
-	    .listed = c->op->run == op_run_check_proxy, .rejection = rejection);
+	    .listed = c->op->run == op_run_check_proxy, .rejection = rejection,
+	    .trusted = is_trusted(c));
 }
 
 void

@@ -81,7 +81,8 @@ cluster_proxies_omit(const void *proxies, struct key server)
 	const struct cluster_proxies *p = proxies;
 
 	for (size_t i = 0; p->checks != NULL && i < p->checks->proxies; i++)
-		if (proxy_omits(&p->checks->proxy[i], server))
+		if (p->checks->proxy[i].trusted &&
+		    proxy_omits(&p->checks->proxy[i], server))
 			return true;
 	for (size_t i = 0; i < p->proxysqls; i++)
 		if (proxysql_omits(p->proxysql[i].cluster, server))
@@ -100,7 +101,7 @@ load_balancer_risk(
     const struct checking_proxy *p, struct key server, struct arena *a)
 {
 	if (p->state == PROXY_REJECTED)
-		return (struct finding){ p->name, true,
+		return (struct finding){ p->name, p->trusted,
 			"its checks are rejected",
 			"Correct its configuration and reload it" };
 	if (p->state == PROXY_SILENT)
@@ -110,7 +111,7 @@ load_balancer_risk(
 	if (proxy_omits(p, server)) {
 		char name[KEY_TEXT_MAX];
 
-		return (struct finding){ p->name, true,
+		return (struct finding){ p->name, p->trusted,
 			arena_printf(
 			    a, "it does not check %s", key_text(server, name)),
 			"Generate its configuration again and reload it" };

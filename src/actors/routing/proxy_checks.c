@@ -38,6 +38,7 @@ struct proxy {
 	char *rejection; /* of the last check; NULL: it was answered */
 	mono_t rejected_since;
 	bool was_answered;
+	bool trusted; /* its last check was */
 
 	/* Only the node that the proxy prefers receives single checks. */
 	struct checked_server *checked;
@@ -179,12 +180,24 @@ record_server(struct proxy *p, const char *name, mono_t now)
 }
 
 static void
+forget_servers(struct proxy *p)
+{
+	while (p->checked_n > 0)
+		mem_free(p->checked[--p->checked_n].name);
+	replace_text(&p->listed, NULL);
+}
+
+static void
 record_check(
     struct proxy *p, struct ctx *ctx, const struct msg_proxy_checked *m)
 {
 	bool rejected = m->rejection[0] != '\0';
 	mono_t now = act_now(ctx);
 
+	/* What an untrusted client has claimed must not become trusted. */
+	if (m->trusted && !p->trusted)
+		forget_servers(p);
+	p->trusted = m->trusted;
 	if (p->checks++ == 0)
 		p->first = now;
 	p->last = now;
@@ -288,10 +301,8 @@ is_forgotten(const struct review *r, const struct watched_cluster *c,
 static void
 free_proxy(struct proxy *p)
 {
-	for (size_t i = 0; i < p->checked_n; i++)
-		mem_free(p->checked[i].name);
+	forget_servers(p);
 	mem_free(p->checked);
-	mem_free(p->listed);
 	mem_free(p->rejection);
 	mem_free(p->client);
 	mem_free(p->kind);
@@ -346,6 +357,7 @@ describe(const struct review *r, const struct proxy *p, struct arena *a)
 {
 	struct checking_proxy out = { .kind = arena_strdup(a, p->kind),
 		.state = PROXY_CHECKING,
+		.trusted = p->trusted,
 		.rejection = "",
 		.last_check = p->last_wall };
 	char address[KEY_TEXT_MAX];

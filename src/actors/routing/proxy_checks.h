@@ -20,6 +20,9 @@ struct checking_proxy {
 	const char *name;	    /* "HAProxy at 10.0.0.5:6446" */
 	const char *kind, *address; /* the parts of the name */
 	enum proxy_state state;
+	/* It has write access or a configured address, so it may affect
+	 * operations. */
+	bool trusted;
 	const char *rejection; /* with PROXY_REJECTED: the cause and the fix */
 	wall_t last_check;
 	struct key *server; /* those that it knows */

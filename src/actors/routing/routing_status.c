@@ -6,10 +6,10 @@
 
 #include "actors/routing/cluster_proxies.h"
 
-/* It is a warning for the primary and the successor. */
+/* Of a trusted proxy, it is a warning for the primary and the successor. */
 static void
 add_omission(struct forecast *f, const struct control_cluster_record *r,
-    struct key server, const char *proxy, const char *fix)
+    struct key server, const char *proxy, bool trusted, const char *fix)
 {
 	bool writes = key_eq(server, r->primary);
 	struct forecast_concern *c =
@@ -19,7 +19,8 @@ add_omission(struct forecast *f, const struct control_cluster_record *r,
 			   : "would have no writer after its promotion"),
 		fix);
 
-	if (writes || (f->planned && key_eq(server, f->plan.chosen)))
+	if (trusted &&
+	    (writes || (f->planned && key_eq(server, f->plan.chosen))))
 		c->severity = SEVERITY_WARNING;
 }
 
@@ -46,7 +47,7 @@ add_proxysql(struct forecast *f, const struct cluster_proxysql *p,
 		if (proxy_needs_member(
 			w->control, record_member(w->control, c->omitted[i])))
 			add_omission(f, r, c->omitted[i],
-			    arena_printf(a, "the monitor of %s", name),
+			    arena_printf(a, "the monitor of %s", name), true,
 			    PROXYSQL_OMITS_FIX);
 	if (c->warning.text[0] != '\0')
 		forecast_add(f, CONCERN_PROXYSQL_SETTINGS, KEY_NONE,
@@ -67,7 +68,7 @@ add_omissions(struct forecast *f, const struct checking_proxy *p,
 	record_members(w->control, r->id, &it);
 	while ((m = control_next(&it)) != NULL)
 		if (proxy_needs_member(w->control, m) && proxy_omits(p, m->key))
-			add_omission(f, r, m->key, p->name, "");
+			add_omission(f, r, m->key, p->name, p->trusted, "");
 }
 
 static void
@@ -84,7 +85,9 @@ add_load_balancer(struct forecast *f, const struct checking_proxy *p,
 			"%s would not follow a new primary, because its checks "
 			"are rejected: %s",
 			p->name, p->rejection),
-		    "");
+		    "")
+		    ->severity =
+		    p->trusted ? SEVERITY_WARNING : SEVERITY_NOTICE;
 		break;
 	case PROXY_SILENT:
 		forecast_add(f, CONCERN_PROXY_SILENT, KEY_NONE,
