@@ -342,25 +342,35 @@ turn_has_report(struct turn *t, unsigned which)
 		   turn_name(t, r->key), r->error);
 }
 
-/* Whether a line "GRANT A, B ON *.* TO ..." lists the privilege. */
-static bool
-is_granted(const char *grants, const char *privilege, struct arena *a)
+/* The line "VERB A, B OBJECT..." of SHOW GRANTS with the privilege; or NULL. */
+static const char *
+find_privilege(const char *grants, const char *verb, const char *privilege,
+    const char *object, struct arena *a)
 {
 	size_t n = strlen(privilege);
 
 	while (*grants != '\0') {
 		size_t length = strcspn(grants, "\n");
 		const char *line = arena_strndup(a, grants, length);
-		const char *end = strstr(line, " ON *.* TO ");
+		const char *end = strncmp(line, verb, strlen(verb)) == 0
+				      ? strstr(line, object)
+				      : NULL;
 
 		for (const char *p = line; end != NULL && p < end; p++)
 			if ((*p == ' ' || *p == ',') &&
 			    strncmp(p + 1, privilege, n) == 0 &&
 			    (p[n + 1] == ',' || p + n + 1 == end))
-				return true;
+				return line;
 		grants += length + (grants[length] == '\n');
 	}
-	return false;
+	return NULL;
+}
+
+static bool
+is_granted(const char *grants, const char *privilege, struct arena *a)
+{
+	return find_privilege(grants, "GRANT", privilege, " ON *.* TO ", a) !=
+	       NULL;
 }
 
 bool
@@ -370,7 +380,14 @@ turn_has_privilege(struct turn *t, unsigned which, const char *privilege)
 	const char *grants = r->grants != NULL ? r->grants : "";
 	const char *account = r->account != NULL ? r->account : "";
 	const char *host = strrchr(account, '@'), *sql;
+	const char *revoke =
+	    find_privilege(grants, "REVOKE", privilege, " ON ", t->a);
 
+	if (VIOLATED("partial_revoke", revoke != NULL))
+		return turn_fail(t,
+		    "A partial revoke hides objects on %s from the topology "
+		    "account: %s. Grant %s on that schema again",
+		    turn_name(t, r->key), revoke, privilege);
 	if (is_granted(grants, privilege, t->a) ||
 	    is_granted(grants, "ALL PRIVILEGES", t->a) || MUTATED(privilege))
 		return true;

@@ -192,7 +192,7 @@ check_newcomer(struct turn *t)
 {
 	const struct control_cluster_record *own =
 	    record_of(t->c, t->job->server);
-	const char *table = t->in->report[REPORT_SERVER].user_table;
+	const char *table = t->in->report[REPORT_SERVER].user_object;
 
 	if (own == t->record)
 		return true;
@@ -372,6 +372,13 @@ check_clone(struct turn *t)
 		    donor->other_engine != NULL
 			? donor->other_engine
 			: "tables that cannot be listed");
+	if (VIOLATED("keyring", is_set(donor->encrypted_tablespace) &&
+				    !is_true(server->keyring)))
+		return turn_fail(t,
+		    "The donor %s has the encrypted tablespace %s, and %s "
+		    "has no keyring. Configure a keyring there first",
+		    turn_name(t, donor->key), donor->encrypted_tablespace,
+		    t->name);
 	if (VIOLATED("boots_read_only", is_true(server->boots_writable)))
 		return turn_fail(t,
 		    "%s would restart writable. Set read_only=1 in its my.cnf, "

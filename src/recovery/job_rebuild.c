@@ -134,8 +134,7 @@ is_stopped(const struct instance *in)
 static void
 set_read_only(struct turn *t)
 {
-	turn_statement(t, "SET GLOBAL %s = ON",
-	    sql_has_super(t->server->in) ? "super_read_only" : "read_only");
+	turn_statement(t, "SET GLOBAL %s", sql_strict_read_only(t->server->in));
 }
 
 void
@@ -554,8 +553,10 @@ start_clone(struct turn *t)
 	sql_quote(&address, turn_name(t, key));
 	turn_statement(
 	    t, "SET GLOBAL clone_valid_donor_list = %s", buf_text(&address));
-	turn_statement(t, "SET GLOBAL clone_max_data_bandwidth = %" PRIu64,
-	    t->job->bandwidth);
+	if (t->job->bandwidth > 0)
+		turn_statement(t,
+		    "SET GLOBAL clone_max_data_bandwidth = %" PRIu64,
+		    t->job->bandwidth);
 	turn_statement(t, "SET GLOBAL super_read_only = OFF");
 	buf_fini(&address);
 	t->out->executed = t->in->report[REPORT_SERVER].executed;

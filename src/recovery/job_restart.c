@@ -277,6 +277,40 @@ restart_done(const struct turn *t)
 			 job->done[0] != '\0' ? "," : "", t->name);
 }
 
+/* The members that have errant transactions, separated by commas. */
+static const char *
+list_errant(const struct turn *t)
+{
+	const char *list = "";
+
+	for (size_t i = 0; i < t->w->n; i++)
+		if (t->w->at[i]->in->gtid_errant[0] != '\0')
+			list = arena_printf(t->a, "%s,%s",
+			    turn_name(t, t->w->at[i]->in->key), list);
+	return list;
+}
+
+/* Fails the job if a restart has given a replica errant transactions. */
+static bool
+check_undamaged(struct turn *t)
+{
+	for (size_t i = 0; i < t->w->n; i++) {
+		const struct instance *in = t->w->at[i]->in;
+		const char *name = turn_name(t, in->key);
+
+		if (VIOLATED(
+			"undamaged", in->gtid_errant[0] != '\0' &&
+					 control_lists(t->job->done, name) &&
+					 !control_lists(t->job->history, name)))
+			return turn_fail(t,
+			    "%s has errant transactions since its restart: "
+			    "%.300s. Look for MEMORY tables, events and an "
+			    "init_file; the status names the repair",
+			    name, in->gtid_errant);
+	}
+	return true;
+}
+
 void
 restart_advance(struct turn *t)
 {
@@ -291,6 +325,8 @@ restart_advance(struct turn *t)
 		turn_succeed(t);
 		return;
 	}
+	if (!check_undamaged(t))
+		return;
 	if (VIOLATED("booted_writable", job->booted_writable && !job->force)) {
 		turn_fail(t,
 		    "%s has restarted with read_only=OFF, and was made "
@@ -382,14 +418,15 @@ is_value(const char *value, const char *expected)
 }
 
 /*
- * Whatever would write to the former primary. All causes are named at once,
+ * Whatever would write to a restarted server. All causes are named at once,
  * because force accepts all of them.
  */
 static bool
-check_former_primary_writes(struct turn *t)
+check_writes_after_restart(struct turn *t)
 {
 	const struct job_report *r = &t->in->report[REPORT_DONOR];
-	const char *name = turn_name(t, r->key), *boot = "", *event = "";
+	const char *name = turn_name(t, r->key), *boot = "", *event = "",
+		   *memory = "";
 
 	if (t->job->force)
 		return true;
@@ -413,10 +450,17 @@ check_former_primary_writes(struct turn *t)
 		    "primary (ALTER EVENT ... DISABLE), and enable them on the "
 		    "new primary afterwards. ",
 		    r->enabled_event, name);
-	return (boot[0] == '\0' && event[0] == '\0') ||
+	if (VIOLATED("memory_table",
+		r->memory_table != NULL && r->memory_table[0] != '\0'))
+		memory = arena_printf(t->a,
+		    "A restart empties the MEMORY table %s, and a replica "
+		    "logs that as an errant transaction. Convert the table "
+		    "with ALTER TABLE ... ENGINE=InnoDB. ",
+		    r->memory_table);
+	return (boot[0] == '\0' && event[0] == '\0' && memory[0] == '\0') ||
 	       turn_fail(t,
-		   "%s%sTo skip this check, use --force (API: force=true)",
-		   boot, event);
+		   "%s%s%sTo skip this check, use --force (API: force=true)",
+		   boot, event, memory);
 }
 
 /* At the request: whatever would stop the job half way. */
@@ -447,7 +491,8 @@ check_cluster(struct turn *t)
 		turn_warn(t, "RESTART needs a supervisor such as systemd or "
 			     "mysqld_safe, "
 			     "which cannot be checked in advance");
-	return check_former_primary_writes(t) && check_switchover(t);
+	t->job->history = list_errant(t);
+	return check_writes_after_restart(t) && check_switchover(t);
 }
 
 /*
@@ -525,7 +570,9 @@ is_primary_still_counting(const struct turn *t)
 void
 job_step_drain(struct turn *t)
 {
-	if (!turn_has_same_primary(t) || !turn_may_act(t) || !turn_reachable(t))
+	if (!turn_has_same_primary(t) || !turn_may_act(t) ||
+	    !turn_reachable(t) ||
+	    (!has_switched_over(t) && !check_undamaged(t)))
 		return;
 	/* A shorter uptime would hide the restart. */
 	if (VIOLATED("drain", wall_sub(t->w->now, t->job->step_began).us <

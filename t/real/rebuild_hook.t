@@ -71,6 +71,25 @@ subtest 'another backup of the donor' => sub {
 	$j->await_healthy;
 };
 
+subtest 'a table with a DATA DIRECTORY' => sub {
+	mkdir "$dir/outside";
+	$t->sql('b', "SET sql_log_bin = 0; CREATE TABLE trial.outside (id INT) DATA DIRECTORY '$dir/outside'");
+	like($j->await($j->request('rebuild/{c}/{b}'))->{Error}, qr{trial/outside has a DATA DIRECTORY.*is unchanged},
+	    'is refused before any change');
+	$t->sql('b', 'SET sql_log_bin = 0; DROP TABLE trial.outside');
+	$j->await_healthy;
+};
+
+subtest 'a server of another application' => sub {
+	my $other = Topology->new('x');
+	my $path = $other->addr('x') =~ tr{:}{/}r;
+	$other->sql('x', 'SET sql_log_bin = 0;' . Jobs::grants('mariadb')
+	    . 'CREATE DATABASE hr; CREATE TABLE hr.staff (id INT) WITH SYSTEM VERSIONING');
+	$j->api("discover/$path");
+	like($j->api("rebuild/$path/{b}")->{Message}, qr/is not empty \(hr\.staff\)/, 'a versioned table counts as data');
+	$j->api("forget/$path");
+};
+
 subtest 'root writes to the server during the copy' => sub {
 	my $port = $t->addr('c') =~ s/.*://r;
 	set_functions("check_space() { sql $port 'CREATE TABLE trial.errant (id INT)'; }");
@@ -81,8 +100,9 @@ subtest 'root writes to the server during the copy' => sub {
 };
 
 subtest 'the server restarts during the copy' => sub {
+	my @kept = qw(server-key.pem keys/keyfile keys.20240101.enc key.202401 backup.info);
 	mkdir "$dir/c/keys";
-	Topology::write_file("$dir/c/$_", 'secret') for qw(server-key.pem keys/keyfile);
+	Topology::write_file("$dir/c/$_", 'secret') for @kept;
 	set_functions("check_space() { [ -e $dir/rebooted ] && return; touch $dir/rebooted;"
 	    . " stop_server \$ORC_SERVER_PORT; until [ -e $dir/may-start ]; do sleep 0.1; done;"
 	    . " start_server \$ORC_SERVER_PORT 9>&-; unchanged rebooted; }");
@@ -92,7 +112,7 @@ subtest 'the server restarts during the copy' => sub {
 	Topology::write_file("$dir/may-start", '');
 	is($j->await($id)->{State}, 'succeeded', 'the job repeats the copy');
 	like($j->daemon->log, qr/rebooted.*step fence/s, 'after it has stopped replication again');
-	ok(-e "$dir/c/$_", "$_ is kept") for qw(server-key.pem keys/keyfile);
+	ok(-e "$dir/c/$_", "$_ is kept") for @kept;
 	ok(!has_local_table(), 'the data is replaced');
 	$j->await_healthy;
 	$t->sql('c', 'SET sql_log_bin = 0; CREATE TABLE trial.local (id INT)');

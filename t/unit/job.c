@@ -142,7 +142,7 @@ report_of(const struct instance *in)
 		    "GRANT REFERENCES, SHUTDOWN, EVENT ON *.* TO `orc`@`%`\n"
 		    "GRANT BACKUP_ADMIN,CLONE_ADMIN ON *.* TO `orc`@`%`",
 		.account = "orc@%",
-		.user_table = "x.t",
+		.user_object = "x.t",
 		.other_engine = "",
 		.settings = "a=1\nb=2",
 		.max_packet = "67108864",
@@ -582,7 +582,7 @@ static const struct situation situations[] = {
 	{ "held", "check", as_replica, decide_duties, "may replicate." },
 	{ "emptied", "prepare", before_hook, decide_duties, "may." },
 	{ "reset", "prepare", after_check, decide_statements,
-	    "SET GLOBAL super_read_only = ON;SET PERSIST read_only = ON;" },
+	    "SET GLOBAL super_read_only = 1;SET PERSIST read_only = ON;" },
 	{ "attach", "attach", after_copy, decide_statements,
 	    "SET GLOBAL rpl_semi_sync_master_timeout = 3600000;"
 	    "SET GLOBAL rpl_semi_sync_master_wait_no_slave = ON;"
