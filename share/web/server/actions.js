@@ -206,7 +206,12 @@ export function switchover(server, see) {
 		cluster: see.cluster.ClusterAlias || see.cluster.ClusterName,
 		text: "Writes are blocked briefly, and then a replica is promoted.",
 		choices: [
-			{ label: "Promote the best replica", words },
+			{
+				label: "Promote the best replica",
+				words,
+				confirmed: (plan) =>
+					[...words, ...plan.Chosen.split(/:(?=\d+$)/)]
+			},
 			...heirs(server, see).map((s) => ({
 				label: `Promote ${shownKey(s.Key)}`,
 				words: [...words, ...address(s)]

@@ -73,9 +73,12 @@ class Proposal {
 		try {
 			const { Details: plan } =
 				await get(choice.words, {...choice.query, "dry-run": "true" });
+			if (this.choice !== choice)
+				return;
 			shown = planBody(plan);
 			this.title = plan.Title;
-			this.ready = this.choice === choice;
+			this.words = choice.confirmed?.(plan) ?? choice.words;
+			this.ready = true;
 		} catch (error) {
 			shown = el("p", { class: "note bad" }, el("b", null, "Refused: "),
 				error.message);
@@ -97,14 +100,14 @@ class Proposal {
 
 	// The cluster may have changed while the dialog was open.
 	async checkPlan() {
-		const { words, query } = this.choice;
+		const { words, choice: { query } } = this;
 		const { Details: plan } = await get(words, {...query, "dry-run": "true" });
 		if (plan.Title !== this.title)
 			throw new Error(`Nothing was changed, because the plan is now: ${plan.Title}`);
 	}
 
 	async run() {
-		const { words, query } = this.choice;
+		const { words, choice: { query } } = this;
 		this.running = true;
 		this.go.disabled = true;
 		this.name.hidden = true;
@@ -144,6 +147,7 @@ class Proposal {
 }
 
 // choices: [{ label, words, query, danger }]; words are the operation's path.
+// confirmed(plan), if a choice has it, gives the words that run exactly that plan.
 // danger beside them holds for those that do not say.
 // Resolves when the dialog is closed.
 export function propose(what) {
