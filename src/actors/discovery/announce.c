@@ -229,6 +229,7 @@ told_edge(const struct instance *in)
 	h = digest_str(h, in->version);
 	h = digest_str(h, in->server_uuid);
 	h = digest_str(h, in->source_uuid);
+	h = digest_num(h, in->io_running ? in->source_server_id : 0);
 	h = digest_num(h, in->server_id);
 	h = digest_num(h, (in->read_coord.file[0] != '\0'));
 	h = digest_num(h, in->using_oracle_gtid);

@@ -211,6 +211,32 @@ find_uuid(const struct directory *d, const char *uuid)
 	return e != NULL && e->same == NULL ? e : NULL;
 }
 
+/*
+ * MariaDB: the only server of the replica's cluster with the server id of its source.
+ * A channel that is not connected still shows the id of its previous source.
+ */
+static struct entry *
+find_source_id(const struct directory *d, const struct entry *of,
+    const struct instance *replica)
+{
+	struct entry *e, *found = NULL;
+	char id[IDENTITY_MAX];
+
+	if (!replica->io_running || of->cluster[0] == '\0')
+		return NULL;
+	snprintf(id, sizeof id, "sid:%llu",
+	    (unsigned long long)replica->source_server_id);
+	HASH_FIND(hh_id, d->roster.by_identity, id, strlen(id), e);
+	for (; e != NULL; e = e->same) {
+		if (strcmp(e->cluster, of->cluster) != 0)
+			continue;
+		if (found != NULL)
+			return NULL;
+		found = e;
+	}
+	return found;
+}
+
 static int
 by_host(const void *host, const void *name)
 {
@@ -260,6 +286,8 @@ directory_learn_source(struct directory *d, struct ctx *ctx,
 		return;
 	e = roster_find(&d->roster, key);
 	is = find_uuid(d, replica->source_uuid);
+	if (is == NULL && e != NULL)
+		is = find_source_id(d, of, replica);
 	if (is == NULL && e == NULL)
 		is = find_learnt(d, ctx, key);
 	if (is == of)
