@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "control/feature.h"
+#include "plan/rules/surplus.h"
 #include "plan/rules/writers.h"
 #include "recovery/known_history.h"
 #include "recovery/member_ahead.h"
@@ -49,13 +50,35 @@ all_reachable(const struct pass *p)
 	return true;
 }
 
+/*
+ * A history that exceeds its column is reduced to the server's own transactions
+ * and as many of the lost ones as fit. A member that has those is ahead.
+ */
+static const char *
+fit_history(struct pass *p, const struct subject *s, const char *text)
+{
+	struct arena *a = p->arena;
+	struct history had, lost;
+
+	if (strlen(text) <= CONTROL_LONG_MAX)
+		return text;
+	had = history_parse(text, a);
+	lost = history_without(had, history_executed(s->in, a), a);
+	lost = history_parse(
+	    surplus_cut(history_text(lost, a), CONTROL_LONG_MAX / 2, a), a);
+	text = history_text(
+	    history_union(
+		history_of_origin(had, p->record->identity, a), lost, a),
+	    a);
+	return surplus_cut(text, CONTROL_LONG_MAX, a);
+}
+
 static bool
 store_rewind(struct pass *p, const struct subject *s, const struct rewind *r)
 {
 	struct history had = history_parse(r->history, p->arena);
 
-	if (feature_level(p->c) < FEATURE_4_1 ||
-	    strlen(r->history) > CONTROL_LONG_MAX)
+	if (feature_level(p->c) < FEATURE_4_1)
 		return false;
 	PASS_COMMAND(p, note_rewind, .key = s->key, .epoch = p->record->epoch,
 	    .restarted = r->restarted,
@@ -63,7 +86,8 @@ store_rewind(struct pass *p, const struct subject *s, const struct rewind *r)
 		     history_is_empty(history_common(
 			 had, history_executed(s->in, p->arena), p->arena)),
 	    .kept = !all_reachable(p) || is_kept(p, s->in, r->history),
-	    .history = r->history, .owner = p->in->owner, .intact = r->before);
+	    .history = fit_history(p, s, r->history), .owner = p->in->owner,
+	    .intact = r->before);
 	return true;
 }
 
