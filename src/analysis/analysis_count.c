@@ -166,6 +166,18 @@ is_primary(const struct instance *in)
 	    strcmp(in->group_member_role, "PRIMARY") == 0);
 }
 
+/* A read-only head of a standby site has such a source too, and is no primary. */
+static bool
+is_importing_primary(const struct counting *c, uint32_t i)
+{
+	const struct instance *in = c->m[i].in;
+
+	return !in->read_only && !instance_is_group_member(in) &&
+	    in->replication_depth == 0 && c->out->at[i].source == ANALYSIS_NOBODY &&
+	    record_has_role(c->rules->control, in->key, ROLE_PRIMARY) &&
+	    record_member(c->rules->control, in->source_key) == NULL;
+}
+
 static void
 take_self(struct counting *c, uint32_t i)
 {
@@ -174,7 +186,7 @@ take_self(struct counting *c, uint32_t i)
 
 	f->sight = analysis_sight(&c->m[i].health, c->rules, &f->hangs);
 	f->commits_hang = c->m[i].health.commits_hang;
-	f->primary = is_primary(in);
+	f->primary = is_primary(in) || is_importing_primary(c, i);
 	f->detached = key_is_detached(in->source_key) ||
 	    in->is_detached_source;
 	f->co_primary = in->is_co_primary;

@@ -71,6 +71,13 @@ note_is_valid_now(const struct health *h, dur_t grace)
 }
 
 bool
+note_heartbeat_is_stale(const struct instance *primary, dur_t lag)
+{
+	return !instance_is_replica(primary) && primary->lag_seconds.valid &&
+	    primary->lag_seconds.v > lag.us / DUR_S(1).us;
+}
+
+bool
 note_lags(struct nullint seconds, uint64_t sql_delay, dur_t lag)
 {
 	int64_t delay = sql_delay < INT32_MAX ? (int64_t)sql_delay : INT32_MAX;
@@ -171,6 +178,19 @@ fill_age(struct instance *out, const struct health *h,
 	out->seconds_since_last_seen.v = h->last_seen.us != 0 ?
 	    age(h->last_seen, n->now) : 0;
 	out->last_latency_ns = h->latency.us * 1000;
+}
+
+enum promotion_rule
+note_rule(const struct control *c, const struct instance *in)
+{
+	const struct control_candidate *row = c != NULL ?
+	    control_candidate(c, in->key) : NULL;
+	enum promotion_rule detected;
+
+	if (in->detected_promotion_rule[0] == '\0' || promotion_rule_parse(&detected,
+		in->detected_promotion_rule, NULL) != ERR_NONE)
+		detected = RULE_NEUTRAL;
+	return row == NULL || detected == RULE_MUST_NOT ? detected : row->rule;
 }
 
 /* What a server's own query says of it is registered anew by each probe. */

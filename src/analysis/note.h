@@ -71,4 +71,12 @@ bool note_lags(struct nullint seconds, uint64_t sql_delay, dur_t lag);
  */
 bool note_is_behind(struct nullint seconds, uint64_t sql_delay, dur_t lag);
 
+/*
+ * The promotion rule that decisions use. The result of DetectPromotionRuleQuery
+ * applies before it is registered, and its must_not always applies. c may be NULL.
+ */
+enum promotion_rule note_rule(const struct control *c, const struct instance *in);
+/* Whether ReplicationLagQuery reports more than "lag" on the primary itself. */
+bool note_heartbeat_is_stale(const struct instance *primary, dur_t lag);
+
 #endif

@@ -61,6 +61,7 @@ static const struct {
 	{ { MARIADB, 1005, 0 },
 	    "REPLICATION SLAVE ADMIN, READ_ONLY ADMIN, CONNECTION ADMIN, "
 	    "RELOAD, BINLOG MONITOR, BINLOG ADMIN ON *.*" },
+	{ { MARIADB, 1005, 0 }, "SELECT (User, Super_priv) ON mysql.user" },
 	/* For rebuilds and rolling restarts. */
 	{ { MYSQL, 800, 0 },
 	    "CLONE_ADMIN, BACKUP_ADMIN, REFERENCES, EVENT ON *.*" },

@@ -423,6 +423,8 @@ see_nothing(struct seer *v, const struct step *s, struct instance *in)
 #define see_RUN_HOOK see_nothing
 #define see_TEST_CHANNEL see_nothing
 #define see_END_DUMP see_nothing
+#define see_LOCK_COMMITS see_nothing
+#define see_UNLOCK_COMMITS see_nothing
 #define see_DRAIN_PROXIES see_nothing
 
 static effect_fn *const effects[VERBS] = {

@@ -460,4 +460,21 @@ bool may_compare(const struct instance *a, const struct instance *b);
 /* Disables the source side of semi-sync on a read-only replica, if it is on. */
 void make_source_side_off(struct making *m, const struct member *r);
 
+/* SET read_only waits for statements that write; then others wait for it. */
+#define MAKE_FREEZE DUR_S(3)
+/* In a switchover: no client commits on the primary after these steps. */
+void make_block_writes(struct making *m, const struct member *primary,
+    bool co_primary);
+/* After the promotion, and before the former primary replicates. */
+void make_unlock_commits(struct making *m, const struct member *primary,
+    bool co_primary);
+/* Disconnects the binlog readers of a former primary that does not replicate. */
+void make_end_binlog_readers(struct making *m, const struct member *old);
+/*
+ * Refuses a MySQL replica that replicates by position, and whose GTID set omits old
+ * transactions of the source. With auto-positioning it would execute them again.
+ */
+enum err_code may_start_auto_position(const struct instance *replica,
+    const struct instance *source, struct err *err);
+
 #endif

@@ -28,6 +28,9 @@ struct promotion {
 	    *left_out; /* why the plan omitted a server */
 };
 
+/* The only code that does not follow from probes. */
+#define OUTCOME_HOOK_FAILED "hook-failed"
+
 /* All texts are "" after a complete success. */
 struct outcome {
 	const char *code; /* stable; doc/reference/recovery.md lists them */

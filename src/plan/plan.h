@@ -97,6 +97,9 @@ enum { READ_IF_REACHABLE = 2 };
  */
 enum { CHANGE_OTHER_CHANNEL = 1 };
 
+/* The text of an END_CLIENTS step that also ends binlog dump threads. */
+#define END_BINLOG_READERS "binlog readers"
+
 struct step {
 	enum verb verb;
 	unsigned server; /* index into plan.server */

@@ -221,6 +221,26 @@ release_commits(struct buf *b, const struct sql_ask *a)
 	end(b);
 }
 
+/* The server ends the lock of a daemon that hangs or is cut off. */
+static void
+lock_commits(struct buf *b, const struct sql_ask *a)
+{
+	buf_printf(b, "SET SESSION wait_timeout = %" PRId64, a->step->number);
+	end(b);
+	buf_str(b, "FLUSH TABLES WITH READ LOCK");
+	end(b);
+}
+
+static void
+unlock_commits(struct buf *b, const struct sql_ask *a)
+{
+	(void)a;
+	buf_str(b, "UNLOCK TABLES");
+	end(b);
+	buf_str(b, "SET SESSION wait_timeout = 600");
+	end(b);
+}
+
 static void
 kill_query(struct buf *b, const struct sql_ask *a)
 {
@@ -282,6 +302,8 @@ static write_fn *const write_of[VERBS] = {
 	[DO_FLUSH_LOGS] = flush_logs,
 	[DO_PURGE_LOGS] = purge_logs,
 	[DO_RELEASE_COMMITS] = release_commits,
+	[DO_LOCK_COMMITS] = lock_commits,
+	[DO_UNLOCK_COMMITS] = unlock_commits,
 	[DO_KILL_QUERY] = kill_query,
 	[DO_RESET_LOGS] = reset_logs,
 	[DO_INJECT_EMPTY] = inject_empty,

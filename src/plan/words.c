@@ -82,6 +82,9 @@ static const struct {
 	[DO_DRAIN_PROXIES] = { "hold its new writes in ProxySQL", NULL },
 	[DO_DURABILITY] = { "set the semi-sync settings of the primary", "none" },
 	[DO_END_DUMP] = { "end the dump thread of %", "none" },
+	[DO_LOCK_COMMITS] = { "take the global read lock", "release the lock" },
+	[DO_UNLOCK_COMMITS] = { "disconnect waiting writers, and release the "
+	    "global read lock", "none" },
 	[DO_RUN_HOOK] = { "run hooks", "none" },
 };
 
@@ -152,6 +155,8 @@ words_step(const struct plan *p, const struct step *s, struct buf *b)
 	if (s->verb == DO_END_CLIENTS && s->number > 0)
 		buf_printf(b, " with a write running for more than %" PRId64 " s",
 		    s->number);
+	if (s->verb == DO_END_CLIENTS && strcmp(s->text, END_BINLOG_READERS) == 0)
+		buf_str(b, " and binary log readers");
 	if (s->verb == DO_SEMI_SYNC_COUNT)
 		buf_printf(b, ": %" PRId64, s->number);
 }

@@ -34,6 +34,12 @@ review_fence(struct review *v, const struct member *m)
 		return;
 	if (p->runs_events)
 		add_running_events(v, m);
+	if (p->privileged_user[0] != '\0' && m == v->c->primary)
+		ADD(v, PRIVILEGED_CLIENT, m, "",
+		    "has clients of the account %s, which has SUPER or ALL "
+		    "PRIVILEGES. If they reconnect after a switchover or "
+		    "failover, read_only may not stop their writes",
+		    p->privileged_user);
 	if (p->persists_writable)
 		ADD(v, PERSISTED_WRITABLE, m, "RESET PERSIST read_only",
 		    "has read_only=OFF from SET PERSIST, which overrides "

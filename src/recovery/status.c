@@ -531,6 +531,28 @@ status_receives_nothing(const struct status *s, const struct member *replica)
 		   history_received(in, a), history_committed(source->in, a));
 }
 
+static const char *
+unrecorded_gtids(struct status *s, const struct instance *in)
+{
+	struct arena *a = &s->f->arena;
+
+	return history_text(history_unrecorded(in, s->c.root->in, a), a);
+}
+
+static void
+add_lag(struct status *s, const struct instance *in)
+{
+	if (note_heartbeat_is_stale(s->c.root->in, s->c.world->policy->lag))
+		status_add(s, CONCERN_LAG, in->key,
+		    "Start the heartbeat writer, such as pt-heartbeat",
+		    "shows a lag of %" PRId64 " s, but the heartbeat that "
+		    "ReplicationLagQuery reads is stale on the primary too",
+		    in->lag_seconds.v);
+	else
+		status_add(s, CONCERN_LAG, in->key, "",
+		    "is %" PRId64 " s behind its source", in->lag_seconds.v);
+}
+
 /* The forecast has checked the servers in the topology of the primary. */
 static void
 check_replica(struct status *s, const struct status_member *member)
@@ -551,6 +573,10 @@ check_replica(struct status *s, const struct status_member *member)
 		    "with set-cluster-primary",
 		    "has transactions of another server, but the primary has "
 		    "no transactions");
+	else if (member->reachable && unrecorded_gtids(s, in)[0] != '\0')
+		status_add(s, CONCERN_GTID_GAP, member->key, "",
+		    "replicates by position, and its GTID set lacks %.300s",
+		    unrecorded_gtids(s, in));
 	else if (member->reachable &&
 		 rewind_has_skipped(s->c.world->control, in, &s->f->arena))
 		status_add(s, CONCERN_DIVERGED, member->key,
@@ -569,8 +595,7 @@ check_replica(struct status *s, const struct status_member *member)
 	else if (member->reachable && in->lag_seconds.v > 0 &&
 		 note_is_behind(
 		     in->lag_seconds, in->sql_delay, s->c.world->policy->lag))
-		status_add(s, CONCERN_LAG, member->key, "",
-		    "is %" PRId64 " s behind its source", in->lag_seconds.v);
+		add_lag(s, in);
 }
 
 static bool
@@ -853,6 +878,7 @@ status_make(struct status *s, struct forecast *f, const struct status_case *c)
 	withhold_from_locked(s);
 	if (status_is_writable(s->primary))
 		recommend_rejoin(s);
+	status_check_hooks(s);
 	status_check_rebuild(s);
 	status_check_failed_job(s);
 	status_check_primary(s);

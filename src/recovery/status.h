@@ -140,5 +140,8 @@ void status_check_failed_job(struct status *s);
  */
 bool
 status_job_explains(const struct status *s, const struct forecast_concern *c);
+/* Adds a hook that failed after the last promotion, until it is acknowledged.
+ */
+void status_check_hooks(struct status *s);
 
 #endif

@@ -5,10 +5,12 @@
 #include "recovery/status.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "analysis/primary_alert.h"
 #include "analysis/rewind.h"
 #include "plan/make.h"
+#include "plan/outcome.h"
 #include "plan/rules/preflight.h"
 
 static void
@@ -267,4 +269,21 @@ status_check_failover(struct status *s)
 			add_closed_gate(s, (enum gate)g, f->primary);
 	for (size_t i = 0; f->planned && i < f->plan.losts; i++)
 		add_would_lose(s, f->plan.lost[i].key, f->plan.lost[i].why);
+}
+
+void
+status_check_hooks(struct status *s)
+{
+	const struct control *c = s->c.world->control;
+	uint64_t id =
+	    s->c.record != NULL ? record_tenure(c, s->c.record)->recovery : 0;
+	const struct control_recovery *r =
+	    id != 0 ? control_recovery(c, id) : NULL;
+	const struct control_outcome *o =
+	    r != NULL ? control_outcome(c, id) : NULL;
+
+	if (o != NULL && strcmp(o->code, OUTCOME_HOOK_FAILED) == 0 &&
+	    !r->acknowledged)
+		status_add(s, CONCERN_HOOK_FAILED, s->primary->key, "",
+		    "was promoted, but clients may not reach it: %s", o->cause);
 }

@@ -242,8 +242,11 @@ scenario 'a copy that is behind a stopped replica is not recommended', [],
     'detach b; open b; rows 2; stop-replica c; wait 1; kill a; polls 3',
     sub { my $advice = condition($_[0], 'multiple-primaries'); $advice =~ /split-cluster/ && $advice !~ /set-cluster-primary -i b/ };
 
-scenario 'a preferred replica that was stopped ranks lower', [ servers => 4 ],
-    'prefer b; stop-replica b; polls 3; kill a; await-failover', sub { $_[0]->recorded_primary =~ /^[cd]$/ };
+scenario 'a preferred replica that was stopped catches up, and is promoted', [ servers => 4 ],
+    'prefer b; stop-replica b; polls 3; kill a; await-failover', sub { $_[0]->recorded_primary eq 'b' };
+
+scenario 'any other replica that was stopped ranks lower', [ servers => 4 ],
+    'stop-replica b; polls 3; kill a; await-failover', sub { $_[0]->recorded_primary =~ /^[cd]$/ };
 
 scenario 'the only replica of a hung intermediate source is moved', [],
     'relocate c b; polls 3; freeze b', sub { $_[0]->seen('c')->{source} eq 'a' };

@@ -184,6 +184,7 @@ my %ELSEWHERE = (
 	'filtered-acknowledgements' => 't/explore/outcomes.t',
 	'disabled-events' => 't/real/candidates.t',
 	'binary-log-unreadable' => 't/real/deleted_binlog.t',
+	(map { $_ => 't/real/untidy.t' } qw(privileged-client gtid-gap hook-failed)),
 	'kv-store' => 't/kv/consul.t',
 	(map { $_ => 't/real/proxysql.t' } qw(proxysql proxysql-settings)),
 	(map { $_ => 't/real/haproxy_stale.t' } qw(proxy-checks-rejected proxy-checks-stopped

@@ -286,6 +286,7 @@ static const struct setting {
 	{ "sql_mode", BOTH, false, set_sql_mode },
 	{ "lock_wait_timeout", BOTH, false, set_lock_wait },
 	{ "autocommit", BOTH, false, set_of_session },
+	{ "wait_timeout", BOTH, false, set_of_session },
 };
 
 static bool

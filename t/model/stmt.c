@@ -222,6 +222,9 @@ static const struct {
 	{ "DROP VIEW IF EXISTS", any, stmt_drop_view },
 	{ "INSTALL PLUGIN", any, install_plugin },
 	{ "KILL", any, stmt_kill },
+	/* The client of a model has no privilege that the lock would stop. */
+	{ "FLUSH TABLES WITH READ LOCK", any, stmt_ok },
+	{ "UNLOCK TABLES", any, stmt_ok },
 	{ "FLUSH", any, stmt_flush },
 	{ "PURGE BINARY LOGS TO", any, stmt_purge },
 	{ "PURGE MASTER LOGS TO", old_words, stmt_purge },

@@ -853,7 +853,7 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 	case MSG_inst_known: on_known(self, ctx, as_inst_known(m)); break;
 	case MSG_inst_end: instance_on_end(self, ctx, as_inst_end(m)); break;
 	case MSG_server_forgotten: break; /* inst_end came or comes */
-	case MSG_control_ran: break; /* the rule is repeated in time */
+	case MSG_control_ran: instance_on_rule_registered(self, ctx, m); break;
 	case SYS_REFUSED: on_refused(self, ctx, m); break;
 	default: act_unexpected(ctx, m);
 	}

@@ -375,6 +375,14 @@ instance_register_rule(struct inst *in, struct ctx *ctx, const struct config *c)
 	in->rule_until = mono_add(act_now(ctx), DUR_US(life.us / 2));
 }
 
+void
+instance_on_rule_registered(struct inst *in, struct ctx *ctx,
+    const struct msg *m)
+{
+	if (as_control_ran(m)->code != ERR_NONE)
+		in->rule_until = mono_add(act_now(ctx), RULE_LIMIT);
+}
+
 /* Some at a time; at once when it failed, or somebody waits. */
 void
 instance_send_metric(struct inst *in, struct ctx *ctx)

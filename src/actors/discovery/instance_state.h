@@ -222,6 +222,9 @@ void instance_send_metric(struct inst *in, struct ctx *ctx);
 void instance_announce(struct inst *in, struct ctx *ctx);
 /* Tell the directory under which name, and below whom. */
 void instance_report_edge(struct inst *in, struct ctx *ctx);
+/* A refused registration, as in a group without a leader, is repeated. */
+void instance_on_rule_registered(struct inst *in, struct ctx *ctx,
+    const struct msg *m);
 /* A rule that the server's own query gives is registered like a person's. */
 void instance_register_rule(struct inst *in, struct ctx *ctx,
     const struct config *c);

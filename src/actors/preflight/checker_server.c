@@ -168,8 +168,20 @@ check_fence(struct check *c, struct checked_server *s, struct st_mysql *my)
 	static const char persisted[] =
 	    "SELECT VARIABLE_VALUE FROM performance_schema.persisted_variables "
 	    "WHERE VARIABLE_NAME = 'read_only'";
+	/* Sessions on the Unix socket have no port, and belong to operators. */
+	static const char privileged[] =
+	    "SELECT p.USER FROM information_schema.PROCESSLIST p "
+	    "JOIN mysql.user u ON BINARY u.User = BINARY p.USER "
+	    "WHERE BINARY u.Super_priv = 'Y' AND p.HOST LIKE '%:%' "
+	    "AND p.COMMAND <> 'Binlog Dump' "
+	    "AND BINARY p.USER <> SUBSTRING_INDEX(USER(), '@', 1) "
+	    "GROUP BY 1 ORDER BY COUNT(*) DESC LIMIT 1";
 	bool mariadb = sql_is_mariadb(s->m->in);
 
+	snprintf(s->now.privileged_user, sizeof s->now.privileged_user, "%s",
+	    mariadb && s->is_primary && !sql_has_strict_read_only(s->m->in)
+		? check_value(c, my, privileged)
+		: "");
 	s->now.runs_events =
 	    mariadb &&
 	    strcmp(check_value(c, my, "SELECT @@event_scheduler"), "ON") == 0 &&

@@ -420,7 +420,7 @@ begin_settle(struct recovery *r, struct ctx *ctx)
 
 	if (r->promoted) {
 		recovery_lost(r, ctx);
-		recovery_report_events(r, ctx);
+		recovery_report_unmoved(r, ctx);
 	}
 	/* Some were lost only after the promotion. */
 	command_pack(&b, amend_recovery, .at = act_wall(ctx), .uid = r->uid,
@@ -505,6 +505,7 @@ begin_phase(struct recovery *r, struct ctx *ctx)
 	case PLAN: return begin_plan(r, ctx);
 	case VERIFY: return recovery_verify_begin(r, ctx);
 	case SETTLE: return begin_settle(r, ctx);
+	case VERIFY_HOOKS: return recovery_verify_hooks(r, ctx);
 	case OVER: return begin_over(r, ctx);
 	default: return r->serial != 0;
 	}
@@ -539,6 +540,8 @@ on_hooks_ran(struct recovery *r, struct ctx *ctx, const struct msg *m)
 	const struct msg_hooks_ran *h = as_hooks_ran(m);
 	bool veto = r->phase < PLAN;
 
+	if (h->code != ERR_NONE && r->promoted && r->hook_error == NULL)
+		r->hook_error = arena_strdup(&r->arena, h->error);
 	if (m->serial == r->early) {
 		r->early = 0;
 		end_plan(r, ctx);

@@ -45,7 +45,7 @@ recovery_rename(const struct recovery *r, struct ctx *ctx)
 /* ---- scheduled events ---- */
 
 void
-recovery_report_events(struct recovery *r, struct ctx *ctx)
+recovery_report_unmoved(struct recovery *r, struct ctx *ctx)
 {
 	char name[KEY_TEXT_MAX];
 	struct failure f;
@@ -55,6 +55,13 @@ recovery_report_events(struct recovery *r, struct ctx *ctx)
 		    "primary %s: %llu. Enable them with ALTER EVENT ... ENABLE",
 		    key_text(r->chosen, name),
 		    (unsigned long long)f.m->in->disabled_events);
+	failure_close(&f);
+	if (failure_open(&f, ctx, r->failed) && f.m->in->replication_depth == 0 &&
+	    instance_has_source(f.m->in) &&
+	    record_member(f.control->control, f.m->in->source_key) == NULL)
+		recovery_say(r, ctx, "The former primary imported from %s. That channel "
+		    "was not moved: configure it on the new primary",
+		    key_text(f.m->in->source_key, name));
 	failure_close(&f);
 }
 

@@ -25,6 +25,7 @@ enum phase {
 	HOOKS_AFTER,
 	FAILURE_HOOKS,
 	TAKEOVER_HOOKS_AFTER,
+	VERIFY_HOOKS,	/* a failed hook degrades the promotion */
 	OVER,
 };
 
@@ -38,6 +39,7 @@ struct recovery {
 	struct key target; /* wished successor, or none */
 	bool force; /* of a planned takeover */
 	bool hooks;
+	const char *hook_error; /* after the promotion; NULL once it is in the outcome */
 
 	/* as registered */
 	uint64_t id;
@@ -112,6 +114,7 @@ recovery_is_degraded(const struct recovery *r)
 
 /* recovery_verify.c; true if there is something to wait for */
 bool recovery_verify_begin(struct recovery *r, struct ctx *ctx);
+bool recovery_verify_hooks(struct recovery *r, struct ctx *ctx);
 bool recovery_verify_continue(struct recovery *r, struct ctx *ctx);
 
 /* recovery_chosen.c */
@@ -133,7 +136,7 @@ void recovery_compare_wish(struct recovery *r, struct ctx *ctx);
 void recovery_route(const struct recovery *r, struct ctx *ctx);
 void recovery_rename(const struct recovery *r, struct ctx *ctx);
 void recovery_replaced(const struct recovery *r, struct ctx *ctx);
-void recovery_report_events(struct recovery *r, struct ctx *ctx);
+void recovery_report_unmoved(struct recovery *r, struct ctx *ctx);
 void recovery_lost(struct recovery *r, struct ctx *ctx);
 const char *recovery_left_behind(struct recovery *r, struct ctx *ctx);
 /* Of move_ran. */

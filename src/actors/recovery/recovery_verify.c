@@ -91,26 +91,57 @@ evaluate(struct recovery *r, struct ctx *ctx)
 	return o;
 }
 
-/* Until all nodes have the table, the recovery's errors carry the result. */
+/* Hooks often redirect the clients, which may now have no primary. */
 static void
+add_hook_error(struct recovery *r)
+{
+	if (recovery_is_degraded(r)) {
+		r->outcome.cause = arena_printf(
+		    &r->arena, "%s; also, %s", r->outcome.cause, r->hook_error);
+	} else {
+		r->outcome.code = OUTCOME_HOOK_FAILED;
+		r->outcome.cause = r->hook_error;
+		r->outcome.action = "Check that clients reach the new primary, "
+				    "and complete the work of the hook by hand";
+	}
+	r->hook_error = NULL;
+}
+
+/*
+ * Returns the serial of the command, or 0. Until all nodes have the table, the
+ * recovery's errors carry the result.
+ */
+static uint32_t
 store(struct recovery *r, struct ctx *ctx)
 {
 	const struct control_shared *c = control_shared_ref(ctx);
 	struct buf b = { 0 };
+	uint32_t serial = 0;
 
+	if (r->hook_error != NULL)
+		add_hook_error(r);
 	if (feature_level(c->control) >= FEATURE_4_1) {
 		command_pack(&b, note_outcome, .at = act_wall(ctx),
 		    .uid = r->uid, .code = r->outcome.code,
 		    .cause = r->outcome.cause, .action = r->outcome.action,
 		    .replica = r->outcome.replica,
 		    .replica_error = r->outcome.replica_error);
-		recovery_command(ctx, &b);
+		serial = recovery_command(ctx, &b);
 	} else if (recovery_is_degraded(r)) {
 		r->failed_steps =
 		    arena_printf(&r->arena, "promoted, but degraded: %s. %s",
 			r->outcome.cause, r->outcome.action);
 	}
 	shared_unref(c);
+	return serial;
+}
+
+bool
+recovery_verify_hooks(struct recovery *r, struct ctx *ctx)
+{
+	if (r->hook_error != NULL && r->outcome.code != NULL)
+		r->serial = store(r, ctx);
+	return r->serial != 0;
 }
 
 void

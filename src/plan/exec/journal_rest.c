@@ -27,7 +27,7 @@ is_over(const struct run *r, size_t i)
 {
 	const struct step *s = &r->plan->step[i];
 
-	return r->log[i].state >= STEP_DONE ||
+	return r->log[i].state >= STEP_DONE || s->verb == DO_UNLOCK_COMMITS ||
 	    (s->track != 0 && r->result[s->track].end == TRACK_FAILED);
 }
 

@@ -9,6 +9,7 @@ src_plan_libplan_a_SOURCES += \
 	%D%/run_authorize.c \
 	%D%/run_channel.c \
 	%D%/run_clients.c \
+	%D%/run_commit_lock.c \
 	%D%/run_compare.c \
 	%D%/run_compare_log.c \
 	%D%/run_drain.c \

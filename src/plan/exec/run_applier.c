@@ -82,7 +82,10 @@ applier_keep_in_failover(struct lane *l)
 		run_server(l->run, l->server)->keeps_applier = true;
 }
 
-/* A stop would wait for a long transaction, or for the end of a backup. */
+/*
+ * A stop would wait for a long transaction, for the end of a backup, or for the
+ * rest of a transaction in which the I/O thread was stopped.
+ */
 void
 applier_keep_in_switchover(struct lane *l)
 {
@@ -91,7 +94,7 @@ applier_keep_in_switchover(struct lane *l)
 	if (!l->run->plan->leaves_source && l->track != 0 &&
 	    may_keep_running(l) && in->sql_state == THREAD_RUNNING &&
 	    !coord_eq(&in->read_coord, &in->exec_coord) &&
-	    !reach_is_applied(in))
+	    (!reach_is_applied(in) || in->io_state == THREAD_STOPPED))
 		run_server(l->run, l->server)->keeps_applier = true;
 }
 
@@ -156,10 +159,7 @@ on_appliers_listed(struct lane *l)
 	while (rows_next_result(&rows))
 		while (rows_next(&rows))
 			if (is_to_be_killed(in, &rows))
-				list_add(
-				    l, arena_printf(&l->arena, "KILL %llu",
-					   strtoull(clients_get(&rows, "Id"),
-					       NULL, 10)));
+				clients_add_kill(l, &rows);
 	list_mark_optional(l);
 	list_send_unkept(l, on_appliers_killed);
 }

@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "mysql/rows.h"
 #include "plan/channel_options.h"
+#include "plan/make.h"
 #include "plan/saved_channel.h"
 #include "topology/position/coord.h"
 
@@ -550,6 +551,12 @@ begin_change(struct lane *l)
 	choose_key(l, s);
 	if (!channel_choose(s, in, &l->target.by)) {
 		lane_fail(l, ERR_UNSUPPORTED, "the server cannot use GTID");
+		return;
+	}
+	if (l->target.by == BY_AUTO_POSITION && s->to != PLAN_NOBODY &&
+	    may_start_auto_position(in, run_in(l->run, s->to), &l->trouble) !=
+		ERR_NONE) {
+		lane_fail(l, l->trouble.code, "%s", l->trouble.text);
 		return;
 	}
 	if (at.kind == AT_NONE)

@@ -25,9 +25,14 @@
 
 /* Last in its batch, so that the process list is usable if this fails. */
 #define STATEMENTS_QUERY "SELECT ID AS thread_id, LEFT(INFO, 16384) AS text, " \
-	"trx_tables_locked FROM information_schema.processlist LEFT JOIN " \
+	"trx_tables_locked, trx_rows_modified " \
+	"FROM information_schema.processlist LEFT JOIN " \
 	"information_schema.innodb_trx ON trx_mysql_thread_id = ID " \
 	"WHERE TIME > 0 AND INFO IS NOT NULL"
+
+/* The rollback of more rows could outlast the step that has killed them. */
+enum { KILL_ROWS_MAX = 50000 };
+#define ROLLBACK_CHECK DUR_MS(50)
 
 const char *
 clients_get(const struct rows *r, const char *column)
@@ -35,6 +40,20 @@ clients_get(const struct rows *r, const char *column)
 	const char *v = rows_get(r, column);
 
 	return v != NULL ? v : "";
+}
+
+bool
+clients_reads_binlog(const struct rows *r)
+{
+	return strncasecmp(clients_get(r, "Command"), "Binlog Dump",
+	    strlen("Binlog Dump")) == 0;
+}
+
+void
+clients_add_kill(struct lane *l, const struct rows *r)
+{
+	list_add(l, arena_printf(&l->arena, "KILL %llu",
+	    strtoull(clients_get(r, "Id"), NULL, 10)));
 }
 
 bool
@@ -49,7 +68,7 @@ clients_is_one(const struct rows *r, const char *us)
 		if (strcasecmp(user, own[i]) == 0)
 			return false;
 	return strcmp(user, us) != 0 && strcasecmp(command, "Daemon") != 0 &&
-	    strncasecmp(command, "Binlog Dump", strlen("Binlog Dump")) != 0;
+	    !clients_reads_binlog(r);
 }
 
 bool
@@ -115,6 +134,16 @@ clients_us(const struct lane *l)
 	return us;
 }
 
+static bool
+is_to_be_ended(struct lane *l, const struct rows *r, const char *us,
+    int64_t seconds)
+{
+	if (clients_reads_binlog(r))
+		return strcmp(lane_step(l)->text, END_BINLOG_READERS) == 0;
+	return commit_lock_blocks(l, r) || (clients_is_one(r, us) &&
+	    (seconds == 0 || writes_long(l, r, seconds)));
+}
+
 /* seconds: only who has been writing for so long; 0: all. */
 static void
 list_kills(struct lane *l, int64_t seconds)
@@ -127,10 +156,8 @@ list_kills(struct lane *l, int64_t seconds)
 	while (rows_next_result(&rows))
 		while (rows_next(&rows))
 			if (rows_has(&rows, "Command") &&
-			    clients_is_one(&rows, us) &&
-			    (seconds == 0 || writes_long(l, &rows, seconds)))
-				list_add(l, arena_printf(&l->arena, "KILL %llu",
-				    strtoull(clients_get(&rows, "Id"), NULL, 10)));
+			    is_to_be_ended(l, &rows, us, seconds))
+				clients_add_kill(l, &rows);
 }
 
 void
@@ -141,11 +168,76 @@ clients_ask(struct lane *l, lane_fn *then)
 
 /* ---- END_CLIENTS ---- */
 
+static lane_fn await_rollbacks;
+
+/* Whether this step has killed the session. */
+static bool
+was_killed(const struct lane *l, const struct rows *client)
+{
+	for (size_t at = 0; at < l->list.len; at += strlen(l->list.data + at) + 1)
+		if (strcmp(l->list.data + at + strlen("KILL "),
+			clients_get(client, "Id")) == 0)
+			return strcasecmp(clients_get(client, "Command"), "Killed") == 0;
+	return false;
+}
+
+/* A commit that waits for semi-sync outlasts its KILL; read_only deals with it. */
+static void
+on_rollbacks_listed(struct lane *l)
+{
+	const char *session = NULL;
+	struct rows r;
+
+	rows_init(&r, l->reply->rows);
+	while (l->reply->code == ERR_NONE && rows_next_result(&r))
+		while (rows_next(&r))
+			if (was_killed(l, &r))
+				session = clients_get(&r, "Id");
+	if (session == NULL || release_is_needed(l))
+		lane_done(l);
+	else if (lane_left(l).us > RUN_HASTE.us)
+		lane_pause(l, ROLLBACK_CHECK, await_rollbacks);
+	else
+		lane_fail(l, ERR_TIMEOUT, "the long write of session %s was killed, "
+		    "and has not ended. Wait for its rollback, or stop the server if "
+		    "its disk is stalled", session);
+}
+
+static void
+await_rollbacks(struct lane *l)
+{
+	clients_ask(l, on_rollbacks_listed);
+}
+
+/* Fails the step, before any KILL, if a long write has changed too many rows. */
+static bool
+refuses_costly_kill(struct lane *l)
+{
+	struct rows r;
+
+	rows_init(&r, l->reply->rows);
+	while (!l->run->request.force && rows_next_result(&r))
+		while (rows_next(&r)) {
+			const char *changed = clients_get(&r, "trx_rows_modified");
+
+			if (strtoull(changed, NULL, 10) <= KILL_ROWS_MAX)
+				continue;
+			lane_fail(l, ERR_BUSY, "session %s runs a transaction that has "
+			    "changed %s rows, and was not killed. Repeat the switchover "
+			    "when it has ended, or add --force (API: force=true) to roll "
+			    "it back", clients_get(&r, "thread_id"), changed);
+			return true;
+		}
+	return false;
+}
+
 /* One that is gone already, or may not be ended, does not save the others. */
 static void
 on_killed(struct lane *l)
 {
-	if (l->trouble.code == ERR_NONE) {
+	if (l->trouble.code == ERR_NONE && lane_step(l)->number != 0) {
+		await_rollbacks(l);
+	} else if (l->trouble.code == ERR_NONE) {
 		lane_done(l);
 	} else if (l->unknown) {
 		lane_fail(l, l->trouble.code, "%s", l->trouble.text);
@@ -170,7 +262,7 @@ on_listed(struct lane *l)
 	list_kills(l, lane_step(l)->number);
 	if (l->list.len == 0)
 		lane_nothing(l);
-	else
+	else if (!refuses_costly_kill(l))
 		list_send_unkept(l, on_killed);
 }
 

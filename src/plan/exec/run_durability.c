@@ -55,13 +55,6 @@ run_recorded_semi_sync(const struct run *r, const struct instance *in)
 
 /* ---- END_DUMP ---- */
 
-static bool
-is_dump_thread(const struct rows *r)
-{
-	return strncasecmp(clients_get(r, "Command"), "Binlog Dump",
-		   strlen("Binlog Dump")) == 0;
-}
-
 /* The process list has HOST:PORT. */
 static bool
 comes_from(const struct rows *r, const char *host)
@@ -102,7 +95,7 @@ search(const struct lane *l, const struct instance *replica)
 				if (strtoull(id, NULL, 10) ==
 				    replica->server_id)
 					s.position = s.replicas;
-			} else if (is_dump_thread(&r)) {
+			} else if (clients_reads_binlog(&r)) {
 				s.threads++;
 				s.by_host += comes_from(&r, replica->key.host);
 			}
@@ -152,7 +145,7 @@ on_listed(struct lane *l)
 	rows_init(&r, l->reply->rows);
 	while (rows_next_result(&r))
 		while (rows_next(&r)) {
-			if (!is_dump_thread(&r))
+			if (!clients_reads_binlog(&r))
 				continue;
 			if (ordered && s.threads - n++ != s.position)
 				continue;
@@ -161,9 +154,7 @@ on_listed(struct lane *l)
 				(s.by_host > 0 &&
 				    !comes_from(&r, replica->key.host))))
 				continue;
-			list_add(
-			    l, arena_printf(&l->arena, "KILL %llu",
-				   strtoull(clients_get(&r, "Id"), NULL, 10)));
+			clients_add_kill(l, &r);
 			killed++;
 		}
 	if (killed > 1) {

@@ -120,6 +120,10 @@ struct run_server {
 	bool denied; /* the last statement was refused for lack of a privilege */
 	bool io_stays_stopped; /* also in a rollback */
 	bool keeps_applier; /* the run leaves it running: run_applier.c */
+	/* run_commit_lock.c */
+	const char *locked_at; /* its GTID position under the lock; NULL: no lock */
+	const char *writer;    /* the account that last waited for the lock; or NULL */
+	mono_t writer_seen;
 	bool until; /* START UNTIL was sent: its applier may stop by itself */
 	mono_t said; /* when the last text was sent; 0: none was */
 	const char *heartbeat; /* copied period, which a new host would reset */
@@ -413,6 +417,18 @@ lane_fn read_only_blocked; /* after a lock wait timeout, which is in lane.troubl
 lane_fn fail_with_blockers; /* with lane.trouble and the sessions that may cause it */
 /* To append to the error of lane.reply; "" unless a privilege is missing. */
 const char *lane_grant_advice(struct lane *l);
+
+bool clients_reads_binlog(const struct rows *r);
+void clients_add_kill(struct lane *l, const struct rows *r); /* to the list */
+
+/* run_commit_lock.c */
+lane_fn begin_lock_commits, begin_unlock_commits;
+/* Whether a row of the process list waits for the lock. Its account is noted. */
+bool commit_lock_blocks(struct lane *l, const struct rows *client);
+/* Before a promotion: fails the step if the locked primary has committed. */
+bool commit_lock_has_held(struct lane *l);
+/* In a rollback: adds the release of the lock to the list, if it is held. */
+void commit_lock_add_release(struct lane *l);
 
 /* run_release.c */
 enum { FENCE_NEW, FENCE_HELD_UP, FENCE_RELEASING }; /* lane.phase */

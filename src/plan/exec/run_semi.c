@@ -9,13 +9,13 @@
 
 #include "plan/exec/run_impl.h"
 
+#include "analysis/note.h"
 #include "plan/rules/semi.h"
 
 static enum semi
 by_promotion_rule(const struct run *r, const struct instance *in)
 {
-	enum promotion_rule rule = r->world->control != NULL ?
-	    control_rule(r->world->control, in->key) : RULE_NEUTRAL;
+	enum promotion_rule rule = note_rule(r->world->control, in);
 
 	return rule == RULE_MUST_NOT ? SEMI_OFF : SEMI_ON;
 }

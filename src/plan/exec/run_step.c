@@ -592,6 +592,8 @@ check_needs(struct lane *l)
 			return;
 		}
 	}
+	if (is_promotion(l) && !commit_lock_has_held(l))
+		return;
 	if (is_promotion(l) || s->verb == DO_WRITABLE)
 		lane_authorize(l, begin_verb);
 	else

@@ -550,6 +550,7 @@ undo_switch(struct lane *l)
 		test_channel_add_removal(l);
 	} else if (b->kind == BEFORE_READ_ONLY) {
 		add_read_only(l, (enum read_only_before)b->number);
+		commit_lock_add_release(l);
 	} else if (b->kind == BEFORE_DELAY) {
 		buf_init(&delay);
 		sql_delay(&delay, in, b->number);

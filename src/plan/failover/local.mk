@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 src_plan_libplan_a_SOURCES += \
+	%D%/make_block_writes.c \
 	%D%/make_complete.c \
 	%D%/make_durability.c \
 	%D%/make_failover.c \

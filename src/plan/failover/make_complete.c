@@ -37,9 +37,13 @@ drain(struct making *m, const struct member *t, const char *why)
 		.why = why });
 }
 
+/* For a candidate with heirs.has_deadline. */
+#define CATCH_UP_LIMIT DUR_S(10)
+
 static void
-fetch(struct making *m, const struct member *t, const struct member *giver)
+fetch(struct making *m, const struct heirs *h)
 {
+	const struct member *t = h->chosen, *giver = h->giver;
 	unsigned st = make_server(m, t), sg = make_held(m, giver);
 	bool gtid = may_speak(t->in, giver->in) != MAY_NO_GTID;
 	const char *name = make_name(m, giver->in->key);
@@ -64,7 +68,7 @@ fetch(struct making *m, const struct member *t, const struct member *giver)
 		.why = "fetch the missing transactions" });
 	make_step(m, (struct step){ .verb = DO_WAIT_FOR, .server = st,
 		.to = PLAN_NOBODY, .at = { .kind = AT_OWN_OF, .server = sg },
-		.limit = make_patience(m, t),
+		.limit = h->has_deadline ? CATCH_UP_LIMIT : make_patience(m, t),
 		.why = plan_text(m->p, "catch up with %s", name) });
 	make_step(m, (struct step){ .verb = DO_STOP, .server = st,
 		.to = PLAN_NOBODY, .why = "a primary has no source" });
@@ -136,7 +140,7 @@ complete(struct making *m, const struct succession *s, const struct heirs *h)
 	else if (s->relay != NULL)
 		make_from_relay(m, h->chosen, s->relay);
 	else
-		fetch(m, h->chosen, h->giver);
+		fetch(m, h);
 }
 
 void

@@ -69,7 +69,7 @@ is_preferred(const struct failover *f, const struct member *s)
 {
 	const struct control *control = f->m->w->control;
 
-	return control != NULL && control_rule(control, s->in->key) <= RULE_PREFER;
+	return note_rule(control, s->in) <= RULE_PREFER;
 }
 
 static bool

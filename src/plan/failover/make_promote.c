@@ -531,5 +531,6 @@ make_leave_behind(struct making *m, const struct member *old,
 			.why = "it must not reconnect to the former primary" });
 	}
 	make_trunk(m);
+	make_end_binlog_readers(m, old);
 	return ERR_NONE;
 }

@@ -20,6 +20,7 @@
 
 #include <string.h>
 
+#include "analysis/primary_alert.h"
 #include "analysis/rewind.h"
 #include "plan/make.h"
 #include "plan/rules/reach.h"
@@ -65,6 +66,7 @@ fence(struct rejoin *j)
 		    make_name(m, j->now->in->key)) });
 	make_step(m, (struct step){ .verb = DO_END_CLIENTS, .server = so,
 		.to = PLAN_NOBODY, .limit = DUR_S(END_CLIENTS_S),
+		.text = instance_is_replica(j->old->in) ? "" : END_BINLOG_READERS,
 		.last_resort = true,
 		.why = "privileged clients can write despite read_only" });
 	/* Whoever waits for an acknowledgement would be told that it came. */
@@ -463,6 +465,20 @@ choose_way(struct rejoin *j)
 	return ERR_NONE;
 }
 
+/* A restart has reset a replica side that was enabled only at run time. */
+static void
+unblock_commits(struct rejoin *j)
+{
+	const struct instance *in = j->old->in;
+
+	if ((alert_commits_blocked(j->now->in) || alert_commit_is_stuck(j->now)) &&
+	    in->semi_sync_available && !in->semi_sync_replica_enabled && !j->replica &&
+	    j->m->w->policy->durability.mode == DURABILITY_OFF)
+		make_step(j->m, (struct step){ .verb = DO_SEMI_SYNC_REPLICA,
+			.server = j->change.server, .to = PLAN_NOBODY, .number = 1,
+			.why = "commits on the primary wait for a semi-sync replica" });
+}
+
 static enum err_code
 let_follow(struct rejoin *j)
 {
@@ -473,6 +489,8 @@ let_follow(struct rejoin *j)
 
 	if (code == ERR_NONE)
 		code = make_may_replicate(m, j->old, j->now);
+	if (code == ERR_NONE)
+		code = may_start_auto_position(j->old->in, j->now->in, m->err);
 	if (code == ERR_NONE)
 		code = check_credentials(j, pattern);
 	if (code != ERR_NONE)
@@ -494,6 +512,7 @@ let_follow(struct rejoin *j)
 	}
 	make_step(m, j->change);
 	make_source_side_off(m, j->old);
+	unblock_commits(j);
 	make_step(m, (struct step){ .verb = DO_START, .server = so,
 		.to = PLAN_NOBODY, .why =
 		    "check that it connects to the new source" });

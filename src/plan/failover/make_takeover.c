@@ -39,8 +39,6 @@ enum {
 	STOCK_ACK_TIMEOUT_MS = 10000, /* the servers' default semi-sync timeout */
 };
 
-/* SET read_only waits for statements that write; then others wait for it. */
-#define FREEZE_LIMIT DUR_S(3)
 #define TEST_CHANNEL_LIMIT DUR_S(15)
 
 struct takeover {
@@ -168,7 +166,8 @@ choose(struct takeover *k, const struct making_list *list)
 	struct making *m = k->m;
 	struct succession s = { .w = m->w, .old = k->old,
 		.replica = list->at, .n = list->n, .wanted = k->twin != NULL ?
-		    k->twin->in->key : m->r->target, .force = m->r->force };
+		    k->twin->in->key : m->r->target, .force = m->r->force,
+		.switchover = true };
 	const char **barred = arena_alloc(&m->p->arena, (list->n + 1) *
 	    sizeof *barred);
 	enum err_code code;
@@ -492,7 +491,7 @@ static void
 freeze(struct takeover *k, struct make_acks acks)
 {
 	struct making *m = k->m;
-	unsigned so = make_held(m, k->old), st = make_held(m, k->t);
+	unsigned st = make_held(m, k->t);
 
 	m->p->way = acks.wanted > 0;
 	if (acks.wanted == 0)
@@ -500,19 +499,7 @@ freeze(struct takeover *k, struct make_acks acks)
 	catch_up(k, LEVEL_MS, make_patience(m, k->t),
 	    "catch up before writes are blocked");
 	send_ahead(k, acks);
-	if (m->w->drain.us > 0)
-		make_step(m, (struct step){ .verb = DO_DRAIN_PROXIES, .server = so,
-			.to = PLAN_NOBODY, .number = m->w->drain.us / 1000,
-			.limit = DUR_US(m->w->drain.us + FREEZE_LIMIT.us),
-			.why = "running transactions can finish" });
-	if (!m->w->policy->keep_long_writes)
-		make_step(m, (struct step){ .verb = DO_END_CLIENTS, .server = so,
-			.to = PLAN_NOBODY, .number = 1, .limit = FREEZE_LIMIT,
-			.why = "long writes would delay read_only and block all "
-			    "other writes" });
-	make_step(m, (struct step){ .verb = DO_READ_ONLY, .server = so,
-		.to = PLAN_NOBODY, .number = 1, .limit = FREEZE_LIMIT,
-		.why = "block writes" });
+	make_block_writes(m, k->old, k->twin != NULL);
 	catch_up(k, 0, m->w->policy->maintenance_lag,
 	    "apply all transactions of the former primary");
 	make_step(m, (struct step){ .verb = DO_READ, .server = st,
@@ -610,7 +597,7 @@ thaw(struct takeover *k)
 			.why = "a primary has no source" });
 	if (!m->w->policy->keep_clients)
 		make_step(m, (struct step){ .verb = DO_END_CLIENTS, .server = so,
-			.to = PLAN_NOBODY, .limit = FREEZE_LIMIT,
+			.to = PLAN_NOBODY, .limit = MAKE_FREEZE,
 			.why = "clients must reconnect to the new primary" });
 }
 
@@ -673,7 +660,7 @@ follow(struct takeover *k, const struct make_spot *spot)
 		/* There is nothing to do where it did not. */
 		make_step(m, (struct step){ .verb = DO_READ_ONLY, .server = so,
 			.to = PLAN_NOBODY, .number = 1, .stays = true,
-			.limit = FREEZE_LIMIT,
+			.limit = MAKE_FREEZE,
 			.why = "it may have restarted writable" });
 		make_step(m, (struct step){ .verb = DO_START, .server = so,
 			.to = PLAN_NOBODY, .limit = MAKE_ATTACH,
@@ -755,6 +742,7 @@ hand_over(struct takeover *k, struct coord own)
 			    "replicas" });
 	}
 	make_track(m, k->old);
+	make_unlock_commits(m, k->old, k->twin != NULL);
 	change_roles(k);
 	if (k->twin == NULL && !leaves_old_behind(k, NULL))
 		follow(k, &spot);
@@ -813,6 +801,9 @@ look_back(struct takeover *k)
 
 	if (code == ERR_NONE && world_is_fresh(k->m->w, k->t))
 		write_again(k);
+	if (code == ERR_NONE && world_is_fresh(k->m->w, k->t) &&
+	    !k->m->w->policy->keep_clients)
+		make_end_binlog_readers(k->m, k->old);
 	if (code != ERR_NONE || world_is_fresh(k->m->w, k->t))
 		return code;
 	return err_set(k->m->err, ERR_UNREACHABLE, "the new primary %s, which "

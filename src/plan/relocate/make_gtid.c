@@ -86,7 +86,8 @@ make_enable_gtid(struct making *m)
 	as_if.using_mariadb_gtid = may_is_mariadb(a->in);
 	as_if.using_oracle_gtid = !as_if.using_mariadb_gtid;
 	moved = (struct member){ .in = &as_if, .health = a->health };
-	if ((code = make_may_gtid(m, &moved, source)) != ERR_NONE)
+	if ((code = may_start_auto_position(a->in, source->in, m->err)) != ERR_NONE ||
+	    (code = make_may_gtid(m, &moved, source)) != ERR_NONE)
 		return code;
 	change(m, a, source, GTID_FORCE, "switch to GTID auto-positioning");
 	return ERR_NONE;

@@ -85,8 +85,7 @@ rate(const struct choosing *c, struct rated *r, const struct member *m)
 	r->format = rank_format(in->binlog_format);
 	r->near = c->source != NULL &&
 	    strcmp(in->data_center, c->source->in->data_center) == 0;
-	r->rule = c->w->control != NULL ?
-	    control_rule(c->w->control, in->key) : RULE_NEUTRAL;
+	r->rule = note_rule(c->w->control, in);
 	r->set = history_union(history_parse_set(in->executed_gtid_set, c->a),
 	    history_parse_set(in->retrieved_gtid_set, c->a), c->a);
 	r->by_set = !history_is_empty(r->set);
@@ -229,8 +228,7 @@ candidate_unfit(const struct world *w, const struct member *m)
 	if (!in->log_replica_updates)
 		return sql_is_mariadb(in) ? "log_slave_updates is OFF" :
 					    "log_replica_updates is OFF";
-	if (w->control != NULL &&
-	    control_rule(w->control, in->key) == RULE_MUST_NOT)
+	if (note_rule(w->control, in) == RULE_MUST_NOT)
 		return "promotion rule is must_not";
 	if (w->policy->banned != NULL &&
 	    w->policy->banned(w->policy->banned_arg, in->key))

@@ -313,6 +313,26 @@ may_speak(const struct instance *a, const struct instance *b)
 	return MAY_NO_GTID;
 }
 
+enum err_code
+may_start_auto_position(const struct instance *replica,
+    const struct instance *source, struct err *err)
+{
+	enum err_code code = ERR_NONE;
+	char name[KEY_TEXT_MAX];
+	struct history gap;
+	struct arena a;
+
+	arena_init(&a);
+	gap = history_unrecorded(replica, source, &a);
+	if (!history_is_empty(gap))
+		code = err_set(err, ERR_INVALID, "%s would execute old transactions "
+		    "again, because its GTID set lacks %.250s. If its data is "
+		    "complete, add them to gtid_purged. Otherwise rebuild it",
+		    key_text(replica->key, name), history_text(gap, &a));
+	arena_fini(&a);
+	return code;
+}
+
 /* Refuses with the list of transactions, unless there are none. */
 static enum err_code
 refuse_set(const struct pair *p, enum err_code code, struct history set,
@@ -423,6 +443,17 @@ has_gtid(const struct instance *in, const struct mariadb_gtid *g)
 	return has;
 }
 
+static bool
+was_probed_before(const struct world *w, const struct instance *first,
+    const struct instance *second)
+{
+	const struct member *x = world_find(w, first->key);
+	const struct member *y = world_find(w, second->key);
+
+	return x != NULL && y != NULL &&
+	    x->health.last_attempted.us < y->health.last_seen.us;
+}
+
 /*
  * Could b still get what it lacks of a domain?  From whoever above it has that,
  * if everybody between replicates; a source that is not known may have it.
@@ -438,7 +469,8 @@ who_stops(const struct pair *p, const struct mariadb_gtid *g)
 		if (has_gtid(b, g))
 			return NULL;
 		/* The primary that wrote it was probed before it did. */
-		if (hops > 0 && b->server_id == g->server && !b->read_only &&
+		if (hops > 0 && b->server_id == g->server &&
+		    (!b->read_only || was_probed_before(p->w, b, p->a)) &&
 		    instance_is_running(p->a))
 			return NULL;
 		if (!instance_is_running(b))

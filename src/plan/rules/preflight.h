@@ -10,7 +10,11 @@
 #include "plan/plan.h"
 #include "plan/rules/binlog_start.h"
 
-enum { PREFLIGHT_ACCOUNTS_MAX = 4, PREFLIGHT_ERROR_MAX = 360 };
+enum {
+	PREFLIGHT_ACCOUNTS_MAX = 4,
+	PREFLIGHT_ERROR_MAX = 360,
+	PREFLIGHT_USER_MAX = 64
+};
 
 enum login_state {
 	LOGIN_UNTRIED,
@@ -68,6 +72,9 @@ struct preflight {
 
 	/* MariaDB: the scheduler runs events that do not test read_only. */
 	bool runs_events;
+	/* MariaDB, as a primary: a connected user whom read_only does not stop.
+	 */
+	char privileged_user[PREFLIGHT_USER_MAX];
 	/* MySQL: mysqld-auto.cnf has read_only=OFF. */
 	bool persists_writable;
 

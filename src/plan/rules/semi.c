@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "analysis/note.h"
 #include "plan/sql.h"
 
 static bool
@@ -17,8 +18,8 @@ goes_before(const struct world *w, const struct instance *a,
 
 	if (a->semi_sync_priority != b->semi_sync_priority)
 		return a->semi_sync_priority > b->semi_sync_priority;
-	if (c != NULL && control_rule(c, a->key) != control_rule(c, b->key))
-		return control_rule(c, a->key) < control_rule(c, b->key);
+	if (note_rule(c, a) != note_rule(c, b))
+		return note_rule(c, a) < note_rule(c, b);
 	return key_cmp(a->key, b->key) < 0;
 }
 

@@ -213,25 +213,65 @@ why_elsewhere(const struct choosing *c, const struct instance *in)
 	return NULL;
 }
 
-static int64_t
-lag_of(const struct rated *r)
+/*
+ * Whether the primary still writes to this replica. Their positions then come from
+ * different moments, and a short backlog is normal.
+ */
+static bool
+is_streaming(const struct choosing *c, const struct rated *r)
 {
-	const struct nullint *lag = &r->before->in->lag_seconds;
+	const struct instance *in = r->before->in;
 
-	return lag->valid ? lag->v : 0;
+	return (c->s->switchover || c->s->w->failure_assumed) &&
+	    in->sql_state == THREAD_RUNNING && in->io_state > THREAD_STOPPED;
+}
+
+/* It did not receive while the primary was in service, and shows no lag. */
+static bool
+was_stopped(const struct choosing *c, const struct rated *r)
+{
+	const struct control_cluster_member *row = record_member(c->s->w->control,
+	    r->m->in->key);
+
+	return row != NULL && row->role == ROLE_REPLICA && !row->receiving &&
+	    r->before->in->io_state == THREAD_STOPPED;
+}
+
+/* A stale heartbeat is excused only on a replica that received until the end. */
+static int64_t
+lag_of(const struct choosing *c, const struct rated *r)
+{
+	const struct instance *in = r->before->in, *old = c->s->old->in;
+	struct nullint lag = in->lag_seconds;
+
+	if (note_heartbeat_is_stale(old, c->s->w->policy->lag) &&
+	    (is_streaming(c, r) || (!was_stopped(c, r) && history_contains(
+		history_received(r->m->in, c->a), history_committed(old, c->a)))))
+		lag = in->seconds_behind;
+	return lag.valid ? lag.v : 0;
+}
+
+static bool
+has_backlog(const struct choosing *c, const struct rated *r)
+{
+	return !reach_is_applied(r->m->in) && (!is_streaming(c, r) ||
+	    applier_is_locked(r->before->in) ||
+	    DUR_S(lag_of(c, r)).us > c->s->w->policy->lag.us);
 }
 
 static const char *
 why_late(const struct choosing *c, const struct rated *r)
 {
 	const struct recover_policy *p = &c->s->w->policy->recover;
-	int64_t max = p->lag_max.us / 1000000, lag = lag_of(r);
+	int64_t max = p->lag_max.us / 1000000, lag = lag_of(c, r);
 
+	if (c->s->switchover)
+		return NULL;
 	if (max > 0 && lag >= max)
 		return arena_printf(c->a, "lags by %lld s, and the limit is %lld "
 		    "s (FailMasterPromotionOnLagMinutes)",
 		    (long long)lag, (long long)max);
-	if (p->fail_unapplied && !reach_is_applied(r->m->in))
+	if (p->fail_unapplied && has_backlog(c, r))
 		return "has not applied its relay log "
 		    "(FailMasterPromotionIfSQLThreadNotUpToDate)";
 	return NULL;
@@ -284,17 +324,6 @@ is_downtimed(const struct choosing *c, struct key k)
 	return d != NULL && wall_sub(d->end, c->s->w->now).us > 0;
 }
 
-/* It did not receive while the primary was in service, and shows no lag. */
-static bool
-was_stopped(const struct choosing *c, const struct rated *r)
-{
-	const struct control_cluster_member *row = record_member(c->s->w->control,
-	    r->m->in->key);
-
-	return row != NULL && row->role == ROLE_REPLICA && !row->receiving &&
-	    r->before->in->io_state == THREAD_STOPPED;
-}
-
 /*
  * Its own transactions.  On MariaDB later ones of the same domain may hide them, and
  * people were told of them when it was compared with the primary.
@@ -345,6 +374,20 @@ any_current(const struct choosing *c)
 	return false;
 }
 
+/* A stopped replica shows no lag. A preferred one may catch up a short distance. */
+static bool
+is_stopped_far_behind(const struct choosing *c, const struct rated *r)
+{
+	enum { TRANSACTIONS_MAX = 10000 };
+	struct history_gap gap;
+
+	if (!was_stopped(c, r))
+		return false;
+	gap = history_missing(history_committed(c->s->old->in, c->a),
+	    history_executed(r->m->in, c->a), c->a);
+	return r->rule > RULE_PREFER || !gap.known || gap.count > TRANSACTIONS_MAX;
+}
+
 static void
 rate(const struct choosing *c, struct rated *r, size_t i)
 {
@@ -355,8 +398,7 @@ rate(const struct choosing *c, struct rated *r, size_t i)
 	r->m = c->s->replica[i];
 	r->before = c->s->before != NULL && c->s->before[i] != NULL ?
 	    c->s->before[i] : r->m;
-	r->rule = c->s->w->control != NULL ?
-	    control_rule(c->s->w->control, in->key) : RULE_NEUTRAL;
+	r->rule = note_rule(c->s->w->control, in);
 	r->barred = c->s->barred[i] != NULL;
 	r->errant = errant_of(c, in);
 	reach_init(&r->reach, !r->barred && relay_log_is_stranded(in) ?
@@ -397,16 +439,16 @@ rate(const struct choosing *c, struct rated *r, size_t i)
 	r->rank[RANK_UNROUTED] = c->s->w->proxy_omits != NULL &&
 	    c->s->w->proxy_omits(c->s->w->proxy_arg, in->key);
 	r->rank[RANK_DOWNTIMED] = is_downtimed(c, in->key);
-	r->rank[RANK_LATE] = note_lags((struct nullint){ lag_of(r), true },
+	r->rank[RANK_LATE] = note_lags((struct nullint){ lag_of(c, r), true },
 	    in->sql_delay, c->s->w->policy->maintenance_lag) ||
-	    was_stopped(c, r);
+	    is_stopped_far_behind(c, r);
 	r->rank[RANK_CLASS] = r->rule <= RULE_PREFER ? 0 :
 	    r->rule == RULE_NEUTRAL ? 1 : 2;
 	r->rank[RANK_FAR] = strcmp(in->data_center, old->data_center) != 0 ||
 	    strcmp(in->physical_environment, old->physical_environment) != 0;
 	r->rank[RANK_ABROAD] = strcmp(in->region, old->region) != 0;
 	r->rank[RANK_RULE] = (int64_t)r->rule;
-	r->rank[RANK_BUSY] = !reach_is_applied(in);
+	r->rank[RANK_BUSY] = has_backlog(c, r);
 }
 
 /* ---- who has most ---- */
@@ -512,7 +554,7 @@ find_giver(const struct choosing *c, struct rated *t)
 		    r->reach.waits && coord_is_none(&t->reach.at);
 		if (o != REACH_MORE && o != REACH_APART)
 			continue;
-		t->rank[RANK_BEHIND] = 1;
+		t->rank[RANK_BEHIND] = !is_streaming(c, t);
 		if (r->stuck == NULL &&
 		    successor_can_get(c->s->w, t->m, r->m, NULL)) {
 			const struct login_result *login;
@@ -522,7 +564,7 @@ find_giver(const struct choosing *c, struct rated *t)
 			    &login) == CONNECT_FAILS;
 			return;
 		}
-		t->rank[RANK_LACKS]++;
+		t->rank[RANK_LACKS] += !c->s->switchover;
 	}
 }
 
@@ -761,6 +803,8 @@ tell(const struct choosing *c, const struct rated *best, struct heirs *out)
 	out->reigns = reigns(c, best);
 	out->why = why_taken(c, best);
 	out->giver = best->giver;
+	out->has_deadline = was_stopped(c, best) && key_is_none(c->s->wanted) &&
+	    c->n > 1 && c->at[1].unfit == NULL;
 	out->substitute = find_substitute(c, best);
 	tell_stuck(c, best, out);
 }

@@ -36,6 +36,7 @@ struct succession {
 	 * NULL. */
 	const struct instance *heir;
 	struct key wanted; /* KEY_NONE: the best */
+	bool switchover;   /* the candidate catches up before it is promoted */
 	bool force;	   /* a person wants it, whatever speaks against it */
 };
 
@@ -55,6 +56,8 @@ struct heirs {
 	/* It has more than the chosen one, which can get that from it; NULL: the
 	 * chosen one has all that can be had. */
 	const struct member *giver;
+	/* The chosen one was stopped; if it catches up slowly, the next is promoted. */
+	bool has_deadline;
 	/* It has received the same as the giver (without one, as the chosen replica),
 	 * and can replace that replica if its SQL thread stalls; or NULL. */
 	const struct member *substitute;

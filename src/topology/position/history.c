@@ -255,24 +255,49 @@ history_common(struct history wanted, struct history has, struct arena *a)
 	return part;
 }
 
-struct history
-history_after(struct history h, struct history other, struct arena *a)
+/* For each UUID of h, all numbers up to its first GTID, or else up to its last.
+ */
+static struct history
+from_start(struct history h, bool to_first, struct arena *a)
 {
-	size_t n = other.set.nsources;
+	size_t n = h.set.nsources;
 	struct gtid_source *source = arena_alloc(a, (n + 1) * sizeof *source);
 	struct gtid_range *range = arena_alloc(a, (n + 1) * sizeof *range);
 
 	for (size_t i = 0; i < n; i++) {
-		source[i] = other.set.source[i];
-		range[i] = other.set.range[source[i].first + source[i].n - 1];
+		const struct gtid_range *own =
+		    &h.set.range[h.set.source[i].first];
+
+		source[i] = h.set.source[i];
 		range[i].lo = 1;
+		range[i].hi = to_first ? own[0].lo : own[source[i].n - 1].hi;
 		source[i].first = (uint32_t)i;
 		source[i].n = 1;
 	}
-	other.set.source = source;
-	other.set.range = range;
-	other.set.nranges = other.set.nsources;
-	return history_without(h, other, a);
+	h.set.source = source;
+	h.set.range = range;
+	h.set.nranges = h.set.nsources;
+	return h;
+}
+
+struct history
+history_after(struct history h, struct history other, struct arena *a)
+{
+	return history_without(h, from_start(other, false, a), a);
+}
+
+struct history
+history_unrecorded(const struct instance *replica,
+    const struct instance *source, struct arena *a)
+{
+	struct history has;
+
+	if (!instance_is_replica(replica) || replica->using_oracle_gtid ||
+	    !replica->supports_oracle_gtid || !source->supports_oracle_gtid)
+		return history_parse_set("", a);
+	has = history_executed(replica, a);
+	return history_common(history_without(from_start(has, true, a), has, a),
+	    history_executed(source, a), a);
 }
 
 struct history

@@ -117,5 +117,11 @@ history_narrow_gap(struct history_gap gap, const struct instance *source,
 /* Like history_without(), but GTIDs in the gaps of "other" are left out too. */
 struct history
 history_after(struct history h, struct history other, struct arena *a);
+/*
+ * MySQL: the transactions of a source that precede the first GTID of a replica
+ * that replicates by position, as after a dump without gtid_purged.
+ */
+struct history history_unrecorded(const struct instance *replica,
+    const struct instance *source, struct arena *a);
 
 #endif

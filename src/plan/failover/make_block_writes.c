@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The steps that stop the clients of a primary that is being replaced. */
+#include "config.h"
+
+#include "plan/make.h"
+#include "plan/sql.h"
+
+/* For killed writes to be rolled back. Other writes go on meanwhile. */
+#define ROLLBACK_LIMIT DUR_S(20)
+/* For privileged writers to leave the former primary. */
+#define UNLOCK_LIMIT DUR_S(6)
+
+/* What is written to a co-primary despite read_only is still replicated. */
+static bool
+needs_commit_lock(const struct member *primary, bool co_primary)
+{
+	return !co_primary && sql_is_mariadb(primary->in) &&
+	       !sql_has_strict_read_only(primary->in);
+}
+
+static void
+add_step(struct making *m, const struct member *primary, struct step s)
+{
+	s.server = make_held(m, primary);
+	s.to = PLAN_NOBODY;
+	make_step(m, s);
+}
+
+void
+make_block_writes(
+    struct making *m, const struct member *primary, bool co_primary)
+{
+	if (m->w->drain.us > 0)
+		add_step(m, primary,
+		    (struct step){ .verb = DO_DRAIN_PROXIES,
+			.number = m->w->drain.us / 1000,
+			.limit = DUR_US(m->w->drain.us + MAKE_FREEZE.us),
+			.why = "running transactions can finish" });
+	if (!m->w->policy->keep_long_writes)
+		add_step(m, primary,
+		    (struct step){ .verb = DO_END_CLIENTS,
+			.number = 1,
+			.limit = ROLLBACK_LIMIT,
+			.why = "long writes would delay read_only and block "
+			       "all other writes" });
+	add_step(m, primary,
+	    (struct step){ .verb = DO_READ_ONLY,
+		.number = 1,
+		.limit = MAKE_FREEZE,
+		.why = "block writes" });
+	if (needs_commit_lock(primary, co_primary))
+		add_step(m, primary,
+		    (struct step){ .verb = DO_LOCK_COMMITS,
+			.number = (m->w->policy->maintenance_lag.us +
+				      UNLOCK_LIMIT.us) /
+				  DUR_S(1).us,
+			.limit = MAKE_FREEZE,
+			.why =
+			    "privileged users can write despite read_only" });
+}
+
+void
+make_unlock_commits(
+    struct making *m, const struct member *primary, bool co_primary)
+{
+	if (needs_commit_lock(primary, co_primary))
+		add_step(m, primary,
+		    (struct step){ .verb = DO_UNLOCK_COMMITS,
+			.limit = UNLOCK_LIMIT,
+			.why = "their writes would be lost" });
+}
+
+void
+make_end_binlog_readers(struct making *m, const struct member *old)
+{
+	if (!world_is_fresh(m->w, old) || !old->in->read_only ||
+	    old->in->io_state > THREAD_STOPPED)
+		return;
+	make_step(m, (struct step){ .verb = DO_END_CLIENTS,
+			 .server = make_server(m, old),
+			 .to = PLAN_NOBODY,
+			 .text = END_BINLOG_READERS,
+			 .limit = MAKE_HASTE,
+			 .last_resort = true,
+			 .why = "its binary log gets no more changes" });
+}

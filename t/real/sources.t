@@ -1,0 +1,86 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# Sources whose address is not that of a member: a virtual address, and an import.
+use strict;
+use warnings;
+use lib "$ENV{top_srcdir}/t/lib";
+use Helper;
+use Jobs;
+use Test::More;
+
+my $VIRTUAL = '127.0.0.20';
+
+sub await_failover {
+	my ($j) = @_;
+	return Topology::wait_for('a failover', sub {
+		my $last = $j->api('audit-recovery')->[0];
+		return $last && $last->{IsSuccessful} && $last->{RecoveryEndTimestamp}
+		    && !$last->{AnalysisEntry}{CommandHint} && $last;
+	});
+}
+
+# Leads new connections to that server, and points c at the address. Old connections stay.
+sub move_address {
+	my ($j, $name, $previous) = @_;
+	my $t = $j->topology;
+	my ($file, $port) = ($t->dir . "/$name.cfg", $t->port($name));
+	Topology::write_file($file, "listen db\n bind $VIRTUAL:$port\n server db " . $t->addr($name) . "\n");
+	my $listens = sub { IO::Socket::INET->new("$VIRTUAL:$port") };
+	kill 'USR1', $previous if $previous;
+	Topology::wait_for('the address to be free', sub { !$listens->() });
+	my $pid = Helper::start($t, "address-$name", Topology::find_program('haproxy'), '-db', '-f', $file);
+	Topology::wait_for('the address', $listens);
+	{
+		local $t->node($name)->{host} = $VIRTUAL;
+		$t->replicate('c', $name);
+	}
+	$t->wait_replicating('c');
+	$j->daemon->await_probes($t->addr('c'), 5);
+	is($j->name_of($j->api('instance/{c}')->{MasterKey}), $name, "c is shown below $name");
+	return $pid;
+}
+
+sub virtual_address {
+	my ($flavour) = @_;
+	my $j = Jobs->new($flavour, drawing => 'a[host=127.0.0.21] > b[host=127.0.0.22] c[host=127.0.0.23]',
+	    servers => { port => Topology::free_port($VIRTUAL, {}) },
+	    config => { MySQLHostnameResolveMethod => '@@report_host' });
+	my $t = $j->topology;
+	my $address = move_address($j, 'a');
+	is($j->api('graceful-master-takeover-auto/{a}/{b}')->{Code}, 'OK', 'a switchover');
+	move_address($j, 'b', $address);
+	$t->sql('a', $t->words('a')->{stop} . ' IO_THREAD');
+	$t->sql('b', 'INSERT INTO trial.written VALUES (1, 0)');
+	$t->kill('b');
+	await_failover($j);
+	return is($t->sql($j->primary, 'SELECT COUNT(*) FROM trial.written'), 1, 'the successor has the row that c acknowledged');
+}
+
+sub import_channel {
+	my ($flavour) = @_;
+	my $outside = Topology->new('x', flavour => $flavour, $flavour eq 'mariadb' ? (gtid_domain_id => 7) : ());
+	my $address = $outside->addr('x');
+	my $j = Jobs->new($flavour, config => { DiscoveryIgnoreMasterHostnameFilters => [$address] });
+	my $t = $j->topology;
+	$t->sql('a', $t->words('a')->{change}->($t->node('a'), $outside->node('x')) . q{;} . $t->words('a')->{start});
+	$outside->sql('x', 'CREATE DATABASE imported');
+	Topology::wait_for('the import', sub { $t->sql('c', q{SHOW DATABASES LIKE 'imported'}) });
+	$j->daemon->await_probes($t->addr('a'), 4);
+	ok(Topology::wait_for('the verdict', sub { $j->api('cluster-status/<a>')->{ReadyToFailOver} }), 'the verdict is yes');
+	$t->kill('a');
+	my $uid = await_failover($j)->{UID};
+	is($t->sql($j->primary, 'SELECT @@read_only + 0'), 0, 'a replica is promoted');
+	return ok((grep { $_->{Message} =~ /imported from $address/ } @{ $j->api("audit-recovery-steps/$uid") }),
+	    'the recovery reports the import');
+}
+
+for my $flavour (qw(mariadb mysql)) {
+	SKIP: {
+		my $missing = Daemon->missing || Topology->missing($flavour) || !Topology::find_program('haproxy') && 'no haproxy';
+		skip $missing, 2 if $missing;
+		subtest "$flavour: a virtual address moves", \&virtual_address, $flavour;
+		subtest "$flavour: the primary imports", \&import_channel, $flavour;
+	}
+}
+done_testing();

@@ -1,0 +1,223 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# Switchovers and failovers with unusual clients, histories and settings.
+use strict;
+use warnings;
+use lib map { "$ENV{top_srcdir}/t/$_" } qw(lib explore);
+use Explore::Connection;
+use POSIX ();
+use Scenario;
+use Test::More;
+
+local $SIG{PIPE} = 'IGNORE';
+my $SWITCHOVER = 'graceful-master-takeover-auto/{a}/{b}';
+
+sub answer { my ($s, $path) = @_; return scalar $s->daemon->get($s->fill("/api/$path")) }
+
+sub conditions {
+	my ($s) = @_;
+	$s->daemon->client('status');    # repeats the readiness checks
+	return $s->named(join "\n", map { "$_->{Code}: $_->{Message}" }
+	    @{ $s->api('cluster-status/' . $s->addr('a'))->{Conditions} });
+}
+
+sub status_shows {
+	my ($s, $pattern) = @_;
+	return $s->soon("the status shows $pattern", sub { conditions($s) =~ $pattern });
+}
+
+sub count_sessions {
+	my ($s, $name, $condition) = @_;
+	return scalar $s->sql($name, "SELECT COUNT(*) FROM information_schema.processlist WHERE $condition");
+}
+
+# Inserts on a, and reconnects there three times, as through a proxy that follows late.
+sub start_privileged_writer {
+	my ($s, $id, $file) = @_;
+	my $pid = fork // die "fork: $!\n";
+	return $pid if $pid;
+	open my $out, '>>', $file or POSIX::_exit(1);
+	for (0 .. 3) {
+		eval {
+			my $connection = Explore::Connection->new($s->topology->port('a'), 'owner', $Topology::DEADLINE);
+			while (++$id) {
+				$connection->query("INSERT INTO shop.orders VALUES ($id, 'row')");
+				syswrite $out, "$id\n";
+				Time::HiRes::sleep(0.005);
+			}
+		};
+	}
+	close $out;
+	return POSIX::_exit(0);
+}
+
+sub privileged_clients {
+	my ($s) = @_;
+	my $file = $s->topology->dir . '/acknowledged';
+	$s->begin;
+	$s->sql('a', 'GRANT ALL ON *.* TO owner IDENTIFIED BY "x"; SET PASSWORD FOR owner = ""');
+	my @writers = map { start_privileged_writer($s, $_ * 1_000_000, $file) } 1 .. 4;
+	status_shows($s, qr/privileged-client: .*account owner/);
+	is($s->api($SWITCHOVER)->{Details}{Outcome}, 'success', 'the switchover succeeds');
+	kill 'KILL', @writers;
+	waitpid $_, 0 for @writers;
+	my %present = map { $_->[0] => 1 } $s->sql('b', 'SELECT id FROM shop.orders');
+	my @acknowledged = split q{ }, Topology::read_file($file);
+	ok(@acknowledged && !grep({ !$present{$_} } @acknowledged), 'b has every acknowledged row');
+	$s->primary('b');
+	return $s->write_row(qw(a c));
+}
+
+sub large_write {
+	my ($s) = @_;
+	my $digits = '(' . join(' UNION ', map { "SELECT $_ n" } 1 .. 40) . ')';
+	$s->begin;
+	my $client = $s->background('a', q{BEGIN; INSERT INTO shop.orders SELECT -(x.n * 10000 + y.n * 100 + z.n), '' }
+	    . "FROM $digits x, $digits y, $digits z; SELECT SLEEP(600)");
+	$s->soon('the transaction is large', sub { count_sessions($s, 'a', q{state = 'User sleep' AND time > 1}) });
+	like(answer($s, $SWITCHOVER)->{Message}, qr/changed 64000 rows, and was not killed/, 'the switchover is refused');
+	is(count_sessions($s, 'a', q{state = 'User sleep'}), 1, 'the transaction goes on');
+	$s->api("$SWITCHOVER?force=true");
+	return is($s->writable, 'b', 'a forced switchover rolls it back');
+}
+
+sub gtid_gap {
+	my ($s) = @_;
+	$s->begin;
+	my ($file, $position, undef, undef, $old) = @{ ($s->sql('a', 'SHOW BINARY LOG STATUS'))[0] };
+	$s->sql('c', 'STOP REPLICA; RESET BINARY LOGS AND GTIDS; CHANGE REPLICATION SOURCE TO SOURCE_AUTO_POSITION = 0, '
+	    . "SOURCE_LOG_FILE = '$file', SOURCE_LOG_POS = $position; START REPLICA");
+	$s->write_row(qw(b c));
+	status_shows($s, qr/gtid-gap: c replicates by position, and its GTID set lacks $old/);
+	like(answer($s, 'enable-gtid/{c}')->{Message}, qr/execute old transactions again/, 'enable-gtid is refused');
+	$s->sql('c', 'STOP REPLICA IO_THREAD');
+	$s->write_row('b');
+	$s->topology->kill('a');
+	$s->await_promotion('b');
+	$s->soon('a rejoin is refused', sub { answer($s, 'rejoin/{c}')->{Message} =~ /execute old transactions again/ });
+	is($s->topology->status('c')->{Auto_Position}, 0, 'c has not fetched by GTID');
+	$s->sql('c', "SET GLOBAL gtid_purged = '+$old'");
+	$s->soon('the remedy works', sub { answer($s, 'rejoin/{c}'); $s->topology->is_replicating('c') });
+	return $s->write_row('c');
+}
+
+sub failed_hook {
+	my ($s, $key) = @_;
+	$s->begin($key => ['exit 1']);
+	like($s->api($SWITCHOVER)->{Warning}, qr/degraded: $key 1 exited with status 1/, 'the answer is OK, with a warning');
+	is($s->api('audit-recovery')->[0]{Degraded}{Code}, 'hook-failed', 'the outcome is degraded');
+	status_shows($s, qr/hook-failed: b was promoted, but clients may not reach it/);
+	$s->client('ack-cluster-recoveries', '-i', $s->addr('b'), '-r', 'moved');
+	return unlike(conditions($s), qr/may not reach it/, 'until it is acknowledged');
+}
+
+sub stale_heartbeat {
+	my ($s) = @_;
+	$s->begin(ReplicationLagQuery => 'SELECT 900', FailMasterPromotionOnLagMinutes => 10);
+	status_shows($s, qr/stale on the primary too/);
+	return $s->fail_over;
+}
+
+sub binlog_reader {
+	my ($s) = @_;
+	$s->begin;
+	my $reader = Explore::Connection->new($s->topology->socket('a'), 'root', $Topology::DEADLINE);
+	$reader->query(q{SET @master_binlog_checksum = 'CRC32', @source_binlog_checksum = 'CRC32', @mariadb_slave_capability = 4});
+	Query::write_packet($reader->handle, 0, pack 'C V v V', 0x12, 4, 0, 999);    # COM_BINLOG_DUMP
+	my $readers = sub { eval { count_sessions($s, 'a', q{command = 'Binlog Dump' AND user = 'root'}) } // -1 };
+	$s->soon('the reader is connected', sub { $readers->() == 1 });
+	$s->api('force-master-failover/{a}');
+	return $s->soon('and is disconnected by the failover', sub { $readers->() == 0 });
+}
+
+sub detected_rule {
+	my ($s) = @_;
+	my $port = $s->topology->port('b');
+	$s->begin(DetectPromotionRuleQuery => "SELECT IF(\@\@port = $port, 'must_not', 'prefer_not')");
+	$s->topology->kill('a');
+	return $s->await_promotion('c');
+}
+
+sub preferred_replica_is_stopped {
+	my ($s, $locked) = @_;
+	$s->begin;
+	$s->api('stop-replica/{b}');
+	$s->write_row('c');
+	$s->session('b', 'LOCK TABLES shop.orders READ') if $locked;
+	$s->await_probes(3);
+	$s->topology->kill('a');
+	$s->await_promotion($locked ? 'c' : 'b');
+	return is($s->sql($s->primary, 'SELECT COUNT(*) FROM shop.orders'), 2, 'with every row');
+}
+
+sub pair_enabled_at_run_time {
+	my ($s) = @_;
+	my $t = $s->topology;
+	$s->begin(semi_sync => 1, boot_read_only => 1);
+	$s->fail_over;
+	$t->kill('c');
+	local $t->node('a')->{ $s->{replica_side} } = 0;
+	$s->start('a');
+	return $s->write_row('a');
+}
+
+sub many_uuids {
+	my ($s) = @_;
+	my $t = $s->topology;
+	my $data = $t->dir . '/a';
+	my $set = join q{,}, map { sprintf '%08d-0000-0000-0000-000000000000:1-9000000', $_ } 1 .. 1500;
+	$s->begin;
+	$s->daemon->stop;
+	$s->sql($_, "SET GLOBAL gtid_purged = '+$set'") for qw(c b a);
+	$t->stop('a');
+	Topology::copy_tree($data, "$data.old");
+	$s->start('a');
+	$s->write_row(qw(b c));
+	$s->daemon->start;
+	$s->await_probes(3);
+	$s->daemon->signal('STOP');
+	local $t->{before_fault} = undef;
+	$t->kill('a');
+	(rename($data, "$data.lost") && rename("$data.old", $data)) or die "rename: $!\n";
+	$s->start('a');
+	$s->daemon->signal('CONT');
+	delete $t->{verdict};
+	$s->await_promotion('b');
+	return $s->await_writable('b');
+}
+
+sub untrusted_proxy {
+	my ($s) = @_;
+	$s->begin;
+	my $d = $s->daemon;
+	my $check = $d->url . $s->fill('/api/check-writer/any/{a}?proxy=x');
+	$d->configure(AuthenticationMethod => 'basic', HTTPAuthUser => 'dba', HTTPAuthPassword => 'secret');
+	$d->{url} =~ s{//}{//dba:secret@};
+	$d->stop;
+	$d->start;
+	my $dry_run = sub { HTTP::Tiny->new->get($check); answer($s, "$SWITCHOVER?dry-run=true") };
+	$s->soon('a check without credentials causes a warning, and no refusal', sub {
+		grep { /may not send writes/ } @{ ($dry_run->()->{Details} // {})->{Warnings} // [] };
+	});
+	$s->soon('the cluster is ready', sub { $dry_run->() && $s->verdict->{FailsOver} });
+	$d->configure(ProxyCheckAddresses => ['127.0.0.1']);
+	$s->api('reload-configuration');
+	return $s->soon('a configured address refuses the switchover', sub { $dry_run->()->{Message} =~ /will not send writes/ });
+}
+
+Scenario->run(
+	'mariadb: privileged clients' => \&privileged_clients,
+	'a large write' => \&large_write,
+	'mysql 8.0: a gap in the GTID set' => \&gtid_gap,
+	'a hook fails at the promotion' => sub { failed_hook(@_, 'PostMasterFailoverProcesses') },
+	'a hook fails at the end' => sub { failed_hook(@_, 'PostGracefulTakeoverProcesses') },
+	'a stale heartbeat' => \&stale_heartbeat,
+	'a binlog reader' => \&binlog_reader,
+	'a detected must_not' => \&detected_rule,
+	'a stopped, preferred replica catches up' => \&preferred_replica_is_stopped,
+	'a stopped, preferred replica cannot catch up' => sub { preferred_replica_is_stopped(@_, 1) },
+	'semi-sync that was enabled at run time' => \&pair_enabled_at_run_time,
+	'mariadb: an untrusted proxy' => \&untrusted_proxy,
+	'mysql 8.0: 1,500 UUIDs' => \&many_uuids,
+);
