@@ -84,7 +84,7 @@ bench-probe-cost: orchestrator
 .PHONY: bench-probe-cost
 
 # Failovers and switchovers on real servers of each version.
-EXTRA_DIST += %D%/failover
+EXTRA_DIST += %D%/failover %D%/switchover
 bench-failover: orchestrator t/real/writer
 	top_srcdir=$(srcdir) top_builddir=. $(srcdir)/%D%/failover
 .PHONY: bench-failover

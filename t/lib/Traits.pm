@@ -1,0 +1,136 @@
+# SPDX-License-Identifier: Apache-2.0
+#
+# Traits: ways in which an ordinary cluster is busy, old or untidy, for t/real/matrix.t.
+#
+# A trait has any of these keys. "mysql" and "mariadb" hold keys for one flavor.
+#	servers	options of all servers
+#	config	configuration keys of the daemon
+#	sql	statements for the primary, in the schema "trial"
+#	prepare	a function of the Topology, which runs once
+#	writes	statements that an application repeats on the primary
+#	command	a client that runs against the primary; {port} is replaced
+#	refuses	operation => [ the cause, the remedy as SQL for the primary ]
+package Traits;
+
+use strict;
+use warnings;
+
+use Topology;
+
+my $DSN = 'h=127.0.0.1,P={port},u=app,p=app-password,D=trial';
+my $SYSBENCH = 'sysbench oltp_write_only --mysql-host=127.0.0.1 --mysql-port={port} --mysql-user=app '
+    . '--mysql-password=app-password --mysql-db=trial --table-size=500';
+my $KEY = 'id INT AUTO_INCREMENT PRIMARY KEY';
+
+sub prepare_sysbench {
+	my ($t) = @_;
+	my $output = Topology::output(split q{ }, "$SYSBENCH prepare" =~ s/\{port\}/$t->port('a')/er);
+	die "sysbench: $output\n" if $?;
+	return;
+}
+
+sub add_old_uuids {
+	my ($t) = @_;
+	my $set = join q{,}, map { sprintf '%08d-0000-0000-0000-000000000000:1-90000', $_ } 1 .. 40;
+	return map { $t->sql($_, "SET GLOBAL gtid_purged = '+$set'") } reverse $t->names;
+}
+
+sub purge_logs {
+	my ($t) = @_;
+	for my $name ($t->names) {
+		$t->sql($name, 'FLUSH LOCAL BINARY LOGS');
+		my $current = ($t->sql($name, 'SHOW BINARY LOGS'))[-1][0];
+		Topology::wait_for("the purge on $name", sub {
+			1 == (() = $t->sql($name, "PURGE BINARY LOGS TO '$current'; SHOW BINARY LOGS"));
+		});
+	}
+	return;
+}
+
+# A table with that definition, into whose column n the application inserts.
+sub table {
+	my ($name, $definition) = @_;
+	return (sql => "CREATE TABLE $name $definition", writes => "INSERT INTO $name (n) VALUES (1)");
+}
+
+my %TRAIT = (
+	# Load
+	sysbench => { prepare => \&prepare_sysbench, command => "$SYSBENCH --threads=2 --rate=20 --time=0 run" },
+	'large transactions' => { sql => "CREATE TABLE big ($KEY, b MEDIUMBLOB)",
+	    writes => q{REPLACE INTO big VALUES (1, REPEAT(MD5(RAND()), 6000)); DO SLEEP(0.5)} },
+	heartbeat => {
+		sql => 'CREATE TABLE heartbeat (id INT PRIMARY KEY, ts DATETIME NOT NULL);'
+		    . 'GRANT SELECT ON trial.heartbeat TO orchestrator',
+		command => "pt-heartbeat --no-version-check --update --replace --utc -D trial $DSN",
+		config => { FailMasterPromotionOnLagMinutes => 1, ReplicationLagQuery =>
+		    'SELECT IFNULL(TIMESTAMPDIFF(SECOND, MAX(ts), UTC_TIMESTAMP()), 0) FROM trial.heartbeat' } },
+	'online schema change' => { table('altered', "($KEY, n INT)"),
+	    command => 'pt-online-schema-change --no-version-check --execute --recursion-method=none '
+		. "--chunk-size=1 --sleep=1 --alter=ENGINE=InnoDB $DSN,t=altered" },
+	'open transactions' => { sql => "CREATE TABLE slow ($KEY)",
+	    writes => 'BEGIN; INSERT INTO slow VALUES (); DO SLEEP(0.3); COMMIT' },
+	'long reads' => { writes => 'SELECT SLEEP(20) FROM written LIMIT 1' },
+	'temporary tables' => { writes => 'CREATE TEMPORARY TABLE IF NOT EXISTS scratch (n INT); INSERT INTO scratch VALUES (1)' },
+	'frequent DDL' => { writes => 'CREATE OR REPLACE VIEW recent AS SELECT MAX(id) AS id FROM written' },
+
+	# Schema
+	MEMORY => { sql => 'CREATE TABLE cache (n INT) ENGINE=MEMORY',
+	    mysql => { refuses => { rebuild => [ qr/trial\.cache/, 'ALTER TABLE cache ENGINE=InnoDB' ] } },
+	    mariadb => { refuses => { restart => [ qr/trial\.cache/, 'ALTER TABLE cache ENGINE=InnoDB' ] } } },
+	MyISAM => { sql => 'CREATE TABLE legacy (n INT) ENGINE=MyISAM',
+	    mysql => { refuses => { rebuild => [ qr/trial\.legacy/, 'ALTER TABLE legacy ENGINE=InnoDB' ] } } },
+	partitions => { table('parts', "($KEY, n INT) PARTITION BY HASH (id) PARTITIONS 4") },
+	'system versioning' => { mariadb => { table('versioned', "($KEY, n INT) WITH SYSTEM VERSIONING") } },
+	sequences => { mariadb => { sql => 'CREATE SEQUENCE numbers NOCACHE', writes => 'DO NEXTVAL(numbers)' } },
+	'no primary key' => { table('heap', '(n INT)') },
+	'odd names' => { table(q{`it's; odd-`}, "($KEY, n INT)") },
+	'full-text index' => { table('texts', "($KEY, n VARCHAR(20), FULLTEXT (n))") },
+	triggers => { table('audited', "($KEY, n INT); CREATE TABLE audit ($KEY);"
+	    . 'CREATE TRIGGER audit AFTER INSERT ON audited FOR EACH ROW INSERT INTO audit VALUES ()') },
+	events => { mysql => { sql => "CREATE TABLE ticks ($KEY);"
+	    . 'CREATE EVENT tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO ticks VALUES ()' } },
+
+	# History
+	'old GTIDs' => { mysql => { prepare => \&add_old_uuids },
+	    mariadb => { sql => join q{;}, map { "SET gtid_domain_id = $_; DROP VIEW IF EXISTS retired" } 1 .. 5 } },
+	'purged logs' => { prepare => \&purge_logs },
+
+	# Settings
+	TLS => { servers => { tls => 1 },
+	    config => { MySQLTopologyUseMutualTLS => \1, MySQLTopologySSLSkipVerify => \1 } },
+	'operator settings' => { config => { FailMasterPromotionIfSQLThreadNotUpToDate => \1, UseSuperReadOnly => \1,
+	    DetachLostReplicasAfterMasterFailover => \1, InstancePollSeconds => 5 } },
+	'small binary logs' => { servers => { max_binlog_size => 65_536 } },
+	'parallel applier' => { mysql => { servers => { replica_parallel_workers => 8 } },
+	    mariadb => { servers => { slave_parallel_threads => 4 } } },
+	'compressed logs' => { mysql => { servers => { binlog_transaction_compression => 'ON' } },
+	    mariadb => { servers => { log_bin_compress => 'ON' } } },
+	'minimal row images' => { servers => { binlog_row_image => 'MINIMAL' } },
+	'ANSI mode' => { servers => { sql_mode => 'ANSI,NO_BACKSLASH_ESCAPES' } },
+	'strict GTIDs' => { mariadb => { servers => { gtid_strict_mode => 'ON' } } },
+	'no automatic start' => { servers => { skip_replica_start => 'ON' }, mariadb => { servers => { skip_slave_start => 'ON' } } },
+	'short idle timeout' => { servers => { wait_timeout => 3 } },
+	'local time zone' => { servers => { default_time_zone => '+09:00' } },
+	'managed durability' => { config => { DurabilityPolicy => 'wait' } },
+);
+
+# Traits that are compatible with each other.
+our %CLUSTER = (
+	busy => [ 'sysbench', 'large transactions', 'TLS', 'operator settings', 'partitions',
+	    'system versioning', 'MyISAM', 'old GTIDs', 'purged logs' ],
+	tools => [ 'heartbeat', 'online schema change', 'long reads', 'managed durability',
+	    'strict GTIDs' ],
+	schema => [ 'MEMORY', 'sequences', 'no primary key', 'odd names', 'full-text index', 'triggers', 'events',
+	    'temporary tables', 'local time zone' ],
+	settings => [ 'open transactions', 'frequent DDL', 'small binary logs', 'parallel applier', 'compressed logs',
+	    'minimal row images', 'ANSI mode', 'no automatic start', 'short idle timeout' ],
+);
+
+# The values that the named traits have for a key.
+sub values_of {
+	my ($flavour, $key, @names) = @_;
+	return map { ($_->{$flavour} // {})->{$key} // $_->{$key} // () }
+	    map { $TRAIT{$_} // die "no trait is named \"$_\"\n" } @names;
+}
+
+1;

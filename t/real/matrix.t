@@ -1,0 +1,133 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# matrix.t [CLUSTER...]: the same operations on each cluster of Traits.pm, while clients write.
+use strict;
+use warnings;
+use lib map { "$ENV{top_srcdir}/t/$_" } qw(lib explore);
+use BusyCluster;
+use List::Util qw(pairs);
+use Test::More;
+
+my ($c, $t, $crashed);
+
+sub replicas { my $primary = $c->primary; return grep { $_ ne $primary } $t->names }
+
+sub await_ready {
+	return Topology::wait_for('four times yes in the status', sub {
+		my $status = $c->status;
+		return !grep { !$status->{$_} } qw(Writable Durable Redundant ReadyToFailOver);
+	});
+}
+
+sub succeeds {
+	my ($path) = @_;
+	my $answer = $c->api($path);
+	die "$path: $answer->{Message}\n" if $answer->{Code} ne 'OK' || $answer->{Message} =~ /degraded/;
+	return $answer->{Details};
+}
+
+sub run_job {
+	my ($operation, $path) = @_;
+	for my $refusal (map { $_->{$operation} // () } $c->trait_values('refuses')) {
+		next if $c->{remedied}{$refusal}++;
+		like($c->api($_)->{Message}, $refusal->[0], "$_ is refused") for "$path?dry-run=true", $path;
+		$t->sql($c->primary, "USE trial; $refusal->[1]; CREATE TABLE before_$operation (n INT)");
+		Topology::wait_for("the remedy on $_", sub { $t->sql($_, "SHOW TABLES IN trial LIKE 'before_$operation'") })
+		    for grep { $t->is_replicating($_) } replicas();
+	}
+	succeeds("$path?dry-run=true");
+	local $Topology::DEADLINE = 3 * $Topology::DEADLINE;    # for three servers
+	my $job = $c->await(succeeds($path)->{Id});
+	return $job->{State} eq 'succeeded' || die "$job->{Summary}\n";
+}
+
+sub status {
+	my %successors;
+	for (1 .. 10) {
+		$c->await_commits(10);
+		$c->api("refresh/{$_}") for $_ % 2 ? $t->names : reverse $t->names;
+		my $plan = succeeds('graceful-master-takeover-auto/<a>?dry-run=true');
+		die explain $plan->{LeftOut} if @{ $plan->{LeftOut} };
+		$successors{$_} = 1 for $plan->{Chosen}, $c->api('failover-verdict/<a>')->[0]{Successor};
+	}
+	ok($c->clients_run, 'the clients of all traits are running');
+	return is(scalar keys %successors, 1, 'dry runs and verdicts name one successor');
+}
+
+sub switchover {
+	my $path = 'graceful-master-takeover-auto/<a>';
+	my $predicted = succeeds("$path?dry-run=true")->{Chosen};
+	succeeds($path);
+	return is($t->addr($c->primary), $predicted, 'the predicted replica is promoted');
+}
+
+sub crash {
+	$t->kill($crashed = $c->primary);
+	return Topology::wait_for('the failover', sub {
+		my $last = $c->api('audit-recovery')->[0];
+		return $c->primary ne $crashed && $last->{IsSuccessful} && $last->{RecoveryEndTimestamp};
+	});
+}
+
+# A primary that crashes under load can have transactions that were never acknowledged.
+sub rejoin {
+	$t->start($crashed);
+	my $command;
+	Topology::wait_for('a recommended command', sub {
+		($command) = map { $_->{Command} =~ /-c (rejoin|rebuild) / } @{ $c->status->{Conditions} };
+		return $command || $t->is_replicating($crashed);
+	});
+	return if !$command;
+	return $command eq 'rejoin' ? succeeds("rejoin/{$crashed}") : run_job('rebuild', "rebuild/{$crashed}");
+}
+
+sub relocate {
+	my ($moved, $sibling) = replicas();
+	for my $source ($sibling, $c->primary) {
+		succeeds("relocate/{$moved}/{$source}$_") for '?dry-run=true', q{};
+		is($c->api("instance/{$moved}")->{MasterKey}{Port}, $t->port($source), "$moved replicates from $source");
+	}
+	return;
+}
+
+my @OPERATIONS = (status => \&status, switchover => \&switchover, crash => \&crash, rejoin => \&rejoin,
+    relocate => \&relocate,
+    rebuild => sub { run_job('rebuild', 'rebuild/{' . (replicas())[0] . '}') },
+    restart => sub { run_job('restart', 'rolling-restart/<a>') });
+
+sub check_cell {
+	my ($name, $operation) = @_;
+	$c->start_clients;
+	await_ready() if $name ne 'rejoin';
+	$operation->();
+	$c->await_commits(10);
+	$c->stop_clients;
+	is($c->lost_rows, 0, 'no acknowledged row is lost');
+	ok($c->has_equal_tables, 'all members have equal tables');
+	return note(sprintf 'the longest pause of writes was %.2f s', $c->longest_pause);
+}
+
+sub check_cluster {
+	my ($flavour, $cluster) = @_;
+	$c = BusyCluster->new($flavour, @{ $Traits::CLUSTER{$cluster} // die "no cluster is named $cluster\n" });
+	$t = $c->topology;
+	for my $operation (pairs @OPERATIONS) {
+		next if subtest "$flavour, $cluster: $operation->[0]" => sub {
+			eval { check_cell(@{$operation}); 1 } or fail($@);
+		};
+		diag($c->daemon->client('status'), map { Topology::tail($_, 25) } $c->daemon->dir . '/log', $t->dir . '/clients.log');
+		last;
+	}
+	undef $_ for $c, $t;
+	return;
+}
+
+for my $flavour (qw(mariadb mysql)) {
+	SKIP: {
+		my $missing = BusyCluster->missing($flavour);
+		skip $missing, 1 if $missing;
+		check_cluster($flavour, $_) for @ARGV ? @ARGV : sort keys %Traits::CLUSTER;
+	}
+}
+done_testing();
