@@ -342,6 +342,32 @@ check_settings(struct turn *t)
 	return true;
 }
 
+/* CLONE accepts an inactive plugin if its library exists, which SQL cannot
+ * show. */
+static void
+warn_of_plugin(struct turn *t)
+{
+	const char *own = t->in->report[REPORT_SERVER].plugins;
+	const char *donor = t->in->report[REPORT_DONOR].plugins;
+	const char *lines =
+	    arena_printf(t->a, "\n%s\n", own != NULL ? own : "");
+
+	while (is_set(donor)) {
+		int n = (int)strcspn(donor, "\n");
+
+		if (strstr(lines, arena_printf(t->a, "\n%.*s\n", n, donor)) ==
+		    NULL) {
+			turn_warn(t,
+			    "The donor has the plugin %.*s, which is not "
+			    "active on %s. CLONE fails if its library is "
+			    "missing there",
+			    n, donor, t->name);
+			return;
+		}
+		donor += n + (donor[n] == '\n');
+	}
+}
+
 static bool
 check_clone(struct turn *t)
 {
@@ -384,6 +410,7 @@ check_clone(struct turn *t)
 		    "%s would restart writable. Set read_only=1 in its my.cnf, "
 		    "and restart it",
 		    t->name);
+	warn_of_plugin(t);
 	turn_warn(t,
 	    "Free disk space on %s is not checked. MySQL checks it only after "
 	    "it has dropped the data",

@@ -207,6 +207,14 @@ sub test_shutdown {
 	return ok(!$job->{Saved}{Unacknowledged}, 'and its file does not expire');
 }
 
+sub test_donor_plugin {
+	my ($j) = @_;
+	$j->topology->sql('b', q{INSTALL PLUGIN mysql_no_login SONAME 'mysql_no_login.so'});
+	like($j->api('rebuild/{c}/{b}?dry-run=words')->{Details}, qr/Warning: The donor has the plugin mysql_no_login/,
+	    'the dry run names a plugin that only the donor has');
+	return $j->topology->sql('b', 'UNINSTALL PLUGIN mysql_no_login');
+}
+
 for my $flavour (@ARGV ? @ARGV : qw(mariadb mysql)) {
 	SKIP: {
 		my $missing = Daemon->missing || Topology->missing($flavour);
@@ -217,6 +225,7 @@ for my $flavour (@ARGV ? @ARGV : qw(mariadb mysql)) {
 		skip $missing, 1 if $missing;
 		note $flavour;
 		my $j = Jobs->new($flavour, at_run_time => 1, config => { AutoRebuild => JSON::PP::true });
+		test_donor_plugin($j) if $flavour eq 'mysql';
 		test_errant_replica($j, $flavour);
 		$j->daemon->configure(RestartProcesses =>
 		    [ $j->topology->dir . '/control start {serverPort}' ]);
