@@ -104,7 +104,8 @@ sub restarted_threads {
 sub partial_transaction {
 	my ($s, $prepare) = @_;
 	my $t = $s->topology;
-	$s->begin(AutoRejoinOldPrimary => \0);
+	# If probes see the primary commit while its replicas hang, the loss of that transaction needs consent.
+	$s->begin(AutoRejoinOldPrimary => \0, FailoverMayLoseAcknowledged => \1);
 	$s->sql('a', 'CREATE TABLE IF NOT EXISTS shop.big (data LONGBLOB)');
 	$s->write_row(qw(b c));
 	$prepare->() if $prepare;
