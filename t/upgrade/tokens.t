@@ -130,7 +130,8 @@ subtest 'raft' => sub {
 		$_->stop for $group->nodes;
 		# The group is formed again, from stores that have the tokens.
 		my ($first, @others) = $group->nodes;
-		@public = map { public_token($first) } 1 .. 3;
+		# Since 4.1.0, a token is a file on the node that issued it, until it is used there.
+		@public = map { public_token($_) } $first, $first, Upgrade::level_of($release) < 3 ? $first : $others[0];
 		copy($first->dir . '/store.sqlite3', $_->dir) or BAIL_OUT("copy: $!") for @others;
 		unlink glob "$_->{config}{RaftDataDir}/raft.db*" for $group->nodes;
 		$_->start for $group->nodes;
