@@ -148,6 +148,7 @@ sub diverged_replica {
 	$s->write_row('b');
 	$s->soon('the SQL thread of c has failed', sub { $s->api('instance/{c}')->{LastSQLError} =~ /\w/ });
 	$s->soon('its errant transaction is known', sub { $s->api('instance/{c}')->{GtidErrant} =~ /\d/ });
+	$s->await_probes(2);
 	$s->topology->kill('a');
 	$s->await_promotion('b');
 	my $recovery = $s->api('audit-recovery')->[0];

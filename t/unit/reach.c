@@ -128,6 +128,16 @@ main(void)
 	reach_init(&x, &by_place, &old, NULL, &a);
 	is_int(reach_cmp(&x, &y), REACH_LESS,
 	    "an empty replica is behind, whatever its position");
+
+	old.server_id = 1;
+	old.mariadb_binlog_pos = "0-1-7";
+	by_gtid.server_id = 3;
+	by_gtid.gtid_errant = "0-3-7";
+	is_str(reach_errant(&by_gtid, &old, NULL, &a), "0-3-7",
+	    "a local write is errant if the primary used the same sequence number");
+	old.mariadb_binlog_pos = "0-3-7";
+	is_str(reach_errant(&by_gtid, &old, NULL, &a), "",
+	    "but not if the primary has that transaction");
 	arena_fini(&a);
 	test_inherited();
 	test_inherited_places();

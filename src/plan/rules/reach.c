@@ -35,17 +35,31 @@ identity_in(struct history h, const struct instance *in, struct arena *a)
 	    arena_printf(a, "%llu", (unsigned long long)in->server_id);
 }
 
+/* MariaDB: whether the source used a sequence number for another transaction. */
+static bool
+has_sequence_conflict(struct history errant, struct history source)
+{
+	for (size_t i = 0; i < errant.pos.n; i++) {
+		const struct mariadb_gtid *g = &errant.pos.at[i];
+		const struct mariadb_gtid *last = mariadb_pos_find(source.pos, g->domain);
+
+		if (last != NULL && last->seq == g->seq && last->server != g->server)
+			return true;
+	}
+	return false;
+}
+
 static struct history
 errant_of(const struct instance *in, const struct instance *old,
     const struct instance *promoted, struct arena *a)
 {
 	struct history all = history_parse(in->gtid_errant, a);
-	struct history h = history_without(all, all.kind == HISTORY_MYSQL ?
-	    executed_set(old, a) :
-	    history_parse_position(old->mariadb_binlog_pos, a), a);
+	struct history source = all.kind == HISTORY_MYSQL ? executed_set(old, a) :
+	    history_parse_position(old->mariadb_binlog_pos, a);
+	struct history h = history_without(all, source, a);
 
 	/* A source that has passed the number of a local write still lacks it. */
-	if (errant_has_local_writes(in))
+	if (errant_has_local_writes(in) || has_sequence_conflict(all, source))
 		h = history_union(h,
 		    history_of_origin(all, identity_in(all, in, a), a), a);
 	h = history_without_origin(h, identity_in(h, old, a), a);
