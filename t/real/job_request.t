@@ -33,12 +33,15 @@ for my $request ('rebuild/{c}/{a}', 'rolling-restart/<a>') {
 my $lock = Query::log_in($t->socket('a'));
 Query::write_packet($lock, 0, qq{\x03DO GET_LOCK('login', 0)});
 Query::read_packet($lock);
-$t->sql('a', q{SET GLOBAL init_connect = "DO GET_LOCK('login', 600)"});
-$t->sql('b', 'STOP SLAVE; START SLAVE');
+$t->sql('b', 'STOP SLAVE');
+# In init_connect, GET_LOCK() returns before its timeout.
+Query::rows($t->socket('a'), q{SET GLOBAL init_connect = "WHILE IS_USED_LOCK('login') DO DO SLEEP(0.05); END WHILE"});
+$t->sql('b', 'START SLAVE');
 $j->api('refresh/{b}');
 open my $client, '-|', 'curl', '-s', $j->daemon->url . '/api/rebuild/' . $t->addr('c') =~ tr{:}{/}r . '?dry-run=true'
     or die "curl: $!\n";
 $j->daemon->await_probes($t->addr('b'), 3);
+ok(!$t->is_replicating('b'), 'b is still connecting');
 close $lock;
 like(join(q{}, <$client>), qr/Plan: rebuild/, 'a replica that only reconnects does not refuse a request');
 close $client;
