@@ -38,4 +38,14 @@ $t->sql('b', 'SET GLOBAL read_only = 1');
 ok(eval { Topology::wait_for('a poll', sub { instance('b')->{ReadOnly} }, 20) } || 0,
     'a running replica is polled') or diag($d->log);
 
+# Another node, or a clock that was set back, leaves health that is newer than the start.
+# Its analysis requests probes of servers that have not been polled yet.
+$d->stop;
+$t->sql('backend', q{UPDATE orchestrator.instance SET last_checked = INSERT(last_checked, 1, 4, '2099'), }
+    . 'last_seen = INSERT(last_seen, 1, 4, IF(port = ' . $t->port('a') . q{, '2098', '2099'))});
+$t->sql('b', 'SET GLOBAL read_only = 0');
+$d->start;
+ok(eval { Topology::wait_for('a poll', sub { !instance('b')->{ReadOnly} }) } || 0,
+    'the daemon survives the analysis of stored health') or diag($d->log);
+
 done_testing;

@@ -668,7 +668,7 @@ on_inst_report(struct cluster *cl, struct ctx *ctx, const struct msg *msg)
 		m->gone = false;
 		cl->n++;
 	}
-	m->from = msg->from;
+	m->from = r->stored ? ADDR_NONE : msg->from;
 	was = m->next != NULL ? m->next : m->rec;
 	was = was != NULL && r->facts.len > 0 ? shared_ref(was) : NULL;
 	was_health = m->health;

@@ -37,7 +37,7 @@ place_known(struct directory *d, struct ctx *ctx)
 		if (g == NULL || e->facts == NULL)
 			continue;
 		act_send(ctx, g->actor, inst_report, .host = e->edge.key.host,
-		    .port = e->edge.key.port,
+		    .port = e->edge.key.port, .stored = true,
 		    .facts = { (uint8_t *)e->facts, e->facts_len },
 		    .health = { (uint8_t *)e->health, e->health_len });
 	}
