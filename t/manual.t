@@ -1,8 +1,8 @@
 #!/usr/bin/env perl
 # SPDX-License-Identifier: Apache-2.0
 #
-# The generated pages of the manual are current, its links lead somewhere, and the
-# pages for installing and operating the product stay short.
+# The generated pages of the manual are current, its links lead somewhere, and each
+# of its parts stays within a word limit.
 use strict;
 use warnings;
 use File::Basename qw(dirname);
@@ -11,7 +11,15 @@ use File::Find qw(find);
 use File::Temp qw(tempdir);
 use Test::More;
 
-my $MAX_USER_WORDS = 15_000;
+# The parts are the rows of the README's table of contents. The README belongs to Start.
+my %MAX_WORDS = (
+	Start => 3_600,
+	Deploy => 9_600,
+	Operate => 8_200,
+	Reference => 4_850,
+	'Generated reference' => 14_400,
+	Development => 4_550,
+);
 my $top = $ENV{top_srcdir};
 my $fresh = tempdir(CLEANUP => 1);
 
@@ -46,16 +54,17 @@ for my $page ("$top/README.md", sort @pages) {
 	    [], 'links of ' . $page =~ s{^\Q$top\E/}{}r);
 }
 
-my $readme = slurp("$top/README.md");
-my %listed = map { ("$top/$_" => 1) } $readme =~ /\]\(([^)#]+)/g,
-    map { "doc/reference/$_" } slurp("$top/doc/reference/index.md") =~ /\]\(([^)#]+)/g;
-is_deeply([ grep { !$listed{$_} } @pages ], [],
-    'the README or the index of the reference lists every page');
+my ($contents) = slurp("$top/README.md") =~ /^## Manual\n(.*?)^## /ms;
+my %links = $contents =~ /^\| ([\w ]+) \| (\[.*)/mg;
+my %parts = map { $_ => [ map { "$top/$_" } $links{$_} =~ /\]\(([^)#]+)/g ] } keys %links;
+is_deeply([ sort map { @{$_} } values %parts ], [ sort @pages ],
+    'the README lists every page once');
+is_deeply([ sort keys %parts ], [ sort keys %MAX_WORDS ], 'every part has a word limit');
 
 # Words are counted as by wc -w.
-my ($manual) = $readme =~ /^## Manual\n(.*?)^## /ms;
-my %user_pages = map { $_ => 1 } $manual =~ /\]\(([^)#]+)/g;
-ok($user_pages{'doc/first-cluster.md'}, 'the README lists the user pages');
-my $words = () = join("\n", $readme, map { slurp("$top/$_") } keys %user_pages) =~ /\S+/ag;
-cmp_ok($words, '<=', $MAX_USER_WORDS, "the README and the user pages have $words words");
+push @{ $parts{Start} }, "$top/README.md";
+for my $part (sort keys %MAX_WORDS) {
+	my $words = () = join("\n", map { slurp($_) } @{ $parts{$part} }) =~ /\S+/ag;
+	cmp_ok($words, '<=', $MAX_WORDS{$part}, "$part has $words words");
+}
 done_testing();

@@ -6,8 +6,8 @@
  * counted.  Pure.
  *
  * From: inst/analysis_dao.go, 3.2.6, and the Percona fork; what is judged
- * otherwise is in doc/reference/differences.md, why in
- * doc/reference/failure-detection.md.
+ * otherwise is in doc/migration.md, why in
+ * doc/concepts.md.
  */
 #ifndef ORC_ANALYSIS_ANALYSIS_H
 #define ORC_ANALYSIS_ANALYSIS_H

@@ -11,7 +11,7 @@
  * (This file is not called config.h, because that is the build's.)
  *
  * From: go/config/config.go, 3.2.6 and Percona's fork;
- * doc/reference/differences.md.
+ * doc/migration.md.
  */
 #ifndef ORC_CONFIG_CONF_H
 #define ORC_CONFIG_CONF_H

@@ -2,7 +2,7 @@
 /*
  * The SQLite file of a configuration without SQLite3DataFile. Earlier releases
  * chose it by user and environment, so there are several candidates. An
- * existing file is always preferred to a new one; see doc/reference/store.md.
+ * existing file is always preferred to a new one; see doc/backup.md.
  */
 #include "config.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Per-cluster policy: the configuration with the overrides of one cluster.
- * See doc/reference/policy.md. Actors use actors/cluster_config.h.
+ * See doc/policy.md. Actors use actors/cluster_config.h.
  *
  * A key can be overridden if its row of config.def says POLICY. The entries of
  * ClusterPolicies that match the cluster apply in the order of the file, and

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Feature levels: which commands and tables all daemons that share a control
- * state understand. See doc/reference/upgrade.md.
+ * state understand. See doc/upgrade.md.
  *
  * Each table and command of control.def has a level. A table is stored and
  * replicated, and a command is accepted, once its level is active.

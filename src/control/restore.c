@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Which tables the restore command replaces; see doc/reference/backup.md. */
+/* Which tables the restore command replaces; see doc/backup.md. */
 #include "config.h"
 
 #include <stdlib.h>

@@ -4,7 +4,7 @@
  * multi, proxy and token.  No sockets here, so that a table can test it.
  *
  * From: go/http/httpbase.go and go/app/http.go, 3.2.6; differences are in
- * doc/reference/differences.md.
+ * doc/migration.md.
  */
 #ifndef ORC_HTTP_AUTH_H
 #define ORC_HTTP_AUTH_H

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Cross-site request forgery; see "Browsers" in doc/reference/security.md. */
+/* Cross-site request forgery; see "Browsers" in doc/security.md. */
 #ifndef ORC_HTTP_ORIGIN_H
 #define ORC_HTTP_ORIGIN_H
 

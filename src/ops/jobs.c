@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The operations on jobs; see doc/reference/jobs.md. */
+/* The operations on jobs; see doc/rebuild.md. */
 #include "config.h"
 
 #include "actors/job/jobs.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The per-cluster policy in responses; see doc/reference/policy.md. */
+/* The per-cluster policy in responses; see doc/policy.md. */
 #ifndef ORC_OPS_POLICY_H
 #define ORC_OPS_POLICY_H
 

@@ -21,7 +21,7 @@
  * and A's facts read after that.
  *
  * From: inst/instance_binlog.go and inst/instance_binlog_dao.go, 3.2.6; what
- * differs is told in doc/reference/pseudo-gtid.md.
+ * differs is told in doc/reference/topologies.md.
  */
 #ifndef ORC_PGTID_PGTID_H
 #define ORC_PGTID_PGTID_H

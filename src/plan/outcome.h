@@ -33,7 +33,7 @@ struct promotion {
 
 /* All texts are "" after a complete success. */
 struct outcome {
-	const char *code; /* stable; doc/reference/recovery.md lists them */
+	const char *code; /* stable; doc/recovery.md lists them */
 	const char *cause, *action;
 	bool may_settle; /* a later probe may give another outcome */
 	/* The first server that does not replicate from the primary, as

@@ -522,7 +522,7 @@ enum err_code may_replicate_gtid(const struct world *w, const struct member *a,
  */
 void plan_words(const struct plan *p, struct buf *out);
 /* {"Operation", "Title", "Method", "Servers", "Steps", "LeftOut", "Chosen",
- * "Lost", "Loss", "LossUnknown", "Warnings"}; doc/reference/refactoring.md has
+ * "Lost", "Loss", "LossUnknown", "Warnings"}; ops/schemas.def has
  * the shape. */
 void plan_json(const struct plan *p, struct json *w);
 

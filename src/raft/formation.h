@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The rules that let only one raft group act for a set of configured nodes.
- * doc/reference/raft.md, "Group formation", explains why they are sufficient.
+ * doc/design.md, "Group formation", explains why they are sufficient.
  */
 #ifndef ORC_RAFT_FORMATION_H
 #define ORC_RAFT_FORMATION_H

@@ -181,7 +181,7 @@ job_would_block_commits(const struct job_input *cluster, struct key server);
 /* Takes a line without its prefix. A malformed one is ignored. */
 void job_meter_read(struct job_meter *meter, const char *line, mono_t now);
 
-/* One object; doc/reference/jobs.md has its fields. progress may be NULL. */
+/* One object; ops/schemas.def has its fields. progress may be NULL. */
 void job_json(struct json *w, const struct control *c,
     const struct control_job *job, const struct job_progress *progress);
 /* One line, in a. */

@@ -68,7 +68,7 @@ const char *severity_name(enum severity severity);
 /* The sentence, followed by the command or the manual step. */
 const char *
 status_advice(const struct status *s, const struct forecast_concern *c);
-/* One object; doc/reference/status.md lists its fields. */
+/* One object; ops/schemas.def lists its fields. */
 void status_json(const struct status *s, struct json *w);
 void status_text(const struct status *s, struct buf *out);
 /* The rows of concerns.def, with tabs between the columns. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Backups of the control state; doc/reference/backup.md has the format. */
+/* Backups of the control state; doc/backup.md has the format. */
 #ifndef ORC_STORE_BACKUP_H
 #define ORC_STORE_BACKUP_H
 

@@ -118,7 +118,7 @@ $proxy->sql('SAVE MYSQL VARIABLES TO DISK');
 under_traffic('a restart of ProxySQL', sub { $proxy->stop; $proxy->start });
 
 # The statements of the manual, with an offline row for each earlier primary.
-my ($hand_back) = Topology::read_file("$ENV{top_srcdir}/doc/reference/routing.md") =~ /```sql\n(DELETE FROM mysql_servers.*?)```/s;
+my ($hand_back) = Topology::read_file("$ENV{top_srcdir}/doc/routing.md") =~ /```sql\n(DELETE FROM mysql_servers.*?)```/s;
 my $observe = sub {
 	my ($only) = @_;
 	$_->configure(ProxySQLObserveOnly => $only ? \1 : \0) for $group->nodes;

@@ -55,7 +55,7 @@ sub stranded {
 	$s->topology->kill('a');
 	await_refusal($s, 'has the only copy');
 
-	# The procedure of doc/reference/recovery.md.
+	# The procedure of doc/troubleshooting.md.
 	my $status = $s->topology->status('b');
 	$s->sql('b', 'CHANGE MASTER TO MASTER_USE_GTID = no, '
 	    . "RELAY_LOG_FILE = '$status->{Relay_Log_File}', "

@@ -5,7 +5,7 @@
  *
  * From: inst/instance.go, 3.2.6, CanReplicateFrom, CanReplicateFromEx; the
  * rules on flavours, gtid_mode, MariaDB's positions and errant transactions are
- * ours (doc/reference/differences.md).
+ * ours (doc/migration.md).
  */
 #include "config.h"
 

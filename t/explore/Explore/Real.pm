@@ -40,7 +40,7 @@ sub missing {
 	    || ($setup->{proxy} // q{}) eq 'haproxy' && !Topology::find_program('haproxy') && 'no haproxy';
 }
 
-# The my.cnf of doc/reference/guarantees.md.
+# The my.cnf of doc/durability.md.
 sub recommended_options {
 	my ($flavor) = @_;
 	my $source = 'rpl_semi_sync_' . ($flavor eq 'mysql' ? 'source' : 'master');
