@@ -64,6 +64,7 @@ struct probe_names {
 	const char *report_host;
 	uint64_t port;
 	uint64_t report_port;
+	uint64_t process; /* the same at all addresses until a restart; 0: unknown */
 };
 
 /* A statement that the server is asked; probe_impl.h lists them. */

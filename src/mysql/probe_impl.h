@@ -14,6 +14,7 @@ enum statement {
 	ASK_MAXSCALE,
 	ASK_FIXED,
 	ASK_EVENTS,
+	ASK_PROCESS,
 	ASK_RIGHTS,
 	/* a binlog server, instead of settings */
 	ASK_MAXSCALE_ID,
@@ -72,6 +73,7 @@ bool probe_query_is_plain(const char *text);
 void read_maxscale(struct probe *p, struct rows *r);
 void read_fixed(struct probe *p, struct rows *r);
 void read_events(struct probe *p, struct rows *r);
+void read_process(struct probe *p, struct rows *r);
 void read_rights(struct probe *p, struct rows *r);
 void read_maxscale_id(struct probe *p, struct rows *r);
 void read_maxscale_uuid(struct probe *p, struct rows *r);

@@ -105,6 +105,18 @@ read_events(struct probe *p, struct rows *r)
 	digest_fixed(p->memory, r->value[0]);
 }
 
+void
+read_process(struct probe *p, struct rows *r)
+{
+	struct probe_names *names = &p->memory->fixed.names;
+
+	if (!rows_next(r) || r->columns == 0 || r->value[0] == NULL)
+		return;
+	names->process = digest_str(digest_str(digest_num(DIGEST_START, names->port),
+	    names->hostname), r->value[0]);
+	digest_fixed(p->memory, r->value[0]);
+}
+
 /* ---- settings and status ---- */
 
 void

@@ -63,6 +63,14 @@ text_events(const struct probe *p, struct buf *b)
 	    "WHERE STATUS LIKE '%SIDE_DISABLED'");
 }
 
+/* The clock sequence and node of a UUID are chosen once by each server process. */
+static void
+text_process(const struct probe *p, struct buf *b)
+{
+	(void)p;
+	buf_str(b, "SELECT RIGHT(UUID(), 17)");
+}
+
 /* ---- every time ---- */
 
 static bool
@@ -262,6 +270,8 @@ const struct statement_info statement_info[STATEMENTS] = {
 	    want_always, text_fixed, read_fixed },
 	[ASK_EVENTS] = { "scheduled events", QUIET, -1, -1,
 	    want_always, text_events, read_events },
+	[ASK_PROCESS] = { "process identity", QUIET, -1, -1,
+	    want_always, text_process, read_process },
 	[ASK_RIGHTS] = { "rights", QUIET, -1, -1,
 	    want_always, text_rights, read_rights },
 	[ASK_MAXSCALE_ID] = { "server id", QUIET, -1, -1,

@@ -179,6 +179,7 @@ static const struct {
 	    "performance_schema.global_status WHERE", stmt_show_status },
 	{ "SHOW GRANTS", stmt_grants },
 	{ "SELECT COUNT(*) FROM information_schema.EVENTS", no_rows },
+	{ "SELECT RIGHT(UUID(), 17)", no_rows },
 	{ "SELECT @@global.", stmt_select_variables },
 	{ "SHOW REPLICA STATUS", stmt_replica_status },
 	{ "SHOW SLAVE STATUS", stmt_slave_status },

@@ -191,6 +191,7 @@ has_note(const char *part)
 	"/ca.pem|No|1|app|" channel "\n"
 #define MYSQL_UPTIME "SELECT VARIABLE_NAME, VARIABLE_VALUE FROM performance"
 #define MYSQL_COMMON { "SHOW GLOBAL VARIABLES", MYSQL_FIXED, 0 }, \
+	{ "SELECT RIGHT(UUID()", "u\n8000-0242ac110002\n", 0 }, \
 	{ "SELECT COUNT(*) FROM information_schema.EVENTS", "n\n2\n", 0 }, \
 	{ "SHOW GRANTS", "Grants\nGRANT USAGE, PROCESS ON *.* TO o\n" \
 	    "GRANT ALL PRIVILEGES ON `shop`.* TO o\nGRANT `role` TO o\n", 0 }, \
@@ -508,6 +509,7 @@ test_group(void)
 	"gtid_current_pos|\ngtid_strict_mode|ON\ngtid_domain_id|0\n" \
 	"rpl_semi_sync_master_enabled|OFF\nrpl_semi_sync_slave_enabled|OFF\n", \
 	    0 }, \
+	{ "SELECT RIGHT(UUID()", "u\n8000-0242ac110002\n", 0 }, \
 	{ "SELECT COUNT(*) FROM information_schema.EVENTS", "n\n0\n", 0 }, \
 	{ "SHOW GRANTS", "Grants\n", 0 }, \
 	{ "SELECT @@global", "read_only|server_id|gtid_binlog_pos|" \

@@ -37,14 +37,19 @@ answer_probe(struct ctx *ctx, struct ask ask, struct key key,
 	    .code = code, .error = error);
 }
 
+/* Without an entry, one is added for the name. */
 static void
-probe_entry(struct directory *d, struct ctx *ctx, struct entry *e, bool added,
+probe_entry(struct directory *d, struct ctx *ctx, struct entry *e, struct key name,
     struct msg_probe_now how, struct ask ask)
 {
 	struct passed *p = mem_zalloc(sizeof *p);
 
 	p->ask = ask;
-	p->added = added;
+	p->how = how;
+	p->added = e == NULL;
+	if (p->added)
+		e = directory_add(d, ctx, name, BY_API);
+	key_text(name, p->name);
 	strcpy(p->key, e->key);
 	p->serial = act_request(ctx, e->actor, probe_now, PROBE_LIMIT,
 	    .follow = how.follow, .thorough = how.thorough);
@@ -56,22 +61,16 @@ probe_key(struct directory *d, struct ctx *ctx, struct key key,
     struct msg_probe_now how, struct ask ask)
 {
 	struct entry *e = roster_find(&d->roster, key);
-	bool added;
 
 	/* Who is there now? */
 	if (e != NULL && directory_doubts(d, ctx, e, key, DOUBT_ASKED))
 		e = NULL;
-	added = e == NULL;
 	if (HASH_COUNT(d->probes) >= PROBES_MAX) {
 		answer_probe(ctx, ask, key, ERR_BUSY,
 		    "too many probes are running");
 		return;
 	}
-	if (added)
-		e = directory_add(d, ctx, key, BY_API);
-	else
-		directory_suggest(ctx, e, key);
-	probe_entry(d, ctx, e, added, how, ask);
+	probe_entry(d, ctx, e, key, how, ask);
 }
 
 /* Ask e, which has the identity of one that was just reached. */
@@ -143,6 +142,22 @@ directory_on_resolved(struct directory *d, struct ctx *ctx, const struct msg *m)
 	mem_free(l);
 }
 
+/* The server that a name once led to has failed. A service name may lead to another. */
+static bool
+probe_name_itself(struct directory *d, struct ctx *ctx, const struct passed *p)
+{
+	struct arena tmp;
+	struct key name;
+
+	if (strcmp(p->name, p->key) == 0)
+		return false;
+	arena_init(&tmp);
+	name = roster_key(p->name, &tmp);
+	probe_entry(d, ctx, roster_find_filed(&d->roster, name), name, p->how, p->ask);
+	arena_fini(&tmp);
+	return true;
+}
+
 static void
 finish_probe(struct directory *d, struct ctx *ctx, uint32_t serial,
     const struct msg_server_probed *r)
@@ -156,6 +171,11 @@ finish_probe(struct directory *d, struct ctx *ctx, uint32_t serial,
 	HASH_DEL(d->probes, p);
 	if (p->clone[0] != '\0') {
 		directory_on_verified(d, ctx, p, (enum err_code)r->code);
+		mem_free(p);
+		return;
+	}
+	if ((r->code == ERR_UNREACHABLE || r->code == ERR_TIMEOUT) &&
+	    probe_name_itself(d, ctx, p)) {
 		mem_free(p);
 		return;
 	}

@@ -132,6 +132,41 @@ rename_to(struct directory *d, struct ctx *ctx, struct entry *e,
 	arena_fini(&tmp);
 }
 
+/* Whether x has the better key: an extra port or a virtual address is the worse. */
+static bool
+has_better_key(const struct entry *x, const struct entry *y)
+{
+	if (x->own_port != y->own_port)
+		return x->own_port;
+	if (x->own_host != y->own_host)
+		return x->own_host;
+	if ((x->by == BY_SOURCE) != (y->by == BY_SOURCE))
+		return y->by == BY_SOURCE;
+	return x->known_from.us < y->known_from.us;
+}
+
+/* Merges e with an entry that reaches the same process. False if there is none. */
+static bool
+merge_same_process(struct directory *d, struct ctx *ctx, struct entry *e)
+{
+	struct entry *other, *kept, *dropped;
+	struct arena tmp;
+
+	HASH_FIND(hh_id, d->roster.by_identity, e->identity, strlen(e->identity), other);
+	while (other != NULL &&
+	    (other == e || other->failing || other->process != e->process))
+		other = other->same;
+	if (other == NULL || e->process == 0)
+		return false;
+	kept = has_better_key(e, other) ? e : other;
+	dropped = kept == e ? other : e;
+	kept->cloned = false;
+	arena_init(&tmp);
+	merge(d, ctx, dropped, kept, roster_key(dropped->asked, &tmp));
+	arena_fini(&tmp);
+	return true;
+}
+
 /* Found by a list under a name that nobody forgot. */
 static bool
 unwanted(struct directory *d, struct ctx *ctx, const struct entry *e,
@@ -173,8 +208,12 @@ directory_on_filed(struct directory *d, struct ctx *ctx, const struct msg *m)
 		e->known_from = act_wall(ctx);
 	roster_set_identity(&d->roster, e, f->identity);
 	e->reached = true;
+	e->process = f->process;
+	e->own_port = f->own_port;
+	e->own_host = f->own_host;
 	directory_set_failing(d, e, false);
-	directory_check_twin(d, ctx, e);
+	if (!merge_same_process(d, ctx, e))
+		directory_check_twin(d, ctx, e);
 }
 
 /* Its address leads to another server, which is to be found there. */

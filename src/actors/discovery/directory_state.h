@@ -51,6 +51,8 @@ struct passed { /* asked for by someone, passed on to an instance */
 	uint32_t serial;
 	struct ask ask;
 	char key[KEY_TEXT_MAX];
+	char name[KEY_TEXT_MAX]; /* as requested */
+	struct msg_probe_now how;
 	bool added; /* by this very request: dropped when not reached */
 	/* By the directory itself: does that clone answer?  "" else. */
 	char clone[KEY_TEXT_MAX];

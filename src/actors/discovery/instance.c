@@ -128,22 +128,6 @@ log_notes(struct inst *in, struct ctx *ctx)
 		act_log(ctx, LOG_WARNING, "%s", in->probe->notes[i]);
 }
 
-/* Another server answers where this one did. */
-static bool
-strayed(const struct inst *in, const struct instance *facts, struct key filed)
-{
-	struct arena a;
-	bool same;
-
-	if (in->told.raw == NULL || key_eq(filed, in->told.raw->key))
-		return false;
-	arena_init(&a);
-	same = strcmp(told_identity(facts, &a),
-	    told_identity(in->told.raw, &a)) == 0;
-	arena_fini(&a);
-	return !same;
-}
-
 static void
 log_left_out(const struct inst *in, struct ctx *ctx, unsigned before)
 {
@@ -164,7 +148,7 @@ take_facts(struct inst *in, struct ctx *ctx, struct key filed)
 	log_left_out(in, ctx, before);
 	snprintf(in->host, sizeof in->host, "%s", filed.host);
 	in->port = filed.port;
-	in->strayed = false;
+	in->strayed = in->found_elsewhere = false;
 }
 
 /* What a good probe found: is it this server, and one of ours? */
@@ -172,7 +156,6 @@ static enum err_code
 check_facts(struct inst *in, struct ctx *ctx, struct err *err)
 {
 	struct instance *facts = probe_facts(in->probe);
-	char text[KEY_TEXT_MAX];
 	struct key filed;
 
 	if (probe_filed_key(in->probe, &filed, err) != ERR_NONE)
@@ -180,18 +163,8 @@ check_facts(struct inst *in, struct ctx *ctx, struct err *err)
 	if (told_ignored(facts, in->config->config))
 		return err_set(err, ERR_DENIED, "ignored: the replication user "
 		    "matches DiscoveryIgnoreReplicationUsernameFilters");
-	if (strayed(in, facts, filed)) {
-		in->strayed = true;
-		/* Only a new connection follows a corrected DNS record. */
-		in->memory.renew = true;
-		instance_add_address(in, in->told.raw->key);
-		act_send(ctx, app_of(ctx)->directory, server_strayed,
-		    .asked_host = in->arg.host, .asked_port = in->arg.port,
-		    .host = in->host, .port = in->port);
-		return err_set(err, ERR_UNREACHABLE, "%s:%u now reports a "
-		    "different name: %s", in->arg.host, in->arg.port,
-		    key_text(filed, text));
-	}
+	if (instance_check_address(in, ctx, facts, filed, err) != ERR_NONE)
+		return err->code;
 	instance_add_worker_state(in, facts);
 	if (errant_track_baseline(facts, in->told.raw, &in->arena)) {
 		probe_memory_expire(&in->memory);

@@ -109,3 +109,53 @@ instance_on_address(struct inst *in, struct ctx *ctx,
 		in->tick = act_after(ctx, DUR_ZERO, probe_tick);
 	}
 }
+
+/* Another server answers where this one did. */
+static bool
+strayed(const struct inst *in, const struct instance *facts, struct key filed)
+{
+	struct arena a;
+	bool same;
+
+	if (in->told.raw == NULL || key_eq(filed, in->told.raw->key))
+		return false;
+	arena_init(&a);
+	same = strcmp(told_identity(facts, &a),
+	    told_identity(in->told.raw, &a)) == 0;
+	arena_fini(&a);
+	return !same;
+}
+
+/* After a restart, chance decides which address of a server is tried first. */
+static bool
+may_answer_at_old_key(const struct inst *in, struct key filed)
+{
+	return in->told.raw != NULL && !in->found_elsewhere &&
+	    key_eq(filed, instance_asked_key(in)) &&
+	    !key_eq(filed, in->told.raw->key) && knows_address(in, in->told.raw->key);
+}
+
+enum err_code
+instance_check_address(struct inst *in, struct ctx *ctx, const struct instance *facts,
+    struct key filed, struct err *err)
+{
+	char text[KEY_TEXT_MAX];
+
+	if (strayed(in, facts, filed)) {
+		in->strayed = true;
+		/* Only a new connection follows a corrected DNS record. */
+		in->memory.renew = true;
+		instance_add_address(in, in->told.raw->key);
+		act_send(ctx, app_of(ctx)->directory, server_strayed,
+		    .asked_host = in->arg.host, .asked_port = in->arg.port,
+		    .host = in->host, .port = in->port);
+		return err_set(err, ERR_UNREACHABLE, "%s:%u now reports a "
+		    "different name: %s", in->arg.host, in->arg.port,
+		    key_text(filed, text));
+	}
+	if (!may_answer_at_old_key(in, filed))
+		return ERR_NONE;
+	in->found_elsewhere = true;
+	return err_set(err, ERR_UNREACHABLE, "it answers at %s, which becomes its "
+	    "name if its own address fails again", key_text(filed, text));
+}

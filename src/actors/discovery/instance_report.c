@@ -328,7 +328,8 @@ instance_announce(struct inst *in, struct ctx *ctx)
 void
 instance_report_edge(struct inst *in, struct ctx *ctx)
 {
-	uint64_t edge = told_edge(in->told.raw);
+	const struct probe_names *own = &in->memory.fixed.names;
+	uint64_t edge = told_edge(in->told.raw) ^ own->process;
 	struct arena a;
 	struct buf b;
 
@@ -339,7 +340,10 @@ instance_report_edge(struct inst *in, struct ctx *ctx)
 	act_send(ctx, app_of(ctx)->directory, server_filed,
 	    .asked_host = in->arg.host, .asked_port = in->arg.port,
 	    .host = in->host, .port = in->port,
-	    .identity = told_identity(in->told.raw, &a));
+	    .identity = told_identity(in->told.raw, &a), .process = own->process,
+	    .own_port = in->port == own->port || in->port == own->report_port,
+	    .own_host = strcmp(in->host, own->hostname) == 0 ||
+		strcmp(in->host, own->report_host) == 0);
 	buf_init(&b);
 	instance_pack(&b, in->told.raw);
 	act_send(ctx, app_of(ctx)->directory, server_edge, .host = in->host,

@@ -47,6 +47,7 @@ struct inst {
 	struct address *other; /* ADDRESSES_MAX; NULL: none yet */
 	unsigned others;
 	bool strayed; /* at the address in use another server answers */
+	bool found_elsewhere; /* it has answered under another key since it failed */
 	char host[KEY_HOST_MAX + 1]; /* filed under */
 	uint32_t port;
 	char shown_host[KEY_HOST_MAX + 1]; /* its cluster knows it so */
@@ -333,6 +334,9 @@ void instance_open_session(struct inst *in, struct ctx *ctx);
 void instance_await_connection(struct inst *in, struct ctx *ctx);
 void instance_close_session(struct inst *in, struct ctx *ctx);
 /* Of several ones: the next probe tries another. */
+/* Whether the facts from the address in use may be taken as those of this server. */
+enum err_code instance_check_address(struct inst *in, struct ctx *ctx,
+    const struct instance *facts, struct key filed, struct err *err);
 void instance_next_address(struct inst *in, struct ctx *ctx);
 /* false: it is known. */
 bool instance_add_address(struct inst *in, struct key k);

@@ -37,6 +37,8 @@ struct entry {
 	char key[KEY_TEXT_MAX];
 	char asked[KEY_TEXT_MAX]; /* the address it is reached by */
 	char identity[IDENTITY_MAX]; /* "" until reached */
+	uint64_t process;	     /* see struct probe_names */
+	bool own_port, own_host;     /* the server reports that part of the key */
 	struct entry *same;	     /* next with this identity */
 	addr_t actor; /* roster_set_actor(); ADDR_NONE: none yet */
 	enum found_by by;
