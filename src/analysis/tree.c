@@ -84,7 +84,7 @@ add_extras(const struct instance *in, struct buf *out)
 
 	add_extra(out, from, in->log_bin && in->log_replica_updates, ">>");
 	add_extra(out, from, gtid,
-	    in->gtid_errant[0] != '\0' ? "GTID:errant" : "GTID");
+	    in->gtid_errant_own[0] != '\0' ? "GTID:errant" : "GTID");
 	add_extra(out, from, in->using_pseudo_gtid, "P-GTID");
 	add_extra(out, from, in->semi_sync_source_status, "semi:master");
 	add_extra(out, from, in->semi_sync_replica_status, "semi:replica");
@@ -156,8 +156,8 @@ is_top(const struct tree *t, uint32_t i)
 static int
 by_rank(const void *a, const void *b)
 {
-	return member_cmp(*(const struct member *const *)a,
-	    *(const struct member *const *)b);
+	return key_cmp((*(const struct member *const *)a)->in->key,
+	    (*(const struct member *const *)b)->in->key);
 }
 
 /* Everybody's children, in order. */
