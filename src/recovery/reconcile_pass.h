@@ -55,6 +55,7 @@ struct attempt {
 	wall_t still_since;
 	uint64_t received;    /* digest of its read position */
 	wall_t starved_since; /* behind the primary at that position */
+	bool dump_ended;      /* its dump thread was ended at that position */
 	bool renewed; /* its I/O thread was restarted at that position */
 	uint64_t missed_recovery; /* it was unreachable when that one failed */
 	wall_t back_since;	  /* of the primary: reachable again since */

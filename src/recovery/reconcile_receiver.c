@@ -5,6 +5,8 @@
  */
 #include "config.h"
 
+#include <string.h>
+
 #include "analysis/primary_alert.h"
 #include "analysis/rewind.h"
 #include "analysis/witness.h"
@@ -12,9 +14,30 @@
 #include "control/ack_set.h"
 #include "plan/rules/preflight.h"
 #include "plan/rules/reach.h"
+#include "plan/sql.h"
 #include "recovery/reconcile_pass.h"
 
 #define STARVED_AFTER DUR_S(3)
+
+static uint64_t
+received_digest(const struct subject *s)
+{
+	const struct coord *at = &s->in->read_coord;
+
+	return digest_num(
+	    digest_str(DIGEST_START, at->file), (uint64_t)at->pos);
+}
+
+/* A renewal goes on after another replica has released the commits. */
+static bool
+is_being_renewed(const struct pass *p, const struct subject *s)
+{
+	for (const struct attempt *a = p->in->memory->attempts; a != NULL;
+	     a = a->next)
+		if (strcmp(a->key, s->name) == 0)
+			return a->received == received_digest(s) && !a->renewed;
+	return false;
+}
 
 /* Whether commits wait for this replica, or are not durable without it. */
 static bool
@@ -24,16 +47,33 @@ is_needed(const struct pass *p, const struct subject *s)
 	       s->row->role == ROLE_REPLICA &&
 	       key_eq(s->in->source_key, p->primary.key) &&
 	       instance_is_running(s->in) && s->in->semi_sync_replica_enabled &&
-	       (alert_commits_blocked(p->primary.in) ||
+	       (is_being_renewed(p, s) ||
+		   alert_commits_blocked(p->primary.in) ||
 		   alert_commit_is_stuck(p->primary.m) ||
 		   ack_set_runs_alone(p->c, p->primary.key));
+}
+
+/*
+ * MariaDB can freeze when a semi-sync replica reconnects while its old dump
+ * thread has a silent connection. Returns false until that thread was ended.
+ */
+static bool
+end_dump_thread(struct pass *p, const struct subject *s)
+{
+	struct attempt *a = pass_attempt(p, s);
+
+	if (!sql_is_mariadb(p->primary.in))
+		return true;
+	if (!a->dump_ended)
+		a->dump_ended = pass_operate(p, &p->primary, FOR_DISCONNECT,
+				    "disconnect-replica", s->key) != NULL;
+	return a->dump_ended && !pass_attempt(p, &p->primary)->running;
 }
 
 /* Once for each position, so that a large event can arrive on a slow link. */
 bool
 rule_renew_connection(struct pass *p, const struct subject *s)
 {
-	const struct coord *at = &s->in->read_coord;
 	struct attempt *a;
 	uint64_t received;
 
@@ -46,17 +86,17 @@ rule_renew_connection(struct pass *p, const struct subject *s)
 	if (!reach_lacks_logged(s->in, p->primary.in, p->arena))
 		return false;
 	a = pass_attempt(p, s);
-	received =
-	    digest_num(digest_str(DIGEST_START, at->file), (uint64_t)at->pos);
+	received = received_digest(s);
 	if (a->received != received) {
 		a->received = received;
 		a->starved_since = p->w->now;
-		a->renewed = false;
+		a->renewed = a->dump_ended = false;
 	}
 	if (a->renewed ||
 	    wall_sub(s->m->health.last_seen, a->starved_since).us <
 		STARVED_AFTER.us ||
-	    !pass_confirmed(p) || !pass_restart_receiver(p, s))
+	    !pass_confirmed(p) || !end_dump_thread(p, s) ||
+	    !pass_restart_receiver(p, s))
 		return false;
 	a->renewed = true;
 	pass_log(p, LOG_NOTICE,

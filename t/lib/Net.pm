@@ -136,6 +136,18 @@ sub cut {
 	run($self->within($n->{pid}), 'nft', $rules);
 }
 
+# As after the restart of a firewall: connections from other servers go silent, and new ones work.
+sub forget_connections {
+	my ($self, $name) = @_;
+	my @in = $self->within($self->{of}{$name}{pid});
+	my $ports = join ',', run(@in, qw(ss -Htn state established not dst 10.77.0.1)) =~ /:(\d+)\s*$/mg;
+	run(@in, 'nft', "add table inet cut\n"
+	    . "add chain inet cut in { type filter hook input priority 0; }\n"
+	    . "add chain inet cut out { type filter hook output priority 0; }\n"
+	    . "add rule inet cut in tcp sport { $ports } drop\n"
+	    . "add rule inet cut out tcp dport { $ports } drop\n");
+}
+
 sub mend {
 	my ($self, $name) = @_;
 	run($self->within($self->{of}{$name}{pid}), 'nft',

@@ -125,7 +125,7 @@ make_disconnect_replica(struct making *m)
 	if (code != ERR_NONE)
 		return code;
 	m->p->title =
-	    plan_text(m->p, "end the connection of the unreachable %s on %s",
+	    plan_text(m->p, "end the connection of the replica %s on %s",
 		make_name(m, m->r->target), make_name(m, m->r->server));
 	return step_on_primary(
 	    m, (struct step){ .verb = DO_END_DUMP,
