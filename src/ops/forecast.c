@@ -148,8 +148,8 @@ op_run_failover_verdict(struct op_call *c)
 		    .cluster = one != NULL ? one->name : "");
 }
 
-void
-op_run_recovery_plan(struct op_call *c)
+static void
+reply_plan(struct op_call *c)
 {
 	const char *format = op_arg(c, "format");
 	const struct cluster_snap *snap = view_cluster_arg(c);
@@ -164,4 +164,38 @@ op_run_recovery_plan(struct op_call *c)
 	else
 		reply_error(c, "%s", o.f.refusal);
 	outlook_close(&o);
+}
+
+/* c->memo has the servers that are still to be probed. */
+static void
+probe_next(struct op_call *c, const struct msg *m)
+{
+	struct keys *left = c->memo;
+
+	(void)m;
+	view_drop(c);
+	if (left->n == 0) {
+		reply_plan(c);
+		return;
+	}
+	left->n--;
+	op_ask(c, op_app(c)->directory, server_probe, OP_PROBE_LIMIT, probe_next,
+	    .host = left->at[left->n].host, .port = left->at[left->n].port);
+}
+
+/* The process of a single command has only the stored results of old probes. */
+void
+op_run_recovery_plan(struct op_call *c)
+{
+	const struct cluster_snap *snap = view_cluster_arg(c);
+	struct keys *left = c->memo = arena_alloc(&c->arena, sizeof *left);
+	struct key *members;
+
+	if (snap == NULL)
+		return;
+	members = arena_alloc(&c->arena, snap->n * sizeof *members);
+	*left = (struct keys){ .at = members, .n = op_app(c)->daemon ? 0 : snap->n };
+	for (size_t i = 0; i < left->n; i++)
+		members[i] = key_dup(snap->members[i].in->key, &c->arena);
+	probe_next(c, NULL);
 }

@@ -283,6 +283,16 @@ dry_run(struct op_call *c, const struct recover *v)
 		op_plan_show(c, &r);
 }
 
+#define CHECKS_LIMIT DUR_S(3)
+
+static void
+on_checked(struct op_call *c, const struct msg *m)
+{
+	(void)m;
+	view_drop(c);
+	dry_run(c, c->memo);
+}
+
 /* ---- the operations ---- */
 
 static struct v3_refusal
@@ -306,7 +316,12 @@ go_on(struct op_call *c, struct recover *v, op_answer_fn *fn)
 	    (skip == NULL || strcmp(skip, "true") != 0);
 
 	v->refusal = find_refusal(c, v);
-	if (op_dry_run(c))
+	/* Like the switchover itself, its dry run begins with new readiness checks. */
+	if (op_dry_run(c) && strncmp(c->op->name, "graceful", 8) == 0 &&
+	    !addr_is_none(op_app(c)->preflight))
+		op_ask(c, op_app(c)->preflight, preflight_run, CHECKS_LIMIT,
+		    on_checked, .cluster = v->cluster);
+	else if (op_dry_run(c))
 		dry_run(c, v);
 	else if (op_app(c)->noop)
 		reply_error(c, "%s", v3_refusal_message(v->refusal,

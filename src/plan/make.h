@@ -433,6 +433,10 @@ bool may_is_mariadb(const struct instance *in);
 /* Whether a runs an earlier release series of the same flavor than b. */
 bool may_is_older(const struct instance *a, const struct instance *b);
 /* Refuses a switchover to a server whose new sessions are read-only. */
+enum err_code make_check_import(struct making *m, const struct member *primary);
+/* A refusal becomes ERR_BUSY while a replica reconnects or waits for a lock. */
+enum err_code make_mark_transient(struct making *m, enum err_code code,
+    const struct making_list *replicas);
 enum err_code make_check_sessions(struct making *m, const struct member *target);
 /* About scheduled events that would write to the former primary; or NULL. */
 const char *make_events_warning(struct key former, const struct instance *target,

@@ -42,10 +42,10 @@ sub move_address {
 }
 
 sub virtual_address {
-	my ($flavour) = @_;
+	my ($flavour, $method) = @_;
 	my $j = Jobs->new($flavour, drawing => 'a[host=127.0.0.21] > b[host=127.0.0.22] c[host=127.0.0.23]',
 	    servers => { port => Topology::free_port($VIRTUAL, {}) },
-	    config => { MySQLHostnameResolveMethod => '@@report_host' });
+	    config => { MySQLHostnameResolveMethod => $method });
 	my $t = $j->topology;
 	my $address = move_address($j, 'a');
 	is($j->api('graceful-master-takeover-auto/{a}/{b}')->{Code}, 'OK', 'a switchover');
@@ -58,7 +58,7 @@ sub virtual_address {
 }
 
 sub import_channel {
-	my ($flavour) = @_;
+	my ($flavour, $planned) = @_;
 	my $outside = Topology->new('x', flavour => $flavour, $flavour eq 'mariadb' ? (gtid_domain_id => 7) : ());
 	my $address = $outside->addr('x');
 	my $j = Jobs->new($flavour, config => { DiscoveryIgnoreMasterHostnameFilters => [$address] });
@@ -68,6 +68,12 @@ sub import_channel {
 	Topology::wait_for('the import', sub { $t->sql('c', q{SHOW DATABASES LIKE 'imported'}) });
 	$j->daemon->await_probes($t->addr('a'), 4);
 	ok(Topology::wait_for('the verdict', sub { $j->api('cluster-status/<a>')->{ReadyToFailOver} }), 'the verdict is yes');
+	my $switchover = 'graceful-master-takeover-auto/{a}/{b}';
+	like($j->api($switchover)->{Message}, qr/imports from $address.*stop-replica/, 'a switchover is refused');
+	if ($planned) {
+		$j->daemon->client('stop-replica', $t->addr('a'), '--yes');
+		return is($j->api($switchover)->{Details}{Outcome}, 'success', 'until the import is stopped');
+	}
 	$t->kill('a');
 	my $uid = await_failover($j)->{UID};
 	is($t->sql($j->primary, 'SELECT @@read_only + 0'), 0, 'a replica is promoted');
@@ -78,9 +84,9 @@ sub import_channel {
 for my $flavour (qw(mariadb mysql)) {
 	SKIP: {
 		my $missing = Daemon->missing || Topology->missing($flavour) || !Topology::find_program('haproxy') && 'no haproxy';
-		skip $missing, 2 if $missing;
-		subtest "$flavour: a virtual address moves", \&virtual_address, $flavour;
-		subtest "$flavour: the primary imports", \&import_channel, $flavour;
+		skip $missing, 4 if $missing;
+		subtest "$flavour: a virtual address moves, with names from $_", \&virtual_address, $flavour, $_ for '@@report_host', 'none';
+		subtest "$flavour: the primary imports", \&import_channel, $flavour, $_ for 0, 1;
 	}
 }
 done_testing();

@@ -69,6 +69,51 @@ sub privileged_clients {
 	return $s->write_row(qw(a c));
 }
 
+sub privileged_event {
+	my ($s) = @_;
+	$s->begin(semi_sync => 1);
+	$s->sql('a', 'SET GLOBAL event_scheduler = ON; CREATE EVENT shop.tick ON SCHEDULE EVERY 1 SECOND '
+	    . q{DO REPLACE INTO shop.orders VALUES (0, LEFT(UUID(), 8))});
+	status_shows($s, qr/running-events/);
+	$s->api($SWITCHOVER);
+	status_shows($s, qr/^(?:errant|diverged)\S*: .*\ba\b/m);
+	is($s->api('refresh/{a}')->{Code}, 'OK', 'the former primary still answers probes');
+	return map { $s->sql($_, 'SET GLOBAL event_scheduler = OFF; SET sql_log_bin = 0; DROP EVENT shop.tick') } qw(a b c);
+}
+
+sub short_backup_lock {
+	my ($s) = @_;
+	$s->begin(InstancePollSeconds => 5);
+	my $backup = $s->topology->session('c', 'FLUSH TABLES WITH READ LOCK');
+	$s->write_row('b');
+	$s->soon('the lock prevents a switchover', sub { answer($s, "$SWITCHOVER?dry-run=true")->{Code} ne 'OK' });
+	syswrite $backup, "DO SLEEP(1); UNLOCK TABLES;\n";
+	return is($s->api($SWITCHOVER)->{Details}{Outcome}, 'success', 'the switchover waits for its end');
+}
+
+# The replica of the dead source has been probed later than the sibling and the primary.
+sub busy_intermediate_source {
+	my $t = Topology->new('a > b c; b > d', flavour => 'mariadb');
+	my $d = Daemon->new(InstancePollSeconds => 60);
+	my $api = sub { scalar $d->get("/api/$_[0]/" . $t->addr($_[1]) =~ tr{:}{/}r) };
+	$api->('discover', $_) for $t->names;
+	$t->sql('a', 'CREATE DATABASE late');
+	Topology::wait_for('the write', sub { $t->sql('d', q{SHOW DATABASES LIKE 'late'}) });
+	$t->kill('b');
+	Topology::wait_for('the recovery', sub { $api->('recover', 'b')->{Code} eq 'OK' });
+	return is($t->status('d')->{Master_Port}, $t->port('c'), 'its replica moves to its sibling');
+}
+
+sub plan_without_daemon {
+	my ($s) = @_;
+	$s->begin(InstancePollSeconds => 2);
+	$s->daemon->stop;
+	local $s->topology->{before_fault} = undef;
+	$s->topology->kill($_) for qw(b c);
+	like($s->daemon->command(qw(-c recovery-plan -i), $s->addr('a')), qr/no reachable replica/, 'it probes the replicas');
+	return is($? >> 8, 1, 'and fails');
+}
+
 sub large_write {
 	my ($s) = @_;
 	my $digits = '(' . join(' UNION ', map { "SELECT $_ n" } 1 .. 40) . ')';
@@ -76,6 +121,9 @@ sub large_write {
 	my $client = $s->background('a', q{BEGIN; INSERT INTO shop.orders SELECT -(x.n * 10000 + y.n * 100 + z.n), '' }
 	    . "FROM $digits x, $digits y, $digits z; SELECT SLEEP(600)");
 	$s->soon('the transaction is large', sub { count_sessions($s, 'a', q{state = 'User sleep' AND time > 1}) });
+	$s->soon('the dry run names it', sub {
+		grep { /changed 64000 rows.*refused/ } @{ $s->api("$SWITCHOVER?dry-run=true")->{Details}{Warnings} };
+	});
 	like(answer($s, $SWITCHOVER)->{Message}, qr/changed 64000 rows, and was not killed/, 'the switchover is refused');
 	is(count_sessions($s, 'a', q{state = 'User sleep'}), 1, 'the transaction goes on');
 	$s->api("$SWITCHOVER?force=true");
@@ -208,6 +256,10 @@ sub untrusted_proxy {
 
 Scenario->run(
 	'mariadb: privileged clients' => \&privileged_clients,
+	'mariadb: a privileged event' => \&privileged_event,
+	'mariadb: a short backup lock' => \&short_backup_lock,
+	'mariadb: a busy intermediate source' => \&busy_intermediate_source,
+	'mariadb: recovery-plan without a daemon' => \&plan_without_daemon,
 	'a large write' => \&large_write,
 	'mysql 8.0: a gap in the GTID set' => \&gtid_gap,
 	'a hook fails at the promotion' => sub { failed_hook(@_, 'PostMasterFailoverProcesses') },

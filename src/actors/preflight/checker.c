@@ -5,6 +5,7 @@
 #include "actors/preflight/checker.h"
 
 #include <stdlib.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "actors/discovery/cluster.h"
@@ -182,6 +183,21 @@ check_current_binlog(
 	buf_fini(&sql);
 }
 
+static void
+check_long_write(struct check *c, struct checked_server *s, struct st_mysql *my)
+{
+	struct text_table t = check_query(c, my,
+	    "SELECT trx_mysql_thread_id, trx_rows_modified "
+	    "FROM information_schema.innodb_trx JOIN "
+	    "information_schema.processlist ON trx_mysql_thread_id = ID "
+	    "WHERE TIME > 1 AND INFO IS NOT NULL AND trx_tables_locked > 0 "
+	    "ORDER BY 2 DESC LIMIT 1");
+	bool found = t.rows > 0 && t.columns == 2;
+
+	s->now.long_write_session = found ? strtoull(t.cell[0], NULL, 10) : 0;
+	s->now.long_write_rows = found ? strtoull(t.cell[1], NULL, 10) : 0;
+}
+
 /* Polls read the privileges of the topology account only once a minute. */
 static void
 reread_privileges(struct check *c)
@@ -221,6 +237,8 @@ check_server(struct check *c, struct checked_server *s)
 		check_current_binlog(c, s, my);
 	if (c->filters && (s->is_primary || s->m->in->has_filters))
 		check_filter_settings(c, s, my);
+	if (s->is_primary)
+		check_long_write(c, s, my);
 	check_transport(c, s, my);
 	check_fence(c, s, my);
 	if (s->is_candidate && c->replication)

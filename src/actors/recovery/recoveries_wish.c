@@ -211,6 +211,7 @@ waits_for_news(struct wish *w, struct ctx *ctx, enum err_code code)
 		return false;
 	if (w->until.us == 0)
 		w->until = mono_add(act_now(ctx), NEWS_WITHIN);
+	w->refresh.until.us = 0;
 	return act_now(ctx).us < w->until.us;
 }
 

@@ -30,8 +30,6 @@
 	"information_schema.innodb_trx ON trx_mysql_thread_id = ID " \
 	"WHERE TIME > 0 AND INFO IS NOT NULL"
 
-/* The rollback of more rows could outlast the step that has killed them. */
-enum { KILL_ROWS_MAX = 50000 };
 #define ROLLBACK_CHECK DUR_MS(50)
 
 const char *

@@ -2,7 +2,10 @@
 /* The steps that stop the clients of a primary that is being replaced. */
 #include "config.h"
 
+#include <inttypes.h>
+
 #include "plan/make.h"
+#include "plan/rules/preflight.h"
 #include "plan/sql.h"
 
 /* For killed writes to be rolled back. Other writes go on meanwhile. */
@@ -26,6 +29,29 @@ add_step(struct making *m, const struct member *primary, struct step s)
 	make_step(m, s);
 }
 
+static void
+kill_long_writes(struct making *m, const struct member *primary)
+{
+	const struct preflight *p = preflight_of(m->w, primary);
+
+	if (p != NULL && p->long_write_session != 0)
+		plan_warn(m->p,
+		    "Session %" PRIu64
+		    " on %s runs a long write that has changed %" PRIu64
+		    " rows. Unless it ends first, %s",
+		    p->long_write_session, make_name(m, primary->in->key),
+		    p->long_write_rows,
+		    p->long_write_rows > KILL_ROWS_MAX && !m->r->force
+			? "the switchover is refused"
+			: "it is killed");
+	add_step(m, primary,
+	    (struct step){ .verb = DO_END_CLIENTS,
+		.number = 1,
+		.limit = ROLLBACK_LIMIT,
+		.why = "long writes would delay read_only and block "
+		       "all other writes" });
+}
+
 void
 make_block_writes(
     struct making *m, const struct member *primary, bool co_primary)
@@ -37,12 +63,7 @@ make_block_writes(
 			.limit = DUR_US(m->w->drain.us + MAKE_FREEZE.us),
 			.why = "running transactions can finish" });
 	if (!m->w->policy->keep_long_writes)
-		add_step(m, primary,
-		    (struct step){ .verb = DO_END_CLIENTS,
-			.number = 1,
-			.limit = ROLLBACK_LIMIT,
-			.why = "long writes would delay read_only and block "
-			       "all other writes" });
+		kill_long_writes(m, primary);
 	add_step(m, primary,
 	    (struct step){ .verb = DO_READ_ONLY,
 		.number = 1,

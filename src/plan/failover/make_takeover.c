@@ -116,7 +116,7 @@ check_primary(struct takeover *k)
 		return NO(k, "%s has a full disk, and would hang when it creates a "
 		    "relay log. Free disk space, and repeat the switchover",
 		    name(k, k->old));
-	return k->twin == NULL ? ERR_NONE : check_twin(k);
+	return k->twin == NULL ? make_check_import(k->m, k->old) : check_twin(k);
 }
 
 /*
@@ -742,8 +742,9 @@ hand_over(struct takeover *k, struct coord own)
 			    "replicas" });
 	}
 	make_track(m, k->old);
-	make_unlock_commits(m, k->old, k->twin != NULL);
+	/* First: a privileged write would wait for semi-sync, and block all probes. */
 	change_roles(k);
+	make_unlock_commits(m, k->old, k->twin != NULL);
 	if (k->twin == NULL && !leaves_old_behind(k, NULL))
 		follow(k, &spot);
 	make_trunk(m);
@@ -884,7 +885,7 @@ make_graceful_takeover(struct making *m)
 	k.others.at = arena_alloc(&m->p->arena, (list.n + 1) *
 	    sizeof *k.others.at);
 	switch (m->stage) {
-	case 0: return begin(&k, &list);
+	case 0: return make_mark_transient(m, begin(&k, &list), &list);
 	case 1: return finish(&k, &list);
 	default: return look_back(&k);
 	}

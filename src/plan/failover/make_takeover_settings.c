@@ -7,6 +7,8 @@
 #include "plan/make.h"
 #include "plan/rules/preflight.h"
 #include "plan/sql.h"
+#include "plan/rules/applier_lock.h"
+#include "topology/position/coord.h"
 #include "topology/write_blocker.h"
 
 enum err_code
@@ -182,4 +184,40 @@ make_check_purged(struct making *m, const struct member *replica,
 		return ERR_NOT_FOUND;
 	err_clear(err);
 	return make_check_delayed(m, replica, target, err);
+}
+
+/* read_only does not stop the SQL thread of an import channel. */
+enum err_code
+make_check_import(struct making *m, const struct member *primary)
+{
+	const struct instance *in = primary->in;
+	const char *name = make_name(m, in->key),
+		   *source = make_name(m, in->source_key);
+	char position[COORD_TEXT_MAX];
+
+	if (!instance_has_source(in))
+		return ERR_NONE;
+	if (in->io_state > THREAD_STOPPED || in->sql_state > THREAD_STOPPED)
+		return err_set(m->err, ERR_INVALID,
+		    "%s imports from %s, and a switchover does not move that "
+		    "channel. Run orchestrator-client stop-replica %s, switch "
+		    "over, and configure the channel on the new primary",
+		    name, source, name);
+	plan_warn(m->p,
+	    "%s has imported from %s up to %s. That channel is not moved: "
+	    "configure it on the new primary",
+	    name, source, coord_text(&in->exec_coord, position));
+	return ERR_NONE;
+}
+
+enum err_code
+make_mark_transient(
+    struct making *m, enum err_code code, const struct making_list *replicas)
+{
+	for (size_t i = 0;
+	     code != ERR_NONE && m->err != NULL && i < replicas->n; i++)
+		if (instance_is_connecting(replicas->at[i]->in) ||
+		    applier_is_locked(replicas->at[i]->in))
+			return m->err->code = ERR_BUSY;
+	return code;
 }

@@ -471,7 +471,8 @@ who_stops(const struct pair *p, const struct mariadb_gtid *g)
 		/* The primary that wrote it was probed before it did. */
 		if (hops > 0 && b->server_id == g->server &&
 		    (!b->read_only || was_probed_before(p->w, b, p->a)) &&
-		    instance_is_running(p->a))
+		    (instance_is_running(p->a) ||
+			(!b->read_only && was_probed_before(p->w, b, p->a))))
 			return NULL;
 		if (!instance_is_running(b))
 			return b;

@@ -75,6 +75,9 @@ struct preflight {
 	/* MariaDB, as a primary: a connected user whom read_only does not stop.
 	 */
 	char privileged_user[PREFLIGHT_USER_MAX];
+	/* As a primary: the write of over a second that has changed most rows.
+	 */
+	uint64_t long_write_session, long_write_rows;
 	/* MySQL: mysqld-auto.cnf has read_only=OFF. */
 	bool persists_writable;
 
