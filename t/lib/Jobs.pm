@@ -22,10 +22,12 @@ use Topology;
 
 my $SOURCE = $ENV{top_srcdir} || '.';
 
+sub can_clone { my ($flavour) = @_; return $flavour eq 'mysql' && !Topology::is_mysql_57('mysql') }
+
 # The grants of the manual, for that flavor.
 sub grants {
 	my ($flavour) = @_;
-	my $name = $flavour eq 'mysql' ? 'MySQL 8.0 and later' : 'MariaDB and MySQL 5.7';
+	my $name = can_clone($flavour) ? 'MySQL 8.0 and later' : 'MariaDB and MySQL 5.7';
 	my ($sql) = Topology::read_file("$SOURCE/doc/rebuild.md")
 	    =~ /^-- \Q$name\E:\n(.*?)^(?:--|```)/ms;
 	return $sql;
@@ -43,7 +45,7 @@ sub new {
 	    semisync => 1, read_only => 1, connect_retry => 1,
 	    "rpl_semi_sync_${side}_enabled" => 0,
 	    $option{at_run_time} ? ("rpl_semi_sync_${replica}_enabled" => 0) : %semi_sync,
-	    $flavour eq 'mysql' ? ('plugin-load-add' => 'mysql_clone.so') : (),
+	    can_clone($flavour) ? ('plugin-load-add' => 'mysql_clone.so') : (),
 	    %{ $option{servers} || {} });
 	my $self = $class->with_hooks($t);
 	$self->{flavour} = $flavour;

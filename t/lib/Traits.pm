@@ -2,7 +2,8 @@
 #
 # Traits: ways in which an ordinary cluster is busy, old or untidy, for t/real/matrix.t.
 #
-# A trait has any of these keys. "mysql" and "mariadb" hold keys for one flavor.
+# A trait has any of these keys. "mysql" and "mariadb" hold keys for one flavor,
+# and a name such as "mysql-8.0" for one version.
 #	servers	options of all servers
 #	config	configuration keys of the daemon
 #	sql	statements for the primary, in the schema "trial"
@@ -47,6 +48,27 @@ sub purge_logs {
 	return;
 }
 
+sub use_current_pos {
+	my ($t) = @_;
+	return map { $t->sql($_, 'STOP SLAVE; CHANGE MASTER TO MASTER_USE_GTID = current_pos; START SLAVE') } qw(b c);
+}
+
+sub use_own_domains {
+	my ($t) = @_;
+	return map { $t->sql($_, 'SET GLOBAL gtid_domain_id = ' . ord) } $t->names;
+}
+
+sub name_channels {
+	my ($t) = @_;
+	for my $name (qw(b c)) {
+		my $change = $t->words($name)->{change}->($t->node($name), $t->node('a'));
+		$t->sql($name, $t->flavour($name) eq 'mysql'
+		    ? "STOP REPLICA; RESET REPLICA ALL; $change FOR CHANNEL 'operator'; START REPLICA"
+		    : 'STOP SLAVE; RESET SLAVE ALL; ' . $change =~ s/MASTER TO/MASTER 'operator' TO/r . '; START ALL SLAVES');
+	}
+	return;
+}
+
 # A table with that definition, into whose column n the application inserts.
 sub table {
 	my ($name, $definition) = @_;
@@ -87,11 +109,14 @@ my %TRAIT = (
 	'full-text index' => { table('texts', "($KEY, n VARCHAR(20), FULLTEXT (n))") },
 	triggers => { table('audited', "($KEY, n INT); CREATE TABLE audit ($KEY);"
 	    . 'CREATE TRIGGER audit AFTER INSERT ON audited FOR EACH ROW INSERT INTO audit VALUES ()') },
-	events => { mysql => { sql => "CREATE TABLE ticks ($KEY);"
-	    . 'CREATE EVENT tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO ticks VALUES ()' } },
+	events => { servers => { event_scheduler => 'ON' }, sql => "CREATE TABLE ticks ($KEY);"
+	    . 'CREATE DEFINER = app EVENT tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO ticks VALUES ()' },
+
+	encryption => { 'mysql-8.0' => { table('secrets', "($KEY, n INT) ENCRYPTION='Y'"),
+	    servers => { 'early-plugin-load' => 'keyring_file.so', keyring_file_data => './keyring' } } },
 
 	# History
-	'old GTIDs' => { mysql => { prepare => \&add_old_uuids },
+	'old GTIDs' => { 'mysql-5.7' => {}, mysql => { prepare => \&add_old_uuids },
 	    mariadb => { sql => join q{;}, map { "SET gtid_domain_id = $_; DROP VIEW IF EXISTS retired" } 1 .. 5 } },
 	'purged logs' => { prepare => \&purge_logs },
 
@@ -112,24 +137,55 @@ my %TRAIT = (
 	'short idle timeout' => { servers => { wait_timeout => 3 } },
 	'local time zone' => { servers => { default_time_zone => '+09:00' } },
 	'managed durability' => { config => { DurabilityPolicy => 'wait' } },
+
+	# From public bug reports and configurations
+	# github.com/openark/orchestrator/issues/1457
+	'reopened primaries' => { config => { RecoverNonWriteableMaster => \1 } },
+	# github.com/openark/orchestrator/issues/1436
+	'Vitess settings' => { config => { DelayMasterPromotionIfSQLThreadNotUpToDate => \1, DiscoverByShowSlaveHosts => \0,
+	    DetectSemiSyncEnforcedQuery => 'SELECT 1' } },
+	# github.com/mariadb-operator/mariadb-operator/issues/1616
+	current_pos => { mariadb => { prepare => \&use_current_pos } },
+	# github.com/mariadb-operator/mariadb-operator/issues/300
+	'named channels' => { prepare => \&name_channels },
+	# github.com/mariadb-operator/mariadb-operator/issues/291
+	'privileged application' => { sql => "GRANT ALL ON *.* TO batch\@localhost; CREATE TABLE owned ($KEY)",
+	    writes => 'INSERT INTO owned VALUES ()' },
+	# github.com/tanji/mariadb-tools/issues/7
+	'several GTID domains' => { mariadb => { prepare => \&use_own_domains } },
+	# github.com/bitpoke/mysql-operator, mysql.cnf.tpl
+	'Bitpoke settings' => { servers => { innodb_flush_log_at_trx_commit => 2, slow_query_log => 1,
+	    log_queries_not_using_indexes => 1, sql_mode => 'STRICT_TRANS_TABLES,NO_AUTO_VALUE_ON_ZERO,ONLY_FULL_GROUP_BY' } },
+
+	# From the MySQL manual, "Replication Features and Issues"
+	'AUTO_INCREMENT steps' => { servers => { auto_increment_increment => 3 } },
+	'cascading foreign keys' => { sql => "CREATE TABLE parent ($KEY);"
+	    . "CREATE TABLE child ($KEY, n INT, FOREIGN KEY (n) REFERENCES parent (id) ON DELETE CASCADE)",
+	    writes => 'REPLACE INTO parent VALUES (1); INSERT INTO child (n) VALUES (1)' },
+	'another character set' => { servers => { character_set_server => 'latin2' } },
+	TRUNCATE => { sql => "CREATE TABLE staging ($KEY)", writes => 'INSERT INTO staging VALUES (); TRUNCATE staging' },
 );
 
 # Traits that are compatible with each other.
 our %CLUSTER = (
 	busy => [ 'sysbench', 'large transactions', 'TLS', 'operator settings', 'partitions',
-	    'system versioning', 'MyISAM', 'old GTIDs', 'purged logs' ],
+	    'system versioning', 'MyISAM', 'old GTIDs', 'purged logs', 'encryption' ],
 	tools => [ 'heartbeat', 'online schema change', 'long reads', 'managed durability',
 	    'strict GTIDs' ],
 	schema => [ 'MEMORY', 'sequences', 'no primary key', 'odd names', 'full-text index', 'triggers', 'events',
 	    'temporary tables', 'local time zone' ],
 	settings => [ 'open transactions', 'frequent DDL', 'small binary logs', 'parallel applier', 'compressed logs',
 	    'minimal row images', 'ANSI mode', 'no automatic start', 'short idle timeout' ],
+	reports => [ 'reopened primaries', 'current_pos', 'privileged application', 'several GTID domains', 'Bitpoke settings',
+	    'AUTO_INCREMENT steps', 'TRUNCATE' ],
+	channels => [ 'named channels', 'Vitess settings', 'cascading foreign keys', 'another character set' ],
 );
 
 # The values that the named traits have for a key.
 sub values_of {
 	my ($flavour, $key, @names) = @_;
-	return map { ($_->{$flavour} // {})->{$key} // $_->{$key} // () }
+	my $version = "$flavour-" . Topology::version($flavour);
+	return map { ($_->{$version} // $_->{$flavour} // {})->{$key} // $_->{$key} // () }
 	    map { $TRAIT{$_} // die "no trait is named \"$_\"\n" } @names;
 }
 

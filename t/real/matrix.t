@@ -29,6 +29,8 @@ sub succeeds {
 
 sub run_job {
 	my ($operation, $path) = @_;
+	return like($c->api($path)->{Message}, qr/RebuildProcesses/, 'MySQL 5.7 needs a hook for a rebuild')
+	    if $operation eq 'rebuild' && Topology::is_mysql_57($c->{flavour});
 	for my $refusal (map { $_->{$operation} // () } $c->trait_values('refuses')) {
 		next if $c->{remedied}{$refusal}++;
 		like($c->api($_)->{Message}, $refusal->[0], "$_ is refused") for "$path?dry-run=true", $path;
