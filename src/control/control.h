@@ -36,6 +36,7 @@ enum {
 	CONTROL_MAINTENANCE_S = 600, /* likewise */
 	CONTROL_PSEUDO_GTID_S = 3600, /* life of an injected mark */
 	CONTROL_LONG_MAX = 65536, /* bytes of a list or of errors */
+	CONTROL_GTIDS_MAX = 1 << 20, /* of a GTID set; see feature_long_max() */
 	/* The oldest ended ones make room. */
 	CONTROL_RECOVERIES_MAX = 2000,
 	CONTROL_DETECTIONS_MAX = 5000,

@@ -46,7 +46,7 @@ change_put(struct change *ch, enum control_table t, const void *row)
 {
 	const struct control_schema *s = control_schema(t);
 	const void *was = change_find(ch, t, row);
-	enum err_code code = row_check(s, row, ch->err);
+	enum err_code code = row_check(s, row, feature_long_max(ch->c), ch->err);
 
 	if (code != ERR_NONE)
 		return code;
@@ -86,7 +86,7 @@ change_each(struct change *ch, enum control_table t,
 		memcpy(&is, row, s->size);
 		if (!fn(arg, &is))
 			continue;
-		code = row_check(s, &is, ch->err);
+		code = row_check(s, &is, feature_long_max(ch->c), ch->err);
 		edits[n].row = memcpy(arena_alloc(&a, s->size), &is, s->size);
 		edits[n++].gone = false;
 	}

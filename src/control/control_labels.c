@@ -107,7 +107,7 @@ pool_rows(struct change *ch, const struct command_submit_pool *c,
 			.key = members.at[i], .registered = c->at };
 		(*edits)[(*n)++].row = &rows[i];
 		code = row_check(control_schema(CONTROL_pool), &rows[i],
-		    ch->err);
+		    CONTROL_LONG_MAX, ch->err);
 	}
 	if (code == ERR_NONE &&
 	    control_count(ch->c, CONTROL_pool) + *n > CONTROL_ROWS_MAX)

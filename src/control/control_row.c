@@ -184,7 +184,8 @@ row_check_times(const struct control_schema *s, const void *row,
 }
 
 enum err_code
-row_check(const struct control_schema *s, const void *row, struct err *err)
+row_check(const struct control_schema *s, const void *row, size_t long_max,
+    struct err *err)
 {
 	enum err_code code = row_check_times(s, row, err);
 
@@ -199,8 +200,7 @@ row_check(const struct control_schema *s, const void *row, struct err *err)
 			code = check_text(c->name, text_at(p), CONTROL_TEXT_MAX,
 			    err);
 		else if (c->kind == COLUMN_LONG)
-			code = check_text(c->name, text_at(p), CONTROL_LONG_MAX,
-			    err);
+			code = check_text(c->name, text_at(p), long_max, err);
 		else if (c->kind == COLUMN_KEY)
 			code = check_key(key_at(p), err);
 		else if (c->kind == COLUMN_RULE)

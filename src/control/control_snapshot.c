@@ -84,7 +84,7 @@ control_build_row(struct control_build *b, enum control_table table,
 {
 	const struct control_schema *s = control_schema(table);
 	struct heap *h = &b->heap[table];
-	enum err_code code = row_check(s, row, err);
+	enum err_code code = row_check(s, row, CONTROL_GTIDS_MAX, err);
 
 	if (code != ERR_NONE)
 		return code;

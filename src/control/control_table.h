@@ -32,7 +32,7 @@ void *row_copy(const struct control_schema *s, const void *row,
     struct arena *a);
 /* INVALID names the column; keys must be valid ones. */
 enum err_code row_check(const struct control_schema *s, const void *row,
-    struct err *err);
+    size_t long_max, struct err *err);
 /* INVALID: a time outside of what can be counted, a span over the longest. */
 enum err_code row_check_times(const struct control_schema *s, const void *row,
     struct err *err);

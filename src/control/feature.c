@@ -25,6 +25,13 @@ feature_level(const struct control *c)
 	return level < UINT_MAX ? (unsigned)level : UINT_MAX;
 }
 
+size_t
+feature_long_max(const struct control *c)
+{
+	return feature_level(c) >= FEATURE_4_2 ? CONTROL_GTIDS_MAX
+					       : CONTROL_LONG_MAX;
+}
+
 bool
 feature_is_usable(const struct control *c, unsigned level)
 {

@@ -18,7 +18,8 @@ enum {
 	FEATURE_BASE = 1, /* also of a binary that announces no level */
 	FEATURE_RECORDS = 2,
 	FEATURE_4_1 = 3, /* the tables and commands of release 4.1 */
-	FEATURE_SUPPORTED = FEATURE_4_1, /* by this binary */
+	FEATURE_4_2 = 4, /* large values and restores; the job "restart" */
+	FEATURE_SUPPORTED = FEATURE_4_2, /* by this binary */
 };
 
 struct change;
@@ -37,6 +38,8 @@ unsigned feature_level(const struct control *c);
  */
 #define FEATURE_TEXT(c, at_level_1, later) \
 	(feature_level(c) == FEATURE_BASE ? (at_level_1) : (later))
+/* The bytes that a LONG column can hold at the level of this state. */
+size_t feature_long_max(const struct control *c);
 /* How a requested command is to be run at the level of this state. */
 enum command_scope feature_scope(const struct control *c, struct bin command);
 /* Whether tables and commands of a level work, if only provisionally. */

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "control/feature.h"
 #include "control/record_change.h"
 
 #define SETTING_JOB_ID "last_job_id"
@@ -19,7 +20,7 @@ const char *
 job_kind_name(uint64_t kind)
 {
 	static const char *const names[JOB_KINDS] = { "rebuild",
-		"rolling-restart", "switchover" };
+		"rolling-restart", "switchover", "restart" };
 
 	return kind < JOB_KINDS ? names[kind] : "unknown";
 }
@@ -139,7 +140,7 @@ unpack_job(struct change *ch, struct bin bytes, struct control_job *job)
 	if (columns == 0 || !pcur_done(&c) || job->kind >= JOB_KINDS ||
 	    job->state >= JOB_STATES || job->hold >= HOLDS)
 		return err_set(ch->err, ERR_MALFORMED, "not the row of a job");
-	return row_check(schema, job, ch->err);
+	return row_check(schema, job, feature_long_max(ch->c), ch->err);
 }
 
 static bool

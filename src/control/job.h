@@ -12,7 +12,13 @@
 
 /* The values of the next three enums are stored. Add new ones at the end. */
 
-enum job_kind { JOB_REBUILD, JOB_ROLLING_RESTART, JOB_SWITCHOVER, JOB_KINDS };
+enum job_kind {
+	JOB_REBUILD,
+	JOB_ROLLING_RESTART,
+	JOB_SWITCHOVER,
+	JOB_RESTART,
+	JOB_KINDS
+};
 
 enum job_state {
 	JOB_SCHEDULED,

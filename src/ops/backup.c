@@ -7,6 +7,7 @@
 #include "actors/state/control.h"
 #include "base/mem.h"
 #include "config/file.h"
+#include "control/feature.h"
 #include "ops/order.h"
 
 void
@@ -14,10 +15,16 @@ op_run_backup(struct op_call *c)
 {
 	struct buf text = { 0 };
 
-	backup_write(&text, view_control(c), view_now(c));
-	json_raw(reply_raw(c), text.data, text.len);
+	if (backup_write(&text, view_control(c), view_now(c))) {
+		json_raw(reply_raw(c), text.data, text.len);
+		reply_sent(c, 200);
+	} else {
+		reply_error(c,
+		    "The state exceeds the %d bytes that restore accepts. Copy "
+		    "the backend database instead",
+		    BACKUP_RESTORE_MAX);
+	}
 	buf_fini(&text);
-	reply_sent(c, 200);
 }
 
 /* In a group, the census actor of each node does this. */
@@ -80,7 +87,8 @@ op_run_restore(struct op_call *c)
 	else
 		text = file_read(path, BACKUP_FILE_MAX, false, &len, &err);
 	if (text != NULL && backup_restore_command(&command, text, len,
-				view_now(c), trimmed, &err) != ERR_NONE)
+				feature_level(view_control(c)), view_now(c),
+				trimmed, &err) != ERR_NONE)
 		err_wrap(&err, "%.200s", path);
 	mem_free(text);
 	if (err.code != ERR_NONE) {

@@ -587,8 +587,6 @@ op_run_haproxy_config(struct op_call *c)
 	struct haproxy h = { .call = c };
 
 	if (read_options(&h) && add_clusters(&h)) {
-		h.out.data[--h.out.len] =
-		    '\0'; /* the client ends the last line */
 		json_str(reply_raw(c), buf_text(&h.out));
 		reply_sent(c, 200);
 	}

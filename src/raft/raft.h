@@ -38,7 +38,7 @@ struct raft;
 enum {
 	RAFT_MEMBERS_MAX = 16,
 	RAFT_ADDRESS_MAX = 272,		/* with its NUL */
-	RAFT_ENTRY_MAX = 4 << 20,	/* bytes of one entry's data */
+	RAFT_ENTRY_MAX = 62 << 20,	/* bytes of one entry's data */
 	RAFT_APPEND_ENTRIES = 256,	/* in one message */
 	RAFT_APPEND_BYTES = 1 << 20,	/* likewise; one entry always fits */
 	RAFT_IN_FLIGHT = 32,		/* appends to one peer, unanswered */

@@ -11,6 +11,7 @@
 #define ORC_RECOVERY_JOB_H
 
 #include "control/job.h"
+#include "plan/rules/own_transactions.h"
 #include "plan/plan.h"
 
 /* The configuration of the job's cluster; the keys are named. */

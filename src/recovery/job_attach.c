@@ -263,12 +263,12 @@ job_step_restore(struct turn *t)
 		(t->server->in->last_sql_error[0] != '\0' &&
 		    strstr(error, t->server->in->last_sql_error) != NULL)))
 		turn_fail(t, "%s", error);
-	else if (VIOLATED("failed_restart",
-		     !reachable && t->job->kind == JOB_ROLLING_RESTART &&
-			 t->job->canceled_by[0] == '\0'))
+	else if (VIOLATED("failed_restart", !reachable &&
+						t->job->kind != JOB_REBUILD &&
+						t->job->canceled_by[0] == '\0'))
 		turn_fail(t,
 		    "%s. %s is unreachable. Start the server, check that it "
-		    "replicates, and repeat the rolling restart",
+		    "replicates, and repeat the job",
 		    error, t->name);
 	else if ((last->what != NULL && cause[0] != '\0') ||
 		 wall_sub(t->w->now, t->job->step_began).us > RESTORE_LIMIT.us)

@@ -13,6 +13,8 @@
 #include <strings.h>
 
 #include "analysis/rewind.h"
+#include "plan/rules/own_transactions.h"
+#include "plan/sql.h"
 #include "recovery/brake.h"
 #include "recovery/extra.h"
 #include "recovery/job_turn.h"
@@ -197,6 +199,22 @@ doubt_members(const struct turn *t, const struct extra *extra, wall_t fenced)
 	return NULL;
 }
 
+/*
+ * With init-rpl-role=SLAVE, MariaDB drops its last transactions after a crash.
+ * It has nothing to lose, and would skip those that the primary has.
+ */
+static bool
+has_dropped_transactions(const struct turn *t)
+{
+	return t->server != NULL && t->primary != NULL &&
+	       sql_is_mariadb(t->server->in) &&
+	       control_divergent_gtids(t->c, t->job->server) == NULL &&
+	       own_transactions_missing(t->c, t->server->in,
+		   history_executed(t->server->in, t->a),
+		   history_logged(t->primary->in, t->a), t->a)
+		       .count > 0;
+}
+
 const char *
 auto_doubt(const struct turn *t, const char *text,
     const struct control_saved_file *file)
@@ -220,6 +238,8 @@ auto_doubt(const struct turn *t, const char *text,
 		"unforced", failover->forced || t->w->policy->recover.may_lose))
 		return "it was replaced by force, or with "
 		       "FailoverMayLoseAcknowledged";
+	if (text[0] == '\0' && has_dropped_transactions(t))
+		return NULL;
 	if (VIOLATED("timeout_unreached",
 		(uint64_t)wall_sub(member->compared, failover->began).us /
 			1000 >
@@ -319,7 +339,9 @@ job_auto_refusal(const struct job_input *cluster, struct key server)
 		return "AutoRebuild is off";
 	open_cluster(&t, cluster, &in, &decision, server);
 	member = record_member(t.c, server);
-	extra = control_divergent_gtids(t.c, server);
+	extra = has_dropped_transactions(&t)
+		    ? ""
+		    : control_divergent_gtids(t.c, server);
 	if (member == NULL || extra == NULL ||
 	    member->divergence < DIVERGENCE_POSSIBLE ||
 	    member->compared_epoch != t.record->epoch)

@@ -12,6 +12,7 @@
 #include "plan/saved_channel.h"
 #include "plan/sql.h"
 #include "recovery/extra.h"
+#include "control/feature.h"
 #include "recovery/job_turn.h"
 #include "topology/version.h"
 
@@ -512,12 +513,12 @@ check_losses(struct turn *t)
 	const char *text = rebuild_extra(t), *unapplied = unapplied_extra(t);
 	struct extra extra;
 
-	if (text == NULL || strlen(text) > CONTROL_LONG_MAX ||
-	    strlen(own->executed) > CONTROL_LONG_MAX ||
+	if (text == NULL || strlen(text) > feature_long_max(t->c) ||
+	    strlen(own->executed) > feature_long_max(t->c) ||
 	    !extra_parse(&extra, text, t->a))
 		return turn_fail(t,
-		    "The GTIDs of %s are unreadable, or longer than 64 kB",
-		    t->name);
+		    "The GTIDs of %s are unreadable, or longer than %zu bytes",
+		    t->name, feature_long_max(t->c));
 	if (VIOLATED(
 		"save_directory", extra.count > 0 && !t->in->policy.can_save))
 		return turn_fail(t,

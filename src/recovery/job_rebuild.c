@@ -10,6 +10,7 @@
 #include "plan/rules/preflight.h"
 #include "plan/sql.h"
 #include "recovery/extra.h"
+#include "control/feature.h"
 #include "recovery/job_turn.h"
 
 enum { COPY_ATTEMPTS = 3, ERROR_CLONE_DISK_SPACE = 3873 };
@@ -44,7 +45,12 @@ check_automatic(
     struct turn *t, const char *extra, const struct control_saved_file *file)
 {
 	const char *doubt = auto_doubt(t, extra, file);
+	const char *logged = t->in->report[REPORT_SERVER].logged_since_start;
 
+	if (doubt == NULL && extra[0] == '\0' &&
+	    (logged == NULL || strcmp(logged, "0") != 0))
+		doubt = "it has been written to since its restart, with GTIDs "
+			"that the primary has too";
 	/* The proof is complete only when the binary logs have been read. */
 	t->job->unacknowledged =
 	    doubt == NULL && !VIOLATED("proof_complete", file == NULL);
@@ -178,7 +184,7 @@ job_step_compare(struct turn *t)
 	if (!turn_handed_over(t))
 		return;
 	extra = rebuild_extra(t);
-	if (extra == NULL || strlen(extra) > CONTROL_LONG_MAX) {
+	if (extra == NULL || strlen(extra) > feature_long_max(t->c)) {
 		turn_enter(t, "check");
 		return;
 	}

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The steps of a rolling restart, and of a scheduled switchover. */
+/* The steps of a restart, a rolling restart, and a scheduled switchover. */
 #include "config.h"
 
 #include <inttypes.h>
@@ -327,6 +327,10 @@ restart_advance(struct turn *t)
 	}
 	if (!check_undamaged(t))
 		return;
+	if (job->kind == JOB_RESTART) {
+		turn_succeed(t);
+		return;
+	}
 	if (VIOLATED("booted_writable", job->booted_writable && !job->force)) {
 		turn_fail(t,
 		    "%s has restarted with read_only=OFF, and was made "
@@ -427,19 +431,22 @@ check_writes_after_restart(struct turn *t)
 	const struct job_report *r = &t->in->report[REPORT_DONOR];
 	const char *name = turn_name(t, r->key), *boot = "", *event = "",
 		   *memory = "";
+	bool demotes = t->job->kind == JOB_ROLLING_RESTART;
 
 	if (t->job->force)
 		return true;
 	if (!turn_has_report(t, REPORT_DONOR))
 		return false;
-	if (VIOLATED("primary_boots", is_value(r->read_only_from_start, "1")))
+	if (demotes &&
+	    VIOLATED("primary_boots", is_value(r->read_only_from_start, "1")))
 		boot = arena_printf(t->a,
 		    "%s has started with read_only=OFF, and would accept "
 		    "writes "
 		    "after its restart as a replica. " READ_ONLY_ADVICE ". ",
 		    name);
 	/* Without super_read_only, a privileged definer can write. */
-	if (VIOLATED("primary_events", !sql_has_super(t->primary->in) &&
+	if (demotes &&
+	    VIOLATED("primary_events", !sql_has_super(t->primary->in) &&
 					   is_value(r->event_scheduler, "ON") &&
 					   r->enabled_event != NULL &&
 					   r->enabled_event[0] != '\0'))
@@ -463,7 +470,6 @@ check_writes_after_restart(struct turn *t)
 		   boot, event, memory);
 }
 
-/* At the request: whatever would stop the job half way. */
 static bool
 check_cluster(struct turn *t)
 {
@@ -487,12 +493,34 @@ check_cluster(struct turn *t)
 		    "Job %" PRIu64 ", a scheduled switchover, will fail after "
 		    "the switchover of this job",
 		    scheduled->id);
+	return true;
+}
+
+static bool
+check_single_server(struct turn *t)
+{
+	if (t->server == t->primary)
+		return turn_fail(t,
+		    "%s is the primary. Switch over first, and then restart it",
+		    t->name);
+	return turn_reachable(t) && check_restartable(t, t->server);
+}
+
+/* At the request: whatever would stop the job half way. */
+static bool
+check_request(struct turn *t)
+{
+	bool rolling = t->job->kind == JOB_ROLLING_RESTART;
+
+	if (!(rolling ? check_cluster(t) : check_single_server(t)))
+		return false;
 	if (!t->in->policy.restart_hook)
 		turn_warn(t, "RESTART needs a supervisor such as systemd or "
 			     "mysqld_safe, "
 			     "which cannot be checked in advance");
 	t->job->history = list_errant(t);
-	return check_writes_after_restart(t) && check_switchover(t);
+	return check_writes_after_restart(t) &&
+	       (!rolling || check_switchover(t));
 }
 
 /*
@@ -535,7 +563,7 @@ void
 job_step_check_restart(struct turn *t)
 {
 	if (!turn_has_same_primary(t) || !turn_may_act(t) ||
-	    (t->job->id == 0 && !check_cluster(t)) || !turn_reachable(t) ||
+	    (t->job->id == 0 && !check_request(t)) || !turn_reachable(t) ||
 	    !check_not_degraded(t) || !turn_has_report(t, REPORT_SERVER) ||
 	    (!t->in->policy.restart_hook &&
 		!turn_has_privilege(t, REPORT_SERVER, "SHUTDOWN")) ||

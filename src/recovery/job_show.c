@@ -48,6 +48,8 @@ title(const struct control *c, const struct control_job *job, struct arena *a)
 	if (job->kind == JOB_ROLLING_RESTART)
 		return arena_printf(a, "rolling restart of cluster %s",
 		    cluster_label(c, job->cluster, a));
+	if (job->kind == JOB_RESTART)
+		return arena_printf(a, "restart of %s", server);
 	if (job->kind == JOB_SWITCHOVER)
 		return arena_printf(a, "switchover from %s%s%s", server,
 		    job->other[0] != '\0' ? " to " : "", job->other);

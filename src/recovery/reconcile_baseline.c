@@ -6,6 +6,7 @@
 
 #include "analysis/rewind.h"
 #include "control/feature.h"
+#include "plan/rules/surplus.h"
 #include "recovery/member_ahead.h"
 #include "recovery/reconcile_pass.h"
 
@@ -63,10 +64,9 @@ rule_note_baseline(struct pass *p)
 		      ? row->history
 		      : history_text(
 			    rewind_losable(p->primary.in, p->arena), p->arena);
-	if (strlen(history) > CONTROL_LONG_MAX)
-		history = "";
-	if (strlen(errant) > CONTROL_LONG_MAX)
-		errant = "";
+	/* A server that lacks a part of the baseline lacks the baseline. */
+	history = surplus_cut(history, feature_long_max(p->c), p->arena);
+	errant = surplus_cut(errant, feature_long_max(p->c), p->arena);
 	if (row == NULL ? history[0] == '\0'
 			: !restored && strcmp(row->history, history) == 0 &&
 			      strcmp(row->errant, errant) == 0)

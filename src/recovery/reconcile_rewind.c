@@ -60,17 +60,18 @@ fit_history(struct pass *p, const struct subject *s, const char *text)
 	struct arena *a = p->arena;
 	struct history had, lost;
 
-	if (strlen(text) <= CONTROL_LONG_MAX)
+	if (strlen(text) <= feature_long_max(p->c))
 		return text;
 	had = history_parse(text, a);
 	lost = history_without(had, history_executed(s->in, a), a);
 	lost = history_parse(
-	    surplus_cut(history_text(lost, a), CONTROL_LONG_MAX / 2, a), a);
+	    surplus_cut(history_text(lost, a), feature_long_max(p->c) / 2, a),
+	    a);
 	text = history_text(
 	    history_union(
 		history_of_origin(had, p->record->identity, a), lost, a),
 	    a);
-	return surplus_cut(text, CONTROL_LONG_MAX, a);
+	return surplus_cut(text, feature_long_max(p->c), a);
 }
 
 static bool

@@ -53,13 +53,14 @@ checksum(char out[CHECKSUM_TEXT], const char *created, const char *state)
 	return out;
 }
 
-void
+bool
 backup_write(struct buf *out, const struct control *c, wall_t now)
 {
 	char created[WALL_TEXT_MAX], sum[CHECKSUM_TEXT];
 	struct buf packed = { 0 };
 	unsigned level = pack_without(&packed, c, UINT64_C(1) << CONTROL_token);
 	char *state = mem_alloc(packed.len / 3 * 4 + 5);
+	bool restorable = packed.len <= BACKUP_RESTORE_MAX;
 
 	EVP_EncodeBlock((unsigned char *)state, (unsigned char *)packed.data,
 	    (int)packed.len);
@@ -71,6 +72,7 @@ backup_write(struct buf *out, const struct control *c, wall_t now)
 	    created, checksum(sum, created, state), state);
 	mem_free(state);
 	buf_fini(&packed);
+	return restorable;
 }
 
 static struct control *
@@ -147,8 +149,10 @@ read_backup(const char *text, size_t len, wall_t *taken, struct err *err)
 
 enum err_code
 backup_restore_command(struct buf *command, const char *text, size_t len,
-    wall_t now, bool *trimmed, struct err *err)
+    unsigned level, wall_t now, bool *trimmed, struct err *err)
 {
+	size_t limit =
+	    level >= FEATURE_4_2 ? BACKUP_RESTORE_MAX : BACKUP_RESTORE_MAX_4_1;
 	struct buf packed = { 0 };
 	wall_t taken = { 0 };
 	struct control *state = read_backup(text, len, &taken, err);
@@ -156,17 +160,23 @@ backup_restore_command(struct buf *command, const char *text, size_t len,
 	if (state == NULL)
 		return err->code;
 	control_pack(&packed, state);
-	*trimmed = packed.len > BACKUP_RESTORE_MAX;
+	*trimmed = packed.len > limit;
 	if (*trimmed) {
 		buf_reset(&packed);
 		pack_without(&packed, state,
 		    UINT64_C(1) << CONTROL_recovery_step |
 			UINT64_C(1) << CONTROL_detection);
 	}
-	if (packed.len > BACKUP_RESTORE_MAX)
+	if (level < FEATURE_4_2 && feature_level(state) >= FEATURE_4_2)
+		err_set(err, ERR_UNSUPPORTED,
+		    "the backup needs feature level %u. Upgrade all nodes "
+		    "first",
+		    feature_level(state));
+	else if (packed.len > limit)
 		err_set(err, ERR_INVALID,
-		    "the state has %zu bytes; the limit for a restore is %d",
-		    packed.len, BACKUP_RESTORE_MAX);
+		    "the state has %zu bytes; the limit for a restore at "
+		    "feature level %u is %zu",
+		    packed.len, level, limit);
 	else
 		command_pack(command, restore, .at = now, .taken = taken,
 		    .state = { (uint8_t *)packed.data, packed.len });

@@ -7,20 +7,24 @@
 #include "control/control.h"
 
 enum {
-	BACKUP_FILE_MAX = 64 << 20,
+	BACKUP_FILE_MAX = 96 << 20,
 	/* A restore is one entry of the replicated log. */
-	BACKUP_RESTORE_MAX = 4000000,
+	BACKUP_RESTORE_MAX = 64000000,
+	BACKUP_RESTORE_MAX_4_1 = 4000000,
 };
 
-/* Appends the backup as one JSON object. Access tokens are left out. */
-void backup_write(struct buf *out, const struct control *c, wall_t now);
+/*
+ * Appends the backup as one JSON object. Access tokens are left out.
+ * Returns false if the state exceeds BACKUP_RESTORE_MAX.
+ */
+bool backup_write(struct buf *out, const struct control *c, wall_t now);
 
 /*
- * Appends the restore command for the text of a backup.
+ * Appends the restore command for the text of a backup, at a feature level.
  * "trimmed" is set if failure detections and recovery steps were left out to
- * keep the command within BACKUP_RESTORE_MAX.
+ * keep the command within the limit of that level.
  */
 enum err_code backup_restore_command(struct buf *command, const char *text,
-    size_t len, wall_t now, bool *trimmed, struct err *err);
+    size_t len, unsigned level, wall_t now, bool *trimmed, struct err *err);
 
 #endif

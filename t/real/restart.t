@@ -58,6 +58,13 @@ my $job = $j->await($id);
 is("$job->{State} $job->{Error}", 'succeeded ', 'a rolling restart succeeds');
 is_deeply([ grep { $pid{$_} == $t->pid($_) } $t->names ], [], 'every server has restarted');
 is($j->primary, 'c', 'the candidate is the primary');
+
+like($j->daemon->client('restart', $t->addr('b'), '--dry-run'), qr/restarts the whole cluster shop.*--only/s,
+    'the name of a replica stands for its cluster, and the client says so');
+like($j->api('restart-server/{c}')->{Message}, qr/is the primary/, 'the primary is not restarted alone');
+%pid = map { $_ => $t->pid($_) } $t->names;
+like($j->daemon->client('restart', $t->addr('b'), '--only', '--yes'), qr/restart of .*succeeded/, '--only succeeds');
+is_deeply([ grep { $pid{$_} != $t->pid($_) } $t->names ], ['b'], 'and restarts one server');
 is($j->state_of_cluster->{Epoch}, 2, 'after one switchover');
 $j->await_healthy;
 

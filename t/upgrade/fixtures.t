@@ -71,10 +71,10 @@ sub stops_at_later_level {
 	my $time_bytes = 9;
 	my $level_at = "LOCATE(0x$name, entry) + LENGTH(0x$name) + $time_bytes";
 	$db->sql('s', 'UPDATE orchestrator.lease_entry SET entry = '
-		. "INSERT(entry, $level_at, 1, 0x04) WHERE LOCATE(0x$name, entry)");
+		. "INSERT(entry, $level_at, 1, CHAR($Upgrade::LEVEL + 1)) WHERE LOCATE(0x$name, entry)");
 	note('the daemon has stopped before it answered') if !eval { $d->start; 1 };
 	wait_until('a daemon stops at state of a later release', sub { return !$d->pid });
-	like($d->log, qr/\Qneeds a feature level above 3\E/xms, 'and logs the cause');
+	like($d->log, qr/\Qneeds a feature level above $Upgrade::LEVEL\E/xms, 'and logs the cause');
 	return;
 }
 
@@ -119,10 +119,10 @@ sub shared_backend {
 	is(scalar $db->sql('s', 'SELECT COUNT(*) FROM orchestrator.cluster_record'),
 	    $level > 1 ? 1 : 0, 'only replicated records are stored');
 
-	$db->sql('s', 'DELETE FROM orchestrator.lease_node WHERE feature_level < 3');
+	$db->sql('s', "DELETE FROM orchestrator.lease_node WHERE feature_level < $Upgrade::LEVEL");
 	reaches_level($Upgrade::LEVEL, $g->nodes);
 	wait_until('the schema version is raised',
-	    sub { return scalar $db->sql('s', $schema) == 10 });
+	    sub { return scalar $db->sql('s', $schema) == schema_of_level($Upgrade::LEVEL) });
 	is_fenced_by_record($t, $g->leader);
 	stops_at_later_level($g, $db) if $level > 1 && $level < $Upgrade::LEVEL;
 	return;

@@ -27,7 +27,7 @@
 
 enum {
 	LINK_HELLO_MAX = 4096,
-	LINK_FRAME_MAX = 6 << 20, /* one entry of the log always fits */
+	LINK_FRAME_MAX = 64 << 20, /* one entry of the log always fits */
 	LINK_HEAD = 28,		  /* before a body */
 	LINK_NONCE = 16,
 	LINK_KEY = 32,

@@ -552,7 +552,7 @@ make_draft(struct run *run, struct ctx *ctx, const struct msg_job_request *q)
 
 	other = job_of_cluster(b.world.control, q->cluster,
 	    q->kind == JOB_SWITCHOVER ? JOB_SCHEDULED : JOB_RUNNING);
-	if (r != NULL && q->kind != JOB_REBUILD)
+	if (r != NULL && key_is_none(server))
 		server = q->kind == JOB_SWITCHOVER
 			     ? r->primary
 			     : job_first_restart(&b.world, r);

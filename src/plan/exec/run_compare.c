@@ -11,6 +11,8 @@
 
 #include "plan/exec/run_impl.h"
 
+#include <string.h>
+
 #include "control/feature.h"
 #include "mysql/rows.h"
 #include "plan/rules/binlog_start.h"
@@ -150,6 +152,26 @@ on_log_start(struct lane *l)
 		run_compared(l, &(struct surplus){ .text = "" });
 }
 
+/* DurabilityPolicy enables semi-sync only after a replica has connected. */
+static bool
+will_fetch_own_transactions(const struct lane *l, const struct instance *in)
+{
+	return instance_applies_own_events(in) && !instance_is_replica(in) &&
+	    l->run->world->policy->durability.mode == DURABILITY_OFF;
+}
+
+static void
+on_logged_since_start(struct lane *l)
+{
+	bool any;
+	const char *bytes = l->reply->code == ERR_NONE ? reply_value(l, &any) : NULL;
+
+	if (bytes != NULL && strcmp(bytes, "0") == 0)
+		run_compared(l, &(struct surplus){ .text = "" });
+	else
+		fail_as_skipping(l, l->wanted_set);
+}
+
 /*
  * The two histories are those of the server and of its future source. MariaDB counts
  * a skipped transaction as applied, so only a gap in its binary logs shows one.
@@ -172,6 +194,10 @@ end_by_gtid(struct lane *l, const struct surplus *s, struct history has,
 		lane_fail(l, ERR_BUSY, "it has not yet applied transactions that it "
 		    "wrote itself and has lost (%.200s). Wait until it has caught up",
 		    gap.text);
+	} else if (checks && gap.count > 0 && will_fetch_own_transactions(l, in)) {
+		l->wanted_set = gap.text;
+		lane_query(l, l->server, LOGGED_SINCE_START_QUERY, lane_left(l), false,
+		    on_logged_since_start);
 	} else if (checks && gap.count > 0) {
 		fail_as_skipping(l, gap.text);
 	} else if (checks && !history_is_empty(unlogged)) {

@@ -10,6 +10,11 @@
 #include "control/control.h"
 #include "topology/position/history.h"
 
+/* MariaDB: "0" if no write since the start can have used a lost GTID again. */
+#define LOGGED_SINCE_START_QUERY                                             \
+	"SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS WHERE " \
+	"VARIABLE_NAME = 'BINLOG_BYTES_WRITTEN'"
+
 /* The transactions in "source" that the server wrote, and that "has" lacks. */
 struct history_gap
 own_transactions_missing(const struct control *c, const struct instance *server,
