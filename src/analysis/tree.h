@@ -37,7 +37,7 @@ struct tree_options {
  * A member has the mark "+ " when it replicates and was checked well lately,
  * U+2021 when it is a group secondary, else "- ".  Those without a source among
  * the members are at the top and have none; members of a ring are at the top,
- * each with its mark.  Among siblings the order is member_cmp()'s.
+ * each with its mark.  Siblings are ordered by key.
  */
 void tree_text(const struct member *m, size_t n, const struct tree_options *o,
     struct buf *out);

@@ -64,10 +64,10 @@ static const struct {
 	    "{\"Code\":\"OK\",\"Message\":\"Topology for cluster db1:3306\","
 	    "\"Details\":\""
 	    "db1:3306     [0s,ok,10.11.6-MariaDB-log,rw,ROW,\\u003e\\u003e]"
+	    "\\n+ db2:3306   [0s,ok,10.11.6-MariaDB-log,ro,ROW,\\u003e\\u003e]"
 	    "\\n+ db3:3306   [3s,ok,10.11.6-MariaDB-log,ro,ROW,\\u003e\\u003e]"
 	    "\\n  - db4:3306 [unknown,invalid,10.11.6-MariaDB-log,ro,ROW,"
 	    "\\u003e\\u003e]"
-	    "\\n+ db2:3306   [0s,ok,10.11.6-MariaDB-log,ro,ROW,\\u003e\\u003e]"
 	    "\"}" },
 	{ "/api/tags/db1/3306", 200, "[]" },
 	{ "/api/tagged?tag=role", 200, "[]" },
@@ -141,7 +141,7 @@ static const struct {
 	    "\"IsRaftLeader\":false,\"RaftLeaderURI\":\"\","
 	    "\"RaftAdvertise\":\"\",\"RaftProblem\":\"\","
 	    "\"RaftHealthyMembers\":null,"
-	    "\"FeatureLevel\":{\"Active\":1,\"Supported\":3,\"BlockedBy\":"
+	    "\"FeatureLevel\":{\"Active\":1,\"Supported\":4,\"BlockedBy\":"
 	    "\"no daemon of this release has been active yet. Start one "
 	    "without -noop\",\"Unavailable\":[\"pause-cluster\","
 	    "\"resume-cluster\",\"restore\","
