@@ -334,6 +334,8 @@ link_send(struct link *l, struct bin body)
 struct bin
 link_output(const struct link *l)
 {
+	if (l->out.data == NULL)
+		return (struct bin){ 0 };
 	return (struct bin){ (uint8_t *)l->out.data + l->sent,
 		l->out.len - l->sent };
 }
