@@ -372,6 +372,9 @@ bool make_needs_relay_log(struct making *m, const struct member *r,
 /* Before r is repointed to t: applies its relay log, if t cannot resend it. */
 void make_apply_relay_log(struct making *m, const struct member *r,
     const struct member *t);
+/* For a planned move on MariaDB: fail instead, before any change. */
+void make_check_relay_log(struct making *m, const struct member *r,
+    const struct member *t);
 
 /* ---- binlog servers that outlive their source (make_relay.c) ---- */
 

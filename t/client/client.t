@@ -341,6 +341,7 @@ my @row = (
 	(map { [ @$_, ok_env({ Summary => 'done' }), "done\n" ] }
 	    [ 'rebuild -i a -d b --bandwidth 5', 'rebuild/a/3306/b/3306?bandwidth=5&method=' ],
 	    [ 'rolling-restart -a main', 'rolling-restart/main' ],
+	    [ 'restart-server -i a', 'restart-server/a/3306' ],
 	    [ 'schedule-switchover -a main --at 2030-01-31T03:00:00Z -u 5m',
 	      'schedule-switchover/main?at=2030-01-31T03:00:00Z&duration=5m' ]),
 	[ 'jobs', 'jobs?format=words', raw('["Job 2","Job 1"]'), "Job 2\nJob 1\n" ],

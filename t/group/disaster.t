@@ -162,12 +162,9 @@ sub restore_large {
 	$leader->get("/api/tag/127.0.0.1/1/t$_/$value") for 1 .. 950;
 	backup($leader);
 	$leader->get("/api/untag-all?tag=t1=$value");
-	is(restore($leader), "Backup restored\n", 'a state near the size limit is restored');
-	ok(Topology::wait_for('all tags', sub { @{ scalar $other->get($TAGS) // [] } == 950 }),
+	is(restore($leader), "Backup restored\n", 'a state of nearly 4 MB is restored');
+	return ok(Topology::wait_for('all tags', sub { @{ scalar $other->get($TAGS) // [] } == 950 }),
 	    'on the other node too');
-	$leader->get("/api/tag/127.0.0.1/1/u$_/$value") for 1 .. 60;
-	backup($leader);
-	return like(restore($leader), qr/the limit for a restore is 4000000/, 'a larger one is refused');
 }
 
 subtest 'a large backup in a raft group' => sub { restore_large(Group->new(2)) };

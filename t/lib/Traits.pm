@@ -110,7 +110,8 @@ my %TRAIT = (
 	triggers => { table('audited', "($KEY, n INT); CREATE TABLE audit ($KEY);"
 	    . 'CREATE TRIGGER audit AFTER INSERT ON audited FOR EACH ROW INSERT INTO audit VALUES ()') },
 	events => { servers => { event_scheduler => 'ON' }, sql => "CREATE TABLE ticks ($KEY);"
-	    . 'CREATE DEFINER = app EVENT tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO ticks VALUES ()' },
+	    . 'CREATE DEFINER = app EVENT tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO ticks VALUES ()',
+	    mariadb => { refuses => { restart => [ qr/trial\.tick/, 'ALTER EVENT tick DISABLE' ] } } },
 
 	encryption => { 'mysql-8.0' => { table('secrets', "($KEY, n INT) ENCRYPTION='Y'"),
 	    servers => { 'early-plugin-load' => 'keyring_file.so', keyring_file_data => './keyring' } } },

@@ -56,7 +56,7 @@ sub discover {
 
 	Topology::wait_for('nothing to complain of',
 	    sub { problems($d) eq '' });
-	my @below = qw(c b);	# more replicas first
+	my @below = sort { $at{$a} cmp $at{$b} } qw(b c);
 	my $tree = "$at{a} [ok,rw]\n" . join '', map {
 		"+ $at{$_} [ok," . ($_ eq 'b' ? 'ro' : 'rw') . "]\n"
 		    . ($_ eq 'c' ? "  + $at{d} [ok,rw]\n" : '') } @below;

@@ -63,7 +63,7 @@ like($j->daemon->client('restart', $t->addr('b'), '--dry-run'), qr/restarts the 
     'the name of a replica stands for its cluster, and the client says so');
 like($j->api('restart-server/{c}')->{Message}, qr/is the primary/, 'the primary is not restarted alone');
 %pid = map { $_ => $t->pid($_) } $t->names;
-like($j->daemon->client('restart', $t->addr('b'), '--only', '--yes'), qr/restart of .*succeeded/, '--only succeeds');
+like($j->daemon->client('restart', $t->addr('b'), '--only', '--yes'), qr/succeeded: restart of/, '--only succeeds');
 is_deeply([ grep { $pid{$_} != $t->pid($_) } $t->names ], ['b'], 'and restarts one server');
 is($j->state_of_cluster->{Epoch}, 2, 'after one switchover');
 $j->await_healthy;

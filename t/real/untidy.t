@@ -9,6 +9,7 @@ use Explore::Connection;
 use POSIX ();
 use Scenario;
 use Test::More;
+use Traits;
 
 local $SIG{PIPE} = 'IGNORE';
 my $SWITCHOVER = 'graceful-master-takeover-auto/{a}/{b}';
@@ -254,7 +255,23 @@ sub untrusted_proxy {
 	return $s->soon('a configured address refuses the switchover', sub { $dry_run->()->{Message} =~ /will not send writes/ });
 }
 
+sub purged_relay_log {
+	my ($s) = @_;
+	my $t = $s->topology;
+	$s->begin;
+	$s->sql('c', 'STOP SLAVE; CHANGE MASTER TO MASTER_DELAY = 3600; START SLAVE');
+	$s->write_row('b');
+	my $position = $s->sql('a', 'SELECT @@gtid_binlog_pos');
+	$s->soon('c receives the row', sub { $t->status('c')->{Gtid_IO_Pos} eq $position });
+	Traits::purge_logs($t);
+	$s->api('refresh/{c}');
+	like(answer($s, 'relocate/{c}/{b}')->{Message}, qr/has purged .* applied its relay log/, 'a move is refused');
+	is($t->status('c')->{Gtid_IO_Pos}, $position, 'c keeps its relay log');
+	return ok($t->is_replicating('c'), 'and replicates');
+}
+
 Scenario->run(
+	'mariadb: a delayed replica and purged logs' => \&purged_relay_log,
 	'mariadb: privileged clients' => \&privileged_clients,
 	'mariadb: a privileged event' => \&privileged_event,
 	'mariadb: a short backup lock' => \&short_backup_lock,

@@ -128,7 +128,8 @@ subtest 'a suspended daemon misses the upgrade of a shared backend' => sub {
 	$old->signal('CONT');
 	$old->get('/api/grab-election');
 	wait_until('the upgraded daemon takes the lease back', sub {
-		return $new->log =~ /\QTaking over\E/xms
+		# A release that knows feature levels stops itself.
+		return ($new->log =~ /\QTaking over\E/xms || $old->log =~ /\Qneeds a feature level\E/xms)
 		    && ($new->get('/api/leader-check'))[0] == 200;
 	});
 } if $raises_level;

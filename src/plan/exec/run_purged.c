@@ -46,19 +46,23 @@ decide(struct lane *l, bool has_reply)
 	const struct step *s = lane_step(l);
 	const struct instance *in = run_in(l->run, s->server);
 	const char *executed = in->mariadb_current_pos;
+	bool relay_log_suffices = relay_log_is_volatile(in) &&
+				  !relay_log_is_stranded(in) &&
+				  !is_purged(l, has_reply, in->mariadb_io_pos);
 
 	l->server = s->server;
 	if (!is_purged(l, has_reply, executed))
 		lane_nothing(l);
-	else if (relay_log_is_volatile(in) && !relay_log_is_stranded(in) &&
-		 s->verb == DO_STOP_NICELY &&
-		 !is_purged(l, has_reply, in->mariadb_io_pos))
+	else if (relay_log_suffices && s->verb == DO_STOP_NICELY)
 		drain_relay_log(l);
 	else
 		lane_fail(l, ERR_NOT_FOUND,
 		    "%s has purged binary logs that the replica needs, after "
-		    "GTID %.200s. Rebuild the replica",
-		    run_name(l->run, s->to), executed);
+		    "GTID %.200s. %s",
+		    run_name(l->run, s->to), executed,
+		    relay_log_suffices
+			? "Wait until the replica has applied its relay log"
+			: "Rebuild the replica");
 }
 
 static void

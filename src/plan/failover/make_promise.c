@@ -287,7 +287,9 @@ check_ackers(const struct failover *f, const struct succession *s)
 		    s->before[i]->in->io_state != THREAD_STOPPED;
 	for (size_t i = 0; i < old->replicas.n; i++) {
 		size_t k = failover_find(s, old->replicas.at[i]);
-		bool gone = k == s->n && has_gone(f, old->replicas.at[i]);
+		/* The process list gives a replica on the same host the primary's key. */
+		bool gone = k == s->n && !key_eq(old->replicas.at[i], old->key) &&
+		    has_gone(f, old->replicas.at[i]);
 
 		if (k < s->n ? is_asked(f, s, k) :
 		    has_left_without_more(f, s, old->replicas.at[i]))

@@ -104,6 +104,7 @@ make_by_gtid(struct making *m, const struct member *a, const struct member *b,
 {
 	unsigned sa = make_server(m, a), sb = make_held(m, b);
 
+	make_check_relay_log(m, a, b);
 	make_stop(m, a, MUST(NOT_IN_GROUP), "required to change the source");
 	wait_for_behind(m, a, b);
 	change(m, (struct step){ .server = sa, .to = sb, .gtid = hint,

@@ -131,9 +131,10 @@ check_LAG_OK(const struct check *c)
 	if (note_lags(in->seconds_behind, in->sql_delay,
 		c->w->policy->maintenance_lag))
 		return NO(c, WIRE_LAGS ": %lld s, and the limit is %lld s "
-		    "(ReasonableMaintenanceReplicationLagSeconds)", c->name,
+		    "(ReasonableMaintenanceReplicationLagSeconds)%s", c->name,
 		    (long long)in->seconds_behind.v,
-		    (long long)(c->w->policy->maintenance_lag.us / 1000000));
+		    (long long)(c->w->policy->maintenance_lag.us / 1000000),
+		    in->sql_delay > 0 ? " above or below its SQL_Delay" : "");
 	return ERR_NONE;
 }
 
