@@ -32,11 +32,24 @@ control_recovery_uid(const struct control *c, const char *uid)
 	return r;
 }
 
+/*
+ * The times of a recovery come from the clock of the leader that ran it. A slower
+ * clock must not revive a block that was over when the recovery ended, nor add
+ * its offset to the pause before a retry.
+ */
+static bool
+is_block_void(const struct control_recovery *r, wall_t now)
+{
+	return r->blocks_until.us <= r->ended.us ||
+	    (!r->successful && now.us < r->began.us);
+}
+
 bool
 control_recovery_active(const struct control_recovery *r, wall_t now)
 {
 	return r->ended.us == 0 ||
-	    (!r->acknowledged && now.us < r->blocks_until.us);
+	    (!r->acknowledged && now.us < r->blocks_until.us &&
+		!is_block_void(r, now));
 }
 
 bool
@@ -132,6 +145,7 @@ holds_off(const struct control *c, const struct control_recovery *r,
 {
 	if (r->ended.us == 0 || r->acknowledged ||
 	    want->at.us >= r->blocks_until.us ||
+	    (feature_level(c) >= FEATURE_4_2 && is_block_void(r, want->at)) ||
 	    rank_of(r->kind) != rank_of(want->kind))
 		return false;
 	return is_about(r, want->failed) ||

@@ -27,6 +27,7 @@ src_runtime_libruntime_a_SOURCES = \
 	%D%/signal.c \
 	%D%/sim.c %D%/sim.h \
 	%D%/slots.c \
+	%D%/steady_clock.c %D%/steady_clock.h \
 	%D%/timer.c \
 	%D%/tsan.h \
 	%D%/wheel.c %D%/wheel.h \

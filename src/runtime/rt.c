@@ -14,6 +14,7 @@
 
 #include "base/mem.h"
 #include "runtime/rt.h"
+#include "runtime/steady_clock.h"
 
 static mono_t
 rt_now(const struct ctx *ctx)
@@ -25,11 +26,8 @@ rt_now(const struct ctx *ctx)
 static wall_t
 rt_wall(const struct ctx *ctx)
 {
-	struct timespec t;
-
 	(void)ctx;
-	clock_gettime(CLOCK_REALTIME, &t);
-	return (wall_t){ (int64_t)t.tv_sec * 1000000 + t.tv_nsec / 1000 };
+	return steady_clock_now();
 }
 
 /* From here on a new message calls wake(); then empty the rings. */
