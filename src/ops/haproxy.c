@@ -44,6 +44,7 @@ struct haproxy {
 	const char *hint; /* the cluster, encoded for a URL */
 	struct key writer, reader, agent, stats;
 	bool uses_dns;
+	bool with_distant; /* the section lists each node again, as a backup */
 };
 
 static bool
@@ -127,6 +128,7 @@ add_backend(struct haproxy *h, const char *role, const char *interval,
 	buf_printf(&h->out,
 	    "\nbackend %s-%s\n"
 	    "    option allbackups\n"
+	    "    timeout check 3s\n"
 	    "    default-server agent-check agent-addr %s agent-port %u "
 	    "agent-inter %s"
 	    " on-marked-down shutdown-sessions init-addr libc,none\n",
@@ -163,6 +165,7 @@ add_daemon(struct haproxy *h, const char *uri, unsigned number)
 	struct arena *a = &h->call->arena;
 	bool tls = strncmp(uri, "https://", strlen("https://")) == 0;
 	const char *authority = strstr(uri, "://");
+	const char *options;
 	struct key key;
 
 	if (authority == NULL ||
@@ -175,13 +178,16 @@ add_daemon(struct haproxy *h, const char *uri, unsigned number)
 		    number);
 		return;
 	}
-	add_server(h, arena_printf(a, "node%u", number), key, "",
-	    arena_printf(a, "%s%s",
-		tls ? " ssl verify required ca-file \"$ORCHESTRATOR_CA_FILE\""
-		    : "",
-		tls && view_config(h->call)->use_mutual_tls
-		    ? " crt \"$ORCHESTRATOR_CLIENT_CERT_FILE\""
-		    : ""));
+	options = arena_printf(a, "%s%s",
+	    tls ? " ssl verify required ca-file \"$ORCHESTRATOR_CA_FILE\"" : "",
+	    tls && view_config(h->call)->use_mutual_tls
+		? " crt \"$ORCHESTRATOR_CLIENT_CERT_FILE\""
+		: "");
+	add_server(h, arena_printf(a, "node%u", number), key, "", options);
+	if (h->with_distant)
+		add_server(h, arena_printf(a, "distant%u", number), key, "",
+		    arena_printf(
+			a, "%s backup inter 2s downinter 500ms", options));
 }
 
 static void
@@ -247,8 +253,8 @@ add_agent(struct haproxy *h, const char *identity)
 	    "    no log\n"
 	    "    balance first\n"
 	    "    http-reuse always\n"
-	    "    timeout connect 500ms\n"
-	    "    timeout server 500ms\n"
+	    "    timeout connect 2s\n"
+	    "    timeout server 1s\n"
 	    "    timeout client 5s\n"
 	    "    acl check path_beg %s/api/check-writer/ %s/api/check-reader/\n"
 	    "    http-request deny if !check || { path_sub .. }\n"
@@ -265,7 +271,13 @@ add_agent(struct haproxy *h, const char *identity)
 	if (needs_password(h))
 		buf_str(
 		    &h->out, "    http-request set-header " AUTHORIZATION "\n");
+	buf_str(&h->out, "    # \"inter\" also limits the TCP and TLS "
+			 "handshakes of a check. The\n"
+			 "    # backup lines allow more time, in case no "
+			 "nearby node is ready.\n");
+	h->with_distant = true;
 	add_daemons(h);
+	h->with_distant = false;
 }
 
 static void
