@@ -32,6 +32,7 @@ enum board_kind {
 	BOARD_PACING,	/* "": see discovery/pacer.h */
 	BOARD_PREFLIGHT, /* host:port: struct preflight_shared */
 	BOARD_JOB,	/* id of a job: see job/jobs.h */
+	BOARD_NODE,	/* raft address, or "": see node_reports.h */
 	BOARD_KINDS,
 };
 
@@ -44,6 +45,8 @@ enum pinned {
 	PINNED_CONNECTOR = PINNED_KV + 3, /* a KV store each */
 	PINNED_FIXED = PINNED_CONNECTOR,	/* connectors are config's choice */
 };
+
+struct certificates;
 
 struct app {
 	int workers;
@@ -75,7 +78,10 @@ struct app {
 	const struct actor_class *session_class; /* real, or the simulator's */
 	const struct actor_class *peer_class;	 /* likewise */
 	const struct actor_class *kv_store_class; /* likewise */
-	struct ssl_ctx_st *raft_tls; /* between members; NULL: no certificate */
+	/* certificates_load() and dns_check(); NULL in the simulator */
+	const struct certificates *(*load_certificates)(const struct config *c,
+	    const struct certificates *old, struct err *err);
+	const char *(*check_dns)(void);
 	bool raft_tls_only;
 	const char *hostname;	/* of this node */
 	const char *fqdn;	/* its full name; NULL when not known */
@@ -117,6 +123,8 @@ struct config_shared {
 	uint64_t reloads;      /* since the start of the daemon */
 	/* The global configuration, if this is a cluster's; a reference. */
 	const struct config_shared *base;
+	/* A reference; NULL except in the global configuration of a daemon. */
+	const struct certificates *certificates;
 };
 struct config_shared *config_share(struct config *config); /* takes it over */
 /*

@@ -6,6 +6,7 @@ src_actors_libactors_a_CPPFLAGS = $(AM_CPPFLAGS) $(CK_CFLAGS) $(SQLITE_CFLAGS) \
 src_actors_libactors_a_SOURCES = \
 	%D%/app.c \
 	%D%/app.h \
+	%D%/certificates.h \
 	%D%/classes.h \
 	%D%/cluster_config.c %D%/cluster_config.h \
 	%D%/consensus_look.c \
@@ -17,10 +18,12 @@ src_actors_libactors_a_SOURCES = \
 	%D%/messages.def \
 	%D%/messages.h \
 	%D%/duplicate_alias.c %D%/duplicate_alias.h \
+	%D%/node_reports.c %D%/node_reports.h \
 	%D%/outlook.c \
 	%D%/outlook.h \
 	%D%/reload.c \
 	%D%/reload.h \
 	%D%/root.c \
+	%D%/selfcheck.c \
 	%D%/world_board.c \
 	%D%/world_board.h

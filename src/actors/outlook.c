@@ -10,6 +10,7 @@
 #include "actors/consensus/consensus.h"
 #include "actors/job/jobs.h"
 #include "actors/kv/kv.h"
+#include "actors/node_reports.h"
 #include "actors/routing/routing_status.h"
 #include "analysis/outage.h"
 #include "base/mem.h"
@@ -90,6 +91,18 @@ look_stores(struct outlook *o)
 				s->store[i].error),
 			    "");
 	shared_unref(s);
+}
+
+/* ---- orchestrator nodes ---- */
+
+static void
+add_node_conditions(struct outlook *o, uint64_t cluster)
+{
+	struct node_reports r;
+
+	node_reports_open(&r, o->ctx);
+	nodes_add_conditions(&o->f, &o->board.world, cluster, r.node, r.n);
+	node_reports_close(&r);
 }
 
 /* ---- one cluster ---- */
@@ -236,6 +249,7 @@ open_topology(struct outlook *o, struct ctx *ctx,
 		.judge = judge,
 		.judge_arg = o });
 	routing_add_conditions(&o->f, ctx, w, r);
+	add_node_conditions(o, r != NULL ? r->id : 0);
 	make_status(o, whole, r != NULL ? r->id : 0);
 }
 

@@ -54,6 +54,7 @@ reload_config(struct ctx *ctx, const char *extra, struct buf *advice,
 	const struct config_shared *old = config_ref(ctx);
 	struct config_source src = app_of(ctx)->config_source;
 	uint64_t reloads = old->reloads + 1;
+	const struct certificates *certificates = NULL;
 	struct config_shared *shared;
 	struct config_keys restart;
 	struct config *fresh;
@@ -61,6 +62,14 @@ reload_config(struct ctx *ctx, const char *extra, struct buf *advice,
 	if (extra != NULL && extra[0] != '\0')
 		src.extra = extra;
 	fresh = config_reload(old->config, &src, &restart, err);
+	if (fresh != NULL && old->certificates != NULL) {
+		certificates = app_of(ctx)->load_certificates(fresh,
+		    old->certificates, err);
+		if (certificates == NULL) {
+			config_free(fresh);
+			fresh = NULL;
+		}
+	}
 	if (fresh != NULL)
 		add_new_warnings(advice, fresh, old->config);
 	shared_unref(old);
@@ -76,6 +85,7 @@ reload_config(struct ctx *ctx, const char *extra, struct buf *advice,
 		    i > 0 ? "" : "Restart orchestrator to apply ", config_info(restart.key[i])->name);
 	shared = config_share(fresh);
 	shared->reloads = reloads;
+	shared->certificates = certificates;
 	board_put(ctx, BOARD_CONFIG, "config", shared);
 	return ERR_NONE;
 }

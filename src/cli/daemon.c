@@ -20,6 +20,9 @@
 #include "actors/consensus/consensus.h"
 #include "base/mem.h"
 #include "actors/preflight/preflight.h"
+#include "actors/node_reports.h"
+#include "cli/certificates.h"
+#include "cli/dns.h"
 #include "mysql/connect.h"
 #include "mysql/handles.h"
 
@@ -81,7 +84,8 @@ fill_app(struct daemon *d, const struct daemon_arg *arg)
 	app->session_class = &session_class;
 	app->peer_class = &peer_class;
 	app->kv_store_class = &kv_store_class;
-	app->raft_tls = arg->raft_tls;
+	app->load_certificates = certificates_load;
+	app->check_dns = dns_check;
 	app->raft_tls_only = arg->config->raft_use_tls;
 	app->token = d->token;
 	app->version = PACKAGE_VERSION;
@@ -183,6 +187,7 @@ daemon_start(struct daemon *d, struct daemon_arg *arg)
 	size_t proxies = arg->daemon ?
 	    arg->config->proxysql_admin_addresses.count : 0;
 	int job_workers = arg->daemon && arg->probe ? JOB_WORKERS : 0;
+	struct config_shared *config = config_share(arg->config);
 	struct rt_arg rt = {
 		.workers = arg->workers,
 		.pinned = PINNED_FIXED + connectors(arg->config) +
@@ -201,8 +206,8 @@ daemon_start(struct daemon *d, struct daemon_arg *arg)
 	fill_app(d, arg);
 	d->rt = rt_new(&rt);
 	d->port = rt_port_new(d->rt, "main", on_wake, d);
-	board_put(port_ctx(d->port), BOARD_CONFIG, "config",
-	    config_share(arg->config));
+	config->certificates = arg->certificates;
+	board_put(port_ctx(d->port), BOARD_CONFIG, "config", config);
 	if (arg->raft)
 		spawn_raft(d, arg);
 	else if (shared)
@@ -216,6 +221,8 @@ daemon_start(struct daemon *d, struct daemon_arg *arg)
 			d->app.connectors + (arg->raft || shared) + graphite },
 		    HOME_ANY);
 	spawn_all(d);
+	if (arg->daemon)
+		rt_spawn(d->rt, &selfcheck_class, NULL, HOME_ANY);
 	if (graphite)
 		rt_spawn(d->rt, &graphite_class, NULL,
 		    home_pinned(&d->app, PINNED_FIXED) + d->app.connectors +

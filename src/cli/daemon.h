@@ -28,11 +28,11 @@ struct daemon_arg {
 	bool daemon;		     /* goes on until it is stopped */
 	bool skip_binlog_search;     /* as in struct app */
 	bool skip_unresolve, skip_unresolve_check; /* likewise */
+	const struct certificates *certificates; /* of a daemon; taken over */
 	int workers;
 	int ports; /* besides main's */
 	bool raft; /* a member of a group; with it: */
 	int raft_fd;		     /* where other members call; taken over */
-	struct ssl_ctx_st *raft_tls; /* NULL: none; lives as long as d */
 };
 
 /* Build everything, wire the addresses, start the threads. */

@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 bin_PROGRAMS += orchestrator
 orchestrator_CPPFLAGS = $(AM_CPPFLAGS) $(CK_CFLAGS) $(JANSSON_CFLAGS) \
-	$(PCRE2_CFLAGS) $(CURL_CFLAGS)
+	$(PCRE2_CFLAGS) $(CURL_CFLAGS) $(OPENSSL_CFLAGS)
 orchestrator_SOURCES = \
 	%D%/cli.def \
 	%D%/bar.c %D%/bar.h \
+	%D%/certificates.c %D%/certificates.h \
 	%D%/check_config.c \
 	%D%/command.c %D%/command.h \
 	%D%/server_list.c %D%/server_list.h \
 	%D%/daemon.c %D%/daemon.h \
+	%D%/dns.c %D%/dns.h \
 	%D%/flags.c %D%/flags.def %D%/flags.h \
 	%D%/main.c \
 	%D%/print.c %D%/print.h \

@@ -24,11 +24,12 @@
 #include "actors/routing/proxy_checks.h"
 #include "actors/consensus/consensus.h"
 #include "actors/reload.h"
-#include "actors/consensus/stream.h"
 #include "base/mem.h"
 #include "cli/bar.h"
+#include "cli/certificates.h"
 #include "cli/command.h"
 #include "cli/daemon.h"
+#include "cli/dns.h"
 #include "cli/remote.h"
 #include "cli/syslog.h"
 #include "http/http.h"
@@ -221,9 +222,6 @@ prepare_raft(struct daemon_arg *arg, struct err *err)
 	if (raft_address(address, c->raft_bind, (int)c->default_raft_port, err)
 	    != ERR_NONE)
 		return err_wrap(err, "RaftBind");
-	arg->raft_tls = stream_tls(c, err);
-	if (err->code != ERR_NONE)
-		return err->code;
 	if (listen_tcp(address, 1, &arg->raft_fd, shown, err) != ERR_NONE)
 		return err_wrap(err, "RaftBind");
 	log_line(LOG_INFO, "Listening for raft connections on %s", shown);
@@ -250,14 +248,18 @@ serve(const struct flags *f, const struct config_source *source, bool http)
 		return 1;
 	log_start(config);
 	block_signals();
+	dns_start();
 	/*
 	 * Opening the store can upgrade it, so the lock comes first. If the lock
 	 * file cannot be created, the store has the better error message.
 	 */
 	if (claim_store(config, &unclaimed) == ERR_EXISTS)
 		err = unclaimed;
+	else
+		arg.certificates = certificates_load(config, NULL, &err);
 	if (err.code != ERR_NONE || prepare_raft(&arg, &err) != ERR_NONE) {
 		log_line(LOG_ERROR, "%s", err.text);
+		shared_unref(arg.certificates);
 		config_free(config);
 		return 1;
 	}

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "actors/certificates.h"
 #include "base/mem.h"
 #include "http/tls.h"
 
@@ -91,6 +92,7 @@ on_close(void *data)
 static void
 conn_new(struct thread *t, h2o_socket_t *sock)
 {
+	const struct config_shared *config = NULL;
 	struct conn *c = mem_zalloc(sizeof *c);
 
 	c->thread = t;
@@ -103,7 +105,13 @@ conn_new(struct thread *t, h2o_socket_t *sock)
 	c->hosts[0] = t->accept.hosts[0];
 	c->accept = t->accept;
 	c->accept.hosts = c->hosts;
-	http2_accept(c);
+	if (c->accept.ssl_ctx != NULL)
+		config = config_ref(port_ctx(t->port));
+	if (config != NULL && config->certificates != NULL &&
+	    config->certificates->api != NULL)
+		c->accept.ssl_ctx = config->certificates->api;
+	http2_accept(c); /* the connection takes its own reference */
+	shared_unref(config);
 }
 
 static bool

@@ -12,11 +12,30 @@
 
 #include <string.h>
 
+#include "actors/certificates.h"
 #include "actors/consensus/consensus.h"
 #include "http/origin.h"
 #include "http/reply.h"
 
 #define MARK "x-orchestrator-forwarded"
+
+/* Of the HTTP thread, once it has forwarded a request. */
+static _Thread_local struct ctx *forwarder;
+
+/* All threads share h2o's client context, so that cannot be replaced. */
+void
+http_on_forward_ssl_info(const SSL *ssl, int where, int value)
+{
+	const struct config_shared *c;
+
+	(void)value;
+	if (!(where & SSL_CB_HANDSHAKE_START) || forwarder == NULL)
+		return;
+	c = config_ref(forwarder);
+	if (c->certificates != NULL && c->certificates->forwarding != NULL)
+		SSL_set_SSL_CTX((SSL *)ssl, c->certificates->forwarding);
+	shared_unref(c);
+}
 
 static void
 pass_on(h2o_req_t *req, const char *uri)
@@ -56,6 +75,7 @@ http_forward(struct conn *c, h2o_req_t *req, const char *op)
 		shared_unref(r);
 		return false;
 	}
+	forwarder = ctx;
 	/* Percona's operator waits for a leader only after this message. */
 	if (r->leader_uri[0] == '\0' && !r->by_lease && strcmp(op, "discover") == 0)
 		http_send_unavailable(c, req, "Unauthorized",

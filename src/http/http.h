@@ -77,6 +77,9 @@ struct http_arg {
  */
 struct http *http_start(const struct http_arg *arg, struct err *err);
 
+/* A TLS context for the listener, for struct certificates; errors as above. */
+struct ssl_ctx_st *http_renew_tls(const struct config *config, struct err *err);
+
 /*
  * Where it listens: "http://127.0.0.1:3000", "https://[::1]:3000",
  * "unix:/run/orchestrator.sock".  Lives until http_free().

@@ -374,6 +374,8 @@ member_open(struct http *h, struct err *err)
 	if (!h->arg.config->raft_enabled && !h->arg.config->rules.on_server)
 		return ERR_NONE;
 	h->member_tls = tls_member_new(h->arg.config, err);
+	if (h->member_tls != NULL)
+		SSL_CTX_set_info_callback(h->member_tls, http_on_forward_ssl_info);
 	h2oc_proxy_configure(&h->conf, FORWARD_MS, h->member_tls);
 	return err != NULL ? err->code : ERR_NONE;
 }
@@ -400,6 +402,25 @@ log_open(struct http *h, struct err *err)
 	return ERR_NONE;
 }
 
+static SSL_CTX *
+listener_tls(const struct config *config, bool http2, struct err *err)
+{
+	SSL_CTX *tls = tls_new(config, http2, err);
+
+	if (tls != NULL)
+		SSL_CTX_set_info_callback(tls, http_on_ssl_info);
+	return tls;
+}
+
+SSL_CTX *
+http_renew_tls(const struct config *config, struct err *err)
+{
+	struct http_tuning tuning;
+
+	http_tuning_from(&tuning, config);
+	return listener_tls(config, tuning.http2, err);
+}
+
 static enum err_code
 listen_open(struct http *h, int *fd, struct err *err)
 {
@@ -414,10 +435,9 @@ listen_open(struct http *h, int *fd, struct err *err)
 		return code;
 	}
 	if (c->use_ssl) {
-		h->tls = tls_new(c, h->tuning.http2, err);
+		h->tls = listener_tls(c, h->tuning.http2, err);
 		if (h->tls == NULL)
 			return err->code;
-		SSL_CTX_set_info_callback(h->tls, http_on_ssl_info);
 	}
 	code = listen_tcp(c->listen_address, h->threads, fd, shown, err);
 	if (code == ERR_NONE)

@@ -183,6 +183,8 @@ void http2_free(struct conn *c);
 void http_on_accept(h2o_socket_t *listener, const char *err);
 /* Of OpenSSL: the handshake is over. */
 void http_on_ssl_info(const SSL *ssl, int where, int value);
+/* Gives a connection to the leader the certificates of the last reload. */
+void http_on_forward_ssl_info(const SSL *ssl, int where, int value);
 struct thread *http_thread_of(h2o_req_t *req);
 struct conn *http_conn_of(h2o_req_t *req);
 /* A request came. */

@@ -7,6 +7,7 @@ src_recovery_librecovery_a_SOURCES = \
 	%D%/forecast_concern.c %D%/forecast_show.c \
 	%D%/status.c %D%/status.h %D%/status_primary.c %D%/status_show.c \
 	%D%/status_promotion.c %D%/status_writers.c \
+	%D%/node_report.c %D%/node_report.h \
 	%D%/outside_successor.c %D%/outside_successor.h \
 	%D%/reconcile_baseline.c \
 	%D%/forecast_fence.c %D%/forecast_logins.c %D%/forecast_review.h \

@@ -188,7 +188,9 @@ my %ELSEWHERE = (
 	'kv-store' => 't/kv/consul.t',
 	(map { $_ => 't/real/proxysql.t' } qw(proxysql proxysql-settings)),
 	(map { $_ => 't/real/haproxy_stale.t' } qw(proxy-checks-rejected proxy-checks-stopped
-	    proxy-omits-server)),
+	    proxy-omits-server proxy-writer-checks-missing)),
+	(map { $_ => 't/real/nodes.t' } qw(node-unreachable node-login node-network certificate-expiry clock-skew)),
+	'dns' => 't/real/dns.t',
 	'disk-full' => 't/real/readiness_hosts.t',
 	'newer-replica' => 't/unit/forecast.c',
 	'switchover-failed' => 't/explore/outcomes.t',

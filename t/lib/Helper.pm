@@ -23,6 +23,15 @@ sub start {
 	return $pid;
 }
 
+# Writes a self-signed certificate for 127.0.0.1 to BASE.pem, and its key to BASE.key.
+sub certificate {
+	my ($base, $days) = @_;
+	my $output = Topology::output(qw(openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes
+	    -subj /CN=127.0.0.1 -addext subjectAltName=IP:127.0.0.1 -days), $days, '-keyout', "$base.key", '-out', "$base.pem");
+	die "openssl: $output\n" if $?;
+	return;
+}
+
 # Runs a statement through a TCP port, and returns the output.
 sub sql {
 	my ($port, $user, $password, $sql) = @_;

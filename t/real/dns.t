@@ -1,11 +1,13 @@
 #!/usr/bin/env perl
 # SPDX-License-Identifier: Apache-2.0
 #
-# The DNS record of an idle, healthy primary is missing or wrong for a while.
+# The DNS record of an idle, healthy primary is missing or wrong for a while. Then the
+# name server is silent, and the primary crashes.
 use strict;
 use warnings;
 use lib "$ENV{top_srcdir}/t/lib";
 use Daemon;
+use IO::Socket::INET;
 use Net;
 use Test::More;
 use Topology;
@@ -16,6 +18,12 @@ Net->enter;
 
 my $net = Net->new;
 my $t = Topology->new('a[report_host=a.test] > b[read_only=1,report_host=b.test]', flavour => 'mariadb', net => $net);
+
+# Without a name server, a name that /etc/hosts lacks does not exist.
+my $etc = $net->{home}->dir;
+Topology::write_file("$etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files\n");
+Topology::write_file("$etc/resolv.conf", "nameserver 127.0.0.1\noptions timeout:30\n");
+Net::run(qw(mount --bind), "$etc/$_", "/etc/$_") for qw(nsswitch.conf resolv.conf);
 
 # The file is rewritten in place, because it is mounted. Only new connections use it.
 sub point_primary_name_at {
@@ -55,4 +63,26 @@ point_primary_name_at('b');
 Topology::wait_for('the wrong server', sub { $d->log =~ /now reports a different name/ });
 point_primary_name_at('a');
 ok(eval { Topology::wait_for('the primary', \&is_reachable, 20) }, 'a corrected record is followed') or diag($d->log);
+
+sub overwrite {
+	my ($name, $text) = @_;
+	open my $file, '>', "$etc/$name" or die "$name: $!\n";
+	print {$file} $text;
+	close $file or die "$name: $!\n";
+	return;
+}
+
+$d->get('/api/enable-global-recoveries');
+$d->stop;
+overwrite('nsswitch.conf', "passwd: files\ngroup: files\nhosts: files dns\n");
+$d->start;
+$d->await_probes("$_.test:3306", 2) for qw(a b);
+my $silent = IO::Socket::INET->new(LocalAddr => '127.0.0.1:53', Proto => 'udp') or die "name server: $!\n";
+overwrite('hosts', "127.0.0.1 localhost\n10.77.0.1 host1.test\n");
+ok(eval { Topology::wait_for('the condition', sub {
+	grep { $_->{Code} eq 'dns' } map { @{ $_->{Conditions} } } @{ $d->get('/api/cluster-status') };
+}) }, 'a silent name server is reported');
+$t->kill('a');
+ok(eval { Topology::wait_for('the promotion', sub { !$t->sql('b', 'SELECT @@read_only') }) },
+    'a failover uses the last known address') or diag($@, $d->log);
 done_testing();

@@ -56,7 +56,11 @@ my $b_port = $t->port('b');
 my $current = haproxy(7000);
 my $partial = haproxy(7010, sub { s/^ +server \S+:$b_port .*\n//mg });
 my $released = haproxy(7020, sub { s/^.* set-query .*\n//m; s/\n# Tells every.*/\n/s });
-soon('each proxy routes', sub { 3 == grep { routed_to($_) eq 'a' } 7000, 7010, 7020 });
+my $unready = haproxy(7030, sub { s{/health/ready}{/missing} });
+my $distant = haproxy(7040, sub { s/^( +server node1 .*)/$1 disabled/m });
+soon('each proxy routes', sub { 4 == grep { routed_to($_) eq 'a' } 7000, 7010, 7020, 7040 });
+soon('a proxy without writer checks is reported',
+    sub { verdict() =~ / proxy-writer-checks-missing: HAProxy at 127.0.0.1:7030/ });
 
 soon('a proxy that omits a replica is reported',
     sub { verdict() =~ / proxy-omits-server: \S+:$b_port\b.*HAProxy at 127.0.0.1:7010/ });
@@ -67,7 +71,7 @@ like($d->get('/api/graceful-master-takeover-auto/shop/' . path('b'))->{Message},
 like(($d->get('/metrics'))[2], qr/^orchestrator_routing_in_sync\{target="haproxy",address="127.0.0.1:7010".* 0$/m,
     'a metric shows it');
 
-kill 'KILL', $partial;
+kill 'KILL', $partial, $unready, $distant;
 $d->get('/api/set-cluster-alias/' . $t->addr('a') . '?alias=store');
 soon('a file of release 4.0 is reported after a change of alias',
     sub { verdict() =~ /^NO.* proxy-checks-rejected: HAProxy at 127.0.0.1 .*unknown cluster/s });

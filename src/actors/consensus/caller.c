@@ -35,7 +35,7 @@ init(void *self, struct ctx *ctx, const void *arg)
 	    getnameinfo((struct sockaddr *)&from, len, ca->address,
 		sizeof ca->address, NULL, 0, NI_NUMERICHOST) != 0)
 		strcpy(ca->address, "an unknown address");
-	stream_open(&ca->stream, ctx, a->fd, false, NULL);
+	stream_open(&ca->stream, ctx, a->fd, false, false);
 	act_after(ctx, HELLO_LIMIT, caller_tick);
 }
 
@@ -75,9 +75,8 @@ begin(struct caller *ca, struct ctx *ctx, struct err *err)
 		    : strerror(errno));
 		return false;
 	}
-	if (first == 22 && app->raft_tls != NULL)
-		stream_secure(&ca->stream, app->raft_tls);
-	else if (app->raft_tls_only)
+	if (!(first == 22 && stream_secure(&ca->stream, ctx)) &&
+	    app->raft_tls_only)
 		stream_reject(&ca->stream, LINK_NO_TLS, err);
 	ca->begun = true;
 	return err->code == ERR_NONE;

@@ -509,7 +509,10 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 	case SYS_IO: on_accept(c, ctx); break;
 	case SYS_DOWN: c->callers--; break;
 	case MSG_raft_share:
-		run_on_share(c, ctx, as_raft_share(m)->seen);
+		run_on_share(c, ctx, FRAME_SEEN, as_raft_share(m)->seen);
+		break;
+	case MSG_raft_report:
+		run_on_share(c, ctx, FRAME_REPORT, as_raft_report(m)->report);
 		break;
 	case MSG_raft_vote: vote_on_wanted(c, ctx, m); break;
 	case MSG_raft_vote_tick: vote_on_tick(c, ctx); break;

@@ -3,6 +3,7 @@
 #include "config.h"
 
 #include <inttypes.h>
+#include <netdb.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -134,6 +135,48 @@ find_seeker_problem(const struct consensus *c, mono_t now, struct err *problem)
 		formation_choose_founder(&f, problem);
 }
 
+static bool
+is_loopback(const char *address)
+{
+	return strncmp(address, "127.", 4) == 0 ||
+	       strcmp(address, "::1") == 0 ||
+	       strncmp(address, "[::1]", 5) == 0 ||
+	       strncmp(address, "localhost:", 10) == 0;
+}
+
+/* If no peer has connected, the cause may be the address of this node. */
+static void
+explain_missing_callers(const struct consensus *c, struct err *problem)
+{
+	struct sockaddr_storage bound;
+	socklen_t len = sizeof bound;
+	bool reaches_peer = false, has_remote_peer = false;
+	char ip[INET6_ADDRSTRLEN];
+	const struct err symptom = *problem;
+
+	if (c->callers > 0 || c->listen_fd < 0 ||
+	    getsockname(c->listen_fd, (struct sockaddr *)&bound, &len) != 0 ||
+	    getnameinfo((struct sockaddr *)&bound, len, ip, sizeof ip, NULL, 0,
+		NI_NUMERICHOST) != 0)
+		return;
+	for (unsigned i = 0; i < c->nodes; i++) {
+		reaches_peer |= c->node[i].up;
+		has_remote_peer |= !is_loopback(c->node[i].address);
+	}
+	if (has_remote_peer && is_loopback(ip))
+		err_set(problem, symptom.code,
+		    "Raft listens on the loopback address %s, which other "
+		    "hosts cannot reach. Set RaftBind to the network address "
+		    "of this host, or correct its name in /etc/hosts, and "
+		    "restart this node",
+		    ip);
+	else if (reaches_peer)
+		err_set(problem, symptom.code,
+		    "No raft node has connected to %.100s. Check RaftBind, "
+		    "RaftAdvertise and the firewall. %.320s",
+		    c->address, symptom.text);
+}
+
 void
 report_on_tick(struct consensus *c, struct ctx *ctx)
 {
@@ -146,6 +189,8 @@ report_on_tick(struct consensus *c, struct ctx *ctx)
 		broken = find_member_problem(c, act_now(ctx), &problem);
 	else
 		find_seeker_problem(c, act_now(ctx), &problem);
+	if (problem.code != ERR_NONE && !broken)
+		explain_missing_callers(c, &problem);
 	if (strcmp(problem.text, c->problem) == 0)
 		return;
 	snprintf(c->problem, sizeof c->problem, "%s", problem.text);

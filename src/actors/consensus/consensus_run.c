@@ -12,6 +12,7 @@
 
 #include <string.h>
 
+#include "actors/node_reports.h"
 #include "base/mem.h"
 
 static void
@@ -160,7 +161,8 @@ on_ran(struct consensus *c, struct ctx *ctx, struct pcur *frame)
 
 /* What others do not need to have: it is not sent again. */
 void
-run_on_share(struct consensus *c, struct ctx *ctx, struct bin seen)
+run_on_share(struct consensus *c, struct ctx *ctx, enum frame kind,
+    struct bin body)
 {
 	struct buf b;
 
@@ -168,8 +170,8 @@ run_on_share(struct consensus *c, struct ctx *ctx, struct bin seen)
 		return;
 	buf_init(&b);
 	pack_array(&b, 2);
-	pack_uint(&b, FRAME_SEEN);
-	pack_bin(&b, seen.data, seen.len);
+	pack_uint(&b, kind);
+	pack_bin(&b, body.data, body.len);
 	node_send_all(c, ctx, &b);
 	buf_fini(&b);
 }
@@ -183,6 +185,17 @@ on_seen(struct consensus *c, struct ctx *ctx, raft_id from, struct pcur *frame)
 	    !addr_is_none(app_of(ctx)->sharing) &&
 	    raft_members_find(raft_members(c->raft), from) != NULL)
 		act_send(ctx, app_of(ctx)->sharing, share_heard, .seen = seen);
+}
+
+static void
+on_report(struct consensus *c, struct ctx *ctx, raft_id from, struct pcur *frame)
+{
+	const struct raft_member *sender = c->raft != NULL ?
+	    raft_members_find(raft_members(c->raft), from) : NULL;
+	struct bin report = pcur_bin(frame);
+
+	if (pcur_ok(frame) && sender != NULL)
+		node_report_publish(ctx, sender->address, report);
 }
 
 void
@@ -201,6 +214,8 @@ run_on_frame(struct consensus *c, struct ctx *ctx, raft_id from,
 		vote_on_said(c, ctx, from, frame);
 	else if (kind == FRAME_SEEN)
 		on_seen(c, ctx, from, frame);
+	else if (kind == FRAME_REPORT)
+		on_report(c, ctx, from, frame);
 	else if (kind == FRAME_GROUP)
 		form_on_group(c, ctx, from, frame);
 	else if (kind == FRAME_REJECTED)

@@ -42,6 +42,7 @@ enum frame {
 	FRAME_SEEN,  /* answers to probes: sharing.c */
 	FRAME_GROUP, /* address, group, whether the sender's log has data */
 	FRAME_REJECTED, /* why the leader does not admit the receiver */
+	FRAME_REPORT, /* the report of the sender: node_reports.h */
 };
 
 /* Another node: a member, one that the configuration names, or both. */
@@ -242,8 +243,9 @@ void run_on_frame(struct consensus *c, struct ctx *ctx, raft_id from,
 void run_on_entry(struct consensus *c, struct ctx *ctx, uint64_t index,
     uint64_t term);
 
-/* Of probes, to all members. */
-void run_on_share(struct consensus *c, struct ctx *ctx, struct bin seen);
+/* Sends FRAME_SEEN or FRAME_REPORT to all nodes. */
+void run_on_share(struct consensus *c, struct ctx *ctx, enum frame kind,
+    struct bin body);
 
 /* consensus_upgrade.c: sets r->upgrade_blocker from the nodes and r->member. */
 void upgrade_show(const struct consensus *c, struct raft_shared *r, mono_t now);

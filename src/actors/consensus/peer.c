@@ -137,8 +137,7 @@ connect_to(struct peer *p, struct ctx *ctx, const struct sockaddr_storage *to,
 		return;
 	}
 	p->state = CONNECTING;
-	stream_open(&p->stream, ctx, fd, true,
-	    app->raft_tls_only ? app->raft_tls : NULL);
+	stream_open(&p->stream, ctx, fd, true, app->raft_tls_only);
 	set_timer(p, ctx, CONNECT_LIMIT);
 }
 

@@ -15,6 +15,7 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 
+#include "actors/certificates.h"
 #include "actors/consensus/consensus.h"
 #include "config/conf.h"
 
@@ -219,21 +220,29 @@ make_nonce(struct ctx *ctx, uint8_t nonce[LINK_NONCE])
 	}
 }
 
-void
-stream_secure(struct stream *s, SSL_CTX *tls)
+bool
+stream_secure(struct stream *s, struct ctx *ctx)
 {
-	s->ssl = SSL_new(tls);
+	const struct config_shared *c = config_ref(ctx);
+
+	if (c->certificates == NULL || c->certificates->raft == NULL) {
+		shared_unref(c);
+		return false;
+	}
+	s->ssl = SSL_new(c->certificates->raft);
+	shared_unref(c);
 	assert(s->ssl != NULL);
 	SSL_set_fd(s->ssl, s->fd);
 	if (s->link.caller)
 		SSL_set_connect_state(s->ssl);
 	else
 		SSL_set_accept_state(s->ssl);
+	return true;
 }
 
 void
 stream_open(struct stream *s, struct ctx *ctx, int fd, bool caller,
-    SSL_CTX *tls)
+    bool tls)
 {
 	const struct config_shared *c = config_ref(ctx);
 	uint8_t nonce[LINK_NONCE];
@@ -245,8 +254,8 @@ stream_open(struct stream *s, struct ctx *ctx, int fd, bool caller,
 	make_nonce(ctx, nonce);
 	link_init(&s->link, caller, c->config->raft_secret, &self, nonce);
 	shared_unref(c);
-	if (tls != NULL)
-		stream_secure(s, tls);
+	if (tls)
+		stream_secure(s, ctx);
 	watch(s, ctx);
 }
 

@@ -29,11 +29,11 @@ struct stream {
  */
 SSL_CTX *stream_tls(const struct config *config, struct err *err);
 
-/* Takes the descriptor over. tls may be NULL. */
+/* Takes the descriptor over. */
 void stream_open(struct stream *s, struct ctx *ctx, int fd, bool caller,
-    SSL_CTX *tls);
-/* From now on, before the first byte, with TLS. */
-void stream_secure(struct stream *s, SSL_CTX *tls);
+    bool tls);
+/* From now on, before the first byte, with TLS. false: no certificate. */
+bool stream_secure(struct stream *s, struct ctx *ctx);
 void stream_close(struct stream *s, struct ctx *ctx);
 
 /*

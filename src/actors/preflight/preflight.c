@@ -395,6 +395,13 @@ free_result(struct shared *s)
 	mem_free(s);
 }
 
+bool
+preflight_refuses_login(const struct preflight *p)
+{
+	return p->topology.state == LOGIN_DENIED ||
+	       p->topology.state == LOGIN_FAILED;
+}
+
 /* A denied replication login is none: the account may be for other hosts. */
 static bool
 is_fault(const struct preflight *p)
@@ -404,8 +411,7 @@ is_fault(const struct preflight *p)
 		    p->login[i].state == LOGIN_NO_TLS)
 			return true;
 	return p->evidence != EVIDENCE_NONE || p->disk_full ||
-	       p->topology.state == LOGIN_DENIED ||
-	       p->topology.state == LOGIN_FAILED;
+	       preflight_refuses_login(p);
 }
 
 static void

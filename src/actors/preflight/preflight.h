@@ -27,5 +27,7 @@ extern const struct actor_class preflight_class;
 
 /* A counted reference; NULL if the server has not been checked. */
 const struct preflight_shared *preflight_ref(struct ctx *ctx, struct key key);
+/* Whether the server has refused a new connection of the topology account. */
+bool preflight_refuses_login(const struct preflight *p);
 
 #endif

@@ -376,6 +376,9 @@ describe(const struct review *r, const struct proxy *p, struct arena *a)
 		out.state = PROXY_REJECTED;
 		out.rejection = arena_strdup(a, p->rejection);
 	}
+	out.lacks_writer_checks = out.state == PROXY_CHECKING &&
+				  is_overdue(p, p->first, p->last) &&
+				  is_overdue(p, p->last_single, p->last);
 	list_servers(&out, p, a);
 	return out;
 }

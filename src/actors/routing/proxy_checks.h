@@ -24,6 +24,8 @@ struct checking_proxy {
 	 * operations. */
 	bool trusted;
 	const char *rejection; /* with PROXY_REJECTED: the cause and the fix */
+	/* It reports its servers, but does not ask this node for the writer. */
+	bool lacks_writer_checks;
 	wall_t last_check;
 	struct key *server; /* those that it knows */
 	size_t servers;	    /* 0: not known yet */

@@ -4,6 +4,7 @@
 
 #include "actors/telemetry/exporter.h"
 
+#include "actors/certificates.h"
 #include "actors/consensus/consensus.h"
 #include "actors/consensus/current.h"
 #include "actors/discovery/pacer.h"
@@ -29,6 +30,25 @@ counter(struct prom *p, const char *name, uint64_t value, const char *help)
 }
 
 static void
+write_certificates(struct prom *p, struct ctx *ctx)
+{
+	const struct config_shared *c = config_ref(ctx);
+
+	prom_gauge(p, "certificate_expiry_time_seconds",
+	    "When the certificate of that configuration key expires, in Unix "
+	    "time.");
+	for (size_t i = 0; c->certificates != NULL && i < TLS_FILE_SETS; i++) {
+		const struct tls_files *f = &c->certificates->files[i];
+
+		if (f->expires.us == 0)
+			continue;
+		prom_label(p, "key", f->expiring);
+		prom_value(p, (uint64_t)wall_seconds(f->expires));
+	}
+	shared_unref(c);
+}
+
+static void
 write_node(struct prom *p, struct ctx *ctx)
 {
 	const struct raft_shared *r = raft_shared_ref(ctx);
@@ -46,6 +66,7 @@ write_node(struct prom *p, struct ctx *ctx)
 	    "1 if this node is the leader or has caught up with it.");
 	gauge(p, "recoveries_enabled", !control_recoveries_disabled(c->control),
 	    "0 after disable-global-recoveries.");
+	write_certificates(p, ctx);
 	shared_unref(c);
 	shared_unref(r);
 }

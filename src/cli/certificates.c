@@ -1,0 +1,218 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the TLS files; see certificates.h. */
+#include "config.h"
+
+#include "cli/certificates.h"
+
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <time.h>
+
+#include "actors/consensus/stream.h"
+#include "base/digest.h"
+#include "base/mem.h"
+#include "http/http.h"
+#include "http/tls.h"
+
+struct file {
+	const char *key, *path; /* the path is "" if the file is not in use */
+};
+
+struct file_set {
+	struct file certificate, private_key, ca;
+};
+
+static struct file_set
+node_files(const struct config *c)
+{
+	bool used = c->use_ssl || c->raft_enabled;
+	bool verifies =
+	    c->use_mutual_tls || c->raft_enabled || c->rules.on_server;
+
+	return (struct file_set){
+		{ "SSLCertFile", used ? c->ssl_cert_file : "" },
+		{ "SSLPrivateKeyFile", used ? c->ssl_private_key_file : "" },
+		{ "SSLCAFile", verifies ? c->ssl_ca_file : "" },
+	};
+}
+
+static struct file_set
+topology_files(const struct config *c)
+{
+	bool verifies = !c->mysql_topology_ssl_skip_verify;
+	bool mutual = verifies && c->mysql_topology_use_mutual_tls;
+
+	return (struct file_set){
+		{ "MySQLTopologySSLCertFile",
+		    mutual ? c->mysql_topology_ssl_cert_file : "" },
+		{ "MySQLTopologySSLPrivateKeyFile",
+		    mutual ? c->mysql_topology_ssl_private_key_file : "" },
+		{ "MySQLTopologySSLCAFile",
+		    verifies ? c->mysql_topology_ssl_ca_file : "" },
+	};
+}
+
+/* Adds the contents to the digest. NULL: the file cannot be opened. */
+static BIO *
+open_file(struct file f, uint64_t *digest)
+{
+	BIO *in = f.path[0] != '\0' ? BIO_new_file(f.path, "re") : NULL;
+	char block[4096];
+	int n;
+
+	if (in == NULL)
+		return NULL;
+	while ((n = BIO_read(in, block, sizeof block)) > 0)
+		*digest = digest_bytes(*digest, block, (size_t)n);
+	(void)BIO_reset(in);
+	return in;
+}
+
+static void
+refuse(struct file f, const char *reason, struct err *err)
+{
+	if (f.path[0] != '\0' && err->code == ERR_NONE)
+		err_set(err, ERR_INVALID,
+		    "%s %.200s %s. Correct the file, and reload again", f.key,
+		    f.path, reason);
+}
+
+static void
+check_validity(struct tls_files *out, struct file f, const X509 *certificate,
+    struct err *err)
+{
+	struct tm tm;
+	wall_t end;
+
+	if (certificate == NULL ||
+	    ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &tm) != 1) {
+		refuse(f, "is unreadable or has no PEM certificate", err);
+		return;
+	}
+	end.us = DUR_S(timegm(&tm)).us;
+	if (out->expires.us == 0 || end.us < out->expires.us) {
+		out->expires = end;
+		out->expiring = f.key;
+	}
+	if (X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0)
+		refuse(f, "has expired", err);
+}
+
+/* A bundle may keep expired CAs, so the one that lasts longest counts. */
+static void
+inspect_ca(struct tls_files *out, struct file f, struct err *err)
+{
+	BIO *in = open_file(f, &out->digest);
+	X509 *longest = NULL, *next;
+
+	while (in != NULL &&
+	       (next = PEM_read_bio_X509_AUX(in, NULL, NULL, NULL)) != NULL) {
+		if (longest != NULL &&
+		    ASN1_TIME_compare(X509_get0_notAfter(next),
+			X509_get0_notAfter(longest)) <= 0) {
+			X509_free(next);
+			continue;
+		}
+		X509_free(longest);
+		longest = next;
+	}
+	check_validity(out, f, longest, err);
+	X509_free(longest);
+	BIO_free(in);
+}
+
+static struct tls_files
+inspect(const struct file_set *set, struct err *err)
+{
+	struct tls_files out = { .digest = DIGEST_START };
+	BIO *chain = open_file(set->certificate, &out.digest);
+	BIO *secret = open_file(set->private_key, &out.digest);
+	char no_password[] = "";
+	X509 *leaf = chain != NULL
+			 ? PEM_read_bio_X509_AUX(chain, NULL, NULL, NULL)
+			 : NULL;
+	EVP_PKEY *key = secret != NULL ? PEM_read_bio_PrivateKey(
+					     secret, NULL, NULL, no_password)
+				       : NULL;
+
+	check_validity(&out, set->certificate, leaf, err);
+	if (leaf != NULL &&
+	    X509_cmp_current_time(X509_get0_notBefore(leaf)) > 0)
+		refuse(set->certificate, "is not valid yet", err);
+	if (key == NULL)
+		refuse(set->private_key,
+		    "is unreadable, encrypted or not a PEM key", err);
+	else if (leaf != NULL && X509_check_private_key(leaf, key) != 1)
+		refuse(set->private_key, "does not match the certificate", err);
+	inspect_ca(&out, set->ca, err);
+	EVP_PKEY_free(key);
+	X509_free(leaf);
+	BIO_free(secret);
+	BIO_free(chain);
+	ERR_clear_error();
+	return out;
+}
+
+static void
+free_certificates(struct shared *shared)
+{
+	struct certificates *s = (struct certificates *)shared;
+
+	SSL_CTX_free(s->raft);
+	SSL_CTX_free(s->api);
+	SSL_CTX_free(s->forwarding);
+	mem_free(s);
+}
+
+static SSL_CTX *
+context_ref(SSL_CTX *context)
+{
+	if (context != NULL)
+		SSL_CTX_up_ref(context);
+	return context;
+}
+
+static void
+make_contexts(struct certificates *s, const struct config *c,
+    const struct certificates *old, struct err *err)
+{
+	if (old != NULL && old->files[TLS_FILES_NODE].digest ==
+			       s->files[TLS_FILES_NODE].digest) {
+		s->raft = context_ref(old->raft);
+		s->api = context_ref(old->api);
+		s->forwarding = context_ref(old->forwarding);
+		return;
+	}
+	if (c->raft_enabled)
+		s->raft = stream_tls(c, err);
+	if (old != NULL && err->code == ERR_NONE && c->use_ssl)
+		s->api = http_renew_tls(c, err);
+	if (old != NULL && err->code == ERR_NONE &&
+	    (c->raft_enabled || c->rules.on_server))
+		s->forwarding = tls_member_new(c, err);
+}
+
+const struct certificates *
+certificates_load(
+    const struct config *c, const struct certificates *old, struct err *err)
+{
+	const struct file_set sets[TLS_FILE_SETS] = { node_files(c),
+		topology_files(c) };
+	struct certificates *s = mem_zalloc(sizeof *s);
+
+	shared_init(&s->shared, free_certificates);
+	for (size_t i = 0; i < TLS_FILE_SETS; i++) {
+		struct err fault = ERR_INIT;
+
+		s->files[i] = inspect(&sets[i], &fault);
+		if (fault.code != ERR_NONE && old != NULL &&
+		    old->files[i].digest != s->files[i].digest)
+			*err = fault;
+	}
+	if (err->code == ERR_NONE)
+		make_contexts(s, c, old, err);
+	if (err->code == ERR_NONE)
+		return s;
+	shared_unref(s);
+	return NULL;
+}
