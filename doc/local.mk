@@ -27,7 +27,7 @@ nobase_dist_doc_DATA = \
 	%D%/migration.md \
 	%D%/monitoring.md \
 	%D%/policy.md \
-	%D%/raft.md \
+	%D%/data-centers.md %D%/raft.md \
 	%D%/rebuild.md \
 	%D%/recovery.md \
 	%D%/refactoring.md \
