@@ -91,6 +91,7 @@ forget(struct directory *d, struct ctx *ctx, struct entry *e)
 		purge(d, ctx);
 	remember(&fg, e->key);
 	roster_drop_names(&d->roster, e, remember, &fg);
+	d->names_dirty = true;
 	directory_end(d, ctx, e, true);
 }
 
