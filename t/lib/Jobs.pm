@@ -122,7 +122,8 @@ my (\$name) = grep { \$t->addr(\$_) eq "\$host:\$port" } \$t->names;
 END
 	chmod 0700, "$dir/control";
 	symlink $self->{t}->socket($_), "$dir/" . $self->{t}->addr($_) for $self->{t}->names;
-	Topology::write_file("$dir/settings", <<"END");
+	my $root = Topology::root('mariadb', Topology::version('mariadb') // q{});
+	Topology::write_file("$dir/settings", ($root ? "PATH=$root/bin:\$PATH\n" : q{}) . <<"END");
 remote() { HOST=\$1 sh -c "\$2"; }
 client_options() { echo --no-defaults --user=root --socket="$dir/\${HOST:-\$ORC_SERVER_HOST}:\$1"; }
 stop_server() { $dir/control stop "\$1"; }

@@ -122,7 +122,8 @@ my %TRAIT = (
 	'purged logs' => { prepare => \&purge_logs },
 
 	# Settings
-	TLS => { servers => { tls => 1 },
+	# The tested build of MySQL 5.7 uses yaSSL, which lacks TLS 1.2.
+	TLS => { servers => { tls => 1 }, 'mysql-5.7' => { servers => {}, config => {} },
 	    config => { MySQLTopologyUseMutualTLS => \1, MySQLTopologySSLSkipVerify => \1 } },
 	'operator settings' => { config => { FailMasterPromotionIfSQLThreadNotUpToDate => \1, UseSuperReadOnly => \1,
 	    DetachLostReplicasAfterMasterFailover => \1, InstancePollSeconds => 5 } },
