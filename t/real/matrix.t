@@ -1,7 +1,7 @@
 #!/usr/bin/env perl
 # SPDX-License-Identifier: Apache-2.0
 #
-# matrix.t [CLUSTER...]: the same operations on each cluster of Traits.pm, while clients write.
+# matrix.t [FLAVOUR] [CLUSTER...]: the same operations on each cluster of Traits.pm, while clients write.
 use strict;
 use warnings;
 use lib map { "$ENV{top_srcdir}/t/$_" } qw(lib explore);
@@ -34,8 +34,9 @@ sub run_job {
 	for my $refusal (map { $_->{$operation} // () } $c->trait_values('refuses')) {
 		next if $c->{remedied}{$refusal}++;
 		like($c->api($_)->{Message}, $refusal->[0], "$_ is refused") for "$path?dry-run=true", $path;
-		$t->sql($c->primary, "USE trial; $refusal->[1]; CREATE TABLE before_$operation (n INT)");
-		Topology::wait_for("the remedy on $_", sub { $t->sql($_, "SHOW TABLES IN trial LIKE 'before_$operation'") })
+		my $marker = 'remedy' . keys %{ $c->{remedied} };
+		$t->sql($c->primary, "USE trial; $refusal->[1]; CREATE TABLE $marker (n INT)");
+		Topology::wait_for("the remedy on $_", sub { $t->sql($_, "SHOW TABLES IN trial LIKE '$marker'") })
 		    for grep { $t->is_replicating($_) } replicas();
 	}
 	succeeds("$path?dry-run=true");
@@ -125,7 +126,7 @@ sub check_cluster {
 	return;
 }
 
-for my $flavour (qw(mariadb mysql)) {
+for my $flavour (($ARGV[0] // q{}) =~ /^(?:mariadb|mysql)$/ ? shift : qw(mariadb mysql)) {
 	SKIP: {
 		my $missing = BusyCluster->missing($flavour);
 		skip $missing, 1 if $missing;
