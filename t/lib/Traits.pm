@@ -79,7 +79,7 @@ my %TRAIT = (
 	# Load
 	sysbench => { prepare => \&prepare_sysbench, command => "$SYSBENCH --threads=2 --rate=20 --time=0 run" },
 	'large transactions' => { sql => "CREATE TABLE big ($KEY, b MEDIUMBLOB)",
-	    writes => q{REPLACE INTO big VALUES (1, REPEAT(MD5(RAND()), 6000)); DO SLEEP(0.5)} },
+	    writes => q{REPLACE INTO big VALUES (1, REPEAT(LEFT(SHA2(RAND(), 256), 32), 6000)); DO SLEEP(0.5)} },
 	heartbeat => {
 		sql => 'CREATE TABLE heartbeat (id INT PRIMARY KEY, ts DATETIME NOT NULL);'
 		    . 'GRANT SELECT ON trial.heartbeat TO orchestrator',
