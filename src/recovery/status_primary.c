@@ -674,6 +674,16 @@ advise_on_loss(struct status *s, const struct control_rewind *row)
 
 		if (ahead.finding != NULL)
 			return ahead;
+		if (!row->restarted)
+			advice = (struct advice){ "its replicas may miss later "
+						  "writes without an error",
+				"",
+				"Check the data of the primary, and accept it "
+				"with "
+				"set-writeable. Then rebuild every replica "
+				"with the "
+				"primary as the donor, even one that seems to "
+				"replicate" };
 		if (p->reachable && p->m->in->read_only &&
 		    why_busy(s) == NULL && !s->c.record->conflict &&
 		    s->c.record->writers[0] == '\0')

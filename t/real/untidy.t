@@ -270,7 +270,17 @@ sub purged_relay_log {
 	return ok($t->is_replicating('c'), 'and replicates');
 }
 
+sub reset_primary {
+	my ($s) = @_;
+	$s->begin;
+	$s->soon('the cluster is recorded', sub { answer($s, 'cluster-state/' . $s->addr('a'))->{Epoch} });
+	$s->await_probes(2);
+	$s->sql('a', 'RESET MASTER');
+	return status_shows($s, qr/primary-lost-transactions: .*replicas may miss later writes/);
+}
+
 Scenario->run(
+	'mariadb: RESET MASTER on the primary' => \&reset_primary,
 	'mariadb: a delayed replica and purged logs' => \&purged_relay_log,
 	'mariadb: privileged clients' => \&privileged_clients,
 	'mariadb: a privileged event' => \&privileged_event,
