@@ -21,10 +21,11 @@ void sql_quote(struct buf *b, const char *text);
 
 /*
  * The first text on each new connection, before any that begins with
- * sql_session(); it gives the connection's number (plan/exec/watch.h).
+ * sql_session(); it gives the connection's number and the server id
+ * (plan/exec/watch.h).
  */
 #define SQL_GREETING "SET @said = UNIX_TIMESTAMP()\n;\n" \
-	"SELECT CONNECTION_ID() AS me"
+	"SELECT CONNECTION_ID() AS me, @@global.server_id AS server_id"
 
 /*
  * What each text begins with: strings as sql_quote() writes them, no wait for a

@@ -26,11 +26,17 @@ Topology::write_file("$etc/resolv.conf", "nameserver 127.0.0.1\noptions timeout:
 Net::run(qw(mount --bind), "$etc/$_", "/etc/$_") for qw(nsswitch.conf resolv.conf);
 
 # The file is rewritten in place, because it is mounted. Only new connections use it.
-sub point_primary_name_at {
+sub write_hosts {
 	my (@servers) = @_;
 	open my $hosts, '>', $net->{home}->dir . '/hosts' or die "hosts: $!\n";
 	print {$hosts} "127.0.0.1 localhost\n", $t->host('b') . " b.test\n", map { $t->host($_) . " a.test\n" } @servers;
 	close $hosts or die "hosts: $!\n";
+	return;
+}
+
+sub point_primary_name_at {
+	my (@servers) = @_;
+	write_hosts(@servers);
 	return $t->sql('a', "KILL USER $Topology::USER");
 }
 
@@ -59,6 +65,11 @@ Topology::wait_for('the primary', \&is_reachable);
 
 # With the wrong record, a reconnect check would connect the replica to itself.
 $d->get('/api/disable-global-recoveries');
+my @logs = $t->sql('b', 'SHOW BINARY LOGS');
+write_hosts('b');
+like($d->get('/api/flush-binary-logs/a.test/3306')->{Message}, qr/reaches server_id|different name/,
+    'an operation notices the wrong record');
+is(scalar(() = $t->sql('b', 'SHOW BINARY LOGS')), scalar @logs, 'and leaves the other server unchanged');
 point_primary_name_at('b');
 Topology::wait_for('the wrong server', sub { $d->log =~ /now reports a different name/ });
 point_primary_name_at('a');

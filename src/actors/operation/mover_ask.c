@@ -179,16 +179,23 @@ take_member(struct mover *mv, struct ctx *ctx, struct mover_ask *a,
 	mover_ask_free(a);
 }
 
+/* The run's last probe of the server, or else what the plan knew; may be NULL. */
+static const struct member *
+latest_facts(const struct mover *mv, unsigned server)
+{
+	const struct member *facts = run_facts(mv->run, server);
+
+	return facts != NULL ? facts : run_plan(mv->run)->server[server].known;
+}
+
 /* Whatever name it was reached by: is it that server of the plan? */
 static bool
 is_same(const struct mover *mv, unsigned server, const struct instance *in)
 {
-	const struct member *known = run_facts(mv->run, server);
+	const struct member *known = latest_facts(mv, server);
 
 	if (key_eq(in->key, key_of(mv, server)))
 		return true;
-	if (known == NULL)
-		known = run_plan(mv->run)->server[server].known;
 	if (known == NULL)
 		return false;
 	if (in->server_uuid[0] != '\0')
@@ -256,13 +263,10 @@ mover_on_probed(struct mover *mv, struct ctx *ctx, const struct msg *m)
 addr_t
 mover_connect(struct mover *mv, struct ctx *ctx, unsigned server)
 {
-	const struct plan_server *ps = &run_plan(mv->run)->server[server];
-	const struct member *facts = run_facts(mv->run, server);
-	struct key at = ps->key;
+	const struct member *facts = latest_facts(mv, server);
+	struct key at = key_of(mv, server);
 	struct session_arg arg = { .owner = act_self(ctx) };
 
-	if (facts == NULL)
-		facts = ps->known;
 	if (facts != NULL && key_valid(facts->in->asked_key))
 		at = facts->in->asked_key;
 	assert(strlen(at.host) < sizeof arg.host);
@@ -430,6 +434,29 @@ is_greeting(struct mover *mv, const struct mover_ask *a,
 	return true;
 }
 
+/* Probes keep their connection, so a name may since have come to mean another server. */
+static void
+send_if_same_server(struct mover *mv, struct ctx *ctx, struct mover_ask *a, uint64_t id)
+{
+	const struct member *known = latest_facts(mv, a->server);
+	struct mover_session *s = &mv->session[a->server];
+	struct err err = ERR_INIT;
+
+	if (id == 0 || known == NULL || known->in->server_id == 0 ||
+	    id == known->in->server_id) {
+		send_now(mv, ctx, a);
+		return;
+	}
+	err_set(&err, ERR_DENIED, "a new connection reaches server_id %llu instead of "
+	    "%llu. Check the DNS record, or refresh the server if its id has changed",
+	    (unsigned long long)id, (unsigned long long)known->in->server_id);
+	act_send(ctx, s->actor, session_close);
+	*s = (struct mover_session){ 0 };
+	feed_error(mv, ctx, a->ticket, err.code, err.text);
+	session_is_free(mv, ctx, a->server, ADDR_NONE);
+	mover_ask_free(a);
+}
+
 static void
 send_aside(struct mover *mv, struct ctx *ctx, struct mover_ask *a,
     uint32_t generation)
@@ -499,7 +526,7 @@ mover_on_reply(struct mover *mv, struct ctx *ctx, const struct msg *m)
 	} else if (r->code == ERR_BUSY) { /* it was not sent */
 		send_now(mv, ctx, a);
 	} else if (is_greeting(mv, a, r)) {
-		send_now(mv, ctx, a);
+		send_if_same_server(mv, ctx, a, watch_server_id(r->rows));
 	} else {
 		log_query(mv, ctx, a);
 		/* A lost connection is a new one's matter. */

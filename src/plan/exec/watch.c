@@ -59,8 +59,8 @@ watch_listed(struct watch *w, uint64_t connection, struct bin answer)
 	return ++w->idle >= TIMES ? WATCH_GIVE_UP : WATCH_ON;
 }
 
-uint64_t
-watch_connection(struct bin answer)
+static uint64_t
+greeting_column(struct bin answer, const char *column)
 {
 	struct rows r;
 	uint64_t n = 0;
@@ -68,6 +68,20 @@ watch_connection(struct bin answer)
 	rows_init(&r, answer);
 	while (rows_next_result(&r))
 		while (rows_next(&r))
-			n = number(rows_get(&r, "me"));
+			n = number(rows_get(&r, column));
+	return n;
+}
+
+uint64_t
+watch_connection(struct bin answer)
+{
+	uint64_t n = greeting_column(answer, "me");
+
 	return n != 0 ? n : WATCH_NAMELESS;
+}
+
+uint64_t
+watch_server_id(struct bin answer)
+{
+	return greeting_column(answer, "server_id");
 }

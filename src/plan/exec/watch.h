@@ -45,5 +45,7 @@ enum watch_next watch_listed(struct watch *w, uint64_t connection,
 
 /* The number of a connection, from the answer to SQL_GREETING. */
 uint64_t watch_connection(struct bin rows);
+/* The server id in that answer; 0 if it has none. */
+uint64_t watch_server_id(struct bin rows);
 
 #endif
