@@ -535,3 +535,14 @@ failure_log_ids(struct ctx *ctx, struct key key)
 	shared_unref(c);
 	return ids;
 }
+
+dur_t
+failure_round_trip(struct ctx *ctx, struct key key)
+{
+	struct failure f;
+	dur_t longest = failure_open(&f, ctx, key) ?
+	    round_trip_longest(f.snap->members, f.snap->n) : DUR_ZERO;
+
+	failure_close(&f);
+	return longest;
+}

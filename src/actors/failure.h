@@ -12,6 +12,7 @@
 #include "control/record.h"
 #include "recovery/hook.h"
 #include "recovery/judge.h"
+#include "topology/network_limits.h"
 
 /* Open from failure_open() to failure_close(); texts live as long. */
 struct failure {
@@ -32,6 +33,9 @@ struct failure {
 /* false: it is not shown, or not analysed; close it all the same. */
 bool failure_open(struct failure *f, struct ctx *ctx, struct key key);
 void failure_close(struct failure *f);
+
+/* The longest round trip in the cluster of that server; zero if it is unknown. */
+dur_t failure_round_trip(struct ctx *ctx, struct key key);
 
 /* What people call a cluster: its name when there is no alias. */
 const char *failure_alias(const struct control *c,

@@ -328,6 +328,8 @@ make_step(struct making *m, struct step s)
 	s.track = m->track;
 	if (s.limit.us <= 0)
 		s.limit = usual_limit(m, &s);
+	s.limit = network_limit_above(s.limit,
+	    s.verb == DO_READ ? NET_STEP_READ : NET_STEP_CHANGE, m->p->round_trip);
 	plan_step(m->p, &s);
 }
 

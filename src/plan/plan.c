@@ -125,6 +125,8 @@ plan_server(struct plan *p, const struct world *w, struct key key)
 	s = GROW(p, server, servers);
 	s->key = (struct key){ arena_strdup(&p->arena, key.host), key.port };
 	s->known = world_find(w, key);
+	if (s->known != NULL && s->known->health.round_trip.us > p->round_trip.us)
+		p->round_trip = s->known->health.round_trip;
 	s->source_host = s->known == NULL ? s->key.host : arena_strdup(&p->arena,
 	    preflight_source_host(w, s->known));
 	if (w->control != NULL && !w->policy->skip_unresolve &&

@@ -29,6 +29,7 @@
 #include "base/pack.h"
 #include "pgtid/pgtid.h"
 #include "topology/cluster.h"
+#include "topology/network_limits.h"
 #include "topology/durability_mode.h"
 #include "control/record.h"
 
@@ -165,6 +166,7 @@ struct plan {
 	size_t steps;
 	struct plan_server *server;
 	size_t servers;
+	dur_t round_trip; /* the longest to any of them */
 	unsigned *seat; /* servers by key: plan.c's own */
 	size_t seats;	/* a power of two; 0: to be made */
 	struct plan_track *track; /* [0] is the trunk's */

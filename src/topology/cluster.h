@@ -57,6 +57,8 @@ struct health {
 	bool io_keeps_up;
 	/* Likewise: how long it has been connected and behind at one position. */
 	dur_t io_starved_for;
+	/* Likewise: see topology/network_limits.h. */
+	dur_t round_trip;
 };
 
 /* A server in its cluster. */

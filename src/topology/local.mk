@@ -27,6 +27,7 @@ src_topology_libtopology_a_SOURCES = \
 	%D%/moving.h \
 	%D%/place.c \
 	%D%/place.h \
+	%D%/network_limits.c %D%/network_limits.h \
 	%D%/pacing.c %D%/pacing.h \
 	%D%/promotion.c \
 	%D%/promotion.h \

@@ -136,6 +136,13 @@ t_unit_history_t_SOURCES = %D%/history.c
 t_unit_history_t_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/t
 t_unit_history_t_LDADD = $(LIBS_TOPOLOGY) $(MSGPACK_LIBS)
 
+# network_limits
+check_PROGRAMS += %D%/network_limits.t
+TESTS += %D%/network_limits.t
+t_unit_network_limits_t_SOURCES = %D%/network_limits.c
+t_unit_network_limits_t_CPPFLAGS = $(TOPOLOGY_TEST_CPPFLAGS)
+t_unit_network_limits_t_LDADD = $(TOPOLOGY_TEST_LDADD)
+
 # pacing
 check_PROGRAMS += %D%/pacing.t
 TESTS += %D%/pacing.t

@@ -15,11 +15,6 @@
 #include "analysis/outage.h"
 #include "base/mem.h"
 
-/* A node looks for so long: a server that hangs longer is gone for it. */
-#define LOOK_LIMIT DUR_MS(1000)
-/* Nodes that do not answer by then do not count. */
-#define VOTE_LIMIT DUR_MS(1500)
-
 /* ---- at the node that is asked ---- */
 
 static bool
@@ -35,13 +30,12 @@ was_reached(struct ctx *ctx, struct key key)
 
 /* Under a failover delay, the time that the heartbeat has waited counts. */
 static dur_t
-look_limit(struct ctx *ctx, struct key key)
+look_limit(struct ctx *ctx, struct key key, dur_t limit)
 {
-	dur_t limit = LOOK_LIMIT;
 	struct failure f;
 
 	if (failure_open(&f, ctx, key) && f.m->health.failover_delay.us != 0)
-		limit.us = outage_patience(&f.m->health, LOOK_LIMIT).us -
+		limit.us = outage_patience(&f.m->health, limit).us -
 		    outage_length(&f.m->health, act_wall(ctx)).us;
 	failure_close(&f);
 	return limit.us > 0 ? limit : DUR_ZERO;
@@ -55,18 +49,20 @@ vote_on_ask(struct consensus *c, struct ctx *ctx, raft_id from,
 	const char *host = pcur_cstr(frame);
 	uint32_t port = (uint32_t)pcur_uint(frame);
 	struct look *l;
-	dur_t limit;
+	dur_t full, limit;
 
 	if (!pcur_ok(frame) || host == NULL || c->looks == LOOKS_MAX)
 		return;
-	limit = look_limit(ctx, (struct key){ host, port });
+	full = network_limit(NET_VOTE_PROBE,
+	    failure_round_trip(ctx, (struct key){ host, port }));
+	limit = look_limit(ctx, (struct key){ host, port }, full);
 	l = &c->look[c->looks++];
 	*l = (struct look){ .from = from, .serial = serial,
 		.known = was_reached(ctx, (struct key){ host, port }),
 		.until = mono_add(act_now(ctx), limit) };
 	l->asked = act_request(ctx, app_of(ctx)->directory, server_probe,
-	    LOOK_LIMIT, .host = host, .port = port);
-	if (limit.us < LOOK_LIMIT.us)
+	    full, .host = host, .port = port);
+	if (limit.us < full.us)
 		act_after(ctx, limit, raft_vote_tick);
 	else
 		vote_arm(c, ctx);
@@ -164,7 +160,8 @@ vote_on_wanted(struct consensus *c, struct ctx *ctx, const struct msg *m)
 	}
 	v = &c->vote[c->votes++];
 	*v = (struct vote){ .ask = ask_of(m), .serial = ++c->vote_serial,
-		.gone = 1, .until = mono_add(act_now(ctx), VOTE_LIMIT) };
+		.gone = 1, .until = mono_add(act_now(ctx), network_limit(NET_VOTE,
+		    failure_round_trip(ctx, (struct key){ w->host, w->port }))) };
 	buf_printf(&v->text, "%s: unreachable", c->address);
 	buf_init(&b);
 	pack_array(&b, 4);

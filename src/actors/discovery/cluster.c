@@ -39,6 +39,7 @@
 #include "topology/gtid_origin.h"
 #include "topology/health.h"
 #include "topology/position/coord.h"
+#include "topology/network_limits.h"
 
 enum {
 	SYNC_MAX = 64, /* askers of cluster_sync waiting at once */
@@ -563,6 +564,7 @@ set_error(struct mem *m, const char *text)
 static void
 take_health(struct mem *m, struct bin health)
 {
+	const struct health before = m->health;
 	struct pcur c;
 	bool good;
 
@@ -571,6 +573,9 @@ take_health(struct mem *m, struct bin health)
 	assert(good);
 	set_error(m, m->health.error);
 	m->health.error = "";
+	m->health.round_trip = m->health.failures == 0 &&
+	    m->health.last_seen.us != before.last_seen.us ?
+	    round_trip_update(before.round_trip, m->health.latency) : before.round_trip;
 }
 
 static void
@@ -703,6 +708,7 @@ take_times(struct mem *m, const struct msg_inst_moved *r)
 	h->last_attempted.us = r->attempted_us;
 	h->last_checked.us = h->last_seen.us = r->seen_us;
 	h->latency.us = r->latency_us;
+	h->round_trip = round_trip_update(h->round_trip, h->latency);
 	h->uptime = r->uptime;
 	h->failures = 0;
 	h->partial = true;

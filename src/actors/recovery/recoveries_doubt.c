@@ -26,12 +26,10 @@
 #include "analysis/witness.h"
 
 #define WITNESS_TIME DUR_MS(500) /* to connect */
-#define WITNESS_FAILS DUR_S(1) /* without an error, its attempt may succeed until then */
 #define WITNESS_AGAIN DUR_MS(100) /* it was not asked to yet */
 /* Under a failover delay the others follow sooner, but get the same time in all. */
 #define WITNESS_HEAD_START DUR_MS(70)
 #define WITNESS_STOPS DUR_MS(300) /* else the others do not wait for it */
-#define WITNESS_ANSWERS DUR_MS(500) /* a probe of it */
 /* After the end of DOUBT_AGAIN; by then a replica has tried again by itself. */
 #define RECONNECT_FOR DUR_S(40)
 #define DOUBT_AGAIN DUR_S(30)
@@ -75,6 +73,8 @@ struct doubt {
 	bool everyone;	/* reconnect() also restarts replicas that were not asked */
 	mono_t reconnect_until;
 	mono_t began;	/* the witness was asked */
+	mono_t disconnected; /* it was first seen without its connection; or unset */
+	dur_t round_trip;
 	mono_t settled; /* if hurried: the replicas have had time to connect */
 	mono_t owed; /* when it is to be raised anew, for it could not be; unset: not */
 };
@@ -164,6 +164,8 @@ ask_witness(struct ctx *ctx, struct doubt *d, const struct failure *f)
 	    "%s does not respond, but its replicas still report a connection. "
 	    "Restarting the I/O thread of %s to test it", d->text, d->witness);
 	d->began = act_now(ctx);
+	d->disconnected = (mono_t){ 0 };
+	d->round_trip = round_trip_longest(f->snap->members, f->snap->n);
 	d->settled = mono_add(d->began, d->hurried ? WITNESS_TIME : DUR_ZERO);
 	look_after(ctx, d, d->hurried ? WITNESS_HEAD_START : WITNESS_TIME);
 }
@@ -282,7 +284,8 @@ is_witness_connecting(struct ctx *ctx, const struct doubt *d, const struct failu
 {
 	return !d->hurried && d->asked != 0 && !d->refused && f->an != NULL &&
 	    f->an->facts.failing < f->an->facts.valid &&
-	    mono_sub(act_now(ctx), d->began).us < WITNESS_FAILS.us;
+	    mono_sub(act_now(ctx), d->began).us <
+		network_limit(NET_WITNESS_RESTART, d->round_trip).us;
 }
 
 dur_t
@@ -534,8 +537,9 @@ on_recoveries_doubt(struct recoveries *rs, struct ctx *ctx)
 			continue;
 		}
 		d->look = (mono_t){ 0 };
-		d->silent = mono_add(act_now(ctx), WITNESS_ANSWERS);
-		act_after(ctx, WITNESS_ANSWERS, recoveries_doubt);
+		d->silent = mono_add(act_now(ctx),
+		    network_limit(NET_WITNESS_PROBE, d->round_trip));
+		act_after(ctx, mono_sub(d->silent, act_now(ctx)), recoveries_doubt);
 		key = key_of_text(d->witness, &a);
 		if (key_valid(key))
 			d->serial = act_request(ctx, app_of(ctx)->directory,
@@ -598,6 +602,14 @@ is_slow_to_stop(struct ctx *ctx, const struct doubt *d,
 	    mono_sub(act_now(ctx), d->began).us >= WITNESS_STOPS.us;
 }
 
+static bool
+may_be_logging_in(struct ctx *ctx, const struct doubt *d, const struct instance *witness)
+{
+	return !d->refused && witness->last_io_error[0] == '\0' &&
+	    mono_sub(act_now(ctx), d->disconnected).us <
+		network_limit(NET_WITNESS_LOGIN, d->round_trip).us;
+}
+
 static void
 take_testimony(struct ctx *ctx, struct doubt *d, const struct instance *witness,
     struct arena *a)
@@ -607,8 +619,11 @@ take_testimony(struct ctx *ctx, struct doubt *d, const struct instance *witness,
 
 	/* A witness that the check has only stopped has not failed to connect. */
 	if (d->hurried)
-		d->settled = mono_add(act_now(ctx),
-		    DUR_US(WITNESS_TIME.us - WITNESS_HEAD_START.us));
+		d->settled = mono_add(act_now(ctx), network_limit_above(
+		    DUR_US(WITNESS_TIME.us - WITNESS_HEAD_START.us),
+		    NET_WITNESS_LOGIN, d->round_trip));
+	if (!connected && d->disconnected.us == 0)
+		d->disconnected = act_now(ctx);
 	/* Restarting the other replicas could break them in the same way. */
 	if (d->refused && witness->io_state == THREAD_STOPPED &&
 	    witness->last_io_error[0] != '\0' &&
@@ -625,8 +640,8 @@ take_testimony(struct ctx *ctx, struct doubt *d, const struct instance *witness,
 		    d->witness, witness->last_io_error);
 	} else if (connected && is_slow_to_stop(ctx, d, witness)) {
 		connected = false;
-	} else if (is_undecided(ctx, d, connected || (d->hurried &&
-	    witness->io_state == THREAD_STOPPED))) {
+	} else if (is_undecided(ctx, d, connected || (d->hurried ?
+	    witness->io_state == THREAD_STOPPED : may_be_logging_in(ctx, d, witness)))) {
 		return;
 	} else if (d->hurried && !connected) {
 		act_log(ctx, LOG_NOTICE, "%s has not connected to %s yet. "

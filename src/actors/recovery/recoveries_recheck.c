@@ -8,8 +8,6 @@
 
 #include "actors/recovery/recoveries_state.h"
 
-/* A refused connection is evidence for so long; a new check gets as long. */
-#define EVIDENCE_FOR DUR_MS(250)
 /* A recovery waits for at most one check in this time. */
 #define RECHECK_EVERY DUR_S(5)
 #define RECHECK_TICK DUR_MS(10)
@@ -20,9 +18,10 @@ recheck_is_pending(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
     const struct failure *f)
 {
 	const struct health *h = &f->m->health;
+	dur_t valid_for = network_limit(NET_RECHECK, h->round_trip);
 
 	if (h->error_code != ERR_UNREACHABLE ||
-	    wall_sub(act_wall(ctx), h->last_checked).us < EVIDENCE_FOR.us)
+	    wall_sub(act_wall(ctx), h->last_checked).us < valid_for.us)
 		return false;
 	if (mono_sub(act_now(ctx), t->rechecked).us >= RECHECK_EVERY.us) {
 		t->rechecked = act_now(ctx);
@@ -30,5 +29,5 @@ recheck_is_pending(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
 		    PROBE_LIMIT, .host = f->key.host, .port = f->key.port);
 	}
 	tick_within(rs, ctx, RECHECK_TICK);
-	return mono_sub(act_now(ctx), t->rechecked).us < EVIDENCE_FOR.us;
+	return mono_sub(act_now(ctx), t->rechecked).us < valid_for.us;
 }

@@ -12,8 +12,6 @@
 #include "actors/world_board.h"
 #include "control/feature.h"
 
-/* A source counts a semi-sync replica shortly after that has connected. */
-#define SETTLE_LIMIT DUR_S(1)
 #define PROBE_PAUSE DUR_MS(100)
 #define PROBE_LIMIT DUR_S(1)
 #define TICK DUR_MS(5)
@@ -178,7 +176,8 @@ recovery_verify_begin(struct recovery *r, struct ctx *ctx)
 {
 	if (!r->promoted)
 		return false;
-	r->verify_until = mono_add(act_now(ctx), SETTLE_LIMIT);
+	r->verify_until = mono_add(act_now(ctx),
+	    network_limit(NET_VERIFY, failure_round_trip(ctx, r->chosen)));
 	begin_round(r, ctx);
 	return recovery_verify_continue(r, ctx);
 }

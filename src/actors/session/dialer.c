@@ -30,6 +30,7 @@
 #include "mysql/connect.h"
 #include "mysql/handles.h"
 #include "topology/key.h"
+#include "topology/network_limits.h"
 
 /* The connector keeps the limit itself; this much later it is broken off. */
 #define GRACE DUR_MS(300)
@@ -42,6 +43,7 @@ struct wish {
 	uint32_t port;
 	mono_t until;
 	mono_t start_by; /* a later attempt could time out through our delay */
+	dur_t round_trip;
 	bool tls, hung, quick;
 	struct wish *prev, *next;
 };
@@ -162,7 +164,8 @@ limit_of(struct ctx *ctx, const struct wish *w)
 	if (!w->quick)
 		return left;
 	c = config_ref(ctx);
-	most = DUR_S(c->config->mysql_connect_timeout_seconds);
+	most = network_limit_above(DUR_S(c->config->mysql_connect_timeout_seconds),
+	    NET_LOGIN, w->round_trip);
 	shared_unref(c);
 	return most.us < left.us ? most : left;
 }
@@ -234,33 +237,33 @@ pump(struct dialer *d, struct ctx *ctx)
 }
 
 /*
- * Whether polls find the server silent. The new session of an operation does not
- * know that, and after a partition such attempts would occupy all lines.
+ * Adds what polls know of the server. The new session of an operation does not know
+ * that it is silent, and after a partition such attempts would occupy all lines.
  */
-static bool
-is_silent(struct ctx *ctx, struct key address)
+static void
+add_health(struct ctx *ctx, struct wish *w)
 {
 	const struct directory_snap *names = board_get(ctx, BOARD_DIRECTORY,
 	    "directory");
-	struct key key = directory_filed(names, address);
+	struct key key = directory_filed(names, (struct key){ w->host, w->port });
 	char text[KEY_TEXT_MAX];
 	const struct place *place = board_get(ctx, BOARD_PLACE,
 	    key_text(key, text));
 	const struct cluster_snap *snap = place == NULL ? NULL :
 	    board_get(ctx, BOARD_CLUSTER, place->cluster);
-	bool silent = false;
 
 	for (size_t i = 0; snap != NULL && i < snap->n; i++) {
 		const struct health *h = &snap->members[i].health;
 
-		if (key_eq(snap->members[i].in->key, key))
-			silent = h->error_code == ERR_TIMEOUT ||
-			    h->last_attempted.us > h->last_checked.us;
+		if (!key_eq(snap->members[i].in->key, key))
+			continue;
+		w->hung |= h->error_code == ERR_TIMEOUT ||
+		    h->last_attempted.us > h->last_checked.us;
+		w->round_trip = h->round_trip;
 	}
 	shared_unref(snap);
 	shared_unref(place);
 	shared_unref(names);
-	return silent;
 }
 
 static void
@@ -272,10 +275,13 @@ on_dial(struct dialer *d, struct ctx *ctx, const struct msg *m)
 	w->ask = ask_of(m);
 	snprintf(w->host, sizeof w->host, "%s", r->host);
 	w->port = r->port;
-	w->until = mono_add(act_now(ctx), DUR_US(r->limit_us));
+	w->hung = r->hung;
+	add_health(ctx, w);
+	/* If the request ends sooner, the session's next one gets the connection. */
+	w->until = mono_add(act_now(ctx),
+	    network_limit_above(DUR_US(r->limit_us), NET_LOGIN, w->round_trip));
 	w->start_by = mono_add(act_now(ctx), DUR_US(r->limit_us / 2));
 	w->tls = r->tls;
-	w->hung = r->hung || is_silent(ctx, (struct key){ r->host, r->port });
 	w->quick = r->quick;
 	DL_APPEND(d->queue[w->hung], w);
 	d->waiting++;

@@ -38,8 +38,6 @@ enum { ERROR_NO_PRIVILEGE = 1227 };
 #define RUN_PATIENCE DUR_S(12)
 /* A receiver that names an error gets this long to get over it. */
 #define RUN_ERROR_PATIENCE DUR_S(2)
-/* Facts read by the same lane this long ago are fresh, if nothing was sent. */
-#define RUN_FRESH DUR_MS(200)
 /* For one record to be undone, and for a look that has to decide. */
 #define RUN_UNDO_LIMIT DUR_S(30)
 /* For an order that has no answer to have its effect. */

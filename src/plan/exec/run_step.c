@@ -624,7 +624,8 @@ is_fresh(const struct run *r, unsigned server)
 	const struct run_server *s = &r->server[server];
 
 	return s->read && !s->touched &&
-	    mono_sub(r->now, s->read_at).us <= RUN_FRESH.us;
+	    mono_sub(r->now, s->read_at).us <=
+		network_limit(NET_FACTS_FRESH, r->plan->round_trip).us;
 }
 
 static void look_next(struct lane *l);

@@ -419,7 +419,8 @@ static void
 on_level(struct lane *l)
 {
 	int64_t near = lane_step(l)->number * 1000;
-	int64_t took = mono_sub(l->run->now, l->wait_since).us;
+	int64_t took = mono_sub(l->run->now, l->wait_since).us -
+	    network_limit(NET_CATCH_UP, l->run->plan->round_trip).us;
 	bool late = mono_sub(l->run->now, l->began).us >= RUN_LEVEL.us;
 
 	if (near <= 0 || took <= near || (late &&
