@@ -78,7 +78,8 @@ sub rejoin {
 	$t->start($crashed);
 	my $command;
 	Topology::wait_for('a recommended command', sub {
-		($command) = map { $_->{Command} =~ /-c (rejoin|rebuild) / } @{ $c->status->{Conditions} };
+		($command) = map { $_->{ $_->{Code} eq 'diverged' ? 'Fix' : 'Command' } =~ /-c (rejoin|rebuild) / }
+		    @{ $c->status->{Conditions} };
 		return $command || $t->is_replicating($crashed);
 	});
 	return if !$command;
