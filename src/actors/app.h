@@ -59,6 +59,7 @@ struct app {
 	addr_t names;
 	addr_t resolver[2];
 	addr_t dialer;
+	addr_t spares;
 	addr_t audit;
 	addr_t metrics;
 	addr_t moves;
@@ -138,6 +139,7 @@ struct session_arg {
 	char host[256]; /* as asked for, not yet resolved */
 	uint32_t port;
 	addr_t owner; /* the instance actor */
+	bool takes_spare; /* see session/spares.h */
 };
 
 /* A server's place: which cluster has it. */

@@ -25,6 +25,7 @@ extern const struct actor_class searches_class;
 extern const struct actor_class injector_class;
 extern const struct actor_class searcher_class;
 extern const struct actor_class dialer_class;
+extern const struct actor_class spares_class;
 extern const struct actor_class connector_class;
 extern const struct actor_class moves_class;
 extern const struct actor_class news_class;

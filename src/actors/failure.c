@@ -278,18 +278,6 @@ failure_judge(struct failure *f, struct ctx *ctx, enum analysis_code code,
 
 /* "Until it replicates again", which ends it earlier. */
 #define LOST_FOR DUR_S(INT64_C(365) * 86400)
-#define LOSE_LIMIT DUR_S(20)
-
-static uint32_t
-run_command(struct ctx *ctx, struct buf *b)
-{
-	uint32_t serial = act_request(ctx, app_of(ctx)->control, control_run,
-	    LOSE_LIMIT, .command = { (uint8_t *)b->data, b->len });
-
-	buf_fini(b);
-	return serial;
-}
-
 uint32_t
 failure_lose(struct ctx *ctx, struct key key)
 {
@@ -302,9 +290,9 @@ failure_lose(struct ctx *ctx, struct key key)
 	command_pack(&b, begin_downtime, .at = act_wall(ctx), .key = key,
 	    .owner = "orchestrator", .reason = CONTROL_LOST_IN_RECOVERY,
 	    .duration = minutes > 0 ? DUR_S(60 * minutes) : LOST_FOR);
-	run_command(ctx, &b);
+	control_send(ctx, &b);
 	command_pack(&b, mark_lost, .at = act_wall(ctx), .key = key);
-	return run_command(ctx, &b);
+	return control_send(ctx, &b);
 }
 
 /* ---- names ---- */
@@ -349,17 +337,17 @@ failure_rename(const struct failure *f, struct ctx *ctx, const char *name,
 	if (domain != NULL && domain[0] != '\0') {
 		command_pack(&b, set_attribute, .at = act_wall(ctx), .host = "*",
 		    .name = domain, .value = key_text(f->key, primary));
-		run_command(ctx, &b);
+		control_send(ctx, &b);
 	}
 	if (alias != NULL && control_alias_override(c, from) == NULL &&
 	    !is_suggested(f, alias, name)) {
 		command_pack(&b, set_alias_override, .at = act_wall(ctx),
 		    .cluster = name, .alias = alias);
-		run_command(ctx, &b);
+		control_send(ctx, &b);
 	}
 	command_pack(&b, rename_cluster, .at = act_wall(ctx), .from = from,
 	    .to = name);
-	return run_command(ctx, &b);
+	return control_send(ctx, &b);
 }
 
 uint32_t

@@ -125,6 +125,7 @@ spawn_all(struct daemon *d)
 		    home_pinned(app, PINNED_RESOLVER) + 1 },
 		{ &app->names, &names_class, HOME_ANY },
 		{ &app->dialer, &dialer_class, HOME_ANY },
+		{ &app->spares, &spares_class, HOME_ANY },
 		{ &app->directory, &directory_class, HOME_ANY },
 		{ &app->hooks, &hooks_class, HOME_ANY },
 		{ &app->moves, &moves_class, HOME_ANY },

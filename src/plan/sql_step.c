@@ -226,8 +226,7 @@ static void
 lock_commits(struct buf *b, const struct sql_ask *a)
 {
 	buf_printf(b, "SET SESSION wait_timeout = %" PRId64, a->step->number);
-	end(b);
-	buf_str(b, "FLUSH TABLES WITH READ LOCK");
+	buf_str(b, "\n;\nFLUSH TABLES WITH READ LOCK");
 	end(b);
 }
 

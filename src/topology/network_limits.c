@@ -33,16 +33,33 @@ static const struct {
 	/* After a promotion, the primary comes to count its semi-sync replicas.
 	 */
 	[NET_VERIFY] = { 1000, 20 },
+	/* A replica whose login fails has reported the error. */
+	[NET_REPLICA_LOGIN] = { 0, 8 },
+	/* The readiness checks before a switchover, with their test logins. */
+	[NET_READINESS] = { 1000, 50 },
+	/* A diagnostic query between two probes, which it must not delay. */
+	[NET_SHORT_QUERY] = { 500, 6 },
+	/* A query or probe that may need a login first. */
+	[NET_QUERY] = { 1000, 16 },
+	/* The log rotation that releases waiting commits, with its journal
+	   entry. */
+	[NET_FLUSH_LOGS] = { 700, 6 },
 };
 
 enum { RISE_DIVISOR = 4 };
+
+bool
+round_trip_is_long(dur_t round_trip)
+{
+	return round_trip.us >= ROUND_TRIP_MIN.us;
+}
 
 dur_t
 network_limit_above(dur_t minimum, enum network_limit which, dur_t round_trip)
 {
 	dur_t scaled = DUR_US(round_trip.us * limits[which].round_trips);
 
-	return round_trip.us >= ROUND_TRIP_MIN.us && scaled.us > minimum.us
+	return round_trip_is_long(round_trip) && scaled.us > minimum.us
 		   ? scaled
 		   : minimum;
 }

@@ -4,8 +4,9 @@
  * applies on a local network, and grows with the round trip that probes
  * measure.
  *
- * Limits for one statement on an open connection, and those of raft, are fixed:
- * they are at least twice ROUND_TRIP_MAX.
+ * The table in network_limits.c and the fixed limits below are all limits under
+ * two seconds that span the network. The limit of a plan's step is a minimum,
+ * which NET_STEP_READ or NET_STEP_CHANGE raises.
  */
 #ifndef ORC_TOPOLOGY_NETWORK_LIMITS_H
 #define ORC_TOPOLOGY_NETWORK_LIMITS_H
@@ -15,6 +16,20 @@
 /* A shorter probe mostly measures the server, and a longer one its overload. */
 #define ROUND_TRIP_MIN DUR_MS(10)
 #define ROUND_TRIP_MAX DUR_MS(250)
+
+/*
+ * All raft nodes must use the same times, so these are fixed. A follower
+ * answers routing checks for three heartbeats after the last one.
+ */
+#define NET_RAFT_HEARTBEAT DUR_MS(200)
+#define NET_RAFT_ELECTION DUR_MS(1000)
+#define NET_RAFT_CURRENT_FOR DUR_MS(700)
+
+/*
+ * For one statement or probe on an open connection. A login that takes longer
+ * continues, and serves the next request.
+ */
+#define NET_STATEMENT DUR_S(1)
 
 enum network_limit {
 	NET_LOGIN,
@@ -29,7 +44,15 @@ enum network_limit {
 	NET_WITNESS_LOGIN,
 	NET_WITNESS_RESTART,
 	NET_VERIFY,
+	NET_REPLICA_LOGIN,
+	NET_READINESS,
+	NET_SHORT_QUERY,
+	NET_QUERY,
+	NET_FLUSH_LOGS,
 };
+
+/* Whether a server at this distance is worth saving round trips for. */
+bool round_trip_is_long(dur_t round_trip);
 
 dur_t network_limit(enum network_limit which, dur_t round_trip);
 

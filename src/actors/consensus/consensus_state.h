@@ -5,6 +5,7 @@
 
 #include "actors/consensus/consensus.h"
 #include "raft/formation.h"
+#include "topology/network_limits.h"
 
 enum {
 	NODES_MAX = FORMATION_PEERS_MAX,  /* others that are known or sought */
@@ -17,10 +18,9 @@ enum {
 	KEEP_ENTRIES = 1024,		  /* before a snapshot */
 };
 
-#define HEARTBEAT DUR_MS(200)
-#define ELECTION DUR_MS(1000)
-/* A follower answers routing checks for three heartbeats after the last one. */
-#define CURRENT_FOR DUR_MS(700)
+#define HEARTBEAT NET_RAFT_HEARTBEAT
+#define ELECTION NET_RAFT_ELECTION
+#define CURRENT_FOR NET_RAFT_CURRENT_FOR
 /*
  * A process that has just started never saw a primary that was dead by then, and
  * concludes nothing of it: another one is to lead, if there is one.

@@ -151,9 +151,7 @@ on_forgotten(struct ctx *ctx, const struct msg_census_forgotten *f)
 		return;
 	command_pack(&b, forget, .at = act_wall(ctx),
 	    .key = { f->host, f->port });
-	act_request(ctx, app_of(ctx)->control, control_run, DUR_S(20),
-	    .command = { (uint8_t *)b.data, b.len });
-	buf_fini(&b);
+	control_send(ctx, &b);
 }
 
 static void

@@ -8,6 +8,7 @@
 #include <uthash.h>
 
 #include "actors/cluster_config.h"
+#include "actors/session/spares.h"
 #include "actors/state/control.h"
 #include "actors/failure.h"
 #include "base/events.h"
@@ -372,6 +373,20 @@ sample_replicas(struct look *l, size_t i)
 	look_within(l, SAMPLE_ANSWERED);
 }
 
+/* A source has stopped answering: a reconnect check or a failover may follow. */
+static void
+prepare_connections(const struct look *l, size_t i)
+{
+	const struct analysis *an = &l->all->at[i];
+	const struct health *h = &l->snap->members[i].health;
+
+	if ((h->failures == 0 && h->last_attempted.us <= h->last_checked.us) ||
+	    wall_sub(act_wall(l->ctx), h->last_seen).us >= REREAD_FOR.us)
+		return;
+	for (uint32_t k = 0; k < an->facts.replicas; k++)
+		spares_prepare(l->ctx, &l->snap->members[l->all->replica[an->first + k]]);
+}
+
 /* ---- is it so twice? ---- */
 
 static bool
@@ -629,6 +644,7 @@ judge(struct look *l, size_t i, struct verdict *v)
 		tell_change(l, i, was);
 	if (!app_of(l->ctx)->probe)
 		return;
+	prepare_connections(l, i);
 	sample_replicas(l, i);
 	reread(l, i);
 	d->confirmed = v->confirmed = confirm(l, i);

@@ -22,9 +22,9 @@
 #include "mysql/rows.h"
 #include "plan/rules/applier_lock.h"
 #include "plan/rules/reach.h"
+#include "topology/network_limits.h"
 
 #define CHECK_INTERVAL DUR_S(2)
-#define QUERY_TIMEOUT DUR_MS(500)
 /* The end of the coordinator's error on MySQL, in place of the cause. */
 #define SEE_WORKER_TABLE " See error log and/or performance_schema."
 
@@ -82,6 +82,7 @@ write_query(const struct inst *in, struct buf *query)
 void
 instance_watch_applier(struct inst *in, struct ctx *ctx)
 {
+	dur_t limit = network_limit(NET_SHORT_QUERY, in->health.round_trip);
 	const char *error = in->told.raw->last_sql_error;
 	bool blocked = stands_still(in);
 	struct buf query = { 0 };
@@ -102,9 +103,9 @@ instance_watch_applier(struct inst *in, struct ctx *ctx)
 	in->applier.due = mono_add(act_now(ctx), CHECK_INTERVAL);
 	in->applier.asks_error = !blocked;
 	write_query(in, &query);
-	in->applier.serial = act_request(ctx, in->session, session_run,
-	    QUERY_TIMEOUT, .generation = in->memory.generation,
-	    .text = buf_text(&query), .limit_us = QUERY_TIMEOUT.us);
+	in->applier.serial = act_request(ctx, in->session, session_run, limit,
+	    .generation = in->memory.generation, .text = buf_text(&query),
+	    .limit_us = limit.us);
 	buf_fini(&query);
 }
 

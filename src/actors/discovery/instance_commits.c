@@ -24,6 +24,7 @@
 #include "actors/state/control.h"
 #include "analysis/stall.h"
 #include "mysql/commit_waits.h"
+#include "topology/network_limits.h"
 
 enum { HANGS_AFTER_S = 5, HOLDER_RESULTS_MAX = 3 };
 #define DISK_FULL_STATES \
@@ -33,7 +34,6 @@ enum { HANGS_AFTER_S = 5, HOLDER_RESULTS_MAX = 3 };
 #define BUSY_FOR DUR_S(60)
 #define LOOK_AGAIN DUR_S(2)
 #define LOOK_CALMLY DUR_S(30)
-#define LIMIT DUR_MS(500)
 /* Checks must agree for this long, so that a brief lock is not reported. */
 #define CONFIRM_WAIT DUR_S(3)
 /* So many checks in a row may fall between a client's timeout and its next write. */
@@ -274,6 +274,7 @@ close_spare(struct inst *in, struct ctx *ctx)
 static void
 ask(struct inst *in, struct ctx *ctx)
 {
+	dur_t limit = network_limit(NET_SHORT_QUERY, in->health.round_trip);
 	struct buf b = { 0 };
 	addr_t to = in->session;
 
@@ -291,9 +292,9 @@ ask(struct inst *in, struct ctx *ctx)
 		buf_str(&b, COMMIT_WAITS_SQL);
 	else
 		write_question(in, &b);
-	in->commits.serial = act_request(ctx, to, session_run, LIMIT,
+	in->commits.serial = act_request(ctx, to, session_run, limit,
 	    .generation = in->state == IDLE ? in->memory.generation :
-	    in->commits.generation, .text = buf_text(&b), .limit_us = LIMIT.us);
+	    in->commits.generation, .text = buf_text(&b), .limit_us = limit.us);
 	buf_fini(&b);
 }
 

@@ -10,10 +10,10 @@
 #include "config.h"
 
 #include "actors/discovery/instance_state.h"
+#include "topology/network_limits.h"
 
 #define CHECK_INTERVAL DUR_S(10)
 #define CHECK_INTERVAL_AFTER_ERROR DUR_S(2)
-#define QUERY_TIMEOUT DUR_MS(500)
 
 static void
 report_disk(struct inst *in, struct ctx *ctx)
@@ -36,6 +36,7 @@ report_disk(struct inst *in, struct ctx *ctx)
 void
 instance_watch_disk(struct inst *in, struct ctx *ctx, bool watched)
 {
+	dur_t limit = network_limit(NET_SHORT_QUERY, in->health.round_trip);
 	const struct dialect *d = &in->memory.dialect;
 
 	if (in->state != IDLE || instance_asks_commits(in))
@@ -48,8 +49,8 @@ instance_watch_disk(struct inst *in, struct ctx *ctx, bool watched)
 		in->disk.due =
 		    mono_add(act_now(ctx), CHECK_INTERVAL_AFTER_ERROR);
 		in->disk.serial = act_request(ctx, in->session, session_run,
-		    QUERY_TIMEOUT, .generation = in->memory.generation,
-		    .text = DISK_ERRORS_SQL, .limit_us = QUERY_TIMEOUT.us);
+		    limit, .generation = in->memory.generation,
+		    .text = DISK_ERRORS_SQL, .limit_us = limit.us);
 	}
 }
 

@@ -14,16 +14,18 @@
 #include <stdlib.h>
 
 #include "mysql/rows.h"
+#include "topology/network_limits.h"
 
 #define UPTIME_SQL "SHOW GLOBAL STATUS WHERE Variable_name IN ('Uptime')"
-#define LIMIT DUR_S(1)
 
 static void
 ask_uptime(struct inst *in, struct ctx *ctx, uint32_t generation)
 {
+	dur_t limit = network_limit(NET_QUERY, in->health.round_trip);
+
 	in->restart_check.serial = act_request(ctx, in->restart_check.session,
-	    session_run, LIMIT, .generation = generation, .text = UPTIME_SQL,
-	    .limit_us = LIMIT.us);
+	    session_run, limit, .generation = generation, .text = UPTIME_SQL,
+	    .limit_us = limit.us);
 }
 
 void

@@ -493,7 +493,7 @@ on_answer(
 		buf_add(&command, as_worker_done(m)->command.data,
 		    as_worker_done(m)->command.len);
 		run->phase = ACTING;
-		run->serial = jobs_command(ctx, &command);
+		run->serial = control_send(ctx, &command);
 	} else if (run->phase == ACTING || run->phase == SAVING) {
 		take_result(&run->result, m);
 		run->result.at = act_wall(ctx);

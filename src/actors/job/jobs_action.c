@@ -14,17 +14,6 @@
 #define ACTION_LIMIT DUR_S(30 * 86400)
 
 uint32_t
-jobs_command(struct ctx *ctx, struct buf *command)
-{
-	uint32_t serial =
-	    act_request(ctx, app_of(ctx)->control, control_run, JOBS_ASK_LIMIT,
-		.command = { (const uint8_t *)command->data, command->len });
-
-	buf_fini(command);
-	return serial;
-}
-
-uint32_t
 jobs_operation(
     struct ctx *ctx, const char *op, struct key server, struct key target)
 {
@@ -148,5 +137,5 @@ jobs_perform(struct jobs *self, struct ctx *ctx, const struct job_input *in,
 	case JOB_STORE:
 	case JOB_WAIT: job_command(&b, &d->job, act_wall(ctx), owner); break;
 	}
-	return jobs_command(ctx, &b);
+	return control_send(ctx, &b);
 }

@@ -23,8 +23,6 @@ struct jobs {
 	mono_t next_stop;
 };
 
-/* Sends a control command, and frees the buffer. Returns the serial. */
-uint32_t jobs_command(struct ctx *ctx, struct buf *command);
 /* Requests a row of plans.def. Returns the serial. */
 uint32_t jobs_operation(
     struct ctx *ctx, const char *op, struct key server, struct key target);

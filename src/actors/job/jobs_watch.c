@@ -71,7 +71,7 @@ jobs_file_done(struct jobs *self, struct ctx *ctx, const struct msg *m)
 		return;
 	if (done->code == ERR_NONE) {
 		buf_add(&command, done->command.data, done->command.len);
-		self->file_request = jobs_command(ctx, &command);
+		self->file_request = control_send(ctx, &command);
 		return;
 	}
 	self->file_retry = mono_add(act_now(ctx), RETRY_PAUSE);
@@ -111,7 +111,7 @@ start_rebuild(struct ctx *ctx, const struct job_input *in, const char *owner)
 	    "was acknowledged",
 	    key_text(member->key, name));
 	job_command(&command, &job, act_wall(ctx), owner);
-	jobs_command(ctx, &command);
+	control_send(ctx, &command);
 	return true;
 }
 
@@ -134,7 +134,7 @@ scan_cluster(struct ctx *ctx, struct scan *s, uint64_t id)
 	arena_init(&a);
 	in.policy = job_policy_of(ctx, b.config->config, &a);
 	if (in.record != NULL && job_track_lossless(&in, s->owner, &command)) {
-		jobs_command(ctx, &command);
+		control_send(ctx, &command);
 		s->commands++;
 	} else if (in.record != NULL && !s->started) {
 		s->started = start_rebuild(ctx, &in, s->owner);

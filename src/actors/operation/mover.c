@@ -18,6 +18,7 @@
 
 #include "actors/classes.h"
 #include "actors/failure.h"
+#include "actors/session/spares.h"
 #include "base/mem.h"
 
 /* ---- the plan ---- */
@@ -102,9 +103,7 @@ store_divergence(const struct mover *mv, struct ctx *ctx)
 	command_pack(&b, note_divergence, .at = act_wall(ctx),
 	    .key = p->server[p->compared].key, .gtids = p->divergent_gtids,
 	    .owner = mv->owner);
-	act_request(ctx, app_of(ctx)->control, control_run, MOVER_ASK,
-	    .command = { (const uint8_t *)b.data, b.len });
-	buf_fini(&b);
+	control_send(ctx, &b);
 }
 
 /* No readiness check tests the network between two replicas. */
@@ -119,9 +118,7 @@ store_failed_link(const struct mover *mv, struct ctx *ctx)
 		return;
 	command_pack(&b, put_tag, .at = act_wall(ctx), .key = p->cut_off,
 	    .name = CONTROL_CANNOT_REACH, .value = key_text(p->chosen, candidate));
-	act_request(ctx, app_of(ctx)->control, control_run, MOVER_ASK,
-	    .command = { (const uint8_t *)b.data, b.len });
-	buf_fini(&b);
+	control_send(ctx, &b);
 }
 
 /*
@@ -158,9 +155,7 @@ store_channel(struct mover *mv, struct ctx *ctx)
 	command_pack(&b, save_channel, .at = act_wall(ctx),
 	    .key = p->server[p->saved_channel_of].key,
 	    .settings = p->saved_channel, .owner = mv->owner);
-	act_request(ctx, app_of(ctx)->control, control_run, MOVER_ASK,
-	    .command = { (const uint8_t *)b.data, b.len });
-	buf_fini(&b);
+	control_send(ctx, &b);
 }
 
 static void
@@ -310,6 +305,15 @@ name_holder(struct mover *mv)
 	    mv->number);
 }
 
+/* The logins overlap with the locks and with each other. */
+static void
+prepare_connections(const struct mover *mv, struct ctx *ctx)
+{
+	for (size_t i = 0; i < mv->plan.servers; i++)
+		if (mv->plan.server[i].known != NULL)
+			spares_prepare(ctx, mv->plan.server[i].known);
+}
+
 static void
 on_mover_begin(struct mover *mv, struct ctx *ctx,
     const struct msg_mover_begin *b)
@@ -330,8 +334,10 @@ on_mover_begin(struct mover *mv, struct ctx *ctx,
 		    "raft group");
 	else if (make_plan(mv, ctx, &err) != ERR_NONE)
 		mover_refuse(mv, ctx, err.code, err.text);
-	else
+	else {
+		prepare_connections(mv, ctx);
 		mover_lock_all(mv, ctx);
+	}
 }
 
 /* What an earlier process left. */
@@ -468,6 +474,7 @@ fini(void *self, struct ctx *ctx)
 	mem_free(mv->lock);
 	buf_fini(&mv->request_bytes);
 	buf_fini(&mv->kept);
+	buf_fini(&mv->entry);
 	arena_fini(&mv->arena);
 }
 

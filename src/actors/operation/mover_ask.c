@@ -265,7 +265,7 @@ mover_connect(struct mover *mv, struct ctx *ctx, unsigned server)
 {
 	const struct member *facts = latest_facts(mv, server);
 	struct key at = key_of(mv, server);
-	struct session_arg arg = { .owner = act_self(ctx) };
+	struct session_arg arg = { .owner = act_self(ctx), .takes_spare = true };
 
 	if (facts != NULL && key_valid(facts->in->asked_key))
 		at = facts->in->asked_key;
@@ -393,7 +393,8 @@ on_stale(struct mover *mv, struct ctx *ctx, struct mover_ask *a,
     const struct msg_session_reply *r)
 {
 	struct mover_session *s = &mv->session[a->server];
-	bool first = !s->known;
+	/* A spare connection may have broken before its greeting. */
+	bool first = !s->known || (!s->greeted && a->tries++ == 0);
 
 	s->known = true;
 	s->greeted = false;
@@ -654,9 +655,25 @@ mover_on_tick(struct mover *mv, struct ctx *ctx)
 
 /* ---- the journal ---- */
 
+/* Whether exactly this entry is committed. A write costs a round trip in a group. */
+static bool
+is_journaled(const struct mover *mv, struct bin entry)
+{
+	return mv->entry_committed && mv->entry.len == entry.len &&
+	    memcmp(mv->entry.data, entry.data, entry.len) == 0;
+}
+
 static void
 keep(struct mover *mv, struct ctx *ctx, const struct run_order *o)
 {
+	if (is_journaled(mv, o->kept)) {
+		feed_error(mv, ctx, o->ticket, ERR_NONE, NULL);
+		return;
+	}
+	buf_reset(&mv->entry);
+	buf_add(&mv->entry, o->kept.data, o->kept.len);
+	mv->entry_ticket = o->ticket;
+	mv->entry_committed = false;
 	mv->journalled = true;
 	mover_ask(mv, act_request(ctx, app_of(ctx)->control, store_move,
 	    o->limit, .id = mv->id, .kept = o->kept, .owner = mv->owner),
@@ -685,6 +702,8 @@ mover_on_kept(struct mover *mv, struct ctx *ctx, const struct msg *m)
 			act_log(ctx, LOG_WARNING, "Cannot write the operation "
 			    "journal, so this step cannot be rolled back after a "
 			    "crash: %s", d->error);
+		else if (a->ticket == mv->entry_ticket)
+			mv->entry_committed = true;
 		feed_error(mv, ctx, a->ticket, ERR_NONE, NULL);
 	}
 	mover_ask_free(a);

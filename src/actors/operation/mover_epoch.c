@@ -51,16 +51,6 @@ mover_enter_epoch(struct mover *mv, struct ctx *ctx)
 	shared_unref(c);
 }
 
-static uint32_t
-send_command(struct ctx *ctx, struct buf *b)
-{
-	uint32_t serial = act_request(ctx, app_of(ctx)->control, control_run,
-	    MOVER_ASK, .command = { (uint8_t *)b->data, b->len });
-
-	buf_fini(b);
-	return serial;
-}
-
 /* Under DurabilityPolicy, commits on a primary wait without a timeout. */
 static void
 require_acks(struct mover *mv, uint64_t acks)
@@ -87,7 +77,7 @@ commit(struct mover *mv, struct ctx *ctx, const struct run_order *o,
 		command_pack(&b, join_cluster, .at = c.at,
 		    .cluster = q->record->id, .members = { .at = &key, .n = 1 },
 		    .owner = mv->owner);
-		send_command(ctx, &b);
+		control_send(ctx, &b);
 	}
 	mv->durability = promotion_durability(q, p->acks);
 	if (p->ack_members != NULL) {
@@ -96,7 +86,7 @@ commit(struct mover *mv, struct ctx *ctx, const struct run_order *o,
 		    .epoch = c.epoch + 1, .promotion = true,
 		    .established = true, .acks = p->acks,
 		    .members = p->ack_members, .owner = mv->owner);
-		send_command(ctx, &b);
+		control_send(ctx, &b);
 	}
 	c.acks = mv->durability.acks;
 	c.ack_timeout = mv->durability.timeout_ms;
@@ -105,7 +95,7 @@ commit(struct mover *mv, struct ctx *ctx, const struct run_order *o,
 	    coord_is_none(&p->own) ? &in->self_coord : &p->own, position);
 	c.owner = mv->owner;
 	command_pack_promote(&b, &c);
-	mover_ask(mv, send_command(ctx, &b), ASK_PROMOTE, o->ticket, o->server);
+	mover_ask(mv, control_send(ctx, &b), ASK_PROMOTE, o->ticket, o->server);
 }
 
 /* The operator keeps a rewound primary: its history starts a new epoch. */
@@ -125,7 +115,7 @@ accept_rewound(struct mover *mv, struct ctx *ctx, const struct run_order *o,
 	c.waits_alone = t->waits_alone;
 	c.owner = mv->owner;
 	command_pack_promote(&b, &c);
-	mover_ask(mv, send_command(ctx, &b), ASK_RELEASE, o->ticket, o->server);
+	mover_ask(mv, control_send(ctx, &b), ASK_RELEASE, o->ticket, o->server);
 }
 
 /* Returns true if the answer waits for a control command. */
@@ -162,7 +152,7 @@ decide(struct mover *mv, struct ctx *ctx, const struct run_order *o,
 			return false;
 		command_pack(&b, release_member, .at = act_wall(ctx),
 		    .key = q->server->in->key);
-		mover_ask(mv, send_command(ctx, &b), ASK_RELEASE, o->ticket,
+		mover_ask(mv, control_send(ctx, &b), ASK_RELEASE, o->ticket,
 		    o->server);
 		return true;
 	}
@@ -216,7 +206,7 @@ mover_abort_epoch(struct mover *mv, struct ctx *ctx)
 		return mv->aborting;
 	command_pack(&b, abort_promotion, .at = act_wall(ctx),
 	    .primary = mv->committed, .epoch = mv->epoch, .owner = mv->owner);
-	mover_ask(mv, send_command(ctx, &b), ASK_ABORT, 0, 0);
+	mover_ask(mv, control_send(ctx, &b), ASK_ABORT, 0, 0);
 	mv->committed = KEY_NONE;
 	mv->aborting = true;
 	return true;
@@ -254,6 +244,6 @@ mover_release_detached(struct mover *mv, struct ctx *ctx)
 		return;
 	command_pack(
 	    &b, release_member, .at = act_wall(ctx), .key = mv->request.server);
-	mover_ask(mv, send_command(ctx, &b), ASK_RECORD, 0, 0);
+	mover_ask(mv, control_send(ctx, &b), ASK_RECORD, 0, 0);
 	mv->ending++;
 }

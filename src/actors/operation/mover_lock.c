@@ -74,24 +74,47 @@ send_lock(struct mover *mv, struct ctx *ctx, size_t i, unsigned ticket)
 	    .key = mv->lock[i], .owner = owner_of(mv),
 	    .reason = plan_of(mv)->title, .duration = MOVER_LOCK,
 	    .holder = mv->holder);
-	mover_ask(mv, act_request(ctx, app_of(ctx)->control, control_run,
-	    MOVER_ASK, .command = { (uint8_t *)b.data, b.len }), ASK_LOCK,
+	mover_ask(mv, control_send(ctx, &b), ASK_LOCK,
 	    ticket, (unsigned)i);
-	buf_fini(&b);
+}
+
+static uint32_t
+request_unlock(const struct mover *mv, struct ctx *ctx, size_t i)
+{
+	struct buf b = { 0 };
+
+	command_pack(&b, end_maintenance, .at = act_wall(ctx),
+	    .key = mv->lock[i], .holder = mv->holder);
+	return control_send(ctx, &b);
 }
 
 static void
 send_unlock(struct mover *mv, struct ctx *ctx, size_t i)
 {
-	struct buf b;
+	mover_ask(mv, request_unlock(mv, ctx, i), ASK_UNLOCK, 0, (unsigned)i);
+}
 
-	buf_init(&b);
-	command_pack(&b, end_maintenance, .at = act_wall(ctx),
-	    .key = mv->lock[i], .holder = mv->holder);
-	mover_ask(mv, act_request(ctx, app_of(ctx)->control, control_run,
-	    MOVER_ASK, .command = { (uint8_t *)b.data, b.len }), ASK_UNLOCK, 0,
-	    (unsigned)i);
-	buf_fini(&b);
+/*
+ * Each lock is a raft commit. A cluster has at most one failover or switchover, so
+ * that one can request several locks together without a deadlock.
+ */
+static void
+request_locks(struct mover *mv, struct ctx *ctx)
+{
+	size_t window = plan_has_flag(plan_of(mv)->op, PLAN_FAILOVER) ||
+	    plan_has_flag(plan_of(mv)->op, PLAN_SWITCHOVER) ? MOVER_LOCKS_AT_ONCE : 1;
+
+	while (mv->requested < mv->locks && mv->requested < mv->locked + window)
+		send_lock(mv, ctx, mv->requested++, 0);
+}
+
+/* After a refusal: releases the locks that were requested behind it. */
+static void
+withdraw_requests(struct mover *mv, struct ctx *ctx)
+{
+	for (size_t i = mv->locked + 1; i < mv->requested; i++)
+		request_unlock(mv, ctx, i);
+	mv->requested = mv->locked;
 }
 
 /* Those that are held and no longer wanted go; then one after the other. */
@@ -109,11 +132,11 @@ mover_lock_all(struct mover *mv, struct ctx *ctx)
 	for (size_t i = 0; i < n; i++)
 		mv->lock[i] = key_dup(want[i], &mv->arena);
 	mv->locks = n;
-	mv->locked = 0;
+	mv->locked = mv->requested = 0;
 	if (n == 0)
 		mover_locks_held(mv, ctx);
 	else
-		send_lock(mv, ctx, 0, 0);
+		request_locks(mv, ctx);
 }
 
 /* Of a running operation: its locks are sorted, and the first n are searched. */
@@ -206,7 +229,7 @@ mover_extend(struct mover *mv, struct ctx *ctx)
 		    "the command waited for another operation. Check which server is "
 		    "the primary");
 	else if (mv->state == MOVER_LOCKING)
-		send_lock(mv, ctx, mv->locked, 0);
+		request_locks(mv, ctx);
 	if (mv->state != MOVER_RUNNING)
 		return;
 	for (size_t i = 0; i < mv->locked; i++)
@@ -217,11 +240,12 @@ mover_extend(struct mover *mv, struct ctx *ctx)
 void
 mover_unlock_all(struct mover *mv, struct ctx *ctx)
 {
+	withdraw_requests(mv, ctx);
 	for (size_t i = 0; i < mv->locked; i++) {
 		send_unlock(mv, ctx, i);
 		mv->ending++;
 	}
-	mv->locked = 0;
+	mv->locked = mv->requested = 0;
 }
 
 /* What a dead process left is undone when whoever has the server is done. */
@@ -232,7 +256,7 @@ mover_lock_later(struct mover *mv, struct ctx *ctx, const char *why)
 	act_send(ctx, app_of(ctx)->moves, mover_settled, .number = mv->number);
 	for (size_t i = 0; i < mv->locked; i++)
 		send_unlock(mv, ctx, i);
-	mv->locked = 0;
+	mv->locked = mv->requested = 0;
 	act_after(ctx, MOVER_LOCK_LATER, mover_locks);
 }
 
@@ -280,6 +304,8 @@ on_locked(struct mover *mv, struct ctx *ctx, unsigned i,
 		return;
 	refused = r->code != ERR_NONE &&
 	    !(r->code == ERR_EXISTS && is_maintenance_work(mv, ctx, i));
+	if (refused)
+		withdraw_requests(mv, ctx);
 	if (refused && mv->kept.len > 0) {
 		mover_lock_later(mv, ctx, r->error);
 		return;
@@ -295,7 +321,7 @@ on_locked(struct mover *mv, struct ctx *ctx, unsigned i,
 	if (++mv->locked == mv->locks)
 		mover_locks_held(mv, ctx);
 	else
-		send_lock(mv, ctx, mv->locked, 0);
+		request_locks(mv, ctx);
 }
 
 void

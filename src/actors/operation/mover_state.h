@@ -13,6 +13,7 @@
 
 enum {
 	MOVER_PLANS_MAX = 3, /* made anew when the locks came late */
+	MOVER_LOCKS_AT_ONCE = 16,
 	MOVER_LOOKS_MAX = 3, /* until a probe began after it was asked for */
 };
 /* A lock lasts so long, and is extended at half of it. */
@@ -85,6 +86,9 @@ struct mover {
 	char id[OWNED_MAX]; /* of the journal: of who began it */
 	char holder[OWNED_MAX]; /* of the locks */
 	bool journalled;
+	struct buf entry; /* the latest one that was sent to the journal */
+	unsigned entry_ticket;
+	bool entry_committed;
 	struct arena arena;
 	struct plan_request request;
 	const char *user;
@@ -123,6 +127,7 @@ struct mover {
 	struct key *lock;
 	size_t locks;
 	size_t locked; /* of them held */
+	size_t requested; /* held, or awaited */
 	size_t ending; /* answers still to come at the end */
 	bool unlocked; /* that was asked for, too */
 	bool left_stopped; /* somebody is to be started later */

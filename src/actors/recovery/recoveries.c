@@ -96,17 +96,6 @@ trouble_wait(struct recoveries *rs, struct ctx *ctx, struct trouble *t)
 	tick_within(rs, ctx, TICK);
 }
 
-/* Takes the command's memory. */
-uint32_t
-trouble_command(struct ctx *ctx, struct buf *command)
-{
-	uint32_t serial = act_request(ctx, app_of(ctx)->control, control_run,
-	    ASK_LIMIT, .command = { (uint8_t *)command->data, command->len });
-
-	buf_fini(command);
-	return serial;
-}
-
 uint32_t
 trouble_create_record(struct ctx *ctx, const struct cluster_snap *snap,
     const struct member *root, bool split)
@@ -127,7 +116,7 @@ trouble_create_record(struct ctx *ctx, const struct cluster_snap *snap,
 	c.owner = acting_owner(ctx, raft_acting(ctx), owner);
 	command_pack_create_cluster(&b, &c);
 	arena_fini(&a);
-	return trouble_command(ctx, &b);
+	return control_send(ctx, &b);
 }
 
 uint32_t
@@ -199,7 +188,7 @@ write_blocked(struct trouble *t, struct ctx *ctx, const struct failure *f,
 	command_pack(&b, block_recovery, .at = now, .key = f->key,
 	    .cluster = f->cluster, .code = analysis_name(detected_code(t, ctx, f)),
 	    .blocker = j->blocker);
-	trouble_command(ctx, &b);
+	control_send(ctx, &b);
 }
 
 /* What was planned says nothing of the next failure. */
@@ -264,7 +253,7 @@ trouble_begin(struct trouble *t, struct ctx *ctx, struct failure *f,
 	    .apart = apart,
 	    .votes = votes_of(t, ctx, &f->arena));
 	t->state = BEGINNING;
-	t->serial = trouble_command(ctx, &b);
+	t->serial = control_send(ctx, &b);
 }
 
 /*
@@ -519,7 +508,7 @@ register_detection(struct trouble *t, struct ctx *ctx, const struct failure *f)
 	    .period = app_of(ctx)->noop ? DUR_ZERO : DUR_S(60 *
 		(int64_t)f->config->config->failure_detection_period_block_minutes));
 	t->state = DETECTING;
-	t->serial = trouble_command(ctx, &b);
+	t->serial = control_send(ctx, &b);
 }
 
 void
@@ -644,7 +633,7 @@ on_hooks_ran(struct recoveries *rs, struct ctx *ctx, const struct msg *m)
 		    .id = t->detection, .reason = r->error,
 		    .pause = VETO_PAUSE);
 		t->state = DETECTING;
-		t->serial = trouble_command(ctx, &b);
+		t->serial = control_send(ctx, &b);
 	} else
 		consider(rs, ctx, t);
 }
@@ -798,7 +787,7 @@ on_forgotten(struct ctx *ctx, const struct msg_reconcile_forgotten *f)
 
 	command_pack(&b, leave_cluster, .at = act_wall(ctx),
 	    .key = { f->host, f->port });
-	trouble_command(ctx, &b);
+	control_send(ctx, &b);
 }
 
 /* ---- the frame ---- */

@@ -36,7 +36,7 @@ brake_engage(struct recoveries *rs, struct ctx *ctx, const struct failure *f,
 	rs->brake_retry = mono_add(act_now(ctx), ENGAGE_RETRY);
 	command_pack(&b, set_attribute, .at = act_wall(ctx), .host = BRAKE_HOST,
 	    .name = BRAKE_NAME, .value = BRAKE_ENGAGED);
-	trouble_command(ctx, &b);
+	control_send(ctx, &b);
 	act_log(ctx, LOG_ERROR, "%s", why);
 	act_send(ctx, app_of(ctx)->audit, audit_add,
 	    .type = "engage-failover-brake", .host = f->key.host,

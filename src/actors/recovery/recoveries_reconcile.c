@@ -197,7 +197,7 @@ perform(struct recoveries *rs, struct ctx *ctx, struct tracked *t,
 	switch (a->kind) {
 	case ACTION_COMMAND:
 		buf_add(&b, a->command.data, a->command.len);
-		await(rc, t, a, trouble_command(ctx, &b));
+		await(rc, t, a, control_send(ctx, &b));
 		break;
 	case ACTION_LOG:
 		act_log(ctx, a->level, "%s", a->text);
@@ -346,7 +346,7 @@ record_root(struct reconciler *rc, struct ctx *ctx,
 	command_pack(&b, add_former_primary, .at = act_wall(ctx),
 	    .key = root->in->key, .old = t->predecessor,
 	    .owner = acting_owner(ctx, rc->term, owner));
-	return trouble_command(ctx, &b);
+	return control_send(ctx, &b);
 }
 
 /* Schedules the records of an observed cluster's servers, or creates one. */

@@ -39,7 +39,7 @@ adopt(struct ctx *ctx, const struct control_recovery *r, const char *owner)
 
 	command_pack(&b, adopt_recovery, .at = act_wall(ctx), .uid = r->uid,
 	    .node = app_of(ctx)->hostname, .token = owner, .was = r->token);
-	trouble_command(ctx, &b);
+	control_send(ctx, &b);
 }
 
 static void
@@ -107,10 +107,10 @@ resume_unrecorded(struct ctx *ctx, struct failure *failed, struct key successor)
 	    .cluster = failed->cluster, .alias = failed->alias,
 	    .hint = RECOVERY_HINT_ADOPTED,
 	    .forced = true, .node = app_of(ctx)->hostname, .token = owner);
-	trouble_command(ctx, &b);
+	control_send(ctx, &b);
 	command_pack(&b, amend_recovery, .at = act_wall(ctx), .uid = uid,
 	    .token = owner, .successor = key_text(successor, name));
-	return trouble_command(ctx, &b);
+	return control_send(ctx, &b);
 }
 
 /* The epoch is committed before the recovery names its successor. */
@@ -171,7 +171,7 @@ resume_all(struct recoveries *rs, struct ctx *ctx,
 	/* What was adopted is ours by then. */
 	command_pack(&b, crash_recoveries, .at = act_wall(ctx),
 	    .token = owner, .others = true);
-	trouble_command(ctx, &b);
+	control_send(ctx, &b);
 }
 
 /* ---- when an operation is over ---- */
@@ -188,7 +188,7 @@ begin_anew(struct ctx *ctx, struct trouble *t,
 	command_pack(&b, crash_recoveries, .at = act_wall(ctx),
 	    .token = acting_owner(ctx, raft_acting(ctx), owner),
 	    .uid = r->uid);
-	trouble_command(ctx, &b);
+	control_send(ctx, &b);
 }
 
 void

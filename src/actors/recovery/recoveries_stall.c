@@ -65,7 +65,7 @@ set_state(struct ctx *ctx, struct key key, enum stall_state state)
 	else
 		command_pack(&b, put_tag, .at = act_wall(ctx), .key = key,
 		    .name = STALL_TAG, .value = stall_state_name(state));
-	trouble_command(ctx, &b);
+	control_send(ctx, &b);
 }
 
 static void

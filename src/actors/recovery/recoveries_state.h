@@ -139,7 +139,6 @@ bool recheck_is_pending(struct recoveries *rs, struct ctx *ctx, struct trouble *
     const struct failure *f);
 /* Until the next tick, or news. */
 void trouble_wait(struct recoveries *rs, struct ctx *ctx, struct trouble *t);
-uint32_t trouble_command(struct ctx *ctx, struct buf *command);
 /* target: KEY_NONE for an operation that needs no more than its server. */
 uint32_t trouble_move(struct ctx *ctx, const char *op, struct key key,
     struct key target, int64_t number);

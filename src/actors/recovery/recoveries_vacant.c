@@ -61,7 +61,7 @@ tell_why(struct trouble *t, struct ctx *ctx, const struct vacancy *v,
 	act_log(ctx, LOG_ERROR, "%s", buf_text(&text));
 	command_pack(&b, recovery_step, .at = act_wall(ctx), .uid = uid,
 	    .text = buf_text(&text));
-	trouble_command(ctx, &b);
+	control_send(ctx, &b);
 	buf_fini(&text);
 }
 

@@ -36,16 +36,6 @@
 
 /* ---- telling ---- */
 
-uint32_t
-recovery_command(struct ctx *ctx, struct buf *command)
-{
-	uint32_t serial = act_request(ctx, app_of(ctx)->control, control_run,
-	    ASK_LIMIT, .command = { (uint8_t *)command->data, command->len });
-
-	buf_fini(command);
-	return serial;
-}
-
 void
 recovery_step(const struct recovery *r, struct ctx *ctx, const char *text)
 {
@@ -53,7 +43,7 @@ recovery_step(const struct recovery *r, struct ctx *ctx, const char *text)
 
 	command_pack(&b, recovery_step, .at = act_wall(ctx), .uid = r->uid,
 	    .text = text);
-	recovery_command(ctx, &b);
+	control_send(ctx, &b);
 }
 
 void
@@ -227,12 +217,26 @@ begin_clear(struct recovery *r, struct ctx *ctx)
 }
 
 static bool
+has_hooks_before(const struct recovery *r, struct ctx *ctx)
+{
+	const struct config_shared *c = config_ref(ctx);
+	bool any = c->config->pre_graceful_takeover_processes.count > 0 ||
+	    c->config->on_failure_detection_processes.count > 0 ||
+	    c->config->pre_failover_processes.count > 0;
+
+	shared_unref(c);
+	return any && r->hooks;
+}
+
+/* The request was checked on new facts, which hooks or other operations outdate. */
+static bool
 begin_refresh(struct recovery *r, struct ctx *ctx)
 {
-	if (!recovery_is_graceful(r))
+	if (!recovery_is_graceful(r) ||
+	    (!has_hooks_before(r, ctx) && r->clear_until.us == 0))
 		return false;
 	refresh_begin(&r->refresh, ctx, r->failed);
-	act_after(ctx, REFRESH_LIMIT, recovery_tick);
+	act_after(ctx, mono_sub(r->refresh.until, act_now(ctx)), recovery_tick);
 	return refresh_is_pending(&r->refresh, ctx, r->failed);
 }
 
@@ -280,7 +284,7 @@ begin_detect(struct recovery *r, struct ctx *ctx)
 		    /* A switchover must not hide a real failure that follows. */
 		    .period = recovery_is_graceful(r) ? DUR_ZERO : DUR_S(60 *
 			(int64_t)c->config->failure_detection_period_block_minutes));
-		r->serial = recovery_command(ctx, &b);
+		r->serial = control_send(ctx, &b);
 	}
 	if (r->forced)
 		failure_close(&f);
@@ -361,13 +365,8 @@ request_move(struct recovery *r, struct ctx *ctx, const char *op)
 static bool
 begin_check(struct recovery *r, struct ctx *ctx)
 {
-	const struct config_shared *c = config_ref(ctx);
-	bool wanted = recovery_is_graceful(r) && !r->force && r->hooks &&
-	    (c->config->pre_graceful_takeover_processes.count > 0 ||
-		c->config->on_failure_detection_processes.count > 0 ||
-		c->config->pre_failover_processes.count > 0);
+	bool wanted = recovery_is_graceful(r) && !r->force && has_hooks_before(r, ctx);
 
-	shared_unref(c);
 	if (wanted)
 		request_move(r, ctx, "check-takeover");
 	return wanted;
@@ -426,7 +425,7 @@ begin_settle(struct recovery *r, struct ctx *ctx)
 	command_pack(&b, amend_recovery, .at = act_wall(ctx), .uid = r->uid,
 	    .token = r->owner, .lost = r->lost,
 	    .participants = r->took);
-	recovery_command(ctx, &b);
+	control_send(ctx, &b);
 	buf_init(&b);
 	if (!good && r->err.code == ERR_NONE)
 		err_set(&r->err, ERR_NOT_FOUND, "no server was promoted");
@@ -437,7 +436,7 @@ begin_settle(struct recovery *r, struct ctx *ctx)
 	command_pack(&b, end_recovery, .at = act_wall(ctx), .uid = r->uid,
 	    .token = r->owner, .successful = good,
 	    .error = r->err.text);
-	r->serial = recovery_command(ctx, &b);
+	r->serial = control_send(ctx, &b);
 	return true;
 }
 
@@ -692,7 +691,7 @@ adopt(const struct recovery *r, struct ctx *ctx,
 	command_pack(&b, adopt_recovery, .at = act_wall(ctx), .uid = r->uid,
 	    .node = app_of(ctx)->hostname, .token = r->owner,
 	    .was = row->token);
-	recovery_command(ctx, &b);
+	control_send(ctx, &b);
 }
 
 /* Of a process that died: its plan is over, and somebody was promoted. */
@@ -754,7 +753,7 @@ on_recovery_renew(struct recovery *r, struct ctx *ctx)
 		return;
 	command_pack(&b, renew_recovery, .at = act_wall(ctx), .uid = r->uid,
 	    .token = r->owner);
-	r->renewal = recovery_command(ctx, &b);
+	r->renewal = control_send(ctx, &b);
 	act_after(ctx, RENEW_EVERY, recovery_renew);
 }
 

@@ -80,7 +80,7 @@ untag(const struct recovery *r, struct ctx *ctx, const struct control *c)
 			continue;
 		command_pack(&b, untag, .at = act_wall(ctx), .key = r->chosen,
 		    .name = tags[i]);
-		recovery_command(ctx, &b);
+		control_send(ctx, &b);
 	}
 }
 
@@ -106,7 +106,7 @@ recovery_replaced(const struct recovery *r, struct ctx *ctx)
 	if (!recovery_is_graceful(r))
 		failure_lose(ctx, r->failed);
 	command_pack(&b, end_downtime, .at = act_wall(ctx), .key = r->chosen);
-	recovery_command(ctx, &b);
+	control_send(ctx, &b);
 }
 
 /* Whether its sources lead to a former primary, rather than to the new one. */

@@ -35,7 +35,7 @@ keep_chosen(struct recovery *r, struct ctx *ctx, bool loss_known,
 	    .successor_alias = alias_of(ctx, r->chosen, &r->arena),
 	    .coordinates = r->at, .acks = r->acks, .method = r->method,
 	    .lost = r->lost, .loss_known = loss_known, .loss = loss);
-	r->amended = recovery_command(ctx, &b);
+	r->amended = control_send(ctx, &b);
 }
 
 static void

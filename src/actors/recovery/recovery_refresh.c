@@ -6,6 +6,7 @@
 
 #include "actors/failure.h"
 #include "actors/preflight/preflight.h"
+#include "actors/session/spares.h"
 
 /* A server that is known to be down or hung is not waited for. */
 static bool
@@ -34,20 +35,23 @@ refresh_begin(struct refresh *r, struct ctx *ctx, struct key primary)
 {
 	struct failure f;
 	size_t count = failure_open(&f, ctx, primary) ? f.snap->n : 0;
+	dur_t limit =
+	    network_limit(NET_READINESS, failure_round_trip(ctx, primary));
 
 	r->since = act_wall(ctx);
-	r->until = mono_add(act_now(ctx), REFRESH_LIMIT);
+	r->until = mono_add(act_now(ctx), limit);
 	for (size_t i = 0; i < count; i++) {
 		const struct member *m = &f.snap->members[i];
 
-		if (needs_probe(r, m, primary))
-			act_request(ctx, app_of(ctx)->directory, server_probe,
-			    REFRESH_LIMIT, .host = m->in->key.host,
-			    .port = m->in->key.port);
+		if (!needs_probe(r, m, primary))
+			continue;
+		spares_prepare(ctx, m);
+		act_request(ctx, app_of(ctx)->directory, server_probe, limit,
+		    .host = m->in->key.host, .port = m->in->key.port);
 	}
 	if (count > 0 && needs_check(r, ctx, primary))
-		act_request(ctx, app_of(ctx)->preflight, preflight_run,
-		    REFRESH_LIMIT, .cluster = f.snap->name);
+		act_request(ctx, app_of(ctx)->preflight, preflight_run, limit,
+		    .cluster = f.snap->name);
 	failure_close(&f);
 }
 

@@ -9,9 +9,6 @@
 #include "actors/app.h"
 #include "topology/key.h"
 
-/* A server that takes longer is judged on its previous probe. */
-#define REFRESH_LIMIT DUR_S(1)
-
 struct refresh {
 	wall_t since;
 	mono_t until; /* 0: not begun */
@@ -21,7 +18,8 @@ struct refresh {
  * checks. */
 void refresh_begin(struct refresh *r, struct ctx *ctx, struct key primary);
 
-/* True until all results are published, or REFRESH_LIMIT has passed. */
+/* True until all results are published. After NET_READINESS, a server is judged
+ * on its previous ones. */
 bool refresh_is_pending(
     const struct refresh *r, struct ctx *ctx, struct key primary);
 

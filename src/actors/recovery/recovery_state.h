@@ -91,8 +91,6 @@ void recovery_step(const struct recovery *r, struct ctx *ctx, const char *text);
 /* The first failure is what is answered; later ones are told. */
 void recovery_fail(struct recovery *r, struct ctx *ctx, enum err_code code,
     const char *error);
-/* Takes the command's memory. */
-uint32_t recovery_command(struct ctx *ctx, struct buf *command);
 
 static inline bool
 recovery_is_graceful(const struct recovery *r)

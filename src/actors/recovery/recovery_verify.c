@@ -11,9 +11,10 @@
 #include "actors/recovery/recovery_state.h"
 #include "actors/world_board.h"
 #include "control/feature.h"
+#include "topology/network_limits.h"
 
 #define PROBE_PAUSE DUR_MS(100)
-#define PROBE_LIMIT DUR_S(1)
+#define PROBE_LIMIT NET_STATEMENT
 #define TICK DUR_MS(5)
 
 /* A server that is known to be down or hung is not waited for. */
@@ -124,7 +125,7 @@ store(struct recovery *r, struct ctx *ctx)
 		    .cause = r->outcome.cause, .action = r->outcome.action,
 		    .replica = r->outcome.replica,
 		    .replica_error = r->outcome.replica_error);
-		serial = recovery_command(ctx, &b);
+		serial = control_send(ctx, &b);
 	} else if (recovery_is_degraded(r)) {
 		r->failed_steps =
 		    arena_printf(&r->arena, "promoted, but degraded: %s. %s",

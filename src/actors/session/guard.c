@@ -10,8 +10,9 @@
 
 #include "mysql/rows.h"
 #include "plan/sql.h"
+#include "topology/network_limits.h"
 
-#define LIMIT DUR_S(1)
+#define LIMIT NET_STATEMENT
 enum { ERROR_NO_PRIVILEGE = 1227 };
 
 void

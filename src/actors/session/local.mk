@@ -6,4 +6,6 @@ src_actors_libactors_a_SOURCES += \
 	%D%/dialer.h \
 	%D%/guard.c \
 	%D%/guard.h \
-	%D%/session.c
+	%D%/session.c \
+	%D%/spares.c \
+	%D%/spares.h

@@ -176,7 +176,8 @@ dial(struct session *s, struct ctx *ctx)
 	left.us -= left.us / 10 < DIAL_AHEAD.us ? left.us / 10 : DIAL_AHEAD.us;
 	if (left.us < 1)
 		left = DUR_US(1);
-	s->dial = act_request(ctx, app_of(ctx)->dialer, dial, left,
+	s->dial = act_request(ctx, s->arg.takes_spare ? app_of(ctx)->spares :
+	    app_of(ctx)->dialer, dial, left,
 	    .host = s->arg.host, .port = s->arg.port, .limit_us = left.us,
 	    .tls = s->tls, .hung = s->hung > 0,
 	    .quick = s->hung % PATIENT_EVERY != 0);

@@ -60,6 +60,18 @@ control_shared_ref(struct ctx *ctx)
 	return c;
 }
 
+#define COMMAND_LIMIT DUR_S(20)
+
+uint32_t
+control_send(struct ctx *ctx, struct buf *command)
+{
+	uint32_t serial = act_request(ctx, app_of(ctx)->control, control_run,
+	    COMMAND_LIMIT, .command = { (const uint8_t *)command->data, command->len });
+
+	buf_fini(command);
+	return serial;
+}
+
 static void
 free_shared(struct shared *s)
 {

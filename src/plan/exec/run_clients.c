@@ -22,6 +22,7 @@
 #include "base/mem.h"
 #include "mysql/rows.h"
 #include "plan/exec/statement_kind.h"
+#include "topology/network_limits.h"
 
 /* Last in its batch, so that the process list is usable if this fails. */
 #define STATEMENTS_QUERY "SELECT ID AS thread_id, LEFT(INFO, 16384) AS text, " \
@@ -274,7 +275,7 @@ begin_end_clients(struct lane *l)
 
 /* ---- a blocked read_only ---- */
 
-#define BLOCKERS_LIMIT DUR_S(1)
+#define BLOCKERS_LIMIT NET_STATEMENT
 #define UNBLOCK_LIMIT DUR_S(3)
 
 static void

@@ -205,7 +205,8 @@ lane_query(struct lane *l, unsigned server, const char *text, dur_t limit,
 	lane_order(l, RUN_QUERY, limit, then);
 	l->order.server = server;
 	l->order.secret = secret;
-	s->touched = true;
+	/* After a mere SHOW, the next step need not probe the server again. */
+	s->touched |= strncmp(text, "SHOW ", 5) != 0;
 }
 
 void

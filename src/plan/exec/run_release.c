@@ -34,10 +34,8 @@ enum { HOLD_S = 4, HOLD_SURE_S = HOLD_S - 2 };
 #define HOLD_LIMIT DUR_S(HOLD_S + 1)
 /* Two attempts, however short the step is: the server answers. */
 #define RELEASE_LIMIT DUR_S(2 * (HOLD_S + 1))
-#define PENDING_LIMIT DUR_S(1)
 #define RELEASE_LOOK DUR_MS(20)
 #define STUCK_SHOWS_WITHIN DUR_MS(1200)
-#define FLUSH_LIMIT DUR_MS(700)
 
 /* ---- who is there ---- */
 
@@ -271,7 +269,8 @@ void
 release_pending(struct lane *l, lane_fn *then)
 {
 	l->wait_end = then;
-	lane_query(l, l->server, CLIENTS_QUERY, PENDING_LIMIT, false, on_pending);
+	lane_query(l, l->server, CLIENTS_QUERY,
+	    network_limit(NET_QUERY, l->run->plan->round_trip), false, on_pending);
 }
 
 /* ---- RELEASE_COMMITS ---- */
@@ -315,8 +314,10 @@ may_be_stuck_behind(struct lane *l)
 static void
 send_flush(struct lane *l)
 {
-	if (lane_step(l)->number == RELEASE_IF_STUCK && lane_left(l).us > FLUSH_LIMIT.us)
-		l->deadline = mono_add(l->run->now, FLUSH_LIMIT);
+	dur_t limit = network_limit(NET_FLUSH_LOGS, l->run->plan->round_trip);
+
+	if (lane_step(l)->number == RELEASE_IF_STUCK && lane_left(l).us > limit.us)
+		l->deadline = mono_add(l->run->now, limit);
 	step_plain(l);
 }
 

@@ -19,9 +19,10 @@
 #include "plan/channel_options.h"
 #include "plan/exec/run_impl.h"
 #include "plan/saved_channel.h"
+#include "topology/network_limits.h"
 
 /* For each query. The reset must not be delayed for long. */
-#define READ_LIMIT DUR_S(1)
+#define READ_LIMIT NET_STATEMENT
 
 static const struct instance *
 server_of(struct lane *l)

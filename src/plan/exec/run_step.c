@@ -306,7 +306,8 @@ static void
 wait_more(struct lane *l)
 {
 	/* Polling adds at most this part to the time that the server needs. */
-	int64_t part = l->run->plan->leaves_source ? 16 : 4;
+	int64_t part = l->run->plan->leaves_source ||
+	    key_valid(l->run->plan->chosen) ? 16 : 4;
 	dur_t pause = { mono_sub(l->run->now, l->looked_since).us / part };
 
 	if (pause.us < LOOK_PAUSE_MIN.us || l->looks_often)

@@ -387,19 +387,39 @@ turn_soon(struct making *m, const struct member *r, const struct member *t,
 	return make_turn(m, r, t, spot);
 }
 
+/*
+ * After its login, a replica needs about ten more round trips to connect. A distant
+ * candidate is promoted meanwhile, if its first commits will wait for that replica.
+ */
+static bool
+promotes_during_handshake(const struct promoting *pr)
+{
+	const struct plan *p = pr->m->p;
+	const struct instance *t = pr->t->in;
+
+	return round_trip_is_long(p->round_trip) && p->acks > 0 &&
+	    (p->ack_members != NULL || (t->semi_sync_waits_alone &&
+		t->semi_sync_source_timeout_ms > (uint64_t)MAKE_ATTACH.us / 1000));
+}
+
 /* Those who are to acknowledge its first commits; value: how many. */
 static size_t
-attach_ackers(struct promoting *pr)
+attach_ackers(struct promoting *pr, enum make_part part)
 {
 	struct making *m = pr->m;
 	struct make_acks acks = make_semi_sync(m, pr->old, pr->t, &pr->other,
 	    false);
-	size_t first;
+	bool overlaps = part == MAKE_ACKERS && promotes_during_handshake(pr);
+	size_t first, step = m->p->steps;
 
-	make_semi_source(m, pr->t, acks.wanted > 0);
+	if (!overlaps)
+		make_semi_source(m, pr->t, acks.wanted > 0);
 	/* One more than are needed, for one may fail. */
 	first = acks.can <= acks.wanted ? acks.can : acks.wanted + 1;
 	follow(pr, 0, first, make_follow, true);
+	for (; overlaps && step < m->p->steps; step++)
+		if (m->p->step[step].verb == DO_START)
+			m->p->step[step].number = START_UNTIL_LOGIN;
 	return first;
 }
 
@@ -415,7 +435,8 @@ go_on(const struct promoting *pr)
 
 		if (r == NULL || s->known == NULL || !make_is_source(pr->t, r) ||
 		    !make_is_source(pr->old, s->known) ||
-		    r->in->io_state != THREAD_STOPPED)
+		    (r->in->io_state != THREAD_STOPPED &&
+			!promotes_during_handshake(pr)))
 			continue;
 		make_track(m, r);
 		make_go_on(m, r);
@@ -466,9 +487,11 @@ make_promote(struct making *m, const struct member *old,
 	make_loss(m, old, t);
 	list_others(&pr, others);
 	if (part != MAKE_REST)
-		first = attach_ackers(&pr);
+		first = attach_ackers(&pr, part);
 	else
 		put_ackers_first(m, t, &pr.other);
+	if (part == MAKE_REST && promotes_during_handshake(&pr))
+		make_semi_source(m, t, true);
 	if (part != MAKE_ACKERS)
 		promote(&pr, first);
 	else
