@@ -11,6 +11,7 @@
 #	$net->cut('a', from => 'b');	# only between these two
 #	$net->cut('a', from => 'test');	# the test, its daemon and its clients
 #	$net->mend('a');
+#	Net->new(round_trip_ms => 60, sites => { a => 1, b => 2 });
 #
 # The program runs in a network namespace with a bridge, 10.77.0.1; each server
 # in one of its own behind it, so that nothing of the machine's network is
@@ -21,6 +22,7 @@ package Net;
 use strict;
 use warnings;
 
+use Helper;
 use Topology;
 
 my $INSIDE = 'ORCHESTRATOR_TEST_NET';
@@ -63,8 +65,8 @@ sub run {
 }
 
 sub new {
-	my ($class) = @_;
-	my $self = bless { last => 1, of => {}, home => Topology->folder },
+	my ($class, %option) = @_;
+	my $self = bless { %option, last => 1, of => {}, home => Topology->folder },
 	    $class;
 	die "net: not inside\n" if !$ENV{$INSIDE};
 	if (!quietly('ip', 'link', 'show', 'orc')) {
@@ -101,6 +103,26 @@ sub hold {
 	return $pid;
 }
 
+# The bridge of a site and its MAC address. wirefilter delays its link to the main bridge.
+my $sites = 0;
+sub site {
+	my ($self, $name) = @_;
+	return @{ $self->{site}{$name} } if $self->{site}{$name};
+	my $n = ++$sites;
+	my $mac = sprintf '02:77:00:00:%02x:%02x', $n >> 8, $n & 255;
+	my $hub = $self->{home}->dir . "/hub$n";
+	run(split ' ', "ip $_") for "link add site$n address $mac up type bridge",
+	    "tuntap add near$n mode tap", "tuntap add far$n mode tap",
+	    "link set near$n master site$n up", "link set far$n master orc up";
+	Helper::start($self->{home}, "hub$n", qw(vde_switch --nostdin --hub --tap), "near$n", '--sock', $hub);
+	Topology::wait_for('vde_switch', sub { -e "$hub/ctl" });
+	# wirefilter ends with its standard input. A round trip crosses two links twice.
+	POSIX::mkfifo("$hub.in", 0600) or die "net: mkfifo: $!\n";
+	Helper::start($self->{home}, "link$n", 'sh', '-c', 'exec wirefilter "$@" <>"$0"', "$hub.in",
+	    '-v', "$hub:tap://far$n", '-d', $self->{round_trip_ms} / 4);
+	return @{ $self->{site}{$name} = [ "site$n", $mac ] };
+}
+
 # Where that server is to live: its address, port and namespace.
 my $address = 1;
 sub place {
@@ -114,6 +136,13 @@ sub place {
 	run(@in, qw(ip link set lo up));
 	run(@in, 'ip', 'addr', 'add', "$host/16", 'dev', 'eth0');
 	run(@in, qw(ip link set eth0 up));
+	if ($self->{round_trip_ms}) {
+		my ($bridge, $mac) = $self->site($self->{sites}{$name});
+		run(qw(ip link set), "o$address", 'master', $bridge);
+		# The test and its clients are next to every server.
+		run(qw(ip route add), $host, 'dev', $bridge, qw(src 10.77.0.1));
+		run(@in, qw(ip neigh add 10.77.0.1 dev eth0 lladdr), $mac);
+	}
 	$self->{of}{$name} = { pid => $pid, host => $host };
 	return ($host, $PORT, $pid);
 }

@@ -254,11 +254,15 @@ sub takeover {
 	my ($self, $to) = @_;
 	my $path = '/api/graceful-master-takeover-auto/' . join '/',
 	    map { $self->{t}->addr($_) =~ tr{:}{/}r } $self->{primary}, $to;
-	my @answer;
+	my (@answer, $took);
 	$self->end_dumps($to);
 	$self->await_well;
 	my $r = $self->watch('takeover', sub {
-		@answer = $self->{d}->get($path) }, sub { });
+		my $began = time;
+		@answer = $self->{d}->get($path);
+		$took = time - $began;
+	}, sub { });
+	$r->{took} = $took;
 	$r->{status} = $answer[0];
 	$r->{message} = ref $answer[1] eq 'HASH' ? $answer[1]{Message} : '';
 	return $r;
