@@ -114,12 +114,14 @@ sub site {
 	run(split ' ', "ip $_") for "link add site$n address $mac up type bridge",
 	    "tuntap add near$n mode tap", "tuntap add far$n mode tap",
 	    "link set near$n master site$n up", "link set far$n master orc up";
-	Helper::start($self->{home}, "hub$n", qw(vde_switch --nostdin --hub --tap), "near$n", '--sock', $hub);
-	Topology::wait_for('vde_switch', sub { -e "$hub/ctl" });
-	# wirefilter ends with its standard input. A round trip crosses two links twice.
+	# Both programs end with their standard input, so that is a pipe without data.
 	POSIX::mkfifo("$hub.in", 0600) or die "net: mkfifo: $!\n";
-	Helper::start($self->{home}, "link$n", 'sh', '-c', 'exec wirefilter "$@" <>"$0"', "$hub.in",
-	    '-v', "$hub:tap://far$n", '-d', $self->{round_trip_ms} / 4);
+	my @with_input = ('sh', '-c', 'exec "$@" <>"$0"', "$hub.in");
+	Helper::start($self->{home}, "hub$n", @with_input, qw(vde_switch --hub --tap), "near$n", '--sock', $hub);
+	Topology::wait_for('vde_switch', sub { -e "$hub/ctl" });
+	# A round trip crosses two links twice.
+	Helper::start($self->{home}, "link$n", @with_input, qw(wirefilter -v), "$hub:tap://far$n",
+	    '-d', $self->{round_trip_ms} / 4);
 	return @{ $self->{site}{$name} = [ "site$n", $mac ] };
 }
 
