@@ -274,6 +274,14 @@ failure_judge(struct failure *f, struct ctx *ctx, enum analysis_code code,
 	return recovery_judge(j, &c, &f->arena);
 }
 
+bool
+failure_judge_confirmed(struct failure *f, struct ctx *ctx, enum analysis_code code,
+    struct judgement *j)
+{
+	failure_judge(f, ctx, code, false, j);
+	return judgement_open(j, GATE_CONFIRMED);
+}
+
 /* ---- who is lost ---- */
 
 /* "Until it replicates again", which ends it earlier. */

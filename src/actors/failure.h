@@ -47,6 +47,9 @@ const char *failure_alias(const struct control *c,
  */
 bool failure_judge(struct failure *f, struct ctx *ctx, enum analysis_code code,
     bool forced, struct judgement *j);
+/* The same for an automatic recovery, given that the failure is confirmed. */
+bool failure_judge_confirmed(struct failure *f, struct ctx *ctx,
+    enum analysis_code code, struct judgement *j);
 
 /* The time until FailoverDelayMilliseconds allows its failover; zero: it does. */
 dur_t failure_delay_left(const struct failure *f, wall_t now);

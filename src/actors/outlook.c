@@ -145,7 +145,7 @@ judge(void *arg, enum analysis_code code, struct judgement *j)
 			.why = "the cluster has not been analyzed yet" };
 		return false;
 	}
-	failure_judge(&o->failure, o->ctx, code, false, j);
+	failure_judge_confirmed(&o->failure, o->ctx, code, j);
 	/* The delay postpones a failover, but does not prevent it. */
 	o->f.delay_left = failure_delay_left(&o->failure, act_wall(o->ctx));
 	open = judgement_open(j, GATE_DELAY);
@@ -219,7 +219,6 @@ open_topology(struct outlook *o, struct ctx *ctx,
 	o->others = (struct world_board){ 0 };
 	world_board_open(&o->board, ctx, key, 1);
 	failure_open(&o->failure, ctx, key[0]);
-	o->failure.verdict.confirmed = true;
 	config = o->board.config->config;
 	alias = r != NULL ? control_alias_override(w->control, r->name) : NULL;
 	if (alias == NULL)

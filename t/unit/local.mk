@@ -315,3 +315,11 @@ t_unit_job_t_SOURCES = %D%/job.c %D%/job_cases.def src/recovery/job.c \
 	src/recovery/job_rebuild.c src/recovery/job_restart.c
 t_unit_job_t_CPPFLAGS = $(RECOVERY_TEST_CPPFLAGS) -DRECOVERY_MUTANTS
 t_unit_job_t_LDADD = src/recovery/librecovery.a $(LIBS_PLAN)
+
+# confirm
+check_PROGRAMS += %D%/confirm.t
+TESTS += %D%/confirm.t
+t_unit_confirm_t_SOURCES = %D%/confirm.c
+t_unit_confirm_t_CPPFLAGS = $(RECOVERY_TEST_CPPFLAGS)
+t_unit_confirm_t_LDADD = src/recovery/librecovery.a src/plan/libplan.a \
+	$(LIBS_TOPOLOGY) $(MSGPACK_LIBS)

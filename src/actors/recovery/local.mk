@@ -4,7 +4,7 @@ src_actors_libactors_a_SOURCES += \
 	%D%/recoveries.c \
 	%D%/recoveries.h \
 	%D%/recoveries_deaf.c \
-	%D%/recoveries_recheck.c \
+	%D%/recoveries_confirm.c \
 	%D%/recoveries_brake.c \
 	%D%/recoveries_doubt.c \
 	%D%/recoveries_preempt.c \

@@ -9,7 +9,7 @@
  *
  * What waits is judged anew each second by what is published then: a filter, a
  * pause after a failed attempt, a downtime that ends need no other message.
- * Rules are recovery/judge.h; uniqueness and blocks are the control state's.
+ * Rules are recovery/confirm.h and judge.h; uniqueness and blocks are the control state's.
  */
 #include "config.h"
 
@@ -20,8 +20,6 @@
 
 #include "actors/classes.h"
 #include "actors/consensus/consensus.h"
-#include "analysis/rewind.h"
-#include "analysis/witness.h"
 #include "base/mem.h"
 #include "config/conf.h"
 #include "plan/plan.h"
@@ -29,12 +27,8 @@
 
 #define TICK DUR_S(1)
 #define ASK_LIMIT DUR_S(20)
-/* What other nodes saw counts for so long. */
-#define AGREED_FOR DUR_S(5)
 /* The reconciler repeats a request for a failover within this time. */
 #define REQUESTED_FOR DUR_S(3)
-#define FOLLOW_AGAIN DUR_S(10)
-#define BLOCKED_AGAIN DUR_S(CONTROL_BLOCKED_S / 2)
 /* A hook that forbids to go on is asked again after so long. */
 #define VETO_PAUSE DUR_S(60)
 
@@ -139,58 +133,6 @@ trouble_move(struct ctx *ctx, const char *op, struct key key, struct key target,
 
 /* ---- may it be recovered? ---- */
 
-/* The primary is reachable, and has failed by losing transactions. */
-static bool
-is_rewound(const struct trouble *t, struct ctx *ctx, const struct failure *f)
-{
-	return act_now(ctx).us < t->rewound_until.us &&
-	    f->m->health.failures == 0 &&
-	    record_has_role(f->control->control, f->key, ROLE_PRIMARY) &&
-	    rewind_of(f->control->control, f->key) != NULL;
-}
-
-static enum analysis_code
-detected_code(const struct trouble *t, struct ctx *ctx, const struct failure *f)
-{
-	if (!is_rewound(t, ctx, f))
-		return f->an->code;
-	return f->m->in->is_co_primary ? ANALYSIS_DEAD_CO_PRIMARY :
-	    ANALYSIS_DEAD_PRIMARY;
-}
-
-/* Once, until it is for another reason. */
-static void
-tell_why(struct trouble *t, struct ctx *ctx, const struct failure *f,
-    const struct judgement *j)
-{
-	const char *why = j->gate[j->first].why;
-
-	if (strncmp(t->why, why, sizeof t->why - 1) == 0)
-		return;
-	snprintf(t->why, sizeof t->why, "%s", why);
-	act_log(ctx, LOG_NOTICE, "No recovery of %s (%s): %s", t->text,
-	    analysis_name(detected_code(t, ctx, f)), why);
-}
-
-/* People see what is held off by which recovery. */
-static void
-write_blocked(struct trouble *t, struct ctx *ctx, const struct failure *f,
-    const struct judgement *j)
-{
-	struct buf b = { 0 };
-	wall_t now = act_wall(ctx);
-
-	if (j->blocker == 0 || (j->first != GATE_EARLIER &&
-	    j->first != GATE_RUNNING) ||
-	    wall_sub(now, t->blocked).us < BLOCKED_AGAIN.us)
-		return;
-	t->blocked = now;
-	command_pack(&b, block_recovery, .at = now, .key = f->key,
-	    .cluster = f->cluster, .code = analysis_name(detected_code(t, ctx, f)),
-	    .blocker = j->blocker);
-	control_send(ctx, &b);
-}
-
 /* What was planned says nothing of the next failure. */
 static dur_t
 period_of(const struct trouble *t, const struct member *failed,
@@ -201,20 +143,13 @@ period_of(const struct trouble *t, const struct member *failed,
 	    DUR_S(c->recovery_period_block_seconds);
 }
 
-static bool
-is_recent(struct ctx *ctx, const struct agreed *a)
-{
-	return a->at.us != 0 &&
-	    mono_sub(act_now(ctx), a->at).us <= AGREED_FOR.us;
-}
-
 /* What the others said is the evidence that it begins with: "" if there is none. */
 static const char *
 votes_of(const struct trouble *t, struct ctx *ctx, struct arena *a)
 {
-	if (!is_recent(ctx, &t->agreed))
+	if (!vote_is_valid(ctx, &t->agreed))
 		return "";
-	return !is_recent(ctx, &t->heir_agreed) ? t->agreed.votes :
+	return !vote_is_valid(ctx, &t->heir_agreed) ? t->agreed.votes :
 	    arena_printf(a, "%s; votes on its successor %s: %s",
 		t->agreed.votes, t->heir, t->heir_agreed.votes);
 }
@@ -256,159 +191,10 @@ trouble_begin(struct trouble *t, struct ctx *ctx, struct failure *f,
 	t->serial = control_send(ctx, &b);
 }
 
-/*
- * In a raft group one node's sight is not enough to replace a server: the others
- * look for it as well.  What is mended is there for all to see.
- */
-static bool
-needs_votes(struct ctx *ctx, const struct failure *f, enum recovery_kind kind)
-{
-	return in_raft_group(app_of(ctx)) &&
-	    f->config->config->expect_failure_analysis_concensus &&
-	    kind != RECOVERY_READ_ONLY && kind != RECOVERY_SEMI_SYNC;
-}
-
-/* The primary, if it is unreachable and the failed server is a former one. */
-static struct key
-missed_successor(struct ctx *ctx, const struct failure *f)
-{
-	const struct control_cluster_tenure *t =
-	    record_successor(f->control->control, f->key);
-	struct failure primary;
-	bool missed;
-
-	if (t == NULL)
-		return KEY_NONE;
-	missed = failure_open(&primary, ctx, t->primary) &&
-	    primary.m->health.failures > 0;
-	failure_close(&primary);
-	return missed ? t->primary : KEY_NONE;
-}
-
-/*
- * false: they have said all that is to be known.  Where others reach the heir,
- * clients do as well: another one would be a second primary.
- */
-static bool
-ask_others(struct trouble *t, struct ctx *ctx, struct failure *f)
-{
-	struct key about = trouble_key(t);
-	char heir[KEY_TEXT_MAX];
-
-	t->of_heir = is_recent(ctx, &t->agreed);
-	if (t->of_heir) {
-		about = missed_successor(ctx, f);
-		if (!key_valid(about) || (is_recent(ctx, &t->heir_agreed) &&
-			strcmp(key_text(about, heir), t->heir) == 0))
-			return false;
-		key_text(about, t->heir);
-		t->heir_agreed.at = (mono_t){ 0 };
-	}
-	t->state = VOTING;
-	t->serial = act_request(ctx, app_of(ctx)->consensus, raft_vote,
-	    ASK_LIMIT, .host = about.host, .port = about.port);
-	return true;
-}
-
-/*
- * It may be out of our sight and no one else's.  Who was to follow is told to, and shows
- * it.
- */
-static bool
-is_untried(struct trouble *t, struct ctx *ctx, const struct failure *f)
-{
-	const struct control *c = f->control->control;
-	const struct member *who = witness_untried(c, f->m, f->snap->members,
-	    f->snap->analysis->all.replica + f->an->first,
-	    f->an->facts.replicas, act_wall(ctx));
-
-	if (who != NULL && record_promotion(c, f->key)->ended.us != 0 &&
-	    act_now(ctx).us >= t->follow_again.us) {
-		t->follow_again = mono_add(act_now(ctx), FOLLOW_AGAIN);
-		act_log(ctx, LOG_NOTICE, "%s is unreachable, and no replica has "
-		    "tried to connect to it yet. Checking whether it is running",
-		    t->text);
-		trouble_move(ctx, "start-replica", who->in->key, KEY_NONE, 0);
-	}
-	return who != NULL;
-}
-
-/*
- * Whoever runs in its way has promoted it: what that has still to do, with replicas
- * that may hang, is of no use any more.
- */
-static void
-leave_rest(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
-    struct failure *f, const struct judgement *j)
-{
-	const struct control_recovery *r;
-	struct trouble *by, *next;
-
-	if (j->first != GATE_RUNNING || !recovery_kind_promotes(j->kind) ||
-	    is_untried(t, ctx, f) || (needs_votes(ctx, f, j->kind) && ask_others(t, ctx, f)))
-		return;
-	HASH_ITER (hh, rs->all, by, next) {
-		r = by->state != RUNNING ? NULL :
-		    control_recovery_uid(f->control->control, by->uid);
-		if (r == NULL || strcmp(r->successor, t->text) != 0)
-			continue;
-		t->is_next = true;
-		act_send(ctx, by->actor, recovery_stop, .lost = true,
-		    .why = "the new primary has failed and must be replaced");
-	}
-}
-
-static void
-recover(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
-    struct failure *f, enum analysis_code code)
-{
-	dur_t wait = doubt_time_left(rs, ctx, f);
-	struct judgement j;
-
-	f->in_flight = brake_in_flight(rs, f);
-	if (wait.us > 0)
-		tick_within(rs, ctx, wait);
-	if (rs->running >= AT_ONCE)
-		act_log(ctx, LOG_INFO, "Recovery of %s is queued: %u recoveries "
-		    "are running", t->text,
-		    rs->running);
-	else if (!failure_judge(f, ctx, code, false, &j) && !vacant_may(t, &j)) {
-		tell_why(t, ctx, f, &j);
-		if (j.first == GATE_DELAY)
-			doubt_delayed(rs, ctx, f);
-		brake_engage(rs, ctx, f, &j);
-		write_blocked(t, ctx, f, &j);
-		leave_rest(rs, ctx, t, f, &j);
-	} else if (j.kind == RECOVERY_READ_ONLY &&
-	    !failure_members_probed(f, ctx)) {
-		act_log(ctx, LOG_DEBUG, "Recovery of %s is delayed: checking "
-		    "whether one of its replicas was already promoted", t->text);
-	} else if (is_rewound(t, ctx, f) || (wait.us == 0 &&
-	    !(recovery_kind_promotes(j.kind) && (is_untried(t, ctx, f) ||
-		recheck_is_pending(rs, ctx, t, f))) &&
-		(!needs_votes(ctx, f, j.kind) || !ask_others(t, ctx, f)))) {
-		trouble_begin(t, ctx, f, code, j.kind);
-	}
-}
-
-/*
- * The analysis knows only what it has seen.  Were a new primary taken for an
- * intermediate source, its replicas would go back below the one that it replaced.
- */
-static enum analysis_code
-code_of(const struct failure *f)
-{
-	return recovery_kind_of(f->an->code) == RECOVERY_INTERMEDIATE &&
-		record_promoted_unseen(f->control->control, f->m) ?
-	    ANALYSIS_DEAD_PRIMARY :
-	    f->an->code;
-}
-
 /* false: the failure is gone, and so is t. */
 static bool
 consider(struct recoveries *rs, struct ctx *ctx, struct trouble *t)
 {
-	enum analysis_code code;
 	struct failure f;
 	bool still;
 
@@ -425,27 +211,8 @@ consider(struct recoveries *rs, struct ctx *ctx, struct trouble *t)
 		wish_go(rs, ctx, t);
 		return true;
 	}
-	still = failure_open(&f, ctx, trouble_key(t));
-	if (still && is_rewound(t, ctx, &f)) {
-		f.verdict.confirmed = true;
-		recover(rs, ctx, t, &f, detected_code(t, ctx, &f));
-	} else if (still && f.verdict.confirmed && analysis_acts(f.an->code)) {
-		t->vacant[0] = '\0'; /* who follows it can take its place */
-		t->unseen = false;
-		recover(rs, ctx, t, &f, code_of(&f));
-	} else {
-		still = resume_waits(t, ctx, &f, &code);
-		if (!still)
-			still = vacant_waits(t, ctx, &f, &code);
-		if (!still)
-			still = stall_waits(rs, ctx, t, &f, &code);
-		if (!still)
-			still = deaf_waits(rs, ctx, &f, &code);
-		if (!still)
-			still = transfer_waits(rs, ctx, t, &f);
-		if (code != ANALYSIS_NO_PROBLEM)
-			recover(rs, ctx, t, &f, code);
-	}
+	failure_open(&f, ctx, trouble_key(t));
+	still = trouble_confirm(rs, ctx, t, &f);
 	failure_close(&f);
 	if (!still)
 		trouble_drop(rs, t);
@@ -496,7 +263,7 @@ on_recoveries_tick(struct recoveries *rs, struct ctx *ctx)
 static void
 register_detection(struct trouble *t, struct ctx *ctx, const struct failure *f)
 {
-	enum analysis_code code = detected_code(t, ctx, f);
+	enum analysis_code code = trouble_detected_code(t, ctx, f);
 	struct buf b = { 0 };
 
 	command_pack(&b, detect, .at = act_wall(ctx), .key = f->key,
@@ -519,7 +286,7 @@ trouble_rewound(struct recoveries *rs, struct ctx *ctx, struct failure *f)
 
 	if (t == NULL)
 		t = trouble_add(rs, f->key);
-	known = is_rewound(t, ctx, f);
+	known = trouble_is_rewound(t, ctx, f);
 	if (!known && (t->state != WAITING || t->wish != NULL))
 		return;
 	t->rewound_until = mono_add(act_now(ctx), REQUESTED_FOR);
@@ -552,7 +319,7 @@ on_recovery_wanted(struct recoveries *rs, struct ctx *ctx,
 	}
 	if (!analysis_acts(f.an->code))
 		doubt_raised(rs, ctx, &f);
-	if (needs_votes(ctx, &f, RECOVERY_PRIMARY))
+	if (vote_is_required(ctx, &f, RECOVERY_PRIMARY))
 		resume_unseen(rs, ctx, &f);
 	if (analysis_recorded(f.an->code)) {
 		if (t == NULL)
@@ -566,7 +333,7 @@ on_recovery_wanted(struct recoveries *rs, struct ctx *ctx,
 static void
 ask_hooks(struct trouble *t, struct ctx *ctx, struct failure *f)
 {
-	enum analysis_code code = detected_code(t, ctx, f);
+	enum analysis_code code = trouble_detected_code(t, ctx, f);
 	const struct control_recovery r = { .uid = failure_uid(ctx, &f->arena),
 		.kind = recovery_kind_name(recovery_kind_of(code)),
 		.failed = f->key, .code = analysis_name(code),

@@ -128,17 +128,16 @@ replica(const struct failure *f, uint32_t k)
 	    k]];
 }
 
-bool
-deaf_waits(struct recoveries *rs, struct ctx *ctx, struct failure *f,
-    enum analysis_code *code)
+struct observation
+deaf_observe(struct recoveries *rs, struct ctx *ctx, struct failure *f)
 {
+	enum analysis_code code;
 	bool watching = false, *deaf;
 	char key[KEY_TEXT_MAX];
 	uint32_t n;
 
-	*code = ANALYSIS_NO_PROBLEM;
-	if (f->an == NULL || f->an->facts.sight != SIGHT_GONE)
-		return false;
+	if (f->an->facts.sight != SIGHT_GONE)
+		return (struct observation){ 0 };
 	n = f->an->facts.replicas;
 	deaf = arena_alloc(&f->arena, (n + 1) * sizeof *deaf);
 	for (uint32_t k = 0; k < n; k++) {
@@ -152,11 +151,10 @@ deaf_waits(struct recoveries *rs, struct ctx *ctx, struct failure *f,
 			is_silent(find_or_add(rs, key), ctx, f, r) :
 				is_hung(rs, ctx, f, key);
 	}
-	*code = witness_judge(&f->snap->analysis->all,
+	code = witness_judge(&f->snap->analysis->all,
 	    (size_t)(f->m - f->snap->members), f->snap->members, deaf);
 	/* It was looked at more than once by then, and so were the others. */
-	f->verdict.confirmed |= *code != ANALYSIS_NO_PROBLEM;
-	return watching || *code != ANALYSIS_NO_PROBLEM;
+	return (struct observation){ watching || code != ANALYSIS_NO_PROBLEM, code };
 }
 
 void

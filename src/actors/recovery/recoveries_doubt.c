@@ -20,7 +20,6 @@
 #include "base/mem.h"
 #include "control/record.h"
 #include "plan/plan.h"
-#include "plan/sql.h"
 #include "analysis/outage.h"
 #include "analysis/rewind.h"
 #include "analysis/witness.h"
@@ -29,7 +28,6 @@
 #define WITNESS_AGAIN DUR_MS(100) /* it was not asked to yet */
 /* Under a failover delay the others follow sooner, but get the same time in all. */
 #define WITNESS_HEAD_START DUR_MS(70)
-#define WITNESS_STOPS DUR_MS(300) /* else the others do not wait for it */
 /* After the end of DOUBT_AGAIN; by then a replica has tried again by itself. */
 #define RECONNECT_FOR DUR_S(40)
 #define DOUBT_AGAIN DUR_S(30)
@@ -252,7 +250,6 @@ doubt_raised(struct recoveries *rs, struct ctx *ctx, struct failure *f)
 	if (!is_missed(f))
 		return;
 	d = find_or_add(rs, f->key);
-	f->verdict.confirmed = true;
 	wait = witness_would_harm(&f->an->facts, &f->m->health) ? OWED_AGAIN :
 	    time_until_check(ctx, d, f);
 	if (wait.us > 0) {
@@ -260,7 +257,7 @@ doubt_raised(struct recoveries *rs, struct ctx *ctx, struct failure *f)
 		return;
 	}
 	/* Brake and delay hold back failovers, not the detection of failures. */
-	if (!failure_judge(f, ctx, dead_code(&f->an->facts), false, &j) &&
+	if (!failure_judge_confirmed(f, ctx, dead_code(&f->an->facts), &j) &&
 	    !judgement_open(&j, GATE_BRAKE) && !judgement_open(&j, GATE_DELAY)) {
 		owe(ctx, d);
 		return;
@@ -575,94 +572,66 @@ doubt_asked(struct recoveries *rs, struct ctx *ctx, const struct msg *m)
 	}
 }
 
-/*
- * Its receiver may not even be stopped yet, where that takes time: what runs
- * still says nothing before the operation is over.
- */
-static bool
-is_undecided(struct ctx *ctx, struct doubt *d, bool alive)
+static enum reconnect_result
+observe_witness(struct ctx *ctx, struct doubt *d, const struct instance *witness)
 {
-	if (!alive || d->asked == 0)
-		return false;
-	if (d->refused) {
-		replace_witness(ctx, d);
-		return true;
-	}
-	look_after(ctx, d, d->hurried ? WITNESS_HEAD_START : WITNESS_AGAIN);
-	return true;
-}
-
-/* The stop of a semi-sync I/O thread on MariaDB 11 waits for a silent source. */
-static bool
-is_slow_to_stop(struct ctx *ctx, const struct doubt *d,
-    const struct instance *witness)
-{
-	return d->hurried && d->asked != 0 && !d->refused &&
-	    sql_is_mariadb(witness) && sql_stop_waits_for_connect(witness) &&
-	    mono_sub(act_now(ctx), d->began).us >= WITNESS_STOPS.us;
-}
-
-static bool
-may_be_logging_in(struct ctx *ctx, const struct doubt *d, const struct instance *witness)
-{
-	return !d->refused && witness->last_io_error[0] == '\0' &&
-	    mono_sub(act_now(ctx), d->disconnected).us <
-		network_limit(NET_WITNESS_LOGIN, d->round_trip).us;
+	/* A witness that the check has only stopped has not failed to connect. */
+	if (d->hurried)
+		d->settled = mono_add(act_now(ctx), network_limit_above(
+		    DUR_US(WITNESS_TIME.us - WITNESS_HEAD_START.us),
+		    NET_WITNESS_LOGIN, d->round_trip));
+	if (witness->io_state != THREAD_RUNNING && d->disconnected.us == 0)
+		d->disconnected = act_now(ctx);
+	return confirm_reconnect(&(struct reconnect_check){
+	    .restart = d->asked == 0 ? RESTART_DONE :
+		d->refused ? RESTART_FAILED : RESTART_RUNNING,
+	    .hurried = d->hurried, .age = mono_sub(act_now(ctx), d->began),
+	    .disconnected_for = mono_sub(act_now(ctx), d->disconnected),
+	    .round_trip = d->round_trip }, witness);
 }
 
 static void
 take_testimony(struct ctx *ctx, struct doubt *d, const struct instance *witness,
     struct arena *a)
 {
-	bool connected = witness->io_state == THREAD_RUNNING;
 	struct failure f;
 
-	/* A witness that the check has only stopped has not failed to connect. */
-	if (d->hurried)
-		d->settled = mono_add(act_now(ctx), network_limit_above(
-		    DUR_US(WITNESS_TIME.us - WITNESS_HEAD_START.us),
-		    NET_WITNESS_LOGIN, d->round_trip));
-	if (!connected && d->disconnected.us == 0)
-		d->disconnected = act_now(ctx);
-	/* Restarting the other replicas could break them in the same way. */
-	if (d->refused && witness->io_state == THREAD_STOPPED &&
-	    witness->last_io_error[0] != '\0' &&
-	    !analysis_failed_to_connect(witness)) {
+	switch (observe_witness(ctx, d, witness)) {
+	case RECONNECT_PENDING:
+		look_after(ctx, d, d->hurried ? WITNESS_HEAD_START : WITNESS_AGAIN);
+		break;
+	case RECONNECT_TRY_ANOTHER: replace_witness(ctx, d); break;
+	case RECONNECT_BROKEN: /* a restart could break the other replicas too */
 		act_log(ctx, LOG_WARNING, "The I/O thread of %s did not restart, "
 		    "so it is not known whether %s is running: %s", d->witness,
 		    d->text, witness->last_io_error);
-		return;
-	}
-	if (analysis_is_refused(witness)) {
+		break;
+	case RECONNECT_REFUSED:
 		act_log(ctx, LOG_WARNING, "%s refuses the connection of its "
 		    "replica %s, so it is running and is not failed over. Fix "
 		    "the cause, or that replica stays disconnected: %s", d->text,
 		    d->witness, witness->last_io_error);
-	} else if (connected && is_slow_to_stop(ctx, d, witness)) {
-		connected = false;
-	} else if (is_undecided(ctx, d, connected || (d->hurried ?
-	    witness->io_state == THREAD_STOPPED : may_be_logging_in(ctx, d, witness)))) {
-		return;
-	} else if (d->hurried && !connected) {
-		act_log(ctx, LOG_NOTICE, "%s has not connected to %s yet. "
-		    "Testing the other replicas too", d->witness, d->text);
-	} else
-		act_log(ctx, LOG_NOTICE, "%s %s connect to %s%s", d->witness,
-		    connected ? "can" : "cannot", d->text, connected ?
-		    ". The source is running, so there is no failover" : "");
-	d->connected = connected || analysis_is_refused(witness);
-	if (connected)
-		return;
-	/* The error stays until its next attempt, even if the source dies. */
-	if (analysis_is_refused(witness)) {
+		d->connected = true;
+		/* The error stays until its next attempt, even if the source dies. */
 		d->again = mono_add(act_now(ctx), REFUSAL_AGAIN);
 		owe(ctx, d);
-		return;
+		break;
+	case RECONNECT_CONNECTED:
+		act_log(ctx, LOG_NOTICE, "%s can connect to %s. The source is "
+		    "running, so there is no failover", d->witness, d->text);
+		d->connected = true;
+		break;
+	case RECONNECT_NOT_CONNECTED:
+		act_log(ctx, LOG_NOTICE, d->hurried ?
+		    "%s has not connected to %s yet. Testing the other replicas too" :
+		    "%s cannot connect to %s", d->witness, d->text);
+		d->connected = false;
+		reconnect_later(ctx, d);
+		if (failure_open(&f, ctx, key_of_text(d->text, a)))
+			ask_others(ctx, d, &f);
+		failure_close(&f);
+		break;
 	}
-	reconnect_later(ctx, d);
-	if (failure_open(&f, ctx, key_of_text(d->text, a)))
-		ask_others(ctx, d, &f);
-	failure_close(&f);
 }
 
 /* What the witness says is published now. */

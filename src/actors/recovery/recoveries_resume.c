@@ -28,7 +28,6 @@
 #define INHERITED_MAX DUR_S(600)
 /* Servers are found and probed by then. */
 #define INHERIT_FOR DUR_S(60)
-enum { LOOKS = 2 };
 
 /* ---- as soon as this process acts ---- */
 
@@ -250,18 +249,11 @@ resume_unseen(struct recoveries *rs, struct ctx *ctx, const struct failure *f)
 	trouble_wait(rs, ctx, t);
 }
 
-bool
-resume_waits(struct trouble *t, struct ctx *ctx, struct failure *f,
-    enum analysis_code *code)
+struct observation
+resume_observe(struct trouble *t, struct ctx *ctx, const struct failure *f)
 {
-	*code = ANALYSIS_NO_PROBLEM;
 	if (t->inherited == ANALYSIS_NO_PROBLEM ||
 	    act_now(ctx).us >= t->inherit_until.us)
-		return false;
-	t->looks = is_still_gone(f) ? t->looks + 1 : 0;
-	if (t->looks >= LOOKS) {
-		*code = t->inherited;
-		f->verdict.confirmed = true;
-	}
-	return true;
+		return (struct observation){ 0 };
+	return confirm_twice(&t->gone_rounds, is_still_gone(f), t->inherited);
 }

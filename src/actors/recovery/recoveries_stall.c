@@ -390,43 +390,43 @@ has_candidate(struct ctx *ctx, struct trouble *t, const struct failure *f)
 	return possible;
 }
 
-bool
-stall_waits(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
-    struct failure *f, enum analysis_code *code)
+struct observation
+stall_observe(const struct failure *f)
 {
+	const struct control *c = f->control->control;
 	dur_t limit =
 	    DUR_S(f->config->config->stalled_primary_failover_seconds);
-	enum stall_state state = stall_state(f->control->control, f->key);
-	struct judgement j;
+	bool isolated = stall_state(c, f->key) == STALL_ISOLATED;
+	struct observation seen = { .failure = ANALYSIS_NO_PROBLEM };
 
-	*code = ANALYSIS_NO_PROBLEM;
-	if (f->an == NULL ||
-	    (f->an->code != ANALYSIS_HANGING_COMMITS &&
-		state != STALL_ISOLATED) ||
-	    limit.us == 0 ||
-	    !record_has_role(f->control->control, f->key, ROLE_PRIMARY))
-		return false;
-	/* Commits are checked after each probe. */
+	seen.applies = limit.us != 0 &&
+		       record_has_role(c, f->key, ROLE_PRIMARY) &&
+		       (isolated || f->an->code == ANALYSIS_HANGING_COMMITS);
+	if (seen.applies && f->an->facts.valid > 0 &&
+	    (isolated || stall_is_due(f->m, limit)))
+		seen.failure = ANALYSIS_DEAD_PRIMARY;
+	return seen;
+}
+
+void
+stall_probe(struct ctx *ctx, const struct failure *f)
+{
 	if (f->m->health.last_attempted.us <= f->m->health.last_checked.us)
 		act_request(ctx, app_of(ctx)->directory, server_probe,
 		    PROBE_LIMIT, .host = f->key.host, .port = f->key.port);
-	if ((state != STALL_ISOLATED && !stall_is_due(f->m, limit)) ||
-	    f->an->facts.valid == 0)
-		return true;
-	f->verdict.confirmed = true;
-	if (!failure_judge(f, ctx, ANALYSIS_DEAD_PRIMARY, false, &j)) {
-		*code = ANALYSIS_DEAD_PRIMARY; /* for the log */
-		return true;
-	}
+}
+
+void
+stall_isolate(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
+    const struct failure *f)
+{
+	enum stall_state state = stall_state(f->control->control, f->key);
+
 	if (state != STALL_ISOLATED && !has_candidate(ctx, t, f))
-		return true;
+		return;
 	if (state == STALL_NONE)
 		set_state(ctx, f->key, STALL_PENDING);
 	find_or_add(rs, ctx, f->key)->wanted = act_now(ctx);
-	if (state == STALL_ISOLATED &&
-	    (f->m->health.failures > 0 || f->an->facts.hangs))
-		*code = ANALYSIS_DEAD_PRIMARY;
-	return true;
 }
 
 void

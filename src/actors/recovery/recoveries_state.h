@@ -7,6 +7,8 @@
 
 #include "actors/failure.h"
 #include "actors/recovery/recovery_refresh.h"
+#include "recovery/confirm.h"
+#include "recovery/vacancy.h"
 
 enum {
 	AT_ONCE = 200, /* recoveries that run; the others wait */
@@ -60,7 +62,7 @@ struct trouble {
 	enum analysis_code inherited; /* of a dead process's recovery */
 	mono_t inherit_until;
 	bool resuming; /* its operation is gone on with: that comes first */
-	unsigned looks;
+	unsigned gone_rounds, vacant_rounds; /* for confirm_twice() */
 	struct agreed agreed;
 	/* Likewise heir, who took its place in vain. */
 	struct agreed heir_agreed;
@@ -130,13 +132,10 @@ void trouble_drop(struct recoveries *rs, struct trouble *t);
 /* The troubles are judged again no later than after d. */
 void tick_within(struct recoveries *rs, struct ctx *ctx, dur_t d);
 /* recoveries_transfer.c: whether another raft node may have to lead the failover. */
-bool transfer_waits(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
-    struct failure *f);
+struct observation transfer_observe(struct ctx *ctx, const struct failure *f);
+void transfer_seek(struct recoveries *rs, struct ctx *ctx, struct trouble *t);
 void transfer_voted(struct recoveries *rs, struct ctx *ctx, const struct msg *m);
 void transfer_answered(struct ctx *ctx, const struct msg_raft_asked *answer);
-/* recoveries_recheck.c: whether the recovery waits for a new health check. */
-bool recheck_is_pending(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
-    const struct failure *f);
 /* Until the next tick, or news. */
 void trouble_wait(struct recoveries *rs, struct ctx *ctx, struct trouble *t);
 /* target: KEY_NONE for an operation that needs no more than its server. */
@@ -151,6 +150,18 @@ void trouble_begin(struct trouble *t, struct ctx *ctx, struct failure *f,
 
 /* The reconciler requests the failover of a primary that was rewound. */
 void trouble_rewound(struct recoveries *rs, struct ctx *ctx, struct failure *f);
+
+/* recoveries_confirm.c */
+/* Takes the next step towards a recovery. Returns false if there is no failure. */
+bool trouble_confirm(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
+    struct failure *f);
+/* The primary is reachable, and has failed by losing transactions. */
+bool trouble_is_rewound(const struct trouble *t, struct ctx *ctx, const struct failure *f);
+enum analysis_code trouble_detected_code(const struct trouble *t, struct ctx *ctx,
+    const struct failure *f);
+/* In a raft group, the probes of one node do not suffice to replace a server. */
+bool vote_is_required(struct ctx *ctx, const struct failure *f, enum recovery_kind kind);
+bool vote_is_valid(struct ctx *ctx, const struct agreed *vote);
 
 /* recoveries_reconcile.c */
 /* This process begins to act; journals of earlier ones have been taken over. */
@@ -177,13 +188,15 @@ void fence_free(struct recoveries *rs);
 /* recoveries_vacant.c: the reconciler requests a failback to the former primary. */
 void vacant_found(struct recoveries *rs, struct ctx *ctx, struct key primary,
     struct key former);
-/* As resume_waits(): is t about one?  code: it is given back now. */
-bool vacant_waits(struct trouble *t, struct ctx *ctx, struct failure *f,
-    enum analysis_code *code);
+struct observation vacant_observe(struct trouble *t, struct ctx *ctx,
+    struct failure *f, struct vacancy *v);
+/* Logs and records each reason against the failback once. */
+void vacant_report(struct trouble *t, struct ctx *ctx, const struct failure *f,
+    const struct vacancy *v);
 /* A person wants t, who was lost, to be replaced: by whom it replaced, then. */
 bool vacant_asked(struct trouble *t, struct ctx *ctx, struct failure *f);
 /* Gates that are closed do not count for it. */
-bool vacant_may(const struct trouble *t, struct judgement *j);
+void vacant_open_gates(const struct trouble *t, struct judgement *j);
 
 /* recoveries_doubt.c */
 void doubt_raised(struct recoveries *rs, struct ctx *ctx, struct failure *f);
@@ -206,9 +219,12 @@ void preempt_in_cluster(struct recoveries *rs, struct ctx *ctx,
 void preempt_own_repair(struct trouble *t, struct ctx *ctx);
 
 /* recoveries_stall.c */
-/* As resume_waits(): f is a stalled primary that is to be failed over. */
-bool stall_waits(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
-    struct failure *f, enum analysis_code *code);
+struct observation stall_observe(const struct failure *f);
+/* Commits are checked after each probe. */
+void stall_probe(struct ctx *ctx, const struct failure *f);
+/* The isolation lasts while this is repeated every second. */
+void stall_isolate(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
+    const struct failure *f);
 /* This process begins to act: it takes over the isolations of earlier ones. */
 void stall_resume(struct recoveries *rs, struct ctx *ctx);
 void stall_tick(struct recoveries *rs, struct ctx *ctx);
@@ -226,9 +242,8 @@ void brake_engage(struct recoveries *rs, struct ctx *ctx,
 /* recoveries_deaf.c: a replica was to connect anew to its source, and that is over */
 void deaf_asked(struct recoveries *rs, struct ctx *ctx, const char *replica,
     const char *source, const struct msg_move_ran *ran);
-/* As resume_waits(): f is missed by all who can tell. */
-bool deaf_waits(struct recoveries *rs, struct ctx *ctx, struct failure *f,
-    enum analysis_code *code);
+struct observation deaf_observe(struct recoveries *rs, struct ctx *ctx,
+    struct failure *f);
 void deaf_free(struct recoveries *rs);
 
 /* recoveries_resume.c: what an earlier process, or leader, left */
@@ -248,12 +263,8 @@ uint32_t resume_unrecorded(struct ctx *ctx, struct failure *failed,
  */
 void resume_unseen(struct recoveries *rs, struct ctx *ctx,
     const struct failure *f);
-/*
- * Is more to come of what t inherited?  code: what it is recovered as now; or
- * NO_PROBLEM: not yet.
- */
-bool resume_waits(struct trouble *t, struct ctx *ctx, struct failure *f,
-    enum analysis_code *code);
+struct observation resume_observe(struct trouble *t, struct ctx *ctx,
+    const struct failure *f);
 
 /* recoveries_wish.c */
 /* A probe has ended: a switchover may have waited for it. */

@@ -49,20 +49,20 @@ is_vote_running(const struct recoveries *rs, struct ctx *ctx)
 	return false;
 }
 
-bool
-transfer_waits(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
-    struct failure *f)
+struct observation
+transfer_observe(struct ctx *ctx, const struct failure *f)
 {
-	struct judgement j;
+	return (struct observation){ in_raft_group(app_of(ctx)) &&
+					 is_out_of_reach(f),
+		ANALYSIS_DEAD_PRIMARY };
+}
 
-	if (!in_raft_group(app_of(ctx)) || !is_out_of_reach(f))
-		return false;
-	f->verdict.confirmed = true;
+void
+transfer_seek(struct recoveries *rs, struct ctx *ctx, struct trouble *t)
+{
 	if (act_now(ctx).us >= t->transfer.again.us && may_transfer(rs, ctx) &&
-	    !is_vote_running(rs, ctx) &&
-	    failure_judge(f, ctx, ANALYSIS_DEAD_PRIMARY, false, &j))
-		request_vote(ctx, t, f->key);
-	return true;
+	    !is_vote_running(rs, ctx))
+		request_vote(ctx, t, trouble_key(t));
 }
 
 static struct key

@@ -15,8 +15,6 @@
 #include "recovery/vacancy.h"
 #include "control/record.h"
 
-enum { LOOKS = 2 };
-
 /* Texts are in a. */
 static bool
 is_vacant(struct vacancy *v, struct ctx *ctx, struct key old, struct key heir,
@@ -44,14 +42,18 @@ vacant_found(struct recoveries *rs, struct ctx *ctx, struct key primary,
 		key_text(former, t->vacant);
 }
 
-/* Once, until it is for another reason; also in the record of who was put there. */
-static void
-tell_why(struct trouble *t, struct ctx *ctx, const struct vacancy *v,
-    const char *uid)
+void
+vacant_report(struct trouble *t, struct ctx *ctx, const struct failure *f,
+    const struct vacancy *v)
 {
+	const struct control *c = f->control->control;
+	const struct control_recovery *r = control_recovery(c,
+	    record_promotion(c, f->key)->recovery);
+	const char *uid = r != NULL ? r->uid : "";
 	struct buf text = { 0 }, b = { 0 };
 
-	if (strncmp(t->why, v->why, sizeof t->why - 1) == 0)
+	if (v->code == ERR_NONE || v->code == ERR_BUSY ||
+	    strncmp(t->why, v->why, sizeof t->why - 1) == 0)
 		return;
 	snprintf(t->why, sizeof t->why, "%s", v->why);
 	buf_printf(&text, "The new primary %s is unreachable, and the former "
@@ -65,43 +67,35 @@ tell_why(struct trouble *t, struct ctx *ctx, const struct vacancy *v,
 	buf_fini(&text);
 }
 
-bool
-vacant_waits(struct trouble *t, struct ctx *ctx, struct failure *f,
-    enum analysis_code *code)
+struct observation
+vacant_observe(struct trouble *t, struct ctx *ctx, struct failure *f,
+    struct vacancy *v)
 {
 	const struct control *c = f->control->control;
 	const struct control_cluster_tenure *tenure = t->vacant[0] == '\0' ?
 	    NULL : record_promotion(c, f->key);
 	const struct control_recovery *r;
-	struct vacancy v;
 
 	if (tenure == NULL || !vacancy_is_recent(tenure, act_wall(ctx)) ||
-	    !is_vacant(&v, ctx, tenure->predecessor, f->key, &f->arena)) {
+	    !is_vacant(v, ctx, tenure->predecessor, f->key, &f->arena)) {
 		t->vacant[0] = '\0';
-		return false;
+		return (struct observation){ 0 };
 	}
 	r = control_recovery(c, tenure->recovery);
 	t->was_planned = r != NULL && r->forced;
-	if (v.code != ERR_NONE) {
-		t->looks = 0;
-		if (v.code != ERR_BUSY)
-			tell_why(t, ctx, &v, r != NULL ? r->uid : "");
-	} else if (++t->looks >= LOOKS) {
-		*code = ANALYSIS_DEAD_PRIMARY;
-		f->verdict.confirmed = true;
-	}
-	return true;
+	return confirm_twice(&t->vacant_rounds, v->code == ERR_NONE,
+	    ANALYSIS_DEAD_PRIMARY);
 }
 
 /* Who asked for the takeover wants that it leaves a primary. */
-bool
-vacant_may(const struct trouble *t, struct judgement *j)
+void
+vacant_open_gates(const struct trouble *t, struct judgement *j)
 {
 	if (t->vacant[0] == '\0' || !t->was_planned)
-		return false;
+		return;
 	judgement_open(j, GATE_FILTER);
 	judgement_open(j, GATE_HOST);
-	return judgement_open(j, GATE_DOWNTIME);
+	judgement_open(j, GATE_DOWNTIME);
 }
 
 bool

@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* See confirm.h. */
+#include "config.h"
+
+#include "recovery/confirm.h"
+
+#include "plan/sql.h"
+#include "topology/network_limits.h"
+
+/* Under a failover delay, the other replicas wait this long for a STOP. */
+#define STOP_PATIENCE DUR_MS(300)
+
+struct suspicion
+confirm_suspicion(const struct observation seen[EVIDENCE_NONE])
+{
+	for (enum evidence e = 0; e < EVIDENCE_NONE; e++)
+		if (seen[e].applies)
+			return (struct suspicion){ e, seen[e].failure };
+	return (struct suspicion){ EVIDENCE_NONE, ANALYSIS_NO_PROBLEM };
+}
+
+struct observation
+confirm_twice(unsigned *rounds, bool holds, enum analysis_code failure)
+{
+	*rounds = holds ? *rounds + 1 : 0;
+	return (struct observation){ true,
+		*rounds >= 2 ? failure : ANALYSIS_NO_PROBLEM };
+}
+
+enum confirm_action
+confirm_next(const struct confirm_facts *f)
+{
+	enum evidence evidence = f->suspicion.evidence;
+	bool allowed = f->closed_gate == GATES;
+	bool promotes = recovery_kind_promotes(f->kind);
+	/* The recovery in the way may be repointing replicas to this very
+	 * server. */
+	bool interrupts = f->closed_gate == GATE_RUNNING && promotes;
+
+	if (evidence == EVIDENCE_NONE)
+		return CONFIRM_FORGET;
+	if (f->suspicion.failure == ANALYSIS_NO_PROBLEM)
+		return CONFIRM_WAIT;
+	if (evidence == EVIDENCE_OUT_OF_REACH)
+		return allowed ? CONFIRM_SEEK_LEADER : CONFIRM_WAIT;
+	if (f->at_capacity)
+		return CONFIRM_QUEUE;
+	if (!allowed && !interrupts)
+		return CONFIRM_WAIT;
+	if (allowed && evidence == EVIDENCE_STALL && !f->isolated_and_silent)
+		return CONFIRM_WAIT;
+	/* A replica may have been promoted without a record. */
+	if (f->kind == RECOVERY_READ_ONLY && !f->members_probed)
+		return CONFIRM_WAIT;
+	/* The server responds, so probes and votes cannot add anything. */
+	if (allowed && evidence == EVIDENCE_LOST_DATA)
+		return CONFIRM_BEGIN;
+	if (allowed && f->delayed)
+		return CONFIRM_WAIT;
+	if (promotes && f->untried)
+		return CONFIRM_START_REPLICA;
+	if (allowed && promotes && f->probe_outdated)
+		return CONFIRM_PROBE;
+	if (f->vote_missing)
+		return CONFIRM_VOTE;
+	return allowed ? CONFIRM_BEGIN : CONFIRM_INTERRUPT;
+}
+
+enum reconnect_result
+confirm_reconnect(
+    const struct reconnect_check *check, const struct instance *replica)
+{
+	bool connected = replica->io_state == THREAD_RUNNING;
+	bool stopped = replica->io_state == THREAD_STOPPED;
+	bool has_error = replica->last_io_error[0] != '\0';
+	/* The replica does not show the result of a new attempt yet. */
+	bool unchanged = connected || (check->hurried && stopped);
+
+	if (check->restart == RESTART_FAILED && stopped && has_error &&
+	    !analysis_failed_to_connect(replica))
+		return RECONNECT_BROKEN;
+	if (analysis_is_refused(replica))
+		return RECONNECT_REFUSED;
+	if (check->restart == RESTART_DONE)
+		return connected ? RECONNECT_CONNECTED
+				 : RECONNECT_NOT_CONNECTED;
+	if (check->restart == RESTART_FAILED)
+		return unchanged ? RECONNECT_TRY_ANOTHER
+				 : RECONNECT_NOT_CONNECTED;
+	/* On MariaDB 11, the STOP of a semi-sync I/O thread waits for a silent
+	 * source. */
+	if (connected && check->hurried && sql_is_mariadb(replica) &&
+	    sql_stop_waits_for_connect(replica) &&
+	    check->age.us >= STOP_PATIENCE.us)
+		return RECONNECT_NOT_CONNECTED;
+	if (unchanged)
+		return RECONNECT_PENDING;
+	if (!check->hurried && !has_error &&
+	    check->disconnected_for.us <
+		network_limit(NET_WITNESS_LOGIN, check->round_trip).us)
+		return RECONNECT_PENDING;
+	return RECONNECT_NOT_CONNECTED;
+}

@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Confirmation of a failure. Pure. confirm_suspicion() selects the evidence and
+ * the failure that it shows. The caller evaluates the gates of judge.h for that
+ * failure, and confirm_next() then decides whether to begin, wait, probe or
+ * vote.
+ */
+#ifndef ORC_RECOVERY_CONFIRM_H
+#define ORC_RECOVERY_CONFIRM_H
+
+#include "recovery/judge.h"
+
+/* In the order of precedence. */
+enum evidence {
+	EVIDENCE_LOST_DATA, /* the primary has restarted without transactions */
+	EVIDENCE_ANALYSIS,  /* two rounds of probes show the failure */
+	EVIDENCE_INHERITED, /* an earlier process or another node has seen it */
+	EVIDENCE_LOST_SUCCESSOR,  /* it failed before a replica was repointed to
+				     it */
+	EVIDENCE_STALL,		  /* its commits hang */
+	EVIDENCE_SILENT_REPLICAS, /* only unresponsive replicas report a
+				     connection */
+	EVIDENCE_OUT_OF_REACH, /* this node reaches no server of the cluster */
+	EVIDENCE_NONE,
+};
+
+/* What one kind of evidence shows. */
+struct observation {
+	bool applies;
+	enum analysis_code
+	    failure; /* ANALYSIS_NO_PROBLEM: not conclusive yet */
+};
+
+struct suspicion {
+	enum evidence evidence;
+	enum analysis_code failure;
+};
+
+struct suspicion
+confirm_suspicion(const struct observation seen[EVIDENCE_NONE]);
+
+/* Evidence from outside the analysis must hold in two consecutive rounds. */
+struct observation
+confirm_twice(unsigned *rounds, bool holds, enum analysis_code failure);
+
+struct confirm_facts {
+	struct suspicion suspicion;
+	/* The rest is needed only if the suspicion names a failure. */
+	enum recovery_kind kind;
+	enum gate closed_gate; /* the first one; GATES: none */
+	bool at_capacity; /* the greatest number of recoveries is running */
+	bool isolated_and_silent; /* of a stalled primary */
+	bool members_probed;	  /* since the start of this process */
+	bool delayed; /* by the failover delay, or a running reconnect check */
+	bool untried; /* no replica has tried to connect since its promotion */
+	bool probe_outdated;
+	bool vote_missing;
+};
+
+enum confirm_action {
+	CONFIRM_FORGET,
+	CONFIRM_WAIT,
+	CONFIRM_QUEUE,	       /* until another recovery has ended */
+	CONFIRM_SEEK_LEADER,   /* find a node that reaches the replicas */
+	CONFIRM_START_REPLICA, /* its connection attempt tests the server */
+	CONFIRM_PROBE,
+	CONFIRM_VOTE,
+	CONFIRM_INTERRUPT, /* the running recovery that has promoted the server
+			    */
+	CONFIRM_BEGIN,
+};
+
+enum confirm_action confirm_next(const struct confirm_facts *f);
+
+/* A reconnect check restarts the I/O thread of one replica of a silent source.
+ */
+struct reconnect_check {
+	enum { RESTART_RUNNING, RESTART_DONE, RESTART_FAILED } restart;
+	bool hurried; /* the source has a failover delay */
+	dur_t age;
+	dur_t disconnected_for;
+	dur_t round_trip;
+};
+
+enum reconnect_result {
+	RECONNECT_PENDING,
+	RECONNECT_TRY_ANOTHER, /* this replica cannot be restarted */
+	RECONNECT_BROKEN,  /* its I/O thread has failed for another reason */
+	RECONNECT_REFUSED, /* by the source, which is therefore running */
+	RECONNECT_CONNECTED,
+	RECONNECT_NOT_CONNECTED,
+};
+
+enum reconnect_result confirm_reconnect(
+    const struct reconnect_check *check, const struct instance *replica);
+
+#endif
