@@ -37,7 +37,7 @@ for ([ 'mariadb', 0 ], [ 'mariadb', 1 ], [ 'mysql', 0 ], [ 'mysql', 1 ]) {
 	subtest $flavour . ($semisync ? ', semi-sync' : '') => sub {
 		plan skip_all => $why if $why;
 		my $trial = Trial->new(flavour => $flavour,
-		    semisync => $semisync, paced => !$n);
+		    semisync => $semisync, paced => ($n || 2) <= 2);
 		my @r = map { one($trial, $_ % 2 ? 'b' : 'a') } 1 .. ($n || 2);
 		diag($flavour, $semisync ? ', semi-sync, ' : ', ', scalar @r,
 		    ' takeovers: without writes ',

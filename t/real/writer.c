@@ -34,7 +34,7 @@
 #include <mysql.h>
 
 enum { SERVERS_MAX = 16, AGAIN_US = 1000, CONNECT_S = 1, ANSWER_S = 2 };
-enum { RETRIES_PER_PAUSE = 15, PRECISE_PAUSE_US = 20000 };
+enum { RETRIES_PER_PAUSE = 15, PRECISE_PAUSE_US = 20000, BACK_OFF_MAX_US = 400000 };
 
 struct client {
 	unsigned index;
@@ -126,9 +126,28 @@ reach(struct client *c)
 	return true;
 }
 
+static long
+monotonic_us(void)
+{
+	struct timespec t;
+
+	clock_gettime(CLOCK_MONOTONIC, &t);
+	return t.tv_sec * 1000000L + t.tv_nsec / 1000;
+}
+
+/* A slow client slows down further on an overloaded machine, so that replicas keep up. */
+static void
+rest_after_commit(long took_us)
+{
+	long us = took_us < BACK_OFF_MAX_US / 4 ? 4 * took_us : BACK_OFF_MAX_US;
+
+	rest(pause_us > PRECISE_PAUSE_US && us > pause_us ? us : pause_us);
+}
+
 static void
 insert(struct client *c)
 {
+	long began = monotonic_us();
 	uint64_t id = atomic_fetch_add(&last_id, 1) + 1;
 	char text[100];
 	unsigned error;
@@ -139,7 +158,7 @@ insert(struct client *c)
 	if (mysql_real_query(c->mysql, text, (unsigned long)n) == 0) {
 		note(c, "ack", id, 0);
 		c->last_error = 0;
-		rest(pause_us);
+		rest_after_commit(monotonic_us() - began);
 		return;
 	}
 	error = mysql_errno(c->mysql);

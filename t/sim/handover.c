@@ -214,7 +214,11 @@ try(enum what what, unsigned at, const char *version, bool failover,
 	run(&t, what == STOPS ? 60 : 20);
 	if (failover)
 		model_restart(t.g->world->server[0], t.g->now);
+	more = t.struck != NOBODY;
 	come_back(&t);
+	/* The fault has hit the fencing of the former primary. */
+	if (!more && t.struck != NOBODY)
+		come_back(&t);
 	check(&t, failover);
 	if ((t.why.len > 0 && ++*wrong < 3) || verbose)
 		tell(&t, failover ? "failover" : "takeover");
