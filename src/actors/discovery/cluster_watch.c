@@ -438,18 +438,22 @@ confirm(struct look *l, size_t i)
 	struct watched *d = l->at[i];
 	dur_t age = mono_sub(act_now(l->ctx), d->began);
 	bool acts = analysis_acts(d->code);
+	/* At the server, two probes are a round trip further apart than here. */
+	dur_t trip = l->snap->members[i].health.round_trip;
+	dur_t pause = DUR_US(CONFIRM_AFTER.us - (round_trip_is_long(trip) ? trip.us : 0));
 
 	if (!acts && (analysis_reads(d->code) & READS_REPLICAS) == 0)
 		return false;
 	if (d->confirmed || (d->asked && (!acts || is_confirmed(l, i))))
 		return acts;
-	if (!d->asked && age.us >= CONFIRM_AFTER.us) {
+	if (!d->asked && age.us > 0 && age.us >= pause.us) {
 		d->asked = true;
 		probe_member(l, i, true);
 		probe_replicas(l, i, true, false);
 	}
 	if (!d->asked)
-		look_within(l, DUR_US(CONFIRM_AFTER.us - age.us));
+		look_within(l, pause.us > age.us ? DUR_US(pause.us - age.us) :
+		    CONFIRM_FIRST);
 	else if (age.us < CONFIRM_AFTER.us + CONFIRM_EVERY.us)
 		look_within(l, CONFIRM_FIRST);
 	else if (age.us < CONFIRM_FOR.us)

@@ -445,7 +445,12 @@ send_if_same_server(struct mover *mv, struct ctx *ctx, struct mover_ask *a, uint
 
 	if (id == 0 || known == NULL || known->in->server_id == 0 ||
 	    id == known->in->server_id) {
-		send_now(mv, ctx, a);
+		if (a->ticket != 0) {
+			send_now(mv, ctx, a);
+			return;
+		}
+		session_is_free(mv, ctx, a->server, s->actor);
+		mover_ask_free(a);
 		return;
 	}
 	err_set(&err, ERR_DENIED, "a new connection reaches server_id %llu instead of "
@@ -655,6 +660,16 @@ mover_on_tick(struct mover *mv, struct ctx *ctx)
 
 /* ---- the journal ---- */
 
+/* The greeting of a new session overlaps with the journal write. It has no ticket. */
+static void
+greet_early(struct mover *mv, struct ctx *ctx, unsigned server)
+{
+	if (mv->term != 0 && round_trip_is_long(run_plan(mv->run)->round_trip) &&
+	    addr_is_none(mv->session[server].actor))
+		query(mv, ctx, &(struct run_order){ .server = server,
+		    .text = SQL_GREETING, .limit = NET_STATEMENT });
+}
+
 /* Whether exactly this entry is committed. A write costs a round trip in a group. */
 static bool
 is_journaled(const struct mover *mv, struct bin entry)
@@ -670,6 +685,7 @@ keep(struct mover *mv, struct ctx *ctx, const struct run_order *o)
 		feed_error(mv, ctx, o->ticket, ERR_NONE, NULL);
 		return;
 	}
+	greet_early(mv, ctx, o->server);
 	buf_reset(&mv->entry);
 	buf_add(&mv->entry, o->kept.data, o->kept.len);
 	mv->entry_ticket = o->ticket;
