@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "http/http.h"
 #include "http/tls.h"
+#include "mysql/tls_copies.h"
 
 struct file {
 	const char *key, *path; /* the path is "" if the file is not in use */
@@ -121,6 +122,20 @@ inspect_ca(struct tls_files *out, struct file f, struct err *err)
 	BIO_free(in);
 }
 
+/* An expired one is reported but not refused: a peer may know another path. */
+static void
+inspect_intermediates(struct tls_files *out, struct file f, BIO *chain)
+{
+	struct err ignored = ERR_INIT;
+	X509 *next;
+
+	while (chain != NULL &&
+	       (next = PEM_read_bio_X509(chain, NULL, NULL, NULL)) != NULL) {
+		check_validity(out, f, next, &ignored);
+		X509_free(next);
+	}
+}
+
 static struct tls_files
 inspect(const struct file_set *set, struct err *err)
 {
@@ -144,6 +159,7 @@ inspect(const struct file_set *set, struct err *err)
 		    "is unreadable, encrypted or not a PEM key", err);
 	else if (leaf != NULL && X509_check_private_key(leaf, key) != 1)
 		refuse(set->private_key, "does not match the certificate", err);
+	inspect_intermediates(&out, set->certificate, chain);
 	inspect_ca(&out, set->ca, err);
 	EVP_PKEY_free(key);
 	X509_free(leaf);
@@ -199,6 +215,8 @@ certificates_load(
 	const struct file_set sets[TLS_FILE_SETS] = { node_files(c),
 		topology_files(c) };
 	struct certificates *s = mem_zalloc(sizeof *s);
+	const struct file_set *topology = &sets[TLS_FILES_TOPOLOGY];
+	bool topology_refused = false;
 
 	shared_init(&s->shared, free_certificates);
 	for (size_t i = 0; i < TLS_FILE_SETS; i++) {
@@ -206,13 +224,20 @@ certificates_load(
 
 		s->files[i] = inspect(&sets[i], &fault);
 		if (fault.code != ERR_NONE && old != NULL &&
-		    old->files[i].digest != s->files[i].digest)
+		    old->files[i].digest != s->files[i].digest) {
 			*err = fault;
+			topology_refused |= i == TLS_FILES_TOPOLOGY;
+		}
 	}
 	if (err->code == ERR_NONE)
 		make_contexts(s, c, old, err);
-	if (err->code == ERR_NONE)
-		return s;
-	shared_unref(s);
-	return NULL;
+	if (err->code != ERR_NONE) {
+		if (topology_refused)
+			tls_copies_activate();
+		shared_unref(s);
+		return NULL;
+	}
+	tls_copies_accept((const char *[]){ topology->certificate.path,
+	    topology->private_key.path, topology->ca.path });
+	return s;
 }

@@ -68,6 +68,21 @@ add_certificate(struct forecast *f, wall_t now, const char *node,
 }
 
 static void
+add_server_certificate(
+    struct forecast *f, const struct world *w, const struct member *m)
+{
+	const struct preflight *p = preflight_of(w, m);
+	wall_t end = p != NULL ? p->certificate_expires : (wall_t){ 0 };
+	char when[WALL_TEXT_MAX];
+
+	if (end.us != 0 && end.us <= wall_add(w->now, EXPIRES_SOON).us)
+		ADD(f, SERVER_CERTIFICATE, m->in->key,
+		    "has a certificate that %s at %s",
+		    end.us <= w->now.us ? "expired" : "expires",
+		    wall_text(end, when));
+}
+
+static void
 add_clock(
     struct forecast *f, const char *node, dur_t ahead, const char *reference)
 {
@@ -154,6 +169,8 @@ nodes_add_conditions(struct forecast *f, const struct world *w,
 		add_clock(f, node[i].name, node[i].clock_ahead, node->name);
 		add_facts(f, w, &node[i], i > 0);
 	}
+	for (size_t i = 0; i < w->n; i++)
+		add_server_certificate(f, w, w->at[i]);
 	if (nodes > 0)
 		add_load_balancers(f, cluster, node, nodes);
 }

@@ -190,6 +190,7 @@ my %ELSEWHERE = (
 	(map { $_ => 't/real/haproxy_stale.t' } qw(proxy-checks-rejected proxy-checks-stopped
 	    proxy-omits-server proxy-writer-checks-missing)),
 	(map { $_ => 't/real/nodes.t' } qw(node-unreachable node-login node-network certificate-expiry clock-skew)),
+	'server-certificate-expiry' => 't/real/certificates.t',
 	'dns' => 't/real/dns.t',
 	'disk-full' => 't/real/readiness_hosts.t',
 	'newer-replica' => 't/unit/forecast.c',

@@ -110,7 +110,8 @@ bool check_replicas_are_local(struct check *c, struct st_mysql *primary);
 /* Notes whether the channel of a candidate has changed. */
 void check_read_channel(
     struct check *c, struct checked_server *s, struct st_mysql *my);
-/* Reads the protocol options of a candidate and of its channel. */
+/* Reads the protocol options of a candidate and of its channel, and the expiry
+ * of the certificate. */
 void
 check_transport(struct check *c, struct checked_server *s, struct st_mysql *my);
 /* After the test logins: sets the evidence of each candidate. */

@@ -10,6 +10,7 @@
 
 #include <string.h>
 #include <strings.h>
+#include <time.h>
 
 #include "base/mem.h"
 #include "plan/sql.h"
@@ -67,11 +68,43 @@ read_compression(struct check *c, struct checked_server *s, struct st_mysql *my)
 	s->now.offers.compression = parse_list(t.cell[1]);
 }
 
+/* Whether orchestrator or a replica would reject an expired certificate. */
+static bool
+are_certificates_verified(const struct check *c)
+{
+	for (size_t i = 0; i < c->servers; i++) {
+		const struct instance *in = c->server[i].m->in;
+
+		if (in->allow_tls &&
+		    (in->ssl_ca[0] != '\0' || in->ssl_verify.v))
+			return true;
+	}
+	return !c->config->mysql_topology_ssl_skip_verify &&
+	       c->config->mysql_topology_ssl_ca_file[0] != '\0';
+}
+
+/* MariaDB shows it only to a session that uses TLS. */
+static wall_t
+read_certificate_expiry(struct check *c, struct st_mysql *my)
+{
+	struct text_table t =
+	    check_query(c, my, "SHOW STATUS LIKE 'Ssl_server_not_after'");
+	struct tm end = { 0 };
+
+	if (t.rows == 0 || t.columns != 2 ||
+	    strptime(t.cell[1], "%b %d %T %Y", &end) == NULL)
+		return (wall_t){ 0 };
+	return (wall_t){ DUR_S(timegm(&end)).us };
+}
+
 void
 check_transport(struct check *c, struct checked_server *s, struct st_mysql *my)
 {
 	const struct instance *in = s->m->in;
 
+	s->now.certificate_expires = are_certificates_verified(c)
+					 ? read_certificate_expiry(c, my)
+					 : (wall_t){ 0 };
 	s->now.offers = s->now.accepts = (struct protocol_options){ 0 };
 	if (!s->is_candidate || sql_is_mariadb(in))
 		return;

@@ -15,6 +15,7 @@
 #include "config/conf.h"
 #include "mysql/connect.h"
 #include "mysql/handles.h"
+#include "mysql/tls_copies.h"
 
 struct connector {
 	struct connector_arg arg;
@@ -57,9 +58,9 @@ connector_options(const struct config *c, struct key address, bool needs_tls)
 		.connect_limit = DUR_S(c->mysql_connect_timeout_seconds),
 		.tls = tls_mode(c, needs_tls),
 		.verify = !c->mysql_topology_ssl_skip_verify,
-		.ca_file = c->mysql_topology_ssl_ca_file,
-		.cert_file = mutual ? c->mysql_topology_ssl_cert_file : "",
-		.key_file = mutual ? c->mysql_topology_ssl_private_key_file :
+		.ca_file = tls_copies_path(c->mysql_topology_ssl_ca_file),
+		.cert_file = mutual ? tls_copies_path(c->mysql_topology_ssl_cert_file) : "",
+		.key_file = mutual ? tls_copies_path(c->mysql_topology_ssl_private_key_file) :
 				     "",
 		.own_session = true,
 		.packet_max = packet > 0 ? (size_t)packet : 0,

@@ -70,6 +70,9 @@ struct preflight {
 	/* As a candidate: the file of its current binary log cannot be read. */
 	bool binlog_unreadable;
 
+	/* Of the server's own certificate; unset if unknown or not verified. */
+	wall_t certificate_expires;
+
 	/* MariaDB: the scheduler runs events that do not test read_only. */
 	bool runs_events;
 	/* MariaDB, as a primary: a connected user whom read_only does not stop.
