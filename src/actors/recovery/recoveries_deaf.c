@@ -70,8 +70,8 @@ deaf_asked(struct recoveries *rs, struct ctx *ctx, const char *replica,
 		return;
 	}
 	if (d->found.us == 0)
-		act_log(ctx, LOG_NOTICE, "%s does not respond, so it cannot "
-		    "confirm the failure of %s", replica, source);
+		act_log(ctx, LOG_NOTICE, "The reconnect check of %s has timed out, "
+		    "so it does not show that %s is running", replica, source);
 	strcpy(d->source, source);
 	d->found = act_now(ctx);
 	arena_init(&a);

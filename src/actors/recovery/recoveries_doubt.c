@@ -28,8 +28,6 @@
 #define WITNESS_AGAIN DUR_MS(100) /* it was not asked to yet */
 /* Under a failover delay the others follow sooner, but get the same time in all. */
 #define WITNESS_HEAD_START DUR_MS(70)
-/* After the end of DOUBT_AGAIN; by then a replica has tried again by itself. */
-#define RECONNECT_FOR DUR_S(40)
 #define DOUBT_AGAIN DUR_S(30)
 #define AFTER_FALSE_ALARM DUR_S(5) /* the next outage is checked at this length */
 #define REFUSAL_AGAIN DUR_S(5) /* the source has refused the witness */
@@ -69,7 +67,6 @@ struct doubt {
 	bool connected; /* the witness has found the source running */
 	bool hurried;	/* the source has a failover delay */
 	bool everyone;	/* reconnect() also restarts replicas that were not asked */
-	mono_t reconnect_until;
 	mono_t began;	/* the witness was asked */
 	mono_t disconnected; /* it was first seen without its connection; or unset */
 	dur_t round_trip;
@@ -485,9 +482,7 @@ reconnect(struct recoveries *rs, struct ctx *ctx, struct doubt *d,
 
 	d->reconnect = (mono_t){ 0 };
 	if (failure_open(&f, ctx, key) &&
-	    (mono_sub(act_now(ctx), d->again).us < RECONNECT_FOR.us ||
-		act_now(ctx).us < d->reconnect_until.us) &&
-	    (!d->everyone || rewind_of(f.control->control, key) == NULL) &&
+	    f.an->facts.replicas > 0 && rewind_of(f.control->control, key) == NULL &&
 	    !record_is_left_behind(f.control->control, key) &&
 	    (f.an->facts.sight != SIGHT_SEEN || is_missed(&f) ||
 		(t != NULL && t->state >= BEGINNING) ||
@@ -504,7 +499,6 @@ doubt_delayed(struct recoveries *rs, struct ctx *ctx, const struct failure *f)
 	struct doubt *d = find_or_add(rs, f->key);
 
 	d->everyone = true;
-	d->reconnect_until = mono_add(act_now(ctx), RECONNECT_FOR);
 	if (d->reconnect.us == 0)
 		reconnect_later(ctx, d);
 }
