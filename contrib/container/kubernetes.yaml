@@ -78,6 +78,7 @@ spec:
     metadata:
       labels: {app: orchestrator}
     spec:
+      terminationGracePeriodSeconds: 3720 # as in the systemd unit: running hooks may finish
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext: {runAsNonRoot: true, runAsUser: 1001, fsGroup: 1001}

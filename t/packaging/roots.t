@@ -57,10 +57,17 @@ is(join(q{}, map { Topology::read_file($_) } glob "$dir/build/etc/apt/sources.li
     $sources, "$suite: and leaves the apt sources alone");
 stop($demo);
 
-run('make deb', inside('build', "$install build-essential debhelper lintian systemd; "
+run('make deb', inside('build', "$install build-essential cmake debhelper libyaml-dev lintian systemd; "
     . 'DEB_BUILD_OPTIONS=nocheck make -C /src/build deb'));
-run('lintian reports no error', inside('build', 'lintian --fail-on error /src/build/packages/*.deb'));
+run('lintian reports no error', inside('build', 'lintian --fail-on error /src/build/packages/*.{deb,dsc}'));
 note(Topology::read_file("$dir/log"));
+run('a clean root gets the source package', 'sh', '-ec',
+    'cp -a "$0/run" "$0/clean"; cp -r "$0/build/src/build/packages" "$0/clean/first"', $dir);
+run('and its build dependencies', inside('clean',
+    'apt-get -q update; apt-get -qy --no-install-recommends build-dep /first/*.dsc'));
+run('it builds without a network', 'unshare', '--net', inside('clean',
+    'mkdir /second; cd /second; dpkg-source -x /first/*.dsc source; cd source; dpkg-buildpackage --no-sign -b'));
+run('both builds are identical', inside('clean', 'cd /first; for deb in *.deb; do cmp $deb /second/$deb; done'));
 run('systemd-analyze verify', inside('build', "$install /src/build/packages/orchestrator_*.deb; "
     . 'mkdir /etc/systemd/system/orchestrator.service.d; '
     . 'cp /usr/share/orchestrator/hardening.conf /etc/systemd/system/orchestrator.service.d; '

@@ -23,8 +23,7 @@ check() { # what, command...
 
 unpacked_program_runs() {
 	rpm2archive - < "$(echo "$top_builddir"/packages/orchestrator-[0-9]*.rpm)" | tar -xz -C "$work" &&
-		LD_LIBRARY_PATH=$(echo "$work"/usr/lib*/orchestrator | cut -d ' ' -f 1) \
-		    "$work/usr/bin/orchestrator" -config "$work/usr/share/orchestrator/default.conf.json" -c dump-config
+		"$work/usr/bin/orchestrator" -config "$work/usr/share/orchestrator/default.conf.json" -c dump-config
 }
 
 check 'make rpm' make -C "$top_builddir" rpm
