@@ -10,6 +10,9 @@ static const struct {
 } limits[] = {
 	/* A connection attempt of the daemon. */
 	[NET_LOGIN] = { 0, 14 },
+	/* A new connection may replace a dropped one before the server counts
+	   as silent. */
+	[NET_REDIAL] = { 50, 10 },
 	/* A step that only probes; it may wait for a running probe. */
 	[NET_STEP_READ] = { 0, 3 },
 	/* Any other step: probe, journal, login, statement and check. */

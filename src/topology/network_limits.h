@@ -33,6 +33,7 @@
 
 enum network_limit {
 	NET_LOGIN,
+	NET_REDIAL,
 	NET_STEP_READ,
 	NET_STEP_CHANGE,
 	NET_FACTS_FRESH,

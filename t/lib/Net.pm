@@ -168,10 +168,12 @@ sub cut {
 }
 
 # As after the restart of a firewall: connections from other servers go silent, and new ones work.
+# of_test: those of the test and its daemon instead.
 sub forget_connections {
-	my ($self, $name) = @_;
+	my ($self, $name, %option) = @_;
 	my @in = $self->within($self->{of}{$name}{pid});
-	my $ports = join ',', run(@in, qw(ss -Htn state established not dst 10.77.0.1)) =~ /:(\d+)\s*$/mg;
+	my $ports = join ',', run(@in, qw(ss -Htn state established),
+	    $option{of_test} ? () : 'not', qw(dst 10.77.0.1)) =~ /:(\d+)\s*$/mg;
 	run(@in, 'nft', "add table inet cut\n"
 	    . "add chain inet cut in { type filter hook input priority 0; }\n"
 	    . "add chain inet cut out { type filter hook output priority 0; }\n"

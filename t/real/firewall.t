@@ -23,4 +23,11 @@ ok(eval { $j->await_table('written', 1); 1 } || 0, 'the commit reaches all serve
 like(Topology::read_file($t->dir . '/a/general.log'), qr/;\s+KILL \d+.*Binlog Dump/s,
     'the old dump thread is ended before a replica reconnects');
 is($j->primary, 'a', 'there is no failover');
+
+# Without a new connection, the probe of the primary would time out.
+my $path = '/api/refresh/' . $t->addr('a') =~ tr{:}{/}r;
+my $logged = length $j->daemon->log;
+$net->forget_connections('a', of_test => 1);
+is($j->daemon->get($path)->{Code}, 'OK', 'a probe replaces its dropped connection');
+unlike(substr($j->daemon->log, $logged), qr/Health check failed/, 'and does not fail');
 done_testing();

@@ -25,6 +25,8 @@
 #include "config.h"
 
 #include <inttypes.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/epoll.h>
@@ -36,6 +38,7 @@
 #include "config/conf.h"
 #include "mysql/conn.h"
 #include "mysql/handles.h"
+#include "topology/network_limits.h"
 
 #define DIAL_AHEAD DUR_MS(100)
 /* A renewal delays the request, and with it the detection of a hung server. */
@@ -65,6 +68,7 @@ struct session {
 	bool asked;
 	struct ask ask;
 	bool sent; /* over a connection that broke: it may have arrived */
+	mono_t redial_until; /* see on_session_slow(); 0: not tried */
 	mono_t began, deadline;
 	timer_ref limit;  /* stays when a request ends: the next has it */
 	mono_t limit_due; /* when it comes; 0: it does not */
@@ -166,7 +170,7 @@ dial(struct session *s, struct ctx *ctx)
 {
 	dur_t left = mono_sub(s->deadline, act_now(ctx));
 
-	assert(s->asked && !s->running);
+	assert(s->asked);
 	if (s->dial != 0)
 		return; /* begun for an earlier request; this one gets it */
 	if (s->conn.m != NULL)
@@ -198,6 +202,20 @@ set_lifetime(struct session *s, struct ctx *ctx)
 	s->idle = act_after(ctx, DUR_S(seconds), session_idle);
 }
 
+/* The kernel of a server that merely hangs still acknowledges what is sent to it. */
+static bool
+is_undelivered(const struct session *s, dur_t *round_trip)
+{
+	struct tcp_info info = { 0 };
+	socklen_t size = sizeof info;
+
+	if (getsockopt(s->fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0)
+		return false;
+	if (round_trip != NULL)
+		*round_trip = DUR_US(info.tcpi_rtt);
+	return info.tcpi_unacked > 0 && info.tcpi_last_ack_recv > 2 * info.tcpi_rtt / 1000;
+}
+
 /* The old connection stays: the attempt failed, or a later request is using it. */
 static void
 abandon_renewal(struct session *s, struct ctx *ctx, struct st_mysql *unused)
@@ -218,6 +236,9 @@ on_dial_done(struct session *s, struct ctx *ctx, const struct msg *m)
 
 	assert(m->serial == s->dial);
 	s->dial = 0;
+	if (my != NULL && s->running && s->redial_until.us != 0 &&
+	    is_undelivered(s, NULL))
+		drop_connection(s, ctx);
 	if (s->conn.m != NULL && (my == NULL || s->running)) {
 		abandon_renewal(s, ctx, my);
 		return;
@@ -375,6 +396,7 @@ on_session_run(struct session *s, struct ctx *ctx, const struct msg *m)
 	s->asked = true;
 	s->ask = ask_of(m);
 	s->sent = false;
+	s->redial_until = (mono_t){ 0 };
 	s->began = act_now(ctx);
 	s->deadline = mono_add(s->began, DUR_US(r->limit_us));
 	set_limit(s, ctx);
@@ -416,11 +438,25 @@ on_session_limit(struct session *s, struct ctx *ctx)
 	}
 }
 
-/* Only what the server was asked tells of the server. */
+/*
+ * Reports a statement without an answer. A restarted firewall drops only established
+ * connections, so an undelivered statement first gets the time for one new login.
+ */
 static void
-on_session_slow(const struct session *s, struct ctx *ctx)
+on_session_slow(struct session *s, struct ctx *ctx)
 {
-	if (s->asked && s->running)
+	dur_t round_trip;
+
+	if (!s->asked || !s->running)
+		return;
+	if (s->redial_until.us == 0 && is_undelivered(s, &round_trip)) {
+		s->redial_until = mono_add(act_now(ctx),
+		    network_limit(NET_REDIAL, round_trip));
+		dial(s, ctx);
+	}
+	if (act_now(ctx).us < s->redial_until.us)
+		act_after(ctx, mono_sub(s->redial_until, act_now(ctx)), session_slow);
+	else
 		act_send(ctx, s->arg.owner, session_mute,
 		    .for_us = mono_sub(act_now(ctx), s->began).us);
 }
