@@ -29,8 +29,8 @@ ORC_WEB
 
 dnl Libraries: every message names Debian's package.
 ORC_PKG([CK], [ck >= 0.7.0], [libck-dev])
-ORC_PKG([SQLITE], [sqlite3 >= 3.37], [libsqlite3-dev])
-ORC_PKG([MARIADB], [libmariadb >= 3.3], [libmariadb-dev])
+ORC_PKG([SQLITE], [sqlite3 >= 3.34], [libsqlite3-dev])
+ORC_PKG([MARIADB], [libmariadb >= 3.2], [libmariadb-dev])
 ORC_PKG([OPENSSL], [openssl >= 1.1.1], [libssl-dev])
 ORC_PKG([PCRE2], [libpcre2-8], [libpcre2-dev])
 ORC_PKG([JANSSON], [jansson >= 2.10], [libjansson-dev])

@@ -25,6 +25,7 @@
 #include "topology/host.h"
 #include "topology/key.h"
 #include "topology/server_error.h"
+#include "mysql/auth_plugins.h"
 
 /* Errors of servers, by the numbers that MySQL and MariaDB share. */
 enum {
@@ -44,10 +45,6 @@ enum {
  * and the rows of its answer need, not with twice that.
  */
 enum { NET_BUFFER_BYTES = 4096 };
-
-/* None that sends the password in clear text, which any server could ask for. */
-#define AUTH_PLUGINS "mysql_native_password,caching_sha2_password," \
-	"sha256_password,client_ed25519,parsec"
 
 /* Each flavour skips the other's conditional comment. */
 #define OWN_SESSION "SET SESSION autocommit = 1, sql_big_selects = 1, " \
@@ -216,7 +213,7 @@ set_outcome(struct connect_outcome *out, MYSQL *m,
 	else if (out->errnum == 0 && !attempt.expired)
 		snprintf(out->text, sizeof out->text, "The server sent an "
 		    "invalid reply to SET SESSION");
-	else if (out->errnum == CR_PLUGIN_NOT_ALLOWED)
+	else if (out->errnum == AUTH_PLUGIN_REFUSED)
 		snprintf(out->text, sizeof out->text, "The account uses an "
 		    "unsupported authentication plugin. Use one of: %s",
 		    AUTH_PLUGINS);
@@ -313,7 +310,7 @@ set_options(MYSQL *m, const struct connect_options *o, bool tls)
 	mysql_options(m, MYSQL_SET_CHARSET_NAME, "utf8mb4");
 	mysql_options(m, MYSQL_OPT_LOCAL_INFILE, &(unsigned){ 0 });
 	set_bool(m, MYSQL_OPT_RECONNECT, false);
-	mysql_options(m, MARIADB_OPT_RESTRICTED_AUTH, AUTH_PLUGINS);
+	auth_plugins_restrict(m);
 	mysql_options4(m, MYSQL_OPT_CONNECT_ATTR_ADD, "program_name",
 	    "orchestrator");
 	if (tls) {

@@ -3,6 +3,7 @@ noinst_LIBRARIES += src/mysql/libmysql_orc.a
 src_mysql_libmysql_orc_a_CPPFLAGS = $(AM_CPPFLAGS) $(MARIADB_CFLAGS) \
 	$(OPENSSL_CFLAGS)
 src_mysql_libmysql_orc_a_SOURCES = \
+	%D%/auth_plugins.c %D%/auth_plugins.h \
 	%D%/binlog_dump.c %D%/binlog_dump.h \
 	%D%/blocking.c %D%/blocking.h \
 	%D%/packets.c %D%/packets.h \

@@ -303,12 +303,19 @@ db_was_truncated(const char *path)
 	return used && stat(path, &st) == 0 && st.st_size == 0;
 }
 
+/* Before SQLite 3.36, only a shared cache lets connections share a memory database. */
+static const char *
+memory_uri(void)
+{
+	return sqlite3_libversion_number() >= 3036000 ? "file:/orchestrator?vfs=memdb" :
+	    "file:orchestrator?mode=memory&cache=shared";
+}
+
 enum err_code
 db_open_file(struct store *s, const struct store_arg *arg, struct err *err)
 {
 	bool memory = strcmp(arg->path, ":memory:") == 0;
-	int flags = SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE |
-	    SQLITE_OPEN_URI;
+	int flags = SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_URI;
 	enum err_code code;
 
 	assert(sqlite3_threadsafe() != 0);
@@ -330,13 +337,16 @@ db_open_file(struct store *s, const struct store_arg *arg, struct err *err)
 		flags |= SQLITE_OPEN_CREATE; /* files: see make_file() */
 	if (!memory)
 		flags &= ~SQLITE_OPEN_URI;
-	if (sqlite3_open_v2(memory ? "file:/orchestrator?vfs=memdb" : arg->path,
+	if (sqlite3_open_v2(memory ? memory_uri() : arg->path,
 	    &s->db, flags, NULL) != SQLITE_OK)
 		return fail(s, err, "opening");
 	sqlite3_busy_timeout(s->db, STORE_BUSY_MS);
 	sqlite3_limit(s->db, SQLITE_LIMIT_LENGTH, STORE_TEXT_MAX);
 	sqlite3_db_config(s->db, SQLITE_DBCONFIG_DEFENSIVE, 1, NULL);
 	code = db_exec(s, pragmas, "opening", err);
+	/* In a shared cache, a reader's table lock would fail the writer. */
+	if (code == ERR_NONE && memory)
+		code = db_exec(s, "PRAGMA read_uncommitted = 1", "opening", err);
 	if (code == ERR_NONE && !arg->readonly && !memory)
 		code = use_wal(s, err);
 	return code;

@@ -126,7 +126,7 @@ connect(struct store *s, struct err *err)
 	enum err_code code;
 
 	if (sqlite3_open_v2(s->path, &s->db, SQLITE_OPEN_READWRITE |
-	    SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE, NULL) != SQLITE_OK)
+	    SQLITE_OPEN_NOMUTEX, NULL) != SQLITE_OK)
 		return db_fail(s, err, "opening");
 	code = db_exec(s, pragmas, "opening", err);
 	if (code == ERR_NONE)
