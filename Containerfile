@@ -18,6 +18,8 @@ RUN apt-get update \
     && rm -rf /var/lib/apt/lists/*
 COPY --from=build /stage/usr/bin/orchestrator /usr/bin/orchestrator
 COPY --from=build /stage/usr/bin/orchestrator-client /usr/bin/orchestrator-client
+COPY contrib/container/add_mysql_nodes.sh /usr/bin/add_mysql_nodes.sh
+COPY contrib/container/entrypoint /usr/bin/orchestrator-entrypoint
 # Group 0 has access, for platforms that assign an arbitrary user id.
 RUN useradd --uid 1001 --gid 0 --home-dir /var/lib/orchestrator --shell /usr/sbin/nologin orchestrator \
     && install -d -o 1001 -g 0 -m 770 /var/lib/orchestrator /etc/orchestrator /etc/orchestrator/config \
@@ -27,4 +29,5 @@ RUN useradd --uid 1001 --gid 0 --home-dir /var/lib/orchestrator --shell /usr/sbi
 USER 1001
 WORKDIR /var/lib/orchestrator
 EXPOSE 3000 10008
+ENTRYPOINT ["/usr/bin/orchestrator-entrypoint"]
 CMD ["/usr/local/orchestrator/orchestrator", "-config", "/etc/orchestrator/orchestrator.conf.json", "http"]

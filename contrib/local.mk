@@ -4,7 +4,7 @@ EXTRA_DIST += %D%/quickstart %D%/run-tests %D%/install-packages %D%/screenshots 
 	%D%/orchestrator.service.in
 EXTRA_DIST += %D%/build-release %D%/make-reference %D%/debian-packages-proxy \
 	%D%/debian-packages-heal
-EXTRA_DIST += Containerfile %D%/container/kubernetes.yaml
+EXTRA_DIST += Containerfile %D%/container
 monitoringdir = $(pkgdatadir)/monitoring
 dist_monitoring_DATA = %D%/monitoring/alerts.yml %D%/monitoring/dashboard.json
 hooksdir = $(pkgdatadir)/hooks

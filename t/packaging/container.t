@@ -52,6 +52,7 @@ sub build_image {
 	for (split /\n/, $stage) {
 		run_in($directory, $1) if /^RUN (.*)/;
 		Net::run('cp', $built{$1}, "$directory$2") if m{^COPY --from=build /stage/usr/bin/(\S+) (\S+)};
+		Net::run('cp', "$top/$1", "$directory$2") if m{^COPY (contrib\S+) (\S+)};
 	}
 	return;
 }
@@ -136,6 +137,8 @@ sub replace_each {
 		all_answer(qr/\A(?!.*"(?:Votes|Connected)": false)(?:.*"Votes": true){3}/s, 'and three votes', qw(-c raft-status));
 	}
 	like(client($_, qw(-c enable-global-recoveries)), qr/^enabled/, "$_ accepts a change") for @names;
+	like(Topology::output(in_pod($names[0], 'sh', '-c', 'printf localhost | add_mysql_nodes.sh')), qr/refused/i,
+	    'the sidecar script requests a discovery') if !$keeps_volume;
 	stop_pod($_) for @names;
 	remove_tree("$dir/$_") for @names;
 	return;
@@ -163,4 +166,10 @@ subtest q{Percona's operator} => sub {
 is(Topology::output('chroot', "--userspec=$user:0", $image, 'sh', '-c',
     'for p in bash curl jq sed mktemp; do command -v $p > /dev/null || echo $p; done; : > /etc/orchestrator/config/new'),
     q{}, 'the operator finds its programs, and can write its configuration');
+
+my $templates = "$image/usr/local/share/orchestrator/templates";
+make_path($templates);
+Topology::write_file("$templates/orc-topology.cnf", "user = {{ .Env.NAME }}\npassword = {{ .Env.SECRET }}\n");
+is(Topology::output('chroot', "--userspec=$user:0", $image, qw(env NAME=orc SECRET=a&$b/c orchestrator-entrypoint
+    cat /etc/orchestrator/orc-topology.cnf)) =~ s/\n\z//r, "user = orc\npassword = a&\$b/c", 'the entry point renders templates');
 done_testing();
