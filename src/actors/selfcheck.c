@@ -126,6 +126,36 @@ add_certificates(struct buf *report, struct ctx *ctx)
 	shared_unref(c);
 }
 
+/* With these, a failover or switchover depends on which node leads. */
+static void
+add_settings(struct buf *report, struct ctx *ctx)
+{
+	static const char *const names[] = { "RecoverMasterClusterFilters",
+		"AutomaticFailover", "DurabilityPolicy", "MySQLReplicationUser",
+		"MySQLReplicationPassword", "ReplicationCredentialsQuery",
+		"PreFailoverProcesses", "PostMasterFailoverProcesses",
+		"PostFailoverProcesses", NULL };
+	const struct config_shared *c = config_ref(ctx);
+
+	for (const char *const *name = names; *name != NULL; name++)
+		node_fact_pack(
+		    report, (struct node_fact){ .kind = NODE_SETTING,
+				.subject = *name,
+				.value = config_fingerprint(
+				    c->config, config_key_find(*name)) });
+	shared_unref(c);
+}
+
+static void
+add_peers(struct buf *report, const struct node_reports *r)
+{
+	for (size_t i = 1; i < r->n; i++)
+		if (!r->node[i].connected)
+			node_fact_pack(
+			    report, (struct node_fact){ .kind = NODE_PEER_DOWN,
+					.subject = r->node[i].name });
+}
+
 static void
 add_dns(struct selfcheck *self, struct ctx *ctx, struct buf *report)
 {
@@ -247,6 +277,8 @@ on_tick(struct selfcheck *self, struct ctx *ctx)
 	if (in_raft_group(app)) {
 		add_servers(&s, ctx);
 		node_reports_open(&reports, ctx);
+		add_peers(&s.report, &reports);
+		add_settings(&s.report, ctx);
 		test_login(self, ctx, server_to_test(&reports), &s.report);
 		consider_transfer(self, ctx, &reports);
 		node_reports_close(&reports);

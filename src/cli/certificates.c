@@ -6,6 +6,7 @@
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
+#include <openssl/x509v3.h>
 #include <time.h>
 
 #include "actors/consensus/stream.h"
@@ -14,6 +15,7 @@
 #include "http/http.h"
 #include "http/tls.h"
 #include "mysql/tls_copies.h"
+#include "topology/key.h"
 
 struct file {
 	const char *key, *path; /* the path is "" if the file is not in use */
@@ -208,6 +210,71 @@ make_contexts(struct certificates *s, const struct config *c,
 		s->forwarding = tls_member_new(c, err);
 }
 
+static bool
+is_trusted_for(SSL_CTX *tls, int purpose)
+{
+	X509_STORE_CTX *check = X509_STORE_CTX_new();
+	STACK_OF(X509) *chain = NULL;
+	bool trusted;
+
+	SSL_CTX_get0_chain_certs(tls, &chain);
+	trusted = check != NULL &&
+		  X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(tls),
+		      SSL_CTX_get0_certificate(tls), chain) == 1 &&
+		  X509_STORE_CTX_set_purpose(check, purpose) == 1 &&
+		  X509_verify_cert(check) == 1;
+	X509_STORE_CTX_free(check);
+	return trusted;
+}
+
+static bool
+names_host(X509 *certificate, const char *address)
+{
+	struct arena a;
+	struct key key;
+	bool named;
+
+	arena_init(&a);
+	named = key_parse(&key, address, 1, &a, NULL) == ERR_NONE &&
+		(X509_check_host(certificate, key.host, 0, 0, NULL) == 1 ||
+		    X509_check_ip_asc(certificate, key.host, 0) == 1);
+	arena_fini(&a);
+	return named;
+}
+
+/*
+ * Open connections would hide a useless certificate until the next restart, so
+ * the new certificate of a raft node must be good for all that the old one was.
+ */
+static void
+check_uses(struct certificates *s, const struct config *c,
+    const struct certificates *old, struct err *err)
+{
+	static const char *const reason[CERTIFICATE_USES] = {
+		[USE_AS_SERVER] = "is not signed by a CA in SSLCAFile, or "
+				  "lacks the usage serverAuth",
+		[USE_AS_CLIENT] = "lacks the usage clientAuth, which "
+				  "connections to other nodes need",
+		[USE_FOR_HOST] =
+		    "no longer has the host name of this node (RaftAdvertise)",
+	};
+
+	s->fits[USE_AS_SERVER] =
+	    is_trusted_for(s->raft, X509_PURPOSE_SSL_SERVER);
+	s->fits[USE_AS_CLIENT] =
+	    (c->raft_use_tls || c->use_mutual_tls) &&
+	    is_trusted_for(s->raft, X509_PURPOSE_SSL_CLIENT);
+	s->fits[USE_FOR_HOST] =
+	    c->use_ssl &&
+	    names_host(SSL_CTX_get0_certificate(s->raft), c->raft_advertise);
+	ERR_clear_error();
+	if (old == NULL || old->raft == s->raft)
+		return;
+	for (int use = 0; use < CERTIFICATE_USES; use++)
+		if (old->fits[use] && !s->fits[use])
+			refuse(node_files(c).certificate, reason[use], err);
+}
+
 const struct certificates *
 certificates_load(
     const struct config *c, const struct certificates *old, struct err *err)
@@ -231,6 +298,8 @@ certificates_load(
 	}
 	if (err->code == ERR_NONE)
 		make_contexts(s, c, old, err);
+	if (err->code == ERR_NONE && s->raft != NULL)
+		check_uses(s, c, old, err);
 	if (err->code != ERR_NONE) {
 		if (topology_refused)
 			tls_copies_activate();

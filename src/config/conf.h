@@ -273,6 +273,9 @@ bool config_recovers_primary(const struct config *c, const char *cluster,
 /* One line of JSON, all keys in the table's order, secrets masked. */
 void config_dump(const struct config *c, struct buf *out);
 
+/* For comparing a value between nodes. It is too short to reveal a password. */
+uint16_t config_fingerprint(const struct config *c, enum config_key key);
+
 /* The keys as tables in Markdown, by group, for the manual. */
 void config_manual(struct buf *out);
 

@@ -10,6 +10,7 @@
 
 #include "base/json.h"
 #include "config/build.h"
+#include "base/digest.h"
 
 static bool
 list_equal(const struct str_list *a, const struct str_list *b)
@@ -189,6 +190,19 @@ config_dump(const struct config *c, struct buf *out)
 		dump_value(out, config_info(k)->type, config_value(c, k));
 	}
 	buf_str(out, "\n}");
+}
+
+uint16_t
+config_fingerprint(const struct config *c, enum config_key key)
+{
+	enum config_type type = config_info(key)->type;
+	struct buf text = { 0 };
+	uint64_t digest;
+
+	dump_value(&text, type == CONFIG_SECRET ? CONFIG_STR : type, config_value(c, key));
+	digest = digest_str(DIGEST_START, buf_text(&text));
+	buf_fini(&text);
+	return (uint16_t)(digest % UINT16_MAX);
 }
 
 static const char *const type_name[] = {

@@ -509,6 +509,15 @@ look_threads(struct view *v)
 		    forecast_command(v->f, "start-replica", in->key));
 }
 
+/* Until its channel is removed, the commits of a new primary look errant. */
+static bool
+is_promotion_running(const struct view *v)
+{
+	const struct control_cluster_record *r = record_of(v->c->w->control, v->in->key);
+
+	return r != NULL && r->recovery != 0;
+}
+
 /* Only the operator knows which of the two remedies applies. */
 static void
 add_errant(struct view *v)
@@ -544,7 +553,7 @@ look_replica(struct view *v)
 		ADD(v, NO_LOG, arena_printf(&v->f->arena, "enable %s in my.cnf, "
 		    "and restart the server", setting), "has %s=OFF", setting);
 	/* Transactions from another channel only look errant. */
-	if (in->gtid_errant[0] != '\0')
+	if (in->gtid_errant[0] != '\0' && !is_promotion_running(v))
 		add_errant(v);
 	if (in->offline_mode)
 		ADD(v, OFFLINE, "SET GLOBAL offline_mode = OFF",

@@ -124,6 +124,33 @@ add_facts(struct forecast *f, const struct world *w,
 	}
 }
 
+/* What shows only when the report of node[peer] is compared with the others. */
+static void
+add_differences(struct forecast *f, const struct node_report *node,
+    size_t nodes, size_t peer)
+{
+	const struct node_report *r = &node[peer];
+
+	for (size_t i = 0; i < r->facts; i++) {
+		const struct node_fact *own =
+		    r->fact[i].kind == NODE_SETTING
+			? node_fact_find(node, NODE_SETTING, r->fact[i].subject)
+			: NULL;
+
+		if (own != NULL && own->value != r->fact[i].value)
+			ADD(f, NODE_SETTINGS, KEY_NONE,
+			    "%s differs between the orchestrator nodes %s and "
+			    "%s",
+			    own->subject, r->name, node->name);
+	}
+	for (size_t i = 1; i < nodes; i++)
+		if (node[i].connected &&
+		    node_fact_find(r, NODE_PEER_DOWN, node[i].name) != NULL)
+			ADD(f, NODE_DOWN, KEY_NONE,
+			    "The orchestrator node %s is unreachable from %s",
+			    node[i].name, r->name);
+}
+
 static bool
 confirms(const struct node_report *r, const struct node_fact *fact)
 {
@@ -169,6 +196,8 @@ nodes_add_conditions(struct forecast *f, const struct world *w,
 		add_clock(f, node[i].name, node[i].clock_ahead, node->name);
 		add_facts(f, w, &node[i], i > 0);
 	}
+	for (size_t i = 1; i < nodes; i++)
+		add_differences(f, node, nodes, i);
 	for (size_t i = 0; i < w->n; i++)
 		add_server_certificate(f, w, w->at[i]);
 	if (nodes > 0)

@@ -19,6 +19,8 @@ enum node_fact_kind {
 	NODE_CLOCK_STEP,  /* value: steady_clock_error() */
 	NODE_FAULTS, /* value: refusing and unreachable servers, listed or not
 		      */
+	NODE_PEER_DOWN, /* subject: a raft member without a connection */
+	NODE_SETTING, /* subject: a configuration key; value: its fingerprint */
 };
 
 struct node_fact {

@@ -60,6 +60,12 @@ like(client('new', '-c', 'clusters'), qr/\Q$urls[1]\E\S* .60. .*certificate/, 't
 install(qw(new old));
 like(client('old', 'reload-configuration'), qr/SSLPrivateKeyFile \S+ does not match/, 'a wrong key is refused');
 isnt($?, 0, 'with an exit status');
+for ([ usage => 'serverAuth', 'clientAuth' ], [ address => '127.0.0.2', 'host name' ]) {
+	my ($option, $value, $lacks) = @{$_};
+	Helper::certificate("$dir/unfit", 30, $option => $value);
+	install(qw(unfit unfit));
+	like(client('old', 'reload-configuration'), qr/SSLCertFile .*$lacks/, "so is a certificate without $lacks");
+}
 await_forwarding('old', 'the old certificate stays');
 
 install(qw(new new));

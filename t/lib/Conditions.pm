@@ -189,7 +189,7 @@ my %ELSEWHERE = (
 	(map { $_ => 't/real/proxysql.t' } qw(proxysql proxysql-settings)),
 	(map { $_ => 't/real/haproxy_stale.t' } qw(proxy-checks-rejected proxy-checks-stopped
 	    proxy-omits-server proxy-writer-checks-missing)),
-	(map { $_ => 't/real/nodes.t' } qw(node-unreachable node-login node-network certificate-expiry clock-skew)),
+	(map { $_ => 't/real/nodes.t' } qw(node-unreachable node-login node-network node-settings certificate-expiry clock-skew)),
 	'server-certificate-expiry' => 't/real/certificates.t',
 	'dns' => 't/real/dns.t',
 	'disk-full' => 't/real/readiness_hosts.t',

@@ -25,9 +25,12 @@ sub start {
 
 # Writes a self-signed certificate for 127.0.0.1 to BASE.pem, and its key to BASE.key.
 sub certificate {
-	my ($base, $days) = @_;
+	my ($base, $days, %option) = @_;
+	my @extensions = map { ('-addext', $_) } 'subjectAltName=IP:' . ($option{address} // '127.0.0.1'),
+	    $option{usage} ? "extendedKeyUsage=$option{usage}" : ();
 	my $output = Topology::output(qw(openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes
-	    -subj /CN=127.0.0.1 -addext subjectAltName=IP:127.0.0.1 -days), $days, '-keyout', "$base.key", '-out', "$base.pem");
+	    -days), $days, '-subj', '/CN=' . ($option{address} // '127.0.0.1'), @extensions,
+	    '-keyout', "$base.key", '-out', "$base.pem");
 	die "openssl: $output\n" if $?;
 	return;
 }

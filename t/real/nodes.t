@@ -86,6 +86,12 @@ elect($fast);
 $net->cut($third->{name}, from => 'c');
 soon('a node that cannot reach a server is reported', sub { conditions() =~ /node-network: .*\Q$third->{raft}/m });
 $net->mend($third->{name});
+$group->cut($third, $slow);
+soon('so is a broken link between followers', sub { conditions() =~ /\Q$slow->{raft} is unreachable from $third->{raft}/m });
+$group->mend;
+$third->configure(MySQLReplicationUser => 'repl', MySQLReplicationPassword => 'outdated');
+$third->get('/api/reload-configuration');
+soon('and a different password', sub { conditions() =~ /node-settings: MySQLReplicationPassword .*\Q$third->{raft}/m });
 soon('so are skewed clocks', sub { conditions() =~ /clock-skew: .*\Q$slow->{raft}\E is \d+ s behind/m });
 
 soon('the node with the fast clock switches over', sub {
