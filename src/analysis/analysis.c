@@ -110,13 +110,6 @@ structure_name(enum structure_warning w)
 	return structure_row[w].name;
 }
 
-const char *
-structure_text(enum structure_warning w)
-{
-	assert(w < STRUCTURE_WARNINGS);
-	return structure_row[w].text;
-}
-
 void
 analysis_manual(struct buf *b)
 {

@@ -186,7 +186,6 @@ const char *analysis_name(enum analysis_code code); /* "DeadMaster" */
 enum analysis_code analysis_code(const char *name);
 const char *analysis_text(enum analysis_code code); /* a sentence */
 const char *structure_name(enum structure_warning w);
-const char *structure_text(enum structure_warning w);
 /* A recovery exists for it. */
 bool analysis_acts(enum analysis_code code);
 /* A failure detection is registered. */

@@ -305,13 +305,6 @@ pgtid_ended(const struct pgtid *s)
 	return s->ended;
 }
 
-void
-pgtid_cancel(struct pgtid *s, const char *why)
-{
-	if (!s->ended)
-		search_fail(s, ERR_CLOSED, "%s", why);
-}
-
 enum err_code
 pgtid_result(const struct pgtid *s, struct pgtid_result *out, struct err *err)
 {

@@ -134,8 +134,6 @@ bool pgtid_next(struct pgtid *s, mono_t now, struct pgtid_order *order);
 /* The answer to what pgtid_next() gave, or the end of its pause (reply NULL). */
 void pgtid_feed(struct pgtid *s, const struct pgtid_reply *reply, mono_t now);
 bool pgtid_ended(const struct pgtid *s);
-/* Give up: ends with CLOSED and why. */
-void pgtid_cancel(struct pgtid *s, const char *why);
 /*
  * Of a search that ended: NONE, or what was wrong, with server and log named:
  * NOT_FOUND (no marker, not on B), INVALID (the logs differ; B lacks what A

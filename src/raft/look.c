@@ -11,12 +11,6 @@ raft_role(const struct raft *r)
 }
 
 raft_id
-raft_self(const struct raft *r)
-{
-	return r->o.self;
-}
-
-raft_id
 raft_leader(const struct raft *r)
 {
 	return r->leader;

@@ -301,7 +301,6 @@ mono_t raft_deadline(const struct raft *r);
 /* ---- looking ---- */
 
 enum raft_role raft_role(const struct raft *r);
-raft_id raft_self(const struct raft *r);
 raft_id raft_leader(const struct raft *r); /* 0: not known */
 uint64_t raft_term(const struct raft *r);
 raft_id raft_vote(const struct raft *r);
