@@ -41,7 +41,6 @@
 #define PATIENCE DUR_S(1)
 
 /* Probes of the replicas at the start of an outage show whether they still receive. */
-#define SAMPLE_FOR DUR_MS(500)
 #define SAMPLE_EVERY DUR_MS(130)
 #define SAMPLE_ANSWERED DUR_MS(15)
 
@@ -364,7 +363,8 @@ sample_replicas(struct look *l, size_t i)
 		d->first_sample = d->next_sample = now;
 	}
 	if (d->first_sample.us == 0 || l->all->at[i].facts.listening == 0 ||
-	    mono_sub(now, d->first_sample).us >= SAMPLE_FOR.us)
+	    mono_sub(now, d->first_sample).us >= network_limit(NET_SHORT_QUERY,
+		l->snap->members[i].health.round_trip).us)
 		return;
 	if (now.us >= d->next_sample.us) {
 		d->next_sample = mono_add(now, SAMPLE_EVERY);
@@ -542,7 +542,9 @@ is_silent(struct look *l, size_t i)
 	const struct analysis_facts *f = &l->all->at[i].facts;
 	const struct health *h = &l->snap->members[i].health;
 	struct watched *d = l->at[i];
-	dur_t left = { DUR_S(l->config->reasonable_instance_check_seconds).us -
+	dur_t limit = network_limit_above(
+	    DUR_S(l->config->reasonable_instance_check_seconds), NET_QUERY, h->round_trip);
+	dur_t left = { limit.us -
 	    wall_sub(act_wall(l->ctx), h->last_attempted).us };
 
 	if (h->last_attempted.us <= h->last_checked.us ||

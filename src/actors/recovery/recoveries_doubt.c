@@ -318,7 +318,7 @@ ask_others(struct ctx *ctx, struct doubt *d, const struct failure *f)
 	char key[KEY_TEXT_MAX];
 
 	d->others = d->rounds = 0;
-	if (f->an->facts.sending) {
+	if (f->an->facts.sending || !is_missed(f)) {
 		d->again = act_now(ctx);
 		owe(ctx, d);
 		return;
