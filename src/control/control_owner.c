@@ -243,13 +243,18 @@ crash(void *arg, void *row)
 {
 	struct crash *x = arg;
 	struct control_recovery *r = row;
+	const char *node = r->node;
 
 	if (r->ended.us != 0 || (strcmp(r->token, x->token) == 0) == x->others ||
 	    (x->silent && !recovery_is_silent(r, x->at)) ||
 	    (x->uid != NULL && x->uid[0] != '\0' &&
 		strcmp(r->uid, x->uid) != 0))
 		return false;
+	/* A single recovery is closed by the node that has adopted it. */
+	if (x->uid != NULL && x->uid[0] != '\0' && feature_level(x->control) >= FEATURE_4_2)
+		r->node = "the original node";
 	recovery_crash(x->control, r, x->at, &x->a);
+	r->node = node;
 	return true;
 }
 

@@ -102,6 +102,9 @@ soon('the node with the fast clock switches over', sub {
 elect($slow);
 set_clock($slow, '-7500');
 soon('a step is reported', sub { conditions() =~ /clock-skew: .*stepped/m });
+my $date = HTTP::Tiny->new->get($slow->url . '/api/health')->{headers}{date};
+my ($hour, $minute) = $date =~ /(\d\d):(\d\d)/;
+cmp_ok((time / 60 - $hour * 60 - $minute) % 1440, '<', 60, 'the timers of the HTTP server do not follow it');
 soon('neither blocks a failover', sub { grep { $_->{FailsOver} } @{ $slow->get('/api/failover-verdict') } });
 $t->kill('b');
 soon('the node with the slow clock fails over', sub { grep { !$t->sql($_, 'SELECT @@read_only') } qw(a c) });

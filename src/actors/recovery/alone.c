@@ -38,6 +38,7 @@ struct fence {
 	char text[KEY_TEXT_MAX]; /* host:port */
 	struct guard guard;
 	bool done;
+	bool failure_logged;
 };
 
 struct lonely {
@@ -182,6 +183,17 @@ is_fenced(struct ctx *ctx, struct fence *f)
 }
 
 static void
+log_failure(struct ctx *ctx, struct fence *f, const struct msg_session_reply *r)
+{
+	if (r->code == ERR_NONE || f->failure_logged)
+		return;
+	f->failure_logged = true;
+	act_log(ctx, LOG_ERROR, "Cannot set %s read-only yet: %s. Trying again. Commits "
+	    "that wait for a semi-sync replica block read_only, and are not acknowledged",
+	    f->text, r->error);
+}
+
+static void
 on_said(struct lonely *al, struct ctx *ctx, const struct msg *m)
 {
 	struct fence *f, *next;
@@ -189,6 +201,8 @@ on_said(struct lonely *al, struct ctx *ctx, const struct msg *m)
 	HASH_ITER (hh, al->fences, f, next)
 		if (f->guard.said == m->serial && m->serial != 0)
 			break;
+	if (f != NULL && m->type == MSG_session_reply)
+		log_failure(ctx, f, as_session_reply(m));
 	if (f != NULL && guard_take(&f->guard, ctx, m))
 		is_fenced(ctx, f);
 }

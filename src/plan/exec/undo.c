@@ -436,6 +436,29 @@ is_needed_there(struct lane *l)
 	    (strcmp(b->executed, executed_of(in)) != 0 || !reach_is_applied(in));
 }
 
+/* The index of the source to go back to; PLAN_NOBODY if the run has not probed it. */
+static unsigned
+previous_source(const struct lane *l)
+{
+	const struct run *r = l->run;
+
+	for (unsigned i = 0; i < r->servers; i++)
+		if (key_eq(r->plan->server[i].key, l->undoing->was.key) && r->server[i].read)
+			return i;
+	return PLAN_NOBODY;
+}
+
+/* A source that was probed before its replica seems to lack transactions. */
+static bool
+is_source_outdated(const struct lane *l)
+{
+	const struct run *r = l->run;
+	unsigned i = previous_source(l);
+
+	return i != PLAN_NOBODY && !r->plan->server[i].silent && lane_left(l).us > 0 &&
+	    r->server[i].read_at.us < r->server[l->server].read_at.us;
+}
+
 /*
  * What it got from the new source its old one may lack, which stands still yet; then
  * MariaDB's receiver would end with an error.  NULL: it can go back.
@@ -446,14 +469,12 @@ why_not_back(struct lane *l)
 	const struct run *r = l->run;
 	const struct before *b = l->undoing;
 	struct err err = ERR_INIT;
-	size_t i = 0;
+	unsigned i = previous_source(l);
 
 	if (is_needed_there(l))
 		return "it has acknowledged transactions of the new source, and "
 		    "the previous source is unreachable";
-	while (i < r->servers && !key_eq(r->plan->server[i].key, b->was.key))
-		i++;
-	if (b->was.by == BY_FILE || i == r->servers || !r->server[i].read ||
+	if (b->was.by == BY_FILE || i == PLAN_NOBODY ||
 	    need_check(NEED_GTID_AVAILABLE, &r->server[l->server].now,
 		&r->server[i].now, NULL, r->world, &err) == ERR_NONE)
 		return NULL;
@@ -480,6 +501,10 @@ undo_channel(struct lane *l)
 		return;
 	}
 	why = may_stay(l) ? why_not_back(l) : NULL;
+	if (why != NULL && !is_needed_there(l) && is_source_outdated(l)) {
+		lane_look(l, previous_source(l), undo_channel);
+		return;
+	}
 	if (why != NULL) {
 		undo_stays(l, why);
 		return;
