@@ -76,6 +76,13 @@ bench-polls: orchestrator t/fleet/fleet %D%/probe_bare
 	top_srcdir=$(srcdir) top_builddir=. $(srcdir)/%D%/polls
 .PHONY: bench-polls
 
+# How the cost grows with the age, shape and size of a fleet.
+EXTRA_DIST += %D%/scale %D%/Workload.pm
+bench: bench-scale
+bench-scale: orchestrator t/fleet/fleet
+	top_srcdir=$(srcdir) top_builddir=. $(srcdir)/%D%/scale
+.PHONY: bench-scale
+
 # What a poll costs real servers.
 EXTRA_DIST += %D%/probe_cost
 bench: bench-probe-cost

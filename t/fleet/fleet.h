@@ -45,6 +45,10 @@ struct fleet_options {
 	const char *version[FLEET_VERSIONS_MAX]; /* cluster by cluster in turn */
 	unsigned versions;
 	uint32_t data_centers;	/* servers of a cluster in turn */
+	uint32_t uuids;		/* in the GTID set of each MySQL server */
+	uint32_t semi_sync;	/* acknowledgements that a primary waits for */
+	uint32_t lag_max;	/* seconds; the lag of each replica varies */
+	uint32_t rotate;	/* seconds between log rotations; 0: none */
 	dur_t delay;		/* round-trip time of the network */
 	double writes;		/* transactions a second, of each primary */
 	uint32_t base;		/* IPv4 address of the first, host order */
@@ -112,6 +116,7 @@ struct fleet {
 	bool over; /* somebody said quit */
 	double owed; /* transactions, a fraction of one */
 	int64_t written_us; /* when the clusters last wrote */
+	int64_t varied_s;   /* when lag and logs last changed */
 	/* counters since the start */
 	uint64_t connects, connections, resets, queries, statements, unknown;
 	uint64_t handshakes; /* of TLS, begun */

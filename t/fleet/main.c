@@ -24,6 +24,10 @@ static const char usage[] =
     "  --version V,...   of a cluster's servers, in turn (8.0.36)\n"
     "  --writes N        transactions a second, of each primary (0)\n"
     "  --datacenters N   a cluster's servers in turn (1)\n"
+    "  --uuids N         in each GTID set, with purged logs (1)\n"
+    "  --semi-sync N     acknowledgements that a primary waits for (0)\n"
+    "  --lag SECONDS     the lag of each replica varies up to this (0)\n"
+    "  --rotate SECONDS  each server rotates and purges its logs (never)\n"
     "  --base ADDRESS    of the first server (127.10.0.1)\n"
     "  --port N          of all of them (3306)\n"
     "  --listen HOW      auto, own, shared\n"
@@ -115,6 +119,10 @@ set_option(struct fleet_options *o, const char *name, char *value)
 		{ "--clusters", &o->clusters, 1, FLEET_SERVERS_MAX },
 		{ "--size", &o->size, 1, 1000 },
 		{ "--depth", &o->depth, 1, 100 },
+		{ "--uuids", &o->uuids, 1, 70 },
+		{ "--semi-sync", &o->semi_sync, 0, 10 },
+		{ "--lag", &o->lag_max, 0, 3600 },
+		{ "--rotate", &o->rotate, 0, 86400 },
 		{ "--datacenters", &o->data_centers, 1,
 		    FLEET_DATA_CENTERS_MAX },
 	};

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/digest.h"
 #include "base/mem.h"
 
 /* Servers in a tree of that many levels with that many below each. */
@@ -42,6 +43,13 @@ teach(struct server *s, uint32_t data_center)
 {
 	char name[16];
 
+	/* vary() expects the lag query first. */
+	model_set_query(s->m, "/* heartbeat */ select lag from meta.heartbeat", "0", 0);
+	snprintf(name, sizeof name, "shard%u", s->cluster);
+	model_set_query(s->m, "select alias from meta.cluster", name, 0);
+	model_set_query(s->m, "select domain from meta.cluster", name, 0);
+	model_set_query(s->m, "select region from meta.server", "east", 0);
+	model_set_query(s->m, "select environment from meta.server", "production", 0);
 	snprintf(name, sizeof name, "dc%u", data_center + 1);
 	model_set_query(s->m, "select @@version_comment limit 1", s->m->comment,
 	    0);
@@ -71,6 +79,39 @@ add_server(struct fleet *f, uint32_t cluster, uint32_t i)
 	strcpy(s->m->report_host, s->address);
 	s->m->started = (mono_t){ fleet_now_us() };
 	teach(s, i % f->o.data_centers);
+	if (f->o.semi_sync > 0) {
+		s->m->semi_sync_plugin = s->m->semi_sync_replica = true;
+		s->m->semi_sync_source = i == 0;
+		s->m->semi_sync_wait = f->o.semi_sync;
+		s->m->semi_sync_timeout_ms = UINT32_MAX;
+	}
+}
+
+/* Adds the UUIDs of earlier primaries. Each server has purged up to another point. */
+static void
+age_cluster(struct model *w, uint32_t cluster, uint32_t uuids)
+{
+	char text[MODEL_UUID_MAX];
+
+	for (uint32_t i = 0; i < w->n; i++) {
+		struct model_server *s = w->server[i];
+
+		model_write(w->server[0], 1);
+		model_settle(w, (mono_t){ fleet_now_us() });
+		model_log_rotate(&s->binlog);
+		model_purge_logs(s, model_log_end(&s->binlog).file);
+	}
+	for (uint32_t k = 1; k < uuids && !w->server[0]->mariadb; k++) {
+		uint64_t random = digest_num(cluster, k), last = 1 + random % 900000000;
+		int n = snprintf(text, sizeof text, "%02x%06x-f1ee-4000-8000-%012llx", k,
+		    cluster, (unsigned long long)(random >> 16));
+		uint32_t uuid = model_uuid(w, text, (size_t)n);
+
+		for (uint32_t i = 0; i < w->n; i++) {
+			model_set_add(&w->server[i]->executed, uuid, 1, last);
+			model_set_add(&w->server[i]->purged, uuid, 1, last);
+		}
+	}
 }
 
 static void
@@ -90,6 +131,8 @@ add_cluster(struct fleet *f, uint32_t cluster)
 		f->server[first + i].m->channel.ssl = i > 0 && f->o.tls == TLS_REQUIRED;
 	}
 	model_write(w->server[0], 1000);
+	if (f->o.uuids > 1)
+		age_cluster(w, cluster, f->o.uuids);
 }
 
 void
@@ -140,6 +183,24 @@ write_cluster(const struct model *w, uint64_t n)
 			model_write(w->server[i], n);
 }
 
+/* Changes the lag of a server, and rotates its logs if that is due in this second. */
+static void
+vary(const struct fleet *f, const struct server *s)
+{
+	struct model_server *m = s->m;
+
+	if (f->o.lag_max > 0) {
+		m->lag_s = m->source.host[0] == '\0' ? 0 : (int64_t)(digest_num(
+		    (uint64_t)f->varied_s << 20, s->index) % (f->o.lag_max + 1));
+		snprintf(m->query[0].value, sizeof m->query[0].value, "%d", (int)m->lag_s);
+	}
+	if (f->o.rotate > 0 && server_is_well(s) &&
+	    (f->varied_s + s->index) % f->o.rotate == 0) {
+		model_purge_logs(m, model_log_end(&m->binlog).file);
+		model_log_rotate(&m->binlog);
+	}
+}
+
 void
 fleet_write(struct fleet *f, int64_t now_us)
 {
@@ -151,6 +212,11 @@ fleet_write(struct fleet *f, int64_t now_us)
 	f->owed -= (double)n;
 	for (uint32_t i = 0; n > 0 && i < f->o.clusters; i++)
 		write_cluster(f->world[i], n);
+	if (f->varied_s == now_us / 1000000)
+		return;
+	f->varied_s = now_us / 1000000;
+	for (uint32_t i = 0; i < f->servers; i++)
+		vary(f, &f->server[i]);
 }
 
 bool

@@ -15,7 +15,7 @@
 #include "base/mem.h"
 #include "mysql/rows.h"
 
-enum { STATUS_MAX = 64 };
+enum { STATUS_MAX = 64, REPLICAS_MAX = 1000 };
 
 /* MySQL's words since 8.0.22; MariaDB and older ones keep the old. */
 static bool
@@ -344,7 +344,7 @@ stmt_list_replicas(struct stmt *st)
 		"Master_id" };
 	static const char *const new_names[] = { "Server_Id", "Host", "Port",
 		"Source_Id", "Replica_UUID" };
-	const struct model_server *at[256];
+	const struct model_server *at[REPLICAS_MAX];
 	size_t n = connected(st, at, MEM_COUNT(at));
 	bool newer = strcasecmp(st->text, "SHOW REPLICAS") == 0;
 	char number[32];
@@ -374,7 +374,7 @@ void
 stmt_process_list(struct stmt *st)
 {
 	static const char *const columns[] = { "USER", "HOST" };
-	const struct model_server *at[256];
+	const struct model_server *at[REPLICAS_MAX];
 	size_t n = connected(st, at, MEM_COUNT(at));
 	bool newer = strstr(st->text, "performance_schema") != NULL;
 	char host[MODEL_HOST_MAX + 8];
@@ -433,7 +433,7 @@ stmt_show_process_list(struct stmt *st)
 {
 	static const char *const columns[] = { "Id", "User", "Host", "db",
 		"Command", "Time", "State", "Info" };
-	const struct model_server *at[256], *s = st->s;
+	const struct model_server *at[REPLICAS_MAX], *s = st->s;
 	size_t n = connected(st, at, MEM_COUNT(at));
 	bool waits = s->waits_since.us != 0;
 

@@ -28,17 +28,21 @@ stmt_gtid_text(const struct stmt *st, const struct model_set *set, char *out,
 	for (uint32_t i = 0; i < set->n && n < size; i++) {
 		const struct model_range *r = &set->at[i];
 		bool same = i > 0 && set->at[i - 1].maker == r->maker;
+		char range[MODEL_UUID_MAX + 48], *p = range;
 
+		if (!same && n > 0)
+			*p++ = ',';
 		if (!same)
-			n += (size_t)snprintf(out + n, size - n, "%s%s",
-			    n > 0 ? "," : "",
-			    model_uuid_text(st->m, r->maker));
-		if (n < size)
-			n += (size_t)snprintf(out + n, size - n, ":%llu",
-			    (unsigned long long)r->lo);
-		if (n < size && r->hi > r->lo)
-			n += (size_t)snprintf(out + n, size - n, "-%llu",
-			    (unsigned long long)r->hi);
+			p = stpcpy(p, model_uuid_text(st->m, r->maker));
+		*p++ = ':';
+		stmt_decimal(p, r->lo);
+		if (r->hi > r->lo) {
+			p += strlen(p);
+			*p++ = '-';
+			stmt_decimal(p, r->hi);
+		}
+		stmt_copy(out + n, size - n, range, SIZE_MAX);
+		n += strlen(range);
 	}
 }
 
