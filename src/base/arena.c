@@ -15,7 +15,14 @@
 
 enum { BLOCK_MIN = 4096 - 64, BLOCK_MAX = 1 << 20 };
 
+struct deferred {
+	struct deferred *next;
+	void (*release)(void *);
+	void *object;
+};
+
 struct arena_block {
+	struct deferred *deferred; /* allocated in this block */
 	struct arena_block *next;
 	size_t used;
 	size_t size;
@@ -28,6 +35,22 @@ arena_init(struct arena *a)
 	a->head = NULL;
 }
 
+void
+arena_defer(struct arena *a, void (*release)(void *), void *object)
+{
+	struct deferred *d = arena_alloc(a, sizeof *d);
+
+	*d = (struct deferred){ a->head->deferred, release, object };
+	a->head->deferred = d;
+}
+
+static void
+run_deferred(struct arena_block *b)
+{
+	for (; b->deferred != NULL; b->deferred = b->deferred->next)
+		b->deferred->release(b->deferred->object);
+}
+
 static void
 free_from(struct arena_block *b)
 {
@@ -35,6 +58,7 @@ free_from(struct arena_block *b)
 
 	for (; b != NULL; b = next) {
 		next = b->next;
+		run_deferred(b);
 		mem_free(b);
 	}
 }
@@ -52,6 +76,7 @@ arena_reset(struct arena *a)
 	if (a->head == NULL)
 		return;
 	free_from(a->head->next);
+	run_deferred(a->head);
 	a->head->next = NULL;
 	a->head->used = 0;
 }
@@ -62,6 +87,7 @@ add_block(struct arena *a, size_t size)
 	struct arena_block *b = mem_alloc(sizeof *b + size);
 
 	b->next = a->head;
+	b->deferred = NULL;
 	b->used = 0;
 	b->size = size;
 	a->head = b;

@@ -27,6 +27,9 @@ void arena_reset(struct arena *a);
 size_t arena_bytes(size_t n);
 void arena_reserve(struct arena *a, size_t bytes);
 
+/* Calls release(object) when the arena is freed or reset. */
+void arena_defer(struct arena *a, void (*release)(void *), void *object);
+
 /* Zeroed, aligned for any type. n may be 0. */
 void *arena_alloc(struct arena *a, size_t n)
     __attribute__((returns_nonnull));

@@ -44,6 +44,22 @@ digest_bytes(uint64_t h, const void *p, size_t n)
 	return digest_num(h, word);
 }
 
+/* For long texts: four independent chains, and another value than digest_bytes(). */
+static inline uint64_t
+digest_long(const char *s, size_t n)
+{
+	uint64_t a = 1, b = 2, c = 3, d = DIGEST_START, word[4];
+
+	for (; n >= sizeof word; n -= sizeof word, s += sizeof word) {
+		memcpy(word, s, sizeof word);
+		a = digest_num(a, word[0]);
+		b = digest_num(b, word[1]);
+		c = digest_num(c, word[2]);
+		d = digest_num(d, word[3]);
+	}
+	return digest_num(digest_num(digest_num(digest_bytes(a, s, n), b), c), d);
+}
+
 static inline uint64_t
 digest_str(uint64_t h, const char *s)
 {

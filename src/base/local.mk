@@ -11,6 +11,7 @@ src_base_libbase_a_SOURCES = \
 	%D%/json.c %D%/json.h \
 	%D%/log.c %D%/log.h \
 	%D%/mem.c %D%/mem.h \
+	%D%/memo.c %D%/memo.h \
 	%D%/pack.c %D%/pack.h \
 	%D%/prometheus.c %D%/prometheus.h \
 	%D%/sha256.c %D%/sha256.h \

@@ -32,7 +32,7 @@
 #include "base/mem.h"
 #include "topology/errant_local.h"
 #include "topology/position/gtid_build.h"
-#include "topology/position/gtid_mariadb.h"
+#include "topology/position/history.h"
 #include "topology/place.h"
 
 /* What may be done with a transaction that the head lacks. */
@@ -80,6 +80,7 @@ judge(const struct placing *pl, uint32_t i, uint32_t maker)
 struct sets {
 	const struct placing *pl;
 	struct gtid_set *executed; /* of each member */
+	struct arena arena; /* of those sets */
 	struct gtid_uuid *group; /* names of groups, sorted */
 	uint32_t groups;
 	struct gtid_set ring; /* what the ring's members have together */
@@ -102,8 +103,7 @@ sets_init(struct sets *s, const struct placing *pl)
 	for (uint32_t i = 0; i < pl->n; i++) {
 		const struct instance *in = pl->at[i].in;
 
-		gtid_set_init(&s->executed[i]);
-		gtid_set_parse(&s->executed[i], in->executed_gtid_set, NULL);
+		s->executed[i] = history_parse_set(in->executed_gtid_set, &s->arena).set;
 		if (instance_is_group_member(in) &&
 		    gtid_uuid_parse(&s->group[s->groups], in->group_name,
 			NULL) == ERR_NONE)
@@ -115,8 +115,7 @@ sets_init(struct sets *s, const struct placing *pl)
 static void
 sets_fini(struct sets *s)
 {
-	for (uint32_t i = 0; i < s->pl->n; i++)
-		gtid_set_fini(&s->executed[i]);
+	arena_fini(&s->arena);
 	gtid_set_fini(&s->ring);
 	mem_free(s->executed);
 	mem_free(s->group);

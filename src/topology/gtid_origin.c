@@ -36,9 +36,12 @@ differ_only_in(const char *name, const char *a, const char *b)
 	while (a != b) {
 		size_t m = strcspn(a, ","), n = strcspn(b, ",");
 
-		if ((m != n || memcmp(a, b, n) != 0) &&
-		    !(contains(a, m, name) && contains(b, n, name)))
-			return false;
+		if (m != n || memcmp(a, b, n) != 0) {
+			if (!contains(a, m, name) || !contains(b, n, name))
+				return false;
+			if (strcmp(a + m, b + n) == 0)
+				return true;
+		}
 		if (a[m] == '\0' || b[n] == '\0')
 			return a[m] == b[n];
 		a += m + 1;

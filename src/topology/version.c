@@ -78,20 +78,17 @@ version_major_text(struct version v, char out[VERSION_MAJOR_TEXT_MAX])
 	return out;
 }
 
-static char
-lower(char c)
-{
-	return c >= 'A' && c <= 'Z' ? (char)(c + ('a' - 'A')) : c;
-}
-
-/* word is in lower case. */
+/* The word consists of lower-case letters. */
 static bool
 has_word(const char *text, const char *word)
 {
-	for (; *text != '\0'; text++) {
-		size_t i = 0;
+	enum { LOWER_CASE = 0x20 };
+	const char first[] = { word[0], (char)(word[0] - LOWER_CASE), '\0' };
 
-		while (word[i] != '\0' && lower(text[i]) == word[i])
+	for (; (text = strpbrk(text, first)) != NULL; text++) {
+		size_t i = 1;
+
+		while ((text[i] | LOWER_CASE) == word[i])
 			i++;
 		if (word[i] == '\0')
 			return true;

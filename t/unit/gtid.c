@@ -202,9 +202,6 @@ test_uuid(void)
 	gtid_set_remove_uuid(&set, uuid);
 	is_set(&set, A ":1-5:9," C ":7-8", "removed with its tags");
 	ok(!gtid_set_has_uuid(&set, uuid), "has it no longer");
-	gtid_uuid_parse(&uuid, C, NULL);
-	gtid_set_keep_uuid(&set, uuid);
-	is_set(&set, C ":7-8", "one kept");
 	gtid_set_parse(&set, A ":1-9223372036854775806,"
 	    B ":1-9223372036854775806," C ":1-9", NULL);
 	ok(gtid_set_count(&set) == UINT64_MAX, "the count sticks at its end");

@@ -68,6 +68,27 @@ describe(struct server s)
 	return in;
 }
 
+/* The shortcuts of history_union() agree with the parser, and change no shared
+ * set. */
+static void
+test_union(struct arena *a)
+{
+	static const char set[] = A ":2-3:6-8," B ":1-7";
+	unsigned wrong = 0;
+
+	for (int i = 0; i < 2 * 12 * 12; i++) {
+		const char *more = arena_printf(a, "%s:%d-%d",
+		    i % 2 == 0 ? A : B, 1 + i / 2 % 12, 1 + i / 24);
+		struct history sum = history_union(
+		    history_parse(set, a), history_parse(more, a), a);
+		struct history parsed =
+		    history_parse(arena_printf(a, "%s,%s", set, more), a);
+
+		wrong += !gtid_set_eq(&sum.set, &parsed.set);
+	}
+	is_int(wrong, 0, "the union of a set and any range");
+}
+
 static void
 test_algebra(struct arena *a)
 {
@@ -130,6 +151,7 @@ main(void)
 		    rows[i].what);
 	}
 	test_algebra(&a);
+	test_union(&a);
 	test_narrow_gap(&a);
 	arena_fini(&a);
 	return tap_done();

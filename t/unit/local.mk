@@ -247,7 +247,7 @@ t_unit_logpos_t_LDADD = $(LIBS_OPS)
 
 # plan
 UNIT_PLAN = %D%/reach.t %D%/plan_case.t %D%/plan_random.t %D%/plan_world.t \
-	%D%/stopped.t %D%/surplus.t
+	%D%/stopped.t %D%/surplus.t %D%/cut_off.t %D%/memo.t
 check_PROGRAMS += $(UNIT_PLAN)
 TESTS += $(UNIT_PLAN)
 t_unit_reach_t_SOURCES = %D%/reach.c
@@ -265,6 +265,12 @@ t_unit_plan_random_t_LDADD = $(LIBS_PLAN)
 t_unit_plan_world_t_SOURCES = %D%/plan_world.c
 t_unit_plan_world_t_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/t
 t_unit_plan_world_t_LDADD = $(LIBS_PLAN)
+t_unit_cut_off_t_SOURCES = %D%/cut_off.c %D%/plan_scene.c %D%/plan_scene.h
+t_unit_cut_off_t_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/t
+t_unit_cut_off_t_LDADD = $(LIBS_PLAN)
+t_unit_memo_t_SOURCES = %D%/memo.c
+t_unit_memo_t_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/t
+t_unit_memo_t_LDADD = src/base/libbase.a
 t_unit_surplus_t_SOURCES = %D%/surplus.c
 t_unit_surplus_t_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/t
 t_unit_surplus_t_LDADD = $(LIBS_PLAN)

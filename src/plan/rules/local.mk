@@ -23,6 +23,7 @@ src_plan_libplan_a_SOURCES += \
 	%D%/replication_error.h \
 	%D%/semi.c \
 	%D%/semi.h \
+	%D%/cut_off.c %D%/cut_off.h \
 	%D%/successor.c \
 	%D%/successor.h \
 	%D%/surplus.c \

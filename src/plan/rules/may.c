@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * May a server replicate from another?  The rules in their order, the first
- * that says no decides.
+ * that says no decides. cut_off.c lists the facts of a replica that they read.
  *
  * From: inst/instance.go, 3.2.6, CanReplicateFrom, CanReplicateFromEx; the
  * rules on flavours, gtid_mode, MariaDB's positions and errant transactions are
@@ -17,13 +17,14 @@
 #include "base/mem.h"
 #include "base/wire.h"
 #include "control/job.h"
+#include "plan/rules/successor.h"
 #include "topology/errant_local.h"
 #include "topology/position/history.h"
 
 struct pair {
 	const struct world *w;
 	const struct instance *a, *b;
-	bool below; /* a replicates from b already, however indirectly */
+	bool below; /* a replicates from b, however indirectly; only for GTID rules */
 	char a_name[KEY_TEXT_MAX], b_name[KEY_TEXT_MAX];
 	struct err *warn, *err;
 };
@@ -35,7 +36,6 @@ pair_init(struct pair *p, const struct world *w, const struct member *a,
 	p->w = w;
 	p->a = a->in;
 	p->b = b->in;
-	p->below = make_is_below(w, a, b);
 	key_text(a->in->key, p->a_name);
 	key_text(b->in->key, p->b_name);
 	p->warn = warn;
@@ -626,6 +626,7 @@ may_replicate_gtid(const struct world *w, const struct member *a,
 	struct pair p;
 
 	pair_init(&p, w, a, b, warn, err);
+	p.below = make_is_below(w, a, b);
 	switch (may_speak(a->in, b->in)) {
 	case MAY_ORACLE_GTID: code = check_oracle(&p); break;
 	case MAY_MARIADB_GTID: code = check_mariadb(&p); break;
@@ -640,4 +641,27 @@ may_replicate_gtid(const struct world *w, const struct member *a,
 	if (code == ERR_NONE && warn != NULL)
 		warn_errant(&p);
 	return code;
+}
+
+bool
+successor_can_get(const struct world *w, const struct member *t,
+    const struct member *r, struct err *err)
+{
+	enum err_code code = may_replicate(w, t, r, NULL, err);
+
+	if (code != ERR_NONE)
+		return false;
+	if (r->in->has_filters && !t->in->has_filters) {
+		err_set(err, ERR_INVALID,
+		    "has replication filters, so its binary log is incomplete");
+		return false;
+	}
+	if (may_speak(t->in, r->in) != MAY_NO_GTID)
+		return may_replicate_gtid(w, t, r, NULL, err) == ERR_NONE;
+	if (w->policy->pseudo_gtid && t->in->using_pseudo_gtid &&
+	    r->in->using_pseudo_gtid)
+		return true;
+	err_set(err, ERR_UNSUPPORTED, "the replicas have neither GTID nor "
+	    "Pseudo-GTID in common");
+	return false;
 }

@@ -354,6 +354,16 @@ reach_cmp(const struct reach *a, const struct reach *b)
 	return cmp_places(a, b);
 }
 
+uint64_t
+reach_amount(const struct reach *r)
+{
+	uint64_t sum = gtid_set_count(&r->set.set);
+
+	for (size_t i = 0; i < r->pos.n; i++)
+		sum += r->pos.at[i].seq;
+	return r->own.n == 0 ? sum : 0;
+}
+
 /* The last of its own in that domain: those before are in its log, too. */
 static bool
 wrote(struct mariadb_pos own, const struct mariadb_gtid *g)

@@ -55,6 +55,8 @@ enum reach_order {
 	REACH_UNTOLD, /* nothing to compare them by */
 };
 enum reach_order reach_cmp(const struct reach *a, const struct reach *b);
+/* A sort key that grows with the GTIDs. 0: reach_cmp() needs more than its GTIDs. */
+uint64_t reach_amount(const struct reach *r);
 
 /*
  * Has it executed what is at pos (MariaDB)?  What it wrote itself when it was a

@@ -13,6 +13,7 @@
 #include "control/feature.h"
 #include "control/job.h"
 #include "plan/make.h"
+#include "plan/rules/cut_off.h"
 #include "plan/rules/durability.h"
 #include "plan/rules/preflight.h"
 #include "plan/rules/reach.h"
@@ -87,7 +88,9 @@ static const char *const rank_words[RANK_COUNT][2] = {
 
 struct rated {
 	const struct member *m, *before;
+	size_t index; /* in the succession */
 	struct reach reach;
+	uint64_t amount; /* reach_amount() */
 	const char *errant; /* "" */
 	const char *unfit;
 	bool firmly; /* whoever wants it */
@@ -102,6 +105,7 @@ struct choosing {
 	const struct succession *s;
 	struct rated *at;
 	size_t n;
+	bool is_chain; /* each replica has all that the next one has */
 	struct arena *a;
 };
 
@@ -412,6 +416,8 @@ rate(const struct choosing *c, struct rated *r, size_t i)
 	/* Places in another log tell nothing. */
 	if (r->barred && !key_eq(in->source_key, old->key))
 		r->reach.at.file = "";
+	r->index = i;
+	r->amount = reach_amount(&r->reach);
 	r->stuck = c->s->barred[i] != NULL ? c->s->barred[i] :
 					     why_stuck(c, r);
 	r->unfit = c->s->barred[i] != NULL ? c->s->barred[i] :
@@ -475,10 +481,45 @@ precedes(const struct rated *a, const struct rated *b)
 	    (o == REACH_SAME && !applies_late(a) && applies_late(b));
 }
 
-/* Most first, as far as they can be compared. */
+static int
+by_index(const void *a, const void *b)
+{
+	const struct rated *x = a, *y = b;
+
+	return (x->index > y->index) - (x->index < y->index);
+}
+
+static int
+by_amount(const void *a, const void *b)
+{
+	const struct rated *x = a, *y = b;
+
+	if (x->amount != y->amount)
+		return x->amount > y->amount ? -1 : 1;
+	return applies_late(x) != applies_late(y) ? applies_late(x) - applies_late(y) :
+	    by_index(a, b);
+}
+
+static bool
+is_chain(const struct choosing *c)
+{
+	for (const struct rated *r = c->at + 1; r < c->at + c->n; r++)
+		if (r->amount == 0 ||
+		    history_is_empty(r->reach.set) != history_is_empty(r[-1].reach.set) ||
+		    order_of(r - 1, r) != (r->amount == r[-1].amount ? REACH_SAME : REACH_MORE))
+			return false;
+	return true;
+}
+
+/* Most first, as far as they can be compared. A chain needs no comparison of all pairs. */
 static void
 sort_by_reach(struct choosing *c)
 {
+	qsort(c->at, c->n, sizeof *c->at, by_amount);
+	c->is_chain = is_chain(c);
+	if (c->is_chain)
+		return;
+	qsort(c->at, c->n, sizeof *c->at, by_index);
 	for (size_t i = 1; i < c->n; i++) {
 		struct rated r = c->at[i];
 		size_t k = i;
@@ -511,29 +552,6 @@ find_apart(const struct choosing *c, const struct rated *out[2])
 	return false;
 }
 
-bool
-successor_can_get(const struct world *w, const struct member *t,
-    const struct member *r, struct err *err)
-{
-	enum err_code code = may_replicate(w, t, r, NULL, err);
-
-	if (code != ERR_NONE)
-		return false;
-	if (r->in->has_filters && !t->in->has_filters) {
-		err_set(err, ERR_INVALID,
-		    "has replication filters, so its binary log is incomplete");
-		return false;
-	}
-	if (may_speak(t->in, r->in) != MAY_NO_GTID)
-		return may_replicate_gtid(w, t, r, NULL, err) == ERR_NONE;
-	if (w->policy->pseudo_gtid && t->in->using_pseudo_gtid &&
-	    r->in->using_pseudo_gtid)
-		return true;
-	err_set(err, ERR_UNSUPPORTED, "the replicas have neither GTID nor "
-	    "Pseudo-GTID in common");
-	return false;
-}
-
 /* From whom it gets most; how many have more still. */
 static void
 find_giver(const struct choosing *c, struct rated *t)
@@ -549,6 +567,8 @@ find_giver(const struct choosing *c, struct rated *t)
 		const struct rated *r = &c->at[i];
 		enum reach_order o = r == t ? REACH_SAME : order_of(r, t);
 
+		if (c->is_chain && o == REACH_SAME)
+			return;
 		/* No GTID shows what that relay log has, and t has received nothing. */
 		t->rank[RANK_LACKS] += o == REACH_UNTOLD && !r->barred &&
 		    r->reach.waits && coord_is_none(&t->reach.at);
@@ -566,29 +586,6 @@ find_giver(const struct choosing *c, struct rated *t)
 		}
 		t->rank[RANK_LACKS] += !c->s->switchover;
 	}
-}
-
-/* A rebuilt server has no binary logs from before its copy. */
-static bool
-has_purged_for(const struct choosing *c, const struct rated *t,
-    const struct rated *r)
-{
-	if (preflight_is_long_delay(c->s->w, r->m->in))
-		return preflight_has_purged_unapplied(c->s->w, t->m, r->m->in, c->a);
-	return t->m->in->gtid_purged[0] != '\0' &&
-	    history_lacks(history_received(r->m->in, c->a),
-		history_parse_set(t->m->in->gtid_purged, c->a));
-}
-
-static void
-count_followers(const struct choosing *c, struct rated *t)
-{
-	for (size_t i = 0; c->s->relay == NULL && i < c->n; i++)
-		if (!c->at[i].barred && c->at[i].m != t->m &&
-		    (may_replicate(c->s->w, c->at[i].m, t->m, NULL, NULL) !=
-			ERR_NONE || has_purged_for(c, t, &c->at[i]) ||
-			preflight_rejects(c->s->w, t->m, c->at[i].m)))
-			t->rank[RANK_CUTS_OFF]++;
 }
 
 /* Under DurabilityAcrossDataCenters, each candidate has other replicas that count. */
@@ -869,7 +866,6 @@ decide(struct choosing *c, struct heirs *out, struct err *err)
 		code = refuse_apart(c, apart, err);
 	for (size_t i = 0; i < c->n; i++) {
 		find_giver(c, &c->at[i]);
-		count_followers(c, &c->at[i]);
 		count_missing_acks(c, &c->at[i]);
 	}
 	if (c->n > 1)
@@ -886,12 +882,15 @@ successor_choose(struct heirs *out, const struct succession *s,
     struct arena *a, struct err *err)
 {
 	struct choosing c = { .s = s, .n = s->n, .a = a };
+	const size_t *cut_off = cut_off_counts(s, a);
 	enum err_code code;
 
 	*out = (struct heirs){ 0 };
 	c.at = mem_zalloc((s->n + 1) * sizeof *c.at);
-	for (size_t i = 0; i < s->n; i++)
+	for (size_t i = 0; i < s->n; i++) {
 		rate(&c, &c.at[i], i);
+		c.at[i].rank[RANK_CUTS_OFF] = (int64_t)cut_off[i];
+	}
 	code = decide(&c, out, err);
 	mem_free(c.at);
 	return code;

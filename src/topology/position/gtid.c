@@ -32,12 +32,12 @@ gtid_build_clear(struct gtid_set *set)
 	set->nranges = 0;
 }
 
-int
+extern inline int
 gtid_source_cmp(const struct gtid_source *a, const struct gtid_source *b)
 {
-	int c = memcmp(a->uuid.b, b->uuid.b, GTID_UUID_LEN);
-
-	return c != 0 ? c : strcmp(a->tag, b->tag);
+	if (!gtid_uuid_eq(a->uuid, b->uuid))
+		return memcmp(a->uuid.b, b->uuid.b, GTID_UUID_LEN);
+	return a->tag[0] == '\0' && b->tag[0] == '\0' ? 0 : strcmp(a->tag, b->tag);
 }
 
 void
@@ -174,17 +174,18 @@ gtid_set_contains(const struct gtid_set *whole, const struct gtid_set *part)
 {
 	uint32_t i = 0;
 
+	if (whole->source == part->source && whole->range == part->range &&
+	    whole->nsources == part->nsources)
+		return true;
 	for (uint32_t k = 0; k < part->nsources; k++) {
-		const struct gtid_source *p = &part->source[k];
-		const struct gtid_source *w;
+		const struct gtid_source *p = &part->source[k], *w = NULL;
+		int order = -1;
 
-		while (i < whole->nsources &&
-		    gtid_source_cmp(&whole->source[i], p) < 0)
-			i++;
-		if (i == whole->nsources)
-			return false;
-		w = &whole->source[i];
-		if (gtid_source_cmp(w, p) != 0 ||
+		while (order < 0 && i < whole->nsources) {
+			w = &whole->source[i++];
+			order = gtid_source_cmp(w, p);
+		}
+		if (order != 0 ||
 		    !ranges_contain(&whole->range[w->first], w->n,
 			&part->range[p->first], p->n))
 			return false;
@@ -222,7 +223,7 @@ struct pair {
 };
 
 /* Steps to the next source in order; false at the end. */
-static bool
+static inline bool
 next_pair(const struct gtid_set *a, const struct gtid_set *b, uint32_t *i,
     uint32_t *k, struct pair *p)
 {
@@ -310,6 +311,8 @@ gtid_set_subtract(struct gtid_set *out, const struct gtid_set *a,
 
 	assert(out != a && out != b);
 	gtid_build_clear(out);
+	if (gtid_set_contains(b, a))
+		return;
 	while (next_pair(a, b, &i, &k, &p)) {
 		uint32_t from = 0;
 
@@ -426,16 +429,15 @@ gtid_set_copy(struct gtid_set *out, const struct gtid_set *a)
 	gtid_set_union(out, a, &none);
 }
 
-/* Drop the sources whose UUID is, or is not, this one. */
-static void
-filter_uuid(struct gtid_set *set, struct gtid_uuid uuid, bool keep)
+void
+gtid_set_remove_uuid(struct gtid_set *set, struct gtid_uuid uuid)
 {
 	uint32_t nsources = 0, nranges = 0;
 
 	for (uint32_t i = 0; i < set->nsources; i++) {
 		struct gtid_source s = set->source[i];
 
-		if (gtid_uuid_eq(s.uuid, uuid) != keep)
+		if (gtid_uuid_eq(s.uuid, uuid))
 			continue;
 		memmove(&set->range[nranges], &set->range[s.first],
 		    s.n * sizeof *set->range);
@@ -445,18 +447,6 @@ filter_uuid(struct gtid_set *set, struct gtid_uuid uuid, bool keep)
 	}
 	set->nsources = nsources;
 	set->nranges = nranges;
-}
-
-void
-gtid_set_remove_uuid(struct gtid_set *set, struct gtid_uuid uuid)
-{
-	filter_uuid(set, uuid, false);
-}
-
-void
-gtid_set_keep_uuid(struct gtid_set *set, struct gtid_uuid uuid)
-{
-	filter_uuid(set, uuid, true);
 }
 
 bool

@@ -41,10 +41,11 @@ malformed(struct parser *ps, const char *what)
 static int
 hex_digit(char c)
 {
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	c |= 0x20;
-	return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
+	/* A table, because branches on random digits are mispredicted. */
+	static const uint8_t plus_one[256] = { ['0'] = 1, 2, 3, 4, 5, 6, 7, 8, 9, 10,
+		['A'] = 11, 12, 13, 14, 15, 16, ['a'] = 11, 12, 13, 14, 15, 16 };
+
+	return plus_one[(uint8_t)c] - 1;
 }
 
 /* 32 hex digits; dashes in all of the usual places or in none. */
@@ -54,6 +55,7 @@ take_uuid(const char **pp, struct gtid_uuid *uuid)
 	const char *p = *pp;
 	bool dashes = false;
 
+#pragma GCC unroll 16
 	for (int i = 0; i < GTID_UUID_LEN; i++) {
 		int hi, lo;
 
@@ -80,7 +82,7 @@ take_number(struct parser *ps, int64_t *v)
 	const char *p = ps->p;
 
 	for (*v = 0; *p >= '0' && *p <= '9'; p++) {
-		if (*v > (INT64_MAX - 1 - (*p - '0')) / 10)
+		if (*v >= INT64_MAX / 10 && *v > (INT64_MAX - 1 - (*p - '0')) / 10)
 			return false;
 		*v = *v * 10 + (*p - '0');
 	}

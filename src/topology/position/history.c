@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/memo.h"
+#include "topology/position/gtid_build.h"
 #include "topology/version.h"
 
 /* ---- construction ---- */
@@ -31,16 +33,30 @@ from_set(struct gtid_set *set, struct arena *a)
 	return h;
 }
 
+static const void *
+parse_set(const char *text, struct arena *a)
+{
+	struct history h = { 0 };
+	struct gtid_set set;
+	bool valid;
+
+	gtid_set_init(&set);
+	valid = gtid_set_parse(&set, text, NULL) == ERR_NONE;
+	arena_reserve(a, arena_bytes(sizeof h) +
+			     arena_bytes(set.nsources * sizeof *set.source) +
+			     arena_bytes(set.nranges * sizeof *set.range));
+	if (valid)
+		h = from_set(&set, a);
+	gtid_set_fini(&set);
+	return copy(&h, sizeof h, a);
+}
+
 struct history
 history_parse_set(const char *text, struct arena *a)
 {
-	struct gtid_set set;
-
-	gtid_set_init(&set);
-	if (gtid_set_parse(&set, text, NULL) == ERR_NONE)
-		return from_set(&set, a);
-	gtid_set_fini(&set);
-	return (struct history){ 0 };
+	if (text[0] == '\0')
+		return (struct history){ .kind = HISTORY_MYSQL };
+	return *(const struct history *)memo_parse(parse_set, text, a);
 }
 
 static struct history
@@ -128,6 +144,8 @@ history_executed(const struct instance *in, struct arena *a)
 			history_parse_position(in->mariadb_slave_pos, a),
 			arena_printf(a, "%" PRIu64, in->server_id), a),
 		    a);
+	if (in->mariadb_slave_pos[0] == '\0')
+		return history_committed(in, a);
 	return of_server(in, in->executed_gtid_set,
 	    arena_printf(
 		a, "%s,%s", in->mariadb_binlog_pos, in->mariadb_slave_pos),
@@ -200,6 +218,28 @@ history_is_empty(struct history h)
 	return h.set.nsources == 0 && h.pos.n == 0;
 }
 
+/*
+ * The usual union, of an executed and a retrieved set: y is one range that
+ * continues the last range of its UUID in x. The result shares the UUIDs of x.
+ */
+static bool
+extend_ranges(struct gtid_set *x, const struct gtid_set *y, struct arena *a)
+{
+	for (uint32_t i = 0; y->nranges == 1 && i < x->nsources; i++) {
+		uint32_t last = x->source[i].first + x->source[i].n - 1;
+
+		if (y->range->lo < x->range[last].lo ||
+		    y->range->lo - 1 > x->range[last].hi ||
+		    y->range->hi < x->range[last].hi ||
+		    gtid_source_cmp(&x->source[i], y->source) != 0)
+			continue;
+		x->range = copy(x->range, x->nranges * sizeof *x->range, a);
+		x->range[last].hi = y->range->hi;
+		return true;
+	}
+	return false;
+}
+
 struct history
 history_union(struct history x, struct history y, struct arena *a)
 {
@@ -214,6 +254,9 @@ history_union(struct history x, struct history y, struct arena *a)
 		    arena_printf(
 			a, "%s,%s", history_text(x, a), history_text(y, a)),
 		    x.server_id, a);
+	if (gtid_set_contains(&x.set, &y.set) ||
+	    extend_ranges(&x.set, &y.set, a))
+		return x;
 	gtid_set_init(&sum);
 	gtid_set_union(&sum, &x.set, &y.set);
 	return from_set(&sum, a);
@@ -318,10 +361,11 @@ history_of_origin(struct history h, const char *identity, struct arena *a)
 
 	if (h.kind == HISTORY_MYSQL) {
 		gtid_set_init(&set);
-		if (gtid_uuid_parse(&uuid, identity, NULL) == ERR_NONE) {
-			gtid_set_copy(&set, &h.set);
-			gtid_set_keep_uuid(&set, uuid);
-		}
+		if (gtid_uuid_parse(&uuid, identity, NULL) == ERR_NONE)
+			for (uint32_t i = 0; i < h.set.nsources; i++)
+				if (gtid_uuid_eq(h.set.source[i].uuid, uuid))
+					gtid_build_copy(
+					    &set, &h.set, &h.set.source[i]);
 		return from_set(&set, a);
 	}
 	at = new_positions(&part, a);

@@ -2,7 +2,9 @@
 /*
  * Transaction histories, and whether one server has everything that another
  * has. A history is a MySQL GTID set or a list of MariaDB GTIDs. It is an
- * immutable value whose memory belongs to the arena that it was made with.
+ * immutable value that lives as long as the arena that it was made with, and
+ * the histories that it was made from. Equal GTID sets are parsed once, and
+ * shared.
  *
  * A MariaDB GTID stands for all earlier transactions of its domain and server.
  * A replicated one also stands for the lower sequence numbers of other servers
