@@ -16,6 +16,12 @@ enum counted_event {
 	EVENT_SLOW_PROBE,
 	EVENT_DELAYED_PROBE,
 	EVENT_CLUSTER_NEWS, /* a change in more than positions was published */
+	EVENT_PARSED_FAILURE, /* these five count probes off the fast path, by
+				 reason */
+	EVENT_PARSED_CHANGE,
+	EVENT_PARSED_QUERY,
+	EVENT_PARSED_SIZE,
+	EVENT_PARSED_RESPONSE,
 	COUNTED_EVENTS,
 };
 

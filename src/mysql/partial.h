@@ -2,7 +2,7 @@
 /*
  * Partial probes: scheduled polls that repeat only some statements of the last
  * full probe. Their response is completed with the kept results of the others,
- * so that quick.h compares it, and raft peers receive it, like a full one.
+ * so that quick.h compares it like a full one.
  */
 #ifndef ORC_MYSQL_PARTIAL_H
 #define ORC_MYSQL_PARTIAL_H

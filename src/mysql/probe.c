@@ -35,6 +35,7 @@ probe_start(struct probe *p, const struct probe_options *o,
 	    quick_ready(&m->quick, o->version);
 	p->fixed_digest = m->fixed_digest;
 	m->quick.ready = false; /* until this one is kept instead */
+	m->quick.reason = EVENT_PARSED_RESPONSE;
 	buf_init(&p->text);
 	if (m->fixed_known) {
 		probe_begin_main(p);

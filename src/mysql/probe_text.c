@@ -41,10 +41,11 @@ text_fixed(const struct probe *p, struct buf *b)
 {
 	(void)p;
 	buf_str(b, "SHOW GLOBAL VARIABLES WHERE Variable_name IN (");
-	for (size_t i = 0; i < variable_field_count; i++)
-		buf_printf(b, "%s'%s'", i > 0 ? "," : "",
-		    variable_fields[i].name);
-	buf_chr(b, ')');
+	for (size_t i = 0; i < variable_field_count; i++) {
+		buf_str(b, i > 0 ? "','" : "'");
+		buf_str(b, variable_fields[i].name);
+	}
+	buf_str(b, "')");
 }
 
 /* Unlike information_schema.USER_PRIVILEGES, this includes active roles. */
@@ -390,7 +391,14 @@ probe_query_is_plain(const char *text)
 {
 	static const char *const plain[] = { "SELECT", "SHOW", "WITH", "(" };
 
-	text += strspn(text, " \t\r\n");
+	/* The server executes a conditional comment, which may hold any statement. */
+	for (const char *next = text; next != NULL;) {
+		text = next + strspn(next, " \t\r\n");
+		next = skip_comment(text);
+		if (next == text || strncmp(text, "/*!", 3) == 0 ||
+		    strncmp(text, "/*M!", 4) == 0)
+			break;
+	}
 	for (size_t i = 0; i < MEM_COUNT(plain); i++)
 		if (strncasecmp(text, plain[i], strlen(plain[i])) == 0)
 			return true;

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/digest.h"
 #include "base/mem.h"
 #include "mysql/intern.h"
 #include "mysql/probe_impl.h"
@@ -66,11 +67,18 @@ value_text(const uint8_t *p)
 	return (const char *)p + (p[0] == 0xd9 ? 2 : p[0] == 0xda ? 3 : 5);
 }
 
-static bool
-is_at_limit(const struct quick *q, const char *connections)
+/* The part of a spot's value whose change is more than a move. */
+static const char *
+steady_part(const struct quick *q, uint32_t what, const char *value)
 {
-	return connections != NULL &&
-	    strtoull(connections, NULL, 10) >= q->max_connections;
+	switch (what) {
+	case SPOT_IO_STATE: return state_is_disk_wait(value) ? "disk" : "";
+	case SPOT_SQL_STATE: return state_lock_wait(value);
+	case SPOT_CONNECTIONS:
+		return value != NULL && strtoull(value, NULL, 10) >= q->max_connections ?
+		    "full" : "";
+	default: return "";
+	}
 }
 
 /* false: it has to be read with care. */
@@ -89,12 +97,9 @@ note_value(const struct quick *q, struct quick_news *news, uint32_t what,
 		news->rows |= UINT32_C(1) << lag;
 		return lag_of(value, &news->lag);
 	case SPOT_IO_STATE:
-		return state_is_disk_wait(was) == state_is_disk_wait(value);
 	case SPOT_SQL_STATE:
-		return strcmp(state_lock_wait(was), state_lock_wait(value)) == 0;
 	case SPOT_CONNECTIONS:
-		return is_at_limit(q, was) == is_at_limit(q, value);
-	case SPOT_IGNORE: return true;
+		return strcmp(steady_part(q, what, was), steady_part(q, what, value)) == 0;
 	}
 	/* What there was none of, or is none of any more, is another answer. */
 	if ((was == NULL || value == NULL) &&
@@ -153,8 +158,8 @@ compare(const struct quick *q, struct pair *p, struct quick_news *news,
 		if (is == 0)
 			return false;
 		at[i] = (uint32_t)(p->new - new);
-		if ((was != is || memcmp(p->old, p->new, is) != 0 ||
-			s->what == SPOT_UPTIME) &&
+		if (s->what != SPOT_IGNORE && (was != is || q->outdated ||
+			s->what == SPOT_UPTIME || memcmp(p->old, p->new, is) != 0) &&
 		    !note_value(q, news, s->what, value_text(p->old),
 			value_text(p->new)))
 			return false;
@@ -165,17 +170,43 @@ compare(const struct quick *q, struct pair *p, struct quick_news *news,
 	    same_bytes(p, (size_t)(p->old_end - p->old));
 }
 
+/* The bytes saved by keeping NULL for a long unread value, such as a repeated GTID set. */
+static size_t
+spare_bytes(const struct quick_spot *s, struct bin answer)
+{
+	const uint8_t *p = answer.data + s->at;
+
+	return s->what == SPOT_IGNORE && (p[0] == 0xda || p[0] == 0xdb) ?
+	    value_bytes(p, answer.len - s->at) - 1 : 0;
+}
+
+/* The spots refer to the answer, and afterwards to its copy. */
 static void
 keep_answer(struct quick *q, struct bin answer)
 {
 	enum { ROOM = 64 };
+	size_t len = answer.len, from = 0, saved = 0;
 
-	if (answer.len > q->cap || answer.len + 4 * ROOM < q->cap) {
-		q->cap = (uint32_t)(answer.len + ROOM);
+	for (unsigned i = 0; i < q->spots; i++)
+		len -= spare_bytes(&q->spot[i], answer);
+	if (len > q->cap || len + 4 * ROOM < q->cap) {
+		q->cap = (uint32_t)(len + ROOM);
 		q->answer = mem_resize(q->answer, q->cap, 1);
 	}
-	memcpy(q->answer, answer.data, answer.len);
-	q->len = (uint32_t)answer.len;
+	for (unsigned i = 0; len < answer.len && i < q->spots; i++) {
+		size_t at = q->spot[i].at, spare = spare_bytes(&q->spot[i], answer);
+
+		q->spot[i].at -= (uint32_t)saved;
+		if (spare == 0)
+			continue;
+		memcpy(q->answer + from - saved, answer.data + from, at - from);
+		q->answer[at - saved] = 0xc0;
+		from = at + spare + 1;
+		saved += spare;
+	}
+	memcpy(q->answer + from - saved, answer.data + from, answer.len - from);
+	q->len = (uint32_t)len;
+	q->outdated = false;
 }
 
 enum quick_found
@@ -192,9 +223,9 @@ quick_take(struct quick *q, struct bin answer, struct quick_news *news)
 	if (answer.len > QUICK_BYTES_MAX || !compare(q, &p, news, at))
 		return QUICK_OTHER;
 	note_lag(q, news);
-	keep_answer(q, answer);
 	for (unsigned i = 0; i < q->spots; i++)
 		q->spot[i].at = at[i];
+	keep_answer(q, answer);
 	return news->rows != 0 ? QUICK_MOVED : QUICK_SAME;
 }
 
@@ -219,6 +250,33 @@ quick_apply(const struct quick_news *news, struct instance *in)
 		else
 			*(struct nullint *)to = seconds_of(v);
 	}
+}
+
+uint64_t
+quick_digest(struct quick *q)
+{
+	const struct quick_spot *spot = q->spot, *end = spot + q->spots;
+	struct rows r;
+	uint64_t h = DIGEST_START;
+
+	if (q->digest != 0)
+		return q->digest;
+	rows_init(&r, (struct bin){ q->answer, q->len });
+	while (rows_next_result(&r)) {
+		h = digest_num(h, r.rows_left);
+		for (size_t i = 0; i < r.rows_left * r.columns; i++) {
+			struct bin value = rows_skip_value(&r);
+
+			h = digest_str(h, r.name[i % r.columns]);
+			if (spot < end && value.data == q->answer + spot->at)
+				h = digest_str(h, steady_part(q, spot++->what,
+				    value_text(value.data)));
+			else
+				h = digest_bytes(h, value.data, value.len);
+		}
+		r.rows_left = 0;
+	}
+	return q->digest = h;
 }
 
 /* ---- keeping what was read ---- */
@@ -279,6 +337,10 @@ spot_in_status(const struct finder *f, const struct rows *r, size_t row,
 		return SPOTS; /* which decides what is shown */
 	if (field == NULL)
 		return SPOT_IGNORE;
+	/* The facts have the lag of other channels too, but not as a value that moves. */
+	if (row != f->p->memory->channel &&
+	    what == moving_find(offsetof(struct instance, seconds_behind)))
+		return SPOTS;
 	if (field->kind == V_DISK_WAIT)
 		what = SPOT_IO_STATE;
 	if (field->kind == V_LOCK_WAIT)
@@ -414,13 +476,18 @@ quick_keep(struct probe *p, struct bin answer)
 		q->partial.results = 0;
 		q->max_connections = p->seen.max_connections;
 	}
-	if (answer.len > QUICK_BYTES_MAX || p->memory->one_by_one ||
-	    !all_plain(p) || !find_spots(&f, answer) || !keep_text(q, p))
+	if (answer.len > QUICK_BYTES_MAX || !all_plain(p)) {
+		q->reason = all_plain(p) ? EVENT_PARSED_SIZE : EVENT_PARSED_QUERY;
 		return;
-	keep_answer(q, answer);
+	}
+	if (p->memory->one_by_one || !find_spots(&f, answer) || !keep_text(q, p))
+		return;
+	q->reason = EVENT_PARSED_CHANGE;
+	q->digest = 0;
 	q->spot = mem_resize(q->spot, f.spots, sizeof q->spot[0]);
 	memcpy(q->spot, f.spot, f.spots * sizeof q->spot[0]);
 	q->spots = f.spots;
+	keep_answer(q, answer);
 	q->has_lag = (f.seen & UINT64_C(1) << SPOT_LAG) != 0;
 	q->version = p->options->version;
 	/* An unchanged probe has no facts, and needs no other statements. */

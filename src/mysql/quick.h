@@ -17,12 +17,13 @@
 #ifndef ORC_MYSQL_QUICK_H
 #define ORC_MYSQL_QUICK_H
 
+#include "base/events.h"
 #include "base/pack.h"
 #include "mysql/partial.h"
 #include "topology/moving.h"
 
 enum {
-	QUICK_BYTES_MAX = 64 << 10, /* of an answer that is kept */
+	QUICK_BYTES_MAX = 16 << 20, /* of an answer that is kept */
 	QUICK_SPOTS_MAX = 96,	    /* values in it that move, or are not read */
 };
 
@@ -45,6 +46,10 @@ struct quick_spot {
 struct quick {
 	bool ready;
 	bool has_lag;	  /* lag comes from a query, not from the status */
+	/* The facts have moved without a response: the next one reports all values. */
+	bool outdated;
+	enum counted_event reason; /* why the last probe was parsed, if it succeeded */
+	uint64_t digest; /* for quick_digest(); 0: not computed */
 	uint64_t version; /* of the options that the text was made with */
 	uint64_t max_connections;
 	uint32_t text;	  /* number of it: interned() */
@@ -81,6 +86,12 @@ void quick_prefetch(const struct quick *q);
 /* The answer is kept instead of the last one, unless it is QUICK_OTHER. */
 enum quick_found quick_take(struct quick *q, struct bin answer,
     struct quick_news *news);
+
+/*
+ * A digest of the kept response, without the values that move. It
+ * is equal in two processes if quick_take() would accept each other's response.
+ */
+uint64_t quick_digest(struct quick *q);
 
 /* Set what moved; texts of in point into the answer then. */
 void quick_apply(const struct quick_news *news, struct instance *in);

@@ -199,7 +199,7 @@ read_names(struct rows *r, struct pcur *c, name_fn *name)
 		name(r, c, i);
 }
 
-bool
+static bool
 rows_by_number(const struct pcur *c)
 {
 	return c->p < c->end && (*c->p < 0x80 || (*c->p & 0xfc) == 0xcc);
@@ -266,20 +266,6 @@ rows_skip_result(struct rows *r)
 		return false;
 	skip_rows(r);
 	return rows_ok(r);
-}
-
-struct bin
-rows_next_names(struct rows *r)
-{
-	struct pcur c;
-	struct bin names;
-
-	skip_rows(r);
-	c = r->cur;
-	names.data = c.p;
-	pcur_skip(&c);
-	names.len = (size_t)(c.p - names.data);
-	return next_head(r, skip_name) ? names : (struct bin){ NULL, 0 };
 }
 
 static size_t

@@ -58,12 +58,6 @@ struct bin rows_skip_value(struct rows *r);
 /* Moves behind the last row of the next result; false: there is none. */
 bool rows_skip_result(struct rows *r);
 bool rows_ok(const struct rows *r); /* nothing malformed so far */
-/*
- * Likewise, and gives the names of its columns as they stand in the reply, an
- * array or a number (rows_by_number()); data NULL: no more.
- */
-struct bin rows_next_names(struct rows *r);
-bool rows_by_number(const struct pcur *c);
 /* By name, compared without case; NULL when absent or SQL NULL. */
 const char *rows_get(const struct rows *r, const char *column);
 bool rows_has(const struct rows *r, const char *column);
@@ -76,13 +70,5 @@ size_t rows_results(struct bin reply);
  * "Uptime".  Malformed bytes are digested as they are.
  */
 uint64_t rows_digest(struct bin reply);
-
-/*
- * Numbers of names mean nothing to another process: a digest of the names stands in
- * their place on the way.  like: an answer to the same question that is known here;
- * false: the other one has other columns, or is malformed.  Both append to out.
- */
-void rows_export(struct buf *out, struct bin reply);
-bool rows_import(struct buf *out, struct bin exported, struct bin like);
 
 #endif

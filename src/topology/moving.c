@@ -8,6 +8,7 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "base/digest.h"
 #include "base/mem.h"
 
 const struct moving_row moving_rows[] = {
@@ -40,36 +41,6 @@ static const void *
 member(const struct instance *in, unsigned row)
 {
 	return (const char *)in + moving_rows[row].offset;
-}
-
-static bool
-nullint_same(const struct nullint *a, const struct nullint *b)
-{
-	return a->valid == b->valid && (!a->valid || a->v == b->v);
-}
-
-static bool
-same(const void *a, const void *b, enum moving_kind kind)
-{
-	switch (kind) {
-	case MOVING_POS: return *(const int64_t *)a == *(const int64_t *)b;
-	case MOVING_STR:
-		return strcmp(*(const char *const *)a,
-		    *(const char *const *)b) == 0;
-	case MOVING_NULLINT: return nullint_same(a, b);
-	}
-	return false;
-}
-
-uint32_t
-moving_diff(const struct instance *a, const struct instance *b)
-{
-	uint32_t rows = 0;
-
-	for (unsigned i = 0; i < moving_count; i++)
-		if (!same(member(a, i), member(b, i), moving_rows[i].kind))
-			rows |= UINT32_C(1) << i;
-	return rows;
 }
 
 static void
@@ -150,6 +121,109 @@ moving_unpack(struct pcur *c, struct instance *in, uint32_t *rows)
 		unpack_value(c, moving_member(in, i), moving_rows[i].kind);
 	}
 	return pcur_ok(c);
+}
+
+/* ---- changes, for other nodes ---- */
+
+/* The lengths of the head and tail that stay, the text between them, and a digest. */
+static void
+pack_text_change(struct buf *b, const char *was, const char *is)
+{
+	enum { STEP = 16 };
+	size_t m = strlen(was), n = strlen(is), most = m < n ? m : n;
+	size_t head = was == is ? n : 0, tail = 0;
+
+	while (head + STEP <= most && memcmp(was + head, is + head, STEP) == 0)
+		head += STEP;
+	/* Whole entries are sent, because the receiver may have other numbers in them. */
+	while (head > 0 && is[head - 1] != ',')
+		head--;
+	while (head + tail + STEP <= most &&
+	    memcmp(was + m - tail - STEP, is + n - tail - STEP, STEP) == 0)
+		tail += STEP;
+	while (tail > 0 && is[n - tail] != ',')
+		tail--;
+	pack_uint(b, head);
+	pack_uint(b, tail);
+	pack_bin(b, is + head, n - head - tail);
+	pack_uint(b, digest_long(is, n));
+}
+
+void
+moving_pack_changes(struct buf *b, const struct instance *was,
+    const struct instance *is)
+{
+	for (unsigned i = 0; i < moving_count; i++) {
+		const char *const *text = member(is, i);
+
+		if (moving_rows[i].kind != MOVING_STR)
+			pack_value(b, member(is, i), moving_rows[i].kind);
+		else if ((*text)[0] == '\0')
+			pack_nil(b);
+		else
+			pack_text_change(b, *(const char *const *)member(was, i), *text);
+	}
+}
+
+/* Returns "was" itself if the text stays the same. */
+static const char *
+unpack_text_change(struct pcur *c, const char *was, struct arena *a)
+{
+	size_t old = strlen(was), n;
+	uint64_t head, tail;
+	struct bin middle;
+	char *is;
+
+	if (pcur_is_nil(c)) {
+		pcur_nil(c);
+		return old == 0 ? was : "";
+	}
+	head = pcur_uint(c);
+	tail = pcur_uint(c);
+	middle = pcur_bin(c);
+	c->bad |= head > old || tail > old - head;
+	if (c->bad)
+		return was;
+	n = head + middle.len + tail;
+	if (n != old || memcmp(was + head, middle.data, middle.len) != 0) {
+		is = memcpy(arena_alloc(a, n + 1), was, head);
+		memcpy(is + head, middle.data, middle.len);
+		memcpy(is + n - tail, was + old - tail, tail);
+		was = is;
+	}
+	if (pcur_uint(c) != digest_long(was, n))
+		c->bad = true;
+	return was;
+}
+
+static bool
+is_identical(const void *a, const void *b, enum moving_kind kind)
+{
+	const struct nullint *x = a, *y = b;
+
+	if (kind == MOVING_NULLINT)
+		return x->valid == y->valid && x->v == y->v;
+	return memcmp(a, b, kind == MOVING_POS ? sizeof(int64_t) : sizeof(char *)) == 0;
+}
+
+bool
+moving_unpack_changes(struct pcur *c, struct instance *in, uint32_t *rows,
+    struct arena *a)
+{
+	const struct instance was = *in;
+
+	*rows = 0;
+	for (unsigned i = 0; i < moving_count; i++) {
+		const char **text = moving_member(in, i);
+
+		if (moving_rows[i].kind == MOVING_STR)
+			*text = unpack_text_change(c, *text, a);
+		else
+			unpack_value(c, moving_member(in, i), moving_rows[i].kind);
+		if (!is_identical(member(&was, i), member(in, i), moving_rows[i].kind))
+			*rows |= UINT32_C(1) << i;
+	}
+	return pcur_ok(c) && pcur_done(c);
 }
 
 /* ---- owning ---- */

@@ -36,9 +36,6 @@ moving_member(struct instance *in, unsigned row)
 	return (char *)in + moving_rows[row].offset;
 }
 
-/* The rows in which they differ. */
-uint32_t moving_diff(const struct instance *a, const struct instance *b);
-
 /* The set, then the value of each row in it: one msgpack array. */
 void moving_pack(struct buf *b, const struct instance *in, uint32_t rows);
 
@@ -47,6 +44,20 @@ void moving_pack(struct buf *b, const struct instance *in, uint32_t rows);
  * what the cursor reads.  *rows: which they were.  false: malformed.
  */
 bool moving_unpack(struct pcur *c, struct instance *in, uint32_t *rows);
+
+/*
+ * For another node: all values of "is", with each text as its difference from "was"
+ * and a digest. A text of the receiver may differ from that of "was"
+ * in the entries that have changed.
+ */
+void moving_pack_changes(struct buf *b, const struct instance *was,
+    const struct instance *is);
+/*
+ * Applies them to in, with new texts in a. *rows: those that have changed. False: the
+ * data is malformed, or the result would not be what the sender has.
+ */
+bool moving_unpack_changes(struct pcur *c, struct instance *in, uint32_t *rows,
+    struct arena *a);
 
 /*
  * Texts of rows, and those that follow from its place, that are not the very

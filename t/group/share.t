@@ -19,7 +19,7 @@ plan skip_all => 'no fleet' if !-x Fleet::binary();
 my ($servers, $seconds) = ($ARGV[0] || 40, $ARGV[1] || 5);
 my $size = 10;
 my $fleet = Fleet->new(clusters => $servers / $size, size => $size,
-    writes => 1);
+    writes => 1, uuids => 30, lag => 2);
 
 sub cpu {
 	my ($d) = @_;
@@ -83,6 +83,20 @@ my ($g, $one);
 ok($one < 0.5 * $three, sprintf 'a server is asked less: %.2f instead of %.2f '
     . 'times a second', $one, $three);
 ok($worst <= 3, 'what each node knows is as fresh') if @ARGV;
+
+sub gtid_sets {
+	return { map { $_->{Key}{Hostname} => $_->{ExecutedGtidSet} }
+	    @{ $_[0]->get('/api/all-instances') } };
+}
+
+for my $d ($g->nodes) {
+	my $before = gtid_sets($d);
+	ok(eval { Topology::wait_for('all GTID sets to advance', sub {
+		my $now = gtid_sets($d);
+		return !grep { $now->{$_} eq $before->{$_} || $now->{$_} =~ tr/,// != 29 }
+		    keys %$now;
+	}); 1 }, "$d->{name} follows the whole GTID set of each server");
+}
 
 my ($gone) = grep { $_ != $g->leader } $g->nodes;
 $gone->kill;

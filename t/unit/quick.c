@@ -24,7 +24,7 @@ enum { SEEDS = 60, STEPS = 120 };
 
 static const char *const versions[] = { "5.7.44", "8.0.36", "8.4.4", "9.1.0",
 	"10.5.29-MariaDB", "10.11.6-MariaDB", "11.4.5-MariaDB" };
-static const char lag_query[] = "select lag from meta.beat";
+static const char lag_query[] = "/* a */ -- b\n# c\nselect lag from meta.beat";
 static const char dc_query[] = "select @@datacenter";
 
 /* What the changed answers of this step are made from. */
@@ -52,9 +52,11 @@ struct world {
 	struct change change;
 	struct reader quick, full;
 	struct rows *r;
+	char *large_set; /* replaces gtid_executed; or NULL */
 };
 
 static unsigned taken_same, taken_moved, taken_other, compared, numbered;
+static unsigned unstable, with_comment;
 
 static uint64_t
 next(struct world *w)
@@ -88,7 +90,10 @@ put_value(const struct world *w, struct buf *out, size_t column, size_t row)
 	uint64_t d = dice(&w->change, r->name[column], row);
 	const char *v = text[(d >> 8) % MEM_COUNT(text)];
 
-	if (w->change.values && d % 24 == 0)
+	if (w->large_set != NULL && (strcmp(r->name[column], "gtid_executed") == 0 ||
+	    strcmp(r->name[column], "Executed_Gtid_Set") == 0))
+		rows_put_value(out, w->large_set, strlen(w->large_set));
+	else if (w->change.values && d % 24 == 0)
 		rows_put_value(out, v, v != NULL ? strlen(v) : 0);
 	else
 		rows_put_value(out, r->value[column], r->length[column]);
@@ -239,13 +244,22 @@ compare(struct world *w, struct reader *rd, const struct probe_reply *r)
 {
 	struct instance in = *rd->facts;
 	struct quick_news news;
+	uint64_t digest = quick_digest(&rd->memory.quick);
 
+	/* As after the result of another node. */
+	if (chance(w, 20)) {
+		rd->memory.quick.outdated = true;
+		if (in.executed_gtid_set[0] != '\0')
+			in.executed_gtid_set = "outdated";
+	}
 	switch (quick_take(&rd->memory.quick, r->rows, &news)) {
 	case QUICK_OTHER: taken_other++; return false;
 	case QUICK_SAME: taken_same++; break;
 	case QUICK_MOVED: taken_moved++; break;
 	}
-	(void)w;
+	rd->memory.quick.digest = 0;
+	unstable += digest != quick_digest(&rd->memory.quick);
+	with_comment += w->options.query[QUERY_LAG] != NULL;
 	quick_apply(&news, &in);
 	keep(rd, &in);
 	rd->code = ERR_NONE;
@@ -475,6 +489,33 @@ live(unsigned seed)
 }
 
 static void
+test_large_set(void)
+{
+	unsigned before;
+	uint64_t digest;
+	struct world w;
+
+	world_init(&w, 1);
+	w.options.query[QUERY_LAG] = NULL;
+	w.large_set = mem_printf("%0300000d", 1);
+	for (int i = 0; i < 4; i++)
+		probe(&w, &w.quick);
+	before = taken_moved;
+	w.large_set[0] = '2';
+	probe(&w, &w.quick);
+	ok(taken_moved == before + 1 &&
+	    strcmp(w.quick.facts->executed_gtid_set, w.large_set) == 0,
+	    "a GTID set of 300 kB stays on the fast path");
+	ok(w.quick.memory.quick.len < 400000, "only one copy of it is kept");
+	digest = quick_digest(&w.quick.memory.quick);
+	w.server->read_only = false;
+	probe(&w, &w.quick);
+	ok(digest != quick_digest(&w.quick.memory.quick), "read_only changes the digest");
+	mem_free(w.large_set);
+	world_fini(&w);
+}
+
+static void
 test_numbers(void)
 {
 	static const char text[] = "SELECT 1";
@@ -515,6 +556,12 @@ main(void)
 	ok(compared > SEEDS * STEPS / 2, "in most of the steps");
 	ok(taken_same > 100 && taken_moved > 1000 && taken_other > 100,
 	    "all three ways were taken");
+	is_int(unstable, 0, "values that move do not change the digest");
+	ok(with_comment > 100, "a query with comments stays on the fast path");
+	ok(!probe_query_is_plain("/* select */ CALL p()") &&
+	    !probe_query_is_plain("/*! CALL p */ ()") &&
+	    !probe_query_is_plain("/*M! CALL p */ ()"), "a procedure call does not");
+	test_large_set();
 	diag("%u same, %u moved, %u other, %u compared", taken_same,
 	    taken_moved, taken_other, compared);
 	test_bound();

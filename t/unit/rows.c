@@ -172,48 +172,11 @@ test_hostile(void)
 	buf_fini(&b);
 }
 
-/* Another process has other numbers for the same names. */
-static void
-test_export(void)
-{
-	static const char names[] = "\x92\xa2""a\0\xa2""b\0", more[] = "\x91\xa2""c\0";
-	uint32_t here = intern(names, sizeof names - 1);
-	uint32_t other = intern(more, sizeof more - 1);
-	struct buf own = { 0 }, sent = { 0 }, got = { 0 }, odd = { 0 };
-	size_t mark = rows_begin_known(&own, here);
-
-	rows_put_value(&own, "x", 1);
-	rows_put_value(&own, NULL, 0);
-	rows_end(&own, mark, 1);
-	rows_put_ok(&own);
-	rows_end(&odd, rows_begin_known(&odd, other), 0);
-	rows_put_ok(&odd);
-	rows_export(&sent, bin_of(&own));
-	ok(sent.len == own.len + 8 + 8, "a digest for each row of names");
-	ok(rows_import(&got, bin_of(&sent), bin_of(&own)) &&
-	    got.len == own.len && memcmp(got.data, own.data, got.len) == 0,
-	    "sent and taken it is as it was");
-	got.len = 0;
-	ok(!rows_import(&got, bin_of(&sent), bin_of(&odd)), "other columns");
-	for (size_t n = 0, bad = 0; n <= sent.len; n++) {
-		got.len = 0;
-		bad += !rows_import(&got, (struct bin){ (uint8_t *)sent.data,
-			n }, bin_of(&own));
-		if (n == sent.len)
-			ok(bad == n, "cut anywhere it is refused");
-	}
-	buf_fini(&own);
-	buf_fini(&sent);
-	buf_fini(&got);
-	buf_fini(&odd);
-}
-
 int
 main(void)
 {
 	test_round_trip();
 	test_digest();
 	test_hostile();
-	test_export();
 	return tap_done();
 }

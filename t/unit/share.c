@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "tap.h"
+#include "topology/moving.h"
 
 enum { SERVERS = 3000, NODES = 3 };
 
@@ -95,11 +96,63 @@ test_near(void)
 	ok(probed_by(node, 1, "east", 1) > 1, "without one any other does");
 }
 
+#define OLD "00000000-0000-0000-0000-000000000000:1-123456789,"
+#define OLD8 OLD OLD OLD OLD OLD OLD OLD OLD
+#define SET(last) OLD8 "11111111-0000-0000-0000-000000000000:1-" last "," OLD8
+
+/* Whether a receiver with that set takes the first bytes of the changes. */
+static bool
+receives(const char *set, const struct buf *b, size_t bytes)
+{
+	struct instance in;
+	struct arena a;
+	struct pcur c;
+	uint32_t rows;
+	bool taken;
+
+	instance_init(&in);
+	in.executed_gtid_set = set;
+	in.gtid_purged = OLD8;
+	arena_init(&a);
+	pcur_init(&c, b->data, bytes);
+	taken = moving_unpack_changes(&c, &in, &rows, &a);
+	if (taken)
+		ok(strcmp(in.executed_gtid_set, SET("1002")) == 0 && in.exec_coord.pos == 7 &&
+		    __builtin_popcount(rows) == 2, "the receiver has the sender's values");
+	arena_fini(&a);
+	return taken;
+}
+
+static void
+test_changes(void)
+{
+	struct instance was, is;
+	struct buf b = { 0 };
+	size_t bytes = 0;
+
+	instance_init(&was);
+	was.executed_gtid_set = SET("1001");
+	was.gtid_purged = OLD8;
+	is = was;
+	is.executed_gtid_set = SET("1002");
+	is.exec_coord.pos = 7;
+	moving_pack_changes(&b, &was, &is);
+	ok(b.len < 200, "unchanged UUIDs are not sent");
+	ok(receives(SET("98"), &b, b.len), "a receiver may have missed earlier changes");
+	ok(!receives("1" SET("1001"), &b, b.len) && !receives("", &b, b.len),
+	    "but not those of another UUID");
+	while (bytes <= b.len && !receives(SET("1001"), &b, bytes))
+		bytes++;
+	ok(bytes == b.len, "truncated changes are refused");
+	buf_fini(&b);
+}
+
 int
 main(void)
 {
 	test_share();
 	test_each();
 	test_near();
+	test_changes();
 	return tap_done();
 }

@@ -159,17 +159,16 @@ keep_text(struct told_text *to, const char *text)
 }
 
 void
-told_moved(struct told *t, const struct quick_news *news)
+told_moved(struct told *t, uint32_t moved)
 {
-	quick_apply(news, t->raw);
-	for (uint32_t rows = news->rows; rows != 0; rows &= rows - 1) {
+	for (uint32_t rows = moved; rows != 0; rows &= rows - 1) {
 		unsigned i = (unsigned)__builtin_ctz(rows);
 		const char **text = moving_member(t->raw, i);
 
 		if (moving_rows[i].kind == MOVING_STR)
 			*text = keep_text(&t->text[i], *text);
 	}
-	if (news->rows != 0)
+	if (moved != 0)
 		t->shown = 0;
 }
 

@@ -47,8 +47,8 @@ void told_fini(struct told *t);
 void told_take(struct told *t, struct probe *p, struct key filed,
     struct key asked, const struct config *c);
 
-/* Of all that only the news moved. */
-void told_moved(struct told *t, const struct quick_news *news);
+/* These rows of moving.def were changed in t->raw; copies their borrowed texts. */
+void told_moved(struct told *t, uint32_t moved);
 
 /* Facts from the store: taken as they are. */
 void told_take_known(struct told *t, const struct instance *in);

@@ -222,28 +222,29 @@ release_probe(struct inst *in, struct ctx *ctx)
 
 /* It said what it said, but for what moves. */
 static void
-finish_quickly(struct inst *in, struct ctx *ctx, const struct quick_news *news)
+finish_quickly(struct inst *in, struct ctx *ctx, uint32_t moved, uint64_t uptime)
 {
 	bool own = in->state == PROBING;
 
 	in->health.last_attempted = in->attempted;
 	in->health.last_checked = act_wall(ctx);
 	in->health.latency = mono_sub(act_now(ctx), in->began);
-	told_moved(&in->told, news);
-	in->moved |= news->rows != 0;
-	note_success(in, ctx, news->uptime);
+	in->moved |= moved != 0;
+	note_success(in, ctx, uptime);
 	if (own)
 		pace_count(&in->fast_until, act_now(ctx), in->health.latency);
 	if (own && in->depth == DEPTH_FULL)
-		instance_note_full_probe(in, ctx, news->uptime);
-	tell_all(in, ctx, false, news->rows);
+		instance_note_full_probe(in, ctx, uptime);
+	tell_all(in, ctx, false, moved);
 	instance_report_state(in, ctx);
 	if (own) /* else another node did */
 		instance_send_metric(in, ctx);
 	instance_sync_asks(in, ctx);
-	instance_next_tick(in, ctx, in->config->config);
+	if (own)
+		instance_next_tick(in, ctx, in->config->config);
 	release_probe(in, ctx);
-	if (own) {
+	/* Other nodes do not share what these find. */
+	if (own || in->heartbeat.serial == 0) {
 		instance_watch_commits(in, ctx);
 		instance_watch_applier(in, ctx);
 	}
@@ -256,6 +257,7 @@ finish_probe(struct inst *in, struct ctx *ctx)
 	struct err err = in->probe->err;
 	bool news = !in->probe->unchanged, isolated;
 
+	event_count(err.code != ERR_NONE ? EVENT_PARSED_FAILURE : in->memory.quick.reason);
 	if (err.code == ERR_TIMEOUT && instance_excuses_silence(in, ctx))
 		err.code = ERR_BUSY;
 	if (err.code != ERR_BUSY) {
@@ -283,7 +285,7 @@ finish_probe(struct inst *in, struct ctx *ctx)
 		instance_send_report(in, ctx, NULL, true);
 	} else if (err.code != ERR_NONE) {
 		if (in->health.failures == 0)
-			instance_share(in, ctx, (struct bin){ NULL, 0 });
+			instance_share(in, ctx, NULL);
 		note_failure(in, ctx, &err);
 		instance_report_state(in, ctx);
 		instance_send_report(in, ctx, NULL, true);
@@ -386,6 +388,13 @@ hold_config(struct inst *in, struct ctx *ctx)
 	in->config_version = version;
 }
 
+static bool
+is_memory_due(const struct inst *in, struct ctx *ctx, bool scheduled)
+{
+	return in->thorough || act_now(ctx).us >= in->memory_expires.us ||
+	    (in->told.raw != NULL && errant_needs_state(in->told.raw, !scheduled));
+}
+
 static void
 expire_memory(struct inst *in, struct ctx *ctx)
 {
@@ -425,8 +434,7 @@ begin_probe_or_poll(struct inst *in, struct ctx *ctx, bool scheduled)
 	}
 	in->heartbeat.sent = in->began;
 	in->slow = act_after(ctx, instance_silence_limit(in), probe_slow);
-	if (in->thorough || in->began.us >= in->memory_expires.us ||
-	    (in->told.raw != NULL && errant_needs_state(in->told.raw, !scheduled)))
+	if (is_memory_due(in, ctx, scheduled))
 		expire_memory(in, ctx);
 	if (can_be_quick(in)) {
 		in->depth = scheduled ? instance_poll_depth(in) : DEPTH_FULL;
@@ -464,70 +472,48 @@ taken_quickly(struct inst *in, struct ctx *ctx, const struct probe_reply *r)
 		mem_prefetch(in->told.raw, sizeof *in->told.raw);
 	}
 	if (taken && in->depth != DEPTH_FULL) {
-		buf_room(&complete, in->memory.quick.cap);
+		buf_room(&complete, in->memory.quick.len + rows.len);
 		taken = !in->needs_full && partial_complete(&in->memory.quick,
 		    in->depth, rows, instance_uptime(in, ctx), &complete);
 		rows = bytes(&complete);
 	}
 	if (taken) {
-		instance_share(in, ctx, rows);
 		taken = quick_take(&in->memory.quick, rows, &news) != QUICK_OTHER;
+		if (taken || in->depth == DEPTH_FULL)
+			instance_share(in, ctx, taken ? &news : NULL);
 	}
-	if (taken)
-		finish_quickly(in, ctx, &news);
+	if (taken) {
+		quick_apply(&news, in->told.raw);
+		told_moved(&in->told, news.rows);
+		finish_quickly(in, ctx, news.rows, news.uptime);
+	}
 	buf_fini(&complete);
 	return taken;
 }
 
-/* They know already: nobody is told what comes of it. */
-static void
-see_for_itself(struct inst *in, struct ctx *ctx)
-{
-	in->shares_not = true;
-	begin_probe(in, ctx);
-}
-
-/* Another node's answer, in place of one of ours; false: it says more. */
-static bool
-taken_from_other(struct inst *in, struct ctx *ctx, struct bin answer)
-{
-	const struct quick *q = &in->memory.quick;
-	struct quick_news news;
-	struct buf b = { 0 };
-	bool same = rows_import(&b, answer, (struct bin){ q->answer, q->len }) &&
-	    quick_take(&in->memory.quick, (struct bin){ (uint8_t *)b.data,
-		b.len }, &news) != QUICK_OTHER;
-
-	if (same) {
-		in->shared_at = act_now(ctx);
-		/* How long it takes is known from this node's own probes. */
-		in->began = (mono_t){ in->shared_at.us -
-			in->health.latency.us };
-		in->attempted = act_wall(ctx);
-		finish_quickly(in, ctx, &news);
-	}
-	buf_fini(&b);
-	return same;
-}
-
-/*
- * Another node of the group asked the server.  What says more than that it moved on
- * is asked for here as well.
- */
+/* The result of another node's probe replaces a poll, or causes a probe. */
 static void
 on_inst_seen(struct inst *in, struct ctx *ctx, const struct msg_inst_seen *s)
 {
+	uint32_t moved;
+
 	if (in->state != IDLE || !in->arg.probe)
 		return;
 	hold_config(in, ctx);
-	if (s->answer.len == 0) {
-		in->shared_at = (mono_t){ 0 };
-		see_for_itself(in, ctx);
+	if (can_be_quick(in) && instance_relies_on(in, ctx, s))
+		instance_postpone_tick(in, ctx);
+	else if (s->changes.len > 0)
+		return;
+	if (s->changes.len == 0 || is_memory_due(in, ctx, true) ||
+	    !instance_take_shared(in, s->changes, &moved)) {
+		in->shares_not = true;
+		begin_probe(in, ctx);
 		return;
 	}
-	if (can_be_quick(in) && instance_knows_text(in, ctx, s->text) &&
-	    !taken_from_other(in, ctx, s->answer))
-		see_for_itself(in, ctx);
+	/* The latency stays that of this node's own probes. */
+	in->began = (mono_t){ act_now(ctx).us - in->health.latency.us };
+	in->attempted = act_wall(ctx);
+	finish_quickly(in, ctx, moved, in->told.raw->uptime);
 }
 
 /* The text that was sent is the one to be sent now. */
@@ -671,8 +657,7 @@ on_probe_tick(struct inst *in, struct ctx *ctx)
 {
 	if (in->state != IDLE)
 		return;
-	if (in->config != NULL &&
-	    (instance_leaves_probe(in, ctx) || instance_omits_poll(in, ctx))) {
+	if (in->config != NULL && instance_omits_poll(in, ctx)) {
 		instance_next_tick(in, ctx, in->config->config);
 		return;
 	}

@@ -50,12 +50,20 @@ instance_first_tick(struct inst *in, struct ctx *ctx)
 	in->tick = act_after(ctx, d, probe_tick);
 }
 
+/* After this time, the next result of another node is late. */
+static dur_t
+shared_period(dur_t period)
+{
+	return DUR_US(period.us * 3 / 2);
+}
+
 /* A probe on request does not move the next scheduled poll. */
 static bool
 keeps_plan(const struct inst *in, mono_t now, dur_t period)
 {
 	return in->health.failures == 0 && in->base.us > now.us &&
-	       in->base.us - now.us <= period.us;
+	       in->base.us - now.us <=
+		   (in->shares_not ? shared_period(period) : period).us;
 }
 
 /* The probe at the end of an operation can precede the replica's first login.
@@ -94,10 +102,20 @@ instance_next_tick(struct inst *in, struct ctx *ctx, const struct config *c)
 	in->tick = act_after(ctx, mono_sub(at, now), probe_tick);
 }
 
+void
+instance_postpone_tick(struct inst *in, struct ctx *ctx)
+{
+	dur_t wait = shared_period(schedule_of(in->config->config).period);
+
+	act_cancel(ctx, &in->tick);
+	in->base = in->next_poll = mono_add(act_now(ctx), wait);
+	in->tick = act_after(ctx, wait, probe_tick);
+}
+
 enum probe_depth
 instance_poll_depth(struct inst *in)
 {
-	if (in->memory.quick.partial.results == 0)
+	if (in->memory.quick.partial.results == 0 || in->memory.quick.outdated)
 		return DEPTH_FULL;
 	return ++in->partial_polls % NEIGHBOURS_EVERY == 0 ? DEPTH_NEIGHBOURS
 							   : DEPTH_LIVENESS;

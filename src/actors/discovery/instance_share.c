@@ -2,11 +2,10 @@
 /*
  * The instance actor: probes that are shared between the nodes of a raft group.
  *
- * Which nodes probe a server is topology/share.h.  The others take the answer as
- * if they had asked, as long as it comes in time and says nothing new but what
- * moves.  In any other case they ask for themselves: when it is late, when
- * something changed, when another node missed the server, when somebody here wants
- * to know.  So what a node concludes and votes of a failure is its own.
+ * topology/share.h assigns the nodes that poll a server. They send the values that
+ * move, and a digest of all other facts. Another node probes for itself if that is
+ * late or does not match its facts, if the server has failed or changed, and on
+ * request. Its votes and operations therefore rest on its own probes.
  */
 #include "config.h"
 
@@ -17,22 +16,27 @@
 #include "actors/consensus/consensus.h"
 #include "base/digest.h"
 #include "mysql/intern.h"
-#include "mysql/rows.h"
 #include "topology/share.h"
 
-/* Of what is asked in a usual probe. */
+/* Raise it with any change to the data or to moving.def. */
+enum { SHARE_VERSION = 2 };
+
+/*
+ * A digest of that version and of the statements. A node ignores results of another
+ * format, such as the whole responses of release 4.1, and polls for itself.
+ */
 static uint64_t
-text_digest(struct inst *in)
+format_of(struct inst *in)
 {
 	uint32_t text = in->memory.quick.text;
 
-	if (text != in->share_text) {
+	if (text != in->share_text && text != 0) {
 		struct bin b = interned(text);
 
 		in->share_text = text;
-		in->share_digest = digest_bytes(DIGEST_START, b.data, b.len);
+		in->share_format = digest_bytes(SHARE_VERSION, b.data, b.len);
 	}
-	return in->share_digest;
+	return in->share_format;
 }
 
 static bool
@@ -43,16 +47,22 @@ is_on(const struct inst *in, struct ctx *ctx)
 }
 
 void
-instance_share(struct inst *in, struct ctx *ctx, struct bin answer)
+instance_share(struct inst *in, struct ctx *ctx, const struct quick_news *news)
 {
 	struct buf b = { 0 };
 
 	if (!is_on(in, ctx) || in->told.raw == NULL || in->shares_not)
 		return;
-	rows_export(&b, answer);
+	if (news != NULL) {
+		struct instance now = *in->told.raw;
+
+		quick_apply(news, &now);
+		pack_uint(&b, quick_digest(&in->memory.quick));
+		pack_uint(&b, news->uptime);
+		moving_pack_changes(&b, in->told.raw, &now);
+	}
 	act_send(ctx, app_of(ctx)->sharing, share_seen, .host = in->host,
-	    .port = in->port, .text = text_digest(in),
-	    .answer = { (uint8_t *)b.data, b.len });
+	    .port = in->port, .format = format_of(in), .changes = bytes(&b));
 	buf_fini(&b);
 }
 
@@ -94,23 +104,51 @@ is_ours(const struct inst *in, const struct raft_shared *r)
 }
 
 bool
-instance_leaves_probe(const struct inst *in, struct ctx *ctx)
+instance_relies_on(struct inst *in, struct ctx *ctx,
+    const struct msg_inst_seen *seen)
 {
-	const struct raft_shared *r;
-	dur_t age = mono_sub(act_now(ctx), in->shared_at);
-	bool leaves;
+	const struct raft_shared *r = raft_shared_ref(ctx);
+	bool relies = is_on(in, ctx) && seen->format == format_of(in) && r != NULL &&
+	    r->healthy && !is_ours(in, r);
 
-	if (!is_on(in, ctx) || in->health.failures > 0 || in->shared_at.us == 0 ||
-	    age.us * 2 > DUR_S(in->config->config->instance_poll_seconds).us * 3)
-		return false;
-	r = raft_shared_ref(ctx);
-	leaves = r != NULL && r->healthy && !is_ours(in, r);
 	shared_unref(r);
-	return leaves;
+	return relies;
+}
+
+/*
+ * A result can be older than this node's own last probe, and would then look like a
+ * loss of transactions. Partial polls repeat an old binlog position of a replica.
+ */
+static bool
+moves_back(const struct instance *was, const struct instance *is)
+{
+	return is->read_coord.pos < was->read_coord.pos ||
+	    is->exec_coord.pos < was->exec_coord.pos ||
+	    (is->self_coord.pos < was->self_coord.pos &&
+		!(instance_is_replica(is) && is->read_only));
 }
 
 bool
-instance_knows_text(struct inst *in, struct ctx *ctx, uint64_t text)
+instance_take_shared(struct inst *in, struct bin changes, uint32_t *moved)
 {
-	return is_on(in, ctx) && text == text_digest(in);
+	struct instance now = *in->told.raw;
+	struct arena a;
+	struct pcur c;
+	bool taken;
+
+	pcur_init(&c, changes.data, changes.len);
+	if (pcur_uint(&c) != quick_digest(&in->memory.quick))
+		return false;
+	now.uptime = pcur_uint(&c);
+	arena_init(&a);
+	taken = moving_unpack_changes(&c, &now, moved, &a) &&
+	    !moves_back(in->told.raw, &now);
+	if (taken) {
+		*in->told.raw = now;
+		told_moved(&in->told, *moved);
+		in->memory.quick.outdated = true;
+		in->memory.digest_valid = false;
+	}
+	arena_fini(&a);
+	return taken;
 }

@@ -101,10 +101,9 @@ struct inst {
 	} sample[SAMPLES_EACH]; /* of probes, not told yet */
 	unsigned samples;
 	mono_t samples_told;
-	mono_t shared_at;      /* another node's answer was taken; unset: none */
-	bool shares_not;       /* others gave rise to the probe under way */
-	uint32_t share_text;   /* which text share_digest is of */
-	uint64_t share_digest;
+	bool shares_not; /* another node has caused the running probe */
+	uint32_t share_text; /* the statements of share_format */
+	uint64_t share_format;
 	bool told_state; /* the directory knows: reached */
 	bool has_told;
 
@@ -245,18 +244,21 @@ void instance_answer_asks(struct inst *in, struct ctx *ctx,
 
 /* instance_share.c */
 
-/* Other nodes learn what a probe was answered; nothing: it was not. */
-void instance_share(struct inst *in, struct ctx *ctx, struct bin answer);
-/* It is another node's turn, whose last answer is fresh. */
-bool instance_leaves_probe(const struct inst *in, struct ctx *ctx);
-/* They asked the same as this node does. */
-bool instance_knows_text(struct inst *in, struct ctx *ctx, uint64_t text);
+/* Before the news is applied. NULL: the other nodes must probe for themselves. */
+void instance_share(struct inst *in, struct ctx *ctx, const struct quick_news *news);
+/* Whether the message has our format, and this node is not assigned to the server. */
+bool instance_relies_on(struct inst *in, struct ctx *ctx,
+    const struct msg_inst_seen *seen);
+/* Applies the changes to the facts. False: this node must probe for itself. */
+bool instance_take_shared(struct inst *in, struct bin changes, uint32_t *moved);
 
 /* instance_pace.c */
 
 void instance_first_tick(struct inst *in, struct ctx *ctx);
 void instance_next_tick(struct inst *in, struct ctx *ctx,
     const struct config *c);
+/* Another node has polled: the next poll is due when its next result is late. */
+void instance_postpone_tick(struct inst *in, struct ctx *ctx);
 enum probe_depth instance_poll_depth(struct inst *in);
 void instance_note_full_probe(struct inst *in, struct ctx *ctx, uint64_t uptime);
 /* Extrapolated: a restart would have closed the connection. */

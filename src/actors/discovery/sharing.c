@@ -1,12 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * RaftProbesPerServer: what this node's probes are answered goes to the other
- * members of the group, and what theirs are comes in.  An instance takes the
- * answer to another node's probe like one to its own; see instance_share.c.
- *
- * Answers of FLUSH_EVERY travel together: [[host, port, text, answer], ...], where
- * text is a digest of what was asked.  No answer: the server did not give one,
- * and everybody looks for himself.
+ * RaftProbesPerServer: exchanges the results of probes with the other members of
+ * the group; see instance_share.c. The results of FLUSH_EVERY are sent together, each
+ * as [host, port, format, changes].
  */
 #include "config.h"
 
@@ -75,8 +71,8 @@ on_seen(struct sharing *sh, struct ctx *ctx, const struct msg *m)
 	pack_array(&sh->out, FIELDS);
 	pack_cstr(&sh->out, s->host);
 	pack_uint(&sh->out, s->port);
-	pack_uint(&sh->out, s->text);
-	pack_bin(&sh->out, s->answer.data, s->answer.len);
+	pack_uint(&sh->out, s->format);
+	pack_bin(&sh->out, s->changes.data, s->changes.len);
 	if (sh->out.len >= FLUSH_BYTES)
 		flush(sh, ctx);
 	else if (!sh->armed)
@@ -95,8 +91,8 @@ on_heard(struct sharing *sh, struct ctx *ctx, struct bin seen)
 	while (!pcur_done(&c) && pcur_array(&c) == FIELDS) {
 		const char *host = pcur_cstr(&c);
 		uint32_t port = (uint32_t)pcur_uint(&c);
-		uint64_t asked = pcur_uint(&c);
-		struct bin answer = pcur_bin(&c);
+		uint64_t format = pcur_uint(&c);
+		struct bin changes = pcur_bin(&c);
 		char text[KEY_TEXT_MAX];
 		struct known *k;
 
@@ -106,8 +102,8 @@ on_heard(struct sharing *sh, struct ctx *ctx, struct bin seen)
 		key_text((struct key){ host, port }, text);
 		HASH_FIND_STR(sh->all, text, k);
 		if (k != NULL)
-			act_send(ctx, k->actor, inst_seen, .text = asked,
-			    .answer = answer);
+			act_send(ctx, k->actor, inst_seen, .format = format,
+			    .changes = changes);
 	}
 }
 

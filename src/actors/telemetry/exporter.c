@@ -13,6 +13,8 @@
 #include "actors/routing/proxysql.h"
 #include "actors/state/control.h"
 #include "actors/state/store_shared.h"
+#include "base/events.h"
+#include "base/mem.h"
 #include "runtime/runtime.h"
 
 static void
@@ -97,6 +99,8 @@ write_raft(struct prom *p, struct ctx *ctx)
 static void
 write_probes(const struct exporter *e, struct prom *p, struct ctx *ctx)
 {
+	static const char *const reasons[] = { "failure", "change", "query",
+		"size", "response" };
 	struct progress now = progress_now(ctx);
 
 	gauge(p, "servers", now.known, "Servers in the inventory.");
@@ -107,6 +111,12 @@ write_probes(const struct exporter *e, struct prom *p, struct ctx *ctx)
 	gauge(p, "overloaded", pace_now(ctx).overloaded,
 	    "1 while this node cannot poll all servers in time.");
 	counter(p, "probe_failures_total", e->probe_failures, "Failed probes.");
+	prom_counter(p, "probe_slow_path_total",
+	    "Probes that left the fast path, by reason.");
+	for (unsigned i = 0; i < MEM_COUNT(reasons); i++) {
+		prom_label(p, "reason", reasons[i]);
+		prom_value(p, event_total(EVENT_PARSED_FAILURE + i));
+	}
 	prom_histogram(p, "probe_duration_seconds", "Duration of probes.");
 	prom_buckets(p, &e->probes);
 }
