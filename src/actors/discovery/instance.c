@@ -31,6 +31,7 @@
 #include "base/events.h"
 #include "base/mem.h"
 #include "topology/errant_local.h"
+#include "topology/network_limits.h"
 
 /*
  * Privileges and rarely changed settings are read again after a random time, so
@@ -229,6 +230,7 @@ finish_quickly(struct inst *in, struct ctx *ctx, uint32_t moved, uint64_t uptime
 	in->health.last_attempted = in->attempted;
 	in->health.last_checked = act_wall(ctx);
 	in->health.latency = mono_sub(act_now(ctx), in->began);
+	in->health.round_trip = round_trip_update(in->health.round_trip, in->health.latency);
 	in->moved |= moved != 0;
 	note_success(in, ctx, uptime);
 	if (own)
