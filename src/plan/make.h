@@ -333,6 +333,7 @@ uint64_t make_ack_set(struct making *m, const struct member *old,
     const struct member *t, uint64_t available);
 /* Its commits wait from then on; those of an applier, too: it must stand still. */
 void make_semi_source(struct making *m, const struct member *t, bool on);
+bool make_defers_semi_source(const struct making *m);
 /*
  * What r has of old's transactions, in words, when t lacks some of that: nobody
  * else may have them, and a change of source would throw them away.  NULL: t has

@@ -81,8 +81,6 @@ enum {
 
 /* In step.number of START_RECEIVER: leave replica_net_timeout unchanged. */
 enum { START_KEEPS_TIMEOUT = 1 };
-/* In step.number of START: wait only for the login; a later START waits for the rest. */
-enum { START_UNTIL_LOGIN = 1 };
 /* In step.number of STOP_NICELY: apply the relay log even on a delayed replica. */
 enum { DRAIN_NEEDS_RELAY_LOG = 1, DRAIN_MAY_DISCARD = 2 };
 /* Or, on MariaDB: do nothing unless "to" has purged those transactions. */

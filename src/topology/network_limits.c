@@ -36,8 +36,6 @@ static const struct {
 	/* After a promotion, the primary comes to count its semi-sync replicas.
 	 */
 	[NET_VERIFY] = { 1000, 20 },
-	/* A replica whose login fails has reported the error. */
-	[NET_REPLICA_LOGIN] = { 0, 8 },
 	/* The readiness checks before a switchover, with their test logins. */
 	[NET_READINESS] = { 1000, 50 },
 	/* A diagnostic query between two probes, which it must not delay. */

@@ -83,6 +83,10 @@ sub new {
 	$self->{pause} = $self->{clients} * ($option{paced} ? $PACED_US
 	    : $option{benchmark} ? $BENCHMARK_US : $PAUSE_US);
 	$self->{after} = $option{benchmark} ? 0 : $AFTER;
+	# On MySQL, an account change that waits for semi-sync blocks the handshake of replicas.
+	Topology::wait_for('a semi-sync replica', sub {
+		($t->sql($self->{primary}, q{SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_%_clients'}))[0][1];
+	}) if $option{round_trip_ms};
 	$t->sql($self->{primary}, "CREATE USER $USER IDENTIFIED BY "
 	    . "'$PASSWORD'; CREATE DATABASE trial; GRANT SELECT, INSERT ON "
 	    . "trial.* TO $USER; CREATE TABLE trial.written (id BIGINT PRIMARY "

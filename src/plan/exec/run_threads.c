@@ -71,23 +71,11 @@ first_event_patience(const struct lane *l, const struct instance *in)
 	return l->run->plan->leaves_source ? DUR_MS(30) : DUR_MS(100);
 }
 
-/* MariaDB reports an I/O thread as running only after its whole handshake. */
-static bool
-ends_with_login(const struct lane *l, const struct instance *in)
-{
-	return l->state == LANE_STEP && lane_step(l)->verb == DO_START &&
-	    lane_step(l)->number == START_UNTIL_LOGIN && thread_is_on(in->io_state) &&
-	    mono_sub(l->run->now, l->looked_since).us >=
-		network_limit(NET_REPLICA_LOGIN, l->run->plan->round_trip).us;
-}
-
 static enum seen
 seen_receiver(struct lane *l, const struct instance *in)
 {
 	bool named = in->last_io_error[0] != '\0';
 
-	if (!named && ends_with_login(l, in))
-		return SEEN_YES;
 	/*
 	 * The thread counts as running before the source has accepted its
 	 * position. After a change of source, the first event sets the file name.
@@ -555,14 +543,7 @@ begin_stop_applier(struct lane *l)
 void
 begin_start(struct lane *l)
 {
-	l->want_io = l->want_sql = true;
-	l->lenient = false;
-	/* An earlier START_UNTIL_LOGIN has left the I/O thread in its handshake. */
-	if (l->run->plan->leaves_source && run_is_promoted(l->run) &&
-	    is_as_wanted(l, in_of(l)))
-		look_until(l, seen_threads, lane_done);
-	else
-		begin_threads(l, true, true);
+	begin_threads(l, true, true);
 }
 
 /* ---- to connect anew ---- */

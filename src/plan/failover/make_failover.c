@@ -559,6 +559,8 @@ lock_out(const struct failover *f, const struct member *t)
 
 	make_track(m, t);
 	make_lock_out(m, t);
+	if (make_defers_semi_source(m))
+		make_semi_source(m, t, true);
 	make_trunk(m);
 }
 

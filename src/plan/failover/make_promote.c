@@ -387,39 +387,30 @@ turn_soon(struct making *m, const struct member *r, const struct member *t,
 	return make_turn(m, r, t, spot);
 }
 
-/*
- * After its login, a replica needs about ten more round trips to connect. A distant
- * candidate is promoted meanwhile, if its first commits will wait for that replica.
- */
-static bool
-promotes_during_handshake(const struct promoting *pr)
+/* A distant candidate gets semi-sync in its own track, while replicas connect to it. */
+bool
+make_defers_semi_source(const struct making *m)
 {
-	const struct plan *p = pr->m->p;
-	const struct instance *t = pr->t->in;
-
-	return round_trip_is_long(p->round_trip) && p->acks > 0 &&
-	    (p->ack_members != NULL || (t->semi_sync_waits_alone &&
-		t->semi_sync_source_timeout_ms > (uint64_t)MAKE_ATTACH.us / 1000));
+	return m->p->acks > 0 && round_trip_is_long(m->p->round_trip);
 }
 
-/* Those who are to acknowledge its first commits; value: how many. */
+/*
+ * Those who are to acknowledge its first commits; value: how many. They must be fully
+ * connected: a GRANT that waits for an acknowledgement would block their handshake.
+ */
 static size_t
 attach_ackers(struct promoting *pr, enum make_part part)
 {
 	struct making *m = pr->m;
 	struct make_acks acks = make_semi_sync(m, pr->old, pr->t, &pr->other,
 	    false);
-	bool overlaps = part == MAKE_ACKERS && promotes_during_handshake(pr);
-	size_t first, step = m->p->steps;
+	size_t first;
 
-	if (!overlaps)
+	if (part != MAKE_ACKERS || !make_defers_semi_source(m))
 		make_semi_source(m, pr->t, acks.wanted > 0);
 	/* One more than are needed, for one may fail. */
 	first = acks.can <= acks.wanted ? acks.can : acks.wanted + 1;
 	follow(pr, 0, first, make_follow, true);
-	for (; overlaps && step < m->p->steps; step++)
-		if (m->p->step[step].verb == DO_START)
-			m->p->step[step].number = START_UNTIL_LOGIN;
 	return first;
 }
 
@@ -435,8 +426,7 @@ go_on(const struct promoting *pr)
 
 		if (r == NULL || s->known == NULL || !make_is_source(pr->t, r) ||
 		    !make_is_source(pr->old, s->known) ||
-		    (r->in->io_state != THREAD_STOPPED &&
-			!promotes_during_handshake(pr)))
+		    r->in->io_state != THREAD_STOPPED)
 			continue;
 		make_track(m, r);
 		make_go_on(m, r);
@@ -490,8 +480,8 @@ make_promote(struct making *m, const struct member *old,
 		first = attach_ackers(&pr, part);
 	else
 		put_ackers_first(m, t, &pr.other);
-	if (part == MAKE_REST && promotes_during_handshake(&pr))
-		make_semi_source(m, t, true);
+	if (part == MAKE_REST && make_defers_semi_source(m))
+		make_semi_source(m, t, true); /* if that track has failed */
 	if (part != MAKE_ACKERS)
 		promote(&pr, first);
 	else

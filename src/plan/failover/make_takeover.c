@@ -414,6 +414,9 @@ send_ahead(struct takeover *k, struct make_acks acks)
 		if (s->limit.us > MAKE_ATTACH.us)
 			s->limit = MAKE_ATTACH;
 	}
+	if (moved && round_trip_is_long(m->p->round_trip))
+		catch_up(k, LEVEL_MS, make_patience(m, k->t),
+		    "moving a distant replica takes seconds");
 }
 
 /* The account is that of t's channel, which the other replicas usually share. */
