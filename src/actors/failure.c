@@ -449,7 +449,8 @@ is_planned(struct ctx *ctx, const struct control_recovery *r)
 	struct failure f = { .key = r->failed };
 	bool reachable;
 
-	if (strncmp(r->hint, "force-", strlen("force-")) != 0)
+	if (strncmp(r->hint, "force-", strlen("force-")) != 0 &&
+	    strcmp(r->hint, "promote") != 0)
 		return strncmp(r->hint, "graceful-", strlen("graceful-")) == 0;
 	find_server(&f, ctx);
 	reachable = f.m != NULL && f.m->health.failures == 0;

@@ -420,6 +420,21 @@ world_board_open_record(struct world_board *b, struct ctx *ctx, uint64_t id)
 }
 
 void
+world_board_open_for(struct world_board *b, struct ctx *ctx, const char *op,
+    const struct key *key, size_t n)
+{
+	const struct control_shared *c = control_shared_ref(ctx);
+	const struct control_cluster_record *r = plan_has_flag(op, PLAN_CHOSEN) ?
+	    record_of(c->control, key[0]) : NULL;
+
+	if (r != NULL)
+		world_board_open_record(b, ctx, r->id);
+	else
+		world_board_open(b, ctx, key, n);
+	shared_unref(c);
+}
+
+void
 world_board_close(struct world_board *b)
 {
 	for (size_t i = 0; i < b->snaps; i++)

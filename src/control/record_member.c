@@ -356,6 +356,11 @@ amend_loss(struct change *ch, struct key key, const char *gtids)
 	if (stored == NULL || stored->ended.us == 0 ||
 	    (stored->loss_known && strcmp(stored->loss, gtids) == 0))
 		return ERR_NONE;
+	/* The loss of "promote" covers all members, not only the failed one. */
+	if (feature_level(ch->c) >= FEATURE_4_2 &&
+	    strcmp(stored->hint, "promote") == 0 && loss_list(stored) != NULL &&
+	    loss_list(stored)[0] != '\0')
+		return ERR_NONE;
 	r = *stored;
 	r.loss_known = loss_encode(&loss, gtids,
 	    "these transactions were found when the failed server returned, "

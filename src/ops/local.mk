@@ -48,6 +48,7 @@ src_ops_libops_a_SOURCES = \
 	%D%/raft.c \
 	%D%/record.h %D%/record.c \
 	%D%/record_view.h %D%/record_view.c \
+	%D%/promote.c \
 	%D%/recover.c \
 	%D%/recoveries.c \
 	%D%/rendered.c \

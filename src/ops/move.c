@@ -105,7 +105,7 @@ open_world(struct op_call *c, const struct plan_request *r,
 {
 	struct key key[2] = { r->server, r->target };
 
-	world_board_open(b, op_ctx(c), key, 2);
+	world_board_open_for(b, op_ctx(c), r->op, key, 2);
 }
 
 struct v3_refusal

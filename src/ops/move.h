@@ -47,6 +47,9 @@ struct v3_refusal op_v3_refusal(struct op_call *c, struct v3_request request);
 /* Answer with the plan as it would be now, in words or as JSON: ?dry-run. */
 void op_plan_show(struct op_call *c, const struct plan_request *r);
 void op_move_answer(struct op_call *c, const struct msg *m);
+/* The answer to "promote". "advice" follows the error of a failed attempt. */
+void op_promotion_answer(struct op_call *c, const struct msg_recover_ran *ran,
+    struct key replaced, const char *advice);
 /* The whole answer: a plan, in words or as JSON. */
 void op_show_plan(struct op_call *c, const struct plan *p, bool words);
 

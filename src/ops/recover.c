@@ -78,7 +78,7 @@ warn_of_events(struct op_call *c, const struct msg_recover_ran *ran)
 	const struct recover *v = c->memo;
 	struct found promoted;
 
-	if (view_find(c, chosen_of(ran), &promoted))
+	if (!key_eq(v->failed, chosen_of(ran)) && view_find(c, chosen_of(ran), &promoted))
 		add_warning(c, make_events_warning(v->failed, promoted.m->in, &c->arena));
 }
 
@@ -227,6 +227,23 @@ on_replaced(struct op_call *c, const struct msg *m)
 		    "graceful-master-takeover: successor promoted" :
 		    "Master failed over");
 	record_json(c, w, ran->uid);
+	reply_end(c);
+}
+
+void
+op_promotion_answer(struct op_call *c, const struct msg_recover_ran *ran,
+    struct key replaced, const char *advice)
+{
+	struct recover *v = arena_alloc(&c->arena, sizeof *v);
+	struct key chosen = chosen_of(ran);
+
+	v->failed = replaced;
+	c->memo = v;
+	record_json(c, key_is_none(chosen) ?
+	    reply_bad(c, "%s%s", error_of(ran, "No server was promoted"),
+		was_attempted(ran) && !ran->vetoed ? advice : "") :
+	    begin_fine(c, ran, arena_printf(&c->arena, "%s is now the primary",
+		alert_server_text(chosen, &c->arena))), ran->uid);
 	reply_end(c);
 }
 

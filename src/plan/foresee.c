@@ -226,6 +226,11 @@ see_WAIT_FOR(struct seer *v, const struct step *s, struct instance *in)
 		in->exec_coord = at;
 	if (s->at.kind != AT_GIVEN)
 		execute_as(v, in, of(v, s->at.server));
+	/* The donor of that plan may have written transactions itself. */
+	if (plan_has_flag(v->p->op, PLAN_CHOSEN) && in->using_mariadb_gtid) {
+		in->mariadb_slave_pos = of(v, s->at.server)->mariadb_binlog_pos;
+		apply_received(v, in);
+	}
 }
 
 /* ---- the channel ---- */

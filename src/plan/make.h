@@ -268,6 +268,18 @@ struct heirs;
 void make_complete(struct making *m, const struct succession *s,
     const struct heirs *h);
 
+/* The replica applies its relay log, and stops. */
+void make_drain(struct making *m, const struct member *replica, const char *why);
+/* FenceProcesses and SalvageProcesses. "relay" is a binlog server, or NULL. */
+void make_fence_hooks(struct making *m, struct key old, const struct member *t,
+    const struct member *relay);
+/*
+ * The steps of a rejoin, for any read-only server: it is compared with the source,
+ * gets a channel if it has none, and replicates.
+ */
+enum err_code make_replicate_from(struct making *m, const struct member *server,
+    const struct member *source);
+
 /* Where the successor stood before it was written to. */
 struct make_spot {
 	const struct member *relay; /* binlog servers go on; else NULL */
@@ -348,6 +360,11 @@ void make_lose_ahead(struct making *m, const struct member *t,
  * reached before may be back, and connected: then that one lives. */
 enum err_code make_no_witness(struct making *m, const struct member *old,
     const struct making_list *replicas);
+/*
+ * Why the failed primary may have commits that no probe and no replica shows, to
+ * follow its name; NULL if it has none.
+ */
+const char *make_why_loss_unproven(struct making *m, struct key old);
 /* Fills plan.loss, or loss_why.  true: nothing says that anything was lost. */
 bool make_loss(struct making *m, const struct member *old,
     const struct member *successor);

@@ -230,6 +230,15 @@ struct plan {
 	} denial;
 	/* Likewise, a replica that could not open a connection to it; or KEY_NONE. */
 	struct key cut_off;
+	/* The remaining fields belong to the operation "promote". */
+	struct plan_candidate {
+		const char *server, *role, *state, *transactions, *result;
+	} *candidate;
+	size_t candidates;
+	struct key donor;     /* the chosen server fetches from it; or KEY_NONE */
+	struct keys demoted;  /* other writers, which become former primaries */
+	struct keys unfenced; /* possible writers that are unreachable */
+	unsigned consent;     /* the PROMOTE_ACCEPT_* bits that the plan needs */
 };
 
 /* ---- what is asked ---- */
@@ -251,6 +260,16 @@ enum plan_flags {
 	PLAN_IGNORES_MAINTENANCE = 1 << 7,
 	/* Like PLAN_WAITS_FOR_LOCK, for as long as its server stays the primary. */
 	PLAN_WAITS_AS_PRIMARY = 1 << 8,
+	/* An operator chooses the primary among all members of the cluster record. */
+	PLAN_CHOSEN = 1 << 9,
+};
+
+/* The bits in "number" of the operation promote. */
+enum promote_option {
+	PROMOTE_ACCEPT_LOSS = 1 << 0,
+	PROMOTE_ACCEPT_UNFENCED = 1 << 1,
+	PROMOTE_ACCEPT_ALL = PROMOTE_ACCEPT_LOSS | PROMOTE_ACCEPT_UNFENCED,
+	PROMOTE_NO_FETCH = 1 << 2,
 };
 
 /* "number" of the operation rejoin. The values are stored in journals. */
@@ -529,6 +548,9 @@ void plan_words(const struct plan *p, struct buf *out);
  * "Lost", "Loss", "LossUnknown", "Warnings"}; ops/schemas.def has
  * the shape. */
 void plan_json(const struct plan *p, struct json *w);
+
+/* The flags of orchestrator-client for plan.consent, each after a space. */
+const char *plan_consent_flags(unsigned consent);
 
 const char *verb_wire(enum verb v);
 bool verb_changes(enum verb v);

@@ -300,6 +300,51 @@ add_step(const struct plan *p, size_t i, struct buf *b)
 		text_line(b, "      rollback: %s", undo_of(s));
 }
 
+const char *
+plan_consent_flags(unsigned consent)
+{
+	static const char *const flags[] = { "",
+		[PROMOTE_ACCEPT_LOSS] = " --accept-loss",
+		[PROMOTE_ACCEPT_UNFENCED] = " --accept-unfenced",
+		[PROMOTE_ACCEPT_ALL] = " --accept-loss --accept-unfenced" };
+
+	return flags[consent & PROMOTE_ACCEPT_ALL];
+}
+
+static void
+add_loss(const struct plan *p, struct buf *out)
+{
+	if (p->loss != NULL && p->loss_why[0] != '\0')
+		text_line(out, "lost transactions: at least %s; %s", p->loss,
+		    p->loss_why);
+	else if (p->loss != NULL)
+		text_line(out, "lost transactions: %s",
+		    p->loss[0] != '\0' ? p->loss : "none known");
+	else if (p->loss_why[0] != '\0')
+		text_line(out, "lost transactions: unknown: %s",
+		    p->loss_why);
+}
+
+/* What an operator must know before the steps of "promote". */
+static void
+add_candidates(const struct plan *p, struct buf *out)
+{
+	char name[KEY_TEXT_MAX];
+
+	for (size_t i = 0; i < p->candidates; i++) {
+		const struct plan_candidate *c = &p->candidate[i];
+
+		text_line(out, "   %s (%s, %s): %s; %s", c->server, c->role,
+		    c->state, c->transactions, c->result);
+	}
+	add_loss(p, out);
+	for (size_t i = 0; i < p->unfenced.n; i++)
+		text_line(out, "cannot be fenced: %s may still accept writes",
+		    key_text(p->unfenced.at[i], name));
+	if (p->consent != 0)
+		text_line(out, "needs:%s", plan_consent_flags(p->consent));
+}
+
 void
 plan_words(const struct plan *p, struct buf *out)
 {
@@ -308,6 +353,8 @@ plan_words(const struct plan *p, struct buf *out)
 	text_line(out, "%s", p->title);
 	if (p->method[0] != '\0')
 		text_line(out, "method: %s", p->method);
+	if (p->candidates > 0)
+		add_candidates(p, out);
 	for (size_t i = 0; i < p->warnings; i++)
 		text_line(out, "warning: %s", p->warning[i]);
 	for (size_t i = 0; i < p->steps; i++) {
@@ -330,15 +377,8 @@ plan_words(const struct plan *p, struct buf *out)
 	for (size_t i = 0; i < p->losts; i++)
 		text_line(out, "lost replica: %s: %s",
 		    key_text(p->lost[i].key, name), p->lost[i].why);
-	if (p->loss != NULL && p->loss_why[0] != '\0')
-		text_line(out, "lost transactions: at least %s; %s", p->loss,
-		    p->loss_why);
-	else if (p->loss != NULL)
-		text_line(out, "lost transactions: %s",
-		    p->loss[0] != '\0' ? p->loss : "none known");
-	else if (p->loss_why[0] != '\0')
-		text_line(out, "lost transactions: unknown: %s",
-		    p->loss_why);
+	if (p->candidates == 0)
+		add_loss(p, out);
 }
 
 /* ---- JSON ---- */
@@ -431,6 +471,37 @@ words_json_recovery(const struct plan *p, struct json *w)
 	json_kstr(w, "LossUnknown", p->loss_why);
 }
 
+static void
+json_candidates(const struct plan *p, struct json *w)
+{
+	char name[KEY_TEXT_MAX];
+
+	json_key(w, "Candidates");
+	json_arr(w);
+	for (size_t i = 0; i < p->candidates; i++) {
+		json_obj(w);
+		json_kstr(w, "Server", p->candidate[i].server);
+		json_kstr(w, "Role", p->candidate[i].role);
+		json_kstr(w, "State", p->candidate[i].state);
+		json_kstr(w, "Transactions", p->candidate[i].transactions);
+		json_kstr(w, "Result", p->candidate[i].result);
+		json_end(w);
+	}
+	json_end(w);
+	json_key(w, "Unfenced");
+	json_arr(w);
+	for (size_t i = 0; i < p->unfenced.n; i++)
+		json_str(w, key_text(p->unfenced.at[i], name));
+	json_end(w);
+	json_key(w, "Consent");
+	json_arr(w);
+	if ((p->consent & PROMOTE_ACCEPT_LOSS) != 0)
+		json_str(w, "accept-loss");
+	if ((p->consent & PROMOTE_ACCEPT_UNFENCED) != 0)
+		json_str(w, "accept-unfenced");
+	json_end(w);
+}
+
 void
 plan_json(const struct plan *p, struct json *w)
 {
@@ -458,6 +529,8 @@ plan_json(const struct plan *p, struct json *w)
 	json_key(w, "LeftOut");
 	json_left_out(p->left_out, p->left_outs, w);
 	words_json_recovery(p, w);
+	if (p->candidates > 0)
+		json_candidates(p, w);
 	json_key(w, "Warnings");
 	json_arr(w);
 	for (size_t i = 0; i < p->warnings; i++)

@@ -101,6 +101,8 @@ void status_durability_json(const struct status *s, struct json *w);
 void status_check_failover(struct status *s);
 /* The conditions of the primary; those of the failover must exist already. */
 void status_check_primary(struct status *s);
+/* Needs the conditions of the primary. */
+void status_check_hold(struct status *s);
 void status_check_commits(struct status *s);
 void status_add_stalled(struct status *s);
 /* Needs a cluster record. */

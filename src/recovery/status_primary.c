@@ -22,7 +22,7 @@
 #include "recovery/known_history.h"
 #include "plan/rules/writers.h"
 #include "recovery/member_ahead.h"
-#include "recovery/outside_successor.h"
+#include "plan/rules/outside_successor.h"
 #include "recovery/vacancy.h"
 #include "topology/position/history.h"
 

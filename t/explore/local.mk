@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The explorer; see doc/explorer.md.
-EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
+EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Availability.pm \
+	%D%/procedures.txt %D%/Explore/Clients.pm \
 	%D%/Explore/Cluster.pm %D%/Explore/Connection.pm \
 	%D%/Explore/Generator.pm %D%/Explore/Oracle.pm %D%/Explore/Real.pm \
 	%D%/Explore/Jobs.pm %D%/Explore/JobsBackend.pm %D%/Explore/JobsOracle.pm \
@@ -228,9 +229,9 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Clients.pm \
 	%D%/lists/stopped-semi-sync-replica-promoted.actions \
 	%D%/lists/wiped-after-adoption.actions
 dist_check_SCRIPTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/outcomes.t %D%/real.t \
-	%D%/real_outcomes.t %D%/sim.t
+	%D%/real_outcomes.t %D%/sim.t %D%/procedures.t %D%/promote.t %D%/real_promote.t
 TESTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/outcomes.t %D%/real.t \
-	%D%/real_outcomes.t %D%/sim.t
+	%D%/real_outcomes.t %D%/sim.t %D%/procedures.t %D%/promote.t %D%/real_promote.t
 
 check_PROGRAMS += %D%/simulator
 t_explore_simulator_SOURCES = %D%/simulator.c

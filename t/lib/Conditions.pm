@@ -37,6 +37,7 @@ my @SIMULATED = (
 	'primary-down' => { make => 'pause; kill a' },
 	'primary-down' => { make => 'kill a', config => { RecoverMasterClusterFilters => [] } },
 	'primary-down' => { make => 'kill b; kill c; wait 3; kill a', by_hand => 'start-all' },
+	'on-hold' => { make => 'detach b; detach c; wait 5; kill a' },
 	'primary-missing' => { make => 'backup; power-loss; restore empty', by_hand => 'start-all; discover a' },
 	'primary-unchecked' => { make => sub { $_[0]{backend}->call('isolate a on') },
 		config => { RecoverMasterClusterFilters => [] },

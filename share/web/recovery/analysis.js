@@ -34,6 +34,8 @@ export function isSwitchover(entry) {
 }
 
 export function causeOf(entry) {
+	if (entry.CommandHint === "promote")
+		return "Promotion by an operator";
 	return isSwitchover(entry) ? "Planned switchover" : entry.Analysis;
 }
 

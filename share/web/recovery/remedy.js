@@ -27,6 +27,7 @@ const COMMANDS = {
 	"set-read-only": ["Set read-only", "plan"],
 	"set-writeable": ["Make writable", "risky-plan"],
 	"start-replica": ["Start replication", "plan"],
+	promote: ["Promote", "risky-plan"],
 	rebuild: ["Rebuild", "risky-plan"],
 	recover: ["Recover", "risky-plan"],
 	rejoin: ["Rejoin", "plan"],
@@ -65,7 +66,7 @@ function acknowledge(c, cluster) {
  */
 function actionOf(c, cluster) {
 	const [, name, host, port] =
-		/^orchestrator-client -c (\S+)(?: -i \[?(\S+?)\]?:(\d+))?$/.exec(
+		/^orchestrator-client -c (\S+)(?: -i \[?(\S+?)\]?:(\d+))?(?: --accept-\w+)*$/.exec(
 			c.Command || (REBUILD.exec(c.Fix)?.[0] ?? "")) ??
 		[];
 	if (c.Command.startsWith("orchestrator-client -c ack-cluster-recoveries "))

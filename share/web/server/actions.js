@@ -294,6 +294,13 @@ export const ACTIONS = [
 	},
 	{
 		group: "Recovery",
+		label: "Promote to primary",
+		danger: true,
+		fits: isWell,
+		words: plan("promote")
+	},
+	{
+		group: "Recovery",
 		label: "Begin downtime…",
 		run: downtime,
 		fits: (s) => !s.IsDowntimed

@@ -21,6 +21,14 @@ function step(s) {
 				s.Undo && el("p", null, `Rollback: ${s.Undo}`)));
 }
 
+function candidates(list) {
+	const columns = ["Server", "Role", "State", "Transactions", "Result"];
+	return list && el("table", { class: "candidates" },
+		el("thead", null, el("tr", null, columns.map((name) => el("th", null, name)))),
+		el("tbody", null, list.map((row) =>
+			el("tr", null, columns.map((name) => el("td", null, row[name]))))));
+}
+
 // Used for recoveries, too: those say what would be lost.
 export function planBody(plan) {
 	const steps = plan.Steps ?? [];
@@ -31,6 +39,8 @@ export function planBody(plan) {
 			plan.Method && `, ${plan.Method}`),
 		plan.Chosen &&
 			el("p", null, rebuilds ? "Donor: " : "Candidate: ", el("b", null, plan.Chosen)),
+		candidates(plan.Candidates),
+		reasons("Cannot be fenced, and may still accept writes", plan.Unfenced, "bad"),
 		reasons("Warnings", plan.Warnings, "warn"),
 		reasons("Not moved", left.map((l) => `${l.Server}: ${l.Why}`), "warn"),
 		plan.Loss ?

@@ -11,10 +11,17 @@ import {hasSource} from "./state.js";
 
 const LOOK_MS = 700;
 
+// The query parameters that a plan can list in Consent.
+const CONSENT = {
+	"accept-loss": "I accept the known or possible loss of transactions",
+	"accept-unfenced": "No client can write to the servers that cannot be fenced",
+};
+
 class Proposal {
 	constructor({ heading, choices, danger, cluster, text }) {
 		this.choices = choices.map((choice) => ({ danger, ...choice }));
 		this.cluster = cluster;
+		this.consent = [];
 		this.body = el("div", { class: "body", "aria-live": "polite" });
 		this.go = el("button", {
 			type: "button",
@@ -57,8 +64,16 @@ class Proposal {
 				el("b", null, this.cluster), " ", this.typed));
 	}
 
+	consentFields(plan) {
+		this.consent = (plan.Consent ?? []).map((name) =>
+			el("input", { type: "checkbox", name, change: () => this.allow() }));
+		return this.consent.map((box) =>
+			el("p", null, el("label", null, box, " ", CONSENT[box.name])));
+	}
+
 	allow() {
 		this.go.disabled = !this.ready || !session.Authorized ||
+			this.consent.some((box) => !box.checked) ||
 			(this.choice.danger && this.typed.value.trim() !== this.cluster);
 	}
 
@@ -75,7 +90,7 @@ class Proposal {
 				await get(choice.words, {...choice.query, "dry-run": "true" });
 			if (this.choice !== choice)
 				return;
-			shown = planBody(plan);
+			shown = [...planBody(plan), ...this.consentFields(plan)];
 			this.title = plan.Title;
 			this.words = choice.confirmed?.(plan) ?? choice.words;
 			this.ready = true;
@@ -117,7 +132,8 @@ class Proposal {
 		let note, report;
 		try {
 			await this.checkPlan();
-			const answer = await change(words, {...query, details: "report" });
+			const given = Object.fromEntries(this.consent.map((box) => [box.name, "true"]));
+			const answer = await change(words, {...query, ...given, details: "report" });
 			note = el("p", { class: answer.Warning ? "note warn" : "note good" },
 				answer.Message ?? "Done");
 			report = answer.Details;

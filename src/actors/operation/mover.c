@@ -41,7 +41,7 @@ open_world(struct mover *mv, struct ctx *ctx)
 	}
 	for (size_t i = 0; p != NULL && i < p->servers; i++)
 		key[n++] = p->server[i].key;
-	world_board_open(&w->board, ctx, key, n);
+	world_board_open_for(&w->board, ctx, mv->request.op, key, n);
 	mem_free(key);
 	w->older = mv->world;
 	mv->world = w;

@@ -60,6 +60,29 @@ require_acks(struct mover *mv, uint64_t acks)
 		    (struct durability){ acks, DURABILITY_TIMEOUT_MS, true };
 }
 
+/* These commands name the new epoch, so they fail if the promotion has. */
+static void
+demote_writers(
+    const struct mover *mv, struct ctx *ctx, const struct write_request *q)
+{
+	struct keys writers = run_plan(mv->run)->demoted;
+	struct buf b = { 0 };
+
+	for (size_t i = 0; i < writers.n; i++) {
+		const struct control_cluster_member *row =
+		    record_member(q->world->control, writers.at[i]);
+
+		if (row == NULL)
+			continue;
+		command_pack(&b, update_member, .at = act_wall(ctx),
+		    .key = row->key, .epoch = q->record->epoch + 1,
+		    .old_role = row->role, .role = ROLE_FORMER_PRIMARY,
+		    .source = row->source, .read_only = row->read_only,
+		    .detail = "", .owner = mv->owner);
+		control_send(ctx, &b);
+	}
+}
+
 static void
 commit(struct mover *mv, struct ctx *ctx, const struct run_order *o,
     const struct write_request *q)
@@ -96,6 +119,7 @@ commit(struct mover *mv, struct ctx *ctx, const struct run_order *o,
 	c.owner = mv->owner;
 	command_pack_promote(&b, &c);
 	mover_ask(mv, control_send(ctx, &b), ASK_PROMOTE, o->ticket, o->server);
+	demote_writers(mv, ctx, q);
 }
 
 /* The operator keeps a rewound primary: its history starts a new epoch. */
@@ -160,6 +184,7 @@ decide(struct mover *mv, struct ctx *ctx, const struct run_order *o,
 		  : cause_of(mv) != CAUSES && key_is_none(mv->committed)
 		      ? WRITE_PROMOTE
 		      : WRITE_REOPEN;
+	q->chosen = has_flag(mv, PLAN_CHOSEN) && !o->rollback;
 	if (q->kind == WRITE_REOPEN && primary && !q->server->in->read_only)
 		return false;
 	if (may_make_writable(q, err) != ERR_NONE || q->kind != WRITE_PROMOTE)

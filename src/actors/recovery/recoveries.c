@@ -162,7 +162,8 @@ trouble_begin(struct trouble *t, struct ctx *ctx, struct failure *f,
 	struct buf b = { 0 };
 	char owner[OWNER_MAX];
 	/* A released server with replicas fails over as a cluster of its own. */
-	bool apart = record_has_role(f->control->control, f->key, ROLE_RELEASED);
+	bool apart = record_has_role(f->control->control, f->key, ROLE_RELEASED) &&
+	    (t->wish == NULL || wish_op(t->wish) == NULL);
 
 	if (recovery_kind_promotes(kind) &&
 	    (apart || record_of(f->control->control, f->key) == NULL))
@@ -429,7 +430,7 @@ start(struct recoveries *rs, struct ctx *ctx, struct trouble *t)
 	    .op = op != NULL ? op : recovery_op(t->kind),
 	    .command = w != NULL ? w->command : "",
 	    .target_host = target.host, .target_port = target.port,
-	    .force = w != NULL && w->force,
+	    .force = w != NULL && w->force, .options = w != NULL ? w->options : 0,
 	    .hooks = w == NULL || w->hooks, .user = w != NULL ? w->user : "",
 	    .client = w != NULL ? w->client : "");
 	arena_fini(&a);

@@ -6,11 +6,12 @@
  *
  *	command	"recover", "recover-lite", "force-master-failover",
  *		"force-master-takeover", "graceful-master-takeover",
- *		"graceful-master-takeover-auto"
+ *		"graceful-master-takeover-auto", "promote"
  *	cluster	its name on the board, of all but the first two: its primary is
  *		found here
- *	host	the failed server, of the first two
+ *	host	the failed server, of the first two and of "promote"
  *	target	the wished successor; "" and 0: none
+ *	options	of "promote": enum promote_option
  *	hooks	false: no programs are run (skipProcesses; recover-lite)
  *
  * and get recover_ran when the recovery has ended and its record is closed.
@@ -28,5 +29,8 @@
 
 /* The stored command of a recovery whose promotion the daemon only found. */
 #define RECOVERY_HINT_ADOPTED "found"
+
+/* The command, and the operation, with which an operator chooses the primary. */
+#define RECOVERY_PROMOTE "promote"
 
 #endif

@@ -23,6 +23,7 @@ struct wish {
 	char *target_host;
 	uint32_t target_port;
 	bool force; /* of a planned takeover */
+	uint32_t options; /* enum promote_option */
 	bool hooks;
 	mono_t until; /* it waits for news of the servers; 0: not yet */
 	struct refresh refresh; /* of a switchover */

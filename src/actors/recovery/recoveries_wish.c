@@ -11,6 +11,7 @@
 
 #include <string.h>
 
+#include "actors/recovery/recoveries.h"
 #include "analysis/note.h"
 #include "base/mem.h"
 #include "base/wire.h"
@@ -30,9 +31,17 @@ is_graceful(const char *command)
 	return begins(command, "graceful-master-takeover");
 }
 
+static bool
+is_promote(const char *command)
+{
+	return strcmp(command, RECOVERY_PROMOTE) == 0;
+}
+
 const char *
 wish_op(const struct wish *w)
 {
+	if (is_promote(w->command))
+		return RECOVERY_PROMOTE;
 	return is_graceful(w->command) ? "graceful-takeover" : NULL;
 }
 
@@ -125,6 +134,7 @@ new_wish(const struct msg *m)
 	    "");
 	w->target_port = r->target_port;
 	w->force = r->force;
+	w->options = r->options;
 	w->hooks = r->hooks;
 	return w;
 }
@@ -177,7 +187,7 @@ static enum err_code
 check(const struct trouble *t, struct ctx *ctx, struct err *err)
 {
 	const struct wish *w = t->wish;
-	struct plan_request q = { .op = "graceful-takeover",
+	struct plan_request q = { .op = wish_op(w),
 		.server = trouble_key(t),
 		.target = { w->target_host, w->target_port },
 		.at = { .file = "" }, .pattern = "", .text = "", .user = "",
@@ -187,11 +197,15 @@ check(const struct trouble *t, struct ctx *ctx, struct err *err)
 	struct world_board b;
 	struct plan p;
 
-	world_board_open(&b, ctx, &q.server, 1);
+	world_board_open_for(&b, ctx, q.op, &q.server, 1);
 	plan_init(&p);
 	if (is_graceful(w->command)) {
 		if (plan_make(&p, &q, &b.world, err) == ERR_NONE)
 			check_write_gate(ctx, b.world.control, q.server, err);
+	} else if (is_promote(w->command)) {
+		q.number = w->options;
+		q.force = true;
+		plan_make_whole(&p, &q, &b.world, err);
 	} else if (key_valid(q.target))
 		check_target(&b.world, q.server, q.target, err);
 	plan_fini(&p);
@@ -250,7 +264,8 @@ wish_go(struct recoveries *rs, struct ctx *ctx, struct trouble *t)
 			t->vacant[0] = '\0';
 		else
 			code = ANALYSIS_DEAD_PRIMARY;
-		if (!failure_judge(&f, ctx, code, true, &j))
+		if (!failure_judge(&f, ctx, code, true, &j) &&
+		    !(is_promote(t->wish->command) && judgement_open(&j, GATE_CONFLICT)))
 			wish_refused(t, ctx, j.first == GATE_EXISTS ?
 			    ERR_NOT_FOUND : j.blocker != 0 ? ERR_EXISTS :
 			    ERR_DENIED, j.gate[j.first].why);
@@ -300,7 +315,7 @@ wish_made(struct recoveries *rs, struct ctx *ctx, const struct msg *m)
 	struct arena a;
 
 	arena_init(&a);
-	if (!begins(r->command, "recover"))
+	if (!begins(r->command, "recover") && !is_promote(r->command))
 		primary_of(ctx, r->cluster, &key, &a, &err);
 	t = err.code == ERR_NONE ? trouble_find(rs, key) : NULL;
 	if (t != NULL && (t->wish != NULL ||

@@ -134,7 +134,8 @@ run_hooks(const struct recovery *r, struct ctx *ctx, const char *key)
 	struct arena a;
 
 	arena_init(&a);
-	if (row != NULL && r->hooks) {
+	/* A hook may shut down the server that it is given as the failed one. */
+	if (row != NULL && r->hooks && !r->keeps_server) {
 		failure_values(&v, ctx, control->control, row, c->config, &a);
 		if (r->phase == TAKEOVER_HOOKS && key_valid(r->target))
 			name_designated(r, &v, &a);
@@ -349,7 +350,7 @@ request_move(struct recovery *r, struct ctx *ctx, const char *op)
 	struct plan_request q = { .op = op, .server = r->failed,
 		.target = r->target, .at = { .file = "" }, .pattern = "",
 		.text = r->uid, .user = "", .password = "",
-		.number = recovery_starts_former(r),
+		.number = graceful ? recovery_starts_former(r) : r->options,
 		.force = graceful ? r->force : r->forced };
 	struct buf b = { 0 };
 
@@ -499,7 +500,7 @@ begin_phase(struct recovery *r, struct ctx *ctx)
 	switch (r->phase) {
 	case CLEAR: return begin_clear(r, ctx);
 	case CHECK: return begin_check(r, ctx);
-	case DETECT: return begin_detect(r, ctx);
+	case DETECT: return !r->keeps_server && begin_detect(r, ctx);
 	case REFRESH: return begin_refresh(r, ctx);
 	case PLAN: return begin_plan(r, ctx);
 	case VERIFY: return recovery_verify_begin(r, ctx);
@@ -663,6 +664,8 @@ on_recovery_begin(struct recovery *r, struct ctx *ctx,
 	r->client = arena_strdup(a, b->client);
 	r->target = key_dup((struct key){ b->target_host, b->target_port }, a);
 	r->force = b->force;
+	r->options = b->options;
+	r->keeps_server = plan_has_flag(r->op, PLAN_CHOSEN) && key_eq(r->target, r->failed);
 	r->hooks = b->hooks;
 	r->connected = connected_replicas(r, ctx);
 	count(r, ctx, 0);
@@ -670,6 +673,9 @@ on_recovery_begin(struct recovery *r, struct ctx *ctx,
 		recovery_say(r, ctx, "Starting a switchover from %s (cluster %s), "
 		    "requested with %s", key_text(row->failed, key), row->alias,
 		    b->command);
+	else if (strcmp(r->op, RECOVERY_PROMOTE) == 0)
+		recovery_say(r, ctx, "Promoting %s (cluster %s), requested with promote%s",
+		    key_text(r->target, key), row->alias, plan_consent_flags(r->options));
 	else
 		recovery_say(r, ctx, "%s on %s (cluster %s): starting recovery, "
 		    "attempt %u%s%s", row->code, key_text(row->failed, key),
@@ -708,6 +714,8 @@ on_recovery_resume(struct recovery *r, struct ctx *ctx,
 	act_after(ctx, RENEW_EVERY, recovery_renew);
 	shared_unref(c);
 	r->hooks = r->tried = true;
+	r->keeps_server = recovery_kind_promotes(r->kind) &&
+	    key_eq((struct key){ m->host, m->port }, r->failed);
 	r->phase = PLAN;
 	r->json = arena_strdup(&r->arena, m->json);
 	r->lost = arena_strdup(&r->arena, m->lost);

@@ -103,7 +103,7 @@ recovery_replaced(const struct recovery *r, struct ctx *ctx)
 	untag(r, ctx, c->control);
 	shared_unref(c);
 
-	if (!recovery_is_graceful(r))
+	if (!recovery_is_graceful(r) && !r->keeps_server)
 		failure_lose(ctx, r->failed);
 	command_pack(&b, end_downtime, .at = act_wall(ctx), .key = r->chosen);
 	control_send(ctx, &b);

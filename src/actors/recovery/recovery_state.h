@@ -38,6 +38,8 @@ struct recovery {
 	const char *uid, *op, *command, *user, *client;
 	struct key target; /* wished successor, or none */
 	bool force; /* of a planned takeover */
+	uint32_t options; /* enum promote_option */
+	bool keeps_server; /* "promote" has named the server in "failed" itself */
 	bool hooks;
 	const char *hook_error; /* after the promotion; NULL once it is in the outcome */
 

@@ -77,9 +77,11 @@ evaluate(struct recovery *r, struct ctx *ctx)
 	o = promotion_outcome(
 	    &(struct promotion){ .world = &board.world,
 		.primary = r->chosen,
-		.former = r->failed,
+		.former = r->keeps_server ? KEY_NONE : r->failed,
 		.former_follows = graceful && recovery_starts_former(r),
-		.stays_read_only = !graceful && !board.policy.recover.promote,
+		.stays_read_only = !graceful &&
+				   !plan_has_flag(r->op, PLAN_CHOSEN) &&
+				   !board.policy.recover.promote,
 		.acks = r->acks,
 		.lost = recovery_left_behind(r, ctx),
 		.errors = r->repoint_errors,

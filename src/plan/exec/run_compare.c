@@ -33,8 +33,11 @@ run_compared(struct lane *l, const struct surplus *s)
 	bool legacy = c != NULL && feature_level(c) < FEATURE_4_1;
 	struct surplus found = *s;
 
-	p->loss = arena_strdup(&p->arena, s->text);
-	p->loss_why = "";
+	/* That plan has the loss of the whole cluster. */
+	if (!plan_has_flag(p->op, PLAN_CHOSEN)) {
+		p->loss = arena_strdup(&p->arena, s->text);
+		p->loss_why = "";
+	}
 	l->run->result[l->track].count = s->count;
 	found.or_none |= (step->number & COMPARE_AT_MOST) != 0;
 	if (s->count > 0) {

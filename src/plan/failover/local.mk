@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 src_plan_libplan_a_SOURCES += \
 	%D%/make_block_writes.c \
+	%D%/make_chosen.c \
 	%D%/make_complete.c \
 	%D%/make_durability.c \
 	%D%/make_failover.c \
@@ -27,4 +28,6 @@ src_plan_libplan_a_SOURCES += \
 	%D%/make_takeover.c \
 	%D%/make_takeover_filters.c \
 	%D%/make_takeover_settings.c \
-	%D%/make_witness.c
+	%D%/make_witness.c \
+	%D%/survey.c \
+	%D%/survey.h

@@ -22,8 +22,8 @@ unblock_applier(struct making *m, const struct member *r)
 		make_source_side_off(m, r);
 }
 
-static void
-drain(struct making *m, const struct member *t, const char *why)
+void
+make_drain(struct making *m, const struct member *t, const char *why)
 {
 	bool patient = m->w->policy->recover.wait_unapplied;
 
@@ -51,7 +51,7 @@ fetch(struct making *m, const struct heirs *h)
 		.to = sg, .needs = MUST(STOPPED) | MUST(MAY_REPLICATE),
 		.why = plan_text(m->p, "%s has received more transactions", name) };
 
-	drain(m, giver, "this replica has received the most, and will pass it on");
+	make_drain(m, giver, "this replica has received the most, and will pass it on");
 	make_step(m, (struct step){ .verb = DO_STOP, .server = st,
 		.to = PLAN_NOBODY, .why = "required to change the source" });
 	if (!gtid) {
@@ -78,11 +78,12 @@ fetch(struct making *m, const struct heirs *h)
  * The hooks know ways to the old primary that we do not.  FenceProcesses can end the
  * failover, so it precedes the purge for binlog servers, which cannot be undone.
  */
-static void
-run_programs(struct making *m, const struct succession *s, const struct member *t)
+void
+make_fence_hooks(struct making *m, struct key old, const struct member *t,
+    const struct member *relay)
 {
 	const struct recover_policy *policy = &m->w->policy->recover;
-	unsigned so = make_named(m, s->old->in->key);
+	unsigned so = make_named(m, old);
 	unsigned st = make_server(m, t);
 
 	if (policy->fence_hooks.us > 0)
@@ -91,8 +92,8 @@ run_programs(struct making *m, const struct succession *s, const struct member *
 			.number = policy->fence_must,
 			.limit = policy->fence_hooks,
 			.why = "isolate the failed primary from its clients" });
-	if (s->relay != NULL)
-		make_next_log(m, t, s->relay);
+	if (relay != NULL)
+		make_next_log(m, t, relay);
 	if (policy->salvage_hooks.us > 0)
 		make_step(m, (struct step){ .verb = DO_RUN_HOOK,
 			.server = st, .to = so, .text = "SalvageProcesses",
@@ -131,7 +132,7 @@ complete(struct making *m, const struct succession *s, const struct heirs *h)
 	if (h->giver != NULL)
 		unblock_applier(m, h->chosen);
 	if (h->giver == NULL && instance_is_replica(h->chosen->in))
-		drain(m, h->chosen, "apply the relay log");
+		make_drain(m, h->chosen, "apply the relay log");
 	else if (h->giver == NULL)
 		make_step(m, (struct step){ .verb = DO_READ,
 			.server = make_server(m, h->chosen), .to = PLAN_NOBODY,
@@ -149,5 +150,5 @@ make_complete(struct making *m, const struct succession *s,
 {
 	fence_others(m, s, h->chosen);
 	complete(m, s, h);
-	run_programs(m, s, h->chosen);
+	make_fence_hooks(m, s->old->in->key, h->chosen, s->relay);
 }

@@ -254,9 +254,8 @@ crashed_while_connected(const struct evidence *e)
 	    e->unseen.us <= ((int64_t)h->failures + 2) * e->w->policy->poll.us;
 }
 
-/* NULL if there is a proof; otherwise the rest of a sentence about the server. */
-static const char *
-why_unproven(struct making *m, struct key old)
+const char *
+make_why_loss_unproven(struct making *m, struct key old)
 {
 	struct evidence e = gather_evidence(m, old);
 
@@ -437,7 +436,7 @@ make_loss(struct making *m, const struct member *old,
 		p->loss_why = plan_text(p, "%s has lost transactions in its last "
 		    "restart, and its GTID position does not show whether it has all "
 		    "of them again", make_name(m, successor->in->key));
-	else if ((why = why_unproven(m, old->in->key)) != NULL)
+	else if ((why = make_why_loss_unproven(m, old->in->key)) != NULL)
 		p->loss_why = plan_text(p, "%s %s", name, why);
 	else if (is_ahead_of_replicas(&l))
 		p->loss_why = plan_text(p, "%s was ahead of all its replicas, and may "

@@ -74,7 +74,8 @@ can_acknowledge(const struct making *m, const struct member *r,
 	    !note_lags(was->lag_seconds, was->sql_delay,
 		m->w->policy->maintenance_lag) && was->sql_delay == 0 &&
 	    is_soon_there(r) && !cannot_be_stopped(m, r) &&
-	    was->io_state != THREAD_STOPPED && was->sql_state != THREAD_STOPPED;
+	    ((was->io_state != THREAD_STOPPED && was->sql_state != THREAD_STOPPED) ||
+		plan_has_flag(m->r->op, PLAN_CHOSEN));
 }
 
 static int

@@ -626,6 +626,48 @@ make_check_copy(const struct instance *in, const struct instance *primary,
 	    of_primary ? key_text(primary->key, original) : "another server");
 }
 
+/* Without GTIDs, only its own position in the log of that source is known. */
+static enum err_code
+resume_channel(struct rejoin *j)
+{
+	make_source_side_off(j->m, j->old);
+	make_step(j->m, (struct step){ .verb = DO_START,
+		.server = make_held(j->m, j->old), .to = PLAN_NOBODY,
+		.limit = MAKE_ATTACH, .why = "continue at its binlog position" });
+	return ERR_NONE;
+}
+
+enum err_code
+make_replicate_from(struct making *m, const struct member *server,
+    const struct member *source)
+{
+	const struct plan_request unforced = { .op = m->r->op, .number = REJOIN_FULL };
+	const struct plan before = *m->p;
+	struct making own = *m;
+	struct rejoin j = { .m = &own, .old = server, .now = source,
+		.replica = instance_is_replica(server->in), .another_log = true };
+	enum err_code code;
+
+	own.r = &unforced;
+	err_clear(m->err);
+	if (make_is_source(source, server) &&
+	    may_speak(server->in, source->in) == MAY_NO_GTID)
+		return resume_channel(&j);
+	code = check_not_rewound(&j);
+	if (code == ERR_NONE)
+		code = make_check_copy(server->in, source->in, m->err);
+	if (code == ERR_NONE)
+		code = check_not_purged(&j);
+	if (code == ERR_NONE)
+		code = let_follow(&j);
+	/* That check takes the branches of one cluster for different clusters. */
+	for (size_t i = before.steps; i < m->p->steps; i++)
+		m->p->step[i].needs &= ~MUST(GTID_AVAILABLE);
+	m->p->chosen = before.chosen;
+	m->p->method = before.method;
+	return code;
+}
+
 enum err_code
 make_rejoin(struct making *m)
 {

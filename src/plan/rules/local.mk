@@ -10,6 +10,8 @@ src_plan_libplan_a_SOURCES += \
 	%D%/may.c \
 	%D%/need.c \
 	%D%/needs.def \
+	%D%/outside_successor.c \
+	%D%/outside_successor.h \
 	%D%/own_transactions.c \
 	%D%/own_transactions.h \
 	%D%/preflight.c \

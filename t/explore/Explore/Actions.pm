@@ -373,13 +373,37 @@ sub advice {
 	my @texts = ($c->{record}{Blocked},
 	    $verdict->{Refusal} || map { $_->{Open} ? () : $_->{Why} } @{ $verdict->{Gates} // [] });
 	push @texts, map { $_->{Description} } @{ ($c->api('replication-analysis') // {})->{Details} // [] };
-	my @critical = map { $_->{Command} } grep { $_->{Severity} eq 'critical' } @{ $c->status->{Conditions} // [] };
+	my @critical = map { $_->{Command} }
+	    grep { $_->{Severity} eq 'critical' && $_->{Code} ne 'on-hold' } @{ $c->status->{Conditions} // [] };
 	@texts = $c->{setup}{schedule} % 2 ? (@critical, @texts) : (@texts, @critical);
 	my ($command) = map { /orchestrator-client (-c [\w-]+(?: -+\w+ [^\s,;)]*[^\s,;).])*)/ }
 	    grep { defined } @texts;
 	return $command if !$command || $command !~ /HOST:PORT/;
 	my ($choice) = grep { $c->is_up($_) } $c->production, split q{ }, $c->writable;
 	return $choice && $command =~ s/HOST:PORT/$c->{backend}->address($choice)/er;
+}
+
+# Runs orchestrator-client. Without --accept-loss, promote must not lose a row.
+sub run_client {
+	my ($c, $command) = @_;
+	my $kind = $command =~ /^-c promote / && $command !~ /--accept-loss/ ? 'planned' : 'lossy';
+	$c->note("  orchestrator-client $command");
+	$c->notify(on_request => $kind);
+	my ($ok, $output) = $c->{backend}->client(split q{ }, $command);
+	$c->notify(on_request => $kind);
+	my ($split) = $c->named($command) =~ /^-c split-cluster -i (\w+)/;
+	$c->notify(on_withdrawal => $split) if $ok && $split;
+	return ($ok, $output);
+}
+
+# Gives the consent that the plan asks for, and no other.
+sub promote {
+	my ($c, $name) = @_;
+	my ($planned, $plan) = $c->api("promote/{$name}?dry-run=true");
+	checked($planned, $plan);
+	my ($ok, $output) = run_client($c, join q{ }, '-c promote -i', $c->{backend}->address($name),
+	    map { "--$_" } @{ $plan->{Details}{Consent} // [] });
+	return checked($ok, { Message => $output });
 }
 
 # While production is not writable, runs the recommended command as printed.
@@ -389,14 +413,10 @@ sub follow_advice {
 	my $command = advice($c) or return;
 	return if $command =~ /^-c rebuild / && $c->{backend}->isa('Explore::Sim');    # it has no jobs
 	return if $c->eventually(sub { $c->is_writable($c->production) }, 2) || $command ne (advice($c) // q{});
-	$c->note("  orchestrator-client $command");
 	$c->notify('before_advice');
-	$c->notify(on_request => 'lossy');
-	my ($ok, $output) = $c->{backend}->client(split q{ }, $command);
-	$c->notify(on_request => 'lossy');
+	my ($ok, $output) = run_client($c, $command);
 	return $c->notify(on_advice => $c->named($command), $c->named("refused: $output" =~ s/\s+/ /gr))
 	    if !$ok;
-	$c->notify(on_withdrawal => $1) if $c->named($command) =~ /^-c split-cluster -i (\w+)/;
 	return if $c->eventually(sub { $c->is_writable($c->production) }, $CATCH_UP)
 	    || $command ne (advice($c) // q{});
 	return $c->notify(on_advice => $c->named($command), 'no progress');
@@ -425,7 +445,6 @@ sub cluster_command {
 
 sub set_policy {
 	my ($c, $setting) = @_;
-	$c->notify('on_rejoin_policy') if $setting eq 'AutoRejoinOldPrimary=true';
 	return command($c, 'set-cluster-policy/' . primary_hint($c) . "/$setting");
 }
 
@@ -520,6 +539,7 @@ my %ACTION = (
 	} ],
 	'force-failover' => [ 'daemon',
 	    sub { operation($_[0], 'lossy', 'force-master-failover/' . primary_hint($_[0])) } ],
+	promote => [ 'daemon up', \&promote ],
 	relocate => [ 'daemon other up', sub { command($_[0], "relocate/{$_[1]}/{$_[2]}") } ],
 	rejoin => [ 'daemon other', server_command('rejoin/SERVER') ],
 	'make-co-primary' => [ 'daemon other', server_command('make-co-master/SERVER') ],

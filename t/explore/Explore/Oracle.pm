@@ -293,9 +293,6 @@ sub on_forget {
 # The replica acknowledges rows that it then skips.
 sub on_filter { my ($self, $name) = @_; return $self->{filtered}{$name} = 1 }
 
-# An override can enable the automatic rejoin, which waits 30 s after an adoption.
-sub on_rejoin_policy { my ($self) = @_; return $self->{policy_changed} = 1 }
-
 sub on_downtime { my ($self) = @_; return $self->{muted} = 1 }
 
 # The manual says that a former primary is fenced until other servers prove its promotion.
@@ -371,28 +368,6 @@ sub on_move {
 	return;
 }
 
-# Whether the automatic rejoin of a member of the record has failed, or has not run yet.
-sub awaits_rejoin {
-	my ($self, $member) = @_;
-	my $c = $self->{c};
-	# RejoinForSemiSync waits 30 s after an adoption, with or without a restart.
-	my $lacks_replicas = $c->{setup}{durability} ne 'off'
-	    && $c->{setup}{acks} > grep { $c->seen($_)->{receiving} } $c->replicas_of($c->production);
-	return $member->{Detail} =~ /^cannot follow/
-	    || $member->{Role} eq 'former-primary' && ($self->{policy_changed} || $lacks_replicas)
-	    || $member->{Role} eq 'lost' && $member->{Detail} eq q{}
-	    && $c->seen($c->name_of_key($member->{Key}))->{reachable};
-}
-
-# Whether a former primary is writable, or is silent and no health check has timed out yet.
-sub awaits_fence {
-	my ($self, $member) = @_;
-	my $c = $self->{c};
-	my $name = $c->name_of_key($member->{Key});
-	return $member->{Role} eq 'former-primary' && ($c->is_writable($name)
-	    || $c->{host}{$name} =~ /^(?:frozen|isolated)$/ && $self->age($c->{host_changed}{$name}) < $REPORT + $POLL);
-}
-
 # A failover may have been committed just before the daemon ended.
 sub on_daemon_end {
 	my ($self, $signal) = @_;
@@ -404,13 +379,10 @@ sub on_daemon_end {
 	$self->{daemon_ended} = $c->now;
 	$self->{interrupted} = !$c->is_up($production)
 	    || $self->age($self->{disturbed}{$production}) < $NOTICE;
-	# A member that hangs delays the confirmation of an adoption.
-	my $settling = $c->recorded_primary eq $production ? $NOTICE - 1 : $NOTICE + 1;
-	$self->{restart} = 1 if $self->is_healthy && !$self->{forgotten}
-	    && $self->age($self->{changed}) >= $settling
-	    # A conflict defers the steps of DurabilityPolicy until it ends.
-	    && ($c->{record}{Phase} eq 'stable' || $c->{record}{Phase} eq 'conflict' && $c->{setup}{durability} eq 'off')
-	    && !(any { $self->awaits_rejoin($_) || $self->awaits_fence($_) } @{ $c->{record}{Members} })
+	# Explore::Run checks whether the daemon would have acted without the restart too.
+	$self->{restart} = { action => $c->{performed} } if $self->is_healthy && !$self->{forgotten}
+	    && !$c->{unsettled}{ $c->{performed} // q{} } && $self->age($self->{changed}) >= $NOTICE - 1
+	    && $c->{record}{Phase} =~ /^(?:stable|conflict)$/
 	    && !any { $self->age($self->{disturbed}{$_}) < $NOTICE - 1 } $c->names;
 	return;
 }
@@ -562,6 +534,8 @@ sub on_statement {
 	my $production = $c->production;
 	return if $name ne $production && $c->is_in_other_cluster($name);
 	$self->{changed} = $c->now;
+	$self->{statements}++;
+	$self->{suspected_restart} //= $self->{restart};
 	$self->violate('restart-changes-nothing/statement', "the daemon sends to $name: $statement")
 	    if $self->{restart};
 	my ($read_only) = $statement =~ /^GLOBAL (?:super_)?read_only\s*=\s*(\w+)/i or return;

@@ -8,6 +8,7 @@ use strict;
 use warnings;
 
 use Explore::Actions;
+use Explore::Availability;
 use Explore::Cluster;
 use Explore::Jobs;
 use Explore::JobsBackend;
@@ -17,6 +18,7 @@ use List::Util qw(any);
 
 my $AFTERMATH = 5;     # seconds that are always observed after the last action
 my $UNDECIDED = 17;    # further seconds at most, for checks that have a deadline
+my $CONTROL = 60;      # seconds for which a control run is observed
 
 sub parse {
 	my ($text) = @_;
@@ -57,27 +59,53 @@ sub attempt {
 	return 0;
 }
 
-# Returns { violations, failovers, performed (the actions up to the end of the run), report }.
-sub execute {
-	my ($backend, $script) = @_;
+# Performs the actions, up to the first critical violation.
+sub perform {
+	my ($backend, $script, @actions) = @_;
 	my $healing = $script->{setup}{healing};
 	die "healing=1 needs real servers\n" if $healing && $backend ne 'Explore::Real';
 	my $c = Explore::Cluster->new($healing ? 'Explore::JobsBackend' : $backend, %{ $script->{setup} });
 	my $oracle = $c->{oracle} = ($healing ? 'Explore::JobsOracle' : 'Explore::Oracle')->new($c);
-	my @performed;
-	for my $action (@{ $script->{actions} }) {
+	@{$c}{qw(performed unsettled)} = (0, $script->{unsettled});
+	for my $action (@actions) {
 		last if has_critical($oracle);
 		attempt($c, $action);
-		push @performed, $action;
+		$c->{performed}++;
 		$c->observe;
 	}
+	return $c;
+}
+
+# A control run: whether the daemon changes a server after so many actions, without a restart.
+sub acts_by_itself {
+	my ($backend, $script, $count) = @_;
+	my $c = perform($backend, $script, @{ $script->{actions} }[ 0 .. $count - 1 ]);
+	delete $c->{oracle}{statements};
+	return $c->eventually(sub { $c->{oracle}{statements} }, $CONTROL);
+}
+
+# Returns { violations, failovers, availability, performed (the actions that were run), report }.
+sub execute {
+	my ($backend, $script) = @_;
+	my $result = execute_once($backend, $script);
+	my $restart = $result->{suspected_restart};
+	return $result if !$restart || !acts_by_itself($backend, $script, $restart->{action});
+	return execute($backend, { %{$script}, unsettled => { %{ $script->{unsettled} // {} }, $restart->{action} => 1 } });
+}
+
+sub execute_once {
+	my ($backend, $script) = @_;
+	my $c = perform($backend, $script, @{ $script->{actions} });
+	my $oracle = $c->{oracle};
 	attempt($c, 'start-daemon') if !$c->{daemon_runs};
 	$c->eventually(sub { has_critical($oracle) }, $AFTERMATH);
 	$c->eventually(sub { has_critical($oracle) || !$oracle->is_undecided }, $UNDECIDED);
-	attempt($c, 'follow-advice') if !has_critical($oracle);
+	my @availability = has_critical($oracle) ? ()
+	    : Explore::Availability::measure($c, sub { attempt($c, 'follow-advice') });
 	$oracle->violate('crash/daemon', 'a daemon has ended by itself') if $c->{backend}->has_crashed;
 	return { violations => [ $oracle->violations ], failovers => [ $oracle->failovers ],
-	    performed => \@performed, report => $c->report };
+	    availability => \@availability, suspected_restart => $oracle->{suspected_restart},
+	    performed => [ @{ $script->{actions} }[ 0 .. $c->{performed} - 1 ] ], report => $c->report };
 }
 
 # Removes actions and simplifies the setup for as long as the same kind of violation remains.

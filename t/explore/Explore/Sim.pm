@@ -197,14 +197,16 @@ sub api {
 
 # Translates a command of orchestrator-client to its API path.
 sub client {
-	my ($self, %flag) = @_;
+	my ($self, @words) = @_;
+	my %flag = grep { !/^--/ } @words;
+	my $query = join q{&}, map { /^--(.+)/ ? "$1=true" : () } @words;
 	my ($command, $server) = @flag{qw(-c -i)};
 	my $path = $command eq 'ack-cluster-recoveries' ? "ack-recovery/cluster/$server?comment=seen"
 	    : $flag{-k} ? "$command/$server/$flag{-k}"
 	    : !$server ? $command
 	    : $command =~ /^(?:pause|resume)-cluster$/ ? "$command/$server"
 	    : join('/', $command, map { tr{:}{/}r } $server, $flag{-d} // ());
-	my ($ok, $answer) = $self->api($path);
+	my ($ok, $answer) = $self->api($query ? "$path?$query" : $path);
 	return ($ok, ref $answer eq 'HASH' ? $answer->{Message} : q{});
 }
 

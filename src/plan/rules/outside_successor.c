@@ -2,7 +2,7 @@
 /* See outside_successor.h. */
 #include "config.h"
 
-#include "recovery/outside_successor.h"
+#include "plan/rules/outside_successor.h"
 
 #include <string.h>
 

@@ -4,8 +4,8 @@
  * from an older backup. The successor then appears as another cluster, and the
  * retired primary as a read-only one that could be reopened or failed over.
  */
-#ifndef ORC_RECOVERY_OUTSIDE_SUCCESSOR_H
-#define ORC_RECOVERY_OUTSIDE_SUCCESSOR_H
+#ifndef ORC_PLAN_RULES_OUTSIDE_SUCCESSOR_H
+#define ORC_PLAN_RULES_OUTSIDE_SUCCESSOR_H
 
 #include "control/record.h"
 #include "plan/plan.h"
