@@ -14,8 +14,8 @@ use Test::More;
 # The parts are the rows of the README's table of contents. The README belongs to Start.
 my %MAX_WORDS = (
 	Start => 3_600,
-	Deploy => 9_780,
-	Operate => 8_200,
+	Deploy => 9_820,
+	Operate => 8_400,
 	Reference => 4_850,
 	'Generated reference' => 14_400,
 	Development => 4_550,

@@ -284,6 +284,9 @@ my @row = (
 	    [ "$_ -a main -d b:3307", "$_/main/b/3307", ok_env($promoted),
 	      "b:3306\n" ]) }
 	    qw(graceful-master-takeover graceful-master-takeover-auto)),
+	[ 'promote -i b --accept-loss --accept-unfenced --no-fetch',
+	  'promote/b/3306?accept-loss=true&accept-unfenced=true&no-fetch=true',
+	  ok_env($promoted), "b:3306\n" ],
 	[ 'force-master-failover -i a:1', 'force-master-failover/a:1',
 	  ok_env($promoted), "b:3306\n" ],
 	[ 'force-master-takeover -a main -d b',

@@ -14,6 +14,7 @@ start_cluster(const char *version, unsigned replicas)
 	struct stage *st = stage_new_in_memory(43,
 	    "{" ALL ", \"RecoveryPeriodBlockSeconds\": 1, "
 	    "\"RecoverNonWriteableMaster\": true, "
+	    "\"ReplicationCredentialsQuery\": \"SELECT credentials\", "
 	    "\"PreFailoverProcesses\": [\"hook\"]}");
 	struct model_server *a = add_server(st, "a", version, NULL);
 
@@ -148,6 +149,79 @@ test_isolated_target(bool unreachable)
 		       "after %d ms without writes", blocked_ms));
 }
 
+static uint32_t
+ask_promote(struct stage *st, const char *candidate)
+{
+	const struct control_cluster_record *r =
+	    record_of(control(st), (struct key){ candidate, 3306 });
+
+	st->asked++;
+	return act_request(port_ctx(st->port), st->app.recoveries, recover_run,
+	    DUR_S(600), .command = "promote", .cluster = "",
+	    .host = r->primary.host, .port = 3306, .target_host = candidate,
+	    .target_port = 3306, .user = "ann", .client = "");
+}
+
+static bool
+has_sent_enough(void *arg)
+{
+	struct stage *st = arg;
+
+	return st->orders >= *(const unsigned *)st->arg || is_over(st);
+}
+
+/*
+ * The detached b must fetch from a. After so many statements, "victim"
+ * restarts, or the daemon if that is NULL. Returns false if the promotion had
+ * ended by then.
+ */
+static bool
+interrupt_promote(const char *version, const char *victim, unsigned statements)
+{
+	struct stage *st = start_cluster(version, 2);
+	struct model_server *a = the(st, "a"), *b = the(st, "b");
+	bool interrupted, safe = true;
+
+	model_detach(b);
+	model_write(a, 5);
+	stage_run(st, DUR_S(3));
+	statements += st->orders;
+	st->arg = &statements;
+	ask_promote(st, "b");
+	for (int i = 0; i < 10000 && !has_sent_enough(st); i++)
+		stage_run(st, DUR_US(200));
+	interrupted = !is_over(st);
+	if (victim != NULL) {
+		restart(st, victim);
+	} else {
+		stage_crash(st);
+		stage_restart(st, DUR_S(1));
+	}
+	for (int i = 0; i < 400; i++) {
+		stage_run(st, DUR_MS(100));
+		safe &= writable(st) <= 1;
+	}
+	safe &= writable(st) == 1;
+	stage_wait(st, ask_promote(st, "b"), DUR_S(60));
+	finish(st,
+	    ok(safe && !b->read_only && writable(st) == 1 && a->connected &&
+		    the(st, "c")->connected,
+		"%s: %s restarts at statement %u of promote: one writer, and a "
+		"repetition succeeds",
+		version, victim != NULL ? victim : "the daemon", statements));
+	return interrupted;
+}
+
+static void
+test_interrupted_promote(const char *version, const char *victim)
+{
+	unsigned statements = 1;
+
+	while (
+	    statements < 100 && interrupt_promote(version, victim, statements))
+		statements++;
+}
+
 int
 main(void)
 {
@@ -156,5 +230,9 @@ main(void)
 	test_stranded_relay_log();
 	test_isolated_target(false);
 	test_isolated_target(true);
+	test_interrupted_promote(MYSQL, NULL);
+	test_interrupted_promote(MARIADB, NULL);
+	test_interrupted_promote(MYSQL, "a");
+	test_interrupted_promote(MARIADB, "b");
 	return tap_done();
 }
