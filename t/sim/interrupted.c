@@ -24,6 +24,7 @@ start_cluster(const char *version, unsigned replicas)
 		struct model_server *s = st->world->server[i];
 
 		s->starts_read_only = true;
+		model_set_query(s, "SELECT credentials", "repl", 0);
 		s->semi_sync_plugin = s->semi_sync_replica = true;
 		s->semi_sync_wait = 1;
 		s->semi_sync_timeout_ms = INT32_MAX;
