@@ -47,7 +47,7 @@ $browser->click('g.box.server');
 $browser->until($button);
 $browser->value("$button.click()");
 ok($browser->until('document.querySelectorAll("dialog .candidates tbody tr").length === 3'), 'the dialog lists the servers');
-$browser->click('dialog .confirm input');
+$browser->click('dialog .confirm > label input');
 $browser->type($browser->value('document.querySelector("dialog .confirm b").textContent'));
 ok($browser->value('document.querySelector("dialog button.danger").disabled'), 'the name of the cluster is no consent');
 $browser->click('dialog [name=accept-loss]');

@@ -59,7 +59,8 @@ class Proposal {
 			input: () => this.allow(),
 			"aria-label": "Name of the cluster"
 		});
-		return el("p", { class: "confirm", hidden: true },
+		this.risks = el("span");
+		return el("p", { class: "confirm", hidden: true }, this.risks,
 			el("label", null, "To confirm, type ",
 				el("b", null, this.cluster), " ", this.typed));
 	}
@@ -68,7 +69,7 @@ class Proposal {
 		this.consent = (plan.Consent ?? []).map((name) =>
 			el("input", { type: "checkbox", name, change: () => this.allow() }));
 		return this.consent.map((box) =>
-			el("p", null, el("label", null, box, " ", CONSENT[box.name])));
+			el("label", { class: "consent" }, box, " ", CONSENT[box.name]));
 	}
 
 	allow() {
@@ -90,7 +91,8 @@ class Proposal {
 				await get(choice.words, {...choice.query, "dry-run": "true" });
 			if (this.choice !== choice)
 				return;
-			shown = [...planBody(plan), ...this.consentFields(plan)];
+			shown = planBody(plan);
+			show(this.risks, ...this.consentFields(plan));
 			this.title = plan.Title;
 			this.words = choice.confirmed?.(plan) ?? choice.words;
 			this.ready = true;
