@@ -176,6 +176,15 @@ scenario 'a staging copy is neither fetched from nor repointed', [@STOCK], 'idle
 scenario 'nothing is fetched on request', [@STOCK], 'stop-io b; rows 5; close a',
     sub { promotes(@_, 'b', q{}, qw(--no-fetch --accept-loss)) };
 
+scenario 'a candidate whose SQL thread has failed is promoted with consent', [@STOCK],
+    'switchover b; wait 0.1; restart-empty a; repoint a b; stop b; wait 3; restart-empty c; wait 18', sub {
+	my ($c) = @_;
+	ok(!$c->api('instance/{a}')->{ReplicationSQLThreadRuning}, 'the SQL thread is stopped');
+	ok(!(client($c, 'a'))[0], 'promote needs consent');
+	my ($ok, $output) = client($c, 'a', '--accept-loss');
+	ok($ok && $c->eventually(sub { $c->is_writable('a') }), '... and does not apply the relay log') or diag($output);
+} if $simulated;
+
 scenario 'a failed fetch is rolled back despite consent', [@STOCK], 'stop-io b; rows 5; lock b', sub {
 	my ($c) = @_;
 	my ($ok, $output) = client($c, 'b', '--accept-loss');

@@ -94,13 +94,26 @@ survey_open(struct survey *s, struct making *m, struct key candidate)
 	return ERR_NONE;
 }
 
+/* Repointing clears the error of an SQL thread, but not a gap in the data. */
+static bool
+has_broken_applier(const struct survey *s, const struct surveyed *x)
+{
+	const struct instance *found = x->found->in;
+
+	return x->m->in->last_sql_error[0] != '\0' ||
+	       (instance_is_replica(found) && !found->sql_running &&
+		   !reach_is_applied(found) &&
+		   rewind_has_skipped(
+		       s->m->w->control, found, &s->m->p->arena));
+}
+
 bool
 survey_can_apply(const struct survey *s, const struct surveyed *x)
 {
 	const struct instance *in = x->m->in;
 
 	return x->reachable && instance_is_replica(in) &&
-	       in->last_sql_error[0] == '\0' && !relay_log_is_stranded(in) &&
+	       !has_broken_applier(s, x) && !relay_log_is_stranded(in) &&
 	       !preflight_is_long_delay(s->m->w, in) &&
 	       relay_log_obstacle(in, &s->m->p->arena) == NULL;
 }
@@ -323,7 +336,7 @@ survey_find_donor(const struct survey *s)
 
 	if ((s->m->r->number & PROMOTE_NO_FETCH) != 0 ||
 	    survey_is_rewound(s, s->candidate) ||
-	    s->candidate->m->in->last_sql_error[0] != '\0' ||
+	    has_broken_applier(s, s->candidate) ||
 	    relay_log_obstacle(s->candidate->m->in, &s->m->p->arena) != NULL ||
 	    relay_log_has_gap(s->candidate->m->in, &s->m->p->arena) ||
 	    preflight_is_long_delay(s->m->w, s->candidate->m->in))
