@@ -42,7 +42,7 @@ sub check {
 for my $line (grep { !/^#/ } split /\n/, Topology::read_file("$ENV{top_srcdir}/t/explore/procedures.txt")) {
 	my ($name, $primary, $setup, $actions) = split /[|]/, $line;
 	next if $name !~ /$names/;
-	for my $flavor (Topology::flavours_for($name)) {
+	for my $flavor (grep { !$backend->missing({ flavor => $_ }) } Topology::flavours_for($name)) {
 		check("$name: $flavor, $_", $primary, "setup flavor=$flavor settings=$_ history=500 $setup; wait 4; $actions; wait 5")
 		    for $setup =~ /settings=(\w+)/ ? $1 : qw(stock recommended);
 	}
