@@ -53,6 +53,7 @@ include src/plan/relocate/local.mk
 include src/plan/failover/local.mk
 include src/plan/exec/local.mk
 include src/recovery/local.mk
+include src/authority/local.mk
 include src/actors/local.mk
 include src/actors/discovery/local.mk
 include src/actors/session/local.mk

@@ -14,7 +14,7 @@ use Test::More;
 # The parts are the rows of the README's table of contents. The README belongs to Start.
 my %MAX_WORDS = (
 	Start => 3_600,
-	Deploy => 9_820,
+	Deploy => 9_870,
 	Operate => 8_400,
 	Reference => 4_850,
 	'Generated reference' => 14_400,

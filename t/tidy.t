@@ -51,7 +51,7 @@ sub bare {
 
 my %rank = (base => 0, topology => 1, raft => 1, runtime => 1, control => 2,
     analysis => 3, config => 4, store => 4, mysql => 4, pgtid => 5, plan => 5,
-    recovery => 6, actors => 7, ops => 8, http => 9, cli => 9);
+    authority => 6, recovery => 7, actors => 8, ops => 9, http => 10, cli => 10);
 my %apart = map { $_ => 1 } qw(topology raft runtime);    # from each other
 # Pure, though they lie higher: all that each may use.
 my %may_use = (
@@ -59,7 +59,8 @@ my %may_use = (
 	analysis => 'base topology control',
 	pgtid => 'base topology control mysql plan',
 	plan => 'base topology control analysis mysql pgtid',
-	recovery => 'base topology control analysis plan',
+	authority => 'base topology control analysis plan',
+	recovery => 'base topology control analysis plan authority',
 );
 
 sub layer_of {

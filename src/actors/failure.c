@@ -9,6 +9,8 @@
 
 #include "actors/cluster_config.h"
 #include "actors/consensus/consensus.h"
+#include "actors/world_board.h"
+#include "authority/authority.h"
 #include "analysis/note.h"
 #include "analysis/outage.h"
 #include "analysis/primary_alert.h"
@@ -239,6 +241,25 @@ closed_since(const struct failure *f)
 	    (wall_t){ 0 } : f->verdict.since;
 }
 
+/* For a failure that is only assumed, the verdict asks the write gate. */
+static const char *
+find_hold(struct failure *f, struct ctx *ctx, enum analysis_code code)
+{
+	const struct control_cluster_record *r =
+	    record_of(f->control->control, f->key);
+	struct world_board b;
+	const char *hold;
+
+	if (r == NULL || r->recovery != 0 || !key_eq(r->primary, f->key) ||
+	    !recovery_kind_promotes(recovery_kind_of(code)) ||
+	    (code != f->an->code && f->m->health.failures == 0))
+		return NULL;
+	r = world_board_open_record(&b, ctx, r->id);
+	hold = r != NULL ? authority_hold(&b.world, r, &f->arena) : NULL;
+	world_board_close(&b);
+	return hold;
+}
+
 bool
 failure_judge(struct failure *f, struct ctx *ctx, enum analysis_code code,
     bool forced, struct judgement *j)
@@ -269,6 +290,7 @@ failure_judge(struct failure *f, struct ctx *ctx, enum analysis_code code,
 	analysis_note(&note, &f->snap->analysis->all,
 	    (size_t)(f->m - f->snap->members), f->snap->members, c.control,
 	    c.now);
+	c.hold = forced ? NULL : find_hold(f, ctx, code);
 	c.delay_left = failure_delay_left(f, c.now);
 	c.downtimed = note.skippable && !failure_is_retried(c.control, f->key);
 	return recovery_judge(j, &c, &f->arena);

@@ -13,7 +13,7 @@
 #include "control/ack_set.h"
 #include "ops/order.h"
 #include "ops/record_view.h"
-#include "recovery/member_ahead.h"
+#include "authority/member_ahead.h"
 #include "topology/position/history.h"
 
 #define DEFAULT_PAUSE DUR_S(3600)

@@ -16,7 +16,8 @@
 #include "base/wire.h"
 #include "ops/record_view.h"
 #include "plan/rules/semi.h"
-#include "recovery/member_ahead.h"
+#include "authority/authority.h"
+#include "authority/member_ahead.h"
 #include "topology/position/coord.h"
 
 /* ---- arguments ---- */
@@ -160,8 +161,7 @@ static void
 warn_of_member_ahead(struct op_call *c, struct key key)
 {
 	const struct control_cluster_record *r = record_of(view_control(c), key);
-	struct member_ahead ahead = { 0 };
-	const struct member *primary;
+	const struct member *primary, *ahead = NULL;
 	struct world_board b;
 
 	if (r == NULL || !key_eq(r->primary, key))
@@ -169,15 +169,17 @@ warn_of_member_ahead(struct op_call *c, struct key key)
 	r = world_board_open_record(&b, op_ctx(c), r->id);
 	primary = r != NULL ? world_find(&b.world, key) : NULL;
 	if (primary != NULL)
-		ahead = find_member_ahead(&b.world, r, primary, &c->arena);
-	if (ahead.m != NULL)
+		ahead = authority_decide(&(struct authority_case){
+		    .world = &b.world, .record = r }, &c->arena).ahead;
+	if (ahead != NULL)
 		c->warning = arena_printf(&c->arena,
 		    "%s%s%s has transactions that %s lacks (%.100s). To keep "
 		    "them, run set-read-only before clients write, and see "
 		    "cluster-status", c->warning != NULL ? c->warning : "",
 		    c->warning != NULL ? ". " : "",
-		    alert_server_text(ahead.m->in->key, &c->arena),
-		    alert_server_text(key, &c->arena), ahead.gtids);
+		    alert_server_text(ahead->in->key, &c->arena),
+		    alert_server_text(key, &c->arena),
+		    member_surplus(ahead, primary, &c->arena));
 	world_board_close(&b);
 }
 

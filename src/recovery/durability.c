@@ -4,7 +4,7 @@
 
 #include "recovery/durability.h"
 
-#include "recovery/mutant.h"
+#include "authority/mutant.h"
 
 /* Numbers of recorded replicas. */
 struct census {

@@ -4,7 +4,7 @@
 #define ORC_RECOVERY_JOB_TURN_H
 
 #include "recovery/job.h"
-#include "recovery/mutant.h"
+#include "authority/mutant.h"
 #include "topology/position/history.h"
 
 /* A safety check, which the mutation test can switch off by its name. */

@@ -9,7 +9,7 @@
 
 #include "analysis/rewind.h"
 #include "control/record.h"
-#include "recovery/mutant.h"
+#include "authority/mutant.h"
 
 static const struct {
 	const char *name, *text;
@@ -193,6 +193,8 @@ of_conflict(const struct judge_case *c, enum recovery_kind kind,
 	    record_of(c->control, c->failed);
 	char primary[KEY_TEXT_MAX];
 
+	if (r != NULL && !r->conflict && c->hold != NULL)
+		return arena_printf(a, "%s. Choose the primary with promote", c->hold);
 	if (r == NULL || !r->conflict ||
 	    (!recovery_kind_promotes(kind) && kind != RECOVERY_READ_ONLY))
 		return NULL;

@@ -65,6 +65,7 @@ struct judge_case {
 	bool forced;	/* a person asks */
 	bool successor_serves; /* of a former primary: the primary is available */
 	enum other_writer other_writer;
+	const char *hold; /* see authority_hold() */
 	bool downtimed; /* analysis_note.skippable */
 	dur_t delay_left; /* until the failover delay is over */
 	wall_t closed; /* since when it is read-only; unset if it booted so */

@@ -12,7 +12,7 @@
 #include "plan/make.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/writers.h"
-#include "recovery/member_ahead.h"
+#include "authority/member_ahead.h"
 #include "recovery/reconcile_pass.h"
 #include "recovery/vacancy.h"
 

@@ -14,7 +14,7 @@
 #include "plan/rules/durability.h"
 #include "plan/rules/own_transactions.h"
 #include "plan/rules/reach.h"
-#include "recovery/known_history.h"
+#include "authority/known_history.h"
 #include "recovery/reconcile_pass.h"
 #include "topology/position/history.h"
 

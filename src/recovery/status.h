@@ -12,6 +12,7 @@
 #ifndef ORC_RECOVERY_STATUS_H
 #define ORC_RECOVERY_STATUS_H
 
+#include "authority/authority.h"
 #include "control/record.h"
 #include "recovery/forecast.h"
 #include "recovery/job.h"
@@ -46,6 +47,7 @@ struct status_member {
 };
 
 struct status {
+	struct authority authority; /* zero without a record */
 	struct forecast *f;
 	struct status_case c;
 	struct status_member *member; /* the primary first, then by key */

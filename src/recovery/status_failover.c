@@ -124,7 +124,9 @@ add_closed_gate(struct status *s, enum gate gate, struct key root)
 	case GATE_CONFLICT:
 		status_add(s, CONCERN_SUSPENDED, KEY_NONE, "",
 		    "No failover: the primary is ambiguous")
-		    ->fix = "Resolve the condition multiple-primaries";
+		    ->fix = s->c.record != NULL && s->c.record->conflict
+				? "Resolve the condition multiple-primaries"
+				: "Resolve the condition on-hold";
 		break;
 	default:
 		status_add(

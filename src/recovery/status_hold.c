@@ -5,17 +5,19 @@
 #include "recovery/status.h"
 
 #include "analysis/rewind.h"
+#include "authority/authority.h"
 #include "plan/rules/outside_successor.h"
-#include "recovery/known_history.h"
+#include "authority/known_history.h"
 
 /* Among servers with the same data, the one that clients may use is best. */
 static int
-rank_of(const struct status_member *member)
+rank_of(const struct status *s, const struct status_member *member)
 {
 	if (member->role == ROLE_RELEASED)
 		return 0;
 	return 1 + (member->role == ROLE_PRIMARY) +
-	       2 * is_writable_root(member->m->in);
+	       2 * (member->m == s->authority.ahead) +
+	       4 * is_writable_root(member->m->in);
 }
 
 /* How many transactions of the cluster a member is not known to have. */
@@ -43,7 +45,8 @@ is_better(struct status *s, const struct status_member *x,
 	uint64_t x_lacks = count_missing(s, x, known),
 		 y_lacks = count_missing(s, y, known);
 
-	return x_lacks != y_lacks ? x_lacks < y_lacks : rank_of(x) > rank_of(y);
+	return x_lacks != y_lacks ? x_lacks < y_lacks
+				  : rank_of(s, x) > rank_of(s, y);
 }
 
 /* The promotion fetches from other members, so the data need not be complete.
@@ -133,6 +136,12 @@ status_check_hold(struct status *s)
 
 	if (s->c.record == NULL || s->c.record->recovery != 0 || s->f->denied)
 		return;
+	if (may_belong_elsewhere(s))
+		return;
+	if (s->authority.result == AUTHORITY_HOLD && !status_is_from_store(s)) {
+		add_hold(s, s->authority.obstacle);
+		return;
+	}
 	for (size_t i = 0; i < s->f->concerns; i++) {
 		const struct forecast_concern *c = &s->f->concern[i];
 
@@ -142,7 +151,7 @@ status_check_hold(struct status *s)
 			return;
 		cause = cause != NULL ? cause : c;
 	}
-	if (cause != NULL && !may_belong_elsewhere(s))
+	if (cause != NULL)
 		add_hold(s, arena_printf(&s->f->arena,
 				"orchestrator cannot resolve the condition %s "
 				"by itself",

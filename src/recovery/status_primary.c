@@ -19,19 +19,16 @@
 #include "plan/rules/durability.h"
 #include "plan/rules/preflight.h"
 #include "plan/sql.h"
-#include "recovery/known_history.h"
+#include "authority/known_history.h"
 #include "plan/rules/writers.h"
-#include "recovery/member_ahead.h"
+#include "authority/member_ahead.h"
 #include "plan/rules/outside_successor.h"
 #include "recovery/vacancy.h"
 #include "topology/position/history.h"
 
-#define CHOOSE_BY_HAND                                                      \
-	"Start the primary. If it is permanently lost, try the advice of "  \
-	"no-candidate, if any. Otherwise choose the server "                \
-	"with the most transactions, and let it apply its relay log. Then " \
-	"run reset-replica if it has a source, set-cluster-primary and "    \
-	"set-writeable on it"
+#define CHOOSE_BY_HAND                                                     \
+	"Start the primary. If it is permanently lost, try the advice of " \
+	"no-candidate, if any. Otherwise choose the primary with promote"
 #define RESTORE_CONTROL                                              \
 	"Start the primary, or remove the cause that the condition " \
 	"no-candidate names. Until then, no command can promote a replica"
@@ -194,124 +191,44 @@ struct advice {
 	const char *finding, *command, *fix;
 };
 
-/*
- * After a restore of the record, a replica that this store never saw may have
- * been promoted. Any such member may have the data of a wiped primary.
- */
-static struct advice
-advise_on_unseen_member(struct status *s)
-{
-	struct arena *a = &s->f->arena;
-	bool empty = has_no_transactions(s->primary->m->in, a);
-
-	for (size_t i = 1; i < s->members; i++) {
-		const struct status_member *member = &s->member[i];
-
-		if ((empty || member_may_be_promoted(
-				  s->c.world->control, member->key)) &&
-		    (member->m == NULL || member->m->health.last_seen.us == 0))
-			return (struct advice){
-				arena_printf(a,
-				    "orchestrator has never connected to %s, "
-				    "which may have more transactions",
-				    name_of(s, member->key)),
-				"",
-				"Start that server. If it is permanently lost, "
-				"use set-writeable"
-			};
-	}
-	return (struct advice){ 0 };
-}
-
-static bool
-is_reachable(const struct status *s, struct key key)
-{
-	const struct member *m = world_find(s->c.world, key);
-
-	return m != NULL && world_is_fresh(s->c.world, m);
-}
-
-/* "finding" is NULL unless a member has more data than the primary. */
+/* "finding" is NULL unless a member has, or may have, more than the primary. */
 static struct advice
 advise_on_member_ahead(struct status *s)
 {
+	const struct authority *d = &s->authority;
 	struct arena *a = &s->f->arena;
-	struct advice advice = { .command = "" };
-	struct member_ahead ahead;
-	const struct instance *in;
-	const char *step;
+	const struct member *source =
+	    d->ahead != NULL && d->ahead->in->io_running
+		? world_find(s->c.world, d->ahead->in->source_key)
+		: NULL;
 
-	if (s->c.record == NULL)
-		return (struct advice){ 0 };
-	ahead = find_member_ahead(s->c.world, s->c.record, s->primary->m, a);
-	if (ahead.m == NULL)
-		return advise_on_unseen_member(s);
-	in = ahead.m->in;
-	if (!world_is_fresh(s->c.world, ahead.m))
-		step = arena_printf(a, "Start %s", name_of(s, in->key));
-	else if (!ahead.can_replace ||
-		 record_has_role(s->c.world->control, in->key, ROLE_RELEASED))
-		step = "Compare the data of both servers, and choose the "
-		       "primary with set-cluster-primary. If that server is a "
-		       "test copy, use split-cluster";
-	else if (key_eq(in->source_key, s->primary->key) &&
-		 s->primary->reachable)
-		step = arena_printf(a,
-		    "If %s has the data that clients wrote last, let it apply "
-		    "its relay log, and run reset-replica, set-cluster-primary "
-		    "and set-writeable there",
-		    name_of(s, in->key));
-	else if (in->io_running && !is_reachable(s, in->source_key))
-		step = arena_printf(a,
-		    "%s is connected to %s, which may be the primary that "
-		    "clients use. Restore orchestrator's access to that server",
-		    name_of(s, in->key), name_of(s, in->source_key));
-	else if (instance_is_replica(in))
-		step = arena_printf(a,
-		    "Start %s if it is down. Otherwise let %s apply its relay "
-		    "log, and run reset-replica, set-cluster-primary and "
-		    "set-writeable there",
-		    name_of(s, in->source_key), name_of(s, in->key));
-	else {
-		step = arena_printf(a,
-		    "Make %s the primary with set-cluster-primary. If it is a "
-		    "test copy, "
-		    "use split-cluster instead",
-		    name_of(s, in->key));
-		if (s->primary->reachable && s->primary->m->in->read_only &&
-		    why_busy(s) == NULL && !s->c.record->conflict)
-			advice.command = forecast_command(
-			    s->f, "set-cluster-primary", in->key);
-	}
-	advice.finding = arena_printf(a,
-	    "%s has transactions that the primary lacks (%.100s)",
-	    name_of(s, in->key), ahead.gtids);
-	advice.fix = arena_printf(a,
-	    status_is_writable(s->primary)
-		? "%s. To keep %s as the primary, which gives up those "
-		  "transactions, run set-writeable on it"
-		: "%s. Making %s writable gives up those transactions",
-	    step, name_of(s, s->primary->key));
-	return advice;
-}
-
-/* A replica may have been promoted by hand, and have restarted read-only since.
- */
-static const char *
-choose_by_hand(struct status *s)
-{
-	struct advice advice;
-
-	/* A replica of the primary may have transactions that such a server
-	 * lacks. */
-	for (size_t i = 1; i < s->members; i++)
-		if (s->member[i].m != NULL &&
-		    key_eq(s->member[i].m->in->source_key, s->primary->key))
-			return CHOOSE_BY_HAND;
-	advice = advise_on_member_ahead(s);
-	return advice.finding == NULL ? CHOOSE_BY_HAND
-				      : arena_printf(&s->f->arena, "%s. %s",
-					    advice.finding, advice.fix);
+	if (source != NULL && !world_is_fresh(s->c.world, source))
+		return (struct advice){ arena_printf(a,
+					    "%s is connected to %s, which may "
+					    "be the primary that clients use",
+					    name_of(s, d->ahead->in->key),
+					    name_of(s, source->in->key)),
+			"", "Restore orchestrator's access to that server" };
+	if (d->ahead != NULL)
+		return (struct advice){ arena_printf(a,
+					    "%s has transactions that the "
+					    "primary lacks (%.100s)",
+					    name_of(s, d->ahead->in->key),
+					    member_surplus(
+						d->ahead, s->primary->m, a)),
+			"",
+			arena_printf(a,
+			    "%s %s, and choose the primary with promote. If it "
+			    "is a test copy, use split-cluster",
+			    world_is_fresh(s->c.world, d->ahead)
+				? "Check whether clients have used"
+				: "Start",
+			    name_of(s, d->ahead->in->key)) };
+	if (d->facts.members == MEMBER_UNKNOWN)
+		return (struct advice){ d->obstacle, "",
+			"Start that server. If it is permanently lost, choose "
+			"the primary with promote" };
+	return (struct advice){ 0 };
 }
 
 static void
@@ -403,7 +320,7 @@ check_unreachable(struct status *s)
 		command = forecast_command(s->f, "recover", p->key);
 		outlook = "; there is no automatic failover";
 	} else if ((command = forced_failover(s))[0] == '\0')
-		cure = s->f->denied ? RESTORE_CONTROL : choose_by_hand(s);
+		cure = s->f->denied ? RESTORE_CONTROL : CHOOSE_BY_HAND;
 	else {
 		outlook = "; there is no automatic failover, and a forced one "
 			  "can lose transactions";
@@ -470,10 +387,7 @@ static bool
 is_other_topology_ahead(struct status *s)
 {
 	const struct member *p = s->primary->m;
-	const struct member *ahead =
-	    s->c.record != NULL
-		? find_member_ahead(s->c.world, s->c.record, p, &s->f->arena).m
-		: NULL;
+	const struct member *ahead = s->authority.ahead;
 
 	return ahead != NULL &&
 	       strcmp(ahead->in->cluster_name, p->in->cluster_name) != 0;
@@ -720,11 +634,9 @@ advise_on_loss(struct status *s, const struct control_rewind *row)
 		  "set-writeable and rebuild that replica. Otherwise "
 		  "promote the most advanced replica, which gives up "
 		  "the commits since the restart"
-	    : advice.command[0] != '\0'
-		? "Promote the most advanced replica"
-		: "Remove what prevents the failover. Or run reset-replica and "
-		  "set-cluster-primary on that server, or accept the loss with "
-		  "set-writeable";
+	    : advice.command[0] != '\0' ? "Promote the most advanced replica"
+					: "Remove what prevents the failover, "
+					  "or choose the primary with promote";
 	return advice;
 }
 
@@ -784,8 +696,13 @@ status_check_primary(struct status *s)
 		    "The cluster has no primary");
 		return;
 	}
-	if (s->c.record != NULL)
+	if (s->c.record != NULL) {
+		s->authority = authority_decide(
+		    &(struct authority_case){
+			.world = s->c.world, .record = s->c.record },
+		    &s->f->arena);
 		status_check_other_writers(s);
+	}
 	if (p->m == NULL) {
 		status_add(s, CONCERN_PRIMARY_MISSING, p->key, "",
 		    "is the recorded primary, but is not in the inventory");

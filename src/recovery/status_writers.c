@@ -10,7 +10,7 @@
 #include "analysis/primary_alert.h"
 #include "analysis/rewind.h"
 #include "plan/make.h"
-#include "recovery/known_history.h"
+#include "authority/known_history.h"
 #include "topology/position/history.h"
 
 /* The transactions of the primary that the other writer lacks. */

@@ -79,15 +79,15 @@ sub check_advice {
 
 	my $power_loss = 'stop-daemon; manual-cutover b; rows 5; kill b; start b; close b; start-daemon; wait 15';
 	$c = $cluster->(servers => 2);
-	$found = condition_after($c, $power_loss, 'primary-read-only');
-	like($found->{Command}, qr/set-cluster-primary -i b$/, 'a promoted server is recommended');
+	$found = condition_after($c, $power_loss, 'on-hold');
+	like($found->{Command}, qr/promote -i b$/, 'a promoted server is recommended');
 	like($c->named($c->api('set-writeable/{a}')->{Warning} // q{}), qr/^b has transactions that a lacks/,
 	    '... and set-writeable warns');
 
 	$c = $cluster->(servers => 2, settings => 'stock');
 	$found = condition_after($c, 'kill a; await-failover; wait 3; pause; start a; close a; restart-empty b; '
-	    . 'close b; resume; wait 10', 'primary-lost-transactions');
-	like($found->{Command}, qr/set-cluster-primary -i a$/, 'the former primary of a wiped primary');
+	    . 'close b; resume; wait 10', 'on-hold');
+	like($found->{Command}, qr/promote -i a /, 'the former primary of a wiped primary');
 
 	$found = condition_after($cluster->(), 'idle; open c; write c; close c; wait 2; close a; wait 3', 'primary-read-only');
 	like($found->{Command}, qr/set-writeable -i a$/, 'errant transactions do not count');

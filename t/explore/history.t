@@ -514,7 +514,7 @@ scenario 'reused-gtids: Loss is unknown if the successor has GTIDs from before a
     [ @RECOMMENDED, only => 'mariadb', servers => 2, history => 500 ], sub {
 	my ($c) = @_;
 	$c->run('detach b; forget b; restart-empty a; open a; rows 3; polls 4');
-	$c->run('repoint b a; discover b; polls 3; force-failover; polls 2');
+	$c->run('policy AutomaticFailover=off; repoint b a; discover b; polls 3; force-failover; polls 2');
 	is($c->recorded_primary, 'b', 'b is promoted');
 	is($c->promotion_of('b')->{Loss}, undef, 'Loss is null');
 };

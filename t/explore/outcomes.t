@@ -56,6 +56,8 @@ sub steps_of_recovery {
 	return JSON::PP->new->encode(scalar $c->api('audit-recovery-steps/' . $c->api('audit-recovery')->[0]{UID}));
 }
 
+sub is_held { my ($c, $advice) = @_; return $c->writable eq q{} && condition($c, 'on-hold') =~ $advice }
+
 sub is_replaced { my ($c) = @_; return $c->production ne 'a' && $c->commits_on($c->production) }
 
 scenario 'the reset of an override names the value that applies', [], 'policy FailoverDelayMilliseconds=900', sub {
@@ -629,7 +631,7 @@ scenario 'a primary that was promoted and restarted while no daemon ran is reope
 
 scenario 'the status names a replica that has continued the history of a stopped primary', [@RECOMMENDED],
     'stop-daemon; manual-cutover b; repoint c b; rows 3; stop a; restart b; start-daemon',
-    sub { condition($_[0], 'primary-down') =~ /b has transactions that the primary lacks.*set-cluster-primary/ };
+    sub { condition($_[0], 'on-hold') =~ /b has transactions that the primary a lacks.*-c promote -i b/ };
 
 scenario 'the status offers to rejoin a replica that was detached by mistake', [@RECOMMENDED], 'detach c', sub {
 	my ($c) = @_;
@@ -652,9 +654,9 @@ real_scenario 'the source of a stopped second channel is not discovered', [ flav
 scenario 'a closed primary is not reopened after a cutover that has reset the binary logs', [ @RECOMMENDED, flavor => 'mysql' ],
     'manual-cutover b; reset-logs b; wait 3; close b; wait 25', sub { !$_[0]->is_writable('a') };
 
-scenario 'a manual failover is adopted after all servers have rebooted while no daemon ran', [ @RECOMMENDED, reopen => 60 ],
+scenario 'a manual failover is a hold after all servers have rebooted while no daemon ran', [ @RECOMMENDED, reopen => 60 ],
     'stop-daemon; idle; catch-up b; catch-up c; kill a; manual-failover; busy; rows 3; power-loss; start-all; wait 2; start-daemon',
-    sub { $_[0]->commits_on(qw(b c)) && $_[0]->recorded_primary eq $_[0]->production };
+    sub { is_held(@_, qr/b has transactions .* -c promote -i \w$/) };
 
 scenario 'set-cluster-primary names the transactions that only a replica of the failed primary has', [@RECOMMENDED], sub {
 	my ($c) = @_;
@@ -713,7 +715,7 @@ scenario 'a primary that hangs soon after a false alarm is replaced', [@RECOMMEN
 
 scenario 'a forced failover is not recommended if only a delayed replica has all transactions', [ @RECOMMENDED, flavor => 'mariadb' ],
     'delay b 5; write c; wait 1; kill c; kill a; start c; wait 15',
-    sub { condition($_[0], 'primary-down') =~ /choose the server with the most transactions/ }, 1;
+    sub { condition($_[0], 'primary-down') =~ /choose the primary with promote/ }, 1;
 
 scenario 'no promotion is recommended before each replica has been checked', [ servers => 2 ],
     'freeze b; kill a; wait 3; restart-daemon; wait 1', sub { condition($_[0], 'primary-down') =~ /wait for the health check of b/ }, 1;
@@ -1022,7 +1024,7 @@ scenario 'a staging pair still counts as diverged after a failover', [ servers =
 
 scenario 'the loss in a restore names no GTID that never existed', [ @RECOMMENDED, flavor => 'mariadb', servers => 2 ],
     'idle; snapshot a; snapshot b; busy; switchover b; wait 3; power-loss; restart-old a; restart-old b',
-    sub { $_[0]->report =~ /Adopted a .* transactions of b: all up to / };
+    sub { $_[0]->report =~ /Adopted a .* transactions of b: (?:0-100-\d+, )?all up to / };
 
 scenario 'a restored primary that forms a ring with a diverged former primary is replaced by its replica',
     [ @RECOMMENDED, flavor => 'mariadb' ], sub {
@@ -1337,9 +1339,10 @@ scenario 'the policy stops the acknowledgements of a diverged replica',
     [ @RECOMMENDED, flavor => 'mysql', servers => 4, durability => 'wait' ],
     $ATTACH_RESTORED, sub { !$_[0]->api('instance/{c}')->{SemiSyncReplicaEnabled} };
 
-scenario 'a replica that was removed after a restore does not block the failover of a wiped primary',
+scenario 'a replica that is missing after a restore holds the failover of a wiped primary',
     [ @RECOMMENDED, servers => 4, durability => 'wait' ],
-    'policy FailoverDelayMilliseconds=2000; backup; kill c; restore empty; wait 4; restart-empty a', \&is_replaced;
+    'policy FailoverDelayMilliseconds=2000; backup; kill c; restore empty; wait 4; restart-empty a',
+    sub { is_held(@_, qr/c does not answer.* -c promote -i [bd]/) };
 
 scenario 'a replica that is connected but receives nothing does not count as acknowledging', [@RECOMMENDED], sub {
 	my ($c) = @_;
@@ -1533,7 +1536,7 @@ scenario 'a primary that runs alone still does so in its next epoch', [ flavor =
 scenario 'a restored record does not reopen a primary that a forced failover has given up',
     [ @RECOMMENDED, flavor => 'mariadb', hook => 1, schedule => 6 ],
     'stop-sql c; kill a; wait 3; backup; start a; force-failover; wait 1; force-failover; wait 3; power-loss; restore empty; start-all; wait 10',
-    sub { !$_[0]->is_writable('b') && condition($_[0], 'primary-read-only') =~ /set-cluster-primary/ }, 0 if $backend eq 'Explore::Sim';
+    sub { !$_[0]->is_writable('b') && condition($_[0], 'on-hold') =~ /-c promote/ }, 0 if $backend eq 'Explore::Sim';
 
 scenario 'relocate is not recommended for a replica whose GTIDs were reset', [ @RECOMMENDED, flavor => 'mysql' ],
     'idle; repoint c b; polls 2; restart-empty b; reset-logs c; wait 10',
@@ -1554,9 +1557,9 @@ scenario 'a wiped root is not adopted after a wiped primary has fetched its new 
     'idle; backup; restart-empty a; wait 5; restart-empty primary; restore empty; wait 1; repoint a primary; wait 6; busy; wait 5',
     sub { $_[0]{record}{Epoch} == 1 }, 0 if $backend eq 'Explore::Sim';
 
-scenario 'a replica of the successor does not block the failover of a twice rewound primary', [ flavor => 'mariadb' ],
+scenario 'a twice rewound primary is a hold', [ flavor => 'mariadb' ],
     'policy FailoverDelayMilliseconds=500; manual-cutover b; wait 3; idle; repoint a b; wait 1; reset-logs b; wait 3; restart-empty b',
-    sub { $_[0]->recorded_primary eq 'a' };
+    sub { is_held(@_, qr/b has lost committed .* -c promote -i a/) };
 
 scenario 'the source side of semi-sync does not keep a candidate from catching up', [@RECOMMENDED], sub {
 	my ($c) = @_;

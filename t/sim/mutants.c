@@ -6,7 +6,6 @@
 #include "config.h"
 
 #include "base/mem.h"
-#include "recovery/mutant.h"
 #include "sim/scenario.h"
 #include "tap.h"
 
@@ -17,17 +16,16 @@ static const char *const mutants[] = {
 #define MEMBER_RULE(name, class, text) #name,
 #define CONDITION(name, text) #name,
 #include "recovery/reconcile.def"
-#include "recovery/write_gate.def"
+#include "authority/write_gate.def"
 	"obey_noop", "obey_pause", "obey_conflict", "obey_switch",
-	"recover_recorded_primary", "adopt_continuation", "store_veto",
-	"keep_conflict", "fence_on_adoption", "doubt_restored_record",
-	"confirm_before_alone", "record_before_alone", "keep_connected",
-	"keep_only_copy"
+	"recover_recorded_primary", "keep_conflict", "fence_on_adoption",
+	"doubt_restored_record", "confirm_before_alone", "record_before_alone",
+	"keep_connected", "keep_only_copy"
 };
 
 static const struct scenario *const tables[] = { operator_scenarios,
 	repair_scenarios, gate_scenarios, history_scenarios,
-	durability_scenarios };
+	durability_scenarios, fact_scenarios };
 
 static void
 test_scenario(const struct scenario *scenario, const char *version)

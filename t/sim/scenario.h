@@ -9,6 +9,9 @@
 #include "actors/state/control.h"
 #include "sim/stage.h"
 
+/* The rule or condition that is switched off; see authority/mutant.h. */
+extern const char *recovery_mutant;
+
 struct scene {
 	struct stage *st;
 	struct model_server *a, *b, *c;
@@ -27,7 +30,8 @@ struct scenario {
 
 /* Each ends with a row of zeros. */
 extern const struct scenario operator_scenarios[], repair_scenarios[],
-    gate_scenarios[], history_scenarios[], durability_scenarios[];
+    gate_scenarios[], history_scenarios[], durability_scenarios[],
+    fact_scenarios[];
 
 void scene_play(
     struct scene *s, const struct scenario *scenario, const char *version);

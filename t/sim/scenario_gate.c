@@ -6,13 +6,12 @@
 #include <string.h>
 
 #include "actors/world_board.h"
-#include "recovery/write_gate.h"
+#include "authority/write_gate.h"
 #include "sim/scenario.h"
 
 static enum err_code
-ask_gate(struct scene *s, const struct model_server *server, uint64_t epoch)
+ask(struct scene *s, const struct model_server *server, struct write_request q)
 {
-	struct write_request q = { .kind = WRITE_REOPEN, .epoch = epoch };
 	struct err err = ERR_INIT;
 	struct world_board b;
 
@@ -22,6 +21,61 @@ ask_gate(struct scene *s, const struct model_server *server, uint64_t epoch)
 	may_make_writable(&q, &err);
 	world_board_close(&b);
 	return err.code;
+}
+
+static enum err_code
+ask_gate(struct scene *s, const struct model_server *server, uint64_t epoch)
+{
+	return ask(s, server,
+	    (struct write_request){ .kind = WRITE_REOPEN, .epoch = epoch });
+}
+
+static enum err_code
+ask_rollback(struct scene *s)
+{
+	return ask(s, s->a,
+	    (struct write_request){ .kind = WRITE_ROLLBACK, .epoch = 1 });
+}
+
+/* The gate is asked before the reconciler has moved c to the cluster of a. */
+static void
+foreign_replica(struct scene *s)
+{
+	const char *mutant = recovery_mutant;
+
+	model_detach(s->c);
+	scene_run(s, 5);
+	SCENE_COMMAND(
+	    s, create_cluster, .primary = key_of(s->c), .split = true);
+	recovery_mutant = "join";
+	model_replicate(s->c, s->a);
+	scene_run(s, 3);
+	recovery_mutant = mutant;
+	EXPECT(s, ask_gate(s, s->a, 1) == ERR_BUSY);
+}
+
+static void
+rollback_after_wipe(struct scene *s)
+{
+	EXPECT(s, ask_rollback(s) == ERR_NONE);
+	model_reset_logs(s->a);
+	scene_restart(s, s->a, true);
+	scene_run(s, 5);
+	EXPECT(s, ask_rollback(s) == ERR_DENIED);
+}
+
+static void
+rollback_beside_writer(struct scene *s)
+{
+	bool refused = false;
+
+	model_detach(s->c);
+	scene_set_writable(s->c);
+	for (int i = 0; i < 200 && !scene_record(s)->conflict; i++) {
+		refused |= ask_rollback(s) == ERR_DENIED;
+		stage_run(s->st, DUR_MS(10));
+	}
+	EXPECT(s, refused);
 }
 
 static void
@@ -160,7 +214,8 @@ hanging_replica(struct scene *s)
 	s->a->read_only = true;
 	model_freeze(s->c);
 	scene_run(s, 4);
-	EXPECT(s, ask_gate(s, s->a, 1) == ERR_BUSY);
+	EXPECT(s, ask_gate(s, s->a, 1) == ERR_DENIED);
+	model_thaw(s->c);
 	scene_run(s, 60);
 	EXPECT(s, ask_gate(s, s->a, 1) == ERR_NONE);
 }
@@ -208,25 +263,29 @@ const struct scenario gate_scenarios[] = {
 	{ "a different server stays read-only while a replica cannot confirm "
 	  "it",
 	    other_identity, "", "\"RecoverNonWriteableMaster\": true,", false },
-	{ "also if it has the same transactions", same_data, "same_identity",
-	    "", false },
+	{ "also if it has the same transactions", same_data, "authority", "",
+	    false },
 	{ "an empty primary is not reopened while another member has data",
-	    wiped, "not_wiped", "", false },
+	    wiped, "", "", false },
 	{ "a conflict closes the gate even when the other writer is out of "
 	  "sight",
 	    in_conflict, "no_conflict", "", false },
 	{ "no promotion while a former primary cannot be fenced", unfenced,
 	    "former_fenced", "", false },
 	{ "the primary is not reopened beside another writable root",
-	    other_writer, "no_other_writer",
-	    "\"RecoverNonWriteableMaster\": true,", false },
-	{ "a closed primary is not reopened until a replica's hang is "
-	  "confirmed",
-	    hanging_replica, "replicas_answer", "", false },
+	    other_writer, "", "\"RecoverNonWriteableMaster\": true,", false },
+	{ "a closed primary is not reopened while a replica hangs",
+	    hanging_replica, "", "", false },
 	{ "the gate waits for the first probe of each member", unprobed_member,
 	    "members_probed", "", false },
 	{ "no failover while the successor of a closed primary is unreachable",
-	    unadopted_successor, "not_cut_over", "", false },
+	    unadopted_successor, "", "", false },
+	{ "a rollback does not open a wiped primary", rollback_after_wipe,
+	    "complete_history", "\"AutomaticFailover\": \"off\",", false },
+	{ "nor a primary beside another writer", rollback_beside_writer,
+	    "no_other_writer", "", false },
+	{ "the gate waits while a replica belongs to another cluster",
+	    foreign_replica, "replicas_known", "", false },
 	{ "the epoch is stored before the candidate becomes writable",
 	    epoch_first, "", "", false },
 	{ "a promotion that the candidate refuses is aborted and rolled back",

@@ -264,7 +264,7 @@ const struct scenario operator_scenarios[] = {
 	    "rename,advance", "", false },
 	{ "a manual failback is adopted without fencing", fail_back_by_hand,
 	    "unmark_primary", "", false },
-	{ "a restored cluster is adopted and reopened", restore, "adopt_source",
+	{ "a restored cluster is adopted and reopened", restore, "",
 	    "\"RecoverNonWriteableMaster\": true,", true },
 	{ "a manual failover is adopted, and the former primary fenced",
 	    fail_over_by_hand, "adopt_successor,mark", "", false },

@@ -17,7 +17,7 @@
 #include "plan/rules/durability.h"
 #include "recovery/brake.h"
 #include "recovery/extra.h"
-#include "recovery/mutant.h"
+#include "authority/mutant.h"
 #include "tap.h"
 
 const char *recovery_mutant = "";

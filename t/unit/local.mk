@@ -329,3 +329,11 @@ t_unit_confirm_t_SOURCES = %D%/confirm.c
 t_unit_confirm_t_CPPFLAGS = $(RECOVERY_TEST_CPPFLAGS)
 t_unit_confirm_t_LDADD = src/recovery/librecovery.a src/plan/libplan.a \
 	$(LIBS_TOPOLOGY) $(MSGPACK_LIBS)
+
+# authority
+check_PROGRAMS += %D%/authority.t
+TESTS += %D%/authority.t
+t_unit_authority_t_SOURCES = %D%/authority.c
+t_unit_authority_t_CPPFLAGS = $(RECOVERY_TEST_CPPFLAGS)
+t_unit_authority_t_LDADD = src/recovery/librecovery.a src/plan/libplan.a \
+	$(LIBS_TOPOLOGY) $(MSGPACK_LIBS)

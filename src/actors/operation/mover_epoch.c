@@ -10,7 +10,7 @@
 #include "analysis/rewind.h"
 #include "base/mem.h"
 #include "plan/rules/durability.h"
-#include "recovery/write_gate.h"
+#include "authority/write_gate.h"
 
 static bool
 has_flag(const struct mover *mv, enum plan_flags flag)
@@ -184,6 +184,8 @@ decide(struct mover *mv, struct ctx *ctx, const struct run_order *o,
 		  : cause_of(mv) != CAUSES && key_is_none(mv->committed)
 		      ? WRITE_PROMOTE
 		      : WRITE_REOPEN;
+	q->forced = cause_of(mv) != CAUSES &&
+		    (mv->request.force || cause_of(mv) != CAUSE_FAILOVER);
 	q->chosen = has_flag(mv, PLAN_CHOSEN) && !o->rollback;
 	if (q->kind == WRITE_REOPEN && primary && !q->server->in->read_only)
 		return false;

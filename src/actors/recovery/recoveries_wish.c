@@ -15,7 +15,7 @@
 #include "analysis/note.h"
 #include "base/mem.h"
 #include "base/wire.h"
-#include "recovery/write_gate.h"
+#include "authority/write_gate.h"
 
 #define NEWS_WITHIN DUR_S(5)
 

@@ -3,13 +3,14 @@
  * The write gate. The executor asks it right before it clears read_only, in a
  * step or in a rollback, so that no planner can omit the check. It is pure.
  */
-#ifndef ORC_RECOVERY_WRITE_GATE_H
-#define ORC_RECOVERY_WRITE_GATE_H
+#ifndef ORC_AUTHORITY_WRITE_GATE_H
+#define ORC_AUTHORITY_WRITE_GATE_H
 
 #include "control/record.h"
 #include "plan/rules/writers.h"
 
 struct write_request {
+	bool forced; /* a switchover, or a failover that accepts a loss */
 	const struct world *world; /* every topology that contains a member */
 	const struct control_cluster_record *record;
 	const struct member *server; /* as the operation has just read it */

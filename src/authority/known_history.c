@@ -2,7 +2,7 @@
 /* See known_history.h. */
 #include "config.h"
 
-#include "recovery/known_history.h"
+#include "authority/known_history.h"
 
 #include <string.h>
 

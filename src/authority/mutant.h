@@ -3,8 +3,8 @@
  * Mutation testing. A build with RECOVERY_MUTANTS can switch off one rule or
  * gate condition, so that t/sim/mutants.c can check that a scenario notices.
  */
-#ifndef ORC_RECOVERY_MUTANT_H
-#define ORC_RECOVERY_MUTANT_H
+#ifndef ORC_AUTHORITY_MUTANT_H
+#define ORC_AUTHORITY_MUTANT_H
 
 #ifdef RECOVERY_MUTANTS
 #include <string.h>

@@ -2,14 +2,15 @@
 /* The conditions of write_gate.def; see write_gate.h. */
 #include "config.h"
 
-#include "recovery/write_gate.h"
+#include "authority/write_gate.h"
 
 #include <inttypes.h>
 #include <string.h>
 
-#include "recovery/known_history.h"
-#include "recovery/member_ahead.h"
-#include "recovery/mutant.h"
+#include "authority/authority.h"
+#include "authority/known_history.h"
+#include "authority/member_ahead.h"
+#include "authority/mutant.h"
 #include "plan/rules/outside_successor.h"
 
 /* A member that is still unprobed this long after the first poll is not polled.
@@ -39,27 +40,6 @@ check_recorded_primary(const struct write_request *q, struct err *err)
 	    "the primary of its cluster is %s. To change that, use "
 	    "set-cluster-primary",
 	    key_text(q->record->primary, primary));
-}
-
-static enum err_code
-check_same_identity(const struct write_request *q, struct err *err)
-{
-	struct arena a;
-	bool same;
-
-	if (q->kind != WRITE_REOPEN || q->record->identity[0] == '\0' ||
-	    !key_eq(q->server->in->key, q->record->primary))
-		return ERR_NONE;
-	arena_init(&a);
-	same = strcmp(server_identity(q->server->in, &a),
-		   q->record->identity) == 0;
-	arena_fini(&a);
-	if (same)
-		return ERR_NONE;
-	return err_set(err, ERR_DENIED,
-	    "its server UUID or server id is not the recorded %s. If it has "
-	    "the cluster's data, use set-writeable",
-	    q->record->identity);
 }
 
 /*
@@ -145,95 +125,6 @@ check_former_fenced(const struct write_request *q, struct err *err)
 	    key_text(m->in->key, name));
 }
 
-static bool
-reopens_without_restart(const struct write_request *q)
-{
-	return q->kind == WRITE_REOPEN &&
-	       q->record->progress == PROGRESS_STABLE &&
-	       !server_restarted(q->server,
-		   record_tenure(q->world->control, q->record)->booted);
-}
-
-/* Whether the server uses GTIDs, and has no transaction. */
-static bool
-is_empty(const struct instance *in)
-{
-	struct history has;
-	struct arena a;
-	bool empty;
-
-	arena_init(&a);
-	has = history_executed(in, &a);
-	empty = has.kind != HISTORY_WITHOUT_GTID && history_is_empty(has);
-	arena_fini(&a);
-	return empty;
-}
-
-/* A source that only its replicas have named is in the world too. */
-static bool
-was_reached(const struct world *w, struct key key)
-{
-	const struct member *m = world_find(w, key);
-
-	return m != NULL && m->health.last_seen.us != 0;
-}
-
-/* Errant transactions of a replica do not show that its source had any. */
-static bool
-has_replicated(const struct instance *in)
-{
-	struct arena a;
-	bool has;
-
-	arena_init(&a);
-	has = in->mariadb_slave_pos[0] != '\0' ||
-	      !history_is_empty(history_without_origin(
-		  history_executed(in, &a), server_identity(in, &a), &a));
-	arena_fini(&a);
-	return has;
-}
-
-/* A server that may have data although the primary has none; or KEY_NONE. */
-static struct key
-find_data_holder(const struct write_request *q)
-{
-	const struct control_cluster_member *row;
-	struct control_iter it;
-
-	for (record_members(q->world->control, q->record->id, &it);
-	     (row = control_next(&it)) != NULL;)
-		if (!was_reached(q->world, row->key) ||
-		    (row->role != ROLE_REPLICA &&
-			!is_empty(world_find(q->world, row->key)->in)))
-			return row->key;
-	/* A replica of a newly discovered root may not be a member yet. */
-	for (size_t i = 0; i < q->world->n; i++)
-		if (key_eq(
-			q->world->at[i]->in->source_key, q->server->in->key) &&
-		    has_replicated(q->world->at[i]->in))
-			return q->world->at[i]->in->key;
-	return KEY_NONE;
-}
-
-/* A primary without transactions may have been wiped while it was not polled.
- */
-static enum err_code
-check_not_wiped(const struct write_request *q, struct err *err)
-{
-	char name[KEY_TEXT_MAX];
-	struct key holder;
-
-	if (q->kind != WRITE_REOPEN || !is_empty(q->server->in))
-		return ERR_NONE;
-	holder = find_data_holder(q);
-	if (key_is_none(holder))
-		return ERR_NONE;
-	return err_set(err, ERR_DENIED,
-	    "it has no transactions, and %s may have the data of the cluster. "
-	    "Choose the primary with set-cluster-primary, or use set-writeable",
-	    key_text(holder, name));
-}
-
 /*
  * After a restore of the record, a replica that this store never saw may have
  * been promoted, or may show that the primary has lost transactions.
@@ -243,19 +134,9 @@ check_replicas_known(const struct write_request *q, struct err *err)
 {
 	const struct control_cluster_member *row;
 	char name[KEY_TEXT_MAX];
-	struct control_iter it;
 
 	if (q->kind != WRITE_REOPEN || q->record->progress != PROGRESS_STABLE)
 		return ERR_NONE;
-	for (record_members(q->world->control, q->record->id, &it);
-	     (row = control_next(&it)) != NULL;)
-		if (member_may_be_promoted(q->world->control, row->key) &&
-		    !was_reached(q->world, row->key))
-			return err_set(err, ERR_DENIED,
-			    "orchestrator has never connected to its replica "
-			    "%s, which may have been promoted. Start that "
-			    "server, or use set-writeable",
-			    key_text(row->key, name));
 	/* rule_follow_new_root() may be about to make it a member there. */
 	for (size_t i = 0; q->record->epoch == 1 && i < q->world->n; i++) {
 		const struct instance *in = q->world->at[i]->in;
@@ -299,167 +180,6 @@ check_members_probed(const struct write_request *q, struct err *err)
 	return ERR_NONE;
 }
 
-/*
- * An operator may have closed the primary in order to promote a replica whose
- * connection from the daemon hangs. The second health check uses a new one.
- */
-static enum err_code
-check_replicas_answer(const struct write_request *q, struct err *err)
-{
-	const struct world *w = q->world;
-	char name[KEY_TEXT_MAX];
-
-	for (size_t i = 0; reopens_without_restart(q) && i < w->n; i++) {
-		const struct member *m = w->at[i];
-
-		if (record_has_role(w->control, m->in->key, ROLE_REPLICA) &&
-		    !world_is_fresh(w, m) && m->health.failures < 2 &&
-		    m->health.error_code != ERR_UNREACHABLE)
-			return err_set(err, ERR_BUSY,
-			    "its replica %s does not answer, and may have been "
-			    "promoted. Wait for the next health check, or use "
-			    "set-writeable",
-			    key_text(m->in->key, name));
-	}
-	return ERR_NONE;
-}
-
-/*
- * A replica may have been promoted by hand, and any member after the backup
- * from which the record was restored. It may have restarted read-only since.
- */
-static enum err_code
-check_not_superseded(const struct write_request *q, struct err *err)
-{
-	bool restored = record_is_restored(q->world->control, q->record);
-	const struct member *m;
-	char name[KEY_TEXT_MAX];
-	struct arena a;
-
-	if (q->kind != WRITE_REOPEN ||
-	    (q->record->progress != PROGRESS_STABLE && !restored))
-		return ERR_NONE;
-	arena_init(&a);
-	m = find_member_ahead(q->world, q->record, q->server, &a).m;
-	arena_fini(&a);
-	if (m == NULL ||
-	    (record_is_left_behind(q->world->control, m->in->key) && !restored))
-		return ERR_NONE;
-	return err_set(err, ERR_DENIED,
-	    "%s has transactions that it lacks, and may have been promoted. "
-	    "Choose the primary with set-cluster-primary, or use set-writeable",
-	    key_text(m->in->key, name));
-}
-
-/*
- * The writable root to which an operator has moved the reachable replicas since
- * the primary was last seen writable; or NULL. Its GTIDs may have been reset.
- */
-static const struct member *
-find_root_of_moved_replicas(const struct write_request *q)
-{
-	const struct control_cluster_member *row;
-	const struct member *root = NULL;
-	char primary[KEY_TEXT_MAX];
-	struct control_iter it;
-
-	key_text(q->server->in->key, primary);
-	for (record_members(q->world->control, q->record->id, &it);
-	     (row = control_next(&it)) != NULL;) {
-		const struct member *m = world_find(q->world, row->key),
-				    *source;
-
-		if (m == NULL || !world_is_fresh(q->world, m) ||
-		    row->role != ROLE_REPLICA)
-			continue;
-		if (key_eq(m->in->source_key, q->server->in->key))
-			return NULL;
-		source = world_find(q->world, m->in->source_key);
-		if (strcmp(row->source, primary) == 0 && source != NULL &&
-		    world_is_fresh(q->world, source) &&
-		    is_writable_root(source->in))
-			root = source;
-	}
-	return root;
-}
-
-static bool
-is_ahead(const struct member *x, const struct member *y)
-{
-	struct arena a;
-	bool ahead;
-
-	arena_init(&a);
-	ahead = history_compare(x->in, y->in, &a) == HISTORY_AHEAD;
-	arena_fini(&a);
-	return ahead;
-}
-
-/* Whether x has data in common with y, and transactions that y lacks. */
-static bool
-has_own_transactions(const struct member *x, const struct member *y)
-{
-	struct history other;
-	struct arena a;
-	bool has;
-
-	arena_init(&a);
-	other = history_executed(y->in, &a);
-	has = history_lacks(other, history_committed(x->in, &a)) &&
-	      !history_is_empty(
-		  history_common(other, history_executed(x->in, &a), &a));
-	arena_fini(&a);
-	return has;
-}
-
-/*
- * Whether an operator may have switched to a released server that is a writable
- * root. Otherwise it is a copy, which prevents nothing.
- */
-static bool
-has_taken_over(const struct write_request *q, const struct member *released)
-{
-	const struct member *old = world_find(q->world, q->record->primary);
-	/* It was not seen to be writable while the primary was. */
-	bool opened_since =
-	    record_member(q->world->control, released->in->key)->read_only ||
-	    record_is_restored(q->world->control, q->record);
-
-	/* Its failure does not undo the writes that it has taken. */
-	if (!world_is_fresh(q->world, released) &&
-	    !(opened_since && is_ahead(released, q->server)))
-		return false;
-	/* The primary was closed while it ran. */
-	if (reopens_without_restart(q))
-		return true;
-	if (q->kind == WRITE_ROLLBACK || old == NULL || !old->in->read_only)
-		return false;
-	/* It took writes while the primary was down, or lacked its data. */
-	if (opened_since &&
-	    (q->kind == WRITE_REOPEN ||
-		rewind_of(q->world->control, old->in->key) != NULL))
-		return has_own_transactions(released, q->server);
-	return !world_is_fresh(q->world, old) && is_ahead(released, old);
-}
-
-static const struct member *
-find_released_successor(const struct write_request *q)
-{
-	for (size_t i = 0; i < q->world->n; i++) {
-		const struct member *m = q->world->at[i];
-		const struct control_cluster_member *row =
-		    record_member(q->world->control, m->in->key);
-
-		if (row != NULL && row->cluster == q->record->id &&
-		    row->role == ROLE_RELEASED &&
-		    !key_eq(row->key, q->server->in->key) &&
-		    is_writable_root(m->in) && !instance_is_replica(m->in) &&
-		    has_taken_over(q, m))
-			return m;
-	}
-	return NULL;
-}
-
 static enum err_code
 check_no_other_writer(const struct write_request *q, struct err *err)
 {
@@ -470,10 +190,6 @@ check_no_other_writer(const struct write_request *q, struct err *err)
 	char name[KEY_TEXT_MAX];
 
 	if (m == NULL)
-		m = find_released_successor(q);
-	if (m == NULL && q->kind == WRITE_REOPEN)
-		m = find_root_of_moved_replicas(q);
-	if (m == NULL)
 		return ERR_NONE;
 	return err_set(err, ERR_DENIED,
 	    "%s %s a writable root of the same cluster. Use "
@@ -483,34 +199,36 @@ check_no_other_writer(const struct write_request *q, struct err *err)
 }
 
 static bool
-is_forced(const struct write_request *q)
+is_authorized(const struct write_request *q, const struct authority *d)
 {
-	const struct control_recovery *running =
-	    control_recovery(q->world->control, q->record->recovery);
-
-	return running != NULL && running->forced;
+	/* Force accepts a loss, but no second writer after a cutover. */
+	if (q->forced)
+		return d->facts.rival != RIVAL_WRITABLE ||
+		       d->facts.origin != WAS_RELEASED ||
+		       d->facts.history != HAS_MORE;
+	return d->result == AUTHORITY_KEEP ||
+	       (d->result == AUTHORITY_REPLACE && q->kind == WRITE_PROMOTE);
 }
 
 static enum err_code
-check_not_cut_over(const struct write_request *q, struct err *err)
+check_authority(const struct write_request *q, struct err *err)
 {
-	char name[KEY_TEXT_MAX], primary[KEY_TEXT_MAX];
-	const struct member *m;
+	struct authority_case c = {
+		.world = q->world, .record = q->record, .chosen = q->server
+	};
+	enum err_code code = ERR_NONE;
+	struct authority d;
 	struct arena a;
 
-	if (q->kind != WRITE_PROMOTE || is_forced(q))
+	if (q->kind == WRITE_ROLLBACK)
 		return ERR_NONE;
 	arena_init(&a);
-	m = find_unadopted_branch(q->world, q->record, q->server, &a);
+	d = authority_decide(&c, &a);
+	if (!is_authorized(q, &d))
+		code = err_set(err, ERR_DENIED,
+		    "%s. Choose the primary with promote", d.obstacle);
 	arena_fini(&a);
-	if (m == NULL)
-		return ERR_NONE;
-	return err_set(err, ERR_DENIED,
-	    "%s had been set read-only, and %s may have later transactions "
-	    "from a manual promotion. "
-	    "Start the unreachable servers, or accept the loss with "
-	    "force-master-failover",
-	    key_text(q->record->primary, primary), key_text(m->in->key, name));
+	return code;
 }
 
 static enum err_code
@@ -521,7 +239,7 @@ check_not_retired(const struct write_request *q, struct err *err)
 	struct key successor;
 	struct arena a;
 
-	if (q->kind == WRITE_ROLLBACK || is_forced(q))
+	if (q->kind == WRITE_ROLLBACK || q->forced)
 		return ERR_NONE;
 	arena_init(&a);
 	successor = find_outside_successor(q->world, q->record, &a);
@@ -581,7 +299,7 @@ may_make_writable(const struct write_request *q, struct err *err)
 	if (!MUTATED(#name) && check_##name(q, err) != ERR_NONE) \
 		return err_wrap(err, "%s stays read-only",       \
 		    key_text(q->server->in->key, server));
-#include "recovery/write_gate.def"
+#include "authority/write_gate.def"
 #undef CONDITION
 	return ERR_NONE;
 }

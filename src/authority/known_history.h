@@ -4,8 +4,8 @@
  * committed, and the transactions of that primary that a replica has executed
  * or received. Errant transactions are not part of it. Pure.
  */
-#ifndef ORC_RECOVERY_KNOWN_HISTORY_H
-#define ORC_RECOVERY_KNOWN_HISTORY_H
+#ifndef ORC_AUTHORITY_KNOWN_HISTORY_H
+#define ORC_AUTHORITY_KNOWN_HISTORY_H
 
 #include "analysis/rewind.h"
 #include "plan/plan.h"
