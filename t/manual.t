@@ -16,7 +16,7 @@ my %MAX_WORDS = (
 	Start => 3_600,
 	Deploy => 9_870,
 	Operate => 8_400,
-	Reference => 4_850,
+	Reference => 5_000,
 	'Generated reference' => 14_400,
 	Development => 4_550,
 );

@@ -28,12 +28,13 @@ sub check_certificates {
 	copy($t->ca, $ca) or die "copy: $!\n";
 	is($d->get('/api/reload-configuration')->{Code}, 'OK', 'the corrected file is accepted');
 
+	my $code = 'server-certificate-expiry';
 	my $verdict = sub { ($d->get('/api/failover-verdict/' . $t->addr('a') . '?refresh=true'))[2] };
-	unlike($verdict->(), qr/server-certificate-expiry/, '30 days are not reported');
+	unlike($verdict->(), qr/$code/, '30 days are not reported');
 	Topology::output(qw(openssl x509 -req -days 3 -in), "$tls/server.csr", '-CA', $t->ca, '-CAkey', "$tls/ca.key",
 	    '-extfile', "$tls/ext", '-out', "$tls/server.pem");
 	$t->sql('a', $flavour eq 'mysql' ? 'ALTER INSTANCE RELOAD TLS' : 'FLUSH SSL');
-	return like($verdict->(), qr/has a certificate that expires at/, 'three days are');
+	return like($verdict->(), qr/$code/, 'three days are');
 }
 
 for my $flavour (qw(mariadb mysql)) {
