@@ -43,6 +43,8 @@ $t->sql($successor, 'INSERT INTO shop.orders VALUES (1)');
 my $last_gtid = $t->sql($successor, 'SELECT @@gtid_binlog_pos');
 $d->get('/api/discover/' . $t->addr($successor) =~ tr{:}{/}r);
 
+# Start times that are only two seconds apart do not show a restart.
+Topology::wait_for('the uptime of the replicas', sub { !grep { ($t->sql($_, q{SHOW STATUS LIKE 'Uptime'}))[0][1] < 4 } qw(b c) });
 $d->get('/api/pause-cluster/' . $t->addr($successor) . '/dba/restore/1h');
 $t->kill($_) for qw(b c);
 for my $name ($t->names) {
