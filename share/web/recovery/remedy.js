@@ -66,8 +66,8 @@ function acknowledge(c, cluster) {
  */
 function actionOf(c, cluster) {
 	const [, name, host, port] =
-		/^orchestrator-client -c (\S+)(?: -i \[?(\S+?)\]?:(\d+))?(?: --accept-\w+)*$/.exec(
-			c.Command || (REBUILD.exec(c.Fix)?.[0] ?? "")) ??
+		/^orchestrator-client -c (\S+)(?: -i \[?(\S+?)\]?:(\d+))?(?: --accept-\w+)*$/
+			.exec(c.Command || (REBUILD.exec(c.Fix)?.[0] ?? "")) ??
 		[];
 	if (c.Command.startsWith("orchestrator-client -c ack-cluster-recoveries "))
 		return ["Acknowledge", () => acknowledge(c, cluster)];
