@@ -69,6 +69,9 @@ sub roll {
 	make_leader($new);
 	is_fenced_after_restart($t, 'b');
 	ok($g->same, 'both releases have the same digest') if $new->{raft};
+	# IsActive changes with the time, and so could change between the two requests.
+	Topology::wait_for('the recovery periods to end',
+	    sub { return !grep { $_->{IsActive} } map { @{ $_->get('/api/audit-recovery') } } $new, $old[0] });
 	my $history = $old[0]->get('/api/audit-recovery');
 	is_deeply(known_fields(scalar $new->get('/api/audit-recovery'), $history),
 	    $history, 'both releases have the same recovery history');
