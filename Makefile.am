@@ -54,6 +54,9 @@ include src/plan/failover/local.mk
 include src/plan/exec/local.mk
 include src/recovery/local.mk
 include src/authority/local.mk
+include src/job/local.mk
+include src/reconcile/local.mk
+include src/status/local.mk
 include src/actors/local.mk
 include src/actors/discovery/local.mk
 include src/actors/session/local.mk

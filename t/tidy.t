@@ -51,7 +51,8 @@ sub bare {
 
 my %rank = (base => 0, topology => 1, raft => 1, runtime => 1, control => 2,
     analysis => 3, config => 4, store => 4, mysql => 4, pgtid => 5, plan => 5,
-    authority => 6, recovery => 7, actors => 8, ops => 9, http => 10, cli => 10);
+    authority => 6, recovery => 7, job => 8, reconcile => 9, status => 10,
+    actors => 11, ops => 12, http => 13, cli => 13);
 my %apart = map { $_ => 1 } qw(topology raft runtime);    # from each other
 # Pure, though they lie higher: all that each may use.
 my %may_use = (
@@ -61,6 +62,9 @@ my %may_use = (
 	plan => 'base topology control analysis mysql pgtid',
 	authority => 'base topology control analysis plan',
 	recovery => 'base topology control analysis plan authority',
+	job => 'base topology control analysis plan authority recovery',
+	reconcile => 'base topology control analysis plan authority recovery job',
+	status => 'base topology control analysis plan authority recovery job reconcile',
 );
 
 sub layer_of {

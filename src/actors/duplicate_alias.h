@@ -4,7 +4,7 @@
 #define ORC_ACTORS_DUPLICATE_ALIAS_H
 
 #include "actors/app.h"
-#include "recovery/status.h"
+#include "status/status.h"
 
 struct duplicate_aliases {
 	struct status_namesake *at; /* sorted by alias */

@@ -26,7 +26,7 @@
 #include "base/mem.h"
 #include "config/conf.h"
 #include "recovery/hook.h"
-#include "recovery/job.h"
+#include "job/job.h"
 #include "control/control.h"
 
 extern char **environ;

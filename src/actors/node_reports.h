@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The reports of the nodes (recovery/node_report.h) on the board. The selfcheck
+ * The reports of the nodes (status/node_report.h) on the board. The selfcheck
  * actor publishes that of this node, and the consensus actor those of its
  * peers.
  */
@@ -8,7 +8,7 @@
 #define ORC_ACTORS_NODE_REPORTS_H
 
 #include "actors/consensus/consensus.h"
-#include "recovery/node_report.h"
+#include "status/node_report.h"
 
 extern const struct actor_class selfcheck_class;
 

@@ -6,7 +6,7 @@
 #include "actors/duplicate_alias.h"
 #include "actors/failure.h"
 #include "actors/world_board.h"
-#include "recovery/status.h"
+#include "status/status.h"
 
 struct outlook {
 	struct ctx *ctx;

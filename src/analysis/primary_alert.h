@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Cheap tests for single servers, which the analysis, the list of problems and
- * the cluster status (recovery/status.h) share. Pure.
+ * the cluster status (status/status.h) share. Pure.
  */
 #ifndef ORC_ANALYSIS_PRIMARY_ALERT_H
 #define ORC_ANALYSIS_PRIMARY_ALERT_H

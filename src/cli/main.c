@@ -20,7 +20,7 @@
 #include "cli/setup.h"
 #include "ops/op.h"
 #include "recovery/hook.h"
-#include "recovery/status.h"
+#include "status/status.h"
 #include "analysis/analysis.h"
 #include "topology/promotion.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The stored state of jobs: operations that take long, and that a new leader
- * continues. control.def has the rows, and recovery/job.h the decisions.
+ * continues. control.def has the rows, and job/job.h the decisions.
  *
  * All readers accept a NULL control state.
  */

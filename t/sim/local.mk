@@ -142,9 +142,9 @@ check_PROGRAMS += %D%/mutants.t
 TESTS += %D%/mutants.t
 t_sim_mutants_t_SOURCES = %D%/mutants.c %D%/scenario.c %D%/scenario.h \
 	%D%/scenario_gate.c %D%/scenario_history.c %D%/scenario_operator.c %D%/scenario_repair.c \
-	%D%/scenario_durability.c %D%/scenario_facts.c src/recovery/durability.c \
-	src/recovery/judge.c src/recovery/reconcile.c \
-	src/recovery/reconcile_adopt.c src/recovery/reconcile_conflict.c \
+	%D%/scenario_durability.c %D%/scenario_facts.c src/reconcile/durability.c \
+	src/recovery/judge.c src/reconcile/reconcile.c \
+	src/reconcile/reconcile_adopt.c src/reconcile/reconcile_conflict.c \
 	src/authority/write_gate.c
 t_sim_mutants_t_CPPFLAGS = $(SIM_CPPFLAGS) -DRECOVERY_MUTANTS
 t_sim_mutants_t_LDADD = $(SIM_LDADD)

@@ -15,7 +15,7 @@ static const char *const mutants[] = {
 #define CLUSTER_RULE(name, class, text) #name,
 #define MEMBER_RULE(name, class, text) #name,
 #define CONDITION(name, text) #name,
-#include "recovery/reconcile.def"
+#include "reconcile/reconcile.def"
 #include "authority/write_gate.def"
 	"obey_noop", "obey_pause", "obey_conflict", "obey_switch",
 	"recover_recorded_primary", "keep_conflict", "fence_on_adoption",

@@ -4,7 +4,7 @@
 
 #include "base/mem.h"
 #include "plan_scene.h"
-#include "recovery/forecast.h"
+#include "status/forecast.h"
 #include "tap.h"
 
 struct row {

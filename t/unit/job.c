@@ -5,7 +5,7 @@
  */
 #include "config.h"
 
-#include "recovery/job.h"
+#include "job/job.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -16,7 +16,7 @@
 #include "plan/rules/candidate.h"
 #include "plan/rules/durability.h"
 #include "recovery/brake.h"
-#include "recovery/extra.h"
+#include "job/extra.h"
 #include "authority/mutant.h"
 #include "tap.h"
 

@@ -316,9 +316,9 @@ t_unit_judge_t_LDADD = src/recovery/librecovery.a $(LIBS_TOPOLOGY) \
 # The safety checks of jobs, with a mutant for each
 check_PROGRAMS += %D%/job.t
 TESTS += %D%/job.t
-t_unit_job_t_SOURCES = %D%/job.c %D%/job_cases.def src/recovery/job.c \
-	src/recovery/job_attach.c src/recovery/job_auto.c src/recovery/job_check.c \
-	src/recovery/job_rebuild.c src/recovery/job_restart.c
+t_unit_job_t_SOURCES = %D%/job.c %D%/job_cases.def src/job/job.c \
+	src/job/job_attach.c src/job/job_auto.c src/job/job_check.c \
+	src/job/job_rebuild.c src/job/job_restart.c
 t_unit_job_t_CPPFLAGS = $(RECOVERY_TEST_CPPFLAGS) -DRECOVERY_MUTANTS
 t_unit_job_t_LDADD = src/recovery/librecovery.a $(LIBS_PLAN)
 

@@ -7,7 +7,7 @@
 #include "base/mem.h"
 #include "plan/rules/preflight.h"
 #include "plan_scene.h"
-#include "recovery/forecast_preflight.h"
+#include "status/forecast_preflight.h"
 #include "tap.h"
 
 /* The primary a has the replica b, which is its successor. */

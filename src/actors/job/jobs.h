@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The actor "jobs" drives the decisions of recovery/job.h, and publishes the
+ * The actor "jobs" drives the decisions of job/job.h, and publishes the
  * progress of copies (BOARD_JOB). It holds no lock between two actions, and its
  * workers block on threads of their own, so a job never delays a failover.
  */
@@ -8,7 +8,7 @@
 #define ORC_ACTORS_JOB_JOBS_H
 
 #include "actors/app.h"
-#include "recovery/job.h"
+#include "job/job.h"
 
 /* The first one handles files, which can take minutes. */
 enum { JOB_WORKERS = 3 };

@@ -29,7 +29,7 @@ static const struct field {
 } fields[] = {
 #define FIELD(name, depth, mysql, mariadb) \
 	{ offsetof(struct job_report, name), depth, mysql, mariadb },
-#include "recovery/job_report.def"
+#include "job/job_report.def"
 #undef FIELD
 };
 

@@ -18,7 +18,7 @@
 #include "base/sha256.h"
 #include "mysql/binlog_dump.h"
 #include "plan/sql.h"
-#include "recovery/extra.h"
+#include "job/extra.h"
 
 #define MAGIC  \
 	"\xfe" \

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Drives the reconciler (recovery/reconcile.h): runs a pass over a cluster when
- * its record or one of its servers changes, or when the last pass asked for
- * one, and turns the actions into messages. A quiet cluster costs nothing.
+ * Drives the reconciler (reconcile/reconcile.h): runs a pass over a cluster
+ * when its record or one of its servers changes, or when the last pass asked
+ * for one, and turns the actions into messages. A quiet cluster costs nothing.
  */
 #include "config.h"
 
@@ -14,8 +14,8 @@
 #include "actors/world_board.h"
 #include "base/mem.h"
 #include "control/feature.h"
-#include "recovery/former_identity.h"
-#include "recovery/reconcile.h"
+#include "reconcile/former_identity.h"
+#include "reconcile/reconcile.h"
 
 /* The control state is checked for changes at this interval. */
 #define TICK DUR_S(1)

@@ -209,7 +209,7 @@ recovery_take_tracks(struct recovery *r, struct bin tracks)
  * Who handed over was to follow: unless it does it is like one that failed.  Should
  * it have died, it may start writable, and clients may find it: whoever is lost is
  * fenced when it comes back.  And while the new primary has not forgotten it, that is
- * seen to likewise (recovery/reconcile.def).
+ * seen to likewise (reconcile/reconcile.def).
  */
 static bool
 old_is_left(const struct recovery *r, struct ctx *ctx)

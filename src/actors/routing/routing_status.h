@@ -5,7 +5,7 @@
 
 #include "actors/app.h"
 #include "control/record.h"
-#include "recovery/forecast.h"
+#include "status/forecast.h"
 
 /*
  * Call it after forecast_make(): a proxy that lacks the successor makes the

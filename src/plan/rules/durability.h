@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * What plans, the reconciler and the status have in common about
- * DurabilityPolicy. recovery/durability.h decides how the recorded set
+ * DurabilityPolicy. reconcile/durability.h decides how the recorded set
  * (control/ack_set.h) changes. Pure.
  */
 #ifndef ORC_PLAN_RULES_DURABILITY_H

@@ -1,0 +1,602 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What a rebuild checks before it drops data, and the choice of its donor. */
+#include "config.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "analysis/note.h"
+#include "analysis/rewind.h"
+#include "plan/rules/preflight.h"
+#include "plan/rules/surplus.h"
+#include "plan/saved_channel.h"
+#include "plan/sql.h"
+#include "job/extra.h"
+#include "control/feature.h"
+#include "job/job_turn.h"
+#include "topology/version.h"
+
+enum { CLONE_PACKET_MIN = 2 << 20 };
+
+bool
+job_can_clone(const struct instance *in)
+{
+	return !sql_is_mariadb(in) &&
+	       version_at_least(version_parse(in->version), 8, 0, 17);
+}
+
+static bool
+is_set(const char *value)
+{
+	return value != NULL && value[0] != '\0';
+}
+
+static bool
+is_true(const char *value)
+{
+	return value != NULL && strcmp(value, "1") == 0;
+}
+
+static bool
+uses_hook(const struct turn *t)
+{
+	return t->job->by_hook || !job_can_clone(t->server->in);
+}
+
+/* ---- the donor ---- */
+
+/* Before 8.0.37, CLONE also needs the same patch level. */
+static bool
+versions_match(const struct turn *t, const struct instance *donor)
+{
+	struct version x = version_parse(donor->version);
+	struct version y = version_parse(t->server->in->version);
+
+	if (uses_hook(t) ||
+	    (version_at_least(x, 8, 0, 37) && version_at_least(y, 8, 0, 37)))
+		x.patch = y.patch;
+	return version_cmp(x, y) == 0 &&
+	       sql_is_mariadb(donor) == sql_is_mariadb(t->server->in);
+}
+
+static const char *
+why_not_replica_donor(const struct turn *t, const struct member *m)
+{
+	const struct control_cluster_member *row = turn_member(t, m);
+	const struct instance *in = m->in;
+
+	if (VIOLATED("donor_current",
+		row->role != ROLE_REPLICA || !instance_is_running(in) ||
+		    note_lags(in->lag_seconds, 0, t->w->policy->lag)))
+		return "is not replicating, or lags";
+	if (VIOLATED("donor_errant", in->gtid_errant[0] != '\0'))
+		return "has errant transactions";
+	if (VIOLATED("donor_filters", preflight_was_filtered(t->w, m)))
+		return "may lack data, because it has or had replication "
+		       "filters";
+	if (VIOLATED("donor_delay", in->sql_delay > 0 || in->channels > 1))
+		return "has a replication delay or several channels";
+	return NULL;
+}
+
+static const char *
+why_not_donor(const struct turn *t, const struct member *m)
+{
+	const struct instance *in = m->in;
+
+	if (m == t->server)
+		return "is the server that is to be rebuilt";
+	if (turn_member(t, m) == NULL || instance_is_binlog_server(in))
+		return "is not a member of the cluster";
+	if (!world_is_fresh(t->w, m))
+		return "is unreachable";
+	if (VIOLATED("donor_excluded", server_excluded(t->c, in) != NULL))
+		return server_excluded(t->c, in);
+	if (VIOLATED("donor_version", !versions_match(t, in)))
+		return arena_printf(t->a, "runs %s, and the server runs %s",
+		    in->version, t->server->in->version);
+	if (!uses_hook(t) && strchr(in->key.host, ':') != NULL)
+		return "has an IPv6 address, which CLONE does not accept";
+	if (m != t->primary)
+		return why_not_replica_donor(t, m);
+	if (VIOLATED("donor_waits", turn_commits_wait(t)))
+		return arena_printf(t->a,
+		    "is the primary, and a copy would hang while its commits "
+		    "wait for a semi-sync replica. Start or repair another "
+		    "replica. If there is none, disable semi-sync until the "
+		    "rebuild has ended: orchestrator-client -c "
+		    "disable-semi-sync-master -i %s",
+		    turn_name(t, in->key));
+	return NULL;
+}
+
+/* Lower is better. */
+static unsigned
+donor_rank(const struct turn *t, const struct member *m)
+{
+	bool failed_before =
+	    t->job->attempt > 1 &&
+	    strcmp(turn_name(t, m->in->key), t->job->other) == 0;
+
+	return 8 * (!uses_hook(t) && !m->in->clone_plugin) +
+	       4 * (m == t->primary) + 2 * failed_before +
+	       (strcmp(m->in->data_center, t->server->in->data_center) != 0);
+}
+
+struct key
+rebuild_donor(const struct turn *t)
+{
+	const struct member *best = NULL;
+
+	if (t->job->named)
+		return key_of_text(t->job->other, t->a);
+	for (size_t i = 0; t->server != NULL && i < t->w->n; i++) {
+		const struct member *m = t->w->at[i];
+
+		if (why_not_donor(t, m) == NULL &&
+		    (best == NULL || donor_rank(t, m) < donor_rank(t, best)))
+			best = m;
+	}
+	return best != NULL ? best->in->key : KEY_NONE;
+}
+
+const char *
+rebuild_no_donor(const struct turn *t)
+{
+	const char *reasons = "No server can be the donor";
+
+	for (size_t i = 0; i < t->w->n; i++) {
+		const struct member *m = t->w->at[i];
+
+		if (m != t->server && why_not_donor(t, m) != NULL)
+			reasons = arena_printf(t->a, "%.1500s. %s %s", reasons,
+			    turn_name(t, m->in->key), why_not_donor(t, m));
+	}
+	return reasons;
+}
+
+static bool
+check_donor(struct turn *t)
+{
+	struct key key = t->in->report[REPORT_DONOR].key;
+	const struct member *donor = world_find(t->w, key);
+
+	if (donor != NULL && why_not_donor(t, donor) == NULL)
+		return turn_has_report(t, REPORT_DONOR);
+	if (t->job->named)
+		return turn_wait(t, "%s cannot be the donor: it %s. %s",
+		    t->job->other,
+		    donor != NULL ? why_not_donor(t, donor)
+				  : "is not a member of the cluster",
+		    t->job->id == 0
+			? "Name another donor with --from"
+			: "The job keeps the donor that --from named. Repair "
+			  "the "
+			  "donor, or cancel the job and run rebuild again");
+	return turn_wait(t, "%s", rebuild_no_donor(t));
+}
+
+/* ---- the server ---- */
+
+static bool
+is_only_member(const struct control *c, const struct control_cluster_record *r)
+{
+	struct control_iter it;
+
+	record_members(c, r->id, &it);
+	return control_next(&it) != NULL && control_next(&it) == NULL;
+}
+
+/* A new server is discovered as the primary of a cluster of its own. */
+static bool
+check_newcomer(struct turn *t)
+{
+	const struct control_cluster_record *own =
+	    record_of(t->c, t->job->server);
+	const char *table = t->in->report[REPORT_SERVER].user_object;
+
+	if (own == t->record)
+		return true;
+	if (t->job->damaged)
+		return true;
+	if (!turn_has_privilege(t, REPORT_SERVER, "REFERENCES"))
+		return false;
+	if (VIOLATED("newcomer_empty", table == NULL || table[0] != '\0'))
+		return turn_fail(t,
+		    "%s is not a member of the cluster, and is not empty (%s). "
+		    "Check the host name: it may serve another application. "
+		    "Only an empty server can be added by a rebuild",
+		    t->name, table != NULL ? table : "cannot list its tables");
+	return true;
+}
+
+static bool
+check_no_replicas(struct turn *t)
+{
+	const struct instance *in = t->server->in;
+	struct key replica = KEY_NONE;
+
+	/* The list of a former primary outlasts the departure of its replicas.
+	 */
+	for (size_t i = 0; i < in->replicas.n; i++)
+		if (world_find(t->w, in->replicas.at[i]) == NULL)
+			replica = in->replicas.at[i];
+	for (size_t i = 0; i < t->w->n; i++)
+		if (key_eq(t->w->at[i]->in->source_key, in->key) ||
+		    instance_has_other_source(t->w->at[i]->in, in->key))
+			replica = t->w->at[i]->in->key;
+	if (!VIOLATED("has_replicas", !key_is_none(replica)))
+		return true;
+	return turn_wait(t,
+	    "%s replicates from %s. Relocate it first: orchestrator-client -c "
+	    "relocate-replicas -i %s -d %s",
+	    turn_name(t, replica), t->name, t->name,
+	    turn_name(t, t->record->primary));
+}
+
+static bool
+can_get_credentials(const struct turn *t)
+{
+	if (policy_has_credentials(t->w->policy))
+		return true;
+	for (size_t i = 0; i < t->w->n; i++)
+		if (t->w->at[i] != t->server &&
+		    t->w->at[i]->in->replication_credentials_available)
+			return true;
+	return !sql_is_mariadb(t->primary->in) &&
+	       saved_channel_settings(t->c, t->primary->in) != NULL;
+}
+
+static bool
+check_server(struct turn *t)
+{
+	const struct instance *in = t->server->in;
+	const char *identity = t->in->report[REPORT_SERVER].identity;
+	struct instance complete = *in;
+	struct world unheld = *t->w;
+	struct err err = ERR_INIT;
+
+	if (VIOLATED("identity",
+		strcmp(identity, t->in->report[REPORT_PRIMARY].identity) == 0 ||
+		    (t->job->identity[0] != '\0' && t->job->attempt == 1 &&
+			strcmp(identity, t->job->identity) != 0)))
+		return turn_fail(t,
+		    "The server at %s has the identity of the primary, or "
+		    "has been replaced: %s",
+		    t->name, identity);
+	if (VIOLATED("plain_replica", instance_is_group_member(in) ||
+					  in->wsrep_on || in->channels > 1))
+		return turn_fail(t,
+		    "%s uses Group Replication, Galera or several channels, "
+		    "which a rebuild does not support",
+		    t->name);
+	if (VIOLATED(
+		"gtid", !sql_is_mariadb(in) &&
+			    (strcmp(in->gtid_mode, "ON") != 0 ||
+				strcmp(t->primary->in->gtid_mode, "ON") != 0)))
+		return turn_fail(t,
+		    "A rebuild needs gtid_mode=ON on %s and on the primary",
+		    t->name);
+	if (VIOLATED("log_bin", !in->log_bin))
+		return turn_fail(t,
+		    "%s has no binary log, so its extra transactions cannot be "
+		    "found. Enable log_bin",
+		    t->name);
+	if (VIOLATED("clone_running", in->clone_running))
+		return turn_wait(t, "%s is being cloned already", t->name);
+	/* As it will be afterwards. */
+	complete.clone_failed = false;
+	unheld.control = NULL;
+	if (VIOLATED("may_replicate",
+		may_replicate(&unheld,
+		    &(struct member){ &complete, t->server->health },
+		    t->primary, NULL, &err) != ERR_NONE))
+		return turn_fail(t, "%s", err.text);
+	if (VIOLATED("credentials", !can_get_credentials(t)))
+		return turn_fail(t,
+		    "%s would have no replication credentials. Set "
+		    "MySQLReplicationUser and MySQLReplicationPassword",
+		    t->name);
+	return check_newcomer(t) && check_no_replicas(t);
+}
+
+/* ---- the method ---- */
+
+static bool
+check_plugin(struct turn *t, unsigned which)
+{
+	const struct job_report *r = &t->in->report[which];
+
+	if (VIOLATED("plugin", !is_true(r->plugin)))
+		return turn_fail(t,
+		    "%s lacks the clone plugin. Run there, with "
+		    "super_read_only=OFF: INSTALL PLUGIN clone SONAME "
+		    "'mysql_clone.so'",
+		    turn_name(t, r->key));
+	if (VIOLATED("packet",
+		r->max_packet != NULL &&
+		    strtoull(r->max_packet, NULL, 10) < CLONE_PACKET_MIN))
+		return turn_fail(t,
+		    "CLONE needs a max_allowed_packet of at least 2 MB on %s",
+		    turn_name(t, r->key));
+	return true;
+}
+
+static bool
+check_settings(struct turn *t)
+{
+	const char *own = t->in->report[REPORT_SERVER].settings;
+	const char *donor = t->in->report[REPORT_DONOR].settings;
+
+	while (is_set(own) && is_set(donor)) {
+		int n = (int)strcspn(own, "\n"), m = (int)strcspn(donor, "\n");
+
+		if (VIOLATED("settings",
+			n != m || strncmp(own, donor, (size_t)n) != 0))
+			return turn_fail(t,
+			    "%s has %.*s, and the donor has %.*s. CLONE needs "
+			    "them to be equal",
+			    t->name, n, own, m, donor);
+		own += n + (own[n] == '\n');
+		donor += m + (donor[m] == '\n');
+	}
+	return true;
+}
+
+/* CLONE accepts an inactive plugin if its library exists, which SQL cannot
+ * show. */
+static void
+warn_of_plugin(struct turn *t)
+{
+	const char *own = t->in->report[REPORT_SERVER].plugins;
+	const char *donor = t->in->report[REPORT_DONOR].plugins;
+	const char *lines =
+	    arena_printf(t->a, "\n%s\n", own != NULL ? own : "");
+
+	while (is_set(donor)) {
+		int n = (int)strcspn(donor, "\n");
+
+		if (strstr(lines, arena_printf(t->a, "\n%.*s\n", n, donor)) ==
+		    NULL) {
+			turn_warn(t,
+			    "The donor has the plugin %.*s, which is not "
+			    "active on %s. CLONE fails if its library is "
+			    "missing there",
+			    n, donor, t->name);
+			return;
+		}
+		donor += n + (donor[n] == '\n');
+	}
+}
+
+static bool
+check_clone(struct turn *t)
+{
+	const struct job_report *server = &t->in->report[REPORT_SERVER];
+	const struct job_report *donor = &t->in->report[REPORT_DONOR];
+
+	if (!check_plugin(t, REPORT_SERVER) || !check_plugin(t, REPORT_DONOR) ||
+	    !turn_has_privilege(t, REPORT_SERVER, "CLONE_ADMIN") ||
+	    (!t->in->policy.donor_account &&
+		!turn_has_privilege(t, REPORT_DONOR, "BACKUP_ADMIN")) ||
+	    !turn_has_privilege(t, REPORT_DONOR, "REFERENCES") ||
+	    !check_settings(t))
+		return false;
+	if (VIOLATED("clone_status",
+		server->clone == NULL || server->progress == NULL))
+		return turn_fail(t,
+		    "The topology account cannot read clone_status on %s. It "
+		    "needs performance_schema=ON, and: GRANT SELECT ON "
+		    "performance_schema.*",
+		    t->name);
+	if (VIOLATED("engine",
+		donor->other_engine == NULL || donor->other_engine[0] != '\0'))
+		return turn_fail(t,
+		    "CLONE copies only InnoDB tables, and the donor %s has %s. "
+		    "Convert the table, or use RebuildProcesses with "
+		    "method=hook",
+		    turn_name(t, donor->key),
+		    donor->other_engine != NULL
+			? donor->other_engine
+			: "tables that cannot be listed");
+	if (VIOLATED("keyring", is_set(donor->encrypted_tablespace) &&
+				    !is_true(server->keyring)))
+		return turn_fail(t,
+		    "The donor %s has the encrypted tablespace %s, and %s "
+		    "has no keyring. Configure a keyring there first",
+		    turn_name(t, donor->key), donor->encrypted_tablespace,
+		    t->name);
+	if (VIOLATED("boots_read_only", is_true(server->boots_writable)))
+		return turn_fail(t,
+		    "%s would restart writable. Set read_only=1 in its my.cnf, "
+		    "and restart it",
+		    t->name);
+	warn_of_plugin(t);
+	turn_warn(t,
+	    "Free disk space on %s is not checked. MySQL checks it only after "
+	    "it has dropped the data",
+	    t->name);
+	return true;
+}
+
+/* Events arrive enabled in a copy of the primary, and would write to it. */
+static bool
+check_events(struct turn *t)
+{
+	const struct job_report *donor = &t->in->report[REPORT_DONOR];
+	const char *scheduler = t->in->report[REPORT_SERVER].event_scheduler;
+
+	if (scheduler != NULL && strcmp(scheduler, "ON") != 0)
+		return true;
+	if (key_eq(donor->key, t->record->primary) &&
+	    !turn_has_privilege(t, REPORT_DONOR, "EVENT"))
+		return false;
+	if (!VIOLATED("events", is_set(donor->enabled_event)))
+		return true;
+	return turn_fail(t,
+	    "The donor %s has the enabled event %s, which would run on %s too. "
+	    "Choose another donor, or set event_scheduler=OFF on the server "
+	    "and "
+	    "in its my.cnf",
+	    turn_name(t, donor->key), donor->enabled_event, t->name);
+}
+
+/* ---- what would be lost ---- */
+
+const char *
+rebuild_extra(struct turn *t)
+{
+	const struct job_report *own = &t->in->report[REPORT_SERVER];
+	const struct job_report *primary = &t->in->report[REPORT_PRIMARY];
+	const struct surplus_state has = { own->executed, own->replicated,
+		!t->server->in->log_replica_updates };
+	const struct surplus_state other = { primary->executed,
+		primary->replicated, false };
+	const char *before = control_divergent_gtids(t->c, t->job->server);
+	/* A replica can apply a transaction before the primary commits it. */
+	bool receiving = key_eq(t->server->in->source_key, primary->key) &&
+			 t->server->in->io_state == THREAD_RUNNING;
+	const char *except = receiving ? primary->identity : "";
+	struct surplus s;
+
+	if (!sql_is_mariadb(t->server->in))
+		return surplus_sets_except(&s, own->executed, primary->executed,
+			   except, t->a, NULL) == ERR_NONE
+			   ? s.text
+			   : NULL;
+	if (surplus_states_except(&s, &has, &other, strtoull(except, NULL, 10),
+		t->a, NULL) != ERR_NONE)
+		return NULL;
+	if (before != NULL && !t->job->damaged && t->job->hold != HOLD_ERASED)
+		surplus_recall(&s, before, &has, &other, t->a);
+	return s.text;
+}
+
+/* What force accepts. */
+static bool
+refuse_loss(struct turn *t, const char *what)
+{
+	if (!t->job->force)
+		return turn_fail(t,
+		    "%s %s. To discard these transactions without a saved "
+		    "copy, use --force (API: force=true)",
+		    t->name, what);
+	turn_warn(
+	    t, "%s %s. They are discarded because of force", t->name, what);
+	return true;
+}
+
+/* Transactions in the relay log that came from another source than the primary.
+ */
+static const char *
+unapplied_extra(const struct turn *t)
+{
+	const struct instance *in = t->server->in;
+	struct history unapplied = history_without(
+	    history_received(in, t->a), history_executed(in, t->a), t->a);
+	const struct member *source = world_find(t->w, in->source_key);
+
+	if (source != NULL &&
+	    (source == t->primary ||
+		record_has_role(t->c, in->source_key, ROLE_REPLICA)))
+		return "";
+	return history_text(history_without(unapplied,
+				history_executed(t->primary->in, t->a), t->a),
+	    t->a);
+}
+
+static bool
+check_losses(struct turn *t)
+{
+	const struct job_report *own = &t->in->report[REPORT_SERVER];
+	const struct control_rewind *rewind = rewind_of(t->c, t->job->server);
+	const char *text = rebuild_extra(t), *unapplied = unapplied_extra(t);
+	struct extra extra;
+
+	if (text == NULL || strlen(text) > feature_long_max(t->c) ||
+	    strlen(own->executed) > feature_long_max(t->c) ||
+	    !extra_parse(&extra, text, t->a))
+		return turn_fail(t,
+		    "The GTIDs of %s are unreadable, or longer than %zu bytes",
+		    t->name, feature_long_max(t->c));
+	if (VIOLATED(
+		"save_directory", extra.count > 0 && !t->in->policy.can_save))
+		return turn_fail(t,
+		    "%s has extra transactions, and there is no directory to "
+		    "save them in. Set RebuildSaveDirectory",
+		    t->name);
+	if (VIOLATED(
+		"purged", extra_overlaps(&extra,
+			      history_parse_set(own->purged, t->a), t->a)) &&
+	    !refuse_loss(
+		t, "has extra transactions whose binary logs are purged"))
+		return false;
+	if (VIOLATED("relay_log", unapplied[0] != '\0') &&
+	    !refuse_loss(
+		t, arena_printf(t->a,
+		       "has received transactions that the primary lacks, and "
+		       "has not applied them (start its SQL thread): %.300s",
+		       unapplied)))
+		return false;
+	if (VIOLATED("rewound",
+		rewind != NULL && !rewind->wiped && !t->job->damaged) &&
+	    !refuse_loss(t,
+		"may have extra transactions with reused GTIDs, because its "
+		"history went backwards"))
+		return false;
+	return true;
+}
+
+static bool
+check_running(struct turn *t)
+{
+	if (!VIOLATED(
+		"running", t->server != NULL && t->server->health.failures > 0))
+		return turn_reachable(t);
+	return turn_wait(t,
+	    "%s is unreachable (%.200s), and a rebuild needs it running. If "
+	    "the "
+	    "server cannot start, move its data directory aside, start it with "
+	    "an empty one, create the topology account there, and run rebuild "
+	    "again. See \"A server that does not start\" in rebuild.md",
+	    t->name, t->server->health.error);
+}
+
+bool
+rebuild_check(struct turn *t)
+{
+	const struct control_cluster_record *own =
+	    record_of(t->c, t->job->server);
+
+	if (VIOLATED(
+		"recorded_primary", key_eq(t->job->server, t->record->primary)))
+		return turn_fail(t,
+		    "%s is the primary of its cluster, and is never rebuilt. "
+		    "%s",
+		    t->name,
+		    is_only_member(t->c, t->record)
+			? "For a new, empty server, name the cluster that it "
+			  "is to "
+			  "join by a donor: --from HOST:PORT"
+			: "Switch over to a replica first");
+	if (VIOLATED("other_cluster",
+		own != NULL && own != t->record && !is_only_member(t->c, own)))
+		return turn_fail(t,
+		    "%s belongs to the cluster of %s, and cannot be copied "
+		    "from the cluster of %s",
+		    t->name, turn_name(t, own->primary),
+		    turn_name(t, t->record->primary));
+	if (!turn_may_act(t) || !check_running(t) ||
+	    !turn_has_report(t, REPORT_SERVER) ||
+	    !turn_has_report(t, REPORT_PRIMARY))
+		return false;
+	t->job->by_hook = uses_hook(t);
+	if (VIOLATED("hook", t->job->by_hook && !t->in->policy.rebuild_hook))
+		return turn_fail(t,
+		    "%s (%s) is rebuilt by a hook, and RebuildProcesses is "
+		    "empty. " JOB_HOOK_ADVICE,
+		    t->name, t->server->in->version);
+	return check_server(t) && turn_can_spare(t, t->server) &&
+	       check_donor(t) && (t->job->by_hook || check_clone(t)) &&
+	       check_events(t) && check_losses(t);
+}

@@ -1,0 +1,686 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The steps of a restart, a rolling restart, and a scheduled switchover. */
+#include "config.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "control/ack_set.h"
+#include "plan/outcome.h"
+#include "plan/rules/durability.h"
+#include "plan/sql.h"
+#include "job/job_turn.h"
+#include "topology/version.h"
+
+#define HOOK_KEY "RestartProcesses"
+#define TAKEOVER "graceful-master-takeover"
+#define TAKEOVER_AUTO "graceful-master-takeover-auto"
+#define READ_ONLY_ADVICE \
+	"Set read_only=1 in the my.cnf of every server, and then use --force"
+/* A policy that has not settled by then does not delay the switchover. */
+#define SETTLING_LIMIT DUR_S(15)
+#define DEPARTURE_LIMIT DUR_S(3)
+/* A server still answers for a moment after RESTART. */
+#define SHUTDOWN_TIME DUR_S(5)
+
+/* ---- the switchover ---- */
+
+/* Plans it as things stand. Returns the candidate, or KEY_NONE and the error.
+ */
+static struct key
+plan_switchover(const struct turn *t, struct key target, bool start_old,
+    bool force, struct err *err)
+{
+	struct plan_request q = { .op = "graceful-takeover",
+		.server = t->record->primary,
+		.target = target,
+		.number = start_old,
+		.force = force,
+		.at = { .file = "" },
+		.pattern = "",
+		.text = "",
+		.user = "",
+		.password = "" };
+	struct key chosen = KEY_NONE;
+	struct plan p;
+
+	plan_init(&p);
+	if (plan_make_whole(&p, &q, t->w, err) == ERR_NONE)
+		chosen = key_dup(p.chosen, t->a);
+	plan_fini(&p);
+	return chosen;
+}
+
+static struct key
+named_candidate(const struct turn *t)
+{
+	return t->job->named ? key_of_text(t->job->other, t->a) : KEY_NONE;
+}
+
+/*
+ * During an upgrade the former primary is older than the candidate, and must
+ * not replicate from it before its own restart.
+ */
+static const char *
+choose_takeover(const struct turn *t, struct key *candidate, struct err *err)
+{
+	const struct member *m;
+	bool start_old;
+
+	*candidate = plan_switchover(t, named_candidate(t), true, true, err);
+	m = world_find(t->w, *candidate);
+	if (m == NULL)
+		return NULL;
+	start_old = t->job->kind == JOB_SWITCHOVER ||
+		    may_replicate(t->w, t->primary, m, NULL, NULL) == ERR_NONE;
+	if (key_is_none(plan_switchover(t, *candidate, start_old, false, err)))
+		return NULL;
+	return start_old ? TAKEOVER_AUTO : TAKEOVER;
+}
+
+static bool
+check_switchover(struct turn *t)
+{
+	struct err err = ERR_INIT;
+	struct key candidate;
+
+	return choose_takeover(t, &candidate, &err) != NULL ||
+	       turn_fail(t, "The switchover would be refused: %s", err.text);
+}
+
+static bool
+is_in_window(struct turn *t)
+{
+	char end[WALL_TEXT_MAX];
+
+	if (!VIOLATED("window", t->job->not_after.us != 0 &&
+				    t->w->now.us > t->job->not_after.us))
+		return true;
+	return turn_fail(t, "The time window ended at %s%s%s",
+	    wall_text(t->job->not_after, end),
+	    t->job->message[0] != '\0' ? ". Last state: " : "",
+	    t->job->message);
+}
+
+void
+job_step_await_window(struct turn *t)
+{
+	const struct control_job *other =
+	    job_of_cluster(t->c, t->record->id, JOB_RUNNING);
+	char start[WALL_TEXT_MAX];
+
+	if (!is_in_window(t) || !turn_has_same_primary(t))
+		return;
+	if (t->job->id == 0) {
+		if (t->primary != NULL ? check_switchover(t) : turn_may_act(t))
+			turn_enter(t, "wait");
+	} else if (t->w->now.us < t->job->not_before.us) {
+		turn_wait(t, "Waiting until %s",
+		    wall_text(t->job->not_before, start));
+	} else if (other != NULL) {
+		turn_wait(t, "Waiting for job %" PRIu64 " to end", other->id);
+	} else {
+		t->job->state = JOB_RUNNING;
+		turn_enter(t, "switchover");
+	}
+}
+
+/* The outcome of the last promotion if it was degraded; otherwise NULL. */
+static const struct control_outcome *
+degraded_outcome(const struct turn *t)
+{
+	const struct control_outcome *o =
+	    control_outcome(t->c, record_tenure(t->c, t->record)->recovery);
+
+	return o != NULL && o->code[0] != '\0' ? o : NULL;
+}
+
+static const char *
+degraded_text(const struct turn *t, const char *cause, const char *action)
+{
+	return arena_printf(t->a, "Promoted %s, but degraded: %.700s. %.500s",
+	    turn_name(t, t->record->primary), cause, action);
+}
+
+static void
+finish_switchover(struct turn *t)
+{
+	const struct control_outcome *o = degraded_outcome(t);
+
+	t->job->other = turn_name(t, t->record->primary);
+	t->job->epoch = t->record->epoch;
+	if (t->job->kind != JOB_SWITCHOVER) {
+		turn_enter(t, "check");
+		return;
+	}
+	turn_succeed(t);
+	if (o != NULL)
+		t->job->message = degraded_text(t, o->cause, o->action);
+}
+
+/* DurabilityPolicy restarts the I/O thread of a replica that has returned. */
+static bool
+is_policy_settling(const struct turn *t)
+{
+	const struct control_ack_set *set =
+	    ack_set_established(t->c, t->record->primary);
+	const struct instance *primary = t->primary->in;
+
+	if (set == NULL ||
+	    wall_sub(t->w->now, t->job->step_began).us >= SETTLING_LIMIT.us)
+		return false;
+	for (size_t i = 0; i < t->w->n; i++) {
+		const struct member *m = t->w->at[i];
+
+		if (key_eq(m->in->source_key, primary->key) &&
+		    world_is_fresh(t->w, m) &&
+		    durability_may_acknowledge(t->w, m->in, primary) &&
+		    (set->acks == 0 ||
+			!durability_acknowledges(t->w, m, primary) ||
+			control_maintenance(t->c, m->in->key) != NULL))
+			return true;
+	}
+	return false;
+}
+
+void
+job_step_switchover(struct turn *t)
+{
+	const struct control_cluster_tenure *tenure =
+	    record_tenure(t->c, t->record);
+	const struct job_result *last = &t->in->result;
+	struct err err = ERR_INIT;
+	struct key candidate;
+	const char *command;
+
+	if (t->record->recovery != 0) {
+		turn_wait(t, "A failover or switchover is running");
+	} else if (tenure->epoch > t->job->epoch &&
+		   tenure->cause == CAUSE_SWITCHOVER &&
+		   key_eq(tenure->predecessor, t->job->server)) {
+		finish_switchover(t);
+	} else if (last->attempted) {
+		turn_fail(t, "The switchover failed: %s", last->err.text);
+	} else if (turn_has_same_primary(t) && is_in_window(t) &&
+		   turn_may_act(t)) {
+		command = choose_takeover(t, &candidate, &err);
+		if (is_policy_settling(t))
+			turn_wait(t, "Waiting until the replicas acknowledge "
+				     "commits (DurabilityPolicy)");
+		else if (command != NULL)
+			turn_act(t, JOB_TAKEOVER, command, candidate);
+		else if (t->job->kind == JOB_SWITCHOVER || err.code == ERR_BUSY)
+			turn_wait(t, "The switchover is refused: %s", err.text);
+		else
+			turn_fail(t, "The switchover is refused: %s", err.text);
+	}
+}
+
+/* ---- the order of a rolling restart ---- */
+
+/* In an upgrade, a replica must never be older than its source. */
+static const struct member *
+next_replica(const struct world *w, const struct control_cluster_record *r,
+    const char *done)
+{
+	const struct member *next = NULL;
+	char name[KEY_TEXT_MAX];
+
+	for (size_t i = 0; i < w->n; i++) {
+		const struct member *m = w->at[i];
+
+		if (record_of(w->control, m->in->key) == r &&
+		    record_has_role(w->control, m->in->key, ROLE_REPLICA) &&
+		    !instance_is_binlog_server(m->in) &&
+		    !control_lists(done, key_text(m->in->key, name)) &&
+		    (next == NULL || VIOLATED("deepest_first",
+					 m->in->replication_depth >
+					     next->in->replication_depth)))
+			next = m;
+	}
+	return next;
+}
+
+const struct member *
+restart_next(const struct turn *t, const char *done)
+{
+	return next_replica(t->w, t->record, done);
+}
+
+struct key
+job_first_restart(const struct world *w, const struct control_cluster_record *r)
+{
+	const struct member *m = next_replica(w, r, "");
+
+	return m != NULL ? m->in->key : KEY_NONE;
+}
+
+static bool
+has_switched_over(const struct turn *t)
+{
+	return control_lists(t->job->done, turn_name(t, t->record->primary));
+}
+
+const char *
+restart_done(const struct turn *t)
+{
+	const struct control_job *job = t->job;
+	bool restarted =
+	    strcmp(job->step, "attach") == 0 ||
+	    strcmp(job->step, "catch-up") == 0 ||
+	    (strcmp(job->step, "restart") == 0 && t->server != NULL &&
+		server_restarted(t->server, job->booted));
+
+	return !restarted || control_lists(job->done, t->name)
+		   ? job->done
+		   : arena_printf(t->a, "%s%s%s", job->done,
+			 job->done[0] != '\0' ? "," : "", t->name);
+}
+
+/* The members that have errant transactions, separated by commas. */
+static const char *
+list_errant(const struct turn *t)
+{
+	const char *list = "";
+
+	for (size_t i = 0; i < t->w->n; i++)
+		if (t->w->at[i]->in->gtid_errant[0] != '\0')
+			list = arena_printf(t->a, "%s,%s",
+			    turn_name(t, t->w->at[i]->in->key), list);
+	return list;
+}
+
+/* Fails the job if a restart has given a replica errant transactions. */
+static bool
+check_undamaged(struct turn *t)
+{
+	for (size_t i = 0; i < t->w->n; i++) {
+		const struct instance *in = t->w->at[i]->in;
+		const char *name = turn_name(t, in->key);
+
+		if (VIOLATED(
+			"undamaged", in->gtid_errant[0] != '\0' &&
+					 control_lists(t->job->done, name) &&
+					 !control_lists(t->job->history, name)))
+			return turn_fail(t,
+			    "%s has errant transactions since its restart: "
+			    "%.300s. Look for MEMORY tables, events and an "
+			    "init_file; the status names the repair",
+			    name, in->gtid_errant);
+	}
+	return true;
+}
+
+void
+restart_advance(struct turn *t)
+{
+	struct control_job *job = t->job;
+	const struct member *next;
+
+	job->done = arena_printf(t->a, "%s%s%s", job->done,
+	    job->done[0] != '\0' ? "," : "", t->name);
+	job->hold = HOLD_NONE;
+	next = restart_next(t, job->done);
+	if (has_switched_over(t)) {
+		turn_succeed(t);
+		return;
+	}
+	if (!check_undamaged(t))
+		return;
+	if (job->kind == JOB_RESTART) {
+		turn_succeed(t);
+		return;
+	}
+	if (VIOLATED("booted_writable", job->booted_writable && !job->force)) {
+		turn_fail(t,
+		    "%s has restarted with read_only=OFF, and was made "
+		    "read-only. The former primary could accept writes after "
+		    "its restart too. " READ_ONLY_ADVICE,
+		    t->name);
+		return;
+	}
+	job->server = next != NULL ? next->in->key : t->record->primary;
+	turn_enter(t, next != NULL ? "check" : "switchover");
+}
+
+/* ---- one server ---- */
+
+/* DurabilityPolicy does not enable semi-sync on a restarted delayed replica. */
+static bool
+can_spare_later(struct turn *t, const struct member *m)
+{
+	const struct member *unsuitable = NULL;
+	uint64_t others = turn_other_acknowledgers(t, m);
+
+	if (t->w->policy->durability.mode != DURABILITY_WAIT || t->job->force)
+		return true;
+	for (size_t i = 0; i < t->w->n; i++) {
+		const struct member *other = t->w->at[i];
+
+		if (other != m && others > 0 && turn_acknowledges(t, other) &&
+		    !durability_is_suitable(t->w, other->in)) {
+			unsuitable = other;
+			others--;
+		}
+	}
+	if (!VIOLATED("spare_later",
+		unsuitable != NULL && turn_acknowledges(t, m) &&
+		    others < server_durability(t->primary->in).acks))
+		return true;
+	return turn_fail(t,
+	    "Commits would depend on %s while %s restarts. It is delayed or "
+	    "has priority 0, so DurabilityPolicy does not enable semi-sync on "
+	    "it after its own restart. Add a replica, or use --force if its "
+	    "my.cnf enables semi-sync",
+	    turn_name(t, unsuitable->in->key), turn_name(t, m->in->key));
+}
+
+static bool
+check_restartable(struct turn *t, const struct member *m)
+{
+	const struct instance *in = m->in;
+	const char *name = turn_name(t, in->key);
+
+	if (instance_is_group_member(in) || in->wsrep_on || in->is_co_primary ||
+	    in->channels > 1)
+		return turn_fail(t,
+		    "%s is a co-primary, or uses Group Replication, Galera or "
+		    "several channels, which a rolling restart does not "
+		    "support",
+		    name);
+	if (VIOLATED("restart_hook",
+		!t->in->policy.restart_hook &&
+		    (sql_is_mariadb(in) ||
+			!version_at_least(
+			    version_parse(in->version), 8, 0, 4))))
+		return turn_fail(t,
+		    "%s (%s) has no RESTART statement. Set RestartProcesses",
+		    name, in->version);
+	if (m == t->primary)
+		return true;
+	if (in->has_filters)
+		turn_warn(t,
+		    "%s has replication filters. The restart removes those "
+		    "that are not in its my.cnf",
+		    name);
+	if (VIOLATED("all_healthy", !world_is_fresh(t->w, m) ||
+					!instance_is_running(in) ||
+					server_excluded(t->c, in) != NULL))
+		return turn_fail(t,
+		    "%s %s. Repair or forget it first; the status names the "
+		    "fix",
+		    name,
+		    world_is_fresh(t->w, m) ? "is not replicating"
+					    : "is unreachable");
+	return turn_can_spare(t, m) && can_spare_later(t, m);
+}
+
+static bool
+is_value(const char *value, const char *expected)
+{
+	return value != NULL && strcmp(value, expected) == 0;
+}
+
+/*
+ * Whatever would write to a restarted server. All causes are named at once,
+ * because force accepts all of them.
+ */
+static bool
+check_writes_after_restart(struct turn *t)
+{
+	const struct job_report *r = &t->in->report[REPORT_DONOR];
+	const char *name = turn_name(t, r->key), *boot = "", *event = "",
+		   *memory = "";
+	bool demotes = t->job->kind == JOB_ROLLING_RESTART;
+
+	if (t->job->force)
+		return true;
+	if (!turn_has_report(t, REPORT_DONOR))
+		return false;
+	if (demotes &&
+	    VIOLATED("primary_boots", is_value(r->read_only_from_start, "1")))
+		boot = arena_printf(t->a,
+		    "%s has started with read_only=OFF, and would accept "
+		    "writes "
+		    "after its restart as a replica. " READ_ONLY_ADVICE ". ",
+		    name);
+	/* Without super_read_only, a privileged definer can write. */
+	if (demotes &&
+	    VIOLATED("primary_events", !sql_has_super(t->primary->in) &&
+					   is_value(r->event_scheduler, "ON") &&
+					   r->enabled_event != NULL &&
+					   r->enabled_event[0] != '\0'))
+		event = arena_printf(t->a,
+		    "The event %s would still run on %s after the switchover, "
+		    "and can write despite read_only. Disable the events on "
+		    "the "
+		    "primary (ALTER EVENT ... DISABLE), and enable them on the "
+		    "new primary afterwards. ",
+		    r->enabled_event, name);
+	if (VIOLATED("memory_table",
+		r->memory_table != NULL && r->memory_table[0] != '\0'))
+		memory = arena_printf(t->a,
+		    "A restart empties the MEMORY table %s, and a replica "
+		    "logs that as an errant transaction. Convert the table "
+		    "with ALTER TABLE ... ENGINE=InnoDB. ",
+		    r->memory_table);
+	return (boot[0] == '\0' && event[0] == '\0' && memory[0] == '\0') ||
+	       turn_fail(t,
+		   "%s%s%sTo skip this check, use --force (API: force=true)",
+		   boot, event, memory);
+}
+
+static bool
+check_cluster(struct turn *t)
+{
+	const struct control_job *scheduled =
+	    job_of_cluster(t->c, t->record->id, JOB_SCHEDULED);
+
+	for (size_t i = 0; i < t->w->n; i++) {
+		const struct member *m = t->w->at[i];
+		const struct control_cluster_member *row = turn_member(t, m);
+
+		if (row == NULL || instance_is_binlog_server(m->in))
+			continue;
+		if (row->role != ROLE_REPLICA && m != t->primary)
+			turn_warn(t, "%s is not restarted: its role is %s",
+			    turn_name(t, m->in->key), role_name(row->role));
+		else if (!check_restartable(t, m))
+			return false;
+	}
+	if (scheduled != NULL)
+		turn_warn(t,
+		    "Job %" PRIu64 ", a scheduled switchover, will fail after "
+		    "the switchover of this job",
+		    scheduled->id);
+	return true;
+}
+
+static bool
+check_single_server(struct turn *t)
+{
+	if (t->server == t->primary)
+		return turn_fail(t,
+		    "%s is the primary. Switch over first, and then restart it",
+		    t->name);
+	return turn_reachable(t) && check_restartable(t, t->server);
+}
+
+/* At the request: whatever would stop the job half way. */
+static bool
+check_request(struct turn *t)
+{
+	bool rolling = t->job->kind == JOB_ROLLING_RESTART;
+
+	if (!(rolling ? check_cluster(t) : check_single_server(t)))
+		return false;
+	if (!t->in->policy.restart_hook)
+		turn_warn(t, "RESTART needs a supervisor such as systemd or "
+			     "mysqld_safe, "
+			     "which cannot be checked in advance");
+	t->job->history = list_errant(t);
+	return check_writes_after_restart(t) &&
+	       (!rolling || check_switchover(t));
+}
+
+/*
+ * After a degraded switchover, the former primary is restarted only when the
+ * cluster works again. In an upgrade it cannot replicate before its restart, so
+ * the job does not wait for its acknowledgements.
+ */
+static bool
+check_not_degraded(struct turn *t)
+{
+	const struct control_outcome *stored = degraded_outcome(t);
+	const struct member *replica;
+	struct promotion p = { .world = t->w,
+		.primary = t->record->primary,
+		.former = t->job->server,
+		.lost = "" };
+	struct outcome now;
+
+	if (stored == NULL || !has_switched_over(t))
+		return true;
+	/* A probe shows neither an erased SQL error nor a lost replica. */
+	replica = stored->replica[0] != '\0'
+		      ? world_find(t->w, key_of_text(stored->replica, t->a))
+		      : NULL;
+	if (VIOLATED("degraded_replica",
+		replica != NULL && !(world_is_fresh(t->w, replica) &&
+				       instance_is_running(replica->in))))
+		return turn_wait(
+		    t, "%s", degraded_text(t, stored->cause, stored->action));
+	p.former_follows =
+	    may_replicate(t->w, t->server, t->primary, NULL, NULL) == ERR_NONE;
+	now = promotion_outcome(&p, t->a);
+	return !VIOLATED("degraded",
+		   now.code[0] != '\0' &&
+		       (p.former_follows || now.replica[0] != '\0')) ||
+	       turn_wait(t, "%s", degraded_text(t, now.cause, now.action));
+}
+
+void
+job_step_check_restart(struct turn *t)
+{
+	if (!turn_has_same_primary(t) || !turn_may_act(t) ||
+	    (t->job->id == 0 && !check_request(t)) || !turn_reachable(t) ||
+	    !check_not_degraded(t) || !turn_has_report(t, REPORT_SERVER) ||
+	    (!t->in->policy.restart_hook &&
+		!turn_has_privilege(t, REPORT_SERVER, "SHUTDOWN")) ||
+	    !turn_can_spare(t, t->server))
+		return;
+	t->job->identity = t->in->report[REPORT_SERVER].identity;
+	t->job->replicating = true;
+	t->job->acknowledging = t->server->in->semi_sync_replica_enabled;
+	t->job->hold = HOLD_DRAINED;
+	turn_enter(t, "drain");
+}
+
+/*
+ * A failover would wait for a restarting server that the last probe of the
+ * primary lists. An idle primary is slow to notice that a replica has left.
+ */
+static bool
+is_primary_still_counting(const struct turn *t)
+{
+	const struct job_result *stop = turn_result(t, "stop-replica");
+	const struct control_ack_set *set =
+	    ack_set_established(t->c, t->record->primary);
+	bool listed = set != NULL && ack_list_has(set->members, t->job->server);
+
+	for (size_t i = 0; i < t->primary->in->replicas.n; i++)
+		listed = listed ||
+			 key_eq(t->primary->in->replicas.at[i], t->job->server);
+	return listed && stop != NULL &&
+	       wall_sub(t->w->now, stop->at).us < DEPARTURE_LIMIT.us;
+}
+
+void
+job_step_drain(struct turn *t)
+{
+	if (!turn_has_same_primary(t) || !turn_may_act(t) ||
+	    !turn_reachable(t) ||
+	    (!has_switched_over(t) && !check_undamaged(t)))
+		return;
+	/* A shorter uptime would hide the restart. */
+	if (VIOLATED("drain", wall_sub(t->w->now, t->job->step_began).us <
+				  t->in->policy.drain.us) ||
+	    t->server->health.uptime < UPTIME_MIN_S)
+		return;
+	if (turn_acknowledges(t, t->server)) {
+		if (turn_can_spare(t, t->server))
+			turn_act(t, JOB_OPERATION, "stop-replica", KEY_NONE);
+	} else if (VIOLATED("departed", is_primary_still_counting(t))) {
+		turn_wait(t,
+		    "Waiting until the primary no longer counts %s as a "
+		    "semi-sync replica",
+		    t->name);
+	} else if (turn_handed_over(t)) {
+		t->job->booted = server_booted(t->server);
+		t->job->hold = HOLD_RESTARTING;
+		turn_enter(t, "restart");
+	}
+}
+
+/* A hook can take minutes before it stops the server, as in a package upgrade.
+ */
+bool
+job_must_resume(const struct job_input *in)
+{
+	const struct member *m = world_find(in->world, in->job->server);
+
+	return in->job->hold == HOLD_RESTARTING && in->record != NULL &&
+	       m != NULL && world_is_fresh(in->world, m) && m->in->read_only &&
+	       m->in->io_state == THREAD_STOPPED &&
+	       key_eq(m->in->source_key, in->record->primary) &&
+	       job_blocks_commits(in) && !job_is_suspended(in);
+}
+
+void
+job_step_restart(struct turn *t)
+{
+	bool by_hook = t->in->policy.restart_hook;
+	const struct job_result *last = &t->in->result;
+	bool running = t->server != NULL && world_is_fresh(t->w, t->server);
+
+	if (last->err.code != ERR_NONE &&
+	    (by_hook || last->err.code != ERR_UNREACHABLE)) {
+		turn_fail(t, "Cannot restart %s%s: %s", t->name,
+		    by_hook ? ""
+			    : " with RESTART (without a supervisor, set "
+			      "RestartProcesses)",
+		    last->err.text);
+	} else if (running && server_restarted(t->server, t->job->booted)) {
+		t->job->hold = HOLD_DRAINED;
+		t->job->booted_writable = !t->server->in->read_only;
+		turn_enter(t, "attach");
+	} else if (!running) {
+		turn_wait(t,
+		    "Waiting for %s to start. If no supervisor or hook starts "
+		    "it, start it by hand",
+		    t->name);
+	} else if (last->what != NULL &&
+		   wall_sub(t->w->now, last->at).us < SHUTDOWN_TIME.us) {
+		turn_wait(t, "Waiting for %s to restart", t->name);
+	} else if (VIOLATED("restart_yields", job_must_resume(t->in))) {
+		turn_fail(t,
+		    "%s has not restarted, and commits on %s wait for it as a "
+		    "semi-sync replica",
+		    t->name, turn_name(t, t->record->primary));
+	} else if (last->what != NULL) {
+		if (turn_has_same_primary(t))
+			turn_wait(t,
+			    "%s has succeeded, and %s has not restarted yet. "
+			    "If it "
+			    "does not, restart it or cancel the job",
+			    last->what, t->name);
+	} else if (t->primary == NULL || !world_is_fresh(t->w, t->primary)) {
+		/* The hold would keep a failover from promoting the server. */
+		turn_fail(t, "The primary is unreachable");
+	} else if (turn_has_same_primary(t) && turn_may_act(t)) {
+		if (!by_hook)
+			turn_statement(t, "RESTART");
+		turn_act(t, by_hook ? JOB_HOOK : JOB_SQL,
+		    by_hook ? HOOK_KEY : "RESTART", KEY_NONE);
+	}
+}

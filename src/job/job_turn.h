@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One decision about one job; for job*.c only. */
+#ifndef ORC_JOB_JOB_TURN_H
+#define ORC_JOB_JOB_TURN_H
+
+#include "job/job.h"
+#include "authority/mutant.h"
+#include "topology/position/history.h"
+
+/* A safety check, which the mutation test can switch off by its name. */
+#define VIOLATED(name, condition) ((condition) && !MUTATED(name))
+
+enum step_flags {
+	REPORTS = 1 << 0,
+	CHECKS = 1 << 1,
+	REPLICAS = 1 << 2,
+	UNLIMITED = 1 << 3,
+	OBSERVES = 1 << 4,
+	HIDDEN = 1 << 5,
+	SETTINGS = 1 << 6,
+	FINISHES = 1 << 7,
+};
+
+struct turn {
+	const struct job_input *in;
+	struct job_decision *out;
+	struct control_job *job; /* the row of the decision */
+	const struct world *w;
+	const struct control *c;
+	const struct control_cluster_record *record;
+	struct arena *a;
+	const struct member *server, *primary; /* NULL: not in the inventory */
+	const char *name;		       /* of the server */
+};
+
+struct job_step {
+	enum job_kind kind;
+	unsigned flags;
+	const char *name, *does;
+	void (*run)(struct turn *t);
+};
+/* Ended by a row without a name. */
+extern const struct job_step job_steps[];
+const struct job_step *job_step_of(const struct control_job *job);
+
+void job_step_check_rebuild(struct turn *t);
+void job_step_fence(struct turn *t);
+void job_step_compare(struct turn *t);
+void job_step_save(struct turn *t);
+void job_step_prepare(struct turn *t);
+void job_step_copy(struct turn *t);
+void job_step_verify(struct turn *t);
+void job_step_attach(struct turn *t);
+void job_step_catch_up(struct turn *t);
+void job_step_restore(struct turn *t);
+void job_step_check_restart(struct turn *t);
+void job_step_drain(struct turn *t);
+void job_step_restart(struct turn *t);
+void job_step_switchover(struct turn *t);
+void job_step_await_window(struct turn *t);
+
+void
+turn_open(struct turn *t, const struct job_input *in, struct job_decision *out);
+const char *turn_name(const struct turn *t, struct key key);
+/* The member of the job's cluster, if it is known and not released; or NULL. */
+const struct control_cluster_member *
+turn_member(const struct turn *t, const struct member *m);
+
+/* ---- decisions; those with a result return false, to end a chain of checks */
+
+#define TURN_FORMAT __attribute__((format(printf, 2, 3)))
+void turn_enter(struct turn *t, const char *step);
+void turn_succeed(struct turn *t);
+/* The condition may pass. A job that is only requested is refused. */
+bool turn_wait(struct turn *t, const char *format, ...) TURN_FORMAT;
+/* Ends the job, after starting replication again if the job stopped it. */
+bool turn_fail(struct turn *t, const char *format, ...) TURN_FORMAT;
+void turn_warn(struct turn *t, const char *format, ...) TURN_FORMAT;
+/* Fails a rebuild whose server still has its data; see job_blocks_commits(). */
+void turn_yield_to_commits(struct turn *t);
+/* Asks for an action, but pauses before it repeats one. */
+bool turn_act(struct turn *t, enum job_action action, const char *what,
+    struct key target);
+void turn_statement(struct turn *t, const char *format, ...) TURN_FORMAT;
+/* The result of that action, if it was the last one of this step; or NULL. */
+const struct job_result *turn_result(const struct turn *t, const char *what);
+
+/* ---- checks: true if the step may go on; otherwise they have decided ---- */
+
+/* The cluster has a writable primary, and nothing forbids changes. */
+bool turn_may_act(struct turn *t);
+/* No promotion has taken place, except for the job's own switchover. */
+bool turn_has_same_primary(struct turn *t);
+/* The server is in the inventory, and has just been probed. */
+bool turn_reachable(struct turn *t);
+/* The report could be read. */
+bool turn_has_report(struct turn *t, unsigned which);
+/* Commits have enough acknowledging replicas without that server. */
+bool turn_can_spare(struct turn *t, const struct member *m);
+/* Another replica has received what the stopped server may have acknowledged.
+ */
+bool turn_handed_over(struct turn *t);
+/* The topology account has a global privilege; needs a full report. */
+bool turn_has_privilege(struct turn *t, unsigned which, const char *privilege);
+
+/* Whether a member counts towards the acknowledgements of the primary. */
+bool turn_acknowledges(const struct turn *t, const struct member *m);
+uint64_t turn_other_acknowledgers(const struct turn *t, const struct member *m);
+/* Whether the primary lacks semi-sync replicas, apart from the job's server. */
+bool turn_commits_wait(const struct turn *t);
+
+/* ---- job_check.c ---- */
+
+/* The named donor, or the best one; KEY_NONE if there is none. */
+struct key rebuild_donor(const struct turn *t);
+/* In that case, why each member is unfit. */
+const char *rebuild_no_donor(const struct turn *t);
+/* Everything that can be checked before data is dropped; needs full reports. */
+bool rebuild_check(struct turn *t);
+/* The transactions of the server that the primary lacks; needs reports. */
+const char *rebuild_extra(struct turn *t);
+
+/* ---- job_auto.c ---- */
+
+/*
+ * Why a client may have been told that one of the server's extra transactions
+ * (text) had committed; NULL if that is impossible. file is their saved copy,
+ * or NULL if the binary logs have not been read yet.
+ */
+const char *auto_doubt(const struct turn *t, const char *text,
+    const struct control_saved_file *file);
+
+/* ---- job_restart.c ---- */
+
+/* The next server of a rolling restart that is not in "done"; or NULL. */
+const struct member *restart_next(const struct turn *t, const char *done);
+/* The servers that have restarted so far, separated by commas. */
+const char *restart_done(const struct turn *t);
+/* The server has caught up: goes on to the next one, or to the switchover. */
+void restart_advance(struct turn *t);
+
+#endif

@@ -1,0 +1,15 @@
+# SPDX-License-Identifier: Apache-2.0
+src_recovery_librecovery_a_SOURCES += \
+	%D%/extra.c \
+	%D%/extra.h \
+	%D%/job.c \
+	%D%/job.h \
+	%D%/job_attach.c \
+	%D%/job_auto.c \
+	%D%/job_check.c \
+	%D%/job_rebuild.c \
+	%D%/job_report.def \
+	%D%/job_restart.c \
+	%D%/job_show.c \
+	%D%/job_steps.def \
+	%D%/job_turn.h

@@ -1,0 +1,21 @@
+# SPDX-License-Identifier: Apache-2.0
+src_recovery_librecovery_a_SOURCES += \
+	%D%/durability.c \
+	%D%/durability.h \
+	%D%/former_identity.c \
+	%D%/former_identity.h \
+	%D%/reconcile.c \
+	%D%/reconcile.def \
+	%D%/reconcile.h \
+	%D%/reconcile_adopt.c \
+	%D%/reconcile_baseline.c \
+	%D%/reconcile_conflict.c \
+	%D%/reconcile_durability.c \
+	%D%/reconcile_fence.c \
+	%D%/reconcile_member.c \
+	%D%/reconcile_pass.c \
+	%D%/reconcile_pass.h \
+	%D%/reconcile_primary.c \
+	%D%/reconcile_receiver.c \
+	%D%/reconcile_rejoin.c \
+	%D%/reconcile_rewind.c

@@ -1,0 +1,174 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Runs the rules of reconcile.def; see reconcile.h. */
+#include "config.h"
+
+#include "base/mem.h"
+#include "control/job.h"
+#include "authority/mutant.h"
+#include "reconcile/reconcile_pass.h"
+
+#define BACKOFF_FIRST DUR_S(2)
+/* Doublings of the backoff: up to 8 s where writes are at stake, else 256 s. */
+enum { DOUBLINGS_URGENT = 2, DOUBLINGS = 7 };
+
+enum rule_class { CLASS_RECORD, CLASS_FENCE, CLASS_COMPLETE, CLASS_REPAIR };
+
+static const struct rule {
+	const char *name;
+	enum rule_class class;
+	bool (*cluster)(struct pass *p);
+	bool (*member)(struct pass *p, const struct subject *s);
+} rules[] = {
+#define CLUSTER_RULE(name, class, text) \
+	{ #name, CLASS_##class, rule_##name, NULL },
+#define MEMBER_RULE(name, class, text) \
+	{ #name, CLASS_##class, NULL, rule_##name },
+#include "reconcile/reconcile.def"
+#undef CLUSTER_RULE
+#undef MEMBER_RULE
+};
+
+/* The last class of rules that applies now. */
+static enum rule_class
+allowed_class(const struct pass *p)
+{
+	if ((p->in->policy.noop && !MUTATED("obey_noop")) ||
+	    (record_is_paused(p->record, p->w->now) && !MUTATED("obey_pause")))
+		return CLASS_RECORD;
+	if (p->record->recovery != 0 ||
+	    (p->record->conflict && !MUTATED("obey_conflict")))
+		return CLASS_FENCE;
+	if (control_recoveries_disabled(p->c) && !MUTATED("obey_switch"))
+		return CLASS_COMPLETE;
+	return CLASS_REPAIR;
+}
+
+/* A server that is held by a job, or that lacks its data, is only fenced. */
+static bool
+applies_to(
+    const struct pass *p, const struct rule *rule, const struct subject *s)
+{
+	return rule->class == CLASS_FENCE ||
+	       rule->member == rule_note_read_only ||
+	       (server_hold(p->c, s->key) == HOLD_NONE &&
+		   server_incomplete(p->c, s->in) == NULL);
+}
+
+/* Returns true if the pass ends here. */
+static bool
+apply(struct pass *p, const struct rule *rule)
+{
+	if (rule->cluster != NULL)
+		return rule->cluster(p);
+	for (size_t i = 0; i < p->others; i++) {
+		struct subject *s = &p->other[i];
+
+		if (s->m != NULL && !s->done && applies_to(p, rule, s))
+			s->done = rule->member(p, s);
+	}
+	return false;
+}
+
+static void
+decide_authority(struct pass *p)
+{
+	struct authority_case c = { .world = p->w,
+		.record = p->record,
+		.may_miss_failover = pass_may_miss_failover(p),
+		.memory = p->in->memory->authority };
+
+	p->authority = authority_decide(&c, p->arena);
+	p->in->memory->authority = p->authority.memory;
+}
+
+void
+reconcile(const struct reconcile_input *in, struct actions *out)
+{
+	enum rule_class allowed;
+	struct pass p;
+
+	pass_open(&p, in, out);
+	decide_authority(&p);
+	allowed = allowed_class(&p);
+	if (p.authority.result != AUTHORITY_KEEP)
+		pass_wake(&p, WAKE_LATER);
+	if (record_is_paused(p.record, p.w->now))
+		pass_wake(&p, WAKE_LATER);
+	if (p.record->progress != PROGRESS_STABLE || p.record->conflict)
+		pass_wake(&p, WAKE_LATER);
+	/* New transactions can prove a cutover, but start no pass. */
+	if (p.record->writers[0] != '\0' && !pass_primary_writable(&p))
+		pass_wake(&p, WAKE_LATER);
+	for (size_t i = 0; i < MEM_COUNT(rules); i++)
+		if (rules[i].class <= allowed && !MUTATED(rules[i].name) &&
+		    apply(&p, &rules[i]))
+			return;
+	if (!p.confirming)
+		in->memory->shape_since = (wall_t){ 0 };
+	if (!p.checkpointing)
+		in->memory->checkpoint.since = (wall_t){ 0 };
+}
+
+static void
+back_off(struct attempt *a, bool failed, wall_t now)
+{
+	unsigned most = a->purpose <= FOR_WRITES ? DOUBLINGS_URGENT : DOUBLINGS;
+	struct backoff *b = &a->backoff[a->purpose];
+
+	b->failures = failed ? b->failures + 1 : 0;
+	b->until =
+	    wall_add(now, DUR_US(BACKOFF_FIRST.us
+				 << (b->failures < most ? b->failures : most)));
+}
+
+void
+reconcile_result(const struct reconcile_input *in,
+    const struct operation_result *result, struct actions *out)
+{
+	const struct subject *s;
+	char name[KEY_TEXT_MAX];
+	struct attempt *a;
+	struct pass p;
+
+	pass_open(&p, in, out);
+	a = pass_attempt(
+	    &p, &(struct subject){ .name = key_text(result->server, name) });
+	a->running = false;
+	if (a->obsolete)
+		return;
+	/* Another operation had the lock. The next attempt waits only for that.
+	 */
+	if (result->code == ERR_EXISTS &&
+	    (a->purpose == FOR_FENCE || a->purpose == FOR_FEWER_ACKS ||
+		a->purpose == FOR_MORE_ACKS))
+		return;
+	/* Equal backoffs would make two operations collide every time. */
+	back_off(a, result->code != ERR_NONE && result->code != ERR_EXISTS,
+	    p.w->now);
+	s = pass_find(&p, result->server);
+	if (s == NULL || !subject_left_behind(s))
+		return;
+	if (a->purpose == FOR_FENCE && s->seen && !s->in->read_only)
+		pass_log(&p, LOG_ERROR,
+		    "Former primary %s is writable and could not be fenced: "
+		    "%s. Set read_only=1 on it",
+		    s->name,
+		    result->code != ERR_NONE ? result->error
+					     : "read_only was cleared again");
+	else if (a->purpose == FOR_REJOIN || a->purpose == FOR_COMPARISON ||
+		 result->divergence != DIVERGENCE_UNKNOWN)
+		rejoin_finished(&p, s, a, result);
+}
+
+void
+reconcile_memory_fini(struct reconcile_memory *memory)
+{
+	struct attempt *a;
+
+	mem_free(memory->checkpoint.file);
+	mem_free(memory->checkpoint.history);
+	while ((a = memory->attempts) != NULL) {
+		memory->attempts = a->next;
+		mem_free(a);
+	}
+}

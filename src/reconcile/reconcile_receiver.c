@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Rules for replication connections that a network fault has broken. A replica
+ * itself notices a silent fault only after replica_net_timeout.
+ */
+#include "config.h"
+
+#include <string.h>
+
+#include "analysis/primary_alert.h"
+#include "analysis/rewind.h"
+#include "analysis/witness.h"
+#include "base/digest.h"
+#include "control/ack_set.h"
+#include "plan/rules/preflight.h"
+#include "plan/rules/reach.h"
+#include "plan/sql.h"
+#include "reconcile/reconcile_pass.h"
+
+#define STARVED_AFTER DUR_S(3)
+
+static uint64_t
+received_digest(const struct subject *s)
+{
+	const struct coord *at = &s->in->read_coord;
+
+	return digest_num(
+	    digest_str(DIGEST_START, at->file), (uint64_t)at->pos);
+}
+
+/* A renewal goes on after another replica has released the commits. */
+static bool
+is_being_renewed(const struct pass *p, const struct subject *s)
+{
+	for (const struct attempt *a = p->in->memory->attempts; a != NULL;
+	     a = a->next)
+		if (strcmp(a->key, s->name) == 0)
+			return a->received == received_digest(s) && !a->renewed;
+	return false;
+}
+
+/* Whether commits wait for this replica, or are not durable without it. */
+static bool
+is_needed(const struct pass *p, const struct subject *s)
+{
+	return pass_primary_writable(p) && s->seen &&
+	       s->row->role == ROLE_REPLICA &&
+	       key_eq(s->in->source_key, p->primary.key) &&
+	       instance_is_running(s->in) && s->in->semi_sync_replica_enabled &&
+	       (is_being_renewed(p, s) ||
+		   alert_commits_blocked(p->primary.in) ||
+		   alert_commit_is_stuck(p->primary.m) ||
+		   ack_set_runs_alone(p->c, p->primary.key));
+}
+
+/*
+ * MariaDB can freeze when a semi-sync replica reconnects while its old dump
+ * thread has a silent connection. Returns false until that thread was ended.
+ */
+static bool
+end_dump_thread(struct pass *p, const struct subject *s)
+{
+	struct attempt *a = pass_attempt(p, s);
+
+	if (!sql_is_mariadb(p->primary.in))
+		return true;
+	if (!a->dump_ended)
+		a->dump_ended = pass_operate(p, &p->primary, FOR_DISCONNECT,
+				    "disconnect-replica", s->key) != NULL;
+	return a->dump_ended && !pass_attempt(p, &p->primary)->running;
+}
+
+/* Once for each position, so that a large event can arrive on a slow link. */
+bool
+rule_renew_connection(struct pass *p, const struct subject *s)
+{
+	struct attempt *a;
+	uint64_t received;
+
+	if (!p->in->policy.managed || !is_needed(p, s) || p->undecided ||
+	    rewind_of(p->c, p->primary.key) != NULL ||
+	    control_downtime(p->c, s->key) != NULL ||
+	    !witness_can_be_asked(p->c, s->in))
+		return false;
+	pass_wake(p, WAKE_LATER);
+	if (!reach_lacks_logged(s->in, p->primary.in, p->arena))
+		return false;
+	a = pass_attempt(p, s);
+	received = received_digest(s);
+	if (a->received != received) {
+		a->received = received;
+		a->starved_since = p->w->now;
+		a->renewed = a->dump_ended = false;
+	}
+	if (a->renewed ||
+	    wall_sub(s->m->health.last_seen, a->starved_since).us <
+		STARVED_AFTER.us ||
+	    !pass_confirmed(p) || !end_dump_thread(p, s) ||
+	    !pass_restart_receiver(p, s))
+		return false;
+	a->renewed = true;
+	pass_log(p, LOG_NOTICE,
+	    "Restarting the I/O thread of %s, which is connected to the "
+	    "primary %s but receives nothing",
+	    s->name, p->primary.name);
+	return true;
+}
+
+bool
+rule_note_working_link(struct pass *p, const struct subject *s)
+{
+	if (!s->seen || !s->in->io_running ||
+	    !preflight_cannot_reach(p->c, s->key, s->in->source_key))
+		return false;
+	PASS_COMMAND(p, untag, .key = s->key, .name = CONTROL_CANNOT_REACH);
+	return true;
+}

@@ -1,0 +1,629 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What stands in the way of a failover before it is needed: concerns.def. */
+#include "config.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "status/forecast.h"
+#include "analysis/note.h"
+#include "analysis/primary_alert.h"
+#include "analysis/rewind.h"
+#include "control/job.h"
+#include "control/record.h"
+#include "plan/make.h"
+#include "plan/outcome.h"
+#include "plan/rules/applier_lock.h"
+#include "plan/rules/preflight.h"
+#include "plan/rules/semi.h"
+#include "plan/rules/relay_log.h"
+#include "plan/sql.h"
+
+/* A source that waits for longer than this does not give up in practice. */
+#define WAITS_FOR_EVER DUR_S(3600)
+
+static const struct concern_row concerns[CONCERNS] = {
+#define CONCERN(symbol, name, dimension, severity, remedy, text, fix) \
+	[CONCERN_##symbol] = { name, text, fix, DIMENSION_##dimension, \
+		SEVERITY_##severity, REMEDY_##remedy },
+#include "status/concerns.def"
+#undef CONCERN
+};
+
+const struct concern_row *
+concern_row(enum concern what)
+{
+	assert((unsigned)what < CONCERNS);
+	return &concerns[what];
+}
+
+const char *
+concern_name(enum concern what)
+{
+	return concern_row(what)->name;
+}
+
+const char *
+concern_text(enum concern what)
+{
+	return concern_row(what)->text;
+}
+
+bool
+concern_breaks_promise(enum concern what)
+{
+	return concern_row(what)->dimension == DIMENSION_DURABLE;
+}
+
+const char *
+forecast_command(struct forecast *f, const char *command, struct key server)
+{
+	const char *name = alert_server_text(server, &f->arena);
+	const char *quote = name[0] == '[' ? "'" : ""; /* from the shell */
+
+	f->recommends_rebuild |= strcmp(command, "rebuild") == 0;
+	return arena_printf(&f->arena, "orchestrator-client -c %s -i %s%s%s",
+	    command, quote, name, quote);
+}
+
+const struct forecast_concern *
+forecast_obstacle(const struct forecast *f, enum dimension dimension)
+{
+	for (size_t i = 0; i < f->concerns; i++)
+		if (f->concern[i].severity >= SEVERITY_WARNING &&
+		    concern_row(f->concern[i].what)->dimension == dimension)
+			return &f->concern[i];
+	return NULL;
+}
+
+struct forecast_concern *
+forecast_add(struct forecast *f, enum concern what, struct key server,
+    const char *why, const char *cure)
+{
+	struct forecast_concern *more, *c;
+
+	/* Room for 8, 16, 32...: full when concerns is one of these. */
+	if (f->concerns == 0 ||
+	    (f->concerns >= 8 && (f->concerns & (f->concerns - 1)) == 0)) {
+		more = arena_alloc(&f->arena, (f->concerns < 8 ? 8 :
+		    f->concerns * 2) * sizeof *more);
+		if (f->concerns > 0)
+			memcpy(more, f->concern, f->concerns * sizeof *more);
+		f->concern = more;
+	}
+	c = &f->concern[f->concerns++];
+	*c = (struct forecast_concern){
+		.what = what,
+		.severity = concern_row(what)->severity,
+		.server = key_is_none(server) ? KEY_NONE :
+						key_dup(server, &f->arena),
+		.why = arena_strdup(&f->arena, why),
+		.cure = arena_strdup(&f->arena, cure),
+		.remedy = cure[0] != '\0' ? concern_row(what)->remedy :
+					    REMEDY_MANUAL,
+	};
+	c->command = c->cure;
+	c->run_on = c->server;
+	return c;
+}
+
+/* ---- one server ---- */
+
+struct view {
+	struct forecast *f;
+	const struct forecast_case *c;
+	const struct member *m;
+	const struct instance *in;
+	bool is_primary;
+	bool acknowledges; /* a replica whose word counts for semi-sync */
+};
+
+#define ADD(v, what, cure, ...) \
+	forecast_add((v)->f, CONCERN_##what, (v)->in->key, \
+	    arena_printf(&(v)->f->arena, __VA_ARGS__), (cure))
+
+const char *
+forecast_unreachable_fix(struct forecast *f, const struct world *w,
+    const struct member *m)
+{
+	if (preflight_disk_full(w, m))
+		return concern_row(CONCERN_DISK_FULL)->fix;
+	if (m->health.error_code != ERR_DENIED)
+		return NULL;
+	return arena_printf(&f->arena, "The server is running, but refuses the "
+	    "topology account. Correct or create that account there, with "
+	    "sql_log_bin=0. If its data directory was replaced, then run %s",
+	    forecast_command(f, "rebuild", m->in->key));
+}
+
+static void
+look_reach(struct view *v)
+{
+	const char *error = v->m->health.error;
+
+	if (v->m->health.failures == 0 && world_hangs(v->c->w, v->m))
+		error = "no answer to the health check";
+	if (!world_is_fresh(v->c->w, v->m))
+		ADD(v, UNREACHABLE, "", "is unreachable%s%s",
+		    error != NULL && error[0] != '\0' ? ": " : "",
+		    error != NULL ? error : "")->fix = v->is_primary ? NULL :
+		    forecast_unreachable_fix(v->f, v->c->w, v->m);
+}
+
+/*
+ * On a replica, a logged GRANT would be an errant transaction. A primary of an older
+ * release series may not know the privilege.
+ */
+static void
+look_privileges(struct view *v)
+{
+	const struct member *primary = v->c->primary;
+	const struct instance *in = v->in;
+	bool primary_down = primary != NULL && !v->is_primary &&
+	    !world_is_fresh(v->c->w, primary) && world_is_fresh(v->c->w, v->m);
+	bool local = primary_down || (primary != NULL && may_is_older(primary->in, in));
+	bool unlock = in->super_read_only && !sql_is_mariadb(in);
+	struct forecast_concern *c;
+	const char *sql;
+
+	if (in->missing_rights[0] == '\0')
+		return;
+	sql = arena_printf(&v->f->arena, "GRANT %s ON *.* TO %s",
+	    in->missing_rights, v->c->account);
+	if (local)
+		sql = arena_printf(&v->f->arena, "SET sql_log_bin = 0; %s%s%s",
+		    unlock ? "SET GLOBAL super_read_only = 0; " : "", sql,
+		    unlock ? "; SET GLOBAL super_read_only = 1" : "");
+	c = ADD(v, PRIVILEGE, sql, "does not grant %s to the topology account",
+	    in->missing_rights);
+	if (!local && primary != NULL)
+		c->run_on = primary->in->key;
+	if (primary_down && in->lacks_failover_rights)
+		c->severity = SEVERITY_WARNING;
+}
+
+/* The lowest server_id above the server's own that no member has. */
+static uint32_t
+unused_server_id(const struct view *v)
+{
+	uint32_t id = (uint32_t)v->in->server_id;
+	bool used;
+
+	do {
+		used = ++id == 0;
+		for (size_t i = 0; !used && i < v->c->members; i++)
+			used = v->c->member[i]->in->server_id == id;
+	} while (used);
+	return id;
+}
+
+/* A source learns the server_id of a replica only when that connects. */
+static const char *
+change_server_id(const struct view *v)
+{
+	struct buf b = { 0 };
+	const char *sql;
+
+	buf_printf(&b, "SET GLOBAL server_id = %" PRIu32, unused_server_id(v));
+	if (!v->is_primary && v->in->io_state > THREAD_STOPPED && v->in->sql_running) {
+		buf_str(&b, "; ");
+		sql_threads(&b, v->in, SQL_STOP_RECEIVER);
+		buf_str(&b, "; ");
+		sql_threads(&b, v->in, SQL_START_RECEIVER);
+	}
+	sql = arena_strdup(&v->f->arena, buf_text(&b));
+	buf_fini(&b);
+	return sql;
+}
+
+/* Another member that was copied together with its auto.cnf; or NULL. */
+static const struct instance *
+find_same_uuid(const struct view *v)
+{
+	for (size_t i = 0; v->in->server_uuid[0] != '\0' && i < v->c->members; i++) {
+		const struct member *other = v->c->member[i];
+
+		if (other != v->m && world_is_fresh(v->c->w, other) &&
+		    strcmp(other->in->server_uuid, v->in->server_uuid) == 0)
+			return other->in;
+	}
+	return NULL;
+}
+
+static bool
+shares_id(const struct view *v)
+{
+	for (size_t i = 0; v->in->server_id != 0 && i < v->c->members; i++)
+		if (v->c->member[i] != v->m && world_is_fresh(v->c->w, v->c->member[i]) &&
+		    v->c->member[i]->in->server_id == v->in->server_id)
+			return true;
+	return find_same_uuid(v) != NULL;
+}
+
+static void
+look_ids(struct view *v)
+{
+	const struct instance *copy = find_same_uuid(v);
+	char text[KEY_TEXT_MAX];
+
+	if (copy != NULL && key_cmp(v->in->key, copy->key) > 0 &&
+	    world_is_fresh(v->c->w, v->m))
+		ADD(v, SERVER_ID, "", "has the same server_uuid as %s",
+		    key_text(copy->key, text))->fix = "Stop the server that is the "
+		    "copy, delete auto.cnf in its data directory, and start it again";
+	for (size_t i = 0; i < v->c->members; i++) {
+		const struct instance *other = v->c->member[i]->in;
+
+		if (other->server_id != v->in->server_id ||
+		    other->server_id == 0 ||
+		    key_cmp(v->in->key, other->key) <= 0)
+			continue;
+		ADD(v, SERVER_ID, change_server_id(v),
+		    "has server_id=%" PRIu64 ", like %s", v->in->server_id,
+		    key_text(other->key, text));
+		return;
+	}
+}
+
+static void
+look_primary(struct view *v)
+{
+	const struct instance *in = v->in;
+	const char *source = in->semi_sync_source_new ? "source" : "master";
+	const struct control_cluster_tenure *lost = semi_lost_tenure(v->c->w, in);
+	const char *more = "add a semi-sync replica";
+	uint64_t left = 0;
+
+	if (lost != NULL)
+		ADD(v, PRIMARY_PLUGIN, semi_restore_sql(in, lost, &v->f->arena),
+		    "lacks a semi-sync plugin and commits without waiting for a "
+		    "replica, although the cluster used semi-sync");
+	if (in->disabled_events > 0)
+		ADD(v, EVENTS, "run ALTER EVENT ... ENABLE on the primary, also in "
+		    "PostMasterFailoverProcesses",
+		    "is the primary, and does not run %" PRIu64 " scheduled events "
+		    "that replication has disabled", in->disabled_events);
+	if (in->log_bin && in->sync_binlog != 1)
+		ADD(v, LOG_SYNC, "SET GLOBAL sync_binlog = 1", "has sync_binlog=%"
+		    PRIu64 " and can lose binlog events in a crash",
+		    in->sync_binlog);
+	if (!in->semi_sync_source_enabled)
+		return;
+	if (in->semi_sync_source_timeout_ms < (uint64_t)WAITS_FOR_EVER.us / 1000)
+		ADD(v, FALL_BACK, arena_printf(&v->f->arena,
+		    "SET GLOBAL rpl_semi_sync_%s_timeout = 4294967295", source),
+		    "falls back to asynchronous replication after %" PRIu64 " ms "
+		    "without an acknowledgement",
+		    in->semi_sync_source_timeout_ms);
+	if (!in->semi_sync_waits_alone)
+		ADD(v, FALL_BACK, arena_printf(&v->f->arena,
+		    "SET GLOBAL rpl_semi_sync_%s_wait_no_%s = ON", source,
+		    in->semi_sync_source_new ? "replica" : "slave"),
+		    "falls back to asynchronous replication when too few "
+		    "semi-sync replicas are connected");
+	for (size_t i = 0; i < v->c->members; i++) {
+		const struct member *r = v->c->member[i];
+
+		if (r == v->m || !world_is_fresh(v->c->w, r))
+			continue;
+		left += r->in->semi_sync_replica_enabled;
+		if (!r->in->semi_sync_replica_enabled && r->in->semi_sync_available &&
+		    key_eq(r->in->source_key, in->key))
+			more = arena_printf(&v->f->arena, "add a semi-sync replica, "
+			    "or run %s", forecast_command(v->f,
+				"enable-semi-sync-replica", r->in->key));
+	}
+	if (left < in->semi_sync_wait_count + 1 &&
+	    v->c->w->policy->durability.mode == DURABILITY_OFF)
+		ADD(v, FEW_ACKS, more,
+		    "has a wait count of %" PRIu64 ", and its successor would "
+		    "have %" PRIu64 " semi-sync replica%s", in->semi_sync_wait_count,
+		    left > 0 ? left - 1 : 0, left == 2 ? "" : "s");
+}
+
+const char *
+forecast_erased_error(const struct world *w, const struct instance *in,
+    struct arena *a)
+{
+	const char *error = outcome_erased_error(w->control, in);
+
+	return error == NULL || !in->io_running ? NULL :
+	    arena_printf(a, "the last promotion reported \"%s\"", error);
+}
+
+/* Why a stopped SQL thread that shows no error would fail; NULL if unknown. */
+static const char *
+hidden_error(struct view *v)
+{
+	const struct control *c = v->c->w->control;
+	const struct control_cluster_member *row = c != NULL ?
+	    record_member(c, v->in->key) : NULL;
+	const char *erased;
+
+	if (v->in->sql_running || v->in->last_sql_error[0] != '\0')
+		return NULL;
+	if ((erased = forecast_erased_error(v->c->w, v->in, &v->f->arena)) != NULL)
+		return erased;
+	if (row != NULL && row->divergence == DIVERGENCE_DIVERGED)
+		return arena_printf(&v->f->arena, "it has %s", row->detail);
+	if (relay_log_violates_strict_mode(v->in, &v->f->arena))
+		return "its relay log conflicts with an errant transaction "
+		    "(gtid_strict_mode)";
+	return NULL;
+}
+
+/* Whether the source denies the channel, whose user has a configured password. */
+static bool
+may_have_old_password(const struct view *v, const struct member *source)
+{
+	const struct preflight *p = preflight_of(v->c->w, v->m);
+
+	return !v->in->io_running && v->in->sql_running &&
+	    preflight_is_login_error(v->in->last_io_errno) && source != NULL &&
+	    world_is_fresh(v->c->w, source) &&
+	    rewind_of(v->c->w->control, source->in->key) == NULL &&
+	    p != NULL && p->rejoin_same_user;
+}
+
+static bool
+has_connected_sibling(const struct view *v)
+{
+	const struct world *w = v->c->w;
+
+	for (size_t i = 0; i < w->n; i++)
+		if (key_eq(w->at[i]->in->source_key, v->in->source_key) &&
+		    w->at[i]->in->io_running && world_is_fresh(w, w->at[i]))
+			return true;
+	return false;
+}
+
+/* start-replica helps only if no error stands in the way. */
+static void
+look_threads(struct view *v)
+{
+	enum { ERROR_UNKNOWN_HOST = 2005 };
+	const struct instance *in = v->in;
+	const char *hidden = hidden_error(v);
+	const char *error = !in->sql_running && in->last_sql_error[0] != '\0' ?
+	    in->last_sql_error :
+	    !in->io_running && in->last_io_error[0] != '\0' ? in->last_io_error :
+	    hidden != NULL ? hidden : "";
+	const struct member *source = world_find(v->c->w, in->source_key);
+	const struct control_cluster_record *record = record_of(v->c->w->control,
+	    in->key);
+	bool connecting = in->io_state == THREAD_OTHER;
+	bool last_copy = !in->sql_running && relay_log_is_last_copy(v->c->w, in);
+	bool purged = in->io_state == THREAD_STOPPED && source != NULL &&
+	    may_speak(in, source->in) != MAY_NO_GTID &&
+	    preflight_has_purged(v->c->w, source, in, &v->f->arena);
+	/* A stopped I/O thread keeps the error of its last attempt to connect. */
+	bool outdated = error == in->last_io_error && (analysis_failed_to_connect(in) ||
+		(strstr(error, "same server_uuid/server_id") != NULL && !shares_id(v))) &&
+	    source != NULL && world_is_fresh(v->c->w, source) &&
+	    !preflight_is_login_error(in->last_io_errno);
+	bool source_down = !in->io_running && source != NULL &&
+	    source->health.error_code == ERR_UNREACHABLE;
+	bool can_start = (error[0] == '\0' || outdated) && !connecting && !purged &&
+	    !source_down &&
+	    !(last_copy && relay_log_is_stranded(in)) &&
+	    server_hold(v->c->w->control, in->key) == HOLD_NONE &&
+	    !in->is_detached_source && world_is_fresh(v->c->w, v->m);
+	struct forecast_concern *c;
+
+	if (in->io_running && in->sql_running)
+		return;
+	c = ADD(v, STOPPED, can_start ?
+	    forecast_command(v->f, "start-replica", in->key) : "", "%s%s%.700s",
+	    connecting && in->sql_running ? "cannot connect to its source" :
+	    in->sql_running ? "has a stopped I/O thread" :
+	    connecting && in->last_sql_error[0] == '\0' ?
+		"has a stopped SQL thread, and cannot connect to its source" :
+	    in->io_running || connecting ? "has a stopped SQL thread" :
+					   "has stopped I/O and SQL threads",
+	    error[0] != '\0' ? ": " : "", error);
+	if (error[0] == '\0' && record != NULL && record->recovery != 0) {
+		c->remedy = REMEDY_MANUAL;
+		c->cure = c->command = "";
+		c->fix = "Wait for the running failover or switchover, which stops "
+		    "replication for a time";
+	} else if (last_copy)
+		c->fix = relay_log_is_stranded(in) ?
+		    "Its relay log has the only reachable copy of some "
+		    "transactions, and START SLAVE would discard it. "
+		    RELAY_LOG_ADVICE :
+		    "Its relay log has the only reachable copy of some "
+		    "transactions. Remove the cause of any error, and run START "
+		    "SLAVE SQL_THREAD. Do not run STOP SLAVE or restart the server: "
+		    "MariaDB would discard the relay log";
+	else if (purged)
+		c->fix = arena_printf(&v->f->arena, "Its source has purged binary "
+		    "logs that the replica needs. Relocate it below a server that "
+		    "still has them and start it, or replace its data: %s",
+		    forecast_command(v->f, "rebuild", in->key));
+	else if ((connecting ? !source_down : !in->io_running && in->last_io_errno != 0) &&
+	    !analysis_failed_to_connect(in) && shares_id(v))
+		c->fix = arena_printf(&v->f->arena, "Another member has the same "
+		    "server_id or server_uuid. Follow the advice of server-id in "
+		    "orchestrator-client problems, and then run %s",
+		    forecast_command(v->f, connecting ? "restart-replica" :
+			"start-replica", in->key));
+	else if (may_have_old_password(v, source))
+		c->fix = arena_printf(&v->f->arena, "If the replica has an old "
+		    "password, run %s to give it the configured one. Otherwise check "
+		    "the replication account on its source",
+		    forecast_command(v->f, "change-master-credentials", in->key));
+	else if (!in->io_running && instance_cannot_read_source_log(in))
+		c->fix = arena_printf(&v->f->arena, "A source could not send the "
+		    "binary logs that the replica needs. If they are purged, "
+		    "relocate it below a server that still has them, and then run "
+		    "%s to clear the error. Otherwise replace its data: %s",
+		    forecast_command(v->f, "start-replica", in->key),
+		    forecast_command(v->f, "rebuild", in->key));
+	/* While the source is down, a restart could discard the relay log. */
+	else if (connecting && in->sql_running && source != NULL &&
+	    rewind_of(v->c->w->control, source->in->key) != NULL)
+		c->fix = "Its source has lost transactions. Follow the advice of "
+		    "primary-lost-transactions";
+	else if (connecting && in->sql_running && analysis_is_refused(in) &&
+	    source != NULL && source->health.failures > 0)
+		c->fix = "Check the replication account on its source";
+	else if (connecting && in->sql_running && source != NULL &&
+	    world_is_fresh(v->c->w, source) && source->health.failures == 0)
+		c->fix = arena_printf(&v->f->arena, "Check %s. The replica "
+		    "retries every %" PRIu64 " s; to retry now: %s",
+		    in->last_io_errno == ERROR_UNKNOWN_HOST ?
+			"that the name of its source resolves on its host" :
+			"the network and the replication account",
+		    in->connect_retry,
+		    forecast_command(v->f, "restart-replica", in->key));
+	else if (connecting && in->sql_running && source != NULL)
+		c->fix = "Start its source, or have the source replaced. The "
+		    "replica then reconnects. If the source is running, check the "
+		    "network between the two";
+	else if (source_down && in->last_sql_error[0] == '\0')
+		c->fix = !has_connected_sibling(v) ?
+		    "Start its source, or have the source replaced" :
+		    arena_printf(&v->f->arena, "Another replica is connected to "
+			"its source. If only orchestrator cannot reach that: %s",
+			forecast_command(v->f, "start-replica", in->key));
+	else if (!in->sql_running && in->last_sql_error[0] != '\0' &&
+	    in->gtid_errant[0] != '\0')
+		c->fix = arena_printf(&v->f->arena, "The replica has errant "
+		    "transactions (%.200s). If they did not cause the error, remove "
+		    "its cause and run %s afterwards. Otherwise save them and "
+		    "replace its data: %s", in->gtid_errant,
+		    forecast_command(v->f, "start-replica", in->key),
+		    forecast_command(v->f, "rebuild", in->key));
+	else if (hidden != NULL ||
+	    (!in->sql_running && in->last_sql_error[0] != '\0'))
+		c->fix = arena_printf(&v->f->arena, "Remove the cause of the "
+		    "error, and run %s afterwards. If the replica was written "
+		    "to, or its data differs, replace its data instead: %s",
+		    forecast_command(v->f, "start-replica", in->key),
+		    forecast_command(v->f, "rebuild", in->key));
+	else if (!can_start && in->io_state == THREAD_STOPPED && error[0] != '\0')
+		c->fix = arena_printf(&v->f->arena, "Remove the cause of the "
+		    "error, and run %s afterwards",
+		    forecast_command(v->f, "start-replica", in->key));
+}
+
+/* Until its channel is removed, the commits of a new primary look errant. */
+static bool
+is_promotion_running(const struct view *v)
+{
+	const struct control_cluster_record *r = record_of(v->c->w->control, v->in->key);
+
+	return r != NULL && r->recovery != 0;
+}
+
+/* Only the operator knows which of the two remedies applies. */
+static void
+add_errant(struct view *v)
+{
+	const struct instance *in = v->in;
+	struct forecast_concern *c = ADD(v, ERRANT, "",
+	    "has errant transactions: %.400s", in->gtid_errant);
+
+	if (relay_log_is_last_copy(v->c->w, in)) {
+		c->cure = c->fix = "Start its source first. A repair would discard its "
+		    "relay log, which has the only reachable copy of some transactions";
+		return;
+	}
+	c->cure = c->fix = arena_printf(&v->f->arena, "If the transactions "
+	    "changed data, run %s to save them and replace the replica's data. "
+	    "Only if they did not, reconcile the GTIDs: %s",
+	    forecast_command(v->f, "rebuild", in->key),
+	    forecast_command(v->f, in->supports_oracle_gtid ?
+		"gtid-errant-inject-empty" : "gtid-errant-reset-master", in->key));
+}
+
+static void
+look_replica(struct view *v)
+{
+	const struct instance *in = v->in;
+	const char *setting = !in->log_bin ? "log_bin" : sql_log_updates(in);
+
+	look_threads(v);
+	if (applier_is_locked(in) && world_is_fresh(v->c->w, v->m))
+		ADD(v, SQL_LOCKED, "", "applies nothing: its SQL thread is in the "
+		    "state \"%s\"", in->sql_lock_wait);
+	if (!in->log_bin || !in->log_replica_updates)
+		ADD(v, NO_LOG, arena_printf(&v->f->arena, "enable %s in my.cnf, "
+		    "and restart the server", setting), "has %s=OFF", setting);
+	/* Transactions from another channel only look errant. */
+	if (in->gtid_errant[0] != '\0' && !is_promotion_running(v))
+		add_errant(v);
+	if (in->offline_mode)
+		ADD(v, OFFLINE, "SET GLOBAL offline_mode = OFF",
+		    "has offline_mode=ON");
+	if (in->disabled_events > 0 &&
+	    (v->c->primary == NULL || v->c->primary->in->disabled_events == 0))
+		ADD(v, EVENTS, sql_has_super(in) ?
+		    "ALTER EVENT ... ENABLE in PostMasterFailoverProcesses" :
+		    "ALTER EVENT ... ENABLE in PostMasterFailoverProcesses. Before a "
+		    "switchover, run ALTER EVENT ... DISABLE on the primary, where "
+		    "events can write despite read_only",
+		    "has %" PRIu64 " scheduled events that replication has "
+		    "disabled",
+		    in->disabled_events);
+	if (preflight_was_filtered(v->c->w, v->m))
+		ADD(v, FILTERS, "", "%s replication filters",
+		    in->has_filters ? "has" : "may lack data, because it had");
+	if (!in->read_only)
+		ADD(v, WRITABLE, "SET GLOBAL read_only = 1",
+		    "is a writable replica (read_only=OFF)");
+}
+
+static void
+look_acknowledger(struct view *v)
+{
+	if (v->in->using_mariadb_gtid)
+		ADD(v, RELAY_RECOVERY, "", "discards its relay log at a restart "
+		    "(MariaDB with GTID); if the primary is down then, automatic "
+		    "failover is refused")->inherent = true;
+	else if (v->in->relay_log_recovery)
+		ADD(v, RELAY_RECOVERY, "set relay_log_recovery=OFF",
+		    "has relay_log_recovery=ON and discards its relay log at a "
+		    "restart");
+	if (v->in->sync_relay_log != 1)
+		ADD(v, RELAY_SYNC, "SET GLOBAL sync_relay_log = 1",
+		    "has sync_relay_log=%" PRIu64 " and can lose acknowledged "
+		    "transactions in a crash", v->in->sync_relay_log);
+}
+
+/* A promoted server can keep its source for a time, as during a backup. */
+static bool
+is_being_promoted(const struct forecast_case *c, const struct member *m)
+{
+	const struct control_cluster_record *r = record_of(c->w->control, m->in->key);
+
+	return r != NULL && r->progress == PROGRESS_PROMOTING &&
+	    key_eq(r->primary, m->in->key) && !m->in->is_co_primary;
+}
+
+void
+forecast_look(struct forecast *f, const struct forecast_case *c)
+{
+	bool semi_sync = c->primary != NULL &&
+	    c->primary->in->semi_sync_source_enabled;
+
+	for (size_t i = 0; i < c->members; i++) {
+		const struct member *m = c->member[i];
+		struct view v = { .f = f, .c = c, .m = m, .in = m->in,
+			.is_primary = m == c->primary };
+
+		look_reach(&v);
+		look_privileges(&v);
+		look_ids(&v);
+		if (v.is_primary)
+			look_primary(&v);
+		else if (!instance_is_binlog_server(m->in) &&
+		    m->in->group_name[0] == '\0' && !is_being_promoted(c, m))
+			look_replica(&v);
+		if (!v.is_primary && semi_sync &&
+		    m->in->semi_sync_replica_enabled)
+			look_acknowledger(&v);
+	}
+}

@@ -1,0 +1,270 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Concerns about the logins of replicas to a new source; see forecast_review.h.
+ */
+#include "config.h"
+
+#include "status/forecast_review.h"
+
+#include <string.h>
+
+#include "plan/make.h"
+#include "plan/rules/preflight.h"
+#include "plan/sql.h"
+
+static bool
+is_same_channel(
+    const struct review *v, const struct member *a, const struct member *b)
+{
+	const struct preflight *x = preflight_of(v->w, a);
+	const struct preflight *y = preflight_of(v->w, b);
+
+	return (x != NULL ? x->channel_account : 0) ==
+		   (y != NULL ? y->channel_account : 0) &&
+	       (x != NULL ? x->proven_account : 0) ==
+		   (y != NULL ? y->proven_account : 0) &&
+	       (x != NULL ? x->evidence : EVIDENCE_NONE) ==
+		   (y != NULL ? y->evidence : EVIDENCE_NONE) &&
+	       (x == NULL || y == NULL ||
+		   memcmp(&x->offers, &y->offers, sizeof x->offers) == 0) &&
+	       sql_is_locked(a->in) == sql_is_locked(b->in) &&
+	       a->in->allow_tls == b->in->allow_tls &&
+	       strcmp(a->in->ssl_ca, b->in->ssl_ca) == 0 &&
+	       a->in->ssl_verify.v == b->in->ssl_verify.v;
+}
+
+static void
+add_channel(struct review *v, const struct member *m)
+{
+	for (size_t i = 0; i < v->channels; i++)
+		if (is_same_channel(v, v->channel[i], m))
+			return;
+	if (v->channels < CHANNELS_MAX)
+		v->channel[v->channels++] = m;
+}
+
+/* NULL if the configured password would not repair the channel. */
+static const char *
+advise_on_old_password(
+    struct review *v, const struct member *replica, const struct member *source)
+{
+	if (!would_get_password(v, replica, source))
+		return NULL;
+	return arena_printf(&v->f->arena,
+	    "Give each replica the configured password, one at a time: %s",
+	    forecast_command(
+		v->f, "change-master-credentials", replica->in->key));
+}
+
+static void
+review_login(
+    struct review *v, const struct member *replica, const struct member *source)
+{
+	const char *user = replica->in->replication_user;
+	const struct login_result *l;
+
+	switch (preflight_connect(v->w, replica, source, &l)) {
+	case CONNECT_NO_TLS:
+		ADD(v, REPLICATION_TLS, source, "",
+		    "has TLS disabled, so %s could not replicate from it",
+		    replica == source ? "servers whose channel requires TLS"
+				      : arena_printf(&v->f->arena,
+					    "%s, whose channel requires TLS,",
+					    name_of(v, replica)));
+		break;
+	case CONNECT_MISMATCH:
+		ADD(v, REPLICATION_PROTOCOL, source, "",
+		    "could not be a source: its %s allows nothing that the "
+		    "channel of %s offers",
+		    preflight_mismatch(v->w, replica, source),
+		    name_of(v, replica));
+		break;
+	case CONNECT_FAILS:
+		/* replication-stopped has the error of its present source. */
+		if (l != NULL &&
+		    l == &preflight_of(v->w, replica)->channel_login &&
+		    preflight_of(v->w, replica)->evidence ==
+			EVIDENCE_IO_THREAD) {
+			if (replica == source)
+				ADD(v, REPLICATION_LOGIN, replica, "",
+				    "cannot log in to its source as %s: %s",
+				    user, l->error);
+			break;
+		}
+		ADD(v, REPLICATION_LOGIN, source, "",
+		    "refuses the replication user %s: %s%s", user,
+		    l != NULL ? l->error
+			      : preflight_shared_refusal(v->w, source),
+		    would_get_password(v, replica, source)
+			? ". A failover would give the replicas the configured "
+			  "password"
+			: "")
+		    ->fix = advise_on_old_password(v, replica, source);
+		break;
+	case CONNECT_REFUSED:
+		ADD(v, LOGIN_UNCHECKED, source, "",
+		    "%s the login of the replication user %s from the host of "
+		    "orchestrator: the password is wrong, or the account is "
+		    "missing, requires TLS or is restricted by host (%s)",
+		    l->was_accepted ? "no longer accepts" : "refuses", user,
+		    l->error);
+		break;
+	case CONNECT_UNKNOWN:
+		if (l != NULL)
+			ADD(v, UNCHECKED, source, "",
+			    "did not complete a test login of the replication "
+			    "user %s: %s",
+			    user, l->error);
+		break;
+	case CONNECT_WORKS: break;
+	}
+}
+
+static const char *
+advise_on_untested_login(const struct review *v, const struct preflight *p)
+{
+	if (p->rejoin_account != 0)
+		return "to have it tested, use the account of "
+		       "MySQLReplicationUser for replication";
+	if (policy_has_credentials(v->w->policy))
+		return "ask the leader, or wait for its next readiness check. "
+		       "Only the leader "
+		       "tests logins, and only if CheckReplicationLogin is on";
+	return "set MySQLReplicationUser and MySQLReplicationPassword, and "
+	       "leave CheckReplicationLogin on";
+}
+
+/* What a login from orchestrator's host cannot show about this channel. */
+static void
+review_channel(struct review *v, const struct member *m)
+{
+	const struct preflight *p = preflight_of(v->w, m);
+	const struct instance *in = m->in;
+
+	/* A failover disables the user until it has repointed the replica. */
+	if (p == NULL || p->topology.state != LOGIN_ACCEPTED ||
+	    sql_is_locked(in))
+		return;
+	if (in->allow_tls && in->ssl_cert[0] != '\0')
+		ADD(v, UNCHECKED, m, "",
+		    "replicates with a client certificate, so its login to a "
+		    "new source cannot be tested");
+	else if (p->channel_account == 0)
+		ADD(v, UNCHECKED, m, advise_on_untested_login(v, p),
+		    "replicates as %s, whose login to a new source was not "
+		    "tested",
+		    in->replication_user);
+	else if (p->channel_assumed)
+		ADD(v, UNCHECKED, m, "",
+		    "does not expose its replication password; logins of %s "
+		    "were tested with the configured one",
+		    in->replication_user)
+		    ->inherent = true;
+	if (in->allow_tls &&
+	    (in->ssl_ca[0] != '\0' || in->ssl_capath[0] != '\0'))
+		ADD(v, UNCHECKED, m, "",
+		    "would verify the certificate%s of a new source "
+		    "against a CA file on its own host",
+		    in->ssl_verify.v ? " and name" : "");
+}
+
+void
+review_logins(struct review *v)
+{
+	const struct forecast_case *c = v->c;
+
+	for (size_t i = 0; i < c->members; i++)
+		if (is_candidate(v, c->member[i]))
+			add_channel(v, c->member[i]);
+	for (size_t k = 0; k < v->channels; k++) {
+		review_channel(v, v->channel[k]);
+		for (size_t i = 0; i < c->members; i++)
+			if (is_candidate(v, c->member[i]))
+				review_login(v, v->channel[k], c->member[i]);
+	}
+}
+
+/* Such a login works only while the source has the password in its cache. */
+void
+review_public_key(struct review *v, const struct member *m)
+{
+	const struct preflight *p = preflight_of(v->w, m);
+	const struct login_result *l =
+	    p != NULL ? preflight_login(p, p->channel_account) : NULL;
+	const struct instance *in = m->in;
+	struct buf sql = { 0 };
+
+	if (l == NULL || !l->caching_sha2 || in->allow_tls ||
+	    !in->get_public_key.valid || in->get_public_key.v ||
+	    in->public_key_path[0] != '\0')
+		return;
+	sql_threads(&sql, in, SQL_STOP_RECEIVER);
+	buf_str(&sql, "; ");
+	buf_str(
+	    &sql, strcmp(sql_option_prefix(in), "SOURCE") == 0
+		      ? "CHANGE REPLICATION SOURCE TO GET_SOURCE_PUBLIC_KEY = 1"
+		      : "CHANGE MASTER TO GET_MASTER_PUBLIC_KEY = 1");
+	if (in->channel_name[0] != '\0') {
+		buf_str(&sql, " FOR CHANNEL ");
+		sql_quote(&sql, in->channel_name);
+	}
+	buf_str(&sql, "; ");
+	sql_threads(&sql, in, SQL_START_RECEIVER);
+	ADD(v, PUBLIC_KEY, m, buf_text(&sql),
+	    "replicates with caching_sha2_password and has neither TLS nor a "
+	    "public key, so it cannot log in to a source that has just "
+	    "restarted");
+	buf_fini(&sql);
+}
+
+/* ---- the former primary ---- */
+
+void
+review_rejoin(struct review *v, const struct member *successor)
+{
+	const struct preflight *p = preflight_of(v->w, successor);
+	const struct member *primary = v->c->primary;
+	const struct login_result *l, *stored;
+
+	if (may_is_older(primary->in, successor->in) &&
+	    !v->w->policy->lower_version_allowed)
+		ADD(v, REJOIN_VERSION, primary, "",
+		    "runs %s, and must be upgraded before it can rejoin %s, "
+		    "which runs %s",
+		    primary->in->version, name_of(v, successor),
+		    successor->in->version);
+	if (!policy_has_credentials(v->w->policy)) {
+		if (!successor->in->replication_credentials_available &&
+		    !primary->in->has_replication_credentials)
+			ADD(v, REJOIN_CREDENTIALS, primary, "",
+			    "has no replication credentials for a rejoin or "
+			    "switchover, and those of %s cannot be read",
+			    name_of(v, successor));
+		return;
+	}
+	/* The account of the channel has been reviewed already. */
+	if (p == NULL || p->rejoin_account == p->channel_account)
+		return;
+	l = preflight_login(p, p->rejoin_account);
+	stored = preflight_login(p, p->channel_account);
+	if (l == NULL)
+		ADD(v, UNCHECKED, primary,
+		    "check that ReplicationCredentialsQuery returns a user and "
+		    "a password",
+		    "would rejoin with credentials that could not be tested on "
+		    "%s",
+		    name_of(v, successor));
+	else if (l->state == LOGIN_FAILED ||
+		 (l->state == LOGIN_DENIED && !l->outdated &&
+		     p->rejoin_same_user && stored != NULL &&
+		     stored->state == LOGIN_ACCEPTED))
+		ADD(v, REJOIN_CREDENTIALS, primary, "",
+		    "would rejoin with configured credentials that %s refuses: "
+		    "%s",
+		    name_of(v, successor), l->error);
+	else if (l->state == LOGIN_DENIED)
+		ADD(v, UNCHECKED, primary,
+		    "test that login from the host of the primary",
+		    "would rejoin with configured credentials that %s refuses "
+		    "from the host of orchestrator (%s)",
+		    name_of(v, successor), l->error);
+}

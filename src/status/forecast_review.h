@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the files that review readiness checks share. */
+#ifndef ORC_STATUS_FORECAST_REVIEW_H
+#define ORC_STATUS_FORECAST_REVIEW_H
+
+#include "status/forecast.h"
+
+enum { CHANNELS_MAX = 8 };
+
+struct review {
+	struct forecast *f;
+	const struct forecast_case *c;
+	const struct world *w, *whole;
+	/* One reachable direct replica for each kind of channel. */
+	const struct member *channel[CHANNELS_MAX];
+	size_t channels;
+};
+
+#define ADD(v, what, m, cure, ...)                         \
+	forecast_add((v)->f, CONCERN_##what, (m)->in->key, \
+	    arena_printf(&(v)->f->arena, __VA_ARGS__), (cure))
+
+static inline const char *
+name_of(const struct review *v, const struct member *m)
+{
+	char text[KEY_TEXT_MAX];
+
+	return arena_strdup(&v->f->arena, key_text(m->in->key, text));
+}
+
+static inline bool
+is_candidate(const struct review *v, const struct member *m)
+{
+	return m != v->c->primary && world_is_fresh(v->w, m) &&
+	       !instance_is_binlog_server(m->in) &&
+	       key_eq(m->in->source_key, v->c->primary->in->key);
+}
+
+/*
+ * Whether the channel has an outdated password, which the rejoin after a
+ * failover would replace with a configured one that works.
+ */
+bool would_get_password(const struct review *v, const struct member *m,
+    const struct member *successor);
+/* Whether each kind of channel could log in to each candidate. */
+void review_logins(struct review *v);
+/* Whether the channel of m could log in to a source that has restarted. */
+void review_public_key(struct review *v, const struct member *m);
+/* Whether the primary could become a replica of its successor. */
+void review_rejoin(struct review *v, const struct member *successor);
+/* Whether m would stay read-only as a replica or former primary. */
+void review_fence(struct review *v, const struct member *m);
+
+#endif

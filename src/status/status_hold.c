@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The condition on-hold, with the command that ends it; see status.h. */
+#include "config.h"
+
+#include "status/status.h"
+
+#include "analysis/rewind.h"
+#include "authority/authority.h"
+#include "plan/rules/outside_successor.h"
+#include "authority/known_history.h"
+
+/* Among servers with the same data, the one that clients may use is best. */
+static int
+rank_of(const struct status *s, const struct status_member *member)
+{
+	if (member->role == ROLE_RELEASED)
+		return 0;
+	return 1 + (member->role == ROLE_PRIMARY) +
+	       2 * (member->m == s->authority.ahead) +
+	       4 * is_writable_root(member->m->in);
+}
+
+/* How many transactions of the cluster a member is not known to have. */
+static uint64_t
+count_missing(
+    struct status *s, const struct status_member *member, struct history known)
+{
+	const struct control_rewind *rewind =
+	    rewind_of(s->c.world->control, member->key);
+	struct arena *a = &s->f->arena;
+	uint64_t count =
+	    history_missing(known, history_received(member->m->in, a), a).count;
+
+	/* A reset of the logs keeps the data. After a restore, GTIDs are
+	 * reused. */
+	if (rewind != NULL && member == s->primary && !rewind->restarted)
+		return 0;
+	return count + (rewind != NULL);
+}
+
+static bool
+is_better(struct status *s, const struct status_member *x,
+    const struct status_member *y, struct history known)
+{
+	uint64_t x_lacks = count_missing(s, x, known),
+		 y_lacks = count_missing(s, y, known);
+
+	return x_lacks != y_lacks ? x_lacks < y_lacks
+				  : rank_of(s, x) > rank_of(s, y);
+}
+
+/* The promotion fetches from other members, so the data need not be complete.
+ */
+static const struct status_member *
+find_candidate(struct status *s)
+{
+	const struct world *w = s->c.world;
+	struct arena *a = &s->f->arena;
+	struct history known = history_union(known_history(w, s->c.record, a),
+	    rewind_baseline(w->control, s->c.record, a), a);
+	const struct status_member *best = NULL;
+
+	for (size_t i = 0; i < s->members; i++) {
+		const struct status_member *member = &s->member[i];
+
+		if (member->reachable && member->m->in->log_bin &&
+		    server_excluded(w->control, member->m->in) == NULL &&
+		    control_rule(w->control, member->key) != RULE_MUST_NOT &&
+		    (best == NULL || is_better(s, member, best, known)))
+			best = member;
+	}
+	return best;
+}
+
+static void
+add_hold(struct status *s, const char *reason)
+{
+	const struct status_member *candidate = find_candidate(s);
+	struct plan_request request = { .op = "promote",
+		.server = s->c.record->primary,
+		.number = PROMOTE_ACCEPT_ALL,
+		.force = true };
+	struct err err = ERR_INIT;
+	struct plan plan;
+
+	if (candidate == NULL)
+		return;
+	request.target = candidate->key;
+	plan_init(&plan);
+	if (plan_make(&plan, &request, s->c.world, &err) == ERR_NONE)
+		status_add(s, CONCERN_ON_HOLD, KEY_NONE,
+		    arena_printf(&s->f->arena, "%s%s",
+			forecast_command(s->f, "promote", candidate->key),
+			plan_consent_flags(plan.consent)),
+		    "The cluster is on hold: %s", reason)
+		    ->last_resort = plan.consent != 0;
+	plan_fini(&plan);
+}
+
+/* Whether a critical condition leaves the cluster without one writable primary.
+ */
+static bool
+needs_primary(const struct status *s, const struct forecast_concern *c)
+{
+	switch (c->what) {
+	case CONCERN_VACANT:
+	case CONCERN_PRIMARY_MISSING: return true;
+	case CONCERN_PRIMARY_DOWN: return !status_would_fail_over(s);
+	case CONCERN_PRIMARY_READ_ONLY:
+	case CONCERN_LOST_TRANSACTIONS:
+		return !status_is_writable(s->primary) ||
+		       !key_eq(s->primary->key, s->c.record->primary);
+	case CONCERN_MULTIPLE_PRIMARIES: return s->c.record->conflict;
+	default: return false;
+	}
+}
+
+/* A root that was never seen in service may have its primary in another record.
+ */
+static bool
+may_belong_elsewhere(struct status *s)
+{
+	const struct control_cluster_record *r = s->c.record;
+
+	return (r->epoch == 1 &&
+		   record_baseline(s->c.world->control, r) == NULL &&
+		   s->members == 1) ||
+	       !key_is_none(
+		   find_outside_successor(s->c.world, r, &s->f->arena));
+}
+
+void
+status_check_hold(struct status *s)
+{
+	const struct forecast_concern *cause = NULL;
+
+	if (s->c.record == NULL || s->c.record->recovery != 0 || s->f->denied)
+		return;
+	if (may_belong_elsewhere(s))
+		return;
+	if (s->authority.result == AUTHORITY_HOLD && !status_is_from_store(s)) {
+		add_hold(s, s->authority.obstacle);
+		return;
+	}
+	for (size_t i = 0; i < s->f->concerns; i++) {
+		const struct forecast_concern *c = &s->f->concern[i];
+
+		if (c->severity < SEVERITY_CRITICAL || !needs_primary(s, c))
+			continue;
+		if (c->remedy == REMEDY_CLIENT)
+			return;
+		cause = cause != NULL ? cause : c;
+	}
+	if (cause != NULL)
+		add_hold(s, arena_printf(&s->f->arena,
+				"orchestrator cannot resolve the condition %s "
+				"by itself",
+				concern_name(cause->what)));
+}

@@ -1,0 +1,305 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The status of a cluster as JSON and as text; see status.h. */
+#include "config.h"
+
+#include "status/status.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/text.h"
+
+const char *
+dimension_name(enum dimension dimension)
+{
+	static const char *const names[DIMENSIONS] = { "writable", "durable",
+		"redundant", "ready-to-fail-over" };
+
+	return names[dimension];
+}
+
+const char *
+severity_name(enum severity severity)
+{
+	static const char *const names[] = { "ok", "notice", "warning",
+		"critical" };
+
+	return names[severity];
+}
+
+static const char *
+remedy_name(enum remedy remedy)
+{
+	static const char *const names[] = { "manual", "client", "sql" };
+
+	return names[remedy];
+}
+
+static const char *
+server_text(const struct status *s, struct key key)
+{
+	char text[KEY_TEXT_MAX];
+
+	return key_is_none(key)
+		   ? ""
+		   : arena_strdup(&s->f->arena, key_text(key, text));
+}
+
+static const char *
+message_of(const struct status *s, const struct forecast_concern *c)
+{
+	if (key_is_none(c->server))
+		return c->why;
+	return arena_printf(
+	    &s->f->arena, "%s %s", server_text(s, c->server), c->why);
+}
+
+static const char *
+fix_of(const struct forecast_concern *c)
+{
+	if (c->fix != NULL)
+		return c->fix;
+	return c->remedy == REMEDY_MANUAL && c->cure[0] != '\0'
+		   ? c->cure
+		   : concern_row(c->what)->fix;
+}
+
+/* "" if the condition needs a manual step. */
+static const char *
+run_text(const struct status *s, const struct forecast_concern *c)
+{
+	if (c->remedy == REMEDY_SQL)
+		return arena_printf(&s->f->arena, "Run on %s: %s",
+		    server_text(s, c->run_on), c->command);
+	if (c->remedy == REMEDY_CLIENT)
+		return arena_printf(&s->f->arena, "%s: %s",
+		    c->last_resort ? "Last resort" : "Run", c->command);
+	return "";
+}
+
+const char *
+status_advice(const struct status *s, const struct forecast_concern *c)
+{
+	return arena_printf(&s->f->arena, "%s. Fix: %s%s%s", message_of(s, c),
+	    fix_of(c), c->remedy != REMEDY_MANUAL ? ". " : "", run_text(s, c));
+}
+
+static bool
+blocks_writes(const struct status *s, const struct status_member *member)
+{
+	for (size_t i = 0; i < s->conditions; i++) {
+		const struct forecast_concern *c = &s->condition[i];
+
+		if (concern_row(c->what)->dimension == DIMENSION_WRITABLE &&
+		    c->severity == SEVERITY_CRITICAL &&
+		    key_eq(c->server, member->key))
+			return true;
+	}
+	return false;
+}
+
+static const char *
+state_of(const struct status *s, const struct status_member *member)
+{
+	const struct instance *in;
+
+	if (!member->reachable)
+		return "unreachable";
+	in = member->m->in;
+	if (member == s->primary && !in->read_only && blocks_writes(s, member))
+		return "blocked";
+	if (member->role == ROLE_PRIMARY || !instance_is_replica(in) ||
+	    in->is_detached_source)
+		return in->read_only ? "read-only" : "writable";
+	if (in->io_running && in->sql_running)
+		return status_receives_nothing(s, member->m) ? "stalled"
+							     : "replicating";
+	return in->io_state == THREAD_OTHER && in->sql_running ? "connecting"
+							       : "stopped";
+}
+
+/* A replica that receives nothing can report a lag of 0. */
+static bool
+has_lag(const struct status *s, const struct status_member *member)
+{
+	return member->reachable && member->m->in->lag_seconds.valid &&
+	       instance_is_replica(member->m->in) &&
+	       (member->m->in->io_running ||
+		   member->m->in->lag_seconds.v > 0) &&
+	       !status_receives_nothing(s, member->m);
+}
+
+/* ---- JSON ---- */
+
+static void
+condition_json(
+    const struct status *s, const struct forecast_concern *c, struct json *w)
+{
+	json_obj(w);
+	json_kstr(w, "Code", concern_name(c->what));
+	json_kstr(
+	    w, "Dimension", dimension_name(concern_row(c->what)->dimension));
+	json_kstr(w, "Severity", severity_name(c->severity));
+	json_kstr(w, "Server", server_text(s, c->server));
+	json_kstr(w, "Message", message_of(s, c));
+	json_kstr(w, "Remedy", remedy_name(c->remedy));
+	json_kstr(w, "Command", c->remedy != REMEDY_MANUAL ? c->command : "");
+	json_kstr(w, "RunOn",
+	    c->remedy == REMEDY_SQL ? server_text(s, c->run_on) : "");
+	json_kstr(w, "Fix", fix_of(c));
+	json_kbool(
+	    w, "LastResort", c->last_resort && c->remedy != REMEDY_MANUAL);
+	json_end(w);
+}
+
+static void
+member_json(
+    const struct status *s, const struct status_member *member, struct json *w)
+{
+	const struct instance *in = member->m != NULL ? member->m->in : NULL;
+
+	json_obj(w);
+	json_kstr(w, "Server", server_text(s, member->key));
+	json_key(w, "Key");
+	key_json(w, member->key);
+	json_kstr(w, "Role", role_name(member->role));
+	json_kstr(w, "State", state_of(s, member));
+	json_kstr(w, "Source",
+	    in != NULL && instance_is_replica(in)
+		? server_text(s, in->source_key)
+		: "");
+	if (has_lag(s, member))
+		json_kint(w, "LagSeconds", member->m->in->lag_seconds.v);
+	else
+		json_knull(w, "LagSeconds");
+	json_kbool(w, "SemiSync",
+	    member->reachable &&
+		(member->role == ROLE_PRIMARY
+			? member->m->in->semi_sync_source_status
+			: member->m->in->semi_sync_replica_status));
+	json_kbool(w, "Downtimed", member->downtimed);
+	json_kstr(w, "Divergence", divergence_name(member->divergence));
+	json_kstr(w, "Version", in != NULL ? in->version : "");
+	json_end(w);
+}
+
+void
+status_json(const struct status *s, struct json *w)
+{
+	const struct forecast *f = s->f;
+
+	json_obj(w);
+	json_kuint(w, "ClusterId", s->c.record != NULL ? s->c.record->id : 0);
+	json_kstr(w, "ClusterName", f->cluster);
+	json_kstr(w, "ClusterAlias", f->alias);
+	json_kstr(w, "Primary",
+	    s->primary != NULL ? server_text(s, s->primary->key) : "");
+	json_kstr(w, "Severity", severity_name(s->severity));
+	json_kbool(w, "Writable", s->holds[DIMENSION_WRITABLE]);
+	json_kbool(w, "Durable", s->holds[DIMENSION_DURABLE]);
+	json_kbool(w, "Redundant", s->holds[DIMENSION_REDUNDANT]);
+	json_kbool(w, "ReadyToFailOver", s->holds[DIMENSION_FAILOVER]);
+	json_kstr(w, "Durability", f->promise);
+	json_kbool(w, "Asynchronous", f->asynchronous);
+	json_key(w, "DurabilityPolicy");
+	status_durability_json(s, w);
+	json_kstr(
+	    w, "Successor", f->planned ? server_text(s, f->plan.chosen) : "");
+	json_key(w, "Conditions");
+	json_arr(w);
+	for (size_t i = 0; i < s->conditions; i++)
+		condition_json(s, &s->condition[i], w);
+	json_end(w);
+	json_key(w, "Members");
+	json_arr(w);
+	for (size_t i = 0; i < s->members; i++)
+		member_json(s, &s->member[i], w);
+	json_end(w);
+	json_end(w);
+}
+
+/* ---- text ---- */
+
+static void
+members_text(const struct status *s, struct buf *out)
+{
+	int width = (int)strlen("Server");
+
+	for (size_t i = 0; i < s->members; i++) {
+		int length = (int)strlen(server_text(s, s->member[i].key));
+
+		width = length > width ? length : width;
+	}
+	text_line(
+	    out, "  %-*s  %-14s  %-11s  Lag", width, "Server", "Role", "State");
+	for (size_t i = 0; i < s->members; i++) {
+		const struct status_member *member = &s->member[i];
+
+		text_line(out, "  %-*s  %-14s  %-11s  %s", width,
+		    server_text(s, member->key), role_name(member->role),
+		    state_of(s, member),
+		    has_lag(s, member)
+			? arena_printf(&s->f->arena, "%" PRId64 " s",
+			      member->m->in->lag_seconds.v)
+			: "-");
+	}
+}
+
+/* "NO" would claim an outage where orchestrator only lacks access. */
+static const char *
+writable_text(const struct status *s)
+{
+	for (size_t i = 0; i < s->conditions; i++) {
+		const struct forecast_concern *c = &s->condition[i];
+
+		if (concern_row(c->what)->dimension == DIMENSION_WRITABLE &&
+		    c->severity >= SEVERITY_WARNING &&
+		    c->what != CONCERN_PRIMARY_UNCHECKED)
+			return "NO";
+	}
+	return s->holds[DIMENSION_WRITABLE] ? "yes" : "UNKNOWN";
+}
+
+void
+status_text(const struct status *s, struct buf *out)
+{
+	static const char *const answer[] = { "NO", "yes" };
+
+	text_line(out,
+	    "%s: writable %s, durable %s, redundant %s, ready to fail over %s",
+	    s->f->alias, writable_text(s),
+	    s->holds[DIMENSION_DURABLE] && s->f->asynchronous
+		? "async"
+		: answer[s->holds[DIMENSION_DURABLE]],
+	    answer[s->holds[DIMENSION_REDUNDANT]],
+	    answer[s->holds[DIMENSION_FAILOVER]]);
+	members_text(s, out);
+	for (size_t i = 0; i < s->conditions; i++) {
+		const struct forecast_concern *c = &s->condition[i];
+
+		text_line(out, "  %s %s: %s", severity_name(c->severity),
+		    concern_name(c->what), message_of(s, c));
+		if (c->remedy == REMEDY_MANUAL ||
+		    c->severity == SEVERITY_CRITICAL)
+			text_line(out, "    Fix: %s", fix_of(c));
+		if (c->remedy != REMEDY_MANUAL)
+			text_line(out, "    %s", run_text(s, c));
+	}
+}
+
+void
+status_manual(struct buf *out)
+{
+	for (int d = 0; d < DIMENSIONS; d++)
+		for (int i = 0; i < CONCERNS; i++) {
+			const struct concern_row *row =
+			    concern_row((enum concern)i);
+
+			if (row->dimension == (enum dimension)d)
+				buf_printf(out, "%s\t%s\t%s\t%s\t%s\t%s\n",
+				    row->name, dimension_name(row->dimension),
+				    severity_name(row->severity),
+				    remedy_name(row->remedy), row->text,
+				    row->fix);
+		}
+}

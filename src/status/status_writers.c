@@ -1,0 +1,328 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The conditions of a cluster that has a second writable server; see status.h.
+ */
+#include "config.h"
+
+#include "status/status.h"
+
+#include <string.h>
+
+#include "analysis/primary_alert.h"
+#include "analysis/rewind.h"
+#include "plan/make.h"
+#include "authority/known_history.h"
+#include "topology/position/history.h"
+
+/* The transactions of the primary that the other writer lacks. */
+static struct history_gap
+writer_lacks(struct status *s, const struct status_member *writer)
+{
+	struct arena *a = &s->f->arena;
+	struct history_gap gap;
+
+	if (writer == NULL || writer->m == NULL || s->primary->m == NULL)
+		return (struct history_gap){ .text = "" };
+	gap = history_missing(s->primary->reachable
+				  ? history_committed(s->primary->m->in, a)
+				  : known_history(s->c.world, s->c.record, a),
+	    history_executed(writer->m->in, a), a);
+	/*
+	 * A MariaDB range names one server, but earlier primaries wrote a part.
+	 * A restored server's own GTID hides where the range begins.
+	 */
+	if (gap.count > 0 && may_is_mariadb(writer->m->in) &&
+	    (writer->m->in->mariadb_slave_pos[0] == '\0' ||
+		history_lacks(history_executed(writer->m->in, a),
+		    history_parse_position(
+			s->primary->m->in->mariadb_slave_pos, a))))
+		gap.text = arena_printf(a, "transactions up to %s",
+		    s->primary->m->in->mariadb_binlog_pos[0] != '\0'
+			? s->primary->m->in->mariadb_binlog_pos
+			: s->primary->m->in->mariadb_slave_pos);
+	return gap;
+}
+
+/*
+ * SET read_only waits for commits, which may wait for a semi-sync replica. The
+ * fence of a former primary ends those sessions, but not during a pause.
+ */
+static const char *
+read_only_command(struct status *s, const struct status_member *writer)
+{
+	const struct control_maintenance *lock =
+	    control_maintenance(s->c.world->control, writer->key);
+
+	if (!writer->reachable || (lock != NULL && lock->holder[0] != '\0') ||
+	    writer->m->health.last_seen.us <= s->c.world->started.us)
+		return "";
+	if (!alert_commits_blocked(writer->m->in))
+		return forecast_command(s->f, "set-read-only", writer->key);
+	if (writer->role == ROLE_FORMER_PRIMARY &&
+	    record_is_paused(s->c.record, s->c.world->now))
+		return forecast_command(
+		    s->f, "resume-cluster", s->primary->key);
+	return "";
+}
+
+static void
+add_former_writable(struct status *s, const struct status_member *former)
+{
+	struct forecast_concern *c = status_add(s, CONCERN_FORMER_WRITABLE,
+	    former->key, read_only_command(s, former),
+	    "is a former primary and is writable; the primary is %s",
+	    alert_server_text(s->c.record->primary, &s->f->arena));
+
+	if (alert_commits_blocked(former->m->in))
+		c->fix = c->command[0] != '\0'
+			     ? "End the pause, so that orchestrator fences it"
+			     : "KILL the sessions that wait for a semi-sync "
+			       "acknowledgement, and set read_only=1";
+}
+
+/* split-cluster is refused for a replica, and for a source of the primary. */
+static const char *
+split_command(struct status *s, const struct status_member *writer)
+{
+	const struct instance *in = writer->m->in;
+
+	if ((in->replication_depth > 0 && !in->is_co_primary) ||
+	    (s->primary->m != NULL &&
+		strcmp(in->cluster_name, s->primary->m->in->cluster_name) == 0))
+		return "";
+	return forecast_command(s->f, "split-cluster", in->key);
+}
+
+/*
+ * Whether an operator seems to have chosen the other writer although that gives
+ * up transactions, by closing the primary or by moving its replicas.
+ */
+static bool
+was_superseded(struct status *s, const struct status_member *writer)
+{
+	const struct member *p = s->primary->m;
+
+	if (writer_lacks(s, writer).count == 0)
+		return false;
+	if (p->in->read_only &&
+	    !server_restarted(
+		p, record_tenure(s->c.world->control, s->c.record)->booted))
+		return true;
+	return p->in->replicas.n == 0 && writer->m->in->replicas.n > 0;
+}
+
+/* An emptied replica is to be rebuilt, which a cluster of its own cannot be. */
+static bool
+is_empty(struct status *s, const struct status_member *writer)
+{
+	struct history has = history_executed(writer->m->in, &s->f->arena);
+
+	return has.kind != HISTORY_WITHOUT_GTID && history_is_empty(has);
+}
+
+/* Whether the writer has committed transactions that the primary lacks. */
+static bool
+has_own_transactions(struct status *s, const struct status_member *writer)
+{
+	return s->primary->m != NULL &&
+	       status_has_writes_of(s, writer->m->in, writer->m->in);
+}
+
+/* Whether the writer has the known history, and transactions of its own. */
+static bool
+has_continued(struct status *s, const struct status_member *writer)
+{
+	struct arena *a = &s->f->arena;
+
+	return has_own_transactions(s, writer) &&
+	       history_contains(history_executed(writer->m->in, a),
+		   known_history(s->c.world, s->c.record, a));
+}
+
+/* Whether a reachable replica has transactions of the primary that the writer
+ * lacks. */
+static bool
+is_behind_a_replica(struct status *s, const struct status_member *writer)
+{
+	struct arena *a = &s->f->arena;
+
+	for (size_t i = 0; i < s->members; i++)
+		if (s->member[i].reachable &&
+		    s->member[i].role == ROLE_REPLICA &&
+		    &s->member[i] != writer &&
+		    history_lacks(history_executed(writer->m->in, a),
+			known_history_on(
+			    s->c.world, s->c.record, s->member[i].m->in, a)))
+			return true;
+	return false;
+}
+
+/*
+ * A reachable primary keeps its role if it is writable or has more, and so does
+ * an unreachable one whose replicas can replace it, unless the other writer has
+ * continued its history. Otherwise the other writer is the better primary.
+ */
+static const char *
+resolve_writers(struct status *s, const struct status_member *writer)
+{
+	const struct status_member *p = s->primary;
+
+	if (writer == NULL || writer->m == NULL || s->c.record->recovery != 0 ||
+	    s->c.no_leader)
+		return "";
+	if (!s->c.record->conflict && !writer->reachable &&
+	    writer->role != ROLE_RELEASED)
+		return "";
+	if (!s->c.record->conflict)
+		return writer->role == ROLE_RELEASED && !is_empty(s, writer)
+			   ? split_command(s, writer)
+			   : read_only_command(s, writer);
+	if (p->reachable && writer->reachable && was_superseded(s, writer))
+		return "";
+	/* Choosing that primary would give up all that the writer has added. */
+	if (p->reachable && p->m->in->replicas.n == 0 &&
+	    status_is_writable(p) && has_own_transactions(s, writer))
+		return "";
+	/* Either choice gives up data, and clients can only be on the writer.
+	 */
+	if (p->reachable && !status_is_writable(p) &&
+	    has_own_transactions(s, writer) &&
+	    writer_lacks(s, writer).count > 0)
+		return "";
+	if (p->reachable && !instance_is_replica(p->m->in) &&
+	    rewind_of(s->c.world->control, p->key) == NULL &&
+	    (status_is_writable(p) || writer_lacks(s, writer).count > 0))
+		return forecast_command(s->f, "set-cluster-primary", p->key);
+	if (!p->reachable && s->f->planned && !has_continued(s, writer))
+		return split_command(s, writer);
+	if ((p->reachable && writer_lacks(s, writer).count > 0) ||
+	    is_behind_a_replica(s, writer))
+		return "";
+	return writer->reachable && is_writable_root(writer->m->in)
+		   ? forecast_command(s->f, "set-cluster-primary", writer->key)
+		   : "";
+}
+
+/* Only the operator knows whether the writer is a test copy; or NULL. */
+static const char *
+conflict_choices(struct status *s, const struct status_member *writer)
+{
+	const char *split;
+
+	if (s->c.no_leader)
+		return "The record on this node may be out of date. Start a "
+		       "majority of the orchestrator nodes";
+	if (!s->c.record->conflict || writer == NULL || writer->m == NULL)
+		return NULL;
+	split = split_command(s, writer);
+	if (split[0] == '\0')
+		return NULL;
+	return arena_printf(&s->f->arena,
+	    "Check which server the clients use. If %s is a test copy, run %s "
+	    "to keep it as a separate cluster. Otherwise choose the primary, "
+	    "which fences the other server: %s",
+	    alert_server_text(writer->key, &s->f->arena), split,
+	    writer->reachable && !status_is_writable(s->primary) &&
+		    !is_behind_a_replica(s, writer) &&
+		    writer_lacks(s, writer).count == 0
+		? forecast_command(s->f, "set-cluster-primary", writer->key)
+		: "orchestrator-client -c set-cluster-primary -i HOST:PORT");
+}
+
+/* A former primary and a detached lost replica have conditions of their own. */
+static bool
+has_own_condition(const struct status *s, const struct status_member *writer)
+{
+	return writer != NULL && !s->c.record->conflict &&
+	       (writer->role == ROLE_FORMER_PRIMARY ||
+		   (writer->role == ROLE_LOST && writer->m != NULL &&
+		       key_is_detached(writer->m->in->source_key)));
+}
+
+/*
+ * The record's list of writers is not maintained while a recovery runs or
+ * without a leader, and needs a confirmation afterwards. The last probe is
+ * enough for a report.
+ */
+static struct keys
+find_other_writers(struct status *s)
+{
+	struct arena *a = &s->f->arena;
+	struct keys listed =
+	    alert_other_writers(s->c.world->control, s->c.record, a);
+	struct key *at = arena_alloc(a, (listed.n + s->members) * sizeof *at);
+	size_t n = 0;
+
+	for (size_t k = 0; k < listed.n; k++) {
+		const struct status_member *w = status_find(s, listed.at[k]);
+
+		if (s->c.record->conflict || w == NULL || !w->reachable ||
+		    !w->m->in->read_only)
+			at[n++] = listed.at[k];
+	}
+	for (size_t i = 1; i < s->members; i++) {
+		const struct status_member *w = &s->member[i];
+		bool add =
+		    w->reachable && is_writable_root(w->m->in) &&
+		    (w->role == ROLE_RELEASED ||
+			((s->c.record->recovery != 0 || s->c.no_leader) &&
+			    status_is_writable(s->primary)));
+
+		for (size_t k = 0; add && k < listed.n; k++)
+			add = !key_eq(listed.at[k], w->key);
+		if (add)
+			at[n++] = w->key;
+	}
+	return (struct keys){ .at = at, .n = n };
+}
+
+void
+status_check_other_writers(struct status *s)
+{
+	const struct control_cluster_record *r = s->c.record;
+	struct keys writers = find_other_writers(s);
+
+	for (size_t i = 0; i < writers.n; i++) {
+		const struct status_member *w = status_find(s, writers.at[i]);
+		struct history_gap gap = writer_lacks(s, w);
+
+		if (!has_own_condition(s, w))
+			status_add(s, CONCERN_MULTIPLE_PRIMARIES, writers.at[i],
+			    resolve_writers(s, w),
+			    "%s, and does not replicate from the "
+			    "recorded primary %s%s%.100s%s",
+			    w == NULL || w->reachable
+				? "is writable"
+				: "was writable when it was last reachable",
+			    alert_server_text(r->primary, &s->f->arena),
+			    gap.count > 0 ? ". It lacks " : "",
+			    gap.count > 0 ? gap.text : "",
+			    w != NULL && w->m != NULL &&
+				    s->primary->reachable &&
+				    has_own_transactions(s, w)
+				? ". It has transactions that the primary lacks"
+				: "")
+			    ->fix = conflict_choices(s, w);
+	}
+	for (size_t i = 0; !r->conflict && i < s->members; i++)
+		if (s->member[i].role == ROLE_FORMER_PRIMARY &&
+		    status_is_writable(&s->member[i]))
+			add_former_writable(s, &s->member[i]);
+}
+
+/* While the primary is unreachable, the replica may be the only writer. */
+void
+status_add_replica_writes(struct status *s, const struct status_member *replica)
+{
+	bool has_primary = s->primary != NULL && s->primary->reachable;
+	struct forecast_concern *c = status_add(s, CONCERN_REPLICA_WRITES,
+	    replica->key,
+	    has_primary ? forecast_command(s->f, "set-read-only", replica->key)
+			: "",
+	    "is a writable replica, and has transactions that "
+	    "the primary lacks: %.100s",
+	    replica->m->in->gtid_errant);
+
+	if (!has_primary)
+		c->fix = "If you have promoted this server, remove its source "
+			 "with reset-replica. Otherwise make it read-only";
+}
