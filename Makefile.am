@@ -60,6 +60,7 @@ include src/status/local.mk
 include src/actors/local.mk
 include src/actors/discovery/local.mk
 include src/actors/session/local.mk
+include src/actors/status/local.mk
 include src/actors/recovery/local.mk
 include src/actors/operation/local.mk
 include src/actors/consensus/local.mk

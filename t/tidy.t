@@ -208,6 +208,11 @@ none('planners take roles from the cluster record, not from history or tags',
     grep { m{^src/plan/} && !/make_orphans/ && bare(slurp("$src/$_")) =~
 	/CONTROL_recovery|control_(?:recovery|is_lost|found_back)/ } @code);
 
+none('only reports read the published status', grep {
+	!m{^src/(?:actors/status/|actors/telemetry/exporter|cli/daemon
+	    |ops/(?:report_view|cluster_status|forecast|monitoring|history)\.)}x
+    } map { keys %{ $user{$_} } } qw(actors/status/report.h ops/report_view.h));
+
 none('every source begins with what it is', grep {
 	slurp("$src/$_") !~ m{\A/\* SPDX[^\n]*\n/\*}
     } grep { m{^(src|t)/.*\.(c|h|def)$} } @file);

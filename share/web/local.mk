@@ -13,6 +13,7 @@ WEB_MODULES = \
 	share/web/main.js \
 	share/web/pages/cluster.js \
 	share/web/pages/clusters.js \
+	share/web/pages/fleet.js \
 	share/web/pages/follow.js \
 	share/web/pages/help.js \
 	share/web/pages/lists.js \

@@ -113,7 +113,7 @@ async function pulse() {
 	try {
 		if (document.hidden)
 			live.heard();
-		else if (!now.page.changed || !data?.info)
+		else if (!now.page.changed || !(data?.info || Array.isArray(data)))
 			await maybe(["lb-check"]);
 		else if (await now.page.changed(data) && shown.data === data)
 			onChange(true);

@@ -33,6 +33,7 @@ enum board_kind {
 	BOARD_PREFLIGHT, /* host:port: struct preflight_shared */
 	BOARD_JOB,	/* id of a job: see job/jobs.h */
 	BOARD_NODE,	/* raft address, or "": see node_reports.h */
+	BOARD_REPORT,	/* label of a cluster: struct report */
 	BOARD_KINDS,
 };
 
@@ -74,7 +75,8 @@ struct app {
 	addr_t proxy_checks; /* ADDR_NONE: checks of proxies are not watched */
 	addr_t preflight; /* ADDR_NONE: there are no readiness checks */
 	addr_t jobs;	  /* ADDR_NONE: this process runs no jobs */
-	addr_t census;	  /* likewise */
+	addr_t reporter;  /* ADDR_NONE: requests evaluate the status themselves */
+	addr_t census;	  /* ADDR_NONE: this node is standalone */
 	addr_t sharing;	  /* likewise */
 	const struct actor_class *session_class; /* real, or the simulator's */
 	const struct actor_class *peer_class;	 /* likewise */

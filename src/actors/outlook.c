@@ -282,21 +282,27 @@ outlook_open_subject(
 	return r != NULL || subject.snap != NULL;
 }
 
+struct outlook_subject
+outlook_subject_of(
+    const struct control *control, const struct cluster_snap *snap)
+{
+	struct key root = snap->members[0].in->key;
+	const struct control_cluster_member *m = record_member(control, root);
+
+	return (struct outlook_subject){ .snap = snap,
+		.id = m != NULL && m->role != ROLE_RELEASED ? m->cluster : 0 };
+}
+
 void
 outlook_open(struct outlook *o, struct ctx *ctx,
     const struct cluster_snap *snap, const struct duplicate_aliases *aliases)
 {
 	const struct control_shared *control = control_shared_ref(ctx);
-	struct key root = snap->members[0].in->key;
-	const struct control_cluster_record *r =
-	    record_of(control->control, root);
+	struct outlook_subject subject =
+	    outlook_subject_of(control->control, snap);
 
-	o->aliases = aliases;
-	if (r != NULL &&
-	    !record_has_role(control->control, root, ROLE_RELEASED))
-		open_record(o, ctx, r);
-	else
-		open_topology(o, ctx, snap, NULL);
+	subject.aliases = aliases;
+	outlook_open_subject(o, ctx, subject);
 	shared_unref(control);
 }
 

@@ -33,6 +33,9 @@ bool outlook_open_subject(
  * The cluster that a topology with at least one member belongs to. A released
  * server and its replicas count as a cluster of their own.
  */
+struct outlook_subject outlook_subject_of(
+    const struct control *control, const struct cluster_snap *snap);
+/* Opens that cluster. */
 void outlook_open(struct outlook *o, struct ctx *ctx,
     const struct cluster_snap *snap, const struct duplicate_aliases *aliases);
 void outlook_close(struct outlook *o);

@@ -25,6 +25,7 @@
 #include "cli/dns.h"
 #include "mysql/connect.h"
 #include "mysql/handles.h"
+#include "actors/status/report.h"
 
 /* Threads that connect: each may be stuck for one connect timeout. */
 enum { CONNECTORS_MAX = 32 };
@@ -188,12 +189,13 @@ daemon_start(struct daemon *d, struct daemon_arg *arg)
 	size_t proxies = arg->daemon ?
 	    arg->config->proxysql_admin_addresses.count : 0;
 	int job_workers = arg->daemon && arg->probe ? JOB_WORKERS : 0;
+	int reporters = arg->daemon ? 1 : 0;
 	struct config_shared *config = config_share(arg->config);
 	struct rt_arg rt = {
 		.workers = arg->workers,
 		.pinned = PINNED_FIXED + connectors(arg->config) +
 		    (arg->raft || shared) + graphite + job_workers +
-		    PREFLIGHT_CHECKERS +
+		    reporters + PREFLIGHT_CHECKERS +
 		    (int)proxies,
 		.ports = arg->ports + 1,
 		.kinds = msg_kinds,
@@ -216,6 +218,9 @@ daemon_start(struct daemon *d, struct daemon_arg *arg)
 	d->app.preflight = rt_spawn(d->rt, &preflight_class,
 	    &(struct preflight_arg){ rt.workers + rt.pinned - (int)proxies -
 		PREFLIGHT_CHECKERS }, HOME_ANY);
+	if (reporters > 0)
+		d->app.reporter = rt_spawn(d->rt, &reporter_class, NULL,
+		    rt.workers + rt.pinned - (int)proxies - PREFLIGHT_CHECKERS - 1);
 	if (job_workers > 0)
 		d->app.jobs = rt_spawn(d->rt, &jobs_class,
 		    &(struct jobs_arg){ home_pinned(&d->app, PINNED_FIXED) +

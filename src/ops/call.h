@@ -66,6 +66,7 @@ struct op_call {
 		const struct control_shared *control;
 		const struct names_snap *names;
 		const struct directory_snap *directory;
+		const struct duplicate_aliases *aliases; /* in the arena */
 		wall_t now; /* 0: nobody looked yet */
 		const void **kept; /* counted references, in the arena */
 		size_t kept_n, kept_max;

@@ -1,94 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cluster-status: the status of one cluster, or a list for all. */
+/* cluster-status and status-changes. */
 #include "config.h"
 
+#include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
-#include "actors/outlook.h"
-#include "ops/record_view.h"
-
-/* A piece of a long list ends after this many servers. */
-enum { PIECE_SERVERS = 250 };
-
-struct listing {
-	struct outlook_subject *subject;
-	size_t n, next;
-	bool as_text;
-};
-
-/* Returns the number of members. */
-static size_t
-write_status(struct op_call *c, struct json *w, struct outlook_subject subject,
-    bool as_text)
-{
-	struct buf text = { 0 };
-	struct outlook o;
-	size_t members;
-
-	if (!outlook_open_subject(&o, op_ctx(c), subject))
-		return 0;
-	if (as_text) {
-		status_text(&o.status, &text);
-		text.data[--text.len] = '\0'; /* the client ends the line */
-		json_str(w, buf_text(&text));
-	} else {
-		status_json(&o.status, w);
-	}
-	members = o.status.members;
-	buf_fini(&text);
-	outlook_close(&o);
-	return members;
-}
-
-static bool
-write_piece(struct op_call *c)
-{
-	struct listing *l = c->memo;
-	struct json *w = &c->json;
-	size_t servers = 0;
-
-	while (l->next < l->n && servers < PIECE_SERVERS)
-		servers +=
-		    write_status(c, w, l->subject[l->next++], l->as_text);
-	if (l->next == l->n)
-		json_end(w);
-	return l->next < l->n;
-}
-
-static void
-reply_all(struct op_call *c, bool as_text)
-{
-	const struct control *control = view_control(c);
-	struct listing *l = arena_alloc(&c->arena, sizeof *l);
-	const struct control_cluster_record *r;
-	struct control_iter it;
-	const struct duplicate_aliases *aliases =
-	    duplicate_aliases_find(op_ctx(c), &c->arena);
-	size_t trees;
-	const struct cluster_snap **tree = view_clusters(c, &trees);
-
-	*l = (struct listing){ .as_text = as_text };
-	l->subject = arena_alloc(&c->arena,
-	    (trees + control_count(control, CONTROL_cluster_record) + 1) *
-		sizeof *l->subject);
-	control_each(control, CONTROL_cluster_record, &it);
-	while ((r = control_next(&it)) != NULL)
-		l->subject[l->n++] =
-		    (struct outlook_subject){ .id = r->id, .aliases = aliases };
-	for (size_t i = 0; i < trees; i++)
-		if (tree[i]->n > 0 && view_record(c, tree[i]) == NULL)
-			l->subject[l->n++] =
-			    (struct outlook_subject){ .snap = tree[i] };
-	c->memo = l;
-	json_arr(reply_raw(c));
-	reply_pieces(c, write_piece, l->n * sizeof *l->subject);
-}
+#include "ops/report_view.h"
 
 /* false: the error was answered. */
 static bool
-find_subject(struct op_call *c, const char *hint, struct outlook_subject *out)
+find_subject(struct op_call *c, struct outlook_subject *out)
 {
-	const struct control_cluster_record *r = view_record_by_hint(c, hint);
+	const struct control_cluster_record *r =
+	    view_record_by_hint(c, op_arg(c, "clusterHint"));
 	const struct cluster_snap *snap = NULL;
 
 	if (r == NULL) {
@@ -97,27 +22,81 @@ find_subject(struct op_call *c, const char *hint, struct outlook_subject *out)
 			return false;
 		r = view_record(c, snap);
 	}
-	*out = (struct outlook_subject){ r != NULL ? r->id : 0, snap,
-		duplicate_aliases_find(op_ctx(c), &c->arena) };
+	*out = (struct outlook_subject){ .id = r != NULL ? r->id : 0,
+		.snap = snap };
 	return true;
+}
+
+static void
+reply_one(struct op_call *c, enum report_form form)
+{
+	struct outlook_subject subject;
+	const struct report *r;
+
+	if (!find_subject(c, &subject))
+		return;
+	r = view_report(c, subject);
+	if (r == NULL) {
+		reply_error(c, "The cluster %s has just been removed",
+		    op_arg(c, "clusterHint"));
+		return;
+	}
+	json_raw(reply_raw(c), r->json[form], strlen(r->json[form]));
+	reply_sent(c, 200);
+}
+
+static void
+reply_status(struct op_call *c, const struct msg *m)
+{
+	enum report_form form;
+	bool as_text;
+
+	(void)m;
+	if (!view_format_arg(c, &as_text))
+		return;
+	form = as_text ? REPORT_STATUS_TEXT : REPORT_STATUS;
+	if (op_arg(c, "clusterHint") != NULL) {
+		reply_one(c, form);
+	} else {
+		reply_raw(c);
+		reply_reports(c, view_status_reports(c), form);
+	}
 }
 
 void
 op_run_cluster_status(struct op_call *c)
 {
-	const char *hint = op_arg(c, "clusterHint");
 	struct outlook_subject subject;
-	bool as_text;
 
-	if (!view_format_arg(c, &as_text))
-		return;
-	if (hint == NULL) {
-		reply_all(c, as_text);
-	} else if (!find_subject(c, hint, &subject)) {
-		return;
-	} else if (write_status(c, reply_raw(c), subject, as_text) > 0) {
-		reply_sent(c, 200);
-	} else {
-		reply_error(c, "The cluster %s has just been removed", hint);
-	}
+	if (op_arg(c, "clusterHint") == NULL)
+		view_sync_reports(c, NULL, false, reply_status);
+	else if (find_subject(c, &subject))
+		view_sync_reports(c, &subject, false, reply_status);
+}
+
+/* The list is complete after a removal, and for the cursor of another process.
+ */
+static void
+reply_changes(struct op_call *c, const struct msg *m)
+{
+	const char *cursor = op_arg(c, "since");
+	uint64_t since = cursor != NULL ? strtoull(cursor, NULL, 10) : 0;
+	uint64_t revision = m != NULL ? as_report_synced(m)->revision : 0;
+	bool complete = m == NULL || since > revision ||
+			since < as_report_synced(m)->last_removal;
+	struct json *w = reply_raw(c);
+
+	json_obj(w);
+	json_kstr(w, "Cursor", arena_printf(&c->arena, "%" PRIu64, revision));
+	json_kbool(w, "Complete", complete);
+	json_key(w, "Clusters");
+	reply_reports(c,
+	    complete ? view_status_reports(c) : view_changed_reports(c, since),
+	    REPORT_STATUS);
+}
+
+void
+op_run_status_changes(struct op_call *c)
+{
+	view_sync_reports(c, NULL, false, reply_changes);
 }

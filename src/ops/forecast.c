@@ -4,33 +4,15 @@
 
 #include <string.h>
 
-#include "actors/outlook.h"
 #include "actors/preflight/preflight.h"
 #include "ops/move.h"
-#include "ops/record_view.h"
+#include "ops/report_view.h"
 
 /* A verdict as text waits briefly for new readiness checks, unless they are recent. */
 #define RECENT DUR_S(2)
 #define SLOW_PROBE DUR_MS(500)
 #define BRIEF_WAIT DUR_MS(2500)
 enum { FEW_CLUSTERS = 5 };
-
-/* Writes the verdict, and closes the outlook. */
-static void
-add_one(struct outlook *o, struct json *w, bool words)
-{
-	struct buf text = { 0 };
-
-	if (words) {
-		forecast_words(&o->f, &text);
-		text.data[--text.len] = '\0'; /* who prints it ends the line */
-		json_str(w, buf_text(&text));
-	} else {
-		forecast_json(&o->f, w);
-	}
-	buf_fini(&text);
-	outlook_close(o);
-}
 
 /* A released server that is in use can be failed over; other roots of a record cannot. */
 static bool
@@ -43,60 +25,66 @@ has_own_verdict(struct op_call *c, const struct cluster_snap *snap)
 }
 
 static void
-add_all(struct op_call *c, struct json *w, bool words)
+add_verdict(struct op_call *c, struct reports *list, struct outlook_subject subject)
 {
+	list->at[list->n] = view_report(c, subject);
+	list->n += list->at[list->n] != NULL;
+}
+
+/* "one" is NULL for all clusters. */
+static struct reports
+list_verdicts(struct op_call *c, const struct cluster_snap *one)
+{
+	const struct control *control = view_control(c);
 	const struct control_cluster_record *r;
+	size_t n = 1, records = one != NULL ? 0 :
+	    control_count(control, CONTROL_cluster_record);
+	const struct cluster_snap **all = one != NULL ? &one : view_clusters(c, &n);
+	struct reports list = { arena_alloc(&c->arena,
+	    (n + records) * sizeof *list.at), 0 };
 	struct control_iter it;
-	struct outlook o;
 	struct found f;
-	size_t n;
-	const struct cluster_snap **all = view_clusters(c, &n);
-	const struct duplicate_aliases *aliases =
-	    duplicate_aliases_find(op_ctx(c), &c->arena);
 
 	for (size_t i = 0; i < n; i++)
-		if (has_own_verdict(c, all[i])) {
-			outlook_open(&o, op_ctx(c), all[i], aliases);
-			add_one(&o, w, words);
-		}
-	control_each(view_control(c), CONTROL_cluster_record, &it);
-	while ((r = control_next(&it)) != NULL)
-		if (!view_find(c, r->primary, &f) && outlook_open_subject(&o,
-			op_ctx(c), (struct outlook_subject){ .id = r->id }))
-			add_one(&o, w, words);
+		if (one != NULL || has_own_verdict(c, all[i]))
+			add_verdict(c, &list, outlook_subject_of(control, all[i]));
+	control_each(control, CONTROL_cluster_record, &it);
+	while (one == NULL && (r = control_next(&it)) != NULL)
+		if (!view_find(c, r->primary, &f))
+			add_verdict(c, &list, (struct outlook_subject){ .id = r->id });
+	return list;
 }
 
 static void
-reply_verdicts(struct op_call *c)
+reply_verdicts(struct op_call *c, const struct msg *m)
 {
 	const char *format = op_arg(c, "format");
 	bool words = format != NULL && strcmp(format, "words") == 0;
 	const struct cluster_snap *one = NULL;
-	struct outlook o;
-	struct json *w;
 
+	(void)m;
 	if (op_arg(c, "clusterHint") != NULL &&
 	    (one = view_cluster_arg(c)) == NULL)
 		return;
-	w = reply_raw(c);
-	json_arr(w);
-	if (one == NULL) {
-		add_all(c, w, words);
-	} else if (one->n > 0) {
-		outlook_open(&o, op_ctx(c), one,
-		    duplicate_aliases_find(op_ctx(c), &c->arena));
-		add_one(&o, w, words);
-	}
-	json_end(w);
-	reply_sent(c, 200);
+	reply_raw(c);
+	reply_reports(c, list_verdicts(c, one),
+	    words ? REPORT_VERDICT_TEXT : REPORT_VERDICT);
 }
 
+/* "checked" is the answer of the readiness checks, if they were repeated. */
 static void
-on_checked(struct op_call *c, const struct msg *m)
+sync_verdicts(struct op_call *c, const struct msg *checked)
 {
-	(void)m;
+	const struct cluster_snap *one;
+	struct outlook_subject subject;
+
 	view_drop(c);
-	reply_verdicts(c);
+	if (op_arg(c, "clusterHint") == NULL) {
+		view_sync_reports(c, NULL, checked != NULL, reply_verdicts);
+	} else if ((one = view_cluster_arg(c)) != NULL) {
+		subject = outlook_subject_of(view_control(c), one);
+		view_sync_reports(c, &subject, checked != NULL, reply_verdicts);
+	}
 }
 
 /* Whether the readiness checks of the cluster, or of a small fleet, are not recent. */
@@ -141,10 +129,10 @@ op_run_failover_verdict(struct op_call *c)
 		return;
 	if (addr_is_none(op_app(c)->preflight) ||
 	    !(requested || (words && has_old_checks(c, one))))
-		reply_verdicts(c);
+		sync_verdicts(c, NULL);
 	else
 		op_ask(c, op_app(c)->preflight, preflight_run,
-		    requested ? OP_PROBE_LIMIT : BRIEF_WAIT, on_checked,
+		    requested ? OP_PROBE_LIMIT : BRIEF_WAIT, sync_verdicts,
 		    .cluster = one != NULL ? one->name : "");
 }
 

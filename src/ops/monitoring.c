@@ -4,8 +4,18 @@
 
 #include "actors/consensus/consensus.h"
 #include "actors/consensus/current.h"
-#include "base/prometheus.h"
-#include "ops/view.h"
+#include "actors/telemetry/exporter.h"
+#include "ops/report_view.h"
+
+static void
+add_fleet_metrics(struct op_call *c, const struct msg *m)
+{
+	struct reports all = view_status_reports(c);
+
+	(void)m;
+	exporter_write_fleet(op_ctx(c), all.at, all.n, &c->body);
+	reply_sent_as(c, 200, PROMETHEUS_TYPE);
+}
 
 static void
 on_metrics(struct op_call *c, const struct msg *m)
@@ -14,7 +24,7 @@ on_metrics(struct op_call *c, const struct msg *m)
 
 	reply_raw(c);
 	buf_add(&c->body, text.data, text.len);
-	reply_sent_as(c, 200, PROMETHEUS_TYPE);
+	view_sync_reports(c, NULL, false, add_fleet_metrics);
 }
 
 void

@@ -25,8 +25,8 @@ enum { KEPT_LOOK_MAX = 8 };
 /* ---- references ---- */
 
 /* The call drops it when it is closed. */
-static const void *
-keep(struct op_call *c, const void *shared)
+const void *
+view_keep(struct op_call *c, const void *shared)
 {
 	struct op_view *v = &c->view;
 
@@ -113,7 +113,7 @@ view_cluster(struct op_call *c, const char *name)
 			return have;
 	}
 	snap = board_get(op_ctx(c), BOARD_CLUSTER, name);
-	return snap != NULL ? keep(c, snap) : NULL;
+	return snap != NULL ? view_keep(c, snap) : NULL;
 }
 
 static const struct member *
@@ -436,7 +436,7 @@ view_clusters(struct op_call *c, size_t *n)
 
 	board_each(op_ctx(c), BOARD_CLUSTER, collect_cluster, &l);
 	for (size_t i = 0; i < l.n; i++)
-		keep(c, l.at[i]);
+		view_keep(c, l.at[i]);
 	if (l.n > 1)
 		qsort(l.at, l.n, sizeof(*l.at), cluster_cmp);
 	*n = l.n;

@@ -32,6 +32,8 @@ const struct config *view_config(struct op_call *c);
 const struct control *view_control(struct op_call *c);
 const struct names_snap *view_names(struct op_call *c);	       /* or NULL */
 const struct directory_snap *view_directory(struct op_call *c); /* or NULL */
+/* Takes over a reference until the call is closed, and returns it. */
+const void *view_keep(struct op_call *c, const void *shared);
 wall_t view_now(struct op_call *c); /* when it began to look */
 
 /* ---- servers ---- */

@@ -134,7 +134,7 @@ const char *forecast_erased_error(const struct world *w, const struct instance *
 /* Does it touch what clients were promised? */
 bool concern_breaks_promise(enum concern what);
 
-/* One object; ops/schemas.def lists its fields. */
+/* The fields of an object; ops/schemas.def lists them. */
 void forecast_json(const struct forecast *f, struct json *w);
 /* A line for the cluster, and one for each gate and concern below it. */
 void forecast_words(const struct forecast *f, struct buf *out);

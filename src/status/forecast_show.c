@@ -103,7 +103,6 @@ lost_json(const struct forecast *f, struct json *w)
 void
 forecast_json(const struct forecast *f, struct json *w)
 {
-	json_obj(w);
 	text(w, "ClusterName", f->cluster);
 	text(w, "ClusterAlias", f->alias);
 	server(w, "Primary", f->primary);
@@ -122,7 +121,6 @@ forecast_json(const struct forecast *f, struct json *w)
 	gates_json(f, w);
 	lost_json(f, w);
 	concerns_json(f, w);
-	json_end(w);
 }
 
 /* ---- words ---- */

@@ -22,4 +22,6 @@ src_recovery_librecovery_a_SOURCES += \
 	%D%/status_primary.c \
 	%D%/status_promotion.c \
 	%D%/status_show.c \
-	%D%/status_writers.c
+	%D%/status_writers.c \
+	%D%/summary.c \
+	%D%/summary.h

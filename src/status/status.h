@@ -67,10 +67,12 @@ status_make(struct status *s, struct forecast *f, const struct status_case *c);
 
 const char *dimension_name(enum dimension dimension);
 const char *severity_name(enum severity severity);
-/* The sentence, followed by the command or the manual step. */
+const char *
+status_message(const struct status *s, const struct forecast_concern *c);
+/* The message, followed by the command or the manual step. */
 const char *
 status_advice(const struct status *s, const struct forecast_concern *c);
-/* One object; ops/schemas.def lists its fields. */
+/* The fields of an object; ops/schemas.def lists them. */
 void status_json(const struct status *s, struct json *w);
 void status_text(const struct status *s, struct buf *out);
 /* The rows of concerns.def, with tabs between the columns. */

@@ -45,8 +45,8 @@ server_text(const struct status *s, struct key key)
 		   : arena_strdup(&s->f->arena, key_text(key, text));
 }
 
-static const char *
-message_of(const struct status *s, const struct forecast_concern *c)
+const char *
+status_message(const struct status *s, const struct forecast_concern *c)
 {
 	if (key_is_none(c->server))
 		return c->why;
@@ -80,8 +80,9 @@ run_text(const struct status *s, const struct forecast_concern *c)
 const char *
 status_advice(const struct status *s, const struct forecast_concern *c)
 {
-	return arena_printf(&s->f->arena, "%s. Fix: %s%s%s", message_of(s, c),
-	    fix_of(c), c->remedy != REMEDY_MANUAL ? ". " : "", run_text(s, c));
+	return arena_printf(&s->f->arena, "%s. Fix: %s%s%s",
+	    status_message(s, c), fix_of(c),
+	    c->remedy != REMEDY_MANUAL ? ". " : "", run_text(s, c));
 }
 
 static bool
@@ -141,7 +142,7 @@ condition_json(
 	    w, "Dimension", dimension_name(concern_row(c->what)->dimension));
 	json_kstr(w, "Severity", severity_name(c->severity));
 	json_kstr(w, "Server", server_text(s, c->server));
-	json_kstr(w, "Message", message_of(s, c));
+	json_kstr(w, "Message", status_message(s, c));
 	json_kstr(w, "Remedy", remedy_name(c->remedy));
 	json_kstr(w, "Command", c->remedy != REMEDY_MANUAL ? c->command : "");
 	json_kstr(w, "RunOn",
@@ -188,7 +189,6 @@ status_json(const struct status *s, struct json *w)
 {
 	const struct forecast *f = s->f;
 
-	json_obj(w);
 	json_kuint(w, "ClusterId", s->c.record != NULL ? s->c.record->id : 0);
 	json_kstr(w, "ClusterName", f->cluster);
 	json_kstr(w, "ClusterAlias", f->alias);
@@ -214,7 +214,6 @@ status_json(const struct status *s, struct json *w)
 	json_arr(w);
 	for (size_t i = 0; i < s->members; i++)
 		member_json(s, &s->member[i], w);
-	json_end(w);
 	json_end(w);
 }
 
@@ -278,7 +277,7 @@ status_text(const struct status *s, struct buf *out)
 		const struct forecast_concern *c = &s->condition[i];
 
 		text_line(out, "  %s %s: %s", severity_name(c->severity),
-		    concern_name(c->what), message_of(s, c));
+		    concern_name(c->what), status_message(s, c));
 		if (c->remedy == REMEDY_MANUAL ||
 		    c->severity == SEVERITY_CRITICAL)
 			text_line(out, "    Fix: %s", fix_of(c));

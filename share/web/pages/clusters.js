@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The dashboard: every cluster on a card, those in trouble first.
 
-import {details, get, maybe, place} from "../base/api.js";
+import {details, maybe, place} from "../base/api.js";
 import {el, plural, show, showEach} from "../base/dom.js";
 import {keyText, sameKey, shownCluster, shownKey} from "../base/names.js";
 import {choose, setting} from "../base/settings.js";
@@ -16,12 +16,12 @@ import {
 } from "../recovery/analysis.js";
 import {formerMembers, formerRole} from "../recovery/former.js";
 import {
-	allVerdicts,
 	isByHand,
 	verdictLevel,
 	verdictText
 } from "../recovery/verdict.js";
 import {countProblems} from "../server/state.js";
+import {fleetChanged, fleetWants, loadFleet} from "./fleet.js";
 
 const SORTS = [
 	["trouble", "Problems first"], ["count", "Largest first"],
@@ -47,27 +47,14 @@ function remarksOf(state, recoveries) {
 }
 
 async function load() {
-	const [infos, analysis, problems, verdicts, states, recoveries] =
-		await Promise.all([
-			get(["clusters-info"]), details(["replication-analysis"]),
-			get(["problems"]), allVerdicts(), maybe(["cluster-states"]),
-			maybe(["audit-recovery"], { unacknowledged: "true" })
-		]);
-	const of = (list, nameOf) => {
-		const map = new Map();
-		for (const item of list ?? [])
-			map.set(nameOf(item), [...map.get(nameOf(item)) ?? [], item]);
-		return map;
-	};
-	const entries = of(analysis, (a) => a.ClusterDetails.ClusterName);
-	const ill = of(problems, (s) => s.ClusterName);
-	const records = new Map((states ?? []).map((s) => [s.ClusterName, s]));
-	return infos.map((info) => ({
+	const [fleet, recoveries] = await Promise.all(
+		[loadFleet(), maybe(["audit-recovery"], { unacknowledged: "true" })]);
+	return fleet.map(({ info, state, analysis, problems, verdict }) => ({
 		info,
-		remarks: remarksOf(records.get(info.ClusterName), recoveries ?? []),
-		entries: (entries.get(info.ClusterName) ?? []).sort(bySeverity),
-		problems: countProblems(ill.get(info.ClusterName) ?? []),
-		verdict: verdicts.get(info.ClusterName)
+		remarks: remarksOf(state, recoveries ?? []),
+		entries: analysis.sort(bySeverity),
+		problems: countProblems(problems),
+		verdict
 	}));
 }
 
@@ -194,7 +181,8 @@ export const clusters = {
 	title: () => "Clusters",
 	load,
 	draw,
-	wants: () => true,
+	changed: fleetChanged,
+	wants: fleetWants,
 };
 
 export const analysis = {

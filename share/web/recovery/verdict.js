@@ -16,12 +16,6 @@ export async function verdictOf(cluster) {
 	return listOf(await maybe(["failover-verdict", cluster]))[0] ?? null;
 }
 
-// cluster name -> verdict
-export async function allVerdicts() {
-	return new Map(listOf(await maybe(["failover-verdict"]))
-					   .map((v) => [v.ClusterName, v]));
-}
-
 const closed = (v) => (v.Gates ?? []).filter((g) => !g.Open);
 const seconds = (s) => s < 10 ? `${s.toFixed(1)} s` : span(s);
 

@@ -28,11 +28,18 @@ struct cluster_snap {
 	const char *suggested; /* alias that its servers suggest; "" when none */
 	const char *domain;    /* from DetectClusterDomainQuery; "" when none */
 	uint64_t version;      /* grows by one with each publication */
+	uint64_t digest;       /* see snap_digest() */
 	struct member *members; /* by member_cmp(); .in points into rec[] */
 	struct inst_rec **rec;	/* references, same order */
 	size_t n;
 	struct cluster_analysis *analysis; /* of the members: cluster_watch.h */
 };
+
+/*
+ * Changes with everything that matters to an observer, but not with positions, the
+ * times of probes, or small changes of lag. "facts" counts the members' full reports.
+ */
+uint64_t snap_digest(const struct cluster_snap *snap, uint64_t facts);
 
 extern const struct actor_class cluster_class;
 

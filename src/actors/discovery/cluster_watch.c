@@ -698,6 +698,7 @@ watch_look(struct watch *w, struct ctx *ctx, struct cluster_snap *snap,
 	w->analysed = true;
 	l.at = mem_alloc(snap->n * sizeof *l.at);
 	snap->analysis = run(&l, l.config);
+	snap->analysis->round = w->round;
 	for (size_t i = 0; i < snap->n; i++)
 		judge(&l, i, &snap->analysis->verdict[i]);
 	if (app_of(ctx)->daemon)

@@ -28,6 +28,7 @@ struct verdict {
 struct cluster_analysis {
 	struct shared shared;
 	struct arena arena;
+	uint64_t round; /* counts the analyses of the cluster */
 	struct analyses all;
 	struct verdict *verdict; /* all.n */
 };

@@ -4,6 +4,7 @@ src_actors_libactors_a_SOURCES += \
 	%D%/announce.h \
 	%D%/census.c \
 	%D%/cluster.c \
+	%D%/cluster_digest.c \
 	%D%/cluster.h \
 	%D%/cluster_rec.c \
 	%D%/cluster_rec.h \

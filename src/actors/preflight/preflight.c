@@ -428,6 +428,8 @@ on_checker_result(struct scheduler *s, struct ctx *ctx, const struct msg *m)
 		    addr_eq(s->line[i].checker, m->from))
 			s->line[i].entry->faulty |= is_fault(&p->result);
 	board_put(ctx, BOARD_PREFLIGHT, r->server, p);
+	act_send(
+	    ctx, app_of(ctx)->reporter, report_checked, .server = r->server);
 }
 
 /* Clusters share accounts, so a new fault may affect all of them. */

@@ -201,7 +201,7 @@ write_routing(struct prom *p, struct ctx *ctx)
 }
 
 void
-exporter_write(struct exporter *e, struct ctx *ctx, struct buf *out)
+exporter_write_node(struct exporter *e, struct ctx *ctx, struct buf *out)
 {
 	struct prom p = { .out = out };
 
@@ -211,7 +211,17 @@ exporter_write(struct exporter *e, struct ctx *ctx, struct buf *out)
 	write_recoveries(e, &p);
 	write_store(e, &p, ctx);
 	write_mailboxes(&p, ctx);
+	prom_fini(&p);
+}
+
+void
+exporter_write_fleet(struct ctx *ctx, const struct report *const *report,
+    size_t n, struct buf *out)
+{
+	struct prom p = { .out = out };
+
+	exporter_write_status(&p, report, n);
 	write_routing(&p, ctx);
-	exporter_write_clusters(e, ctx, &p);
+	exporter_write_clusters(ctx, &p);
 	prom_fini(&p);
 }

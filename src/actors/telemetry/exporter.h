@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The text of /metrics. The metrics actor owns the state. */
+/*
+ * The text of /metrics. The metrics actor writes the part about this node, and
+ * the HTTP thread the part that grows with the fleet.
+ */
 #ifndef ORC_ACTORS_TELEMETRY_EXPORTER_H
 #define ORC_ACTORS_TELEMETRY_EXPORTER_H
 
@@ -7,37 +10,23 @@
 #include "base/prometheus.h"
 #include "control/recovery_kind.h"
 
-struct alias_cache;
-struct readiness;
+struct report;
 
 struct exporter {
 	struct histogram probes, store_writes;
 	uint64_t probe_failures, store_failures;
 	uint64_t recoveries_started[RECOVERY_KINDS];
 	struct histogram recoveries[RECOVERY_KINDS][2]; /* succeeded, failed */
-	struct readiness *readiness; /* hash table by cluster_id */
-	struct alias_cache *aliases; /* as of the last scrape */
 };
 
-void exporter_write(struct exporter *e, struct ctx *ctx, struct buf *out);
+void exporter_write_node(struct exporter *e, struct ctx *ctx, struct buf *out);
+void exporter_write_fleet(struct ctx *ctx, const struct report *const *report,
+    size_t n, struct buf *out);
 
-/* ---- exporter_clusters.c ---- */
+/* ---- for exporter.c ---- */
 
-void
-exporter_write_clusters(struct exporter *e, struct ctx *ctx, struct prom *p);
-
-/* ---- metrics_readiness.c ---- */
-
-struct control;
-
-/*
- * The metrics of the cluster status. It plans a whole failover, which takes too
- * long for all clusters of a large fleet in one scrape. A scrape evaluates
- * some, and schedules the rest with metrics_tick for the next scrape.
- */
-void readiness_write(struct exporter *e, struct ctx *ctx,
-    const struct control *control, struct prom *p);
-void readiness_continue(struct exporter *e, struct ctx *ctx);
-void readiness_free(struct exporter *e);
+void exporter_write_clusters(struct ctx *ctx, struct prom *p);
+void exporter_write_status(
+    struct prom *p, const struct report *const *report, size_t n);
 
 #endif

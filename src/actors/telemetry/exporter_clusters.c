@@ -230,7 +230,7 @@ write_servers(struct prom *p, const struct fleet *f)
 }
 
 void
-exporter_write_clusters(struct exporter *e, struct ctx *ctx, struct prom *p)
+exporter_write_clusters(struct ctx *ctx, struct prom *p)
 {
 	const struct control_shared *control = control_shared_ref(ctx);
 	const struct config_shared *config = config_ref(ctx);
@@ -241,7 +241,6 @@ exporter_write_clusters(struct exporter *e, struct ctx *ctx, struct prom *p)
 	board_each(ctx, BOARD_CLUSTER, add_tree, &f);
 	/* These continue routing_in_sync, which the caller has written last. */
 	write_load_balancers(p, ctx, &f);
-	readiness_write(e, ctx, f.control, p);
 	prom_gauge(p, "cluster_epoch", "Increases with every promotion.");
 	write_records(p, &f, epoch_of);
 	prom_gauge(p, "cluster_conflict",

@@ -8,7 +8,7 @@ src_actors_libactors_a_SOURCES += \
 	%D%/exporter_clusters.c \
 	%D%/graphite.c \
 	%D%/metrics.c \
-	%D%/metrics_readiness.c \
+	%D%/exporter_status.c \
 	%D%/news.c \
 	%D%/news.h \
 	%D%/sample.c \

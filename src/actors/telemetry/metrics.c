@@ -575,7 +575,7 @@ on_metrics_scrape(struct metrics *mt, struct ctx *ctx, const struct msg *m)
 {
 	struct buf b = { 0 };
 
-	exporter_write(&mt->exporter, ctx, &b);
+	exporter_write_node(&mt->exporter, ctx, &b);
 	act_answer(ctx, ask_of(m), metrics_text,
 	    .json = { (const uint8_t *)b.data, b.len });
 	buf_fini(&b);
@@ -588,7 +588,6 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 
 	switch (m->type) {
 	case MSG_metrics_scrape: on_metrics_scrape(mt, ctx, m); break;
-	case MSG_metrics_tick: readiness_continue(&mt->exporter, ctx); break;
 	case MSG_metric_probes:
 		on_metric_probes(self, ctx, as_metric_probes(m));
 		break;
@@ -619,7 +618,6 @@ fini(void *self, struct ctx *ctx)
 		HASH_DEL(mt->hosts, h);
 		mem_free(h);
 	}
-	readiness_free(&mt->exporter);
 	mem_free(mt->probe);
 	mem_free(mt->write);
 }

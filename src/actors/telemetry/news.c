@@ -3,9 +3,7 @@
  * See news.h.  Asleep while nobody watches: what changed meanwhile is told by
  * the first look afterwards.
  *
- * Servers' positions and times move all the time and are no news.  A member's
- * record in a snapshot has the same base while only these differ (cluster.h);
- * so snapshots are compared by pointers, and the last one is kept for that.
+ * Servers' positions and times move all the time and are no news.
  */
 #include "config.h"
 
@@ -110,50 +108,6 @@ publish(struct news *ns, struct ctx *ctx)
 
 /* ---- clusters ---- */
 
-static const struct inst_rec *
-base_of(const struct inst_rec *rec)
-{
-	return rec->base != NULL ? rec->base : rec;
-}
-
-/* Seconds up to a few are as good as none; then each doubling counts. */
-static int
-lag_class(struct nullint lag)
-{
-	int n = 0;
-
-	if (!lag.valid)
-		return -1;
-	for (int64_t s = lag.v / 5; s > 0; s /= 2)
-		n++;
-	return n;
-}
-
-static bool
-same_member(const struct cluster_snap *a, const struct cluster_snap *b,
-    size_t i)
-{
-	const struct health *x = &a->members[i].health;
-	const struct health *y = &b->members[i].health;
-
-	return base_of(a->rec[i]) == base_of(b->rec[i]) &&
-	    (x->failures == 0) == (y->failures == 0) &&
-	    x->error_code == y->error_code &&
-	    lag_class(a->members[i].in->lag_seconds) ==
-	    lag_class(b->members[i].in->lag_seconds);
-}
-
-static bool
-same_members(const struct cluster_snap *a, const struct cluster_snap *b)
-{
-	if (a->n != b->n)
-		return false;
-	for (size_t i = 0; i < a->n; i++)
-		if (!same_member(a, b, i))
-			return false;
-	return true;
-}
-
 static bool
 same_analysis(const struct cluster_analysis *a,
     const struct cluster_analysis *b)
@@ -197,7 +151,7 @@ look_at_cluster(void *arg, const char *name, void *s)
 	if (was == snap)
 		return;
 	if (was == NULL ? k->version != snap->version :
-			  !same_members(was, snap))
+			  was->digest != snap->digest)
 		tell(ns, NEWS_CLUSTER, name);
 	if (was == NULL ? k->version != snap->version :
 			  !same_analysis(was->analysis, snap->analysis))
