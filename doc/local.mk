@@ -29,6 +29,7 @@ nobase_dist_doc_DATA = \
 	%D%/policy.md \
 	%D%/data-centers.md %D%/raft.md \
 	%D%/rebuild.md \
+	%D%/history.md \
 	%D%/recovery.md \
 	%D%/refactoring.md \
 	%D%/reference/analysis.md \

@@ -2,7 +2,7 @@
 EXTRA_DIST += %D%/seeds.h %D%/tap.h
 EXTRA_DIST += %D%/lib/Topology.pm %D%/lib/Daemon.pm %D%/lib/Fleet.pm \
 	%D%/lib/Browser.pm %D%/lib/Consul.pm %D%/lib/Disk.pm %D%/lib/Events.pm \
-	%D%/lib/Query.pm %D%/lib/Helper.pm %D%/lib/ProxySQL.pm \
+	%D%/lib/Query.pm %D%/lib/Receiver.pm %D%/lib/Helper.pm %D%/lib/ProxySQL.pm \
 	%D%/lib/RoutedTrial.pm %D%/lib/Traffic.pm %D%/monitoring/alerts_test.yml \
 	%D%/lib/Group.pm %D%/lib/Jobs.pm %D%/lib/Net.pm %D%/lib/Trial.pm %D%/lib/Verdict.pm \
 	%D%/lib/Conditions.pm %D%/lib/Grants.pm %D%/lib/Scenario.pm \

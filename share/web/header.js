@@ -14,6 +14,7 @@ const MENU = [
 	["Operations", [["operations", "Running operations"]]],
 	["History",
 		[
+			["history", "Outages"], ["events", "Events"],
 			["audit-recovery", "Failovers and switchovers"],
 			["audit-failure-detection", "Detected failures"], ["audit", "Audit log"]
 		]],

@@ -16,6 +16,7 @@ WEB_MODULES = \
 	share/web/pages/fleet.js \
 	share/web/pages/follow.js \
 	share/web/pages/help.js \
+	share/web/pages/history.js \
 	share/web/pages/lists.js \
 	share/web/pages/node.js \
 	share/web/pages/recoveries.js \

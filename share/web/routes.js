@@ -5,6 +5,7 @@
 import {cluster} from "./pages/cluster.js";
 import {analysis, clusters} from "./pages/clusters.js";
 import {help} from "./pages/help.js";
+import {events, outages} from "./pages/history.js";
 import {
 	agents,
 	audit,
@@ -37,6 +38,12 @@ const ROUTES = [
 	["search/:text", search],
 	["search", search],
 	["discover", discover],
+	["history", outages],
+	["history/:cluster", outages],
+	["events", events],
+	["events/:cluster", events],
+	["events/before/:before", events],
+	["events/:cluster/before/:before", events],
 	["audit/instance/:host/:port/:page?", audit],
 	["audit/:page?", audit],
 	["audit-recovery/id/:id", recovery],

@@ -76,6 +76,7 @@ struct app {
 	addr_t preflight; /* ADDR_NONE: there are no readiness checks */
 	addr_t jobs;	  /* ADDR_NONE: this process runs no jobs */
 	addr_t reporter;  /* ADDR_NONE: requests evaluate the status themselves */
+	addr_t notifier;  /* exists with the reporter */
 	addr_t census;	  /* ADDR_NONE: this node is standalone */
 	addr_t sharing;	  /* likewise */
 	const struct actor_class *session_class; /* real, or the simulator's */

@@ -267,9 +267,9 @@ begin_program(struct hooks *h, struct ctx *ctx, struct job *j)
 		hook_expand(&shell, buf_text(&whole), &j->values);
 	else
 		buf_str(&shell, buf_text(&whole));
-	buf_printf(&line, "%s %zu of %zu%s: %.*s", j->list->key, j->at,
-	    list->count, background ? " (in the background)" : "", TOLD_MAX,
-	    buf_text(&shell));
+	/* The command can contain a secret. */
+	buf_printf(&line, "%s %zu of %zu%s: started", j->list->key, j->at,
+	    list->count, background ? " (in the background)" : "");
 	tell(j, ctx, LOG_INFO, buf_text(&line));
 	j->began = act_now(ctx);
 	if (background)

@@ -134,7 +134,7 @@ add_settings(struct buf *report, struct ctx *ctx)
 		"AutomaticFailover", "DurabilityPolicy", "MySQLReplicationUser",
 		"MySQLReplicationPassword", "ReplicationCredentialsQuery",
 		"PreFailoverProcesses", "PostMasterFailoverProcesses",
-		"PostFailoverProcesses", NULL };
+		"PostFailoverProcesses", "Webhooks", NULL };
 	const struct config_shared *c = config_ref(ctx);
 
 	for (const char *const *name = names; *name != NULL; name++)

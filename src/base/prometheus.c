@@ -116,6 +116,14 @@ prom_value(struct prom *p, uint64_t value)
 	buf_reset(&p->labels);
 }
 
+void
+prom_seconds(struct prom *p, dur_t value)
+{
+	begin_sample(p, "");
+	buf_printf(p->out, "%.3f\n", (double)value.us / 1e6);
+	buf_reset(&p->labels);
+}
+
 static void
 add_bucket(struct prom *p, const char *bound, uint64_t count)
 {

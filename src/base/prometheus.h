@@ -35,6 +35,7 @@ void prom_label(struct prom *p, const char *name, const char *value);
 void prom_label_number(struct prom *p, const char *name, uint64_t value);
 /* These write a sample with the labels given since the last one. */
 void prom_value(struct prom *p, uint64_t value);
+void prom_seconds(struct prom *p, dur_t value);
 void prom_buckets(struct prom *p, const struct histogram *h);
 
 void prom_fini(struct prom *p);

@@ -189,7 +189,7 @@ daemon_start(struct daemon *d, struct daemon_arg *arg)
 	size_t proxies = arg->daemon ?
 	    arg->config->proxysql_admin_addresses.count : 0;
 	int job_workers = arg->daemon && arg->probe ? JOB_WORKERS : 0;
-	int reporters = arg->daemon ? 1 : 0;
+	int reporters = arg->daemon ? 2 : 0; /* the reporter and the notifier */
 	struct config_shared *config = config_share(arg->config);
 	struct rt_arg rt = {
 		.workers = arg->workers,
@@ -218,9 +218,13 @@ daemon_start(struct daemon *d, struct daemon_arg *arg)
 	d->app.preflight = rt_spawn(d->rt, &preflight_class,
 	    &(struct preflight_arg){ rt.workers + rt.pinned - (int)proxies -
 		PREFLIGHT_CHECKERS }, HOME_ANY);
-	if (reporters > 0)
-		d->app.reporter = rt_spawn(d->rt, &reporter_class, NULL,
-		    rt.workers + rt.pinned - (int)proxies - PREFLIGHT_CHECKERS - 1);
+	if (reporters > 0) {
+		int home = rt.workers + rt.pinned - (int)proxies -
+		    PREFLIGHT_CHECKERS - reporters;
+
+		d->app.reporter = rt_spawn(d->rt, &reporter_class, NULL, home);
+		d->app.notifier = rt_spawn(d->rt, &notifier_class, NULL, home + 1);
+	}
 	if (job_workers > 0)
 		d->app.jobs = rt_spawn(d->rt, &jobs_class,
 		    &(struct jobs_arg){ home_pinned(&d->app, PINNED_FIXED) +

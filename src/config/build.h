@@ -81,6 +81,12 @@ enum err_code config_read_sections(struct config *c, enum config_key key,
 enum err_code config_check_sections(struct config *c, struct err *err);
 bool config_is_credential(enum config_key key);
 void config_sections_fini(struct config_sections *all);
+
+/* webhooks.c; "value" is NULL if it is not a string */
+enum err_code config_read_webhook_key(struct config *c, struct config_webhook *hook,
+    const char *key, const char *value, struct err *err);
+enum err_code config_check_webhook(struct config *c, struct config_section *s,
+    struct err *err);
 /* NULL: there is none of that name. */
 struct config_section *config_section_find(const struct config_sections *all,
     const char *name);

@@ -110,6 +110,7 @@ config_free(struct config *c)
 	if (c->base == NULL) {
 		config_rules_fini(&c->rules);
 		config_sections_fini(&c->cluster_policies);
+		config_sections_fini(&c->webhooks);
 	}
 	arena_fini(&c->arena);
 	mem_free(c);

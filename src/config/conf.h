@@ -78,13 +78,20 @@ struct config_setting {
 	const char *value;
 };
 
-/* A named entry of ClusterPolicies or CredentialSets. */
+struct config_webhook {
+	const char *url, *format, *min_severity, *ca_file; /* NULL: not given */
+	bool slack;
+	unsigned least_severity; /* enum severity */
+};
+
+/* A named entry of ClusterPolicies, CredentialSets or Webhooks. */
 struct config_section {
 	const char *name;
-	struct str_list clusters;      /* of a policy */
+	struct str_list clusters;      /* of a policy or a webhook */
 	struct cluster_filter *filter; /* compiled from clusters */
 	struct config_setting *setting;
 	size_t settings;
+	struct config_webhook webhook;
 };
 
 struct config_sections {

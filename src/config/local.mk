@@ -6,6 +6,7 @@ src_config_libconfig_a_CPPFLAGS = $(AM_CPPFLAGS) $(JANSSON_CFLAGS) \
 src_config_libconfig_a_SOURCES = \
 	%D%/adjust.c \
 	%D%/backend.c \
+	%D%/webhooks.c \
 	%D%/build.h \
 	%D%/check.c \
 	%D%/compile.c \

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reading and checking ClusterPolicies and CredentialSets. Unlike at the top
- * level of the file, an unknown key is an error.
+ * Reading and checking ClusterPolicies, CredentialSets and Webhooks. Unlike at
+ * the top level of the file, an unknown key is an error.
  */
 #include "config.h"
 
@@ -111,8 +111,27 @@ read_setting(struct config *c, struct config_section *s, enum config_key key,
 	return ERR_NONE;
 }
 
+/* "list" is the key that the section belongs to. */
 static enum err_code
-read_section(struct config *c, struct config_section *s, bool is_policy,
+read_field(struct config *c, enum config_key list, struct config_section *s,
+    const char *name, const json_t *v, struct err *err)
+{
+	enum config_key key;
+
+	if (list != CFG_credential_sets && strcasecmp(name, "Clusters") == 0)
+		return read_clusters(c, s, v, err);
+	if (list == CFG_webhooks)
+		return config_read_webhook_key(
+		    c, &s->webhook, name, json_string_value(v), err);
+	key = list == CFG_cluster_policies ? config_policy_key(name, err)
+					   : credential_key(name, err);
+	if (key == CONFIG_KEYS)
+		return err->code;
+	return json_is_null(v) ? ERR_NONE : read_setting(c, s, key, v, err);
+}
+
+static enum err_code
+read_section(struct config *c, struct config_section *s, enum config_key list,
     json_t *object, struct err *err)
 {
 	const char *name;
@@ -124,18 +143,7 @@ read_section(struct config *c, struct config_section *s, bool is_policy,
 	    &c->arena, json_object_size(object) * sizeof *s->setting);
 	json_object_foreach(object, name, v)
 	{
-		enum config_key key;
-
-		if (is_policy && strcasecmp(name, "Clusters") == 0) {
-			if (read_clusters(c, s, v, err) != ERR_NONE)
-				return err->code;
-			continue;
-		}
-		key = is_policy ? config_policy_key(name, err)
-				: credential_key(name, err);
-		if (key == CONFIG_KEYS ||
-		    (!json_is_null(v) &&
-			read_setting(c, s, key, v, err) != ERR_NONE))
+		if (read_field(c, list, s, name, v, err) != ERR_NONE)
 			return err->code;
 	}
 	return ERR_NONE;
@@ -191,8 +199,7 @@ config_read_sections(
 			s = &item[all->count++];
 		*s = (struct config_section){ .name = arena_strdup(
 						  &c->arena, name) };
-		if (read_section(c, s, key == CFG_cluster_policies, object,
-			err) != ERR_NONE)
+		if (read_section(c, s, key, object, err) != ERR_NONE)
 			return blame_section(c, key, s, err);
 	}
 	return ERR_NONE;
@@ -278,6 +285,12 @@ config_check_sections(struct config *c, struct err *err)
 
 		if (check_policy(c, s, err) != ERR_NONE)
 			return blame_section(c, CFG_cluster_policies, s, err);
+	}
+	for (size_t i = 0; i < c->webhooks.count; i++) {
+		struct config_section *s = &c->webhooks.item[i];
+
+		if (config_check_webhook(c, s, err) != ERR_NONE)
+			return blame_section(c, CFG_webhooks, s, err);
 	}
 	return ERR_NONE;
 }

@@ -143,6 +143,13 @@ dump_section(struct buf *out, const struct config_section *s)
 		else
 			buf_str(out, value);
 	}
+	if (s->webhook.url != NULL) {
+		buf_printf(out, "%s\n      \"URL\": \"" CONFIG_MASK "\",\n      \"Format\": "
+		    "\"%s\",\n      \"MinSeverity\": \"%s\",\n      \"CAFile\": ", comma,
+		    s->webhook.slack ? "slack" : "json", s->webhook.min_severity);
+		dump_string(out, s->webhook.ca_file != NULL ? s->webhook.ca_file : "");
+		comma = ",";
+	}
 	buf_str(out, comma[0] == ']' ? "]\n    }" : "\n    }");
 }
 

@@ -232,6 +232,8 @@ const struct control_recovery *control_recovery(const struct control *c,
     uint64_t id);
 const struct control_recovery *control_recovery_uid(const struct control *c,
     const char *uid);
+/* A switchover is stored with the code DeadMaster, as in orchestrator 3. */
+bool control_is_switchover(const struct control_recovery *r);
 /* It runs, or holds off another one. */
 bool control_recovery_active(const struct control_recovery *r, wall_t now);
 /*

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "control/control_recovery.h"
 #include "control/feature.h"
+#include "control/event.h"
 
 const void *
 change_find(const struct change *ch, enum control_table t, const void *probe)
@@ -249,6 +250,9 @@ control_apply(const struct control *old, struct bin command,
 		ch.c = draft_of(old);
 		ch.arena = &a;
 		code = run[which](&ch, &args);
+		if (code == ERR_NONE && feature_level(old) >= FEATURE_4_2)
+			event_derive(&ch, old, args.expire.at, /* of any command */
+			    which == COMMAND_restore || which == COMMAND_import_legacy);
 		if (code == ERR_NONE)
 			*new = settle(old, ch.c);
 		else

@@ -39,6 +39,8 @@ static const struct rule {
 	    LIMIT(history) },
 	{ CONTROL_blocked_recovery,
 	    offsetof(struct control_blocked_recovery, at), LIMIT(blocked) },
+	{ CONTROL_event, offsetof(struct control_event, at), LIMIT(history) },
+	{ CONTROL_incident, offsetof(struct control_incident, ended), LIMIT(history) },
 };
 
 /* When a process that runs one is silent for too long; ours never is. */
@@ -65,9 +67,14 @@ end_us(const struct rule *r, const struct command_expire *limits,
 	if (r->table == CONTROL_recovery &&
 	    ((const struct control_recovery *)row)->ended.us == 0)
 		return silence_us(row, limits->process);
+	if (r->table == CONTROL_incident && t->us == 0)
+		return INT64_MAX;
 	if (r->limit == ENDS)
 		return t->us;
 	memcpy(&limit, (const char *)limits + r->limit, sizeof limit);
+	/* Events expire on the hour, so that they need few commands. */
+	if (r->table == CONTROL_event && limit.us > 0)
+		limit.us += DUR_S(3600).us - t->us % DUR_S(3600).us;
 	return limit.us > 0 ? t->us + limit.us : INT64_MAX;
 }
 

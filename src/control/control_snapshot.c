@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "control/control_table.h"
 #include "control/feature.h"
+#include "control/event.h"
 
 enum { SNAPSHOT_VERSION = 1, RANK_ROW_BITS = 24 };
 
@@ -51,7 +52,7 @@ control_state_rank(const struct control *c)
 	    term != NULL ? (uint64_t)term->changed.us / 1000000 : 0;
 
 	for (unsigned i = 0; i < CONTROL_TABLES; i++)
-		if (i != CONTROL_setting &&
+		if (i != CONTROL_setting && !event_owns_table(i) &&
 		    feature_shares(c, (enum control_table)i))
 			rows += table_count(c->table[i]);
 	if (rows == 0)

@@ -2,6 +2,9 @@
 src_topology_libtopology_a_SOURCES += \
 	%D%/ack_set.c %D%/ack_set.h \
 	%D%/control.c \
+	%D%/event.c \
+	%D%/event.h \
+	%D%/event_derive.c \
 	%D%/control.def \
 	%D%/control.h \
 	%D%/control_apply.c \

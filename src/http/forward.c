@@ -63,6 +63,21 @@ pass_on(h2o_req_t *req, const char *uri)
 	    req->path, to, 0);
 }
 
+const char *
+http_original_client(h2o_req_t *req, const char *peer)
+{
+	enum { TEXT_MAX = 200, CLAIM_MAX = 100 };
+	struct strv from = http_header_value(req, "x-forwarded-for");
+	size_t skip = from.len > CLAIM_MAX ? from.len - CLAIM_MAX : 0;
+	char *text;
+
+	if (from.len == 0)
+		return peer;
+	text = h2oc_pool_alloc(&req->pool, TEXT_MAX);
+	snprintf(text, TEXT_MAX, "%.*s via %s", (int)(from.len - skip), from.data + skip, peer);
+	return text;
+}
+
 bool
 http_forward(struct conn *c, h2o_req_t *req, const char *op)
 {

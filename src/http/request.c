@@ -153,6 +153,8 @@ fill_call(h2o_req_t *req, struct op_call *op, const struct op_who *who)
 
 	if ((op_flags(op_of(op)) & OP_WRITE) || op_is_proxy_check(op))
 		full.client = client_text(req, client);
+	if (op_flags(op_of(op)) & OP_WRITE)
+		full.client = http_original_client(req, full.client);
 	op_who_set(op, &full);
 	if (op_is_proxy_check(op) && is_agent_check(req))
 		op_assume_haproxy(op);

@@ -147,6 +147,8 @@ int http_request(h2o_handler_t *self, h2o_req_t *req);
 
 /* forward.c: to the leader of the raft group.  false: this node does it. */
 bool http_forward(struct conn *c, h2o_req_t *req, const char *op);
+/* "ADDRESS via PEER" for a forwarded request, else the peer. Only the peer is certain. */
+const char *http_original_client(h2o_req_t *req, const char *peer);
 
 /* ---- call.c ---- */
 

@@ -318,6 +318,7 @@ finish_reply(struct op_call *c, int status, const char *content_type,
     const struct buf *body)
 {
 	assert(c->state == CALL_RUNNING);
+	request_event_end(c, status == 200 ? "succeeded" : "failed", NULL);
 	c->state = CALL_DONE;
 	c->reply.status = status;
 	c->reply.content_type = content_type;
@@ -443,6 +444,8 @@ envelope(struct op_call *c, const char *code, int status, const char *fmt,
 	buf_init(&text);
 	add_identity(c, &text);
 	buf_vprintf(&text, fmt, ap);
+	if (status != 200)
+		request_event_end(c, "failed", buf_text(&text));
 	if (status == 500 && advice != NULL)
 		buf_printf(&text, ". %s", advice);
 	if (warns && !c->keeps_message)

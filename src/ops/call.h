@@ -57,6 +57,7 @@ struct op_call {
 	void *done_arg;
 	enum { CALL_OPEN, CALL_RUNNING, CALL_WAITING, CALL_DONE } state;
 	struct op_wait *wait; /* while CALL_WAITING */
+	struct control_event *event; /* of a changing request, until it is logged */
 	void *memo;	      /* a handler's own, between its parts */
 	/* Added to an OK answer, as Warning and to Message; NULL: none. */
 	const char *warning;
@@ -82,6 +83,11 @@ struct op_call {
 
 /* Part of op_admit(): refuses a change with a query that is not understood. */
 enum err_code op_check_parameters(const struct op_call *c, struct err *err);
+bool op_makes_changes(const struct op *op);
+/* Prepares the event of a changing request, whose cluster may be gone afterwards. */
+void request_event_begin(struct op_call *c);
+/* Only the first call logs the event. "error" may be NULL. */
+void request_event_end(struct op_call *c, const char *result, const char *error);
 /* Reads the argument "duration" into *d, if it is given. false: answered. */
 bool op_duration_arg(struct op_call *c, dur_t *d);
 

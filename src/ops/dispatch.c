@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "ops/route.h"
 #include "ops/view.h"
+#include "control/event.h"
 
 enum {
 	CALLS_KEPT_MAX = 64,	     /* unused ones, for the next requests */
@@ -195,6 +196,7 @@ ops_open(struct ops *ops, const char *name)
 void
 ops_close(struct op_call *c)
 {
+	request_event_end(c, "unknown", "the client left before the answer");
 	if (c->wait != NULL) {
 		c->wait->call = NULL;
 		c->wait = NULL;
@@ -227,10 +229,13 @@ ops_start(struct op_call *c,
 	c->state = CALL_RUNNING;
 	c->done = done;
 	c->done_arg = arg;
-	if (op_admit(c, &err) != ERR_NONE)
-		reply_error(c, "%s", err.text);
-	else
+	request_event_begin(c);
+	if (op_admit(c, &err) == ERR_NONE) {
 		c->op->run(c);
+		return;
+	}
+	request_event_end(c, RESULT_REFUSED, err.text);
+	reply_error(c, "%s", err.text);
 }
 
 void

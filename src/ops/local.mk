@@ -15,6 +15,8 @@ src_ops_libops_a_SOURCES = \
 	%D%/admin.c \
 	%D%/analysis.c \
 	%D%/audit.c \
+	%D%/history.c \
+	%D%/request_event.c \
 	%D%/report_view.c \
 	%D%/report_view.h \
 	%D%/backup.c \

@@ -39,8 +39,8 @@ has_word(const char *words, const char *prefix, const char *name)
 }
 
 /* Some operations need write access, as in orchestrator 3, but only read. */
-static bool
-makes_changes(const struct op *op)
+bool
+op_makes_changes(const struct op *op)
 {
 	return (op->flags & (OP_WRITE | OP_SAFE)) == OP_WRITE &&
 	       op->paths[0] != '\0' && op->run != op_run_last_pseudo_gtid &&
@@ -72,7 +72,8 @@ is_defined(const struct op_call *c, const char *name)
 {
 	const struct op *op = c->op;
 
-	if (has_word(schema_query(op), "", name) || extends_path(c, name))
+	if (has_word(schema_query(op), "", name) || extends_path(c, name) ||
+	    strcmp(name, "reason") == 0)
 		return true;
 	if ((op->flags & OP_PLAN) &&
 	    has_word("dry-run details force", "", name))
@@ -110,7 +111,7 @@ refuse_unknown(const struct op *op, const char *name, struct err *err)
 enum err_code
 op_check_parameters(const struct op_call *c, struct err *err)
 {
-	if (!c->has_query || !makes_changes(c->op))
+	if (!c->has_query || !op_makes_changes(c->op))
 		return ERR_NONE;
 	if (c->contradicted != NULL)
 		return err_set(err, ERR_INVALID,

@@ -171,13 +171,20 @@ reply_unknown_cluster(struct op_call *c, const char *hint)
 }
 
 const struct control_cluster_record *
-view_record_named(struct op_call *c, const char *hint)
+view_record_find(struct op_call *c, const char *hint)
 {
 	const struct control_cluster_record *r = view_record_by_hint(c, hint);
-	const struct cluster_snap *snap = view_cluster_by_hint(c, hint);
+	const struct cluster_snap *snap =
+	    r == NULL ? view_cluster_by_hint(c, hint) : NULL;
 
-	if (r == NULL && snap != NULL)
-		r = view_record(c, snap);
+	return snap != NULL ? view_record(c, snap) : r;
+}
+
+const struct control_cluster_record *
+view_record_named(struct op_call *c, const char *hint)
+{
+	const struct control_cluster_record *r = view_record_find(c, hint);
+
 	if (r == NULL)
 		reply_unknown_cluster(c, hint);
 	return r;

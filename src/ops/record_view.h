@@ -41,8 +41,11 @@ bool view_format_arg(struct op_call *c, bool *as_text);
 /* The record that clusterHint names. NULL: the error was answered. */
 const struct control_cluster_record *view_record_arg(struct op_call *c);
 
-/* The record of an alias, id, cluster name or member. NULL: the error was
- * answered. */
+/* The record of an alias, id, cluster name or member; or NULL. */
+const struct control_cluster_record *
+view_record_find(struct op_call *c, const char *hint);
+
+/* The same. NULL: the error was answered. */
 const struct control_cluster_record *
 view_record_named(struct op_call *c, const char *hint);
 

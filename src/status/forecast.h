@@ -16,6 +16,7 @@
 
 #include "plan/plan.h"
 #include "recovery/judge.h"
+#include "control/event.h"
 
 enum concern {
 #define CONCERN(symbol, ...) CONCERN_##symbol,
@@ -32,7 +33,6 @@ enum dimension {
 	DIMENSION_FAILOVER,
 	DIMENSIONS,
 };
-enum severity { SEVERITY_OK, SEVERITY_NOTICE, SEVERITY_WARNING, SEVERITY_CRITICAL };
 enum remedy { REMEDY_MANUAL, REMEDY_CLIENT, REMEDY_SQL };
 
 struct concern_row {

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 src_recovery_librecovery_a_SOURCES += \
 	%D%/concerns.def \
+	%D%/condition_log.c \
+	%D%/condition_log.h \
 	%D%/forecast.c \
 	%D%/forecast.h \
 	%D%/forecast_concern.c \
@@ -10,6 +12,8 @@ src_recovery_librecovery_a_SOURCES += \
 	%D%/forecast_preflight.h \
 	%D%/forecast_review.h \
 	%D%/forecast_show.c \
+	%D%/incident.c \
+	%D%/incident.h \
 	%D%/node_report.c \
 	%D%/node_report.h \
 	%D%/status.c \
@@ -24,4 +28,6 @@ src_recovery_librecovery_a_SOURCES += \
 	%D%/status_show.c \
 	%D%/status_writers.c \
 	%D%/summary.c \
-	%D%/summary.h
+	%D%/summary.h \
+	%D%/timeline.c \
+	%D%/timeline.h

@@ -66,7 +66,6 @@ status_make(struct status *s, struct forecast *f, const struct status_case *c);
 /* ---- status_show.c ---- */
 
 const char *dimension_name(enum dimension dimension);
-const char *severity_name(enum severity severity);
 const char *
 status_message(const struct status *s, const struct forecast_concern *c);
 /* The message, followed by the command or the manual step. */

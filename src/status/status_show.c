@@ -18,15 +18,6 @@ dimension_name(enum dimension dimension)
 	return names[dimension];
 }
 
-const char *
-severity_name(enum severity severity)
-{
-	static const char *const names[] = { "ok", "notice", "warning",
-		"critical" };
-
-	return names[severity];
-}
-
 static const char *
 remedy_name(enum remedy remedy)
 {

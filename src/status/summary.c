@@ -32,6 +32,93 @@ merge_condition(struct summary *sum, const struct status *s,
 	};
 }
 
+/* The most severe of the conditions from "first" to "last" in concerns.def. */
+static const struct merged_condition *
+find_condition(const struct summary *sum, enum concern first, enum concern last,
+    enum severity least)
+{
+	for (const struct merged_condition *c = sum->condition;
+	     c < sum->condition + sum->conditions; c++)
+		if (c->what >= first && c->what <= last && c->severity >= least)
+			return c;
+	return NULL;
+}
+
+static struct primary_times
+times_of(const struct status *s, struct key key, struct arena *a)
+{
+	const struct status_member *member = status_find(s, key);
+	char name[KEY_TEXT_MAX];
+	struct primary_times t = { .server =
+				       arena_strdup(a, key_text(key, name)),
+		.failing_since = s->c.world->now };
+	const struct health *h;
+
+	if (member == NULL || member->m == NULL)
+		return t;
+	h = &member->m->health;
+	t.unreachable =
+	    !member->reachable || h->last_attempted.us > h->last_checked.us;
+	t.last_seen = h->last_seen;
+	if (h->unavailable_since.us != 0)
+		t.failing_since = h->unavailable_since;
+	else if (t.unreachable)
+		t.failing_since = h->last_attempted;
+	else
+		t.failing_since =
+		    wall_add(h->last_seen, DUR_US(-h->stalled_for.us));
+	return t;
+}
+
+/* The waits of a running recovery are in its steps. */
+static void
+find_wait(struct summary *sum, const struct status *s)
+{
+	const struct merged_condition *reason = find_condition(
+	    sum, CONCERN_ON_HOLD, CONCERN_SUSPENDED, SEVERITY_WARNING);
+
+	if (s->c.record->recovery != 0 &&
+	    sum->outage->what != CONCERN_COMMITS_BLOCKED)
+		return;
+	if (!sum->primary.unreachable &&
+	    (reason == NULL || reason->what != CONCERN_ON_HOLD))
+		reason = sum->outage;
+	if (reason != NULL) {
+		sum->wait_code = concern_name(reason->what);
+		sum->wait = reason->message;
+	} else if (s->f->delay_left.us > 0) {
+		sum->wait_code = "failover-delay";
+		sum->wait = "FailoverDelayMilliseconds has not passed";
+	} else {
+		sum->wait_code = "confirmation";
+		sum->wait = "the failure is being confirmed";
+	}
+}
+
+static void
+describe_primary(struct summary *sum, const struct status *s, struct arena *a)
+{
+	const struct control_cluster_tenure *t =
+	    record_tenure(s->c.world->control, s->c.record);
+	const struct member *primary = world_find(s->c.world, t->primary);
+
+	sum->probed = primary == NULL ||
+		      primary->health.last_checked.us >= s->c.world->started.us;
+	sum->primary = times_of(s, t->primary, a);
+	sum->epoch = t->epoch;
+	if (t->cause == CAUSE_FAILOVER) {
+		sum->failover_began = t->began;
+		sum->predecessor = times_of(s, t->predecessor, a);
+	}
+	sum->outage = find_condition(
+	    sum, CONCERN_VACANT, CONCERN_COMMITS_UNCHECKED, SEVERITY_CRITICAL);
+	sum->accepts_commits = sum->outage == NULL &&
+			       !sum->primary.unreachable &&
+			       status_is_writable(s->primary);
+	if (sum->outage != NULL)
+		find_wait(sum, s);
+}
+
 struct summary
 summary_make(const struct status *s, struct arena *a)
 {
@@ -40,6 +127,8 @@ summary_make(const struct status *s, struct arena *a)
 		.alias = arena_strdup(a, s->f->alias),
 		.servers = s->members,
 		.severity = s->severity,
+		.checks_pending = s->f->checks_pending,
+		.wait_code = "",
 		.condition =
 		    arena_alloc(a, s->conditions * sizeof *sum.condition),
 	};
@@ -47,5 +136,7 @@ summary_make(const struct status *s, struct arena *a)
 	memcpy(sum.holds, s->holds, sizeof sum.holds);
 	for (size_t i = 0; i < s->conditions; i++)
 		merge_condition(&sum, s, &s->condition[i], a);
+	if (s->c.record != NULL)
+		describe_primary(&sum, s, a);
 	return sum;
 }

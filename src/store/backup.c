@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "control/control_table.h"
 #include "control/feature.h"
+#include "control/event.h"
 
 /*
  * A reader of the first format skips unknown tables. A backup with rows above
@@ -25,8 +26,8 @@ enum { BACKUP_FORMAT_FIRST = 1, BACKUP_FORMAT = 2, CHECKSUM_TEXT = 17 };
 static_assert(CONTROL_TABLES <= 64, "pack_without() has one bit per table");
 
 /*
- * Packs the state without the tables whose bits are set in "omitted".
- * Returns the feature level that a reader needs.
+ * Packs the state without the event log and the tables whose bits are in
+ * "omitted". Returns the feature level that a reader needs.
  */
 static unsigned
 pack_without(struct buf *out, const struct control *c, uint64_t omitted)
@@ -35,7 +36,7 @@ pack_without(struct buf *out, const struct control *c, uint64_t omitted)
 	unsigned level;
 
 	for (unsigned i = 0; i < CONTROL_TABLES; i++)
-		if ((omitted >> i & 1) == 0)
+		if ((omitted >> i & 1) == 0 && !event_owns_table(i))
 			part->table[i] = table_ref(c->table[i]);
 	control_pack(out, part);
 	level = feature_level_of_rows(part);

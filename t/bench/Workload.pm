@@ -12,6 +12,7 @@ package Workload;
 
 use strict;
 use warnings;
+use feature 'state';
 use Fleet;
 use HTTP::Tiny;
 use List::Util qw(max sum0);
@@ -31,10 +32,31 @@ my %REALISTIC_CONFIGURATION = (
 	DetectPhysicalEnvironmentQuery => 'select environment from meta.server',
 );
 
-# Readers for while_reading(): Prometheus, and the page share/web/pages/clusters.js.
+# Readers for while_reading(): Prometheus, and the page share/web/pages/fleet.js.
 sub watchers {
-	return [ [ 15, '/metrics' ], [ 1, map { "/api/$_" } qw(clusters-info replication-analysis problems
-	    failover-verdict cluster-states audit-recovery?unacknowledged=true) ] ];
+	my @lists = qw(clusters-info replication-analysis problems failover-verdict cluster-states);
+	return [ [ 15, '/metrics' ], [ 60, map { "/api/$_" } @lists ], [ 0.7, \&request_changed_clusters ],
+	    [ 1, '/api/audit-recovery?unacknowledged=true' ], [ 1, '/api/v2/events' ] ];
+}
+
+sub request_changed_clusters {
+	my ($http, $d) = @_;
+	state $cursor = q{};
+	state %shown;
+	local $d->{http} = $http;
+	my $changes = $d->get("/api/status-changes?since=$cursor");
+	$cursor = $changes->{Cursor};
+	for my $status (@{ $changes->{Clusters} }) {
+		my $name = $status->{ClusterName};
+		my $digest = join q{ }, $status->{Successor}, (map { $_->{Code} } @{ $status->{Conditions} }),
+		    map { $_->{State} } @{ $status->{Members} };
+		my $changed = !$changes->{Complete} && $digest ne ($shown{$name} // q{});
+		$shown{$name} = $digest;
+		next if !$changed;
+		$http->get($d->url . "/api/$_/$name")
+		    for qw(cluster-info replication-analysis problems failover-verdict cluster-state);
+	}
+	return;
 }
 
 sub new {
@@ -137,13 +159,13 @@ sub start_reader {
 	return spawn(sub {
 		while (1) {
 			my $next = time + $period;
-			request($http, $d, $_) for @paths;
+			ref($_) ? $_->($http, $d) : request($http, $d, $_) for @paths;
 			sleep max(0, $next - time);
 		}
 	});
 }
 
-# Returns the result of the code. Each reader is a period in seconds, and paths.
+# Returns the result of the code. Each reader is a period in seconds, and paths or code.
 sub while_reading {
 	my ($d, $readers, $code) = @_;
 	my @pids = map { start_reader($d, @{$_}) } @{$readers};

@@ -337,3 +337,10 @@ t_unit_authority_t_SOURCES = %D%/authority.c
 t_unit_authority_t_CPPFLAGS = $(RECOVERY_TEST_CPPFLAGS)
 t_unit_authority_t_LDADD = src/recovery/librecovery.a src/plan/libplan.a \
 	$(LIBS_TOPOLOGY) $(MSGPACK_LIBS)
+
+# the event log
+check_PROGRAMS += %D%/event_log.t
+TESTS += %D%/event_log.t
+t_unit_event_log_t_SOURCES = %D%/event_log.c
+t_unit_event_log_t_CPPFLAGS = $(RECOVERY_TEST_CPPFLAGS)
+t_unit_event_log_t_LDADD = src/recovery/librecovery.a $(LIBS_PLAN)

@@ -404,6 +404,8 @@ class Page {
 				"Topology history…"),
 			el("a", { href: place("cluster-pools", info.ClusterName) },
 				"Pools"),
+			el("a", { href: place("history", info.ClusterAlias) },
+				"Outages and lag"),
 			el("a",
 				{ href: place("audit-recovery", "cluster", info.ClusterName) },
 				"Recoveries"),

@@ -9,6 +9,8 @@ take(char *data, size_t size, size_t n, void *arg)
 {
 	struct fetched *to = arg;
 
+	if (to == NULL)
+		return size * n;
 	if (to->text->len + size * n > to->max)
 		return 0;
 	buf_add(to->text, data, size * n);

@@ -12,7 +12,7 @@ struct fetched {
 	size_t max; /* a longer answer ends in an error */
 };
 
-/* Without proxy or signals; to lives until the request is over. */
+/* Without proxy or signals; to lives until the request is over. NULL: no answer is kept. */
 void fetch_into(CURL *curl, struct fetched *to, long connect_ms);
 
 #endif

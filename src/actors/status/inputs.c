@@ -174,7 +174,7 @@ inputs_of_row(
 	const struct control_schema *schema = control_schema(table);
 	struct row_effect effect = { 0 };
 
-	for (unsigned i = 0; i < schema->n; i++) {
+	for (unsigned i = 0; !event_owns_table(table) && i < schema->n; i++) {
 		const struct control_column *column = &schema->columns[i];
 		const void *value = (const char *)row + column->offset;
 

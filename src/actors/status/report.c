@@ -19,6 +19,24 @@ report_label(struct outlook_subject subject, char out[KEY_TEXT_MAX])
 	return out;
 }
 
+const char *
+report_alias(
+    struct ctx *ctx, uint64_t cluster, const char *fallback, struct arena *a)
+{
+	char label[KEY_TEXT_MAX];
+	const struct report *r =
+	    cluster == 0
+		? NULL
+		: board_get(ctx, BOARD_REPORT,
+		      report_label(
+			  (struct outlook_subject){ .id = cluster }, label));
+	const char *alias =
+	    r != NULL ? arena_strdup(a, r->summary.alias) : fallback;
+
+	shared_unref(r);
+	return alias;
+}
+
 static void
 free_report(struct shared *s)
 {

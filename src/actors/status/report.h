@@ -12,6 +12,9 @@
 #include "actors/outlook.h"
 #include "status/summary.h"
 
+/* The reporter keeps the lag of the last hour in memory. */
+enum { LAG_INTERVAL_S = 10, LAG_SAMPLES = 360 };
+
 enum report_form {
 	REPORT_STATUS,
 	REPORT_STATUS_TEXT,
@@ -36,11 +39,15 @@ struct report {
 	uint64_t topology_digest;
 };
 
-extern const struct actor_class reporter_class;
+extern const struct actor_class reporter_class, notifier_class;
 
 /* The id of the record, or else the name of the topology. */
 const char *
 report_label(struct outlook_subject subject, char out[KEY_TEXT_MAX]);
+
+/* The present alias of a recorded cluster, or else "fallback". */
+const char *report_alias(
+    struct ctx *ctx, uint64_t cluster, const char *fallback, struct arena *a);
 
 /* Evaluates the cluster now. Returns a reference, or NULL if it is gone. */
 struct report *report_make(struct ctx *ctx, struct outlook_subject subject);

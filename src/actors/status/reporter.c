@@ -14,6 +14,7 @@
 
 #include "actors/discovery/directory.h"
 #include "actors/status/inputs.h"
+#include "actors/status/reporter_history.h"
 #include "base/digest.h"
 #include "base/mem.h"
 
@@ -42,6 +43,7 @@ struct entry {
 	wall_t changed; /* when it was last evaluated because it was outdated */
 	/* Digests of the inputs that the report does not have itself. */
 	uint64_t fleet, load_balancers, namesake;
+	struct cluster_history history;
 	char label[];
 };
 
@@ -58,6 +60,8 @@ struct reporter {
 	const struct duplicate_aliases *aliases;
 	/* Revisions begin at a random number, which tells processes apart. */
 	uint64_t revision, last_removal;
+	struct event_writer events;
+	wall_t lag_sampled;
 };
 
 static struct entry *
@@ -69,15 +73,21 @@ find_entry(const struct reporter *rp, const char *label)
 	return e;
 }
 
+static struct entry *
+find_record(const struct reporter *rp, uint64_t id)
+{
+	char label[KEY_TEXT_MAX];
+
+	if (id == 0)
+		return NULL;
+	return find_entry(
+	    rp, report_label((struct outlook_subject){ .id = id }, label));
+}
+
 static void
 outdate(struct reporter *rp, uint64_t id)
 {
-	char label[KEY_TEXT_MAX];
-	struct entry *e =
-	    id == 0 ? NULL
-		    : find_entry(
-			  rp, report_label(
-				  (struct outlook_subject){ .id = id }, label));
+	struct entry *e = find_record(rp, id);
 
 	if (e != NULL)
 		e->outdated = true;
@@ -198,6 +208,7 @@ remove_entry(struct reporter *rp, struct ctx *ctx, struct entry *e)
 	board_remove(ctx, BOARD_REPORT, e->label);
 	rp->last_removal = ++rp->revision;
 	replace_report(rp, e, NULL);
+	reporter_forget(&rp->events, &e->history);
 	HASH_DEL(rp->entries, e);
 	mem_free(e);
 }
@@ -320,6 +331,7 @@ publish(struct reporter *rp, struct ctx *ctx, struct entry *e, struct report *r)
 	e->namesake = namesake_digest(rp, r);
 	replace_report(rp, e, r);
 	board_put(ctx, BOARD_REPORT, e->label, shared_ref(r));
+	reporter_observe(&rp->events, &e->history, r);
 }
 
 static void
@@ -369,6 +381,7 @@ on_report_tick(struct reporter *rp, struct ctx *ctx)
 	if (board_version(ctx, BOARD_CONTROL) > 0 && directory_is_loaded(ctx)) {
 		find_changes(rp, ctx);
 		done = refresh_all(rp, ctx, limit, ROUTINE_SERVERS_MAX);
+		reporter_write_events(&rp->events, ctx, rp->control);
 	}
 	act_after(ctx, done ? TICK : DUR_ZERO, report_tick);
 }
@@ -406,14 +419,43 @@ on_report_checked(struct reporter *rp, const char *server)
 }
 
 static void
+on_report_sample(struct reporter *rp, struct ctx *ctx)
+{
+	for (struct entry *e = rp->entries; e != NULL; e = e->hh.next)
+		reporter_sample_lag(&e->history, ctx);
+	rp->lag_sampled = act_wall(ctx);
+	act_after(ctx, DUR_S(LAG_INTERVAL_S), report_sample);
+}
+
+static void
+on_report_lag(const struct reporter *rp, struct ctx *ctx, const struct msg *m)
+{
+	const struct entry *e = find_record(rp, as_report_lag(m)->cluster);
+	struct buf samples = { 0 };
+	struct json w;
+
+	json_init(&w, &samples);
+	reporter_lag_json(e != NULL ? &e->history : NULL, &w);
+	act_answer(ctx, ask_of(m), report_lag_read,
+	    .sampled_us = rp->lag_sampled.us, .json = buf_text(&samples));
+	buf_fini(&samples);
+}
+
+static void
 handle(void *self, struct ctx *ctx, struct msg *m)
 {
+	struct reporter *rp = self;
+
 	switch (m->type) {
-	case MSG_report_tick: on_report_tick(self, ctx); break;
-	case MSG_report_sync: on_report_sync(self, ctx, m); break;
+	case MSG_report_tick: on_report_tick(rp, ctx); break;
+	case MSG_report_sync: on_report_sync(rp, ctx, m); break;
 	case MSG_report_checked:
-		on_report_checked(self, as_report_checked(m)->server);
+		on_report_checked(rp, as_report_checked(m)->server);
 		break;
+	case MSG_report_sample: on_report_sample(rp, ctx); break;
+	case MSG_report_lag: on_report_lag(rp, ctx, m); break;
+	case MSG_control_ran: /* the next tick repeats what was not stored */
+	case SYS_REFUSED: rp->events.busy = false; break;
 	default: act_unexpected(ctx, m);
 	}
 }
@@ -427,6 +469,7 @@ init(void *self, struct ctx *ctx, const void *arg)
 	rp->control = control_new();
 	rp->revision = rp->last_removal = act_random(ctx) / 2;
 	act_after(ctx, TICK, report_tick);
+	on_report_sample(rp, ctx);
 }
 
 static void
@@ -439,6 +482,7 @@ fini(void *self, struct ctx *ctx)
 	HASH_CLEAR(hh, rp->entries);
 	for (; e != NULL; e = next) {
 		next = e->hh.next;
+		reporter_forget(&rp->events, &e->history);
 		shared_unref(e->report);
 		mem_free(e);
 	}

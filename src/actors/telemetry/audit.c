@@ -19,6 +19,7 @@
 #include <uthash.h>
 
 #include "actors/telemetry/audit.h"
+#include "actors/telemetry/audit_requests.h"
 #include "actors/classes.h"
 #include "actors/failure.h"
 #include "base/events.h"
@@ -44,6 +45,7 @@ struct audit {
 	bool sweeping;	  /* audit_tick is due */
 	mono_t complained; /* about the file, last */
 	struct key logged; /* server of the entry that is being logged */
+	struct request_queue requests;
 };
 
 /* ---- sinks ---- */
@@ -202,6 +204,29 @@ on_audit_add(struct audit *a, struct ctx *ctx, const struct msg_audit_add *m)
 	add(a, ctx, &e);
 }
 
+/* The backend has the event already, in the event log. */
+static void
+on_audit_event(struct audit *a, struct ctx *ctx, const struct msg_audit_event *m)
+{
+	const struct config_shared *c = config_ref(ctx);
+	struct arena arena = { 0 };
+	struct key key = m->server[0] != '\0' ? key_of_text(m->server, &arena) : KEY_NONE;
+	struct audit_entry e = { act_wall(ctx), arena_printf(&arena, "event-%s", m->type),
+		key.host, key.port, m->cluster, m->message };
+
+	if (c->config->audit_log_file[0] != '\0')
+		to_file(a, ctx, c->config->audit_log_file, &e);
+	if (c->config->audit_to_syslog)
+		to_log(ctx, &e, true);
+	a->logged = key;
+	if (m->notable)
+		act_log(ctx, LOG_NOTICE, "%s%s%s: %s", e.type,
+		    e.cluster[0] != '\0' ? " in " : "", e.cluster, e.message);
+	a->logged = KEY_NONE;
+	arena_fini(&arena);
+	shared_unref(c);
+}
+
 /* ---- life ---- */
 
 static void
@@ -211,7 +236,10 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 	case MSG_audit_add: on_audit_add(self, ctx, as_audit_add(m)); break;
 	case MSG_audit_tick: on_audit_tick(self, ctx); break;
 	case MSG_audit_sync: act_answer(ctx, ask_of(m), audit_synced); break;
-	default: act_unexpected(ctx, m);
+	case MSG_audit_event: on_audit_event(self, ctx, as_audit_event(m)); break;
+	default:
+		if (!request_queue_handle(&((struct audit *)self)->requests, ctx, m))
+			act_unexpected(ctx, m);
 	}
 }
 
@@ -223,6 +251,7 @@ fini(void *self, struct ctx *ctx)
 
 	HASH_ITER(hh, a->windows, w, tmp)
 		end_window(a, ctx, w);
+	request_queue_fini(&a->requests);
 }
 
 static struct log_ids

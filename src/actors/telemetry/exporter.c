@@ -68,6 +68,8 @@ write_node(struct prom *p, struct ctx *ctx)
 	    "1 if this node is the leader or has caught up with it.");
 	gauge(p, "recoveries_enabled", !control_recoveries_disabled(c->control),
 	    "0 after disable-global-recoveries.");
+	counter(p, "webhook_failures_total", event_total(EVENT_WEBHOOK_FAILURE),
+	    "Failed attempts to deliver an event.");
 	write_certificates(p, ctx);
 	shared_unref(c);
 	shared_unref(r);

@@ -9,6 +9,7 @@
 #include "actors/telemetry/exporter.h"
 #include "analysis/note.h"
 #include "base/mem.h"
+#include "control/event.h"
 
 /* One replication tree. A cluster has several while it has a former primary. */
 struct tree {
@@ -145,6 +146,40 @@ write_last_failovers(struct prom *p, const struct fleet *f)
 }
 
 static void
+write_outages(struct prom *p, const struct fleet *f, wall_t now)
+{
+	prom_counter(p, "cluster_outage_seconds_total",
+	    "Time without a writable primary in ended outages.");
+	for (const struct tree *t = f->tree; t < f->tree + f->n; t++) {
+		const struct control_incident *i;
+
+		if (t->record == NULL || !t->stands_for_cluster)
+			continue;
+		i = incident_latest(f->control, t->record->id);
+		label_cluster(p, t);
+		/* A running outage counts as zero, because its end is stored
+		 * late. */
+		prom_seconds(p, i == NULL
+				    ? DUR_ZERO
+				    : DUR_US((int64_t)i->earlier_us +
+					     incident_outage(i, i->began).us));
+	}
+	prom_gauge(p, "cluster_current_outage_seconds",
+	    "Duration of a running outage so far.");
+	for (const struct tree *t = f->tree; t < f->tree + f->n; t++) {
+		const struct control_incident *i =
+		    t->record != NULL
+			? incident_latest(f->control, t->record->id)
+			: NULL;
+
+		if (i == NULL || i->ended.us != 0 || !t->stands_for_cluster)
+			continue;
+		label_cluster(p, t);
+		prom_seconds(p, incident_outage(i, now));
+	}
+}
+
+static void
 write_former_primaries(struct prom *p, const struct fleet *f)
 {
 	prom_gauge(p, "former_primary_unfenced",
@@ -247,6 +282,7 @@ exporter_write_clusters(struct ctx *ctx, struct prom *p)
 	    "1 if the cluster has more than one writable primary.");
 	write_records(p, &f, is_in_conflict);
 	write_last_failovers(p, &f);
+	write_outages(p, &f, act_wall(ctx));
 	write_former_primaries(p, &f);
 	write_analyses(p, &f);
 	if (config->config->prometheus_per_server_metrics)

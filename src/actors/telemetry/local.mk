@@ -2,6 +2,8 @@
 src_actors_libactors_a_SOURCES += \
 	%D%/audit.c \
 	%D%/audit.h \
+	%D%/audit_requests.c \
+	%D%/audit_requests.h \
 	%D%/audit_text.c \
 	%D%/exporter.c \
 	%D%/exporter.h \

@@ -1,0 +1,176 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The events of conditions; see condition_log.h. */
+#include "config.h"
+
+#include "status/condition_log.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+
+/* A condition flaps if it begins three times without a pause of five minutes.
+ */
+enum { FLAPPING_BEGINS = 3 };
+#define FLAPPING_PAUSE DUR_S(300)
+#define FLAPPING_ENDS_AFTER DUR_S(60)
+
+struct tracked_condition {
+	struct tracked_condition *next;
+	enum concern what;
+	const struct merged_condition *present; /* NULL: it has ended */
+	enum severity severity, logged;		/* SEVERITY_OK: it has ended */
+	wall_t changed;
+	unsigned begins;
+	char server[];
+};
+
+static struct tracked_condition *
+track(struct condition_log *log, enum concern what, const char *server,
+    wall_t now)
+{
+	size_t length = strnlen(server, CONTROL_NAME_MAX);
+	struct tracked_condition **at = &log->first;
+
+	for (; *at != NULL; at = &(*at)->next)
+		if ((*at)->what == what &&
+		    strncmp((*at)->server, server, CONTROL_NAME_MAX) == 0)
+			return *at;
+	*at = mem_zalloc(sizeof **at + length + 1);
+	(*at)->what = what;
+	(*at)->changed = now;
+	memcpy((*at)->server, server, length);
+	return *at;
+}
+
+static void
+forget_old_conditions(struct condition_log *log, wall_t now)
+{
+	for (struct tracked_condition **at = &log->first; *at != NULL;) {
+		struct tracked_condition *t = *at;
+
+		if (t->severity == SEVERITY_OK &&
+		    wall_sub(now, t->changed).us > FLAPPING_PAUSE.us) {
+			*at = t->next;
+			mem_free(t);
+		} else {
+			at = &t->next;
+		}
+	}
+}
+
+void
+condition_log_observe(
+    struct condition_log *log, const struct summary *s, wall_t now)
+{
+	forget_old_conditions(log, now);
+	for (struct tracked_condition *t = log->first; t != NULL; t = t->next)
+		t->present = NULL;
+	/* Backwards, so that the most severe one of a code and server stays. */
+	for (size_t i = s->conditions; i-- > 0;)
+		track(log, s->condition[i].what, s->condition[i].server, now)
+		    ->present = &s->condition[i];
+	for (struct tracked_condition *t = log->first; t != NULL; t = t->next) {
+		enum severity severity =
+		    t->present != NULL ? t->present->severity : SEVERITY_OK;
+
+		if (severity == t->severity)
+			continue;
+		t->begins += t->severity == SEVERITY_OK;
+		t->severity = severity;
+		t->changed = now;
+	}
+}
+
+static void
+read_logged(struct condition_log *log, uint64_t cluster,
+    const struct control *stored, wall_t now)
+{
+	const struct control_open_condition *row;
+	struct control_iter it;
+
+	for (struct tracked_condition *t = log->first; t != NULL; t = t->next)
+		t->logged = SEVERITY_OK;
+	event_open_conditions(stored, cluster, &it);
+	while ((row = control_next(&it)) != NULL)
+		for (enum concern what = 0; what < CONCERNS; what++)
+			if (strcmp(concern_name(what), row->code) == 0)
+				track(log, what, row->server, now)->logged =
+				    (enum severity)row->severity;
+}
+
+/* How long a change must last to be logged. */
+static dur_t
+settling_time(const struct tracked_condition *t)
+{
+	if (t->present == NULL && t->begins >= FLAPPING_BEGINS)
+		return FLAPPING_ENDS_AFTER;
+	if (t->severity == SEVERITY_CRITICAL && concern_breaks_promise(t->what))
+		return DUR_ZERO;
+	return STATUS_SETTLES;
+}
+
+static void
+add_event(const struct tracked_condition *t, uint64_t cluster,
+    struct event_batch *out)
+{
+	bool began = t->present != NULL;
+	struct buf text = { 0 };
+
+	if (began)
+		buf_str(&text, t->present->message);
+	else
+		buf_printf(&text, "The condition %s%s%s has ended",
+		    concern_name(t->what), t->server[0] != '\0' ? " of " : "",
+		    t->server);
+	if (began && t->present->count > 1)
+		buf_printf(&text, " (and %u more)", t->present->count - 1);
+	if (t->begins >= FLAPPING_BEGINS)
+		buf_printf(&text, " (flapping: it began %u times)", t->begins);
+	event_batch_add(out,
+	    (struct control_event){
+		.at = t->changed,
+		.kind = began ? EVENT_CONDITION_BEGAN : EVENT_CONDITION_ENDED,
+		.severity = began ? t->severity : t->logged,
+		.cluster = cluster,
+		.code = concern_name(t->what),
+		.server = t->server,
+		.message = buf_text(&text),
+	    });
+	buf_fini(&text);
+}
+
+bool
+condition_log_write(struct condition_log *log, const struct summary *s,
+    const struct control *stored, enum severity least, wall_t now,
+    struct event_batch *out)
+{
+	bool agree = true;
+
+	read_logged(log, s->cluster, stored, now);
+	for (const struct tracked_condition *t = log->first; t != NULL;
+	     t = t->next) {
+		/* A condition of an earlier process may wait for its first
+		 * check. */
+		bool unknown = t->begins == 0 && s->checks_pending;
+
+		if (t->severity == t->logged || unknown)
+			continue;
+		agree = false;
+		if (out->n < EVENT_BATCH_MAX &&
+		    (t->severity >= least || t->logged >= least) &&
+		    wall_sub(now, t->changed).us >= settling_time(t).us)
+			add_event(t, s->cluster, out);
+	}
+	return agree;
+}
+
+void
+condition_log_fini(struct condition_log *log)
+{
+	while (log->first != NULL) {
+		struct tracked_condition *t = log->first;
+
+		log->first = t->next;
+		mem_free(t);
+	}
+}

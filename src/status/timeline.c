@@ -1,0 +1,321 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Events and incidents for readers; see timeline.h. */
+#include "config.h"
+
+#include "status/timeline.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/text.h"
+#include "control/loss.h"
+#include "control/record.h"
+
+enum { ENTRIES_MAX = 200, COLUMNS = 79, SPAN_TEXT_MAX = 32 };
+
+#define SLOW_STEP DUR_S(1)
+
+static void
+time_json(struct json *w, const char *key, wall_t t)
+{
+	char text[WALL_TEXT_MAX];
+
+	if (t.us != 0)
+		json_kstr(w, key, wall_rfc3339(t, text));
+	else
+		json_knull(w, key);
+}
+
+static const char *
+span_text(dur_t d, char out[SPAN_TEXT_MAX])
+{
+	double seconds = (double)d.us / 1e6;
+
+	if (seconds < 1000)
+		snprintf(out, SPAN_TEXT_MAX, "%.1f s", seconds);
+	else if (seconds < 6000)
+		snprintf(out, SPAN_TEXT_MAX, "%.0f min", seconds / 60);
+	else
+		snprintf(out, SPAN_TEXT_MAX, "%.1f h", seconds / 3600);
+	return out;
+}
+
+/* Continues a line that is "indent" columns long, and breaks it between words.
+ */
+static void
+add_wrapped(struct buf *out, int indent, const char *text)
+{
+	int column = indent;
+
+	while (*text != '\0') {
+		int length = (int)strcspn(text, " ");
+
+		if (column > indent && column + 1 + length > COLUMNS) {
+			buf_printf(out, "\n%*s", indent, "");
+			column = indent;
+		}
+		text_printf(
+		    out, "%s%.*s", column > indent ? " " : "", length, text);
+		column += length + (column > indent);
+		text += length + (int)strspn(text + length, " ");
+	}
+}
+
+/* ---- events ---- */
+
+void
+event_json(const struct control_event *e, const char *alias, struct json *w)
+{
+	json_obj(w);
+	json_kuint(w, "Id", e->id);
+	time_json(w, "Time", e->at);
+	json_kstr(w, "Kind", event_kind_name(e->kind));
+	json_kstr(w, "Severity", severity_name((enum severity)e->severity));
+	json_kuint(w, "ClusterId", e->cluster);
+	json_kstr(w, "ClusterName", e->cluster_name);
+	json_kstr(w, "ClusterAlias", alias);
+	json_kuint(w, "Incident", e->incident);
+	json_kstr(w, "Code", e->code);
+	json_kstr(w, "Server", e->server);
+	json_kstr(w, "Message", e->message);
+	json_kstr(w, "User", e->user);
+	json_kstr(w, "Address", e->address);
+	json_kstr(w, "Reason", e->reason);
+	json_kstr(w, "Result", e->result);
+	json_end(w);
+}
+
+const char *
+event_sentence(const struct control_event *e, struct arena *a)
+{
+	if (e->kind != EVENT_REQUEST)
+		return e->message;
+	return arena_printf(a, "Request by %s from %s (%s%s%s): %s",
+	    e->user[0] != '\0' ? e->user : "anonymous", e->address, e->result,
+	    e->reason[0] != '\0' ? "; reason: " : "", e->reason, e->message);
+}
+
+void
+event_text(const struct control_event *e, const char *alias, struct buf *out)
+{
+	char time[WALL_TEXT_MAX];
+	struct arena a = { 0 };
+
+	text_line(out, "%s %s %s %s %s", wall_text(e->at, time),
+	    alias[0] != '\0' ? alias : "-",
+	    severity_name((enum severity)e->severity), event_kind_name(e->kind),
+	    e->code);
+	buf_str(out, "    ");
+	add_wrapped(out, 4, event_sentence(e, &a));
+	arena_fini(&a);
+}
+
+/* ---- making a timeline ---- */
+
+/* Entries of the same time keep their order. */
+static void
+add_entry(struct timeline *t, wall_t at, const char *kind, const char *message)
+{
+	size_t i = t->entries;
+
+	if (at.us == 0 || t->entries == ENTRIES_MAX)
+		return;
+	for (t->entries++; i > 0 && t->entry[i - 1].at.us > at.us; i--)
+		t->entry[i] = t->entry[i - 1];
+	t->entry[i] = (struct timeline_entry){ at, kind, message };
+}
+
+/* These come from the incident itself, because its events can be evicted. */
+static void
+add_milestones(struct timeline *t, struct arena *a)
+{
+	const struct control_incident *i = t->incident;
+
+	add_entry(t, i->last_healthy, "healthy",
+	    arena_printf(a, "Last healthy probe of %s", i->server));
+	add_entry(t, i->detected, event_kind_name(EVENT_OUTAGE_BEGAN),
+	    arena_printf(a, "Detected: %s", i->cause));
+	add_entry(t, i->ended, event_kind_name(EVENT_OUTAGE_ENDED),
+	    "Commits are possible again");
+	add_entry(t, i->redundant, event_kind_name(EVENT_REDUNDANT),
+	    "Full redundancy: all replicas replicate");
+}
+
+static bool
+belongs_to(
+    const struct control_event *e, const struct control_incident *i, wall_t end)
+{
+	/* A request for all clusters, such as ack-all-recoveries, can end an
+	 * outage. */
+	if (e->cluster == 0 && e->kind == EVENT_REQUEST && e->server[0] == '\0')
+		return e->at.us >= i->began.us &&
+		       (i->ended.us == 0 || e->at.us <= i->ended.us);
+	if (e->cluster != i->cluster)
+		return false;
+	switch (e->kind) {
+	case EVENT_OUTAGE_WAIT: return e->incident == i->number;
+	case EVENT_ROLE:
+	case EVENT_RECOVERY:
+	case EVENT_JOB:
+	case EVENT_REQUEST:
+		return e->at.us >= i->began.us && e->at.us <= end.us;
+	default: return false;
+	}
+}
+
+static void
+add_events(
+    struct timeline *t, const struct control *c, wall_t end, struct arena *a)
+{
+	const struct control_event *e;
+	struct control_iter it;
+
+	events_from(c, event_first_id(t->incident->began), &it);
+	while ((e = control_next(&it)) != NULL)
+		if (belongs_to(e, t->incident, end))
+			add_entry(t, e->at, event_kind_name(e->kind),
+			    event_sentence(e, a));
+}
+
+/* A step is recorded when it ends. */
+static void
+add_slow_steps(
+    struct timeline *t, const struct control *c, wall_t end, struct arena *a)
+{
+	const struct control_recovery_step *step;
+	wall_t began = t->promotion->began;
+	struct control_iter it;
+
+	control_recovery_steps(c, t->promotion->id, &it);
+	for (; began.us < end.us && (step = control_next(&it)) != NULL;
+	     began = step->at)
+		if (wall_sub(step->at.us < end.us ? step->at : end, began).us >=
+		    SLOW_STEP.us)
+			add_entry(t, began, event_kind_name(EVENT_OUTAGE_WAIT),
+			    arena_printf(
+				a, "Waiting for this step: %s", step->text));
+}
+
+static const char *
+loss_sentence(const struct control_recovery *r, struct arena *a)
+{
+	const char *lost = loss_list(r);
+
+	if (lost != NULL && lost[0] != '\0')
+		return arena_printf(a, "Loss: %s lacks %s%s", r->successor,
+		    r->loss_known ? "" : "at least ", lost);
+	if (r->loss_known)
+		return "Loss: no transaction is known to be lost";
+	return arena_printf(a, "Loss: unknown%s%.*s",
+	    r->loss[0] != '\0' ? "; " : "", (int)strcspn(r->loss, "\n"),
+	    r->loss);
+}
+
+static void
+add_promotions(struct timeline *t, const struct control *c, struct arena *a)
+{
+	wall_t end = wall_add(t->incident->began, t->outage);
+	const struct control_cluster_tenure *tenure;
+	struct control_iter it;
+
+	record_tenures(c, t->incident->cluster, &it);
+	while ((tenure = control_next(&it)) != NULL) {
+		const struct control_recovery *r =
+		    control_recovery(c, tenure->recovery);
+
+		if (r == NULL || r->began.us > end.us ||
+		    (r->ended.us != 0 && r->ended.us < t->incident->began.us))
+			continue;
+		t->promotion = r;
+		add_slow_steps(t, c, end, a);
+		add_entry(t, r->ended, "loss", loss_sentence(r, a));
+	}
+}
+
+/* An incident lasts until full redundancy, or until the next one. */
+static wall_t
+end_of(const struct control *c, const struct control_incident *i, wall_t now)
+{
+	const struct control_incident *next;
+	struct control_iter it;
+
+	if (i->redundant.us != 0)
+		return i->redundant;
+	incidents_of(c, i->cluster, &it);
+	while ((next = control_next(&it)) != NULL)
+		if (next->number > i->number)
+			return next->began;
+	return now;
+}
+
+struct timeline
+timeline_make(const struct control *c, const struct control_incident *i,
+    const char *alias, wall_t now, struct arena *a)
+{
+	struct timeline t = {
+		.incident = i,
+		.alias = alias,
+		.outage = incident_outage(i, now),
+		.entry = arena_alloc(a, ENTRIES_MAX * sizeof *t.entry),
+	};
+
+	add_milestones(&t, a);
+	add_promotions(&t, c, a);
+	add_events(&t, c, end_of(c, i, now), a);
+	return t;
+}
+
+/* ---- showing it ---- */
+
+void
+timeline_json(const struct timeline *t, struct json *w)
+{
+	const struct control_incident *i = t->incident;
+
+	json_obj(w);
+	json_kuint(w, "ClusterId", i->cluster);
+	json_kstr(w, "ClusterAlias", t->alias);
+	json_kuint(w, "Incident", i->number);
+	json_kstr(w, "Code", i->code);
+	json_kstr(w, "Server", i->server);
+	json_kstr(w, "Cause", i->cause);
+	time_json(w, "Began", i->began);
+	time_json(w, "Ended", i->ended);
+	time_json(w, "Redundant", i->redundant);
+	json_kdouble(w, "OutageSeconds", (double)t->outage.us / 1e6);
+	json_kuint(
+	    w, "RecoveryId", t->promotion != NULL ? t->promotion->id : 0);
+	json_key(w, "Timeline");
+	json_arr(w);
+	for (size_t k = 0; k < t->entries; k++) {
+		json_obj(w);
+		time_json(w, "Time", t->entry[k].at);
+		json_kstr(w, "Kind", t->entry[k].kind);
+		json_kstr(w, "Message", t->entry[k].message);
+		json_end(w);
+	}
+	json_end(w);
+	json_end(w);
+}
+
+void
+timeline_text(const struct timeline *t, struct buf *out)
+{
+	const struct control_incident *i = t->incident;
+	char time[WALL_TEXT_MAX], span[SPAN_TEXT_MAX];
+
+	text_line(out, "%s %s: no writable primary for %s%s",
+	    wall_text(i->began, time), t->alias, span_text(t->outage, span),
+	    i->ended.us == 0 ? " so far" : "");
+	for (size_t k = 0; k < t->entries; k++) {
+		size_t line = out->len;
+
+		buf_printf(out, "%10s  ",
+		    span_text(wall_sub(t->entry[k].at, i->began), span));
+		add_wrapped(out, (int)(out->len - line), t->entry[k].message);
+		buf_chr(out, '\n');
+	}
+	if (i->ended.us != 0 && i->redundant.us == 0)
+		buf_printf(out, "%10s  Full redundancy has not returned\n", "");
+}

@@ -1,0 +1,204 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Conditions, incidents and the limits of the event log, in virtual time. */
+#include "config.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "control/feature.h"
+#include "status/condition_log.h"
+#include "status/incident.h"
+#include "tap.h"
+
+static struct control *state;
+static wall_t now = { INT64_C(1800000000000000) };
+static struct condition_log conditions;
+static struct incident_watch watch;
+
+static struct merged_condition stopped = { CONCERN_STOPPED, SEVERITY_WARNING,
+	"b:3306", "b:3306 has stopped", 1 };
+static struct merged_condition read_only = { CONCERN_PRIMARY_READ_ONLY,
+	SEVERITY_CRITICAL, "a:3306", "a:3306 is read-only", 1 };
+
+static void
+apply(struct buf *command)
+{
+	struct control *next;
+	enum err_code code = control_apply(state,
+	    (struct bin){ (uint8_t *)command->data, command->len }, &next, NULL,
+	    NULL);
+
+	assert(code == ERR_NONE);
+	control_unref(state);
+	state = next;
+	buf_fini(command);
+}
+
+#define APPLY(name, ...)                                        \
+	do {                                                    \
+		struct buf b = { 0 };                           \
+		command_pack(&b, name, .at = now, __VA_ARGS__); \
+		apply(&b);                                      \
+	} while (0)
+
+/* Twice, as after a timeout. */
+static void
+store(struct event_batch *batch)
+{
+	for (int i = 0; batch->n > 0 && i < 2; i++)
+		APPLY(log_events,
+		    .rows = { (uint8_t *)batch->rows.data, batch->rows.len });
+	buf_fini(&batch->rows);
+}
+
+/* The cluster has this condition, or none, for so many seconds. */
+static void
+pass(int seconds, struct merged_condition *c)
+{
+	bool writable = c != &read_only;
+
+	for (int tick = 0; tick < 4 * seconds; tick++) {
+		struct summary s = { .cluster = 1,
+			.epoch = 1,
+			.condition = c,
+			.conditions = c != NULL,
+			.holds = { writable, true, c != &stopped, true },
+			.accepts_commits = writable,
+			.outage = writable ? NULL : c,
+			.wait_code = "",
+			.primary = { "a:3306", false, now, now } };
+		struct event_batch batch = { 0 };
+
+		condition_log_observe(&conditions, &s, now);
+		incident_observe(&watch, &s, now);
+		incident_write(&watch, &s, state, now, &batch);
+		condition_log_write(
+		    &conditions, &s, state, SEVERITY_NOTICE, now, &batch);
+		store(&batch);
+		now = wall_add(now, DUR_MS(250));
+	}
+}
+
+static void
+restart(void)
+{
+	condition_log_fini(&conditions);
+	incident_watch_fini(&watch);
+	watch = (struct incident_watch){ 0 };
+}
+
+static int
+count(enum event_kind kind, const char *text)
+{
+	const struct control_event *e;
+	struct control_iter it;
+	int n = 0;
+
+	events_from(state, 0, &it);
+	while ((e = control_next(&it)) != NULL)
+		n += e->kind == kind && strstr(e->message, text) != NULL;
+	return n;
+}
+
+static void
+test_conditions(void)
+{
+	pass(1, &stopped);
+	pass(400, NULL);
+	is_int(count(EVENT_CONDITION_BEGAN, ""), 0,
+	    "a passing condition is not logged");
+	pass(5, &stopped);
+	restart();
+	pass(5, &stopped);
+	is_int(count(EVENT_CONDITION_BEGAN, ""), 1,
+	    "a lasting one begins once, despite a restart");
+	restart();
+	pass(400, NULL);
+	is_int(count(EVENT_CONDITION_ENDED, ""), 1,
+	    "and ends, although no process saw the change");
+	for (int i = 0; i < 20; i++) {
+		pass(5, &stopped);
+		pass(5, NULL);
+	}
+	pass(60, NULL);
+	is_int(count(EVENT_CONDITION_BEGAN, ""), 1 + 3,
+	    "flapping is merged from the third time on");
+	is_int(count(EVENT_CONDITION_ENDED, "20 times"), 1,
+	    "and its end has the count");
+}
+
+static void
+test_incidents(void)
+{
+	pass(1, &read_only);
+	pass(5, NULL);
+	ok(incident_latest(state, 1) == NULL,
+	    "the pause of a switchover is not an incident");
+	pass(4, &read_only);
+	pass(1, NULL);
+	pass(5, &read_only);
+	pass(5, &stopped);
+	is_int(count(EVENT_OUTAGE_ENDED, "after 10.0 s"), 1,
+	    "an outage that returns at once is one incident");
+	is_int(count(EVENT_REDUNDANT, ""), 0,
+	    "redundancy has not returned with a stopped replica");
+	pass(1, NULL);
+	is_int(count(EVENT_REDUNDANT, ""), 1, "but afterwards");
+	pass(4, &read_only);
+	restart();
+	pass(3, &read_only);
+	pass(5, NULL);
+	is_int(count(EVENT_OUTAGE_ENDED, "after 7.0 s"), 1,
+	    "an outage continues across a restart");
+	restart();
+	pass(10, &read_only);
+	is_int(count(EVENT_OUTAGE_BEGAN, ""), 2,
+	    "a cluster that was never seen writable has no outage");
+}
+
+static void
+test_limits(void)
+{
+	pass(5, NULL);
+	pass(5, &read_only);
+	APPLY(leave_cluster, .key = { "a", 3306 });
+	is_int(count(EVENT_OUTAGE_ENDED, "removed"), 1,
+	    "the removal of a cluster ends its outage");
+	is_int(control_count(state, CONTROL_open_condition), 0,
+	    "and its conditions");
+	for (int i = 0; i < EVENTS_MAX; i++) {
+		struct event_batch batch = { 0 };
+
+		now = wall_add(now, DUR_MS(10));
+		event_batch_add(&batch, (struct control_event){ .at = now,
+					    .kind = EVENT_REQUEST,
+					    .message = "tag \xff" });
+		store(&batch);
+	}
+	ok(control_count(state, CONTROL_event) <= EVENTS_MAX,
+	    "the log has a size limit");
+	ok(count(EVENT_REQUEST, "tag ?") > EVENTS_MAX / 2,
+	    "its texts are valid UTF-8");
+	is_int(count(EVENT_OUTAGE_BEGAN, ""), 3,
+	    "a flood of requests displaces no other events");
+	now = wall_add(now, DUR_S(86400 + 3600));
+	APPLY(expire, .history = DUR_S(86400));
+	is_int(control_count(state, CONTROL_event) +
+		   control_count(state, CONTROL_incident),
+	    0, "old rows expire");
+}
+
+int
+main(void)
+{
+	state = control_new();
+	APPLY(import_records, .provisional = false);
+	APPLY(raise_level, .level = FEATURE_4_2);
+	APPLY(create_cluster, .primary = { "a", 3306 }, .name = "a:3306");
+	test_conditions();
+	test_incidents();
+	test_limits();
+	restart();
+	control_unref(state);
+	return tap_done();
+}
