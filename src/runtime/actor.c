@@ -39,10 +39,8 @@ take_draft(struct ctx *ctx, addr_t to, uint16_t type)
 	c->to = to;
 	c->type = type;
 	c->kind = (uint8_t)core_kind(ctx->core, type);
-	if (ctx->self != NULL) {
+	if (ctx->self != NULL)
 		c->from = ctx->self->self;
-		c->moves = ctx->self->moves;
-	}
 	return c;
 }
 
@@ -105,15 +103,7 @@ act_watch(struct ctx *ctx, addr_t whom)
 	c->kind = MSG_ANS;
 	c->to = whom;
 	c->from = ctx->self->self;
-	c->moves = ctx->self->moves;
 	core_send(ctx, c);
-}
-
-void
-act_rehome(struct ctx *ctx, int home)
-{
-	assert(ctx->self != NULL && ctx->role != ROLE_PORT);
-	ctx->self->move_to = (int16_t)core_home(ctx, ctx->self, home);
 }
 
 addr_t

@@ -148,13 +148,6 @@ addr_t act_spawn(struct ctx *ctx, const struct actor_class *class,
     const void *arg, int home);
 void act_exit(struct ctx *ctx); /* the running actor ends after its handler */
 void act_watch(struct ctx *ctx, addr_t whom); /* SYS_DOWN, at once if dead */
-/*
- * The running actor moves when its handler returns, with inbox, timers,
- * descriptors and what it has on the board; nothing is lost and no order
- * changes.  One actor moves at a time, until every thread and port has
- * acknowledged (move.c); who asks meanwhile goes after a later message.
- */
-void act_rehome(struct ctx *ctx, int home);
 addr_t act_self(const struct ctx *ctx);
 /*
  * Where an actor is: a home for act_spawn() that puts another one beside it, so

@@ -36,7 +36,7 @@ void shared_unref(const void *s);  /* NULL is fine; from any thread */
 /*
  * Publish s under (kind, key), instead of what this actor had there.  Takes
  * over the caller's reference.  Nothing of s may change from now on.  What an
- * actor put goes when it ends, and moves with it.
+ * actor put goes when it ends.
  */
 void board_put(struct ctx *ctx, unsigned kind, const char *key, void *s);
 /* Take away what this actor put there; nothing when another one has it. */

@@ -305,32 +305,6 @@ board_forget(struct ctx *ctx, struct actor *a)
 	board_reclaim(ctx);
 }
 
-/* Nothing changes for readers: no new version. */
-struct post *
-board_join(struct ctx *ctx, struct actor *a)
-{
-	struct post *old = a->posts;
-
-	a->posts = NULL;
-	for (struct post *p = old; p != NULL; p = p->anext)
-		put(ctx->board, a, p->entry->kind, p->entry->key,
-		    shared_ref(p->s));
-	return old;
-}
-
-void
-board_drop(struct ctx *ctx, struct post *posts)
-{
-	struct post *next;
-
-	writer = ctx->board;
-	for (; posts != NULL; posts = next) {
-		next = posts->anext;
-		post_unlink(ctx->board, posts);
-	}
-	board_reclaim(ctx);
-}
-
 /*
  * On weakly ordered machines ck_epoch_poll() of every release up to 0.7.2 may
  * free too early; the barrier waits for the sections of others, which are

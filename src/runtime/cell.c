@@ -65,8 +65,7 @@ cell_take(struct ctx *ctx)
 	} else {
 		c = line_alloc(sizeof *c);
 	}
-	c->pool = c->origin = ctx->index;
-	c->moves = VERSION_NONE;
+	c->pool = ctx->index;
 	return c;
 }
 
@@ -130,7 +129,6 @@ void
 cell_free_all(struct ctx *ctx)
 {
 	free_list(&ctx->pool);
-	free_list(&ctx->held);
 	for (int i = 0; i < ctx->core->homes; i++)
 		free_list(&ctx->returns[i]);
 }

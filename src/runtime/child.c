@@ -457,7 +457,6 @@ child_exec(struct ctx *ctx, const struct exec_arg *arg)
 		self->serial = 1;
 	c->serial = self->serial;
 	c->from = self->self;
-	c->moves = self->moves;
 	c->type = SYS_EXEC;
 	c->kind = MSG_ANS;
 	c->to = core_spawn(ctx, &child_class, NULL, core->places);

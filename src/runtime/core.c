@@ -26,13 +26,11 @@ core_init(struct core *core, const struct rt_arg *arg,
 	slots_init(&core->slots);
 	timers_init(&core->timers);
 	core->board = board_new(homes);
-	move_init(&core->move, homes);
 }
 
 void
 core_fini(struct core *core)
 {
-	move_fini(&core->move);
 	for (int i = 0; i < core->homes; i++)
 		ctx_fini(core->ctx[i]);
 	board_free(core->board);
@@ -88,7 +86,6 @@ core_dead_letter(struct ctx *ctx, struct cell *c)
 		c->what = CELL_MSG;
 		c->type = SYS_DOWN;
 		c->kind = MSG_ANS;
-		c->moves = VERSION_NONE;
 		core_send(ctx, c);
 	} else if (c->kind == MSG_REQ) {
 		core_refuse(ctx, c, REFUSED_DEAD);
@@ -114,23 +111,10 @@ core_refuse(struct ctx *ctx, struct cell *c, enum refusal why)
 	c->type = SYS_REFUSED;
 	c->kind = MSG_ANS;
 	c->flags = 0;
-	c->moves = VERSION_NONE;
 	core_send(ctx, c);
 }
 
 /* ---- on the way ---- */
-
-/* Most messages: the slot is known already, and nobody moves. */
-static void
-send_here(struct ctx *ctx, struct slot *slot, struct cell *c)
-{
-	if (c->what == CELL_MSG &&
-	    atomic_load_explicit(&ctx->core->move.state,
-		memory_order_acquire) == MOVE_NONE)
-		core_push(ctx, slot->actor, c);
-	else
-		core_arrive(ctx, c);
-}
 
 void
 core_send(struct ctx *ctx, struct cell *c)
@@ -155,14 +139,12 @@ core_send(struct ctx *ctx, struct cell *c)
 		}
 		c->flags |= CELL_CREDIT;
 	}
-	c->version = word_version(word);
-	c->origin = ctx->index;
-	if (c->version != 0)
-		move_sending(ctx, c);
-	if (word_home(word) == ctx->index)
-		send_here(ctx, slot, c);
-	else
+	if (word_home(word) != ctx->index)
 		ctx->core->ops->carry(ctx, word_home(word), c);
+	else if (c->what == CELL_MSG)
+		core_push(ctx, slot->actor, c);
+	else
+		core_arrive(ctx, c);
 }
 
 static bool
@@ -198,7 +180,7 @@ add_watcher(struct ctx *ctx, struct actor *a, addr_t who)
 	a->watchers[a->watcher_count++] = who;
 }
 
-/* MSG and WATCH: for an actor that is here, was here, or is no more. */
+/* MSG and WATCH: for an actor that is here, or has ended. */
 static void
 arrive_for_actor(struct ctx *ctx, struct cell *c)
 {
@@ -209,11 +191,8 @@ arrive_for_actor(struct ctx *ctx, struct cell *c)
 		core_dead_letter(ctx, c);
 		return;
 	}
-	if (!move_admit(ctx, c))
-		return;
-	if (word_home(word) != ctx->index) {
-		ctx->core->ops->carry(ctx, word_home(word), c);
-	} else if (c->what == CELL_WATCH) {
+	assert(word_home(word) == ctx->index);
+	if (c->what == CELL_WATCH) {
 		add_watcher(ctx, slot->actor, c->from);
 		cell_give(ctx, c);
 	} else {
@@ -221,15 +200,14 @@ arrive_for_actor(struct ctx *ctx, struct cell *c)
 	}
 }
 
-/* Another cell may have brought the actor to life first, and sent it away. */
+/* Another cell may have brought the actor to life first, and ended it. */
 static void
 arrive_spawn(struct ctx *ctx, struct cell *c)
 {
 	uint64_t word;
 	struct slot *slot = slot_find(&ctx->core->slots, c->to, &word);
 
-	if (slot != NULL && word_version(word) == 0 &&
-	    word_home(word) == ctx->index && !move_left(ctx, c->to))
+	if (slot != NULL)
 		core_spawned(ctx, slot->actor);
 	cell_give(ctx, c);
 }
@@ -247,13 +225,6 @@ arrive_return(struct ctx *ctx, struct cell *c)
 	}
 }
 
-static void
-arrive_posts(struct ctx *ctx, struct cell *c)
-{
-	board_drop(ctx, c->item);
-	cell_give(ctx, c);
-}
-
 void
 core_arrive(struct ctx *ctx, struct cell *c)
 {
@@ -261,10 +232,6 @@ core_arrive(struct ctx *ctx, struct cell *c)
 		[CELL_MSG] = arrive_for_actor,
 		[CELL_WATCH] = arrive_for_actor,
 		[CELL_SPAWN] = arrive_spawn,
-		[CELL_MOVE] = move_arrive,
-		[CELL_MOVED] = move_arrive,
-		[CELL_MARK] = move_arrive,
-		[CELL_POSTS] = arrive_posts,
 		[CELL_RETURN] = arrive_return,
 	};
 
@@ -376,7 +343,7 @@ run_handler(struct ctx *ctx, struct actor *a, struct cell *c)
 	cell_give(ctx, c);
 }
 
-/* After each handler: does the actor end or move? */
+/* After each handler: does the actor end? */
 static bool
 stays(struct ctx *ctx, struct actor *a)
 {
@@ -385,12 +352,7 @@ stays(struct ctx *ctx, struct actor *a)
 		core_end(ctx, a);
 		return false;
 	}
-	if (a->move_to == ctx->index)
-		a->move_to = -1;
-	if (a->move_to < 0 || !move_begin(ctx, a))
-		return true;
-	ctx->self = NULL;
-	return false;
+	return true;
 }
 
 enum run

@@ -28,7 +28,6 @@ enum {
 	SLOT_CHUNKS_MAX = 4096, /* 4 million actors */
 	HOMES_MAX = 1024,
 	HOME_NOBODY = 0xffff,	/* in a slot: no actor */
-	VERSION_NONE = 0xffff,	/* in a cell: no actor sent it */
 };
 
 /* ---- cells: messages on their way, and what threads tell each other ---- */
@@ -37,10 +36,6 @@ enum cell_what {
 	CELL_MSG,
 	CELL_WATCH,  /* from wants SYS_DOWN of to */
 	CELL_SPAWN,  /* to has this home: let it run init */
-	CELL_MOVE,   /* an actor arrives, with all that is its own */
-	CELL_MOVED,  /* it has arrived; behind all that its old home sent */
-	CELL_MARK,   /* nothing of origin comes by the old home any more */
-	CELL_POSTS,  /* an actor took its board entries along: drop these */
 	CELL_RETURN, /* a chain of cells of the receiver's pool */
 };
 
@@ -56,14 +51,11 @@ struct cell {
 	uint32_t serial;
 	uint16_t type;
 	uint16_t pool;	  /* the thread that it goes back to */
-	uint16_t origin;  /* the thread that sent it */
-	uint16_t version; /* of the receiver's slot, as the sender saw it */
-	uint16_t moves;	  /* version of the sending actor; see move.c */
 	uint8_t kind;	  /* enum msg_kind */
 	uint8_t what;
 	uint8_t flags;
 	uint32_t timer; /* index of the timer that it is, or 0 */
-	void *item;	/* MOVE: struct actor; POSTS; RETURN: struct cell;
+	void *item;	/* RETURN: struct cell;
 			 * MSG: the descriptor watch of SYS_IO */
 	struct buf body;
 };
@@ -91,7 +83,7 @@ void cell_free(struct cell *c);
  * state was set up, and read with acquire by everyone.
  */
 struct slot {
-	_Alignas(64) _Atomic uint64_t word; /* gen:32 version:16 home:16 */
+	_Alignas(64) _Atomic uint64_t word; /* gen:32 unused:16 home:16 */
 	_Atomic uint64_t credit;	    /* gen:32 requests welcome:32 */
 	struct actor *actor;		    /* the home's */
 	uint32_t index;
@@ -107,21 +99,15 @@ struct slots {
 };
 
 static inline uint64_t
-word_make(uint32_t gen, uint16_t version, uint16_t home)
+word_make(uint32_t gen, uint16_t home)
 {
-	return (uint64_t)gen << 32 | (uint64_t)version << 16 | home;
+	return (uint64_t)gen << 32 | home;
 }
 
 static inline uint32_t
 word_gen(uint64_t word)
 {
 	return (uint32_t)(word >> 32);
-}
-
-static inline uint16_t
-word_version(uint64_t word)
-{
-	return (uint16_t)(word >> 16);
 }
 
 static inline uint16_t
@@ -159,8 +145,6 @@ struct actor {
 	struct cell_list inbox;
 	addr_t self;
 	struct actor *next_ready;
-	uint16_t moves;		/* version of its slot's word */
-	int16_t move_to;	/* it asked for that home; -1: no */
 	bool ready;		/* in its home's list */
 	bool inited;
 	/* second line */
@@ -204,10 +188,8 @@ struct ctx {
 	struct wheel *wheel;
 	bool exiting;	     /* the running actor asked to end */
 	bool touched;	     /* threads: somebody may have to be woken */
-	_Atomic bool live;   /* somebody runs it: it can send */
 	struct cell_list pool;
 	struct cell_list *returns; /* per thread: its cells */
-	struct cell_list held;	/* from a moving actor, too early: move.c */
 	struct board_home *board;
 	_Atomic uint64_t stat[STAT_MAX]; /* written by this thread, relaxed */
 };
@@ -220,32 +202,10 @@ struct core_ops {
 	void (*ready)(struct ctx *ctx, struct actor *a);
 	void (*io)(struct ctx *ctx, int fd, uint32_t events);
 	void (*io_handled)(struct ctx *ctx, struct cell *c);
-	void (*io_leave)(struct ctx *ctx, struct actor *a);  /* moving away */
-	void (*io_join)(struct ctx *ctx, struct actor *a);   /* arrived */
 	void (*io_forget)(struct ctx *ctx, struct actor *a); /* ended */
 	uint32_t (*exec)(struct ctx *ctx, const struct exec_arg *arg);
 	void (*signal)(struct ctx *ctx, int signo);
 	void (*port_drain)(struct ctx *ctx); /* into the port's inbox */
-};
-
-enum { MOVE_NONE, MOVE_CLAIMED, MOVE_ACTIVE };
-
-/*
- * The one move under way; see move.c.  Written by the thread that claimed it,
- * in the order serial, who, leg, state; read in the order serial, state, who,
- * leg, serial: equal serials mean that all belongs together.
- */
-struct move {
-	_Atomic int state;
-	_Atomic uint32_t serial;
-	_Atomic uint64_t who; /* slot:32 gen:32 */
-	_Atomic uint64_t leg; /* from:16 to:16 version:16 */
-	/* Per thread, the serial of the latest move of which this is true: */
-	uint32_t *known;  /* CELL_MOVED was seen; each thread its own */
-	uint32_t *marked; /* its mark was sent; each thread its own */
-	uint32_t *open;	  /* its mark has come; the new home's */
-	uint32_t *acked;  /* it answered CELL_MOVED; the new home's */
-	struct cell_list held; /* direct ones that came too early */
 };
 
 struct core {
@@ -258,7 +218,6 @@ struct core {
 	struct slots slots;
 	struct timers timers;
 	struct board *board;
-	struct move move;
 };
 
 /* arg is copied; ctx[] and their wheels are filled in by the caller. */
@@ -268,14 +227,12 @@ void core_fini(struct core *core);
 void ctx_init(struct ctx *ctx, struct core *core, int index, enum role role);
 void ctx_fini(struct ctx *ctx);
 
-
 /*
  * The address is good at once; the actor waits at home for its init, which the
  * caller brings about (core_spawned() at home, or CELL_SPAWN).
  */
 struct actor *core_actor_new(struct ctx *ctx, const struct actor_class *class,
     const void *arg, int home);
-int core_home(const struct ctx *ctx, const struct actor *a, int home);
 void core_spawned(struct ctx *ctx, struct actor *a);
 addr_t core_spawn(struct ctx *ctx, const struct actor_class *class,
     const void *arg, int home);
@@ -308,21 +265,6 @@ void core_dead_letter(struct ctx *ctx, struct cell *c);
 void timer_settle(struct ctx *ctx, struct cell *c); /* its message is handled */
 void timers_run(struct ctx *ctx, struct wheel *w, int64_t now_ms);
 void timers_forget(struct ctx *ctx, struct actor *a);
-void timers_leave(struct ctx *ctx, struct actor *a);
-void timers_join(struct ctx *ctx, struct actor *a);
-
-/* move.c */
-void move_init(struct move *m, int homes);
-void move_fini(struct move *m);
-/* To a->move_to; false: another one is under way, later then. */
-bool move_begin(struct ctx *ctx, struct actor *a);
-/* A cell is about to go to its new home directly. */
-void move_sending(struct ctx *ctx, const struct cell *c);
-/* False: forwarded or held, the cell is taken. */
-bool move_admit(struct ctx *ctx, struct cell *c);
-/* It went from here a moment ago, whatever its slot says. */
-bool move_left(struct ctx *ctx, addr_t who);
-void move_arrive(struct ctx *ctx, struct cell *c); /* MOVE, MOVED, MARK */
 
 /* port.c */
 struct port *port_new(struct ctx *ctx, const char *name,
@@ -336,9 +278,6 @@ void board_free(struct board *b);
 struct board_home *board_home(struct board *b, int home);
 /* Everything of an actor that ended. */
 void board_forget(struct ctx *ctx, struct actor *a);
-/* It arrived: its entries are written here too; the old ones, to be dropped. */
-struct post *board_join(struct ctx *ctx, struct actor *a);
-void board_drop(struct ctx *ctx, struct post *posts);
 /* Free what no reader can see any more; never waits on x86. */
 void board_reclaim(struct ctx *ctx);
 

@@ -207,30 +207,6 @@ io_forget(struct ctx *ctx, struct actor *a)
 		watch_free(thread_of(ctx)->io, a->io);
 }
 
-void
-io_leave(struct ctx *ctx, struct actor *a)
-{
-	struct io *io = thread_of(ctx)->io;
-
-	for (struct io_watch *w = a->io; w != NULL; w = w->next) {
-		disarm(io, w);
-		table_set(io, w->fd, NULL);
-	}
-}
-
-void
-io_join(struct ctx *ctx, struct actor *a)
-{
-	struct thread *t = thread_of(ctx);
-
-	if (a->io != NULL && t->io == NULL)
-		t->io = io_new();
-	for (struct io_watch *w = a->io; w != NULL; w = w->next) {
-		table_set(t->io, w->fd, w);
-		arm(t->io, w, EPOLL_CTL_ADD);
-	}
-}
-
 /* ---- what epoll says ---- */
 
 static void

@@ -29,13 +29,12 @@ actor_alloc(const struct core *core, const struct actor_class *class)
 	struct actor *a = (struct actor *)p;
 
 	a->class = class;
-	a->move_to = -1;
 	a->ticks = (uint64_t *)(p + head);
 	a->state = p + head + ticks;
 	return a;
 }
 
-int
+static int
 core_home(const struct ctx *ctx, const struct actor *a, int home)
 {
 	const struct core *core = ctx->core;

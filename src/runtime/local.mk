@@ -20,7 +20,6 @@ src_runtime_libruntime_a_SOURCES = \
 	%D%/core.c %D%/core.h \
 	%D%/io.c \
 	%D%/life.c \
-	%D%/move.c \
 	%D%/port.c \
 	%D%/rng.h \
 	%D%/rt.c %D%/rt.h %D%/runtime.h \

@@ -40,7 +40,6 @@ port_new(struct ctx *ctx, const char *name,
 	port->actor = core_actor_new(ctx, &port_class, NULL, ctx->index);
 	port->actor->inited = true;
 	ctx->self = port->actor;
-	atomic_store(&ctx->live, true);
 	return port;
 }
 

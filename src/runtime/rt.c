@@ -59,8 +59,6 @@ static const struct core_ops rt_ops = {
 	.ready = thread_ready,
 	.io = io_watch,
 	.io_handled = io_handled,
-	.io_leave = io_leave,
-	.io_join = io_join,
 	.io_forget = io_forget,
 	.exec = child_exec,
 	.signal = signals_ask,
@@ -95,10 +93,8 @@ thread_init(struct thread *t, struct rt *rt, int index, enum role role)
 	assert(n == sizeof t->rng.state);
 	t->ctx.rng = &t->rng;
 	wheel_init(&t->wheel, &rt->core.timers, clock_us() / 1000);
-	if (role == ROLE_WORKER || role == ROLE_PINNED) {
+	if (role == ROLE_WORKER || role == ROLE_PINNED)
 		t->ctx.wheel = &t->wheel;
-		atomic_store(&t->ctx.live, true);
-	}
 	sleeper_init(&t->sleeper);
 }
 

@@ -85,8 +85,6 @@ void io_wake(struct io *io);
 int io_poll(struct thread *t, int timeout_ms); /* how many were ready */
 void io_watch(struct ctx *ctx, int fd, uint32_t events);
 void io_handled(struct ctx *ctx, struct cell *c);
-void io_leave(struct ctx *ctx, struct actor *a);
-void io_join(struct ctx *ctx, struct actor *a);
 void io_forget(struct ctx *ctx, struct actor *a);
 
 /* child.c */

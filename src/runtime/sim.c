@@ -288,8 +288,6 @@ static const struct core_ops sim_ops = {
 	.ready = sim_ready,
 	.io = no_io,
 	.io_handled = no_io_cell,
-	.io_leave = no_io_actor,
-	.io_join = no_io_actor,
 	.io_forget = no_io_actor,
 	.exec = no_exec,
 	.signal = no_signal,
@@ -324,7 +322,6 @@ sim_new(const struct rt_arg *arg, uint64_t seed, wall_t start)
 			i < a.workers + a.pinned ? ROLE_PINNED : ROLE_PORT);
 		ctx->rng = &sim->rng;
 		ctx->wheel = ctx->role != ROLE_PORT ? &sim->wheel : NULL;
-		atomic_store(&ctx->live, ctx->role != ROLE_PORT);
 	}
 	return sim;
 }

@@ -62,7 +62,7 @@ slots_grow(struct slots *s)
 	chunk = line_alloc(SLOT_CHUNK * sizeof *chunk);
 	for (uint32_t i = 0; i < SLOT_CHUNK; i++) {
 		chunk[i].index = s->used + i;
-		atomic_init(&chunk[i].word, word_make(1, 0, HOME_NOBODY));
+		atomic_init(&chunk[i].word, word_make(1, HOME_NOBODY));
 	}
 	atomic_store_explicit(&s->chunk[s->used / SLOT_CHUNK], chunk,
 	    memory_order_release);
@@ -97,7 +97,7 @@ slot_open(struct slots *s, struct slot *slot, uint32_t gen, uint16_t home,
 {
 	atomic_store_explicit(&slot->credit, (uint64_t)gen << 32 | credits,
 	    memory_order_relaxed);
-	atomic_store_explicit(&slot->word, word_make(gen, 0, home),
+	atomic_store_explicit(&slot->word, word_make(gen, home),
 	    memory_order_release);
 	atomic_fetch_add_explicit(&s->alive, 1, memory_order_relaxed);
 }
@@ -112,7 +112,7 @@ slot_close(struct slots *s, struct slot *slot)
 		gen = 1;
 	slot->actor = NULL;
 	atomic_store_explicit(&slot->credit, 0, memory_order_relaxed);
-	atomic_store_explicit(&slot->word, word_make(gen, 0, HOME_NOBODY),
+	atomic_store_explicit(&slot->word, word_make(gen, HOME_NOBODY),
 	    memory_order_release);
 	atomic_fetch_sub_explicit(&s->alive, 1, memory_order_relaxed);
 	pthread_mutex_lock(&s->lock);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Timers of actors: each actor has a list of its own entries, so that they end
- * and move with it.  An expired timer stays an entry until its message is
+ * with it.  An expired timer stays an entry until its message is
  * handled: act_cancel() can take it back out of the inbox.
  */
 #include "config.h"
@@ -168,27 +168,5 @@ timers_forget(struct ctx *ctx, struct actor *a)
 			c->flags |= CELL_VOID;
 		}
 		drop(ctx, a->timers);
-	}
-}
-
-void
-timers_leave(struct ctx *ctx, struct actor *a)
-{
-	for (uint32_t i = a->timers; i != 0; i = entry(ctx, i)->anext) {
-		if (entry(ctx, i)->state == TIMER_IN_SLOT)
-			wheel_remove(ctx->wheel, i);
-		stat_add(ctx, STAT_TIMERS, -1);
-	}
-}
-
-void
-timers_join(struct ctx *ctx, struct actor *a)
-{
-	for (uint32_t i = a->timers; i != 0; i = entry(ctx, i)->anext) {
-		struct timer *e = entry(ctx, i);
-
-		stat_add(ctx, STAT_TIMERS, 1);
-		if (e->cell == NULL)
-			wheel_insert(ctx->wheel, i, e->due_ms);
 	}
 }

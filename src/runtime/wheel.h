@@ -6,9 +6,8 @@
  * an empty wheel 4 KB.  Timers of the same millisecond come in the order in
  * which they were set.
  *
- * The entries live in one table for all threads, so that a reference stays good
- * when its actor moves to another thread; each entry is touched by the thread
- * of its actor only.
+ * The entries live in one table for all threads; each entry is touched by the
+ * thread of its actor only.
  */
 #ifndef ORC_RUNTIME_WHEEL_H
 #define ORC_RUNTIME_WHEEL_H
@@ -27,7 +26,7 @@ enum {
 
 enum timer_state {
 	TIMER_FREE = 0,
-	TIMER_HELD,   /* taken, in no wheel: expired or its actor is moving */
+	TIMER_HELD,   /* taken, in no wheel: expired */
 	TIMER_IN_SLOT,
 };
 

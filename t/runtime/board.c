@@ -73,7 +73,6 @@ poster_handle(void *self, struct ctx *ctx, struct msg *m)
 	switch (m->type) {
 	case T_NOTE: board_put(ctx, KIND, "k", thing_new(t_number(m))); break;
 	case T_ANSWER: board_remove(ctx, KIND, "k"); break;
-	case T_TICK: act_rehome(ctx, 2); break;
 	case T_GO: act_exit(ctx); break;
 	}
 }
@@ -135,8 +134,6 @@ test_rules(void)
 	version = board_version(ctx, KIND);
 	tell(sim, port, b, T_ANSWER, 0);
 	ok(board_version(ctx, KIND) == version, "nothing removed, no version");
-	tell(sim, port, a, T_TICK, 0);
-	is_int(look(ctx, KIND, "k"), 1, "what a moving actor put goes along");
 	ok(board_version(ctx, KIND) == version, "and is no change");
 	tell(sim, port, a, T_NOTE, 6);
 	is_int(look(ctx, KIND, "k"), 6, "it can be replaced from there");

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Actors that send each other numbers at random and move about; every receiver
+ * Actors that send each other numbers at random; every receiver
  * checks that each sender's numbers come in order.  In sim.c in virtual time,
  * in rt.c on threads.
  */
@@ -16,7 +16,6 @@ enum { CROWD = 24, CROWD_SENDS = 3 };
 struct crowd {
 	addr_t who[CROWD];
 	unsigned rounds; /* of each */
-	unsigned homes;	 /* to move between; 0: nobody moves */
 	bool hurry;	 /* no pause between rounds */
 	uint64_t next[CROWD][CROWD]; /* from, to: the receiver's */
 	_Atomic uint64_t handled, disorder;
@@ -54,8 +53,6 @@ talk(struct talker *t, struct ctx *ctx)
 		t_post(ctx, crowd->who[to], T_NOTE,
 		    (uint64_t)t->me << 32 | t->sent[to]++);
 	}
-	if (crowd->homes > 0 && act_random_below(ctx, 10) == 0)
-		act_rehome(ctx, (int)act_random_below(ctx, crowd->homes));
 	if (--t->left > 0)
 		act_timer(ctx, DUR_US(crowd->hurry ? 0 :
 			act_random_below(ctx, 3000)), T_TICK);

@@ -114,8 +114,7 @@ reader_handle(void *self, struct ctx *ctx, struct msg *m)
 
 	switch (m->type) {
 	case SYS_IO: on_readable(r, ctx, sys_io(m)); break;
-	case T_GO: /* go to the other worker, then say so */
-		act_rehome(ctx, 1);
+	case T_GO:
 		report(ctx, r->to, T_GO, 0, "", 0);
 		break;
 	case T_TICK: /* stop listening */
@@ -163,7 +162,7 @@ test_socket(struct rt *rt, struct port *port, uint32_t wants)
 	is_int(s.type, T_GO, "what comes meanwhile is not told");
 	act_post(ctx, a, T_TICK2);
 	s = next(port);
-	is_str(s.text, "three", "on another worker it listens again");
+	is_str(s.text, "three", "it listens again");
 	act_post(ctx, a, T_GO);
 	s = next(port);
 	assert(write(end[1], "four", 4) == 4);

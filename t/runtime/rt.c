@@ -298,10 +298,10 @@ test_wake(void)
 	sem_destroy(&bell.rung);
 }
 
-/* ---- moving about ---- */
+/* ---- message order ---- */
 
 static void
-test_crowd(int workers, int pinned, unsigned homes, const char *what)
+test_crowd(int workers, int pinned, const char *what)
 {
 	static struct crowd crowd;
 	struct rt *rt;
@@ -310,15 +310,14 @@ test_crowd(int workers, int pinned, unsigned homes, const char *what)
 
 	memset(&crowd, 0, sizeof crowd);
 	crowd.rounds = 2000;
-	crowd.homes = homes;
 	crowd.hurry = true;
 	rt = started(workers, pinned, &crowd);
 	port = rt_port_new(rt, "test", NULL, NULL);
 	for (unsigned i = 0; i < CROWD; i++)
-		crowd.who[i] = rt_spawn(rt, &talker_class, &i, HOME_ANY);
+		crowd.who[i] = rt_spawn(rt, &talker_class, &i,
+		    (int)i % (workers + pinned));
 	for (unsigned i = 0; i < CROWD; i++)
 		t_post(port_ctx(port), crowd.who[i], T_GO, 0);
-	/* A port takes part in moves: it is polled now and then. */
 	for (int i = 0; i < 60000 &&
 	     atomic_load(&crowd.handled) < crowd_total(&crowd); i++)
 		port_wait(port, DUR_MS(1));
@@ -428,8 +427,8 @@ main(void)
 	test_ticks();
 	test_wake();
 	test_wake_once();
-	test_crowd(2, 0, 0, "two workers");
-	test_crowd(3, 1, 4, "moving");
+	test_crowd(2, 0, "two workers");
+	test_crowd(3, 1, "with a pinned thread");
 	test_many();
 	return tap_done();
 }

@@ -287,9 +287,8 @@ run_crowd(uint64_t seed, struct crowd *crowd)
 
 	memset(crowd, 0, sizeof *crowd);
 	crowd->rounds = 200;
-	crowd->homes = 4;
 	for (unsigned i = 0; i < CROWD; i++)
-		crowd->who[i] = sim_spawn(sim, &talker_class, &i, HOME_ANY);
+		crowd->who[i] = sim_spawn(sim, &talker_class, &i, (int)i % 4);
 	for (unsigned i = 0; i < CROWD; i++)
 		t_post(port_ctx(port), crowd->who[i], T_GO, 0);
 	while (sim_step(sim))
@@ -314,7 +313,7 @@ test_seeds(void)
 	}
 	for (uint64_t seed = 0; seed < 20; seed += 5)
 		same += run_crowd(seed, &crowd) == digest[seed];
-	is_int((int64_t)lost, 0, "nothing is lost, actors moving about");
+	is_int((int64_t)lost, 0, "nothing is lost");
 	is_int((int64_t)disorder, 0, "order of each pair is kept");
 	is_int(same, 4, "the same seed gives the same run");
 	is_int(different, 19, "another seed another one");
