@@ -134,9 +134,8 @@ test_rules(void)
 	version = board_version(ctx, KIND);
 	tell(sim, port, b, T_ANSWER, 0);
 	ok(board_version(ctx, KIND) == version, "nothing removed, no version");
-	ok(board_version(ctx, KIND) == version, "and is no change");
 	tell(sim, port, a, T_NOTE, 6);
-	is_int(look(ctx, KIND, "k"), 6, "it can be replaced from there");
+	is_int(look(ctx, KIND, "k"), 6, "it can be replaced");
 	tell(sim, port, a, T_GO, 0);
 	is_int(look(ctx, KIND, "k"), -1, "and goes when its actor ends");
 	sim_free(sim);
