@@ -68,11 +68,11 @@ raft_random(struct raft *r)
 }
 
 void
-raft_tell(struct raft *r, enum raft_news_kind kind, uint64_t serial)
+raft_tell(struct raft *r, enum raft_news_kind kind)
 {
 	struct raft_news *n = queue_push(&r->news, sizeof *n);
 
-	*n = (struct raft_news){ kind, serial };
+	*n = (struct raft_news){ kind };
 }
 
 bool
@@ -275,7 +275,6 @@ raft_next_entry(struct raft *r, struct raft_entry *e)
 	if (r->applied >= r->commit)
 		return false;
 	*e = *raft_log_at(&r->log, ++r->applied);
-	raft_answer_reads(r);
 	return true;
 }
 
@@ -506,6 +505,5 @@ raft_free(struct raft *r)
 	raft_blob_unref(r->snapshot.data);
 	raft_incoming_drop(r);
 	mem_free(r->flight);
-	mem_free(r->read);
 	mem_free(r);
 }

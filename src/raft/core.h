@@ -55,7 +55,6 @@ struct raft_peer {
 	raft_id id;
 	uint64_t match;	   /* known to be there, durably */
 	uint64_t next;	   /* to be sent */
-	uint64_t round;	   /* the last that it answered */
 	mono_t heard;	   /* when what it answered last was sent */
 	mono_t sent;	   /* the last message to it */
 	enum { PEER_PROBE, PEER_STREAM, PEER_SNAPSHOT } mode;
@@ -90,11 +89,6 @@ struct raft_queue {
 	size_t head, n, cap;
 };
 
-struct raft_waiting_read {
-	uint64_t serial, index, round;
-	bool confirmed;
-};
-
 struct raft {
 	struct raft_options o;
 	uint64_t random;
@@ -121,14 +115,11 @@ struct raft {
 	/* as a leader, a candidate */
 	struct raft_peer peer[RAFT_MEMBERS_MAX];
 	unsigned peers;
-	uint64_t round;
 	uint64_t uncommitted; /* bytes */
 	raft_id transfer_to;
 	bool transfer_told;
 	mono_t transfer_until;
 	mono_t quorum_check;
-	struct raft_waiting_read *read;
-	size_t reads, reads_cap;
 
 	struct raft_incoming in;
 
@@ -150,7 +141,7 @@ struct raft {
 /* core.c */
 bool raft_is_over(mono_t now, mono_t t); /* t is set, and not after now */
 uint64_t raft_random(struct raft *r);
-void raft_tell(struct raft *r, enum raft_news_kind kind, uint64_t serial);
+void raft_tell(struct raft *r, enum raft_news_kind kind);
 /* after: with what is still to be written; else as soon as it can. */
 void raft_send(struct raft *r, const struct raft_message *m, bool after);
 void raft_write_entries(struct raft *r, uint64_t first);
@@ -202,8 +193,6 @@ bool raft_members_read(struct pcur *c, struct raft_members *m);
 /* lead.c */
 void raft_lead(struct raft *r);
 void raft_leader_tick(struct raft *r);
-void raft_answer_reads(struct raft *r);
-void raft_drop_reads(struct raft *r);
 void raft_transfer_on(struct raft *r);
 void raft_hand_over(struct raft *r);
 

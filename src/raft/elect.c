@@ -40,15 +40,13 @@ raft_follow(struct raft *r, uint64_t term, raft_id leader)
 		r->vote = 0;
 		r->dirty_state = true;
 	}
-	if (r->role == RAFT_LEADER) {
-		raft_drop_reads(r);
+	if (r->role == RAFT_LEADER)
 		r->transfer_to = 0;
-	}
 	r->role = RAFT_FOLLOWER;
 	r->leader = leader;
 	raft_reset_election(r);
 	if (news)
-		raft_tell(r, RAFT_NEWS_ROLE, 0);
+		raft_tell(r, RAFT_NEWS_ROLE);
 }
 
 /* Section 3.6.1. */
@@ -124,7 +122,7 @@ stand_for_real(struct raft *r, bool by_order)
 	r->role = RAFT_CANDIDATE;
 	r->leader = 0;
 	raft_reset_election(r);
-	raft_tell(r, RAFT_NEWS_ROLE, 0);
+	raft_tell(r, RAFT_NEWS_ROLE);
 	ask_for_votes(r, false, by_order);
 	raft_count_votes(r);
 }
@@ -162,7 +160,7 @@ raft_stand(struct raft *r, bool by_order)
 	}
 	r->role = RAFT_PRE_CANDIDATE;
 	if (r->leader != 0)
-		raft_tell(r, RAFT_NEWS_ROLE, 0);
+		raft_tell(r, RAFT_NEWS_ROLE);
 	r->leader = 0;
 	ask_for_votes(r, true, false);
 	raft_count_votes(r);

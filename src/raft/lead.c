@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * What a leader does besides replicating: heartbeats, making sure that it still
- * is one, reads, handing over.
+ * is one, handing over.
  */
 #include "config.h"
 
@@ -25,7 +25,7 @@ raft_lead(struct raft *r)
 		r->peer[i] = (struct raft_peer){ .id = r->peer[i].id,
 			.next = raft_log_last(&r->log) + 1, .heard = r->now };
 	}
-	raft_tell(r, RAFT_NEWS_ROLE, 0);
+	raft_tell(r, RAFT_NEWS_ROLE);
 	if (!RULE_OFF(NOOP))
 		raft_append_own(r, RAFT_NOOP, NULL, 0);
 	raft_replicate_all(r, true);
@@ -121,75 +121,6 @@ raft_deadline(const struct raft *r)
 			due = beat;
 	}
 	return due;
-}
-
-/* ---- reads (section 6.4) ---- */
-
-enum err_code
-raft_read(struct raft *r, mono_t now, uint64_t serial, struct err *err)
-{
-	uint64_t term;
-
-	r->now = now;
-	if (r->role != RAFT_LEADER)
-		return err_set(err, ERR_UNSUPPORTED,
-		    "this node is not the raft leader");
-	if (r->reads == RAFT_READS_MAX)
-		return err_set(err, ERR_BUSY, "%d reads are already waiting",
-		    RAFT_READS_MAX);
-	if (!RULE_HOLDS(READ_OWN_TERM,
-		raft_log_term(&r->log, r->commit, &term) && term == r->term))
-		return err_set(err, ERR_BUSY,
-		    "the new leader has not committed an entry yet");
-	if (r->reads == r->reads_cap) {
-		r->reads_cap = r->reads_cap == 0 ? 16 : r->reads_cap * 2;
-		r->read = mem_resize(r->read, r->reads_cap, sizeof *r->read);
-	}
-	r->read[r->reads++] = (struct raft_waiting_read){ .serial = serial,
-		.index = r->commit, .round = ++r->round };
-	raft_replicate_all(r, true);
-	raft_answer_reads(r);
-	return ERR_NONE;
-}
-
-static bool
-is_confirmed(const struct raft *r, const struct raft_waiting_read *read)
-{
-	unsigned i, n = raft_is_voter(r, r->o.self);
-
-	if (RULE_OFF(READ_ROUND))
-		return true;
-	for (i = 0; i < r->peers; i++)
-		n += raft_is_voter(r, r->peer[i].id)
-		    && r->peer[i].round >= read->round;
-	return raft_is_quorum(r, n);
-}
-
-/* In their order; a later round confirms an earlier one. */
-void
-raft_answer_reads(struct raft *r)
-{
-	size_t n = 0;
-
-	if (r->role != RAFT_LEADER)
-		return;
-	while (n < r->reads && r->read[n].index <= r->applied
-	    && is_confirmed(r, &r->read[n]))
-		raft_tell(r, RAFT_NEWS_READ, r->read[n++].serial);
-	if (n == 0)
-		return;
-	r->reads -= n;
-	memmove(r->read, r->read + n, r->reads * sizeof *r->read);
-}
-
-void
-raft_drop_reads(struct raft *r)
-{
-	size_t i;
-
-	for (i = 0; i < r->reads; i++)
-		raft_tell(r, RAFT_NEWS_READ_LOST, r->read[i].serial);
-	r->reads = 0;
 }
 
 /* ---- handing over (section 3.10) ---- */

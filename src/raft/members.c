@@ -84,7 +84,7 @@ raft_members_from_log(struct raft *r)
 	if (memcmp(&m, &r->members, sizeof m) == 0)
 		return;
 	r->members = m;
-	raft_tell(r, RAFT_NEWS_MEMBERS, 0);
+	raft_tell(r, RAFT_NEWS_MEMBERS);
 	raft_peers_renew(r);
 }
 

@@ -8,7 +8,7 @@
  *	while (raft_next_write(r, &w))    write durably, then raft_wrote(w.serial)
  *	while (raft_next_message(r, &m))  send; losing it does no harm
  *	while (raft_next_entry(r, &e))    apply: committed, in order, once
- *	while (raft_next_news(r, &n))     roles, answers to reads, snapshots
+ *	while (raft_next_news(r, &n))     roles, members, snapshots
  *	raft_deadline(r)                  when raft_tick() is due next
  *
  * Writes are made in their order.  A message comes out only when all was
@@ -45,7 +45,6 @@ enum {
 	RAFT_UNCOMMITTED_MAX = 64 << 20, /* bytes proposed and not committed */
 	RAFT_CHUNK = 256 << 10,		/* of a snapshot, in one message */
 	RAFT_SNAPSHOT_MAX = 1 << 30,
-	RAFT_READS_MAX = 10000,		/* that wait */
 };
 
 /* A node's own number, drawn when its store is made; never 0. */
@@ -114,7 +113,7 @@ struct raft_message {
 	enum raft_type type;
 	raft_id from, to;
 	uint64_t term;
-	uint64_t round; /* of the leader's questions; answers repeat it */
+	uint64_t round; /* always 0; part of the released wire format */
 	uint64_t stamp; /* the leader's time at sending, us; repeated, too */
 
 	/* VOTE: its last entry.  APPEND: the entry before these.
@@ -231,15 +230,6 @@ void raft_hurry(struct raft *r, mono_t now);
 void raft_yield(struct raft *r, mono_t now, dur_t pause);
 
 /*
- * Ask to read what is committed now (section 6.4).  news RAFT_READ with this
- * serial: all was confirmed and applied up to now; RAFT_READ_LOST: ask again.
- * UNSUPPORTED: not the leader; BUSY: too many wait, or nothing of this term is
- * committed yet.
- */
-enum err_code raft_read(struct raft *r, mono_t now, uint64_t serial,
-    struct err *err);
-
-/*
  * The state machine's snapshot as of index, which was applied; older entries
  * go, but for the last few.  data is referenced.
  */
@@ -286,13 +276,10 @@ bool raft_next_entry(struct raft *r, struct raft_entry *e);
 enum raft_news_kind {
 	RAFT_NEWS_ROLE,	    /* role, term or leader changed */
 	RAFT_NEWS_MEMBERS,  /* members changed (perhaps not committed yet) */
-	RAFT_NEWS_READ,	    /* serial */
-	RAFT_NEWS_READ_LOST, /* serial */
 	RAFT_NEWS_RESTORE,  /* load raft_snapshot() before the next entry */
 };
 struct raft_news {
 	enum raft_news_kind kind;
-	uint64_t serial;
 };
 bool raft_next_news(struct raft *r, struct raft_news *n);
 

@@ -36,7 +36,7 @@ static void
 send_append(struct raft *r, struct raft_peer *p, uint64_t prev, bool entries)
 {
 	struct raft_message m = { .type = RAFT_APPEND, .to = p->id,
-		.term = r->term, .round = r->round, .index = prev,
+		.term = r->term, .index = prev,
 		.stamp = (uint64_t)r->now.us, .commit = r->commit };
 
 	if (!raft_log_term(&r->log, prev, &m.index_term)) {
@@ -157,7 +157,6 @@ raft_advance(struct raft *r)
 		return;
 	raft_set_commit(r, match);
 	raft_replicate_all(r, true);
-	raft_answer_reads(r);
 	end_when_removed(r);
 }
 
@@ -219,8 +218,6 @@ raft_hear(struct raft *r, struct raft_peer *p, const struct raft_message *m)
 		sent = r->now;
 	if (sent.us > p->heard.us && sent.us <= r->now.us)
 		p->heard = sent;
-	if (m->round > p->round && m->round <= r->round)
-		p->round = m->round;
 }
 
 void
@@ -236,7 +233,6 @@ raft_on_appended(struct raft *r, const struct raft_message *m)
 		on_match(r, p, m);
 	else if (p->mode != PEER_SNAPSHOT)
 		step_back(r, p, m);
-	raft_answer_reads(r);
 }
 
 /* ---- the follower's side ---- */

@@ -42,7 +42,7 @@ send_chunk(struct raft *r, struct raft_peer *p)
 	struct raft_snapshot *s = &p->sending;
 	size_t total = s->data == NULL ? 0 : s->data->len;
 	struct raft_message m = { .type = RAFT_SNAPSHOT, .to = p->id,
-		.term = r->term, .round = r->round,
+		.term = r->term,
 		.stamp = (uint64_t)r->now.us, .index = s->index,
 		.index_term = s->term, .at = p->at, .total = total };
 
@@ -83,7 +83,6 @@ raft_on_snapshot_got(struct raft *r, const struct raft_message *m)
 	if (r->role != RAFT_LEADER || p == NULL)
 		return;
 	raft_hear(r, p, m);
-	raft_answer_reads(r);
 	if (p->mode != PEER_SNAPSHOT || m->index != p->sending.index
 	    || p->sending.data == NULL || m->at > p->sending.data->len
 	    || m->at == p->at)
@@ -153,7 +152,7 @@ install(struct raft *r, const struct raft_message *m)
 	r->applied = s.index;
 	raft_set_commit(r, s.index);
 	raft_members_from_log(r);
-	raft_tell(r, RAFT_NEWS_RESTORE, 0);
+	raft_tell(r, RAFT_NEWS_RESTORE);
 }
 
 static void

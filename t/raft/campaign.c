@@ -50,9 +50,9 @@ say(const struct totals *t)
 {
 	diag("%" PRIu64 " events in %" PRIu64 " runs: %" PRIu64 " elections, %"
 	    PRIu64 " crashes, %" PRIu64 " proposals, %" PRIu64 " entries "
-	    "applied, %" PRIu64 " snapshots installed, %" PRIu64 " reads, %"
+	    "applied, %" PRIu64 " snapshots installed, %"
 	    PRIu64 " changes of members", t->events, t->runs, t->elections,
-	    t->crashes, t->proposals, t->applied, t->snapshots, t->reads,
+	    t->crashes, t->proposals, t->applied, t->snapshots,
 	    t->changes);
 }
 
@@ -73,6 +73,6 @@ main(int argc, char **argv)
 	say(&t);
 	ok(bad == 0, "every rule held");
 	ok(t.elections > t.runs && t.crashes > 0 && t.snapshots > 0
-	    && t.reads > 0 && t.changes > 0, "and something happened");
+	    && t.changes > 0, "and something happened");
 	return tap_done();
 }

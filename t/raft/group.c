@@ -444,25 +444,6 @@ restore(struct group *g, unsigned i)
 }
 
 static void
-on_read(struct group *g, unsigned i, uint64_t serial)
-{
-	size_t k;
-
-	for (k = 0; k < g->reads; k++) {
-		if (g->read[k].serial != serial)
-			continue;
-		if (raft_applied(g->node[i].raft) < g->read[k].at_least)
-			group_fail(g, "node %u answered a read at %llu, %llu "
-			    "was committed before", i, (unsigned long long)
-			    raft_applied(g->node[i].raft),
-			    (unsigned long long)g->read[k].at_least);
-		g->reads_done++;
-		g->read[k] = g->read[--g->reads];
-		return;
-	}
-}
-
-static void
 take_news(struct group *g, unsigned i)
 {
 	struct raft_news news;
@@ -470,8 +451,6 @@ take_news(struct group *g, unsigned i)
 	while (raft_next_news(g->node[i].raft, &news)) {
 		if (news.kind == RAFT_NEWS_RESTORE)
 			restore(g, i);
-		else if (news.kind == RAFT_NEWS_READ)
-			on_read(g, i, news.serial);
 	}
 }
 
@@ -752,7 +731,6 @@ group_fini(struct group *g)
 		raft_message_fini(&f.m);
 	}
 	mem_free(g->heap);
-	mem_free(g->read);
 	for (i = 0; i < h->cap; i++) {
 		struct seen *s = h->seen[i], *next;
 
@@ -852,24 +830,6 @@ group_propose(struct group *g, unsigned i, size_t len)
 	    len < sizeof n ? sizeof n : len, &index, &term, NULL);
 	group_settle(g, i);
 	return code == ERR_NONE;
-}
-
-bool
-group_read(struct group *g, unsigned i)
-{
-	uint64_t serial = ++g->serial;
-
-	if (g->reads == g->read_cap) {
-		g->read_cap = g->read_cap == 0 ? 64 : g->read_cap * 2;
-		g->read = mem_resize(g->read, g->read_cap, sizeof *g->read);
-	}
-	g->read[g->reads++] = (struct read_begun){ serial, g->history->last };
-	if (raft_read(g->node[i].raft, g->now, serial, NULL) != ERR_NONE) {
-		g->reads--;
-		return false;
-	}
-	group_settle(g, i);
-	return true;
 }
 
 bool

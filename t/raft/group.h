@@ -11,7 +11,6 @@
  *   - leader completeness: a new leader has every entry that anyone committed;
  *   - state machine safety: all apply the same entry at an index, and a snapshot
  *     equals what applying gives;
- *   - reads see at least what was committed when they began;
  *   - members change one voter at a time;
  *   - a leader whom no quorum answers ends; a node that is cut off does not
  *     raise its term.
@@ -70,11 +69,6 @@ struct flying {
 	struct raft_message m;
 };
 
-struct read_begun {
-	uint64_t serial;
-	uint64_t at_least;
-};
-
 struct history; /* what was committed and written, by index */
 
 struct group {
@@ -92,13 +86,9 @@ struct group {
 	size_t flying, heap_cap;
 	uint64_t order;
 	struct history *history;
-	struct read_begun *read;
-	size_t reads, read_cap;
-	uint64_t serial;
 	uint64_t proposals;
 	/* counts, to show that something happened */
-	uint64_t events, elections, crashes, applied, snapshots, reads_done,
-	    changes;
+	uint64_t events, elections, crashes, applied, snapshots, changes;
 	char violation[VIOLATION_MAX]; /* "": none */
 };
 
@@ -123,7 +113,6 @@ void group_heal(struct group *g); /* links, disks, and all nodes are up */
 /* Who leads with the highest term; -1: nobody. */
 int group_leader(const struct group *g);
 bool group_propose(struct group *g, unsigned i, size_t len);
-bool group_read(struct group *g, unsigned i);
 bool group_compact(struct group *g, unsigned i);
 /* Take out everything that follows from events the caller made. */
 void group_settle(struct group *g, unsigned i);

@@ -49,16 +49,6 @@ write_all(struct group *g)
 }
 
 static void
-read_all(struct group *g)
-{
-	unsigned i;
-
-	for (i = 0; i < g->n; i++)
-		if (g->node[i].raft != NULL)
-			group_read(g, i);
-}
-
-static void
 crash_one(struct group *g)
 {
 	group_crash(g, (unsigned)someone(g));
@@ -279,7 +269,7 @@ static const struct {
 	unsigned weight;
 	void (*run)(struct group *g);
 } deed[] = {
-	{ 30, write_some }, { 4, write_all }, { 6, read_all },
+	{ 30, write_some }, { 4, write_all },
 	{ 5, crash_one }, { 14, restart_one }, { 4, bounce_one },
 	{ 5, orphan_entry }, { 4, cut_one_way }, { 2, isolate_one },
 	{ 3, isolate_leader }, { 2, split }, { 7, join_all },
@@ -321,7 +311,6 @@ sum_up(const struct group *g, struct totals *t)
 	t->crashes += g->crashes;
 	t->applied += g->applied;
 	t->snapshots += g->snapshots;
-	t->reads += g->reads_done;
 	t->changes += g->changes;
 	t->proposals += g->proposals;
 }
@@ -331,21 +320,12 @@ sum_up(const struct group *g, struct totals *t)
 static void
 heal_and_check(struct group *g)
 {
-	int leader, tries = 0;
-
 	group_heal(g);
 	if (!group_converges(g, DUR_S(60)))
 		return;
 	group_propose(g, (unsigned)group_leader(g), 10);
 	/* What was still under way may depose this leader once more. */
-	while (g->violation[0] == '\0' && g->reads_done == 0 && tries++ < 5) {
-		leader = group_leader(g);
-		if (leader >= 0)
-			group_read(g, (unsigned)leader);
-		group_run(g, DUR_S(3));
-	}
-	if (g->reads_done == 0)
-		group_fail(g, "no read was ever answered");
+	group_run(g, DUR_S(3));
 	group_converges(g, DUR_S(20));
 }
 

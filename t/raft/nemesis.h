@@ -6,7 +6,7 @@
 #include "raft/group.h"
 
 struct totals {
-	uint64_t runs, events, elections, crashes, applied, snapshots, reads,
+	uint64_t runs, events, elections, crashes, applied, snapshots,
 	    changes, proposals;
 };
 

@@ -355,35 +355,6 @@ learners_do_not_count(struct group *g)
 	EXPECT(raft_commit(raft_of(g, leader)) == commit);
 }
 
-/* A deposed leader does not answer from what it has. */
-static void
-stale_read(struct group *g)
-{
-	int leader = begin(g);
-
-	group_isolate(g, (unsigned)leader, true);
-	EXPECT(group_read(g, (unsigned)leader));
-	EXPECT(group_run(g, DUR_MS(500)));
-	EXPECT(g->reads_done == 0);
-}
-
-/* Section 6.4: a new leader may not know yet what was committed. */
-static void
-read_before_noop(struct group *g)
-{
-	int leader = begin(g), to = other_than(g, leader, -1);
-	unsigned i;
-
-	raft_transfer(raft_of(g, leader), g->now, g->node[to].id, NULL);
-	group_settle(g, (unsigned)leader);
-	while (group_leader(g) != to && group_step(g))
-		;
-	for (i = 0; i < g->n; i++)
-		if ((int)i != to)
-			group_cut(g, (unsigned)to, i, true);
-	EXPECT(!group_read(g, (unsigned)to));
-}
-
 /* One node alone is a group, and can grow from there. */
 static void
 single(struct group *g)
@@ -412,8 +383,6 @@ const struct story stories[] = {
 	{ "no change before something of the term is committed",
 	    change_in_new_term, 3, 3 },
 	{ "learners count for nothing", learners_do_not_count, 6, 3 },
-	{ "a deposed leader answers no reads", stale_read, 3, 3 },
-	{ "nor does one that does not know yet", read_before_noop, 3, 3 },
 	{ "a single node is a group, and grows", single, 4, 1 },
 	{ "an old term's entries do not commit by counting", story_old_term,
 	    1, 1 },
