@@ -64,13 +64,6 @@ note_is_valid(const struct health *h)
 }
 
 bool
-note_is_valid_now(const struct health *h, dur_t grace)
-{
-	return note_is_valid(h) &&
-	    h->last_attempted.us <= wall_add(h->last_seen, grace).us;
-}
-
-bool
 note_heartbeat_is_stale(const struct instance *primary, dur_t lag)
 {
 	return !instance_is_replica(primary) && primary->lag_seconds.valid &&

@@ -51,13 +51,6 @@ void note_fill(struct instance *out, const struct member *m,
 bool note_is_valid(const struct health *h);
 
 /*
- * The stricter form for failure analysis: nor is a probe hanging for longer
- * than grace (InstancePollSeconds + ReasonableInstanceCheckSeconds) after the
- * last good one.
- */
-bool note_is_valid_now(const struct health *h, dur_t grace);
-
-/*
  * Does it belong on the problems page?  Its problems, or a lag by the server's
  * own count; not when it is downtimed.  Cheaper than note_fill().
  */

@@ -57,14 +57,6 @@ pack_uint(struct buf *b, uint64_t v)
 }
 
 void
-pack_double(struct buf *b, double v)
-{
-	msgpack_packer pk = packer(b);
-
-	msgpack_pack_double(&pk, v);
-}
-
-void
 pack_bin(struct buf *b, const void *p, size_t n)
 {
 	msgpack_packer pk = packer(b);
@@ -259,20 +251,6 @@ pcur_uint(struct pcur *c)
 	if (negative)
 		c->bad = true;
 	return c->bad ? 0 : v;
-}
-
-double
-pcur_double(struct pcur *c)
-{
-	uint64_t bits;
-	double v = 0;
-
-	if (take_tag(c) != 0xcb)
-		c->bad = true;
-	bits = take_be(c, 8);
-	if (!c->bad)
-		memcpy(&v, &bits, sizeof v);
-	return v;
 }
 
 struct bin

@@ -30,7 +30,6 @@ void pack_nil(struct buf *b);
 void pack_bool(struct buf *b, bool v);
 void pack_int(struct buf *b, int64_t v);
 void pack_uint(struct buf *b, uint64_t v);
-void pack_double(struct buf *b, double v);
 void pack_bin(struct buf *b, const void *p, size_t n);
 void pack_strn(struct buf *b, const char *s, size_t n);
 void pack_array(struct buf *b, size_t n);
@@ -60,7 +59,6 @@ void pcur_nil(struct pcur *c);
 bool pcur_bool(struct pcur *c);
 int64_t pcur_int(struct pcur *c);   /* bad when it does not fit */
 uint64_t pcur_uint(struct pcur *c); /* bad when negative */
-double pcur_double(struct pcur *c);
 struct bin pcur_bin(struct pcur *c);
 struct strv pcur_str(struct pcur *c);
 /* What pack_cstr() wrote: NULL for nil; bad when the NUL is missing. */

@@ -202,7 +202,7 @@ void probe_take(struct probe *p, const struct probe_reply *r);
 /*
  * Everything that was read (FACT and EXTRA rows), in the arena; only after a
  * good probe that was not unchanged.  Keys of others are as the server names
- * them: probe_resolve() them.  key is that of probe_filed_key(), or the asked
+ * them.  key is that of probe_filed_key(), or the asked
  * one when there is none.
  */
 struct instance *probe_facts(struct probe *p);
@@ -213,14 +213,6 @@ struct instance *probe_facts(struct probe *p);
  */
 enum err_code probe_filed_key(const struct probe *p, struct key *out,
     struct err *err);
-
-/*
- * Replace the hosts of source, replicas and group members by what resolve
- * says (which may return its argument); detached and empty ones are kept.
- * Lists are sorted again, without doubles and without the server itself.
- */
-void probe_resolve(struct instance *in, struct arena *a,
-    const char *(*resolve)(void *arg, const char *host), void *arg);
 
 /*
  * Is text one statement, complete in itself, so that it can stand in a batch?

@@ -31,12 +31,6 @@ static enum err_code (*find_maker(const char *op))(struct making *m)
 }
 
 bool
-plan_knows(const char *op)
-{
-	return find_maker(op) != NULL;
-}
-
-bool
 plan_has_flag(const char *op, enum plan_flags flag)
 {
 	for (size_t i = 0; op != NULL && i < MEM_COUNT(plans); i++)

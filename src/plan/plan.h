@@ -479,8 +479,6 @@ const struct world *plan_foresee(const struct plan *p, const struct world *w,
 enum { PLAN_STAGES_MAX = 6 };
 enum err_code plan_make_whole(struct plan *p, const struct plan_request *r,
     const struct world *w, struct err *err);
-/* Is there such an operation? */
-bool plan_knows(const char *op);
 /* False if op is NULL or not a row of plans.def. */
 bool plan_has_flag(const char *op, enum plan_flags flag);
 

@@ -331,13 +331,6 @@ instance_is_group_secondary(const struct instance *in)
 }
 
 bool
-instance_is_primary(const struct instance *in)
-{
-	return !instance_is_replica(in) && (!instance_is_group_member(in) ||
-	    strcmp(in->group_member_role, "PRIMARY") == 0);
-}
-
-bool
 instance_is_binlog_server(const struct instance *in)
 {
 	return version_flavour(in->version, in->version_comment) ==

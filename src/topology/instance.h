@@ -150,7 +150,6 @@ bool instance_applies_own_events(const struct instance *in);
 bool instance_is_group_member(const struct instance *in);
 bool instance_is_group_primary(const struct instance *in);
 bool instance_is_group_secondary(const struct instance *in);
-bool instance_is_primary(const struct instance *in); /* nothing above it */
 bool instance_is_binlog_server(const struct instance *in);
 /* Whether it accepts writes, and neither replicates nor belongs to a group. */
 bool is_writable_root(const struct instance *in);

@@ -204,12 +204,3 @@ keys_sorted(const struct key *at, size_t n, struct arena *a)
 			out[kept++] = out[i];
 	return (struct keys){ out, kept };
 }
-
-bool
-keys_have(struct keys ks, struct key k)
-{
-	for (size_t i = 0; i < ks.n; i++)
-		if (key_eq(ks.at[i], k))
-			return true;
-	return false;
-}

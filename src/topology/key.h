@@ -57,6 +57,5 @@ struct key key_of_text(const char *text, struct arena *a);
 struct key key_dup(struct key k, struct arena *a);
 /* Sorted, each once; the array is in a, the hosts stay borrowed. */
 struct keys keys_sorted(const struct key *at, size_t n, struct arena *a);
-bool keys_have(struct keys ks, struct key k);
 
 #endif

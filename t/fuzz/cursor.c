@@ -41,14 +41,6 @@ same_bin(struct pcur *c, const msgpack_object *o)
 	same_bytes(b.data, b.len, o->via.bin.ptr, o->via.bin.size);
 }
 
-static void
-same_double(struct pcur *c, const msgpack_object *o)
-{
-	double v = pcur_double(c);
-
-	assert(memcmp(&v, &o->via.f64, sizeof v) == 0);
-}
-
 /* Read one value with the cursor as what the unpacker says it is. */
 static void
 same(struct pcur *c, const msgpack_object *o)
@@ -68,7 +60,6 @@ same(struct pcur *c, const msgpack_object *o)
 	case MSGPACK_OBJECT_NEGATIVE_INTEGER:
 		assert(pcur_int(c) == o->via.i64);
 		break;
-	case MSGPACK_OBJECT_FLOAT64: same_double(c, o); break;
 	case MSGPACK_OBJECT_STR: same_str(c, o); break;
 	case MSGPACK_OBJECT_BIN: same_bin(c, o); break;
 	case MSGPACK_OBJECT_ARRAY:
@@ -77,7 +68,7 @@ same(struct pcur *c, const msgpack_object *o)
 		for (size_t i = 0; i < n; i++)
 			same(c, &o->via.array.ptr[i]);
 		break;
-	default: pcur_skip(c); /* maps, extensions, floats of 32 bits */
+	default: pcur_skip(c); /* maps, extensions, floats */
 	}
 	assert(pcur_ok(c));
 }
@@ -143,7 +134,7 @@ read_blindly(const uint8_t *data, size_t n)
 			case 1: v = pcur_bool(&c); break;
 			case 2: v = (uint64_t)pcur_int(&c); break;
 			case 3: v = pcur_uint(&c); break;
-			case 4: v = pcur_double(&c) != 0; break;
+			case 4: pcur_skip(&c); break;
 			case 5: v = pcur_bin(&c).len; break;
 			case 6: v = pcur_str(&c).len; break;
 			case 7: v = pcur_cstr(&c) != NULL; break;

@@ -2,7 +2,6 @@
 /* base: what every other layer leans on. */
 #include "config.h"
 
-#include <math.h>
 
 #include "base/arena.h"
 #include "base/buf.h"
@@ -63,7 +62,6 @@ test_pack(void)
 	pack_cstr(&b, NULL);
 	pack_bool(&b, true);
 	pack_bin(&b, "\0\1", 2);
-	pack_double(&b, 0.5);
 	whole = b.len;
 
 	pcur_init(&c, b.data, b.len);
@@ -74,7 +72,6 @@ test_pack(void)
 	ok(pcur_cstr(&c) == NULL && pcur_ok(&c), "nil string");
 	ok(pcur_bool(&c), "boolean");
 	is_int((int64_t)pcur_bin(&c).len, 2, "binary");
-	ok(fabs(pcur_double(&c) - 0.5) < 1e-9, "double");
 	ok(pcur_done(&c), "everything read");
 
 	for (size_t n = 0; n < whole; n++) {

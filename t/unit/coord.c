@@ -160,18 +160,11 @@ test_parse(void)
 static void
 test_detached(void)
 {
-	struct coord c = { "bin.000007", 154, false }, out, back;
-	struct err err = ERR_INIT;
+	struct coord c = { "bin.000007", 154, false }, out = c;
 
 	ok(!coord_is_detached(&c), "usual coordinates are attached");
-	out = coord_detached(&c, &arena);
-	is_str(out.file, "//bin.000007:154", "detached");
-	ok(coord_is_detached(&out), "and seen as such");
-	is_str(coord_detached(&out, &arena).file, out.file, "not twice");
-	ok(coord_attached(&back, &out, &arena, &err) == ERR_NONE &&
-		coord_eq(&back, &c), "attached again");
-	ok(coord_attached(&back, &c, &arena, &err) == ERR_MALFORMED,
-	    "attaching what is attached");
+	out.file = "//bin.000007:154";
+	ok(coord_is_detached(&out), "a position inside the file name is detached");
 	out.file = "//bin.000007";
 	ok(!coord_is_detached(&out), "no position inside");
 }

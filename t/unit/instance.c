@@ -452,14 +452,14 @@ static const struct {
 	struct key group_primary;
 	const char *want;
 } is_row[] = {
-	{ "alone", KEY_NONE, "", false, -1, -1, "", "", KEY_NONE, "T" },
+	{ "alone", KEY_NONE, "", false, -1, -1, "", "", KEY_NONE, "" },
 	{ "replica", { "s", 1 }, "bin.1", false, 1, 1, "", "", KEY_NONE, "RU" },
 	{ "replica by GTID", { "s", 1 }, "", true, 1, 1, "", "", KEY_NONE,
 	    "RU" },
 	{ "source named, nothing read", { "s", 1 }, "", false, 0, 0, "", "",
-	    KEY_NONE, "T" },
+	    KEY_NONE, "" },
 	{ "after RESET", { "_", 1 }, "bin.1", false, 0, 0, "", "", KEY_NONE,
-	    "T" },
+	    "" },
 	{ "connecting", { "s", 1 }, "bin.1", false, 2, 1, "", "", KEY_NONE,
 	    "R" },
 	{ "applier stopped", { "s", 1 }, "bin.1", false, 1, 0, "", "",
@@ -467,7 +467,7 @@ static const struct {
 	{ "detached: still below", { "//s", 1 }, "bin.1", false, 0, 0, "", "",
 	    KEY_NONE, "R" },
 	{ "group primary", KEY_NONE, "", false, -1, -1, "g", "PRIMARY",
-	    { "me", 1 }, "GPT" },
+	    { "me", 1 }, "GP" },
 	{ "group secondary", KEY_NONE, "", false, -1, -1, "g", "SECONDARY",
 	    { "other", 1 }, "GS" },
 	{ "group primary below another cluster", { "s", 1 }, "bin.1", false, 1,
@@ -496,7 +496,6 @@ test_is(void)
 		*p = 'G', p += instance_is_group_member(&in);
 		*p = 'P', p += instance_is_group_primary(&in);
 		*p = 'S', p += instance_is_group_secondary(&in);
-		*p = 'T', p += instance_is_primary(&in);
 		*p = '\0';
 		is_str(got, is_row[i].want, "%s", is_row[i].what);
 	}

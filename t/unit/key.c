@@ -127,8 +127,6 @@ test_order(void)
 		key_is_none(key_of_text(":1", &arena)) &&
 		key_is_none(key_of_text("db1:x", &arena)),
 	    "not a key's text");
-	ok(keys_have(ks, in[1]), "found");
-	ok(!keys_have(ks, (struct key){ "a", 11 }), "not found");
 	is_int((int64_t)keys_sorted(NULL, 0, &arena).n, 0, "none to sort");
 }
 

@@ -15,23 +15,23 @@ static struct arena arena;
 static const struct {
 	const char *what;
 	wall_t attempted, checked, seen;
-	bool valid, valid_now, up_to_date, recent;
+	bool valid, up_to_date, recent;
 	int since; /* -1: NULL */
 } age_row[] = {
-	{ "never probed", NEVER, NEVER, NEVER, 0, 0, 0, 0, -1 },
-	{ "being probed for the first time", T(99), NEVER, NEVER, 0, 0, 0, 0,
+	{ "never probed", NEVER, NEVER, NEVER, 0, 0, 0, -1 },
+	{ "being probed for the first time", T(99), NEVER, NEVER, 0, 0, 0,
 	    -1 },
-	{ "never reached", T(99), T(99), NEVER, 0, 0, 1, 1, -1 },
-	{ "just now", T(100), T(100), T(100), 1, 1, 1, 1, 0 },
-	{ "one poll ago", T(95), T(95), T(95), 1, 1, 1, 1, 5 },
-	{ "more than a poll ago", T(94), T(94), T(94), 1, 1, 0, 1, 6 },
-	{ "five polls ago", T(75), T(75), T(75), 1, 1, 0, 1, 25 },
-	{ "more than five", T(74), T(74), T(74), 1, 1, 0, 0, 26 },
-	{ "failed after it was seen", T(99), T(99), T(94), 0, 0, 1, 1, 6 },
-	{ "a probe is running", T(96), T(91), T(91), 1, 1, 0, 1, 9 },
+	{ "never reached", T(99), T(99), NEVER, 0, 1, 1, -1 },
+	{ "just now", T(100), T(100), T(100), 1, 1, 1, 0 },
+	{ "one poll ago", T(95), T(95), T(95), 1, 1, 1, 5 },
+	{ "more than a poll ago", T(94), T(94), T(94), 1, 0, 1, 6 },
+	{ "five polls ago", T(75), T(75), T(75), 1, 0, 1, 25 },
+	{ "more than five", T(74), T(74), T(74), 1, 0, 0, 26 },
+	{ "failed after it was seen", T(99), T(99), T(94), 0, 1, 1, 6 },
+	{ "a probe is running", T(96), T(91), T(91), 1, 0, 1, 9 },
 	{ "a probe is running for as long as may be", T(97), T(91), T(91), 1,
-	    1, 0, 1, 9 },
-	{ "a probe hangs", T(98), T(91), T(91), 1, 0, 0, 1, 9 },
+	    0, 1, 9 },
+	{ "a probe hangs", T(98), T(91), T(91), 1, 0, 1, 9 },
 	{ "seen in the future: a clock was set", T(120), T(120), T(120), 1, 1,
 	    1, 1, 0 },
 };
@@ -58,9 +58,6 @@ test_age(void)
 			since->valid == (age_row[i].since >= 0) &&
 			(!since->valid || since->v == age_row[i].since),
 		    "%s", age_row[i].what);
-		ok(note_is_valid_now(&m.health, DUR_S(6)) ==
-			age_row[i].valid_now,
-		    "for analysis: %s", age_row[i].what);
 	}
 }
 

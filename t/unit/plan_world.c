@@ -187,7 +187,7 @@ test_operations(void)
 #include "plan/plans.def"
 #undef PLAN
 	};
-	unsigned unknown = 0, silent = 0;
+	unsigned silent = 0;
 
 	set_world();
 	for (size_t i = 0; i < MEM_COUNT(names); i++) {
@@ -197,14 +197,11 @@ test_operations(void)
 		struct plan p;
 
 		plan_init(&p);
-		unknown += !plan_knows(names[i]);
 		silent += plan_make(&p, &r, &world, &err) == ERR_NONE ||
 		    err.text[0] == '\0';
 		plan_fini(&p);
 	}
-	is_int(unknown, 0, "every row is an operation");
-	is_int(silent, 0, "and refuses a server that is not known");
-	ok(!plan_knows("relocate-everything"), "others are none");
+	is_int(silent, 0, "every operation refuses a server that is not known");
 }
 
 int

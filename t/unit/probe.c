@@ -699,28 +699,6 @@ test_check_query(void)
 	}
 }
 
-static const char *
-twice(void *arg, const char *host)
-{
-	return strcmp(host, "db3") == 0 ? arg : host;
-}
-
-static void
-test_resolve(void)
-{
-	struct server s = SERVER(MYSQL_COMMON, { "SHOW REPLICA STATUS",
-	    MYSQL_STATUS MYSQL_ROW("db3", ""), 0 });
-	struct instance *in;
-
-	fresh();
-	run(&s);
-	in = probe_facts(&probe);
-	probe_resolve(in, &arena, twice, (char *)(uintptr_t)"10.0.0.2");
-	is_str(in->source_key.host, "10.0.0.2", "source renamed");
-	is_int((int64_t)in->replicas.n, 2, "two names of one replica");
-	buf_fini(&s.log);
-}
-
 /* Whether the probe after an expiry may go on as a usual one. */
 static bool
 resumes(struct server *s)
@@ -799,7 +777,6 @@ main(void)
 	test_maxscale();
 	test_queries();
 	test_check_query();
-	test_resolve();
 	test_tables();
 	probe_fini(&probe);
 	probe_memory_fini(&memory);

@@ -13,6 +13,13 @@
 #define U "00000001-0000-0000-0000-000000000000"
 #define V "00000002-0000-0000-0000-000000000000"
 
+static enum err_code
+surplus_states(struct surplus *out, const struct surplus_state *has,
+    const struct surplus_state *other, struct arena *a, struct err *err)
+{
+	return surplus_states_except(out, has, other, 0, a, err);
+}
+
 static const struct {
 	const char *what, *has, *other, *replicated; /* NULL: MySQL's sets */
 	uint64_t count;

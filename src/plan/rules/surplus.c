@@ -153,13 +153,6 @@ is_unused_domain(const struct mariadb_gtid *g, const struct state *has,
 }
 
 enum err_code
-surplus_states(struct surplus *out, const struct surplus_state *has,
-    const struct surplus_state *other, struct arena *a, struct err *err)
-{
-	return surplus_states_except(out, has, other, 0, a, err);
-}
-
-enum err_code
 surplus_states_except(struct surplus *out, const struct surplus_state *has,
     const struct surplus_state *other, uint64_t server_id, struct arena *a,
     struct err *err)

@@ -32,20 +32,16 @@ struct surplus_state {
 };
 
 /*
- * Positions alone do not show it: both count on from the same number.  Of numbers
- * that servers took in turn, or that are in no log, it does not show whose they were:
- * at most so many.
- */
-enum err_code surplus_states(struct surplus *out,
-    const struct surplus_state *has, const struct surplus_state *other,
-    struct arena *a, struct err *err);
-
-/*
- * The same two, without the transactions that originated on one server: uuid ""
+ * These omit the transactions that originated on one server: uuid ""
  * and server id 0 exclude nothing.
  */
 enum err_code surplus_sets_except(struct surplus *out, const char *has,
     const char *other, const char *uuid, struct arena *a, struct err *err);
+/*
+ * Positions alone do not show it: both count on from the same number.  Of numbers
+ * that servers took in turn, or that are in no log, it does not show whose they were:
+ * at most so many.
+ */
 enum err_code surplus_states_except(struct surplus *out,
     const struct surplus_state *has, const struct surplus_state *other,
     uint64_t server_id, struct arena *a, struct err *err);

@@ -202,28 +202,3 @@ coord_is_detached(const struct coord *c)
 	    colon > c->file + 2 && is_digit(colon[1]) &&
 	    colon[1 + strspn(colon + 1, "0123456789")] == '\0';
 }
-
-struct coord
-coord_detached(const struct coord *c, struct arena *a)
-{
-	struct coord out = *c;
-
-	if (!coord_is_detached(c))
-		out.file = arena_printf(a, "//%s:%" PRId64, c->file, c->pos);
-	return out;
-}
-
-enum err_code
-coord_attached(struct coord *out, const struct coord *c, struct arena *a,
-    struct err *err)
-{
-	enum err_code code;
-
-	if (!coord_is_detached(c))
-		return err_set(err, ERR_MALFORMED,
-		    "not a detached position: \"%.300s\"", c->file);
-	code = coord_parse(out, c->file + 2, a, err);
-	if (code == ERR_NONE)
-		out->relay = c->relay;
-	return code;
-}

@@ -55,12 +55,8 @@ uint64_t coord_files_apart(const struct coord *a, const struct coord *b);
 
 /*
  * Replication that was broken on purpose the old way: the log file reads
- * "//FILE:POS" (inst/binlog.go, 3.2.6).  coord_attached() gives what is
- * inside, and MALFORMED when c is not of that form.
+ * "//FILE:POS" (inst/binlog.go, 3.2.6).
  */
 bool coord_is_detached(const struct coord *c);
-struct coord coord_detached(const struct coord *c, struct arena *a);
-enum err_code coord_attached(struct coord *out, const struct coord *c,
-    struct arena *a, struct err *err);
 
 #endif

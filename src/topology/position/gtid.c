@@ -193,15 +193,6 @@ gtid_set_contains(const struct gtid_set *whole, const struct gtid_set *part)
 	return true;
 }
 
-bool
-gtid_set_has_uuid(const struct gtid_set *set, struct gtid_uuid uuid)
-{
-	for (uint32_t i = 0; i < set->nsources; i++)
-		if (gtid_uuid_eq(set->source[i].uuid, uuid))
-			return true;
-	return false;
-}
-
 uint64_t
 gtid_set_count(const struct gtid_set *set)
 {

@@ -74,7 +74,6 @@ bool gtid_set_eq(const struct gtid_set *a, const struct gtid_set *b);
 /* Is each transaction of part in whole?  (GTID_SUBSET(part, whole)) */
 bool gtid_set_contains(const struct gtid_set *whole,
     const struct gtid_set *part);
-bool gtid_set_has_uuid(const struct gtid_set *set, struct gtid_uuid uuid);
 /* Number of transactions; UINT64_MAX also stands for more. */
 uint64_t gtid_set_count(const struct gtid_set *set);
 
