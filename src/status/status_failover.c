@@ -119,7 +119,8 @@ add_closed_gate(struct status *s, enum gate gate, struct key root)
 		    "No further failover can start: %s", why)
 		    ->fix =
 		    "Wait for that recovery. If it does not end, remove "
-		    "the causes that the other conditions name";
+		    "the causes that the other conditions name, or stop an "
+		    "automatic failover with promote";
 		break;
 	case GATE_CONFLICT:
 		status_add(s, CONCERN_SUSPENDED, KEY_NONE, "",

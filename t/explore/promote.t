@@ -185,6 +185,17 @@ scenario 'a candidate whose SQL thread has failed is promoted with consent', [@S
 	ok($ok && $c->eventually(sub { $c->is_writable('a') }), '... and does not apply the relay log') or diag($output);
 } if $simulated;
 
+scenario 'a running failover is stopped', [ @STOCK, failover => 1 ],
+    'delay b 9; stop-io c; rows 5; kill a; wait 3', sub {
+	my ($c) = @_;
+	is($c->{record}{Phase}, 'preparing', 'the failover waits for the delayed replica');
+	ok(!(client($c, 'c', '--no-fetch'))[0], 'promote needs consent');
+	$c->run('wait 1');
+	is($c->{record}{Phase}, 'preparing', '... and has not interrupted the failover');
+	my ($ok, $output) = client($c, 'c', qw(--no-fetch --accept-loss));
+	ok($ok && $c->commits_on('c'), 'with consent, the chosen server is promoted') or diag($output);
+} if $simulated;
+
 scenario 'a failed fetch is rolled back despite consent', [@STOCK], 'stop-io b; rows 5; lock b', sub {
 	my ($c) = @_;
 	my ($ok, $output) = client($c, 'b', '--accept-loss');

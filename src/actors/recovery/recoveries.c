@@ -233,7 +233,11 @@ stand_by(struct recoveries *rs, struct ctx *ctx)
 			analysis_unseen(f.an->code));
 
 		failure_close(&f);
-		if (!still && t->state == WAITING && t->wish == NULL)
+		if (t->state != WAITING)
+			continue;
+		wish_refused(t, ctx, ERR_CLOSED, "this node is no longer the leader. "
+		    "Run the command again");
+		if (!still)
 			trouble_drop(rs, t);
 	}
 	if (rs->all != NULL)

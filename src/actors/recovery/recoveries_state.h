@@ -27,7 +27,7 @@ struct wish {
 	bool hooks;
 	mono_t until; /* it waits for news of the servers; 0: not yet */
 	struct refresh refresh; /* of a switchover */
-	bool queued; /* behind the hooks of a failed automatic recovery */
+	bool queued; /* behind an automatic recovery that is ending */
 };
 
 /* Most nodes of the raft group missed a server, and what each of them said. */

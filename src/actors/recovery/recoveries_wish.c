@@ -83,6 +83,10 @@ wish_done(struct trouble *t, struct ctx *ctx,
 		return;
 	if (t->wish->queued) {
 		t->wish->queued = false;
+		if (o->chosen_port != 0)
+			wish_refused(t, ctx, ERR_EXISTS, "an automatic recovery has "
+			    "succeeded in the meantime. Check the status, and run "
+			    "promote again if you want another primary");
 		return;
 	}
 	act_answer(ctx, t->wish->ask, recover_ran, .code = o->code,
@@ -305,6 +309,23 @@ has_failed(const struct trouble *t, struct ctx *ctx)
 	return failed;
 }
 
+/*
+ * An automatic recovery may never finish, so "promote" stops it and runs next. A
+ * request that would be refused must not interrupt it.
+ */
+static void
+supersede_recovery(struct trouble *t, struct ctx *ctx)
+{
+	struct err err = ERR_INIT;
+
+	assert(t->wish->queued && t->state == RUNNING);
+	if (check(t, ctx, &err) != ERR_NONE)
+		wish_refused(t, ctx, err.code, err.text);
+	else
+		act_send(ctx, t->actor, recovery_stop,
+		    .why = "an operator has requested promote");
+}
+
 void
 wish_made(struct recoveries *rs, struct ctx *ctx, const struct msg *m)
 {
@@ -313,13 +334,15 @@ wish_made(struct recoveries *rs, struct ctx *ctx, const struct msg *m)
 	struct err err = ERR_INIT;
 	struct trouble *t;
 	struct arena a;
+	bool supersedes;
 
 	arena_init(&a);
 	if (!begins(r->command, "recover") && !is_promote(r->command))
 		primary_of(ctx, r->cluster, &key, &a, &err);
 	t = err.code == ERR_NONE ? trouble_find(rs, key) : NULL;
+	supersedes = t != NULL && t->state == RUNNING && is_promote(r->command);
 	if (t != NULL && (t->wish != NULL ||
-		(t->state >= BEGINNING && !has_failed(t, ctx))))
+		(t->state >= BEGINNING && !supersedes && !has_failed(t, ctx))))
 		err_set(&err, ERR_EXISTS, "a recovery of %s is already running%s%s",
 		    t->text, t->uid != NULL ? ": " : "",
 		    t->uid != NULL ? t->uid : "");
@@ -330,7 +353,9 @@ wish_made(struct recoveries *rs, struct ctx *ctx, const struct msg *m)
 			t = trouble_add(rs, key);
 		t->wish = new_wish(m);
 		t->wish->queued = t->state >= BEGINNING;
-		if (t->state == WAITING)
+		if (supersedes)
+			supersede_recovery(t, ctx);
+		else if (t->state == WAITING)
 			wish_go(rs, ctx, t);
 	}
 	arena_fini(&a);
