@@ -4,6 +4,8 @@
 
 #include "reconcile/durability.h"
 
+#include <assert.h>
+
 #include "authority/mutant.h"
 
 /* Numbers of recorded replicas. */
@@ -286,6 +288,11 @@ durability_decide(const struct durability_facts *f)
 	for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {
 		struct durability_step step = rules[i](f, &c);
 
+		/* The record includes every replica that may acknowledge. */
+		assert(
+		    step.action != DURABILITY_ENABLE || step.replica->recorded);
+		assert(step.action != DURABILITY_REMOVE ||
+		       (f->confirmed && !step.replica->acknowledges));
 		if (step.action != DURABILITY_NOTHING)
 			return step;
 		needs_probes |= step.needs_probes;

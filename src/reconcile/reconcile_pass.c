@@ -97,20 +97,6 @@ pass_top(const struct pass *p, const struct member *m)
 }
 
 bool
-pass_receives_from(
-    const struct pass *p, const struct member *m, const struct subject *root)
-{
-	for (size_t hops = 0; m != NULL && hops < p->w->n; hops++) {
-		if (m->in->io_state != THREAD_RUNNING)
-			return false;
-		m = world_find(p->w, m->in->source_key);
-		if (m == root->m)
-			return true;
-	}
-	return false;
-}
-
-bool
 pass_primary_writable(const struct pass *p)
 {
 	return p->primary.seen && !p->primary.in->read_only;

@@ -113,9 +113,6 @@ void pass_open(
 const struct subject *pass_find(const struct pass *p, struct key key);
 /* Follows sources up to the primary or a root; NULL in a ring without it. */
 const struct member *pass_top(const struct pass *p, const struct member *m);
-/* Whether every I/O thread between m and the root is connected. */
-bool pass_receives_from(
-    const struct pass *p, const struct member *m, const struct subject *root);
 bool pass_primary_writable(const struct pass *p);
 /* Whether the primary has restarted, with weaker semi-sync settings. */
 bool pass_lost_durability(const struct pass *p);

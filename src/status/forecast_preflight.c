@@ -564,9 +564,8 @@ why_not_following(const struct review *v, const struct member *m,
 {
 	struct err err = ERR_INIT;
 
-	for (size_t i = 0; i < v->f->plan.losts; i++)
-		if (key_eq(v->f->plan.lost[i].key, m->in->key))
-			return NULL;
+	if (is_lost(v, m))
+		return NULL;
 	if (!m->in->sql_running && m->in->last_sql_error[0] != '\0')
 		return "its SQL thread has stopped with an error";
 	if (preflight_failed_link(v->w, m, successor) != NULL)

@@ -187,7 +187,6 @@ struct lane {
 	bool patient;	 /* the step may take its full time, even in a failover */
 	bool unseen;	 /* the step's server did not answer, and need not */
 	struct err trouble; /* the last one */
-	mono_t trouble_since; /* a receiver's error was first seen */
 
 	/* of a verb */
 	unsigned phase;

@@ -356,7 +356,6 @@ begin_looking(struct lane *l, seen_fn *seen, lane_fn *after)
 {
 	l->seen = seen;
 	l->after = after;
-	l->trouble_since = (mono_t){ 0 };
 	l->looked_since = l->run->now;
 	/* What was done must be looked at, even when time is up. */
 	lane_time_to_decide(l);

@@ -245,8 +245,8 @@ was_stopped_before_failure(const struct member *before)
  * Asynchronous replication accepts the loss of the last moments. A replica that
  * had stopped receiving while the primary was in service lacks much more.
  */
-static enum err_code
-check_was_receiving(
+enum err_code
+failover_check_history(
     const struct failover *f, const struct succession *s, const struct heirs *h)
 {
 	const struct instance *best = most_advanced(f, h);
@@ -292,11 +292,4 @@ check_was_receiving(
 	    (unsigned long long)gap.count, gap.text,
 	    promise_advice(
 		f, ". Start the primary or repair replication" OR_ACCEPT_LOSS));
-}
-
-enum err_code
-failover_check_history(
-    const struct failover *f, const struct succession *s, const struct heirs *h)
-{
-	return check_was_receiving(f, s, h);
 }

@@ -114,8 +114,7 @@ find_other_writer(const struct writer_search *q, unsigned roles, unsigned kinds)
 		const struct member *b = q->world->at[i];
 		const struct control_cluster_member *row =
 		    record_member(q->world->control, b->in->key);
-		bool reachable = world_is_fresh(q->world, b) &&
-				 b->health.last_seen.us > q->seen_after.us;
+		bool reachable = world_is_fresh(q->world, b);
 
 		if ((roles & ROLE_BIT(row != NULL ? row->role : ROLES)) != 0 &&
 		    (reachable || (kinds & WRITER_UNREACHABLE) != 0) &&

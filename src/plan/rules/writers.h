@@ -34,7 +34,6 @@ struct writer_search {
 	const struct control_cluster_record *record; /* may be NULL */
 	const struct member *server;	  /* that is to be the only writer */
 	const struct member *predecessor; /* may be NULL */
-	wall_t seen_after; /* an older probe does not show reachability */
 };
 
 /*
