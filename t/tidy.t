@@ -213,6 +213,9 @@ none('only reports read the published status', grep {
 	    |ops/(?:report_view|cluster_status|forecast|monitoring|history)\.)}x
     } map { keys %{ $user{$_} } } qw(actors/status/report.h ops/report_view.h));
 
+none('the status leaves a restored record to the authority decision',
+    grep { m{^src/status/} && bare(slurp("$src/$_")) =~ /\brecord_is_restored\b/ } @code);
+
 none('every source begins with what it is', grep {
 	slurp("$src/$_") !~ m{\A/\* SPDX[^\n]*\n/\*}
     } grep { m{^(src|t)/.*\.(c|h|def)$} } @file);

@@ -38,7 +38,7 @@ check_recorded_primary(const struct write_request *q, struct err *err)
 		return ERR_NONE;
 	return err_set(err, ERR_DENIED,
 	    "the primary of its cluster is %s. To change that, use "
-	    "set-cluster-primary",
+	    "promote",
 	    key_text(q->record->primary, primary));
 }
 
@@ -73,7 +73,7 @@ check_complete_history(const struct write_request *q, struct err *err)
 	if (lost && q->kind == WRITE_PROMOTE) {
 		err_set(err, ERR_DENIED,
 		    "its history went backwards, so its data is unknown. "
-		    "Rebuild it, or use set-cluster-primary");
+		    "Rebuild it, or use promote");
 	} else if (lost && q->kind == WRITE_ROLLBACK) {
 		err_set(err, ERR_DENIED,
 		    "it has restarted without committed transactions");
@@ -95,7 +95,7 @@ check_no_conflict(const struct write_request *q, struct err *err)
 		return ERR_NONE;
 	return err_set(err, ERR_DENIED,
 	    "the cluster is in conflict with the writable server %.200s. "
-	    "Choose the primary with set-cluster-primary",
+	    "Choose the primary with promote",
 	    q->record->writers);
 }
 
@@ -193,7 +193,7 @@ check_no_other_writer(const struct write_request *q, struct err *err)
 		return ERR_NONE;
 	return err_set(err, ERR_DENIED,
 	    "%s %s a writable root of the same cluster. Use "
-	    "set-cluster-primary or split-cluster",
+	    "promote or split-cluster",
 	    key_text(m->in->key, name),
 	    world_is_fresh(q->world, m) ? "is" : "is unreachable, and was");
 }
@@ -304,6 +304,22 @@ may_make_writable(const struct write_request *q, struct err *err)
 	return ERR_NONE;
 }
 
+enum err_code
+may_promote(const struct world *w, const struct control_cluster_record *r,
+    struct key candidate, bool forced, struct err *err)
+{
+	struct write_request q = { .kind = WRITE_PROMOTE,
+		.world = w,
+		.record = r,
+		.server = world_find(w, candidate),
+		.forced = forced };
+
+	if (r == NULL || q.server == NULL)
+		return ERR_NONE;
+	q.epoch = r->epoch;
+	return may_make_writable(&q, err);
+}
+
 static bool
 lacks_data_of(const struct member *m, const struct member *other)
 {
@@ -339,7 +355,7 @@ may_switch_over(const struct world *w, const struct control_cluster_record *r,
 	    lacks_data_of(q.server, world_find(w, r->primary)))
 		return err_set(err, ERR_BUSY,
 		    "%s lacks transactions of %s, the recorded primary of its "
-		    "cluster. Choose the primary with set-cluster-primary "
+		    "cluster. Choose the primary with promote "
 		    "first",
 		    name, key_text(r->primary, recorded));
 	if (q.server != NULL && check_no_other_writer(&q, err) != ERR_NONE)

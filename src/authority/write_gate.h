@@ -28,6 +28,11 @@ struct write_request {
 /* DENIED names the condition. BUSY: fencing may remove the obstacle shortly. */
 enum err_code may_make_writable(const struct write_request *q, struct err *err);
 
+/* Predicts the answer for a promotion in the current epoch. r may be NULL. */
+enum err_code
+may_promote(const struct world *w, const struct control_cluster_record *r,
+    struct key candidate, bool forced, struct err *err);
+
 /*
  * The conditions that would refuse the promotion of a switchover from
  * "primary", and its rollback too. They are checked before that server is made

@@ -288,7 +288,7 @@ turn_may_act(struct turn *t)
 	if (VIOLATED("conflict", r->conflict))
 		return turn_wait(t,
 		    "The cluster has more than one writable primary. Run "
-		    "set-cluster-primary");
+		    "promote");
 	if (VIOLATED("recovery",
 		r->recovery != 0 || r->progress == PROGRESS_PROMOTING))
 		return turn_wait(t, "A failover or switchover is running");

@@ -264,17 +264,13 @@ static enum err_code
 check_write_gate(struct forecast *f, const struct forecast_case *c,
     struct err *err)
 {
-	struct write_request q = { .kind = WRITE_PROMOTE,
-		.record = record_of(c->w->control, f->primary) };
+	const struct control_cluster_record *r = record_of(c->w->control, f->primary);
 
-	if (c->whole == NULL || q.record == NULL ||
-	    q.record->conflict || c->primary->health.failures > 0 ||
-	    world_find(c->whole, f->primary) == NULL ||
-	    (q.server = world_find(c->whole, f->plan.chosen)) == NULL)
+	if (c->whole == NULL || r == NULL || r->conflict ||
+	    c->primary->health.failures > 0 || world_find(c->whole, f->primary) == NULL)
 		return ERR_NONE;
-	q.world = without_primary(c->whole, f->primary, true, &f->arena);
-	q.epoch = q.record->epoch;
-	return may_make_writable(&q, err) == ERR_DENIED ? ERR_DENIED : ERR_NONE;
+	return may_promote(without_primary(c->whole, f->primary, true, &f->arena), r,
+	    f->plan.chosen, false, err) == ERR_DENIED ? ERR_DENIED : ERR_NONE;
 }
 
 static void

@@ -425,8 +425,7 @@ check_primary_is_behind(struct status *s, const struct status_member *member)
 	    alert_server_text(in->key, a), gap.text)
 	    ->fix = arena_printf(a,
 	    "Check which server the clients used last. If that was %s, choose "
-	    "it with set-cluster-primary. If it is lost, run reset-replica, "
-	    "set-cluster-primary and set-writeable on %s",
+	    "it with promote. If it is lost, promote %s",
 	    alert_server_text(in->source_key, a),
 	    alert_server_text(in->key, a));
 	return true;
@@ -568,9 +567,8 @@ check_replica(struct status *s, const struct status_member *member)
 		add_other_source(s, member);
 	else if (member->reachable && has_data_of_empty_primary(s, in))
 		status_add(s, CONCERN_DIVERGED, member->key,
-		    "Check whether the primary has lost its data. If so, run "
-		    "reset-replica on the most advanced replica, and choose it "
-		    "with set-cluster-primary",
+		    "Check whether the primary has lost its data. If so, "
+		    "choose the most advanced replica with promote",
 		    "has transactions of another server, but the primary has "
 		    "no transactions");
 	else if (member->reachable && unrecorded_gtids(s, in)[0] != '\0')

@@ -120,7 +120,7 @@ bool status_has_writable_former(const struct status *s);
 bool status_failed_despite_plan(const struct status *s);
 /* A replica whose health check has neither succeeded nor failed; or NULL. */
 const struct status_member *status_unchecked_replica(const struct status *s);
-/* Whether the forced operation on the topology root would promote a server. */
+/* Whether the forced operation on the primary would promote a server. */
 bool status_can_force(
     const struct status *s, const char *operation, struct key target);
 /* Whether "recover", which does not accept a loss, would promote a replica. */

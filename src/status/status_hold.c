@@ -4,6 +4,8 @@
 
 #include "status/status.h"
 
+#include <assert.h>
+
 #include "analysis/rewind.h"
 #include "authority/authority.h"
 #include "plan/rules/outside_successor.h"
@@ -72,6 +74,20 @@ find_candidate(struct status *s)
 	return best;
 }
 
+/* A conflict that can end without consent has the same command. */
+static void
+recommend_for_conflict(struct status *s, const char *command)
+{
+	for (size_t i = 0; i < s->f->concerns; i++) {
+		struct forecast_concern *c = &s->f->concern[i];
+
+		if (c->what != CONCERN_MULTIPLE_PRIMARIES)
+			continue;
+		c->remedy = REMEDY_CLIENT;
+		c->cure = c->command = command;
+	}
+}
+
 static void
 add_hold(struct status *s, const char *reason)
 {
@@ -87,13 +103,18 @@ add_hold(struct status *s, const char *reason)
 		return;
 	request.target = candidate->key;
 	plan_init(&plan);
-	if (plan_make(&plan, &request, s->c.world, &err) == ERR_NONE)
-		status_add(s, CONCERN_ON_HOLD, KEY_NONE,
-		    arena_printf(&s->f->arena, "%s%s",
-			forecast_command(s->f, "promote", candidate->key),
-			plan_consent_flags(plan.consent)),
+	if (plan_make(&plan, &request, s->c.world, &err) == ERR_NONE) {
+		const char *command = arena_printf(&s->f->arena, "%s%s",
+		    forecast_command(s->f, "promote", candidate->key),
+		    plan_consent_flags(plan.consent));
+
+		assert(key_eq(plan.chosen, candidate->key));
+		status_add(s, CONCERN_ON_HOLD, KEY_NONE, command,
 		    "The cluster is on hold: %s", reason)
 		    ->last_resort = plan.consent != 0;
+		if (s->c.record->conflict && plan.consent == 0)
+			recommend_for_conflict(s, command);
+	}
 	plan_fini(&plan);
 }
 

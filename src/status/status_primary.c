@@ -66,18 +66,11 @@ is_successor_locked(const struct status *s)
 	return m != NULL && applier_is_locked(m->in);
 }
 
-static bool
-can_force(const struct status *s, const char *operation, struct key target)
-{
-	return key_eq(s->f->primary, s->primary->key) &&
-	       status_can_force(s, operation, target);
-}
-
 /* force-master-failover, or "" if it would be refused. */
 static const char *
 forced_failover(struct status *s)
 {
-	if (!can_force(s, recovery_op(s->f->judgement.kind), KEY_NONE))
+	if (!status_can_force(s, recovery_op(s->f->judgement.kind), KEY_NONE))
 		return "";
 	return forecast_command(s->f, "force-master-failover", s->primary->key);
 }
@@ -146,7 +139,7 @@ check_vacancy(struct status *s)
 	    !vacancy_find(&vacancy, s->c.world, t->predecessor, &s->f->arena))
 		return false;
 	c = status_add(s, CONCERN_VACANT, t->predecessor,
-	    can_force(s, "take-back", t->predecessor)
+	    status_can_force(s, "take-back", t->predecessor)
 		? forecast_command(s->f, "recover", vacancy.lost)
 		: "",
 	    "stays read-only, and its successor %s is unreachable: %s",
@@ -229,6 +222,23 @@ advise_on_member_ahead(struct status *s)
 			"Start that server. If it is permanently lost, choose "
 			"the primary with promote" };
 	return (struct advice){ 0 };
+}
+
+/*
+ * The analysis describes only the topology root. A primary below that has
+ * failed if it does not answer, and no replica is connected to it.
+ */
+static bool
+has_failed_below_root(const struct status *s)
+{
+	const struct member *m = s->primary->m;
+
+	for (size_t i = 1; i < s->members; i++)
+		if (s->member[i].reachable && s->member[i].m->in->io_running &&
+		    key_eq(s->member[i].m->in->source_key, m->in->key))
+			return false;
+	return m != s->c.root && (m->health.error_code == ERR_UNREACHABLE ||
+				     m->health.error_code == ERR_TIMEOUT);
 }
 
 static void
@@ -393,42 +403,6 @@ is_other_topology_ahead(struct status *s)
 	       strcmp(ahead->in->cluster_name, p->in->cluster_name) != 0;
 }
 
-/* A successor that was promoted by hand has lost its data before it was
- * adopted. */
-static bool
-check_source_is_behind(struct status *s)
-{
-	const struct instance *in = s->primary->m->in;
-	const struct status_member *source = status_find(s, in->source_key);
-	struct arena *a = &s->f->arena;
-	struct history_gap gap;
-	struct history wanted;
-
-	if (source == NULL || !source->reachable || is_recovery_running(s) ||
-	    !key_eq(source->key, s->f->primary) || in->is_co_primary ||
-	    rewind_of(s->c.world->control, in->key) != NULL)
-		return false;
-	wanted = history_committed(in, a);
-	/* A connected replica can be ahead of the last probe of its source. */
-	if (in->io_running &&
-	    !history_is_empty(history_executed(source->m->in, a)))
-		wanted = history_without_origin(
-		    wanted, server_identity(source->m->in, a), a);
-	gap = history_missing(wanted, history_executed(source->m->in, a), a);
-	if (gap.count == 0 || is_other_topology_ahead(s))
-		return false;
-	status_add(s, CONCERN_PRIMARY_READ_ONLY, in->key,
-	    status_can_force(s, recovery_op(RECOVERY_PRIMARY), KEY_NONE)
-		? forecast_command(s->f, "force-master-failover", source->key)
-		: "",
-	    "is the primary and is read-only. Its source %s lacks its "
-	    "transactions %.100s, and is not adopted",
-	    name_of(s, source->key), gap.text)
-	    ->fix = "Replace that source by its most advanced replica, and "
-		    "then rebuild it";
-	return true;
-}
-
 /* A new server that waits for its data has no clients, so it is not critical.
  */
 static void
@@ -521,8 +495,7 @@ check_read_only(struct status *s)
 				  : (struct advice){ 0 };
 
 	if (ahead.finding != NULL) {
-		status_add(s, CONCERN_PRIMARY_READ_ONLY, p->key,
-		    obstacle == NULL ? ahead.command : "",
+		status_add(s, CONCERN_PRIMARY_READ_ONLY, p->key, "",
 		    "is the primary and is read-only: %s%s%s",
 		    obstacle != NULL ? obstacle : "",
 		    obstacle != NULL ? ", and " : "", ahead.finding)
@@ -557,17 +530,6 @@ check_read_only(struct status *s)
 }
 
 /* ---- durable ---- */
-
-/* A failed attempt is repeated by itself, and acknowledging removes no cause.
- */
-static bool
-is_blocked_by_failure(const struct status *s)
-{
-	const struct control_recovery *r =
-	    control_recovery(s->c.world->control, s->f->judgement.blocker);
-
-	return r != NULL && !r->successful;
-}
 
 static struct advice
 advise_on_loss(struct status *s, const struct control_rewind *row)
@@ -605,21 +567,6 @@ advise_on_loss(struct status *s, const struct control_rewind *row)
 			    forecast_command(s->f, "set-writeable", p->key);
 		return advice;
 	}
-	/* A forced failover would apply to the root above a primary with a
-	 * source. */
-	for (size_t i = 0; !key_eq(s->f->primary, p->key) && i < s->f->concerns;
-	     i++)
-		if (s->f->concern[i].what == CONCERN_BLOCKED &&
-		    keeper->in->sql_delay == 0 && !is_blocked_by_failure(s))
-			return (struct advice){
-				arena_printf(&s->f->arena,
-				    "%s has more than the primary, and "
-				    "automatic failover is blocked",
-				    name_of(s, keeper->in->key)),
-				s->f->concern[i].command,
-				"Allow the failover, which promotes the most "
-				"advanced replica"
-			};
 	advice.finding = arena_printf(&s->f->arena,
 	    "%s has more than the primary%s%s", name_of(s, keeper->in->key),
 	    obstacle != NULL
@@ -716,7 +663,13 @@ status_check_primary(struct status *s)
 	if (!managed && p->m->health.last_seen.us != 0)
 		status_check_semi_sync(s);
 	if (!p->reachable) {
-		check_unreachable(s);
+		if (has_failed_below_root(s))
+			status_add(s, CONCERN_PRIMARY_DOWN, p->key, "",
+			    "is the primary and is unreachable (%s)",
+			    p->m->health.error)
+			    ->cure = CHOOSE_BY_HAND;
+		else
+			check_unreachable(s);
 		return;
 	}
 	if (status_is_from_store(s))
@@ -726,6 +679,6 @@ status_check_primary(struct status *s)
 		    ->fix = "Wait for the first health check";
 	if (!p->m->in->read_only)
 		status_check_commits(s);
-	else if (!check_source_is_behind(s) && !check_retired(s))
+	else if (!check_retired(s))
 		check_read_only(s);
 }

@@ -10,7 +10,7 @@
 #include "authority/write_gate.h"
 #include "topology/position/history.h"
 
-/* Whether the gates that also apply to an operator's request are open. */
+/* Whether an operator may request a recovery of the primary. */
 static bool
 gates_allow_request(const struct status *s)
 {
@@ -24,7 +24,7 @@ gates_allow_request(const struct status *s)
 		if (!waived[g] && g != GATE_NODE &&
 		    !s->f->judgement.gate[g].open)
 			return false;
-	return true;
+	return key_eq(s->f->primary, s->primary->key);
 }
 
 bool
@@ -52,26 +52,6 @@ status_unchecked_replica(const struct status *s)
 			return &s->member[i];
 	}
 	return NULL;
-}
-
-/* BUSY: a server is not fenced yet. The plan fences only the primary itself. */
-static bool
-gate_allows_promotion(const struct status *s, struct key candidate, bool forced)
-{
-	struct write_request request = { .world = s->c.world,
-		.record = s->c.record,
-		.server = world_find(s->c.world, candidate),
-		.forced = forced,
-		.kind = WRITE_PROMOTE };
-	struct err err = ERR_INIT;
-	enum err_code code;
-
-	if (request.server == NULL || request.record == NULL)
-		return request.server != NULL;
-	request.epoch = request.record->epoch;
-	code = may_make_writable(&request, &err);
-	return code == ERR_NONE ||
-	       (code == ERR_BUSY && !status_has_writable_former(s));
 }
 
 /*
@@ -107,6 +87,19 @@ candidate_is_ready(const struct status *s, struct key key)
 	return m->in->sql_running || reach_is_applied(m->in);
 }
 
+/* BUSY: a server is not fenced yet. The plan fences only the primary itself. */
+static bool
+would_promote(const struct status *s, struct key candidate, bool forced)
+{
+	struct err err = ERR_INIT;
+	enum err_code code =
+	    may_promote(s->c.world, s->c.record, candidate, forced, &err);
+
+	return (code == ERR_NONE ||
+		   (code == ERR_BUSY && !status_has_writable_former(s))) &&
+	       candidate_is_ready(s, candidate);
+}
+
 bool
 status_failed_despite_plan(const struct status *s)
 {
@@ -120,11 +113,6 @@ status_can_force(
 	struct plan_request request = { .op = operation,
 		.server = s->f->primary,
 		.target = target,
-		.at = { .file = "" },
-		.pattern = "",
-		.text = "",
-		.user = "",
-		.password = "",
 		.force = true };
 	struct err err = ERR_INIT;
 	struct plan plan;
@@ -136,8 +124,7 @@ status_can_force(
 	possible =
 	    plan_make_whole(&plan, &request,
 		forecast_controllable(s->f, s->c.world), &err) == ERR_NONE &&
-	    gate_allows_promotion(s, plan.chosen, true) &&
-	    candidate_is_ready(s, plan.chosen);
+	    would_promote(s, plan.chosen, true);
 	plan_fini(&plan);
 	return possible;
 }
@@ -145,9 +132,8 @@ status_can_force(
 bool
 status_can_recover(const struct status *s)
 {
-	return s->f->planned && key_eq(s->f->primary, s->primary->key) &&
+	return s->f->planned &&
 	       recovery_kind_promotes(recovery_kind_of(s->c.analysis->code)) &&
 	       gates_allow_request(s) &&
-	       gate_allows_promotion(s, s->f->plan.chosen, false) &&
-	       candidate_is_ready(s, s->f->plan.chosen);
+	       would_promote(s, s->f->plan.chosen, false);
 }

@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "analysis/primary_alert.h"
-#include "analysis/rewind.h"
 #include "plan/make.h"
 #include "authority/known_history.h"
 #include "topology/position/history.h"
@@ -92,24 +91,6 @@ split_command(struct status *s, const struct status_member *writer)
 	return forecast_command(s->f, "split-cluster", in->key);
 }
 
-/*
- * Whether an operator seems to have chosen the other writer although that gives
- * up transactions, by closing the primary or by moving its replicas.
- */
-static bool
-was_superseded(struct status *s, const struct status_member *writer)
-{
-	const struct member *p = s->primary->m;
-
-	if (writer_lacks(s, writer).count == 0)
-		return false;
-	if (p->in->read_only &&
-	    !server_restarted(
-		p, record_tenure(s->c.world->control, s->c.record)->booted))
-		return true;
-	return p->in->replicas.n == 0 && writer->m->in->replicas.n > 0;
-}
-
 /* An emptied replica is to be rebuilt, which a cluster of its own cannot be. */
 static bool
 is_empty(struct status *s, const struct status_member *writer)
@@ -127,79 +108,16 @@ has_own_transactions(struct status *s, const struct status_member *writer)
 	       status_has_writes_of(s, writer->m->in, writer->m->in);
 }
 
-/* Whether the writer has the known history, and transactions of its own. */
-static bool
-has_continued(struct status *s, const struct status_member *writer)
-{
-	struct arena *a = &s->f->arena;
-
-	return has_own_transactions(s, writer) &&
-	       history_contains(history_executed(writer->m->in, a),
-		   known_history(s->c.world, s->c.record, a));
-}
-
-/* Whether a reachable replica has transactions of the primary that the writer
- * lacks. */
-static bool
-is_behind_a_replica(struct status *s, const struct status_member *writer)
-{
-	struct arena *a = &s->f->arena;
-
-	for (size_t i = 0; i < s->members; i++)
-		if (s->member[i].reachable &&
-		    s->member[i].role == ROLE_REPLICA &&
-		    &s->member[i] != writer &&
-		    history_lacks(history_executed(writer->m->in, a),
-			known_history_on(
-			    s->c.world, s->c.record, s->member[i].m->in, a)))
-			return true;
-	return false;
-}
-
-/*
- * A reachable primary keeps its role if it is writable or has more, and so does
- * an unreachable one whose replicas can replace it, unless the other writer has
- * continued its history. Otherwise the other writer is the better primary.
- */
+/* In a conflict, the command is that of the condition on-hold. */
 static const char *
 resolve_writers(struct status *s, const struct status_member *writer)
 {
-	const struct status_member *p = s->primary;
-
 	if (writer == NULL || writer->m == NULL || s->c.record->recovery != 0 ||
-	    s->c.no_leader)
+	    s->c.record->conflict || s->c.no_leader)
 		return "";
-	if (!s->c.record->conflict && !writer->reachable &&
-	    writer->role != ROLE_RELEASED)
-		return "";
-	if (!s->c.record->conflict)
-		return writer->role == ROLE_RELEASED && !is_empty(s, writer)
-			   ? split_command(s, writer)
-			   : read_only_command(s, writer);
-	if (p->reachable && writer->reachable && was_superseded(s, writer))
-		return "";
-	/* Choosing that primary would give up all that the writer has added. */
-	if (p->reachable && p->m->in->replicas.n == 0 &&
-	    status_is_writable(p) && has_own_transactions(s, writer))
-		return "";
-	/* Either choice gives up data, and clients can only be on the writer.
-	 */
-	if (p->reachable && !status_is_writable(p) &&
-	    has_own_transactions(s, writer) &&
-	    writer_lacks(s, writer).count > 0)
-		return "";
-	if (p->reachable && !instance_is_replica(p->m->in) &&
-	    rewind_of(s->c.world->control, p->key) == NULL &&
-	    (status_is_writable(p) || writer_lacks(s, writer).count > 0))
-		return forecast_command(s->f, "set-cluster-primary", p->key);
-	if (!p->reachable && s->f->planned && !has_continued(s, writer))
-		return split_command(s, writer);
-	if ((p->reachable && writer_lacks(s, writer).count > 0) ||
-	    is_behind_a_replica(s, writer))
-		return "";
-	return writer->reachable && is_writable_root(writer->m->in)
-		   ? forecast_command(s->f, "set-cluster-primary", writer->key)
-		   : "";
+	return writer->role == ROLE_RELEASED && !is_empty(s, writer)
+		   ? split_command(s, writer)
+		   : read_only_command(s, writer);
 }
 
 /* Only the operator knows whether the writer is a test copy; or NULL. */
@@ -219,13 +137,9 @@ conflict_choices(struct status *s, const struct status_member *writer)
 	return arena_printf(&s->f->arena,
 	    "Check which server the clients use. If %s is a test copy, run %s "
 	    "to keep it as a separate cluster. Otherwise choose the primary, "
-	    "which fences the other server: %s",
-	    alert_server_text(writer->key, &s->f->arena), split,
-	    writer->reachable && !status_is_writable(s->primary) &&
-		    !is_behind_a_replica(s, writer) &&
-		    writer_lacks(s, writer).count == 0
-		? forecast_command(s->f, "set-cluster-primary", writer->key)
-		: "orchestrator-client -c set-cluster-primary -i HOST:PORT");
+	    "which fences the other server: orchestrator-client -c promote -i "
+	    "HOST:PORT",
+	    alert_server_text(writer->key, &s->f->arena), split);
 }
 
 /* A former primary and a detached lost replica have conditions of their own. */
@@ -323,6 +237,6 @@ status_add_replica_writes(struct status *s, const struct status_member *replica)
 	    replica->m->in->gtid_errant);
 
 	if (!has_primary)
-		c->fix = "If you have promoted this server, remove its source "
-			 "with reset-replica. Otherwise make it read-only";
+		c->fix = "If you have promoted this server, confirm that with "
+			 "promote. Otherwise make it read-only";
 }

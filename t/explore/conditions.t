@@ -101,7 +101,7 @@ sub check_advice {
 	is($found->{Command}, q{}, '... is not recommended for set-writeable');
 
 	$found = condition_after($cluster->(servers => 2), 'idle; detach b; open b; wait 5', 'multiple-primaries');
-	like($found->{Fix}, qr/-c split-cluster -i b\b.*-c set-cluster-primary/, 'a conflict has both choices');
+	like($found->{Fix}, qr/-c split-cluster -i b\b.*-c promote/, 'a conflict has both choices');
 
 	$c = $cluster->(settings => 'recommended');
 	$c->run('write b; wait 3; rows 2');

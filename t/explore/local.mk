@@ -188,6 +188,7 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Availability.pm \
 	%D%/lists/wiped-former-primary.actions \
 	%D%/lists/unapplied-by-position.actions \
 	%D%/lists/rediscovered-replica.actions \
+	%D%/lists/dead-primary-has-source.actions \
 	%D%/lists/discarded-relay-log.actions \
 	%D%/lists/acknowledger-repointed-unseen.actions \
 	%D%/lists/candidate-skips-own-server-id.actions \

@@ -7,6 +7,7 @@ use strict;
 use warnings;
 use lib map { "$ENV{top_srcdir}/t/$_" } qw(lib explore);
 use Conditions;
+use Explore::Availability;
 use Explore::Cluster;
 use Explore::Real;
 use Explore::Sim;
@@ -242,7 +243,7 @@ scenario 'a recorded replica that was forgotten is discovered again for a failov
 
 scenario 'a copy that is behind a stopped replica is not recommended', [],
     'detach b; open b; rows 2; stop-replica c; wait 1; kill a; polls 3',
-    sub { my $advice = condition($_[0], 'multiple-primaries'); $advice =~ /split-cluster/ && $advice !~ /set-cluster-primary -i b/ };
+    sub { my $advice = condition($_[0], 'multiple-primaries'); $advice =~ /split-cluster/ && condition($_[0], 'on-hold') =~ /-c promote -i c\b/ };
 
 scenario 'a preferred replica that was stopped catches up, and is promoted', [ servers => 4 ],
     'prefer b; stop-replica b; polls 3; kill a; await-failover', sub { $_[0]->recorded_primary eq 'b' };
@@ -279,7 +280,7 @@ scenario 'an emptied replica is not to become a cluster of its own', [], 'restar
 
 scenario 'an incomplete manual failover is to be confirmed, not split off', [],
     'idle; catch-up b; stop-daemon; kill a; detach b; open b; move-clients b; busy; rows 2; start-daemon',
-    sub { condition($_[0], 'multiple-primaries') =~ /-c set-cluster-primary -i b$/ };
+    sub { condition($_[0], 'on-hold') =~ /-c promote -i b\b/ };
 
 scenario 'an empty primary is fenced while its replicas are down', [],
     'idle; stop-daemon; power-loss; restart-empty a; start-daemon',
@@ -535,8 +536,8 @@ real_scenario 'recover is not recommended while the only replica is locked', [ s
     }, sub { condition($_[0], 'primary-down') =~ /end the lock that blocks the SQL thread of b(?!.*orchestrator-client)/ };
 
 scenario 'a primary that is restored as a replica of its wiped predecessor is replaced', [ @RECOMMENDED, servers => 4 ],
-    'prefer b; snapshot b; kill a; await-failover; restart-empty a; wait 3; restart-old b; wait 5; follow-advice',
-    sub { $_[0]->commits_on(qw(c d)) };
+    'prefer b; snapshot b; kill a; await-failover; restart-empty a; wait 3; restart-old b; wait 5',
+    sub { !Explore::Availability::end_hold($_[0]) && $_[0]->commits_on(qw(c d)) };
 
 sub nodes_that_say_yes {
 	my ($c) = @_;
@@ -792,9 +793,12 @@ scenario 'the source of a restored primary is not adopted while a replica has mo
 scenario 'a reset of the binary logs is not accepted while a replica lacks the earlier transactions', [ flavor => 'mariadb' ],
     'manual-cutover c; wait 3; idle; reset-logs c; repoint b c; wait 5', sub { condition($_[0], 'primary-lost-transactions') }, 0;
 
-scenario 'the loss of a wiped root that was never recorded is unknown', [ flavor => 'mysql' ],
-    'stop-daemon; manual-cutover b; rows 5; restart-empty b; rows 5; repoint a b; close b; start-daemon; wait 3; follow-advice',
-    sub { my $recovery = $_[0]->promotion_of('a'); $recovery && !defined $recovery->{Loss} }, 5;
+scenario 'the loss of a wiped root that was never recorded is unknown', [ flavor => 'mysql' ], sub {
+	my ($c) = @_;
+	$c->run('stop-daemon; manual-cutover b; rows 5; restart-empty b; rows 5; repoint a b; close b; start-daemon; wait 3');
+	like(condition($c, 'on-hold'), qr/-c promote -i a\b/, 'the advice is to promote the recorded primary');
+	$c->api('force-master-failover/{b}');
+}, sub { my $recovery = $_[0]->promotion_of('a'); $recovery && !defined $recovery->{Loss} }, 5;
 
 scenario 'the verdict beside a dead replica does not depend on the order of the probes', [ @RECOMMENDED, servers => 4 ], sub {
 	my ($c) = @_;
@@ -1104,7 +1108,7 @@ real_scenario 'a failover does not wait for the first health check of a hung rep
 scenario 'the advice does not close the only writer after an unfinished manual failover', [ failover => 0 ],
     'kill a; stop-replica b; open b; write b; repoint c b', sub {
 	my $advice = condition($_[0], 'replica-takes-writes');
-	return $advice =~ /reset-replica/ && $advice !~ /-c set-read-only/;
+	return $advice =~ /with promote/ && $advice !~ /-c set-read-only/;
 };
 
 scenario 'reset-replica finishes such a failover', [ failover => 0 ], sub {

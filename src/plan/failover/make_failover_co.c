@@ -69,7 +69,7 @@ check(struct making *m, const struct make_other *co)
 	    !key_eq(r->primary, co->m->in->key))
 		return err_set(m->err, ERR_INVALID, "neither %s nor %s is the "
 		    "primary of the cluster, which is %s. To change that, use "
-		    "set-cluster-primary", make_name(m, m->r->server), name,
+		    "promote", make_name(m, m->r->server), name,
 		    make_name(m, r->primary));
 	if (!world_is_fresh(m->w, co->m) && co->only && !m->r->force)
 		return err_set(m->err, ERR_UNREACHABLE, "the other co-primary %s "
