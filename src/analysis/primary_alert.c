@@ -97,7 +97,7 @@ alert_multiple_writers_text(const struct control *c,
 	    "The recorded primary is %s, but %s %s writable and not "
 	    "replicating from it. %s"
 	    "To choose the primary and fence the others: "
-	    "orchestrator-client -c set-cluster-primary -i HOST:PORT. "
+	    "orchestrator-client -c promote -i HOST:PORT. "
 	    "To keep a server as a separate cluster: "
 	    "orchestrator-client -c split-cluster -i %s",
 	    alert_server_text(r->primary, a), alert_servers_text(writers, a),

@@ -19,7 +19,7 @@
 
 enum {
 	PACKETS_BYTES_MAX = 64 << 10, /* of a response */
-	PACKETS_RESULTS_MAX = 16,
+	PACKETS_RESULTS_MAX = 24,
 	PACKETS_COLUMNS_MAX = 250,
 	PACKETS_VARIANTS = 3, /* one for each depth of a poll */
 };

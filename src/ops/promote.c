@@ -49,7 +49,7 @@ options_of(const struct op_call *c)
 
 static bool
 is_healthy(const struct world *w, const struct control_cluster_record *r,
-    const struct member *primary)
+    const struct member *primary, unsigned rival_roles)
 {
 	struct writer_search search = {
 		.world = w, .record = r, .server = primary
@@ -60,15 +60,18 @@ is_healthy(const struct world *w, const struct control_cluster_record *r,
 	       rewind_of(w->control, r->primary) == NULL &&
 	       (primary->in->replication_depth == 0 ||
 		   primary->in->is_co_primary) &&
-	       find_other_writer(
-		   &search, ~ROLE_BIT(ROLE_RELEASED), WRITER_ROOT) == NULL;
+	       find_other_writer(&search, rival_roles, WRITER_ROOT) == NULL;
 }
 
 static enum method
 choose_method(const struct world *w, const struct control_cluster_record *r,
     const struct member *primary, const struct member *candidate)
 {
-	if (!is_healthy(w, r, primary))
+	/* A switchover leaves a released copy alone. Naming the primary fences
+	 * it. */
+	unsigned rivals = candidate == primary ? ~0U : ~ROLE_BIT(ROLE_RELEASED);
+
+	if (!is_healthy(w, r, primary, rivals))
 		return METHOD_PROMOTION;
 	if (candidate == primary)
 		return METHOD_NOTHING;
@@ -127,7 +130,7 @@ reply_unchanged(struct op_call *c)
 
 	plan_init(&plan);
 	plan.op = RECOVERY_PROMOTE;
-	plan.title = plan_text(&plan, "%s is already the writable primary",
+	plan.title = plan_text(&plan, "%s is already the primary",
 	    alert_server_text(p->candidate, &c->arena));
 	if (op_dry_run(c)) {
 		op_show_plan(

@@ -57,7 +57,7 @@ describe(struct op_call *c, const char *server)
 	    server[0] != '\0' ? " " : "", server);
 
 	for (size_t i = 0; i < c->args; i++) {
-		bool shown = true;
+		bool shown = c->arg[i].value[0] != '\0';
 
 		for (size_t k = 0; k < MEM_COUNT(omitted); k++)
 			shown &= strcmp(c->arg[i].name, omitted[k]) != 0;

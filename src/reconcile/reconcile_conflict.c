@@ -215,8 +215,7 @@ log_writers(
 		    "Conflict: %s is the recorded primary, but %s is a "
 		    "writable root of the same cluster. Automatic failover is "
 		    "suspended. Choose the primary with: orchestrator-client "
-		    "-c "
-		    "set-cluster-primary -i HOST:PORT. To keep a server as a "
+		    "-c promote -i HOST:PORT. To keep a server as a "
 		    "separate cluster: orchestrator-client -c split-cluster -i "
 		    "HOST:PORT",
 		    p->primary.name, r->writers)

@@ -205,13 +205,12 @@ of_conflict(const struct judge_case *c, enum recovery_kind kind,
 	if (c->other_writer == OTHER_WRITER_DOWN)
 		return arena_printf(a, "the primary is ambiguous (recorded: %s; "
 		    "unreachable, and was writable: %.200s). Start the latter. "
-		    "To give up its writes instead, use set-cluster-primary on "
+		    "To give up its writes instead, use promote on "
 		    "the recorded primary, or split-cluster on the latter",
 		    key_text(r->primary, primary), r->writers);
 	return arena_printf(a, "the primary is ambiguous (recorded: %s; "
-	    "writable: %.200s). To promote the latter, and give up what it "
-	    "lacks: orchestrator-client "
-	    "-c set-cluster-primary -i %.*s. To keep it as a separate cluster "
+	    "writable: %.200s). To promote the latter: orchestrator-client "
+	    "-c promote -i %.*s. To keep it as a separate cluster "
 	    "instead: orchestrator-client -c split-cluster -i %.*s",
 	    key_text(r->primary, primary), r->writers,
 	    (int)strcspn(r->writers, ","), r->writers,

@@ -173,6 +173,26 @@ scenario 'a staging copy is neither fetched from nor repointed', [@STOCK], 'idle
 	promotes($c, 'b', q{}, '--accept-loss');
 };
 
+scenario 'naming the primary fences a released writer', [@STOCK], 'detach c; open c; write c', sub {
+	my ($c) = @_;
+	$c->await('the release', sub { role_of($c, 'c') eq 'released' });
+	promotes($c, 'a', 'b', '--accept-loss');
+};
+
+scenario 'an errant replica follows', [@STOCK], 'write c; polls 5; close a', sub {
+	my ($c) = @_;
+	promotes($c, 'b', 'ac');
+};
+
+scenario 'a primary with waiting commits is kept', [],
+    'stop-daemon; stop-replica c; rows 3; stop-io b; wait 1; detach b; open b; write b; start-daemon; polls 3', sub {
+	my ($c) = @_;
+	is_refused($c, 'a', qr/needs consent/);
+	my ($ok, $output) = client($c, 'a', '--accept-loss');
+	ok($ok && $c->commits_on('a'), 'one command with consent makes it commit') or diag($output);
+	is($c->writable, 'a', 'it is the only writable server');
+};
+
 scenario 'nothing is fetched on request', [@STOCK], 'stop-io b; rows 5; close a',
     sub { promotes(@_, 'b', q{}, qw(--no-fetch --accept-loss)) };
 

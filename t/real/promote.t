@@ -27,7 +27,7 @@ $t->sql('a', 'SET GLOBAL read_only = 1');
 like($follower->client('promote', $new, '--yes'), qr/PreFailoverProcesses/, 'a hook can veto the promotion');
 like($follower->client('promote', $old, '--yes'), qr/^\Q$old\E is now the primary/m, 'the primary is kept');
 ok(!-e "$dir/promoted", '... without hooks, which would take it for the failed server');
-like($follower->client('promote', $old, '--yes'), qr/already the writable primary/, 'a repetition changes nothing');
+like($follower->client('promote', $old, '--yes'), qr/already the primary/, 'a repetition changes nothing');
 
 Topology::write_file("$dir/allowed", q{});
 $t->sql('b', 'STOP SLAVE; RESET SLAVE ALL; SET GLOBAL read_only = 0; INSERT INTO trial.written VALUES (1, 2)');

@@ -13,6 +13,7 @@
 #include <uthash.h>
 
 #include "actors/discovery/directory.h"
+#include "actors/discovery/progress.h"
 #include "actors/status/inputs.h"
 #include "actors/status/reporter_history.h"
 #include "base/digest.h"
@@ -27,9 +28,14 @@
 #define AGE_TROUBLED DUR_MS(700)
 #define WARNING_IS_NEW DUR_S(10)
 
+/* Without a request, a wide cluster that keeps changing is evaluated less
+ * often. */
+#define PAUSE_PER_SERVER DUR_MS(5)
+
 /* The routine evaluations of one tick, so that they delay no change for long.
  */
 enum { ROUTINE_SERVERS_MAX = 1000 };
+enum { UNPROBED_MAX = 250 };
 
 enum urgency { UP_TO_DATE, ROUTINE, URGENT };
 
@@ -351,23 +357,47 @@ evaluate(struct reporter *rp, struct ctx *ctx, struct entry *e)
 	shared_unref(snap);
 }
 
-/* Returns false if the budget of servers has postponed a routine evaluation. */
+/* The first probes of a large fleet go before its first reports. */
 static bool
-refresh_all(struct reporter *rp, struct ctx *ctx, dur_t limit, size_t budget)
+must_pause(const struct reporter *rp, const struct entry *e, uint32_t unprobed)
 {
-	size_t spent = 0;
+	int64_t age_us;
+
+	if (e->report == NULL)
+		return unprobed > UNPROBED_MAX;
+	age_us = wall_sub(rp->now, e->report->evaluated).us;
+	return age_us < AGE_TROUBLED.us &&
+	       age_us <
+		   (int64_t)e->report->summary.servers * PAUSE_PER_SERVER.us;
+}
+
+/* Returns false if routine evaluations are left. */
+static bool
+refresh_in_background(struct reporter *rp, struct ctx *ctx, uint32_t unprobed)
+{
+	dur_t limit = DUR_US(AGE_TROUBLED.us + max_age(rp->servers).us);
+	size_t routine = 0;
 
 	for (struct entry *e = rp->entries; e != NULL; e = e->hh.next) {
-		enum urgency urgency = urgency_of(rp, ctx, e, limit);
+		enum urgency urgency = must_pause(rp, e, unprobed)
+					   ? UP_TO_DATE
+					   : urgency_of(rp, ctx, e, limit);
 
+		if (urgency == UP_TO_DATE ||
+		    (urgency == ROUTINE && routine >= ROUTINE_SERVERS_MAX))
+			continue;
 		if (urgency == ROUTINE)
-			spent += e->report->summary.servers;
-		if (urgency == URGENT ||
-		    (urgency == ROUTINE &&
-			spent - e->report->summary.servers < budget))
-			evaluate(rp, ctx, e);
+			routine += e->report->summary.servers;
+		evaluate(rp, ctx, e);
 	}
-	return spent <= budget;
+	return routine < ROUTINE_SERVERS_MAX;
+}
+
+static void
+refresh(struct reporter *rp, struct ctx *ctx, struct entry *e, dur_t limit)
+{
+	if (urgency_of(rp, ctx, e, limit) != UP_TO_DATE)
+		evaluate(rp, ctx, e);
 }
 
 /* ---- messages ---- */
@@ -375,12 +405,14 @@ refresh_all(struct reporter *rp, struct ctx *ctx, dur_t limit, size_t budget)
 static void
 on_report_tick(struct reporter *rp, struct ctx *ctx)
 {
-	dur_t limit = DUR_US(AGE_TROUBLED.us + max_age(rp->servers).us);
+	struct progress p = progress_now(ctx);
+	uint32_t unprobed = p.known > p.probed ? p.known - p.probed : 0;
 	bool done = true;
 
 	if (board_version(ctx, BOARD_CONTROL) > 0 && directory_is_loaded(ctx)) {
 		find_changes(rp, ctx);
-		done = refresh_all(rp, ctx, limit, ROUTINE_SERVERS_MAX);
+		done = refresh_in_background(rp, ctx, unprobed);
+		rp->events.discovering = unprobed > 0;
 		reporter_write_events(&rp->events, ctx, rp->control);
 	}
 	act_after(ctx, done ? TICK : DUR_ZERO, report_tick);
@@ -393,15 +425,16 @@ on_report_sync(struct reporter *rp, struct ctx *ctx, const struct msg *m)
 	struct entry *e;
 
 	find_changes(rp, ctx);
-	e = find_entry(rp, sync->label);
-	if (sync->label[0] == '\0')
-		refresh_all(rp, ctx,
-		    sync->force ? DUR_ZERO : max_age(rp->servers), SIZE_MAX);
-	else if (e != NULL &&
-		 (sync->force || e->report == NULL ||
-		     urgency_of(rp, ctx, e,
-			 max_age(e->report->summary.servers)) != UP_TO_DATE))
-		evaluate(rp, ctx, e);
+	if (sync->label[0] == '\0') {
+		for (e = rp->entries; e != NULL; e = e->hh.next)
+			refresh(rp, ctx, e,
+			    sync->force ? DUR_ZERO : max_age(rp->servers));
+	} else if ((e = find_entry(rp, sync->label)) != NULL) {
+		refresh(rp, ctx, e,
+		    sync->force || e->report == NULL
+			? DUR_ZERO
+			: max_age(e->report->summary.servers));
+	}
 	act_answer(ctx, ask_of(m), report_synced, .revision = rp->revision,
 	    .last_removal = rp->last_removal);
 }

@@ -9,6 +9,9 @@
 #include "actors/consensus/consensus.h"
 #include "control/feature.h"
 
+/* A cluster that is still being discovered seems to lack replicas. */
+#define DISCOVERY_MAX DUR_S(60)
+
 void
 reporter_observe(
     struct event_writer *w, struct cluster_history *h, const struct report *r)
@@ -17,6 +20,8 @@ reporter_observe(
 		return;
 	condition_log_observe(&h->conditions, &r->summary, r->evaluated);
 	incident_observe(&h->incidents, &r->summary, r->evaluated);
+	if (h->observed == NULL)
+		h->first_observed = r->evaluated;
 	shared_unref(h->observed);
 	h->observed = shared_ref(r);
 	if (h->prev == NULL)
@@ -53,6 +58,9 @@ collect_events(struct event_writer *w, const struct control *stored,
 		    incident_write(&h->incidents, s, stored, now, out);
 
 		next = h->next;
+		if (w->discovering &&
+		    wall_sub(now, h->first_observed).us < DISCOVERY_MAX.us)
+			continue;
 		if (out != NULL)
 			settled &= condition_log_write(
 			    &h->conditions, s, stored, least, now, out);

@@ -10,6 +10,7 @@
 struct cluster_history {
 	struct cluster_history *prev, *next; /* in event_writer.unsettled */
 	const struct report *observed;	     /* a reference */
+	wall_t first_observed;
 	struct condition_log conditions;
 	struct incident_watch incidents;
 	/* A ring of the highest lag of a replica, plus one; 0: unknown. */
@@ -20,7 +21,8 @@ struct cluster_history {
 struct event_writer {
 	/* The clusters whose stored history may differ from their report. */
 	struct cluster_history *unsettled;
-	bool busy; /* a command is running */
+	bool discovering; /* some servers await their first probe */
+	bool busy;	  /* a command is running */
 };
 
 void reporter_observe(

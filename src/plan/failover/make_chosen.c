@@ -128,9 +128,12 @@ fence_writers(const struct survey *s)
 		if (!x->reachable)
 			continue;
 		make_held(s->m, x->m);
-		if (x == t
-			? !x->m->in->read_only && instance_is_replica(x->m->in)
-			: !x->m->in->read_only || x == s->primary)
+		/* The next stage compares what the candidate has after its
+		 * fence. */
+		if (x == t ? !x->m->in->read_only &&
+				 (instance_is_replica(x->m->in) ||
+				     s->donor != NULL)
+			   : !x->m->in->read_only || x == s->primary)
 			fence(s, x);
 	}
 	for (const struct surveyed *x = s->member; x < s->end; x++)
@@ -516,6 +519,8 @@ make_chosen(struct making *m)
 		return err_set(m->err, ERR_INVALID,
 		    "%s cannot be promoted: it %s", s.candidate->name,
 		    why_ineligible(&s));
+	if (m->stage == STAGE_ATTACH)
+		survey_keep_errant(&s);
 	survey_compare(&s, m->stage <= STAGE_FETCH
 			       ? survey_find_donor(&s)
 			       : survey_find(&s, m->p->donor));

@@ -389,9 +389,9 @@ is_rewound(struct making *m, struct key key)
  * logs begin later. Its GTID position then hides the gap.
  */
 static bool
-may_have_gap(const struct member *m)
+may_have_gap(const struct control *c, const struct member *m)
 {
-	const struct rewind *rewind = m->health.rewind;
+	const struct rewind *rewind = rewind_unrepaired(c, m);
 
 	return may_is_mariadb(m->in) && rewind != NULL && rewind->restarted &&
 	    !server_restarted(m, rewind->found);
@@ -432,7 +432,7 @@ make_loss(struct making *m, const struct member *old,
 		p->loss_why = plan_text(p, "%s %s replication filters, and may "
 		    "have skipped transactions", make_name(m, successor->in->key),
 		    successor->in->has_filters ? "has" : "had");
-	else if (may_have_gap(successor))
+	else if (may_have_gap(m->w->control, successor))
 		p->loss_why = plan_text(p, "%s has lost transactions in its last "
 		    "restart, and its GTID position does not show whether it has all "
 		    "of them again", make_name(m, successor->in->key));

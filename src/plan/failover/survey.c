@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "analysis/primary_alert.h"
 #include "analysis/rewind.h"
 #include "plan/rules/outside_successor.h"
 #include "plan/rules/preflight.h"
@@ -85,6 +86,7 @@ survey_open(struct survey *s, struct making *m, struct key candidate)
 	for (record_members(c, s->record->id, &it);
 	     (row = control_next(&it)) != NULL;)
 		*s->end++ = survey_member(m, row);
+	s->baseline = record_baseline(c, s->record);
 	s->candidate = survey_find(s, candidate);
 	s->primary = survey_find(s, s->record->primary);
 	assert(s->candidate != NULL && s->candidate->m != NULL);
@@ -92,6 +94,16 @@ survey_open(struct survey *s, struct making *m, struct key candidate)
 		if (x->row->role == ROLE_RELEASED)
 			mark_released(s, x);
 	return ERR_NONE;
+}
+
+void
+survey_keep_errant(struct survey *s)
+{
+	struct control_cluster_record previous = *s->record;
+
+	previous.epoch--;
+	if (s->baseline == NULL)
+		s->baseline = record_baseline(s->m->w->control, &previous);
 }
 
 /* Repointing clears the error of an SQL thread, but not a gap in the data. */
@@ -123,7 +135,8 @@ bool
 survey_is_rewound(const struct survey *s, const struct surveyed *x)
 {
 	const struct control *c = s->m->w->control;
-	const struct rewind *seen = x->m != NULL ? x->m->health.rewind : NULL;
+	const struct rewind *seen =
+	    x->m != NULL ? rewind_unrepaired(c, x->m) : NULL;
 
 	return rewind_of(c, x->row->key) != NULL ||
 	       (seen != NULL &&
@@ -147,8 +160,7 @@ survey_was_writer(const struct survey *s, const struct surveyed *x)
 static struct history
 without_errant(const struct survey *s, struct history h)
 {
-	const struct control_baseline *baseline =
-	    record_baseline(s->m->w->control, s->record);
+	const struct control_baseline *baseline = s->baseline;
 	struct arena *a = &s->m->p->arena;
 
 	for (const struct surveyed *x = s->member;
@@ -408,7 +420,8 @@ why_loss_possible(const struct survey *s, const struct surveyed *x)
 	if (x != s->candidate && x != s->primary &&
 	    x->excess.kind == EXCESS_NONE &&
 	    (x->row->divergence > DIVERGENCE_NONE ||
-		(x->reachable && x->m->health.rewind != NULL &&
+		(x->reachable &&
+		    rewind_unrepaired(s->m->w->control, x->m) != NULL &&
 		    survey_was_writer(s, x))))
 		return "had diverged or lost data, and may have other "
 		       "transactions under the same GTIDs";
@@ -416,6 +429,15 @@ why_loss_possible(const struct survey *s, const struct surveyed *x)
 		return plan_text(s->m->p,
 		    "may have transactions that %s lacks (%.100s)",
 		    s->candidate->name, x->excess.text);
+	/* MySQL shows the GTIDs of such commits only once a fence has ended
+	 * them. */
+	if (x == s->candidate && s->donor != NULL &&
+	    !may_is_mariadb(x->m->in) && !x->m->in->read_only &&
+	    alert_commits_blocked(x->m->in))
+		return plan_text(s->m->p,
+		    "cannot fetch from %s if it has commits that wait for "
+		    "semi-sync",
+		    s->donor->name);
 	if (x == s->candidate && preflight_was_filtered(s->m->w, x->m))
 		return "has or had replication filters, and may have skipped "
 		       "transactions";

@@ -30,6 +30,8 @@ struct surveyed {
 struct survey {
 	struct making *m;
 	const struct control_cluster_record *record;
+	const struct control_baseline
+	    *baseline; /* names errant replicas; or NULL */
 	struct surveyed *member, *end;
 	const struct surveyed *candidate;
 	const struct surveyed *primary; /* recorded; NULL: it was forgotten */
@@ -39,6 +41,8 @@ struct survey {
 /* Fails unless the candidate is a reachable member of a recorded cluster. */
 enum err_code
 survey_open(struct survey *s, struct making *m, struct key candidate);
+/* After the promotion, the errant replicas are those of the previous epoch. */
+void survey_keep_errant(struct survey *s);
 const struct surveyed *survey_find(const struct survey *s, struct key key);
 
 /* The most advanced member that the candidate can fetch from; or NULL. */
