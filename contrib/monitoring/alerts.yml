@@ -12,6 +12,13 @@ groups:
         annotations:
           summary: Cluster {{ $labels.alias }} would not fail over
           description: Run orchestrator-client -c failover-verdict to see the cause.
+      - alert: MySQLFailoverWouldBeSlow
+        expr: max by (job, alias) (orchestrator_cluster_condition{code="slow-failover"})
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: A failover of {{ $labels.alias }} would take more than a minute
+          description: Run orchestrator-client status to see which server lags.
       - alert: MySQLSplitBrain
         expr: max by (job, cluster_id, alias) (orchestrator_cluster_conflict) == 1
         for: 30s

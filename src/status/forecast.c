@@ -17,11 +17,7 @@
 #include "authority/write_gate.h"
 #include "topology/position/coord.h"
 #include "topology/position/history.h"
-
-/* Of each step until the promotion: a look, a statement, a look. */
-enum { TRIPS_A_STEP = 3 };
-/* Round trips of orchestrator's login, and of a semi-sync replica's connection. */
-enum { TRIPS_LOGIN = 5, TRIPS_REPLICA = 18 };
+#include "status/estimate.h"
 
 void
 forecast_init(struct forecast *f)
@@ -228,7 +224,7 @@ forecast_controllable(struct forecast *f, const struct world *w)
 	return out;
 }
 
-/* ---- who, and how soon ---- */
+/* ---- the plan ---- */
 
 /* Why a replica cannot be controlled, if that prevents the failover; or NULL. */
 static const char *
@@ -292,57 +288,6 @@ make_plan(struct forecast *f, const struct forecast_case *c)
 	if (f->refusal == NULL)
 		f->refusal = arena_strdup(&f->arena, err.text[0] != '\0' ?
 		    err.text : "no replica is eligible for promotion");
-}
-
-/* A replica needs about its lag. The last transaction waits for the whole delay. */
-static int64_t
-seconds_to_apply(const struct member *m)
-{
-	int64_t lag = m != NULL && m->in->lag_seconds.valid ?
-	    m->in->lag_seconds.v : 0;
-	int64_t delay = m != NULL && m->in->sql_delay <= INT32_MAX ?
-	    (int64_t)m->in->sql_delay : 0;
-
-	return lag > delay ? lag : delay;
-}
-
-/* The successor and the replica that it catches up with apply at the same time. */
-static dur_t
-time_to_apply(const struct plan *p, const struct world *w, size_t end)
-{
-	int64_t longest = seconds_to_apply(world_find(w, p->chosen));
-
-	for (size_t i = 0; i < end; i++) {
-		const struct step *s = &p->step[i];
-		int64_t own = s->verb == DO_STOP_NICELY && s->track == 0 ?
-		    seconds_to_apply(world_find(w, p->server[s->server].key)) : 0;
-
-		if (own > longest)
-			longest = own;
-	}
-	return DUR_S(longest);
-}
-
-/* Tracks side by side count once. */
-static void
-estimate(struct forecast *f, const struct forecast_case *c)
-{
-	size_t end = f->plan.no_return < f->plan.steps ? f->plan.no_return + 1 :
-							 f->plan.steps;
-	int64_t trips = 0, slowest = 0;
-
-	for (size_t i = 0; i < end; i++)
-		trips += f->plan.step[i].track == 0 || i == 0 ||
-		    f->plan.step[i - 1].track == 0;
-	for (size_t i = 0; i < c->members; i++)
-		if (c->member[i]->health.failures == 0 &&
-		    c->member[i]->health.latency.us > slowest)
-			slowest = c->member[i]->health.latency.us;
-	trips = TRIPS_LOGIN + trips * TRIPS_A_STEP +
-	    (f->plan.acks > 0 ? TRIPS_REPLICA : 0);
-	f->within = DUR_US(c->noticed.us + trips * slowest +
-	    time_to_apply(&f->plan, c->w, end).us);
-	f->within_hung = DUR_US(f->within.us - c->noticed.us + c->patience.us);
 }
 
 /* ---- what clients can rely on ---- */
@@ -415,7 +360,7 @@ forecast_make(struct forecast *f, const struct forecast_case *c)
 	}
 	make_plan(f, c);
 	if (f->planned)
-		estimate(f, c);
+		estimate_promotion(f, c);
 	forecast_preflight(f, c);
 	successor = f->planned ? world_find(c->w, f->plan.chosen) : NULL;
 	if (successor != NULL && preflight_was_filtered(c->w, successor))

@@ -87,6 +87,8 @@ struct forecast {
 	bool planned;	     /* plan is one */
 	struct plan plan;
 	dur_t within, within_hung; /* about; without hooks */
+	dur_t backlog;		   /* the part of that in which servers catch up */
+	struct key slowest;	   /* of those servers */
 	dur_t delay_left; /* of the failover delay, if the primary has failed */
 	bool checked;	 /* a server has had a readiness check */
 	bool checks_pending; /* a candidate has not had one */

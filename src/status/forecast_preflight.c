@@ -24,9 +24,7 @@
 #include "plan/sql.h"
 #include "status/forecast_review.h"
 #include "topology/write_blocker.h"
-
-/* A longer wait for the semi-sync timeout is an outage, not a slow failover. */
-#define TOLERABLE_WAIT DUR_S(60)
+#include "status/estimate.h"
 
 #define AWAIT_CHECK                                                         \
 	"Wait a few seconds, or run orchestrator-client -c refresh on the " \
@@ -435,11 +433,23 @@ review_plugin(struct review *v, const struct member *m)
 		c->severity = SEVERITY_WARNING;
 }
 
+/* A replica that would acknowledge, and how long after the promotion. */
+struct ack_delay {
+	struct key server;
+	dur_t wait;
+};
+
+/* Keeps the list sorted by the wait. */
 static void
-add_delay(struct forecast *f, dur_t delay)
+add_ack_delay(const struct review *v, struct ack_delay *list, uint64_t *n,
+    const struct member *m, dur_t repair)
 {
-	f->within.us += delay.us;
-	f->within_hung.us += delay.us;
+	dur_t wait = DUR_US(repair.us + estimate_fetch(v->f, v->c, m).us);
+	uint64_t i = (*n)++;
+
+	for (; i > 0 && list[i - 1].wait.us > wait.us; i--)
+		list[i] = list[i - 1];
+	list[i] = (struct ack_delay){ m->in->key, wait };
 }
 
 /*
@@ -497,11 +507,18 @@ review_commits(struct review *v, const struct member *successor)
 	const char *example = "", *command = "", *fix = "";
 	struct forecast *f = v->f;
 	bool managed = f->plan.ack_members != NULL;
-	uint64_t acks = 0, late = 0;
+	struct ack_delay *delay = arena_alloc(
+	    &f->arena, (v->whole->n + v->c->members) * sizeof *delay);
+	uint64_t acks = 0, needed = f->plan.acks;
 
+	if (needed == 0)
+		return;
 	for (size_t i = 0; i < v->whole->n; i++)
-		acks += would_rejoin(v, v->whole->at[i], successor);
-	for (size_t i = 0; i < v->c->members && acks - late < f->plan.acks;
+		if (would_rejoin(v, v->whole->at[i], successor))
+			add_ack_delay(
+			    v, delay, &acks, v->whole->at[i], DUR_ZERO);
+	for (size_t i = 0; i < v->c->members &&
+			   (acks < needed || delay[needed - 1].wait.us > 0);
 	     i++) {
 		const struct member *m = v->c->member[i];
 		const char *why;
@@ -513,8 +530,10 @@ review_commits(struct review *v, const struct member *successor)
 			continue;
 		why = why_no_ack(v, m, successor);
 		if (why == NULL) {
-			acks++;
-			late += would_get_password(v, m, successor);
+			add_ack_delay(v, delay, &acks, m,
+			    would_get_password(v, m, successor)
+				? PASSWORD_REPAIR
+				: DUR_ZERO);
 			continue;
 		}
 		example = arena_printf(&f->arena,
@@ -527,11 +546,16 @@ review_commits(struct review *v, const struct member *successor)
 			command =
 			    forecast_command(f, "start-replica", m->in->key);
 	}
-	if (acks >= f->plan.acks && acks - late < f->plan.acks)
-		add_delay(f, PASSWORD_REPAIR);
-	if (acks >= f->plan.acks ||
-	    (managed ? v->w->policy->durability.mode != DURABILITY_WAIT
-		     : !successor->in->semi_sync_waits_alone))
+	if (acks >= needed) {
+		struct ack_delay last = delay[needed - 1];
+
+		if (!managed && (uint64_t)last.wait.us / 1000 > timeout_ms)
+			last.wait = DUR_MS(timeout_ms);
+		estimate_add_wait(f, last.server, last.wait);
+		return;
+	}
+	if (managed ? v->w->policy->durability.mode != DURABILITY_WAIT
+		    : !successor->in->semi_sync_waits_alone)
 		return;
 	if (managed && fix[0] == '\0')
 		fix = "Add or repair a replica, or set DurabilityPolicy to "
@@ -553,7 +577,7 @@ review_commits(struct review *v, const struct member *successor)
 			c->fix = fix;
 		return;
 	}
-	add_delay(f, DUR_MS((int64_t)timeout_ms));
+	estimate_add_wait(f, successor->in->key, DUR_MS((int64_t)timeout_ms));
 }
 
 /* Why a replica that the plan repoints would not replicate afterwards; or NULL.

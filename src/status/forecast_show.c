@@ -190,7 +190,8 @@ forecast_words(const struct forecast *f, struct buf *out)
 	else
 		text_line(out, "%s", why_not(f));
 	if (!f->fails_over && why_not(f)[0] == '\0' && obstacle != NULL &&
-	    f->planned && obstacle->what == CONCERN_NO_COMMITS)
+	    f->planned && (obstacle->what == CONCERN_NO_COMMITS ||
+		obstacle->what == CONCERN_SLOW_FAILOVER))
 		text_line(out, "    a failure of %s would still start a failover",
 		    key_text(f->primary, from));
 	if (f->promise[0] != '\0')

@@ -3,6 +3,8 @@ src_recovery_librecovery_a_SOURCES += \
 	%D%/concerns.def \
 	%D%/condition_log.c \
 	%D%/condition_log.h \
+	%D%/estimate.c \
+	%D%/estimate.h \
 	%D%/forecast.c \
 	%D%/forecast.h \
 	%D%/forecast_concern.c \

@@ -18,6 +18,7 @@
 #include "plan/rules/applier_lock.h"
 #include "plan/rules/preflight.h"
 #include "topology/position/history.h"
+#include "status/estimate.h"
 
 /* A large event can take some seconds to arrive. */
 #define STARVED_AFTER DUR_S(10)
@@ -882,5 +883,7 @@ status_make(struct status *s, struct forecast *f, const struct status_case *c)
 	status_check_primary(s);
 	status_check_hold(s);
 	withhold_commands(s);
+	if (status_is_writable(s->primary))
+		estimate_check_duration(f);
 	summarize(s);
 }

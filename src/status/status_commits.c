@@ -490,6 +490,12 @@ add_commits_stuck(struct status *s)
 			      "and the semi-sync replicas have received it "
 			      "without acknowledging it";
 		}
+	} else if (starved != NULL &&
+		   starved->m->health.io_starved_for.us == 0) {
+		fix = arena_printf(&s->f->arena,
+		    "Wait: %s is catching up, and acknowledges once it has "
+		    "fetched its backlog",
+		    alert_server_text(starved->key, &s->f->arena));
 	} else if (starved != NULL) {
 		fix = arena_printf(&s->f->arena,
 		    "%s has not received the transaction. Check its network "

@@ -49,6 +49,13 @@ for my $case (
 	unlike(codes_after($fix, $servers[0]), qr/$code/, 'and disappears at once');
 }
 
+$fleet->send('fault', $fleet->address($_), 'lag', 7200) for 10, 11;
+Topology::wait_for('the lag', sub { !status_of($servers[9])->{ReadyToFailOver} });
+my $slow = status_of($servers[9])->{Conditions}[0];
+like("@{$slow}{qw(Severity Code Message)}", qr/^warning slow-failover .*about 72\d\d s/, 'a long estimate is a warning');
+$fleet->send(qw(heal all));
+ok(Topology::wait_for('the end of the lag', sub { status_of($servers[9])->{ReadyToFailOver} }), 'until the lag ends');
+
 my $all = $d->get('/api/status-changes');
 ok($all->{Complete} && @{ $all->{Clusters} } == $CLUSTERS, 'without a cursor, the changes are the complete list');
 $d->get("/api/set-cluster-alias/$servers[3]?alias=renamed");

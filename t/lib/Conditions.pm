@@ -192,6 +192,7 @@ my %ELSEWHERE = (
 	    proxy-omits-server proxy-writer-checks-missing)),
 	(map { $_ => 't/real/nodes.t' } qw(node-unreachable node-login node-network node-settings certificate-expiry clock-skew)),
 	'server-certificate-expiry' => 't/real/certificates.t',
+	'slow-failover' => 't/fleet/published.t',
 	'dns' => 't/real/dns.t',
 	'disk-full' => 't/real/readiness_hosts.t',
 	'newer-replica' => 't/unit/forecast.c',

@@ -41,7 +41,7 @@ export function verdictText(v) {
 	if (isByHand(v))
 		return `Manual failover only: ${closed(v)[0].Why.split(". ")[0]}`;
 	const blocked =
-		v.Concerns?.find((c) => c.Concern === "writes-would-not-resume");
+		v.Concerns?.find((c) => ["writes-would-not-resume", "slow-failover"].includes(c.Concern));
 	if (blocked && !v.Refusal && closed(v).length === 0)
 		return `${blocked.Means}: ${blocked.Server} ${blocked.Why}`;
 	return `No automatic failover: ${

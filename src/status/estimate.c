@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The duration of a failover; see estimate.h. */
+#include "config.h"
+
+#include "status/estimate.h"
+
+#include <inttypes.h>
+
+#include "control/record.h"
+#include "topology/position/history.h"
+
+/* Each step until the promotion has a probe, a statement and another probe. */
+enum { TRIPS_PER_STEP = 3 };
+/* Round trips of orchestrator's login, and of a semi-sync replica's connection.
+ */
+enum { TRIPS_LOGIN = 5, TRIPS_REPLICA = 18 };
+/* Assumed for applying a transaction, or for fetching it with sync_relay_log=1.
+ */
+#define PER_TRANSACTION DUR_MS(5)
+
+static dur_t
+shorter(dur_t a, dur_t b)
+{
+	return a.us < b.us ? a : b;
+}
+
+static dur_t
+time_by_count(
+    struct forecast *f, const struct forecast_case *c, const struct member *m)
+{
+	uint64_t count =
+	    history_missing(history_committed(c->primary->in, &f->arena),
+		history_executed(m->in, &f->arena), &f->arena)
+		.count;
+
+	return DUR_US((int64_t)(count < INT32_MAX ? count : INT32_MAX) *
+		      PER_TRANSACTION.us);
+}
+
+/* A replica needs about its lag, and its last transaction waits for its whole
+ * delay. */
+static dur_t
+time_to_apply(
+    struct forecast *f, const struct forecast_case *c, const struct member *m)
+{
+	const struct instance *in = m->in;
+	dur_t lag = in->lag_seconds.valid && in->lag_seconds.v <= INT32_MAX
+			? DUR_S(in->lag_seconds.v)
+			: time_by_count(f, c, m);
+	dur_t delay = DUR_S(in->sql_delay <= INT32_MAX ? in->sql_delay : 0);
+
+	return lag.us > delay.us ? lag : delay;
+}
+
+/* The successor and the replica that it catches up with apply at the same time.
+ */
+static void
+add_applier(struct forecast *f, const struct forecast_case *c, struct key key)
+{
+	const struct member *m = world_find(c->w, key);
+	dur_t time = m != NULL ? time_to_apply(f, c, m) : DUR_ZERO;
+
+	if (time.us > f->backlog.us) {
+		f->backlog = time;
+		f->slowest = key;
+	}
+}
+
+void
+estimate_promotion(struct forecast *f, const struct forecast_case *c)
+{
+	const struct plan *p = &f->plan;
+	size_t end = p->no_return < p->steps ? p->no_return + 1 : p->steps;
+	int64_t trips = TRIPS_LOGIN + (p->acks > 0 ? TRIPS_REPLICA : 0),
+		trip_us = 0;
+
+	add_applier(f, c, p->chosen);
+	for (size_t i = 0; i < end; i++) {
+		const struct step *s = &p->step[i];
+
+		/* Parallel branches count once. */
+		if (s->track == 0 || i == 0 || s[-1].track == 0)
+			trips += TRIPS_PER_STEP;
+		if (s->track == 0 && s->verb == DO_STOP_NICELY)
+			add_applier(f, c, p->server[s->server].key);
+	}
+	for (size_t i = 0; i < c->members; i++)
+		if (c->member[i]->health.failures == 0 &&
+		    c->member[i]->health.latency.us > trip_us)
+			trip_us = c->member[i]->health.latency.us;
+	f->within = DUR_US(c->noticed.us + trips * trip_us + f->backlog.us);
+	f->within_hung = DUR_US(f->within.us - c->noticed.us + c->patience.us);
+}
+
+/* Repointing discards the relay log. No backlog takes longer than it took to
+ * grow. */
+dur_t
+estimate_fetch(
+    struct forecast *f, const struct forecast_case *c, const struct member *m)
+{
+	dur_t age;
+
+	if (key_eq(m->in->source_key, f->plan.chosen))
+		return DUR_ZERO;
+	if (record_is_left_behind(c->w->control, m->in->key))
+		age = wall_sub(
+		    c->w->now, record_member(c->w->control, m->in->key)->since);
+	else
+		age = DUR_US(time_to_apply(f, c, m).us - f->backlog.us);
+	return age.us > 0 ? shorter(age, time_by_count(f, c, m)) : DUR_ZERO;
+}
+
+void
+estimate_add_wait(struct forecast *f, struct key server, dur_t wait)
+{
+	if (wait.us > f->backlog.us)
+		f->slowest = server;
+	f->backlog.us += wait.us;
+	f->within.us += wait.us;
+	f->within_hung.us += wait.us;
+}
+
+void
+estimate_check_duration(struct forecast *f)
+{
+	if (!f->fails_over || f->backlog.us <= TOLERABLE_WAIT.us)
+		return;
+	forecast_add(f, CONCERN_SLOW_FAILOVER, f->slowest,
+	    arena_printf(&f->arena,
+		"would have to catch up first, so a failover would block "
+		"writes for about %" PRId64 " s",
+		f->within.us / DUR_S(1).us),
+	    "");
+	f->fails_over = false;
+}
