@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "control/control_table.h"
+#include "control/named_token.h"
 #include "control/owner.h"
 #include "control/token.h"
 
@@ -64,9 +65,19 @@ control_operator_lock(const struct control *c, struct key key)
 	return m != NULL && m->holder[0] == '\0' ? m : NULL;
 }
 
+const struct control_promotion_ban *
+control_promotion_ban(const struct control *c, struct key key)
+{
+	return ROW_FIND(c, promotion_ban, .key = key);
+}
+
 const struct control_candidate *
 control_candidate(const struct control *c, struct key key)
 {
+	static const struct control_candidate banned = { .rule = RULE_MUST_NOT };
+
+	if (control_promotion_ban(c, key) != NULL)
+		return &banned;
 	return ROW_FIND(c, candidate, .key = key);
 }
 
@@ -224,9 +235,17 @@ bool
 control_token_valid(const struct control *c, const char *public,
     const char *secret, wall_t now, dur_t life)
 {
+	const struct control_named_token *named = named_token_find(c, public);
 	const struct control_token *row;
 	struct arena a = { 0 };
 
+	if (named_token_is_secret(secret)) {
+		bool valid = same_secret(named != NULL ? named->hash : "",
+		    token_cookie_key(public, secret, &a));
+
+		arena_fini(&a);
+		return valid;
+	}
 	if (token_is_hashing(c)) {
 		public = token_cookie_key(public, secret, &a);
 		secret = TOKEN_HASHED;

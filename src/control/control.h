@@ -180,6 +180,9 @@ const struct control_maintenance *control_maintenance(const struct control *c,
 /* The lock of begin-maintenance, not that of an operation. c may be NULL. */
 const struct control_maintenance *control_operator_lock(const struct control *c,
     struct key key);
+const struct control_promotion_ban *control_promotion_ban(const struct control *c,
+    struct key key);
+/* For a server with a promotion ban, a row that has only the rule must_not. */
 const struct control_candidate *control_candidate(const struct control *c,
     struct key key);
 /* All members of the raft group are to know it. */
@@ -220,7 +223,7 @@ const struct control_equivalence *control_equivalent(const struct control *c,
 bool control_recoveries_disabled(const struct control *c);
 /* That owner (owner.h), or the one of that name, led before another one did. */
 bool control_is_over(const struct control *c, const char *name);
-/* The pair exists and is reentrant or younger than life; in constant time. */
+/* The pair exists and is named, reentrant or younger than life; in constant time. */
 bool control_token_valid(const struct control *c, const char *public,
     const char *secret, wall_t now, dur_t life);
 

@@ -18,6 +18,8 @@ static const struct rule {
 	{ CONTROL_downtime, offsetof(struct control_downtime, end), ENDS },
 	{ CONTROL_maintenance, offsetof(struct control_maintenance, end),
 	    ENDS },
+	{ CONTROL_promotion_ban, offsetof(struct control_promotion_ban, end),
+	    ENDS },
 	{ CONTROL_candidate, offsetof(struct control_candidate, suggested),
 	    LIMIT(candidate) },
 	{ CONTROL_domain, offsetof(struct control_domain, registered),
@@ -67,7 +69,8 @@ end_us(const struct rule *r, const struct command_expire *limits,
 	if (r->table == CONTROL_recovery &&
 	    ((const struct control_recovery *)row)->ended.us == 0)
 		return silence_us(row, limits->process);
-	if (r->table == CONTROL_incident && t->us == 0)
+	if ((r->table == CONTROL_promotion_ban || r->table == CONTROL_incident) &&
+	    t->us == 0)
 		return INT64_MAX;
 	if (r->limit == ENDS)
 		return t->us;

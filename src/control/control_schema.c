@@ -181,7 +181,7 @@ command_describe(struct bin command, struct key *key, const char **cluster,
 	*cluster = "";
 	which = command_open(command, &c, &fields);
 	if (which == COMMANDS || which == COMMAND_token_add ||
-	    which == COMMAND_token_acquire ||
+	    which == COMMAND_token_acquire || which == COMMAND_create_token ||
 	    which == COMMAND_end_other_holders ||
 	    which == COMMAND_lead || which == COMMAND_expire)
 		return false;

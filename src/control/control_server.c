@@ -200,6 +200,24 @@ control_do_register_candidate(struct change *ch,
 	    .suggested = c->at);
 }
 
+enum err_code
+control_do_ban_promotion(struct change *ch, const struct command_ban_promotion *c)
+{
+	enum err_code code = change_check_span(ch, c->duration);
+
+	if (code != ERR_NONE)
+		return code;
+	return CHANGE_PUT(ch, promotion_ban, .key = c->key, .owner = c->owner,
+	    .reason = c->reason, .begin = c->at,
+	    .end = c->duration.us > 0 ? wall_add(c->at, c->duration) : (wall_t){ 0 });
+}
+
+enum err_code
+control_do_allow_promotion(struct change *ch, const struct command_allow_promotion *c)
+{
+	return change_result_uint(ch, CHANGE_TAKE(ch, promotion_ban, .key = c->key));
+}
+
 /* ---- the switch, forgetting ---- */
 
 enum err_code

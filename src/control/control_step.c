@@ -265,6 +265,29 @@ control_do_ack_recoveries(struct change *ch,
 /* ---- what is held off ---- */
 
 enum err_code
+control_do_shorten_block(struct change *ch, const struct command_shorten_block *c)
+{
+	const struct control_recovery *found = control_recovery(ch->c, c->id);
+	enum err_code code = change_check_owner(ch, c->owner);
+	struct command_ack_recoveries failed = { .at = c->at, .cluster = "",
+		.alias = "" };
+	struct control_recovery r;
+	size_t ended;
+
+	if (code != ERR_NONE || found == NULL || found->blocks_until.us <= c->until.us)
+		return code;
+	r = *found;
+	r.blocks_until = c->until;
+	failed.key = key_dup(r.failed, ch->arena);
+	code = change_put(ch, CONTROL_recovery, &r);
+	/* The next failure of that server runs the detection hooks again. */
+	if (code == ERR_NONE)
+		code = change_each(ch, CONTROL_detection, end_detection, &failed,
+		    &ended);
+	return code == ERR_NONE ? recovery_add_step(ch, c->id, c->at, c->why) : code;
+}
+
+enum err_code
 control_do_block_recovery(struct change *ch,
     const struct command_block_recovery *c)
 {

@@ -33,6 +33,8 @@ src_topology_libtopology_a_SOURCES += \
 	%D%/level1_compat.c \
 	%D%/level1_compat.h \
 	%D%/loss.h \
+	%D%/named_token.c \
+	%D%/named_token.h \
 	%D%/owner.c \
 	%D%/owner.h \
 	%D%/record.c \

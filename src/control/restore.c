@@ -13,7 +13,7 @@
 /* Entered by operators, and independent of which server is the primary. */
 static const enum control_table operator_tables[] = { CONTROL_downtime,
 	CONTROL_maintenance, CONTROL_candidate, CONTROL_tag, CONTROL_pool,
-	CONTROL_unresolve };
+	CONTROL_unresolve, CONTROL_promotion_ban };
 
 /* Changed by promotions. An older version would undo their fencing. */
 static const enum control_table history_tables[] = { CONTROL_alias_override,

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The table of named tokens; see named_token.h. */
+#include "config.h"
+
+#include "control/named_token.h"
+
+#include "control/control_change.h"
+
+static const char *const role_names[TOKEN_ROLES] = { "viewer", "operator",
+	"admin" };
+
+const char *
+token_role_name(uint64_t role)
+{
+	return role < TOKEN_ROLES ? role_names[role] : "unknown";
+}
+
+enum token_role
+token_role_named(const char *name)
+{
+	enum token_role role = TOKEN_VIEWER;
+
+	while (role < TOKEN_ROLES && strcmp(role_names[role], name) != 0)
+		role++;
+	return role;
+}
+
+const struct control_named_token *
+named_token_find(const struct control *c, const char *name)
+{
+	return ROW_FIND(c, named_token, .name = name);
+}
+
+enum err_code
+control_do_create_token(struct change *ch, const struct command_create_token *c)
+{
+	if (c->role >= TOKEN_ROLES)
+		return err_set(
+		    ch->err, ERR_INVALID, "the role of the token is unknown");
+	if (named_token_find(ch->c, c->name) != NULL)
+		return err_set(ch->err, ERR_EXISTS,
+		    "The token %s exists. Revoke it, or choose another name",
+		    c->name);
+	return CHANGE_PUT(ch, named_token, .name = c->name, .hash = c->hash,
+	    .role = c->role, .clusters = c->clusters, .by = c->by,
+	    .created = c->at);
+}
+
+enum err_code
+control_do_revoke_token(struct change *ch, const struct command_revoke_token *c)
+{
+	if (!CHANGE_TAKE(ch, named_token, .name = c->name))
+		return err_set(ch->err, ERR_NOT_FOUND,
+		    "There is no token %.80s. To list the tokens: "
+		    "orchestrator-client tokens",
+		    c->name);
+	return ERR_NONE;
+}
