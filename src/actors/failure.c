@@ -131,6 +131,8 @@ rules_of(const struct failure *f)
 		.delay = DUR_MS(c->failover_delay_milliseconds),
 		.brake = { c->failover_brake_limit,
 		    DUR_S(c->failover_brake_window_seconds), f->in_flight },
+		.limit = { c->recovery_period_max_failovers,
+		    DUR_S(c->recovery_period_block_seconds) },
 	};
 }
 

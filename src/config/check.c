@@ -94,6 +94,7 @@ static const struct range {
 	{ CFG_binlog_events_chunk_size, 1, INT_MAX, true },
 	{ CFG_failure_detection_period_block_minutes, 0, INT_MAX, false },
 	{ CFG_recovery_period_block_seconds, 0, INT_MAX, false },
+	{ CFG_recovery_period_max_failovers, 1, 1000, false },
 	{ CFG_consul_max_kvs_per_transaction, 5, 64, true },
 	{ CFG_proxysql_drain_milliseconds, 0, 600000, false },
 	{ CFG_http_threads, 1, 16, false },

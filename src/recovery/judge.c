@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "analysis/rewind.h"
+#include "control/feature.h"
 #include "control/record.h"
 #include "authority/mutant.h"
 
@@ -319,6 +320,23 @@ put(struct judgement *j, enum gate g, const char *why)
 	j->gate[g].why = why != NULL ? why : "";
 }
 
+static const char *
+limit_note(const struct judge_case *c, const struct control_recovery *blocker,
+    struct arena *a)
+{
+	const struct control_cluster_record *r = record_of(c->control, c->failed);
+	const struct failover_limit limit = c->rules.limit;
+
+	if (limit.failovers <= 1 || feature_level(c->control) < FEATURE_4_2 ||
+	    !recovery_replaced_primary(c->control, blocker, r))
+		return NULL;
+	if (failover_limit_next(limit, c->control, r, c->now).us <= c->now.us)
+		return "The block also ends once all servers replicate again";
+	return arena_printf(a, "The limit of %u automatic failovers in %lld s is "
+	    "reached (RecoveryPeriodMaxFailovers)", limit.failovers,
+	    (long long)(limit.period.us / DUR_S(1).us));
+}
+
 static void
 put_blocker(struct judgement *j, const struct judge_case *c, struct arena *a)
 {
@@ -336,8 +354,10 @@ put_blocker(struct judgement *j, const struct judge_case *c, struct arena *a)
 	if (r == NULL)
 		return;
 	j->blocker = r->id;
+	j->limit_note = limit_note(c, r, a);
 	put(j, r->ended.us == 0 ? GATE_RUNNING : GATE_EARLIER,
-	    arena_strdup(a, err.text));
+	    j->limit_note == NULL ? arena_strdup(a, err.text) :
+	    arena_printf(a, "%s. %s", err.text, j->limit_note));
 }
 
 /* true: there is none that counts. */

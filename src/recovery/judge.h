@@ -16,6 +16,7 @@
 #include "control/control.h"
 #include "control/recovery_kind.h"
 #include "recovery/brake.h"
+#include "recovery/failover_limit.h"
 
 enum gate {
 #define GATE(symbol, name, forced, text) GATE_##symbol,
@@ -54,6 +55,7 @@ struct judge_rules {
 	dur_t delay;		  /* FailoverDelayMilliseconds */
 	dur_t reopen_delay;	  /* ReopenDelaySeconds */
 	struct brake brake;
+	struct failover_limit limit;
 };
 
 /* The state of the first server that a conflict names. */
@@ -90,6 +92,8 @@ struct judgement {
 	struct gate_state gate[GATES];
 	enum gate first; /* closed, and counts; GATES: none */
 	uint64_t blocker; /* id of the recovery that RUNNING, EARLIER name; 0 */
+	/* What RecoveryPeriodMaxFailovers means for that block; NULL: nothing. */
+	const char *limit_note;
 };
 
 /* true: it may be recovered.  Every gate is looked at; texts are in a. */
