@@ -7,6 +7,7 @@
 #include <assert.h>
 #include <grp.h>
 #include <pwd.h>
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -14,6 +15,7 @@
 #include <openssl/evp.h>
 
 #include "base/mem.h"
+#include "control/named_token.h"
 
 #define READ_ONLY_USER "readonly" /* of "multi": any password, reads only */
 
@@ -209,24 +211,70 @@ check_proxy(const struct auth *a, const struct auth_in *in,
 	    (in->writes && groups_member(a, out->user));
 }
 
+struct strv
+auth_bearer(struct strv header)
+{
+	static const char scheme[] = "Bearer ";
+	const size_t skip = sizeof scheme - 1;
+
+	if (header.len <= skip || strncasecmp(header.data, scheme, skip) != 0)
+		return (struct strv){ "", 0 };
+	return (struct strv){ header.data + skip, header.len - skip };
+}
+
+/* Copies the two parts of "NAME:SECRET"; false if the value has another form. */
+static bool
+split_token(struct strv value, char name[AUTH_HEADER_MAX],
+    char secret[AUTH_HEADER_MAX])
+{
+	const char *colon = value.len > 0 ? memchr(value.data, ':', value.len) : NULL;
+	int len;
+
+	if (colon == NULL || value.len >= AUTH_HEADER_MAX ||
+	    memchr(value.data, 0, value.len) != NULL)
+		return false;
+	len = (int)(colon - value.data);
+	snprintf(name, AUTH_HEADER_MAX, "%.*s", len, value.data);
+	snprintf(secret, AUTH_HEADER_MAX, "%.*s", (int)value.len - len - 1, colon + 1);
+	return true;
+}
+
 static void
 check_token(const struct auth *a, const struct auth_in *in,
     struct auth_out *out)
 {
-	struct strv value = auth_cookie(in->cookie, AUTH_TOKEN_COOKIE);
-	char text[AUTH_HEADER_MAX];
-	char *colon;
+	char public[AUTH_HEADER_MAX], secret[AUTH_HEADER_MAX];
 
-	if (a->token == NULL || value.len == 0 || value.len >= sizeof text)
-		return;
-	memcpy(text, value.data, value.len);
-	text[value.len] = '\0';
-	colon = strchr(text, ':');
-	if (colon != NULL) {
-		*colon = '\0';
-		out->authorized = a->token(a->token_arg, text, colon + 1);
-	}
-	OPENSSL_cleanse(text, sizeof text);
+	out->authorized = a->token != NULL &&
+	    split_token(auth_cookie(in->cookie, AUTH_TOKEN_COOKIE), public, secret) &&
+	    !named_token_is_secret(secret) && a->token(a->token_arg, public, secret);
+	OPENSSL_cleanse(secret, sizeof secret);
+}
+
+/*
+ * Returns whether a named token decides the request. The cookie of a revoked one
+ * is ignored, so that the browser can sign in again.
+ */
+static bool
+check_named_token(const struct auth *a, const struct auth_in *in,
+    struct auth_out *out)
+{
+	char name[AUTH_HEADER_MAX], secret[AUTH_HEADER_MAX];
+	bool in_header = (split_token(auth_bearer(in->authorization), name, secret) ||
+	    auth_basic_parse(in->authorization, name, secret)) &&
+	    named_token_is_secret(secret);
+	bool presented = in_header ||
+	    (split_token(auth_cookie(in->cookie, AUTH_TOKEN_COOKIE), name, secret) &&
+		named_token_is_secret(secret));
+
+	out->named_token = presented && strlen(name) < AUTH_USER_MAX &&
+	    a->token != NULL && a->token(a->token_arg, name, secret);
+	OPENSSL_cleanse(secret, sizeof secret);
+	out->authorized = out->named_token;
+	out->challenge = in_header && !out->named_token;
+	if (out->named_token)
+		strcpy(out->user, name);
+	return in_header || out->named_token;
 }
 
 void
@@ -242,10 +290,9 @@ auth_check(const struct auth *a, const struct auth_in *in, struct auth_out *out)
 	};
 
 	assert(a->config->rules.auth < MEM_COUNT(check));
-	out->challenge = false;
-	out->authorized = false;
 	out->user[0] = '\0';
-	check[a->config->rules.auth](a, in, out);
+	if (!check_named_token(a, in, out))
+		check[a->config->rules.auth](a, in, out);
 	if (a->config->read_only)
 		out->authorized = false;
 }

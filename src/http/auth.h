@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Who may call, and who may change things: AuthenticationMethod "", basic,
- * multi, proxy and token.  No sockets here, so that a table can test it.
+ * multi, proxy and token.  A named token (control/named_token.h) works with each
+ * of them, as Bearer, Basic or cookie.  No sockets here, so that a table can test it.
  *
  * From: go/http/httpbase.go and go/app/http.go, 3.2.6; differences are in
  * doc/migration.md.
@@ -38,6 +39,7 @@ struct auth_out {
 	bool challenge;	 /* answer 401 and ask for credentials */
 	bool authorized; /* may change things; only looked into when in->writes */
 	char user[AUTH_USER_MAX]; /* "" when unknown */
+	bool named_token; /* the user is one, and its role limits "authorized" */
 };
 
 /* One per thread: asking the system for groups is slow, so it is remembered. */
@@ -67,6 +69,9 @@ bool auth_same(const char *a, size_t a_len, const char *b, size_t b_len);
 /* "Basic dXNlcjpwYXNz"; false when it is not that. Both are NUL-terminated. */
 bool auth_basic_parse(struct strv header, char user[AUTH_USER_MAX],
     char password[AUTH_HEADER_MAX]);
+
+/* What follows "Bearer "; empty for another scheme. */
+struct strv auth_bearer(struct strv header);
 
 /* The value of one cookie: "" when absent; the first one counts. */
 struct strv auth_cookie(struct strv header, const char *name);

@@ -137,19 +137,27 @@ is_token(const char *json, size_t len)
 	return colons == 1;
 }
 
+void
+http_set_token_cookie(struct thread *t, h2o_req_t *req, struct strv token)
+{
+	const size_t room = AUTH_HEADER_MAX + 200;
+	char *text = h2oc_pool_alloc(&req->pool, room);
+
+	snprintf(text, room, AUTH_TOKEN_COOKIE "=%.*s; Path=/; Max-Age=%lld; "
+	    "HttpOnly; SameSite=Lax%s", (int)token.len, token.data,
+	    token.len == 0 ? 0 :
+	    (long long)http_thread_config(t)->access_token_expiry_minutes * 60,
+	    t->http->tls != NULL ? "; Secure" : "");
+	http_header_add(req, "set-cookie", text);
+}
+
 static void
 send_cookie(struct call *call, const struct op_reply *r)
 {
 	h2o_req_t *req = call->req;
 	struct thread *t = call->conn->thread;
-	const size_t room = AUTH_HEADER_MAX + 200;
-	char *text = h2oc_pool_alloc(&req->pool, room);
 
-	snprintf(text, room, AUTH_TOKEN_COOKIE "=%.*s; Path=/; Max-Age=%lld; "
-	    "HttpOnly; SameSite=Lax%s", (int)r->len - 2, r->body + 1,
-	    (long long)http_thread_config(t)->access_token_expiry_minutes * 60,
-	    t->http->tls != NULL ? "; Secure" : "");
-	http_header_add(req, "set-cookie", text);
+	http_set_token_cookie(t, req, (struct strv){ r->body + 1, r->len - 2 });
 	http_header_add(req, "location", t->http->web_location);
 	http_send_text(req, 302, "");
 }

@@ -186,11 +186,10 @@ is_cross_site(h2o_req_t *req)
 }
 
 static void
-authorize(struct thread *t, h2o_req_t *req, bool writes, struct auth_out *out)
+authorize_as(struct thread *t, const struct auth_in *in, struct auth_out *out)
 {
-	const struct config *config = http_thread_config(t);
 	struct auth a = {
-		.config = config,
+		.config = http_thread_config(t),
 		.groups = &t->groups,
 		.now = { (int64_t)h2o_now(t->loop) * 1000 },
 		.token = t->http->arg.token,
@@ -198,23 +197,21 @@ authorize(struct thread *t, h2o_req_t *req, bool writes, struct auth_out *out)
 		    ? t->http->arg.token_arg
 		    : t->ops,
 	};
-	struct auth_in in = { { "", 0 }, { "", 0 }, { "", 0 }, writes };
 
-	switch (config->rules.auth) {
-	case AUTH_BASIC:
-	case AUTH_MULTI:
-		in.authorization = http_header_value(req, "authorization");
-		break;
-	case AUTH_PROXY:
+	auth_check(&a, in, out);
+}
+
+static void
+authorize(struct thread *t, h2o_req_t *req, bool writes, struct auth_out *out)
+{
+	const struct config *config = http_thread_config(t);
+	struct auth_in in = { http_header_value(req, "authorization"),
+		token_cookie_header(req), { "", 0 }, writes };
+
+	if (config->rules.auth == AUTH_PROXY)
 		in.proxy_user = header_value_any_case(req,
 		    config->auth_user_header);
-		break;
-	case AUTH_TOKEN:
-		in.cookie = token_cookie_header(req);
-		break;
-	case AUTH_NONE: break;
-	}
-	auth_check(&a, &in, out);
+	authorize_as(t, &in, out);
 }
 
 static bool
@@ -251,6 +248,8 @@ handle_op(struct conn *c, h2o_req_t *req, const struct target *target,
 	if (op != NULL && !denied)
 		fill_call(req, op, &(struct op_who){ who.authorized, who.user,
 		    "" });
+	if (op != NULL && who.named_token)
+		op_restrict_to_token(op);
 	/* A proxy with wrong credentials keeps stale routing, which is reported. */
 	if (op != NULL && denied && op_is_proxy_check(op) &&
 	    req->path.len + req->entity.len <= PUBLIC_PATH_MAX) {
@@ -285,6 +284,25 @@ handle_op(struct conn *c, h2o_req_t *req, const struct target *target,
 		ops_close(op);
 }
 
+/* Stores the named token of a Bearer header in a cookie; without one, signs out. */
+static void
+sign_in(struct thread *t, h2o_req_t *req)
+{
+	struct strv token = auth_bearer(http_header_value(req, "authorization"));
+	struct auth_out who;
+
+	authorize_as(t, &(struct auth_in){ http_header_value(req, "authorization"),
+	    { "", 0 }, { "", 0 }, false }, &who);
+	if (is_cross_site(req))
+		http_send_text(req, 403, CROSS_SITE);
+	else if (token.len > 0 && !who.named_token)
+		http_send_text(req, 403, "The token is unknown or was revoked\n");
+	else {
+		http_set_token_cookie(t, req, token);
+		http_send_text(req, 200, "");
+	}
+}
+
 /*
  * ?publicToken=T: whoever has the public part and is the first gets the secret
  * one.  From: go/http/web.go (AccessToken), 3.2.6.
@@ -297,7 +315,9 @@ handle_token(struct conn *c, h2o_req_t *req, enum method method)
 	struct auth_out who;
 
 	authorize(t, req, false, &who);
-	if (who.challenge)
+	if (method == METHOD_POST && req->query_at == SIZE_MAX)
+		sign_in(t, req);
+	else if (who.challenge)
 		http_send_challenge(req);
 	else if (method != METHOD_GET)
 		http_send_not_allowed(req, "GET", "");

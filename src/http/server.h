@@ -155,6 +155,8 @@ const char *http_original_client(h2o_req_t *req, const char *peer);
 /* Run op, which has all its arguments, and send what it answers. */
 void http_call_run(struct conn *c, h2o_req_t *req, struct op_call *op,
     bool makes_cookie);
+/* An empty token removes the cookie. */
+void http_set_token_cookie(struct thread *t, h2o_req_t *req, struct strv token);
 /* Free what was answered to clients that had gone. */
 void http_calls_reap(struct thread *t);
 /* Answer 503 to all that still wait. */

@@ -11,6 +11,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "ops/access.h"
 #include "ops/route.h"
 
 struct op_call *
@@ -277,10 +278,12 @@ check_dry_run(const struct op_call *c, struct err *err)
 }
 
 enum err_code
-op_admit(const struct op_call *c, struct err *err)
+op_admit(struct op_call *c, struct err *err)
 {
 	enum err_code code = check_dry_run(c, err);
 
+	if (code == ERR_NONE)
+		code = access_check(c, err);
 	if (code == ERR_NONE && (c->op->flags & OP_WRITE) && !c->authorized &&
 	    !op_dry_run(c))
 		return err_set(err, ERR_DENIED, "Unauthorized");

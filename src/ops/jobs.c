@@ -285,12 +285,8 @@ op_run_restart_server(struct op_call *c)
 	const struct control_cluster_record *r;
 	struct found f;
 
-	if (feature_level(view_control(c)) < FEATURE_4_2)
-		reply_error(c,
-		    "%s needs feature level %d. Upgrade all nodes first",
-		    c->op->name, FEATURE_4_2);
-	else if (view_server_arg(c, &f) &&
-		 (r = view_record_required(c, f.m->in->key)) != NULL)
+	if (order_has_level(c, FEATURE_4_2) && view_server_arg(c, &f) &&
+	    (r = view_record_required(c, f.m->in->key)) != NULL)
 		request(c, &(struct msg_job_request){ .kind = JOB_RESTART,
 			       .cluster = r->id,
 			       .host = f.m->in->key.host,

@@ -11,6 +11,7 @@ src_ops_libops_a_SOURCES = \
 	%D%/route.h %D%/route.c \
 	%D%/view.h %D%/view.c %D%/cluster_view.c \
 	%D%/order.h %D%/order.c \
+	%D%/access.h %D%/access.c \
 	%D%/ack.c \
 	%D%/admin.c \
 	%D%/analysis.c \
@@ -60,6 +61,7 @@ src_ops_libops_a_SOURCES = \
 	%D%/routing.h %D%/routing.c \
 	%D%/status.c \
 	%D%/tags.c \
+	%D%/tokens.c \
 	%D%/topology.c
 LIBS_OPS = src/ops/libops.a src/actors/libactors.a \
 	src/recovery/librecovery.a src/plan/libplan.a $(LIBS_STORE) \

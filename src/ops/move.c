@@ -14,6 +14,7 @@
 #include "actors/world_board.h"
 #include "analysis/primary_alert.h"
 #include "base/wire.h"
+#include "ops/access.h"
 #include "ops/record_view.h"
 #include "plan/rules/semi.h"
 #include "authority/authority.h"
@@ -377,7 +378,7 @@ look_at_unknown(struct op_call *c, struct move *v)
 	for (size_t i = 0; i < 2; i++) {
 		if (key_is_none(key[i]) || is_known(c, key[i]))
 			continue;
-		if (!c->authorized || !key_valid(key[i])) {
+		if (!access_covers(c, NULL) || !key_valid(key[i])) {
 			reply_error(c, "Cannot read instance: %s:%u",
 			    key[i].host, key[i].port);
 			return false;

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "ops/call.h"
+#include "ops/access.h"
 
 const struct op op_table[] = {
 #define OP(symbol, name, flags, group, paths, help) \
@@ -50,7 +50,8 @@ manual_row(struct buf *b, const struct op *op)
 	}
 	buf_printf(b, "        %s.\n", op->help);
 	if (op->flags & OP_WRITE)
-		buf_str(b, "        Requires write access.\n");
+		buf_printf(b, "        Requires write access (%s).\n",
+		    token_role_name(access_role(op)));
 	if (op->flags & OP_PLAN)
 		buf_str(b, "        ?dry-run=true returns the plan without "
 		    "running it.\n");

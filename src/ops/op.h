@@ -34,12 +34,13 @@ enum op_flags {
 	OP_LOCKS = 1 << 5,   /* a running daemon must know of it at once */
 	OP_PUBLIC = 1 << 6,  /* is answered without a password */
 	OP_LEADER = 1 << 7,  /* raft followers always pass it to the leader */
+	OP_ADMIN = 1 << 8,   /* needs the role admin; see access.h */
 	OP_RECOVERS = OP_WRITE | OP_PROXIED | OP_PLAN | OP_ALONE,
 };
 
 _Static_assert(OP_WRITE + OP_PROXIED + OP_SAFE + OP_PLAN + OP_ALONE + OP_LOCKS +
-    OP_PUBLIC + OP_LEADER == (OP_WRITE | OP_PROXIED | OP_SAFE | OP_PLAN |
-    OP_ALONE | OP_LOCKS | OP_PUBLIC | OP_LEADER),
+    OP_PUBLIC + OP_LEADER + OP_ADMIN == (OP_WRITE | OP_PROXIED | OP_SAFE | OP_PLAN |
+    OP_ALONE | OP_LOCKS | OP_PUBLIC | OP_LEADER | OP_ADMIN),
     "two operation flags share a bit");
 
 /* Most calls one port has under way; more are answered "busy". */
@@ -92,6 +93,8 @@ struct op_who {
 	const char *client;    /* address, for the audit; copied */
 };
 void op_who_set(struct op_call *call, const struct op_who *who);
+/* After op_who_set(): the user is a named token, whose role and clusters apply. */
+void op_restrict_to_token(struct op_call *call);
 /* For /api/headers: name and value pairs, copied. */
 void op_header_add(struct op_call *call, const char *name, size_t name_len,
     const char *value, size_t value_len);
@@ -107,7 +110,7 @@ void op_proxy_check_denied(struct op_call *call);
  * The one check of a call's authorization and of its query parameters.
  * ops_start() applies it; a node that forwards the call must apply it first.
  */
-enum err_code op_admit(const struct op_call *call, struct err *err);
+enum err_code op_admit(struct op_call *call, struct err *err);
 
 struct op_reply {
 	int status;		  /* HTTP */

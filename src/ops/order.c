@@ -6,11 +6,23 @@
 
 #include <assert.h>
 
+#include "control/feature.h"
+
 /* A call's memo between the parts of an order. */
 struct order {
 	struct key key;
 	void (*fn)(struct op_call *c, struct key key);
 };
+
+bool
+order_has_level(struct op_call *c, unsigned level)
+{
+	if (feature_level(view_control(c)) >= level)
+		return true;
+	reply_error(c, "%s needs feature level %u. Upgrade all nodes first",
+	    c->op->name, level);
+	return false;
+}
 
 void
 order_send(struct op_call *c, struct buf *command, op_answer_fn *fn)

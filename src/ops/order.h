@@ -16,6 +16,9 @@
 		order_send((c), &order_, (fn)); \
 	} while (0)
 
+/* Whether all nodes have that feature level. false: the error was answered. */
+bool order_has_level(struct op_call *c, unsigned level);
+
 /* Takes the command's bytes over. */
 void order_send(struct op_call *c, struct buf *command, op_answer_fn *fn);
 

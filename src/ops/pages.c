@@ -10,6 +10,7 @@
 
 #include "actors/state/reader.h"
 #include "actors/world_board.h"
+#include "ops/access.h"
 #include "ops/view.h"
 
 void
@@ -22,6 +23,8 @@ op_run_session(struct op_call *c)
 	json_obj(w);
 	json_kstr(w, "User", c->user);
 	json_kbool(w, "Authorized", c->authorized);
+	json_key(w, "Token");
+	named_token_json(c, w, c->token);
 	json_kstr(w, "WebMessage", config->web_message);
 	json_kstr(w, "RemoveTextFromHostnameDisplay",
 	    config->remove_text_from_hostname_display);

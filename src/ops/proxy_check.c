@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "actors/consensus/current.h"
+#include "ops/access.h"
 #include "ops/record_view.h"
 #include "ops/routing.h"
 
@@ -69,11 +70,11 @@ record_of_servers(struct op_call *c, uint64_t id)
 }
 
 static bool
-is_trusted(struct op_call *c)
+is_trusted(struct op_call *c, const struct control_cluster_record *r)
 {
 	const struct config_shared *s = config_ref(op_ctx(c));
 	const struct str_list *addresses = &s->config->proxy_check_addresses;
-	bool trusted = c->authorized;
+	bool trusted = access_covers(c, r);
 
 	for (size_t i = 0; i < addresses->count; i++)
 		trusted |= strcmp(addresses->item[i], c->client) == 0;
@@ -101,7 +102,7 @@ record_check(struct op_call *c, const struct control_cluster_record *r,
 	    .port = port <= PORT_MAX ? (uint32_t)port : 0,
 	    .servers = checked_servers(c),
 	    .listed = c->op->run == op_run_check_proxy, .rejection = rejection,
-	    .trusted = is_trusted(c));
+	    .trusted = is_trusted(c, r));
 }
 
 void

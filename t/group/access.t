@@ -9,6 +9,7 @@ use lib ($ENV{top_srcdir} || '.') . '/t/lib';
 use Group;
 use HTTP::Tiny;
 use MIME::Base64 qw(encode_base64);
+use Routes;
 use Test::More;
 
 plan skip_all => Daemon::missing() if Daemon::missing();
@@ -22,20 +23,7 @@ sub value_for {
 	    : $name =~ /^(?:addr|node|cluster\w+)$/ ? "127.0.0.1:$closed" : 1;
 }
 
-sub changing_routes {
-	my $def = Topology::read_file(($ENV{top_srcdir} || '.') . '/src/ops/ops.def');
-	my @routes;
-	my @rows = $def =~ /^OP\((.*?")\)$/msg;
-	is(scalar @rows, scalar(() = $def =~ /^OP\(/mg), 'all rows of ops.def are read');
-	for my $row (@rows) {
-		my ($flags, $paths) = $row =~ /^\w+,\s*"[^"]+",\s*([^,]+),\s*"[^"]+",((?:\s*"[^"]*")+),/
-		    or die "cannot parse $row\n";
-		next if $flags =~ /OP_SAFE/;
-		push @routes, map { s/:(\w+)/value_for($1)/ger } split ' ', $paths =~ s/"\s*"|"//gr;
-	}
-	return @routes;
-}
-my @routes = changing_routes();
+my @routes = map { $_->{path} =~ s/:(\w+)/value_for($1)/ger } grep { $_->{flags} !~ /OP_SAFE/ } Routes::all();
 cmp_ok(scalar @routes, '>', 130, 'they have many changing routes');
 # These move the leadership; each is called last, on a node in a known role.
 my $ELECTION = qr/^(?:reelect|grab-election|raft-yield)/;

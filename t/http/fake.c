@@ -715,7 +715,7 @@ op_is_forwarded(const struct op *op)
 }
 
 enum err_code
-op_admit(const struct op_call *call, struct err *err)
+op_admit(struct op_call *call, struct err *err)
 {
 	(void)call;
 	(void)err;
@@ -747,6 +747,13 @@ op_who_set(struct op_call *call, const struct op_who *who)
 	call->authorized = who->authorized;
 	snprintf(call->user, sizeof call->user, "%s", who->user);
 	snprintf(call->client, sizeof call->client, "%s", who->client);
+}
+
+/* This server has no named tokens; t/group/roles.t covers those. */
+void
+op_restrict_to_token(struct op_call *call)
+{
+	call->authorized = false;
 }
 
 /* No operation here is a proxy's check; t/real/haproxy_stale.t covers those. */

@@ -102,6 +102,8 @@ sub roll {
 	push @cookies, exchange($new, $public[1]);
 	works_on('a cookie works on both releases', $_, $g->nodes) for @cookies;
 	ok($g->same, 'both releases have the same state');
+	like(HTTP::Tiny->new->get($new->url . '/api/create-token/ann/viewer', { headers => { Cookie => "access-token=$cookies[0]" } })
+	    ->{content}, qr/needs feature level 4|^404 page/, 'no named token is issued yet') if Upgrade::level_of($release) < 4;
 	restart($_) for @old;
 	reaches_level($Upgrade::LEVEL, $g->nodes);
 	await_ready($g);
