@@ -9,6 +9,7 @@ src_recovery_librecovery_a_SOURCES += \
 	%D%/reconcile.h \
 	%D%/reconcile_adopt.c \
 	%D%/reconcile_baseline.c \
+	%D%/reconcile_block.c \
 	%D%/reconcile_conflict.c \
 	%D%/reconcile_durability.c \
 	%D%/reconcile_fence.c \

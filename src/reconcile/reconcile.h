@@ -11,6 +11,7 @@
 #include "control/record.h"
 #include "control/recovery_kind.h"
 #include "plan/plan.h"
+#include "recovery/failover_limit.h"
 
 struct reconcile_policy {
 	bool noop;		   /* -noop */
@@ -25,6 +26,7 @@ struct reconcile_policy {
 	bool restart_replicas;	   /* RestartInterruptedReplicas */
 	bool repair_semi_sync;	   /* RepairSemiSyncSettings */
 	uint64_t reloads;	   /* of the configuration */
+	struct failover_limit limit;
 };
 
 /* Probes and a position of the primary that confirm a step of durability.h. */

@@ -39,6 +39,7 @@ add_block(struct status *s, struct key root)
 	static const char failed[] =
 	    "has failed. Acknowledging it allows the next attempt at once, but "
 	    "does not remove the cause of that failure";
+	const char *note = s->f->judgement.limit_note;
 	char until[WALL_TEXT_MAX] = "";
 
 	if (r != NULL)
@@ -47,9 +48,10 @@ add_block(struct status *s, struct key root)
 	    arena_printf(&s->f->arena, "%s -r reviewed",
 		forecast_command(s->f, "ack-cluster-recoveries", root)),
 	    "Automatic failover is blocked until %s, because recovery %" PRIu64
-	    " %s",
+	    " %s%s%s",
 	    until, s->f->judgement.blocker,
-	    r != NULL && !r->successful ? failed : "has not been acknowledged");
+	    r != NULL && !r->successful ? failed : "has not been acknowledged",
+	    note != NULL ? ". " : "", note != NULL ? note : "");
 }
 
 static void

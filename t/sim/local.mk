@@ -143,6 +143,7 @@ TESTS += %D%/mutants.t
 t_sim_mutants_t_SOURCES = %D%/mutants.c %D%/scenario.c %D%/scenario.h \
 	%D%/scenario_gate.c %D%/scenario_history.c %D%/scenario_operator.c %D%/scenario_repair.c \
 	%D%/scenario_durability.c %D%/scenario_facts.c src/reconcile/durability.c \
+	%D%/scenario_block.c \
 	src/recovery/judge.c src/reconcile/reconcile.c \
 	src/reconcile/reconcile_adopt.c src/reconcile/reconcile_conflict.c \
 	src/authority/write_gate.c

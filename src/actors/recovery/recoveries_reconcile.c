@@ -265,6 +265,8 @@ policy_of(struct ctx *ctx, const struct world_board *b, struct key primary)
 		.rejoin_for_semi_sync = c->rejoin_for_semi_sync,
 		.restart_replicas = c->restart_interrupted_replicas,
 		.repair_semi_sync = c->repair_semi_sync_settings,
+		.limit = { c->recovery_period_max_failovers,
+		    DUR_S(c->recovery_period_block_seconds) },
 		.reloads = shared->reloads };
 }
 
