@@ -19,9 +19,9 @@ is_healed(const struct pass *p)
 
 		if (s->row->role != ROLE_RELEASED &&
 		    (s->row->role != ROLE_REPLICA || !s->seen ||
-			!s->in->sql_running ||
+			!instance_is_running(s->in) ||
 			server_hold(p->c, s->key) != HOLD_NONE ||
-			!pass_receives_from(p, s->m, &p->primary)))
+			pass_top(p, s->m) != p->primary.m))
 			return false;
 	}
 	return pass_count_replicas(p, false) > 0;

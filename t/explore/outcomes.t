@@ -1616,6 +1616,13 @@ scenario 'set-writeable names the replica that a restarted primary waits for', [
 	$c->run('rows 3');
 }, sub { $_[0]->status->{Writable} }, 5;
 
+scenario 'the estimate includes the backlog of a former primary that would have to rejoin', [@RECOMMENDED], sub {
+	my ($c) = @_;
+	$c->run('idle; polls 2; kill a; await-failover; start a; polls 5; acknowledge');
+	$c->{first_estimate} = $c->verdict->{Seconds};
+	$c->run('busy; rows 200; polls 2');
+}, sub { $_[0]->verdict->{Seconds} > $_[0]{first_estimate} + 0.9 }, 0 if $backend eq 'Explore::Sim';
+
 scenario 'a replica whose gtid_slave_pos is an errant GTID is not offered a rejoin', [ flavor => 'mariadb', servers => 4 ],
     'detach d; stop-replica c; write c; repoint c d; rows 5; idle; switchover b; stop-replica c; polls 5', sub {
 	my ($stopped) = grep { $_->{Code} eq 'replication-stopped' && $_[0]->named($_->{Server}) eq 'c' } @{ $_[0]->status->{Conditions} };

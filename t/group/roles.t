@@ -19,7 +19,7 @@ plan skip_all => Daemon::missing() if Daemon::missing();
 my %FLEET_ADMIN = map { $_ => 1 } qw(create-token tokens revoke-token reload-configuration reload-cluster-alias
     restore grab-election reelect raft-snapshot raft-yield raft-yield-hint raft-add-peer raft-remove-peer
     disable-global-recoveries enable-global-recoveries release-failover-brake ack-all-recoveries
-    reset-hostname-resolve-cache set-cluster-alias);
+    test-webhooks reset-hostname-resolve-cache set-cluster-alias);
 my %CLUSTER_ADMIN = map { $_ => 1 } qw(set-cluster-policy reset-cluster-policy forget-cluster saved-transactions
     delete-saved-transactions);
 my %FLEET_OPERATOR = map { $_ => 1 } qw(register-hostname-unresolve deregister-hostname-unresolve);

@@ -8,7 +8,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "analysis/primary_alert.h"
 #include "analysis/rewind.h"
 #include "plan/rules/outside_successor.h"
 #include "plan/rules/preflight.h"
@@ -433,7 +432,7 @@ why_loss_possible(const struct survey *s, const struct surveyed *x)
 	 * them. */
 	if (x == s->candidate && s->donor != NULL &&
 	    !may_is_mariadb(x->m->in) && !x->m->in->read_only &&
-	    alert_commits_blocked(x->m->in))
+	    x->m->in->semi_sync_source_status)
 		return plan_text(s->m->p,
 		    "cannot fetch from %s if it has commits that wait for "
 		    "semi-sync",
