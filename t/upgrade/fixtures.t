@@ -27,8 +27,10 @@ sub is_whole {
 	my ($d, $dir) = @_;
 	my $old = JSON::PP::decode_json(Topology::read_file("$dir/responses.json"));
 	for my $path (sort keys %{$old}) {
-		is_deeply(known_fields(scalar $d->get("/api/$path"), $old->{$path}),
-		    $old->{$path}, "$path is unchanged");
+		my $new = $d->get("/api/$path");
+		# Later releases append their per-cluster keys.
+		splice @{ $new->{Settings} }, scalar @{ $old->{$path}{Settings} } if $path =~ /^cluster-policy/xms;
+		is_deeply(known_fields($new, $old->{$path}), $old->{$path}, "$path is unchanged");
 	}
 	is(scalar @{ $d->get('/api/all-instances') }, 4, 'all servers are known');
 	is($d->get('/api/master/shop')->{Key}{Port}, 3302, 'the alias leads to b');
