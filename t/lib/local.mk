@@ -2,6 +2,7 @@
 # The test driver, and its own tests.
 EXTRA_DIST += %D%/supervise %D%/allowed-skips %D%/BusyMoves.pm t/default-tests
 EXTRA_DIST += %D%/BusyCluster.pm %D%/DistantTrial.pm %D%/Traits.pm %D%/Hosts.pm %D%/host-systemctl
+EXTRA_DIST += %D%/Routes.pm
 dist_check_SCRIPTS += t/supervise.t
 TESTS += t/supervise.t
 

@@ -367,6 +367,9 @@ test_control(void)
 	c = back;
 	DO(c, note_saved, .at = AT(6), .job = 1, .node = "n1", .gtids = "0-1-9");
 	DO(c, note_lossless, .at = AT(6), .key = k, .log = "binlog.000001");
+	DO(c, raise_level, .at = AT(6), .level = 4);
+	DO(c, create_token, .at = AT(6), .name = "ann", .hash = "h", .clusters = "1");
+	DO(c, ban_promotion, .at = AT(6), .key = k, .reason = "backups");
 	for (unsigned t = 0; t < CONTROL_TABLES; t++)
 		empty += control_count(c, (enum control_table)t) == 0;
 	store_begin(s, &err);
