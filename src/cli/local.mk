@@ -17,7 +17,7 @@ orchestrator_SOURCES = \
 	%D%/raft_recover.c \
 	%D%/remote.c %D%/remote.h \
 	%D%/serve.c %D%/serve.h \
-	%D%/setup.c %D%/setup.h %D%/setup_advice.c %D%/setup_inspect.c \
+	%D%/setup.c %D%/setup.h %D%/setup_advice.c %D%/setup_config.c %D%/setup_inspect.c \
 	%D%/snapshot.c %D%/snapshot.h %D%/snapshot_read.c \
 	%D%/syslog.c %D%/time_of_day.c %D%/syslog.h
 orchestrator_LDADD = $(LIBS_HTTP) $(LIBS_OPS) $(MARIADB_LIBS) $(CURL_LIBS) \

@@ -145,9 +145,10 @@ run_word(const struct flags *f, const struct config_source *source)
 	if (strcmp(word, "setup") == 0)
 		return setup_run(f);
 	if (flags_given(f, "user") || flags_given(f, "defaults-file") ||
-	    flags_given(f, "account-host") || flags_given(f, "apply")) {
-		fputs("orchestrator: -user, -defaults-file, -account-host and "
-		    "-apply are only for \"orchestrator setup\"\n", stderr);
+	    flags_given(f, "account-host") || flags_given(f, "apply") ||
+	    flags_given(f, "auto-rebuild")) {
+		fputs("orchestrator: -user, -defaults-file, -account-host, -apply "
+		    "and -auto-rebuild are only for \"orchestrator setup\"\n", stderr);
 		return 2;
 	}
 	if (*f->command != '\0' && f->words == (cli ? 1 : 0))

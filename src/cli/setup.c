@@ -5,10 +5,12 @@
 #include "cli/setup.h"
 
 #include <fcntl.h>
+#include <jansson.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/random.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -26,6 +28,7 @@ enum {
 	DEFAULT_PORT = 3306,
 	RANDOM_CHARACTERS = 24, /* a replication password has at most 32 */
 	LOGIN_TRIES = 50,
+	ANSWER_MAX = 80,
 	LOGIN_PAUSE_NS = 200 * 1000 * 1000,
 };
 
@@ -53,10 +56,6 @@ check_arguments(const struct flags *f, struct err *err)
 	if (f->account_host[0] == '\0' || strchr(f->account_host, '\n') != NULL)
 		return err_set(err, ERR_INVALID,
 		    "-account-host must be a host name or a pattern");
-	if (f->file[0] != '\0' && !f->force && access(f->file, F_OK) == 0)
-		return err_set(err, ERR_EXISTS,
-		    "%s exists. With -force, it is renamed to %s.old", f->file,
-		    f->file);
 	return ERR_NONE;
 }
 
@@ -90,6 +89,34 @@ read_login(struct setup *s, const struct flags *f, struct err *err)
 	return ERR_NONE;
 }
 
+/* A rebuild replaces the data of a server, so it is never on by default. */
+static void
+choose_rebuild(struct setup *s, const struct flags *f)
+{
+	char answer[ANSWER_MAX];
+
+	if (flags_given(f, "auto-rebuild")) {
+		s->rebuild = f->auto_rebuild ? REBUILD_ON : REBUILD_OFF;
+		return;
+	}
+	if (s->file[0] == '\0' || setup_has_key(s, CFG_auto_rebuild) ||
+	    !isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
+		return;
+	fputs("A former primary can return with transactions that no client "
+	      "saw committed.\n"
+	      "orchestrator can save them to a file, and replace ALL DATA of "
+	      "that server\n"
+	      "by a copy of another.\n"
+	      "Enable automatic rebuilds? [y/N] ",
+	    stderr);
+	if (fgets(answer, sizeof answer, stdin) != NULL)
+		s->rebuild = strcasecmp(answer, "y\n") == 0 ||
+				     strcasecmp(answer, "yes\n") == 0
+				 ? REBUILD_ON
+				 : REBUILD_OFF;
+	fputc('\n', stderr);
+}
+
 /* ---- accounts ---- */
 
 /* The suffix satisfies the password validation plugins. */
@@ -107,27 +134,15 @@ random_password(struct setup *s)
 	return arena_printf(&s->arena, "%.*s-Az7", RANDOM_CHARACTERS, text);
 }
 
-/* From the file that is replaced, which may have the only copy; or NULL. */
-static const char *
-previous_password(struct setup *s, const char *user)
+/* Each statement is one line, and JSON needs UTF-8. */
+static bool
+is_one_line(const char *text)
 {
-	struct err ignored = ERR_INIT;
-	struct config *c =
-	    s->file[0] != '\0'
-		? config_load(
-		      &(struct config_source){ .file = s->file }, &ignored)
-		: NULL;
-	const char *password = "";
+	json_t *value = json_string(text);
+	bool valid = value != NULL && strpbrk(text, "\r\n") == NULL;
 
-	if (c == NULL)
-		return NULL;
-	if (strcmp(c->mysql_topology_user, user) == 0)
-		password = arena_strdup(&s->arena, c->mysql_topology_password);
-	else if (strcmp(c->mysql_replication_user, user) == 0)
-		password =
-		    arena_strdup(&s->arena, c->mysql_replication_password);
-	config_free(c);
-	return password[0] != '\0' ? password : NULL;
+	json_decref(value);
+	return valid;
 }
 
 /* An existing account keeps its password. */
@@ -138,17 +153,21 @@ choose_account(struct setup *s, struct setup_account *a, const char *user,
 	*a = (struct setup_account){ .user = user,
 		.password = environment(variable),
 		.variable = variable };
-	if (a->password != NULL && strpbrk(a->password, "\r\n") != NULL)
-		return err_set(
-		    err, ERR_INVALID, "%s contains a line break", variable);
 	if (setup_query(s, s->primary != NULL ? s->primary : s->server,
 		arena_printf(&s->arena,
 		    "SELECT host FROM mysql.user WHERE user = %s ORDER BY host",
 		    setup_quote(s, user)),
 		&a->hosts, err) != ERR_NONE)
 		return err_wrap(err, "%s must be an administrator", s->user);
-	if (a->password == NULL && a->hosts.rows > 0)
-		a->password = previous_password(s, user);
+	if (a->password == NULL)
+		a->password = setup_previous(
+		    s, a == &s->topology ? CFG_mysql_topology_password
+					 : CFG_mysql_replication_password);
+	if (a->password != NULL && !is_one_line(a->password))
+		return err_set(err, ERR_INVALID,
+		    "the password of %s (%s) contains a line break, or is not "
+		    "UTF-8",
+		    user, variable);
 	if (a->password != NULL)
 		return ERR_NONE;
 	if (a->hosts.rows > 0)
@@ -189,9 +208,14 @@ check_replication_password(struct setup *s)
 static enum err_code
 choose_replication_account(struct setup *s, struct err *err)
 {
-	const char *user = NULL;
+	const char *user = setup_previous(s, CFG_mysql_replication_user);
 	bool readable = true;
 
+	if (user != NULL)
+		return choose_account(
+		    s, &s->replication, user, REPLICATION_PASSWORD, err);
+	if (setup_previous(s, CFG_replication_credentials_query) != NULL)
+		return ERR_NONE;
 	for (size_t i = 0; i < s->servers; i++) {
 		const struct setup_server *server = &s->server[i];
 
@@ -300,7 +324,7 @@ write_configuration(
 	/* NOLINTNEXTLINE(concurrency-mt-unsafe) */
 	const struct passwd *service = getpwnam("orchestrator");
 	const char *old = arena_printf(&s->arena, "%s.old", path);
-	struct stat status;
+	struct stat status = { 0 }, taken;
 	bool written;
 	int fd;
 
@@ -308,7 +332,7 @@ write_configuration(
 		if (!S_ISREG(status.st_mode))
 			return err_set(
 			    err, ERR_INVALID, "%s is not a regular file", path);
-		for (unsigned n = 2; lstat(old, &status) == 0; n++)
+		for (unsigned n = 2; lstat(old, &taken) == 0; n++)
 			old = arena_printf(&s->arena, "%s.old%u", path, n);
 		if (link(path, old) != 0 || unlink(path) != 0)
 			return err_set(err, ERR_IO,
@@ -320,7 +344,11 @@ write_configuration(
 	if (fd < 0)
 		return err_set(err, ERR_IO, "cannot create %s: %m", path);
 	written = write(fd, text->data, text->len) == (ssize_t)text->len;
-	if (service != NULL && geteuid() == 0 &&
+	/* A daemon that runs as another user must still be able to read it. */
+	if (s->is_rerun && fchown(fd, status.st_uid, status.st_gid) == 0)
+		fchmod(fd, status.st_mode & (S_IRWXU | S_IRWXG));
+	if ((!s->is_rerun || (status.st_uid == 0 && status.st_gid == 0)) &&
+	    service != NULL && geteuid() == 0 &&
 	    fchown(fd, 0, service->pw_gid) == 0)
 		fchmod(fd, S_IRUSR | S_IWUSR | S_IRGRP);
 	if (close(fd) != 0 || !written)
@@ -377,9 +405,12 @@ report_next_steps(struct setup *s, struct buf *out)
 	const struct setup_server *p = s->primary;
 
 	buf_str(out,
-	    "\n# 4. Start the daemon. It then fails over automatically\n"
-	    "systemctl enable --now orchestrator\n");
-	if (p != NULL && s->servers > 2 &&
+	    s->is_rerun
+		? "\n# 4. Start the daemon with the new file\nsystemctl "
+		  "restart orchestrator\n"
+		: "\n# 4. Start the daemon. It then fails over automatically\n"
+		  "systemctl enable --now orchestrator\n");
+	if (p != NULL && s->servers > 2 && !setup_manages_semi_sync(s) &&
 	    !setup_has_value(p, "rpl_semi_sync_source_enabled", "ON") &&
 	    !setup_has_value(p, "rpl_semi_sync_master_enabled", "ON"))
 		text_line(out,
@@ -393,7 +424,7 @@ report_next_steps(struct setup *s, struct buf *out)
 		    "commits wait while the primary has no replica. "
 		    "If a replica is missing above, check its server_id and "
 		    "SHOW REPLICA STATUS, and run setup again");
-	if (s->needs_tls)
+	if (s->needs_tls && !setup_has_key(s, CFG_mysql_topology_ssl_ca_file))
 		text_line(&s->warnings,
 		    "The servers require TLS. To verify their certificates, "
 		    "replace "
@@ -422,6 +453,7 @@ report(struct setup *s, const struct flags *f, const struct buf *sql,
 	else
 		buf_printf(&out, "# 3. /etc/orchestrator.conf.json\n%s",
 		    buf_text(configuration));
+	buf_str(&out, buf_text(&s->choices));
 	report_next_steps(s, &out);
 	fputs(buf_text(&out), stdout);
 	buf_fini(&out);
@@ -444,22 +476,25 @@ print_warnings(struct setup *s)
 static enum err_code
 inspect(struct setup *s, const struct flags *f, struct err *err)
 {
-	const char *obstacle;
+	const char *obstacle, *user;
 	struct key first;
 
 	s->file = f->file;
 	if (check_arguments(f, err) != ERR_NONE ||
 	    key_parse(&first, f->word[1], DEFAULT_PORT, &s->arena, err) !=
 		ERR_NONE ||
+	    setup_read_configuration(s, f->force, err) != ERR_NONE ||
 	    read_login(s, f, err) != ERR_NONE)
 		return err->code;
+	user = setup_previous(s, CFG_mysql_topology_user);
 	if (setup_inspect(s, first, err) == ERR_DENIED)
 		text_line(&s->warnings,
 		    "Check -user and its password. The password comes "
 		    "from "
 		    "-defaults-file, MYSQL_PWD or the terminal");
 	if (err->code != ERR_NONE ||
-	    choose_account(s, &s->topology, "orchestrator", TOPOLOGY_PASSWORD,
+	    choose_account(s, &s->topology,
+		user != NULL ? user : "orchestrator", TOPOLOGY_PASSWORD,
 		err) != ERR_NONE ||
 	    choose_replication_account(s, err) != ERR_NONE)
 		return err->code;
@@ -517,9 +552,16 @@ setup_help(void)
 		     "  -apply               run the SQL on the primary\n"
 		     "  -account-host HOST   host of new accounts, such as "
 		     "10.0.%; default: %\n"
-		     "  -file FILE           write the configuration to FILE\n"
-		     "  -force               first rename an existing FILE to "
-		     "FILE.old\n\n"
+		     "  -file FILE           write the configuration to FILE; "
+		     "an existing FILE\n"
+		     "                       keeps its settings, and is copied "
+		     "to FILE.old\n"
+		     "  -force               replace a FILE that is not a "
+		     "valid configuration\n"
+		     "  -auto-rebuild        rebuild diverged former primaries "
+		     "automatically;\n"
+		     "                       -auto-rebuild=false declines "
+		     "without a question\n\n"
 		     "Passwords are generated, unless $" TOPOLOGY_PASSWORD "\n"
 		     "or $" REPLICATION_PASSWORD " is set.\n\n"
 		     "Example:\n"
@@ -537,6 +579,7 @@ setup_run(const struct flags *f)
 
 	arena_init(&s.arena);
 	if (inspect(&s, f, &err) == ERR_NONE) {
+		choose_rebuild(&s, f);
 		setup_account_sql(&s, &sql);
 		setup_configuration(&s, &configuration);
 	}
@@ -551,6 +594,7 @@ setup_run(const struct flags *f)
 	if (err.code != ERR_NONE)
 		fprintf(stderr, "orchestrator setup: %s\n", err.text);
 	setup_disconnect(&s);
+	setup_free_configuration(&s);
 	buf_fini(&sql);
 	buf_fini(&configuration);
 	buf_fini(&s.warnings);

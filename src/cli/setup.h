@@ -8,6 +8,7 @@
 
 #include "base/buf.h"
 #include "cli/flags.h"
+#include "config/conf.h"
 #include "mysql/blocking.h"
 #include "topology/key.h"
 #include "topology/version.h"
@@ -50,7 +51,13 @@ struct setup {
 	bool needs_tls;
 	struct setup_account topology;
 	struct setup_account replication; /* user NULL: none is configured */
-	struct buf warnings;		  /* one per line */
+	/* The keys of the existing file, and then of the new one. */
+	struct json_t *keys;
+	struct config *previous; /* that file; NULL if it cannot be loaded */
+	bool is_rerun; /* that file has a login, so a daemon may be using it */
+	enum { REBUILD_UNDECIDED, REBUILD_OFF, REBUILD_ON } rebuild;
+	struct buf choices;  /* explains each recommended key in a line */
+	struct buf warnings; /* one per line */
 };
 
 /* ---- setup_inspect.c ---- */
@@ -77,6 +84,21 @@ void setup_account_sql(struct setup *s, struct buf *out);
 /* The lines that the server lacks; may add warnings. */
 void setup_options(
     struct setup *s, const struct setup_server *server, struct buf *out);
+bool setup_has_report_host(const struct setup_server *server);
+/* Whether the server would use lossless semi-sync, without a timeout. */
+bool setup_is_lossless(struct setup *s, const struct setup_server *server);
+
+/* ---- setup_config.c ---- */
+
+/* Reads s->file if it exists. With "force", an invalid file counts as empty. */
+enum err_code
+setup_read_configuration(struct setup *s, bool force, struct err *err);
+/* Whether the configuration has a DurabilityPolicy other than off. */
+bool setup_manages_semi_sync(const struct setup *s);
+bool setup_has_key(const struct setup *s, enum config_key key);
+/* A string of the existing file; NULL if it is empty or unknown. */
+const char *setup_previous(struct setup *s, enum config_key key);
 void setup_configuration(struct setup *s, struct buf *out);
+void setup_free_configuration(struct setup *s);
 
 #endif

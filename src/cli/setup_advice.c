@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The accounts, server options and configuration of a setup; see setup.h. */
+/* The accounts and server options of a setup; see setup.h. */
 #include "config.h"
 
 #include "cli/setup.h"
@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "base/digest.h"
-#include "base/json.h"
 #include "base/mem.h"
 #include "base/text.h"
 
@@ -187,8 +186,8 @@ semi_sync_side(struct setup *s, const struct setup_server *server,
 /* mysqld --initialize loads no plugin, and accepts their options only as
  * loose_. */
 static void
-semi_sync_options(
-    struct setup *s, const struct setup_server *server, struct buf *out)
+semi_sync_options(struct setup *s, const struct setup_server *server,
+    bool as_replica, struct buf *out)
 {
 	const char *source = semi_sync_side(s, server, "source", "master", out);
 	const char *replica =
@@ -198,9 +197,11 @@ semi_sync_options(
 	    arena_printf(&s->arena, "rpl_semi_sync_%s_timeout", source);
 	const char *actual = setup_variable(server, timeout);
 
-	require_option(server, prefix,
-	    arena_printf(&s->arena, "rpl_semi_sync_%s_enabled", replica), "ON",
-	    out);
+	if (as_replica)
+		require_option(server, prefix,
+		    arena_printf(
+			&s->arena, "rpl_semi_sync_%s_enabled", replica),
+		    "ON", out);
 	require_option(server, prefix,
 	    arena_printf(&s->arena, "rpl_semi_sync_%s_wait_point", source),
 	    "AFTER_SYNC", out);
@@ -208,8 +209,20 @@ semi_sync_options(
 		text_line(out, "%s%s = %u", prefix, timeout, UINT32_MAX);
 }
 
-static bool
-has_report_host(const struct setup_server *server)
+bool
+setup_is_lossless(struct setup *s, const struct setup_server *server)
+{
+	struct buf missing = { 0 };
+	bool complete;
+
+	semi_sync_options(s, server, server != s->primary, &missing);
+	complete = missing.len == 0;
+	buf_fini(&missing);
+	return complete;
+}
+
+bool
+setup_has_report_host(const struct setup_server *server)
 {
 	const char *host = setup_variable(server, "report_host");
 
@@ -263,7 +276,7 @@ void
 setup_options(
     struct setup *s, const struct setup_server *server, struct buf *out)
 {
-	if (!has_report_host(server))
+	if (!setup_has_report_host(server))
 		text_line(out, "report_host = %s", server->key.host);
 	if (!setup_has_value(server, "log_bin", "ON"))
 		text_line(out, "log_bin = binlog");
@@ -280,85 +293,11 @@ setup_options(
 		require_option(server, "", "read_only", "ON", out);
 	else if (s->servers == 1 && setup_has_value(server, "server_id", "1"))
 		new_server_options(s, server, out);
-	semi_sync_options(s, server, out);
+	/* DurabilityPolicy turns the replica side on and off by itself. */
+	semi_sync_options(s, server, !setup_manages_semi_sync(s), out);
 	if (!server->is_mariadb &&
 	    version_at_least(server->version, 8, 0, 17) &&
 	    setup_variable(server, "clone_enable_compression") == NULL)
 		text_line(out, "plugin_load_add = mysql_clone.so");
 	warn_of_replication(s, server);
-}
-
-/* ---- configuration ---- */
-
-static void
-add_string(struct buf *out, const char *text)
-{
-	struct json w;
-
-	json_init(&w, out);
-	json_str(&w, text);
-}
-
-static void
-add_key(struct buf *out, const char *key, const char *value)
-{
-	buf_printf(out, "  \"%s\": ", key);
-	add_string(out, value);
-	buf_str(out, ",\n");
-}
-
-static const char *
-password_of(struct setup *s, const struct setup_account *a)
-{
-	return a->password != NULL
-		   ? a->password
-		   : arena_printf(&s->arena, "${%s}", a->variable);
-}
-
-void
-setup_configuration(struct setup *s, struct buf *out)
-{
-	struct key *seed = arena_alloc(&s->arena, s->servers * sizeof *seed);
-	bool all_report = true;
-	struct keys seeds;
-	size_t n = 0;
-
-	for (size_t i = 0; i < s->servers; i++) {
-		all_report &= has_report_host(&s->server[i]);
-		/* A writable replica that is probed first looks like a primary.
-		 */
-		if (s->primary == NULL || s->primary == &s->server[i] ||
-		    !setup_has_value(&s->server[i], "read_only", "OFF"))
-			seed[n++] = s->server[i].key;
-	}
-	seeds = keys_sorted(seed, n, &s->arena);
-	buf_str(out, "{\n");
-	add_key(out, "ListenAddress", "127.0.0.1:3000");
-	add_key(out, "BackendDB", "sqlite");
-	add_key(
-	    out, "SQLite3DataFile", "/var/lib/orchestrator/orchestrator.db");
-	add_key(out, "MySQLTopologyUser", s->topology.user);
-	add_key(out, "MySQLTopologyPassword", password_of(s, &s->topology));
-	if (s->needs_tls)
-		buf_str(out, "  \"MySQLTopologySSLSkipVerify\": true,\n");
-	if (s->replication.user != NULL) {
-		add_key(out, "MySQLReplicationUser", s->replication.user);
-		add_key(out, "MySQLReplicationPassword",
-		    password_of(s, &s->replication));
-	}
-	add_key(out, "MySQLHostnameResolveMethod",
-	    all_report ? "@@report_host" : "none");
-	buf_str(out, "  \"DiscoverySeeds\": [");
-	for (size_t i = 0; i < seeds.n; i++) {
-		buf_str(out, i > 0 ? ", " : "");
-		add_string(out, setup_name(s, seeds.at[i]));
-	}
-	buf_str(out, "],\n"
-		     "  \"DiscoverByShowSlaveHosts\": true,\n"
-		     "  \"InstancePollSeconds\": 1,\n"
-		     "  \"RecoverMasterClusterFilters\": [\"*\"],\n"
-		     "  \"RecoverIntermediateMasterClusterFilters\": [\"*\"],\n"
-		     "  \"RecoverNonWriteableMaster\": true,\n"
-		     "  \"ReopenDelaySeconds\": 60\n"
-		     "}\n");
 }

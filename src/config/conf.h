@@ -262,6 +262,12 @@ struct config *config_load(const struct config_source *src, struct err *err);
 struct config *config_load_text(const char *name, const char *text, size_t n,
     struct err *err);
 
+/*
+ * The object of one file, for json_decref(). Only its syntax and the types of its
+ * values are checked, and no variable is expanded. NULL on error.
+ */
+struct json_t *config_read_json(const char *path, struct err *err);
+
 /* As if an empty file had been loaded; never fails. */
 struct config *config_defaults(void);
 

@@ -391,6 +391,15 @@ syntax_error(const char *name, const char *text, size_t n, json_error_t *why,
 	    why->line, why->column, cause != NULL ? cause : why->text);
 }
 
+static void
+skip_byte_order_mark(const char **text, size_t *n)
+{
+	if (*n >= 3 && memcmp(*text, "\xef\xbb\xbf", 3) == 0) {
+		*text += 3;
+		*n -= 3;
+	}
+}
+
 enum err_code
 config_read_text(struct config *c, const char *name, const char *text,
     size_t n, struct err *err)
@@ -404,10 +413,7 @@ config_read_text(struct config *c, const char *name, const char *text,
 		    "%s: more than %d configuration files", name,
 		    CONFIG_FILES_MAX);
 	c->file[c->files++] = arena_strdup(&c->arena, name);
-	if (n >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0) { /* byte order mark */
-		text += 3;
-		n -= 3;
-	}
+	skip_byte_order_mark(&text, &n);
 	root = json_loadb(text, n, 0, &why);
 	if (root == NULL)
 		return syntax_error(name, text, n, &why, err);
@@ -415,6 +421,24 @@ config_read_text(struct config *c, const char *name, const char *text,
 	code = set_all(c, name, root, err);
 	json_decref(root);
 	return code;
+}
+
+json_t *
+config_read_json(const char *path, struct err *err)
+{
+	struct config *checked = config_defaults();
+	json_t *root = NULL;
+	size_t n;
+	char *file = file_read(path, CONFIG_FILE_MAX, false, &n, err);
+	const char *text = file;
+
+	if (file != NULL && config_read_text(checked, path, text, n, err) == ERR_NONE) {
+		skip_byte_order_mark(&text, &n);
+		root = json_loadb(text, n, 0, NULL);
+	}
+	config_free(checked);
+	mem_free(file);
+	return root;
 }
 
 enum err_code

@@ -39,6 +39,7 @@ sub new {
 	my $addresses = "127.0.0.1 localhost\n";
 	for my $name (@names) {
 		(my $address, undef, $self->{pid}{$name}) = $net->place($name);
+		$self->{address}{$name} = $address;
 		$addresses .= "$address $name\n";
 	}
 	$self->make_files($_, $addresses) for @names;
@@ -57,6 +58,13 @@ sub new {
 	symlink Cwd::abs_path($programs{$_}), "$self->{dir}/bin/$_" for keys %programs;
 	return $self;
 }
+
+sub net { my ($self) = @_; return $self->{net} }
+sub address { my ($self, $name) = @_; return $self->{address}{$name} }
+sub daemon_log { my ($self, $name) = @_; return Topology::read_file("$self->{dir}/$name-orchestrator.log") }
+
+# The command that runs a program in the network of a host.
+sub within { my ($self, $name) = @_; return Net->within($self->{pid}{$name}) }
 
 # What the packages leave on a host. The buffers are small, to save memory.
 sub make_files {

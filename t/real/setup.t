@@ -63,7 +63,7 @@ $t->sql('a', 'SET GLOBAL read_only = 1');
 like(setup('a', '-apply'), qr/\Aexit 1\n.*nothing was changed.*is read-only/s, 'a read-only root is refused');
 $t->sql('a', 'SET GLOBAL read_only = 0');
 Topology::write_file($file, 'mine');
-like(setup('a', '-apply', '-file', $file), qr/\Aexit 1\n.*exists/, 'so is an existing file');
+like(setup('a', '-apply', '-file', $file), qr/\Aexit 1\n.*exists/, 'so is an existing file that is not JSON');
 like(setup('a', '-apply', '-n'), qr/\Aexit 1\n.*dry run/, 'and -apply in a dry run');
 is_deeply(positions(), $before, 'before any change');
 {
@@ -88,6 +88,31 @@ like(setup('a', '-apply', '-user', 'late'), qr/ready on 1 of 3 servers.*A replic
 is((stat $file)[2] & oct 7, 0, 'the new one is not readable by others');
 my $configuration = JSON::PP->new->decode(Topology::read_file($file));
 is($configuration->{MySQLTopologyPassword}, $password, 'a password stays text');
+is_deeply([ @{$configuration}{qw(AutoRejoinOldPrimary AuditToBackendDB PrometheusPerServerMetrics
+    RecoveryPeriodMaxFailovers DurabilityPolicy AutoRebuild)} ], [ (JSON::PP::true) x 3, 3, undef, undef ],
+    'stock servers get the recommended keys, but no durability policy and no rebuilds');
+
+# Returns the file after a run on the given one.
+sub updated {
+	my ($text, @flags) = @_;
+	Topology::write_file($file, ref $text ? JSON::PP::encode_json($text) : $text);
+	like($report = setup('a', '-file', $file, @flags), qr/\Aexit 0/, "setup -file @flags");
+	return JSON::PP::decode_json(Topology::read_file($file));
+}
+
+subtest 'an existing file' => sub {
+	delete local $ENV{ORCHESTRATOR_TOPOLOGY_PASSWORD};
+	my %own = (%{$configuration}, AuthenticationMethod => 'basic', HTTPAuthPassword => '${NOT_SET}',
+	    PostFailoverProcesses => ["echo \"caf\x{e9}\" > x"], RecoverMasterClusterFilters => [], instancepollseconds => 7,
+	    ClusterNameToAlias => { db => 'shop' }, Comment => 0.1, AutoRebuild => JSON::PP::true);
+	delete @own{qw(InstancePollSeconds ListenAddress SQLite3DataFile)};
+	is_deeply(updated(\%own), \%own, 'keeps its settings, also empty ones and defaults');
+	like($report, qr/^# InstancePollSeconds 7: kept from your file$/m, 'and the report says so');
+	is_deeply(updated({ %own, AuditToBackendDB => undef }, '-force', '-auto-rebuild=false'),
+	    { %own, AutoRebuild => JSON::PP::false }, 'it gains a missing key, and a flag replaces a value');
+	is_deeply(updated(Topology::read_file("$ENV{top_srcdir}/contrib/packaging/orchestrator.conf.json"))
+	    ->{RecoverMasterClusterFilters}, [q{*}], 'the placeholders of the package are filled in');
+};
 delete @{$configuration}{qw(ListenAddress SQLite3DataFile)};
 my $daemon = Daemon->new(%{$configuration});
 my $status;
