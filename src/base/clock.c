@@ -125,19 +125,41 @@ read_time(const char *p, struct tm *tm, int *us)
 	return p != NULL ? read_fraction(p, us) : NULL;
 }
 
+/* Reads "", "Z", "+01:00", "+0100" or "+01", as seconds east of UTC. */
+static bool
+read_offset(const char *p, int *seconds)
+{
+	int sign = *p == '-' ? -1 : 1, hours = 0, minutes = 0;
+
+	*seconds = 0;
+	if (*p != '+' && *p != '-')
+		return strcmp(p, "") == 0 || strcmp(p, "Z") == 0;
+	if (strspn(++p, "0123456789") < 2)
+		return false;
+	p = read_number(p, 2, "", &hours);
+	if (*p != '\0') {
+		p += *p == ':';
+		if (strspn(p, "0123456789") != 2)
+			return false;
+		p = read_number(p, 2, "", &minutes);
+	}
+	*seconds = sign * (hours * 3600 + minutes * 60);
+	return *p == '\0' && hours < 24 && minutes < 60;
+}
+
 enum err_code
 wall_parse(wall_t *t, const char *text, struct err *err)
 {
 	struct tm tm = { 0 }, given;
 	const char *end;
 	time_t seconds;
-	int us;
+	int us, offset;
 
 	t->us = 0;
 	if (text[0] == '\0')
 		return ERR_NONE;
 	end = read_time(text, &tm, &us);
-	if (end == NULL || (strcmp(end, "") != 0 && strcmp(end, "Z") != 0))
+	if (end == NULL || !read_offset(end, &offset))
 		return err_set(err, ERR_MALFORMED, "invalid time: \"%.64s\"",
 		    text);
 	tm.tm_year -= 1900;
@@ -149,7 +171,7 @@ wall_parse(wall_t *t, const char *text, struct err *err)
 	    tm.tm_hour != given.tm_hour || tm.tm_min != given.tm_min)
 		return err_set(err, ERR_MALFORMED, "invalid time: \"%.64s\"",
 		    text);
-	t->us = (int64_t)seconds * 1000000 + us;
+	t->us = ((int64_t)seconds - offset) * 1000000 + us;
 	return ERR_NONE;
 }
 
@@ -169,17 +191,24 @@ unit_seconds(char c)
 enum err_code
 dur_parse(dur_t *d, const char *text, struct err *err)
 {
-	size_t digits = strspn(text, "0123456789");
-	int64_t unit = digits > 0 ? unit_seconds(text[digits]) : 0;
+	int64_t seconds = 0, previous_unit = INT64_MAX;
+	const char *p = text;
 
-	if (digits == 0 || digits > 9 || unit == 0 ||
-	    text[digits + 1] != '\0')
-		return err_set(err, ERR_INVALID,
-		    WIRE_BAD_DURATION " (use a number and one of s m h d "
-		    "w, for example 10m)", text);
-	if (strtoll(text, NULL, 10) > INT64_MAX / 2000000 / unit)
+	do {
+		size_t digits = strspn(p, "0123456789");
+		int64_t unit = digits > 0 ? unit_seconds(p[digits]) : 0;
+
+		if (digits > 9 || unit == 0 || unit >= previous_unit)
+			return err_set(err, ERR_INVALID,
+			    WIRE_BAD_DURATION " (use a number and one of s m h d "
+			    "w, for example 10m)", text);
+		seconds += strtoll(p, NULL, 10) * unit;
+		previous_unit = unit;
+		p += digits + 1;
+	} while (*p != '\0');
+	if (seconds > INT64_MAX / 2000000)
 		return err_set(err, ERR_INVALID, "Invalid duration: \"%s\" is "
 		    "too long", text);
-	*d = DUR_S(strtoll(text, NULL, 10) * unit);
+	*d = DUR_S(seconds);
 	return ERR_NONE;
 }

@@ -69,14 +69,15 @@ const char *wall_text(wall_t t, char out[WALL_TEXT_MAX]);
 const char *wall_rfc3339(wall_t t, char out[WALL_TEXT_MAX]);
 
 /*
- * Reads "YYYY-MM-DD[T ]HH:MM:SS[.ffffff][Z]" as UTC; "" gives unset.
- * MALFORMED otherwise.
+ * Reads "YYYY-MM-DD[T ]HH:MM:SS[.ffffff][Z]" as UTC, or with an offset such as
+ * +01:00 in place of Z; "" gives unset. MALFORMED otherwise.
  */
 enum err_code wall_parse(wall_t *t, const char *text, struct err *err);
 
 /*
  * Reads one number and one of s m h d w ("10m"), as downtime durations are
- * written in orchestrator 3.2.6.  INVALID names the text.
+ * written in orchestrator 3.2.6, or several with falling units ("1h30m").
+ * INVALID names the text.
  */
 enum err_code dur_parse(dur_t *d, const char *text, struct err *err);
 

@@ -308,7 +308,7 @@ op_run_schedule_switchover(struct op_call *c)
 		reply_error(c,
 		    "Invalid or missing start of the window: \"%.80s\". Use a "
 		    "time "
-		    "in UTC, such as 2030-01-31T03:00:00Z",
+		    "such as 2030-01-31T03:00:00Z or 2030-01-31T04:00:00+01:00",
 		    at != NULL ? at : "");
 	else if (window.us <= 0)
 		reply_error(c, "Invalid duration: the window cannot be empty");

@@ -97,6 +97,10 @@ test_time(void)
 	} row[] = {
 		{ "2026-11-23T01:02:03Z", 1795395723000000, true },
 		{ "2026-11-23 01:02:03.5", 1795395723500000, true },
+		{ "2026-11-23T02:02:03+01:00", 1795395723000000, true },
+		{ "2026-11-22T21:32:03-0330", 1795395723000000, true },
+		{ "2026-11-23T02:02:03+1", 0, false },
+		{ "2026-11-23T02:02:03+01:60", 0, false },
 		{ "", 0, true },
 		{ "2026-11-23", 0, false },
 		{ "2027-02-30T03:00:00Z", 0, false },
@@ -128,7 +132,9 @@ test_time(void)
 	ok(dur_parse(&d, "1w", &err) == ERR_NONE && d.us == 604800000000LL,
 	    "1w");
 	ok(dur_parse(&d, "10", &err) == ERR_INVALID, "a unit is needed");
-	ok(dur_parse(&d, "1h30m", &err) == ERR_INVALID, "no sums");
+	ok(dur_parse(&d, "1h30m", &err) == ERR_NONE && d.us == DUR_S(5400).us, "1h30m");
+	ok(dur_parse(&d, "1h30", &err) == ERR_INVALID, "each part needs a unit");
+	ok(dur_parse(&d, "1m1m", &err) == ERR_INVALID, "units must fall");
 	ok(dur_parse(&d, "999999999w", &err) == ERR_INVALID, "no overflow");
 }
 
