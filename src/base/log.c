@@ -5,14 +5,16 @@
 #include "base/log.h"
 
 #include <assert.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
 
+#include "base/clock.h"
 #include "base/json.h"
 #include "base/text.h"
 
-enum { LINE_MAX_BYTES = 2048 };
+enum { LINE_MAX_BYTES = 2048, RECENT_LINES = 500, RECENT_BYTES = 512 };
 
 /* Set once before threads start; read by all afterwards. */
 static enum log_level level_max = LOG_NOTICE;
@@ -21,6 +23,10 @@ static void *sink_arg;
 static bool as_json;
 /* Guarded by the lock of stderr. */
 static char status[LOG_STATUS_MAX];
+/* A ring with its own lock, because a write to stderr can block. */
+static pthread_mutex_t recent_lock = PTHREAD_MUTEX_INITIALIZER;
+static char recent[RECENT_LINES][RECENT_BYTES];
+static size_t recent_count;
 
 #define LINE_CLEAR "\r\033[K"
 
@@ -123,6 +129,28 @@ format_json(struct buf *out, enum log_level level, struct log_ids ids,
 	json_end(&w);
 }
 
+static void
+remember(enum log_level level, const char *line)
+{
+	char when[WALL_TEXT_MAX];
+
+	wall_text((wall_t){ DUR_S(time(NULL)).us }, when);
+	pthread_mutex_lock(&recent_lock);
+	snprintf(recent[recent_count++ % RECENT_LINES], RECENT_BYTES,
+	    "%.20s %.7s %.480s", when, log_level_name(level), line);
+	pthread_mutex_unlock(&recent_lock);
+}
+
+void
+log_recent(struct buf *out)
+{
+	pthread_mutex_lock(&recent_lock);
+	for (size_t i = recent_count > RECENT_LINES ? recent_count - RECENT_LINES : 0;
+	     i < recent_count; i++)
+		buf_printf(out, "%s\n", recent[i % RECENT_LINES]);
+	pthread_mutex_unlock(&recent_lock);
+}
+
 void
 log_vline(enum log_level level, const char *prefix, const char *fmt,
     va_list ap)
@@ -147,6 +175,7 @@ log_vline_about(enum log_level level, struct log_ids ids, const char *prefix,
 	vsnprintf(line + n, sizeof line - (size_t)n, fmt, ap);
 	/* Text from outside must not forge lines or control a terminal. */
 	text_sanitize(line, "\t");
+	remember(level, line);
 	if (as_json)
 		format_json(&json, level, ids, prefix, line + n);
 	(sink != NULL ? sink : log_to_stderr)(sink_arg, level,

@@ -49,6 +49,10 @@ void log_vline_about(enum log_level level, struct log_ids ids,
 void log_use_json(void);
 bool log_is_json(void);
 
+/* Appends the latest lines as "TIME LEVEL text", oldest first. Long ones are cut. */
+struct buf;
+void log_recent(struct buf *out);
+
 const char *log_level_name(enum log_level level); /* "ERROR" ... */
 
 #endif

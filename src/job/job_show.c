@@ -426,6 +426,7 @@ void
 job_plan_json(
     const struct job_input *in, const struct job_decision *d, struct json *w)
 {
+	struct extra extra;
 	struct outline o;
 
 	outline(&o, in, d);
@@ -444,6 +445,9 @@ job_plan_json(
 	json_kstr(w, "Chosen", d->job.other);
 	add_empty_list(w, "Lost");
 	json_kstr(w, "Loss", d->job.extra);
+	if (d->job.extra != NULL &&
+	    extra_parse(&extra, d->job.extra, in->arena))
+		json_kuint(w, "ExtraTransactions", extra.count);
 	json_kstr(w, "LossUnknown", "");
 	json_key(w, "Warnings");
 	json_arr(w);

@@ -27,6 +27,7 @@ src_ops_libops_a_SOURCES = \
 	%D%/cluster_state.c \
 	%D%/policy.c %D%/policy.h \
 	%D%/cluster_status.c \
+	%D%/diagnostics.c \
 	%D%/discovery.c \
 	%D%/forecast.c \
 	%D%/downtime.c \
@@ -54,6 +55,7 @@ src_ops_libops_a_SOURCES = \
 	%D%/record.h %D%/record.c \
 	%D%/record_view.h %D%/record_view.c \
 	%D%/promote.c \
+	%D%/promotion_ban.c \
 	%D%/recover.c \
 	%D%/recoveries.c \
 	%D%/rendered.c \

@@ -16,6 +16,10 @@ on_registered(struct op_call *c, const struct msg *m)
 {
 	struct key key = order_key(c);
 
+	c->keeps_message = true;
+	if (control_promotion_ban(view_control(c), key) != NULL)
+		c->warning = "The rule has no effect until allow-promotion, because "
+		    "the server has never-promote";
 	if (!order_failed(c, m, NULL))
 		order_key_done(c, "Registered candidate %s:%u", key.host,
 		    key.port);

@@ -83,9 +83,9 @@ cluster_ids_arg(struct op_call *c)
 
 		hint += strspn(hint, " ");
 		if (hint[0] == '\0') {
-			reply_error(
-			    c, "The list of clusters has an empty entry. For "
-			       "all clusters, omit the list");
+			reply_error(c,
+			    "The list of clusters has an empty entry. For "
+			    "all clusters, omit the list");
 			return NULL;
 		}
 		if ((r = view_record_named(c, hint)) == NULL)

@@ -80,6 +80,7 @@ concerns_json(const struct forecast *f, struct json *w)
 		server(w, "Server", c->server);
 		text(w, "Why", c->why);
 		text(w, "Cure", c->cure);
+		flag(w, "Inherent", c->inherent);
 		flag(w, "BreaksPromise", concern_breaks_promise(c->what));
 		json_end(w);
 	}

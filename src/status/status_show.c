@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "analysis/note.h"
 #include "base/text.h"
 
 const char *
@@ -172,6 +173,9 @@ member_json(
 	json_kbool(w, "Downtimed", member->downtimed);
 	json_kstr(w, "Divergence", divergence_name(member->divergence));
 	json_kstr(w, "Version", in != NULL ? in->version : "");
+	json_kstr(w, "PromotionRule",
+	    promotion_rule_name(in != NULL ? note_rule(s->c.world->control, in)
+					   : RULE_NEUTRAL));
 	json_end(w);
 }
 

@@ -8,6 +8,7 @@ use warnings;
 use lib "$ENV{top_srcdir}/t/lib";
 use Fleet;
 use Group;
+use Helper;
 use HTTP::Tiny;
 use MIME::Base64 qw(decode_base64 encode_base64);
 use Routes;
@@ -17,7 +18,7 @@ plan skip_all => Daemon::missing() if Daemon::missing();
 
 # The rules of doc/security.md, independently of the flags in ops.def.
 my %FLEET_ADMIN = map { $_ => 1 } qw(create-token tokens revoke-token reload-configuration reload-cluster-alias
-    restore grab-election reelect raft-snapshot raft-yield raft-yield-hint raft-add-peer raft-remove-peer
+    diagnostics restore grab-election reelect raft-snapshot raft-yield raft-yield-hint raft-add-peer raft-remove-peer
     disable-global-recoveries enable-global-recoveries release-failover-brake ack-all-recoveries
     test-webhooks reset-hostname-resolve-cache set-cluster-alias);
 my %CLUSTER_ADMIN = map { $_ => 1 } qw(set-cluster-policy reset-cluster-policy forget-cluster saved-transactions
@@ -113,6 +114,25 @@ subtest 'targets outside the path, and ids' => sub {
 		my $lock = Topology::wait_for('the lock', sub { (grep { $_->{Reason} eq $cluster } @{ api(viewer => 'maintenance') })[0] });
 		like(join(q{ }, @{ api('shop-operator', $_) }{qw(Code Message)}), $expected, "$cluster: $_")
 		    for "cancel-job/$job->{Details}{Id}", "end-maintenance/$lock->{MaintenanceId}";
+	}
+};
+
+subtest 'operations and recoveries' => sub {
+	my $replica = $fleet->address(5);
+	remember(client(admin => qw(create-token blog-operator operator blog)));
+	$fleet->send('fault', $replica, 'slow', 500);
+	Helper::start($leader, 'restart', sub { HTTP::Tiny->new->get($leader->url . "/api/restart-replica/$replica/$port", { headers => $login{dba} }) });
+	my $operation = Topology::wait_for('the operation', sub { $leader->get('/api/operations')->[0] });
+	like(call($leader, 'shop-operator', "cancel-operation/$operation->{Id}")->{content}, qr/Unauthorized/, 'an operation of another cluster');
+	like(call($leader, 'blog-operator', "cancel-operation/$operation->{Id}")->{content}, qr/Operation canceled/, 'and of its own');
+	$fleet->send('heal', 'all');
+	Topology::wait_for('its end', sub { !@{ $leader->get('/api/operations') } });
+	api(operator => "end-maintenance/$host{blog}/$port");
+	my $recovery = api('blog-operator', 'force-master-failover/blog')->{Details};
+	$host{blog} = $recovery->{SuccessorKey}{Hostname};
+	for my $path (map { "ack-recovery/$_?comment=x" } $recovery->{Id}, "uid/$recovery->{UID}") {
+		like(api('shop-operator', $path)->{Message}, qr/^Unauthorized/, 'a recovery of another cluster');
+		is(api('blog-operator', $path)->{Code}, 'OK', 'and of its own');
 	}
 };
 

@@ -205,6 +205,8 @@ audit(struct ctx *ctx, struct bin command)
 		{ "begin_maintenance", "begin-maintenance" },
 		{ "end_maintenance", "end-maintenance" },
 		{ "register_candidate", "register-candidate" },
+		{ "ban_promotion", "never-promote" },
+		{ "allow_promotion", "allow-promotion" },
 		{ "set_alias_override", "set-cluster-alias-override" },
 		{ "put_tag", "put-instance-tag" },
 		{ "untag", "delete-instance-tag" },
