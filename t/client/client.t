@@ -237,6 +237,11 @@ my @row = (
 	  "a:3306\n" ],
 	[ 'register-candidate -i a -R prefer',
 	  'register-candidate/a/3306/prefer', ok_env(key('a')), "a:3306\n" ],
+	[ 'never-promote -i a -o me -u 1h30m', 'never-promote/a/3306?owner=me&reason=&duration=1h30m',
+	  ok_env(key('a')), "a:3306\n" ],
+	[ 'allow-promotion -i a', 'allow-promotion/a/3306', ok_env(key('a')), "a:3306\n" ],
+	[ 'create-token -A ann -L admin -a x,y', 'create-token/ann/admin?clusters=x,y',
+	  ok_env('ann:secret'), "ann:secret\n" ],
 	[ 'register-hostname-unresolve -i a -H vip',
 	  'register-hostname-unresolve/a/3306/vip', ok_env(key('a')),
 	  "a:3306\n" ],
@@ -413,6 +418,7 @@ my @command = $listing =~ /^  (\S+)/gm;
 cmp_ok(scalar @command, '>=', 105, 'all commands are listed');
 my %tested = map { (split / /, $_->[0])[0] => 1 } @row;
 $tested{$_} = 1 for qw(help which-api raft-elect-leader);    # below
+$tested{$_} = 1 for qw(diagnostics promotion-bans tokens revoke-token);    # daemon.t, group/roles.t
 is_deeply([ grep { !$tested{$_} } @command ], [], 'each is tested');
 open my $man, '<', "$src/doc/orchestrator-client.1" or die "manual: $!";
 my $manual = do { local $/; <$man> };

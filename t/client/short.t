@@ -56,7 +56,7 @@ sub client {
 
 sub on_terminal {
 	my ($answer, $line, %responses) = @_;
-	return shell(qq{echo $answer | script -qec 'bash "\$CLIENT" $line' /dev/null}, %responses);
+	return shell(qq{echo $answer | script -qec 'stty cols 80; bash "\$CLIENT" $line' /dev/null}, %responses);
 }
 
 sub done { return [ 200, { Code => 'OK', Message => 'done', Details => shift } ] }
@@ -167,6 +167,43 @@ subtest 'confirmation' => sub {
 	    'nor does a confirmation of an outdated plan');
 	is(changes(on_terminal('n', '-c force-master-failover -a shop', %shop)), 'force-master-failover/shop',
 	    '-c never asks');
+};
+
+subtest 'a terminal of 80 columns' => sub {
+	my $down = { Code => 'primary-down', Dimension => 'writable', Severity => 'critical', Server => 'db1:3306',
+	    Message => 'is down ' x 20, Remedy => 'manual', Fix => 'start it ' x 20 };
+	my $dead = { %{ status('critical', $down) }, ClusterAlias => 'the wiki', Writable => \0 };
+	my %fleet = ('cluster-status' => [ 200, [ (map { { %{ status('ok') }, ClusterAlias => $_ } } qw(b a c)), $dead ] ]);
+	my $summary = client('status --summary', %fleet);
+	is("$summary->{text}$summary->{exit}\n", <<'TEXT', 'one line per cluster, worst first');
+Cluster   Writable  Durable  Redundant  Failover  Problem
+the wiki  NO        yes      NO         yes       primary-down
+a         yes       yes      yes        yes
+b         yes       yes      yes        yes
+c         yes       yes      yes        yes
+Total 4: 1 critical, 0 warning, 3 healthy
+Worst: orchestrator-client status 'the wiki'
+2
+TEXT
+	like(on_terminal('n', 'status', %fleet)->{text}, qr/^Total 4/m, 'is the default for a fleet');
+	like(client('status', %fleet)->{text}, qr/\Ab: writable yes/, 'but not in a pipe');
+	like(on_terminal('n', 'status --full', %fleet)->{text}, qr/^the wiki: .*^a: /ms, 'nor with --full');
+	like(on_terminal('n', 'status', 'cluster-status' => [ 200, $dead ])->{text},
+	    qr/\A(?!.*[^\r\n]{81}).*^  db2:3306: next primary/ms, 'the status of a cluster fits, with its notes');
+
+	my $plan = join "\n", $title, 'warning: lag', (map { "   $_. stop" } 1 .. 30), 'skipped: db4';
+	like(on_terminal('n', 'switchover --to db2', %shop, q{*} => done($plan))->{text},
+	    qr/Plan: \Q$title\E\s+warning: lag\s+skipped: db4\s+30 steps.*\s+Proceed/, 'a long plan is summarized');
+
+	my %unknown = (q{*} => [ 500, { Code => 'ERROR', Message => 'Cannot read instance: db9:3306' } ]);
+	like(on_terminal('n', 'which-master db9', %unknown)->{text}, qr/^Unknown server: db9:3306/m, 'an error is reworded');
+	like(on_terminal('n', '-c which-master -i db9', %unknown)->{text}, qr/^Cannot read instance/m, 'but not with -c');
+
+	my $inherent = { Concern => 'relay-log-recovery', Server => 'db2', Why => 'discards', Inherent => \1 };
+	my %verdict = (q{*} => sub { [ 200, [ $_[0] !~ /words/ ? { Concerns => [$inherent] }
+	    : "yes shop\n    relay-log-recovery: db2 discards\n    dns: slow\n    not checked: firewalls" ] ] });
+	like(on_terminal('n', 'verdict', %verdict)->{text}, qr/yes shop\s+dns: slow\s+\z/, 'a verdict has only curable caveats');
+	like(on_terminal('n', 'verdict --full', %verdict)->{text}, qr/discards.*not checked/s, 'unless --full is given');
 };
 
 subtest 'jobs' => sub {
