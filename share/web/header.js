@@ -5,6 +5,7 @@ import {details, maybe} from "./base/api.js";
 import {el, plural, show} from "./base/dom.js";
 import * as live from "./base/live.js";
 import {choose, onChoice, session, setting} from "./base/settings.js";
+import {signInButton} from "./pages/tokens.js";
 
 // A section leads to its first page, and shows the others as tabs.
 const MENU = [
@@ -18,7 +19,7 @@ const MENU = [
 			["audit-recovery", "Failovers and switchovers"],
 			["audit-failure-detection", "Detected failures"], ["audit", "Audit log"]
 		]],
-	["System", [["status", "This node"], ["raft", "Raft group"]]],
+	["System", [["status", "This node"], ["raft", "Raft group"], ["tokens", "Access tokens"]]],
 	["Help", [["faq", "Help"]]],
 ];
 
@@ -105,9 +106,9 @@ function onNews({ kind }) {
 export async function whoIsHere() {
 	Object.assign(
 		session, await maybe(["v2", "session"]).catch(() => null) ?? {});
-	who.textContent = [
-		session.User, session.Authorized ? "" : "read-only"
-	].filter(Boolean).join(", ");
+	show(who, [
+		session.User, session.Authorized ? session.Token?.Role : "read-only"
+	].filter(Boolean).join(", "), signInButton());
 	theme();
 	onChoice(theme);
 	live.listen(onNews);

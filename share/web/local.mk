@@ -2,6 +2,7 @@
 # The pages: modules of ours and the libraries that they import become one file,
 # in the source folder, so that "make dist" takes it along.
 WEB_MODULES = \
+	share/web/base/access.js \
 	share/web/base/api.js \
 	share/web/base/dom.js \
 	share/web/base/live.js \
@@ -20,9 +21,11 @@ WEB_MODULES = \
 	share/web/pages/lists.js \
 	share/web/pages/node.js \
 	share/web/pages/recoveries.js \
+	share/web/pages/tokens.js \
 	share/web/recovery/analysis.js \
 	share/web/recovery/former.js \
 	share/web/recovery/jobs.js \
+	share/web/recovery/manage.js \
 	share/web/recovery/record.js \
 	share/web/recovery/remedy.js \
 	share/web/recovery/status.js \

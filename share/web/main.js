@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Which page is shown, and when it is asked for again.
 
+import {setShownCluster} from "./base/access.js";
 import {maybe} from "./base/api.js";
 import {el, show} from "./base/dom.js";
 import * as live from "./base/live.js";
@@ -113,7 +114,8 @@ async function pulse() {
 	try {
 		if (document.hidden)
 			live.heard();
-		else if (!now.page.changed || !(data?.info || Array.isArray(data)))
+		else if (!now.page.changed || !(data?.info || Array.isArray(data) ||
+			data?.jobs?.some((job) => job.State === "running")))
 			await maybe(["lb-check"]);
 		else if (await now.page.changed(data) && shown.data === data)
 			onChange(true);
@@ -125,6 +127,7 @@ async function pulse() {
 
 function open() {
 	clearTimeout(shown?.timer);
+	setShownCluster(undefined);
 	const path = location.pathname.slice(root.pathname.length);
 	const { page, args } = find(path, new URLSearchParams(location.search));
 	const box = el("div", { class: page.wide ? "page wide" : "page" });

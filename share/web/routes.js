@@ -16,6 +16,7 @@ import {
 } from "./pages/lists.js";
 import {about, keepCalm, operations, raft, status} from "./pages/node.js";
 import {detections, recoveries, recovery} from "./pages/recoveries.js";
+import {tokens} from "./pages/tokens.js";
 import {el, show} from "./base/dom.js";
 
 // The first that fits is shown; ":x" is an argument, ":page?" one that may miss.
@@ -28,6 +29,7 @@ const ROUTES = [
 	["faq", help],
 	["status", status],
 	["raft", raft],
+	["tokens", tokens],
 	["operations", operations],
 	["problems", problems],
 	["clusters-analysis", analysis],

@@ -41,7 +41,7 @@ sub opens {
 
 my $host = $fleet->address(1);
 opens($_) for '', qw(clusters home about keep-calm faq status clusters-analysis
-    discover search search/127 agents agent/h seeds seed-details/1 raft problems
+    discover search search/127 agents agent/h seeds seed-details/1 raft problems tokens
     operations), "cluster/$first", "cluster/instance/$host/$port",
     "cluster/alias/$first", "cluster-pools/$first", 'search?s=127',
     (map { ("audit$_", "audit-recovery$_", "audit-failure-detection$_") }
@@ -105,8 +105,8 @@ ok($browser->until('document.querySelector(".alerts .note.dead") && ' .
     'document.querySelector(".alerts").firstChild.matches(".status") && ' .
     'document.querySelector(".status .dead").textContent === "Not writable"'),
     'the status comes before the failure');
-ok($browser->until('/\\d replicas cannot connect/.test(' .
-    'document.querySelector(".alerts").textContent)'), 'the replicas share one line');
+unlike($browser->value('document.querySelector(".alerts").innerText'),
+    qr/replicas? cannot connect/, 'its replicas do not repeat the failure');
 $browser->open("${web}status");
 ok($browser->until('document.querySelector(".switch.warn")?.textContent' .
     '.includes("configured for 0 of 2 clusters")'),

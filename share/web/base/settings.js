@@ -40,6 +40,7 @@ export function onChoice(fn) {
 export const session = {
 	User: "",
 	Authorized: true,
+	Token: null,
 	WebMessage: "",
 	RemoveTextFromHostnameDisplay: "",
 	Hostname: "",

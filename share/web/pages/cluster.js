@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 // One cluster: what is wrong, what would happen, and the picture.
 
+import {isFleetAdmin, mayOperate, setShownCluster} from "../base/access.js";
 import {details, get, maybe, place} from "../base/api.js";
 import {el, plural, show} from "../base/dom.js";
 import {keyText, sameKey, shownCluster, shownKey} from "../base/names.js";
 import {light} from "../base/parts.js";
-import {choose, session, setting} from "../base/settings.js";
+import {choose, setting} from "../base/settings.js";
 import {age, clock, time} from "../base/time.js";
 import {bySeverity, causeOf, entryLines, isFailure, isSplitBrain} from "../recovery/analysis.js";
 import {formerNote, loadFormer, loadOtherWriters} from "../recovery/former.js";
 import {jobNote, jobsAdvanced, loadJobs} from "../recovery/jobs.js";
+import {manageMenu} from "../recovery/manage.js";
 import {recordNotes, recordSummary} from "../recovery/record.js";
-import {repeatsStatus, statusDigest, statusLine, statusNotes} from "../recovery/status.js";
+import {outageOf, repeatsStatus, statusDigest, statusLine, statusNotes} from "../recovery/status.js";
 import {verdictLine, verdictOf} from "../recovery/verdict.js";
 import {isPrimaryOf, switchover} from "../server/actions.js";
 import {ask, tell} from "../server/ask.js";
@@ -60,12 +62,13 @@ async function load(args) {
 	if (servers.length === 0)
 		return { servers, info: null };
 	const name = servers[0].ClusterName;
-	const [status, info, entries, locks, verdict, active, pools,
+	const [status, info, entries, locks, verdict, active, pools, bans,
 		successor] = await Promise.all([
 			maybe(["cluster-status", name]), get(["cluster-info", name]),
 			details(["replication-analysis", name]), get(["maintenance"]),
 			verdictOf(name), maybe(["active-cluster-recovery", name]),
 			poolsOf(name),
+			maybe(["promotion-bans"]),
 			successorOf(servers)
 		]);
 	const state = info.ClusterId ?
@@ -94,6 +97,7 @@ async function load(args) {
 		status,
 		entries: entries.sort(bySeverity),
 		verdict,
+		bans: bans ?? [],
 		pools,
 		successor,
 		active: active ?? [],
@@ -114,9 +118,14 @@ function alerts(data, changed) {
 	const jobNotes = (ended) => data.jobs.filter((job) => ended === (job.State === "succeeded"))
 		.map((job) => jobNote(job, changed));
 	// Most warnings are consequences of a critical problem.
-	const folds = status?.Severity === "critical" && warnings.length > WARNINGS_MAX;
+	const outage = status && outageOf(status, changed);
+	const failures = entryLines(entries.filter(isFailure)).flat();
+	if (outage)
+		warnings.unshift(...outage.others, ...failures);
+	const folds = status?.Severity === "critical" &&
+		warnings.length > (outage ? 0 : WARNINGS_MAX);
 	return [
-		status && [statusLine(status), statusNotes(status, "critical", changed)],
+		status && [statusLine(status), outage?.cause ?? statusNotes(status, "critical", changed)],
 		state ? recordNotes(state, info.ClusterName, changed) :
 				successorNote(successor),
 		jobNotes(false),
@@ -126,9 +135,9 @@ function alerts(data, changed) {
 					   time(r.RecoveryStartTimestamp), " ",
 					   el("a", { href: place("audit-recovery", "uid", r.UID) },
 						   "Show progress"))),
-		entryLines(entries.filter(isFailure)),
+		!outage && failures,
 		folds ? el("details", { class: "note warn others" },
-					el("summary", null, `${warnings.length} less urgent problems`),
+					el("summary", null, plural(warnings.length, "less urgent problem")),
 					warnings) :
 				warnings,
 		jobNotes(true),
@@ -280,8 +289,10 @@ class Page {
 			}
 		},
 			"Switch over…");
+		this.manage = manageMenu(() => this.data.status, again);
 		root.append(
-			el("div", { class: "bar" }, this.heading, this.record, this.switcher),
+			el("div", { class: "bar" }, this.heading, this.record, this.switcher,
+				this.manage),
 			this.alerts, this.members,
 			el("div", { class: "bar tools" }, this.tools(), this.legend),
 			this.other.node,
@@ -375,6 +386,7 @@ class Page {
 			whatIf: (server) => this.other.future(server),
 			cluster: this.data.info,
 			servers: this.data.servers,
+			ban: (s) => this.data.bans.find((b) => sameKey(b.Key, s.Key)),
 			maintenance: (s) => this.data.locks.get(keyText(s.Key))
 		};
 	}
@@ -386,10 +398,10 @@ class Page {
 	}
 
 	// Redrawn only on a change, so that its button keeps the keyboard focus.
-	drawRecord(state) {
-		const text = JSON.stringify(state);
+	drawRecord(state, isDown) {
+		const text = JSON.stringify([state, isDown]);
 		if (text !== this.recordText)
-			show(this.record, state && recordSummary(state, this.again));
+			show(this.record, state && recordSummary(state, isDown, this.again));
 		this.recordText = text;
 	}
 
@@ -414,7 +426,7 @@ class Page {
 					place("audit-failure-detection", "alias", info.ClusterAlias)
 			},
 				"Failure detections"),
-			session.Authorized &&
+			isFleetAdmin() &&
 				el("button", {
 					type: "button",
 					click: async () => {
@@ -431,8 +443,9 @@ class Page {
 		show(this.heading, shownCluster(info), " ",
 			el("small", null, plural(servers.length, "server")));
 		this.drawAlerts(data);
-		this.drawRecord(data.state);
-		this.switcher.hidden = !session.Authorized || servers.length < 2 ||
+		this.drawRecord(data.state, data.status?.Writable === false);
+		this.manage.hidden = !data.status?.ClusterId;
+		this.switcher.hidden = !mayOperate() || servers.length < 2 ||
 			!this.primary?.IsLastCheckValid || !isPrimaryOf(this.primary, this.see());
 		show(this.members, memberList(servers, (s) => this.open(s)));
 		this.drawMenu(info);
@@ -473,6 +486,7 @@ export const cluster = {
 	load,
 	draw(root, data, args, again) {
 		follow(data, args);
+		setShownCluster(data.info?.ClusterId);
 		if (data.info === null) {
 			delete root.page;
 			show(root,

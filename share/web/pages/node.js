@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 // orchestrator itself: this node, its group, what it is at, and about it.
 
+import {isFleetAdmin} from "../base/access.js";
 import {change, details, get, maybe} from "../base/api.js";
 import {el, plural, show} from "../base/dom.js";
 import {light, note, table} from "../base/parts.js";
 import {session} from "../base/settings.js";
 import {time} from "../base/time.js";
+import {jobNote, jobsAdvanced} from "../recovery/jobs.js";
 import {ask} from "../server/ask.js";
 import {runBody} from "../server/plan.js";
 
-function button(label, heading, text, words, after) {
-	return session.Authorized &&
+function button(label, heading, text, words, after, permitted = isFleetAdmin()) {
+	return permitted &&
 		el("button", {
 			type: "button",
 			click: async () => {
@@ -117,7 +119,7 @@ function yieldTo(m, again) {
 }
 
 function removal(m, again) {
-	return session.Authorized &&
+	return isFleetAdmin() &&
 		el("button", {
 			type: "button",
 			class: "danger",
@@ -136,7 +138,7 @@ function removal(m, again) {
 }
 
 function addition(again) {
-	return session.Authorized &&
+	return isFleetAdmin() &&
 		el("button", {
 			type: "button",
 			click: async () => {
@@ -218,10 +220,14 @@ export const raft = {
 
 export const operations = {
 	title: () => "Running operations",
-	load: () => get(["operations"]),
-	draw(root, list, args, again) {
-		show(root,
-			list.length === 0 &&
+	async load() {
+		const [list, jobs] = await Promise.all([get(["operations"]), maybe(["jobs"])]);
+		return { list, jobs: (jobs ?? []).filter((job) => job.Ended === "") };
+	},
+	changed: (data) => jobsAdvanced(data.jobs),
+	draw(root, { list, jobs }, args, again) {
+		show(root, jobs.map((job) => jobNote(job, again)),
+			list.length + jobs.length === 0 &&
 				el("p", { class: "empty" },
 					"No operations are running."),
 			list.map((o) => el("section", { class: "card wide" },
@@ -231,9 +237,9 @@ export const operations = {
 						 runBody(o.Run),
 						 button("Cancel…", `Cancel: ${o.Title}`,
 							 "Completed steps are rolled back where possible.",
-							 ["cancel-operation", o.Id], again))));
+							 ["cancel-operation", o.Id], again, session.Authorized))));
 	},
-	wants: (news) => news.kind === "operation",
+	wants: (news) => news.kind === "operation" || news.kind === "control",
 };
 
 export const about = {

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 // The jobs of a cluster on its page: progress, cancellation and saved files.
 
+import {mayAdminister, mayOperate} from "../base/access.js";
 import {maybe} from "../base/api.js";
 import {el, plural} from "../base/dom.js";
 import {note} from "../base/parts.js";
-import {session} from "../base/settings.js";
 import {ask} from "../server/ask.js";
 
 /**
  * @typedef {object} Job An answer of /api/job.
  * @property {number} Id
+ * @property {number} ClusterId
  * @property {string} Kind
  * @property {string} State
  * @property {string} Summary
@@ -91,12 +92,13 @@ export function jobNote(job, changed) {
 	return note(`${level} job action`,
 		el("span", null, job.State === "running" && [progressBar(job), " "],
 			job.Summary),
-		session.Authorized && job.Saved &&
+		mayAdminister(job.ClusterId) && job.Saved &&
 			el("a", {
 				href: `../api/saved-transactions/${job.Id}`,
 				download: `job-${job.Id}.binlog`
 			},
 				`Download ${
 					plural(job.Saved.Transactions, "saved transaction")}`),
-		session.Authorized && job.Ended === "" && cancelButton(job, changed));
+		mayOperate(job.ClusterId) && job.Ended === "" &&
+			cancelButton(job, changed));
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The cluster record on the cluster page: id, phase, pause and conflict.
 
+import {mayOperate} from "../base/access.js";
 import {el} from "../base/dom.js";
 import {keyText, sameKey, serverLink} from "../base/names.js";
 import {note} from "../base/parts.js";
@@ -36,7 +37,7 @@ function action(label, dialog, changed) {
 		if (await ask(/** @type {Parameters<typeof ask>[0]} */ (dialog)))
 			changed();
 	};
-	return session.Authorized &&
+	return mayOperate() &&
 		[" ", el("button", { type: "button", click }, label)];
 }
 
@@ -131,13 +132,16 @@ function writersNote(state, changed) {
 /**
  * Id, epoch and phase, and the pause button, for the title bar.
  * @param {State} state
+ * @param {boolean} isDown Whether the cluster is not writable.
  * @param {() => void} changed
  */
-export function recordSummary(state, changed) {
+export function recordSummary(state, isDown, changed) {
+	const phase =
+		isDown && state.Phase === "stable" ? "not writable" : state.Phase;
 	return [
 		el("span", { class: "quiet" },
 			`id:${state.ClusterId} · epoch ${state.Epoch} · ${
-				state.OtherWriters.length > 0 ? "split brain" : state.Phase}`),
+				state.OtherWriters.length > 0 ? "split brain" : phase}`),
 		state.Pause ? action("Resume…", resumeDialog(state), changed) :
 					  action("Pause…", pauseDialog(state), changed)
 	];

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // The button of a status condition: it runs the command, or shows the fix.
 
+import {isFleetAdmin, mayOperate} from "../base/access.js";
 import {el} from "../base/dom.js";
-import {session} from "../base/settings.js";
 import {ask, tell} from "../server/ask.js";
 import {propose} from "../server/propose.js";
 
@@ -36,21 +36,32 @@ const COMMANDS = {
 // A fix names this command if it is one of several remedies.
 const REBUILD = /orchestrator-client -c rebuild -i \S+:\d+/;
 
+const FLEET_COMMANDS = ["enable-global-recoveries", "release-failover-brake"];
+
+/** @param {Condition} c */
+function unblockLabel(c) {
+	if (c.Code === "primary-down")
+		return "Fail over now";
+	return c.Dimension === "ready-to-fail-over" ? "Allow failover" :
+												  "Allow recovery";
+}
+
 /**
  * @param {Condition} c
  * @param {string} cluster
  */
 function acknowledge(c, cluster) {
 	const dialog = {
-		heading: `Acknowledge the failover of ${cluster}`,
-		text: "This allows the next automatic failover.",
+		heading: `${unblockLabel(c)}: ${cluster}`,
+		text:
+			"This acknowledges the earlier failovers. If the primary is down, a replica is then promoted at once.",
 		fields: [{
 			name: "comment",
 			label: "Comment",
 			value: "reviewed",
 			required: true
 		}],
-		go: "Acknowledge",
+		go: unblockLabel(c),
 		/** @param {Record<string, string>} v */
 		request: (v) => [["ack-recovery", "cluster", c.Command.split(" ")[4]],
 			{ comment: v.comment }]
@@ -70,10 +81,14 @@ function actionOf(c, cluster) {
 			.exec(c.Command || (REBUILD.exec(c.Fix)?.[0] ?? "")) ??
 		[];
 	if (c.Command.startsWith("orchestrator-client -c ack-cluster-recoveries "))
-		return ["Acknowledge", () => acknowledge(c, cluster)];
-	if (!Object.hasOwn(COMMANDS, name))
+		return [unblockLabel(c), () => acknowledge(c, cluster)];
+	if (!Object.hasOwn(COMMANDS, name) ||
+		(FLEET_COMMANDS.includes(name) && !isFleetAdmin()))
 		return undefined;
-	const [label, kind] = COMMANDS[name];
+	const [general, kind] = COMMANDS[name];
+	const label = name === "recover" && c.Code === "primary-down" ?
+		unblockLabel(c) :
+		general;
 	const words = host ? [name, host, port] : [name];
 	/** @type {any} */
 	const dialog = {
@@ -103,7 +118,7 @@ function showFix(c) {
  * @param {() => void} changed
  */
 export function remedyButton(c, cluster, changed) {
-	const action = session.Authorized ? actionOf(c, cluster) : undefined;
+	const action = mayOperate() ? actionOf(c, cluster) : undefined;
 	const click = async () => {
 		if (action === undefined) {
 			showFix(c);

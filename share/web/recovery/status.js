@@ -26,6 +26,7 @@ import {remedyButton} from "./remedy.js";
  * @property {string} Severity
  * @property {string} Primary
  * @property {boolean} Asynchronous
+ * @property {boolean} Writable
  * @property {Condition[]} Conditions
  * @property {{Server: string, Key: object, Role: string, State: string}[]} Members
  */
@@ -134,7 +135,7 @@ export function conditionNotes(status, conditions, changed) {
 		note(`${levelOf(c)} condition action`,
 			el("span", { title: c.Code }, text,
 				c.Severity === "critical" &&
-					el("small", { class: "fix" }, `${c.Fix}.`)),
+					el("small", { class: "fix" }, sentence(c.Fix))),
 			remedyButton(c, status.ClusterAlias, changed));
 	return [...groups.values()].flatMap(
 		(group) => group.length > SINGLE_MAX && group[0].Server !== "" ?
@@ -147,18 +148,50 @@ export function conditionNotes(status, conditions, changed) {
  * The problems of one severity that have no other note on the cluster page.
  * @param {Status} status
  * @param {string} severity
- * @param {() => void} changed
  */
-export function statusNotes(status, severity, changed) {
+function withUrgency(status, severity) {
 	const isDown = status.Conditions.some((c) => c.Code === "primary-down");
 	// What prevents the failover of a dead primary is as urgent as the failure.
 	const urgency = (/** @type {Condition} */ c) =>
 		isDown && c.Dimension === "ready-to-fail-over" ? "critical" :
 														 c.Severity;
-	return conditionNotes(status,
-		problemsOf(status).filter((c) => urgency(c) === severity &&
-				!SHOWN_SEPARATELY.includes(c.Code)),
-		changed);
+	return problemsOf(status).filter(
+		(c) => urgency(c) === severity && !SHOWN_SEPARATELY.includes(c.Code));
+}
+
+/**
+ * @param {Status} status
+ * @param {string} severity
+ * @param {() => void} changed
+ */
+export function statusNotes(status, severity, changed) {
+	return conditionNotes(status, withUrgency(status, severity), changed);
+}
+
+/**
+ * While clients cannot write: one note with the cause and its remedy, and the
+ * notes of the other urgent problems. Otherwise undefined.
+ * @param {Status} status
+ * @param {() => void} changed
+ */
+export function outageOf(status, changed) {
+	const urgent = withUrgency(status, "critical");
+	const [cause] = urgent;
+	if (cause?.Severity !== "critical" || status.Writable)
+		return undefined;
+	// An obstacle to the failover is the reason why the outage lasts.
+	const blocks = urgent.filter(
+		(c) => c !== cause && c.Dimension === "ready-to-fail-over");
+	const cured =
+		blocks.find((c) => c.Command !== "" && c.Command === cause.Command);
+	const obstacle = cured ?? blocks[0];
+	const advice = [obstacle?.Message.replace(/\.$/, ""), !cured && cause.Fix];
+	const merged = {...cause, Fix: advice.filter(Boolean).join(". ") };
+	return {
+		cause: conditionNotes(status, [merged], changed),
+		others: conditionNotes(
+			status, urgent.filter((c) => c !== cause && c !== cured), changed)
+	};
 }
 
 /**
@@ -176,9 +209,12 @@ export function statusDigest(status) {
 /**
  * Whether an entry of the analysis only repeats a problem of the status.
  * @param {Status} status
- * @param {{AnalyzedInstanceKey: object}} entry
+ * @param {{AnalyzedInstanceKey: object, Analysis: string}} entry
  */
 export function repeatsStatus(status, entry) {
+	if (entry.Analysis === "FirstTierReplicaFailingToConnectToMaster" &&
+		status.Conditions.some((c) => c.Code === "primary-down"))
+		return true;
 	return obstacles(status).some(
 		(c) => c.Server === keyText(entry.AnalyzedInstanceKey) &&
 			c.Code !== "replication-stopped");

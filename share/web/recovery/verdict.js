@@ -17,6 +17,8 @@ export async function verdictOf(cluster) {
 }
 
 const closed = (v) => (v.Gates ?? []).filter((g) => !g.Open);
+// No action removes an inherent concern.
+const curable = (v) => (v.Concerns ?? []).filter((c) => !c.Inherent);
 const seconds = (s) => s < 10 ? `${s.toFixed(1)} s` : span(s);
 
 // The configuration wants people to recover this cluster: that is no trouble.
@@ -30,7 +32,7 @@ export function verdictLevel(v) {
 		return "off";
 	if (!v.FailsOver)
 		return "bad";
-	return v.LostReplicas?.length > 0 || v.Concerns?.length > 0 ? "warn" :
+	return v.LostReplicas?.length > 0 || curable(v).length > 0 ? "warn" :
 																  "good";
 }
 
@@ -79,7 +81,7 @@ function gate(g) {
 
 // The status has already named what prevents a failover; more: further notices.
 export function verdictLine(v, more) {
-	const mend = concerns(v.Concerns ?? []), lost = v.LostReplicas ?? [];
+	const mend = concerns(curable(v)), lost = v.LostReplicas ?? [];
 	const remarks = mend.length + lost.length + more.length;
 	return el("details", { class: "note verdict" },
 		el("summary", null,

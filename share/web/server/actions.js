@@ -7,7 +7,7 @@
 //	words(server)		path of the operation: its plan is shown first
 //	run(server, see)	or: how it is done, where there is no plan
 //
-// see: { cluster: info, servers: of the cluster, maintenance(server) }
+// see: { cluster: info, servers: of the cluster, maintenance(server), ban(server) }
 
 import {details, get} from "../base/api.js";
 import {keyText, sameKey, shownKey} from "../base/names.js";
@@ -67,6 +67,26 @@ function candidate(server) {
 			]
 		}],
 		request: (v) => [["register-candidate", ...address(server), v.rule]],
+	});
+}
+
+function neverPromote(server) {
+	return ask({
+		heading: `Never promote ${shownKey(server.Key)}`,
+		text: "The server has the rule must_not until its promotion is allowed again.",
+		fields: [{ name: "reason", label: "Reason", required: true }],
+		go: "Never promote",
+		request: (v) => [["never-promote", ...address(server)], { reason: v.reason }],
+	});
+}
+
+function allowPromotion(server, see) {
+	const { Owner, Reason } = see.ban(server);
+	return ask({
+		heading: `Allow the promotion of ${shownKey(server.Key)}`,
+		text: `It was excluded by ${Owner || "anonymous"}: ${Reason || "no reason given"}`,
+		go: "Allow promotion",
+		request: () => [["allow-promotion", ...address(server)]],
 	});
 }
 
@@ -315,7 +335,19 @@ export const ACTIONS = [
 		group: "Recovery",
 		label: "Promotion rule…",
 		run: candidate,
-		fits: () => true
+		fits: (server, see) => !see.ban?.(server)
+	},
+	{
+		group: "Recovery",
+		label: "Never promote…",
+		run: neverPromote,
+		fits: (server, see) => !see.ban?.(server)
+	},
+	{
+		group: "Recovery",
+		label: "Allow promotion…",
+		run: allowPromotion,
+		fits: (server, see) => Boolean(see.ban?.(server))
 	},
 	{
 		group: "Recovery",

@@ -4,18 +4,18 @@
 import {change} from "../base/api.js";
 import {el, show} from "../base/dom.js";
 
-function field({ name, label, value, options, hint, required }) {
+function field({ name, label, value, options, hint, required, type = "text" }) {
 	const attributes = { name, required, "aria-label": label };
 	const input = options ?
 		el("select", attributes,
 			options.map(([v, text]) => el("option",
 							{ value: v, selected: v === value }, text ?? v))) :
-		el("input", {...attributes, type: "text", value, autocomplete: "off" });
+		el("input", {...attributes, type, value, autocomplete: "off" });
 	return el("p", null, el("label", null, el("span", null, label), input),
 		hint && el("span", { class: "quiet" }, ` ${hint}`));
 }
 
-// fields: [{ name, label, value, options, hint, required }]; request(values)
+// fields: [{ name, label, value, options, hint, required, type }]; request(values)
 // gives [words, query], or null when the answers are all that is wanted.  typed: a name that must be repeated.  Resolves to true
 // when it was done.
 export function ask(
@@ -47,7 +47,7 @@ export function ask(
 				button.disabled = true;
 				show(note, el("p", { class: "quiet" }, "Running…"));
 				try {
-					const asked = request(values);
+					const asked = await request(values);
 					if (asked !== null)
 						await change(...asked);
 					done = true;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // One server: how it is, what can be done to it, and all that is known.
 
+import {mayOperate} from "../base/access.js";
 import {change, maybe, place} from "../base/api.js";
 import {el, show} from "../base/dom.js";
 import {keyText, serverLink, shownKey} from "../base/names.js";
-import {session} from "../base/settings.js";
 import {span, time} from "../base/time.js";
 import {ACTIONS, act, isDanger} from "./actions.js";
 import {badgesOf, lagOf, roleOf, stateOf} from "./state.js";
@@ -148,7 +148,7 @@ function tagList(server, tags, after) {
 	return el("p", { class: "tags" },
 		tags.map(
 			(tag) => el("span", { class: "tag" }, tag.replace(/=$/, ""),
-				session.Authorized &&
+				mayOperate() &&
 					el("button", {
 						type: "button",
 						"aria-label": `Remove the tag ${tag}`,
@@ -207,7 +207,7 @@ export class Panel {
 	}
 
 	buttons(groups) {
-		if (!session.Authorized)
+		if (!mayOperate())
 			return el("p", { class: "quiet" },
 				"You have read-only access.");
 		return groups.map(
@@ -230,7 +230,7 @@ export class Panel {
 			badgesOf(server, { maintenance: see.maintenance(server) });
 		// Buttons are not exchanged below a finger, unless there are others now.
 		const sum = JSON.stringify(
-			[this.id, state, badges, this.tags, groups, session.Authorized]);
+			[this.id, state, badges, this.tags, groups, mayOperate()]);
 		if (sum === this.sum)
 			return;
 		this.sum = sum;

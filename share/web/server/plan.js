@@ -29,6 +29,20 @@ function candidates(list) {
 			el("tr", null, columns.map((name) => el("td", null, row[name]))))));
 }
 
+function lossText({ Loss, LossUnknown }) {
+	return `Transactions that would be lost: ${
+		LossUnknown ? `at least ${Loss}. More may be lost: ${LossUnknown}` : Loss}`;
+}
+
+// A MariaDB range also spans sequence numbers that other servers have used.
+function extraText({ Loss, ExtraTransactions: count }) {
+	const saved = "saved to a file, and then removed from the server";
+	if (count === undefined || Loss.includes(" to "))
+		return `The extra transactions are counted, ${saved}. There is at least one, ` +
+			`among the GTIDs ${Loss}`;
+	return `${plural(count, "extra transaction is", "extra transactions are")} ${saved}: ${Loss}`;
+}
+
 // Used for recoveries, too: those say what would be lost.
 export function planBody(plan) {
 	const steps = plan.Steps ?? [];
@@ -44,12 +58,7 @@ export function planBody(plan) {
 		reasons("Warnings", plan.Warnings, "warn"),
 		reasons("Not moved", left.map((l) => `${l.Server}: ${l.Why}`), "warn"),
 		plan.Loss ?
-			el("p", { class: "note bad" },
-				`Transactions that would be ${
-					rebuilds ? "removed from the server" : "lost"}: ${
-					plan.LossUnknown ? `at least ${plan.Loss}. More may be lost: ${plan.LossUnknown}` : plan.Loss}${
-					rebuilds && plan.Loss.includes(" to ") ?
-						". A MariaDB range can be wider than the transactions in it; the rebuild counts them." : ""}`) :
+			el("p", { class: "note bad" }, rebuilds ? extraText(plan) : lossText(plan)) :
 			plan.LossUnknown &&
 				el("p", { class: "note warn" },
 					`Data loss is unknown: ${plan.LossUnknown}`),

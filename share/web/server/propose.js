@@ -2,10 +2,10 @@
 // Nothing is done to a server before its plan was seen: it is fetched as a dry run,
 // and only then can it be carried out.  What is dangerous wants the cluster's name.
 
+import {mayOperate} from "../base/access.js";
 import {change, get, maybe} from "../base/api.js";
 import {el, plural, show} from "../base/dom.js";
 import {keyText, sameKey, shownKey} from "../base/names.js";
-import {session} from "../base/settings.js";
 import {planBody, runBody} from "./plan.js";
 import {hasSource} from "./state.js";
 
@@ -73,7 +73,7 @@ class Proposal {
 	}
 
 	allow() {
-		this.go.disabled = !this.ready || !session.Authorized ||
+		this.go.disabled = !this.ready || !mayOperate() ||
 			this.consent.some((box) => !box.checked) ||
 			(this.choice.danger && this.typed.value.trim() !== this.cluster);
 	}

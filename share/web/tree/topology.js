@@ -2,8 +2,9 @@
 // The picture of a cluster as a whole: what is folded, found, marked; keys and
 // clicks.  What a click on a server does is the page's affair.
 
+import {mayOperate} from "../base/access.js";
 import {keyText, shownKey} from "../base/names.js";
-import {session, setting} from "../base/settings.js";
+import {setting} from "../base/settings.js";
 import {dcClasses} from "./color.js";
 import {Dragging} from "./drag.js";
 import {draw} from "./draw.js";
@@ -24,7 +25,7 @@ export class Topology {
 		this.found = "";
 		this.dragging = new Dragging(this.view, {
 			drop,
-			mayDrag: (server) => session.Authorized && server.IsLastCheckValid
+			mayDrag: (server) => mayOperate() && server.IsLastCheckValid
 		});
 		this.view.svg.addEventListener("click", (event) => this.click(event));
 		this.view.svg.addEventListener("keydown", (event) => this.key(event));
