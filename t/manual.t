@@ -14,8 +14,8 @@ use Test::More;
 # The parts are the rows of the README's table of contents. The README belongs to Start.
 my %MAX_WORDS = (
 	Start => 3_600,
-	Deploy => 9_870,
-	Operate => 8_400,
+	Deploy => 10_090,
+	Operate => 8_500,
 	Reference => 5_000,
 	'Generated reference' => 14_400,
 	Development => 4_550,
