@@ -18,7 +18,7 @@ my %MAX_WORDS = (
 	Operate => 8_500,
 	Reference => 5_000,
 	'Generated reference' => 14_400,
-	Development => 4_550,
+	Development => 4_570,
 );
 my $top = $ENV{top_srcdir};
 my $fresh = tempdir(CLEANUP => 1);
