@@ -10,6 +10,7 @@ use Daemon;
 use Fleet;
 use Test::More;
 
+local $ENV{TZ} = 'UTC';
 my $CLUSTERS = 100;
 my $fleet = Fleet->new(clusters => $CLUSTERS, size => 3, depth => 1, writes => 1);
 my @servers = map { $fleet->address($_) . q{:} . $fleet->port } 0 .. 3 * $CLUSTERS - 1;
@@ -20,6 +21,12 @@ my $d = Daemon->new(DiscoverySeeds => [ @servers[ map { 3 * $_ } 0 .. $CLUSTERS 
 sub status_of {
 	my ($primary) = @_;
 	return (grep { $_->{Primary} eq $primary } @{ $d->get('/api/cluster-status') })[0];
+}
+
+sub next_screen {
+	my ($output) = @_;
+	local $/ = " UTC\n";
+	return scalar <$output>;
 }
 
 sub codes_after {
@@ -62,6 +69,15 @@ $d->get("/api/set-cluster-alias/$servers[3]?alias=renamed");
 my $changes = $d->get("/api/status-changes?since=$all->{Cursor}");
 ok(!$changes->{Complete} && @{ $changes->{Clusters} } < $CLUSTERS, 'with one, they are a part');
 is(scalar(grep { $_->{ClusterAlias} eq 'renamed' } @{ $changes->{Clusters} }), 1, 'that has the changed cluster');
+my $pid = open my $watch, q{-|}, 'bash', "$ENV{top_srcdir}/src/client/orchestrator-client", '-U', $d->url, qw(status --watch)
+    or die "client: $!\n";
+my @screens = next_screen($watch);
+$d->get("/api/set-cluster-alias/$servers[6]?alias=watched");
+push @screens, next_screen($watch) for 1 .. 3;
+kill 'TERM', $pid;
+close $watch;
+is(scalar(() = $screens[-1] =~ /: writable /g), $CLUSTERS, 'status --watch keeps the unchanged clusters');
+like($screens[-1], qr/^watched: /m, 'and replaces a changed one');
 $d->get('/api/forget-cluster/renamed');
 ok(Topology::wait_for('the removal', sub { $d->get("/api/status-changes?since=$changes->{Cursor}")->{Complete} }),
     'after a removal, the list is complete again');
