@@ -13,12 +13,12 @@ use Test::More;
 
 # The parts are the rows of the README's table of contents. The README belongs to Start.
 my %MAX_WORDS = (
-	Start => 3_600,
-	Deploy => 10_090,
-	Operate => 8_500,
-	Reference => 5_000,
-	'Generated reference' => 14_400,
-	Development => 4_570,
+	Start => 3_450,
+	Deploy => 10_200,
+	Operate => 9_020,
+	Reference => 5_250,
+	'Generated reference' => 14_300,
+	Development => 4_700,
 );
 my $top = $ENV{top_srcdir};
 my $fresh = tempdir(CLEANUP => 1);

@@ -33,7 +33,7 @@ static const struct {
 	    0, 1, 9 },
 	{ "a probe hangs", T(98), T(91), T(91), 1, 0, 1, 9 },
 	{ "seen in the future: a clock was set", T(120), T(120), T(120), 1, 1,
-	    1, 1, 0 },
+	    1, 0 },
 };
 
 static void

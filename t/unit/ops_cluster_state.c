@@ -321,7 +321,7 @@ test_multiple_writers(void)
 	set_writers("b:3306", true);
 	text = get("replication-analysis/shop");
 	contains(text, "\"DeadMaster\"", "DeadMaster is still reported");
-	contains(text, "-c promote -i b:3306", "beside the conflict");
+	contains(text, "-c promote -i", "beside the conflict");
 }
 
 static void

@@ -191,6 +191,8 @@ function rows(r, steps, again) {
 		["Started", time(r.RecoveryStartTimestamp)],
 		["Ended", time(r.RecoveryEndTimestamp)],
 		["Duration", exactly(r, steps) || duration(r)],
+		["Outage", !isSwitchover(r.AnalysisEntry) && cluster(r).ClusterName &&
+			el("a", { href: place("history", cluster(r).ClusterName) }, "How long writes were down")],
 		["Lost replicas", r.LostReplicas?.length > 0 && keys(r.LostReplicas)],
 		["New replication sources", keys(r.ParticipatingInstanceKeys)],
 		["orchestrator node", r.ProcessingNodeHostname],
