@@ -7,6 +7,7 @@
 use strict;
 use warnings;
 use lib map { "$ENV{top_srcdir}/t/$_" } qw(lib explore);
+use Explore::Availability;
 use Explore::Cluster;
 use Explore::Real;
 use Explore::Sim;
@@ -286,7 +287,8 @@ scenario 'unseen-wipe: the status names the command that replaces the successor'
 	my ($c) = @_;
 	$c->run('stop-daemon; manual-switchover b; rows 3');
 	drain($c, 'a', 'c');
-	$c->run('restart-empty b; close b; busy; start-daemon; polls 2; follow-advice');
+	$c->run('restart-empty b; close b; busy; start-daemon; polls 2');
+	ok(!Explore::Availability::end_hold($c), 'one promote ends the hold');
 	fails_over_to($c, 'a', 'c');
 };
 
