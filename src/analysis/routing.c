@@ -204,6 +204,8 @@ routing_check_reader(const struct reader_case *c)
 	if (c->server != NULL &&
 	    server_incomplete(c->control, c->server->in) != NULL)
 		return refuse(server_incomplete(c->control, c->server->in));
+	if (server_has_reused_gtids(c->control, c->key))
+		return refuse("has diverged from the primary");
 	if (server_hold(c->control, c->key) != HOLD_NONE)
 		return drain("is being restarted or rebuilt");
 	if (!probed)

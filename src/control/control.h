@@ -57,6 +57,8 @@ enum {
 #define CONTROL_LOST_REPLICA "lost-replica"
 /* Tag of a server that may lack rows, because it has or had replication filters. */
 #define CONTROL_FILTERED "had-replication-filters"
+/* Tag of a server with given-up transactions whose GTIDs the primary uses again. */
+#define CONTROL_REUSED_GTIDS "has-reused-gtids"
 /* Tag of a candidate that other replicas cannot log in to; the value is the error. */
 #define CONTROL_REFUSES_LOGIN "refuses-replication-login"
 /* Tag of a replica whose connection failed in a switchover; the value is the candidate. */
@@ -235,8 +237,6 @@ const struct control_recovery *control_recovery(const struct control *c,
     uint64_t id);
 const struct control_recovery *control_recovery_uid(const struct control *c,
     const char *uid);
-/* A switchover is stored with the code DeadMaster, as in orchestrator 3. */
-bool control_is_switchover(const struct control_recovery *r);
 /* It runs, or holds off another one. */
 bool control_recovery_active(const struct control_recovery *r, wall_t now);
 /*

@@ -171,12 +171,6 @@ has_left_cluster(const struct control *c, const struct control_recovery *r,
 	return then != NULL && then != now;
 }
 
-bool
-control_is_switchover(const struct control_recovery *r)
-{
-	return strstr(r->hint, "graceful-master-takeover") != NULL;
-}
-
 /* The server that failed in r may have left the cluster of "blocked" since. */
 static void
 name_blocker(const struct control_recovery *r, struct key blocked,
@@ -184,7 +178,8 @@ name_blocker(const struct control_recovery *r, struct key blocked,
 {
 	char failed[KEY_TEXT_MAX], since[WALL_TEXT_MAX], until[WALL_TEXT_MAX];
 	char member[KEY_TEXT_MAX];
-	const char *what = control_is_switchover(r) ? "switchover" : r->code;
+	/* A switchover is stored with the code DeadMaster, as in orchestrator 3. */
+	const char *what = recovery_is_planned(r) ? "switchover" : r->code;
 
 	key_text(r->failed, failed);
 	wall_text(r->began, since);

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "control/control_change.h"
+#include "control/control_recovery.h"
 #include "control/event.h"
 #include "control/job.h"
 #include "control/recovery_kind.h"
@@ -57,8 +57,10 @@ derive_role(void *arg, const void *was_row, const void *is_row)
 static const char *
 recovery_code(const struct control_recovery *r)
 {
-	if (control_is_switchover(r))
+	if (recovery_is_planned(r))
 		return "switchover";
+	if (strncmp(r->hint, "promote", strlen("promote")) == 0)
+		return "promotion";
 	return recovery_kind_promotes(recovery_kind_named(r->kind)) ? "failover"
 								    : "repair";
 }
@@ -80,7 +82,7 @@ derive_recovery(void *arg, const void *was_row, const void *is_row)
 	e.code = recovery_code(is);
 	e.server = server_name(d, is->failed);
 	e.severity =
-	    control_is_switchover(is) ? SEVERITY_NOTICE : SEVERITY_WARNING;
+	    recovery_is_planned(is) ? SEVERITY_NOTICE : SEVERITY_WARNING;
 	if (is->ended.us == 0) {
 		e.result = "running";
 		outcome = arena_printf(d->ch->arena, "has begun (%s)",
@@ -95,7 +97,7 @@ derive_recovery(void *arg, const void *was_row, const void *is_row)
 		    arena_printf(d->ch->arena, "has failed: %s", is->errors);
 	}
 	e.message =
-	    arena_printf(d->ch->arena, "Recovery %" PRIu64 ", a %s of %s, %s",
+	    arena_printf(d->ch->arena, "Recovery %" PRIu64 ", a %s for %s, %s",
 		is->id, e.code, e.server, outcome);
 	event_append(d->ch, e, d->now);
 }

@@ -97,7 +97,7 @@ server_incomplete(const struct control *c, const struct instance *in)
 }
 
 const char *
-server_excluded(const struct control *c, const struct instance *in)
+server_out_of_service(const struct control *c, const struct instance *in)
 {
 	const char *incomplete = server_incomplete(c, in);
 	enum hold hold = server_hold(c, in->key);
@@ -107,6 +107,23 @@ server_excluded(const struct control *c, const struct instance *in)
 	if (hold == HOLD_RESTARTING)
 		return "is being restarted";
 	return hold >= HOLD_REBUILDING ? "is being rebuilt" : NULL;
+}
+
+bool
+server_has_reused_gtids(const struct control *c, struct key key)
+{
+	return ROW_FIND(c, tag, .key = key, .name = CONTROL_REUSED_GTIDS) !=
+		   NULL &&
+	       !record_has_role(c, key, ROLE_PRIMARY);
+}
+
+const char *
+server_excluded(const struct control *c, const struct instance *in)
+{
+	if (server_has_reused_gtids(c, in->key))
+		return "has given-up transactions whose GTIDs the primary uses "
+		       "again";
+	return server_out_of_service(c, in);
 }
 
 /* ---- put_job ---- */
@@ -238,6 +255,8 @@ forget_old_data(struct change *ch, struct key key)
 	CHANGE_TAKE(ch, tag, .key = key, .name = CONTROL_OLD_PRIMARY);
 	CHANGE_TAKE(ch, tag, .key = key, .name = CONTROL_LOST_REPLICA);
 	CHANGE_TAKE(ch, tag, .key = key, .name = CONTROL_FILTERED);
+	if (feature_level(ch->c) >= FEATURE_4_2)
+		CHANGE_TAKE(ch, tag, .key = key, .name = CONTROL_REUSED_GTIDS);
 	if (m == NULL)
 		return ERR_NONE;
 	m->divergence = DIVERGENCE_UNKNOWN;

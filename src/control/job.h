@@ -70,9 +70,12 @@ enum hold server_hold(const struct control *c, struct key key);
  */
 const char *
 server_incomplete(const struct control *c, const struct instance *in);
-/*
- * Likewise, why it must not be promoted or counted as an acknowledging replica.
- */
+/* Likewise, why not even an operator can promote it. */
+const char *
+server_out_of_service(const struct control *c, const struct instance *in);
+/* Whether it has the tag CONTROL_REUSED_GTIDS: no comparison is valid. */
+bool server_has_reused_gtids(const struct control *c, struct key key);
+/* Why it must not be a successor, a donor or an acknowledging replica. */
 const char *server_excluded(const struct control *c, const struct instance *in);
 
 #endif

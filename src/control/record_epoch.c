@@ -129,6 +129,9 @@ start_epoch(struct change *ch, struct control_cluster_record *r,
 		code = change_put(ch, CONTROL_cluster_tenure, &t);
 	drop_old_tenures(ch, r);
 	CHANGE_TAKE(ch, rewind, .key = c->primary);
+	if (feature_level(ch->c) >= FEATURE_4_2)
+		CHANGE_TAKE(
+		    ch, tag, .key = c->primary, .name = CONTROL_REUSED_GTIDS);
 	r->tenure = r->epoch;
 	r->primary = c->primary;
 	r->identity = c->identity;

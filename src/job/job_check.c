@@ -538,11 +538,13 @@ check_losses(struct turn *t)
 		       "has not applied them (start its SQL thread): %.300s",
 		       unapplied)))
 		return false;
-	if (VIOLATED("rewound",
-		rewind != NULL && !rewind->wiped && !t->job->damaged) &&
+	if (VIOLATED(
+		"rewound", ((rewind != NULL && !rewind->wiped) ||
+			       server_has_reused_gtids(t->c, t->job->server)) &&
+			       !t->job->damaged) &&
 	    !refuse_loss(t,
 		"may have extra transactions with reused GTIDs, because its "
-		"history went backwards"))
+		"or the primary's history went backwards"))
 		return false;
 	return true;
 }

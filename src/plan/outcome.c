@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "control/ack_set.h"
+#include "control/job.h"
 #include "plan/make.h"
 #include "plan/rules/applier_lock.h"
 #include "plan/rules/reach.h"
@@ -113,6 +114,9 @@ why_not_following(
 		return error;
 	if (!fresh)
 		return arena_printf(a, "%s is unreachable", name);
+	if (server_has_reused_gtids(p->world->control, in->key))
+		return arena_printf(
+		    a, "%s %s", name, server_excluded(p->world->control, in));
 	if (!repointed && find_error(p->left_out, in->key) != NULL)
 		return arena_printf(a, "%s could not be repointed: %s", name,
 		    find_error(p->left_out, in->key));
@@ -170,6 +174,9 @@ replica_action(
 		? "then run"
 		: "and if it does not follow within a minute, run";
 
+	if (server_has_reused_gtids(p->world->control, m->in->key))
+		return arena_printf(a, "Replace the data of %s: %s --force",
+		    name, command("rebuild", m->in->key, a));
 	if (!world_is_fresh(p->world, m))
 		return arena_printf(a, "Start %s, then run %s", name, run);
 	if (applier_is_locked(m->in))

@@ -237,6 +237,7 @@ struct plan {
 	size_t candidates;
 	struct key donor;     /* the chosen server fetches from it; or KEY_NONE */
 	struct keys demoted;  /* other writers, which become former primaries */
+	struct keys reused;   /* members that get the tag CONTROL_REUSED_GTIDS */
 	struct keys unfenced; /* possible writers that are unreachable */
 	unsigned consent;     /* the PROMOTE_ACCEPT_* bits that the plan needs */
 };

@@ -43,7 +43,7 @@ allowed_class(const struct pass *p)
 	return CLASS_REPAIR;
 }
 
-/* A server that is held by a job, or that lacks its data, is only fenced. */
+/* A server that is held by a job, or whose data is unusable, is only fenced. */
 static bool
 applies_to(
     const struct pass *p, const struct rule *rule, const struct subject *s)
@@ -51,7 +51,7 @@ applies_to(
 	return rule->class == CLASS_FENCE ||
 	       rule->member == rule_note_read_only ||
 	       (server_hold(p->c, s->key) == HOLD_NONE &&
-		   server_incomplete(p->c, s->in) == NULL);
+		   server_excluded(p->c, s->in) == NULL);
 }
 
 /* Returns true if the pass ends here. */

@@ -33,6 +33,8 @@ count_missing(
 	uint64_t count =
 	    history_missing(known, history_received(member->m->in, a), a).count;
 
+	if (server_has_reused_gtids(s->c.world->control, member->key))
+		return UINT64_MAX;
 	/* A reset of the logs keeps the data. After a restore, GTIDs are
 	 * reused. */
 	if (rewind != NULL && member == s->primary && !rewind->restarted)
@@ -66,7 +68,7 @@ find_candidate(struct status *s)
 		const struct status_member *member = &s->member[i];
 
 		if (member->reachable && member->m->in->log_bin &&
-		    server_excluded(w->control, member->m->in) == NULL &&
+		    server_out_of_service(w->control, member->m->in) == NULL &&
 		    control_rule(w->control, member->key) != RULE_MUST_NOT &&
 		    (best == NULL || is_better(s, member, best, known)))
 			best = member;

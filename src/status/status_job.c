@@ -73,6 +73,16 @@ status_check_held(struct status *s, const struct status_member *member)
 			: arena_printf(&s->f->arena, "Replace its data: %s",
 			      forecast_command(s->f, "rebuild", member->key)),
 		    "%s", incomplete);
+	else if (member->m != NULL && server_has_reused_gtids(c, member->key))
+		status_add(s, CONCERN_DIVERGED, member->key,
+		    arena_printf(&s->f->arena,
+			"Do not start its replication. If you restore it "
+			"yourself, "
+			"remove its tag " CONTROL_REUSED_GTIDS
+			". Otherwise copy any changes that you "
+			"need, and replace its data: %s --force",
+			forecast_command(s->f, "rebuild", member->key)),
+		    "%s", server_excluded(c, member->m->in));
 	else
 		return false;
 	return true;
@@ -82,7 +92,8 @@ bool
 status_job_explains(const struct status *s, const struct forecast_concern *c)
 {
 	return c->what == CONCERN_STOPPED && !key_is_none(c->server) &&
-	       server_hold(s->c.world->control, c->server) != HOLD_NONE;
+	       (server_hold(s->c.world->control, c->server) != HOLD_NONE ||
+		   server_has_reused_gtids(s->c.world->control, c->server));
 }
 
 /* The running job of the cluster, or else the one that has ended last. */

@@ -187,6 +187,9 @@ add_slow_steps(
 	wall_t began = t->promotion->began;
 	struct control_iter it;
 
+	/* Later steps only note what became of the former primary. */
+	if (t->promotion->ended.us != 0 && t->promotion->ended.us < end.us)
+		end = t->promotion->ended;
 	control_recovery_steps(c, t->promotion->id, &it);
 	for (; began.us < end.us && (step = control_next(&it)) != NULL;
 	     began = step->at)

@@ -44,7 +44,7 @@ sub request_changed_clusters {
 	state $cursor = q{};
 	state %shown;
 	local $d->{http} = $http;
-	my $changes = $d->get("/api/status-changes?since=$cursor");
+	my $changes = $d->get("/api/status-changes?since=$cursor") // die "the daemon does not answer\n";
 	$cursor = $changes->{Cursor};
 	for my $status (@{ $changes->{Clusters} }) {
 		my $name = $status->{ClusterName};
@@ -147,7 +147,7 @@ sub switch_over {
 	my $client = sub {
 		my (@members) = @_;
 		my $http = HTTP::Tiny->new(timeout => $DEADLINE);
-		return spawn(sub { request($http, $d, "/api/graceful-master-takeover-auto/$_") for @members });
+		return spawn(sub { request($http, $d, "/api/graceful-master-takeover-auto/$_?force=true") for @members });
 	};
 	reap(map { $client->(@{$_}) } @queue);
 	return request(HTTP::Tiny->new, $d, '/api/ack-all-recoveries?comment=benchmark');

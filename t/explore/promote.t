@@ -147,6 +147,21 @@ scenario 'a wiped primary', [], 'pause; restart-empty a; polls 3', sub { promote
 scenario 'a restored primary is kept', [@STOCK], 'snapshot a; rows 20; idle; polls 2; restart-old a; polls 3',
     sub { promotes(@_, 'a', q{}, '--accept-loss') };
 
+scenario 'replicas with reused GTIDs stay excluded', [ @STOCK, failover => 1 ],
+    'pause; snapshot a; rows 10; idle; polls 2; restart-old a; polls 3', sub {
+	my ($c) = @_;
+	like((client($c, 'a', '--accept-loss'))[1], qr/is now the primary|^a$|Promoted a/m, 'the restored primary is kept');
+	$c->run('busy; rows 40; resume; polls 5; restart-daemon; polls 3');
+	my @conditions = @{ $c->status->{Conditions} };
+	is(scalar(grep { $_->{Code} eq 'diverged' } @conditions), 2, 'both replicas have diverged, although their GTIDs hide it');
+	is_deeply([ grep { /start-replica|rejoin/ } map { $_->{Command} } @conditions ], [], 'no advice attaches them');
+	ok(!$c->api('rejoin/{b}'), 'a rejoin is refused');
+	$c->run('start-replica b; start-replica c; polls 5; acknowledge; kill a; polls 8');
+	is($c->recorded_primary, 'a', 'neither is promoted automatically');
+	is_refused($c, 'b', qr/needs consent/);
+	ok((client($c, 'b', '--accept-loss'))[0], 'but promote still ends the outage');
+};
+
 scenario 'a forgotten primary', [], 'kill a; polls 2; detach b; detach c; forget a; polls 2',
     sub { promotes(@_, 'b', 'c', qw(--accept-loss --accept-unfenced)) };
 

@@ -121,6 +121,20 @@ store_failed_link(const struct mover *mv, struct ctx *ctx)
 	control_send(ctx, &b);
 }
 
+static void
+store_reused_gtids(const struct mover *mv, struct ctx *ctx)
+{
+	const struct plan *p = run_plan(mv->run);
+
+	for (size_t i = 0; mv->promoted && i < p->reused.n; i++) {
+		struct buf b = { 0 };
+
+		command_pack(&b, put_tag, .at = act_wall(ctx), .key = p->reused.at[i],
+		    .name = CONTROL_REUSED_GTIDS);
+		control_send(ctx, &b);
+	}
+}
+
 /*
  * A login from a server's own host shows more than a readiness check can, and new
  * credentials make the last check obsolete.
@@ -204,6 +218,7 @@ mover_drive(struct mover *mv, struct ctx *ctx)
 	    mv->state == MOVER_RUNNING) {
 		store_divergence(mv, ctx);
 		store_failed_link(mv, ctx);
+		store_reused_gtids(mv, ctx);
 		update_readiness(mv, ctx);
 		mover_end(mv, ctx);
 	}

@@ -87,7 +87,7 @@ why_ineligible(const struct survey *s)
 	if (in->channels > 1)
 		return "has several replication channels. Remove the others "
 		       "first";
-	return server_excluded(s->m->w->control, in);
+	return server_out_of_service(s->m->w->control, in);
 }
 
 /* The recorded primary also gets super_read_only, as in a forced failover. */
@@ -267,8 +267,7 @@ why_left_behind(const struct survey *s, const struct surveyed *x)
 		    "has transactions that %s lacks. Copy any changes that you "
 		    "need, then rebuild it",
 		    t->name);
-	if (survey_is_rewound(s, t) && !t->found->in->read_only &&
-	    !x->found->in->io_running)
+	if (survey_shares_gtids(s, x))
 		return plan_text(s->m->p,
 		    "may have other transactions than %s under the same GTIDs. "
 		    "Rebuild it",
@@ -439,6 +438,20 @@ make_writable_step(const struct survey *s, const char *why)
 		.why = why });
 }
 
+/* No later comparison can find these, so they stay marked until a rebuild. */
+static void
+list_reused(const struct survey *s)
+{
+	struct plan *p = s->m->p;
+	struct key *keys =
+	    arena_alloc(&p->arena, (size_t)(s->end - s->member) * sizeof *keys);
+
+	p->reused = (struct keys){ .at = keys };
+	for (const struct surveyed *x = s->member; x < s->end; x++)
+		if (!x->released && survey_shares_gtids(s, x))
+			keys[p->reused.n++] = key_dup(x->row->key, &p->arena);
+}
+
 static void
 open_candidate(const struct survey *s)
 {
@@ -447,6 +460,7 @@ open_candidate(const struct survey *s)
 
 	assert((m->p->consent & ~(unsigned)m->r->number) == 0);
 	restore_semi_sync(s);
+	list_reused(s);
 	for (const struct surveyed *x = s->member; x < s->end; x++) {
 		if (is_attached_at_opening(s, x) && connects_first(s, x))
 			attach(s, x);

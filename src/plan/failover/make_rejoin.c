@@ -22,6 +22,7 @@
 
 #include "analysis/primary_alert.h"
 #include "analysis/rewind.h"
+#include "control/job.h"
 #include "plan/make.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/relay_log.h"
@@ -582,6 +583,10 @@ check_not_rewound(const struct rejoin *j)
 	bool empty = has.kind != HISTORY_WITHOUT_GTID && history_is_empty(has);
 	bool was_reset = empty && found_before(j)[0] != '\0';
 
+	if (!m->r->force && server_has_reused_gtids(m->w->control, j->old->in->key))
+		return err_set(m->err, ERR_INVALID, "%s %s. Rebuild the server",
+		    make_name(m, j->old->in->key),
+		    server_excluded(m->w->control, j->old->in));
 	if (m->r->force || j->follows ||
 	    (!was_reset && rewind_of(m->w->control, j->old->in->key) == NULL))
 		return ERR_NONE;

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "analysis/rewind.h"
+#include "control/job.h"
 #include "plan/rules/outside_successor.h"
 #include "plan/rules/preflight.h"
 #include "plan/rules/reach.h"
@@ -138,6 +139,7 @@ survey_is_rewound(const struct survey *s, const struct surveyed *x)
 	    x->m != NULL ? rewind_unrepaired(c, x->m) : NULL;
 
 	return rewind_of(c, x->row->key) != NULL ||
+	       server_has_reused_gtids(c, x->row->key) ||
 	       (seen != NULL &&
 		   seen->found.us > record_tenure(c, s->record)->began.us &&
 		   (!x->found->in->read_only ||
@@ -298,6 +300,23 @@ survey_compare(struct survey *s, const struct surveyed *donor)
 		if (x->excess.kind != EXCESS_NONE && donor != NULL)
 			x->excess = cluster_data_over(s, x, donor);
 	}
+}
+
+bool
+survey_shares_gtids(const struct survey *s, const struct surveyed *x)
+{
+	const struct control *c = s->m->w->control;
+	const struct surveyed *t = s->candidate;
+
+	if (x == t || x->m == NULL)
+		return false;
+	if (server_has_reused_gtids(c, x->row->key) ||
+	    server_has_reused_gtids(c, t->row->key))
+		return true;
+	return survey_is_rewound(s, t) &&
+	       (x->excess.kind == EXCESS_KNOWN ||
+		   (!t->found->in->read_only &&
+		       !(x->reachable && x->found->in->io_running)));
 }
 
 /* ---- the donor ---- */

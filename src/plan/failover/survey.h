@@ -51,6 +51,8 @@ const struct surveyed *survey_find_donor(const struct survey *s);
 void survey_compare(struct survey *s, const struct surveyed *donor);
 
 /* These need survey_compare(). */
+/* Whether x may have GTIDs that the candidate uses for other transactions. */
+bool survey_shares_gtids(const struct survey *s, const struct surveyed *x);
 /* Sets plan.candidate and plan.demoted. */
 void survey_describe(const struct survey *s);
 /* Sets plan.loss, plan.unfenced and plan.consent. DENIED: consent is missing.
