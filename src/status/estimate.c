@@ -6,6 +6,7 @@
 
 #include <inttypes.h>
 
+#include "analysis/note.h"
 #include "control/record.h"
 #include "topology/position/history.h"
 
@@ -44,9 +45,11 @@ time_to_apply(
     struct forecast *f, const struct forecast_case *c, const struct member *m)
 {
 	const struct instance *in = m->in;
-	dur_t lag = in->lag_seconds.valid && in->lag_seconds.v <= INT32_MAX
-			? DUR_S(in->lag_seconds.v)
-			: time_by_count(f, c, m);
+	bool measured =
+	    in->lag_seconds.valid && in->lag_seconds.v <= INT32_MAX &&
+	    !note_heartbeat_is_stale(c->primary->in, c->w->policy->lag);
+	dur_t lag =
+	    measured ? DUR_S(in->lag_seconds.v) : time_by_count(f, c, m);
 	dur_t delay = DUR_S(in->sql_delay <= INT32_MAX ? in->sql_delay : 0);
 
 	return lag.us > delay.us ? lag : delay;
