@@ -210,12 +210,9 @@ of_conflict(const struct judge_case *c, enum recovery_kind kind,
 		    "the recorded primary, or split-cluster on the latter",
 		    key_text(r->primary, primary), r->writers);
 	return arena_printf(a, "the primary is ambiguous (recorded: %s; "
-	    "writable: %.200s). To promote the latter: orchestrator-client "
-	    "-c promote -i %.*s. To keep it as a separate cluster "
-	    "instead: orchestrator-client -c split-cluster -i %.*s",
-	    key_text(r->primary, primary), r->writers,
-	    (int)strcspn(r->writers, ","), r->writers,
-	    (int)strcspn(r->writers, ","), r->writers);
+	    "writable: %.200s). Choose the primary with promote, or keep the "
+	    "latter as a separate cluster with split-cluster",
+	    key_text(r->primary, primary), r->writers);
 }
 
 static const char *

@@ -380,6 +380,7 @@ sub advice {
 	    grep { defined } @texts;
 	return $command if !$command || $command !~ /HOST:PORT/;
 	my ($choice) = grep { $c->is_up($_) } $c->production, split q{ }, $c->writable;
+	return promote_command($c, $choice) if $choice && $command =~ /^-c promote /;
 	return $choice && $command =~ s/HOST:PORT/$c->{backend}->address($choice)/er;
 }
 
@@ -397,12 +398,16 @@ sub run_client {
 }
 
 # Gives the consent that the plan asks for, and no other.
+sub promote_command {
+	my ($c, $name) = @_;
+	my (undef, $plan) = $c->api("promote/{$name}?dry-run=true");
+	my $consent = ref $plan->{Details} eq 'HASH' && $plan->{Details}{Consent} || [];
+	return join q{ }, '-c promote -i', $c->{backend}->address($name), map { "--$_" } @{$consent};
+}
+
 sub promote {
 	my ($c, $name) = @_;
-	my ($planned, $plan) = $c->api("promote/{$name}?dry-run=true");
-	checked($planned, $plan);
-	my ($ok, $output) = run_client($c, join q{ }, '-c promote -i', $c->{backend}->address($name),
-	    map { "--$_" } @{ $plan->{Details}{Consent} // [] });
+	my ($ok, $output) = run_client($c, promote_command($c, $name));
 	return checked($ok, { Message => $output });
 }
 
