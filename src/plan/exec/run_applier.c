@@ -73,11 +73,12 @@ applier_keep_in_failover(struct lane *l)
 	/* After a reset of its logs, the relay log would hide missing GTIDs. */
 	bool resumes = next_step_is(l, DO_CHANGE_SOURCE) &&
 		       run_server(l->run, l->server)->found_io &&
-		       reach_is_applied(in);
+		       in->io_state == THREAD_STOPPED && reach_is_applied(in);
 
+	/* A replica that became reachable late is still trying to connect. */
 	if (l->run->plan->leaves_source && l->track != 0 &&
 	    may_keep_running(l) && in->sql_state == THREAD_RUNNING &&
-	    in->io_state == THREAD_STOPPED &&
+	    in->io_state != THREAD_RUNNING &&
 	    (!coord_eq(&in->read_coord, &in->exec_coord) || resumes))
 		run_server(l->run, l->server)->keeps_applier = true;
 }
