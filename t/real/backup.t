@@ -57,7 +57,7 @@ Scenario->run(
 		lose_store($s);
 		is($s->client('restore', '-f', $file), "Backup restored\n", 'is restored');
 		$s->soon('the outdated record is a conflict', sub {
-			$s->{d}->log =~ /Conflict:.*set-cluster-primary/ });
+			$s->{d}->log =~ /Conflict:.*promote/ });
 		is($s->writable, 'b', 'which changes no server');
 		$s->api('set-cluster-primary/{b}');
 		$s->write_row('c');

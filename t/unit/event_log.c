@@ -164,7 +164,7 @@ test_limits(void)
 	APPLY(leave_cluster, .key = { "a", 3306 });
 	is_int(count(EVENT_OUTAGE_ENDED, "removed"), 1,
 	    "the removal of a cluster ends its outage");
-	is_int(control_count(state, CONTROL_open_condition), 0,
+	ok(control_count(state, CONTROL_open_condition) == 0,
 	    "and its conditions");
 	for (int i = 0; i < EVENTS_MAX; i++) {
 		struct event_batch batch = { 0 };
@@ -183,9 +183,9 @@ test_limits(void)
 	    "a flood of requests displaces no other events");
 	now = wall_add(now, DUR_S(86400 + 3600));
 	APPLY(expire, .history = DUR_S(86400));
-	is_int(control_count(state, CONTROL_event) +
-		   control_count(state, CONTROL_incident),
-	    0, "old rows expire");
+	ok(control_count(state, CONTROL_event) == 0 &&
+		control_count(state, CONTROL_incident) == 0,
+	    "old rows expire");
 }
 
 int

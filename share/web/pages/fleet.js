@@ -45,17 +45,25 @@ function noteStatus(status) {
 	digests.set(name, digest);
 }
 
-/** Whether the status of a cluster has changed since the last load. */
-export async function fleetChanged() {
-	const changes = await maybe(["status-changes"], { since: cursor });
-	if (changes === null)
-		return false;
+/**
+ * An answer that arrives late only makes the next request repeat some changes.
+ * @param {{Complete: boolean, Cursor: string, Clusters: Status[]}} changes
+ */
+function noteChanges(changes) {
 	if (changes.Complete) {
 		digests.clear();
 		reloadAt = 0;
 	}
 	cursor = changes.Cursor;
 	changes.Clusters.forEach(noteStatus);
+}
+
+/** Whether the status of a cluster has changed since the last load. */
+export async function fleetChanged() {
+	const changes = await maybe(["status-changes"], { since: cursor });
+	if (changes === null)
+		return false;
+	noteChanges(changes);
 	return changes.Complete || outdated.size > 0;
 }
 
@@ -108,6 +116,12 @@ async function update(name) {
 	return Boolean(cluster);
 }
 
+async function reload() {
+	reloadAt = 0;  // in case the request fails
+	clusters = await request();
+	reloadAt = Date.now() + RELOAD_MS;
+}
+
 /** @returns {Promise<Cluster[]>} */
 export async function loadFleet() {
 	await fleetChanged();
@@ -116,10 +130,7 @@ export async function loadFleet() {
 	const updated = Date.now() < reloadAt && clusters.size > FEW_CLUSTERS &&
 		names.length <= FEW_CLUSTERS &&
 		(await Promise.all(names.map(update))).every(Boolean);
-	if (!updated) {
-		reloadAt = 0;  // in case the request fails
-		clusters = await request();
-		reloadAt = Date.now() + RELOAD_MS;
-	}
+	if (!updated)
+		await reload();
 	return [...clusters.values()];
 }

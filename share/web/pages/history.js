@@ -194,7 +194,7 @@ export const events = {
 	draw(root, list, args) {
 		show(root,
 			table(EVENT_COLUMNS, [...list].reverse(),
-				{ empty: "No event is recorded." }),
+				{ empty: "No event is recorded.", name: "events" }),
 			list.length === EVENTS_PER_PAGE &&
 				el("p", null,
 					el("a", {
