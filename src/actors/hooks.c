@@ -160,7 +160,13 @@ static void
 add_output(struct buf *b, struct bin output)
 {
 	size_t n = output.len < TOLD_MAX ? output.len : TOLD_MAX;
+	/* After a syntax error, bash quotes the command, which is a secret. */
+	static const char quotation[] = "\norchestrator: -c: line ";
+	const uint8_t *secret = n == 0 ? NULL :
+	    memmem(output.data, n, quotation, strlen(quotation));
 
+	if (secret != NULL)
+		n = (size_t)(secret - output.data);
 	while (n > 0 && output.data[n - 1] <= ' ')
 		n--;
 	if (n > 0)

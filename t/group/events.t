@@ -20,6 +20,7 @@ $receiver{hung}->answer_with('nothing');
 my $group = Group->new(3, DiscoverySeeds => [ $servers[0] ], RecoverMasterClusterFilters => [q{*}],
     AutoRejoinOldPrimary => JSON::PP::true, MySQLReplicationUser => 'repl', MySQLReplicationPassword => 'x',
     PostFailoverProcesses => ['true https://chat.example/secret-path'],
+    OnFailureDetectionProcesses => ['true https://chat.example/secret-path (a syntax error)'],
     Webhooks => {
 	pager => { URL => $receiver{pager}->url, MinSeverity => 'critical', Clusters => ['alias=shop'] },
 	chat => { URL => $receiver{chat}->url, Format => 'slack', MinSeverity => 'notice' },
