@@ -88,8 +88,16 @@ derive_recovery(void *arg, const void *was_row, const void *is_row)
 		outcome = arena_printf(d->ch->arena, "has begun (%s)",
 		    is->hint[0] != '\0' ? is->hint : is->code);
 	} else if (is->successful) {
+		const struct control_outcome *o =
+		    control_outcome(d->ch->c, is->id);
+
 		e.result = "succeeded";
 		outcome = "has succeeded";
+		if (o != NULL && o->code[0] != '\0') {
+			e.severity = SEVERITY_WARNING;
+			outcome = arena_printf(d->ch->arena,
+			    "has succeeded, but is degraded: %s", o->cause);
+		}
 	} else {
 		e.result = "failed";
 		e.severity = SEVERITY_WARNING;

@@ -8,8 +8,10 @@
 
 #include "base/mem.h"
 
-/* A condition flaps if it begins three times without a pause of five minutes.
+/* A failover or switchover causes warnings, and usually ends them in this time.
  */
+#define PROMOTION_SETTLES DUR_S(30)
+/* A condition flaps if it settles three times without a five-minute pause. */
 enum { FLAPPING_BEGINS = 3 };
 #define FLAPPING_PAUSE DUR_S(300)
 #define FLAPPING_ENDS_AFTER DUR_S(60)
@@ -20,7 +22,9 @@ struct tracked_condition {
 	const struct merged_condition *present; /* NULL: it has ended */
 	enum severity severity, logged;		/* SEVERITY_OK: it has ended */
 	wall_t changed;
-	unsigned begins;
+	dur_t settles; /* how long this occurrence must last to count */
+	unsigned past; /* ended occurrences that have lasted so long */
+	bool observed; /* by this process */
 	char server[];
 };
 
@@ -58,6 +62,26 @@ forget_old_conditions(struct condition_log *log, wall_t now)
 	}
 }
 
+static dur_t
+time_to_begin(const struct merged_condition *c, const struct summary *s)
+{
+	if (c->severity == SEVERITY_CRITICAL)
+		return concern_breaks_promise(c->what) ? DUR_ZERO
+						       : STATUS_SETTLES;
+	return s->changes_primary ? PROMOTION_SETTLES : STATUS_SETTLES;
+}
+
+static void
+note_change(struct tracked_condition *t, const struct summary *s, wall_t now)
+{
+	if (t->present != NULL)
+		t->settles = time_to_begin(t->present, s);
+	else if (wall_sub(now, t->changed).us >= t->settles.us)
+		t->past++;
+	t->observed = true;
+	t->changed = now;
+}
+
 void
 condition_log_observe(
     struct condition_log *log, const struct summary *s, wall_t now)
@@ -75,9 +99,8 @@ condition_log_observe(
 
 		if (severity == t->severity)
 			continue;
-		t->begins += t->severity == SEVERITY_OK;
+		note_change(t, s, now);
 		t->severity = severity;
-		t->changed = now;
 	}
 }
 
@@ -102,11 +125,10 @@ read_logged(struct condition_log *log, uint64_t cluster,
 static dur_t
 settling_time(const struct tracked_condition *t)
 {
-	if (t->present == NULL && t->begins >= FLAPPING_BEGINS)
-		return FLAPPING_ENDS_AFTER;
-	if (t->severity == SEVERITY_CRITICAL && concern_breaks_promise(t->what))
-		return DUR_ZERO;
-	return STATUS_SETTLES;
+	if (t->present != NULL)
+		return t->settles;
+	return t->past >= FLAPPING_BEGINS ? FLAPPING_ENDS_AFTER
+					  : STATUS_SETTLES;
 }
 
 static void
@@ -114,6 +136,7 @@ add_event(const struct tracked_condition *t, uint64_t cluster,
     struct event_batch *out)
 {
 	bool began = t->present != NULL;
+	unsigned begins = t->past + began;
 	struct buf text = { 0 };
 
 	if (began)
@@ -124,8 +147,8 @@ add_event(const struct tracked_condition *t, uint64_t cluster,
 		    t->server);
 	if (began && t->present->count > 1)
 		buf_printf(&text, " (and %u more)", t->present->count - 1);
-	if (t->begins >= FLAPPING_BEGINS)
-		buf_printf(&text, " (flapping: it began %u times)", t->begins);
+	if (begins >= FLAPPING_BEGINS)
+		buf_printf(&text, " (flapping: it began %u times)", begins);
 	event_batch_add(out,
 	    (struct control_event){
 		.at = t->changed,
@@ -151,7 +174,7 @@ condition_log_write(struct condition_log *log, const struct summary *s,
 	     t = t->next) {
 		/* A condition of an earlier process may wait for its first
 		 * check. */
-		bool unknown = t->begins == 0 && s->checks_pending;
+		bool unknown = !t->observed && s->checks_pending;
 
 		if (t->severity == t->logged || unknown)
 			continue;

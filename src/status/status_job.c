@@ -12,6 +12,35 @@
 
 #define FAILURE_SHOWN DUR_S(3600)
 
+/* The running job of the cluster, or else the one that has ended last. */
+static const struct control_job *
+last_job(const struct control *c, uint64_t cluster)
+{
+	const struct control_job *job, *last = NULL;
+	struct control_iter it;
+
+	control_each(c, CONTROL_job, &it);
+	while ((job = control_next(&it)) != NULL) {
+		if (job->cluster != cluster)
+			continue;
+		if (job->state == JOB_RUNNING)
+			return job;
+		if (last == NULL || job->ended.us >= last->ended.us)
+			last = job;
+	}
+	return last;
+}
+
+static bool
+has_running_job(const struct status *s, struct key server)
+{
+	const struct control_job *job =
+	    last_job(s->c.world->control, s->c.record->id);
+
+	return job != NULL && job->state == JOB_RUNNING &&
+	       key_eq(job->server, server);
+}
+
 void
 status_add_diverged(
     struct status *s, const struct status_member *member, const char *noun)
@@ -39,7 +68,8 @@ status_add_diverged(
 	} else if (empty) {
 		step = "Copy the data from another server";
 	}
-	if (s->c.jobs.auto_rebuild && s->c.record != NULL)
+	if (s->c.jobs.auto_rebuild && s->c.record != NULL &&
+	    !has_running_job(s, member->key))
 		why = job_auto_refusal(&in, member->key);
 	status_add(s, CONCERN_DIVERGED, member->key,
 	    arena_printf(a, "%s%s%s: %s", no_donor != NULL ? no_donor : "",
@@ -94,25 +124,6 @@ status_job_explains(const struct status *s, const struct forecast_concern *c)
 	return c->what == CONCERN_STOPPED && !key_is_none(c->server) &&
 	       (server_hold(s->c.world->control, c->server) != HOLD_NONE ||
 		   server_has_reused_gtids(s->c.world->control, c->server));
-}
-
-/* The running job of the cluster, or else the one that has ended last. */
-static const struct control_job *
-last_job(const struct control *c, uint64_t cluster)
-{
-	const struct control_job *job, *last = NULL;
-	struct control_iter it;
-
-	control_each(c, CONTROL_job, &it);
-	while ((job = control_next(&it)) != NULL) {
-		if (job->cluster != cluster)
-			continue;
-		if (job->state == JOB_RUNNING)
-			return job;
-		if (last == NULL || job->ended.us >= last->ended.us)
-			last = job;
-	}
-	return last;
 }
 
 void

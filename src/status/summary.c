@@ -105,6 +105,8 @@ describe_primary(struct summary *sum, const struct status *s, struct arena *a)
 	sum->probed = primary == NULL ||
 		      primary->health.last_checked.us >= s->c.world->started.us;
 	sum->primary = times_of(s, t->primary, a);
+	sum->changes_primary =
+	    sum->primary.unreachable || s->c.record->recovery != 0;
 	sum->epoch = t->epoch;
 	if (t->cause == CAUSE_FAILOVER) {
 		sum->failover_began = t->began;

@@ -36,8 +36,9 @@ struct summary {
 	enum severity severity;
 	struct merged_condition *condition; /* the most severe first */
 	size_t conditions;
-	bool probed;	     /* this process has probed the primary */
-	bool checks_pending; /* readiness checks can add conditions */
+	bool probed;	      /* this process has probed the primary */
+	bool checks_pending;  /* readiness checks can add conditions */
+	bool changes_primary; /* it is unreachable, or a promotion runs */
 
 	/* If neither is set, orchestrator cannot check the primary. */
 	bool accepts_commits;

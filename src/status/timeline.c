@@ -146,10 +146,12 @@ static bool
 belongs_to(
     const struct control_event *e, const struct control_incident *i, wall_t end)
 {
-	/* A request for all clusters, such as ack-all-recoveries, can end an
-	 * outage. */
+	/* Acknowledgements, the global switch and the brake can end an outage.
+	 */
 	if (e->cluster == 0 && e->kind == EVENT_REQUEST && e->server[0] == '\0')
-		return e->at.us >= i->began.us &&
+		return (strstr(e->code, "recover") != NULL ||
+			   strstr(e->code, "brake") != NULL) &&
+		       e->at.us >= i->began.us &&
 		       (i->ended.us == 0 || e->at.us <= i->ended.us);
 	if (e->cluster != i->cluster)
 		return false;
@@ -196,8 +198,7 @@ add_slow_steps(
 		if (wall_sub(step->at.us < end.us ? step->at : end, began).us >=
 		    SLOW_STEP.us)
 			add_entry(t, began, event_kind_name(EVENT_OUTAGE_WAIT),
-			    arena_printf(
-				a, "Waiting for this step: %s", step->text));
+			    arena_printf(a, "Slow step: %s", step->text));
 }
 
 static const char *

@@ -156,6 +156,7 @@ sub failed_hook {
 	$s->begin($key => ['exit 1']);
 	like($s->api($SWITCHOVER)->{Warning}, qr/degraded: $key 1 exited with status 1/, 'the answer is OK, with a warning');
 	is($s->api('audit-recovery')->[0]{Degraded}{Code}, 'hook-failed', 'the outcome is degraded');
+	ok((grep { $_->{Kind} eq 'recovery' && $_->{Message} =~ /degraded: $key/ } @{ $s->api('event-log') }), 'also in its event');
 	status_shows($s, qr/hook-failed: b was promoted, but clients may not reach it/);
 	$s->client('ack-cluster-recoveries', '-i', $s->addr('b'), '-r', 'moved');
 	return unlike(conditions($s), qr/may not reach it/, 'until it is acknowledged');

@@ -103,11 +103,15 @@ count(enum event_kind kind, const char *text)
 static void
 test_conditions(void)
 {
-	pass(1, &stopped);
-	pass(400, NULL);
+	for (int i = 0; i < 3; i++) {
+		pass(1, &stopped);
+		pass(5, NULL);
+	}
 	is_int(count(EVENT_CONDITION_BEGAN, ""), 0,
 	    "a passing condition is not logged");
 	pass(5, &stopped);
+	is_int(count(EVENT_CONDITION_BEGAN, "flapping"), 0,
+	    "and does not count as flapping");
 	restart();
 	pass(5, &stopped);
 	is_int(count(EVENT_CONDITION_BEGAN, ""), 1,

@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "control/event.h"
 #include "control/job.h"
 #include "control/record.h"
 #include "tap.h"
@@ -303,6 +304,7 @@ count_diff(void *arg, enum control_table t, const void *was, const void *is)
 static void
 test_control(void)
 {
+	struct event_batch events = { 0 };
 	struct buf job = { 0 };
 	const struct key k = { "db1", 3306 };
 	struct store *s = open_store("control");
@@ -370,6 +372,16 @@ test_control(void)
 	DO(c, raise_level, .at = AT(6), .level = 4);
 	DO(c, create_token, .at = AT(6), .name = "ann", .hash = "h", .clusters = "1");
 	DO(c, ban_promotion, .at = AT(6), .key = k, .reason = "backups");
+	event_batch_add(&events, (struct control_event){ .at = AT(6),
+	    .kind = EVENT_CONDITION_BEGAN, .severity = 2,
+	    .cluster = record_of(c, k)->id, .code = "lag", .message = "is behind" });
+	event_batch_add_incident(&events, (struct control_incident){
+	    .cluster = record_of(c, k)->id, .number = 1, .code = "primary-down",
+	    .began = AT(5), .detected = AT(6) });
+	DO(c, log_events, .at = AT(6),
+	    .rows = { (uint8_t *)events.rows.data, events.rows.len });
+	buf_fini(&events.rows);
+	DO(c, note_delivery, .at = AT(6), .name = "chat", .event = 1);
 	for (unsigned t = 0; t < CONTROL_TABLES; t++)
 		empty += control_count(c, (enum control_table)t) == 0;
 	store_begin(s, &err);
