@@ -74,6 +74,19 @@ fit_history(struct pass *p, const struct subject *s, const char *text)
 	return surplus_cut(text, feature_long_max(p->c), a);
 }
 
+/*
+ * A writable server reuses GTIDs before it is probed. If it has no replica to
+ * refuse, nothing shows whether a detached member has the originals.
+ */
+static bool
+writes_without_replicas(const struct pass *p, const struct subject *s)
+{
+	for (size_t i = 0; i < p->others; i++)
+		if (pass_top(p, p->other[i].m) == s->m)
+			return false;
+	return p->others > 0 && !s->in->read_only;
+}
+
 static bool
 store_rewind(struct pass *p, const struct subject *s, const struct rewind *r)
 {
@@ -86,7 +99,8 @@ store_rewind(struct pass *p, const struct subject *s, const struct rewind *r)
 	    .wiped = had.kind != HISTORY_WITHOUT_GTID &&
 		     history_is_empty(history_common(
 			 had, history_executed(s->in, p->arena), p->arena)),
-	    .kept = !all_reachable(p) || is_kept(p, s->in, r->history),
+	    .kept = !all_reachable(p) || is_kept(p, s->in, r->history) ||
+		    writes_without_replicas(p, s),
 	    .history = fit_history(p, s, r->history), .owner = p->in->owner,
 	    .intact = r->before);
 	return true;

@@ -42,6 +42,17 @@ count_missing(
 	return count + (rewind != NULL);
 }
 
+/* On MariaDB, count_missing() overstates what a former primary lacks. */
+static bool
+is_older_copy(struct status *s, const struct status_member *copy,
+    const struct status_member *of)
+{
+	return copy->role == ROLE_RELEASED && of->role == ROLE_FORMER_PRIMARY &&
+	       rewind_of(s->c.world->control, of->key) == NULL &&
+	       history_compare(copy->m->in, of->m->in, &s->f->arena) ==
+		   HISTORY_BEHIND;
+}
+
 static bool
 is_better(struct status *s, const struct status_member *x,
     const struct status_member *y, struct history known)
@@ -49,6 +60,8 @@ is_better(struct status *s, const struct status_member *x,
 	uint64_t x_lacks = count_missing(s, x, known),
 		 y_lacks = count_missing(s, y, known);
 
+	if (is_older_copy(s, x, y) || is_older_copy(s, y, x))
+		return y->role == ROLE_RELEASED;
 	return x_lacks != y_lacks ? x_lacks < y_lacks
 				  : rank_of(s, x) > rank_of(s, y);
 }

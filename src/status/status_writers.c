@@ -129,7 +129,8 @@ conflict_choices(struct status *s, const struct status_member *writer)
 	if (s->c.no_leader)
 		return "The record on this node may be out of date. Start a "
 		       "majority of the orchestrator nodes";
-	if (!s->c.record->conflict || writer == NULL || writer->m == NULL)
+	if (!s->c.record->conflict || writer == NULL || writer->m == NULL ||
+	    writer->m->in->read_only)
 		return NULL;
 	split = split_command(s, writer);
 	if (split[0] == '\0')
@@ -204,8 +205,9 @@ status_check_other_writers(struct status *s)
 			    resolve_writers(s, w),
 			    "%s, and does not replicate from the "
 			    "recorded primary %s%s%.100s%s",
-			    w == NULL || w->reachable
-				? "is writable"
+			    w == NULL || status_is_writable(w) ? "is writable"
+			    : w->reachable
+				? "was writable"
 				: "was writable when it was last reachable",
 			    alert_server_text(r->primary, &s->f->arena),
 			    gap.count > 0 ? ". It lacks " : "",

@@ -189,6 +189,9 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Availability.pm \
 	%D%/lists/unapplied-by-position.actions \
 	%D%/lists/rediscovered-replica.actions \
 	%D%/lists/dead-primary-has-source.actions \
+	%D%/lists/late-replica-has-lost-rows.actions \
+	%D%/lists/hold-prefers-former-primary.actions \
+	%D%/lists/conflict-writer-boots-read-only.actions \
 	%D%/lists/discarded-relay-log.actions \
 	%D%/lists/acknowledger-repointed-unseen.actions \
 	%D%/lists/candidate-skips-own-server-id.actions \
