@@ -65,7 +65,7 @@ my $nodes = Topology::output('java', '-Xmx64m', '-cp', $jar,
 like($nodes, qr/^\Q$head\E$/m, 'where others find it');
 is(submit(), 'Submitted 1 masters', 'and once more, over what is there');
 stop();
-like(submit(), qr/zookeeper: /, 'one that is down is told');
+ok(Topology::wait_for('the write to fail', sub { submit() =~ /zookeeper: / }), 'one that is down is told');
 start();
 Topology::wait_for('ZooKeeper to be written to again', sub {
 	return $d->get('/api/health')->{Details}{KVStores}[0]{Healthy};
