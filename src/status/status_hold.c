@@ -118,7 +118,7 @@ add_hold(struct status *s, const char *reason)
 		return;
 	request.target = candidate->key;
 	plan_init(&plan);
-	if (plan_make(&plan, &request, s->c.world, &err) == ERR_NONE) {
+	if (plan_make_whole(&plan, &request, s->c.world, &err) == ERR_NONE) {
 		const char *command = arena_printf(&s->f->arena, "%s%s",
 		    forecast_command(s->f, "promote", candidate->key),
 		    plan_consent_flags(plan.consent));
