@@ -15,7 +15,7 @@ use Test::More;
 my %MAX_WORDS = (
 	Start => 3_450,
 	Deploy => 10_200,
-	Operate => 9_020,
+	Operate => 9_060,
 	Reference => 5_250,
 	'Generated reference' => 14_300,
 	Development => 4_700,

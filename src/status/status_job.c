@@ -32,13 +32,13 @@ last_job(const struct control *c, uint64_t cluster)
 }
 
 static bool
-has_running_job(const struct status *s, struct key server)
+is_being_rebuilt(const struct status *s, struct key server)
 {
 	const struct control_job *job =
 	    last_job(s->c.world->control, s->c.record->id);
 
 	return job != NULL && job->state == JOB_RUNNING &&
-	       key_eq(job->server, server);
+	       job->kind == JOB_REBUILD && key_eq(job->server, server);
 }
 
 void
@@ -60,6 +60,12 @@ status_add_diverged(
 		   *step = "Save its extra transactions and replace its data";
 	const char *command = forecast_command(s->f, "rebuild", member->key);
 
+	if (s->c.record != NULL && is_being_rebuilt(s, member->key)) {
+		status_add(s, CONCERN_DIVERGED, member->key,
+		    "Wait for the job: orchestrator-client jobs",
+		    "is %s and cannot rejoin, so a job is rebuilding it", noun);
+		return;
+	}
 	if (rewind != NULL && !rewind->wiped) {
 		step =
 		    "Copy any changes that you need, because its extra "
@@ -68,8 +74,7 @@ status_add_diverged(
 	} else if (empty) {
 		step = "Copy the data from another server";
 	}
-	if (s->c.jobs.auto_rebuild && s->c.record != NULL &&
-	    !has_running_job(s, member->key))
+	if (s->c.jobs.auto_rebuild && s->c.record != NULL)
 		why = job_auto_refusal(&in, member->key);
 	status_add(s, CONCERN_DIVERGED, member->key,
 	    arena_printf(a, "%s%s%s: %s", no_donor != NULL ? no_donor : "",

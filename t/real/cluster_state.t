@@ -184,7 +184,7 @@ sub conflict {
 		$s->client('replication-analysis') =~ /MultipleWritableMasters/;
 	});
 	$s->refused('a forced failover', '/api/force-master-failover/{b}',
-	    qr/set-cluster-primary/);
+	    qr/promote/);
 	$s->await_probes(3);
 	is($s->changes, '', 'no server is changed');
 

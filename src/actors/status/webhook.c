@@ -53,8 +53,8 @@ write_chat_message(
 	buf_printf(&text, "[%s] `",
 	    resolved ? "resolved" : severity_name((enum severity)e->severity));
 	add_chat_text(&text, buf_text(&plain));
-	buf_printf(
-	    &text, "` (%s, event %" PRIu64 ")", wall_text(e->at, time), e->id);
+	buf_printf(&text, "` (%s, %s, event %" PRIu64 ")", e->code,
+	    wall_text(e->at, time), e->id);
 	json_obj(w);
 	json_kstr(w, "text", buf_text(&text));
 	json_end(w);
