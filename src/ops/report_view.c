@@ -23,7 +23,8 @@ view_sync_reports(struct op_call *c, const struct outlook_subject *only,
 		fn(c, NULL);
 	else
 		op_ask(c, op_app(c)->reporter, report_sync, OP_PROBE_LIMIT, fn,
-		    .label = label, .force = force);
+		    .label = label, .force = force,
+		    .asked_us = (uint64_t)act_wall(op_ctx(c)).us);
 }
 
 const struct report *

@@ -149,4 +149,19 @@ subtest 'a restart' => sub {
 	my ($total) = ($d->get('/metrics'))[2] =~ /^orchestrator_cluster_outage_seconds_total\S+ (\S+)/m;
 	cmp_ok(abs($total - $seconds[0] - $seconds[1]), '<', 0.001, 'and so is their sum');
 };
+
+subtest 'a forgotten former primary' => sub {
+	$d->get('/api/ack-all-recoveries?comment=checked');
+	$fleet->send('fault', primary_host(), 'gone');
+	my $former = await_incident(3, 'Ended')->{Server} =~ tr{:}{/}r;
+	my ($follower) = grep { $_ != $d } $group->nodes;
+	Topology::wait_for('the end of the failover', sub { $d->get('/api/audit-recovery')->[0]{RecoveryEndTimestamp} });
+	$d->get("/api/forget/$former");
+	my @ids;
+	Topology::wait_for('the follower to forget it', sub {
+		push @ids, map { $_->{ClusterId} } @{ $follower->get('/api/cluster-status') };
+		return !$follower->get("/api/instance/$former")->{Key};
+	});
+	is_deeply([ uniq @ids ], [1], 'is never shown as a new cluster');
+};
 done_testing();

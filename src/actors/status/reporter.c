@@ -46,6 +46,7 @@ struct entry {
 	    *report; /* a reference; NULL before the first one */
 	bool exists; /* found by the running survey */
 	bool outdated;
+	bool forgotten; /* by the group, and soon by this node */
 	wall_t changed; /* when it was last evaluated because it was outdated */
 	/* Digests of the inputs that the report does not have itself. */
 	uint64_t fleet, load_balancers, namesake;
@@ -80,6 +81,19 @@ find_entry(const struct reporter *rp, const char *label)
 }
 
 static struct entry *
+add_entry(struct reporter *rp, const char *label)
+{
+	struct entry *e = find_entry(rp, label);
+
+	if (e == NULL) {
+		e = mem_zalloc(sizeof *e + strlen(label) + 1);
+		memcpy(e->label, label, strlen(label) + 1);
+		HASH_ADD_STR(rp->entries, label, e);
+	}
+	return e;
+}
+
+static struct entry *
 find_record(const struct reporter *rp, uint64_t id)
 {
 	char label[KEY_TEXT_MAX];
@@ -108,6 +122,19 @@ note_deadline(struct reporter *rp, wall_t deadline)
 		rp->next_deadline = deadline;
 }
 
+/* Until a follower drops a forgotten root, that looks like a new cluster. */
+static void
+note_server(
+    struct reporter *rp, const struct control_server *row, bool forgotten)
+{
+	char label[KEY_TEXT_MAX];
+
+	key_text(row->key, label);
+	if (forgotten || find_entry(rp, label) != NULL)
+		add_entry(rp, label)->forgotten = forgotten;
+	rp->needs_survey |= forgotten;
+}
+
 static void
 on_changed_row(
     void *arg, enum control_table table, const void *was, const void *is)
@@ -117,6 +144,8 @@ on_changed_row(
 	    inputs_of_row(rp->control, table, is != NULL ? is : was);
 
 	outdate(rp, effect.cluster);
+	if (table == CONTROL_server)
+		note_server(rp, is != NULL ? is : was, is == NULL);
 	if (is != NULL)
 		note_deadline(rp, effect.deadline);
 	rp->needs_survey |= table == CONTROL_cluster_record ||
@@ -167,15 +196,9 @@ static struct entry *
 add_subject(struct reporter *rp, struct outlook_subject subject)
 {
 	char text[KEY_TEXT_MAX];
-	const char *label = report_label(subject, text);
-	struct entry *e = find_entry(rp, label);
+	struct entry *e = add_entry(rp, report_label(subject, text));
 
-	if (e == NULL) {
-		e = mem_zalloc(sizeof *e + strlen(label) + 1);
-		e->id = subject.id;
-		memcpy(e->label, label, strlen(label) + 1);
-		HASH_ADD_STR(rp->entries, label, e);
-	}
+	e->id = subject.id;
 	e->exists = true;
 	return e;
 }
@@ -301,6 +324,8 @@ urgency_of(const struct reporter *rp, struct ctx *ctx, const struct entry *e,
 {
 	dur_t age;
 
+	if (e->forgotten)
+		return UP_TO_DATE;
 	if (e->report == NULL || e->outdated ||
 	    e->report->topology_digest !=
 		inputs_of_topologies(ctx, e->report) ||
@@ -393,9 +418,15 @@ refresh_in_background(struct reporter *rp, struct ctx *ctx, uint32_t unprobed)
 	return routine < ROUTINE_SERVERS_MAX;
 }
 
+/* Requests that have waited for the same evaluation share it. */
 static void
-refresh(struct reporter *rp, struct ctx *ctx, struct entry *e, dur_t limit)
+refresh(struct reporter *rp, struct ctx *ctx, struct entry *e,
+    const struct msg_report_sync *sync, size_t servers)
 {
+	int64_t waited_us = rp->now.us - (int64_t)sync->asked_us;
+	dur_t limit =
+	    sync->force ? DUR_ZERO : DUR_US(max_age(servers).us + waited_us);
+
 	if (urgency_of(rp, ctx, e, limit) != UP_TO_DATE)
 		evaluate(rp, ctx, e);
 }
@@ -427,13 +458,10 @@ on_report_sync(struct reporter *rp, struct ctx *ctx, const struct msg *m)
 	find_changes(rp, ctx);
 	if (sync->label[0] == '\0') {
 		for (e = rp->entries; e != NULL; e = e->hh.next)
-			refresh(rp, ctx, e,
-			    sync->force ? DUR_ZERO : max_age(rp->servers));
+			refresh(rp, ctx, e, sync, rp->servers);
 	} else if ((e = find_entry(rp, sync->label)) != NULL) {
-		refresh(rp, ctx, e,
-		    sync->force || e->report == NULL
-			? DUR_ZERO
-			: max_age(e->report->summary.servers));
+		refresh(rp, ctx, e, sync,
+		    e->report != NULL ? e->report->summary.servers : 0);
 	}
 	act_answer(ctx, ask_of(m), report_synced, .revision = rp->revision,
 	    .last_removal = rp->last_removal);
