@@ -110,6 +110,20 @@ derive_recovery(void *arg, const void *was_row, const void *is_row)
 	event_append(d->ch, e, d->now);
 }
 
+/* A hook can fail after the end of a recovery. That changes its result. */
+static void
+derive_outcome(void *arg, const void *was_row, const void *is_row)
+{
+	const struct control_outcome *was = was_row, *is = is_row;
+	const struct derivation *d = arg;
+	const struct control_recovery *r =
+	    is != NULL ? control_recovery(d->ch->c, is->recovery) : NULL;
+
+	if (r != NULL && r->ended.us != 0 && is->code[0] != '\0' &&
+	    (was == NULL || strcmp(was->cause, is->cause) != 0))
+		derive_recovery(arg, NULL, r);
+}
+
 static void
 derive_job(void *arg, const void *was_row, const void *is_row)
 {
@@ -235,6 +249,7 @@ event_derive(
 		    void *arg, const void *was_row, const void *is_row);
 	} rules[] = {
 		{ CONTROL_recovery, false, derive_recovery },
+		{ CONTROL_outcome, false, derive_outcome },
 		{ CONTROL_cluster_member, true, derive_role },
 		{ CONTROL_job, false, derive_job },
 		{ CONTROL_cluster_record, true, close_removed_cluster },
