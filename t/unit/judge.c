@@ -219,7 +219,7 @@ test_record(void)
 	DO(update_cluster, .at = AT(2), .cluster = r->id,
 	    .revision = r->revision, .writers = "db2:3306", .conflict = true);
 	c = allowed();
-	both(c, GATE_CONFLICT, "-c split-cluster -i db2:3306",
+	both(c, GATE_CONFLICT, "writable: db2:3306). Choose the primary with promote",
 	    GATE_CONFLICT, "a conflict blocks promotions");
 	c.code = ANALYSIS_READ_ONLY_PRIMARY;
 	c.rules.read_only = c.rules.intermediate_filter = true;
