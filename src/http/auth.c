@@ -91,7 +91,7 @@ struct strv
 auth_cookie(struct strv header, const char *name)
 {
 	const size_t name_len = strlen(name);
-	const char *p = header.data, *end = header.data + header.len;
+	const char *p = header.data, *end = header.len > 0 ? p + header.len : p;
 
 	while (p != NULL && p < end) {
 		const char *stop = memchr(p, ';', (size_t)(end - p));
