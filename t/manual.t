@@ -13,12 +13,12 @@ use Test::More;
 
 # The parts are the rows of the README's table of contents. The README belongs to Start.
 my %MAX_WORDS = (
-	Start => 3_450,
-	Deploy => 10_200,
-	Operate => 9_060,
-	Reference => 5_250,
+	Start => 3_420,
+	Deploy => 9_870,
+	Operate => 8_540,
+	Reference => 5_140,
 	'Generated reference' => 14_300,
-	Development => 4_700,
+	Development => 4_550,
 );
 my $top = $ENV{top_srcdir};
 my $fresh = tempdir(CLEANUP => 1);
