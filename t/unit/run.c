@@ -16,6 +16,7 @@
 #include "model/model.h"
 #include "mysql/probe.h"
 #include "tap.h"
+#include "plan/exec/executed_mark.h"
 
 enum { SERVERS_MAX = 8, ORDERS_MAX = 4000, PENDING_MAX = 64 };
 
@@ -930,6 +931,28 @@ test_random(uint64_t seeds)
 	is_int(bad, 0, "%u random operations, %u refused", done, no);
 }
 
+static void
+test_executed_mark(void)
+{
+	struct arena a = { 0 };
+	const char *set = "0-1-1", *mark;
+	struct instance in;
+
+	for (int domain = 1; domain < 100; domain++)
+		set = arena_printf(&a, "%s,%d-1-1", set, domain);
+	instance_init(&in);
+	is_str(executed_mark(&in, &a), "", "no GTIDs have no mark");
+	in.mariadb_slave_pos = set;
+	mark = executed_mark(&in, &a);
+	ok(strlen(mark) < 20, "the journal gets a short mark of a long set");
+	ok(executed_mark_matches(mark, &in), "it matches the same set");
+	ok(executed_mark_matches(set, &in), "so does the whole set, from 4.1");
+	in.mariadb_slave_pos = arena_printf(&a, "%s0", set);
+	ok(!executed_mark_matches(mark, &in) && !executed_mark_matches(set, &in),
+	    "neither matches after more transactions");
+	arena_fini(&a);
+}
+
 int
 main(int argc, char **argv)
 {
@@ -939,6 +962,7 @@ main(int argc, char **argv)
 		test_scene(&scenes[i]);
 	test_relay_logs();
 	test_journal();
+	test_executed_mark();
 	test_rest_side_by_side();
 	test_random(seeds);
 	return tap_done();

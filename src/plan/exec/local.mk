@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 src_plan_libplan_a_SOURCES += \
+	%D%/executed_mark.c %D%/executed_mark.h \
 	%D%/journal.c \
 	%D%/journal.h \
 	%D%/journal_rest.c \

@@ -19,6 +19,7 @@
 #include "plan/make.h"
 #include "plan/saved_channel.h"
 #include "topology/position/coord.h"
+#include "plan/exec/executed_mark.h"
 
 /*
  * A server that restarted in a failover listens to the old primary again.  It is
@@ -199,13 +200,6 @@ read_channel(struct lane *l, lane_fn *then)
 
 /* ---- a change of source ---- */
 
-static const char *
-state_of(struct lane *l, const struct instance *in)
-{
-	return arena_strdup(&l->run->arena, in->executed_gtid_set[0] != '\0' ?
-	    in->executed_gtid_set : in->mariadb_slave_pos);
-}
-
 static void
 remember_channel(struct lane *l, const struct sql_source *was)
 {
@@ -216,7 +210,7 @@ remember_channel(struct lane *l, const struct sql_source *was)
 	b->put = l->target;
 	b->put.key = key_dup(l->target.key, a);
 	b->put.at.file = arena_strdup(a, l->target.at.file);
-	b->executed = state_of(l, in_of(l));
+	b->executed = executed_mark(in_of(l), a);
 }
 
 static enum seen

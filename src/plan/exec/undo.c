@@ -20,6 +20,7 @@
 #include "plan/rules/relay_log.h"
 #include "topology/position/coord.h"
 #include "topology/position/gtid.h"
+#include "plan/exec/executed_mark.h"
 
 static void undo_next(struct lane *l);
 
@@ -255,13 +256,6 @@ in_of(struct lane *l)
 	return run_in(l->run, l->server);
 }
 
-static const char *
-executed_of(const struct instance *in)
-{
-	return in->executed_gtid_set[0] != '\0' ? in->executed_gtid_set :
-	    in->mariadb_slave_pos;
-}
-
 /*
  * By file a server can only go back when it applied nothing of the other source:
  * its old place says nothing about that.  GTID knows by itself.
@@ -274,7 +268,7 @@ applied_since(struct lane *l)
 
 	if (b->was.by != BY_FILE)
 		return false;
-	if (b->executed[0] != '\0' && strcmp(b->executed, executed_of(in)) != 0)
+	if (b->executed[0] != '\0' && !executed_mark_matches(b->executed, in))
 		return true;
 	return b->put.by == BY_FILE && !coord_eq(&in->exec_coord, &b->put.at);
 }
@@ -433,7 +427,7 @@ is_needed_there(struct lane *l)
 	return !l->run->plan->leaves_source && b->was.by != BY_FILE &&
 	    in->semi_sync_replica_enabled && old != NULL &&
 	    !world_is_fresh(l->run->world, old) &&
-	    (strcmp(b->executed, executed_of(in)) != 0 || !reach_is_applied(in));
+	    (!executed_mark_matches(b->executed, in) || !reach_is_applied(in));
 }
 
 /* The index of the source to go back to; PLAN_NOBODY if the run has not probed it. */
