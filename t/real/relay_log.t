@@ -172,6 +172,8 @@ sub backup_on_successor {
 	$s->fail_over;
 	like("@{ $s->api('audit-recovery')->[0]{AllErrors} }", qr/locked for backup/,
 	    'the step that failed after the promotion is reported');
+	my $steps = $s->api('audit-recovery-steps/' . $s->api('audit-recovery')->[0]{UID});
+	ok((grep { $_->{Message} =~ /its SQL thread keeps running/ } @{$steps}), 'the steps name the backup lock');
 	$s->soon('b is the root of its topology during the backup', sub {
 		my $status = $s->api('cluster-status')->[0];
 		return $s->api('instance/{b}')->{ReplicationDepth} == 0

@@ -93,8 +93,8 @@ mover_news(struct mover *mv, struct ctx *ctx)
 	mover_list_lost(p, &lost);
 	list_takers(mv, &took);
 	loss_known = loss_encode(&loss, p->loss, p->loss_why);
-	if (run_news(mv->run, &lines) > 0 || promoted ||
-	    p->losts != mv->losts)
+	run_news(mv->run, &lines);
+	if (lines.len > 0 || promoted || p->losts != mv->losts)
 		act_send(ctx, mv->news, move_news, .lines = buf_text(&lines),
 		    .host = key.host, .port = key.port, .at = at, .acks = acks_of(m),
 		    .lost = buf_text(&lost), .took = buf_text(&took),

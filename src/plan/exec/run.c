@@ -401,7 +401,7 @@ choose_another(struct run *r)
 	undo_again(r);
 	if (r->out != PLAN_NOBODY)
 		lose_server(r, p->server[r->out].key, trunk->why);
-	run_say(r, r->out != PLAN_NOBODY ? "Choosing another candidate" :
+	run_note(r, r->out != PLAN_NOBODY ? "Choosing another candidate" :
 	    "Repeating the candidate selection");
 	for (size_t t = 1; t < r->tracks; t++)
 		if (r->result[t].why == trunk->why ||
@@ -552,6 +552,7 @@ run_free(struct run *r)
 	mem_free(r->next_of);
 	mem_free(r->equal);
 	buf_fini(&r->told);
+	buf_fini(&r->notes);
 	arena_fini(&r->arena);
 	if (r->recovered != NULL) {
 		plan_fini(r->recovered);

@@ -161,8 +161,8 @@ const struct plan *run_plan(const struct run *r);
 /* {"Result", "Tracks": [...], "Steps": with begin, duration, statements}. */
 void run_json(const struct run *r, struct json *w);
 /* "b:3306: stop its receiver: done, 0.004 s", a line for each step that ended
- * since the last call; how many. */
-size_t run_news(struct run *r, struct buf *out);
+ * since the last call, and for each run_note(). */
+void run_news(struct run *r, struct buf *out);
 /* The step (index into plan.step) was done. */
 bool run_step_done(const struct run *r, unsigned step);
 /* Whether a rollback had anything to change. */

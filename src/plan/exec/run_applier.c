@@ -57,7 +57,8 @@ applier_keep_if_locked(struct lane *l)
 	    !may_keep_running(l))
 		return false;
 	s->keeps_applier = true;
-	run_say(l->run, "%s is locked for backup: its SQL thread keeps running",
+	run_note(l->run,
+	    "%s is locked for backup: its SQL thread keeps running",
 	    run_name(l->run, l->server));
 	return true;
 }
@@ -168,7 +169,7 @@ on_appliers_listed(struct lane *l)
 void
 applier_drop_partial(struct lane *l)
 {
-	run_say(l->run,
+	run_note(l->run,
 	    "%s received only part of its last transaction, which is rolled "
 	    "back",
 	    run_name(l->run, l->server));

@@ -141,7 +141,7 @@ on_writers_listed(struct lane *l)
 		return;
 	}
 	if (may_return)
-		run_say(l->run,
+		run_note(l->run,
 		    "The account %s keeps writing to %s despite read_only. "
 		    "Move its clients, and revoke READ_ONLY ADMIN",
 		    s->writer, run_name(l->run, l->server));

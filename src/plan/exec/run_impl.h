@@ -88,7 +88,7 @@ struct before {
 	const char *text;
 	struct sql_source was; /* BEFORE_CHANNEL */
 	struct sql_source put;
-	const char *executed; /* GTID set, or MariaDB's position; "" */
+	const char *executed; /* executed_mark(), or "" */
 };
 
 /* What a step did, for the report. */
@@ -254,7 +254,8 @@ struct run {
 	bool recovering;
 	bool over;
 	struct err first; /* failure */
-	struct buf told; /* lines for the audit */
+	struct buf told; /* the transcript; see run_words() */
+	struct buf notes; /* lines that run_news() has not returned yet */
 	struct run_equal *equal; /* places that are the same */
 	size_t equals;
 };
@@ -301,6 +302,9 @@ void run_note_threads(struct lane *l, unsigned server);
 void run_forget_before(struct run *r, enum before_kind kind, unsigned server);
 struct before *run_before(struct lane *l, enum before_kind kind,
     unsigned server);
+/* Adds a line to the steps of the recovery, and to the transcript. */
+void run_note(struct run *r, const char *fmt, ...)
+    __attribute__((format(printf, 2, 3)));
 void run_say(struct run *r, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 

@@ -132,6 +132,19 @@ run_say(struct run *r, const char *fmt, ...)
 	buf_chr(&r->told, '\n');
 }
 
+void
+run_note(struct run *r, const char *fmt, ...)
+{
+	size_t start = r->notes.len;
+	va_list args;
+
+	va_start(args, fmt);
+	buf_vprintf(&r->notes, fmt, args);
+	va_end(args);
+	run_say(r, "%s", buf_text(&r->notes) + start);
+	buf_chr(&r->notes, '\n');
+}
+
 /* ---- orders ---- */
 
 void

@@ -138,11 +138,9 @@ add_news(const struct run *r, size_t i, struct buf *out)
 	    has_error ? ": " : "", has_error ? log->error : "");
 }
 
-size_t
+void
 run_news(struct run *r, struct buf *out)
 {
-	size_t n = 0;
-
 	for (size_t i = 0; i < r->logs; i++) {
 		struct step_log *log = &r->log[i];
 
@@ -151,9 +149,9 @@ run_news(struct run *r, struct buf *out)
 			continue;
 		log->told = true;
 		add_news(r, i, out);
-		n++;
 	}
-	return n;
+	buf_str(out, buf_text(&r->notes));
+	buf_reset(&r->notes);
 }
 
 bool
