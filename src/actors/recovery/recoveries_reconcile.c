@@ -23,6 +23,12 @@
  */
 #define SWEEP DUR_S(10)
 #define PROBE_LIMIT DUR_S(5)
+/*
+ * The probes of one cluster tend to arrive together, and share a pass. A pass
+ * visits every member, so a wide cluster waits once for each SERVERS_PER_WAIT.
+ */
+#define WAIT_FOR_PROBES DUR_MS(20)
+enum { SERVERS_PER_WAIT = 50 };
 /* Leaves room in the control actor's mailbox while a fleet is discovered. */
 enum { COMMANDS_MAX = 16 };
 
@@ -32,6 +38,7 @@ struct tracked {
 	struct tracked *prev,
 	    *next; /* in "scheduled"; prev is NULL otherwise */
 	mono_t due;
+	mono_t earliest;   /* of the next pass */
 	unsigned commands; /* unanswered; the next pass waits for them */
 	struct reconcile_memory memory;
 };
@@ -71,6 +78,8 @@ schedule(struct reconciler *rc, uint64_t id, mono_t due)
 		t->id = id;
 		HASH_ADD(hh, rc->clusters, id, sizeof t->id, t);
 	}
+	if (due.us < t->earliest.us)
+		due = t->earliest;
 	if (t->prev == NULL || due.us < t->due.us)
 		t->due = due;
 	if (t->prev == NULL)
@@ -285,6 +294,9 @@ run_pass(struct recoveries *rs, struct ctx *ctx, struct tracked *t,
 		world_board_close(&b);
 		return false;
 	}
+	t->earliest = mono_add(act_now(ctx),
+	    DUR_US(
+		(int64_t)(b.world.n / SERVERS_PER_WAIT) * WAIT_FOR_PROBES.us));
 	in.world = &b.world;
 	in.policy = policy_of(ctx, &b, in.record->primary);
 	in.owner = acting_owner(ctx, rs->reconciler.term, owner);
@@ -436,8 +448,7 @@ reconciler_cluster_changed(
 	if (rc->control == NULL || raft_acting(ctx) != rc->term)
 		return;
 	note_cluster(rc, name, NULL);
-	/* The probes of one cluster tend to arrive together. */
-	arm(rc, ctx, mono_add(act_now(ctx), DUR_MS(20)));
+	arm(rc, ctx, mono_add(act_now(ctx), WAIT_FOR_PROBES));
 }
 
 static void
