@@ -13,6 +13,7 @@ src_base_libbase_a_SOURCES = \
 	%D%/mem.c %D%/mem.h \
 	%D%/memo.c %D%/memo.h \
 	%D%/pack.c %D%/pack.h \
+	%D%/priority.c %D%/priority.h \
 	%D%/prometheus.c %D%/prometheus.h \
 	%D%/sha256.c %D%/sha256.h \
 	%D%/text.c %D%/text.h \

@@ -5,24 +5,20 @@
 #include "http/server.h"
 
 #include <errno.h>
-#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/mem.h"
 #include "http/tls.h"
+#include "base/priority.h"
 
 enum {
 	PAUSE_MS = 100,	      /* without a free descriptor */
 	EXPIRE_MS = 1000,     /* between two looks at who waits too long */
 	LAST_MS = 500,	      /* after stop_ms: to send the 503s */
-	NICENESS = 5,	      /* see behind_probes() */
-	SLICE_NS = 200000,
 	GOAWAY_MS = 1100,     /* h2o's shutdown timer, which must have fired */
 	HANDSHAKE_MS = 10000,
 	FORWARD_MS = 3600000, /* the leader may have long work */
@@ -263,37 +259,6 @@ thread_stop(struct thread *t)
 		run_for(t, GOAWAY_MS);
 }
 
-#if defined(__linux__) && defined(SYS_sched_setattr)
-/* As sched_setattr(2) has it; the C library has no name for it yet. */
-struct attributes {
-	uint32_t size, policy;
-	uint64_t flags;
-	int32_t nice;
-	uint32_t priority;
-	uint64_t runtime, deadline, period;
-};
-#endif
-
-/*
- * Who asks as fast as it is answered takes all the CPU there is.  When there is
- * not enough, servers are to be looked at before pages are.  But what an answer
- * needs is short: short slices let it run soon (Linux 6.12; older ones ignore
- * it).  On Linux both are the thread's own.
- */
-static void
-behind_probes(void)
-{
-#if defined(__linux__) && defined(SYS_sched_setattr)
-	int now = getpriority(PRIO_PROCESS, 0);
-	const struct attributes a = { .size = sizeof a, .policy = SCHED_OTHER,
-		.nice = now > NICENESS ? now : NICENESS,
-		.runtime = SLICE_NS };
-
-	if (syscall(SYS_sched_setattr, 0, &a, 0) != 0)
-		log_line(LOG_DEBUG, "http: sched_setattr: %s", strerror(errno));
-#endif
-}
-
 static void *
 thread_main(void *arg)
 {
@@ -304,7 +269,7 @@ thread_main(void *arg)
 #ifdef HAVE_PTHREAD_SETNAME_NP
 	pthread_setname_np(pthread_self(), name);
 #endif
-	behind_probes();
+	priority_below_probes();
 	thread_init(t);
 	sem_post(&t->http->ready);
 	while (t->state == SERVING) {

@@ -18,6 +18,7 @@
 #include "actors/status/reporter_history.h"
 #include "base/digest.h"
 #include "base/mem.h"
+#include "base/priority.h"
 
 #define TICK DUR_MS(250)
 /* The routine rate is 50 servers a second, and each cluster once a minute. */
@@ -527,6 +528,7 @@ init(void *self, struct ctx *ctx, const void *arg)
 	struct reporter *rp = self;
 
 	(void)arg;
+	priority_below_probes();
 	rp->control = control_new();
 	rp->revision = rp->last_removal = act_random(ctx) / 2;
 	act_after(ctx, TICK, report_tick);
