@@ -306,7 +306,7 @@ of_record(const struct judge_case *c, enum recovery_kind kind, struct arena *a)
 		tenure_is_interrupted(record_successor(c->control, c->failed))))
 		return NULL;
 	return arena_printf(a, "%s:%u has the role %s; the primary of its cluster "
-	    "is %s:%u. To change that, use set-cluster-primary", c->failed.host,
+	    "is %s:%u. To change that, use promote", c->failed.host,
 	    c->failed.port, role_name(m->role), r->primary.host, r->primary.port);
 }
 

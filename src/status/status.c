@@ -439,10 +439,11 @@ add_other_source(struct status *s, const struct status_member *member)
 	const struct instance *in = member->m->in;
 	struct arena *a = &s->f->arena;
 	const char *command = "", *refusal;
+	bool in_conflict = s->c.record != NULL && s->c.record->conflict;
 
 	/* The condition multiple-primaries covers it. */
-	if (s->c.record != NULL && s->c.record->conflict &&
-	    status_is_writable(member) && !instance_is_replica(in))
+	if (in_conflict && status_is_writable(member) &&
+	    !instance_is_replica(in))
 		return;
 	if (!member->reachable || !status_is_writable(s->primary)) {
 		status_add(s, CONCERN_STOPPED, member->key, "",
@@ -451,6 +452,13 @@ add_other_source(struct status *s, const struct status_member *member)
 				? "Give the cluster a writable "
 				  "primary first"
 				: "Start the server or restore its network";
+		return;
+	}
+	if (in_conflict && instance_is_replica(in)) {
+		status_add(s, CONCERN_STOPPED, member->key, "",
+		    "replicates from %s instead of the recorded primary",
+		    alert_server_text(in->source_key, a))
+		    ->fix = "End the split brain first; see multiple-primaries";
 		return;
 	}
 	if (check_primary_is_behind(s, member))

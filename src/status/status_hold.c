@@ -10,6 +10,7 @@
 #include "authority/authority.h"
 #include "plan/rules/outside_successor.h"
 #include "authority/known_history.h"
+#include "analysis/primary_alert.h"
 
 /* Among servers with the same data, the one that clients may use is best. */
 static int
@@ -165,6 +166,15 @@ may_belong_elsewhere(struct status *s)
 		   find_outside_successor(s->c.world, r, &s->f->arena));
 }
 
+static const char *
+describe_cause(const struct forecast_concern *c, struct arena *a)
+{
+	if (key_is_none(c->server))
+		return c->why;
+	return arena_printf(
+	    a, "%s %s", alert_server_text(c->server, a), c->why);
+}
+
 void
 status_check_hold(struct status *s)
 {
@@ -188,8 +198,5 @@ status_check_hold(struct status *s)
 		cause = cause != NULL ? cause : c;
 	}
 	if (cause != NULL)
-		add_hold(s, arena_printf(&s->f->arena,
-				"orchestrator cannot resolve the condition %s "
-				"by itself",
-				concern_name(cause->what)));
+		add_hold(s, describe_cause(cause, &s->f->arena));
 }

@@ -103,6 +103,11 @@ sub check_advice {
 	$found = condition_after($cluster->(servers => 2), 'idle; detach b; open b; wait 5', 'multiple-primaries');
 	like($found->{Fix}, qr/-c split-cluster -i b\b.*-c promote/, 'a conflict has both choices');
 
+	$c = $cluster->();
+	$found = condition_after($c, 'idle; wait 1; stop-daemon; detach b; open b; repoint c b; write b; start-daemon; wait 8', 'on-hold');
+	like($found->{Message}, qr/on hold: b is writable/, 'the hold of a split brain names the other writer');
+	ok(!(grep { $_->{Code} eq 'primary-lost-transactions' } @{ status($c)->{Conditions} }), '... and no loss is reported');
+
 	$c = $cluster->(settings => 'recommended');
 	$c->run('write b; wait 3; rows 2');
 	$c->api('refresh/{b}');
