@@ -16,7 +16,7 @@ plan skip_all => $why if $why;
 # The addresses that the page shows.
 my %PORT = (source => 20001, replica1 => 20002, replica2 => 20003, replica3 => 20004);
 # A reader repeats these commands until the daemon has caught up.
-my $READS = qr/client status|-c (?:topology|recoveries|tags|failover-verdict|raft-\S+|which-\S+)\b/;
+my $READS = qr/client (?:status|topology|recoveries|tags|verdict|raft-\S+|which-\S+)\b/;
 
 my $home = Topology->folder;
 my $log = $home->dir . '/quickstart.out';
