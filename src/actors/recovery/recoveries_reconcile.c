@@ -19,9 +19,13 @@
 
 /* The control state is checked for changes at this interval. */
 #define TICK DUR_S(1)
-/* Each cluster gets a pass at this interval, even if nothing has announced one.
+/*
+ * A sweep gives each cluster a pass, even if nothing has announced one. It
+ * shares its thread with probes and failovers, so a large fleet is swept in
+ * parts, and less often.
  */
 #define SWEEP DUR_S(10)
+enum { SWEPT_SERVERS_PER_TICK = 500 };
 #define PROBE_LIMIT DUR_S(5)
 /*
  * The probes of one cluster tend to arrive together, and share a pass. A pass
@@ -43,7 +47,7 @@ struct tracked {
 	struct reconcile_memory memory;
 };
 
-/* An observed cluster that has changed. */
+/* The name of an observed cluster that needs a pass. */
 struct changed {
 	UT_hash_handle hh;
 	char name[];
@@ -120,19 +124,52 @@ note_row(void *arg, enum control_table table, const void *was, const void *is)
 }
 
 static void
-note_cluster(void *arg, const char *name, void *snapshot)
+add_name(void *arg, const char *name, void *snapshot)
 {
-	struct reconciler *rc = arg;
+	struct changed **set = arg;
 	size_t size = strlen(name) + 1;
 	struct changed *c;
 
 	(void)snapshot;
-	HASH_FIND_STR(rc->changed, name, c);
+	HASH_FIND_STR(*set, name, c);
 	if (c != NULL)
 		return;
 	c = mem_zalloc(sizeof *c + size);
 	memcpy(c->name, name, size);
-	HASH_ADD_STR(rc->changed, name, c);
+	HASH_ADD_STR(*set, name, c);
+}
+
+static void
+drop_first_name(struct changed **set)
+{
+	struct changed *c = *set;
+
+	HASH_DEL(*set, c);
+	mem_free(c);
+}
+
+static void
+sweep(struct reconciler *rc, struct ctx *ctx)
+{
+	mono_t now = act_now(ctx);
+	size_t servers = 0;
+
+	if (rc->unswept == NULL && mono_sub(now, rc->swept).us >= SWEEP.us) {
+		rc->swept = now;
+		board_each(ctx, BOARD_CLUSTER, add_name, &rc->unswept);
+	}
+	if (now.us < rc->sweep_resumes.us)
+		return;
+	while (rc->unswept != NULL && servers < SWEPT_SERVERS_PER_TICK) {
+		const struct cluster_snap *snap =
+		    board_get(ctx, BOARD_CLUSTER, rc->unswept->name);
+
+		servers += snap != NULL ? snap->n : 0;
+		shared_unref(snap);
+		add_name(&rc->changed, rc->unswept->name, NULL);
+		drop_first_name(&rc->unswept);
+		rc->sweep_resumes = mono_add(now, TICK);
+	}
 }
 
 static void
@@ -149,7 +186,7 @@ note_control(struct reconciler *rc, struct ctx *ctx)
 			control_recoveries_disabled(rc->control) ||
 		    record_is_replicated(old) !=
 			record_is_replicated(rc->control))
-			board_each(ctx, BOARD_CLUSTER, note_cluster, rc);
+			board_each(ctx, BOARD_CLUSTER, add_name, &rc->changed);
 	}
 	control_unref(old);
 }
@@ -406,10 +443,7 @@ reconciler_run(struct recoveries *rs, struct ctx *ctx)
 	if (rc->control == NULL || raft_acting(ctx) != rc->term)
 		return;
 	note_control(rc, ctx);
-	if (mono_sub(now, rc->swept).us >= SWEEP.us) {
-		rc->swept = now;
-		board_each(ctx, BOARD_CLUSTER, note_cluster, rc);
-	}
+	sweep(rc, ctx);
 	while ((c = rc->changed) != NULL && rc->commands < COMMANDS_MAX / 2) {
 		const struct cluster_snap *snap =
 		    board_get(ctx, BOARD_CLUSTER, c->name);
@@ -417,8 +451,7 @@ reconciler_run(struct recoveries *rs, struct ctx *ctx)
 		if (snap != NULL)
 			examine(rc, ctx, snap);
 		shared_unref(snap);
-		HASH_DEL(rc->changed, c);
-		mem_free(c);
+		drop_first_name(&rc->changed);
 	}
 	DL_FOREACH_SAFE(rc->scheduled, t, next)
 	{
@@ -447,7 +480,7 @@ reconciler_cluster_changed(
 
 	if (rc->control == NULL || raft_acting(ctx) != rc->term)
 		return;
-	note_cluster(rc, name, NULL);
+	add_name(&rc->changed, name, NULL);
 	arm(rc, ctx, mono_add(act_now(ctx), WAIT_FOR_PROBES));
 }
 
@@ -513,7 +546,7 @@ reconciler_answered(struct recoveries *rs, struct ctx *ctx, const struct msg *m)
 		if (q->kind == ACTION_REPORT && done)
 			complete_report(rs, ctx, t->id);
 	} else if (!done)
-		note_cluster(rc, q->server, NULL);
+		add_name(&rc->changed, q->server, NULL);
 	mem_free(q);
 	if (done || m->type == MSG_move_ran)
 		reconciler_run(rs, ctx);
@@ -533,22 +566,21 @@ reconciler_start(struct recoveries *rs, struct ctx *ctx)
 	rc->term = raft_acting(ctx);
 	rc->control = control_new();
 	rc->swept = act_now(ctx);
-	board_each(ctx, BOARD_CLUSTER, note_cluster, rc);
+	board_each(ctx, BOARD_CLUSTER, add_name, &rc->changed);
 }
 
 void
 reconciler_free(struct recoveries *rs)
 {
 	struct reconciler *rc = &rs->reconciler;
-	struct changed *c;
 	struct request *q;
 
 	while (rc->clusters != NULL)
 		drop_tracked(rc, rc->clusters);
-	while ((c = rc->changed) != NULL) {
-		HASH_DEL(rc->changed, c);
-		mem_free(c);
-	}
+	while (rc->changed != NULL)
+		drop_first_name(&rc->changed);
+	while (rc->unswept != NULL)
+		drop_first_name(&rc->unswept);
 	while ((q = rc->requests) != NULL) {
 		HASH_DEL(rc->requests, q);
 		mem_free(q);

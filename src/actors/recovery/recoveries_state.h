@@ -99,11 +99,13 @@ struct reconciler {
 	struct tracked *clusters;      /* by id */
 	struct tracked *scheduled;
 	struct changed *changed;
+	struct changed *unswept; /* clusters that the sweep has not reached yet */
 	struct request *requests; /* by serial */
 	unsigned commands;	  /* of these, control commands */
 	timer_ref timer;
 	mono_t due; /* of the timer; 0: it is not set */
-	mono_t swept; /* when all clusters were last scheduled */
+	mono_t swept; /* when the last sweep began */
+	mono_t sweep_resumes;
 };
 
 struct recoveries {
