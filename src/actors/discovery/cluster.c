@@ -78,7 +78,7 @@ struct cluster {
 	struct mem *members;
 	size_t n; /* of them, not gone */
 	uint64_t version;
-	uint64_t facts; /* for snap_digest() */
+	uint64_t seed; /* for snap_digest() */
 	struct mem **order;  /* by_rank(): n of them, once published */
 	bool marked; /* with Pseudo-GTID, lately, by ourselves */
 	bool stale_places; /* facts or members changed since place_members() */
@@ -102,7 +102,7 @@ init(void *self, struct ctx *ctx, const void *arg)
 {
 	struct cluster *cl = self;
 
-	cl->facts = (uint64_t)act_wall(ctx).us;
+	cl->seed = (uint64_t)act_wall(ctx).us;
 	cl->arg = *(const struct cluster_arg *)arg;
 	cl->watch = watch_new();
 }
@@ -447,8 +447,7 @@ publish_snap(struct cluster *cl, struct ctx *ctx)
 	struct cluster_snap *snap = new_snap(cl, ctx);
 
 	watch_look(cl->watch, ctx, snap, &peers);
-	cl->facts += cl->stale_places;
-	snap->digest = snap_digest(snap, cl->facts);
+	snap->digest = snap_digest(snap, cl->seed);
 	shared_ref(snap);
 	board_put(ctx, BOARD_CLUSTER, cl->arg.name, snap);
 	watch_tell(cl->watch, ctx, snap);

@@ -37,9 +37,9 @@ struct cluster_snap {
 
 /*
  * Changes with everything that matters to an observer, but not with positions, the
- * times of probes, or small changes of lag. "facts" counts the members' full reports.
+ * times of probes, or small changes of lag. "seed" tells cluster actors apart.
  */
-uint64_t snap_digest(const struct cluster_snap *snap, uint64_t facts);
+uint64_t snap_digest(const struct cluster_snap *snap, uint64_t seed);
 
 extern const struct actor_class cluster_class;
 

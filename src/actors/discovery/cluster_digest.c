@@ -34,10 +34,10 @@ add_member(uint64_t digest, const struct member *m)
 }
 
 uint64_t
-snap_digest(const struct cluster_snap *snap, uint64_t facts)
+snap_digest(const struct cluster_snap *snap, uint64_t seed)
 {
 	uint64_t digest =
-	    digest_num(digest_num(DIGEST_START, facts), snap->analysis->round);
+	    digest_num(digest_num(DIGEST_START, seed), snap->analysis->round);
 
 	for (size_t i = 0; i < snap->n; i++)
 		digest = add_member(digest, &snap->members[i]);
