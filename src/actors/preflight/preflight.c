@@ -183,12 +183,33 @@ list_cluster(void *arg, const char *name, void *shared)
 	e->digested = snap->n;
 }
 
+static struct listing
+begin_listing(struct scheduler *s, struct ctx *ctx)
+{
+	return (struct listing){ s,
+		cluster_credentials_version(ctx) * 2 + leads(ctx) };
+}
+
+/* Returns false if there is no cluster of that name. */
+static bool
+list_named_cluster(struct scheduler *s, struct ctx *ctx, const char *name)
+{
+	struct listing l = begin_listing(s, ctx);
+	void *snap = board_get(ctx, BOARD_CLUSTER, name);
+
+	if (snap == NULL)
+		return false;
+	list_cluster(&l, name, snap);
+	entry_of(s, name)->listed = false;
+	shared_unref(snap);
+	return true;
+}
+
 /* It reads every server, so a tick skips it while only positions change. */
 static void
 list_clusters(struct scheduler *s, struct ctx *ctx, bool always)
 {
-	struct listing l = { s,
-		cluster_credentials_version(ctx) * 2 + leads(ctx) };
+	struct listing l = begin_listing(s, ctx);
 	uint64_t state = digest_num(
 	    digest_num(DIGEST_START, l.seed), event_total(EVENT_CLUSTER_NEWS));
 	struct entry *e, *next;
@@ -356,7 +377,8 @@ on_preflight_run(struct scheduler *s, struct ctx *ctx, const struct msg *m)
 		     mono_sub(m->deadline, act_now(ctx)).us / 10;
 	snprintf(
 	    w.cluster, sizeof w.cluster, "%s", as_preflight_run(m)->cluster);
-	list_clusters(s, ctx, true);
+	if (!list_named_cluster(s, ctx, w.cluster))
+		list_clusters(s, ctx, true);
 	for (struct entry *e = s->entries; e != NULL; e = e->hh.next)
 		if (covers(&w, e))
 			e->wanted = w.request;
