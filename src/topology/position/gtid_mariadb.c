@@ -125,6 +125,16 @@ mariadb_pos_parse(struct mariadb_pos *pos, const char *text, struct arena *a,
 	return ERR_NONE;
 }
 
+struct mariadb_pos
+mariadb_pos_union(struct mariadb_pos x, struct mariadb_pos y, struct arena *a)
+{
+	struct mariadb_gtid *at = arena_alloc(a, (x.n + y.n + 1) * sizeof *at);
+
+	for (size_t i = 0; i < x.n + y.n; i++)
+		at[i] = i < x.n ? x.at[i] : y.at[i - x.n];
+	return (struct mariadb_pos){ at, normalise(at, x.n + y.n) };
+}
+
 void
 mariadb_pos_text(struct mariadb_pos pos, struct buf *out)
 {

@@ -39,6 +39,9 @@ struct mariadb_pos {
  */
 enum err_code mariadb_pos_parse(struct mariadb_pos *pos, const char *text,
     struct arena *a, struct err *err);
+/* The later GTID of each domain and server. */
+struct mariadb_pos mariadb_pos_union(struct mariadb_pos x, struct mariadb_pos y,
+    struct arena *a);
 void mariadb_pos_text(struct mariadb_pos pos, struct buf *out);
 
 /* The furthest entry of a domain; NULL when it has none. */

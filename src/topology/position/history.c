@@ -249,11 +249,10 @@ history_union(struct history x, struct history y, struct arena *a)
 		return y;
 	if (x.kind != y.kind || history_is_empty(y))
 		return x;
-	if (x.kind == HISTORY_MARIADB)
-		return parse_mariadb(
-		    arena_printf(
-			a, "%s,%s", history_text(x, a), history_text(y, a)),
-		    x.server_id, a);
+	if (x.kind == HISTORY_MARIADB) {
+		x.pos = mariadb_pos_union(x.pos, y.pos, a);
+		return x;
+	}
 	if (gtid_set_contains(&x.set, &y.set) ||
 	    extend_ranges(&x.set, &y.set, a))
 		return x;
