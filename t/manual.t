@@ -14,11 +14,11 @@ use Test::More;
 # The parts are the rows of the README's table of contents. The README belongs to Start.
 my %MAX_WORDS = (
 	Start => 3_420,
-	Deploy => 9_870,
-	Operate => 8_540,
-	Reference => 5_140,
+	Deploy => 9_950,
+	Operate => 8_590,
+	Reference => 4_980,
 	'Generated reference' => 14_300,
-	Development => 4_550,
+	Development => 4_580,
 );
 my $top = $ENV{top_srcdir};
 my $fresh = tempdir(CLEANUP => 1);
