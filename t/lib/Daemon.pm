@@ -144,6 +144,9 @@ sub kill { $_[0]->ended_by('KILL') }
 # get(PATH): the answer's JSON, decoded; in list use the HTTP status before it.
 sub get {
 	my ($self, $path) = @_;
+	# The daemon closes a connection after 10 idle seconds, which can reset a request.
+	delete $self->{http}{handle} if time - ($self->{last_request} // 0) > 5;
+	$self->{last_request} = time;
 	my $r = $self->{http}->get("$self->{url}$path");
 	my $value = eval { $DECODER->decode($r->{content}) };
 	return wantarray ? ($r->{status}, $value, $r->{content}) : $value;
