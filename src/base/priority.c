@@ -7,7 +7,6 @@
 #include <errno.h>
 #include <sched.h>
 #include <stdint.h>
-#include <string.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -36,6 +35,7 @@ priority_below_probes(void)
 		.runtime = SLICE_NS };
 
 	if (syscall(SYS_sched_setattr, 0, &a, 0) != 0)
-		log_line(LOG_DEBUG, "sched_setattr: %s", strerror(errno));
+		log_line(
+		    LOG_DEBUG, "sched_setattr failed with errno %d", errno);
 #endif
 }
