@@ -21,6 +21,7 @@ use warnings;
 use HTTP::Tiny;
 use JSON::PP ();
 use Time::HiRes ();
+use Time::Local ();
 use Topology;
 
 # Tests poll the API many times a second, and JSON::PP took most of their CPU time.
@@ -152,15 +153,27 @@ sub get {
 	return wantarray ? ($r->{status}, $value, $r->{content}) : $value;
 }
 
-# Waits until the server at HOST:PORT has been probed in so many different seconds.
+# Returns a function that is given a server as the API shows it. It returns true when
+# that server has been probed in so many different seconds, and the last probe began
+# after this call. An earlier probe can end, or be published, after the call.
+sub probe_counter {
+	my ($count) = @_;
+	my ($called, %seen) = (Time::HiRes::time());
+	return sub {
+		my ($server) = @_;
+		return 0 if !$server->{IsLastCheckValid};
+		my @time = ($server->{LastSeenTimestamp} =~ /(\d+)/g)[ 0 .. 5 ];
+		my $ended = Time::Local::timegm(@time[ 5, 4, 3, 2 ], $time[1] - 1, $time[0]);
+		$seen{$ended} = 1;
+		return keys %seen >= $count && $ended - $server->{LastDiscoveryLatency} / 1e9 > $called;
+	};
+}
+
 sub await_probes {
 	my ($self, $address, $count) = @_;
-	my %seen;
-	return Topology::wait_for("$count probes of $address", sub {
-		my $server = $self->get('/api/instance/' . $address =~ tr{:}{/}r);
-		$seen{ $server->{LastSeenTimestamp} =~ s/\.\d+//r } = 1 if $server->{IsLastCheckValid};
-		return keys %seen >= $count;
-	});
+	my $probed = probe_counter($count);
+	return Topology::wait_for("$count probes of $address",
+	    sub { $probed->(scalar $self->get('/api/instance/' . $address =~ tr{:}{/}r)) });
 }
 
 # client(ARGS): what orchestrator-client prints, errors included.

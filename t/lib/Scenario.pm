@@ -294,14 +294,14 @@ sub soon {
 sub await_probes {
 	my ($self, $count) = @_;
 	my @running = grep { $self->{t}->pid($_) } @SERVERS;
-	my %seen;
+	my %awaited = map { $_ => Daemon::probe_counter($count) } @running;
 	return Topology::wait_for("$count probes of @running", sub {
-		$seen{ $self->name_of($_->{Key}) }{ $_->{LastSeenTimestamp}
-		    =~ s/\.\d+//r } = 1
-		    for grep { $_->{IsLastCheckValid} }
-		    @{ $self->api('all-instances') };
+		for my $server (@{ $self->api('all-instances') }) {
+			my $name = $self->name_of($server->{Key});
+			delete $awaited{$name} if $awaited{$name} && $awaited{$name}->($server);
+		}
 		Time::HiRes::sleep(0.1);
-		return !grep { keys %{ $seen{$_} } < $count } @running;
+		return !%awaited;
 	}, $TIMEOUT);
 }
 

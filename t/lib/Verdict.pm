@@ -60,7 +60,7 @@ sub was_yes {
 	my $closed = grep { !$_->{Open} } @{ $v->{Gates} };
 	my $expected = $blocks ? predicts_blocked_commits($v) : $v->{FailsOver};
 	return Test::More::ok($v->{Successor} && ($expected || $closed),
-	    'as the verdict said beforehand') || Test::More::diag($v->{Refusal});
+	    'as the verdict said beforehand') || Test::More::diag(Test::More::explain($v));
 }
 
 sub warned {
