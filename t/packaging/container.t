@@ -29,7 +29,7 @@ sub make_root {
 
 sub run_in {
 	my ($directory, $command) = @_;
-	return Net::run(qw(unshare --mount sh -c), 'mount -t proc proc "$0/proc" && exec chroot "$0" "$@"', $directory,
+	return Net::run(qw(unshare --mount sh -c), 'mount -t proc proc "$0/proc" && exec env -u TMPDIR chroot "$0" "$@"', $directory,
 	    qw(env DEBIAN_FRONTEND=noninteractive sh -c), $command);
 }
 
