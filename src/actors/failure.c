@@ -130,7 +130,7 @@ rules_of(const struct failure *f)
 		.semi_sync_enough = c->recover_locked_semi_sync_primary,
 		.delay = DUR_MS(c->failover_delay_milliseconds),
 		.brake = { c->failover_brake_limit,
-		    DUR_S(c->failover_brake_window_seconds), f->in_flight },
+		    DUR_S(c->failover_brake_window_seconds) },
 		.limit = { c->recovery_period_max_failovers,
 		    DUR_S(c->recovery_period_block_seconds) },
 	};

@@ -27,7 +27,6 @@ struct failure {
 	const char *cluster; /* name */
 	const char *alias;   /* the name when there is none */
 	const char *replicas; /* host:port, by commas */
-	struct keys in_flight; /* for struct brake; set by the caller */
 };
 
 /* false: it is not shown, or not analysed; close it all the same. */

@@ -64,13 +64,11 @@ is_limit_reached(
 	struct key *keys;
 	size_t n = 0;
 
-	if (control_count(c, CONTROL_recovery) + b->in_flight.n < b->limit)
+	if (control_count(c, CONTROL_recovery) < b->limit)
 		return false;
 	if (release != NULL && release->submitted.us > since_us)
 		since_us = release->submitted.us;
 	keys = arena_alloc(a, b->limit * sizeof *keys);
-	for (size_t i = 0; n < b->limit && i < b->in_flight.n; i++)
-		add_distinct(keys, &n, b->in_flight.at[i]);
 	control_each(c, CONTROL_recovery, &it);
 	while (n < b->limit && (r = control_next(&it)) != NULL)
 		if (r->began.us >= since_us && is_automatic_failover(r))

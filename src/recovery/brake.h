@@ -22,8 +22,6 @@
 struct brake {
 	unsigned limit; /* FailoverBrakeLimit; 0: no brake */
 	dur_t window;	/* FailoverBrakeWindowSeconds */
-	/* Primaries whose failover is approved, but maybe not registered. */
-	struct keys in_flight;
 };
 
 bool brake_is_engaged(const struct control *c);

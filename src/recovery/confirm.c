@@ -36,6 +36,8 @@ confirm_next(const struct confirm_facts *f)
 	/* The recovery in the way may be repointing replicas to this very
 	 * server. */
 	bool interrupts = f->closed_gate == GATE_RUNNING && promotes;
+	enum confirm_action begin =
+	    f->at_capacity ? CONFIRM_QUEUE : CONFIRM_BEGIN;
 
 	if (evidence == EVIDENCE_NONE)
 		return CONFIRM_FORGET;
@@ -43,8 +45,6 @@ confirm_next(const struct confirm_facts *f)
 		return CONFIRM_WAIT;
 	if (evidence == EVIDENCE_OUT_OF_REACH)
 		return allowed ? CONFIRM_SEEK_LEADER : CONFIRM_WAIT;
-	if (f->at_capacity)
-		return CONFIRM_QUEUE;
 	if (!allowed && !interrupts)
 		return CONFIRM_WAIT;
 	if (allowed && evidence == EVIDENCE_STALL && !f->isolated_and_silent)
@@ -54,7 +54,7 @@ confirm_next(const struct confirm_facts *f)
 		return CONFIRM_WAIT;
 	/* The server responds, so probes and votes cannot add anything. */
 	if (allowed && evidence == EVIDENCE_LOST_DATA)
-		return CONFIRM_BEGIN;
+		return begin;
 	if (allowed && f->delayed)
 		return CONFIRM_WAIT;
 	if (promotes && f->untried)
@@ -63,7 +63,7 @@ confirm_next(const struct confirm_facts *f)
 		return CONFIRM_PROBE;
 	if (f->vote_missing)
 		return CONFIRM_VOTE;
-	return allowed ? CONFIRM_BEGIN : CONFIRM_INTERRUPT;
+	return allowed ? begin : CONFIRM_INTERRUPT;
 }
 
 enum reconnect_result

@@ -47,8 +47,8 @@ struct confirm_facts {
 	struct suspicion suspicion;
 	/* The rest is needed only if the suspicion names a failure. */
 	enum recovery_kind kind;
-	enum gate closed_gate; /* the first one; GATES: none */
-	bool at_capacity; /* the greatest number of recoveries is running */
+	enum gate closed_gate;	  /* the first one; GATES: none */
+	bool at_capacity;	  /* no further recovery may begin now */
 	bool isolated_and_silent; /* of a stalled primary */
 	bool members_probed;	  /* since the start of this process */
 	bool delayed; /* by the failover delay, or a running reconnect check */
@@ -60,7 +60,7 @@ struct confirm_facts {
 enum confirm_action {
 	CONFIRM_FORGET,
 	CONFIRM_WAIT,
-	CONFIRM_QUEUE,	       /* until another recovery has ended */
+	CONFIRM_QUEUE,	       /* until there is capacity */
 	CONFIRM_SEEK_LEADER,   /* find a node that reaches the replicas */
 	CONFIRM_START_REPLICA, /* its connection attempt tests the server */
 	CONFIRM_PROBE,

@@ -33,7 +33,8 @@ check(enum evidence evidence, enum recovery_kind kind, enum gate gate,
 	used[action]++;
 	if (action == CONFIRM_BEGIN)
 		unsafe +=
-		    !allowed || f.suspicion.failure == ANALYSIS_NO_PROBLEM ||
+		    !allowed || f.at_capacity ||
+		    f.suspicion.failure == ANALYSIS_NO_PROBLEM ||
 		    (evidence == EVIDENCE_STALL && !f.isolated_and_silent) ||
 		    (kind == RECOVERY_READ_ONLY && !f.members_probed) ||
 		    (doubtful && evidence != EVIDENCE_LOST_DATA);

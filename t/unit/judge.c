@@ -253,7 +253,6 @@ with_brake(int now)
 static void
 test_brake(void)
 {
-	struct key in_flight[] = { DB(2), DB(4) };
 	struct judge_case c;
 
 	reset();
@@ -261,11 +260,7 @@ test_brake(void)
 	add_failover("retry", DB(2), 50, false, false);
 	add_failover("manual", DB(3), 50, true, true);
 	c = with_brake(100);
-	c.rules.brake.in_flight = (struct keys){ .at = in_flight, .n = 1 };
 	judged(&c, GATES, "", "retries and manual failovers do not count");
-	c.rules.brake.in_flight.n = 2;
-	both(c, GATE_BRAKE, "release-failover-brake", GATES,
-	    "a registration in flight counts");
 	add_failover("second", DB(4), 60, false, true);
 	both(with_brake(100), GATE_BRAKE, "2 in 300 s", GATES, "limit reached");
 	both(with_brake(351), GATES, "", GATES, "the window has moved on");

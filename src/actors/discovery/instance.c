@@ -260,7 +260,9 @@ finish_probe(struct inst *in, struct ctx *ctx)
 	bool news = !in->probe->unchanged, isolated;
 
 	event_count(err.code != ERR_NONE ? EVENT_PARSED_FAILURE : in->memory.quick.reason);
-	if (err.code == ERR_TIMEOUT && instance_excuses_silence(in, ctx))
+	/* The load of a mass failover does not excuse the silence that caused it. */
+	if (err.code == ERR_TIMEOUT && !instance_is_silent(in) &&
+	    instance_excuses_silence(in, ctx))
 		err.code = ERR_BUSY;
 	if (err.code != ERR_BUSY) {
 		in->health.last_attempted = in->attempted;

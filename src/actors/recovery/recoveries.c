@@ -70,7 +70,7 @@ trouble_drop(struct recoveries *rs, struct trouble *t)
 }
 
 /* Or sooner, when that was said before. */
-void
+static void
 tick_within(struct recoveries *rs, struct ctx *ctx, dur_t d)
 {
 	mono_t due = mono_add(act_now(ctx), d);
@@ -80,6 +80,17 @@ tick_within(struct recoveries *rs, struct ctx *ctx, dur_t d)
 	act_cancel(ctx, &rs->tick);
 	rs->tick = act_after(ctx, d, recoveries_tick);
 	rs->due = due;
+}
+
+void
+trouble_review_within(struct trouble *t, struct ctx *ctx, dur_t d)
+{
+	mono_t due = mono_add(act_now(ctx), d);
+
+	if (t->due.us != 0 && t->due.us <= due.us)
+		return;
+	t->due = due;
+	act_after(ctx, d, recoveries_due);
 }
 
 void
@@ -200,6 +211,7 @@ consider(struct recoveries *rs, struct ctx *ctx, struct trouble *t)
 	bool still;
 
 	trouble_wait(rs, ctx, t);
+	t->queued = false;
 	if (t->resuming)
 		return true;
 	if (t->unregistered) { /* this node leads by now */
@@ -261,6 +273,34 @@ on_recoveries_tick(struct recoveries *rs, struct ctx *ctx)
 	reconciler_run(rs, ctx);
 	if (waits || rs->running > 0)
 		tick_within(rs, ctx, TICK);
+}
+
+static void
+on_recoveries_due(struct recoveries *rs, struct ctx *ctx)
+{
+	struct trouble *t, *next;
+
+	HASH_ITER (hh, rs->all, t, next) {
+		if (t->due.us == 0 || t->due.us > act_now(ctx).us)
+			continue;
+		t->due = (mono_t){ 0 };
+		if (t->state == WAITING && raft_acting(ctx) != RAFT_NOT_ACTING)
+			consider(rs, ctx, t);
+	}
+}
+
+static void
+begin_queued(struct recoveries *rs, struct ctx *ctx)
+{
+	struct trouble *t, *next;
+
+	HASH_ITER (hh, rs->all, t, next) {
+		if (!t->queued || t->state != WAITING)
+			continue;
+		if (raft_acting(ctx) == RAFT_NOT_ACTING || recoveries_at_capacity(rs))
+			return;
+		consider(rs, ctx, t);
+	}
 }
 
 /* ---- detection ---- */
@@ -513,6 +553,7 @@ on_control_ran(struct recoveries *rs, struct ctx *ctx, const struct msg *m)
 		on_detected(rs, ctx, t, r);
 	else if (t->state == BEGINNING)
 		on_begun(rs, ctx, t, r);
+	begin_queued(rs, ctx);
 }
 
 static void
@@ -573,10 +614,8 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 		break;
 	case MSG_recover_run: wish_made(self, ctx, m); break;
 	case MSG_recoveries_tick: on_recoveries_tick(self, ctx); break;
-	case MSG_reconcile_tick:
-		((struct recoveries *)self)->reconciler.due = (mono_t){ 0 };
-		reconciler_run(self, ctx);
-		break;
+	case MSG_recoveries_due: on_recoveries_due(self, ctx); break;
+	case MSG_reconcile_tick: on_reconcile_tick(self, ctx); break;
 	case MSG_reconcile_cluster:
 		reconciler_cluster_changed(self, ctx,
 		    as_reconcile_cluster(m)->cluster);

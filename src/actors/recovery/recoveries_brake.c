@@ -7,22 +7,6 @@
 /* The command is repeated at this interval until the state shows it. */
 #define ENGAGE_RETRY DUR_S(1)
 
-struct keys
-brake_in_flight(const struct recoveries *rs, struct failure *f)
-{
-	struct key *keys;
-	size_t n = 0;
-
-	if (f->config->config->failover_brake_limit == 0)
-		return (struct keys){ 0 };
-	keys = arena_alloc(&f->arena, HASH_COUNT(rs->all) * sizeof *keys);
-	for (const struct trouble *t = rs->all; t != NULL; t = t->hh.next)
-		if (t->state == BEGINNING && t->wish == NULL &&
-		    recovery_kind_promotes(t->kind))
-			keys[n++] = trouble_key(t);
-	return (struct keys){ .at = keys, .n = n };
-}
-
 void
 brake_engage(struct recoveries *rs, struct ctx *ctx, const struct failure *f,
     const struct judgement *j)

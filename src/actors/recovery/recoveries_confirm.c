@@ -20,7 +20,25 @@
 #define RECHECK_EVERY DUR_S(5)
 #define RECHECK_TICK DUR_MS(10)
 
+enum { RUNNING_MAX = 200 };
+
 /* ---- facts ---- */
+
+/*
+ * Recoveries are registered one after the other. A registration takes longer on
+ * a busy node, so a mass outage is recovered at the rate that the node can
+ * sustain, instead of all steps timing out together. A recovery that waits for
+ * a server or a hook does not delay the next one. The brake relies on this
+ * order, because it counts only registered recoveries.
+ */
+bool
+recoveries_at_capacity(const struct recoveries *rs)
+{
+	for (const struct trouble *t = rs->all; t != NULL; t = t->hh.next)
+		if (t->state == BEGINNING && t->wish == NULL)
+			return true;
+	return rs->running >= RUNNING_MAX;
+}
 
 bool
 trouble_is_rewound(
@@ -151,7 +169,6 @@ add_facts(struct round *r, const struct recoveries *rs, struct ctx *ctx,
 	const struct control *c = f->control->control;
 	struct confirm_facts *facts = &r->facts;
 
-	f->in_flight = brake_in_flight(rs, f);
 	failure_judge_confirmed(
 	    f, ctx, facts->suspicion.failure, &r->judgement);
 	vacant_open_gates(t, &r->judgement);
@@ -162,7 +179,7 @@ add_facts(struct round *r, const struct recoveries *rs, struct ctx *ctx,
 	r->vote_subject = vote_subject(t, ctx, f);
 	facts->kind = r->judgement.kind;
 	facts->closed_gate = r->judgement.first;
-	facts->at_capacity = rs->running >= AT_ONCE;
+	facts->at_capacity = recoveries_at_capacity(rs);
 	facts->isolated_and_silent =
 	    stall_state(c, f->key) == STALL_ISOLATED &&
 	    (f->m->health.failures > 0 || f->an->facts.hangs);
@@ -210,7 +227,7 @@ follow_gates(const struct round *r, struct recoveries *rs, struct ctx *ctx,
 	if (evidence == EVIDENCE_OUT_OF_REACH)
 		return;
 	if (r->facts.delayed)
-		tick_within(rs, ctx, r->delay);
+		trouble_review_within(t, ctx, r->delay);
 	if (r->facts.closed_gate == GATE_DELAY)
 		doubt_delayed(rs, ctx, f);
 	if (r->facts.closed_gate != GATES) {
@@ -238,9 +255,9 @@ start_replica(struct trouble *t, struct ctx *ctx, const struct failure *f,
 }
 
 static void
-request_probe(struct recoveries *rs, struct ctx *ctx, struct trouble *t)
+request_probe(struct ctx *ctx, struct trouble *t)
 {
-	tick_within(rs, ctx, RECHECK_TICK);
+	trouble_review_within(t, ctx, RECHECK_TICK);
 	if (mono_sub(act_now(ctx), t->rechecked).us < RECHECK_EVERY.us)
 		return;
 	t->rechecked = act_now(ctx);
@@ -306,15 +323,16 @@ trouble_confirm(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
 	case CONFIRM_FORGET: return false;
 	case CONFIRM_WAIT: break;
 	case CONFIRM_QUEUE:
+		t->queued = true;
 		act_log(ctx, LOG_INFO,
-		    "Recovery of %s is queued: %u recoveries are running",
-		    t->text, rs->running);
+		    "Recovery of %s is queued behind other recoveries",
+		    t->text);
 		break;
 	case CONFIRM_SEEK_LEADER: transfer_seek(rs, ctx, t); break;
 	case CONFIRM_START_REPLICA:
 		start_replica(t, ctx, f, r.untried_replica);
 		break;
-	case CONFIRM_PROBE: request_probe(rs, ctx, t); break;
+	case CONFIRM_PROBE: request_probe(ctx, t); break;
 	case CONFIRM_VOTE: request_vote(t, ctx, r.vote_subject); break;
 	case CONFIRM_INTERRUPT:
 		interrupt_promotion(rs, ctx, t, f->control->control);

@@ -79,7 +79,7 @@ deaf_asked(struct recoveries *rs, struct ctx *ctx, const char *replica,
 	if (t == NULL)
 		t = trouble_add(rs, key_of_text(source, &a));
 	if (t->state == WAITING)
-		act_send(ctx, act_self(ctx), recoveries_tick);
+		trouble_review_within(t, ctx, DUR_ZERO);
 	arena_fini(&a);
 }
 

@@ -520,13 +520,8 @@ on_recoveries_doubt(struct recoveries *rs, struct ctx *ctx)
 			reconnect(rs, ctx, d, &a);
 		if (d->serial != 0 && act_now(ctx).us >= d->silent.us)
 			replace_witness(ctx, d);
-		if (d->look.us == 0)
+		if (d->look.us == 0 || act_now(ctx).us < d->look.us)
 			continue;
-		if (act_now(ctx).us < d->look.us) {
-			act_after(ctx, mono_sub(d->look, act_now(ctx)),
-			    recoveries_doubt);
-			continue;
-		}
 		d->look = (mono_t){ 0 };
 		d->silent = mono_add(act_now(ctx),
 		    network_limit(NET_WITNESS_PROBE, d->round_trip));

@@ -33,6 +33,12 @@ enum { SWEPT_SERVERS_PER_TICK = 500 };
  */
 #define WAIT_FOR_PROBES DUR_MS(20)
 enum { SERVERS_PER_WAIT = 50 };
+/*
+ * When hundreds of clusters fail at once, their passes must not delay the
+ * failovers. After so many servers, the other actors of the thread run.
+ */
+enum { SERVERS_PER_SLICE = 100 };
+#define SLICE_PAUSE DUR_MS(2)
 /* Leaves room in the control actor's mailbox while a fleet is discovered. */
 enum { COMMANDS_MAX = 16 };
 
@@ -334,6 +340,7 @@ run_pass(struct recoveries *rs, struct ctx *ctx, struct tracked *t,
 	t->earliest = mono_add(act_now(ctx),
 	    DUR_US(
 		(int64_t)(b.world.n / SERVERS_PER_WAIT) * WAIT_FOR_PROBES.us));
+	rs->reconciler.visited += b.world.n;
 	in.world = &b.world;
 	in.policy = policy_of(ctx, &b, in.record->primary);
 	in.owner = acting_owner(ctx, rs->reconciler.term, owner);
@@ -458,6 +465,10 @@ reconciler_run(struct recoveries *rs, struct ctx *ctx)
 		if (t->due.us > now.us || t->commands > 0 ||
 		    rc->commands >= COMMANDS_MAX)
 			continue;
+		if (rc->visited >= SERVERS_PER_SLICE) {
+			due = mono_add(act_now(ctx), SLICE_PAUSE);
+			break;
+		}
 		DL_DELETE(rc->scheduled, t);
 		t->prev = NULL;
 		if (!run_pass(rs, ctx, t, NULL))
@@ -471,6 +482,14 @@ reconciler_run(struct recoveries *rs, struct ctx *ctx)
 }
 
 /* ---- messages ---- */
+
+void
+on_reconcile_tick(struct recoveries *rs, struct ctx *ctx)
+{
+	rs->reconciler.due = (mono_t){ 0 };
+	rs->reconciler.visited = 0;
+	reconciler_run(rs, ctx);
+}
 
 void
 reconciler_cluster_changed(

@@ -10,10 +10,7 @@
 #include "recovery/confirm.h"
 #include "recovery/vacancy.h"
 
-enum {
-	AT_ONCE = 200, /* recoveries that run; the others wait */
-	WHY_MAX = 600,
-};
+enum { WHY_MAX = 600 };
 
 /* What a person asked for. */
 struct wish {
@@ -50,6 +47,7 @@ struct trouble {
 		BEGINNING, /* the recovery is being registered */
 		RUNNING,   /* "actor" carries it out */
 	} state;
+	mono_t due;	    /* see trouble_review_within(); 0: not set */
 	uint32_t serial;    /* of what is awaited */
 	uint64_t term;	    /* raft_acting() when the recovery was registered */
 	uint64_t detection; /* its id */
@@ -71,6 +69,7 @@ struct trouble {
 	bool of_heir; /* that one is asked about */
 	bool unseen;  /* by this process: another node must have reached it */
 	mono_t follow_again; /* replicas are sent there, not before */
+	bool queued; /* see recoveries_at_capacity() */
 	bool is_next; /* once what is in its way, and promoted it, is over */
 	/* The primary that it replaced in vain, which is to take its place again; "". */
 	char vacant[KEY_TEXT_MAX];
@@ -102,6 +101,7 @@ struct reconciler {
 	struct changed *unswept; /* clusters that the sweep has not reached yet */
 	struct request *requests; /* by serial */
 	unsigned commands;	  /* of these, control commands */
+	size_t visited;		  /* servers, since the timer last expired */
 	timer_ref timer;
 	mono_t due; /* of the timer; 0: it is not set */
 	mono_t swept; /* when the last sweep began */
@@ -132,8 +132,10 @@ trouble_key(const struct trouble *t)
 struct trouble *trouble_find(struct recoveries *rs, struct key key);
 struct trouble *trouble_add(struct recoveries *rs, struct key key);
 void trouble_drop(struct recoveries *rs, struct trouble *t);
-/* The troubles are judged again no later than after d. */
-void tick_within(struct recoveries *rs, struct ctx *ctx, dur_t d);
+/* Whether an automatic recovery must wait for others. */
+bool recoveries_at_capacity(const struct recoveries *rs);
+/* Evaluates this failure again within d, without waiting for the next tick. */
+void trouble_review_within(struct trouble *t, struct ctx *ctx, dur_t d);
 /* recoveries_transfer.c: whether another raft node may have to lead the failover. */
 struct observation transfer_observe(struct ctx *ctx, const struct failure *f);
 void transfer_seek(struct recoveries *rs, struct ctx *ctx, struct trouble *t);
@@ -171,6 +173,7 @@ bool vote_is_valid(struct ctx *ctx, const struct agreed *vote);
 void reconciler_start(struct recoveries *rs, struct ctx *ctx);
 /* Runs the passes that are due. */
 void reconciler_run(struct recoveries *rs, struct ctx *ctx);
+void on_reconcile_tick(struct recoveries *rs, struct ctx *ctx);
 void reconciler_cluster_changed(struct recoveries *rs, struct ctx *ctx,
     const char *name);
 /* Takes an answer or refusal, if it belongs to one of its requests. */
@@ -236,8 +239,6 @@ void stall_answered(struct recoveries *rs, struct ctx *ctx, const struct msg *m)
 void stall_free(struct recoveries *rs, struct ctx *ctx);
 
 /* recoveries_brake.c */
-/* Primaries whose automatic failover is being registered; allocated in f. */
-struct keys brake_in_flight(const struct recoveries *rs, struct failure *f);
 /* Engages the brake if it is the only gate that blocks this failover. */
 void brake_engage(struct recoveries *rs, struct ctx *ctx,
     const struct failure *f, const struct judgement *j);

@@ -36,6 +36,8 @@
 #define GRACE DUR_MS(300)
 /* Between two snapshots. */
 #define TELL_EVERY DUR_MS(100)
+/* A poll and its publication can be this late on a busy node. */
+#define POLL_SLACK DUR_S(3)
 
 struct wish {
 	struct ask ask;
@@ -236,9 +238,20 @@ pump(struct dialer *d, struct ctx *ctx)
 	tell_later(d, ctx);
 }
 
+static bool
+answers_polls(struct ctx *ctx, const struct health *h)
+{
+	const struct config_shared *c = config_ref(ctx);
+	dur_t interval = DUR_S(c->config->instance_poll_seconds);
+
+	shared_unref(c);
+	return wall_sub(act_wall(ctx), h->last_seen).us < interval.us + POLL_SLACK.us;
+}
+
 /*
  * Adds what polls know of the server. The new session of an operation does not know
  * that it is silent, and after a partition such attempts would occupy all lines.
+ * One timeout of a statement must not queue a running server behind the silent ones.
  */
 static void
 add_health(struct ctx *ctx, struct wish *w)
@@ -257,8 +270,11 @@ add_health(struct ctx *ctx, struct wish *w)
 
 		if (!key_eq(snap->members[i].in->key, key))
 			continue;
-		w->hung |= h->error_code == ERR_TIMEOUT ||
-		    h->last_attempted.us > h->last_checked.us;
+		if (h->error_code == ERR_TIMEOUT ||
+		    h->last_attempted.us > h->last_checked.us)
+			w->hung = true;
+		else if (answers_polls(ctx, h))
+			w->hung = false;
 		w->round_trip = h->round_trip;
 	}
 	shared_unref(snap);
