@@ -141,6 +141,7 @@ sub supervise {
 	return $self->{supervisor} = $pid if $pid;
 	Topology::detach_stdio("$dir/supervisor.log");
 	Topology::record_pid("$dir/supervisor.pid", $$);
+	$ENV{MYSQLD_PARENT_PID} &&= $$;    # RESTART compares it with the parent process
 	while (my $t = eval { Topology->load($dir) }) {
 		$t->pid($_) || -e "$dir/$_.off" || $t->spawn($_) for $t->names;
 		sleep 0.1;
