@@ -86,7 +86,10 @@ my %TRAIT = (
 		command => "pt-heartbeat --no-version-check --update --replace --utc -D trial $DSN",
 		config => { FailMasterPromotionOnLagMinutes => 1, ReplicationLagQuery =>
 		    'SELECT IFNULL(TIMESTAMPDIFF(SECOND, MAX(ts), UTC_TIMESTAMP()), 0) FROM trial.heartbeat' } },
-	'online schema change' => { table('altered', "($KEY, n INT)"),
+	'online schema change' => { writes => 'INSERT INTO altered (n) VALUES (1)',
+	    # With one row per second, the copy outlasts every test.
+	    sql => "CREATE TABLE altered ($KEY, n INT); INSERT INTO altered VALUES "
+		. join(q{,}, ('()') x 1000) . '; ANALYZE TABLE altered',
 	    command => 'pt-online-schema-change --no-version-check --execute --recursion-method=none '
 		. "--chunk-size=1 --sleep=1 --alter=ENGINE=InnoDB $DSN,t=altered" },
 	'open transactions' => { sql => "CREATE TABLE slow ($KEY)",

@@ -272,8 +272,11 @@ sub check_successor_without_replica {
 
 sub check_missing_binary_log {
 	$t->sql('c', q{STOP REPLICA; SET GLOBAL gtid_slave_pos = '0-999-999999'; START REPLICA});
-	Topology::wait_for('error 1236', sub { grep { $_->{Message} =~ /error 1236/ } @{ status()->{Conditions} } });
-	return like(condition('replication-stopped', qr/\A\z/)->{Fix}, qr/purged.*-c rebuild/,
+	my $stopped = Topology::wait_for('error 1236', sub {
+		(grep { $_->{Code} eq 'replication-stopped' && $_->{Message} =~ /error 1236/ } @{ status()->{Conditions} })[0];
+	});
+	is($stopped->{Command}, q{}, 'no command is offered for error 1236');
+	return like($stopped->{Fix}, qr/purged.*-c rebuild/,
 	    'the advice for error 1236 is not to start replication');
 }
 

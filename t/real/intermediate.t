@@ -37,7 +37,11 @@ sub one {
 		is($t->sql($name, 'SELECT @@read_only'), 1,
 		    'and takes none');
 	}
-	my $r = $trial->daemon->get('/api/audit-recovery')->[0] || {};
+	my $r;
+	Topology::wait_for('the end of the recovery', sub {
+		$r = $trial->daemon->get('/api/audit-recovery')->[0];
+		return $r && $r->{RecoveryEndTimestamp};
+	});
 	is($r->{AnalysisEntry}{Analysis}, 'DeadIntermediateMaster',
 	    'one recovery, of that');
 	ok($r->{IsSuccessful}, 'which succeeded');
