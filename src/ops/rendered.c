@@ -25,8 +25,9 @@ enum {
 struct rendered {
 	/* What it was made from: references, so that no other can look alike. */
 	const struct cluster_snap *snap;
-	const struct control_shared *control;
 	const struct config_shared *config;
+	/* A reference would keep a whole outdated history in memory. */
+	uint64_t control_version;
 	int64_t second;
 	struct buf text;
 };
@@ -40,10 +41,8 @@ static void
 forget(struct rendered *r)
 {
 	shared_unref(r->snap);
-	shared_unref(r->control);
 	shared_unref(r->config);
 	r->snap = NULL;
-	r->control = NULL;
 	r->config = NULL;
 }
 
@@ -69,7 +68,7 @@ find(struct op_call *c, struct op_rendered *all,
 		struct rendered *r = &all->at[i];
 
 		if (r->snap == snap && r->second == second &&
-		    r->control == c->view.control &&
+		    r->control_version == c->view.control->version &&
 		    r->config == c->view.config)
 			return r;
 	}
@@ -100,7 +99,7 @@ remember(struct op_call *c, struct op_rendered *all,
 
 	forget(r);
 	r->snap = shared_ref(snap);
-	r->control = shared_ref(c->view.control);
+	r->control_version = c->view.control->version;
 	r->config = shared_ref(c->view.config);
 	r->second = wall_seconds(view_now(c));
 	buf_reset(&r->text);

@@ -88,6 +88,7 @@ publish(const struct control_actor *ca, struct ctx *ctx)
 
 	shared_init(&c->shared, free_shared);
 	c->control = control_ref(ca->now);
+	c->version = board_version(ctx, BOARD_CONTROL);
 	board_put(ctx, BOARD_CONTROL, "control", c);
 }
 

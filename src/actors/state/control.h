@@ -12,6 +12,7 @@
 struct control_shared {
 	struct shared shared;
 	const struct control *control; /* a reference */
+	uint64_t version;	       /* differs in each published state */
 };
 
 /* The limits of the expire command, from the configuration. */
