@@ -526,6 +526,7 @@ control_init(void *self, struct ctx *ctx, const void *arg)
 	(void)arg;
 	shared_init(&c->shared, free_control);
 	c->control = control_new();
+	c->version = board_version(ctx, BOARD_CONTROL);
 	board_put(ctx, BOARD_CONTROL, "control", c);
 }
 
