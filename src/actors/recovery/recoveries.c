@@ -69,17 +69,14 @@ trouble_drop(struct recoveries *rs, struct trouble *t)
 	mem_free(t);
 }
 
-/* Or sooner, when that was said before. */
 static void
-tick_within(struct recoveries *rs, struct ctx *ctx, dur_t d)
+schedule_tick(struct recoveries *rs, struct ctx *ctx)
 {
-	mono_t due = mono_add(act_now(ctx), d);
-
-	if (rs->due.us != 0 && rs->due.us <= due.us)
+	if (rs->tick_scheduled)
 		return;
 	act_cancel(ctx, &rs->tick);
-	rs->tick = act_after(ctx, d, recoveries_tick);
-	rs->due = due;
+	rs->tick = act_after(ctx, TICK, recoveries_tick);
+	rs->tick_scheduled = true;
 }
 
 void
@@ -98,7 +95,7 @@ trouble_wait(struct recoveries *rs, struct ctx *ctx, struct trouble *t)
 {
 	t->state = WAITING;
 	t->serial = 0;
-	tick_within(rs, ctx, TICK);
+	schedule_tick(rs, ctx);
 }
 
 uint32_t
@@ -253,7 +250,7 @@ stand_by(struct recoveries *rs, struct ctx *ctx)
 			trouble_drop(rs, t);
 	}
 	if (rs->all != NULL)
-		tick_within(rs, ctx, TICK);
+		schedule_tick(rs, ctx);
 }
 
 static void
@@ -262,7 +259,7 @@ on_recoveries_tick(struct recoveries *rs, struct ctx *ctx)
 	struct trouble *t, *next;
 	bool waits = false;
 
-	rs->due = (mono_t){ 0 };
+	rs->tick_scheduled = false;
 	if (raft_acting(ctx) == RAFT_NOT_ACTING) {
 		stand_by(rs, ctx);
 		return;
@@ -272,7 +269,7 @@ on_recoveries_tick(struct recoveries *rs, struct ctx *ctx)
 			waits |= consider(rs, ctx, t);
 	reconciler_run(rs, ctx);
 	if (waits || rs->running > 0)
-		tick_within(rs, ctx, TICK);
+		schedule_tick(rs, ctx);
 }
 
 static void

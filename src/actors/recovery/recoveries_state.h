@@ -117,9 +117,9 @@ struct recoveries {
 	struct stall *stalls; /* recoveries_stall.c */
 	unsigned running;
 	timer_ref tick;
+	bool tick_scheduled;
 	mono_t transfer_again; /* recoveries_transfer.c */
 	mono_t brake_retry; /* recoveries_brake.c */
-	mono_t due; /* when that comes; 0: it is not set */
 };
 
 static inline struct key
