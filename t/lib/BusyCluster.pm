@@ -91,6 +91,7 @@ sub start_clients {
 	my ($self) = @_;
 	my ($t, $primary) = ($self->topology, $self->primary);
 	my $file = $self->{written} = $t->dir . '/written-' . ++$self->{runs};
+	$t->sql($primary, "USE trial; $_") for $self->trait_values('reset');
 	$self->start_client(sub {
 		exec Trial::writer(), $file, 'app', 'app-password', $WRITER_PAUSE_US, map { $t->addr($_) } $t->names;
 	});

@@ -10,6 +10,7 @@
 #	prepare	a function of the Topology, which runs once
 #	writes	statements that an application repeats on the primary
 #	command	a client that runs against the primary; {port} is replaced
+#	reset	statements that remove what a killed command has left
 #	refuses	operation => [ the cause, the remedy as SQL for the primary ]
 package Traits;
 
@@ -90,6 +91,8 @@ my %TRAIT = (
 	    # With one row per second, the copy outlasts every test.
 	    sql => "CREATE TABLE altered ($KEY, n INT); INSERT INTO altered VALUES "
 		. join(q{,}, ('()') x 1000) . '; ANALYZE TABLE altered',
+	    reset => join(q{}, map { "DROP TRIGGER IF EXISTS pt_osc_trial_altered_$_;" } qw(ins upd del))
+		. 'DROP TABLE IF EXISTS _altered_new',
 	    command => 'pt-online-schema-change --no-version-check --execute --recursion-method=none '
 		. "--chunk-size=1 --sleep=1 --alter=ENGINE=InnoDB $DSN,t=altered" },
 	'open transactions' => { sql => "CREATE TABLE slow ($KEY)",

@@ -104,6 +104,7 @@ sub check_cell {
 	my ($name, $operation) = @_;
 	$c->start_clients;
 	await_ready() if $name ne 'rejoin';
+	ok($c->clients_run, 'the clients of all traits have started');
 	$operation->();
 	$c->await_commits(10);
 	$c->stop_clients;

@@ -90,6 +90,7 @@ sub kill_at_system_call {
 sub crash_at {
 	my ($m, $role, $event, $nth) = @_;
 	my $victim = $VICTIM{$role} // die "unknown role $role\n";
+	$m->flows;    # or the move would first wait for the backlog of the last crash
 	my $changes = count_changes($m);
 	kill_at_system_call($m, $victim, $event, $nth) if $event ne 'statement';
 	$m->move_with_crash('/api/take-master/{d}', $victim, sub {
