@@ -95,7 +95,8 @@ sub run {
 	my $root = "$self->{dir}/$name";
 	my $shell = $name =~ /^orc/ ? "printf 'y\\n%.0s' 1 2 3 4 5 6 | script -E never -qec 'bash -e $root/commands' /dev/null"
 	    : "bash -e $root/commands";
-	Topology::write_file("$root/commands", $commands);
+	my %server = (flavour => $self->{flavour}, version => Topology::version($self->{flavour}));
+	Topology::write_file("$root/commands", Topology::statement_for(\%server, $commands));
 	delete local @ENV{ grep { /^(?:ORCHESTRATOR_(?!TEST)|MYSQL)|_proxy$/i } keys %ENV };
 	local @ENV{qw(PATH SHELL NO_COLOR HOSTS_DIR HOSTS_FLAVOUR HOSTS_SERVER)} =
 	    ("$self->{dir}/bin:$ENV{PATH}", '/bin/sh', 1, $self->{dir}, $self->{flavour}, $self->server);

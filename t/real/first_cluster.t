@@ -39,7 +39,7 @@ sub follow_runbooks {
 
 for my $flavour ($only // qw(mariadb mysql)) {
 	subtest $flavour => sub {
-		my $why = Hosts->missing($flavour);
+		my $why = Hosts->missing($flavour) || Topology::is_mysql_57($flavour) && 'needs mysql 8.0';
 		plan skip_all => $why if $why;
 		my $hosts = Hosts->new($flavour, qw(orc1 db1 db2 db3 db4));
 		follow_runbooks($hosts) if $hosts->follow('first-cluster.md') && $with_runbooks;
