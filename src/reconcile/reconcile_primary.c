@@ -520,9 +520,13 @@ rule_track_durability(struct pass *p)
 	if (!pass_primary_writable(p) || p->record->recovery != 0 ||
 	    pass_lost_durability(p))
 		return false;
-	/* Other rules compare a restarted primary until its start is stored. */
+	/*
+	 * Other rules compare a restarted primary until its start is stored,
+	 * and the restart can be the evidence that ends a hold.
+	 */
 	if (server_restarted(p->primary.m, t.booted) &&
 	    (p->primary.m->health.uptime < UPTIME_MIN_S || p->undecided ||
+		p->authority.result == AUTHORITY_HOLD ||
 		has_unknown_replica(p) || !pass_confirmed(p))) {
 		pass_wake(p, WAKE_LATER);
 		return false;

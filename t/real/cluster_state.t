@@ -156,6 +156,7 @@ sub restore_from_backup {
 	$s->daemon->start;
 	$s->await_probes(3);
 	$s->fail_over;
+	$s->await_probes(2);
 	for my $name (qw(c b a)) {
 		$t->kill($name);
 		remove_tree("$dir/$name");
@@ -163,7 +164,9 @@ sub restore_from_backup {
 	}
 	$s->start('a');
 	$s->soon('a is fenced', sub { $s->api('instance/{a}')->{ReadOnly} });
-	$s->start(qw(b c));
+	$s->start('b');
+	$s->await_probes(8);    # the cluster is on hold, because c may have more than a
+	$s->start('c');
 	$s->await_probes(2);
 	$s->set($_, read_only => 1) for qw(b c);
 	$s->await_writable('a');
