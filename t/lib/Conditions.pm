@@ -9,6 +9,7 @@
 #	setup	for the simulator: the keys of doc/explorer.md
 #	config	for the simulator: configuration keys
 #	flavor	for real servers: only this flavor
+#	since	and only from this version on
 # In the simulator, "make" and "by_hand" are action lists or functions of the cluster.
 # On real servers they are functions of the topology and the daemon.
 package Conditions;
@@ -135,7 +136,7 @@ my @REAL = (
 	'relay-log-sync' => { make => sql_on('b', 'SET GLOBAL sync_relay_log = 100') },
 	'binary-log-sync' => { make => sql_on('a', 'SET GLOBAL sync_binlog = 0') },
 	'writable-replica' => { make => sql_on('c', 'SET GLOBAL read_only = 0') },
-	'persisted-writable' => { flavor => 'mysql', make => sql_on('a', 'SET PERSIST read_only = 0') },
+	'persisted-writable' => { flavor => 'mysql', since => 8, make => sql_on('a', 'SET PERSIST read_only = 0') },
 	'running-events' => { flavor => 'mariadb', make => sql_on('c', 'SET GLOBAL event_scheduler = ON; '
 	    . 'SET sql_log_bin = 0; CREATE EVENT mysql.tidy ON SCHEDULE EVERY 1 DAY DO DO 1') },
 	privilege => { make => sql_on('c', "SET sql_log_bin = 0; REVOKE RELOAD ON *.* FROM $Topology::USER") },

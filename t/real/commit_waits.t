@@ -118,6 +118,8 @@ sub start_ddl {
 # The idle session is newer than the holder, so a guess would name it first.
 sub check_lock_behind_ddl {
 	$t->sql('a', "GRANT SELECT ON performance_schema.$_ TO $Topology::USER") for qw(metadata_locks threads);
+	$t->sql('a', q{UPDATE performance_schema.setup_instruments SET ENABLED = 'YES' WHERE NAME LIKE '%/sql/mdl'})
+	    if Topology::is_mysql_57('mysql');
 	my $holder = $t->session('a', $OPEN_TRANSACTION);
 	my $id = id_of_holder();
 	my $idle = Query::log_in($t->socket('a'));

@@ -51,6 +51,7 @@ for my $flavor (@flavors) {
 	my $d = Daemon->new(DiscoverySeeds => [ $t->addr('a') ], RecoverMasterClusterFilters => ['*']);
 	Topology::wait_for('the cluster', sub { status($t, $d)->{Redundant} && status($t, $d)->{ClusterId} });
 	for my $producer (grep { ($_->{flavor} // $flavor) eq $flavor } Conditions::real()) {
+		next if Topology::version($flavor) < ($producer->{since} // 0);
 		Conditions::check($producer, {
 			status => sub { status($t, $d) },
 			await => sub {

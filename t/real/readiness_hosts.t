@@ -137,8 +137,9 @@ subtest "$_: the account of one replica's host is locked" => sub {
 	$t->sql('c', Topology::is_mysql_57($flavour) ? 'STOP SLAVE; START SLAVE' : 'STOP REPLICA; START REPLICA');
 	$t->sql('a', "INSERT INTO d.t (x) VALUES ('')");
 	my $denied = $t->addr('c');
+	my $cause = Topology::is_mysql_57($flavour) ? 'cannot log in' : 'locked';    # 5.7 reports only the error number
 	soon('that replica would neither acknowledge nor catch up',
-	    sub { verdict =~ /^NO .*\Q$denied\E would not acknowledge.*locked/ });
+	    sub { verdict =~ /^NO .*\Q$denied\E would not acknowledge.*$cause/ });
 	$t->kill('a');
 	soon('blocked commits warn of a logged account statement',
 	    sub { $d->get('/api/cluster-status?format=words')->[0] =~ /commits-blocked.*\n.*sql_log_bin=0/ });

@@ -146,7 +146,8 @@ Scenario->run(
 		my $t = $s->topology;
 		begin_pair($s);
 		$s->daemon->kill;
-		my $group = Group->over($t, 'a', @NO_QUERY,
+		# By default, MySQL 5.7 keeps the replication password in a file.
+		my $group = Group->over($t, 'a', @NO_QUERY, $s->is_mysql_8 ? () : @ACCOUNT,
 		    DiscoverySeeds => [ map { $t->addr($_) } $t->names ]);
 		$s->{d} = $group->leader;
 		$s->soon('the cluster is recorded', sub { eval { $s->role('b') eq 'replica' } });
