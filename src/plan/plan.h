@@ -100,6 +100,8 @@ enum { CHANGE_OTHER_CHANNEL = 1 };
 
 /* The text of an END_CLIENTS step that also ends binlog dump threads. */
 #define END_BINLOG_READERS "binlog readers"
+/* The text of an END_CLIENTS step that gives the sessions time to end. */
+#define END_AND_WAIT "wait"
 /* The rollback of more rows could outlast the step that has killed them. */
 enum { KILL_ROWS_MAX = 50000 };
 

@@ -7,6 +7,7 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/mem.h"
 #include "topology/position/coord.h"
@@ -89,6 +90,17 @@ sql_has_strict_read_only(const struct instance *in)
 {
 	return sql_has_super(in) || (sql_is_mariadb(in) &&
 	    version_at_least(version_parse(in->version), 12, 0, 1));
+}
+
+bool
+sql_logs_temporary_tables(const struct instance *in)
+{
+	struct version v = version_parse(in->version);
+
+	if (!sql_is_mariadb(in) && version_at_least(v, 8, 0, 0))
+		return strcasecmp(in->binlog_format, "STATEMENT") == 0;
+	return strcasecmp(in->binlog_format, "ROW") != 0 ||
+	    !version_at_least(v, 5, 7, 25);
 }
 
 const char *

@@ -70,6 +70,22 @@ sub privileged_clients {
 	return $s->write_row(qw(a c));
 }
 
+# MIXED is the default of MariaDB.
+sub temporary_tables {
+	my ($s) = @_;
+	$s->begin(semi_sync => 1);
+	$s->set($_, binlog_format => 'MIXED') for qw(a b c);
+	$s->sql('a', 'CREATE USER pooled; GRANT ALL ON shop.* TO pooled');
+	my @pool = map { Explore::Connection->new($s->topology->port('a'), 'pooled', $Topology::DEADLINE) } 1 .. 10;
+	$_->query('CREATE TEMPORARY TABLE shop.scratch (n INT)') for @pool;
+	is($s->api($SWITCHOVER)->{Details}{Outcome}, 'success', 'the former primary has not diverged');
+	$s->primary('b');
+	$s->write_row(qw(a c));
+	is(($s->sql($_, q{SHOW STATUS LIKE 'Slave_open_temp_tables'}))[0][1], 0, "$_ keeps no temporary table") for qw(b c);
+	$s->set($_, binlog_format => 'ROW') for qw(a b c);
+	return;
+}
+
 sub privileged_event {
 	my ($s) = @_;
 	$s->begin(semi_sync => 1);
@@ -284,6 +300,7 @@ Scenario->run(
 	'mariadb: RESET MASTER on the primary' => \&reset_primary,
 	'mariadb: a delayed replica and purged logs' => \&purged_relay_log,
 	'mariadb: privileged clients' => \&privileged_clients,
+	'mariadb: temporary tables' => \&temporary_tables,
 	'mariadb: a privileged event' => \&privileged_event,
 	'mariadb: a short backup lock' => \&short_backup_lock,
 	'mariadb: a busy intermediate source' => \&busy_intermediate_source,

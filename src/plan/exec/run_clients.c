@@ -32,6 +32,7 @@
 	"WHERE TIME > 0 AND INFO IS NOT NULL"
 
 #define ROLLBACK_CHECK DUR_MS(50)
+#define DISCONNECT_CHECK DUR_MS(5)
 
 const char *
 clients_get(const struct rows *r, const char *column)
@@ -167,7 +168,7 @@ clients_ask(struct lane *l, lane_fn *then)
 
 /* ---- END_CLIENTS ---- */
 
-static lane_fn await_rollbacks;
+static lane_fn await_rollbacks, await_disconnects;
 
 /* Whether this step has killed the session. */
 static bool
@@ -180,9 +181,9 @@ was_killed(const struct lane *l, const struct rows *client)
 	return false;
 }
 
-/* A commit that waits for semi-sync outlasts its KILL; read_only deals with it. */
-static void
-on_rollbacks_listed(struct lane *l)
+/* The id of a killed session that is still in the process list, or NULL. */
+static const char *
+find_killed(const struct lane *l)
 {
 	const char *session = NULL;
 	struct rows r;
@@ -192,6 +193,15 @@ on_rollbacks_listed(struct lane *l)
 		while (rows_next(&r))
 			if (was_killed(l, &r))
 				session = clients_get(&r, "Id");
+	return session;
+}
+
+/* A commit that waits for semi-sync outlasts its KILL; read_only deals with it. */
+static void
+on_rollbacks_listed(struct lane *l)
+{
+	const char *session = find_killed(l);
+
 	if (session == NULL || release_is_needed(l))
 		lane_done(l);
 	else if (lane_left(l).us > RUN_HASTE.us)
@@ -206,6 +216,22 @@ static void
 await_rollbacks(struct lane *l)
 {
 	clients_ask(l, on_rollbacks_listed);
+}
+
+/* Writes are blocked meanwhile, so a long rollback is not awaited. */
+static void
+on_disconnects_listed(struct lane *l)
+{
+	if (find_killed(l) != NULL && lane_left(l).us > RUN_HASTE.us)
+		lane_pause(l, DISCONNECT_CHECK, await_disconnects);
+	else
+		lane_done(l);
+}
+
+static void
+await_disconnects(struct lane *l)
+{
+	clients_ask(l, on_disconnects_listed);
 }
 
 /* Fails the step, before any KILL, if a long write has changed too many rows. */
@@ -236,6 +262,9 @@ on_killed(struct lane *l)
 {
 	if (l->trouble.code == ERR_NONE && lane_step(l)->number != 0) {
 		await_rollbacks(l);
+	} else if (l->trouble.code == ERR_NONE &&
+	    strcmp(lane_step(l)->text, END_AND_WAIT) == 0) {
+		await_disconnects(l);
 	} else if (l->trouble.code == ERR_NONE) {
 		lane_done(l);
 	} else if (l->unknown) {

@@ -69,6 +69,14 @@ make_block_writes(
 		.number = 1,
 		.limit = MAKE_FREEZE,
 		.why = "block writes" });
+	if (!co_primary && !m->w->policy->keep_clients &&
+	    sql_logs_temporary_tables(primary->in))
+		add_step(m, primary,
+		    (struct step){ .verb = DO_END_CLIENTS,
+			.text = END_AND_WAIT,
+			.limit = MAKE_FREEZE,
+			.why = "their temporary tables are dropped in the "
+			       "binary log" });
 	if (needs_commit_lock(primary, co_primary))
 		add_step(m, primary,
 		    (struct step){ .verb = DO_LOCK_COMMITS,
