@@ -194,6 +194,19 @@ finish_restart(struct turn *t)
 	}
 }
 
+/* If the heartbeat has stopped, a lag query reports lag on every replica. */
+static bool
+lags(const struct turn *t)
+{
+	struct history has = history_executed(t->server->in, t->a);
+
+	if (!note_lags(t->server->in->lag_seconds, 0, t->w->policy->lag))
+		return false;
+	return has.kind == HISTORY_WITHOUT_GTID || t->primary == NULL ||
+	       !world_is_fresh(t->w, t->primary) ||
+	       history_lacks(has, history_executed(t->primary->in, t->a));
+}
+
 void
 job_step_catch_up(struct turn *t)
 {
@@ -215,8 +228,7 @@ job_step_catch_up(struct turn *t)
 		       in->sql_delay == 0 &&
 			   (history_lacks(history_executed(in, t->a),
 				history_parse(t->job->target, t->a)) ||
-			       note_lags(
-				   in->lag_seconds, 0, t->w->policy->lag)))) {
+			       lags(t)))) {
 		turn_wait(t, "Waiting for %s to catch up", t->name);
 	} else if (t->job->kind != JOB_REBUILD) {
 		finish_restart(t);

@@ -744,6 +744,32 @@ test_cancellations(void)
 	    "after the copy, it is replaced");
 }
 
+/* ---- lag after a copy or restart ---- */
+
+static void
+with_stale_heartbeat(struct fixture *f)
+{
+	f->in[D].lag_seconds.v = 300;
+}
+
+static void
+with_backlog(struct fixture *f)
+{
+	with_stale_heartbeat(f);
+	f->in[A].executed_gtid_set = HISTORY "," UUID_A ":6-99";
+}
+
+static void
+test_catch_up(void)
+{
+	char text[OUTCOME_MAX];
+
+	is_str(play("catch_up", with_stale_heartbeat, text), "succeeded",
+	    "a server with all transactions of the primary does not lag");
+	ok(strstr(play("catch_up", with_backlog, text), "to catch up") != NULL,
+	    "a server that lacks some is awaited");
+}
+
 /* ---- the progress of a hook ---- */
 
 static void
@@ -813,6 +839,7 @@ main(void)
 	test_cases();
 	test_clone_results();
 	test_cancellations();
+	test_catch_up();
 	test_meter();
 	test_filter();
 	return tap_done();
