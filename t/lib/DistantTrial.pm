@@ -18,11 +18,14 @@ sub missing {
 	return -w '/dev/net/tun' ? Trial->missing($flavour) : 'no access to /dev/net/tun';
 }
 
+# The tested build of MySQL 5.7 lacks TLS 1.2.
+sub uses_tls { my ($flavour) = @_; return Topology::is_mysql_57($flavour) ? 0 : 1 }
+
 sub new {
 	my ($class, %option) = @_;
 	my $net = Net->new(round_trip_ms => $option{round_trip_ms},
 	    sites => { a => 1, b => 2, c => 3, node1 => 1, node2 => 2, node3 => 3 });
-	my $self = $class->SUPER::new(%option, net => $net, semisync => 1, servers => { tls => 1 },
+	my $self = $class->SUPER::new(%option, net => $net, semisync => 1, servers => { tls => uses_tls($option{flavour}) },
 	    drawing => Trial::drawing($option{flavour}, 1) =~ s/ d\S+$//r);
 	$self->{d}->get('/api/register-candidate/' . $self->{t}->addr('c') =~ tr{:}{/}r . '/prefer_not');
 	return $self;
@@ -31,7 +34,7 @@ sub new {
 sub start_daemon {
 	my ($self, %config) = @_;
 	my $group = $self->{group} = Group->new(3, %config, net => $self->{t}{net}, stamped => 1, flags => ['-debug'],
-	    MySQLTopologyUseMutualTLS => JSON::PP::true, MySQLTopologySSLSkipVerify => JSON::PP::true);
+	    MySQLTopologyUseMutualTLS => \uses_tls($self->{t}->flavour('a')), MySQLTopologySSLSkipVerify => JSON::PP::true);
 	my $third = ($group->nodes)[2];
 	$group->whole(3);
 	Topology::wait_for('the third node to lead', sub {

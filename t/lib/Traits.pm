@@ -104,7 +104,7 @@ my %TRAIT = (
 	# Schema
 	MEMORY => { sql => 'CREATE TABLE cache (n INT) ENGINE=MEMORY',
 	    mysql => { refuses => { rebuild => [ qr/trial\.cache/, 'ALTER TABLE cache ENGINE=InnoDB' ] } },
-	    mariadb => { refuses => { restart => [ qr/trial\.cache/, 'ALTER TABLE cache ENGINE=InnoDB' ] } } },
+	    map { $_ => { refuses => { restart => [ qr/trial\.cache/, 'ALTER TABLE cache ENGINE=InnoDB' ] } } } qw(mariadb mysql-5.7) },
 	MyISAM => { sql => 'CREATE TABLE legacy (n INT) ENGINE=MyISAM',
 	    mysql => { refuses => { rebuild => [ qr/trial\.legacy/, 'ALTER TABLE legacy ENGINE=InnoDB' ] } } },
 	partitions => { table('parts', "($KEY, n INT) PARTITION BY HASH (id) PARTITIONS 4") },
@@ -136,8 +136,9 @@ my %TRAIT = (
 	'small binary logs' => { servers => { max_binlog_size => 65_536 } },
 	'parallel applier' => { mysql => { servers => { replica_parallel_workers => 8 } },
 	    mariadb => { servers => { slave_parallel_threads => 4 } } },
-	'compressed logs' => { mysql => { servers => { binlog_transaction_compression => 'ON' } },
+	'compressed logs' => { 'mysql-5.7' => {}, mysql => { servers => { binlog_transaction_compression => 'ON' } },
 	    mariadb => { servers => { log_bin_compress => 'ON' } } },
+	'mixed binary logs' => { servers => { binlog_format => 'MIXED' } },    # the default of MariaDB
 	'minimal row images' => { servers => { binlog_row_image => 'MINIMAL' } },
 	'ANSI mode' => { servers => { sql_mode => 'ANSI,NO_BACKSLASH_ESCAPES' } },
 	'strict GTIDs' => { mariadb => { servers => { gtid_strict_mode => 'ON' } } },
@@ -155,7 +156,8 @@ my %TRAIT = (
 	# github.com/mariadb-operator/mariadb-operator/issues/1616
 	current_pos => { mariadb => { prepare => \&use_current_pos } },
 	# github.com/mariadb-operator/mariadb-operator/issues/300
-	'named channels' => { prepare => \&name_channels },
+	'named channels' => { prepare => \&name_channels,
+	    'mysql-5.7' => { servers => { master_info_repository => 'TABLE', relay_log_info_repository => 'TABLE' } } },
 	# github.com/mariadb-operator/mariadb-operator/issues/291
 	'privileged application' => { sql => "GRANT ALL ON *.* TO batch\@localhost; CREATE TABLE owned ($KEY)",
 	    writes => 'INSERT INTO owned VALUES ()' },
@@ -186,6 +188,7 @@ our %CLUSTER = (
 	    'minimal row images', 'ANSI mode', 'no automatic start', 'short idle timeout' ],
 	reports => [ 'reopened primaries', 'current_pos', 'privileged application', 'several GTID domains', 'Bitpoke settings',
 	    'AUTO_INCREMENT steps', 'TRUNCATE' ],
+	mixed => [ 'mixed binary logs', 'temporary tables', 'triggers', 'open transactions' ],
 	channels => [ 'named channels', 'Vitess settings', 'cascading foreign keys', 'another character set' ],
 );
 

@@ -12,7 +12,7 @@ use Topology;
 
 plan skip_all => Daemon->missing if Daemon->missing;
 plan skip_all => Topology->missing('mysql') if Topology->missing('mysql');
-plan skip_all => 'MySQL 5.7 lacks these options' if Topology::is_mysql_57('mysql');
+plan skip_all => 'needs mysql 8.0' if Topology::is_mysql_57('mysql');
 
 my $replica = 'read_only=1,semisync';
 my $t = Topology->new("a[semisync] > b[$replica] c[$replica]", flavour => 'mysql');

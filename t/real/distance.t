@@ -34,7 +34,7 @@ for my $flavour (qw(mariadb mysql)) {
 		check_promotion($trial, $trial->takeover('b'), 'b');
 
 		$net->cut('b', from => $_) for qw(node1 node3);
-		Topology::wait_for('the reconnect check', sub { $leader->log =~ /:3306 can(?:not)? connect to \d/ });
+		Topology::wait_for('the reconnect check', sub { $leader->log =~ /:3306 can(?:not)? connect to [\d.]+:3306(?! was not tested)/ });
 		like($leader->log, qr/The source is running/, 'a quiet primary that two nodes cannot reach is found running');
 		$net->mend('b');
 		$trial->await_well;

@@ -95,9 +95,12 @@ sub relocate {
 	return;
 }
 
+# Either can be unfit as a donor: a has the enabled events, and a restart makes MEMORY tables errant.
+sub rebuild { return run_job('rebuild', 'rebuild/{' . ($c->primary eq 'a' ? $crashed : 'a') . '}') }
+
 my @OPERATIONS = (status => \&status, switchover => \&switchover, crash => \&crash, rejoin => \&rejoin,
     relocate => \&relocate,
-    rebuild => sub { run_job('rebuild', 'rebuild/{' . (replicas())[0] . '}') },
+    rebuild => \&rebuild,
     restart => sub { run_job('restart', 'rolling-restart/<a>') });
 
 sub check_cell {

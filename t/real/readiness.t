@@ -78,7 +78,8 @@ sub topology_password {
 # MariaDB does not expose the password of a channel.
 sub hidden_password {
 	change('ALTER USER repl REQUIRE SSL');
-	like(first_line, qr/^NO .*Access denied/, 'REQUIRE SSL for channels without TLS');
+	my $has_tls = $t->sql('a', 'SELECT @@have_ssl') eq 'YES';    # the default since MariaDB 11.4
+	like(first_line, $has_tls ? qr/^yes / : qr/^NO .*Access denied/, 'REQUIRE SSL needs channels with TLS');
 	change("ALTER USER repl IDENTIFIED BY 'changed' REQUIRE NONE");
 	reload(MySQLReplicationPassword => 'changed');
 	like(found('replication-login')->{Why}, qr/previous password/, 'a password that was changed everywhere but in the channels');
@@ -209,7 +210,7 @@ sub run_mysql {
 for my $case ([ mariadb => \&run_mariadb ], [ mysql => \&run_mysql ]) {
 	my ($flavour, $run) = @$case;
 	subtest $flavour => sub {
-		my $why = Topology->missing($flavour) || (Topology::is_mysql_57($flavour) && 'needs MySQL 8.0');
+		my $why = Topology->missing($flavour) || (Topology::is_mysql_57($flavour) && 'needs mysql 8.0');
 		plan skip_all => $why if $why;
 		$run->();
 		$d->stop;

@@ -148,7 +148,7 @@ subtest "$_: the account of one replica's host is locked" => sub {
 }, $_ for qw(mariadb mysql);
 
 subtest 'a replica with a full disk' => sub {
-	my $why = Topology->missing('mysql') || (Topology::is_mysql_57('mysql') && 'needs MySQL 8.0');
+	my $why = Topology->missing('mysql') || (Topology::is_mysql_57('mysql') && 'needs mysql 8.0');
 	plan skip_all => $why if $why;
 	my $home = Topology->folder;
 	my $disk = log_disk($home);

@@ -162,7 +162,7 @@ my %case = (mariadb => \&backup_lock, mysql => \&missing_plugin);
 for my $flavour (@ARGV ? @ARGV : sort keys %case) {
 	subtest $flavour => sub {
 		plan skip_all => Topology->missing($flavour) if Topology->missing($flavour);
-		plan skip_all => 'the plugins have other names' if Topology::is_mysql_57($flavour);
+		plan skip_all => 'needs mysql 8.0' if Topology::is_mysql_57($flavour);
 		$case{$flavour}->();
 		undef $d;
 		undef $t;
