@@ -370,16 +370,32 @@ fail_with_blockers(struct lane *l)
 	clients_ask(l, on_blockers_listed);
 }
 
-/* Commits that wait for semi-sync mean that the replicas are not ready. */
+static lane_fn list_blocked_clients;
+
+/*
+ * Commits that keep waiting for semi-sync mean that the replicas are not ready.
+ * Writes that were queued behind read_only look the same until they are acknowledged.
+ */
 static void
 on_switchover_blocked(struct lane *l)
 {
-	if (l->reply->code != ERR_NONE || release_is_needed(l)) {
+	bool listed = l->reply->code == ERR_NONE;
+
+	if (listed && !release_is_needed(l)) {
+		extend_deadline(l, UNBLOCK_LIMIT);
+		l->phase = FENCE_HELD_UP;
+		look_fenced(l);
+	} else if (listed && lane_left(l).us > RUN_HASTE.us) {
+		lane_pause(l, ROLLBACK_CHECK, list_blocked_clients);
+	} else {
 		on_blockers_listed(l);
-		return;
 	}
-	l->phase = FENCE_HELD_UP;
-	look_fenced(l);
+}
+
+static void
+list_blocked_clients(struct lane *l)
+{
+	clients_ask(l, on_switchover_blocked);
 }
 
 /*
@@ -397,7 +413,7 @@ read_only_blocked(struct lane *l)
 		return;
 	}
 	extend_deadline(l, UNBLOCK_LIMIT);
-	clients_ask(l, on_switchover_blocked);
+	list_blocked_clients(l);
 }
 
 /* ---- FENCE ---- */
