@@ -448,10 +448,13 @@ rebuild_extra(struct turn *t)
 {
 	const struct job_report *own = &t->in->report[REPORT_SERVER];
 	const struct job_report *primary = &t->in->report[REPORT_PRIMARY];
-	const struct surplus_state has = { own->executed, own->replicated,
-		!t->server->in->log_replica_updates };
-	const struct surplus_state other = { primary->executed,
-		primary->replicated, false };
+	const struct surplus_state has = { .log = own->executed,
+		.replicated = own->replicated,
+		.unlogged = !t->server->in->log_replica_updates,
+		.temporary_tables = sql_logs_temporary_tables(t->server->in),
+		.server_id = t->server->in->server_id };
+	const struct surplus_state other = { .log = primary->executed,
+		.replicated = primary->replicated };
 	const char *before = control_divergent_gtids(t->c, t->job->server);
 	/* A replica can apply a transaction before the primary commits it. */
 	bool receiving = key_eq(t->server->in->source_key, primary->key) &&

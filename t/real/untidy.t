@@ -70,18 +70,38 @@ sub privileged_clients {
 	return $s->write_row(qw(a c));
 }
 
+# Returns idle sessions, whose temporary tables are the last transactions of the primary.
+sub open_temporary_tables {
+	my ($s) = @_;
+	my @pool = map { Explore::Connection->new($s->topology->port($s->primary), 'pooled', $Topology::DEADLINE) } 1 .. 10;
+	$_->query('CREATE TEMPORARY TABLE shop.scratch (n INT)') for @pool;
+	$s->await_probes(2);
+	return @pool;
+}
+
 # MIXED is the default of MariaDB.
 sub temporary_tables {
-	my ($s) = @_;
-	$s->begin(semi_sync => 1);
+	my ($s, $crash) = @_;
+	$s->begin(semi_sync => 1, boot_read_only => 1);
 	$s->set($_, binlog_format => 'MIXED') for qw(a b c);
-	$s->sql('a', 'CREATE USER pooled; GRANT ALL ON shop.* TO pooled');
-	my @pool = map { Explore::Connection->new($s->topology->port('a'), 'pooled', $Topology::DEADLINE) } 1 .. 10;
-	$_->query('CREATE TEMPORARY TABLE shop.scratch (n INT)') for @pool;
-	is($s->api($SWITCHOVER)->{Details}{Outcome}, 'success', 'the former primary has not diverged');
-	$s->primary('b');
-	$s->write_row(qw(a c));
-	is(($s->sql($_, q{SHOW STATUS LIKE 'Slave_open_temp_tables'}))[0][1], 0, "$_ keeps no temporary table") for qw(b c);
+	local $s->topology->node('a')->{binlog_format} = 'MIXED';
+	$s->sql('a', 'CREATE USER IF NOT EXISTS pooled; GRANT ALL ON shop.* TO pooled');
+	for my $next (qw(b c a b a)) {
+		my @pool = open_temporary_tables($s);
+		if ($crash-- > 0) {
+			$s->fail_over;
+			$s->start('a');
+			$s->await_fenced('a');
+			$s->api('rejoin/{a}');
+		} else {
+			my $path = 'graceful-master-takeover-auto/{' . $s->primary . "}/{$next}";
+			is($s->api($path)->{Details}{Outcome}, 'success', "a switchover to $next");
+		}
+		$s->primary($next);
+		$s->write_row(qw(a b c));
+		$s->await_probes(2);
+		unlike(conditions($s), qr/errant|diverged|lost|on-hold/, 'no server has extra transactions');
+	}
 	$s->set($_, binlog_format => 'ROW') for qw(a b c);
 	return;
 }
@@ -300,7 +320,8 @@ Scenario->run(
 	'mariadb: RESET MASTER on the primary' => \&reset_primary,
 	'mariadb: a delayed replica and purged logs' => \&purged_relay_log,
 	'mariadb: privileged clients' => \&privileged_clients,
-	'mariadb: temporary tables' => \&temporary_tables,
+	'mariadb: temporary tables' => sub { temporary_tables(@_, 0) },
+	'mariadb: temporary tables in a crash' => sub { temporary_tables(@_, 1) },
 	'mariadb: a privileged event' => \&privileged_event,
 	'mariadb: a short backup lock' => \&short_backup_lock,
 	'mariadb: a busy intermediate source' => \&busy_intermediate_source,

@@ -62,18 +62,39 @@ static const struct {
 static void
 test_unlogged(struct arena *a)
 {
-	const struct surplus_state has = { "", "0-1-9", true };
+	const struct surplus_state has = { "", "0-1-9", .unlogged = true };
 	struct surplus s;
 
 	surplus_states(&s, &has, &(struct surplus_state){ "0-1-5,0-2-8",
-	    "0-2-8", false }, a, NULL);
+	    "0-2-8", .unlogged = false }, a, NULL);
 	ok(s.at_most && s.count == 4, "another server's may be among them");
-	surplus_states(&s, &has, &(struct surplus_state){ "0-1-8", "", false }, a,
+	surplus_states(&s, &has, &(struct surplus_state){ "0-1-8", "", .unlogged = false }, a,
 	    NULL);
 	ok(!s.at_most && s.count == 1, "one is one");
-	surplus_states(&s, &(struct surplus_state){ "0-1-165", "0-1-165", false },
-	    &(struct surplus_state){ "0-1-61,0-3-268", "0-1-266", true }, a, NULL);
+	surplus_states(&s, &(struct surplus_state){ "0-1-165", "0-1-165", .unlogged = false },
+	    &(struct surplus_state){ "0-1-61,0-3-268", "0-1-266", .unlogged = true }, a, NULL);
 	ok(s.count == 0, "a primary has what it applied without logging it");
+}
+
+static void
+test_temporary_tables(struct arena *a)
+{
+	static const char *const rows[][5] = {
+		{ "applied, and not logged", "0-1-7", "0-1-3,0-2-8", "0-1-7", "" },
+		{ "not applied", "0-1-8", "0-1-3,0-2-8", "0-1-7", "0-1-8" },
+		{ "of an earlier primary", "0-3-7,0-1-9", "0-3-3,0-1-9", "0-1-9", "" },
+		{ "errant", "0-1-7,0-2-9", "0-1-6,0-2-9", "", "0-1-7" },
+		{ "lost in a failover", "0-3-7,0-2-9", "0-3-6,0-2-9", "0-3-6", "0-3-7" },
+	};
+	struct surplus s;
+
+	for (size_t i = 0; i < MEM_COUNT(rows); i++) {
+		surplus_states(&s, &(struct surplus_state){ .log = rows[i][1],
+		    .replicated = "", .temporary_tables = true, .server_id = 1 },
+		    &(struct surplus_state){ .log = rows[i][2],
+			.replicated = rows[i][3] }, a, NULL);
+		is_str(s.text, rows[i][4], "with temporary tables: %s", rows[i][0]);
+	}
 }
 
 /* What was found when it was compared with an earlier primary. */
@@ -111,9 +132,9 @@ test_recall(struct arena *a)
 		struct surplus s = { .text = earlier[i].found,
 			.count = earlier[i].found[0] != '\0' };
 		bool yes = surplus_recall(&s, surplus_legacy_list(earlier[i].told, a),
-		    &(struct surplus_state){ earlier[i].log, "", false },
+		    &(struct surplus_state){ earlier[i].log, "", .unlogged = false },
 		    &(struct surplus_state){ earlier[i].other,
-			earlier[i].replicated, false }, a);
+			earlier[i].replicated, .unlogged = false }, a);
 
 		is_str(yes ? surplus_legacy_detail(&s, "c:1", a) : "", earlier[i].want,
 		    "found earlier: %s", earlier[i].what);
@@ -129,7 +150,7 @@ test_except(struct arena *a)
 	    NULL);
 	is_str(s.text, U ":10", "only the source's own GTIDs are excluded");
 	surplus_states_except(&s, &(struct surplus_state){ "0-1-10,0-2-46",
-	    "0-2-46", false }, &(struct surplus_state){ "0-1-9,0-2-40", "0-1-9", false }, 2,
+	    "0-2-46", .unlogged = false }, &(struct surplus_state){ "0-1-9,0-2-40", "0-1-9", .unlogged = false }, 2,
 	    a, NULL);
 	is_str(s.text, "0-1-10", "likewise on MariaDB");
 }
@@ -137,16 +158,16 @@ test_except(struct arena *a)
 static void
 test_unused_domain(struct arena *a)
 {
-	const struct surplus_state other = { "0-1-9,0-2-12", "0-1-9", false };
+	const struct surplus_state other = { "0-1-9,0-2-12", "0-1-9", .unlogged = false };
 	struct surplus s;
 
-	surplus_states(&s, &(struct surplus_state){ "0-1-9", "5-1-1234", false },
+	surplus_states(&s, &(struct surplus_state){ "0-1-9", "5-1-1234", .unlogged = false },
 	    &other, a, NULL);
 	is_str(s.text, "", "an unused domain in gtid_slave_pos is no divergence");
-	surplus_states(&s, &(struct surplus_state){ "", "0-1-9,5-50-7", true },
+	surplus_states(&s, &(struct surplus_state){ "", "0-1-9,5-50-7", .unlogged = true },
 	    &other, a, NULL);
 	is_str(s.text, "", "nor is it on a replica without log_slave_updates");
-	surplus_states(&s, &(struct surplus_state){ "", "0-1-9,5-1-1", true },
+	surplus_states(&s, &(struct surplus_state){ "", "0-1-9,5-1-1", .unlogged = true },
 	    &other, a, NULL);
 	is_str(s.text, "5-1-1", "unless the cluster's own primary has used it");
 }
@@ -181,7 +202,7 @@ test_message(struct arena *a)
 int
 main(void)
 {
-	const struct surplus_state none = { "", "", false };
+	const struct surplus_state none = { "", "", .unlogged = false };
 	struct err err = ERR_INIT;
 	struct surplus s;
 	struct arena a;
@@ -192,16 +213,17 @@ main(void)
 			surplus_sets(&s, row[i].has, row[i].other, &a, &err);
 		else
 			surplus_states(&s, &(struct surplus_state){
-			    row[i].has, "", false }, &(struct surplus_state){
-			    row[i].other, row[i].replicated, false }, &a, &err);
+			    row[i].has, "", .unlogged = false }, &(struct surplus_state){
+			    row[i].other, row[i].replicated, .unlogged = false }, &a, &err);
 		is_str(arena_printf(&a, "%s%s", s.or_none ? "or none: " :
 		    s.at_most ? "at most: " : "", s.text), row[i].text, "%s", row[i].what);
 		is_int(s.count, row[i].count, "so many");
 	}
 	ok(surplus_sets(&s, "x", "", &a, &err) != ERR_NONE, "not a set");
-	ok(surplus_states(&s, &(struct surplus_state){ "0-1", "", false }, &none, &a,
+	ok(surplus_states(&s, &(struct surplus_state){ "0-1", "", .unlogged = false }, &none, &a,
 	    &err) != ERR_NONE, "not a state");
 	test_unlogged(&a);
+	test_temporary_tables(&a);
 	test_recall(&a);
 	test_except(&a);
 	test_unused_domain(&a);

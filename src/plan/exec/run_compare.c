@@ -255,7 +255,9 @@ on_other_state(struct lane *l)
 	const struct instance *in = run_in(l->run, l->server);
 	const struct surplus_state has = { .log = l->wanted_set,
 		.replicated = in->mariadb_slave_pos,
-		.unlogged = instance_is_replica(in) && !in->log_replica_updates };
+		.unlogged = instance_is_replica(in) && !in->log_replica_updates,
+		.temporary_tables = sql_logs_temporary_tables(in),
+		.server_id = in->server_id };
 	struct surplus_state other = { .log = state_of(l, s->to),
 		.replicated = run_in(l->run, s->to)->mariadb_slave_pos,
 		.unlogged = !run_in(l->run, s->to)->log_replica_updates };

@@ -152,6 +152,17 @@ is_unused_domain(const struct mariadb_gtid *g, const struct state *has,
 	    !(unlogged && knows_server(other->all, g->server));
 }
 
+/* Whether the other server has replicated a transaction that "writer" wrote after g. */
+static bool
+has_later_write(const struct state *other, const struct mariadb_gtid *g,
+    uint64_t writer)
+{
+	const struct mariadb_gtid *later = find(other->all,
+	    &(struct mariadb_gtid){ .domain = g->domain, .server = (uint32_t)writer });
+
+	return later != NULL && later->seq > g->seq;
+}
+
 enum err_code
 surplus_states_except(struct surplus *out, const struct surplus_state *has,
     const struct surplus_state *other, uint64_t server_id, struct arena *a,
@@ -176,7 +187,10 @@ surplus_states_except(struct surplus *out, const struct surplus_state *has,
 		if ((server_id != 0 && g->server == server_id) ||
 		    is_unused_domain(g, &x, &y, has->unlogged))
 			continue;
-		if (other->unlogged && applied != NULL && applied->seq > last)
+		if (has->temporary_tables && has_later_write(&y, g, has->server_id))
+			continue;
+		if ((other->unlogged || has->temporary_tables) && applied != NULL &&
+		    applied->seq > last)
 			last = applied->seq;
 		doubt(out, g, x.all, y.log, y.replicated, &last);
 		out->at_most |= takes_turns(g, last, x.all) ||

@@ -29,6 +29,10 @@ struct surplus_state {
 	const char *replicated; /* gtid_slave_pos: what came before its log began, or
 				 * is not logged there, up to the last one only */
 	bool unlogged;		/* it has replicated with log_slave_updates=OFF */
+	/* Its cluster logs statements on temporary tables. A read-only replica
+	 * applies those, but may omit them from its binary log. */
+	bool temporary_tables;
+	uint64_t server_id;
 };
 
 /*
