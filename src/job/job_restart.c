@@ -559,6 +559,27 @@ check_not_degraded(struct turn *t)
 	       turn_wait(t, "%s", degraded_text(t, now.cause, now.action));
 }
 
+/* Later statements on such a table would stop the SQL thread. */
+static bool
+would_lose_temporary_tables(const struct turn *t)
+{
+	return VIOLATED("temporary_tables",
+	    !t->job->force &&
+		is_value(t->in->report[REPORT_SERVER].temporary_tables, "1"));
+}
+
+static bool
+check_temporary_tables(struct turn *t)
+{
+	return !would_lose_temporary_tables(t) ||
+	       turn_wait(t,
+		   "%s has replicated temporary tables that are still open, "
+		   "and a restart would break its replication. End their "
+		   "sessions on the primary, or use --force. To prevent this, "
+		   "set binlog_format=ROW",
+		   t->name);
+}
+
 void
 job_step_check_restart(struct turn *t)
 {
@@ -567,7 +588,7 @@ job_step_check_restart(struct turn *t)
 	    !check_not_degraded(t) || !turn_has_report(t, REPORT_SERVER) ||
 	    (!t->in->policy.restart_hook &&
 		!turn_has_privilege(t, REPORT_SERVER, "SHUTDOWN")) ||
-	    !turn_can_spare(t, t->server))
+	    !turn_can_spare(t, t->server) || !check_temporary_tables(t))
 		return;
 	t->job->identity = t->in->report[REPORT_SERVER].identity;
 	t->job->replicating = true;
@@ -595,11 +616,20 @@ is_primary_still_counting(const struct turn *t)
 	       wall_sub(t->w->now, stop->at).us < DEPARTURE_LIMIT.us;
 }
 
+/* A running SQL thread could open a temporary table after the last check. */
+static bool
+must_stop_first(const struct turn *t)
+{
+	return turn_acknowledges(t, t->server) ||
+	       (t->server->in->sql_state == THREAD_RUNNING &&
+		   sql_logs_temporary_tables(t->primary->in));
+}
+
 void
 job_step_drain(struct turn *t)
 {
 	if (!turn_has_same_primary(t) || !turn_may_act(t) ||
-	    !turn_reachable(t) ||
+	    !turn_reachable(t) || !turn_has_report(t, REPORT_SERVER) ||
 	    (!has_switched_over(t) && !check_undamaged(t)))
 		return;
 	/* A shorter uptime would hide the restart. */
@@ -607,7 +637,12 @@ job_step_drain(struct turn *t)
 				  t->in->policy.drain.us) ||
 	    t->server->health.uptime < UPTIME_MIN_S)
 		return;
-	if (turn_acknowledges(t, t->server)) {
+	if (would_lose_temporary_tables(t) &&
+	    t->server->in->sql_state != THREAD_RUNNING) {
+		turn_act(t, JOB_OPERATION, "start-replica", KEY_NONE);
+	} else if (!check_temporary_tables(t)) {
+		return;
+	} else if (must_stop_first(t)) {
 		if (turn_can_spare(t, t->server))
 			turn_act(t, JOB_OPERATION, "stop-replica", KEY_NONE);
 	} else if (VIOLATED("departed", is_primary_still_counting(t))) {

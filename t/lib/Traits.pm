@@ -188,7 +188,7 @@ our %CLUSTER = (
 	    'minimal row images', 'ANSI mode', 'no automatic start', 'short idle timeout' ],
 	reports => [ 'reopened primaries', 'current_pos', 'privileged application', 'several GTID domains', 'Bitpoke settings',
 	    'AUTO_INCREMENT steps', 'TRUNCATE' ],
-	mixed => [ 'mixed binary logs', 'temporary tables', 'triggers', 'open transactions' ],
+	mixed => [ 'mixed binary logs', 'triggers', 'open transactions' ],
 	channels => [ 'named channels', 'Vitess settings', 'cascading foreign keys', 'another character set' ],
 );
 

@@ -127,6 +127,24 @@ for my $policy (qw(off wait)) {
 	};
 }
 
+subtest 'an open temporary table' => sub {
+	my $pooled = Jobs->new($flavour, servers => { binlog_format => 'STATEMENT' });
+	my $servers = $pooled->topology;
+	my $await_open = sub {
+		my ($count) = @_;
+		return Topology::wait_for("$count temporary tables",
+		    sub { ($servers->sql('b', q{SHOW STATUS LIKE '%open_temp_tables'}))[0][1] == $count });
+	};
+	$pooled->daemon->configure(RestartProcesses => [ $pooled->restart_hook ]);
+	$pooled->api('reload-configuration');
+	my $session = $servers->session('a', 'CREATE TEMPORARY TABLE trial.scratch (n INT)');
+	$await_open->(1);
+	like($pooled->api('restart-server/{b}')->{Message}, qr/refused: .*temporary tables/, 'prevents a restart');
+	close $session;
+	$await_open->(0);
+	is($pooled->await($pooled->request('restart-server/{b}'))->{State}, 'succeeded', 'until its session ends');
+};
+
 subtest 'a degraded switchover' => sub {
 	my $degraded = Jobs->new($flavour, drawing => 'a > b c d');
 	my $servers = $degraded->topology;
@@ -138,7 +156,7 @@ subtest 'a degraded switchover' => sub {
 	my $former_pid = $servers->pid('a');
 	my $job_id = $degraded->request('rolling-restart/<a>/{b}');
 	my $waiting = $degraded->await_job($job_id, 'to wait', sub { $_[0]{Message} =~ /degraded/ });
-	like("$waiting->{State}: $waiting->{Message}", qr/^running: .*degraded.*:$port is unreachable/, 'the job reports it');
+	like("$waiting->{State}: $waiting->{Message}", qr/^running: .*degraded.*Start \S+:$port\b/, 'the job reports it');
 	is($servers->pid('a'), $former_pid, 'and does not restart the former primary');
 	$servers->start('d');
 	$degraded->api('relocate/{d}/{b}');

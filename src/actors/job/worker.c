@@ -20,7 +20,7 @@
 /* A clone continues without its client. Only its first errors are awaited. */
 #define CLONE_WAIT DUR_S(1)
 
-enum depth { BASIC, CLONE, FULL };
+enum depth { BASIC, OPTIONAL, FULL };
 
 static const struct field {
 	size_t offset;
