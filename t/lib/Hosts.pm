@@ -55,6 +55,7 @@ sub new {
 	chmod 0755, map { "$self->{dir}/bin/$_" } qw(ssh mysqldump);
 	make_path("$self->{dir}/share/orchestrator");
 	symlink Cwd::abs_path("$TOP/contrib/hooks"), "$self->{dir}/share/orchestrator/hooks";
+	$self->{server_bin} = $self->server =~ s{/[^/]+$}{}r;    # with mariadb-backup of the same version
 	symlink Cwd::abs_path($programs{$_}), "$self->{dir}/bin/$_" for keys %programs;
 	return $self;
 }
@@ -99,7 +100,7 @@ sub run {
 	Topology::write_file("$root/commands", Topology::statement_for(\%server, $commands));
 	delete local @ENV{ grep { /^(?:ORCHESTRATOR_(?!TEST)|MYSQL)|_proxy$/i } keys %ENV };
 	local @ENV{qw(PATH SHELL NO_COLOR HOSTS_DIR HOSTS_FLAVOUR HOSTS_SERVER)} =
-	    ("$self->{dir}/bin:$ENV{PATH}", '/bin/sh', 1, $self->{dir}, $self->{flavour}, $self->server);
+	    ("$self->{dir}/bin:$self->{server_bin}:$ENV{PATH}", '/bin/sh', 1, $self->{dir}, $self->{flavour}, $self->server);
 	my $output = Topology::output('sh', "$root/enter", 'sh', '-c', $shell);
 	return ($? == 0, $output =~ tr/\r//dr);
 }

@@ -528,7 +528,6 @@ sub prepare {
 		$n->{server_id} ||= $id++;
 		$n->{socket} = "$self->{dir}/$name.sock";
 		$n->{log} = "$self->{dir}/$name.log";
-		$self->certificates if $n->{tls};
 		my $data = "$self->{dir}/$name";
 		if ($n->{disk}) {
 			$data = "$n->{disk}/$name";
@@ -536,6 +535,7 @@ sub prepare {
 		}
 		copy_tree(template(@$n{qw(flavour version)}), $data);
 	}
+	$self->certificates if grep { $self->node($_)->{tls} } $self->names;
 }
 
 # Tests run in parallel, and a server that a test has stopped must get its port
@@ -577,7 +577,8 @@ sub certificates {
 	    or die "topology: no openssl program (Debian: openssl)\n";
 	make_path($dir);
 	my $log = "$dir/log";
-	write_file("$dir/ext", "subjectAltName=IP:127.0.0.1,DNS:localhost\n");
+	write_file("$dir/ext", join(',', 'subjectAltName=IP:127.0.0.1,DNS:localhost',
+	    map { "IP:$_" } grep { /^[\d.]+$/ } map { $self->host($_) // () } $self->names) . "\n");
 	my @key = ('-newkey', 'rsa:2048', '-nodes', '-days', '30');
 	(run_quiet($log, $openssl, 'req', '-x509', @key, '-keyout',
 		"$dir/ca.key", '-out', "$dir/ca.pem", '-subj', '/CN=test CA')
