@@ -140,9 +140,9 @@ subtest 'an open temporary table' => sub {
 	my $session = $servers->session('a', 'CREATE TEMPORARY TABLE trial.scratch (n INT)');
 	$await_open->(1);
 	like($pooled->api('restart-server/{b}')->{Message}, qr/refused: .*temporary tables/, 'prevents a restart');
-	close $session;
+	syswrite $session, "DROP TEMPORARY TABLE trial.scratch;\n";
 	$await_open->(0);
-	is($pooled->await($pooled->request('restart-server/{b}'))->{State}, 'succeeded', 'until its session ends');
+	is($pooled->await($pooled->request('restart-server/{b}'))->{State}, 'succeeded', 'until it is dropped');
 };
 
 subtest 'a degraded switchover' => sub {
