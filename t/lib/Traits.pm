@@ -10,7 +10,7 @@
 #	prepare	a function of the Topology, which runs once
 #	writes	statements that an application repeats on the primary
 #	command	a client that runs against the primary; {port} is replaced
-#	reset	statements that remove what a killed command has left
+#	reset	statements for the current primary, before each start of the clients
 #	refuses	operation => [ the cause, the remedy as SQL for the primary ]
 package Traits;
 
@@ -117,6 +117,7 @@ my %TRAIT = (
 	    . 'CREATE TRIGGER audit AFTER INSERT ON audited FOR EACH ROW INSERT INTO audit VALUES ()') },
 	events => { servers => { event_scheduler => 'ON' }, sql => "CREATE TABLE ticks ($KEY);"
 	    . 'CREATE DEFINER = app EVENT tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO ticks VALUES ()',
+	    reset => 'ALTER DEFINER = app EVENT tick ENABLE',
 	    mariadb => { refuses => { restart => [ qr/trial\.tick/, 'ALTER EVENT tick DISABLE' ] } } },
 
 	encryption => { 'mysql-8.0' => { table('secrets', "($KEY, n INT) ENCRYPTION='Y'"),

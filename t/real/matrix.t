@@ -95,8 +95,8 @@ sub relocate {
 	return;
 }
 
-# Either can be unfit as a donor: a has the enabled events, and a restart makes MEMORY tables errant.
-sub rebuild { return run_job('rebuild', 'rebuild/{' . ($c->primary eq 'a' ? $crashed : 'a') . '}') }
+# That server can be unfit as a donor, because a restart makes MEMORY tables errant.
+sub rebuild { return run_job('rebuild', "rebuild/{$crashed}") }
 
 my @OPERATIONS = (status => \&status, switchover => \&switchover, crash => \&crash, rejoin => \&rejoin,
     relocate => \&relocate,
