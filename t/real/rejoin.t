@@ -227,7 +227,7 @@ Scenario->run(
 		$s->sql('b', 'ANALYZE TABLE shop.orders');
 		$s->soon('b has an errant GTID', sub { $s->api('instance/{b}')->{GtidErrant} });
 		unlike($s->refused('switchover', '/api/graceful-master-takeover-auto/{a}/{b}',
-		    qr/Use gtid-errant-reset-master/)->{Message}, qr/inject-empty/, 'for MariaDB');
+		    qr/Rebuild it.* use gtid-errant-reset-master/)->{Message}, qr/inject-empty/, 'for MariaDB');
 		$s->ok('the advice', '/api/gtid-errant-reset-master/{b}');
 		$s->ok('switchover', '/api/graceful-master-takeover-auto/{a}/{b}');
 		$s->primary('b');

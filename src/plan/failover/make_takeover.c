@@ -136,8 +136,9 @@ check_errant(struct takeover *k, const char *errant)
 	return err_set(m->err, k->t->health.last_seen.us >
 	    k->old->health.last_seen.us ? ERR_BUSY : ERR_INVALID,
 	    "%s has errant transactions that %s lacks, which would replicate to "
-	    "all servers: %.250s. Use %sgtid-errant-reset-master first, or add "
-	    "--force (API: force=true)", name(k, k->t), name(k, k->old), errant,
+	    "all servers: %.170s. Rebuild it if they changed data. Otherwise use "
+	    "%sgtid-errant-reset-master first, or add --force (API: force=true)",
+	    name(k, k->t), name(k, k->old), errant,
 	    may_is_mariadb(k->t->in) ? "" : "gtid-errant-inject-empty or ");
 }
 

@@ -828,7 +828,8 @@ refuse(const struct choosing *c, struct err *err)
 		    key_eq(c->s->wanted, c->s->old->in->key) ?
 		    ". It is already the primary" :
 		    world_find(c->s->w, c->s->wanted) == NULL ?
-		    ". The cluster has no server with that name" : "");
+		    ". Its topology has no server with that name; a former primary "
+		    "must rejoin first" : "");
 	/* The reason of a reachable replica is the one that is not obvious. */
 	for (size_t i = c->n; i-- > 0;)
 		if (world_is_fresh(c->s->w, c->at[i].m))
