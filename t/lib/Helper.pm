@@ -38,7 +38,7 @@ sub certificate {
 # Runs a statement through a TCP port, and returns the output.
 sub sql {
 	my ($port, $user, $password, $sql) = @_;
-	return Topology::output('mariadb', '--no-defaults', '-h', '127.0.0.1', '-P', $port,
+	return Topology::output('mariadb', '--no-defaults', '--skip-ssl', '-h', '127.0.0.1', '-P', $port,
 	    '-u', $user, "-p$password", '--connect-timeout=2', '-NBe', $sql) =~ s/\n\z//r;
 }
 

@@ -90,10 +90,17 @@ sub settle {
 	});
 }
 
+# Connector/C 3.4.10 does the I/O of OpenSSL itself, so polls over TLS cannot bypass it.
+sub library_owns_tls_socket {
+	my ($library) = Topology::output('ldd', "$ENV{top_builddir}/t/real/poll_twice") =~ /libmariadb\S* => (\S+)/;
+	return $library && Topology::read_file($library) =~ /\0SSL_set_bio\0/;
+}
+
 sub run_version {
 	my ($flavour, $version) = @_;
 	# The build of MySQL 5.7 has no TLS version in common with OpenSSL 3.
 	my ($replica, @transports) = $version eq '5.7' ? qw(SLAVE plain) : qw(REPLICA plain tls);
+	@transports = ('plain') if library_owns_tls_socket();
 	my $t = Topology->new('a > b[read_only=1]', flavour => $flavour, version => $version,
 	    @transports > 1 ? (tls => 1) : ());
 	settle($t);

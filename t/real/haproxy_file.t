@@ -45,7 +45,7 @@ sub routed_to { my ($port) = @_; return eval { reached(Traffic::log_in($port)) }
 sub check {
 	my ($text) = @_;
 	Topology::write_file("$file.new", $text);
-	return Topology::output($haproxy, '-c', '-f', "$file.new");
+	return Topology::output($haproxy, '-c', '-V', '-f', "$file.new");
 }
 
 sub statistics {

@@ -55,6 +55,7 @@ sub changed_password {
 	my ($m) = @_;
 	$m->sql('a', "ALTER USER $ACCOUNT IDENTIFIED BY 'another'");
 	$m->flows;
+	$m->sql($_, 'FLUSH LOCAL PRIVILEGES') for qw(b c);    # empties the cache of caching_sha2_password
 	my $answer = $m->refused('a switchover after a change of the password', "$SWITCH/{a}/{b}",
 	    qr/not replicate from .*$DENIED/s);
 	is_unchanged($m, $answer, 'a>b a>c');

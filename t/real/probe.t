@@ -181,11 +181,15 @@ sub tls {
 	    "$f: never is never");
 	$r = ask($t, 'a', tls => 'always', verify => 1, ca => $ca);
 	ok($r->{tls}, "$f: a known authority") or diag(explain($r));
-	$r = ask($t, 'a', tls => 'always', verify => 1);
+	# Without a CA file, Connector/C 3.4 does not verify loopback connections.
+	my @stranger = (verify => 1, ca => "$t->{dir}/tls/other.pem");
+	Topology::output(qw(openssl req -x509 -newkey ed25519 -nodes -subj /CN=other),
+	    '-keyout', "$t->{dir}/tls/other.key", '-out', $stranger[-1]);
+	$r = ask($t, 'a', tls => 'always', @stranger);
 	like($r->{error}, qr/certificate.*MySQLTopologySSLCAFile/,
 	    "$f: an unknown one, and what to set");
 	ok($r->{alive}, "$f: which proves that a server is there");
-	like(ask($t, 'a', @safe, verify => 1)->{error},
+	like(ask($t, 'a', @safe, @stranger)->{error},
 	    qr/\A(?=.{1,359}\z).*Access denied.*Only if the account requires TLS.*certificate/,
 	    "$f: a refused login has a short, conditional note on TLS");
 	$t->sql('a', 'SET GLOBAL require_secure_transport=ON');

@@ -169,7 +169,7 @@ sub run_mysql {
 	is_deeply([ grep { /login|unchecked|credentials|name|key|tls/ } map { $_->{Concern} } @{ $verdict->{Concerns} } ],
 	    [], 'everything is checked');
 
-	$t->sql('c', 'STOP REPLICA; CHANGE REPLICATION SOURCE TO GET_SOURCE_PUBLIC_KEY = 0; START REPLICA');
+	$t->sql('c', 'STOP REPLICA; CHANGE REPLICATION SOURCE TO SOURCE_SSL = 0, GET_SOURCE_PUBLIC_KEY = 0; START REPLICA');
 	soon('caching_sha2_password without TLS or a key', sub { found('replication-public-key')->{Cure} });
 	$t->sql('c', found('replication-public-key')->{Cure} || 'DO 0');
 	soon('is cured by the printed statements', sub { !found('replication-public-key')->{Cure} });
