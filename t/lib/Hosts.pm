@@ -72,7 +72,7 @@ sub make_files {
 	my ($self, $name, $addresses) = @_;
 	my $root = "$self->{dir}/$name";
 	my $included = "/etc/mysql/$self->{flavour}.conf.d";
-	make_path(map { "$root/$_" } $included, qw(lib/mysql lib/orchestrator run/mysqld home backups));
+	make_path(map { "$root/$_" } $included, qw(lib/mysql lib/mysql-files lib/orchestrator run/mysqld home backups));
 	system 'cp', '-a', (grep { -e } map { "/etc/$_" } qw(passwd group alternatives ld.so.cache)), "$root/etc";
 	Topology::write_file("$root/enter", join q{ }, 'exec', Net->within($self->{pid}{$name}),
 	    "unshare --mount --uts sh -ec 'hostname $name;",

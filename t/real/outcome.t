@@ -111,8 +111,8 @@ sub pair_fails_over {
 	my ($d, $new) = ($m->daemon, $m->addr('b'));
 	my $text = qr/but degraded: commits on \Q$new\E wait .* 0 of 1 .*-c rejoin/;
 	$m->topology->kill('a');
-	Topology::wait_for('the hook', sub {
-		steps_of($m, $d->get('/api/audit-recovery')->[0]) =~ m{outcome=degraded/commits-blocked} }, 30);
+	my $hook_ran = sub { steps_of($m, $d->get('/api/audit-recovery')->[0]) =~ m{outcome=degraded/commits-blocked} };
+	eval { Topology::wait_for('the hook', $hook_ran, 30) } or die $@, $d->log;
 	my $recovery = $d->get('/api/audit-recovery')->[0];
 	ok($recovery->{IsSuccessful}, 'a failover without a replica keeps IsSuccessful');
 	is($recovery->{Outcome}, 'degraded', 'but is degraded');
