@@ -23,6 +23,12 @@ char board_left;
 /* ---- counted references ---- */
 
 void
+shared_free_block(struct shared *s)
+{
+	mem_free(s);
+}
+
+void
 shared_init(struct shared *s, void (*free_fn)(struct shared *s))
 {
 	s->refs = 1;

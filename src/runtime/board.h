@@ -30,6 +30,8 @@ struct shared {
 
 /* refs = 1, the caller's. */
 void shared_init(struct shared *s, void (*free_fn)(struct shared *s));
+/* For shared_init(), if the value is a single allocation. */
+void shared_free_block(struct shared *s);
 void *shared_ref(const void *s);   /* the same pointer, counted */
 void shared_unref(const void *s);  /* NULL is fine; from any thread */
 

@@ -420,7 +420,7 @@ unhealthy(void)
 	struct store_shared *state = mem_zalloc(sizeof(*state));
 	json_t *answer, *details;
 
-	shared_init(&state->shared, (void (*)(struct shared *))mem_free);
+	shared_init(&state->shared, shared_free_block);
 	strcpy(state->trouble, "disk full");
 	board_put(port_ctx(w.port), BOARD_STORE, "store", state);
 	answer = json_loads(world_get(&w, "/api/health"), 0, NULL);

@@ -380,7 +380,7 @@ consensus_show(struct consensus *c, struct ctx *ctx)
 	struct raft_shared *r = mem_zalloc(sizeof *r);
 	uint64_t leads;
 
-	shared_init(&r->shared, (void (*)(struct shared *))mem_free);
+	shared_init(&r->shared, shared_free_block);
 	r->state = c->state == HALTED ? "Shutdown" : "Candidate";
 	r->self = c->self;
 	r->group = c->group;

@@ -115,7 +115,7 @@ lease_show(struct lease_actor *l, struct ctx *ctx)
 	struct raft_shared *r = mem_zalloc(sizeof *r);
 	bool leads = acts(l, act_now(ctx));
 
-	shared_init(&r->shared, (void (*)(struct shared *))mem_free);
+	shared_init(&r->shared, shared_free_block);
 	r->by_lease = true;
 	r->leads = leads;
 	r->restored = l->restored;

@@ -380,7 +380,7 @@ put_place(struct ctx *ctx, const char *key, const char *cluster)
 {
 	struct place *p = mem_alloc(sizeof *p + strlen(cluster) + 1);
 
-	shared_init(&p->shared, (void (*)(struct shared *))mem_free);
+	shared_init(&p->shared, shared_free_block);
 	strcpy(p->cluster, cluster);
 	board_put(ctx, BOARD_PLACE, key, p);
 }

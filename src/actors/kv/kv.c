@@ -56,7 +56,7 @@ publish(const struct kv *kv, struct ctx *ctx)
 {
 	struct kv_shared *s = mem_zalloc(sizeof *s);
 
-	shared_init(&s->shared, (void (*)(struct shared *))mem_free);
+	shared_init(&s->shared, shared_free_block);
 	for (unsigned i = 0; i < KV_STORES; i++)
 		s->store[i] = kv->store[i].shown;
 	board_put(ctx, BOARD_KV, "kv", s);

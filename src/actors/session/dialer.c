@@ -93,7 +93,7 @@ on_dial_tell(struct dialer *d, struct ctx *ctx)
 {
 	struct dialer_snap *snap = mem_zalloc(sizeof *snap);
 
-	shared_init(&snap->shared, (void (*)(struct shared *))mem_free);
+	shared_init(&snap->shared, shared_free_block);
 	snap->waiting = d->told_waiting = d->waiting;
 	snap->connecting = d->told_connecting = d->connecting;
 	board_put(ctx, BOARD_DIALER, "dialer", snap);

@@ -34,7 +34,7 @@ publish_state(const struct store_actor *s, struct ctx *ctx)
 {
 	struct store_shared *state = mem_zalloc(sizeof *state);
 
-	shared_init(&state->shared, (void (*)(struct shared *))mem_free);
+	shared_init(&state->shared, shared_free_block);
 	strcpy(state->trouble, s->trouble);
 	board_put(ctx, BOARD_STORE, "store", state);
 }
