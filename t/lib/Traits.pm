@@ -88,6 +88,7 @@ my %TRAIT = (
 		config => { FailMasterPromotionOnLagMinutes => 1, ReplicationLagQuery =>
 		    'SELECT IFNULL(TIMESTAMPDIFF(SECOND, MAX(ts), UTC_TIMESTAMP()), 0) FROM trial.heartbeat' } },
 	'online schema change' => { writes => 'INSERT INTO altered (n) VALUES (1)',
+	    'mysql-9.7' => { servers => { explain_format => 'TRADITIONAL' } },    # for the row estimate
 	    # With one row per second, the copy outlasts every test.
 	    sql => "CREATE TABLE altered ($KEY, n INT); INSERT INTO altered VALUES "
 		. join(q{,}, ('()') x 1000) . '; ANALYZE TABLE altered',
@@ -172,7 +173,8 @@ my %TRAIT = (
 	'AUTO_INCREMENT steps' => { servers => { auto_increment_increment => 3 } },
 	'cascading foreign keys' => { sql => "CREATE TABLE parent ($KEY);"
 	    . "CREATE TABLE child ($KEY, n INT, FOREIGN KEY (n) REFERENCES parent (id) ON DELETE CASCADE)",
-	    writes => 'REPLACE INTO parent VALUES (1); INSERT INTO child (n) VALUES (1)' },
+	    # On MySQL 9.7.4, a REPLACE would cascade only on the replicas.
+	    writes => 'DELETE FROM parent; INSERT INTO parent VALUES (1); INSERT INTO child (n) VALUES (1)' },
 	'another character set' => { servers => { character_set_server => 'latin2' } },
 	TRUNCATE => { sql => "CREATE TABLE staging ($KEY)", writes => 'INSERT INTO staging VALUES (); TRUNCATE staging' },
 );
