@@ -648,7 +648,7 @@ job_step_drain(struct turn *t)
 	} else if (VIOLATED("departed", is_primary_still_counting(t))) {
 		turn_wait(t,
 		    "Waiting until the primary no longer counts %s as a "
-		    "semi-sync replica",
+		    "replica",
 		    t->name);
 	} else if (turn_handed_over(t)) {
 		t->job->booted = server_booted(t->server);
