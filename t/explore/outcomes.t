@@ -970,8 +970,17 @@ scenario 'blocked commits are not to wait for a replica that needs a rebuild', [
     'stop-replica c; rows 3; purge-logs b; discover b; polls 2; kill a',
     sub { condition($_[0], 'commits-blocked') =~ /Start a,/ && condition($_[0], 'lost-replica') =~ /commits-blocked first/ };
 
-real_scenario 'a switchover keeps the commits that follow a reset of the logs', [ flavor => 'mariadb' ],
-    'reset-logs a; rows 1', sub { ($_[0]->api('graceful-master-takeover-auto/{a}/{b}'))[1]{Code} eq 'ERROR' && $_[0]->commits_on('a') }, 0;
+for my $replication (qw(gtid positions)) {
+	real_scenario "a switchover keeps the commits that follow a reset of the logs ($replication)", [ replication => $replication ], sub {
+		my ($c) = @_;
+		# Unlike the action reset-logs, this leaves the replicas connected.
+		$c->sql('a', 'RESET BINARY LOGS AND GTIDS');
+		$c->run('rows 1');
+		my (undef, $answer) = $c->api('graceful-master-takeover-auto/{a}/{b}');
+		note($answer->{Message});
+		die "the switchover was not refused\n" if $answer->{Code} ne 'ERROR';
+	}, sub { $_[0]->commits_on('a') }, 0;
+}
 
 real_scenario 'the status command repeats the test logins', [ @RECOMMENDED, flavor => 'mariadb' ], sub {
 	my ($c) = @_;

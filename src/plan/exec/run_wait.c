@@ -438,19 +438,17 @@ on_level(struct lane *l)
 }
 
 /*
- * Whether the last commit of a read-only MariaDB source has a lower sequence number
- * than its replica had applied when the plan was made. A wait would end at once.
+ * Whether the last commit of a MariaDB source has a lower sequence number than its
+ * replica had applied earlier.
  */
 static bool
-has_source_reused_gtids(struct lane *l, const struct instance *source)
+has_source_reused_gtids(const struct instance *source,
+    const struct instance *replica, struct arena *a)
 {
-	const struct member *before = world_find(l->run->world, in_of(l)->key);
 	struct mariadb_pos logged, applied;
 
-	if (before == NULL || !source->read_only)
-		return false;
-	logged = history_parse_position(source->mariadb_binlog_pos, &l->arena).pos;
-	applied = history_parse_position(before->in->mariadb_slave_pos, &l->arena).pos;
+	logged = history_parse_position(source->mariadb_binlog_pos, a).pos;
+	applied = history_parse_position(replica->mariadb_slave_pos, a).pos;
 	for (size_t i = 0; i < logged.n; i++) {
 		const struct mariadb_gtid *last = &logged.at[i];
 		const struct mariadb_gtid *had = mariadb_pos_find(applied, last->domain);
@@ -463,6 +461,24 @@ has_source_reused_gtids(struct lane *l, const struct instance *source)
 	return false;
 }
 
+/*
+ * Whether the binary log of a read-only source ends before the position that its
+ * replica had applied when the plan was made. A wait would then end at once. With
+ * MySQL GTIDs, the check for errant transactions detects this.
+ */
+static bool
+is_source_behind_replica(struct lane *l, const struct instance *source)
+{
+	const struct member *before = world_find(l->run->world, in_of(l)->key);
+
+	if (before == NULL || !source->read_only || before->in->using_oracle_gtid)
+		return false;
+	if (before->in->using_mariadb_gtid)
+		return has_source_reused_gtids(source, before->in, &l->arena);
+	return coord_comparable(&source->self_coord, &before->in->exec_coord) &&
+	    coord_cmp(&source->self_coord, &before->in->exec_coord) < 0;
+}
+
 void
 begin_wait_for(struct lane *l)
 {
@@ -472,14 +488,14 @@ begin_wait_for(struct lane *l)
 	struct coord at;
 
 	l->wait_since = l->run->now;
-	if (set != NULL && set[0] == '\0')
-		lane_nothing(l);
-	else if (set != NULL && in_of(l)->using_mariadb_gtid && s->at.kind == AT_OWN_OF &&
-	    run_blocks_writes(l->run) && !l->run->request.force &&
-	    has_source_reused_gtids(l, run_in(l->run, s->at.server)))
-		lane_fail(l, ERR_INVALID, "the GTIDs of %s went back to %.100s, as "
+	if (s->at.kind == AT_OWN_OF && run_blocks_writes(l->run) &&
+	    !l->run->request.force &&
+	    is_source_behind_replica(l, run_in(l->run, s->at.server)))
+		lane_fail(l, ERR_INVALID, "the binary log of %s went backwards, as "
 		    "after RESET MASTER, so the replica may lack its latest commits. "
-		    "Rebuild the replica", run_name(l->run, s->at.server), set);
+		    "Rebuild the replica", run_name(l->run, s->at.server));
+	else if (set != NULL && set[0] == '\0')
+		lane_nothing(l);
 	else if (set != NULL)
 		wait_for_gtid(l, set, on_level);
 	else if (run_place(l, &s->at, &at))
