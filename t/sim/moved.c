@@ -38,6 +38,9 @@ static const struct scene script[] = {
 	{ MOVED, 8, SOURCE ":1-12", 150 },
 	{ STRANGER, 8, SOURCE ":1-99", 999 },
 	{ MOVED, 8, SOURCE ":1-12," OTHER ":1", 150 },
+	/* The logs are reset between two statements of a probe. */
+	{ MOVED, 8, SOURCE ":1-12," OTHER ":1", 4 },
+	{ MOVED, 8, OTHER ":1", 20 },
 };
 
 struct player {
@@ -57,6 +60,7 @@ fill(struct instance *in, const struct scene *s)
 	in->server_uuid = OTHER;
 	in->executed_gtid_set = s->set;
 	in->exec_coord = (struct coord){ "bin.1", s->pos, false };
+	in->self_coord = in->exec_coord;
 }
 
 static void
@@ -84,6 +88,7 @@ send_moved(struct ctx *ctx, const struct player *p, const struct scene *s)
 {
 	uint32_t rows =
 	    1u << moving_find(offsetof(struct instance, exec_coord.pos)) |
+	    1u << moving_find(offsetof(struct instance, self_coord.pos)) |
 	    1u << moving_find(offsetof(struct instance, executed_gtid_set));
 	struct instance in;
 	struct buf values;
@@ -172,6 +177,11 @@ main(void)
 	step(st, 150, SOURCE ":1-12", 1, "and from there it moves on");
 	step(st, 150, SOURCE ":1-12", 1, "a server that is none of its members");
 	step(st, 150, SOURCE ":1-12," OTHER ":1", 1, "one of its own");
+	step(st, 4, SOURCE ":1-12," OTHER ":1", 1, "the position goes backwards");
+	step(st, 20, OTHER ":1", 1, "the GTIDs follow one probe later");
+	ok(stage_cluster(st, "b:3306")->members[0].health.rewind != NULL,
+	    "the reset is detected");
+	stage_release(st);
 	stage_free(st);
 	return tap_done();
 }

@@ -65,6 +65,11 @@ struct mem {
 	struct rewind *rewind; /* the latest, with its text; NULL: none */
 	/* The source as published at this member's last probe; or NULL. */
 	const struct inst_rec *source;
+	/*
+	 * The last probe had a lower binlog position. A probe reads the GTIDs first,
+	 * so after a reset during that probe, only the next one shows their loss.
+	 */
+	bool position_dropped;
 	bool io_keeps_up;
 	int64_t io_position;
 	wall_t io_fed; /* the last probe at which it did not wait for events */
@@ -599,6 +604,7 @@ note_rewind(struct cluster *cl, struct ctx *ctx, struct mem *m,
 	struct rewind r, reset;
 	struct arena a;
 
+	m->position_dropped = coord_cmp(&now.in->self_coord, &was->in->self_coord) < 0;
 	if (key_valid(was->in->source_key) && key_valid(latest(m)->source_key))
 		return;
 	arena_init(&a);
@@ -731,7 +737,7 @@ take_moved(struct cluster *cl, struct ctx *ctx, struct mem *m,
 	cl->stale_errant |= !gtid_origin_explains(&cl->origin, was.in,
 	    &m->next->in);
 	if (m->next->in.self_coord.pos < was.in->self_coord.pos ||
-	    m->health.uptime < before->uptime)
+	    m->position_dropped || m->health.uptime < before->uptime)
 		note_rewind(cl, ctx, m, &was);
 	shared_unref(previous);
 }
