@@ -15,7 +15,7 @@ use Test::More;
 my %MAX_WORDS = (
 	Start => 3_420,
 	Deploy => 9_950,
-	Operate => 8_590,
+	Operate => 8_620,
 	Reference => 4_980,
 	'Generated reference' => 14_300,
 	Development => 4_580,

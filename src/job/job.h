@@ -155,6 +155,8 @@ job_saved_is_obsolete(const struct control_job *job, dur_t life, wall_t now);
 /* Whether the server is rebuilt by CLONE unless the operator asks for the hook.
  */
 bool job_can_clone(const struct instance *in);
+/* Whether each transaction of the server has a GTID, as a rebuild requires. */
+bool job_has_gtids(const struct instance *in);
 
 /* ---- job_auto.c ---- */
 

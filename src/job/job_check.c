@@ -25,6 +25,12 @@ job_can_clone(const struct instance *in)
 	       version_at_least(version_parse(in->version), 8, 0, 17);
 }
 
+bool
+job_has_gtids(const struct instance *in)
+{
+	return sql_is_mariadb(in) || strcmp(in->gtid_mode, "ON") == 0;
+}
+
 static bool
 is_set(const char *value)
 {
@@ -271,9 +277,7 @@ check_server(struct turn *t)
 		    "which a rebuild does not support",
 		    t->name);
 	if (VIOLATED(
-		"gtid", !sql_is_mariadb(in) &&
-			    (strcmp(in->gtid_mode, "ON") != 0 ||
-				strcmp(t->primary->in->gtid_mode, "ON") != 0)))
+		"gtid", !job_has_gtids(in) || !job_has_gtids(t->primary->in)))
 		return turn_fail(t,
 		    "A rebuild needs gtid_mode=ON on %s and on the primary",
 		    t->name);

@@ -453,11 +453,14 @@ enum may_gtid may_speak(const struct instance *a, const struct instance *b);
 bool may_is_mariadb(const struct instance *in);
 /* Whether a runs an earlier release series of the same flavor than b. */
 bool may_is_older(const struct instance *a, const struct instance *b);
-/* Refuses a switchover to a server whose new sessions are read-only. */
+/* Refuses a switchover while a loss of the primary's history is unresolved. */
+enum err_code make_check_rewind(struct making *m, const struct member *primary);
+/* Refuses a switchover while the primary replicates from an outside source. */
 enum err_code make_check_import(struct making *m, const struct member *primary);
 /* A refusal becomes ERR_BUSY while a replica reconnects or waits for a lock. */
 enum err_code make_mark_transient(struct making *m, enum err_code code,
     const struct making_list *replicas);
+/* Refuses a switchover to a server whose new sessions are read-only. */
 enum err_code make_check_sessions(struct making *m, const struct member *target);
 /* About scheduled events that would write to the former primary; or NULL. */
 const char *make_events_warning(struct key former, const struct instance *target,
@@ -481,6 +484,9 @@ enum err_code make_check_copy(const struct instance *in,
     const struct instance *primary, struct err *err);
 /* GTID tells what one has that the other lacks. */
 bool may_compare(const struct instance *a, const struct instance *b);
+/* Whether Pseudo-GTID is configured, and both servers have its entries. */
+bool may_use_pseudo_gtid(const struct world *w, const struct instance *a,
+    const struct instance *b);
 
 /* Disables the source side of semi-sync on a read-only replica, if it is on. */
 void make_source_side_off(struct making *m, const struct member *r);

@@ -789,19 +789,27 @@ review_reconnect_check(struct review *v)
 /* The verdict assumes that replicas are level, but a crash may leave one ahead.
  */
 static void
-review_newer_replicas(struct review *v, const struct member *successor)
+review_unequal_replicas(struct review *v, const struct member *successor)
 {
 	for (size_t i = 0; i < v->c->members; i++) {
 		const struct member *m = v->c->member[i];
 
-		if (is_candidate(v, m) && m->in->io_running &&
-		    !v->w->policy->lower_version_allowed &&
+		if (m == successor || !is_candidate(v, m) || !m->in->io_running)
+			continue;
+		if (!v->w->policy->lower_version_allowed &&
 		    may_is_older(successor->in, m->in))
 			ADD(v, NEWER_REPLICA, m, "",
 			    "has a newer version than %s. If it is ahead at a "
 			    "failure, older replicas can neither get its "
 			    "transactions nor, after its promotion, "
 			    "acknowledge its commits",
+			    name_of(v, successor));
+		if (!may_compare(successor->in, m->in) &&
+		    !may_use_pseudo_gtid(v->w, successor->in, m->in))
+			ADD(v, NO_GTID, m, "",
+			    "has neither GTID nor Pseudo-GTID in common with "
+			    "%s. If their positions differ at a failure, one "
+			    "of them is lost, and semi-sync commits can block",
 			    name_of(v, successor));
 	}
 }
@@ -870,7 +878,7 @@ forecast_preflight(struct forecast *f, const struct forecast_case *c)
 		review_receivers(&v, successor);
 		review_followers(&v, successor);
 		review_reconnect_check(&v);
-		review_newer_replicas(&v, successor);
+		review_unequal_replicas(&v, successor);
 		review_last_switchover(&v);
 		if (applier_is_locked(successor->in))
 			ADD(&v, NO_COMMITS, successor, "",

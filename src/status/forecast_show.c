@@ -146,6 +146,7 @@ caveat(const struct forecast *f)
 	} by_priority[] = {
 		{ CONCERN_SWITCHOVER_FAILED, "; but the last switchover failed" },
 		{ CONCERN_NEWER_REPLICA, "; unless a newer replica is ahead" },
+		{ CONCERN_NO_GTID, "; but replicas without GTID can be lost" },
 		{ CONCERN_LOGIN_UNCHECKED, "; whether replicas can log in is unchecked" },
 	};
 

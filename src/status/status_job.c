@@ -234,7 +234,13 @@ status_check_rebuild(struct status *s)
 		    instance_is_group_member(in))
 			continue;
 		check_needed_by_commits(s, in);
-		if (!job_can_clone(in))
+		if (!job_has_gtids(in))
+			add_unready(s, member->key,
+			    "lacks gtid_mode=ON, which a rebuild needs",
+			    "Instead of a rebuild, restore a backup of the "
+			    "primary, and start replication at its binlog "
+			    "position");
+		else if (!job_can_clone(in))
 			needs_hook = true;
 		else if (!in->clone_plugin)
 			add_unready(s, member->key,

@@ -196,6 +196,7 @@ my %ELSEWHERE = (
 	'slow-failover' => 't/fleet/published.t',
 	'dns' => 't/real/dns.t',
 	'disk-full' => 't/real/readiness_hosts.t',
+	'no-gtid' => 't/real/positions.t',
 	'newer-replica' => 't/unit/forecast.c',
 	'switchover-failed' => 't/explore/outcomes.t',
 	'source-name' => 't/unit/preflight.c',

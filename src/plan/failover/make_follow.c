@@ -170,8 +170,7 @@ by_equal(struct following *f)
 static bool
 by_markers(struct following *f)
 {
-	if (!f->m->w->policy->pseudo_gtid || !f->r->in->using_pseudo_gtid ||
-	    !f->t->in->using_pseudo_gtid)
+	if (!may_use_pseudo_gtid(f->m->w, f->r->in, f->t->in))
 		return false;
 	f->match = true;
 	f->change.gtid = GTID_DENY;

@@ -453,8 +453,7 @@ choose_way(struct rejoin *j)
 		by_gtid(j);
 	else if (!j->another_log && by_place(j))
 		return ERR_NONE;
-	else if (m->w->policy->pseudo_gtid && !j->follows &&
-	    j->old->in->using_pseudo_gtid && j->now->in->using_pseudo_gtid)
+	else if (!j->follows && may_use_pseudo_gtid(m->w, j->old->in, j->now->in))
 		by_markers(j);
 	else if (!j->follows)
 		return err_set(m->err, ERR_UNSUPPORTED, "%s cannot be compared "

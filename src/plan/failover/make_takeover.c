@@ -25,7 +25,6 @@
  */
 #include "config.h"
 
-#include "analysis/rewind.h"
 #include "plan/make.h"
 #include "plan/rules/applier_lock.h"
 #include "plan/rules/preflight.h"
@@ -96,14 +95,10 @@ check_primary(struct takeover *k)
 {
 	const struct member *above = instance_is_replica(k->old->in) ?
 	    world_find(k->m->w, k->old->in->source_key) : NULL;
-	const struct control_rewind *rewind = rewind_of(k->m->w->control,
-	    k->old->in->key);
+	enum err_code code = make_check_rewind(k->m, k->old);
 
-	/* A switchover would pass its incomplete history on, and hide the loss. */
-	if (rewind != NULL && rewind->restarted)
-		return NO(k, "%s has restarted without committed transactions. "
-		    "For the options: orchestrator-client status %s",
-		    name(k, k->old), name(k, k->old));
+	if (code != ERR_NONE)
+		return code;
 	if (above != NULL && k->twin == NULL)
 		return NO(k, "%s is not a primary: it replicates from %s. To "
 		    "swap a replica with an intermediate source, use take-master",

@@ -1,15 +1,41 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Settings and versions that would leave a switchover incomplete. */
+/* Settings, versions and states that would leave a switchover incomplete. */
 #include "config.h"
 
 #include <string.h>
 
+#include "analysis/rewind.h"
 #include "plan/make.h"
 #include "plan/rules/preflight.h"
 #include "plan/sql.h"
 #include "plan/rules/applier_lock.h"
 #include "topology/position/coord.h"
 #include "topology/write_blocker.h"
+
+enum err_code
+make_check_rewind(struct making *m, const struct member *primary)
+{
+	const struct control_rewind *rewind =
+	    rewind_of(m->w->control, primary->in->key);
+	const char *name = make_name(m, primary->in->key);
+
+	/* A switchover would pass the incomplete history on, and hide the loss.
+	 */
+	if (rewind != NULL && rewind->restarted)
+		return err_set(m->err, ERR_INVALID,
+		    "%s has restarted without committed transactions. "
+		    "For the options: orchestrator-client status %s",
+		    name, name);
+	/* A replica can skip the first new commits, and still catch up. */
+	if (rewind != NULL && !m->r->force)
+		return err_set(m->err, ERR_INVALID,
+		    "the binary logs of %s were reset, so its replicas may "
+		    "lack commits. Run orchestrator-client -c set-writeable "
+		    "-i %s to accept the reset, and rebuild the replicas "
+		    "before a switchover",
+		    name, name);
+	return ERR_NONE;
+}
 
 enum err_code
 make_check_sessions(struct making *m, const struct member *target)

@@ -66,6 +66,13 @@ may_compare(const struct instance *a, const struct instance *b)
 	    (may_is_mariadb(a) && may_is_mariadb(b));
 }
 
+bool
+may_use_pseudo_gtid(const struct world *w, const struct instance *a,
+    const struct instance *b)
+{
+	return w->policy->pseudo_gtid && a->using_pseudo_gtid && b->using_pseudo_gtid;
+}
+
 /* ---- one rule each ---- */
 
 static enum err_code
@@ -658,8 +665,7 @@ successor_can_get(const struct world *w, const struct member *t,
 	}
 	if (may_speak(t->in, r->in) != MAY_NO_GTID)
 		return may_replicate_gtid(w, t, r, NULL, err) == ERR_NONE;
-	if (w->policy->pseudo_gtid && t->in->using_pseudo_gtid &&
-	    r->in->using_pseudo_gtid)
+	if (may_use_pseudo_gtid(w, t->in, r->in))
 		return true;
 	err_set(err, ERR_UNSUPPORTED, "the replicas have neither GTID nor "
 	    "Pseudo-GTID in common");
