@@ -16,7 +16,7 @@ my %MAX_WORDS = (
 	Start => 3_420,
 	Deploy => 9_950,
 	Operate => 8_620,
-	Reference => 4_980,
+	Reference => 5_010,
 	'Generated reference' => 14_300,
 	Development => 4_580,
 );

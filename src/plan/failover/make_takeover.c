@@ -178,6 +178,9 @@ choose(struct takeover *k, const struct making_list *list)
 		    "replicates from a binlog server" :
 		    !world_is_fresh(m->w, list->at[i]) ?
 		    "unreachable" :
+		    !list->at[i]->in->io_running &&
+			instance_cannot_read_source_log(list->at[i]->in) ?
+		    "it cannot read the primary's binary log (error 1236)" :
 		    !instance_is_running(list->at[i]->in) &&
 			list->at[i]->in->last_sql_error[0] == '\0' ?
 		    "replication is not running. Use start-replica" : NULL;
