@@ -53,12 +53,14 @@ sub new {
 		$t->sql($name, join '', map { "SET GLOBAL $_ = $semi_sync{$_};" } keys %semi_sync);
 		$t->sql($name, join ';', @{ $t->words($name) }{qw(stop start)}) if $name ne 'a';
 	}
-	$t->sql('a', "SET GLOBAL read_only = 0, rpl_semi_sync_${side}_enabled = 1");
+	$t->sql('a', 'SET GLOBAL read_only = 0');
 	$t->sql('a', grants($flavour) . "GRANT SHUTDOWN ON *.* TO 'orchestrator'\@'%';"
 	    . "CREATE USER app IDENTIFIED BY 'app-password'; CREATE DATABASE trial;"
 	    . 'GRANT SELECT, INSERT ON trial.* TO app;'
 	    . 'CREATE TABLE trial.written (id BIGINT PRIMARY KEY, server INT)');
 	$self->await_table('written');
+	# A commit can miss its acknowledgement while replicas connect, and no daemon would release it yet.
+	$t->sql('a', "SET GLOBAL rpl_semi_sync_${side}_enabled = 1");
 	my %config = (DiscoverySeeds => [ map { $t->addr($_) } $t->names ],
 	    RecoverMasterClusterFilters => ['*'], RecoveryPeriodBlockSeconds => 1,
 	    RestartDrainSeconds => 0,
