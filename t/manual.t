@@ -15,8 +15,8 @@ use Test::More;
 my %MAX_WORDS = (
 	Start => 3_420,
 	Deploy => 9_950,
-	Operate => 8_620,
-	Reference => 5_010,
+	Operate => 8_590,
+	Reference => 4_980,
 	'Generated reference' => 14_300,
 	Development => 4_580,
 );
