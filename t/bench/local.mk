@@ -110,6 +110,12 @@ bench-failover: orchestrator t/real/writer
 	top_srcdir=$(srcdir) top_builddir=. $(srcdir)/%D%/failover
 .PHONY: bench-failover
 
+# Commit rates, failovers and switchovers under sysbench.
+EXTRA_DIST += %D%/busy %D%/BusyTrial.pm
+bench-busy: orchestrator t/real/writer
+	top_srcdir=$(srcdir) top_builddir=. $(srcdir)/%D%/busy
+.PHONY: bench-busy
+
 # Places in the logs of a real MariaDB.
 EXTRA_DIST += %D%/pgtid
 bench: bench-pgtid
