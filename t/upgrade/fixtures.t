@@ -156,11 +156,32 @@ sub raft_with_one_node_down {
 	return;
 }
 
+sub evacuation {
+	my ($release) = @_;
+	my $t = servers('b > a c d', qw(a c d));
+	my $dir = $t->dir;
+	Net::run('tar', '--no-same-owner', '-xzf', fixture("$release/evacuation.tar.gz"), '-C', $dir);
+	my $old = JSON::PP::decode_json(Topology::read_file("$dir/responses.json"));
+	my $d = Daemon->new(config(), SQLite3DataFile => "$dir/store.sqlite3", RestartDrainSeconds => 0);
+	my $in_downtime = sub { return [ sort map { $_->{Key}{Port} } @{ $d->get('/api/downtimed') } ] };
+	wait_until('the servers are still safe to stop', sub { return $d->get('/api/evacuation')->{SafeToStop} });
+	is_deeply(known_fields(scalar $d->get('/api/evacuation'), $old), $old, 'the evacuation is unchanged');
+	is_deeply($in_downtime->(), [ 3301, 3304 ], 'a and d have their downtimes');
+
+	is($d->get('/api/end-evacuation?return-primaries=true')->{Code}, 'OK', 'end-evacuation is accepted');
+	wait_until('the evacuation ends', sub { return $d->get('/api/evacuation')->{State} eq 'ended' })
+	    or diag($d->client('evacuation'));
+	is_deeply([ grep { !$t->sql($_, 'SELECT @@read_only') } $t->names ], ['a'], 'a is the primary again');
+	is_deeply($in_downtime->(), [], 'the downtimes have ended');
+	return;
+}
+
 for my $release (@ARGV ? @ARGV : Upgrade::releases()) {
 	my @from = ($release, Upgrade::level_of($release));
 	subtest "$release: SQLite", \&sqlite, @from;
 	subtest "$release: shared MySQL backend", \&shared_backend, @from;
 	subtest "$release: raft group", \&raft_with_one_node_down, @from;
+	subtest "$release: evacuation", \&evacuation, $release if Upgrade::level_of($release) > 4;
 }
 
 subtest 'new raft group' => sub {
