@@ -20,7 +20,8 @@ enum {
 	FEATURE_4_1 = 3, /* the tables and commands of release 4.1 */
 	FEATURE_4_2 = 4, /* large values and restores; the job "restart" */
 	FEATURE_4_3 = 5, /* the tables and commands of release 4.3 */
-	FEATURE_SUPPORTED = FEATURE_4_3, /* by this binary */
+	FEATURE_4_4 = 6, /* relaxed flush settings */
+	FEATURE_SUPPORTED = FEATURE_4_4, /* by this binary */
 };
 
 struct change;

@@ -175,14 +175,17 @@ dialect_grant(const struct dialect *d, enum grant g)
 static const struct {
 	const char *name;
 	const char *enough;
-	bool essential;
+	bool essential, for_flush;
 	unsigned flavours;
 	struct version from, to;
 } rights[] = {
 #define RIGHT(name, enough, essential, flavours, from, to) \
-	{ name, enough, essential, IS_##flavours, from, to },
+	{ name, enough, essential, false, IS_##flavours, from, to },
+#define FLUSH_RIGHT(name, enough, flavours, from, to) \
+	{ name, enough, false, true, IS_##flavours, from, to },
 #include "mysql/rights.def"
 #undef RIGHT
+#undef FLUSH_RIGHT
 };
 
 static bool
@@ -203,14 +206,15 @@ dialect_is_granted(const char *has, const char *privilege)
 	return names(has, privilege) || names(has, "ALL PRIVILEGES");
 }
 
-bool
-dialect_missing(const struct dialect *d, const char *has, struct buf *out)
+static bool
+list_missing(const struct dialect *d, const char *has, bool for_flush, struct buf *out)
 {
 	const char *comma = "";
 	bool essential = false;
 
 	for (size_t i = 0; i < MEM_COUNT(rights); i++) {
-		if (!fits(rights[i].flavours, rights[i].from, rights[i].to, d) ||
+		if (rights[i].for_flush != for_flush ||
+		    !fits(rights[i].flavours, rights[i].from, rights[i].to, d) ||
 		    dialect_is_granted(has, rights[i].name) ||
 		    names(has, rights[i].enough))
 			continue;
@@ -219,4 +223,16 @@ dialect_missing(const struct dialect *d, const char *has, struct buf *out)
 		essential |= rights[i].essential;
 	}
 	return essential;
+}
+
+bool
+dialect_missing(const struct dialect *d, const char *has, struct buf *out)
+{
+	return list_missing(d, has, false, out);
+}
+
+void
+dialect_missing_flush(const struct dialect *d, const char *has, struct buf *out)
+{
+	list_missing(d, has, true, out);
 }

@@ -70,6 +70,8 @@ const char *dialect_grant(const struct dialect *d, enum grant g);
  * Returns whether the server cannot be stopped, repointed or promoted without them.
  */
 bool dialect_missing(const struct dialect *d, const char *has, struct buf *out);
+/* Likewise, the privileges to relax the flush settings for a catch-up. */
+void dialect_missing_flush(const struct dialect *d, const char *has, struct buf *out);
 bool dialect_is_granted(const char *has, const char *privilege);
 
 #endif

@@ -85,6 +85,8 @@ struct probe_seen {
 	const char *maxscale;		    /* its version; "" when it is none */
 };
 
+enum { PROBE_VARIABLES_MAX = 128 };
+
 /*
  * What is remembered of a server from probe to probe: what cannot change while
  * a connection lasts, which words it knows, what it refuses.
@@ -95,7 +97,8 @@ struct probe_memory {
 	struct probe_seen fixed;
 	struct arena arena;  /* its texts */
 	uint64_t fixed_digest; /* of what "fixed" was read from */
-	uint64_t variables;  /* which of the table the server has, as bits */
+	/* Which of the table the server has, as bits. */
+	uint64_t variables[PROBE_VARIABLES_MAX / 64];
 	struct dialect dialect;
 	bool one_by_one;     /* it takes no batches */
 	bool process_right;  /* PROCESS is granted */

@@ -37,6 +37,8 @@ const struct field variable_fields[] = {
 	{ "gtid_strict_mode", IN(mariadb_strict_mode), V_BOOL, CHANGING },
 	{ "have_ssl", IN(have_ssl), V_NULLBOOL, FIXED },
 	{ "hostname", AT(names.hostname), V_STR, FIXED },
+	{ "innodb_flush_log_at_trx_commit", IN(flush_log_at_commit), V_UINT,
+	    CHANGING },
 	{ "innodb_force_recovery", IN(innodb_force_recovery), V_UINT, FIXED },
 	{ "innodb_read_only", IN(innodb_read_only), V_BOOL, FIXED },
 	{ "log_bin", IN(log_bin), V_BOOL, FIXED },
@@ -50,6 +52,9 @@ const struct field variable_fields[] = {
 	{ "read_only", IN(read_only), V_READ_ONLY, URGENT },
 	{ "relay_log_recovery", IN(relay_log_recovery), V_BOOL, FIXED },
 	{ "replica_exec_mode", IN(has_filters), V_FILTER, FIXED },
+	{ "replica_parallel_workers", IN(applier_workers), V_UINT, CHANGING },
+	{ "replica_preserve_commit_order", IN(applier_reorders), V_OFF,
+	    CHANGING },
 	{ "replica_skip_errors", IN(has_filters), V_FILTER, FIXED },
 	{ "replicate_events_marked_for_skip", IN(has_filters), V_FILTER,
 	    FIXED },
@@ -82,6 +87,9 @@ const struct field variable_fields[] = {
 	{ "server_id", IN(server_id), V_UINT, CHANGING },
 	{ "server_uuid", IN(server_uuid), V_STR, FIXED },
 	{ "slave_exec_mode", IN(has_filters), V_FILTER, FIXED },
+	{ "slave_parallel_threads", IN(applier_workers), V_UINT, CHANGING },
+	{ "slave_parallel_workers", IN(applier_workers), V_UINT, CHANGING },
+	{ "slave_preserve_commit_order", IN(applier_reorders), V_OFF, CHANGING },
 	{ "slave_skip_errors", IN(has_filters), V_FILTER, FIXED },
 	{ "super_read_only", IN(super_read_only), V_BOOL, URGENT },
 	{ "sync_binlog", IN(sync_binlog), V_UINT, CHANGING },
@@ -252,7 +260,7 @@ sorted(const struct field *table, size_t n)
 bool
 fields_sorted(void)
 {
-	static_assert(MEM_COUNT(variable_fields) <= 64,
+	static_assert(MEM_COUNT(variable_fields) <= PROBE_VARIABLES_MAX,
 	    "which of them exist is kept as bits");
 
 	return sorted(variable_fields, MEM_COUNT(variable_fields)) &&
@@ -344,6 +352,7 @@ field_set(struct probe_seen *to, const struct field *f, const char *value,
 	case V_UINT: *(uint64_t *)p = strtoull(v, NULL, 10); break;
 	case V_BOOL: *(bool *)p = text_is_true(v); break;
 	case V_NOT_OFF: *(bool *)p = !text_is_false(v); break;
+	case V_OFF: *(bool *)p = text_is_false(v); break;
 	case V_READ_ONLY: set_read_only(&to->in, v); break;
 	case V_STATE: *(int64_t *)p = channel_thread_state(v); break;
 	case V_NULLBOOL:

@@ -61,6 +61,8 @@ statement_bit(unsigned s)
 
 /* ---- probe_text.c ---- */
 
+/* Whether the server has this entry of variable_fields. */
+bool probe_has_variable(const struct probe_memory *m, size_t variable);
 /* Whether ASK_SETTINGS of a full probe has this entry of variable_fields. */
 bool probe_selects(const struct probe *p, size_t variable);
 /* All statements of the batch, in one text. */
@@ -132,7 +134,8 @@ enum value_kind {
 	V_UINT,
 	V_BOOL,	      /* 1, ON, YES, TRUE */
 	V_NOT_OFF,    /* true for any text but 0, OFF, NO, FALSE, "" */
-	V_READ_ONLY,  /* likewise, and the levels of MariaDB 12 */
+	V_OFF,	      /* true for those texts */
+	V_READ_ONLY,  /* like V_NOT_OFF, and the levels of MariaDB 12 */
 	V_STATE,      /* Yes, No, other: enum thread_state */
 	V_NULLBOOL,
 	V_SECONDS,    /* struct nullint, not negative */
@@ -154,7 +157,7 @@ enum { CHANGING, FIXED, URGENT };
 
 /* Sorted by name, letter case aside. */
 extern const struct field variable_fields[];
-extern const size_t variable_field_count; /* <= 64 */
+extern const size_t variable_field_count; /* <= PROBE_VARIABLES_MAX */
 
 const struct field *variable_field(const char *name);
 const struct field *status_field(const char *name);	    /* SHOW STATUS */

@@ -74,7 +74,7 @@ probe_memory_restart(struct probe_memory *m)
 	seen_init(&m->fixed);
 	m->fixed_known = false;
 	m->fixed_digest = 0;
-	m->variables = 0;
+	memset(m->variables, 0, sizeof m->variables);
 	m->digest_valid = false;
 	m->quick.ready = false;
 	m->process_right = m->lacks_event_rights = false;

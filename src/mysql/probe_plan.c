@@ -180,6 +180,8 @@ copy_fixed(struct probe *p)
 	    p->seen.in.missing_rights);
 	p->seen.in.missing_clone_rights = arena_strdup(p->arena,
 	    p->seen.in.missing_clone_rights);
+	p->seen.in.missing_flush_rights = arena_strdup(p->arena,
+	    p->seen.in.missing_flush_rights);
 }
 
 void
@@ -242,6 +244,8 @@ find_missing(struct probe_memory *m)
 		    !dialect_is_granted(m->rights, clone_rights[i]))
 			buf_printf(&b, "%s%s", b.len > 0 ? ", " : "", clone_rights[i]);
 	m->fixed.in.missing_clone_rights = arena_take_text(&m->arena, &b);
+	dialect_missing_flush(&m->dialect, m->rights, &b);
+	m->fixed.in.missing_flush_rights = arena_take_text(&m->arena, &b);
 }
 
 void

@@ -49,13 +49,15 @@ read_fixed(struct probe *p, struct rows *r)
 
 	while (rows_next(r)) {
 		const struct field *f;
+		size_t i;
 
 		if (r->columns < 2 || r->value[0] == NULL)
 			continue;
 		f = variable_field(r->value[0]);
 		if (f == NULL)
 			continue;
-		m->variables |= UINT64_C(1) << (f - variable_fields);
+		i = (size_t)(f - variable_fields);
+		m->variables[i / 64] |= UINT64_C(1) << i % 64;
 		digest_fixed(m, f->name);
 		if (f->when != FIXED)
 			continue;
@@ -140,8 +142,7 @@ has_variable(const struct probe *p, const char *name)
 	const struct field *f = variable_field(name);
 
 	assert(f != NULL);
-	return (p->memory->variables & UINT64_C(1) << (f - variable_fields)) !=
-	    0;
+	return probe_has_variable(p->memory, (size_t)(f - variable_fields));
 }
 
 static void

@@ -108,10 +108,16 @@ text_maxscale_uuid(const struct probe *p, struct buf *b)
 }
 
 bool
+probe_has_variable(const struct probe_memory *m, size_t variable)
+{
+	return (m->variables[variable / 64] >> variable % 64 & 1) != 0;
+}
+
+bool
 probe_selects(const struct probe *p, size_t variable)
 {
 	return variable_fields[variable].when != FIXED &&
-	    (p->memory->variables & UINT64_C(1) << variable) != 0;
+	    probe_has_variable(p->memory, variable);
 }
 
 static void
