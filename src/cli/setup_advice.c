@@ -180,6 +180,9 @@ setup_account_sql(struct setup *s, struct buf *out)
 
 /* ---- my.cnf ---- */
 
+/* As in doc/first-cluster.md. */
+enum { APPLIER_WORKERS = 16 };
+
 static const struct {
 	struct scope scope;
 	const char *name;
@@ -194,7 +197,6 @@ static const struct {
 	{ { MARIADB, 0, 0 }, "gtid_strict_mode", NULL, "ON" },
 	{ { BOTH, 0, 0 }, "sync_binlog", NULL, "1" },
 	{ { BOTH, 0, 0 }, "innodb_flush_log_at_trx_commit", NULL, "1" },
-	{ { BOTH, 0, 0 }, "sync_relay_log", NULL, "1" },
 	{ { MYSQL, 0, 0 }, "relay_log_recovery", NULL, "OFF" },
 };
 
@@ -211,6 +213,56 @@ has_new_names(const struct setup_server *server)
 {
 	return !server->is_mariadb &&
 	       version_at_least(server->version, 8, 0, 26);
+}
+
+/* A variable that only some versions have. */
+static void
+require_if_known(const struct setup_server *server, const char *name,
+    const char *value, struct buf *out)
+{
+	if (setup_variable(server, name) != NULL)
+		require_option(server, "", name, value, out);
+}
+
+/* Parallel appliers that keep the commit order, as MariaDB's always do. */
+static void
+applier_options(
+    struct setup *s, const struct setup_server *server, struct buf *out)
+{
+	const char *prefix = has_new_names(server) ? "replica" : "slave";
+	const char *workers = arena_printf(&s->arena, "%s_parallel_%s", prefix,
+	    server->is_mariadb ? "threads" : "workers");
+	const char *actual = setup_variable(server, workers);
+
+	if (actual != NULL && strtoul(actual, NULL, 10) < APPLIER_WORKERS)
+		text_line(out, "%s = %d", workers, APPLIER_WORKERS);
+	if (setup_has_value(server, "slave_parallel_mode", "none") ||
+	    setup_has_value(server, "slave_parallel_mode", "minimal"))
+		text_line(out, "slave_parallel_mode = optimistic");
+	require_if_known(server,
+	    arena_printf(&s->arena, "%s_parallel_type", prefix),
+	    "LOGICAL_CLOCK", out);
+	require_if_known(server,
+	    arena_printf(&s->arena, "%s_preserve_commit_order", prefix), "ON",
+	    out);
+	/* The server does not start with WRITESET unless it extracts them. */
+	if (setup_has_value(
+		server, "transaction_write_set_extraction", "XXHASH64"))
+		require_if_known(server,
+		    "binlog_transaction_dependency_tracking", "WRITESET", out);
+}
+
+static void
+relay_log_sync_option(const struct setup_server *server, struct buf *out)
+{
+	if (!setup_has_value(server, "sync_relay_log", "1"))
+		return;
+	text_line(out, "# sync_relay_log = 1 limits the commit rate%s",
+	    server->is_mariadb
+		? ", and gains nothing with GTID"
+		: ". Keep it only to fail over after a power loss of "
+		  "the whole site");
+	text_line(out, "sync_relay_log = 10000");
 }
 
 /* A plugin that is installed under its old name excludes the new one. */
@@ -372,6 +424,8 @@ setup_options(
 				? options[i].old_name
 				: options[i].name,
 			    options[i].value, out);
+	relay_log_sync_option(server, out);
+	applier_options(s, server, out);
 	/* The option file of the primary cannot be read through SQL. */
 	if (server != s->primary)
 		read_only_options(server, out);

@@ -58,7 +58,8 @@ promise(const struct forecast *f, const struct instance *p)
 		if (!f->concern[i].inherent)
 			return "semi-sync: acknowledged transactions are "
 			    "preserved, except for the risks below";
-		discards |= f->concern[i].what == CONCERN_RELAY_RECOVERY;
+		discards |= f->concern[i].what == CONCERN_RELAY_RECOVERY ||
+		    f->concern[i].what == CONCERN_RELAY_SYNC;
 	}
 	if (discards)
 		return "semi-sync: acknowledged transactions are preserved, unless "

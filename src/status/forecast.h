@@ -56,7 +56,7 @@ struct forecast_concern {
 	bool last_resort;    /* the command gives up transactions or durability */
 	bool advises_rebuild; /* this fix does, unlike others of its row */
 	bool lacks_replica;  /* one more semi-sync replica would clear it */
-	bool inherent; /* no action clears it, so only the verdict lists it */
+	bool inherent; /* no action is advised, so only the verdict lists it */
 };
 
 struct forecast_case {
@@ -112,6 +112,9 @@ void forecast_make(struct forecast *f, const struct forecast_case *c);
  */
 struct forecast_concern *forecast_add(struct forecast *f, enum concern what,
     struct key server, const char *why, const char *cure);
+/* Adds slow-relay-log and commit-order, if they apply to that replica. */
+void forecast_review_appliers(struct forecast *f, const struct forecast_case *c,
+    const struct member *m);
 /* Adds disabled-events, if it applies to that member. */
 void forecast_review_events(struct forecast *f, const struct forecast_case *c,
     const struct member *m);

@@ -543,6 +543,7 @@ look_replica(struct view *v)
 		ADD(v, OFFLINE, "SET GLOBAL offline_mode = OFF",
 		    "has offline_mode=ON");
 	forecast_review_events(v->f, v->c, v->m);
+	forecast_review_appliers(v->f, v->c, v->m);
 	if (in->has_filters && v->c->primary != NULL &&
 	    preflight_compare_filters(v->c->w, v->m, v->c->primary) == FILTERS_SAME)
 		ADD(v, FILTERS, "", "has replication filters")
@@ -567,10 +568,11 @@ look_acknowledger(struct view *v)
 		ADD(v, RELAY_RECOVERY, "set relay_log_recovery=OFF",
 		    "has relay_log_recovery=ON and discards its relay log at a "
 		    "restart");
-	if (v->in->sync_relay_log != 1)
-		ADD(v, RELAY_SYNC, "SET GLOBAL sync_relay_log = 1",
-		    "has sync_relay_log=%" PRIu64 " and can lose acknowledged "
-		    "transactions in a crash", v->in->sync_relay_log);
+	else if (v->in->sync_relay_log != 1)
+		ADD(v, RELAY_SYNC, "", "has sync_relay_log=%" PRIu64 " and can lose "
+		    "its relay log in a power loss; if the primary is down then, "
+		    "automatic failover is refused",
+		    v->in->sync_relay_log)->inherent = true;
 }
 
 /* A promoted server can keep its source for a time, as during a backup. */

@@ -7,6 +7,7 @@ src_recovery_librecovery_a_SOURCES += \
 	%D%/estimate.h \
 	%D%/forecast.c \
 	%D%/forecast.h \
+	%D%/forecast_appliers.c \
 	%D%/forecast_concern.c \
 	%D%/forecast_events.c \
 	%D%/forecast_fence.c \

@@ -129,6 +129,12 @@ sub set_semi_sync {
 }
 
 # In this order, on one topology: "a > b c d". Only b acknowledges, and d does not log.
+sub set_commit_order {
+	my ($value) = @_;
+	return sql_on('c', "STOP REPLICA SQL_THREAD; SET GLOBAL replica_preserve_commit_order = $value;"
+	    . 'START REPLICA SQL_THREAD');
+}
+
 my @REAL = (
 	'no-binary-log' => { make => sub { }, by_hand => sub {
 		my ($t, $d) = @_;
@@ -138,7 +144,9 @@ my @REAL = (
 	} },
 	'semi-sync-timeout' => { make => sub { set_semi_sync($_[0], '______\_timeout' => 1000) } },
 	'semi-sync-timeout' => { make => sub { set_semi_sync($_[0], '%wait_no%' => 0) } },
-	'relay-log-sync' => { make => sql_on('b', 'SET GLOBAL sync_relay_log = 100') },
+	'slow-relay-log' => { make => sql_on('b', 'SET GLOBAL sync_relay_log = 1') },
+	'commit-order' => { flavor => 'mysql', since => 8, make => set_commit_order('OFF'),
+	    by_hand => set_commit_order('ON') },
 	'binary-log-sync' => { make => sql_on('a', 'SET GLOBAL sync_binlog = 0') },
 	'writable-replica' => { make => sql_on('c', 'SET GLOBAL read_only = 0') },
 	'persisted-writable' => { flavor => 'mysql', since => 8, make => sql_on('a', 'SET PERSIST read_only = 0') },
@@ -186,7 +194,7 @@ my %ELSEWHERE = (
 	'primary-disk-full' => 't/real/disk_full.t',
 	(map { $_ => 't/real/commit_waits.t' } qw(commits-stuck primary-locked too-many-connections
 	    writes-would-not-resume)),
-	'relay-log-recovery' => 't/unit/forecast.c',
+	(map { $_ => 't/unit/forecast.c' } qw(relay-log-recovery relay-log-sync)),
 	'replication-filters' => 't/real/candidates.t',
 	'filtered-acknowledgements' => 't/explore/outcomes.t',
 	'disabled-events' => 't/real/candidates.t',

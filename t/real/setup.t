@@ -39,10 +39,18 @@ Topology::wait_for('the replicas', sub { my $p = positions(); $p->[0] eq $p->[1]
 
 {
 	my $new = Topology->new('x', flavour => $flavour);
-	$new->sql('x', q{SET GLOBAL server_id = 1, GLOBAL binlog_format = 'MIXED'});
-	like(Topology::output(Daemon::binary(), 'setup', $new->addr('x'), '-user', $Topology::ADMIN),
-	    qr/^binlog_format = ROW\n.*^server_id = (?!1\n)\d+\n.*^read_only = ON$/ms,
+	$new->sql('x', q{SET GLOBAL server_id = 1, GLOBAL binlog_format = 'MIXED', GLOBAL sync_relay_log = 1});
+	my $advice = Topology::output(Daemon::binary(), 'setup', $new->addr('x'), '-user', $Topology::ADMIN);
+	like($advice, qr/^binlog_format = ROW\n.*^server_id = (?!1\n)\d+\n.*^read_only = ON$/ms,
 	    'a stock server gets binlog_format, a server_id and read_only');
+	like($advice, qr/^# sync_relay_log = 1 limits .*\nsync_relay_log = 10000$/m, 'sync_relay_log=1 is advised against');
+
+	my %lines = $advice =~ /^(\w*(?:parallel|commit_order|dependency)\w*) = (\w+)$/mg;
+	@{ $new->node('x') }{ keys %lines } = values %lines;
+	$new->stop('x');
+	$new->start('x');
+	unlike(Topology::output(Daemon::binary(), 'setup', $new->addr('x'), '-user', $Topology::ADMIN),
+	    qr/parallel|commit_order|dependency|sync_relay_log/, 'the server accepts the options for its appliers');
 }
 
 my $before = positions();
@@ -55,7 +63,8 @@ my @required = grep { /^GRANT/ && !/ EVENT | DROP / } split /\n/,
 my $page = Topology::read_file("$ENV{top_srcdir}/doc/rebuild.md");
 is_deeply([ splice @printed, 0, scalar @required ], \@required, 'the grants are those of install.md');
 is_deeply([ grep { index($page, $_) < 0 } @printed ], [], 'and of rebuild.md');
-like($report, qr/^sync_relay_log = 1$/m, 'my.cnf: a missing setting is listed');
+like($report, qr/^(?:replica|slave)_parallel_(?:workers|threads) = 16$/m, 'my.cnf: a missing setting is listed');
+unlike($report, qr/sync_relay_log/, 'my.cnf: the default of sync_relay_log is kept');
 is(scalar(() = $report =~ /^super_read_only = ON$/mg), $flavour eq 'mysql' ? 2 : 0, 'my.cnf: super_read_only on MySQL');
 unlike($report, qr/^(?:log_bin|relay_log) /m, 'my.cnf: one in effect is not');
 is_deeply(positions(), $before, 'nothing was changed');

@@ -122,10 +122,33 @@ static const struct row rows[] = {
 	    "replica\n"
 	    "    relay-log-recovery: b:3306 has relay_log_recovery=ON and "
 	    "discards its relay log at a restart. Fix: set "
-	    "relay_log_recovery=OFF\n"
-	    "    relay-log-sync: b:3306 has sync_relay_log=0 and can lose "
-	    "acknowledged transactions in a crash. Fix: SET GLOBAL "
-	    "sync_relay_log = 1\n", NULL, NULL },
+	    "relay_log_recovery=OFF\n", "relay-log-sync", NULL },
+	{ "the default sync_relay_log needs no fix", "a > b c", GTID SAFE
+	    "a semi_sync_source_enabled=1 semi_sync_source_status=1 "
+	    "semi_sync_wait_count=1 semi_sync_source_clients=2 "
+	    "semi_sync_source_timeout_ms=99999999 semi_sync_waits_alone=1\n"
+	    "b,c semi_sync_available=1 semi_sync_replica_enabled=1 "
+	    "sync_relay_log=10000\n", true,
+	    "    semi-sync: acknowledged transactions are preserved, unless a "
+	    "replica restarts while the primary is down; automatic failover is "
+	    "then refused\n"
+	    "    relay-log-sync: b:3306 has sync_relay_log=10000 and can lose its "
+	    "relay log in a power loss; if the primary is down then, automatic "
+	    "failover is refused\n", "Fix", NULL },
+	{ "sync_relay_log=1 has a cost and a gain", "a > b c", GTID SAFE
+	    "b semi_sync_replica_enabled=1 sync_relay_log=1 applier_workers=16\n", true,
+	    "    slow-relay-log: b:3306 has sync_relay_log=1: several flushes for "
+	    "each transaction limit how fast it receives, and a failover remains "
+	    "possible if its host and the primary lose power together. Fix: SET "
+	    "GLOBAL sync_relay_log = 10000\n", "commit-order", NULL },
+	{ "or only a cost, and a single applier must go first", "a > b c", GTID SAFE
+	    "b relay_log_recovery=1 sync_relay_log=1\n", true,
+	    "nothing is gained, because it discards its relay log at a restart. Set "
+	    "replica_parallel_workers=16 before you change that", NULL, NULL },
+	{ "only parallel appliers commit out of order", "a > b c", GTID SAFE
+	    "b applier_workers=4 applier_reorders=1\nc applier_reorders=1\n", true,
+	    "    commit-order: b:3306 has 4 parallel appliers with "
+	    "replica_preserve_commit_order=OFF", "commit-order: c", NULL },
 	{ "wanted is not in force", "a > b c", GTID SAFE
 	    "a semi_sync_source_enabled=1 semi_sync_wait_count=1\n", true,
 	    "    semi-sync is enabled but inactive", NULL, NULL },
