@@ -82,6 +82,7 @@ fill_policy(struct plan_policy *p, const struct config *c)
 		.semi_sync_exact = c->enforce_exact_semi_sync_replicas,
 		.semi_sync_enough = c->recover_locked_semi_sync_primary,
 		.events_follow_primary = c->scheduled_events_follow_primary,
+		.relaxes_flush = c->catch_up_relaxes_flushing,
 		.credentials_query = c->replication_credentials_query,
 		.replication_user = c->mysql_replication_user,
 		.replication_password = c->mysql_replication_password,

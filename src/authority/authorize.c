@@ -6,6 +6,7 @@
 
 #include "analysis/rewind.h"
 #include "control/feature.h"
+#include "control/relaxed_flush.h"
 #include "plan/rules/durability.h"
 
 enum tenure_cause
@@ -55,6 +56,16 @@ authorize_write(
 			a.action = AUTHORIZE_ACCEPT_REWOUND;
 		else if (record_is_left_behind(c, in->key))
 			a.action = AUTHORIZE_RELEASE;
+		return a;
+	}
+
+	/* Its promotion, or else the reconciler, restores those settings first.
+	 */
+	if (relaxed_flush_of(c, in->key) != NULL && !intent->rollback) {
+		err_set(err, ERR_BUSY, "it %s",
+		    relaxed_flush_restarted(c, q.server)
+			? RELAXED_FLUSH_RESTARTED
+			: "still has the relaxed flush settings of a catch-up");
 		return a;
 	}
 

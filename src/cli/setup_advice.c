@@ -10,6 +10,7 @@
 #include "base/digest.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "topology/backlog.h"
 
 /* A range of versions of one flavor, as MAJOR * 100 + MINOR. */
 struct scope {
@@ -180,9 +181,6 @@ setup_account_sql(struct setup *s, struct buf *out)
 
 /* ---- my.cnf ---- */
 
-/* As in doc/first-cluster.md. */
-enum { APPLIER_WORKERS = 16 };
-
 static const struct {
 	struct scope scope;
 	const char *name;
@@ -234,8 +232,8 @@ applier_options(
 	    server->is_mariadb ? "threads" : "workers");
 	const char *actual = setup_variable(server, workers);
 
-	if (actual != NULL && strtoul(actual, NULL, 10) < APPLIER_WORKERS)
-		text_line(out, "%s = %d", workers, APPLIER_WORKERS);
+	if (actual != NULL && strtoul(actual, NULL, 10) < RECOMMENDED_APPLIERS)
+		text_line(out, "%s = %d", workers, RECOMMENDED_APPLIERS);
 	if (setup_has_value(server, "slave_parallel_mode", "none") ||
 	    setup_has_value(server, "slave_parallel_mode", "minimal"))
 		text_line(out, "slave_parallel_mode = optimistic");

@@ -9,6 +9,7 @@
 
 #include "control/feature.h"
 #include "control/record_change.h"
+#include "control/relaxed_flush.h"
 
 #define SETTING_JOB_ID "last_job_id"
 #define RESTART_DOWNTIME "rolling-restart"
@@ -135,6 +136,9 @@ server_is_removed(const struct control *c, struct key key)
 const char *
 server_incomplete(const struct control *c, const struct instance *in)
 {
+	const struct control_relaxed_flush *relaxed =
+	    relaxed_flush_of(c, in->key);
+
 	if (server_hold(c, in->key) == HOLD_ERASED)
 		return "has incomplete data until its rebuild has succeeded";
 	if (in->clone_running)
@@ -142,6 +146,8 @@ server_incomplete(const struct control *c, const struct instance *in)
 	/* A restore from a dump sets gtid_purged, and leaves clone_status. */
 	if (in->clone_failed && in->gtid_purged[0] == '\0')
 		return "has lost its data in a failed clone";
+	if (relaxed != NULL && relaxed->restarted)
+		return RELAXED_FLUSH_RESTARTED;
 	return NULL;
 }
 
@@ -301,6 +307,7 @@ forget_old_data(struct change *ch, struct key key)
 	CHANGE_TAKE(ch, divergence, .key = key);
 	CHANGE_TAKE(ch, rewind, .key = key);
 	CHANGE_TAKE(ch, lossless, .key = key);
+	CHANGE_TAKE(ch, relaxed_flush, .key = key);
 	CHANGE_TAKE(ch, tag, .key = key, .name = CONTROL_OLD_PRIMARY);
 	CHANGE_TAKE(ch, tag, .key = key, .name = CONTROL_LOST_REPLICA);
 	CHANGE_TAKE(ch, tag, .key = key, .name = CONTROL_FILTERED);

@@ -53,6 +53,8 @@ src_topology_libtopology_a_SOURCES += \
 	%D%/record_policy.c %D%/record_policy.h \
 	%D%/record_rewind.c \
 	%D%/recovery_kind.c \
+	%D%/relaxed_flush.c \
+	%D%/relaxed_flush.h \
 	%D%/recovery_kind.def \
 	%D%/recovery_kind.h \
 	%D%/restore.c \

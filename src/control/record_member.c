@@ -66,6 +66,7 @@ record_remove_member(struct change *ch, struct key key)
 	CHANGE_TAKE(ch, saved_channel, .key = key);
 	CHANGE_TAKE(ch, fence, .key = key);
 	CHANGE_TAKE(ch, writable_replica, .key = key);
+	CHANGE_TAKE(ch, relaxed_flush, .key = key);
 	record_members(ch->c, r->id, &it);
 	if (control_next(&it) != NULL)
 		return;

@@ -278,6 +278,23 @@ struct step *make_catch_up(struct making *m, const struct member *t,
     const struct member *source, dur_t limit, const char *why);
 /* The replica applies its relay log, and stops. */
 void make_drain(struct making *m, const struct member *replica, const char *why);
+
+/*
+ * make_relax.c. The backlog is the server's relay log or, with a source, all that this
+ * source has received and the server has not applied.
+ */
+uint64_t make_count_backlog(struct making *m, const struct member *server,
+    const struct member *source);
+/* Relaxes its flush settings if that backlog is long. */
+void make_relax(struct making *m, const struct member *server,
+    const struct member *source);
+/* Restores them if this plan or an earlier operation has relaxed them. */
+void make_end_relaxing(struct making *m, const struct member *server);
+/* Relaxes the other replicas whose backlog would delay the candidate's first commit. */
+struct making_list make_relax_semi_sync_replicas(struct making *m,
+    const struct succession *s, const struct heirs *h);
+/* Waits for the backlog of those replicas, and restores their settings. */
+void make_drain_semi_sync_replicas(struct making *m, struct making_list relaxed);
 /* FenceProcesses and SalvageProcesses, before plan.chosen replaces "old". */
 void make_fence_hooks(struct making *m, const struct member *old);
 /*

@@ -391,6 +391,7 @@ struct plan_policy {
 	bool semi_sync_exact;  /* EnforceExactSemiSyncReplicas */
 	bool semi_sync_enough; /* RecoverLockedSemiSyncMaster */
 	bool events_follow_primary; /* ScheduledEventsFollowPrimary */
+	bool relaxes_flush; /* CatchUpRelaxesFlushing */
 	/* Each is true when the named key is false. */
 	bool keep_net_timeout; /* ReconnectCheckLowersNetTimeout */
 	bool keep_io_thread;   /* KillIOThreadBeforeStop */

@@ -11,6 +11,7 @@
 #define ORC_PLAN_SQL_H
 
 #include "plan/plan.h"
+#include "plan/rules/catch_up.h"
 
 /*
  * A string as an SQL literal, quotes and all.  It ends where it should under
@@ -163,5 +164,8 @@ struct sql_ask {
 	bool super; /* READ_ONLY with super_read_only */
 };
 size_t sql_step(struct buf *out, const struct sql_ask *ask);
+/* Likewise, the statements of RESTORE_FLUSH. */
+void sql_restore_flush(struct buf *out, struct flush_settings from,
+    struct flush_settings to);
 
 #endif

@@ -200,6 +200,44 @@ durability(struct buf *b, const struct sql_ask *a)
 }
 
 static void
+set_flush_settings(struct buf *b, struct flush_settings from, struct flush_settings to)
+{
+	if (to.sync_binlog != from.sync_binlog) {
+		buf_printf(b, "SET GLOBAL sync_binlog = %" PRIu64, to.sync_binlog);
+		end(b);
+	}
+	if (to.flush_log_at_commit != from.flush_log_at_commit) {
+		buf_printf(b, "SET GLOBAL innodb_flush_log_at_trx_commit = %" PRIu64,
+		    to.flush_log_at_commit);
+		end(b);
+	}
+}
+
+static void
+relax_flush(struct buf *b, const struct sql_ask *a)
+{
+	set_flush_settings(b, flush_settings_of(a->in), flush_settings_relaxed(a->in));
+}
+
+/* The server syncs a binary log when it closes that file. */
+void
+sql_restore_flush(struct buf *b, struct flush_settings from, struct flush_settings to)
+{
+	set_flush_settings(b, from, to);
+	buf_str(b, "FLUSH LOCAL ENGINE LOGS");
+	end(b);
+	buf_str(b, "FLUSH LOCAL BINARY LOGS");
+	end(b);
+}
+
+/* For a dry run, whose facts are from before RELAX_FLUSH. */
+static void
+restore_flush(struct buf *b, const struct sql_ask *a)
+{
+	sql_restore_flush(b, flush_settings_relaxed(a->in), flush_settings_of(a->in));
+}
+
+static void
 flush_logs(struct buf *b, const struct sql_ask *a)
 {
 	buf_str(b, sql_word(a->in, SQL_FLUSH));

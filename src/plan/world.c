@@ -147,6 +147,7 @@ read_since(const struct member *was, const struct member *read,
 	*m = *read;
 	m->in = in;
 	m->health.rewind = was->health.rewind;
+	m->health.backlog = was->health.backlog;
 	m->health.error = arena_strdup(a,
 	    m->health.error != NULL ? m->health.error : "");
 	return m;

@@ -12,6 +12,7 @@ src_recovery_librecovery_a_SOURCES += \
 	%D%/reconcile_durability.c \
 	%D%/reconcile_events.c \
 	%D%/reconcile_fence.c \
+	%D%/reconcile_flush.c \
 	%D%/reconcile_forgotten.c \
 	%D%/reconcile_member.c \
 	%D%/reconcile_pass.c \

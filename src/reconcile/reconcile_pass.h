@@ -14,6 +14,7 @@
 /* Each purpose has its own backoff, so that none delays a fence. */
 enum purpose {
 	FOR_FENCE,
+	FOR_FLUSH,
 	FOR_USER,
 	FOR_SWITCHOVER,
 	FOR_RESET,

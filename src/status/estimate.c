@@ -8,6 +8,7 @@
 
 #include "analysis/note.h"
 #include "control/record.h"
+#include "plan/rules/catch_up.h"
 #include "topology/position/compare.h"
 
 /* Each step until the promotion has a probe, a statement and another probe. */
@@ -15,9 +16,9 @@ enum { TRIPS_PER_STEP = 3 };
 /* Round trips of orchestrator's login, and of a semi-sync replica's connection.
  */
 enum { TRIPS_LOGIN = 5, TRIPS_REPLICA = 18 };
-/* Assumed for applying a transaction, or for fetching it with sync_relay_log=1.
- */
-#define PER_TRANSACTION DUR_MS(5)
+/* To fetch a transaction, with and without a flush for each of its events. */
+#define FETCH_SYNCED DUR_MS(5)
+#define FETCH_UNSYNCED DUR_US(20)
 
 static dur_t
 shorter(dur_t a, dur_t b)
@@ -26,33 +27,63 @@ shorter(dur_t a, dur_t b)
 }
 
 static dur_t
-time_by_count(
-    struct forecast *f, const struct forecast_case *c, const struct member *m)
+longer(dur_t a, dur_t b)
 {
-	uint64_t count =
-	    history_missing(history_committed(c->primary->in, &f->arena),
-		history_executed(m->in, &f->arena), &f->arena)
-		.count;
-
-	return DUR_US((int64_t)(count < INT32_MAX ? count : INT32_MAX) *
-		      PER_TRANSACTION.us);
+	return a.us > b.us ? a : b;
 }
 
-/* A replica needs about its lag, and its last transaction waits for its whole
- * delay. */
+static uint64_t
+count_missing(
+    struct forecast *f, const struct forecast_case *c, struct history has)
+{
+	return history_missing(
+	    history_committed(c->primary->in, &f->arena), has, &f->arena)
+	    .count;
+}
+
+/* The probe of the primary is older or newer than that of a connected replica.
+ */
+static uint64_t
+count_unapplied(
+    struct forecast *f, const struct forecast_case *c, const struct member *m)
+{
+	return m->health.io_keeps_up || m->health.backlog.transactions > 0
+		   ? backlog_count(m->in)
+		   : count_missing(f, c, history_executed(m->in, &f->arena));
+}
+
+/*
+ * The transactions that are left, at the speed of the applier. If that speed is
+ * unknown or zero, the replica needs about its lag. The last transaction of a
+ * delayed replica waits for the whole delay.
+ */
 static dur_t
 time_to_apply(
     struct forecast *f, const struct forecast_case *c, const struct member *m)
 {
 	const struct instance *in = m->in;
-	bool measured =
+	struct backlog_trend trend = m->health.backlog;
+	uint64_t count = count_unapplied(f, c, m);
+	bool has_speed = trend.per_transaction.us > 0 ||
+			 (!trend.stalled && catch_up_relaxes(c->w, m, count));
+	bool has_lag =
 	    in->lag_seconds.valid && in->lag_seconds.v <= INT32_MAX &&
 	    !note_heartbeat_is_stale(c->primary->in, c->w->policy->lag);
-	dur_t lag =
-	    measured ? DUR_S(in->lag_seconds.v) : time_by_count(f, c, m);
-	dur_t delay = DUR_S(in->sql_delay <= INT32_MAX ? in->sql_delay : 0);
 
-	return lag.us > delay.us ? lag : delay;
+	return longer(has_speed || !has_lag ? catch_up_time(c->w, m, count)
+					    : DUR_S(in->lag_seconds.v),
+	    DUR_S(in->sql_delay <= INT32_MAX ? in->sql_delay : 0));
+}
+
+/* A relaxed server has applied its backlog by the time of the promotion. */
+static bool
+is_relaxed(const struct plan *p, struct key key)
+{
+	for (size_t i = 0; i < p->steps && i < p->no_return; i++)
+		if (p->step[i].verb == DO_RELAX_FLUSH &&
+		    key_eq(p->server[p->step[i].server].key, key))
+			return true;
+	return false;
 }
 
 /* The successor and the replica that it catches up with apply at the same time.
@@ -84,7 +115,8 @@ estimate_promotion(struct forecast *f, const struct forecast_case *c)
 		/* Parallel branches count once. */
 		if (s->track == 0 || i == 0 || s[-1].track == 0)
 			trips += TRIPS_PER_STEP;
-		if (s->track == 0 && s->verb == DO_STOP_NICELY)
+		if (s->track == 0 &&
+		    (s->verb == DO_STOP_NICELY || s->verb == DO_RELAX_FLUSH))
 			add_applier(f, c, p->server[s->server].key);
 	}
 	for (size_t i = 0; i < c->members; i++)
@@ -95,22 +127,33 @@ estimate_promotion(struct forecast *f, const struct forecast_case *c)
 	f->within_hung = DUR_US(f->within.us - c->noticed.us + c->patience.us);
 }
 
-/* Repointing discards the relay log. No backlog takes longer than it took to
- * grow. */
+/*
+ * Repointing discards the relay log, except with MySQL's auto-positioning. No
+ * backlog takes longer than it took to grow.
+ */
 dur_t
 estimate_fetch(
     struct forecast *f, const struct forecast_case *c, const struct member *m)
 {
+	const struct instance *in = m->in;
+	struct backlog_trend speed = {
+		.per_transaction =
+		    in->sync_relay_log == 1 ? FETCH_SYNCED : FETCH_UNSYNCED
+	};
+	uint64_t count = count_missing(f, c,
+	    in->using_oracle_gtid ? history_received(in, &f->arena)
+				  : history_executed(in, &f->arena));
 	dur_t age;
 
-	if (key_eq(m->in->source_key, f->plan.chosen))
+	if (key_eq(in->source_key, f->plan.chosen) ||
+	    is_relaxed(&f->plan, in->key))
 		return DUR_ZERO;
-	if (record_is_left_behind(c->w->control, m->in->key))
+	if (record_is_left_behind(c->w->control, in->key))
 		age = wall_sub(
-		    c->w->now, record_member(c->w->control, m->in->key)->since);
+		    c->w->now, record_member(c->w->control, in->key)->since);
 	else
 		age = DUR_US(time_to_apply(f, c, m).us - f->backlog.us);
-	return age.us > 0 ? shorter(age, time_by_count(f, c, m)) : DUR_ZERO;
+	return age.us > 0 ? shorter(age, backlog_time(speed, count)) : DUR_ZERO;
 }
 
 void

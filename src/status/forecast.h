@@ -112,12 +112,14 @@ void forecast_make(struct forecast *f, const struct forecast_case *c);
  */
 struct forecast_concern *forecast_add(struct forecast *f, enum concern what,
     struct key server, const char *why, const char *cure);
-/* Adds slow-relay-log and commit-order, if they apply to that replica. */
+/* Adds the conditions about the speed and order in which that replica applies. */
 void forecast_review_appliers(struct forecast *f, const struct forecast_case *c,
     const struct member *m);
 /* Adds disabled-events, if it applies to that member. */
 void forecast_review_events(struct forecast *f, const struct forecast_case *c,
     const struct member *m);
+/* "; db2:3306 has 900 transactions left to apply (about 2 s)"; or "". */
+const char *forecast_backlog_text(struct forecast *f, const struct world *w);
 /* "orchestrator-client -c COMMAND -i SERVER", in the arena of f. */
 const char *forecast_command(struct forecast *f, const char *command,
     struct key server);

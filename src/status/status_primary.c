@@ -304,7 +304,9 @@ check_unreachable(struct status *s)
 		    "(FailoverDelayMilliseconds)",
 		    (double)s->f->delay_left.us / 1e6);
 	else if (is_recovery_running(s) || obstacle == NULL)
-		outlook = "; a failover is running or about to start";
+		outlook = arena_printf(&s->f->arena,
+		    "; a failover is running or about to start%s",
+		    forecast_backlog_text(s->f, s->c.world));
 	else if (obstacle->remedy == REMEDY_CLIENT) {
 		command = obstacle->command;
 		fix = arena_printf(&s->f->arena,

@@ -6,6 +6,7 @@
 #ifndef ORC_TOPOLOGY_CLUSTER_H
 #define ORC_TOPOLOGY_CLUSTER_H
 
+#include "topology/backlog.h"
 #include "topology/instance.h"
 #include "topology/position/gtid_mariadb.h"
 #include "topology/server_error.h"
@@ -67,6 +68,8 @@ struct health {
 	bool io_keeps_up;
 	/* Likewise: how long it has been connected and behind at one position. */
 	dur_t io_starved_for;
+	/* Likewise: the backlog that its SQL thread is working on. */
+	struct backlog_trend backlog;
 	/* Likewise: it has recently added to its own errant transactions. */
 	bool errant_grows;
 	/*

@@ -3,6 +3,8 @@ noinst_LIBRARIES += src/topology/libtopology.a
 src_topology_libtopology_a_CPPFLAGS = $(AM_CPPFLAGS) $(PCRE2_CFLAGS)
 src_topology_libtopology_a_SOURCES = \
 	%D%/channel.c \
+	%D%/backlog.c \
+	%D%/backlog.h \
 	%D%/channel.h \
 	%D%/cluster.c \
 	%D%/cluster.h \

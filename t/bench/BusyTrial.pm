@@ -40,6 +40,16 @@ sub missing {
 	return Topology::find_program('sysbench') ? $class->SUPER::missing($flavour) : 'no sysbench';
 }
 
+# MariaDB maps a redo log below /dev/shm into memory, and then never calls fsync for it.
+# This restarts the script with a memory file system of its own, unless TMPDIR names one.
+sub use_own_memory {
+	my @arguments = @_;
+	return if ($ENV{TMPDIR} // '/dev/shm') !~ m{^/dev/shm};
+	die "run this as root, or set TMPDIR to a tmpfs other than /dev/shm\n" if $> != 0;
+	exec 'unshare', '--mount', 'sh', '-c', 'mount -t tmpfs tmpfs /mnt && TMPDIR=/mnt exec "$@"', 'sh', $^X, $0, @arguments
+	    or die "unshare: $!\n";
+}
+
 sub slow_disk {
 	state $folder = Topology->folder;
 	my $library = $folder->dir . '/slow_fsync.so';
@@ -52,7 +62,6 @@ sub slow_disk {
 sub new {
 	my ($class, %option) = @_;
 	my $flavour = $option{flavour};
-	local $ENV{TMPDIR} = $ENV{TMPDIR} // '/dev/shm';
 	local $ENV{LD_PRELOAD} = slow_disk();
 	my $self = $class->SUPER::new(
 		flavour => $flavour, drawing => 'a[read_only=0] > b c', clients => 1, benchmark => 1, ignore_warnings => 1,

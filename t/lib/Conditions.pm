@@ -128,13 +128,13 @@ sub set_semi_sync {
 	return;
 }
 
-# In this order, on one topology: "a > b c d". Only b acknowledges, and d does not log.
 sub set_commit_order {
 	my ($value) = @_;
 	return sql_on('c', "STOP REPLICA SQL_THREAD; SET GLOBAL replica_preserve_commit_order = $value;"
 	    . 'START REPLICA SQL_THREAD');
 }
 
+# In this order, on one topology: "a > b c d". Only b acknowledges, and d does not log.
 my @REAL = (
 	'no-binary-log' => { make => sub { }, by_hand => sub {
 		my ($t, $d) = @_;
@@ -195,6 +195,7 @@ my %ELSEWHERE = (
 	(map { $_ => 't/real/commit_waits.t' } qw(commits-stuck primary-locked too-many-connections
 	    writes-would-not-resume)),
 	(map { $_ => 't/unit/forecast.c' } qw(relay-log-recovery relay-log-sync)),
+	(map { $_ => 't/real/catch_up.t' } qw(falling-behind catch-up-privilege)),
 	'replication-filters' => 't/real/candidates.t',
 	'filtered-acknowledgements' => 't/explore/outcomes.t',
 	'disabled-events' => 't/real/candidates.t',

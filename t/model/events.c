@@ -315,6 +315,11 @@ stmt_flush(struct stmt *st)
 		}
 		return;
 	}
+	lex_take(&st->lex, "LOCAL");
+	if (lex_takes(&st->lex, "ENGINE LOGS")) {
+		stmt_ok(st);
+		return;
+	}
 	relay = lex_take(&st->lex, "RELAY");
 	if (!relay)
 		lex_take(&st->lex, "BINARY");

@@ -70,7 +70,7 @@ default_settings(struct model_server *s)
 	s->binlog_format = "ROW";
 	s->semi_sync_wait = 1;
 	s->semi_sync_timeout_ms = 10000;
-	s->sync_binlog = 1;
+	s->sync_binlog = s->flush_log_at_commit = 1;
 	s->sync_relay_log = 10000;
 	s->net_timeout = s->dials_for = 60;
 	s->latency = DUR_US(300);

@@ -171,7 +171,7 @@ struct model_server {
 	unsigned semi_sync_wait;    /* replicas that must acknowledge */
 	uint64_t semi_sync_timeout_ms;
 	bool relay_log_recovery;
-	uint64_t sync_binlog, sync_relay_log;
+	uint64_t sync_binlog, sync_relay_log, flush_log_at_commit;
 	uint64_t net_timeout; /* seconds, of a receiver that connects */
 	uint64_t skip_counter;
 	struct model_query query[MODEL_QUERIES_MAX];

@@ -192,6 +192,12 @@ set_sync_binlog(struct stmt *st, const char *value)
 }
 
 static void
+set_flush_log_at_commit(struct stmt *st, const char *value)
+{
+	st->s->flush_log_at_commit = number(value);
+}
+
+static void
 set_sync_relay_log(struct stmt *st, const char *value)
 {
 	st->s->sync_relay_log = number(value);
@@ -276,6 +282,7 @@ static const struct setting {
 	{ "sql_replica_skip_counter", MYSQL, true, set_skip_counter },
 	{ "gtid_purged", MYSQL, true, set_gtid_purged },
 	{ "gtid_slave_pos", MARIADB, true, set_slave_pos },
+	{ "innodb_flush_log_at_trx_commit", BOTH, true, set_flush_log_at_commit },
 	{ "sync_binlog", BOTH, true, set_sync_binlog },
 	{ "sync_relay_log", BOTH, true, set_sync_relay_log },
 	{ "slave_net_timeout", BOTH, true, set_net_timeout },

@@ -221,6 +221,7 @@ number_variable(const struct stmt *st, const char *name, char *out)
 		{ "server_id", s->server_id },
 		{ "port", s->port },
 		{ "report_port", s->port },
+		{ "innodb_flush_log_at_trx_commit", s->flush_log_at_commit },
 		{ "sync_binlog", s->sync_binlog },
 		{ "sync_relay_log", s->sync_relay_log },
 		{ "slave_net_timeout", s->net_timeout },

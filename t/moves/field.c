@@ -528,6 +528,8 @@ answer(struct field *f, struct field_order *fo)
 		run_stage(f->run, o->ticket, field_world(f, &f->arena), f->now);
 		return true;
 	case RUN_ASIDE: say_aside(f, o); break;
+	case RUN_NOTE_RELAXED:
+	case RUN_NOTE_FLUSHED:
 	case RUN_DRAIN:
 	case RUN_AUTHORIZE: break;
 	case RUN_HOOK: f->hooks++; break;

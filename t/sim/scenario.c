@@ -37,7 +37,7 @@ count_change(void *arg, const struct model_server *server,
 }
 
 void
-scene_play(
+scene_begin(
     struct scene *s, const struct scenario *scenario, const char *version)
 {
 	char config[1000];
@@ -65,6 +65,13 @@ scene_play(
 	SCENE_COMMAND(
 	    s, set_alias_override, .cluster = "a:3306", .alias = "shop");
 	scene_run(s, 10);
+}
+
+void
+scene_play(
+    struct scene *s, const struct scenario *scenario, const char *version)
+{
+	scene_begin(s, scenario, version);
 	scenario->play(s);
 }
 

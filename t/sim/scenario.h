@@ -32,8 +32,11 @@ struct scenario {
 extern const struct scenario operator_scenarios[], repair_scenarios[],
     gate_scenarios[], history_scenarios[], durability_scenarios[],
     fact_scenarios[], block_scenarios[], read_only_scenarios[],
-    event_scenarios[];
+    event_scenarios[], flush_scenarios[];
 
+/* Sets up the servers and the daemon. scene_play() also plays the scenario. */
+void scene_begin(
+    struct scene *s, const struct scenario *scenario, const char *version);
 void scene_play(
     struct scene *s, const struct scenario *scenario, const char *version);
 

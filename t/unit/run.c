@@ -303,6 +303,8 @@ obey(struct stand *st, const struct run_order *o, enum trouble t)
 		run_stage(st->run, o->ticket, &st->world, now(st));
 		break;
 	case RUN_ASIDE:
+	case RUN_NOTE_RELAXED:
+	case RUN_NOTE_FLUSHED:
 	case RUN_DRAIN:
 	case RUN_AUTHORIZE:
 	case RUN_HOOK: answer(st, o->ticket, ERR_NONE, NULL); break;

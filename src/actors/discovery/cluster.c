@@ -74,6 +74,7 @@ struct mem {
 	bool position_dropped;
 	wall_t binlog_reset; /* as in struct health */
 	struct mariadb_gtid gtid_before_reset;
+	struct backlog_meter backlog;
 	bool io_keeps_up;
 	int64_t io_position;
 	wall_t io_fed; /* the last probe at which it did not wait for events */
@@ -352,6 +353,7 @@ show(struct cluster_snap *snap, struct mem *m)
 	to->health = m->health;
 	to->health.error = m->error_text != NULL ?
 	    arena_strdup(&snap->arena, m->error_text) : "";
+	to->health.backlog = m->backlog.trend;
 	to->health.io_keeps_up = m->io_keeps_up;
 	to->health.io_starved_for = m->io_fed.us == 0 ? DUR_ZERO :
 	    wall_sub(m->health.last_seen, m->io_fed);
@@ -673,7 +675,7 @@ inherit_rewind(struct cluster *cl, struct ctx *ctx, struct mem *m)
 	shared_unref(place);
 }
 
-/* Called after each successful probe; see health.io_keeps_up. */
+/* Called after each successful probe; see health.io_keeps_up and health.backlog. */
 static void
 note_io_progress(struct cluster *cl, struct mem *m)
 {
@@ -683,6 +685,7 @@ note_io_progress(struct cluster *cl, struct mem *m)
 	const struct instance *was = source == NULL ? NULL :
 	    first ? latest(source) : &m->source->in;
 
+	backlog_measure(&m->backlog, in, m->health.last_seen);
 	m->io_keeps_up = was != NULL &&
 	    coord_comparable(&in->read_coord, &was->self_coord) &&
 	    coord_cmp(&in->read_coord, &was->self_coord) >= 0;

@@ -18,6 +18,19 @@ duration_class(int64_t seconds)
 	return n;
 }
 
+/* A backlog that matters is rounded down to its four highest bits. */
+static uint64_t
+backlog_class(struct backlog_trend trend)
+{
+	unsigned shift = 0;
+
+	if (backlog_time(trend, trend.transactions).us < DUR_S(1).us)
+		return trend.stalled;
+	while (trend.transactions >> shift >= 16)
+		shift++;
+	return trend.transactions >> shift << shift;
+}
+
 /* Failures of probes are left out, because each causes a new analysis. */
 static uint64_t
 add_member(uint64_t digest, const struct member *m)
@@ -30,6 +43,9 @@ add_member(uint64_t digest, const struct member *m)
 	    digest, duration_class(h->io_starved_for.us / DUR_S(1).us));
 	digest = digest_num(digest,
 	    h->commit_wait.kind << 2 | h->commits_hang << 1 | h->disk_full);
+	digest = digest_num(digest, backlog_class(h->backlog));
+	digest = digest_num(
+	    digest, duration_class(h->backlog.growing_for.us / DUR_S(1).us));
 	digest = digest_num(digest, h->errant_grows);
 	digest = digest_num(digest, (uint64_t)h->binlog_reset.us);
 	digest = digest_num(digest, h->applier_blocker);

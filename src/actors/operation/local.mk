@@ -9,6 +9,7 @@ src_actors_libactors_a_SOURCES += \
 	%D%/mover_lock.c \
 	%D%/mover_news.c \
 	%D%/mover_probe.c \
+	%D%/mover_relax.c \
 	%D%/mover_show.c \
 	%D%/mover_state.h \
 	%D%/mover_watch.c \

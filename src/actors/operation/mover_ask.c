@@ -641,7 +641,8 @@ mover_on_kept(struct mover *mv, struct ctx *ctx, const struct msg *m)
 			    "crash: %s", d->error);
 		else if (a->ticket == mv->entry_ticket)
 			mv->entry_committed = true;
-		feed_error(mv, ctx, a->ticket, ERR_NONE, NULL);
+		feed(mv, ctx, a->ticket,
+		    &(struct run_reply){ .unstored = d->code != ERR_NONE });
 	}
 	mover_ask_free(a);
 	if (mv->state == MOVER_RUNNING)
@@ -663,6 +664,8 @@ mover_order(struct mover *mv, struct ctx *ctx, const struct run_order *o)
 	case RUN_HOOK: mover_hook(mv, ctx, o); break;
 	case RUN_DRAIN: mover_drain(mv, ctx, o); break;
 	case RUN_AUTHORIZE: mover_authorize(mv, ctx, o); break;
+	case RUN_NOTE_RELAXED:
+	case RUN_NOTE_FLUSHED: mover_note_flush(mv, ctx, o); break;
 	case RUN_PLAN: assert(!"mover_drive() takes these");
 	}
 }

@@ -40,7 +40,7 @@ struct mover_ask {
 	enum { ASK_LOOK, ASK_QUERY, ASK_PAUSE, ASK_KEEP, ASK_HOOK,
 		ASK_LOCK, ASK_UNLOCK, ASK_PROBE, ASK_RECORD, ASK_FORGET,
 		ASK_WATCH, ASK_LIST, ASK_HELD, ASK_SURE, ASK_ASIDE,
-		ASK_PROMOTE, ASK_ABORT, ASK_RELEASE, ASK_DRAIN } what;
+		ASK_PROMOTE, ASK_ABORT, ASK_RELEASE, ASK_DRAIN, ASK_FLUSH } what;
 	unsigned ticket, server;
 	wall_t asked_at; /* LOOK */
 	mono_t check_at; /* LOOK */
@@ -214,6 +214,9 @@ void mover_on_epoch(struct mover *mv, struct ctx *ctx,
     const struct mover_ask *a, const struct msg_control_ran *r);
 /* At the end: a replica that an operator has reset becomes RELEASED. */
 void mover_release_detached(struct mover *mv, struct ctx *ctx);
+
+/* mover_relax.c; mover_on_epoch() passes the answer on. */
+void mover_note_flush(struct mover *mv, struct ctx *ctx, const struct run_order *order);
 
 /* mover_drain.c */
 void mover_drain(struct mover *mv, struct ctx *ctx, const struct run_order *order);

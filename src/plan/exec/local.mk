@@ -24,7 +24,9 @@ src_plan_libplan_a_SOURCES += \
 	%D%/run_last_copy.c \
 	%D%/run_logs.c \
 	%D%/run_other_channel.c \
+	%D%/run_progress.c \
 	%D%/run_purged.c \
+	%D%/run_relax.c \
 	%D%/run_release.c \
 	%D%/run_save_channel.c \
 	%D%/run_semi.c \

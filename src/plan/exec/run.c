@@ -140,7 +140,8 @@ feed_lane(struct lane *l, const struct run_reply *reply)
 		if (reply->code == ERR_NONE)
 			l->blind_since = (mono_t){ 0 };
 	}
-	if (l->order.want == RUN_KEEP || l->order.want == RUN_AUTHORIZE)
+	if (l->order.want == RUN_KEEP || l->order.want == RUN_AUTHORIZE ||
+	    l->order.want == RUN_NOTE_RELAXED || l->order.want == RUN_NOTE_FLUSHED)
 		exclude_wait(l, mono_sub(r->now, l->order.given));
 	if (l->stop && l->state == LANE_STEP) {
 		lane_fail(l, ERR_CLOSED, "%s", r->cancel_why);

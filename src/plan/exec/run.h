@@ -49,6 +49,8 @@ enum run_want {
 	RUN_DRAIN, /* have proxies hold the writes of server; answer within limit */
 	RUN_AUTHORIZE, /* ask the write gate whether server may become writable;
 			* for a promotion, commit its epoch, then answer */
+	RUN_NOTE_RELAXED, /* record server's present flush settings, then answer */
+	RUN_NOTE_FLUSHED, /* remove that record, then answer */
 };
 
 struct run_order {
@@ -73,6 +75,7 @@ struct run_reply {
 	const struct health *health;	/* likewise */
 	struct durability durability;	/* RUN_AUTHORIZE: to be restored first */
 	bool unsent; /* the login failed, so the server did not get the statement */
+	bool unstored; /* RUN_KEEP: the store has failed, and the run may go on */
 };
 
 enum track_end {

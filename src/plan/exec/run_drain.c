@@ -18,6 +18,7 @@
 
 #include "base/mem.h"
 #include "mysql/rows.h"
+#include "plan/rules/applier_lock.h"
 #include "plan/rules/reach.h"
 #include "topology/position/coord.h"
 
@@ -111,12 +112,9 @@ on_substitute_probed(struct lane *l)
 	    "applied the same transactions", run_name(l->run, p->substitute));
 }
 
-/*
- * True if the failover can promote another replica instead. ERR_BUSY makes
- * try_another() repeat the candidate selection, at most RUN_ANEW_MAX times.
- */
-static bool
-has_substitute(const struct lane *l)
+/* ERR_BUSY makes try_another() repeat the selection, at most RUN_ANEW_MAX times. */
+bool
+drain_has_substitute(const struct lane *l)
 {
 	const struct run *r = l->run;
 
@@ -134,13 +132,16 @@ on_threads_told(struct lane *l)
 
 	if (most.us < STALL_MIN.us)
 		most = STALL_MIN;
+	/* A long transaction is progress too. A wait for a row lock has the same state. */
+	if (n.working > 0 && !applier_is_locked(run_in(l->run, l->server)))
+		progress_extend_deadline(l);
 	if (l->reply->code == ERR_NONE && l->wait_gtid == NULL && n.all > 0 &&
 	    n.idle == n.all)
 		applier_drop_partial(l);
 	else if (stood.us >= most.us && n.working == 0)
 		lane_fail(l, ERR_TIMEOUT, "the SQL thread has made no progress "
 		    "for %lld s", (long long)(stood.us / 1000000));
-	else if (has_substitute(l))
+	else if (drain_has_substitute(l))
 		lane_look(l, l->run->plan->substitute, on_substitute_probed);
 	else
 		wait_on(l);

@@ -73,6 +73,7 @@ enum before_kind {
 	BEFORE_TEST_CHANNEL, /* it did not exist */
 	BEFORE_IMPORT, /* text: the channel; number: its threads; executed: its user */
 	BEFORE_GTID_POSITION, /* text; executed: what it was changed to */
+	BEFORE_FLUSH, /* number: see run_relax.c */
 	BEFORES,
 };
 
@@ -203,6 +204,10 @@ struct lane {
 		const char *session; /* that is awaited */
 		lane_fn *then;
 	} kill_check;
+	struct wait_progress {
+		mono_t began, next_report;
+		uint64_t at_start; /* transactions that were left then */
+	} progress;
 	struct unblock {
 		mono_t since;	  /* the applier has made no progress */
 		unsigned rounds;  /* of KILLs */
@@ -510,6 +515,19 @@ enum semi run_recorded_semi_sync(const struct run *r, const struct instance *in)
 /* run_drain.c */
 bool drain_stands_still(struct lane *l); /* since the last time */
 lane_fn drain_look;
+/* Whether the failover can promote another replica instead. */
+bool drain_has_substitute(const struct lane *l);
+
+/* run_progress.c */
+lane_fn progress_begin;		  /* of a wait */
+lane_fn progress_extend_deadline; /* in a failover, to the whole limit of the step */
+/* After a probe that shows progress. Returns the time left, or 0 if unknown. */
+dur_t progress_note(struct lane *l);
+/* True: the lane goes on with a probe of the substitute. */
+bool progress_checks_substitute(struct lane *l, dur_t time_left);
+
+/* run_relax.c; begin_restore_flush() is also the rollback. */
+lane_fn begin_relax_flush, begin_restore_flush;
 
 /* run_channel.c */
 lane_fn begin_change, begin_credentials, begin_reset, repeat_reset, begin_skip;

@@ -379,5 +379,7 @@ const struct verb_way verb_ways[VERBS] = {
 	[DO_DRAIN_PROXIES] = { .begin = begin_drain_proxies },
 	[DO_ENABLE_EVENTS] = { .begin = begin_alter_events },
 	[DO_DISABLE_EVENTS] = { .begin = begin_alter_events },
+	[DO_RELAX_FLUSH] = { .begin = begin_relax_flush },
+	[DO_RESTORE_FLUSH] = { .begin = begin_restore_flush },
 	[DO_RUN_HOOK] = { .begin = begin_hook },
 };

@@ -226,6 +226,7 @@ on_looked_between(struct lane *l)
 	/* A failover's candidate can skip events, such as those of its server_id. */
 	bool is_fetching = l->run->plan->leaves_source && at->kind == AT_OWN_OF &&
 	    in->io_state == THREAD_RUNNING;
+	dur_t time_left = DUR_ZERO;
 	bool stands_still;
 
 	if (l->reply->code != ERR_NONE) {
@@ -233,6 +234,8 @@ on_looked_between(struct lane *l)
 		return;
 	}
 	stands_still = drain_stands_still(l);
+	if (!stands_still)
+		time_left = progress_note(l);
 	l->dry = is_dry(in) || ((run_blocks_writes(l->run) || is_fetching) &&
 	    is_starved(l, in)) ? l->dry + 1 : 0;
 	if (has_reached(l))
@@ -247,6 +250,8 @@ on_looked_between(struct lane *l)
 		unblock_sql_thread(l, l->stood_since, on_unblocked);
 	else if (must_drain(l) && stands_still)
 		drain_look(l);
+	else if (must_drain(l) && progress_checks_substitute(l, time_left))
+		return;
 	else if ((is_catch_up_late(l) && !is_dry(in) && stands_still) ||
 	    (run_blocks_writes(l->run) && !l->run->request.force))
 		lane_query(l, l->server, "SHOW PROCESSLIST", lane_left(l), false,
@@ -341,6 +346,7 @@ wait_for_coord(struct lane *l, const struct coord *at, lane_fn *after)
 	l->wait_end = after;
 	l->dry = 0;
 	l->stood_set = NULL;
+	progress_begin(l);
 	if (has_reached(l))
 		after(l);
 	else
@@ -354,6 +360,7 @@ wait_for_gtid(struct lane *l, const char *set, lane_fn *after)
 	l->wait_end = after;
 	l->dry = 0;
 	l->stood_set = NULL;
+	progress_begin(l);
 	if (has_reached(l))
 		after(l);
 	else

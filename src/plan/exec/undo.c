@@ -699,6 +699,7 @@ static lane_fn *const undo_of[BEFORES] = {
 	[BEFORE_TEST_CHANNEL] = undo_switch,
 	[BEFORE_IMPORT] = undo_switch,
 	[BEFORE_GTID_POSITION] = undo_position,
+	[BEFORE_FLUSH] = begin_restore_flush,
 };
 
 static lane_fn look_first, undo_this;

@@ -24,6 +24,7 @@ src_plan_libplan_a_SOURCES += \
 	%D%/make_promise_relay.c \
 	%D%/make_promote.c \
 	%D%/make_rejoin.c \
+	%D%/make_relax.c \
 	%D%/make_relay.c \
 	%D%/make_relay_log.c \
 	%D%/make_take_back.c \

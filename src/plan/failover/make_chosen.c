@@ -190,8 +190,11 @@ check_still_fenced(const struct survey *s)
 static void
 apply_relay_log(const struct survey *s, const struct surveyed *x)
 {
-	if (survey_can_apply(s, x) && !reach_is_applied(x->m->in))
+	if (survey_can_apply(s, x) && !reach_is_applied(x->m->in)) {
+		make_relax(s->m, x->m, NULL);
 		make_drain(s->m, x->m, "apply the relay log");
+	}
+	make_end_relaxing(s->m, x->m);
 }
 
 static void
@@ -211,8 +214,10 @@ fetch_from_donor(const struct survey *s)
 			m->p->step[i].why = "it has more transactions";
 	assert(code == ERR_NONE); /* survey_find_donor() has planned the same */
 	(void)code;
+	make_relax(m, t->m, s->donor->m);
 	make_catch_up(m, t->m, s->donor->m, make_patience(m, t->m),
 	    "fetch the missing transactions");
+	make_end_relaxing(m, t->m);
 	m->p->donor = key_dup(s->donor->row->key, &m->p->arena);
 }
 

@@ -62,6 +62,7 @@ fetch(struct making *m, const struct heirs *h)
 		.why = plan_text(m->p, "%s has received more transactions", name) };
 
 	make_drain(m, giver, "this replica has received the most, and will pass it on");
+	make_end_relaxing(m, giver);
 	make_plain_step(m, t, DO_STOP, 0, "required to change the source");
 	if (!gtid) {
 		make_step(m, (struct step){ .verb = DO_MATCH, .server = st,
@@ -133,12 +134,19 @@ fence_others(struct making *m, const struct succession *s,
 void
 make_complete(struct making *m, const struct succession *s, const struct heirs *h)
 {
+	struct making_list semi_sync_replicas;
+
 	fence_others(m, s, h->chosen);
 	m->p->substitute = h->substitute != NULL ?
 	    make_named(m, h->substitute->in->key) : PLAN_NOBODY;
 	m->p->has_fallback = h->has_deadline && h->giver != NULL;
-	if (h->giver != NULL)
+	/* All of them apply at the same time, although the plan waits for each in turn. */
+	make_relax(m, h->chosen, h->giver);
+	if (h->giver != NULL) {
+		make_relax(m, h->giver, NULL);
 		unblock_applier(m, h->chosen);
+	}
+	semi_sync_replicas = make_relax_semi_sync_replicas(m, s, h);
 	if (h->giver == NULL && instance_is_replica(h->chosen->in))
 		make_drain(m, h->chosen, "apply the relay log");
 	else if (h->giver == NULL)
@@ -148,4 +156,6 @@ make_complete(struct making *m, const struct succession *s, const struct heirs *
 		make_from_relay(m, h->chosen, s->relay);
 	else
 		fetch(m, h);
+	make_end_relaxing(m, h->chosen);
+	make_drain_semi_sync_replicas(m, semi_sync_replicas);
 }

@@ -9,6 +9,7 @@
 
 #include "analysis/rewind.h"
 #include "control/job.h"
+#include "control/relaxed_flush.h"
 #include "control/record.h"
 #include "plan/failover/make_failover.h"
 #include "plan/rules/reach.h"
@@ -95,6 +96,8 @@ failover_why_incomparable(const struct failover *f, const struct member *r)
 	if (server_has_reused_gtids(c, r->in->key) &&
 	    !failover_accepts_diverged(f))
 		return server_excluded(c, r->in);
+	if (relaxed_flush_restarted(c, r))
+		return RELAXED_FLUSH_RESTARTED;
 	if (has_obsolete_gtids(f, r))
 		return "has not received anything since the binary logs of the "
 		       "primary were reset";

@@ -507,6 +507,7 @@ freeze(struct takeover *k, struct make_acks acks)
 
 	if (acks.wanted == 0)
 		make_semi_source(m, k->t, false);
+	make_relax(m, k->t, NULL);
 	catch_up(k, LEVEL_MS, make_patience(m, k->t),
 	    "catch up before writes are blocked");
 	send_ahead(k, acks);
@@ -514,6 +515,7 @@ freeze(struct takeover *k, struct make_acks acks)
 	make_block_writes(m, k->old, k->twin != NULL);
 	catch_up(k, 0, m->w->policy->maintenance_lag,
 	    "apply all transactions of the former primary");
+	make_end_relaxing(m, k->t);
 	make_plain_step(m, k->t, DO_READ, 0,
 	    "record the position at which servers without GTID continue");
 }

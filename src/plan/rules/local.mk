@@ -5,6 +5,8 @@ src_plan_libplan_a_SOURCES += \
 	%D%/binlog_start.c \
 	%D%/binlog_start.h \
 	%D%/candidate.c \
+	%D%/catch_up.c \
+	%D%/catch_up.h \
 	%D%/candidate.h \
 	%D%/credentials.c %D%/credentials.h \
 	%D%/down.c %D%/down.h \

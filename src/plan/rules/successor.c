@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/wire.h"
 #include "plan/rules/acks.h"
+#include "plan/rules/catch_up.h"
 #include "control/evacuation.h"
 #include "plan/rules/new_history.h"
 #include "plan/rules/eligibility.h"
@@ -184,6 +185,12 @@ has_backlog(const struct choosing *c, const struct rated *r)
 	    DUR_S(lag_of(c, r)).us > c->s->w->policy->lag.us);
 }
 
+static dur_t
+relay_log_time(const struct choosing *c, const struct rated *r)
+{
+	return catch_up_time(c->s->w, r->m, backlog_count(r->m->in));
+}
+
 static const char *
 why_unfit(const struct choosing *c, const struct rated *r, enum override override)
 {
@@ -310,14 +317,17 @@ rate(const struct choosing *c, struct rated *r, size_t i)
 	r->rank[RANK_DOWNTIMED] = world_is_downtimed(c->s->w, in->key);
 	r->rank[RANK_LATE] = note_lags((struct nullint){ lag_of(c, r), true },
 	    in->sql_delay, c->s->w->policy->maintenance_lag) ||
-	    is_stopped_far_behind(c, r);
+	    is_stopped_far_behind(c, r) ||
+	    (r->m->health.backlog.per_transaction.us > 0 &&
+		relay_log_time(c, r).us > c->s->w->policy->maintenance_lag.us);
 	r->rank[RANK_CLASS] = r->rule <= RULE_PREFER ? 0 :
 	    r->rule == RULE_NEUTRAL ? 1 : 2;
 	r->rank[RANK_FAR] = strcmp(in->data_center, old->data_center) != 0 ||
 	    strcmp(in->physical_environment, old->physical_environment) != 0;
 	r->rank[RANK_ABROAD] = strcmp(in->region, old->region) != 0;
 	r->rank[RANK_RULE] = (int64_t)r->rule;
-	r->rank[RANK_BUSY] = has_backlog(c, r);
+	r->rank[RANK_BUSY] = has_backlog(c, r) ?
+	    1 + relay_log_time(c, r).us / DUR_S(1).us : 0;
 	r->unfit = why_unfit(c, r, OVERRIDE_NOTHING);
 }
 

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A catch-up at full speed. An applier spends most of its time waiting for two
+ * flushes per transaction. While writes wait for its backlog, a promotion turns
+ * those flushes off, and flushes once at the end. Pure.
+ *
+ * failover/make_relax.c adds the steps, exec/run_relax.c runs them, and
+ * control/relaxed_flush.h records the servers in between.
+ */
+#ifndef ORC_PLAN_RULES_CATCH_UP_H
+#define ORC_PLAN_RULES_CATCH_UP_H
+
+#include "plan/plan.h"
+
+struct flush_settings {
+	uint64_t sync_binlog;
+	uint64_t flush_log_at_commit; /* innodb_flush_log_at_trx_commit */
+};
+
+struct flush_settings flush_settings_of(const struct instance *in);
+/* The same, relaxed as far as the privileges of the topology account allow. */
+struct flush_settings flush_settings_relaxed(const struct instance *in);
+
+/*
+ * Whether applying so many transactions takes long enough to relax the server,
+ * and the policy and the feature level allow that. Privileges are not checked.
+ */
+bool catch_up_wants_relaxing(
+    const struct world *w, const struct member *m, uint64_t transactions);
+/* Likewise, and the topology account can relax at least one setting. */
+bool catch_up_relaxes(
+    const struct world *w, const struct member *m, uint64_t transactions);
+
+/* The estimated time in which a promotion gets so many transactions applied. */
+dur_t catch_up_time(
+    const struct world *w, const struct member *m, uint64_t transactions);
+
+/*
+ * Whether a repointed replica would acknowledge only after a long time, unless
+ * it has applied its backlog first.
+ */
+bool catch_up_precedes_acknowledging(const struct instance *in);
+
+#endif
