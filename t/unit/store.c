@@ -398,6 +398,7 @@ test_control(void)
 	    .revision = record_of(c, k)->revision, .list = "E 1 2 7 `a`.`b`\n");
 	DO(c, create_expiring_token, .at = AT(6), .name = "bob", .hash = "i",
 	    .end = AT(9));
+	DO(c, raise_level, .at = AT(6), .level = 6);
 	DO(c, note_relaxed_flush, .at = AT(6), .key = k, .sync_binlog = 1,
 	    .flush_log_at_commit = 1);
 	job_command(&job, &(struct control_job){ .kind = JOB_REMOVE_REPLICA,
