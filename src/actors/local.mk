@@ -13,6 +13,7 @@ src_actors_libactors_a_SOURCES = \
 	%D%/failure.c \
 	%D%/failure.h \
 	%D%/forwarding.c \
+	%D%/peer_name.c %D%/peer_name.h \
 	%D%/hook_review.c %D%/hook_review.h \
 	%D%/hooks.c \
 	%D%/messages.c \

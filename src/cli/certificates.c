@@ -10,11 +10,13 @@
 #include <time.h>
 
 #include "actors/consensus/stream.h"
+#include "actors/peer_name.h"
 #include "base/digest.h"
 #include "base/mem.h"
 #include "http/http.h"
 #include "http/tls.h"
 #include "mysql/tls_copies.h"
+#include "topology/host.h"
 #include "topology/key.h"
 
 struct file {
@@ -271,14 +273,15 @@ is_trusted_for(SSL_CTX *tls, int purpose)
 static bool
 names_host(X509 *certificate, const char *address)
 {
+	char host[HOST_MAX + 1];
 	struct arena a;
 	struct key key;
 	bool named;
 
 	arena_init(&a);
 	named = key_parse(&key, address, 1, &a, NULL) == ERR_NONE &&
-		(X509_check_host(certificate, key.host, 0, 0, NULL) == 1 ||
-		    X509_check_ip_asc(certificate, key.host, 0) == 1);
+		certificate_names_host(
+		    certificate, host_without_brackets(key.host, host));
 	arena_fini(&a);
 	return named;
 }
@@ -306,7 +309,7 @@ check_uses(struct certificates *s, const struct config *c,
 	    (c->raft_use_tls || c->use_mutual_tls) &&
 	    is_trusted_for(s->raft, X509_PURPOSE_SSL_CLIENT);
 	s->fits[USE_FOR_HOST] =
-	    c->use_ssl &&
+	    (c->use_ssl || c->raft_use_tls) &&
 	    names_host(SSL_CTX_get0_certificate(s->raft), c->raft_advertise);
 	ERR_clear_error();
 	if (old == NULL || old->raft == s->raft)

@@ -12,6 +12,7 @@
 #include <openssl/pem.h>
 #include <openssl/x509.h>
 
+#include "actors/peer_name.h"
 #include "base/mem.h"
 
 static enum err_code
@@ -199,8 +200,9 @@ use_member(SSL_CTX *ctx, const struct config *c, struct err *err)
 		return fail(err, "SSLCAFile", ca);
 	if (ca[0] == '\0')
 		SSL_CTX_set_default_verify_paths(ctx);
-	SSL_CTX_set_verify(ctx, c->ssl_skip_verify ? SSL_VERIFY_NONE
-	    : SSL_VERIFY_PEER, NULL);
+	/* h2o 2.2.5 does not compare the name with TLS 1.3. */
+	if (!c->ssl_skip_verify)
+		SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER, peer_name_verify);
 	if (c->ssl_cert_file[0] == '\0' || c->ssl_private_key_file[0] == '\0')
 		return ERR_NONE;
 	return use_files(ctx, c, err);

@@ -23,7 +23,7 @@ SSL_CTX *tls_new(const struct config *config, bool http2, struct err *err);
 /*
  * For requests to another member of the raft group: this node shows its
  * certificate when it has one, and the other's must be signed by SSLCAFile's or
- * the system's authorities, unless SSLSkipVerify.
+ * the system's authorities and have the host of the URL, unless SSLSkipVerify.
  */
 SSL_CTX *tls_member_new(const struct config *config, struct err *err);
 

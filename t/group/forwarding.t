@@ -1,8 +1,9 @@
 #!/usr/bin/env perl
 # SPDX-License-Identifier: Apache-2.0
 #
-# The status reports a follower that cannot forward a request to the leader. The nodes have
-# the certificates that "orchestrator setup" issues for IP addresses.
+# Nodes verify the certificates of each other, and the status reports a follower that cannot
+# forward a request to the leader. The nodes have the certificates that "orchestrator setup"
+# issues for IP addresses.
 use strict;
 use warnings;
 use lib "$ENV{top_srcdir}/t/lib";
@@ -80,6 +81,28 @@ for my $host (@hosts) {
 	});
 }
 note(scalar reported_by($hosts[0]));
+
+# This certificate is its own CA.
+Helper::certificate("$dir/other", 2, address => '127.0.0.9');
+my %other = (SSLCAFile => "$dir/other.pem", SSLCertFile => "$dir/other.pem", SSLPrivateKeyFile => "$dir/other.key");
+my $answers = sub {
+	return join q{}, sort map { Topology::output(qw(curl -sk --noproxy * -o /dev/null -w), '%{http_code} ', '-u', "admin:$password",
+	    "https://$_:$port/api/routed-leader-check") } @hosts;
+};
+stop_all();
+start($_, %other) for @hosts;
+soon('no follower forwards to a certificate for another host', sub { $answers->() eq '200 502 502 ' });
+like(Topology::read_file("$dir/$hosts[0].log"), qr/certificate of raft node \S+ is not verified/, 'raft works, with a warning');
+stop_all();
+start($_, %other, SSLSkipVerify => JSON::PP::true) for @hosts;
+soon('unless SSLSkipVerify is set', sub { $answers->() eq '200 200 200 ' });
+
+stop_all();
+start($_) for @hosts[ 0, 1 ];
+start($hosts[2], SSLCertFile => "$dir/nodes/$hosts[0]/node.pem", SSLPrivateKeyFile => "$dir/nodes/$hosts[0]/node.key");
+soon('raft rejects a node with the certificate of another', sub {
+	Topology::read_file("$dir/$hosts[1].log") =~ /connection to \Q$hosts[2]\E:\d+ was rejected: .*for another host name/;
+});
 
 stop_all();
 start($_) for @hosts[ 0, 1 ];

@@ -35,6 +35,7 @@ struct peer {
 	struct stream stream;
 	dur_t pause;
 	timer_ref timer;
+	bool warned; /* that the name of the peer is not verified */
 	char error[200]; /* the last one, which is told once */
 };
 
@@ -138,6 +139,13 @@ connect_to(struct peer *p, struct ctx *ctx, const struct sockaddr_storage *to,
 	}
 	p->state = CONNECTING;
 	stream_open(&p->stream, ctx, fd, true, app->raft_tls_only);
+	if (!stream_expect_host(&p->stream, ctx, p->host) && !p->warned) {
+		act_log(ctx, LOG_WARNING, "The host name in the certificate of "
+		    "raft node %s is not verified, because SSLCertFile of this "
+		    "node lacks the host of RaftAdvertise. Give each node a "
+		    "certificate for its host", p->arg.address);
+		p->warned = true;
+	}
 	set_timer(p, ctx, CONNECT_LIMIT);
 }
 

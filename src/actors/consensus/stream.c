@@ -17,6 +17,7 @@
 
 #include "actors/certificates.h"
 #include "actors/consensus/consensus.h"
+#include "actors/peer_name.h"
 #include "config/conf.h"
 
 enum { READ_SIZE = 64 << 10, READS_MAX = 64 };
@@ -89,6 +90,9 @@ tls_result(SSL *ssl, int n, struct err *err)
 	}
 	code = ERR_peek_last_error();
 	why = code != 0 ? ERR_reason_error_string(code) : NULL;
+	if (SSL_get_verify_result(ssl) == X509_V_ERR_HOSTNAME_MISMATCH)
+		why = "its certificate is for another host name. Renew that "
+		    "certificate, or set SSLSkipVerify";
 	err_set(err, ERR_DENIED, "TLS: %s", why != NULL ? why :
 	    "connection closed by the peer");
 	ERR_clear_error();
@@ -238,6 +242,21 @@ stream_secure(struct stream *s, struct ctx *ctx)
 	else
 		SSL_set_accept_state(s->ssl);
 	return true;
+}
+
+bool
+stream_expect_host(struct stream *s, struct ctx *ctx, char *host)
+{
+	const struct config_shared *c = config_ref(ctx);
+	bool wanted = s->ssl != NULL && !c->config->ssl_skip_verify;
+	bool possible = wanted && c->certificates->fits[USE_FOR_HOST];
+
+	shared_unref(c);
+	if (possible) {
+		SSL_set_tlsext_host_name(s->ssl, host);
+		SSL_set_verify(s->ssl, SSL_VERIFY_PEER, peer_name_verify);
+	}
+	return possible == wanted;
 }
 
 void

@@ -32,6 +32,12 @@ SSL_CTX *stream_tls(const struct config *config, struct err *err);
 /* Takes the descriptor over. */
 void stream_open(struct stream *s, struct ctx *ctx, int fd, bool caller,
     bool tls);
+/*
+ * Requires the peer's certificate to have that name, unless SSLSkipVerify. Call it
+ * before stream_work(). False: this node's own certificate lacks its name, as was
+ * allowed before 4.4.0, so its peers are not expected to have theirs.
+ */
+bool stream_expect_host(struct stream *s, struct ctx *ctx, char *host);
 /* From now on, before the first byte, with TLS. false: no certificate. */
 bool stream_secure(struct stream *s, struct ctx *ctx);
 void stream_close(struct stream *s, struct ctx *ctx);
