@@ -160,6 +160,24 @@ greeting_advance(struct greeting *g, struct connect_outcome *out)
 	return GREETING_FAILED;
 }
 
+size_t
+greeting_addresses(const struct greeting *g)
+{
+	return (g->addresses.len - g->next) / sizeof(union address) +
+	       (g->fd >= 0);
+}
+
+void
+greeting_defer_address(struct greeting *g)
+{
+	union address a;
+
+	assert(g->fd >= 0);
+	memcpy(&a, g->addresses.data + g->next - sizeof a, sizeof a);
+	buf_add(&g->addresses, &a, sizeof a);
+	reset_socket(&g->fd);
+}
+
 void
 greeting_timeout(enum greeting_state state, struct connect_outcome *out)
 {

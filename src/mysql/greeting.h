@@ -37,6 +37,14 @@ void greeting_resolve(
 enum greeting_state
 greeting_advance(struct greeting *g, struct connect_outcome *out);
 
+/* The addresses that have not failed, including the one in use. */
+size_t greeting_addresses(const struct greeting *g);
+/*
+ * Ends a TCP handshake that takes too long. Its address is tried again after
+ * the others, so their errors do not hide a host that is only slow or silent.
+ */
+void greeting_defer_address(struct greeting *g);
+
 /* The error of an attempt that has timed out in this state. */
 void greeting_timeout(enum greeting_state state, struct connect_outcome *out);
 

@@ -65,11 +65,12 @@ struct attempt {
 	enum rank rank;
 	bool tls, hung, in_window;
 	dur_t round_trip;
-	dur_t limit;	     /* of a stage */
-	dur_t connect_limit; /* MySQLConnectTimeoutSeconds */
-	mono_t start_by;     /* or it is answered with BUSY */
-	mono_t since;	     /* the start of the stage */
-	mono_t check_at;     /* when its socket is checked without an event */
+	dur_t limit;	      /* of a stage */
+	dur_t connect_limit;  /* MySQLConnectTimeoutSeconds */
+	mono_t start_by;      /* or it is answered with BUSY */
+	mono_t since;	      /* the start of the stage */
+	mono_t check_at;      /* when its socket is checked without an event */
+	mono_t address_since; /* the last change to another address */
 	struct greeting greeting;
 };
 
@@ -299,6 +300,28 @@ warn_of_file_limit(struct dialer *d, struct ctx *ctx, const char *error)
 	    error);
 }
 
+/*
+ * The addresses of a host share the timeout of the TCP handshake, so a further
+ * address does not delay the detection of a failure.
+ */
+static mono_t
+address_deadline(const struct attempt *a)
+{
+	int64_t limit = a->connect_limit.us < a->limit.us ? a->connect_limit.us
+							  : a->limit.us;
+	int64_t share = limit / (int64_t)greeting_addresses(&a->greeting);
+
+	return mono_add(a->address_since,
+	    share > WINDOW_TIME.us ? DUR_US(share) : WINDOW_TIME);
+}
+
+static bool
+has_other_address(const struct attempt *a, enum greeting_state state)
+{
+	return state == GREETING_CONNECTING &&
+	       greeting_addresses(&a->greeting) > 1;
+}
+
 /* The socket is checked before the clock, because this actor may be late. */
 static void
 check_socket(struct dialer *d, struct ctx *ctx, struct attempt *a)
@@ -312,6 +335,13 @@ check_socket(struct dialer *d, struct ctx *ctx, struct attempt *a)
 		HASH_DEL(d->sockets, a);
 	}
 	state = greeting_advance(&a->greeting, &out);
+	if (has_other_address(a, state) && age.us < a->limit.us &&
+	    age.us < a->connect_limit.us &&
+	    address_deadline(a).us <= act_now(ctx).us) {
+		a->address_since = act_now(ctx);
+		greeting_defer_address(&a->greeting);
+		state = greeting_advance(&a->greeting, &out);
+	}
 	if (state == GREETING_CONNECTING && a->connect_limit.us < limit.us)
 		limit = a->connect_limit;
 	if (state == GREETING_RECEIVED) {
@@ -328,6 +358,9 @@ check_socket(struct dialer *d, struct ctx *ctx, struct attempt *a)
 		if (a->in_window && WINDOW_TIME.us < limit.us)
 			limit = WINDOW_TIME;
 		a->check_at = mono_add(a->since, limit);
+		if (has_other_address(a, state) &&
+		    address_deadline(a).us < a->check_at.us)
+			a->check_at = address_deadline(a);
 		wake_by(d, ctx, a->check_at);
 		HASH_ADD_INT(d->sockets, greeting.fd, a);
 		act_io(ctx, a->greeting.fd,
@@ -453,7 +486,7 @@ on_dial_resolved(struct dialer *d, struct ctx *ctx, const struct msg *m)
 		return;
 	}
 	buf_add(&a->greeting.addresses, r->addresses.data, r->addresses.len);
-	a->since = act_now(ctx);
+	a->since = a->address_since = act_now(ctx);
 	check_socket(d, ctx, a);
 }
 
