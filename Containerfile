@@ -20,9 +20,9 @@ COPY --from=build /stage/usr/bin/orchestrator /usr/bin/orchestrator
 COPY --from=build /stage/usr/bin/orchestrator-client /usr/bin/orchestrator-client
 COPY contrib/container/add_mysql_nodes.sh /usr/bin/add_mysql_nodes.sh
 COPY contrib/container/entrypoint /usr/bin/orchestrator-entrypoint
-# Group 0 has access, for platforms that assign an arbitrary user id.
+# Operators choose their own user and group, so any user can write to these directories.
 RUN useradd --uid 1001 --gid 0 --home-dir /var/lib/orchestrator --shell /usr/sbin/nologin orchestrator \
-    && install -d -o 1001 -g 0 -m 770 /var/lib/orchestrator /etc/orchestrator /etc/orchestrator/config \
+    && install -d -o 1001 -g 0 -m 777 /var/lib/orchestrator /etc/orchestrator /etc/orchestrator/config \
     && printf '[client]\nuser=\npassword=\n' > /etc/orchestrator/orc-topology.cnf \
     && mkdir /usr/local/orchestrator \
     && ln -s /usr/bin/orchestrator /usr/local/orchestrator/orchestrator

@@ -8,6 +8,7 @@
 
 #include <assert.h>
 #include <stdio.h>
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -565,13 +566,19 @@ read_ndb(struct probe *p, struct rows *r)
 
 /* ---- the operator's queries ---- */
 
-/* A whole number; false when it is none. */
+/*
+ * A whole number; false when it is none. CAST(... AS UNSIGNED) adds 2^64 to a
+ * negative number, so the upper half of that range is negative.
+ */
 static bool
 whole_number(const char *text, int64_t *v)
 {
 	char *end;
 
-	*v = strtoll(text, &end, 10);
+	errno = 0;
+	*v = (int64_t)strtoull(text, &end, 10);
+	if (errno == ERANGE)
+		return false;
 	if (end != text && *end == '.')
 		end += strspn(end + 1, "0123456789") + 1;
 	return end != text && *end == '\0';

@@ -72,12 +72,13 @@ my $net = Net->new;
 my $dir = $net->{home}->dir;
 my $yaml = Topology::read_file("$top/contrib/container/kubernetes.yaml");
 my (%pod, $serial);
+my $runs_as = "$user:0";
 
 sub in_pod {
 	my ($name, @command) = @_;
 	return (Net->within($pod{$name}{network}), qw(unshare --mount --uts sh -ec),
 	    "hostname $name; mount --bind $dir/$name $image/var/lib/orchestrator; mount -t proc proc $image/proc; "
-	    . "exec chroot --userspec=$user:0 $image \"\$@\"", 'sh', qw(env -i PATH=/usr/bin:/bin RAFT_SECRET=raft
+	    . "exec chroot --userspec=$runs_as $image \"\$@\"", 'sh', qw(env -i PATH=/usr/bin:/bin RAFT_SECRET=raft
 	    TOPOLOGY_PASSWORD=topology ORCHESTRATOR_AUTH_USER=admin ORCHESTRATOR_AUTH_PASSWORD=api), @command);
 }
 
@@ -104,7 +105,9 @@ sub place_pod {
 
 sub start_pod {
 	my ($name, $command) = @_;
-	make_path("$dir/$name", { owner => $user });
+	make_path("$dir/$name");
+	Net::run('chmod', "--reference=$image/var/lib/orchestrator", "$dir/$name");
+	Net::run('chown', "--reference=$image/var/lib/orchestrator", "$dir/$name");
 	my @command = in_pod($name, $command->($name));
 	$pod{$name}{pid} = fork // BAIL_OUT("fork: $!");
 	return if $pod{$name}{pid};
@@ -150,6 +153,9 @@ subtest 'kubernetes.yaml' => sub {
 	replace_each(sub { split /, /, ($yaml =~ /^ {10}command: \[(.*)\]/m)[0] }, 1);
 };
 
+# The image does not know this user and group, which are those of Bitpoke's chart.
+$runs_as = '65532:65532';
+
 subtest q{Percona's operator} => sub {
 	replace_each(sub {
 		my ($name) = @_;
@@ -163,13 +169,13 @@ subtest q{Percona's operator} => sub {
 	}, 0);
 };
 
-is(Topology::output('chroot', "--userspec=$user:0", $image, 'sh', '-c',
+is(Topology::output('chroot', "--userspec=$runs_as", $image, 'sh', '-c',
     'for p in bash curl jq sed mktemp; do command -v $p > /dev/null || echo $p; done; : > /etc/orchestrator/config/new'),
     q{}, 'the operator finds its programs, and can write its configuration');
 
 my $templates = "$image/usr/local/share/orchestrator/templates";
 make_path($templates);
 Topology::write_file("$templates/orc-topology.cnf", "user = {{ .Env.NAME }}\npassword = {{ .Env.SECRET }}\n");
-is(Topology::output('chroot', "--userspec=$user:0", $image, qw(env NAME=orc SECRET=a&$b/c orchestrator-entrypoint
+is(Topology::output('chroot', "--userspec=$runs_as", $image, qw(env NAME=orc SECRET=a&$b/c orchestrator-entrypoint
     cat /etc/orchestrator/orc-topology.cnf)) =~ s/\n\z//r, "user = orc\npassword = a&\$b/c", 'the entry point renders templates');
 done_testing();
