@@ -434,14 +434,16 @@ compose_files(struct setup *s, struct setup_node *node)
 	const char *ca = node_files[NODE_FILE_CA].installed;
 	const char *urls = api_url(s, g->node);
 	struct arena *a = &s->arena;
+	/* The client removes spaces and quotes around a value. */
+	const char *quote = strpbrk(g->password, " \t'\"") != NULL ? "'" : "";
 
 	for (size_t i = 1; i < g->nodes; i++)
 		urls = arena_printf(a, "%s %s", urls, api_url(s, &g->node[i]));
 	node->text[NODE_FILE_CLIENT] = arena_printf(
 	    a, "ORCHESTRATOR_API=%s\nORCHESTRATOR_CA_FILE=%s\n", urls, ca);
 	node->text[NODE_FILE_LOGIN] = arena_printf(a,
-	    "ORCHESTRATOR_AUTH_USER=%s\nORCHESTRATOR_AUTH_PASSWORD=%s\n",
-	    g->user, g->password);
+	    "ORCHESTRATOR_AUTH_USER=%s\nORCHESTRATOR_AUTH_PASSWORD=%s%s%s\n",
+	    g->user, quote, g->password, quote);
 	node->text[NODE_FILE_HAPROXY_VARIABLES] = arena_printf(a,
 	    "ORCHESTRATOR_BASIC_AUTH=%s\nORCHESTRATOR_CA_FILE=%s\n",
 	    base64(s, arena_printf(a, "%s:%s", g->user, g->password)), ca);
