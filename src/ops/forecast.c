@@ -14,6 +14,56 @@
 #define BRIEF_WAIT DUR_MS(2500)
 enum { FEW_CLUSTERS = 5 };
 
+/* ---- a single command has only the stored results of old probes ---- */
+
+struct probing {
+	struct key *left;
+	size_t n;
+	void (*then)(struct op_call *c);
+};
+
+static void
+probe_next(struct op_call *c, const struct msg *m)
+{
+	struct probing *p = c->memo;
+
+	(void)m;
+	view_drop(c);
+	if (p->n == 0) {
+		p->then(c);
+		return;
+	}
+	p->n--;
+	op_ask(c, op_app(c)->directory, server_probe, OP_PROBE_LIMIT, probe_next,
+	    .host = p->left[p->n].host, .port = p->left[p->n].port);
+}
+
+/* "one" is NULL for all clusters. */
+static void
+probe_unless_daemon(struct op_call *c, const struct cluster_snap *one,
+    void (*then)(struct op_call *c))
+{
+	size_t n = 1, servers = 0;
+	const struct cluster_snap **all;
+	struct probing *p;
+
+	if (op_app(c)->daemon) {
+		then(c);
+		return;
+	}
+	all = one != NULL ? &one : view_clusters(c, &n);
+	for (size_t i = 0; i < n; i++)
+		servers += all[i]->n;
+	p = c->memo = arena_alloc(&c->arena, sizeof *p);
+	*p = (struct probing){ arena_alloc(&c->arena, servers * sizeof *p->left), 0, then };
+	for (size_t i = 0; i < n; i++)
+		for (size_t k = 0; k < all[i]->n; k++)
+			p->left[p->n++] = key_dup(all[i]->members[k].in->key, &c->arena);
+	probe_next(c, NULL);
+}
+
+/* ---- failover-verdict ---- */
+
 /* A released server that is in use can be failed over; other roots of a record cannot. */
 static bool
 has_own_verdict(struct op_call *c, const struct cluster_snap *snap)
@@ -113,8 +163,8 @@ has_old_checks(struct op_call *c, const struct cluster_snap *one)
 	return old;
 }
 
-void
-op_run_failover_verdict(struct op_call *c)
+static void
+check_readiness(struct op_call *c)
 {
 	const char *format = op_arg(c, "format");
 	/* The process of a single command has no scheduled checks. */
@@ -135,6 +185,17 @@ op_run_failover_verdict(struct op_call *c)
 		    .cluster = one != NULL ? one->name : "");
 }
 
+void
+op_run_failover_verdict(struct op_call *c)
+{
+	const struct cluster_snap *one = NULL;
+
+	if (op_arg(c, "clusterHint") == NULL || (one = view_cluster_arg(c)) != NULL)
+		probe_unless_daemon(c, one, check_readiness);
+}
+
+/* ---- recovery-plan ---- */
+
 static void
 reply_plan(struct op_call *c)
 {
@@ -153,36 +214,11 @@ reply_plan(struct op_call *c)
 	outlook_close(&o);
 }
 
-/* c->memo has the servers that are still to be probed. */
-static void
-probe_next(struct op_call *c, const struct msg *m)
-{
-	struct keys *left = c->memo;
-
-	(void)m;
-	view_drop(c);
-	if (left->n == 0) {
-		reply_plan(c);
-		return;
-	}
-	left->n--;
-	op_ask(c, op_app(c)->directory, server_probe, OP_PROBE_LIMIT, probe_next,
-	    .host = left->at[left->n].host, .port = left->at[left->n].port);
-}
-
-/* The process of a single command has only the stored results of old probes. */
 void
 op_run_recovery_plan(struct op_call *c)
 {
 	const struct cluster_snap *snap = view_cluster_arg(c);
-	struct keys *left = c->memo = arena_alloc(&c->arena, sizeof *left);
-	struct key *members;
 
-	if (snap == NULL)
-		return;
-	members = arena_alloc(&c->arena, snap->n * sizeof *members);
-	*left = (struct keys){ .at = members, .n = op_app(c)->daemon ? 0 : snap->n };
-	for (size_t i = 0; i < left->n; i++)
-		members[i] = key_dup(snap->members[i].in->key, &c->arena);
-	probe_next(c, NULL);
+	if (snap != NULL)
+		probe_unless_daemon(c, snap, reply_plan);
 }

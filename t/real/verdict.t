@@ -52,6 +52,9 @@ like($d->client('-c', 'failover-verdict', '-i', $t->addr('a')),
 like($d->client('-c', 'recovery-plan', '-i', $t->addr('a')),
     qr/fail over the primary.*\(promotion\)/s,
     'every step that would be taken');
+like($d->command('-c', 'failover-verdict', @{$_}), qr/^yes \S+: would fail over/m, 'a single command has the same verdict')
+    for [], [ '-i', $t->addr('a') ];
+like($d->command('-c', 'cluster-policy', '-i', $t->addr('a')), qr/^AutomaticFailover .*\n\w+ /m, 'and prints a table in rows');
 
 $t->sql('b', 'SET GLOBAL read_only = 1');
 soon('a replica that refuses writes is fine',
