@@ -61,6 +61,13 @@ static STACK_OF(X509) *
 	while ((next = PEM_read_bio_X509_AUX(in, NULL, NULL, NULL)) != NULL)
 		sk_X509_push(chain, next);
 	BIO_free(in);
+	if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) {
+		err_set(err, ERR_MALFORMED,
+		    "%s has an incomplete or damaged PEM block. Replace the "
+		    "file",
+		    file.path);
+		return NULL;
+	}
 	if (sk_X509_num(chain) > 0)
 		return chain;
 	err_set(err, ERR_MALFORMED,

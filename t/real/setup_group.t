@@ -117,6 +117,9 @@ subtest 'the certificates of the user' => sub {
 		certificate("$own/orc3", host => 'orc3', ca => "$own/ca", %fault);
 		is_refused("orc3.(?:pem|key) $message", 'a', @flags);
 	}
+	certificate("$own/orc3", host => 'orc3', ca => "$own/ca");
+	Topology::write_file("$own/orc3.pem", Topology::read_file("$own/orc3.pem") . substr Topology::read_file("$own/ca.pem"), 0, 200);
+	is_refused('orc3.pem has an incomplete or damaged PEM block', 'a', @flags);
 	certificate("$own/orc3", host => 'orc3', ca => "$own/intermediate");
 	Topology::write_file("$own/orc3.pem", join q{}, map { Topology::read_file("$own/$_.pem") } qw(orc3 intermediate));
 	my $previous = Topology::read_file("$dir/nodes/orc3/node.key");
