@@ -97,6 +97,18 @@ subtest 'a silent name server' => sub {
 	    'a 403 for one event does not hold back the next');
 };
 
+subtest 'status 403 after an outage' => sub {
+	my $r = Receiver->new;
+	$r->answer_with(503);
+	set_webhooks(outage => { URL => $r->url, MinSeverity => 'notice' });
+	tag('blocked');
+	Topology::wait_for('an attempt', sub { $r->bodies(503) });
+	$r->answer_with(403);
+	Topology::wait_for('the end of the event', sub { $d->log =~ /Webhook outage: event \d+ is dropped/ });
+	my @attempts = $r->bodies(403);
+	is(scalar(grep { $_->{Id} == $attempts[0]{Id} } @attempts), 5, 'only the attempts with that status count');
+};
+
 subtest 'CAFile' => sub {
 	my $dir = $net->{home}->dir;
 	mkdir "$dir/certs" or die "mkdir: $!\n";

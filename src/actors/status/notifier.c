@@ -45,7 +45,8 @@ struct receiver {
 	bool alarmed;  /* it was told that this node has no leader */
 	bool alarming; /* "post" is to change that, and is not of the batch */
 	struct webhook_post post, test;
-	unsigned failures; /* consecutive */
+	unsigned failures;  /* consecutive */
+	unsigned forbidden; /* those among them with status 403 */
 	/* The earliest times for a request, a batch, and the two commands. */
 	mono_t retry_at, select_at, announce_at, store_at;
 	mono_t retry_after; /* as the receiver has asked */
@@ -146,9 +147,10 @@ end_post(struct notifier *n, struct ctx *ctx, struct receiver *r)
 		act_log(
 		    ctx, LOG_NOTICE, "Webhook %s works again", r->hook->name);
 	r->failures = failed ? r->failures + 1 : 0;
+	r->forbidden = failed ? r->forbidden + (err->code == ERR_DENIED) : 0;
 	rejected =
 	    err->code == ERR_INVALID ||
-	    (err->code == ERR_DENIED && r->failures == FORBIDDEN_ATTEMPTS);
+	    (err->code == ERR_DENIED && r->forbidden == FORBIDDEN_ATTEMPTS);
 	if (failed)
 		event_count(EVENT_WEBHOOK_FAILURE);
 	if (rejected)
