@@ -41,6 +41,22 @@ sub fixes {
 	return values %fix;
 }
 
+# The row is that of GRANT SUPER on MariaDB 10.5.23.
+sub upgraded_account {
+	my ($s) = @_;
+	$s->begin;
+	$s->sql('a', <<'SQL');
+CREATE USER upgraded; GRANT ALL ON shop.* TO upgraded;
+UPDATE mysql.global_priv SET Priv = JSON_SET(Priv, '$.access', 1 << 15, '$.version_id', 100523) WHERE User = 'upgraded';
+FLUSH PRIVILEGES
+SQL
+	$s->write_row(qw(b c));
+	ok(can_write($s, 'b', 'upgraded'), 'the account writes on a read-only server');
+	my $session = login($s, 'a', 'upgraded');
+	$s->soon('it is named', sub { warnings_of($s, $SWITCHOVER) =~ /^The connected account upgraded\@% can write/m });
+	return $s->sql('a', 'DROP USER upgraded');
+}
+
 sub accounts {
 	my ($s) = @_;
 	my @users = ('direct', 'member', 'o`dd', 'owner', 'plain', 'super');
@@ -125,6 +141,7 @@ sub barriers {
 }
 
 Scenario->run(
+	'mariadb: SUPER from before an upgrade' => \&upgraded_account,
 	'mariadb: accounts' => \&accounts,
 	'mariadb: events' => \&events,
 	'mariadb: the narrow grant' => \&narrow_grant,

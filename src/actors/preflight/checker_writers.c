@@ -50,11 +50,11 @@ static const char effective_accounts_sql[] =
 	"SELECT User, Host, User, Host, 1 FROM mysql.global_priv "
 	/*
 	 * Bit 33 is READ_ONLY ADMIN. Bit 15, SUPER, includes it before 10.11,
-	 * and for an account that was last changed before 10.5.2.
+	 * and for an account that was last changed before 10.11.
 	 */
 	"WHERE CAST(JSON_VALUE(Priv, '$.access') AS UNSIGNED) & "
 	    "(1 << 33 | IF(TRUE /*M!101100 AND "
-	    "IFNULL(JSON_VALUE(Priv, '$.version_id'), 0) < 100502 */, "
+	    "IFNULL(JSON_VALUE(Priv, '$.version_id'), 0) < 101100 */, "
 	    "1 << 15, 0)) "
 	"UNION SELECT m.User, m.Host, grantee_user, grantee_host, "
 	    "m.Host = '' OR m.Role = 'PUBLIC' "
