@@ -292,7 +292,7 @@ carry_out(struct trial *t, struct field *f)
 		field_look_all(f);
 		now = dead_primary(f);
 		/* Only an operator can accept that; the rows are still checked. */
-		force |= strstr(f->err.text, "discarded its relay log") != NULL;
+		force |= strstr(f->err.text, "its relay log, so") != NULL;
 		code = field_do_request(f, &(struct plan_request){ .op = t->op,
 		    .server = { now->address[0].host, 3306 }, .target = KEY_NONE,
 		    .pattern = "", .text = "", .user = "", .password = "",

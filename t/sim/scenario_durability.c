@@ -398,13 +398,23 @@ power_fails_with_backlog(struct scene *s)
 	restart_stock(s, s->b, true);
 	stage_restart(s->st, DUR_S(1));
 	write_for(s, 20000);
-	EXPECT(s, s->b->read_only ? s->b->mariadb : has_commits(s->b, s->a));
-	if (!s->b->read_only)
+	if (!s->b->mariadb && s->b->sync_relay_log == 1) {
+		EXPECT(s, !s->b->read_only && has_commits(s->b, s->a));
 		return;
+	}
+	EXPECT(s, s->b->read_only);
 	EXPECT(s, stage_logged(s->st, "Start that primary again") > 0);
 	restart_stock(s, s->a, true);
 	write_for(s, 10000);
 	EXPECT(s, is_recorded(s, s->a, 1, "b:3306") && commits(s, s->a));
+}
+
+static void
+power_fails_with_synced_backlog(struct scene *s)
+{
+	s->b->sync_relay_log = 1;
+	scene_run(s, 70); /* until the store has that setting */
+	power_fails_with_backlog(s);
 }
 
 static void
@@ -493,6 +503,9 @@ const struct scenario durability_scenarios[] = {
 	{ "a replica that lost its relay log in a power failure is not "
 	  "promoted",
 	    power_fails_with_backlog, "",
+	    ALONE "\"RecoverNonWriteableMaster\": true, ", true },
+	{ "with sync_relay_log=1, MySQL keeps that relay log",
+	    power_fails_with_synced_backlog, "",
 	    ALONE "\"RecoverNonWriteableMaster\": true, ", true },
 	{ "a pair goes on while its replica is frozen",
 	    pair_with_frozen_replica, "", ALONE, true },

@@ -29,6 +29,7 @@
 #include "analysis/analysis.h"
 #include "mysql/intern.h"
 #include "mysql/rows.h"
+#include "plan/rules/relay_log.h"
 #include "base/events.h"
 #include "base/mem.h"
 #include "topology/errant_local.h"
@@ -176,6 +177,7 @@ check_facts(struct inst *in, struct ctx *ctx, struct err *err)
 	if (instance_check_address(in, ctx, facts, filed, err) != ERR_NONE)
 		return err->code;
 	instance_add_worker_state(in, facts);
+	relay_log_track_sync(facts, in->told.raw);
 	if (errant_track_baseline(facts, in->told.raw, &in->arena)) {
 		probe_memory_expire(&in->memory);
 		probe_memory_distrust(&in->memory);

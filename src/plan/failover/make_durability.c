@@ -268,8 +268,8 @@ check_not_alone(const struct failover *f, const struct control_ack_set *set)
 struct missing {
 	uint64_t count;
 	const char *example;   /* one that may still have its relay log */
-	uint64_t discarded;    /* those that restarted and discarded it */
-	const char *restarted; /* one of those */
+	uint64_t discarded;    /* those that may have lost it in a restart */
+	const struct instance *restarted; /* one of those */
 };
 
 static void
@@ -280,7 +280,7 @@ add_missing(const struct failover *f, struct key key, struct missing *missing)
 	missing->count++;
 	if (r != NULL && relay_log_lost_at_restart(r, f->old)) {
 		missing->discarded++;
-		missing->restarted = make_name(f->m, key);
+		missing->restarted = r->in;
 	} else {
 		missing->example = make_name(f->m, key);
 	}
@@ -295,9 +295,10 @@ refuse_missing(
 
 	if (missing->discarded >= acks)
 		return err_set(m->err, ERR_INVALID,
-		    "%s restarted and discarded its relay log, so %s may have "
-		    "the only copy of acknowledged transactions%s",
-		    missing->restarted, primary,
+		    "%s %s, so %s may have the only copy of acknowledged "
+		    "transactions%s",
+		    make_name(m, missing->restarted->key),
+		    relay_log_loss_text(missing->restarted), primary,
 		    promise_advice(
 			f, ". Start that primary again" OR_ACCEPT_LOSS));
 	return err_set(m->err, ERR_INVALID,

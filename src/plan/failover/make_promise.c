@@ -88,8 +88,9 @@ promise_may_have_acknowledged(const struct failover *f, const struct member *r)
 }
 
 /*
- * It restarted and discarded its relay log. That does no harm if it was probed
- * between the primary's death and the restart, and had nothing that others lack.
+ * It restarted and may have lost its relay log. That does no harm if it was
+ * probed between the primary's death and the restart, and had nothing that
+ * others lack.
  */
 static bool
 forgot_acknowledged(const struct failover *f, const struct succession *s, size_t i)
@@ -286,7 +287,7 @@ check_ackers(const struct failover *f, const struct succession *s)
 	uint64_t strange = 0, others;
 	struct making *m = f->m;
 	const char *who = "", *why = "";
-	bool discarded = false;
+	const struct instance *restarted = NULL;
 
 	if (!promise_given(f) || !old->semi_sync_source_status)
 		return ERR_NONE;
@@ -307,7 +308,8 @@ check_ackers(const struct failover *f, const struct succession *s)
 		away += k < s->n || gone;
 		strange += k == s->n && !gone;
 		who = make_name(m, old->replicas.at[i]);
-		discarded = k < s->n && forgot_acknowledged(f, s, k);
+		restarted = k < s->n && forgot_acknowledged(f, s, k) ?
+		    s->replica[k]->in : NULL;
 		why = k < s->n ? s->barred[k] : gone ?
 		    "it had another source, or none, when it became unreachable" :
 		    "its state is unknown";
@@ -321,14 +323,14 @@ check_ackers(const struct failover *f, const struct succession *s)
 			away++;
 			who = make_name(m, s->replica[i]->in->key);
 			why = "it may have connected after the last health check";
-			discarded = false;
+			restarted = NULL;
 		}
 	if (away < (wanted > 0 ? wanted : 1))
 		return ERR_NONE;
-	if (discarded)
-		return err_set(m->err, ERR_INVALID, "%s restarted and discarded "
-		    "its relay log, so %s may have the only copy of acknowledged "
-		    "transactions%s", who, make_name(m, old->key),
+	if (restarted != NULL)
+		return err_set(m->err, ERR_INVALID, "%s %s, so %s may have the "
+		    "only copy of acknowledged transactions%s", who,
+		    relay_log_loss_text(restarted), make_name(m, old->key),
 		    promise_advice(f, ". Start that primary again" OR_ACCEPT_LOSS));
 	return err_set(m->err, ERR_INVALID, "%s may have the only copy of "
 	    "acknowledged transactions, and may acknowledge more: %.200s%s", who, why,

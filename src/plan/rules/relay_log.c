@@ -128,14 +128,46 @@ relay_log_discarded(const struct instance *in, struct arena *a)
 	return after;
 }
 
+void
+relay_log_track_sync(struct instance *now, const struct instance *before)
+{
+	now->relay_log_was_unsynced =
+	    before != NULL && now->source_server_id == 0 &&
+	    (before->sync_relay_log != 1 || before->relay_log_was_unsynced);
+}
+
+static bool
+is_discarded_at_restart(const struct instance *in)
+{
+	return in->using_mariadb_gtid || in->relay_log_recovery;
+}
+
+/*
+ * Without auto-positioning, the received position comes from metadata that is
+ * flushed less often, so a crash hides the end of a complete relay log.
+ */
+static bool
+survives_crash(const struct instance *in)
+{
+	return in->using_oracle_gtid && in->sync_relay_log == 1 &&
+	       !in->relay_log_was_unsynced && !is_discarded_at_restart(in);
+}
+
+const char *
+relay_log_loss_text(const struct instance *in)
+{
+	return is_discarded_at_restart(in)
+		   ? "restarted and discarded its relay log"
+		   : "restarted and may have lost the end of its relay log";
+}
+
 bool
 relay_log_lost_at_restart(
     const struct member *replica, const struct member *source)
 {
 	const struct instance *in = replica->in;
 
-	return (in->using_mariadb_gtid || in->relay_log_recovery) &&
-	       in->source_server_id == 0 &&
+	return !survives_crash(in) && in->source_server_id == 0 &&
 	       key_eq(in->source_key, source->in->key) &&
 	       wall_sub(source->health.last_seen, server_booted(replica)).us <
 		   UPTIME_ERROR.us;

@@ -4,8 +4,9 @@
  *
  * MariaDB with GTID deletes its relay log when either replication thread starts
  * while both are stopped, which includes every restart of the server. Other
- * servers delete it at a restart if relay_log_recovery is on. A semi-sync
- * replica may have acknowledged those transactions.
+ * servers delete it at a restart if relay_log_recovery is on, and lose its
+ * unflushed end in a power cut. A semi-sync replica may have acknowledged those
+ * transactions.
  */
 #ifndef ORC_PLAN_RULES_RELAY_LOG_H
 #define ORC_PLAN_RULES_RELAY_LOG_H
@@ -52,11 +53,22 @@ const struct instance *
 relay_log_discarded(const struct instance *in, struct arena *a);
 
 /*
- * Whether the replica restarted after its source was last seen, discarded its
- * relay log, and has not connected to the source since.
+ * Whether the replica restarted after its source was last seen, may have lost
+ * received transactions in that, and has not connected to the source since. A
+ * probe cannot tell a power cut from other restarts. Only MySQL with
+ * auto-positioning and sync_relay_log=1 loses nothing.
  */
 bool relay_log_lost_at_restart(
     const struct member *replica, const struct member *source);
+
+/* What has happened to such a replica, to follow its name in a message. */
+const char *relay_log_loss_text(const struct instance *in);
+
+/*
+ * Sets now->relay_log_was_unsynced from the previous facts, which may be NULL.
+ * After a restart, sync_relay_log shows the option file, not the earlier value.
+ */
+void relay_log_track_sync(struct instance *now, const struct instance *before);
 
 /*
  * MySQL: whether gtid_executed has later transactions of the relay log, but not
