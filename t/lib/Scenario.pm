@@ -221,6 +221,8 @@ sub changes {
 		$self->{log_offset}{$name} = length $log;
 		# MySQL runs this itself at startup.
 		$new =~ s/\w+\s+CREATE TABLE performance_schema\.//g;
+		# The block that makes a CHANGE MASTER durable.
+		$new =~ s/BEGIN NOT ATOMIC DECLARE m .*\n//g;
 		# MariaDB logs a batch as one entry, and the text that an EXECUTE
 		# runs as an entry of its own.
 		$changes .= "$name: $_\n" for grep {

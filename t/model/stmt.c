@@ -342,6 +342,22 @@ note_busy(struct model_server *s, uint64_t id, bool busy)
 		s->busy[s->busies++] = id;
 }
 
+/* Removes the block of plan/exec/durable_channel.c: a model's channel is durable. */
+static void
+unwrap_change(char *text)
+{
+	static const char begin[] = "BEGIN NOT ATOMIC DECLARE m ";
+	char *end = strstr(text, "\n; ");
+	const char *inner;
+
+	if (end != NULL && strstr(end, "sync_master_info") != NULL)
+		*end = '\0';
+	if (strncmp(text, begin, strlen(begin)) != 0)
+		return;
+	inner = strchr(text, '\n') + 1;
+	memmove(text, inner, strlen(inner) + 1);
+}
+
 void
 model_query(struct model *m, struct model_server *s,
     struct model_session *ss, mono_t now, const char *text, struct buf *out,
@@ -365,6 +381,7 @@ model_query(struct model *m, struct model_server *s,
 				    mem_strdup(text);
 		if (ss->waits_until.us == 0)
 			s->statements++;
+		unwrap_change(one);
 		st.text = one;
 		st.changes = false;
 		was_read_only = s->read_only;

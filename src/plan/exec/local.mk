@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 src_plan_libplan_a_SOURCES += \
+	%D%/durable_channel.c %D%/durable_channel.h \
 	%D%/executed_mark.c %D%/executed_mark.h \
 	%D%/journal.c \
 	%D%/journal.h \

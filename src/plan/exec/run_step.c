@@ -13,6 +13,7 @@
 
 #include "base/mem.h"
 #include "mysql/rows.h"
+#include "plan/exec/durable_channel.h"
 #include "topology/position/coord.h"
 
 #define LOOK_PAUSE_MIN DUR_MS(10)
@@ -243,6 +244,7 @@ send_next(struct lane *l)
 	run_said(l, text);
 	if (is_promotion(l) && lane_left(l).us > 0)
 		l->run->back = RETURN_UNSURE;
+	text = durable_channel_text(run_in(l->run, l->server), text, &l->arena);
 	lane_query(l, l->server, text, lane_left(l), l->list_secret, on_sent);
 }
 
