@@ -176,7 +176,6 @@ add_server(struct simulation *sim, const char *name)
 	snprintf(s->report_host, sizeof s->report_host, "%s", name);
 	s->semi_sync_plugin = sim->recommended;
 	s->gtid_strict = s->mariadb && sim->recommended;
-	s->sync_relay_log = sim->recommended ? 1 : s->sync_relay_log;
 	s->option_file = (struct model_option_file){ .present = true,
 		.read_only = sim->recommended,
 		.semi_sync_replica = sim->recommended,
@@ -204,6 +203,14 @@ do_kill(struct simulation *sim, const struct request *r)
 {
 	(void)sim;
 	model_lose(r->server, 0, 0);
+}
+
+/* Also loses the relay log, unless that is flushed after every event. */
+static void
+do_cut_power(struct simulation *sim, const struct request *r)
+{
+	(void)sim;
+	model_lose(r->server, 0, UINT64_MAX);
 }
 
 static void
@@ -502,6 +509,7 @@ static const struct {
 	{ "add", do_add },
 	{ "start", do_start },
 	{ "kill", do_kill },
+	{ "cut-power", do_cut_power },
 	{ "freeze", do_freeze },
 	{ "thaw", do_thaw },
 	{ "isolate", do_isolate },

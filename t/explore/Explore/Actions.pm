@@ -506,7 +506,7 @@ my %ACTION = (
 	restart => [ 'up', sub { end_server(@_, 'stop_server'); start_servers(@_) } ],
 	'power-loss' => [ q{}, sub {
 		my ($c) = @_;
-		end_server($c, $_, 'kill_server')
+		end_server($c, $_, 'cut_power')
 		    for (grep { $_ ne $c->production } $c->names), $c->production;
 	} ],
 	snapshot => [ 'up', sub {

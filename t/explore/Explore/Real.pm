@@ -14,6 +14,7 @@ use File::Path qw(remove_tree);
 use Group;
 use Helper;
 use Net;
+use Recommended;
 use Time::HiRes ();
 use Topology;
 
@@ -40,16 +41,6 @@ sub missing {
 	    || ($setup->{proxy} // q{}) eq 'haproxy' && !Topology::find_program('haproxy') && 'no haproxy';
 }
 
-# The my.cnf of doc/durability.md.
-sub recommended_options {
-	my ($flavor) = @_;
-	my $source = 'rpl_semi_sync_' . ($flavor eq 'mysql' ? 'source' : 'master');
-	return (semisync => 1, read_only => 1, sync_binlog => 1, sync_relay_log => 1,
-	    "${source}_enabled" => 0, "${source}_wait_point" => 'AFTER_SYNC',
-	    "${source}_timeout" => 4_294_967_295,
-	    $flavor eq 'mariadb' ? (gtid_strict_mode => 1) : ());
-}
-
 # Starts unconnected servers with an empty table.
 sub new {
 	my ($class, $setup, @names) = @_;
@@ -64,7 +55,7 @@ sub new {
 	    flavour => $setup->{flavor}, version => $setup->{version}, net => $net,
 	    init_file => "$dir/init.sql", general_log => 1, performance_schema =>
 		$setup->{flavor} eq 'mysql' ? 'ON' : 'OFF',
-	    $recommended ? recommended_options($setup->{flavor}) : ());
+	    $recommended ? Recommended::durability($setup->{flavor}) : ());
 	my $self = bless { setup => $setup, home => $home, dir => $dir, topology => $topology,
 	    net => $net }, $class;
 	$self->{clients} = Explore::Clients->new($topology, !$recommended && $setup->{durability} eq 'off' ? 0
@@ -161,6 +152,8 @@ sub start_servers {
 }
 
 sub kill_server { my ($self, $name) = @_; return $self->{topology}->kill($name) }
+# Unflushed data survives here; t/real/power_cut.t has real power cuts.
+sub cut_power { my ($self, $name) = @_; return $self->kill_server($name) }
 sub freeze_server { my ($self, $name) = @_; return $self->{topology}->freeze($name) }
 sub thaw_server { my ($self, $name) = @_; return $self->{topology}->thaw($name) }
 

@@ -134,6 +134,7 @@ sub start_servers {
 }
 
 sub kill_server { my ($self, $name) = @_; return $self->call("kill $name") }
+sub cut_power { my ($self, $name) = @_; return $self->call("cut-power $name") }
 sub stop_server { my ($self, $name) = @_; return $self->call("kill $name") }
 sub freeze_server { my ($self, $name) = @_; return $self->call("freeze $name") }
 sub thaw_server { my ($self, $name) = @_; return $self->call("thaw $name") }
