@@ -25,6 +25,7 @@ REAL_TESTS += %D%/policy.t %D%/stall.t %D%/disk_full.t %D%/stored.t %D%/blocks.t
 REAL_TESTS += %D%/rejoin.t %D%/galera.t %D%/fence.t
 REAL_TESTS += %D%/evacuation.t %D%/job_request.t %D%/rebuild.t %D%/rebuild_hook.t %D%/restart.t
 REAL_TESTS += %D%/add_remove.t
+REAL_TESTS += %D%/power_cut.t
 EXTRA_DIST += %D%/healing.t %D%/unattended.t
 REAL_TESTS += %D%/blocked_applier.t %D%/catch_up.t %D%/killed_writes.t
 REAL_TESTS += %D%/commit_waits.t %D%/conditions.t %D%/status.t %D%/write_blockers.t

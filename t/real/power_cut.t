@@ -1,0 +1,201 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# Power cuts in which hosts lose what they have not flushed, while clients write.
+#
+#	t/real/power_cut.t [FLAVOR [SYNC_RELAY_LOG [SCENARIO]]]
+#
+# Each argument is a pattern for a whole name. SYNC_RELAY_LOG is "default" or "1".
+use strict;
+use warnings;
+use lib "$ENV{top_srcdir}/t/lib";
+use Disk;
+use List::Util qw(first pairs);
+use Net;
+use PoweredCluster;
+use Test::More;
+use Trial;
+
+my $missing = Disk->missing || Net->missing;
+plan skip_all => $missing if $missing;
+Disk->enter(@ARGV);
+Net->enter(@ARGV);
+
+my @SITE = qw(a b c daemon);
+my $net;
+
+sub other_replica { my ($primary) = @_; return first { $_ ne $primary } qw(b c) }
+
+sub await_failover {
+	my ($c) = @_;
+	Topology::wait_for('a row on a new primary', sub { $c->primaries > 1 });
+	return ($c->primaries)[-1];
+}
+
+sub switch_over {
+	my ($c) = @_;
+	my $answer = $c->api('graceful-master-takeover-auto/{a}/{b}');
+	return is($answer->{Code}, 'OK', 'the switchover succeeds') || diag($answer->{Message});
+}
+
+sub restart_site {
+	my ($c) = @_;
+	$c->power_off(@SITE);
+	return $c->power_on(@SITE);
+}
+
+# Afterwards, the replicas have acknowledged rows only in their relay logs.
+sub stop_appliers {
+	my ($c) = @_;
+	my $t = $c->topology;
+	$t->sql($_, $t->words($_)->{stop} . ' SQL_THREAD') for qw(b c);
+	return $c->await_rows;
+}
+
+# ---- scenarios: each ends with all hosts running ----
+
+sub replica {
+	my ($c) = @_;
+	$c->power_off('c');
+	is($c->await_rows, 'a', 'the primary stays in service');
+	return $c->power_on('c');
+}
+
+sub primary {
+	my ($c) = @_;
+	$c->power_off('a');
+	await_failover($c);
+	return $c->power_on('a');
+}
+
+sub site_after_switchover {
+	my ($c) = @_;
+	switch_over($c);
+	$c->await_rows;
+	restart_site($c);
+	return is($c->await_rows, 'b', 'b is still the primary');
+}
+
+# No commit flushes the file system's journal along with its own data.
+sub idle_site_after_switchover {
+	my ($c) = @_;
+	$c->stop_clients;
+	switch_over($c);
+	restart_site($c);
+	return is($c->start_clients, 'b', 'b is still the primary');
+}
+
+# Here, nothing at all is written after the removal of the source.
+sub idle_site_after_failover {
+	my ($c) = @_;
+	$c->stop_clients;
+	$c->power_off('a');
+	Topology::wait_for('the failover', sub { $c->daemon->log =~ /Successfully recovered/ });
+	my $primary = $c->primary;
+	$c->power_off(qw(b c daemon));
+	$c->power_on(@SITE);
+	return is($c->start_clients, $primary, "$primary is still the primary");
+}
+
+sub site_after_failover {
+	my ($c) = @_;
+	$c->power_off('a');
+	await_failover($c);
+	$c->power_off(qw(b c daemon));
+	return $c->power_on(@SITE);
+}
+
+sub lose_site_and_primary {
+	my ($c, $fails_over) = @_;
+	stop_appliers($c);
+	$c->power_off(@SITE);
+	$c->power_on(qw(b c daemon));
+	if ($fails_over) {
+		is(scalar $c->lost_rows(await_failover($c)), 0, 'the failover keeps every row');
+	} else {
+		my $refusal = qr/failed: .* restarted and .* its relay log.*Start that primary again/;
+		Topology::wait_for('a decision', sub { $c->daemon->log =~ $refusal || $c->primaries > 1 });
+		is(join(q{ }, $c->primaries), 'a', 'the failover is refused');
+		note(($c->daemon->log =~ /($refusal.*)/)[0] // 'no refusal');
+	}
+	return $c->power_on('a');
+}
+
+sub site_without_primary {
+	my ($c, $flavour, $sync) = @_;
+	return lose_site_and_primary($c, $flavour eq 'mysql' && $sync eq '1');
+}
+
+# After the restart, the replicas show the value of their option file.
+sub site_without_primary_after_set_global {
+	my ($c) = @_;
+	$c->topology->sql($_, 'SET GLOBAL sync_relay_log = 10000') for qw(b c);
+	$c->daemon->settle;
+	return lose_site_and_primary($c, 0);
+}
+
+# Clients still reach a, whose commits wait. So does the replica when it returns.
+sub replica_after_failover {
+	my ($c) = @_;
+	my $t = $c->topology;
+	$net->cut('a', from => 'test');
+	$net->cut($_, from => 'a') for qw(b c);
+	my $primary = await_failover($c);
+	my $replica = other_replica($primary);
+	$c->power_off($replica);
+	$net->mend($replica);
+	$c->power_on($replica);
+	is($c->await_rows, $primary, 'the new primary commits again');
+	is($t->sql('a', 'SELECT @@read_only'), 0, 'while the former one is still writable');
+	$net->mend($_) for 'a', $primary;
+	return;
+}
+
+my @SCENARIOS = (
+	replica => \&replica,
+	primary => \&primary,
+	site => \&restart_site,
+	'site-after-switchover' => \&site_after_switchover,
+	'idle-site-after-switchover' => \&idle_site_after_switchover,
+	'site-after-failover' => \&site_after_failover,
+	'idle-site-after-failover' => \&idle_site_after_failover,
+	'site-without-primary' => \&site_without_primary,
+	'site-without-primary-after-set-global' => \&site_without_primary_after_set_global,
+	'replica-after-failover' => \&replica_after_failover,
+);
+
+sub check_healed {
+	my ($c) = @_;
+	$c->supervise;    # MySQL stops after a clone
+	$c->await_healthy;
+	my $primary = $c->await_rows;
+	pass("the cluster heals unattended, with $primary as its primary");
+	$c->stop_clients;
+	is(scalar $c->lost_rows($primary), 0, 'none of ' . $c->acknowledged . ' acknowledged rows is lost');
+	is(scalar $c->split_brain_rows, 0, 'only one server acknowledges commits at a time');
+	note(sprintf '%d rebuilds, %d relay logs replaced', scalar @{ $c->api('jobs') },
+	    scalar(() = $c->daemon->log =~ /Replacing the relay log/g));
+	return ok($c->equal_data, 'all servers have equal checksums');
+}
+
+sub run_scenario {
+	my ($scenario, $flavour, $sync) = @_;
+	my $why = Trial->missing($flavour);
+	plan skip_all => $why if $why;
+	$net = Net->new;
+	my $c = PoweredCluster->new($flavour, $net, servers => $sync eq '1' ? { sync_relay_log => 1 } : {});
+	eval { $c->start_clients; $scenario->($c, $flavour, $sync); check_healed($c); 1 } or fail($@);
+	return if Test::More->builder->is_passing;
+	diag(Topology::tail($c->daemon->dir . '/log', 60));
+	diag("$_:\n", Topology::tail($c->topology->node($_)->{log}, 25)) for qw(a b c);
+	return;
+}
+
+my ($flavours, $syncs, $names) = map { qr/^(?:$_)$/ } map { $_ // '.*' } @ARGV[ 0 .. 2 ];
+for my $flavour (grep { /$flavours/ } qw(mariadb mysql)) {
+	for my $sync (grep { /$syncs/ } qw(default 1)) {
+		subtest("$flavour, sync_relay_log $sync: $_->[0]", \&run_scenario, $_->[1], $flavour, $sync)
+		    for grep { $_->[0] =~ $names } pairs @SCENARIOS;
+	}
+}
+done_testing();
