@@ -16,6 +16,7 @@
 	"USER = SUBSTRING_INDEX(USER(), '@', 1) AS is_ours, "                \
 	"UPPER(LEFT(INFO, 500)) REGEXP '(^|[[:space:]/])(ALTER|CREATE|DROP|" \
 	"OPTIMIZE|RENAME|TRUNCATE)[[:space:]]' AS is_ddl, "                  \
+	"UPPER(LEFT(INFO, 500)) LIKE '%FLUSH%READ LOCK%' AS is_read_lock, "  \
 	"(SELECT COUNT(*) FROM information_schema.innodb_trx WHERE "         \
 	"trx_mysql_thread_id = 0 AND trx_rows_locked > 0) AS detached, "     \
 	"trx_state, trx_rows_locked, "                                       \
@@ -73,6 +74,7 @@ struct applier {
 	bool waits_for_row;
 	bool detached_holder; /* prepared XA locks rows without a session */
 	bool works; /* a parallel worker, which may be the holder, is busy */
+	bool pausable; /* it has MariaDB's workers; see pauses_workers() */
 };
 
 static bool
@@ -87,16 +89,30 @@ number(const struct rows *r, const char *column)
 	return strtoll(rows_text(r, column), NULL, 10);
 }
 
+/*
+ * MariaDB pauses its workers for as long as FLUSH TABLES WITH READ LOCK waits for
+ * that lock. No thread of the applier shows that.
+ */
+static bool
+pauses_workers(const struct rows *r)
+{
+	return number(r, "is_read_lock") != 0 &&
+	       state_lock_wait(rows_get(r, "STATE"))[0] != '\0';
+}
+
 static struct applier
 read_applier(struct rows *r)
 {
 	struct applier applier = { .lock_wait = "" };
+	bool paused = false;
 
 	while (rows_next(r)) {
 		const char *wait = state_lock_wait(rows_get(r, "STATE"));
 
+		paused |= pauses_workers(r);
 		if (!contains(r, "USER", "system user"))
 			continue;
+		applier.pausable |= contains(r, "COMMAND", "Slave_worker");
 		if (wait[0] != '\0') {
 			applier.lock_wait = wait;
 			applier.seconds = number(r, "TIME");
@@ -110,6 +126,9 @@ read_applier(struct rows *r)
 					 contains(r, "trx_state", "RUNNING");
 		}
 	}
+	if (paused && applier.pausable && applier.lock_wait[0] == '\0')
+		applier.lock_wait =
+		    state_lock_wait("Waiting for global read lock");
 	return applier;
 }
 
@@ -134,7 +153,8 @@ evidence_against(
 
 	if (contains(r, "USER", "system user"))
 		return BLOCKER_EXCLUDED;
-	if (is_named_holder(lock_tables, number(r, "session_id")))
+	if (is_named_holder(lock_tables, number(r, "session_id")) ||
+	    (applier->pausable && pauses_workers(r)))
 		return BLOCKER_HOLDS_LOCK;
 	if (applier->works || (number(r, "is_ours") != 0 && !in_transaction))
 		return BLOCKER_EXCLUDED;
