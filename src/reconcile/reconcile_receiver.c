@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Rules for replication connections that a network fault has broken. A replica
- * itself notices a silent fault only after replica_net_timeout.
+ * Rules for replication connections that a network fault has broken, and for
+ * relay logs that a power cut has damaged. A replica itself notices a silent
+ * network fault only after replica_net_timeout.
  */
 #include "config.h"
 
@@ -14,6 +15,7 @@
 #include "control/ack_set.h"
 #include "plan/rules/preflight.h"
 #include "plan/rules/reach.h"
+#include "plan/rules/relay_log.h"
 #include "plan/sql.h"
 #include "reconcile/reconcile_pass.h"
 
@@ -103,6 +105,34 @@ rule_renew_connection(struct pass *p, const struct subject *s)
 	    "Restarting the I/O thread of %s, which is connected to the "
 	    "primary %s but receives nothing",
 	    s->name, p->primary.name);
+	return true;
+}
+
+/* Once for each boot, because the damage may be in the source's binary log. */
+bool
+rule_refetch_relay_log(struct pass *p, const struct subject *s)
+{
+	struct attempt *a;
+
+	if (!s->seen || s->row->role != ROLE_REPLICA ||
+	    !relay_log_needs_refetch(p->w, s->in) ||
+	    !p->in->policy.restart_replicas ||
+	    !(p->in->policy.managed ||
+		ack_set_of(p->c, p->primary.key) != NULL) ||
+	    !pass_primary_writable(p) || p->undecided ||
+	    pass_top(p, s->m) != p->primary.m ||
+	    control_downtime(p->c, s->key) != NULL)
+		return false;
+	a = pass_attempt(p, s);
+	if ((a->refetched.us != 0 && !server_restarted(s->m, a->refetched) &&
+		a->backoff[FOR_START].failures == 0) ||
+	    pass_operate(p, s, FOR_START, "start-replica", KEY_NONE) == NULL)
+		return false;
+	a->refetched = server_booted(s->m);
+	pass_log(p, LOG_NOTICE,
+	    "Replacing the relay log of %s, which its SQL thread cannot read: "
+	    "%.200s",
+	    s->name, s->in->last_sql_error);
 	return true;
 }
 

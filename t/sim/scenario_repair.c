@@ -248,6 +248,23 @@ retries_used_up(struct scene *s)
 }
 
 static void
+damaged_relay_log(struct scene *s)
+{
+	/* MariaDB discards its relay log at a restart. */
+	if (s->b->mariadb)
+		return;
+	model_fail(s->b, MODEL_APPLIER, 13117, "corrupted data in log event");
+	model_fail(s->c, MODEL_APPLIER, 1062, "Duplicate entry");
+	model_write(s->a, 5);
+	scene_run(s, 6);
+	EXPECT(s, s->b->sql_wanted && model_applied_all(s->b));
+	EXPECT(s, !s->c->sql_wanted);
+	model_fail(s->b, MODEL_APPLIER, 13117, "corrupted data in log event");
+	scene_run(s, 6);
+	EXPECT(s, !s->b->sql_wanted);
+}
+
+static void
 blocked_applier(struct scene *s)
 {
 	s->st->world->appliers_wait = true;
@@ -418,6 +435,8 @@ const struct scenario repair_scenarios[] = {
 	    lost_and_left_stopped, "restart_replication", "", false },
 	{ "a replica that has used up its retries is started", retries_used_up,
 	    "resume_retries", "", false },
+	{ "a damaged relay log is fetched again, once", damaged_relay_log,
+	    "refetch_relay_log", "", true },
 	{ "a replica that restarts with the source side on is unblocked",
 	    blocked_applier, "unblock_applier", "", true },
 	{ "a former primary with extra transactions is reported", diverged,

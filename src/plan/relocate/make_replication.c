@@ -52,11 +52,35 @@ check_relay_log_kept(struct making *m, bool stops)
 	    "Start the source, or let the SQL thread apply it first");
 }
 
+/* A change of source with both threads stopped deletes the relay log. */
+static enum err_code
+refetch_relay_log(struct making *m, const struct member *r)
+{
+	unsigned server = make_server(m, r);
+	unsigned source = make_held(m, world_find(m->w, r->in->source_key));
+
+	m->p->title = plan_text(m->p, "replace the damaged relay log of %s",
+	    make_name(m, r->in->key));
+	make_step(m, (struct step){ .verb = DO_STOP, .server = server,
+		.to = source, .needs = MUST(REPLICA) | MUST(GTID_AVAILABLE),
+		.why = "the SQL thread cannot read the relay log" });
+	make_step(m, (struct step){ .verb = DO_CHANGE_SOURCE, .server = server,
+		.to = source, .needs = MUST(STOPPED),
+		.why = "delete the relay log" });
+	make_step(m, (struct step){ .verb = DO_START, .server = server,
+		.to = PLAN_NOBODY, .why = "fetch those transactions again" });
+	return ERR_NONE;
+}
+
 enum err_code
 make_start(struct making *m)
 {
+	const struct member *r = world_find(m->w, m->r->server);
 	enum err_code code = check_relay_log_kept(m, false);
 
+	if (r != NULL && world_is_fresh(m->w, r) &&
+	    relay_log_needs_refetch(m->w, r->in))
+		return refetch_relay_log(m, r);
 	return code != ERR_NONE ? code : only(m, (struct step){ .verb = DO_START,
 		.why = "requested" }, "start replication on");
 }

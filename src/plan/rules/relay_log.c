@@ -4,9 +4,11 @@
 
 #include "plan/rules/relay_log.h"
 
+#include <string.h>
 #include <strings.h>
 
 #include "analysis/rewind.h"
+#include "base/mem.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/semi.h"
 #include "topology/position/coord.h"
@@ -171,6 +173,36 @@ relay_log_lost_at_restart(
 	       key_eq(in->source_key, source->in->key) &&
 	       wall_sub(source->health.last_seen, server_booted(replica)).us <
 		   UPTIME_ERROR.us;
+}
+
+/* Most of these texts come with the number of any fatal error. */
+static bool
+is_unreadable(const struct instance *in)
+{
+	static const char *const errors[] = { "Relay log read failure",
+		"Error initializing relay log position",
+		"corrupted data in log event", "I/O error reading log event",
+		"I/O error reading the header", "Binlog has bad magic number",
+		"binlog truncated in the middle of event",
+		"Found invalid event in binary log" };
+
+	for (size_t i = 0; !in->sql_running && i < MEM_COUNT(errors); i++)
+		if (strncmp(in->last_sql_error, errors[i], strlen(errors[i])) == 0)
+			return true;
+	return false;
+}
+
+/* A source rejects an I/O thread that has received more than the source has. */
+bool
+relay_log_needs_refetch(const struct world *w, const struct instance *in)
+{
+	const struct member *source;
+
+	if (!in->using_oracle_gtid || !in->io_running || !is_unreadable(in))
+		return false;
+	source = world_find(w, in->source_key);
+	return source != NULL && world_is_fresh(w, source) &&
+	       rewind_of(w->control, source->in->key) == NULL;
 }
 
 /*

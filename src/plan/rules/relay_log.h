@@ -71,6 +71,12 @@ const char *relay_log_loss_text(const struct instance *in);
 void relay_log_track_sync(struct instance *now, const struct instance *before);
 
 /*
+ * MySQL with auto-positioning: whether the SQL thread cannot read the relay log,
+ * as after a power cut, and the source can send those transactions again.
+ */
+bool relay_log_needs_refetch(const struct world *w, const struct instance *in);
+
+/*
  * MySQL: whether gtid_executed has later transactions of the relay log, but not
  * the first, as after a reset of the binary logs. Applying the rest leaves that
  * gap.
