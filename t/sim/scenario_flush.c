@@ -101,6 +101,24 @@ candidate_restarts(struct scene *s)
 		   relaxed_flush_of(scene_control(s), key_of(s->b))->restarted);
 }
 
+/* The daemon does not see what the candidate had before that restart. */
+static void
+semi_sync_candidate_restarts(struct scene *s)
+{
+	s->b->sync_relay_log = s->c->sync_relay_log = 1;
+	scene_run(s, 70); /* until the store has that setting */
+	crash_with_backlog(s, BACKLOG);
+	EXPECT(s, await_relaxed(s));
+	stage_crash(s->st);
+	scene_kill(s->b);
+	s->b->sync_binlog = s->b->flush_log_at_commit = 1;
+	scene_restart(s, s->b, true);
+	stage_restart(s->st, DUR_S(1));
+	scene_run(s, 60);
+	EXPECT(s, s->b->read_only && s->c->read_only);
+	EXPECT(s, stage_logged(s->st, "b:3306 restarted during a catch-up") > 0);
+}
+
 /* The rollback cannot reach the server, so the reconciler has to. */
 static void
 candidate_is_cut_off(struct scene *s)
@@ -148,6 +166,8 @@ const struct scenario flush_scenarios[] = {
 	    "\"CatchUpRelaxesFlushing\": false,", true },
 	{ "a candidate that restarts while it is relaxed is not promoted",
 	    candidate_restarts, "end_relaxing", "", false },
+	{ "with semi-sync, it may have had the only copy",
+	    semi_sync_candidate_restarts, "", "", true },
 	{ "an unreachable server gets its flush settings back when it returns",
 	    candidate_is_cut_off, "", "", false },
 	{ "the flush settings are restored after a crash of the daemon",

@@ -269,7 +269,7 @@ struct missing {
 	uint64_t count;
 	const char *example;   /* one that may still have its relay log */
 	uint64_t discarded;    /* those that may have lost it in a restart */
-	const struct instance *restarted; /* one of those */
+	const struct member *restarted; /* one of those */
 };
 
 static void
@@ -278,9 +278,9 @@ add_missing(const struct failover *f, struct key key, struct missing *missing)
 	const struct member *r = world_find(f->m->w, key);
 
 	missing->count++;
-	if (r != NULL && relay_log_lost_at_restart(r, f->old)) {
+	if (r != NULL && promise_restart_loss(f, r) != NULL) {
 		missing->discarded++;
-		missing->restarted = r->in;
+		missing->restarted = r;
 	} else {
 		missing->example = make_name(f->m, key);
 	}
@@ -297,8 +297,8 @@ refuse_missing(
 		return err_set(m->err, ERR_INVALID,
 		    "%s %s, so %s may have the only copy of acknowledged "
 		    "transactions%s",
-		    make_name(m, missing->restarted->key),
-		    relay_log_loss_text(missing->restarted), primary,
+		    make_name(m, missing->restarted->in->key),
+		    promise_restart_loss(f, missing->restarted), primary,
 		    promise_advice(
 			f, ". Start that primary again" OR_ACCEPT_LOSS));
 	return err_set(m->err, ERR_INVALID,

@@ -80,6 +80,9 @@ enum err_code promise_check_heirs(const struct failover *f,
     const struct heirs *h);
 bool promise_may_have_acknowledged(const struct failover *f,
     const struct member *r);
+/* How a restart may have cost r what it acknowledged, to follow its name; or NULL. */
+const char *promise_restart_loss(const struct failover *f,
+    const struct member *r);
 /*
  * Stopping the last thread of a MariaDB replica cannot be rolled back: any START
  * would discard its relay log. Returns a refusal that would follow stop_all().

@@ -14,6 +14,7 @@
 #include "plan/rules/relay_log.h"
 #include "control/ack_set.h"
 #include "control/forgotten.h"
+#include "control/relaxed_flush.h"
 #include "plan/rules/down.h"
 #include "topology/position/compare.h"
 
@@ -87,8 +88,18 @@ promise_may_have_acknowledged(const struct failover *f, const struct member *r)
 		-DUR_S(1).us;
 }
 
+/* A replica purges what it has applied, so even a synced relay log is no help. */
+const char *
+promise_restart_loss(const struct failover *f, const struct member *r)
+{
+	if (relaxed_flush_restarted(f->m->w->control, r))
+		return "restarted during a catch-up with relaxed flush settings";
+	return relay_log_lost_at_restart(r, f->old) ?
+	    relay_log_loss_text(r->in) : NULL;
+}
+
 /*
- * It restarted and may have lost its relay log. That does no harm if it was
+ * It restarted and may have lost transactions. That does no harm if it was
  * probed between the primary's death and the restart, and had nothing that
  * others lack.
  */
@@ -98,8 +109,8 @@ forgot_acknowledged(const struct failover *f, const struct succession *s, size_t
 	const struct member *before = s->before[i];
 
 	return promise_may_have_acknowledged(f, s->replica[i]) &&
-	    relay_log_lost_at_restart(s->replica[i], f->old) &&
-	    (relay_log_lost_at_restart(before, f->old) ||
+	    promise_restart_loss(f, s->replica[i]) != NULL &&
+	    (promise_restart_loss(f, before) != NULL ||
 		!promise_said_all(f, before) || !is_had(f, s, before));
 }
 
@@ -287,7 +298,7 @@ check_ackers(const struct failover *f, const struct succession *s)
 	uint64_t strange = 0, others;
 	struct making *m = f->m;
 	const char *who = "", *why = "";
-	const struct instance *restarted = NULL;
+	const char *restarted = NULL;
 
 	if (!promise_given(f) || !old->semi_sync_source_status)
 		return ERR_NONE;
@@ -309,7 +320,7 @@ check_ackers(const struct failover *f, const struct succession *s)
 		strange += k == s->n && !gone;
 		who = make_name(m, old->replicas.at[i]);
 		restarted = k < s->n && forgot_acknowledged(f, s, k) ?
-		    s->replica[k]->in : NULL;
+		    promise_restart_loss(f, s->replica[k]) : NULL;
 		why = k < s->n ? s->barred[k] : gone ?
 		    "it had another source, or none, when it became unreachable" :
 		    "its state is unknown";
@@ -330,7 +341,7 @@ check_ackers(const struct failover *f, const struct succession *s)
 	if (restarted != NULL)
 		return err_set(m->err, ERR_INVALID, "%s %s, so %s may have the "
 		    "only copy of acknowledged transactions%s", who,
-		    relay_log_loss_text(restarted), make_name(m, old->key),
+		    restarted, make_name(m, old->key),
 		    promise_advice(f, ". Start that primary again" OR_ACCEPT_LOSS));
 	return err_set(m->err, ERR_INVALID, "%s may have the only copy of "
 	    "acknowledged transactions, and may acknowledge more: %.200s%s", who, why,
@@ -423,6 +434,7 @@ promise_accounts_for(const struct failover *f, const struct succession *s,
 		return is_asked(f, s, i);
 	/* A server that was left behind is recorded before it has rejoined. */
 	return r != NULL && world_is_fresh(f->m->w, r) &&
+	    !relaxed_flush_restarted(f->m->w->control, r) &&
 	    (is_had(f, s, r) || record_is_left_behind(f->m->w->control, key));
 }
 
@@ -585,7 +597,7 @@ discarded_earlier_commits(const struct failover *f, const struct member *r)
 	const char *loss = f->m->p->loss;
 
 	return loss != NULL && loss[0] != '\0' && f->old->in->replicas.n == 0 &&
-	    relay_log_lost_at_restart(r, f->old);
+	    promise_restart_loss(f, r) != NULL;
 }
 
 /* Whether t has executed every transaction that the stopped replica r has received. */
@@ -595,7 +607,7 @@ is_contained_in(const struct failover *f, const struct member *r, const struct m
 	struct arena *a = &f->m->p->arena;
 
 	return world_is_fresh(f->m->w, r) && r->in->io_state == THREAD_STOPPED &&
-	    !relay_log_lost_at_restart(r, f->old) &&
+	    promise_restart_loss(f, r) == NULL &&
 	    history_contains(history_executed(t->in, a), history_received(r->in, a));
 }
 
