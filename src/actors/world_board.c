@@ -12,7 +12,6 @@
 #include "actors/discovery/pacer.h"
 #include "actors/failure.h"
 #include "actors/preflight/preflight.h"
-#include "analysis/rewind.h"
 #include "base/mem.h"
 
 static bool
@@ -233,9 +232,6 @@ add_followers(struct world_board *b, struct ctx *ctx, const struct member *m)
 			add_cluster_of(b, ctx, m->in->replicas.at[i]);
 	if (t != NULL)
 		add_cluster_of(b, ctx, t->primary);
-	/* Any member may have the transactions that it has lost. */
-	if (rewind_of(b->control->control, m->in->key) != NULL)
-		add_members(b, ctx, record_of(b->control->control, m->in->key));
 }
 
 struct galera_search {
@@ -405,8 +401,11 @@ void
 world_board_open(struct world_board *b, struct ctx *ctx,
     const struct key *key, size_t n)
 {
+	const struct control_cluster_record *r;
+
 	open_empty(b, ctx, control_shared_ref(ctx),
 	    cluster_config_ref(ctx, n > 0 ? key[0] : KEY_NONE));
+	r = n > 0 ? record_of(b->world.control, key[0]) : NULL;
 	for (size_t i = 0; i < n; i++) {
 		const struct member *m;
 
@@ -419,9 +418,11 @@ world_board_open(struct world_board *b, struct ctx *ctx,
 		add_galera_peers(b, ctx, m);
 		add_galera_peers(b, ctx, find(b, m->in->source_key));
 	}
+	if (r != NULL)
+		add_members(b, ctx, r);
 	sort(b);
 	add_preflight(b, ctx);
-	add_proxies(b, ctx, n > 0 ? record_of(b->world.control, key[0]) : NULL);
+	add_proxies(b, ctx, r);
 }
 
 const struct control_cluster_record *

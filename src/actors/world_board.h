@@ -38,7 +38,8 @@ struct world_board {
 
 /*
  * The clusters that have the keys, and those that have what these servers
- * replicate from or, detached, replicated from.  An unknown key adds nothing.
+ * replicate from or, detached, replicated from; and every member of the record
+ * of the first key, wherever it replicates from.  An unknown key adds nothing.
  * It needs a configuration and a control version on the board.
  */
 void world_board_open(struct world_board *b, struct ctx *ctx,

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "control/ack_set.h"
+#include "control/job.h"
 #include "plan/make.h"
 #include "topology/position/coord.h"
 #include "topology/position/compare.h"
@@ -32,7 +33,8 @@ writer_is_related(const struct writer_search *q, const struct member *b)
 
 /*
  * A read-only root that lacks transactions of the primary, and has no others,
- * has not succeeded it. An operator may be promoting one that has replicas.
+ * has not succeeded it. An operator may be promoting one that has replicas. Nor
+ * has a server that is being rebuilt.
  */
 static bool
 is_older_copy(const struct writer_search *q, const struct member *b)
@@ -40,6 +42,9 @@ is_older_copy(const struct writer_search *q, const struct member *b)
 	const struct control_cluster_member *row =
 	    record_member(q->world->control, b->in->key);
 
+	if (row != NULL &&
+	    server_hold(q->world->control, b->in->key) == HOLD_ERASED)
+		return true;
 	return server_order(q->server->in, b->in) == HISTORY_AHEAD &&
 	       row != NULL && b->in->replicas.n == 0 &&
 	       (row->demoted || world_is_fresh(q->world, b));
