@@ -85,13 +85,24 @@ guard(struct pass *p, const struct subject *s)
 	pass_add(p, ACTION_FENCE, s->key);
 }
 
+/* Until the successor is writable, the promotion may be rolled back. */
+static bool
+is_promotion_pending(const struct pass *p)
+{
+	return p->record->recovery != 0 &&
+	       p->record->progress == PROGRESS_PROMOTING &&
+	       !pass_primary_writable(p);
+}
+
 bool
 pass_start_fence(struct pass *p, const struct subject *s)
 {
-	struct action *action =
-	    pass_operate(p, s, FOR_FENCE, "rejoin", p->primary.key);
 	struct attempt *a = pass_attempt(p, s);
+	struct action *action;
 
+	if (is_promotion_pending(p))
+		return false;
+	action = pass_operate(p, s, FOR_FENCE, "rejoin", p->primary.key);
 	if (action == NULL)
 		return false;
 	action->number = REJOIN_FENCE;
@@ -110,7 +121,7 @@ fence(struct pass *p, const struct subject *s)
 {
 	pass_wake(p, WAKE_SOON);
 	guard(p, s);
-	if (p->record->recovery == 0 && pass_start_fence(p, s))
+	if (pass_start_fence(p, s))
 		pass_log(p, LOG_NOTICE,
 		    "Fencing former primary %s: it is writable, and the "
 		    "primary is %s",
@@ -281,9 +292,7 @@ rule_fence_in_pause(struct pass *p, const struct subject *s)
 	if (!record_is_paused(p->record, p->w->now))
 		return false;
 	if (is_fence_owed(p, s))
-		return rule_fence(p, s) ||
-		       (p->record->recovery == 0 && !p->record->conflict &&
-			   rule_complete_fence(p, s));
+		return rule_fence(p, s) || rule_complete_fence(p, s);
 	source = pass_find(p, s->in->source_key);
 	return source != NULL && is_fence_owed(p, source) &&
 	       rule_disconnect(p, s);

@@ -6,6 +6,7 @@
 #include "config.h"
 
 #include "control/feature.h"
+#include "control/job.h"
 #include "control/read_only.h"
 #include "plan/sql.h"
 #include "reconcile/reconcile_pass.h"
@@ -78,6 +79,8 @@ bool
 rule_complete_fence(struct pass *p, const struct subject *s)
 {
 	if (!s->seen || !s->in->read_only || !p->primary.seen || p->undecided ||
+	    p->record->conflict || server_hold(p->c, s->key) != HOLD_NONE ||
+	    server_excluded(p->c, s->in) != NULL ||
 	    !subject_awaits_fence(p, s) || !pass_start_fence(p, s))
 		return false;
 	pass_log(p, LOG_NOTICE,
