@@ -12,6 +12,7 @@
 #include "analysis/rewind.h"
 #include "base/digest.h"
 #include "plan/rules/acks.h"
+#include "plan/rules/applier_lock.h"
 #include "plan/rules/durability.h"
 #include "plan/rules/import.h"
 #include "plan/rules/own_transactions.h"
@@ -446,6 +447,9 @@ rule_rejoin(struct pass *p, const struct subject *s)
 	    (rewind_of(p->c, s->key) == NULL && is_wiped(p, s)) ||
 	    (p->tenure->cause == CAUSE_ADOPTION &&
 		wall_sub(p->w->now, p->tenure->began).us < OPERATOR_FIRST.us))
+		return false;
+	/* The attempt would fail, and keep the primary locked meanwhile. */
+	if (applier_blocks_repoint(s->in))
 		return false;
 	/* The veto outlasts a restart of the daemon. rule_compare() lifts it.
 	 */

@@ -482,6 +482,8 @@ bool clients_is_queued_write(const struct rows *session);
 bool unblock_is_allowed(struct lane *l);
 /* Continues in "then" with or without success. since: its last known progress. */
 void unblock_sql_thread(struct lane *l, mono_t since, lane_fn *then);
+/* Continues in "then" unless the applier keeps waiting for a lock; else fails. */
+void unblock_before_stop(struct lane *l, lane_fn *then);
 
 /* run_commit_lock.c */
 lane_fn begin_lock_commits, begin_unlock_commits;

@@ -354,6 +354,8 @@ threads_set(struct lane *l, bool io, bool sql, bool lenient, lane_fn *after)
 	l->again = 0;
 	if (is_as_wanted(l, run_in(l->run, l->server)))
 		after(l);
+	else if (!l->want_sql)
+		unblock_before_stop(l, send_threads);
 	else
 		send_threads(l);
 }

@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * In a failover, kills the sessions that block the applier (SQL thread) of a
- * replica on which writes depend: the candidate, the replica from which it
- * fetches, or a semi-sync replica that its commits would wait for.
+ * Appliers (SQL threads) that wait for a lock.
  *
- * If the server does not name the lock holder, the most likely sessions are
- * killed first, in growing groups, until the applier continues.
+ * A failover kills the sessions that block the applier of a replica on which
+ * writes depend: the candidate, the replica from which it fetches, or a
+ * semi-sync replica that its commits would wait for. If the server does not
+ * name the lock holder, the most likely sessions are killed first, in growing
+ * groups, until the applier continues.
+ *
+ * No other blocked applier is stopped. That STOP would wait for the lock even
+ * after its connection is closed, and so would the statements of a failover.
  */
 #include "config.h"
 
@@ -143,4 +147,75 @@ unblock_sql_thread(struct lane *l, mono_t since, lane_fn *then)
 {
 	l->unblock = (struct unblock){ .since = since, .then = then };
 	check_dependency(l);
+}
+
+/* ---- before a STOP ---- */
+
+static lane_fn check_lock;
+
+static void
+refuse_stop(struct lane *l, const struct applier_blockers *found)
+{
+	const struct applier_blocker *b = found->at;
+
+	if (found->n == 0) {
+		lane_fail(l, ERR_TIMEOUT,
+		    "cannot stop the SQL thread, which waits for a lock (%s). "
+		    "Release the lock, and try again",
+		    found->state);
+		return;
+	}
+	lane_fail(l, ERR_TIMEOUT,
+	    "cannot stop the SQL thread, which waits for a lock (%s) that "
+	    "session %" PRIu64 " (%.80s@%.80s) %s. End that session, or try "
+	    "again later",
+	    found->state, b->session, b->user, b->host,
+	    b->evidence == BLOCKER_HOLDS_LOCK ? "holds" : "probably holds");
+}
+
+static void
+on_lock_checked(struct lane *l)
+{
+	struct applier_blockers found =
+	    applier_blockers_read(l->reply->rows, &l->arena);
+	dur_t waited = mono_sub(l->run->now, l->unblock.since);
+
+	if (found.state[0] == '\0')
+		l->unblock.then(l);
+	else if (waited.us < DUR_S(APPLIER_LOCK_MIN_S).us &&
+		 lane_left(l).us > 2 * CHECK_INTERVAL.us)
+		lane_pause(l, CHECK_INTERVAL, check_lock);
+	else
+		refuse_stop(l, &found);
+}
+
+static void
+check_lock(struct lane *l)
+{
+	lane_query(l, l->server,
+	    applier_blockers_query(run_in(l->run, l->server)), RUN_HASTE, false,
+	    on_lock_checked);
+}
+
+/*
+ * A probe shows neither row locks nor parallel workers, so a backlog is reason
+ * enough to look. The query does not tell channels apart, and needs disk space.
+ */
+static bool
+may_be_locked(const struct instance *in)
+{
+	return in->sql_running && !in->io_waits_for_disk &&
+	       !instance_is_binlog_server(in) &&
+	       (in->sql_lock_wait[0] != '\0' ||
+		   (in->channels <= 1 && !reach_is_applied(in)));
+}
+
+void
+unblock_before_stop(struct lane *l, lane_fn *then)
+{
+	l->unblock = (struct unblock){ .since = l->run->now, .then = then };
+	if (may_be_locked(run_in(l->run, l->server)))
+		check_lock(l);
+	else
+		then(l);
 }

@@ -428,7 +428,8 @@ failover_detach_remaining(struct promotion *p)
 		plan_lose(m->p, r->in->key, "still replicates from %s",
 		    make_name(m, old->in->key));
 		if (!m->w->policy->recover.detach_lost ||
-		    !world_is_fresh(m->w, r) || has_full_disk(m, r))
+		    !world_is_fresh(m->w, r) || has_full_disk(m, r) ||
+		    cannot_be_stopped(m, r))
 			continue;
 		make_track(m, r);
 		if (make_ahead(m, r, t, old) != NULL ||
