@@ -90,6 +90,12 @@ t_sim_recovery_trouble_t_SOURCES = %D%/recovery_trouble.c \
 t_sim_recovery_trouble_t_CPPFLAGS = $(SIM_CPPFLAGS)
 t_sim_recovery_trouble_t_LDADD = $(SIM_LDADD)
 
+check_PROGRAMS += %D%/preempt.t
+TESTS += %D%/preempt.t
+t_sim_preempt_t_SOURCES = %D%/preempt.c %D%/recovery_stage.h
+t_sim_preempt_t_CPPFLAGS = $(SIM_CPPFLAGS)
+t_sim_preempt_t_LDADD = $(SIM_LDADD)
+
 check_PROGRAMS += %D%/takeover.t
 TESTS += %D%/takeover.t
 t_sim_takeover_t_SOURCES = %D%/takeover.c %D%/recovery_stage.h

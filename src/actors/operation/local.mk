@@ -8,6 +8,7 @@ src_actors_libactors_a_SOURCES += \
 	%D%/mover_hook.c \
 	%D%/mover_lock.c \
 	%D%/mover_news.c \
+	%D%/mover_preempt.c \
 	%D%/mover_probe.c \
 	%D%/mover_relax.c \
 	%D%/mover_show.c \

@@ -231,6 +231,8 @@ mover_drive(struct mover *mv, struct ctx *ctx)
 	}
 	if (run_has_restored_writes(mv->run))
 		mover_end_drain(mv, ctx);
+	if (mv->state == MOVER_RUNNING)
+		mover_unlock_early(mv, ctx);
 	store_channel(mv, ctx);
 	mover_news(mv, ctx);
 	mover_show(mv, ctx);
@@ -437,7 +439,7 @@ init(void *self, struct ctx *ctx, const void *arg)
 	(void)arg;
 	arena_init(&mv->arena);
 	mv->began = act_wall(ctx);
-	mv->committed = KEY_NONE;
+	mv->committed = mv->silent_primary = KEY_NONE;
 	mv->shown_turns = UINT64_MAX;
 	mv->user = mv->client = "";
 	mv->term = raft_acting(ctx);
@@ -475,6 +477,7 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 	case MSG_mover_cancel:
 		on_mover_cancel(mv, ctx, as_mover_cancel(m));
 		break;
+	case MSG_mover_preempt: mover_preempt(mv, ctx, as_mover_preempt(m)); break;
 	case MSG_mover_tick: mover_on_tick(mv, ctx); break;
 	case MSG_mover_locks: mover_extend(mv, ctx); break;
 	case MSG_mover_watch: mover_watch(mv, ctx); break;

@@ -269,8 +269,9 @@ probe_all(struct mover *mv, struct ctx *ctx)
 		    MOVER_ASK, .host = p->server[i].key.host,
 		    .port = p->server[i].key.port);
 		/* It may hang, and a recovery may be waiting for its lock or for this end. */
-		if ((mv->cancelled != NULL || p->brief || !p->server[i].reached) &&
-		    run_facts(mv->run, (unsigned)i) == NULL)
+		if (key_eq(p->server[i].key, mv->silent_primary) ||
+		    ((mv->cancelled != NULL || p->brief || !p->server[i].reached) &&
+			run_facts(mv->run, (unsigned)i) == NULL))
 			continue;
 		mover_ask(mv, serial, ASK_PROBE, 0, (unsigned)i);
 		mv->ending++;

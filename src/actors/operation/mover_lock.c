@@ -162,6 +162,22 @@ is_of_other_operation(const struct mover *mv,
 	    strcmp(m->holder, mv->holder) != 0;
 }
 
+/* Whether this is an unreachable former primary, whose fence needs the lock next. */
+static bool
+is_left_to_reconciler(const struct mover *mv, struct key key)
+{
+	const struct plan *p = plan_of(mv);
+
+	if (!run_is_promoted(mv->run) || mv->request.op == NULL ||
+	    !key_eq(key, mv->request.server) || key_eq(key, p->chosen))
+		return false;
+	/* It may have returned by the last stage, which then needs the lock. */
+	for (size_t i = 0; p->leaves_source && p->stage != 0 && i < p->servers; i++)
+		if (key_eq(p->server[i].key, key) && p->server[i].silent)
+			return true;
+	return key_eq(key, mv->silent_primary);
+}
+
 /*
  * A later stage may change servers that the first stage did not name. They are
  * locked without waiting, because writes may be blocked in the meantime. The stage
@@ -179,7 +195,8 @@ mover_lock_added(struct mover *mv, struct ctx *ctx)
 		const struct control_maintenance *m =
 		    control_maintenance(c->control, want[i]);
 
-		if (has_lock(mv, held, want[i]) || is_of_other_operation(mv, m))
+		if (has_lock(mv, held, want[i]) || is_of_other_operation(mv, m) ||
+		    is_left_to_reconciler(mv, want[i]))
 			continue;
 		mv->lock[mv->locked++] = key_dup(want[i], &mv->arena);
 		if (m == NULL)
@@ -254,6 +271,21 @@ mover_unlock_all(struct mover *mv, struct ctx *ctx)
 		mv->ending++;
 	}
 	mv->locked = mv->requested = 0;
+}
+
+void
+mover_unlock_early(struct mover *mv, struct ctx *ctx)
+{
+	bool rolled_back = run_awaits_only_primary(mv->run);
+	size_t kept = 0;
+
+	for (size_t i = 0; i < mv->locked; i++)
+		if (rolled_back ? !key_eq(mv->lock[i], mv->silent_primary) :
+		    is_left_to_reconciler(mv, mv->lock[i]))
+			request_unlock(mv, ctx, i);
+		else
+			mv->lock[kept++] = mv->lock[i];
+	mv->locks = mv->locked = mv->requested = kept;
 }
 
 /* What a dead process left is undone when whoever has the server is done. */

@@ -135,6 +135,7 @@ struct mover {
 	bool unlocked; /* that was asked for, too */
 	bool left_stopped; /* somebody is to be started later */
 	const char *cancelled; /* why; NULL: not */
+	struct key silent_primary; /* mover_preempt(); or none */
 
 	addr_t news; /* who wants to know how it goes on; or none */
 	uint64_t news_turns; /* of the run, when they were told last */
@@ -193,6 +194,8 @@ void mover_probe_check(struct mover *mv, struct ctx *ctx, unsigned ticket);
 /* mover_lock.c */
 void mover_lock_all(struct mover *mv, struct ctx *ctx);
 void mover_unlock_all(struct mover *mv, struct ctx *ctx);
+/* Releases the locks that would only delay a reconnect check or a fence. */
+void mover_unlock_early(struct mover *mv, struct ctx *ctx);
 void mover_on_control(struct mover *mv, struct ctx *ctx, const struct msg *m);
 void mover_lock_added(struct mover *mv, struct ctx *ctx);
 /* Whether the plan changes the server, but another operation has its lock. */
@@ -217,6 +220,9 @@ void mover_release_detached(struct mover *mv, struct ctx *ctx);
 
 /* mover_relax.c; mover_on_epoch() passes the answer on. */
 void mover_note_flush(struct mover *mv, struct ctx *ctx, const struct run_order *order);
+
+/* mover_preempt.c */
+void mover_preempt(struct mover *mv, struct ctx *ctx, const struct msg_mover_preempt *m);
 
 /* mover_drain.c */
 void mover_drain(struct mover *mv, struct ctx *ctx, const struct run_order *order);

@@ -12,6 +12,7 @@
 #include "actors/operation/moves.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "actors/classes.h"
@@ -217,6 +218,18 @@ on_move_stop(struct moves *mo, struct ctx *ctx, const struct msg *m)
 			    .lost = as_move_stop(m)->lost);
 }
 
+/* The name of a lock's holder ends with the number of its mover. */
+static void
+on_move_preempt(struct moves *mo, struct ctx *ctx, const struct msg_move_preempt *p)
+{
+	const char *number = strrchr(p->holder, '-');
+
+	for (size_t i = 0; number != NULL && i < mo->n; i++)
+		if (mo->at[i].number == strtoul(number + 1, NULL, 10))
+			act_send(ctx, mo->at[i].actor, mover_preempt, .host = p->host,
+			    .port = p->port, .confirmed = p->confirmed);
+}
+
 static void
 answer_stop(struct moves *mo, struct ctx *ctx)
 {
@@ -400,6 +413,7 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 	case MSG_move_run: on_move_run(self, ctx, m); break;
 	case MSG_move_cancel: on_move_cancel(self, ctx, m); break;
 	case MSG_move_stop: on_move_stop(self, ctx, m); break;
+	case MSG_move_preempt: on_move_preempt(self, ctx, as_move_preempt(m)); break;
 	case MSG_mover_over: on_mover_over(self, ctx, m); break;
 	case MSG_mover_settled:
 		on_mover_settled(self, ctx, as_mover_settled(m));

@@ -218,6 +218,7 @@ trouble_consider(struct recoveries *rs, struct ctx *ctx, struct trouble *t)
 		    .port = t->port);
 		return true;
 	}
+	preempt_own_recovery(rs, ctx, t);
 	if (t->wish != NULL) {
 		wish_go(rs, ctx, t);
 		return true;
@@ -272,6 +273,8 @@ on_recoveries_tick(struct recoveries *rs, struct ctx *ctx)
 			waits = true;
 		else if (t->state == WAITING)
 			waits |= trouble_consider(rs, ctx, t);
+		else if (trouble_is_switchover(t))
+			preempt_own_recovery(rs, ctx, t);
 	reconciler_run(rs, ctx);
 	if (waits || rs->running > 0)
 		schedule_tick(rs, ctx);
@@ -288,6 +291,8 @@ on_recoveries_due(struct recoveries *rs, struct ctx *ctx)
 		t->due = (mono_t){ 0 };
 		if (t->state == WAITING && raft_acting(ctx) != RAFT_NOT_ACTING)
 			trouble_consider(rs, ctx, t);
+		else if (trouble_is_switchover(t))
+			preempt_own_recovery(rs, ctx, t);
 	}
 }
 
@@ -338,12 +343,9 @@ trouble_rewound(struct recoveries *rs, struct ctx *ctx, struct failure *f)
 		register_detection(t, ctx, f);
 }
 
-/*
- * A primary can hang during its switchover, and is reported only once a minute.
- * The reconnect check waits for the end of the switchover, and then begins at once.
- */
+/* A primary can hang during its switchover, and is reported only once a minute. */
 static void
-check_after_switchover(struct recoveries *rs, struct ctx *ctx, const struct trouble *t)
+check_during_switchover(struct recoveries *rs, struct ctx *ctx, const struct trouble *t)
 {
 	struct failure f;
 
@@ -363,8 +365,8 @@ on_recovery_wanted(struct recoveries *rs, struct ctx *ctx,
 	struct failure f;
 
 	if (t != NULL && t->state != WAITING) {
-		preempt_own_repair(t, ctx);
-		check_after_switchover(rs, ctx, t);
+		preempt_own_recovery(rs, ctx, t);
+		check_during_switchover(rs, ctx, t);
 		return;
 	}
 	if (raft_acting(ctx) == RAFT_NOT_ACTING) {

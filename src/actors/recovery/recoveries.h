@@ -26,6 +26,7 @@
 #define ORC_ACTORS_RECOVERY_RECOVERIES_H
 
 #include "actors/app.h"
+#include "topology/key.h"
 
 /* The stored command of a recovery whose promotion the daemon only found. */
 #define RECOVERY_HINT_ADOPTED "found"
@@ -37,5 +38,8 @@
 
 /* While so many run together, work that can wait leaves the CPU to them. */
 enum { MANY_RECOVERIES = 4 };
+
+/* The failure of this primary is confirmed: no operation in its cluster waits for it. */
+void preempt_operations(struct ctx *ctx, struct key primary);
 
 #endif

@@ -285,6 +285,7 @@ interrupt_promotion(const struct recoveries *rs, struct ctx *ctx,
 		t->is_next = true;
 		act_send(ctx, other->actor, recovery_stop, .lost = true,
 		    .why = "the new primary has failed and must be replaced");
+		preempt_operations(ctx, trouble_key(t));
 	}
 }
 

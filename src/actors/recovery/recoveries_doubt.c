@@ -125,6 +125,9 @@ restart_receiver(struct ctx *ctx, const struct failure *f,
 	    control_recoveries_disabled(c) ||
 	    record_is_paused(record_of(c, f->key), act_wall(ctx)))
 		return 0;
+	/* This restart is then refused, and repeated after the rollback. */
+	if (f->an->facts.primary || f->an->facts.co_primary)
+		preempt_lock_holder(ctx, f, r->in->key, false);
 	return trouble_move(ctx, "restart-receiver", r->in->key, KEY_NONE, 0);
 }
 
@@ -138,6 +141,7 @@ look_after(struct ctx *ctx, struct doubt *d, dur_t wait)
 static uint32_t
 best_witness(const struct failure *f)
 {
+	enum { UNLOCKED = 8 }; /* above any rank: no operation is canceled */
 	uint32_t best = 0;
 	unsigned best_rank = 0;
 
@@ -145,6 +149,8 @@ best_witness(const struct failure *f)
 		const struct member *r = replica(f, i);
 		unsigned rank = witness_rank(r, f->m);
 
+		if (control_maintenance(f->control->control, r->in->key) == NULL)
+			rank += UNLOCKED;
 		if (rank > best_rank && can_tell(f, r) && witness_responds(r)) {
 			best = i;
 			best_rank = rank;
@@ -356,6 +362,7 @@ doubt_raised(struct recoveries *rs, struct ctx *ctx, struct failure *f)
 	/* Brake and delay hold back failovers, not the detection of failures. */
 	failure_judge_confirmed(f, ctx, dead_code(&f->an->facts), &j);
 	observer_open_gate(ctx, &j);
+	preempt_open_gate(f, &j);
 	if (!judgement_open(&j, GATE_BRAKE) && !judgement_open(&j, GATE_DELAY)) {
 		owe(ctx, d);
 		return;
@@ -526,7 +533,7 @@ insist(struct recoveries *rs, struct ctx *ctx, struct doubt *d, struct arena *a)
 	if (d->rounds++ >= REFUSED_MAX || !key_valid(key))
 		return;
 	t = trouble_find(rs, key);
-	if (t != NULL && t->state >= BEGINNING)
+	if (t != NULL && t->state >= BEGINNING && !trouble_is_switchover(t))
 		return; /* it is being replaced */
 	if (failure_open(&f, ctx, key) && is_missed(&f))
 		for (size_t i = 0; i < d->others; i++)

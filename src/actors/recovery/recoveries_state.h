@@ -264,8 +264,13 @@ void observer_note_recovery(struct trouble *t, struct ctx *ctx, struct failure *
 /* Stops the other recoveries in the cluster of "by", which waits for them. */
 void preempt_in_cluster(struct recoveries *rs, struct ctx *ctx,
     const struct trouble *by);
-/* Stops the running repair of a server that has failed since it began. */
-void preempt_own_repair(struct trouble *t, struct ctx *ctx);
+/* Stops the repair or switchover of a server that has failed since it began. */
+void preempt_own_recovery(struct recoveries *rs, struct ctx *ctx, struct trouble *t);
+/* Cancels the operation that has locked a server, if any; see run_preempt(). */
+void preempt_lock_holder(struct ctx *ctx, const struct failure *primary,
+    struct key locked, bool confirmed);
+/* Opens GATE_RUNNING if the running recovery is a switchover. */
+void preempt_open_gate(const struct failure *f, struct judgement *j);
 
 /* recoveries_stall.c */
 struct observation stall_observe(const struct failure *f);
@@ -327,5 +332,7 @@ void wish_done(struct trouble *t, struct ctx *ctx,
     const struct msg_recovery_over *o);
 /* The operation that a command is, instead of the kind's own; NULL: that. */
 const char *wish_op(const struct wish *w);
+/* Whether a switchover from this server is requested or running. */
+bool trouble_is_switchover(const struct trouble *t);
 
 #endif

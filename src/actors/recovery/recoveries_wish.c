@@ -45,6 +45,12 @@ wish_op(const struct wish *w)
 	return is_graceful(w->command) ? RECOVERY_SWITCHOVER : NULL;
 }
 
+bool
+trouble_is_switchover(const struct trouble *t)
+{
+	return t->wish != NULL && !t->wish->queued && is_graceful(t->wish->command);
+}
+
 static void
 answer(struct ctx *ctx, struct ask ask, enum err_code code, const char *error)
 {

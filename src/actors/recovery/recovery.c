@@ -251,6 +251,8 @@ begin_clear(struct recovery *r, struct ctx *ctx)
 	bool canceled = false;
 	size_t n = others_at_work(r, ctx, &canceled);
 
+	if (recovery_kind_promotes(r->kind) && !recovery_is_graceful(r))
+		preempt_operations(ctx, r->failed);
 	if (n == 0)
 		return false;
 	recovery_say(r, ctx, "%s running operations on %zu server%s of the cluster",
@@ -488,7 +490,7 @@ begin_phase(struct recovery *r, struct ctx *ctx)
 	case PHASE_OVER: return begin_over(r, ctx);
 	default: r->serial = run_hooks(r, ctx, r->phase);
 	}
-	return r->serial != 0;
+	return r->serial != 0 && (!r->preempted || r->promoted);
 }
 
 static void
@@ -725,10 +727,29 @@ on_recovery_resume(struct recovery *r, struct ctx *ctx,
 	}
 }
 
+/* A failover follows this switchover, and waits only for its rollback. */
+static void
+preempt_switchover(struct recovery *r, struct ctx *ctx, const char *why)
+{
+	r->preempted = true;
+	if (r->phase == PHASE_CHECK || r->phase == PHASE_PLAN) {
+		act_send(ctx, app_of(ctx)->moves, move_stop, .why = why);
+		return;
+	}
+	if (r->phase < PHASE_PLAN)
+		recovery_fail(r, ctx, ERR_CLOSED, why);
+	if (r->phase != PHASE_SETTLE)
+		next_phase(r, ctx);
+}
+
 static void
 on_recovery_stop(struct recovery *r, struct ctx *ctx,
     const struct msg_recovery_stop *m)
 {
+	if (recovery_is_graceful(r) && !r->promoted && !m->lost) {
+		preempt_switchover(r, ctx, m->why);
+		return;
+	}
 	switch (phase_stop(r->phase, r->promoted, m->lost)) {
 	case STOP_IGNORE: break;
 	case STOP_SKIP_PLAN:

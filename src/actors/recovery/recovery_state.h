@@ -34,6 +34,7 @@ struct recovery {
 	bool forced;
 	bool adopted; /* the promotion was found, not made */
 	bool rechecking; /* resumed; routing and hooks wait for a probe of the successor */
+	bool preempted; /* a switchover whose primary has failed: no hook is awaited */
 	bool vetoed; /* a hook failed before the plan */
 	bool loss_written; /* by a process that died */
 	bool loss_logged;

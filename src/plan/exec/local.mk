@@ -25,6 +25,7 @@ src_plan_libplan_a_SOURCES += \
 	%D%/run_last_copy.c \
 	%D%/run_logs.c \
 	%D%/run_other_channel.c \
+	%D%/run_preempt.c \
 	%D%/run_progress.c \
 	%D%/run_purged.c \
 	%D%/run_relax.c \

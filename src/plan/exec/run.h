@@ -120,6 +120,15 @@ void run_stage(struct run *r, unsigned ticket, const struct world *w,
 /* Undo what was done and end (a shutdown, a person). */
 void run_cancel(struct run *r, const char *why, mono_t now);
 /*
+ * Cancels the run, because the primary does not respond. After a promotion, the run
+ * completes without that server. Unless the failure is confirmed, the rollback of
+ * the primary itself still waits for it.
+ */
+void run_preempt(struct run *r, struct key primary, bool confirmed, const char *why,
+    mono_t now);
+/* After run_preempt(): all other servers are rolled back. */
+bool run_awaits_only_primary(const struct run *r);
+/*
  * The new primary is lost, and another one is to take its place: the others are
  * left as they are.  false: there is none yet, or this was said.
  */

@@ -236,6 +236,8 @@ struct lane {
 	int64_t count;
 };
 
+enum primary_state { PRIMARY_ANSWERS, PRIMARY_SUSPECTED, PRIMARY_FAILED };
+
 struct run {
 	struct plan *plan;
 	struct plan *recovered; /* ours; NULL unless run_recover() made it */
@@ -266,6 +268,8 @@ struct run {
 	bool cancelled;
 	bool rest_left; /* run_leave_rest() */
 	const char *cancel_why;
+	enum primary_state primary_state; /* run_preempt() */
+	struct key primary;		  /* unset while it answers */
 	bool failed; /* the trunk: only last resorts are left */
 	bool taken_back; /* what it did, as far as that was possible */
 	/* plan.no_return: its statement was sent and may have its effect; it is
@@ -342,6 +346,13 @@ struct before *run_before(struct lane *l, enum before_kind kind,
 void run_note(struct run *r, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 
+/* ---- run_preempt.c ---- */
+
+extern const struct run_reply run_no_response;
+bool run_is_silent_primary(const struct run *r, struct key key);
+/* Whether the lane neither sends anything to that server nor waits for it. */
+bool lane_gives_up(const struct lane *l, unsigned server);
+
 /* ---- run_step.c: what all verbs do alike ---- */
 
 void step_begin(struct lane *l);
@@ -391,6 +402,8 @@ bool both_stopped(const struct instance *in);
 bool thread_is_on(int64_t state); /* enum thread_state; it may be connecting */
 lane_fn begin_stop, begin_stop_receiver, begin_stop_applier, begin_start,
     begin_start_applier, begin_start_receiver, begin_restore;
+/* Ends the step. The connection attempt gives up after a second, so no STOP waits. */
+lane_fn start_receiver_briefly;
 /* Receiver and applier run as said, or not, then "after". */
 /* Adds a START or STOP of replication threads to the list. */
 void threads_add_word(struct lane *l, const struct instance *in, enum sql_word word);
@@ -590,6 +603,8 @@ lane_fn begin_inject, begin_reset_logs, begin_flush, begin_match, begin_hook,
 void undo_begin(struct lane *l);
 /* Another one is chosen: what could not be brought back is to be, should that fail. */
 void undo_again(struct run *r);
+/* Drops the lane's order, and repeats its present record after those of others. */
+void undo_postpone(struct lane *l);
 /* The present record: it is as before again; it cannot be undone. */
 void lane_undone(struct lane *l);
 void undo_failed(struct lane *l, const char *why);

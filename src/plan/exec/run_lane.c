@@ -60,7 +60,8 @@ lane_step(const struct lane *l)
 dur_t
 lane_left(const struct lane *l)
 {
-	return mono_sub(l->deadline, l->run->now);
+	return lane_gives_up(l, l->server) ? DUR_ZERO :
+	    mono_sub(l->deadline, l->run->now);
 }
 
 bool
@@ -150,12 +151,12 @@ lane_order(struct lane *l, enum run_want want, dur_t limit, lane_fn *then)
 
 /* No order can be given any more: its answer is that. */
 static void
-answer_late(struct lane *l, lane_fn *then)
+answer_late(struct lane *l, unsigned server, lane_fn *then)
 {
 	static const struct run_reply late = { .code = ERR_TIMEOUT,
 		.error = "the step timed out" };
 
-	l->reply = &late;
+	l->reply = lane_gives_up(l, server) ? &run_no_response : &late;
 	then(l);
 	l->reply = NULL;
 }
@@ -165,8 +166,8 @@ lane_look(struct lane *l, unsigned server, lane_fn *then)
 {
 	dur_t left = lane_left(l);
 
-	if (left.us <= 0) {
-		answer_late(l, then);
+	if (left.us <= 0 || lane_gives_up(l, server)) {
+		answer_late(l, server, then);
 		return;
 	}
 	if (!has_time_to_decide(l) && left.us > RUN_HASTE.us)
@@ -183,8 +184,8 @@ lane_query(struct lane *l, unsigned server, const char *text, dur_t limit,
 	struct run_server *s = run_server(l->run, server);
 	dur_t left = lane_left(l);
 
-	if (left.us <= 0) {
-		answer_late(l, then);
+	if (left.us <= 0 || lane_gives_up(l, server)) {
+		answer_late(l, server, then);
 		return;
 	}
 	if (limit.us > left.us)
@@ -215,7 +216,7 @@ lane_pause(struct lane *l, dur_t d, lane_fn *then)
 	if (d.us > lane_left(l).us)
 		d = lane_left(l);
 	if (d.us <= 0) {
-		answer_late(l, then);
+		answer_late(l, l->server, then);
 		return;
 	}
 	lane_order(l, RUN_PAUSE, d, then);

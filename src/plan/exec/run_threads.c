@@ -84,6 +84,9 @@ seen_receiver(struct lane *l, const struct instance *in)
 		return in->read_coord.file[0] != '\0' || mono_sub(l->run->now,
 		    l->looked_since).us >= first_event_patience(l, in).us ? SEEN_YES :
 		    SEEN_NOT_YET;
+	if (in->io_state == THREAD_OTHER &&
+	    run_is_silent_primary(l->run, in->source_key))
+		return SEEN_YES;
 	/* It was found like that, perhaps by chance: give it a moment. */
 	if (l->lenient && in->io_state == THREAD_OTHER)
 		return named || mono_sub(l->run->now, l->looked_since).us >=
@@ -230,7 +233,8 @@ starts_briefly(const struct lane *l, const struct instance *in, enum sql_word wo
 	    sql_is_mariadb(in) && sql_stop_waits_for_connect(in) &&
 	    !w->policy->keep_net_timeout &&
 	    (l->run->plan->leaves_source || source == NULL ||
-		!world_is_fresh(w, source));
+		!world_is_fresh(w, source) ||
+		run_is_silent_primary(l->run, in->source_key));
 }
 
 /* A timeout of 1 may be that of an earlier such statement, which restores it. */
@@ -607,17 +611,25 @@ on_net_timeout_read(struct lane *l)
 }
 
 void
-begin_start_receiver(struct lane *l)
+start_receiver_briefly(struct lane *l)
 {
 	const struct instance *in = in_of(l);
 
-	if (!sql_stop_waits_for_connect(in) || thread_is_on(in->io_state) ||
-	    lane_step(l)->number == START_KEEPS_TIMEOUT) {
+	if (!sql_stop_waits_for_connect(in) || thread_is_on(in->io_state)) {
 		start_receiver(l);
 		return;
 	}
 	lane_query(l, l->server, arena_printf(&l->arena, "SELECT @@global.%s",
 	    sql_net_timeout(in)), lane_left(l), false, on_net_timeout_read);
+}
+
+void
+begin_start_receiver(struct lane *l)
+{
+	if (lane_step(l)->number == START_KEEPS_TIMEOUT)
+		start_receiver(l);
+	else
+		start_receiver_briefly(l);
 }
 
 void

@@ -62,20 +62,38 @@ run_has_restored_writes(struct run *r)
 	    (b == NULL || b->kind != BEFORE_READ_ONLY);
 }
 
-/* The newest one of the lane's; the trunk undoes everybody's, and who could be
- * written to is first of all. */
+static bool
+is_due(const struct lane *l, const struct before *b, bool with_silent)
+{
+	const struct run *r = l->run;
+
+	return (l->track == 0 || b->track == l->track) &&
+	    !(b->kind == BEFORE_THREADS && is_off_for_good(r, l)) &&
+	    (with_silent || !run_is_silent_primary(r, r->plan->server[b->server].key));
+}
+
+/* The lane's newest record. The trunk has those of all tracks, and restores writes first. */
+static struct before **
+find_record(struct lane *l, bool with_silent)
+{
+	struct before **at = find_writable(l->run);
+
+	if (l->track != 0 || l->run->another || *at == NULL ||
+	    !is_due(l, *at, with_silent))
+		at = &l->run->before;
+	while (*at != NULL && !is_due(l, *at, with_silent))
+		at = &(*at)->older;
+	return at;
+}
+
+/* A primary that does not respond comes last. */
 static struct before *
 take_record(struct lane *l)
 {
-	struct before **at = &l->run->before, *b;
+	struct before **at = find_record(l, false), *b;
 
-	if (l->track == 0 && !l->run->another)
-		at = find_writable(l->run);
 	if (*at == NULL)
-		at = &l->run->before;
-	while (*at != NULL && ((l->track != 0 && (*at)->track != l->track) ||
-		((*at)->kind == BEFORE_THREADS && is_off_for_good(l->run, l))))
-		at = &(*at)->older;
+		at = find_record(l, true);
 	b = *at;
 	if (b != NULL)
 		*at = b->older;
@@ -190,6 +208,15 @@ undo_failed(struct lane *l, const char *why)
 }
 
 void
+undo_postpone(struct lane *l)
+{
+	l->ordered = false;
+	l->undoing->older = l->run->before;
+	l->run->before = l->undoing;
+	undo_next(l);
+}
+
+void
 lane_undone(struct lane *l)
 {
 	mark(l, l->undoing->track, "");
@@ -237,9 +264,16 @@ static void
 undo_threads_on(struct lane *l)
 {
 	const struct before *b = l->undoing;
+	const struct instance *in = run_in(l->run, b->server);
 
-	threads_set(l, b->io, b->sql, b->number != 0 || source_hangs(l),
-	    on_threads_restored);
+	/* On MariaDB, threads_add_word() does the same. */
+	if (b->io && !thread_is_on(in->io_state) && !sql_is_mariadb(in) &&
+	    run_is_silent_primary(l->run, in->source_key) &&
+	    !l->run->world->policy->keep_net_timeout && l->run->recovered == NULL)
+		threads_set(l, false, b->sql, true, start_receiver_briefly);
+	else
+		threads_set(l, b->io, b->sql, b->number != 0 || source_hangs(l),
+		    on_threads_restored);
 }
 
 /* An applier that was started until a place stops there, even if it runs. */
@@ -249,7 +283,8 @@ undo_threads(struct lane *l)
 	const struct before *b = l->undoing;
 	const struct instance *in = run_in(l->run, b->server);
 
-	if (l->run->plan->leaves_source && (b->io || b->sql) &&
+	if ((l->run->plan->leaves_source ||
+		run_is_silent_primary(l->run, in->source_key)) && (b->io || b->sql) &&
 	    relay_log_is_stranded(in) && !relay_log_has_copy(l->run->world, in))
 		undo_failed(l, "replication stays stopped, because START SLAVE "
 		    "would discard transactions that are only in its relay log");
@@ -778,7 +813,8 @@ waited(const struct lane *l)
 static bool
 is_canceled_on_hang(const struct lane *l)
 {
-	return l->run->cancelled && run_server(l->run, l->server)->hangs;
+	return l->run->cancelled && run_server(l->run, l->server)->hangs &&
+	    !run_is_silent_primary(l->run, l->run->plan->server[l->server].key);
 }
 
 /* Somebody waits for the answer, unless the process that was asked is dead. */
