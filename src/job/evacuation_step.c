@@ -14,6 +14,7 @@
 
 #include "analysis/note.h"
 #include "control/job.h"
+#include "job/withdrawal.h"
 #include "plan/rules/durability.h"
 #include "plan/rules/replica_fault.h"
 #include "topology/position/compare.h"
@@ -477,9 +478,6 @@ stop_acknowledging(struct decision *d)
 {
 	const struct instance *primary = d->primary->in;
 	bool enough = count_acks_outside(d->w, primary) >= acks_wanted(d);
-	bool has_unknown_client =
-	    primary->semi_sync_source_clients >
-	    durability_count_others(d->w, primary, KEY_NONE);
 
 	for (size_t i = 0; acks_wanted(d) > 0 && i < d->insides; i++) {
 		const struct member *m = d->inside[i];
@@ -496,9 +494,9 @@ stop_acknowledging(struct decision *d)
 			return operate(d, "disable-semi-sync-replica", m);
 		if ((is_seen(d, m)
 			    ? enabled
-			    : has_unknown_client &&
+			    : withdrawal_has_stale_client(d->w, primary) &&
 				  durability_is_listed(primary, in->key)) ||
-		    (d->set != NULL && ack_list_has(d->set->members, in->key)))
+		    withdrawal_is_recorded(d->w, primary, in->key))
 			return choose(d, STEP_WAIT,
 			    "Waiting until %s has left the acknowledging "
 			    "replicas",
@@ -521,33 +519,26 @@ await_drain(struct decision *d)
 	return false;
 }
 
-static bool
-has_reached(const struct coord *position, const struct coord *wanted)
-{
-	return position_coverage(position, wanted) == COVERAGE_FULL;
-}
-
 /*
  * Whether a replica has received what the primary had logged, and what its
- * replicas inside had received, at the earlier probes. GTIDs count too, because
- * the position of an idle replica can be out of date.
+ * replicas inside had received, at the earlier probes.
  */
 static bool
 has_earlier_commits(const struct decision *d, const struct instance *replica)
 {
-	struct history received = history_received(replica, d->a);
+	const struct instance *primary = d->primary->in;
 
 	for (size_t i = 0; i < d->in->earlier->n; i++) {
 		const struct instance *was = d->in->earlier->at[i]->in;
 
-		if (key_eq(was->key, replica->source_key) &&
-		    !has_reached(&replica->read_coord, &was->self_coord) &&
-		    !history_contains(received, history_committed(was, d->a)))
+		if (key_eq(was->key, primary->key) &&
+		    !commits_are_on(commits_logged(was, d->a), replica, d->a))
 			return false;
 		if (is_inside(d->w, was->key) &&
-		    key_eq(was->source_key, replica->source_key) &&
-		    !has_reached(&replica->read_coord, &was->read_coord) &&
-		    !history_contains(received, history_received(was, d->a)))
+		    key_eq(was->source_key, primary->key) &&
+		    !commits_are_on((struct commits){ was->read_coord,
+					history_received(was, d->a) },
+			replica, d->a))
 			return false;
 	}
 	return true;
@@ -613,7 +604,8 @@ has_caught_up(const struct decision *d, const struct instance *in)
 	       !note_is_behind(
 		   in->lag_seconds, in->sql_delay, d->w->policy->lag) &&
 	       (in->sql_delay > 0 ||
-		   has_reached(&in->exec_coord, &source->in->self_coord) ||
+		   position_coverage(&in->exec_coord,
+		       &source->in->self_coord) == COVERAGE_FULL ||
 		   history_contains(history_executed(in, d->a),
 		       history_committed(source->in, d->a)));
 }

@@ -11,13 +11,16 @@
 #include "recovery/brake.h"
 #include "control/ack_set.h"
 #include "job/job_turn.h"
-#include "topology/position/coord.h"
+#include "plan/rules/durability.h"
 
 #define REPEAT_PAUSE DUR_S(2)
 /* How long a request waits for the result of a replica's connection attempt. */
 #define CONNECTING_LIMIT DUR_S(10)
 /* How long a step with the flag FINISHES may defer a cancellation. */
 #define FINISH_LIMIT DUR_S(30)
+/* The time that a dump thread gets to end, before and after its KILL. */
+#define DUMP_THREAD_ENDS DUR_S(3)
+#define DISCONNECT "disconnect-replica"
 
 const struct job_step job_steps[] = {
 #define STEP(kind, name, function, flags, does) \
@@ -470,50 +473,110 @@ turn_can_spare(struct turn *t, const struct member *m)
 	    others);
 }
 
-/* By GTID; without it, by the position in the log of their common source. */
-static bool
-has_received_all(const struct turn *t, const struct instance *other)
-{
-	const struct instance *in = t->server->in;
-	struct history own = history_received(in, t->a);
-	/* The last probe of the primary does not show all that it has sent. */
-	struct history wanted = history_union(
-	    history_common(own, history_executed(t->primary->in, t->a), t->a),
-	    history_of_origin(own, server_identity(t->primary->in, t->a), t->a),
-	    t->a);
+/* ---- taking the server out of service ---- */
 
-	/* Its GTIDs beyond those of the primary are from a former history. */
-	if (server_has_reused_gtids(t->c, in->key) &&
-	    history_lacks(history_executed(t->primary->in, t->a), wanted))
-		wanted = history_committed(t->primary->in, t->a);
-	if (wanted.kind != HISTORY_WITHOUT_GTID)
-		return history_contains(history_received(other, t->a), wanted);
-	return key_eq(other->source_key, in->source_key) &&
-	       coord_comparable(&other->read_coord, &in->read_coord) &&
-	       coord_cmp(&other->read_coord, &in->read_coord) >= 0;
+bool
+turn_is_replicating(const struct turn *t)
+{
+	return t->server != NULL && world_is_fresh(t->w, t->server) &&
+	       (t->server->in->io_state > THREAD_STOPPED ||
+		   t->server->in->sql_state > THREAD_STOPPED);
+}
+
+/* An idle primary is slow to notice that a replica has left. */
+bool
+turn_disconnect(struct turn *t)
+{
+	const struct job_result *last = &t->in->result;
+	const struct job_result *kill = turn_result(t, DISCONNECT);
+	wall_t since = last->what != NULL ? last->at : t->job->step_began;
+	const struct instance *primary = t->primary->in;
+	/* The primary may list the server under another name. */
+	bool maybe_counted = kill == NULL && t->job->acknowledging &&
+			     key_eq(t->server->in->source_key, primary->key) &&
+			     withdrawal_has_stale_client(t->w, primary);
+
+	if (turn_is_replicating(t))
+		return turn_can_spare(t, t->server) &&
+		       turn_act(t, JOB_OPERATION, "stop-replica", KEY_NONE);
+	if (!VIOLATED("counted",
+		maybe_counted || durability_is_listed(primary, t->job->server)))
+		return true;
+	if (wall_sub(t->primary->health.last_attempted, since).us <
+	    DUMP_THREAD_ENDS.us)
+		return turn_wait(t,
+		    "Waiting for the dump thread of %s on %s to end", t->name,
+		    turn_name(t, primary->key));
+	if (kill != NULL && kill->err.code == ERR_NONE)
+		return turn_fail(t,
+		    "%s is still connected to %s as a replica. Stop its "
+		    "replication, and repeat the command",
+		    t->name, turn_name(t, primary->key));
+	t->out->subject = primary->key;
+	return turn_act(t, JOB_OPERATION, DISCONNECT, t->job->server);
+}
+
+/* Whether the server of a rebuild was a working semi-sync replica before. */
+static bool
+could_acknowledge(const struct control_job *job)
+{
+	return job->replicating && job->acknowledging && !job->damaged &&
+	       job->extra[0] == '\0';
+}
+
+/* The other replicas that have the commits; "also" as in turn_withdraw(). */
+static uint64_t
+count_copies(
+    const struct turn *t, const struct commits *also, bool acknowledging_only)
+{
+	struct commits received =
+	    commits_received(t->c, t->server->in, t->primary->in, t->a);
+	uint64_t copies = 0;
+
+	for (size_t i = 0; i < t->w->n; i++) {
+		const struct member *m = t->w->at[i];
+
+		copies += m != t->server && world_is_fresh(t->w, m) &&
+			  key_eq(m->in->source_key, t->record->primary) &&
+			  (turn_acknowledges(t, m) || !acknowledging_only) &&
+			  server_excluded(t->c, m->in) == NULL &&
+			  commits_are_on(received, m->in, t->a) &&
+			  (also == NULL || commits_are_on(*also, m->in, t->a));
+	}
+	return copies;
 }
 
 bool
-turn_handed_over(struct turn *t)
+turn_withdraw(struct turn *t, const struct commits *also)
 {
-	if (!VIOLATED("handover", t->job->acknowledging &&
-				      t->primary->in->semi_sync_source_status &&
-				      instance_is_replica(t->server->in)))
-		return true;
-	for (size_t i = 0; i < t->w->n; i++) {
-		const struct member *m = t->w->at[i];
-		const struct control_cluster_member *row = turn_member(t, m);
+	const struct instance *primary = t->primary->in, *in = t->server->in;
+	bool recorded = withdrawal_is_recorded(t->w, primary, in->key);
+	/*
+	 * Commits already lack replicas, and only the rebuild of this broken
+	 * one can end that. The record cannot shrink until then.
+	 */
+	bool is_repair = job_is_rebuild(t->job) && !could_acknowledge(t->job) &&
+			 turn_commits_wait(t);
+	uint64_t needed = is_repair ? 1 : server_durability(primary).acks;
 
-		if (m != t->server && row != NULL &&
-		    row->role == ROLE_REPLICA && world_is_fresh(t->w, m) &&
-		    server_excluded(t->c, m->in) == NULL &&
-		    has_received_all(t, m->in))
-			return true;
-	}
-	return turn_wait(t,
-	    "Waiting until another replica has received all transactions that "
-	    "%s may have acknowledged",
-	    t->name);
+	if (!primary->semi_sync_source_enabled && !recorded)
+		return true;
+	if (key_eq(in->source_key, primary->key) && !turn_disconnect(t))
+		return false;
+	if (VIOLATED("handover",
+		primary->semi_sync_source_status &&
+		    (also != NULL ||
+			(t->job->acknowledging && instance_is_replica(in))) &&
+		    count_copies(t, also, !is_repair) < needed))
+		return turn_wait(t,
+		    "Waiting until other semi-sync replicas have received all "
+		    "transactions that %s may have acknowledged",
+		    t->name);
+	return !VIOLATED("recorded", recorded && !is_repair) ||
+	       turn_wait(t,
+		   "Waiting until DurabilityPolicy no longer counts %s as a "
+		   "semi-sync replica",
+		   t->name);
 }
 
 /* ---- the interface ---- */
@@ -533,9 +596,13 @@ job_needs(const struct job_input *in, struct job_needs *out)
 		    in->job->kind != JOB_SWITCHOVER && !(flags & UNPROBED),
 		.probe_thoroughly = (flags & (SETTINGS | CHECKS)) != 0,
 		.probe_members = (flags & (REPLICAS | CHECKS)) != 0 };
-	if ((flags & (REPORTS | CHECKS)) == 0)
+	if ((flags & (REPORTS | CHECKS | CANDIDATE)) == 0)
 		return;
 	turn_open(&t, in, &scratch);
+	if (flags & CANDIDATE) {
+		out->report[REPORT_SERVER] = restart_candidate(&t);
+		return;
+	}
 	out->report[REPORT_SERVER] = in->job->server;
 	/* A primary that hangs must not delay the observation of a clone. */
 	if (rebuild && t.primary != NULL && world_is_fresh(t.w, t.primary))
@@ -603,9 +670,7 @@ job_blocks_commits(const struct job_input *in)
 		    server_durability(t.primary->in).acks &&
 		!alert_commit_is_stuck(t.primary)))
 		return false;
-	return VIOLATED("could_acknowledge",
-		   job->replicating && job->acknowledging && !job->damaged &&
-		       job->extra[0] == '\0') ||
+	return VIOLATED("could_acknowledge", could_acknowledge(job)) ||
 	       VIOLATED("donor_commits",
 		   strcmp(job->step, "copy") == 0 &&
 		       strcmp(job->other, turn_name(&t, t.record->primary)) ==

@@ -25,11 +25,29 @@ has_channel(const struct turn *t)
 		   record_has_role(t->c, in->source_key, ROLE_REPLICA));
 }
 
+/* DurabilityPolicy records a replica before it acknowledges again. */
+static bool
+awaits_record(const struct turn *t)
+{
+	const struct instance *in = t->server->in;
+
+	return ack_set_established(t->c, t->record->primary) != NULL &&
+	       in->semi_sync_replica_enabled &&
+	       key_eq(in->source_key, t->record->primary) &&
+	       !withdrawal_is_recorded(t->w, t->primary->in, in->key) &&
+	       !turn_commits_wait(t);
+}
+
 static void
 start_replication(struct turn *t)
 {
-	if (has_channel(t) && t->server->in->has_replication_credentials &&
-	    !sql_is_locked(t->server->in))
+	if (VIOLATED("record_first", awaits_record(t)))
+		turn_wait(t,
+		    "Waiting until DurabilityPolicy counts %s as a semi-sync "
+		    "replica again",
+		    t->name);
+	else if (has_channel(t) && t->server->in->has_replication_credentials &&
+		 !sql_is_locked(t->server->in))
 		turn_act(t, JOB_OPERATION, "start-replica", KEY_NONE);
 	else
 		turn_act(t, JOB_OPERATION, "rejoin", t->record->primary);
@@ -161,6 +179,22 @@ find_stranded(const struct turn *t)
 	return NULL;
 }
 
+/* A member that replicated before the rebuild, and now has an I/O error. */
+static const struct member *
+find_broken(const struct turn *t)
+{
+	for (size_t i = 0; i < t->w->n; i++) {
+		const struct member *m = t->w->at[i];
+
+		if (control_lists(t->job->done, turn_name(t, m->in->key)) &&
+		    world_is_fresh(t->w, m) &&
+		    m->in->io_state == THREAD_STOPPED &&
+		    m->in->last_io_error[0] != '\0')
+			return m;
+	}
+	return NULL;
+}
+
 /* A replica of the server, which would otherwise wait for its next retry. */
 static const struct member *
 find_disconnected(const struct turn *t)
@@ -179,14 +213,14 @@ find_disconnected(const struct turn *t)
 	return NULL;
 }
 
-/* The job has probed them in this step, so their state is after the restart. */
+/* Whether the reachable replicas of a source were probed in this step. */
 static bool
-has_probed_replicas(const struct turn *t)
+has_probed_replicas(const struct turn *t, struct key source)
 {
 	for (size_t i = 0; i < t->w->n; i++) {
 		const struct member *m = t->w->at[i];
 
-		if (key_eq(m->in->source_key, t->job->server) &&
+		if (key_eq(m->in->source_key, source) &&
 		    world_is_fresh(t->w, m) &&
 		    m->health.last_seen.us < t->job->step_began.us)
 			return false;
@@ -195,12 +229,36 @@ has_probed_replicas(const struct turn *t)
 }
 
 static void
+finish_rebuild(struct turn *t)
+{
+	const struct member *stranded = find_stranded(t);
+	const struct member *broken = find_broken(t);
+
+	if (VIOLATED("stranded", stranded != NULL))
+		turn_wait(t,
+		    "Waiting for %s to receive the transactions that are not "
+		    "in the binary logs of %s",
+		    turn_name(t, stranded->in->key), t->name);
+	else if (VIOLATED("others_replicate", broken != NULL))
+		turn_fail(t,
+		    "%s has stopped replicating during this job: %.500s. Check "
+		    "the cluster status",
+		    turn_name(t, broken->in->key), broken->in->last_io_error);
+	else if (VIOLATED("siblings_probed",
+		     !has_probed_replicas(t, t->record->primary)))
+		turn_wait(t, "Checking the other replicas");
+	else
+		turn_succeed(t);
+}
+
+static void
 finish_restart(struct turn *t)
 {
 	const struct member *replica = find_disconnected(t);
 	const struct job_result *last = &t->in->result;
 
-	if (VIOLATED("replicas_probed", !has_probed_replicas(t))) {
+	if (VIOLATED(
+		"replicas_probed", !has_probed_replicas(t, t->job->server))) {
 		turn_wait(t, "Checking the replicas of %s", t->name);
 	} else if (!VIOLATED("reconnect", replica != NULL)) {
 		restart_advance(t);
@@ -251,14 +309,8 @@ job_step_catch_up(struct turn *t)
 		turn_wait(t, "Waiting for %s to catch up", t->name);
 	} else if (!job_is_rebuild(t->job)) {
 		finish_restart(t);
-	} else if (VIOLATED("stranded", find_stranded(t) != NULL)) {
-		turn_wait(t,
-		    "Waiting for %s to receive the transactions that are not "
-		    "in "
-		    "the binary logs of %s",
-		    turn_name(t, find_stranded(t)->in->key), t->name);
 	} else {
-		turn_succeed(t);
+		finish_rebuild(t);
 	}
 }
 

@@ -323,6 +323,39 @@ turn_has_no_replicas(struct turn *t)
 	    turn_name(t, t->record->primary));
 }
 
+/* A source disconnects a replica when another with its identity connects. */
+static bool
+check_unique(struct turn *t)
+{
+	const struct instance *in = t->server->in;
+
+	for (size_t i = 0; i < t->w->n; i++) {
+		const struct member *m = t->w->at[i];
+		const char *name = turn_name(t, m->in->key);
+
+		if (m == t->server || m == t->primary ||
+		    turn_member(t, m) == NULL)
+			continue;
+		if (VIOLATED("unique_uuid",
+			in->server_uuid[0] != '\0' &&
+			    strcmp(in->server_uuid, m->in->server_uuid) == 0))
+			return turn_fail(t,
+			    "%s has the same server_uuid as %s, and would "
+			    "disconnect that replica. Stop %s, delete auto.cnf "
+			    "in its data directory, and start it",
+			    t->name, name, t->name);
+		if (VIOLATED(
+			"unique_id", in->server_id != 0 &&
+					 in->server_id == m->in->server_id))
+			return turn_fail(t,
+			    "%s has the same server_id as %s, and would "
+			    "disconnect that replica. Set an unused server_id "
+			    "in the my.cnf of %s, and restart it",
+			    t->name, name, t->name);
+	}
+	return true;
+}
+
 static bool
 check_server(struct turn *t)
 {
@@ -374,7 +407,7 @@ check_server(struct turn *t)
 		    "%s would have no replication credentials. Set "
 		    "MySQLReplicationUser and MySQLReplicationPassword",
 		    t->name);
-	return check_newcomer(t) && turn_has_no_replicas(t);
+	return check_unique(t) && check_newcomer(t) && turn_has_no_replicas(t);
 }
 
 /* ---- the method ---- */

@@ -98,6 +98,24 @@ is_to_acknowledge(const struct turn *t)
 		   t->primary->in->semi_sync_source_enabled);
 }
 
+/* The other members that replicate, separated by commas. */
+static const char *
+list_replicating(const struct turn *t)
+{
+	const char *list = "";
+
+	for (size_t i = 0; i < t->w->n; i++) {
+		const struct member *m = t->w->at[i];
+
+		if (m != t->server && world_is_fresh(t->w, m) &&
+		    instance_is_running(m->in) &&
+		    strlen(list) + KEY_TEXT_MAX < feature_long_max(t->c))
+			list = arena_printf(
+			    t->a, "%s,%s", turn_name(t, m->in->key), list);
+	}
+	return list;
+}
+
 void
 job_step_check_rebuild(struct turn *t)
 {
@@ -116,6 +134,7 @@ job_step_check_rebuild(struct turn *t)
 		return;
 	warn_of_changes(t);
 	job->attempt = 1;
+	job->done = list_replicating(t);
 	job->epoch = t->record->epoch;
 	job->identity = t->in->report[REPORT_SERVER].identity;
 	job->other = turn_name(t, t->in->report[REPORT_DONOR].key);
@@ -181,7 +200,7 @@ job_step_compare(struct turn *t)
 		turn_enter(t, "fence");
 		return;
 	}
-	if (!turn_handed_over(t))
+	if (!turn_withdraw(t, NULL))
 		return;
 	extra = rebuild_extra(t);
 	if (extra == NULL || strlen(extra) > feature_long_max(t->c)) {

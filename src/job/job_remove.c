@@ -8,27 +8,13 @@
 
 #include <inttypes.h>
 
-#include "control/ack_set.h"
 #include "job/job_turn.h"
 #include "plan/rules/durability.h"
-
-#define DISCONNECT "disconnect-replica"
-/* The time that a dump thread gets to end, before and after its KILL. */
-#define DUMP_THREAD_ENDS DUR_S(3)
 
 static bool
 is_reachable(const struct turn *t)
 {
 	return t->server != NULL && world_is_fresh(t->w, t->server);
-}
-
-/* Whether the server is reachable, and one of its replication threads runs. */
-static bool
-has_running_thread(const struct turn *t)
-{
-	return is_reachable(t) &&
-	       (t->server->in->io_state > THREAD_STOPPED ||
-		   t->server->in->sql_state > THREAD_STOPPED);
 }
 
 /* ---- checks ---- */
@@ -87,7 +73,7 @@ check_risks(struct turn *t)
 		"its removal"))
 		return false;
 	if (VIOLATED("remove_last",
-		has_running_thread(t) && !has_other_replica(t)) &&
+		turn_is_replicating(t) && !has_other_replica(t)) &&
 	    !refuse_risk(t, "is the last working replica, and no failover is "
 			    "possible without it"))
 		return false;
@@ -149,7 +135,7 @@ job_step_check_removal(struct turn *t)
 		    "several channels. Detach it by hand, and run forget",
 		    t->name);
 	} else if (check_risks(t)) {
-		job->replicating = has_running_thread(t);
+		job->replicating = turn_is_replicating(t);
 		job->acknowledging = in->semi_sync_replica_enabled ||
 				     in->semi_sync_replica_status;
 		/* Incomplete data stays marked if the removal is canceled. */
@@ -189,119 +175,54 @@ find_listing_source(const struct turn *t)
 	return NULL;
 }
 
-/* The primary may list an unreachable semi-sync replica under another name. */
-static bool
-may_have_unlisted_thread(const struct turn *t)
-{
-	return !is_reachable(t) && t->job->acknowledging &&
-	       key_eq(t->server->in->source_key, t->record->primary) &&
-	       t->primary->in->semi_sync_source_clients >
-		   turn_other_acknowledgers(t, t->server);
-}
-
-static void
-refuse_connected(struct turn *t, const struct member *source)
-{
-	turn_fail(t,
-	    "%s is still connected to %s as a replica. Stop the server or its "
-	    "replication, and repeat the command",
-	    t->name, turn_name(t, source->in->key));
-}
-
 void
 job_step_disconnect(struct turn *t)
 {
-	const struct job_result *last = &t->in->result;
-	const struct job_result *kill = turn_result(t, DISCONNECT);
-	bool killed = kill != NULL && kill->err.code == ERR_NONE;
-	wall_t since = last->what != NULL ? last->at : t->job->step_began;
 	const struct member *source = find_listing_source(t);
+	struct commits logged;
 	char position[COORD_TEXT_MAX];
 
-	if (!may_continue(t))
+	if (!may_continue(t) || !turn_disconnect(t))
 		return;
-	if (source == NULL && kill == NULL && may_have_unlisted_thread(t))
-		source = t->primary;
-	if (has_running_thread(t)) {
-		turn_act(t, JOB_OPERATION, "stop-replica", KEY_NONE);
-	} else if (!VIOLATED("remove_listed", source != NULL)) {
-		t->job->target =
-		    history_text(history_committed(t->primary->in, t->a), t->a);
-		t->job->history = arena_strdup(
-		    t->a, coord_text(&t->primary->in->self_coord, position));
-		turn_enter(t, "hand-over");
-	} else if (source != t->primary ||
-		   wall_sub(source->health.last_attempted, since).us <
-		       DUMP_THREAD_ENDS.us) {
+	if (source != NULL && source != t->primary) {
 		turn_wait(t, "Waiting for the dump thread of %s on %s to end",
 		    t->name, turn_name(t, source->in->key));
-	} else if (killed) {
-		refuse_connected(t, source);
-	} else {
-		t->out->subject = source->in->key;
-		turn_act(t, JOB_OPERATION, DISCONNECT, t->job->server);
+		return;
 	}
+	logged = commits_logged(t->primary->in, t->a);
+	t->job->target = history_text(logged.history, t->a);
+	t->job->history =
+	    arena_strdup(t->a, coord_text(&logged.position, position));
+	turn_enter(t, "hand-over");
 }
 
-/* Whether a replica has what the primary had when the server disconnected. */
-static bool
-has_received_target(const struct turn *t, const struct instance *in)
-{
-	struct coord position;
-
-	if (coord_parse(&position, t->job->history, t->a, NULL) == ERR_NONE &&
-	    position_coverage(&in->read_coord, &position) == COVERAGE_FULL)
-		return true;
-	return t->job->target[0] != '\0' &&
-	       history_contains(history_received(in, t->a),
-		   history_parse(t->job->target, t->a));
-}
-
-/* The last probe of an unreachable server does not show all that it received.
+/*
+ * The last probe of an unreachable server does not show all that it received,
+ * so the others need what the primary had when the server disconnected.
  */
 void
 job_step_hand_over(struct turn *t)
 {
-	uint64_t copies = 0;
+	struct commits logged = { .history = { .kind = HISTORY_WITHOUT_GTID } };
 
-	if (!may_continue(t) || !turn_handed_over(t))
-		return;
-	for (size_t i = 0; i < t->w->n; i++) {
-		const struct member *m = t->w->at[i];
-
-		copies += m != t->server && world_is_fresh(t->w, m) &&
-			  turn_acknowledges(t, m) &&
-			  server_excluded(t->c, m->in) == NULL &&
-			  has_received_target(t, m->in);
-	}
-	if (!VIOLATED("remove_copies",
-		t->primary->in->semi_sync_source_status &&
-		    copies < server_durability(t->primary->in).acks))
+	if (coord_parse(&logged.position, t->job->history, t->a, NULL) !=
+	    ERR_NONE)
+		logged.position = (struct coord){ .file = "" };
+	if (t->job->target[0] != '\0')
+		logged.history = history_parse(t->job->target, t->a);
+	if (may_continue(t) && turn_withdraw(t, &logged))
 		turn_enter(t, "reset");
 }
 
-/* A recorded semi-sync replica without a source would block a failover. */
 void
 job_step_reset(struct turn *t)
 {
-	const struct control_ack_set *set =
-	    ack_set_of(t->c, t->record->primary);
-	bool recorded = VIOLATED("remove_recorded",
-	    set != NULL && ack_list_has(set->members, t->job->server));
-
 	if (!may_continue(t))
 		return;
-	if (VIOLATED("remove_restarted", has_running_thread(t))) {
+	if (VIOLATED("remove_restarted", turn_is_replicating(t))) {
 		turn_enter(t, "disconnect");
-	} else if (recorded && is_reachable(t) &&
-		   t->server->in->semi_sync_replica_enabled) {
-		turn_act(
-		    t, JOB_OPERATION, "disable-semi-sync-replica", KEY_NONE);
-	} else if (recorded) {
-		turn_wait(t,
-		    "Waiting until DurabilityPolicy no longer counts %s as a "
-		    "semi-sync replica",
-		    t->name);
+	} else if (!turn_withdraw(t, NULL)) {
+		return;
 	} else if (!is_reachable(t)) {
 		turn_enter(t, "forget");
 	} else if (!t->server->in->read_only) {
@@ -341,7 +262,10 @@ job_step_forget(struct turn *t)
 	if (is_reachable(t) && instance_is_replica(t->server->in))
 		turn_enter(t, "disconnect");
 	else if (VIOLATED("remove_reconnected", source != NULL))
-		refuse_connected(t, source);
+		turn_fail(t,
+		    "%s is still connected to %s as a replica. Stop the server "
+		    "or its replication, and repeat the command",
+		    t->name, turn_name(t, source->in->key));
 	else
 		turn_act(t, JOB_FORGET, "forget", KEY_NONE);
 }

@@ -21,9 +21,16 @@
 	"Set read_only=1 in the my.cnf of every server, and then use --force"
 /* A policy that has not settled by then does not delay the switchover. */
 #define SETTLING_LIMIT DUR_S(15)
-#define DEPARTURE_LIMIT DUR_S(3)
+/* A candidate that is still loading its buffer pool by then is promoted. */
+#define WARM_UP_LIMIT DUR_S(600)
 /* A server still answers for a moment after RESTART. */
 #define SHUTDOWN_TIME DUR_S(5)
+
+static bool
+is_value(const char *value, const char *expected)
+{
+	return value != NULL && strcmp(value, expected) == 0;
+}
 
 /* ---- the switchover ---- */
 
@@ -52,6 +59,16 @@ static struct key
 named_candidate(const struct turn *t)
 {
 	return t->job->named ? key_of_text(t->job->other, t->a) : KEY_NONE;
+}
+
+struct key
+restart_candidate(const struct turn *t)
+{
+	struct err ignored = ERR_INIT;
+
+	if (t->record->recovery != 0 || t->primary != t->server)
+		return KEY_NONE;
+	return plan_switchover(t, named_candidate(t), true, true, &ignored);
 }
 
 /*
@@ -186,6 +203,26 @@ is_policy_settling(const struct turn *t)
 	return false;
 }
 
+/*
+ * A restarted server reads from disk until it has reloaded its buffer pool. A
+ * state that cannot be read does not delay the switchover.
+ */
+static bool
+is_warming_up(const struct turn *t, struct key candidate)
+{
+	const struct job_report *r = &t->in->report[REPORT_SERVER];
+	dur_t waited = wall_sub(t->w->now, t->job->step_began);
+
+	if (t->job->kind != JOB_ROLLING_RESTART ||
+	    VIOLATED("warm_up_limit",
+		waited.us >= WARM_UP_LIMIT.us ||
+		    waited.us >= t->in->policy.step_limit.us / 2))
+		return false;
+	/* The next report is that of a candidate that has just changed. */
+	return !key_eq(r->key, candidate) ||
+	       VIOLATED("buffer_pool", is_value(r->loading_buffer_pool, "1"));
+}
+
 void
 job_step_switchover(struct turn *t)
 {
@@ -210,6 +247,12 @@ job_step_switchover(struct turn *t)
 		if (is_policy_settling(t))
 			turn_wait(t, "Waiting until the replicas acknowledge "
 				     "commits (DurabilityPolicy)");
+		else if (command != NULL && is_warming_up(t, candidate))
+			turn_wait(t,
+			    "Waiting until %s has reloaded its buffer pool. To "
+			    "skip that, run there: SET GLOBAL "
+			    "innodb_buffer_pool_load_abort = ON",
+			    turn_name(t, candidate));
 		else if (command != NULL)
 			turn_act(t, JOB_TAKEOVER, command, candidate);
 		else if (t->job->kind == JOB_SWITCHOVER || err.code == ERR_BUSY)
@@ -418,12 +461,6 @@ check_restartable(struct turn *t, const struct member *m)
 	return turn_can_spare(t, m) && can_spare_later(t, m);
 }
 
-static bool
-is_value(const char *value, const char *expected)
-{
-	return value != NULL && strcmp(value, expected) == 0;
-}
-
 /*
  * Whatever would write to a restarted server. All causes are named at once,
  * because force accepts all of them.
@@ -600,32 +637,12 @@ job_step_check_restart(struct turn *t)
 	turn_enter(t, "drain");
 }
 
-/*
- * A failover would wait for a restarting server that the last probe of the
- * primary lists. An idle primary is slow to notice that a replica has left.
- */
-static bool
-is_primary_still_counting(const struct turn *t)
-{
-	const struct job_result *stop = turn_result(t, "stop-replica");
-	const struct control_ack_set *set =
-	    ack_set_established(t->c, t->record->primary);
-	bool listed = set != NULL && ack_list_has(set->members, t->job->server);
-
-	for (size_t i = 0; i < t->primary->in->replicas.n; i++)
-		listed = listed ||
-			 key_eq(t->primary->in->replicas.at[i], t->job->server);
-	return listed && stop != NULL &&
-	       wall_sub(t->w->now, stop->at).us < DEPARTURE_LIMIT.us;
-}
-
 /* A running SQL thread could open a temporary table after the last check. */
 static bool
 must_stop_first(const struct turn *t)
 {
-	return turn_acknowledges(t, t->server) ||
-	       (t->server->in->sql_state == THREAD_RUNNING &&
-		   sql_logs_temporary_tables(t->primary->in));
+	return t->server->in->sql_state == THREAD_RUNNING &&
+	       sql_logs_temporary_tables(t->primary->in);
 }
 
 void
@@ -648,12 +665,7 @@ job_step_drain(struct turn *t)
 	} else if (must_stop_first(t)) {
 		if (turn_can_spare(t, t->server))
 			turn_act(t, JOB_OPERATION, "stop-replica", KEY_NONE);
-	} else if (VIOLATED("departed", is_primary_still_counting(t))) {
-		turn_wait(t,
-		    "Waiting until the primary no longer counts %s as a "
-		    "replica",
-		    t->name);
-	} else if (turn_handed_over(t)) {
+	} else if (turn_withdraw(t, NULL)) {
 		t->job->booted = server_booted(t->server);
 		t->job->hold = HOLD_RESTARTING;
 		turn_enter(t, "restart");

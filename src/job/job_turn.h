@@ -5,7 +5,7 @@
 
 #include "job/job.h"
 #include "authority/mutant.h"
-#include "topology/position/compare.h"
+#include "job/withdrawal.h"
 
 /* A safety check, which the mutation test can switch off by its name. */
 #define VIOLATED(name, condition) ((condition) && !MUTATED(name))
@@ -20,6 +20,8 @@ enum step_flags {
 	SETTINGS = 1 << 6,
 	FINISHES = 1 << 7,
 	UNPROBED = 1 << 8,
+	RETURNS = 1 << 9,
+	CANDIDATE = 1 << 10,
 };
 
 struct turn {
@@ -104,12 +106,18 @@ bool turn_reachable(struct turn *t);
 bool turn_has_report(struct turn *t, unsigned which);
 /* Commits have enough acknowledging replicas without that server. */
 bool turn_can_spare(struct turn *t, const struct member *m);
-/* Another replica has received what the stopped server may have acknowledged.
+/* The server's replication is stopped, and the primary no longer counts it. */
+bool turn_disconnect(struct turn *t);
+/*
+ * The server is out of service, as withdrawal.h defines it. Other replicas must
+ * have what it has received, and "also" unless that is NULL.
  */
-bool turn_handed_over(struct turn *t);
+bool turn_withdraw(struct turn *t, const struct commits *also);
 /* The topology account has a global privilege; needs a full report. */
 bool turn_has_privilege(struct turn *t, unsigned which, const char *privilege);
 
+/* Whether the server is reachable, and one of its replication threads runs. */
+bool turn_is_replicating(const struct turn *t);
 /* Whether a member counts towards the acknowledgements of the primary. */
 bool turn_acknowledges(const struct turn *t, const struct member *m);
 uint64_t turn_other_acknowledgers(const struct turn *t, const struct member *m);
@@ -145,6 +153,8 @@ const char *auto_doubt(const struct turn *t, const char *text,
 
 /* ---- job_restart.c ---- */
 
+/* The replica that the switchover would promote now; or KEY_NONE. */
+struct key restart_candidate(const struct turn *t);
 /* The next server of a rolling restart that is not in "done"; or NULL. */
 const struct member *restart_next(const struct turn *t, const char *done);
 /* The servers that have restarted so far, separated by commas. */

@@ -17,4 +17,6 @@ src_recovery_librecovery_a_SOURCES += \
 	%D%/job_restart.c \
 	%D%/job_show.c \
 	%D%/job_steps.def \
-	%D%/job_turn.h
+	%D%/job_turn.h \
+	%D%/withdrawal.c \
+	%D%/withdrawal.h

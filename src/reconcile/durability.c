@@ -76,7 +76,7 @@ durability_observe(const struct durability_facts *f)
 	for (size_t i = 0; i < f->replicas; i++) {
 		const struct durability_replica *r = &f->replica[i];
 
-		if (!r->recorded &&
+		if (!r->recorded && !r->withdrawn &&
 		    (r->acknowledges || (r->enabled && r->direct) ||
 			(r->enabled && r->listed && !r->reachable)))
 			return with_replica(DURABILITY_ADD, r);
@@ -219,7 +219,8 @@ strengthen_record(const struct durability_facts *f, const struct census *c)
 /*
  * A replica leaves the set when the primary has no semi-sync connection from
  * it, and the others have all earlier commits. A replica that is only stopped
- * stays: it does not block a failover, and can be started at any time.
+ * stays: it does not block a failover, and can be started at any time. One that
+ * a job has stopped leaves, because it is about to be shut down or erased.
  */
 static struct durability_step
 shrink(const struct durability_facts *f, const struct census *c)
@@ -230,12 +231,14 @@ shrink(const struct durability_facts *f, const struct census *c)
 		return nothing;
 	for (size_t i = 0; i < f->replicas; i++) {
 		const struct durability_replica *r = &f->replica[i];
-		bool connected = f->clients > c->acknowledging ||
-				 (r->listed && !r->reachable);
+		bool connected =
+		    !r->withdrawn && (f->clients > c->acknowledging ||
+					 (r->listed && !r->reachable));
 
 		if (!r->recorded || r->locked || r->acknowledges ||
 		    is_awaited(f, c, r) ||
-		    (r->direct && ((r->allowed && !r->unwanted) || r->enabled)))
+		    (r->direct && !r->withdrawn &&
+			((r->allowed && !r->unwanted) || r->enabled)))
 			continue;
 		if (MUTATED("keep_connected"))
 			connected = false;

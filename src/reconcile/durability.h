@@ -29,9 +29,11 @@ struct durability_replica {
 	bool suitable;	   /* healthy enough to be given semi-sync */
 	bool allowed;	   /* by the data center rule */
 	bool unwanted;	   /* by its settings, such as a delay */
-	bool may_rejoin;   /* left behind, read-only and not diverged */
-	bool locked;	   /* an operation is changing it */
-	bool operable;	   /* an operation can be started on it now */
+	bool withdrawn;	 /* stopped by a job, which will not start it unrecorded
+			  */
+	bool may_rejoin; /* left behind, read-only and not diverged */
+	bool locked;	 /* an operation is changing it */
+	bool operable;	 /* an operation can be started on it now */
 	bool disconnected; /* its connection was ended during this outage */
 	bool lingering;	   /* its connection is not about to end by itself */
 	bool caught_up;	   /* it has all that was committed at "confirmed" */

@@ -16,6 +16,7 @@
 #include "control/feature.h"
 #include "control/job.h"
 #include "job/evacuation.h"
+#include "job/withdrawal.h"
 #include "plan/rules/down.h"
 #include "plan/rules/durability.h"
 #include "plan/sql.h"
@@ -89,6 +90,8 @@ add_known(struct survey *v, const struct subject *s)
 		.unwanted = spared || durability_is_unwanted(p->w, s->in) ||
 			    server_has_reused_gtids(p->c, s->key) ||
 			    s->row->divergence > DIVERGENCE_NONE,
+		.withdrawn =
+		    direct && withdrawal_is_in_force(p->w, v->primary, s->in),
 		.may_rejoin = s->seen && suitable && subject_left_behind(s) &&
 			      s->in->read_only &&
 			      s->row->divergence <= DIVERGENCE_NONE,
@@ -199,9 +202,9 @@ situation_of(const struct survey *v)
 	for (size_t i = 0; i < f->replicas; i++) {
 		const struct durability_replica *r = &f->replica[i];
 
-		d = digest_num(d, r->unwanted * 16U + r->recorded * 8U +
-				      r->reachable * 4U + r->listed * 2U +
-				      r->acknowledges);
+		d = digest_num(d, r->withdrawn * 32U + r->unwanted * 16U +
+				      r->recorded * 8U + r->reachable * 4U +
+				      r->listed * 2U + r->acknowledges);
 	}
 	return d;
 }
@@ -491,6 +494,8 @@ why_removed(const struct survey *v, const struct durability_replica *r)
 		return ": the replica is being evacuated";
 	if (server_is_held_for(v->p->c, r->key, JOB_REMOVE_REPLICA))
 		return ": the replica is being removed from the cluster";
+	if (r->withdrawn)
+		return ": a job is taking the replica out of service";
 	if (!r->reachable)
 		return ": the replica is unreachable";
 	if (!r->direct)

@@ -82,6 +82,7 @@ make_stopped_replica(struct fixture *f)
 	make_replica(f, D);
 	f->in[D].io_state = f->in[D].sql_state = THREAD_STOPPED;
 	f->in[D].retrieved_gtid_set = UUID_A ":6";
+	f->in[D].read_coord.pos += 100;
 	f->job.acknowledging = true;
 }
 
@@ -608,6 +609,13 @@ for_switchover(struct fixture *f)
 	f->job.server = f->in[A].key;
 }
 
+static void
+before_promotion(struct fixture *f)
+{
+	for_restart(f);
+	f->job.server = f->in[A].key;
+}
+
 struct situation {
 	const char *name, *step;
 	void (*prepare)(struct fixture *f);
@@ -656,6 +664,8 @@ static const struct situation situations[] = {
 	    "If it does not, restart it or cancel the job" },
 	{ "refused", "attach", after_failed_start, decide, "start-replica" },
 	{ "restarted", "catch-up", for_restart, decide, "step check" },
+	{ "promotion", "switchover", before_promotion, decide,
+	    "graceful-master-takeover-auto" },
 	{ "addition", "check", for_addition, decide, "step fence" },
 	{ "removal", "check", for_removal, decide, "step drain" },
 	{ "removal_drain", "drain", for_removal, decide, "step disconnect" },

@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The facts by which a replica is taken out of service; see withdrawal.h. */
+#include "config.h"
+
+#include "job/withdrawal.h"
+
+#include "control/ack_set.h"
+#include "job/job_turn.h"
+#include "plan/rules/durability.h"
+
+struct commits
+commits_logged(const struct instance *primary, struct arena *a)
+{
+	return (struct commits){ primary->self_coord,
+		history_committed(primary, a) };
+}
+
+struct commits
+commits_received(const struct control *c, const struct instance *replica,
+    const struct instance *primary, struct arena *a)
+{
+	struct history own = history_received(replica, a);
+	struct history executed = history_executed(primary, a);
+	struct commits commits = { .position = { .file = "" } };
+
+	/* The last probe of the primary does not show all that it has sent. */
+	commits.history = history_union(history_common(own, executed, a),
+	    history_of_origin(own, server_identity(primary, a), a), a);
+	/* Its GTIDs beyond those of the primary are from a former history. */
+	if (server_has_reused_gtids(c, replica->key) &&
+	    history_lacks(executed, commits.history))
+		return commits_logged(primary, a);
+	if (key_eq(replica->source_key, primary->key))
+		commits.position = replica->read_coord;
+	return commits;
+}
+
+/* GTIDs count too, because the position of an idle replica can be outdated. */
+bool
+commits_are_on(
+    struct commits wanted, const struct instance *replica, struct arena *a)
+{
+	if (position_coverage(&replica->read_coord, &wanted.position) ==
+	    COVERAGE_FULL)
+		return true;
+	if (wanted.history.kind == HISTORY_WITHOUT_GTID)
+		return coord_is_none(&wanted.position);
+	return history_contains(history_received(replica, a), wanted.history);
+}
+
+bool
+withdrawal_has_stale_client(
+    const struct world *w, const struct instance *primary)
+{
+	return primary->semi_sync_source_clients >
+	       durability_count_others(w, primary, KEY_NONE);
+}
+
+bool
+withdrawal_is_recorded(
+    const struct world *w, const struct instance *primary, struct key replica)
+{
+	const struct control_ack_set *set =
+	    ack_set_of(w->control, primary->key);
+
+	return set != NULL && ack_list_has(set->members, replica);
+}
+
+bool
+withdrawal_is_in_force(const struct world *w, const struct instance *primary,
+    const struct instance *replica)
+{
+	const struct control_cluster_record *record;
+	const struct control_job *job;
+	const struct job_step *step;
+
+	if (replica->io_state != THREAD_STOPPED ||
+	    server_hold(w->control, replica->key) == HOLD_NONE)
+		return false;
+	record = record_of(w->control, primary->key);
+	job = job_of_cluster(w->control, record->id, JOB_RUNNING);
+	step = job != NULL ? job_step_of(job) : NULL;
+	return step != NULL && !(step->flags & RETURNS) &&
+	       key_eq(job->server, replica->key) &&
+	       durability_count_others(w, primary, replica->key) >=
+		   server_durability(primary).acks;
+}
