@@ -119,12 +119,22 @@ rules_of(const struct failure *f)
 		.durability_policy = c->rules.durability != DURABILITY_OFF,
 		.semi_sync_exact = c->enforce_exact_semi_sync_replicas,
 		.semi_sync_enough = c->recover_locked_semi_sync_primary,
-		.delay = DUR_MS(c->failover_delay_milliseconds),
+		.delay = failure_delay(f).length,
+		.delay_key = failure_delay(f).key,
 		.brake = { c->failover_brake_limit,
 		    DUR_S(c->failover_brake_window_seconds) },
 		.limit = { c->recovery_period_max_failovers,
 		    DUR_S(c->recovery_period_block_seconds) },
 	};
+}
+
+struct outage_delay
+failure_delay(const struct failure *f)
+{
+	const struct config *c = f->config->config;
+
+	return outage_delay(f->m != NULL ? &f->m->health : NULL,
+	    c->failover_delay_milliseconds, c->failover_crash_delay_milliseconds);
 }
 
 /* A stalled primary has a limit of its own, and an intermediate source has none. */
@@ -139,8 +149,7 @@ failure_delay_left(const struct failure *f, wall_t now)
 	if (f->m->health.unavailable_since.us == 0 &&
 	    f->an->facts.sight != SIGHT_GONE)
 		return DUR_ZERO;
-	return outage_delay_left(&f->m->health,
-	    DUR_MS(f->config->config->failover_delay_milliseconds), now);
+	return outage_delay_left(&f->m->health, failure_delay(f).length, now);
 }
 
 bool

@@ -7,6 +7,7 @@
 #define ORC_ACTORS_FAILURE_H
 
 #include "actors/discovery/cluster.h"
+#include "analysis/outage.h"
 #include "actors/discovery/cluster_watch.h"
 #include "actors/state/control.h"
 #include "control/record.h"
@@ -57,7 +58,9 @@ struct world;
 const char *failure_overrides(struct failure *f, struct ctx *ctx, struct plan *p,
     const struct plan_request *r, const struct world *w);
 
-/* The time until FailoverDelayMilliseconds allows its failover; zero: it does. */
+/* The failover delay for the way in which it has failed. */
+struct outage_delay failure_delay(const struct failure *f);
+/* The time until that delay allows its failover; zero: it does. */
 dur_t failure_delay_left(const struct failure *f, wall_t now);
 
 /* Whether the filters allow its automatic failover as a primary. */

@@ -147,6 +147,7 @@ judge(void *arg, enum analysis_code code, struct judgement *j)
 	}
 	failure_judge_confirmed(&o->failure, o->ctx, code, j);
 	/* The delay postpones a failover, but does not prevent it. */
+	o->f.delay_key = failure_delay(&o->failure).key;
 	o->f.delay_left = failure_delay_left(&o->failure, act_wall(o->ctx));
 	open = judgement_open(j, GATE_DELAY);
 	if (o->failure.an->facts.sight == SIGHT_UNSEEN) {
@@ -245,9 +246,11 @@ open_topology(struct outlook *o, struct ctx *ctx,
 		.alias = alias,
 		.account = arena_printf(
 		    &o->f.arena, "'%s'@'%%'", config->mysql_topology_user),
-		.noticed =
-		    DUR_US(NOTICED.us +
-			   DUR_MS(config->failover_delay_milliseconds).us),
+		.noticed = DUR_US(
+		    NOTICED.us + outage_delay(NULL,
+				     config->failover_delay_milliseconds,
+				     config->failover_crash_delay_milliseconds)
+				     .length.us),
 		.patience = time_to_notice_hang(config, w->control),
 		.judge = judge,
 		.judge_arg = o });

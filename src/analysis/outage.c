@@ -22,6 +22,28 @@
 #define FREQUENT_POLL DUR_S(1)
 #define LONG_DELAY DUR_S(1)
 
+struct outage_delay
+outage_delay(const struct health *h, unsigned silence_ms, int crash_ms)
+{
+	struct outage_delay silence = { DUR_MS(silence_ms),
+		"FailoverDelayMilliseconds" };
+	struct outage_delay crash = { DUR_MS(crash_ms),
+		"FailoverCrashDelayMilliseconds" };
+
+	if (crash_ms < 0)
+		return silence;
+	if (h == NULL || (h->failures > 0 && h->dial_failure == DIAL_REFUSED))
+		return crash;
+	if (h->failures == 0 || h->dial_failure == DIAL_NO_ROUTE ||
+	    (h->error_code == ERR_TIMEOUT && !h->refused))
+		return silence;
+	/*
+	 * The connection has broken, and the next attempt will show why. Or the
+	 * server has crashed, and is slow to answer while it starts.
+	 */
+	return crash.length.us > silence.length.us ? crash : silence;
+}
+
 dur_t
 outage_length(const struct health *h, wall_t now)
 {

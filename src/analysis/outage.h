@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The timing of a failover under FailoverDelayMilliseconds. Pure.
+ * The timing of a failover under the failover delays. Pure.
  *
  * An outage starts when the first unanswered statement is sent, or when a
  * connection is refused. The server failed before that moment, so an outage is
@@ -10,6 +10,19 @@
 #define ORC_ANALYSIS_OUTAGE_H
 
 #include "topology/cluster.h"
+
+struct outage_delay {
+	dur_t length;
+	const char *key; /* of the configuration */
+};
+
+/*
+ * The delay for the kind of failure that the probes show, or for a crash if h
+ * is NULL. The arguments are FailoverDelayMilliseconds and
+ * FailoverCrashDelayMilliseconds.
+ */
+struct outage_delay
+outage_delay(const struct health *h, unsigned silence_ms, int crash_ms);
 
 /* Zero if the server is available. */
 dur_t outage_length(const struct health *h, wall_t now);

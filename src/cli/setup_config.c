@@ -395,16 +395,55 @@ add_seeds(struct setup *s)
 	}
 }
 
+/* The servers with lossless semi-sync; 0 unless the primary is one of them. */
+static size_t
+count_lossless(struct setup *s)
+{
+	size_t lossless = 0;
+
+	if (s->primary == NULL || !setup_is_lossless(s, s->primary))
+		return 0;
+	for (size_t i = 0; i < s->servers; i++)
+		lossless += setup_is_lossless(s, &s->server[i]);
+	return lossless;
+}
+
+/*
+ * Without semi-sync, a failover can lose commits that a restart of the primary
+ * keeps. A FailoverDelayMilliseconds of the file goes on covering crashes too.
+ */
+static void
+add_failover_delays(struct setup *s)
+{
+	const json_t *crash =
+	    setup_cluster_value(s, CFG_failover_crash_delay_milliseconds);
+	bool has_one_delay =
+	    crash == NULL &&
+	    setup_cluster_value(s, CFG_failover_delay_milliseconds) != NULL;
+	bool is_lossless = count_lossless(s) > 1;
+
+	recommend(s, CFG_failover_delay_milliseconds, "2000",
+	    "tolerate a freeze of 2 seconds");
+	if (has_one_delay)
+		return;
+	if (is_lossless && json_integer_value(crash) > 0)
+		text_line(&s->warnings,
+		    "With semi-sync, a crashed primary can be replaced at once "
+		    "without a loss. Set FailoverCrashDelayMilliseconds to 0 "
+		    "in %s",
+		    s->file);
+	recommend(s, CFG_failover_crash_delay_milliseconds,
+	    is_lossless ? "0" : "20000",
+	    is_lossless ? "replace a crashed primary at once"
+			: "without semi-sync, await a restart");
+}
+
 static void
 add_durability(struct setup *s)
 {
 	const char *obstacle = NULL;
-	size_t lossless = 0;
 
-	for (size_t i = 0; i < s->servers; i++)
-		lossless += setup_is_lossless(s, &s->server[i]);
-	if (lossless < DURABLE_SERVERS_MIN || s->primary == NULL ||
-	    !setup_is_lossless(s, s->primary))
+	if (count_lossless(s) < DURABLE_SERVERS_MIN)
 		obstacle = "it needs 3 servers with the semi-sync of step 2";
 	else if (json_is_true(
 		     value_of(s, CFG_enforce_exact_semi_sync_replicas)) ||
@@ -539,6 +578,7 @@ setup_configuration(struct setup *s)
 	for (size_t i = 0; i < MEM_COUNT(recommended); i++)
 		recommend(s, recommended[i].key, recommended[i].json,
 		    recommended[i].why);
+	add_failover_delays(s);
 	add_durability(s);
 	setup_advise_data_centers(s);
 	add_rebuild(s);

@@ -72,6 +72,7 @@ static const struct range {
 	{ CFG_durability_acknowledgements, 1, 32, false },
 	{ CFG_mysql_topology_max_allowed_packet, -1, INT_MAX, false },
 	{ CFG_mysql_orchestrator_max_allowed_packet, -1, INT_MAX, false },
+	{ CFG_failover_crash_delay_milliseconds, -1, 3600000, false },
 	{ CFG_mysql_connect_timeout_seconds, 1, INT_MAX, true },
 	{ CFG_mysql_discovery_read_timeout_seconds, 1, INT_MAX, true },
 	{ CFG_mysql_topology_read_timeout_seconds, 1, INT_MAX, true },

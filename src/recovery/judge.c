@@ -155,8 +155,8 @@ of_delay(const struct judge_case *c, enum recovery_kind kind, struct arena *a)
 	if (c->delay_left.us == 0 || !recovery_kind_promotes(kind))
 		return NULL;
 	return arena_printf(a, "waiting until %s:%u has been unavailable for "
-	    "%lld ms (FailoverDelayMilliseconds)", c->failed.host,
-	    c->failed.port, (long long)(c->rules.delay.us / 1000));
+	    "%lld ms (%s)", c->failed.host, c->failed.port,
+	    (long long)(c->rules.delay.us / 1000), c->rules.delay_key);
 }
 
 static const char *

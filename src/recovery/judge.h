@@ -52,7 +52,8 @@ struct judge_rules {
 	bool durability_policy;	  /* DurabilityPolicy is not off */
 	bool semi_sync_exact;	  /* EnforceExactSemiSyncReplicas */
 	bool semi_sync_enough;	  /* RecoverLockedSemiSyncMaster */
-	dur_t delay;		  /* FailoverDelayMilliseconds */
+	dur_t delay;		  /* the failover delay for this failure */
+	const char *delay_key;	  /* its configuration key */
 	dur_t reopen_delay;	  /* ReopenDelaySeconds */
 	struct brake brake;
 	struct failover_limit limit;

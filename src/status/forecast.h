@@ -91,6 +91,7 @@ struct forecast {
 	dur_t backlog;		   /* the part of that in which servers catch up */
 	struct key slowest;	   /* of those servers */
 	dur_t delay_left; /* of the failover delay, if the primary has failed */
+	const char *delay_key; /* the configuration key of that delay */
 	bool checked;	 /* a server has had a readiness check */
 	bool checks_pending; /* a candidate has not had one */
 	dur_t check_age; /* of the oldest one */

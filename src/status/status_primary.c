@@ -276,8 +276,9 @@ check_unreachable(struct status *s)
 			? arena_printf(&s->f->arena,
 			      "; if its replicas confirm the failure, it is "
 			      "failed over in %.1f s "
-			      "(FailoverDelayMilliseconds)",
-			      (double)s->f->delay_left.us / 1e6)
+			      "(%s)",
+			      (double)s->f->delay_left.us / 1e6,
+			      s->f->delay_key)
 			: "");
 		if (facts != NULL && facts->sight == SIGHT_REFUSED &&
 		    facts->failing > 0 && facts->listening == 0)
@@ -300,9 +301,8 @@ check_unreachable(struct status *s)
 		    "another node, and relocate any remaining replicas there";
 	else if (obstacle == NULL && s->f->delay_left.us > 0)
 		outlook = arena_printf(&s->f->arena,
-		    "; it is failed over in %.1f s unless it returns "
-		    "(FailoverDelayMilliseconds)",
-		    (double)s->f->delay_left.us / 1e6);
+		    "; it is failed over in %.1f s unless it returns (%s)",
+		    (double)s->f->delay_left.us / 1e6, s->f->delay_key);
 	else if (is_recovery_running(s) || obstacle == NULL)
 		outlook = arena_printf(&s->f->arena,
 		    "; a failover is running or about to start%s",

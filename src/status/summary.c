@@ -101,7 +101,8 @@ find_wait(struct summary *sum, const struct status *s)
 		sum->wait = reason->message;
 	} else if (s->f->delay_left.us > 0) {
 		sum->wait_code = "failover-delay";
-		sum->wait = "FailoverDelayMilliseconds has not passed";
+		sum->wait = arena_printf(
+		    &s->f->arena, "%s has not passed", s->f->delay_key);
 	} else {
 		sum->wait_code = "confirmation";
 		sum->wait = "the failure is being confirmed";

@@ -86,4 +86,13 @@ Topology::wait_for('the replica to reconnect', sub {
 	$t->sql($r->{new}, "SELECT id FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%'");
 }, 30);
 is(scalar @{ $d->get('/api/audit-recovery') }, 1, 'a restart within the delay causes no failover');
+
+$t->sql($r->{new}, 'SET GLOBAL read_only = 0');
+$d->get("/api/set-cluster-policy/$new/FailoverCrashDelayMilliseconds=0");
+$d->await_probes($new, 2);
+$t->kill($r->{new});
+my $killed = time;
+ok(eval { Topology::wait_for('a recovery', sub { @{ $d->get('/api/audit-recovery') } > 1 }, 20) },
+    'with a crash delay of 0, a crash does not wait for the delay of a hang') or diag($d->log);
+note(sprintf 'the recovery began after %.2f s', time - $killed);
 done_testing();

@@ -108,6 +108,8 @@ is($configuration->{MySQLTopologyPassword}, $password, 'a password stays text');
 is_deeply([ @{$configuration}{qw(AutoRejoinOldPrimary AuditToBackendDB PrometheusPerServerMetrics
     RecoveryPeriodMaxFailovers DurabilityPolicy AutoRebuild)} ], [ (JSON::PP::true) x 3, 3, undef, undef ],
     'stock servers get the recommended keys, but no durability policy and no rebuilds');
+is("@{$configuration}{qw(FailoverDelayMilliseconds FailoverCrashDelayMilliseconds)}", '2000 20000',
+    'and wait for the restart of a crashed primary');
 
 # Returns the file after a run on the given one.
 sub updated {

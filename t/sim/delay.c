@@ -10,6 +10,7 @@
 
 #define DELAY(ms) \
 	"\"InstancePollSeconds\": 5, \"FailoverDelayMilliseconds\": " #ms ","
+#define CRASH_DELAY(ms) "\"FailoverCrashDelayMilliseconds\": " #ms ","
 #define MARIADB_11 "11.8.2-MariaDB"
 
 /* The scenarios that depend on the phase of the polls run with several. */
@@ -71,6 +72,35 @@ crash(struct scene *s)
 	stage_run(s->st, phase);
 	scene_kill(s->a);
 	expect_failover(s, DUR_S(3), DUR_S(1));
+}
+
+/* Without a heartbeat, the next poll finds the crash. */
+static void
+crash_unwatched(struct scene *s)
+{
+	stage_run(s->st, phase);
+	scene_kill(s->a);
+	expect_failover(s, DUR_S(3), DUR_S(6));
+}
+
+static void
+crash_without_delay(struct scene *s)
+{
+	stage_run(s->st, phase);
+	scene_kill(s->a);
+	expect_failover(s, DUR_ZERO, DUR_S(1));
+}
+
+/* The delay for a crash counts from the start of the hang. */
+static void
+hang_then_crash(struct scene *s)
+{
+	stage_run(s->st, phase);
+	model_freeze(s->a);
+	scene_run(s, 2);
+	s->a->frozen.us = 0;
+	scene_kill(s->a);
+	expect_failover(s, DUR_S(4), DUR_S(1));
 }
 
 static void
@@ -233,6 +263,24 @@ main(void)
 		{ "and after a long one", long_hang, "", DELAY(30000), true },
 		{ "a crash waits for the delay too", crash, "", DELAY(3000),
 		    false },
+		{ "a crash delay of 0 replaces a crashed primary at once",
+		    crash_without_delay, "", DELAY(30000) CRASH_DELAY(0),
+		    true },
+		{ "and leaves the delay of a hang", long_hang, "",
+		    DELAY(30000) CRASH_DELAY(0), true },
+		{ "a longer crash delay applies to a crash", crash, "",
+		    DELAY(500) CRASH_DELAY(3000), false },
+		{ "but not to a hang", short_hang, "",
+		    DELAY(500) CRASH_DELAY(30000), false },
+		{ "it needs no heartbeat", crash_unwatched, "",
+		    DELAY(0) CRASH_DELAY(3000), false },
+		{ "a restart within it is no failure", restart_within_delay, "",
+		    DELAY(0) CRASH_DELAY(3000), false },
+		{ "also if the server then answers slowly",
+		    slow_return_within_delay, "", DELAY(500) CRASH_DELAY(15000),
+		    false },
+		{ "both delays count from the first failure", hang_then_crash,
+		    "", DELAY(30000) CRASH_DELAY(6000), false },
 		{ "a restart within the delay is no failure",
 		    restart_within_delay, "", DELAY(3000), false },
 		{ "also if the server answers slowly at first",

@@ -134,31 +134,43 @@ is_primary(const struct inst *in, const struct control *c)
 		   : m->role == ROLE_PRIMARY;
 }
 
-/* Returns the failover delay of this server, and sets the heartbeat period. */
+/*
+ * Returns FailoverDelayMilliseconds if it applies to this server. Sets the
+ * heartbeat period, and the delay for the failure that the last probe has
+ * shown.
+ */
 static dur_t
 read_policy(struct inst *in, struct ctx *ctx)
 {
 	const struct instance *raw = in->told.raw;
 	const struct control_shared *control;
 	const struct config_shared *c;
-	dur_t delay;
+	dur_t silence, current;
 
+	in->heartbeat.delay = DUR_ZERO;
 	if (!in->arg.probe || raw == NULL ||
 	    (raw->read_only && instance_is_replica(raw)))
 		return DUR_ZERO;
 	c = cluster_config_ref(ctx, instance_filed_key(in));
-	delay = DUR_MS(c->config->failover_delay_milliseconds);
+	silence = DUR_MS(c->config->failover_delay_milliseconds);
+	current =
+	    outage_delay(&in->health, c->config->failover_delay_milliseconds,
+		c->config->failover_crash_delay_milliseconds)
+		.length;
 	shared_unref(c);
-	if (delay.us == 0)
+	if (silence.us == 0 && current.us == 0)
 		return DUR_ZERO;
 	control = control_shared_ref(ctx);
-	in->heartbeat.period = outage_heartbeat_period(delay,
-	    DUR_S(in->config->config->instance_poll_seconds),
-	    control_count(control->control, CONTROL_cluster_record));
-	if (!is_primary(in, control->control))
-		delay = DUR_ZERO;
+	in->heartbeat.period =
+	    outage_heartbeat_period(silence.us != 0 ? silence : current,
+		DUR_S(in->config->config->instance_poll_seconds),
+		control_count(control->control, CONTROL_cluster_record));
+	if (is_primary(in, control->control))
+		in->heartbeat.delay = current;
+	else
+		silence = DUR_ZERO;
 	shared_unref(control);
-	return delay;
+	return silence;
 }
 
 /*
@@ -168,11 +180,13 @@ read_policy(struct inst *in, struct ctx *ctx)
 static void
 arm_for_failed(struct inst *in, struct ctx *ctx)
 {
-	dur_t delay = in->health.failover_delay;
-	dur_t left = { delay.us -
+	dur_t left = { in->heartbeat.delay.us -
 		       outage_length(&in->health, act_wall(ctx)).us };
-	dur_t pause =
-	    in->health.error_code == ERR_TIMEOUT ? SLOT : in->heartbeat.period;
+	/* A broken connection does not show which delay applies. */
+	bool at_once =
+	    in->health.error_code == ERR_TIMEOUT ||
+	    (in->health.failures == 1 && in->health.dial_failure == DIAL_OTHER);
+	dur_t pause = at_once ? SLOT : in->heartbeat.period;
 
 	if (in->health.unavailable_since.us != 0 && left.us > 0)
 		in->slow = act_after(ctx, shorter(left, pause), probe_slow);
@@ -185,12 +199,12 @@ arm(struct inst *in, struct ctx *ctx)
 	mono_t due = in->heartbeat.sent, poll = in->next_poll;
 
 	act_cancel(ctx, &in->slow);
-	if (delay.us == 0)
-		return;
 	if (in->health.failures > 0) {
 		arm_for_failed(in, ctx);
 		return;
 	}
+	if (delay.us == 0)
+		return;
 	if (in->heartbeat.serial != 0) {
 		due = mono_add(due, heartbeat_limit(in));
 	} else {

@@ -152,6 +152,7 @@ struct inst {
 		uint32_t serial; /* of the unanswered one; 0: none */
 		mono_t sent;	 /* the last one, or the last probe */
 		dur_t period;
+		dur_t delay;	 /* the failover delay for its failure, if any */
 		dur_t latency;	 /* the recent peak */
 		bool awaited;	 /* by the probe that is running */
 		bool scheduled;	 /* that probe is a scheduled poll */

@@ -233,7 +233,7 @@ static dur_t
 delay_of(const struct failure *f)
 {
 	return f->an->facts.primary || f->an->facts.co_primary ?
-	    DUR_MS(f->config->config->failover_delay_milliseconds) : DUR_ZERO;
+	    failure_delay(f).length : DUR_ZERO;
 }
 
 static uint64_t
