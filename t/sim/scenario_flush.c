@@ -117,6 +117,13 @@ semi_sync_candidate_restarts(struct scene *s)
 	scene_run(s, 60);
 	EXPECT(s, s->b->read_only && s->c->read_only);
 	EXPECT(s, stage_logged(s->st, "b:3306 restarted during a catch-up") > 0);
+	/* Once c has caught up with the primary, b blocks no failover. */
+	scene_restart(s, s->a, false);
+	s->c->lag_s = 0;
+	scene_run(s, 120);
+	scene_kill(s->a);
+	scene_run(s, 60);
+	EXPECT(s, s->b->read_only && !s->c->read_only);
 }
 
 /* The rollback cannot reach the server, so the reconciler has to. */

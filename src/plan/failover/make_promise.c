@@ -88,11 +88,21 @@ promise_may_have_acknowledged(const struct failover *f, const struct member *r)
 		-DUR_S(1).us;
 }
 
-/* A replica purges what it has applied, so even a synced relay log is no help. */
+/*
+ * A replica purges what it has applied, so even a synced relay log is no help. A
+ * later probe of the primary shows those commits, for promise_check_loss().
+ */
+static bool
+lost_while_relaxed(const struct failover *f, const struct member *r)
+{
+	return relaxed_flush_restarted(f->m->w->control, r) &&
+	    restarted_after_source(r, f->old);
+}
+
 const char *
 promise_restart_loss(const struct failover *f, const struct member *r)
 {
-	if (relaxed_flush_restarted(f->m->w->control, r))
+	if (lost_while_relaxed(f, r))
 		return "restarted during a catch-up with relaxed flush settings";
 	return relay_log_lost_at_restart(r, f->old) ?
 	    relay_log_loss_text(r->in) : NULL;
@@ -434,7 +444,7 @@ promise_accounts_for(const struct failover *f, const struct succession *s,
 		return is_asked(f, s, i);
 	/* A server that was left behind is recorded before it has rejoined. */
 	return r != NULL && world_is_fresh(f->m->w, r) &&
-	    !relaxed_flush_restarted(f->m->w->control, r) &&
+	    !lost_while_relaxed(f, r) &&
 	    (is_had(f, s, r) || record_is_left_behind(f->m->w->control, key));
 }
 
@@ -590,14 +600,16 @@ check_below(const struct failover *f, const struct heirs *h)
 /*
  * check_ackers() covers the replicas that were connected at the last probe. After a
  * restart of the primary, that list omits those that had acknowledged before.
+ * A replica that restarted while it was relaxed never fetches them again.
  */
 static bool
 discarded_earlier_commits(const struct failover *f, const struct member *r)
 {
 	const char *loss = f->m->p->loss;
 
-	return loss != NULL && loss[0] != '\0' && f->old->in->replicas.n == 0 &&
-	    promise_restart_loss(f, r) != NULL;
+	return loss != NULL && loss[0] != '\0' &&
+	    ((f->old->in->replicas.n == 0 && relay_log_lost_at_restart(r, f->old)) ||
+		relaxed_flush_restarted(f->m->w->control, r));
 }
 
 /* Whether t has executed every transaction that the stopped replica r has received. */

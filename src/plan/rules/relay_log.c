@@ -164,6 +164,13 @@ relay_log_loss_text(const struct instance *in)
 }
 
 bool
+restarted_after_source(const struct member *replica, const struct member *source)
+{
+	return wall_sub(source->health.last_seen, server_booted(replica)).us <
+	       UPTIME_ERROR.us;
+}
+
+bool
 relay_log_lost_at_restart(
     const struct member *replica, const struct member *source)
 {
@@ -171,8 +178,7 @@ relay_log_lost_at_restart(
 
 	return !survives_crash(in) && in->source_server_id == 0 &&
 	       key_eq(in->source_key, source->in->key) &&
-	       wall_sub(source->health.last_seen, server_booted(replica)).us <
-		   UPTIME_ERROR.us;
+	       restarted_after_source(replica, source);
 }
 
 /* Most of these texts come with the number of any fatal error. */

@@ -52,6 +52,10 @@ bool relay_log_needs_receiver(const struct instance *in);
 const struct instance *
 relay_log_discarded(const struct instance *in, struct arena *a);
 
+/* Whether the replica may have restarted after its source was last seen. */
+bool restarted_after_source(
+    const struct member *replica, const struct member *source);
+
 /*
  * Whether the replica restarted after its source was last seen, may have lost
  * received transactions in that, and has not connected to the source since. A
