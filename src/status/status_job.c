@@ -172,8 +172,13 @@ status_check_held(struct status *s, const struct status_member *member)
 bool
 status_job_explains(const struct status *s, const struct forecast_concern *c)
 {
-	return c->what == CONCERN_STOPPED && !key_is_none(c->server) &&
+	const struct member *m = c->what == CONCERN_STOPPED
+				     ? world_find(s->c.world, c->server)
+				     : NULL;
+
+	return m != NULL &&
 	       (server_hold(s->c.world->control, c->server) != HOLD_NONE ||
+		   server_incomplete(s->c.world->control, m->in) != NULL ||
 		   server_has_reused_gtids(s->c.world->control, c->server));
 }
 

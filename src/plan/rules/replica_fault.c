@@ -73,7 +73,8 @@ replica_fault(const struct world *w, const struct member *m, struct arena *a)
 		      !f.source_down && !f.purged &&
 		      !(f.last_copy && relay_log_is_stranded(in)) &&
 		      !in->is_detached_source &&
-		      server_hold(w->control, in->key) == HOLD_NONE;
+		      server_hold(w->control, in->key) == HOLD_NONE &&
+		      server_incomplete(w->control, in) == NULL;
 	f.start_helps = f.may_start &&
 			(f.applier <= APPLIER_STOPPED ||
 			    relay_log_needs_refetch(w, in)) &&
