@@ -115,8 +115,11 @@ static bool
 fails_for_restart(struct lane *l)
 {
 	const struct run_server *s = run_server(l->run, l->server);
+	bool accepted = l->state == LANE_STEP &&
+			lane_step(l)->number == RESTORE_ACCEPTS_RESTART;
 
-	if (!relaxed_flush_restarted(l->run->world->control, &s->now) &&
+	if ((accepted ||
+		!relaxed_flush_restarted(l->run->world->control, &s->now)) &&
 	    !server_restarted(&s->now, server_booted(&s->was)))
 		return false;
 	lane_fail(l, ERR_INVALID, "it " RELAXED_FLUSH_RESTARTED);

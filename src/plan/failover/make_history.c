@@ -12,6 +12,7 @@
 #include "control/relaxed_flush.h"
 #include "control/record.h"
 #include "plan/failover/make_failover.h"
+#include "plan/rules/catch_up.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/relay_log.h"
 #include "topology/position/compare.h"
@@ -96,7 +97,8 @@ failover_why_incomparable(const struct failover *f, const struct member *r)
 	if (server_has_reused_gtids(c, r->in->key) &&
 	    !failover_accepts_diverged(f))
 		return server_excluded(c, r->in);
-	if (relaxed_flush_restarted(c, r))
+	if (relaxed_flush_restarted(c, r) &&
+	    !(f->m->r->force && catch_up_last_resort(f->m->w, f->old) == r))
 		return RELAXED_FLUSH_RESTARTED;
 	if (has_obsolete_gtids(f, r))
 		return "has not received anything since the binary logs of the "

@@ -67,11 +67,19 @@ is_relaxed(const struct making *m, const struct member *server)
 void
 make_end_relaxing(struct making *m, const struct member *server)
 {
+	bool accepted =
+	    m->r->force && catch_up_last_resort(m->w,
+			       world_find(m->w, m->r->server)) == server;
+
+	if (accepted)
+		plan_warn(m->p, "%s " RELAXED_FLUSH_RESTARTED,
+		    make_name(m, server->in->key));
 	if (is_relaxed(m, server))
 		make_step(
 		    m, (struct step){ .verb = DO_RESTORE_FLUSH,
 			   .server = make_server(m, server),
 			   .to = PLAN_NOBODY,
+			   .number = accepted ? RESTORE_ACCEPTS_RESTART : 0,
 			   .limit = make_patience(m, server),
 			   .why = "what it has applied must survive a crash" });
 }

@@ -7,7 +7,10 @@
 #include <string.h>
 
 #include "control/feature.h"
+#include "control/job.h"
+#include "control/relaxed_flush.h"
 #include "plan/sql.h"
+#include "topology/position/compare.h"
 
 /* A shorter catch-up is not worth the risk of a rebuild. */
 #define RELAX_FROM DUR_S(1)
@@ -134,4 +137,33 @@ catch_up_precedes_acknowledging(const struct instance *in)
 {
 	return !in->using_oracle_gtid &&
 	       (!in->using_mariadb_gtid || in->sync_relay_log == 1);
+}
+
+/* The tables of such a server are consistent. Only its binary log may differ. */
+const struct member *
+catch_up_last_resort(const struct world *w, const struct member *primary)
+{
+	const struct member *best = NULL;
+	struct arena a;
+
+	if (primary == NULL || world_is_fresh(w, primary))
+		return NULL;
+	arena_init(&a);
+	for (size_t i = 0; i < w->n; i++) {
+		const struct member *r = w->at[i];
+
+		if (!key_eq(r->in->source_key, primary->in->key) ||
+		    !world_is_fresh(w, r) || r->in->clone_running ||
+		    server_hold(w->control, r->in->key) != HOLD_NONE)
+			continue;
+		if (!relaxed_flush_restarted(w->control, r)) {
+			best = NULL;
+			break;
+		}
+		if (best == NULL || history_lacks(history_received(best->in, &a),
+					history_received(r->in, &a)))
+			best = r;
+	}
+	arena_fini(&a);
+	return best;
 }

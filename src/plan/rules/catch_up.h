@@ -41,4 +41,14 @@ dur_t catch_up_time(
  */
 bool catch_up_precedes_acknowledging(const struct instance *in);
 
+/*
+ * If the primary is unreachable, and each of its reachable replicas has restarted
+ * while it was relaxed: the one that a forced failover accepts. Otherwise NULL.
+ */
+const struct member *
+catch_up_last_resort(const struct world *w, const struct member *primary);
+
+/* The number of a RESTORE_FLUSH step that accepts such a restart. */
+enum { RESTORE_ACCEPTS_RESTART = 1 };
+
 #endif

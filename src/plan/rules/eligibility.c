@@ -11,6 +11,7 @@
 #include "control/feature.h"
 #include "control/job.h"
 #include "plan/make.h"
+#include "plan/rules/catch_up.h"
 #include "plan/rules/relay_log.h"
 #include "plan/sql.h"
 #include "topology/position/history.h"
@@ -75,10 +76,12 @@ eligibility_obstacle(
 	const struct recover_policy *policy = &s->w->policy->recover;
 	const struct instance *in = c->server->in, *old;
 	int64_t lag_max = policy->lag_max.us / 1000000;
+	bool last_resort =
+	    s->force && catch_up_last_resort(s->w, s->old) == c->server;
 	const char *why;
 
 	/* It cannot work as a primary. */
-	if ((why = server_incomplete(control, in)) != NULL)
+	if (!last_resort && (why = server_incomplete(control, in)) != NULL)
 		return why;
 	if (instance_is_binlog_server(in))
 		return "is a binlog server";
@@ -91,13 +94,13 @@ eligibility_obstacle(
 	if (override == OVERRIDE_JOBS)
 		return NULL;
 
-	if ((why = server_out_of_service(control, in)) != NULL)
+	if (!last_resort && (why = server_out_of_service(control, in)) != NULL)
 		return why;
 	if (override == OVERRIDE_STATE)
 		return NULL;
 
 	/* It would lack transactions, or could not serve them. */
-	if (!s->accepts_diverged &&
+	if (!s->accepts_diverged && !last_resort &&
 	    (why = server_excluded(control, in)) != NULL)
 		return why;
 	if (s->relay == NULL && !in->log_replica_updates && any_logs(s))
