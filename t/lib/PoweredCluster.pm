@@ -85,6 +85,14 @@ sub power_on {
 	return;
 }
 
+# MySQL stops after a clone. From now on, no server stays off.
+# The rebuild hook of MariaDB starts its server itself.
+sub supervise {
+	my ($self) = @_;
+	return if $self->{supervisor} || $self->{flavour} ne 'mysql';
+	return $self->SUPER::supervise;
+}
+
 # ---- the ledger ----
 
 sub start_clients {

@@ -151,6 +151,100 @@ sub replica_after_failover {
 	return;
 }
 
+sub is_relaxed { my ($c, $name) = @_; return $c->topology->sql($name, 'SELECT @@sync_binlog') == 0 }
+
+# Cuts the power of a, and returns the first replica that the failover relaxes.
+sub begin_catch_up {
+	my ($c, $flavour) = @_;
+	my $t = $c->topology;
+	# It takes time only on a replica. MariaDB applies four at once.
+	my $slow = sprintf 'INSERT INTO trial.written VALUES (-%%d, IF(@@global.server_id = %d, 0, SLEEP(%f)))',
+	    scalar $t->sql('a', 'SELECT @@server_id'), $flavour eq 'mysql' ? 0.01 : 0.04;
+	if ($flavour eq 'mariadb') {
+		$t->sql('a', "GRANT SUPER ON *.* TO $Topology::USER");
+		$t->wait_applied('a', $_) for qw(b c);
+		$c->restart_daemon;    # a connection keeps its global privileges
+		$c->await_evidence;
+	}
+	stop_appliers($c);
+	$t->sql('a', join '; ', 'SET binlog_format = STATEMENT', map { sprintf $slow, $_ } 1 .. 500);
+	$c->await_rows;
+	$t->sql($_, $t->words($_)->{start} . ' SQL_THREAD') for qw(b c);
+	$c->power_off('a');
+	return Topology::wait_for('a relaxed replica', sub { first { is_relaxed($c, $_) } qw(b c) });
+}
+
+sub is_refused_or_complete {
+	my ($c) = @_;
+	my $refusal = qr/Recovery failed: (.*(?:only copy|no replica can replace).*)/;
+	Topology::wait_for('a decision', sub { $c->daemon->log =~ $refusal || $c->primaries > 1 });
+	return is(scalar $c->lost_rows(($c->primaries)[-1]), 0, 'the failover keeps every row') if $c->primaries > 1;
+	return pass('the failover is refused: ' . ($c->daemon->log =~ $refusal)[0]);
+}
+
+sub run_last_resort {
+	my ($c) = @_;
+	my ($command) = Topology::wait_for('a last resort',
+	    sub { ($c->daemon->client('status') =~ /Last resort: orchestrator-client (.*)/)[0] });
+	return note("$command: ", $c->daemon->client(split q{ }, $command));
+}
+
+sub rebuild_as_advised {
+	my ($c) = @_;
+	my $t = $c->topology;
+	Topology::wait_for('a writable server', sub { grep { !$t->sql($_, 'SELECT @@read_only') } qw(a b c) });
+	$c->supervise;
+	$c->daemon->settle;
+	my @servers = $c->daemon->client('status') =~ /Replace its data: orchestrator-client -c rebuild -i (\S+)/g;
+	ok(scalar @servers, "the status advises a rebuild of @servers");
+	run_last_resort($c) if @servers == 2;    # no replica is left to acknowledge commits
+	$c->await_rows;
+	for my $server (@servers) {
+		my $job = $c->await($c->request('rebuild/' . $server =~ tr{:}{/}r));
+		is($job->{State}, 'succeeded', "the rebuild of $server succeeds") or diag($job->{Summary});
+	}
+	return;
+}
+
+sub candidate_during_catch_up {
+	my ($c, $flavour) = @_;
+	my $relaxed = begin_catch_up($c, $flavour);
+	$c->power_off($relaxed);
+	$c->power_on($relaxed);
+	is_refused_or_complete($c);
+	$c->power_on('a');
+	return rebuild_as_advised($c);
+}
+
+# MariaDB with sync_relay_log=1 relaxes both replicas.
+sub restart_replicas_during_catch_up {
+	my ($c, $flavour, $sync) = @_;
+	begin_catch_up($c, $flavour);
+	Topology::wait_for('both to be relaxed', sub { is_relaxed($c, 'b') && is_relaxed($c, 'c') })
+	    if $flavour eq 'mariadb' && $sync eq '1';
+	$c->power_off(qw(b c daemon));
+	$c->power_on(qw(b c daemon));
+	return is_refused_or_complete($c);
+}
+
+sub site_during_catch_up {
+	my ($c, @variant) = @_;
+	restart_replicas_during_catch_up($c, @variant);
+	$c->power_on('a');
+	return rebuild_as_advised($c);
+}
+
+# The operator accepts the loss, so this cluster is not checked any further.
+sub site_during_catch_up_without_primary {
+	my ($c, @variant) = @_;
+	restart_replicas_during_catch_up($c, @variant);
+	run_last_resort($c) if $c->primaries == 1;
+	my @writable = grep { !$c->topology->sql($_, 'SELECT @@read_only') } qw(b c);
+	is(scalar @writable, 1, 'the command of the status gives one writable server');
+	diag($c->daemon->client('status')) if @writable != 1;
+	return $c->{accepts_loss} = 1;
+}
+
 my @SCENARIOS = (
 	replica => \&replica,
 	primary => \&primary,
@@ -162,14 +256,17 @@ my @SCENARIOS = (
 	'site-without-primary' => \&site_without_primary,
 	'site-without-primary-after-set-global' => \&site_without_primary_after_set_global,
 	'replica-after-failover' => \&replica_after_failover,
+	'candidate-during-catch-up' => \&candidate_during_catch_up,
+	'site-during-catch-up' => \&site_during_catch_up,
+	'site-during-catch-up-without-primary' => \&site_during_catch_up_without_primary,
 );
 
 sub check_healed {
 	my ($c) = @_;
-	$c->supervise;    # MySQL stops after a clone
+	$c->supervise;
 	$c->await_healthy;
 	my $primary = $c->await_rows;
-	pass("the cluster heals unattended, with $primary as its primary");
+	pass("the cluster heals, with $primary as its primary");
 	$c->stop_clients;
 	is(scalar $c->lost_rows($primary), 0, 'none of ' . $c->acknowledged . ' acknowledged rows is lost');
 	is(scalar $c->split_brain_rows, 0, 'only one server acknowledges commits at a time');
@@ -184,7 +281,8 @@ sub run_scenario {
 	plan skip_all => $why if $why;
 	$net = Net->new;
 	my $c = PoweredCluster->new($flavour, $net, servers => $sync eq '1' ? { sync_relay_log => 1 } : {});
-	eval { $c->start_clients; $scenario->($c, $flavour, $sync); check_healed($c); 1 } or fail($@);
+	eval { $c->start_clients; $scenario->($c, $flavour, $sync); check_healed($c) if !$c->{accepts_loss}; 1 }
+	    or fail($@);
 	return if Test::More->builder->is_passing;
 	diag(Topology::tail($c->daemon->dir . '/log', 60));
 	diag("$_:\n", Topology::tail($c->topology->node($_)->{log}, 25)) for qw(a b c);
