@@ -73,7 +73,7 @@ struct applier {
 	bool runs_ddl;	       /* which waits for every user of its table */
 	bool waits_for_row;
 	bool detached_holder; /* prepared XA locks rows without a session */
-	bool works; /* a parallel worker, which may be the holder, is busy */
+	bool works;    /* a parallel worker, which may be the holder, is busy */
 	bool pausable; /* it has MariaDB's workers; see pauses_workers() */
 };
 
@@ -90,8 +90,8 @@ number(const struct rows *r, const char *column)
 }
 
 /*
- * MariaDB pauses its workers for as long as FLUSH TABLES WITH READ LOCK waits for
- * that lock. No thread of the applier shows that.
+ * MariaDB pauses its workers for as long as FLUSH TABLES WITH READ LOCK waits
+ * for that lock. No thread of the applier shows that.
  */
 static bool
 pauses_workers(const struct rows *r)

@@ -42,9 +42,9 @@ struct attempt {
 	bool obsolete; /* the running operation began in an earlier epoch */
 	unsigned enablings; /* of semi-sync, since it last acknowledged */
 	wall_t reconnected; /* to the primary that had started at this time */
-	wall_t refetched;   /* its relay log, when it had started at this time */
-	bool disconnected;  /* its dump thread was ended during this outage */
-	wall_t retired;	    /* when that was done after it was forgotten */
+	wall_t refetched;  /* its relay log, when it had started at this time */
+	bool disconnected; /* its dump thread was ended during this outage */
+	wall_t retired;	   /* when that was done after it was forgotten */
 	enum purpose purpose;
 	wall_t began;
 	wall_t rejoin_began; /* the last automatic rejoin */

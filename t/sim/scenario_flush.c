@@ -116,7 +116,8 @@ semi_sync_candidate_restarts(struct scene *s)
 	stage_restart(s->st, DUR_S(1));
 	scene_run(s, 60);
 	EXPECT(s, s->b->read_only && s->c->read_only);
-	EXPECT(s, stage_logged(s->st, "b:3306 restarted during a catch-up") > 0);
+	EXPECT(
+	    s, stage_logged(s->st, "b:3306 restarted during a catch-up") > 0);
 	/* Once c has caught up with the primary, b blocks no failover. */
 	scene_restart(s, s->a, false);
 	s->c->lag_s = 0;

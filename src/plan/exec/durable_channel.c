@@ -9,7 +9,7 @@
 #include "plan/sql.h"
 
 /* A value of 1 may be that of a concurrent block, which restores it. */
-#define RESTORE                                                 \
+#define RESTORE                                                    \
 	"IF m <> 1 THEN SET GLOBAL sync_master_info = m; END IF; " \
 	"IF r <> 1 THEN SET GLOBAL sync_relay_log_info = r; END IF; "
 
@@ -19,12 +19,12 @@
  * names a relay log that CHANGE MASTER has deleted. The variables need the same
  * privilege as that statement.
  */
-#define BEGIN_FLUSHING                                                \
-	"BEGIN NOT ATOMIC "                                           \
-	"DECLARE m BIGINT DEFAULT @@global.sync_master_info; "        \
-	"DECLARE r BIGINT DEFAULT @@global.sync_relay_log_info; "     \
-	"DECLARE EXIT HANDLER FOR SQLEXCEPTION "                      \
-	"BEGIN " RESTORE "RESIGNAL; END; "                            \
+#define BEGIN_FLUSHING                                            \
+	"BEGIN NOT ATOMIC "                                       \
+	"DECLARE m BIGINT DEFAULT @@global.sync_master_info; "    \
+	"DECLARE r BIGINT DEFAULT @@global.sync_relay_log_info; " \
+	"DECLARE EXIT HANDLER FOR SQLEXCEPTION "                  \
+	"BEGIN " RESTORE "RESIGNAL; END; "                        \
 	"SET GLOBAL sync_master_info = 1, GLOBAL sync_relay_log_info = 1;\n"
 #define END_FLUSHING RESTORE "END"
 

@@ -267,8 +267,8 @@ check_not_alone(const struct failover *f, const struct control_ack_set *set)
 /* Replicas that may have acknowledged, and cannot be asked. */
 struct missing {
 	uint64_t count;
-	const char *example;   /* one that may still have its relay log */
-	uint64_t discarded;    /* those that may have lost it in a restart */
+	const char *example; /* one that may still have its relay log */
+	uint64_t discarded;  /* those that may have lost it in a restart */
 	const struct member *restarted; /* one of those */
 };
 

@@ -68,8 +68,8 @@ void
 make_end_relaxing(struct making *m, const struct member *server)
 {
 	bool accepted =
-	    m->r->force && catch_up_last_resort(m->w,
-			       world_find(m->w, m->r->server)) == server;
+	    m->r->force && catch_up_last_resort(
+			       m->w, world_find(m->w, m->r->server)) == server;
 
 	if (accepted)
 		plan_warn(m->p, "%s " RELAXED_FLUSH_RESTARTED,

@@ -139,7 +139,8 @@ catch_up_precedes_acknowledging(const struct instance *in)
 	       (!in->using_mariadb_gtid || in->sync_relay_log == 1);
 }
 
-/* The tables of such a server are consistent. Only its binary log may differ. */
+/* The tables of such a server are consistent. Only its binary log may differ.
+ */
 const struct member *
 catch_up_last_resort(const struct world *w, const struct member *primary)
 {
@@ -160,8 +161,9 @@ catch_up_last_resort(const struct world *w, const struct member *primary)
 			best = NULL;
 			break;
 		}
-		if (best == NULL || history_lacks(history_received(best->in, &a),
-					history_received(r->in, &a)))
+		if (best == NULL ||
+		    history_lacks(history_received(best->in, &a),
+			history_received(r->in, &a)))
 			best = r;
 	}
 	arena_fini(&a);

@@ -42,8 +42,9 @@ dur_t catch_up_time(
 bool catch_up_precedes_acknowledging(const struct instance *in);
 
 /*
- * If the primary is unreachable, and each of its reachable replicas has restarted
- * while it was relaxed: the one that a forced failover accepts. Otherwise NULL.
+ * If the primary is unreachable, and each of its reachable replicas has
+ * restarted while it was relaxed: the one that a forced failover accepts.
+ * Otherwise NULL.
  */
 const struct member *
 catch_up_last_resort(const struct world *w, const struct member *primary);

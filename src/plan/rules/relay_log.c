@@ -164,7 +164,8 @@ relay_log_loss_text(const struct instance *in)
 }
 
 bool
-restarted_after_source(const struct member *replica, const struct member *source)
+restarted_after_source(
+    const struct member *replica, const struct member *source)
 {
 	return wall_sub(source->health.last_seen, server_booted(replica)).us <
 	       UPTIME_ERROR.us;
@@ -193,7 +194,8 @@ is_unreadable(const struct instance *in)
 		"Found invalid event in binary log" };
 
 	for (size_t i = 0; !in->sql_running && i < MEM_COUNT(errors); i++)
-		if (strncmp(in->last_sql_error, errors[i], strlen(errors[i])) == 0)
+		if (strncmp(in->last_sql_error, errors[i], strlen(errors[i])) ==
+		    0)
 			return true;
 	return false;
 }

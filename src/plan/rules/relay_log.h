@@ -75,8 +75,8 @@ const char *relay_log_loss_text(const struct instance *in);
 void relay_log_track_sync(struct instance *now, const struct instance *before);
 
 /*
- * MySQL with auto-positioning: whether the SQL thread cannot read the relay log,
- * as after a power cut, and the source can send those transactions again.
+ * MySQL with auto-positioning: whether the SQL thread cannot read the relay
+ * log, as after a power cut, and the source can send those transactions again.
  */
 bool relay_log_needs_refetch(const struct world *w, const struct instance *in);
 

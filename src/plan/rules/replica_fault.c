@@ -75,9 +75,9 @@ replica_fault(const struct world *w, const struct member *m, struct arena *a)
 		      !in->is_detached_source &&
 		      server_hold(w->control, in->key) == HOLD_NONE &&
 		      server_incomplete(w->control, in) == NULL;
-	f.start_helps = f.may_start &&
-			(f.applier <= APPLIER_STOPPED ||
-			    relay_log_needs_refetch(w, in)) &&
-			(f.io == IO_OK || f.io == IO_STOPPED);
+	f.start_helps =
+	    f.may_start &&
+	    (f.applier <= APPLIER_STOPPED || relay_log_needs_refetch(w, in)) &&
+	    (f.io == IO_OK || f.io == IO_STOPPED);
 	return f;
 }
