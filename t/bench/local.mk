@@ -116,6 +116,12 @@ bench-busy: orchestrator t/real/writer
 	top_srcdir=$(srcdir) top_builddir=. $(srcdir)/%D%/busy
 .PHONY: bench-busy
 
+# A primary that fails during an operation.
+EXTRA_DIST += %D%/interrupted
+bench-interrupted: orchestrator t/real/writer
+	top_srcdir=$(srcdir) top_builddir=. $(srcdir)/%D%/interrupted
+.PHONY: bench-interrupted
+
 # Places in the logs of a real MariaDB.
 EXTRA_DIST += %D%/pgtid
 bench: bench-pgtid

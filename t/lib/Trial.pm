@@ -110,6 +110,13 @@ sub new {
 	return $self;
 }
 
+# For a benchmark on servers and a daemon that Jobs.pm has prepared.
+sub on {
+	my ($class, $t, $daemon) = @_;
+	return bless { t => $t, d => $daemon, name => $t->flavour('a'), primary => 'a', clients => 1,
+	    pause => $BENCHMARK_US, after => 0 }, $class;
+}
+
 sub start_daemon {
 	my ($self, %config) = @_;
 	return Daemon->new(stamped => 1, flags => [ '-debug' ], %config);
