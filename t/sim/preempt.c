@@ -23,6 +23,7 @@
 	", \"PostUnsuccessfulFailoverProcesses\": [\"page\"]"
 #define MYSQL "8.4.3"
 #define MARIADB "10.11.6-MariaDB"
+#define MARIADB_11 "11.8.2-MariaDB"
 
 #define WRITE_EVERY DUR_MS(100)
 #define OUTAGE_MAX DUR_S(60)
@@ -55,6 +56,15 @@ switch_over(struct stage *st)
 	return stage_ask_takeover(st, "a", "b", true);
 }
 
+/* The candidate refuses every change, so writes are blocked and then restored.
+ */
+static uint32_t
+switch_over_and_roll_back(struct stage *st)
+{
+	the(st, "b")->change_denied = 1227;
+	return switch_over(st);
+}
+
 static uint32_t
 relocate(struct stage *st)
 {
@@ -66,8 +76,10 @@ static const struct test_case cases[] = {
 	{ "a switchover", MARIADB, "", switch_over },
 	{ "a switchover with a policy and a delay", MYSQL, MANAGED DELAYED,
 	    switch_over },
-	{ "a switchover with a policy", MARIADB, MANAGED, switch_over },
+	{ "a switchover with a policy", MARIADB_11, MANAGED, switch_over },
 	{ "a switchover with slow hooks", MARIADB, HOOKS, switch_over },
+	{ "a switchover that is rolled back", MARIADB, MANAGED,
+	    switch_over_and_roll_back },
 	{ "a relocation", MYSQL, "", relocate },
 	{ "a relocation", MARIADB, MANAGED, relocate },
 };
@@ -229,6 +241,7 @@ fail_primary(struct trial *t, enum fault fault)
 {
 	dur_t outage = DUR_ZERO;
 
+	the(t->st, "b")->change_denied = 0;
 	if (fault == CUT_OFF) {
 		stage_cut(t->st, "a", true);
 		write_for(t, DUR_S(8));
@@ -292,6 +305,63 @@ test_operation(size_t index, enum fault fault, unsigned only)
 	    "%.1f s without the operation",
 	    c->version, faults[fault].name, moment, c->name,
 	    (double)longest.us / 1e6, (double)plain.us / 1e6);
+}
+
+/* ---- the successor ---- */
+
+static bool
+is_promoted(void *arg)
+{
+	return !the(arg, "b")->read_only;
+}
+
+/* Returns false if the switchover has ended before that moment after the
+ * promotion. */
+static bool
+fail_successor(
+    struct trial *t, enum fault fault, unsigned moment, dur_t *outage)
+{
+	struct model_server *b = the(t->st, "b");
+	bool running;
+
+	t->request = switch_over(t->st);
+	expect(t, stage_until(t->st, OUTAGE_MAX, is_promoted, t->st),
+	    "no promotion");
+	running = run_until_moment(t, t->moments + moment);
+	if (fault == CRASH)
+		kill_server(t->st, "b");
+	else
+		model_freeze(b);
+	*outage = await_writes(t);
+	check_end(t);
+	return running;
+}
+
+static void
+test_successor(const char *version, enum fault fault)
+{
+	unsigned moment = 0, failures = 0;
+	dur_t outage, longest = DUR_ZERO;
+	bool running;
+
+	do {
+		struct trial t;
+
+		begin(&t,
+		    &(struct test_case){
+			.version = version, .config = MANAGED },
+		    "abc");
+		running = fail_successor(&t, fault, moment++, &outage);
+		longest = outage.us > longest.us ? outage : longest;
+		if (t.problem != NULL && failures++ == 0) {
+			diag("moment %u: %s", moment, t.problem);
+			stage_print_log(t.st, 30);
+		}
+		stage_free(t.st);
+	} while (running);
+	ok(failures == 0 && moment > 5,
+	    "%s: the successor %s at %u moments: %.1f s without writes",
+	    version, faults[fault].name, moment, (double)longest.us / 1e6);
 }
 
 /* ---- the fence ---- */
@@ -381,6 +451,10 @@ main(int argc, char **argv)
 	for (size_t i = 0; i < MEM_COUNT(cases); i++)
 		for (enum fault fault = 0; fault < FAULTS; fault++)
 			test_operation(i, fault, 0);
+	test_successor(MYSQL, CRASH);
+	test_successor(MYSQL, HANG);
+	test_successor(MARIADB, CRASH);
+	test_successor(MARIADB, HANG);
 	test_fence(MYSQL, false);
 	test_fence(MARIADB, false);
 	test_fence(MARIADB, true);

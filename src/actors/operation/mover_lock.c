@@ -276,12 +276,12 @@ mover_unlock_all(struct mover *mv, struct ctx *ctx)
 void
 mover_unlock_early(struct mover *mv, struct ctx *ctx)
 {
-	bool rolled_back = run_awaits_only_primary(mv->run);
+	bool preempted = !key_is_none(mv->silent_primary);
 	size_t kept = 0;
 
 	for (size_t i = 0; i < mv->locked; i++)
-		if (rolled_back ? !key_eq(mv->lock[i], mv->silent_primary) :
-		    is_left_to_reconciler(mv, mv->lock[i]))
+		if (is_left_to_reconciler(mv, mv->lock[i]) ||
+		    (preempted && run_has_finished_with(mv->run, mv->lock[i])))
 			request_unlock(mv, ctx, i);
 		else
 			mv->lock[kept++] = mv->lock[i];

@@ -45,6 +45,7 @@ mover_preempt(
 {
 	struct key primary = { m->host, m->port };
 	char name[KEY_TEXT_MAX];
+	const char *why;
 
 	if (is_exempt(mv, primary))
 		return;
@@ -53,16 +54,17 @@ mover_preempt(
 		skip_final_probe(mv, ctx);
 		return;
 	}
-	if (mv->cancelled == NULL) {
-		mv->cancelled = arena_printf(&mv->arena,
-		    "canceled, because the primary %s does not respond",
-		    key_text(primary, name));
-		if (mv->state == MOVER_RUNNING)
-			mover_hurry(mv, ctx);
+	why = arena_printf(&mv->arena,
+	    "canceled, because the primary %s does not respond",
+	    key_text(primary, name));
+	if (mv->state != MOVER_RUNNING) {
+		mv->cancelled = why; /* it ends when it has its locks */
+		return;
 	}
-	if (mv->state != MOVER_RUNNING)
-		return; /* it ends when it has its locks */
-	run_preempt(
-	    mv->run, primary, m->confirmed, mv->cancelled, act_now(ctx));
+	if (mv->cancelled == NULL && !run_is_promoted(mv->run)) {
+		mv->cancelled = why;
+		mover_hurry(mv, ctx);
+	}
+	run_preempt(mv->run, primary, m->confirmed, why, act_now(ctx));
 	mover_drive(mv, ctx);
 }

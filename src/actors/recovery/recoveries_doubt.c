@@ -90,12 +90,14 @@ is_missed(const struct failure *f)
 	    h->last_attempted.us > h->last_checked.us;
 }
 
-/* What it would be, were it dead. */
+/* What it would be, were it dead. A new primary may still show its former source. */
 static enum analysis_code
-dead_code(const struct analysis_facts *f)
+dead_code(const struct failure *f)
 {
-	return f->co_primary ? ANALYSIS_DEAD_CO_PRIMARY :
-	    f->primary ? ANALYSIS_DEAD_PRIMARY : ANALYSIS_DEAD_INTERMEDIATE;
+	if (f->an->facts.co_primary)
+		return ANALYSIS_DEAD_CO_PRIMARY;
+	return f->an->facts.primary || record_promoted_unseen(f->control->control, f->m) ?
+	    ANALYSIS_DEAD_PRIMARY : ANALYSIS_DEAD_INTERMEDIATE;
 }
 
 /* The replica reports a connection to its source, and can be made to reconnect. */
@@ -126,7 +128,7 @@ restart_receiver(struct ctx *ctx, const struct failure *f,
 	    record_is_paused(record_of(c, f->key), act_wall(ctx)))
 		return 0;
 	/* This restart is then refused, and repeated after the rollback. */
-	if (f->an->facts.primary || f->an->facts.co_primary)
+	if (dead_code(f) != ANALYSIS_DEAD_INTERMEDIATE)
 		preempt_lock_holder(ctx, f, r->in->key, false);
 	return trouble_move(ctx, "restart-receiver", r->in->key, KEY_NONE, 0);
 }
@@ -323,7 +325,7 @@ note_check(struct ctx *ctx, struct failure *f)
 	    replica(f, best_witness(f)) : NULL;
 
 	if (r != NULL && can_tell(f, r) && f->config->config->replica_reconnect_check)
-		observer_note_reconnect_check(ctx, f, dead_code(&f->an->facts),
+		observer_note_reconnect_check(ctx, f, dead_code(f),
 		    r->in->key);
 }
 
@@ -360,7 +362,7 @@ doubt_raised(struct recoveries *rs, struct ctx *ctx, struct failure *f)
 		return;
 	}
 	/* Brake and delay hold back failovers, not the detection of failures. */
-	failure_judge_confirmed(f, ctx, dead_code(&f->an->facts), &j);
+	failure_judge_confirmed(f, ctx, dead_code(f), &j);
 	observer_open_gate(ctx, &j);
 	preempt_open_gate(f, &j);
 	if (!judgement_open(&j, GATE_BRAKE) && !judgement_open(&j, GATE_DELAY)) {

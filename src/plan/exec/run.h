@@ -126,8 +126,8 @@ void run_cancel(struct run *r, const char *why, mono_t now);
  */
 void run_preempt(struct run *r, struct key primary, bool confirmed, const char *why,
     mono_t now);
-/* After run_preempt(): all other servers are rolled back. */
-bool run_awaits_only_primary(const struct run *r);
+/* After run_preempt(): the server is rolled back, or repointed after a promotion. */
+bool run_has_finished_with(const struct run *r, struct key key);
 /*
  * The new primary is lost, and another one is to take its place: the others are
  * left as they are.  false: there is none yet, or this was said.

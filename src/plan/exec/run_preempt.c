@@ -32,13 +32,35 @@ lane_gives_up(const struct lane *l, unsigned server)
 		   !restores_it);
 }
 
-bool
-run_awaits_only_primary(const struct run *r)
+static bool
+has_steps_left(const struct run *r, struct key key)
 {
-	const struct lane *trunk = &r->lane[0];
+	const struct plan *p = r->plan;
 
-	return trunk->state == LANE_UNDO &&
-	       run_is_silent_primary(r, r->plan->server[trunk->server].key);
+	for (size_t i = 0; i < r->logs; i++) {
+		const struct step *s = &p->step[i];
+
+		if (r->log[i].state <= STEP_RUNNING &&
+		    (key_eq(p->server[s->server].key, key) ||
+			(s->to != PLAN_NOBODY &&
+			    key_eq(p->server[s->to].key, key))))
+			return true;
+	}
+	return false;
+}
+
+bool
+run_has_finished_with(const struct run *r, struct key key)
+{
+	for (unsigned i = 0; i < r->lanes; i++)
+		if (r->lane[i].state == LANE_UNDO &&
+		    !run_is_silent_primary(
+			r, r->plan->server[r->lane[i].server].key))
+			return false;
+	if (run_is_promoted(r))
+		return r->plan->stage != 0 && !key_eq(key, r->plan->chosen) &&
+		       !has_steps_left(r, key);
+	return r->lane[0].state == LANE_UNDO && !run_is_silent_primary(r, key);
 }
 
 /* A journal write, a hook and the write gate do not depend on the server. */
