@@ -285,7 +285,7 @@ find_hold(struct failure *f, struct ctx *ctx, enum analysis_code code)
 
 bool
 failure_judge(struct failure *f, struct ctx *ctx, enum analysis_code code,
-    bool forced, struct judgement *j)
+    unsigned waivers, struct judgement *j)
 {
 	const struct app *app = app_of(ctx);
 	struct analysis_note note;
@@ -293,7 +293,7 @@ failure_judge(struct failure *f, struct ctx *ctx, enum analysis_code code,
 	struct judge_case c = {
 		.code = code,
 		.confirmed = f->verdict.confirmed,
-		.forced = forced,
+		.forced = (waivers & WAIVE_GATES) != 0,
 		.successor_serves = successor_serves(f, ctx),
 		.other_writer = other_writer_state(f, ctx),
 		.closed = closed_since(f),
@@ -315,7 +315,7 @@ failure_judge(struct failure *f, struct ctx *ctx, enum analysis_code code,
 	analysis_note(&note, &f->snap->analysis->all,
 	    (size_t)(f->m - f->snap->members), f->snap->members, c.control,
 	    c.now);
-	c.hold = forced ? NULL : find_hold(f, ctx, code);
+	c.hold = (waivers & WAIVE_AUTHORITY) != 0 ? NULL : find_hold(f, ctx, code);
 	c.delay_left = failure_delay_left(f, c.now);
 	c.downtimed = note.skippable && !failure_is_retried(c.control, f->key);
 	return recovery_judge(j, &c, &f->arena);
@@ -325,7 +325,7 @@ bool
 failure_judge_confirmed(struct failure *f, struct ctx *ctx, enum analysis_code code,
     struct judgement *j)
 {
-	failure_judge(f, ctx, code, false, j);
+	failure_judge(f, ctx, code, 0, j);
 	return judgement_open(j, GATE_CONFIRMED);
 }
 
@@ -339,8 +339,7 @@ failure_overrides(struct failure *f, struct ctx *ctx, struct plan *p,
 	if (f->an == NULL || (!promotes &&
 		strcmp(r->op, recovery_op(recovery_kind_of(f->an->code))) != 0))
 		return overrides_text(p, r, w, NULL);
-	failure_judge(f, ctx, promotes ? ANALYSIS_DEAD_PRIMARY : f->an->code, false,
-	    &j);
+	failure_judge(f, ctx, promotes ? ANALYSIS_DEAD_PRIMARY : f->an->code, 0, &j);
 	return overrides_text(p, r, w, &j);
 }
 
@@ -527,12 +526,12 @@ was_downtimed(const struct control *c, const struct control_recovery *r)
 static bool
 is_planned(struct ctx *ctx, const struct control_recovery *r)
 {
+	enum promotion_type kind = promotion_type(promotion_named(r->hint));
 	struct failure f = { .key = r->failed };
 	bool reachable;
 
-	if (strncmp(r->hint, "force-", strlen("force-")) != 0 &&
-	    strcmp(r->hint, "promote") != 0)
-		return strncmp(r->hint, "graceful-", strlen("graceful-")) == 0;
+	if (kind == PROMOTION_IS_RECOVERY || kind == PROMOTION_IS_SWITCHOVER)
+		return kind == PROMOTION_IS_SWITCHOVER;
 	find_server(&f, ctx);
 	reachable = f.m != NULL && f.m->health.failures == 0;
 	shared_unref(f.snap);
@@ -568,9 +567,8 @@ failure_values(struct hook_values *v, struct ctx *ctx,
 		[HOOK_FAILURE_DESCRIPTION] = is_planned(ctx, r) ? "" : description,
 		[HOOK_ANALYSIS_DESCRIPTION] = description,
 		[HOOK_REQUESTED_COMMAND] = r->hint,
-		[HOOK_COMMAND] =
-		    strcmp(r->hint, "graceful-master-takeover-auto") == 0 ?
-		    "graceful-master-takeover" : r->hint,
+		[HOOK_COMMAND] = recovery_is_planned(r) ?
+		    promotion_name(PROMOTION_SWITCHOVER_WITHOUT_START) : r->hint,
 		[HOOK_FAILED_HOST] = r->failed.host,
 		[HOOK_FAILED_PORT] = number(a, r->failed.port),
 		[HOOK_FAILURE_CLUSTER] = r->cluster,

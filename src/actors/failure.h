@@ -46,7 +46,7 @@ const char *failure_alias(const struct control *c,
  * need not be what is published.  Texts live in f.
  */
 bool failure_judge(struct failure *f, struct ctx *ctx, enum analysis_code code,
-    bool forced, struct judgement *j);
+    unsigned waivers, struct judgement *j);
 /* The same for an automatic recovery, given that the failure is confirmed. */
 bool failure_judge_confirmed(struct failure *f, struct ctx *ctx,
     enum analysis_code code, struct judgement *j);

@@ -72,8 +72,8 @@ authorize_write(
 	q.kind = intent->rollback			 ? WRITE_ROLLBACK
 		 : cause != CAUSES && !intent->committed ? WRITE_PROMOTE
 							 : WRITE_REOPEN;
-	q.forced =
-	    cause != CAUSES && (intent->force || cause != CAUSE_FAILOVER);
+	q.forced = cause != CAUSES &&
+		   (intent->waives_authority || cause != CAUSE_FAILOVER);
 	q.chosen = plan_has_flag(p->op, PLAN_CHOSEN) && !intent->rollback;
 	if (q.kind == WRITE_REOPEN && primary && !in->read_only)
 		return a;

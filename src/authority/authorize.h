@@ -7,7 +7,7 @@
 
 struct write_intent {
 	const struct plan *plan;
-	bool force;
+	bool waives_authority;
 	bool rollback;
 	bool committed; /* the operation has committed its epoch */
 };

@@ -5,6 +5,7 @@
 #include "control/control_recovery.h"
 #include "control/feature.h"
 #include "control/level1_compat.h"
+#include "control/promotion_command.h"
 #include "control/record_change.h"
 
 #include <inttypes.h>
@@ -55,7 +56,7 @@ control_recovery_active(const struct control_recovery *r, wall_t now)
 bool
 recovery_is_planned(const struct control_recovery *r)
 {
-	return strncmp(r->hint, "graceful-", strlen("graceful-")) == 0;
+	return promotion_is_switchover(promotion_named(r->hint));
 }
 
 bool

@@ -13,6 +13,7 @@
 #include "control/event.h"
 #include "control/feature.h"
 #include "control/job.h"
+#include "control/promotion_command.h"
 #include "control/recovery_kind.h"
 
 struct derivation {
@@ -60,7 +61,7 @@ recovery_code(const struct control_recovery *r)
 {
 	if (recovery_is_planned(r))
 		return "switchover";
-	if (strncmp(r->hint, "promote", strlen("promote")) == 0)
+	if (promotion_named(r->hint) == PROMOTION_PROMOTE)
 		return "promotion";
 	return recovery_kind_promotes(recovery_kind_named(r->kind)) ? "failover"
 								    : "repair";

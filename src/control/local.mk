@@ -52,6 +52,9 @@ src_topology_libtopology_a_SOURCES += \
 	%D%/record_member.c \
 	%D%/record_policy.c %D%/record_policy.h \
 	%D%/record_rewind.c \
+	%D%/promotion_command.c \
+	%D%/promotion_command.def \
+	%D%/promotion_command.h \
 	%D%/recovery_kind.c \
 	%D%/relaxed_flush.c \
 	%D%/relaxed_flush.h \

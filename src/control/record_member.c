@@ -8,6 +8,7 @@
 #include "control/feature.h"
 #include "control/forgotten.h"
 #include "control/loss.h"
+#include "control/promotion_command.h"
 #include "control/record_change.h"
 
 void *
@@ -371,8 +372,8 @@ amend_loss(struct change *ch, struct key key, const char *gtids)
 		return ERR_NONE;
 	/* The loss of "promote" covers all members, not only the failed one. */
 	if (feature_level(ch->c) >= FEATURE_4_2 &&
-	    strcmp(stored->hint, "promote") == 0 && loss_list(stored) != NULL &&
-	    loss_list(stored)[0] != '\0')
+	    promotion_named(stored->hint) == PROMOTION_PROMOTE &&
+	    loss_list(stored) != NULL && loss_list(stored)[0] != '\0')
 		return ERR_NONE;
 	r = *stored;
 	r.loss_known = loss_encode(&loss, gtids,

@@ -15,6 +15,8 @@
 #include "analysis/note.h"
 #include "control/job.h"
 #include "job/withdrawal.h"
+#include "plan/promotion_request.h"
+#include "control/restraint.h"
 #include "plan/rules/durability.h"
 #include "plan/rules/replica_fault.h"
 #include "topology/position/compare.h"
@@ -123,10 +125,10 @@ try_switchover(const struct decision *d, const struct world *w,
     struct key target, struct err *err)
 {
 	return try_plan(d, w,
-	    (struct plan_request){ .op = "graceful-takeover",
-		.server = d->primary->in->key,
-		.target = target,
-		.number = 1 /* the former primary replicates */ },
+	    promotion_request(
+		(struct promotion_order){ .command = PROMOTION_SWITCHOVER,
+		    .replaced = d->primary->in->key,
+		    .candidate = target }),
 	    err);
 }
 
@@ -235,6 +237,7 @@ require_steady_cluster(struct decision *d)
 	const struct control_outcome *o = control_outcome(d->c, t->recovery);
 	const struct control_job *job =
 	    job_of_cluster(d->c, r->id, JOB_RUNNING);
+	unsigned restraints = restraints_on(d->c, ACTIVITY_EVACUATION, r, KEY_NONE, d->w->now);
 
 	if (r->recovery != 0 || r->progress == PROGRESS_PROMOTING)
 		return choose(
@@ -243,11 +246,11 @@ require_steady_cluster(struct decision *d)
 	    t->began.us >= d->in->evacuation->requested.us)
 		return choose(d, STEP_FAIL,
 		    "The switchover is degraded: %s. %s", o->cause, o->action);
-	if (r->conflict)
+	if ((restraints & RESTRAINED_BY_CONFLICT) != 0)
 		return choose(d, STEP_BLOCKED,
 		    "The cluster has more than one writable primary. Run "
 		    "promote");
-	if (record_is_paused(r, d->w->now))
+	if ((restraints & RESTRAINED_BY_PAUSE) != 0)
 		return choose(d, STEP_BLOCKED,
 		    "The cluster is paused. Run resume-cluster");
 	if (!is_seen(d, d->primary) || d->primary->in->read_only)

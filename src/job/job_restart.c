@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "control/ack_set.h"
+#include "plan/promotion_request.h"
 #include "plan/rules/privileged.h"
 #include "plan/outcome.h"
 #include "plan/rules/event_handover.h"
@@ -15,8 +16,6 @@
 #include "topology/version.h"
 
 #define HOOK_KEY "RestartProcesses"
-#define TAKEOVER "graceful-master-takeover"
-#define TAKEOVER_AUTO "graceful-master-takeover-auto"
 #define READ_ONLY_ADVICE \
 	"Set read_only=1 in the my.cnf of every server, and then use --force"
 /* A policy that has not settled by then does not delay the switchover. */
@@ -34,17 +33,24 @@ is_value(const char *value, const char *expected)
 
 /* ---- the switchover ---- */
 
+static enum promotion_command
+switchover_command(bool start_old)
+{
+	return start_old ? PROMOTION_SWITCHOVER
+			 : PROMOTION_SWITCHOVER_WITHOUT_START;
+}
+
 /* Plans it as things stand. Returns the candidate, or KEY_NONE and the error.
  */
 static struct key
 plan_switchover(const struct turn *t, struct key target, bool start_old,
     bool force, struct err *err)
 {
-	struct plan_request q = { .op = "graceful-takeover",
-		.server = t->record->primary,
-		.target = target,
-		.number = start_old,
-		.force = force };
+	struct plan_request q = promotion_request(
+	    (struct promotion_order){ .command = switchover_command(start_old),
+		.flags = force ? WAIVERS_OF_FORCE : 0,
+		.replaced = t->record->primary,
+		.candidate = target });
 	struct key chosen = KEY_NONE;
 	struct plan p;
 
@@ -89,7 +95,7 @@ choose_takeover(const struct turn *t, struct key *candidate, struct err *err)
 		    may_replicate(t->w, t->primary, m, NULL, NULL) == ERR_NONE;
 	if (key_is_none(plan_switchover(t, *candidate, start_old, false, err)))
 		return NULL;
-	return start_old ? TAKEOVER_AUTO : TAKEOVER;
+	return promotion_name(switchover_command(start_old));
 }
 
 static bool

@@ -181,7 +181,7 @@ is_actionable(struct op_call *c, const struct analysis_entry *e)
 	if (!analysis_acts(e->an->code))
 		return false;
 	acts = failure_open(&f, op_ctx(c), e->m->in->key) &&
-	    failure_judge(&f, op_ctx(c), f.an->code, false, &j);
+	    failure_judge(&f, op_ctx(c), f.an->code, 0, &j);
 	failure_close(&f);
 	return acts;
 }

@@ -34,12 +34,20 @@ struct promote {
 };
 
 static unsigned
-options_of(const struct op_call *c)
+flags_of(const struct op_call *c, enum method method)
 {
-	return (op_arg_is_true(c, "accept-loss") ? PROMOTE_ACCEPT_LOSS : 0) |
-	       (op_arg_is_true(c, "accept-unfenced") ? PROMOTE_ACCEPT_UNFENCED
-						     : 0) |
-	       (op_arg_is_true(c, "no-fetch") ? PROMOTE_NO_FETCH : 0);
+	if (method == METHOD_SWITCHOVER)
+		return op_arg_is_true(c, "force") ? WAIVERS_OF_FORCE : 0;
+	return (op_arg_is_true(c, "accept-loss") ? WAIVE_LOSS : 0) |
+	       (op_arg_is_true(c, "accept-unfenced") ? WAIVE_UNFENCED : 0) |
+	       (op_arg_is_true(c, "no-fetch") ? WAIVE_FETCH : 0);
+}
+
+static enum promotion_command
+command_of(enum method method)
+{
+	return method == METHOD_SWITCHOVER ? PROMOTION_SWITCHOVER
+					   : PROMOTION_PROMOTE;
 }
 
 static bool
@@ -81,14 +89,12 @@ static struct plan_request
 dry_run_request(const struct op_call *c, enum method method)
 {
 	const struct promote *p = c->memo;
-	bool switchover = method == METHOD_SWITCHOVER;
 
-	return (struct plan_request){ .op = switchover ? "graceful-takeover"
-						       : RECOVERY_PROMOTE,
-		.server = p->replaced,
-		.target = p->candidate,
-		.number = switchover ? 1 : options_of(c) | PROMOTE_ACCEPT_ALL,
-		.force = !switchover || op_arg_is_true(c, "force") };
+	return promotion_request(
+	    (struct promotion_order){ .command = command_of(method),
+		.flags = flags_of(c, method) | WAIVERS_OF_CONSENT,
+		.replaced = p->replaced,
+		.candidate = p->candidate });
 }
 
 static bool
@@ -124,7 +130,7 @@ reply_unchanged(struct op_call *c)
 	struct plan plan;
 
 	plan_init(&plan);
-	plan.op = RECOVERY_PROMOTE;
+	plan.op = promotion_planner(PROMOTION_PROMOTE);
 	plan.title = plan_text(&plan, "%s is already the primary",
 	    alert_server_text(p->candidate, &c->arena));
 	if (op_dry_run(c)) {
@@ -164,16 +170,12 @@ execute(struct op_call *c, enum method method)
 		reply_error(c, "%s", op_noop_refusal(c));
 	else
 		op_ask(c, op_app(c)->recoveries, recover_run, MOVE_LIMIT,
-		    on_promoted,
-		    .command = method == METHOD_SWITCHOVER
-				   ? "graceful-master-takeover-auto"
-				   : RECOVERY_PROMOTE,
+		    on_promoted, .command = promotion_name(command_of(method)),
 		    .cluster = p->topology, .host = p->replaced.host,
 		    .port = p->replaced.port, .target_host = p->candidate.host,
 		    .target_port = p->candidate.port,
-		    .force = op_arg_is_true(c, "force"),
-		    .options = options_of(c), .hooks = true, .user = c->user,
-		    .client = c->client);
+		    .flags = flags_of(c, method), .hooks = true,
+		    .user = c->user, .client = c->client);
 }
 
 static void

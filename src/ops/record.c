@@ -5,6 +5,7 @@
 #include "ops/record.h"
 
 #include "actors/cluster_config.h"
+#include "control/control_recovery.h"
 
 #include <string.h>
 
@@ -104,12 +105,6 @@ failure_json(struct op_call *c, struct json *w, const struct failure *f)
 
 /* ---- a detection ---- */
 
-static bool
-is_switchover(const struct control_recovery *r)
-{
-	return strncmp(r->hint, "graceful", strlen("graceful")) == 0;
-}
-
 /* A forced recovery registers its own detection, after it has begun. */
 static bool
 was_registered_by(const struct control_detection *d,
@@ -126,7 +121,7 @@ detection_of(struct op_call *c, const struct control_recovery *r)
 	const struct control_detection *d;
 	struct control_iter it;
 
-	if (is_switchover(r))
+	if (recovery_is_planned(r))
 		return 0;
 	control_each(view_control(c), CONTROL_detection, &it);
 	while (r->forced && (d = control_next(&it)) != NULL)
@@ -156,7 +151,7 @@ record_detection_is_planned(struct op_call *c, const struct control_detection *d
 
 	control_each(view_control(c), CONTROL_recovery, &it);
 	while (d->active_until.us <= d->at.us && (r = control_next(&it)) != NULL)
-		if (is_switchover(r) && was_registered_by(d, r))
+		if (recovery_is_planned(r) && was_registered_by(d, r))
 			return true;
 	return false;
 }

@@ -22,10 +22,8 @@
 
 /* The memo of a call. */
 struct recover {
-	struct key failed; /* of whom it is about */
-	struct key target; /* the wished successor; or KEY_NONE */
+	struct promotion_order order;
 	const char *cluster;
-	bool paired; /* failed is a co-primary */
 	struct v3_refusal refusal; /* precedes the error, if there is one */
 };
 
@@ -74,7 +72,7 @@ warn_of_events(struct op_call *c, const struct msg_recover_ran *ran)
 	struct event_obstacle obstacle;
 	const char *text;
 
-	if (key_eq(v->failed, chosen_of(ran)) || !view_find(c, v->failed, &former) ||
+	if (key_eq(v->order.replaced, chosen_of(ran)) || !view_find(c, v->order.replaced, &former) ||
 	    !view_find(c, chosen_of(ran), &promoted))
 		return;
 	text = make_events_warning(former.m->in, promoted.m->in, &c->arena);
@@ -95,7 +93,7 @@ warn_of_downtimed(struct op_call *c, const struct msg_recover_ran *ran)
 	const struct recover *v = c->memo;
 	struct found former, replica;
 
-	if (!view_find(c, v->failed, &former) ||
+	if (!view_find(c, v->order.replaced, &former) ||
 	    !key_eq(former.m->in->source_key, chosen_of(ran)))
 		return;
 	for (size_t i = 0; i < former.m->in->replicas.n; i++) {
@@ -104,7 +102,7 @@ warn_of_downtimed(struct op_call *c, const struct msg_recover_ran *ran)
 
 		if (control_downtime(view_control(c), key) != NULL &&
 		    view_find(c, key, &replica) &&
-		    key_eq(replica.m->in->source_key, v->failed))
+		    key_eq(replica.m->in->source_key, v->order.replaced))
 			reply_warning(c, "%s is in downtime, "
 			    "and still replicates from the former primary. "
 			    "Afterwards, run orchestrator-client -c relocate -i %s "
@@ -171,7 +169,7 @@ not_attempted(struct op_call *c, const struct recover *v,
 		return;
 	}
 	view_key_json(reply_bad(c, "Recovery not attempted: %s",
-	    error_of(ran, "no failure is detected")), v->failed);
+	    error_of(ran, "no failure is detected")), v->order.replaced);
 	reply_end(c);
 }
 
@@ -186,8 +184,8 @@ on_recovered(struct op_call *c, const struct msg *m)
 
 	if (!key_is_none(chosen)) {
 		view_key_json(begin_fine(c, ran, arena_printf(&c->arena,
-		    "Recovery executed on %s:%u", v->failed.host,
-		    v->failed.port)), chosen);
+		    "Recovery executed on %s:%u", v->order.replaced.host,
+		    v->order.replaced.port)), chosen);
 		reply_end(c);
 	} else if (!was_attempted(ran)) {
 		not_attempted(c, v, ran);
@@ -195,7 +193,7 @@ on_recovered(struct op_call *c, const struct msg *m)
 		view_key_json(reply_bad(c, "%s", v3_refusal_message(
 		    v->refusal.phrase != NULL || ran->vetoed ? v->refusal :
 		    not_promoted,
-		    error_of(ran, not_promoted.phrase), &c->arena)), v->failed);
+		    error_of(ran, not_promoted.phrase), &c->arena)), v->order.replaced);
 		reply_end(c);
 	}
 }
@@ -206,8 +204,8 @@ static void
 on_replaced(struct op_call *c, const struct msg *m)
 {
 	const struct msg_recover_ran *ran = as_recover_ran(m);
-	bool graceful = strncmp(c->op->name, "graceful", 8) == 0;
 	const struct recover *v = c->memo;
+	bool graceful = promotion_is_switchover(v->order.command);
 	struct key chosen = chosen_of(ran);
 	struct v3_refusal refusal = v->refusal;
 	struct json *w;
@@ -225,9 +223,9 @@ on_replaced(struct op_call *c, const struct msg *m)
 		    error_of(ran, graceful ?
 		    "graceful-master-takeover: no successor promoted" :
 		    "Master not failed over"), &c->arena));
-	else if (!key_is_none(v->target) && !key_eq(v->target, chosen))
+	else if (!key_is_none(v->order.candidate) && !key_eq(v->order.candidate, chosen))
 		w = reply_bad(c, "%s:%u was promoted instead of %s:%u: %s",
-		    chosen.host, chosen.port, v->target.host, v->target.port,
+		    chosen.host, chosen.port, v->order.candidate.host, v->order.candidate.port,
 		    error_of(ran, "it was the better candidate"));
 	else
 		w = begin_fine(c, ran, graceful ?
@@ -244,7 +242,7 @@ op_promotion_answer(struct op_call *c, const struct msg_recover_ran *ran,
 	struct recover *v = arena_alloc(&c->arena, sizeof *v);
 	struct key chosen = chosen_of(ran);
 
-	v->failed = replaced;
+	v->order.replaced = replaced;
 	c->memo = v;
 	record_json(c, key_is_none(chosen) ?
 	    reply_bad(c, "%s%s", error_of(ran, "No server was promoted"),
@@ -270,31 +268,24 @@ code_of(struct op_call *c, struct key failed)
 static void
 dry_run(struct op_call *c, const struct recover *v)
 {
-	struct plan_request r = { .op = v->paired ?
-		    "failover-co-primary" : "failover-primary",
-		.server = v->failed, .target = v->target, .pattern = "",
-		.text = "", .user = "", .password = "", .at = { .file = "" },
-		.force = true };
+	struct promotion_order order = v->order;
 	enum analysis_code code = ANALYSIS_NO_PROBLEM;
 	const struct control_cluster_tenure *was;
+	struct plan_request r;
 
-	if (v->cluster[0] == '\0') {
-		code = code_of(c, v->failed);
-		r.op = recovery_op(recovery_kind_of(code));
-		r.number = FAILOVER_KEEPS_ACKNOWLEDGED;
-		was = record_promotion(view_control(c), v->failed);
-		if (r.op[0] == '\0' && was != NULL) {
-			r.op = "take-back";
-			r.target = key_dup(was->predecessor, &c->arena);
+	if (promotion_type(order.command) == PROMOTION_IS_RECOVERY) {
+		code = code_of(c, order.replaced);
+		order.recovery_planner = recovery_op(recovery_kind_of(code));
+		was = record_promotion(view_control(c), order.replaced);
+		if (order.recovery_planner[0] == '\0' && was != NULL) {
+			order.recovery_planner = "take-back";
+			order.candidate = key_dup(was->predecessor, &c->arena);
 		}
-	} else if (strncmp(c->op->name, "graceful", 8) == 0) {
-		r.op = "graceful-takeover";
-		r.number = strstr(c->op->name, "-auto") != NULL;
-		r.force = op_arg_is_true(c, "force");
 	}
+	r = promotion_request(order);
 	if (r.op[0] == '\0')
-		reply_error(c, "Recovery not attempted: %s:%u is analysed as "
-		    "%s", v->failed.host, v->failed.port, analysis_name(code));
+		reply_error(c, "Recovery not attempted: %s:%u is analysed as %s",
+		    r.server.host, r.server.port, analysis_name(code));
 	else
 		op_plan_show(c, &r);
 }
@@ -314,12 +305,12 @@ on_checked(struct op_call *c, const struct msg *m)
 static struct v3_refusal
 find_refusal(struct op_call *c, const struct recover *v)
 {
-	struct plan_request r = { .op = c->op->name, .server = v->failed,
-		.target = v->target, .pattern = "", .text = "",
-		.number = strstr(c->op->name, "-auto") != NULL };
+	struct promotion_order order = v->order;
+	struct plan_request r;
 
-	if (strncmp(c->op->name, "graceful", 8) == 0)
-		r.op = "graceful-takeover";
+	/* The refusals of a failover are listed by command. */
+	order.recovery_planner = c->op->name;
+	r = promotion_request(order);
 	return op_v3_refusal(c, (struct v3_request){ .request = &r,
 	    .unprobed = KEY_NONE });
 }
@@ -327,12 +318,12 @@ find_refusal(struct op_call *c, const struct recover *v)
 static void
 go_on(struct op_call *c, struct recover *v, op_answer_fn *fn)
 {
-	bool hooks = strcmp(c->op->name, "recover-lite") != 0 &&
+	bool hooks = v->order.command != PROMOTION_RECOVER_WITHOUT_HOOKS &&
 	    !op_arg_is_true(c, "skipProcesses");
 
 	v->refusal = find_refusal(c, v);
 	/* Like the switchover itself, its dry run begins with new readiness checks. */
-	if (op_dry_run(c) && strncmp(c->op->name, "graceful", 8) == 0 &&
+	if (op_dry_run(c) && promotion_is_switchover(v->order.command) &&
 	    !addr_is_none(op_app(c)->preflight))
 		op_ask(c, op_app(c)->preflight, preflight_run, CHECKS_LIMIT,
 		    on_checked, .cluster = v->cluster);
@@ -344,10 +335,10 @@ go_on(struct op_call *c, struct recover *v, op_answer_fn *fn)
 	else
 		op_ask(c, op_app(c)->recoveries, recover_run, MOVE_LIMIT, fn,
 		    .command = c->op->name, .cluster = v->cluster,
-		    .host = v->cluster[0] == '\0' ? v->failed.host : "",
-		    .port = v->cluster[0] == '\0' ? v->failed.port : 0,
-		    .target_host = v->target.host,
-		    .target_port = v->target.port, .force = op_arg_is_true(c, "force"),
+		    .host = v->cluster[0] == '\0' ? v->order.replaced.host : "",
+		    .port = v->cluster[0] == '\0' ? v->order.replaced.port : 0,
+		    .target_host = v->order.candidate.host,
+		    .target_port = v->order.candidate.port, .flags = v->order.flags,
 		    .hooks = hooks,
 		    .user = c->user, .client = c->client);
 }
@@ -359,13 +350,17 @@ recover_new(struct op_call *c)
 	struct recover *v = arena_alloc(&c->arena, sizeof *v);
 	struct key asked;
 
-	*v = (struct recover){ KEY_NONE, KEY_NONE, .cluster = "" };
+	*v = (struct recover){ .cluster = "", .order = {
+		.command = promotion_named(c->op->name),
+		.flags = op_arg_is_true(c, "force") ? WAIVERS_OF_FORCE : 0,
+		.replaced = KEY_NONE, .candidate = KEY_NONE } };
+	assert(v->order.command != PROMOTION_AUTOMATIC);
 	c->memo = v;
 	if (op_arg(c, "belowHost") == NULL)
 		return v;
 	if (!view_key_arg(c, "belowHost", "belowPort", &asked))
 		return NULL;
-	v->target = key_dup(view_key_known(c, asked), &c->arena);
+	v->order.candidate = key_dup(view_key_known(c, asked), &c->arena);
 	return v;
 }
 
@@ -384,7 +379,7 @@ recover_server(struct op_call *c)
 		reply_end(c);
 		return;
 	}
-	v->failed = key_dup(f.m->in->key, &c->arena);
+	v->order.replaced = key_dup(f.m->in->key, &c->arena);
 	go_on(c, v, on_recovered);
 }
 
@@ -403,9 +398,10 @@ replace_primary(struct op_call *c)
 		    "has no primary", snap->name);
 		return;
 	}
-	v->failed = key_dup(head->in->key, &c->arena);
+	v->order.replaced = key_dup(head->in->key, &c->arena);
 	v->cluster = arena_strdup(&c->arena, snap->name);
-	v->paired = head->in->is_co_primary;
+	v->order.recovery_planner = recovery_op(
+	    head->in->is_co_primary ? RECOVERY_CO_PRIMARY : RECOVERY_PRIMARY);
 	go_on(c, v, on_replaced);
 }
 

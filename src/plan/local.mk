@@ -13,6 +13,8 @@ src_plan_libplan_a_SOURCES = \
 	%D%/plan.c \
 	%D%/plan.h \
 	%D%/plans.def \
+	%D%/promotion_request.c \
+	%D%/promotion_request.h \
 	%D%/saved_channel.c %D%/saved_channel.h \
 	%D%/sql.c \
 	%D%/sql.h \

@@ -65,7 +65,7 @@ static bool
 is_manual_demotion(const struct plan_request *r)
 {
 	return plan_has_flag(r->op, PLAN_SWITCHOVER) ||
-	    (plan_has_flag(r->op, PLAN_FAILOVER) && r->force &&
+	    (plan_has_flag(r->op, PLAN_FAILOVER) && waives(r, WAIVE_CONFIRMATION) &&
 		!key_eq(r->server, r->target));
 }
 
@@ -83,6 +83,8 @@ plan_make(struct plan *p, const struct plan_request *r, const struct world *w,
 		return err_set(err, ERR_UNSUPPORTED,
 		    "%.100s: no such operation", r->op);
 	assert(p->stage > 0 || p->steps == 0);
+	assert(!plan_has_flag(r->op, PLAN_FAILOVER | PLAN_SWITCHOVER) ||
+	    (!r->force && r->number == 0));
 	fill_in(&whole);
 	p->op = arena_strdup(&p->arena, r->op);
 	p->stage = 0;

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-enum { REQUEST_FIELDS = 14 };
+enum { REQUEST_FIELDS = 16 };
 
 static void
 put_text(struct buf *b, const char *text)
@@ -37,6 +37,8 @@ plan_request_pack(struct buf *b, const struct plan_request *r)
 	put_text(b, r->user);
 	put_text(b, r->password);
 	pack_bool(b, r->force);
+	pack_uint(b, r->waivers);
+	pack_bool(b, r->starts_former);
 }
 
 static struct key
@@ -67,5 +69,7 @@ plan_request_unpack(struct pcur *c, struct plan_request *r)
 	r->user = pcur_text(c);
 	r->password = pcur_text(c);
 	r->force = pcur_bool(c);
+	r->waivers = (unsigned)pcur_uint(c);
+	r->starts_former = pcur_bool(c);
 	return pcur_ok(c);
 }

@@ -31,6 +31,7 @@
 #include "topology/cluster.h"
 #include "topology/network_limits.h"
 #include "topology/durability_mode.h"
+#include "control/promotion_command.h"
 #include "control/record.h"
 
 enum verb {
@@ -261,7 +262,7 @@ struct plan {
 	struct keys demoted;  /* other writers, which become former primaries */
 	struct keys reused;   /* members that get the tag CONTROL_REUSED_GTIDS */
 	struct keys unfenced; /* possible writers that are unreachable */
-	unsigned consent;     /* the PROMOTE_ACCEPT_* bits that the plan needs */
+	unsigned consent;     /* the WAIVERS_OF_CONSENT that the plan needs */
 };
 
 /* ---- what is asked ---- */
@@ -289,20 +290,6 @@ enum plan_flags {
 	PLAN_FENCES = 1 << 10,
 };
 
-/* The bits in "number" of the operation promote. */
-enum promote_option {
-	PROMOTE_ACCEPT_LOSS = 1 << 0,
-	PROMOTE_ACCEPT_UNFENCED = 1 << 1,
-	PROMOTE_ACCEPT_ALL = PROMOTE_ACCEPT_LOSS | PROMOTE_ACCEPT_UNFENCED,
-	PROMOTE_NO_FETCH = 1 << 2,
-};
-
-/*
- * "number" of a forced failover. With this value, it overrides the operator's
- * controls, but not the semi-sync guarantee.
- */
-enum { FAILOVER_KEEPS_ACKNOWLEDGED = 1 };
-
 /* "number" of the operation rejoin. The values are stored in journals. */
 enum rejoin_mode {
 	REJOIN_FULL = 0,    /* fence, compare and start replication */
@@ -322,7 +309,16 @@ struct plan_request {
 	const char *user;     /* credentials */
 	const char *password; /* never shown, logged or kept */
 	bool force;
+	/* A recovery or promotion has these instead; see promotion_request.h. */
+	unsigned waivers;
+	bool starts_former; /* a switchover starts replication on the former primary */
 };
+
+static inline bool
+waives(const struct plan_request *r, enum waiver waiver)
+{
+	return (r->waivers & waiver) != 0;
+}
 
 void plan_request_pack(struct buf *b, const struct plan_request *r);
 /* Texts point into the cursor's bytes. false: malformed. */

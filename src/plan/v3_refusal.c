@@ -183,7 +183,7 @@ CONDITION(no_replicas, f->replicas.n == 0)
 CONDITION(moves_replicas, count_to_move(f) > 0)
 CONDITION(matches_replicas, moves_replicas(f) && Y->using_pseudo_gtid)
 CONDITION(target_needed, key_is_none(f->target) && f->replicas.n > 1 &&
-    f->request->request->number == 0)
+    !f->request->request->starts_former)
 /* clang-format on */
 
 /* ---- other conditions ---- */

@@ -267,12 +267,12 @@ add_step(const struct plan *p, size_t i, struct buf *b)
 const char *
 plan_consent_flags(unsigned consent)
 {
-	static const char *const flags[] = { "",
-		[PROMOTE_ACCEPT_LOSS] = " --accept-loss",
-		[PROMOTE_ACCEPT_UNFENCED] = " --accept-unfenced",
-		[PROMOTE_ACCEPT_ALL] = " --accept-loss --accept-unfenced" };
-
-	return flags[consent & PROMOTE_ACCEPT_ALL];
+	switch (consent & WAIVERS_OF_CONSENT) {
+	case WAIVE_LOSS: return " --accept-loss";
+	case WAIVE_UNFENCED: return " --accept-unfenced";
+	case WAIVERS_OF_CONSENT: return " --accept-loss --accept-unfenced";
+	default: return "";
+	}
 }
 
 static void
@@ -459,9 +459,9 @@ json_candidates(const struct plan *p, struct json *w)
 	json_end(w);
 	json_key(w, "Consent");
 	json_arr(w);
-	if ((p->consent & PROMOTE_ACCEPT_LOSS) != 0)
+	if ((p->consent & WAIVE_LOSS) != 0)
 		json_str(w, "accept-loss");
-	if ((p->consent & PROMOTE_ACCEPT_UNFENCED) != 0)
+	if ((p->consent & WAIVE_UNFENCED) != 0)
 		json_str(w, "accept-unfenced");
 	json_end(w);
 }

@@ -8,6 +8,7 @@
 
 #include "analysis/rewind.h"
 #include "authority/write_gate.h"
+#include "plan/promotion_request.h"
 #include "plan/rules/preflight.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/relay_log.h"
@@ -245,7 +246,8 @@ static enum err_code
 plan_in(const struct dry_run *d, const struct world *w, struct plan *p,
     struct err *err)
 {
-	struct plan_request r = { .op = d->op, .server = d->primary };
+	struct plan_request r = promotion_request((struct promotion_order){
+	    .recovery_planner = d->op, .replaced = d->primary });
 
 	return plan_make_whole(p, &r, w, err);
 }

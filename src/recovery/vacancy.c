@@ -5,6 +5,7 @@
 #include "recovery/vacancy.h"
 
 #include "control/record.h"
+#include "plan/promotion_request.h"
 
 /* It is there, and could be written to. */
 static bool
@@ -56,7 +57,8 @@ bool
 vacancy_find(struct vacancy *v, const struct world *w, struct key old,
     struct arena *a)
 {
-	struct plan_request q = { .op = "take-back", .target = old };
+	struct plan_request q = promotion_request((struct promotion_order){
+	    .recovery_planner = "take-back", .candidate = old });
 	struct err err = ERR_INIT;
 	char lost[KEY_TEXT_MAX];
 	struct plan p;

@@ -11,6 +11,7 @@
 
 #include "analysis/rewind.h"
 #include "authority/authority.h"
+#include "plan/promotion_request.h"
 #include "plan/rules/outside_successor.h"
 #include "authority/known_history.h"
 #include "analysis/primary_alert.h"
@@ -111,34 +112,48 @@ recommend_for_conflict(struct status *s, const char *command)
 	}
 }
 
+const char *
+status_promote_command(
+    struct status *s, struct key candidate, unsigned *consent)
+{
+	struct plan_request request = promotion_request(
+	    (struct promotion_order){ .command = PROMOTION_PROMOTE,
+		.flags = WAIVERS_OF_CONSENT,
+		.replaced = s->c.record->primary,
+		.candidate = candidate });
+	struct err err = ERR_INIT;
+	const char *command = "";
+	struct plan plan;
+
+	plan_init(&plan);
+	if (plan_make_whole(&plan, &request, s->c.world, &err) == ERR_NONE) {
+		assert(key_eq(plan.chosen, candidate));
+		command = arena_printf(&s->f->arena, "%s%s",
+		    forecast_command(s->f, "promote", candidate),
+		    plan_consent_flags(plan.consent));
+	}
+	*consent = plan.consent;
+	plan_fini(&plan);
+	return command;
+}
+
 static void
 add_hold(struct status *s, const char *reason)
 {
 	const struct status_member *candidate = find_candidate(s);
-	struct plan_request request = { .op = "promote",
-		.server = s->c.record->primary,
-		.number = PROMOTE_ACCEPT_ALL,
-		.force = true };
-	struct err err = ERR_INIT;
-	struct plan plan;
+	const char *command;
+	unsigned consent;
 
 	if (candidate == NULL)
 		return;
-	request.target = candidate->key;
-	plan_init(&plan);
-	if (plan_make_whole(&plan, &request, s->c.world, &err) == ERR_NONE) {
-		const char *command = arena_printf(&s->f->arena, "%s%s",
-		    forecast_command(s->f, "promote", candidate->key),
-		    plan_consent_flags(plan.consent));
-
-		assert(key_eq(plan.chosen, candidate->key));
-		status_add(s, CONCERN_ON_HOLD, KEY_NONE, command,
-		    "The cluster is on hold: %s", reason)
-		    ->last_resort = plan.consent != 0;
-		if (s->c.record->conflict && plan.consent == 0)
-			recommend_for_conflict(s, command);
-	}
-	plan_fini(&plan);
+	command = status_promote_command(s, candidate->key, &consent);
+	if (command[0] == '\0')
+		return;
+	status_add(s, CONCERN_ON_HOLD, KEY_NONE, command,
+	    "The cluster is on hold: %s", reason)
+	    ->last_resort = consent != 0;
+	if (s->c.record->conflict && consent == 0)
+		recommend_for_conflict(s, command);
 }
 
 /* Whether a critical condition leaves the cluster without one writable primary.

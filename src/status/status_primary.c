@@ -70,7 +70,8 @@ is_successor_locked(const struct status *s)
 static const char *
 forced_failover(struct status *s)
 {
-	if (!status_can_force(s, recovery_op(s->f->judgement.kind), KEY_NONE))
+	if (!status_would_succeed(s, PROMOTION_FAILOVER,
+		recovery_op(s->f->judgement.kind), KEY_NONE))
 		return "";
 	return forecast_command(s->f, "force-master-failover", s->primary->key);
 }
@@ -134,14 +135,16 @@ check_vacancy(struct status *s)
 		: NULL;
 	struct forecast_concern *c;
 	struct vacancy vacancy;
+	unsigned consent;
 
 	if (t == NULL ||
 	    !vacancy_find(&vacancy, s->c.world, t->predecessor, &s->f->arena))
 		return false;
 	c = status_add(s, CONCERN_VACANT, t->predecessor,
-	    status_can_force(s, "take-back", t->predecessor)
+	    status_would_succeed(
+		s, PROMOTION_RECOVER, "take-back", t->predecessor)
 		? forecast_command(s->f, "recover", vacancy.lost)
-		: "",
+		: status_promote_command(s, t->predecessor, &consent),
 	    "stays read-only, and its successor %s is unreachable: %s",
 	    name_of(s, vacancy.lost),
 	    vacancy.code == ERR_NONE ? "failback is about to start"

@@ -5,6 +5,7 @@
 #include "status/status.h"
 
 #include "plan/make.h"
+#include "plan/promotion_request.h"
 #include "recovery/dry_run.h"
 #include "plan/rules/applier_lock.h"
 #include "plan/rules/reach.h"
@@ -108,13 +109,14 @@ status_failed_despite_plan(const struct status *s)
 }
 
 bool
-status_can_force(
-    const struct status *s, const char *operation, struct key target)
+status_would_succeed(const struct status *s, enum promotion_command command,
+    const char *planner, struct key candidate)
 {
-	struct plan_request request = { .op = operation,
-		.server = s->f->primary,
-		.target = target,
-		.force = true };
+	struct plan_request request =
+	    promotion_request((struct promotion_order){ .command = command,
+		.recovery_planner = planner,
+		.replaced = s->f->primary,
+		.candidate = candidate });
 	struct err err = ERR_INIT;
 	struct plan plan;
 	bool possible;
@@ -126,7 +128,7 @@ status_can_force(
 	    plan_make_whole(&plan, &request,
 		dry_run_controllable(s->c.world, s->f->primary, &s->f->arena),
 		&err) == ERR_NONE &&
-	    would_promote(s, plan.chosen, true);
+	    would_promote(s, plan.chosen, waives(&request, WAIVE_AUTHORITY));
 	plan_fini(&plan);
 	return possible;
 }

@@ -256,7 +256,7 @@ static enum err_code
 take_over(struct trial *t, struct field *f)
 {
 	struct plan_request r = { .op = t->op, .server = { "a", 3306 },
-		.target = { "b", 3306 }, .number = 1, .pattern = "",
+		.target = { "b", 3306 }, .starts_former = true, .pattern = "",
 		.text = "", .user = "", .password = "", .at = { .file = "" } };
 	struct check c;
 	enum err_code code;
@@ -296,7 +296,8 @@ carry_out(struct trial *t, struct field *f)
 		code = field_do_request(f, &(struct plan_request){ .op = t->op,
 		    .server = { now->address[0].host, 3306 }, .target = KEY_NONE,
 		    .pattern = "", .text = "", .user = "", .password = "",
-		    .at = { .file = "" }, .force = force });
+		    .at = { .file = "" }, 
+		    .waivers = force ? promotion_waivers(PROMOTION_FAILOVER, 0) : 0 });
 		t->replaced[now->origin] = t->death != MODEL_UP &&
 		    f->run != NULL && run_is_promoted(f->run);
 		if (i == 0 && f->statements > t->reached)

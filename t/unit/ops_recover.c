@@ -6,6 +6,7 @@
 #include "config.h"
 
 #include "actors/messages.h"
+#include "control/promotion_command.h"
 #include "ops_world.h"
 #include "tap.h"
 
@@ -27,7 +28,7 @@ fake_handle(void *self, struct ctx *ctx, struct msg *m)
 	(void)self;
 	snprintf(fake.asked, sizeof fake.asked, "%s cluster=%s server=%s:%u "
 	    "target=%s:%u%s%s %s", r->command, r->cluster, r->host, r->port,
-	    r->target_host, r->target_port, r->force ? " force" : "",
+	    r->target_host, r->target_port, r->flags == WAIVERS_OF_FORCE ? " force" : "",
 	    r->hooks ? "" : " no hooks", r->user);
 	act_answer(ctx, ask_of(m), recover_ran, .code = fake.code,
 	    .error = fake.error, .uid = fake.uid != NULL ? fake.uid : "",

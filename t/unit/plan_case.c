@@ -57,6 +57,7 @@
 #include "plan/rules/candidate.h"
 #include "plan_scene.h"
 #include "tap.h"
+#include "plan/promotion_request.h"
 #include "topology/position/coord.h"
 
 /* ---- ask ---- */
@@ -64,6 +65,7 @@
 static void
 parse_request(struct scene *c, char **word, size_t n, struct plan_request *r)
 {
+	const char *command = NULL; /* of promotion_command.def */
 	size_t keys = 0;
 
 	*r = (struct plan_request){ .op = word[0], .server = KEY_NONE,
@@ -83,6 +85,8 @@ parse_request(struct scene *c, char **word, size_t n, struct plan_request *r)
 		*v++ = '\0';
 		if (strcmp(word[i], "pattern") == 0)
 			r->pattern = v;
+		else if (strcmp(word[i], "by") == 0)
+			command = v;
 		else if (strcmp(word[i], "number") == 0)
 			r->number = atoll(v);
 		else if (strcmp(word[i], "text") == 0)
@@ -93,6 +97,15 @@ parse_request(struct scene *c, char **word, size_t n, struct plan_request *r)
 			r->at = scene_coord(c, v);
 		else
 			scene_die(c, "ask: not known", word[i]);
+	}
+	if (command != NULL) {
+		const char *pattern = r->pattern;
+
+		*r = promotion_request((struct promotion_order){
+		    .command = promotion_named(command), .recovery_planner = r->op,
+		    .flags = r->force ? WAIVERS_OF_FORCE : 0, .replaced = r->server,
+		    .candidate = r->target });
+		r->pattern = pattern;
 	}
 }
 

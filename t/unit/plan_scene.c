@@ -620,7 +620,7 @@ scene_rules(struct scene *c, char *line)
 		else if (strcmp(word[i], "in_vain") == 0 && v != NULL)
 			replaced(c, v, "", false);
 		else if (strcmp(word[i], "took_over") == 0 && v != NULL)
-			replaced(c, v, "graceful-takeover", true);
+			replaced(c, v, "graceful-master-takeover", true);
 		else if (v != NULL)
 			rule_of(c, word[i], v);
 		else

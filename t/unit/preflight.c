@@ -169,7 +169,7 @@ test_delayed_replica(bool force)
 	    &(struct plan_request){ .op = "graceful-takeover",
 		.server = scene_key(&c, "a"),
 		.target = scene_key(&c, "b"),
-		.force = force },
+		.waivers = force ? WAIVERS_OF_FORCE : 0 },
 	    &c.world, &err);
 	if (force)
 		ok(err.code == ERR_NONE && p.left_outs == 1,

@@ -182,7 +182,7 @@ perform(struct evacuator *self, struct ctx *ctx,
 	if (step->action == STEP_SWITCHOVER)
 		return act_request(ctx, app_of(ctx)->recoveries, recover_run,
 		    JOBS_ACTION_LIMIT,
-		    .command = "graceful-master-takeover-auto",
+		    .command = promotion_name(PROMOTION_SWITCHOVER),
 		    .cluster = world_find(in->world, in->record->primary)
 				   ->in->cluster_name,
 		    .host = "", .target_host = step->successor.host,

@@ -147,7 +147,7 @@ static dur_t
 period_of(const struct trouble *t, const struct member *failed,
     const struct config *c)
 {
-	return (t->wish != NULL && wish_op(t->wish) != NULL) ||
+	return (t->wish != NULL && promotion_planner(t->wish->command) != NULL) ||
 	    !recovery_blocks_next(t->kind, failed->in) ? DUR_ZERO :
 	    DUR_S(c->recovery_period_block_seconds);
 }
@@ -172,7 +172,7 @@ trouble_begin(struct trouble *t, struct ctx *ctx, struct failure *f,
 	char owner[OWNER_MAX];
 	/* A released server with replicas fails over as a cluster of its own. */
 	bool apart = record_has_role(f->control->control, f->key, ROLE_RELEASED) &&
-	    (t->wish == NULL || wish_op(t->wish) == NULL);
+	    (t->wish == NULL || promotion_planner(t->wish->command) == NULL);
 
 	if (recovery_kind_promotes(kind) &&
 	    (apart || record_of(f->control->control, f->key) == NULL))
@@ -190,7 +190,7 @@ trouble_begin(struct trouble *t, struct ctx *ctx, struct failure *f,
 	    .code = analysis_name(code), .cluster = f->cluster,
 	    .alias = f->alias, .replica_count = f->an->facts.replicas,
 	    .replicas = f->replicas,
-	    .hint = t->wish != NULL ? t->wish->command : "",
+	    .hint = t->wish != NULL ? promotion_name(t->wish->command) : "",
 	    .forced = t->wish != NULL,
 	    .period = period_of(t, f->m, c),
 	    .node = app_of(ctx)->hostname,
@@ -474,8 +474,6 @@ static void
 start(struct recoveries *rs, struct ctx *ctx, struct trouble *t)
 {
 	const struct wish *w = t->wish;
-	const char *op = t->vacant[0] != '\0' ? "take-back" :
-	    w != NULL ? wish_op(w) : NULL;
 	struct key target = KEY_NONE;
 	struct arena a;
 
@@ -496,10 +494,9 @@ start(struct recoveries *rs, struct ctx *ctx, struct trouble *t)
 	t->actor = act_spawn(ctx, &recovery_class, NULL, HOME_ANY);
 	rs->running++;
 	act_send(ctx, t->actor, recovery_begin, .uid = t->uid,
-	    .op = op != NULL ? op : recovery_op(t->kind),
-	    .command = w != NULL ? w->command : "",
+	    .op = t->vacant[0] != '\0' ? "take-back" : recovery_op(t->kind),
 	    .target_host = target.host, .target_port = target.port,
-	    .force = w != NULL && w->force, .options = w != NULL ? w->options : 0,
+	    .flags = w != NULL ? w->flags : 0,
 	    .hooks = w == NULL || w->hooks, .user = w != NULL ? w->user : "",
 	    .client = w != NULL ? w->client : "");
 	arena_fini(&a);

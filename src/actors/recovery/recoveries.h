@@ -4,14 +4,12 @@
  *
  * People ask the actor "recoveries" by recover_run:
  *
- *	command	"recover", "recover-lite", "force-master-failover",
- *		"force-master-takeover", "graceful-master-takeover",
- *		"graceful-master-takeover-auto", "promote"
- *	cluster	its name on the board, of all but the first two: its primary is
- *		found here
- *	host	the failed server, of the first two and of "promote"
+ *	command	a name of control/promotion_command.def
+ *	cluster	its name on the board, for a forced failover or a switchover: its
+ *		primary is found here
+ *	host	the server to replace, for the other commands
  *	target	the wished successor; "" and 0: none
- *	options	of "promote": enum promote_option
+ *	flags	the waivers that the operator has asked for
  *	hooks	false: no programs are run (skipProcesses; recover-lite)
  *
  * and get recover_ran when the recovery has ended and its record is closed.
@@ -26,15 +24,7 @@
 #define ORC_ACTORS_RECOVERY_RECOVERIES_H
 
 #include "actors/app.h"
-#include "topology/key.h"
-
-/* The stored command of a recovery whose promotion the daemon only found. */
-#define RECOVERY_HINT_ADOPTED "found"
-
-/* The command, and the operation, with which an operator chooses the primary. */
-#define RECOVERY_PROMOTE "promote"
-/* The operation of a planned switchover. */
-#define RECOVERY_SWITCHOVER "graceful-takeover"
+#include "plan/promotion_request.h"
 
 /* While so many run together, work that can wait leaves the CPU to them. */
 enum { MANY_RECOVERIES = 4 };

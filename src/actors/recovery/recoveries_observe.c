@@ -128,7 +128,9 @@ describe_failover(const struct dry_run *d, struct plan *p)
 static struct planned_recovery
 describe_repair(const struct dry_run *d, struct plan *p)
 {
-	struct plan_request request = { .op = d->op, .server = d->primary };
+	struct plan_request request =
+	    promotion_request((struct promotion_order){
+		.recovery_planner = d->op, .replaced = d->primary });
 	struct err err = ERR_INIT;
 
 	if (plan_make_whole(p, &request, d->w, &err) != ERR_NONE)

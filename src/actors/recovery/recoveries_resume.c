@@ -108,7 +108,7 @@ resume_unrecorded(struct ctx *ctx, struct failure *failed, struct key successor)
 	    .kind = recovery_kind_name(RECOVERY_PRIMARY), .failed = failed->key,
 	    .code = analysis_name(ANALYSIS_DEAD_PRIMARY),
 	    .cluster = failed->cluster, .alias = failed->alias,
-	    .hint = RECOVERY_HINT_ADOPTED,
+	    .hint = promotion_name(PROMOTION_ADOPTION),
 	    .forced = true, .node = app_of(ctx)->hostname, .token = owner);
 	control_send(ctx, &b);
 	command_pack(&b, amend_recovery, .at = act_wall(ctx), .uid = uid,

@@ -8,6 +8,7 @@
 #include "actors/failure.h"
 #include "actors/recovery/recoveries.h"
 #include "actors/recovery/recovery_refresh.h"
+#include "plan/promotion_request.h"
 #include "recovery/confirm.h"
 #include "recovery/vacancy.h"
 
@@ -16,13 +17,12 @@ enum { WHY_MAX = 600 };
 /* What a person asked for. */
 struct wish {
 	struct ask ask;
-	char *command;
+	enum promotion_command command;
+	unsigned flags; /* the waivers that the operator has asked for */
 	char *user, *client;
 	char *overrides; /* overrides_text(), for the record; or NULL */
 	char *target_host;
 	uint32_t target_port;
-	bool force; /* of a planned takeover */
-	uint32_t options; /* enum promote_option */
 	bool hooks;
 	mono_t until; /* it waits for news of the servers; 0: not yet */
 	struct refresh refresh; /* of a switchover */
@@ -330,8 +330,6 @@ void wish_refused(struct trouble *t, struct ctx *ctx, enum err_code code,
     const char *error);
 void wish_done(struct trouble *t, struct ctx *ctx,
     const struct msg_recovery_over *o);
-/* The operation that a command is, instead of the kind's own; NULL: that. */
-const char *wish_op(const struct wish *w);
 /* Whether a switchover from this server is requested or running. */
 bool trouble_is_switchover(const struct trouble *t);
 

@@ -19,36 +19,11 @@
 
 #define NEWS_WITHIN DUR_S(5)
 
-static bool
-begins(const char *text, const char *with)
-{
-	return strncmp(text, with, strlen(with)) == 0;
-}
-
-static bool
-is_graceful(const char *command)
-{
-	return begins(command, "graceful-master-takeover");
-}
-
-static bool
-is_promote(const char *command)
-{
-	return strcmp(command, RECOVERY_PROMOTE) == 0;
-}
-
-const char *
-wish_op(const struct wish *w)
-{
-	if (is_promote(w->command))
-		return RECOVERY_PROMOTE;
-	return is_graceful(w->command) ? RECOVERY_SWITCHOVER : NULL;
-}
-
 bool
 trouble_is_switchover(const struct trouble *t)
 {
-	return t->wish != NULL && !t->wish->queued && is_graceful(t->wish->command);
+	return t->wish != NULL && !t->wish->queued &&
+	    promotion_is_switchover(t->wish->command);
 }
 
 static void
@@ -63,7 +38,6 @@ free_wish(struct trouble *t)
 {
 	struct wish *w = t->wish;
 
-	mem_free(w->command);
 	mem_free(w->user);
 	mem_free(w->client);
 	mem_free(w->overrides);
@@ -123,9 +97,9 @@ primary_of(struct ctx *ctx, const char *cluster, struct key *key,
 
 /* A living primary is recovered as if it were dead: that is what is asked. */
 static enum analysis_code
-code_of(const struct failure *f, const char *command)
+code_of(const struct failure *f, enum promotion_command command)
 {
-	if (begins(command, "recover"))
+	if (promotion_type(command) == PROMOTION_IS_RECOVERY)
 		return f->an->code;
 	return f->an->facts.co_primary ? ANALYSIS_DEAD_CO_PRIMARY :
 					 ANALYSIS_DEAD_PRIMARY;
@@ -138,14 +112,13 @@ new_wish(const struct msg *m)
 	struct wish *w = mem_zalloc(sizeof *w);
 
 	w->ask = ask_of(m);
-	w->command = mem_strdup(r->command);
+	w->command = promotion_named(r->command);
 	w->user = mem_strdup(r->user != NULL ? r->user : "");
 	w->client = mem_strdup(r->client != NULL ? r->client : "");
 	w->target_host = mem_strdup(r->target_host != NULL ? r->target_host :
 	    "");
 	w->target_port = r->target_port;
-	w->force = r->force;
-	w->options = r->options;
+	w->flags = r->flags;
 	w->hooks = r->hooks;
 	return w;
 }
@@ -190,19 +163,15 @@ check_write_gate(struct ctx *ctx, const struct control *c, struct key primary,
 	return err->code;
 }
 
-/* op is NULL unless the command is a switchover or promote. */
 static struct plan_request
-request_of(const struct trouble *t)
+request_of(const struct trouble *t, enum recovery_kind kind)
 {
 	const struct wish *w = t->wish;
 
-	return (struct plan_request){ .op = wish_op(w),
-		.server = trouble_key(t),
-		.target = { w->target_host, w->target_port },
-		.at = { .file = "" }, .pattern = "", .text = "", .user = "",
-		.password = "", .force = w->force || !is_graceful(w->command),
-		.number = is_promote(w->command) ? w->options :
-		    strcmp(w->command, "graceful-master-takeover-auto") == 0 };
+	return promotion_request((struct promotion_order){ .command = w->command,
+	    .flags = w->flags, .recovery_planner = recovery_op(kind),
+	    .replaced = trouble_key(t),
+	    .candidate = { w->target_host, w->target_port } });
 }
 
 /*
@@ -213,16 +182,16 @@ static enum err_code
 check(const struct trouble *t, struct ctx *ctx, struct err *err)
 {
 	const struct wish *w = t->wish;
-	struct plan_request q = request_of(t);
+	struct plan_request q = request_of(t, RECOVERY_NONE);
 	struct world_board b;
 	struct plan p;
 
 	world_board_open_for(&b, ctx, q.op, &q.server, 1);
 	plan_init(&p);
-	if (is_graceful(w->command)) {
+	if (promotion_is_switchover(w->command)) {
 		if (plan_make(&p, &q, &b.world, err) == ERR_NONE)
 			check_write_gate(ctx, b.world.control, q.server, err);
-	} else if (is_promote(w->command)) {
+	} else if (w->command == PROMOTION_PROMOTE) {
 		plan_make_whole(&p, &q, &b.world, err);
 	} else if (key_valid(q.target))
 		check_target(&b.world, q.server, q.target, err);
@@ -254,7 +223,7 @@ waits_for_probes(struct trouble *t, struct ctx *ctx)
 {
 	struct refresh *r = &t->wish->refresh;
 
-	if (!is_graceful(t->wish->command))
+	if (!promotion_is_switchover(t->wish->command))
 		return false;
 	if (r->until.us == 0)
 		refresh_begin(r, ctx, trouble_key(t));
@@ -266,7 +235,7 @@ static void
 note_overrides(struct trouble *t, struct ctx *ctx, struct failure *f,
     enum recovery_kind kind)
 {
-	struct plan_request q = request_of(t);
+	struct plan_request q = request_of(t, kind);
 	struct err ignored = ERR_INIT;
 	struct world_board b;
 	const char *text;
@@ -275,8 +244,7 @@ note_overrides(struct trouble *t, struct ctx *ctx, struct failure *f,
 	if (t->vacant[0] != '\0') {
 		q.op = "take-back";
 		q.target = key_of_text(t->vacant, &f->arena);
-	} else if (q.op == NULL)
-		q.op = recovery_op(kind);
+	}
 	world_board_open_for(&b, ctx, q.op, (struct key[]){ q.server, q.target },
 	    key_valid(q.target) ? 2 : 1);
 	plan_init(&p);
@@ -309,8 +277,9 @@ wish_go(struct recoveries *rs, struct ctx *ctx, struct trouble *t)
 			t->vacant[0] = '\0';
 		else
 			code = ANALYSIS_DEAD_PRIMARY;
-		if (!failure_judge(&f, ctx, code, true, &j) &&
-		    !(is_promote(t->wish->command) && judgement_open(&j, GATE_CONFLICT)))
+		if (!failure_judge(&f, ctx, code,
+			promotion_waivers(t->wish->command, t->wish->flags), &j) &&
+		    !(t->wish->command == PROMOTION_PROMOTE && judgement_open(&j, GATE_CONFLICT)))
 			wish_refused(t, ctx, j.first == GATE_EXISTS ?
 			    ERR_NOT_FOUND : j.blocker != 0 ? ERR_EXISTS :
 			    ERR_DENIED, j.gate[j.first].why);
@@ -372,6 +341,7 @@ void
 wish_made(struct recoveries *rs, struct ctx *ctx, const struct msg *m)
 {
 	const struct msg_recover_run *r = as_recover_run(m);
+	enum promotion_command command = promotion_named(r->command);
 	struct key key = { r->host, r->port };
 	struct err err = ERR_INIT;
 	struct trouble *t;
@@ -379,10 +349,11 @@ wish_made(struct recoveries *rs, struct ctx *ctx, const struct msg *m)
 	bool supersedes;
 
 	arena_init(&a);
-	if (!begins(r->command, "recover") && !is_promote(r->command))
+	if (promotion_type(command) == PROMOTION_IS_FAILOVER ||
+	    promotion_is_switchover(command))
 		primary_of(ctx, r->cluster, &key, &a, &err);
 	t = err.code == ERR_NONE ? trouble_find(rs, key) : NULL;
-	supersedes = t != NULL && t->state == RUNNING && is_promote(r->command);
+	supersedes = t != NULL && t->state == RUNNING && command == PROMOTION_PROMOTE;
 	if (t != NULL && (t->wish != NULL ||
 		(t->state >= BEGINNING && !supersedes && !has_failed(t, ctx))))
 		err_set(&err, ERR_EXISTS, "a recovery of %s is already running%s%s",

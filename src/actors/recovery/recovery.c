@@ -115,7 +115,7 @@ facts_of(const struct recovery *r, struct ctx *ctx)
 {
 	const struct config_shared *c = config_ref(ctx);
 	struct phase_facts f = { .kind = r->kind, .requested = r->forced,
-		.switchover = recovery_is_graceful(r), .force = r->force,
+		.switchover = recovery_is_graceful(r), .force = (r->flags & WAIVERS_OF_FORCE) != 0,
 		.keeps_server = r->keeps_server, .hooks = r->hooks,
 		.has_pre_hooks = r->hooks &&
 		    (c->config->pre_graceful_takeover_processes.count > 0 ||
@@ -354,29 +354,16 @@ method_of(const struct recovery *r, struct ctx *ctx)
 	return method;
 }
 
-/* plan_request.number, whose meaning depends on the command. */
-static int64_t
-request_number(const struct recovery *r)
-{
-	if (recovery_is_graceful(r))
-		return recovery_starts_former(r);
-	if (strcmp(r->command, "recover") == 0 ||
-	    strcmp(r->command, "recover-lite") == 0)
-		return FAILOVER_KEEPS_ACKNOWLEDGED;
-	return r->options;
-}
-
 static void
 request_move(struct recovery *r, struct ctx *ctx, const char *op)
 {
-	bool graceful = recovery_is_graceful(r);
-	struct plan_request q = { .op = op, .server = r->failed,
-		.target = r->target, .at = { .file = "" }, .pattern = "",
-		.text = r->uid, .user = "", .password = "",
-		.number = request_number(r),
-		.force = graceful ? r->force : r->forced };
+	struct plan_request q = promotion_request((struct promotion_order){
+	    .command = r->command, .flags = r->flags, .recovery_planner = op,
+	    .replaced = r->failed, .candidate = r->target });
 	struct buf b = { 0 };
 
+	q.op = op; /* a switchover begins with a check that has its own planner */
+	q.text = r->uid;
 	plan_request_pack(&b, &q);
 	r->serial = act_request(ctx, app_of(ctx)->moves, move_run, PLAN_LIMIT,
 	    .request = { (uint8_t *)b.data, b.len },
@@ -626,7 +613,8 @@ take_row(struct recovery *r, const struct control_recovery *row)
 	r->cluster = arena_strdup(a, row->cluster);
 	r->alias = arena_strdup(a, row->alias);
 	r->forced = row->forced;
-	r->adopted = strcmp(row->hint, RECOVERY_HINT_ADOPTED) == 0;
+	r->command = promotion_named(row->hint);
+	r->adopted = r->command == PROMOTION_ADOPTION;
 	r->loss_written = row->loss_known || row->loss[0] != '\0';
 }
 
@@ -641,13 +629,12 @@ on_recovery_begin(struct recovery *r, struct ctx *ctx,
 	char key[KEY_TEXT_MAX];
 
 	take_row(r, row);
-	r->op = arena_strdup(a, b->op);
-	r->command = arena_strdup(a, b->command);
+	r->op = promotion_planner(r->command) != NULL ? promotion_planner(r->command) :
+	    arena_strdup(a, b->op);
 	r->user = arena_strdup(a, b->user);
 	r->client = arena_strdup(a, b->client);
 	r->target = key_dup((struct key){ b->target_host, b->target_port }, a);
-	r->force = b->force;
-	r->options = b->options;
+	r->flags = b->flags;
 	r->keeps_server = plan_has_flag(r->op, PLAN_CHOSEN) && key_eq(r->target, r->failed);
 	r->hooks = b->hooks;
 	r->connected = connected_replicas(r, ctx);
@@ -655,15 +642,15 @@ on_recovery_begin(struct recovery *r, struct ctx *ctx,
 	if (recovery_is_graceful(r))
 		recovery_say(r, ctx, "Starting a switchover from %s (cluster %s), "
 		    "requested with %s", key_text(row->failed, key), row->alias,
-		    b->command);
-	else if (strcmp(r->op, RECOVERY_PROMOTE) == 0)
+		    row->hint);
+	else if (r->command == PROMOTION_PROMOTE)
 		recovery_say(r, ctx, "Promoting %s (cluster %s), requested with promote%s",
-		    key_text(r->target, key), row->alias, plan_consent_flags(r->options));
+		    key_text(r->target, key), row->alias, plan_consent_flags(r->flags));
 	else
 		recovery_say(r, ctx, "%s on %s (cluster %s): starting recovery, "
 		    "attempt %u%s%s", row->code, key_text(row->failed, key),
-		    row->alias, (unsigned)row->attempt, b->command[0] != '\0' ?
-		    ", requested with " : "", b->command);
+		    row->alias, (unsigned)row->attempt, row->hint[0] != '\0' ?
+		    ", requested with " : "", row->hint);
 	shared_unref(c);
 	act_after(ctx, RENEW_EVERY, recovery_renew);
 	if (!begin_phase(r, ctx))
@@ -693,10 +680,8 @@ on_recovery_resume(struct recovery *r, struct ctx *ctx,
 	    m->uid);
 
 	take_row(r, row);
-	if (recovery_is_planned(row)) {
-		r->op = RECOVERY_SWITCHOVER;
-		r->command = arena_strdup(&r->arena, row->hint);
-	}
+	if (recovery_is_planned(row))
+		r->op = promotion_planner(r->command);
 	adopt(r, ctx, row);
 	act_after(ctx, RENEW_EVERY, recovery_renew);
 	shared_unref(c);
@@ -805,7 +790,6 @@ init(void *self, struct ctx *ctx, const void *arg)
 	(void)arg;
 	arena_init(&r->arena);
 	r->uid = r->op = r->at = r->lost = r->took = r->failed_steps = "";
-	r->command = "";
 	r->json = "{}";
 	r->chosen = r->target = KEY_NONE;
 	r->term = raft_acting(ctx);

@@ -16,10 +16,10 @@ struct recovery {
 	uint64_t term;	 /* raft_acting() when it began */
 	char owner[OWNER_MAX]; /* in whose name it writes its record */
 	uint32_t serial; /* of what the phase waits for */
-	const char *uid, *op, *command, *user, *client;
+	const char *uid, *op, *user, *client;
+	enum promotion_command command;
+	unsigned flags; /* the waivers that the operator has asked for */
 	struct key target; /* wished successor, or none */
-	bool force; /* of a planned takeover */
-	uint32_t options; /* enum promote_option */
 	bool keeps_server; /* "promote" has named the server in "failed" itself */
 	bool hooks;
 	const char *hook_error; /* after the promotion; NULL once it is in the outcome */
@@ -80,13 +80,13 @@ void recovery_fail(struct recovery *r, struct ctx *ctx, enum err_code code,
 static inline bool
 recovery_is_graceful(const struct recovery *r)
 {
-	return strcmp(r->op, RECOVERY_SWITCHOVER) == 0;
+	return promotion_is_switchover(r->command);
 }
 
 static inline bool
 recovery_starts_former(const struct recovery *r)
 {
-	return strcmp(r->command, "graceful-master-takeover-auto") == 0;
+	return r->command == PROMOTION_SWITCHOVER;
 }
 
 static inline bool

@@ -178,7 +178,8 @@ refuses(struct lane *l, const struct victims *v)
 	    !rows_find_result(&r, l->reply->rows, "Command"))
 		lane_fail(l, l->reply->code, "cannot read the process list: %s",
 		    l->reply->error);
-	else if (v->large != NULL && !l->run->request.force)
+	else if (v->large != NULL &&
+		 !waives(&l->run->request, WAIVE_WRITE_OUTAGE))
 		lane_fail(l, ERR_BUSY,
 		    "session %s runs a transaction that has changed %llu rows, "
 		    "and was not killed. Repeat the switchover when it has "
@@ -231,7 +232,7 @@ check_engines(struct lane *l, const struct victims *v)
 	/* A backup or an unrelated MyISAM write fails this too, so force skips
 	 * it. */
 	if (sql_is_mariadb(in) && version_at_least(version, 10, 4, 1) &&
-	    !l->run->request.force)
+	    !waives(&l->run->request, WAIVE_MIXED_ENGINES))
 		buf_str(&b, "\n;\n" MYISAM_QUERY);
 	l->kill_check.session = arena_strdup(&l->arena, v->writer);
 	lane_query(l, l->server, buf_text(&b), lane_left(l), false,

@@ -150,7 +150,7 @@ static bool
 is_catch_up_late(struct lane *l)
 {
 	return l->state == LANE_STEP && lane_step(l)->verb == DO_WAIT_FOR &&
-	    lane_step(l)->number != 0 && !l->run->request.force &&
+	    lane_step(l)->number != 0 && !waives(&l->run->request, WAIVE_WRITE_OUTAGE) &&
 	    mono_sub(l->run->now, l->began).us >= RUN_LEVEL.us;
 }
 
@@ -253,7 +253,7 @@ on_looked_between(struct lane *l)
 	else if (must_drain(l) && progress_checks_substitute(l, time_left))
 		return;
 	else if ((is_catch_up_late(l) && !is_dry(in) && stands_still) ||
-	    (run_blocks_writes(l->run) && !l->run->request.force))
+	    (run_blocks_writes(l->run) && !waives(&l->run->request, WAIVE_WRITE_OUTAGE)))
 		lane_query(l, l->server, "SHOW PROCESSLIST", lane_left(l), false,
 		    on_appliers_listed);
 	else if (l->dry >= RUN_DRY_SLICES)
@@ -439,7 +439,7 @@ on_level(struct lane *l)
 	bool late = mono_sub(l->run->now, l->began).us >= RUN_LEVEL.us;
 
 	if (near <= 0 || took <= near || (late &&
-		(took <= RUN_LEVEL_ENOUGH.us || l->run->request.force)))
+		(took <= RUN_LEVEL_ENOUGH.us || waives(&l->run->request, WAIVE_WRITE_OUTAGE))))
 		lane_done(l);
 	else if (late && l->count != 0 && took >= l->count)
 		lane_fail(l, ERR_BUSY, "the replica is not catching up: writes "
@@ -504,7 +504,7 @@ begin_wait_for(struct lane *l)
 
 	l->wait_since = l->run->now;
 	if (s->at.kind == AT_OWN_OF && run_blocks_writes(l->run) &&
-	    !l->run->request.force &&
+	    !waives(&l->run->request, WAIVE_DIVERGENCE) &&
 	    is_source_behind_replica(l, run_in(l->run, s->at.server)))
 		lane_fail(l, ERR_INVALID, "the binary log of %s went backwards, as "
 		    "after RESET MASTER, so the replica may lack its latest commits. "

@@ -41,7 +41,8 @@ kill_long_writes(struct making *m, const struct member *primary)
 		    " rows. Unless it ends first, %s",
 		    p->long_write_session, make_name(m, primary->in->key),
 		    p->long_write_rows,
-		    p->long_write_rows > KILL_ROWS_MAX && !m->r->force
+		    p->long_write_rows > KILL_ROWS_MAX &&
+			    !waives(m->r, WAIVE_WRITE_OUTAGE)
 			? "the switchover is refused"
 			: "it is killed");
 	add_step(m, primary,

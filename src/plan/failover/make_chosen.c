@@ -2,7 +2,7 @@
 /*
  * The operation "promote" makes the server that an operator has chosen the
  * primary, from any state of its cluster. request.target is that server, and
- * request.number has the bits of enum promote_option. promotion.c has the
+ * The waivers of the request are its consent. promotion.c has the
  * order.
  *
  * Each stage before the promotion checks the consent again. If a planned step

@@ -96,11 +96,11 @@ check_old(const struct failover *f)
 		return err_set(m->err, ERR_INVALID,
 		    "%s is not a primary: it replicates from %s", name,
 		    make_name(m, above->in->key));
-	if (!m->r->force && is_left_behind(f))
+	if (!waives(m->r, WAIVE_AUTHORITY) && is_left_behind(f))
 		return err_set(m->err, ERR_INVALID, "%s is not a primary: it was "
 		    "lost in an earlier recovery. A failover would cause split "
 		    "brain", name);
-	if (!m->r->force && !f->rewound && world_is_fresh(m->w, f->old))
+	if (!waives(m->r, WAIVE_CONFIRMATION) && !f->rewound && world_is_fresh(m->w, f->old))
 		return err_set(m->err, ERR_INVALID,
 		    "%s has not failed: it is reachable", name);
 	return ERR_NONE;
@@ -123,7 +123,7 @@ fence(struct failover *f, unsigned so)
 
 	make_track(m, f->old);
 	m->p->server[so].reached = false;
-	if (m->r->force || f->rewound)
+	if (waives(m->r, WAIVE_CONFIRMATION) || f->rewound)
 		make_step(m, (struct step){ .verb = DO_FENCE, .server = so,
 			.to = PLAN_NOBODY, .number = 1, .limit = MAKE_HASTE, .spare = true,
 			.why = "in case it is still running" });
@@ -133,7 +133,7 @@ fence(struct failover *f, unsigned so)
 			    is_being_asked(f) ? HANGS_LIMIT : FENCE_LIMIT,
 			.needs = MUST(UNREACHABLE), .spare = true,
 			.why = "abort if it is running" });
-	if (m->r->force)
+	if (waives(m->r, WAIVE_CONFIRMATION))
 		make_hand_over_events(m, f->old, !sql_has_strict_read_only(f->old->in));
 }
 
@@ -412,7 +412,8 @@ must_leave_relays(struct failover *f, struct succession *s, struct heirs *h)
 	struct making *m = f->m;
 
 	if (m->p->way != MAKE_RELAYED || can_relay(f, s, h) ||
-	    (s->relay != NULL && !key_is_none(s->wanted) && !s->force))
+	    (s->relay != NULL && !key_is_none(s->wanted) &&
+		(s->waivers & WAIVE_CONTROLS) == 0))
 		return false;
 	plan_warn(m->p, "the binlog servers cannot continue with the binary log "
 	    "of any candidate, so their replicas are repointed to the new primary");
@@ -476,7 +477,7 @@ check_none_returned(const struct failover *f)
 {
 	struct making *m = f->m;
 
-	for (size_t i = 0; i < f->list.n && !m->r->force; i++) {
+	for (size_t i = 0; i < f->list.n && !waives(m->r, WAIVE_LOSS); i++) {
 		const struct member *r = f->list.at[i];
 
 		if (world_is_fresh(m->w, r) &&
@@ -500,7 +501,7 @@ check_not_rewound(const struct failover *f)
 	const struct member *before = plan_found(m->p, m->w, f->old->in->key)->known;
 	struct rewind found;
 
-	if (m->r->force || before == NULL ||
+	if (waives(m->r, WAIVE_LOSS) || before == NULL ||
 	    !rewind_detect(&found, before, world_find(m->w, f->old->in->key),
 		m->w->started, &m->p->arena))
 		return ERR_NONE;
@@ -519,7 +520,7 @@ choose(struct promotion *p)
 		.heir = heir != NULL ? heir->in : NULL,
 		.relay = m->p->way == MAKE_RELAYED ? make_relay(m, f->old) :
 		    NULL,
-		.wanted = m->r->target, .force = m->r->force,
+		.wanted = m->r->target, .waivers = m->r->waivers,
 		.accepts_diverged = failover_accepts_diverged(f) };
 	enum err_code code = check_not_rewound(f);
 	struct heirs h;
@@ -529,7 +530,8 @@ choose(struct promotion *p)
 	if (f->co != NULL && f->co->only)
 		s.wanted = f->co->m->in->key;
 	/* It is written to already: nothing speaks against it. */
-	s.force |= f->co != NULL && !f->co->m->in->read_only;
+	if (f->co != NULL && !f->co->m->in->read_only)
+		s.waivers |= WAIVE_CONTROLS | WAIVE_DIVERGENCE;
 	m->p->stage = STAGE_CATCH_UP; /* again, if more replicas must stop first */
 	if (m->p->way == MAKE_RELAYED && stop_loose(f) > 0)
 		return ERR_NONE;
@@ -609,7 +611,7 @@ static enum err_code
 check_none_connected(struct making *m, const struct member *old,
     const struct making_list *replicas)
 {
-	for (size_t i = 0; i < replicas->n && !m->r->force; i++) {
+	for (size_t i = 0; i < replicas->n && !waives(m->r, WAIVE_CONFIRMATION); i++) {
 		const struct member *r = replicas->at[i];
 
 		if (world_is_fresh(m->w, r) && make_is_source(old, r) &&

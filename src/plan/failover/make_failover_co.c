@@ -40,7 +40,7 @@ find_unobserved(const struct making *m, const struct member *other)
 {
 	const struct world *w = m->w;
 
-	if (m->r->force || !other->in->read_only ||
+	if (waives(m->r, WAIVE_LOSS) || !other->in->read_only ||
 	    !record_has_role(w->control, other->in->key, ROLE_PRIMARY) ||
 	    world_find(w, m->r->server)->health.last_seen.us >= w->started.us)
 		return NULL;
@@ -65,13 +65,13 @@ check(struct making *m, const struct make_other *co)
 		    "orchestrator was not running, and the unreachable %s may have "
 		    "later transactions. Start that server, or accept the loss with "
 		    "force-master-failover", name, make_name(m, unobserved->in->key));
-	if (r != NULL && !m->r->force && !key_eq(r->primary, m->r->server) &&
+	if (r != NULL && !waives(m->r, WAIVE_AUTHORITY) && !key_eq(r->primary, m->r->server) &&
 	    !key_eq(r->primary, co->m->in->key))
 		return err_set(m->err, ERR_INVALID, "neither %s nor %s is the "
 		    "primary of the cluster, which is %s. To change that, use "
 		    "promote", make_name(m, m->r->server), name,
 		    make_name(m, r->primary));
-	if (!world_is_fresh(m->w, co->m) && co->only && !m->r->force)
+	if (!world_is_fresh(m->w, co->m) && co->only && !waives(m->r, WAIVE_CONTROLS))
 		return err_set(m->err, ERR_UNREACHABLE, "the other co-primary %s "
 		    "is unreachable, and no other server may be promoted: %s",
 		    name, !co->m->in->read_only ?
@@ -97,7 +97,7 @@ make_failover_co(struct making *m)
 	co.only = !co.m->in->read_only ||
 	    (m->w->policy->recover.other_co_primary_only &&
 		!record_is_left_behind(m->w->control, co.m->in->key) &&
-		(!m->r->force || key_is_none(m->r->target)));
+		(!waives(m->r, WAIVE_CONTROLS) || key_is_none(m->r->target)));
 	if (m->stage == 0)
 		code = check(m, &co);
 	return code != ERR_NONE ? code : make_replace(m, &co);

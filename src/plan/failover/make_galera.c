@@ -91,7 +91,7 @@ make_check_galera(struct making *m)
 		    "Promoting an asynchronous replica would cause split "
 		    "brain. Stop the other nodes first",
 		    name);
-	if (!reachable && !m->r->force &&
+	if (!reachable && !waives(m->r, WAIVE_AUTHORITY) &&
 	    plan_has_flag(m->r->op, PLAN_FAILOVER))
 		return err_set(m->err, ERR_INVALID,
 		    "%s is a Galera node, and other nodes may be running. If "

@@ -78,7 +78,7 @@ failover_accepts_diverged(const struct failover *f)
 {
 	const struct world *w = f->m->w;
 
-	if (!f->m->r->force || world_is_fresh(w, f->old))
+	if (!waives(f->m->r, WAIVE_DIVERGENCE) || world_is_fresh(w, f->old))
 		return false;
 	for (size_t i = 0; i < f->list.n; i++)
 		if (world_is_fresh(w, f->list.at[i]) &&
@@ -107,7 +107,8 @@ failover_why_incomparable(const struct failover *f, const struct member *r)
 		return "has lost committed transactions. Rebuild it";
 	/* On MariaDB, its higher GTID would make it the most advanced replica.
 	 */
-	if (instance_cannot_read_source_log(r->in) && !f->m->r->force &&
+	if (instance_cannot_read_source_log(r->in) &&
+	    !waives(f->m->r, WAIVE_DIVERGENCE) &&
 	    ((row != NULL && row->divergence > DIVERGENCE_NONE) ||
 		has_foreign_transactions(f, r)))
 		return "had diverged from the primary. Rebuild it";
@@ -267,7 +268,7 @@ failover_check_history(
 	struct history had = history_committed(f->old->in, a);
 	struct history_gap gap;
 
-	if ((m->r->force && !promise_given(f)) ||
+	if ((waives(m->r, WAIVE_ASYNC_LOSS) && !promise_given(f)) ||
 	    m->w->policy->recover.may_lose)
 		return ERR_NONE;
 	if (relay_log_is_stranded(best))

@@ -53,7 +53,7 @@ make_check_import(struct making *m, const struct member *primary,
 	why = find_obstacle(m, primary, candidate);
 	*moves = why == NULL;
 	if (why != NULL && would_impair_replica(in, candidate->in) &&
-	    (import_is_running(in) || !m->r->force))
+	    (import_is_running(in) || !waives(m->r, WAIVE_STRANDING)))
 		return err_set(m->err, ERR_INVALID,
 		    "%s imports from %s, and a switchover cannot move that "
 		    "channel: %s. Or stop the channel, note its position, and "

@@ -36,7 +36,7 @@ make_gone(struct making *m, const struct member *gone)
 	unsigned server = make_named(m, gone->in->key);
 
 	m->p->server[server].locked = true;
-	if (m->r->force || note_is_valid(&gone->health))
+	if (waives(m->r, WAIVE_CONFIRMATION) || note_is_valid(&gone->health))
 		return; /* its replicas are asked whether they see it */
 	make_step(m, (struct step){ .verb = DO_READ, .server = server,
 		.to = PLAN_NOBODY, .needs = MUST(UNREACHABLE),
@@ -159,7 +159,7 @@ move(struct orphans *o, const struct member *r, const struct member *to,
 	m->track = plan_track(m->p, server);
 	make_step(m, (struct step){ .verb = DO_READ, .server = server,
 		.to = make_named(m, o->gone->in->key),
-		.needs = MUST(SOURCE) | (m->r->force ? 0 : MUST(CUT_OFF)),
+		.needs = MUST(SOURCE) | (waives(m->r, WAIVE_CONFIRMATION) ? 0 : MUST(CUT_OFF)),
 		.why = "replicas that still replicate are not moved" });
 	if (way == WAY_GTID)
 		make_by_gtid(m, r, to, GTID_FORCE);

@@ -27,8 +27,7 @@ promise_advice(const struct failover *f, const char *advice)
 bool
 promise_is_waived(const struct making *m)
 {
-	return m->w->policy->recover.may_lose ||
-	    (m->r->force && m->r->number != FAILOVER_KEEPS_ACKNOWLEDGED);
+	return m->w->policy->recover.may_lose || waives(m->r, WAIVE_LOSS);
 }
 
 /*
@@ -223,7 +222,7 @@ check_heir(const struct failover *f, const struct succession *s)
 	struct making *m = f->m;
 	struct key k;
 
-	if (m->r->force)
+	if (waives(m->r, WAIVE_AUTHORITY))
 		return ERR_NONE;
 	if (now != NULL)
 		return err_set(m->err, ERR_INVALID, "%s has already replaced %s "
@@ -582,7 +581,7 @@ check_below(const struct failover *f, const struct heirs *h)
 		    is_ahead_of_source(f, r) &&
 		    ((promise_given(f) && r->in->semi_sync_replica_enabled) ||
 			(world_is_fresh(m->w, r) && !m->w->failure_assumed &&
-			    !m->r->force)) &&
+			    !waives(m->r, WAIVE_ASYNC_LOSS))) &&
 		    reach_has_more_of(r->in, x->in, f->old->in, &m->p->arena))
 			return err_set(m->err, ERR_INVALID,
 			    "%s, now a replica of %s, has possibly acknowledged "

@@ -183,6 +183,24 @@ check_acknowledged(const struct taking_back *k)
 	return check_has_all(k, k->heir);
 }
 
+/* Whether "recover" gives up the commits of a successor that ran without semi-sync. */
+static bool
+accepts_unprotected_commits(const struct making *m, const struct control_cluster_tenure *t)
+{
+	return waives(m->r, WAIVE_ASYNC_LOSS) && !t->waits_alone;
+}
+
+/* Adds the command that consents to the refusal of check_acknowledged(). */
+static enum err_code
+advise_promote(const struct taking_back *k)
+{
+	struct err cause = *k->m->err;
+
+	err_clear(k->m->err);
+	return NO(k, "%.330s. Start %s, or run promote for %s with --accept-loss",
+	    cause.text, k->lost, k->name);
+}
+
 /* ---- who is what ---- */
 
 static const struct control_cluster_tenure *
@@ -218,7 +236,7 @@ check_eligible(const struct taking_back *k)
 	struct succession s = { .w = k->m->w, .old = k->old, .heir = k->old->in };
 	const char *why = eligibility_obstacle(
 	    &(struct candidacy){ .s = &s, .server = k->old },
-	    k->m->r->force ? OVERRIDE_JOBS : OVERRIDE_NOTHING, &k->m->p->arena);
+	    waives(k->m->r, WAIVE_CONTROLS) ? OVERRIDE_JOBS : OVERRIDE_NOTHING, &k->m->p->arena);
 
 	return why == NULL ? ERR_NONE : NO(k, "%s cannot be promoted: %s", k->name, why);
 }
@@ -256,10 +274,12 @@ check(struct taking_back *k)
 		code = check_eligible(k);
 	if (code == ERR_NONE)
 		code = make_no_second(m, k->old, k->heir);
-	if (code != ERR_NONE || m->r->force)
+	if (code != ERR_NONE || accepts_unprotected_commits(m, k->r))
 		return code;
-	if (!m->w->policy->recover.may_lose)
-		return check_acknowledged(k);
+	if (!m->w->policy->recover.may_lose) {
+		code = check_acknowledged(k);
+		return code != ERR_NONE && waives(m->r, WAIVE_GATES) ? advise_promote(k) : code;
+	}
 	return server_is_down(k->m->w, k->heir) || k->r->waits_alone ? ERR_NONE : NO(k,
 	    "%s may be running behind a network partition and accepting writes",
 	    k->lost);
@@ -307,7 +327,10 @@ static void
 report_failback_loss(struct making *m, const struct member *failed,
     const struct member *former_primary)
 {
-	bool checked = !m->r->force && !m->w->policy->recover.may_lose;
+	const struct control_cluster_tenure *t =
+	    record_successor(m->w->control, former_primary->in->key);
+	bool checked = t != NULL && !accepts_unprotected_commits(m, t) &&
+	    !m->w->policy->recover.may_lose;
 
 	if (!make_loss(m, failed, former_primary) ||
 	    preflight_was_filtered(m->w, former_primary))

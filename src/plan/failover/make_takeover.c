@@ -35,7 +35,6 @@
 #include "base/wire.h"
 
 enum {
-	START_OLD = 1, /* bit of the request's number */
 	LEVEL_MS = 50, /* it is close behind when writes stop */
 	STOCK_ACK_TIMEOUT_MS = 10000, /* the servers' default semi-sync timeout */
 };
@@ -111,7 +110,7 @@ check_primary(struct takeover *k)
 		return NO(k, "%s is read-only, and a switchover requires a "
 		    "writable primary", name(k, k->old));
 	/* A new channel waits for space for its relay log, and blocks all probes. */
-	if (k->old->health.disk_full && !k->m->r->force)
+	if (k->old->health.disk_full && !waives(k->m->r, WAIVE_STRANDING))
 		return NO(k, "%s has a full disk, and would hang when it creates a "
 		    "relay log. Free disk space, and repeat the switchover",
 		    name(k, k->old));
@@ -127,10 +126,10 @@ check_errant(struct takeover *k, const char *errant)
 {
 	struct making *m = k->m;
 
-	if (errant[0] != '\0' && m->r->force)
+	if (errant[0] != '\0' && waives(m->r, WAIVE_DIVERGENCE))
 		plan_warn(m->p, "%s has errant transactions, which will "
 		    "replicate to all its replicas: %.300s", name(k, k->t), errant);
-	if (errant[0] == '\0' || m->r->force)
+	if (errant[0] == '\0' || waives(m->r, WAIVE_DIVERGENCE))
 		return ERR_NONE;
 	return err_set(m->err, k->t->health.last_seen.us >
 	    k->old->health.last_seen.us ? ERR_BUSY : ERR_INVALID,
@@ -151,7 +150,7 @@ check_proxies(struct takeover *k)
 	if (w->proxy_risks != NULL)
 		risks = w->proxy_risks(w->proxy_arg, k->t->in->key, &k->m->p->arena);
 	for (size_t i = 0; i < risks.n; i++) {
-		if (risks.at[i].certain && !k->m->r->force)
+		if (risks.at[i].certain && !waives(k->m->r, WAIVE_STRANDING))
 			return NO(k, "%.440s. To switch over anyway, add --force "
 			    "(API: force=true)", risks.at[i].text);
 		plan_warn(k->m->p, "%s", risks.at[i].text);
@@ -166,7 +165,7 @@ choose(struct takeover *k, const struct making_list *list)
 	struct making *m = k->m;
 	struct succession s = { .w = m->w, .old = k->old,
 		.replica = list->at, .n = list->n, .wanted = k->twin != NULL ?
-		    k->twin->in->key : m->r->target, .force = m->r->force,
+		    k->twin->in->key : m->r->target, .waivers = m->r->waivers,
 		.switchover = true };
 	const char **barred = arena_alloc(&m->p->arena, (list->n + 1) *
 	    sizeof *barred);
@@ -228,13 +227,13 @@ check_other(struct takeover *k, const struct member *r)
 		err_set(&err, ERR_UNREACHABLE, "unreachable");
 	else if (may_replicate(k->m->w, r, k->t, NULL, &err) != ERR_NONE)
 		names_both = true;
-	else if (!k->m->r->force && r->in->io_running)
+	else if (!waives(k->m->r, WAIVE_STRANDING) && r->in->io_running)
 		preflight_may_follow(k->m->w, r, k->t, &err);
-	if (err.code == ERR_NONE && !k->m->r->force)
+	if (err.code == ERR_NONE && !waives(k->m->r, WAIVE_STRANDING))
 		make_check_purged(k->m, r, k->t, &err);
 	if (err.code == ERR_NONE)
 		return ERR_NONE;
-	if (!world_is_downtimed(k->m->w, r->in->key) && !k->m->r->force)
+	if (!world_is_downtimed(k->m->w, r->in->key) && !waives(k->m->r, WAIVE_STRANDING))
 		return names_both ? NO(k, "%.350s. %s", err.text, advice_for(k, r)) :
 		    NO(k, "%s could not replicate from %s: %.300s. %s",
 		    name(k, r), name(k, k->t), err.text, advice_for(k, r));
@@ -295,7 +294,7 @@ as_promoted(const struct takeover *k)
 static bool
 leaves_old_behind(const struct takeover *k, struct err *why)
 {
-	return k->twin == NULL && (!k->start_old || k->m->r->force) &&
+	return k->twin == NULL && (!k->start_old || waives(k->m->r, WAIVE_STRANDING)) &&
 	    may_replicate(k->m->w, k->old, as_promoted(k), NULL, why) != ERR_NONE;
 }
 
@@ -323,7 +322,7 @@ check(struct takeover *k)
 	if (code != ERR_NONE || can_tell_credentials(k) ||
 	    (k->old->in->has_replication_credentials && !k->moves_imports))
 		return code;
-	if (k->start_old && !m->r->force)
+	if (k->start_old && !waives(m->r, WAIVE_STRANDING))
 		return err_set(m->err, ERR_UNSUPPORTED, "%s has no replication "
 		    "credentials, and those of %s cannot be read. Set "
 		    "MySQLReplicationUser and MySQLReplicationPassword, or "
@@ -345,7 +344,7 @@ catch_up(struct takeover *k, int64_t near_ms, dur_t limit, const char *why)
 	s->number = near_ms;
 	/* Nothing is on its way from the old one any more: what it lacks now is
 	 * errant for certain. */
-	if (near_ms == 0 && k->twin == NULL && !k->m->r->force &&
+	if (near_ms == 0 && k->twin == NULL && !waives(k->m->r, WAIVE_DIVERGENCE) &&
 	    k->t->in->executed_gtid_set[0] != '\0') {
 		s->to = s->at.server;
 		s->needs = MUST(NO_ERRANT);
@@ -367,7 +366,7 @@ move_ahead(struct takeover *k, const struct member *r)
 	make_catch_up(m, k->t, k->old, DUR_ZERO, "repointing discards a relay log, "
 	    "which may have the only copy of acknowledged transactions");
 	make_by_gtid(m, r, k->t, GTID_NEUTRAL);
-	m->p->step[m->p->steps - 1].vetoes = !m->r->force &&
+	m->p->step[m->p->steps - 1].vetoes = !waives(m->r, WAIVE_STRANDING) &&
 	    instance_is_running(r->in) && !world_is_downtimed(k->m->w, r->in->key);
 	return true;
 }
@@ -378,7 +377,7 @@ can_go_first(const struct takeover *k, const struct member *r)
 {
 	const struct instance *in = r->in;
 
-	return !k->m->r->force && !can_tell_credentials(k) &&
+	return !waives(k->m->r, WAIVE_STRANDING) && !can_tell_credentials(k) &&
 	    world_is_fresh(k->m->w, r) &&
 	    instance_is_running(in) && !world_is_downtimed(k->m->w, r->in->key) && in->channels <= 1 &&
 	    in->sql_delay == 0 && in->seconds_behind.v <= 1 &&
@@ -444,7 +443,7 @@ test_old_channel(struct takeover *k)
 	for (size_t i = 0; i < k->others.n; i++)
 		wanted |= instance_is_running(k->others.at[i]->in) &&
 		    !world_is_downtimed(k->m->w, k->others.at[i]->in->key);
-	if (wanted && !m->r->force && can_tell_credentials(k) &&
+	if (wanted && !waives(m->r, WAIVE_STRANDING) && can_tell_credentials(k) &&
 	    !leaves_old_behind(k, NULL) && no_io_thread)
 		make_step(m, (struct step){ .verb = DO_TEST_CHANNEL,
 			.server = make_held(m, k->old), .to = make_held(m, k->t),
@@ -489,7 +488,7 @@ check_acks(struct takeover *k, uint64_t wanted)
 	bool blocked_now = old->semi_sync_source_status && now.waits_alone &&
 	    old->semi_sync_source_clients < now.acks;
 
-	if (future >= wanted || k->m->r->force || !long_wait || blocked_now ||
+	if (future >= wanted || waives(k->m->r, WAIVE_WRITE_OUTAGE) || !long_wait || blocked_now ||
 	    !t->semi_sync_waits_alone)
 		return ERR_NONE;
 	return NO(k, "commits on %s would block: it would have %llu of %llu required "
@@ -847,7 +846,7 @@ enum err_code
 make_graceful_takeover(struct making *m)
 {
 	struct takeover k = { .m = m,
-		.start_old = (m->r->number & START_OLD) != 0,
+		.start_old = m->r->starts_former,
 		.moves_imports = make_has_stopped_imports(m) };
 	enum err_code code = m->stage == STAGE_STOP_WRITES ?
 	    make_fresh(m, m->r->server, &k.old) :

@@ -40,14 +40,14 @@ make_check_filters(struct making *m, const struct member *old,
 
 	if (!preflight_was_filtered(m->w, t))
 		return ERR_NONE;
-	if (t->in->has_filters && !m->r->force &&
+	if (t->in->has_filters && !waives(m->r, WAIVE_DIVERGENCE) &&
 	    !shares_filters(m, old, t, others))
 		return err_set(m->err, ERR_INVALID,
 		    "%s has replication filters that %s is not known to have, "
 		    "and may lack data. Choose or rebuild a replica without "
 		    "filters, or add --force (API: force=true)",
 		    name, primary);
-	if (!t->in->has_filters && !m->r->force &&
+	if (!t->in->has_filters && !waives(m->r, WAIVE_DIVERGENCE) &&
 	    !all_were_filtered(m->w, others))
 		return err_set(m->err, ERR_INVALID,
 		    "%s had replication filters, and may lack data. If its "

@@ -28,7 +28,7 @@ make_check_rewind(struct making *m, const struct member *primary)
 		    "For the options: orchestrator-client status %s",
 		    name, name);
 	/* A replica can skip the first new commits, and still catch up. */
-	if (rewind != NULL && !m->r->force)
+	if (rewind != NULL && !waives(m->r, WAIVE_DIVERGENCE))
 		return err_set(m->err, ERR_INVALID,
 		    "the binary logs of %s were reset, so its replicas may "
 		    "lack commits. Run orchestrator-client -c set-writeable "
@@ -58,17 +58,18 @@ make_check_sessions(struct making *m, const struct member *target)
 {
 	const struct write_blocker *blocker = write_blocker_of(target->in);
 
-	if (blocker != NULL && !m->r->force)
+	if (blocker != NULL && !waives(m->r, WAIVE_WRITE_OUTAGE))
 		return err_set(m->err, ERR_INVALID,
 		    "%s has %s, so writes would fail after the switchover. %s",
 		    make_name(m, target->in->key), blocker->setting,
 		    blocker->fix);
-	if (preflight_lacks_binlog(m->w, target) && !m->r->force)
+	if (preflight_lacks_binlog(m->w, target) &&
+	    !waives(m->r, WAIVE_STRANDING))
 		return err_set(m->err, ERR_INVALID,
 		    "%s cannot read its current binary log, so no replica "
 		    "could follow it. Run FLUSH LOCAL BINARY LOGS on it",
 		    make_name(m, target->in->key));
-	if (!target->in->sessions_read_only || m->r->force)
+	if (!target->in->sessions_read_only || waives(m->r, WAIVE_WRITE_OUTAGE))
 		return ERR_NONE;
 	return err_set(m->err, ERR_INVALID,
 	    "%s has transaction_read_only=ON, so writes would fail after the "
@@ -143,7 +144,7 @@ make_check_accounts(struct making *m, const struct member *old,
 {
 	enum err_code code;
 
-	if (m->r->force)
+	if (waives(m->r, WAIVE_STRANDING))
 		return ERR_NONE;
 	code = check_reload(m, target);
 	if (code == ERR_NONE)
@@ -174,7 +175,7 @@ try_without_start(
 	enum err_code code;
 	struct plan p;
 
-	request.number = 0;
+	request.starts_former = false;
 	request.target = target->in->key;
 	plan_init(&p);
 	code = plan_make(&p, &request, m->w, err);
@@ -188,7 +189,7 @@ make_check_former_follows(
 {
 	struct err why = ERR_INIT, other = ERR_INIT;
 
-	if (former->in->is_co_primary || m->r->number == 0 ||
+	if (former->in->is_co_primary || !m->r->starts_former ||
 	    !may_is_older(former->in, target->in) ||
 	    may_replicate(m->w, former, target, NULL, &why) == ERR_NONE)
 		return make_may_replicate(m, former, target);

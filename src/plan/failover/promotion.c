@@ -187,7 +187,7 @@ open_candidate(
 	/* The step itself checks that no more transactions can arrive. */
 	assert(kind->needs & (MUST(STOPPED) | MUST(NO_REPLICA) | MUST(FENCED)));
 	/* The plan needs no consent that the request has not given. */
-	assert((plan->consent & ~(unsigned)p->m->r->number) == 0);
+	assert((plan->consent & ~p->m->r->waivers) == 0);
 	/* The first commit will wait for its acknowledgements. */
 	assert(plan->acks == 0 || t->in->semi_sync_source_enabled ||
 	       has_step(plan, first_step, DO_SEMI_SYNC_SOURCE, t));

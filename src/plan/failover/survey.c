@@ -368,7 +368,7 @@ survey_find_donor(const struct survey *s)
 {
 	const struct surveyed *best = NULL;
 
-	if ((s->m->r->number & PROMOTE_NO_FETCH) != 0 ||
+	if (waives(s->m->r, WAIVE_FETCH) ||
 	    survey_is_rewound(s, s->candidate) ||
 	    has_broken_applier(s, s->candidate) ||
 	    relay_log_obstacle(s->candidate->m->in, &s->m->p->arena) != NULL ||
@@ -532,7 +532,7 @@ find_loss(const struct survey *s, struct key outsider)
 	p->loss = known[0] == '\0' && possible[0] != '\0' ? NULL : known;
 	p->loss_why = possible;
 	if (known[0] != '\0' || possible[0] != '\0')
-		p->consent |= PROMOTE_ACCEPT_LOSS;
+		p->consent |= WAIVE_LOSS;
 }
 
 static void
@@ -550,7 +550,7 @@ find_unfenced(const struct survey *s, struct key outsider)
 			keys[count++] = key_dup(x->row->key, &p->arena);
 	p->unfenced = (struct keys){ .at = keys, .n = count };
 	if (count > 0)
-		p->consent |= PROMOTE_ACCEPT_UNFENCED;
+		p->consent |= WAIVE_UNFENCED;
 }
 
 enum err_code
@@ -563,14 +563,14 @@ survey_check_consent(const struct survey *s)
 
 	find_loss(s, outsider);
 	find_unfenced(s, outsider);
-	missing = p->consent & ~(unsigned)s->m->r->number;
+	missing = p->consent & ~s->m->r->waivers;
 	if (missing == 0)
 		return ERR_NONE;
-	if ((missing & PROMOTE_ACCEPT_UNFENCED) != 0)
+	if ((missing & WAIVE_UNFENCED) != 0)
 		append(p, &risks,
 		    plan_text(p, "%s cannot be fenced, and may accept writes",
 			make_name(s->m, p->unfenced.at[0])));
-	if ((missing & PROMOTE_ACCEPT_LOSS) != 0)
+	if ((missing & WAIVE_LOSS) != 0)
 		append(p, &risks,
 		    p->loss != NULL
 			? plan_text(p, "it would give up %s", p->loss)

@@ -324,6 +324,11 @@ primary_rest(struct making *m, const struct member *a,
 	return ERR_NONE;
 }
 
+/*
+ * This is not the sequence of failover/promotion.c, because orchestrator 3 and every
+ * release leave the promoted server with its source, match siblings by Pseudo-GTID,
+ * and run no recovery and no hook. The write gate guards it all the same.
+ */
 enum err_code
 make_make_primary(struct making *m)
 {

@@ -546,7 +546,7 @@ choose(const struct choosing *c)
 
 		if (key_is_none(c->s->wanted) ? r->unfit == NULL :
 		    key_eq(r->m->in->key, c->s->wanted) &&
-			(r->unfit == NULL || (c->s->force &&
+			(r->unfit == NULL || ((c->s->waivers & WAIVE_CONTROLS) != 0 &&
 			    why_unfit(c, r, OVERRIDE_CONTROLS) == NULL)))
 			return r;
 	}
@@ -740,7 +740,7 @@ decide(struct choosing *c, struct heirs *out, struct err *err)
 	enum err_code code = ERR_NONE;
 
 	sort_by_reach(c);
-	if (find_apart(c, apart) && !c->s->force)
+	if (find_apart(c, apart) && (c->s->waivers & WAIVE_DIVERGENCE) == 0)
 		code = refuse_apart(c, apart, err);
 	for (size_t i = 0; i < c->n; i++) {
 		find_giver(c, &c->at[i]);

@@ -37,7 +37,7 @@ struct succession {
 	const struct instance *heir;
 	struct key wanted; /* KEY_NONE: the best */
 	bool switchover;   /* the candidate catches up before it is promoted */
-	bool force;	   /* a person wants it, whatever speaks against it */
+	unsigned waivers;  /* of the request */
 	bool accepts_diverged; /* see failover_accepts_diverged() */
 };
 
