@@ -39,6 +39,7 @@ nobase_dist_doc_DATA = \
 	%D%/reference/conditions.md \
 	%D%/reference/configuration.md \
 	%D%/reference/guarantees.md \
+	%D%/reference/controls.md \
 	%D%/reference/hooks.md \
 	%D%/reference/metrics.md \
 	%D%/reference/operations.md \

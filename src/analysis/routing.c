@@ -8,6 +8,7 @@
 
 #include "analysis/note.h"
 #include "analysis/rewind.h"
+#include "control/restraint.h"
 #include "topology/position/coord.h"
 #include "control/job.h"
 
@@ -176,6 +177,7 @@ has_stale_source(const struct reader_case *c)
 struct route_verdict
 routing_check_reader(const struct reader_case *c)
 {
+	unsigned restraints;
 	const struct control_cluster_member *m =
 	    record_member(c->control, c->key);
 	bool probed = c->server != NULL &&
@@ -191,7 +193,9 @@ routing_check_reader(const struct reader_case *c)
 		return drain("is not a replica of the cluster");
 	if (c->excluded != NULL)
 		return drain(c->excluded);
-	if (control_is_downtimed(c->control, c->key, c->now))
+	restraints =
+	    restraints_on(c->control, ACTIVITY_READS, NULL, c->key, c->now);
+	if ((restraints & (RESTRAINED_BY_DOWNTIME | RESTRAINED_BY_LOST)) != 0)
 		return drain("is in downtime");
 	if (c->server != NULL &&
 	    server_incomplete(c->control, c->server->in) != NULL)
@@ -200,7 +204,7 @@ routing_check_reader(const struct reader_case *c)
 		return refuse("has diverged from the primary");
 	if (server_is_held_for(c->control, c->key, JOB_REMOVE_REPLICA))
 		return drain("is being removed from the cluster");
-	if (server_hold(c->control, c->key) != HOLD_NONE)
+	if ((restraints & RESTRAINED_BY_JOB) != 0)
 		return drain("is being restarted or rebuilt");
 	if (!probed)
 		return (struct route_verdict){ .answer = ROUTE_UNKNOWN,

@@ -18,8 +18,11 @@
 #include "cli/command.h"
 #include "cli/serve.h"
 #include "cli/setup.h"
+#include "control/restraint.h"
 #include "ops/op.h"
+#include "plan/rules/successor.h"
 #include "recovery/hook.h"
+#include "recovery/overrides.h"
 #include "status/status.h"
 #include "analysis/analysis.h"
 #include "topology/promotion.h"
@@ -84,6 +87,9 @@ manual(const char *what)
 		{ "analysis", analysis_manual },
 		{ "conditions", status_manual },
 		{ "hooks", hook_manual },
+		{ "controls", restraint_manual },
+		{ "overrides", overrides_manual },
+		{ "ranking", ranking_manual },
 	};
 	struct buf b = { 0 };
 
@@ -94,7 +100,8 @@ manual(const char *what)
 		return put(stdout, &b, 0);
 	}
 	fprintf(stderr, "-x must be ops, config, commands, analysis, "
-	    "conditions, hooks or messages, not \"%s\"\n", what);
+	    "conditions, hooks, controls, overrides, ranking or messages, not \"%s\"\n",
+	    what);
 	return 2;
 }
 

@@ -61,6 +61,9 @@ src_topology_libtopology_a_SOURCES += \
 	%D%/recovery_kind.def \
 	%D%/recovery_kind.h \
 	%D%/restore.c \
+	%D%/restraint.c \
+	%D%/restraint.def \
+	%D%/restraint.h \
 	%D%/token.h \
 	%D%/writer.c \
 	%D%/writer.h

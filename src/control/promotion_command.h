@@ -36,6 +36,8 @@ enum waiver {
 	WAIVE_STRANDING = 1 << 10,
 	/* A statement that is killed may also have changed a MyISAM table. */
 	WAIVE_MIXED_ENGINES = 1 << 11,
+	/* The record of the cluster has two writable primaries. */
+	WAIVE_CONFLICT = 1 << 12,
 
 	/* What --force adds to a switchover. */
 	WAIVERS_OF_FORCE = WAIVE_CONTROLS | WAIVE_DIVERGENCE |

@@ -237,7 +237,8 @@ require_steady_cluster(struct decision *d)
 	const struct control_outcome *o = control_outcome(d->c, t->recovery);
 	const struct control_job *job =
 	    job_of_cluster(d->c, r->id, JOB_RUNNING);
-	unsigned restraints = restraints_on(d->c, ACTIVITY_EVACUATION, r, KEY_NONE, d->w->now);
+	unsigned restraints =
+	    restraints_on(d->c, ACTIVITY_EVACUATION, r, KEY_NONE, d->w->now);
 
 	if (r->recovery != 0 || r->progress == PROGRESS_PROMOTING)
 		return choose(

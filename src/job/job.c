@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "analysis/primary_alert.h"
+#include "control/restraint.h"
 #include "recovery/brake.h"
 #include "control/ack_set.h"
 #include "job/job_turn.h"
@@ -128,9 +129,17 @@ format_text(const struct turn *t, const char *format, va_list arguments)
 void
 turn_enter(struct turn *t, const char *step)
 {
+	const struct job_step *row;
+
 	t->job->step = step;
+	row = job_step_of(t->job);
+	assert(row != NULL);
+	assert(!VIOLATED(
+	    "hold", (row->flags & HELD) && t->job->hold == HOLD_NONE));
+	assert(!VIOLATED(
+	    "erased", (row->flags & ERASED) && t->job->hold != HOLD_ERASED));
 	t->job->step_began = t->w->now;
-	t->job->message = job_step_of(t->job)->does;
+	t->job->message = row->does;
 	t->out->action = JOB_STORE;
 }
 
@@ -250,22 +259,26 @@ turn_act(
 
 /* ---- shared checks ---- */
 
+static bool
+is_restrained_by(const struct turn *t, enum restraint restraint)
+{
+	return (restraints_on(t->c,
+		    t->job->automatic ? ACTIVITY_AUTO_REBUILD : ACTIVITY_JOB,
+		    t->record, t->job->server, t->w->now) &
+		   restraint) != 0;
+}
+
 /* Why an operator has forbidden changes of the job's server; or NULL. */
 static const char *
 why_suspended(const struct turn *t)
 {
-	const struct control_downtime *downtime =
-	    control_downtime(t->c, t->job->server);
-
-	if (VIOLATED("pause", record_is_paused(t->record, t->w->now)))
+	if (VIOLATED("pause", is_restrained_by(t, RESTRAINED_BY_PAUSE)))
 		return "The cluster is paused. Run resume-cluster";
-	if (VIOLATED("maintenance",
-		control_operator_lock(t->c, t->job->server) != NULL))
+	if (VIOLATED(
+		"maintenance", is_restrained_by(t, RESTRAINED_BY_MAINTENANCE)))
 		return arena_printf(
 		    t->a, "%s is in maintenance. Run end-maintenance", t->name);
-	if (VIOLATED("downtime", t->job->automatic && downtime != NULL &&
-				     downtime->end.us > t->w->now.us &&
-				     !control_is_lost(t->c, t->job->server)))
+	if (VIOLATED("downtime", is_restrained_by(t, RESTRAINED_BY_DOWNTIME)))
 		return arena_printf(t->a,
 		    "%s is in a downtime that an operator has begun", t->name);
 	return NULL;
@@ -288,7 +301,7 @@ turn_may_act(struct turn *t)
 
 	if (why_suspended(t) != NULL)
 		return turn_wait(t, "%s", why_suspended(t));
-	if (VIOLATED("conflict", r->conflict))
+	if (VIOLATED("conflict", is_restrained_by(t, RESTRAINED_BY_CONFLICT)))
 		return turn_wait(t,
 		    "The cluster has more than one writable primary. Run "
 		    "promote");
@@ -305,7 +318,7 @@ turn_may_act(struct turn *t)
 		return turn_wait(t, "The failover brake is engaged. Run "
 				    "release-failover-brake");
 	if (VIOLATED("recoveries_disabled",
-		t->job->automatic && control_recoveries_disabled(t->c)))
+		is_restrained_by(t, RESTRAINED_BY_DISABLED)))
 		return turn_wait(
 		    t, "Recoveries are disabled. Run enable-global-recoveries");
 	return t->primary != NULL;

@@ -22,6 +22,8 @@ enum step_flags {
 	UNPROBED = 1 << 8,
 	RETURNS = 1 << 9,
 	CANDIDATE = 1 << 10,
+	HELD = 1 << 11,
+	ERASED = 1 << 12,
 };
 
 struct turn {

@@ -34,18 +34,29 @@ static const struct rule {
 #undef MEMBER_RULE
 };
 
+/* The restraints of the cluster that a mutant does not ignore. */
+static bool
+is_restrained(const struct pass *p, enum activity activity)
+{
+	unsigned ignored =
+	    (MUTATED("obey_pause") ? RESTRAINED_BY_PAUSE : 0) |
+	    (MUTATED("obey_conflict") ? RESTRAINED_BY_CONFLICT : 0) |
+	    (MUTATED("obey_switch") ? RESTRAINED_BY_DISABLED : 0);
+
+	return (pass_restraints(p, activity, KEY_NONE) & ~ignored) != 0;
+}
+
 /* The last class of rules that applies now. */
 static enum rule_class
 allowed_class(const struct pass *p)
 {
 	if (p->in->policy.noop && !MUTATED("obey_noop"))
 		return CLASS_RECORD;
-	if (record_is_paused(p->record, p->w->now) && !MUTATED("obey_pause"))
+	if (is_restrained(p, ACTIVITY_FENCE))
 		return CLASS_OWED;
-	if (p->record->recovery != 0 ||
-	    (p->record->conflict && !MUTATED("obey_conflict")))
+	if (p->record->recovery != 0 || is_restrained(p, ACTIVITY_COMPLETION))
 		return CLASS_FENCE;
-	if (control_recoveries_disabled(p->c) && !MUTATED("obey_switch"))
+	if (is_restrained(p, ACTIVITY_REPAIR))
 		return CLASS_COMPLETE;
 	return CLASS_REPAIR;
 }
@@ -57,7 +68,8 @@ applies_to(
 {
 	return rule->class == CLASS_OWED || rule->class == CLASS_FENCE ||
 	       rule->member == rule_note_read_only ||
-	       (server_hold(p->c, s->key) == HOLD_NONE &&
+	       ((pass_restraints(p, ACTIVITY_COMPLETION, s->key) &
+		    RESTRAINED_BY_JOB) == 0 &&
 		   server_excluded(p->c, s->in) == NULL);
 }
 

@@ -239,8 +239,9 @@ pass_may_miss_failover(const struct pass *p)
 	return !p->in->memory->verified && p->primary.m != NULL &&
 	       p->record->progress == PROGRESS_STABLE &&
 	       p->record->recovery == 0 && p->in->policy.fails_over &&
-	       !p->in->policy.noop && !control_recoveries_disabled(p->c) &&
-	       !record_is_paused(p->record, p->w->now);
+	       !p->in->policy.noop &&
+	       (pass_restraints(p, ACTIVITY_RECOVERY, KEY_NONE) &
+		   ~(unsigned)RESTRAINED_BY_CONFLICT) == 0;
 }
 
 bool

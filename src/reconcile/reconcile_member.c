@@ -441,7 +441,7 @@ is_meant_to_replicate(const struct pass *p, const struct subject *s)
 		return s->row->divergence == DIVERGENCE_NONE &&
 		       s->in->read_only;
 	return s->row->role == ROLE_REPLICA &&
-	       control_downtime(p->c, s->key) == NULL;
+	       pass_restraints(p, ACTIVITY_RESTART, s->key) == 0;
 }
 
 /* A connected replica would hide that the primary has lost transactions. */
@@ -503,7 +503,7 @@ rule_resume_retries(struct pass *p, const struct subject *s)
 	    source == NULL || !world_is_fresh(p->w, source) ||
 	    pass_top(p, source) != p->primary.m ||
 	    record_is_left_behind(p->c, source->in->key) ||
-	    control_downtime(p->c, s->key) != NULL || p->undecided ||
+	    pass_restraints(p, ACTIVITY_RESTART, s->key) != 0 || p->undecided ||
 	    rewind_of(p->c, p->primary.key) != NULL || !pass_confirmed(p) ||
 	    pass_operate(p, s, FOR_START, "start-replica", KEY_NONE) == NULL)
 		return false;

@@ -104,6 +104,12 @@ pass_primary_writable(const struct pass *p)
 	return p->primary.seen && !p->primary.in->read_only;
 }
 
+unsigned
+pass_restraints(const struct pass *p, enum activity activity, struct key server)
+{
+	return restraints_on(p->c, activity, p->record, server, p->w->now);
+}
+
 bool
 pass_locked(struct pass *p, const struct subject *s)
 {
@@ -357,7 +363,7 @@ pass_operate(struct pass *p, const struct subject *s, enum purpose purpose,
 
 	pass_wake(p, WAKE_LATER);
 	if (a->running || p->w->now.us < a->backoff[purpose].until.us ||
-	    control_maintenance(p->c, s->key) != NULL)
+	    pass_restraints(p, ACTIVITY_OWED, s->key) != 0)
 		return NULL;
 	if (p->in->urgent_work && is_cleanup(p, purpose))
 		return NULL;

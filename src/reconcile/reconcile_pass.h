@@ -4,6 +4,7 @@
 #define ORC_RECONCILE_RECONCILE_PASS_H
 
 #include "authority/authority.h"
+#include "control/restraint.h"
 #include "reconcile/reconcile.h"
 
 #define WAKE_SOON DUR_MS(250)
@@ -129,6 +130,10 @@ bool pass_primary_writable(const struct pass *p);
 bool pass_lost_durability(const struct pass *p);
 /* Whether an operation holds the server's lock. */
 bool pass_locked(struct pass *p, const struct subject *s);
+/* The restraints that prevent the activity in this cluster; server may be
+ * KEY_NONE. */
+unsigned pass_restraints(
+    const struct pass *p, enum activity activity, struct key server);
 /*
  * Whether all members were probed after the topology took its present shape.
  * If not, requests the probes. Members are probed at different times, so a

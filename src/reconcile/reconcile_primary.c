@@ -505,7 +505,8 @@ rule_reopen(struct pass *p)
 
 	if (p->in->policy.reopen && s->seen && s->in->read_only &&
 	    p->record->progress != PROGRESS_PROMOTING &&
-	    is_reopened_by_rule(p) && control_downtime(p->c, s->key) == NULL &&
+	    is_reopened_by_rule(p) &&
+	    pass_restraints(p, ACTIVITY_RESTART, s->key) == 0 &&
 	    rewind_of(p->c, s->key) == NULL && pass_confirmed(p) &&
 	    is_reopen_due(p))
 		open_primary(p, "it is read-only (RecoverNonWriteableMaster)");

@@ -81,7 +81,7 @@ rule_renew_connection(struct pass *p, const struct subject *s)
 
 	if (!p->in->policy.managed || !is_needed(p, s) || p->undecided ||
 	    rewind_of(p->c, p->primary.key) != NULL ||
-	    control_downtime(p->c, s->key) != NULL ||
+	    pass_restraints(p, ACTIVITY_RESTART, s->key) != 0 ||
 	    !witness_can_be_asked(p->c, s->in))
 		return false;
 	pass_wake(p, WAKE_LATER);
@@ -121,7 +121,7 @@ rule_refetch_relay_log(struct pass *p, const struct subject *s)
 		ack_set_of(p->c, p->primary.key) != NULL) ||
 	    !pass_primary_writable(p) || p->undecided ||
 	    pass_top(p, s->m) != p->primary.m ||
-	    control_downtime(p->c, s->key) != NULL)
+	    pass_restraints(p, ACTIVITY_RESTART, s->key) != 0)
 		return false;
 	a = pass_attempt(p, s);
 	if ((a->refetched.us != 0 && !server_restarted(s->m, a->refetched) &&

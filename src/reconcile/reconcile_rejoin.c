@@ -495,7 +495,7 @@ rule_complete_switchover(struct pass *p, const struct subject *s)
 		return false;
 	if (!s->seen || s->row->role != ROLE_REPLICA || !s->in->read_only ||
 	    !analysis_failed_to_connect(s->in) ||
-	    control_downtime(p->c, s->key) != NULL)
+	    pass_restraints(p, ACTIVITY_RESTART, s->key) != 0)
 		return false;
 	if (!ack_is_wanted(p->w, s->in, p->primary.in))
 		return false;

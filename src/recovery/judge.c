@@ -11,6 +11,7 @@
 #include "control/feature.h"
 #include "control/record.h"
 #include "authority/mutant.h"
+#include "control/restraint.h"
 
 static const struct {
 	const char *name, *text;
@@ -159,12 +160,19 @@ of_delay(const struct judge_case *c, enum recovery_kind kind, struct arena *a)
 	    (long long)(c->rules.delay.us / 1000), c->rules.delay_key);
 }
 
+static bool
+is_restrained_by(const struct judge_case *c, enum restraint restraint)
+{
+	return (server_restraints(c->control, ACTIVITY_RECOVERY, c->failed, c->now) &
+	    restraint) != 0;
+}
+
 static const char *
 of_switch(const struct judge_case *c)
 {
 	if (c->control == NULL)
 		return "the global recovery switch cannot be read";
-	return control_recoveries_disabled(c->control) ?
+	return is_restrained_by(c, RESTRAINED_BY_DISABLED) ?
 	    "recoveries are disabled globally. To enable them: "
 	    "orchestrator-client -c enable-global-recoveries" : NULL;
 }
@@ -176,7 +184,7 @@ of_pause(const struct judge_case *c, struct arena *a)
 	    record_of(c->control, c->failed);
 	char until[WALL_TEXT_MAX], primary[KEY_TEXT_MAX];
 
-	if (!record_is_paused(r, c->now))
+	if (!is_restrained_by(c, RESTRAINED_BY_PAUSE))
 		return NULL;
 	wall_text(r->pause_end, until);
 	return arena_printf(a, "the cluster is paused by %s until %s (%.200s). "
@@ -196,7 +204,7 @@ of_conflict(const struct judge_case *c, enum recovery_kind kind,
 
 	if (r != NULL && !r->conflict && c->hold != NULL)
 		return arena_printf(a, "%s. Choose the primary with promote", c->hold);
-	if (r == NULL || !r->conflict ||
+	if (!is_restrained_by(c, RESTRAINED_BY_CONFLICT) ||
 	    (!recovery_kind_promotes(kind) && kind != RECOVERY_READ_ONLY))
 		return NULL;
 	if (c->other_writer == OTHER_WRITER_REPLICA)
@@ -230,7 +238,7 @@ of_maintenance(const struct judge_case *c, struct arena *a)
 	const struct control_maintenance *m = control_operator_lock(c->control,
 	    c->failed);
 
-	if (m == NULL)
+	if (!is_restrained_by(c, RESTRAINED_BY_MAINTENANCE))
 		return NULL;
 	return arena_printf(a, "%s:%u is in maintenance (owner %s: %s). Run "
 	    "end-maintenance to allow the recovery",

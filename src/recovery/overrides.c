@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "analysis/note.h"
+#include "base/mem.h"
 #include "control/job.h"
 
 /* The gates that stand for a control, and that a manual recovery ignores. */
@@ -118,4 +119,53 @@ overrides_text(struct plan *p, const struct plan_request *r,
 		   : NULL;
 	buf_fini(&list);
 	return text;
+}
+
+/* ---- the manual ---- */
+
+static void
+add_row(struct buf *out, const char *requirement, unsigned waiver)
+{
+	static const enum promotion_command columns[] = { PROMOTION_SWITCHOVER,
+		PROMOTION_RECOVER, PROMOTION_FAILOVER, PROMOTION_PROMOTE };
+
+	buf_str(out, requirement);
+	for (size_t i = 0; i < MEM_COUNT(columns); i++)
+		if ((promotion_waivers(columns[i], 0) & waiver) != 0)
+			buf_str(out, "\tOverrides");
+		else if ((promotion_waivers(columns[i], ~0U) & waiver) != 0)
+			buf_str(out, "\tWith a flag");
+		else
+			buf_str(out, "\tRefused");
+	buf_str(out, "\n");
+}
+
+void
+overrides_manual(struct buf *out)
+{
+	static const bool is_waived[GATES] = {
+#define GATE(symbol, name, forced, text) [GATE_##symbol] = (forced),
+#include "recovery/gates.def"
+#undef GATE
+	};
+
+	buf_str(
+	    out, "Obstacle\t`switchover`\t`recover`\t`failover`\t`promote`\n");
+	add_row(out, "the pause of the cluster",
+	    is_waived[GATE_PAUSE] ? WAIVE_GATES : 0);
+	for (unsigned g = 0; g < GATES; g++)
+		if (gate_controls[g] != NULL)
+			add_row(out, gate_controls[g],
+			    is_waived[g] ? WAIVE_GATES : 0);
+	add_row(out, "the downtime of the primary",
+	    is_waived[GATE_DOWNTIME] ? WAIVE_GATES : 0);
+	add_row(out, "the maintenance of the primary",
+	    is_waived[GATE_MAINTENANCE] ? WAIVE_GATES : 0);
+	add_row(
+	    out, "a hold, because two primaries are writable", WAIVE_CONFLICT);
+	add_row(out,
+	    "never-promote, or a similar rule, for the candidate that you name",
+	    WAIVE_CONTROLS);
+	add_row(
+	    out, "a possible loss of acknowledged transactions", WAIVE_LOSS);
 }

@@ -15,4 +15,8 @@
 const char *overrides_text(struct plan *p, const struct plan_request *r,
     const struct world *w, const struct judgement *automatic);
 
+/* What each command overrides, with a line of headings, and tabs between the
+ * columns. */
+void overrides_manual(struct buf *out);
+
 #endif

@@ -30,6 +30,12 @@ phase_next(enum recovery_phase done, const struct phase_facts *f)
 	return next;
 }
 
+bool
+phase_is_of_hooks(enum recovery_phase p)
+{
+	return hook_keys[p] != NULL;
+}
+
 /* A hook may shut down the server that it is given as the failed one. */
 const char *
 phase_hooks(enum recovery_phase p, const struct phase_facts *f)

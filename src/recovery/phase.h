@@ -43,6 +43,7 @@ struct phase_facts {
 enum recovery_phase
 phase_next(enum recovery_phase done, const struct phase_facts *f);
 
+bool phase_is_of_hooks(enum recovery_phase p);
 /* The configuration key of the hooks to run; NULL: none. */
 const char *phase_hooks(enum recovery_phase p, const struct phase_facts *f);
 /* Whether a failure of those hooks aborts the recovery. */

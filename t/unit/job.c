@@ -571,6 +571,8 @@ for_removal(struct fixture *f)
 {
 	as_replica(f);
 	f->job.kind = JOB_REMOVE_REPLICA;
+	if (strcmp(f->job.step, "check") != 0)
+		f->job.hold = HOLD_DRAINED;
 }
 
 static void

@@ -10,6 +10,7 @@
 #include "actors/world_board.h"
 #include "analysis/note.h"
 #include "control/feature.h"
+#include "control/restraint.h"
 
 #define FILE_LIMIT DUR_S(86400)
 #define RETRY_PAUSE DUR_S(5)
@@ -205,8 +206,8 @@ stop_empty_replicas(void *arg, const char *name, void *snapshot)
 		    r != NULL ? job_of_cluster(q->c, r->id, JOB_RUNNING) : NULL;
 		if (r == NULL || r->recovery != 0 ||
 		    (job != NULL && key_eq(job->server, in->key)) ||
-		    record_is_paused(r, act_wall(q->ctx)) ||
-		    control_maintenance(q->c, in->key) != NULL)
+		    restraints_on(q->c, ACTIVITY_STOP_OF_EMPTY, r, in->key,
+			act_wall(q->ctx)) != 0)
 			continue;
 		act_log(q->ctx, LOG_WARNING,
 		    "Stopping replication on %s, which acknowledges commits "
@@ -227,8 +228,7 @@ jobs_watch(struct jobs *self, struct ctx *ctx, const struct control *c)
 		return;
 	if (feature_level(c) >= FEATURE_4_1)
 		watch_clusters(self, ctx, c);
-	if (self->next_stop.us <= act_now(ctx).us &&
-	    !control_recoveries_disabled(c))
+	if (self->next_stop.us <= act_now(ctx).us)
 		board_each(ctx, BOARD_CLUSTER, stop_empty_replicas,
 		    &(struct search){ self, ctx, c });
 }

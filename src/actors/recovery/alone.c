@@ -22,6 +22,7 @@
 #include "config/conf.h"
 #include "control/record.h"
 #include "analysis/alone.h"
+#include "control/restraint.h"
 
 #define LOOK_EVERY DUR_MS(250)
 /* All servers are asked at once, so that it is known who is on this side. */
@@ -135,7 +136,7 @@ static bool
 is_paused(struct ctx *ctx, struct key key)
 {
 	const struct control_shared *c = control_shared_ref(ctx);
-	bool yes = record_is_paused(record_of(c->control, key), act_wall(ctx));
+	bool yes = server_restraints(c->control, ACTIVITY_ISOLATION, key, act_wall(ctx)) != 0;
 
 	shared_unref(c);
 	return yes;

@@ -21,6 +21,7 @@
 #include "actors/session/backlog.h"
 #include "base/mem.h"
 #include "control/record.h"
+#include "control/restraint.h"
 #include "plan/plan.h"
 #include "analysis/outage.h"
 #include "analysis/rewind.h"
@@ -124,8 +125,7 @@ restart_receiver(struct ctx *ctx, const struct failure *f,
 	const struct control *c = f->control->control;
 
 	if (!f->config->config->replica_reconnect_check || app_of(ctx)->noop ||
-	    control_recoveries_disabled(c) ||
-	    record_is_paused(record_of(c, f->key), act_wall(ctx)))
+	    server_restraints(c, ACTIVITY_RECONNECT_CHECK, f->key, act_wall(ctx)) != 0)
 		return 0;
 	/* This restart is then refused, and repeated after the rollback. */
 	if (dead_code(f) != ANALYSIS_DEAD_INTERMEDIATE)

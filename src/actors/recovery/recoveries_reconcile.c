@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "control/feature.h"
 #include "authority/former_identity.h"
+#include "control/restraint.h"
 #include "reconcile/reconcile.h"
 
 /* The control state is checked for changes at this interval. */
@@ -285,7 +286,8 @@ still_stands(
 	return f->an != NULL && f->m->health.last_seen.us == s->last_seen.us &&
 	       record_has_role(
 		   f->control->control, f->key, ROLE_FORMER_PRIMARY) &&
-	       !record_is_paused(record_of(f->control->control, f->key), now);
+	       restraints_on(f->control->control, ACTIVITY_FENCE,
+		   record_of(f->control->control, f->key), KEY_NONE, now) == 0;
 }
 
 static void

@@ -259,6 +259,7 @@ note_overrides(struct trouble *t, struct ctx *ctx, struct failure *f,
 void
 wish_go(struct recoveries *rs, struct ctx *ctx, struct trouble *t)
 {
+	unsigned waivers = promotion_waivers(t->wish->command, t->wish->flags);
 	struct judgement j;
 	struct err err = ERR_INIT;
 	enum analysis_code code;
@@ -277,9 +278,8 @@ wish_go(struct recoveries *rs, struct ctx *ctx, struct trouble *t)
 			t->vacant[0] = '\0';
 		else
 			code = ANALYSIS_DEAD_PRIMARY;
-		if (!failure_judge(&f, ctx, code,
-			promotion_waivers(t->wish->command, t->wish->flags), &j) &&
-		    !(t->wish->command == PROMOTION_PROMOTE && judgement_open(&j, GATE_CONFLICT)))
+		if (!failure_judge(&f, ctx, code, waivers, &j) &&
+		    !((waivers & WAIVE_CONFLICT) != 0 && judgement_open(&j, GATE_CONFLICT)))
 			wish_refused(t, ctx, j.first == GATE_EXISTS ?
 			    ERR_NOT_FOUND : j.blocker != 0 ? ERR_EXISTS :
 			    ERR_DENIED, j.gate[j.first].why);

@@ -464,6 +464,11 @@ begin_over(struct recovery *r, struct ctx *ctx)
 static bool
 begin_phase(struct recovery *r, struct ctx *ctx)
 {
+	/* No server has changed before the plan, and no operation outlasts it. */
+	assert(r->phase > PHASE_PLAN || (!r->tried && !r->promoted));
+	assert(!r->moving);
+	assert(r->phase != PHASE_CHECK || recovery_is_graceful(r));
+	assert((r->phase != PHASE_VERIFY && r->phase != PHASE_DEGRADE) || r->promoted);
 	switch (r->phase) {
 	case PHASE_CLEAR: return begin_clear(r, ctx);
 	case PHASE_CHECK: request_move(r, ctx, "check-takeover"); return true;
@@ -475,7 +480,9 @@ begin_phase(struct recovery *r, struct ctx *ctx)
 	case PHASE_SETTLE: return begin_settle(r, ctx);
 	case PHASE_DEGRADE: r->serial = recovery_store_outcome(r, ctx); break;
 	case PHASE_OVER: return begin_over(r, ctx);
-	default: r->serial = run_hooks(r, ctx, r->phase);
+	default:
+		assert(phase_is_of_hooks(r->phase));
+		r->serial = run_hooks(r, ctx, r->phase);
 	}
 	return r->serial != 0 && (!r->preempted || r->promoted);
 }

@@ -110,7 +110,7 @@ has_lost_data(struct lane *l)
 
 	return s->was_read &&
 	       server_restarted(&s->now, server_booted(&s->was)) &&
-	       history_lacks(history_executed(s->now.in, &l->arena),
+	       history_may_lack(history_executed(s->now.in, &l->arena),
 		   history_executed(s->was.in, &l->arena));
 }
 

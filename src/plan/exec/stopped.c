@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "control/restraint.h"
 #include "plan/exec/run_impl.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/relay_log.h"
@@ -134,8 +135,7 @@ stopped_state(const struct control *c, const struct control_tag *t,
 	/* START SLAVE discards the relay log: the source must have it all. */
 	return has_failed(source) || (relay_log_is_stranded(m->in) &&
 		!reach_has_pos(source->in, m->in->mariadb_io_pos)) ||
-	    control_maintenance(c, t->key) != NULL ||
-	    control_has_operator_downtime(c, t->key) ||
-	    (control_downtime(c, t->key) != NULL && !was_repointed(c, m)) ?
+	    server_restraints(c, ACTIVITY_RESUMPTION, t->key, m->health.last_seen) != 0 ||
+	    (control_is_lost(c, t->key) && !was_repointed(c, m)) ?
 	    STOPPED_AWAY : STOPPED_START;
 }

@@ -98,7 +98,8 @@ failover_why_incomparable(const struct failover *f, const struct member *r)
 	    !failover_accepts_diverged(f))
 		return server_excluded(c, r->in);
 	if (relaxed_flush_restarted(c, r) &&
-	    !(f->m->r->force && catch_up_last_resort(f->m->w, f->old) == r))
+	    !(waives(f->m->r, WAIVE_LOSS) &&
+		catch_up_last_resort(f->m->w, f->old) == r))
 		return RELAXED_FLUSH_RESTARTED;
 	if (has_obsolete_gtids(f, r))
 		return "has not received anything since the binary logs of the "
@@ -191,7 +192,7 @@ was_restored(
 	       wall_sub(f->old->health.last_seen, server_booted(r)).us <
 		   DUR_S(1).us &&
 	       r->in->source_server_id == 0 &&
-	       (h->stuck != NULL || history_lacks(history_received(r->in, a),
+	       (h->stuck != NULL || history_may_lack(history_received(r->in, a),
 					rewind_baseline(c, record, a)));
 }
 
@@ -237,7 +238,7 @@ missed_promotion(const struct failover *f, const struct member *r)
 	    !reach_has_inherited(r->in, old, true))
 		return true;
 	return has_other_recorded_source(f, r->in->key, old->key) &&
-	       history_lacks(history_received(r->in, a),
+	       history_may_lack(history_received(r->in, a),
 		   history_without_origin(
 		       history_executed(old, a), server_identity(old, a), a));
 }

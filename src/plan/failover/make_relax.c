@@ -67,9 +67,9 @@ is_relaxed(const struct making *m, const struct member *server)
 void
 make_end_relaxing(struct making *m, const struct member *server)
 {
-	bool accepted =
-	    m->r->force && catch_up_last_resort(
-			       m->w, world_find(m->w, m->r->server)) == server;
+	bool accepted = waives(m->r, WAIVE_LOSS) &&
+			catch_up_last_resort(
+			    m->w, world_find(m->w, m->r->server)) == server;
 
 	if (accepted)
 		plan_warn(m->p, "%s " RELAXED_FLUSH_RESTARTED,

@@ -160,7 +160,7 @@ check_acknowledged(const struct taking_back *k)
 	const struct world *w = k->m->w;
 	const struct instance *heir = k->heir->in;
 	struct arena *a = &k->m->p->arena;
-	enum err_code code = check_waited(k);
+	enum err_code code = waives(k->m->r, WAIVE_ASYNC_LOSS) ? ERR_NONE : check_waited(k);
 
 	if (code == ERR_NONE)
 		code = check_witnesses(k);
@@ -169,7 +169,7 @@ check_acknowledged(const struct taking_back *k)
 			code = check_has_all(k, w->at[i]);
 	if (code != ERR_NONE)
 		return code;
-	if (history_lacks(history_executed(k->old->in, a), history_without_origin(
+	if (history_may_lack(history_executed(k->old->in, a), history_without_origin(
 		history_executed(heir, a), server_identity(heir, a), a)) ||
 	    rewind_of(w->control, k->old->in->key) != NULL)
 		return NO(k, "%s has lost transactions that it had committed",
@@ -181,13 +181,6 @@ check_acknowledged(const struct taking_back *k)
 		return NO(k, "%s has restarted, and without GTID it is unknown "
 		    "whether it lost transactions", k->name);
 	return check_has_all(k, k->heir);
-}
-
-/* Whether "recover" gives up the commits of a successor that ran without semi-sync. */
-static bool
-accepts_unprotected_commits(const struct making *m, const struct control_cluster_tenure *t)
-{
-	return waives(m->r, WAIVE_ASYNC_LOSS) && !t->waits_alone;
 }
 
 /* Adds the command that consents to the refusal of check_acknowledged(). */
@@ -274,7 +267,7 @@ check(struct taking_back *k)
 		code = check_eligible(k);
 	if (code == ERR_NONE)
 		code = make_no_second(m, k->old, k->heir);
-	if (code != ERR_NONE || accepts_unprotected_commits(m, k->r))
+	if (code != ERR_NONE || (waives(m->r, WAIVE_ASYNC_LOSS) && !k->r->waits_alone))
 		return code;
 	if (!m->w->policy->recover.may_lose) {
 		code = check_acknowledged(k);
@@ -327,10 +320,7 @@ static void
 report_failback_loss(struct making *m, const struct member *failed,
     const struct member *former_primary)
 {
-	const struct control_cluster_tenure *t =
-	    record_successor(m->w->control, former_primary->in->key);
-	bool checked = t != NULL && !accepts_unprotected_commits(m, t) &&
-	    !m->w->policy->recover.may_lose;
+	bool checked = !waives(m->r, WAIVE_ASYNC_LOSS) && !m->w->policy->recover.may_lose;
 
 	if (!make_loss(m, failed, former_primary) ||
 	    preflight_was_filtered(m->w, former_primary))

@@ -10,6 +10,7 @@
 #include "analysis/rewind.h"
 #include "control/feature.h"
 #include "control/job.h"
+#include "control/restraint.h"
 #include "plan/make.h"
 #include "plan/rules/catch_up.h"
 #include "plan/rules/relay_log.h"
@@ -57,10 +58,12 @@ has_lost_transactions(const struct control *c, const struct instance *in)
 const char *
 eligibility_ban(const struct world *w, const struct instance *in)
 {
+	if ((server_restraints(
+		 w->control, ACTIVITY_CANDIDACY, in->key, w->now) &
+		RESTRAINED_BY_BAN) != 0)
+		return "has never-promote (promotion rule must_not)";
 	if (note_rule(w->control, in) == RULE_MUST_NOT)
-		return control_promotion_ban(w->control, in->key) != NULL
-			   ? "has never-promote (promotion rule must_not)"
-			   : "promotion rule is must_not";
+		return "promotion rule is must_not";
 	if (w->policy->banned != NULL &&
 	    w->policy->banned(w->policy->banned_arg, in->key))
 		return "matches PromotionIgnoreHostnameFilters";
@@ -76,8 +79,8 @@ eligibility_obstacle(
 	const struct recover_policy *policy = &s->w->policy->recover;
 	const struct instance *in = c->server->in, *old;
 	int64_t lag_max = policy->lag_max.us / 1000000;
-	bool last_resort =
-	    s->force && catch_up_last_resort(s->w, s->old) == c->server;
+	bool last_resort = (s->waivers & WAIVE_LOSS) != 0 &&
+			   catch_up_last_resort(s->w, s->old) == c->server;
 	const char *why;
 
 	/* It cannot work as a primary. */

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "control/feature.h"
+#include "control/restraint.h"
 #include "control/scheduled_events.h"
 
 bool
@@ -72,7 +73,9 @@ events_are_handed_over(const struct world *w, const struct instance *primary)
 				     : NULL;
 
 	return r != NULL && key_eq(r->primary, primary->key) &&
-	       !record_is_paused(r, w->now) && primary->events_listed &&
+	       restraints_on(
+		   w->control, ACTIVITY_EVENTS, r, KEY_NONE, w->now) == 0 &&
+	       primary->events_listed &&
 	       primary->missing_event_rights[0] == '\0' && !primary->wsrep_on;
 }
 

@@ -7,6 +7,7 @@ src_plan_libplan_a_SOURCES += \
 	%D%/candidate.c \
 	%D%/catch_up.c \
 	%D%/catch_up.h \
+	%D%/ranks.def \
 	%D%/candidate.h \
 	%D%/credentials.c %D%/credentials.h \
 	%D%/down.c %D%/down.h \

@@ -484,7 +484,7 @@ reach_has_more_of(const struct instance *in, const struct instance *other,
 	struct history has = mysql ? executed_set(in, a) :
 	    history_parse_position(in->mariadb_slave_pos, a);
 
-	return history_lacks(mysql ? received_set(other, a) :
+	return history_may_lack(mysql ? received_set(other, a) :
 	    as_history(positions(other, a)),
 	    history_of_origin(has, identity_in(has, old, a), a));
 }

@@ -43,7 +43,7 @@ relay_log_is_lost(const struct instance *in, const struct instance *successor)
 		return false;
 	/* The successor's own GTIDs do not stand for those of the relay log. */
 	arena_init(&a);
-	lacks = history_lacks(history_received(successor, &a),
+	lacks = history_may_lack(history_received(successor, &a),
 	    history_parse_position(in->mariadb_io_pos, &a));
 	arena_fini(&a);
 	return lacks;

@@ -12,7 +12,7 @@
 #include "base/wire.h"
 #include "plan/rules/acks.h"
 #include "plan/rules/catch_up.h"
-#include "control/evacuation.h"
+#include "control/restraint.h"
 #include "plan/rules/new_history.h"
 #include "plan/rules/eligibility.h"
 #include "plan/rules/cut_off.h"
@@ -27,66 +27,15 @@
 #include "analysis/note.h"
 #include "topology/write_blocker.h"
 
-/*
- * What is looked at, the most important first; smaller is better.  In words: why
- * one is taken for that, and why another is not.
- */
-#define RANKS(RANK) \
-	RANK(FILTERED, "the other replicas have replication filters", \
-	    "has replication filters") \
-	RANK(ERRANT, "the other replicas have errant transactions", \
-	    "has errant transactions") \
-	RANK(LACKS, "it can obtain all transactions that any replica received", \
-	    "another replica can obtain more of the received transactions") \
-	RANK(ODD, "the other replicas have errant transactions", \
-	    "has errant transactions") \
-	RANK(NO_LOGIN, "the other replicas cannot log in to catch up", \
-	    "cannot log in to another replica to catch up") \
-	RANK(NO_WRITES, "InnoDB rejects writes on the other replicas", \
-	    "has a setting with which InnoDB rejects writes") \
-	RANK(NO_BINLOG, "the other replicas cannot read their binary logs", \
-	    "cannot read its current binary log") \
-	RANK(EVACUATED, "the other replicas are being evacuated", \
-	    "is being evacuated") \
-	RANK(MAINTAINED, "the other replicas are in maintenance", \
-	    "is in maintenance") \
-	RANK(FEW_ACKS, "it has the most replicas in other data centers", \
-	    "it would have too few replicas in other data centers") \
-	RANK(CUTS_OFF, "the most replicas can replicate from it", \
-	    "fewer replicas could replicate from it") \
-	RANK(LOCKED, "the SQL threads of the other replicas are blocked", \
-	    "its SQL thread waits for a lock, or makes no progress") \
-	RANK(READ_ONLY, "the other replicas have transaction_read_only=ON", \
-	    "has transaction_read_only=ON") \
-	RANK(FULL, "the other replicas have reached max_connections", \
-	    "has reached max_connections") \
-	RANK(NO_PLUGIN, "the other replicas lack a semi-sync plugin", \
-	    "lacks a semi-sync plugin") \
-	RANK(UNROUTED, "a proxy does not check the other replicas", \
-	    "a proxy does not check it") \
-	RANK(DOWNTIMED, "the other replicas are in downtime", "is in downtime") \
-	RANK(LATE, "the other replicas lag", "lags too much for a quick promotion") \
-	RANK(CLASS, "it has the best promotion rule", \
-	    "another replica has a better promotion rule") \
-	RANK(FAR, "it is in the data center and environment of the former primary", \
-	    "another replica is in the data center and environment of the former " \
-	    "primary") \
-	RANK(ABROAD, "it is in the region of the former primary", \
-	    "another replica is in the region of the former primary") \
-	RANK(BEHIND, "it has received the most transactions", \
-	    "another replica has received more transactions") \
-	RANK(RULE, "it has the best promotion rule", \
-	    "another replica has a better promotion rule") \
-	RANK(BUSY, "it has the least relay log to apply", "has more relay log to apply")
 enum rank {
-#define RANK(NAME, taken, left) RANK_##NAME,
-	RANKS(RANK)
+#define RANK(NAME, ...) RANK_##NAME,
+#include "plan/rules/ranks.def"
 #undef RANK
 	RANK_COUNT,
 };
-static const char *const rank_words[RANK_COUNT][2] = {
-#define RANK(NAME, taken, left) { taken, left },
-	RANKS(RANK)
+static const char *const rank_words[RANK_COUNT][3] = {
+#define RANK(NAME, taken, left, manual) { taken, left, manual },
+#include "plan/rules/ranks.def"
 #undef RANK
 };
 
@@ -195,7 +144,7 @@ static const char *
 why_unfit(const struct choosing *c, const struct rated *r, enum override override)
 {
 	struct candidacy q = { .s = c->s, .server = r->m, .lag_seconds = lag_of(c, r),
-		.has_backlog = r->rank[RANK_BUSY] != 0,
+		.has_backlog = r->rank[RANK_BACKLOG] != 0,
 		.disk_full = r->before->in->io_waits_for_disk };
 
 	return r->barred ? c->s->barred[r->index] :
@@ -272,6 +221,8 @@ rate(const struct choosing *c, struct rated *r, size_t i)
 	const struct instance *in = c->s->replica[i]->in;
 	const struct instance *old = c->s->old->in;
 	const struct control_rewind *rewind = rewind_of(c->s->w->control, old->key);
+	unsigned restraints = server_restraints(c->s->w->control, ACTIVITY_PREFERENCE,
+	    in->key, c->s->w->now);
 
 	r->m = c->s->replica[i];
 	r->before = c->s->before != NULL && c->s->before[i] != NULL ?
@@ -296,14 +247,13 @@ rate(const struct choosing *c, struct rated *r, size_t i)
 					     why_stuck(c, r);
 	/* They would go to all others: only when nobody else will do, or when
 	 * acknowledged transactions would be lost without it. */
-	r->rank[RANK_ERRANT] = r->errant[0] != '\0' &&
+	r->rank[RANK_ERRANT_UNNEEDED] = r->errant[0] != '\0' &&
 	    !old->semi_sync_source_enabled && any_current(c);
 	r->rank[RANK_FILTERED] = in->has_filters +
 	    preflight_was_filtered(c->s->w, r->m);
-	r->rank[RANK_ODD] = r->errant[0] != '\0';
-	r->rank[RANK_EVACUATED] = evacuated_server(c->s->w->control, in->key) != NULL;
-	r->rank[RANK_MAINTAINED] = control_operator_lock(c->s->w->control,
-	    in->key) != NULL;
+	r->rank[RANK_ERRANT] = r->errant[0] != '\0';
+	r->rank[RANK_EVACUATED] = (restraints & RESTRAINED_BY_EVACUATION) != 0;
+	r->rank[RANK_MAINTAINED] = (restraints & RESTRAINED_BY_MAINTENANCE) != 0;
 	r->rank[RANK_LOCKED] = applier_is_locked(r->before->in) ||
 	    (c->s->stalled != NULL && c->s->stalled[i] && !reach_is_applied(in));
 	r->rank[RANK_NO_WRITES] = write_blocker_of(in) != NULL;
@@ -314,19 +264,20 @@ rate(const struct choosing *c, struct rated *r, size_t i)
 	    !in->semi_sync_available;
 	r->rank[RANK_UNROUTED] = c->s->w->proxy_omits != NULL &&
 	    c->s->w->proxy_omits(c->s->w->proxy_arg, in->key);
-	r->rank[RANK_DOWNTIMED] = world_is_downtimed(c->s->w, in->key);
+	r->rank[RANK_DOWNTIMED] =
+	    (restraints & (RESTRAINED_BY_DOWNTIME | RESTRAINED_BY_LOST)) != 0;
 	r->rank[RANK_LATE] = note_lags((struct nullint){ lag_of(c, r), true },
 	    in->sql_delay, c->s->w->policy->maintenance_lag) ||
 	    is_stopped_far_behind(c, r) ||
 	    (r->m->health.backlog.per_transaction.us > 0 &&
 		relay_log_time(c, r).us > c->s->w->policy->maintenance_lag.us);
-	r->rank[RANK_CLASS] = r->rule <= RULE_PREFER ? 0 :
+	r->rank[RANK_RULE_CLASS] = r->rule <= RULE_PREFER ? 0 :
 	    r->rule == RULE_NEUTRAL ? 1 : 2;
-	r->rank[RANK_FAR] = strcmp(in->data_center, old->data_center) != 0 ||
+	r->rank[RANK_OTHER_DATA_CENTER] = strcmp(in->data_center, old->data_center) != 0 ||
 	    strcmp(in->physical_environment, old->physical_environment) != 0;
-	r->rank[RANK_ABROAD] = strcmp(in->region, old->region) != 0;
+	r->rank[RANK_OTHER_REGION] = strcmp(in->region, old->region) != 0;
 	r->rank[RANK_RULE] = (int64_t)r->rule;
-	r->rank[RANK_BUSY] = has_backlog(c, r) ?
+	r->rank[RANK_BACKLOG] = has_backlog(c, r) ?
 	    1 + relay_log_time(c, r).us / DUR_S(1).us : 0;
 	r->unfit = why_unfit(c, r, OVERRIDE_NOTHING);
 }
@@ -772,4 +723,12 @@ successor_choose(struct heirs *out, const struct succession *s,
 	code = decide(&c, out, err);
 	mem_free(c.at);
 	return code;
+}
+
+void
+ranking_manual(struct buf *out)
+{
+	buf_str(out, "Rank\tThe better candidate\n");
+	for (int i = 0; i < RANK_COUNT; i++)
+		buf_printf(out, "%d\t%s\n", i + 1, rank_words[i][2]);
 }

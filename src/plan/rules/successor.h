@@ -80,4 +80,7 @@ enum err_code successor_choose(struct heirs *out, const struct succession *s,
 bool successor_can_get(const struct world *w, const struct member *t,
     const struct member *r, struct err *err);
 
+/* The rows of ranks.def, with a line of headings, and tabs between the columns. */
+void ranking_manual(struct buf *out);
+
 #endif

@@ -21,6 +21,14 @@ history_coverage(struct history has, struct history wanted)
 							: COVERAGE_LACKS;
 }
 
+bool
+history_may_lack(struct history has, struct history wanted)
+{
+	return wanted.kind != HISTORY_WITHOUT_GTID &&
+	       !history_is_empty(wanted) &&
+	       history_coverage(has, wanted) != COVERAGE_FULL;
+}
+
 static struct history
 history_of(const struct instance *in, enum history_basis basis, struct arena *a)
 {

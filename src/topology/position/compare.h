@@ -31,6 +31,12 @@ replica_coverage(const struct instance *replica, const struct instance *source);
  */
 bool history_contains(struct history has, struct history wanted);
 bool history_lacks(struct history has, struct history wanted);
+/*
+ * For a guard of a promotion or an erasure, where unknown is unsafe. It is
+ * false only with proof, or if "wanted" has no GTIDs: the caller then compares
+ * positions.
+ */
+bool history_may_lack(struct history has, struct history wanted);
 
 enum history_order {
 	HISTORY_EQUAL,
