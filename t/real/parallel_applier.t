@@ -28,6 +28,9 @@ sub begin {
 		$s->sql($name, $words->{start});
 		$t->wait_replicating($name);
 	}
+	# After a reset of its logs, MySQL marks no transactions as independent until a rotation.
+	$s->sql('a', 'FLUSH BINARY LOGS');
+	$s->write_row(qw(b c));
 	return $s->await_probes(2);
 }
 
@@ -64,7 +67,12 @@ sub fail_over {
 	my $primary = $s->writable;
 	$s->primary($primary);
 	is($s->rows($primary), $rows, 'it has every row');
+	# The failover spares the sessions that writes do not depend on.
 	$s->end_sessions;
+	for my $name (qw(b c)) {
+		$s->sql($name, "KILL $_->[0]")
+		    for $s->sql($name, q{SELECT id FROM information_schema.processlist WHERE state = 'User sleep'});
+	}
 	return $s->write_row(grep { $_ ne $primary } qw(b c));
 }
 
@@ -140,14 +148,8 @@ sub pending_read_lock {
 		await_state($s, $name, 'Waiting.*FLUSH TABLES');
 	}
 	$s->sql('a', $GROUP);
-	my $passed = eval { await_condition($s, 'sql-thread-locked'); fail_over($s); 1 };
-	my $error = $@;
-	for my $name (qw(b c)) {
-		$s->sql($name, "KILL $_->[0]")
-		    for $s->sql($name, q{SELECT id FROM information_schema.processlist WHERE state = 'User sleep'});
-	}
-	die $error if !$passed;
-	return;
+	await_condition($s, 'sql-thread-locked');
+	return fail_over($s);
 }
 
 # A worker has begun a transaction whose end never arrives. relay_log.t has this for MySQL.

@@ -174,11 +174,18 @@ sub begin_catch_up {
 	return Topology::wait_for('a relaxed replica', sub { first { is_relaxed($c, $_) } qw(b c) });
 }
 
+# Such a server may have no semi-sync replica yet, and then acknowledges no row.
+sub writable_replicas {
+	my ($c) = @_;
+	return grep { !$c->topology->sql($_, 'SELECT @@read_only') } qw(b c);
+}
+
 sub is_refused_or_complete {
 	my ($c) = @_;
 	my $refusal = qr/Recovery failed: (.*(?:only copy|no replica can replace).*)/;
-	Topology::wait_for('a decision', sub { $c->daemon->log =~ $refusal || $c->primaries > 1 });
-	return is(scalar $c->lost_rows(($c->primaries)[-1]), 0, 'the failover keeps every row') if $c->primaries > 1;
+	Topology::wait_for('a decision', sub { $c->daemon->log =~ $refusal || writable_replicas($c) });
+	my ($promoted) = writable_replicas($c);
+	return is(scalar $c->lost_rows($promoted), 0, 'the failover keeps every row') if $promoted;
 	return pass('the failover is refused: ' . ($c->daemon->log =~ $refusal)[0]);
 }
 
@@ -238,8 +245,8 @@ sub site_during_catch_up {
 sub site_during_catch_up_without_primary {
 	my ($c, @variant) = @_;
 	restart_replicas_during_catch_up($c, @variant);
-	run_last_resort($c) if $c->primaries == 1;
-	my @writable = grep { !$c->topology->sql($_, 'SELECT @@read_only') } qw(b c);
+	run_last_resort($c) if !writable_replicas($c);
+	my @writable = writable_replicas($c);
 	is(scalar @writable, 1, 'the command of the status gives one writable server');
 	diag($c->daemon->client('status')) if @writable != 1;
 	return $c->{accepts_loss} = 1;
