@@ -174,6 +174,14 @@ t_sim_delay_t_SOURCES = %D%/delay.c %D%/scenario.c %D%/scenario.h
 t_sim_delay_t_CPPFLAGS = $(SIM_CPPFLAGS)
 t_sim_delay_t_LDADD = $(SIM_LDADD)
 
+# A failure of the primary at every moment of each job, and of an evacuation
+check_PROGRAMS += %D%/job_failures.t
+TESTS += %D%/job_failures.t
+t_sim_job_failures_t_SOURCES = %D%/job_failures.c %D%/job_hosts.c \
+	%D%/job_hosts.h %D%/scenario.c %D%/scenario.h
+t_sim_job_failures_t_CPPFLAGS = $(SIM_CPPFLAGS) $(MARIADB_CFLAGS)
+t_sim_job_failures_t_LDADD = $(SIM_LDADD) $(SIM_LDADD)
+
 # The loss of a data center, on an overloaded daemon
 check_PROGRAMS += %D%/wave.t
 TESTS += %D%/wave.t
