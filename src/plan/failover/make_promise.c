@@ -13,6 +13,7 @@
 #include "plan/rules/reach.h"
 #include "plan/rules/relay_log.h"
 #include "control/ack_set.h"
+#include "control/evacuation.h"
 #include "control/forgotten.h"
 #include "control/relaxed_flush.h"
 #include "plan/rules/down.h"
@@ -295,6 +296,22 @@ has_left_without_more(const struct failover *f, const struct succession *s, stru
 }
 
 /*
+ * Whether an evacuation has ended the acknowledgements of a replica, and a candidate
+ * has all that it had received since. The primary lists it until it is shut down.
+ */
+static bool
+is_evacuated_without_more(const struct failover *f, const struct succession *s, size_t i)
+{
+	const struct member *r = s->replica[i];
+	const struct control_evacuated *row = evacuated_server(f->m->w->control,
+	    r->in->key);
+
+	return row != NULL && row->drained.us != 0 &&
+	    !r->in->semi_sync_replica_status &&
+	    !promise_may_have_acknowledged(f, r) && is_had(f, s, r);
+}
+
+/*
  * A commit needed so many acknowledgements.  Are there as many replicas that
  * cannot be asked, they alone may have it; or give more, to an old primary that
  * lives where only they can see it.
@@ -324,6 +341,9 @@ check_ackers(const struct failover *f, const struct succession *s)
 		if (k < s->n ? is_asked(f, s, k) :
 		    has_left_without_more(f, s, old->replicas.at[i]) ||
 		    forgotten_before_promotion(m->w->control, old->replicas.at[i], old->key))
+			continue;
+		if (k < s->n && old->semi_sync_source_clients <= asked &&
+		    is_evacuated_without_more(f, s, k))
 			continue;
 		away += k < s->n || gone;
 		strange += k == s->n && !gone;
