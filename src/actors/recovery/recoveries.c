@@ -501,6 +501,8 @@ start(struct recoveries *rs, struct ctx *ctx, struct trouble *t)
 	    .client = w != NULL ? w->client : "");
 	arena_fini(&a);
 	preempt_in_cluster(rs, ctx, t);
+	if (recovery_kind_promotes(t->kind) && !trouble_is_switchover(t))
+		preempt_operations(ctx, trouble_key(t));
 }
 
 /* Others have looked: it is judged once more, or waits. */

@@ -29,7 +29,4 @@
 /* While so many run together, work that can wait leaves the CPU to them. */
 enum { MANY_RECOVERIES = 4 };
 
-/* The failure of this primary is confirmed: no operation in its cluster waits for it. */
-void preempt_operations(struct ctx *ctx, struct key primary);
-
 #endif

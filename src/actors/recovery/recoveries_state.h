@@ -269,6 +269,8 @@ void preempt_own_recovery(struct recoveries *rs, struct ctx *ctx, struct trouble
 /* Cancels the operation that has locked a server, if any; see run_preempt(). */
 void preempt_lock_holder(struct ctx *ctx, const struct failure *primary,
     struct key locked, bool confirmed);
+/* The failure of this primary is confirmed: no operation in its cluster waits for it. */
+void preempt_operations(struct ctx *ctx, struct key primary);
 /* Opens GATE_RUNNING if the running recovery is a switchover. */
 void preempt_open_gate(const struct failure *f, struct judgement *j);
 

@@ -251,8 +251,6 @@ begin_clear(struct recovery *r, struct ctx *ctx)
 	bool canceled = false;
 	size_t n = others_at_work(r, ctx, &canceled);
 
-	if (recovery_kind_promotes(r->kind) && !recovery_is_graceful(r))
-		preempt_operations(ctx, r->failed);
 	if (n == 0)
 		return false;
 	recovery_say(r, ctx, "%s running operations on %zu server%s of the cluster",
