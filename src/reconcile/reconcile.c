@@ -153,6 +153,8 @@ reconcile_result(const struct reconcile_input *in,
 	a = pass_attempt(
 	    &p, &(struct subject){ .name = key_text(result->server, name) });
 	a->running = false;
+	if (a->purpose == FOR_RELAY_LOG && result->code != ERR_NONE)
+		a->refetched = (wall_t){ 0 };
 	if (a->obsolete)
 		return;
 	/* Another operation had the lock. The next attempt waits only for that.

@@ -124,9 +124,9 @@ rule_refetch_relay_log(struct pass *p, const struct subject *s)
 	    pass_restraints(p, ACTIVITY_RESTART, s->key) != 0)
 		return false;
 	a = pass_attempt(p, s);
-	if ((a->refetched.us != 0 && !server_restarted(s->m, a->refetched) &&
-		a->backoff[FOR_START].failures == 0) ||
-	    pass_operate(p, s, FOR_START, "start-replica", KEY_NONE) == NULL)
+	if ((a->refetched.us != 0 && !server_restarted(s->m, a->refetched)) ||
+	    pass_operate(p, s, FOR_RELAY_LOG, "start-replica", KEY_NONE) ==
+		NULL)
 		return false;
 	a->refetched = server_booted(s->m);
 	pass_log(p, LOG_NOTICE,

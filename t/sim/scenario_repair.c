@@ -256,7 +256,12 @@ damaged_relay_log(struct scene *s)
 	model_fail(s->b, MODEL_APPLIER, 13117, "corrupted data in log event");
 	model_fail(s->c, MODEL_APPLIER, 1062, "Duplicate entry");
 	model_write(s->a, 5);
-	scene_run(s, 6);
+	/* The first attempts do not get the lock of the source. */
+	SCENE_COMMAND(s, begin_maintenance, .key = key_of(s->a), .owner = "ann",
+	    .reason = "test", .duration = DUR_S(5));
+	scene_run(s, 4);
+	EXPECT(s, !s->b->sql_wanted);
+	scene_run(s, 20);
 	EXPECT(s, s->b->sql_wanted && model_applied_all(s->b));
 	EXPECT(s, !s->c->sql_wanted);
 	model_fail(s->b, MODEL_APPLIER, 13117, "corrupted data in log event");
