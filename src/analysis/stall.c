@@ -87,14 +87,7 @@ is_writing(const char *state)
  * ends all of them. An application may share the topology account.
  */
 bool
-stall_disconnects(enum stall_action action, const char *own_user,
-    const char *user, const char *command, const char *state)
+stall_disconnects(enum stall_action action, bool is_ours, const char *state)
 {
-	if (strcmp(user, "system user") == 0 ||
-	    strcmp(command, "Daemon") == 0 || strcmp(command, "Killed") == 0 ||
-	    strncmp(command, "Binlog Dump", strlen("Binlog Dump")) == 0)
-		return false;
-	if (action == STALL_SWEEP || strcmp(user, own_user) == 0)
-		return is_writing(state);
-	return true;
+	return (action != STALL_SWEEP && !is_ours) || is_writing(state);
 }

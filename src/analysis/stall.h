@@ -47,8 +47,8 @@ bool stall_hides(const struct control *c, struct key server, bool commits_hang);
 enum stall_action
 stall_next(const struct control *c, const struct member *m, bool wanted);
 
-/* Whether the action kills the session with these columns of PROCESSLIST. */
-bool stall_disconnects(enum stall_action action, const char *own_user,
-    const char *user, const char *command, const char *state);
+/* Whether the action kills a client session in this state of PROCESSLIST. */
+bool
+stall_disconnects(enum stall_action action, bool is_ours, const char *state);
 
 #endif

@@ -8,12 +8,13 @@
 #include <string.h>
 
 #include "mysql/probe_impl.h"
+#include "mysql/session_kind.h"
 #include "topology/version.h"
 
-/* performance_schema.processlist does not show appliers as "system user". */
+/* performance_schema.processlist shows another user for an applier. */
 #define SESSIONS                                                             \
 	"SELECT ID AS session_id, USER, HOST, COMMAND, TIME, STATE, "        \
-	"USER = SUBSTRING_INDEX(USER(), '@', 1) AS is_ours, "                \
+	"LEFT(INFO, 100) AS INFO, SUBSTRING_INDEX(USER(), '@', 1) AS us, "   \
 	"UPPER(LEFT(INFO, 500)) REGEXP '(^|[[:space:]/])(ALTER|CREATE|DROP|" \
 	"OPTIMIZE|RENAME|TRUNCATE)[[:space:]]' AS is_ddl, "                  \
 	"UPPER(LEFT(INFO, 500)) LIKE '%FLUSH%READ LOCK%' AS is_read_lock, "  \
@@ -23,23 +24,20 @@
 	"TIMESTAMPDIFF(SECOND, trx_started, NOW()) AS trx_age "              \
 	"FROM information_schema.processlist LEFT JOIN "                     \
 	"information_schema.innodb_trx ON trx_mysql_thread_id = ID "         \
-	"WHERE ID <> CONNECTION_ID() AND COMMAND <> 'Daemon' AND "           \
-	"COMMAND NOT LIKE 'Binlog Dump%' AND USER <> 'unauthenticated user'"
-
-#define APPLIERS                                          \
-	"(SELECT ID FROM information_schema.processlist " \
-	"WHERE USER = 'system user')"
+	"WHERE ID <> CONNECTION_ID()"
 
 /* On MariaDB, all read-only transactions have the id 0. */
 #define ROW_LOCK_HOLDERS(waits, id)                                          \
-	"\n;\nSELECT h.trx_mysql_thread_id AS holder FROM " waits            \
+	"\n;\nSELECT h.trx_mysql_thread_id AS holder, "                      \
+	"w.trx_mysql_thread_id AS waiter FROM " waits                        \
 	" JOIN information_schema.innodb_trx h ON h.trx_id = blocking_" id   \
 	" JOIN information_schema.innodb_trx w ON w.trx_id = requesting_" id \
-	" WHERE h.trx_rows_locked > 0 AND w.trx_mysql_thread_id IN " APPLIERS
+	" WHERE h.trx_rows_locked > 0"
 
 /* Locks for reading and writing rows conflict only with those of DDL. */
 #define METADATA_LOCK_HOLDERS                                                \
-	"\n;\nSELECT ht.PROCESSLIST_ID AS holder "                           \
+	"\n;\nSELECT ht.PROCESSLIST_ID AS holder, "                          \
+	"wt.PROCESSLIST_ID AS waiter "                                       \
 	"FROM performance_schema.metadata_locks w "                          \
 	"JOIN performance_schema.metadata_locks h "                          \
 	"ON (h.OBJECT_TYPE, h.OBJECT_SCHEMA, h.OBJECT_NAME) <=> "            \
@@ -51,14 +49,34 @@
 	"WHERE w.LOCK_STATUS = 'PENDING' AND h.LOCK_STATUS = 'GRANTED' AND " \
 	"(w.LOCK_TYPE IN ('EXCLUSIVE', 'SHARED_NO_READ_WRITE') OR "          \
 	"h.LOCK_TYPE NOT IN ('SHARED_READ', 'SHARED_WRITE', "                \
-	"'INTENTION_EXCLUSIVE')) AND wt.PROCESSLIST_ID IN " APPLIERS
+	"'INTENTION_EXCLUSIVE'))"
+
+/*
+ * MariaDB's plugin lists only granted locks. It thus shows the table for which
+ * DDL waits, and otherwise the sessions that have a lock at all.
+ */
+#define PLUGIN_LOCK_HOLDERS                                                  \
+	"\n;\nSET @lock_query = IF(EXISTS (SELECT 1 "                        \
+	"FROM information_schema.PLUGINS WHERE PLUGIN_STATUS = 'ACTIVE' "    \
+	"AND PLUGIN_NAME = 'METADATA_LOCK_INFO'), "                          \
+	"'SELECT h.THREAD_ID AS holder, w.THREAD_ID AS waiter, h.LOCK_MODE " \
+	"FROM information_schema.METADATA_LOCK_INFO h "                      \
+	"LEFT JOIN information_schema.METADATA_LOCK_INFO w "                 \
+	"ON w.TABLE_SCHEMA = h.TABLE_SCHEMA AND "                            \
+	"w.TABLE_NAME = h.TABLE_NAME AND "                                   \
+	"w.LOCK_MODE REGEXP ''UPGRADABLE|SHARED_NO'' "                       \
+	"WHERE h.LOCK_TYPE <> ''User lock''', 'DO 0')"                       \
+	"\n;\nEXECUTE IMMEDIATE @lock_query"
 
 const char *
 applier_blockers_query(const struct instance *in)
 {
-	if (version_flavour(in->version, in->version_comment) !=
-		FLAVOUR_MARIADB &&
-	    version_at_least(version_parse(in->version), 8, 0, 0))
+	if (version_flavour(in->version, in->version_comment) ==
+	    FLAVOUR_MARIADB)
+		return SESSIONS ROW_LOCK_HOLDERS(
+		    "information_schema.innodb_lock_waits", "trx_id")
+		    PLUGIN_LOCK_HOLDERS METADATA_LOCK_HOLDERS;
+	if (version_at_least(version_parse(in->version), 8, 0, 0))
 		return SESSIONS METADATA_LOCK_HOLDERS ROW_LOCK_HOLDERS(
 		    "performance_schema.data_lock_waits",
 		    "engine_transaction_id");
@@ -73,6 +91,8 @@ struct applier {
 	bool runs_ddl;	       /* which waits for every user of its table */
 	bool waits_for_row;
 	bool detached_holder; /* prepared XA locks rows without a session */
+	int64_t *waiter;      /* the ids of the threads that wait for a lock */
+	size_t waiters;
 	bool works;    /* a parallel worker, which may be the holder, is busy */
 	bool pausable; /* it has MariaDB's workers; see pauses_workers() */
 };
@@ -101,17 +121,22 @@ pauses_workers(const struct rows *r)
 }
 
 static struct applier
-read_applier(struct rows *r)
+read_applier(struct rows *r, struct arena *a)
 {
-	struct applier applier = { .lock_wait = "" };
+	struct applier applier = { .lock_wait = "",
+		.waiter =
+		    arena_alloc(a, (r->rows_left + 1) * sizeof(int64_t)) };
 	bool paused = false;
 
 	while (rows_next(r)) {
 		const char *wait = state_lock_wait(rows_get(r, "STATE"));
 
 		paused |= pauses_workers(r);
-		if (!contains(r, "USER", "system user"))
+		if (session_kind_of(r, "") != KIND_APPLIER)
 			continue;
+		if (wait[0] != '\0' || contains(r, "trx_state", "LOCK WAIT"))
+			applier.waiter[applier.waiters++] =
+			    number(r, "session_id");
 		applier.pausable |= contains(r, "COMMAND", "Slave_worker");
 		if (wait[0] != '\0') {
 			applier.lock_wait = wait;
@@ -132,36 +157,62 @@ read_applier(struct rows *r)
 	return applier;
 }
 
-static bool
-is_named_holder(struct bin lock_tables, int64_t session)
+/* What the lock tables of the server show of a session. */
+struct locks {
+	bool block_applier;
+	bool are_listed; /* the next two fields are known */
+	bool exist;
+	bool block_writes; /* to some table, maybe not the applier's */
+};
+
+static struct locks
+locks_of(struct bin lock_tables, const struct applier *applier, int64_t session)
 {
+	struct locks locks = { 0 };
 	struct rows r;
 
 	rows_init(&r, lock_tables);
-	while (rows_next_result(&r))
-		while (rows_next(&r))
-			if (number(&r, "holder") == session)
-				return true;
-	return false;
+	while (rows_next_result(&r)) {
+		locks.are_listed |= rows_has(&r, "LOCK_MODE");
+		while (rows_next(&r)) {
+			if (number(&r, "holder") != session)
+				continue;
+			for (size_t i = 0; i < applier->waiters; i++)
+				locks.block_applier |=
+				    number(&r, "waiter") == applier->waiter[i];
+			locks.exist = true;
+			locks.block_writes |=
+			    contains(&r, "LOCK_MODE", "SHARED_NO") ||
+			    contains(&r, "LOCK_MODE", "READ_ONLY") ||
+			    contains(&r, "LOCK_MODE", "FTWRL") ||
+			    contains(&r, "LOCK_MODE", "BACKUP_WAIT");
+		}
+	}
+	return locks;
 }
 
 static enum blocker_evidence
 evidence_against(
     const struct rows *r, const struct applier *applier, struct bin lock_tables)
 {
+	enum session_kind kind = session_kind_of(r, rows_text(r, "us"));
 	bool in_transaction = rows_get(r, "trx_state") != NULL;
+	struct locks locks;
 
-	if (contains(r, "USER", "system user"))
+	/* The donor of a clone can hold the backup lock. */
+	if (kind != KIND_CLIENT && kind != KIND_OURS && kind != KIND_CLONE)
 		return BLOCKER_EXCLUDED;
-	if (is_named_holder(lock_tables, number(r, "session_id")) ||
-	    (applier->pausable && pauses_workers(r)))
+	locks = locks_of(lock_tables, applier, number(r, "session_id"));
+	if (locks.block_applier || (applier->pausable && pauses_workers(r)))
 		return BLOCKER_HOLDS_LOCK;
-	if (applier->works || (number(r, "is_ours") != 0 && !in_transaction))
+	if (applier->works || (kind == KIND_OURS && !in_transaction))
 		return BLOCKER_EXCLUDED;
 	if (applier->waits_for_row && number(r, "trx_rows_locked") > 0)
 		return BLOCKER_TRANSACTION;
-	if (applier->lock_wait[0] == '\0')
+	if (applier->lock_wait[0] == '\0' || (locks.are_listed && !locks.exist))
 		return BLOCKER_EXCLUDED;
+	if (locks.block_writes)
+		return BLOCKER_TRANSACTION;
 	/* It is probably queued behind the applier. */
 	if (state_lock_wait(rows_get(r, "STATE"))[0] != '\0')
 		return BLOCKER_POSSIBLE;
@@ -200,7 +251,7 @@ applier_blockers_read(struct bin reply, struct arena *a)
 	if (!rows_find_result(&r, reply, "session_id"))
 		return found;
 	found.at = arena_alloc(a, (r.rows_left + 1) * sizeof *found.at);
-	applier = read_applier(&r);
+	applier = read_applier(&r, a);
 	lock_tables = (struct bin){ r.cur.p, (size_t)(r.cur.end - r.cur.p) };
 
 	rows_find_result(&r, reply, "session_id");

@@ -16,7 +16,7 @@
 /* The strongest comes first. */
 enum blocker_evidence {
 	BLOCKER_HOLDS_LOCK,  /* according to a lock table of the server */
-	BLOCKER_TRANSACTION, /* an open transaction could hold this lock */
+	BLOCKER_TRANSACTION, /* a transaction or table lock may be it */
 	BLOCKER_STATEMENT,   /* a long statement, as of a dump */
 	BLOCKER_IDLE,	     /* since before the wait, as after LOCK TABLES */
 	BLOCKER_POSSIBLE,

@@ -34,6 +34,7 @@ src_mysql_libmysql_orc_a_SOURCES = \
 	%D%/probe_read.c \
 	%D%/probe_text.c \
 	%D%/rows.c %D%/rows.h \
+	%D%/session_kind.c %D%/session_kind.h \
 	%D%/transport.c %D%/transport.h \
 	%D%/tls_copies.c %D%/tls_copies.h \
 	%D%/trust.c %D%/trust.h

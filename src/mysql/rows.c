@@ -93,6 +93,7 @@ rows_put_value(struct buf *b, const char *v, size_t len)
 void
 rows_init(struct rows *r, struct bin reply)
 {
+	r->reply = reply;
 	pcur_init(&r->cur, reply.data, reply.len);
 	r->columns = 0;
 	r->rows_left = 0;

@@ -39,6 +39,7 @@ void rows_end(struct buf *b, size_t mark, size_t rows);
 
 /* Reading.  Everything points into the reply. */
 struct rows {
+	struct bin reply; /* all results */
 	struct pcur cur;
 	size_t columns;	  /* of the present result; 0: it was an OK */
 	size_t rows_left; /* of the present result */

@@ -316,7 +316,8 @@ sub mariadb_template {
 		make_path($dir);
 		write_file("$dir.sql", "CREATE DATABASE mysql;\nUSE mysql;\n"
 		    . "SET \@auth_root_socket = NULL;\n" . join '', map {
-			read_file("$root/usr/share/mariadb/mariadb_$_.sql")
+			read_file(grep { -e } "$root/usr/share/mariadb/mariadb_$_.sql",
+			    "$root/usr/share/mysql/mysql_$_.sql")
 		    } qw(system_tables performance_tables system_tables_data));
 		$ok = run_quiet($log, 'sh', '-c', 'exec "$@" < "$0"', "$dir.sql",
 		    @server);

@@ -75,6 +75,42 @@ sub name_channels {
 	return;
 }
 
+sub check_privileges {
+	my ($t) = @_;
+	return map { $t->sql($_, 'STOP REPLICA; CHANGE REPLICATION SOURCE TO PRIVILEGE_CHECKS_USER = applier@localhost; START REPLICA') } qw(b c);
+}
+
+# The applier of each replica waits for a row, in a trigger if statements are logged.
+sub block_triggers {
+	my ($c) = @_;
+	my $t = $c->topology;
+	$c->hold_session($_, 'BEGIN; SELECT * FROM trial.total LOCK IN SHARE MODE') for $c->replicas;
+	$t->sql($c->primary, 'INSERT INTO trial.counted VALUES (1)');
+	Topology::wait_for("the lock wait on $_",
+	    sub { scalar $t->sql($_, q{SHOW GLOBAL STATUS WHERE Variable_name = 'Innodb_row_lock_current_waits' AND Value > 0}) })
+	    for $c->replicas;
+	return;
+}
+
+# An operator starts the crashed primary, and clones the new one into it once it is fenced.
+sub clone_by_hand {
+	my ($c) = @_;
+	my $t = $c->topology;
+	my ($former) = grep { !$t->pid($_) } $t->names;
+	$t->start($former);
+	Topology::wait_for('the fence', sub { grep { /^old-primary=/ } @{ $c->api("tags/{$former}") } });
+	$c->daemon->settle;
+	my $error = eval {
+		$t->sql($former, sprintf q{SET GLOBAL super_read_only = 0, clone_valid_donor_list = '%s';}
+		    . q{CLONE INSTANCE FROM %s@'127.0.0.1':%d IDENTIFIED BY '%s'},
+		    $t->addr($c->primary), $Topology::ADMIN, $t->port($c->primary), $Topology::PASSWORD);
+		1;
+	} ? q{} : $@;
+	Test::More::like($error, qr/Restart server failed/, 'the clone ends, and needs only a restart') or die $error;
+	Topology::wait_for('the shutdown', sub { !$t->pid($former) });
+	return;
+}
+
 sub open_pool {
 	my ($c) = @_;
 	my @pool = map { Explore::Connection->new($c->topology->socket($c->primary), 'batch', $Topology::DEADLINE) } 1 .. 5;
@@ -189,6 +225,9 @@ my %TRAIT = (
 	'full-text index' => { table('texts', "($KEY, n VARCHAR(20), FULLTEXT (n))") },
 	triggers => { table('audited', "($KEY, n INT); CREATE TABLE audit ($KEY);"
 	    . 'CREATE TRIGGER audit AFTER INSERT ON audited FOR EACH ROW INSERT INTO audit VALUES ()') },
+	'locked triggers' => { before => { crash => \&block_triggers },
+	    sql => 'CREATE TABLE total (id INT PRIMARY KEY, n INT); INSERT INTO total VALUES (1, 0); CREATE TABLE counted (n INT);'
+		. 'CREATE TRIGGER counter AFTER INSERT ON counted FOR EACH ROW UPDATE total SET n = n + 1' },
 	events => { servers => { event_scheduler => 'ON' }, sql => "CREATE TABLE ticks ($KEY);"
 	    . 'CREATE DEFINER = app EVENT tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO ticks VALUES ()',
 	    reset => 'ALTER DEFINER = app EVENT tick ENABLE',
@@ -209,6 +248,8 @@ my %TRAIT = (
 	'operator settings' => { config => { FailMasterPromotionIfSQLThreadNotUpToDate => \1, UseSuperReadOnly => \1,
 	    DetachLostReplicasAfterMasterFailover => \1, InstancePollSeconds => 5 } },
 	'small binary logs' => { servers => { max_binlog_size => 65_536 } },
+	PRIVILEGE_CHECKS_USER => { 'mysql-5.7' => {},
+	    mysql => { sql => 'CREATE USER applier@localhost; GRANT ALL ON *.* TO applier@localhost', prepare => \&check_privileges } },
 	'parallel applier' => { mysql => { servers => { replica_parallel_workers => 8 } },
 	    mariadb => { servers => { slave_parallel_threads => 4 } } },
 	'compressed logs' => { 'mysql-5.7' => {}, mysql => { servers => { binlog_transaction_compression => 'ON' } },
@@ -225,6 +266,9 @@ my %TRAIT = (
 	    config => { RecoveryPeriodBlockSeconds => 3600, RecoveryPeriodMaxFailovers => 3 } },
 
 	# From public bug reports and configurations
+	# github.com/percona/percona-server-mysql-operator, async_replication.go
+	'manual clone' => { 'mysql-5.7' => {},
+	    mysql => { config => { UseSuperReadOnly => \1 }, before => { rejoin => \&clone_by_hand } } },
 	# github.com/openark/orchestrator/issues/1457
 	'reopened primaries' => { config => { RecoverNonWriteableMaster => \1 } },
 	# github.com/openark/orchestrator/issues/1436
@@ -269,6 +313,7 @@ our %CLUSTER = (
 	sessions => [ 'idle connection pool', 'long readers on replicas', 'long non-transactional write',
 	    'replica in a downtime', 'managed durability' ],
 	mixed => [ 'mixed binary logs', 'triggers', 'open transactions' ],
+	appliers => [ 'mixed binary logs', 'locked triggers', 'PRIVILEGE_CHECKS_USER', 'manual clone' ],
 	channels => [ 'named channels', 'Vitess settings', 'cascading foreign keys', 'another character set' ],
 );
 

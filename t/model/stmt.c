@@ -198,6 +198,8 @@ static const struct {
 	{ "SELECT ID AS session_id", no_rows },
 	{ "SELECT h.trx_mysql_thread_id AS holder", no_rows },
 	{ "SELECT ht.PROCESSLIST_ID AS holder", no_rows },
+	{ "SET @lock_query", no_rows },
+	{ "EXECUTE IMMEDIATE @lock_query", no_rows },
 	{ "SELECT DISTINCT SUBSTRING_INDEX(NAME", no_rows },
 	{ "BACKUP STAGE", stmt_ok },
 	{ "SELECT trx_mysql_thread_id", no_rows },

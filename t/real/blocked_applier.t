@@ -41,7 +41,8 @@ sub conditions {
 }
 
 # Options: on (the replicas with a reader), lock, write, bystander (its statement),
-# workers (MariaDB), unnoticed (the crash follows at once), dumps, grant, promote.
+# workers (MariaDB), unnoticed (the crash follows at once), dumps, grant, promote,
+# prepare (a function of the scenario), idle (a session that is newer than the reader).
 sub fails_over {
 	my ($s, %o) = @_;
 	my @blocked = @{ $o{on} // [qw(b c)] };
@@ -51,11 +52,13 @@ sub fails_over {
 	}
 	$s->sql('a', "GRANT SELECT ON performance_schema.$_ TO $Topology::USER") for @{ $o{grant} // [] };
 	$s->sql('a', 'CREATE TABLE IF NOT EXISTS shop.other (id INT PRIMARY KEY)');
+	$o{prepare}->($s) if $o{prepare};
 	$s->write_row(qw(b c));
 	open_session($s, $_, 'bystander', $o{bystander} // 'DO 1') for qw(b c);
 	$s->await_probes(3);
 	my %reader = map { $_ => open_session($s, $_, 'reader', $o{lock} // $REPORT) } @blocked;
 	my @dumps = map { start_dump($s, $_) } (@blocked) x ($o{dumps} // 0);
+	open_session($s, $_, 'idle', 'DO 1') for $o{idle} ? @blocked : ();
 	$s->sql('a', $o{write} // $ALTER);
 	if (!$o{unnoticed}) {
 		$s->soon('the locks are reported', sub { @blocked == grep { $_->{Code} eq 'sql-thread-locked' } conditions($s) });
@@ -74,6 +77,7 @@ sub fails_over {
 	$s->write_row;
 	ok($s->variable($primary, 'source_side'), 'semi-sync commits return');
 	ok(is_connected($s, $_, 'bystander'), "another session on $_ survives") for qw(b c);
+	ok(is_connected($s, $_, 'idle'), "so does a later one on $_") for $o{idle} ? @blocked : ();
 
 	my $steps = $s->named(join "\n",
 	    map { $_->{Message} } @{ $s->api('audit-recovery-steps/' . $s->api('audit-recovery')->[0]{UID}) });
@@ -115,6 +119,30 @@ sub switched_off {
 	return $s->write_row('c');
 }
 
+# The applier runs the trigger, because the statement is logged as such.
+sub add_trigger {
+	my ($s) = @_;
+	return $s->sql('a', 'REPLACE INTO shop.other VALUES (1); CREATE OR REPLACE TABLE shop.counted (id INT);'
+	    . 'CREATE TRIGGER shop.counter AFTER INSERT ON shop.counted FOR EACH ROW UPDATE shop.other SET id = id + 1');
+}
+
+sub check_privileges {
+	my ($s) = @_;
+	$s->sql('a', 'CREATE USER IF NOT EXISTS applier@localhost; GRANT ALL ON *.* TO applier@localhost');
+	$s->write_row(qw(b c));
+	return map { $s->sql($_, 'STOP REPLICA; CHANGE REPLICATION SOURCE TO PRIVILEGE_CHECKS_USER = applier@localhost; START REPLICA') } qw(b c);
+}
+
+# Without the plugin, the bystander would be killed first.
+sub lock_plugin {
+	my ($s, @options) = @_;
+	$s->start(qw(a b c));
+	plan skip_all => 'no metadata_lock_info (Debian: mariadb-server)' if !-e $s->variable('b', 'plugin_dir') . '/metadata_lock_info.so';
+	$s->sql($_, q{INSTALL SONAME 'metadata_lock_info'}) for qw(b c);
+	fails_over($s, @options);
+	return map { $s->sql($_, q{UNINSTALL SONAME 'metadata_lock_info'}) } qw(b c);
+}
+
 sub with { my (@options) = @_; return sub { fails_over(@_, @options) } }
 
 my $OTHER_REPORT = 'BEGIN; SELECT * FROM shop.other';
@@ -127,6 +155,15 @@ Scenario->run(
 	    with(lock => 'BACKUP STAGE START; BACKUP STAGE BLOCK_COMMIT', write => $UPDATES, workers => 4),
 	'mysql 8.0: a backup lock' => with(lock => 'LOCK INSTANCE FOR BACKUP'),
 	'row locks' => with(lock => "$REPORT LOCK IN SHARE MODE", write => $UPDATES, bystander => $OTHER_REPORT, workers => 2),
+	'mariadb: a row lock in a trigger' => with(prepare => \&add_trigger, lock => "$OTHER_REPORT LOCK IN SHARE MODE",
+	    write => q{SET binlog_format = 'MIXED'; INSERT INTO shop.counted VALUES (1)}),
+	'mysql 8.0: LOCK TABLES, with PRIVILEGE_CHECKS_USER' =>
+	    with(prepare => \&check_privileges, lock => 'LOCK TABLES shop.orders READ', write => $UPDATES),
+	'mysql 8.0: DDL, with PRIVILEGE_CHECKS_USER' => with(prepare => \&check_privileges, write => "USE shop; $ALTER"),
+	'mariadb: metadata_lock_info names the holder' => sub { lock_plugin(@_, bystander => $OTHER_REPORT) },
+	'mariadb: metadata_lock_info lists LOCK TABLES' => sub {
+		lock_plugin(@_, lock => 'LOCK TABLES shop.orders READ', write => $UPDATES, idle => 1);
+	},
 	'promote' => with(promote => 1),
 	'mysql 8.0: performance_schema names the holder' =>
 	    with(grant => [qw(metadata_locks threads data_lock_waits)], bystander => $OTHER_REPORT),

@@ -12,7 +12,7 @@ use Daemon;
 use Test::More;
 use Topology;
 
-my $missing = Daemon->missing || Topology->missing('mysql') || Topology::is_mysql_57('mysql') && 'needs MySQL 8.0';
+my $missing = Daemon->missing || Topology->missing('mysql') || Topology::is_mysql_57('mysql') && 'needs mysql 8.0';
 plan skip_all => $missing if $missing;
 
 my $t = Topology->new('a > b c', flavour => 'mysql');

@@ -71,16 +71,12 @@ main(void)
 {
 	for (size_t i = 0; i < MEM_COUNT(rows); i++)
 		check(&rows[i]);
-	ok(stall_disconnects(STALL_ISOLATE, "orc", "app", "Sleep", ""),
+	ok(stall_disconnects(STALL_ISOLATE, false, ""),
 	    "isolation ends an idle client");
-	ok(!stall_disconnects(STALL_SWEEP, "orc", "app", "Sleep", ""),
-	    "a sweep does not");
-	ok(!stall_disconnects(
-	       STALL_ISOLATE, "orc", "repl", "Binlog Dump GTID", ""),
-	    "replicas stay connected");
-	ok(!stall_disconnects(STALL_ISOLATE, "orc", "orc", "Query", "init"),
-	    "so does the topology account");
-	ok(stall_disconnects(STALL_ISOLATE, "orc", "orc", "Query", "Commit"),
+	ok(!stall_disconnects(STALL_SWEEP, false, ""), "a sweep does not");
+	ok(!stall_disconnects(STALL_ISOLATE, true, "init"),
+	    "the topology account stays connected");
+	ok(stall_disconnects(STALL_ISOLATE, true, "Commit"),
 	    "unless it writes");
 	return tap_done();
 }

@@ -204,7 +204,9 @@ write_holder_question(const struct dialect *d, struct buf *b)
 	    "ABS(CAST(TIME AS SIGNED) - oldest), ID DESC), ',', %d), COUNT(*) "
 	    "FROM %s, "
 	    "(SELECT CAST(MAX(TIME) AS SIGNED) AS oldest FROM %s WHERE %s) AS w "
-	    "WHERE COMMAND IN ('Sleep', 'Query', 'Execute') AND USER NOT IN "
+	    /* An applier with PRIVILEGE_CHECKS_USER has a Query without a text. */
+	    "WHERE (COMMAND = 'Sleep' OR COMMAND IN ('Query', 'Execute') AND "
+	    "INFO IS NOT NULL) AND USER NOT IN "
 	    "('system user', SUBSTRING_INDEX(USER(), '@', 1)) AND "
 	    "NOT STATE <=> 'Waiting for table metadata lock' AND "
 	    "NOT COALESCE(%s, 0)\n;\n", 1 + OTHER_SUSPECTS_MAX, list, list,

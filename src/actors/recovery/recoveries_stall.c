@@ -20,7 +20,7 @@
 #include "actors/world_board.h"
 #include "analysis/stall.h"
 #include "base/mem.h"
-#include "mysql/rows.h"
+#include "mysql/session_kind.h"
 #include "plan/sql.h"
 #include "recovery/dry_run.h"
 
@@ -111,6 +111,17 @@ drop(struct recoveries *rs, struct ctx *ctx, struct stall *s)
 
 /* ---- which clients are disconnected ---- */
 
+static bool
+is_victim(const struct stall *s, const struct rows *r, const char *own_user)
+{
+	enum session_kind kind = session_kind_of(r, own_user);
+
+	return (kind == KIND_CLIENT || kind == KIND_OURS) &&
+	       strcmp(rows_text(r, "Command"), "Killed") != 0 &&
+	       stall_disconnects(
+		   s->action, kind == KIND_OURS, rows_text(r, "State"));
+}
+
 static void
 select_victims(struct stall *s, struct bin reply)
 {
@@ -124,10 +135,7 @@ select_victims(struct stall *s, struct bin reply)
 			if (!rows_has(&r, "Command")) {
 				snprintf(own_user, sizeof own_user, "%s",
 				    r.value[0] != NULL ? r.value[0] : "");
-			} else if (stall_disconnects(s->action, own_user,
-				       rows_text(&r, "User"),
-				       rows_text(&r, "Command"),
-				       rows_text(&r, "State"))) {
+			} else if (is_victim(s, &r, own_user)) {
 				s->victim = mem_resize(s->victim,
 				    s->victims + 1, sizeof *s->victim);
 				s->victim[s->victims++] =

@@ -8,7 +8,7 @@
  * was sent away comes back at once.  On a semi-sync source nobody is sent away but as
  * run_release.c does it.
  *
- * Left alone are the server's own threads, replicas that read its log, and
+ * Left alone are the server's own threads, replicas that read its log, clones, and
  * whoever uses our account: other nodes of ours.  Only run_release.c kills an
  * applier, if read_only waits for it.
  */
@@ -21,8 +21,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/mem.h"
-#include "mysql/rows.h"
+#include "mysql/session_kind.h"
 #include "plan/exec/statement_kind.h"
 #include "plan/rules/import.h"
 #include "topology/network_limits.h"
@@ -43,8 +42,7 @@ clients_get(const struct rows *r, const char *column)
 bool
 clients_reads_binlog(const struct rows *r)
 {
-	return strncasecmp(clients_get(r, "Command"), "Binlog Dump",
-	    strlen("Binlog Dump")) == 0;
+	return session_kind_of(r, "") == KIND_BINLOG_READER;
 }
 
 bool
@@ -63,16 +61,7 @@ clients_add_kill(struct lane *l, const struct rows *r)
 bool
 clients_is_one(const struct rows *r, const char *us)
 {
-	static const char *const own[] = { "system user", "event_scheduler",
-		"unauthenticated user", "mysql.session" };
-	const char *user = clients_get(r, "User");
-	const char *command = clients_get(r, "Command");
-
-	for (size_t i = 0; i < MEM_COUNT(own); i++)
-		if (strcasecmp(user, own[i]) == 0)
-			return false;
-	return strcmp(user, us) != 0 && strcasecmp(command, "Daemon") != 0 &&
-	    !clients_reads_binlog(r);
+	return session_kind_of(r, us) == KIND_CLIENT;
 }
 
 bool
@@ -141,6 +130,16 @@ clients_us(const struct lane *l)
 	return us;
 }
 
+/* A KILL would leave the server without data. So would super_read_only. */
+static bool
+receives_clone(struct lane *l, const struct rows *r)
+{
+	const struct instance *in = run_in(l->run, l->server);
+
+	return in->clone_plugin && in->read_only && !in->super_read_only &&
+	    session_may_receive_clone(r);
+}
+
 static bool
 is_to_be_ended(struct lane *l, const struct rows *r, const char *us,
     int64_t seconds)
@@ -148,6 +147,7 @@ is_to_be_ended(struct lane *l, const struct rows *r, const char *us,
 	if (clients_reads_binlog(r))
 		return strcmp(lane_step(l)->text, END_BINLOG_READERS) == 0;
 	return commit_lock_blocks(l, r) || (clients_is_one(r, us) &&
+	    !receives_clone(l, r) &&
 	    (seconds == 0 || writes_long(l, r, seconds)));
 }
 
@@ -570,6 +570,43 @@ breathe(struct lane *l)
 	buf_fini(&b);
 }
 
+#define CLONE_REPORT "session %lld on %s appears to run CLONE INSTANCE. It was not " \
+	"killed, and super_read_only was not set. The server has read_only=ON, and its " \
+	"other clients were disconnected"
+
+/* A promotion needs no more. Any other operation must wait for the clone. */
+static void
+on_clone_spared(struct lane *l)
+{
+	const char *name = run_name(l->run, l->server);
+
+	if (key_is_none(l->run->plan->chosen)) {
+		lane_fail(l, ERR_BUSY, CLONE_REPORT ". Let the clone finish",
+		    (long long)l->count, name);
+		return;
+	}
+	run_note(l->run, "The " CLONE_REPORT, (long long)l->count, name);
+	lane_done(l);
+}
+
+/* False: the server receives no clone. l->count becomes the id of its session. */
+static bool
+fence_around_clone(struct lane *l)
+{
+	struct rows r;
+	bool listed = rows_find_result(&r, l->reply->rows, "Command");
+
+	while (listed && rows_next(&r))
+		if (receives_clone(l, &r)) {
+			l->count = strtoll(clients_get(&r, "Id"), NULL, 10);
+			list_kills(l, 0);
+			list_mark_optional(l);
+			list_send_unkept(l, on_clone_spared);
+			return true;
+		}
+	return false;
+}
+
 /* Whoever is connected is not told to everybody: then without. */
 static void
 on_clients(struct lane *l)
@@ -579,6 +616,8 @@ on_clients(struct lane *l)
 	struct sql_ask ask = { .super = l->run->world->policy->super_read_only
 	    || lane_step(l)->number != 0 };
 
+	if (l->reply->code == ERR_NONE && fence_around_clone(l))
+		return;
 	if (l->reply->code == ERR_NONE &&
 	    (semi_sync || import_exists(l->run->world, in)) && release_stuck(l))
 		return;

@@ -17,7 +17,7 @@
 #include <strings.h>
 
 #include "base/mem.h"
-#include "mysql/rows.h"
+#include "mysql/session_kind.h"
 #include "plan/rules/applier_lock.h"
 #include "plan/rules/reach.h"
 #include "topology/position/coord.h"
@@ -70,8 +70,7 @@ drain_is_working(const struct rows *thread)
 bool
 drain_is_applier(const struct rows *thread)
 {
-	return strcmp(clients_get(thread, "User"), "system user") == 0 &&
-	    strcmp(clients_get(thread, "Command"), "Daemon") != 0;
+	return session_kind_of(thread, "") == KIND_APPLIER;
 }
 
 struct appliers

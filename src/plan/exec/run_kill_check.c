@@ -33,7 +33,7 @@
 #define YOUNG_WRITE_MAX DUR_MS(1100)
 
 #define SESSIONS_QUERY                                                      \
-	"SELECT ID AS thread_id, USER, DB, TIME, STATE, "                   \
+	"SELECT ID AS thread_id, USER, HOST, DB, COMMAND, TIME, STATE, "    \
 	"LEFT(INFO, 16384) AS Info, trx_tables_in_use, trx_tables_locked, " \
 	"trx_rows_modified FROM information_schema.processlist LEFT JOIN "  \
 	"information_schema.innodb_trx ON trx_mysql_thread_id = ID "        \

@@ -177,7 +177,7 @@ on_appliers_listed(struct lane *l)
 		while (rows_next(&rows)) {
 			const char *state = clients_get(&rows, "State");
 
-			if (strcmp(clients_get(&rows, "User"), "system user") != 0 ||
+			if (!drain_is_applier(&rows) ||
 			    strncmp(state, "Waiting for ", 12) != 0 ||
 			    strstr(state, " lock") == NULL)
 				continue;

@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * See session_kind.h.
+ *
+ * Only the process list is used. It needs no further privilege, and can be read
+ * without performance_schema and while the disk is stalled.
+ *
+ * From: the process lists of MySQL 8.4 and MariaDB 10.11.
+ */
+#include "config.h"
+
+#include "mysql/session_kind.h"
+
+#include <string.h>
+#include <strings.h>
+
+#include "base/mem.h"
+
+static bool
+is(const struct rows *row, const char *column, const char *text)
+{
+	return strcasecmp(rows_text(row, column), text) == 0;
+}
+
+static bool
+starts_with(const struct rows *row, const char *column, const char *text)
+{
+	return strncasecmp(rows_text(row, column), text, strlen(text)) == 0;
+}
+
+/* ---- appliers ---- */
+
+/* A TCP client has a port. Any other thread shows the host of its account. */
+static bool
+has_port(const struct rows *row)
+{
+	return strchr(rows_text(row, "Host"), ':') != NULL;
+}
+
+/* A client shows no statement only before it is parsed, and after its end. */
+static bool
+works_without_statement(const struct rows *row)
+{
+	static const char *const of_clients[] = { "", "starting", "init",
+		"login", "Initialized", "closing tables", "freeing items",
+		"cleaning up", "Sending to client", "Receiving from client" };
+
+	if (has_port(row) || rows_get(row, "Info") != NULL ||
+	    !(is(row, "Command", "Query") || is(row, "Command", "Connect")))
+		return false;
+	for (size_t i = 0; i < MEM_COUNT(of_clients); i++)
+		if (is(row, "State", of_clients[i]))
+			return false;
+	return true;
+}
+
+/* A worker that runs a statement has the account of its coordinator. */
+static bool
+has_coordinator(const struct rows *worker)
+{
+	struct rows r;
+
+	if (has_port(worker) || !is(worker, "Command", "Connect"))
+		return false;
+	rows_init(&r, worker->reply);
+	while (rows_next_result(&r))
+		while (rows_has(&r, "Command") && rows_next(&r))
+			if (is(&r, "Command", "Query") &&
+			    is(&r, "User", rows_text(worker, "User")) &&
+			    is(&r, "Host", rows_text(worker, "Host")) &&
+			    works_without_statement(&r))
+				return true;
+	return false;
+}
+
+/*
+ * The user is "system user" only by default. MariaDB shows the definer while a
+ * trigger runs, and MySQL shows the PRIVILEGE_CHECKS_USER of the channel.
+ */
+static bool
+is_applier(const struct rows *row)
+{
+	return is(row, "User", "system user") ||
+	       starts_with(row, "Command", "Slave_") ||
+	       works_without_statement(row) || has_coordinator(row);
+}
+
+/* ---- clones ---- */
+
+/* While it copies, the recipient keeps the state of its last inner statement.
+ */
+static bool
+is_copying(const struct rows *row)
+{
+	return is(row, "Command", "Query") &&
+	       (starts_with(row, "Info", "CLONE ") ||
+		   (rows_get(row, "Info") == NULL &&
+		       is(row, "State", "closing tables")));
+}
+
+bool
+session_may_receive_clone(const struct rows *row)
+{
+	static const char *const erasing[] = { "SET FOREIGN_KEY_CHECKS=",
+		"DROP TABLE `", "DROP SCHEMA `", "DROP TABLESPACE `",
+		"RESET BINARY LOGS", "RESET MASTER" };
+
+	if (!is(row, "Command", "Query"))
+		return false;
+	for (size_t i = 0; i < MEM_COUNT(erasing); i++)
+		if (starts_with(row, "Info", erasing[i]))
+			return true;
+	return is_copying(row) ||
+	       (rows_get(row, "Info") == NULL &&
+		   is(row, "State", "waiting for handler commit") &&
+		   has_port(row));
+}
+
+enum session_kind
+session_kind_of(const struct rows *row, const char *own_user)
+{
+	if (is(row, "Command", "Daemon") ||
+	    is(row, "User", "event_scheduler") ||
+	    is(row, "User", "unauthenticated user") ||
+	    is(row, "User", "mysql.session"))
+		return KIND_INTERNAL;
+	if (starts_with(row, "Command", "Binlog Dump"))
+		return KIND_BINLOG_READER;
+	if (is_applier(row))
+		return KIND_APPLIER;
+	if (is(row, "Command", "clone") || is_copying(row))
+		return KIND_CLONE;
+	return own_user[0] != '\0' &&
+		       strcmp(rows_text(row, "User"), own_user) == 0
+		   ? KIND_OURS
+		   : KIND_CLIENT;
+}
