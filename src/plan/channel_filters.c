@@ -68,19 +68,26 @@ add_mysql_list(struct buf *b, const char *list, enum format format)
 	buf_fini(&pattern);
 }
 
+static void
+add_mariadb_setting(
+    struct buf *b, const char *channel, const char *variable, const char *value)
+{
+	buf_str(b, "\n;\nSET GLOBAL ");
+	if (channel != NULL && channel[0] != '\0') {
+		add_identifier(b, channel, strlen(channel));
+		buf_chr(b, '.');
+	}
+	buf_printf(b, "%s = ", variable);
+	sql_quote(b, value);
+}
+
 /* channel: NULL for the whole server. */
 static void
 add_filter(struct buf *b, const struct instance *in, const char *channel,
     size_t filter, const char *list)
 {
 	if (sql_is_mariadb(in)) {
-		buf_str(b, "\n;\nSET GLOBAL ");
-		if (channel != NULL && channel[0] != '\0') {
-			add_identifier(b, channel, strlen(channel));
-			buf_chr(b, '.');
-		}
-		buf_printf(b, "%s = ", filters[filter].name);
-		sql_quote(b, list);
+		add_mariadb_setting(b, channel, filters[filter].name, list);
 		return;
 	}
 	buf_printf(
@@ -105,6 +112,17 @@ channel_filters_copy(
 		if (list != NULL && (list[0] != '\0' || !only_set))
 			add_filter(b, in, in->channel_name, i, list);
 	}
+}
+
+void
+channel_parallel_mode_copy(
+    struct buf *b, const struct rows *status, const struct instance *in)
+{
+	const char *mode = rows_get(status, "Parallel_Mode");
+
+	if (mode != NULL)
+		add_mariadb_setting(
+		    b, in->channel_name, "slave_parallel_mode", mode);
 }
 
 void

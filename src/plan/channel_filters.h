@@ -16,6 +16,9 @@ void channel_filters_copy(
 /* Clears them for the whole server, whose next channel would inherit them. */
 void channel_filters_clear(
     struct buf *b, const struct rows *status, const struct instance *in);
+/* Gives it the slave_parallel_mode, which MariaDB sets like a filter. */
+void channel_parallel_mode_copy(
+    struct buf *b, const struct rows *status, const struct instance *in);
 /* Appends ", OPTION = (...)" for each list of server ids or domain ids. */
 void channel_filters_ids(struct buf *b, const struct rows *status);
 

@@ -349,6 +349,7 @@ my @SCENARIOS = (
 	settings => sub {
 		my $primary = $j->primary;
 		my @copied = qw(Source_User Connect_Retry SQL_Delay Source_SSL_Allowed Source_SSL_CA_File Replicate_Wild_Ignore_Table Replicate_Ignore_DB);
+		push @copied, 'Parallel_Mode' if $mariadb;
 		my $filter = sub {
 			my ($server, $source, $on) = @_;
 			my ($pattern, $databases) = $on ? ("$source.skip%", 'one,two-b') : (q{}, q{});
@@ -364,6 +365,7 @@ my @SCENARIOS = (
 		$filter->($primary, 'x', 1);
 		add_import('y', 'second one', $options);
 		$filter->($primary, 'y', 1);
+		$t->sql($primary, q{SET GLOBAL `second one`.slave_parallel_mode = 'none'}) if $mariadb;
 		$t->sql($primary, 'SET GLOBAL gtid_strict_mode = 1') if $mariadb;
 		threads($primary, $_, 'START') for qw(x y);
 		exactly_once('two channels with filters');
@@ -518,6 +520,11 @@ my @SCENARIOS = (
 		exactly_once('after it');
 	},
 	# Each of the last two scenarios leaves a server outside the cluster.
+	mariadb_rewrite_filter => sub {
+		my $is_shown = exists import_status($j->primary, 'x')->{Replicate_Rewrite_DB};
+		my $warnings = switch_over(undef, '?dry-run=true')->{Details}{Warnings};
+		is(scalar(grep { /does not show replicate-rewrite-db/ } @{$warnings}), $is_shown ? 0 : 1, 'a filter that cannot be read is reported');
+	},
 	mariadb_waiting_client => sub {
 		$j->daemon->client(qw(end-evacuation --yes));
 		await_replicas();

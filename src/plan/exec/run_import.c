@@ -417,6 +417,7 @@ add_configuration(struct lane *l, const struct instance *in,
 	add_tls_reset(&b, copy);
 	sql_delay(&b, copy, test ? TEST_DELAY_S : (int64_t)in->sql_delay);
 	channel_filters_copy(&b, status, copy);
+	channel_parallel_mode_copy(&b, status, copy);
 	buf_str(&b, NEXT);
 	sql_credentials(&b, copy, account);
 	l->list_secret = true;

@@ -11,6 +11,7 @@
 #include "plan/sql.h"
 #include "topology/channel.h"
 #include "topology/position/coord.h"
+#include "topology/version.h"
 
 #define IMPORT_LIMIT DUR_S(15)
 
@@ -21,6 +22,12 @@ find_obstacle(struct making *m, const struct member *primary,
 	const char *why = import_obstacle(m->w, primary->in, &m->p->arena);
 	const struct instance *in = candidate->in;
 
+	if (why == NULL && primary->in->has_filters && !sql_is_mariadb(in) &&
+	    !version_at_least(version_parse(in->version), 8, 0, 0))
+		return plan_text(m->p,
+		    "it has replication filters, which %s cannot set for one "
+		    "channel (MySQL 5.7)",
+		    make_name(m, in->key));
 	if (why != NULL || (instance_uses_gtid(in) && in->log_replica_updates))
 		return why;
 	return plan_text(m->p,
@@ -115,6 +122,13 @@ make_test_imports(struct making *m, const struct member *primary,
 	if (in->has_filters)
 		plan_warn(m->p, IMPORT_FILTERS_WARNING, make_name(m, in->key),
 		    make_name(m, candidate->in->key));
+	if (sql_is_mariadb(in) &&
+	    !version_at_least(version_parse(in->version), 10, 11, 0))
+		plan_warn(m->p,
+		    "MariaDB before 10.11 does not show replicate-rewrite-db, "
+		    "so that option cannot move with the import channel. If %s "
+		    "has it, %s needs it too",
+		    make_name(m, in->key), make_name(m, candidate->in->key));
 	if (pauses)
 		make_plain_step(m, candidate, DO_STOP_RECEIVER, 0,
 		    "semi-sync supports only one running channel");
