@@ -35,8 +35,9 @@ setup_flag_given(const struct flags *f, const char *except)
 {
 	static const char *const own[] = { "user", "defaults-file",
 		"account-host", "apply", "auto-rebuild", "scheduled-events",
-		"observe", "webhook", "webhook-format", "data-center-pattern",
-		"nodes", "dir", "certificates", "install" };
+		"read-only-replicas", "observe", "webhook", "webhook-format",
+		"data-center-pattern", "nodes", "dir", "certificates",
+		"install" };
 
 	for (size_t i = 0; i < MEM_COUNT(own); i++)
 		if (flags_given(f, own[i]) &&
@@ -182,6 +183,12 @@ ask_questions(struct setup *s)
 	s->events =
 	    ask(s, "scheduled-events", CFG_scheduled_events_follow_primary,
 		s->has_scheduled_events ? events : NULL);
+	s->read_only_replicas =
+	    ask(s, "read-only-replicas", CFG_enforce_read_only_replicas,
+		s->read_only_harm.len == 0
+		    ? NULL
+		    : arena_printf(&s->arena, "%sKeep the replicas read-only?",
+			  buf_text(&s->read_only_harm)));
 }
 
 /* ---- accounts ---- */
@@ -660,6 +667,8 @@ setup_help(void)
 "                       -auto-rebuild=false declines without a question\n"
 "  -scheduled-events    enable scheduled events on each new primary;\n"
 "                       -scheduled-events=false declines without a question\n"
+"  -read-only-replicas  keep replicas read-only, even if that stops their local\n"
+"                       writes or events; -read-only-replicas=false declines\n"
 "  -observe             the daemon changes nothing, and only reports;\n"
 "                       -observe=false ends the observation\n"
 "  -webhook URL         send alerts to URL\n"
@@ -703,6 +712,7 @@ setup_run(const struct flags *f)
 		fprintf(stderr, "orchestrator setup: %s\n", err.text);
 	setup_disconnect(&s);
 	setup_free_configuration(&s);
+	buf_fini(&s.read_only_harm);
 	buf_fini(&s.warnings);
 	arena_fini(&s.arena);
 	return err.code != ERR_NONE;

@@ -77,9 +77,10 @@ struct setup {
 	    *policy_name;     /* this cluster's in ClusterPolicies; or NULL */
 	struct config *given; /* only the keys that flags set, compiled */
 	struct setup_group *group; /* NULL without -nodes */
-	enum setup_answer rebuild, events;
-	struct buf choices;  /* explains each recommended key in a line */
-	struct buf warnings; /* one per line */
+	enum setup_answer rebuild, events, read_only_replicas;
+	struct buf read_only_harm; /* what that key would stop, one per line */
+	struct buf choices;	   /* explains each recommended key in a line */
+	struct buf warnings;	   /* one per line */
 };
 
 /* ---- setup.c ---- */
@@ -121,6 +122,13 @@ bool setup_is_lossless(struct setup *s, const struct setup_server *server);
 
 /* Recommends DurabilityAcrossDataCenters if the servers are in several. */
 void setup_advise_data_centers(struct setup *s);
+
+/* ---- setup_effects.c ---- */
+
+/* Fills s->read_only_harm, while the servers are connected. */
+void setup_find_effects(struct setup *s);
+/* The arguments are EnforceReadOnlyReplicas and RecoverNonWriteableMaster. */
+void setup_report_effects(struct setup *s, bool enforces, bool reopens);
 
 /* ---- setup_config.c ---- */
 

@@ -337,6 +337,12 @@ warn_of_replication(struct setup *s, const struct setup_server *server)
 	const char *name = setup_name(s, server->key);
 	const char *id = setup_variable(server, "server_id");
 
+	if (setup_has_value(server, "binlog_storage_engine", "innodb"))
+		text_line(&s->warnings,
+		    "%s has binlog_storage_engine=innodb, which orchestrator "
+		    "does not support, and which has no semi-sync. Remove that "
+		    "setting",
+		    name);
 	for (const struct setup_server *other = s->server; other < server;
 	     other++)
 		if (id != NULL && setup_has_value(other, "server_id", id))

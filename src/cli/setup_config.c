@@ -496,6 +496,25 @@ add_scheduled_events(struct setup *s)
 				       "a new primary. See -scheduled-events");
 }
 
+/* EnforceReadOnlyReplicas needs the user's consent if it would stop something.
+ */
+static void
+add_recommended(struct setup *s)
+{
+	const enum config_key enforce = CFG_enforce_read_only_replicas;
+
+	add_answer(s, enforce, s->read_only_replicas);
+	for (size_t i = 0; i < MEM_COUNT(recommended); i++)
+		if (recommended[i].key != enforce ||
+		    s->read_only_harm.len == 0 ||
+		    setup_cluster_value(s, enforce) != NULL)
+			recommend(s, recommended[i].key, recommended[i].json,
+			    recommended[i].why);
+	setup_report_effects(s, json_is_true(setup_cluster_value(s, enforce)),
+	    json_is_true(
+		setup_cluster_value(s, CFG_recover_non_writeable_primary)));
+}
+
 static void
 add_rebuild(struct setup *s)
 {
@@ -575,9 +594,7 @@ setup_configuration(struct setup *s)
 	if (s->replication.user != NULL)
 		add_account(s, &s->replication, &replication);
 	add_seeds(s);
-	for (size_t i = 0; i < MEM_COUNT(recommended); i++)
-		recommend(s, recommended[i].key, recommended[i].json,
-		    recommended[i].why);
+	add_recommended(s);
 	add_failover_delays(s);
 	add_durability(s);
 	setup_advise_data_centers(s);

@@ -363,5 +363,6 @@ setup_inspect(struct setup *s, struct key first, struct err *err)
 			     (source[i] != SIZE_MAX && source[source[i]] == i);
 	find_primary(s, is_root);
 	find_scheduled_events(s);
+	setup_find_effects(s);
 	return ERR_NONE;
 }

@@ -90,7 +90,7 @@ is_deeply([ $report =~ /will not discover \S+:(\d+),/g ], [ $flavour eq 'mysql' 
     'a replica that is neither a seed nor named by its source gets a warning');
 
 local $ENV{ORCHESTRATOR_TOPOLOGY_PASSWORD} = $password;
-like(setup('c', '-apply', '-force', '-file', $file), qr/\Aexit 0\n.*ready on 3 of 3/s, '-apply, through a replica');
+like(setup('c', '-apply', '-force', '-read-only-replicas', '-file', $file), qr/\Aexit 0\n.*ready on 3 of 3/s, '-apply, through a replica');
 is(Topology::read_file("$file.old"), 'mine', '-force keeps the old file');
 like(setup('a', '-apply', '-force', '-file', $file), qr/\Aexit 0\n(?!.*is now)/s, 'and can be repeated without a change');
 like(setup('a', '-file', $file, '-webhook', 'http://127.0.0.1:1/'), qr/\Aexit 0\n.*is now \Q$file\E.old2\n/s,

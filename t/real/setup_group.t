@@ -128,6 +128,32 @@ subtest 'the certificates of the user' => sub {
 	    [ (map { Topology::read_file("$own/$_") } qw(ca.pem orc3.pem orc3.key)), $previous ], 'is copied, and the previous key is kept');
 };
 
+subtest 'keys that would change a running server' => sub {
+	my @flags = ('-file', "$dir/effects.json");
+	my $replica = quotemeta $t->addr('b');
+	my $enforces = sub { my $on = keys_of($flags[1])->{EnforceReadOnlyReplicas}; unlink $flags[1]; return $on };
+	like(setup('a', @flags), qr/writable replica $replica read-only.*-read-only-replicas/s, 'a writable replica is named');
+	ok(!$enforces->(), 'and the key stays off');
+	like(setup('a', @flags, '-read-only-replicas'), qr/writable replica $replica/, 'it is also named with the flag');
+	ok($enforces->(), 'which sets the key');
+	local $ENV{SHELL} = '/bin/sh';
+	my $command = join q{ }, Daemon::binary(), 'setup', $t->addr('a'), "-user $Topology::ADMIN -auto-rebuild=false @flags";
+	like(Topology::output('sh', '-c', 'echo y | script -qec "$0" /dev/null', $command), qr/Keep the replicas read-only/, 'a terminal is asked');
+	ok($enforces->(), 'and the answer is stored');
+
+	$t->sql('b', 'SET GLOBAL read_only = 1');
+	if ($flavour eq 'mysql') {
+		$t->sql('b', 'SET GLOBAL event_scheduler = ON; SET sql_log_bin = 0; CREATE EVENT sys.killer ON SCHEDULE EVERY 1 DAY DO DO 1');
+		like(setup('a', @flags), qr/super_read_only on $replica, which stops .* sys[.]killer/, 'an event of a replica is named');
+		ok(!$enforces->(), 'and the key stays off');
+		$t->sql('b', 'SET sql_log_bin = 0; DROP EVENT sys.killer');
+	}
+	$t->sql('a', 'SET GLOBAL read_only = 1');
+	like(setup('a', @flags), qr/RecoverNonWriteableMaster makes the read-only primary/, 'a read-only primary is named');
+	ok($enforces->(), 'read-only replicas need no question');
+	$t->sql($_, 'SET GLOBAL read_only = 0') for qw(a b);
+};
+
 subtest 'optional keys' => sub {
 	my $normal = keys_of($file);
 	like(setup('a', '-observe'), qr/\Aexit 0\n.*-observe=false, and restart/s, '-observe says how to end it');
