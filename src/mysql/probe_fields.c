@@ -22,6 +22,7 @@
 const struct field variable_fields[] = {
 	{ "binlog_format", IN(binlog_format), V_STR, CHANGING },
 	{ "binlog_row_image", IN(binlog_row_image), V_STR, CHANGING },
+	{ "binlog_storage_engine", IN(binlog_engine), V_STR, FIXED },
 	{ "clone_buffer_size", IN(clone_plugin), V_NOT_OFF, FIXED },
 	{ "group_replication_group_name", AT(group_name), V_STR, CHANGING },
 	{ "group_replication_single_primary_mode", AT(single_primary), V_STR,

@@ -182,6 +182,8 @@ copy_fixed(struct probe *p)
 	    p->seen.in.missing_clone_rights);
 	p->seen.in.missing_flush_rights = arena_strdup(p->arena,
 	    p->seen.in.missing_flush_rights);
+	p->seen.in.hidden_event_schemas = arena_strdup(p->arena,
+	    p->seen.in.hidden_event_schemas);
 }
 
 void

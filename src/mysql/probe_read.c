@@ -83,16 +83,35 @@ add_global_privileges(struct buf *b, const char *row)
 	buf_chr(b, ',');
 }
 
+/* Appends the schema of a row "REVOKE A, EVENT ON `schema`.* FROM ...". */
+static void
+add_revoked_events(struct buf *b, const char *row)
+{
+	const char *on = strstr(row, " ON "), *event = strstr(row, " EVENT");
+	const char *end = strstr(row, ".* FROM ");
+
+	if (strncmp(row, "REVOKE ", 7) != 0 || on == NULL || end == NULL || end < on + 4 ||
+	    event == NULL || event > on)
+		return;
+	on += strlen(" ON ");
+	/* Accounts are often kept out of this schema, which has no events of users. */
+	if (strncmp(on, "`mysql`.", 8) != 0)
+		buf_printf(b, "%s%.*s", b->len > 0 ? ", " : "", (int)(end - on), on);
+}
+
 void
 read_rights(struct probe *p, struct rows *r)
 {
 	struct probe_memory *m = p->memory;
-	struct buf b;
+	struct buf b = { 0 }, revoked = { 0 };
 
-	buf_init(&b);
 	while (rows_next(r))
-		if (r->columns > 0 && r->value[0] != NULL)
+		if (r->columns > 0 && r->value[0] != NULL) {
 			add_global_privileges(&b, r->value[0]);
+			add_revoked_events(&revoked, r->value[0]);
+		}
+	digest_fixed(m, buf_text(&revoked));
+	m->fixed.in.hidden_event_schemas = arena_take_text(&m->arena, &revoked);
 	m->rights = arena_strdup(&m->arena, buf_text(&b));
 	digest_fixed(m, m->rights);
 	m->process_right = dialect_is_granted(m->rights, "PROCESS");
@@ -105,6 +124,10 @@ read_events(struct probe *p, struct rows *r)
 	if (!rows_next(r) || r->columns == 0 || r->value[0] == NULL)
 		return;
 	p->memory->fixed.in.disabled_events = strtoull(r->value[0], NULL, 10);
+	digest_fixed(p->memory, r->value[0]);
+	if (!rows_next(r) || r->value[0] == NULL)
+		return;
+	p->memory->fixed.in.enabled_events = strtoull(r->value[0], NULL, 10);
 	digest_fixed(p->memory, r->value[0]);
 }
 

@@ -62,7 +62,9 @@ text_events(const struct probe *p, struct buf *b)
 {
 	(void)p;
 	buf_str(b, "SELECT COUNT(*) FROM information_schema.EVENTS "
-	    "WHERE STATUS LIKE '%SIDE_DISABLED'");
+	    "WHERE STATUS LIKE '%SIDE_DISABLED' UNION ALL "
+	    "SELECT COUNT(*) FROM information_schema.EVENTS "
+	    "WHERE STATUS = 'ENABLED' AND @@global.event_scheduler = 'ON'");
 }
 
 /* The clock sequence and node of a UUID are chosen once by each server process. */

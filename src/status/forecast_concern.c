@@ -276,6 +276,16 @@ look_ids(struct view *v)
 }
 
 static void
+look_binlog_engine(struct view *v)
+{
+	if (v->in->binlog_engine[0] != '\0')
+		ADD(v, NO_LOG, "remove binlog_storage_engine from my.cnf, and restart "
+		    "the server", "has binlog_storage_engine=%s, which orchestrator does "
+		    "not support: it has no semi-sync and no file positions",
+		    v->in->binlog_engine);
+}
+
+static void
 look_primary(struct view *v)
 {
 	const struct instance *in = v->in;
@@ -289,6 +299,7 @@ look_primary(struct view *v)
 		    "lacks a semi-sync plugin and commits without waiting for a "
 		    "replica, although the cluster used semi-sync");
 	forecast_review_events(v->f, v->c, v->m);
+	look_binlog_engine(v);
 	if (in->log_bin && in->sync_binlog != 1)
 		ADD(v, LOG_SYNC, "SET GLOBAL sync_binlog = 1", "has sync_binlog=%"
 		    PRIu64 " and can lose binlog events in a crash",
@@ -536,6 +547,7 @@ look_replica(struct view *v)
 	if (!in->log_bin || !in->log_replica_updates)
 		ADD(v, NO_LOG, arena_printf(&v->f->arena, "enable %s in my.cnf, "
 		    "and restart the server", setting), "has %s=OFF", setting);
+	look_binlog_engine(v);
 	/* Transactions from another channel only look errant. */
 	if (in->gtid_errant[0] != '\0' && !is_promotion_running(v))
 		add_errant(v);

@@ -61,13 +61,38 @@ review_primary_events(struct review *v, const struct member *m)
 		    "primary, with its DEFINER";
 }
 
+/* The events of a former primary are meant to be stopped in this way. */
+static void
+review_blocked_events(struct review *v, const struct member *m)
+{
+	const struct control_cluster_member *row =
+	    v->w->control == NULL ? NULL
+				  : record_member(v->w->control, m->in->key);
+
+	if (m == v->c->primary || m->in->enabled_events == 0 ||
+	    sql_is_mariadb(m->in) || !m->in->super_read_only ||
+	    (row != NULL && row->demoted))
+		return;
+	ADD(v, EVENTS, m, "",
+	    "has %" PRIu64 " enabled scheduled events, which cannot run "
+	    "because of super_read_only",
+	    m->in->enabled_events)
+	    ->fix = "If the events must run on this replica, set "
+		    "EnforceReadOnlyReplicas=false for the cluster, and "
+		    "super_read_only=OFF. Otherwise disable or drop them";
+}
+
 void
 forecast_review_events(
     struct forecast *f, const struct forecast_case *c, const struct member *m)
 {
 	struct review *v = &(struct review){ .f = f, .c = c, .w = c->w };
 	struct event_obstacle obstacle = events_obstacle(m->in, &f->arena);
+	struct event_obstacle hidden = events_hidden(m->in, &f->arena);
 
+	review_blocked_events(v, m);
+	if (events_follow_primary(v->w) && hidden.cause != NULL)
+		ADD(v, EVENTS, m, "", "%s", hidden.cause)->fix = hidden.fix;
 	if (!events_follow_primary(v->w))
 		review_without_handover(v, m);
 	else if (obstacle.cause != NULL &&

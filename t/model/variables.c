@@ -14,7 +14,7 @@
 #include "base/mem.h"
 #include "mysql/rows.h"
 
-enum { LIST_MAX = 64 };
+enum { LIST_MAX = 128 }; /* PROBE_VARIABLES_MAX */
 
 /* ---- GTIDs ---- */
 

@@ -7,6 +7,7 @@ REAL_TESTS += %D%/quickstart.t %D%/tutorial.t %D%/verdict.t %D%/hooks.t
 REAL_TESTS += %D%/prepared_candidate.t
 REAL_TESTS += %D%/import_channel.t
 REAL_TESTS += %D%/operator.t %D%/peer_names.t %D%/second_address.t
+REAL_TESTS += %D%/spared.t
 REAL_TESTS += %D%/pgtid.t %D%/store.t %D%/shared.t %D%/import.t %D%/compatible.t
 REAL_TESTS += %D%/recoveries.t %D%/proxies.t
 REAL_TESTS += %D%/polls.t %D%/probe.t %D%/move.t %D%/operations.t %D%/outcome.t %D%/match.t %D%/analysis.t \

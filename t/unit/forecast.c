@@ -82,6 +82,8 @@ static const struct row rows[] = {
 	    "c version=10.11.6-MariaDB log_replica_updates=0\n", true,
 	    "    no-binary-log: c:3306 has log_slave_updates=OFF. Fix: enable "
 	    "log_slave_updates in my.cnf, and restart the server\n", NULL, NULL },
+	{ "the binary log of InnoDB", "a > b c", GTID SAFE "a binlog_engine=innodb\n", true,
+	    "    no-binary-log: a:3306 has binlog_storage_engine=innodb", NULL, NULL },
 	{ "disabled events of a promoted primary", "a > b c", GTID SAFE
 	    "a disabled_events=1\nb disabled_events=1\n", true,
 	    "    disabled-events: a:3306 is the primary", "disabled-events: b", NULL },

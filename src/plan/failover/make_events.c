@@ -45,7 +45,11 @@ make_warn_event_obstacle(struct making *m, const struct member *server)
 {
 	struct event_obstacle obstacle =
 	    events_obstacle(server->in, &m->p->arena);
+	struct event_obstacle hidden = events_hidden(server->in, &m->p->arena);
 
+	if (events_follow_primary(m->w) && hidden.cause != NULL)
+		plan_warn(m->p, "%s %s. %s", make_name(m, server->in->key),
+		    hidden.cause, hidden.fix);
 	if (events_follow_primary(m->w) && obstacle.cause != NULL &&
 	    events_are_in_use(m->w, server->in, &m->p->arena))
 		plan_warn(m->p,

@@ -50,6 +50,21 @@ events_obstacle(const struct instance *in, struct arena *a)
 	return (struct event_obstacle){ 0 };
 }
 
+struct event_obstacle
+events_hidden(const struct instance *in, struct arena *a)
+{
+	if (in->hidden_event_schemas[0] == '\0')
+		return (struct event_obstacle){ 0 };
+	return (struct event_obstacle){
+		arena_printf(a,
+		    "hides the events of %s from the topology account (partial "
+		    "revoke), so they cannot follow the primary",
+		    in->hidden_event_schemas),
+		"On the primary, run GRANT EVENT ON *.* for the topology "
+		"account"
+	};
+}
+
 bool
 events_are_in_use(
     const struct world *w, const struct instance *in, struct arena *a)

@@ -22,6 +22,8 @@ struct event_obstacle {
 /* What keeps orchestrator from enabling or disabling events on the server. */
 struct event_obstacle
 events_obstacle(const struct instance *in, struct arena *a);
+/* The same for a partial revoke, which affects only its schemas. */
+struct event_obstacle events_hidden(const struct instance *in, struct arena *a);
 /* Whether the cluster of the server runs events, or may do so unseen. */
 bool events_are_in_use(
     const struct world *w, const struct instance *in, struct arena *a);
