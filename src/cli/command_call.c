@@ -154,6 +154,8 @@ set_arguments(struct run *run, struct op_call *call)
 
 	if (is_dry(run))
 		op_arg_set(call, "dry-run", "words");
+	if (run->f->accept_loss)
+		op_arg_set(call, "accept-loss", "true");
 	for (const char *s = run->cmd->arguments;
 	     *s != '\0' && code == ERR_NONE;) {
 		size_t n = strcspn(s, " ");

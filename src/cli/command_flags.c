@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "ops/call.h"
+#include "ops/schema.h"
 
 static unsigned
 flags_of_op(const struct command *cmd)
@@ -16,6 +17,16 @@ flags_of_op(const struct command *cmd)
 		if (strcmp(op_table[i].name, cmd->op) == 0)
 			return op_table[i].flags;
 	return 0;
+}
+
+static bool
+takes_accept_loss(const struct command *cmd)
+{
+	for (size_t i = 0; cmd->op != NULL && i < op_table_count; i++)
+		if (strcmp(op_table[i].name, cmd->op) == 0)
+			return command_has_word(
+			    schema_query(&op_table[i]), "accept-loss");
+	return false;
 }
 
 /* Whether one of the arguments of the command comes from the flag. */
@@ -87,6 +98,9 @@ command_check_flags(
 	if (f->force && !takes(cmd, "force"))
 		return err_set(
 		    err, ERR_INVALID, "%s takes no -force", cmd->name);
+	if (f->accept_loss && !takes_accept_loss(cmd))
+		return err_set(
+		    err, ERR_INVALID, "%s takes no -accept-loss", cmd->name);
 	if (empty != NULL)
 		return err_set(err, ERR_INVALID,
 		    "%s requires -%s to have a "

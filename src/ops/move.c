@@ -94,6 +94,7 @@ fill_request(struct op_call *c, const char *plan, struct plan_request *r)
 	r->pattern = text_arg(c, "pattern");
 	r->text = text_arg(c, "logFile");
 	r->force = op_arg_is_true(c, "force");
+	r->waivers = op_arg_is_true(c, "accept-loss") ? WAIVE_LOSS : 0;
 	return key_arg(c, "host", "port", &r->server) &&
 	    key_arg(c, "belowHost", "belowPort", &r->target) &&
 	    coord_arg(c, "at", &r->at) &&
@@ -246,6 +247,22 @@ warn_of_new_history(struct op_call *c, struct key key)
 		reply_warning(c, "%s", text);
 }
 
+/* A script never sees the plan, so the answer repeats what the plan takes away. */
+static void
+warn_of_risk(struct op_call *c, const struct plan_request *r)
+{
+	struct err err = ERR_INIT;
+	struct world_board b;
+	struct plan p;
+
+	open_world(c, r, &b);
+	plan_init(&p);
+	if (plan_make_whole(&p, r, &b.world, &err) == ERR_NONE && p.risk != NULL)
+		reply_warning(c, "%s", p.risk);
+	plan_fini(&p);
+	world_board_close(&b);
+}
+
 static void
 carry_out(struct op_call *c, const struct move *v)
 {
@@ -257,6 +274,7 @@ carry_out(struct op_call *c, const struct move *v)
 		warn_of_new_history(c, v->r.server);
 		warn_of_awaited_replica(c, v->r.server);
 	}
+	warn_of_risk(c, &v->r);
 	plan_request_pack(&request, &v->r);
 	op_ask(c, op_app(c)->moves, move_run, MOVE_LIMIT, op_move_answer,
 	    .request = { (const uint8_t *)request.data, request.len },

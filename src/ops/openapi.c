@@ -16,12 +16,13 @@ struct response {
 
 /* ?details= replaces the usual result of every move. */
 #define OR_DETAILS "|[Instance]|MoveReport"
-#define RETURNS_SERVER "=Instance" OR_DETAILS, "details force"
-#define RETURNS_SECONDS "=int" OR_DETAILS, "details"
-#define RETURNS_MOVED "=[Instance]|MoveReport", "details force pattern"
-#define RETURNS_TARGET "=Key" OR_DETAILS, "details force pattern"
-#define RETURNS_SOURCE "=Key?" OR_DETAILS, "details force pattern"
-#define RETURNS_CHOSEN "=Key?" OR_DETAILS, "details force"
+#define RETURNS_SERVER "=Instance" OR_DETAILS, "details accept-loss force"
+#define RETURNS_SECONDS "=int" OR_DETAILS, "details accept-loss"
+#define RETURNS_MOVED \
+	"=[Instance]|MoveReport", "details accept-loss force pattern"
+#define RETURNS_TARGET "=Key" OR_DETAILS, "details accept-loss force pattern"
+#define RETURNS_SOURCE "=Key?" OR_DETAILS, "details accept-loss force pattern"
+#define RETURNS_CHOSEN "=Key?" OR_DETAILS, "details accept-loss force"
 
 static const struct response responses[] = {
 #define RESPONSE(symbol, type, query) { op_run_##symbol, type, query },

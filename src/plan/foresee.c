@@ -402,7 +402,7 @@ see_INJECT_EMPTY(struct seer *v, const struct step *s, struct instance *in)
 }
 
 static effect_fn *const effects[VERBS] = {
-#define STEP(number, VERB, wire, changes, sql, effect, ...) effect,
+#define STEP(number, VERB, wire, changes, takes, sql, effect, ...) effect,
 #include "plan/steps.def"
 #undef STEP
 };

@@ -93,7 +93,7 @@ plan_make(struct plan *p, const struct plan_request *r, const struct world *w,
 	if (code == ERR_NONE)
 		code = make(&m);
 	if (code == ERR_NONE)
-		code = make_check_last_copy(&m);
+		code = make_check_risks(&m, was.steps);
 	if (code == ERR_NONE && m.stage == 0 && is_manual_demotion(&whole))
 		privileged_warn(p, w, whole.server);
 	if (code != ERR_NONE) {

@@ -442,8 +442,15 @@ const char *galera_outlook(const struct world *w, const struct member *node);
 /* Refuses an operation that would promote a replica beside a Galera cluster. */
 enum err_code make_check_galera(struct making *m);
 
-/* Refuses a plan that would discard a relay log while the primary is down. */
-enum err_code make_check_last_copy(struct making *m);
+/*
+ * For a failover to "chosen": fences the replicas that were made writable since the
+ * primary was last in service. INVALID: one of them has committed transactions.
+ */
+enum err_code make_fence_opened(struct making *m, const struct member *old,
+    const struct member *chosen);
+
+/* Judges the steps of this stage, which begins at first_step: rules/risk.h. */
+enum err_code make_check_risks(struct making *m, size_t first_step);
 
 /* ---- rules (may.c) ---- */
 

@@ -159,8 +159,8 @@ struct plan_server {
 	bool timed_out; /* that check ended with a timeout, not with a refusal */
 	bool deaf;   /* its receiver was told something, and works on that yet */
 	bool stalled; /* its SQL thread made no progress, so stage 1 was repeated */
-	bool discards_relay_log; /* see rules/last_copy.h */
-	unsigned source; /* then: the index of its present source */
+	bool has_risk; /* the executor judges its steps again: rules/risk.h */
+	unsigned source; /* then: the index of the server that it probes */
 };
 
 /* A server that the request is about moving, for the report. */
@@ -207,6 +207,7 @@ struct plan {
 	size_t left_outs;
 	const char *const *warning;
 	size_t warnings;
+	const char *risk; /* the first warning of rules/risk.h; or NULL */
 	struct key chosen; /* regroup: the server that takes the others;
 			    * recovery: the successor */
 	/* Index of a server that can replace the replica whose relay log a failover

@@ -320,7 +320,7 @@ gtid_position(struct buf *b, const struct sql_ask *a)
 }
 
 static write_fn *const write_of[VERBS] = {
-#define STEP(number, VERB, wire, changes, sql, ...) sql,
+#define STEP(number, VERB, wire, changes, takes, sql, ...) sql,
 #include "plan/steps.def"
 #undef STEP
 };

@@ -20,7 +20,7 @@ static const struct {
 	const char *does;
 	const char *undo; /* NULL: nothing to undo */
 } phrases[VERBS] = {
-#define STEP(number, VERB, wire, changes, sql, effect, does, undo) { does, undo },
+#define STEP(number, VERB, wire, changes, takes, sql, effect, does, undo) { does, undo },
 #include "plan/steps.def"
 #undef STEP
 };

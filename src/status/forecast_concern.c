@@ -19,6 +19,7 @@
 #include "plan/rules/preflight.h"
 #include "plan/rules/semi.h"
 #include "plan/rules/relay_log.h"
+#include "plan/rules/risk.h"
 #include "plan/sql.h"
 
 /* A source that waits for longer than this does not give up in practice. */
@@ -493,7 +494,7 @@ add_errant(struct view *v)
 	struct forecast_concern *c = ADD(v, ERRANT, "",
 	    "has errant transactions: %.400s", in->gtid_errant);
 
-	if (relay_log_is_last_copy(v->c->w, in)) {
+	if (risk_of_restart(v->c->w, in)) {
 		c->cure = c->fix = "Start its source first. A repair would discard its "
 		    "relay log, which has the only reachable copy of some transactions";
 		return;

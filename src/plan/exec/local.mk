@@ -22,7 +22,6 @@ src_plan_libplan_a_SOURCES += \
 	%D%/run_import.c \
 	%D%/run_kill_check.c \
 	%D%/run_lane.c \
-	%D%/run_last_copy.c \
 	%D%/run_logs.c \
 	%D%/run_other_channel.c \
 	%D%/run_preempt.c \
@@ -30,6 +29,7 @@ src_plan_libplan_a_SOURCES += \
 	%D%/run_purged.c \
 	%D%/run_relax.c \
 	%D%/run_release.c \
+	%D%/run_risk.c \
 	%D%/run_save_channel.c \
 	%D%/run_semi.c \
 	%D%/run_server.c \

@@ -121,7 +121,7 @@ struct run_server {
 	bool denied; /* the last statement was refused for lack of a privilege */
 	bool io_stays_stopped; /* also in a rollback */
 	bool keeps_applier; /* the run leaves it running: run_applier.c */
-	bool relay_log_checked; /* run_last_copy.c */
+	bool risk_checked; /* run_risk.c */
 	/* run_commit_lock.c */
 	const char *locked_at; /* its GTID position under the lock; NULL: no lock */
 	const char *writer;    /* the account that last waited for the lock; or NULL */
@@ -167,7 +167,7 @@ struct lane {
 	lane_fn *threads_end;
 	lane_fn *wait_end;
 	lane_fn *authorized;
-	lane_fn *relay_log_protected;
+	lane_fn *risk_passed;
 	unsigned dry; /* slices in a row; see run_wait.c */
 	unsigned errnum; /* of l->trouble */
 	const char *wanted_set; /* of GTIDs */
@@ -323,8 +323,8 @@ void lane_order(struct lane *l, enum run_want want, dur_t limit, lane_fn *then);
 /* Goes on in "then" if the lane's server may be made writable; else fails. */
 void lane_authorize(struct lane *l, lane_fn *then);
 
-/* Goes on in "then" unless the step could discard the last copy of a commit. */
-void lane_protect_relay_log(struct lane *l, lane_fn *then);
+/* Goes on in "then" unless the step has a risk; see rules/risk.h. */
+void lane_check_risk(struct lane *l, lane_fn *then);
 
 /* The step is over. */
 void lane_done(struct lane *l);

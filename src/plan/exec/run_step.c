@@ -574,6 +574,15 @@ begin_verb(struct lane *l)
 }
 
 static void
+authorize_verb(struct lane *l)
+{
+	if (is_promotion(l) || lane_step(l)->verb == DO_WRITABLE)
+		lane_authorize(l, begin_verb);
+	else
+		begin_verb(l);
+}
+
+static void
 check_needs(struct lane *l)
 {
 	const struct step *s = lane_step(l);
@@ -606,10 +615,7 @@ check_needs(struct lane *l)
 	}
 	if (is_promotion(l) && !commit_lock_has_held(l))
 		return;
-	if (is_promotion(l) || s->verb == DO_WRITABLE)
-		lane_authorize(l, begin_verb);
-	else
-		lane_protect_relay_log(l, begin_verb);
+	lane_check_risk(l, authorize_verb);
 }
 
 /* The servers whose facts the step needs, each once. */

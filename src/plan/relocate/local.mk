@@ -3,11 +3,11 @@ src_plan_libplan_a_SOURCES += \
 	%D%/make_bulk.c \
 	%D%/make_classic.c \
 	%D%/make_gtid.c \
-	%D%/make_last_copy.c \
 	%D%/make_lot.c \
 	%D%/make_match.c \
 	%D%/make_regroup.c \
 	%D%/make_replication.c \
+	%D%/make_risk.c \
 	%D%/make_server.c \
 	%D%/make_smart.c \
 	%D%/make_swap.c \

@@ -28,30 +28,6 @@ only(struct making *m, struct step s, const char *title)
 	return ERR_NONE;
 }
 
-/* Refuses a START that would destroy transactions; "stops": after a STOP. */
-static enum err_code
-check_relay_log_kept(struct making *m, bool stops)
-{
-	const struct member *r = world_find(m->w, m->r->server);
-	const struct member *source = r != NULL ?
-	    world_find(m->w, r->in->source_key) : NULL;
-
-	if (source == NULL || !world_is_fresh(m->w, r))
-		return ERR_NONE;
-	/* Another relay log is no safe copy: that replica may be restarted too. */
-	if (stops ? !relay_log_is_volatile(r->in) || world_is_fresh(m->w, source) :
-	    !relay_log_is_stranded(r->in) || !relay_log_is_last_copy(m->w, r->in))
-		return ERR_NONE;
-	return err_set(m->err, ERR_INVALID, "The relay log of %s %s the only "
-	    "reachable copy of transactions up to %.100s, and %s would discard it. "
-	    "%s", make_name(m, r->in->key),
-	    relay_log_is_last_copy(m->w, r->in) ? "has" : "may have",
-	    r->in->mariadb_io_pos,
-	    stops ? "a restart of replication" : "START SLAVE",
-	    relay_log_is_stranded(r->in) ? RELAY_LOG_ADVICE :
-	    "Start the source, or let the SQL thread apply it first");
-}
-
 /* A change of source with both threads stopped deletes the relay log. */
 static enum err_code
 refetch_relay_log(struct making *m, const struct member *r)
@@ -76,25 +52,17 @@ enum err_code
 make_start(struct making *m)
 {
 	const struct member *r = world_find(m->w, m->r->server);
-	enum err_code code = check_relay_log_kept(m, false);
 
 	if (r != NULL && world_is_fresh(m->w, r) &&
 	    relay_log_needs_refetch(m->w, r->in))
 		return refetch_relay_log(m, r);
-	return code != ERR_NONE ? code : only(m, (struct step){ .verb = DO_START,
+	return only(m, (struct step){ .verb = DO_START,
 		.why = "requested" }, "start replication on");
 }
 
 enum err_code
 make_stop_replica(struct making *m)
 {
-	const struct member *r = world_find(m->w, m->r->server);
-
-	if (r != NULL && relay_log_is_last_copy(m->w, r->in))
-		plan_warn(m->p, "%s has the only copy of transactions in its relay "
-		    "log, which MariaDB discards when replication starts again. "
-		    "To apply them first, use stop-replica-nice",
-		    make_name(m, r->in->key));
 	return only(m, (struct step){ .verb = DO_STOP,
 		.why = "requested" }, "stop replication on");
 }
@@ -112,11 +80,9 @@ make_stop_nicely(struct making *m)
 enum err_code
 make_restart(struct making *m)
 {
-	enum err_code code = check_relay_log_kept(m, true);
+	enum err_code code = only(m, (struct step){ .verb = DO_STOP,
+		.why = "restart" }, "restart replication on");
 
-	if (code == ERR_NONE)
-		code = only(m, (struct step){ .verb = DO_STOP,
-			.why = "restart" }, "restart replication on");
 	if (code != ERR_NONE)
 		return code;
 	make_step(m, (struct step){ .verb = DO_START, .server = 0,

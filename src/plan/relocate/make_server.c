@@ -174,41 +174,6 @@ make_flush_logs(struct making *m)
 	return ERR_NONE;
 }
 
-/* A replica, detached ones among them: they are to come back. */
-static bool
-follows(const struct instance *in, struct key source)
-{
-	struct key k = in->source_key;
-
-	if (!instance_is_replica(in))
-		return false;
-	if (key_is_detached(k))
-		k.host += strspn(k.host, "/");
-	return key_eq(k, source);
-}
-
-/* Whoever still needs the file or those before it. */
-static enum err_code
-nobody_needs(struct making *m, const struct member *a,
-    const struct coord *until)
-{
-	for (size_t i = 0; i < m->w->n; i++) {
-		const struct instance *in = m->w->at[i]->in;
-		const struct coord *at = &in->exec_coord;
-		char text[COORD_TEXT_MAX];
-
-		if (!follows(in, a->in->key) ||
-		    (coord_comparable(at, until) && coord_cmp(at, until) > 0))
-			continue;
-		return err_set(m->err, ERR_INVALID, "%s has executed only up to "
-		    "%.150s of %s, so purging up to %.150s would remove events "
-		    "that it needs", make_name(m, in->key),
-		    coord_text(at, text), make_name(m, a->in->key),
-		    until->file);
-	}
-	return ERR_NONE;
-}
-
 /* text: the first file that stays, or "latest". */
 enum err_code
 make_purge_logs(struct making *m)
@@ -231,8 +196,6 @@ make_purge_logs(struct making *m)
 		return err_set(m->err, ERR_INVALID, "%s has no binary log "
 		    "%.200s: its current log is %.200s", make_name(m, a->in->key),
 		    until.file, a->in->self_coord.file);
-	if (code == ERR_NONE && !m->r->force)
-		code = nobody_needs(m, a, &until);
 	if (code != ERR_NONE)
 		return code;
 	m->p->title = plan_text(m->p, "%s up to %.200s", m->p->title,

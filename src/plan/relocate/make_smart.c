@@ -8,7 +8,6 @@
 #include "config.h"
 
 #include "plan/make.h"
-#include "plan/rules/durability.h"
 
 #include <string.h>
 
@@ -289,19 +288,6 @@ not_below_own_group(struct making *m, const struct member *a,
 	    make_name(m, b->in->key));
 }
 
-static void
-warn_last_acknowledger(struct making *m, const struct member *a,
-    const struct member *b)
-{
-	const struct member *source = world_find(m->w, a->in->source_key);
-
-	if (source != NULL && source != b &&
-	    durability_depends_on(m->w, source->in, a))
-		plan_warn(m->p, "without %s, the primary %s has too few semi-sync "
-		    "replicas: its commits will block, or be less durable",
-		    make_name(m, a->in->key), make_name(m, source->in->key));
-}
-
 enum err_code
 make_relocate_one(struct making *m, const struct member *a,
     const struct member *b)
@@ -315,7 +301,6 @@ make_relocate_one(struct making *m, const struct member *a,
 		code = make_no_ring(m, a, b);
 	if (code != ERR_NONE)
 		return code;
-	warn_last_acknowledger(m, a, b);
 	buf_init(&w.why);
 	code = go(&w);
 	buf_fini(&w.why);

@@ -20,8 +20,6 @@ src_plan_libplan_a_SOURCES += \
 	%D%/event_handover.c \
 	%D%/event_handover.h \
 	%D%/import.c %D%/import.h \
-	%D%/last_copy.c \
-	%D%/last_copy.h \
 	%D%/may.c \
 	%D%/need.c \
 	%D%/needs.def \
@@ -41,6 +39,8 @@ src_plan_libplan_a_SOURCES += \
 	%D%/replication_error.c \
 	%D%/replication_error.def \
 	%D%/replication_error.h \
+	%D%/risk.c \
+	%D%/risk.h \
 	%D%/semi.c \
 	%D%/semi.h \
 	%D%/cut_off.c %D%/cut_off.h \

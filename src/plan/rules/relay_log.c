@@ -104,14 +104,6 @@ relay_log_needs_applier(const struct world *w, const struct instance *in)
 }
 
 bool
-relay_log_is_last_copy(const struct world *w, const struct instance *in)
-{
-	return relay_log_is_volatile(in) &&
-	       world_find(w, in->source_key) != NULL &&
-	       !relay_log_has_copy(w, in);
-}
-
-bool
 relay_log_needs_receiver(const struct instance *in)
 {
 	return in->io_state > THREAD_STOPPED &&

@@ -35,9 +35,6 @@ bool relay_log_has_copy(const struct world *w, const struct instance *in);
  */
 bool relay_log_needs_applier(const struct world *w, const struct instance *in);
 
-/* It is volatile, its source is known to be down, and no server has a copy. */
-bool relay_log_is_last_copy(const struct world *w, const struct instance *in);
-
 #define RELAY_LOG_ADVICE                                                     \
 	"Start the source, or apply the relay log with MASTER_USE_GTID=no, " \
 	"RELAY_LOG_FILE and RELAY_LOG_POS"

@@ -10,6 +10,7 @@
 #include "plan/outcome.h"
 #include "plan/rules/preflight.h"
 #include "plan/rules/relay_log.h"
+#include "plan/rules/risk.h"
 
 /* Why a stopped SQL thread that shows no error would fail; or "". */
 static const char *
@@ -68,7 +69,7 @@ replica_fault(const struct world *w, const struct member *m, struct arena *a)
 	f.purged = in->io_state == THREAD_STOPPED && source != NULL &&
 		   may_speak(in, source->in) != MAY_NO_GTID &&
 		   preflight_has_purged(w, source, in, a);
-	f.last_copy = !in->sql_running && relay_log_is_last_copy(w, in);
+	f.last_copy = !in->sql_running && risk_of_restart(w, in);
 	f.may_start = world_is_fresh(w, m) && in->io_state != THREAD_OTHER &&
 		      !f.source_down && !f.purged &&
 		      !(f.last_copy && relay_log_is_stranded(in)) &&

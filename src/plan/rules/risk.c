@@ -1,0 +1,374 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* See risk.h. */
+#include "config.h"
+
+#include "plan/rules/risk.h"
+
+#include "analysis/primary_alert.h"
+#include "analysis/rewind.h"
+#include "plan/rules/durability.h"
+#include "plan/rules/reach.h"
+#include "plan/rules/relay_log.h"
+#include "topology/position/coord.h"
+
+#include <string.h>
+
+#define START_PRIMARY "Start the primary"
+
+unsigned
+verb_takes(enum verb verb)
+{
+	static const unsigned takes[VERBS] = {
+#define STEP(number, VERB, wire, changes, taken, ...) taken,
+#include "plan/steps.def"
+#undef STEP
+	};
+
+	return takes[verb];
+}
+
+/* ---- comparison ---- */
+
+/* The recorded primary of the server's cluster, if that is another server. */
+static const struct member *
+primary_of(const struct world *w, const struct instance *in)
+{
+	const struct control_cluster_record *r = record_of(w->control, in->key);
+
+	return r == NULL || key_eq(r->primary, in->key)
+		   ? NULL
+		   : world_find(w, r->primary);
+}
+
+/* Whether "other" is known to have all that "in" has received from the primary.
+ */
+static bool
+has_all_of(const struct instance *other, enum history_basis basis,
+    const struct instance *in, const struct instance *primary, struct arena *a)
+{
+	struct history wanted = history_of_origin(
+	    history_received(in, a), server_identity(primary, a), a);
+	enum coverage by_gtid = history_coverage(
+	    basis == BASIS_RECEIVED ? history_received(other, a)
+				    : history_executed(other, a),
+	    wanted);
+	/* Without GTID replication, MariaDB shows no GTIDs of the relay log. */
+	bool complete = in->using_mariadb_gtid ||
+			in->retrieved_gtid_set[0] != '\0' ||
+			reach_is_applied(in);
+
+	if (by_gtid == COVERAGE_FULL && complete)
+		return true;
+	return (by_gtid != COVERAGE_LACKS || !instance_uses_gtid(other)) &&
+	       key_eq(other->source_key, in->source_key) &&
+	       position_coverage(basis == BASIS_RECEIVED ? &other->read_coord
+							 : &other->exec_coord,
+		   &in->read_coord) == COVERAGE_FULL;
+}
+
+/* ---- relay logs ---- */
+
+bool
+step_takes_relay_log(const struct step *step, const struct instance *in)
+{
+	unsigned takes = verb_takes(step->verb);
+	int64_t other_thread =
+	    step->verb == DO_STOP_APPLIER ? in->io_state : in->sql_state;
+
+	if ((takes & TAKES_RELAY_LOG_AT_START) != 0 &&
+	    relay_log_is_stranded(in))
+		return true;
+	if ((takes & TAKES_RELAY_LOG_AT_STOP) != 0 && in->using_mariadb_gtid)
+		return step->verb == DO_STOP ||
+		       (other_thread == THREAD_STOPPED &&
+			   !relay_log_is_stranded(in));
+	return (takes & TAKES_RELAY_LOG) != 0;
+}
+
+/*
+ * Another relay log is no safe copy: the same command may follow there. Nor
+ * does a connected I/O thread prove that the source can resend: it stays
+ * connected to a hung server.
+ */
+static struct risk
+judge_relay_log(const struct world *w, const struct instance *in,
+    const struct member *source, struct arena *a)
+{
+	const struct member *above = world_find(w, source->in->source_key);
+	struct risk risk = { .source = source };
+
+	if (reach_is_applied(in) ||
+	    (above != NULL && !source->in->is_co_primary &&
+		!record_has_role(w->control, source->in->key, ROLE_PRIMARY) &&
+		world_is_fresh(w, above)))
+		return risk;
+	for (size_t i = 0; i < w->n; i++) {
+		const struct member *other = w->at[i];
+
+		if (other != source && !key_eq(other->in->key, in->key) &&
+		    world_is_fresh(w, other) &&
+		    (in->has_filters || !other->in->has_filters) &&
+		    has_all_of(other->in, BASIS_EXECUTED, in, source->in, a))
+			return risk;
+	}
+	risk.unless_source_answers =
+	    rewind_of(w->control, source->in->key) == NULL ||
+	    server_coverage(source->in, BASIS_EXECUTED, in, BASIS_RECEIVED) ==
+		COVERAGE_FULL;
+	risk.text = arena_printf(a,
+	    "the relay log of %s, which may have the only copy of transactions "
+	    "of the %s primary %s",
+	    alert_server_text(in->key, a),
+	    risk.unless_source_answers ? "unreachable" : "rewound",
+	    alert_server_text(source->in->key, a));
+	risk.advice =
+	    relay_log_is_stranded(in) ? RELAY_LOG_ADVICE
+	    : in->sql_delay > 0	      ? START_PRIMARY
+		", or wait until the delayed replica has applied its relay log"
+				: START_PRIMARY
+		", or apply the relay log with stop-replica-nice, and repeat "
+		"the command";
+	return risk;
+}
+
+static struct risk
+relay_log_risk(const struct plan *p, const struct step *step,
+    const struct world *w, const struct instance *in, struct arena *a)
+{
+	const struct member *source = world_find(w, in->source_key);
+	struct risk risk = { 0 };
+
+	/* A move away from a former primary gives up what the failover has. */
+	if (source == NULL || !step_takes_relay_log(step, in) ||
+	    !(record_has_role(w->control, source->in->key, ROLE_PRIMARY) ||
+		plan_has_flag(p->op, PLAN_MAINTENANCE)))
+		return risk;
+	risk = judge_relay_log(w, in, source, a);
+	risk.reversible = step->verb == DO_STOP && p->stage == 0 &&
+			  step == &p->step[p->steps - 1];
+	if (risk.text != NULL)
+		risk.text =
+		    risk.reversible
+			? arena_printf(a,
+			      "When replication starts again, MariaDB discards "
+			      "%s. To apply it first, use stop-replica-nice",
+			      risk.text)
+			: arena_printf(
+			      a, "%s would discard %s", p->op, risk.text);
+	return risk;
+}
+
+bool
+risk_of_restart(const struct world *w, const struct instance *in)
+{
+	const struct member *source = world_find(w, in->source_key);
+	struct arena a = { 0 };
+	struct risk risk;
+
+	if (source == NULL || !relay_log_is_volatile(in))
+		return false;
+	risk = judge_relay_log(w, in, source, &a);
+	arena_fini(&a);
+	return risk.text != NULL &&
+	       !(risk.unless_source_answers && world_is_fresh(w, source));
+}
+
+/* ---- binary logs ---- */
+
+/* A detached replica counts too, because it is meant to come back. */
+static bool
+needs_file(const struct instance *in, struct key source, const char *first_kept)
+{
+	struct coord until = { first_kept, 0, false };
+	struct key key = in->source_key;
+
+	if (!instance_is_replica(in))
+		return false;
+	key.host += strspn(key.host, "/");
+	return key_eq(key, source) &&
+	       !(coord_comparable(&in->exec_coord, &until) &&
+		   coord_cmp(&in->exec_coord, &until) > 0);
+}
+
+/* Only MySQL with GTIDs shows what another server has purged. */
+static bool
+has_other_donor(const struct world *w, const struct instance *needy,
+    const struct instance *in, const struct instance *primary, struct arena *a)
+{
+	for (size_t i = 0; i < w->n; i++) {
+		const struct instance *other = w->at[i]->in;
+
+		if (other != in && other != primary &&
+		    world_is_fresh(w, w->at[i]) && other->log_replica_updates &&
+		    other->executed_gtid_set[0] != '\0' &&
+		    has_all_of(other, BASIS_EXECUTED, in, primary, a) &&
+		    history_contains(history_received(needy, a),
+			history_parse_set(other->gtid_purged, a)))
+			return true;
+	}
+	return false;
+}
+
+/* No probe shows which transactions are in which file, so all of them count. */
+static struct risk
+binary_log_risk(const struct plan *p, const struct step *step,
+    const struct world *w, const struct instance *in, struct arena *a)
+{
+	struct risk risk = { .source = primary_of(w, in) };
+	char position[COORD_TEXT_MAX];
+
+	for (size_t i = 0; step->verb == DO_PURGE_LOGS && i < w->n; i++)
+		if (needs_file(w->at[i]->in, in->key, step->text)) {
+			risk.text = arena_printf(a,
+			    "%s has executed only up to %.100s of %s, so "
+			    "purging up to %.100s would remove events that it "
+			    "needs",
+			    alert_server_text(w->at[i]->in->key, a),
+			    coord_text(&w->at[i]->in->exec_coord, position),
+			    alert_server_text(in->key, a), step->text);
+			risk.advice = "Wait until it has caught up";
+			return risk;
+		}
+	for (size_t i = 0; risk.source != NULL && i < w->n; i++) {
+		const struct instance *other = w->at[i]->in;
+
+		if (other == in ||
+		    !record_has_role(w->control, other->key, ROLE_REPLICA) ||
+		    has_all_of(other, BASIS_RECEIVED, in, risk.source->in, a) ||
+		    has_other_donor(w, other, in, risk.source->in, a))
+			continue;
+		risk.text = arena_printf(a,
+		    "%s would remove binary logs of %s, which %s may need to "
+		    "catch up with the unreachable primary %s",
+		    p->op, alert_server_text(in->key, a),
+		    alert_server_text(other->key, a),
+		    alert_server_text(risk.source->in->key, a));
+		risk.advice = START_PRIMARY ", or fail over first";
+		risk.unless_source_answers = true;
+		break;
+	}
+	return risk;
+}
+
+/* ---- read_only ---- */
+
+/* A reachable replica of the primary that has received more than "in"; or NULL.
+ */
+static const struct instance *
+find_replica_ahead(const struct world *w, const struct instance *in,
+    const struct instance *primary, struct arena *a)
+{
+	for (size_t i = 0; i < w->n; i++) {
+		const struct instance *other = w->at[i]->in;
+
+		if (other == in || !world_is_fresh(w, w->at[i]) ||
+		    !key_eq(other->source_key, primary->key))
+			continue;
+		/* RESET REPLICA ALL leaves no position, so only GTIDs can
+		 * compare. */
+		if (key_eq(in->source_key, primary->key)
+			? !has_all_of(in, BASIS_RECEIVED, other, primary, a)
+			: history_lacks(history_logged(in, a),
+			      history_of_origin(history_received(other, a),
+				  server_identity(primary, a), a)))
+			return other;
+	}
+	return NULL;
+}
+
+/*
+ * The write gate judges the daemon's own plans. An operator promotes a server
+ * with make-master, or by hand if it is a co-primary or has no source any more.
+ * That needs consent only if the server lacks transactions.
+ */
+static struct risk
+read_only_risk(const struct plan *p, const struct world *w,
+    const struct instance *in, struct arena *a)
+{
+	struct risk risk = { .source = primary_of(w, in),
+		.advice = "To make it the primary, use promote",
+		.unless_source_answers = true };
+	const struct instance *ahead;
+	const char *why;
+
+	if (risk.source == NULL || !in->read_only ||
+	    !plan_has_flag(p->op, PLAN_OVERRIDES_GATE | PLAN_PROMOTES) ||
+	    record_has_role(w->control, in->key, ROLE_FORMER_PRIMARY))
+		return (struct risk){ 0 };
+	if (instance_has_source(in) && !in->is_co_primary &&
+	    !plan_has_flag(p->op, PLAN_PROMOTES))
+		why = "is a replica, so no failover keeps what clients write "
+		      "to it";
+	else if ((ahead = find_replica_ahead(w, in, risk.source->in, a)) !=
+		 NULL)
+		why = arena_printf(a, "lacks transactions that %s has",
+		    alert_server_text(ahead->key, a));
+	else
+		return risk;
+	risk.text = arena_printf(a, "The primary %s is unreachable, and %s %s",
+	    alert_server_text(risk.source->in->key, a),
+	    alert_server_text(in->key, a), why);
+	return risk;
+}
+
+/* ---- the judgement ---- */
+
+struct risk
+step_risk(const struct plan *p, const struct step *step, const struct world *w,
+    struct arena *a)
+{
+	const struct member *m = world_find(w, p->server[step->server].key);
+	unsigned takes = verb_takes(step->verb);
+
+	if (m == NULL)
+		return (struct risk){ 0 };
+	if ((takes & TAKES_BINARY_LOG) != 0)
+		return binary_log_risk(p, step, w, m->in, a);
+	if ((takes & TAKES_READ_ONLY) != 0)
+		return read_only_risk(p, w, m->in, a);
+	return relay_log_risk(p, step, w, m->in, a);
+}
+
+const char *
+risk_refusal(struct risk risk, struct arena *a)
+{
+	return arena_printf(a, "%s. %s. To proceed anyway, add --accept-loss",
+	    risk.text, risk.advice);
+}
+
+const char *
+risk_of_lost_ack(const struct world *before, const struct world *after,
+    const struct member *replica, struct arena *a)
+{
+	const struct instance *in = replica->in;
+	const struct member *primary = world_find(before, in->source_key);
+	const char *name = alert_server_text(in->key, a);
+
+	if (primary == NULL)
+		return NULL;
+	if (world_is_fresh(before, primary))
+		return in->io_running && durability_depends_on(
+					     after, primary->in, replica)
+			   ? arena_printf(a,
+				 "without %s, the primary %s has too few "
+				 "semi-sync replicas: its commits will block, "
+				 "or be less durable",
+				 name, alert_server_text(in->source_key, a))
+			   : NULL;
+	if (!record_has_role(before->control, in->source_key, ROLE_PRIMARY))
+		return NULL;
+	for (size_t i = 0; i < after->n; i++) {
+		const struct instance *other = after->at[i]->in;
+
+		if (world_is_fresh(after, after->at[i]) &&
+		    key_eq(other->source_key, in->source_key) &&
+		    (key_eq(other->key, in->key) ||
+			has_all_of(other, BASIS_RECEIVED, in, primary->in, a)))
+			return NULL;
+	}
+	return arena_printf(a,
+	    "%s is the most advanced replica of the unreachable primary %s, "
+	    "and no failover can choose it afterwards. To make it the primary, "
+	    "use promote",
+	    name, alert_server_text(in->source_key, a));
+}
