@@ -10,6 +10,7 @@
 
 #include "actors/world_board.h"
 #include "analysis/primary_alert.h"
+#include "analysis/rewind.h"
 #include "control/ack_set.h"
 #include "ops/order.h"
 #include "ops/record_view.h"
@@ -212,9 +213,8 @@ refused_as_replica(struct op_call *c, const struct instance *in)
 	    (in->is_co_primary && f.m->in->is_co_primary))
 		return false;
 	reply_error(c,
-	    "%s replicates from %s. Use graceful-master-takeover to promote a "
-	    "replica, or first remove its source: orchestrator-client -c "
-	    "reset-replica -i %s",
+	    "%s replicates from %s. To make a replica the primary, run "
+	    "orchestrator-client -c promote -i %s",
 	    server, alert_server_text(source, &c->arena), server);
 	return true;
 }
@@ -249,9 +249,8 @@ most_advanced_below(
 
 	for (size_t i = 0; !world_is_fresh(w, primary) && i < w->n; i++)
 		if (key_eq(w->at[i]->in->source_key, primary->in->key) &&
-		    history_lacks(history_executed(best->in, a),
-			history_of_origin(
-			    history_committed(w->at[i]->in, a), origin, a)))
+		    history_lacks(history_received(best->in, a),
+			history_of_origin(member_data(w->at[i], a), origin, a)))
 			best = w->at[i];
 	return best;
 }
@@ -277,7 +276,7 @@ describe_loss(struct op_call *c, const struct control_cluster_record *r,
 				     key_eq(m->in->source_key, chosen->key)))
 			continue;
 		gap = history_missing(
-		    history_committed(m->in, a), history_logged(chosen, a), a);
+		    member_data(m, a), history_logged(chosen, a), a);
 		if (gap.count > 0)
 			text = arena_printf(a,
 			    "%s. %s has transactions that %s lacks (%.100s); "
@@ -292,7 +291,7 @@ describe_loss(struct op_call *c, const struct control_cluster_record *r,
 
 static const char *
 promotion_summary(struct op_call *c, const struct control_cluster_record *r,
-    const struct instance *in)
+    const struct instance *in, const char *loss)
 {
 	struct arena *a = &c->arena;
 	struct keys demoted = demoted_servers(c, r, in->key);
@@ -312,7 +311,7 @@ promotion_summary(struct op_call *c, const struct control_cluster_record *r,
 			? " only after resume-cluster, because the cluster is "
 			  "paused"
 			: "");
-	text = arena_printf(a, "%s%s", text, describe_loss(c, r, demoted, in));
+	text = arena_printf(a, "%s%s", text, loss);
 	if (in->read_only)
 		text = arena_printf(a,
 		    "%s. %s is read-only. Next: orchestrator-client -c "
@@ -345,10 +344,19 @@ promote(struct op_call *c, const struct control_cluster_record *r,
 	struct command_promote command = record_promote_command(
 	    r, m, CAUSE_OPERATOR, view_now(c), &c->arena);
 	struct outcome *o = outcome_new(c, r);
+	const char *loss =
+	    describe_loss(c, r, demoted_servers(c, r, m->in->key), m->in);
 	struct buf packed = { 0 };
 	struct world_board b;
 	bool marks;
 
+	if (loss[0] != '\0' && !op_arg_is_true(c, "accept-loss")) {
+		reply_error(c,
+		    "Nothing was changed%s. To fetch them if possible, use "
+		    "promote. To give them up, add --accept-loss",
+		    loss);
+		return;
+	}
 	command.established = true;
 	/* A read-only server does not have the settings of a source yet. */
 	if (m->in->read_only) {
@@ -360,7 +368,7 @@ promote(struct op_call *c, const struct control_cluster_record *r,
 		command.waits_alone = t->waits_alone;
 	}
 	o->primary = key_dup(m->in->key, &c->arena);
-	o->summary = promotion_summary(c, r, m->in);
+	o->summary = promotion_summary(c, r, m->in, loss);
 	command_pack_promote(&packed, &command);
 	o->promotion = (struct bin){ memcpy(arena_alloc(&c->arena, packed.len),
 					 packed.data, packed.len),

@@ -669,7 +669,8 @@ scenario 'set-cluster-primary names the transactions that only a replica of the 
 	my ($c) = @_;
 	$c->run('idle; catch-up c; polls 2; stop-daemon; detach c; open c; write c; busy; rows 3; catch-up b; kill a; start-daemon; wait 5');
 	unlike(condition($c, 'primary-down'), qr/Make c the primary/, 'the status does not recommend the copy');
-	like($c->named($c->api('set-cluster-primary/{c}')->{Message}), qr/b has transactions that c lacks/, 'the answer names the loss');
+	like(($c->api('set-cluster-primary/{c}'))[1]{Message}, qr/has transactions that .*--accept-loss/, 'the loss needs consent');
+	like($c->named($c->api('set-cluster-primary/{c}?accept-loss=true')->{Message}), qr/b has transactions that c lacks/, 'the answer names the loss');
     }, sub { $_[0]->recorded_primary eq 'c' };
 
 real_scenario 'an applier is started again if its STOP REPLICA has outlasted a switchover', [ @RECOMMENDED, flavor => 'mysql' ], sub {
