@@ -78,6 +78,11 @@ struct health {
 	 */
 	wall_t binlog_reset;
 	struct mariadb_gtid gtid_before_reset;
+	/*
+	 * Likewise, if it is unreachable: the probe of the semi-sync replica that had
+	 * received most from it since it last answered; or NULL.
+	 */
+	const struct instance *best_receiver;
 	/* Likewise: see topology/network_limits.h. */
 	dur_t round_trip;
 };

@@ -67,6 +67,8 @@ struct mem {
 	struct rewind *rewind; /* the latest, with its text; NULL: none */
 	/* The source as published at this member's last probe; or NULL. */
 	const struct inst_rec *source;
+	const struct inst_rec *best_receiver; /* as in struct health */
+	wall_t best_received;		      /* the time of that probe */
 	/*
 	 * The last probe had a lower binlog position. A probe reads the GTIDs first,
 	 * so after a reset during that probe, only the next one shows their loss.
@@ -361,6 +363,10 @@ show(struct cluster_snap *snap, struct mem *m)
 	    wall_sub(m->health.last_seen, m->errant_grew).us < ERRANT_GROWS_FOR.us;
 	to->health.binlog_reset = m->binlog_reset;
 	to->health.gtid_before_reset = m->gtid_before_reset;
+	to->health.best_receiver = m->best_receiver != NULL &&
+	    (m->health.failures > 0 ||
+		m->health.last_attempted.us > m->health.last_checked.us) ?
+	    instance_dup(&m->best_receiver->in, &snap->arena) : NULL;
 	to->health.rewind = NULL;
 	if (m->rewind != NULL) {
 		struct rewind *r = arena_alloc(&snap->arena, sizeof *r);
@@ -413,6 +419,7 @@ free_mem(struct cluster *cl, struct mem *m)
 	shared_unref(m->rec);
 	shared_unref(m->next);
 	shared_unref(m->source);
+	shared_unref(m->best_receiver);
 	mem_free(m->error_text);
 	mem_free(m->doubt);
 	mem_free(m->rewind);
@@ -675,16 +682,38 @@ inherit_rewind(struct cluster *cl, struct ctx *ctx, struct mem *m)
 	shared_unref(place);
 }
 
+/* A later probe of the source shows its transactions itself. */
+static void
+note_best_receiver(struct mem *m, struct mem *source)
+{
+	const struct inst_rec *rec = m->next != NULL ? m->next : m->rec;
+
+	if (m->best_receiver != NULL &&
+	    m->best_received.us < m->health.last_attempted.us) {
+		shared_unref(m->best_receiver);
+		m->best_receiver = NULL;
+	}
+	if (source == NULL || !rec->in.semi_sync_replica_enabled ||
+	    (source->best_receiver != NULL && position_coverage(&rec->in.read_coord,
+		&source->best_receiver->in.read_coord) != COVERAGE_FULL))
+		return;
+	shared_unref(source->best_receiver);
+	source->best_receiver = shared_ref(rec);
+	source->best_received = m->health.last_seen;
+}
+
 /* Called after each successful probe; see health.io_keeps_up and health.backlog. */
 static void
 note_io_progress(struct cluster *cl, struct mem *m)
 {
 	const struct instance *in = latest(m);
-	const struct mem *source = in->io_running ? find(cl, in->source_key) : NULL;
+	struct mem *source = in->io_running ? find(cl, in->source_key) : NULL;
 	bool first = m->source == NULL || !key_eq(m->source->in.key, in->source_key);
 	const struct instance *was = source == NULL ? NULL :
 	    first ? latest(source) : &m->source->in;
 
+	/* The first probe after a lost connection shows all that was received. */
+	note_best_receiver(m, source != NULL || first ? source : find(cl, in->source_key));
 	backlog_measure(&m->backlog, in, m->health.last_seen);
 	m->io_keeps_up = was != NULL &&
 	    coord_comparable(&in->read_coord, &was->self_coord) &&

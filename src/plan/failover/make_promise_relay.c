@@ -16,8 +16,58 @@
 	"To accept the loss, run force-master-failover or set " \
 	"FailoverMayLoseAcknowledged"
 
-enum err_code
-promise_check_commits(const struct failover *f, const struct succession *s)
+/* Whether "in" has the transactions of the failed primary that "seen" had
+ * received. */
+static bool
+has_received(const struct failover *f, const struct instance *in,
+    const struct instance *seen)
+{
+	struct arena *a = &f->m->p->arena;
+
+	if (seen->using_mariadb_gtid || seen->retrieved_gtid_set[0] != '\0') {
+		enum coverage found = history_coverage(history_received(in, a),
+		    history_of_origin(history_received(seen, a),
+			server_identity(f->old->in, a), a));
+
+		if (found == COVERAGE_FULL ||
+		    (found == COVERAGE_LACKS && instance_uses_gtid(in)))
+			return found == COVERAGE_FULL;
+	}
+	return key_eq(in->source_key, f->old->in->key)
+		   ? position_coverage(&in->read_coord, &seen->read_coord) ==
+			 COVERAGE_FULL
+		   : failover_was_promoted(f, in->key);
+}
+
+/*
+ * The backstop for a relay log that was discarded with SQL. The last probe of
+ * the primary does not show its last commits, but a probe of a replica may.
+ * promise_check() accounts for replicas that are unreachable.
+ */
+static enum err_code
+check_received(const struct failover *f, const struct succession *s)
+{
+	const struct instance *seen = f->old->health.best_receiver;
+	const struct member *now =
+	    seen != NULL ? world_find(f->m->w, seen->key) : NULL;
+
+	if (seen == NULL || reach_is_applied(seen) || !promise_given(f) ||
+	    !f->old->in->semi_sync_source_status ||
+	    record_member(f->m->w->control, seen->key) == NULL ||
+	    (now != NULL && !world_is_fresh(f->m->w, now)))
+		return ERR_NONE;
+	for (size_t i = 0; i < s->n; i++)
+		if (has_received(f, s->replica[i]->in, seen))
+			return ERR_NONE;
+	return err_set(f->m->err, ERR_INVALID,
+	    "%s had received possibly acknowledged transactions that no "
+	    "replica has now. It has discarded its relay log, or was detached. "
+	    "Restart %s. " OVERRIDE,
+	    make_name(f->m, seen->key), make_name(f->m, f->old->in->key));
+}
+
+static enum err_code
+check_committed(const struct failover *f, const struct succession *s)
 {
 	const struct instance *old = f->old->in;
 
@@ -38,6 +88,14 @@ promise_check_commits(const struct failover *f, const struct succession *s)
 	    "have committed them without an acknowledgement. Restart "
 	    "%s. " OVERRIDE,
 	    make_name(f->m, old->key), make_name(f->m, old->key));
+}
+
+enum err_code
+promise_check_commits(const struct failover *f, const struct succession *s)
+{
+	enum err_code code = check_committed(f, s);
+
+	return code != ERR_NONE ? code : check_received(f, s);
 }
 
 enum err_code
