@@ -19,6 +19,7 @@ src_plan_libplan_a_SOURCES += \
 	%D%/make_loss.c \
 	%D%/make_mend_read_only.c \
 	%D%/make_mend_semi.c \
+	%D%/make_opened.c \
 	%D%/make_orphans.c \
 	%D%/make_promise.c \
 	%D%/make_promise_relay.c \

@@ -552,6 +552,8 @@ choose(struct promotion *p)
 		code = promise_check_commits(f, &s);
 	if (code == ERR_NONE)
 		code = failover_check_history(f, &s, &h);
+	if (code == ERR_NONE)
+		code = make_fence_opened(m, f->old, h.chosen);
 	if (code != ERR_NONE)
 		return code;
 	m->p->chosen = key_dup(h.chosen->in->key, &m->p->arena);
@@ -634,6 +636,8 @@ prepare(struct promotion *p)
 	p->former_may_commit = promise_given(f) && f->m->p->way != MAKE_RELAYED;
 	if (code == ERR_NONE)
 		code = check_not_back_with_more(f, p->candidate);
+	if (code == ERR_NONE) /* clients could write until the fence */
+		code = make_fence_opened(f->m, f->old, p->candidate);
 	if (code == ERR_NONE)
 		code = promise_check_loss(f, p->candidate);
 	if (code == ERR_NONE)
