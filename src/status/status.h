@@ -139,13 +139,16 @@ bool status_has_writable_former(const struct status *s);
 bool status_failed_despite_plan(const struct status *s);
 /* A replica whose health check has neither succeeded nor failed; or NULL. */
 const struct status_member *status_unchecked_replica(const struct status *s);
-/* Whether that command for the primary would promote a server. */
+/* Whether that command for the primary would promote the best server. */
 bool status_would_succeed(const struct status *s,
     enum promotion_command command, const char *planner, struct key candidate);
 /* "promote" with the consent that it needs; "" if it would be refused anyway.
  */
 const char *status_promote_command(
     struct status *s, struct key candidate, unsigned *consent);
+/* Whether "promote" would give up no known transaction, but that plan would. */
+bool
+status_promote_keeps_more(const struct status *s, const struct plan *forced);
 /* Whether "recover", which does not accept a loss, would promote a replica. */
 bool status_can_recover(const struct status *s);
 /* A condition whose command reconnects a semi-sync replica; or NULL. */

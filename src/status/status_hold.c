@@ -30,8 +30,8 @@ rank_of(const struct status *s, const struct status_member *member)
 
 /* How many transactions of the cluster a member is not known to have. */
 static uint64_t
-count_missing(
-    struct status *s, const struct status_member *member, struct history known)
+count_missing(const struct status *s, const struct status_member *member,
+    struct history known)
 {
 	const struct control_rewind *rewind =
 	    rewind_of(s->c.world->control, member->key);
@@ -52,7 +52,7 @@ count_missing(
 
 /* On MariaDB, count_missing() overstates what a former primary lacks. */
 static bool
-is_older_copy(struct status *s, const struct status_member *copy,
+is_older_copy(const struct status *s, const struct status_member *copy,
     const struct status_member *of)
 {
 	return copy->role == ROLE_RELEASED && of->role == ROLE_FORMER_PRIMARY &&
@@ -61,7 +61,7 @@ is_older_copy(struct status *s, const struct status_member *copy,
 }
 
 static bool
-is_better(struct status *s, const struct status_member *x,
+is_better(const struct status *s, const struct status_member *x,
     const struct status_member *y, struct history known)
 {
 	uint64_t x_lacks = count_missing(s, x, known),
@@ -76,7 +76,7 @@ is_better(struct status *s, const struct status_member *x,
 /* The promotion fetches from other members, so the data need not be complete.
  */
 static const struct status_member *
-find_candidate(struct status *s)
+find_candidate(const struct status *s)
 {
 	const struct world *w = s->c.world;
 	struct arena *a = &s->f->arena;
@@ -85,6 +85,16 @@ find_candidate(struct status *s)
 	const struct status_member *best = NULL;
 	struct succession among = { .w = w };
 
+	/* A replica that was reset can have the last commits of a failed
+	 * primary. */
+	for (size_t i = 0; i < s->members; i++)
+		if (s->primary != NULL && !s->primary->reachable &&
+		    s->member[i].reachable &&
+		    s->member[i].role == ROLE_RELEASED)
+			known = history_union(known,
+			    known_history_on(
+				w, s->c.record, s->member[i].m->in, a),
+			    a);
 	for (size_t i = 0; i < s->members; i++) {
 		const struct status_member *member = &s->member[i];
 		struct candidacy c = { .s = &among, .server = member->m };
@@ -112,9 +122,9 @@ recommend_for_conflict(struct status *s, const char *command)
 	}
 }
 
-const char *
-status_promote_command(
-    struct status *s, struct key candidate, unsigned *consent)
+/* With every consent. */
+static bool
+plan_promote(const struct status *s, struct key candidate, struct plan *plan)
 {
 	struct plan_request request = promotion_request(
 	    (struct promotion_order){ .command = PROMOTION_PROMOTE,
@@ -122,11 +132,19 @@ status_promote_command(
 		.replaced = s->c.record->primary,
 		.candidate = candidate });
 	struct err err = ERR_INIT;
+
+	return plan_make_whole(plan, &request, s->c.world, &err) == ERR_NONE;
+}
+
+const char *
+status_promote_command(
+    struct status *s, struct key candidate, unsigned *consent)
+{
 	const char *command = "";
 	struct plan plan;
 
 	plan_init(&plan);
-	if (plan_make_whole(&plan, &request, s->c.world, &err) == ERR_NONE) {
+	if (plan_promote(s, candidate, &plan)) {
 		assert(key_eq(plan.chosen, candidate));
 		command = arena_printf(&s->f->arena, "%s%s",
 		    forecast_command(s->f, "promote", candidate),
@@ -135,6 +153,33 @@ status_promote_command(
 	*consent = plan.consent;
 	plan_fini(&plan);
 	return command;
+}
+
+/* What the chosen server of a promotion has in the end. */
+static struct history
+promoted_history(const struct status *s, const struct plan *plan)
+{
+	struct arena *a = &s->f->arena;
+	const struct world *after = plan_foresee(plan, s->c.world, a);
+
+	return history_executed(world_find(after, plan->chosen)->in, a);
+}
+
+bool
+status_promote_keeps_more(const struct status *s, const struct plan *forced)
+{
+	const struct status_member *candidate =
+	    s->c.record != NULL ? find_candidate(s) : NULL;
+	struct plan plan;
+	bool more;
+
+	plan_init(&plan);
+	more = candidate != NULL && plan_promote(s, candidate->key, &plan) &&
+	       (plan.loss == NULL || plan.loss[0] == '\0') &&
+	       history_lacks(
+		   promoted_history(s, forced), promoted_history(s, &plan));
+	plan_fini(&plan);
+	return more;
 }
 
 static void

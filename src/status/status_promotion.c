@@ -128,7 +128,9 @@ status_would_succeed(const struct status *s, enum promotion_command command,
 	    plan_make_whole(&plan, &request,
 		dry_run_controllable(s->c.world, s->f->primary, &s->f->arena),
 		&err) == ERR_NONE &&
-	    would_promote(s, plan.chosen, waives(&request, WAIVE_AUTHORITY));
+	    would_promote(s, plan.chosen, waives(&request, WAIVE_AUTHORITY)) &&
+	    !(waives(&request, WAIVE_LOSS) &&
+		status_promote_keeps_more(s, &plan));
 	plan_fini(&plan);
 	return possible;
 }
