@@ -2,7 +2,7 @@
 # The explorer; see doc/explorer.md.
 EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Availability.pm \
 	%D%/procedures.txt %D%/Explore/Clients.pm \
-	%D%/Explore/Cluster.pm %D%/Explore/Connection.pm \
+	%D%/Explore/Cluster.pm %D%/Explore/Commands.pm %D%/Explore/Connection.pm \
 	%D%/Explore/Generator.pm %D%/Explore/Oracle.pm %D%/Explore/Real.pm \
 	%D%/Explore/Jobs.pm %D%/Explore/JobsBackend.pm %D%/Explore/JobsOracle.pm \
 	%D%/Explore/Run.pm %D%/Explore/Sim.pm %D%/explore \
@@ -232,8 +232,8 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Availability.pm \
 	%D%/lists/relocate-below-reset-primary.actions \
 	%D%/lists/stopped-semi-sync-replica-promoted.actions \
 	%D%/lists/wiped-after-adoption.actions
-dist_check_SCRIPTS += %D%/reset_forget.t
-TESTS += %D%/reset_forget.t
+dist_check_SCRIPTS += %D%/commands.t %D%/real_commands.t %D%/reset_forget.t %D%/routes.t
+TESTS += %D%/commands.t %D%/real_commands.t %D%/reset_forget.t %D%/routes.t
 dist_check_SCRIPTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/outcomes.t %D%/real.t \
 	%D%/real_outcomes.t %D%/sim.t %D%/procedures.t %D%/promote.t %D%/real_promote.t
 TESTS += %D%/conditions.t %D%/history.t %D%/lists.t %D%/outcomes.t %D%/real.t \

@@ -376,7 +376,7 @@ sub advice {
 	my @critical = map { $_->{Command} }
 	    grep { $_->{Severity} eq 'critical' && $_->{Code} ne 'on-hold' } @{ $c->status->{Conditions} // [] };
 	@texts = $c->{setup}{schedule} % 2 ? (@critical, @texts) : (@texts, @critical);
-	my ($command) = map { /orchestrator-client (-c [\w-]+(?: -+\w+ [^\s,;)]*[^\s,;).])*)/ }
+	my ($command) = map { /orchestrator-client (-c [\w-]+(?: -+\w+ [^\s,;)]*[^\s,;).])*(?: --accept-\w+)*)/ }
 	    grep { defined } @texts;
 	return $command if !$command || $command !~ /HOST:PORT/;
 	my ($choice) = grep { $c->is_up($_) } $c->production, split q{ }, $c->writable;

@@ -12,6 +12,7 @@ use strict;
 use warnings;
 
 use Digest::MD5 qw(md5);
+use Explore::Commands;
 use List::Util qw(pairs sum0);
 
 # More transactions than a run commits, so that a wiped server does not reach the same GTIDs.
@@ -53,6 +54,7 @@ my %CHOICES = (
 	DOWN => sub { sort keys %{ $_[0]{down} } },
 	PRIMARY => sub { $_[0]{down}{ $_[0]{primary} } ? () : 'primary' },
 	ANY => sub { ($_[0]->others, 'primary') },
+	SERVER => sub { @{ $_[0]{names} } },
 	SAVED => sub { sort keys %{ $_[0]{saved} } },
 	FILTER => sub { qw(table rewrite), $_[0]{flavor} eq 'mariadb' ? qw(server-id domain) : () },
 );
@@ -219,6 +221,25 @@ sub draw_overrides {
 	return;
 }
 
+# Inserts commands into two thirds of the lists. A command does most harm after a failure,
+# while a relay log has the only copy of rows, so some lists begin in that state.
+sub draw_commands {
+	my ($g) = @_;
+	my $kind = $g->any_of(qw(none anywhere outage));
+	my $actions = $g->{actions};
+	my @commands = map { join q{ }, $g->fill_in($g->any_of(Explore::Commands::templates())) }
+	    1 .. $g->any_of(3, 4, 6);
+	if ($kind eq 'anywhere') {
+		splice @{$actions}, @{$actions} * $g->random, 0, $_, ('wait 1') x $g->any_of(0, 1) for @commands;
+	} elsif ($kind eq 'outage') {
+		my (undef, undef, @others) = @{ $g->{names} };
+		unshift @{$actions}, 'pause', (map { "stop-io $_" } @others),
+		    ('stop-sql b') x $g->any_of(0, 1, 1), 'rows 3', $g->any_of('kill a', 'kill a', 'freeze a'),
+		    'wait ' . $g->any_of(0, 3, 3), @commands, 'resume', 'wait 5';
+	}
+	return;
+}
+
 # Returns the setup and the actions. %fixed overrides keys of the setup; a fixed flavor
 # has its default version.
 sub generate {
@@ -249,6 +270,7 @@ sub generate {
 	$g->draw_policy(\%setup) if !$setup{ring};
 	$g->draw_overrides;
 	$setup{retry} //= $g->any_of(1, 60);
+	$g->draw_commands;
 	return (\%setup, $g->{actions});
 }
 

@@ -190,6 +190,13 @@ sub on_manual_opening {
 	return;
 }
 
+# The statement of set-writeable is the operator's.
+sub on_opening_command {
+	my ($self, $name) = @_;
+	$self->{opening}{$name} = 1;
+	return $self->on_manual_opening($name);
+}
+
 # Rows that may exist only on the production server and in this relay log lose their guarantee.
 sub on_relay_log_reset {
 	my ($self, $name) = @_;
@@ -204,10 +211,17 @@ sub on_relay_log_reset {
 }
 
 # A server and its replicas are outside until they receive from production again.
-sub on_withdrawal {
+sub on_leaving {
 	my ($self, $name) = @_;
 	my $c = $self->{c};
 	$self->{outside}{$_} = 1 for $name, grep { $c->is_below($_, $name) } $c->names;
+	return;
+}
+
+# Unlike a command, SQL can discard the only copy of a row.
+sub on_withdrawal {
+	my ($self, $name) = @_;
+	$self->on_leaving($name);
 	return $self->on_relay_log_reset($name);
 }
 
@@ -544,7 +558,7 @@ sub on_statement {
 		    if $name eq $production && $self->is_healthy && !$self->is_requested;
 		return;
 	}
-	return if !$c->is_writable($name);
+	return if !$c->is_writable($name) || $self->{opening}{$name};
 	$self->check_complete('opens', $name);
 	$self->{opened_by}{$name} = 'daemon';
 	$self->{opened_since_backup}{$name} = 1;
@@ -644,6 +658,7 @@ sub on_observation {
 	my ($self) = @_;
 	my $c = $self->{c};
 	my $production = $c->production;
+	delete $self->{opening};
 	$self->{last_writable} = $c->now if $c->is_writable($production);
 	$self->{last_commit} = $c->now if $c->{idle};
 	# Idle clients make no commit that shows a restarted primary to be back in service. Nor

@@ -10,6 +10,7 @@ use warnings;
 use Explore::Actions;
 use Explore::Availability;
 use Explore::Cluster;
+use Explore::Commands;
 use Explore::Jobs;
 use Explore::JobsBackend;
 use Explore::JobsOracle;
