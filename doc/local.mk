@@ -7,6 +7,7 @@ nobase_dist_doc_DATA = \
 	%D%/client.md \
 	%D%/cluster-state.md \
 	%D%/concepts.md \
+	%D%/consent.md \
 	%D%/configuration.md \
 	%D%/container.md \
 	%D%/contributing.md \
