@@ -116,7 +116,7 @@ rule_restore_read_only(struct pass *p, const struct subject *s)
 	    wall_add(server_booted(s->m), UPTIME_ROUNDING).us <
 		s->row->since.us ||
 	    is_fence_complete(p, s) || subject_awaits_fence(p, s) ||
-	    control_has_operator_downtime(p->c, s->key))
+	    pass_restraints(p, ACTIVITY_READ_ONLY, s->key) != 0)
 		return false;
 	if (!s->in->super_read_only)
 		return set_strongest_mode(
@@ -154,7 +154,7 @@ rule_enforce_read_only(struct pass *p, const struct subject *s)
 		return false;
 	if (in->is_co_primary || in->wsrep_on || instance_is_group_member(in) ||
 	    instance_is_binlog_server(in) ||
-	    control_has_operator_downtime(p->c, s->key) ||
+	    pass_restraints(p, ACTIVITY_READ_ONLY, s->key) != 0 ||
 	    !receives_from_serving_primary(p, s))
 		return false;
 	/* Below feature level 5, set-writeable leaves no record. */
