@@ -1694,6 +1694,8 @@ scenario 'set-writeable names the replica that a restarted primary waits for', [
 scenario 'the estimate includes the backlog of a former primary that would have to rejoin', [@RECOMMENDED], sub {
 	my ($c) = @_;
 	$c->run('idle; polls 2; kill a; await-failover; start a; polls 5; acknowledge');
+	$c->sql('a', 'SET GLOBAL sync_relay_log = 1');    # 5 ms for each transaction that it fetches
+	$c->run('wait 80');
 	$c->{first_estimate} = $c->verdict->{Seconds};
 	$c->run('busy; rows 200; polls 2');
 }, sub { $_[0]->verdict->{Seconds} > $_[0]{first_estimate} + 0.9 }, 0 if $backend eq 'Explore::Sim';

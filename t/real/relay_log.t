@@ -199,11 +199,11 @@ sub late_stop {
 		    . "processlist WHERE info LIKE '$verb %'");
 	};
 	$s->begin;
-	$s->session('c', 'LOCK TABLES shop.orders READ');
-	$s->write_row('b');
-	$s->soon('the applier of c waits for the lock', sub {
-		$s->sql('c', 'SELECT COUNT(*) FROM information_schema.processlist '
-		    . "WHERE state LIKE '%metadata lock%'");
+	# The daemon sends no STOP while the applier waits for a table, so this is a long statement.
+	$s->session('c', q{DO GET_LOCK('gate', 0)});
+	$s->sql('a', q{SET binlog_format = STATEMENT; INSERT INTO shop.orders VALUES (0, GET_LOCK('gate', 600))});
+	$s->soon('the applier of c runs a long statement', sub {
+		$s->sql('c', q{SELECT COUNT(*) FROM information_schema.processlist WHERE state = 'User lock'});
 	});
 	my $pid = fork // die "fork: $!\n";
 	if (!$pid) {
