@@ -11,6 +11,7 @@
 
 #include "mysql/session_kind.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -54,28 +55,43 @@ works_without_statement(const struct rows *row)
 	return true;
 }
 
-/* A worker that runs a statement has the account of its coordinator. */
-static bool
-has_coordinator(const struct rows *worker)
+static uint64_t
+id_of(const struct rows *row)
 {
-	struct rows r;
-
-	if (has_port(worker) || !is(worker, "Command", "Connect"))
-		return false;
-	rows_init(&r, worker->reply);
-	while (rows_next_result(&r))
-		while (rows_has(&r, "Command") && rows_next(&r))
-			if (is(&r, "Command", "Query") &&
-			    is(&r, "User", rows_text(worker, "User")) &&
-			    is(&r, "Host", rows_text(worker, "Host")) &&
-			    works_without_statement(&r))
-				return true;
-	return false;
+	return row->value[0] != NULL ? strtoull(row->value[0], NULL, 10) : 0;
 }
 
 /*
- * The user is "system user" only by default. MariaDB shows the definer while a
- * trigger runs, and MySQL shows the PRIVILEGE_CHECKS_USER of the channel.
+ * On MySQL, a worker that runs a statement looks like a scheduled event. But it
+ * has the account of its coordinator, or in a trigger at least an id just after
+ * that of the coordinator. Clients may have taken some of those ids.
+ */
+static bool
+has_coordinator(const struct rows *worker)
+{
+	uint64_t id = id_of(worker), coordinator = 0, threads = 0;
+	struct rows r;
+
+	if (has_port(worker) || !is(worker, "Command", "Connect") ||
+	    !rows_find_result(&r, worker->reply, "Command"))
+		return false;
+	while (rows_next(&r)) {
+		threads += is(&r, "Command", "Connect");
+		if (!is(&r, "Command", "Query") || !works_without_statement(&r))
+			continue;
+		if (is(&r, "User", rows_text(worker, "User")) &&
+		    is(&r, "Host", rows_text(worker, "Host")))
+			return true;
+		if (id_of(&r) < id && id_of(&r) > coordinator)
+			coordinator = id_of(&r);
+	}
+	return coordinator != 0 && id - coordinator <= 2 * threads;
+}
+
+/*
+ * The user is "system user" only by default. Both flavors show the definer
+ * while a trigger runs, and MySQL shows the PRIVILEGE_CHECKS_USER of the
+ * channel.
  */
 static bool
 is_applier(const struct rows *row)

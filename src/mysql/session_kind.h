@@ -3,7 +3,8 @@
  * Classifies a row of the process list. Code that kills, awaits or counts
  * sessions decides by this, and not by the user name. Pure.
  *
- * The row needs the columns User, Host, Command, State and Info.
+ * The row needs the id as its first column, and User, Host, Command, State and
+ * Info.
  */
 #ifndef ORC_MYSQL_SESSION_KIND_H
 #define ORC_MYSQL_SESSION_KIND_H

@@ -10,7 +10,7 @@
 
 #define MDL "Waiting for table metadata lock"
 
-static const char *const columns[] = { "User", "Host", "Command", "State",
+static const char *const columns[] = { "Id", "User", "Host", "Command", "State",
 	"Info" };
 
 /* clang-format off */
@@ -20,24 +20,26 @@ static const struct {
 	enum session_kind kind;
 	bool may_receive_clone;
 } sessions[] = {
-	{ "an idle client", { "app", "web:4000", "Sleep", "" }, KIND_CLIENT, false },
-	{ "our account", { "orc", "orc1:4000", "Query", "init", "SHOW PROCESSLIST" }, KIND_OURS, false },
-	{ "a commit on the Unix socket", { "app", "localhost", "Query", "waiting for handler commit", "COMMIT" }, KIND_CLIENT, false },
-	{ "a statement that is being parsed", { "app", "localhost", "Query", "starting" }, KIND_CLIENT, false },
-	{ "an event", { "app", "localhost", "Connect", "User sleep", "DO SLEEP(9)" }, KIND_CLIENT, false },
-	{ "the scheduler", { "event_scheduler", "localhost", "Daemon", "Waiting on empty queue" }, KIND_INTERNAL, false },
-	{ "a purge thread", { "system user", "", "Daemon", "InnoDB purge worker" }, KIND_INTERNAL, false },
-	{ "a replica", { "repl", "db2:4000", "Binlog Dump GTID", "" }, KIND_BINLOG_READER, false },
-	{ "a default applier", { "system user", "", "Query", MDL, "ALTER TABLE t FORCE" }, KIND_APPLIER, false },
-	{ "an applier in a trigger", { "root", "", "Slave_SQL", "Updating", "UPDATE t SET n = 1" }, KIND_APPLIER, false },
+	{ "an idle client", { "1", "app", "web:4000", "Sleep", "" }, KIND_CLIENT, false },
+	{ "our account", { "2", "orc", "orc1:4000", "Query", "init", "SHOW PROCESSLIST" }, KIND_OURS, false },
+	{ "a commit on the Unix socket", { "3", "app", "localhost", "Query", "waiting for handler commit", "COMMIT" }, KIND_CLIENT, false },
+	{ "a statement that is being parsed", { "4", "app", "localhost", "Query", "starting" }, KIND_CLIENT, false },
+	{ "an event", { "5", "app", "localhost", "Connect", "User sleep", "DO SLEEP(9)" }, KIND_CLIENT, false },
+	{ "the scheduler", { "6", "event_scheduler", "localhost", "Daemon", "Waiting on empty queue" }, KIND_INTERNAL, false },
+	{ "a purge thread", { "7", "system user", "", "Daemon", "InnoDB purge worker" }, KIND_INTERNAL, false },
+	{ "a replica", { "8", "repl", "db2:4000", "Binlog Dump GTID", "" }, KIND_BINLOG_READER, false },
+	{ "a default applier", { "9", "system user", "", "Query", MDL, "ALTER TABLE t FORCE" }, KIND_APPLIER, false },
+	{ "an applier in a trigger", { "10", "root", "", "Slave_SQL", "Updating", "UPDATE t SET n = 1" }, KIND_APPLIER, false },
 	{ "a coordinator with an account",
-	    { "ap", "localhost", "Query", "Replica has read all relay log; waiting for more updates" }, KIND_APPLIER, false },
-	{ "its worker, with rows", { "ap", "localhost", "Connect", MDL }, KIND_APPLIER, false },
-	{ "its worker, with DDL", { "ap", "localhost", "Connect", MDL, "ALTER TABLE t FORCE" }, KIND_APPLIER, false },
-	{ "a client with that account", { "ap", "localhost:4000", "Query", MDL, "DELETE FROM t" }, KIND_CLIENT, false },
-	{ "the donor of a clone", { "ann", "db2:4000", "clone", "Sending to client" }, KIND_CLONE, false },
-	{ "a clone that copies", { "ann", "localhost", "Query", "closing tables" }, KIND_CLONE, true },
-	{ "a clone that erases, or a client", { "ann", "web:4000", "Query", MDL, "DROP TABLE `s`.`t`" }, KIND_CLIENT, true },
+	    { "100", "ap", "localhost", "Query", "Replica has read all relay log; waiting for more updates" }, KIND_APPLIER, false },
+	{ "its worker, with rows", { "101", "ap", "localhost", "Connect", MDL }, KIND_APPLIER, false },
+	{ "its worker, with DDL", { "102", "ap", "localhost", "Connect", MDL, "ALTER TABLE t FORCE" }, KIND_APPLIER, false },
+	{ "its worker, in a trigger", { "107", "root", "localhost", "Connect", "updating", "UPDATE t SET n = 1" }, KIND_APPLIER, false },
+	{ "a later event", { "200", "root", "localhost", "Connect", "updating", "UPDATE t SET n = 1" }, KIND_CLIENT, false },
+	{ "a client with that account", { "103", "ap", "localhost:4000", "Query", MDL, "DELETE FROM t" }, KIND_CLIENT, false },
+	{ "the donor of a clone", { "104", "ann", "db2:4000", "clone", "Sending to client" }, KIND_CLONE, false },
+	{ "a clone that copies", { "105", "ann", "localhost", "Query", "closing tables" }, KIND_CLONE, true },
+	{ "a clone that erases, or a client", { "106", "ann", "web:4000", "Query", MDL, "DROP TABLE `s`.`t`" }, KIND_CLIENT, true },
 };
 /* clang-format on */
 
