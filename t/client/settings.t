@@ -45,6 +45,7 @@ for my $variant (pairs
     'UTF-16' => sub { encode('UTF-16LE', "\x{feff}" . shift =~ s/\n/\r\n/gr) },
     export => sub { shift =~ s/^/export /gmr },
     spaces => sub { shift =~ s/^(\w+)=(.*)/ $1 = $2 \t/gmr },
+    'a comment after the address' => sub { shift =~ s/(API=.*)/$1 # our nodes/r },
     quotes => sub { shift =~ s/=(.*)/="$1"/gr },
     'a comment, and no last newline' => sub { "# Our nodes\n\n" . shift =~ s/\n\z//r }) {
 	is(request_with($variant->[1]), $expected, $variant->[0]);
