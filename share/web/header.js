@@ -6,7 +6,7 @@ import {el, plural, show} from "./base/dom.js";
 import * as live from "./base/live.js";
 import {noteObserveOnly, observationBanner} from "./base/observation.js";
 import {choose, onChoice, session, setting} from "./base/settings.js";
-import {health} from "./pages/node.js";
+import {health} from "./overview/nodes.js";
 import {signInButton} from "./pages/tokens.js";
 
 // A section leads to its first page, and shows the others as tabs.

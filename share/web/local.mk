@@ -13,6 +13,10 @@ WEB_MODULES = \
 	share/web/base/time.js \
 	share/web/header.js \
 	share/web/main.js \
+	share/web/overview/nodes.js \
+	share/web/overview/proxies.js \
+	share/web/overview/section.js \
+	share/web/overview/servers.js \
 	share/web/pages/cluster.js \
 	share/web/pages/clusters.js \
 	share/web/pages/evacuation.js \
@@ -20,6 +24,7 @@ WEB_MODULES = \
 	share/web/pages/follow.js \
 	share/web/pages/help.js \
 	share/web/pages/history.js \
+	share/web/pages/lag.js \
 	share/web/pages/lists.js \
 	share/web/pages/node.js \
 	share/web/pages/recoveries.js \
@@ -28,6 +33,7 @@ WEB_MODULES = \
 	share/web/recovery/former.js \
 	share/web/recovery/incident.js \
 	share/web/recovery/jobs.js \
+	share/web/recovery/loss.js \
 	share/web/recovery/manage.js \
 	share/web/recovery/policy.js \
 	share/web/recovery/record.js \

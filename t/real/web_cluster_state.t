@@ -56,8 +56,8 @@ my $id = state_of($old)->{ClusterId};
 $d->get("/api/set-cluster-alias/$old?alias=shop");
 
 $browser->open($d->url . "/web/cluster/$old");
-shows('.record', "id:$id", 'the page shows the cluster id');
-shows('.record', 'stable', 'and the phase');
+shows('.identity', "id:$id", 'the page shows the cluster id');
+shows('.identity', 'stable', 'and the phase');
 is($d->get("/api/schedule-switchover/$old?at=2099-01-01T00:00:00Z")->{Message}, q{Job 1 was created},
     q{a switchover is scheduled});
 shows('.job', 'Waiting until 2099', 'a job is shown');

@@ -69,6 +69,9 @@ subtest 'the web page' => sub {
 	$press->('Proceed');
 	$shows->('SAFE TO STOP');
 	Topology::write_file($d->dir . '/backup.json', ($d->get('/api/backup'))[2]);
+	$browser->open($d->url . '/web/cluster/alias/blog');
+	$shows->("Evacuation of tag <b>, requested .*Servers inside: $server[5]\\.");
+	$browser->click('.evacuated a');
 	$press->('End the evacuation');
 	$browser->value("document.querySelector('dialog [name=return-primaries]').value = 'true'");
 	$press->('Show the plan', 'Proceed');

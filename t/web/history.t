@@ -120,6 +120,8 @@ subtest 'an outage' => sub {
 	shows(has_text('Commits are possible again'), 'and then its end');
 	shows('document.querySelector(".lag rect") && document.querySelector(".lag path").getAttribute("d") !== ""',
 	    'beside the graph of the lag');
+	shows('/^0s.\d+s.\d+s$/.test(' . text('.axis.y span') . ') && document.querySelectorAll(".axis.x span").length === 3 && '
+	    . text('.lag figcaption') . '.includes("Outage")', 'which has axes and a legend');
 	shows('/promoted/.test(' . text('.incident .links') . ') && !document.querySelector(".card.recovery")',
 	    'the failover is part of the outage');
 	unlike($browser->value(text('.card.detection')), qr/\Q$primaries[0]/, 'and so is the detection');
@@ -148,6 +150,16 @@ subtest 'the success of a job' => sub {
 	shows(has_text('Not writable') . ' && !' . has_text('Job 7'), 'or during an outage');
 	open_with('operations', 'api.jobs', $job->(0));
 	shows('/Finished jobs.*Job 7/s.test(document.body.innerText)', 'the operations still list it');
+};
+
+subtest 'a job that needs a review' => sub {
+	my $job = sub { qq{() => [{ Id: 8, Kind: "rebuild", Summary: "db9 is unreachable", Ended: new Date().toISOString(), $_[0] }]} };
+	open_with('operations', 'api.jobs', $job->('State: "succeeded", Saved: { Transactions: 1, Unacknowledged: false }'));
+	shows('document.querySelector(".job.warn")', 'a saved transaction that may have been acknowledged is a warning');
+	open_with("cluster/$primaries[2]", 'api.jobs', $job->('State: "failed"'));
+	shows(has_text('db9 is unreachable'), 'the error of a failed job is shown during an outage');
+	open_with("cluster/$primaries[1]", 'api.jobs', $job->('State: "failed"'));
+	shows(has_text('Job 8 (rebuild) failed') . ' && !' . has_text('db9'), 'and collapsed on a healthy cluster');
 };
 
 subtest 'the history has two tabs' => sub {

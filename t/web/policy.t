@@ -42,7 +42,8 @@ sub change_to {
 Topology::wait_for('the cluster', sub { grep { @{ $_->{Members} } == 3 } @{ $d->get('/api/cluster-states') } });
 $browser->open($d->url . "/web/cluster/$primary");
 press($_) for 'Manage', 'Policy';
-shows('.policy li:nth-child(-n+3) b', 'DurabilityPolicy', 'the modes come first');
+shows('.policy li:nth-child(-n+3) b', 'DurabilityPolicy', 'the main choices come first');
+shows('.policy li:first-child', '^Automatic failover: off.*AutomaticFailover\s+filters', 'with the effect of the filters');
 my $listed = $browser->value(text('.policy li'));
 my @missing = grep { $_->{Description} eq q{} || $listed !~ /\b$_->{Key}\b[^|]*\Q$_->{Description}/ }
     @{ $d->get("/api/cluster-policy/$primary")->{Settings} };
@@ -53,6 +54,9 @@ shows('dialog form', 'Automatic failover of the primary', 'the form repeats the 
 shows('dialog option', '^filters.on.off$', 'and offers the choices');
 change_to('off');
 shows('.policy', 'AutomaticFailover\s+off\s+override', 'a choice is stored');
+press('Change AutomaticFailover');
+change_to('on');
+shows('.policy li:first-child', '^Automatic failover: on', 'and its effect is shown');
 
 press('Change CredentialSet');
 shows('dialog option', '^.empty..Pay$', 'the credential sets are choices');

@@ -4,15 +4,18 @@
 import {isFleetAdmin, mayOperate, setShownCluster} from "../base/access.js";
 import {details, get, maybe, place} from "../base/api.js";
 import {el, plural, show} from "../base/dom.js";
-import {keyText, sameKey, shownCluster, shownKey} from "../base/names.js";
+import {keyText, sameKey, shownCluster} from "../base/names.js";
 import {noteObserveOnly} from "../base/observation.js";
-import {light} from "../base/parts.js";
 import {choose, setting} from "../base/settings.js";
 import {age, clock, time} from "../base/time.js";
+import {loadNodes, nodeList, quorumNote} from "../overview/nodes.js";
+import {proxyList} from "../overview/proxies.js";
+import {updateSection} from "../overview/section.js";
+import {ServerTable} from "../overview/servers.js";
 import {bySeverity, causeOf, entryLines, isFailure, isSplitBrain} from "../recovery/analysis.js";
 import {formerNote, loadFormer, loadOtherWriters} from "../recovery/former.js";
 import {isOutage, lastIncidentLine} from "../recovery/incident.js";
-import {isSuperseded, jobNote, jobsAdvanced, loadJobs} from "../recovery/jobs.js";
+import {clusterJobNote, isSuperseded, jobsAdvanced, loadJobs} from "../recovery/jobs.js";
 import {manageMenu} from "../recovery/manage.js";
 import {recordNotes, recordSummary} from "../recovery/record.js";
 import {outageOf, repeatsStatus, statusDigest, statusLine, statusNotes} from "../recovery/status.js";
@@ -22,13 +25,14 @@ import {ask, tell} from "../server/ask.js";
 import {Panel} from "../server/panel.js";
 import {planBody} from "../server/plan.js";
 import {proposeLot, proposeMove} from "../server/propose.js";
-import {roleOf, stateOf} from "../server/state.js";
 import {asItWas, asItWouldBe, moments} from "../tree/past.js";
 import {Topology} from "../tree/topology.js";
+import {evacuationNote} from "./evacuation.js";
 import {follow, successorNote, successorOf} from "./follow.js";
 
 const SPLIT = "multiple_writable_primaries";
-const MEMBERS_MAX = 12;
+// The note of a lost quorum explains these conditions.
+const QUORUM_CODES = ["node-unreachable", "failover-suspended"];
 const WARNINGS_MAX = 2;
 
 const wordsOf = ({ name, alias, host, port }) => alias ? ["alias", alias] :
@@ -65,15 +69,15 @@ async function load(args) {
 		return { servers, info: null };
 	const name = servers[0].ClusterName;
 	const [status, info, entries, locks, verdict, active, pools, bans,
-		successor] = await Promise.all([
+		successor, nodes] = await Promise.all([
 			maybe(["cluster-status", name]), get(["cluster-info", name]),
 			details(["replication-analysis", name]), get(["maintenance"]),
 			verdictOf(name), maybe(["active-cluster-recovery", name]),
 			poolsOf(name),
 			maybe(["promotion-bans"]),
-			successorOf(servers)
+			successorOf(servers), loadNodes()
 		]);
-	const [state, incidents] = await Promise.all(["cluster-state", "incidents"].map(
+	const [state, incidents, routing] = await Promise.all(["cluster-state", "incidents", "routing"].map(
 		(route) => info.ClusterId ? maybe([route, `id:${info.ClusterId}`]) : null));
 	const jobs = state?.ClusterName === name ? await loadJobs(info.ClusterId) : [];
 	const outages = (incidents ?? []).filter(isOutage);
@@ -105,14 +109,21 @@ async function load(args) {
 		bans: bans ?? [],
 		pools,
 		successor,
+		nodes,
+		routing,
 		active: active ?? [],
 		locks: new Map(locks.map((l) => [keyText(l.Key), l]))
 	};
 }
 
-// The four answers, then the problems, the worst first, then the details.
-function alerts(data, changed) {
-	const { active, verdict, successor, info, state, status } = data;
+// A lost quorum, the four answers, the problems, the worst first, then the details.
+function alerts(data, evacuation, changed) {
+	const { active, verdict, successor, info, state } = data;
+	const quorum = quorumNote(data.nodes.raft);
+	const status = quorum && data.status ? {
+		...data.status,
+		Conditions: data.status.Conditions.filter((c) => !QUORUM_CODES.includes(c.Code))
+	} : data.status;
 	const entries = data.entries.filter(
 		(e) => !(state && isSplitBrain(e)) && !(status && repeatsStatus(status, e)));
 	const advisories = entryLines(entries.filter((e) => !isFailure(e))).flat();
@@ -121,7 +132,7 @@ function alerts(data, changed) {
 		...status ? statusNotes(status, "warning", changed) : []
 	];
 	const jobNotes = (ended) => data.jobs.filter((job) => ended === (job.State === "succeeded"))
-		.map((job) => jobNote(job, changed));
+		.map((job) => clusterJobNote(job, status, changed));
 	// Most warnings are consequences of a critical problem.
 	const outage = status && outageOf(status, changed);
 	const failures = entryLines(entries.filter(isFailure)).flat();
@@ -130,9 +141,11 @@ function alerts(data, changed) {
 	const folds = status?.Severity === "critical" &&
 		warnings.length > (outage ? 0 : WARNINGS_MAX);
 	return [
-		status && [statusLine(status), outage?.cause ?? statusNotes(status, "critical", changed)],
+		quorum,
+		status && [statusLine(data.status), outage?.cause ?? statusNotes(status, "critical", changed)],
 		state ? recordNotes(state, info.ClusterName, changed) :
 				successorNote(successor),
+		evacuationNote(evacuation, info.ClusterId),
 		jobNotes(false),
 		active.map((r) => el("div", { class: "note warn" },
 					   el("b", null, "A recovery is running"),
@@ -151,17 +164,17 @@ function alerts(data, changed) {
 	];
 }
 
-// On a narrow screen, a list is more readable than the picture.
-function memberList(servers, open) {
-	return servers.length <= MEMBERS_MAX && servers.map((s) => {
-		const { level, words } = stateOf(s);
-		return el("button", { type: "button", class: level, click: () => open(s) },
-			light(level), el("b", null, shownKey(s.Key)), " ",
-			[roleOf(s), s.ReadOnly ? "read-only" : "writable"]
-				.slice(0, s.IsLastCheckValid ? 2 : 1)
-				.concat(s.Member && s.IsLastCheckValid ? [] : words.slice(0, 1))
-				.join(", "));
-	});
+// Beside the tree: the proxies, the orchestrator nodes and the cluster record.
+function surroundings({ routing, nodes, state }) {
+	return [
+		routing && [el("h2", null, "Proxies"), proxyList(routing)],
+		el("h2", null, el("a", { href: "status" }, "orchestrator nodes")),
+		nodeList(nodes),
+		state && el("p", {
+			class: "quiet identity",
+			title: "The id stays after a failover. The epoch increases with each new primary."
+		}, `Cluster id:${state.ClusterId}, epoch ${state.Epoch}, ${state.Phase}`)
+	];
 }
 
 function toggle(name, off, on, label, changed) {
@@ -286,7 +299,9 @@ class Page {
 		this.incident = el("div");
 		this.legend = el("span", { class: "legend" });
 		this.other = new Other(this);
-		this.members = el("div", { class: "members" });
+		this.servers = new ServerTable(
+			(key) => this.open(this.data.servers.find((s) => keyText(s.Key) === key)));
+		this.surroundings = el("section", { class: "surroundings" });
 		this.switcher = el("button", {
 			type: "button",
 			click: async () => {
@@ -299,10 +314,12 @@ class Page {
 		root.append(
 			el("div", { class: "bar" }, this.heading, this.record, this.switcher,
 				this.manage),
-			this.alerts, this.incident, this.members,
+			this.alerts, this.incident,
 			el("div", { class: "bar tools" }, this.tools(), this.legend),
 			this.other.node,
-			el("div", { class: "stage" }, this.topology.node, this.panel.node));
+			el("div", { class: "stage" }, this.topology.node, this.panel.node,
+				this.surroundings),
+			this.servers.node);
 	}
 
 	get clusterName() {
@@ -316,7 +333,7 @@ class Page {
 	// Unchanged notes stay, so that a click, the focus and a selection survive.
 	drawAlerts(data) {
 		const fresh = el("div", null,
-			setting("anonymous") ? null : alerts(data, this.again));
+			setting("anonymous") ? null : alerts(data, this.evacuation, this.again));
 		const text = JSON.stringify([fresh.innerHTML, statusDigest(data.status)]);
 		const unfolded = [...this.alerts.querySelectorAll("details[open]")].map(
 			(d) => d.className);
@@ -331,6 +348,20 @@ class Page {
 			d.open = unfolded.includes(d.className);
 		if (focused >= 0 && buttons()[focused]?.textContent === label)
 			buttons()[focused].focus();
+	}
+
+	// The leader probes the evacuated servers before it answers, so the page does not wait.
+	async loadEvacuation() {
+		this.evacuationIsOutdated = true;
+		if (this.loadsEvacuation)
+			return;
+		this.loadsEvacuation = true;
+		while (this.evacuationIsOutdated) {
+			this.evacuationIsOutdated = false;
+			this.evacuation = await maybe(["evacuation"]).catch(() => null);
+			this.drawAlerts(this.data);
+		}
+		this.loadsEvacuation = false;
 	}
 
 	tools() {
@@ -376,7 +407,8 @@ class Page {
 					toggle("colors", "off", "dc", "Data center colors",
 						drawn),
 					toggle(
-						"names", "host", "alias", "Server aliases", drawn),
+						"names", "host", "alias", "Server aliases",
+						() => this.draw(this.data, {})),
 					toggle("pools", false, true, "Pools", this.again),
 					toggle("anonymous", false, true, "Hide names",
 						() => {
@@ -454,13 +486,17 @@ class Page {
 		show(this.heading, shownCluster(info), " ",
 			el("small", null, plural(servers.length, "server")));
 		this.drawAlerts(data);
+		if (data.nodes.raft?.Healthy !== false)
+			this.loadEvacuation();
 		this.drawIncident(data.incidents);
 		this.drawRecord(data.state, data.status?.Writable === false);
 		this.manage.hidden = !data.status?.ClusterId;
 		this.switcher.hidden = !mayOperate() || servers.length < 2 ||
 			!this.primary?.IsLastCheckValid || !isPrimaryOf(this.primary, this.see()) ||
 			this.see().observeOnly;
-		show(this.members, memberList(servers, (s) => this.open(s)));
+		this.servers.draw(servers, data.status);
+		this.surroundings.hidden = setting("anonymous");
+		updateSection(this.surroundings, surroundings(data));
 		this.drawMenu(info);
 		if (!this.other.shown)
 			this.topology.update(servers, {

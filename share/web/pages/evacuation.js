@@ -5,10 +5,12 @@ import {isFleetAdmin} from "../base/access.js";
 import {details, get, place} from "../base/api.js";
 import {el, show} from "../base/dom.js";
 import {note, table} from "../base/parts.js";
+import {time} from "../base/time.js";
 import {ask} from "../server/ask.js";
 
 /**
  * @typedef {object} Cluster
+ * @property {number} ClusterId
  * @property {string} ClusterAlias
  * @property {string} State
  * @property {string} Primary
@@ -23,6 +25,7 @@ import {ask} from "../server/ask.js";
  * @property {string} Summary
  * @property {string} [Scope]
  * @property {string} [Name]
+ * @property {string} [Requested]
  * @property {Cluster[]} Clusters
  * @property {string[]} Notes
  */
@@ -188,6 +191,30 @@ function draw(root, e, _args, again) {
 	clearTimeout(timer);
 	if (working)
 		timer = window.setTimeout(again, REFRESH_MS);
+}
+
+/**
+ * The note on the page of a cluster that has servers inside. It omits "safe to
+ * stop", which is true only for the moment of a request.
+ * @param {?Evacuation | undefined} e
+ * @param {number} clusterId
+ */
+export function evacuationNote(e, clusterId) {
+	const cluster = e?.Clusters.find((c) => c.ClusterId === clusterId);
+	if (!e || !cluster || isOver(e))
+		return null;
+	const isStuck = cluster.State === "blocked" || e.State === "stopped";
+	const phase = { returning: " is ending",
+		stopped: " has stopped" }[e.State] ??
+		"";
+	return note(`${isStuck ? "warn" : "planned"} evacuated action`,
+		el("span", null,
+			el("b", null, `Evacuation of ${e.Scope} ${e.Name}${phase}`),
+			", requested ", time(e.Requested),
+			`. Servers inside: ${cluster.Servers.join(", ")}.`,
+			cluster.State !== "done" &&
+				el("small", { class: "fix" }, cluster.Message)),
+		el("a", { href: "evacuation" }, "Show the evacuation"));
 }
 
 export const evacuation = {

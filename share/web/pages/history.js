@@ -3,10 +3,10 @@
 // with the lag of the last hour; and the event log.
 
 import {get, place} from "../base/api.js";
-import {el, show, showEach, svg} from "../base/dom.js";
+import {el, show, showEach} from "../base/dom.js";
 import {keyText} from "../base/names.js";
 import {light, table} from "../base/parts.js";
-import {clock, span, time, withLocalTimes} from "../base/time.js";
+import {time, withLocalTimes} from "../base/time.js";
 import {
 	EVENT_LEVELS,
 	incidentCard,
@@ -14,6 +14,7 @@ import {
 	msOf
 } from "../recovery/incident.js";
 
+import {lagGraph} from "./lag.js";
 import {detectionCard, recoveryCard, recoveryLine} from "./recoveries.js";
 
 /**
@@ -33,12 +34,11 @@ import {detectionCard, recoveryCard, recoveryLine} from "./recoveries.js";
  * @property {Recovery} [recovery]
  * @property {Recovery} [detection]
  *
- * @typedef {{LastSample: string, IntervalSeconds: number, LagSeconds: (?number)[]}} Lag
+ * @typedef {import("./lag.js").Lag} Lag
  * @typedef {{cluster?: string, before?: string}} Args
  * @typedef {{items: Item[], lag?: Lag, alias?: string}} History
  */
 
-const GRAPH_HEIGHT = 100;
 const EVENTS_PER_PAGE = 100;
 // The time of a detection is rounded down to the second.
 const ROUNDING_MS = 1000;
@@ -120,43 +120,6 @@ async function loadOneCluster(cluster) {
 		lag,
 		alias
 	};
-}
-
-/**
- * @param {Lag} lag
- * @param {Incident[]} incidents
- */
-function lagGraph({ LastSample, IntervalSeconds, LagSeconds }, incidents) {
-	const width = LagSeconds.length, end = msOf(LastSample),
-		  step = IntervalSeconds * 1000;
-	const highest = Math.max(...LagSeconds.map((lag) => lag ?? -1));
-	const x = (/** @type {?string} */ at) =>
-		Math.min(width - 1, width + (msOf(at) - end) / step);
-	const y = (/** @type {number} */ lag) =>
-		GRAPH_HEIGHT * (0.98 - 0.95 * lag / Math.max(1, highest));
-	const line = LagSeconds.map((lag, i) => lag === null ?
-			"" :
-			`${typeof LagSeconds[i - 1] === "number" ? "L" : "M"}${i} ${
-				y(lag)}h1`);
-	const summary =
-		highest < 0 ? "No lag has been measured yet" : `Up to ${span(highest)}`;
-	return el("figure", { class: "card lag" },
-		el("h2", null, "Replica lag in the last hour"), el("p", null, summary),
-		svg("svg", {
-			viewBox: `0 0 ${width} ${GRAPH_HEIGHT}`,
-			preserveAspectRatio: "none",
-			role: "img",
-			"aria-label": summary
-		},
-			incidents.map(({ Began, Ended }) => svg("rect", {
-				x: x(Began),
-				width: Math.max(1, x(Ended) - x(Began)),
-				height: GRAPH_HEIGHT
-			})),
-			svg("path", { d: line.join("") })),
-		el("figcaption", { class: "quiet" },
-			el("span", null, clock(end - width * step)),
-			el("span", null, "Outages are red"), el("span", null, clock(end))));
 }
 
 /**

@@ -7,6 +7,7 @@ import {el, plural, show} from "../base/dom.js";
 import {light, note, table} from "../base/parts.js";
 import {session} from "../base/settings.js";
 import {time} from "../base/time.js";
+import {health, isUp, quorumNote} from "../overview/nodes.js";
 import {jobNote, jobsAdvanced} from "../recovery/jobs.js";
 import {ask} from "../server/ask.js";
 import {runBody} from "../server/plan.js";
@@ -23,15 +24,16 @@ function button(label, heading, text, words, after, permitted = isFleetAdmin()) 
 			label);
 }
 
-export async function health() {
-	try {
-		return await get(["health"]);
-	} catch (error) {
-		if (error.details)
-			return { Message: error.message, Details: error.details };
-		throw error;
-	}
-}
+// The fields of /api/discovery-progress that are shown.
+const PROGRESS = {
+	Clusters: "Clusters",
+	Known: "Known servers",
+	Probed: "Checked at least once",
+	Reached: "Reached at least once",
+	Failing: "Failing their health check",
+	Connecting: "Connecting",
+	WaitingToConnect: "Waiting to connect"
+};
 
 export const status = {
 	title: () => "Status",
@@ -42,17 +44,18 @@ export const status = {
 		]);
 		return {
 			state,
+			group: state.Details.RaftAdvertise ? await maybe(["raft-status"]) : null,
 			progress: progress?.Details ?? progress,
 			recoveries,
 			infos: infos ?? []
 		};
 	},
-	draw(root, {state, progress, recoveries, infos}, args, again) {
+	draw(root, {state, group, progress, recoveries, infos}, args, again) {
 		const { Details: h, Message } = state, on = recoveries === "enabled";
 		const configured = infos.filter((i) => i.HasAutomatedMasterRecovery).length;
 		const level = !on ? "bad" :
 			configured > 0 && configured === infos.length ? "good" : "warn";
-		show(root, note(h.Healthy ? "good" : "bad", Message),
+		show(root, quorumNote(group), note(h.Healthy ? "good" : "bad", Message),
 			note(`${level} switch`, "The global recovery switch is ",
 				el("b", null, on ? "on" : "off"),
 				`. Automatic failover is configured for ${configured} of ` +
@@ -63,12 +66,16 @@ export const status = {
 						["disable-global-recoveries"], again) :
 					button("Enable…", "Enable automatic recovery",
 						undefined, ["enable-global-recoveries"], again)),
-			el("h2", null, "Nodes"),
+			group && [
+				el("h2", null, "Nodes"),
+				table(members(group, again), group.Members)
+			],
+			el("h2", null, group ? "This node" : "Nodes"),
 			table(
 				[
 					[
 						"Node",
-						(n) => [light("good"), n.Hostname,
+						(n) => [light("good"), n.Hostname, " ",
 							n.Token === h.Token &&
 								el("span", { class: "badge good" }, "this node"),
 							n.Hostname === h.ActiveNode?.Hostname &&
@@ -83,11 +90,10 @@ export const status = {
 				[
 					el("h2", null, "Discovery"),
 					el("table", { class: "facts" },
-						Object.entries(progress).map(
-							([name, value]) => el("tr", null,
-								el("th", { scope: "row" },
-									name.replace(/([a-z])([A-Z])/g, "$1 $2")),
-								el("td", null, String(value)))))
+						Object.entries(PROGRESS).map(
+							([name, label]) => el("tr", null,
+								el("th", { scope: "row" }, label),
+								el("td", null, String(progress[name])))))
 				],
 			el("p", null,
 				!session.Authorized ? "You have read-only access." :
@@ -159,8 +165,6 @@ function addition(again) {
 			"Add a node…");
 }
 
-const isUp = (m, state) => m.Connected || m.Address === state.RaftAdvertise;
-
 const members = (state, again) => [[
 	"Node",
 	(m) => [light(isUp(m, state) ? "good" : "dead"),
@@ -202,13 +206,11 @@ export const raft = {
 		const down = state.Members.filter((m) => !isUp(m, state));
 		const level = down.length > 0 ? "bad" : "good";
 		show(root,
-			note(state.Healthy ? level : "dead",
+			quorumNote(state) ?? note(level,
 				down.length > 0 &&
 					el("b", null, `${down.length} of ${state.Members.length} nodes ${
 						down.length === 1 ? "is" : "are"} unreachable. `),
-				state.Healthy ?
-					`The raft group has quorum. The leader is ${state.Leader}.` :
-					"This node has no quorum and runs no recoveries."),
+				`The raft group has quorum. The leader is ${state.Leader}.`),
 			state.Problem ? note("bad", state.Problem) : null,
 			table(members(state, again), state.Members),
 			el("p", null, addition(again)),

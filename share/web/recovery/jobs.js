@@ -19,7 +19,7 @@ import {ask} from "../server/ask.js";
  * @property {number} StepNumber
  * @property {number} StepCount
  * @property {?{Bytes: number, TotalBytes: number}} Progress
- * @property {?{Transactions: number}} Saved
+ * @property {?{Transactions: number, Unacknowledged: boolean}} Saved
  */
 
 const RESULT_SHOWN_MS = 3600 * 1000;
@@ -110,7 +110,9 @@ function progressBar({ Progress, StepNumber, StepCount }) {
  * @param {() => void} changed
  */
 export function jobNote(job, changed) {
-	const level = { failed: "bad", succeeded: "good" }[job.State] ?? "";
+	// Saved transactions that a client may have seen commit need a review.
+	const success = job.Saved && !job.Saved.Unacknowledged ? "warn" : "good";
+	const level = { failed: "bad", succeeded: success }[job.State] ?? "";
 	return note(`${level} job action`,
 		el("span", null, job.State === "running" && [progressBar(job), " "],
 			job.Ended &&
@@ -126,4 +128,22 @@ export function jobNote(job, changed) {
 					plural(job.Saved.Transactions, "saved transaction")}`),
 		mayOperate(job.ClusterId) && job.Ended === "" &&
 			cancelButton(job, changed));
+}
+
+/**
+ * The note of a job on the cluster page. The error of a failed job is collapsed
+ * once the cluster is healthy, because it describes an earlier state.
+ * @param {Job} job
+ * @param {?{Writable: boolean, Redundant: boolean}} status
+ * @param {() => void} changed
+ */
+export function clusterJobNote(job, status, changed) {
+	if (job.State !== "failed" || !status?.Writable || !status.Redundant)
+		return jobNote(job, changed);
+	return el("details", { class: "note failed-job" },
+		el("summary", null,
+			`Job ${job.Id} (${job.Kind}) failed at ${
+				clock(Date.parse(job.Ended))}. `,
+			"The cluster is writable and redundant now"),
+		jobNote(job, changed));
 }

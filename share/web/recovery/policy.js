@@ -29,12 +29,38 @@ const hintOf = (cluster) => `id:${cluster.ClusterId}`;
 /** @param {string} value */
 const valueText = (value) => value === "" ? "(empty)" : value;
 
+/** @param {string} value */
+const onOrOff = (value) => value === "true" ? "on" : "off";
+
+/** @type {Record<string, string>} */
+const DURABILITY = {
+	off: "orchestrator does not manage semi-sync",
+	wait: "commits wait for a replica",
+	"continue-alone": "commits wait for a replica, unless none is left"
+};
+
 /**
- * Whether the key selects a mode, as DurabilityPolicy does. These come first.
- * @param {Setting} setting
+ * The keys that come first, each with its effect in words. The second argument
+ * is the result of AutomaticFailover and RecoverMasterClusterFilters together.
+ * @type {Record<string, (setting: Setting, failsOver: boolean) => string>}
  */
-const isMode = ({ Choices = [] }) =>
-	Choices.length > 1 && !Choices.includes("true");
+const MAIN_CHOICES = {
+	AutomaticFailover: (_, failsOver) =>
+		`Automatic failover: ${failsOver ? "on" : "off"}`,
+	DurabilityPolicy: ({ Value }) =>
+		`Durability: ${DURABILITY[Value.toLowerCase()] ?? Value}`,
+	FailoverDelayMilliseconds: ({ Value }) => `Failover delay: ${
+		Value === "0" ? "none" : `${Number(Value) / 1000} s`}`,
+	AutoRejoinOldPrimary: ({ Value, Origin }) =>
+		`Rejoin of a former primary: ${onOrOff(Value)}` +
+		(Value !== "true" && Origin === "default" ? ", except in a pair" : ""),
+	AutoRebuild: ({ Value }) =>
+		`Rebuild of a diverged former primary: ${onOrOff(Value)}`,
+};
+
+/** @param {Setting} setting */
+const isMain = ({ Key, Ignored }) =>
+	Object.hasOwn(MAIN_CHOICES, Key) && !Ignored;
 
 /**
  * @param {Cluster} cluster
@@ -88,9 +114,10 @@ function originOf(s) {
 /**
  * @param {Cluster} cluster
  * @param {Setting} s
+ * @param {boolean} failsOver
  * @param {() => void} changed
  */
-function settingRow(cluster, s, changed) {
+function settingRow(cluster, s, failsOver, changed) {
 	const button = (/** @type {string} */ label, /** @type {any} */ dialog) =>
 		el("button", {
 			type: "button",
@@ -99,6 +126,8 @@ function settingRow(cluster, s, changed) {
 		},
 			label);
 	return el("li", null,
+		isMain(s) &&
+			el("p", { class: "effect" }, MAIN_CHOICES[s.Key](s, failsOver)),
 		el("p", null, el("b", null, s.Key), " ",
 			el("code", null, valueText(s.Value)), " ",
 			el("span", { class: "quiet" }, originOf(s))),
@@ -116,21 +145,33 @@ export async function showPolicy(cluster) {
 	const body = el("div");
 	/** @type {Setting[]} */
 	let settings = [];
+	let failsOver = false;
+	const list = (/** @type {string} */ title, /** @type {Setting[]} */ rows) =>
+		rows.length > 0 && [
+			el("h3", null, title),
+			el("ul", { class: "plain settings" },
+				rows.map((s) => settingRow(cluster, s, failsOver, load)))
+		];
 	const draw = () => {
 		const wanted = search.value.toLowerCase();
 		const found = settings.filter(
 			(s) => `${s.Key} ${s.Description}`.toLowerCase().includes(wanted));
+		const main = Object.keys(MAIN_CHOICES)
+						 .flatMap((key) => found.filter(
+									  (s) => s.Key === key && isMain(s)));
 		show(body,
-			found.length === 0 ?
-				el("p", { class: "empty" }, "No key matches.") :
-				el("ul", { class: "plain settings" },
-					found.map((s) => settingRow(cluster, s, load))));
+			found.length === 0 &&
+				el("p", { class: "empty" }, "No key matches."),
+			list("Main choices", main),
+			list("Other keys", found.filter((s) => !isMain(s))));
 	};
 	const load = async () => {
 		try {
-			settings =
-				(await get(["cluster-policy", hintOf(cluster)])).Settings;
-			settings.sort((a, b) => Number(isMode(b)) - Number(isMode(a)));
+			const [policy, info] =
+				await Promise.all(["cluster-policy", "cluster-info"].map(
+					(route) => get([route, hintOf(cluster)])));
+			settings = policy.Settings;
+			failsOver = info.HasAutomatedMasterRecovery;
 			draw();
 		} catch (error) {
 			show(body, note("bad", /** @type {Error} */ (error).message));

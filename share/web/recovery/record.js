@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The cluster record on the cluster page: id, phase, pause and conflict.
+// The cluster record on the cluster page: phase, pause and conflict.
 
 import {mayOperate} from "../base/access.js";
 import {el} from "../base/dom.js";
@@ -136,12 +136,11 @@ function writersNote(state, changed) {
  * @param {() => void} changed
  */
 export function recordSummary(state, isDown, changed) {
-	const phase =
-		isDown && state.Phase === "stable" ? "not writable" : state.Phase;
+	const phase = state.OtherWriters.length > 0 ? "split brain" :
+		state.Phase === "stable"				? isDown && "not writable" :
+												  state.Phase;
 	return [
-		el("span", { class: "quiet" },
-			`id:${state.ClusterId} · epoch ${state.Epoch} · ${
-				state.OtherWriters.length > 0 ? "split brain" : phase}`),
+		phase && el("span", { class: "quiet" }, phase),
 		state.Pause ? action("Resume…", resumeDialog(state), changed) :
 					  action("Pause…", pauseDialog(state), changed)
 	];

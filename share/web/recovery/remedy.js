@@ -6,6 +6,8 @@ import {el} from "../base/dom.js";
 import {ask, tell} from "../server/ask.js";
 import {propose} from "../server/propose.js";
 
+import {lossNote} from "./loss.js";
+
 /**
  * @typedef {import("./status.js").Condition} Condition
  * @typedef {"plan" | "risky-plan" | "confirm"} Dialog
@@ -50,11 +52,14 @@ function unblockLabel(c) {
  * @param {Condition} c
  * @param {string} cluster
  */
-function acknowledge(c, cluster) {
+async function acknowledge(c, cluster) {
+	const loss = c.Code === "primary-down" && await lossNote(cluster);
 	const dialog = {
 		heading: `${unblockLabel(c)}: ${cluster}`,
-		text:
+		text: [
 			"This acknowledges the earlier failovers. If the primary is down, a replica is then promoted at once.",
+			loss
+		],
 		fields: [{
 			name: "comment",
 			label: "Comment",

@@ -31,8 +31,11 @@ import {remedyButton} from "./remedy.js";
  * @property {boolean} [ObserveOnly]
  * @property {boolean} Asynchronous
  * @property {boolean} Writable
+ * @property {boolean} Durable
+ * @property {boolean} Redundant
+ * @property {string} Durability
  * @property {Condition[]} Conditions
- * @property {{Server: string, Key: object, Role: string, State: string}[]} Members
+ * @property {{Server: string, Key: object, Role: string, State: string, LagSeconds: ?number}[]} Members
  */
 
 const DIMENSIONS = [

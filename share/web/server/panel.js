@@ -7,7 +7,7 @@ import {el, show} from "../base/dom.js";
 import {keyText, serverLink, shownKey} from "../base/names.js";
 import {span, time} from "../base/time.js";
 import {ACTIONS, act, isDanger} from "./actions.js";
-import {badgesOf, lagOf, roleOf, stateOf} from "./state.js";
+import {badgesOf, lagOf, roleOf, stateOf, unquoted} from "./state.js";
 
 const coordinates = (c) => c?.LogFile ? `${c.LogFile}:${c.LogPos}` : "";
 const yes = (value, text) => value ? text : "";
@@ -24,7 +24,7 @@ function channelRows(channels) {
 			serverLink(c.SourceKey),
 			`: I/O thread ${c.IOThread}, SQL thread ${c.SQLThread}`,
 			c.LagSeconds !== null && `, lag ${span(c.LagSeconds)}`,
-			[c.LastIOError, c.LastSQLError].filter(Boolean).map((e) => `. ${e}`)
+			[c.LastIOError, c.LastSQLError].map(unquoted).filter(Boolean).map((e) => `. ${e}`)
 		]
 	]) : [];
 }
@@ -54,8 +54,8 @@ function facts(s, channels) {
 					thread(s.ReplicationSQLThreadState,
 						s.ReplicationSQLThreadRuning)}`
 		],
-		["Last_IO_Error", s.LastIOError],
-		["Last_SQL_Error", s.LastSQLError],
+		["Last_IO_Error", unquoted(s.LastIOError)],
+		["Last_SQL_Error", unquoted(s.LastSQLError)],
 		["Lag", replica && (lagOf(s) === null ? "unknown" : span(lagOf(s)))],
 		...channelRows(channels),
 		["Delay", s.SQLDelay > 0 && span(s.SQLDelay)],

@@ -6,6 +6,7 @@ import {mayOperate} from "../base/access.js";
 import {change, get, maybe} from "../base/api.js";
 import {el, plural, show} from "../base/dom.js";
 import {keyText, sameKey, shownKey} from "../base/names.js";
+import {FAILOVER_ROUTES, lossNote} from "../recovery/loss.js";
 import {planBody, runBody} from "./plan.js";
 import {hasSource} from "./state.js";
 
@@ -89,9 +90,12 @@ class Proposal {
 		try {
 			const { Details: plan } =
 				await get(choice.words, {...choice.query, "dry-run": "true" });
+			// planBody() reports a loss that is known or cannot be determined.
+			const loss = FAILOVER_ROUTES.includes(choice.words[0]) &&
+				plan.Loss === "" && await lossNote(this.cluster);
 			if (this.choice !== choice)
 				return;
-			shown = planBody(plan);
+			shown = [loss, planBody(plan)];
 			show(this.risks, ...this.consentFields(plan));
 			this.title = plan.Title;
 			this.words = choice.confirmed?.(plan) ?? choice.words;

@@ -51,7 +51,14 @@ export function replicates(server) {
 		server.ReplicationIOThreadRuning;
 }
 
-const unquoted = (text) => text.replace(/^"+|"+$/g, "");
+// The API has a replication error in quotes and with escapes, as orchestrator 3 had.
+export function unquoted(text = "") {
+	try {
+		return text.startsWith('"') ? JSON.parse(text) : text;
+	} catch {
+		return text.replace(/^"+|"+$/g, "");
+	}
+}
 
 function whyStopped(server) {
 	if (server.LastSQLError)

@@ -69,8 +69,15 @@ export class View {
 		this.surface.call(this.zoom.scaleBy, times);
 	}
 
+	showsAll() {
+		const { k, x, y } = this.svg.__zoom;
+		return x >= 0 && x + this.size.width * k <= this.svg.clientWidth &&
+			y >= 0 && y + this.size.height * k <= this.svg.clientHeight;
+	}
+
 	wheel(event) {
-		if (event.ctrlKey)
+		// If there is no more of the tree to see, the wheel scrolls the page.
+		if (event.ctrlKey || this.showsAll())
 			return;
 		event.preventDefault();
 		const { k } = this.svg.__zoom, step = event.deltaMode === 1 ? 20 : 1;
@@ -98,6 +105,9 @@ export class View {
 	// The picture has this size and these boxes now.
 	resize({ boxes, width, height }) {
 		this.size = { width, height };
+		// The canvas never shrinks, which could move the tree out of view.
+		this.tallest = Math.max(this.tallest ?? 0, height + 2 * MARGIN);
+		this.node.style.setProperty("--tree-height", `${Math.ceil(this.tallest) + 2}px`);
 		// A tall and narrow picture is made wider, so that something is seen.
 		const whole = Math.min(MAP.width / width, MAP.height / height);
 		const s = this.mapScale = {
