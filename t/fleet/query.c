@@ -44,8 +44,15 @@ is_of_session(const char *text)
 static const char *
 statement_end(const char *s)
 {
+	static const char compound[] = "BEGIN NOT ATOMIC ";
 	char quote = '\0';
 
+	/* The semicolons of a compound statement do not end it. */
+	if (strncmp(s + strspn(s, " \n"), compound, strlen(compound)) == 0) {
+		const char *next = strstr(s, "\n;\n");
+
+		return next != NULL ? next + 1 : s + strlen(s);
+	}
 	for (; *s != '\0'; s++) {
 		if (quote != '\0') {
 			if (*s == '\\' && s[1] != '\0')
