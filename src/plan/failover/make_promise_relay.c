@@ -10,34 +10,12 @@
 #include "plan/failover/make_failover.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/relay_log.h"
+#include "plan/rules/risk.h"
 #include "topology/position/coord.h"
 
 #define OVERRIDE                                                \
 	"To accept the loss, run force-master-failover or set " \
 	"FailoverMayLoseAcknowledged"
-
-/* Whether "in" has the transactions of the failed primary that "seen" had
- * received. */
-static bool
-has_received(const struct failover *f, const struct instance *in,
-    const struct instance *seen)
-{
-	struct arena *a = &f->m->p->arena;
-
-	if (seen->using_mariadb_gtid || seen->retrieved_gtid_set[0] != '\0') {
-		enum coverage found = history_coverage(history_received(in, a),
-		    history_of_origin(history_received(seen, a),
-			server_identity(f->old->in, a), a));
-
-		if (found == COVERAGE_FULL ||
-		    (found == COVERAGE_LACKS && instance_uses_gtid(in)))
-			return found == COVERAGE_FULL;
-	}
-	return key_eq(in->source_key, f->old->in->key)
-		   ? position_coverage(&in->read_coord, &seen->read_coord) ==
-			 COVERAGE_FULL
-		   : failover_was_promoted(f, in->key);
-}
 
 /*
  * The backstop for a relay log that was discarded with SQL. The last probe of
@@ -56,8 +34,13 @@ check_received(const struct failover *f, const struct succession *s)
 	    record_member(f->m->w->control, seen->key) == NULL ||
 	    (now != NULL && !world_is_fresh(f->m->w, now)))
 		return ERR_NONE;
+	/* An earlier attempt has removed the positions of the server that it
+	 * promoted. */
 	for (size_t i = 0; i < s->n; i++)
-		if (has_received(f, s->replica[i]->in, seen))
+		if (risk_has_copy(s->replica[i]->in, BASIS_RECEIVED, seen,
+			f->old->in, &f->m->p->arena) ||
+		    (!instance_uses_gtid(seen) &&
+			failover_was_promoted(f, s->replica[i]->in->key)))
 			return ERR_NONE;
 	return err_set(f->m->err, ERR_INVALID,
 	    "%s had received possibly acknowledged transactions that no "

@@ -40,10 +40,8 @@ primary_of(const struct world *w, const struct instance *in)
 		   : world_find(w, r->primary);
 }
 
-/* Whether "other" is known to have all that "in" has received from the primary.
- */
-static bool
-has_all_of(const struct instance *other, enum history_basis basis,
+bool
+risk_has_copy(const struct instance *other, enum history_basis basis,
     const struct instance *in, const struct instance *primary, struct arena *a)
 {
 	struct history wanted = history_of_origin(
@@ -108,7 +106,7 @@ judge_relay_log(const struct world *w, const struct instance *in,
 		if (other != source && !key_eq(other->in->key, in->key) &&
 		    world_is_fresh(w, other) &&
 		    (in->has_filters || !other->in->has_filters) &&
-		    has_all_of(other->in, BASIS_EXECUTED, in, source->in, a))
+		    risk_has_copy(other->in, BASIS_EXECUTED, in, source->in, a))
 			return risk;
 	}
 	risk.unless_source_answers =
@@ -201,7 +199,7 @@ has_other_donor(const struct world *w, const struct instance *needy,
 		if (other != in && other != primary &&
 		    world_is_fresh(w, w->at[i]) && other->log_replica_updates &&
 		    other->executed_gtid_set[0] != '\0' &&
-		    has_all_of(other, BASIS_EXECUTED, in, primary, a) &&
+		    risk_has_copy(other, BASIS_EXECUTED, in, primary, a) &&
 		    history_contains(history_received(needy, a),
 			history_parse_set(other->gtid_purged, a)))
 			return true;
@@ -234,7 +232,8 @@ binary_log_risk(const struct plan *p, const struct step *step,
 
 		if (other == in ||
 		    !record_has_role(w->control, other->key, ROLE_REPLICA) ||
-		    has_all_of(other, BASIS_RECEIVED, in, risk.source->in, a) ||
+		    risk_has_copy(
+			other, BASIS_RECEIVED, in, risk.source->in, a) ||
 		    has_other_donor(w, other, in, risk.source->in, a))
 			continue;
 		risk.text = arena_printf(a,
@@ -267,7 +266,7 @@ find_replica_ahead(const struct world *w, const struct instance *in,
 		/* RESET REPLICA ALL leaves no position, so only GTIDs can
 		 * compare. */
 		if (key_eq(in->source_key, primary->key)
-			? !has_all_of(in, BASIS_RECEIVED, other, primary, a)
+			? !risk_has_copy(in, BASIS_RECEIVED, other, primary, a)
 			: history_lacks(history_logged(in, a),
 			      history_of_origin(history_received(other, a),
 				  server_identity(primary, a), a)))
@@ -363,7 +362,8 @@ risk_of_lost_ack(const struct world *before, const struct world *after,
 		if (world_is_fresh(after, after->at[i]) &&
 		    key_eq(other->source_key, in->source_key) &&
 		    (key_eq(other->key, in->key) ||
-			has_all_of(other, BASIS_RECEIVED, in, primary->in, a)))
+			risk_has_copy(
+			    other, BASIS_RECEIVED, in, primary->in, a)))
 			return NULL;
 	}
 	return arena_printf(a,

@@ -11,6 +11,7 @@
 #define ORC_PLAN_RULES_RISK_H
 
 #include "plan/plan.h"
+#include "topology/position/compare.h"
 
 enum takes {
 	TAKES_NOTHING = 0,
@@ -35,6 +36,13 @@ struct risk {
 	bool unless_source_answers;
 	bool reversible; /* it needs a warning, but no consent */
 };
+
+/*
+ * Whether "other" is known to have all that "in" has received from the primary,
+ * by GTID or else by position.
+ */
+bool risk_has_copy(const struct instance *other, enum history_basis basis,
+    const struct instance *in, const struct instance *primary, struct arena *a);
 
 /* The bits of enum takes. */
 unsigned verb_takes(enum verb verb);
