@@ -11,6 +11,7 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Availability.pm \
 	%D%/lists/conflict-writer-became-replica.actions \
 	%D%/lists/fenced-primary-reused-gtids.actions \
 	%D%/lists/holder-with-reset-logs.actions \
+	%D%/lists/lost-relay-log-after-new-writes.actions \
 	%D%/lists/hidden-primary-stopped-applier-mysql.actions \
 	%D%/lists/hidden-primary-stopped-applier-mariadb.actions \
 	%D%/lists/replica-hung-through-failback.actions \

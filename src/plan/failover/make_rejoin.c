@@ -370,6 +370,19 @@ find_spot(const struct rejoin *j, struct make_spot *spot)
 	    spot);
 }
 
+/* On MariaDB, the new primary soon uses the same sequence numbers for its own writes. */
+static bool
+has_received_more(const struct rejoin *j, const struct make_spot *spot)
+{
+	const struct instance *in = j->old->in;
+	struct arena *a = &j->m->p->arena;
+
+	return make_ahead(j->m, j->old, j->now, spot->old) != NULL ||
+	    (in->using_mariadb_gtid && spot->old != j->now &&
+		history_lacks(history_logged(j->now->in, a), history_of_origin(
+		    history_received(in, a), server_identity(spot->old->in, a), a)));
+}
+
 /* What it did not apply would be dropped with its old source. */
 static enum err_code
 check_received(const struct rejoin *j, const struct make_spot *spot)
@@ -380,7 +393,7 @@ check_received(const struct rejoin *j, const struct make_spot *spot)
 
 	if (reach_is_applied(j->old->in) && may_compare(j->old->in, j->now->in))
 		return ERR_NONE; /* it is compared */
-	if (may_compare(j->old->in, j->now->in) ? make_ahead(j->m, j->old, j->now, spot->old) == NULL :
+	if (may_compare(j->old->in, j->now->in) ? !has_received_more(j, spot) :
 	    coord_is_none(&spot->in_old) || !coord_comparable(got,
 		&spot->in_old) || coord_cmp(got, &spot->in_old) <= 0)
 		return ERR_NONE;
