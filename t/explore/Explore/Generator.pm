@@ -235,7 +235,7 @@ sub draw_commands {
 		my (undef, undef, @others) = @{ $g->{names} };
 		unshift @{$actions}, 'pause', (map { "stop-io $_" } @others),
 		    ('stop-sql b') x $g->any_of(0, 1, 1), 'rows 3', $g->any_of('kill a', 'kill a', 'freeze a'),
-		    'wait ' . $g->any_of(0, 3, 3), @commands, 'resume', 'wait 5';
+		    'wait ' . $g->any_of(0, 3, 3), @commands, 'resume', 'wait 5', 'start a', 'wait 3';
 	}
 	return;
 }
