@@ -109,6 +109,7 @@ scenario 'a relay log that was discarded with SQL prevents the failover', [ poll
 	await_refused_failover($c, qr/b had received possibly acknowledged transactions/);
 	is($c->writable, q{}, 'no server is promoted');
 	like(answer($c, 'force-master-failover/{a}'), qr/^accepted/, 'a forced failover accepts the loss');
+	isnt($c->api('audit-recovery')->[0]{Loss}, q{}, 'and does not report that nothing was lost');
 };
 
 scenario 'a replica that was made writable is fenced before the failover', [], sub {

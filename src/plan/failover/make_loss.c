@@ -13,6 +13,7 @@
 #include "analysis/rewind.h"
 #include "control/ack_set.h"
 #include "control/job.h"
+#include "base/mem.h"
 #include "plan/rules/new_history.h"
 #include "control/record.h"
 #include "plan/make.h"
@@ -387,6 +388,24 @@ has_uncounted_relay_log(const struct losing *l)
 	return false;
 }
 
+/* An earlier probe of a replica shows transactions that the successor lacks. */
+static bool
+was_relay_log_discarded(const struct losing *l)
+{
+	const struct member *found = plan_found(l->m->p, l->m->w,
+	    l->successor->in->key)->known;
+	const struct instance *seen[] = { l->old->health.best_receiver,
+		found != NULL ? found->in : NULL };
+	struct arena *a = &l->m->p->arena;
+
+	for (size_t i = 0; i < MEM_COUNT(seen); i++)
+		if (seen[i] != NULL && history_lacks(history_received(l->successor->in, a),
+		    history_of_origin(history_received(seen[i], a),
+			server_identity(l->old->in, a), a)))
+			return true;
+	return false;
+}
+
 /* The record of a rewind can be a moment later than the probe that found it. */
 static bool
 is_rewound(struct making *m, struct key key)
@@ -468,6 +487,9 @@ make_loss(struct making *m, const struct member *old,
 	else if (has_uncounted_relay_log(&l))
 		p->loss_why = plan_text(p, "a replica of %s has events in its relay "
 		    "log that no replica has applied", name);
+	else if (p->loss[0] == '\0' && was_relay_log_discarded(&l))
+		p->loss_why = plan_text(p, "a replica of %s had received transactions "
+		    "that are in no relay log any more", name);
 	if (p->loss[0] != '\0')
 		return false;
 	if (p->loss_why[0] != '\0')
