@@ -202,7 +202,7 @@ sub conflict {
 	$t->isolate('a');
 	$s->await_probes(2);
 
-	$s->api('set-cluster-primary/{b}');
+	$s->api('set-cluster-primary/{b}?accept-loss=true');
 	$s->await_fenced('a');
 	is($s->writable, 'b', 'only b is writable');
 	my $after = $s->record('b');
