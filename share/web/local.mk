@@ -4,6 +4,7 @@
 WEB_MODULES = \
 	share/web/base/access.js \
 	share/web/base/api.js \
+	share/web/base/commands.js \
 	share/web/base/dom.js \
 	share/web/base/live.js \
 	share/web/base/names.js \

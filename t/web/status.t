@@ -79,6 +79,9 @@ $browser->value('window.fetch = async (url, options) => { const r = await real(u
     . 'new Response((await r.text()).replace(/("LastResort": ?)false/g, "$1true"), r) : r; }; 0');
 $d->client('disable-global-recoveries');
 shows(text('body') . '.includes("Enable recoveries (last resort)")', 'the button of a last resort is marked');
+$browser->click('.verdict summary');
+shows(text('.verdict') . '.includes("orchestrator-client enable-global-recoveries")', 'a suggested command has the short form');
+unlike($browser->value('document.body.innerText'), qr/orchestrator-client -c/, 'and never the form that does not ask');
 
 is_deeply([ $browser->errors ], [], 'no page logged an error');
 done_testing();

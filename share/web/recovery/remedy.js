@@ -2,6 +2,7 @@
 // The button of a status condition: it runs the command, or shows the fix.
 
 import {isFleetAdmin, mayOperate} from "../base/access.js";
+import {withShortCommands} from "../base/commands.js";
 import {el} from "../base/dom.js";
 import {ask, tell} from "../server/ask.js";
 import {propose} from "../server/propose.js";
@@ -39,6 +40,10 @@ const COMMANDS = {
 const REBUILD = /orchestrator-client -c rebuild -i \S+:\d+/;
 
 const FLEET_COMMANDS = ["enable-global-recoveries", "release-failover-brake"];
+
+/** @param {Condition} c */
+const explanation = (c) =>
+	withShortCommands(`${c.Message.replace(/\.$/, "")}. ${c.Fix}.`);
 
 /** @param {Condition} c */
 function unblockLabel(c) {
@@ -98,7 +103,7 @@ function actionOf(c, cluster) {
 	/** @type {any} */
 	const dialog = {
 		heading: host ? `${label}: ${host}:${port}` : label,
-		text: `${c.Message.replace(/\.$/, "")}. ${c.Fix}.`,
+		text: explanation(c),
 		cluster,
 		danger: kind === "risky-plan",
 		choices: [{ label: "", words }],
@@ -111,10 +116,11 @@ function actionOf(c, cluster) {
 /** @param {Condition} c */
 function showFix(c) {
 	/** @type {any} */
-	const command =
-		[[c.RunOn && `On ${c.RunOn}: `, el("code", null, c.Command)]];
-	tell(c.Code, `${c.Message.replace(/\.$/, "")}. ${c.Fix}.`,
-		c.Command ? command : []);
+	const command = [[
+		c.RunOn && `On ${c.RunOn}: `,
+		el("code", null, withShortCommands(c.Command))
+	]];
+	tell(c.Code, explanation(c), c.Command ? command : []);
 }
 
 /**

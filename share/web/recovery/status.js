@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The cluster status: its four answers, and the conditions behind each "no".
 
+import {withShortCommands} from "../base/commands.js";
 import {el} from "../base/dom.js";
 import {keyText, serverLink} from "../base/names.js";
 import {light, note} from "../base/parts.js";
@@ -143,7 +144,7 @@ export function answerList(status) {
  * @param {string} message
  */
 export function sentence(message) {
-	return withLocalTimes(`${message.replace(/\.$/, "")}.`);
+	return withLocalTimes(`${withShortCommands(message).replace(/\.$/, "")}.`);
 }
 
 /**
