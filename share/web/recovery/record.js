@@ -96,7 +96,8 @@ function primaryDialog(state, key) {
 			"Transactions that exist only there are not copied.",
 		typed: keyText(key),
 		go: "Set as primary",
-		request: () => [["set-cluster-primary", key.Hostname, key.Port]]
+		request: () => [["set-cluster-primary", key.Hostname, key.Port],
+			{ "accept-loss": "true" }]
 	};
 }
 
