@@ -200,10 +200,10 @@ sub late_stop {
 	};
 	$s->begin;
 	# The daemon sends no STOP while the applier waits for a table, so this is a long statement.
-	$s->session('c', q{DO GET_LOCK('gate', 0)});
-	$s->sql('a', q{SET binlog_format = STATEMENT; INSERT INTO shop.orders VALUES (0, GET_LOCK('gate', 600))});
+	my $port = $s->topology->port('c');
+	$s->sql('a', "SET binlog_format = STATEMENT; INSERT INTO shop.orders VALUES (0, SLEEP(IF(\@\@port = $port, 12, 0)))");
 	$s->soon('the applier of c runs a long statement', sub {
-		$s->sql('c', q{SELECT COUNT(*) FROM information_schema.processlist WHERE state = 'User lock'});
+		$s->sql('c', q{SELECT COUNT(*) FROM information_schema.processlist WHERE state = 'User sleep'});
 	});
 	my $pid = fork // die "fork: $!\n";
 	if (!$pid) {
@@ -218,7 +218,6 @@ sub late_stop {
 		$s->daemon->log =~ /interrupted when orchestrator stopped/
 		    && ($waiting->('START') || !@{ $s->api('operations') });
 	});
-	$s->end_sessions;
 	$s->soon('the stop takes effect', sub { !$waiting->('STOP') });
 	return $s->write_row(qw(b c));
 }
