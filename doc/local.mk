@@ -12,6 +12,7 @@ nobase_dist_doc_DATA = \
 	%D%/container.md \
 	%D%/contributing.md \
 	%D%/design.md \
+	%D%/drill.md \
 	%D%/durability.md \
 	%D%/existing-cluster.md \
 	%D%/explorer.md \

@@ -12,6 +12,9 @@ orchestrator_SOURCES = \
 	%D%/server_list.c %D%/server_list.h \
 	%D%/daemon.c %D%/daemon.h \
 	%D%/dns.c %D%/dns.h \
+	%D%/drill/clients.c %D%/drill/drill.c %D%/drill/drill.h \
+	%D%/drill/observations.c %D%/drill/observations.h %D%/drill/options.c \
+	%D%/drill/report.c %D%/drill/switchover.c %D%/drill/table.c \
 	%D%/flags.c %D%/flags.def %D%/flags.h \
 	%D%/main.c \
 	%D%/print.c %D%/print.h \

@@ -16,6 +16,7 @@
 #include "actors/messages.h"
 #include "base/mem.h"
 #include "cli/command.h"
+#include "cli/drill/drill.h"
 #include "cli/serve.h"
 #include "cli/setup.h"
 #include "control/restraint.h"
@@ -47,6 +48,7 @@ usage(FILE *to, int status)
 	    "  orchestrator [-config FILE] -c COMMAND [-i HOST:PORT] ...\n"
 	    "  orchestrator setup HOST[:PORT] [-user NAME] [-apply] [-file FILE]\n"
 	    "  orchestrator setup -install DIR\n"
+	    "  orchestrator drill ADDRESS... -user NAME -schema NAME [FLAGS]\n"
 	    "  orchestrator help [COMMAND]\n"
 	    "  orchestrator -x ops|config|commands|analysis|hooks|messages\n"
 	    "Flags:\n");
@@ -68,6 +70,8 @@ help(const struct flags *f)
 	}
 	if (strcmp(about, "setup") == 0)
 		return setup_help();
+	if (strcmp(about, "drill") == 0)
+		return drill_help();
 	if (!command_help(&b, about))
 		buf_printf(&b, "%s: no such command\n", about);
 	return put(stdout, &b, 0);
@@ -193,6 +197,8 @@ main(int argc, char **argv)
 	struct err err = ERR_INIT;
 	struct flags f;
 
+	if (argc > 1 && strcmp(argv[1], "drill") == 0)
+		return drill_run(argc - 1, argv + 1);
 	if (flags_parse(&f, argc, argv, &err) != ERR_NONE) {
 		fprintf(stderr, "orchestrator: %s. Run \"orchestrator -h\" for "
 		    "usage\n", err.text);

@@ -1,0 +1,161 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# "orchestrator drill" reports what clients have seen, and finds planted faults.
+# Usage: drill.t [FLAVOR [NAME]].
+use strict;
+use warnings;
+use lib "$ENV{top_srcdir}/t/lib";
+use JSON::PP qw(decode_json);
+use Scenario;
+use Test::More;
+
+my $SCHEMA = 'dr`ill';
+my $QUOTED = '`dr``ill`';
+my $PASSWORD = 'drill-password';
+
+sub begin {
+	my ($s, @options) = @_;
+	$s->begin(@options);
+	$s->sql('a', "CREATE DATABASE IF NOT EXISTS $QUOTED; CREATE USER IF NOT EXISTS drill IDENTIFIED BY '$PASSWORD'; "
+	    . "GRANT CREATE, DROP, INSERT, SELECT ON $QUOTED.* TO drill");
+	return $s->topology->wait_applied(qw(a b c));
+}
+
+sub tables { my ($s, $name) = @_; return map { $_->[0] } $s->sql($name, "SHOW TABLES FROM $QUOTED") }
+
+sub rows {
+	my ($s, $drill, $name) = @_;
+	return map {"@{$_}"} $s->sql($name, "SELECT client, number FROM $drill->{table} WHERE client > 0 ORDER BY 1, 2");
+}
+
+# Returns once the drill has written some rows.
+sub start {
+	my ($s, @flags) = @_;
+	my %drill;
+	my %before = map { $_ => 1 } tables($s, 'a');
+	local $ENV{PATH} = "$ENV{top_srcdir}/src/client:$ENV{PATH}";
+	local $ENV{MYSQL_PWD} = $PASSWORD;
+	local $ENV{ORCHESTRATOR_API} = $s->daemon->url;
+	$drill{pid} = open $drill{output}, '-|', Daemon::binary(), 'drill', (map { $s->addr($_) } qw(a b c)),
+	    qw(-user drill -json -yes -duration 10m -schema), $SCHEMA, @flags or die "drill: $!\n";
+	$s->soon('the drill writes', sub {
+		($drill{table}) = map {"$QUOTED.$_"} grep { !$before{$_} } tables($s, 'a');
+		return $drill{table} && rows($s, \%drill, 'a') > 20;
+	});
+	return \%drill;
+}
+
+# Returns the exit status and the report.
+sub finish {
+	my ($drill, $signal) = @_;
+	kill $signal, $drill->{pid} if $signal;
+	my $report = join q{}, readline $drill->{output};
+	close $drill->{output};
+	return ($? >> 8, decode_json($report));
+}
+
+sub await_writes {
+	my ($s, $drill, $name) = @_;
+	$s->await_writable($name);
+	my $rows = rows($s, $drill, $name);
+	return $s->soon("the drill writes to $name", sub { rows($s, $drill, $name) > $rows + 20 });
+}
+
+sub listed {
+	my ($rows) = @_;
+	my @rows;
+	for my $range (@{ $rows->{Ranges} }) {
+		push @rows, map {"$range->{Client} $_"} $range->{First} .. $range->{Last};
+	}
+	return \@rows;
+}
+
+sub switchover {
+	my ($s) = @_;
+	begin($s, semi_sync => 1);
+	my $drill = start($s, '-duration', '6s', '-new-connections', '-switchover', 'id:1');
+	my ($status, $report) = finish($drill);
+	is($status, 0, 'the drill passes') or diag(explain($report));
+	is(scalar @{ $s->api('audit-recovery') }, 2, 'it has switched over twice');
+	is($s->writable, 'a', 'a is the primary again');
+	return is_deeply([ tables($s, 'a') ], [], 'the table is dropped');
+}
+
+sub crash {
+	my ($s) = @_;
+	begin($s, semi_sync => 1);
+	my $drill = start($s, '-max-pause', '0.001');
+	$s->topology->kill('a');
+	await_writes($s, $drill, 'b');
+	my ($status, $report) = finish($drill, 'INT');
+	is($status, 4, 'the pause is longer than the limit');
+	is($report->{Lost}{Count}, 0, 'no row is lost');
+	ok(scalar(grep { $_->{Code} == 1290 } map { @{ $_->{Errors} } } @{ $report->{Pauses} }), 'the errors have their codes');
+	return is_deeply([ tables($s, 'b') ], [], 'the table is dropped after Ctrl-C');
+}
+
+sub asynchronous_loss {
+	my ($s) = @_;
+	begin($s);
+	my $drill = start($s);
+	$s->topology->wait_applied(qw(a b c));
+	$s->sql($_, 'STOP SLAVE IO_THREAD') for qw(b c);
+	my $received = rows($s, $drill, 'a');
+	$s->soon('more rows are acknowledged', sub { rows($s, $drill, 'a') > $received + 20 });
+	$s->set('a', read_only => 1);
+	my @committed = rows($s, $drill, 'a');
+	$s->topology->kill('a');
+	$s->client('force-master-takeover', '-i', $s->addr('a'), '-d', $s->addr('b'));
+	await_writes($s, $drill, 'b');
+	my %present = map { $_ => 1 } rows($s, $drill, 'b');
+	my ($status, $report) = finish($drill, 'TERM');
+	is($status, 3, 'the drill fails');
+	cmp_ok($report->{Lost}{Count}, '>', 20, 'rows are lost');
+	return is_deeply(listed($report->{Lost}), [ grep { !$present{$_} } @committed ], 'it lists exactly those');
+}
+
+sub duplicate {
+	my ($s) = @_;
+	begin($s);
+	my $drill = start($s);
+	$s->sql('a', "INSERT INTO $drill->{table} (client, number) VALUES (2, 1)");
+	my ($status, $report) = finish($drill, 'INT');
+	is($status, 3, 'the drill fails');
+	return is_deeply(listed($report->{Duplicated}), ['2 1'], 'it lists the row');
+}
+
+sub no_primary {
+	my ($s) = @_;
+	begin($s);
+	my $drill = start($s, '-timeout', '0.5');
+	$s->set('a', read_only => 1);
+	my ($status, $report) = finish($drill, 'INT');
+	is($status, 1, 'the drill is not verified');
+	like($report->{Error}, qr/read.only/, 'it has the cause');
+	ok(!exists $report->{Lost}, 'and claims nothing about lost rows');
+	$s->set('a', read_only => 0);
+	$s->sql('a', "DROP TABLE $drill->{table}");
+	return $s->topology->wait_applied(qw(a b c));
+}
+
+sub usage {
+	my ($s) = @_;
+	begin($s);
+	local $ENV{MYSQL_PWD} = $PASSWORD;
+	my @drill = (Daemon::binary(), 'drill', $s->addr('a'), qw(-user drill -schema), $SCHEMA);
+	like(Topology::output(@drill, '-password=x'), qr/not taken from the command line/, 'a password is refused');
+	like(Topology::output(@drill, qw(-rate 0)), qr/-rate: "0" is not a number/, 'and a rate of 0');
+	like(Topology::output('sh', '-c', '"$@" < /dev/null', 'sh', @drill), qr/Add -yes/, 'a script must consent');
+	like(Topology::output(@drill, qw(-yes -schema mysql)), qr/cannot create .* denied/, 'a missing privilege is named');
+	return like(Topology::output(@drill, qw(-yes -duration 1s)), qr/^Lost rows: 0\n.*^PASSED/ms, 'the report is text');
+}
+
+Scenario->run(
+	'mariadb: usage' => \&usage,
+	'a switchover and back' => \&switchover,
+	'mariadb: a duplicated row' => \&duplicate,
+	'mariadb: no primary at the end' => \&no_primary,
+	'a crash with semi-sync' => \&crash,
+	'mariadb: an asynchronous failover' => \&asynchronous_loss,
+);
