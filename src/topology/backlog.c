@@ -13,6 +13,7 @@ enum {
 	/* A replica without lag that has fewer bytes to apply keeps up. */
 	NEGLIGIBLE_BYTES = 64 * 1024,
 	ASSUMED_TRANSACTION_BYTES = 1000,
+	TRANSACTION_BYTES_MAX = 1 << 30,
 };
 
 /* For an applier whose speed is not measured yet. */
@@ -54,6 +55,17 @@ backlog_count(const struct instance *in)
 		    .count;
 	arena_fini(&a);
 	return count;
+}
+
+int64_t
+backlog_transaction_bytes(const struct instance *in)
+{
+	uint64_t count = backlog_count(in);
+	int64_t bytes = unapplied_bytes(in);
+	uint64_t each = count > 0 && bytes > 0 ? (uint64_t)bytes / count : 0;
+
+	return each < TRANSACTION_BYTES_MAX ? (int64_t)each
+					    : TRANSACTION_BYTES_MAX;
 }
 
 /* A number that grows by one with each transaction that is applied. */

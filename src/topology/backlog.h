@@ -35,6 +35,8 @@ struct backlog_meter {
 
 /* Without GTIDs, this is estimated from the size of the relay log. */
 uint64_t backlog_count(const struct instance *in);
+/* The average size of those transactions, or less; at most 1 GB. */
+int64_t backlog_transaction_bytes(const struct instance *in);
 
 /* Takes a successful probe. A replica that keeps up costs no GTID parsing. */
 void backlog_measure(

@@ -42,11 +42,11 @@ sub begin {
 	return $s->changes;
 }
 
-# Each of these transactions takes the given seconds on a replica, and no time on the primary.
+# Each of these transactions takes the given seconds on the named replicas, by default on both.
 sub write_slow {
-	my ($s, $count, $seconds) = @_;
-	my $insert = sprintf 'INSERT INTO shop.orders VALUES (%%d, IF(@@port = %d, 0, SLEEP(%f)))',
-	    $s->topology->port('a'), $seconds;
+	my ($s, $count, $seconds, @slow) = @_;
+	my $insert = sprintf 'INSERT INTO shop.orders VALUES (%%d, IF(@@port IN (%s), SLEEP(%f), 0))',
+	    join(', ', map { $s->topology->port($_) } @slow ? @slow : qw(b c)), $seconds;
 	return $s->sql('a', join '; ', 'SET binlog_format = STATEMENT', map { sprintf $insert, ++$s->{row} } 1 .. $count);
 }
 
@@ -150,6 +150,16 @@ sub without_super {
 	return is_promoted_whole($s, 'b', $rows);
 }
 
+sub backlog_on_one_replica {
+	my ($s) = @_;
+	begin($s);
+	$s->api('register-candidate/{c}/prefer');
+	write_slow($s, 800, 0.01, 'b');
+	$s->soon('the verdict names the replica without a backlog', sub { $s->named($s->daemon->client('verdict')) =~ / to c / });
+	$s->topology->kill('a');
+	return $s->await_writable('c');
+}
+
 sub falls_behind {
 	my ($s) = @_;
 	my $warning;
@@ -182,6 +192,7 @@ Scenario->run(
 	'mariadb: no backlog' => sub { sends_nothing($_[0], {}, 1, 0) },
 	'mariadb: switched off' => sub { sends_nothing($_[0], { CatchUpRelaxesFlushing => \0 }, 300, 0.01) },
 	'mariadb: without SUPER' => \&without_super,
+	'mariadb: only one replica has a backlog' => \&backlog_on_one_replica,
 	'the daemon crashes' => \&daemon_crashes,
 	'the candidate restarts' => \&candidate_restarts,
 	'mariadb: long: a replica falls behind' => \&falls_behind,

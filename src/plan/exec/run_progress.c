@@ -14,6 +14,7 @@
 #include "topology/position/compare.h"
 
 /* Reports become rarer as the wait grows, because each is stored. */
+#define FIRST_REPORT DUR_S(1)
 #define REPORT_EVERY DUR_S(5)
 enum { REPORTS_PER_WAIT = 8 };
 
@@ -63,7 +64,7 @@ void
 progress_begin(struct lane *l)
 {
 	l->progress = (struct wait_progress){ .began = l->run->now,
-		.next_report = l->run->now,
+		.next_report = mono_add(l->run->now, FIRST_REPORT),
 		.at_start =
 		    is_awaited_by_promotion(l) ? count_remaining(l) : 0 };
 }

@@ -19,10 +19,10 @@ enum { RELAX_FROM_TRANSACTIONS = 20 };
 
 /*
  * The speed of a relaxed applier cannot be measured in advance. The estimate
- * takes the present time for flushes, up to a limit. It leaves at least what a
- * small transaction needs without flushes in t/bench/busy.
+ * takes the present time for flushes, up to a limit. It leaves at least what
+ * each kilobyte of a transaction needs without flushes in t/bench/busy.
  */
-#define FLUSHES_MAX DUR_MS(8)
+#define FLUSHES_MAX DUR_MS(60)
 #define RELAXED_MARIADB DUR_US(100)
 #define RELAXED_MYSQL DUR_US(350)
 
@@ -113,9 +113,11 @@ dur_t
 catch_up_time(
     const struct world *w, const struct member *m, uint64_t transactions)
 {
-	dur_t least = sql_is_mariadb(m->in) ? RELAXED_MARIADB : RELAXED_MYSQL;
+	dur_t per_kilobyte =
+	    sql_is_mariadb(m->in) ? RELAXED_MARIADB : RELAXED_MYSQL;
+	int64_t kilobytes = 1 + (backlog_transaction_bytes(m->in) / 1024);
 	dur_t each = backlog_time(m->health.backlog, 1);
-	int64_t flushing_us = each.us - least.us;
+	int64_t flushing_us = each.us - (per_kilobyte.us * kilobytes);
 	int flushes = flushes_per_commit(flush_settings_of(m->in));
 
 	if (flushing_us > FLUSHES_MAX.us)

@@ -130,7 +130,7 @@ static bool
 has_backlog(const struct choosing *c, const struct rated *r)
 {
 	return !reach_is_applied(r->m->in) && (!is_streaming(c, r) ||
-	    applier_is_locked(r->before->in) ||
+	    applier_is_locked(r->before->in) || r->m->health.backlog.transactions > 0 ||
 	    DUR_S(lag_of(c, r)).us > c->s->w->policy->lag.us);
 }
 
