@@ -203,6 +203,9 @@ for my $path (grep { m{^src/.*\.(c|h|def)$} } @file) {
 }
 none('master and slave are only quoted wire names', @legacy);
 
+none('only control/promotion_command.def knows the names of promotions', grep {
+	slurp("$src/$_") =~ /\bstr(?:n?cmp|str)\([^;]*?"(?:recover-lite|force-|graceful|-auto|promote")/ } @code);
+
 # make_orphans.c asks only whether a recovery may have stopped a replica.
 none('planners take roles from the cluster record, not from history or tags',
     grep { m{^src/plan/} && !/make_orphans/ && bare(slurp("$src/$_")) =~

@@ -885,6 +885,12 @@ scenario 'the dry run of a forced failover reports the loss of a discarded relay
     [ @RECOMMENDED, servers => 2, flavor => 'mariadb', failover => 0 ], 'stop-sql b; rows 5; kill a; stop-replica b; wait 3',
     sub { $_[0]->api('force-master-failover/{a}?dry-run=true')->{Details}{Loss} =~ /\d/ }, 0;
 
+scenario 'recover promotes no replica of a cluster that is on hold', [ @RECOMMENDED, failover => 0 ], sub {
+	my ($c) = @_;
+	$c->run('rows 5; snapshot a; rows 5; restart-old a; wait 5; promote a; wait 5; kill a; wait 15');
+	like(($c->api($_))[1]{Message}, qr/no replica can replace .* may have diverged/, "$_ is refused") for 'recover/{a}', 'recover-lite/{a}';
+}, sub { is_held($_[0], qr/promote/) };
+
 scenario 'recover does not accept the loss of acknowledged commits', [ @RECOMMENDED, failover => 0 ], sub {
 	my ($c) = @_;
 	$c->run('stop-io c; rows 5; freeze b; kill a; wait 15');
