@@ -120,6 +120,14 @@ pauses_workers(const struct rows *r)
 	       state_lock_wait(rows_get(r, "STATE"))[0] != '\0';
 }
 
+static bool
+is_stopping_replica(const struct rows *r)
+{
+	return contains(r, "STATE", "Killing slave") ||
+	       contains(r, "STATE", "Killing replica") ||
+	       strncasecmp(rows_text(r, "INFO"), "STOP ", 5) == 0;
+}
+
 static struct applier
 read_applier(struct rows *r, struct arena *a)
 {
@@ -202,6 +210,8 @@ evidence_against(
 	/* The donor of a clone can hold the backup lock. */
 	if (kind != KIND_CLIENT && kind != KIND_OURS && kind != KIND_CLONE)
 		return BLOCKER_EXCLUDED;
+	if (is_stopping_replica(r))
+		return BLOCKER_EXCLUDED;
 	locks = locks_of(lock_tables, applier, number(r, "session_id"));
 	if (locks.block_applier || (applier->pausable && pauses_workers(r)))
 		return BLOCKER_HOLDS_LOCK;
@@ -269,6 +279,7 @@ applier_blockers_read(struct bin reply, struct arena *a)
 		b.order = b.evidence <= BLOCKER_TRANSACTION
 			      ? -number(&r, "trx_age")
 			      : llabs(number(&r, "TIME") - applier.seconds);
+		found.stop_is_pending |= is_stopping_replica(&r);
 		holders += b.evidence == BLOCKER_HOLDS_LOCK;
 		if (b.evidence != BLOCKER_EXCLUDED && b.user != NULL &&
 		    b.host != NULL)

@@ -36,6 +36,7 @@ struct applier_blockers {
 	    *state; /* the lock wait, as a constant; "" if there is none */
 	struct applier_blocker *at; /* the most likely one first */
 	size_t n;
+	bool stop_is_pending; /* a STOP REPLICA waits, and blocks any other */
 };
 
 /* A batch whose last statements may be denied. Its reply is usable anyway. */

@@ -449,7 +449,9 @@ rule_rejoin(struct pass *p, const struct subject *s)
 		wall_sub(p->w->now, p->tenure->began).us < OPERATOR_FIRST.us))
 		return false;
 	/* The attempt would fail, and keep the primary locked meanwhile. */
-	if (applier_blocks_repoint(s->in))
+	if (applier_blocks_repoint(s->in) &&
+	    (p->w->policy->keep_blockers || !s->in->semi_sync_replica_enabled ||
+		!lacks_semi_sync_replicas(p)))
 		return false;
 	/* The veto outlasts a restart of the daemon. rule_compare() lifts it.
 	 */

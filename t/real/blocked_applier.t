@@ -119,6 +119,42 @@ sub switched_off {
 	return $s->write_row('c');
 }
 
+# A STOP REPLICA that waits for the lock blocks every other STOP.
+sub pending_stop {
+	my ($s) = @_;
+	$s->begin(semi_sync => 1);
+	open_session($s, 'c', 'bystander', 'DO 1');
+	$s->await_probes(3);
+	open_session($s, 'c', 'reader', $REPORT);
+	$s->sql('a', $ALTER);
+	$s->soon('the lock is reported', sub { grep { $_->{Code} eq 'sql-thread-locked' } conditions($s) });
+	my $dba = Query::log_in($s->topology->socket('c'));
+	Query::write_packet($dba, 0, "\x03STOP " . ($s->is_mysql ? 'REPLICA' : 'SLAVE'));
+	$s->await_probes(2);
+	$s->topology->kill('a');
+	$s->soon('a replica is promoted', sub { $s->api('audit-recovery')->[0]{IsSuccessful} });
+	ok(!is_connected($s, 'c', 'reader'), 'the failover has killed the reader');
+	ok(is_connected($s, 'c', 'bystander'), 'another session survives');
+	$s->primary('b');
+	return $s->write_row('c');
+}
+
+# The failover leaves the lock alone, so only the rejoin can end it.
+sub rejoin_kills {
+	my ($s) = @_;
+	$s->begin(semi_sync => 1, RejoinForSemiSync => \1);
+	$s->client('set-cluster-policy', '-i', $s->addr('a'), '-k', 'FailoverKillsBlockingSessions=false');
+	open_session($s, 'c', 'reader', $REPORT);
+	$s->sql('a', $ALTER);
+	$s->soon('the lock is reported', sub { grep { $_->{Code} eq 'sql-thread-locked' } conditions($s) });
+	$s->topology->kill('a');
+	$s->soon('a replica is promoted', sub { $s->api('audit-recovery')->[0]{IsSuccessful} });
+	$s->client('set-cluster-policy', '-i', $s->addr('b'), '-k', 'FailoverKillsBlockingSessions=true');
+	$s->soon('the reader is killed', sub { !is_connected($s, 'c', 'reader') });
+	$s->primary('b');
+	return $s->write_row('c');
+}
+
 # The applier runs the trigger, because the statement is logged as such.
 sub add_trigger {
 	my ($s) = @_;
@@ -170,5 +206,7 @@ Scenario->run(
 	'mysql 8.0: performance_schema names the holder of a row' => with(grant => [qw(metadata_locks threads data_lock_waits)],
 	    lock => "$REPORT FOR SHARE", write => $UPDATES, bystander => "$OTHER_REPORT FOR SHARE"),
 	'mariadb: writes do not depend on the replica' => \&writes_do_not_depend,
+	'a pending STOP REPLICA' => \&pending_stop,
+	'mariadb: a rejoin that commits wait for' => \&rejoin_kills,
 	'mariadb: switched off' => \&switched_off,
 );

@@ -212,6 +212,7 @@ struct lane {
 		mono_t since;	  /* the applier has made no progress */
 		unsigned rounds;  /* of KILLs */
 		mono_t killed_at; /* the last round */
+		lane_fn *after_pending_stop; /* see unblock_pending_stop() */
 		lane_fn *then;
 	} unblock;
 
@@ -495,6 +496,8 @@ bool clients_is_queued_write(const struct rows *session);
 bool unblock_is_allowed(struct lane *l);
 /* Continues in "then" with or without success. since: its last known progress. */
 void unblock_sql_thread(struct lane *l, mono_t since, lane_fn *then);
+/* Lets an earlier STOP end, if it would block a failover's stop of the receiver. */
+void unblock_pending_stop(struct lane *l, lane_fn *then);
 /* Continues in "then" unless the applier keeps waiting for a lock; else fails. */
 void unblock_before_stop(struct lane *l, lane_fn *then);
 

@@ -517,8 +517,8 @@ kill_disk_wait(struct lane *l)
 	list_send_unkept(l, on_disk_wait_killed);
 }
 
-void
-begin_stop_receiver(struct lane *l)
+static void
+prepare_receiver_stop(struct lane *l)
 {
 	const struct instance *in = in_of(l);
 
@@ -547,6 +547,12 @@ begin_stop_receiver(struct lane *l)
 	}
 	l->deadline = mono_add(l->deadline, GIVES_UP);
 	look_often_until(l, seen_given_up, stop_receiver);
+}
+
+void
+begin_stop_receiver(struct lane *l)
+{
+	unblock_pending_stop(l, prepare_receiver_stop);
 }
 
 void

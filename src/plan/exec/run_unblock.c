@@ -6,7 +6,8 @@
  * writes depend: the candidate, the replica from which it fetches, or a
  * semi-sync replica that its commits would wait for. If the server does not
  * name the lock holder, the most likely sessions are killed first, in growing
- * groups, until the applier continues.
+ * groups, until the applier continues. A rejoin or relocation does the same
+ * while commits wait for a semi-sync replica.
  *
  * No other blocked applier is stopped. That STOP would wait for the lock even
  * after its connection is closed, and so would the statements of a failover.
@@ -15,15 +16,20 @@
 
 #include <inttypes.h>
 
+#include "analysis/primary_alert.h"
 #include "mysql/applier_blockers.h"
 #include "plan/exec/run_impl.h"
+#include "plan/make.h"
 #include "plan/rules/applier_lock.h"
+#include "plan/rules/durability.h"
 #include "plan/rules/reach.h"
 
 /* INNODB_TRX is refreshed only if it has not been read for 0.1 s. */
 #define CHECK_INTERVAL DUR_MS(200)
 /* For killed sessions to release their locks, before others are suspected. */
 #define RELEASE_WAIT DUR_S(2)
+/* Added to a short step, so that the KILLs do not use up its time. */
+#define PENDING_STOP_LIMIT DUR_S(10)
 /* The group doubles every second round, which covers thousands of sessions. */
 enum { ROUNDS_MAX = 24 };
 
@@ -82,8 +88,15 @@ on_blockers_listed(struct lane *l)
 	    applier_blockers_read(l->reply->rows, &l->arena);
 	dur_t waited = mono_sub(l->run->now, l->unblock.since);
 
-	if (found.state[0] == '\0' || found.n == 0 ||
-	    l->unblock.rounds >= ROUNDS_MAX)
+	/* The pending STOP is about to end, and to change the threads. */
+	if (l->unblock.after_pending_stop != NULL && l->unblock.rounds > 0 &&
+	    found.state[0] == '\0' && found.stop_is_pending &&
+	    lane_left(l).us > MAKE_HASTE.us)
+		check_again(l);
+	else if (found.state[0] == '\0' || found.n == 0 ||
+		 (l->unblock.after_pending_stop != NULL &&
+		     !found.stop_is_pending) ||
+		 l->unblock.rounds >= ROUNDS_MAX)
 		l->unblock.then(l);
 	else if (waited.us < DUR_S(APPLIER_LOCK_MIN_S).us ||
 		 awaits_release(l, &found))
@@ -118,11 +131,26 @@ check_dependency(struct lane *l)
 {
 	struct plan *p = l->run->plan;
 
-	if (l->track == 0)
+	if (l->track == 0 || l->unblock.after_pending_stop != NULL)
 		list_blockers(l);
 	else
 		lane_look(l, plan_server(p, l->run->world, p->chosen),
 		    on_candidate_probed);
+}
+
+/* Whether the plan moves this semi-sync replica to a primary that lacks one. */
+static bool
+attaches_needed_replica(const struct lane *l, const struct instance *in)
+{
+	const struct run *r = l->run;
+	const struct member *primary = world_find(r->world, r->request.target);
+
+	return primary != NULL && !primary->in->read_only &&
+	       key_eq(in->key, r->request.server) &&
+	       !key_eq(in->source_key, primary->in->key) &&
+	       in->semi_sync_replica_enabled &&
+	       (alert_commits_blocked(primary->in) ||
+		   alert_commit_is_stuck(primary));
 }
 
 bool
@@ -131,8 +159,11 @@ unblock_is_allowed(struct lane *l)
 	const struct instance *in = run_in(l->run, l->server);
 	const struct plan *p = l->run->plan;
 
-	if (l->state != LANE_STEP || !plan_has_flag(p->op, PLAN_FAILOVER) ||
-	    key_is_none(p->chosen) || l->run->world->policy->keep_blockers)
+	if (l->state != LANE_STEP || l->run->world->policy->keep_blockers)
+		return false;
+	if (plan_has_flag(p->op, PLAN_FAILOVER)
+		? key_is_none(p->chosen)
+		: !attaches_needed_replica(l, in))
 		return false;
 	/* It was stopped, as for a backup, and writes do not depend on it. */
 	if (p->has_fallback && key_eq(in->key, p->chosen))
@@ -147,6 +178,80 @@ unblock_sql_thread(struct lane *l, mono_t since, lane_fn *then)
 {
 	l->unblock = (struct unblock){ .since = since, .then = then };
 	check_dependency(l);
+}
+
+/* ---- behind the STOP of another client ---- */
+
+/* Only the polls show row locks and the state of parallel workers. */
+static bool
+was_blocked(const struct plan_server *s)
+{
+	return s->known != NULL && s->known->in->sql_lock_wait[0] != '\0';
+}
+
+/*
+ * No candidate is chosen yet. Writes depend on this replica unless the others
+ * supply both a candidate and its acknowledgements.
+ */
+static bool
+is_needed_by_failover(struct lane *l)
+{
+	const struct plan *p = l->run->plan;
+	const struct instance *in = run_in(l->run, l->server);
+	const struct member *old = world_find(l->run->world, in->source_key);
+	uint64_t acks, others = 0;
+
+	if (old == NULL || (instance_is_replica(old->in) && old->in->read_only))
+		return false;
+	acks =
+	    in->semi_sync_replica_enabled ? server_durability(old->in).acks : 0;
+	for (size_t i = 0; i < p->servers; i++) {
+		const struct member *r = p->server[i].known;
+
+		others += i != l->server && r != NULL &&
+			  world_is_fresh(l->run->world, r) &&
+			  key_eq(r->in->source_key, in->source_key) &&
+			  !was_blocked(&p->server[i]) &&
+			  (acks == 0 || r->in->semi_sync_replica_enabled);
+	}
+	return others <= acks;
+}
+
+static void
+resume_step(struct lane *l)
+{
+	if (lane_left(l).us > MAKE_HASTE.us)
+		l->deadline = mono_add(l->run->now, MAKE_HASTE);
+	l->unblock.after_pending_stop(l);
+}
+
+/* The earlier STOP has changed the state of the threads. */
+static void
+on_pending_stop_released(struct lane *l)
+{
+	if (l->unblock.rounds > 0)
+		lane_look(l, l->server, resume_step);
+	else
+		resume_step(l);
+}
+
+void
+unblock_pending_stop(struct lane *l, lane_fn *then)
+{
+	const struct plan *p = l->run->plan;
+
+	if (!p->leaves_source || !plan_has_flag(p->op, PLAN_FAILOVER) ||
+	    l->run->world->policy->keep_blockers ||
+	    run_in(l->run, l->server)->io_waits_for_disk ||
+	    !was_blocked(&p->server[l->server]) || !is_needed_by_failover(l)) {
+		then(l);
+		return;
+	}
+	l->deadline = mono_add(l->deadline, PENDING_STOP_LIMIT);
+	l->unblock = (struct unblock){ .since = l->run->now,
+		.after_pending_stop = then,
+		.then = on_pending_stop_released };
+	list_blockers(l);
 }
 
 /* ---- before a STOP ---- */
