@@ -421,6 +421,7 @@ cmp_ok(scalar @command, '>=', 105, 'all commands are listed');
 my %tested = map { (split / /, $_->[0])[0] => 1 } @row;
 $tested{$_} = 1 for qw(help which-api raft-elect-leader);    # below
 $tested{$_} = 1 for qw(diagnostics promotion-bans tokens revoke-token);    # daemon.t, group/roles.t
+$tested{$_} = 1 for qw(nodes saved-transactions);    # short.t
 $tested{$_} = 1 for qw(incidents event-log test-webhooks);    # group/events.t
 $tested{$_} = 1 for qw(evacuate evacuation cancel-evacuation end-evacuation);    # web/evacuation.t
 is_deeply([ grep { !$tested{$_} } @command ], [], 'each is tested');

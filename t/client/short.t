@@ -5,7 +5,9 @@
 # confirmation, status, help, completion, and waiting for a leader.
 use strict;
 use warnings;
+use Digest::SHA qw(sha256_hex);
 use File::Find qw(find);
+use File::Temp;
 use IO::Select;
 use IO::Socket::INET;
 use JSON::PP ();
@@ -251,6 +253,58 @@ subtest 'jobs' => sub {
 	    'a pending cancellation and an error are shown before the job ends');
 	is(scalar @{ client("$_ -y", rebuild => done(\%job))->{paths} }, 1, "$_ does not")
 	    for 'rebuild db1 --detach', '-c rebuild -i db1';
+};
+
+subtest 'tables at a terminal' => sub {
+	my $db = sub { return { Hostname => shift, Port => 3306 } };
+	my %recovery = (Id => 4, RecoveryStartTimestamp => 'T1', RecoveryEndTimestamp => 'T2', IsSuccessful => \1,
+	    SuccessorKey => $db->('db2'), AnalysisEntry => { Analysis => 'DeadMaster', AnalyzedInstanceKey => $db->('db1') });
+	for (
+		[ 'recoveries', \%recovery, 'Id +Start +Cause +Server +Successor\s+4 +T1 +DeadMaster +db1:3306 +db2:3306' ],
+		[ 'tokens', { Name => 'ann', Role => 'admin', Clusters => [], Created => 'T1', CreatedBy => 'bob' },
+		    'Name +Role +Clusters +Created +Creator +Expiry\s+ann +admin +all +T1 +bob +never' ],
+		[ 'promotion-bans', { Key => $db->('db3'), Until => q{}, Owner => 'ann', Reason => 'old' },
+		    'Server +Until +Owner +Reason\s+db3:3306 +- +ann +old' ],
+		[ 'jobs', { Created => 'T1', Ended => q{}, Summary => 'Job 7 runs' }, 'Created +Ended +Job\s+T1 +- +Job 7 runs' ],
+	) {
+		my ($command, $row, $table) = @{$_};
+		like(on_terminal('n', $command, q{*} => [ 200, [$row] ])->{text}, qr/^$table\s+\z/m, "$command has headings");
+	}
+	like(on_terminal('n', '-c recoveries', q{*} => [ 200, [ \%recovery ] ])->{text}, qr/\A(?:n\s+)?4 T1 DeadMaster db1:3306 db2:3306\s+\z/,
+	    'but not with -c');
+	my %promoted = (%shop, 'cluster-status' => [ 200, { %{ status('ok') }, Primary => 'db2:3306' } ]);
+	like(on_terminal('n', 'switchover -y', %promoted)->{text}, qr/Promoted db2:3306\s+Server +Role +State +Source\s+db1:3306/,
+	    'a switchover ends with the topology');
+	is(client('switchover -y', %promoted)->{text}, "Promoted db2:3306\n", 'but not in a pipe');
+	is(client('recover db1 -y', %promoted)->{text}, "done\nPromoted db2:3306\n", 'recover names the new primary');
+	is(client('recover db3 -y', %shop)->{text}, "done\n", 'but no other successor');
+};
+
+subtest 'several nodes' => sub {
+	my $directory = File::Temp->newdir;
+	my $nodes = "-U '$url $url/api/second'";
+	my $in_directory = sub { my ($line, @responses) = @_; return shell(qq{cd $directory; HOSTNAME=o2 bash "\$CLIENT" $nodes $line}, @responses) };
+	my %job = (job => [ 200, { Saved => { Sha256 => sha256_hex("a\0b"), Nodes => ['o2'] } } ],
+	    'saved-transactions' => [ 500, { Code => 'ERROR', Message => 'no copy' } ]);
+	like($in_directory->('saved-transactions 7', %job, second => [ 200, 'a' ])->{text}, qr/are on o2.*no copy.*incomplete/,
+	    'a download with another checksum is refused');
+	is_deeply([ glob "$directory/*" ], [], 'and leaves no file');
+	is($in_directory->('saved-transactions 7', %job, second => [ 200, "a\0b" ])->{exit}, 0, 'the node with a copy is found');
+	is(shell("stat -c '%s %a' $directory/job-7.binlog")->{text}, "3 600\n", 'and the file is private');
+	like($in_directory->('saved-transactions 7', %job)->{text}, qr/job-7.binlog exists/, 'it is not overwritten');
+	like($in_directory->('saved-transactions 8', job => [ 200, { Saved => undef } ])->{text}, qr/Job 8 has no saved/, 'a job without a file');
+
+	my %health = (health => done({ Hostname => 'o1' }), second => done({ Hostname => 'o2' }));
+	like($in_directory->('restore job-7.binlog -y', %health)->{paths}[-1], qr{^second/api/restore[?]file=%2F.*%2Fjob-7},
+	    'a local backup is restored by the node on this host');
+	is($in_directory->('restore /absent -y', %health)->{paths}[-1], 'restore?file=%2Fabsent', 'and any other by the leader');
+
+	like(client('nodes', health => done({ RaftAdvertise => 'o2:1' }), 'raft-status' => [ 200, { Leader => 'o1:1',
+	    Members => [ { Address => 'o1:1', URI => 'http://o1', Connected => \1, LogIndex => 9 } ] } ])->{text},
+	    qr/Node +Role.*\n +o1:1 +leader +yes/, 'nodes lists a raft group');
+	is(client('nodes', health => done({ RaftAdvertise => q{}, ActiveNode => { Token => 'b' }, AvailableNodes =>
+	    [ map { { Hostname => $_, Token => $_, AppVersion => '4.4.0', FirstSeenActive => 'T1' } } qw(a b) ] }))->{text},
+	    "Node  Role     Version  Started\na     standby  4.4.0    T1\nb     active   4.4.0    T1\n", 'and the nodes of a shared backend');
 };
 
 subtest 'elections and foreign responses' => sub {
