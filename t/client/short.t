@@ -99,7 +99,12 @@ TEXT
 		local $stopped->{Command} = 'orchestrator-client -c ack-cluster-recoveries -i db1:3306 -r REASON';
 		like(on_terminal('n', 'status shop', %warning)->{text}, qr/Run: orchestrator-client ack db1:3306 -r REASON/,
 		    'a terminal gets the short form');
-		like(client('status shop', %warning)->{text}, qr/Run: \Q$stopped->{Command}/, 'and a script the form with -c');
+		like(client('status shop', %warning)->{text}, qr/Run: orchestrator-client ack db1:3306/, 'and so does a pipe');
+		is($json->decode(client('status shop --json', %warning)->{text})->[0]{Conditions}[0]{Command}, $stopped->{Command},
+		    'JSON keeps the form with -c');
+		my %history = (incidents => [ 200, ["Run: $stopped->{Command}"] ]);
+		like(on_terminal('n', 'history shop', %history)->{text}, qr/Run: orchestrator-client ack db1:3306/, 'the history has the short form');
+		like(on_terminal('n', '-c incidents', %history)->{text}, qr/Run: \Q$stopped->{Command}/, 'but not with -c');
 		local $stopped->{LastResort} = \1;
 		like(client('status shop', %warning)->{text}, qr/Last resort: orchestrator-client/, 'a risky command has its own label');
 	}
@@ -339,6 +344,7 @@ subtest 'help' => sub {
 	is($accepted->{text}, q{}, 'which is accepted');
 	is(client('-c relocate -h')->{text}, client('help relocate')->{text}, '-h with a command');
 	unlike(client('help rebuild')->{text}, qr/[\s[]-d\b/, 'the donor is always called --from');
+	like(client('help')->{text}, qr/^  recover .*\n  failover /m, 'the everyday help has recover before failover');
 	like(client('help recovery')->{text}, qr/\AFailover and switchover:\n  recover /, 'a topic');
 	my ($version) = shell("cat $top/configure.ac")->{text} =~ /AC_INIT\(\[orchestrator\], \[(.*?)\]/;
 	is(client('--version')->{text}, "$version\n", '--version');

@@ -193,7 +193,7 @@ sub run_last_resort {
 	my ($c) = @_;
 	my ($command) = Topology::wait_for('a last resort',
 	    sub { ($c->daemon->client('status') =~ /Last resort: orchestrator-client (.*)/)[0] });
-	return note("$command: ", $c->daemon->client(split q{ }, $command));
+	return note("$command: ", $c->daemon->client(split(q{ }, $command), '--yes'));
 }
 
 sub rebuild_as_advised {
@@ -202,7 +202,7 @@ sub rebuild_as_advised {
 	Topology::wait_for('a writable server', sub { grep { !$t->sql($_, 'SELECT @@read_only') } qw(a b c) });
 	$c->supervise;
 	$c->daemon->settle;
-	my @servers = $c->daemon->client('status') =~ /Replace its data: orchestrator-client -c rebuild -i (\S+)/g;
+	my @servers = $c->daemon->client('status') =~ /Replace its data: orchestrator-client rebuild (\S+)/g;
 	ok(scalar @servers, "the status advises a rebuild of @servers");
 	run_last_resort($c) if @servers == 2;    # no replica is left to acknowledge commits
 	$c->await_rows;

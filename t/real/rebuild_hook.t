@@ -182,7 +182,7 @@ subtest 'a server that does not start' => sub {
 	$t->start('c');
 	$t->sql('c', 'SET sql_log_bin = 0; GRANT ALL ON *.* TO orchestrator');
 	ok(Topology::wait_for('the advice', sub {
-		$j->daemon->client('status') =~ /loss of its data directory.*\n.*-c rebuild -i/
+		$j->daemon->client('status') =~ /loss of its data directory.*\n.*orchestrator-client rebuild /
 	}), 'the status recommends rebuild for the empty server');
 	is($j->await($j->request('rebuild/{c}'))->{State}, 'succeeded', 'which succeeds');
 };

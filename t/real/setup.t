@@ -156,7 +156,7 @@ my $unlock = $flavour eq 'mysql' ? 'SET GLOBAL super_read_only = 0; ' : q{};
 Topology::wait_for('the table', sub { eval { $t->sql('b', "${unlock}INSERT INTO shop.t VALUES (1)"); 1 } });
 $t->sql('a', 'INSERT INTO shop.t VALUES (1)');
 ok(eval { Topology::wait_for('the advice', sub {
-	($status = $daemon->client('status')) =~ /stopped SQL thread.*\n +Fix: .*-c rebuild -i \Q${\ $t->addr('b') }/;
+	($status = $daemon->client('status')) =~ /stopped SQL thread.*\n +Fix: .*orchestrator-client rebuild \Q${\ $t->addr('b') }/;
 }, 30) }, 'the status recommends a rebuild for a replica that a write has broken') or diag($status);
 unlike($status, qr/No failover is possible|force-master-takeover.*\n +Fix: (?!The primary is running)/,
     'and no forced failover while the primary runs');
