@@ -66,6 +66,8 @@ sub test_errant_replica {
 	    'they were read with server id 0, so that raft nodes do not disconnect each other')
 	    if $flavour eq 'mariadb';
 	is(sha256_hex($j->saved_file($id)), $job->{Saved}{Sha256}, 'and its checksum');
+	my $copy = $j->daemon->dir . '/copy.binlog';
+	like($j->daemon->client('saved-transactions', $id, '--output', $copy), qr/\AWrote/, 'the client downloads it');
 	ok(!$job->{Saved}{Unacknowledged}, 'it will not expire');
 	like($job->{Summary}, qr/Saved transactions: ${\ scalar @errant} /, 'the summary names the file');
 	my ($file) = glob $j->daemon->dir . '/saved-transactions/*';
