@@ -63,6 +63,23 @@ sub fails_in_switchover {
 	return is($s->writable, 'b', 'only b is writable');
 }
 
+# The remaining steps must neither need the former primary, nor blame another server for it.
+sub hangs_after_read_only {
+	my ($s) = @_;
+	$s->begin(semi_sync => 1, DurabilityPolicy => 'wait');
+	$s->soon('the verdict is yes', sub { $s->verdict->{FailsOver} });
+	my $request = in_background($s, 'graceful-master-takeover-auto/{a}/{b}');
+	my $deadline = time + $PROMPT;
+	1 until is_writable($s, 'b') || time > $deadline;
+	$s->topology->freeze('a');
+	waitpid $request, 0;
+	my $errors = $s->named(join "\n", @{ $s->api('audit-recovery')->[0]{AllErrors} // [] });
+	unlike($errors, qr/\b[bc]: cannot read the server status/, 'no healthy server is blamed');
+	$s->primary('b');
+	$s->write_row('c');
+	return $s->topology->thaw('a');
+}
+
 sub fenced_despite_dump {
 	my ($s) = @_;
 	$s->begin(semi_sync => 1, LowerSemiSyncWaitCount => \1, FailoverKillsBlockingSessions => \0);
@@ -109,6 +126,7 @@ sub wait_is_printed {
 Scenario->run(
 	'the primary crashes in a switchover' => sub { fails_in_switchover(@_, 'kill') },
 	'the primary hangs in a switchover' => sub { fails_in_switchover(@_, 'freeze') },
+	'the former primary hangs after the promotion' => \&hangs_after_read_only,
 	'a dump does not delay the fence' => \&fenced_despite_dump,
 	'stop-replica on a locked SQL thread' => sub { stop_is_refused(@_, 'stop-replica') },
 	'mariadb: reset-replica on a locked SQL thread' => sub { stop_is_refused(@_, 'reset-replica') },

@@ -156,6 +156,7 @@ answer_late(struct lane *l, unsigned server, lane_fn *then)
 	static const struct run_reply late = { .code = ERR_TIMEOUT,
 		.error = "the step timed out" };
 
+	l->order.server = server;
 	l->reply = lane_gives_up(l, server) ? &run_no_response : &late;
 	then(l);
 	l->reply = NULL;

@@ -648,6 +648,16 @@ is_fresh(const struct run *r, unsigned server)
 
 static void look_next(struct lane *l);
 
+/* To stop a replica, the name of its silent source is enough. */
+static bool
+needs_only_name(const struct lane *l, unsigned server)
+{
+	const struct step *s = lane_step(l);
+
+	return s->verb == DO_STOP && server == s->to &&
+	    lane_gives_up(l, server);
+}
+
 static void
 on_looked(struct lane *l)
 {
@@ -671,7 +681,7 @@ on_looked(struct lane *l)
 	if (l->reply->code != ERR_NONE && server == s->server &&
 	    ((s->needs & gone) != 0 || s->verb == DO_FENCE || optional)) {
 		l->unseen = true;
-	} else if (l->reply->code != ERR_NONE) {
+	} else if (l->reply->code != ERR_NONE && !needs_only_name(l, server)) {
 		l->server = server;
 		lane_fail(l, l->reply->code, "cannot read the server status: %s",
 		    l->reply->error != NULL ? l->reply->error :
