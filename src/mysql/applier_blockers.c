@@ -95,6 +95,8 @@ struct applier {
 	size_t waiters;
 	bool works;    /* a parallel worker, which may be the holder, is busy */
 	bool pausable; /* it has MariaDB's workers; see pauses_workers() */
+	const char *ddl;
+	uint64_t altering_thread;
 };
 
 static bool
@@ -128,6 +130,22 @@ is_stopping_replica(const struct rows *r)
 	       strncasecmp(rows_text(r, "INFO"), "STOP ", 5) == 0;
 }
 
+/* With any engine, these change one table completely or not at all. */
+static bool
+alters_one_table(const struct rows *r)
+{
+	static const char *const verbs[] = { "ALTER TABLE ", "CREATE INDEX ",
+		"CREATE UNIQUE INDEX " };
+
+	for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++)
+		if (strncasecmp(
+			rows_text(r, "INFO"), verbs[i], strlen(verbs[i])) == 0)
+			return !contains(r, "STATE", "commit") &&
+			       !contains(r, "STATE", "rename") &&
+			       !contains(r, "INFO", "PARTITION");
+	return false;
+}
+
 static struct applier
 read_applier(struct rows *r, struct arena *a)
 {
@@ -157,6 +175,11 @@ read_applier(struct rows *r, struct arena *a)
 		} else if (!contains(r, "STATE", "wait")) {
 			applier.works |= number(r, "is_ddl") != 0 ||
 					 contains(r, "trx_state", "RUNNING");
+			if (number(r, "is_ddl") != 0)
+				applier.ddl = rows_get(r, "INFO");
+			if (alters_one_table(r))
+				applier.altering_thread =
+				    (uint64_t)number(r, "session_id");
 		}
 	}
 	if (paused && applier.pausable && applier.lock_wait[0] == '\0')
@@ -262,6 +285,8 @@ applier_blockers_read(struct bin reply, struct arena *a)
 		return found;
 	found.at = arena_alloc(a, (r.rows_left + 1) * sizeof *found.at);
 	applier = read_applier(&r, a);
+	found.ddl = applier.ddl;
+	found.altering_thread = applier.pausable ? 0 : applier.altering_thread;
 	lock_tables = (struct bin){ r.cur.p, (size_t)(r.cur.end - r.cur.p) };
 
 	rows_find_result(&r, reply, "session_id");

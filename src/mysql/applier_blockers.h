@@ -37,6 +37,9 @@ struct applier_blockers {
 	struct applier_blocker *at; /* the most likely one first */
 	size_t n;
 	bool stop_is_pending; /* a STOP REPLICA waits, and blocks any other */
+	const char *ddl;      /* that the applier is executing; or NULL */
+	/* The only applier thread, if a KILL would roll its DDL back; or 0. */
+	uint64_t altering_thread;
 };
 
 /* A batch whose last statements may be denied. Its reply is usable anyway. */

@@ -393,19 +393,25 @@ review_plugin(struct review *v, const struct member *m)
 struct ack_delay {
 	struct key server;
 	dur_t wait;
+	bool busy; /* it must first end a transaction of unknown length */
 };
 
-/* Keeps the list sorted by the wait. */
+/* Keeps the list sorted by the wait, with busy replicas last. */
 static void
 add_ack_delay(const struct review *v, struct ack_delay *list, uint64_t *n,
     const struct member *m, dur_t repair)
 {
 	dur_t wait = DUR_US(repair.us + estimate_fetch(v->f, v->c, m).us);
+	bool busy = m->health.backlog.stalled && !m->in->using_oracle_gtid &&
+		    !applier_is_locked(m->in);
 	uint64_t i = (*n)++;
 
-	for (; i > 0 && list[i - 1].wait.us > wait.us; i--)
+	for (; i > 0 &&
+	       (list[i - 1].busy != busy ? list[i - 1].busy
+					 : list[i - 1].wait.us > wait.us);
+	     i--)
 		list[i] = list[i - 1];
-	list[i] = (struct ack_delay){ m->in->key, wait };
+	list[i] = (struct ack_delay){ m->in->key, wait, busy };
 }
 
 /*
@@ -473,8 +479,9 @@ review_commits(struct review *v, const struct member *successor)
 		if (would_rejoin(v, v->whole->at[i], successor))
 			add_ack_delay(
 			    v, delay, &acks, v->whole->at[i], DUR_ZERO);
-	for (size_t i = 0; i < v->c->members &&
-			   (acks < needed || delay[needed - 1].wait.us > 0);
+	for (size_t i = 0;
+	     i < v->c->members && (acks < needed || delay[needed - 1].busy ||
+				      delay[needed - 1].wait.us > 0);
 	     i++) {
 		const struct member *m = v->c->member[i];
 		enum ack_outlook outlook =
@@ -507,6 +514,14 @@ review_commits(struct review *v, const struct member *successor)
 		if (!managed && (uint64_t)last.wait.us / 1000 > timeout_ms)
 			last.wait = DUR_MS(timeout_ms);
 		estimate_add_wait(f, last.server, last.wait);
+		if (last.busy)
+			forecast_add(f, CONCERN_SLOW_FAILOVER, last.server,
+			    "is applying a long transaction. After a failover, "
+			    "commits may wait for this replica until the "
+			    "running statement ends",
+			    "")
+			    ->fix = "Wait for the transaction, or add a "
+				    "semi-sync replica";
 		return;
 	}
 	if (managed ? v->w->policy->durability.mode != DURABILITY_WAIT

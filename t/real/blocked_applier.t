@@ -6,6 +6,7 @@
 use strict;
 use warnings;
 use lib "$ENV{top_srcdir}/t/lib";
+use POSIX ();
 use Scenario;
 use Test::More;
 
@@ -155,6 +156,35 @@ sub rejoin_kills {
 	return $s->write_row('c');
 }
 
+# Only c has the rows that make the ALTER TABLE slow.
+sub long_alter {
+	my ($s) = @_;
+	$s->begin(semi_sync => 1);
+	$s->sql('c', 'STOP SLAVE; SET GLOBAL slave_parallel_threads = 0; START SLAVE');
+	$s->sql('a', 'CREATE OR REPLACE TABLE shop.big (id INT PRIMARY KEY)');
+	$s->write_row(qw(b c));
+	$s->sql('c', 'SET sql_log_bin = 0; INSERT INTO shop.big SELECT seq FROM shop.seq_1_to_50000');
+	$s->sql('a', 'ALTER TABLE shop.big ADD digest CHAR(32) AS (MD5(REPEAT(id, 500000))) STORED');
+	$s->soon('the verdict warns', sub { grep { $_->{Code} eq 'slow-failover' } conditions($s) });
+	my $stop = fork // die "fork: $!\n";
+	if (!$stop) {
+		$s->daemon->get($s->fill('/api/stop-replica/{c}'));
+		POSIX::_exit(0);
+	}
+	$s->await_probes(2);
+	$s->topology->kill('a');
+	$s->soon('a replica is promoted', sub { $s->api('audit-recovery')->[0]{IsSuccessful} });
+	waitpid $stop, 0;
+	ok($s->variable('b', 'source_side'), 'with semi-sync');
+	$s->sql('b', q{INSERT INTO shop.orders VALUES (-1, 'acknowledged')});
+	my $applier = q{SELECT ID FROM information_schema.processlist WHERE INFO LIKE 'ALTER TABLE shop.big%'};
+	$s->soon('a commit returns while c repeats the ALTER TABLE', sub { scalar $s->sql('c', $applier) });
+	$s->sql('c', 'KILL ' . $s->sql('c', $applier));
+	$s->sql('c', 'STOP SLAVE; SET sql_log_bin = 0; TRUNCATE shop.big; START SLAVE');
+	$s->primary('b');
+	return $s->write_row('c');
+}
+
 # The applier runs the trigger, because the statement is logged as such.
 sub add_trigger {
 	my ($s) = @_;
@@ -208,5 +238,6 @@ Scenario->run(
 	'mariadb: writes do not depend on the replica' => \&writes_do_not_depend,
 	'a pending STOP REPLICA' => \&pending_stop,
 	'mariadb: a rejoin that commits wait for' => \&rejoin_kills,
+	'mariadb: a long ALTER TABLE' => \&long_alter,
 	'mariadb: switched off' => \&switched_off,
 );

@@ -212,6 +212,7 @@ struct lane {
 		mono_t since;	  /* the applier has made no progress */
 		unsigned rounds;  /* of KILLs */
 		mono_t killed_at; /* the last round */
+		const char *ddl;  /* that a STOP waits for */
 		lane_fn *after_pending_stop; /* see unblock_pending_stop() */
 		lane_fn *then;
 	} unblock;

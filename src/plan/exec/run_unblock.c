@@ -9,12 +9,16 @@
  * groups, until the applier continues. A rejoin or relocation does the same
  * while commits wait for a semi-sync replica.
  *
+ * A MariaDB replica acknowledges only after its applier has stopped. A long
+ * ALTER TABLE is therefore killed, and fetched again from the new primary.
+ *
  * No other blocked applier is stopped. That STOP would wait for the lock even
  * after its connection is closed, and so would the statements of a failover.
  */
 #include "config.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "analysis/primary_alert.h"
 #include "mysql/applier_blockers.h"
@@ -81,6 +85,32 @@ awaits_release(const struct lane *l, const struct applier_blockers *found)
 	return false;
 }
 
+/* The next step discards the relay log, so the new source has the statement. */
+static bool
+may_kill_alter(const struct lane *l)
+{
+	const struct instance *in = run_in(l->run, l->server);
+	const struct plan *p = l->run->plan;
+
+	return l->track != 0 && in->using_mariadb_gtid && in->channels <= 1 &&
+	       lane_step(l)->verb == DO_STOP && l->step + 1 < p->steps &&
+	       p->step[l->step + 1].verb == DO_CHANGE_SOURCE;
+}
+
+static void
+kill_alter(struct lane *l, uint64_t thread)
+{
+	run_note(l->run,
+	    "Killing the SQL thread of %s, because commits wait for this "
+	    "replica. Its ALTER TABLE is rolled back, and starts again",
+	    run_name(l->run, l->server));
+	run_note_threads(l, l->server);
+	list_begin(l);
+	list_add(l, arena_printf(&l->arena, "KILL %" PRIu64, thread));
+	list_mark_optional(l);
+	list_send_unkept(l, l->unblock.then);
+}
+
 static void
 on_blockers_listed(struct lane *l)
 {
@@ -93,10 +123,15 @@ on_blockers_listed(struct lane *l)
 	    found.state[0] == '\0' && found.stop_is_pending &&
 	    lane_left(l).us > MAKE_HASTE.us)
 		check_again(l);
-	else if (found.state[0] == '\0' || found.n == 0 ||
-		 (l->unblock.after_pending_stop != NULL &&
-		     !found.stop_is_pending) ||
-		 l->unblock.rounds >= ROUNDS_MAX)
+	else if (found.altering_thread != 0 && may_kill_alter(l)) {
+		if (waited.us < DUR_S(APPLIER_LOCK_MIN_S).us)
+			check_again(l);
+		else
+			kill_alter(l, found.altering_thread);
+	} else if (found.state[0] == '\0' || found.n == 0 ||
+		   (l->unblock.after_pending_stop != NULL &&
+		       !found.stop_is_pending) ||
+		   l->unblock.rounds >= ROUNDS_MAX)
 		l->unblock.then(l);
 	else if (waited.us < DUR_S(APPLIER_LOCK_MIN_S).us ||
 		 awaits_release(l, &found))
@@ -278,6 +313,29 @@ refuse_stop(struct lane *l, const struct applier_blockers *found)
 	    b->evidence == BLOCKER_HOLDS_LOCK ? "holds" : "probably holds");
 }
 
+/* A STOP behind DDL would block a failover too, so it is sent afterwards. */
+static void
+await_ddl(struct lane *l)
+{
+	if (!l->run->cancelled && lane_left(l).us > RUN_HASTE.us)
+		lane_pause(l, CHECK_INTERVAL, check_lock);
+	else
+		lane_fail(l, ERR_TIMEOUT,
+		    "cannot stop the SQL thread, which is applying a long DDL "
+		    "statement. Try again when that statement has ended");
+}
+
+/* Whether the applier still executes the DDL that the first check found. */
+static bool
+is_in_same_ddl(struct lane *l, const char *ddl)
+{
+	if (ddl == NULL)
+		return false;
+	if (l->unblock.ddl == NULL)
+		l->unblock.ddl = arena_strdup(&l->arena, ddl);
+	return strcmp(l->unblock.ddl, ddl) == 0;
+}
+
 static void
 on_lock_checked(struct lane *l)
 {
@@ -285,7 +343,10 @@ on_lock_checked(struct lane *l)
 	    applier_blockers_read(l->reply->rows, &l->arena);
 	dur_t waited = mono_sub(l->run->now, l->unblock.since);
 
-	if (found.state[0] == '\0')
+	if (l->state == LANE_STEP && !l->run->plan->leaves_source &&
+	    is_in_same_ddl(l, found.ddl))
+		await_ddl(l);
+	else if (found.state[0] == '\0')
 		l->unblock.then(l);
 	else if (waited.us < DUR_S(APPLIER_LOCK_MIN_S).us &&
 		 lane_left(l).us > 2 * CHECK_INTERVAL.us)
