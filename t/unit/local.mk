@@ -346,6 +346,13 @@ t_unit_phase_t_SOURCES = %D%/phase.c
 t_unit_phase_t_CPPFLAGS = $(RECOVERY_TEST_CPPFLAGS)
 t_unit_phase_t_LDADD = src/recovery/librecovery.a $(LIBS_TOPOLOGY)
 
+# backlog
+check_PROGRAMS += %D%/backlog.t
+TESTS += %D%/backlog.t
+t_unit_backlog_t_SOURCES = %D%/backlog.c
+t_unit_backlog_t_CPPFLAGS = $(RECOVERY_TEST_CPPFLAGS)
+t_unit_backlog_t_LDADD = $(LIBS_TOPOLOGY)
+
 # confirm
 check_PROGRAMS += %D%/confirm.t
 TESTS += %D%/confirm.t
