@@ -44,8 +44,9 @@ sub warnings_of_status {
 
 sub await_green {
 	my ($servers) = @_;
-	return Topology::wait_for("$servers servers without a warning",
-	    sub { !warnings_of_status() && @{ $j->api('cluster-status/<a>')->{Members} } == $servers });
+	my $is_green = sub { !warnings_of_status() && @{ $j->api('cluster-status/<a>')->{Members} } == $servers };
+	return if eval { Topology::wait_for("$servers servers without a warning", $is_green) };
+	die $@, client('status'), "\n", map {"$_\n"} warnings_of_status();
 }
 
 # Waits for the latest job, and checks the status of all clusters meanwhile.
