@@ -550,6 +550,36 @@ print_warnings(struct setup *s)
 
 /* ---- the command ---- */
 
+static bool
+accepts_password(const struct setup *s, const char *password)
+{
+	struct connect_outcome outcome;
+
+	connect_drop(setup_connect(
+	    s->primary->key, s->topology.user, password, &outcome));
+	return outcome.code == ERR_NONE;
+}
+
+/* -apply does not change the password of an existing account. */
+static enum err_code
+check_password_change(struct setup *s, struct err *err)
+{
+	const char *previous = setup_previous(s, CFG_mysql_topology_password);
+	const char *password = s->topology.password;
+
+	if (!s->flags->apply || s->is_new_cluster || s->primary == NULL ||
+	    previous == NULL || password == NULL ||
+	    strcmp(previous, password) == 0 || accepts_password(s, password) ||
+	    !accepts_password(s, previous))
+		return ERR_NONE;
+	return err_set(err, ERR_DENIED,
+	    "nothing was changed, because the account %s accepts the password "
+	    "in %s, but not that in $" TOPOLOGY_PASSWORD
+	    ". Unset the variable, or change the password with ALTER USER "
+	    "first",
+	    s->topology.user, s->file);
+}
+
 static enum err_code
 inspect(struct setup *s, const struct flags *f, struct err *err)
 {
@@ -582,6 +612,7 @@ inspect(struct setup *s, const struct flags *f, struct err *err)
 	if (choose_account(s, &s->topology,
 		user != NULL ? user : "orchestrator", TOPOLOGY_PASSWORD,
 		err) != ERR_NONE ||
+	    check_password_change(s, err) != ERR_NONE ||
 	    choose_replication_account(s, err) != ERR_NONE)
 		return err->code;
 	check_replication_password(s);

@@ -261,8 +261,9 @@ advise_on_certificate(struct connect_outcome *out,
 	    strstr(out->text, "certificate") != NULL)
 		snprintf(out->text + strlen(out->text),
 		    sizeof out->text - strlen(out->text),
-		    " (set %sSSLCAFile to your CA certificate, or "
-		    "%sSSLSkipVerify to skip verification)", keys, keys);
+		    " (the certificate must have this host name; set %sSSLCAFile to "
+		    "your CA certificate, or %sSSLSkipVerify to skip verification)", keys,
+		    keys);
 }
 
 /* ---- options ---- */

@@ -45,7 +45,7 @@ sub warnings_of_status {
 sub await_green {
 	my ($servers) = @_;
 	my $is_green = sub { !warnings_of_status() && @{ $j->api('cluster-status/<a>')->{Members} } == $servers };
-	return if eval { Topology::wait_for("$servers servers without a warning", $is_green) };
+	return 1 if eval { Topology::wait_for("$servers servers without a warning", $is_green) };
 	die $@, client('status'), "\n", map {"$_\n"} warnings_of_status();
 }
 

@@ -93,6 +93,11 @@ local $ENV{ORCHESTRATOR_TOPOLOGY_PASSWORD} = $password;
 like(setup('c', '-apply', '-force', '-read-only-replicas', '-file', $file), qr/\Aexit 0\n.*ready on 3 of 3/s, '-apply, through a replica');
 is(Topology::read_file("$file.old"), 'mine', '-force keeps the old file');
 like(setup('a', '-apply', '-force', '-file', $file), qr/\Aexit 0\n(?!.*is now)/s, 'and can be repeated without a change');
+{
+	local $ENV{ORCHESTRATOR_TOPOLOGY_PASSWORD} = 'mistyped';
+	like(setup('a', '-apply', '-file', $file), qr/\Aexit 1\n.*nothing was changed, because the account/s,
+	    'a wrong password does not replace a working one');
+}
 like(setup('a', '-file', $file, '-webhook', 'http://127.0.0.1:1/'), qr/\Aexit 0\n.*is now \Q$file\E.old2\n/s,
     'a change makes another copy');
 is(Topology::read_file("$file.old"), 'mine', 'without replacing the first');

@@ -119,21 +119,22 @@ test_missing(void)
 		const char *version, *has, *want;
 	} r[] = {
 		{ "5.7.44", "PROCESS,", "SUPER, RELOAD" },
-		{ "5.7.44", "RELOAD,SUPER,", "" },
-		{ "8.0.36", "", "REPLICATION_SLAVE_ADMIN, RELOAD, "
+		{ "5.7.44", "RELOAD,SUPER,", "PROCESS" },
+		{ "5.7.44", "PROCESS,RELOAD,SUPER,", "" },
+		{ "8.0.36", "PROCESS,", "REPLICATION_SLAVE_ADMIN, RELOAD, "
 		    "SYSTEM_VARIABLES_ADMIN, CONNECTION_ADMIN, SYSTEM_USER" },
-		{ "8.0.36", "SUPER,RELOAD,", "SYSTEM_USER" },
+		{ "8.0.36", "PROCESS,SUPER,RELOAD,", "SYSTEM_USER" },
 		{ "5.7.44", "ALL PRIVILEGES,", "" },
-		{ "8.4.3", "REPLICATION_SLAVE_ADMIN,RELOAD,SYSTEM_USER,"
+		{ "8.4.3", "PROCESS,REPLICATION_SLAVE_ADMIN,RELOAD,SYSTEM_USER,"
 		    "SYSTEM_VARIABLES_ADMIN,CONNECTION_ADMIN,", "" },
-		{ "10.4.1-MariaDB", "RELOAD,", "SUPER" },
-		{ "10.5.9-MariaDB", "SUPER,RELOAD,", "" },
-		{ "10.11.6-MariaDB", "SUPER,RELOAD,", "READ_ONLY ADMIN" },
-		{ "11.4.2-MariaDB", "SUPER,RELOAD,", "REPLICATION SLAVE ADMIN, "
+		{ "10.4.1-MariaDB", "PROCESS,RELOAD,", "SUPER" },
+		{ "10.5.9-MariaDB", "PROCESS,SUPER,RELOAD,", "" },
+		{ "10.11.6-MariaDB", "PROCESS,SUPER,RELOAD,", "READ_ONLY ADMIN" },
+		{ "11.4.2-MariaDB", "PROCESS,SUPER,RELOAD,", "REPLICATION SLAVE ADMIN, "
 		    "READ_ONLY ADMIN, REPLICATION MASTER ADMIN, "
 		    "CONNECTION ADMIN" },
 		/* a name that begins like another one is another one */
-		{ "5.7.44", "SUPERB,RELOAD,", "SUPER" },
+		{ "5.7.44", "PROCESS,SUPERB,RELOAD,", "SUPER" },
 	};
 
 	for (size_t i = 0; i < MEM_COUNT(r); i++) {
