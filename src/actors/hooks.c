@@ -33,7 +33,8 @@ extern char **environ;
 
 enum {
 	OUTPUT_MAX = 64 << 10,
-	TOLD_MAX = 1000, /* of it */
+	TOLD_MAX = 1000, /* of its end, for the log */
+	ERROR_OUTPUT_MAX = 350, /* likewise; with its prefix, it fits a struct err */
 };
 
 #define ASK_LIMIT DUR_S(20)
@@ -155,11 +156,11 @@ tell(struct job *j, struct ctx *ctx, enum log_level level, const char *text)
 	buf_fini(&b);
 }
 
-/* One line; control characters of a terminal are not for logs. */
+/* The last "max" bytes, as one line without control characters. */
 static void
-add_output(struct buf *b, struct bin output)
+add_output(struct buf *b, struct bin output, size_t max)
 {
-	size_t n = output.len < TOLD_MAX ? output.len : TOLD_MAX;
+	size_t n = output.len, first;
 	/* After a syntax error, bash quotes the command, which is a secret. */
 	static const char quotation[] = "\norchestrator: -c: line ";
 	const uint8_t *secret = n == 0 ? NULL :
@@ -169,15 +170,18 @@ add_output(struct buf *b, struct bin output)
 		n = (size_t)(secret - output.data);
 	while (n > 0 && output.data[n - 1] <= ' ')
 		n--;
+	first = n > max ? n - max : 0;
+	while (first < n && (output.data[first] & 0xc0) == 0x80)
+		first++; /* the rest of a UTF-8 character */
 	if (n > 0)
-		buf_str(b, ": ");
-	for (size_t i = 0; i < n; i++)
+		buf_str(b, n > max ? ": ..." : ": ");
+	for (size_t i = first; i < n; i++)
 		buf_chr(b, output.data[i] < ' ' || output.data[i] == 127 ? ' ' :
 		    (char)output.data[i]);
 }
 
 static void
-add_end(struct buf *b, const struct sys_child *ch, dur_t took)
+add_end(struct buf *b, const struct sys_child *ch, dur_t took, size_t output_max)
 {
 	double s = (double)took.us / 1e6;
 
@@ -191,7 +195,7 @@ add_end(struct buf *b, const struct sys_child *ch, dur_t took)
 	else
 		buf_printf(b, "exited with status %d after %.1f s",
 		    WEXITSTATUS(ch->status), s);
-	add_output(b, ch->output);
+	add_output(b, ch->output, output_max);
 }
 
 /* ---- one program ---- */
@@ -332,6 +336,11 @@ go_on(struct hooks *h, struct ctx *ctx, struct job *j)
 		free_job(h, j);
 		return;
 	}
+	/* It also leaves a restart that has not begun to the next leader. */
+	if (h->stopping && j->list->how == OF_JOB && j->at == 0) {
+		free_job(h, j);
+		return;
+	}
 	if (!stop && j->stopped && j->at < programs(j)->count) {
 		err_set(&j->err, ERR_CLOSED, "%s were stopped after %zu of %zu",
 		    j->list->key, j->at, programs(j)->count);
@@ -423,9 +432,9 @@ on_loose(struct hooks *h, struct ctx *ctx, const struct sys_child *ch)
 	buf_printf(&b, "%s, in the background, ", l->name);
 	if (ch->status == 0 && !ch->timed_out) {
 		buf_str(&b, "succeeded");
-		add_output(&b, ch->output);
+		add_output(&b, ch->output, TOLD_MAX);
 	} else
-		add_end(&b, ch, DUR_ZERO);
+		add_end(&b, ch, DUR_ZERO, TOLD_MAX);
 	act_log(ctx, ch->status == 0 ? LOG_INFO : LOG_WARNING, "%s",
 	    buf_text(&b));
 	buf_fini(&b);
@@ -441,6 +450,7 @@ on_child(struct hooks *h, struct ctx *ctx, const struct msg *m)
 	bool good = ch.status == 0 && !ch.timed_out;
 	struct job *j = h->jobs;
 	struct buf b;
+	dur_t took;
 
 	if (on_loose(h, ctx, &ch))
 		return;
@@ -457,10 +467,14 @@ on_child(struct hooks *h, struct ctx *ctx, const struct msg *m)
 	}
 	j->child = 0;
 	close_lifeline(j);
+	took = mono_sub(act_now(ctx), j->began);
 	buf_printf(&b, "%s %zu ", j->list->key, j->at);
-	add_end(&b, &ch, mono_sub(act_now(ctx), j->began));
+	add_end(&b, &ch, took, TOLD_MAX);
 	tell(j, ctx, good ? LOG_INFO : LOG_WARNING, buf_text(&b));
 	if (!good && j->err.code == ERR_NONE) {
+		buf_reset(&b);
+		buf_printf(&b, "%s %zu ", j->list->key, j->at);
+		add_end(&b, &ch, took, ERROR_OUTPUT_MAX);
 		err_set(&j->err, ch.timed_out ? ERR_TIMEOUT : ERR_DENIED, "%s",
 		    buf_text(&b));
 		if (!ch.timed_out && ch.status != -1 && WIFEXITED(ch.status))

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/random.h>
 #include <sys/time.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "actors/classes.h"
@@ -420,6 +421,18 @@ wait_for_hooks(struct daemon *d)
 	act_request(port_ctx(d->port), d->app.hooks, hooks_drain, HOOKS_LIMIT);
 	while (!answered && port_wait(d->port, HOOKS_LIMIT))
 		port_poll(d->port, on_written, &answered);
+}
+
+void
+daemon_finish_hooks(struct daemon *d)
+{
+	enum { STEPS_MAX = 300 };
+	const struct timespec step = { .tv_nsec = 100 * 1000 * 1000 };
+
+	wait_for_hooks(d);
+	for (unsigned i = 0;
+	     i < STEPS_MAX && jobs_have_unstored_result(port_ctx(d->port)); i++)
+		nanosleep(&step, NULL);
 }
 
 void

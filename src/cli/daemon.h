@@ -60,6 +60,12 @@ void daemon_audit(struct daemon *d, const char *type, const char *message);
 /* Wait until what was done so far is in the store; IO and such when it is not. */
 enum err_code daemon_sync(struct daemon *d, struct err *err);
 
+/*
+ * Waits until the running hooks have ended and their results are stored, so that
+ * the next leader repeats none. No job starts another hook afterwards.
+ */
+void daemon_finish_hooks(struct daemon *d);
+
 /* End all threads. */
 void daemon_stop(struct daemon *d);
 void daemon_free(struct daemon *d);

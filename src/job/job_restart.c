@@ -674,6 +674,7 @@ job_step_drain(struct turn *t)
 	} else if (turn_withdraw(t, NULL)) {
 		t->job->booted = server_booted(t->server);
 		t->job->hold = HOLD_RESTARTING;
+		t->job->attempt = 0;
 		turn_enter(t, "restart");
 	}
 }
@@ -699,6 +700,9 @@ job_step_restart(struct turn *t)
 	const struct job_result *last = &t->in->result;
 	bool running = t->server != NULL && world_is_fresh(t->w, t->server);
 
+	/* A new leader has no result, and must not repeat a successful hook. */
+	if (by_hook && last->what != NULL && last->err.code == ERR_NONE)
+		t->job->attempt = 1;
 	if (last->err.code != ERR_NONE &&
 	    (by_hook || last->err.code != ERR_UNREACHABLE)) {
 		turn_fail(t, "Cannot restart %s%s: %s", t->name,
@@ -723,13 +727,14 @@ job_step_restart(struct turn *t)
 		    "%s has not restarted, and commits on %s wait for it as a "
 		    "semi-sync replica",
 		    t->name, turn_name(t, t->record->primary));
-	} else if (last->what != NULL) {
+	} else if (last->what != NULL || t->job->attempt > 0) {
 		if (turn_has_same_primary(t))
 			turn_wait(t,
 			    "%s has succeeded, and %s has not restarted yet. "
 			    "If it "
 			    "does not, restart it or cancel the job",
-			    last->what, t->name);
+			    last->what != NULL ? last->what : HOOK_KEY,
+			    t->name);
 	} else if (t->primary == NULL || !world_is_fresh(t->w, t->primary)) {
 		/* The hold would keep a failover from promoting the server. */
 		turn_fail(t, "The primary is unreachable");
@@ -739,4 +744,6 @@ job_step_restart(struct turn *t)
 		turn_act(t, by_hook ? JOB_HOOK : JOB_SQL,
 		    by_hook ? HOOK_KEY : "RESTART", KEY_NONE);
 	}
+	if (t->job->attempt != t->in->job->attempt)
+		t->out->action = JOB_STORE;
 }

@@ -175,14 +175,20 @@ send_state(struct child *ch, struct ctx *ctx, int status, bool running)
 	core_send(ctx, c);
 }
 
-/* What is beyond the bound is dropped: the child must not hang on a full pipe. */
+/* Drops the oldest bytes beyond the bound, because an error is printed last. */
 static void
 keep_output(struct child *ch, const char *bytes, size_t n)
 {
-	size_t room = ch->output_max - ch->output.len;
+	struct buf tail = { 0 };
 
 	if (n > 0)
-		buf_add(&ch->output, bytes, n < room ? n : room);
+		buf_add(&ch->output, bytes, n);
+	if (ch->output.len <= ch->output_max)
+		return;
+	buf_add(&tail, ch->output.data + ch->output.len - ch->output_max,
+	    ch->output_max);
+	buf_fini(&ch->output);
+	ch->output = tail;
 }
 
 static void

@@ -29,6 +29,9 @@
 #define BLOCKED_LIMIT DUR_S(3)
 #define PROBE_LIMIT DUR_S(5)
 
+/* This key of BOARD_JOB exists while a run has "unstored_result". */
+#define UNSTORED_KEY "unstored-result"
+
 enum { REQUESTS_MAX = 64 };
 
 struct run {
@@ -58,6 +61,7 @@ struct run {
 	enum { NO_HOOK, HOOK_RUNS, HOOK_CANCELED, HOOK_ABANDONED } hook;
 	struct job_meter meter; /* of that hook */
 	mono_t commits_seen;	/* when it was last seen not to block them */
+	bool unstored_result;	/* of a hook that has ended */
 	bool reported; /* the store that is awaited begins a step, or ends the
 			  job */
 	struct key newcomer; /* the server of add-replica; else no host */
@@ -102,6 +106,16 @@ job_progress_of(struct ctx *ctx, uint64_t id, struct job_progress *out)
 	*out = s->progress;
 	shared_unref(s);
 	return true;
+}
+
+bool
+jobs_have_unstored_result(struct ctx *ctx)
+{
+	const struct shared *s = board_get(ctx, BOARD_JOB, UNSTORED_KEY);
+	bool exists = s != NULL;
+
+	shared_unref(s);
+	return exists;
 }
 
 bool
@@ -288,6 +302,24 @@ publish_progress(struct ctx *ctx, uint64_t id, const struct job_progress *p)
 }
 
 static void
+publish_unstored_results(const struct jobs *self, struct ctx *ctx)
+{
+	const struct run *run;
+	struct job_shared *s;
+
+	LL_SEARCH_SCALAR(self->runs, run, unstored_result, true);
+	if ((run != NULL) == jobs_have_unstored_result(ctx))
+		return;
+	if (run == NULL) {
+		board_remove(ctx, BOARD_JOB, UNSTORED_KEY);
+		return;
+	}
+	s = mem_zalloc(sizeof *s);
+	shared_init(&s->shared, free_progress);
+	board_put(ctx, BOARD_JOB, UNSTORED_KEY, s);
+}
+
+static void
 show_plan(struct jobs *self, struct ctx *ctx, struct run *run,
     const struct view *v, const struct job_decision *d)
 {
@@ -323,6 +355,8 @@ decide(struct jobs *self, struct ctx *ctx, struct run *run, struct view *v)
 		return;
 	}
 	publish_progress(ctx, run->id, &d.progress);
+	/* The row has the result once a decision no longer changes the row. */
+	run->unstored_result &= d.action == JOB_STORE;
 	if (!jobs_may_act(ctx) && run->id == 0) {
 		answer(
 		    self, ctx, run, ERR_BUSY, "this node is not the leader", 0);
@@ -634,6 +668,7 @@ on_answer(
 		if (run->hook == HOOK_ABANDONED &&
 		    run->result.err.code != ERR_NONE)
 			run->result = (struct job_result){ 0 };
+		run->unstored_result = run->hook != NO_HOOK;
 		run->hook = NO_HOOK;
 		begin_cycle(self, ctx, run);
 	} else {
@@ -862,6 +897,7 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 	case SYS_REFUSED: dispatch_answer(self, ctx, m); break;
 	default: act_unexpected(ctx, m);
 	}
+	publish_unstored_results(self, ctx);
 }
 
 static void

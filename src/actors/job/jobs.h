@@ -24,6 +24,12 @@ extern const struct actor_class jobs_class;
 /* false: the job has no progress to show on this node. */
 bool job_progress_of(struct ctx *ctx, uint64_t id, struct job_progress *out);
 
+/*
+ * Whether a hook has ended, and its job has yet to store the result. The next
+ * leader would repeat that hook.
+ */
+bool jobs_have_unstored_result(struct ctx *ctx);
+
 /* The name of this node in the table "saved_file"; in a. */
 const char *job_node_name(struct ctx *ctx, struct arena *a);
 /* Where saved transactions are kept; NULL if there is no such directory. */
