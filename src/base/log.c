@@ -7,8 +7,11 @@
 #include <assert.h>
 #include <pthread.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/json.h"
@@ -59,6 +62,21 @@ log_enabled(enum log_level level)
 	return level <= level_max;
 }
 
+/* A child can inherit JOURNAL_STREAM with another stderr; see systemd.exec(5). */
+static bool
+stderr_is_journal(void)
+{
+	const char *journal = getenv("JOURNAL_STREAM");
+	char own[48];
+	struct stat st;
+
+	if (journal == NULL || fstat(STDERR_FILENO, &st) != 0)
+		return false;
+	snprintf(own, sizeof own, "%llu:%llu", (unsigned long long)st.st_dev,
+	    (unsigned long long)st.st_ino);
+	return strcmp(journal, own) == 0;
+}
+
 void
 log_to_stderr(void *arg, enum log_level level, const char *line)
 {
@@ -67,6 +85,12 @@ log_to_stderr(void *arg, enum log_level level, const char *line)
 	struct tm tm;
 
 	(void)arg;
+	if (stderr_is_journal()) {
+		/* The priorities of syslog(3) begin with 3 for an error. */
+		fprintf(stderr, "<%d>%s%s%s\n", 3 + (int)level - LOG_ERROR,
+		    as_json ? "" : log_level_name(level), as_json ? "" : " ", line);
+		return;
+	}
 	if (as_json) {
 		fprintf(stderr, "%s\n", line);
 		return;

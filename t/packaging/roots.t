@@ -100,8 +100,8 @@ stop($daemon);
 my $kept = 'grep -q PostFailover /etc/orchestrator.conf.json; test -s /var/lib/orchestrator/orchestrator.db';
 run('an upgrade keeps data and configuration', inside('run', "dpkg -i /orchestrator_*.deb; $kept"));
 run('so does a removal', inside('run', "dpkg --remove orchestrator; $kept; test ! -e /usr/local/orchestrator"));
-run('a purge removes the generated configuration, and keeps the data', inside('run', 'dpkg --purge orchestrator; '
-    . 'test ! -e /etc/orchestrator.conf.json; test -s /var/lib/orchestrator/orchestrator.db'));
+run('a purge keeps the data and a changed configuration',
+    inside('run', "dpkg --purge orchestrator; $kept; rm /etc/orchestrator.conf.json"));
 run("it replaces the packages of ProxySQL's fork, which have higher versions", inside('run', <<"SHELL"));
 mkdir -p /fork/DEBIAN
 for name in orchestrator orchestrator-cli orchestrator-client; do
