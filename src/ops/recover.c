@@ -18,6 +18,7 @@
 #include "plan/rules/event_handover.h"
 #include "recovery/judge.h"
 #include "control/record.h"
+#include "control/restraint.h"
 #include "control/scheduled_events.h"
 
 /* The memo of a call. */
@@ -71,16 +72,21 @@ warn_of_events(struct op_call *c, const struct msg_recover_ran *ran)
 	struct found former, promoted;
 	struct event_obstacle obstacle;
 	const char *text;
+	bool managed, follow;
 
 	if (key_eq(v->order.replaced, chosen_of(ran)) || !view_find(c, v->order.replaced, &former) ||
 	    !view_find(c, chosen_of(ran), &promoted))
 		return;
-	text = make_events_warning(former.m->in, promoted.m->in, &c->arena);
-	if (text != NULL)
-		reply_warning(c, "%s", text);
 	obstacle = events_obstacle(promoted.m->in, &c->arena);
-	if (obstacle.cause != NULL &&
-	    record_scheduled_events(view_control(c), chosen_of(ran)) != NULL)
+	managed = record_scheduled_events(view_control(c), chosen_of(ran)) != NULL;
+	follow = managed && obstacle.cause == NULL &&
+	    restraints_on(view_control(c), ACTIVITY_EVENTS,
+		record_of(view_control(c), chosen_of(ran)), KEY_NONE,
+		act_wall(op_ctx(c))) == 0;
+	text = make_events_warning(former.m->in, promoted.m->in, &c->arena);
+	if (text != NULL && !follow)
+		reply_warning(c, "%s", text);
+	if (obstacle.cause != NULL && managed)
 		reply_warning(c, "%s %s, so scheduled events "
 		    "cannot follow the primary. %s",
 		    alert_server_text(chosen_of(ran), &c->arena), obstacle.cause,

@@ -248,7 +248,9 @@ sub promote_beside_primary {
 sub forced_failover {
 	$d->get('/api/ack-all-recoveries?comment=test');
 	stop_inserts('b');
-	is(($d->get('/api/force-master-failover/' . path('b')))[0], 200, 'a running primary is failed over');
+	my ($status, undef, $answer) = $d->get('/api/force-master-failover/' . path('b'));
+	is($status, 200, 'a running primary is failed over');
+	unlike($answer, qr/Run ALTER EVENT/, 'the answer asks for no manual step');
 	my $new = primary_among(qw(a c));
 	allow_inserts($new);
 	runs_on($new, 'odd tick');
