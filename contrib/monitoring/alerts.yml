@@ -63,9 +63,9 @@ groups:
           summary: Two writable clusters have the alias {{ $labels.alias }}
           description: Run orchestrator-client -c cluster-status for the cause and the fix.
       - alert: MySQLClusterDegraded
-        # OrchestratorMemberDown reports a lost node once, and not for each cluster.
+        # Other rules report the nodes once, and not for each cluster.
         expr: max by (job, alias, server, code) (orchestrator_cluster_condition{severity="warning",
-          dimension!="ready-to-fail-over", code!="node-unreachable"})
+          dimension!="ready-to-fail-over", code!~"node-unreachable|certificate-expiry"})
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -138,6 +138,18 @@ groups:
         annotations:
           summary: The raft member {{ $labels.member }} is not connected
           description: Start it, or remove it with raft-remove-peer.
+      - alert: OrchestratorCertificateExpires
+        expr: min by (job, instance) (orchestrator_certificate_expiry_time_seconds) - time() < 30 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: A certificate of {{ $labels.instance }} expires within 30 days, or has expired
+          description: Replace the file, and reload the configuration of that node.
+      - alert: MySQLCertificateExpires
+        expr: max by (job, alias) (orchestrator_cluster_condition{code="server-certificate-expiry"})
+        labels: {severity: warning}
+        annotations:
+          summary: A server certificate of cluster {{ $labels.alias }} expires within 30 days, or has expired
+          description: Run orchestrator-client status for the server and the fix.
       - alert: OrchestratorWebhookFailing
         expr: max by (job, webhook) (orchestrator_webhook_failing) == 1
         for: 2m

@@ -28,6 +28,7 @@
 #include "plan/sql.h"
 #include "recovery/dry_run.h"
 #include "status/forecast_review.h"
+#include "status/planned_work.h"
 #include "topology/write_blocker.h"
 #include "status/estimate.h"
 
@@ -468,7 +469,7 @@ review_commits(struct review *v, const struct member *successor)
 	uint64_t timeout_ms = successor->in->semi_sync_source_timeout_ms;
 	const char *example = "", *command = "", *fix = "";
 	struct forecast *f = v->f;
-	bool managed = f->plan.ack_members != NULL;
+	bool managed = f->plan.ack_members != NULL, has_faulty_replica = false;
 	struct ack_delay *delay = arena_alloc(
 	    &f->arena, (v->whole->n + v->c->members) * sizeof *delay);
 	uint64_t acks = 0, needed = f->plan.acks;
@@ -501,6 +502,8 @@ review_commits(struct review *v, const struct member *successor)
 		example = arena_printf(&f->arena,
 		    "; %s would not acknowledge: %s", name_of(v, m), why);
 		fix = ack_fix(v, m, successor);
+		has_faulty_replica |=
+		    !planned_work_covers(v->w->control, m->in->key);
 		if (lacks_only_semi_sync(v, m))
 			command = forecast_command(
 			    f, "enable-semi-sync-replica", m->in->key);
@@ -540,7 +543,7 @@ review_commits(struct review *v, const struct member *successor)
 		    "would wait for %" PRIu64 "%s",
 		    acks, acks == 1 ? "" : "s", f->plan.acks, example);
 
-		c->lacks_replica = example[0] == '\0';
+		c->lacks_replica = !has_faulty_replica;
 		if (command[0] == '\0')
 			c->cure = fix;
 		else if (example[0] == '\0')

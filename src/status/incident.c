@@ -55,7 +55,12 @@ begin_outage(struct incident_watch *w, const struct summary *s,
 	/* A probe of an earlier process does not show when the outage began. */
 	if (i->last_healthy.us < s->started.us)
 		i->last_healthy.us = 0;
-	if (failed == &s->primary) {
+	if (failed == &s->primary && s->outage == NULL) {
+		i->code = concern_name(CONCERN_PRIMARY_DOWN);
+		i->cause = arena_printf(&w->arena,
+		    "%s has restarted while orchestrator was not running",
+		    i->server);
+	} else if (failed == &s->primary) {
 		i->code = concern_name(s->outage->what);
 		i->cause = arena_strdup(&w->arena, s->outage->message);
 	} else {
@@ -68,7 +73,7 @@ begin_outage(struct incident_watch *w, const struct summary *s,
 	}
 	w->failed_over = false;
 	w->is_stored = false;
-	w->leaderless.us = 0;
+	w->leaderless.us = w->restarted.us = 0;
 }
 
 /* A cluster that was never seen writable, such as a standby, has no outage. */
@@ -116,12 +121,20 @@ incident_observe(struct incident_watch *w, const struct summary *s, wall_t now)
 	struct control_incident *i = &w->seen;
 	bool may_begin =
 	    i->detected.us == 0 || (w->is_stored && is_over(w, now));
+	bool missed_restart =
+	    s->restarted.us != 0 && w->last_healthy.us < s->started.us;
 
 	if (may_begin && failed_over)
 		begin_outage(
 		    w, s, &s->predecessor, earlier(s->failover_began, now));
-	else if (may_begin && s->outage != NULL && was_in_service(w, s))
+	else if (may_begin && (missed_restart ||
+				  (s->outage != NULL && was_in_service(w, s))))
 		begin_outage(w, s, &s->primary, now);
+	/* A follower may have seen the restart in an outdated record. */
+	if (s->epoch != w->epoch)
+		w->restarted.us = 0;
+	if (missed_restart)
+		w->restarted = s->restarted;
 	/* The report that first showed the outage can be later than its
 	 * failover. */
 	if (failed_over && !w->is_stored) {
@@ -155,6 +168,15 @@ incident_observe(struct incident_watch *w, const struct summary *s, wall_t now)
 
 /* ---- storage ---- */
 
+/* Its outage counts, however little of it this process has seen. */
+static bool
+has_unrecorded_restart(
+    const struct incident_watch *w, const struct control_incident *latest)
+{
+	return w->restarted.us != 0 &&
+	       (latest == NULL || latest->ended.us < w->restarted.us);
+}
+
 /* The short pause of a switchover is not an incident. */
 static bool
 is_new_incident(const struct incident_watch *w,
@@ -166,7 +188,7 @@ is_new_incident(const struct incident_watch *w,
 	    (latest != NULL && w->seen.ended.us != 0 &&
 		latest->ended.us >= w->seen.detected.us))
 		return false;
-	return w->failed_over ||
+	return w->failed_over || has_unrecorded_restart(w, latest) ||
 	       wall_sub(end, w->seen.detected).us >= STATUS_SETTLES.us;
 }
 
@@ -246,9 +268,12 @@ static bool
 awaits_storage(const struct incident_watch *w,
     const struct control_incident *latest, wall_t now)
 {
-	return w->failed_over && is_new_incident(w, latest, now) &&
-	       (latest == NULL ||
-		   strcmp(latest->server, w->seen.server) != 0) &&
+	bool unrecorded_failover =
+	    w->failed_over &&
+	    (latest == NULL || strcmp(latest->server, w->seen.server) != 0);
+
+	return (unrecorded_failover || has_unrecorded_restart(w, latest)) &&
+	       is_new_incident(w, latest, now) &&
 	       wall_sub(now, w->seen.ended).us < STORED_WITHIN.us;
 }
 

@@ -17,6 +17,8 @@ struct incident_watch {
 	struct control_incident seen;
 	bool failed_over; /* in that outage */
 	bool is_stored;	  /* that outage, though perhaps not its end */
+	/* The primary's start, if that outage began before this process did. */
+	wall_t restarted;
 	/* When that outage began to wait for a leader; unset: it did not. */
 	wall_t leaderless;
 	struct arena arena; /* of its texts */

@@ -24,6 +24,8 @@ src_recovery_librecovery_a_SOURCES += \
 	%D%/notification.c \
 	%D%/notification.h \
 	%D%/notification_summary.c \
+	%D%/planned_work.c \
+	%D%/planned_work.h \
 	%D%/status.c \
 	%D%/status.h \
 	%D%/status_commits.c \

@@ -9,7 +9,7 @@
 
 #include "plan/rules/preflight.h"
 
-#define EXPIRES_SOON DUR_S(14 * 86400)
+#define EXPIRES_SOON DUR_S(30 * 86400)
 #define CLOCK_TOLERANCE DUR_S(2)
 
 #define ADD(f, what, server, ...)               \
@@ -47,24 +47,6 @@ add_server_fault(struct forecast *f, const struct world *w, const char *node,
 		ADD(f, NODE_NETWORK, key,
 		    "is unreachable from the orchestrator node %s: %s", node,
 		    fact->error);
-}
-
-static void
-add_certificate(struct forecast *f, wall_t now, const char *node,
-    const struct node_fact *fact)
-{
-	bool expired = fact->value <= now.us;
-	char when[WALL_TEXT_MAX];
-	struct forecast_concern *c;
-
-	if (fact->value > wall_add(now, EXPIRES_SOON).us)
-		return;
-	c = ADD(f, CERTIFICATE, KEY_NONE,
-	    "The certificate in %s of the orchestrator node %s %s at %s",
-	    fact->subject, node, expired ? "expired" : "expires",
-	    wall_text((wall_t){ fact->value }, when));
-	if (expired)
-		c->severity = SEVERITY_WARNING;
 }
 
 static void
@@ -124,9 +106,6 @@ add_facts(struct forecast *f, const struct world *w,
 			    "The orchestrator node %s cannot forward API "
 			    "requests to the leader at %s: %s",
 			    r->name, fact->subject, fact->error);
-			break;
-		case NODE_CERTIFICATE:
-			add_certificate(f, w->now, r->name, fact);
 			break;
 		case NODE_CLOCK_STEP:
 			add_clock(f, r->name, DUR_US(fact->value),
@@ -219,9 +198,27 @@ add_global(struct summary *s, enum concern what, const char *subject,
 	};
 }
 
+/* It has no subject, because the certificates of all nodes expire together. */
+static void
+add_certificate(struct summary *s, wall_t now, const char *node,
+    const struct node_fact *fact, struct arena *a)
+{
+	char when[WALL_TEXT_MAX];
+
+	if (fact->value > wall_add(now, EXPIRES_SOON).us)
+		return;
+	add_global(s, CONCERN_CERTIFICATE, "",
+	    arena_printf(a,
+		"The certificate in %s of the orchestrator node %s %s at %s",
+		fact->subject, node,
+		fact->value <= now.us ? "expired" : "expires",
+		wall_text((wall_t){ fact->value }, when)),
+	    a);
+}
+
 struct summary
 nodes_global_conditions(
-    const struct node_report *node, size_t nodes, struct arena *a)
+    const struct node_report *node, size_t nodes, wall_t now, struct arena *a)
 {
 	struct summary s = { .alias = "" };
 
@@ -234,7 +231,10 @@ nodes_global_conditions(
 				r->name, node->name),
 			    a);
 		for (size_t i = 0; i < r->facts; i++)
-			if (r->fact[i].kind == NODE_WEBHOOK)
+			if (r->fact[i].kind == NODE_CERTIFICATE)
+				add_certificate(
+				    &s, now, r->name, &r->fact[i], a);
+			else if (r->fact[i].kind == NODE_WEBHOOK)
 				add_global(&s, CONCERN_WEBHOOK,
 				    r->fact[i].subject,
 				    arena_printf(a,
@@ -251,7 +251,8 @@ void
 nodes_add_conditions(struct forecast *f, const struct world *w,
     uint64_t cluster, const struct node_report *node, size_t nodes)
 {
-	struct summary global = nodes_global_conditions(node, nodes, &f->arena);
+	struct summary global =
+	    nodes_global_conditions(node, nodes, w->now, &f->arena);
 
 	for (size_t i = 0; i < global.conditions; i++)
 		forecast_add(f, global.condition[i].what, KEY_NONE,

@@ -53,10 +53,10 @@ void nodes_add_conditions(struct forecast *f, const struct world *w,
 
 /*
  * The conditions for which condition_is_global() is true, as the summary of
- * cluster 0. Their "server" is the name of a node or of a webhook.
+ * cluster 0. Their "server" is the name of a node or of a webhook, or "".
  */
 struct summary nodes_global_conditions(
-    const struct node_report *node, size_t nodes, struct arena *a);
+    const struct node_report *node, size_t nodes, wall_t now, struct arena *a);
 
 /* A peer that can log in where this node cannot; or NULL. */
 const struct node_report *

@@ -8,12 +8,14 @@
  */
 #include "config.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "control/control_table.h"
 #include "status/notification.h"
+#include "status/planned_work.h"
 #include "status/timeline.h"
 
 /* How long an outage must wait for one reason until that is sent. */
@@ -114,6 +116,28 @@ add_remaining_warnings(struct buf *text, const struct summary *s)
 		buf_printf(text, " (and %zu more)", warnings - 1);
 }
 
+static void
+add_saved_transactions(
+    struct buf *text, const struct control *c, const struct control_incident *i)
+{
+	const struct control_saved_file *file;
+	const struct control_job *job;
+	struct control_iter jobs, files;
+
+	control_each(c, CONTROL_job, &jobs);
+	while ((job = control_next(&jobs)) != NULL) {
+		if (job->cluster != i->cluster || job->created.us < i->began.us)
+			continue;
+		job_saved_files(c, job->id, &files);
+		if ((file = control_next(&files)) != NULL)
+			buf_printf(text,
+			    ". A rebuild has saved %" PRIu64 " extra "
+			    "transaction%s; see orchestrator-client job "
+			    "%" PRIu64,
+			    file->count, file->count == 1 ? "" : "s", job->id);
+	}
+}
+
 /* Adds what the other events of the incident would have told. */
 static void
 describe_milestone(struct notification_batch *b,
@@ -137,6 +161,8 @@ describe_milestone(struct notification_batch *b,
 		loss = timeline_make(c->control, i, "", c->now, &b->arena).loss;
 	buf_printf(&text, "%s%s%s", e->message, loss != NULL ? ". " : "",
 	    loss != NULL ? loss : "");
+	if (e->kind == EVENT_REDUNDANT)
+		add_saved_transactions(&text, c->control, i);
 	if (e->kind != EVENT_OUTAGE_BEGAN && s != NULL && s->outage == NULL)
 		add_remaining_warnings(&text, s);
 	e->message = arena_strdup(&b->arena, buf_text(&text));
@@ -224,22 +250,41 @@ add_waits(struct notification_batch *b, const struct notification_case *c)
 
 /* ---- conditions ---- */
 
-/* These failures leave the cluster intact, but only an operator resolves them.
- */
+static bool
+is_among(const char *code, const enum concern *list, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		if (strcmp(code, concern_name(list[i])) == 0)
+			return true;
+	return false;
+}
+
+/* These notices leave the cluster intact, but an operator must know of them. */
 static enum severity
 severity_for_operator(const struct control_open_condition *open)
 {
-	static const enum concern failures[] = { CONCERN_HOOK_FAILED,
-		CONCERN_JOB_FAILED, CONCERN_SWITCHOVER_FAILED,
-		CONCERN_WEBHOOK };
+	static const enum concern notices[] = { CONCERN_HOOK_FAILED,
+		CONCERN_JOB_FAILED, CONCERN_SWITCHOVER_FAILED, CONCERN_WEBHOOK,
+		CONCERN_SERVER_CERTIFICATE, CONCERN_PLANNED_WORK };
 
-	for (size_t i = 0; i < MEM_COUNT(failures); i++)
-		if (strcmp(open->code, concern_name(failures[i])) == 0)
-			return SEVERITY_WARNING;
-	return (enum severity)open->severity;
+	return is_among(open->code, notices, MEM_COUNT(notices))
+		   ? SEVERITY_WARNING
+		   : (enum severity)open->severity;
 }
 
-/* Whether the condition is a usual effect of a job or of a recent incident. */
+static bool
+is_node_in_planned_work(const struct control *c, const char *address)
+{
+	struct arena a = { 0 };
+	struct key node = key_of_text(address, &a);
+	bool planned =
+	    !key_is_none(node) && planned_work_covers_host(c, node.host);
+
+	arena_fini(&a);
+	return planned;
+}
+
+/* Whether it is a usual effect of a job, an evacuation or a recent incident. */
 static bool
 is_expected(const struct notification_case *c, uint64_t cluster,
     const struct merged_condition *condition)
@@ -247,6 +292,10 @@ is_expected(const struct notification_case *c, uint64_t cluster,
 	const struct control_incident *i = incident_latest(c->control, cluster);
 	bool critical = condition->severity == SEVERITY_CRITICAL;
 
+	if (condition->planned)
+		return true;
+	if (condition->what == CONCERN_NODE_DOWN)
+		return is_node_in_planned_work(c->control, condition->server);
 	if (condition->what == CONCERN_OUT_OF_SERVICE)
 		return job_of_cluster(c->control, cluster, JOB_RUNNING) != NULL;
 	if (i == NULL || condition->what == CONCERN_HOOK_FAILED ||
@@ -287,6 +336,53 @@ add_beginning(struct notification_batch *b, const struct notification_case *c,
 		n->event.message = began.message;
 }
 
+/* Whether the problem of an ended condition lasts, under another code. */
+static bool
+problem_lasts(
+    const struct notification_case *c, const struct control_announcement *sent)
+{
+	/* All of these say that their server does not replicate. */
+	static const enum concern absences[] = { CONCERN_UNREACHABLE,
+		CONCERN_STOPPED, CONCERN_LOST, CONCERN_FORMER, CONCERN_DIVERGED,
+		CONCERN_OUT_OF_SERVICE, CONCERN_DISK_FULL };
+	/* These predict an outage, and end when it begins. */
+	static const enum concern predictions[] = { CONCERN_NO_COMMITS,
+		CONCERN_NO_CANDIDATE, CONCERN_SLOW_FAILOVER };
+	const struct summary *s = c->summary_of(c->arg, sent->cluster);
+
+	if (s == NULL)
+		return false;
+	if (is_among(sent->code, predictions, MEM_COUNT(predictions)))
+		return s->outage != NULL ||
+		       find_condition(s, sent->code, NULL) != NULL;
+	if (!is_among(sent->code, absences, MEM_COUNT(absences)))
+		return false;
+	for (size_t i = 0; i < MEM_COUNT(absences); i++)
+		if (find_condition(
+			s, concern_name(absences[i]), sent->server) != NULL)
+			return true;
+	return false;
+}
+
+static void
+offer_end(struct notification_batch *b, const struct notification_case *c,
+    const struct control_announcement *sent)
+{
+	struct notification *n = offer_state(b, c,
+	    (struct control_event){ .kind = EVENT_CONDITION_ENDED,
+		.severity = sent->severity,
+		.cluster = sent->cluster,
+		.code = sent->code,
+		.server = sent->server,
+		.message = arena_printf(&b->arena,
+		    "The condition %s%s%s has ended", sent->code,
+		    sent->server[0] != '\0' ? " of " : "", sent->server) });
+
+	if (n != NULL &&
+	    strcmp(sent->code, concern_name(CONCERN_PLANNED_WORK)) == 0)
+		n->event.message = "The planned work has ended";
+}
+
 /* The announcement of an outage ends with the milestones, or with its cluster.
  */
 static void
@@ -302,18 +398,9 @@ add_end(struct notification_batch *b, const struct notification_case *c,
 		if (milestones_sent &&
 		    record_by_id(c->control, sent.cluster) == NULL)
 			notification_change(b, sent);
-	} else if (open == NULL ||
-		   severity_for_operator(open) < sent.severity) {
-		offer_state(b, c,
-		    (struct control_event){ .kind = EVENT_CONDITION_ENDED,
-			.severity = sent.severity,
-			.cluster = sent.cluster,
-			.code = sent.code,
-			.server = sent.server,
-			.message = arena_printf(&b->arena,
-			    "The condition %s%s%s has ended", sent.code,
-			    sent.server[0] != '\0' ? " of " : "",
-			    sent.server) });
+	} else if (open == NULL ? !problem_lasts(c, &sent)
+				: severity_for_operator(open) < sent.severity) {
+		offer_end(b, c, &sent);
 	}
 }
 

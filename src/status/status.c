@@ -12,6 +12,7 @@
 
 #include "control/job.h"
 #include "status/estimate.h"
+#include "status/planned_work.h"
 
 /* A command waits for the lock of a shorter operation. */
 #define LONG_LOCK DUR_S(2)
@@ -216,6 +217,7 @@ status_make(struct status *s, struct forecast *f, const struct status_case *c)
 	status_check_primary(s);
 	status_check_hold(s);
 	status_check_data_center(s);
+	planned_work_check(s);
 	withhold_commands(s);
 	if (status_is_writable(s->primary))
 		estimate_check_duration(f);

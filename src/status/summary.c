@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "authority/write_gate.h"
+#include "control/ack_set.h"
+#include "status/planned_work.h"
 
 /* Conditions that can be merged are adjacent, because the status sorts them. */
 static void
@@ -23,6 +25,7 @@ merge_condition(struct summary *sum, const struct status *s,
 	    last->severity == c->severity &&
 	    strcmp(last->server, server) == 0) {
 		last->count++;
+		last->planned &= planned_work_explains(s, c);
 		return;
 	}
 	sum->condition[sum->conditions++] = (struct merged_condition){
@@ -32,13 +35,14 @@ merge_condition(struct summary *sum, const struct status *s,
 		.message = arena_strdup(a, status_message(s, c)),
 		.count = 1,
 		.advice = arena_strdup(a, status_advice(s, c)),
+		.planned = planned_work_explains(s, c),
 	};
 }
 
 bool
 condition_is_global(const struct merged_condition *c)
 {
-	return c->what == CONCERN_WEBHOOK ||
+	return c->what == CONCERN_WEBHOOK || c->what == CONCERN_CERTIFICATE ||
 	       (c->what == CONCERN_NODE_DOWN && c->severity > SEVERITY_NOTICE);
 }
 
@@ -109,6 +113,20 @@ find_wait(struct summary *sum, const struct status *s)
 	}
 }
 
+/* A discovered root that is read-only can be a standby, which has no outage. */
+static bool
+has_restarted_in_service(const struct status *s,
+    const struct control_cluster_tenure *t, const struct member *primary)
+{
+	const struct world *w = s->c.world;
+
+	return primary != NULL && t->booted.us != 0 &&
+	       primary->health.last_seen.us >= w->started.us &&
+	       server_restarted(primary, t->booted) &&
+	       (!primary->in->read_only || t->cause != CAUSE_DISCOVERY ||
+		   ack_set_established(w->control, t->primary) != NULL);
+}
+
 static void
 describe_primary(struct summary *sum, const struct status *s, struct arena *a)
 {
@@ -125,6 +143,8 @@ describe_primary(struct summary *sum, const struct status *s, struct arena *a)
 	sum->changes_primary =
 	    sum->primary.unreachable || s->c.record->recovery != 0;
 	sum->epoch = t->epoch;
+	if (has_restarted_in_service(s, t, primary))
+		sum->restarted = server_booted(primary);
 	if (t->cause == CAUSE_FAILOVER) {
 		sum->failover_began = t->began;
 		sum->predecessor = times_of(s, t->predecessor, a);

@@ -22,6 +22,7 @@ struct merged_condition {
 	const char *message; /* of the first merged condition */
 	unsigned count;
 	const char *advice; /* that message, followed by its fix */
+	bool planned;	    /* planned_work_explains() it */
 };
 
 struct primary_times {
@@ -53,6 +54,8 @@ struct summary {
 	const char *wait_code, *wait;
 	struct primary_times primary;
 	uint64_t epoch;
+	/* The start of the primary, if the record still has an earlier one. */
+	wall_t restarted;
 	/* Only if a failover has promoted the primary. */
 	wall_t failover_began;
 	struct primary_times predecessor;

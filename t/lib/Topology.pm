@@ -580,7 +580,7 @@ sub certificates {
 	my $log = "$dir/log";
 	write_file("$dir/ext", join(',', 'subjectAltName=IP:127.0.0.1,DNS:localhost',
 	    map { "IP:$_" } grep { /^[\d.]+$/ } map { $self->host($_) // () } $self->names) . "\n");
-	my @key = ('-newkey', 'rsa:2048', '-nodes', '-days', '30');
+	my @key = ('-newkey', 'rsa:2048', '-nodes', '-days', '90');
 	(run_quiet($log, $openssl, 'req', '-x509', @key, '-keyout',
 		"$dir/ca.key", '-out', "$dir/ca.pem", '-subj', '/CN=test CA')
 	    && run_quiet($log, $openssl, 'req', @key[0 .. 2], '-keyout',
@@ -588,7 +588,7 @@ sub certificates {
 		'/CN=localhost')
 	    && run_quiet($log, $openssl, 'x509', '-req', '-in',
 		"$dir/server.csr", '-CA', "$dir/ca.pem", '-CAkey',
-		"$dir/ca.key", '-CAcreateserial', '-days', '30', '-extfile',
+		"$dir/ca.key", '-CAcreateserial', '-days', '90', '-extfile',
 		"$dir/ext", '-out', "$dir/server.pem"))
 	    or die "topology: openssl failed:\n" . read_file($log);
 }

@@ -288,3 +288,25 @@ tests:
             exp_annotations:
               summary: The server db1 is unreachable
               description: Start it or restore its network. Forget it if it is retired.
+  - interval: 15s
+    input_series:
+      # 30 days and a minute, and a year.
+      - {series: 'orchestrator_certificate_expiry_time_seconds{instance="orc1"}', values: 2592060x12}
+      - {series: 'orchestrator_certificate_expiry_time_seconds{instance="orc2"}', values: 31536000x12}
+      - {series: 'orchestrator_cluster_condition{alias="shop",code="server-certificate-expiry"}', values: 1x12}
+    alert_rule_test:
+      - {eval_time: 30s, alertname: OrchestratorCertificateExpires}
+      - eval_time: 2m
+        alertname: OrchestratorCertificateExpires
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: orc1}
+            exp_annotations:
+              summary: A certificate of orc1 expires within 30 days, or has expired
+              description: Replace the file, and reload the configuration of that node.
+      - eval_time: 2m
+        alertname: MySQLCertificateExpires
+        exp_alerts:
+          - exp_labels: {severity: warning, alias: shop}
+            exp_annotations:
+              summary: A server certificate of cluster shop expires within 30 days, or has expired
+              description: Run orchestrator-client status for the server and the fix.

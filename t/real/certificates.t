@@ -30,7 +30,7 @@ sub check_certificates {
 
 	my $code = 'server-certificate-expiry';
 	my $verdict = sub { ($d->get('/api/failover-verdict/' . $t->addr('a') . '?refresh=true'))[2] };
-	unlike($verdict->(), qr/$code/, '30 days are not reported');
+	unlike($verdict->(), qr/$code/, '90 days are not reported');
 	Topology::output(qw(openssl x509 -req -days 3 -in), "$tls/server.csr", '-CA', $t->ca, '-CAkey', "$tls/ca.key",
 	    '-extfile', "$tls/ext", '-out', "$tls/server.pem");
 	$t->sql('a', $flavour eq 'mysql' ? 'ALTER INSTANCE RELOAD TLS' : 'FLUSH SSL');

@@ -71,6 +71,7 @@ soon('a raft listener on loopback is named',
 $loopback->stop;
 
 soon('the certificate of each node is reported', sub { 3 == grep { /certificate-expiry: .*SSLCertFile/ } split /\n/, conditions() });
+soon('as a warning, which the event log has once', sub { 1 == (() = $group->leader->client('events') =~ /warning condition-began certificate-expiry/g) });
 like(($fast->get('/metrics'))[2], qr/^orchestrator_certificate_expiry_time_seconds\S+SSLCertFile\S+ \d+$/m, 'also as a metric');
 
 my $refused = $group->leader;

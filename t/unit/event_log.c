@@ -18,9 +18,9 @@ static struct incident_watch watch;
 static bool leaderless;
 
 static struct merged_condition stopped = { CONCERN_STOPPED, SEVERITY_WARNING,
-	"b:3306", "b:3306 has stopped", 1, "" };
+	"b:3306", "b:3306 has stopped", 1, "", false };
 static struct merged_condition read_only = { CONCERN_PRIMARY_READ_ONLY,
-	SEVERITY_CRITICAL, "a:3306", "a:3306 is read-only", 1, "" };
+	SEVERITY_CRITICAL, "a:3306", "a:3306 is read-only", 1, "", false };
 
 static void
 apply(struct buf *command)
@@ -55,7 +55,7 @@ store(struct event_batch *batch)
 
 static bool promoting;
 static uint64_t failovers;
-static wall_t failover_began;
+static wall_t failover_began, daemon_started, primary_restarted;
 
 /* The cluster has this condition, or none, for so many ticks of 250 ms. */
 static void
@@ -67,6 +67,8 @@ pass_ticks(int ticks, struct merged_condition *c)
 		struct summary s = { .cluster = 1,
 			.epoch = 1 + failovers,
 			.failover_began = failover_began,
+			.started = daemon_started,
+			.restarted = primary_restarted,
 			.predecessor = { "z:3306", true, now, now },
 			.condition = c,
 			.conditions = c != NULL,
@@ -244,6 +246,40 @@ test_report_after_failover(void)
 }
 
 static void
+restart_all_hosts(void)
+{
+	now = wall_add(now, DUR_S(20));
+	restart();
+	daemon_started = primary_restarted = now;
+}
+
+static void
+test_restart_of_all_hosts(void)
+{
+	uint64_t before = incident_latest(state, 1)->number;
+
+	failover_began.us = 0;
+	restart_all_hosts();
+	pass(1, &read_only);
+	pass(5, NULL);
+	ok(incident_latest(state, 1)->number == before + 1,
+	    "the short rest of an outage that began unobserved is recorded");
+	restart_all_hosts();
+	leaderless = true;
+	pass(5, NULL);
+	leaderless = false;
+	pass(5, NULL);
+	is_int(count(EVENT_OUTAGE_BEGAN, "a:3306 has restarted while"), 1,
+	    "so is one that has ended before the first probe and the election");
+	restart();
+	daemon_started = now;
+	pass(5, NULL);
+	ok(incident_latest(state, 1)->number == before + 2,
+	    "a restart of only the daemon records none");
+	daemon_started.us = primary_restarted.us = 0;
+}
+
+static void
 log_request(wall_t began, const char *user)
 {
 	struct event_batch batch = { 0 };
@@ -301,7 +337,7 @@ test_limits(void)
 	    "the log has a size limit");
 	ok(count(EVENT_REQUEST, "tag ?") > EVENTS_MAX / 2,
 	    "its texts are valid UTF-8");
-	is_int(count(EVENT_OUTAGE_BEGAN, ""), 8,
+	is_int(count(EVENT_OUTAGE_BEGAN, ""), 10,
 	    "a flood of requests displaces no other events");
 	now = wall_add(now, DUR_S(86400 + 3600));
 	APPLY(expire, .history = DUR_S(86400));
@@ -323,6 +359,7 @@ main(void)
 	test_failover_of_lost_leader();
 	test_outage_right_after_another();
 	test_report_after_failover();
+	test_restart_of_all_hosts();
 	test_timeline();
 	test_limits();
 	restart();

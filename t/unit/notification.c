@@ -40,7 +40,7 @@ static struct webhook pager = { .c = { .webhook = "pager",
 #define CONDITION(what, severity)                                        \
 	{                                                                \
 		CONCERN_##what, SEVERITY_##severity, "a:3306", #what, 1, \
-		    #what ". Fix"                                        \
+		    #what ". Fix", false                                 \
 	}
 
 static struct merged_condition down = CONDITION(PRIMARY_DOWN, CRITICAL),
@@ -241,6 +241,50 @@ test_conditions(void)
 	    "a combined message names the conditions and their servers");
 }
 
+static void
+test_changed_code(void)
+{
+	struct merged_condition unreachable = CONDITION(UNREACHABLE, WARNING),
+				lost = CONDITION(LOST, WARNING),
+				no_commits = CONDITION(NO_COMMITS, WARNING);
+
+	pass(5, 1, &unreachable);
+	pass(10, 1, &lost);
+	expect(&summarized, "condition-began, condition-began",
+	    "an unreachable replica that becomes a lost one is not resolved");
+	pass(5, 1, NULL);
+	ok(strstr(buf_text(&summarized.texts), "unreachable") != NULL,
+	    "until it is back");
+	buf_reset(&summarized.received);
+	pass(5, 1, &no_commits);
+	pass(10, 1, &down);
+	expect(&summarized, "condition-began, outage-began",
+	    "a prediction is not resolved by the outage that it predicted");
+	pass(400, 1, NULL);
+	expect(&summarized, "condition-ended, outage-ended, redundant",
+	    "but by the end of that outage");
+}
+
+static void
+test_planned_work(void)
+{
+	struct merged_condition work = CONDITION(PLANNED_WORK, NOTICE),
+				effect = CONDITION(NO_COMMITS, WARNING);
+
+	pass(5, 1, &work);
+	pass(5, 1, NULL);
+	expect(&summarized, "condition-began, condition-ended",
+	    "planned work is sent, although it is a notice");
+	effect.planned = true;
+	pass(10, 1, &effect);
+	expect(&summarized, "", "its effects are not");
+	effect.planned = false;
+	pass(5, 1, &effect);
+	pass(70, 1, NULL);
+	expect(&summarized, "condition-began, condition-ended",
+	    "unless they outlast it");
+}
+
 #define SHOPS "shop, shop, shop and 297 more"
 
 static void
@@ -301,6 +345,8 @@ main(void)
 	test_incidents();
 	test_restart();
 	test_conditions();
+	test_changed_code();
+	test_planned_work();
 	test_wave();
 	test_renamed_cluster();
 	for (size_t id = 1; id <= CLUSTERS; id++) {

@@ -195,7 +195,8 @@ select_batch(struct ctx *ctx, const struct control *control, struct receiver *r)
 	struct arena a = { 0 };
 
 	node_reports_open(&nodes, ctx);
-	s.global = nodes_global_conditions(nodes.node, nodes.n, &a);
+	s.global =
+	    nodes_global_conditions(nodes.node, nodes.n, act_wall(ctx), &a);
 	node_reports_close(&nodes);
 	r->batch = notifications_select(
 	    &(struct notification_case){ .control = control,
@@ -342,8 +343,7 @@ deliver(struct notifier *n, struct ctx *ctx, struct receiver *r)
 	if (next == NULL || act_now(ctx).us < r->retry_at.us ||
 	    act_now(ctx).us < r->retry_after.us)
 		return r->batch.changes > 0 && next == NULL;
-	webhook_post_start(
-	    &r->post, n->multi, &r->hook->webhook, next, act_now(ctx));
+	webhook_post_start(&r->post, n->multi, &r->hook->webhook, next, ctx);
 	return true;
 }
 
@@ -438,8 +438,7 @@ on_notifier_test(struct notifier *n, struct ctx *ctx, const struct msg *m)
 	for (struct receiver *r = n->receiver; r < n->receiver + n->receivers;
 	     r++)
 		webhook_post_start(&r->test, n->multi, &r->hook->webhook,
-		    &(struct notification){ .event = e, .alias = "" },
-		    act_now(ctx));
+		    &(struct notification){ .event = e, .alias = "" }, ctx);
 }
 
 static void

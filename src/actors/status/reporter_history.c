@@ -83,7 +83,7 @@ observe_global_conditions(struct event_writer *w, struct ctx *ctx)
 
 	arena_reset(&w->arena);
 	node_reports_open(&r, ctx);
-	s = nodes_global_conditions(r.node, r.n, &w->arena);
+	s = nodes_global_conditions(r.node, r.n, act_wall(ctx), &w->arena);
 	s.checks_pending = r.n == 0;
 	node_reports_close(&r);
 	condition_log_observe(&w->global, &s, act_wall(ctx));

@@ -17,6 +17,7 @@
 #include <strings.h>
 #include <time.h>
 
+#include "actors/consensus/consensus.h"
 #include "actors/kv/fetch.h"
 
 #define TIMEOUT DUR_S(10)
@@ -99,23 +100,43 @@ set_callbacks(struct webhook_post *p)
 	curl_easy_setopt(p->curl, CURLOPT_HEADERDATA, p->curl);
 }
 
+/* The URL under which this node serves "/web". */
+static void
+add_site(struct buf *out, struct ctx *ctx)
+{
+	const struct config_shared *c = config_ref(ctx);
+	const struct raft_shared *raft = raft_shared_ref(ctx);
+	char uri[LINK_TEXT_MAX];
+
+	buf_printf(out, "%s:", app_of(ctx)->hostname);
+	consensus_uri(uri, c->config,
+	    raft != NULL && !raft->by_lease ? raft->address : buf_text(out));
+	buf_reset(out);
+	buf_printf(out, "%s%s", uri, c->config->url_prefix);
+	shared_unref(raft);
+	shared_unref(c);
+}
+
 void
 webhook_post_start(struct webhook_post *p, CURLM *multi,
-    const struct config_webhook *hook, const struct notification *n, mono_t now)
+    const struct config_webhook *hook, const struct notification *n,
+    struct ctx *ctx)
 {
 	/* Static, because an abandoned transfer outlives its post. */
 	static char type[] = "Content-Type: application/json",
 		    expect[] = "Expect:";
 	static struct curl_slist headers[] = { { type, &headers[1] },
 		{ expect, NULL } };
-	struct buf body = { 0 };
+	struct buf body = { 0 }, site = { 0 };
 
 	*p = (struct webhook_post){ .curl = curl_easy_init(),
 		.id = n->event.id,
-		.deadline = mono_add(now, TIMEOUT),
+		.deadline = mono_add(act_now(ctx), TIMEOUT),
 		.err = ERR_INIT };
 	assert(p->curl != NULL);
-	webhook_body(hook->format, n, &body);
+	add_site(&site, ctx);
+	webhook_body(hook->format, n, buf_text(&site), &body);
+	buf_fini(&site);
 	fetch_into(p->curl, NULL, INT_MAX);
 	set_callbacks(p);
 	/* A chat service is often reachable only through https_proxy. */

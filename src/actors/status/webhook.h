@@ -33,15 +33,15 @@ struct webhook_post {
 
 void webhook_post_start(struct webhook_post *p, CURLM *multi,
     const struct config_webhook *hook, const struct notification *n,
-    mono_t now);
+    struct ctx *ctx);
 void webhook_posts_advance(CURLM *multi);
 /* Finishes a running request that is past its deadline. */
 void webhook_post_check_timeout(struct webhook_post *p, mono_t now);
 /* Also cancels a running request. */
 void webhook_post_end(struct webhook_post *p, CURLM *multi);
 
-/* The JSON text of a request (webhook_body.c). */
-void webhook_body(
-    enum webhook_format format, const struct notification *n, struct buf *out);
+/* The JSON text of a request (webhook_body.c). site: the URL of this node. */
+void webhook_body(enum webhook_format format, const struct notification *n,
+    const char *site, struct buf *out);
 
 #endif

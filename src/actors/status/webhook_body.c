@@ -2,6 +2,7 @@
 /* The formats of the requests to webhooks; see webhook.h. */
 #include "config.h"
 
+#include <assert.h>
 #include <inttypes.h>
 
 #include "actors/status/webhook.h"
@@ -15,7 +16,24 @@ struct chat_message {
 	const char *label, *reference; /* before and after the first line */
 	const char *line[1 + LISTED_MAX + 1];
 	size_t lines;
+	const char *link;
 };
+
+/* The web page of the cluster, or the list of all clusters. */
+static const char *
+link_of(const struct notification *n, const char *site, struct arena *a)
+{
+	const char *link;
+	char *alias;
+
+	if (n->alias[0] == '\0')
+		return arena_printf(a, "%s/web/clusters", site);
+	alias = curl_easy_escape(NULL, n->alias, 0);
+	assert(alias != NULL);
+	link = arena_printf(a, "%s/web/cluster/alias/%s", site, alias);
+	curl_free(alias);
+	return link;
+}
 
 static const char *
 line_of(const struct notification *n, bool with_alias, struct arena *a)
@@ -28,7 +46,7 @@ line_of(const struct notification *n, bool with_alias, struct arena *a)
 }
 
 static struct chat_message
-chat_message(const struct notification *n, struct arena *a)
+chat_message(const struct notification *n, const char *site, struct arena *a)
 {
 	const struct control_event *e = &n->event;
 	bool has_alias = n->alias[0] != '\0';
@@ -39,6 +57,7 @@ chat_message(const struct notification *n, struct arena *a)
 			     : severity_name((enum severity)e->severity),
 		.reference = arena_printf(a, "(%s, %s, event %" PRIu64 ")",
 		    e->code, wall_text(e->at, time), e->id),
+		.link = link_of(n, site, a),
 	};
 
 	m.line[m.lines++] = line_of(n, has_alias, a);
@@ -87,6 +106,7 @@ write_slack(const struct chat_message m, struct json *w)
 		buf_chr(&text, '\n');
 		add_code_span(&text, m.line[i]);
 	}
+	buf_printf(&text, "\n%s", m.link);
 	json_kstr(w, "text", buf_text(&text));
 	buf_fini(&text);
 }
@@ -121,15 +141,32 @@ write_teams(struct chat_message m, struct json *w, struct arena *a)
 		json_end(w);
 	}
 	json_end(w); /* body */
+	json_key(w, "actions");
+	json_arr(w);
+	json_obj(w);
+	json_kstr(w, "type", "Action.OpenUrl");
+	json_kstr(w, "title", "Open in orchestrator");
+	json_kstr(w, "url", m.link);
+	json_end(w);
+	json_end(w); /* actions */
 	json_end(w); /* content */
 	json_end(w);
 	json_end(w); /* attachments */
 }
 
 static void
-write_event(const struct notification *n, struct json *w)
+write_event(
+    const struct notification *n, const struct chat_message m, struct json *w)
 {
+	struct buf text = { 0 };
+
 	event_json_fields(&n->event, n->alias, w);
+	for (size_t i = 0; i < m.lines; i++)
+		buf_printf(&text, "%s%s", i > 0 ? "\n" : "", m.line[i]);
+	json_kstr(w, "Label", m.label);
+	json_kstr(w, "Text", buf_text(&text));
+	json_kstr(w, "Link", m.link);
+	buf_fini(&text);
 	if (n->parts == 0)
 		return;
 	json_key(w, "Events");
@@ -140,18 +177,19 @@ write_event(const struct notification *n, struct json *w)
 }
 
 void
-webhook_body(
-    enum webhook_format format, const struct notification *n, struct buf *out)
+webhook_body(enum webhook_format format, const struct notification *n,
+    const char *site, struct buf *out)
 {
 	struct arena a = { 0 };
+	const struct chat_message m = chat_message(n, site, &a);
 	struct json w;
 
 	json_init(&w, out);
 	json_obj(&w);
 	switch (format) {
-	case WEBHOOK_JSON: write_event(n, &w); break;
-	case WEBHOOK_SLACK: write_slack(chat_message(n, &a), &w); break;
-	case WEBHOOK_TEAMS: write_teams(chat_message(n, &a), &w, &a); break;
+	case WEBHOOK_JSON: write_event(n, m, &w); break;
+	case WEBHOOK_SLACK: write_slack(m, &w); break;
+	case WEBHOOK_TEAMS: write_teams(m, &w, &a); break;
 	}
 	json_end(&w);
 	arena_fini(&a);
