@@ -424,9 +424,20 @@ check_replicas_seen(const struct failover *f)
 	return ERR_NONE;
 }
 
+/* A detached replica has no position. MariaDB has GTIDs even if it does not use them. */
+static bool
+has_commits_of_detached(const struct failover *f, const struct member *candidate,
+    const struct member *detached)
+{
+	struct arena *a = &f->m->p->arena;
+
+	return history_contains(history_received(candidate->in, a), history_of_origin(
+	    history_executed(detached->in, a), server_identity(f->old->in, a), a));
+}
+
 /*
  * Whether a candidate has all that x was seen to have. If no candidate compares with
- * x, as can happen without GTIDs, x does not block the failover.
+ * x, as can happen without GTIDs, x blocks the failover only if it was detached.
  */
 static bool
 is_had(const struct failover *f, const struct succession *s,
@@ -446,7 +457,12 @@ is_had(const struct failover *f, const struct succession *s,
 		case HISTORY_BEHIND: return true;
 		case HISTORY_AHEAD:
 		case HISTORY_DIVERGED: ahead = true; break;
-		case HISTORY_UNKNOWN: unknown = true; break;
+		case HISTORY_UNKNOWN:
+			if (instance_has_source(x->in))
+				unknown = true;
+			else if (has_commits_of_detached(f, s->replica[i], x))
+				return true;
+			break;
 		}
 	}
 	return unknown && !ahead;
