@@ -111,7 +111,7 @@ for (
 	[ qr{^curl/}, qr{^src/(actors|http|cli|mysql|store|runtime)/} ],
 	[ qr{^ck_}, qr{^src/(runtime|http)/} ],
 	[ qr{^pthread\.h$|^stdatomic\.h$},
-	  qr{^src/((runtime|http|mysql|store|cli|base)/|ops/route\.c)} ],
+	  qr{^src/((runtime|http|mysql|store|cli|base)/|ops/framework/route\.c)} ],
     ) {
 	my ($header, $home, $most) = @$_;
 	my %who = map { %{ $user{$_} } }
@@ -213,8 +213,8 @@ none('planners take roles from the cluster record, not from history or tags',
 
 none('only reports read the published status', grep {
 	!m{^src/(?:actors/status/|actors/telemetry/exporter|cli/daemon
-	    |ops/(?:report_view|cluster_status|flush|forecast|monitoring|history)\.)}x
-    } map { keys %{ $user{$_} } } qw(actors/status/report.h ops/report_view.h));
+	    |ops/\w+/(?:report_view|cluster_status|flush|forecast|monitoring|history)\.)}x
+    } map { keys %{ $user{$_} } } qw(actors/status/report.h ops/framework/report_view.h));
 
 # An observing daemon only writes the verdict to the history.
 none('nothing acts on the verdict',

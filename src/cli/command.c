@@ -16,7 +16,7 @@
 #include "cli/command_impl.h"
 #include "cli/server_list.h"
 #include "cli/snapshot.h"
-#include "ops/token_file.h"
+#include "ops/framework/token_file.h"
 
 const char *
 command_user(void)

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "ops/call.h"
-#include "ops/schema.h"
+#include "ops/framework/call.h"
+#include "ops/framework/schema.h"
 
 static unsigned
 flags_of_op(const struct command *cmd)

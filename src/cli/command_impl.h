@@ -5,7 +5,7 @@
 
 #include "cli/command.h"
 #include "cli/daemon.h"
-#include "ops/op.h"
+#include "ops/framework/op.h"
 #include "topology/key.h"
 
 enum whom { NOBODY, SERVER, NAMED, CLUSTER, ANY, LIST };

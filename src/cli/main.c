@@ -20,7 +20,7 @@
 #include "cli/serve.h"
 #include "cli/setup.h"
 #include "control/restraint.h"
-#include "ops/op.h"
+#include "ops/framework/op.h"
 #include "plan/rules/successor.h"
 #include "recovery/hook.h"
 #include "recovery/overrides.h"

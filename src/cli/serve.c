@@ -34,7 +34,7 @@
 #include "cli/syslog.h"
 #include "http/http.h"
 #include "http/listen.h"
-#include "ops/op.h"
+#include "ops/framework/op.h"
 
 /* Workers beyond these would only wait for each other's store. */
 enum { WORKERS_MAX = 8 };

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * HTTP: listeners (TCP, unix socket, TLS), HTTP/1.1 and HTTP/2, who may call,
- * and requests turned into operations (ops/op.h).  The small pages come along.
+ * and requests turned into operations (ops/framework/op.h).  The small pages come along.
  *
  * h2o does the protocol work.  Each HTTP thread has a loop, a listener, a port
  * of the runtime and a struct ops of its own; nothing is shared between them

@@ -21,7 +21,7 @@
 #include "http/h2o_compat.h"
 #include "http/http.h"
 #include "http/listen.h"
-#include "ops/op.h"
+#include "ops/framework/op.h"
 #include "runtime/runtime.h"
 
 /* Of a request. h2o has the same limits, for HTTP/1 only. */

@@ -21,7 +21,7 @@
 
 #include "base/mem.h"
 #include "mysql/rows.h"
-#include "ops/op.h"
+#include "ops/framework/op.h"
 #include "sim/stage.h"
 
 enum {

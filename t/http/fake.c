@@ -14,7 +14,7 @@
 #include "actors/app.h"
 #include "actors/consensus/consensus.h"
 #include "base/mem.h"
-#include "ops/op.h"
+#include "ops/framework/op.h"
 #include "runtime/runtime.h"
 
 /* ---- the runtime ---- */

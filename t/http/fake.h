@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Operations and a runtime for the tests of src/http: the functions of
- * ops/op.h and those of the runtime that src/http calls, without actors.  One
+ * ops/framework/op.h and those of the runtime that src/http calls, without actors.  One
  * thread answers what is not answered at once.
  *
  *	/api/echo/:a[/:b]   at once: arguments, query, who, as JSON

@@ -16,7 +16,7 @@
 #ifndef ORC_T_UNIT_OPS_WORLD_H
 #define ORC_T_UNIT_OPS_WORLD_H
 
-#include "ops/op.h"
+#include "ops/framework/op.h"
 #include "runtime/sim.h"
 #include "control/control.h"
 #include "topology/instance.h"

@@ -2,9 +2,9 @@
 /* From raw paths to operations and their arguments. */
 #include "config.h"
 
-#include "ops/route.h"
+#include "ops/framework/route.h"
 
-#include "ops/call.h"
+#include "ops/framework/call.h"
 #include "tap.h"
 
 static const struct {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Which buttons a user gets. The daemon makes the decision (src/ops/access.h).
+// Which buttons a user gets. The daemon makes the decision (src/ops/framework/access.h).
 
 import {session} from "./settings.js";
 

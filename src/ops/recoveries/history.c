@@ -1,0 +1,195 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* event-log, incidents, lag-history and test-webhooks. */
+#include "config.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "ops/framework/report_view.h"
+#include "ops/framework/time_arg.h"
+#include "status/observed_failure.h"
+#include "status/timeline.h"
+
+enum { EVENTS_PER_PAGE = 100 };
+
+struct selection {
+	uint64_t cluster; /* 0: all */
+	wall_t since;	  /* unset: all */
+	bool as_text;
+};
+
+/* false: the error was answered. */
+static bool
+read_selection(struct op_call *c, struct selection *out)
+{
+	const char *hint = op_arg(c, "clusterHint");
+	const struct control_cluster_record *r = NULL;
+
+	if (!view_format_arg(c, &out->as_text) ||
+	    !time_arg(c, "since", TIME_PAST, &out->since) ||
+	    (hint != NULL && (r = view_record_named(c, hint)) == NULL))
+		return false;
+	out->cluster = r != NULL ? r->id : 0;
+	return true;
+}
+
+static void
+write_event(struct op_call *c, const struct control_event *e, bool as_text)
+{
+	const char *alias =
+	    report_alias(op_ctx(c), e->cluster, e->cluster_name, &c->arena);
+	struct buf text = { 0 };
+
+	if (!as_text) {
+		event_json(e, alias, &c->json);
+		return;
+	}
+	event_text(e, alias, &text);
+	json_str(&c->json, buf_text(&text));
+	buf_fini(&text);
+}
+
+void
+op_run_event_log(struct op_call *c)
+{
+	const char *before = op_arg(c, "before");
+	uint64_t end = before != NULL ? strtoull(before, NULL, 10) : UINT64_MAX;
+	const struct control_event *e, *ring[EVENTS_PER_PAGE];
+	struct control_iter it;
+	struct selection s;
+	size_t n = 0;
+
+	if (before != NULL && before[strspn(before, "0123456789")] != '\0') {
+		reply_error(
+		    c, "Invalid before: %.80s. Use the Id of an event", before);
+		return;
+	}
+	if (!read_selection(c, &s))
+		return;
+	control_each(view_control(c), CONTROL_event, &it);
+	while ((e = control_next(&it)) != NULL && e->id < end)
+		if ((s.cluster == 0 || e->cluster == s.cluster) &&
+		    e->at.us >= s.since.us)
+			ring[n++ % EVENTS_PER_PAGE] = e;
+	json_arr(reply_raw(c));
+	for (size_t i = n > EVENTS_PER_PAGE ? n - EVENTS_PER_PAGE : 0; i < n;
+	     i++)
+		write_event(c, ring[i % EVENTS_PER_PAGE], s.as_text);
+	json_end(&c->json);
+	reply_sent(c, 200);
+}
+
+static void
+write_incident(
+    struct op_call *c, const struct control_incident *i, bool as_text)
+{
+	struct timeline t = timeline_make(view_control(c), i,
+	    report_alias(op_ctx(c), i->cluster, i->server, &c->arena),
+	    view_now(c), &c->arena);
+	struct buf text = { 0 };
+
+	if (!as_text) {
+		timeline_json(&t, &c->json);
+		return;
+	}
+	timeline_text(&t, &text);
+	json_str(&c->json, buf_text(&text));
+	buf_fini(&text);
+}
+
+static int
+by_beginning(const void *x, const void *y)
+{
+	const struct control_incident *const *a = x, *const *b = y;
+
+	return ((*a)->began.us > (*b)->began.us) -
+	       ((*a)->began.us < (*b)->began.us);
+}
+
+/* Returns how many incidents remain. */
+static size_t
+drop_ended_before(const struct control_incident **all, size_t n, wall_t since)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < n; i++)
+		if (all[i]->ended.us == 0 || all[i]->ended.us > since.us)
+			all[kept++] = all[i];
+	return kept;
+}
+
+void
+op_run_incidents(struct op_call *c)
+{
+	const struct control *control = view_control(c);
+	const struct control_incident **all = arena_alloc(
+	    &c->arena, (control_count(control, CONTROL_incident) +
+			   control_count(control, CONTROL_event) + 1) *
+			   sizeof *all);
+	struct control_iter it;
+	struct selection s;
+	size_t n = 0;
+
+	if (!read_selection(c, &s))
+		return;
+	if (s.cluster != 0)
+		incidents_of(control, s.cluster, &it);
+	else
+		control_each(control, CONTROL_incident, &it);
+	while ((all[n] = control_next(&it)) != NULL)
+		n++;
+	n += observed_failures(control, s.cluster, all + n, &c->arena);
+	n = drop_ended_before(all, n, s.since);
+	qsort(all, n, sizeof *all, by_beginning);
+	json_arr(reply_raw(c));
+	for (size_t i = n > INCIDENTS_PER_CLUSTER ? n - INCIDENTS_PER_CLUSTER
+						  : 0;
+	     i < n; i++)
+		write_incident(c, all[i], s.as_text);
+	json_end(&c->json);
+	reply_sent(c, 200);
+}
+
+static void
+reply_lag(struct op_call *c, const struct msg *m)
+{
+	const struct msg_report_lag_read *lag = as_report_lag_read(m);
+	struct json *w = reply_raw(c);
+	char time[WALL_TEXT_MAX];
+
+	json_obj(w);
+	json_kstr(
+	    w, "LastSample", wall_rfc3339((wall_t){ lag->sampled_us }, time));
+	json_kint(w, "IntervalSeconds", LAG_INTERVAL_S);
+	json_key(w, "LagSeconds");
+	json_raw(w, lag->json, strlen(lag->json));
+	json_end(w);
+	reply_sent(c, 200);
+}
+
+void
+op_run_lag_history(struct op_call *c)
+{
+	const struct control_cluster_record *r = view_record_arg(c);
+
+	if (r != NULL)
+		op_ask(c, op_app(c)->reporter, report_lag, OP_LIMIT, reply_lag,
+		    .cluster = r->id);
+}
+
+static void
+reply_tested(struct op_call *c, const struct msg *m)
+{
+	if (as_notifier_tested(m)->failed)
+		reply_error(c, "%s", as_notifier_tested(m)->text);
+	else
+		reply_done(c, "%s", as_notifier_tested(m)->text);
+}
+
+void
+op_run_test_webhooks(struct op_call *c)
+{
+	op_ask(c, op_app(c)->notifier, notifier_test, OP_PROBE_LIMIT,
+	    reply_tested, .user = c->user, .address = c->client);
+}

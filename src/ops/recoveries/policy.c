@@ -1,0 +1,473 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* cluster-policy, set-cluster-policy and reset-cluster-policy. */
+#include "config.h"
+
+#include "ops/recoveries/policy.h"
+
+#include <inttypes.h>
+#include <string.h>
+#include <strings.h>
+
+#include "actors/cluster_config.h"
+#include "base/text.h"
+#include "config/policy.h"
+#include "control/ack_set.h"
+#include "control/record_policy.h"
+#include "ops/framework/order.h"
+
+#define SEMI_SYNC_STAYS                                                        \
+	"semi-sync stays as it is: commits can wait without a limit when the " \
+	"last replica is lost"
+
+/* The effective value of a key, and where it comes from. */
+struct setting {
+	const char *name, *value;
+	const char *origin;  /* "default", "file", "policy" or "override" */
+	const char *source;  /* the file, policy or rule of a default; or "" */
+	const char *ignored; /* why the override has no effect; else "" */
+	const struct control_policy *row; /* of the override; else NULL */
+	const char *description; /* "" for an override that is ignored */
+	struct str_list choices; /* the valid values, unless it is a number */
+};
+
+struct settings {
+	struct setting *at;
+	size_t n;
+};
+
+dur_t
+policy_lag_limit(struct op_call *c, struct key server)
+{
+	const struct config_shared *shared =
+	    cluster_config_ref(op_ctx(c), server);
+	dur_t lag = DUR_S(shared->config->reasonable_replication_lag_seconds);
+
+	shared_unref(shared);
+	return lag;
+}
+
+/* ---- reading ---- */
+
+static const struct control_policy *
+find_row(struct op_call *c, uint64_t id, const char *name)
+{
+	const struct control_policy *row;
+	struct control_iter it;
+
+	record_policy(view_control(c), id, &it);
+	while ((row = control_next(&it)) != NULL)
+		if (strcasecmp(row->name, name) == 0)
+			return row;
+	return NULL;
+}
+
+static struct setting
+setting_of(struct op_call *c, uint64_t id, const struct config *config,
+    enum config_key key)
+{
+	const struct config_override *o = config_policy_origin(config, key);
+	struct setting s = { .name = config_info(key)->name,
+		.value = config_policy_text(config, key, &c->arena),
+		.origin = "default",
+		.source = "",
+		.ignored = "",
+		.description = config_info(key)->help,
+		.choices = config_policy_choices(config, key, &c->arena) };
+
+	if (o != NULL && o->policy == NULL) {
+		s.origin = "override";
+		s.row = find_row(c, id, s.name);
+	} else if (o != NULL) {
+		s.origin = "policy";
+		s.source = arena_strdup(&c->arena, o->policy);
+	} else if (config_given(config, key)) {
+		s.origin = "file";
+		s.source = arena_strdup(
+		    &c->arena, config->file[config->from[key] - 1]);
+	} else if (key == CFG_auto_rejoin_old_primary) {
+		s.value =
+		    config_policy_text(config, CFG_auto_rebuild, &c->arena);
+		s.source = "from AutoRebuild, but true for a pair";
+	}
+	return s;
+}
+
+/* The effective settings, followed by the overrides that are ignored. */
+static struct settings
+list_settings(struct op_call *c, const struct control_cluster_record *r,
+    bool only_overridden)
+{
+	const struct config_shared *shared =
+	    cluster_config_of_record(op_ctx(c), r);
+	const struct config *config = shared->config;
+	struct settings all = { arena_alloc(&c->arena,
+				    (config_policy_keys() + config->overrides) *
+					sizeof *all.at),
+		0 };
+
+	for (unsigned key = 0; key < CONFIG_KEYS; key++)
+		if (config_info(key)->reload == CONFIG_POLICY &&
+		    (!only_overridden ||
+			config_policy_origin(config, key) != NULL))
+			all.at[all.n++] = setting_of(c, r->id, config, key);
+	for (size_t i = 0; i < config->overrides; i++) {
+		const struct config_override *o = &config->override[i];
+
+		if (o->ignored != NULL)
+			all.at[all.n++] = (struct setting){
+				.name = arena_strdup(&c->arena, o->name),
+				.value = arena_strdup(&c->arena, o->value),
+				.origin = "override",
+				.source = "",
+				.ignored = arena_strdup(&c->arena, o->ignored),
+				.row = find_row(c, r->id, o->name),
+				.description = ""
+			};
+	}
+	shared_unref(shared);
+	return all;
+}
+
+static void
+settings_json(struct json *w, struct settings all)
+{
+	char time[WALL_TEXT_MAX];
+
+	json_arr(w);
+	for (const struct setting *s = all.at; s < all.at + all.n; s++) {
+		json_obj(w);
+		json_kstr(w, "Key", s->name);
+		json_kstr(w, "Value", s->value);
+		json_kstr(w, "Origin", s->origin);
+		json_kstr(w, "Source", s->source);
+		json_kstr(w, "Owner", s->row != NULL ? s->row->owner : "");
+		json_kstr(w, "Reason", s->row != NULL ? s->row->reason : "");
+		json_kstr(w, "Changed",
+		    s->row != NULL ? wall_text(s->row->changed, time) : "");
+		json_kstr(w, "Ignored", s->ignored);
+		json_kstr(w, "Description", s->description);
+		json_key(w, "Choices");
+		json_arr(w);
+		for (size_t i = 0; i < s->choices.count; i++)
+			json_str(w, s->choices.item[i]);
+		json_end(w);
+		json_end(w);
+	}
+	json_end(w);
+}
+
+static const char *
+value_text(const char *value)
+{
+	return value[0] != '\0' ? value : "\"\"";
+}
+
+static const char *
+origin_text(const struct setting *s, struct arena *a)
+{
+	const char *text = s->origin;
+	char time[WALL_TEXT_MAX];
+
+	if (s->source[0] != '\0')
+		text = arena_printf(a, "%s %s", text, s->source);
+	if (s->row != NULL)
+		text = arena_printf(a, "%s by %s at %s%s%s", text,
+		    s->row->owner, wall_text(s->row->changed, time),
+		    s->row->reason[0] != '\0' ? ": " : "", s->row->reason);
+	if (s->ignored[0] != '\0')
+		text = arena_printf(a, "IGNORED (%s) %s", s->ignored, text);
+	return text;
+}
+
+void
+policy_overrides_json(
+    struct op_call *c, struct json *w, const struct control_cluster_record *r)
+{
+	settings_json(w, list_settings(c, r, true));
+}
+
+void
+policy_overrides_text(struct op_call *c, struct buf *out, const char *label,
+    const struct control_cluster_record *r)
+{
+	struct settings all = list_settings(c, r, true);
+
+	for (const struct setting *s = all.at; s < all.at + all.n; s++)
+		text_line(out, "%s%s=%s (%s)", label, s->name,
+		    value_text(s->value), origin_text(s, &c->arena));
+}
+
+static void
+table_text(struct op_call *c, struct json *w, struct settings all)
+{
+	int name = 0, value = (int)strlen("VALUE");
+	struct buf b = { 0 };
+
+	for (const struct setting *s = all.at; s < all.at + all.n; s++) {
+		if ((int)strlen(s->name) > name)
+			name = (int)strlen(s->name);
+		if ((int)strlen(s->value) > value)
+			value = (int)strlen(s->value);
+	}
+	buf_printf(&b, "%-*s  %-*s  ORIGIN", name, "KEY", value, "VALUE");
+	for (const struct setting *s = all.at; s < all.at + all.n; s++) {
+		buf_chr(&b, '\n');
+		text_printf(&b, "%-*s  %-*s  %s", name, s->name, value,
+		    value_text(s->value), origin_text(s, &c->arena));
+	}
+	json_str(w, buf_text(&b));
+	buf_fini(&b);
+}
+
+void
+op_run_cluster_policy(struct op_call *c)
+{
+	const struct control_cluster_record *r = view_record_arg(c);
+	struct json *w;
+	bool as_text;
+
+	if (r == NULL || !view_format_arg(c, &as_text))
+		return;
+	w = reply_raw(c);
+	if (as_text) {
+		table_text(c, w, list_settings(c, r, false));
+	} else {
+		json_obj(w);
+		json_kuint(w, "ClusterId", r->id);
+		json_kstr(w, "ClusterAlias", view_record_info(c, r).alias);
+		json_key(w, "Settings");
+		settings_json(w, list_settings(c, r, false));
+		json_end(w);
+	}
+	reply_sent(c, 200);
+}
+
+/* ---- changing ---- */
+
+struct policy_change {
+	uint64_t id;
+	struct key primary;
+	const char *cluster, *owner, *reason;
+	const char *summary;
+	const char *unchanged; /* the summary if a reset has removed nothing */
+};
+
+/* NULL: the error was answered. */
+static struct policy_change *
+change_new(struct op_call *c, const char **alias)
+{
+	const struct control_cluster_record *r = view_record_arg(c);
+	const char *owner = op_arg(c, "owner"), *reason = op_arg(c, "reason");
+	struct policy_change *change;
+
+	if (r == NULL)
+		return NULL;
+	if (!app_owns_state(op_app(c))) {
+		reply_error(c,
+		    "%s is refused with -noop, because a daemon on the same "
+		    "store would act on the policy",
+		    c->op->name);
+		return NULL;
+	}
+	if (op_arg(c, "setting") == NULL) {
+		reply_error(c, "No setting given");
+		return NULL;
+	}
+	/* The audit log names the authenticated user, whatever the caller says.
+	 */
+	if (c->user[0] != '\0' && owner != NULL && strcmp(owner, c->user) != 0)
+		owner = arena_printf(
+		    &c->arena, "%.100s (as %.100s)", owner, c->user);
+	if (owner == NULL)
+		owner = c->user[0] != '\0' ? c->user : "anonymous";
+	change = arena_alloc(&c->arena, sizeof *change);
+	*change = (struct policy_change){ .id = r->id,
+		.primary = r->primary,
+		.cluster = r->name,
+		.owner = owner,
+		.reason = reason != NULL ? reason : "" };
+	*alias = view_record_info(c, r).alias;
+	c->memo = change;
+	return change;
+}
+
+static void
+on_changed(struct op_call *c, const struct msg *m)
+{
+	const struct policy_change *change = c->memo;
+	const char *summary = change->summary;
+	struct bin result;
+	struct json *w;
+	uint64_t count;
+
+	if (order_failed(c, m, &result))
+		return;
+	if (control_result_id(result, &count) && count == 0)
+		summary = change->unchanged;
+	w = reply_ok(c, "%s", summary);
+	json_obj(w);
+	json_kuint(w, "ClusterId", change->id);
+	json_key(w, "Primary");
+	view_key_json(w, change->primary);
+	json_kstr(w, "Summary", summary);
+	json_end(w);
+	reply_end(c);
+}
+
+void
+op_run_set_cluster_policy(struct op_call *c)
+{
+	const char *name = op_arg(c, "setting"), *value = op_arg(c, "value");
+	const char *alias, *equals;
+	struct policy_change *change = change_new(c, &alias);
+	struct err err = ERR_INIT;
+	enum config_key key;
+
+	if (change == NULL)
+		return;
+	equals = strchr(name, '=');
+	if ((equals == NULL) == (value == NULL)) {
+		reply_error(c,
+		    "Invalid setting \"%.80s\": expected KEY=VALUE, such as "
+		    "AutomaticFailover=off",
+		    name);
+		return;
+	}
+	if (equals != NULL) {
+		value = equals + 1;
+		name = arena_strndup(&c->arena, name, (size_t)(equals - name));
+	}
+	key = config_policy_key(name, &err);
+	value = key == CONFIG_KEYS ? NULL
+				   : config_policy_value(view_config(c), key,
+					 value, &c->arena, &err);
+	if (value == NULL) {
+		reply_error(
+		    c, "Cannot set the policy of %s: %s", alias, err.text);
+		return;
+	}
+	name = config_info(key)->name;
+	change->summary = arena_printf(&c->arena, "Cluster %s now has %s=%s%s",
+	    alias, name, value_text(value),
+	    ack_set_of(view_control(c), change->primary) != NULL &&
+		    key == CFG_durability_policy && strcmp(value, "off") == 0
+		? ". The policy no longer acts, but " SEMI_SYNC_STAYS
+		: "");
+	op_order(c, on_changed, set_policy, .key = change->primary,
+	    .cluster = change->cluster, .id = change->id, .name = name,
+	    .value = value, .owner = change->owner, .reason = change->reason);
+}
+
+/* The value of a key without run-time overrides, and its origin. */
+static const char *
+describe_fallback(struct op_call *c, const struct policy_change *change,
+    const char *alias, const char *name)
+{
+	struct err ignored = ERR_INIT;
+	enum config_key key = config_policy_key(name, &ignored);
+	struct config *config;
+	struct setting s;
+
+	if (key == CONFIG_KEYS)
+		return "The configuration file and the defaults apply";
+	config = config_for_cluster(
+	    view_config(c), change->cluster, alias, &(struct str_map){ 0 });
+	s = setting_of(
+	    c, change->id, config != NULL ? config : view_config(c), key);
+	name = arena_printf(&c->arena, "It now has %s=%s (%s)", s.name,
+	    value_text(s.value), origin_text(&s, &c->arena));
+	if (config != NULL)
+		config_free(config);
+	return name;
+}
+
+void
+op_run_reset_cluster_policy(struct op_call *c)
+{
+	const char *name = op_arg(c, "setting"), *alias, *what = "overrides";
+	struct policy_change *change = change_new(c, &alias);
+	const struct control_policy *row;
+	struct err err = ERR_INIT;
+	enum config_key key;
+
+	if (change == NULL)
+		return;
+	/* A row can have a key that only a later release knows. */
+	row = find_row(c, change->id, name);
+	if (strcasecmp(name, "all") == 0) {
+		name = "";
+	} else if (row != NULL) {
+		name = row->name;
+	} else if ((key = config_policy_key(name, &err)) != CONFIG_KEYS) {
+		name = config_info(key)->name;
+	} else {
+		reply_error(
+		    c, "Cannot reset the policy of %s: %s", alias, err.text);
+		return;
+	}
+	if (name[0] != '\0')
+		what = arena_printf(&c->arena, "override of %s", name);
+	change->summary = arena_printf(&c->arena,
+	    "Removed the %s from cluster %s. %s%s", what, alias,
+	    describe_fallback(c, change, alias, name),
+	    ack_set_of(view_control(c), change->primary) != NULL &&
+		    (name[0] == '\0' || strcmp(name, "DurabilityPolicy") == 0)
+		? ". Without DurabilityPolicy, " SEMI_SYNC_STAYS
+		: "");
+	change->unchanged = arena_printf(
+	    &c->arena, "Cluster %s has no run-time %s", alias, what);
+	op_order(c, on_changed, reset_policy, .key = change->primary,
+	    .cluster = change->cluster, .id = change->id, .name = name,
+	    .owner = change->owner, .reason = change->reason);
+}
+
+static void
+add_changed_keys(struct buf *b, const struct config *now,
+    const struct config *next, struct arena *a)
+{
+	for (enum config_key key = 0; key < CONFIG_KEYS; key++) {
+		const struct config_override *origin =
+		    config_policy_origin(now, key);
+		struct err ignored = ERR_INIT;
+		const char *from, *to;
+
+		if (config_policy_key(config_info(key)->name, &ignored) !=
+			key ||
+		    (origin != NULL && origin->policy == NULL))
+			continue;
+		from = config_policy_text(now, key, a);
+		to = config_policy_text(next, key, a);
+		if (strcmp(from, to) != 0)
+			buf_printf(b, "%s%s from %s to %s",
+			    b->len > 0 ? ", " : "", config_info(key)->name,
+			    value_text(from), value_text(to));
+	}
+}
+
+const char *
+policy_effect_of_alias(
+    struct op_call *c, const char *cluster, const char *alias)
+{
+	const struct config_shared *now =
+	    cluster_config_ref(op_ctx(c), key_of_text(cluster, &c->arena));
+	struct config *next = config_for_cluster(
+	    view_config(c), cluster, alias, &(struct str_map){ 0 });
+	const char *text = "";
+	struct buf b = { 0 };
+
+	add_changed_keys(
+	    &b, now->config, next != NULL ? next : view_config(c), &c->arena);
+	if (b.len > 0)
+		text = arena_printf(&c->arena,
+		    ". Warning: other entries of ClusterPolicies match this "
+		    "alias, "
+		    "which changes %s. To keep the values, add the alias to "
+		    "the "
+		    "policy and reload, or use set-cluster-policy",
+		    buf_text(&b));
+	buf_fini(&b);
+	if (next != NULL)
+		config_free(next);
+	shared_unref(now);
+	return text;
+}

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the routing operations share. */
+#ifndef ORC_OPS_ROUTING_H
+#define ORC_OPS_ROUTING_H
+
+#include "control/record.h"
+#include "ops/framework/call.h"
+
+/*
+ * ?lag=SECONDS, or ReasonableReplicationLagSeconds. false: the error was
+ * answered.
+ */
+bool routing_lag_arg(struct op_call *c, struct key primary, dur_t *lag);
+
+/*
+ * The cluster that a load balancer's check is about. Records the check. NULL:
+ * the error was answered.
+ */
+const struct control_cluster_record *routing_checked_cluster(struct op_call *c);
+
+#endif
