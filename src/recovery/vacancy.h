@@ -3,7 +3,7 @@
  * Nobody can be written to, though a primary is there: whoever took its place is lost,
  * and it is kept read-only, for clients may have written to the other.  Pure.
  *
- * The planner decides whether it may have its place again (plan/failover/make_take_back.c).
+ * The planner decides whether it may have its place again (plan/failover/promotion/make_take_back.c).
  */
 #ifndef ORC_RECOVERY_VACANCY_H
 #define ORC_RECOVERY_VACANCY_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The command "promote". It probes the members of the cluster, and then
- * requests a switchover, or the operation of plan/failover/make_chosen.c.
+ * requests a switchover, or the operation of plan/failover/promotion/make_chosen.c.
  */
 #include "config.h"
 

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "plan/failover/promotion.h"
+#include "plan/failover/promotion/promotion.h"
 
 enum {
 	REST_FIELDS = 10,

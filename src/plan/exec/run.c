@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "plan/failover/promotion.h"
+#include "plan/failover/promotion/promotion.h"
 #include "pgtid/pgtid.h"
 #include "topology/version.h"
 

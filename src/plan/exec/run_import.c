@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The steps that move an import channel; failover/make_import.h has their
+ * The steps that move an import channel; failover/promotion/make_import.h has their
  * order. step.text names the channel. Each step reads what it copies from the
  * server that imports, and can be repeated after a crash.
  */

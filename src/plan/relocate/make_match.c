@@ -325,7 +325,7 @@ primary_rest(struct making *m, const struct member *a,
 }
 
 /*
- * This is not the sequence of failover/promotion.c, because orchestrator 3 and every
+ * This is not the sequence of failover/promotion/promotion.c, because orchestrator 3 and every
  * release leave the promoted server with its source, match siblings by Pseudo-GTID,
  * and run no recovery and no hook. The write gate guards it all the same.
  */

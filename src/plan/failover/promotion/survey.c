@@ -2,7 +2,7 @@
 /* See survey.h. */
 #include "config.h"
 
-#include "plan/failover/survey.h"
+#include "plan/failover/promotion/survey.h"
 
 #include <assert.h>
 #include <inttypes.h>

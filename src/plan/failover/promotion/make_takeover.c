@@ -22,8 +22,8 @@
  */
 #include "config.h"
 
-#include "plan/failover/make_import.h"
-#include "plan/failover/promotion.h"
+#include "plan/failover/promotion/make_import.h"
+#include "plan/failover/promotion/promotion.h"
 #include "plan/rules/acks.h"
 #include "plan/rules/applier_lock.h"
 #include "plan/rules/credentials.h"

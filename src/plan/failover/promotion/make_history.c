@@ -11,7 +11,7 @@
 #include "control/job.h"
 #include "control/relaxed_flush.h"
 #include "control/record.h"
-#include "plan/failover/make_failover.h"
+#include "plan/failover/promotion/make_failover.h"
 #include "plan/rules/catch_up.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/relay_log.h"

@@ -13,7 +13,7 @@
 
 #include "analysis/note.h"
 #include "analysis/rewind.h"
-#include "plan/failover/make_failover.h"
+#include "plan/failover/promotion/make_failover.h"
 #include "plan/rules/new_history.h"
 #include "plan/rules/applier_lock.h"
 #include "plan/rules/durability.h"

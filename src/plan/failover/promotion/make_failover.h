@@ -3,7 +3,7 @@
 #ifndef ORC_PLAN_FAILOVER_MAKE_FAILOVER_H
 #define ORC_PLAN_FAILOVER_MAKE_FAILOVER_H
 
-#include "plan/failover/promotion.h"
+#include "plan/failover/promotion/promotion.h"
 #include "plan/rules/successor.h"
 
 struct failover {

@@ -2,7 +2,7 @@
 /* See make_import.h. */
 #include "config.h"
 
-#include "plan/failover/make_import.h"
+#include "plan/failover/promotion/make_import.h"
 
 #include <string.h>
 

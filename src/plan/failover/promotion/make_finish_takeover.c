@@ -11,8 +11,8 @@
 
 #include <string.h>
 
-#include "plan/failover/make_import.h"
-#include "plan/failover/promotion.h"
+#include "plan/failover/promotion/make_import.h"
+#include "plan/failover/promotion/promotion.h"
 #include "plan/rules/import.h"
 #include "plan/rules/writers.h"
 #include "topology/position/coord.h"

@@ -18,7 +18,7 @@
 #include <string.h>
 
 #include "analysis/rewind.h"
-#include "plan/failover/promotion.h"
+#include "plan/failover/promotion/promotion.h"
 #include "plan/rules/eligibility.h"
 #include "plan/rules/preflight.h"
 #include "control/ack_set.h"

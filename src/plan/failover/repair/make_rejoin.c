@@ -24,7 +24,7 @@
 #include "analysis/rewind.h"
 #include "control/job.h"
 #include "control/read_only.h"
-#include "plan/failover/make_import.h"
+#include "plan/failover/promotion/make_import.h"
 #include "plan/rules/credentials.h"
 #include "plan/rules/import.h"
 #include "plan/rules/reach.h"

@@ -7,7 +7,7 @@
 
 #include "analysis/analysis.h"
 #include "analysis/rewind.h"
-#include "plan/failover/make_failover.h"
+#include "plan/failover/promotion/make_failover.h"
 #include "plan/rules/durability.h"
 #include "plan/rules/import.h"
 #include "plan/rules/reach.h"

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "plan/failover/make_failover.h"
+#include "plan/failover/promotion/make_failover.h"
 #include "plan/rules/acks.h"
 #include "plan/rules/applier_lock.h"
 #include "plan/rules/reach.h"

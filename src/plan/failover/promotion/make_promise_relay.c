@@ -7,7 +7,7 @@
 
 #include <strings.h>
 
-#include "plan/failover/make_failover.h"
+#include "plan/failover/promotion/make_failover.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/relay_log.h"
 #include "plan/rules/risk.h"

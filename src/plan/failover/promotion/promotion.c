@@ -15,7 +15,7 @@
  */
 #include "config.h"
 
-#include "plan/failover/promotion.h"
+#include "plan/failover/promotion/promotion.h"
 
 #include <assert.h>
 

@@ -14,8 +14,8 @@
 #include <assert.h>
 
 #include "control/ack_set.h"
-#include "plan/failover/make_failover.h"
-#include "plan/failover/survey.h"
+#include "plan/failover/promotion/make_failover.h"
+#include "plan/failover/promotion/survey.h"
 #include "plan/rules/acks.h"
 #include "plan/rules/eligibility.h"
 #include "plan/rules/reach.h"

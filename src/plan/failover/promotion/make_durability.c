@@ -10,7 +10,7 @@
 #include "analysis/primary_alert.h"
 #include "analysis/rewind.h"
 #include "control/forgotten.h"
-#include "plan/failover/make_failover.h"
+#include "plan/failover/promotion/make_failover.h"
 #include "plan/rules/acks.h"
 #include "plan/rules/down.h"
 #include "plan/rules/durability.h"

@@ -6,7 +6,7 @@
  */
 #include "config.h"
 
-#include "plan/failover/make_failover.h"
+#include "plan/failover/promotion/make_failover.h"
 #include "topology/position/compare.h"
 
 static bool
