@@ -137,8 +137,8 @@ advance_request(struct forwarding *f, struct ctx *ctx)
 	    f->failures > 0 ? PAUSE_AFTER_FAILURE : PAUSE_AFTER_SUCCESS);
 	if (f->failures == FAILURES_MIN)
 		act_log(ctx, LOG_WARNING,
-		    "This node cannot forward API requests to the leader at "
-		    "%s: %s. Run orchestrator-client status for the fix",
+		    "This node cannot forward API requests to the leader at %s: "
+		    "%s. Run orchestrator-client status for the fix",
 		    f->leader_uri, buf_text(&failure));
 	report(f, ctx, f->failures >= FAILURES_MIN ? buf_text(&failure) : "");
 	buf_fini(&failure);

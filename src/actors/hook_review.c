@@ -68,8 +68,7 @@ review_command(const char *key, const char *command, struct buf *out)
 		similar = most_similar(word);
 		if (similar != NULL && strcmp(similar, word) != 0)
 			text_line(out,
-			    "%s: unknown placeholder {%s} is not replaced (did "
-			    "you mean {%s}?)",
+			    "%s: unknown placeholder {%s} is not replaced (did you mean {%s}?)",
 			    key, word, similar);
 		else if (similar == NULL && is_camel_case(word))
 			text_line(out,

@@ -48,8 +48,7 @@ look_hooks(struct outlook *o, const char *key, const struct str_list *list)
 		if (program[0] != '\0' && access(program, X_OK) != 0)
 			forecast_add(&o->f, CONCERN_HOOK, KEY_NONE,
 			    arena_printf(a,
-				"%s: %s does not exist or is not "
-				"executable",
+				"%s: %s does not exist or is not executable",
 				key, program),
 			    "");
 	}
@@ -155,9 +154,8 @@ judge(void *arg, enum analysis_code code, struct judgement *j)
 		j->gate[GATE_CONFIRMED].why =
 		    o->failure.m->health.last_seen.us == 0
 			? "orchestrator has never connected to the primary"
-			: "the primary has been unreachable since orchestrator "
-			  "started, and not all of its replicas confirm the "
-			  "failure";
+			: "the primary has been unreachable since orchestrator started, "
+			  "and not all of its replicas confirm the failure";
 		if (j->first > GATE_CONFIRMED)
 			j->first = GATE_CONFIRMED;
 		return false;

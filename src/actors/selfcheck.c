@@ -331,8 +331,7 @@ consider_transfer(
 	    act_now(ctx).us < self->transfer_again.us || is_busy(ctx))
 		return;
 	act_log(ctx, LOG_WARNING,
-	    "This node cannot log in to %s. Transferring leadership to %s, "
-	    "which can",
+	    "This node cannot log in to %s. Transferring leadership to %s, which can",
 	    node_fact_find(to, NODE_LOGGED_IN, NULL)->subject, to->name);
 	self->transfer_again = mono_add(act_now(ctx), TRANSFER_AGAIN);
 	act_request(ctx, app_of(ctx)->consensus, raft_ask, ANSWER_LIMIT,

@@ -118,8 +118,7 @@ alert_read_only_cause(
 		return NULL;
 	if (r->identity[0] != '\0' &&
 	    strcmp(r->identity, server_identity(in, a)) != 0)
-		return "its server UUID or server id has changed, so check its "
-		       "data first";
+		return "its server UUID or server id has changed, so check its data first";
 	cause = record_tenure(c, r)->cause;
 	if (cause == CAUSE_ADOPTION)
 		return "it was promoted outside orchestrator";

@@ -87,15 +87,15 @@ routing_check_restarted(const struct reader_case *c)
 			continue;
 		if (m->health.last_checked.us < c->started.us) {
 			if (wall_sub(c->now, c->started).us < FIRST_PROBES.us)
-				v = (struct route_verdict){ .answer =
-								ROUTE_UNKNOWN,
+				v = (struct route_verdict){
+					.answer = ROUTE_UNKNOWN,
 					.reason =
-					    "has restarted, and its replicas "
-					    "have not been probed yet" };
+					    "has restarted, and its replicas have not been probed yet"
+				};
 		} else if (note_is_valid(&m->health) &&
 			   is_writable_root(m->in) && row->source[0] != '\0') {
-			return refuse("has restarted, and a replica may have "
-				      "replaced it");
+			return refuse(
+			    "has restarted, and a replica may have replaced it");
 		}
 	}
 	return v;

@@ -26,16 +26,14 @@ describe_data(enum data_fact data)
 {
 	switch (data) {
 	case DATA_COPY:
-		return "has another server UUID or server id than the recorded "
-		       "one";
+		return "has another server UUID or server id than the recorded one";
 	case DATA_RESET:
 		return "is out of service after a reset of its binary logs";
 	case DATA_RESTORED:
 		return "has lost committed transactions, like all its replicas";
 	case DATA_ON_REPLICA: return "has lost transactions that a replica has";
 	default:
-		return "has lost committed transactions, and no replica is "
-		       "known to have all that are left";
+		return "has lost committed transactions, and no replica is known to have all that are left";
 	}
 }
 

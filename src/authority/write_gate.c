@@ -38,8 +38,7 @@ check_recorded_primary(const struct write_request *q, struct err *err)
 	    key_eq(q->server->in->key, q->record->primary))
 		return ERR_NONE;
 	return err_set(err, ERR_DENIED,
-	    "the primary of its cluster is %s. To change that, use "
-	    "promote",
+	    "the primary of its cluster is %s. To change that, use promote",
 	    key_text(q->record->primary, primary));
 }
 
@@ -79,8 +78,7 @@ check_complete_history(const struct write_request *q, struct err *err)
 	lost = lost && (row.restarted || q->kind != WRITE_ROLLBACK);
 	if (lost && q->kind == WRITE_PROMOTE) {
 		err_set(err, ERR_DENIED,
-		    "its history went backwards, so its data is unknown. "
-		    "Rebuild it, or use promote");
+		    "its history went backwards, so its data is unknown. Rebuild it, or use promote");
 	} else if (lost && q->kind == WRITE_ROLLBACK) {
 		err_set(err, ERR_DENIED,
 		    "it has restarted without committed transactions");
@@ -101,8 +99,7 @@ check_no_conflict(const struct write_request *q, struct err *err)
 	if (!q->record->conflict)
 		return ERR_NONE;
 	return err_set(err, ERR_DENIED,
-	    "the cluster is in conflict with the writable server %.200s. "
-	    "Choose the primary with promote",
+	    "the cluster is in conflict with the writable server %.200s. Choose the primary with promote",
 	    q->record->writers);
 }
 
@@ -152,9 +149,8 @@ check_replicas_known(const struct write_request *q, struct err *err)
 		if (row != NULL && row->cluster != q->record->id &&
 		    key_eq(in->source_key, q->server->in->key))
 			return err_set(err, ERR_BUSY,
-			    "its replica %s is recorded in another cluster, "
-			    "which may have another primary. Check that with "
-			    "cluster-state, or use set-writeable",
+			    "its replica %s is recorded in another cluster, which may have "
+			    "another primary. Check that with cluster-state, or use set-writeable",
 			    key_text(in->key, name));
 	}
 	return ERR_NONE;
@@ -212,8 +208,7 @@ check_no_other_writer(const struct write_request *q, struct err *err)
 	if (m == NULL)
 		return ERR_NONE;
 	return err_set(err, ERR_DENIED,
-	    "%s %s a writable root of the same cluster. Use "
-	    "promote or split-cluster",
+	    "%s %s a writable root of the same cluster. Use promote or split-cluster",
 	    key_text(m->in->key, name),
 	    world_is_fresh(q->world, m) ? "is" : "is unreachable, and was");
 }
@@ -272,9 +267,8 @@ check_not_renamed(const struct write_request *q, struct err *err)
 		if (t->cluster != q->record->id &&
 		    former_has_identity(c, t, in->server_uuid))
 			return err_set(err, ERR_DENIED,
-			    "it has the server_uuid of %s, a former primary of "
-			    "another cluster. Use set-writeable only if it is "
-			    "meant to be a separate cluster",
+			    "it has the server_uuid of %s, a former primary of another cluster. "
+			    "Use set-writeable only if it is meant to be a separate cluster",
 			    key_text(t->predecessor, former));
 	return ERR_NONE;
 }
@@ -297,9 +291,8 @@ check_not_retired(const struct write_request *q, struct err *err)
 	if (!key_is_none(successor))
 		code = err_set(err, ERR_DENIED,
 		    "%s, of another cluster, has replicated all transactions "
-		    "of %s and may have replaced it. Use set-writeable or "
-		    "force-master-failover only if no client uses %s as the "
-		    "primary",
+		    "of %s and may have replaced it. "
+		    "Use set-writeable or force-master-failover only if no client uses %s as the primary",
 		    name, key_text(q->record->primary, primary), name);
 	arena_fini(&a);
 	return code;
@@ -317,11 +310,11 @@ check_chosen(const struct write_request *q, struct err *err)
 	    check_recorded_primary(q, err) != ERR_NONE ||
 	    check_former_fenced(q, err) != ERR_NONE)
 		return err->code;
-	return m == NULL ? ERR_NONE
-			 : err_set(err, ERR_BUSY,
-			       "%s is a writable root of the same cluster. Run "
-			       "promote again",
-			       key_text(m->in->key, name));
+	return m == NULL
+		   ? ERR_NONE
+		   : err_set(err, ERR_BUSY,
+			 "%s is a writable root of the same cluster. Run promote again",
+			 key_text(m->in->key, name));
 }
 
 /* A rollback may restore any member that was not a primary to what it was. */
@@ -384,17 +377,16 @@ may_switch_over(const struct world *w, const struct control_cluster_record *r,
 	key_text(primary, name);
 	if (record_has_role(w->control, primary, ROLE_RELEASED))
 		return err_set(err, ERR_DENIED,
-		    "%s has left the cluster of %s. To manage it as a separate "
-		    "cluster, run orchestrator-client -c split-cluster -i %s",
+		    "%s has left the cluster of %s. "
+		    "To manage it as a separate cluster, run orchestrator-client -c split-cluster -i %s",
 		    name, key_text(r->primary, recorded), name);
 	/* BUSY: after a manual switchover, its adoption may be pending. */
 	if (q.server != NULL && current != NULL &&
 	    server_coverage(q.server->in, BASIS_EXECUTED, current->in,
 		BASIS_COMMITTED) == COVERAGE_LACKS)
 		return err_set(err, ERR_BUSY,
-		    "%s lacks transactions of %s, the recorded primary of its "
-		    "cluster. Choose the primary with promote "
-		    "first",
+		    "%s lacks transactions of %s, the recorded primary of its cluster. "
+		    "Choose the primary with promote first",
 		    name, key_text(r->primary, recorded));
 	if (q.server != NULL && check_no_other_writer(&q, err) != ERR_NONE)
 		return err_wrap(err, "no switchover from %s", name);

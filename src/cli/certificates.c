@@ -295,10 +295,10 @@ check_uses(struct certificates *s, const struct config *c,
     const struct certificates *old, struct err *err)
 {
 	static const char *const reason[CERTIFICATE_USES] = {
-		[USE_AS_SERVER] = "is not signed by a CA in SSLCAFile, or "
-				  "lacks the usage serverAuth",
-		[USE_AS_CLIENT] = "lacks the usage clientAuth, which "
-				  "connections to other nodes need",
+		[USE_AS_SERVER] =
+		    "is not signed by a CA in SSLCAFile, or lacks the usage serverAuth",
+		[USE_AS_CLIENT] =
+		    "lacks the usage clientAuth, which connections to other nodes need",
 		[USE_FOR_HOST] =
 		    "no longer has the host name of this node (RaftAdvertise)",
 	};

@@ -35,13 +35,13 @@ print_warnings(const struct config *config)
 	}
 	buf_fini(&lines);
 	if (config->observe_only)
-		puts("Note: ObserveOnly is set, so orchestrator changes no "
-		     "server and does not fail over");
+		puts(
+		    "Note: ObserveOnly is set, so orchestrator changes no server and does not fail over");
 	if (config->recover_primary_cluster_filters.count == 0 &&
 	    config->rules.automatic_failover == FAILOVER_BY_FILTERS &&
 	    config->cluster_policies.count == 0)
-		puts("Note: automatic failover of primaries is off, because "
-		     "RecoverMasterClusterFilters is empty");
+		puts("Note: automatic failover of primaries is off, "
+		     "because RecoverMasterClusterFilters is empty");
 	if (config->pre_failover_processes.count > 0 &&
 	    !config_given(config, CFG_processes_timeout_seconds))
 		printf("Note: each of PreFailoverProcesses is killed after "

@@ -92,16 +92,13 @@ v3_missing_flag(const char *command, const char *flag)
 	} rows[] = {
 		{ "d", "move-below", "Cannot deduce destination/sibling: " },
 		{ "d", "force-master-takeover",
-		    "Cannot deduce destination, the "
-		    "instance to promote in place of the master. " },
+		    "Cannot deduce destination, the instance to promote in place of the master. " },
 		{ "d",
-		    "can-replicate-from correlate-binlog-pos "
-		    "correlate-relaylog-pos",
+		    "can-replicate-from correlate-binlog-pos correlate-relaylog-pos",
 		    "Cannot deduce target instance: " },
 		{ "d", "", "Cannot deduce destination: " },
 		{ "reason",
-		    "ack-all-recoveries ack-cluster-recoveries "
-		    "ack-instance-recoveries",
+		    "ack-all-recoveries ack-cluster-recoveries ack-instance-recoveries",
 		    "--reason option required (comment your ack): " },
 		{ "reason", "", "--reason option required: " },
 		{ "pattern", "", "No pattern given: " },
@@ -202,8 +199,7 @@ ask_daemon(struct run *run, struct op_call *call, const char *node)
 
 	if (run->f->skip_unresolve || run->f->skip_unresolve_check)
 		err_set(&run->err, ERR_UNREACHABLE,
-		    "-skip-unresolve and "
-		    "-skip-unresolve-check cannot be passed to the daemon");
+		    "-skip-unresolve and -skip-unresolve-check cannot be passed to the daemon");
 	else if (!remote_listens(run->daemon.config) || !op_path(call, &path))
 		err_set(&run->err, ERR_UNREACHABLE,
 		    "cannot send the command to the daemon");

@@ -103,22 +103,17 @@ command_check_flags(
 		    err, ERR_INVALID, "%s takes no -accept-loss", cmd->name);
 	if (empty != NULL)
 		return err_set(err, ERR_INVALID,
-		    "%s requires -%s to have a "
-		    "value, but it is empty",
+		    "%s requires -%s to have a value, but it is empty",
 		    cmd->name, empty);
 	if (takes(cmd, "d") && (strchr(f->destination, ',') != NULL ||
 				   strchr(f->sibling, ',') != NULL))
 		return err_set(err, ERR_INVALID,
-		    "%s takes one destination, not a "
-		    "list (-d)",
-		    cmd->name);
+		    "%s takes one destination, not a list (-d)", cmd->name);
 	if ((cmd->whom == CLUSTER || cmd->whom == ANY) && *f->alias == '\0' &&
 	    strchr(f->instance, ':') != NULL &&
 	    strchr(f->instance, ',') != NULL)
 		return err_set(err, ERR_INVALID,
-		    "%s takes one server, not a list "
-		    "(-i)",
-		    cmd->name);
+		    "%s takes one server, not a list (-i)", cmd->name);
 	if (!changes)
 		return ERR_NONE;
 	if (*f->duration != '\0' && !takes(cmd, "duration") &&
@@ -138,8 +133,7 @@ command_check_flags(
 		    "%s requires -i, and takes no -alias", cmd->name);
 	if (cmd->whom == NOBODY && (*f->alias != '\0' || *f->instance != '\0'))
 		return err_set(err, ERR_INVALID,
-		    "%s applies to all clusters, "
-		    "and takes neither -alias nor -i",
+		    "%s applies to all clusters, and takes neither -alias nor -i",
 		    cmd->name);
 	return ERR_NONE;
 }

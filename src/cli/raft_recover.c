@@ -33,12 +33,13 @@ recover(const struct flags *f, const struct config *config, struct err *err)
 		    config->raft_data_dir);
 	if (err->code != ERR_NONE)
 		return err->code;
-	printf("%s is now the only member of a new raft group, with the log up "
-	       "to index %" PRIu64 ".\n"
-	       "Start this node, then the other nodes with an empty "
-	       "RaftDataDir.\n"
-	       "The group acts when it has a majority of the nodes in "
-	       "RaftNodes.\n",
+	printf(
+	    "%s is now the only member of a new raft group, with the log up to index %" PRIu64
+	    ".\n"
+	    "Start this node, then the other nodes with an empty "
+	    "RaftDataDir.\n"
+	    "The group acts when it has a majority of the nodes in "
+	    "RaftNodes.\n",
 	    address, last);
 	return ERR_NONE;
 }

@@ -70,8 +70,7 @@ check_arguments(const struct flags *f, struct err *err)
 	for (size_t i = 0; i < MEM_COUNT(foreign); i++)
 		if (flags_given(f, foreign[i]))
 			return err_set(err, ERR_INVALID,
-			    "setup takes no -%s. Run \"orchestrator help "
-			    "setup\" for usage",
+			    "setup takes no -%s. Run \"orchestrator help setup\" for usage",
 			    foreign[i]);
 	for (size_t i = 0; i < MEM_COUNT(never_empty); i++)
 		if (flags_given(f, never_empty[i]) &&
@@ -82,9 +81,7 @@ check_arguments(const struct flags *f, struct err *err)
 		if (flags_given(f, needs[i].flag) &&
 		    flags_text(f, needs[i].needed)[0] == '\0')
 			return err_set(err, ERR_INVALID,
-			    "-%s needs a value for -%s. Run \"orchestrator "
-			    "help "
-			    "setup\" for usage",
+			    "-%s needs a value for -%s. Run \"orchestrator help setup\" for usage",
 			    needs[i].flag, needs[i].needed);
 	if (installs && (f->noop || f->dry_run || f->dry_run_too))
 		return err_set(err, ERR_INVALID, "-install has no dry run");
@@ -241,17 +238,14 @@ choose_account(struct setup *s, struct setup_account *a, const char *user,
 					 : CFG_mysql_replication_password);
 	if (a->password != NULL && !setup_is_one_line(a->password))
 		return err_set(err, ERR_INVALID,
-		    "the password of %s (%s) contains a line break, or is not "
-		    "UTF-8",
+		    "the password of %s (%s) contains a line break, or is not UTF-8",
 		    user, variable);
 	if (a->password != NULL)
 		return ERR_NONE;
 	if (a->hosts.rows > 0)
 		text_line(&s->warnings,
-		    "The account %s exists, and keeps its password. Set %s in "
-		    "the "
-		    "environment of the daemon (systemd: "
-		    "/etc/orchestrator.env)",
+		    "The account %s exists, and keeps its password. "
+		    "Set %s in the environment of the daemon (systemd: /etc/orchestrator.env)",
 		    user, variable);
 	else
 		a->password = setup_random_password(s, err);
@@ -272,8 +266,8 @@ check_replication_password(struct setup *s)
 	    setup_connect(s->primary->key, a->user, a->password, &outcome));
 	if (outcome.code == ERR_DENIED)
 		text_line(&s->warnings,
-		    "The replication account cannot log in from this host: %s. "
-		    "Check " REPLICATION_PASSWORD ", and run setup again",
+		    "The replication account cannot log in from this host: %s. Check " REPLICATION_PASSWORD
+		    ", and run setup again",
 		    outcome.text);
 }
 
@@ -325,13 +319,11 @@ why_not_applicable(struct setup *s)
 		return "the primary is unreachable or ambiguous";
 	for (size_t i = 0; i < s->servers; i++)
 		if (s->server[i].is_mariadb != primary->is_mariadb)
-			return "the topology mixes MySQL and MariaDB, whose "
-			       "privileges differ";
+			return "the topology mixes MySQL and MariaDB, whose privileges differ";
 	if (!setup_has_value(primary, "read_only", "OFF"))
 		return arena_printf(&s->arena,
-		    "%s is read-only, and may be a former primary. If it is "
-		    "the "
-		    "primary, run SET GLOBAL read_only = OFF on it",
+		    "%s is read-only, and may be a former primary. "
+		    "If it is the primary, run SET GLOBAL read_only = OFF on it",
 		    setup_name(s, primary->key));
 	return NULL;
 }
@@ -352,8 +344,7 @@ apply_sql(struct setup *s, const char *sql, struct err *err)
 			arena_printf(&s->arena, "%.*s", (int)n - 1, sql),
 			&result, err) != ERR_NONE)
 			return err_wrap(err,
-			    "statement %u failed, after the earlier ones were "
-			    "run",
+			    "statement %u failed, after the earlier ones were run",
 			    line);
 	}
 	return ERR_NONE;
@@ -378,8 +369,8 @@ verify_login(struct setup *s, const struct setup_server *server,
 	       found.rows == 0) {
 		if (++*tries >= LOGIN_TRIES)
 			return err_set(err, ERR_TIMEOUT,
-			    "the account has not replicated to %s. Check its "
-			    "lag, errors and replication filters",
+			    "the account has not replicated to %s. "
+			    "Check its lag, errors and replication filters",
 			    setup_name(s, server->key));
 		nanosleep(&pause, NULL);
 	}
@@ -420,8 +411,7 @@ report_options(struct setup *s, struct buf *out)
 
 	text_line(out, "%s", "");
 	text_line(out,
-	    "# 2. my.cnf. Keep %sread_only = ON in the file of every "
-	    "server, including the primary",
+	    "# 2. my.cnf. Keep %sread_only = ON in the file of every server, including the primary",
 	    s->server->is_mariadb ? "" : "super_");
 	for (size_t i = 0; i < s->servers; i++) {
 		const char *name = setup_name(s, s->server[i].key);
@@ -467,8 +457,8 @@ report_start(struct setup *s, bool observes, struct buf *out)
 		    out, "# Restart the daemon where it is already running");
 	if (is_member && s->group == NULL)
 		text_line(&s->warnings,
-		    "%s belongs to a raft group, whose other nodes lack these "
-		    "changes. Run setup again with -nodes and -dir",
+		    "%s belongs to a raft group, whose other nodes lack these changes. "
+		    "Run setup again with -nodes and -dir",
 		    s->file);
 }
 
@@ -491,21 +481,20 @@ report_next_steps(struct setup *s, struct buf *out)
 	    !setup_has_value(p, "rpl_semi_sync_source_enabled", "ON") &&
 	    !setup_has_value(p, "rpl_semi_sync_master_enabled", "ON"))
 		text_line(out,
-		    "orchestrator-client enable-semi-sync-master %s    # once "
-		    "my.cnf is in effect",
+		    "orchestrator-client enable-semi-sync-master %s    # once my.cnf is in effect",
 		    setup_name(s, p->key));
 	buf_str(out, "orchestrator-client status\n");
 	if (s->servers < 3)
 		text_line(&s->warnings,
-		    "Fewer than three servers were found. With semi-sync, "
-		    "commits wait while the primary has no replica. "
-		    "If a replica is missing above, check its server_id and "
-		    "SHOW REPLICA STATUS, and run setup again");
+		    "Fewer than three servers were found. "
+		    "With semi-sync, commits wait while the primary has no replica. "
+		    "If a replica is missing above, "
+		    "check its server_id and SHOW REPLICA STATUS, and run setup again");
 	if (s->needs_tls && !setup_has_key(s, CFG_mysql_topology_ssl_ca_file))
 		text_line(&s->warnings,
-		    "The servers require TLS. To verify their certificates, "
-		    "replace "
-		    "MySQLTopologySSLSkipVerify by MySQLTopologySSLCAFile");
+		    "The servers require TLS. "
+		    "To verify their certificates, "
+		    "replace MySQLTopologySSLSkipVerify by MySQLTopologySSLCAFile");
 }
 
 static void
@@ -573,10 +562,8 @@ check_password_change(struct setup *s, struct err *err)
 	    !accepts_password(s, previous))
 		return ERR_NONE;
 	return err_set(err, ERR_DENIED,
-	    "nothing was changed, because the account %s accepts the password "
-	    "in %s, but not that in $" TOPOLOGY_PASSWORD
-	    ". Unset the variable, or change the password with ALTER USER "
-	    "first",
+	    "nothing was changed, because the account %s accepts the password in %s, but not that in $" TOPOLOGY_PASSWORD
+	    ". Unset the variable, or change the password with ALTER USER first",
 	    s->topology.user, s->file);
 }
 
@@ -596,17 +583,16 @@ inspect(struct setup *s, const struct flags *f, struct err *err)
 		return err->code;
 	if (setup_inspect(s, first, err) == ERR_DENIED)
 		text_line(&s->warnings,
-		    "Check -user and its password. The password comes "
-		    "from "
-		    "-defaults-file, MYSQL_PWD or the terminal");
+		    "Check -user and its password. "
+		    "The password comes from -defaults-file, MYSQL_PWD or the terminal");
 	if (err->code != ERR_NONE ||
 	    setup_find_other_clusters(s, err) != ERR_NONE)
 		return err->code;
 	if (f->observe && s->is_new_cluster &&
 	    !json_is_true(setup_find(s->keys, CFG_observe_only)))
 		return err_set(err, ERR_INVALID,
-		    "-observe would also stop the failovers of the other "
-		    "clusters in %s. Observe this cluster with another daemon",
+		    "-observe would also stop the failovers of the other clusters in %s. "
+		    "Observe this cluster with another daemon",
 		    s->file);
 	user = setup_previous(s, CFG_mysql_topology_user);
 	if (choose_account(s, &s->topology,
@@ -645,8 +631,7 @@ apply(struct setup *s, const char *sql, struct err *err)
 	}
 	if (failed > 0)
 		return err_set(err, ERR_SERVER,
-		    "the statements were run, but the account does not work on "
-		    "%u of %zu servers",
+		    "the statements were run, but the account does not work on %u of %zu servers",
 		    failed, s->servers);
 	printf("\nThe account is ready on %zu of %zu servers.\n", s->servers,
 	    s->servers + s->uninspected);

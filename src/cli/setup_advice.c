@@ -47,13 +47,11 @@ static const struct grant grants[] = {
 	{ { MARIADB, 1005, 0 },
 	    "SLAVE MONITOR, REPLICATION MASTER ADMIN ON *.*" },
 	{ { MYSQL, 0, 0 },
-	    "SELECT ON "
-	    "performance_schema.replication_connection_configuration" },
+	    "SELECT ON performance_schema.replication_connection_configuration" },
 	{ { MYSQL, 0, 0 },
 	    "SELECT ON performance_schema.replication_applier_configuration" },
 	{ { MYSQL, 0, 0 },
-	    "SELECT ON "
-	    "performance_schema.replication_applier_status_by_worker" },
+	    "SELECT ON performance_schema.replication_applier_status_by_worker" },
 	{ { MYSQL, 0, 800 }, "SUPER, RELOAD ON *.*" },
 	{ { MYSQL, 800, 0 },
 	    "REPLICATION_SLAVE_ADMIN, SYSTEM_VARIABLES_ADMIN, "
@@ -142,9 +140,9 @@ choose_definer_grant(struct setup *s)
 		if (in_scope == 0)
 			continue;
 		text_line(&s->warnings,
-		    "ScheduledEventsFollowPrimary needs %s, which is not "
-		    "granted, because some servers have a version without that "
-		    "privilege. Run setup again when all have the same version",
+		    "ScheduledEventsFollowPrimary needs %s, which is not granted, because some servers "
+		    "have a version without that privilege. "
+		    "Run setup again when all have the same version",
 		    definer_grants[i].privileges);
 		break;
 	}
@@ -258,8 +256,7 @@ relay_log_sync_option(const struct setup_server *server, struct buf *out)
 	text_line(out, "# sync_relay_log = 1 limits the commit rate%s",
 	    server->is_mariadb
 		? ", and gains nothing with GTID"
-		: ". Keep it only to fail over after a power loss of "
-		  "the whole site");
+		: ". Keep it only to fail over after a power loss of the whole site");
 	text_line(out, "sync_relay_log = 10000");
 }
 
@@ -339,9 +336,8 @@ warn_of_replication(struct setup *s, const struct setup_server *server)
 
 	if (setup_has_value(server, "binlog_storage_engine", "innodb"))
 		text_line(&s->warnings,
-		    "%s has binlog_storage_engine=innodb, which orchestrator "
-		    "does not support, and which has no semi-sync. Remove that "
-		    "setting",
+		    "%s has binlog_storage_engine=innodb, which orchestrator does not support, "
+		    "and which has no semi-sync. Remove that setting",
 		    name);
 	for (const struct setup_server *other = s->server; other < server;
 	     other++)
@@ -351,14 +347,12 @@ warn_of_replication(struct setup *s, const struct setup_server *server)
 			    setup_name(s, other->key), name);
 	if (!server->is_mariadb && !setup_has_value(server, "gtid_mode", "ON"))
 		text_line(&s->warnings,
-		    "%s has no GTID. Before you change my.cnf, follow "
-		    "\"Enabling GTID Transactions Online\" in the MySQL manual",
+		    "%s has no GTID. Before you change my.cnf, "
+		    "follow \"Enabling GTID Transactions Online\" in the MySQL manual",
 		    name);
 	else if (!key_is_none(server->source) && !server->replicates_by_gtid)
 		text_line(&s->warnings,
-		    "%s replicates by binlog position. Stop replication, set "
-		    "%s, "
-		    "and start it again",
+		    "%s replicates by binlog position. Stop replication, set %s, and start it again",
 		    name,
 		    server->is_mariadb	    ? "MASTER_USE_GTID = slave_pos"
 		    : has_new_names(server) ? "SOURCE_AUTO_POSITION = 1"
@@ -406,8 +400,8 @@ new_server_options(
 	text_line(out, "# server_id must differ between all servers");
 	text_line(
 	    out, "server_id = %u", (unsigned)(2 + digest % (INT32_MAX - 2)));
-	text_line(out, "# After the restart, run SET GLOBAL read_only = OFF on "
-		       "the primary only");
+	text_line(out,
+	    "# After the restart, run SET GLOBAL read_only = OFF on the primary only");
 	read_only_options(server, out);
 }
 

@@ -172,8 +172,7 @@ recommend(
 		if (s->shares_file &&
 		    config_info(key)->reload != CONFIG_POLICY) {
 			text_line(&s->choices,
-			    "# No %s: it would also apply to your other "
-			    "DiscoverySeeds",
+			    "# No %s: it would also apply to your other DiscoverySeeds",
 			    config_info(key)->name);
 			return;
 		}
@@ -207,8 +206,8 @@ setup_read_configuration(struct setup *s, bool force, struct err *err)
 		return ERR_NONE;
 	if (!force)
 		return err_set(err, why.code,
-		    "the file exists, but its settings cannot be kept: %s. "
-		    "Correct it, or replace it with -force",
+		    "the file exists, but its settings cannot be kept: "
+		    "%s. Correct it, or replace it with -force",
 		    why.text);
 	text_line(&s->warnings, "No previous setting was kept: %s", why.text);
 	return ERR_NONE;
@@ -293,8 +292,8 @@ setup_check_given_keys(struct setup *s, struct err *err)
 	    !setup_is_one_line(f->webhook_format) ||
 	    !setup_is_one_line(f->data_center_pattern))
 		return err_set(err, ERR_INVALID,
-		    "-webhook, -webhook-format and -data-center-pattern must "
-		    "be UTF-8 without a line break");
+		    "-webhook, -webhook-format and -data-center-pattern "
+		    "must be UTF-8 without a line break");
 	keys = json_pack(
 	    "{ss ss}", "BackendDB", "sqlite", "SQLite3DataFile", ":memory:");
 	add_given_keys(s, keys);
@@ -356,8 +355,7 @@ add_account(struct setup *s, const struct setup_account *a,
 		set_account(s->keys, a, keys);
 	else if (a->hosts.rows == 0)
 		text_line(&s->warnings,
-		    "%s comes from outside %s. Check that it is the password "
-		    "of the new account %s",
+		    "%s comes from outside %s. Check that it is the password of the new account %s",
 		    config_info(keys->password)->name, s->file, a->user);
 }
 
@@ -378,9 +376,8 @@ add_seeds(struct setup *s)
 			seed[n++] = server->key;
 		else if (!server->is_mariadb && !setup_has_report_host(server))
 			text_line(&s->warnings,
-			    "orchestrator will not discover %s, a writable "
-			    "replica without report_host. Apply step 2, or "
-			    "run orchestrator-client discover %s",
+			    "orchestrator will not discover %s, a writable replica without report_host. "
+			    "Apply step 2, or run orchestrator-client discover %s",
 			    setup_name(s, server->key),
 			    setup_name(s, server->key));
 	}
@@ -428,9 +425,8 @@ add_failover_delays(struct setup *s)
 		return;
 	if (is_lossless && json_integer_value(crash) > 0)
 		text_line(&s->warnings,
-		    "With semi-sync, a crashed primary can be replaced at once "
-		    "without a loss. Set FailoverCrashDelayMilliseconds to 0 "
-		    "in %s",
+		    "With semi-sync, a crashed primary can be replaced at once without a loss. "
+		    "Set FailoverCrashDelayMilliseconds to 0 in %s",
 		    s->file);
 	recommend(s, CFG_failover_crash_delay_milliseconds,
 	    is_lossless ? "0" : "20000",
@@ -452,9 +448,8 @@ add_durability(struct setup *s)
 		obstacle = "other keys of your file manage semi-sync";
 	if (obstacle != NULL && s->is_new_cluster && setup_manages_semi_sync(s))
 		text_line(&s->warnings,
-		    "The DurabilityPolicy of %s also applies to this cluster, "
-		    "but %s. To exempt the cluster, run: orchestrator-client "
-		    "policy %s DurabilityPolicy=off",
+		    "The DurabilityPolicy of %s also applies to this cluster, but %s. "
+		    "To exempt the cluster, run: orchestrator-client policy %s DurabilityPolicy=off",
 		    s->file, obstacle, setup_name(s, s->server->key));
 	if (obstacle == NULL ||
 	    setup_cluster_value(s, CFG_durability_policy) != NULL)
@@ -491,9 +486,9 @@ add_scheduled_events(struct setup *s)
 		recommend(s, CFG_scheduled_events_follow_primary, "true",
 		    "enable the events on each new primary");
 	else if (s->has_scheduled_events)
-		text_line(&s->choices, "# No ScheduledEventsFollowPrimary: "
-				       "events stay disabled on "
-				       "a new primary. See -scheduled-events");
+		text_line(&s->choices,
+		    "# No ScheduledEventsFollowPrimary: "
+		    "events stay disabled on a new primary. See -scheduled-events");
 }
 
 /* EnforceReadOnlyReplicas needs the user's consent if it would stop something.
@@ -519,8 +514,8 @@ static void
 add_rebuild(struct setup *s)
 {
 	if (!add_answer(s, CFG_auto_rebuild, s->rebuild)) {
-		text_line(&s->choices, "# No AutoRebuild: a diverged former "
-				       "primary stays out. See -auto-rebuild");
+		text_line(&s->choices,
+		    "# No AutoRebuild: a diverged former primary stays out. See -auto-rebuild");
 		return;
 	}
 	recommend(s, CFG_auto_rebuild, "true",
@@ -529,8 +524,8 @@ add_rebuild(struct setup *s)
 		!version_at_least(s->server->version, 8, 0, 17)) &&
 	    json_array_size(value_of(s, CFG_rebuild_processes)) == 0)
 		text_line(&s->warnings,
-		    "These servers have no clone plugin, so AutoRebuild needs "
-		    "a hook in RebuildProcesses. See rebuild.md");
+		    "These servers have no clone plugin, "
+		    "so AutoRebuild needs a hook in RebuildProcesses. See rebuild.md");
 }
 
 const char *
@@ -604,8 +599,8 @@ setup_configuration(struct setup *s)
 	if (s->policy_name != NULL) {
 		setup_own_policy(s); /* lists the servers that were added */
 		text_line(&s->choices,
-		    "# ClusterPolicies \"%s\" has the settings of only this "
-		    "cluster. Run setup again after adding a server",
+		    "# ClusterPolicies \"%s\" has the settings of only this cluster. "
+		    "Run setup again after adding a server",
 		    s->policy_name);
 	}
 	return setup_json_file(s, s->keys);

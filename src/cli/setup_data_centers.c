@@ -63,22 +63,19 @@ setup_advise_data_centers(struct setup *s)
 		if (name[0] == '\0' || strcmp(name, first) == 0)
 			continue;
 		text_line(&s->choices,
-		    "# Recommended for several data centers: set "
-		    "DurabilityAcrossDataCenters to true%s",
+		    "# Recommended for several data centers: set DurabilityAcrossDataCenters to true%s",
 		    setup_manages_semi_sync(s) ? ""
 					       : ", with DurabilityPolicy");
 		text_line(&s->choices,
-		    "# Commits then wait for another data center, "
-		    "and survive the loss of the primary's");
+		    "# Commits then wait for another data center, and survive the loss of the primary's");
 		text_line(&s->choices,
-		    "# To set it: orchestrator-client policy %s "
-		    "DurabilityAcrossDataCenters=true",
+		    "# To set it: orchestrator-client policy %s DurabilityAcrossDataCenters=true",
 		    setup_name(s, s->server->key));
 		return;
 	}
 	if (first[0] == '\0' && setup_group_spans_data_centers(s))
 		text_line(&s->choices,
-		    "# The nodes are in several data centers. If the servers "
-		    "are too, add -data-center-pattern, and set "
-		    "DurabilityAcrossDataCenters");
+		    "# The nodes are in several data centers. "
+		    "If the servers are too, add -data-center-pattern, "
+		    "and set DurabilityAcrossDataCenters");
 }

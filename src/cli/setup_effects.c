@@ -26,8 +26,8 @@ find_stopped_events(struct setup *s, const struct setup_server *replica)
 		    setup_name(s, replica->key), err.text);
 	else if (t.rows > 0)
 		text_line(&s->read_only_harm,
-		    "EnforceReadOnlyReplicas sets super_read_only on %s, which "
-		    "stops its %zu enabled events, such as %s",
+		    "EnforceReadOnlyReplicas sets super_read_only on %s, "
+		    "which stops its %zu enabled events, such as %s",
 		    setup_name(s, replica->key), t.rows, t.cell[0]);
 }
 
@@ -64,8 +64,8 @@ setup_report_effects(struct setup *s, bool enforces, bool reopens)
 		buf_str(&s->warnings, buf_text(&s->read_only_harm));
 	else if (s->read_only_harm.len > 0)
 		text_line(&s->warnings,
-		    "%sSo EnforceReadOnlyReplicas is off. To turn it on, run "
-		    "setup again with -read-only-replicas",
+		    "%sSo EnforceReadOnlyReplicas is off. "
+		    "To turn it on, run setup again with -read-only-replicas",
 		    buf_text(&s->read_only_harm));
 	for (size_t i = 0; enforces && i < s->servers; i++)
 		if (is_plain_replica(s, &s->server[i]) &&
@@ -78,8 +78,7 @@ setup_report_effects(struct setup *s, bool enforces, bool reopens)
 	if (reopens && s->primary != NULL &&
 	    !setup_has_value(s->primary, "read_only", "OFF"))
 		text_line(&s->warnings,
-		    "RecoverNonWriteableMaster makes the read-only primary %s "
-		    "writable. If it must stay read-only, set that key to "
-		    "false",
+		    "RecoverNonWriteableMaster makes the read-only primary %s writable. "
+		    "If it must stay read-only, set that key to false",
 		    setup_name(s, s->primary->key));
 }

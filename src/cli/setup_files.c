@@ -70,9 +70,8 @@ setup_check_key_is_kept(
 		return err->code;
 	if (existing != NULL && strcmp(existing, key) != 0 && !s->flags->force)
 		return err_set(err, ERR_EXISTS,
-		    "%s is a different private key, so nothing was written. To "
-		    "install the new key and keep that file as %s.old, add "
-		    "-force",
+		    "%s is a different private key, so nothing was written. "
+		    "To install the new key and keep that file as %s.old, add -force",
 		    path, path);
 	return ERR_NONE;
 }
@@ -189,8 +188,8 @@ read_node_files(struct setup *s, const char *directory,
 			return err->code;
 		if (text[i] == NULL)
 			return err_set(err, ERR_NOT_FOUND,
-			    "%s does not exist. Give -install the directory of "
-			    "one node, which setup -nodes has written",
+			    "%s does not exist. Give -install the directory of one node, "
+			    "which setup -nodes has written",
 			    path);
 		if (i == NODE_FILE_CONFIGURATION)
 			json_decref(config_read_json(path, err));

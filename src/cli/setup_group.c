@@ -89,8 +89,7 @@ add_node(struct setup *s, char *entry, struct err *err)
 	for (size_t i = 0; i < g->nodes; i++)
 		if (strcmp(g->node[i].host, entry) == 0)
 			return err_set(err, ERR_INVALID,
-			    "-nodes lists %s twice. Give each node its own "
-			    "host",
+			    "-nodes lists %s twice. Give each node its own host",
 			    entry);
 	previous = config_read_json(
 	    node_path(s, &node, NODE_FILE_CONFIGURATION), &(struct err){ 0 });
@@ -114,8 +113,8 @@ parse_nodes(struct setup *s, struct err *err)
 			return err->code;
 	if (list != NULL || s->group->nodes < NODES_MIN)
 		return err_set(err, ERR_INVALID,
-		    "-nodes needs %d to %d hosts, as in orc1,orc2,orc3. With "
-		    "fewer, the loss of one node stops all failovers",
+		    "-nodes needs %d to %d hosts, as in orc1,orc2,orc3. "
+		    "With fewer, the loss of one node stops all failovers",
 		    NODES_MIN, NODES_MAX);
 	return ERR_NONE;
 }
@@ -142,8 +141,8 @@ check_existing_settings(struct setup *s, struct err *err)
 	if (key == CONFIG_KEYS)
 		return ERR_NONE;
 	return err_set(err, ERR_UNSUPPORTED,
-	    "-nodes does not support the %s of %s. Remove that key, or "
-	    "configure the nodes by hand; see raft.md",
+	    "-nodes does not support the %s of %s. "
+	    "Remove that key, or configure the nodes by hand; see raft.md",
 	    config_info(key)->name, s->file);
 }
 
@@ -166,8 +165,8 @@ choose_secret(
 
 	if (secret == NULL && json_string_length(setup_find(s->keys, key)) > 0)
 		err_set(err, ERR_NOT_FOUND,
-		    "cannot expand %s of %s. Export the variables of "
-		    "/etc/orchestrator.env, and run setup again",
+		    "cannot expand %s of %s. "
+		    "Export the variables of /etc/orchestrator.env, and run setup again",
 		    config_info(key)->name, s->file);
 	if (secret != NULL || err->code != ERR_NONE ||
 	    setup_read_file(s, path, &secret, err) != ERR_NONE)
@@ -199,8 +198,8 @@ choose_secrets(struct setup *s, struct err *err)
 	    !(setup_is_one_line(g->user) && setup_is_one_line(g->password) &&
 		setup_is_one_line(g->raft_secret)))
 		err_set(err, ERR_INVALID,
-		    "HTTPAuthUser, HTTPAuthPassword or RaftSecret contains a "
-		    "line break, or is not UTF-8. Change that value");
+		    "HTTPAuthUser, HTTPAuthPassword or RaftSecret contains a line break, "
+		    "or is not UTF-8. Change that value");
 	return err->code;
 }
 
@@ -212,8 +211,8 @@ read_pem(struct setup *s, struct pem_file *file, const char *path,
 	if (setup_read_file(s, path, &file->text, err) == ERR_NONE &&
 	    file->text == NULL && is_required)
 		err_set(err, ERR_NOT_FOUND,
-		    "%s does not exist. -certificates names a directory with "
-		    "ca.pem, and with HOST.pem and HOST.key for each node",
+		    "%s does not exist. -certificates names a directory with ca.pem, "
+		    "and with HOST.pem and HOST.key for each node",
 		    path);
 	return err->code;
 }
@@ -235,10 +234,8 @@ choose_ca(struct setup *s, struct err *err)
 	if (ca->certificate.text == NULL && ca->key.text == NULL &&
 	    setup_previous(s, CFG_ssl_cert_file) != NULL)
 		return err_set(err, ERR_EXISTS,
-		    "%s already has an SSLCertFile, but %s has no CA, and a "
-		    "new "
-		    "CA would not be trusted. Give the -dir of the earlier "
-		    "run, or -certificates",
+		    "%s already has an SSLCertFile, but %s has no CA, and a new CA would not be trusted. "
+		    "Give the -dir of the earlier run, or -certificates",
 		    s->file, dir);
 	if (ca->certificate.text == NULL &&
 	    setup_tls_create_ca(ca, &s->arena, err) != ERR_NONE)
@@ -289,8 +286,8 @@ keep_or_issue_certificate(struct setup *s, const struct setup_node *node,
 		return ERR_NONE;
 	if (ca->key.text == NULL)
 		return err_set(err, ERR_NOT_FOUND,
-		    "%s needs a certificate, but %s does not exist. Restore "
-		    "that file, or give -certificates",
+		    "%s needs a certificate, but %s does not exist. "
+		    "Restore that file, or give -certificates",
 		    node->host, ca->key.path);
 	return setup_tls_issue(pair, node->host, ca, &s->arena, err);
 }
@@ -473,8 +470,7 @@ setup_write_group(struct setup *s, struct err *err)
 	}
 	if (strstr(g->node->text[NODE_FILE_CONFIGURATION], "\"${") != NULL)
 		text_line(&s->warnings,
-		    "%s refers to environment variables. Set them in "
-		    "/etc/orchestrator.env on every node",
+		    "%s refers to environment variables. Set them in /etc/orchestrator.env on every node",
 		    s->file);
 	return err->code;
 }
@@ -491,8 +487,7 @@ setup_report_group(struct setup *s, struct buf *out)
 		const char *host = g->node[i].host;
 
 		text_line(out,
-		    "scp -r %s root@%s%s%s: && ssh root@%s orchestrator setup "
-		    "-install %s",
+		    "scp -r %s root@%s%s%s: && ssh root@%s orchestrator setup -install %s",
 		    path_in(s, dir, host), is_ipv6(host) ? "[" : "", host,
 		    is_ipv6(host) ? "]" : "", host, host);
 	}

@@ -125,8 +125,7 @@ has_default_relay_log(struct setup *s, const struct setup_server *server)
 		return text_of(server, "relay_log")[0] == '\0';
 	return setup_query(s, server,
 		   "SELECT 1 FROM performance_schema.variables_info WHERE "
-		   "variable_name = 'relay_log' AND variable_source = "
-		   "'COMPILED'",
+		   "variable_name = 'relay_log' AND variable_source = 'COMPILED'",
 		   &found, &(struct err){ 0 }) == ERR_NONE &&
 	       found.rows > 0;
 }
@@ -154,8 +153,7 @@ read_server(struct setup *s, struct setup_server *server, struct err *err)
 		return ERR_NONE;
 	if (status.rows > 1)
 		text_line(&s->warnings,
-		    "%s has %zu replication channels; only the first was "
-		    "followed",
+		    "%s has %zu replication channels; only the first was followed",
 		    setup_name(s, server->key), status.rows);
 	server->source.host = cell(&status, 0, "Source_Host", "Master_Host");
 	server->source.port =
@@ -261,10 +259,8 @@ visit_replicas(struct setup *s, const struct setup_server *source)
 					   : "SHOW SLAVE HOSTS",
 		&listed, &err) != ERR_NONE ||
 	    setup_query(s, source,
-		"SELECT DISTINCT LEFT(host, CHAR_LENGTH(host) - "
-		"LOCATE(':', REVERSE(host))) FROM "
-		"information_schema.processlist WHERE command LIKE "
-		"'Binlog Dump%'",
+		"SELECT DISTINCT LEFT(host, CHAR_LENGTH(host) - LOCATE(':', "
+		"REVERSE(host))) FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%'",
 		&connected, &err) != ERR_NONE) {
 		text_line(&s->warnings, "Cannot list replicas: %s", err.text);
 		return;
@@ -289,10 +285,9 @@ visit_replicas(struct setup *s, const struct setup_server *source)
 			continue;
 		s->uninspected++;
 		text_line(&s->warnings,
-		    "A replica was not inspected: the replica of %s with "
-		    "server_id %s has no report_host, and no login at its "
-		    "address has succeeded. Set report_host on it, and run "
-		    "setup again",
+		    "A replica was not inspected: "
+		    "the replica of %s with server_id %s has no report_host, and no login "
+		    "at its address has succeeded. Set report_host on it, and run setup again",
 		    setup_name(s, source->key), server_id);
 	}
 }

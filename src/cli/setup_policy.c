@@ -96,9 +96,9 @@ setup_find_other_clusters(struct setup *s, struct err *err)
 	if (s->previous == NULL && s->shares_accounts &&
 	    json_object_size(setup_find(s->keys, CFG_cluster_policies)) > 0)
 		return err_set(err, ERR_INVALID,
-		    "cannot evaluate the ClusterPolicies of %s. Export the "
-		    "variables of /etc/orchestrator.env, and check the file "
-		    "with orchestrator -c check-config",
+		    "cannot evaluate the ClusterPolicies of %s. "
+		    "Export the variables of /etc/orchestrator.env, "
+		    "and check the file with orchestrator -c check-config",
 		    s->file);
 	if (s->previous == NULL)
 		return ERR_NONE;

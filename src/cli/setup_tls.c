@@ -63,8 +63,7 @@ static STACK_OF(X509) *
 	BIO_free(in);
 	if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) {
 		err_set(err, ERR_MALFORMED,
-		    "%s has an incomplete or damaged PEM block. Replace the "
-		    "file",
+		    "%s has an incomplete or damaged PEM block. Replace the file",
 		    file.path);
 		return NULL;
 	}
@@ -86,8 +85,7 @@ parse_key(struct pem_file file, struct arena *a, struct err *err)
 	arena_defer(a, free_key, key);
 	if (key == NULL)
 		err_set(err, ERR_MALFORMED,
-		    "%s is encrypted, or is not a PEM private key. Give an "
-		    "unencrypted key",
+		    "%s is encrypted, or is not a PEM private key. Give an unencrypted key",
 		    file.path);
 	return key;
 }
@@ -104,8 +102,7 @@ static STACK_OF(X509) * parse_pair(const struct key_pair *pair, EVP_PKEY **key,
 	if (X509_check_private_key(sk_X509_value(chain, 0), *key) == 1)
 		return chain;
 	err_set(err, ERR_INVALID,
-	    "%s is not the key of the first certificate in %s. Replace one of "
-	    "these files",
+	    "%s is not the key of the first certificate in %s. Replace one of these files",
 	    pair->key.path, pair->certificate.path);
 	return NULL;
 }
@@ -322,18 +319,17 @@ setup_tls_check(const struct key_pair *node, const char *host,
 		    ? X509_check_ip_asc(leaf, host, 0)
 		    : X509_check_host(leaf, host, 0, 0, NULL)) != 1)
 		return err_set(err, ERR_INVALID,
-		    "%s is not a certificate for %s. Issue one with that name "
-		    "in subjectAltName, or correct -nodes",
+		    "%s is not a certificate for %s. "
+		    "Issue one with that name in subjectAltName, or correct -nodes",
 		    path, host);
 	for (size_t i = 0; i < MEM_COUNT(purpose); i++) {
 		int result = verify(chain, trusted, purpose[i]);
 
 		if (result != X509_V_OK)
 			return err_set(err, ERR_INVALID,
-			    "%s fails the verification with %s: %s. A node "
-			    "needs a current certificate with the usages "
-			    "serverAuth and clientAuth, followed by any "
-			    "intermediate CAs",
+			    "%s fails the verification with %s: %s. "
+			    "A node needs a current certificate with the usages "
+			    "serverAuth and clientAuth, followed by any intermediate CAs",
 			    path, ca.path,
 			    X509_verify_cert_error_string(result));
 	}

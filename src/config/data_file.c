@@ -199,10 +199,10 @@ report_others(struct config *c, const struct search *s,
 		    other->first_daemon_ns > chosen->first_daemon_ns)
 			c->rules.data_file_conflict = other->path;
 		config_note(c, LOG_WARNING,
-		    "SQLite3DataFile is not set, and there are two backend "
-		    "databases: %s %s, and %s is not read. Former primaries "
-		    "that only the second one knows are not fenced. Set "
-		    "SQLite3DataFile, or move the unused file away",
+		    "SQLite3DataFile is not set, and there are two backend databases: "
+		    "%s %s, and %s is not read. "
+		    "Former primaries that only the second one knows are not fenced. "
+		    "Set SQLite3DataFile, or move the unused file away",
 		    chosen->path,
 		    c->rules.data_file_conflict != NULL
 			? "was written last, but no file is opened"
@@ -229,9 +229,9 @@ config_default_data_file(struct config *c)
 	}
 	if (s.denied != NULL && strcmp(path, s.denied) != 0)
 		config_note(c, LOG_WARNING,
-		    "SQLite3DataFile is not set: using %s, because this user "
-		    "cannot read %s. For the state of the service, run as the "
-		    "user " SERVICE_USER ", or use orchestrator-client",
+		    "SQLite3DataFile is not set: using %s, because this user cannot read %s. "
+		    "For the state of the service, run as the user " SERVICE_USER
+		    ", or use orchestrator-client",
 		    path, s.denied);
 	return path;
 }
@@ -247,7 +247,7 @@ config_note_unused_data_file(struct config *c)
 	find_candidates(&s);
 	if (s.n > 0)
 		config_note(c, LOG_NOTICE,
-		    "SQLite3DataFile %s does not exist and starts empty. The "
-		    "existing backend database %s is not read",
+		    "SQLite3DataFile %s does not exist and starts empty. "
+		    "The existing backend database %s is not read",
 		    c->sqlite3_data_file, choose(&s, true)->path);
 }

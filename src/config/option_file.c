@@ -165,13 +165,13 @@ value_warning(const struct reader *r, const char *name, const char *text,
 	if (has_unicode_space(value) && !enclosed &&
 	    (first != '"' || value[0] == first))
 		why =
-		    "contains a no-break or other Unicode space, which is part "
-		    "of the value. Remove it, or enclose the value in quotes";
+		    "contains a no-break or other Unicode space, which is part of the value. "
+		    "Remove it, or enclose the value in quotes";
 	else if (!enclosed && was_read_differently(text, value, r->arena))
-		why = "is read as the mysql client reads it, but an earlier "
-		      "release treated its semicolon, quotes or backslash "
-		      "differently. Check the value, enclose it in double "
-		      "quotes, and write \\\\ and \\\" within them";
+		why =
+		    "is read as the mysql client reads it, but an earlier release treated "
+		    "its semicolon, quotes or backslash differently. "
+		    "Check the value, enclose it in double quotes, and write \\\\ and \\\" within them";
 	else
 		return NULL;
 	return arena_printf(

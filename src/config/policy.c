@@ -57,16 +57,14 @@ config_policy_key(const char *name, struct err *err)
 		return key;
 	if (key != CONFIG_KEYS) {
 		err_set(err, ERR_INVALID,
-		    "%s cannot be set per cluster. Set it at the top level of "
-		    "the configuration file%s",
+		    "%s cannot be set per cluster. Set it at the top level of the configuration file%s",
 		    config_info(key)->name,
 		    config_is_credential(key) ? ", or in CredentialSets" : "");
 		return CONFIG_KEYS;
 	}
 	near = suggest_policy_key(name);
 	err_set(err, ERR_INVALID,
-	    "unknown key \"%.80s\"%s%s%s. The command cluster-policy lists the "
-	    "valid keys",
+	    "unknown key \"%.80s\"%s%s%s. The command cluster-policy lists the valid keys",
 	    name, near != NULL ? " (did you mean " : "",
 	    near != NULL ? near : "", near != NULL ? "?)" : "");
 	return CONFIG_KEYS;

@@ -48,8 +48,7 @@ check_hostgroups(struct config *c, struct err *err)
 		if (!config_parse_hostgroups(
 			map->item[i].value, &used[2 * i], &used[2 * i + 1]))
 			code = config_fail(c, CFG_proxysql_hostgroups, err,
-			    "must map \"%.80s\" to \"WRITER,READER\", such as "
-			    "\"10,20\", not \"%.80s\"",
+			    "must map \"%.80s\" to \"WRITER,READER\", such as \"10,20\", not \"%.80s\"",
 			    map->item[i].key, map->item[i].value);
 	for (size_t i = 0; i < 2 * map->count; i++)
 		for (size_t k = 0; code == ERR_NONE && k < i; k++)

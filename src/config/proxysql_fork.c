@@ -59,8 +59,7 @@ map_address(struct config *c, struct err *err)
 	if (!config_given(c, CFG_proxysql_admin_user))
 		c->proxysql_admin_user = "admin";
 	config_note(c, LOG_NOTICE,
-	    "ProxySQLAdminAddress is read as \"ProxySQLAdminAddresses\": "
-	    "[\"%s\"]",
+	    "ProxySQLAdminAddress is read as \"ProxySQLAdminAddresses\": [\"%s\"]",
 	    item[0]);
 	return ERR_NONE;
 }
@@ -96,8 +95,8 @@ map_hostgroups(struct config *c, struct err *err)
 	c->from[CFG_proxysql_hostgroups] =
 	    c->from[CFG_fork_proxysql_writer_hostgroup];
 	config_note(c, LOG_NOTICE,
-	    "ProxySQLWriterHostgroup and ProxySQLReaderHostgroup are read as "
-	    "\"ProxySQLHostgroups\": {\"%s\": \"%s\"}",
+	    "ProxySQLWriterHostgroup and ProxySQLReaderHostgroup are read as \"ProxySQLHostgroups\": "
+	    "{\"%s\": \"%s\"}",
 	    entry->key, entry->value);
 	return ERR_NONE;
 }
@@ -117,14 +116,13 @@ map_action(struct config *c)
 	} else if (strcmp(action, "none") == 0) {
 		c->proxysql_drain_milliseconds = 0;
 		config_note(c, LOG_NOTICE,
-		    "ProxySQLPreFailoverAction is read as "
-		    "\"ProxySQLDrainMilliseconds\": 0");
+		    "ProxySQLPreFailoverAction is read as \"ProxySQLDrainMilliseconds\": 0");
 	} else {
 		report_unmapped(c,
 		    arena_printf(&c->arena,
 			"ProxySQLPreFailoverAction \"%.40s\" is not supported: "
-			"orchestrator takes a primary out of service by its "
-			"status, OFFLINE_SOFT or OFFLINE_HARD",
+			"orchestrator takes a primary out of service "
+			"by its status, OFFLINE_SOFT or OFFLINE_HARD",
 			action));
 	}
 }
@@ -147,13 +145,11 @@ config_map_proxysql_fork(struct config *c, struct err *err)
 	}
 	if (fork_address)
 		report_unmapped(c,
-		    "ProxySQLAdminAddress has no effect without "
-		    "ProxySQLWriterHostgroup, so ProxySQL would not follow a "
-		    "new primary");
+		    "ProxySQLAdminAddress has no effect without ProxySQLWriterHostgroup, "
+		    "so ProxySQL would not follow a new primary");
 	else if (fork_writer)
 		report_unmapped(c,
-		    "ProxySQLWriterHostgroup has no effect without "
-		    "ProxySQLAdminAddress, so ProxySQL would not follow a new "
-		    "primary");
+		    "ProxySQLWriterHostgroup has no effect without ProxySQLAdminAddress, "
+		    "so ProxySQL would not follow a new primary");
 	return ERR_NONE;
 }

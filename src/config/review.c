@@ -141,28 +141,24 @@ review_api(const struct config *c, struct buf *out)
 		return;
 	if (c->rules.auth == AUTH_NONE && exposed)
 		text_line(out,
-		    "Authentication is off: anyone who can reach %s can change "
-		    "servers. Set AuthenticationMethod, or set ListenAddress "
-		    "to "
-		    "a loopback address",
+		    "Authentication is off: anyone who can reach %s can change servers. "
+		    "Set AuthenticationMethod, or set ListenAddress to a loopback address",
 		    c->listen_address);
 	if (has_password_auth(c) && c->http_auth_password[0] == '\0')
 		buf_str(out, "HTTPAuthPassword is empty: anyone who knows "
 			     "HTTPAuthUser can change servers\n");
 	if (has_proxy_auth(c) && allows_every_user(c))
 		text_line(out,
-		    "PowerAuthUsers contains \"*\" (the default): every "
-		    "request "
-		    "can change servers, even without a user name%s. List the "
-		    "users, or set it to []",
+		    "PowerAuthUsers contains \"*\" (the default): "
+		    "every request can change servers, even without a user name%s. "
+		    "List the users, or set it to []",
 		    c->power_auth_groups.count > 0
 			? ", and PowerAuthGroups has no effect"
 			: "");
 	if (has_proxy_auth(c) && exposed)
 		text_line(out,
-		    "AuthenticationMethod is proxy: anyone who can reach %s "
-		    "directly can claim any user name. Allow connections only "
-		    "from the proxy and from other orchestrator nodes",
+		    "AuthenticationMethod is proxy: anyone who can reach %s directly can claim any "
+		    "user name. Allow connections only from the proxy and from other orchestrator nodes",
 		    c->listen_address);
 }
 
@@ -173,14 +169,12 @@ review_raft(const struct config *c, struct buf *out)
 		return;
 	if (c->raft_secret[0] == '\0' && !c->raft_use_tls)
 		text_line(out,
-		    "RaftSecret is empty: anyone who can reach %s can act as a "
-		    "member of the raft group. Set RaftSecret or RaftUseTLS on "
-		    "all nodes",
+		    "RaftSecret is empty: anyone who can reach %s can act as a member of the raft group. "
+		    "Set RaftSecret or RaftUseTLS on all nodes",
 		    c->raft_bind);
 	if (!config_given(c, CFG_raft_bind) && c->raft_nodes.count > 1)
 		text_line(out,
-		    "RaftBind is not set, so nodes on other hosts cannot "
-		    "connect: the default is %s",
+		    "RaftBind is not set, so nodes on other hosts cannot connect: the default is %s",
 		    c->raft_bind);
 }
 
@@ -196,9 +190,8 @@ review_account(const struct config *c, struct buf *out)
 		    user);
 	if (n == 0 && c->credential_sets.count == 0)
 		text_line(out,
-		    "MySQLTopologyUser is not set, so orchestrator has no "
-		    "account on the servers. Set it, or set user in "
-		    "MySQLTopologyCredentialsConfigFile");
+		    "MySQLTopologyUser is not set, so orchestrator has no account on the servers. "
+		    "Set it, or set user in MySQLTopologyCredentialsConfigFile");
 }
 
 static void
@@ -207,11 +200,12 @@ review_replication_account(const struct config *c, struct buf *out)
 	bool has_user = c->mysql_replication_user[0] != '\0';
 
 	if (!has_user && c->mysql_replication_password[0] != '\0')
-		text_line(out, "MySQLReplicationPassword has no effect without "
-			       "MySQLReplicationUser");
+		text_line(out,
+		    "MySQLReplicationPassword has no effect without MySQLReplicationUser");
 	if (has_user && c->replication_credentials_query[0] != '\0')
-		text_line(out, "MySQLReplicationUser has no effect, because "
-			       "ReplicationCredentialsQuery takes precedence");
+		text_line(out,
+		    "MySQLReplicationUser has no effect, "
+		    "because ReplicationCredentialsQuery takes precedence");
 }
 
 static void
@@ -231,8 +225,8 @@ review_seeds(const struct config *c, struct buf *out)
 			text_line(out,
 			    "DiscoverySeeds: \"%.100s\" is ignored: %s", seed,
 			    strchr(seed, ',') != NULL
-				? "give each server a string of its own, as in "
-				  "[\"db1:3306\", \"db2:3306\"]"
+				? "give each server a string of its own, "
+				  "as in [\"db1:3306\", \"db2:3306\"]"
 				: err.text);
 	}
 	arena_fini(&arena);

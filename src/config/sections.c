@@ -53,9 +53,8 @@ credential_key(const char *name, struct err *err)
 	if (config_is_credential(config_key_find(name)))
 		return config_key_find(name);
 	err_set(err, ERR_INVALID,
-	    "\"%.80s\" is not allowed here. Use MySQLTopologyUser, "
-	    "MySQLTopologyPassword, MySQLTopologyCredentialsConfigFile, or the "
-	    "same keys with MySQLReplication",
+	    "\"%.80s\" is not allowed here. Use MySQLTopologyUser, MySQLTopologyPassword, "
+	    "MySQLTopologyCredentialsConfigFile, or the same keys with MySQLReplication",
 	    name);
 	return CONFIG_KEYS;
 }
@@ -178,8 +177,7 @@ config_read_sections(
 
 	if (!json_is_object(value) || most > SECTIONS_MAX)
 		return config_fail(c, key, err,
-		    "expected a map of at most %d names to objects, as in "
-		    "{\"NAME\": {...}}",
+		    "expected a map of at most %d names to objects, as in {\"NAME\": {...}}",
 		    SECTIONS_MAX);
 	item = arena_alloc(&c->arena, most * sizeof *item);
 	for (size_t i = 0; i < all->count; i++)
@@ -191,8 +189,8 @@ config_read_sections(
 
 		if (!is_valid_name(name))
 			return config_fail(c, key, err,
-			    "invalid name \"%.80s\". Use at most %d letters, "
-			    "digits, \"_\", \"-\" and \".\"",
+			    "invalid name \"%.80s\". "
+			    "Use at most %d letters, digits, \"_\", \"-\" and \".\"",
 			    name, SECTION_NAME_MAX);
 		if (s == NULL)
 			s = &item[all->count++];
@@ -211,8 +209,8 @@ check_policy(struct config *c, struct config_section *s, struct err *err)
 {
 	if (s->clusters.count == 0)
 		return err_set(err, ERR_INVALID,
-		    "Clusters must list at least one cluster filter, such as "
-		    "\"alias=shop\", or \"*\" for all clusters");
+		    "Clusters must list at least one cluster filter, "
+		    "such as \"alias=shop\", or \"*\" for all clusters");
 	s->filter = cluster_filter_new(&s->clusters, err);
 	if (s->filter == NULL)
 		return err_wrap(err, "Clusters");

@@ -44,8 +44,8 @@ config_read_webhook_key(struct config *c, struct config_webhook *hook,
 		field = &hook->ca_file;
 	else
 		return err_set(err, ERR_INVALID,
-		    "\"%.20s\" is not allowed here. Use URL, Format, Summary, "
-		    "Clusters, MinSeverity or CAFile",
+		    "\"%.20s\" is not allowed here. "
+		    "Use URL, Format, Summary, Clusters, MinSeverity or CAFile",
 		    key);
 	if (text == NULL)
 		return err_set(err, ERR_INVALID, "%s: expected a string", key);
@@ -87,8 +87,7 @@ config_check_webhook(
 		return err_wrap(err, "URL");
 	if (!is_http_url(hook->url))
 		return err_set(err, ERR_INVALID,
-		    "URL must begin with http:// or https://, and contain no "
-		    "white space");
+		    "URL must begin with http:// or https://, and contain no white space");
 
 	if (!set_format(hook, hook->format_name != NULL
 				  ? hook->format_name

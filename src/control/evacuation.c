@@ -116,8 +116,7 @@ control_do_begin_evacuation(
 	if (was != NULL && was->phase != EVACUATION_ENDED &&
 	    (was->scope != c->scope || strcmp(was->name, c->name) != 0))
 		return err_set(ch->err, ERR_EXISTS,
-		    "The evacuation of %s %.255s has not ended. Run "
-		    "end-evacuation first",
+		    "The evacuation of %s %.255s has not ended. Run end-evacuation first",
 		    evacuation_scope_name(was->scope), was->name);
 	code = CHANGE_PUT(ch, evacuation, .id = ONLY_ROW,
 	    .revision = was != NULL ? was->revision + 1 : 1, .scope = c->scope,

@@ -257,8 +257,8 @@ end_conditions(
 			.code = c->code,
 			.server = c->server,
 			.message = arena_printf(d->ch->arena,
-			    "The condition %s%s%s has ended, because the "
-			    "cluster was removed or has joined another",
+			    "The condition %s%s%s has ended, "
+			    "because the cluster was removed or has joined another",
 			    c->code, c->server[0] != '\0' ? " of " : "",
 			    c->server),
 		    },

@@ -136,8 +136,8 @@ control_do_raise_level(struct change *ch, const struct command_raise_level *c)
 		return code;
 	if (c->level > FEATURE_SUPPORTED)
 		return err_set(ch->err, ERR_UNSUPPORTED,
-		    "feature level %" PRIu64 " is active, but this program "
-		    "supports up to %d. Upgrade orchestrator",
+		    "feature level %" PRIu64
+		    " is active, but this program supports up to %d. Upgrade orchestrator",
 		    c->level, FEATURE_SUPPORTED);
 	if (feature_level(ch->c) < FEATURE_RECORDS)
 		return err_set(ch->err, ERR_INVALID,

@@ -2,8 +2,8 @@
 /*
  * Semi-sync replicas that were forgotten while they were unreachable. A source
  * keeps the dump thread of a lost host for many minutes, and a failover must
- * assume that this replica has acknowledged. ops/servers/forget.c stores the row, and
- * reconcile/reconcile_forgotten.c ends the thread.
+ * assume that this replica has acknowledged. ops/servers/forget.c stores the
+ * row, and reconcile/reconcile_forgotten.c ends the thread.
  */
 #ifndef ORC_CONTROL_FORGOTTEN_H
 #define ORC_CONTROL_FORGOTTEN_H

@@ -176,8 +176,8 @@ const char *
 server_excluded(const struct control *c, const struct instance *in)
 {
 	if (server_has_reused_gtids(c, in->key))
-		return "may have diverged, because GTIDs or binlog positions "
-		       "were reused after a reset or restore";
+		return "may have diverged, because GTIDs or binlog "
+		       "positions were reused after a reset or restore";
 	return server_out_of_service(c, in);
 }
 
@@ -252,8 +252,8 @@ check_only_job(struct change *ch, const struct control_job *job)
 	if (other == NULL || other->id == job->id)
 		return ERR_NONE;
 	return err_set(ch->err, ERR_EXISTS,
-	    "job %" PRIu64 " (%s) is already %s in this cluster. Wait for it, "
-	    "or cancel it",
+	    "job %" PRIu64
+	    " (%s) is already %s in this cluster. Wait for it, or cancel it",
 	    other->id, job_kind_name(other->kind),
 	    job_state_name(other->state));
 }

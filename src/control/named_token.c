@@ -86,8 +86,7 @@ control_do_revoke_token(struct change *ch, const struct command_revoke_token *c)
 	CHANGE_TAKE(ch, token_expiry, .name = c->name);
 	if (!CHANGE_TAKE(ch, named_token, .name = c->name))
 		return err_set(ch->err, ERR_NOT_FOUND,
-		    "There is no token %.80s. To list the tokens: "
-		    "orchestrator-client tokens",
+		    "There is no token %.80s. To list the tokens: orchestrator-client tokens",
 		    c->name);
 	return ERR_NONE;
 }

@@ -2,8 +2,8 @@
 /*
  * Access tokens with a name, a role and perhaps a list of clusters. The
  * credential is "NAME:SECRET", and is hashed like the cookie of token.h. A
- * named token lasts until it expires or is revoked. ops/framework/access.h decides what
- * it permits.
+ * named token lasts until it expires or is revoked. ops/framework/access.h
+ * decides what it permits.
  */
 #ifndef ORC_CONTROL_NAMED_TOKEN_H
 #define ORC_CONTROL_NAMED_TOKEN_H

@@ -167,8 +167,8 @@ control_do_promote(struct change *ch, const struct command_promote *c)
 		    recovery->id);
 	if (server_hold(ch->c, c->primary) > HOLD_DRAINED)
 		return err_set(ch->err, ERR_INVALID,
-		    "%.255s:%u cannot be the primary during its restart or "
-		    "rebuild, or after a rebuild that has failed",
+		    "%.255s:%u cannot be the primary during its restart or rebuild, "
+		    "or after a rebuild that has failed",
 		    c->primary.host, c->primary.port);
 	code = start_epoch(ch, r, c, recovery);
 	return code != ERR_NONE ? code : change_result_uint(ch, r->epoch);
@@ -391,8 +391,7 @@ control_do_pause_cluster(
 		return code;
 	if (c->owner[0] == '\0' || c->reason[0] == '\0' || c->duration.us == 0)
 		return err_set(ch->err, ERR_INVALID,
-		    "pausing a cluster requires an owner, a reason and a "
-		    "duration");
+		    "pausing a cluster requires an owner, a reason and a duration");
 	r->pause_owner = c->owner;
 	r->pause_reason = c->reason;
 	r->pause_end = wall_add(c->at, c->duration);

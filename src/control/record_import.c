@@ -256,8 +256,7 @@ control_do_import_records(
 	if (!c->provisional && c->owner[0] != '\0' &&
 	    feature_blocking_recovery(ch->c) != NULL)
 		return err_set(ch->err, ERR_BUSY,
-		    "the feature level cannot be raised during a failover or "
-		    "switchover");
+		    "the feature level cannot be raised during a failover or switchover");
 	for (unsigned i = 0; i < CONTROL_TABLES; i++)
 		if (control_schema((enum control_table)i)->level ==
 		    FEATURE_RECORDS)

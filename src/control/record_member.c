@@ -26,8 +26,7 @@ record_open(struct change *ch, struct key key, const char *owner,
 	if (*r != NULL)
 		return change_check_owner(ch, owner);
 	return err_set(ch->err, ERR_NOT_FOUND,
-	    "%.255s:%u belongs to no recorded cluster. Discover its primary "
-	    "first",
+	    "%.255s:%u belongs to no recorded cluster. Discover its primary first",
 	    key.host, key.port);
 }
 

@@ -293,8 +293,7 @@ control_do_restore(struct change *ch, const struct command_restore *c)
 
 	if (has_running_operation(ch->c, c->at))
 		return err_set(ch->err, ERR_BUSY,
-		    "a recovery or topology operation is running; repeat the "
-		    "restore when it has ended");
+		    "a recovery or topology operation is running; repeat the restore when it has ended");
 	from = control_unpack(c->state, ch->err);
 	if (from == NULL)
 		return ERR_MALFORMED;

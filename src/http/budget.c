@@ -147,8 +147,7 @@ evict(struct conn *c, const char *held)
 	if (budget->logged_ms == 0 || now - budget->logged_ms >= LOG_MS) {
 		budget->logged_ms = now;
 		log_line(LOG_WARNING,
-		    "http: a memory limit is reached; closing connections "
-		    "with %s",
+		    "http: a memory limit is reached; closing connections with %s",
 		    held);
 	}
 	budget_close(c);

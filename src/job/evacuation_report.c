@@ -68,21 +68,20 @@ check_surroundings(struct verdict *v, const struct evacuation_report *r)
 	v->loses_majority = r->nodes > 1 && remaining <= r->nodes / 2;
 	if (v->loses_majority)
 		NOTE(v,
-		    "The raft group would lose its majority: %zu of %zu nodes "
-		    "are running outside. Start or add a node outside",
+		    "The raft group would lose its majority: "
+		    "%zu of %zu nodes are running outside. Start or add a node outside",
 		    remaining, r->nodes);
 	else if (evacuation_next_leader(r) != NULL)
 		NOTE(v, "The raft leadership moves from %s to %s",
 		    r->node[0].name, evacuation_next_leader(r));
 	else if (r->nodes == 1 && r->node[0].location == LOCATION_INSIDE)
 		NOTE(v,
-		    "The active orchestrator node %s is inside. No failover is "
-		    "possible while no node runs",
+		    "The active orchestrator node %s is inside. "
+		    "No failover is possible while no node runs",
 		    r->node[0].name);
 	if (unknown[0] != '\0')
 		NOTE(v,
-		    "Not checked: whether these orchestrator nodes are inside: "
-		    "%s%s",
+		    "Not checked: whether these orchestrator nodes are inside: %s%s",
 		    unknown,
 		    v->e->scope == EVACUATE_DATA_CENTER
 			? ". Set NodeDataCenter on each node"
@@ -92,8 +91,8 @@ check_surroundings(struct verdict *v, const struct evacuation_report *r)
 		    "Not checked: servers without a known data center (%zu)",
 		    r->unlocated);
 	NOTE(v,
-	    "Not checked: proxies and backend databases inside, direct "
-	    "client connections, and binlog readers outside these clusters");
+	    "Not checked: proxies and backend databases inside, "
+	    "direct client connections, and binlog readers outside these clusters");
 }
 
 /* Sets the state, and returns the end of the summary. */
@@ -107,15 +106,13 @@ conclude(struct verdict *v, const struct evacuation_report *r)
 	if (v->e->stopped[0] != '\0') {
 		v->state = "stopped";
 		return arena_printf(&v->arena,
-		    "NOT safe to stop. Stopped: %s. Run evacuate or "
-		    "end-evacuation to continue",
+		    "NOT safe to stop. Stopped: %s. Run evacuate or end-evacuation to continue",
 		    v->e->stopped);
 	}
 	if (settled && (v->blocked > 0 || v->loses_majority)) {
 		v->state = "blocked";
 		return leaving
-			   ? "NOT safe to stop. The evacuation continues when "
-			     "the cause is removed"
+			   ? "NOT safe to stop. The evacuation continues when the cause is removed"
 			   : "The return continues when the cause is removed";
 	}
 	v->safe = leaving && settled && evacuation_next_leader(r) == NULL;
@@ -166,8 +163,7 @@ make_verdict(struct verdict *v, const struct evacuation_report *r)
 		    &v->arena, "The evacuation of %s has ended", title);
 	} else {
 		v->summary = arena_printf(&v->arena,
-		    "Evacuation of %s: %zu of %zu clusters done, %zu blocked. "
-		    "%s",
+		    "Evacuation of %s: %zu of %zu clusters done, %zu blocked. %s",
 		    title, v->done, v->clusters, v->blocked, conclude(v, r));
 	}
 }

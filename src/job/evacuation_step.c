@@ -208,22 +208,19 @@ require_durability(
 	    (d->set == NULL || w->policy->durability.mode == DURABILITY_WAIT))
 		return choose(d, STEP_BLOCKED,
 		    "%s would have %" PRIu64 " of %" PRIu64
-		    " required semi-sync replicas. Add or repair a replica "
-		    "outside, or set DurabilityPolicy to continue-alone",
+		    " required semi-sync replicas. "
+		    "Add or repair a replica outside, or set DurabilityPolicy to continue-alone",
 		    name(d, primary), acks, acks_wanted(d));
 	if (acks < acks_wanted(d))
 		warn(d, primary,
-		    "has too few semi-sync replicas outside, and commits "
-		    "without them (continue-alone)");
+		    "has too few semi-sync replicas outside, and commits without them (continue-alone)");
 	if (replicas == 0)
 		warn(d, primary,
-		    "has no running replica outside, so it cannot fail over "
-		    "during the maintenance");
+		    "has no running replica outside, so it cannot fail over during the maintenance");
 	else if (acks > 0 && acks == acks_wanted(d) &&
 		 w->policy->durability.mode != DURABILITY_CONTINUE_ALONE)
 		warn(d, primary,
-		    "has no spare semi-sync replica outside: after one more "
-		    "failure, commits wait");
+		    "has no spare semi-sync replica outside: after one more failure, commits wait");
 	return false;
 }
 
@@ -249,15 +246,13 @@ require_steady_cluster(struct decision *d)
 		    "The switchover is degraded: %s. %s", o->cause, o->action);
 	if ((restraints & RESTRAINED_BY_CONFLICT) != 0)
 		return choose(d, STEP_BLOCKED,
-		    "The cluster has more than one writable primary. Run "
-		    "promote");
+		    "The cluster has more than one writable primary. Run promote");
 	if ((restraints & RESTRAINED_BY_PAUSE) != 0)
 		return choose(d, STEP_BLOCKED,
 		    "The cluster is paused. Run resume-cluster");
 	if (!is_seen(d, d->primary) || d->primary->in->read_only)
 		return choose(d, STEP_BLOCKED,
-		    "The primary is unreachable or read-only. Check the "
-		    "cluster status");
+		    "The primary is unreachable or read-only. Check the cluster status");
 	if (job != NULL)
 		return choose(d, STEP_WAIT,
 		    "Waiting for job %" PRIu64 " to end", job->id);
@@ -308,13 +303,12 @@ require_supported_topology(struct decision *d)
 		if (!is_inside(d->w, m->in->key)) {
 			if (m->in->channels > 1)
 				warn(d, m,
-				    "has several channels, whose sources were "
-				    "not checked");
+				    "has several channels, whose sources were not checked");
 		} else if (m->in->wsrep_on || m->in->is_co_primary ||
 			   instance_is_group_member(m->in)) {
 			return choose(d, STEP_BLOCKED,
-			    "%s is a co-primary, or uses Galera or Group "
-			    "Replication. Take it out of service by hand",
+			    "%s is a co-primary, or uses Galera or Group Replication. "
+			    "Take it out of service by hand",
 			    name(d, m));
 		}
 	}
@@ -332,8 +326,8 @@ require_successor(struct decision *d, const struct world *w)
 
 	if (evacuated_server(d->c, primary)->tenure != d->in->record->tenure)
 		return choose(d, STEP_BLOCKED,
-		    "%s was promoted or discovered during the evacuation. To "
-		    "move this primary, run evacuate again",
+		    "%s was promoted or discovered during the evacuation. "
+		    "To move this primary, run evacuate again",
 		    name(d, d->primary));
 	for (size_t i = 0; i < w->n; i++)
 		if (!is_inside(w, w->at[i]->in->key) &&
@@ -350,8 +344,8 @@ require_successor(struct decision *d, const struct world *w)
 		if (try_switchover(d, w, outside->in->key, &err) == NULL)
 			return refuse_switchover(d, &err);
 		return choose(d, STEP_BLOCKED,
-		    "%s is a worse successor than a replica inside. Check the "
-		    "cluster status, or switch over by hand",
+		    "%s is a worse successor than a replica inside. "
+		    "Check the cluster status, or switch over by hand",
 		    name(d, outside));
 	}
 	if (require_durability(d, w, world_find(w, p->chosen)))
@@ -389,8 +383,7 @@ move_sources(struct decision *d)
 		    (!is_seen(d, m) &&
 			control_downtime(d->c, m->in->key) != NULL)) {
 			warn(d, m,
-			    "is not a replica in service, and keeps its source "
-			    "inside");
+			    "is not a replica in service, and keeps its source inside");
 			continue;
 		}
 		p = try_plan(d, w,
@@ -433,15 +426,14 @@ require_no_own_data(struct decision *d)
 			warn(d, m, "is unreachable, and was not checked");
 		else if (!m->in->read_only && !instance_is_replica(m->in))
 			return choose(d, STEP_BLOCKED,
-			    "%s is writable and has no source. Rejoin or "
-			    "forget it",
+			    "%s is writable and has no source. Rejoin or forget it",
 			    name(d, m));
 		else if (m->in->gtid_errant[0] != '\0' ||
 			 record_member(d->c, m->in->key)->divergence >
 			     DIVERGENCE_NONE)
 			return choose(d, STEP_BLOCKED,
-			    "%s has transactions that the primary lacks. The "
-			    "cluster status names the repair",
+			    "%s has transactions that the primary lacks. "
+			    "The cluster status names the repair",
 			    name(d, m));
 	}
 	return false;
@@ -502,8 +494,7 @@ stop_acknowledging(struct decision *d)
 				  durability_is_listed(primary, in->key)) ||
 		    withdrawal_is_recorded(d->w, primary, in->key))
 			return choose(d, STEP_WAIT,
-			    "Waiting until %s has left the acknowledging "
-			    "replicas",
+			    "Waiting until %s has left the acknowledging replicas",
 			    name(d, m));
 	}
 	return false;
@@ -517,8 +508,7 @@ await_drain(struct decision *d)
 			evacuated_server(d->c, d->inside[i]->in->key)->drained)
 			.us < d->in->drain.us)
 			return choose(d, STEP_DRAIN,
-			    "Waiting for load balancers to drain %s "
-			    "(RestartDrainSeconds)",
+			    "Waiting for load balancers to drain %s (RestartDrainSeconds)",
 			    name(d, d->inside[i]));
 	return false;
 }
@@ -572,8 +562,7 @@ prove_safety(struct decision *d)
 			    name(d, m));
 		if (order == HISTORY_UNKNOWN)
 			warn(d, m,
-			    "has no GTIDs, and was not checked for errant "
-			    "transactions");
+			    "has no GTIDs, and was not checked for errant transactions");
 	}
 	if (d->set != NULL &&
 	    d->w->policy->durability.mode == DURABILITY_CONTINUE_ALONE)
@@ -589,8 +578,7 @@ prove_safety(struct decision *d)
 			  has_earlier_commits(d, d->w->at[i]->in);
 	if (copies < needed)
 		return choose(d, STEP_COMPARE,
-		    "Waiting until the semi-sync replicas outside have all "
-		    "acknowledged transactions");
+		    "Waiting until the semi-sync replicas outside have all acknowledged transactions");
 	return choose(d, STEP_DONE,
 	    "Ready. The primary is %s. Out of service: %s", name(d, d->primary),
 	    list_inside(d));
@@ -621,8 +609,7 @@ await_replica(struct decision *d, const struct member *m)
 
 	if (!is_seen(d, m))
 		return choose(d, STEP_WAIT,
-		    "%s is unreachable. Start it, or run end-evacuation "
-		    "--force",
+		    "%s is unreachable. Start it, or run end-evacuation --force",
 		    name(d, m));
 	if (!record_has_role(d->c, in->key, ROLE_REPLICA))
 		return choose(d, STEP_BLOCKED,
@@ -690,8 +677,7 @@ find_former_primary(struct decision *d)
 			d->step.successor = key;
 		else
 			warn(d, d->inside[i],
-			    "does not become the primary again, because "
-			    "another promotion has taken place");
+			    "does not become the primary again, because another promotion has taken place");
 	}
 }
 
@@ -711,8 +697,8 @@ describe_fault(const struct decision *d, const struct member *m)
 		f.error[0] == '\0'))
 		return NULL;
 	if (row->divergence == DIVERGENCE_DIVERGED)
-		return "has diverged: it has transactions that the primary "
-		       "lacks. The cluster status names the repair";
+		return "has diverged: it has transactions that the primary lacks. "
+		       "The cluster status names the repair";
 	if (!instance_is_replica(m->in))
 		return "is not a replica of the cluster. Run rejoin";
 	return arena_printf(d->a,

@@ -166,14 +166,13 @@ data_outcome(const struct turn *t)
 
 	if (job->hold == HOLD_ERASED)
 		return arena_printf(t->a,
-		    "%s stays out of service, because its data may be "
-		    "incomplete. Run: orchestrator-client -c rebuild -i %s",
+		    "%s stays out of service, because its data may be incomplete. "
+		    "Run: orchestrator-client -c rebuild -i %s",
 		    t->name, t->name);
 	if (strcmp(job->step, "attach") == 0 ||
 	    strcmp(job->step, "catch-up") == 0)
 		return arena_printf(t->a,
-		    "The data of %s has already been replaced by a complete "
-		    "copy of %s",
+		    "The data of %s has already been replaced by a complete copy of %s",
 		    t->name, job->other);
 	return arena_printf(t->a, "The data of %s is unchanged", t->name);
 }
@@ -303,8 +302,7 @@ turn_may_act(struct turn *t)
 		return turn_wait(t, "%s", why_suspended(t));
 	if (VIOLATED("conflict", is_restrained_by(t, RESTRAINED_BY_CONFLICT)))
 		return turn_wait(t,
-		    "The cluster has more than one writable primary. Run "
-		    "promote");
+		    "The cluster has more than one writable primary. Run promote");
 	if (VIOLATED("recovery",
 		r->recovery != 0 || r->progress == PROGRESS_PROMOTING))
 		return turn_wait(t, "A failover or switchover is running");
@@ -315,8 +313,8 @@ turn_may_act(struct turn *t)
 		    "The primary %s is unreachable or read-only",
 		    turn_name(t, r->primary));
 	if (VIOLATED("brake", t->job->automatic && brake_is_engaged(t->c)))
-		return turn_wait(t, "The failover brake is engaged. Run "
-				    "release-failover-brake");
+		return turn_wait(t,
+		    "The failover brake is engaged. Run release-failover-brake");
 	if (VIOLATED("recoveries_disabled",
 		is_restrained_by(t, RESTRAINED_BY_DISABLED)))
 		return turn_wait(
@@ -329,9 +327,8 @@ turn_has_same_primary(struct turn *t)
 {
 	return !VIOLATED("same_primary", t->job->epoch != t->record->epoch) ||
 	       turn_fail(t,
-		   "A promotion has taken place since the job was requested, "
-		   "and the primary is now %s. Check the cluster status before "
-		   "you repeat the job",
+		   "A promotion has taken place since the job was requested, and the primary is now %s. "
+		   "Check the cluster status before you repeat the job",
 		   turn_name(t, t->record->primary));
 }
 
@@ -401,8 +398,8 @@ turn_has_privilege(struct turn *t, unsigned which, const char *privilege)
 
 	if (VIOLATED("partial_revoke", revoke != NULL))
 		return turn_fail(t,
-		    "A partial revoke hides objects on %s from the topology "
-		    "account: %s. Grant %s on that schema again",
+		    "A partial revoke hides objects on %s from the topology account: "
+		    "%s. Grant %s on that schema again",
 		    turn_name(t, r->key), revoke, privilege);
 	if (is_granted(grants, privilege, t->a) ||
 	    is_granted(grants, "ALL PRIVILEGES", t->a) || MUTATED(privilege))
@@ -417,14 +414,12 @@ turn_has_privilege(struct turn *t, unsigned which, const char *privilege)
 		sql = "REFERENCES, EVENT";
 	else
 		sql = arena_printf(t->a,
-		    "SELECT ON performance_schema.* TO %s; GRANT CLONE_ADMIN, "
-		    "BACKUP_ADMIN, REFERENCES, EVENT",
+		    "SELECT ON performance_schema.* TO %s; "
+		    "GRANT CLONE_ADMIN, BACKUP_ADMIN, REFERENCES, EVENT",
 		    account);
 	return turn_fail(t,
-	    "The topology account lacks %s on %s. Run on the primary (if the "
-	    "server "
-	    "does not replicate, also there, with super_read_only=OFF and "
-	    "sql_log_bin=0): GRANT %s ON *.* TO %s",
+	    "The topology account lacks %s on %s. Run on the primary (if the server does not replicate, "
+	    "also there, with super_read_only=OFF and sql_log_bin=0): GRANT %s ON *.* TO %s",
 	    privilege, turn_name(t, r->key), sql, account);
 }
 
@@ -479,9 +474,9 @@ turn_can_spare(struct turn *t, const struct member *m)
 	    !VIOLATED("spare", turn_acknowledges(t, m) && others < wanted))
 		return true;
 	return turn_wait(t,
-	    "Commits on %s need %" PRIu64 " semi-sync replicas, and without %s "
-	    "there are %" PRIu64 ". Add a semi-sync replica, or set "
-	    "DurabilityPolicy to continue-alone",
+	    "Commits on %s need %" PRIu64
+	    " semi-sync replicas, and without %s there are %" PRIu64
+	    ". Add a semi-sync replica, or set DurabilityPolicy to continue-alone",
 	    turn_name(t, t->record->primary), wanted, turn_name(t, m->in->key),
 	    others);
 }
@@ -522,8 +517,8 @@ turn_disconnect(struct turn *t)
 		    turn_name(t, primary->key));
 	if (kill != NULL && kill->err.code == ERR_NONE)
 		return turn_fail(t,
-		    "%s is still connected to %s as a replica. Stop its "
-		    "replication, and repeat the command",
+		    "%s is still connected to %s as a replica. "
+		    "Stop its replication, and repeat the command",
 		    t->name, turn_name(t, primary->key));
 	t->out->subject = primary->key;
 	return turn_act(t, JOB_OPERATION, DISCONNECT, t->job->server);
@@ -582,13 +577,12 @@ turn_withdraw(struct turn *t, const struct commits *also)
 			(t->job->acknowledging && instance_is_replica(in))) &&
 		    count_copies(t, also, !is_repair) < needed))
 		return turn_wait(t,
-		    "Waiting until other semi-sync replicas have received all "
-		    "transactions that %s may have acknowledged",
+		    "Waiting until other semi-sync replicas have received "
+		    "all transactions that %s may have acknowledged",
 		    t->name);
 	return !VIOLATED("recorded", recorded && !is_repair) ||
 	       turn_wait(t,
-		   "Waiting until DurabilityPolicy no longer counts %s as a "
-		   "semi-sync replica",
+		   "Waiting until DurabilityPolicy no longer counts %s as a semi-sync replica",
 		   t->name);
 }
 
@@ -694,8 +688,8 @@ void
 turn_yield_to_commits(struct turn *t)
 {
 	turn_fail(t,
-	    "The rebuild was stopped, because commits on %s wait for a "
-	    "semi-sync replica. Repeat it when another replica is back",
+	    "The rebuild was stopped, because commits on %s wait for a semi-sync replica. "
+	    "Repeat it when another replica is back",
 	    turn_name(t, t->record->primary));
 }
 

@@ -43,8 +43,7 @@ start_replication(struct turn *t)
 {
 	if (VIOLATED("record_first", awaits_record(t)))
 		turn_wait(t,
-		    "Waiting until DurabilityPolicy counts %s as a semi-sync "
-		    "replica again",
+		    "Waiting until DurabilityPolicy counts %s as a semi-sync replica again",
 		    t->name);
 	else if (has_channel(t) && t->server->in->has_replication_credentials &&
 		 !sql_is_locked(t->server->in))
@@ -236,13 +235,11 @@ finish_rebuild(struct turn *t)
 
 	if (VIOLATED("stranded", stranded != NULL))
 		turn_wait(t,
-		    "Waiting for %s to receive the transactions that are not "
-		    "in the binary logs of %s",
+		    "Waiting for %s to receive the transactions that are not in the binary logs of %s",
 		    turn_name(t, stranded->in->key), t->name);
 	else if (VIOLATED("others_replicate", broken != NULL))
 		turn_fail(t,
-		    "%s has stopped replicating during this job: %.500s. Check "
-		    "the cluster status",
+		    "%s has stopped replicating during this job: %.500s. Check the cluster status",
 		    turn_name(t, broken->in->key), broken->in->last_io_error);
 	else if (VIOLATED("siblings_probed",
 		     !has_probed_replicas(t, t->record->primary)))
@@ -350,8 +347,8 @@ job_step_restore(struct turn *t)
 						!job_is_rebuild(t->job) &&
 						t->job->canceled_by[0] == '\0'))
 		turn_fail(t,
-		    "%s. %s is unreachable. Start the server, check that it "
-		    "replicates, and repeat the job",
+		    "%s. %s is unreachable. "
+		    "Start the server, check that it replicates, and repeat the job",
 		    error, t->name);
 	else if ((last->what != NULL && cause[0] != '\0') ||
 		 wall_sub(t->w->now, t->job->step_began).us > RESTORE_LIMIT.us)

@@ -186,8 +186,7 @@ doubt_members(const struct turn *t, const struct extra *extra, wall_t fenced)
 			"examined", m == NULL || !world_is_fresh(t->w, m) ||
 					m->health.last_seen.us < fenced.us))
 			return arena_printf(t->a,
-			    "%s has not been probed since the fence, and may "
-			    "have acknowledged them",
+			    "%s has not been probed since the fence, and may have acknowledged them",
 			    turn_name(t, row->key));
 		if (VIOLATED("unreceived",
 			m != NULL && extra_overlaps(extra,
@@ -229,15 +228,13 @@ auto_doubt(const struct turn *t, const char *text,
 	    member->role != ROLE_FORMER_PRIMARY)
 		return "it is not a former primary";
 	if (row == NULL)
-		return "orchestrator has no record that it used lossless "
-		       "semi-sync, with a timeout of at least an hour, until "
-		       "it failed. A primary that runs alone does not";
+		return "orchestrator has no record that it used lossless semi-sync, with a timeout "
+		       "of at least an hour, until it failed. A primary that runs alone does not";
 	failover = find_failover(t, row);
 	if (failover == NULL ||
 	    VIOLATED(
 		"unforced", failover->forced || t->w->policy->recover.may_lose))
-		return "it was replaced by a manual command, or with "
-		       "FailoverMayLoseAcknowledged";
+		return "it was replaced by a manual command, or with FailoverMayLoseAcknowledged";
 	if (text[0] == '\0' && has_dropped_transactions(t))
 		return NULL;
 	if (VIOLATED("timeout_unreached",
@@ -254,18 +251,15 @@ auto_doubt(const struct turn *t, const char *text,
 		    &extra, server_identity(t->server->in, t->a), t->a) ||
 		    extra_overlaps(
 			&extra, history_parse(row->history, t->a), t->a)))
-		return "some extra transactions are older than its last "
-		       "tenure with lossless semi-sync";
+		return "some extra transactions are older than its last tenure with lossless semi-sync";
 	if (VIOLATED("same_log",
 		file != NULL && strcmp(file->last_log, row->log) != 0))
-		return "some extra transactions were written after a restart "
-		       "or a rotation of its binary log";
+		return "some extra transactions were written after a restart or a rotation of its binary log";
 	if (VIOLATED("no_shutdown", file != NULL && file->shut_down))
 		return "it was shut down cleanly, and a shutdown can report "
 		       "success for commits that wait for a semi-sync replica";
 	if (VIOLATED("few", extra.count > t->in->policy.max_transactions))
-		return "it has more extra transactions than "
-		       "AutoRebuildMaxTransactions";
+		return "it has more extra transactions than AutoRebuildMaxTransactions";
 	return doubt_members(t, &extra, member->compared);
 }
 
@@ -289,8 +283,7 @@ check_limits(const struct turn *t, const struct control_cluster_member *member)
 					 job->created.us >= member->since.us))
 			return arena_printf(t->a,
 			    "job %" PRIu64
-			    " has tried it already. For its result, "
-			    "run: orchestrator-client job %" PRIu64,
+			    " has tried it already. For its result, run: orchestrator-client job %" PRIu64,
 			    job->id, job->id);
 		running +=
 		    job->state == JOB_RUNNING && job->kind == JOB_REBUILD;

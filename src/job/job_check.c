@@ -78,8 +78,7 @@ why_not_replica_donor(const struct turn *t, const struct member *m)
 	if (VIOLATED("donor_errant", in->gtid_errant[0] != '\0'))
 		return "has errant transactions";
 	if (VIOLATED("donor_filters", preflight_was_filtered(t->w, m)))
-		return "may lack data, because it has or had replication "
-		       "filters";
+		return "may lack data, because it has or had replication filters";
 	if (VIOLATED("donor_delay", in->sql_delay > 0 || in->channels > 1))
 		return "has a replication delay or several channels";
 	return NULL;
@@ -107,11 +106,10 @@ why_not_donor(const struct turn *t, const struct member *m)
 		return why_not_replica_donor(t, m);
 	if (VIOLATED("donor_waits", turn_commits_wait(t)))
 		return arena_printf(t->a,
-		    "is the primary, and a copy would hang while its commits "
-		    "wait for a semi-sync replica. Start or repair another "
-		    "replica. If there is none, disable semi-sync until the "
-		    "rebuild has ended: orchestrator-client -c "
-		    "disable-semi-sync-master -i %s",
+		    "is the primary, and a copy would hang while its commits wait for a semi-sync "
+		    "replica. Start or repair another replica. "
+		    "If there is none, disable semi-sync until the rebuild has ended: "
+		    "orchestrator-client -c disable-semi-sync-master -i %s",
 		    turn_name(t, in->key));
 	return NULL;
 }
@@ -176,9 +174,8 @@ check_donor(struct turn *t)
 				  : "is not a member of the cluster",
 		    t->job->id == 0
 			? "Name another donor with --from"
-			: "The job keeps the donor that --from named. Repair "
-			  "the "
-			  "donor, or cancel the job and run rebuild again");
+			: "The job keeps the donor that --from named. "
+			  "Repair the donor, or cancel the job and run rebuild again");
 	return turn_wait(t, "%s", rebuild_no_donor(t));
 }
 
@@ -206,19 +203,17 @@ check_unused(struct turn *t)
 			   instance_is_replica(in) ||
 			       record_is_left_behind(t->c, in->key)) ||
 		       turn_fail(t,
-			   "%s is already a member of the cluster. Run rejoin, "
-			   "or replace its data with rebuild",
+			   "%s is already a member of the cluster. "
+			   "Run rejoin, or replace its data with rebuild",
 			   t->name);
 	if (VIOLATED("add_replicating", instance_is_replica(in)))
 		return turn_fail(t,
-		    "%s is a replica of %s. Check the host name. To monitor "
-		    "the server, run discover. To reuse it, first run STOP "
-		    "REPLICA and RESET REPLICA ALL there",
+		    "%s is a replica of %s. Check the host name. To monitor the server, run discover. "
+		    "To reuse it, first run STOP REPLICA and RESET REPLICA ALL there",
 		    t->name, turn_name(t, in->source_key));
 	if (VIOLATED("add_source", !key_is_none(turn_find_replica(t))))
 		return turn_fail(t,
-		    "%s is a primary: %s replicates from it. Check the host "
-		    "name",
+		    "%s is a primary: %s replicates from it. Check the host name",
 		    t->name, turn_name(t, turn_find_replica(t)));
 	return true;
 }
@@ -235,18 +230,16 @@ check_erasable(struct turn *t, const char *table)
 		"add_primary", own != NULL && own != t->record &&
 				   (has_data || !t->server->in->read_only)))
 		return turn_fail(t,
-		    "%s is the primary of a cluster of its own. Check the host "
-		    "name. If that cluster is retired, run forget on the "
-		    "server, and repeat the command",
+		    "%s is the primary of a cluster of its own. Check the host name. "
+		    "If that cluster is retired, run forget on the server, and repeat the command",
 		    t->name);
 	if (!has_data)
 		return true;
 	table = table != NULL ? table : "cannot list its tables";
 	if (VIOLATED("add_consent", !t->job->force))
 		return turn_fail(t,
-		    "%s is not empty (%s). Check the host name: it may serve "
-		    "another application. To erase all its data without a "
-		    "saved copy, use --force (API: force=true)",
+		    "%s is not empty (%s). Check the host name: it may serve another application. "
+		    "To erase all its data without a saved copy, use --force (API: force=true)",
 		    t->name, table);
 	turn_warn(t,
 	    "%s is not empty (%s). Its data is erased without a saved copy",
@@ -271,9 +264,8 @@ check_newcomer(struct turn *t)
 		return check_erasable(t, table);
 	if (VIOLATED("newcomer_empty", table == NULL || table[0] != '\0'))
 		return turn_fail(t,
-		    "%s is not a member of the cluster, and is not empty (%s). "
-		    "Check the host name: it may serve another application. "
-		    "Only an empty server can be added by a rebuild",
+		    "%s is not a member of the cluster, and is not empty (%s). Check the host name: "
+		    "it may serve another application. Only an empty server can be added by a rebuild",
 		    t->name, table != NULL ? table : "cannot list its tables");
 	return true;
 }
@@ -317,8 +309,8 @@ turn_has_no_replicas(struct turn *t)
 	if (!VIOLATED("has_replicas", !key_is_none(replica)))
 		return true;
 	return turn_wait(t,
-	    "%s replicates from %s. Relocate it first: orchestrator-client -c "
-	    "relocate-replicas -i %s -d %s",
+	    "%s replicates from %s. Relocate it first: "
+	    "orchestrator-client -c relocate-replicas -i %s -d %s",
 	    turn_name(t, replica), t->name, t->name,
 	    turn_name(t, t->record->primary));
 }
@@ -340,17 +332,15 @@ check_unique(struct turn *t)
 			in->server_uuid[0] != '\0' &&
 			    strcmp(in->server_uuid, m->in->server_uuid) == 0))
 			return turn_fail(t,
-			    "%s has the same server_uuid as %s, and would "
-			    "disconnect that replica. Stop %s, delete auto.cnf "
-			    "in its data directory, and start it",
+			    "%s has the same server_uuid as %s, and would disconnect that replica. "
+			    "Stop %s, delete auto.cnf in its data directory, and start it",
 			    t->name, name, t->name);
 		if (VIOLATED(
 			"unique_id", in->server_id != 0 &&
 					 in->server_id == m->in->server_id))
 			return turn_fail(t,
-			    "%s has the same server_id as %s, and would "
-			    "disconnect that replica. Set an unused server_id "
-			    "in the my.cnf of %s, and restart it",
+			    "%s has the same server_id as %s, and would disconnect that replica. "
+			    "Set an unused server_id in the my.cnf of %s, and restart it",
 			    t->name, name, t->name);
 	}
 	return true;
@@ -370,8 +360,7 @@ check_server(struct turn *t)
 		    (t->job->identity[0] != '\0' && t->job->attempt == 1 &&
 			strcmp(identity, t->job->identity) != 0)))
 		return turn_fail(t,
-		    "The server at %s has the identity of the primary, or "
-		    "has been replaced: %s",
+		    "The server at %s has the identity of the primary, or has been replaced: %s",
 		    t->name, identity);
 	if (VIOLATED("plain_replica", instance_is_group_member(in) ||
 					  in->wsrep_on || in->channels > 1))
@@ -386,8 +375,7 @@ check_server(struct turn *t)
 		    t->name);
 	if (VIOLATED("log_bin", !in->log_bin))
 		return turn_fail(t,
-		    "%s has no binary log, so its extra transactions cannot be "
-		    "found. Enable log_bin",
+		    "%s has no binary log, so its extra transactions cannot be found. Enable log_bin",
 		    t->name);
 	if (VIOLATED("clone_running", in->clone_running))
 		return turn_wait(t, "%s is being cloned already", t->name);
@@ -404,8 +392,8 @@ check_server(struct turn *t)
 	if (VIOLATED("credentials",
 		!credentials_available(t->w, &complete, t->primary)))
 		return turn_fail(t,
-		    "%s would have no replication credentials. Set "
-		    "MySQLReplicationUser and MySQLReplicationPassword",
+		    "%s would have no replication credentials. "
+		    "Set MySQLReplicationUser and MySQLReplicationPassword",
 		    t->name);
 	return check_unique(t) && check_newcomer(t) && turn_has_no_replicas(t);
 }
@@ -419,9 +407,8 @@ check_plugin(struct turn *t, unsigned which)
 
 	if (VIOLATED("plugin", !is_true(r->plugin)))
 		return turn_fail(t,
-		    "%s lacks the clone plugin. Run there, with "
-		    "super_read_only=OFF: INSTALL PLUGIN clone SONAME "
-		    "'mysql_clone.so'",
+		    "%s lacks the clone plugin. Run there, with super_read_only=OFF: "
+		    "INSTALL PLUGIN clone SONAME 'mysql_clone.so'",
 		    turn_name(t, r->key));
 	if (VIOLATED("packet",
 		r->max_packet != NULL &&
@@ -444,8 +431,7 @@ check_settings(struct turn *t)
 		if (VIOLATED("settings",
 			n != m || strncmp(own, donor, (size_t)n) != 0))
 			return turn_fail(t,
-			    "%s has %.*s, and the donor has %.*s. CLONE needs "
-			    "them to be equal",
+			    "%s has %.*s, and the donor has %.*s. CLONE needs them to be equal",
 			    t->name, n, own, m, donor);
 		own += n + (own[n] == '\n');
 		donor += m + (donor[m] == '\n');
@@ -469,9 +455,8 @@ warn_of_plugin(struct turn *t)
 		if (strstr(lines, arena_printf(t->a, "\n%.*s\n", n, donor)) ==
 		    NULL) {
 			turn_warn(t,
-			    "The donor has the plugin %.*s, which is not "
-			    "active on %s. CLONE fails if its library is "
-			    "missing there",
+			    "The donor has the plugin %.*s, which is not active on %s. "
+			    "CLONE fails if its library is missing there",
 			    n, donor, t->name);
 			return;
 		}
@@ -495,16 +480,14 @@ check_clone(struct turn *t)
 	if (VIOLATED("clone_status",
 		server->clone == NULL || server->progress == NULL))
 		return turn_fail(t,
-		    "The topology account cannot read clone_status on %s. It "
-		    "needs performance_schema=ON, and: GRANT SELECT ON "
-		    "performance_schema.*",
+		    "The topology account cannot read clone_status on %s. "
+		    "It needs performance_schema=ON, and: GRANT SELECT ON performance_schema.*",
 		    t->name);
 	if (VIOLATED("engine",
 		donor->other_engine == NULL || donor->other_engine[0] != '\0'))
 		return turn_fail(t,
 		    "CLONE copies only InnoDB tables, and the donor %s has %s. "
-		    "Convert the table, or use RebuildProcesses with "
-		    "method=hook",
+		    "Convert the table, or use RebuildProcesses with method=hook",
 		    turn_name(t, donor->key),
 		    donor->other_engine != NULL
 			? donor->other_engine
@@ -512,19 +495,17 @@ check_clone(struct turn *t)
 	if (VIOLATED("keyring", is_set(donor->encrypted_tablespace) &&
 				    !is_true(server->keyring)))
 		return turn_fail(t,
-		    "The donor %s has the encrypted tablespace %s, and %s "
-		    "has no keyring. Configure a keyring there first",
+		    "The donor %s has the encrypted tablespace %s, and %s has no keyring. "
+		    "Configure a keyring there first",
 		    turn_name(t, donor->key), donor->encrypted_tablespace,
 		    t->name);
 	if (VIOLATED("boots_read_only", is_true(server->boots_writable)))
 		return turn_fail(t,
-		    "%s would restart writable. Set read_only=1 in its my.cnf, "
-		    "and restart it",
+		    "%s would restart writable. Set read_only=1 in its my.cnf, and restart it",
 		    t->name);
 	warn_of_plugin(t);
 	turn_warn(t,
-	    "Free disk space on %s is not checked. MySQL checks it only after "
-	    "it has dropped the data",
+	    "Free disk space on %s is not checked. MySQL checks it only after it has dropped the data",
 	    t->name);
 	return true;
 }
@@ -545,9 +526,7 @@ check_events(struct turn *t)
 		return true;
 	return turn_fail(t,
 	    "The donor %s has the enabled event %s, which would run on %s too. "
-	    "Choose another donor, or set event_scheduler=OFF on the server "
-	    "and "
-	    "in its my.cnf",
+	    "Choose another donor, or set event_scheduler=OFF on the server and in its my.cnf",
 	    turn_name(t, donor->key), donor->enabled_event, t->name);
 }
 
@@ -599,8 +578,8 @@ refuse_loss(struct turn *t, const char *what)
 {
 	if (!t->job->force)
 		return turn_fail(t,
-		    "%s %s. To discard these transactions without a saved "
-		    "copy, use --force (API: force=true)",
+		    "%s %s. To discard these transactions without a saved copy, "
+		    "use --force (API: force=true)",
 		    t->name, what);
 	turn_warn(
 	    t, "%s %s. They are discarded because of force", t->name, what);
@@ -643,8 +622,8 @@ check_losses(struct turn *t)
 	if (VIOLATED(
 		"save_directory", extra.count > 0 && !t->in->policy.can_save))
 		return turn_fail(t,
-		    "%s has extra transactions, and there is no directory to "
-		    "save them in. Set RebuildSaveDirectory",
+		    "%s has extra transactions, and there is no directory to save them in. "
+		    "Set RebuildSaveDirectory",
 		    t->name);
 	if (VIOLATED(
 		"purged", extra_overlaps(&extra,
@@ -653,19 +632,19 @@ check_losses(struct turn *t)
 		t, "has extra transactions whose binary logs are purged"))
 		return false;
 	if (VIOLATED("relay_log", unapplied[0] != '\0') &&
-	    !refuse_loss(
-		t, arena_printf(t->a,
-		       "has received transactions that the primary lacks, and "
-		       "has not applied them (start its SQL thread): %.300s",
-		       unapplied)))
+	    !refuse_loss(t,
+		arena_printf(t->a,
+		    "has received transactions that the primary lacks, "
+		    "and has not applied them (start its SQL thread): %.300s",
+		    unapplied)))
 		return false;
 	if (VIOLATED(
 		"rewound", ((rewind != NULL && !rewind->wiped) ||
 			       server_has_reused_gtids(t->c, t->job->server)) &&
 			       !t->job->damaged) &&
 	    !refuse_loss(t,
-		"may have extra transactions with reused GTIDs, because its "
-		"or the primary's history went backwards"))
+		"may have extra transactions with reused GTIDs, "
+		"because its or the primary's history went backwards"))
 		return false;
 	return true;
 }
@@ -677,11 +656,10 @@ check_running(struct turn *t)
 		"running", t->server != NULL && t->server->health.failures > 0))
 		return turn_reachable(t);
 	return turn_wait(t,
-	    "%s is unreachable (%.200s), and a rebuild needs it running. If "
-	    "the "
-	    "server cannot start, move its data directory aside, start it with "
-	    "an empty one, create the topology account there, and run rebuild "
-	    "again. See \"A server that does not start\" in rebuild.md",
+	    "%s is unreachable (%.200s), and a rebuild needs it running. "
+	    "If the server cannot start, move its data directory aside, "
+	    "start it with an empty one, create the topology account there, and run rebuild again. "
+	    "See \"A server that does not start\" in rebuild.md",
 	    t->name, t->server->health.error);
 }
 
@@ -694,20 +672,17 @@ rebuild_check(struct turn *t)
 	if (VIOLATED(
 		"recorded_primary", key_eq(t->job->server, t->record->primary)))
 		return turn_fail(t,
-		    "%s is the primary of its cluster, and is never rebuilt. "
-		    "%s",
+		    "%s is the primary of its cluster, and is never rebuilt. %s",
 		    t->name,
 		    t->job->kind == JOB_ADD_REPLICA ? "Check the host name"
 		    : is_only_member(t->c, t->record)
-			? "For a new, empty server, name the cluster that it "
-			  "is to "
-			  "join by a donor: --from HOST:PORT"
+			? "For a new, empty server, name the cluster that it is to join by a donor: "
+			  "--from HOST:PORT"
 			: "Switch over to a replica first");
 	if (VIOLATED("other_cluster",
 		own != NULL && own != t->record && !is_only_member(t->c, own)))
 		return turn_fail(t,
-		    "%s belongs to the cluster of %s, and cannot be copied "
-		    "from the cluster of %s",
+		    "%s belongs to the cluster of %s, and cannot be copied from the cluster of %s",
 		    t->name, turn_name(t, own->primary),
 		    turn_name(t, t->record->primary));
 	if (!turn_may_act(t) || !check_running(t) ||
@@ -719,8 +694,7 @@ rebuild_check(struct turn *t)
 	t->job->by_hook = uses_hook(t);
 	if (VIOLATED("hook", t->job->by_hook && !t->in->policy.rebuild_hook))
 		return turn_fail(t,
-		    "%s (%s) is rebuilt by a hook, and RebuildProcesses is "
-		    "empty. " JOB_HOOK_ADVICE,
+		    "%s (%s) is rebuilt by a hook, and RebuildProcesses is empty. " JOB_HOOK_ADVICE,
 		    t->name, t->server->in->version);
 	return check_server(t) && turn_can_spare(t, t->server) &&
 	       check_donor(t) && (t->job->by_hook || check_clone(t)) &&

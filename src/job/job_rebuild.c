@@ -49,16 +49,15 @@ check_automatic(
 
 	if (doubt == NULL && extra[0] == '\0' &&
 	    (logged == NULL || strcmp(logged, "0") != 0))
-		doubt = "it has been written to since its restart, with GTIDs "
-			"that the primary has too";
+		doubt =
+		    "it has been written to since its restart, with GTIDs that the primary has too";
 	/* The proof is complete only when the binary logs have been read. */
 	t->job->unacknowledged =
 	    doubt == NULL && !VIOLATED("proof_complete", file == NULL);
 	if (!VIOLATED("automatic", t->job->automatic && doubt != NULL))
 		return true;
 	return turn_fail(t,
-	    "%s is not rebuilt automatically: %s. Run: orchestrator-client -c "
-	    "rebuild -i %s",
+	    "%s is not rebuilt automatically: %s. Run: orchestrator-client -c rebuild -i %s",
 	    t->name, doubt, t->name);
 }
 
@@ -71,9 +70,8 @@ warn_of_changes(struct turn *t)
 		turn_warn(t, "%s will lose its replication delay", t->name);
 	if (!t->job->by_hook)
 		turn_warn(t,
-		    "MySQL stops after the clone. Unless a supervisor or "
-		    "RestartProcesses starts it, the job waits for you to do "
-		    "so");
+		    "MySQL stops after the clone. "
+		    "Unless a supervisor or RestartProcesses starts it, the job waits for you to do so");
 }
 
 /*
@@ -264,9 +262,8 @@ job_step_save(struct turn *t)
 		copies += is_current_copy(file, t->job);
 	if (VIOLATED("second_copy", copies < t->in->policy.copies))
 		turn_wait(t,
-		    "Waiting for another raft node to save a copy of the extra "
-		    "transactions. If that takes long, read the log of each "
-		    "node");
+		    "Waiting for another raft node to save a copy of the extra transactions. "
+		    "If that takes long, read the log of each node");
 	else if (check_automatic(t, t->job->extra, own))
 		turn_enter(t, "prepare");
 }
@@ -289,8 +286,8 @@ static void
 refuse_unsaved(struct turn *t)
 {
 	turn_fail(t,
-	    "%s has extra transactions that this job has not saved. Stop the "
-	    "clients that write to it, and repeat the rebuild",
+	    "%s has extra transactions that this job has not saved. "
+	    "Stop the clients that write to it, and repeat the rebuild",
 	    t->name);
 }
 
@@ -616,19 +613,18 @@ await_clone(struct turn *t)
 	if (VIOLATED("donor_down", is_donor_down(t))) {
 		turn_wait(t,
 		    "The donor %s is unreachable, and CLONE waits for it "
-		    "(clone_donor_timeout_after_network_failure). Start the "
-		    "donor, or cancel the job and run rebuild again",
+		    "(clone_donor_timeout_after_network_failure). "
+		    "Start the donor, or cancel the job and run rebuild again",
 		    t->job->other);
 	} else if (VIOLATED("donor_blocked", t->primary != NULL &&
 						 find_donor(t) == t->primary &&
 						 job_blocks_commits(t->in))) {
 		turn_wait(t,
-		    "CLONE cannot finish while commits on the donor %s wait "
-		    "for a semi-sync replica. Start or rejoin another replica. "
-		    "If there is none, accept asynchronous replication until "
-		    "the rebuild has ended, and then run "
-		    "enable-semi-sync-master. To do so, run: "
-		    "orchestrator-client -c disable-semi-sync-master -i %s",
+		    "CLONE cannot finish while commits on the donor %s wait for a semi-sync replica. "
+		    "Start or rejoin another replica. "
+		    "If there is none, accept asynchronous replication until the "
+		    "rebuild has ended, and then run enable-semi-sync-master. "
+		    "To do so, run: orchestrator-client -c disable-semi-sync-master -i %s",
 		    t->job->other, t->job->other);
 		t->out->progress.total = 0;
 	} else {
@@ -655,8 +651,8 @@ await_start(struct turn *t)
 		turn_act(t, JOB_HOOK, "RestartProcesses", KEY_NONE);
 	else
 		turn_wait(t,
-		    "Waiting for %s to start. MySQL stops after a clone; if no "
-		    "supervisor restarts it, start it",
+		    "Waiting for %s to start. MySQL stops after a clone; "
+		    "if no supervisor restarts it, start it",
 		    t->name);
 }
 
@@ -684,8 +680,8 @@ copy_by_clone(struct turn *t)
 		await_start(t);
 	} else if (server->clone == NULL) {
 		turn_wait(t,
-		    "Cannot read performance_schema.clone_status on %s. Check "
-		    "that the clone plugin is loaded after a restart",
+		    "Cannot read performance_schema.clone_status on %s. "
+		    "Check that the clone plugin is loaded after a restart",
 		    t->name);
 	} else if (s.state[0] == '\0' || MUTATED("by_status") ||
 		   VIOLATED("earlier_clone",
@@ -741,13 +737,12 @@ job_step_verify(struct turn *t)
 	if (VIOLATED("copy_complete", !history_contains(parse_history(t, has),
 					  parse_history(t, t->job->target)))) {
 		turn_fail(t,
-		    "After the copy, %s lacks transactions that the donor %s "
-		    "had. A hook must set gtid_purged or gtid_slave_pos",
+		    "After the copy, %s lacks transactions that the donor %s had. "
+		    "A hook must set gtid_purged or gtid_slave_pos",
 		    t->name, t->job->other);
 	} else if (VIOLATED("copy_subset", extra == NULL || extra[0] != '\0')) {
 		turn_fail(t,
-		    "After the copy, %s has transactions that the primary "
-		    "lacks: %.300s",
+		    "After the copy, %s has transactions that the primary lacks: %.300s",
 		    t->name, extra != NULL ? extra : "");
 	} else {
 		t->job->identity = server->identity;

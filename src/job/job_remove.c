@@ -26,9 +26,9 @@ check_commits(struct turn *t)
 	if (!VIOLATED("remove_commits", turn_commits_wait(t)))
 		return turn_can_spare(t, t->server);
 	return turn_wait(t,
-	    "Commits on %s need %" PRIu64 " semi-sync replicas, and without %s "
-	    "there are %" PRIu64 ". Start or add a semi-sync replica first, or "
-	    "set DurabilityPolicy to continue-alone",
+	    "Commits on %s need %" PRIu64
+	    " semi-sync replicas, and without %s there are %" PRIu64
+	    ". Start or add a semi-sync replica first, or set DurabilityPolicy to continue-alone",
 	    turn_name(t, t->record->primary),
 	    server_durability(t->primary->in).acks, t->name,
 	    turn_other_acknowledgers(t, t->server));
@@ -69,21 +69,20 @@ check_risks(struct turn *t)
 	if (VIOLATED("remove_former",
 		record_has_role(t->c, t->job->server, ROLE_FORMER_PRIMARY)) &&
 	    !refuse_risk(t,
-		"is a former primary, and is no longer fenced after "
-		"its removal"))
+		"is a former primary, and is no longer fenced after its removal"))
 		return false;
 	if (VIOLATED("remove_last",
 		turn_is_replicating(t) && !has_other_replica(t)) &&
-	    !refuse_risk(t, "is the last working replica, and no failover is "
-			    "possible without it"))
+	    !refuse_risk(t,
+		"is the last working replica, and no failover is possible without it"))
 		return false;
 	if (acks > 0 && turn_other_acknowledgers(t, t->server) == acks &&
 	    t->w->policy->durability.mode != DURABILITY_CONTINUE_ALONE)
 		turn_warn(t,
-		    "No spare semi-sync replica remains. Commits will wait "
-		    "after the failure of any other server, so the cluster may "
-		    "no longer be ready to fail over. Add a replica, or set "
-		    "DurabilityPolicy to continue-alone");
+		    "No spare semi-sync replica remains. "
+		    "Commits will wait after the failure of any other server, so the cluster may no "
+		    "longer be ready to fail over. "
+		    "Add a replica, or set DurabilityPolicy to continue-alone");
 	if (!is_reachable(t))
 		turn_warn(t,
 		    "%s is unreachable, so it keeps its replication channel. "
@@ -100,8 +99,8 @@ may_continue(struct turn *t)
 		return false;
 	if (VIOLATED("remove_yields", job_blocks_commits(t->in)))
 		return turn_fail(t,
-		    "The removal was stopped, because commits on %s wait for a "
-		    "semi-sync replica. Repeat it when another replica is back",
+		    "The removal was stopped, because commits on %s wait for a semi-sync replica. "
+		    "Repeat it when another replica is back",
 		    turn_name(t, t->record->primary));
 	if (!turn_may_act(t))
 		return false;
@@ -131,8 +130,8 @@ job_step_check_removal(struct turn *t)
 					 in->wsrep_on || in->is_co_primary ||
 					 in->channels > 1)) {
 		turn_fail(t,
-		    "%s is a co-primary, or uses Group Replication, Galera or "
-		    "several channels. Detach it by hand, and run forget",
+		    "%s is a co-primary, or uses Group Replication, Galera or several channels. "
+		    "Detach it by hand, and run forget",
 		    t->name);
 	} else if (check_risks(t)) {
 		job->replicating = turn_is_replicating(t);
@@ -243,8 +242,7 @@ finish_removal(struct turn *t)
 	t->job->message =
 	    t->job->done[0] != '\0'
 		? "the server is read-only, has no source, and can be stopped"
-		: "the server was unreachable. Keep it from starting, or it "
-		  "replicates again";
+		: "the server was unreachable. Keep it from starting, or it replicates again";
 }
 
 void
@@ -263,8 +261,8 @@ job_step_forget(struct turn *t)
 		turn_enter(t, "disconnect");
 	else if (VIOLATED("remove_reconnected", source != NULL))
 		turn_fail(t,
-		    "%s is still connected to %s as a replica. Stop the server "
-		    "or its replication, and repeat the command",
+		    "%s is still connected to %s as a replica. "
+		    "Stop the server or its replication, and repeat the command",
 		    t->name, turn_name(t, source->in->key));
 	else
 		turn_act(t, JOB_FORGET, "forget", KEY_NONE);

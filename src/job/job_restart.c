@@ -251,13 +251,12 @@ job_step_switchover(struct turn *t)
 		   turn_may_act(t)) {
 		command = choose_takeover(t, &candidate, &err);
 		if (is_policy_settling(t))
-			turn_wait(t, "Waiting until the replicas acknowledge "
-				     "commits (DurabilityPolicy)");
+			turn_wait(t,
+			    "Waiting until the replicas acknowledge commits (DurabilityPolicy)");
 		else if (command != NULL && is_warming_up(t, candidate))
 			turn_wait(t,
-			    "Waiting until %s has reloaded its buffer pool. To "
-			    "skip that, run there: SET GLOBAL "
-			    "innodb_buffer_pool_load_abort = ON",
+			    "Waiting until %s has reloaded its buffer pool. "
+			    "To skip that, run there: SET GLOBAL innodb_buffer_pool_load_abort = ON",
 			    turn_name(t, candidate));
 		else if (command != NULL)
 			turn_act(t, JOB_TAKEOVER, command, candidate);
@@ -355,9 +354,8 @@ check_undamaged(struct turn *t)
 					 control_lists(t->job->done, name) &&
 					 !control_lists(t->job->history, name)))
 			return turn_fail(t,
-			    "%s has errant transactions since its restart: "
-			    "%.300s. Look for MEMORY tables, events and an "
-			    "init_file; the status names the repair",
+			    "%s has errant transactions since its restart: %.300s. "
+			    "Look for MEMORY tables, events and an init_file; the status names the repair",
 			    name, in->gtid_errant);
 	}
 	return true;
@@ -385,9 +383,8 @@ restart_advance(struct turn *t)
 	}
 	if (VIOLATED("booted_writable", job->booted_writable && !job->force)) {
 		turn_fail(t,
-		    "%s has restarted with read_only=OFF, and was made "
-		    "read-only. The former primary could accept writes after "
-		    "its restart too. " READ_ONLY_ADVICE,
+		    "%s has restarted with read_only=OFF, and was made read-only. "
+		    "The former primary could accept writes after its restart too. " READ_ONLY_ADVICE,
 		    t->name);
 		return;
 	}
@@ -420,10 +417,9 @@ can_spare_later(struct turn *t, const struct member *m)
 		    others < server_durability(t->primary->in).acks))
 		return true;
 	return turn_fail(t,
-	    "Commits would depend on %s while %s restarts. It is delayed or "
-	    "has priority 0, so DurabilityPolicy does not enable semi-sync on "
-	    "it after its own restart. Add a replica, or use --force if its "
-	    "my.cnf enables semi-sync",
+	    "Commits would depend on %s while %s restarts. "
+	    "It is delayed or has priority 0, so DurabilityPolicy does not enable semi-sync on it "
+	    "after its own restart. Add a replica, or use --force if its my.cnf enables semi-sync",
 	    turn_name(t, unsuitable->in->key), turn_name(t, m->in->key));
 }
 
@@ -436,9 +432,8 @@ check_restartable(struct turn *t, const struct member *m)
 	if (instance_is_group_member(in) || in->wsrep_on || in->is_co_primary ||
 	    in->channels > 1)
 		return turn_fail(t,
-		    "%s is a co-primary, or uses Group Replication, Galera or "
-		    "several channels, which a rolling restart does not "
-		    "support",
+		    "%s is a co-primary, or uses Group Replication, "
+		    "Galera or several channels, which a rolling restart does not support",
 		    name);
 	if (VIOLATED("restart_hook",
 		!t->in->policy.restart_hook &&
@@ -452,15 +447,13 @@ check_restartable(struct turn *t, const struct member *m)
 		return true;
 	if (in->has_filters)
 		turn_warn(t,
-		    "%s has replication filters. The restart removes those "
-		    "that are not in its my.cnf",
+		    "%s has replication filters. The restart removes those that are not in its my.cnf",
 		    name);
 	if (VIOLATED("all_healthy", !world_is_fresh(t->w, m) ||
 					!instance_is_running(in) ||
 					server_excluded(t->c, in) != NULL))
 		return turn_fail(t,
-		    "%s %s. Repair or forget it first; the status names the "
-		    "fix",
+		    "%s %s. Repair or forget it first; the status names the fix",
 		    name,
 		    world_is_fresh(t->w, m) ? "is not replicating"
 					    : "is unreachable");
@@ -486,9 +479,9 @@ check_writes_after_restart(struct turn *t)
 	if (demotes &&
 	    VIOLATED("primary_boots", is_value(r->read_only_from_start, "1")))
 		boot = arena_printf(t->a,
-		    "%s has started with read_only=OFF, and would accept "
-		    "writes "
-		    "after its restart as a replica. " READ_ONLY_ADVICE ". ",
+		    "%s has started with read_only=OFF, "
+		    "and would accept writes after its restart as a replica. " READ_ONLY_ADVICE
+		    ". ",
 		    name);
 	/* Without super_read_only, a privileged definer can write. */
 	if (demotes && !events_are_handed_over(t->w, t->primary->in) &&
@@ -498,17 +491,14 @@ check_writes_after_restart(struct turn *t)
 					   r->enabled_event[0] != '\0'))
 		event = arena_printf(t->a,
 		    "The event %s would still run on %s after the switchover, "
-		    "and can write despite read_only. Disable the events on "
-		    "the "
-		    "primary (ALTER EVENT ... DISABLE), and enable them on the "
-		    "new primary afterwards. ",
+		    "and can write despite read_only. Disable the events on the primary (ALTER EVENT ... "
+		    "DISABLE), and enable them on the new primary afterwards. ",
 		    r->enabled_event, name);
 	if (VIOLATED("memory_table",
 		r->memory_table != NULL && r->memory_table[0] != '\0'))
 		memory = arena_printf(t->a,
-		    "A restart empties the MEMORY table %s, and a replica "
-		    "logs that as an errant transaction. Convert the table "
-		    "with ALTER TABLE ... ENGINE=InnoDB. ",
+		    "A restart empties the MEMORY table %s, and a replica logs that as an "
+		    "errant transaction. Convert the table with ALTER TABLE ... ENGINE=InnoDB. ",
 		    r->memory_table);
 	return (boot[0] == '\0' && event[0] == '\0' && memory[0] == '\0') ||
 	       turn_fail(t,
@@ -536,8 +526,8 @@ check_cluster(struct turn *t)
 	}
 	if (scheduled != NULL)
 		turn_warn(t,
-		    "Job %" PRIu64 ", a scheduled switchover, will fail after "
-		    "the switchover of this job",
+		    "Job %" PRIu64
+		    ", a scheduled switchover, will fail after the switchover of this job",
 		    scheduled->id);
 	return true;
 }
@@ -561,9 +551,9 @@ check_request(struct turn *t)
 	if (!(rolling ? check_cluster(t) : check_single_server(t)))
 		return false;
 	if (!t->in->policy.restart_hook)
-		turn_warn(t, "RESTART needs a supervisor such as systemd or "
-			     "mysqld_safe, "
-			     "which cannot be checked in advance");
+		turn_warn(t,
+		    "RESTART needs a supervisor such as systemd or mysqld_safe, "
+		    "which cannot be checked in advance");
 	t->job->history = list_errant(t);
 	return check_writes_after_restart(t) &&
 	       (!rolling || check_switchover(t));
@@ -620,9 +610,9 @@ check_temporary_tables(struct turn *t)
 	return !would_lose_temporary_tables(t) ||
 	       turn_wait(t,
 		   "%s has replicated temporary tables that are still open, "
-		   "and a restart would break its replication. End their "
-		   "sessions on the primary, or use --force. To prevent this, "
-		   "set binlog_format=ROW",
+		   "and a restart would break its replication. "
+		   "End their sessions on the primary, or use --force. "
+		   "To prevent this, set binlog_format=ROW",
 		   t->name);
 }
 
@@ -706,9 +696,9 @@ job_step_restart(struct turn *t)
 	if (last->err.code != ERR_NONE &&
 	    (by_hook || last->err.code != ERR_UNREACHABLE)) {
 		turn_fail(t, "Cannot restart %s%s: %s", t->name,
-		    by_hook ? ""
-			    : " with RESTART (without a supervisor, set "
-			      "RestartProcesses)",
+		    by_hook
+			? ""
+			: " with RESTART (without a supervisor, set RestartProcesses)",
 		    last->err.text);
 	} else if (running && server_restarted(t->server, t->job->booted)) {
 		t->job->hold = HOLD_DRAINED;
@@ -716,23 +706,20 @@ job_step_restart(struct turn *t)
 		turn_enter(t, "attach");
 	} else if (!running) {
 		turn_wait(t,
-		    "Waiting for %s to start. If no supervisor or hook starts "
-		    "it, start it by hand",
+		    "Waiting for %s to start. If no supervisor or hook starts it, start it by hand",
 		    t->name);
 	} else if (last->what != NULL &&
 		   wall_sub(t->w->now, last->at).us < SHUTDOWN_TIME.us) {
 		turn_wait(t, "Waiting for %s to restart", t->name);
 	} else if (VIOLATED("restart_yields", job_must_resume(t->in))) {
 		turn_fail(t,
-		    "%s has not restarted, and commits on %s wait for it as a "
-		    "semi-sync replica",
+		    "%s has not restarted, and commits on %s wait for it as a semi-sync replica",
 		    t->name, turn_name(t, t->record->primary));
 	} else if (last->what != NULL || t->job->attempt > 0) {
 		if (turn_has_same_primary(t))
 			turn_wait(t,
 			    "%s has succeeded, and %s has not restarted yet. "
-			    "If it "
-			    "does not, restart it or cancel the job",
+			    "If it does not, restart it or cancel the job",
 			    last->what != NULL ? last->what : HOOK_KEY,
 			    t->name);
 	} else if (t->primary == NULL || !world_is_fresh(t->w, t->primary)) {

@@ -77,8 +77,8 @@ discarded_note(const struct control_job *job,
 	    !extra_parse(&extra, file->gtids, a) || extra.count <= file->count)
 		return "";
 	return arena_printf(a,
-	    ". Transactions discarded without a saved copy (--force): up to "
-	    "%" PRIu64 " of the GTID set %.200s",
+	    ". Transactions discarded without a saved copy (--force): up to %" PRIu64
+	    " of the GTID set %.200s",
 	    extra.count - file->count, file->gtids);
 }
 

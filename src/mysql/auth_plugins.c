@@ -26,8 +26,7 @@ refuse_login(MYSQL_PLUGIN_VIO *vio, MYSQL *m)
 	(void)vio;
 	m->net.last_errno = AUTH_PLUGIN_REFUSED;
 	snprintf(m->net.last_error, sizeof m->net.last_error,
-	    "Authentication plugin is not allowed: it would expose the "
-	    "password");
+	    "Authentication plugin is not allowed: it would expose the password");
 	return CR_ERROR;
 }
 

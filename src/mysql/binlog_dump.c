@@ -61,8 +61,8 @@ binlog_dump(struct st_mysql *m, const char *file, bool mariadb,
 	if (mysql_select_db(m, "information_schema") != 0 ||
 	    mysql_query(m,
 		"SET @master_binlog_checksum = @@global.binlog_checksum, "
-		"@source_binlog_checksum = @@global.binlog_checksum, "
-		"@mariadb_slave_capability = 4") != 0)
+		"@source_binlog_checksum = @@global.binlog_checksum, @mariadb_slave_capability = 4") !=
+		0)
 		return fail(m, err);
 	request = mariadb_rpl_init(m);
 	if (request == NULL)

@@ -186,9 +186,9 @@ greeting_timeout(enum greeting_state state, struct connect_outcome *out)
 	*out = (struct connect_outcome){ .code = ERR_TIMEOUT,
 		.errnum = connected ? CR_SERVER_LOST : CR_CONNECTION_ERROR };
 	snprintf(out->text, sizeof out->text, "i/o timeout: %s",
-	    connected ? "the server accepted the connection, but did not send "
-			"its initial communication packet"
-		      : "could not connect to the server");
+	    connected
+		? "the server accepted the connection, but did not send its initial communication packet"
+		: "could not connect to the server");
 }
 
 void

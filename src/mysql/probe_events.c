@@ -93,8 +93,8 @@ read_event_list(struct probe *p, struct rows *r)
 		in->scheduled_events = arena_strdup(p->arena, buf_text(&list));
 	if (list.len > EVENT_LIST_MAX)
 		probe_note(p,
-		    "The list of scheduled events exceeds %d bytes, so "
-		    "ScheduledEventsFollowPrimary has no effect",
+		    "The list of scheduled events exceeds %d bytes, "
+		    "so ScheduledEventsFollowPrimary has no effect",
 		    EVENT_LIST_MAX);
 	buf_fini(&list);
 }

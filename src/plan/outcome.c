@@ -122,8 +122,7 @@ why_not_following(
 	if (!repointed && source != NULL && source->health.failures > 0 &&
 	    !key_eq(in->source_key, p->former))
 		return arena_printf(a,
-		    "%s could not be repointed: its source, the intermediate "
-		    "source %s, is unreachable",
+		    "%s could not be repointed: its source, the intermediate source %s, is unreachable",
 		    name, name_of(in->source_key, a));
 	if (!repointed)
 		return arena_printf(a, "%s could not be repointed", name);
@@ -186,14 +185,13 @@ replica_action(
 		return arena_printf(a, "Start %s, then run %s", name, run);
 	if (applier_is_locked(m->in))
 		return arena_printf(a,
-		    "End the backup or transaction that blocks the SQL thread "
-		    "of %s (%s), %s %s",
+		    "End the backup or transaction that blocks the SQL thread of %s (%s), %s %s",
 		    name, m->in->sql_lock_wait, then, run);
 	if (!m->in->sql_running && key_eq(m->in->source_key, p->primary) &&
 	    (m->in->io_running || m->in->last_sql_error[0] != '\0'))
 		return arena_printf(a,
-		    "If %s was written to, or its data differs, replace its "
-		    "data: %s. Otherwise remove the cause, then run %s",
+		    "If %s was written to, or its data differs, replace its data: "
+		    "%s. Otherwise remove the cause, then run %s",
 		    name, command("rebuild", m->in->key, a), run);
 	if (lacks_purged_logs(p, m, p->primary) && p->former_follows &&
 	    key_eq(m->in->source_key, p->former) &&
@@ -333,8 +331,7 @@ too_few_acks(const struct outcome_input *p, const struct instance *in,
 	    name_of(in->key, a),
 	    !waits ? "are not acknowledged"
 	    : p->world->policy->durability.mode == DURABILITY_CONTINUE_ALONE
-		? "wait until a replica connects or it is recorded as running "
-		  "alone"
+		? "wait until a replica connects or it is recorded as running alone"
 	    : d.timeout_ms > INDEFINITE_WAIT_MS
 		? "wait indefinitely"
 		: arena_printf(a, "wait for up to %" PRIu64 " s",
@@ -359,8 +356,8 @@ static struct outcome
 runs_alone(const struct outcome_input *p, struct outcome o, struct arena *a)
 {
 	const char *cause = arena_printf(a,
-	    "%s runs alone (DurabilityPolicy), and automatic failover is "
-	    "blocked until a replica has caught up",
+	    "%s runs alone (DurabilityPolicy), "
+	    "and automatic failover is blocked until a replica has caught up",
 	    name_of(p->primary, a));
 
 	if (o.code[0] != '\0')
@@ -402,8 +399,7 @@ check_imports(const struct instance *in, struct outcome o, struct arena *a)
 				error[0] != '\0' ? error
 						 : "it has not connected"),
 			    arena_printf(a,
-				"Remove the cause, and start the channel '%s' "
-				"on %s",
+				"Remove the cause, and start the channel '%s' on %s",
 				c.name, name_of(in->key, a)),
 			    error[0] == '\0');
 	}
@@ -449,8 +445,7 @@ check_cluster(const struct outcome_input *p, struct arena *a)
 	if (m->in->at_connection_limit)
 		return with_fault(replicas, "too-many-connections",
 		    arena_printf(a,
-			"%s has reached max_connections, and refuses new "
-			"clients and replicas",
+			"%s has reached max_connections, and refuses new clients and replicas",
 			name),
 		    "Close idle connections, or raise max_connections", true);
 	if (count_connected(p, m->in) < acks)
@@ -460,13 +455,11 @@ check_cluster(const struct outcome_input *p, struct arena *a)
 	if (lost != NULL)
 		return with_fault(replicas, "not-durable",
 		    arena_printf(a,
-			"%s lacks a semi-sync plugin, so its commits do "
-			"not wait for replicas%s%s",
+			"%s lacks a semi-sync plugin, so its commits do not wait for replicas%s%s",
 			name, replicas.cause[0] != '\0' ? "; " : "",
 			replicas.cause),
 		    arena_printf(a,
-			"Install the plugin with the statements that %s "
-			"prints",
+			"Install the plugin with the statements that %s prints",
 			command("cluster-status", p->primary, a)),
 		    replicas.may_settle);
 	if (acks == 0 && p->acks > 0 && !p->stays_read_only)
@@ -508,8 +501,7 @@ promotion_outcome(const struct outcome_input *p, struct arena *a)
 	if (former == NULL)
 		return o;
 	cause = arena_printf(a,
-	    "the import channel '%s' of %s from %s was not moved (last seen "
-	    "at %s)",
+	    "the import channel '%s' of %s from %s was not moved (last seen at %s)",
 	    former->channel_name, name_of(former->key, a),
 	    name_of(former->source_key, a),
 	    coord_text(&former->exec_coord, position));

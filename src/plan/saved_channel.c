@@ -140,10 +140,10 @@ channel_error_advice(const struct instance *in, uint64_t errnum)
 
 	return errnum == ERROR_SSL_CONNECTION &&
 		       (in == NULL || channel_verifies_source(in))
-		   ? ". Check that the CA file of the channel has the issuer "
-		     "of the source's certificate. If that certificate is for "
-		     "another host name, set that name with "
-		     "register-hostname-unresolve"
+		   ? ". Check that the CA file of the channel has the issuer of "
+		     "the source's certificate. "
+		     "If that certificate is for another host name, "
+		     "set that name with register-hostname-unresolve"
 		   : "";
 }
 

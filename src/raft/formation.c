@@ -46,9 +46,8 @@ knows_a_group(const struct formation *f, struct err *why)
 			continue;
 		err_set(why, ERR_BUSY,
 		    "Waiting to be admitted to raft group %016" PRIx64
-		    " of %.200s%s. If that group has lost its majority "
-		    "permanently, run orchestrator -c raft-recover on that "
-		    "node",
+		    " of %.200s%s. If that group has lost its majority permanently, "
+		    "run orchestrator -c raft-recover on that node",
 		    p->group, p->address,
 		    p->connected ? "" : ", which is not connected");
 		return true;
@@ -65,9 +64,8 @@ misses_node_with_state(const struct formation *f, struct err *why)
 		if (!p->configured || p->rank == 0)
 			continue;
 		err_set(why, ERR_BUSY,
-		    "Waiting for %.200s, which has stored state, to found the "
-		    "raft group. Start that node, or restart this node to "
-		    "found an empty group",
+		    "Waiting for %.200s, which has stored state, to found the raft group. "
+		    "Start that node, or restart this node to found an empty group",
 		    p->address);
 		return true;
 	}
@@ -91,8 +89,8 @@ formation_choose_founder(const struct formation *f, struct err *why)
 	}
 	if (present * 2 <= f->configured) {
 		err_set(why, ERR_BUSY,
-		    "No raft group can form: %u of the %u nodes in RaftNodes "
-		    "are connected. Start the other nodes",
+		    "No raft group can form: "
+		    "%u of the %u nodes in RaftNodes are connected. Start the other nodes",
 		    present, f->configured);
 		return 0;
 	}

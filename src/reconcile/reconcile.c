@@ -173,8 +173,7 @@ reconcile_result(const struct reconcile_input *in,
 		return;
 	if (a->purpose == FOR_FENCE && s->seen && !s->in->read_only)
 		pass_log(&p, LOG_ERROR,
-		    "Former primary %s is writable and could not be fenced: "
-		    "%s. Set read_only=1 on it",
+		    "Former primary %s is writable and could not be fenced: %s. Set read_only=1 on it",
 		    s->name,
 		    result->code != ERR_NONE ? result->error
 					     : "read_only was cleared again");

@@ -269,8 +269,7 @@ rule_adopt_successor(struct pass *p)
 	/* Hooks and KV stores have probably missed it too. */
 	pass_add(p, ACTION_REPORT, p->primary.key)->target = found->key;
 	pass_log(p, LOG_WARNING,
-	    "%s has replaced %s in a failover that was not recorded: %s. "
-	    "Completing that failover",
+	    "%s has replaced %s in a failover that was not recorded: %s. Completing that failover",
 	    found->name, p->primary.name, reason)
 	    ->audit_type = "adopt-primary";
 	return true;
@@ -307,7 +306,6 @@ rule_adopt_replacement(struct pass *p)
 		if (is_replacement(p, &p->other[i]))
 			return pass_may_adopt(p, &p->other[i]) &&
 			       pass_adopt(p, &p->other[i], false,
-				   "the previous primary has left the "
-				   "topology");
+				   "the previous primary has left the topology");
 	return false;
 }

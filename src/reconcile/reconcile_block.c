@@ -69,15 +69,14 @@ is_healed(const struct pass *p)
 static void
 shorten_block(struct pass *p, const struct control_recovery *r, wall_t until)
 {
-	const char *why = "The cluster has healed, so automatic failover "
-			  "is no longer blocked";
+	const char *why =
+	    "The cluster has healed, so automatic failover is no longer blocked";
 	char time[WALL_TEXT_MAX];
 
 	if (until.us > p->w->now.us)
 		why = arena_printf(p->arena,
-		    "The cluster has healed, but "
-		    "RecoveryPeriodMaxFailovers blocks automatic failover "
-		    "until %s",
+		    "The cluster has healed, "
+		    "but RecoveryPeriodMaxFailovers blocks automatic failover until %s",
 		    wall_text(until, time));
 	pass_log(p, LOG_NOTICE, "%s (primary %s, recovery %" PRIu64 ")", why,
 	    p->primary.name, r->id);

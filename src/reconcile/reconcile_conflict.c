@@ -122,8 +122,8 @@ resume_fence(struct pass *p, const struct subject *s)
 	struct control_cluster_member row = *s->row;
 
 	pass_log(p, LOG_WARNING,
-	    "%s was restored to a state without a replication source. It is a "
-	    "former primary again, and is fenced whenever it is writable",
+	    "%s was restored to a state without a replication source. "
+	    "It is a former primary again, and is fenced whenever it is writable",
 	    s->name);
 	row.role = ROLE_FORMER_PRIMARY;
 	row.booted = (wall_t){ 0 };
@@ -208,12 +208,11 @@ log_writers(
 {
 	if (r->conflict)
 		pass_log(p, LOG_ERROR,
-		    "Conflict: %s is the recorded primary, but %s is a "
-		    "writable root of the same cluster. Automatic failover is "
-		    "suspended. Choose the primary with: orchestrator-client "
-		    "-c promote -i HOST:PORT. To keep a server as a "
-		    "separate cluster: orchestrator-client -c split-cluster -i "
-		    "HOST:PORT",
+		    "Conflict: %s is the recorded primary, but %s is a writable root of the "
+		    "same cluster. Automatic failover is suspended. Choose the primary with: "
+		    "orchestrator-client -c promote -i HOST:PORT. "
+		    "To keep a server as a separate cluster: "
+		    "orchestrator-client -c split-cluster -i HOST:PORT",
 		    p->primary.name, r->writers)
 		    ->audit_type = "cluster-conflict";
 	else if (p->record->conflict)
@@ -225,14 +224,12 @@ log_writers(
 		return;
 	if (all_former)
 		pass_log(p, LOG_WARNING,
-		    "%s is the primary, but the former primary %s is writable "
-		    "too. It must be read-only",
+		    "%s is the primary, but the former primary %s is writable too. It must be read-only",
 		    p->primary.name, r->writers);
 	else
 		pass_log(p, LOG_WARNING,
 		    "%s is the primary, but %s is writable and has no source. "
-		    "Make that server read-only, or a separate cluster with "
-		    "split-cluster",
+		    "Make that server read-only, or a separate cluster with split-cluster",
 		    p->primary.name, r->writers);
 }
 

@@ -474,8 +474,8 @@ record_acks(struct survey *v, uint64_t acks)
 	set.established = true;
 	if (acks == 0)
 		pass_log(p, LOG_WARNING,
-		    "The primary %s runs alone: its commits do not wait for a "
-		    "replica, and automatic failover is blocked",
+		    "The primary %s runs alone: "
+		    "its commits do not wait for a replica, and automatic failover is blocked",
 		    p->primary.name)
 		    ->audit_type = "durability";
 	else
@@ -502,8 +502,7 @@ why_removed(const struct survey *v, const struct durability_replica *r)
 		return ": the server no longer replicates from the primary";
 	if (!r->allowed)
 		return ": the replica is not in another data center";
-	return ": the replica is delayed, filtered, multi-source or diverged, "
-	       "or has semi-sync priority 0";
+	return ": the replica is delayed, filtered, multi-source or diverged, or has semi-sync priority 0";
 }
 
 static bool
@@ -607,8 +606,8 @@ rule_begin_ack_set(struct pass *p)
 	if (!recorded)
 		return false;
 	pass_log(p, LOG_NOTICE,
-	    "DurabilityPolicy is off for the cluster of %s. The semi-sync "
-	    "settings of its servers stay as they are",
+	    "DurabilityPolicy is off for the cluster of %s. "
+	    "The semi-sync settings of its servers stay as they are",
 	    p->primary.name)
 	    ->audit_type = "durability";
 	PASS_COMMAND(
@@ -677,8 +676,7 @@ rule_detach_diverged(struct pass *p, const struct subject *s)
 		KEY_NONE) == NULL)
 		return false;
 	pass_log(p, LOG_NOTICE,
-	    "Detaching the lost replica %s, which has diverged together with "
-	    "its source",
+	    "Detaching the lost replica %s, which has diverged together with its source",
 	    s->name);
 	return true;
 }

@@ -62,10 +62,9 @@ rule_note_events(struct pass *p)
 		return false;
 	if (h.unknown[0] != '\0')
 		pass_log(p, LOG_WARNING,
-		    "Scheduled events stay disabled on %s, because they were "
-		    "created or altered after the last poll of the former "
-		    "primary. Run ALTER EVENT ... ENABLE if they should run: "
-		    "%s",
+		    "Scheduled events stay disabled on %s, because they were created or altered after "
+		    "the last poll of the former primary. "
+		    "Run ALTER EVENT ... ENABLE if they should run: %s",
 		    p->primary.name, h.unknown)
 		    ->audit_type = "scheduled-events";
 	PASS_COMMAND(p, note_scheduled_events, .key = p->primary.key,

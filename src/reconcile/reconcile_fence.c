@@ -123,8 +123,7 @@ fence(struct pass *p, const struct subject *s)
 	guard(p, s);
 	if (pass_start_fence(p, s))
 		pass_log(p, LOG_NOTICE,
-		    "Fencing former primary %s: it is writable, and the "
-		    "primary is %s",
+		    "Fencing former primary %s: it is writable, and the primary is %s",
 		    s->name, p->primary.name);
 	return true;
 }
@@ -143,9 +142,8 @@ note_released_commits(struct pass *p, const struct subject *s)
 	    !job_lossless_has_ended(p->c, s->in))
 		return;
 	pass_log(p, LOG_WARNING,
-	    "Semi-sync was turned off on former primary %s while it was "
-	    "unreachable. It may have the only copy of acknowledged "
-	    "transactions",
+	    "Semi-sync was turned off on former primary %s while it was unreachable. "
+	    "It may have the only copy of acknowledged transactions",
 	    s->name);
 	PASS_COMMAND(p, note_lossless, .key = s->key, .log = "", .history = "",
 	    .extra = "", .owner = p->in->owner);
@@ -253,8 +251,8 @@ rule_disconnect(struct pass *p, const struct subject *s)
 	if (pass_operate(p, s, FOR_USER, "lock-replica", KEY_NONE) == NULL)
 		return false;
 	pass_log(p, LOG_NOTICE,
-	    "Disabling the replication user of %s, so that it cannot "
-	    "acknowledge commits of former primary %s",
+	    "Disabling the replication user of %s, "
+	    "so that it cannot acknowledge commits of former primary %s",
 	    s->name, source->name);
 	return true;
 }
@@ -322,8 +320,7 @@ rule_reconnect(struct pass *p, const struct subject *s)
 	    pass_operate(p, s, FOR_USER, "unlock-replica", KEY_NONE) == NULL)
 		return false;
 	pass_log(p, LOG_NOTICE,
-	    "Restoring the replication user of %s, which was disabled during a "
-	    "failover",
+	    "Restoring the replication user of %s, which was disabled during a failover",
 	    s->name);
 	return true;
 }

@@ -20,8 +20,7 @@ end_relaxing(struct pass *p, const struct subject *s)
 	if (!relaxed_flush_restarted(p->c, s->m)) {
 		if (pass_operate(p, s, FOR_FLUSH, "restore-flush", KEY_NONE))
 			pass_log(p, LOG_NOTICE,
-			    "Restoring the flush settings of %s after an "
-			    "interrupted catch-up",
+			    "Restoring the flush settings of %s after an interrupted catch-up",
 			    s->name);
 		return false;
 	}

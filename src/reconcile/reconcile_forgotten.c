@@ -108,8 +108,8 @@ retire(struct pass *p, const struct control_forgotten_replica *row)
 		return;
 	a->retired = p->w->now;
 	pass_log(p, LOG_NOTICE,
-	    "Ending the dump thread of the forgotten replica %s on %s: other "
-	    "replicas have its transactions, and acknowledge",
+	    "Ending the dump thread of the forgotten replica %s on %s: "
+	    "other replicas have its transactions, and acknowledge",
 	    name, p->primary.name)
 	    ->audit_type = "durability";
 }

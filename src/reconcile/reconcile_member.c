@@ -152,9 +152,8 @@ log_merge(struct pass *p, struct key key)
 	if (other != NULL && key_eq(other->primary, key) &&
 	    !is_single_server(p->c, other))
 		pass_log(p, LOG_WARNING,
-		    "The cluster of %s is merged into the cluster of %s, "
-		    "because one primary replicates from the other cluster. "
-		    "Its id, alias and policy no longer apply",
+		    "The cluster of %s is merged into the cluster of %s, because one primary "
+		    "replicates from the other cluster. Its id, alias and policy no longer apply",
 		    other->name, p->primary.name)
 		    ->audit_type = "merge-cluster";
 }
@@ -363,17 +362,15 @@ warn_not_restarted(struct pass *p, const struct subject *s)
 		return;
 	if (!instance_is_replica(s->in))
 		pass_log(p, LOG_WARNING,
-		    "%s has no replication source after an interrupted "
-		    "operation. MySQL can lose the channel in a crash during "
-		    "CHANGE REPLICATION SOURCE. To restore it: "
-		    "orchestrator-client -c rejoin -i %s",
+		    "%s has no replication source after an interrupted operation. "
+		    "MySQL can lose the channel in a crash during CHANGE REPLICATION SOURCE. "
+		    "To restore it: orchestrator-client -c rejoin -i %s",
 		    s->name, s->name);
 	else if (s->in->io_state == THREAD_STOPPED ||
 		 s->in->sql_state == THREAD_STOPPED)
 		pass_log(p, LOG_WARNING,
-		    "Replication on %s is stopped after an interrupted "
-		    "operation, and cannot be started automatically. Check "
-		    "SHOW REPLICA STATUS",
+		    "Replication on %s is stopped after an interrupted operation, "
+		    "and cannot be started automatically. Check SHOW REPLICA STATUS",
 		    s->name);
 }
 
@@ -508,8 +505,8 @@ rule_resume_retries(struct pass *p, const struct subject *s)
 	    pass_operate(p, s, FOR_START, "start-replica", KEY_NONE) == NULL)
 		return false;
 	pass_log(p, LOG_NOTICE,
-	    "Starting the I/O thread of %s: it had used up SOURCE_RETRY_COUNT, "
-	    "and its source is reachable",
+	    "Starting the I/O thread of %s: "
+	    "it had used up SOURCE_RETRY_COUNT, and its source is reachable",
 	    s->name);
 	return true;
 }
@@ -535,8 +532,7 @@ rule_restart_replication(struct pass *p, const struct subject *s)
 		p, s, purpose_of_start(p), "start-replica", KEY_NONE) == NULL)
 		return false;
 	pass_log(p, LOG_NOTICE,
-	    "Starting replication on %s, which an interrupted operation left "
-	    "stopped",
+	    "Starting replication on %s, which an interrupted operation left stopped",
 	    s->name);
 	return true;
 }
@@ -584,8 +580,8 @@ rule_unblock_applier(struct pass *p, const struct subject *s)
 		KEY_NONE) == NULL)
 		return false;
 	pass_log(p, LOG_WARNING,
-	    "The SQL thread of %s is waiting for a semi-sync replica that it "
-	    "does not have. Disabling the source side of semi-sync there",
+	    "The SQL thread of %s is waiting for a semi-sync replica that it does not have. "
+	    "Disabling the source side of semi-sync there",
 	    s->name);
 	return true;
 }

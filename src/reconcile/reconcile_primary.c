@@ -210,8 +210,8 @@ detach_primary(struct pass *p)
 	if (pass_operate(p, &p->primary, FOR_REPOINT,
 		"detach-replica-master-host", KEY_NONE) != NULL)
 		pass_log(p, LOG_NOTICE,
-		    "Detaching the primary %s from its former source, because "
-		    "its channel cannot be removed yet",
+		    "Detaching the primary %s from its former source, "
+		    "because its channel cannot be removed yet",
 		    p->primary.name);
 }
 
@@ -232,8 +232,7 @@ rule_finish_promotion(struct pass *p)
 	else if (!expects_retry(p) && pass_operate(p, &p->primary, FOR_RESET,
 					  "reset-replica", KEY_NONE) != NULL)
 		pass_log(p, LOG_NOTICE,
-		    "Removing the replication source of the primary %s: its "
-		    "promotion was interrupted",
+		    "Removing the replication source of the primary %s: its promotion was interrupted",
 		    p->primary.name);
 	return false;
 }
@@ -270,9 +269,9 @@ rule_drop_own_source(struct pass *p)
 		return false;
 	pass_log(p, LOG_NOTICE,
 	    "Removing the replication source of the primary %s: %s", s->name,
-	    detached ? "its promotion had to keep the channel"
-		     : "it is that server itself, as after a restore from a "
-		       "replica");
+	    detached
+		? "its promotion had to keep the channel"
+		: "it is that server itself, as after a restore from a replica");
 	return false;
 }
 
@@ -583,8 +582,8 @@ rule_restore_durability(struct pass *p)
 	    pass_operate(p, &p->primary, FOR_SEMI_SYNC, "restore-semi-sync",
 		KEY_NONE) != NULL)
 		pass_log(p, LOG_WARNING,
-		    "The primary %s has restarted writable and without its "
-		    "semi-sync settings. Restoring them",
+		    "The primary %s has restarted writable and "
+		    "without its semi-sync settings. Restoring them",
 		    p->primary.name);
 	return false;
 }

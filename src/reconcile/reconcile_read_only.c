@@ -84,8 +84,7 @@ rule_complete_fence(struct pass *p, const struct subject *s)
 	    !subject_awaits_fence(p, s) || !pass_start_fence(p, s))
 		return false;
 	pass_log(p, LOG_NOTICE,
-	    "Completing the fence of former primary %s: disconnecting its "
-	    "clients",
+	    "Completing the fence of former primary %s: disconnecting its clients",
 	    s->name);
 	return true;
 }

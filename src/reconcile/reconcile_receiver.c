@@ -102,8 +102,7 @@ rule_renew_connection(struct pass *p, const struct subject *s)
 		return false;
 	a->renewed = true;
 	pass_log(p, LOG_NOTICE,
-	    "Restarting the I/O thread of %s, which is connected to the "
-	    "primary %s but receives nothing",
+	    "Restarting the I/O thread of %s, which is connected to the primary %s but receives nothing",
 	    s->name, p->primary.name);
 	return true;
 }
@@ -130,8 +129,7 @@ rule_refetch_relay_log(struct pass *p, const struct subject *s)
 		return false;
 	a->refetched = server_booted(s->m);
 	pass_log(p, LOG_NOTICE,
-	    "Replacing the relay log of %s, which its SQL thread cannot read: "
-	    "%.200s",
+	    "Replacing the relay log of %s, which its SQL thread cannot read: %.200s",
 	    s->name, s->in->last_sql_error);
 	return true;
 }

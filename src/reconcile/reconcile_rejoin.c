@@ -505,8 +505,8 @@ rule_complete_switchover(struct pass *p, const struct subject *s)
 	    pass_operate(p, s, FOR_REPOINT, "relocate", p->primary.key) == NULL)
 		return false;
 	pass_log(p, LOG_NOTICE,
-	    "Repointing %s from former primary %s, which is unreachable, to "
-	    "%s. The primary lacks semi-sync replicas (RejoinForSemiSync)",
+	    "Repointing %s from former primary %s, which is unreachable, to %s. "
+	    "The primary lacks semi-sync replicas (RejoinForSemiSync)",
 	    s->name, source->name, p->primary.name);
 	return true;
 }

@@ -322,8 +322,7 @@ rule_replace_rewound(struct pass *p)
 	    control_downtime(p->c, s->key) == NULL &&
 	    pass_operate(p, s, FOR_FENCE, "fence-primary", KEY_NONE) != NULL)
 		pass_log(p, LOG_WARNING,
-		    "Fencing the primary %s: it lacks transactions that other "
-		    "members have",
+		    "Fencing the primary %s: it lacks transactions that other members have",
 		    s->name);
 	if (replaceable && !pass_attempt(p, s)->running)
 		pass_add(p, ACTION_FAIL_OVER, s->key);
@@ -562,12 +561,12 @@ rule_separate_stranger(struct pass *p, const struct subject *s)
 	pass_command(p, &b);
 	pass_remove_marks(p, s);
 	log = pass_log(p, LOG_WARNING,
-	    "%s has none of the transactions of %s, and has replicas of its "
-	    "own. It is a separate cluster now, and is no longer fenced%s%s",
+	    "%s has none of the transactions of %s, and has replicas of its own. "
+	    "It is a separate cluster now, and is no longer fenced%s%s",
 	    s->name, p->primary.name,
-	    s->in->read_only ? ". To make it writable: orchestrator-client -c "
-			       "set-writeable -i "
-			     : "",
+	    s->in->read_only
+		? ". To make it writable: orchestrator-client -c set-writeable -i "
+		: "",
 	    s->in->read_only ? s->name : "");
 	log->server = s->key;
 	log->audit_type = "split-cluster";

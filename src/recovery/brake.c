@@ -96,8 +96,7 @@ brake_check(const struct brake *b, const struct control *c, struct key failed,
 	if (!brake_is_engaged(c) && !is_limit_reached(b, c, now, a))
 		return NULL;
 	return arena_printf(a,
-	    "automatic primary failovers are blocked: "
-	    "FailoverBrakeLimit (%u in %lld s) was reached. To unblock: "
-	    "orchestrator-client -c release-failover-brake",
+	    "automatic primary failovers are blocked: FailoverBrakeLimit (%u in %lld s) was reached. "
+	    "To unblock: orchestrator-client -c release-failover-brake",
 	    b->limit, (long long)(b->window.us / DUR_S(1).us));
 }

@@ -32,8 +32,7 @@ dry_run_uncontrollable(
 	if (preflight_disk_full(w, m) &&
 	    (!m->in->io_waits_for_disk || w->policy->keep_io_thread))
 		return arena_printf(a,
-		    "the disk of %s is full, and its replication cannot be "
-		    "stopped",
+		    "the disk of %s is full, and its replication cannot be stopped",
 		    key_text(m->in->key, name));
 	return NULL;
 }

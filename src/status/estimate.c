@@ -173,8 +173,8 @@ estimate_check_duration(struct forecast *f)
 		return;
 	forecast_add(f, CONCERN_SLOW_FAILOVER, f->slowest,
 	    arena_printf(&f->arena,
-		"would have to catch up first, so a failover would block "
-		"writes for about %" PRId64 " s",
+		"would have to catch up first, so a failover would block writes for about %" PRId64
+		" s",
 		f->within.us / DUR_S(1).us),
 	    "");
 	f->fails_over = false;

@@ -35,15 +35,15 @@ static void
 review_relay_log_sync(struct review *v, const struct member *m)
 {
 	const struct instance *in = m->in;
-	const char *gain = "a failover remains possible if its host and the "
-			   "primary lose power together";
+	const char *gain =
+	    "a failover remains possible if its host and the primary lose power together";
 	const char *advice = "";
 
 	if (in->sync_relay_log != 1)
 		return;
 	if (in->using_mariadb_gtid || in->relay_log_recovery)
-		gain = "nothing is gained, because it discards its relay log "
-		       "at a restart";
+		gain =
+		    "nothing is gained, because it discards its relay log at a restart";
 	else if (!in->semi_sync_replica_enabled)
 		gain = "its relay log survives a power loss";
 	/* A single applier would fall behind at the higher commit rate. */
@@ -52,8 +52,8 @@ review_relay_log_sync(struct review *v, const struct member *m)
 		    ". Set %s before you change that",
 		    recommended_workers(v, in));
 	ADD(v, SLOW_RELAY_LOG, m, "SET GLOBAL sync_relay_log = 10000",
-	    "has sync_relay_log=1: several flushes for each transaction limit "
-	    "how fast it receives, and %s%s",
+	    "has sync_relay_log=1: "
+	    "several flushes for each transaction limit how fast it receives, and %s%s",
 	    gain, advice);
 }
 
@@ -62,8 +62,8 @@ review_commit_order(struct review *v, const struct member *m)
 {
 	if (m->in->applier_workers > 1 && m->in->applier_reorders)
 		ADD(v, COMMIT_ORDER, m, "",
-		    "has %" PRIu64 " parallel appliers with "
-		    "%s_preserve_commit_order=OFF, which can leave gaps",
+		    "has %" PRIu64
+		    " parallel appliers with %s_preserve_commit_order=OFF, which can leave gaps",
 		    m->in->applier_workers, variable_prefix(m->in));
 }
 
@@ -77,13 +77,12 @@ review_backlog_growth(struct review *v, const struct member *m)
 	    backlog_time(trend, trend.transactions).us < BACKLOG_MIN.us)
 		return;
 	concern = ADD(v, FALLING_BEHIND, m, "",
-	    "keeps falling behind: it applies about %.0f transactions a "
-	    "second, and has %" PRIu64 " left",
+	    "keeps falling behind: it applies about %.0f transactions a second, and has %" PRIu64
+	    " left",
 	    1e6 / (double)backlog_time(trend, 1).us, trend.transactions);
 	if (m->in->applier_workers < RECOMMENDED_APPLIERS)
 		concern->fix = arena_printf(&v->f->arena,
-		    "Stop its SQL thread, set %s, also in my.cnf, and start "
-		    "the thread",
+		    "Stop its SQL thread, set %s, also in my.cnf, and start the thread",
 		    recommended_workers(v, m->in));
 }
 
@@ -99,8 +98,7 @@ review_flush_privileges(struct review *v, const struct member *m)
 	concern = ADD(v, CATCH_UP_PRIVILEGE, m,
 	    arena_printf(
 		&v->f->arena, "GRANT %s ON *.* TO %s", missing, v->c->account),
-	    "would apply its backlog faster in a failover if the topology "
-	    "account had %s",
+	    "would apply its backlog faster in a failover if the topology account had %s",
 	    missing);
 	if (v->c->primary != NULL)
 		concern->run_on = v->c->primary->in->key;

@@ -19,8 +19,7 @@ review_without_handover(struct review *v, const struct member *m)
 		return;
 	if (m == primary) {
 		ADD(v, EVENTS, m,
-		    "run ALTER EVENT ... ENABLE on the primary, also in "
-		    "PostMasterFailoverProcesses",
+		    "run ALTER EVENT ... ENABLE on the primary, also in PostMasterFailoverProcesses",
 		    "is the primary, and does not run %" PRIu64
 		    " scheduled events that replication has disabled",
 		    m->in->disabled_events);
@@ -28,9 +27,8 @@ review_without_handover(struct review *v, const struct member *m)
 	}
 	if (!sql_has_super(m->in))
 		cure = arena_printf(&v->f->arena,
-		    "%s. Before a switchover, run ALTER EVENT ... DISABLE on "
-		    "the "
-		    "primary, where events can write despite read_only",
+		    "%s. Before a switchover, run ALTER EVENT ... "
+		    "DISABLE on the primary, where events can write despite read_only",
 		    cure);
 	if (primary == NULL || primary->in->disabled_events == 0)
 		ADD(v, EVENTS, m, cure,
@@ -52,13 +50,11 @@ review_primary_events(struct review *v, const struct member *m)
 			example = list.at[i].name;
 	if (n > 0)
 		ADD(v, EVENTS, m, "",
-		    "is the primary, and does not run %zu scheduled events "
-		    "that "
-		    "replication has disabled, such as %s",
+		    "is the primary, and does not run %zu scheduled "
+		    "events that replication has disabled, such as %s",
 		    n, example)
 		    ->fix =
-		    "Run ALTER EVENT ... ENABLE or DISABLE for each on the "
-		    "primary, with its DEFINER";
+		    "Run ALTER EVENT ... ENABLE or DISABLE for each on the primary, with its DEFINER";
 }
 
 /* The events of a former primary are meant to be stopped in this way. */
@@ -74,12 +70,12 @@ review_blocked_events(struct review *v, const struct member *m)
 	    (row != NULL && row->demoted))
 		return;
 	ADD(v, EVENTS, m, "",
-	    "has %" PRIu64 " enabled scheduled events, which cannot run "
-	    "because of super_read_only",
+	    "has %" PRIu64
+	    " enabled scheduled events, which cannot run because of super_read_only",
 	    m->in->enabled_events)
-	    ->fix = "If the events must run on this replica, set "
-		    "EnforceReadOnlyReplicas=false for the cluster, and "
-		    "super_read_only=OFF. Otherwise disable or drop them";
+	    ->fix =
+	    "If the events must run on this replica, set EnforceReadOnlyReplicas=false "
+	    "for the cluster, and super_read_only=OFF. Otherwise disable or drop them";
 }
 
 void

@@ -17,9 +17,8 @@ add_running_events(struct review *v, const struct member *m, const char *event)
 		return;
 	if (m == v->c->primary) {
 		ADD(v, RUNNING_EVENTS, m, "",
-		    "runs scheduled events, such as %s. After a %s, they can "
-		    "write despite read_only and keep the server from "
-		    "replicating",
+		    "runs scheduled events, such as %s. "
+		    "After a %s, they can write despite read_only and keep the server from replicating",
 		    event,
 		    events_are_handed_over(v->w, m->in)
 			? "crash or hang"
@@ -28,8 +27,8 @@ add_running_events(struct review *v, const struct member *m, const char *event)
 		return;
 	}
 	c = ADD(v, RUNNING_EVENTS, m, "SET GLOBAL event_scheduler = OFF",
-	    "is a replica and runs scheduled events, such as %s, which can "
-	    "write despite read_only and create errant transactions",
+	    "is a replica and runs scheduled events, such as %s, "
+	    "which can write despite read_only and create errant transactions",
 	    event);
 	c->fix = "Stop the event scheduler while the server is a replica";
 }
@@ -48,17 +47,14 @@ review_fence(struct review *v, const struct member *m)
 	client = privileged_find(p, PRIVILEGED_CLIENT);
 	if (client != NULL && m == v->c->primary)
 		ADD(v, PRIVILEGED_CLIENT, m, "",
-		    "has clients of the account %s, which can write despite "
-		    "read_only. If they reconnect after a switchover or "
-		    "failover, their writes are lost",
+		    "has clients of the account %s, which can write despite read_only. "
+		    "If they reconnect after a switchover or failover, their writes are lost",
 		    client->name)
 		    ->fix = client->fix[0] != '\0'
 				? arena_strdup(&v->f->arena, client->fix)
 				: NULL;
 	if (p->persists_writable)
 		ADD(v, PERSISTED_WRITABLE, m, "RESET PERSIST read_only",
-		    "has read_only=OFF from SET PERSIST, which overrides "
-		    "my.cnf. After "
-		    "a failover, the server could restart as a second writable "
-		    "primary");
+		    "has read_only=OFF from SET PERSIST, which overrides my.cnf. "
+		    "After a failover, the server could restart as a second writable primary");
 }

@@ -50,10 +50,10 @@ review_ended_import(struct review *v, const struct member *primary)
 	if (former != NULL && t->cause != CAUSE_SWITCHOVER) {
 		added = ADD(v, IMPORT_NOT_RUNNING, primary,
 		    import_advice(former->in, primary->in, &v->f->arena),
-		    "is the primary and does not import from %s: a failover "
-		    "does not move the channel '%s' of %s. If that server has "
-		    "diverged only by imported transactions, it can rejoin "
-		    "once the primary has imported them too",
+		    "is the primary and does not import from %s: "
+		    "a failover does not move the channel '%s' of %s. "
+		    "If that server has diverged only by imported transactions, "
+		    "it can rejoin once the primary has imported them too",
 		    key_text(former->in->source_key, source),
 		    former->in->channel_name, name_of(v, former));
 		added->severity = SEVERITY_WARNING;
@@ -92,7 +92,6 @@ review_import(struct review *v)
 		    source, obstacle);
 	else
 		ADD(v, IMPORT_CHANNEL, m, "",
-		    "imports from %s. A switchover moves that channel, but a "
-		    "failover does not",
+		    "imports from %s. A switchover moves that channel, but a failover does not",
 		    source);
 }

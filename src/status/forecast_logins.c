@@ -74,8 +74,7 @@ review_login(
 		break;
 	case CONNECT_MISMATCH:
 		ADD(v, REPLICATION_PROTOCOL, source, "",
-		    "could not be a source: its %s allows nothing that the "
-		    "channel of %s offers",
+		    "could not be a source: its %s allows nothing that the channel of %s offers",
 		    preflight_mismatch(v->w, replica, source),
 		    name_of(v, replica));
 		break;
@@ -96,24 +95,22 @@ review_login(
 		    l != NULL ? l->error
 			      : preflight_shared_refusal(v->w, source),
 		    would_get_password(v, replica, source)
-			? ". A failover would give the replicas the configured "
-			  "password"
+			? ". A failover would give the replicas the configured password"
 			: "")
 		    ->fix = advise_on_old_password(v, replica, source);
 		break;
 	case CONNECT_REFUSED:
 		ADD(v, LOGIN_UNCHECKED, source, "",
-		    "%s the login of the replication user %s from the host of "
-		    "orchestrator: the password is wrong, or the account is "
-		    "missing, requires TLS or is restricted by host (%s)",
+		    "%s the login of the replication user %s from the host of orchestrator: "
+		    "the password is wrong, or the account is missing, "
+		    "requires TLS or is restricted by host (%s)",
 		    l->was_accepted ? "no longer accepts" : "refuses", user,
 		    l->error);
 		break;
 	case CONNECT_UNKNOWN:
 		if (l != NULL)
 			ADD(v, UNCHECKED, source, "",
-			    "did not complete a test login of the replication "
-			    "user %s: %s",
+			    "did not complete a test login of the replication user %s: %s",
 			    user, l->error);
 		break;
 	case CONNECT_WORKS: break;
@@ -124,14 +121,11 @@ static const char *
 advise_on_untested_login(const struct review *v, const struct preflight *p)
 {
 	if (p->rejoin_account != 0)
-		return "to have it tested, use the account of "
-		       "MySQLReplicationUser for replication";
+		return "to have it tested, use the account of MySQLReplicationUser for replication";
 	if (policy_has_credentials(v->w->policy))
 		return "ask the leader, or wait for its next readiness check. "
-		       "Only the leader "
-		       "tests logins, and only if CheckReplicationLogin is on";
-	return "set MySQLReplicationUser and MySQLReplicationPassword, and "
-	       "leave CheckReplicationLogin on";
+		       "Only the leader tests logins, and only if CheckReplicationLogin is on";
+	return "set MySQLReplicationUser and MySQLReplicationPassword, and leave CheckReplicationLogin on";
 }
 
 /* What a login from orchestrator's host cannot show about this channel. */
@@ -147,24 +141,21 @@ review_channel(struct review *v, const struct member *m)
 		return;
 	if (in->allow_tls && in->ssl_cert[0] != '\0')
 		ADD(v, UNCHECKED, m, "",
-		    "replicates with a client certificate, so its login to a "
-		    "new source cannot be tested");
+		    "replicates with a client certificate, so its login to a new source cannot be tested");
 	else if (p->channel_account == 0)
 		ADD(v, UNCHECKED, m, advise_on_untested_login(v, p),
-		    "replicates as %s, whose login to a new source was not "
-		    "tested",
+		    "replicates as %s, whose login to a new source was not tested",
 		    in->replication_user);
 	else if (p->channel_assumed)
 		ADD(v, UNCHECKED, m, "",
-		    "does not expose its replication password; logins of %s "
-		    "were tested with the configured one",
+		    "does not expose its replication password; "
+		    "logins of %s were tested with the configured one",
 		    in->replication_user)
 		    ->inherent = true;
 	if (in->allow_tls &&
 	    (in->ssl_ca[0] != '\0' || in->ssl_capath[0] != '\0'))
 		ADD(v, UNCHECKED, m, "",
-		    "would verify the certificate%s of a new source "
-		    "against a CA file on its own host",
+		    "would verify the certificate%s of a new source against a CA file on its own host",
 		    in->ssl_verify.v ? " and name" : "");
 }
 
@@ -211,9 +202,8 @@ review_public_key(struct review *v, const struct member *m)
 	buf_str(&sql, "; ");
 	sql_threads(&sql, in, SQL_START_RECEIVER);
 	ADD(v, PUBLIC_KEY, m, buf_text(&sql),
-	    "replicates with caching_sha2_password and has neither TLS nor a "
-	    "public key, so it cannot log in to a source that has just "
-	    "restarted");
+	    "replicates with caching_sha2_password and has neither TLS nor a public key, "
+	    "so it cannot log in to a source that has just restarted");
 	buf_fini(&sql);
 }
 
@@ -229,16 +219,15 @@ review_rejoin(struct review *v, const struct member *successor)
 	if (may_is_older(primary->in, successor->in) &&
 	    !v->w->policy->lower_version_allowed)
 		ADD(v, REJOIN_VERSION, primary, "",
-		    "runs %s, and must be upgraded before it can rejoin %s, "
-		    "which runs %s",
+		    "runs %s, and must be upgraded before it can rejoin %s, which runs %s",
 		    primary->in->version, name_of(v, successor),
 		    successor->in->version);
 	if (!policy_has_credentials(v->w->policy)) {
 		if (!credentials_readable(v->w, successor->in) &&
 		    !primary->in->has_replication_credentials)
 			ADD(v, REJOIN_CREDENTIALS, primary, "",
-			    "has no replication credentials for a rejoin or "
-			    "switchover, and those of %s cannot be read",
+			    "has no replication credentials for a rejoin or switchover, "
+			    "and those of %s cannot be read",
 			    name_of(v, successor));
 		return;
 	}
@@ -249,23 +238,20 @@ review_rejoin(struct review *v, const struct member *successor)
 	stored = preflight_login(p, p->channel_account);
 	if (l == NULL)
 		ADD(v, UNCHECKED, primary,
-		    "check that ReplicationCredentialsQuery returns a user and "
-		    "a password",
-		    "would rejoin with credentials that could not be tested on "
-		    "%s",
+		    "check that ReplicationCredentialsQuery returns a user and a password",
+		    "would rejoin with credentials that could not be tested on %s",
 		    name_of(v, successor));
 	else if (l->state == LOGIN_FAILED ||
 		 (l->state == LOGIN_DENIED && !l->outdated &&
 		     p->rejoin_same_user && stored != NULL &&
 		     stored->state == LOGIN_ACCEPTED))
 		ADD(v, REJOIN_CREDENTIALS, primary, "",
-		    "would rejoin with configured credentials that %s refuses: "
-		    "%s",
+		    "would rejoin with configured credentials that %s refuses: %s",
 		    name_of(v, successor), l->error);
 	else if (l->state == LOGIN_DENIED)
 		ADD(v, UNCHECKED, primary,
 		    "test that login from the host of the primary",
-		    "would rejoin with configured credentials that %s refuses "
-		    "from the host of orchestrator (%s)",
+		    "would rejoin with configured credentials that "
+		    "%s refuses from the host of orchestrator (%s)",
 		    name_of(v, successor), l->error);
 }

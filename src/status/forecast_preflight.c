@@ -76,8 +76,7 @@ review_server(struct review *v, const struct member *m)
 		    error);
 	if (preflight_disk_full(v->w, m))
 		ADD(v, DISK_FULL, m, "",
-		    "is waiting for disk space, and can neither acknowledge "
-		    "commits nor be promoted");
+		    "is waiting for disk space, and can neither acknowledge commits nor be promoted");
 }
 
 static void
@@ -94,16 +93,14 @@ review_name(struct review *v, const struct member *m)
 	if (preflight_name_state(v->w, m) == NAME_UNTRIED && v->f->planned &&
 	    key_eq(m->in->key, v->f->plan.chosen))
 		ADD(v, SOURCE_NAME, m, AWAIT_CHECK,
-		    "would be named %s as a source, and that name has not been "
-		    "tested yet",
+		    "would be named %s as a source, and that name has not been tested yet",
 		    host)
 		    ->severity = SEVERITY_WARNING;
 	if (p == NULL)
 		return;
 	if (p->name == NAME_FAILS)
 		ADD(v, SOURCE_NAME, m, "",
-		    "would be named %s as a source, and orchestrator cannot "
-		    "connect to it by that name",
+		    "would be named %s as a source, and orchestrator cannot connect to it by that name",
 		    host);
 	else if (p->name == NAME_WORKS &&
 		 key_eq(m->in->key, v->f->plan.chosen) &&
@@ -112,11 +109,9 @@ review_name(struct review *v, const struct member *m)
 		     0 &&
 		 !preflight_replicas_use_keys(v->w, m))
 		ADD(v, UNCHECKED, m,
-		    "check that replicas resolve that name, or set "
-		    "MySQLHostnameResolveMethod to @@report_host",
-		    "would be named %s as a source, while replicas now use "
-		    "names "
-		    "like %s",
+		    "check that replicas resolve that name, "
+		    "or set MySQLHostnameResolveMethod to @@report_host",
+		    "would be named %s as a source, while replicas now use names like %s",
 		    host, m->in->source_host_raw);
 }
 
@@ -188,8 +183,8 @@ review_purged_logs(struct review *v, const struct member *successor)
 		    preflight_has_purged_unapplied(
 			v->w, successor, m->in, &v->f->arena))
 			plan_lose(&v->f->plan, m->in->key,
-			    "it is delayed, and could rejoin only after it has "
-			    "applied the transactions that %s has purged",
+			    "it is delayed, and could rejoin only after it "
+			    "has applied the transactions that %s has purged",
 			    name_of(v, successor));
 	}
 }
@@ -204,11 +199,9 @@ why_ineligible(const struct review *v, const struct member *m,
 	if (m->in->sql_delay > 0)
 		return "DurabilityPolicy does not use delayed replicas";
 	if (durability_is_partial(v->w, m->in))
-		return "DurabilityPolicy does not use a replica with "
-		       "replication filters";
+		return "DurabilityPolicy does not use a replica with replication filters";
 	if (!durability_is_allowed(v->w, m->in, successor->in))
-		return "it is not in another data center "
-		       "(DurabilityAcrossDataCenters)";
+		return "it is not in another data center (DurabilityAcrossDataCenters)";
 	return "DurabilityPolicy does not use a replica with several channels, "
 	       "without the plugin or with semi-sync priority 0";
 }
@@ -252,18 +245,17 @@ why_no_ack(const struct review *v, const struct member *m,
 	if (cannot_drain(v, m) &&
 	    preflight_has_purged_unapplied(v->w, successor, in, a))
 		return in->sql_delay > 0
-			   ? "it is delayed, and the successor has purged "
-			     "transactions that it has not applied"
-			   : "its SQL thread is stopped, and the successor has "
-			     "purged transactions that it has not applied";
+			   ? "it is delayed, and the successor has "
+			     "purged transactions that it has not applied"
+			   : "its SQL thread is stopped, and the successor "
+			     "has purged transactions that it has not applied";
 	if (is_lost(v, m) && in->gtid_errant[0] != '\0')
 		return preflight_has_purged(v->w, successor, in, a)
-			   ? "the successor has purged binary logs that it "
-			     "needs"
+			   ? "the successor has purged binary logs that it needs"
 			   : "it has errant transactions, and could not follow";
 	if (is_lost(v, m) && !successor->in->log_replica_updates)
-		return "the successor has log_replica_updates=OFF, so a "
-		       "replica that is behind it cannot catch up";
+		return "the successor has log_replica_updates=OFF, "
+		       "so a replica that is behind it cannot catch up";
 	/* A replica that is lost only for its position is rejoined at once. */
 	if (is_lost(v, m) &&
 	    (may_replicate(v->w, m, successor, NULL, &err) != ERR_NONE ||
@@ -353,16 +345,16 @@ ack_fix(const struct review *v, const struct member *m,
 
 	if (tagged != NULL)
 		return arena_printf(&v->f->arena,
-		    "Repair the firewall or DNS between the two. Then repeat "
-		    "the switchover, or run %s -t " CONTROL_CANNOT_REACH,
+		    "Repair the firewall or DNS between the two. "
+		    "Then repeat the switchover, or run %s -t " CONTROL_CANNOT_REACH,
 		    forecast_command(v->f, "untag", tagged->in->key));
 	if (!world_is_fresh(v->w, m) || !semi_is_replica(m->in))
 		return "";
 	if (applier_blocks_repoint(m->in))
 		return forecast_lock_fix(v->f, m);
 	if (!successor->in->log_replica_updates)
-		return "Enable log_replica_updates (log_slave_updates) in "
-		       "my.cnf on each replica, and restart it";
+		return "Enable log_replica_updates (log_slave_updates) "
+		       "in my.cnf on each replica, and restart it";
 	switch (preflight_connect(v->w, m, successor, &login)) {
 	case CONNECT_FAILS: return concern_row(CONCERN_REPLICATION_LOGIN)->fix;
 	case CONNECT_NO_TLS: return concern_row(CONCERN_REPLICATION_TLS)->fix;
@@ -382,9 +374,8 @@ review_plugin(struct review *v, const struct member *m)
 	    m->in->semi_sync_available)
 		return;
 	c = ADD(v, CANDIDATE_PLUGIN, m, semi_install_sql(m->in, &v->f->arena),
-	    "lacks a semi-sync plugin: after its promotion, commits would not "
-	    "wait for replicas. After the installation, run %s or wait a "
-	    "minute",
+	    "lacks a semi-sync plugin: after its promotion, commits would not wait for replicas. "
+	    "After the installation, run %s or wait a minute",
 	    forecast_command(v->f, "refresh", m->in->key));
 	if (v->f->planned && key_eq(m->in->key, v->f->plan.chosen))
 		c->severity = SEVERITY_WARNING;
@@ -437,30 +428,24 @@ advise_without_replicas(struct review *v, const char **command)
 		    (in->read_only &&
 			record_has_role(v->w->control, in->key, ROLE_RELEASED)))
 			return arena_printf(&f->arena,
-			    "Bring %s back as a replica, or add a semi-sync "
-			    "replica",
+			    "Bring %s back as a replica, or add a semi-sync replica",
 			    name_of(v, v->whole->at[i]));
 	}
 	if (f->plan.ack_members == NULL && f->plan.acks > 1)
 		return arena_printf(&f->arena,
-		    "Add a semi-sync replica. Or let a primary commit with "
-		    "fewer "
-		    "replicas until more have caught up. To keep the wait "
-		    "count, "
-		    "run both %s -k DurabilityAcknowledgements=%" PRIu64
+		    "Add a semi-sync replica. Or let a primary commit with fewer replicas until more "
+		    "have caught up. To keep the wait count, run both %s -k DurabilityAcknowledgements=%" PRIu64
 		    " and %s",
 		    forecast_command(f, "set-cluster-policy", f->primary),
 		    f->plan.acks, alone);
 	if (f->plan.acks > 1)
 		return arena_printf(&f->arena,
-		    "Add a semi-sync replica, or lower "
-		    "DurabilityAcknowledgements. Or let a primary commit with "
-		    "fewer replicas until more have caught up: %s",
+		    "Add a semi-sync replica, or lower DurabilityAcknowledgements. "
+		    "Or let a primary commit with fewer replicas until more have caught up: %s",
 		    alone);
 	*command = alone;
-	return "Add a semi-sync replica. Or let a primary commit without "
-	       "replicas until one has caught up; such commits have no "
-	       "second copy";
+	return "Add a semi-sync replica. Or let a primary commit without replicas until one has caught up; "
+	       "such commits have no second copy";
 }
 
 static void
@@ -519,28 +504,28 @@ review_commits(struct review *v, const struct member *successor)
 		estimate_add_wait(f, last.server, last.wait);
 		if (last.busy)
 			forecast_add(f, CONCERN_SLOW_FAILOVER, last.server,
-			    "is applying a long transaction. After a failover, "
-			    "commits may wait for this replica until the "
-			    "running statement ends",
+			    "is applying a long transaction. "
+			    "After a failover, commits may wait for this "
+			    "replica until the running statement ends",
 			    "")
-			    ->fix = "Wait for the transaction, or add a "
-				    "semi-sync replica";
+			    ->fix =
+			    "Wait for the transaction, or add a semi-sync replica";
 		return;
 	}
 	if (managed ? v->w->policy->durability.mode != DURABILITY_WAIT
 		    : !successor->in->semi_sync_waits_alone)
 		return;
 	if (managed && fix[0] == '\0')
-		fix = "Add or repair a replica, or set DurabilityPolicy to "
-		      "continue-alone";
+		fix =
+		    "Add or repair a replica, or set DurabilityPolicy to continue-alone";
 	if (example[0] == '\0')
 		fix = advise_without_replicas(v, &command);
 	if (managed || timeout_ms > (uint64_t)TOLERABLE_WAIT.us / 1000) {
 		struct forecast_concern *c = ADD(v, NO_COMMITS, successor,
 		    command,
 		    "would have %" PRIu64
-		    " semi-sync replica%s after its promotion, and its commits "
-		    "would wait for %" PRIu64 "%s",
+		    " semi-sync replica%s after its promotion, and its commits would wait for %" PRIu64
+		    "%s",
 		    acks, acks == 1 ? "" : "s", f->plan.acks, example);
 
 		c->lacks_replica = !has_faulty_replica;
@@ -624,8 +609,7 @@ review_connections(struct review *v, const struct member *successor)
 	sql = preflight_more_connections(
 	    preflight_of(v->w, successor), &v->f->arena);
 	c = ADD(v, NO_COMMITS, successor, sql,
-	    "has reached max_connections, and would refuse clients and "
-	    "replicas with error 1040");
+	    "has reached max_connections, and would refuse clients and replicas with error 1040");
 	c->fix = concern_row(CONCERN_CONNECTIONS)->fix;
 	if (sql[0] != '\0')
 		c->remedy = REMEDY_SQL;
@@ -656,8 +640,7 @@ review_sessions(struct review *v, const struct member *m)
 	if (!m->in->sessions_read_only)
 		return;
 	c = ADD(v, SESSIONS_READ_ONLY, m, sql_sessions_read_write(m->in),
-	    "has transaction_read_only=ON, so writes would fail with error "
-	    "1792 after its promotion");
+	    "has transaction_read_only=ON, so writes would fail with error 1792 after its promotion");
 	if (chosen)
 		c->severity = SEVERITY_WARNING;
 }
@@ -695,22 +678,19 @@ review_threads(struct review *v, const struct member *successor)
 	    control_maintenance(v->w->control, in->key) != NULL)
 		ADD(v, NO_COMMITS, successor, "",
 		    "is rejoining, and has not connected to the primary")
-		    ->cure = "Wait for the rejoin. If it fails, remove the "
-			     "cause that the status names";
+		    ->cure =
+		    "Wait for the rejoin. If it fails, remove the cause that the status names";
 	else if (!any_other && in->io_running &&
 		 outcome_erased_error(v->w->control, in) != NULL)
 		ADD(v, NO_COMMITS, successor,
-		    "Remove the cause of that error and start replication, "
-		    "or rebuild the replica",
-		    "would not apply its relay log: its SQL thread failed "
-		    "before the last promotion")
+		    "Remove the cause of that error and start replication, or rebuild the replica",
+		    "would not apply its relay log: its SQL thread failed before the last promotion")
 		    ->advises_rebuild = true;
 	else if (in->sql_state == THREAD_STOPPED)
 		ADD(v, UNCHECKED, successor, fix,
-		    "has a stopped SQL thread. A failover would first apply "
-		    "its "
-		    "relay log, which can fail, and is not in the time "
-		    "estimate");
+		    "has a stopped SQL thread. "
+		    "A failover would first apply its relay log, "
+		    "which can fail, and is not in the time estimate");
 }
 
 /* The plan works for the last probe, but the primary may have committed since.
@@ -729,8 +709,7 @@ review_receivers(struct review *v, const struct member *successor)
 			return;
 	ADD(v, NO_COMMITS, successor, "",
 	    "has a stopped I/O thread, and no other replica receives. "
-	    "A failover is refused once the primary commits its next "
-	    "transaction")
+	    "A failover is refused once the primary commits its next transaction")
 	    ->cure = "Start replication on a replica";
 }
 
@@ -751,13 +730,10 @@ review_reconnect_check(struct review *v)
 	}
 	if (running != NULL)
 		ADD(v, UNCHECKED, running,
-		    "Start or add a replica without a delay, further channels "
-		    "or a maintenance lock",
-		    "cannot be used for a reconnect check, and no other "
-		    "replica "
-		    "can. A hang of the primary is confirmed only after the "
-		    "replica's network timeout, which is not in the time "
-		    "estimate");
+		    "Start or add a replica without a delay, further channels or a maintenance lock",
+		    "cannot be used for a reconnect check, and no other replica can. "
+		    "A hang of the primary is confirmed only after the "
+		    "replica's network timeout, which is not in the time estimate");
 }
 
 /* The verdict assumes that replicas are level, but a crash may leave one ahead.
@@ -773,17 +749,16 @@ review_unequal_replicas(struct review *v, const struct member *successor)
 		if (!v->w->policy->lower_version_allowed &&
 		    may_is_older(successor->in, m->in))
 			ADD(v, NEWER_REPLICA, m, "",
-			    "has a newer version than %s. If it is ahead at a "
-			    "failure, older replicas can neither get its "
-			    "transactions nor, after its promotion, "
-			    "acknowledge its commits",
+			    "has a newer version than %s. "
+			    "If it is ahead at a failure, older replicas can neither get its "
+			    "transactions nor, after its promotion, acknowledge its commits",
 			    name_of(v, successor));
 		if (!may_compare(successor->in, m->in) &&
 		    !may_use_pseudo_gtid(v->w, successor->in, m->in))
 			ADD(v, NO_GTID, m, "",
-			    "has neither GTID nor Pseudo-GTID in common with "
-			    "%s. If their positions differ at a failure, one "
-			    "of them is lost, and semi-sync commits can block",
+			    "has neither GTID nor Pseudo-GTID in common with %s. "
+			    "If their positions differ at a failure, "
+			    "one of them is lost, and semi-sync commits can block",
 			    name_of(v, successor));
 	}
 }
@@ -857,8 +832,7 @@ forecast_preflight(struct forecast *f, const struct forecast_case *c)
 		review_last_switchover(&v);
 		if (applier_stays_locked(v.w, successor))
 			ADD(&v, NO_COMMITS, successor, "",
-			    "would not apply its relay log: its SQL thread is "
-			    "in the state \"%s\"",
+			    "would not apply its relay log: its SQL thread is in the state \"%s\"",
 			    successor->in->sql_lock_wait)
 			    ->cure = forecast_lock_fix(v.f, successor);
 	}

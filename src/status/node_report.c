@@ -90,21 +90,19 @@ add_facts(struct forecast *f, const struct world *w,
 			break;
 		case NODE_DNS:
 			ADD(f, DNS, KEY_NONE,
-			    "DNS lookups are slow or fail on the orchestrator "
-			    "node %s, for example that of %s",
+			    "DNS lookups are slow or fail on the orchestrator node %s, "
+			    "for example that of %s",
 			    r->name, fact->subject);
 			break;
 		case NODE_STORE:
 			ADD(f, BACKEND, KEY_NONE,
-			    "The orchestrator node %s cannot write its backend "
-			    "database, so a restart can lose changes and "
-			    "failover records: %s",
+			    "The orchestrator node %s cannot write its backend database, "
+			    "so a restart can lose changes and failover records: %s",
 			    r->name, fact->subject);
 			break;
 		case NODE_FORWARDING:
 			ADD(f, NODE_FORWARDING, KEY_NONE,
-			    "The orchestrator node %s cannot forward API "
-			    "requests to the leader at %s: %s",
+			    "The orchestrator node %s cannot forward API requests to the leader at %s: %s",
 			    r->name, fact->subject, fact->error);
 			break;
 		case NODE_CLOCK_STEP:
@@ -131,8 +129,7 @@ add_differences(struct forecast *f, const struct node_report *node,
 
 		if (own != NULL && own->value != r->fact[i].value)
 			ADD(f, NODE_SETTINGS, KEY_NONE,
-			    "%s differs between the orchestrator nodes %s and "
-			    "%s",
+			    "%s differs between the orchestrator nodes %s and %s",
 			    own->subject, r->name, node->name);
 	}
 	for (size_t i = 1; i < nodes; i++)
@@ -170,9 +167,8 @@ add_load_balancers(struct forecast *f, uint64_t cluster,
 			    !node[k].connected || confirms(&node[k], fact);
 		if (missing)
 			ADD(f, PROXY_WRITER_CHECKS, KEY_NONE,
-			    "%s is running, but its writer checks reach no "
-			    "orchestrator node, so it may not follow a new "
-			    "primary",
+			    "%s is running, but its writer checks reach no orchestrator node, "
+			    "so it may not follow a new primary",
 			    fact->subject);
 	}
 }
@@ -226,8 +222,7 @@ nodes_global_conditions(
 		if (!r->connected)
 			add_global(&s, CONCERN_NODE_DOWN, r->name,
 			    arena_printf(a,
-				"The orchestrator node %s is unreachable from "
-				"%s",
+				"The orchestrator node %s is unreachable from %s",
 				r->name, node->name),
 			    a);
 		for (size_t i = 0; i < r->facts; i++)
@@ -238,8 +233,7 @@ nodes_global_conditions(
 				add_global(&s, CONCERN_WEBHOOK,
 				    r->fact[i].subject,
 				    arena_printf(a,
-					"The webhook %s fails on the "
-					"orchestrator node %s: %s",
+					"The webhook %s fails on the orchestrator node %s: %s",
 					r->fact[i].subject, r->name,
 					r->fact[i].error),
 				    a);

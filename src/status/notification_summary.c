@@ -131,9 +131,8 @@ add_saved_transactions(
 		job_saved_files(c, job->id, &files);
 		if ((file = control_next(&files)) != NULL)
 			buf_printf(text,
-			    ". A rebuild has saved %" PRIu64 " extra "
-			    "transaction%s; see orchestrator-client job "
-			    "%" PRIu64,
+			    ". A rebuild has saved %" PRIu64
+			    " extra transaction%s; see orchestrator-client job %" PRIu64,
 			    file->count, file->count == 1 ? "" : "s", job->id);
 	}
 }

@@ -103,8 +103,8 @@ advise_waiting(struct status *s)
 			continue;
 		c->remedy = REMEDY_MANUAL;
 		c->command = "";
-		c->cure = c->fix = "Complete the planned work. To avoid this "
-				   "risk next time, add a replica";
+		c->cure = c->fix =
+		    "Complete the planned work. To avoid this risk next time, add a replica";
 	}
 }
 
@@ -116,15 +116,14 @@ planned_work_check(struct status *s)
 
 	if (e != NULL)
 		status_add(s, CONCERN_PLANNED_WORK, KEY_NONE,
-		    "When the servers are running again, run "
-		    "orchestrator-client end-evacuation",
+		    "When the servers are running again, run orchestrator-client end-evacuation",
 		    "Planned work reduces redundancy: the evacuation of %s %s",
 		    evacuation_scope_name(e->scope), e->name);
 	if (job != NULL)
 		status_add(s, CONCERN_PLANNED_WORK, KEY_NONE,
 		    arena_printf(&s->f->arena,
-			"None is needed. To follow the job, run "
-			"orchestrator-client job %" PRIu64 " --watch",
+			"None is needed. To follow the job, run orchestrator-client job %" PRIu64
+			" --watch",
 			job->id),
 		    "Planned work reduces redundancy: job %" PRIu64 " (%s)",
 		    job->id, job_kind_name(job->kind));

@@ -64,13 +64,11 @@ precondition_of(const struct status *s, const struct forecast_concern *c)
 {
 	if (s->c.no_leader &&
 	    (c->remedy == REMEDY_CLIENT || c->what == CONCERN_PRIMARY_DOWN))
-		return "Start a majority of the orchestrator nodes. Without a "
-		       "raft leader, orchestrator does not fail over and "
-		       "refuses commands";
+		return "Start a majority of the orchestrator nodes. "
+		       "Without a raft leader, orchestrator does not fail over and refuses commands";
 	if (s->c.observe_only && c->what == CONCERN_PRIMARY_DOWN)
-		return "Start the primary, or replace it by hand or with your "
-		       "other failover manager. With ObserveOnly, orchestrator "
-		       "refuses to promote a server";
+		return "Start the primary, or replace it by hand or with your other failover manager. "
+		       "With ObserveOnly, orchestrator refuses to promote a server";
 	/* A stored probe does not show that a command on the servers can work.
 	 */
 	if (c->severity >= SEVERITY_CRITICAL && status_is_from_store(s))

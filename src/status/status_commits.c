@@ -50,22 +50,20 @@ status_add_stalled(struct status *s)
 {
 	if (s->primary->m->health.disk_full)
 		status_add(s, CONCERN_PRIMARY_DISK_FULL, s->primary->key, "",
-		    "is the primary, and writes fail because its disk is full "
-		    "(error 1114, The table is full)");
+		    "is the primary, and writes fail because its "
+		    "disk is full (error 1114, The table is full)");
 	else
 		status_add(s, CONCERN_PRIMARY_STALLED, s->primary->key, "",
-		    "is the primary and responds, but its commits do not "
-		    "complete%s",
+		    "is the primary and responds, but its commits do not complete%s",
 		    describe_stall_limit(s))
-		    ->fix = !status_would_fail_over(s)
-				? "Free space on the primary's disk or repair "
-				  "it. Do not stop the server: no automatic "
-				  "failover would follow"
-			    : s->c.stall_limit.us != 0
-				? "Free space on the primary's disk or repair "
-				  "it. If you stop the server, it is failed "
-				  "over like any failed primary"
-				: NULL;
+		    ->fix =
+		    !status_would_fail_over(s)
+			? "Free space on the primary's disk or repair it. "
+			  "Do not stop the server: no automatic failover would follow"
+		    : s->c.stall_limit.us != 0
+			? "Free space on the primary's disk or repair it. "
+			  "If you stop the server, it is failed over like any failed primary"
+			: NULL;
 }
 
 /* The condition of a disconnected replica that cannot log in without TLS; or
@@ -238,11 +236,10 @@ add_commits_may_block(struct status *s, struct key silent, uint64_t receiving)
 {
 	const char *command = status_semi_sync_command(s);
 	const char *lower = lower_policy_count(s, receiving);
-	struct forecast_concern *c =
-	    status_add(s, CONCERN_COMMITS_UNCHECKED, s->primary->key, command,
-		"may block all commits: it waits for %s, which is "
-		"unreachable or no longer receives",
-		alert_server_text(silent, &s->f->arena));
+	struct forecast_concern *c = status_add(s, CONCERN_COMMITS_UNCHECKED,
+	    s->primary->key, command,
+	    "may block all commits: it waits for %s, which is unreachable or no longer receives",
+	    alert_server_text(silent, &s->f->arena));
 
 	if (command[0] != '\0')
 		c->remedy = REMEDY_CLIENT;
@@ -292,9 +289,8 @@ advise_on_broken_replica(struct status *s)
 		    s->member[i].m->in->last_sql_error[0] != '\0')
 			return arena_printf(&s->f->arena,
 			    "%s tries to reconnect within %" PRIu64
-			    " s, and then "
-			    "acknowledges despite its SQL error. To retry now, "
-			    "stop and start its I/O thread",
+			    " s, and then acknowledges despite its SQL error. "
+			    "To retry now, stop and start its I/O thread",
 			    alert_server_text(s->member[i].key, &s->f->arena),
 			    s->member[i].m->in->connect_retry);
 	for (size_t i = 0; i < s->f->concerns; i++) {
@@ -309,15 +305,13 @@ advise_on_broken_replica(struct status *s)
 		    !preflight_has_purged(
 			s->c.world, s->primary->m, r->m->in, &s->f->arena))
 			return arena_printf(&s->f->arena,
-			    "Repair %s (see its condition %s), or connect "
-			    "another semi-sync replica%s%s",
+			    "Repair %s (see its condition %s), or connect another semi-sync replica%s%s",
 			    alert_server_text(r->key, &s->f->arena),
 			    concern_name(c->what), data_center_clause(s),
 			    preflight_is_account_error(r->m->in->last_io_errno)
-				? ". Run SET sql_log_bin=0 before any account "
-				  "statement, and repeat it on the other "
-				  "servers: a logged one would wait too, and "
-				  "block all logins"
+				? ". Run SET sql_log_bin=0 before any account statement, "
+				  "and repeat it on the other servers: "
+				  "a logged one would wait too, and block all logins"
 				: "");
 	}
 	for (size_t i = 1; i < s->members; i++)
@@ -352,8 +346,8 @@ add_commits_blocked(struct status *s, uint64_t clients)
 		clients, in->semi_sync_wait_count);
 
 	if (paused)
-		c->fix = "End the pause, which keeps DurabilityPolicy from "
-			 "letting the primary go on";
+		c->fix =
+		    "End the pause, which keeps DurabilityPolicy from letting the primary go on";
 	if (command[0] != '\0')
 		return;
 	for (size_t i = 0; login == NULL && i < s->members; i++)
@@ -368,14 +362,13 @@ add_commits_blocked(struct status *s, uint64_t clients)
 		c->command = preflight_more_connections(
 		    preflight_of(s->c.world, s->primary->m), &s->f->arena);
 		c->fix =
-		    "Raise max_connections, so that the semi-sync replicas "
-		    "can connect";
+		    "Raise max_connections, so that the semi-sync replicas can connect";
 	} else if (login != NULL) {
 		c->remedy = REMEDY_SQL;
 		c->command = login->command;
 		c->run_on = login->server;
-		c->fix = "Let the replica request the public key of its "
-			 "source, so that it can log in";
+		c->fix =
+		    "Let the replica request the public key of its source, so that it can log in";
 	} else if (find_duplicate_id(s) != NULL) {
 		c->remedy = REMEDY_SQL;
 		c->command = find_duplicate_id(s)->command;
@@ -403,9 +396,8 @@ add_commits_blocked(struct status *s, uint64_t clients)
 		    forecast_command(s->f, "set-cluster-policy", in->key));
 		c->last_resort = true;
 		c->fix = arena_printf(&s->f->arena,
-		    "%s. Otherwise let a local replica acknowledge; the loss "
-		    "of "
-		    "this data center can then lose acknowledged transactions",
+		    "%s. Otherwise let a local replica acknowledge; "
+		    "the loss of this data center can then lose acknowledged transactions",
 		    advise_on_broken_replica(s));
 	} else {
 		c->remedy = REMEDY_CLIENT;
@@ -413,8 +405,8 @@ add_commits_blocked(struct status *s, uint64_t clients)
 		    forecast_command(s->f, "disable-semi-sync-master", in->key);
 		c->last_resort = true;
 		c->fix = arena_printf(&s->f->arena,
-		    "%s. As a last resort, disable semi-sync; a failover can "
-		    "then lose acknowledged transactions",
+		    "%s. As a last resort, disable semi-sync; "
+		    "a failover can then lose acknowledged transactions",
 		    advise_on_broken_replica(s));
 	}
 	c->cure = c->command;
@@ -466,33 +458,32 @@ add_commits_stuck(struct status *s)
 
 	if (replicas_have_binary_log(s)) {
 		command = "FLUSH PRIVILEGES";
-		fix = "Log an empty event. Its acknowledgement releases the "
-		      "waiting commits";
+		fix =
+		    "Log an empty event. Its acknowledgement releases the waiting commits";
 		if (sql_is_mariadb(in) &&
 		    strcasecmp(in->semi_sync_wait_point, "AFTER_SYNC") == 0) {
 			command = arena_printf(&s->f->arena,
 			    "KILL %" PRIu64 "; %s", session, command);
-			fix = "End the waiting session, and log an empty event "
-			      "to release the others. Its transaction commits, "
-			      "and the semi-sync replicas have received it "
-			      "without acknowledging it";
+			fix =
+			    "End the waiting session, and log an empty event to release the others. "
+			    "Its transaction commits, and the semi-sync "
+			    "replicas have received it without acknowledging it";
 		}
 	} else if (starved != NULL &&
 		   starved->m->health.io_starved_for.us == 0) {
 		fix = arena_printf(&s->f->arena,
-		    "Wait: %s is catching up, and acknowledges once it has "
-		    "fetched its backlog",
+		    "Wait: %s is catching up, and acknowledges once it has fetched its backlog",
 		    alert_server_text(starved->key, &s->f->arena));
 	} else if (starved != NULL) {
 		fix = arena_printf(&s->f->arena,
-		    "%s has not received the transaction. Check its network "
-		    "connection to the primary, and then run %s",
+		    "%s has not received the transaction. "
+		    "Check its network connection to the primary, and then run %s",
 		    alert_server_text(starved->key, &s->f->arena),
 		    forecast_command(s->f, "restart-replica", starved->key));
 	}
 	status_add(s, CONCERN_COMMITS_STUCK, in->key, command,
-	    "blocks commits: session %" PRIu64 " waits for a semi-sync "
-	    "acknowledgement that no connected replica has sent",
+	    "blocks commits: session %" PRIu64
+	    " waits for a semi-sync acknowledgement that no connected replica has sent",
 	    session)
 	    ->fix = fix;
 }
@@ -528,29 +519,28 @@ add_primary_locked(struct status *s)
 	const char *kill = arena_printf(a, "KILL %" PRIu64, wait->session);
 	struct forecast_concern *c = status_add(s, CONCERN_PRIMARY_LOCKED,
 	    m->in->key, wait->session != 0 && wait->suspects <= 1 ? kill : "",
-	    "blocks writes: they wait for a global read lock, a backup lock or "
-	    "a table lock%s",
+	    "blocks writes: they wait for a global read lock, a backup lock or a table lock%s",
 	    describe_holders(wait, a));
 
 	if (wait->suspects > 1)
-		c->fix = "Find in SHOW PROCESSLIST which of these sessions is "
-			 "a backup, has locked tables, or has an open "
-			 "transaction that an ALTER TABLE waits for. Release "
-			 "the lock there, or KILL that session. KILL QUERY on "
-			 "a waiting ALTER TABLE also releases the writes";
+		c->fix =
+		    "Find in SHOW PROCESSLIST which of these sessions is a backup, has locked tables, "
+		    "or has an open transaction that an ALTER TABLE waits for. "
+		    "Release the lock there, or KILL that session. "
+		    "KILL QUERY on a waiting ALTER TABLE also releases the writes";
 }
 
 /* Probes do not read init_connect, which isolates a MariaDB server. */
 static void
 add_isolated(struct status *s)
 {
-	struct forecast_concern *c =
-	    status_add(s, CONCERN_PRIMARY_READ_ONLY, s->primary->key, "",
-		"is the primary, and its isolation after a stall is not undone "
-		"yet: writes can fail with error 1792");
+	struct forecast_concern *c = status_add(s, CONCERN_PRIMARY_READ_ONLY,
+	    s->primary->key, "",
+	    "is the primary, and its isolation after a stall is not undone yet: "
+	    "writes can fail with error 1792");
 
-	c->cure = c->fix = "orchestrator undoes the isolation. If this lasts, "
-			   "its log has the reason";
+	c->cure = c->fix =
+	    "orchestrator undoes the isolation. If this lasts, its log has the reason";
 }
 
 static void
@@ -558,12 +548,12 @@ add_sessions_read_only(struct status *s)
 {
 	struct forecast_concern *c = status_add(s, CONCERN_PRIMARY_READ_ONLY,
 	    s->primary->key, sql_sessions_read_write(s->primary->m->in),
-	    "is the primary, and has transaction_read_only=ON: writes of "
-	    "new sessions fail with error 1792");
+	    "is the primary, and has transaction_read_only=ON: "
+	    "writes of new sessions fail with error 1792");
 
 	c->remedy = REMEDY_SQL;
-	c->fix = "Turn the setting off, also in my.cnf, and reconnect the "
-		 "clients";
+	c->fix =
+	    "Turn the setting off, also in my.cnf, and reconnect the clients";
 }
 
 static void
@@ -590,8 +580,7 @@ check_connections(struct status *s)
 		return;
 	status_add(s, CONCERN_CONNECTIONS, s->primary->key,
 	    preflight_more_connections(p, &s->f->arena),
-	    "has reached max_connections, and refuses new clients with error "
-	    "1040");
+	    "has reached max_connections, and refuses new clients with error 1040");
 }
 
 void

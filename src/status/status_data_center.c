@@ -90,18 +90,18 @@ status_check_data_center(struct status *s)
 		    "PreventCrossDataCenterMasterFailover forbids the failover";
 		fix = "Set PreventCrossDataCenterMasterFailover to false";
 	} else if (only_copy) {
-		why = waits ? "its replicas there may have the only copy of a "
-			      "commit"
-			    : "replication is asynchronous, so the latest "
-			      "commits can be lost";
+		why =
+		    waits
+			? "its replicas there may have the only copy of a commit"
+			: "replication is asynchronous, so the latest commits can be lost";
 		if (promised)
-			fix = "Repair or add a direct semi-sync replica in "
-			      "another data center";
+			fix =
+			    "Repair or add a direct semi-sync replica in another data center";
 		else if (managed)
 			fix = "Set DurabilityAcrossDataCenters to true";
 		else
-			fix = "Set DurabilityPolicy to wait, and "
-			      "DurabilityAcrossDataCenters to true";
+			fix =
+			    "Set DurabilityPolicy to wait, and DurabilityAcrossDataCenters to true";
 	} else if (n.local == 0) {
 		return; /* the same as the loss of the primary, which the
 			   verdict covers */
@@ -112,15 +112,15 @@ status_check_data_center(struct status *s)
 			.op = recovery_op(s->f->judgement.kind),
 			.a = &s->f->arena },
 		    &successor);
-		fix = "Make a direct replica in another data center eligible "
-		      "for promotion";
+		fix =
+		    "Make a direct replica in another data center eligible for promotion";
 	}
 	if (successor != NULL &&
 	    would_commits_wait(s->c.world, successor, in->data_center)) {
-		why = "after the failover, commits would wait for a semi-sync "
-		      "replica";
-		fix = "Repair or add a replica in a third data center, or set "
-		      "DurabilityPolicy to continue-alone";
+		why =
+		    "after the failover, commits would wait for a semi-sync replica";
+		fix = "Repair or add a replica in a third data center, "
+		      "or set DurabilityPolicy to continue-alone";
 	}
 	if (why == NULL)
 		return;

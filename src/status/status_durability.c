@@ -51,8 +51,7 @@ add_lacks_plugin(
 {
 	advise_plugin(s,
 	    status_add(s, CONCERN_POLICY_UNMET, in->key, "",
-		"%s: it lacks a semi-sync plugin. After the installation, run "
-		"%s or wait a minute",
+		"%s: it lacks a semi-sync plugin. After the installation, run %s or wait a minute",
 		effect, forecast_command(s->f, "refresh", in->key)),
 	    in);
 }
@@ -70,9 +69,7 @@ add_not_in_force(struct status *s)
 		return;
 	if (s->c.observe_only && obstacle == NULL) {
 		c = status_add(s, CONCERN_POLICY_UNMET, in->key, "",
-		    "is not managed by DurabilityPolicy while orchestrator "
-		    "only "
-		    "observes");
+		    "is not managed by DurabilityPolicy while orchestrator only observes");
 		c->severity = SEVERITY_NOTICE;
 		c->fix = "The policy applies once ObserveOnly is removed";
 		return;
@@ -84,8 +81,8 @@ add_not_in_force(struct status *s)
 		    obstacle != NULL ? obstacle : "nothing is recorded yet")
 		    ->fix =
 		    in->is_co_primary
-			? "Set DurabilityPolicy to off for this cluster, or "
-			  "remove the replication source of the primary"
+			? "Set DurabilityPolicy to off for this cluster, "
+			  "or remove the replication source of the primary"
 			: NULL;
 		return;
 	}
@@ -105,19 +102,17 @@ add_running_alone(struct status *s)
 
 	if (s->primary->reachable) {
 		c = status_add(s, CONCERN_RUNNING_ALONE, s->primary->key, "",
-		    "runs alone: its commits are not durable, and automatic "
-		    "failover is blocked");
+		    "runs alone: its commits are not durable, and automatic failover is blocked");
 		if (s->c.world->policy->durability.remote)
 			c->fix =
-			    "Repair or add a replica in another data center "
-			    "(DurabilityAcrossDataCenters)";
+			    "Repair or add a replica in another data center (DurabilityAcrossDataCenters)";
 		return c;
 	}
 	c = status_add(s, CONCERN_RUNNING_ALONE, s->primary->key, "",
-	    "was running alone when it became unreachable, so it may have the "
-	    "only copy of committed transactions");
-	c->fix = "Start the primary. A forced failover gives up those "
-		 "transactions";
+	    "was running alone when it became unreachable, "
+	    "so it may have the only copy of committed transactions");
+	c->fix =
+	    "Start the primary. A forced failover gives up those transactions";
 	return c;
 }
 
@@ -133,34 +128,31 @@ check_policy(
 
 	if (!set->established)
 		return status_add(s, CONCERN_POLICY_UNMET, in->key, "",
-		    "is not yet durable under DurabilityPolicy: no replica "
-		    "acknowledges and has caught up");
+		    "is not yet durable under DurabilityPolicy: no replica acknowledges and has caught up");
 	if (set->acks == 0 || (!in->read_only && durability_enforced(in) == 0))
 		return add_running_alone(s);
 	if (set->acks < wanted) {
 		c = status_add(s, CONCERN_POLICY_UNMET, in->key, "",
 		    "waits for %" PRIu64 " of the %" PRIu64
-		    " acknowledgements that DurabilityAcknowledgements "
-		    "requires",
+		    " acknowledgements that DurabilityAcknowledgements requires",
 		    set->acks, wanted);
-		c->fix = "Repair or add a replica that has the semi-sync "
-			 "plugins, or lower DurabilityAcknowledgements";
+		c->fix =
+		    "Repair or add a replica that has the semi-sync plugins, "
+		    "or lower DurabilityAcknowledgements";
 		return c;
 	}
 	if (wanted < w->policy->durability.acks) {
 		c = status_add(s, CONCERN_POLICY_UNMET, in->key, "",
-		    "waits for only one acknowledgement, because MariaDB has "
-		    "no wait count");
+		    "waits for only one acknowledgement, because MariaDB has no wait count");
 		c->fix = "Set DurabilityAcknowledgements to 1 for this cluster";
 	} else if (w->policy->durability.remote &&
 		   (n.local > 0 || !durability_has_remote(w, in))) {
 		c = status_add(s, CONCERN_POLICY_UNMET, in->key, "",
 		    "accepts acknowledgements from its own data center");
 		c->fix =
-		    "Make a server in another data center a direct replica of "
-		    "the primary, with relocate. It must have no delay or "
-		    "replication filters. If there is one, check "
-		    "DataCenterPattern or DetectDataCenterQuery";
+		    "Make a server in another data center a direct replica of the primary, "
+		    "with relocate. It must have no delay or replication filters. "
+		    "If there is one, check DataCenterPattern or DetectDataCenterQuery";
 	}
 	return NULL;
 }
@@ -189,8 +181,7 @@ check_below_former(struct status *s)
 			    : durability_may_acknowledge(w, r->m->in, primary)))
 			status_add(s, CONCERN_BELOW_FORMER, r->key,
 			    status_relocate_command(s, r->key),
-			    "replicates from the former primary, so it cannot "
-			    "acknowledge commits");
+			    "replicates from the former primary, so it cannot acknowledge commits");
 	}
 }
 
@@ -201,8 +192,7 @@ advise_relocation(struct status *s, struct forecast_concern *c)
 	for (size_t i = 0; i < s->f->concerns; i++)
 		if (s->f->concern[i].what == CONCERN_BELOW_FORMER)
 			c->fix = arena_printf(&s->f->arena,
-			    "Only a direct replica of the primary can "
-			    "acknowledge. Run %s",
+			    "Only a direct replica of the primary can acknowledge. Run %s",
 			    s->f->concern[i].command);
 }
 
@@ -233,15 +223,16 @@ check_disabled(struct status *s)
 	    pair || (ready > 1 && ready > in->semi_sync_wait_count)
 		? forecast_command(s->f, "enable-semi-sync-master", in->key)
 		: "",
-	    "has semi-sync disabled, unlike its replicas, so a failover can "
-	    "lose acknowledged transactions%s",
-	    pair ? ". With semi-sync, commits wait while the only replica is "
-		   "down, unless DurabilityPolicy is continue-alone"
-		 : "");
+	    "has semi-sync disabled, unlike its replicas, "
+	    "so a failover can lose acknowledged transactions%s",
+	    pair
+		? ". With semi-sync, commits wait while the only replica is down, "
+		  "unless DurabilityPolicy is continue-alone"
+		: "");
 	if (pair)
-		c->fix = "Enable semi-sync on the primary. To stay "
-			 "asynchronous, disable semi-sync "
-			 "on the replica";
+		c->fix =
+		    "Enable semi-sync on the primary. "
+		    "To stay asynchronous, disable semi-sync on the replica";
 }
 
 /* Whether the replica acknowledges, or did when the primary was last seen. */
@@ -290,12 +281,12 @@ check_filtered_acks(struct status *s)
 	}
 	if (filtered != NULL && complete < server_durability(primary).acks)
 		status_add(s, CONCERN_FILTERED_ACKS, filtered->key, "",
-		    "acknowledges commits that its replication filters can "
-		    "skip, and too few other replicas acknowledge")
-		    ->fix = s->primary->reachable
-				? NULL
-				: "Start the primary, which may have the only "
-				  "copy of those commits";
+		    "acknowledges commits that its replication filters can skip, "
+		    "and too few other replicas acknowledge")
+		    ->fix =
+		    s->primary->reachable
+			? NULL
+			: "Start the primary, which may have the only copy of those commits";
 }
 
 bool
@@ -329,13 +320,12 @@ status_check_durability(struct status *s)
 		return false;
 	s->f->asynchronous = false;
 	if (set->acks > 0 && !in->semi_sync_source_enabled && in->read_only)
-		s->f->promise = "semi-sync: it is enabled again before the "
-				"primary is made writable";
+		s->f->promise =
+		    "semi-sync: it is enabled again before the primary is made writable";
 	if (set->acks == 0)
 		s->f->promise =
 		    s->primary->reachable
-			? "not durable: the primary runs alone, and "
-			  "automatic failover is blocked"
+			? "not durable: the primary runs alone, and automatic failover is blocked"
 			: "not durable: the primary was running alone, "
 			  "and automatic failover is blocked";
 	return true;
@@ -347,15 +337,13 @@ add_semi_sync_inactive(struct status *s)
 	if (s->primary->reachable)
 		status_add(s, CONCERN_SEMI_SYNC_INACTIVE, s->primary->key,
 		    status_semi_sync_command(s),
-		    "commits without waiting for a replica, although the "
-		    "cluster uses semi-sync");
+		    "commits without waiting for a replica, although the cluster uses semi-sync");
 	else
 		status_add(s, CONCERN_SEMI_SYNC_INACTIVE, s->primary->key, "",
-		    "was committing without waiting for a replica when it "
-		    "became unreachable, so it may have the only copy of "
-		    "acknowledged transactions")
-		    ->fix = "Start the primary. A failover gives up those "
-			    "transactions";
+		    "was committing without waiting for a replica when it became unreachable, "
+		    "so it may have the only copy of acknowledged transactions")
+		    ->fix =
+		    "Start the primary. A failover gives up those transactions";
 }
 
 void
@@ -369,8 +357,8 @@ status_check_semi_sync(struct status *s)
 	if (in->read_only) {
 		s->f->asynchronous &= !recorded;
 		if (recorded && !in->semi_sync_source_enabled)
-			s->f->promise = "semi-sync: it is enabled again before "
-					"the primary is made writable";
+			s->f->promise =
+			    "semi-sync: it is enabled again before the primary is made writable";
 	} else if (in->semi_sync_source_enabled ? !in->semi_sync_source_status
 						: recorded) {
 		add_semi_sync_inactive(s);

@@ -38,8 +38,8 @@ add_block(struct status *s, struct key root)
 	const struct control_recovery *r =
 	    control_recovery(s->c.world->control, s->f->judgement.blocker);
 	static const char failed[] =
-	    "has failed. Acknowledging it allows the next attempt at once, but "
-	    "does not remove the cause of that failure";
+	    "has failed. Acknowledging it allows the next attempt at once, "
+	    "but does not remove the cause of that failure";
 	const char *note = s->f->judgement.limit_note;
 	char until[WALL_TEXT_MAX] = "";
 
@@ -82,8 +82,8 @@ add_closed_gate(struct status *s, enum gate gate, struct key root)
 	case GATE_BRAKE:
 		status_add(s, CONCERN_BRAKE, KEY_NONE,
 		    "orchestrator-client -c release-failover-brake",
-		    "Automatic failover is blocked in all clusters, because "
-		    "FailoverBrakeLimit was reached");
+		    "Automatic failover is blocked in all clusters, "
+		    "because FailoverBrakeLimit was reached");
 		break;
 	case GATE_MAINTENANCE:
 		status_add(s, CONCERN_MAINTENANCE, root,
@@ -103,11 +103,11 @@ add_closed_gate(struct status *s, enum gate gate, struct key root)
 			break;
 		status_add(
 		    s, CONCERN_SUSPENDED, KEY_NONE, "", "No failover: %s", why)
-		    ->fix = s->c.no_leader
-				? "The raft group has no leader. Start a "
-				  "majority of the orchestrator nodes"
-				: "Ask the leader. A node that "
-				  "runs with -noop never fails over";
+		    ->fix =
+		    s->c.no_leader
+			? "The raft group has no leader. "
+			  "Start a majority of the orchestrator nodes"
+			: "Ask the leader. A node that runs with -noop never fails over";
 		break;
 	case GATE_CONFIRMED:
 		/* A running failover has stopped the replicas itself. */
@@ -115,17 +115,17 @@ add_closed_gate(struct status *s, enum gate gate, struct key root)
 			break;
 		status_add(
 		    s, CONCERN_SUSPENDED, KEY_NONE, "", "No failover: %s", why)
-		    ->fix = "Start the primary, or the replicas that are "
-			    "unreachable or stopped. One of them may have "
-			    "acknowledged commits, or may have been promoted";
+		    ->fix =
+		    "Start the primary, or the replicas that are unreachable or stopped. "
+		    "One of them may have acknowledged commits, or may have been promoted";
 		break;
 	case GATE_RUNNING:
 		status_add(s, CONCERN_SUSPENDED, KEY_NONE, "",
 		    "No further failover can start: %s", why)
 		    ->fix =
-		    "Wait for that recovery. If it does not end, remove "
-		    "the causes that the other conditions name, or stop an "
-		    "automatic failover with promote";
+		    "Wait for that recovery. "
+		    "If it does not end, remove the causes that the other conditions name, "
+		    "or stop an automatic failover with promote";
 		break;
 	case GATE_CONFLICT:
 		status_add(s, CONCERN_SUSPENDED, KEY_NONE, "",
@@ -187,16 +187,14 @@ advise_on_dump_thread(struct status *s)
 
 		if (m == NULL || m->health.last_seen.us == 0)
 			return arena_printf(a,
-			    "The primary is running, so do not force a "
-			    "failover. If %s is running, discover it or stop "
-			    "its replication. Otherwise KILL its Binlog Dump "
-			    "thread on the primary (SHOW PROCESSLIST)",
+			    "The primary is running, so do not force a failover. "
+			    "If %s is running, discover it or stop its replication. "
+			    "Otherwise KILL its Binlog Dump thread on the primary (SHOW PROCESSLIST)",
 			    alert_server_text(key, a));
 		if (!world_is_fresh(w, m) && m->in->semi_sync_replica_enabled)
 			return arena_printf(a,
-			    "The primary is running, so do not force a "
-			    "failover. Bring %s back, or, if it is lost for "
-			    "good, run %s",
+			    "The primary is running, so do not force a failover. "
+			    "Bring %s back, or, if it is lost for good, run %s",
 			    alert_server_text(key, a),
 			    forecast_command(s->f, "forget", key));
 	}
@@ -211,35 +209,34 @@ add_no_candidate(struct status *s)
 	const struct forecast_concern *cause = find_curable_cause(s);
 	bool primary_runs = s->primary != NULL && s->primary->reachable &&
 			    !is_primary_rewound(s);
-	struct forecast_concern *c =
-	    status_add(s, CONCERN_NO_CANDIDATE, KEY_NONE, "",
-		primary_runs ? "No failover would be possible. If the primary "
-			       "failed, the error would be \"%s\""
-			     : "No failover is possible: %s",
-		s->f->refusal);
+	struct forecast_concern *c = status_add(s, CONCERN_NO_CANDIDATE,
+	    KEY_NONE, "",
+	    primary_runs
+		? "No failover would be possible. If the primary failed, the error would be \"%s\""
+		: "No failover is possible: %s",
+	    s->f->refusal);
 
 	if (cause != NULL) {
 		c->remedy = REMEDY_SQL;
 		c->command = c->cure = cause->command;
 		c->run_on =
 		    key_is_none(cause->run_on) ? cause->server : cause->run_on;
-		c->fix = cause->what == CONCERN_OFFLINE
-			     ? "Set offline_mode=OFF on a replica. Any one of "
-			       "them is enough"
-			     : "GRANT the missing privileges ON *.* to the "
-			       "topology account";
+		c->fix =
+		    cause->what == CONCERN_OFFLINE
+			? "Set offline_mode=OFF on a replica. Any one of them is enough"
+			: "GRANT the missing privileges ON *.* to the topology account";
 		return;
 	}
 	c->fix = s->f->refusal_fix;
 	if (c->fix == NULL && !primary_runs)
-		c->fix = "Remove the cause that the message names, or follow "
-			 "the advice for the primary";
+		c->fix =
+		    "Remove the cause that the message names, or follow the advice for the primary";
 	if (c->fix == NULL)
 		c->fix = advise_on_dump_thread(s);
 	if (c->fix != NULL)
 		return;
-	c->fix = "The primary is running, so do not force a failover. Start, "
-		 "repair or add a replica";
+	c->fix =
+	    "The primary is running, so do not force a failover. Start, repair or add a replica";
 	/* Backwards, because the refusal begins with the first replica. */
 	for (size_t i = s->members; i-- > 0;) {
 		const struct status_member *member = &s->member[i];
@@ -248,9 +245,8 @@ add_no_candidate(struct status *s)
 		    key_eq(member->m->in->source_key, s->primary->key) &&
 		    member->m->in->gtid_errant[0] != '\0')
 			c->fix = arena_printf(&s->f->arena,
-			    "The primary is running, so do not force a "
-			    "failover. If the cause is the errant transactions "
-			    "of %s, replace its data: %s",
+			    "The primary is running, so do not force a failover. "
+			    "If the cause is the errant transactions of %s, replace its data: %s",
 			    alert_server_text(member->key, &s->f->arena),
 			    forecast_advise_rebuild(s->f, c, member->key));
 		if (member->role == ROLE_REPLICA && member->reachable &&
@@ -287,8 +283,8 @@ add_would_lose(struct status *s, struct key key, const char *why)
 	if (m != NULL && !world_is_fresh(s->c.world, m))
 		status_add(s, CONCERN_WOULD_LOSE, key, "",
 		    "is unreachable, so a failover would not repoint it")
-		    ->fix = "Start the server or restore its network. After a "
-			    "failover, it has to rejoin";
+		    ->fix =
+		    "Start the server or restore its network. After a failover, it has to rejoin";
 	else
 		status_add(s, CONCERN_WOULD_LOSE, key, "",
 		    "would be left behind by a failover: %s", why);
@@ -300,8 +296,7 @@ add_observe_only(struct status *s)
 	struct forecast *f = s->f;
 
 	status_add(s, CONCERN_OBSERVE_ONLY, KEY_NONE, "",
-	    "orchestrator only observes (ObserveOnly), and does not fail "
-	    "over%s%s",
+	    "orchestrator only observes (ObserveOnly), and does not fail over%s%s",
 	    f->planned ? ". Its candidate is " : "",
 	    f->planned ? alert_server_text(f->plan.chosen, &f->arena) : "");
 }

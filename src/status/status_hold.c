@@ -293,9 +293,9 @@ withhold_rebuilds(struct status *s)
 		if (!may_advise_rebuild(c))
 			continue;
 		c->fix =
-		    "Keep the data of all servers until it is decided which "
-		    "server is the primary. Follow the advice of the critical "
-		    "conditions, or wait for a running failover or switchover";
+		    "Keep the data of all servers until it is decided which server is the primary. "
+		    "Follow the advice of the critical conditions, "
+		    "or wait for a running failover or switchover";
 		if (c->remedy == REMEDY_MANUAL)
 			c->cure = c->command = c->fix;
 	}

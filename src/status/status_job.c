@@ -127,11 +127,10 @@ add_reused_gtids(struct status *s, const struct status_member *member)
 
 	status_add(s, CONCERN_DIVERGED, member->key,
 	    arena_printf(a,
-		"Starting replication does not repair it. If you have restored "
-		"it from the primary, or checksums show equal data, run %s "
-		"-t " CONTROL_REUSED_GTIDS
-		". Otherwise it needs a rebuild. %s%sCopy any changes that you "
-		"need, and replace its data: %s --force",
+		"Starting replication does not repair it. "
+		"If you have restored it from the primary, or checksums show equal data, run %s -t " CONTROL_REUSED_GTIDS
+		". Otherwise it needs a rebuild. "
+		"%s%sCopy any changes that you need, and replace its data: %s --force",
 		forecast_command(s->f, "untag", member->key),
 		no_donor != NULL ? no_donor : "", no_donor != NULL ? ". " : "",
 		forecast_command(s->f, "rebuild", member->key)),
@@ -216,8 +215,7 @@ check_emptied(struct status *s, const struct status_member *member)
 		return;
 	status_add(s, CONCERN_STOPPED, member->key,
 	    forecast_command(s->f, "rebuild", member->key),
-	    "has no source and no transactions, as after the loss of its data "
-	    "directory")
+	    "has no source and no transactions, as after the loss of its data directory")
 	    ->fix = "Rebuild the server, or forget it if it is retired";
 }
 
@@ -285,36 +283,31 @@ status_check_rebuild(struct status *s)
 		if (!job_has_gtids(in))
 			add_unready(s, member->key,
 			    "lacks gtid_mode=ON, which a rebuild needs",
-			    "Instead of a rebuild, restore a backup of the "
-			    "primary, and start replication at its binlog "
-			    "position");
+			    "Instead of a rebuild, restore a backup of the primary, "
+			    "and start replication at its binlog position");
 		else if (!job_can_clone(in))
 			needs_hook = true;
 		else if (!in->clone_plugin)
 			add_unready(s, member->key,
 			    "lacks the clone plugin, which a rebuild needs",
 			    "Run INSTALL PLUGIN clone SONAME 'mysql_clone.so' "
-			    "on "
-			    "the server, with super_read_only=OFF");
+			    "on the server, with super_read_only=OFF");
 		else if (in->missing_clone_rights[0] != '\0')
 			add_unready(s, member->key,
 			    arena_printf(a,
-				"does not grant the topology account what a "
-				"rebuild needs: %s",
+				"does not grant the topology account what a rebuild needs: %s",
 				in->missing_clone_rights),
 			    arena_printf(a,
 				"%s, grant %s ON *.* and SELECT ON "
 				"performance_schema.* to the topology account",
 				s->primary != NULL && s->primary->m != NULL &&
 					may_is_older(s->primary->m->in, in)
-				    ? "On that server, with sql_log_bin=0 and "
-				      "super_read_only=OFF"
+				    ? "On that server, with sql_log_bin=0 and super_read_only=OFF"
 				    : "On the primary",
 				in->missing_clone_rights));
 	}
 	if (needs_hook && !s->c.jobs.rebuild_hook)
 		add_unready(s, KEY_NONE,
-		    "MariaDB and MySQL 5.7 are rebuilt by a hook, and "
-		    "RebuildProcesses is empty",
+		    "MariaDB and MySQL 5.7 are rebuilt by a hook, and RebuildProcesses is empty",
 		    JOB_HOOK_ADVICE);
 }

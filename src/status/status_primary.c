@@ -84,14 +84,12 @@ advise_on_unusable_primary(struct status *s, struct forecast_concern *c)
 	c->severity = SEVERITY_CRITICAL;
 	c->status_only = false;
 	c->cure = arena_printf(&s->f->arena,
-	    "No replica is connected either. Check the accounts and "
-	    "max_connections on the primary. If it has lost its data, stop it, "
-	    "or run %s",
+	    "No replica is connected either. Check the accounts and max_connections on the primary. "
+	    "If it has lost its data, stop it, or run %s",
 	    forecast_command(s->f, "force-master-failover", s->primary->key));
 	s->f->fails_over = false;
 	status_add(s, CONCERN_SUSPENDED, KEY_NONE, "",
-	    "No failover: the primary is running, and cannot be fenced while "
-	    "it refuses orchestrator")
+	    "No failover: the primary is running, and cannot be fenced while it refuses orchestrator")
 	    ->fix = "Follow the advice of primary-unchecked";
 }
 
@@ -199,33 +197,35 @@ advise_on_member_ahead(struct status *s)
 		: NULL;
 
 	if (source != NULL && !world_is_fresh(s->c.world, source))
-		return (struct advice){ arena_printf(a,
-					    "%s is connected to %s, which may "
-					    "be the primary that clients use",
-					    name_of(s, d->ahead->in->key),
-					    name_of(s, source->in->key)),
-			"", "Restore orchestrator's access to that server" };
+		return (struct advice){
+			arena_printf(a,
+			    "%s is connected to %s, which may be the primary that clients use",
+			    name_of(s, d->ahead->in->key),
+			    name_of(s, source->in->key)),
+			"", "Restore orchestrator's access to that server"
+		};
 	if (d->ahead != NULL)
-		return (struct advice){ arena_printf(a,
-					    "%s has transactions that the "
-					    "primary lacks (%.100s)",
-					    name_of(s, d->ahead->in->key),
-					    server_missing(s->primary->m->in,
-						BASIS_EXECUTED, d->ahead->in,
-						member_data(d->ahead, a), a)
-						.text),
+		return (struct advice){
+			arena_printf(a,
+			    "%s has transactions that the primary lacks (%.100s)",
+			    name_of(s, d->ahead->in->key),
+			    server_missing(s->primary->m->in, BASIS_EXECUTED,
+				d->ahead->in, member_data(d->ahead, a), a)
+				.text),
 			"",
 			arena_printf(a,
-			    "%s %s, and choose the primary with promote. If it "
-			    "is a test copy, use split-cluster",
+			    "%s %s, and choose the primary with promote. "
+			    "If it is a test copy, use split-cluster",
 			    world_is_fresh(s->c.world, d->ahead)
 				? "Check whether clients have used"
 				: "Start",
-			    name_of(s, d->ahead->in->key)) };
+			    name_of(s, d->ahead->in->key))
+		};
 	if (d->facts.members == MEMBER_UNKNOWN)
-		return (struct advice){ d->obstacle, "",
-			"Start that server. If it is permanently lost, choose "
-			"the primary with promote" };
+		return (struct advice){
+			d->obstacle, "",
+			"Start that server. If it is permanently lost, choose the primary with promote"
+		};
 	return (struct advice){ 0 };
 }
 
@@ -272,14 +272,11 @@ check_unreachable(struct status *s)
 	if (facts == NULL || analysis_is_heard(facts) ||
 	    (facts->sight != SIGHT_GONE && facts->sight != SIGHT_UNSEEN)) {
 		c = status_add(s, CONCERN_PRIMARY_UNCHECKED, p->key, "",
-		    "is the primary and may be running, but orchestrator "
-		    "cannot check it: %s%s",
+		    "is the primary and may be running, but orchestrator cannot check it: %s%s",
 		    error,
 		    obstacle == NULL && s->f->delay_left.us > 0
 			? arena_printf(&s->f->arena,
-			      "; if its replicas confirm the failure, it is "
-			      "failed over in %.1f s "
-			      "(%s)",
+			      "; if its replicas confirm the failure, it is failed over in %.1f s (%s)",
 			      (double)s->f->delay_left.us / 1e6,
 			      s->f->delay_key)
 			: "");
@@ -289,19 +286,18 @@ check_unreachable(struct status *s)
 		else if (facts != NULL && facts->partitioned &&
 			 facts->listening == 0)
 			c->cure =
-			    "Restore orchestrator's access to the primary. If "
-			    "it has failed since, start replication on a "
-			    "replica with the start-replica command, which "
-			    "protects its relay log. The replica then confirms "
-			    "the failure";
+			    "Restore orchestrator's access to the primary. "
+			    "If it has failed since, start replication on a replica "
+			    "with the start-replica command, which protects its relay log. "
+			    "The replica then confirms the failure";
 		return;
 	}
 	if (check_vacancy(s))
 		return;
 	if (s->primary->m->in->wsrep_on)
-		cure =
-		    "Start the Galera node. Until then, direct clients to "
-		    "another node, and relocate any remaining replicas there";
+		cure = "Start the Galera node. "
+		       "Until then, direct clients to another node, "
+		       "and relocate any remaining replicas there";
 	else if (obstacle == NULL && s->f->delay_left.us > 0)
 		outlook = arena_printf(&s->f->arena,
 		    "; it is failed over in %.1f s unless it returns (%s)",
@@ -316,25 +312,23 @@ check_unreachable(struct status *s)
 		    "Start the primary, or allow the failover. %s",
 		    concern_text(obstacle->what));
 	} else if (status_has_writable_former(s))
-		cure = "Start the primary. A failover needs the former primary "
-		       "to be read-only first";
+		cure =
+		    "Start the primary. A failover needs the former primary to be read-only first";
 	else if (is_successor_locked(s))
 		cure = arena_printf(&s->f->arena,
-		    "Start the primary, or end the lock that blocks "
-		    "the SQL thread of %s. It cannot be promoted before that. "
-		    "%s",
+		    "Start the primary, or end the lock that blocks the SQL thread of %s. "
+		    "It cannot be promoted before that. %s",
 		    name_of(s, s->f->plan.chosen),
 		    forecast_lock_fix(
 			s->f, world_find(s->c.world, s->f->plan.chosen)));
 	else if (status_failed_despite_plan(s))
-		cure = "Remove the cause of the failed attempt, or start the "
-		       "primary. force-master-failover helps only if the "
-		       "attempt was refused to avoid a loss";
+		cure =
+		    "Remove the cause of the failed attempt, or start the primary. "
+		    "force-master-failover helps only if the attempt was refused to avoid a loss";
 	else if (status_unchecked_replica(s) != NULL)
 		cure = arena_printf(&s->f->arena,
 		    "Start the primary, or wait for the health check of %s. "
-		    "That replica may have been promoted, or have more "
-		    "transactions than the others",
+		    "That replica may have been promoted, or have more transactions than the others",
 		    name_of(s, status_unchecked_replica(s)->key));
 	else if (status_can_recover(s)) {
 		command = forecast_command(s->f, "recover", p->key);
@@ -342,15 +336,14 @@ check_unreachable(struct status *s)
 	} else if ((command = forced_failover(s))[0] == '\0')
 		cure = s->f->denied ? RESTORE_CONTROL : CHOOSE_BY_HAND;
 	else {
-		outlook = "; there is no automatic failover, and a forced one "
-			  "can lose transactions";
+		outlook =
+		    "; there is no automatic failover, and a forced one can lose transactions";
 		last_resort = true;
 		fix = arena_printf(&s->f->arena,
-		    "Start the primary%s. Only if it is permanently lost, "
-		    "force the failover and accept the loss",
+		    "Start the primary%s. "
+		    "Only if it is permanently lost, force the failover and accept the loss",
 		    has_unreachable_replica(s)
-			? " or the unreachable replicas, which may have its "
-			  "transactions"
+			? " or the unreachable replicas, which may have its transactions"
 			: "");
 	}
 	c = status_add(s, CONCERN_PRIMARY_DOWN, p->key, command,
@@ -376,20 +369,18 @@ why_keep_read_only(struct status *s)
 	if (busy != NULL)
 		return busy;
 	if (record_has_role(s->c.world->control, in->key, ROLE_RELEASED))
-		return "it was released from a cluster that has another "
-		       "primary. Use rejoin, or split-cluster";
+		return "it was released from a cluster that has another primary. "
+		       "Use rejoin, or split-cluster";
 	if (key_is_detached(in->source_key) && s->c.record != NULL &&
 	    record_tenure(s->c.world->control, s->c.record)->cause ==
 		CAUSE_DISCOVERY)
-		return "it is a detached replica. To undo that, use "
-		       "reattach-replica-master-host";
+		return "it is a detached replica. To undo that, use reattach-replica-master-host";
 	if (instance_is_group_member(in))
 		return "Group Replication decides which member is writable";
 	if (instance_is_replica(in) && import_exists(s->c.world, in))
 		return arena_printf(&s->f->arena,
-		    "it has the source %s, which is outside the cluster. If "
-		    "that is an import, and the source has not replaced this "
-		    "primary, run %s",
+		    "it has the source %s, which is outside the cluster. "
+		    "If that is an import, and the source has not replaced this primary, run %s",
 		    name_of(s, in->source_key),
 		    forecast_command(s->f, "set-writeable", in->key));
 	if (instance_is_replica(in) && !in->is_co_primary)
@@ -433,10 +424,9 @@ add_lone_read_only(struct status *s)
 		"is read-only, and has neither a source nor a replica%s",
 		is_new ? ". It has no GTIDs, like a new server" : "");
 
-	c->fix = "If it is a former primary or a new replica of another "
-		 "cluster, name a server of that cluster in rejoin -d or "
-		 "rebuild --from. "
-		 "Use set-writeable only if it is a cluster of its own";
+	c->fix =
+	    "If it is a former primary or a new replica of another cluster, name a server of that "
+	    "cluster in rejoin -d or rebuild --from. Use set-writeable only if it is a cluster of its own";
 	if (is_new)
 		c->severity = SEVERITY_WARNING;
 }
@@ -454,9 +444,8 @@ why_reopening_waits(struct status *s)
 
 		if (member_is_unobserved(w, row, member->m))
 			return arena_printf(&s->f->arena,
-			    "it is not made writable automatically, because %s "
-			    "has not answered since orchestrator started, and "
-			    "may have been promoted",
+			    "it is not made writable automatically, because %s has not "
+			    "answered since orchestrator started, and may have been promoted",
 			    name_of(s, member->key));
 	}
 	return NULL;
@@ -482,14 +471,13 @@ check_retired(struct status *s)
 	if (key_is_none(successor))
 		return false;
 	status_add(s, CONCERN_PRIMARY_READ_ONLY, s->primary->key, "",
-	    "is the primary and is read-only: %s, which is in "
-	    "another cluster, has replicated all its transactions and may have "
-	    "replaced it",
+	    "is the primary and is read-only: "
+	    "%s, which is in another cluster, "
+	    "has replicated all its transactions and may have replaced it",
 	    name_of(s, successor))
 	    ->fix = arena_printf(a,
-	    "Check which server the clients use. If it is %s, give its cluster "
-	    "the alias, and forget this cluster or make it a replica of that "
-	    "one. Only if %s is a copy, run %s",
+	    "Check which server the clients use. If it is %s, give its cluster the alias, "
+	    "and forget this cluster or make it a replica of that one. Only if %s is a copy, run %s",
 	    name_of(s, successor), name_of(s, successor),
 	    forecast_command(s->f, "set-writeable", s->primary->key));
 	return true;
@@ -533,17 +521,16 @@ check_read_only(struct status *s)
 	    why != NULL ? why : "")
 	    ->fix =
 	    obstacle == NULL && has_other_identity(s)
-		? "Check that the server has the data of the cluster and that "
-		  "no other server is writable. Then make it writable"
+		? "Check that the server has the data of the cluster and "
+		  "that no other server is writable. Then make it writable"
 	    : obstacle == NULL && why_reopening_waits(s) != NULL
-		? "Start the replicas first: they may have transactions that "
-		  "the primary lacks, as after a restore. Otherwise check that "
-		  "no other server is writable, and make the primary writable"
+		? "Start the replicas first: "
+		  "they may have transactions that the primary lacks, as after a restore. "
+		  "Otherwise check that no other server is writable, and make the primary writable"
 	    : obstacle == NULL ? NULL
 	    : rewind_of(s->c.world->control, p->key) != NULL
 		? "Follow the advice of primary-lost-transactions"
-		: "Remove the cause that the message names before you "
-		  "make the primary writable";
+		: "Remove the cause that the message names before you make the primary writable";
 }
 
 /* ---- durable ---- */
@@ -558,9 +545,9 @@ advise_on_loss(struct status *s, const struct control_rewind *row)
 				 p->m->in, row->history)
 			   : NULL;
 	struct advice advice = { "no reachable replica has more", "",
-		"Start any member that may have the transactions. Otherwise "
-		"accept the loss with set-writeable, and rebuild each replica "
-		"that is then reported as diverged" };
+		"Start any member that may have the transactions. "
+		"Otherwise accept the loss with set-writeable, "
+		"and rebuild each replica that is then reported as diverged" };
 
 	if (keeper == NULL) {
 		struct advice ahead = advise_on_member_ahead(s);
@@ -568,15 +555,13 @@ advise_on_loss(struct status *s, const struct control_rewind *row)
 		if (ahead.finding != NULL)
 			return ahead;
 		if (!row->restarted)
-			advice = (struct advice){ "its replicas may miss later "
-						  "writes without an error",
+			advice = (struct advice){
+				"its replicas may miss later writes without an error",
 				"",
-				"Check the data of the primary, and accept it "
-				"with "
-				"set-writeable. Then rebuild every replica "
-				"with the "
-				"primary as the donor, even one that seems to "
-				"replicate" };
+				"Check the data of the primary, and accept it with set-writeable. "
+				"Then rebuild every replica with the primary as the donor, "
+				"even one that seems to replicate"
+			};
 		if (p->reachable && p->m->in->read_only &&
 		    why_busy(s) == NULL && !s->c.record->conflict &&
 		    s->c.record->writers[0] == '\0')
@@ -594,13 +579,13 @@ advise_on_loss(struct status *s, const struct control_rewind *row)
 		advice.command = forced_failover(s);
 	advice.fix =
 	    advice.command[0] != '\0' && status_is_writable(p)
-		? "If the primary was restored on purpose, keep it with "
-		  "set-writeable and rebuild that replica. Otherwise "
-		  "promote the most advanced replica, which gives up "
-		  "the commits since the restart"
-	    : advice.command[0] != '\0' ? "Promote the most advanced replica"
-					: "Remove what prevents the failover, "
-					  "or choose the primary with promote";
+		? "If the primary was restored on purpose, "
+		  "keep it with set-writeable and rebuild that replica. "
+		  "Otherwise promote the most advanced replica, "
+		  "which gives up the commits since the restart"
+	    : advice.command[0] != '\0'
+		? "Promote the most advanced replica"
+		: "Remove what prevents the failover, or choose the primary with promote";
 	return advice;
 }
 
@@ -621,9 +606,9 @@ check_lost_transactions(struct status *s)
 	advice = advise_on_loss(s, row);
 	status_add(s, CONCERN_LOST_TRANSACTIONS, p->key, advice.command,
 	    "%s (%s %.100s); %s",
-	    row->restarted ? "has restarted without committed transactions"
-			   : "has lost its history while running, as after a "
-			     "reset of its binary logs",
+	    row->restarted
+		? "has restarted without committed transactions"
+		: "has lost its history while running, as after a reset of its binary logs",
 	    gap.count > 0 ? "it lacks" : "it had",
 	    gap.count > 0 ? gap.text : row->history, advice.finding)
 	    ->fix = advice.fix;
@@ -638,8 +623,8 @@ check_alias(struct status *s)
 	if (other == NULL)
 		return;
 	c = status_add(s, CONCERN_DUPLICATE_ALIAS, KEY_NONE, "",
-	    "The cluster id:%" PRIu64 " has the same alias, and its primary %s "
-	    "is %s",
+	    "The cluster id:%" PRIu64
+	    " has the same alias, and its primary %s is %s",
 	    other->id, name_of(s, other->primary),
 	    other->writable ? "writable" : "not writable");
 	if (!other->writable || !status_is_writable(s->primary)) {
@@ -691,8 +676,7 @@ status_check_primary(struct status *s)
 	}
 	if (status_is_from_store(s))
 		status_add(s, CONCERN_PRIMARY_UNCHECKED, p->key, "",
-		    "is the primary, and has not answered since orchestrator "
-		    "started")
+		    "is the primary, and has not answered since orchestrator started")
 		    ->fix = "Wait for the first health check";
 	if (!p->m->in->read_only)
 		status_check_commits(s);

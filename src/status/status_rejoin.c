@@ -57,24 +57,21 @@ advise_on_failed_rejoin(struct status *s, struct forecast_concern *c,
 	if (may_is_older(member->m->in, s->primary->m->in) &&
 	    !s->c.world->policy->lower_version_allowed)
 		return arena_printf(a,
-		    "Upgrade the server to the version of the primary, %s, and "
-		    "run %s afterwards. Or stop it for good, and forget it",
+		    "Upgrade the server to the version of the primary, %s, and run %s afterwards. "
+		    "Or stop it for good, and forget it",
 		    s->primary->m->in->version,
 		    forecast_command(s->f, "rejoin", member->key));
 	rebuild = forecast_advise_rebuild(s->f, c, member->key);
 	if (needs_purged_logs(s, member))
 		return arena_printf(a,
-		    "The primary has purged binary logs that the server needs. "
-		    "%s its data: %s",
+		    "The primary has purged binary logs that the server needs. %s its data: %s",
 		    alert_commits_blocked(s->primary->m->in)
-			? "Resolve the condition commits-blocked first, and "
-			  "then replace"
+			? "Resolve the condition commits-blocked first, and then replace"
 			: "Replace",
 		    rebuild);
 	return arena_printf(a,
 	    "Remove the cause that the message names, and run %s afterwards. "
-	    "If "
-	    "that is impossible, replace its data: %s",
+	    "If that is impossible, replace its data: %s",
 	    forecast_command(s->f, "rejoin", member->key), rebuild);
 }
 
@@ -141,24 +138,21 @@ status_check_left_behind(struct status *s, const struct status_member *member)
 	    preflight_has_purged_unapplied(
 		s->c.world, s->primary->m, member->m->in, &s->f->arena)) {
 		c = status_add(s, what, member->key, "",
-		    "is %s. It is delayed, and the primary has purged "
-		    "transactions that it has not applied",
+		    "is %s. It is delayed, and the primary has "
+		    "purged transactions that it has not applied",
 		    noun);
 		c->advises_rebuild = true;
 		c->fix =
 		    may_is_mariadb(member->m->in)
-			? "It rejoins once it has applied its relay log. Do "
-			  "not "
-			  "stop its SQL thread until then, because MariaDB "
-			  "would discard that log. Or rebuild the server"
-			: "It rejoins once it has applied its relay log. Or "
-			  "rebuild the server";
+			? "It rejoins once it has applied its relay log. "
+			  "Do not stop its SQL thread until then, "
+			  "because MariaDB would discard that log. Or rebuild the server"
+			: "It rejoins once it has applied its relay log. Or rebuild the server";
 		return;
 	}
 	if (member->m->in->sql_lock_wait[0] != '\0') {
 		status_add(s, what, member->key, "",
-		    "is %s, and cannot rejoin while its SQL thread is in the "
-		    "state \"%s\"",
+		    "is %s, and cannot rejoin while its SQL thread is in the state \"%s\"",
 		    noun, member->m->in->sql_lock_wait)
 		    ->fix = forecast_lock_fix(s->f, member->m);
 		return;
@@ -185,8 +179,7 @@ status_check_left_behind(struct status *s, const struct status_member *member)
 	    !credentials_available(s->c.world, member->m->in, s->primary->m)) {
 		c->cure = arena_printf(&s->f->arena,
 		    "Set MySQLReplicationUser and MySQLReplicationPassword, "
-		    "reload "
-		    "the configuration, and run %s",
+		    "reload the configuration, and run %s",
 		    command);
 		c->remedy = REMEDY_MANUAL;
 		c->command = "";
@@ -231,12 +224,11 @@ check_primary_is_behind(struct status *s, const struct status_member *member)
 	    !history_contains(has, history_committed(primary, a)))
 		return false;
 	status_add(s, CONCERN_LOST_TRANSACTIONS, primary->key, "",
-	    "is the recorded primary, but has no replica. %s has all its "
-	    "transactions, and also %.100s",
+	    "is the recorded primary, but has no replica. %s has all its transactions, and also %.100s",
 	    alert_server_text(in->key, a), gap.text)
 	    ->fix = arena_printf(a,
-	    "Check which server the clients used last. If that was %s, choose "
-	    "it with promote. If it is lost, promote %s",
+	    "Check which server the clients used last. "
+	    "If that was %s, choose it with promote. If it is lost, promote %s",
 	    alert_server_text(in->source_key, a),
 	    alert_server_text(in->key, a));
 	return true;
@@ -260,8 +252,7 @@ status_add_other_source(struct status *s, const struct status_member *member)
 		status_add(s, CONCERN_STOPPED, member->key, "",
 		    "does not replicate from the primary")
 		    ->fix = member->reachable
-				? "Give the cluster a writable "
-				  "primary first"
+				? "Give the cluster a writable primary first"
 				: "Start the server or restore its network";
 		return;
 	}
@@ -293,14 +284,14 @@ status_add_other_source(struct status *s, const struct status_member *member)
 		    in->read_only ? command : "",
 		    "does not replicate from the primary");
 		c->advises_rebuild = true;
-		c->fix = "Make it read-only and rejoin it, or rebuild it if it "
-			 "has transactions that the primary lacks";
+		c->fix =
+		    "Make it read-only and rejoin it, "
+		    "or rebuild it if it has transactions that the primary lacks";
 		return;
 	}
 	if (applier_blocks_repoint(in)) {
 		status_add(s, CONCERN_STOPPED, member->key, "",
-		    "cannot be repointed to the primary while its SQL thread "
-		    "is in the state \"%s\"",
+		    "cannot be repointed to the primary while its SQL thread is in the state \"%s\"",
 		    in->sql_lock_wait)
 		    ->fix = forecast_lock_fix(s->f, member->m);
 		return;
@@ -309,8 +300,8 @@ status_add_other_source(struct status *s, const struct status_member *member)
 	    "has the source %s, which does not replicate from the primary",
 	    alert_server_text(in->source_key, a));
 	c->advises_rebuild = true;
-	c->fix = "Make it a replica of the primary, or rebuild it if it "
-		 "has transactions that the primary lacks";
+	c->fix = "Make it a replica of the primary, "
+		 "or rebuild it if it has transactions that the primary lacks";
 }
 
 /* A released server that could rejoin. */
@@ -334,8 +325,7 @@ status_check_released(struct status *s, const struct status_member *member)
 	else
 		status_add(s, CONCERN_STOPPED, member->key,
 		    forecast_command(s->f, "rejoin", member->key),
-		    "has no source, and has no transaction that the primary "
-		    "lacks")
+		    "has no source, and has no transaction that the primary lacks")
 		    ->fix = "Make it a replica of the primary again";
 }
 
@@ -355,13 +345,12 @@ status_check_released_data(struct status *s, const struct status_member *member)
 		return;
 	status_add(s, CONCERN_DIVERGED, member->key,
 	    arena_printf(a,
-		"Check that no client uses it. If it is a test copy, run %s to "
-		"keep it as a separate cluster. Otherwise save those "
-		"transactions and replace its data: %s",
+		"Check that no client uses it. "
+		"If it is a test copy, run %s to keep it as a separate cluster. "
+		"Otherwise save those transactions and replace its data: %s",
 		forecast_command(s->f, "split-cluster", member->key),
 		forecast_command(s->f, "rebuild", member->key)),
-	    "is read-only, has no source, and has transactions that the "
-	    "primary lacks");
+	    "is read-only, has no source, and has transactions that the primary lacks");
 }
 
 /* A successor that would lack a semi-sync replica may get one that can rejoin.

@@ -86,8 +86,8 @@ add_lag(struct status *s, const struct instance *in)
 	if (note_heartbeat_is_stale(s->c.root->in, s->c.world->policy->lag))
 		status_add(s, CONCERN_LAG, in->key,
 		    "Start the heartbeat writer, such as pt-heartbeat",
-		    "shows a lag of %" PRId64 " s, but the heartbeat that "
-		    "ReplicationLagQuery reads is stale on the primary too",
+		    "shows a lag of %" PRId64
+		    " s, but the heartbeat that ReplicationLagQuery reads is stale on the primary too",
 		    in->lag_seconds.v);
 	else
 		status_add(s, CONCERN_LAG, in->key, "",
@@ -107,26 +107,23 @@ add_receives_nothing(struct status *s, const struct status_member *member)
 	const struct instance *in = member->m->in;
 	const struct instance *source =
 	    world_find(s->c.world, in->source_key)->in;
-	struct forecast_concern *c =
-	    status_add(s, CONCERN_STOPPED, member->key, "",
-		"is connected to its source, but receives none of its new "
-		"transactions");
+	struct forecast_concern *c = status_add(s, CONCERN_STOPPED, member->key,
+	    "",
+	    "is connected to its source, but receives none of its new transactions");
 
 	if (in->using_mariadb_gtid && in->read_coord.file[0] == '\0' &&
 	    alert_commits_blocked(source))
 		c->fix = arena_printf(&s->f->arena,
-		    "The binary logs of its source may lack the transactions "
-		    "after GTID %.200s, because of RESET MASTER or PURGE "
-		    "BINARY LOGS. MariaDB reports that only when commits "
-		    "resume. Start another semi-sync replica or the former "
-		    "primary, or disable semi-sync. After error 1236, replace "
-		    "its data: %s",
+		    "The binary logs of its source may lack the transactions after GTID %.200s, "
+		    "because of RESET MASTER or PURGE BINARY LOGS. "
+		    "MariaDB reports that only when commits resume. "
+		    "Start another semi-sync replica or the former primary, or disable semi-sync. "
+		    "After error 1236, replace its data: %s",
 		    in->mariadb_slave_pos,
 		    forecast_command(s->f, "rebuild", member->key));
 	else
 		c->fix = arena_printf(&s->f->arena,
-		    "Check the network between the two, and "
-		    "relay_log_space_limit. Then run %s",
+		    "Check the network between the two, and relay_log_space_limit. Then run %s",
 		    forecast_command(s->f, "restart-replica", member->key));
 }
 
@@ -145,10 +142,9 @@ check_replica(struct status *s, const struct status_member *member)
 		status_add_other_source(s, member);
 	else if (member->reachable && has_data_of_empty_primary(s, in))
 		status_add(s, CONCERN_DIVERGED, member->key,
-		    "Check whether the primary has lost its data. If so, "
-		    "choose the most advanced replica with promote",
-		    "has transactions of another server, but the primary has "
-		    "no transactions");
+		    "Check whether the primary has lost its data. "
+		    "If so, choose the most advanced replica with promote",
+		    "has transactions of another server, but the primary has no transactions");
 	else if (member->reachable && unrecorded_gtids(s, in)[0] != '\0')
 		status_add(s, CONCERN_GTID_GAP, member->key, "",
 		    "%s its GTID set lacks %.300s",
@@ -160,8 +156,8 @@ check_replica(struct status *s, const struct status_member *member)
 		status_add(s, CONCERN_DIVERGED, member->key,
 		    arena_printf(&s->f->arena, "Replace its data: %s",
 			forecast_command(s->f, "rebuild", member->key)),
-		    "replicates, but has skipped earlier transactions, as an "
-		    "emptied server does with those of its own server_id");
+		    "replicates, but has skipped earlier transactions, "
+		    "as an emptied server does with those of its own server_id");
 	else if (member->reachable && status_receives_nothing(s, member->m))
 		add_receives_nothing(s, member);
 	else if (member->reachable && in->lag_seconds.v > 0 &&
@@ -235,8 +231,8 @@ status_check_redundancy(struct status *s)
 				analysis_is_heard(&s->c.analysis->facts)) &&
 			    !(s->primary->m != NULL &&
 				s->primary->m->health.commits_hang)
-			? "Start or replace the primary first. No replica can "
-			  "replicate while it is down"
+			? "Start or replace the primary first. "
+			  "No replica can replicate while it is down"
 			: NULL;
 	for (size_t i = 0; i < s->members; i++)
 		status_check_released(s, &s->member[i]);

@@ -130,8 +130,8 @@ conflict_choices(struct status *s, const struct status_member *writer)
 	const char *split;
 
 	if (s->c.no_leader)
-		return "The record on this node may be out of date. Start a "
-		       "majority of the orchestrator nodes";
+		return "The record on this node may be out of date. "
+		       "Start a majority of the orchestrator nodes";
 	if (!s->c.record->conflict || writer == NULL || writer->m == NULL ||
 	    writer->m->in->read_only)
 		return NULL;
@@ -139,10 +139,10 @@ conflict_choices(struct status *s, const struct status_member *writer)
 	if (split[0] == '\0')
 		return NULL;
 	return arena_printf(&s->f->arena,
-	    "Check which server the clients use. If %s is a test copy, run %s "
-	    "to keep it as a separate cluster. Otherwise choose the primary, "
-	    "which fences the other server: orchestrator-client -c promote -i "
-	    "HOST:PORT",
+	    "Check which server the clients use. "
+	    "If %s is a test copy, run %s to keep it as a separate cluster. "
+	    "Otherwise choose the primary, which fences the other server: "
+	    "orchestrator-client -c promote -i HOST:PORT",
 	    alert_server_text(writer->key, &s->f->arena), split);
 }
 
@@ -205,8 +205,7 @@ status_check_other_writers(struct status *s)
 		if (!has_own_condition(s, w))
 			status_add(s, CONCERN_MULTIPLE_PRIMARIES, writers.at[i],
 			    resolve_writers(s, w),
-			    "%s, and does not replicate from the "
-			    "recorded primary %s%s%s",
+			    "%s, and does not replicate from the recorded primary %s%s%s",
 			    w == NULL || status_is_writable(w) ? "is writable"
 			    : w->reachable
 				? "was writable"
@@ -235,13 +234,13 @@ status_add_replica_writes(struct status *s, const struct status_member *replica)
 	    replica->key,
 	    has_primary ? forecast_command(s->f, "set-read-only", replica->key)
 			: "",
-	    "is a writable replica, and has transactions that "
-	    "the primary lacks: %.100s",
+	    "is a writable replica, and has transactions that the primary lacks: %.100s",
 	    replica->m->in->gtid_errant);
 
 	if (!has_primary)
-		c->fix = "If you have promoted this server, confirm that with "
-			 "promote. Otherwise make it read-only";
+		c->fix =
+		    "If you have promoted this server, confirm that with promote. "
+		    "Otherwise make it read-only";
 }
 
 void
@@ -256,15 +255,14 @@ status_check_errant_growth(
 		return;
 	in = replica->m->in;
 	status_add(s, CONCERN_REPLICA_WRITES, replica->key, "",
-	    "accepts writes despite read_only: its errant transactions are "
-	    "growing (%.100s)",
+	    "accepts writes despite read_only: its errant transactions are growing (%.100s)",
 	    in->gtid_errant)
 	    ->fix =
 	    sql_has_strict_read_only(in)
 		? arena_printf(&s->f->arena,
-		      "Run SET GLOBAL %s on the replica, and set "
-		      "EnforceReadOnlyReplicas to keep that mode",
+		      "Run SET GLOBAL %s on the replica, "
+		      "and set EnforceReadOnlyReplicas to keep that mode",
 		      sql_strict_read_only(in))
-		: "Stop the client or event that writes to the replica, and "
-		  "revoke READ_ONLY ADMIN and SUPER from its account";
+		: "Stop the client or event that writes to the replica, "
+		  "and revoke READ_ONLY ADMIN and SUPER from its account";
 }

@@ -193,13 +193,11 @@ backup_restore_command(struct buf *command, const char *text, size_t len,
 	}
 	if (level < FEATURE_4_2 && feature_level(state) >= FEATURE_4_2)
 		err_set(err, ERR_UNSUPPORTED,
-		    "the backup needs feature level %u. Upgrade all nodes "
-		    "first",
+		    "the backup needs feature level %u. Upgrade all nodes first",
 		    feature_level(state));
 	else if (packed.len > limit)
 		err_set(err, ERR_INVALID,
-		    "the state has %zu bytes; the limit for a restore at "
-		    "feature level %u is %zu",
+		    "the state has %zu bytes; the limit for a restore at feature level %u is %zu",
 		    packed.len, level, limit);
 	else
 		command_pack(command, restore, .at = now, .taken = taken,

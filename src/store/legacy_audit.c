@@ -41,8 +41,7 @@ copy_rows(struct batch *b, struct store *old, struct err *err)
 {
 	char tail[96];
 	const struct legacy_query query = { "audit",
-		"audit_id audit_timestamp audit_type hostname port "
-		"cluster_name message",
+		"audit_id audit_timestamp audit_type hostname port cluster_name message",
 		tail };
 	struct buf id = { 0 };
 	enum err_code code;

@@ -139,10 +139,9 @@ report_summary(const struct import *im, const struct control *before)
 
 	control_diff(before, im->after, count_change, n);
 	legacy_report(im->options,
-	    "Imported %s of orchestrator 3 from %s: servers %zu, tags %zu, "
-	    "downtimes %zu, maintenance locks %zu, promotion rules %zu, "
-	    "cluster aliases %zu, pool members %zu, recoveries %zu, failure "
-	    "detections %zu. Recoveries were %s. The old tables are unchanged",
+	    "Imported %s of orchestrator 3 from %s: servers %zu, tags %zu, downtimes %zu, "
+	    "maintenance locks %zu, promotion rules %zu, cluster aliases %zu, pool members %zu, "
+	    "recoveries %zu, failure detections %zu. Recoveries were %s. The old tables are unchanged",
 	    im->before == NULL ? "the state" : "the latest changes",
 	    im->old->path, n[CONTROL_server], n[CONTROL_tag],
 	    n[CONTROL_downtime], n[CONTROL_maintenance], n[CONTROL_candidate],

@@ -191,8 +191,8 @@ static const struct mapping mappings[] = {
 	    NULL },
 	{ CONTROL_maintenance, 6,
 	    { "database_instance_maintenance",
-		"hostname port database_instance_maintenance_id owner reason "
-		"begin_timestamp end_timestamp explicitly_bounded",
+		"hostname port database_instance_maintenance_id owner "
+		"reason begin_timestamp end_timestamp explicitly_bounded",
 		"WHERE maintenance_active = 1" },
 	    complete_lock },
 	{ CONTROL_candidate, 3,
@@ -224,8 +224,7 @@ static const struct mapping mappings[] = {
 	    NULL },
 	{ CONTROL_token, 7,
 	    { "access_token",
-		"public_token secret_token generated_by generated_at "
-		"is_reentrant is_acquired acquired_at",
+		"public_token secret_token generated_by generated_at is_reentrant is_acquired acquired_at",
 		NULL },
 	    NULL },
 	{ CONTROL_setting, 0,
@@ -233,10 +232,9 @@ static const struct mapping mappings[] = {
 	    complete_switch },
 	{ CONTROL_detection, 12,
 	    { "topology_failure_detection",
-		"detection_id hostname port start_active_period - "
-		"is_actionable analysis cluster_name cluster_alias "
-		"count_affected_slaves slave_hosts processing_node_hostname "
-		"processcing_node_token in_active_period",
+		"detection_id hostname port start_active_period - is_actionable "
+		"analysis cluster_name cluster_alias count_affected_slaves slave_hosts "
+		"processing_node_hostname processcing_node_token in_active_period",
 		"ORDER BY detection_id DESC LIMIT 5000" },
 	    complete_detection },
 	{ CONTROL_recovery, 9,

@@ -46,8 +46,7 @@ static enum err_code
 no_log(const char *dir, struct err *err)
 {
 	return err_set(err, ERR_NOT_FOUND,
-	    "%.200s contains no raft log. Run the command on a node that was "
-	    "a member of the group",
+	    "%.200s contains no raft log. Run the command on a node that was a member of the group",
 	    dir);
 }
 

@@ -51,8 +51,7 @@ find_fault(const char *host)
 				  : host_is_ipv6(host, n))
 		return NULL;
 	if (host[strspn(host, NAME_CHARACTERS)] != '\0')
-		return "use an IP address, or only ASCII letters, digits, "
-		       "\"-\", \"_\" and \".\"";
+		return "use an IP address, or only ASCII letters, digits, \"-\", \"_\" and \".\"";
 	if (host[0] == '-') /* a program in a hook would read an option */
 		return "it begins with \"-\"";
 	if (host[0] == '.' || strstr(host, "..") != NULL)

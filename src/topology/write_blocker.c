@@ -13,8 +13,7 @@ enum { MARIADB_WRITABLE_RECOVERY_MAX = 4 };
 
 static const struct write_blocker forced_recovery = {
 	"innodb_force_recovery enabled",
-	"Restart the server without innodb_force_recovery. If its data is "
-	"corrupt, replace the server"
+	"Restart the server without innodb_force_recovery. If its data is corrupt, replace the server"
 };
 static const struct write_blocker read_only_engine = { "innodb_read_only=ON",
 	"Restart the server without innodb_read_only" };

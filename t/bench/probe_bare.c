@@ -281,8 +281,7 @@ main(int argc, char **argv)
 	int64_t cpu;
 
 	if (argc != 7 || inet_pton(AF_INET, argv[1], &base) != 1)
-		die("usage: probe_bare BASE PORT SERVERS SECONDS "
-		    "socket|library plain|tls");
+		die("usage: probe_bare BASE PORT SERVERS SECONDS socket|library plain|tls");
 	servers = (unsigned)strtoul(argv[3], NULL, 10);
 	seconds = strtoul(argv[4], NULL, 10);
 	uses_library = strcmp(argv[5], "library") == 0;

@@ -30,8 +30,7 @@ stmt_alter_scheduled(struct stmt *st)
 		return;
 	if (st->s->super_read_only) {
 		stmt_fail(st, 1290,
-		    "The MySQL server is running with the "
-		    "--super-read-only option");
+		    "The MySQL server is running with the --super-read-only option");
 		return;
 	}
 	if (strstr(st->text, " ENABLE") != NULL)

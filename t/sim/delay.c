@@ -301,9 +301,10 @@ main(void)
 		play(&scenarios[i], "8.4.3");
 		play(&scenarios[i], "10.11.6-MariaDB");
 	}
-	play(&(struct scenario){ "a STOP SLAVE that waits for a minute delays "
-				 "the failover only once",
-		 stop_that_waits, "", "", true },
+	play(
+	    &(struct scenario){
+		"a STOP SLAVE that waits for a minute delays the failover only once",
+		stop_that_waits, "", "", true },
 	    MARIADB_11);
 	play(
 	    &(struct scenario){

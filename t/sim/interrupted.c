@@ -12,10 +12,10 @@ static struct stage *
 start_cluster(const char *version, unsigned replicas)
 {
 	struct stage *st = stage_new_in_memory(43,
-	    "{" ALL ", \"RecoveryPeriodBlockSeconds\": 1, "
-	    "\"RecoverNonWriteableMaster\": true, "
-	    "\"ReplicationCredentialsQuery\": \"SELECT credentials\", "
-	    "\"PreFailoverProcesses\": [\"hook\"]}");
+	    "{" ALL
+	    ", \"RecoveryPeriodBlockSeconds\": 1, \"RecoverNonWriteableMaster\": "
+	    "true, \"ReplicationCredentialsQuery\": "
+	    "\"SELECT credentials\", \"PreFailoverProcesses\": [\"hook\"]}");
 	struct model_server *a = add_server(st, "a", version, NULL);
 
 	for (unsigned i = 0; i < replicas; i++)
@@ -207,8 +207,7 @@ interrupt_promote(const char *version, const char *victim, unsigned statements)
 	finish(st,
 	    ok(safe && !b->read_only && writable(st) == 1 && a->connected &&
 		    the(st, "c")->connected,
-		"%s: %s restarts at statement %u of promote: one writer, and a "
-		"repetition succeeds",
+		"%s: %s restarts at statement %u of promote: one writer, and a repetition succeeds",
 		version, victim != NULL ? victim : "the daemon", statements));
 	return interrupted;
 }
@@ -293,9 +292,9 @@ test_former_primary_at_new_address(void)
 	add_server(st, "x", MYSQL, a);
 	stage_discover(st, "a2", 3306);
 	stage_run(st, DUR_S(120));
-	finish(st, ok(a->read_only && writable(st) == 1,
-		       "a diverged former primary is not reopened under "
-		       "another name"));
+	finish(st,
+	    ok(a->read_only && writable(st) == 1,
+		"a diverged former primary is not reopened under another name"));
 }
 
 int

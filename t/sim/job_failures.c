@@ -319,8 +319,8 @@ test_work(const char *version, const char *policy)
 	struct scene s;
 
 	snprintf(config, sizeof config,
-	    JOB_HOSTS_CONFIG "\"DurabilityPolicy\": \"%s\", "
-			     "\"RecoveryPeriodBlockSeconds\": 1, ",
+	    JOB_HOSTS_CONFIG
+	    "\"DurabilityPolicy\": \"%s\", \"RecoveryPeriodBlockSeconds\": 1, ",
 	    policy);
 	scene_play(&s,
 	    &(struct scenario){ work->title, play, "", config, true }, version);

@@ -45,12 +45,10 @@ create_stage(struct trial *t, uint64_t seed)
 	short_downtime = trial_random(t, 3) == 0;
 	config = mem_printf(
 	    "{" STAGE_HASTY
-	    "\"ReplicationCredentialsQuery\": \"" CREDENTIALS_QUERY "\", "
-	    "\"RecoveryPeriodBlockSeconds\": 5, "
-	    "\"RecoverMasterClusterFilters\": [\"alias=" TRIAL_ALIAS "\"], "
-	    "\"RecoverNonWriteableMaster\": %s, "
-	    "\"AutoRejoinOldPrimary\": %s, "
-	    "\"MasterFailoverLostInstancesDowntimeMinutes\": %d}",
+	    "\"ReplicationCredentialsQuery\": \"" CREDENTIALS_QUERY
+	    "\", \"RecoveryPeriodBlockSeconds\": 5, \"RecoverMasterClusterFilters\": [\"alias=" TRIAL_ALIAS
+	    "\"], \"RecoverNonWriteableMaster\": %s, \"AutoRejoinOldPrimary\": "
+	    "%s, \"MasterFailoverLostInstancesDowntimeMinutes\": %d}",
 	    t->repairs_read_only ? "true" : "false", rejoins ? "true" : "false",
 	    short_downtime ? 1 : 0);
 	t->stage = stage_new_in_memory(seed, config);
@@ -133,8 +131,8 @@ print_trial(struct trial *t, unsigned long seed)
 		const struct control_cluster_member *m =
 		    record_member(c, key_of(s));
 
-		printf("# %s: %s, read_only=%d, semi-sync source=%d, source=%s "
-		       "%s%s",
+		printf(
+		    "# %s: %s, read_only=%d, semi-sync source=%d, source=%s %s%s",
 		    host_of(s), s->fault == MODEL_UP ? "up" : "down",
 		    s->read_only, s->semi_sync_source, s->source.host,
 		    s->io_error, s->sql_error);

@@ -301,8 +301,7 @@ test_operation(size_t index, enum fault fault, unsigned only)
 			break;
 	}
 	ok(failures == 0 && moment > 5,
-	    "%s: the primary %s at %u moments of %s: %.1f s without writes, "
-	    "%.1f s without the operation",
+	    "%s: the primary %s at %u moments of %s: %.1f s without writes, %.1f s without the operation",
 	    c->version, faults[fault].name, moment, c->name,
 	    (double)longest.us / 1e6, (double)plain.us / 1e6);
 }
@@ -433,9 +432,7 @@ test_fence(const char *version, bool forced)
 		stage_free(t.st);
 	} while (running);
 	ok(failures == 0 && moment > 5,
-	    "%s: the fence does not wait for a replica that stalls at any of "
-	    "%u "
-	    "moments after %s failover",
+	    "%s: the fence does not wait for a replica that stalls at any of %u moments after %s failover",
 	    version, moment, forced ? "a forced" : "an automatic");
 }
 

@@ -500,8 +500,7 @@ const struct scenario durability_scenarios[] = {
 	    "confirm_before_alone", ALONE, true },
 	{ "a refused failover keeps the relay log of a broken replica",
 	    applier_fails_then_primary, "", ALONE, true },
-	{ "a replica that lost its relay log in a power failure is not "
-	  "promoted",
+	{ "a replica that lost its relay log in a power failure is not promoted",
 	    power_fails_with_backlog, "",
 	    ALONE "\"RecoverNonWriteableMaster\": true, ", true },
 	{ "with sync_relay_log=1, MySQL keeps that relay log",
@@ -521,8 +520,8 @@ const struct scenario durability_scenarios[] = {
 	    "", ALONE "\"DurabilityAcknowledgements\": 2, ", true },
 	{ "only another data center acknowledges", another_data_center,
 	    "detach_diverged",
-	    WAIT "\"DurabilityAcrossDataCenters\": true, "
-		 "\"DetectDataCenterQuery\": \"site\", ",
+	    WAIT
+	    "\"DurabilityAcrossDataCenters\": true, \"DetectDataCenterQuery\": \"site\", ",
 	    true },
 	{ "the daemon dies at each statement", daemon_dies_at_each_step, "",
 	    ALONE, true },

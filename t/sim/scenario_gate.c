@@ -260,15 +260,13 @@ refused(struct scene *s)
 const struct scenario gate_scenarios[] = {
 	{ "only the recorded primary may be opened, in the current epoch",
 	    only_primary, "current_epoch,recorded_primary", "", false },
-	{ "a different server stays read-only while a replica cannot confirm "
-	  "it",
+	{ "a different server stays read-only while a replica cannot confirm it",
 	    other_identity, "", "\"RecoverNonWriteableMaster\": true,", false },
 	{ "also if it has the same transactions", same_data, "authority", "",
 	    false },
 	{ "an empty primary is not reopened while another member has data",
 	    wiped, "", "", false },
-	{ "a conflict closes the gate even when the other writer is out of "
-	  "sight",
+	{ "a conflict closes the gate even when the other writer is out of sight",
 	    in_conflict, "no_conflict", "", false },
 	{ "no promotion while a former primary cannot be fenced", unfenced,
 	    "former_fenced", "", false },

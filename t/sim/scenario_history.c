@@ -814,8 +814,7 @@ const struct scenario history_scenarios[] = {
 	    "follow_new_root", "", false },
 	{ "a new root is not opened before its cluster is known",
 	    read_only_new_root, "", REOPEN, false },
-	{ "a replica that is moved to a copy of a healthy primary changes "
-	  "clusters",
+	{ "a replica that is moved to a copy of a healthy primary changes clusters",
 	    moved_to_staging, "", "", false },
 	{ "a conflict does not end because its writer dies or restarts",
 	    dead_rival, "keep_conflict", REOPEN, false },
@@ -832,8 +831,7 @@ const struct scenario history_scenarios[] = {
 	    returns_behind_unwatched, "", REOPEN, true },
 	{ "a writable primary is not replaced by a source that has less",
 	    repointed_by_mistake, "", "", false },
-	{ "a writable replica that is discovered first does not stay the "
-	  "primary",
+	{ "a writable replica that is discovered first does not stay the primary",
 	    replica_discovered_first, "adopt_source", "", false },
 	{ "an errant transaction does not make a replica the most advanced",
 	    errant_is_not_progress, "", "", true },

@@ -363,8 +363,7 @@ const struct scenario operator_scenarios[] = {
 	    pause_in_failover_of_hung_primary, "fence_in_pause", "", true },
 	{ "nor does a pause after the failover",
 	    pause_after_failover_of_hung_primary, "", "", true },
-	{ "a primary that was replaced during a pause is fenced after its "
-	  "restart",
+	{ "a primary that was replaced during a pause is fenced after its restart",
 	    pause_in_failover_of_crashed_primary, "", "", true },
 	{ "but not if the operator has made the new primary read-only",
 	    fail_back_in_pause, "", "", false },

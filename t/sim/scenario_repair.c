@@ -397,8 +397,7 @@ missed_switchover(struct scene *s)
 const struct scenario repair_scenarios[] = {
 	{ "a demoted primary is fenced after a restart, not after SET GLOBAL",
 	    restart_as_replica, "fence_restarted,note_read_only", "", false },
-	{ "a replica that missed the failover cannot acknowledge to the former "
-	  "primary",
+	{ "a replica that missed the failover cannot acknowledge to the former primary",
 	    late_replica, "disconnect",
 	    "\"RejoinForSemiSync\": false, \"RejoinLostReplicas\": false,",
 	    true },
@@ -454,8 +453,7 @@ const struct scenario repair_scenarios[] = {
 	    "", "", true },
 	{ "RejoinForSemiSync switches that off", stays_out, "",
 	    "\"RejoinForSemiSync\": false,", true },
-	{ "a replica that missed a switchover is repointed when semi-sync "
-	  "needs it",
+	{ "a replica that missed a switchover is repointed when semi-sync needs it",
 	    missed_switchover, "complete_switchover", "", true },
 	{ "a replica of a diverged server is reported too", below_diverged,
 	    "suspect", "", false },

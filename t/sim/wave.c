@@ -307,9 +307,8 @@ static void
 leader_fails_after_policy(void)
 {
 	struct several *g = several_new(1, 3,
-	    "{\"InstancePollSeconds\": 30, \"DurabilityPolicy\": \"wait\", "
-	    "\"DiscoverByShowSlaveHosts\": true, "
-	    "\"RecoverMasterClusterFilters\": [\"*\"]}");
+	    "{\"InstancePollSeconds\": 30, \"DurabilityPolicy\": "
+	    "\"wait\", \"DiscoverByShowSlaveHosts\": true, \"RecoverMasterClusterFilters\": [\"*\"]}");
 	struct model_server *a = add_server(g->at[0], "a", versions[0], NULL);
 	struct model_server *b = add_server(g->at[0], "b", versions[0], a);
 	struct model_server *c = add_server(g->at[0], "c", versions[0], a);

@@ -213,8 +213,7 @@ test_failover_of_lost_leader(void)
 	leaderless = false;
 	pass(5, NULL);
 	is_int(count(EVENT_OUTAGE_BEGAN, "z:3306"), 1,
-	    "a new leader stores the outage of a failover that it saw as a "
-	    "follower");
+	    "a new leader stores the outage of a failover that it saw as a follower");
 }
 
 static void
@@ -308,8 +307,7 @@ test_timeline(void)
 	t = timeline_make(state, incident_latest(state, 1), "shop", now, &a);
 	timeline_text(&t, &text);
 	ok(strstr(buf_text(&text), "Request by ann") != NULL,
-	    "a timeline has the request that was running when the outage "
-	    "began");
+	    "a timeline has the request that was running when the outage began");
 	ok(strstr(buf_text(&text), "Request by bob") == NULL,
 	    "but not one that had ended");
 	buf_fini(&text);

@@ -635,9 +635,9 @@ static const struct situation situations[] = {
 	{ "copy", "copy", after_check, decide, "CLONE" },
 	{ "hook", "copy", during_hook, decide_hook, "runs" },
 	{ "written", "copy", after_write, decide,
-	    "d:3306 has extra transactions that this job has not saved. Stop "
-	    "the clients that write to it, and repeat the rebuild. The data of "
-	    "d:3306 is unchanged (hold 3)" },
+	    "d:3306 has extra transactions that this job has not saved. "
+	    "Stop the clients that write to it, and repeat the rebuild. "
+	    "The data of d:3306 is unchanged (hold 3)" },
 	{ "verify", "verify", after_copy, decide, "step attach" },
 	{ "catch_up", "catch-up", after_copy, decide, "succeeded" },
 	{ "held", "check", as_replica, decide_duties, "may replicate." },

@@ -240,8 +240,8 @@ test_set_primary(void)
 	ok(record("a")->conflict, "refusals leave the conflict");
 	c.source_key = KEY_NONE;
 	contains(set_primary(&c),
-	    "former primaries a:3306, b:3306. c:3306 is read-only. Next: "
-	    "orchestrator-client -c set-writeable -i c:3306",
+	    "former primaries a:3306, b:3306. c:3306 is read-only. "
+	    "Next: orchestrator-client -c set-writeable -i c:3306",
 	    "a fresh probe decides, and the answer has the consequences");
 	ok(record_has_role(control(), a.key, ROLE_FORMER_PRIMARY) &&
 		record_has_role(control(), b.key, ROLE_FORMER_PRIMARY),
@@ -303,8 +303,8 @@ test_multiple_writers(void)
 	    "downtime, maintenance and filters do not hide it");
 	contains(text, "-c set-read-only -i b:3306", "it has the command");
 	contains(get("replication-analysis/shop"),
-	    "\"Description\":\"b:3306 is writable, and does not replicate from "
-	    "the recorded primary a:3306",
+	    "\"Description\":\"b:3306 is writable, "
+	    "and does not replicate from the recorded primary a:3306",
 	    "the description names the servers");
 	contains(get("problems/a:3306"), "multiple_writable_primaries",
 	    "the primary has the problem");

@@ -102,8 +102,7 @@ test_release(void)
 	downtime_as_lost(DB(1));
 	DO(end_downtime, .at = AT(2), .key = DB(1));
 	is_str(roles(), "released primary replica",
-	    "at level 2, ending a lost-in-recovery downtime releases the "
-	    "server");
+	    "at level 2, ending a lost-in-recovery downtime releases the server");
 
 	reset_to_cluster();
 	DO(raise_level, .at = AT(0), .level = FEATURE_4_1);

@@ -240,8 +240,8 @@ supervise(struct consensus *c, struct ctx *ctx, const struct formation *f)
 	if (c->has_data || c->writing || !formation_should_abandon(f, c->raft))
 		return;
 	act_log(ctx, LOG_NOTICE,
-	    "Leaving raft group %016" PRIx64 ", from which this node has "
-	    "received no data, and looking for a group again",
+	    "Leaving raft group %016" PRIx64
+	    ", from which this node has received no data, and looking for a group again",
 	    c->group);
 	consensus_reset(c, ctx);
 }

@@ -59,9 +59,9 @@ describe_foreign(const struct consensus *c, const struct formation_peer *p,
 {
 	err_set(problem, ERR_EXISTS,
 	    "%.100s belongs to another raft group (%016" PRIx64
-	    "; this node is in %016" PRIx64 ")%s. On each node of the group "
-	    "that is to be given up: take a backup, stop the node, remove "
-	    "RaftDataDir and start the node",
+	    "; this node is in %016" PRIx64
+	    ")%s. On each node of the group that is to be given up: "
+	    "take a backup, stop the node, remove RaftDataDir and start the node",
 	    p->address, p->group, c->group,
 	    working ? "" : ", and this node's group has no majority");
 }
@@ -73,16 +73,15 @@ describe_leaderless(const struct consensus *c, struct err *problem)
 
 	if (raft_leader(c->raft) != 0)
 		err_set(problem, ERR_BUSY,
-		    "The raft group does not act: it lacks a majority of the "
-		    "%u nodes in RaftNodes (members: %u). Start the missing "
-		    "nodes, or remove them from RaftNodes and restart this "
-		    "node",
+		    "The raft group does not act: "
+		    "it lacks a majority of the %u nodes in RaftNodes (members: %u). "
+		    "Start the missing nodes, or remove them from RaftNodes and restart this node",
 		    form_configured(c), m->n);
 	else
 		err_set(problem, ERR_BUSY,
-		    "The raft group has no leader. If a majority of its %u "
-		    "members is lost permanently, stop this node and run "
-		    "orchestrator -c raft-recover",
+		    "The raft group has no leader. "
+		    "If a majority of its %u members is lost permanently, "
+		    "stop this node and run orchestrator -c raft-recover",
 		    m->n);
 }
 
@@ -115,9 +114,9 @@ find_member_problem(struct consensus *c, mono_t now, struct err *problem)
 		describe_leaderless(c, problem);
 	else if (working && members / 2 < form_configured(c) / 2)
 		err_set(problem, ERR_BUSY,
-		    "RaftNodes lists %u nodes, but the raft group has %u "
-		    "members. It acts only while %u of them are running. Start "
-		    "the missing nodes, or update RaftNodes and restart",
+		    "RaftNodes lists %u nodes, but the raft group has %u members. "
+		    "It acts only while %u of them are running. "
+		    "Start the missing nodes, or update RaftNodes and restart",
 		    form_configured(c), members, form_configured(c) / 2 + 1);
 	return false;
 }
@@ -165,15 +164,14 @@ explain_missing_callers(const struct consensus *c, struct err *problem)
 	}
 	if (has_remote_peer && is_loopback(ip))
 		err_set(problem, symptom.code,
-		    "Raft listens on the loopback address %s, which other "
-		    "hosts cannot reach. Set RaftBind to the network address "
-		    "of this host, or correct its name in /etc/hosts, and "
-		    "restart this node",
+		    "Raft listens on the loopback address %s, which other hosts cannot reach. "
+		    "Set RaftBind to the network address of this host, "
+		    "or correct its name in /etc/hosts, and restart this node",
 		    ip);
 	else if (reaches_peer)
 		err_set(problem, symptom.code,
-		    "No raft node has connected to %.100s. Check RaftBind, "
-		    "RaftAdvertise and the firewall. %.320s",
+		    "No raft node has connected to %.100s. "
+		    "Check RaftBind, RaftAdvertise and the firewall. %.320s",
 		    c->address, symptom.text);
 }
 

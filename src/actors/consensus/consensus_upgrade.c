@@ -64,8 +64,7 @@ upgrade_show(const struct consensus *c, struct raft_shared *r, mono_t now)
 			continue;
 		if (r->common_level == FEATURE_SUPPORTED)
 			snprintf(r->upgrade_blocker, sizeof r->upgrade_blocker,
-			    "%s is not connected. Start it, or remove it with "
-			    "raft-remove-peer",
+			    "%s is not connected. Start it, or remove it with raft-remove-peer",
 			    r->member[i].address);
 		r->common_level = FEATURE_BASE;
 	}

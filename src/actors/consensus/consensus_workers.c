@@ -67,9 +67,8 @@ workers_on_tick(struct consensus *c, struct ctx *ctx)
 		return;
 	if (!was_stuck)
 		act_log(ctx, LOG_ERROR,
-		    "A worker thread has not responded for %d s, so this node "
-		    "cannot act as the raft leader. Check the CPU and memory "
-		    "of this host, or restart orchestrator",
+		    "A worker thread has not responded for %d s, so this node cannot act as the "
+		    "raft leader. Check the CPU and memory of this host, or restart orchestrator",
 		    (int)(STUCK_AFTER.us / DUR_S(1).us));
 	if (c->raft != NULL && raft_members(c->raft)->n > 1) {
 		raft_yield(c->raft, act_now(ctx), ELECTION);

@@ -29,9 +29,9 @@ lease_watch_legacy(struct lease_actor *l, struct ctx *ctx, struct err *err)
 	runs = daemon.host[0] != '\0' && daemon.silence.us <= SILENCE.us;
 	if (runs && l->legacy_host[0] == '\0')
 		act_log(ctx, LOG_WARNING,
-		    "orchestrator 3 is running on %s with this backend "
-		    "database. This node stands by, and refuses changes, until "
-		    "all daemons of orchestrator 3 have stopped",
+		    "orchestrator 3 is running on %s with this backend database. "
+		    "This node stands by, and refuses changes, "
+		    "until all daemons of orchestrator 3 have stopped",
 		    daemon.host);
 	else if (!runs && l->legacy_host[0] != '\0')
 		act_log(ctx, LOG_NOTICE, "orchestrator 3 has stopped");

@@ -21,8 +21,7 @@ note_outdated(void *arg, const struct lease_node *n)
 	struct lease_actor *l = arg;
 
 	snprintf(l->upgrade_blocker, sizeof l->upgrade_blocker,
-	    "%.255s runs the previous release. Upgrade it, or stop it for a "
-	    "minute",
+	    "%.255s runs the previous release. Upgrade it, or stop it for a minute",
 	    n->uri[0] != '\0' ? n->uri : n->host);
 	if (n->level < l->common_level)
 		l->common_level = n->level;
@@ -60,8 +59,8 @@ lease_must_evict(const struct lease_actor *l, struct ctx *ctx)
 	    consensus_active_level(ctx) <= l->outdated_level)
 		return false;
 	act_log(ctx, LOG_ERROR,
-	    "The active node %s runs the previous release, but feature level "
-	    "%u is active. Taking over. Stop that daemon and upgrade it",
+	    "The active node %s runs the previous release, but feature level %u is active. "
+	    "Taking over. Stop that daemon and upgrade it",
 	    l->row.host, consensus_active_level(ctx));
 	return true;
 }

@@ -25,8 +25,8 @@ report_disk(struct inst *in, struct ctx *ctx)
 	in->health.disk_full = full;
 	if (full)
 		act_log(ctx, LOG_WARNING,
-		    "Writes fail because the disk is full (error 1114). Free "
-		    "space on the volume of the data directory");
+		    "Writes fail because the disk is full (error 1114). "
+		    "Free space on the volume of the data directory");
 	else
 		act_log(ctx, LOG_NOTICE,
 		    "No write has failed for lack of disk space recently");

@@ -198,8 +198,7 @@ instance_forget_unseen(struct inst *in, struct ctx *ctx)
 	    is_former_primary(in, ctx))
 		return;
 	act_log(ctx, LOG_NOTICE,
-	    "Forgotten after being unreachable for %lld "
-	    "hours (UnseenInstanceForgetHours)",
+	    "Forgotten after being unreachable for %lld hours (UnseenInstanceForgetHours)",
 	    (long long)hours);
 	act_request(ctx, app_of(ctx)->directory, server_forget, FORGET_LIMIT,
 	    .host = in->host, .port = in->port);

@@ -91,9 +91,8 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 	if (p->pacing.factor > 1 && act_now(ctx).us >= p->warn_after.us) {
 		p->warn_after = mono_add(act_now(ctx), WARN_EVERY);
 		act_log(ctx, LOG_WARNING,
-		    "Many health checks are slow, so servers are polled less "
-		    "often. Check the CPU and the network of this host, or "
-		    "raise InstancePollSeconds");
+		    "Many health checks are slow, so servers are polled less often. "
+		    "Check the CPU and the network of this host, or raise InstancePollSeconds");
 	}
 	s = mem_zalloc(sizeof *s);
 	shared_init(&s->shared, free_shared);

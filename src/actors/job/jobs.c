@@ -629,9 +629,9 @@ on_discovered(
 	if (r.err.code != ERR_NONE) {
 		answer(self, ctx, run, r.err.code,
 		    arena_printf(&run->arena,
-			"Cannot connect to %s (%s). Start the server, and "
-			"create the topology account there; see \"Add a "
-			"replica\" in runbooks.md",
+			"Cannot connect to %s (%s). "
+			"Start the server, and create the topology account there; "
+			"see \"Add a replica\" in runbooks.md",
 			key_text(run->draft.server, name), r.err.text),
 		    0);
 		return;
@@ -726,8 +726,7 @@ make_draft(struct run *run, struct ctx *ctx, const struct msg_job_request *q)
 	if (other != NULL) {
 		refusal = arena_printf(&run->arena,
 		    "job %" PRIu64
-		    " (%s) is already %s in this cluster. Wait for "
-		    "it, or run cancel-job",
+		    " (%s) is already %s in this cluster. Wait for it, or run cancel-job",
 		    other->id, job_kind_name(other->kind),
 		    job_state_name(other->state));
 	} else if (r == NULL || key_is_none(server)) {

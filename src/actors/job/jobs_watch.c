@@ -106,10 +106,8 @@ start_rebuild(struct ctx *ctx, const struct job_input *in, const char *owner)
 	job.user = "orchestrator";
 	job.bandwidth = in->policy.bandwidth;
 	act_log(ctx, LOG_NOTICE,
-	    "Starting a rebuild of former primary %s (AutoRebuild). Its data "
-	    "is "
-	    "replaced only if its binary log shows that no extra transaction "
-	    "was acknowledged",
+	    "Starting a rebuild of former primary %s (AutoRebuild). "
+	    "Its data is replaced only if its binary log shows that no extra transaction was acknowledged",
 	    key_text(member->key, name));
 	job_command(&command, &job, act_wall(ctx), owner);
 	control_send(ctx, &command);
@@ -210,8 +208,7 @@ stop_empty_replicas(void *arg, const char *name, void *snapshot)
 			act_wall(q->ctx)) != 0)
 			continue;
 		act_log(q->ctx, LOG_WARNING,
-		    "Stopping replication on %s, which acknowledges commits "
-		    "although it %s",
+		    "Stopping replication on %s, which acknowledges commits although it %s",
 		    key_text(in->key, text), server_incomplete(q->c, in));
 		jobs_operation(q->ctx, "stop-replica", in->key, KEY_NONE);
 		q->self->next_stop = mono_add(act_now(q->ctx), RETRY_PAUSE);

@@ -261,9 +261,8 @@ verify_file(struct saving *s, const char *path)
 		err_set(&t->err, ERR_IO, "%s cannot be read back", path);
 	else if ((missing[0] != '\0' || s->purged) && !s->job->force)
 		err_set(&t->err, ERR_NOT_FOUND,
-		    "its binary logs lack some transactions of the GTID set "
-		    "%.200s. To discard those "
-		    "without a saved copy, use --force (API: force=true)",
+		    "its binary logs lack some transactions of the GTID set %.200s. "
+		    "To discard those without a saved copy, use --force (API: force=true)",
 		    missing[0] != '\0' ? missing : s->job->extra);
 	return t->err.code == ERR_NONE;
 }

@@ -94,8 +94,7 @@ mover_on_drain_over(struct mover *mv, struct ctx *ctx)
 		if (a->what == ASK_DRAIN)
 			err_set(&mv->drain_error, ERR_TIMEOUT,
 			    "ProxySQL %s was not drained: "
-			    "ProxySQLDrainMilliseconds has passed without an "
-			    "answer",
+			    "ProxySQLDrainMilliseconds has passed without an answer",
 			    c->config->proxysql_admin_addresses
 				.item[a->server]);
 	shared_unref(c);

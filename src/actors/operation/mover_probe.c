@@ -136,9 +136,11 @@ take_answer(struct mover *mv, struct ctx *ctx, struct mover_ask *a,
 	} else if (reply.code == ERR_NONE) {
 		mover_exclude_wait(mv, ctx, a, m->health.latency);
 		if (a->text != NULL && !is_same(mv, a->server, m->in))
-			reply = (struct run_reply){ .code = ERR_INVALID,
-				.error = "a different server responds at this "
-					 "address" };
+			reply = (struct run_reply){
+				.code = ERR_INVALID,
+				.error =
+				    "a different server responds at this address"
+			};
 		else if (m->health.last_attempted.us < a->asked_at.us)
 			reply = (struct run_reply){ .code = ERR_BUSY,
 				.error = "the server could not be probed" };

@@ -200,11 +200,9 @@ check_long_write(struct check *c, struct checked_server *s, struct st_mysql *my)
 	bool found;
 
 	buf_printf(&sql,
-	    "SELECT trx_mysql_thread_id, trx_rows_modified "
-	    "FROM information_schema.innodb_trx JOIN "
-	    "information_schema.processlist ON trx_mysql_thread_id = ID "
-	    "WHERE TIME > 1 AND INFO IS NOT NULL AND trx_tables_locked > 0 "
-	    "OR trx_rows_modified > %d ORDER BY 2 DESC LIMIT 1",
+	    "SELECT trx_mysql_thread_id, trx_rows_modified FROM information_schema.innodb_trx JOIN "
+	    "information_schema.processlist ON trx_mysql_thread_id = ID WHERE TIME > 1 AND INFO IS "
+	    "NOT NULL AND trx_tables_locked > 0 OR trx_rows_modified > %d ORDER BY 2 DESC LIMIT 1",
 	    KILL_ROWS_MAX);
 	t = check_query(c, my, buf_text(&sql));
 	buf_fini(&sql);

@@ -109,8 +109,8 @@ weigh_evidence(const struct check *c, struct checked_server *s)
 		 p->proven_account != p->channel_account &&
 		 preflight_accepts_own_channel(p))
 		set_evidence(p, EVIDENCE_OLD_PASSWORD,
-		    "the password of the account has changed, and the channel "
-		    "still has the previous password");
+		    "the password of the account has changed, "
+		    "and the channel still has the previous password");
 	else
 		p->evidence = EVIDENCE_NONE;
 }

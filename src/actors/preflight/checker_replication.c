@@ -50,8 +50,8 @@ read_stored_account(
 	if (sql_is_mariadb(in) || !in->replication_credentials_available ||
 	    sql_is_locked(in))
 		return 0;
-	buf_str(&sql, "SELECT User_name, User_password FROM "
-		      "mysql.slave_master_info WHERE Channel_name = ");
+	buf_str(&sql,
+	    "SELECT User_name, User_password FROM mysql.slave_master_info WHERE Channel_name = ");
 	sql_quote(&sql, in->channel_name);
 	t = check_query(c, my, buf_text(&sql));
 	buf_fini(&sql);
@@ -73,10 +73,9 @@ static void
 count_account_changes(struct check *c, struct preflight *p, struct st_mysql *my)
 {
 	struct text_table t = check_query(c, my,
-	    "SHOW GLOBAL STATUS WHERE Variable_name IN ('Com_alter_user', "
-	    "'Com_create_user', 'Com_drop_user', 'Com_grant', "
-	    "'Com_rename_user', 'Com_set_password', 'Com_revoke', "
-	    "'Com_revoke_all', 'Com_revoke_role', 'Com_revoke_roles')");
+	    "SHOW GLOBAL STATUS WHERE Variable_name IN ('Com_alter_user', 'Com_create_user', "
+	    "'Com_drop_user', 'Com_grant', 'Com_rename_user', 'Com_set_password', "
+	    "'Com_revoke', 'Com_revoke_all', 'Com_revoke_role', 'Com_revoke_roles')");
 
 	p->account_changes = p->host_changes = 0;
 	for (size_t i = 0; t.columns == 2 && i < t.rows; i++) {
@@ -235,8 +234,7 @@ try_account(struct check *c, const struct checked_server *s,
 	/* A locked account would be a change of the server. */
 	if (app_of(c->ctx)->observe_only && s->may_lock) {
 		set_state(l, LOGIN_UNTRIED,
-		    "ObserveOnly omits it, because a failed login can lock "
-		    "the account");
+		    "ObserveOnly omits it, because a failed login can lock the account");
 		return;
 	}
 	if (!may_try(c, s, l)) {
@@ -294,9 +292,7 @@ check_replicas_are_local(struct check *c, struct st_mysql *primary)
 	const char *own =
 	    check_value(c, primary, "SELECT SUBSTRING_INDEX(USER(), '@', -1)");
 	struct text_table t = check_query(c, primary,
-	    "SELECT HOST FROM information_schema.PROCESSLIST WHERE COMMAND "
-	    "LIKE "
-	    "'Binlog Dump%'");
+	    "SELECT HOST FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'");
 	size_t length = strlen(own);
 
 	for (size_t i = 0; i < t.rows; i++)

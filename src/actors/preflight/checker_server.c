@@ -97,8 +97,7 @@ note_failure(struct check *c, struct checked_server *s,
 	c->again |= healthy && out->code != ERR_DENIED && l->failures <= 3;
 	if (healthy && l->state != was)
 		act_log(c->ctx, LOG_WARNING,
-		    "%s %s new connections of the topology account, which "
-		    "a failover needs: %s",
+		    "%s %s new connections of the topology account, which a failover needs: %s",
 		    key_text(s->m->in->key, name),
 		    out->code == ERR_TIMEOUT ? "does not answer" : "refuses",
 		    l->error);

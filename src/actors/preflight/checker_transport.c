@@ -55,10 +55,9 @@ read_compression(struct check *c, struct checked_server *s, struct st_mysql *my)
 	struct buf sql = { 0 };
 	struct text_table t;
 
-	buf_str(&sql, "SELECT @@protocol_compression_algorithms, "
-		      "IF(@@slave_compressed_protocol, '', "
-		      "Master_compression_algorithm) "
-		      "FROM mysql.slave_master_info WHERE Channel_name = ");
+	buf_str(&sql,
+	    "SELECT @@protocol_compression_algorithms, IF(@@slave_compressed_protocol, '', "
+	    "Master_compression_algorithm) FROM mysql.slave_master_info WHERE Channel_name = ");
 	sql_quote(&sql, s->m->in->channel_name);
 	t = check_query(c, my, buf_text(&sql));
 	buf_fini(&sql);

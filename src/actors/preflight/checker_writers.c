@@ -52,37 +52,25 @@ static const char effective_accounts_sql[] =
 	 * Bit 33 is READ_ONLY ADMIN. Bit 15, SUPER, includes it before 10.11,
 	 * and for an account that was last changed before 10.11.
 	 */
-	"WHERE CAST(JSON_VALUE(Priv, '$.access') AS UNSIGNED) & "
-	    "(1 << 33 | IF(TRUE /*M!101100 AND "
-	    "IFNULL(JSON_VALUE(Priv, '$.version_id'), 0) < 101100 */, "
-	    "1 << 15, 0)) "
-	"UNION SELECT m.User, m.Host, grantee_user, grantee_host, "
-	    "m.Host = '' OR m.Role = 'PUBLIC' "
-	"FROM membership m JOIN holder h ON m.Role = h.User AND h.Host = '') "
-    "SELECT User, Host, grantee_user, grantee_host, MAX(as_definer), "
-	"MAX(BINARY User = " OUR_USER_SQL "), "
-	"MAX(Host NOT IN ('', 'localhost', '127.0.0.1', '::1', @@hostname) AND "
-	    "JSON_CONTAINS(Priv, 'true', '$.account_locked') IS NOT TRUE), "
-	"COUNT(name) > 0 "
-    "FROM holder JOIN mysql.global_priv USING (User, Host) "
-    "LEFT JOIN " CLIENTS_SQL "ON BINARY name = User AND "
+	"WHERE CAST(JSON_VALUE(Priv, '$.access') AS UNSIGNED) & (1 << 33 | IF(TRUE /*M!101100 "
+"AND IFNULL(JSON_VALUE(Priv, '$.version_id'), 0) < 101100 */, 1 << 15, "
+"0)) UNION SELECT m.User, m.Host, grantee_user, grantee_host, m.Host = '' OR m.Role "
+"= 'PUBLIC' FROM membership m JOIN holder h ON m.Role = h.User AND h.Host = '') SELECT User, "
+"Host, grantee_user, grantee_host, MAX(as_definer), MAX(BINARY User = " OUR_USER_SQL "), MAX(Host NOT IN ('', 'localhost', '127.0.0.1', '::1', "
+"@@hostname) AND JSON_CONTAINS(Priv, 'true', '$.account_locked') IS NOT TRUE), "
+"COUNT(name) > 0 FROM holder JOIN mysql.global_priv USING (User, Host) LEFT JOIN " CLIENTS_SQL "ON BINARY name = User AND "
 	/* A netmask may match, and so may an IP pattern if the client has a name. */
-	"(LOWER(address) LIKE Host OR Host LIKE '%/%' OR "
-	    "(Host RLIKE '^[0-9.%_]+$|:' AND address NOT RLIKE '^[0-9.]+$|:')) "
-    "GROUP BY 1, 2, 3, 4";
+	"(LOWER(address) LIKE Host OR Host LIKE '%/%' OR (Host RLIKE "
+"'^[0-9.%_]+$|:' AND address NOT RLIKE '^[0-9.]+$|:')) GROUP BY 1, 2, 3, 4";
 
 /* For SELECT (User, Super_priv) ON mysql.user, which shows no host or role. */
 static const char super_accounts_sql[] =
-    "SELECT DISTINCT name, '%', name, '%', 1, "
-	"BINARY name = " OUR_USER_SQL ", 1, 1 "
-    "FROM mysql.user JOIN " CLIENTS_SQL "ON BINARY name = BINARY User "
-    "WHERE BINARY Super_priv = 'Y' ORDER BY 1";
+    "SELECT DISTINCT name, '%', name, '%', 1, BINARY name = " OUR_USER_SQL ", 1, 1 FROM mysql.user JOIN " CLIENTS_SQL "ON BINARY name = BINARY User WHERE BINARY Super_priv = 'Y' ORDER BY 1";
 
 static const char events_sql[] =
-    "SELECT EVENT_SCHEMA, EVENT_NAME, DEFINER, "
-	"EVENT_DEFINITION RLIKE '[[:<:]]CALL[[:>:]]' "
-    "FROM information_schema.EVENTS WHERE STATUS = 'ENABLED' "
-    "AND INSTR(EVENT_DEFINITION, 'read_only') = 0 ORDER BY 1, 2";
+    "SELECT EVENT_SCHEMA, EVENT_NAME, DEFINER, EVENT_DEFINITION RLIKE '[[:<:]]CALL[[:>:]]' FROM "
+"information_schema.EVENTS WHERE STATUS = 'ENABLED' AND "
+"INSTR(EVENT_DEFINITION, 'read_only') = 0 ORDER BY 1, 2";
 /* clang-format on */
 
 enum { EVENT_SCHEMA, EVENT_NAME, EVENT_DEFINER, EVENT_HAS_CALL, EVENT_COLUMNS };

@@ -239,8 +239,8 @@ start_replica(struct trouble *t, struct ctx *ctx, const struct failure *f,
 		return;
 	t->follow_again = mono_add(act_now(ctx), START_REPLICA_EVERY);
 	act_log(ctx, LOG_NOTICE,
-	    "%s is unreachable, and no replica has "
-	    "tried to connect to it yet. Checking whether it is running",
+	    "%s is unreachable, and no replica has tried to connect to it yet. "
+	    "Checking whether it is running",
 	    t->text);
 	trouble_move(ctx, "start-replica", replica->in->key, KEY_NONE, 0);
 }

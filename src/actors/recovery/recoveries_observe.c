@@ -189,9 +189,8 @@ observer_note_reconnect_check(struct ctx *ctx, struct failure *f,
 		then = plan_recovery(ctx, f, kind);
 	record_observation(ctx, f, "no-response", RESULT_RECONNECT_CHECK,
 	    arena_printf(&f->arena,
-		"%s does not respond. orchestrator would have restarted the "
-		"I/O thread of %s to test it. If no replica could reconnect, "
-		"orchestrator would have %s%s",
+		"%s does not respond. orchestrator would have restarted the I/O thread of %s to test it. "
+		"If no replica could reconnect, orchestrator would have %s%s",
 		alert_server_text(f->key, &f->arena),
 		alert_server_text(replica, &f->arena),
 		then.possible ? "" : "refused the failover: ", then.text));
@@ -221,8 +220,7 @@ observer_note_recovery(struct trouble *t, struct ctx *ctx, struct failure *f,
 	else if (strncmp(t->why, plan.text, sizeof t->why - 1) != 0)
 		record_observation(ctx, f, analysis_name(code), RESULT_NO_PLAN,
 		    arena_printf(&f->arena,
-			"orchestrator would have refused the recovery of %s "
-			"(%s): %s",
+			"orchestrator would have refused the recovery of %s (%s): %s",
 			t->text, analysis_name(code), plan.text));
 	snprintf(t->why, sizeof t->why, "%s", plan.text);
 }

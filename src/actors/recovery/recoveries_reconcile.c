@@ -551,8 +551,7 @@ record_root(struct reconciler *rc, struct ctx *ctx,
 	if (t == NULL)
 		return trouble_create_record(ctx, snap, root, false);
 	act_log(ctx, LOG_WARNING,
-	    "%s is the former primary %s under another name, and is fenced "
-	    "too",
+	    "%s is the former primary %s under another name, and is fenced too",
 	    key_text(root->in->key, new), key_text(t->predecessor, old));
 	command_pack(&b, add_former_primary, .at = act_wall(ctx),
 	    .key = root->in->key, .old = t->predecessor,

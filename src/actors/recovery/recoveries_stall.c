@@ -200,14 +200,13 @@ end_round(struct ctx *ctx, struct stall *s)
 	key = key_of_text(s->text, &a);
 	if (s->action == STALL_ISOLATE) {
 		act_log(ctx, LOG_WARNING,
-		    "Isolated stalled primary %s: its clients are "
-		    "disconnected, and new sessions are read-only",
+		    "Isolated stalled primary %s: "
+		    "its clients are disconnected, and new sessions are read-only",
 		    s->text);
 		set_state(ctx, key, STALL_ISOLATED);
 	} else if (s->action == STALL_RESTORE) {
 		act_log(ctx, LOG_NOTICE,
-		    "The stall of %s is over. New sessions are no longer "
-		    "read-only by default",
+		    "The stall of %s is over. New sessions are no longer read-only by default",
 		    s->text);
 		set_state(ctx, key, STALL_NONE);
 	}

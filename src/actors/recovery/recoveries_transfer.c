@@ -79,8 +79,8 @@ transfer_to(struct recoveries *rs, struct ctx *ctx, const struct trouble *t,
     const char *node)
 {
 	act_log(ctx, LOG_WARNING,
-	    "The primary %s has failed, and this node cannot reach its "
-	    "replicas. Transferring leadership to %s, which can",
+	    "The primary %s has failed, and this node cannot reach its replicas. "
+	    "Transferring leadership to %s, which can",
 	    t->text, node);
 	rs->transfer_again = mono_add(act_now(ctx), TRANSFER_AGAIN);
 	act_request(ctx, app_of(ctx)->consensus, raft_ask, ANSWER_LIMIT,

@@ -66,8 +66,8 @@ add_hook_error(struct recovery *r)
 	} else {
 		r->outcome.code = OUTCOME_HOOK_FAILED;
 		r->outcome.cause = r->hook_error;
-		r->outcome.action = "Check that clients reach the new primary, "
-				    "and complete the work of the hook by hand";
+		r->outcome.action =
+		    "Check that clients reach the new primary, and complete the work of the hook by hand";
 	}
 	r->hook_error = NULL;
 }

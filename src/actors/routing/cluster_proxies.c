@@ -13,8 +13,7 @@
 /* A reload has added the address, but its thread is created at the start. */
 static const struct proxysql_cluster not_started = {
 	.alias = "",
-	.problem = { "ProxySQLAdminAddresses has changed since orchestrator "
-		     "started",
+	.problem = { "ProxySQLAdminAddresses has changed since orchestrator started",
 	    "Restart orchestrator" },
 	.warning = { "", "" },
 	.follows = FOLLOWS_NOT,
@@ -135,8 +134,7 @@ proxysql_risk(
 		return (struct finding){ 0 };
 	if (c->problem.text[0] == '\0')
 		return (struct finding){ name, false,
-			"orchestrator only observes it, and it has no monitor "
-			"for these hostgroups",
+			"orchestrator only observes it, and it has no monitor for these hostgroups",
 			"Update its hostgroups yourself" };
 	return (struct finding){ name, c->follows == FOLLOWS_NOT,
 		c->problem.text, c->problem.fix };

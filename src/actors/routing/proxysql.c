@@ -251,9 +251,7 @@ check_monitor(struct proxysql *p, struct routed_cluster *c, bool observes)
 	if (!observes)
 		c->problem = (struct proxy_problem){
 			arena_printf(a,
-			    "its hostgroups are also listed in %s%s, so "
-			    "orchestrator "
-			    "does not change them",
+			    "its hostgroups are also listed in %s%s, so orchestrator does not change them",
 			    m->loaded ? "runtime_" : "", m->table->name),
 			"Run adopt-proxysql, or set ProxySQLObserveOnly"
 		};
@@ -261,12 +259,10 @@ check_monitor(struct proxysql *p, struct routed_cluster *c, bool observes)
 	if (stale != NULL)
 		c->warning = (struct proxy_problem){
 			arena_printf(a,
-			    "mysql_servers still has %s in hostgroup %u, so "
-			    "LOAD MYSQL "
-			    "SERVERS TO RUNTIME would send writes to it",
+			    "mysql_servers still has %s in hostgroup %u, "
+			    "so LOAD MYSQL SERVERS TO RUNTIME would send writes to it",
 			    key_text(stale->key, name), stale->hostgroup),
-			"Run adopt-proxysql, or SAVE MYSQL SERVERS FROM "
-			"RUNTIME in ProxySQL"
+			"Run adopt-proxysql, or SAVE MYSQL SERVERS FROM RUNTIME in ProxySQL"
 		};
 }
 
@@ -415,10 +411,10 @@ static const char *
 admin_fix(const struct err *err)
 {
 	return err->code == ERR_DENIED
-		   ? "Check ProxySQLAdminUser and ProxySQLAdminPassword, and "
-		     "admin-admin_credentials in ProxySQL"
-		   : "Check that ProxySQL runs, and that orchestrator can "
-		     "connect to its admin interface";
+		   ? "Check ProxySQLAdminUser and ProxySQLAdminPassword, "
+		     "and admin-admin_credentials in ProxySQL"
+		   : "Check that ProxySQL runs, "
+		     "and that orchestrator can connect to its admin interface";
 }
 
 /* Sets what is reported about the cluster, from the plan that remains. */
@@ -436,12 +432,13 @@ conclude(struct proxysql *p, struct routed_cluster *c,
 			arena_strdup(&p->admin.arena, err->text), admin_fix(err)
 		};
 	else if (plan->differences > 0 && !plan->misroutes)
-		c->problem = (struct proxy_problem){ plan->difference[0],
+		c->problem = (struct proxy_problem){
+			plan->difference[0],
 			observes
 			    ? "Correct the row, or remove ProxySQLObserveOnly "
 			      "and ObserveOnly so that orchestrator does"
-			    : "The leader corrects this within seconds. "
-			      "Otherwise, see its log" };
+			    : "The leader corrects this within seconds. Otherwise, see its log"
+		};
 	else
 		c->problem = plan->obstacle;
 

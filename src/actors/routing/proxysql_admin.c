@@ -69,8 +69,7 @@ query(struct admin *a, const char *sql, size_t columns)
 	}
 	if (a->err.code == ERR_NONE && t.columns != columns) {
 		err_set(&a->err, ERR_MALFORMED,
-		    "expected %zu columns and received %zu. Check that this is "
-		    "the admin port of ProxySQL",
+		    "expected %zu columns and received %zu. Check that this is the admin port of ProxySQL",
 		    columns, t.columns);
 		t.rows = 0;
 	}
@@ -97,8 +96,8 @@ admin_servers(struct admin *a, const char *table)
 {
 	struct text_table t = query(a,
 	    arena_printf(&a->arena,
-		"SELECT hostgroup_id, hostname, port, status, "
-		"comment, weight, " PROXY_SETTINGS " FROM %s",
+		"SELECT hostgroup_id, hostname, port, status, comment, weight, " PROXY_SETTINGS
+		" FROM %s",
 		table),
 	    SERVER_COLUMNS);
 	struct proxy_rows rows = {
@@ -190,8 +189,7 @@ admin_connections_used(struct admin *a, uint32_t hostgroup)
 {
 	struct text_table t = query(a,
 	    arena_printf(&a->arena,
-		"SELECT SUM(ConnUsed) FROM stats_mysql_connection_pool "
-		"WHERE hostgroup = %u",
+		"SELECT SUM(ConnUsed) FROM stats_mysql_connection_pool WHERE hostgroup = %u",
 		hostgroup),
 	    1);
 

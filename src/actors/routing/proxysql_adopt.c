@@ -90,18 +90,15 @@ role_mismatch(const struct adoption *d)
 		if (monitor_competes(m, routing) &&
 		    routing->reader_hostgroup == PROXYSQL_NO_HOSTGROUP)
 			return arena_printf(&d->p->admin.arena,
-			    "%s has the reader hostgroup %u, but "
-			    "ProxySQLHostgroups "
-			    "has none. Add it, and reload the configuration",
+			    "%s has the reader hostgroup %u, but ProxySQLHostgroups has none. "
+			    "Add it, and reload the configuration",
 			    m->table->name, m->hostgroup[1]);
 		if (monitor_competes(m, routing) &&
 		    (m->hostgroup[0] != routing->writer_hostgroup ||
 			m->hostgroup[1] != routing->reader_hostgroup))
 			return arena_printf(&d->p->admin.arena,
-			    "%s has the writer hostgroup %u and the reader "
-			    "hostgroup %u, but ProxySQLHostgroups has "
-			    "%u,%u. "
-			    "Correct that key, and reload the configuration",
+			    "%s has the writer hostgroup %u and the reader hostgroup %u, but "
+			    "ProxySQLHostgroups has %u,%u. Correct that key, and reload the configuration",
 			    m->table->name, m->hostgroup[0], m->hostgroup[1],
 			    routing->writer_hostgroup,
 			    routing->reader_hostgroup);
@@ -121,8 +118,7 @@ refusal(const struct adoption *d, struct ctx *ctx, const struct config *config)
 		return "ProxySQLHostgroups has no entry for this cluster. "
 		       "Check the spelling of its alias there";
 	if (d->cluster->recovering || key_is_none(d->cluster->writer))
-		return "a failover or switchover is running. Try again when it "
-		       "has ended";
+		return "a failover or switchover is running. Try again when it has ended";
 	if (role_mismatch(d) != NULL)
 		return role_mismatch(d);
 	if (d->dry_run)

@@ -80,9 +80,8 @@ monitor_keep_moves(const struct proxy_monitor *m, struct proxy_rows configured,
 
 		if (has_moved(m, row, configured))
 			sql[n++] = arena_printf(a,
-			    "INSERT OR IGNORE INTO mysql_servers "
-			    "(hostgroup_id, hostname, port, "
-			    "status, comment, weight, " PROXY_SETTINGS
+			    "INSERT OR IGNORE INTO mysql_servers (hostgroup_id, "
+			    "hostname, port, status, comment, weight, " PROXY_SETTINGS
 			    ") VALUES (%u, %s, %u, '%s', %s, %u, %s)",
 			    row->hostgroup, proxy_literal(row->key.host, a),
 			    row->key.port, proxy_status_name(row->status),
@@ -94,8 +93,8 @@ monitor_keep_moves(const struct proxy_monitor *m, struct proxy_rows configured,
 
 		if (has_moved(m, row, runtime))
 			sql[n++] = arena_printf(a,
-			    "DELETE FROM mysql_servers WHERE hostgroup_id = %u "
-			    "AND hostname = %s AND port = %u",
+			    "DELETE FROM mysql_servers WHERE hostgroup_id "
+			    "= %u AND hostname = %s AND port = %u",
 			    row->hostgroup, proxy_literal(row->key.host, a),
 			    row->key.port);
 	}

@@ -171,8 +171,8 @@ insert_row(struct planner *p, const struct proxy_row *wanted)
 		    model->weight > 0 ? model->weight : 1, model->settings);
 	add_statement(
 	    p, arena_printf(p->arena,
-		   "INSERT INTO mysql_servers (hostgroup_id, hostname, port, "
-		   "comment%s) SELECT %u, %s, %u, '%s'%s WHERE %s",
+		   "INSERT INTO mysql_servers (hostgroup_id, hostname, "
+		   "port, comment%s) SELECT %u, %s, %u, '%s'%s WHERE %s",
 		   model != NULL ? ", weight, " PROXY_SETTINGS : "",
 		   wanted->hostgroup, proxy_literal(wanted->key.host, p->arena),
 		   wanted->key.port, p->marker, settings, p->guard));
@@ -197,8 +197,7 @@ update_row(
 		    "substr(comment, 1, length(comment) - %d) || ", MARKER_LEN);
 	add_statement(p,
 	    arena_printf(p->arena,
-		"UPDATE mysql_servers SET status = '%s', %scomment = %s'%s' "
-		"WHERE %s",
+		"UPDATE mysql_servers SET status = '%s', %scomment = %s'%s' WHERE %s",
 		proxy_status_name(status), raises_weight ? "weight = 1, " : "",
 		kept, p->marker, where_row(p, row)));
 }
@@ -298,11 +297,9 @@ plan_stranger(struct planner *p, const struct proxy_row *row)
 		   row->status == PROXY_ONLINE) {
 		p->plan.obstacle = (struct proxy_problem){
 			arena_printf(p->arena,
-			    "%s, but is not a member of the cluster and can "
-			    "receive writes",
+			    "%s, but is not a member of the cluster and can receive writes",
 			    describe(p, row, "ONLINE")),
-			"Remove the row, or use the host name that "
-			"orchestrator shows"
+			"Remove the row, or use the host name that orchestrator shows"
 		};
 		p->plan.misroutes = true;
 	}
@@ -360,9 +357,8 @@ static const char *
 epoch_guard(const struct planner *p)
 {
 	return arena_printf(p->arena,
-	    "NOT EXISTS (SELECT 1 FROM mysql_servers WHERE hostgroup_id IN "
-	    "(%u, %u) AND substr(comment, -%d, %d) = '%.*s' AND "
-	    "substr(comment, -%d) > '%s')",
+	    "NOT EXISTS (SELECT 1 FROM mysql_servers WHERE hostgroup_id IN (%u, "
+	    "%u) AND substr(comment, -%d, %d) = '%.*s' AND substr(comment, -%d) > '%s')",
 	    p->routing->writer_hostgroup, p->routing->reader_hostgroup,
 	    MARKER_LEN, MARKER_LEN - DIGITS, MARKER_LEN - DIGITS, p->marker,
 	    MARKER_LEN, p->marker);
@@ -372,10 +368,9 @@ const char *
 proxy_undrain_statement(const struct proxy_routing *routing, struct arena *a)
 {
 	return arena_printf(a,
-	    "UPDATE mysql_servers SET status = 'ONLINE' WHERE hostgroup_id = "
-	    "%u "
-	    "AND status = 'OFFLINE_SOFT' AND substr(comment, -%d) = "
-	    "'" MARKER_FORMAT "'",
+	    "UPDATE mysql_servers SET status = 'ONLINE' WHERE hostgroup_id "
+	    "= %u AND status = 'OFFLINE_SOFT' AND substr(comment, -%d) = '" MARKER_FORMAT
+	    "'",
 	    routing->writer_hostgroup, MARKER_LEN, routing->cluster,
 	    routing->epoch);
 }
@@ -398,9 +393,8 @@ proxy_plan(const struct proxy_routing *routing, struct proxy_rows configured,
 		p.plan.obstacle = (struct proxy_problem){
 			describe(&p, later, "marked with a later epoch"),
 			arena_printf(a,
-			    "If the state of orchestrator was reset, run in "
-			    "ProxySQL: UPDATE mysql_servers SET comment = '' "
-			    "WHERE hostgroup_id IN (%u, %u)",
+			    "If the state of orchestrator was reset, run in ProxySQL: "
+			    "UPDATE mysql_servers SET comment = '' WHERE hostgroup_id IN (%u, %u)",
 			    routing->writer_hostgroup,
 			    routing->reader_hostgroup)
 		};
@@ -410,13 +404,12 @@ proxy_plan(const struct proxy_routing *routing, struct proxy_rows configured,
 	if (looks_swapped(&p)) {
 		p.plan.obstacle = (struct proxy_problem){
 			arena_printf(a,
-			    "the writer hostgroup %u has replicas, and the "
-			    "reader hostgroup %u only the primary, so they "
-			    "seem to be swapped",
+			    "the writer hostgroup %u has replicas, "
+			    "and the reader hostgroup %u only the primary, so they seem to be swapped",
 			    routing->writer_hostgroup,
 			    routing->reader_hostgroup),
-			"Write ProxySQLHostgroups as WRITER,READER. If it is "
-			"correct, take the replicas out of the writer hostgroup"
+			"Write ProxySQLHostgroups as WRITER,READER. "
+			"If it is correct, take the replicas out of the writer hostgroup"
 		};
 		p.plan.misroutes = true;
 		return p.plan;

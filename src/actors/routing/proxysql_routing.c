@@ -106,13 +106,12 @@ find_cluster_by_rows(const struct control *control, struct routed_cluster *c,
 		c->routing.cluster = first;
 	c->problem = (struct proxy_problem){
 		arena_printf(a,
-		    "its writer hostgroup %u has %s, so the cluster "
-		    "of that hostgroup is unknown",
+		    "its writer hostgroup %u has %s, so the cluster of that hostgroup is unknown",
 		    c->routing.writer_hostgroup,
 		    first != 0 ? "servers of several clusters"
 			       : "no server that orchestrator monitors"),
-		"Name the cluster by its alias in ProxySQLHostgroups, and use "
-		"the host names that orchestrator shows in mysql_servers"
+		"Name the cluster by its alias in ProxySQLHostgroups, "
+		"and use the host names that orchestrator shows in mysql_servers"
 	};
 }
 
@@ -134,12 +133,10 @@ warn_of_foreign_reader(
 		    proxy_find_row(c->routing.wanted, row) == NULL)
 			c->warning = (struct proxy_problem){
 				arena_printf(a,
-				    "%s is ONLINE in hostgroup %u, but is not "
-				    "a member of the cluster, so orchestrator "
-				    "never takes it out of service",
+				    "%s is ONLINE in hostgroup %u, but is not a member of the cluster, "
+				    "so orchestrator never takes it out of service",
 				    key_text(row->key, name), row->hostgroup),
-				"Remove the row, or use the host name that "
-				"orchestrator shows"
+				"Remove the row, or use the host name that orchestrator shows"
 			};
 	}
 }
@@ -168,12 +165,11 @@ warn_of_abandoned_rows(struct routed_cluster *c, const struct alias_search *s,
 		    !is_configured(s, row->hostgroup))
 			c->warning = (struct proxy_problem){
 				arena_printf(a,
-				    "hostgroup %u is no longer in "
-				    "ProxySQLHostgroups, so its clients would "
-				    "not follow a new primary",
+				    "hostgroup %u is no longer in ProxySQLHostgroups, "
+				    "so its clients would not follow a new primary",
 				    row->hostgroup),
-				"Move its users and query rules to the new "
-				"hostgroups, and delete its rows"
+				"Move its users and query rules to the "
+				"new hostgroups, and delete its rows"
 			};
 	}
 }
@@ -319,8 +315,7 @@ routed_clusters(struct ctx *ctx, const struct config *config,
 			if (c->routing.cluster != 0)
 				c->warning = (struct proxy_problem){
 					arena_printf(a,
-					    "%s. The hostgroups still follow "
-					    "cluster id:%" PRIu64,
+					    "%s. The hostgroups still follow cluster id:%" PRIu64,
 					    c->problem.text,
 					    c->routing.cluster),
 					ALIAS_FIX

@@ -18,8 +18,8 @@ static const struct variable {
 	{ "mysql-query_retries_on_failure", 0, 0, "0", false,
 	    "a failover can apply a write twice" },
 	{ "mysql-auto_increment_delay_multiplex", 0, 0, "0", true,
-	    "clients that insert into AUTO_INCREMENT tables cannot be drained, "
-	    "and get errors in a switchover" },
+	    "clients that insert into AUTO_INCREMENT tables "
+	    "cannot be drained, and get errors in a switchover" },
 	{ "mysql-connection_delay_multiplex_ms", 0, 0, "0", true,
 	    "busy clients cannot be drained, and get errors in a switchover" },
 	{ "mysql-multiplexing", 1, 1, "true", true,

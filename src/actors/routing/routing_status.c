@@ -82,8 +82,7 @@ add_load_balancer(struct forecast *f, const struct checking_proxy *p,
 	case PROXY_REJECTED:
 		forecast_add(f, CONCERN_PROXY_REJECTED, KEY_NONE,
 		    arena_printf(&f->arena,
-			"%s would not follow a new primary, because its checks "
-			"are rejected: %s",
+			"%s would not follow a new primary, because its checks are rejected: %s",
 			p->name, p->rejection),
 		    "")
 		    ->severity =
@@ -92,9 +91,7 @@ add_load_balancer(struct forecast *f, const struct checking_proxy *p,
 	case PROXY_SILENT:
 		forecast_add(f, CONCERN_PROXY_SILENT, KEY_NONE,
 		    arena_printf(&f->arena,
-			"%s has sent no check since %s, and may not follow "
-			"a "
-			"new primary",
+			"%s has sent no check since %s, and may not follow a new primary",
 			p->name, wall_text(p->last_check, since)),
 		    "");
 		break;

@@ -75,18 +75,16 @@ control_report_level(const struct control_actor *ca, struct ctx *ctx)
 		return;
 	}
 	act_log(ctx, severity,
-	    "Feature level %u is active. Cluster records imported from the "
-	    "recovery history: %zu",
+	    "Feature level %u is active. Cluster records imported from the recovery history: %zu",
 	    feature_level(ca->now), n);
 	control_each(ca->now, CONTROL_downtime, &it);
 	while ((d = control_next(&it)) != NULL)
 		if (control_is_lost(ca->now, d->key) &&
 		    record_of(ca->now, d->key) == NULL)
 			act_log(ctx, LOG_WARNING,
-			    "%s has a lost-in-recovery downtime, but its "
-			    "recovery is no longer in the history, so the "
-			    "server will not be fenced. Rejoin it, or set "
-			    "read_only in its option file",
+			    "%s has a lost-in-recovery downtime, but its recovery "
+			    "is no longer in the history, so the server will not be fenced. "
+			    "Rejoin it, or set read_only in its option file",
 			    key_text(d->key, text));
 }
 
@@ -121,14 +119,14 @@ control_upgrade_blocker(
 	else if (r != NULL && r->upgrade_blocker[0] != '\0')
 		why = arena_strdup(a, r->upgrade_blocker);
 	else if (r != NULL && waits_for_recovery(c))
-		why = "a failover or switchover is running. Wait until it has "
-		      "ended";
+		why =
+		    "a failover or switchover is running. Wait until it has ended";
 	else if (r != NULL && app_owns_state(app_of(ctx)))
-		why = "the leader has not activated the level yet. It does so "
-		      "within seconds, unless it runs with -noop";
+		why = "the leader has not activated the level yet. "
+		      "It does so within seconds, unless it runs with -noop";
 	else
-		why = "no daemon of this release has been active yet. Start "
-		      "one without -noop";
+		why =
+		    "no daemon of this release has been active yet. Start one without -noop";
 	shared_unref(r);
 	return why;
 }

@@ -43,9 +43,8 @@ check_stopped(struct store *old, struct err *err)
 		code = legacy_last_daemon(old, &now, err);
 		if (code == ERR_NONE && now.heartbeat.us > first.heartbeat.us)
 			return err_set(err, ERR_EXISTS,
-			    "orchestrator 3 is still running on %s with this "
-			    "backend database, and two daemons would both run "
-			    "failovers. Stop it, or use -noop for a trial",
+			    "orchestrator 3 is still running on %s with this backend database, "
+			    "and two daemons would both run failovers. Stop it, or use -noop for a trial",
 			    now.host);
 	}
 	return code;
@@ -87,8 +86,7 @@ open_old(struct store **old, const struct config *c, struct err *err)
 	code = legacy_open(old, &place, err);
 	if (code == ERR_NONE && *old == NULL && c->import_mysql_backend)
 		return err_set(err, ERR_NOT_FOUND,
-		    "ImportMySQLBackend is set, but database %s on %s has no "
-		    "tables of orchestrator 3",
+		    "ImportMySQLBackend is set, but database %s on %s has no tables of orchestrator 3",
 		    c->mysql_orchestrator_database, c->mysql_orchestrator_host);
 	return code;
 }
@@ -101,10 +99,9 @@ warn_of_snapshots(struct store *s, struct ctx *ctx, const struct config *c)
 
 	if (c->raft_enabled && store_was_created(s) && access(log, F_OK) == 0)
 		act_log(ctx, LOG_WARNING,
-		    "%s is a raft log of orchestrator 3, which cannot be "
-		    "imported, and the backend database has no tables of "
-		    "orchestrator 3. This node starts with no servers, tags or "
-		    "downtimes, and with recoveries enabled",
+		    "%s is a raft log of orchestrator 3, which cannot be imported, "
+		    "and the backend database has no tables of orchestrator 3. "
+		    "This node starts with no servers, tags or downtimes, and with recoveries enabled",
 		    log);
 	mem_free(log);
 }
@@ -117,9 +114,8 @@ import_from(struct store *s, struct store *old, struct ctx *ctx,
 
 	if (c->rules.backend_ambiguous)
 		return err_set(err, ERR_INVALID,
-		    "%s belongs to orchestrator 3, but MySQLOrchestratorHost "
-		    "is "
-		    "set too. Set BackendDB to mysql or sqlite",
+		    "%s belongs to orchestrator 3, but MySQLOrchestratorHost is set too. "
+		    "Set BackendDB to mysql or sqlite",
 		    c->sqlite3_data_file);
 	if (app->daemon && !app->noop && !shares_backend(c) &&
 	    check_stopped(old, err) != ERR_NONE)

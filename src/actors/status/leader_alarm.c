@@ -32,19 +32,14 @@ describe(struct leader_alarm *a, struct ctx *ctx, const struct raft_shared *r)
 		    "The orchestrator node %s has a leader again", node);
 	else if (r->by_lease)
 		message = arena_printf(&a->arena,
-		    "The orchestrator node %s has no leader, and no failover "
-		    "is "
-		    "possible without one. Fix: Check the shared backend "
-		    "database",
+		    "The orchestrator node %s has no leader, and no failover is possible without one. "
+		    "Fix: Check the shared backend database",
 		    node);
 	else
 		message = arena_printf(&a->arena,
-		    "The orchestrator node %s has no raft leader, and no "
-		    "failover "
-		    "is possible without one. Fix: Start the other nodes, or "
-		    "restore the network to them. Run orchestrator-client -c "
-		    "raft-status on "
-		    "each node",
+		    "The orchestrator node %s has no raft leader, and no failover is "
+		    "possible without one. Fix: Start the other nodes, or restore the network to them. "
+		    "Run orchestrator-client -c raft-status on each node",
 		    node);
 	a->notification = (struct notification){
 		.alias = "",

@@ -283,8 +283,7 @@ close_batch(struct ctx *ctx, const struct control *control, struct receiver *r)
 	}
 	if (r->batch.expired > 0)
 		act_log(ctx, LOG_ERROR,
-		    "Webhook %s: %zu events are dropped, because they were not "
-		    "delivered within an hour",
+		    "Webhook %s: %zu events are dropped, because they were not delivered within an hour",
 		    r->hook->name, r->batch.expired);
 	r->cursor = r->batch.cursor;
 	if (r->batch.messages > 0 || r->batch.expired > 0)
@@ -427,10 +426,10 @@ on_notifier_test(struct notifier *n, struct ctx *ctx, const struct msg *m)
 	follow_config(n, ctx);
 	if (n->testing || n->receivers == 0) {
 		act_answer(ctx, ask_of(m), notifier_tested, .failed = true,
-		    .text = n->testing
-				? "Another test of the webhooks is running"
-				: "No webhook is configured. Set Webhooks, and "
-				  "reload the configuration");
+		    .text =
+			n->testing
+			    ? "Another test of the webhooks is running"
+			    : "No webhook is configured. Set Webhooks, and reload the configuration");
 		return;
 	}
 	n->testing = true;

@@ -48,8 +48,8 @@ write_next(struct request_queue *q, struct ctx *ctx)
 		control_send(ctx, &command);
 	} else if (q->dropped > 0) {
 		act_log(ctx, LOG_WARNING,
-		    "%" PRIu64 " requests are missing from the event log, "
-		    "because its queue was full",
+		    "%" PRIu64
+		    " requests are missing from the event log, because its queue was full",
 		    q->dropped);
 		q->dropped = 0;
 	}

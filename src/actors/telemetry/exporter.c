@@ -37,8 +37,7 @@ write_certificates(struct prom *p, struct ctx *ctx)
 	const struct config_shared *c = config_ref(ctx);
 
 	prom_gauge(p, "certificate_expiry_time_seconds",
-	    "When the certificate of that configuration key expires, in Unix "
-	    "time.");
+	    "When the certificate of that configuration key expires, in Unix time.");
 	for (size_t i = 0; c->certificates != NULL && i < TLS_FILE_SETS; i++) {
 		const struct tls_files *f = &c->certificates->files[i];
 

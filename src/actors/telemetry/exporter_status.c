@@ -48,8 +48,8 @@ exporter_write_status(
 		{ "cluster_writable", "1 if the primary accepts commits." },
 		{ "cluster_durable",
 		    "1 if commits are as durable as configured." },
-		{ "cluster_redundant", "1 if the cluster has replicas, and all "
-				       "of them replicate." },
+		{ "cluster_redundant",
+		    "1 if the cluster has replicas, and all of them replicate." },
 		{ "cluster_failover_ready",
 		    "1 if the cluster would fail over automatically." },
 	};

@@ -42,22 +42,19 @@ is_confirmed(const struct drill_options *o)
 {
 	char answer[8];
 
-	say("The drill creates a table in the schema %s, and drops it at the "
-	    "end.",
+	say("The drill creates a table in the schema %s, and drops it at the end.",
 	    o->schema);
 	say("%u clients commit %u rows a second for %" PRId64 " s.", o->clients,
 	    o->rate, o->duration.us / DUR_S(1).us);
 	if (o->cluster[0] != '\0')
-		say("It switches the cluster %s over and back, which also "
-		    "pauses your applications.",
+		say("It switches the cluster %s over and back, which also pauses your applications.",
 		    o->cluster);
 	else
 		say("It causes no fault. Cause one yourself while it runs.");
 	if (o->yes)
 		return true;
 	if (!isatty(STDIN_FILENO)) {
-		say("drill: standard input is not a terminal. Add -yes to "
-		    "proceed");
+		say("drill: standard input is not a terminal. Add -yes to proceed");
 		return false;
 	}
 	fputs("Proceed? [y/N] ", stderr);
@@ -142,8 +139,8 @@ verify(struct drill *d)
 
 	drill_verify(d);
 	if (!d->verification.complete)
-		say("Waiting up to %" PRId64 " s for a primary, to verify the "
-		    "rows. Ctrl-C ends the wait.",
+		say("Waiting up to %" PRId64
+		    " s for a primary, to verify the rows. Ctrl-C ends the wait.",
 		    limit.us / DUR_S(1).us);
 	while (!d->verification.complete && drill_now().us < until.us &&
 	       !is_interrupted_within(TICK))
@@ -168,8 +165,7 @@ run(struct drill *d)
 	write_rows(d);
 	verify(d);
 	if (drill_drop_table(d, &err) != ERR_NONE)
-		say("drill: cannot drop the table (%s). Run on the primary: "
-		    "DROP TABLE %s",
+		say("drill: cannot drop the table (%s). Run on the primary: DROP TABLE %s",
 		    err.text, d->table);
 	drill_report(d, &report);
 	fputs(buf_text(&report), stdout);

@@ -95,8 +95,7 @@ report_text(const struct drill *d, struct buf *out)
 	    seen->acknowledged, seconds(mono_sub(seen->ended, seen->began)),
 	    rate_of(seen));
 	text_line(out,
-	    "Commit latency: median %.1f ms, 99th percentile %.1f ms, longest "
-	    "%.1f ms",
+	    "Commit latency: median %.1f ms, 99th percentile %.1f ms, longest %.1f ms",
 	    milliseconds(observed_latency(seen, 50)),
 	    milliseconds(observed_latency(seen, 99)),
 	    milliseconds(seen->longest_latency));

@@ -77,12 +77,11 @@ random_number(void)
 static bool
 create(struct session *s)
 {
-	return query(s, arena_printf(&s->arena,
-			    "CREATE TABLE %s (id BIGINT NOT NULL "
-			    "AUTO_INCREMENT PRIMARY KEY, "
-			    "client INT NOT NULL, number BIGINT NOT NULL, KEY "
-			    "(client, number)) ENGINE=InnoDB",
-			    s->drill->table));
+	return query(s,
+	    arena_printf(&s->arena,
+		"CREATE TABLE %s (id BIGINT NOT NULL AUTO_INCREMENT PRIMARY KEY, client "
+		"INT NOT NULL, number BIGINT NOT NULL, KEY (client, number)) ENGINE=InnoDB",
+		s->drill->table));
 }
 
 static bool
@@ -140,12 +139,12 @@ select_copies(struct session *s, unsigned client, uint64_t first)
 {
 	arena_fini(&s->arena);
 	arena_init(&s->arena);
-	if (!query(s, arena_printf(&s->arena,
-			  "SELECT number, COUNT(*) FROM %s WHERE client = %u "
-			  "AND number BETWEEN %" PRIu64 " AND %" PRIu64
-			  " GROUP BY number ORDER BY number",
-			  s->drill->table, client, first,
-			  first + ROWS_PER_QUERY - 1)))
+	if (!query(s,
+		arena_printf(&s->arena,
+		    "SELECT number, COUNT(*) FROM %s WHERE client = %u AND number BETWEEN %" PRIu64
+		    " AND %" PRIu64 " GROUP BY number ORDER BY number",
+		    s->drill->table, client, first,
+		    first + ROWS_PER_QUERY - 1)))
 		return false;
 	if (s->result.columns != 2)
 		err_set(

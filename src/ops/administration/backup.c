@@ -20,8 +20,8 @@ op_run_backup(struct op_call *c)
 		reply_sent(c, 200);
 	} else {
 		reply_error(c,
-		    "The state exceeds the %d bytes that restore accepts. Copy "
-		    "the backend database instead",
+		    "The state exceeds the %d bytes that restore accepts. "
+		    "Copy the backend database instead",
 		    BACKUP_RESTORE_MAX);
 	}
 	buf_fini(&text);
@@ -57,25 +57,22 @@ on_restored(struct op_call *c, const struct msg *m)
 	if (addr_is_none(op_app(c)->census))
 		discover_restored_servers(c);
 	if (with_history == 0)
-		scope = ". Cluster records, aliases and recovery history were "
-			"kept: they have a recovery or promotion that is newer "
-			"than the backup";
+		scope =
+		    ". Cluster records, aliases and recovery history were kept: "
+		    "they have a recovery or promotion that is newer than the backup";
 	else if (omitted->trimmed)
-		scope = ". Failure detections and recovery steps were left "
-			"out because of the size limit";
+		scope =
+		    ". Failure detections and recovery steps were left out because of the size limit";
 	if (omitted->jobs > 0)
 		c->warning = arena_printf(&c->arena,
-		    "Jobs are not restored, and the backup has %u scheduled or "
-		    "running. Check with the command jobs, and request them "
-		    "again",
+		    "Jobs are not restored, and the backup has %u scheduled or running. "
+		    "Check with the command jobs, and request them again",
 		    omitted->jobs);
 	if (omitted->evacuation)
 		reply_warning(c,
-		    "The backup was taken during an evacuation, which is not "
-		    "restored. "
-		    "Unless the command evacuation still shows it, end the "
-		    "downtimes of its servers "
-		    "yourself, and check that they acknowledge commits again");
+		    "The backup was taken during an evacuation, which is not restored. "
+		    "Unless the command evacuation still shows it, end the downtimes of "
+		    "its servers yourself, and check that they acknowledge commits again");
 	w = reply_ok(c, "Backup restored%s", scope);
 	json_obj(w);
 	json_kstr(

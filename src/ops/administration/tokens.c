@@ -90,8 +90,7 @@ cluster_ids_arg(struct op_call *c)
 		hint += strspn(hint, " ");
 		if (hint[0] == '\0') {
 			reply_error(c,
-			    "The list of clusters has an empty entry. For "
-			    "all clusters, omit the list");
+			    "The list of clusters has an empty entry. For all clusters, omit the list");
 			return NULL;
 		}
 		if ((r = view_record_named(c, hint)) == NULL)
@@ -122,8 +121,8 @@ on_created(struct op_call *c, const struct msg *m)
 		return;
 	if (view_config(c)->rules.auth == AUTH_NONE)
 		c->warning =
-		    "Authentication is off, so a request without a token can "
-		    "change everything. Set AuthenticationMethod";
+		    "Authentication is off, so a request without a token can change everything. "
+		    "Set AuthenticationMethod";
 	json_str(
 	    reply_ok(c, "Token %s was created%s%s. It cannot be shown again",
 		name, token->expiry.us != 0 ? ", and expires at " : "",
@@ -157,9 +156,8 @@ store_token(struct op_call *c, const char *name, enum token_role role,
 		    .by = c->user, .end = token->expiry);
 	else
 		reply_error(c,
-		    "A token with an expiry needs feature level %d, because "
-		    "older nodes would accept it after its expiry. Upgrade all "
-		    "nodes first",
+		    "A token with an expiry needs feature level %d, "
+		    "because older nodes would accept it after its expiry. Upgrade all nodes first",
 		    FEATURE_4_3);
 }
 
@@ -180,8 +178,8 @@ op_run_create_token(struct op_call *c)
 	    &c->arena, NAMED_TOKEN_PREFIX "%s", token_random(&c->arena));
 	if (!is_valid_name(name))
 		reply_error(c,
-		    "Invalid token name. Use up to %d letters, digits and "
-		    "._@-, and begin with a letter or digit",
+		    "Invalid token name. "
+		    "Use up to %d letters, digits and ._@-, and begin with a letter or digit",
 		    NAMED_TOKEN_NAME_MAX);
 	else if (control_lists(RESERVED_NAMES, name) ||
 		 strcmp(name, view_config(c)->http_auth_user) == 0)
@@ -191,8 +189,9 @@ op_run_create_token(struct op_call *c)
 	else if (role == TOKEN_ROLES)
 		reply_error(c, "Invalid role. Use viewer, operator or admin");
 	else if (role == TOKEN_VIEWER && clusters[0] != '\0')
-		reply_error(c, "A list of clusters limits only changes, and a "
-			       "viewer reads all clusters. Omit the list");
+		reply_error(c,
+		    "A list of clusters limits only changes, "
+		    "and a viewer reads all clusters. Omit the list");
 	else
 		store_token(c, name, role, clusters);
 }

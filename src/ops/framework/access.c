@@ -261,8 +261,7 @@ access_check(struct op_call *c, struct err *err)
 	needed = access_role(c->op);
 	if (c->token->role < needed)
 		return err_set(err, ERR_DENIED,
-		    "Unauthorized: %s needs the role %s, and the token %s has "
-		    "the role %s",
+		    "Unauthorized: %s needs the role %s, and the token %s has the role %s",
 		    c->op->name, token_role_name(needed), c->user,
 		    token_role_name(c->token->role));
 	/* The limit applies to changes, and to what only an admin may read. */
@@ -273,7 +272,6 @@ access_check(struct op_call *c, struct err *err)
 	if (why == NULL)
 		return ERR_NONE;
 	return err_set(err, ERR_DENIED,
-	    "Unauthorized: the token %s is limited to cluster id %.100s, and "
-	    "%s",
+	    "Unauthorized: the token %s is limited to cluster id %.100s, and %s",
 	    c->user, c->token->clusters, why);
 }

@@ -115,22 +115,20 @@ op_check_parameters(const struct op_call *c, struct err *err)
 		return ERR_NONE;
 	if (c->contradicted != NULL)
 		return err_set(err, ERR_INVALID,
-		    "Parameter \"%.80s\" is given twice with different values. "
-		    "Nothing was changed",
+		    "Parameter \"%.80s\" is given twice with different values. Nothing was changed",
 		    c->contradicted);
 	for (size_t i = c->path_args; i < c->args; i++) {
 		const struct op_arg *a = &c->arg[i];
 
 		if (!is_cache_buster(a->name) && !is_defined(c, a->name))
 			return refuse_unknown(c->op, a->name, err);
-		if (has_word("force skipProcesses accept-loss accept-unfenced "
-			     "no-fetch return-primaries",
+		if (has_word(
+			"force skipProcesses accept-loss accept-unfenced no-fetch return-primaries",
 			"", a->name) &&
 		    a->value[0] != '\0' &&
 		    !has_word("true false False 0", "", a->value))
 			return err_set(err, ERR_INVALID,
-			    "Invalid %s: %.80s. Use true or false. Nothing was "
-			    "changed",
+			    "Invalid %s: %.80s. Use true or false. Nothing was changed",
 			    a->name, a->value);
 	}
 	return ERR_NONE;

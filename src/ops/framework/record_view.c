@@ -114,8 +114,8 @@ static void
 reply_no_record(struct op_call *c, const char *name)
 {
 	reply_error(c,
-	    "%s has no cluster record yet. The daemon creates the record "
-	    "after it has connected to the primary",
+	    "%s has no cluster record yet. "
+	    "The daemon creates the record after it has connected to the primary",
 	    name);
 }
 
@@ -211,7 +211,6 @@ view_warn_of_release(struct op_call *c, struct key key)
 	if (!record_has_role(view_control(c), key, ROLE_FORMER_PRIMARY))
 		return;
 	reply_warning(c,
-	    "Former primary %s is no longer fenced: orchestrator will not "
-	    "stop it from accepting writes",
+	    "Former primary %s is no longer fenced: orchestrator will not stop it from accepting writes",
 	    key_text(key, name));
 }

@@ -66,14 +66,12 @@ static const char *
 consequence(const struct op_call *c)
 {
 	if (!op_app(c)->daemon)
-		return "It is not in effect. Repair the backend database, and "
-		       "repeat the command";
+		return "It is not in effect. Repair the backend database, and repeat the command";
 	if (effect_of(c) == EFFECT_JOB)
-		return "The job exists until orchestrator restarts, and runs "
-		       "only after it is stored. Repair the backend database, "
-		       "or run cancel-job";
-	return "It is in effect until orchestrator restarts. Repair the "
-	       "backend database, and the change is stored automatically";
+		return "The job exists until orchestrator restarts, and runs only after it is stored. "
+		       "Repair the backend database, or run cancel-job";
+	return "It is in effect until orchestrator restarts. "
+	       "Repair the backend database, and the change is stored automatically";
 }
 
 /* An error would make a script repeat a switchover that has succeeded. */
@@ -85,8 +83,8 @@ reply_with_warning(struct op_call *c, const char *error)
 	    arena_strndup(&c->arena, c->body.data + c->details_at, len);
 
 	reply_warning(c,
-	    "The operation is complete, but its record was not stored: %s. "
-	    "Repair the backend database before orchestrator restarts",
+	    "The operation is complete, but its record was not stored: "
+	    "%s. Repair the backend database before orchestrator restarts",
 	    error);
 	json_raw(reply_ok(c, "%s", c->message), details, len);
 	reply_end(c);

@@ -53,8 +53,8 @@ token_file_create(const struct config *config, const char *owner,
 
 	if (!written)
 		err_set(err, ERR_IO,
-		    "Run the command on a raft node, as root or as the user of "
-		    "the daemon. Cannot write to RaftDataDir %s: %s",
+		    "Run the command on a raft node, as root or as the user of the daemon. "
+		    "Cannot write to RaftDataDir %s: %s",
 		    config->raft_data_dir,
 		    strerror_r(errno, cause, sizeof(cause)));
 	if (fd >= 0)

@@ -88,15 +88,14 @@ change_refused(struct op_call *c)
 	/* A daemon on the same store would act on it, despite our -noop. */
 	if (!app_owns_state(op_app(c))) {
 		reply_error(c,
-		    "%s is refused with -noop, because it changes which "
-		    "servers are fenced",
+		    "%s is refused with -noop, because it changes which servers are fenced",
 		    c->op->name);
 		return true;
 	}
 	if (!op_app(c)->daemon && !record_is_replicated(view_control(c))) {
 		reply_error(c,
-		    "Cluster records are not stored yet. Start a daemon of "
-		    "this release and use orchestrator-client -c %s",
+		    "Cluster records are not stored yet. "
+		    "Start a daemon of this release and use orchestrator-client -c %s",
 		    c->op->name);
 		return true;
 	}
@@ -139,8 +138,8 @@ op_run_pause_cluster(struct op_call *c)
 		return;
 	if (duration.us <= 0) {
 		reply_error(c,
-		    "Invalid duration: a pause cannot be zero or longer than "
-		    "%" PRId64 " days",
+		    "Invalid duration: a pause cannot be zero or longer than %" PRId64
+		    " days",
 		    CONTROL_SPAN_MAX.us / DUR_S(86400).us);
 		return;
 	}
@@ -148,17 +147,14 @@ op_run_pause_cluster(struct op_call *c)
 		owner = c->user;
 	o = outcome_new(c, r);
 	o->summary = arena_printf(&c->arena,
-	    "Cluster %s is paused until %s (%s: %s). Automatic failover, "
-	    "repairs and fencing are off%s%s",
+	    "Cluster %s is paused until %s (%s: %s). Automatic failover, repairs and fencing are off%s%s",
 	    o->cluster.alias, wall_text(wall_add(view_now(c), duration), until),
 	    owner, reason,
 	    ack_set_of(view_control(c), r->primary) != NULL
-		? ". So is DurabilityPolicy: commits wait if too few replicas "
-		  "remain"
+		? ". So is DurabilityPolicy: commits wait if too few replicas remain"
 		: "",
 	    r->recovery != 0
-		? ". The running failover or switchover continues, "
-		  "and its former primary is fenced"
+		? ". The running failover or switchover continues, and its former primary is fenced"
 		: "");
 	op_order(c, on_changed, pause_cluster, .key = any_member(c, r),
 	    .owner = owner, .reason = reason, .duration = duration);
@@ -202,8 +198,7 @@ refused_as_replica(struct op_call *c, const struct instance *in)
 
 	if (instance_is_group_secondary(in)) {
 		reply_error(c,
-		    "%s is a Group Replication secondary. Use the primary of "
-		    "its group",
+		    "%s is a Group Replication secondary. Use the primary of its group",
 		    server);
 		return true;
 	}
@@ -213,8 +208,8 @@ refused_as_replica(struct op_call *c, const struct instance *in)
 	    (in->is_co_primary && f.m->in->is_co_primary))
 		return false;
 	reply_error(c,
-	    "%s replicates from %s. To make a replica the primary, run "
-	    "orchestrator-client -c promote -i %s",
+	    "%s replicates from %s. "
+	    "To make a replica the primary, run orchestrator-client -c promote -i %s",
 	    server, alert_server_text(source, &c->arena), server);
 	return true;
 }
@@ -280,8 +275,7 @@ describe_loss(struct op_call *c, const struct control_cluster_record *r,
 		if (gap.count > 0)
 			text = arena_printf(a,
 			    "%s. %s has transactions that %s lacks (%.100s); "
-			    "copy any changes that you need before you rebuild "
-			    "it",
+			    "copy any changes that you need before you rebuild it",
 			    text, alert_server_text(m->in->key, a),
 			    alert_server_text(chosen->key, a), gap.text);
 	}
@@ -301,21 +295,18 @@ promotion_summary(struct op_call *c, const struct control_cluster_record *r,
 
 	if (demoted.n > 0)
 		text = arena_printf(a,
-		    "%s. The daemon will fence (set read-only) the former %s "
-		    "%s%s",
+		    "%s. The daemon will fence (set read-only) the former %s %s%s",
 		    text, demoted.n == 1 ? "primary" : "primaries",
 		    alert_servers_text(demoted, a),
 		    op_app(c)->observe_only
 			? " only after ObserveOnly is removed"
 		    : record_is_paused(r, view_now(c))
-			? " only after resume-cluster, because the cluster is "
-			  "paused"
+			? " only after resume-cluster, because the cluster is paused"
 			: "");
 	text = arena_printf(a, "%s%s", text, loss);
 	if (in->read_only)
 		text = arena_printf(a,
-		    "%s. %s is read-only. Next: orchestrator-client -c "
-		    "set-writeable -i %s",
+		    "%s. %s is read-only. Next: orchestrator-client -c set-writeable -i %s",
 		    text, server, server);
 	return text;
 }
@@ -352,8 +343,8 @@ promote(struct op_call *c, const struct control_cluster_record *r,
 
 	if (loss[0] != '\0' && !op_arg_is_true(c, "accept-loss")) {
 		reply_error(c,
-		    "Nothing was changed%s. To fetch them if possible, use "
-		    "promote. To give them up, add --accept-loss",
+		    "Nothing was changed%s. To fetch them if possible, use promote. "
+		    "To give them up, add --accept-loss",
 		    loss);
 		return;
 	}
@@ -423,8 +414,7 @@ on_candidate_probed(struct op_call *c, const struct msg *m)
 	pcur_init(&cur, p->facts.data, p->facts.len);
 	if (p->code != ERR_NONE || !instance_unpack(&cur, &in, &c->arena)) {
 		reply_error(c,
-		    "%s:%u is unreachable (%s). Choose a reachable server as "
-		    "the primary",
+		    "%s:%u is unreachable (%s). Choose a reachable server as the primary",
 		    p->host, p->port,
 		    p->code != ERR_NONE ? p->error : "excluded from discovery");
 		return;
@@ -469,8 +459,8 @@ on_split(struct op_call *c, const struct msg *m)
 	if (view_find(c, o->primary, &f) &&
 	    strcmp(view_alias(c, f.snap), o->cluster.alias) == 0)
 		o->summary = arena_printf(&c->arena,
-		    "%s. Both clusters have the alias %s. Rename the new one: "
-		    "/api/set-cluster-alias/%s?alias=NAME",
+		    "%s. Both clusters have the alias %s. "
+		    "Rename the new one: /api/set-cluster-alias/%s?alias=NAME",
 		    o->summary, o->cluster.alias, f.snap->name);
 	on_changed(c, m);
 }
@@ -481,11 +471,9 @@ split_refusal(struct op_call *c, const struct control_cluster_record *r,
     const struct found *f)
 {
 	if (key_eq(f->m->in->key, r->primary))
-		return "it is the recorded primary. Name the detached server "
-		       "instead";
+		return "it is the recorded primary. Name the detached server instead";
 	if (f->m->in->replication_depth > 0 && !f->m->in->is_co_primary)
-		return "it is a replica. First remove its source with "
-		       "reset-replica";
+		return "it is a replica. First remove its source with reset-replica";
 	if (view_primary_record(c, f->snap) != NULL)
 		return "the recorded primary replicates from it";
 	if (r->recovery != 0)

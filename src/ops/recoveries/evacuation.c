@@ -34,8 +34,8 @@ on_told(struct op_call *c, const struct msg *m)
 	const char *json = as_evacuation_told(m)->json;
 
 	if (json[0] == '\0') {
-		reply_error(c, "Too many requests await the state of the "
-			       "evacuation. Try again");
+		reply_error(c,
+		    "Too many requests await the state of the evacuation. Try again");
 		return;
 	}
 	json_raw(reply_raw(c), json, strlen(json));
@@ -64,8 +64,9 @@ on_ordered(struct op_call *c, const struct msg *m)
 	if (c->op->run == op_run_end_evacuation)
 		result = "is ending";
 	else if (c->op->run == op_run_cancel_evacuation)
-		result = "is canceled, and starts no new work. Run "
-			 "end-evacuation to put its servers back in service";
+		result =
+		    "is canceled, and starts no new work. "
+		    "Run end-evacuation to put its servers back in service";
 	message = arena_printf(&c->arena, "The evacuation of %s %s %s",
 	    evacuation_scope_name(e->scope), e->name, result);
 	act_send(op_ctx(c), op_app(c)->audit, audit_add, .type = c->op->name,
@@ -138,8 +139,8 @@ op_run_evacuate(struct op_call *c)
 	       strcmp(kind, evacuation_scope_name(scope)) != 0)
 		scope++;
 	if (kind == NULL || name == NULL || scope == EVACUATION_SCOPES) {
-		reply_error(c, "Invalid selector. Use data-center NAME, host "
-			       "NAME or tag NAME[=VALUE]");
+		reply_error(c,
+		    "Invalid selector. Use data-center NAME, host NAME or tag NAME[=VALUE]");
 		return;
 	}
 	found = evacuation_select(
@@ -158,8 +159,7 @@ op_run_evacuate(struct op_call *c)
 			: "");
 	} else if (found.others == 0) {
 		reply_error(c,
-		    "Every known server matches %s %.255s, so none could take "
-		    "over. Select fewer servers",
+		    "Every known server matches %s %.255s, so none could take over. Select fewer servers",
 		    kind, name);
 	} else {
 		command_pack(&command, begin_evacuation, .at = view_now(c),

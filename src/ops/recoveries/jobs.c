@@ -227,9 +227,8 @@ cluster_to_join(struct op_call *c, struct key server)
 	r = record_of(view_control(c), view_key_known(c, donor));
 	if (r == NULL)
 		reply_error(c,
-		    "The donor %s is not a member of a known cluster. Check "
-		    "its "
-		    "host and port, or run discover on it",
+		    "The donor %s is not a member of a known cluster. "
+		    "Check its host and port, or run discover on it",
 		    key_text(donor, name));
 	return r;
 }
@@ -248,8 +247,7 @@ read_copy_options(
 
 	if (limit != NULL && !parse_number(limit, BANDWIDTH_MAX, &bandwidth)) {
 		reply_error(c,
-		    "Invalid bandwidth: %.80s. Use MiB per second, or 0 for no "
-		    "limit",
+		    "Invalid bandwidth: %.80s. Use MiB per second, or 0 for no limit",
 		    limit);
 		return false;
 	}
@@ -260,8 +258,7 @@ read_copy_options(
 		(server == NULL || job_can_clone(server))))
 		return true;
 	reply_error(c,
-	    "Invalid method: %.80s. Use hook, or clone on MySQL 8.0.17 and "
-	    "later",
+	    "Invalid method: %.80s. Use hook, or clone on MySQL 8.0.17 and later",
 	    method);
 	return false;
 }
@@ -349,15 +346,15 @@ op_run_add_replica(struct op_call *c)
 		return;
 	known = view_find(c, key, &f);
 	if (op_arg(c, "cluster") == NULL && op_arg(c, "belowHost") == NULL) {
-		reply_error(c, "Name the cluster that the server is to join "
-			       "(-a; API: cluster), or a donor (--from)");
+		reply_error(c,
+		    "Name the cluster that the server is to join (-a; API: cluster), or a donor (--from)");
 		return;
 	}
 	/* Like discover, the dry run sends the topology password to the host.
 	 */
 	if (!known && !access_covers(c, NULL)) {
-		reply_error(c, "Unauthorized: a dry run on an unknown server "
-			       "needs write access to all clusters");
+		reply_error(c,
+		    "Unauthorized: a dry run on an unknown server needs write access to all clusters");
 		return;
 	}
 	if ((!known && !view_check_host(c, key.host)) ||
@@ -391,8 +388,8 @@ op_run_remove_replica(struct op_call *c)
 		reply_no_new_job(c, key, "has already been removed");
 	} else {
 		reply_error(c,
-		    "%s is not a member of a known cluster. To list the "
-		    "servers: orchestrator-client status",
+		    "%s is not a member of a known cluster. "
+		    "To list the servers: orchestrator-client status",
 		    alert_server_text(key, &c->arena));
 	}
 }
@@ -438,9 +435,8 @@ op_run_schedule_switchover(struct op_call *c)
 	if (at == NULL || wall_parse(&start, at, NULL) != ERR_NONE ||
 	    wall_sub(start, view_now(c)).us > CONTROL_SPAN_MAX.us)
 		reply_error(c,
-		    "Invalid or missing start of the window: \"%.80s\". Use a "
-		    "time "
-		    "such as 2030-01-31T03:00:00Z or 2030-01-31T04:00:00+01:00",
+		    "Invalid or missing start of the window: \"%.80s\". "
+		    "Use a time such as 2030-01-31T03:00:00Z or 2030-01-31T04:00:00+01:00",
 		    at != NULL ? at : "");
 	else if (window.us <= 0)
 		reply_error(c, "Invalid duration: the window cannot be empty");
@@ -551,8 +547,7 @@ refuse_download(struct op_call *c, const struct control_job *job)
 		    c, "Job %" PRIu64 " has no saved transactions", job->id);
 	else
 		reply_error(c,
-		    "This node has no complete copy of the saved transactions. "
-		    "They were saved as %s",
+		    "This node has no complete copy of the saved transactions. They were saved as %s",
 		    nodes);
 }
 

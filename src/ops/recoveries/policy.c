@@ -264,8 +264,7 @@ change_new(struct op_call *c, const char **alias)
 		return NULL;
 	if (!app_owns_state(op_app(c))) {
 		reply_error(c,
-		    "%s is refused with -noop, because a daemon on the same "
-		    "store would act on the policy",
+		    "%s is refused with -noop, because a daemon on the same store would act on the policy",
 		    c->op->name);
 		return NULL;
 	}
@@ -328,8 +327,7 @@ op_run_set_cluster_policy(struct op_call *c)
 	equals = strchr(name, '=');
 	if ((equals == NULL) == (value == NULL)) {
 		reply_error(c,
-		    "Invalid setting \"%.80s\": expected KEY=VALUE, such as "
-		    "AutomaticFailover=off",
+		    "Invalid setting \"%.80s\": expected KEY=VALUE, such as AutomaticFailover=off",
 		    name);
 		return;
 	}
@@ -459,10 +457,8 @@ policy_effect_of_alias(
 	    &b, now->config, next != NULL ? next : view_config(c), &c->arena);
 	if (b.len > 0)
 		text = arena_printf(&c->arena,
-		    ". Warning: other entries of ClusterPolicies match this "
-		    "alias, "
-		    "which changes %s. To keep the values, add the alias to "
-		    "the "
+		    ". Warning: other entries of ClusterPolicies match this alias, which changes %s. "
+		    "To keep the values, add the alias to the "
 		    "policy and reload, or use set-cluster-policy",
 		    buf_text(&b));
 	buf_fini(&b);

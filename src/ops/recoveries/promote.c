@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The command "promote". It probes the members of the cluster, and then
- * requests a switchover, or the operation of plan/failover/promotion/make_chosen.c.
+ * requests a switchover, or the operation of
+ * plan/failover/promotion/make_chosen.c.
  */
 #include "config.h"
 
@@ -118,9 +119,9 @@ on_promoted(struct op_call *c, const struct msg *m)
 	const struct promote *p = c->memo;
 
 	op_promotion_answer(c, as_recover_ran(m), p->replaced,
-	    p->fetches ? ". If the missing transactions cannot be fetched, "
-			 "--no-fetch gives them up"
-		       : "");
+	    p->fetches
+		? ". If the missing transactions cannot be fetched, --no-fetch gives them up"
+		: "");
 }
 
 static void
@@ -193,8 +194,7 @@ decide(struct op_call *c)
 	    record_of(b.world.control, p->candidate) != r) {
 		world_board_close(&b);
 		reply_error(c,
-		    "%s has just left its cluster. Check the status, and run "
-		    "promote again",
+		    "%s has just left its cluster. Check the status, and run promote again",
 		    alert_server_text(p->candidate, &c->arena));
 		return;
 	}

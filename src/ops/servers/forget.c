@@ -33,9 +33,8 @@ reply_forgotten(struct op_call *c)
 
 	if (!f->reachable && f->direct && f->obstacle != NULL)
 		reply_warning(c,
-		    "%s may have the only copy of acknowledged "
-		    "transactions, which can block a failover. No server was "
-		    "changed, because %s",
+		    "%s may have the only copy of acknowledged transactions, which can block a failover. "
+		    "No server was changed, because %s",
 		    alert_server_text(f->key, &c->arena), f->obstacle);
 	view_key_json(reply_ok(c, "Instance forgotten: %s:%u", f->asked.host,
 			  f->asked.port),
@@ -119,13 +118,12 @@ describe_replica(struct op_call *c, const struct world *w,
 	if (!world_is_fresh(w, primary))
 		f->obstacle =
 		    m->in->using_mariadb_gtid
-			? "the primary is unreachable. Start the primary: a "
-			  "restart of that replica discards its relay log"
-			: "the primary is unreachable. Start the primary or "
-			  "that replica";
+			? "the primary is unreachable. Start the primary: "
+			  "a restart of that replica discards its relay log"
+			: "the primary is unreachable. Start the primary or that replica";
 	else if (durability_count_others(w, primary->in, m->in->key) < acks)
-		f->obstacle = "too few other replicas acknowledge. Start, "
-			      "repair or add a semi-sync replica";
+		f->obstacle =
+		    "too few other replicas acknowledge. Start, repair or add a semi-sync replica";
 	else if (record_is_paused(r, w->now) &&
 		 durability_is_listed(primary->in, m->in->key))
 		f->obstacle = "the cluster is paused. Run resume-cluster";

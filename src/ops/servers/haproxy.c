@@ -172,8 +172,8 @@ add_daemon(struct haproxy *h, const char *uri, unsigned number)
 		ERR_NONE ||
 	    !is_address(key.host)) {
 		buf_printf(&h->out,
-		    WARNING "The HTTP address of orchestrator node %u is "
-			    "unknown. " AGAIN,
+		    WARNING
+		    "The HTTP address of orchestrator node %u is unknown. " AGAIN,
 		    number);
 		return;
 	}
@@ -218,8 +218,8 @@ add_daemons(struct haproxy *h)
 		add_this_daemon(h);
 	else if (!raft->by_lease &&
 		 raft->n < view_config(h->call)->raft_nodes.count)
-		buf_str(&h->out, WARNING "A node of RaftNodes is not a member "
-					 "of the raft group. " AGAIN);
+		buf_str(&h->out, WARNING
+		    "A node of RaftNodes is not a member of the raft group. " AGAIN);
 	shared_unref(raft);
 }
 
@@ -510,8 +510,7 @@ check_addresses(struct haproxy *h)
 		for (size_t k = 0; k < i; k++)
 			if (overlap(all[i], all[k])) {
 				reply_error(h->call,
-				    "The %s and %s addresses both use port %u. "
-				    "Choose another port",
+				    "The %s and %s addresses both use port %u. Choose another port",
 				    name[k], name[i], all[i].port);
 				return false;
 			}
@@ -569,8 +568,8 @@ read_options(struct haproxy *h)
 		     strcmp(url_encode(h->socket, "/", &c->arena), h->socket) !=
 			 0))
 		reply_error(c,
-		    "Invalid socket: %.200s. Use an absolute path of letters, "
-		    "digits, dots, dashes and underscores",
+		    "Invalid socket: %.200s. "
+		    "Use an absolute path of letters, digits, dots, dashes and underscores",
 		    h->socket);
 	else if (!h->dns && strcmp(dns, "false") != 0)
 		reply_error(c, "Invalid dns: %.100s. Use true or false", dns);

@@ -26,8 +26,8 @@ ban(struct op_call *c, struct key key)
 	if (!op_duration_arg(c, &duration))
 		return;
 	if (duration.us == 0 && op_arg(c, "duration") != NULL)
-		reply_error(c, "Invalid duration: it is zero. For a rule "
-			       "without an end, omit it");
+		reply_error(c,
+		    "Invalid duration: it is zero. For a rule without an end, omit it");
 	else
 		op_order(c, on_banned, ban_promotion, .key = key,
 		    .owner = c->user[0] != '\0' ? c->user : op_arg(c, "owner"),

@@ -109,8 +109,8 @@ void
 op_proxy_check_denied(struct op_call *c)
 {
 	record_check(c, record_of_servers(c, 0),
-	    "its credentials are refused (401). Correct them; HAProxy reads "
-	    "ORCHESTRATOR_BASIC_AUTH at its start");
+	    "its credentials are refused (401). Correct them; "
+	    "HAProxy reads ORCHESTRATOR_BASIC_AUTH at its start");
 }
 
 const struct control_cluster_record *
@@ -143,8 +143,7 @@ routing_checked_cluster(struct op_call *c)
 		return r;
 	}
 	record_check(c, record_of_servers(c, 0),
-	    "it asks for an unknown cluster (404). Generate its configuration "
-	    "again");
+	    "it asks for an unknown cluster (404). Generate its configuration again");
 	reply_line(
 	    c, 404, arena_printf(&c->arena, "Unknown cluster: %.200s", hint));
 	return NULL;

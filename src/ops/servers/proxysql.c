@@ -81,8 +81,8 @@ ask_next(struct op_call *c)
 	}
 	s = board_get(op_ctx(c), BOARD_PROXY, d->address[d->next]);
 	if (s == NULL) {
-		reply_failed(c, "the daemon has not contacted it. A change of "
-				"ProxySQLAdminAddresses needs a restart");
+		reply_failed(c,
+		    "the daemon has not contacted it. A change of ProxySQLAdminAddresses needs a restart");
 		return;
 	}
 	actor = s->actor;
@@ -103,16 +103,15 @@ op_run_adopt_proxysql(struct op_call *c)
 		return;
 	if (all->count == 0) {
 		reply_error(c,
-		    "No ProxySQL is configured. Set ProxySQLAdminAddresses "
-		    "and ProxySQLHostgroups, and restart the daemon");
+		    "No ProxySQL is configured. "
+		    "Set ProxySQLAdminAddresses and ProxySQLHostgroups, and restart the daemon");
 		return;
 	}
 	if (!op_dry_run(c) &&
 	    (config->proxysql_observe_only || op_app(c)->noop)) {
 		reply_error(c,
 		    "orchestrator only observes ProxySQL. Remove %s first. "
-		    "Hostgroups that ProxySQL monitors stay unchanged until "
-		    "you run adopt-proxysql again",
+		    "Hostgroups that ProxySQL monitors stay unchanged until you run adopt-proxysql again",
 		    op_app(c)->observe_only ? "ObserveOnly"
 					    : "ProxySQLObserveOnly or -noop");
 		return;

@@ -170,8 +170,7 @@ void
 applier_drop_partial(struct lane *l)
 {
 	run_note(l->run,
-	    "%s received only part of its last transaction, which is rolled "
-	    "back",
+	    "%s received only part of its last transaction, which is rolled back",
 	    run_name(l->run, l->server));
 	/* If the workers may not be killed, the stop takes its full minute. */
 	l->patient = true;

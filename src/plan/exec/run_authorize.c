@@ -52,8 +52,7 @@ restore_durability(struct lane *l, struct durability wanted)
 
 	if (wanted.acks > 0 && !in->semi_sync_available) {
 		lane_fail(l, ERR_UNSUPPORTED,
-		    "it used semi-sync, but the plugin is not loaded now. Load "
-		    "it, or use set-writeable");
+		    "it used semi-sync, but the plugin is not loaded now. Load it, or use set-writeable");
 		return;
 	}
 	if (in->semi_sync_source_timeout_ms < wanted.timeout_ms)

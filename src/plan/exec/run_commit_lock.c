@@ -72,8 +72,7 @@ commit_lock_has_held(struct lane *l)
 	    strcmp(locked_at, run_in(l->run, primary)->mariadb_binlog_pos) == 0)
 		return true;
 	lane_fail(l, ERR_BUSY,
-	    "%s has lost the global read lock, and has committed despite "
-	    "read_only. Repeat the switchover",
+	    "%s has lost the global read lock, and has committed despite read_only. Repeat the switchover",
 	    run_name(l->run, primary));
 	return false;
 }

@@ -190,8 +190,7 @@ on_unlocked(struct lane *l)
 		lane_done(l);
 	else
 		lane_fail(l, l->trouble.code,
-		    "cannot remove the GTIDs of DROP TEMPORARY TABLE: %s. "
-		    "Repeat the rejoin",
+		    "cannot remove the GTIDs of DROP TEMPORARY TABLE: %s. Repeat the rejoin",
 		    l->trouble.text);
 }
 

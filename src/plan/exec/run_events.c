@@ -63,8 +63,7 @@ describe_change(
 			     : "DISABLE ON SLAVE";
 	return (struct event_change){ .charset = charset,
 		.session = arena_printf(a,
-		    "SET sql_log_bin = %d, character_set_client = %s, "
-		    "collation_connection = %s",
+		    "SET sql_log_bin = %d, character_set_client = %s, collation_connection = %s",
 		    enables && lane_step(l)->number != 0, charset,
 		    quote_identifier(a, rows_text(r, "COLLATION_CONNECTION"))),
 		.statement = arena_printf(a, "ALTER DEFINER = %s EVENT %s %s",

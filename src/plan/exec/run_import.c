@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The steps that move an import channel; failover/promotion/make_import.h has their
- * order. step.text names the channel. Each step reads what it copies from the
- * server that imports, and can be repeated after a crash.
+ * The steps that move an import channel; failover/promotion/make_import.h has
+ * their order. step.text names the channel. Each step reads what it copies from
+ * the server that imports, and can be repeated after a crash.
  */
 #include "config.h"
 
@@ -92,10 +92,10 @@ static void
 add_tls_reset(struct buf *b, const struct instance *in)
 {
 	if (sql_is_mariadb(in) && in->channel_name[0] == '\0')
-		buf_str(b, "CHANGE MASTER TO MASTER_SSL_CA = '', "
-			   "MASTER_SSL_CAPATH = '', MASTER_SSL_CERT = '', "
-			   "MASTER_SSL_CIPHER = '', MASTER_SSL_CRL = '', "
-			   "MASTER_SSL_CRLPATH = '', MASTER_SSL_KEY = ''" NEXT);
+		buf_str(b,
+		    "CHANGE MASTER TO MASTER_SSL_CA = '', MASTER_SSL_CAPATH = '', "
+		    "MASTER_SSL_CERT = '', MASTER_SSL_CIPHER = '', "
+		    "MASTER_SSL_CRL = '', MASTER_SSL_CRLPATH = '', MASTER_SSL_KEY = ''" NEXT);
 }
 
 /* All statements of these steps can be sent twice. */
@@ -248,8 +248,7 @@ refuse(struct lane *l, const char *why)
 	    "%s cannot take over the import channel '%s' of %s: %.280s%s",
 	    run_name(l->run, s->server), s->text, run_name(l->run, s->to), why,
 	    s->verb == DO_TEST_IMPORT
-		? ". The primary was not changed. Correct that, or remove the "
-		  "channel"
+		? ". The primary was not changed. Correct that, or remove the channel"
 		: "");
 }
 

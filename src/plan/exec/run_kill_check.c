@@ -157,10 +157,10 @@ await_write(struct lane *l)
 		lane_pause(l, CHECK_INTERVAL, list_sessions);
 	else
 		lane_fail(l, ERR_BUSY,
-		    "session %s may be writing to a non-transactional table "
-		    "(MyISAM, Aria or MEMORY), which a KILL would not roll "
-		    "back. Repeat the switchover when that statement has "
-		    "ended. If it changes only InnoDB tables, you can KILL it",
+		    "session %s may be writing to a non-transactional table (MyISAM, "
+		    "Aria or MEMORY), which a KILL would not roll back. "
+		    "Repeat the switchover when that statement has ended. "
+		    "If it changes only InnoDB tables, you can KILL it",
 		    l->kill_check.session);
 }
 
@@ -181,9 +181,9 @@ refuses(struct lane *l, const struct victims *v)
 	else if (v->large != NULL &&
 		 !waives(&l->run->request, WAIVE_WRITE_OUTAGE))
 		lane_fail(l, ERR_BUSY,
-		    "session %s runs a transaction that has changed %llu rows, "
-		    "and was not killed. Repeat the switchover when it has "
-		    "ended, or add --force (API: force=true) to roll it back",
+		    "session %s runs a transaction that has changed %llu rows, and was not killed. "
+		    "Repeat the switchover when it has ended, or add --force (API: "
+		    "force=true) to roll it back",
 		    v->large, (unsigned long long)v->large_rows);
 	else
 		return false;
@@ -202,8 +202,7 @@ on_engines_checked(struct lane *l)
 		    false, await_write);
 	else if (l->reply->code != ERR_NONE)
 		lane_fail(l, l->reply->code,
-		    "cannot check whether the write of session %s would roll "
-		    "back: %s",
+		    "cannot check whether the write of session %s would roll back: %s",
 		    l->kill_check.session, l->reply->error);
 	else if (v.unproven != NULL)
 		await_write(l);

@@ -216,14 +216,12 @@ on_status(struct lane *l)
 		lane_nothing(l);
 	else if (sql_by_now(in) == BY_FILE)
 		lane_fail(l, ERR_UNSUPPORTED,
-		    "channel '%s' still replicates from %s, because it does "
-		    "not "
-		    "use GTID. Repoint it manually",
+		    "channel '%s' still replicates from %s, because it does not use GTID. "
+		    "Repoint it manually",
 		    in->channel_name, former);
 	else if (has_received_more(l, in))
 		lane_fail(l, ERR_INVALID,
-		    "channel '%s' still replicates from %s: it has received "
-		    "transactions that %s lacks",
+		    "channel '%s' still replicates from %s: it has received transactions that %s lacks",
 		    in->channel_name, former,
 		    run_name(l->run, lane_step(l)->to));
 	else

@@ -118,8 +118,8 @@ on_substitute_probed(struct lane *l)
 	}
 	p->server[l->server].stalled = true;
 	lane_fail(l, ERR_BUSY,
-	    "the SQL thread has %" PRIu64 " transactions left, and %s has "
-	    "applied them already",
+	    "the SQL thread has %" PRIu64
+	    " transactions left, and %s has applied them already",
 	    count_remaining(l), run_name(l->run, p->substitute));
 }
 

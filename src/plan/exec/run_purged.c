@@ -57,8 +57,7 @@ decide(struct lane *l, bool has_reply)
 		drain_relay_log(l);
 	else
 		lane_fail(l, ERR_NOT_FOUND,
-		    "%s has purged binary logs that the replica needs, after "
-		    "GTID %.200s. %s",
+		    "%s has purged binary logs that the replica needs, after GTID %.200s. %s",
 		    run_name(l->run, s->to), executed,
 		    relay_log_suffices
 			? "Wait until the replica has applied its relay log"

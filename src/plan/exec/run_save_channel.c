@@ -34,8 +34,8 @@ static void
 warn_not_kept(struct lane *l, const char *error)
 {
 	plan_warn(l->run->plan,
-	    "The replication credentials of %s were not kept: %s. A rejoin "
-	    "without another replica needs MySQLReplicationUser",
+	    "The replication credentials of %s were not kept: %s. "
+	    "A rejoin without another replica needs MySQLReplicationUser",
 	    run_name(l->run, l->server), error);
 }
 

@@ -101,8 +101,8 @@ static void
 kill_alter(struct lane *l, uint64_t thread)
 {
 	run_note(l->run,
-	    "Killing the SQL thread of %s, because commits wait for this "
-	    "replica. Its ALTER TABLE is rolled back, and starts again",
+	    "Killing the SQL thread of %s, because commits wait for this replica. "
+	    "Its ALTER TABLE is rolled back, and starts again",
 	    run_name(l->run, l->server));
 	run_note_threads(l, l->server);
 	list_begin(l);
@@ -306,9 +306,8 @@ refuse_stop(struct lane *l, const struct applier_blockers *found)
 		return;
 	}
 	lane_fail(l, ERR_TIMEOUT,
-	    "cannot stop the SQL thread, which waits for a lock (%s) that "
-	    "session %" PRIu64 " (%.80s@%.80s) %s. End that session, or try "
-	    "again later",
+	    "cannot stop the SQL thread, which waits for a lock (%s) that session %" PRIu64
+	    " (%.80s@%.80s) %s. End that session, or try again later",
 	    found->state, b->session, b->user, b->host,
 	    b->evidence == BLOCKER_HOLDS_LOCK ? "holds" : "probably holds");
 }
@@ -321,8 +320,8 @@ await_ddl(struct lane *l)
 		lane_pause(l, CHECK_INTERVAL, check_lock);
 	else
 		lane_fail(l, ERR_TIMEOUT,
-		    "cannot stop the SQL thread, which is applying a long DDL "
-		    "statement. Try again when that statement has ended");
+		    "cannot stop the SQL thread, which is applying a long DDL statement. "
+		    "Try again when that statement has ended");
 }
 
 /* Whether the applier still executes the DDL that the first check found. */

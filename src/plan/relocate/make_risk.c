@@ -52,8 +52,8 @@ apply_before_stop(struct making *m, size_t index)
 		return;
 	step->verb = DO_STOP_NICELY;
 	step->limit = make_patience(m, r);
-	step->why = "the primary is unreachable, so the relay log may have the "
-		    "only copy of transactions";
+	step->why =
+	    "the primary is unreachable, so the relay log may have the only copy of transactions";
 }
 
 static bool

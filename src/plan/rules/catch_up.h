@@ -4,8 +4,8 @@
  * flushes per transaction. While writes wait for its backlog, a promotion turns
  * those flushes off, and flushes once at the end. Pure.
  *
- * failover/promotion/make_relax.c adds the steps, exec/run_relax.c runs them, and
- * control/relaxed_flush.h records the servers in between.
+ * failover/promotion/make_relax.c adds the steps, exec/run_relax.c runs them,
+ * and control/relaxed_flush.h records the servers in between.
  */
 #ifndef ORC_PLAN_RULES_CATCH_UP_H
 #define ORC_PLAN_RULES_CATCH_UP_H

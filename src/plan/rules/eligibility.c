@@ -109,8 +109,7 @@ eligibility_obstacle(
 	if (s->relay == NULL && !in->log_replica_updates && any_logs(s))
 		return arena_printf(a, "%s is OFF", sql_log_updates(in));
 	if (in->offline_mode)
-		return "offline_mode is ON, which refuses clients and "
-		       "replicas. Set offline_mode=OFF";
+		return "offline_mode is ON, which refuses clients and replicas. Set offline_mode=OFF";
 	if (c->disk_full)
 		return "its disk is full";
 	if ((in->using_oracle_gtid || in->using_mariadb_gtid) &&
@@ -143,22 +142,18 @@ eligibility_obstacle(
 	if (policy->same_data_center &&
 	    strcmp(in->data_center, old->data_center) != 0)
 		return arena_printf(a,
-		    "is in data center %.60s, not %.60s "
-		    "(PreventCrossDataCenterMasterFailover)",
+		    "is in data center %.60s, not %.60s (PreventCrossDataCenterMasterFailover)",
 		    in->data_center, old->data_center);
 	if (policy->same_region && strcmp(in->region, old->region) != 0)
 		return arena_printf(a,
-		    "is in region %.60s, not %.60s "
-		    "(PreventCrossRegionMasterFailover)",
+		    "is in region %.60s, not %.60s (PreventCrossRegionMasterFailover)",
 		    in->region, old->region);
 	if (!s->switchover && lag_max > 0 && c->lag_seconds >= lag_max)
 		return arena_printf(a,
-		    "lags by %lld s, and the limit is %lld s "
-		    "(FailMasterPromotionOnLagMinutes)",
+		    "lags by %lld s, and the limit is %lld s (FailMasterPromotionOnLagMinutes)",
 		    (long long)c->lag_seconds, (long long)lag_max);
 	if (!s->switchover && policy->fail_unapplied && c->has_backlog)
-		return "has not applied its relay log "
-		       "(FailMasterPromotionIfSQLThreadNotUpToDate)";
+		return "has not applied its relay log (FailMasterPromotionIfSQLThreadNotUpToDate)";
 	if (in->sql_delay > 0)
 		return arena_printf(a, "is a delayed replica (%s_DELAY=%llu)",
 		    sql_option_prefix(in), (unsigned long long)in->sql_delay);

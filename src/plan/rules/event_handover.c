@@ -29,8 +29,7 @@ events_obstacle(const struct instance *in, struct arena *a)
 			    "does not grant %s to the topology account",
 			    missing),
 			arena_printf(a,
-			    "On the primary, run GRANT %s ON *.* for the "
-			    "topology account",
+			    "On the primary, run GRANT %s ON *.* for the topology account",
 			    missing)
 		};
 	if (in->wsrep_on)
@@ -39,14 +38,15 @@ events_obstacle(const struct instance *in, struct arena *a)
 			"Unset ScheduledEventsFollowPrimary for this cluster"
 		};
 	if (strcmp(in->event_scheduler, "DISABLED") == 0)
-		return (struct event_obstacle){ "has event_scheduler=DISABLED",
-			"Remove that setting from my.cnf, and restart the "
-			"server" };
+		return (struct event_obstacle){
+			"has event_scheduler=DISABLED",
+			"Remove that setting from my.cnf, and restart the server"
+		};
 	/* event_scheduler is "" until a probe has asked for the list. */
 	if (!in->events_listed && in->event_scheduler[0] != '\0')
 		return (struct event_obstacle){ "cannot list its events",
-			"Correct the error that the log of orchestrator shows "
-			"for the list of scheduled events" };
+			"Correct the error that the log of orchestrator "
+			"shows for the list of scheduled events" };
 	return (struct event_obstacle){ 0 };
 }
 
@@ -57,11 +57,10 @@ events_hidden(const struct instance *in, struct arena *a)
 		return (struct event_obstacle){ 0 };
 	return (struct event_obstacle){
 		arena_printf(a,
-		    "hides the events of %s from the topology account (partial "
-		    "revoke), so they cannot follow the primary",
+		    "hides the events of %s from the topology account "
+		    "(partial revoke), so they cannot follow the primary",
 		    in->hidden_event_schemas),
-		"On the primary, run GRANT EVENT ON *.* for the topology "
-		"account"
+		"On the primary, run GRANT EVENT ON *.* for the topology account"
 	};
 }
 

@@ -106,32 +106,30 @@ import_obstacle(
 	for (size_t i = 1; i < channel_count(in); i++)
 		outside &= import_is_channel(w, in, i);
 	if (!outside)
-		return "its source is a monitored server, or has the server_id "
-		       "of one. Remove the channel, or change that server_id";
+		return "its source is a monitored server, or has the server_id of one. "
+		       "Remove the channel, or change that server_id";
 	/* An earlier release could not roll the switchover back. */
 	if (w->control != NULL && feature_level(w->control) < FEATURE_4_3)
-		return "feature level 5 is not active. Upgrade all "
-		       "orchestrator nodes";
+		return "feature level 5 is not active. Upgrade all orchestrator nodes";
 	if (!instance_uses_gtid(in))
-		return mariadb ? "it does not use GTID. Set "
-				 "MASTER_USE_GTID=slave_pos"
-			       : "it does not use GTID. Set "
-				 "SOURCE_AUTO_POSITION=1";
+		return mariadb
+			   ? "it does not use GTID. Set MASTER_USE_GTID=slave_pos"
+			   : "it does not use GTID. Set SOURCE_AUTO_POSITION=1";
 	if (!in->log_replica_updates)
 		return arena_printf(a,
 		    "the replicas do not receive its transactions. Enable %s",
 		    sql_log_updates(in));
 	if (mariadb && shares_domain(in, a))
-		return "its source has the gtid_domain_id of the primary. Give "
-		       "the import a domain of its own";
+		return "its source has the gtid_domain_id of the primary. "
+		       "Give the import a domain of its own";
 	if (mariadb && !has_configured_user(w->policy, in))
 		return arena_printf(a,
 		    "MariaDB does not expose the password of its user '%s'. "
 		    "Let the channel use the account of MySQLReplicationUser",
 		    in->replication_user);
 	if (!mariadb && !in->replication_credentials_available)
-		return "its password cannot be read. Store it with CHANGE "
-		       "REPLICATION SOURCE, and grant SELECT on "
+		return "its password cannot be read. "
+		       "Store it with CHANGE REPLICATION SOURCE, and grant SELECT on "
 		       "mysql.slave_master_info to the topology account. "
 		       "MySQL 5.7 also needs master_info_repository=TABLE";
 	return NULL;
@@ -179,8 +177,9 @@ import_advice(const struct instance *former, const struct instance *primary,
 		buf_str(&b, ", with the password of its account: ");
 		add_channel_statements(&b, former, primary);
 	} else {
-		buf_str(&b, ". No GTID position shows where the import has "
-			    "ended, so find that position from the data");
+		buf_str(&b,
+		    ". No GTID position shows where the import has ended, "
+		    "so find that position from the data");
 	}
 	advice = arena_strdup(a, buf_text(&b));
 	buf_fini(&b);

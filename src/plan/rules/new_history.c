@@ -93,8 +93,8 @@ new_history_warning(
 	if (diverged.n == 0)
 		return NULL;
 	return arena_printf(a,
-	    "The data of %s may differ from that of %s, even if replication "
-	    "runs. Rebuild those servers before a failover or switchover",
+	    "The data of %s may differ from that of %s, even if replication runs. "
+	    "Rebuild those servers before a failover or switchover",
 	    alert_servers_text(diverged, a),
 	    alert_server_text(primary->key, a));
 }

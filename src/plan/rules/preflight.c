@@ -362,8 +362,7 @@ may_follow(const struct world *w, const struct member *replica,
 		return err_set(err, ERR_DENIED, "its disk is full");
 	if (stays_locked && applier_blocks_repoint(replica->in))
 		return err_set(err, ERR_DENIED,
-		    "its SQL thread cannot be stopped while it is in the state "
-		    "\"%s\"",
+		    "its SQL thread cannot be stopped while it is in the state \"%s\"",
 		    replica->in->sql_lock_wait);
 	if (preflight_topology_error(w, replica) != NULL)
 		return err_set(err, ERR_DENIED,
@@ -372,12 +371,10 @@ may_follow(const struct world *w, const struct member *replica,
 	switch (preflight_connect(w, replica, source, &login)) {
 	case CONNECT_NO_TLS:
 		return err_set(err, ERR_DENIED,
-		    "its channel requires TLS, which the new source has "
-		    "disabled");
+		    "its channel requires TLS, which the new source has disabled");
 	case CONNECT_MISMATCH:
 		return err_set(err, ERR_DENIED,
-		    "%s on the new source allows nothing that its channel "
-		    "offers",
+		    "%s on the new source allows nothing that its channel offers",
 		    preflight_mismatch(w, replica, source));
 	case CONNECT_FAILS:
 		return err_set(err, ERR_DENIED,

@@ -26,8 +26,7 @@ privileged_warn(struct plan *p, const struct world *w, struct key primary)
 		[PRIVILEGED_CLIENT] = { "connected account", "First run" },
 		[PRIVILEGED_EVENT] = { "event", "First run" },
 		[PRIVILEGED_ACCOUNT] = { "account",
-		    "It has no session now. If an application uses it, first "
-		    "run" },
+		    "It has no session now. If an application uses it, first run" },
 	};
 	const struct member *m = world_find(w, primary);
 	const struct preflight *check = preflight_of(w, m);
@@ -44,8 +43,7 @@ privileged_warn(struct plan *p, const struct world *w, struct key primary)
 		    events_are_handed_over(w, m->in))
 			continue;
 		plan_warn(p,
-		    "The %s %s can write to %s after its demotion, despite "
-		    "read_only. %s: %s",
+		    "The %s %s can write to %s after its demotion, despite read_only. %s: %s",
 		    words[x->kind].subject, x->name, name,
 		    words[x->kind].advice,
 		    x->fix[0] != '\0' ? x->fix
@@ -53,13 +51,12 @@ privileged_warn(struct plan *p, const struct world *w, struct key primary)
 	}
 	if (check->unlisted_writers > 0)
 		plan_warn(p,
-		    "%u more accounts or events can write to %s despite "
-		    "read_only. Fix the listed ones, and repeat the dry run",
+		    "%u more accounts or events can write to %s despite read_only. "
+		    "Fix the listed ones, and repeat the dry run",
 		    check->unlisted_writers, name);
 	if (check->privileges_hidden)
 		plan_warn(p,
-		    "Not all accounts that can write to %s despite read_only "
-		    "are known. Grant the topology account SELECT on "
-		    "mysql.global_priv and mysql.roles_mapping",
+		    "Not all accounts that can write to %s despite read_only are known. "
+		    "Grant the topology account SELECT on mysql.global_priv and mysql.roles_mapping",
 		    name);
 }

@@ -293,15 +293,13 @@ relay_log_obstacle(const struct instance *in, struct arena *a)
 		return "gtid_executed lacks transactions that it has applied, "
 		       "as after a reset of its binary logs";
 	if (relay_log_violates_strict_mode(in, a))
-		return "its relay log conflicts with an errant transaction "
-		       "(gtid_strict_mode)";
+		return "its relay log conflicts with an errant transaction (gtid_strict_mode)";
 	/* On a read-only replica, the failover disables that itself. */
 	if (!in->read_only && semi_blocks_applier(in) &&
 	    in->semi_sync_source_timeout_ms > SHORT_TIMEOUT_MS)
 		return arena_printf(a,
-		    "is writable, and its SQL thread waits for a semi-sync "
-		    "replica. If no client writes to it, run "
-		    "orchestrator-client -c disable-semi-sync-master -i %s",
+		    "is writable, and its SQL thread waits for a semi-sync replica. "
+		    "If no client writes to it, run orchestrator-client -c disable-semi-sync-master -i %s",
 		    key_text(in->key, name));
 	return NULL;
 }

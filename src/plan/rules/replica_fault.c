@@ -26,8 +26,7 @@ hidden_error(
 	if (row != NULL && row->divergence == DIVERGENCE_DIVERGED)
 		return arena_printf(a, "it has %s", row->detail);
 	if (relay_log_violates_strict_mode(in, a))
-		return "its relay log conflicts with an errant transaction "
-		       "(gtid_strict_mode)";
+		return "its relay log conflicts with an errant transaction (gtid_strict_mode)";
 	return "";
 }
 

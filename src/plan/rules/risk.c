@@ -114,8 +114,7 @@ judge_relay_log(const struct world *w, const struct instance *in,
 	    server_coverage(source->in, BASIS_EXECUTED, in, BASIS_RECEIVED) ==
 		COVERAGE_FULL;
 	risk.text = arena_printf(a,
-	    "the relay log of %s, which may have the only copy of transactions "
-	    "of the %s primary %s",
+	    "the relay log of %s, which may have the only copy of transactions of the %s primary %s",
 	    alert_server_text(in->key, a),
 	    risk.unless_source_answers ? "unreachable" : "rewound",
 	    alert_server_text(source->in->key, a));
@@ -124,8 +123,7 @@ judge_relay_log(const struct world *w, const struct instance *in,
 	    : in->sql_delay > 0	      ? START_PRIMARY
 		", or wait until the delayed replica has applied its relay log"
 				: START_PRIMARY
-		", or apply the relay log with stop-replica-nice, and repeat "
-		"the command";
+		", or apply the relay log with stop-replica-nice, and repeat the command";
 	return risk;
 }
 
@@ -148,8 +146,8 @@ relay_log_risk(const struct plan *p, const struct step *step,
 		risk.text =
 		    risk.reversible
 			? arena_printf(a,
-			      "When replication starts again, MariaDB discards "
-			      "%s. To apply it first, use stop-replica-nice",
+			      "When replication starts again, MariaDB discards %s. "
+			      "To apply it first, use stop-replica-nice",
 			      risk.text)
 			: arena_printf(
 			      a, "%s would discard %s", p->op, risk.text);
@@ -218,9 +216,8 @@ binary_log_risk(const struct plan *p, const struct step *step,
 	for (size_t i = 0; step->verb == DO_PURGE_LOGS && i < w->n; i++)
 		if (needs_file(w->at[i]->in, in->key, step->text)) {
 			risk.text = arena_printf(a,
-			    "%s has executed only up to %.100s of %s, so "
-			    "purging up to %.100s would remove events that it "
-			    "needs",
+			    "%s has executed only up to %.100s of %s, "
+			    "so purging up to %.100s would remove events that it needs",
 			    alert_server_text(w->at[i]->in->key, a),
 			    coord_text(&w->at[i]->in->exec_coord, position),
 			    alert_server_text(in->key, a), step->text);
@@ -237,8 +234,8 @@ binary_log_risk(const struct plan *p, const struct step *step,
 		    has_other_donor(w, other, in, risk.source->in, a))
 			continue;
 		risk.text = arena_printf(a,
-		    "%s would remove binary logs of %s, which %s may need to "
-		    "catch up with the unreachable primary %s",
+		    "%s would remove binary logs of %s, "
+		    "which %s may need to catch up with the unreachable primary %s",
 		    p->op, alert_server_text(in->key, a),
 		    alert_server_text(other->key, a),
 		    alert_server_text(risk.source->in->key, a));
@@ -296,8 +293,8 @@ read_only_risk(const struct plan *p, const struct world *w,
 		return (struct risk){ 0 };
 	if (instance_has_source(in) && !in->is_co_primary &&
 	    !plan_has_flag(p->op, PLAN_PROMOTES))
-		why = "is a replica, so no failover keeps what clients write "
-		      "to it";
+		why =
+		    "is a replica, so no failover keeps what clients write to it";
 	else if ((ahead = find_replica_ahead(w, in, risk.source->in, a)) !=
 		 NULL)
 		why = arena_printf(a, "lacks transactions that %s has",
@@ -349,9 +346,8 @@ risk_of_lost_ack(const struct world *before, const struct world *after,
 		return in->io_running && durability_depends_on(
 					     after, primary->in, replica)
 			   ? arena_printf(a,
-				 "without %s, the primary %s has too few "
-				 "semi-sync replicas: its commits will block, "
-				 "or be less durable",
+				 "without %s, the primary %s has too few semi-sync replicas: "
+				 "its commits will block, or be less durable",
 				 name, alert_server_text(in->source_key, a))
 			   : NULL;
 	if (!record_has_role(before->control, in->source_key, ROLE_PRIMARY))
@@ -368,7 +364,6 @@ risk_of_lost_ack(const struct world *before, const struct world *after,
 	}
 	return arena_printf(a,
 	    "%s is the most advanced replica of the unreachable primary %s, "
-	    "and no failover can choose it afterwards. To make it the primary, "
-	    "use promote",
+	    "and no failover can choose it afterwards. To make it the primary, use promote",
 	    name, alert_server_text(in->source_key, a));
 }

@@ -49,8 +49,8 @@ kill_long_writes(struct making *m, const struct member *primary)
 	    (struct step){ .verb = DO_END_CLIENTS,
 		.number = 1,
 		.limit = ROLLBACK_LIMIT,
-		.why = "long writes would delay read_only and block "
-		       "all other writes" });
+		.why =
+		    "long writes would delay read_only and block all other writes" });
 }
 
 void

@@ -68,8 +68,8 @@ why_ineligible(const struct survey *s)
 	for (const struct surveyed *x = s->member; x < s->end; x++)
 		if (x->reachable &&
 		    (instance_is_group_member(x->m->in) || x->m->in->wsrep_on))
-			return "it belongs to a Group Replication or Galera "
-			       "cluster, which chooses its writers itself";
+			return "it belongs to a Group Replication or Galera cluster, "
+			       "which chooses its writers itself";
 	return eligibility_obstacle(&c, OVERRIDE_STATE, &s->m->p->arena);
 }
 
@@ -115,8 +115,8 @@ describe(const struct survey *s)
 	for (const struct surveyed *x = s->member; x < s->end; x++)
 		if (x->released && survey_was_writer(s, x))
 			plan_warn(p,
-			    "%s was released, and is fenced too. To keep it as "
-			    "a separate cluster, run split-cluster first",
+			    "%s was released, and is fenced too. "
+			    "To keep it as a separate cluster, run split-cluster first",
 			    x->name);
 	if (s->donor != NULL && !s->donor->m->in->read_only)
 		plan_warn(p,
@@ -124,13 +124,12 @@ describe(const struct survey *s)
 		    s->candidate->name, s->donor->name);
 	if (s->candidate->m->in->gtid_errant[0] != '\0')
 		plan_warn(p,
-		    "%s has errant transactions, which will replicate to all "
-		    "its replicas: %.300s",
+		    "%s has errant transactions, which will replicate to all its replicas: %.300s",
 		    s->candidate->name, s->candidate->m->in->gtid_errant);
 	if (s->primary == NULL ||
 	    world_find(s->m->w, s->record->primary) == NULL)
-		plan_warn(p, "no hooks run, because the previous primary is "
-			     "not in the inventory");
+		plan_warn(p,
+		    "no hooks run, because the previous primary is not in the inventory");
 }
 
 static enum err_code
@@ -171,15 +170,13 @@ check_still_fenced(const struct survey *s)
 		source = survey_find(s, x->m->in->source_key);
 		if (x != s->candidate && !x->m->in->read_only)
 			return err_set(s->m->err, ERR_BUSY,
-			    "%s has become writable during the promotion. Run "
-			    "promote again",
+			    "%s has become writable during the promotion. Run promote again",
 			    x->name);
 		if (leaves_source(s, x) && x->m->in->io_running &&
 		    (source == NULL || !source->reachable))
 			return err_set(s->m->err, ERR_BUSY,
-			    "%s still receives from a source that is not "
-			    "fenced. Stop its I/O thread, and run promote "
-			    "again",
+			    "%s still receives from a source that is not fenced. "
+			    "Stop its I/O thread, and run promote again",
 			    x->name);
 	}
 	return ERR_NONE;
@@ -256,13 +253,11 @@ why_left_behind(const struct survey *s, const struct surveyed *x)
 		return "unreachable";
 	if (x->excess.kind == EXCESS_KNOWN)
 		return plan_text(s->m->p,
-		    "has transactions that %s lacks. Copy any changes that you "
-		    "need, then rebuild it",
+		    "has transactions that %s lacks. Copy any changes that you need, then rebuild it",
 		    t->name);
 	if (survey_shares_gtids(s, x))
 		return plan_text(s->m->p,
-		    "may have other transactions than %s under the same GTIDs. "
-		    "Rebuild it",
+		    "may have other transactions than %s under the same GTIDs. Rebuild it",
 		    t->name);
 	return NULL;
 }

@@ -74,8 +74,8 @@ make_release_commits(struct making *m)
 		.to = PLAN_NOBODY,
 		.number = RELEASE_IF_STUCK,
 		.limit = RELEASE_LIMIT,
-		.why = "a replica does not acknowledge what it received before "
-		       "it reconnected" });
+		.why =
+		    "a replica does not acknowledge what it received before it reconnected" });
 }
 
 /* Under DurabilityPolicy, the reconciler releases the commits. */
@@ -99,11 +99,13 @@ void
 make_release_received(struct making *m, const struct member *replica)
 {
 	const struct member *source = world_find(m->w, replica->in->source_key);
-	struct step s = { .to = PLAN_NOBODY,
+	struct step s = {
+		.to = PLAN_NOBODY,
 		.limit = RELEASE_LIMIT,
 		.last_resort = true,
-		.why = "the waiting commits were received before semi-sync was "
-		       "enabled" };
+		.why =
+		    "the waiting commits were received before semi-sync was enabled"
+	};
 
 	if (source == NULL || !waits_only_for(m, source, replica->in))
 		return;
@@ -188,8 +190,8 @@ make_ack_set(struct making *m, const struct member *old, const struct member *t,
 		wanted = available > least ? available : least;
 	if (wanted == 0)
 		plan_warn(m->p,
-		    "%s will run alone: its commits will not wait for a "
-		    "replica, and automatic failover is blocked until they do",
+		    "%s will run alone: its commits will not wait for a replica, "
+		    "and automatic failover is blocked until they do",
 		    name);
 	else if (available < wanted)
 		plan_warn(m->p,
@@ -254,8 +256,7 @@ check_not_alone(const struct failover *f, const struct control_ack_set *set)
 	    (seen->read_only || f->rewound || durability_enforced(seen) > 0))
 		return ERR_NONE;
 	return err_set(m->err, ERR_INVALID,
-	    "%s %s alone (DurabilityPolicy), so it may have the only copy of "
-	    "committed transactions. %s",
+	    "%s %s alone (DurabilityPolicy), so it may have the only copy of committed transactions. %s",
 	    make_name(m, f->old->in->key),
 	    m->w->failure_assumed ? "runs" : "was running",
 	    m->w->failure_assumed
@@ -295,23 +296,20 @@ refuse_missing(
 
 	if (missing->discarded >= acks)
 		return err_set(m->err, ERR_INVALID,
-		    "%s %s, so %s may have the only copy of acknowledged "
-		    "transactions%s",
+		    "%s %s, so %s may have the only copy of acknowledged transactions%s",
 		    make_name(m, missing->restarted->in->key),
 		    promise_restart_loss(f, missing->restarted), primary,
 		    promise_advice(
 			f, ". Start that primary again" OR_ACCEPT_LOSS));
 	return err_set(m->err, ERR_INVALID,
-	    "%s may have the only copy of transactions that it acknowledged to "
-	    "%s, and cannot be checked%s",
+	    "%s may have the only copy of transactions that "
+	    "it acknowledged to %s, and cannot be checked%s",
 	    missing->example, primary,
-	    promise_advice(
-		f, sql_is_mariadb(f->old->in)
-		       ? ". Start the primary (a MariaDB replica with GTID "
-			 "discards "
-			 "its relay log when it restarts)" OR_ACCEPT_LOSS
-		       : ". Bring that replica or the primary "
-			 "back" OR_ACCEPT_LOSS));
+	    promise_advice(f,
+		sql_is_mariadb(f->old->in)
+		    ? ". Start the primary (a MariaDB replica with "
+		      "GTID discards its relay log when it restarts)" OR_ACCEPT_LOSS
+		    : ". Bring that replica or the primary back" OR_ACCEPT_LOSS));
 }
 
 /* Those that the last probe of the primary showed, before they were recorded.
@@ -353,9 +351,8 @@ warn_of_removed(const struct failover *f, const struct succession *s)
 		if (!world_is_fresh(m->w, r) &&
 		    r->in->semi_sync_replica_enabled && promise_excludes(f, r))
 			plan_warn(m->p,
-			    "%s is unreachable, and was removed from the "
-			    "acknowledging replicas earlier. It is compared "
-			    "with the new primary when it returns",
+			    "%s is unreachable, and was removed from the acknowledging replicas earlier. "
+			    "It is compared with the new primary when it returns",
 			    make_name(m, r->in->key));
 	}
 }

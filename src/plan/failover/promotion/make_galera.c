@@ -42,17 +42,13 @@ const char *
 galera_outlook(const struct world *w, const struct member *node)
 {
 	if (!galera_shares_gtids(node->in))
-		return "the primary is a Galera node, so no replica is "
-		       "promoted. "
-		       "Its replicas cannot move to another node either. Set "
-		       "wsrep_gtid_mode=ON on all nodes";
+		return "the primary is a Galera node, so no replica is promoted. "
+		       "Its replicas cannot move to another node either. Set wsrep_gtid_mode=ON on all nodes";
 	if (find_running_peer(w, node) == NULL)
-		return "the primary is a Galera node, so no replica is "
-		       "promoted. "
-		       "No other running node is known for its replicas. "
-		       "Discover the other nodes";
-	return "the primary is a Galera node, so no replica is promoted. If it "
-	       "fails, its replicas move to another node";
+		return "the primary is a Galera node, so no replica is promoted. "
+		       "No other running node is known for its replicas. Discover the other nodes";
+	return "the primary is a Galera node, so no replica is promoted. "
+	       "If it fails, its replicas move to another node";
 }
 
 /* The server that the operation would replace with one of its replicas. */
@@ -81,21 +77,21 @@ make_check_galera(struct making *m)
 	reachable = world_is_fresh(m->w, node);
 	if (peer != NULL)
 		return err_set(m->err, ERR_INVALID,
-		    "%s is a Galera node, and its Galera cluster is running on "
-		    "%s. Promoting an asynchronous replica would cause split "
-		    "brain. Use relocate to move replicas to another node",
+		    "%s is a Galera node, and its Galera cluster is running on %s. "
+		    "Promoting an asynchronous replica would cause split brain. "
+		    "Use relocate to move replicas to another node",
 		    name, make_name(m, peer->in->key));
 	if (reachable && node->in->wsrep_cluster_size > 1)
 		return err_set(m->err, ERR_INVALID,
 		    "%s is a Galera node, and other nodes are running. "
-		    "Promoting an asynchronous replica would cause split "
-		    "brain. Stop the other nodes first",
+		    "Promoting an asynchronous replica would cause split brain. "
+		    "Stop the other nodes first",
 		    name);
 	if (!reachable && !waives(m->r, WAIVE_AUTHORITY) &&
 	    plan_has_flag(m->r->op, PLAN_FAILOVER))
 		return err_set(m->err, ERR_INVALID,
-		    "%s is a Galera node, and other nodes may be running. If "
-		    "all of them are down, use force-master-failover",
+		    "%s is a Galera node, and other nodes may be running. "
+		    "If all of them are down, use force-master-failover",
 		    name);
 	return ERR_NONE;
 }

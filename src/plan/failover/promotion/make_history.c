@@ -102,8 +102,7 @@ failover_why_incomparable(const struct failover *f, const struct member *r)
 		catch_up_last_resort(f->m->w, f->old) == r))
 		return RELAXED_FLUSH_RESTARTED;
 	if (has_obsolete_gtids(f, r))
-		return "has not received anything since the binary logs of the "
-		       "primary were reset";
+		return "has not received anything since the binary logs of the primary were reset";
 	if (rewind_of(c, r->in->key) != NULL)
 		return "has lost committed transactions. Rebuild it";
 	/* On MariaDB, its higher GTID would make it the most advanced replica.
@@ -288,11 +287,10 @@ failover_check_history(
 			return ERR_NONE;
 	if (!f->rewound && rewind_of(m->w->control, f->old->in->key) != NULL)
 		return err_set(m->err, ERR_INVALID,
-		    "no eligible replica has received anything since the "
-		    "binary logs of %s were reset%s",
+		    "no eligible replica has received anything since the binary logs of %s were reset%s",
 		    make_name(m, f->old->in->key),
-		    promise_advice(f, ". Start the primary and rebuild its "
-				      "replicas" OR_ACCEPT_LOSS));
+		    promise_advice(f,
+			". Start the primary and rebuild its replicas" OR_ACCEPT_LOSS));
 	if (h->stuck != NULL)
 		had = history_union(had,
 		    history_of_origin(history_received(h->stuck->in, a),
@@ -303,8 +301,8 @@ failover_check_history(
 	if (!gap.known || gap.count == 0)
 		return ERR_NONE;
 	return err_set(m->err, ERR_INVALID,
-	    "no eligible replica was receiving from %s, and %s lacks at least "
-	    "%llu of its transactions (%.100s)%s",
+	    "no eligible replica was receiving from %s, "
+	    "and %s lacks at least %llu of its transactions (%.100s)%s",
 	    make_name(m, f->old->in->key), make_name(m, best->key),
 	    (unsigned long long)gap.count, gap.text,
 	    promise_advice(

@@ -25,8 +25,7 @@ find_obstacle(struct making *m, const struct member *primary,
 	if (why == NULL && primary->in->has_filters && !sql_is_mariadb(in) &&
 	    !version_at_least(version_parse(in->version), 8, 0, 0))
 		return plan_text(m->p,
-		    "it has replication filters, which %s cannot set for one "
-		    "channel (MySQL 5.7)",
+		    "it has replication filters, which %s cannot set for one channel (MySQL 5.7)",
 		    make_name(m, in->key));
 	if (why != NULL || (instance_uses_gtid(in) && in->log_replica_updates))
 		return why;
@@ -62,26 +61,23 @@ make_check_import(struct making *m, const struct member *primary,
 	if (why != NULL && would_impair_replica(in, candidate->in) &&
 	    (import_is_running(in) || !waives(m->r, WAIVE_STRANDING)))
 		return err_set(m->err, ERR_INVALID,
-		    "%s imports from %s, and a switchover cannot move that "
-		    "channel: %s. Or stop the channel, note its position, and "
-		    "remove it with its filters and delay, which %s would keep "
-		    "as "
-		    "a replica. Then switch over, and configure the channel on "
-		    "the new primary",
+		    "%s imports from %s, and a switchover cannot move that channel: %s. "
+		    "Or stop the channel, note its position, and remove it with "
+		    "its filters and delay, which %s would keep as a replica. "
+		    "Then switch over, and configure the channel on the new primary",
 		    name, source, why, name);
 	if (why != NULL && import_is_running(in))
 		return err_set(m->err, ERR_INVALID,
-		    "%s imports from %s, and a switchover cannot move that "
-		    "channel: %s. Or run %s %s, switch over, and configure the "
-		    "channel on the new primary",
+		    "%s imports from %s, and a switchover cannot move that channel: %s. "
+		    "Or run %s %s, switch over, and configure the channel on the new primary",
 		    name, source, why,
 		    in->channels > 1 ? "STOP REPLICA for each channel on"
 				     : "orchestrator-client stop-replica",
 		    name);
 	if (why != NULL)
 		plan_warn(m->p,
-		    "%s has imported from %s up to %s. That channel is not "
-		    "moved: configure it on the new primary",
+		    "%s has imported from %s up to %s. "
+		    "That channel is not moved: configure it on the new primary",
 		    name, source, coord_text(&in->exec_coord, position));
 	return ERR_NONE;
 }
@@ -126,8 +122,7 @@ make_test_imports(struct making *m, const struct member *primary,
 	    !version_at_least(version_parse(in->version), 10, 11, 0))
 		plan_warn(m->p,
 		    "MariaDB before 10.11 does not show replicate-rewrite-db, "
-		    "so that option cannot move with the import channel. If %s "
-		    "has it, %s needs it too",
+		    "so that option cannot move with the import channel. If %s has it, %s needs it too",
 		    make_name(m, in->key), make_name(m, candidate->in->key));
 	if (pauses)
 		make_plain_step(m, candidate, DO_STOP_RECEIVER, 0,
@@ -156,8 +151,8 @@ make_stop_imports(struct making *m, const struct member *primary)
 		add_step(m, DO_STOP_IMPORT, primary, NULL, c, threads);
 		if (threads == 0)
 			plan_warn(m->p,
-			    "The import channel '%s' from %s is stopped, and "
-			    "stays stopped on the new primary",
+			    "The import channel '%s' from %s is stopped, "
+			    "and stays stopped on the new primary",
 			    c.name, make_name(m, c.source));
 	}
 }
@@ -271,8 +266,7 @@ make_drop_imports(struct making *m, const struct member *former)
 		m->w->control, former->in->key, ROLE_FORMER_PRIMARY))
 		return false;
 	plan_warn(m->p,
-	    "%s has imported from %s. That channel is removed: configure it "
-	    "on the primary",
+	    "%s has imported from %s. That channel is removed: configure it on the primary",
 	    make_name(m, former->in->key),
 	    make_name(m, former->in->source_key));
 	remove_imports(m, former);

@@ -74,14 +74,12 @@ make_fence_opened(
 		if (has_new_commits(m, r, old, chosen)) {
 			if (!promise_is_waived(m))
 				return err_set(m->err, ERR_INVALID,
-				    "%s was made writable after %s failed, and "
-				    "has committed transactions that %s lacks. "
-				    "Choose the primary with promote",
+				    "%s was made writable after %s failed, and has committed "
+				    "transactions that %s lacks. Choose the primary with promote",
 				    name, make_name(m, old->in->key),
 				    make_name(m, chosen->in->key));
 			plan_warn(m->p,
-			    "the transactions that %s has committed since the "
-			    "failure are given up",
+			    "the transactions that %s has committed since the failure are given up",
 			    name);
 		}
 		/* A replica that did not answer this failover must not end it.
@@ -89,8 +87,7 @@ make_fence_opened(
 		if (!r->in->read_only &&
 		    !plan_found(m->p, m->w, r->in->key)->silent)
 			make_quick_step(m, r, DO_READ_ONLY, 0,
-			    "it was made writable after the primary failed; "
-			    "prevent split brain");
+			    "it was made writable after the primary failed; prevent split brain");
 	}
 	return ERR_NONE;
 }

@@ -43,9 +43,8 @@ check_received(const struct failover *f, const struct succession *s)
 			failover_was_promoted(f, s->replica[i]->in->key)))
 			return ERR_NONE;
 	return err_set(f->m->err, ERR_INVALID,
-	    "%s had received possibly acknowledged transactions that no "
-	    "replica has now. It has discarded its relay log, or was detached. "
-	    "Restart %s. " OVERRIDE,
+	    "%s had received possibly acknowledged transactions that no replica has now. "
+	    "It has discarded its relay log, or was detached. Restart %s. " OVERRIDE,
 	    make_name(f->m, seen->key), make_name(f->m, f->old->in->key));
 }
 
@@ -66,10 +65,9 @@ check_committed(const struct failover *f, const struct succession *s)
 		if (reach_has_commits_of(s->replica[i]->in, old))
 			return ERR_NONE;
 	return err_set(f->m->err, ERR_INVALID,
-	    "%s committed transactions with semi-sync that no replica has. A "
-	    "replica may have discarded its relay log, or a crash recovery may "
-	    "have committed them without an acknowledgement. Restart "
-	    "%s. " OVERRIDE,
+	    "%s committed transactions with semi-sync that no replica has. "
+	    "A replica may have discarded its relay log, or a crash recovery "
+	    "may have committed them without an acknowledgement. Restart %s. " OVERRIDE,
 	    make_name(f->m, old->key), make_name(f->m, old->key));
 }
 
@@ -101,14 +99,13 @@ promise_check_stranded(
 		if (promise_given(f) &&
 		    promise_may_have_acknowledged(f, s->replica[i]))
 			return err_set(m->err, ERR_INVALID,
-			    "The relay log of %s has the only copy of "
-			    "transactions up to %.100s, and START SLAVE would "
-			    "discard it. Apply it with MASTER_USE_GTID=no, "
-			    "RELAY_LOG_FILE and RELAY_LOG_POS. " OVERRIDE,
+			    "The relay log of %s has the only copy of transactions up to %.100s, "
+			    "and START SLAVE would discard it. "
+			    "Apply it with MASTER_USE_GTID=no, RELAY_LOG_FILE and RELAY_LOG_POS. " OVERRIDE,
 			    name, in->mariadb_io_pos);
 		plan_warn(m->p,
-		    "Transactions up to %.100s are lost: they are only in the "
-		    "relay log of %s, whose replication threads are stopped",
+		    "Transactions up to %.100s are lost: "
+		    "they are only in the relay log of %s, whose replication threads are stopped",
 		    in->mariadb_io_pos, name);
 	}
 	return ERR_NONE;

@@ -61,10 +61,11 @@ make_check_relay_log(
     struct making *m, const struct member *r, const struct member *t)
 {
 	if (may_is_mariadb(t->in) && relay_log_is_volatile(r->in))
-		make_step(m, (struct step){ .verb = DO_READ,
-				 .server = make_server(m, r),
-				 .to = make_server(m, t),
-				 .number = READ_CHECKS_PURGED,
-				 .why = "check that the new source can replace "
-					"the relay log" });
+		make_step(m,
+		    (struct step){ .verb = DO_READ,
+			.server = make_server(m, r),
+			.to = make_server(m, t),
+			.number = READ_CHECKS_PURGED,
+			.why =
+			    "check that the new source can replace the relay log" });
 }

@@ -30,10 +30,9 @@ make_check_rewind(struct making *m, const struct member *primary)
 	/* A replica can skip the first new commits, and still catch up. */
 	if (rewind != NULL && !waives(m->r, WAIVE_DIVERGENCE))
 		return err_set(m->err, ERR_INVALID,
-		    "the binary logs of %s were reset, so its replicas may "
-		    "lack commits. Run orchestrator-client -c set-writeable "
-		    "-i %s to accept the reset, and rebuild the replicas "
-		    "before a switchover",
+		    "the binary logs of %s were reset, so its replicas may lack commits. "
+		    "Run orchestrator-client -c set-writeable -i %s to accept the reset, "
+		    "and rebuild the replicas before a switchover",
 		    name, name);
 	if (rewind != NULL) {
 		struct keys others =
@@ -45,9 +44,8 @@ make_check_rewind(struct making *m, const struct member *primary)
 		all[others.n] = key_dup(primary->in->key, &m->p->arena);
 		m->p->reused = (struct keys){ .at = all, .n = others.n + 1 };
 		plan_warn(m->p,
-		    "the binary logs of %s were reset, so the new primary may "
-		    "lack commits. All other members will be marked as "
-		    "diverged",
+		    "the binary logs of %s were reset, so the new primary may lack commits. "
+		    "All other members will be marked as diverged",
 		    name);
 	}
 	return ERR_NONE;
@@ -66,14 +64,13 @@ make_check_sessions(struct making *m, const struct member *target)
 	if (preflight_lacks_binlog(m->w, target) &&
 	    !waives(m->r, WAIVE_STRANDING))
 		return err_set(m->err, ERR_INVALID,
-		    "%s cannot read its current binary log, so no replica "
-		    "could follow it. Run FLUSH LOCAL BINARY LOGS on it",
+		    "%s cannot read its current binary log, so no replica could follow it. "
+		    "Run FLUSH LOCAL BINARY LOGS on it",
 		    make_name(m, target->in->key));
 	if (!target->in->sessions_read_only || waives(m->r, WAIVE_WRITE_OUTAGE))
 		return ERR_NONE;
 	return err_set(m->err, ERR_INVALID,
-	    "%s has transaction_read_only=ON, so writes would fail after the "
-	    "switchover. Run %s on it",
+	    "%s has transaction_read_only=ON, so writes would fail after the switchover. Run %s on it",
 	    make_name(m, target->in->key), sql_sessions_read_write(target->in));
 }
 
@@ -91,11 +88,10 @@ make_events_warning(const struct instance *former,
 		events_running(former, NULL, a)[0] == '\0'))
 		return NULL;
 	return arena_printf(a,
-	    "Scheduled events that are enabled on %s can write despite "
-	    "read_only after its demotion, which breaks its replication. Run "
-	    "ALTER EVENT ... DISABLE there (with sql_log_bin=0 once it is a "
-	    "replica), and ALTER EVENT ... ENABLE on %s once that is the "
-	    "primary",
+	    "Scheduled events that are enabled on %s can write despite read_only after its demotion, "
+	    "which breaks its replication. Run ALTER EVENT ... "
+	    "DISABLE there (with sql_log_bin=0 once it is a replica), and ALTER EVENT ... "
+	    "ENABLE on %s once that is the primary",
 	    key_text(former->key, old), key_text(target->key, name));
 }
 
@@ -106,8 +102,8 @@ check_reload(struct making *m, const struct member *server)
 	if (strstr(server->in->missing_rights, "RELOAD") == NULL)
 		return ERR_NONE;
 	return err_set(m->err, ERR_DENIED,
-	    "the topology account lacks RELOAD on %s, which the switchover "
-	    "needs. GRANT it, or add --force (API: force=true)",
+	    "the topology account lacks RELOAD on %s, which the switchover needs. "
+	    "GRANT it, or add --force (API: force=true)",
 	    make_name(m, server->in->key));
 }
 
@@ -126,8 +122,8 @@ check_login_without_channel(
 		return ERR_NONE;
 	if (own->replicas_are_local)
 		return err_set(m->err, ERR_DENIED,
-		    "%s could not replicate from %s: %.300s. Repair the "
-		    "replication account, or add --force (API: force=true)",
+		    "%s could not replicate from %s: %.300s. "
+		    "Repair the replication account, or add --force (API: force=true)",
 		    make_name(m, old->in->key), make_name(m, target->in->key),
 		    l->error);
 	plan_warn(m->p,
@@ -195,13 +191,11 @@ make_check_former_follows(
 		return make_may_replicate(m, former, target);
 	if (try_without_start(m, target, &other) != ERR_NONE)
 		return err_set(m->err, ERR_INVALID,
-		    "%s is older than %s, and graceful-master-takeover is "
-		    "refused too: %s",
+		    "%s is older than %s, and graceful-master-takeover is refused too: %s",
 		    make_name(m, former->in->key),
 		    make_name(m, target->in->key), other.text);
 	return err_set(m->err, ERR_INVALID,
-	    "%.350s. For an upgrade, use graceful-master-takeover, which "
-	    "leaves %s without a source",
+	    "%.350s. For an upgrade, use graceful-master-takeover, which leaves %s without a source",
 	    why.text, make_name(m, former->in->key));
 }
 
@@ -214,8 +208,7 @@ make_check_delayed(struct making *m, const struct member *replica,
 		m->w, target, replica->in, &m->p->arena))
 		return ERR_NONE;
 	return err_set(err, ERR_NOT_FOUND,
-	    "it is delayed, and has not applied transactions that %s has "
-	    "purged from its binary logs",
+	    "it is delayed, and has not applied transactions that %s has purged from its binary logs",
 	    make_name(m, target->in->key));
 }
 

@@ -146,17 +146,15 @@ static void
 leave_read_only(const struct promotion *p)
 {
 	make_quick_step(p->m, p->candidate, DO_READ, MUST(STOPPED),
-	    "it becomes the source of the other replicas, but stays read-only "
-	    "(ApplyMySQLPromotionAfterMasterFailover)");
+	    "it becomes the source of the other replicas, "
+	    "but stays read-only (ApplyMySQLPromotionAfterMasterFailover)");
 	if (p->m->w->policy->recover.detach_promoted)
 		make_plain_step(p->m, p->candidate, DO_DETACH, 0,
-		    "it must not reconnect to the former primary "
-		    "(MasterFailoverDetachReplicaMasterHost)");
+		    "it must not reconnect to the former primary (MasterFailoverDetachReplicaMasterHost)");
 	/* Any later change of source ends a detachment, but keeps the user. */
 	else if (sql_is_locked(p->candidate->in))
 		make_plain_step(p->m, p->candidate, DO_DETACH, 0,
-		    "restore its replication user, and keep it from "
-		    "acknowledging to the former primary");
+		    "restore its replication user, and keep it from acknowledging to the former primary");
 }
 
 void
@@ -244,10 +242,9 @@ report_unreachable(const struct promotion *p, const struct promotion_kind *kind)
 		    "%s has replaced %s, but is now unreachable: %.200s", name,
 		    former, error);
 	return err_set(p->m->err, ERR_UNREACHABLE,
-	    "the new primary %s, which replaced %s, is now unreachable: "
-	    "%.120s. %s stays read-only to prevent split brain. If the new "
-	    "primary is permanently lost, run orchestrator-client -c recover "
-	    "-i %s (this gives up transactions that only it has)",
+	    "the new primary %s, which replaced %s, is now unreachable: %.120s. "
+	    "%s stays read-only to prevent split brain. If the new primary is permanently lost, "
+	    "run orchestrator-client -c recover -i %s (this gives up transactions that only it has)",
 	    name, former, error, former, name);
 }
 
@@ -287,8 +284,7 @@ promotion_plan(struct promotion *p, const struct promotion_kind *kind)
 	/* The former primary can return at any time. */
 	if (m->stage <= STAGE_OPEN && former_is_writable(p, kind))
 		return err_set(m->err, ERR_INVALID,
-		    "%s is reachable and writable. A failover would cause "
-		    "split brain",
+		    "%s is reachable and writable. A failover would cause split brain",
 		    make_name(m, p->former->in->key));
 	if (m->stage == STAGE_CATCH_UP)
 		return catch_up(p, kind);

@@ -78,8 +78,7 @@ survey_open(struct survey *s, struct making *m, struct key candidate)
 		return code;
 	if (s->record == NULL)
 		return err_set(m->err, ERR_NOT_FOUND,
-		    "%s belongs to no recorded cluster. Discover its primary "
-		    "first",
+		    "%s belongs to no recorded cluster. Discover its primary first",
 		    make_name(m, candidate));
 	for (record_members(c, s->record->id, &it); control_next(&it) != NULL;)
 		count++;
@@ -432,19 +431,16 @@ static const char *
 why_loss_possible(const struct survey *s, const struct surveyed *x)
 {
 	if (survey_is_rewound(s, x))
-		return "has lost transactions or their GTIDs, so its data "
-		       "cannot be compared";
+		return "has lost transactions or their GTIDs, so its data cannot be compared";
 	if (is_unaccounted_for(s, x) && !has_passed_on_commits(s, x))
-		return "is unreachable, and may have more transactions than "
-		       "its last health check shows";
+		return "is unreachable, and may have more transactions than its last health check shows";
 	if (x != s->candidate && x != s->primary &&
 	    x->excess.kind == EXCESS_NONE &&
 	    (x->row->divergence > DIVERGENCE_NONE ||
 		(x->reachable &&
 		    rewind_unrepaired(s->m->w->control, x->m) != NULL &&
 		    survey_was_writer(s, x))))
-		return "had diverged or lost data, and may have other "
-		       "transactions under the same GTIDs";
+		return "had diverged or lost data, and may have other transactions under the same GTIDs";
 	if (x->excess.kind == EXCESS_POSSIBLE)
 		return plan_text(s->m->p,
 		    "may have transactions that %s lacks (%.100s)",
@@ -455,12 +451,10 @@ why_loss_possible(const struct survey *s, const struct surveyed *x)
 	    !may_is_mariadb(x->m->in) && !x->m->in->read_only &&
 	    x->m->in->semi_sync_source_status)
 		return plan_text(s->m->p,
-		    "cannot fetch from %s if it has commits that wait for "
-		    "semi-sync",
+		    "cannot fetch from %s if it has commits that wait for semi-sync",
 		    s->donor->name);
 	if (x == s->candidate && preflight_was_filtered(s->m->w, x->m))
-		return "has or had replication filters, and may have skipped "
-		       "transactions";
+		return "has or had replication filters, and may have skipped transactions";
 	return NULL;
 }
 
@@ -576,8 +570,7 @@ survey_check_consent(const struct survey *s)
 			? plan_text(p, "it would give up %s", p->loss)
 			: p->loss_why);
 	return err_set(s->m->err, ERR_DENIED,
-	    "the promotion of %s needs consent: %.280s. Review the plan with "
-	    "--dry-run, and add%s",
+	    "the promotion of %s needs consent: %.280s. Review the plan with --dry-run, and add%s",
 	    s->candidate->name, risks, plan_consent_flags(missing));
 }
 

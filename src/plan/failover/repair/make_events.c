@@ -74,8 +74,8 @@ find_server(struct making *m, bool is_primary, const struct member **server)
 	    record_has_role(m->w->control, m->r->server, ROLE_PRIMARY) !=
 		is_primary)
 		return err_set(m->err, ERR_INVALID,
-		    "the role, privileges or policy of %s have changed, so its "
-		    "scheduled events were not altered",
+		    "the role, privileges or policy of %s have changed, "
+		    "so its scheduled events were not altered",
 		    name);
 	return ERR_NONE;
 }
