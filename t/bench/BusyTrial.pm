@@ -24,7 +24,7 @@ use Time::HiRes qw(sleep time);
 my @SYSBENCH = qw(sysbench oltp_update_non_index --mysql-host=127.0.0.1 --mysql-user=app
     --mysql-password=app-password --mysql-db=trial --table-size=20000 --rand-type=uniform);
 my $CLIENTS = 16;
-my $DEFAULT_POLL_SECONDS = 5;
+my $POLL_SECONDS = 1;    # as in the file from setup
 # Just above the pause at which t/real/writer retries a read-only server every millisecond.
 my $LEDGER_PAUSE_US = 21_000;
 my $LOAD_LIMIT = 180;    # seconds
@@ -67,7 +67,7 @@ sub new {
 		flavour => $flavour, drawing => 'a[read_only=0] > b c', clients => 1, benchmark => 1, ignore_warnings => 1,
 		servers => { Recommended::durability($flavour), %{ $STOCK_BUFFERS{$flavour} }, %{ $option{servers} // {} },
 		    $option{parallel} ? Recommended::appliers($flavour, workers => $Recommended::WORKERS) : () },
-		config => { trial => \%option, InstancePollSeconds => $DEFAULT_POLL_SECONDS,
+		config => { trial => \%option, InstancePollSeconds => $POLL_SECONDS,
 		    DurabilityPolicy => $option{async} ? 'off' : 'wait', %{ $option{config} } });
 	@{$self}{qw(pause async)} = ($LEDGER_PAUSE_US, $option{async});
 	return $self;

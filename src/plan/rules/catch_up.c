@@ -23,7 +23,7 @@ enum { RELAX_FROM_TRANSACTIONS = 20 };
  * each kilobyte of a transaction needs without flushes in t/bench/busy.
  */
 #define FLUSHES_MAX DUR_MS(60)
-#define RELAXED_MARIADB DUR_US(100)
+#define RELAXED_MARIADB DUR_US(150)
 #define RELAXED_MYSQL DUR_US(350)
 
 enum { SYNC_BINLOG_NEVER = 0, FLUSH_LOG_EACH_SECOND = 2 };
