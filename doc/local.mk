@@ -20,6 +20,7 @@ nobase_dist_doc_DATA = \
 	%D%/first-cluster.md \
 	%D%/fleet.md \
 	%D%/hooks.md \
+	%D%/import-channels.md \
 	%D%/images/cluster.png \
 	%D%/images/clusters.png \
 	%D%/images/large.png \
@@ -28,7 +29,9 @@ nobase_dist_doc_DATA = \
 	%D%/install.md \
 	%D%/migration.md \
 	%D%/monitoring.md \
+	%D%/pause.md \
 	%D%/production.md \
+	%D%/promote.md \
 	%D%/policy.md \
 	%D%/data-centers.md %D%/raft.md \
 	%D%/evacuation.md \
@@ -37,9 +40,12 @@ nobase_dist_doc_DATA = \
 	%D%/recovery.md \
 	%D%/refactoring.md \
 	%D%/reference/analysis.md \
+	%D%/reference/actions.md \
 	%D%/reference/api.md \
 	%D%/reference/conditions.md \
 	%D%/reference/configuration.md \
+	%D%/reference/events.md \
+	%D%/reference/failover.md \
 	%D%/reference/guarantees.md \
 	%D%/reference/controls.md \
 	%D%/reference/hooks.md \
@@ -58,6 +64,7 @@ nobase_dist_doc_DATA = \
 	%D%/tutorial.md \
 	%D%/upgrade.md \
 	%D%/versions.md \
+	%D%/webhooks.md \
 	%D%/web.md
 
 # The paths of earlier releases stay reachable as links. MOVED_PAGES were directly

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The operator controls (doc/client.md) that a manual command overrides. */
+/* The operator controls (doc/pause.md) that a manual command overrides. */
 #ifndef ORC_RECOVERY_OVERRIDES_H
 #define ORC_RECOVERY_OVERRIDES_H
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env perl
 # SPDX-License-Identifier: Apache-2.0
 #
-# The controls of doc/reference/guarantees.md, checked in the general query log.
+# The controls of doc/reference/actions.md, checked in the general query log.
 use strict;
 use warnings;
 use lib "$ENV{top_srcdir}/t/lib";

@@ -1,5 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Writers that read_only does not stop; see privileged.h. */
+/*
+ * Writers that read_only does not stop; see privileged.h. These settings on the
+ * former primary are no substitute for super_read_only on MariaDB 10.11
+ * and 11.8:
+ *
+ * - tx_read_only=ON stops an SQL thread that starts afterwards, with error
+ * 1792, and makes writes fail after a manual promotion. It needs SUPER, and a
+ * session can turn it off.
+ * - init_connect is skipped for accounts with ALL PRIVILEGES.
+ * - Semi-sync without a replica makes the SQL thread wait too.
+ */
 #include "config.h"
 
 #include "plan/rules/privileged.h"
