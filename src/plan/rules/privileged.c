@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Writers that read_only does not stop; see privileged.h. These settings on the
- * former primary are no substitute for super_read_only on MariaDB 10.11
- * and 11.8:
+ * Writers that read_only does not stop; see privileged.h.
  *
- * - tx_read_only=ON stops an SQL thread that starts afterwards, with error
- * 1792, and makes writes fail after a manual promotion. It needs SUPER, and a
- * session can turn it off.
- * - init_connect is skipped for accounts with ALL PRIVILEGES.
- * - Semi-sync without a replica makes the SQL thread wait too.
+ * MariaDB 10.11 and 11.8 have no usable substitute for super_read_only on a
+ * former primary. tx_read_only=ON stops an SQL thread that starts afterwards
+ * (error 1792), makes writes fail after a manual promotion, needs SUPER, and
+ * can be turned off by a session. init_connect is skipped for accounts with ALL
+ * PRIVILEGES. Semi-sync without a replica makes the SQL thread wait too.
  */
 #include "config.h"
 
