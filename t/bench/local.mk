@@ -122,6 +122,10 @@ bench-interrupted: orchestrator t/real/writer
 	top_srcdir=$(srcdir) top_builddir=. $(srcdir)/%D%/interrupted
 .PHONY: bench-interrupted
 
+# Seeded faults on real servers, for doc/evidence.md; the accuracy and cost of the drill.
+EXTRA_DIST += %D%/soak %D%/Soak/Cluster.pm %D%/Soak/Faults.pm %D%/Soak/Ledger.pm \
+	%D%/Soak/Report.pm %D%/drill
+
 # Places in the logs of a real MariaDB.
 EXTRA_DIST += %D%/pgtid
 bench: bench-pgtid

@@ -22,7 +22,7 @@ use Topology;
 
 our $LONGEST = 40;
 my $INSIDE = 'ORCHESTRATOR_TEST_DISK';
-my $SIZE = 400 << 20;    # bytes
+our $SIZE = 400 << 20;    # bytes
 
 sub quietly {
 	return system("@_ >/dev/null 2>&1") == 0;

@@ -10,6 +10,7 @@
 #	$net->cut('a');			# packets vanish, both ways
 #	$net->cut('a', from => 'b');	# only between these two
 #	$net->cut('a', from => 'test');	# the test, its daemon and its clients
+#	$net->cut('a', except => 'b');	# from all hosts but one
 #	$net->mend('a');
 #	Net->new(round_trip_ms => 60, sites => { a => 1, b => 2 });
 #
@@ -155,11 +156,16 @@ sub within {
 	return ('nsenter', "--net=/proc/$pid/ns/net");
 }
 
+sub host_of {
+	my ($self, $name) = @_;
+	return $name eq 'test' ? '10.77.0.1' : $self->{of}{$name}{host};
+}
+
 sub cut {
 	my ($self, $name, %option) = @_;
 	my $n = $self->{of}{$name} or die "net: no $name\n";
-	my $other = !defined $option{from} ? '10.77.0.0/16'
-	    : $option{from} eq 'test' ? '10.77.0.1' : $self->{of}{ $option{from} }{host};
+	my $other = defined $option{from} ? $self->host_of($option{from})
+	    : defined $option{except} ? '!= ' . $self->host_of($option{except}) : '10.77.0.0/16';
 	my $rules = "add table inet cut\n"
 	    . "add chain inet cut in { type filter hook input priority 0; }\n"
 	    . "add chain inet cut out { type filter hook output priority 0; }\n"

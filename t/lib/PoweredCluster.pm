@@ -29,15 +29,15 @@ my @SERVERS = qw(a b c);
 my $CLIENTS = 3;          # of each server
 my $PAUSE_US = 20_000;    # between two rows of a client
 
-# Options: servers => {...} and config => {...}, as for Jobs.
+# Options: servers, config and nodes, as for Jobs. The nodes of a raft group cannot lose power.
 sub new {
 	my ($class, $flavour, $net, %option) = @_;
-	my %disk = map { $_ => PowerDisk->new } @SERVERS, 'daemon';
-	my $self = $class->SUPER::new($flavour,
+	my %disk = map { $_ => PowerDisk->new } @SERVERS, $option{nodes} ? () : 'daemon';
+	my $self = $class->SUPER::new($flavour, nodes => $option{nodes},
 	    drawing => sprintf('%s > %s %s', map { "$_\[disk=" . $disk{$_}->dir . ']' } @SERVERS),
 	    servers => { net => $net, Recommended::options($flavour),
 		$flavour eq 'mysql' ? (super_read_only => 1) : (), %{ $option{servers} // {} } },
-	    config => { SQLite3DataFile => $disk{daemon}->dir . '/store.sqlite3',
+	    config => { $disk{daemon} ? (SQLite3DataFile => $disk{daemon}->dir . '/store.sqlite3') : (),
 		DurabilityPolicy => 'wait', (map { $_ => \1 } qw(AutoRejoinOldPrimary AutoRebuild
 		    EnforceReadOnlyReplicas RecoverNonWriteableMaster)), %{ $option{config} // {} } });
 	$self->{disk} = \%disk;

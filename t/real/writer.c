@@ -221,6 +221,7 @@ main(int argc, char **argv)
 		fprintf(stderr, "writer: %s: %s\n", argv[1], strerror(errno));
 		return 1;
 	}
+	setvbuf(out, NULL, _IOLBF, 0); /* tests read it while it grows */
 	clock_gettime(CLOCK_REALTIME, &now);
 	/* Ids must not repeat those of an earlier run on the same servers. */
 	last_id = (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
