@@ -37,6 +37,31 @@ repaired_link(struct scene *s)
 }
 
 static void
+kill_when_followed(struct stage *st, unsigned n, struct model_server *server)
+{
+	struct scene *s = st->arg;
+
+	(void)n;
+	if (server != s->c || strcmp(s->c->source.host, key_of(s->b).host) != 0)
+		return;
+	st->after_order = NULL;
+	scene_kill(s->b);
+}
+
+static void
+crashed_candidate(struct scene *s)
+{
+	s->st->after_order = kill_when_followed;
+	stage_wait(s->st, stage_ask_takeover(s->st, "a", "b", true), DUR_S(60));
+	EXPECT(s, s->st->after_order == NULL);
+	scene_restart(s, s->b, true);
+	scene_run(s, 10);
+	EXPECT(s, scene_is_primary(s, s->a) && scene_follows(s->c, s->a));
+	EXPECT(s, control_tag(scene_control(s), key_of(s->c),
+		      CONTROL_CANNOT_REACH) == NULL);
+}
+
+static void
 late_replica(struct scene *s)
 {
 	scene_kill(s->c);
@@ -435,6 +460,8 @@ const struct scenario repair_scenarios[] = {
 	    silent_connection, "renew_connection", "", true },
 	{ "a switchover removes the tag of a link that works again",
 	    repaired_link, "note_working_link", "", true },
+	{ "a candidate that crashes in a switchover is no failed link",
+	    crashed_candidate, "", "", true },
 	{ "a lost replica that a failover has left stopped is started",
 	    lost_and_left_stopped, "restart_replication", "", false },
 	{ "a replica that has used up its retries is started", retries_used_up,

@@ -105,15 +105,32 @@ store_divergence(const struct mover *mv, struct ctx *ctx)
 	control_send(ctx, &b);
 }
 
-/* No readiness check tests the network between two replicas. */
+/* Whether the server still answers, and has not restarted since the planning. */
+static bool
+has_stayed_up(struct mover *mv, struct ctx *ctx, struct key key)
+{
+	const struct member *before = world_find(&mv->world->board.world, key);
+	const struct member *after;
+
+	open_world(mv, ctx);
+	after = world_find(&mv->world->board.world, key);
+	return before != NULL && after != NULL &&
+	    world_is_fresh(&mv->world->board.world, after) &&
+	    !server_restarted(after, server_booted(before));
+}
+
+/*
+ * No readiness check tests the network between two replicas. A failed connection
+ * proves nothing about it if the candidate itself has failed.
+ */
 static void
-store_failed_link(const struct mover *mv, struct ctx *ctx)
+store_failed_link(struct mover *mv, struct ctx *ctx)
 {
 	const struct plan *p = run_plan(mv->run);
 	char candidate[KEY_TEXT_MAX];
 	struct buf b = { 0 };
 
-	if (!key_valid(p->cut_off))
+	if (!key_valid(p->cut_off) || !has_stayed_up(mv, ctx, p->chosen))
 		return;
 	command_pack(&b, put_tag, .at = act_wall(ctx), .key = p->cut_off,
 	    .name = CONTROL_CANNOT_REACH, .value = key_text(p->chosen, candidate));
