@@ -195,6 +195,8 @@ sub test_automatic {
 	ok($job->{Saved}{Unacknowledged}, 'as one that was never acknowledged');
 	is(semi_sync($j, $old), 'ON AFTER_SYNC 1000000000', 'it has the semi-sync settings of the cluster');
 	ok($j->equal_data, 'all servers have the same rows');
+	$j->daemon->settle;
+	unlike($j->daemon->log, qr/Job $job->{Id} succeeded.*Completing the fence/s, 'its new clients are not disconnected');
 	return;
 }
 
