@@ -8,7 +8,9 @@ EXTRA_DIST += Containerfile %D%/container
 monitoringdir = $(pkgdatadir)/monitoring
 dist_monitoring_DATA = %D%/monitoring/alerts.yml %D%/monitoring/dashboard.json
 hooksdir = $(pkgdatadir)/hooks
-dist_hooks_SCRIPTS = %D%/hooks/rebuild-mariadb-backup
+dist_hooks_SCRIPTS = %D%/hooks/authorize %D%/hooks/forced-command \
+	%D%/hooks/rebuild-mariadb-backup %D%/hooks/restart-server
+dist_hooks_DATA = %D%/hooks/common.sh
 EXTRA_DIST += %D%/lint %D%/lint-exempt .clang-tidy .eslintrc.json
 dist_doc_DATA += %D%/orchestrator.conf.json
 

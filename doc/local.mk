@@ -36,6 +36,7 @@ nobase_dist_doc_DATA = \
 	%D%/data-centers.md %D%/raft.md \
 	%D%/evacuation.md \
 	%D%/rebuild.md \
+	%D%/restart.md \
 	%D%/history.md \
 	%D%/recovery.md \
 	%D%/refactoring.md \

@@ -34,10 +34,10 @@ const char *
 setup_flag_given(const struct flags *f, const char *except)
 {
 	static const char *const own[] = { "user", "defaults-file",
-		"account-host", "apply", "auto-rebuild", "scheduled-events",
-		"read-only-replicas", "observe", "webhook", "webhook-format",
-		"data-center-pattern", "nodes", "dir", "certificates",
-		"install" };
+		"account-host", "apply", "auto-rebuild", "hooks",
+		"scheduled-events", "read-only-replicas", "observe", "webhook",
+		"webhook-format", "data-center-pattern", "nodes", "dir",
+		"certificates", "install" };
 
 	for (size_t i = 0; i < MEM_COUNT(own); i++)
 		if (flags_given(f, own[i]) &&
@@ -166,6 +166,13 @@ ask_questions(struct setup *s)
 	    "server\n"
 	    "by a copy of another.\n"
 	    "Enable automatic rebuilds?";
+	static const char hooks[] =
+	    "MariaDB needs hooks for rebuilds, add-replica and rolling "
+	    "restarts.\n"
+	    "The shipped hooks use mariadb-backup, and a restricted SSH key "
+	    "for root\n"
+	    "on each server.\n"
+	    "Use the shipped hooks?";
 	static const char events[] =
 	    "This cluster has scheduled events, which stay disabled on a new "
 	    "primary.\n"
@@ -177,6 +184,8 @@ ask_questions(struct setup *s)
 	    "Move scheduled events with the primary?";
 
 	s->rebuild = ask(s, "auto-rebuild", CFG_auto_rebuild, rebuild);
+	s->hooks = ask(s, "hooks", CFG_rebuild_processes,
+	    s->server->is_mariadb ? hooks : NULL);
 	s->events =
 	    ask(s, "scheduled-events", CFG_scheduled_events_follow_primary,
 		s->has_scheduled_events ? events : NULL);
@@ -681,6 +690,8 @@ setup_help(void)
 "                       or the private key of a node; a copy is kept\n"
 "  -auto-rebuild        rebuild diverged former primaries automatically;\n"
 "                       -auto-rebuild=false declines without a question\n"
+"  -hooks               use the shipped hooks for rebuilds and restarts;\n"
+"                       -hooks=false declines without a question\n"
 "  -scheduled-events    enable scheduled events on each new primary;\n"
 "                       -scheduled-events=false declines without a question\n"
 "  -read-only-replicas  keep replicas read-only, even if that stops their local\n"

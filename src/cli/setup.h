@@ -77,7 +77,7 @@ struct setup {
 	    *policy_name;     /* this cluster's in ClusterPolicies; or NULL */
 	struct config *given; /* only the keys that flags set, compiled */
 	struct setup_group *group; /* NULL without -nodes */
-	enum setup_answer rebuild, events, read_only_replicas;
+	enum setup_answer rebuild, hooks, events, read_only_replicas;
 	struct buf read_only_harm; /* what that key would stop, one per line */
 	struct buf choices;	   /* explains each recommended key in a line */
 	struct buf warnings;	   /* one per line */

@@ -9,6 +9,7 @@
 #include "cli/setup.h"
 
 #include <jansson.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -510,6 +511,70 @@ add_recommended(struct setup *s)
 		setup_cluster_value(s, CFG_recover_non_writeable_primary)));
 }
 
+/* The hooks of an existing file stay. Returns whether the key has this one. */
+static bool
+add_hook(
+    struct setup *s, enum config_key key, const char *path, const char *why)
+{
+	json_t *list = json_pack("[s]", path);
+
+	if (json_array_size(value_of(s, key)) == 0)
+		setup_set(s->keys, key, NULL);
+	recommend(s, key, json_text(s, list), why);
+	json_decref(list);
+	return setup_list_has(value_of(s, key), path);
+}
+
+/* Below the prefix of this program; if it is not installed, as in the packages.
+ */
+static const char *
+hooks_directory(struct setup *s)
+{
+	char program[PATH_MAX];
+	const char *bin = realpath("/proc/self/exe", program) != NULL
+			      ? strstr(program, "/bin/orchestrator")
+			      : NULL;
+
+	return arena_printf(&s->arena, "%s/share/orchestrator/hooks",
+	    bin != NULL
+		? arena_strndup(&s->arena, program, (size_t)(bin - program))
+		: "/usr");
+}
+
+static void
+add_hooks(struct setup *s)
+{
+	const char *directory = hooks_directory(s);
+	struct buf hosts = { 0 };
+	bool uses_ssh;
+
+	if (s->hooks != ANSWER_YES) {
+		if (s->server->is_mariadb &&
+		    json_array_size(value_of(s, CFG_rebuild_processes)) == 0)
+			text_line(&s->choices,
+			    "# No RebuildProcesses: rebuild and add-replica are refused. See -hooks");
+		return;
+	}
+	uses_ssh =
+	    s->server->is_mariadb &&
+	    add_hook(s, CFG_rebuild_processes,
+		arena_printf(&s->arena, "%s/rebuild-mariadb-backup", directory),
+		"copy with mariadb-backup");
+	uses_ssh |= add_hook(s, CFG_restart_processes,
+	    arena_printf(&s->arena, "%s/restart-server", directory),
+	    "restart with systemd");
+	if (!uses_ssh)
+		return;
+	if (s->group != NULL)
+		buf_printf(&hosts, " --nodes %s", s->flags->nodes);
+	for (size_t i = 0; i < s->servers; i++)
+		buf_printf(&hosts, " %s", s->server[i].key.host);
+	text_line(&s->choices,
+	    "# To give the hooks SSH access, run as root: %s/authorize%s",
+	    directory, buf_text(&hosts));
+	buf_fini(&hosts);
+}
+
 static void
 add_rebuild(struct setup *s)
 {
@@ -525,7 +590,9 @@ add_rebuild(struct setup *s)
 	    json_array_size(value_of(s, CFG_rebuild_processes)) == 0)
 		text_line(&s->warnings,
 		    "These servers have no clone plugin, "
-		    "so AutoRebuild needs a hook in RebuildProcesses. See rebuild.md");
+		    "so AutoRebuild needs a hook in RebuildProcesses. %s",
+		    s->server->is_mariadb ? "Run setup again with -hooks"
+					  : "See rebuild.md");
 }
 
 const char *
@@ -593,6 +660,7 @@ setup_configuration(struct setup *s)
 	add_failover_delays(s);
 	add_durability(s);
 	setup_advise_data_centers(s);
+	add_hooks(s);
 	add_rebuild(s);
 	add_scheduled_events(s);
 	add_given_keys(s, s->keys);

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Hosts: machines on which the shell blocks of the manual run as they are written.
-# Each has its own network, host name, /etc, /var/lib and /run, and stand-ins
-# for systemctl, ssh and scp. The caller must have called Net->enter.
+# Each has its own network, host name, /etc, /var/lib, /run and sshd, and a stand-in
+# for systemctl. Root can log in to all of them. The caller must have called Net->enter.
 #
 #	my $hosts = Hosts->new('mysql', qw(orc1 db1 db2 db3));
 #	$hosts->follow('first-cluster.md');
@@ -17,6 +17,7 @@ use strict;
 use warnings;
 
 use File::Path qw(make_path);
+use Helper;
 use Net;
 use Test::More;
 use Topology;
@@ -24,11 +25,14 @@ use Topology;
 my $TOP = $ENV{top_srcdir};
 my $READS = qr/\A(?:#.*\n|(?:orchestrator-client (?:status|problems|jobs)|mysql .*-e .SELECT ).*\n)+\z/;
 
+sub sshd { return Topology::find_program('sshd', '../sbin/sshd') }
+
 sub missing {
 	my ($class, $flavour) = @_;
 	return 'the paths of the manual need root' if $> != 0;
 	return 'no script (Debian: bsdutils)' if !Topology::find_program('script');
 	return 'no mariadb-backup' if $flavour eq 'mariadb' && !Topology::find_program('mariadb-backup');
+	return 'no sshd (Debian: openssh-server)' if !sshd();
 	return Net->missing || Topology->missing($flavour);
 }
 
@@ -42,25 +46,46 @@ sub new {
 		$self->{address}{$name} = $address;
 		$addresses .= "$address $name\n";
 	}
+	Net::run(qw(ssh-keygen -q -t ed25519 -N), q{}, '-f', "$self->{dir}/root-key");
 	$self->make_files($_, $addresses) for @names;
 	make_path("$self->{dir}/bin");
 	my %programs = (orchestrator => "$ENV{top_builddir}/orchestrator",
 	    'orchestrator-client' => "$TOP/src/client/orchestrator-client",
 	    systemctl => "$TOP/t/lib/host-systemctl", mysql => Topology::find_program('mariadb', 'mysql'));
-	Topology::write_file("$self->{dir}/bin/ssh", join "\n", '#!/bin/sh', 'while [ "$1" = -o ]; do shift 2; done',
-	    'host=${1#root@}; shift', 'exec sh "$HOSTS_DIR/$host/enter" bash -c "$*"', q{});
-	Topology::write_file("$self->{dir}/bin/scp", join "\n", '#!/bin/sh', 'host=${3#root@}',
-	    'exec cp "$1" "$2" "$HOSTS_DIR/${host%:}/home"', q{});
+	$programs{'systemd-run'} = $programs{systemctl};
 	# The tests have only the client programs of MariaDB, whose dump has no GTIDs.
 	Topology::write_file("$self->{dir}/bin/mysqldump",
 	    qq{#!/bin/bash\nexec mariadb-dump \${\@/--set-gtid-purged=OFF}\n});
-	chmod 0755, map { "$self->{dir}/bin/$_" } qw(ssh scp mysqldump);
+	chmod 0755, "$self->{dir}/bin/mysqldump";
 	make_path("$self->{dir}/share/orchestrator");
-	symlink Cwd::abs_path("$TOP/contrib/hooks"), "$self->{dir}/share/orchestrator/hooks";
+	Net::run('cp', '-r', "$TOP/contrib/hooks", "$self->{dir}/share/orchestrator");
 	$self->{server_bin} = $self->server =~ s{/[^/]+$}{}r;    # with mariadb-backup of the same version
 	symlink Cwd::abs_path($programs{$_}), "$self->{dir}/bin/$_" for keys %programs;
+	$self->start_sshd($_, @names) for @names;
 	return $self;
 }
+
+sub environment {
+	my ($self) = @_;
+	return (PATH => "$self->{dir}/bin:$self->{server_bin}:$ENV{PATH}", HOSTS_DIR => $self->{dir},
+	    HOSTS_FLAVOUR => $self->{flavour}, HOSTS_SERVER => $self->server);
+}
+
+sub start_sshd {
+	my ($self, $name, @names) = @_;
+	my $root = "$self->{dir}/$name";
+	my %environment = $self->environment;
+	Topology::write_file("$root/home/.ssh/known_hosts", join q{},
+	    map { "$_ " . Topology::read_file("$self->{dir}/$_/etc/ssh/ssh_host_ed25519_key.pub") } @names);
+	Topology::write_file("$root/etc/ssh/sshd_config", join "\n", 'HostKey /etc/ssh/ssh_host_ed25519_key',
+	    'StrictModes no', 'PasswordAuthentication no', 'KexAlgorithms curve25519-sha256', 'Subsystem sftp internal-sftp',
+	    join(q{ }, 'SetEnv', map { qq{"$_=$environment{$_}"} } keys %environment), q{});
+	Helper::start($self->{net}{home}, "$name-sshd", 'sh', "$root/enter", Cwd::abs_path(sshd()), '-D', '-e');
+	Topology::wait_for("sshd on $name", sub { $self->sshd_log($name) =~ /Server listening/ });
+	return;
+}
+
+sub sshd_log { my ($self, $name) = @_; return Topology::read_file("$self->{dir}/$name-sshd.log") }
 
 sub net { my ($self) = @_; return $self->{net} }
 sub address { my ($self, $name) = @_; return $self->{address}{$name} }
@@ -74,8 +99,16 @@ sub make_files {
 	my ($self, $name, $addresses) = @_;
 	my $root = "$self->{dir}/$name";
 	my $included = "/etc/mysql/$self->{flavour}.conf.d";
-	make_path(map { "$root/$_" } $included, qw(lib/mysql lib/mysql-files lib/orchestrator run/mysqld home backups));
-	system 'cp', '-a', (grep { -e } map { "/etc/$_" } qw(passwd group alternatives ld.so.cache)), "$root/etc";
+	make_path(map { "$root/$_" } $included, qw(lib/mysql lib/mysql-files lib/orchestrator run/mysqld run/sshd etc/ssh home/.ssh backups));
+	system 'cp', '-a', (grep { -e } map { "/etc/$_" } qw(alternatives ld.so.cache)), "$root/etc";
+	my %id = (sshd => 900, orchestrator => 901, haproxy => 902);
+	Topology::write_file("$root/etc/passwd", join q{}, "root:x:0:0::$root/home:/bin/bash\n",
+	    map { "$_:x:$id{$_}:$id{$_}::/:/usr/sbin/nologin\n" } keys %id);
+	Topology::write_file("$root/etc/group", join q{}, "root:x:0:\n", map { "$_:x:$id{$_}:\n" } keys %id);
+	chown @id{qw(orchestrator orchestrator)}, "$root/lib/orchestrator";
+	Net::run(qw(ssh-keygen -q -t ed25519 -N), q{}, '-f', "$root/etc/ssh/ssh_host_ed25519_key");
+	Net::run('cp', "$self->{dir}/root-key", "$root/home/.ssh/id_ed25519");
+	Net::run('cp', "$self->{dir}/root-key.pub", "$root/home/.ssh/authorized_keys");
 	Topology::write_file("$root/enter", join q{ }, 'exec', Net->within($self->{pid}{$name}),
 	    "unshare --mount --uts sh -ec 'hostname $name;",
 	    (map { "mount --bind $root/" . s{.*/}{}r . " $_;" } qw(/var/lib /var/backups /run /etc)),
@@ -83,7 +116,7 @@ sub make_files {
 	    qq{export HOME=$root/home; cd; unset HOSTNAME; exec "\$@"' sh "\$@"\n});
 	Topology::write_file("$root/etc/hosts", $addresses);
 	Topology::write_file("$root/etc/nsswitch.conf", "hosts: files\n");
-	Topology::write_file("$root/etc/orchestrator.conf.json", "{}\n");
+	Net::run(qw(install -m 640 -g), $id{orchestrator}, "$TOP/contrib/packaging/orchestrator.conf.json", "$root/etc");
 	Topology::write_file("$root/etc/mysql/my.cnf", join "\n", '[client]', 'socket = /run/mysqld/mysqld.sock',
 	    '[mysqld]', 'user = root', 'datadir = /var/lib/mysql', 'socket = /run/mysqld/mysqld.sock',
 	    'tmpdir = /run/mysqld', 'bind_address = 127.0.0.1', 'innodb_buffer_pool_size = 32M',
@@ -101,8 +134,8 @@ sub run {
 	my %server = (flavour => $self->{flavour}, version => Topology::version($self->{flavour}));
 	Topology::write_file("$root/commands", Topology::statement_for(\%server, $commands));
 	delete local @ENV{ grep { /^(?:ORCHESTRATOR_(?!TEST)|MYSQL)|_proxy$/i } keys %ENV };
-	local @ENV{qw(PATH SHELL NO_COLOR HOSTS_DIR HOSTS_FLAVOUR HOSTS_SERVER)} =
-	    ("$self->{dir}/bin:$self->{server_bin}:$ENV{PATH}", '/bin/sh', 1, $self->{dir}, $self->{flavour}, $self->server);
+	my %environment = ($self->environment, SHELL => '/bin/sh', NO_COLOR => 1);
+	local @ENV{ keys %environment } = values %environment;
 	my $output = Topology::output('sh', "$root/enter", 'sh', '-c', $shell);
 	return ($? == 0, $output =~ tr/\r//dr);
 }

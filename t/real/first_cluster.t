@@ -28,6 +28,10 @@ sub follow_runbooks {
 			$hosts->check('orc1', "orchestrator-client status\n", " db1:3306 former-primary ...\n");
 		},
 		'Add a replica' => sub { $hosts->follow('first-cluster.md', '1. Server settings', 'db4') },
+		'Patch all servers' => sub {
+			$hosts->follow('restart.md', 'Restart all servers');
+			$hosts->check('orc1', "orchestrator-client switchover shop --to db1\n");
+		},
 		'Retire a replica' => sub {
 			$hosts->check('orc1', "orchestrator-client forget db4\norchestrator-client add-replica db4 shop --force\n");
 		},
@@ -45,6 +49,9 @@ for my $flavour ($only // qw(mariadb mysql)) {
 		my $why = Hosts->missing($flavour) || Topology::is_mysql_57($flavour) && 'needs mysql 8.0';
 		plan skip_all => $why if $why;
 		my $hosts = Hosts->new($flavour, qw(orc1 db1 db2 db3 db4));
+		if ($flavour eq 'mariadb') {    # as some of Debian's packages do
+			$hosts->check($_, 'systemctl enable mariadb.socket') for qw(db1 db3);
+		}
 		follow_runbooks($hosts) if $hosts->follow('first-cluster.md') && $with_runbooks;
 	};
 }

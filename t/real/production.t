@@ -22,15 +22,10 @@ my @NODES = qw(orc1 orc2 orc3);
 my $BRIDGE = '10.77.0.1';
 my $page = Topology::read_file("$ENV{top_srcdir}/doc/production.md");
 my @steps = $page =~ /^## (\d\. .*)/mg;
-my $failover = pop @steps;
+my ($failover, $drill) = splice @steps, -2;
 
 # What the packages leave on a node, and the name of the webhook's host.
 my $PACKAGES = <<"END";
-sed -i '/^\\(orchestrator\\|haproxy\\):/d' /etc/passwd /etc/group
-printf '%s\\n' orchestrator:x:901:901::/: haproxy:x:902:902::/: >> /etc/passwd
-printf '%s\\n' orchestrator:x:901: haproxy:x:902: >> /etc/group
-chown orchestrator: /var/lib/orchestrator
-install -g orchestrator -m 640 $ENV{top_srcdir}/contrib/packaging/orchestrator.conf.json /etc
 mkdir /etc/haproxy
 echo nameserver 127.0.0.1 > /etc/resolv.conf
 echo $BRIDGE alerts >> /etc/hosts
@@ -125,6 +120,7 @@ sub check_failover {
 	is_deeply([ grep { !$stored{$_} } $acknowledged->() =~ /^(\d+) /mg ], [], 'no acknowledged row is lost');
 	ok(Topology::wait_for('the webhook', sub { Topology::read_file($home->dir . '/webhook.log') =~ /shop.*db[23]:3306/ }),
 	    'the webhook has received the new primary');
+	$hosts->follow('production.md', $drill);
 	my $follower = follower($hosts);
 	$hosts->check('orc1', "orchestrator-client -U https://$follower:3000 pause shop -r forwarded --yes\n");
 	return $hosts->check('orc1', "orchestrator-client status shop\n", '...forwarded...');
@@ -144,6 +140,7 @@ for my $flavour ($only // qw(mariadb mysql)) {
 		$hosts->check($_, $PACKAGES) or return for @NODES;
 		$hosts->follow('first-cluster.md', $_) or return for '1. Server settings', '2. Replication';
 		$hosts->follow('production.md', $_) or return for @steps;
+		$hosts->check($_, 'orchestrator -c check-config', 'The configuration is valid. Warnings: 0') for @NODES;
 		check_access($hosts);
 		check_repetition($hosts);
 		check_failover($hosts, $home);

@@ -60,9 +60,9 @@ is(scalar(() = $report =~ /replica of/g), 2, 'and a replica without report_host'
 my @printed = $report =~ /^(GRANT .* TO 'orchestrator'@.*)/mg;
 my @required = grep { /^GRANT/ && !/ EVENT | DROP / } split /\n/,
     Grants::statements($flavour, Topology::version($flavour), 'x');
-my $page = Topology::read_file("$ENV{top_srcdir}/doc/rebuild.md");
+my $page = join q{}, map { Topology::read_file("$ENV{top_srcdir}/doc/$_.md") } qw(rebuild restart);
 is_deeply([ splice @printed, 0, scalar @required ], \@required, 'the grants are those of install.md');
-is_deeply([ grep { index($page, $_) < 0 } @printed ], [], 'and of rebuild.md');
+is_deeply([ grep { index($page, $_) < 0 } @printed ], [], 'and of rebuild.md and restart.md');
 like($report, qr/^(?:replica|slave)_parallel_(?:workers|threads) = 16$/m, 'my.cnf: a missing setting is listed');
 unlike($report, qr/sync_relay_log/, 'my.cnf: the default of sync_relay_log is kept');
 is(scalar(() = $report =~ /^super_read_only = ON$/mg), $flavour eq 'mysql' ? 2 : 0, 'my.cnf: super_read_only on MySQL');
@@ -134,6 +134,12 @@ subtest 'an existing file' => sub {
 	like($report, qr/^# InstancePollSeconds 7: kept from your file$/m, 'and the report says so');
 	is_deeply(updated({ %own, AuditToBackendDB => undef }, '-force', '-auto-rebuild=false'),
 	    { %own, AutoRebuild => JSON::PP::false }, 'it gains a missing key, and a flag replaces a value');
+	my $hooked = updated({ %own, RebuildProcesses => [] }, '-hooks');
+	is_deeply([ map { s{.*/hooks/}{}r } map { @{ $_ // [] } } @{$hooked}{qw(RebuildProcesses RestartProcesses)} ],
+	    [ $flavour eq 'mariadb' ? 'rebuild-mariadb-backup' : (), 'restart-server' ], '-hooks writes the shipped hooks');
+	like($report, qr{^# To give the hooks SSH access, run as root: /\S+/authorize( \S+){3}$}m, 'and prints the next command');
+	my %hooks = (RebuildProcesses => ['copy'], RestartProcesses => ['restart']);
+	is_deeply(updated({ %own, %hooks }, '-hooks'), { %own, %hooks }, 'but keeps other hooks');
 	is_deeply(updated(Topology::read_file("$ENV{top_srcdir}/contrib/packaging/orchestrator.conf.json"))
 	    ->{RecoverMasterClusterFilters}, [q{*}], 'the placeholders of the package are filled in');
 };
