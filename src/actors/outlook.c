@@ -9,6 +9,7 @@
 
 #include "actors/consensus/consensus.h"
 #include "actors/job/jobs.h"
+#include "actors/job/jobs_access.h"
 #include "actors/kv/kv.h"
 #include "actors/node_reports.h"
 #include "actors/routing/routing_status.h"
@@ -193,6 +194,7 @@ make_status(struct outlook *o, const struct world *whole, uint64_t id)
 	if (r != NULL && o->aliases != NULL)
 		c.namesake = duplicate_alias_of(o->aliases, id, o->f.alias);
 	c.jobs = job_policy_of(o->ctx, o->board.config->config, &o->f.arena);
+	c.hook_error = jobs_access_last_error(o->ctx, id, &o->f.arena);
 	c.stall_limit =
 	    DUR_S(o->board.config->config->stalled_primary_failover_seconds);
 	c.lag_warning =

@@ -20,3 +20,4 @@ src_recovery_librecovery_a_SOURCES += \
 	%D%/job_turn.h \
 	%D%/withdrawal.c \
 	%D%/withdrawal.h
+src_recovery_librecovery_a_SOURCES += %D%/shipped_hook.c %D%/shipped_hook.h

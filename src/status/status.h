@@ -33,10 +33,11 @@ struct status_case {
 	const struct analysis *analysis;
 	const struct status_namesake *namesake; /* NULL: none */
 	struct job_policy jobs;
-	dur_t stall_limit; /* StalledPrimaryFailoverSeconds */
-	dur_t lag_warning; /* ReplicationLagWarningSeconds */
-	bool no_leader;	   /* the record may be out of date */
-	bool observe_only; /* ObserveOnly */
+	const char *hook_error; /* of the check of the rebuild hook; or NULL */
+	dur_t stall_limit;	/* StalledPrimaryFailoverSeconds */
+	dur_t lag_warning;	/* ReplicationLagWarningSeconds */
+	bool no_leader;		/* the record may be out of date */
+	bool observe_only;	/* ObserveOnly */
 };
 
 struct status_member {

@@ -310,4 +310,10 @@ status_check_rebuild(struct status *s)
 		add_unready(s, KEY_NONE,
 		    "MariaDB and MySQL 5.7 are rebuilt by a hook, and RebuildProcesses is empty",
 		    JOB_HOOK_ADVICE);
+	else if (s->c.jobs.auto_rebuild && s->c.hook_error != NULL)
+		add_unready(s, KEY_NONE,
+		    arena_printf(
+			a, "AutoRebuild would fail: %s", s->c.hook_error),
+		    "Correct that. orchestrator repeats the test within 5 minutes, "
+		    "or after reload-configuration");
 }

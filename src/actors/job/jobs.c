@@ -43,6 +43,7 @@ struct run {
 		COMMITTING,
 		PROBING,
 		INSPECTING,
+		CHECKING_ACCESS,
 		ACTING,
 		SAVING,
 		STORING
@@ -71,6 +72,7 @@ struct run {
 	struct arena arena;
 	struct control_job draft;
 	enum job_dry_run dry_run;
+	uint32_t access_check; /* the child of CHECKING_ACCESS; 0: not begun */
 };
 
 struct job_shared {
@@ -335,6 +337,24 @@ show_plan(struct jobs *self, struct ctx *ctx, struct run *run,
 	buf_fini(&text);
 }
 
+/* Once for each request that has passed the other checks. true: it runs. */
+static bool
+begin_access_check(struct ctx *ctx, struct run *run, const struct view *v,
+    const struct control_job *job)
+{
+	struct hook_check check;
+
+	if (run->id != 0 || run->access_check != 0)
+		return false;
+	check = hook_check_of_request(&v->in, job, v->board.config->config);
+	run->access_check = jobs_access_start(ctx, &check);
+	if (run->access_check == 0)
+		return false;
+	run->phase = CHECKING_ACCESS;
+	run->serial = 0;
+	return true;
+}
+
 static void
 decide(struct jobs *self, struct ctx *ctx, struct run *run, struct view *v)
 {
@@ -350,6 +370,8 @@ decide(struct jobs *self, struct ctx *ctx, struct run *run, struct view *v)
 		pause_run(run, ctx, TICK_BUSY);
 		return;
 	}
+	if (begin_access_check(ctx, run, v, &d.job))
+		return;
 	if (run->dry_run != JOB_FOR_REAL) {
 		show_plan(self, ctx, run, v, &d);
 		return;
@@ -693,6 +715,26 @@ on_hooks_progress(
 	publish_progress(ctx, id, &run->meter.progress);
 }
 
+/* The servers may have changed meanwhile, so the request is decided again. */
+static void
+on_access_checked(struct jobs *self, struct ctx *ctx, const struct msg *m)
+{
+	struct sys_child child = sys_child(m);
+	const char *error;
+	struct run *run;
+
+	LL_SEARCH_SCALAR(self->runs, run, access_check, child.id);
+	if (run == NULL) {
+		jobs_access_ended(&self->access, ctx, &child);
+		return;
+	}
+	error = jobs_access_error(&child, &run->arena);
+	if (error != NULL)
+		answer(self, ctx, run, ERR_INVALID, error, 0);
+	else
+		begin_cycle(self, ctx, run);
+}
+
 /* ---- the actor ---- */
 
 static struct run *
@@ -881,6 +923,7 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 	switch (m->type) {
 	case MSG_jobs_tick: on_jobs_tick(self, ctx); break;
 	case MSG_job_request: on_job_request(self, ctx, m); break;
+	case SYS_CHILD: on_access_checked(self, ctx, m); break;
 	case MSG_hooks_progress:
 		on_hooks_progress(self, ctx, as_hooks_progress(m));
 		break;

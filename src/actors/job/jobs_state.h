@@ -4,6 +4,7 @@
 #define ORC_ACTORS_JOB_JOBS_STATE_H
 
 #include "actors/job/jobs.h"
+#include "actors/job/jobs_access.h"
 
 #define JOBS_ASK_LIMIT DUR_S(20)
 /* Operations and hooks have limits of their own. */
@@ -23,6 +24,7 @@ struct jobs {
 	uint64_t scanned; /* versions of the state and the configuration */
 	bool tracking;	  /* at that scan, a cluster had AutoRebuild */
 	mono_t next_stop;
+	struct access_watch access;
 };
 
 /* Requests a row of plans.def. Returns the serial. */

@@ -121,7 +121,7 @@ struct scan {
 };
 
 static void
-scan_cluster(struct ctx *ctx, struct scan *s, uint64_t id)
+scan_cluster(struct jobs *self, struct ctx *ctx, struct scan *s, uint64_t id)
 {
 	struct buf command = { 0 };
 	struct world_board b;
@@ -132,6 +132,8 @@ scan_cluster(struct ctx *ctx, struct scan *s, uint64_t id)
 
 	arena_init(&a);
 	in.policy = job_policy_of(ctx, b.config->config, &a);
+	if (in.record != NULL)
+		jobs_access_watch(&self->access, ctx, &in, b.config->config);
 	if (in.record != NULL && job_track_lossless(&in, s->owner, &command)) {
 		control_send(ctx, &command);
 		s->commands++;
@@ -165,7 +167,7 @@ watch_clusters(struct jobs *self, struct ctx *ctx, const struct control *c)
 		if (config->config->auto_rebuild ||
 		    job_lossless(c, r->primary) != NULL) {
 			self->tracking = true;
-			scan_cluster(ctx, &s, r->id);
+			scan_cluster(self, ctx, &s, r->id);
 		}
 		shared_unref(config);
 	}

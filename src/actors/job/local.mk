@@ -6,6 +6,8 @@ src_actors_libactors_a_SOURCES += \
 	%D%/jobs.c \
 	%D%/jobs.h \
 	%D%/jobs_state.h \
+	%D%/jobs_access.c \
+	%D%/jobs_access.h \
 	%D%/jobs_action.c \
 	%D%/jobs_policy.c \
 	%D%/jobs_watch.c \
