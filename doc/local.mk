@@ -50,6 +50,7 @@ nobase_dist_doc_DATA = \
 	%D%/reference/guarantees.md \
 	%D%/reference/controls.md \
 	%D%/reference/hooks.md \
+	%D%/reference/jobs.md \
 	%D%/reference/metrics.md \
 	%D%/reference/operations.md \
 	%D%/reference/probing.md \

@@ -237,7 +237,7 @@ sub kill_during_clone {
 	return check_end($j, $id, "$victim killed during the clone");
 }
 
-# See the limits in doc/rebuild.md for the doublewrite files.
+# See "Corruption after a clone" in doc/reference/guarantees.md for the doublewrite files.
 sub faults {
 	my $j = Jobs->new($flavour, nodes => 3,
 	    drawing => 'a > b c d' . ($flavour eq 'mysql' ? '[innodb_doublewrite=OFF]' : ''));
