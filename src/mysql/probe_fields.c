@@ -163,6 +163,7 @@ static const struct field replication_fields[] = {
 	{ "Read_Source_Log_Pos", IN(read_coord.pos), V_POS, 0 },
 	{ "Relay_Log_File", IN(relay_coord.file), V_STR, 0 },
 	{ "Relay_Log_Pos", IN(relay_coord.pos), V_POS, 0 },
+	{ "Relay_Log_Space", IN(relay_log_closed), V_OFF, 0 },
 	{ "Relay_Master_Log_File", IN(exec_coord.file), V_STR, 0 },
 	{ "Relay_Source_Log_File", IN(exec_coord.file), V_STR, 0 },
 	{ "Replica_IO_Running", IN(io_state), V_STATE, 0 },

@@ -77,6 +77,8 @@ steady_part(const struct quick *q, uint32_t what, const char *value)
 	case SPOT_CONNECTIONS:
 		return value != NULL && strtoull(value, NULL, 10) >= q->max_connections ?
 		    "full" : "";
+	case SPOT_RELAY_SPACE:
+		return value != NULL && strcmp(value, "0") == 0 ? "closed" : "";
 	default: return "";
 	}
 }
@@ -99,6 +101,7 @@ note_value(const struct quick *q, struct quick_news *news, uint32_t what,
 	case SPOT_IO_STATE:
 	case SPOT_SQL_STATE:
 	case SPOT_CONNECTIONS:
+	case SPOT_RELAY_SPACE:
 		return strcmp(steady_part(q, what, was), steady_part(q, what, value)) == 0;
 	}
 	/* What there was none of, or is none of any more, is another answer. */
@@ -345,6 +348,8 @@ spot_in_status(const struct finder *f, const struct rows *r, size_t row,
 		what = SPOT_IO_STATE;
 	if (field->kind == V_LOCK_WAIT)
 		what = SPOT_SQL_STATE;
+	if (field->kind == V_OFF)
+		what = SPOT_RELAY_SPACE;
 	return what < SPOTS && row != f->p->memory->channel ? SPOT_IGNORE :
 							      what;
 }

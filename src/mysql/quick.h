@@ -34,6 +34,7 @@ enum {
 	SPOT_IO_STATE, /* only a wait for disk space matters */
 	SPOT_SQL_STATE, /* only a wait for a lock matters */
 	SPOT_CONNECTIONS, /* only whether max_connections is reached matters */
+	SPOT_RELAY_SPACE, /* only whether it is 0 matters */
 	SPOT_IGNORE, /* not read, or of a channel that is not shown */
 	SPOTS,
 };

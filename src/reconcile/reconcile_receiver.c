@@ -114,7 +114,8 @@ rule_refetch_relay_log(struct pass *p, const struct subject *s)
 	struct attempt *a;
 
 	if (!s->seen || s->row->role != ROLE_REPLICA ||
-	    !relay_log_needs_refetch(p->w, s->in) ||
+	    !(relay_log_needs_refetch(p->w, s->in) ||
+		relay_log_failed_to_open(s->in)) ||
 	    !p->in->policy.restart_replicas ||
 	    !(p->in->policy.managed ||
 		ack_set_of(p->c, p->primary.key) != NULL) ||
@@ -130,7 +131,9 @@ rule_refetch_relay_log(struct pass *p, const struct subject *s)
 	a->refetched = server_booted(s->m);
 	pass_log(p, LOG_NOTICE,
 	    "Replacing the relay log of %s, which its SQL thread cannot read: %.200s",
-	    s->name, s->in->last_sql_error);
+	    s->name,
+	    s->in->relay_log_closed ? "the file in relay-log.info does not open"
+				    : s->in->last_sql_error);
 	return true;
 }
 

@@ -62,6 +62,8 @@ sub pid_of {
 	return $host eq 'daemon' ? $self->daemon->pid : $self->topology->pid($host);
 }
 
+sub flush_disk { my ($self, $host) = @_; return $self->{disk}{$host}->flush }
+
 sub power_off {
 	my ($self, @hosts) = @_;
 	my @pids = map { $self->pid_of($_) || die "power: $_ does not run\n" } @hosts;

@@ -61,6 +61,18 @@ sub replica {
 	return $c->power_on('c');
 }
 
+# MariaDB deletes an applied relay log without a flush of relay-log.info, which still names that file.
+sub replica_after_rotation {
+	my ($c) = @_;
+	my $t = $c->topology;
+	$c->flush_disk('c');
+	for (1 .. 2) {
+		$t->sql('c', 'FLUSH LOCAL RELAY LOGS');
+		$c->await_rows;
+	}
+	return replica($c);
+}
+
 sub primary {
 	my ($c) = @_;
 	$c->power_off('a');
@@ -254,6 +266,7 @@ sub site_during_catch_up_without_primary {
 
 my @SCENARIOS = (
 	replica => \&replica,
+	'replica-after-rotation' => \&replica_after_rotation,
 	primary => \&primary,
 	site => \&restart_site,
 	'site-after-switchover' => \&site_after_switchover,

@@ -205,6 +205,15 @@ relay_log_needs_refetch(const struct world *w, const struct instance *in)
 	       rewind_of(w->control, source->in->key) == NULL;
 }
 
+bool
+relay_log_failed_to_open(const struct instance *in)
+{
+	return in->using_mariadb_gtid && in->relay_log_closed &&
+	       !coord_is_none(&in->relay_coord) &&
+	       in->io_state == THREAD_STOPPED &&
+	       in->sql_state == THREAD_STOPPED && in->source_server_id == 0;
+}
+
 /*
  * MySQL: gtid_executed lacks the beginning of the relay log. Only
  * the first GTID of each origin is checked, because a probe reads the two sets

@@ -78,6 +78,13 @@ void relay_log_track_sync(struct instance *now, const struct instance *before);
 bool relay_log_needs_refetch(const struct world *w, const struct instance *in);
 
 /*
+ * MariaDB with GTID: whether replication has not started at the boot, because
+ * a power cut has left relay-log.info with the name of a deleted relay log.
+ * Only the server's error log has that error. start-replica resets the channel.
+ */
+bool relay_log_failed_to_open(const struct instance *in);
+
+/*
  * MySQL: whether gtid_executed has later transactions of the relay log, but not
  * the first, as after a reset of the binary logs. Applying the rest leaves that
  * gap.
