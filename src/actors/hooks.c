@@ -92,6 +92,7 @@ struct hooks {
 	struct job *jobs;
 	struct loose *loose;
 	struct ask drain; /* of the shutdown */
+	bool leader_only; /* of that request */
 	bool stopping;	  /* the shutdown has begun */
 	bool was_busy;	  /* at the last check of a shutdown */
 };
@@ -503,8 +504,10 @@ on_step(struct hooks *h, struct ctx *ctx, uint32_t serial)
 static void
 check_drain(struct hooks *h, struct ctx *ctx)
 {
-	bool busy = h->jobs != NULL || h->loose != NULL;
+	bool busy = !h->leader_only && h->loose != NULL;
 
+	for (const struct job *j = h->jobs; j != NULL; j = j->next)
+		busy |= !h->leader_only || j->list->how != OF_JOB || is_copy(j);
 	if (busy && !h->was_busy)
 		act_log(ctx, LOG_NOTICE, "Waiting for running hooks to finish");
 	if (busy || h->was_busy)
@@ -518,6 +521,7 @@ static void
 on_hooks_drain(struct hooks *h, struct ctx *ctx, const struct msg *m)
 {
 	h->drain = ask_of(m);
+	h->leader_only = as_hooks_drain(m)->leader_only;
 	h->stopping = true;
 	for (struct job *j = h->jobs; j != NULL; j = j->next) {
 		if (j->lifeline == 0)

@@ -25,6 +25,9 @@ struct node_reports {
 void node_reports_open(struct node_reports *r, struct ctx *ctx);
 void node_reports_close(struct node_reports *r);
 
+/* Whether a change of the leader would interrupt an operation or a recovery. */
+bool leader_is_busy(struct ctx *ctx);
+
 /* A packed report is the sender's wall time, followed by such facts. */
 void node_fact_pack(struct buf *report, struct node_fact fact);
 /* The address of this node is "". A malformed report is ignored. */

@@ -304,9 +304,8 @@ note_operation(void *busy, const char *id, void *shared)
 	*(bool *)busy = true;
 }
 
-/* A change of the leader would interrupt operations and recoveries. */
-static bool
-is_busy(struct ctx *ctx)
+bool
+leader_is_busy(struct ctx *ctx)
 {
 	const struct control_shared *c = control_shared_ref(ctx);
 	const struct control_recovery *r;
@@ -328,7 +327,7 @@ consider_transfer(
 	const struct node_report *to = nodes_better_leader(r->node, r->n);
 
 	if (to == NULL || !raft_leads(r->raft, act_now(ctx)) ||
-	    act_now(ctx).us < self->transfer_again.us || is_busy(ctx))
+	    act_now(ctx).us < self->transfer_again.us || leader_is_busy(ctx))
 		return;
 	act_log(ctx, LOG_WARNING,
 	    "This node cannot log in to %s. Transferring leadership to %s, which can",

@@ -25,6 +25,7 @@
 #include "actors/node_reports.h"
 #include "cli/certificates.h"
 #include "cli/dns.h"
+#include "control/feature.h"
 #include "mysql/connect.h"
 #include "mysql/handles.h"
 #include "actors/status/report.h"
@@ -53,6 +54,7 @@ fill_token(char token[65])
 }
 
 #define HOOKS_LIMIT DUR_S(3600)
+#define HANDOVER_AGAIN DUR_S(5)
 
 static void
 fill_hostname(struct daemon *d)
@@ -414,31 +416,98 @@ daemon_grab_election(struct daemon *d)
 
 /* Every hook has its own timeout; this limits a series of them. */
 static void
-wait_for_hooks(struct daemon *d)
+wait_for_hooks(struct daemon *d, bool leader_only)
 {
 	bool answered = false;
 
-	act_request(port_ctx(d->port), d->app.hooks, hooks_drain, HOOKS_LIMIT);
+	act_request(port_ctx(d->port), d->app.hooks, hooks_drain, HOOKS_LIMIT,
+	    .leader_only = leader_only);
 	while (!answered && port_wait(d->port, HOOKS_LIMIT))
 		port_poll(d->port, on_written, &answered);
 }
 
-void
-daemon_finish_hooks(struct daemon *d)
+static void
+wait_for_hook_results(struct daemon *d)
 {
 	enum { STEPS_MAX = 300 };
 	const struct timespec step = { .tv_nsec = 100 * 1000 * 1000 };
 
-	wait_for_hooks(d);
 	for (unsigned i = 0;
 	     i < STEPS_MAX && jobs_have_unstored_result(port_ctx(d->port)); i++)
 		nanosleep(&step, NULL);
 }
 
+/*
+ * Asks another node to lead, if there is one; true: raft_asked follows. A leader
+ * of release 4.3 would repeat a running restart hook.
+ */
+static bool
+begin_handover(struct daemon *d)
+{
+	struct ctx *ctx = port_ctx(d->port);
+	const struct raft_shared *r = raft_shared_ref(ctx);
+	unsigned running = 0;
+	bool possible;
+
+	for (unsigned i = 0; r != NULL && i < r->n; i++)
+		running += r->member[i].up;
+	possible = running > 1 && r->leads && !leader_is_busy(ctx) &&
+	    consensus_active_level(ctx) >= FEATURE_4_4;
+	if (possible) {
+		log_line(LOG_NOTICE, "Handing over the leadership");
+		/* After "yield", the lease returns if no other node takes it. */
+		act_request(ctx, d->app.consensus, raft_ask, DUR_S(1),
+		    .what = r->by_lease ? "yield" : "leave", .text = "");
+	}
+	shared_unref(r);
+	return possible;
+}
+
+struct draining {
+	bool drained, handing_over;
+	uint32_t serial; /* of hooks_drain */
+};
+
+static void
+on_draining(void *arg, struct msg *m)
+{
+	struct draining *w = arg;
+
+	if (m->serial == w->serial)
+		w->drained = true;
+	else
+		w->handing_over = false;
+}
+
+void
+daemon_hand_over(struct daemon *d)
+{
+	struct ctx *ctx = port_ctx(d->port);
+	struct draining w = { 0 };
+	mono_t limit, again = { 0 };
+
+	wait_for_hooks(d, true);
+	wait_for_hook_results(d);
+	limit = mono_add(act_now(ctx), HOOKS_LIMIT);
+	w.serial = act_request(ctx, d->app.hooks, hooks_drain, HOOKS_LIMIT,
+	    .leader_only = false);
+	/* A transfer can fail, and this node can be elected again. */
+	while ((!w.drained || w.handing_over) && act_now(ctx).us < limit.us) {
+		if (!w.handing_over && again.us <= act_now(ctx).us &&
+		    begin_handover(d)) {
+			w.handing_over = true;
+			again = mono_add(act_now(ctx), HANDOVER_AGAIN);
+		}
+		port_wait(d->port, DUR_MS(200));
+		port_poll(d->port, on_draining, &w);
+	}
+	wait_for_hook_results(d);
+}
+
 void
 daemon_stop(struct daemon *d)
 {
-	wait_for_hooks(d);
+	wait_for_hooks(d, false);
 	act_request(port_ctx(d->port), d->app.moves, moves_stop, DUR_S(30));
 	wait_written(d);
 	if (!addr_is_none(d->app.consensus)) {

@@ -61,10 +61,11 @@ void daemon_audit(struct daemon *d, const char *type, const char *message);
 enum err_code daemon_sync(struct daemon *d, struct err *err);
 
 /*
- * Waits until the running hooks have ended and their results are stored, so that
- * the next leader repeats none. No job starts another hook afterwards.
+ * Gives the leadership to another node, and then waits until the running hooks have
+ * ended and their results are stored. No job starts another hook afterwards. Only a
+ * running recovery or operation, and the end of an interrupted copy, come first.
  */
-void daemon_finish_hooks(struct daemon *d);
+void daemon_hand_over(struct daemon *d);
 
 /* End all threads. */
 void daemon_stop(struct daemon *d);

@@ -177,12 +177,12 @@ serve_until_stopped(struct daemon *d, bool http)
 	notify("STOPPING=1");
 	if (http) {
 		await_load_balancers(d);
-		/* Without the leader's listener, every node would refuse commands. */
-		daemon_finish_hooks(d);
+		/* Meanwhile this node answers, or forwards to the new leader. */
+		daemon_hand_over(d);
 		await_load_balancers(d); /* a promotion can follow a slow hook */
 		http_stop(listener);
 	} else {
-		daemon_finish_hooks(d);
+		daemon_hand_over(d);
 	}
 	daemon_audit(d, "shutdown", "Triggered via SIGTERM or SIGINT");
 	if (daemon_sync(d, &err) != ERR_NONE)

@@ -13,6 +13,7 @@
 #include "plan/rules/durability.h"
 #include "plan/sql.h"
 #include "job/job_turn.h"
+#include "job/restart_hook.h"
 #include "topology/version.h"
 
 #define HOOK_KEY "RestartProcesses"
@@ -664,7 +665,6 @@ job_step_drain(struct turn *t)
 	} else if (turn_withdraw(t, NULL)) {
 		t->job->booted = server_booted(t->server);
 		t->job->hold = HOLD_RESTARTING;
-		t->job->attempt = 0;
 		turn_enter(t, "restart");
 	}
 }
@@ -683,17 +683,35 @@ job_must_resume(const struct job_input *in)
 	       job_blocks_commits(in) && !job_is_suspended(in);
 }
 
+static void
+begin_restart(struct turn *t)
+{
+	const char *node = t->in->policy.node;
+
+	if (!t->in->policy.restart_hook) {
+		turn_statement(t, "RESTART");
+		turn_act(t, JOB_SQL, "RESTART", KEY_NONE);
+	} else if (restart_hook_runs_on(t->job, node)) {
+		turn_act(t, JOB_HOOK, HOOK_KEY, KEY_NONE);
+	} else {
+		restart_hook_record(t->job, RESTART_HOOK_RUNNING, node, t->a);
+		t->job->message = job_step_of(t->job)->does;
+		t->out->action = JOB_STORE;
+	}
+}
+
 void
 job_step_restart(struct turn *t)
 {
 	bool by_hook = t->in->policy.restart_hook;
 	const struct job_result *last = &t->in->result;
 	bool running = t->server != NULL && world_is_fresh(t->w, t->server);
+	/* A new leader has no result, and must not repeat a hook that has ended. */
+	enum restart_hook hook = restart_hook_state(t->job);
 
-	/* A new leader has no result, and must not repeat a successful hook. */
-	if (by_hook && last->what != NULL && last->err.code == ERR_NONE)
-		t->job->attempt = 1;
-	if (last->err.code != ERR_NONE &&
+	if (hook == RESTART_HOOK_FAILED) {
+		turn_fail(t, "Cannot restart %s: %s", t->name, t->job->message);
+	} else if (last->err.code != ERR_NONE &&
 	    (by_hook || last->err.code != ERR_UNREACHABLE)) {
 		turn_fail(t, "Cannot restart %s%s: %s", t->name,
 		    by_hook
@@ -715,7 +733,7 @@ job_step_restart(struct turn *t)
 		turn_fail(t,
 		    "%s has not restarted, and commits on %s wait for it as a semi-sync replica",
 		    t->name, turn_name(t, t->record->primary));
-	} else if (last->what != NULL || t->job->attempt > 0) {
+	} else if (last->what != NULL || hook == RESTART_HOOK_SUCCEEDED) {
 		if (turn_has_same_primary(t))
 			turn_wait(t,
 			    "%s has succeeded, and %s has not restarted yet. "
@@ -726,11 +744,6 @@ job_step_restart(struct turn *t)
 		/* The hold would keep a failover from promoting the server. */
 		turn_fail(t, "The primary is unreachable");
 	} else if (turn_has_same_primary(t) && turn_may_act(t)) {
-		if (!by_hook)
-			turn_statement(t, "RESTART");
-		turn_act(t, by_hook ? JOB_HOOK : JOB_SQL,
-		    by_hook ? HOOK_KEY : "RESTART", KEY_NONE);
+		begin_restart(t);
 	}
-	if (t->job->attempt != t->in->job->attempt)
-		t->out->action = JOB_STORE;
 }

@@ -18,6 +18,8 @@ src_recovery_librecovery_a_SOURCES += \
 	%D%/job_show.c \
 	%D%/job_steps.def \
 	%D%/job_turn.h \
+	%D%/restart_hook.c \
+	%D%/restart_hook.h \
 	%D%/withdrawal.c \
 	%D%/withdrawal.h
 src_recovery_librecovery_a_SOURCES += %D%/shipped_hook.c %D%/shipped_hook.h

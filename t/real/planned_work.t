@@ -85,28 +85,66 @@ subtest 'an evacuation' => sub {
 	await_ready();
 };
 
-subtest 'a leader that is stopped during a restart hook' => sub {
-	my ($runs, $may_end) = map { $t->dir . "/$_" } qw(runs may-end);
-	configure(RestartProcesses => ["echo run >> $runs; until [ -e $may_end ]; do sleep 0.1; done"]);
+my ($runs, $may_end) = map { $t->dir . "/$_" } qw(runs may-end);
+
+# Stops the leader during a restart hook, which ends with the status in the file $may_end.
+sub stop_leader_during_hook {
+	unlink $runs, $may_end;
+	configure(RestartProcesses => ["echo run >> $runs; until [ -s $may_end ]; do sleep 0.1; done; exit \$(cat $may_end)"]);
 	my ($replica) = grep { $_ ne $j->primary } $t->names;
 	my $id = $j->request("restart-server/{$replica}");
 	Topology::wait_for('the hook', sub { -s $runs });
 	my $leader = $group->leader;
 	$leader->signal('TERM');
-	Topology::wait_for('the shutdown', sub { $leader->log =~ /Waiting for running hooks/ });
+	Topology::wait_for('another leader', sub { $group->leader != $leader });
+	$j->await_job($id, 'to wait', sub { $_[0]{Message} =~ /still running on the former leader \Q$leader->{raft}/ });
+	return ($id, $replica, $leader);
+}
+
+sub restart_node {
+	my ($node) = @_;
+	$node->start;
+	$group->whole(3);
+	return await_ready();
+}
+
+subtest 'a leader that is stopped during a restart hook' => sub {
+	my ($id, $replica, $stopped) = stop_leader_during_hook();
 	is($_->get('/api/ack-all-recoveries?comment=test')->{Code}, 'OK', "$_->{raft} accepts a command") for $group->nodes;
+	sleep 17;    # longer than a new leader waits for a silent node
+	is(Topology::read_file($runs), "run\n", 'the new leader does not repeat the running hook');
 
 	# The hook succeeds before the server restarts, as with "shutdown -r +1".
-	Topology::write_file($may_end, q{});
-	Topology::wait_for('the exit', sub { !$leader->pid });
+	Topology::write_file($may_end, "0\n");
+	Topology::wait_for('the exit', sub { !$stopped->pid });
 	$j->await_job($id, 'to be continued', sub { $_[0]{Message} =~ /RestartProcesses has succeeded/ });
 	$t->stop($replica);
 	$t->start($replica);
-	is($j->await($id)->{State}, 'succeeded', 'the next leader completes the job');
+	is($j->await($id)->{State}, 'succeeded', 'the new leader completes the job');
 	is(Topology::read_file($runs), "run\n", 'without repeating the hook');
-	$leader->start;
-	$group->whole(3);
-	await_ready();
+	restart_node($stopped);
+};
+
+subtest 'a restart hook that fails after the handover' => sub {
+	my ($id, undef, $stopped) = stop_leader_during_hook();
+	Topology::write_file($may_end, "7\n");
+	Topology::wait_for('the exit', sub { !$stopped->pid });
+	like($j->await($id)->{Error}, qr/Cannot restart .* exited with status 7/, 'the job fails with its error');
+	is(Topology::read_file($runs), "run\n", 'and the hook is not repeated');
+	restart_node($stopped);
+};
+
+subtest 'a former leader that dies during its restart hook' => sub {
+	my ($id, $replica, $stopped) = stop_leader_during_hook();
+	$stopped->signal('KILL');
+	Topology::wait_for('the exit', sub { !$stopped->pid });
+	Topology::write_file($may_end, "0\n");
+	$j->await_job($id, 'to be continued', sub { $_[0]{Message} =~ /RestartProcesses has succeeded|to restart/ });
+	is(Topology::read_file($runs), "run\nrun\n", 'the new leader repeats the hook');
+	$t->stop($replica);
+	$t->start($replica);
+	is($j->await($id)->{State}, 'succeeded', 'and completes the job');
+	restart_node($stopped);
 };
 
 subtest 'a reboot of all hosts' => sub {

@@ -15,6 +15,7 @@
 
 #include "actors/consensus/consensus.h"
 #include "actors/discovery/directory.h"
+#include "actors/job/jobs_hook.h"
 #include "actors/job/jobs_state.h"
 #include "actors/job/worker.h"
 #include "actors/operation/moves.h"
@@ -57,9 +58,15 @@ struct run {
 	wall_t step_began; /* of the step that "result" belongs to */
 	struct job_result result;
 	bool exclusive; /* as in job_result */
-	/* Of the running action: whether it is a hook, and why that was
-	 * stopped. */
-	enum { NO_HOOK, HOOK_RUNS, HOOK_CANCELED, HOOK_ABANDONED } hook;
+	enum {
+		NO_HOOK,
+		HOOK_RUNS,
+		HOOK_CANCELED,
+		HOOK_ABANDONED,
+		HOOK_ENDED, /* of a restart, until the row has its result */
+	} hook;
+	bool restarts; /* that hook is RestartProcesses */
+	struct hook_watch watch;
 	struct job_meter meter; /* of that hook */
 	mono_t commits_seen;	/* when it was last seen not to block them */
 	bool unstored_result;	/* of a hook that has ended */
@@ -396,6 +403,7 @@ decide(struct jobs *self, struct ctx *ctx, struct run *run, struct view *v)
 		if (d.action != JOB_STORE)
 			run->result = (struct job_result){ .what = d.what };
 		run->hook = d.action == JOB_HOOK ? HOOK_RUNS : NO_HOOK;
+		run->restarts = !job_is_rebuild(was);
 		run->meter = (struct job_meter){ 0 };
 		run->commits_seen = act_now(ctx);
 		run->serial = jobs_perform(self, ctx, &v->in, &d);
@@ -691,6 +699,12 @@ on_answer(
 		    run->result.err.code != ERR_NONE)
 			run->result = (struct job_result){ 0 };
 		run->unstored_result = run->hook != NO_HOOK;
+		if (run->hook == HOOK_RUNS && run->restarts) {
+			run->hook = HOOK_ENDED;
+			run->watch.report_due = act_now(ctx);
+			act_send(ctx, act_self(ctx), jobs_tick);
+			return;
+		}
 		run->hook = NO_HOOK;
 		begin_cycle(self, ctx, run);
 	} else {
@@ -853,15 +867,11 @@ must_copy_yield(struct ctx *ctx, struct run *run)
 /* A copy ends with its job or the leadership, and yields to operators and
  * commits. */
 static void
-watch_hook(struct ctx *ctx, struct run *run, const struct control *c)
+watch_copy(struct ctx *ctx, struct run *run, const struct control *c)
 {
 	const struct control_job *job = row_of(run, c);
 	char id[24];
 
-	if (job != NULL && !job->by_hook) {
-		resume_for_commits(ctx, run);
-		return;
-	}
 	if (job == NULL || !jobs_may_act(ctx))
 		run->hook = HOOK_ABANDONED;
 	else if (job->canceled_by[0] != '\0' || must_copy_yield(ctx, run))
@@ -870,6 +880,23 @@ watch_hook(struct ctx *ctx, struct run *run, const struct control *c)
 		return;
 	act_send(
 	    ctx, app_of(ctx)->hooks, hooks_stop, .job = board_key(run->id, id));
+}
+
+/* A restart hook is never interrupted, and this node reports its result. */
+static void
+watch_restart(struct ctx *ctx, struct run *run, const struct control *c)
+{
+	const struct control_job *job = row_of(run, c);
+
+	resume_for_commits(ctx, run);
+	if (run->hook == HOOK_RUNS) {
+		if (!jobs_may_act(ctx))
+			jobs_hook_report(&run->watch, ctx, job, NULL);
+	} else if (!jobs_hook_report(&run->watch, ctx, job, &run->result.err)) {
+		run->hook = NO_HOOK;
+		run->unstored_result = false;
+		pause_run(run, ctx, DUR_ZERO);
+	}
 }
 
 static void
@@ -884,12 +911,18 @@ on_jobs_tick(struct jobs *self, struct ctx *ctx)
 	LL_FOREACH_SAFE(self->runs, run, next)
 	{
 		run->exclusive = run->exclusive && acting;
+		if (run->hook != NO_HOOK && run->restarts && c != NULL)
+			watch_restart(ctx, run, c->control);
 		if (run->phase == IDLE && !acting && run->id != 0)
 			drop_run(self, ctx, run);
+		else if (run->phase == IDLE && c != NULL &&
+			 jobs_hook_runs_elsewhere(
+			     &run->watch, ctx, row_of(run, c->control)))
+			resume_for_commits(ctx, run);
 		else if (run->phase == IDLE && run->due.us <= act_now(ctx).us)
 			begin_cycle(self, ctx, run);
-		else if (run->hook == HOOK_RUNS && c != NULL)
-			watch_hook(ctx, run, c->control);
+		else if (run->hook == HOOK_RUNS && !run->restarts && c != NULL)
+			watch_copy(ctx, run, c->control);
 	}
 	if (c != NULL && self->next_watch.us <= act_now(ctx).us) {
 		self->next_watch = mono_add(act_now(ctx), TICK_IDLE);

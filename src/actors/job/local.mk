@@ -9,6 +9,8 @@ src_actors_libactors_a_SOURCES += \
 	%D%/jobs_access.c \
 	%D%/jobs_access.h \
 	%D%/jobs_action.c \
+	%D%/jobs_hook.c \
+	%D%/jobs_hook.h \
 	%D%/jobs_policy.c \
 	%D%/jobs_watch.c \
 	%D%/worker.c \
