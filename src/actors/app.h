@@ -75,6 +75,7 @@ struct app {
 	addr_t raftlog;	  /* likewise */
 	addr_t news;
 	addr_t kv;
+	addr_t upload;
 	addr_t proxy_checks; /* ADDR_NONE: checks of proxies are not watched */
 	addr_t preflight; /* ADDR_NONE: there are no readiness checks */
 	addr_t evacuator;

@@ -41,6 +41,7 @@ extern const struct actor_class raftlog_class;
 extern const struct actor_class peer_class;
 extern const struct actor_class caller_class;
 extern const struct actor_class census_class;
+extern const struct actor_class upload_class;
 extern const struct actor_class kv_class;
 extern const struct actor_class kv_store_class;
 

@@ -141,6 +141,7 @@ spawn_all(struct daemon *d)
 		{ &app->injector, &injector_class, HOME_ANY },
 		{ &app->news, &news_class, HOME_ANY },
 		{ &app->kv, &kv_class, HOME_ANY },
+		{ &app->upload, &upload_class, HOME_ANY },
 		{ &app->proxy_checks, &proxy_checks_class, HOME_ANY },
 		{ &app->root, &root_class, HOME_ANY },
 	};

@@ -299,10 +299,14 @@ subtest 'several nodes' => sub {
 	like($in_directory->('saved-transactions 7', %job)->{text}, qr/job-7.binlog exists/, 'it is not overwritten');
 	like($in_directory->('saved-transactions 8', job => [ 200, { Saved => undef } ])->{text}, qr/Job 8 has no saved/, 'a job without a file');
 
-	my %health = (health => done({ Hostname => 'o1' }), second => done({ Hostname => 'o2' }));
-	like($in_directory->('restore job-7.binlog -y', %health)->{paths}[-1], qr{^second/api/restore[?]file=%2F.*%2Fjob-7},
-	    'a local backup is restored by the node on this host');
-	is($in_directory->('restore /absent -y', %health)->{paths}[-1], 'restore?file=%2Fabsent', 'and any other by the leader');
+	shell("head -c 20001 /dev/zero | tr '\\0' x > $directory/backup.json");
+	my @restored = (q{*} => done({ Summary => 'Backup restored' }));
+	like("@{ $in_directory->('restore backup.json -y', @restored)->{paths} }",
+	    qr{upload-backup/(\S+)/0 upload-backup/\1/20000 restore-upload/\1/20001\z}, 'a local backup is uploaded in parts');
+	is($in_directory->('restore /absent -y', @restored)->{paths}[-1], 'restore?file=%2Fabsent', 'the daemon reads any other');
+	is($in_directory->('-c restore -f backup.json', @restored)->{paths}[-1], 'restore?file=backup.json', 'and that of the form with -c');
+	is($in_directory->('restore backup.json -y', @restored, 'upload-backup' => [ 404, 'no route' ])->{paths}[-1],
+	    'restore?file=backup.json', 'and so does an earlier release');
 
 	like(client('nodes', health => done({ RaftAdvertise => 'o2:1' }), 'raft-status' => [ 200, { Leader => 'o1:1',
 	    Members => [ { Address => 'o1:1', URI => 'http://o1', Connected => \1, LogIndex => 9 } ] } ])->{text},

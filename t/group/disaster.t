@@ -140,6 +140,11 @@ subtest 'backup and restore' => sub {
 	is(restore($follower), "Backup restored\n", 'is restored into a new group');
 	$g->same;
 	has_state($_, 'on every node') for $g->nodes;
+	is(scalar(() = $follower->client('events') =~ /request \S*upload\S*/g), 1, 'an upload is one event');
+
+	is($follower->get("/api/upload-backup/$_/0?data=12345")->{Code}, 'OK', "upload $_ begins") for qw(first second);
+	like($follower->get("/api/$_")->{Message}, qr/upload was interrupted/, "refused: $_")
+	    for qw(upload-backup/first/5?data=6 upload-backup/second/4?data=6 restore-upload/first/5 restore-upload/second/6);
 
 	my $d = Daemon->new;
 	my $text = Topology::read_file($follower->dir . '/backup.json');
@@ -163,7 +168,8 @@ sub restore_large {
 	$leader->get("/api/tag/127.0.0.1/1/t$_/$value") for 1 .. 950;
 	backup($leader);
 	$leader->get("/api/untag-all?tag=t1=$value");
-	is(restore($leader), "Backup restored\n", 'a state of nearly 4 MB is restored');
+	rename $leader->dir . '/backup.json', $other->dir . '/backup.json' or die "rename: $!\n";
+	is(restore($other), "Backup restored\n", 'a state of nearly 4 MB is restored through a follower');
 	return ok(Topology::wait_for('all tags', sub { @{ scalar $other->get($TAGS) // [] } == 950 }),
 	    'on the other node too');
 }

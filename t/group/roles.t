@@ -18,7 +18,7 @@ plan skip_all => Daemon::missing() if Daemon::missing();
 
 # The rules of doc/security.md, independently of the flags in ops.def.
 my %FLEET_ADMIN = map { $_ => 1 } qw(create-token tokens revoke-token reload-configuration reload-cluster-alias
-    diagnostics flush restore grab-election reelect raft-snapshot raft-yield raft-yield-hint raft-add-peer raft-remove-peer
+    diagnostics flush restore upload-backup restore-upload grab-election reelect raft-snapshot raft-yield raft-yield-hint raft-add-peer raft-remove-peer
     disable-global-recoveries enable-global-recoveries release-failover-brake ack-all-recoveries
     test-webhooks reset-hostname-resolve-cache set-cluster-alias evacuate cancel-evacuation end-evacuation);
 my %CLUSTER_ADMIN = map { $_ => 1 } qw(set-cluster-policy reset-cluster-policy forget-cluster saved-transactions

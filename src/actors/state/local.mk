@@ -19,4 +19,5 @@ src_actors_libactors_a_SOURCES += \
 	%D%/store_load.c \
 	%D%/store_shared.c \
 	%D%/store_shared.h \
-	%D%/store_state.h
+	%D%/store_state.h \
+	%D%/upload.c

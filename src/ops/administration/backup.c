@@ -4,6 +4,9 @@
 
 #include "store/backup.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "actors/state/control.h"
 #include "base/mem.h"
 #include "config/file.h"
@@ -82,13 +85,30 @@ on_restored(struct op_call *c, const struct msg *m)
 	reply_end(c);
 }
 
+/* source names the text in an error. */
+static void
+restore(struct op_call *c, const char *text, size_t len, const char *source)
+{
+	struct backup_omissions *omitted =
+	    arena_alloc(&c->arena, sizeof *omitted);
+	struct buf command = { 0 };
+	struct err err = ERR_INIT;
+
+	if (backup_restore_command(&command, text, len,
+		feature_level(view_control(c)), view_now(c), omitted,
+		&err) != ERR_NONE) {
+		reply_error(c, "Cannot restore on %s: %.200s: %s",
+		    op_app(c)->hostname, source, err.text);
+		return;
+	}
+	c->memo = omitted;
+	order_send(c, &command, on_restored);
+}
+
 void
 op_run_restore(struct op_call *c)
 {
 	const char *path = op_arg(c, "file");
-	struct backup_omissions *omitted =
-	    arena_alloc(&c->arena, sizeof *omitted);
-	struct buf command = { 0 };
 	struct err err = ERR_INIT;
 	char *text = NULL;
 	size_t len = 0;
@@ -97,16 +117,46 @@ op_run_restore(struct op_call *c)
 		err_set(&err, ERR_INVALID, "the parameter file is missing");
 	else
 		text = file_read(path, BACKUP_FILE_MAX, false, &len, &err);
-	if (text != NULL && backup_restore_command(&command, text, len,
-				feature_level(view_control(c)), view_now(c),
-				omitted, &err) != ERR_NONE)
-		err_wrap(&err, "%.200s", path);
-	mem_free(text);
-	if (err.code != ERR_NONE) {
+	if (text != NULL)
+		restore(c, text, len, path);
+	else
 		reply_error(c, "Cannot restore on %s: %s", op_app(c)->hostname,
 		    err.text);
-		return;
-	}
-	c->memo = omitted;
-	order_send(c, &command, on_restored);
+	mem_free(text);
+}
+
+/* ---- a backup that the client uploads ---- */
+
+static void
+on_upload_done(struct op_call *c, const struct msg *m)
+{
+	const struct msg_upload_done *done = as_upload_done(m);
+
+	if (done->code != ERR_NONE)
+		reply_error(c, "Cannot restore on %s: %s", op_app(c)->hostname,
+		    done->error);
+	else if (c->op->run == op_run_restore_upload)
+		restore(c, done->data, strlen(done->data), "the uploaded file");
+	else
+		reply_done(c, "Part received");
+}
+
+void
+op_run_upload_backup(struct op_call *c)
+{
+	if (op_arg(c, "data") == NULL)
+		reply_error(c, "The parameter data is missing");
+	else
+		op_ask(c, op_app(c)->upload, upload_add, OP_LIMIT, on_upload_done,
+		    .id = op_arg(c, "upload"),
+		    .offset = strtoull(op_arg(c, "offset"), NULL, 10),
+		    .data = op_arg(c, "data"));
+}
+
+void
+op_run_restore_upload(struct op_call *c)
+{
+	op_ask(c, op_app(c)->upload, upload_take, OP_LIMIT, on_upload_done,
+	    .id = op_arg(c, "upload"),
+	    .size = strtoull(op_arg(c, "size"), NULL, 10));
 }

@@ -38,13 +38,14 @@ has_word(const char *words, const char *prefix, const char *name)
 	return false;
 }
 
-/* Some operations need write access, as in orchestrator 3, but only read. */
+/* Some operations need write access, but only read, or only receive data. */
 bool
 op_makes_changes(const struct op *op)
 {
 	return (op->flags & (OP_WRITE | OP_SAFE)) == OP_WRITE &&
 	       op->paths[0] != '\0' && op->run != op_run_last_pseudo_gtid &&
-	       op->run != op_run_equivalent && op->run != op_run_locate_errant;
+	       op->run != op_run_equivalent && op->run != op_run_locate_errant &&
+	       op->run != op_run_upload_backup;
 }
 
 static bool
