@@ -11,7 +11,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Cluster {{ $labels.alias }} would not fail over
-          description: Run orchestrator-client -c failover-verdict to see the cause.
+          description: Run orchestrator-client verdict to see the cause.
       - alert: MySQLFailoverWouldBeSlow
         expr: max by (job, alias) (orchestrator_cluster_condition{code="slow-failover"})
         for: 2m
@@ -39,7 +39,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The primary {{ $labels.server }} is down and was not replaced
-          description: Run orchestrator-client -c cluster-status for the cause and the fix.
+          description: Run orchestrator-client status for the cause and the fix.
       - alert: MySQLClusterNotWritable
         expr: max by (job, alias, server, code) (orchestrator_cluster_condition{dimension="writable",
           severity="critical", code!~"primary-down|primary-missing"})
@@ -47,21 +47,21 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Cluster {{ $labels.alias }} does not accept writes: {{ $labels.code }}"
-          description: Run orchestrator-client -c cluster-status for the cause and the fix.
+          description: Run orchestrator-client status for the cause and the fix.
       - alert: MySQLPrimaryLostTransactions
         expr: max by (job, alias, server) (orchestrator_cluster_condition{code="primary-lost-transactions"})
         for: 30s
         labels: {severity: critical}
         annotations:
           summary: The primary {{ $labels.server }} has lost committed transactions
-          description: Run orchestrator-client -c cluster-status for the cause and the fix.
+          description: Run orchestrator-client status for the cause and the fix.
       - alert: MySQLDuplicateAlias
         expr: max by (job, alias) (orchestrator_cluster_condition{code="duplicate-alias", severity="critical"})
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: Two writable clusters have the alias {{ $labels.alias }}
-          description: Run orchestrator-client -c cluster-status for the cause and the fix.
+          description: Run orchestrator-client status for the cause and the fix.
       - alert: MySQLClusterDegraded
         # Other rules report the nodes once, and not for each cluster.
         expr: max by (job, alias, server, code) (orchestrator_cluster_condition{severity="warning",
@@ -70,13 +70,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Cluster {{ $labels.alias }} is degraded: {{ $labels.code }}"
-          description: Run orchestrator-client -c cluster-status for the cause and the fix.
+          description: Run orchestrator-client status for the cause and the fix.
       - alert: MySQLFailoverHappened
         expr: time() - max by (job, cluster_id, alias) (orchestrator_cluster_last_failover_time_seconds > 0) < 900
         labels: {severity: warning}
         annotations:
           summary: Cluster {{ $labels.alias }} has failed over to a new primary
-          description: Run orchestrator-client -c recoveries, and repair the former primary.
+          description: Run orchestrator-client recoveries, and repair the former primary.
       - alert: MySQLServerUnreachable
         expr: max by (job, alias, server) (orchestrator_cluster_condition{code=~"unreachable|primary-unchecked",
           severity!="notice"}
@@ -91,7 +91,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A recovery or switchover failed
-          description: Run orchestrator-client -c recoveries.
+          description: Run orchestrator-client recoveries.
       - alert: MySQLRoutingOutOfDate
         # Only the leader routes, and observe-only mode changes nothing.
         expr: min by (job, target, address, alias) (orchestrator_routing_in_sync{mode!="observe",
@@ -107,21 +107,21 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A proxy of cluster {{ $labels.alias }} would have no writer: {{ $labels.code }}"
-          description: Run orchestrator-client -c cluster-status for the cause and the fix.
+          description: Run orchestrator-client status for the cause and the fix.
       - alert: MySQLProxyOutOfDate
         expr: min by (job, target, address, alias) (orchestrator_routing_in_sync{target=~"haproxy|load-balancer"}) == 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: The checks of {{ $labels.address }} are rejected, missing or incomplete
-          description: Run orchestrator-client -c cluster-status for the cause and the fix.
+          description: Run orchestrator-client status for the cause and the fix.
       - alert: MySQLProxySettingsUnsafe
         expr: max by (job, alias) (orchestrator_cluster_condition{code="proxysql-settings"})
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: A ProxySQL of cluster {{ $labels.alias }} can duplicate, fail or misroute statements
-          description: Run orchestrator-client -c cluster-status for the cause and the fix.
+          description: Run orchestrator-client status for the cause and the fix.
       - alert: OrchestratorHasNoLeader
         # The last term finds a group of which no node answers, among other groups.
         expr: max by (job) (orchestrator_leader) == 0 or (absent(orchestrator_leader) unless on () up{job=~"orchestrator.*"} == 0)

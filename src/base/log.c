@@ -15,6 +15,7 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "base/suggestion.h"
 #include "base/text.h"
 
 enum { LINE_MAX_BYTES = 2048, RECENT_LINES = 500, RECENT_BYTES = 512 };
@@ -199,6 +200,7 @@ log_vline_about(enum log_level level, struct log_ids ids, const char *prefix,
 	vsnprintf(line + n, sizeof line - (size_t)n, fmt, ap);
 	/* Text from outside must not forge lines or control a terminal. */
 	text_sanitize(line, "\t");
+	suggestion_shorten(line + n);
 	remember(level, line);
 	if (as_json)
 		format_json(&json, level, ids, prefix, line + n);

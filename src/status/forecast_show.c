@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/suggestion.h"
 #include "base/text.h"
 
 /* Readiness checks get this old only in a large fleet or during an overload. */
@@ -71,6 +72,7 @@ concerns_json(const struct forecast *f, struct json *w)
 	json_arr(w);
 	for (size_t i = 0; i < f->concerns; i++) {
 		const struct forecast_concern *c = &f->concern[i];
+		struct arena a = { 0 };
 
 		if (c->status_only)
 			continue;
@@ -80,6 +82,8 @@ concerns_json(const struct forecast *f, struct json *w)
 		server(w, "Server", c->server);
 		text(w, "Why", c->why);
 		text(w, "Cure", c->cure);
+		text(w, "ShortCure", suggestion_short(c->cure, &a));
+		arena_fini(&a);
 		flag(w, "Inherent", c->inherent);
 		flag(w, "BreaksPromise", concern_breaks_promise(c->what));
 		json_end(w);

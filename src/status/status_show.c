@@ -2,6 +2,7 @@
 /* The status of a cluster as JSON and as text; see status.h. */
 #include "config.h"
 
+#include "base/suggestion.h"
 #include "status/status.h"
 
 #include <inttypes.h>
@@ -128,6 +129,9 @@ static void
 condition_json(
     const struct status *s, const struct forecast_concern *c, struct json *w)
 {
+	struct arena a = { 0 };
+	const char *command = c->remedy != REMEDY_MANUAL ? c->command : "";
+
 	json_obj(w);
 	json_kstr(w, "Code", concern_name(c->what));
 	json_kstr(
@@ -136,13 +140,16 @@ condition_json(
 	json_kstr(w, "Server", server_text(s, c->server));
 	json_kstr(w, "Message", status_message(s, c));
 	json_kstr(w, "Remedy", remedy_name(c->remedy));
-	json_kstr(w, "Command", c->remedy != REMEDY_MANUAL ? c->command : "");
+	json_kstr(w, "Command", command);
+	json_kstr(w, "ShortCommand", suggestion_short(command, &a));
 	json_kstr(w, "RunOn",
 	    c->remedy == REMEDY_SQL ? server_text(s, c->run_on) : "");
 	json_kstr(w, "Fix", fix_of(c));
+	json_kstr(w, "ShortFix", suggestion_short(fix_of(c), &a));
 	json_kbool(
 	    w, "LastResort", c->last_resort && c->remedy != REMEDY_MANUAL);
 	json_end(w);
+	arena_fini(&a);
 }
 
 static void

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/suggestion.h"
 #include "base/text.h"
 #include "control/loss.h"
 #include "control/record.h"
@@ -50,8 +51,11 @@ add_wrapped(struct buf *out, int indent, const char *text)
 	int column = indent;
 
 	while (*text != '\0') {
-		int length = (int)strcspn(text, " ");
+		/* A command must stay on one line, so that it can be pasted. */
+		int length = (int)suggestion_length(text);
 
+		if (length == 0)
+			length = (int)strcspn(text, " ");
 		if (column > indent && column + 1 + length > COLUMNS) {
 			buf_printf(out, "\n%*s", indent, "");
 			column = indent;

@@ -105,6 +105,11 @@ TEXT
 		my %history = (incidents => [ 200, ["Run: $stopped->{Command}"] ]);
 		like(on_terminal('n', 'history shop', %history)->{text}, qr/Run: orchestrator-client ack db1:3306/, 'the history has the short form');
 		like(on_terminal('n', '-c incidents', %history)->{text}, qr/Run: \Q$stopped->{Command}/, 'but not with -c');
+		my @examples = map { [ split /\t/ ] } grep { !/^#/ } split /\n/, shell("cat $top/t/cases/suggestions")->{text};
+		is(client('history shop', incidents => [ 200, [ map { $_->[0] } @examples ] ])->{text},
+		    join(q{}, map { "$_->[1]\n" } @examples), 'every kind of suggestion, also in a pipe');
+		like(client('rejoin db1:3306 -y', %shop, rejoin => [ 500, { Code => 'ERROR', Message => $stopped->{Command} } ])->{text},
+		    qr/orchestrator-client ack db1/, 'and in an error');
 		local $stopped->{LastResort} = \1;
 		like(client('status shop', %warning)->{text}, qr/Last resort: orchestrator-client/, 'a risky command has its own label');
 	}

@@ -21,7 +21,7 @@ tests:
           - exp_labels: {severity: warning, cluster_id: "1", alias: shop}
             exp_annotations:
               summary: Cluster shop would not fail over
-              description: Run orchestrator-client -c failover-verdict to see the cause.
+              description: Run orchestrator-client verdict to see the cause.
   - interval: 15s
     input_series:
       - series: 'orchestrator_cluster_conflict{cluster_id="1",alias="shop"}'
@@ -74,7 +74,7 @@ tests:
           - exp_labels: {alias: shop, severity: critical, server: db1}
             exp_annotations:
               summary: The primary db1 is down and was not replaced
-              description: Run orchestrator-client -c cluster-status for the cause and the fix.
+              description: Run orchestrator-client status for the cause and the fix.
       - {eval_time: 30s, alertname: MySQLClusterNotWritable}
       - eval_time: 2m
         alertname: MySQLClusterNotWritable
@@ -82,7 +82,7 @@ tests:
           - exp_labels: {alias: shop, severity: critical, server: db2, code: commits-blocked}
             exp_annotations:
               summary: "Cluster shop does not accept writes: commits-blocked"
-              description: Run orchestrator-client -c cluster-status for the cause and the fix.
+              description: Run orchestrator-client status for the cause and the fix.
       - {eval_time: 15s, alertname: MySQLPrimaryLostTransactions}
       - eval_time: 1m
         alertname: MySQLPrimaryLostTransactions
@@ -90,7 +90,7 @@ tests:
           - exp_labels: {alias: shop, severity: critical, server: db3}
             exp_annotations:
               summary: The primary db3 has lost committed transactions
-              description: Run orchestrator-client -c cluster-status for the cause and the fix.
+              description: Run orchestrator-client status for the cause and the fix.
       - {eval_time: 30s, alertname: MySQLDuplicateAlias}
       - eval_time: 2m
         alertname: MySQLDuplicateAlias
@@ -98,7 +98,7 @@ tests:
           - exp_labels: {alias: shop, severity: critical}
             exp_annotations:
               summary: Two writable clusters have the alias shop
-              description: Run orchestrator-client -c cluster-status for the cause and the fix.
+              description: Run orchestrator-client status for the cause and the fix.
       - {eval_time: 4m, alertname: MySQLClusterDegraded}
       - eval_time: 6m
         alertname: MySQLClusterDegraded
@@ -106,7 +106,7 @@ tests:
           - exp_labels: {alias: shop, severity: warning, server: db4, code: diverged}
             exp_annotations:
               summary: "Cluster shop is degraded: diverged"
-              description: Run orchestrator-client -c cluster-status for the cause and the fix.
+              description: Run orchestrator-client status for the cause and the fix.
   - interval: 15s
     input_series:
       - series: 'orchestrator_recovery_duration_seconds_count{result="failure"}'
@@ -121,7 +121,7 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations:
               summary: A recovery or switchover failed
-              description: Run orchestrator-client -c recoveries.
+              description: Run orchestrator-client recoveries.
   - interval: 15s
     input_series:
       - series: 'orchestrator_routing_in_sync{target="consul"}'
@@ -246,7 +246,7 @@ tests:
           - exp_labels: {severity: warning, alias: shop}
             exp_annotations:
               summary: A ProxySQL of cluster shop can duplicate, fail or misroute statements
-              description: Run orchestrator-client -c cluster-status for the cause and the fix.
+              description: Run orchestrator-client status for the cause and the fix.
       - {eval_time: 2m, alertname: MySQLRoutingOutOfDate}
       - {eval_time: 30s, alertname: MySQLProxyOutOfDate}
       - eval_time: 2m
@@ -255,7 +255,7 @@ tests:
           - exp_labels: {severity: warning, target: haproxy, address: "lb:6446", alias: shop}
             exp_annotations:
               summary: The checks of lb:6446 are rejected, missing or incomplete
-              description: Run orchestrator-client -c cluster-status for the cause and the fix.
+              description: Run orchestrator-client status for the cause and the fix.
       - {eval_time: 30s, alertname: MySQLProxyWouldNotFollow}
       - eval_time: 2m
         alertname: MySQLProxyWouldNotFollow
@@ -263,7 +263,7 @@ tests:
           - exp_labels: {severity: critical, alias: shop, code: proxy-checks-rejected}
             exp_annotations:
               summary: "A proxy of cluster shop would have no writer: proxy-checks-rejected"
-              description: Run orchestrator-client -c cluster-status for the cause and the fix.
+              description: Run orchestrator-client status for the cause and the fix.
   - interval: 15s
     input_series:
       - {series: 'orchestrator_cluster_last_failover_time_seconds{cluster_id="1",alias="shop"}', values: 0x4 70x80}
@@ -278,7 +278,7 @@ tests:
           - exp_labels: {severity: warning, cluster_id: "1", alias: shop}
             exp_annotations:
               summary: Cluster shop has failed over to a new primary
-              description: Run orchestrator-client -c recoveries, and repair the former primary.
+              description: Run orchestrator-client recoveries, and repair the former primary.
       - {eval_time: 20m, alertname: MySQLFailoverHappened}
       - {eval_time: 30s, alertname: MySQLServerUnreachable}
       - eval_time: 2m

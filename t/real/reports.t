@@ -65,7 +65,7 @@ sub lost_channel {
 	$s->api('refresh/{c}');
 	$s->api("tag/{c}/stopped-in-move/$since," . $s->addr('a'));
 	$s->soon('the log names the remedy',
-	    sub { $s->daemon->log =~ /\Q$c\E has no replication source.* -c rejoin -i \Q$c\E/ });
+	    sub { $s->daemon->log =~ /\Q$c\E has no replication source.*client rejoin \Q$c\E/ });
 	$s->ok('rejoin', '/api/rejoin/{c}');
 	return $s->write_row(qw(b c));
 }

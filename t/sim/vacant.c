@@ -164,7 +164,7 @@ test_told(struct way w, const char *why)
 
 	ok(the(st, "a")->read_only, "a stays read-only");
 	if (!ok(stage_logged(st, why) > 0 && stage_logged(st,
-		"orchestrator-client -c recover -i b:3306") > 0,
+		"orchestrator-client recover b:3306") > 0,
 		"for \"%s\", and what can be done is told", why))
 		stage_print_log(st, 30);
 	is_int(stage_logged(st, "is unreachable, and the former primary"), 1,

@@ -2,6 +2,8 @@
 /* base: what every other layer leans on. */
 #include "config.h"
 
+#include <stdio.h>
+#include <stdlib.h>
 
 #include "base/arena.h"
 #include "base/buf.h"
@@ -10,6 +12,7 @@
 #include "base/json.h"
 #include "base/mem.h"
 #include "base/pack.h"
+#include "base/suggestion.h"
 #include "tap.h"
 
 static void
@@ -138,6 +141,30 @@ test_time(void)
 	ok(dur_parse(&d, "999999999w", &err) == ERR_INVALID, "no overflow");
 }
 
+static void
+test_suggestions(void)
+{
+	const char *command = "orchestrator-client -c promote -i b:1 --accept-loss";
+	const char *top = getenv("top_srcdir");
+	struct arena a = { 0 };
+	FILE *examples = fopen(
+	    arena_printf(&a, "%s/t/cases/suggestions", top != NULL ? top : "."), "r");
+	char text[200], expected[200];
+
+	if (ok(examples != NULL, "the examples of suggested commands")) {
+		while (fgets(text, sizeof text, examples) != NULL)
+			if (sscanf(text, "%*[^\t]\t%199[^\n]", expected) == 1) {
+				*strchr(text, '\t') = '\0';
+				is_str(suggestion_short(text, &a), expected, "%s", expected);
+			}
+		fclose(examples);
+	}
+	is_int((int64_t)suggestion_length(arena_printf(&a, "%s and wait", command)),
+	    (int64_t)strlen(command), "a command ends after its flags");
+	is_int((int64_t)suggestion_length("Run -c"), 0, "other text is no command");
+	arena_fini(&a);
+}
+
 int
 main(void)
 {
@@ -148,6 +175,7 @@ main(void)
 	test_json();
 	test_pack();
 	test_time();
+	test_suggestions();
 	err_set(&err, ERR_DENIED, "access denied");
 	err_wrap(&err, "promote %s", "b:3306");
 	is_str(err.text, "promote b:3306: access denied", "wrapped error");

@@ -82,6 +82,11 @@ shows(text('body') . '.includes("Enable recoveries (last resort)")', 'the button
 $browser->click('.verdict summary');
 shows(text('.verdict') . '.includes("orchestrator-client enable-global-recoveries")', 'a suggested command has the short form');
 unlike($browser->value('document.body.innerText'), qr/orchestrator-client -c/, 'and never the form that does not ask');
+for (grep { !/^#/ } split /\n/, Topology::read_file("$ENV{top_srcdir}/t/cases/suggestions")) {
+	my ($message, $shown) = split /\t/;
+	is($browser->value(qq{import(new URL("base/dom.js", document.querySelector("script[type=module]").src))}
+	    . qq{.then((dom) => dom.el("p", null, "$message").textContent)}), $shown, "any text: $shown");
+}
 
 is_deeply([ $browser->errors ], [], 'no page logged an error');
 done_testing();

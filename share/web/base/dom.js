@@ -2,6 +2,8 @@
 // Elements made of text.  No name, alias, tag or reason is ever read as HTML:
 // there is no other way in these pages to make an element.
 
+import {withShortCommands} from "./commands.js";
+
 const SVG = "http://www.w3.org/2000/svg";
 
 function fill(node, attributes, children) {
@@ -20,7 +22,7 @@ function fill(node, attributes, children) {
 function put(node, children) {
 	for (const child of children.flat(Infinity))
 		if (child !== undefined && child !== null && child !== false)
-			node.append(child);
+			node.append(typeof child === "string" ? withShortCommands(child) : child);
 }
 
 // el("a", { href: "clusters", click: fn }, "text", otherElement)

@@ -3,7 +3,6 @@
 // with the lag of the last hour; and the event log.
 
 import {get, place} from "../base/api.js";
-import {withShortCommands} from "../base/commands.js";
 import {el, show, showEach} from "../base/dom.js";
 import {keyText} from "../base/names.js";
 import {light, table} from "../base/parts.js";
@@ -218,7 +217,7 @@ const EVENT_COLUMNS = [
 	],
 	[
 		"Message",
-		(e) => [withLocalTimes(withShortCommands(e.Message)),
+		(e) => [withLocalTimes(e.Message),
 			e.Reason && ` (reason: ${e.Reason})`]
 	],
 	["User", (e) => [e.User, e.Address].filter(Boolean).join(" from ")],

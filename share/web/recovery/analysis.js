@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What orchestrator makes of a failure, in words; codes stand beside them.
 
-import {withShortCommands} from "../base/commands.js";
 import {el} from "../base/dom.js";
 import {serverLink} from "../base/names.js";
 import {span} from "../base/time.js";
@@ -67,7 +66,7 @@ function entryLine(entry) {
 		serverLink(entry.AnalyzedInstanceKey), ": ",
 		isFailure(entry) && entry.Description,
 		isFailure(entry) && structure && "; ", structure,
-		!isFailure(entry) && entry.Advice && `. ${withShortCommands(entry.Advice)}`,
+		!isFailure(entry) && entry.Advice && `. ${entry.Advice}`,
 		entry.IsDowntimed &&
 			el("span", { class: "quiet" },
 				` (downtime for ${

@@ -2,7 +2,6 @@
 // An outage: as a timeline in the history, and as one line on a cluster's page.
 
 import {place} from "../base/api.js";
-import {withShortCommands} from "../base/commands.js";
 import {el} from "../base/dom.js";
 import {light, note} from "../base/parts.js";
 import {setting} from "../base/settings.js";
@@ -101,7 +100,7 @@ export function incidentCard(incident, open, recovery) {
 		el("time", { title: clock(msOf(Time)) },
 			duration((msOf(Time) - msOf(Began)) / 1000)),
 		light(EVENT_LEVELS[Kind] ?? "off"),
-		el("span", null, withLocalTimes(withShortCommands(Message))));
+		el("span", null, withLocalTimes(Message)));
 	return el("article", { class: `card incident ${Ended ? "" : "dead"}` },
 		el("h2", null,
 			el("a", { href: place("history", `id:${ClusterId}`) },

@@ -3,7 +3,6 @@
 
 import {mayAdminister, mayOperate} from "../base/access.js";
 import {maybe} from "../base/api.js";
-import {withShortCommands} from "../base/commands.js";
 import {el, plural} from "../base/dom.js";
 import {note} from "../base/parts.js";
 import {clock, now} from "../base/time.js";
@@ -119,7 +118,7 @@ export function jobNote(job, changed) {
 			job.Ended &&
 				el("span", { class: "quiet" },
 					`${clock(Date.parse(job.Ended))} `),
-			withShortCommands(job.Summary)),
+			job.Summary),
 		mayAdminister(job.ClusterId) && job.Saved &&
 			el("a", {
 				href: `../api/saved-transactions/${job.Id}`,

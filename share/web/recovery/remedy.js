@@ -2,7 +2,6 @@
 // The button of a status condition: it runs the command, or shows the fix.
 
 import {isFleetAdmin, mayOperate} from "../base/access.js";
-import {withShortCommands} from "../base/commands.js";
 import {el} from "../base/dom.js";
 import {ask, tell} from "../server/ask.js";
 import {propose} from "../server/propose.js";
@@ -43,7 +42,7 @@ const FLEET_COMMANDS = ["enable-global-recoveries", "release-failover-brake"];
 
 /** @param {Condition} c */
 const explanation = (c) =>
-	withShortCommands(`${c.Message.replace(/\.$/, "")}. ${c.Fix}.`);
+	`${c.Message.replace(/\.$/, "")}. ${c.Fix}.`;
 
 /** @param {Condition} c */
 function unblockLabel(c) {
@@ -118,7 +117,7 @@ function showFix(c) {
 	/** @type {any} */
 	const command = [[
 		c.RunOn && `On ${c.RunOn}: `,
-		el("code", null, withShortCommands(c.Command))
+		el("code", null, c.Command)
 	]];
 	tell(c.Code, explanation(c), c.Command ? command : []);
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The cluster status: its four answers, and the conditions behind each "no".
 
-import {withShortCommands} from "../base/commands.js";
 import {el} from "../base/dom.js";
 import {keyText, serverLink} from "../base/names.js";
 import {light, note} from "../base/parts.js";
@@ -144,7 +143,7 @@ export function answerList(status) {
  * @param {string} message
  */
 export function sentence(message) {
-	return withLocalTimes(`${withShortCommands(message).replace(/\.$/, "")}.`);
+	return withLocalTimes(`${message.replace(/\.$/, "")}.`);
 }
 
 /**

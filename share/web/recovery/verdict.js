@@ -3,7 +3,6 @@
 // that it rests on for who wants to know.
 
 import {maybe} from "../base/api.js";
-import {withShortCommands} from "../base/commands.js";
 import {el, plural} from "../base/dom.js";
 import {span} from "../base/time.js";
 
@@ -62,13 +61,13 @@ function concern(c) {
 											 `Each of ${c.servers.length} servers`),
 				" "
 			],
-		c.Why, c.Cure && el("pre", null, `Fix: ${withShortCommands(c.Cure)}`));
+		c.Why, c.Cure && el("pre", null, `Fix: ${c.Cure}`));
 }
 
 function gate(g) {
 	return el("li", { class: g.Open ? "open" : "closed" },
 		el("span", { class: "mark" }, g.Open ? "✓" : "✗"), g.Means,
-		!g.Open && el("b", null, ` – ${withShortCommands(g.Why)}`));
+		!g.Open && el("b", null, ` – ${g.Why}`));
 }
 
 // The status has already named what prevents a failover; more: further notices.
@@ -79,7 +78,7 @@ export function verdictLine(v, more) {
 		el("summary", null,
 			v.FailsOver || isByHand(v) ? verdictText(v) : "Failover checks",
 			remarks > 0 && ` · ${plural(remarks, "notice")}`),
-		!v.FailsOver && !isByHand(v) && el("p", null, withShortCommands(verdictText(v))), more,
+		!v.FailsOver && !isByHand(v) && el("p", null, verdictText(v)), more,
 		v.Promise && el("p", null, v.Promise),
 		v.CheckAgeSeconds >= 120 &&
 			el("p", { class: "quiet" },

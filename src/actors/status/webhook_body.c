@@ -6,6 +6,7 @@
 #include <inttypes.h>
 
 #include "actors/status/webhook.h"
+#include "base/suggestion.h"
 #include "base/text.h"
 #include "status/timeline.h"
 
@@ -42,6 +43,7 @@ line_of(const struct notification *n, bool with_alias, struct arena *a)
 	    with_alias ? ": " : "", event_sentence(&n->event, a));
 
 	text_sanitize(line, "");
+	suggestion_shorten(line);
 	return line;
 }
 
@@ -155,12 +157,17 @@ write_teams(struct chat_message m, struct json *w, struct arena *a)
 }
 
 static void
-write_event(
-    const struct notification *n, const struct chat_message m, struct json *w)
+write_event(const struct notification *n, const struct chat_message m,
+    struct json *w, struct arena *a)
 {
+	struct control_event e = n->event;
 	struct buf text = { 0 };
 
-	event_json_fields(&n->event, n->alias, w);
+	e.message = suggestion_short(e.message, a);
+	/* Many receivers show only this field. */
+	for (size_t i = 1; i < m.lines; i++)
+		e.message = arena_printf(a, "%s. %s", e.message, m.line[i]);
+	event_json_fields(&e, n->alias, w);
 	for (size_t i = 0; i < m.lines; i++)
 		buf_printf(&text, "%s%s", i > 0 ? "\n" : "", m.line[i]);
 	json_kstr(w, "Label", m.label);
@@ -171,8 +178,11 @@ write_event(
 		return;
 	json_key(w, "Events");
 	json_arr(w);
-	for (size_t i = 0; i < n->parts; i++)
-		event_json(&n->part[i].event, n->part[i].alias, w);
+	for (size_t i = 0; i < n->parts; i++) {
+		e = n->part[i].event;
+		e.message = suggestion_short(e.message, a);
+		event_json(&e, n->part[i].alias, w);
+	}
 	json_end(w);
 }
 
@@ -187,7 +197,7 @@ webhook_body(enum webhook_format format, const struct notification *n,
 	json_init(&w, out);
 	json_obj(&w);
 	switch (format) {
-	case WEBHOOK_JSON: write_event(n, m, &w); break;
+	case WEBHOOK_JSON: write_event(n, m, &w, &a); break;
 	case WEBHOOK_SLACK: write_slack(m, &w); break;
 	case WEBHOOK_TEAMS: write_teams(m, &w, &a); break;
 	}
