@@ -71,8 +71,6 @@ http_original_client(h2o_req_t *req, const char *peer)
 	size_t skip = from.len > CLAIM_MAX ? from.len - CLAIM_MAX : 0;
 	char *text;
 
-	if (strncmp(peer, "::ffff:", strlen("::ffff:")) == 0)
-		peer += strlen("::ffff:");
 	if (from.len == 0)
 		return peer;
 	text = h2oc_pool_alloc(&req->pool, TEXT_MAX);

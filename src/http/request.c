@@ -12,6 +12,7 @@
 #include "http/origin.h"
 #include "http/reply.h"
 #include "http/target.h"
+#include "topology/host.h"
 
 #define NOT_FOUND "404 page not found\n"
 #define BAD_ESCAPE "404 page not found: the path has an invalid % escape. " \
@@ -123,7 +124,7 @@ client_text(h2o_req_t *req, char out[NI_MAXHOST])
 		    out);
 	if (n == SIZE_MAX)
 		return "unix";
-	return out;
+	return host_without_mapping(out);
 }
 
 static bool

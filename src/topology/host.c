@@ -87,3 +87,14 @@ host_without_brackets(const char *host, char out[HOST_MAX + 1])
 	snprintf(out, HOST_MAX + 1, "%.*s", (int)(n - 2), host + 1);
 	return out;
 }
+
+const char *
+host_without_mapping(const char *address)
+{
+	static const char prefix[] = "::ffff:";
+
+	if (strncmp(address, prefix, strlen(prefix)) != 0 ||
+	    strchr(address, '.') == NULL)
+		return address;
+	return address + strlen(prefix);
+}

@@ -85,7 +85,7 @@ subtest 'a failover that heals' => sub {
 subtest 'a paused cluster, and a leader change' => sub {
 	my $primary = primary();
 	$group->leader->get('/api/pause-cluster/shop/ann/upgrade');
-	like(await_message(qw(condition-began cluster-paused))->{Message}, qr/by ann.*resume-cluster/, 'a warning has its fix');
+	like(await_message(qw(condition-began cluster-paused))->{Message}, qr/by ann.*orchestrator-client resume /, 'a warning has its fix');
 	$t->kill($primary);
 	like(await_message('outage-wait')->{Message}, qr/Still no writable primary: .*paused by ann/, 'the outage has its reason');
 	my $old = $group->leader;

@@ -65,6 +65,22 @@ subtest 'a rolling restart' => sub {
 	await_ready();
 };
 
+subtest 'an unplanned reboot of a replica' => sub {
+	my ($replica) = grep { $_ ne $j->primary } $t->names;
+	my ($address, $before) = ($t->addr($replica), scalar(() = $receiver->bodies));
+	$t->stop($replica);
+	take_events('condition-began unreachable');
+	$t->start($replica);
+	await_ready();
+	take_events('condition-ended unreachable');
+	my @messages = $receiver->bodies;
+	splice @messages, 0, $before;
+	note("[$_->{Label}] $_->{Message}") for @messages;
+	like($messages[0]{Message}, qr/\Q$address\E is unreachable/, 'the message has the sentence of each condition');
+	unlike(JSON::PP->new->encode(\@messages), qr/orchestrator-client -c/, 'no command has the form that never asks');
+	is($messages[-1]{Label}, 'resolved', 'the end is no alarm');
+};
+
 subtest 'an evacuation' => sub {
 	my ($inside) = grep { $_ ne $j->primary } $t->names;
 	$j->api("tag/{$inside}/rack/1");

@@ -86,11 +86,30 @@ evacuation_involves(const struct control *c, uint64_t cluster)
 	return false;
 }
 
-/* A host can have other names, so only a data center proves "outside". */
-static struct evacuation_node
-locate_node(const struct node_report *n, const struct control_evacuation *e,
-    struct arena *a)
+static bool
+has_remaining_server(const struct control *c, const char *host)
 {
+	const struct control_cluster_member *m;
+	struct control_iter it;
+
+	control_each(c, CONTROL_cluster_member, &it);
+	while ((m = control_next(&it)) != NULL)
+		if (strcasecmp(m->key.host, host) == 0 &&
+		    evacuated_server(c, m->key) == NULL)
+			return true;
+	return false;
+}
+
+/*
+ * A host can have other names. Only a data center proves "outside", or the host
+ * name of a server that stays in service.
+ */
+static struct evacuation_node
+locate_node(
+    const struct node_report *n, const struct control *c, struct arena *a)
+{
+	const struct control_evacuation *e = evacuation_latest(c);
+	const char *host = key_of_text(n->name, a).host;
 	struct evacuation_node node = { .name = arena_strdup(a, n->name),
 		.up = n->connected };
 	const struct node_fact *center =
@@ -102,8 +121,10 @@ locate_node(const struct node_report *n, const struct control_evacuation *e,
 				    : LOCATION_OUTSIDE;
 	else if (e->scope == EVACUATE_HOST &&
 		 (node_fact_find(n, NODE_HOST, e->name) != NULL ||
-		     strcasecmp(key_of_text(n->name, a).host, e->name) == 0))
+		     strcasecmp(host, e->name) == 0))
 		node.location = LOCATION_INSIDE;
+	else if (e->scope == EVACUATE_HOST && has_remaining_server(c, host))
+		node.location = LOCATION_OUTSIDE;
 	return node;
 }
 
@@ -124,8 +145,7 @@ evacuation_locate_nodes(
 		if (i > 0 && !n->voter)
 			continue;
 		complete &= !n->connected || n->facts > 0;
-		node[r->nodes++] =
-		    locate_node(n, evacuation_latest(r->control), a);
+		node[r->nodes++] = locate_node(n, r->control, a);
 	}
 	if (!complete)
 		r->pending =

@@ -11,6 +11,7 @@
 #include "ops/framework/access.h"
 #include "ops/framework/record_view.h"
 #include "ops/servers/routing.h"
+#include "topology/host.h"
 
 enum { KIND_MAX = 40, PORT_MAX = 65535 };
 
@@ -77,7 +78,8 @@ is_trusted(struct op_call *c, const struct control_cluster_record *r)
 	bool trusted = access_covers(c, r);
 
 	for (size_t i = 0; i < addresses->count; i++)
-		trusted |= strcmp(addresses->item[i], c->client) == 0;
+		trusted |= strcmp(host_without_mapping(addresses->item[i]),
+			       c->client) == 0;
 	shared_unref(s);
 	return trusted;
 }
