@@ -164,8 +164,8 @@ write_event(const struct notification *n, const struct chat_message m,
 	struct buf text = { 0 };
 
 	e.message = suggestion_short(e.message, a);
-	/* Many receivers show only this field. */
-	for (size_t i = 1; i < m.lines; i++)
+	/* Many receivers show only this field. The title names every end. */
+	for (size_t i = 1; i < m.lines && e.kind != EVENT_CONDITION_ENDED; i++)
 		e.message = arena_printf(a, "%s. %s", e.message, m.line[i]);
 	event_json_fields(&e, n->alias, w);
 	for (size_t i = 0; i < m.lines; i++)
