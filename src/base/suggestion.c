@@ -27,7 +27,8 @@ suggestion_length(const char *text)
 	return (size_t)(end - text);
 }
 
-/* Replaces "old" at the start of the text. Returns the end of "new"; NULL: no match. */
+/* Replaces "old" at the start of the text. Returns the end of "new"; NULL: no
+ * match. */
 static char *
 replace_prefix(char *text, const char *old, const char *new)
 {
@@ -68,12 +69,14 @@ suggestion_shorten(char *text)
 	while ((text = strstr(text, PROGRAM "-c ")) != NULL) {
 		char *server;
 
-		text = shorten_name(replace_prefix(text, PROGRAM "-c ", PROGRAM));
+		text =
+		    shorten_name(replace_prefix(text, PROGRAM "-c ", PROGRAM));
 		server = replace_prefix(text, " -i ", " ");
 		if (server == NULL)
 			continue;
 		text = server + strcspn(server, " ");
-		/* "--to" needs two of the bytes that "-c" and "-i" have left. */
+		/* "--to" needs two of the bytes that "-c" and "-i" have left.
+		 */
 		if (replace_prefix(text, " -d ", " --to ") == NULL)
 			replace_prefix(text, " -k ", " ");
 	}

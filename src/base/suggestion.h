@@ -1,17 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Messages suggest "orchestrator-client -c NAME -i SERVER", because released API
- * fields have that form. It never asks, so a person gets the short form instead.
+ * Messages suggest "orchestrator-client -c NAME -i SERVER", because released
+ * API fields have that form. It never asks, so a person gets the short form
+ * instead.
  *
- * The client and share/web/base/commands.js do the same for the answers of the API,
- * also of earlier releases. t/cases/suggestions has the examples for all three.
+ * The client and share/web/base/commands.js do the same for the answers of the
+ * API, also of earlier releases. t/cases/suggestions has the examples for all
+ * three.
  */
 #ifndef ORC_BASE_SUGGESTION_H
 #define ORC_BASE_SUGGESTION_H
 
 #include "base/arena.h"
 
-/* The length of the command with which the text begins, with its flags; 0: none. */
+/* The length of the command with which the text begins, with its flags; 0:
+ * none. */
 size_t suggestion_length(const char *text);
 /* Gives each command in the text its short form, which is never longer. */
 void suggestion_shorten(char *text);

@@ -706,13 +706,14 @@ job_step_restart(struct turn *t)
 	bool by_hook = t->in->policy.restart_hook;
 	const struct job_result *last = &t->in->result;
 	bool running = t->server != NULL && world_is_fresh(t->w, t->server);
-	/* A new leader has no result, and must not repeat a hook that has ended. */
+	/* A new leader has no result, and must not repeat a hook that has
+	 * ended. */
 	enum restart_hook hook = restart_hook_state(t->job);
 
 	if (hook == RESTART_HOOK_FAILED) {
 		turn_fail(t, "Cannot restart %s: %s", t->name, t->job->message);
 	} else if (last->err.code != ERR_NONE &&
-	    (by_hook || last->err.code != ERR_UNREACHABLE)) {
+		   (by_hook || last->err.code != ERR_UNREACHABLE)) {
 		turn_fail(t, "Cannot restart %s%s: %s", t->name,
 		    by_hook
 			? ""

@@ -34,7 +34,8 @@ bool host_is_ipv6(const char *text, size_t n);
 /* Removes the brackets of an IPv6 address. Returns host itself or out. */
 const char *host_without_brackets(const char *host, char out[HOST_MAX + 1]);
 
-/* A dual-stack socket reports an IPv4 peer as "::ffff:10.0.0.1". Points into address. */
+/* A dual-stack socket reports an IPv4 peer as "::ffff:10.0.0.1". Points into
+ * address. */
 const char *host_without_mapping(const char *address);
 
 #endif

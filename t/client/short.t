@@ -26,7 +26,9 @@ sub serve {
 	my ($responses) = @_;
 	my $socket = $listener->accept;
 	local $/ = "\r\n\r\n";
-	my ($path) = readline($socket) =~ m{^GET /api/(\S*)};
+	my $header = readline $socket;
+	my ($path) = $header =~ m{^[A-Z]+ /api/(\S*)};
+	read $socket, my $form, $header =~ /^Content-Length: (\d+)/m ? $1 : 0;
 	my $response = $responses->{ $path =~ s{[/?].*}{}r } // $responses->{q{*}} // [ 200, '[]' ];
 	my ($status, $body) = @{ ref $response eq 'CODE' ? $response->($path) : $response };
 	$body = $json->encode($body) if ref $body;
@@ -108,7 +110,7 @@ TEXT
 		my @examples = map { [ split /\t/ ] } grep { !/^#/ } split /\n/, shell("cat $top/t/cases/suggestions")->{text};
 		is(client('history shop', incidents => [ 200, [ map { $_->[0] } @examples ] ])->{text},
 		    join(q{}, map { "$_->[1]\n" } @examples), 'every kind of suggestion, also in a pipe');
-		like(client('rejoin db1:3306 -y', %shop, rejoin => [ 500, { Code => 'ERROR', Message => $stopped->{Command} } ])->{text},
+		like(client('rejoin db1:3306 -y', rejoin => [ 500, { Code => 'ERROR', Message => $stopped->{Command} } ])->{text},
 		    qr/orchestrator-client ack db1/, 'and in an error');
 		local $stopped->{LastResort} = \1;
 		like(client('status shop', %warning)->{text}, qr/Last resort: orchestrator-client/, 'a risky command has its own label');

@@ -165,11 +165,14 @@ sub restore_large {
 	my ($g) = @_;
 	my ($leader, $other) = $g->both;
 	my $value = 'x' x 4000;
-	$leader->get("/api/tag/127.0.0.1/1/t$_/$value") for 1 .. 950;
+	$leader->get("/api/tag/127.0.0.1/1/t$_/$value") for 1 .. 30;
+	backup($leader);
+	is($other->client('restore', $leader->dir . '/backup.json', '-y'), "Backup restored\n",
+	    'a backup above the limit of a request body is uploaded through a follower');
+	$leader->get("/api/tag/127.0.0.1/1/t$_/$value") for 31 .. 950;
 	backup($leader);
 	$leader->get("/api/untag-all?tag=t1=$value");
-	rename $leader->dir . '/backup.json', $other->dir . '/backup.json' or die "rename: $!\n";
-	is(restore($other), "Backup restored\n", 'a state of nearly 4 MB is restored through a follower');
+	is($leader->client(qw(-c restore -f), $leader->dir . '/backup.json'), "Backup restored\n", 'a state of nearly 4 MB is restored');
 	return ok(Topology::wait_for('all tags', sub { @{ scalar $other->get($TAGS) // [] } == 950 }),
 	    'on the other node too');
 }

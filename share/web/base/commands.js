@@ -18,12 +18,16 @@ const SHORT_NAMES = {
 };
 
 /** @type {Record<string, string>} */
-const SHORT_FLAGS = { " -d ": " --to ", " -k ": " " };
+const SHORT_FLAGS = {
+	" -d ": " --to ",
+	" -k ": " "
+};
 
 /** @param {string} message */
 export function withShortCommands(message) {
 	return message.replace(
 		/(orchestrator-client) -c ([a-z-]+)(?: -i( \S+)( -[dk] )?)?/g,
 		(_, program, name, server, flag) =>
-			`${program} ${SHORT_NAMES[name] ?? name}${server ?? ""}${SHORT_FLAGS[flag] ?? ""}`);
+			`${program} ${SHORT_NAMES[name] ?? name}${server ?? ""}${
+				SHORT_FLAGS[flag] ?? ""}`);
 }

@@ -217,8 +217,7 @@ const EVENT_COLUMNS = [
 	],
 	[
 		"Message",
-		(e) => [withLocalTimes(e.Message),
-			e.Reason && ` (reason: ${e.Reason})`]
+		(e) => [withLocalTimes(e.Message), e.Reason && ` (reason: ${e.Reason})`]
 	],
 	["User", (e) => [e.User, e.Address].filter(Boolean).join(" from ")],
 	["Result", (e) => e.Result],

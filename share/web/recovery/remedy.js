@@ -41,8 +41,7 @@ const REBUILD = /orchestrator-client -c rebuild -i \S+:\d+/;
 const FLEET_COMMANDS = ["enable-global-recoveries", "release-failover-brake"];
 
 /** @param {Condition} c */
-const explanation = (c) =>
-	`${c.Message.replace(/\.$/, "")}. ${c.Fix}.`;
+const explanation = (c) => `${c.Message.replace(/\.$/, "")}. ${c.Fix}.`;
 
 /** @param {Condition} c */
 function unblockLabel(c) {
@@ -115,10 +114,8 @@ function actionOf(c, cluster) {
 /** @param {Condition} c */
 function showFix(c) {
 	/** @type {any} */
-	const command = [[
-		c.RunOn && `On ${c.RunOn}: `,
-		el("code", null, c.Command)
-	]];
+	const command =
+		[[c.RunOn && `On ${c.RunOn}: `, el("code", null, c.Command)]];
 	tell(c.Code, explanation(c), c.Command ? command : []);
 }
 

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A restart hook across a change of the leader; see job/restart_hook.h. A former
- * leader rewrites the row of the job while its hook runs. The new leader waits
- * for as long as the row changes, so a node that dies delays the job only briefly.
+ * A restart hook across a change of the leader; see job/restart_hook.h. A
+ * former leader rewrites the row of the job while its hook runs. The new leader
+ * waits for as long as the row changes, so a node that dies delays the job only
+ * briefly.
  */
 #include "config.h"
 
@@ -34,7 +35,8 @@ jobs_hook_report(struct hook_watch *watch, struct ctx *ctx,
 			restart_hook_record(
 			    &row, RESTART_HOOK_SUCCEEDED, node, &a);
 		} else {
-			restart_hook_record(&row, RESTART_HOOK_FAILED, node, &a);
+			restart_hook_record(
+			    &row, RESTART_HOOK_FAILED, node, &a);
 			row.message = result->text;
 		}
 		/* An owner without a term is accepted from a follower. */

@@ -14,8 +14,9 @@ struct hook_watch {
 };
 
 /*
- * Stores the result of this node's restart hook, or with NULL that it still runs.
- * Call it repeatedly. false: the row, which may be NULL, no longer awaits that.
+ * Stores the result of this node's restart hook, or with NULL that it still
+ * runs. Call it repeatedly. false: the row, which may be NULL, no longer awaits
+ * that.
  */
 bool jobs_hook_report(struct hook_watch *watch, struct ctx *ctx,
     const struct control_job *job, const struct err *result);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Collects the parts of a backup that a client uploads. A request body is read
- * before its sender is authorized, so its limit is far below the size of a backup.
- * There is one upload at a time, in memory.
+ * before its sender is authorized, so its limit is far below the size of a
+ * backup. There is one upload at a time, in memory.
  */
 #include "config.h"
 
@@ -70,7 +70,8 @@ on_upload_add(struct upload *u, struct ctx *ctx, const struct msg *m)
 static void
 on_upload_take(struct upload *u, struct ctx *ctx, const struct msg *m)
 {
-	if (!check_size(u, ctx, m, as_upload_take(m)->id, as_upload_take(m)->size))
+	if (!check_size(
+		u, ctx, m, as_upload_take(m)->id, as_upload_take(m)->size))
 		return;
 	act_answer(ctx, ask_of(m), upload_done, .data = buf_text(&u->data));
 	discard(u, ctx);

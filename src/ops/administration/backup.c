@@ -147,8 +147,8 @@ op_run_upload_backup(struct op_call *c)
 	if (op_arg(c, "data") == NULL)
 		reply_error(c, "The parameter data is missing");
 	else
-		op_ask(c, op_app(c)->upload, upload_add, OP_LIMIT, on_upload_done,
-		    .id = op_arg(c, "upload"),
+		op_ask(c, op_app(c)->upload, upload_add, OP_LIMIT,
+		    on_upload_done, .id = op_arg(c, "upload"),
 		    .offset = strtoull(op_arg(c, "offset"), NULL, 10),
 		    .data = op_arg(c, "data"));
 }

@@ -44,7 +44,8 @@ op_makes_changes(const struct op *op)
 {
 	return (op->flags & (OP_WRITE | OP_SAFE)) == OP_WRITE &&
 	       op->paths[0] != '\0' && op->run != op_run_last_pseudo_gtid &&
-	       op->run != op_run_equivalent && op->run != op_run_locate_errant &&
+	       op->run != op_run_equivalent &&
+	       op->run != op_run_locate_errant &&
 	       op->run != op_run_upload_backup;
 }
 
