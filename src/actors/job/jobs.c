@@ -21,6 +21,7 @@
 #include "actors/operation/moves.h"
 #include "actors/world_board.h"
 #include "base/mem.h"
+#include "job/restart_hook.h"
 
 #define TICK_IDLE DUR_S(1)
 #define TICK_BUSY DUR_MS(200)
@@ -597,10 +598,14 @@ on_stored(
 	const struct control_shared *c = control_shared_ref(ctx);
 	struct job_result r = { 0 };
 	uint64_t id = 0;
+	bool hook_is_due;
 
 	jobs_take_result(&r, m);
 	if (r.err.code == ERR_NONE)
 		control_result_id(as_control_ran(m)->result, &id);
+	hook_is_due = job_by_id(c->control, id) != NULL &&
+		      restart_hook_state(job_by_id(c->control, id)) ==
+			  RESTART_HOOK_RUNNING;
 	if ((run->reported || run->id == 0) &&
 	    job_by_id(c->control, id) != NULL)
 		jobs_report(ctx, job_by_id(c->control, id));
@@ -608,7 +613,7 @@ on_stored(
 	if (run->id == 0) {
 		answer(self, ctx, run, r.err.code, r.err.text, id);
 		act_send(ctx, act_self(ctx), jobs_tick);
-	} else if (r.err.code == ERR_NONE && run->reported) {
+	} else if (r.err.code == ERR_NONE && (run->reported || hook_is_due)) {
 		begin_cycle(self, ctx, run);
 	} else {
 		pause_run(run, ctx, TICK_BUSY);
