@@ -30,6 +30,7 @@ nobase_dist_doc_DATA = \
 	%D%/migration.md \
 	%D%/monitoring.md \
 	%D%/pause.md \
+	%D%/node-files.md \
 	%D%/production.md \
 	%D%/promote.md \
 	%D%/policy.md \
