@@ -184,8 +184,6 @@ ask_questions(struct setup *s)
 	    "Move scheduled events with the primary?";
 
 	s->rebuild = ask(s, "auto-rebuild", CFG_auto_rebuild, rebuild);
-	s->hooks = ask(s, "hooks", CFG_rebuild_processes,
-	    s->server->is_mariadb ? hooks : NULL);
 	s->events =
 	    ask(s, "scheduled-events", CFG_scheduled_events_follow_primary,
 		s->has_scheduled_events ? events : NULL);
@@ -195,6 +193,8 @@ ask_questions(struct setup *s)
 		    ? NULL
 		    : arena_printf(&s->arena, "%sKeep the replicas read-only?",
 			  buf_text(&s->read_only_harm)));
+	s->hooks = ask(s, "hooks", CFG_rebuild_processes,
+	    s->server->is_mariadb ? hooks : NULL);
 }
 
 /* ---- accounts ---- */
