@@ -172,6 +172,15 @@ subtest 'the leader is stopped, and the next one is killed' => sub {
 	$j->await_healthy;
 };
 
+subtest 'the GTID position of the backup lacks its last transaction' => sub {
+	$t->sql('a', 'INSERT INTO trial.written VALUES (77, 0)');
+	$t->wait_applied(qw(a b c));
+	set_functions(q{quietly() { "$@" && perl -pi -e 's/(\d+)$/$1 - 1/e' "$staging"/*backup_binlog_info; }});
+	my $job = $j->await($j->request('rebuild/{c}/{b}'));
+	is("$job->{State} $job->{Error}", 'succeeded ', 'that transaction is not applied twice');
+	$j->await_healthy;
+};
+
 subtest 'a server that does not start' => sub {
 	set_functions();
 	$t->kill('c');
