@@ -82,11 +82,13 @@ shows(text('body') . '.includes("Enable recoveries (last resort)")', 'the button
 $browser->click('.verdict summary');
 shows(text('.verdict') . '.includes("orchestrator-client enable-global-recoveries")', 'a suggested command has the short form');
 unlike($browser->value('document.body.innerText'), qr/orchestrator-client -c/, 'and never the form that does not ask');
-for (grep { !/^#/ } split /\n/, Topology::read_file("$ENV{top_srcdir}/t/cases/suggestions")) {
-	my ($message, $shown) = split /\t/;
-	is($browser->value(qq{import(new URL("base/dom.js", document.querySelector("script[type=module]").src))}
-	    . qq{.then((dom) => dom.el("p", null, "$message").textContent)}), $shown, "any text: $shown");
-}
+my @examples = map { [ split /\t/ ] } grep { !/^#/ } split /\n/, Topology::read_file("$ENV{top_srcdir}/t/cases/suggestions");
+my $messages = join q{ | }, map { $_->[0] } @examples;
+$browser->value('window.fetch = async (url, options) => { const r = await real(url, options); '
+    . 'return /cluster-status/.test(url) && r.status === 200 ? '
+    . 'new Response((await r.text()).replace(/"Message": ?"/g, (m) => m + "' . $messages . ' | "), r) : r; }; 0');
+$d->client($_) for qw(enable-global-recoveries disable-global-recoveries);
+shows(text('body') . '.includes("' . join(q{ | }, map { $_->[1] } @examples) . '")', 'every kind of suggestion is shortened');
 
 is_deeply([ $browser->errors ], [], 'no page logged an error');
 done_testing();
