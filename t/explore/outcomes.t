@@ -1100,7 +1100,7 @@ scenario 'a restored primary whose old source is down is replaced', [@RECOMMENDE
     sub { $_[0]->recorded_primary eq 'b' }, 30;
 
 scenario 'a degraded failover names the stopped replica that would release the commits', [@RECOMMENDED],
-    'stop-replica c; wait 3; kill a', sub { $_[0]->report =~ /but degraded: .* -c start-replica -i c/ };
+    'stop-replica c; wait 3; kill a', sub { $_[0]->report =~ /but degraded: .*orchestrator-client start-replica c/ };
 
 scenario 'a staging pair still counts as diverged after a failover', [ servers => 4 ],
     'repoint d c; detach c; open c; write c; wait 6; kill a; await-failover; wait 3', sub {

@@ -109,22 +109,22 @@ sub pair_switches {
 sub pair_fails_over {
 	my ($m) = @_;
 	my ($d, $new) = ($m->daemon, $m->addr('b'));
-	my $text = qr/but degraded: commits on \Q$new\E wait .* 0 of 1 .*-c rejoin/;
+	my $text = qr/but degraded: commits on \Q$new\E wait .* 0 of 1 /;
 	$m->topology->kill('a');
 	my $hook_ran = sub { steps_of($m, $d->get('/api/audit-recovery')->[0]) =~ m{outcome=degraded/commits-blocked} };
 	eval { Topology::wait_for('the hook', $hook_ran, 30) } or die $@, $d->log;
 	my $recovery = $d->get('/api/audit-recovery')->[0];
 	ok($recovery->{IsSuccessful}, 'a failover without a replica keeps IsSuccessful');
 	is($recovery->{Outcome}, 'degraded', 'but is degraded');
-	like($d->log, qr/ERROR .*$text/, 'in the log');
+	like($d->log, qr/ERROR .*$text.*orchestrator-client rejoin/, 'in the log');
 	like(scalar $d->client(qw(-c recoveries)), qr/\Q$new\E degraded$/m, 'in the client');
 	ok(Topology::wait_for('the audit entry',
-	    sub { scalar grep { $_->{Message} =~ $text } @{ $d->get('/api/audit') } }), 'in the audit');
+	    sub { scalar grep { $_->{Message} =~ /$text.*-c rejoin/ } @{ $d->get('/api/audit') } }), 'in the audit');
 	return if Browser::missing() || $m->topology->flavour('b') eq 'mysql';
 	my $browser = Browser->start;
 	$browser->open($d->url . "/web/audit-recovery/uid/$recovery->{UID}");
 	$browser->until('document.querySelector(".report")');
-	return like($browser->value('document.querySelector(".report .note.bad")?.textContent'), $text,
+	return like($browser->value('document.querySelector(".report .note.bad")?.textContent'), qr/$text.*orchestrator-client rejoin/,
 	    'on the web page');
 }
 
